@@ -4,17 +4,27 @@ import (
 	"bytes"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/apply"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
 // backlog buffers the chosen entries that a peer streams to this node during catch-up, until the
 // replica can take them. The replica takes at most Limits.Window entries per disk sync, and the
 // peer sends more than that at a time.
 type backlog struct {
+	replica   *recording.Replica
+	machine   *apply.Queue
+	peers     *peer.Peers
+	arena     []paxos.Entry // scratch space for decoding a message
+	drain     func()        // processes the replica's output
+	overdrawn func() bool   // reports whether this node must not take more entries
+
 	messages []heldMessage // in the order of their slots, without a gap
 	bytes    int
 	triedAt  progress // the progress when the replica was last offered messages[0]
-	asked    bool     // fetchAtOnce has asked a peer
+	asked    bool     // firstFetch has returned a request
 }
 
 type heldMessage struct {
@@ -31,15 +41,15 @@ type progress struct {
 
 var untried = progress{applied: paxos.Forever}
 
-func (l *loop) progress() progress {
-	return progress{l.replica.Durable(), l.replica.AppliedTo(), l.machine.Applied}
+func (b *backlog) progress() progress {
+	return progress{b.replica.Durable(), b.replica.AppliedTo(), b.machine.Applied}
 }
 
 // hold buffers a message with chosen entries, if they directly follow the entries that this node
 // already has. Any other message is dropped. It is either a duplicate, or it follows a lost message
 // and will be sent again.
-func (l *loop) hold(m *paxos.Message, encoded []byte) {
-	b, next := &l.backlog, l.replica.Prefix()+1
+func (b *backlog) hold(m *paxos.Message, encoded []byte) {
+	next := b.replica.Prefix() + 1
 	if n := len(b.messages); n > 0 {
 		next = max(next, b.messages[n-1].end)
 	}
@@ -56,16 +66,15 @@ func (l *loop) hold(m *paxos.Message, encoded []byte) {
 		b.bytes+len(encoded)
 }
 
-// feedBacklog gives the replica as many of the buffered entries as it has space for.
-func (l *loop) feedBacklog(now paxos.Time) {
-	b := &l.backlog
-	for len(b.messages) > 0 && b.triedAt != l.progress() && !l.overdrawn() {
+// feed gives the replica as many of the buffered entries as it has space for.
+func (b *backlog) feed(now paxos.Time) {
+	for len(b.messages) > 0 && b.triedAt != b.progress() && !b.overdrawn() {
 		first := b.messages[0]
-		b.triedAt = l.progress()
+		b.triedAt = b.progress()
 		var m paxos.Message
-		_, _ = paxos.DecodeMessage(first.encoded, &m, l.arena) // it was decoded before
-		again := l.replica.Receive(now, &m)
-		l.drain()
+		_, _ = paxos.DecodeMessage(first.encoded, &m, b.arena) // it was decoded before
+		again := b.replica.Receive(now, &m)
+		b.drain()
 		if !again {
 			b.messages[0], b.messages = heldMessage{}, b.messages[1:]
 			b.bytes, b.triedAt = b.bytes-len(first.encoded), untried
@@ -73,18 +82,13 @@ func (l *loop) feedBacklog(now paxos.Time) {
 	}
 }
 
-// fetchAtOnce asks the first peer that connects after a restart for the entries that this node has
-// missed. Otherwise the replica would wait for a heartbeat, which costs two more round trips.
-func (l *loop) fetchAtOnce(from paxos.NodeID) {
-	if l.backlog.asked || !l.founding.Announced() ||
-		!(l.peers.Connected() & l.peers.Current()).Has(from) {
-		return
+// firstFetch returns a request for the entries that this node has missed, if from is the first peer
+// to connect after a restart. Otherwise the replica would wait for a heartbeat, which costs two
+// more round trips.
+func (b *backlog) firstFetch(from paxos.NodeID) (m paxos.Message, ok bool) {
+	if b.asked || !(b.peers.Connected() & b.peers.Current()).Has(from) {
+		return m, false
 	}
-	l.backlog.asked = true
-	m := l.replica.FetchMessage(from, paxos.Forever, 0)
-	l.send(&m)
+	b.asked = true
+	return b.replica.FetchMessage(from, paxos.Forever, 0), true
 }
-
-// overdrawn reports whether the log writer or the state machine is so far behind that this node
-// must not take more entries.
-func (l *loop) overdrawn() bool { return l.storage.Journal.Overdrawn() || l.machine.Overdrawn() }

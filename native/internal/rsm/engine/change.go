@@ -41,7 +41,7 @@ func (n *Node) Change(ctx context.Context, c member.Change,
 
 // changeConfiguration asks the leader to make a membership change, and waits for the result.
 func (n *Node) changeConfiguration(ctx context.Context, c member.Change) (paxos.Governed, error) {
-	if n.loop.removals.out.Load() {
+	if n.loop.removals.selfRemoved() {
 		return paxos.Governed{}, base.ErrRemoved
 	}
 	call := request.NewCall()

@@ -6,110 +6,74 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/wire"
 )
 
-// condition tracks which peers lack disk space, and how long this node has been without a leader.
+// diskCondition tracks which nodes lack disk space, and decides whether this node refuses writes.
 // Nodes exchange their conditions twice a second.
-type condition struct {
-	lacking paxos.NodeSet // the peers whose latest report says that they lack disk space
+type diskCondition struct {
+	cfg     *base.Config
+	turn    *base.Turn
+	replica *recording.Replica
+	peers   *peer.Peers
+	space   spaceMonitor
 
-	servedAt paxos.Time // when a leader was last known to work
-	unserved paxos.Time // total time without a working leader
-	hasNote  bool       // a peer has sent the data of a base.NoteSharer, such as lease ages
+	lacking paxos.NodeSet // the peers whose latest report says that they lack disk space
 }
 
-// shareCondition tells the peers whether this node lacks disk space. It then decides, from the
-// reports of all nodes, whether to refuse writes.
-func (l *loop) shareCondition(all []wire.PeerStatus) {
-	var flags frame.Flags
-	if l.storage.Space.Lacks() {
+// spaceMonitor has the methods of storage.Space that diskCondition uses.
+type spaceMonitor interface {
+	Lacks() bool
+	NoteCluster(lacking paxos.NodeSet, refuses bool)
+}
+
+func newDiskCondition(c base.Context, p *peer.Peers, space spaceMonitor) *diskCondition {
+	return &diskCondition{cfg: c.Config, turn: c.Turn, replica: c.Replica, peers: p, space: space}
+}
+
+// share tells the peers whether this node lacks disk space, in a frame that also carries the given
+// flags. It then decides, from the reports of all nodes, whether to refuse writes.
+func (d *diskCondition) share(all []wire.PeerStatus, flags frame.Flags) {
+	if d.space.Lacks() {
 		flags |= frame.LacksSpace
 	}
-	if _, ok := l.cfg.Codec.(base.NoteSharer); ok && !l.hasNote {
-		flags |= frame.WantsNote
+	to := d.peers.Connected() & d.peers.Current()
+	for id := to.Next(0); id != paxos.NoNode; id = to.Next(id + 1) {
+		d.peers.Send(id, wire.Urgent, frame.AppendCondition(d.peers.Buffer(), d.peers.Tag(), flags))
 	}
-	up := l.peers.Connected()
-	for id := range paxos.NodeID(paxos.MaxNodes) {
-		if (up & l.peers.Current()).Has(id) {
-			l.peers.Send(id, wire.Urgent, frame.AppendCondition(l.peers.Buffer(), l.peers.Tag(),
-				flags))
-		}
-	}
-	l.lacking &= l.peers.Current()
-	l.checkSpace(all)
+	d.lacking &= d.peers.Current()
+	d.checkSpace(all)
 }
 
-func (l *loop) onCondition(from paxos.NodeID, flags frame.Flags) {
-	if lacks := flags&frame.LacksSpace != 0; lacks != l.lacking.Has(from) {
-		l.lacking ^= paxos.NodeSet(0).With(from)
-		l.statusAt = 0
+// onReport records a peer's condition, and reports whether it has changed.
+func (d *diskCondition) onReport(from paxos.NodeID, flags frame.Flags) (changed bool) {
+	if lacks := flags&frame.LacksSpace != 0; lacks == d.lacking.Has(from) {
+		return false
 	}
-	// Send the requested state machine data, such as the ages of leases, only while this node has a
-	// leader. The data depends on the length of each outage, which is unknown until the outage
-	// ends.
-	if m, ok := l.cfg.Codec.(base.NoteSharer); ok && flags&frame.WantsNote != 0 &&
-		l.turn.Now-l.servedAt <= l.minOutage() {
-		if b := m.Note(l.unserved); b != nil {
-			l.peers.Send(from, wire.Bulk, frame.AppendNote(l.peers.Buffer(), l.peers.Tag(), b))
-		}
-	}
-}
-
-// onNote passes data from a peer's state machine, such as the ages of leases, to this node's. A
-// node that is still catching up keeps asking for newer data.
-func (l *loop) onNote(from paxos.NodeID, note []byte) {
-	if m, ok := l.cfg.Codec.(base.NoteSharer); ok {
-		m.OnNote(note)
-		l.hasNote = !l.reporter.Status().Behind
-	} else {
-		l.copies.Results.OnNote(from, note)
-	}
-}
-
-// minOutage returns how long the leader must be silent before that counts as an outage. Every
-// outage extends all leases, so normal delays must not count. The result therefore exceeds a few
-// heartbeat intervals, and also the longest sleep of an idle event loop.
-func (l *loop) minOutage() paxos.Time {
-	return max(4*paxos.Time(l.cfg.Beat), base.StatusPeriod*3/2)
-}
-
-// noteService accumulates the time during which this node knew of no working leader. This includes
-// the time until the leader's failure was detected, and any time for which this process was frozen.
-func (l *loop) noteService() {
-	at := l.turn.Now
-	switch leader := l.replica.LiveLeader(); leader {
-	case paxos.NoNode:
-		return
-	case l.cfg.Node:
-	default:
-		at = l.peers.Info(leader).HeardAt
-	}
-	if gap := at - l.servedAt; gap > l.minOutage() {
-		l.unserved += gap
-		l.hasNote, l.statusAt = false, 0 // ask the peers again: they may have had no outage
-	}
-	l.servedAt = max(l.servedAt, at)
+	d.lacking ^= paxos.NodeSet(0).With(from)
+	return true
 }
 
 // checkSpace makes this node refuse writes if no quorum can be formed without a voter that lacks
 // disk space. Voters that are down do not count toward that quorum; otherwise writes would use up
 // the reserved space of the remaining voters.
-func (l *loop) checkSpace(all []wire.PeerStatus) {
+func (d *diskCondition) checkSpace(all []wire.PeerStatus) {
 	var lacking paxos.NodeSet
-	able, reconnect := 0, paxos.Time(l.cfg.Stretch(2*time.Second))
-	for _, m := range l.peers.Members(all) {
+	able, reconnect := 0, paxos.Time(d.cfg.Stretch(2*time.Second))
+	for _, m := range d.peers.Members(all) {
 		// A brief reconnection must not cause writes to be refused, so a peer counts as down only
 		// after some time.
-		seenAt := l.peers.Info(m.Node).SeenAt
+		seenAt := d.peers.Info(m.Node).SeenAt
 		switch {
-		case m.Life == 0 || !m.Up && (seenAt == 0 || l.turn.Now-seenAt > reconnect):
-		case l.lacking.Has(m.Node) || m.Node == l.cfg.Node && l.storage.Space.Lacks():
+		case m.Life == 0 || !m.Up && (seenAt == 0 || d.turn.Now-seenAt > reconnect):
+		case d.lacking.Has(m.Node) || m.Node == d.cfg.Node && d.space.Lacks():
 			lacking = lacking.With(m.Node)
 		default:
 			able++
 		}
 	}
-	era := l.replica.Era()
-	l.storage.Space.NoteCluster(lacking, lacking != 0 && able < era.Members.Accept())
+	era := d.replica.Era()
+	d.space.NoteCluster(lacking, lacking != 0 && able < era.Members.Accept())
 }

@@ -30,7 +30,7 @@
 //	storage    the journal, snapshot scheduling, free space, catch-up of peers, repair, replay
 //	apply      the queue in front of the state machine
 //	snapshot   snapshot files and their transfer
-//	base       configuration, errors, jobs, and the interfaces Machine and Env
+//	base       configuration, the loop's context, errors, jobs, and the interfaces Machine and Env
 //	frame      the messages between nodes
 //	member     computing the configuration after a membership change; membership plans
 //	recording  a replica that records its inputs
@@ -60,6 +60,10 @@
 //	clients ─────┼─> inbox ─> turn ──┼─ answers ──> clients
 //	timer ───────┤                   └─ jobs ─────> log, snapshots, state machine, flight recorder
 //	             └──────────────────────────────────┘ (a finished job is an input)
+//
+// The loop passes each input to a component. Components share only a [base.Context]: the
+// configuration, the turn, the replica and the counters. Every other dependency is passed to them
+// in newLoop (lifecycle.go), so a test can build one without a loop.
 //
 // Anything that may block runs as a [base.Job], including all disk I/O and all calls of the state
 // machine. The loop does not touch a job's data until the job is done, so they share no lock. Even
@@ -96,9 +100,10 @@
 //	writing snapshots and truncating the log           ../storage/snapshots.go  work
 //	reserving space for the next snapshot              ../storage/space.go      judge
 //	refusing writes when too few voters have space     condition.go             checkSpace
+//	measuring the time without a leader                outages.go               noteLeader
 //	reading old entries from the log for a peer        ../storage/supply.go     work
 //	flow control for those entries                     ../storage/stream.go     onFetch
-//	buffering those entries at the receiver            backlog.go               feedBacklog
+//	buffering those entries at the receiver            backlog.go               feed
 //	scanning files for damage                          ../storage/scrub.go      step
 //	rewriting damaged files from memory                ../storage/repair.go     work
 //	recovering lost data from peers at startup         salvage.go               beginSalvage

@@ -7,9 +7,12 @@ import (
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/apply"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 	"github.com/synodlab/synod/native/internal/rsm/member"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -31,15 +34,27 @@ const removalsFile = "REMOVALS"
 // record the removal itself.
 const followerDelay = 4 * base.StatusPeriod
 
-// removals is the event loop's state about removed disks.
+// removals tracks the removed disks, gets their removals recorded, and withholds data from them.
 type removals struct {
+	cfg     *base.Config
+	turn    *base.Turn
+	replica *recording.Replica
+	machine *apply.Queue
+	storage *storage.Storage
+	peers   *peer.Peers
+	roster  *peer.Roster
+	level   *peer.FeatureLevel
+
+	// record proposes a removal on another goroutine, and then has the loop call endRecording.
+	record   func(member.Removal)
+	onChange func() // is called when the set of excluded disks has changed
+
 	keptRemovals
 	memo    string // the replicated string from which listed and plans were parsed
 	listed  []member.Removal
 	plans   member.Plans
 	members paxos.Members // of the newest configuration
 
-	record    func(member.Removal) // proposes the removal on another goroutine
 	recording bool
 	recordAt  paxos.Time // a follower does not call record before this time
 	retryAt   paxos.Time
@@ -56,97 +71,101 @@ type keptRemovals struct {
 	Sum   uint32     `json:"sum"` // checksum of the other fields
 }
 
-func (l *loop) recallRemovals() {
-	b, err := l.storage.Log.ReadFile(removalsFile)
+// selfRemoved reports whether this node has been removed. Any goroutine may call it.
+func (k *removals) selfRemoved() bool { return k.out.Load() }
+
+// endRecording notes that an attempt to record a removal has ended, whether or not it succeeded.
+func (k *removals) endRecording() { k.recording = false }
+
+// load reads removalsFile at startup. It ignores a damaged file.
+func (k *removals) load() {
+	b, err := k.storage.Log.ReadFile(removalsFile)
 	if err != nil {
 		return
 	}
-	l.storage.SideFiles.Found(removalsFile, b)
-	var k keptRemovals
-	err = json.Unmarshal(b, &k)
-	sum := k.Sum
-	if k.Sum = 0; err == nil && k.Version == 1 && sum == storage.SumOf(k) {
-		l.removals.keptRemovals = k
+	k.storage.SideFiles.Found(removalsFile, b)
+	var kept keptRemovals
+	err = json.Unmarshal(b, &kept)
+	sum := kept.Sum
+	if kept.Sum = 0; err == nil && kept.Version == 1 && sum == storage.SumOf(kept) {
+		k.keptRemovals = kept
 	}
 }
 
-func (l *loop) keepRemovals() {
+func (k *removals) save() {
 	var b []byte
-	if k := l.removals.keptRemovals; len(k.Pending) > 0 || k.OutAt != 0 {
-		k.Version = 1
-		k.Sum = storage.SumOf(k)
-		b, _ = json.Marshal(k) // numbers and strings can always be encoded
+	if kept := k.keptRemovals; len(kept.Pending) > 0 || kept.OutAt != 0 {
+		kept.Version = 1
+		kept.Sum = storage.SumOf(kept)
+		b, _ = json.Marshal(kept) // numbers and strings can always be encoded
 	}
-	l.storage.SideFiles.Keep(removalsFile, b)
+	k.storage.SideFiles.Keep(removalsFile, b)
 }
 
 // noteMembers handles a new configuration, and remembers the voters that it removed.
-func (l *loop) noteMembers(next paxos.Members) {
-	k := &l.removals
+func (k *removals) noteMembers(next paxos.Members, caughtUp bool) {
 	gone := k.members.Voters() &^ k.members.Witnesses() &^ next.Voters()
 	// Ignore removals seen during catch-up. They are old, and may have been made by an earlier
 	// version that did not exclude disks.
-	for id := gone.Next(0); id != paxos.NoNode && l.readiness.CaughtUp(); id = gone.Next(id + 1) {
-		address := cmp.Or(l.peers.Info(id).Address, l.cfg.Peers[id])
-		l.addPendingRemoval(member.NewRemoval(id, k.members.Disk(id), address), followerDelay)
+	for id := gone.Next(0); id != paxos.NoNode && caughtUp; id = gone.Next(id + 1) {
+		address := cmp.Or(k.peers.Info(id).Address, k.cfg.Peers[id])
+		k.addPending(member.NewRemoval(id, k.members.Disk(id), address), followerDelay)
 	}
 	k.members = next
-	l.updateExclusion()
+	k.updateExclusion()
 }
 
-func (l *loop) addPendingRemoval(r member.Removal, delay paxos.Time) {
-	if k := &l.removals; !r.In(k.Pending) && !r.In(k.listed) {
-		k.Pending, k.recordAt = append(k.Pending, r), l.turn.Now+delay
-		if l.replica.Role() == paxos.Leader {
+func (k *removals) addPending(r member.Removal, delay paxos.Time) {
+	if !r.In(k.Pending) && !r.In(k.listed) {
+		k.Pending, k.recordAt = append(k.Pending, r), k.turn.Now+delay
+		if k.replica.Role() == paxos.Leader {
 			k.recordAt = 0
 		}
-		l.keepRemovals()
+		k.save()
 	}
 }
 
 // followMemo parses the pending membership changes and the removed disks from the replicated state
 // (Summary.Memo), if that has changed.
-func (l *loop) followMemo() {
-	if k, memo := &l.removals, l.machine.Summary.Memo; memo != k.memo {
+func (k *removals) followMemo() {
+	if memo := k.machine.Summary.Memo; memo != k.memo {
 		k.memo, k.listed, k.plans = memo, member.ParseRemovals(memo), member.ParsePlans(memo)
-		l.roster.NotePlans(&k.plans)
-		l.updateExclusion()
+		k.roster.NotePlans(&k.plans)
+		k.updateExclusion()
 	}
 }
 
 // updateExclusion works out which peers have been removed from the cluster and must get no more
 // data. It also checks whether this node has been removed.
-func (l *loop) updateExclusion() {
-	k := &l.removals
+func (k *removals) updateExclusion() {
 	excluded := func(id paxos.NodeID, disk paxos.DiskID) bool {
 		return k.members.Disk(id) != disk &&
 			slices.ContainsFunc(k.listed, func(r member.Removal) bool { return r.Is(id, disk) })
 	}
 	var set paxos.NodeSet
 	for id := range paxos.NodeID(paxos.MaxNodes) {
-		if excluded(id, l.peers.Info(id).Disk) {
+		if excluded(id, k.peers.Info(id).Disk) {
 			set = set.With(id)
 		}
 	}
-	out := excluded(l.cfg.Node, l.peers.DiskOf(l.cfg.Node)) || l.machine.Applied < k.OutAt
-	if was := k.out.Swap(out); out != was || set != l.peers.Excluded() {
-		l.peers.SetExcluded(set, out)
-		l.statusAt = 0
+	out := excluded(k.cfg.Node, k.peers.DiskOf(k.cfg.Node)) || k.machine.Applied < k.OutAt
+	if was := k.out.Swap(out); out != was || set != k.peers.Excluded() {
+		k.peers.SetExcluded(set, out)
+		k.onChange()
 		if out && !was {
-			l.cfg.Logger.Warn(base.ErrRemoved.Error())
+			k.cfg.Logger.Warn(base.ErrRemoved.Error())
 		}
 	}
 }
 
-// tendRemovals drops the pending removals that have been recorded or are obsolete, and starts
+// work drops the pending removals that have been recorded or are obsolete, and starts
 // recording the next one in the log.
-func (l *loop) tendRemovals() {
-	l.followMemo()
-	k := &l.removals
-	if k.OutAt != 0 && l.machine.Applied >= k.OutAt {
+func (k *removals) work() {
+	k.followMemo()
+	if k.OutAt != 0 && k.machine.Applied >= k.OutAt {
 		k.OutAt = 0
-		l.keepRemovals()
-		l.updateExclusion()
+		k.save()
+		k.updateExclusion()
 	}
 	if len(k.Pending) == 0 {
 		return
@@ -154,18 +173,18 @@ func (l *loop) tendRemovals() {
 	before := len(k.Pending)
 	k.Pending = slices.DeleteFunc(k.Pending, func(r member.Removal) bool {
 		return r.In(k.listed) || k.members.Voters().Has(r.Node) ||
-			k.plans.Admits(r.Node) && l.turn.Now >= k.recordAt+followerDelay
+			k.plans.Admits(r.Node) && k.turn.Now >= k.recordAt+followerDelay
 	})
 	if len(k.Pending) != before {
-		l.keepRemovals()
+		k.save()
 	}
 	// Do not exclude a disk until the configuration without it has taken effect.
-	if len(k.Pending) == 0 || k.recording || l.turn.Now < k.retryAt ||
-		l.turn.Now < k.recordAt && l.replica.Role() != paxos.Leader ||
-		l.machine.Applied+1 < l.replica.Era().From {
+	if len(k.Pending) == 0 || k.recording || k.turn.Now < k.retryAt ||
+		k.turn.Now < k.recordAt && k.replica.Role() != paxos.Leader ||
+		k.machine.Applied+1 < k.replica.Era().From {
 		return
 	}
-	if k.retryAt = l.turn.Now + base.StatusPeriod/2; l.mayExclude(k.Pending[0].Node) {
+	if k.retryAt = k.turn.Now + base.StatusPeriod/2; k.mayExclude(k.Pending[0].Node) {
 		k.recording = true
 		k.record(k.Pending[0])
 	}
@@ -173,40 +192,40 @@ func (l *loop) tendRemovals() {
 
 // mayExclude reports whether a node's removal is still waiting to be recorded in the replicated
 // state, and nothing prevents recording it now.
-func (l *loop) mayExclude(id paxos.NodeID) bool {
-	k := &l.removals
+func (k *removals) mayExclude(id paxos.NodeID) bool {
 	return slices.ContainsFunc(k.Pending, func(r member.Removal) bool { return r.Node == id }) &&
-		!k.out.Load() && l.level.Obstacle(l.cfg.Codec.Format().RemovalLevel) == nil
+		!k.out.Load() && k.level.Obstacle(k.cfg.Codec.Format().RemovalLevel) == nil
 }
 
-// tellExcluded notifies the excluded nodes that they have been removed.
-func (l *loop) tellExcluded() {
-	all := l.peers.Excluded() & l.peers.Current()
+// notifyExcluded notifies the excluded nodes that they have been removed.
+func (k *removals) notifyExcluded() {
+	all := k.peers.Excluded() & k.peers.Current()
 	for id := all.Next(0); id != paxos.NoNode; id = all.Next(id + 1) {
-		l.peers.Send(id, wire.Urgent, frame.AppendRemoved(l.peers.Buffer(), l.peers.Tag(),
-			l.machine.Applied, l.peers.Info(id).Disk))
+		k.peers.Send(id, wire.Urgent, frame.AppendRemoved(k.peers.Buffer(), k.peers.Tag(),
+			k.machine.Applied, k.peers.Info(id).Disk))
 	}
 }
 
 // onRemoved handles a peer's report that a disk is excluded after the given slot.
-func (l *loop) onRemoved(slot paxos.Slot, disk paxos.DiskID) {
-	if k := &l.removals; disk == l.peers.DiskOf(l.cfg.Node) && slot > l.machine.Applied && !k.out.Load() {
+func (k *removals) onRemoved(slot paxos.Slot, disk paxos.DiskID) {
+	if disk == k.peers.DiskOf(k.cfg.Node) && slot > k.machine.Applied && !k.out.Load() {
 		k.OutAt = slot
-		l.keepRemovals()
-		l.updateExclusion()
+		k.save()
+		k.updateExclusion()
 	}
 }
 
 // permitted returns the leading entries that a peer may see, of the chosen entries from slot first
 // on. It withholds entries from a peer that has been or may have been removed from the cluster.
-func (l *loop) permitted(to paxos.NodeID, first paxos.Slot, entries []paxos.Entry) []paxos.Entry {
-	if l.followMemo(); l.peers.Excluded().Has(to) {
+func (k *removals) permitted(to paxos.NodeID, first paxos.Slot,
+	entries []paxos.Entry) []paxos.Entry {
+	if k.followMemo(); k.peers.Excluded().Has(to) {
 		return nil
 	}
 	// An entry that has not been executed yet may exclude the recipient from the cluster. Send a
 	// learner nothing after the first entry that could do so.
-	last := l.machine.FirstHeld()
-	if last >= first+paxos.Slot(len(entries)) || l.removals.members.Voters().Has(to) {
+	last := k.machine.FirstHeld()
+	if last >= first+paxos.Slot(len(entries)) || k.members.Voters().Has(to) {
 		return entries
 	}
 	return entries[:max(last+1, first)-first]

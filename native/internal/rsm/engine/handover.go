@@ -54,7 +54,7 @@ func (l *loop) onAppointed(id paxos.NodeID) {
 func (l *loop) placementView(all []wire.PeerStatus) placement.View {
 	r, space, s := l.replica, l.storage.Space, l.reporter.Status()
 	v := placement.View{Now: l.turn.Now, Leader: l.replica.LiveLeader(), Chosen: r.Prefix(),
-		Applied: l.machine.Applied, Lacking: l.lacking, Stuck: s.Stuck,
+		Applied: l.machine.Applied, Lacking: l.condition.lacking, Stuck: s.Stuck,
 		LacksSpace: space.Lacks() && !space.Refuses(), DiskFails: space.ShouldNotLead(),
 		Changing: l.changes.Busy() || r.Era().From > r.Prefix()+1,
 		Healthy: s.Ready && s.Votes && !s.Behind && !space.Full() && !l.copies.MayBeWrong() &&

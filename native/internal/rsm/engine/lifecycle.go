@@ -50,8 +50,7 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	}
 	l.clients.OnAwake, l.clients.MemoryBytes = n.inbox.onAwake, cfg.MemoryBytes
 	n.loop = l
-	l.removals.record = func(r member.Removal) { cfg.Env.Go(func() { n.recordRemoval(r) }) }
-	l.recallRemovals()
+	l.removals.load()
 	if err = l.restart(); err == nil {
 		l.network, err = cfg.Env.NewNetwork(n.networkConfig())
 	}
@@ -109,6 +108,15 @@ func newLoop(n *Node, m base.Machine) (l *loop, err error) {
 
 	l.supplier = l.storage.NewSupplier(l.sendBulk, l.onSupplied)
 	l.fetcher = snapshot.NewFetcher(l.storage.Files, l.turn, l.sendBulk, l.install)
+
+	l.backlog = &backlog{replica: c.Replica, machine: l.machine, peers: l.peers, arena: l.arena,
+		drain: l.drain, overdrawn: l.overdrawn}
+	l.removals = &removals{cfg: cfg, turn: c.Turn, replica: c.Replica, machine: l.machine,
+		storage: l.storage, peers: l.peers, roster: l.roster, level: l.level,
+		record:   func(r member.Removal) { cfg.Env.Go(func() { n.recordRemoval(r) }) },
+		onChange: func() { l.statusAt = 0 }}
+	l.condition = newDiskCondition(c, l.peers, l.storage.Space)
+	l.outages = newOutages(c, l.peers)
 
 	l.pairs = peer.NewPairs(c, l.peers, l.storage.Repair.Active.Load)
 	l.reads = request.NewReads(c, l.peers, l.pairs, &l.clients, l.machine)

@@ -50,6 +50,11 @@ type loop struct {
 	pairs     *peer.Pairs
 	placement *placement.Policy
 
+	backlog   *backlog
+	removals  *removals
+	condition *diskCondition
+	outages   *outages
+
 	clients   request.Clients
 	proposals *request.Proposals
 	reads     *request.Reads
@@ -73,9 +78,6 @@ type loop struct {
 	era       paxos.Era    // the newest configuration number seen
 	spare     *batch       // an empty batch for the inbox to fill next
 	arena     []paxos.Entry
-	backlog   backlog
-	removals  removals
-	condition
 
 	ending
 }
@@ -128,7 +130,7 @@ func (l *loop) advance(b *batch) error {
 		l.roster.Meet(&b.hellos[i])
 		l.copies.Results.Meet(paxos.NodeID(b.hellos[i].Node), b.hellos[i].Incarnation)
 		l.placement.OnHello(now, paxos.NodeID(b.hellos[i].Node), b.hellos[i].Incarnation)
-		l.updateExclusion()
+		l.removals.updateExclusion()
 		l.statusAt = now // share the node's address with the other peers at once
 		if l.salvage != nil {
 			continue // the replica is not open, but the cluster is already bootstrapped
@@ -136,10 +138,14 @@ func (l *loop) advance(b *batch) error {
 		if err := l.begin(l.founding.OnHello(&b.hellos[i])); err != nil {
 			return err
 		}
-		l.fetchAtOnce(paxos.NodeID(b.hellos[i].Node))
+		if l.founding.Announced() {
+			if m, ok := l.backlog.firstFetch(paxos.NodeID(b.hellos[i].Node)); ok {
+				l.send(&m)
+			}
+		}
 	}
 	if l.replica.IsOpen() {
-		l.tendRemovals()
+		l.removals.work()
 	}
 	if l.salvage != nil {
 		l.advanceSalvage(b)
@@ -181,7 +187,7 @@ func (l *loop) workReplica(now paxos.Time) {
 		l.events.Durable(durable)
 	}
 	l.pairs.Share()
-	l.feedBacklog(now)
+	l.backlog.feed(now)
 	if now >= l.wakeAt {
 		l.replica.Tick(now)
 	}
@@ -220,9 +226,13 @@ func (l *loop) startJobs() {
 		if r.Durable() > 0 {
 			l.fetcher.Work(r.Prefix())
 		}
-		l.noteService()
-		l.machine.Tend(base.View{Now: l.turn.Now, Leader: r.LiveLeader(), Ballot: r.Ballot(),
-			Leads: r.Role() == paxos.Leader, Idle: l.proposals.TendedIdle(), Unserved: l.unserved})
+		leader := r.LiveLeader()
+		if l.outages.noteLeader(leader) {
+			l.statusAt = 0
+		}
+		l.machine.Tend(base.View{Now: l.turn.Now, Leader: leader, Ballot: r.Ballot(),
+			Leads: r.Role() == paxos.Leader, Idle: l.proposals.TendedIdle(),
+			Unserved: l.outages.unserved})
 	}
 }
 
@@ -317,7 +327,7 @@ func (l *loop) send(m *paxos.Message) {
 // sendChosen sends a message with chosen entries. If the recipient may not see all of them, the
 // replica builds a shorter message.
 func (l *loop) sendChosen(m *paxos.Message) {
-	if len(l.permitted(m.To, m.Span.Lo, m.Entries)) == len(m.Entries) {
+	if len(l.removals.permitted(m.To, m.Span.Lo, m.Entries)) == len(m.Entries) {
 		l.send(m)
 	} else {
 		l.onSupplied(&paxos.Supply{To: m.To, Life: m.Echo, Span: m.Span}, m.Entries)
@@ -365,7 +375,7 @@ func (l *loop) onAdopted(slot paxos.Slot, state *base.Summary) {
 // onSupplied sends a lagging peer the chosen entries that it requested, as far as it may see them.
 func (l *loop) onSupplied(s *paxos.Supply, entries []paxos.Entry) {
 	var m paxos.Message
-	if !l.stopping && l.replica.Supplied(s, l.permitted(s.To, s.Span.Lo, entries), &m) {
+	if !l.stopping && l.replica.Supplied(s, l.removals.permitted(s.To, s.Span.Lo, entries), &m) {
 		l.send(&m)
 	}
 }
@@ -386,7 +396,7 @@ func (l *loop) install(s *snapshot.State) error {
 		return nil
 	}
 	l.machine.Adopt(s)
-	l.hasNote = false
+	l.outages.expireNote()
 	l.cfg.Logger.Info("a snapshot was installed", "slot", s.Slot())
 	l.events.Note("installs a snapshot")
 	l.drain()
@@ -413,9 +423,10 @@ func (l *loop) start() {
 	l.founding.Begin(l.storage.Genesis)
 	l.replica.Start(l.turn.Now)
 	l.proposals.NewClient()
-	l.wakeAt, l.servedAt = l.turn.Now, l.turn.Now
+	l.wakeAt = l.turn.Now
+	l.outages.start()
 	l.checkConfiguration()
-	l.followMemo()
+	l.removals.followMemo()
 }
 
 // checkConfiguration passes a new configuration to the components, and logs any change in whether
@@ -425,7 +436,7 @@ func (l *loop) checkConfiguration() {
 		l.era, l.statusAt = era.Era, 0 // update the status at once
 		l.roster.Configure(era.Members)
 		l.reporter.Configure(&era)
-		l.noteMembers(era.Members)
+		l.removals.noteMembers(era.Members, l.readiness.CaughtUp())
 		l.events.Configured(&era)
 		if l.founding.Announced() {
 			l.cfg.Logger.Info("configuration", "era", era.Era, "from slot", era.From, "voters",
@@ -456,9 +467,9 @@ func (l *loop) report() {
 	l.addresses.UpdateRoster()
 	l.copies.Tell(all, l.storage.Summarizer.Recorded)
 	if l.replica.IsOpen() {
-		l.shareCondition(all)
+		l.condition.share(all, l.outages.flags())
 		l.placeLeader(all)
-		l.tellExcluded()
+		l.removals.notifyExcluded()
 		l.fillForRepair()
 		l.peers.UpdateWitness(l.machine.Summary.Memo, l.storage.Genesis, l.receiveFromWitness)
 	}

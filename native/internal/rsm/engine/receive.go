@@ -53,7 +53,7 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 	}
 	switch f.Kind {
 	case frame.Removed:
-		l.onRemoved(f.Index, paxos.DiskID(f.Body))
+		l.removals.onRemoved(f.Index, paxos.DiskID(f.Body))
 	case frame.Name:
 		l.peers.NoteName(p.from, f)
 	case frame.Forward, frame.TimedForward:
@@ -90,11 +90,19 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 	case frame.Candidacy:
 		l.placement.OnFitness(now, p.from, f.Fitness)
 	case frame.Note:
-		l.onNote(p.from, f.Body)
+		// A machine without notes of its own uses this frame to compare the results of commands.
+		if l.outages.sharesNotes() {
+			l.outages.onNote(f.Body, l.reporter.Status().Behind)
+		} else {
+			l.copies.Results.OnNote(p.from, f.Body)
+		}
 	case frame.Fill:
 		l.fill(f.Index)
 	case frame.Condition:
-		l.onCondition(p.from, f.Flags)
+		if l.condition.onReport(p.from, f.Flags) {
+			l.statusAt = 0
+		}
+		l.outages.onReport(p.from, f.Flags)
 	case frame.AboutAbsent:
 		l.peers.NoteAboutAbsent(f)
 	}
@@ -117,8 +125,8 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 	}
 	if m.Kind == paxos.Chosen && len(m.Entries) > 0 {
 		l.events.Message(trace.Deliver, f.Number, &m)
-		l.hold(&m, f.Body)
-		l.feedBacklog(now)
+		l.backlog.hold(&m, f.Body)
+		l.backlog.feed(now)
 		return
 	}
 	if len(m.Entries) > 0 && l.overdrawn() {
@@ -140,3 +148,7 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 		l.replica.Receive(now, &m)
 	}
 }
+
+// overdrawn reports whether the log writer or the state machine is so far behind that this node
+// must not take more entries.
+func (l *loop) overdrawn() bool { return l.storage.Journal.Overdrawn() || l.machine.Overdrawn() }

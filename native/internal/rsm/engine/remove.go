@@ -36,7 +36,7 @@ func (n *Node) remove(ctx context.Context, c member.Change) (paxos.Governed, err
 	if learns {
 		m := &s.Members[i]
 		r := member.NewRemoval(m.Node, paxos.DiskID(m.Disk), m.PeerAddress)
-		n.inbox.call(func() { n.loop.addPendingRemoval(r, 0) })
+		n.inbox.call(func() { n.loop.removals.addPending(r, 0) })
 	}
 	n.awaitExclusion(ctx, c.Node, governed.Era)
 	return governed, nil
@@ -78,7 +78,7 @@ func (n *Node) awaitExclusion(ctx context.Context, id paxos.NodeID, era paxos.Er
 	errPending := errors.New("pending")
 	check := func(c *request.Call) {
 		// If this node is excluded itself, it will never learn more.
-		if l := n.loop; !l.peers.Removed() && (l.era < era || l.mayExclude(id)) {
+		if l := n.loop; !l.peers.Removed() && (l.era < era || l.removals.mayExclude(id)) {
 			c.Answer(nil, errPending)
 			return
 		}
@@ -94,7 +94,7 @@ func (n *Node) recordRemoval(r member.Removal) {
 	ctx, cancel := n.cfg.Env.WithTimeout(n.stopped, n.cfg.LeaderWait())
 	defer cancel()
 	// If any step below fails, the event loop calls recordRemoval again later.
-	defer n.inbox.call(func() { n.loop.removals.recording = false })
+	defer n.inbox.call(n.loop.removals.endRecording)
 	if n.UseLevel(ctx, n.cfg.Codec.Format().RemovalLevel) != nil || n.Read(ctx, nil) != nil {
 		return
 	}
@@ -105,7 +105,7 @@ func (n *Node) recordRemoval(r member.Removal) {
 	}
 }
 
-// add makes a node a voter. If the node was removed and the change is refused, it is excluded again.
+// add makes a node a voter. If the change is refused, a removed node is excluded again.
 func (n *Node) add(ctx context.Context, c member.Change) (paxos.Governed, error) {
 	lifted, err := n.liftRemoval(ctx, c.Node)
 	if err != nil {
@@ -116,9 +116,9 @@ func (n *Node) add(ctx context.Context, c member.Change) (paxos.Governed, error)
 	refused, ok := errors.AsType[*request.ChangeError](err)
 	if ok && !refused.Lags() && len(lifted) > 0 {
 		n.inbox.call(func() {
-			n.loop.followMemo() // a removal that still seems to be listed would be dropped
+			n.loop.removals.followMemo() // a removal that still seems to be listed would be dropped
 			for _, r := range lifted {
-				n.loop.addPendingRemoval(r, 0)
+				n.loop.removals.addPending(r, 0)
 			}
 		})
 		n.awaitExclusion(ctx, c.Node, 0)

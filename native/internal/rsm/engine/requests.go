@@ -130,7 +130,7 @@ func (n *Node) Obstacle() error {
 	switch {
 	case n.loop.copies.Astray():
 		return base.ErrAstray
-	case n.loop.removals.out.Load():
+	case n.loop.removals.selfRemoved():
 		return base.ErrRemoved
 	case !base.Closed(n.loop.readiness.Reached()):
 		return base.ErrNotReady

@@ -1,0 +1,88 @@
+package engine
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+func (f *fixture) backlog() *backlog {
+	return &backlog{replica: f.Replica, machine: f.queue, peers: f.peers,
+		arena: make([]paxos.Entry, 16), drain: f.drain, overdrawn: func() bool { return false }}
+}
+
+func holdSlots(b *backlog, lo, hi paxos.Slot) {
+	m := chosen(lo, hi)
+	b.hold(m, paxos.AppendMessage(nil, m))
+}
+
+func TestBacklogDropsDuplicatesAndMessagesAfterAGap(t *testing.T) {
+	f := newFixture(t)
+	b := f.backlog()
+	holdSlots(b, 1, 4)
+	holdSlots(b, 1, 4)
+	holdSlots(b, 5, 9)
+	require.Len(t, b.messages, 1)
+	holdSlots(b, 3, 6) // overlaps, but brings new slots
+	b.feed(f.Turn.Now)
+	require.EqualValues(t, 5, f.Replica.Prefix())
+	require.Zero(t, b.bytes)
+}
+
+func TestBacklogDropsMessagesWhenFull(t *testing.T) {
+	b := newFixture(t).backlog()
+	b.bytes = 2*base.MaxInFlight + 1
+	holdSlots(b, 1, 4)
+	require.Empty(t, b.messages)
+}
+
+func TestBacklogWaitsWhileTheNodeIsOverdrawn(t *testing.T) {
+	f := newFixture(t)
+	b, overdrawn := f.backlog(), true
+	b.overdrawn = func() bool { return overdrawn }
+	holdSlots(b, 1, 4)
+	b.feed(f.Turn.Now)
+	require.Zero(t, f.Replica.Prefix())
+	overdrawn = false
+	b.feed(f.Turn.Now)
+	require.EqualValues(t, 3, f.Replica.Prefix())
+}
+
+func TestBacklogRetriesOnlyAfterProgressOrADuplicate(t *testing.T) {
+	f := newFixture(t)
+	b, offers := f.backlog(), 0
+	b.drain = func() { offers++ } // the replica's window fills up
+	for lo := paxos.Slot(1); lo <= 96; lo += 16 {
+		holdSlots(b, lo, lo+16)
+	}
+	b.feed(f.Turn.Now)
+	require.NotEmpty(t, b.messages)
+
+	offers = 0
+	b.feed(f.Turn.Now)
+	require.Zero(t, offers)
+	holdSlots(b, 1, 2)
+	b.feed(f.Turn.Now)
+	require.Equal(t, 1, offers)
+
+	f.drain()
+	f.Replica.Persisted(f.Replica.Written())
+	f.drain()
+	b.feed(f.Turn.Now)
+	require.EqualValues(t, 96, f.Replica.Prefix())
+}
+
+func TestBacklogAsksOnlyTheFirstPeerThatCanStream(t *testing.T) {
+	f := newFixture(t)
+	b := f.backlog()
+	f.connect(2, diskOf(2), 0)
+	_, ok := b.firstFetch(2)
+	require.False(t, ok)
+	m, ok := b.firstFetch(3)
+	require.True(t, ok && m.Kind == paxos.Fetch && m.To == 3)
+	_, ok = b.firstFetch(4)
+	require.False(t, ok)
+}

@@ -1,0 +1,146 @@
+package engine
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/member"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
+)
+
+// removals returns the component as it is after a start, and the removals that it has proposed.
+func (f *fixture) removals() (*removals, *[]member.Removal) {
+	roster := peer.NewRoster(f.Config, f.storage.Log.ID(), 1)
+	var proposed []member.Removal
+	k := &removals{cfg: f.Config, turn: f.Turn, replica: f.Replica, machine: f.queue,
+		storage: f.storage, peers: f.peers, roster: roster, onChange: func() {},
+		level:  peer.NewFeatureLevel(f.Context, f.peers, roster),
+		record: func(r member.Removal) { proposed = append(proposed, r) }}
+	k.load()
+	return k, &proposed
+}
+
+func (f *fixture) members(t *testing.T, voters ...paxos.NodeID) paxos.Members {
+	m, err := f.genesis(voters...).Members()
+	require.NoError(t, err)
+	return m
+}
+
+// listRemoval puts the removal of a node's disk into the replicated state.
+func (f *fixture) listRemoval(id paxos.NodeID) {
+	f.queue.Summary.Memo = string(new(member.Plans).Memo([]member.Removal{removalOf(id)}))
+}
+
+func removalOf(id paxos.NodeID) member.Removal { return member.NewRemoval(id, diskOf(id), "") }
+
+func TestFollowerProposesARemovalUntilItIsRecorded(t *testing.T) {
+	f := newFixture(t)
+	k, proposed := f.removals()
+	k.noteMembers(f.members(t, 1, 2, 3), true)
+	k.noteMembers(f.members(t, 1, 2), true)
+	k.work()
+	require.Empty(t, *proposed, "the leader goes first")
+	for range 2 {
+		f.Turn.Now += followerDelay
+		k.work()
+		require.Equal(t, []member.Removal{removalOf(3)}, *proposed, "one attempt at a time")
+	}
+	k.endRecording()
+	k.work()
+	require.Len(t, *proposed, 2)
+	f.listRemoval(3)
+	k.work()
+	require.Empty(t, k.Pending)
+}
+
+func TestRemovalWaitsForTheFeatureLevel(t *testing.T) {
+	f := newFixture(t)
+	k, proposed := f.removals()
+	k.addPending(removalOf(4), 0)
+	for level := range 2 {
+		f.network.peers[2].Hello.Level = uint16(level)
+		f.Turn.Now += second
+		k.work()
+		require.Len(t, *proposed, level)
+	}
+}
+
+func TestRemovalIsIgnoredDuringCatchUp(t *testing.T) {
+	f := newFixture(t)
+	k, _ := f.removals()
+	k.noteMembers(f.members(t, 1, 2, 3), false)
+	k.noteMembers(f.members(t, 1, 2), false)
+	require.Empty(t, k.Pending)
+}
+
+func TestPendingRemovalIsDroppedWhenTheNodeVotesAgain(t *testing.T) {
+	f := newFixture(t)
+	k, proposed := f.removals()
+	k.addPending(removalOf(3), 0)
+	k.noteMembers(f.members(t, 1, 2, 3), true)
+	k.work()
+	require.Empty(t, k.Pending)
+	require.Empty(t, *proposed)
+}
+
+func TestPendingRemovalSurvivesARestartUnlessDamaged(t *testing.T) {
+	f := newFixture(t)
+	k, _ := f.removals()
+	k.addPending(removalOf(4), 0)
+	f.storage.SideFiles.Work()
+	require.NoError(t, f.Turn.RunStarted())
+	k, _ = f.removals()
+	require.Equal(t, []member.Removal{removalOf(4)}, k.Pending)
+
+	b, err := f.storage.Log.ReadFile(removalsFile)
+	require.NoError(t, err)
+	b = bytes.Replace(b, []byte(`"node":4`), []byte(`"node":5`), 1)
+	require.NoError(t, f.storage.Log.WriteFile(removalsFile, b))
+	k, _ = f.removals()
+	require.Empty(t, k.Pending)
+}
+
+func TestExcludedDiskIsNotifiedAndGetsNoEntries(t *testing.T) {
+	f := newFixture(t)
+	k, _ := f.removals()
+	entries := chosen(1, 4).Entries
+	f.listRemoval(4)
+	require.Empty(t, k.permitted(4, 1, entries))
+	k.notifyExcluded()
+	require.Equal(t, frame.Removed, f.network.sent[4][0].Kind)
+	require.Empty(t, f.network.sent[3])
+
+	f.connect(4, paxos.DiskID{44}, frame.Revision)
+	k.updateExclusion()
+	require.Equal(t, entries, k.permitted(4, 1, entries), "a new disk is not excluded")
+}
+
+func TestLearnerGetsNoEntriesAfterAHeldCommand(t *testing.T) {
+	f := newFixture(t)
+	k, _ := f.removals()
+	k.noteMembers(f.members(t, 1, 2, 3), true)
+	m := chosen(1, 5)
+	m.Entries[1] = paxos.Entry{Kind: paxos.Value, Client: 1}
+	f.Replica.Receive(f.Turn.Now, m)
+	f.drain()
+	require.Len(t, k.permitted(4, 1, m.Entries), 2)
+	require.Empty(t, k.permitted(4, 4, m.Entries[3:]))
+	require.Len(t, k.permitted(3, 1, m.Entries), 4, "a voter gets everything")
+}
+
+func TestNoticeOfRemovalIsTrustedUntilItsSlotIsExecuted(t *testing.T) {
+	f := newFixture(t)
+	k, _ := f.removals()
+	k.onRemoved(7, diskOf(2))
+	require.False(t, k.selfRemoved())
+	k.onRemoved(7, diskOf(1))
+	k.work()
+	require.True(t, k.selfRemoved() && f.peers.Removed())
+	f.queue.Applied = 7
+	k.work()
+	require.False(t, k.selfRemoved() || f.peers.Removed())
+}

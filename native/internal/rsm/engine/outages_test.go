@@ -1,0 +1,51 @@
+package engine
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+)
+
+func TestOutageLastsFromTheLastHeartbeatToTheNext(t *testing.T) {
+	f := newFixture(t)
+	o := newOutages(f.Context, f.peers)
+	o.start()
+	f.Turn.Now += o.minOutage()
+	f.peers.NoteHeartbeat(2, 0)
+	require.False(t, o.noteLeader(2), "a short silence is not an outage")
+	f.Turn.Now += second
+	require.False(t, o.noteLeader(2), "the leader's failure has not been detected yet")
+	f.Turn.Now += second
+	require.False(t, o.noteLeader(paxos.NoNode))
+	require.Zero(t, o.unserved)
+	f.peers.NoteHeartbeat(3, 0)
+	require.True(t, o.noteLeader(3))
+	require.Equal(t, 2*second, o.unserved)
+}
+
+func TestNoteIsRequestedWhileBehindAndAfterAnOutage(t *testing.T) {
+	f := newFixture(t)
+	o := newOutages(f.Context, f.peers)
+	o.onNote([]byte("ages"), true)
+	require.Equal(t, frame.WantsNote, o.flags())
+	o.onNote([]byte("ages"), false)
+	require.Zero(t, o.flags())
+	f.Turn.Now += 2 * second
+	o.noteLeader(1)
+	require.Equal(t, frame.WantsNote, o.flags())
+}
+
+func TestNoteIsNotSentDuringAnOutage(t *testing.T) {
+	f := newFixture(t)
+	o := newOutages(f.Context, f.peers)
+	f.machine.note = []byte("ages")
+	f.Turn.Now += 2 * second
+	o.onReport(2, frame.WantsNote)
+	require.Empty(t, f.network.sent[2])
+	o.noteLeader(1)
+	o.onReport(2, frame.WantsNote)
+	require.Equal(t, f.machine.note, f.network.sent[2][0].Body)
+}
