@@ -63,27 +63,16 @@ func Runtime(out Sink) {
 }
 
 // Process reports the resources of this process, under the names that the Prometheus client uses.
-// It omits any that it cannot read from /proc.
+// It omits any that it cannot read.
 func Process(out Sink) {
+	portableUsage(out)
 	p, err := procfs.Self()
 	if err != nil {
 		return
 	}
 	if s, err := p.Stat(); err == nil {
-		out.plain("process_cpu_seconds_total", "User and system CPU time.", s.CPUTime())
 		out.plain("process_virtual_memory_bytes", "Virtual memory.", float64(s.VirtualMemory()))
 		out.plain("process_resident_memory_bytes", "Resident memory.", float64(s.ResidentMemory()))
-		if at, err := s.StartTime(); err == nil {
-			out.plain("process_start_time_seconds", "The start time, since the Unix epoch.", at)
-		}
-	}
-	if n, err := p.FileDescriptorsLen(); err == nil {
-		out.plain("process_open_fds", "The number of open files.", float64(n))
-	}
-	if l, err := p.Limits(); err == nil {
-		out.plain("process_max_fds", "The limit for open files.", float64(l.OpenFiles))
-		out.plain("process_virtual_memory_max_bytes", "The limit for virtual memory.",
-			float64(l.AddressSpace))
 	}
 	if n, err := p.Netstat(); err == nil {
 		for way, v := range map[string]*float64{"receive": n.InOctets, "transmit": n.OutOctets} {

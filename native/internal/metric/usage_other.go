@@ -1,0 +1,5 @@
+//go:build !linux && !darwin
+
+package metric
+
+func portableUsage(Sink) {}
