@@ -36,13 +36,14 @@ var enums = []enum{
 		names: []string{"Filled", "Angle", "Double", "Bar", "Diamond"}},
 	{name: "Deed", doc: "The actions that a user can apply to a run.", dir: scenarioDir,
 		typ: "Deed", prefix: "Deed"},
-	{name: "Progress", doc: "The results of `advance`.", dir: tabDir, typ: "progress"},
+	{name: "Progress", doc: "The results of `advance`.", dir: tabDir, typ: "runStatus",
+		prefix: "status"},
 	{name: "LayoutFlag", doc: "The options of `layout`.", dir: tabDir, typ: "layoutFlags",
 		prefix: "layout"},
 	{name: "LayoutArray", doc: "The arrays of a layout.", dir: tabDir, typ: "layoutArray",
 		prefix: "array"},
-	{name: "LayoutFigure", doc: "The sizes of a layout.", dir: tabDir, typ: "layoutFigure",
-		prefix: "figure"},
+	{name: "LayoutFigure", doc: "The sizes of a layout.", dir: tabDir, typ: "layoutDimension",
+		prefix: "dimension"},
 }
 
 // sharedConstant describes a shared constant. It is called goName in the Go package dir, and name
@@ -57,9 +58,9 @@ var constants = []sharedConstant{
 	{"ABSENT", traceDir, "Absent"},
 	{"HISTORY_BIT", traceDir, "historyBit"},
 	{"NO_ROW", diagramDir, "NoRow"},
-	{"WHOLE", diagramDir, "whole"},
+	{"WHOLE", diagramDir, "reachFull"},
 	{"LOOP_DEPTH", diagramDir, "loopDepth"},
-	{"WORDS_SHIFT", tabDir, "wordsShift"},
+	{"WORDS_SHIFT", tabDir, "vocabularyShift"},
 	{"MAX_INPUT", tabDir, "maxInput"},
 }
 

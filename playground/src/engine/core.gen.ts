@@ -240,9 +240,9 @@ export enum LayoutArray {
   /** the end offset of each label */
   LabelEnds = 8,
   /** 1 for each record that is not drawn; empty if all are drawn */
-  Left = 9,
+  Omitted = 9,
   /** the number of heartbeats in each idle period that is skipped */
-  FoldBeats = 10,
+  FoldHeartbeats = 10,
 }
 
 /** The sizes of a layout. */
