@@ -20,7 +20,7 @@
 //	admitting a command                               requests.go    Do
 //	submitting a command asynchronously               waiter.go      Start
 //	executing a command in the store                  store.go       Apply
-//	describing the store's commands to the engine     codec.go       codec
+//	describing the store's commands to the engine     codec.go       Format
 //	enforcing the quota and raising alarms            space.go       refuseForSpace
 //	compacting history and freeing its memory         compaction.go  tend
 //	sending a large command in parts                  parts.go       doInParts
