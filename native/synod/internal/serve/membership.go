@@ -53,7 +53,7 @@ func (s *server) closeWhileRemoved(ctx context.Context) {
 	}
 }
 
-// bootstrapAtLevel raises the feature level if this node, which has started with an empty or a newly
+// bootstrapAtLevel raises the feature level if this node, which started with an empty or newly
 // restored directory, bootstraps a cluster. All voters are running at that time, whereas the first
 // request that needs the level may come while one is down.
 func (s *server) bootstrapAtLevel(ctx context.Context, level uint16, election time.Duration) {
