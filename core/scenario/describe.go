@@ -2,7 +2,6 @@ package scenario
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/synodlab/synod/core/diagram"
@@ -16,53 +15,48 @@ import (
 // names that its protocol uses in every notation.
 func (r *Run) AppendDescription(dst []byte) []byte {
 	h := &r.Scenario.Header
-	dst = trace.AppendString(append(dst, `{"title":`...), h.Title)
-	dst = syntax.AppendStrings(append(dst, `,"about":`...), h.About)
-	dst = trace.AppendString(append(dst, `,"protocol":`...), r.Protocol.Name)
-	dst = append(dst, `,"seed":`...)
-	dst = strconv.AppendUint(dst, h.Seed, 10)
-	dst = trace.AppendString(append(dst, `,"words":`...), h.Words)
-	dst = append(dst, `,"openAt":`...)
-	dst = strconv.AppendInt(dst, int64(r.openingEvent()), 10)
-	dst = append(dst, `,"withheld":[`...)
-	for i, event := range r.withheldNotes() {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = strconv.AppendInt(dst, int64(event), 10)
+	w := &trace.JSONWriter{Buf: dst}
+	w.Open("", '{')
+	w.String("title", h.Title)
+	w.Strings("about", h.About)
+	w.String("protocol", r.Protocol.Name)
+	w.Uint("seed", h.Seed)
+	w.String("words", h.Words)
+	w.Int("openAt", int64(r.openingEvent()))
+	w.Open("withheld", '[')
+	for _, event := range r.withheldNotes() {
+		w.Int("", int64(event))
 	}
-	dst = append(dst, ']')
+	w.Close(']')
 	schedule := "timed"
 	if h.ByHand {
 		schedule = "by-hand"
 	}
-	dst = trace.AppendString(append(dst, `,"schedule":`...), schedule)
-	dst = strconv.AppendBool(append(dst, `,"servesClients":`...), r.Protocol.Client)
-	dst = append(dst, `,"nodes":[`...)
+	w.String("schedule", schedule)
+	w.Bool("servesClients", r.Protocol.Client)
+	w.Open("nodes", '[')
 	for i, name := range r.place.Nodes {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = trace.AppendString(append(dst, `{"name":`...), name)
-		dst = syntax.AppendStrings(append(dst, `,"roles":`...), r.roleNames(i))
-		dst = strconv.AppendBool(append(dst, `,"leads":`...), r.place.Roles[i]&leaderRoles != 0)
-		dst = append(dst, '}')
+		w.Open("", '{')
+		w.String("name", name)
+		w.Strings("roles", r.roleNames(i))
+		w.Bool("leads", r.place.Roles[i]&leaderRoles != 0)
+		w.Close('}')
 	}
-	dst = syntax.AppendStrings(append(dst, `],"vocabularies":`...), protocols.Vocabularies)
-	dst = r.appendEmptySymbols(append(dst, `,"absent":{`...))
-	dst = r.appendKinds(append(dst, `},"kinds":[`...))
-	dst = r.appendRows(append(dst, `],"rows":[`...))
-	dst = append(dst, `],"tables":{`...)
+	w.Close(']')
+	w.Strings("vocabularies", protocols.Vocabularies)
+	r.writeEmptySymbols(w)
+	r.writeKinds(w)
+	r.writeRows(w)
+	w.Open("tables", '{')
 	for i, rows := range r.Protocol.Tables {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = append(trace.AppendString(dst, protocols.Vocabularies[i]), ':')
-		dst = syntax.AppendStrings(dst, rows)
+		w.Strings(protocols.Vocabularies[i], rows)
 	}
-	dst = syntax.AppendStrings(append(dst, `},"timers":`...), r.Protocol.Timers)
-	dst = syntax.AppendStrings(append(dst, `,"fields":`...), r.Protocol.Fields)
-	return append(syntax.AppendStrings(append(dst, `,"shapes":`...), syntax.Shapes), '}')
+	w.Close('}')
+	w.Strings("timers", r.Protocol.Timers)
+	w.Strings("fields", r.Protocol.Fields)
+	w.Strings("shapes", syntax.Shapes)
+	w.Close('}')
+	return w.Buf
 }
 
 // Nodes returns how many nodes the run has.
@@ -110,78 +104,68 @@ func (r *Run) openingEvent() int {
 	return r.OpenAt
 }
 
-// appendEmptySymbols appends, for each notation, the two symbols with which a promise says that
+// writeEmptySymbols writes, for each notation, the two symbols with which a promise says that
 // nothing was accepted: one for the ballot and one for the value.
-func (r *Run) appendEmptySymbols(dst []byte) []byte {
-	for v, name := range protocols.Vocabularies {
-		if v > 0 {
-			dst = append(dst, ',')
-		}
-		w := WordsOf(r.Protocol, name, nil)
-		dst = syntax.AppendStrings(append(trace.AppendString(dst, name), ':'),
-			[]string{w.Absent(diagram.AcceptedNumber), w.Absent(diagram.AcceptedValue)})
+func (r *Run) writeEmptySymbols(w *trace.JSONWriter) {
+	w.Open("absent", '{')
+	for _, name := range protocols.Vocabularies {
+		words := WordsOf(r.Protocol, name, nil)
+		w.Open(name, '[')
+		w.String("", words.Absent(diagram.AcceptedNumber))
+		w.String("", words.Absent(diagram.AcceptedValue))
+		w.Close(']')
 	}
-	return dst
+	w.Close('}')
 }
 
-func (r *Run) appendKinds(dst []byte) []byte {
-	for i, k := range r.Protocol.Kinds {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = trace.AppendString(append(dst, `{"name":`...), k.Name)
-		dst = appendWords(append(dst, `,"words":`...), k.Words)
-		dst = syntax.AppendStrings(append(dst, `,"fields":`...), k.Fields)
-		dst = append(dst, `,"shown":{`...)
+func (r *Run) writeKinds(w *trace.JSONWriter) {
+	w.Open("kinds", '[')
+	for _, k := range r.Protocol.Kinds {
+		w.Open("", '{')
+		w.String("name", k.Name)
+		writeWords(w, "words", k.Words)
+		w.Strings("fields", k.Fields)
+		w.Open("shown", '{')
 		for v, name := range protocols.Vocabularies {
-			if v > 0 {
-				dst = append(dst, ',')
-			}
-			dst = syntax.AppendStrings(append(trace.AppendString(dst, name), ':'), k.Label(v))
+			w.Strings(name, k.Label(v))
 		}
-		dst = append(dst, "}}"...)
+		w.Close('}')
+		w.Close('}')
 	}
 	for _, name := range r.Log.Kinds[len(r.Protocol.Kinds):] { // the failure detector's messages
-		dst = trace.AppendString(append(dst, `,{"name":`...), name)
-		dst = append(dst, `,"fields":[]}`...)
+		w.Open("", '{')
+		w.String("name", name)
+		w.Strings("fields", nil)
+		w.Close('}')
 	}
-	return dst
+	w.Close(']')
 }
 
-func (r *Run) appendRows(dst []byte) []byte {
+func (r *Run) writeRows(w *trace.JSONWriter) {
+	w.Open("rows", '[')
 	for i, row := range r.rows {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = trace.AppendString(append(dst, `{"name":`...), row.Name)
-		dst = appendWords(append(dst, `,"words":`...), row.Words)
-		dst = append(appendWords(append(dst, `,"none":`...), row.None), `,"nodes":[`...)
-		first := true
+		w.Open("", '{')
+		w.String("name", row.Name)
+		writeWords(w, "words", row.Words)
+		writeWords(w, "none", row.None)
+		w.Open("nodes", '[')
 		for n := range r.place.Nodes {
-			if r.cell(sim.Node(n), i) == trace.Absent {
-				continue
+			if r.cell(sim.Node(n), i) != trace.Absent {
+				w.Int("", int64(n))
 			}
-			if !first {
-				dst = append(dst, ',')
-			}
-			first = false
-			dst = strconv.AppendInt(dst, int64(n), 10)
 		}
-		dst = append(dst, "]}"...)
+		w.Close(']')
+		w.Close('}')
 	}
-	return dst
+	w.Close(']')
 }
 
-func appendWords(dst []byte, w protocols.Words) []byte {
-	dst = append(dst, '{')
-	for i, name := range protocols.Vocabularies {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = append(trace.AppendString(dst, name), ':')
-		dst = trace.AppendString(dst, w.In(i))
+func writeWords(w *trace.JSONWriter, name string, words protocols.Words) {
+	w.Open(name, '{')
+	for i, vocabulary := range protocols.Vocabularies {
+		w.String(vocabulary, words.In(i))
 	}
-	return append(dst, '}')
+	w.Close('}')
 }
 
 // Words returns the labels for the run's messages in the named notation. An empty name selects the

@@ -1,8 +1,6 @@
 package scenario
 
 import (
-	"strconv"
-
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/trace"
@@ -12,242 +10,214 @@ import (
 // run, such as "title", "protocol", "seed", "trace_hash", "checks", "expectations" and "controls".
 // They are followed by "cases", "passed", "link" and, if there are any, "warnings".
 func (v *Verdict) AppendJSON(dst []byte) []byte {
-	dst = v.First.appendFields(append(dst, '{'))
-	dst = append(dst, `,"controls":`...)
-	dst = appendRuns(dst, v.Controls)
-	dst = append(dst, `,"cases":[`...)
+	w := &trace.JSONWriter{Buf: dst}
+	w.Open("", '{')
+	v.First.writeFields(w)
+	writeControls(w, v.Controls)
+	w.Open("cases", '[')
 	for i := range v.Cases {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = v.Cases[i].appendJSON(dst)
+		v.Cases[i].writeJSON(w)
 	}
-	dst = append(dst, `],"passed":`...)
-	dst = strconv.AppendBool(dst, v.Passed)
-	dst = append(dst, `,"link":`...)
-	dst = trace.AppendString(dst, v.Link)
+	w.Close(']')
+	w.Bool("passed", v.Passed)
+	w.String("link", v.Link)
 	if len(v.Warnings) > 0 {
-		dst = syntax.AppendPlaced(append(dst, `,"warnings":`...), v.Warnings)
+		syntax.WriteErrors(w, "warnings", v.Warnings)
 	}
-	return append(dst, '}')
+	w.Close('}')
+	return w.Buf
 }
 
-func (v *RunVerdict) appendFields(dst []byte) []byte {
-	dst = trace.AppendString(append(dst, `"title":`...), v.Title)
-	dst = append(dst, `,"protocol":`...)
-	dst = trace.AppendString(dst, v.Protocol)
-	dst = append(dst, `,"seed":`...)
-	dst = strconv.AppendUint(dst, v.Seed, 10)
-	dst = append(dst, `,"events":`...)
-	dst = strconv.AppendInt(dst, int64(v.Events), 10)
-	dst = append(dst, `,"virtual_us":`...)
-	dst = strconv.AppendInt(dst, int64(v.Virtual), 10)
-	dst = append(append(append(dst, `,"trace_hash":"`...), hex16(v.TraceHash)...), '"')
-	dst = append(append(append(dst, `,"state_hash":"`...), hex16(v.StateHash)...), '"')
-	dst = append(dst, `,"quiet":`...)
-	dst = strconv.AppendBool(dst, v.Quiet)
-	dst = append(dst, `,"checks":`...)
-	dst = appendChecks(dst, v.Checks)
-	dst = append(dst, `,"expectations":`...)
-	dst = appendOutcomes(dst, v.Expectations)
-	return appendSearches(append(dst, `,"explorations":`...), v.Searches)
+func (v *RunVerdict) writeFields(w *trace.JSONWriter) {
+	w.String("title", v.Title)
+	w.String("protocol", v.Protocol)
+	w.Uint("seed", v.Seed)
+	w.Int("events", int64(v.Events))
+	w.Int("virtual_us", int64(v.Virtual))
+	w.String("trace_hash", hex16(v.TraceHash))
+	w.String("state_hash", hex16(v.StateHash))
+	w.Bool("quiet", v.Quiet)
+	writeChecks(w, "checks", v.Checks)
+	writeExpectations(w, v.Expectations)
+	writeSearches(w, "explorations", v.Searches)
 }
 
-func appendSearches(dst []byte, searches []*Search) []byte {
-	dst = append(dst, '[')
-	for i, s := range searches {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = s.AppendJSON(dst)
+func writeSearches(w *trace.JSONWriter, name string, searches []*Search) {
+	w.Open(name, '[')
+	for _, s := range searches {
+		s.writeJSON(w)
 	}
-	return append(dst, ']')
+	w.Close(']')
 }
 
 // AppendSearches appends the current state of the run's searches as a JSON array.
-func (r *Run) AppendSearches(dst []byte) []byte { return appendSearches(dst, r.searches) }
+func (r *Run) AppendSearches(dst []byte) []byte {
+	w := &trace.JSONWriter{Buf: dst}
+	writeSearches(w, "", r.searches)
+	return w.Buf
+}
 
 // AppendJSON appends the search's progress and its findings so far as a JSON object.
 func (s *Search) AppendJSON(dst []byte) []byte {
-	r, first, way := &s.Result, Break{}, ""
+	w := &trace.JSONWriter{Buf: dst}
+	s.writeJSON(w)
+	return w.Buf
+}
+
+func (s *Search) writeJSON(w *trace.JSONWriter) {
+	r, first, counterexample := &s.Result, Break{}, ""
 	if len(s.Breaks) > 0 {
 		first = s.Breaks[0]
-		way = first.Counterexample()
+		counterexample = first.Counterexample()
 	}
-	dst = append(dst, `{"line":`...)
-	dst = strconv.AppendInt(dst, int64(s.Explore.Pos.Line), 10)
-	dst = trace.AppendString(append(dst, `,"text":`...), s.Explore.Text)
-	dst = s.appendQuery(dst)
-	for _, f := range [...]struct {
-		name string
-		n    int
-	}{{"states", r.Distinct}, {"generated", r.Generated}, {"depth", r.Depth},
-		{"frontier", r.Frontier}, {"ends", r.Terminal}, {"stuck", r.Stuck},
-		{"shortest", first.Shortest}} {
-		dst = append(append(append(dst, `,"`...), f.name...), `":`...)
-		dst = strconv.AppendInt(dst, int64(f.n), 10)
-	}
+	w.Open("", '{')
+	w.Int("line", int64(s.Explore.Pos.Line))
+	w.String("text", s.Explore.Text)
+	s.writeQuery(w)
+	w.Int("states", int64(r.Distinct))
+	w.Int("generated", int64(r.Generated))
+	w.Int("depth", int64(r.Depth))
+	w.Int("frontier", int64(r.Frontier))
+	w.Int("ends", int64(r.Terminal))
+	w.Int("stuck", int64(r.Stuck))
+	w.Int("shortest", int64(first.Shortest))
 	if what, asked, all := s.Judging(); what != "" {
-		dst = trace.AppendString(append(dst, `,"judging":`...), what)
-		dst = strconv.AppendInt(append(dst, `,"asked":`...), int64(asked), 10)
-		dst = strconv.AppendInt(append(dst, `,"toAsk":`...), int64(all), 10)
+		w.String("judging", what)
+		w.Int("asked", int64(asked))
+		w.Int("toAsk", int64(all))
 	}
-	dst = strconv.AppendBool(append(dst, `,"over":`...), s.Over)
-	dst = strconv.AppendBool(append(dst, `,"complete":`...), s.Complete())
-	cut := s.Full == stoppedByUser || s.skippedAnalysis != ""
-	dst = strconv.AppendBool(append(dst, `,"stopped":`...), cut)
-	dst = strconv.AppendBool(append(dst, `,"settled":`...), r.Settled)
-	dst = trace.AppendString(append(dst, `,"bounded":`...), r.Bounded)
-	dst = trace.AppendString(append(dst, `,"symmetry":`...), s.Alike)
-	dst = trace.AppendString(append(dst, `,"violation":`...), first.Check)
-	dst = trace.AppendString(append(dst, `,"outcome":`...), s.Outcome())
-	dst = trace.AppendString(append(dst, `,"detail":`...), s.Text())
-	dst = trace.AppendString(append(dst, `,"judged":`...), s.Judged())
-	dst = trace.AppendString(append(dst, `,"counterexample":`...), way)
-	dst = append(dst, `,"violations":[`...)
+	w.Bool("over", s.Over)
+	w.Bool("complete", s.Complete())
+	w.Bool("stopped", s.Full == stoppedByUser || s.skippedAnalysis != "")
+	w.Bool("settled", r.Settled)
+	w.String("bounded", r.Bounded)
+	w.String("symmetry", s.Alike)
+	w.String("violation", first.Check)
+	w.String("outcome", s.Outcome())
+	w.String("detail", s.Text())
+	w.String("judged", s.Judged())
+	w.String("counterexample", counterexample)
+	w.Open("violations", '[')
 	for i := range s.Breaks {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = s.Breaks[i].appendJSON(dst)
+		s.Breaks[i].writeJSON(w)
 	}
-	dst = append(dst, `],"reached":[`...)
+	w.Close(']')
+	w.Open("reached", '[')
 	for i := range s.Reached {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = s.Reached[i].appendJSON(dst)
+		s.Reached[i].writeJSON(w)
 	}
-	return append(dst, "]}"...)
+	w.Close(']')
+	w.Close('}')
 }
 
-func (x *Reached) appendJSON(dst []byte) []byte {
-	dst = trace.AppendString(append(dst, `{"text":`...), x.Claim.Text())
-	dst = strconv.AppendInt(append(dst, `,"shortest":`...), int64(x.Shortest), 10)
-	dst = strconv.AppendInt(append(dst, `,"states":`...), int64(x.Then.Distinct), 10)
-	return append(trace.AppendString(append(dst, `,"way":`...), x.Way()), '}')
+func (x *Reached) writeJSON(w *trace.JSONWriter) {
+	w.Open("", '{')
+	w.String("text", x.Claim.Text())
+	w.Int("shortest", int64(x.Shortest))
+	w.Int("states", int64(x.Then.Distinct))
+	w.String("way", x.Way())
+	w.Close('}')
 }
 
-func (b *Break) appendJSON(dst []byte) []byte {
-	dst = trace.AppendString(append(dst, `{"check":`...), b.Check)
-	dst = append(append(dst, `,"shortest":`...), strconv.Itoa(b.Shortest)...)
-	dst = append(append(dst, `,"states":`...), strconv.Itoa(b.Then.Distinct)...)
-	dst = trace.AppendString(append(dst, `,"counterexample":`...), b.Counterexample())
-	return append(dst, '}')
+func (b *Break) writeJSON(w *trace.JSONWriter) {
+	w.Open("", '{')
+	w.String("check", b.Check)
+	w.Int("shortest", int64(b.Shortest))
+	w.Int("states", int64(b.Then.Distinct))
+	w.String("counterexample", b.Counterexample())
+	w.Close('}')
 }
 
-// appendQuery appends the bounds of the search as name and value pairs, and the expectations about
+// writeQuery writes the bounds of the search as name and value pairs, and the expectations about
 // the search.
-func (s *Search) appendQuery(dst []byte) []byte {
-	dst = append(dst, `,"bounds":[`...)
-	for i, term := range describeBounds(s.Explore) {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = append(trace.AppendString(append(dst, '['), term[0]), ',')
-		dst = append(trace.AppendString(dst, term[1]), ']')
+func (s *Search) writeQuery(w *trace.JSONWriter) {
+	w.Open("bounds", '[')
+	for _, term := range describeBounds(s.Explore) {
+		w.Strings("", term[:])
 	}
-	dst = append(dst, `],"claims":[`...)
-	for i, o := range s.claims() {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = strconv.AppendInt(append(dst, `{"line":`...), int64(o.Expect.Pos.Line), 10)
-		dst = append(trace.AppendString(append(dst, `,"text":`...), o.Expect.Text), '}')
+	w.Close(']')
+	w.Open("claims", '[')
+	for _, o := range s.claims() {
+		w.Open("", '{')
+		w.Int("line", int64(o.Expect.Pos.Line))
+		w.String("text", o.Expect.Text)
+		w.Close('}')
 	}
-	return append(dst, ']')
+	w.Close(']')
 }
 
-func appendRuns(dst []byte, runs []RunVerdict) []byte {
-	dst = append(dst, '[')
+func writeControls(w *trace.JSONWriter, runs []RunVerdict) {
+	w.Open("controls", '[')
 	for i := range runs {
-		if i > 0 {
-			dst = append(dst, ',')
+		w.Open("", '{')
+		runs[i].writeFields(w)
+		w.Open("skipped", '[')
+		for _, s := range runs[i].Skipped {
+			w.Open("", '{')
+			w.Int("line", int64(s.Line))
+			w.String("text", s.Text)
+			w.String("reason", s.Reason)
+			w.Bool("part", s.Part)
+			w.Close('}')
 		}
-		dst = runs[i].appendFields(append(dst, '{'))
-		dst = append(dst, `,"skipped":[`...)
-		for j, s := range runs[i].Skipped {
-			if j > 0 {
-				dst = append(dst, ',')
-			}
-			dst = append(dst, `{"line":`...)
-			dst = strconv.AppendInt(dst, int64(s.Line), 10)
-			dst = trace.AppendString(append(dst, `,"text":`...), s.Text)
-			dst = trace.AppendString(append(dst, `,"reason":`...), s.Reason)
-			dst = append(strconv.AppendBool(append(dst, `,"part":`...), s.Part), '}')
-		}
-		dst = append(dst, `],"passed":`...)
-		dst = append(strconv.AppendBool(dst, runs[i].Passed), '}')
+		w.Close(']')
+		w.Bool("passed", runs[i].Passed)
+		w.Close('}')
 	}
-	return append(dst, ']')
+	w.Close(']')
 }
 
-func (c *CaseVerdict) appendJSON(dst []byte) []byte {
-	dst = trace.AppendString(append(dst, `{"name":`...), c.Name)
-	dst = trace.AppendString(append(dst, `,"title":`...), c.Title)
-	dst = append(dst, `,"runs":`...)
-	dst = strconv.AppendInt(dst, int64(c.Runs), 10)
-	dst = append(dst, `,"passed":`...)
-	dst = strconv.AppendBool(dst, c.Passed)
-	dst = appendOutcomes(append(dst, `,"expectations":`...), c.Expectations)
-	dst = appendChecks(append(dst, `,"violations":`...), c.Checks)
-	dst = appendSearches(append(dst, `,"explorations":`...), c.Searches)
-	dst = appendRuns(append(dst, `,"controls":`...), c.Controls)
-	dst = append(dst, `,"measures":[`...)
-	for i, m := range c.Measures {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = m.appendJSON(dst)
+func (c *CaseVerdict) writeJSON(w *trace.JSONWriter) {
+	w.Open("", '{')
+	w.String("name", c.Name)
+	w.String("title", c.Title)
+	w.Int("runs", int64(c.Runs))
+	w.Bool("passed", c.Passed)
+	writeExpectations(w, c.Expectations)
+	writeChecks(w, "violations", c.Checks)
+	writeSearches(w, "explorations", c.Searches)
+	writeControls(w, c.Controls)
+	w.Open("measures", '[')
+	for _, m := range c.Measures {
+		w.Open("", '{')
+		w.String("text", m.Text)
+		w.Int("runs", int64(m.Runs))
+		w.Int("min", m.Min)
+		w.Int("median", m.Median)
+		w.Int("p99", m.P99)
+		w.Int("max", m.Max)
+		w.Close('}')
 	}
-	return append(dst, "]}"...)
+	w.Close(']')
+	w.Close('}')
 }
 
-func (m *Measured) appendJSON(dst []byte) []byte {
-	dst = trace.AppendString(append(dst, `{"text":`...), m.Text)
-	for _, f := range [...]struct {
-		name string
-		n    int64
-	}{{"runs", int64(m.Runs)}, {"min", m.Min}, {"median", m.Median}, {"p99", m.P99}, {"max",
-		m.Max}} {
-		dst = append(append(append(dst, `,"`...), f.name...), `":`...)
-		dst = strconv.AppendInt(dst, f.n, 10)
+func writeChecks(w *trace.JSONWriter, name string, checks []check.Result) {
+	w.Open(name, '[')
+	for _, c := range checks {
+		w.Open("", '{')
+		w.String("name", c.Name)
+		w.String("status", c.Status.String())
+		w.Int("event", int64(c.Event))
+		w.Int("other", int64(c.Other))
+		w.String("detail", c.Detail)
+		w.Close('}')
 	}
-	return append(dst, '}')
+	w.Close(']')
 }
 
-func appendChecks(dst []byte, checks []check.Result) []byte {
-	dst = append(dst, '[')
-	for i, c := range checks {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = trace.AppendString(append(dst, `{"name":`...), c.Name)
-		dst = trace.AppendString(append(dst, `,"status":`...), c.Status.String())
-		dst = append(dst, `,"event":`...)
-		dst = strconv.AppendInt(dst, int64(c.Event), 10)
-		dst = append(dst, `,"other":`...)
-		dst = strconv.AppendInt(dst, int64(c.Other), 10)
-		dst = append(trace.AppendString(append(dst, `,"detail":`...), c.Detail), '}')
-	}
-	return append(dst, ']')
-}
-
-func appendOutcomes(dst []byte, outcomes []Outcome) []byte {
-	dst = append(dst, '[')
+func writeExpectations(w *trace.JSONWriter, outcomes []Outcome) {
+	w.Open("expectations", '[')
 	for i := range outcomes {
 		o := &outcomes[i]
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = append(dst, `{"line":`...)
-		dst = strconv.AppendInt(dst, int64(o.Expect.Pos.Line), 10)
-		dst = trace.AppendString(append(dst, `,"text":`...), o.Expect.Text)
-		dst = append(dst, `,"met":`...)
-		dst = strconv.AppendBool(dst, o.Met)
-		dst = append(trace.AppendString(append(dst, `,"detail":`...), o.Detail), '}')
+		w.Open("", '{')
+		w.Int("line", int64(o.Expect.Pos.Line))
+		w.String("text", o.Expect.Text)
+		w.Bool("met", o.Met)
+		w.String("detail", o.Detail)
+		w.Close('}')
 	}
-	return append(dst, ']')
+	w.Close(']')
 }
 
 // RunJSON runs a text and appends its verdict, or its errors, as JSON. It reports whether the text

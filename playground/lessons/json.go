@@ -1,8 +1,6 @@
 package lessons
 
 import (
-	"strconv"
-
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/trace"
 )
@@ -15,86 +13,97 @@ import (
 // page, and applies the checks that the course has to pass.
 func AppendJSON(dst []byte, text string, check bool) []byte {
 	d := parseDocument(text, false)
-	dst = append(dst, '{')
+	w := &trace.JSONWriter{Buf: dst}
+	w.Open("", '{')
 	if path, err := d.path(""); err == nil {
-		dst = append(appendPath(append(dst, `"path":`...), path), ',')
+		w.Open("path", '{')
+		w.String("name", path.Name)
+		w.String("title", path.Title)
+		w.String("about", path.About)
+		w.Open("pages", '[')
+		for i := range path.Pages {
+			writePage(w, &path.Pages[i])
+		}
+		w.Close(']')
+		w.Close('}')
 	}
 	if check {
 		d.check()
 	}
-	dst = appendList(dst, `"errors":`, d.errors, appendProblem)
-	return append(appendList(dst, `,"warnings":`, d.warnings, appendProblem), '}')
+	writeProblems(w, "errors", d.errors)
+	writeProblems(w, "warnings", d.warnings)
+	w.Close('}')
+	return w.Buf
 }
 
-func appendProblem(dst []byte, e *scenario.Error) []byte {
-	dst = appendNumber(append(dst, `{"line":`...), e.Pos.Line)
-	dst = appendNumber(append(dst, `,"col":`...), e.Pos.Col)
-	return append(appendText(dst, `,"text":`, e.Message()), '}')
-}
-
-func appendPath(dst []byte, p Path) []byte {
-	dst = appendText(dst, `{"name":`, p.Name)
-	dst = appendText(dst, `,"title":`, p.Title)
-	dst = appendText(dst, `,"about":`, p.About)
-	return append(appendList(dst, `,"pages":`, p.Pages, appendPage), '}')
-}
-
-func appendPage(dst []byte, p Page) []byte {
-	dst = appendText(dst, `{"name":`, p.Name)
-	dst = appendText(dst, `,"title":`, p.Title)
-	dst = appendText(dst, `,"say":`, p.Say)
-	dst = appendText(dst, `,"so":`, p.So)
-	dst = appendText(dst, `,"do":`, p.Do)
-	dst = appendText(dst, `,"goal":`, p.Goal)
-	dst = appendText(dst, `,"run":`, p.Run)
-	dst = appendText(dst, `,"deed":`, p.Deed)
-	dst = appendOptional(dst, `,"numbers":`, p.Numbers, appendNumber)
-	dst = appendOptional(dst, `,"rows":`, p.Rows, trace.AppendString)
-	dst = appendOptional(dst, `,"show":`, p.Show, trace.AppendString)
-	dst = appendOptional(dst, `,"hidden":`, p.Hidden, trace.AppendString)
-	dst = appendOptional(dst, `,"rules":`, p.Rules, appendRule)
-	if q := p.Question; q != nil {
-		dst = appendText(dst, `,"question":{"text":`, q.Text)
-		dst = strconv.AppendBool(append(dst, `,"prediction":`...), q.Prediction)
-		dst = append(appendList(dst, `,"answers":`, q.Answers, appendAnswer), '}')
+func writeProblems(w *trace.JSONWriter, name string, problems []*scenario.Error) {
+	w.Open(name, '[')
+	for _, e := range problems {
+		w.Open("", '{')
+		w.Int("line", int64(e.Pos.Line))
+		w.Int("col", int64(e.Pos.Col))
+		w.String("text", e.Message())
+		w.Close('}')
 	}
-	return append(dst, '}')
+	w.Close(']')
 }
 
-func appendAnswer(dst []byte, a Answer) []byte {
-	dst = appendText(dst, `{"text":`, a.Text)
-	dst = strconv.AppendBool(append(dst, `,"right":`...), a.Right)
-	dst = appendText(dst, `,"because":`, a.Because)
-	return append(appendText(dst, `,"run":`, a.Run), '}')
-}
-
-func appendRule(dst []byte, r Rule) []byte {
-	dst = appendNumber(append(dst, `{"number":`...), r.Number)
-	dst = appendText(dst, `,"text":`, r.Text)
-	return append(appendList(dst, `,"events":`, r.Events, trace.AppendString), '}')
-}
-
-func appendText(dst []byte, key, text string) []byte {
-	return trace.AppendString(append(dst, key...), text)
-}
-
-func appendNumber(dst []byte, n int) []byte { return strconv.AppendInt(dst, int64(n), 10) }
-
-func appendList[T any](dst []byte, key string, items []T, each func([]byte, T) []byte) []byte {
-	dst = append(append(dst, key...), '[')
-	for i, item := range items {
-		if i > 0 {
-			dst = append(dst, ',')
+func writePage(w *trace.JSONWriter, p *Page) {
+	w.Open("", '{')
+	w.String("name", p.Name)
+	w.String("title", p.Title)
+	w.String("say", p.Say)
+	w.String("so", p.So)
+	w.String("do", p.Do)
+	w.String("goal", p.Goal)
+	w.String("run", p.Run)
+	w.String("deed", p.Deed)
+	if len(p.Numbers) > 0 {
+		w.Open("numbers", '[')
+		for _, n := range p.Numbers {
+			w.Int("", int64(n))
 		}
-		dst = each(dst, item)
+		w.Close(']')
 	}
-	return append(dst, ']')
+	writeUnlessEmpty(w, "rows", p.Rows)
+	writeUnlessEmpty(w, "show", p.Show)
+	writeUnlessEmpty(w, "hidden", p.Hidden)
+	if len(p.Rules) > 0 {
+		w.Open("rules", '[')
+		for _, r := range p.Rules {
+			w.Open("", '{')
+			w.Int("number", int64(r.Number))
+			w.String("text", r.Text)
+			w.Strings("events", r.Events)
+			w.Close('}')
+		}
+		w.Close(']')
+	}
+	if p.Question != nil {
+		writeQuestion(w, p.Question)
+	}
+	w.Close('}')
 }
 
-// appendOptional is like appendList, but omits an empty list.
-func appendOptional[T any](dst []byte, key string, items []T, each func([]byte, T) []byte) []byte {
-	if len(items) == 0 {
-		return dst
+func writeQuestion(w *trace.JSONWriter, q *Question) {
+	w.Open("question", '{')
+	w.String("text", q.Text)
+	w.Bool("prediction", q.Prediction)
+	w.Open("answers", '[')
+	for _, a := range q.Answers {
+		w.Open("", '{')
+		w.String("text", a.Text)
+		w.Bool("right", a.Right)
+		w.String("because", a.Because)
+		w.String("run", a.Run)
+		w.Close('}')
 	}
-	return appendList(dst, key, items, each)
+	w.Close(']')
+	w.Close('}')
+}
+
+func writeUnlessEmpty(w *trace.JSONWriter, name string, list []string) {
+	if len(list) > 0 {
+		w.Strings(name, list)
+	}
 }

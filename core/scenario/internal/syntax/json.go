@@ -1,7 +1,6 @@
 package syntax
 
 import (
-	"strconv"
 	"strings"
 
 	"github.com/synodlab/synod/core/trace"
@@ -10,60 +9,48 @@ import (
 // AppendJSON appends a JSON summary of the file for the playground, including its canonical text,
 // its title, and its cases with their numbers of runs.
 func (f *File) AppendJSON(dst []byte) []byte {
-	dst = append(dst, `{"ok":true,"errors":[],"canonical":`...)
-	dst = trace.AppendString(dst, Format(f))
+	w := &trace.JSONWriter{Buf: dst}
+	w.Open("", '{')
+	w.Bool("ok", true)
+	WriteErrors(w, "errors", nil)
+	w.String("canonical", Format(f))
 	var h Header
 	if s, err := f.Expand(0, 0); err == nil {
 		h = s.Header
 	}
-	dst = trace.AppendString(append(dst, `,"title":`...), h.Title)
-	dst = AppendStrings(append(dst, `,"about":`...), h.About)
-	dst = trace.AppendString(append(dst, `,"words":`...), h.Words)
-	dst = trace.AppendString(append(dst, `,"protocol":`...), h.Protocol.Name)
-	dst = append(dst, `,"runs":`...)
-	dst = strconv.AppendInt(dst, int64(f.Runs()), 10)
-	dst = append(dst, `,"cases":[`...)
+	w.String("title", h.Title)
+	w.Strings("about", h.About)
+	w.String("words", h.Words)
+	w.String("protocol", h.Protocol.Name)
+	w.Int("runs", int64(f.Runs()))
+	w.Open("cases", '[')
 	for c := range f.CaseCount() {
-		if c > 0 {
-			dst = append(dst, ',')
-		}
-		dst = f.appendCase(dst, c)
+		f.writeCase(w, c)
 	}
-	dst = append(dst, ']')
+	w.Close(']')
 	if len(f.Warnings) > 0 {
-		dst = AppendPlaced(append(dst, `,"warnings":`...), f.Warnings)
+		WriteErrors(w, "warnings", f.Warnings)
 	}
-	return append(dst, '}')
+	w.Close('}')
+	return w.Buf
 }
 
-func (f *File) appendCase(dst []byte, c int) []byte {
-	dst = trace.AppendString(append(dst, `{"name":`...), f.CaseName(c))
+func (f *File) writeCase(w *trace.JSONWriter, c int) {
+	w.Open("", '{')
+	w.String("name", f.CaseName(c))
 	s, err := f.Expand(c, 0)
 	if err == nil {
-		dst = trace.AppendString(append(dst, `,"title":`...), s.CaseTitle)
+		w.String("title", s.CaseTitle)
 	}
-	dst = append(dst, `,"runs":`...)
-	dst = strconv.AppendInt(dst, int64(f.RunsOf(c)), 10)
-	dst = append(dst, `,"controls":`...)
-	var controls []string
+	w.Int("runs", int64(f.RunsOf(c)))
+	w.Open("controls", '[')
 	if err == nil {
 		for i := range s.Controls {
-			controls = append(controls, s.Controls[i].Text)
+			w.String("", s.Controls[i].Text)
 		}
 	}
-	return append(AppendStrings(dst, controls), '}')
-}
-
-// AppendStrings appends texts as a JSON array.
-func AppendStrings(dst []byte, texts []string) []byte {
-	dst = append(dst, '[')
-	for i, t := range texts {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = trace.AppendString(dst, t)
-	}
-	return append(dst, ']')
+	w.Close(']')
+	w.Close('}')
 }
 
 // AppendErrors appends err as `{"errors":[{"line":1,"col":1,"text":"…"}]}`. An error that is
@@ -78,23 +65,24 @@ func AppendErrors(dst []byte, err error) []byte {
 	default:
 		list = Errors{{Problem: err.Error()}}
 	}
-	return append(AppendPlaced(append(dst, `{"errors":`...), list), '}')
+	w := &trace.JSONWriter{Buf: dst}
+	w.Open("", '{')
+	WriteErrors(w, "errors", list)
+	w.Close('}')
+	return w.Buf
 }
 
-// AppendPlaced appends errors or warnings as a JSON array, each with its position.
-func AppendPlaced(dst []byte, list Errors) []byte {
-	dst = append(dst, '[')
-	for i, e := range list {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = append(dst, `{"line":`...)
-		dst = strconv.AppendInt(dst, int64(e.Pos.Line), 10)
-		dst = append(dst, `,"col":`...)
-		dst = strconv.AppendInt(dst, int64(e.Pos.Col), 10)
-		dst = append(trace.AppendString(append(dst, `,"text":`...), e.Message()), '}')
+// WriteErrors writes errors or warnings as a JSON array, each with its position.
+func WriteErrors(w *trace.JSONWriter, name string, list Errors) {
+	w.Open(name, '[')
+	for _, e := range list {
+		w.Open("", '{')
+		w.Int("line", int64(e.Pos.Line))
+		w.Int("col", int64(e.Pos.Col))
+		w.String("text", e.Message())
+		w.Close('}')
 	}
-	return append(dst, ']')
+	w.Close(']')
 }
 
 // AppendOffers appends the result of Offers as
@@ -106,22 +94,24 @@ func AppendOffers(dst []byte, begun, rest string, v *Vocabulary) []byte {
 	_, line := cutLast(begun, "\n")
 	before, typed := cutLast(line, " \t")
 	_, at := bestExample(strings.Fields(before), typed)
-	dst = strconv.AppendInt(append(dst, `{"at":`...), int64(at), 10)
 	offers, ends := offersAt(begun, rest, v)
-	dst = strconv.AppendBool(append(dst, `,"ends":`...), ends)
-	dst = append(dst, `,"offers":[`...)
-	for i, o := range offers {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = trace.AppendString(append(dst, `{"word":`...), o.Word)
-		dst = trace.AppendString(append(dst, `,"means":`...), o.Means)
+	w := &trace.JSONWriter{Buf: dst}
+	w.Open("", '{')
+	w.Int("at", int64(at))
+	w.Bool("ends", ends)
+	w.Open("offers", '[')
+	for _, o := range offers {
+		w.Open("", '{')
+		w.String("word", o.Word)
+		w.String("means", o.Means)
 		if o.Example {
-			dst = append(dst, `,"example":true`...)
+			w.Bool("example", true)
 		}
-		dst = append(dst, '}')
+		w.Close('}')
 	}
-	return append(dst, `]}`...)
+	w.Close(']')
+	w.Close('}')
+	return w.Buf
 }
 
 // AppendReference appends the language reference as a JSON array of sections, each with its
@@ -129,24 +119,23 @@ func AppendOffers(dst []byte, begun, rest string, v *Vocabulary) []byte {
 //
 //	[{"title":"…","examples":[["LINE","EXPLANATION"]],"lists":[["roles","servers"]]}]
 func AppendReference(dst []byte) []byte {
+	w := &trace.JSONWriter{Buf: dst}
+	w.Open("", '[')
 	for i, c := range sections {
-		dst = append(dst, "[,"[min(i, 1)])
-		dst = trace.AppendString(append(dst, `{"title":`...), c.title)
-		dst = append(dst, `,"examples":[`...)
-		for j, x := range c.examples {
-			if j > 0 {
-				dst = append(dst, ',')
-			}
-			dst = AppendStrings(dst, []string{x.line, x.explanation})
+		w.Open("", '{')
+		w.String("title", c.title)
+		w.Open("examples", '[')
+		for _, x := range c.examples {
+			w.Strings("", []string{x.line, x.explanation})
 		}
-		dst = append(dst, `],"lists":[`...)
-		for j, l := range keywordLists(i) {
-			if j > 0 {
-				dst = append(dst, ',')
-			}
-			dst = AppendStrings(dst, append([]string{l.label}, l.words...))
+		w.Close(']')
+		w.Open("lists", '[')
+		for _, l := range keywordLists(i) {
+			w.Strings("", append([]string{l.label}, l.words...))
 		}
-		dst = append(dst, `]}`...)
+		w.Close(']')
+		w.Close('}')
 	}
-	return append(dst, ']')
+	w.Close(']')
+	return w.Buf
 }
