@@ -224,7 +224,7 @@ export interface Arrays {
   labels: ArrayBuffer;
   labelEnds: ArrayBuffer;
   left: ArrayBuffer;
-  foldBeats: ArrayBuffer;
+  foldHeartbeats: ArrayBuffer;
 }
 
 /** A request from the page to the worker. Each gets exactly one Answer with the same id. */

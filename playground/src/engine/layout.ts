@@ -47,8 +47,8 @@ export function readLayout(core: Instance, shape: Shape): { arrays: Arrays; figu
       ticks: array(LayoutArray.Ticks),
       labels: array(LayoutArray.Labels),
       labelEnds: array(LayoutArray.LabelEnds),
-      left: array(LayoutArray.Left),
-      foldBeats: array(LayoutArray.FoldBeats),
+      left: array(LayoutArray.Omitted),
+      foldHeartbeats: array(LayoutArray.FoldHeartbeats),
     },
     figures: [figure(LayoutFigure.Width), figure(LayoutFigure.Lanes)],
   };
@@ -142,7 +142,7 @@ export class Layout {
     this.vertical = (shape.flags & LayoutFlag.Vertical) !== 0;
     this.labels = readLabels(arrays.labels, arrays.labelEnds);
     this.gaps = readGaps(arrays.gaps);
-    this.folds = readFolds(arrays.folds, new Uint32Array(arrays.foldBeats));
+    this.folds = readFolds(arrays.folds, new Uint32Array(arrays.foldHeartbeats));
     const left = new Uint8Array(arrays.left);
     this.stops = readStops(left);
     this.endsInSilence = left.at(-1) === 1;
