@@ -70,8 +70,8 @@ func checkSeedOutput(out string) (found string, err error) {
 }
 
 // killInNodes runs the tests of storesim with the flags of each mutant. They must pass without the
-// mutant. Their output with the mutant goes to judge, which returns an error if it has survived.
-func killInNodes(all []mutant, judge func(out string) (string, error),
+// mutant. Their output with the mutant goes to check, which returns an error if it has survived.
+func killInNodes(all []mutant, check func(out string) (string, error),
 	flags func(mutant) []string) error {
 	if len(all) == 0 {
 		return nil
@@ -99,7 +99,7 @@ func killInNodes(all []mutant, judge func(out string) (string, error),
 			}
 		}
 		out, _ := run(m, i+1) // only a failed check counts, and not the exit status
-		if found, err := judge(string(out)); err != nil {
+		if found, err := check(string(out)); err != nil {
 			fmt.Printf("SURVIVED   %s\n", m.name)
 			faults = append(faults, fmt.Errorf("%s: %w", m.name, err))
 		} else {

@@ -53,7 +53,7 @@ func (r replica) changeMembers(ctx context.Context, op node.Op, id uint64) error
 }
 
 func (r replica) scaleTimeout(wait time.Duration) time.Duration {
-	return base.Stretch(wait, r.ElectionTimeout())
+	return base.ScaleTimeout(wait, r.ElectionTimeout())
 }
 
 func withoutMembers(s *node.Status) Status {

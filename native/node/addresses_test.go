@@ -136,7 +136,7 @@ func TestDamagedAddressFileIsReportedAndRewritten(t *testing.T) {
 		require.Eventually(t, func() bool {
 			kept, _ := KeptPeers(c.dir(1))
 			return len(kept) == 1
-		}, patience, patience/1000)
+		}, timeout, timeout/1000)
 	}
 }
 

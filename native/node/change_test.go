@@ -34,7 +34,7 @@ func (c *cluster) join(id paxos.NodeID) {
 func (c *cluster) alter(by paxos.NodeID, change Change) paxos.Governed {
 	c.t.Helper()
 	if change.Wait == 0 {
-		change.Wait = patience
+		change.Wait = timeout
 	}
 	g, err := c.nodes[by].Change(c.t.Context(), change)
 	require.NoError(c.t, err)

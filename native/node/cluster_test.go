@@ -27,8 +27,8 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// patience is how long a test waits for something that must happen, on a machine that may be busy.
-const patience = time.Minute
+// timeout is how long a test waits for something that must happen, on a machine that may be busy.
+const timeout = time.Minute
 
 // cluster is a test cluster of a few nodes in this process. They talk over loopback, and each has
 // its own directory.
@@ -43,7 +43,7 @@ type cluster struct {
 	change func(*Config)
 	// astray is set by tests that deliberately make disks lose data, or make the nodes' stores
 	// differ. In all other tests, no node may report either problem.
-	astray bool
+	diverged bool
 }
 
 type safeBuffer struct {
@@ -138,10 +138,10 @@ func (c *cluster) serve(id paxos.NodeID, n *Node) {
 		var err error
 		l, err = net.Listen("tcp", c.peers[id])
 		return err == nil
-	}, patience, 10*time.Millisecond)
+	}, timeout, 10*time.Millisecond)
 	mux := http.NewServeMux()
 	mux.Handle(wire.PeerPath, n.Peers())
-	c.srv[id] = &http.Server{Handler: mux, ReadHeaderTimeout: patience}
+	c.srv[id] = &http.Server{Handler: mux, ReadHeaderTimeout: timeout}
 	go c.srv[id].Serve(l)
 }
 
@@ -149,7 +149,7 @@ func (c *cluster) stop(id paxos.NodeID) {
 	require.NoError(c.t, c.nodes[id].Close())
 	require.NoError(c.t, c.srv[id].Close())
 	delete(c.nodes, id)
-	if !c.astray {
+	if !c.diverged {
 		require.NotContains(c.t, c.logs[id].String(), lostRecords)
 		require.NotContains(c.t, c.logs[id].String(), differingStores)
 	}
@@ -175,7 +175,7 @@ func (c *cluster) leader() (leader paxos.NodeID) {
 
 func (c *cluster) eventually(what string, is func() bool) {
 	c.t.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); {
+	for end := time.Now().Add(timeout); time.Now().Before(end); {
 		if is() {
 			return
 		}
@@ -217,7 +217,7 @@ func do(t *testing.T, n *Node, command []byte) kv.Response {
 // doCounted is like do, but also returns how many extra times the command may have been executed.
 func doCounted(t *testing.T, n *Node, command []byte) (r kv.Response, open int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	for {
 		b, err := n.Do(ctx, command)
@@ -242,7 +242,7 @@ func response(t *testing.T, b []byte) kv.Response {
 
 // helloOf returns the handshake of a node before its cluster is bootstrapped.
 func helloOf(t testing.TB, c Config, disk byte) wire.Hello {
-	cfg, err := c.filled()
+	cfg, err := c.withDefaults()
 	require.NoError(t, err)
 	return peer.NewRoster(cfg, [16]byte{disk}, rand.Uint64()).OwnHello()
 }

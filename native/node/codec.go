@@ -108,11 +108,11 @@ func (codec) Describe(command []byte) string {
 	}
 	switch r.Op {
 	case kv.OpPut:
-		return "put " + cut(r.Put.Key) + "=" + cut(r.Put.Value)
+		return "put " + truncateText(r.Put.Key) + "=" + truncateText(r.Put.Value)
 	case kv.OpRange:
-		return "get " + cut(r.Range.Key)
+		return "get " + truncateText(r.Range.Key)
 	case kv.OpDelete:
-		return "delete " + cut(r.Delete.Key)
+		return "delete " + truncateText(r.Delete.Key)
 	case kv.OpTxn:
 		return "txn of " + strconv.Itoa(len(r.Txn.Compare)) + " compares"
 	case kv.OpCompact:
@@ -152,4 +152,4 @@ func leasesText(all []kv.Lease) string {
 	return strconv.Itoa(len(all)) + " leases"
 }
 
-func cut(b []byte) string { return string(b[:min(len(b), shownValueBytes)]) }
+func truncateText(b []byte) string { return string(b[:min(len(b), shownValueBytes)]) }

@@ -14,7 +14,7 @@ import (
 // compactedAt simulates one new revision per minute for several hours, starting in minute 0. It
 // returns the minute and revision of each compaction. The argument leads is the minute in which the
 // node becomes the leader.
-func compactedAt(s schedule, hours, leads int) map[int]int64 {
+func compactedAt(s compactionSchedule, hours, leads int) map[int]int64 {
 	asked := map[int]int64{}
 	for minute := range hours * 60 {
 		now := paxos.Time(minute) * paxos.Time(time.Minute)
@@ -69,6 +69,6 @@ func TestCompactionFreesOldVersionsWithoutClientWrites(t *testing.T) {
 		}
 		return true
 	})
-	require.Less(t, n.Status().Chosen-before, paxos.Slot(50+50*ops/64+2*sweepsAtATime),
+	require.Less(t, n.Status().Chosen-before, paxos.Slot(50+50*ops/64+2*sweepsPerBatch),
 		"no more commands than it takes")
 }

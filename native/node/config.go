@@ -144,13 +144,13 @@ func DefaultLimits() paxos.Limits { return base.DefaultLimits() }
 
 // Check checks a configuration without opening anything.
 func (c *Config) Check() error {
-	_, err := c.filled()
+	_, err := c.withDefaults()
 	return err
 }
 
-// filled validates c, and returns the settings for the replication engine with the defaults filled
-// in.
-func (c *Config) filled() (*base.Config, error) {
+// withDefaults validates c, and returns the settings for the replication engine with the defaults
+// filled in.
+func (c *Config) withDefaults() (*base.Config, error) {
 	switch {
 	case c.KeepFor != 0 && c.KeepFor < time.Second || c.KeepRevisions < 0:
 		return nil, errors.New("node: the history to keep must be at least one second, or a " +

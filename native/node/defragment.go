@@ -16,7 +16,7 @@ import (
 // Freeing compacted versions requires a leader, so Defragment may return ErrNoLeader. It may also
 // return ErrStopped, a disk error, the error of ctx, or an error of ReadLocal.
 func (n *Node) Defragment(ctx context.Context) error {
-	if err := n.engine.Obstacle(); err != nil {
+	if err := n.engine.CheckServing(); err != nil {
 		return err
 	}
 	if err := n.AwaitCompaction(ctx); err != nil {
@@ -36,7 +36,7 @@ func (n *Node) Defragment(ctx context.Context) error {
 func (n *Node) AwaitCompaction(ctx context.Context) error {
 	for m := n.machine; ; {
 		m.mu.Lock()
-		sweeping, changed := m.store.Sweeping() || m.dropped, m.change()
+		sweeping, changed := m.store.Sweeping() || m.dropped, m.nextChange()
 		m.mu.Unlock()
 		if !sweeping {
 			return nil

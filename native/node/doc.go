@@ -22,12 +22,12 @@
 //	executing a command in the store                  store.go       Apply
 //	describing the store's commands to the engine     codec.go       Format
 //	enforcing the quota and raising alarms            space.go       refuseForSpace
-//	compacting history and freeing its memory         compaction.go  tend
+//	compacting history and freeing its memory         compaction.go  tick
 //	sending a large command in parts                  parts.go       doInParts
 //	choosing the ID of a new lease                    grant.go       grant
 //	batching lease renewals                           keepalive.go   renew
-//	expiring leases                                   lease.go       tend
-//	preserving events for watches across compactions  follow.go      keep
+//	expiring leases                                   lease.go       tick
+//	preserving events for watches across compactions  follow.go      saveForSubscribers
 //	creating a cluster with an initial state          restore.go     Restore
 //	reading the last surviving disk                   survivor.go    ReadSurvivor
 //	inspecting and verifying a data directory         examine.go     Examine

@@ -23,9 +23,9 @@ func (b *eventBuffer) read(store *kv.Store, after int64) (fit bool) {
 	}
 	fit, bytes := true, 0
 	store.Changes(after, func(deleted bool, pair, prev kv.KeyValue) bool {
-		e := kv.Event{Delete: deleted, KV: b.hold(pair)}
+		e := kv.Event{Delete: deleted, KV: b.addPair(pair)}
 		if prev.Key != nil {
-			e.Prev = b.hold(prev)
+			e.Prev = b.addPair(prev)
 		}
 		b.events, bytes = append(b.events, e), bytes+e.Bytes()
 		fit = len(b.events) <= bufferedEvents && bytes <= bufferedBytes
@@ -34,7 +34,7 @@ func (b *eventBuffer) read(store *kv.Store, after int64) (fit bool) {
 	return fit
 }
 
-func (b *eventBuffer) hold(pair kv.KeyValue) *kv.KeyValue {
+func (b *eventBuffer) addPair(pair kv.KeyValue) *kv.KeyValue {
 	b.pairs = append(b.pairs, pair)
 	return &b.pairs[len(b.pairs)-1]
 }

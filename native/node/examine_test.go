@@ -108,7 +108,7 @@ func TestAnyChangedByteOfADirectoryIsReportedOrHarmless(t *testing.T) {
 	require.Empty(t, sound.Damage)
 	require.Equal(t, want, sound.State.Revision)
 
-	rng, told := rand.New(rand.NewPCG(1, 2)), 0
+	rng, reported := rand.New(rand.NewPCG(1, 2)), 0
 	for range 32 {
 		f := sound.Files[rng.IntN(len(sound.Files))]
 		at := rng.Int64N(f.Size)
@@ -117,7 +117,7 @@ func TestAnyChangedByteOfADirectoryIsReportedOrHarmless(t *testing.T) {
 		back()
 		switch {
 		case len(d.Damage) > 0:
-			told++
+			reported++
 			require.Equal(t, f.Name, d.Damage[0].File, "byte %d", at)
 		case d.Cut != nil: // the last write looks torn
 			require.LessOrEqual(t, d.State.Chosen, sound.State.Chosen)
@@ -125,7 +125,7 @@ func TestAnyChangedByteOfADirectoryIsReportedOrHarmless(t *testing.T) {
 			require.Equal(t, sound.State, d.State, "%s, byte %d", f.Name, at)
 		}
 	}
-	require.Greater(t, told, 8)
+	require.Greater(t, reported, 8)
 }
 
 func TestExamineReportsMissingOrForeignDataAsDamage(t *testing.T) {
@@ -170,7 +170,7 @@ func TestExamineReportsMissingOrForeignDataAsDamage(t *testing.T) {
 	log, err := disk.Open(dir, disk.Options{Header: func(b []byte) []byte { return b }})
 	require.NoError(t, err)
 	cfg := c.config(1)
-	filled, err := cfg.filled()
+	filled, err := cfg.withDefaults()
 	require.NoError(t, err)
 	all := snapshot.NewFiles(filled, log.Snapshots())
 	state, err := all.Recover(paxos.Forever)

@@ -7,8 +7,8 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// groupLeases is the maximum number of leases in a leaseGroup.
-const groupLeases = 16
+// maxGroupLeases is the maximum number of leases in a leaseGroup.
+const maxGroupLeases = 16
 
 // leaseGroup stands for the leases whose renewal numbers are in (after, last]. A lease that is
 // renewed or revoked thereby leaves its group, so neither has to update anything here.
@@ -17,10 +17,10 @@ type leaseGroup struct {
 	earliest    paxos.Time // none of the leases expires before this time
 }
 
-// expiries finds the expired leases of a store without scanning the others. It is filled only when
-// it is asked, so it costs followers nothing. The zero value is ready to use, and must be restored
-// whenever an expiry time may have become earlier.
-type expiries struct {
+// expiryQueue finds the expired leases of a store without scanning the others. It is filled only
+// when it is asked, so it costs followers nothing. The zero value is ready to use, and must be
+// restored whenever an expiry time may have become earlier.
+type expiryQueue struct {
 	groups  *btree.BTreeG[leaseGroup] // ordered by expiresFirst
 	grouped uint64                    // the highest renewal number that is in a group
 }
@@ -31,7 +31,7 @@ func expiresFirst(a, b leaseGroup) bool {
 
 // due returns up to most leases that have expired by now, according to end. No lease expires before
 // next. A lease is returned again until it has left the store, because its expiry may be refused.
-func (x *expiries) due(now paxos.Time, store *kv.Store, most int,
+func (x *expiryQueue) due(now paxos.Time, store *kv.Store, most int,
 	end func(kv.Lease) paxos.Time) (due []kv.Lease, next paxos.Time) {
 	x.addRenewals(store, end)
 	var examined []leaseGroup
@@ -57,7 +57,7 @@ func (x *expiries) due(now paxos.Time, store *kv.Store, most int,
 	return due, x.earliest()
 }
 
-func (x *expiries) earliest() paxos.Time {
+func (x *expiryQueue) earliest() paxos.Time {
 	if g, ok := x.groups.Min(); ok {
 		return g.earliest
 	}
@@ -65,11 +65,11 @@ func (x *expiries) earliest() paxos.Time {
 }
 
 // addRenewals puts the leases that were granted or renewed since the last call into groups.
-func (x *expiries) addRenewals(store *kv.Store, end func(kv.Lease) paxos.Time) {
+func (x *expiryQueue) addRenewals(store *kv.Store, end func(kv.Lease) paxos.Time) {
 	// Long leases that are renewed often leave empty groups behind. Start again when there are more
 	// groups than leases, which costs less than it did to create those groups.
 	if x.groups == nil || x.groups.Len() > store.Stats().Leases {
-		*x = expiries{groups: btree.NewBTreeGOptions(expiresFirst, btree.Options{NoLocks: true})}
+		*x = expiryQueue{groups: btree.NewBTreeGOptions(expiresFirst, btree.Options{NoLocks: true})}
 	}
 	var g leaseGroup
 	size := 0
@@ -78,7 +78,7 @@ func (x *expiries) addRenewals(store *kv.Store, end func(kv.Lease) paxos.Time) {
 			g = leaseGroup{after: x.grouped, earliest: paxos.Never}
 		}
 		g.last, g.earliest, x.grouped = l.Renewal, min(g.earliest, end(l)), l.Renewal
-		if size = (size + 1) % groupLeases; size == 0 {
+		if size = (size + 1) % maxGroupLeases; size == 0 {
 			x.groups.Set(g)
 		}
 	}

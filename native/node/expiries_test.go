@@ -20,25 +20,25 @@ func expireAll(store *kv.Store, due []kv.Lease) {
 func TestDueLeasesMatchAFullScan(t *testing.T) {
 	t.Parallel()
 	draw := rand.New(rand.NewPCG(2, 2))
-	store, all, now := kv.New(kv.Limits{}), new(terms), paxos.Time(0)
+	store, all, now := kv.New(kv.Limits{}), new(leaseClock), paxos.Time(0)
 	for range 2000 {
 		now += paxos.Time(draw.Int64N(int64(second)))
 		for range draw.IntN(20) {
 			store.Apply(grant(1+draw.Int64N(300), 2<<draw.IntN(6)), nil)
 			store.Apply(renew(1+draw.Int64N(300)), nil)
 		}
-		all.learn(now, store)
+		all.recordRenewals(now, store)
 		switch draw.IntN(100) {
 		case 0:
-			all.excuse(now, second)
+			all.extendForOutage(now, second)
 		case 1: // a peer reports that the renewals happened earlier
-			all.heard.Store(&[]mark{{all.renewed, now - 5*second}})
-			all.endsMoved()
+			all.peerMarks.Store(&[]renewalMark{{all.lastRenewal, now - 5*second}})
+			all.expiriesMoved()
 		}
-		due, next := all.due(now, store, 1000)
+		due, next := all.dueLeases(now, store, 1000)
 		for l := range store.LeasesRenewedAfter(0) {
-			end := all.end(now, &l) + clientPause
-			if slices.Contains(due, l) != (end <= now) || next > max(end, now+endPause) {
+			end := all.expiry(now, &l) + ttlMargin
+			if slices.Contains(due, l) != (end <= now) || next > max(end, now+minExpiryInterval) {
 				t.Fatalf("at %d, %v ends at %d, but got %v and %d", now, l, end, due, next)
 			}
 		}
@@ -49,46 +49,46 @@ func TestDueLeasesMatchAFullScan(t *testing.T) {
 func TestExpiryExaminesFewOtherLeases(t *testing.T) {
 	t.Parallel()
 	store := leasesOf(append(slices.Repeat([]int64{3600}, 5000), 10)...)
-	examined, x := 0, new(expiries)
-	end := func(l kv.Lease) paxos.Time { examined++; return term(&l) }
-	_, next := x.due(0, store, endingLeases, end)
+	examined, x := 0, new(expiryQueue)
+	end := func(l kv.Lease) paxos.Time { examined++; return leaseDuration(&l) }
+	_, next := x.due(0, store, maxExpiryBatch, end)
 	examined = 0
-	due, _ := x.due(next, store, endingLeases, end)
+	due, _ := x.due(next, store, maxExpiryBatch, end)
 	require.Len(t, due, 1)
-	require.LessOrEqual(t, examined, groupLeases)
+	require.LessOrEqual(t, examined, maxGroupLeases)
 }
 
 func TestRenewalsLeaveFewEmptyGroupsBehind(t *testing.T) {
 	t.Parallel()
-	store, x := leasesOf(3600), new(expiries)
+	store, x := leasesOf(3600), new(expiryQueue)
 	for range 100 {
 		store.Apply(renew(1), nil)
-		x.due(0, store, endingLeases, func(l kv.Lease) paxos.Time { return term(&l) })
+		x.due(0, store, maxExpiryBatch, func(l kv.Lease) paxos.Time { return leaseDuration(&l) })
 	}
 	require.LessOrEqual(t, x.groups.Len(), 2)
 }
 
 func TestLeaseOutlivesItsTTLLongerOnASlowNetwork(t *testing.T) {
 	t.Parallel()
-	store, all := leasesOf(60), &terms{election: 10 * time.Second}
-	all.learn(0, store)
-	_, next := all.due(0, store, 1)
-	require.Equal(t, markStep+60*second+10*clientPause, next)
+	store, all := leasesOf(60), &leaseClock{election: 10 * time.Second}
+	all.recordRenewals(0, store)
+	_, next := all.dueLeases(0, store, 1)
+	require.Equal(t, markStep+60*second+10*ttlMargin, next)
 }
 
 // BenchmarkGrowthOfLeases grants, renews and expires one lease among many that stay.
 func BenchmarkGrowthOfLeases(b *testing.B) {
 	for _, n := range []int{6000, 60_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			store, all := leasesOf(slices.Repeat([]int64{1 << 30}, n)...), new(terms)
+			store, all := leasesOf(slices.Repeat([]int64{1 << 30}, n)...), new(leaseClock)
 			now := paxos.Time(0)
-			all.learn(now, store)
+			all.recordRenewals(now, store)
 			for b.Loop() {
 				store.Apply(grant(-1, 2), nil)
 				store.Apply(renew(-1), nil)
-				all.learn(now, store)
+				all.recordRenewals(now, store)
 				now += 5 * second
-				due, _ := all.due(now, store, endingLeases)
+				due, _ := all.dueLeases(now, store, maxExpiryBatch)
 				require.Len(b, due, 1)
 				expireAll(store, due)
 			}

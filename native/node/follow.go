@@ -10,31 +10,31 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// follower is the state of one subscriber, that is, of one call of Follow. It is guarded by
+// subscriber is the state of one subscriber, that is, of one call of Follow. It is guarded by
 // stateMachine.mu.
-type follower struct {
+type subscriber struct {
 	revision int64         // the newest revision that was copied or read for this subscriber
-	kept     []*kv.Store   // undelivered copies of the store, made before each compaction
+	saved    []*kv.Store   // undelivered copies of the store, made before each compaction
 	changed  chan struct{} // signaled after each batch
 }
 
-// keptStores is the maximum number of store copies kept for one subscriber. Each copy retains
+// maxSavedStores is the maximum number of store copies kept for one subscriber. Each copy retains
 // memory that a compaction would otherwise free.
-const keptStores = 16
+const maxSavedStores = 16
 
-// keep saves a copy of the store for each subscriber that has not seen all revisions up to the
-// given one. It is called before a compaction or a snapshot discards that history. The caller must
-// hold mu.
-func (m *stateMachine) keep(to int64) {
+// saveForSubscribers saves a copy of the store for each subscriber that has not seen all revisions
+// up to the given one. It is called before a compaction or a snapshot discards that history. The
+// caller must hold mu.
+func (m *stateMachine) saveForSubscribers(to int64) {
 	revision, copied := m.store.Stats().Revision, (*kv.Store)(nil)
-	for _, f := range m.followers {
-		if f.revision >= min(to, revision) || len(f.kept) == keptStores {
+	for _, f := range m.subscribers {
+		if f.revision >= min(to, revision) || len(f.saved) == maxSavedStores {
 			continue
 		}
 		if copied == nil {
 			copied = m.store.Clone()
 		}
-		f.kept, f.revision = append(f.kept, copied.Clone()), revision
+		f.saved, f.revision = append(f.saved, copied.Clone()), revision
 	}
 }
 
@@ -48,9 +48,9 @@ func compactedBy(command []byte) int64 {
 	return r.Revision
 }
 
-// Follow subscribes to this node's store. It calls tell with a copy of the store, and again with a
-// newer copy whenever the node has executed more commands, until ctx is done or the node stops. The
-// callback owns each copy.
+// Follow subscribes to this node's store. It calls onStore with a copy of the store, and again with
+// a newer copy whenever the node has executed more commands, until ctx is done or the node stops.
+// The callback owns each copy.
 //
 // The first copy is delivered at once if [Node.CaughtUp] is true. Otherwise Follow waits for the
 // node to catch up, for as long as Read would, so that the callback does not mistake writes from
@@ -62,51 +62,51 @@ func compactedBy(command []byte) int64 {
 //
 // The error is ErrNotReady if the node has not caught up, ErrAstray, ErrRemoved, ErrStopped, or the
 // error of ctx.
-func (n *Node) Follow(ctx context.Context, tell func(*kv.Store)) error {
-	return n.FollowEvents(ctx, tell, nil)
+func (n *Node) Follow(ctx context.Context, onStore func(*kv.Store)) error {
+	return n.FollowEvents(ctx, onStore, nil)
 }
 
 // FollowEvents is like Follow, but avoids most copies of the store, which slow down writes. It
-// calls tell at first, after a compaction or a change of [Node.Auth], and when there are many new
-// events. Otherwise it calls tellEvents with all events since the previous call of either function,
-// if there are any. The events include the previous pairs. Their memory is reused after the call,
-// but their keys and values may be kept.
-func (n *Node) FollowEvents(ctx context.Context, tell func(*kv.Store),
-	tellEvents func([]kv.Event)) error {
+// calls onStore at first, after a compaction or a change of [Node.Auth], and when there are many
+// new events. Otherwise it calls onEvents with all events since the previous call of either
+// function, if there are any. The events include the previous pairs. Their memory is reused after
+// the call, but their keys and values may be kept.
+func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
+	onEvents func([]kv.Event)) error {
 	if err := n.awaitCatchUp(ctx); err != nil {
 		return err
 	}
-	m, f := n.machine, &follower{changed: make(chan struct{}, 1)}
+	m, f := n.machine, &subscriber{changed: make(chan struct{}, 1)}
 	m.mu.Lock()
 	f.revision = m.store.Stats().Revision
-	m.followers = append(m.followers, f)
+	m.subscribers = append(m.subscribers, f)
 	m.mu.Unlock()
 	defer func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.followers = slices.DeleteFunc(m.followers, func(o *follower) bool { return o == f })
+		m.subscribers = slices.DeleteFunc(m.subscribers, func(o *subscriber) bool { return o == f })
 	}()
 	var buffer eventBuffer
-	var told *published
+	var delivered *storeSummary
 	for {
 		// lockStore also checks, on every iteration, that the node may still serve clients.
 		if err := n.lockStore(); err != nil {
 			return err
 		}
-		stores, now := f.kept, m.published.Load()
-		if tellEvents == nil || len(stores) > 0 || !now.continues(told) ||
+		stores, now := f.saved, m.published.Load()
+		if onEvents == nil || len(stores) > 0 || !now.continues(delivered) ||
 			!buffer.read(m.store, f.revision) {
 			buffer.reset()
 			stores = append(stores, m.store.Clone())
 		}
-		f.kept, f.revision, told = nil, now.stats.Revision, now
+		f.saved, f.revision, delivered = nil, now.stats.Revision, now
 		base.Closed(f.changed) // discard the signal of a batch that has just been read
 		m.mu.Unlock()
 		for _, store := range stores {
-			tell(store)
+			onStore(store)
 		}
 		if len(buffer.events) > 0 {
-			tellEvents(buffer.events)
+			onEvents(buffer.events)
 			buffer.reset()
 		}
 		// Check ctx first. On a busy store, f.changed is always signaled already, so Wait alone
@@ -119,7 +119,7 @@ func (n *Node) FollowEvents(ctx context.Context, tell func(*kv.Store),
 
 // continues reports whether events alone bring a subscriber from an earlier state, which may be
 // nil, to p.
-func (p *published) continues(earlier *published) bool {
+func (p *storeSummary) continues(earlier *storeSummary) bool {
 	return earlier != nil && p.auth == earlier.auth &&
 		p.stats.CompactRevision == earlier.stats.CompactRevision &&
 		p.stats.Revision >= earlier.stats.Revision
@@ -128,7 +128,7 @@ func (p *published) continues(earlier *published) bool {
 // awaitCatchUp returns nil once the node has caught up since it was opened. Its errors are those of
 // Follow.
 func (n *Node) awaitCatchUp(ctx context.Context) error {
-	if err := n.engine.Obstacle(); err != nil || n.CaughtUp() {
+	if err := n.engine.CheckServing(); err != nil || n.CaughtUp() {
 		return err
 	}
 	err := n.engine.Read(ctx, nil)

@@ -87,7 +87,7 @@ func (c *cluster) impostor(id paxos.NodeID, disk byte, dials ...paxos.NodeID) (s
 	require.NoError(c.t, err)
 	mux := http.NewServeMux()
 	mux.Handle(wire.PeerPath, p)
-	srv := &http.Server{Handler: mux, ReadHeaderTimeout: patience}
+	srv := &http.Server{Handler: mux, ReadHeaderTimeout: timeout}
 	go srv.Serve(l)
 	for _, other := range dials {
 		address := "ws://" + c.peers[other] + wire.PeerPath

@@ -50,5 +50,5 @@ func TestLeaseIDCollisionIsRetriedOnlyForGeneratedIDs(t *testing.T) {
 	require.EqualValues(t, 9, granted.ID)
 	require.EqualValues(t, 30, granted.TTL)
 	require.EqualValues(t, 2, n.Stats().Leases)
-	require.False(t, n.Start(grant(0, 60), &heard{}), "the store would choose the id")
+	require.False(t, n.Start(grant(0, 60), &testWaiter{}), "the store would choose the id")
 }

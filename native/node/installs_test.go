@@ -152,7 +152,7 @@ func TestSnapshotInstallsAreInferredInALogWithoutMarkers(t *testing.T) {
 					all = append(all, writer{Process: 2, After: first + 1})
 				}
 				b, err := json.Marshal(map[string]any{"version": 1, "writers": all,
-					"sum": storage.SumOf(all)})
+					"sum": storage.Checksum(all)})
 				require.NoError(t, err)
 				name := filepath.Join(cfg.Dir, storage.WritersFile)
 				require.NoError(t, os.WriteFile(name, b, 0o600))

@@ -19,14 +19,14 @@ const (
 	leaseIDBytes = 10
 )
 
-// renewals batches the concurrent lease renewals of this node's clients.
-type renewals struct {
+// renewalBatcher batches the concurrent lease renewals of this node's clients.
+type renewalBatcher struct {
 	mu   sync.Mutex
-	next *renewal // the batch that is still open, or nil
+	next *renewalBatch // the batch that is still open, or nil
 }
 
-// renewal is a batch of leases that are renewed together.
-type renewal struct {
+// renewalBatch is a batch of leases that are renewed together.
+type renewalBatch struct {
 	done   chan struct{} // closed when leases and err are final
 	leases []kv.Lease    // initially only the IDs, then the renewed leases
 	err    error
@@ -48,12 +48,12 @@ func (n *Node) KeepAlive(ctx context.Context, ids []int64) ([]kv.Lease, error) {
 }
 
 // joinRenewal adds ids to the open batch, and returns the batch and the index of ids[0] in it.
-func (n *Node) joinRenewal(ids []int64) (r *renewal, first int) {
+func (n *Node) joinRenewal(ids []int64) (r *renewalBatch, first int) {
 	g := &n.renewals
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if r = g.next; r == nil {
-		r = &renewal{done: make(chan struct{})}
+		r = &renewalBatch{done: make(chan struct{})}
 		g.next = r
 		n.cfg.Env.Go(func() { n.renew(r) })
 	}
@@ -65,7 +65,7 @@ func (n *Node) joinRenewal(ids []int64) (r *renewal, first int) {
 }
 
 // renew waits briefly for more leases to join the batch, and then renews them all.
-func (n *Node) renew(r *renewal) {
+func (n *Node) renew(r *renewalBatch) {
 	defer close(r.done)
 	n.pauseRenewal()
 	n.renewals.mu.Lock()

@@ -9,23 +9,23 @@ import (
 )
 
 const (
-	// endingLeases is the maximum number of leases that are expired in one batch. It is large
+	// maxExpiryBatch is the maximum number of leases that are expired in one batch. It is large
 	// enough to expire many leases quickly, and small enough to leave most of the leader's capacity
 	// to clients.
-	endingLeases = 128
-	// endPause is the minimum time between two searches for expired leases. It delays an expiry by
-	// at most that much, and limits the cost when many leases expire one after another.
-	endPause = 250 * paxos.Time(time.Millisecond)
-	// clientPause is how long a lease outlives its TTL. A client starts counting only when it
+	maxExpiryBatch = 128
+	// minExpiryInterval is the minimum time between two searches for expired leases. It delays an
+	// expiry by at most that much, and limits the cost when many leases expire one after another.
+	minExpiryInterval = 250 * paxos.Time(time.Millisecond)
+	// ttlMargin is how long a lease outlives its TTL. A client starts counting only when it
 	// receives the answer, and may check its clock only twice a second, as etcd's client does. It
 	// must notice the expiry before another client can acquire its lock.
-	clientPause = 500 * paxos.Time(time.Millisecond)
-	// grace is the minimum time that every lease stays alive after an outage, so that its client
-	// can reconnect.
-	grace = 3 * paxos.Time(time.Second)
-	// standstill is the shortest pause between two lease checks that counts as an outage. Such a
+	ttlMargin = 500 * paxos.Time(time.Millisecond)
+	// outageGrace is the minimum time that every lease stays alive after an outage, so that its
+	// client can reconnect.
+	outageGrace = 3 * paxos.Time(time.Second)
+	// minOutage is the shortest pause between two lease checks that counts as an outage. Such a
 	// pause means that the process was frozen, or that the store spent a long time on one batch.
-	standstill = 2 * base.StatusPeriod
+	minOutage = 2 * base.StatusPeriod
 )
 
 // MinLeaseTTL returns the minimum TTL for a lease, in seconds. As in etcd, it is long enough for
@@ -40,14 +40,14 @@ func (n *Node) MinLeaseTTL() int64 {
 // the lease has expired or may expire at any moment.
 func (n *Node) LeaseTimeLeft(l kv.Lease) time.Duration {
 	now := n.cfg.Now()
-	left := n.machine.terms.end(now, &l) - now
+	left := n.machine.leaseClock.expiry(now, &l) - now
 	// Renewal times are rounded up, so cap the result at the TTL.
-	return time.Duration(min(max(left, 0), term(&l)))
+	return time.Duration(min(max(left, 0), leaseDuration(&l)))
 }
 
-func term(l *kv.Lease) paxos.Time { return paxos.Time(l.TTL) * paxos.Time(time.Second) }
+func leaseDuration(l *kv.Lease) paxos.Time { return paxos.Time(l.TTL) * paxos.Time(time.Second) }
 
-// leases proposes the expiry of leases while this node is the leader. Every node tracks the
+// leaseExpirer proposes the expiry of leases while this node is the leader. Every node tracks the
 // remaining time, so that any node can report it and a new leader continues where the previous one
 // stopped.
 //
@@ -56,29 +56,29 @@ func term(l *kv.Lease) paxos.Time { return paxos.Time(l.TTL) * paxos.Time(time.S
 // frozen and resumes as a follower expires nothing. If clients may have been unable to renew,
 // because there was no leader or this node was frozen, all leases are extended by the length of the
 // outage.
-type leases struct {
-	terms    *terms
-	unserved paxos.Time // View.Unserved at the last call of tend
-	tended   paxos.Time // when tend was called last
-	lookAt   paxos.Time // no lease ends before this time
+type leaseExpirer struct {
+	clock    *leaseClock
+	downtime paxos.Time // View.Downtime at the last call of tick
+	tickedAt paxos.Time // when tick was called last
+	checkAt  paxos.Time // no lease ends before this time
 }
 
-// tend returns the commands that expire leases, and the time at which to call it again. It
+// tick returns the commands that expire leases, and the time at which to call it again. It
 // timestamps new renewals with clock instead of v.Now, because they may have been executed after
 // v.Now.
-func (k *leases) tend(v *base.View, store *kv.Store,
+func (k *leaseExpirer) tick(v *base.View, store *kv.Store,
 	clock func() paxos.Time) (commands [][]byte, next paxos.Time) {
 	now, stats := clock(), store.Stats()
 	if outage := k.outage(v); outage > 0 {
-		k.terms.excuse(now, outage)
+		k.clock.extendForOutage(now, outage)
 	}
 	if stats.Leases > 0 {
-		k.lookAt = min(k.lookAt, k.terms.learn(now, store))
+		k.checkAt = min(k.checkAt, k.clock.recordRenewals(now, store))
 	}
-	if k.terms.endsMoved() {
-		k.lookAt = 0
+	if k.clock.expiriesMoved() {
+		k.checkAt = 0
 	}
-	if k.terms.share(now, v.Unserved); stats.Leases == 0 {
+	if k.clock.publishMarks(now, v.Downtime); stats.Leases == 0 {
 		return nil, paxos.Never
 	}
 	// While the CORRUPT alarm is active, every expiry would be refused, so propose none.
@@ -87,30 +87,30 @@ func (k *leases) tend(v *base.View, store *kv.Store,
 	}
 	// Use v.Now, not the clock. The process may have been frozen since v.Now, and the leases have
 	// not been extended for that outage yet.
-	if v.Now >= k.lookAt {
-		commands = k.end(v.Now, store)
+	if v.Now >= k.checkAt {
+		commands = k.expireDue(v.Now, store)
 	}
-	return commands, k.lookAt
+	return commands, k.checkAt
 }
 
 // outage returns how long clients may have been unable to renew since the last call. A frozen
-// process shows up both in v.Unserved and in the gap between calls, so outage takes the larger of
+// process shows up both in v.Downtime and in the gap between calls, so outage takes the larger of
 // the two and not their sum.
-func (k *leases) outage(v *base.View) paxos.Time {
-	outage := v.Unserved - k.unserved
-	if pause := v.Now - k.tended; pause >= standstill {
+func (k *leaseExpirer) outage(v *base.View) paxos.Time {
+	outage := v.Downtime - k.downtime
+	if pause := v.Now - k.tickedAt; pause >= minOutage {
 		outage = max(outage, pause)
 	}
-	k.unserved, k.tended = v.Unserved, v.Now
+	k.downtime, k.tickedAt = v.Downtime, v.Now
 	return outage
 }
 
-// end returns the commands that expire the leases that are due. Each lease gets a separate command.
-// Its keys are then deleted in a separate revision, as in etcd, and other commands can run in
-// between.
-func (k *leases) end(now paxos.Time, store *kv.Store) (commands [][]byte) {
+// expireDue returns the commands that expire the leases that are due. Each lease gets a separate
+// command. Its keys are then deleted in a separate revision, as in etcd, and other commands can run
+// in between.
+func (k *leaseExpirer) expireDue(now paxos.Time, store *kv.Store) (commands [][]byte) {
 	var due []kv.Lease
-	due, k.lookAt = k.terms.due(now, store, endingLeases)
+	due, k.checkAt = k.clock.dueLeases(now, store, maxExpiryBatch)
 	for i := range due {
 		r := kv.Request{Op: kv.OpLeaseExpire, Leases: due[i : i+1]}
 		commands = append(commands, kv.AppendRequest(nil, &r))

@@ -35,14 +35,14 @@ func renew(ids ...int64) []byte {
 func TestLeaseMayExpireLateButNeverEarly(t *testing.T) { // B-36, B-43
 	t.Parallel()
 	draw := rand.New(rand.NewPCG(1, 1))
-	store, all := kv.New(kv.Limits{}), new(terms)
+	store, all := kv.New(kv.Limits{}), new(leaseClock)
 	renewed := map[int64]paxos.Time{}
 	for id := int64(1); id <= 40; id++ {
 		store.Apply(grant(id, 1<<min(id, 14)), nil)
 		renewed[id] = 0
 	}
 	now := paxos.Time(0)
-	all.learn(now, store)
+	all.recordRenewals(now, store)
 	for range 100_000 {
 		now += paxos.Time(draw.Int64N(int64(second)))
 		id := 1 + draw.Int64N(int64(len(renewed)))
@@ -50,27 +50,27 @@ func TestLeaseMayExpireLateButNeverEarly(t *testing.T) { // B-36, B-43
 			store.Apply(renew(id), nil)
 			renewed[id] = now
 		}
-		all.learn(now, store)
+		all.recordRenewals(now, store)
 		l, _ := store.Lease(id)
-		end, exact := all.end(now, &l), renewed[id]+term(&l)
+		end, exact := all.expiry(now, &l), renewed[id]+leaseDuration(&l)
 		require.GreaterOrEqual(t, end, exact)
-		require.LessOrEqual(t, end-exact, markStep+(now-renewed[id])/exactness)
+		require.LessOrEqual(t, end-exact, markStep+(now-renewed[id])/markPrecision)
 	}
 	require.LessOrEqual(t, len(all.marks), maxMarks)
 
-	due, next := all.due(now, store, 1000)
+	due, next := all.dueLeases(now, store, 1000)
 	for _, l := range due {
-		require.LessOrEqual(t, renewed[l.ID]+term(&l)+clientPause, now)
+		require.LessOrEqual(t, renewed[l.ID]+leaseDuration(&l)+ttlMargin, now)
 		delete(renewed, l.ID)
 	}
 	require.NotEmpty(t, due)
 	for id := range renewed {
 		l, _ := store.Lease(id)
-		end := all.end(now, &l) + clientPause
+		end := all.expiry(now, &l) + ttlMargin
 		require.Greater(t, end, now)
-		require.LessOrEqual(t, next, max(end, now+endPause))
+		require.LessOrEqual(t, next, max(end, now+minExpiryInterval))
 	}
-	some, next := all.due(now, store, 1)
+	some, next := all.dueLeases(now, store, 1)
 	require.Equal(t, due[:1], some)
 	require.Equal(t, now, next, "there are more")
 }
@@ -86,15 +86,15 @@ func leasesOf(ttls ...int64) *kv.Store {
 	return store
 }
 
-func endOf(all *terms, store *kv.Store, id int64) paxos.Time {
+func endOf(all *leaseClock, store *kv.Store, id int64) paxos.Time {
 	l, _ := store.Lease(id)
-	return all.end(0, &l) / second
+	return all.expiry(0, &l) / second
 }
 
 func TestOutageExtendsLeasesAndLeavesAGracePeriod(t *testing.T) {
-	store, all := leasesOf(2, 81, 100, kv.MaxLeaseTTL), new(terms)
-	all.learn(0, store)
-	all.excuse(90*second, 10*second)
+	store, all := leasesOf(2, 81, 100, kv.MaxLeaseTTL), new(leaseClock)
+	all.recordRenewals(0, store)
+	all.extendForOutage(90*second, 10*second)
 	require.EqualValues(t, 92, endOf(all, store, 1), "the grace is no longer than the term")
 	require.EqualValues(t, 93, endOf(all, store, 2))
 	require.EqualValues(t, 110, endOf(all, store, 3))
@@ -102,24 +102,24 @@ func TestOutageExtendsLeasesAndLeavesAGracePeriod(t *testing.T) {
 }
 
 func TestFrozenProcessCountsAsOneOutage(t *testing.T) {
-	k := &leases{}
+	k := &leaseExpirer{}
 	require.Zero(t, k.outage(&base.View{Now: second / 2}))
-	require.Equal(t, 5*second, k.outage(&base.View{Now: 5*second + second/2, Unserved: 5 * second}))
-	require.Equal(t, 2*second, k.outage(&base.View{Now: 6 * second, Unserved: 7 * second}))
-	require.Equal(t, 3*second, k.outage(&base.View{Now: 9 * second, Unserved: 7 * second}))
+	require.Equal(t, 5*second, k.outage(&base.View{Now: 5*second + second/2, Downtime: 5 * second}))
+	require.Equal(t, 2*second, k.outage(&base.View{Now: 6 * second, Downtime: 7 * second}))
+	require.Equal(t, 3*second, k.outage(&base.View{Now: 9 * second, Downtime: 7 * second}))
 }
 
 func TestRestartedNodeLearnsTheAgesOfRenewalsFromAPeer(t *testing.T) {
-	store, peer, restarted := leasesOf(300, 300), new(terms), new(terms)
-	peer.learn(1000*second, store)
+	store, peer, restarted := leasesOf(300, 300), new(leaseClock), new(leaseClock)
+	peer.recordRenewals(1000*second, store)
 	store.Apply(renew(2), nil)
-	peer.learn(1100*second, store)
-	peer.share(1200*second, 0)
-	require.Nil(t, peer.note(1200*second, second), "it has not taken the last outage in")
+	peer.recordRenewals(1100*second, store)
+	peer.publishMarks(1200*second, 0)
+	require.Nil(t, peer.encodeAges(1200*second, second), "it has not taken the last outage in")
 
 	store.Apply(grant(3, 300), nil) // the peer has not seen this lease yet
-	restarted.learn(5*second, store)
-	restarted.hear(6*second, peer.note(1200*second, 0))
+	restarted.recordRenewals(5*second, store)
+	restarted.receiveAges(6*second, peer.encodeAges(1200*second, 0))
 	require.EqualValues(t, 106, endOf(restarted, store, 1))
 	require.EqualValues(t, 206, endOf(restarted, store, 2))
 	require.EqualValues(t, 305, endOf(restarted, store, 3))
@@ -128,11 +128,11 @@ func TestRestartedNodeLearnsTheAgesOfRenewalsFromAPeer(t *testing.T) {
 func FuzzANoteLeavesTheMarksInOrder(f *testing.F) {
 	f.Add([]byte{1, 200, 1, 1, 5})
 	f.Fuzz(func(t *testing.T, note []byte) {
-		store, all := leasesOf(10, 10, 10), new(terms)
-		all.learn(second, store)
-		all.hear(second, note)
-		all.endsMoved()
-		require.Equal(t, all.renewed, all.marks[len(all.marks)-1].renewal)
+		store, all := leasesOf(10, 10, 10), new(leaseClock)
+		all.recordRenewals(second, store)
+		all.receiveAges(second, note)
+		all.expiriesMoved()
+		require.Equal(t, all.lastRenewal, all.marks[len(all.marks)-1].renewal)
 		for i, m := range all.marks[1:] {
 			require.Greater(t, m.renewal, all.marks[i].renewal)
 			require.Greater(t, m.at, all.marks[i].at)
@@ -166,7 +166,7 @@ func TestLeasesSurviveLossOfLeaderAndQuorum(t *testing.T) {
 	n := c.nodes[1+leader%3]
 
 	// Many leases expire at once, while one is kept alive through a follower.
-	const kept, first, many = 7, 100, 3 * endingLeases
+	const kept, first, many = 7, 100, 3 * maxExpiryBatch
 	do(t, n, grant(kept, 2))
 	keeping, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -220,7 +220,7 @@ func TestLeaseOutlivesAFrozenLeader(t *testing.T) {
 	time.Sleep(2500 * time.Millisecond)
 	n.machine.mu.Unlock()
 	results := make(chan commandResult, base.PendingCommands)
-	for started := 0; started < cap(results) && n.Start(put("k", "v"), &heard{to: results}); {
+	for started := 0; started < cap(results) && n.Start(put("k", "v"), &testWaiter{to: results}); {
 		started++ // fill the queue, so that the renewal meets an overloaded node
 	}
 	time.AfterFunc(5*renewalPause, n.Work)

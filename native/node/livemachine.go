@@ -28,12 +28,12 @@ func (m *liveMachine) Format() base.Format {
 }
 
 // Note implements base.NoteSharer.
-func (m *liveMachine) Note(unserved paxos.Time) []byte {
-	return m.terms.note(m.cfg.Now(), unserved)
+func (m *liveMachine) Note(downtime paxos.Time) []byte {
+	return m.leaseClock.encodeAges(m.cfg.Now(), downtime)
 }
 
 // OnNote implements base.NoteSharer.
-func (m *liveMachine) OnNote(note []byte) { m.terms.hear(m.cfg.Now(), note) }
+func (m *liveMachine) OnNote(note []byte) { m.leaseClock.receiveAges(m.cfg.Now(), note) }
 
 // RefuseForSpace implements base.SpaceLimiter.
 func (m *liveMachine) RefuseForSpace(command []byte) []byte { return m.node.refuseQueued(command) }

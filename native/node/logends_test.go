@@ -17,24 +17,24 @@ const lostRecords = " has lost log records"
 
 // copyDirs returns copies of the directories of stopped nodes.
 func (c *cluster) copyDirs(ids ...paxos.NodeID) map[paxos.NodeID]string {
-	copies := map[paxos.NodeID]string{}
+	hashChecker := map[paxos.NodeID]string{}
 	for _, id := range ids {
-		copies[id] = c.t.TempDir()
-		require.NoError(c.t, os.CopyFS(copies[id], os.DirFS(c.dir(id))))
+		hashChecker[id] = c.t.TempDir()
+		require.NoError(c.t, os.CopyFS(hashChecker[id], os.DirFS(c.dir(id))))
 	}
-	return copies
+	return hashChecker
 }
 
 // putBack replaces the nodes' directories with the copies.
-func (c *cluster) putBack(copies map[paxos.NodeID]string) {
-	for id, dir := range copies {
+func (c *cluster) putBack(hashChecker map[paxos.NodeID]string) {
+	for id, dir := range hashChecker {
 		require.NoError(c.t, os.RemoveAll(c.dir(id)))
 		require.NoError(c.t, os.CopyFS(c.dir(id), os.DirFS(dir)))
 	}
 }
 
-// says waits until a node reports a health message about another node.
-func (c *cluster) says(by, of paxos.NodeID, what string) {
+// awaitTrouble waits until a node reports a health message about another node.
+func (c *cluster) awaitTrouble(by, of paxos.NodeID, what string) {
 	c.t.Helper()
 	name := "node " + string(rune('0'+of))
 	c.eventually("node to say of "+name+what, func() bool {
@@ -42,9 +42,9 @@ func (c *cluster) says(by, of paxos.NodeID, what string) {
 	})
 }
 
-// goOn writes some keys through a node, and waits until that node knows that all others have made
-// the writes durable.
-func (c *cluster) goOn(by paxos.NodeID) {
+// writeDurably writes some keys through a node, and waits until that node knows that all others
+// have made the writes durable.
+func (c *cluster) writeDurably(by paxos.NodeID) {
 	c.t.Helper()
 	c.fill(by, 0, 3)
 	c.sameState()
@@ -66,21 +66,21 @@ func (c *cluster) goOn(by paxos.NodeID) {
 func TestOldCopyOfADirectoryIsRefusedUntilTheDiskIsReplaced(t *testing.T) { // B-11
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	c.astray = true
+	c.diverged = true
 	c.startAll()
 	c.leader()
 	do(t, c.nodes[1], put("a", "1"))
 	c.stop(3)
 	old := c.copyDirs(3)
 	c.start(3)
-	c.goOn(1)
-	c.goOn(2)
+	c.writeDurably(1)
+	c.writeDurably(2)
 	c.stop(3)
 	c.putBack(old)
 	c.start(3)
 	for _, id := range []paxos.NodeID{1, 2} {
-		c.says(id, 3, lostRecords)
-		c.says(3, 3, lostRecords)
+		c.awaitTrouble(id, 3, lostRecords)
+		c.awaitTrouble(3, 3, lostRecords)
 	}
 	do(t, c.nodes[1], put("a", "2"))
 
@@ -88,8 +88,8 @@ func TestOldCopyOfADirectoryIsRefusedUntilTheDiskIsReplaced(t *testing.T) { // B
 		c.stop(id) // the refusal must survive a restart of all nodes
 	}
 	c.startAll()
-	c.says(1, 3, lostRecords)
-	c.says(2, 3, lostRecords)
+	c.awaitTrouble(1, 3, lostRecords)
+	c.awaitTrouble(2, 3, lostRecords)
 	// Wait for the message. Node 3 logs it only once it dials node 1 itself, after a pause.
 	c.logged(3, "refused by node 1: node 3"+lostRecords)
 
@@ -107,7 +107,7 @@ func TestOldCopyOfADirectoryIsRefusedUntilTheDiskIsReplaced(t *testing.T) { // B
 func TestRemainingNodeDetectsARolledBackMajority(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	c.astray = true
+	c.diverged = true
 	c.startAll()
 	c.leader()
 	do(t, c.nodes[1], put("a", "1"))
@@ -115,7 +115,7 @@ func TestRemainingNodeDetectsARolledBackMajority(t *testing.T) {
 	c.stop(3)
 	old := c.copyDirs(2, 3)
 	c.start(2, 3)
-	c.goOn(1)
+	c.writeDurably(1)
 	for id := range c.peers {
 		c.stop(id)
 	}
@@ -127,9 +127,9 @@ func TestRemainingNodeDetectsARolledBackMajority(t *testing.T) {
 		c.stop(3)
 	}
 	c.startAll()
-	c.says(1, 2, lostRecords)
-	c.says(1, 3, lostRecords)
-	c.says(2, 2, lostRecords)
+	c.awaitTrouble(1, 2, lostRecords)
+	c.awaitTrouble(1, 3, lostRecords)
+	c.awaitTrouble(2, 2, lostRecords)
 	require.Equal(t, paxos.NoNode, c.nodes[1].Status().Leader)
 	c.eventually("node 1 to say that it alone has everything", func() bool {
 		return strings.Contains(c.troubles(1), "most voters have lost records that this node has")
@@ -143,7 +143,7 @@ func TestDamagedWritersFileCausesNoFalseRollbackReport(t *testing.T) {
 	c.leader()
 	for _, text := range []string{"", "{", `{"version":9}`,
 		`{"version":1,"writers":[{"process":1,"after":9},{"process":2,"after":3}]}`} {
-		c.goOn(1)
+		c.writeDurably(1)
 		c.stop(2)
 		name := filepath.Join(c.dir(2), storage.WritersFile)
 		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))

@@ -119,7 +119,9 @@ func CheckWitnessURL(text string) error { return member.CheckWitnessURL(text) }
 // other Peers. It also reports whether the node was still trying to join those peers. It returns no
 // addresses if the directory is new, damaged or from an older version. [Open] logs a warning if the
 // address file is damaged.
-func KeptPeers(dir string) (peers map[paxos.NodeID]string, join bool) { return peer.KeptPeers(dir) }
+func KeptPeers(dir string) (peers map[paxos.NodeID]string, join bool) {
+	return peer.SavedPeers(dir)
+}
 
 // UseLevel raises the cluster's feature level (see package kv), unless it is already high enough.
 // A command raises the level that it needs by itself, but only while all voters are running.

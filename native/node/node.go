@@ -21,10 +21,10 @@ type Node struct {
 	machine *stateMachine
 	metrics etcdMetrics
 
-	renewals  renewals    // batches lease renewals
-	raising   atomic.Bool // onDiverged is raising the alarm
-	toldFull  lastWarning // rate-limits the warning that the NOSPACE alarm failed
-	toldAlarm lastWarning // rate-limits the warning that the CORRUPT alarm failed
+	renewals       renewalBatcher // batches lease renewals
+	raisingAlarm   atomic.Bool    // onDiverged is raising the alarm
+	noSpaceWarning warningLimiter // rate-limits the warning that the NOSPACE alarm failed
+	corruptWarning warningLimiter // rate-limits the warning that the CORRUPT alarm failed
 }
 
 type handle = engine.Handle
@@ -33,7 +33,7 @@ type handle = engine.Handle
 // [Node.Peers] at the node's peer address. Open fails with a configuration error, a *MismatchError,
 // a *LevelError, a *disk.LockedError, a *disk.CorruptError, or an error from the operating system.
 func Open(c Config) (*Node, error) {
-	cfg, err := c.filled()
+	cfg, err := c.withDefaults()
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func Open(c Config) (*Node, error) {
 		return nil, err
 	}
 	n.handle = n.engine.Handle()
-	n.quota.countsOverhead.Store(n.engine.RecallFile(quotaFile))
+	n.quota.countsOverhead.Store(n.engine.HasSideFile(quotaFile))
 	n.engine.Run()
 	return n, nil
 }
@@ -86,7 +86,7 @@ func (n *Node) HandOver(ctx context.Context) { n.engine.HandOver(ctx) }
 
 // Settle returns when all requests of this node's clients and all commands forwarded by peers have
 // been answered, or when ctx is done.
-func (n *Node) Settle(ctx context.Context) { n.engine.Settle(ctx) }
+func (n *Node) Settle(ctx context.Context) { n.engine.AwaitIdle(ctx) }
 
 // Trim releases buffers that have grown because of many or large commands, so that the garbage
 // collector can free them. It is useful when the node is idle, and cheap when it is busy.

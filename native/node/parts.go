@@ -15,10 +15,10 @@ import (
 
 const (
 	// A command that is too large for one log entry is split into parts. partBytes is the size of
-	// one part, and partsAtOnce is the number of parts in flight. Together they limit how long a
-	// large write can delay a small one.
-	partBytes   = 256 << 10
-	partsAtOnce = 4
+	// one part, and maxPartsInFlight is the number of parts in flight. Together they limit how long
+	// a large write can delay a small one.
+	partBytes        = 256 << 10
+	maxPartsInFlight = 4
 	// partOverhead is an upper bound for the bytes that encoding adds to a part.
 	partOverhead = 32
 	// abandonAfter is how long the leader waits for the next part of a command before it discards
@@ -36,7 +36,7 @@ func (n *Node) doInParts(ctx context.Context, command []byte) ([]byte, error) {
 			Command: id, Offset: offset, Data: command[offset:end], Last: end == len(command)}}))
 	}
 	last := (len(command) - 1) / size * size
-	var senders [partsAtOnce]struct {
+	var senders [maxPartsInFlight]struct {
 		refusal []byte
 		err     error
 		done    chan struct{}
@@ -85,31 +85,31 @@ func codeOf(response []byte) kv.Code {
 	return r.Code
 }
 
-// unfinished tracks the large commands whose parts have not all arrived, by command ID, so that the
-// leader can discard abandoned ones.
-type unfinished map[uint64]progress
+// partialCommands tracks the large commands whose parts have not all arrived, by command ID, so
+// that the leader can discard abandoned ones.
+type partialCommands map[uint64]partProgress
 
-type progress struct {
-	bytes int
-	at    paxos.Time // when bytes last changed
+type partProgress struct {
+	bytes     int
+	changedAt paxos.Time // when bytes last changed
 }
 
-// tend returns commands that discard the parts of each large command that has made no progress for
+// tick returns commands that discard the parts of each large command that has made no progress for
 // abandonAfter.
-func (u *unfinished) tend(v *base.View, store *kv.Store) (commands [][]byte) {
+func (u *partialCommands) tick(v *base.View, store *kv.Store) (commands [][]byte) {
 	held := store.Unfinished()
 	if held == nil {
 		*u = nil
 		return nil
 	}
 	known := *u
-	*u = unfinished{}
+	*u = partialCommands{}
 	for _, id := range slices.Sorted(maps.Keys(held)) {
 		p := known[id]
 		if p.bytes != held[id] {
-			p = progress{held[id], v.Now}
+			p = partProgress{held[id], v.Now}
 		}
-		if (*u)[id] = p; v.Leads && v.Idle && v.Now-p.at >= abandonAfter {
+		if (*u)[id] = p; v.Leads && v.Idle && v.Now-p.changedAt >= abandonAfter {
 			commands = append(commands, kv.AppendRequest(nil, &kv.Request{Op: kv.OpPart,
 				Part: &kv.Part{Command: id}}))
 		}
@@ -117,8 +117,8 @@ func (u *unfinished) tend(v *base.View, store *kv.Store) (commands [][]byte) {
 	return commands
 }
 
-// bytes returns the total size of the incomplete large commands, as of the last call of tend.
-func (u unfinished) bytes() (sum int64) {
+// bytes returns the total size of the incomplete large commands, as of the last call of tick.
+func (u partialCommands) bytes() (sum int64) {
 	for _, p := range u {
 		sum += int64(p.bytes)
 	}

@@ -92,7 +92,9 @@ func TestFailedVoterThatWasRemovedCanBePlannedAgainAtOnce(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.startAll()
 	c.alter(c.leader(), Change{Op: Lead, Node: 1})
-	c.eventually("it to be met", func() bool { return c.nodes[1].engine.Roster().Knew(3) > 0 })
+	c.eventually("it to be met", func() bool {
+		return c.nodes[1].engine.Roster().SupportedLevel(3) > 0
+	})
 	c.stop(3)
 	c.alter(1, Change{Op: Remove, Node: 3})
 	c.eventually("it to be gone", func() bool { return len(c.nodes[1].Status().Members) == 2 })

@@ -38,7 +38,7 @@ func TestLeaderCrashCausesNoUnknownOutcomeOnOtherNodes(t *testing.T) {
 					default:
 					}
 					// Use a generous timeout, because the machine may be busy.
-					ctx, cancel := context.WithTimeout(t.Context(), patience)
+					ctx, cancel := context.WithTimeout(t.Context(), timeout)
 					_, err := n.Do(ctx, put(key(i), "v"))
 					cancel()
 					if err != nil {
@@ -68,10 +68,10 @@ func TestLeaderCrashCausesNoUnknownOutcomeOnOtherNodes(t *testing.T) {
 func TestLargeResponseBufferIsNotRetained(t *testing.T) {
 	t.Parallel()
 	m, execute := newStore()
-	large := kv.Put{Key: []byte("a"), Value: make([]byte, keptBytes), PrevKV: true}
+	large := kv.Put{Key: []byte("a"), Value: make([]byte, maxReusedBytes), PrevKV: true}
 	execute(encode(kv.Request{Op: kv.OpPut, Put: large}))
-	require.Greater(t, len(execute(encode(kv.Request{Op: kv.OpPut, Put: large}))), keptBytes)
-	require.LessOrEqual(t, cap(m.buf), keptBytes)
+	require.Greater(t, len(execute(encode(kv.Request{Op: kv.OpPut, Put: large}))), maxReusedBytes)
+	require.LessOrEqual(t, cap(m.buf), maxReusedBytes)
 }
 
 func TestStoreKeepsResponsesForAllCommandsInFlight(t *testing.T) {
@@ -80,5 +80,5 @@ func TestStoreKeepsResponsesForAllCommandsInFlight(t *testing.T) {
 	for seq := uint64(1); seq <= base.PendingCommands+1; seq++ {
 		s.ApplyOnce(1, seq+1, put("a", "1"), nil)
 	}
-	require.False(t, expired(s.ApplyOnce(1, 1, put("a", "1"), nil)))
+	require.False(t, sessionExpired(s.ApplyOnce(1, 1, put("a", "1"), nil)))
 }

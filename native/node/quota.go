@@ -28,7 +28,7 @@ type quota struct {
 	// countsOverhead is false while the old accounting is in use, which compares only the size of
 	// keys and values with the configured quota.
 	countsOverhead atomic.Bool
-	warned         lastWarning
+	warned         warningLimiter
 }
 
 // baseMemory is the memory that a node needs regardless of the size of its store.
@@ -44,22 +44,22 @@ func (q *quota) set(configured, memory int64) {
 	}
 }
 
-// weight returns the size of a store for the quota, including overhead.
-func weight(s *kv.Stats) int64 {
+// quotaSize returns the size of a store for the quota, including overhead.
+func quotaSize(s *kv.Stats) int64 {
 	return s.Bytes + versionOverhead*s.Versions + keyOverhead*s.Keys + leaseBytes*int64(s.Leases)
 }
 
 // QuotaNeeded returns the smallest Config.QuotaBytes that fits a store with these statistics.
-func QuotaNeeded(s kv.Stats) int64 { return weight(&s) }
+func QuotaNeeded(s kv.Stats) int64 { return quotaSize(&s) }
 
 // fits reports whether the store, including overhead, stays within the quota if it grows by added
 // bytes.
 func (q *quota) fits(s *kv.Stats, added int64) bool {
-	return q.bytes < 0 || weight(s)+added < q.bytes
+	return q.bytes < 0 || quotaSize(s)+added < q.bytes
 }
 
-// hasRoom reports whether the quota allows the store to grow by added bytes.
-func (n *Node) hasRoom(s *kv.Stats, added int64) bool {
+// quotaAllows reports whether the quota allows the store to grow by added bytes.
+func (n *Node) quotaAllows(s *kv.Stats, added int64) bool {
 	q := &n.quota
 	if q.countsOverhead.Load() {
 		return q.fits(s, added)
@@ -68,21 +68,21 @@ func (n *Node) hasRoom(s *kv.Stats, added int64) bool {
 		// Count the overhead from now on, but only if the node has caught up. A new node's store
 		// may fit only because most of its data has not arrived yet.
 		if n.engine.CaughtUp() && !q.countsOverhead.Swap(true) {
-			n.engine.KeepFile(quotaFile, []byte(quotaText))
+			n.engine.SaveSideFile(quotaFile, []byte(quotaText))
 		}
 		return q.fits(s, added)
 	}
 	if q.warned.isDue(n.cfg.Now()) {
 		n.cfg.Logger.Warn("the store takes more memory than its quota allows; until it fits, only "+
 			"keys and values are counted, as in earlier versions: compact, or raise the quota",
-			"bytes", weight(s), "quota", q.bytes)
+			"bytes", quotaSize(s), "quota", q.bytes)
 	}
 	return q.configured < 0 || s.Bytes+added < q.configured
 }
 
-// countsAsBefore reports whether the quota still counts only keys and values, as earlier releases
-// did. That is the case if such a release filled the store, and the store would exceed the quota
-// with overhead included.
-func (q *quota) countsAsBefore(s *kv.Stats) bool {
+// usesOldAccounting reports whether the quota still counts only keys and values, as earlier
+// releases did. That is the case if such a release filled the store, and the store would exceed the
+// quota with overhead included.
+func (q *quota) usesOldAccounting(s *kv.Stats) bool {
 	return !q.countsOverhead.Load() && !q.fits(s, 0)
 }

@@ -55,7 +55,7 @@ func TestQuotaCountsOverheadExceptForDataOfOlderReleases(t *testing.T) {
 	n := restart(quota / 2)
 	require.Equal(t, 1000, fill())
 	stats := n.Stats()
-	require.True(t, n.quota.countsAsBefore(&stats))
+	require.True(t, n.quota.usesOldAccounting(&stats))
 	c.logged(1, "only keys and values are counted")
 
 	c.answer(1, compactAt(stats.Revision))

@@ -16,7 +16,7 @@ import (
 // read performs a linearizable read.
 func read(t *testing.T, n *Node, command []byte) kv.Response {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	b, err := n.Read(ctx, command)
 	require.NoError(t, err)

@@ -96,7 +96,7 @@ func TestRestartedNodeServesSubscribersOnlyAfterCatchingUp(t *testing.T) {
 	n := c.nodes[3]
 	require.False(t, n.CaughtUp())
 
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	first := make(chan int64, 1)
 	go func() {

@@ -212,14 +212,14 @@ func TestSnapshotIsCheckedWhileItIsSent(t *testing.T) {
 func TestNodesWhoseStatesDifferSupplyNoSnapshot(t *testing.T) {
 	t.Parallel()
 	c := behindASnapshot(t)
-	c.astray = true
+	c.diverged = true
 	m := c.nodes[2].machine
 	m.mu.Lock()
 	m.store.Apply(put("a", "changed by a cosmic ray"), nil)
 	m.mu.Unlock()
 	do(t, c.nodes[1], put("b", "1"))
-	c.says(1, 1, " differs from that of node 2, and no majority")
-	c.says(2, 2, " differs from that of node 1, and no majority")
+	c.awaitTrouble(1, 1, " differs from that of node 2, and no majority")
+	c.awaitTrouble(2, 2, " differs from that of node 1, and no majority")
 	c.start(3)
 	require.Never(t, func() bool { return len(c.snapshots(3)) > 0 }, time.Second,
 		20*time.Millisecond)

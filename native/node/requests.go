@@ -21,10 +21,10 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 			n.engine.Counters().Failed.Add(1)
 		}
 	}()
-	if n.needsNothing(command) {
+	if n.canProposeDirectly(command) {
 		return n.engine.Do(ctx, bytes.Clone(command))
 	}
-	if reserved(command) {
+	if isReserved(command) {
 		return nil, ErrReserved
 	}
 	if err := n.engine.UseLevel(ctx, kv.LevelNeeded(command)); err != nil {
@@ -43,17 +43,17 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 	return n.engine.Do(ctx, bytes.Clone(command))
 }
 
-// needsNothing reports whether a command can be proposed without special handling, as nearly all
-// commands can.
-func (n *Node) needsNothing(command []byte) bool {
+// canProposeDirectly reports whether a command can be proposed without special handling, as nearly
+// all commands can.
+func (n *Node) canProposeDirectly(command []byte) bool {
 	state := n.machine.published.Load()
-	return !reserved(command) && kv.LevelNeeded(command) <= state.level &&
+	return !isReserved(command) && kv.LevelNeeded(command) <= state.level &&
 		n.hasSpace(&state.stats, len(command)) && kv.OpOf(command) != kv.OpLeaseGrant &&
 		len(command) <= n.cfg.Limits.EntryBytes
 }
 
-// reserved reports whether only the node itself may propose a command.
-func reserved(command []byte) bool {
+// isReserved reports whether only the node itself may propose a command.
+func isReserved(command []byte) bool {
 	return kv.RaisesLevel(command) || kv.OpOf(command) == kv.OpPart
 }
 
@@ -66,7 +66,7 @@ func reserved(command []byte) bool {
 func (n *Node) Read(ctx context.Context, command []byte) ([]byte, error) {
 	// The read is begun by the goroutine that applies commands, so that the caller need not wait
 	// for the store's lock.
-	var r reading
+	var r pendingRead
 	err := n.engine.Read(ctx, func() {
 		n.machine.mu.Lock()
 		defer n.machine.mu.Unlock()
@@ -75,7 +75,7 @@ func (n *Node) Read(ctx context.Context, command []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := n.engine.Obstacle(); err != nil {
+	if err := n.engine.CheckServing(); err != nil {
 		return nil, err
 	}
 	return r.encoded(command), nil
@@ -99,7 +99,7 @@ func (n *Node) ReadLocal(command []byte) ([]byte, error) {
 // lockStore locks the store. If the node must not serve clients from the store, it returns an error
 // instead and does not hold the lock.
 func (n *Node) lockStore() error {
-	if err := n.engine.Obstacle(); err != nil {
+	if err := n.engine.CheckServing(); err != nil {
 		return err
 	}
 	if n.machine.mu.Lock(); n.machine.dropped {
@@ -120,7 +120,7 @@ func (n *Node) State() (store *kv.Store, changed <-chan struct{}, err error) {
 	}
 	m := n.machine
 	defer m.mu.Unlock()
-	return m.store.Clone(), m.change(), nil
+	return m.store.Clone(), m.nextChange(), nil
 }
 
 // Stats returns the statistics of this node's store. It never blocks, and reflects every command

@@ -22,7 +22,7 @@ func requireSalvaging(t *testing.T, cfg Config) {
 	n, err := Open(cfg)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, n.Close()) }()
-	require.Eventually(t, func() bool { return len(n.Status().Troubles) > 0 }, patience,
+	require.Eventually(t, func() bool { return len(n.Status().Troubles) > 0 }, timeout,
 		time.Millisecond)
 	require.True(t, n.engine.Repairing())
 	require.False(t, n.Status().Votes)

@@ -115,6 +115,6 @@ func TestJoiningNodeSurvivesAPowerCutBeforeItsFirstRecord(t *testing.T) {
 	resume()
 	c.stop(3)
 
-	files.FS, c.astray = d.Mount(), true // the peers may have seen records that the copy lacks
+	files.FS, c.diverged = d.Mount(), true // the peers may have seen records that the copy lacks
 	c.start(3)
 }

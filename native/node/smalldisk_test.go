@@ -89,7 +89,7 @@ func leadOutOfFullDisks(t *testing.T) {
 	})
 	require.NoError(t, os.Remove(filler))
 
-	c.makeRoom(3)
+	c.freeSpace(3)
 	for i := range 50 {
 		require.Zero(t, c.answer(2, put(fmt.Sprintf("new/%d", i), strings.Repeat("y", 4000))).Code)
 	}
@@ -101,7 +101,7 @@ func fillDisk(t *testing.T, name string) {
 	f, err := os.Create(name)
 	require.NoError(t, err)
 	defer f.Close()
-	for begin := time.Now(); err == nil && time.Since(begin) < patience; {
+	for begin := time.Now(); err == nil && time.Since(begin) < timeout; {
 		_, err = f.Write(make([]byte, 4096))
 	}
 	require.ErrorIs(t, err, syscall.ENOSPC)

@@ -17,9 +17,9 @@ const (
 	// value. replyBytes is the same for a reply that the session table remembers.
 	versionBytes = 32
 	replyBytes   = 48
-	// leastVersionBytes is the least space that a version takes in a snapshot, not counting its key
+	// minVersionBytes is the least space that a version takes in a snapshot, not counting its key
 	// and value.
-	leastVersionBytes = 12
+	minVersionBytes = 12
 	// repliesChunk is the first byte of each snapshot chunk in which package kv stores cached
 	// replies.
 	repliesChunk = 5
@@ -82,7 +82,7 @@ const largeStoreBytes = 128 << 20
 // Load implements base.Codec for a running node. If the current store is large, Load only
 // verifies the snapshot, and Adopt reads it again after freeing the old store.
 func (m *liveMachine) Load(r io.Reader) (base.Image, error) {
-	if weight(&m.published.Load().stats) < m.largeBytes {
+	if quotaSize(&m.published.Load().stats) < m.largeBytes {
 		return loadStore(r)
 	}
 	image, err := readStore(r, kv.NewVerifier())
@@ -111,7 +111,7 @@ func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
 	m.BeginBatch()
 	defer m.EndBatch()
 	if !m.dropped {
-		m.keep(math.MaxInt64)
+		m.saveForSubscribers(math.MaxInt64)
 	}
 	m.store, m.applied, m.dropped = loaded.store, slot, false
 	m.replies.Store(&measuredReplies{loaded.replies, slot})
@@ -123,7 +123,7 @@ func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
 func (m *stateMachine) dropStore() {
 	m.mu.Lock()
 	m.store, m.dropped = kv.New(storeLimits), true
-	m.wake()
+	m.wakeWaiters()
 	m.mu.Unlock()
 	// Collect garbage twice. The first collection gives the watches time to end and release their
 	// copies of the store.
@@ -145,6 +145,6 @@ func readStore(r io.Reader, l *kv.Loader) (base.Image, error) {
 		return image, errors.New("its store has different limits")
 	}
 	t := store.Stats()
-	image.State = &loadedStore{store, max(size-t.Bytes-leastVersionBytes*t.Versions, 0)}
+	image.State = &loadedStore{store, max(size-t.Bytes-minVersionBytes*t.Versions, 0)}
 	return image, nil
 }

@@ -31,7 +31,7 @@ func someSnapshot(t testing.TB) []byte {
 	store.ApplyOnce(5, 1, kv.AppendRequest(nil, &put), nil)
 	var b bytes.Buffer
 	var replies int64
-	s := &snapshot.State{Record: rec, Highest: 5,
+	s := &snapshot.State{Record: rec, MaxClientID: 5,
 		Frozen: frozenStore{store, func(bytes int64) { replies = bytes }}}
 	require.NoError(t, s.Encode(&b, nil))
 	require.Positive(t, replies)
@@ -43,7 +43,7 @@ func TestSnapshotIsReadBackAsItWasWritten(t *testing.T) {
 	s, err := snapshot.Read(bytes.NewReader(someSnapshot(t)), loadStore)
 	require.NoError(t, err)
 	require.EqualValues(t, 7, s.Slot())
-	require.EqualValues(t, 5, s.Highest)
+	require.EqualValues(t, 5, s.MaxClientID)
 	require.EqualValues(t, 1, s.Image.State.(*loadedStore).store.Stats().Keys)
 }
 

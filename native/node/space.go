@@ -18,9 +18,9 @@ const (
 	DefaultQuotaBytes = 2 << 30
 	// leaseBytes is the size of a lease for the quota, as in etcd.
 	leaseBytes = 64
-	// alarmWarnings is the minimum time between two warnings that an alarm cannot be raised. The
-	// node retries constantly for as long as the problem lasts.
-	alarmWarnings = paxos.Time(time.Minute)
+	// alarmWarningInterval is the minimum time between two warnings that an alarm cannot be raised.
+	// The node retries constantly for as long as the problem lasts.
+	alarmWarningInterval = paxos.Time(time.Minute)
 )
 
 // refuseForSpace returns an error response if a command adds data and there is no space for it, and
@@ -40,7 +40,7 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 	// On a full disk, a compaction at the current revision must free the keys deleted in that
 	// revision, because no write can create a later one. That requires a higher feature level, so
 	// try to raise it. If an older node prevents that, compact anyway.
-	if r.Op == kv.OpCompact && r.Revision == s.Revision && n.engine.Space().Wanted() {
+	if r.Op == kv.OpCompact && r.Revision == s.Revision && n.engine.Space().AnyVoterLow() {
 		_ = n.engine.UseLevel(ctx, levelOfAlarms)
 	}
 	added := r.PutBytes()
@@ -51,7 +51,7 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 		return nil, nil
 	}
 	refusal := kv.Response{Code: kv.NoSpace, Revision: s.Revision}
-	if n.engine.Space().Refuses() { // disks are full; no alarm is raised for that
+	if n.engine.Space().RefusesWrites() { // disks are full; no alarm is raised for that
 		return kv.AppendResponse(nil, &refusal), nil
 	}
 	if s.Alarms.NoSpace != 0 {
@@ -69,11 +69,11 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 		}
 		s = n.Stats() // refresh, because the read may have waited for a compaction
 	}
-	if !n.hasRoom(&s, added) {
-		n.tellFull(ctx, weight(&s))
+	if !n.quotaAllows(&s, added) {
+		n.raiseNoSpace(ctx, quotaSize(&s))
 		return kv.AppendResponse(nil, &refusal), nil
 	}
-	if s.Bytes+added > n.raiseAt() {
+	if s.Bytes+added > n.levelRaiseSize() {
 		// Lift the store's built-in size limit by raising the feature level. If an older node
 		// prevents that, the limit stays in force.
 		_ = n.engine.UseLevel(ctx, levelOfAlarms)
@@ -83,15 +83,15 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 
 // refuseQueued returns a NoSpace response if the command may add data, and nil otherwise.
 func (n *Node) refuseQueued(command []byte) []byte {
-	if !adds(command) {
+	if !addsData(command) {
 		return nil
 	}
 	return kv.AppendResponse(nil, &kv.Response{Code: kv.NoSpace, Revision: n.Stats().Revision})
 }
 
-// adds reports whether a command may add to the store. As in etcd, a transaction does if any of its
-// branches may.
-func adds(command []byte) bool {
+// addsData reports whether a command may add to the store. As in etcd, a transaction does if any of
+// its branches may.
+func addsData(command []byte) bool {
 	var r kv.Request
 	return kv.DecodeRequest(command, &r) == nil && (r.Op == kv.OpLeaseGrant || r.PutBytes() > 0 ||
 		r.Op == kv.OpPart && len(r.Part.Data) > 0)
@@ -102,14 +102,14 @@ func adds(command []byte) bool {
 func (n *Node) hasSpace(s *kv.Stats, commandBytes int) bool {
 	// A command cannot add more data than its own length.
 	most := int64(commandBytes) + leaseBytes
-	return s.Alarms.NoSpace == 0 && n.hasRoom(s, most) && s.Bytes+most <= n.raiseAt() &&
-		!n.engine.Space().Wanted()
+	return s.Alarms.NoSpace == 0 && n.quotaAllows(s, most) && s.Bytes+most <= n.levelRaiseSize() &&
+		!n.engine.Space().AnyVoterLow()
 }
 
-// raiseAt returns the store size at which the node must raise the feature level to remove the
-// store's built-in size limit. If the quota exceeds that limit, the result leaves a margin for the
-// commands in flight.
-func (n *Node) raiseAt() int64 {
+// levelRaiseSize returns the store size at which the node must raise the feature level to remove
+// the store's built-in size limit. If the quota exceeds that limit, the result leaves a margin for
+// the commands in flight.
+func (n *Node) levelRaiseSize() int64 {
 	limit := n.machine.limit
 	switch q := n.quota.configured; {
 	case n.machine.published.Load().level >= levelOfAlarms:
@@ -120,25 +120,26 @@ func (n *Node) raiseAt() int64 {
 	return limit
 }
 
-// tellFull raises the NOSPACE alarm, which makes all nodes refuse commands that add data.
-func (n *Node) tellFull(ctx context.Context, bytes int64) {
+// raiseNoSpace raises the NOSPACE alarm, which makes all nodes refuse commands that add data.
+func (n *Node) raiseNoSpace(ctx context.Context, bytes int64) {
 	err := n.raiseAlarm(ctx, kv.Alarms{NoSpace: 1 << n.cfg.Node})
 	if err == nil {
 		return
 	}
-	if n.toldFull.isDue(n.cfg.Now()) {
+	if n.noSpaceWarning.isDue(n.cfg.Now()) {
 		n.cfg.Logger.Warn("the quota is exhausted, but the alarm could not be raised, so only "+
 			"this node refuses writes", "bytes", bytes, "quota", n.quota.bytes, "err", err)
 	}
 }
 
-// lastWarning rate-limits a warning. It holds the time at which the warning was last logged, or 0.
-type lastWarning struct{ at atomic.Int64 }
+// warningLimiter rate-limits a warning. It holds the time at which the warning was last logged, or
+// 0.
+type warningLimiter struct{ at atomic.Int64 }
 
 // isDue reports whether the warning may be logged again, and if so, records the time.
-func (w *lastWarning) isDue(now paxos.Time) bool {
+func (w *warningLimiter) isDue(now paxos.Time) bool {
 	last := w.at.Load()
-	return (last == 0 || int64(now)-last > int64(alarmWarnings)) &&
+	return (last == 0 || int64(now)-last > int64(alarmWarningInterval)) &&
 		w.at.CompareAndSwap(last, int64(now))
 }
 
@@ -164,14 +165,14 @@ func (n *Node) raiseAlarm(ctx context.Context, on kv.Alarms) error {
 // loop calls it again for as long as the stores differ.
 func (n *Node) onDiverged(nodes paxos.NodeSet) {
 	on := kv.Alarms{Corrupt: uint64(nodes)}
-	if on.Corrupt&^n.Stats().Alarms.Corrupt == 0 || !n.raising.CompareAndSwap(false, true) {
+	if on.Corrupt&^n.Stats().Alarms.Corrupt == 0 || !n.raisingAlarm.CompareAndSwap(false, true) {
 		return
 	}
 	n.cfg.Env.Go(func() {
-		defer n.raising.Store(false)
+		defer n.raisingAlarm.Store(false)
 		ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), n.cfg.LeaderWait())
 		defer cancel()
-		if err := n.raiseAlarm(ctx, on); err != nil && n.toldAlarm.isDue(n.cfg.Now()) {
+		if err := n.raiseAlarm(ctx, on); err != nil && n.corruptWarning.isDue(n.cfg.Now()) {
 			n.cfg.Logger.Warn("an alarm could not be raised", "alarm", alarmText(on), "err", err)
 		}
 	})

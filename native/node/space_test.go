@@ -131,9 +131,9 @@ func TestTraceNamesAlarms(t *testing.T) {
 }
 
 func TestRepeatedWarningIsLoggedOnceAMinute(t *testing.T) {
-	var w lastWarning
+	var w warningLimiter
 	require.True(t, w.isDue(1))
-	require.False(t, w.isDue(1+alarmWarnings))
-	require.True(t, w.isDue(2+alarmWarnings))
-	require.False(t, w.isDue(3+alarmWarnings))
+	require.False(t, w.isDue(1+alarmWarningInterval))
+	require.True(t, w.isDue(2+alarmWarningInterval))
+	require.False(t, w.isDue(3+alarmWarningInterval))
 }

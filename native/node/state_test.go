@@ -70,30 +70,30 @@ func TestSubscriberSeesEventsDespiteImmediateCompaction(t *testing.T) {
 
 func TestSubscriberSeesWritesFromBeforeASnapshotInstall(t *testing.T) {
 	m, _ := newStore()
-	late := &follower{revision: m.store.Stats().Revision}
-	current := &follower{}
-	m.followers = []*follower{late, current}
+	late := &subscriber{revision: m.store.Stats().Revision}
+	current := &subscriber{}
+	m.subscribers = []*subscriber{late, current}
 	m.store.Apply(put("k", "1"), nil)
 	current.revision = m.store.Stats().Revision
 	require.NoError(t, m.Adopt(9, &base.Image{State: &loadedStore{store: kv.New(kv.Limits{})}}))
-	require.Len(t, late.kept, 1)
-	require.EqualValues(t, 2, late.kept[0].Stats().Revision)
-	require.Empty(t, current.kept, "it has seen all that there was")
+	require.Len(t, late.saved, 1)
+	require.EqualValues(t, 2, late.saved[0].Stats().Revision)
+	require.Empty(t, current.saved, "it has seen all that there was")
 }
 
 func TestCompactionCopiesTheStoreOnlyForUnseenHistory(t *testing.T) {
 	m, execute := newStore()
-	f := &follower{revision: m.store.Stats().Revision}
-	m.followers = []*follower{f}
-	for range 2 * keptStores { // the leader repeats a compaction like this to free memory
+	f := &subscriber{revision: m.store.Stats().Revision}
+	m.subscribers = []*subscriber{f}
+	for range 2 * maxSavedStores { // the leader repeats a compaction like this to free memory
 		execute(put("k", "v"))
 		execute(compactAt(f.revision))
 	}
-	require.Empty(t, f.kept)
+	require.Empty(t, f.saved)
 	execute(compactAt(m.store.Stats().Revision))
-	require.Len(t, f.kept, 1)
-	_, next, code := f.kept[0].Watch(&kv.Watch{Key: []byte("k")}, kv.Position{Revision: 2}, 1<<20,
+	require.Len(t, f.saved, 1)
+	_, next, code := f.saved[0].Watch(&kv.Watch{Key: []byte("k")}, kv.Position{Revision: 2}, 1<<20,
 		nil)
 	require.Equal(t, kv.OK, code)
-	require.EqualValues(t, 2*keptStores+2, next.Revision)
+	require.EqualValues(t, 2*maxSavedStores+2, next.Revision)
 }

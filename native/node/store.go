@@ -21,32 +21,33 @@ type stateMachine struct {
 	onBatch func(took time.Duration) // may be nil
 	limit   int64                    // the store's built-in size limit at feature level 0
 
-	mu        sync.Mutex
-	store     *kv.Store
-	changed   chan struct{} // closed at the next change; nil if there are no waiters
-	followers []*follower
-	request   kv.Request // reused to decode read-only commands
-	dropped   bool       // store is a placeholder, while a large snapshot is loaded
+	mu          sync.Mutex
+	store       *kv.Store
+	changed     chan struct{} // closed at the next change; nil if there are no waiters
+	subscribers []*subscriber
+	request     kv.Request // reused to decode read-only commands
+	dropped     bool       // store is a placeholder, while a large snapshot is loaded
 
 	reloading  sync.Mutex // held while dropped is true
 	largeBytes int64
 
-	published atomic.Pointer[published]
-	replies   atomic.Pointer[measuredReplies]
-	terms     terms
+	published  atomic.Pointer[storeSummary]
+	replies    atomic.Pointer[measuredReplies]
+	leaseClock leaseClock
 
 	// The remaining fields belong to the goroutine that applies commands.
 	buf        []byte // reused for encoding responses
 	spare      []byte // memory for the next short responses
 	applied    paxos.Slot
-	leases     leases
+	leases     leaseExpirer
 	compaction compaction
-	unfinished unfinished
+	partial    partialCommands
 	batchBegan paxos.Time
 }
 
-// published is an immutable summary of the store, which requests can read without taking its lock.
-type published struct {
+// storeSummary is an immutable summary of the store, which requests can read without taking its
+// lock.
+type storeSummary struct {
 	stats    kv.Stats
 	level    uint16
 	auth     *kv.Auth
@@ -56,10 +57,10 @@ type published struct {
 func newStateMachine(cfg *base.Config) *stateMachine {
 	s := kv.New(storeLimits)
 	m := &stateMachine{cfg: cfg, store: s, limit: s.Limits().Bytes}
-	m.leases.terms, m.terms.election = &m.terms, cfg.Election
+	m.leases.clock, m.leaseClock.election = &m.leaseClock, cfg.Election
 	m.compaction.auto.next = paxos.Never
 	m.replies.Store(new(measuredReplies))
-	m.published.Store(&published{stats: s.Stats(), auth: s.Auth()})
+	m.published.Store(&storeSummary{stats: s.Stats(), auth: s.Auth()})
 	return m
 }
 
@@ -77,20 +78,20 @@ func (m *stateMachine) EndBatch() {
 		m.onBatch(time.Duration(m.cfg.Now() - m.batchBegan))
 	}
 	s := m.store
-	now := &published{s.Stats(), s.Level(), s.Auth(), s.Sweeping()}
+	now := &storeSummary{s.Stats(), s.Level(), s.Auth(), s.Sweeping()}
 	if was := m.published.Swap(now); was.stats.Alarms != now.stats.Alarms {
 		logAlarms(m.cfg.Logger, now.stats.Alarms)
 	}
-	m.wake()
+	m.wakeWaiters()
 }
 
-// wake wakes the goroutines that are waiting for a change. The caller must hold mu.
-func (m *stateMachine) wake() {
+// wakeWaiters wakes the goroutines that are waiting for a change. The caller must hold mu.
+func (m *stateMachine) wakeWaiters() {
 	if m.changed != nil {
 		close(m.changed)
 		m.changed = nil
 	}
-	for _, f := range m.followers {
+	for _, f := range m.subscribers {
 		select {
 		case f.changed <- struct{}{}:
 		default:
@@ -98,25 +99,25 @@ func (m *stateMachine) wake() {
 	}
 }
 
-// keptBytes is the size of the largest response buffer that is reused.
-const keptBytes = 1 << 20
+// maxReusedBytes is the size of the largest response buffer that is reused.
+const maxReusedBytes = 1 << 20
 
 // Apply implements base.Machine.
 func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Result) {
 	m.applied = slot
 	if e.Kind == paxos.Value {
-		if len(m.followers) > 0 {
-			m.keep(compactedBy(e.Data))
+		if len(m.subscribers) > 0 {
+			m.saveForSubscribers(compactedBy(e.Data))
 		}
 		response := m.store.ApplyOnce(e.Client, e.Seq, e.Data, m.buf[:0])
-		reused := cap(response) <= keptBytes
+		reused := cap(response) <= maxReusedBytes
 		if reused {
 			m.buf = response
 		}
 		if wanted {
 			// Copy the response if its buffer will be reused. A large response is returned without
 			// a copy, which would double its memory.
-			if r.Response, r.Forgotten = response, expired(response); reused {
+			if r.Response, r.Forgotten = response, sessionExpired(response); reused {
 				r.Response = m.copyResponse(response)
 			}
 		}
@@ -145,9 +146,9 @@ func (m *stateMachine) copyResponse(response []byte) []byte {
 // begins.
 var expiredPrefix = kv.AppendResponse(nil, &kv.Response{Code: kv.SessionExpired})[:2]
 
-// expired reports whether a response says that the client's session has been evicted from the
-// session table.
-func expired(response []byte) bool { return bytes.HasPrefix(response, expiredPrefix) }
+// sessionExpired reports whether a response says that the client's session has been evicted from
+// the session table.
+func sessionExpired(response []byte) bool { return bytes.HasPrefix(response, expiredPrefix) }
 
 // Freeze implements base.Machine.
 func (m *stateMachine) Freeze(slot paxos.Slot) io.WriterTo {
@@ -156,22 +157,22 @@ func (m *stateMachine) Freeze(slot paxos.Slot) io.WriterTo {
 	}}
 }
 
-// Tend implements base.Machine. It returns commands that expire leases, discard incomplete large
+// Tick implements base.Machine. It returns commands that expire leases, discard incomplete large
 // commands, and compact the store.
-func (m *stateMachine) Tend(v base.View) (commands [][]byte, next paxos.Time) {
+func (m *stateMachine) Tick(v base.View) (commands [][]byte, next paxos.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	ends, endAt := m.leases.tend(&v, m.store, m.cfg.Now)
-	ends = append(ends, m.unfinished.tend(&v, m.store)...)
+	ends, endAt := m.leases.tick(&v, m.store, m.cfg.Now)
+	ends = append(ends, m.partial.tick(&v, m.store)...)
 	// Freeing compacted versions has the lowest priority, so do it only if no other maintenance
 	// commands are pending.
 	v.Idle = v.Idle && len(ends) == 0
-	compactions, compactAt := m.compaction.tend(&v, m.published.Load())
+	compactions, compactAt := m.compaction.tick(&v, m.published.Load())
 	return append(ends, compactions...), min(endAt, compactAt)
 }
 
-// usualKey is the assumed length of keys when the cost of deleting all of them is estimated.
-const usualKey = 128
+// typicalKeyBytes is the assumed length of keys when the cost of deleting all of them is estimated.
+const typicalKeyBytes = 128
 
 // Summary implements base.Machine.
 func (m *stateMachine) Summary() base.Summary {
@@ -181,9 +182,9 @@ func (m *stateMachine) Summary() base.Summary {
 	t := &state.stats
 	return base.Summary{
 		Hash: m.store.Hash(), Level: state.level, Memo: m.store.Memo(), Revision: t.Revision,
-		Bytes: t.Bytes, SnapshotBytes: m.snapshotBytes(t) + m.unfinished.bytes(),
+		Bytes: t.Bytes, SnapshotBytes: m.snapshotBytes(t) + m.partial.bytes(),
 		Shrinking:     state.sweeping,
-		DeletionBytes: min(t.Bytes, usualKey*t.Keys) + versionBytes*t.Keys,
+		DeletionBytes: min(t.Bytes, typicalKeyBytes*t.Keys) + versionBytes*t.Keys,
 	}
 }
 
@@ -196,8 +197,8 @@ func (m *stateMachine) clone() *kv.Store {
 	return m.store.Clone()
 }
 
-// change returns a channel that is closed by the next change. The caller holds mu.
-func (m *stateMachine) change() <-chan struct{} {
+// nextChange returns a channel that is closed by the next change. The caller holds mu.
+func (m *stateMachine) nextChange() <-chan struct{} {
 	if m.changed == nil {
 		m.changed = make(chan struct{})
 	}

@@ -17,7 +17,7 @@ func TestLeaderKeepsServingAfterHandOver(t *testing.T) {
 	c.startAll()
 	leader := c.leader()
 	do(t, c.nodes[leader], put("a", "1"))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	c.nodes[leader].HandOver(ctx)
 	require.NoError(t, ctx.Err())
@@ -33,7 +33,7 @@ func TestHandOverReturnsAtOnceIfThereIsNothingToTransfer(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	quick := func(what string, n *Node) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		n.HandOver(ctx)
 		require.NoError(t, ctx.Err(), what)

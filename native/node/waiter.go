@@ -22,7 +22,7 @@ type Waiter interface {
 // which waits or returns the reason. Start also reports false for a lease grant, which may take
 // more than one command.
 func (n *Node) Start(command []byte, w Waiter) bool {
-	return n.needsNothing(command) && n.engine.Start(command, w)
+	return n.canProposeDirectly(command) && n.engine.Start(command, w)
 }
 
 // Confirm is the asynchronous form of the wait in Read, and works like Start. It answers w with a
@@ -59,7 +59,7 @@ func (n *Node) Query(command []byte) (kv.Response, error) {
 // would return an error. Like Peek, it is meant for very fast commands.
 func (n *Node) TryQuery(command []byte) (response kv.Response, ok bool) {
 	m := n.machine
-	if n.engine.Obstacle() != nil || !m.mu.TryLock() {
+	if n.engine.CheckServing() != nil || !m.mu.TryLock() {
 		return response, false
 	}
 	defer m.mu.Unlock()

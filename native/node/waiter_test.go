@@ -16,16 +16,16 @@ type commandResult struct {
 	err      error
 }
 
-// heard is a Waiter that hands its answer to the test when Flush is called.
-type heard struct {
+// testWaiter is a Waiter that hands its answer to the test when Flush is called.
+type testWaiter struct {
 	to     chan commandResult
 	result commandResult
 	gone   bool
 }
 
-func (h *heard) Answer(response []byte, err error) { h.result = commandResult{response, err} }
-func (h *heard) Flush()                            { h.to <- h.result }
-func (h *heard) Gone() bool                        { return h.gone }
+func (h *testWaiter) Answer(response []byte, err error) { h.result = commandResult{response, err} }
+func (h *testWaiter) Flush()                            { h.to <- h.result }
+func (h *testWaiter) Gone() bool                        { return h.gone }
 
 func TestCommandsThatFillTheWindowRunOnceWithoutResending(t *testing.T) {
 	t.Parallel()
@@ -39,7 +39,7 @@ func TestCommandsThatFillTheWindowRunOnceWithoutResending(t *testing.T) {
 	count := windows * testLimits().Window
 	results := make(chan commandResult, count)
 	for i := range count {
-		require.True(t, n.Start(put("k", strconv.Itoa(i)), &heard{to: results}))
+		require.True(t, n.Start(put("k", strconv.Itoa(i)), &testWaiter{to: results}))
 	}
 	n.Work()
 	revisions, last := map[int64]bool{}, int64(0)
@@ -51,7 +51,7 @@ func TestCommandsThatFillTheWindowRunOnceWithoutResending(t *testing.T) {
 	}
 	require.Len(t, revisions, count)
 
-	require.True(t, other.Confirm(&heard{to: results}))
+	require.True(t, other.Confirm(&testWaiter{to: results}))
 	other.Work()
 	require.NoError(t, (<-results).err)
 	b, err := other.Peek(get("k"))
@@ -69,21 +69,21 @@ func TestWaiterIsAnsweredOnCancellationAndShutdown(t *testing.T) {
 	c := newCluster(t, 2, nil)
 	c.start(1)
 	n, results := c.nodes[1], make(chan commandResult, 2)
-	require.False(t, n.Start(put("k", "v"), &heard{}), "it is not ready")
+	require.False(t, n.Start(put("k", "v"), &testWaiter{}), "it is not ready")
 	c.start(2)
 	do(t, n, put("k", "v"))
 	c.stop(2)
-	require.True(t, n.Start(put("k", "w"), &heard{to: results, gone: true}))
+	require.True(t, n.Start(put("k", "w"), &testWaiter{to: results, gone: true}))
 	n.Work()
 	err := (<-results).err
 	require.Error(t, err)
 	require.NotErrorIs(t, err, ErrUnknownOutcome, "it was given to no leader")
 
-	require.True(t, n.Start(put("k", "w"), &heard{to: results}))
-	require.True(t, n.Confirm(&heard{to: results}))
+	require.True(t, n.Start(put("k", "w"), &testWaiter{to: results}))
+	require.True(t, n.Confirm(&testWaiter{to: results}))
 	c.stop(1)
 	require.Error(t, (<-results).err)
 	require.Error(t, (<-results).err)
-	require.False(t, n.Start(put("k", "v"), &heard{}) || n.Confirm(&heard{}))
+	require.False(t, n.Start(put("k", "v"), &testWaiter{}) || n.Confirm(&testWaiter{}))
 	require.Zero(t, n.pending()+n.reading())
 }

@@ -47,7 +47,7 @@ func TestStuckApplyEverywhereFailsHealthButKeepsTheLeader(t *testing.T) {
 	c.start(1, 2, 3)
 	c.do(1, "first")
 	leader := c.leader()
-	elections := c.groups[leader].engine.Leaders()
+	elections := c.groups[leader].engine.LeaderChanges()
 
 	slow := make(chan error, 1)
 	go func() {
@@ -76,7 +76,7 @@ func TestStuckApplyEverywhereFailsHealthButKeepsTheLeader(t *testing.T) {
 	unblock()
 	require.NoError(t, <-slow)
 	require.Equal(t, leader, c.leader())
-	require.Equal(t, elections, c.groups[leader].engine.Leaders())
+	require.Equal(t, elections, c.groups[leader].engine.LeaderChanges())
 }
 
 func TestLeaderReportsAStalledDiskAndHandsOver(t *testing.T) {

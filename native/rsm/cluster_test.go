@@ -20,8 +20,8 @@ import (
 	"github.com/synodlab/synod/native/internal/memfs"
 )
 
-// patience is how long a test waits for something that must happen, on a machine that may be busy.
-const patience = time.Minute
+// timeout is how long a test waits for something that must happen, on a machine that may be busy.
+const timeout = time.Minute
 
 // list is a state machine that appends each command to a list, and returns the list's length.
 type list struct {
@@ -110,7 +110,7 @@ func (c *cluster) stop(node int) {
 // no effect.
 func (c *cluster) do(node int, command string) string {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(c.t.Context(), timeout)
 	defer cancel()
 	for {
 		result, err := c.groups[node].Do(ctx, []byte(command))
@@ -133,7 +133,7 @@ func (c *cluster) read(node int) (lines []string) {
 
 func (c *cluster) eventually(condition func() bool) {
 	c.t.Helper()
-	require.Eventually(c.t, condition, patience, 10*time.Millisecond)
+	require.Eventually(c.t, condition, timeout, 10*time.Millisecond)
 }
 
 // leader waits until all nodes follow the same leader, and returns it.
@@ -161,5 +161,5 @@ func get(t *testing.T, client *http.Client, url string) (status int, body string
 }
 
 func (c *cluster) health(node int) (status int, body string) {
-	return get(c.t, &http.Client{Timeout: patience}, "http://"+c.peers[node]+"/healthz")
+	return get(c.t, &http.Client{Timeout: timeout}, "http://"+c.peers[node]+"/healthz")
 }

@@ -36,33 +36,33 @@ var (
 	ErrStorage = errors.New("storage failure")
 )
 
-// classes lists the values that an error of this package may wrap.
-var classes = [...]error{ErrUnknownOutcome, ErrNoLeader, ErrBusy, ErrTooLarge, ErrStopped,
+// errorClasses lists the values that an error of this package may wrap.
+var errorClasses = [...]error{ErrUnknownOutcome, ErrNoLeader, ErrBusy, ErrTooLarge, ErrStopped,
 	ErrInvalid, ErrRefused, ErrStorage, ErrVersion, context.Canceled, context.DeadlineExceeded}
 
-// classify makes an error wrap one of classes, without changing its text. It uses the class
+// classify makes an error wrap one of errorClasses, without changing its text. It uses the class
 // otherwise unless it knows a better one.
 func classify(err, otherwise error) error {
 	if err == nil {
 		return nil
 	}
-	for _, class := range classes {
+	for _, class := range errorClasses {
 		if errors.Is(err, class) {
 			return err
 		}
 	}
 	switch {
 	case errors.Is(err, base.ErrBehind):
-		return classified{err, ErrBusy}
+		return classifiedError{err, ErrBusy}
 	case errors.As(err, new(*base.MismatchError)):
-		return classified{err, ErrInvalid}
+		return classifiedError{err, ErrInvalid}
 	case errors.As(err, new(*base.LevelError)), errors.As(err, new(*disk.VersionError)):
-		return classified{err, ErrVersion}
+		return classifiedError{err, ErrVersion}
 	}
-	return classified{err, otherwise}
+	return classifiedError{err, otherwise}
 }
 
-type classified struct{ cause, class error }
+type classifiedError struct{ cause, class error }
 
-func (e classified) Error() string   { return e.cause.Error() }
-func (e classified) Unwrap() []error { return []error{e.cause, e.class} }
+func (e classifiedError) Error() string   { return e.cause.Error() }
+func (e classifiedError) Unwrap() []error { return []error{e.cause, e.class} }

@@ -54,7 +54,7 @@ func TestLeaderTaskRestartsAfterAnError(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.start(1)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	calls := 0
 	require.ErrorIs(t, c.groups[1].WhileLeader(ctx, func(context.Context) error {

@@ -153,7 +153,7 @@ func (r rack) count(node int, l *ledger) int {
 		if err == nil {
 			break
 		}
-		require.False(r.t, errors.Is(err, ErrStopped) || time.Since(began) > patience, err)
+		require.False(r.t, errors.Is(err, ErrStopped) || time.Since(began) > timeout, err)
 	}
 	for i, line := range lines {
 		require.Equal(r.t, fmt.Sprint(i+1), line)

@@ -57,7 +57,7 @@ func (g *Group) change(ctx context.Context, op member.Op, node int, witness stri
 	if err != nil {
 		return classify(err, ErrInvalid)
 	}
-	return retryChange(ctx, g.cfg.Stretch(changeWait), func(wait time.Duration) error {
+	return retryChange(ctx, g.cfg.ScaleTimeout(changeWait), func(wait time.Duration) error {
 		_, err := g.engine.Change(ctx, member.Change{Op: op, Node: id, Wait: wait}, witness)
 		return err
 	})
@@ -78,7 +78,7 @@ func retryChange(ctx context.Context, wait time.Duration, attempt func(time.Dura
 		}
 		left := time.Until(deadline)
 		if !patient || left < changeMargin+changePause {
-			return classified{err, refusal.Temporary()}
+			return classifiedError{err, refusal.Temporary()}
 		}
 		wait = min(wait, (left - changeMargin).Truncate(changePause))
 	}

@@ -63,7 +63,7 @@ func TestMovedNodesFindEachOther(t *testing.T) {
 	first[2] = freeAddress(t)
 	c.start(1)
 	c.eventually(func() bool {
-		saved, _ := peer.KeptPeers(filepath.Join(c.dir, "1"))
+		saved, _ := peer.SavedPeers(filepath.Join(c.dir, "1"))
 		return saved[2] == first[2] && saved[3] == c.peers[3]
 	})
 }

@@ -178,8 +178,8 @@ func (g *Group) Close() error { return g.close() }
 
 func (g *Group) stop() error {
 	g.beginClose()
-	for _, wait := range [...]func(context.Context){g.engine.HandOver, g.engine.Settle} {
-		ctx, cancel := context.WithTimeout(context.Background(), g.cfg.Stretch(time.Second))
+	for _, wait := range [...]func(context.Context){g.engine.HandOver, g.engine.AwaitIdle} {
+		ctx, cancel := context.WithTimeout(context.Background(), g.cfg.ScaleTimeout(time.Second))
 		wait(ctx)
 		cancel()
 	}

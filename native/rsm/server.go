@@ -20,9 +20,9 @@ import (
 // server is a node's only port. It serves peers, the services behind `synod status`, `member` and
 // `trace`, and /healthz and /metrics. A nil *server is a node without a port.
 type server struct {
-	listener net.Listener
-	http     *http.Server
-	demand   bool // a certificate is required, except by monitoring
+	listener    net.Listener
+	http        *http.Server
+	requireCert bool // a certificate is required, except by monitoring
 }
 
 // listen opens the node's port, and stores the TLS settings and the port's URL in cfg.
@@ -45,7 +45,7 @@ func listen(c *Config, cfg *base.Config) (*server, error) {
 			Logger: cfg.Logger})
 	}
 	cfg.ClientURLs = []string{scheme + c.Peers[c.Node]}
-	s := &server{listener: l, demand: accept != nil && !c.Insecure, http: &http.Server{
+	s := &server{listener: l, requireCert: accept != nil && !c.Insecure, http: &http.Server{
 		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
 		ErrorLog:  slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelInfo),
 		Protocols: new(http.Protocols),
@@ -79,7 +79,7 @@ func (s *server) authorized(next http.Handler) http.Handler {
 	const why = "certificate required"
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case !s.demand || r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
+		case !s.requireCert || r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
 			next.ServeHTTP(w, r)
 		case adminapi.IsCall(r):
 			adminapi.WriteError(w, &adminapi.Error{Code: adminapi.Unauthenticated, Text: why})

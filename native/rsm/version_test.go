@@ -66,12 +66,12 @@ func TestVersionRisesOnlyWhenNeededAndSupportedByAllVoters(t *testing.T) {
 }
 
 // slotTeller returns the slot of each command. If it is faulty, its third result is wrong.
-type slotTeller struct {
+type slotReporter struct {
 	list
 	faulty bool
 }
 
-func (m *slotTeller) Apply(slot uint64, command []byte) []byte {
+func (m *slotReporter) Apply(slot uint64, command []byte) []byte {
 	if string(m.list.Apply(slot, command)) == "3" && m.faulty {
 		return nil
 	}
@@ -85,7 +85,7 @@ func TestDifferentResultsAreReportedWithTheirSlot(t *testing.T) {
 			t.Parallel()
 			r := newRack(t, 3)
 			for node := 1; node <= 3; node++ {
-				var m Machine = &slotTeller{faulty: node == 3}
+				var m Machine = &slotReporter{faulty: node == 3}
 				if version > 0 {
 					m = &release{Machine: m, version: version}
 				}

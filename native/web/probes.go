@@ -153,7 +153,8 @@ func (o *Options) testRead(ctx context.Context, local bool) error {
 	case s.Leader == paxos.NoNode:
 		return node.ErrNoLeader
 	}
-	ctx, cancel := context.WithTimeout(ctx, base.Stretch(probeTimeout, o.Node.ElectionTimeout()))
+	ctx, cancel := context.WithTimeout(ctx,
+		base.ScaleTimeout(probeTimeout, o.Node.ElectionTimeout()))
 	defer cancel()
 	_, err := o.Node.Read(ctx, command)
 	return err

@@ -24,7 +24,7 @@ import (
 const (
 	synod     = "../../../bin/synod"
 	firstPort = 26100 // the first of 20 ports
-	patience  = 2 * time.Minute
+	waitLimit = 2 * time.Minute
 )
 
 type cluster struct {
@@ -107,7 +107,7 @@ func (x *cluster) ask(method, url, body string) (int, string) {
 
 func eventually(t *testing.T, what string, is func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); !is(); time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(waitLimit); !is(); time.Sleep(100 * time.Millisecond) {
 		require.True(t, time.Now().Before(end), "timed out waiting for "+what)
 	}
 }

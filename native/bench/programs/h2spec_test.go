@@ -56,7 +56,7 @@ func h2spec(t *testing.T, tools string, c servers.Contender) map[string]bool {
 	for i := range 13 {
 		args = append(args, "http2/5.1/"+strconv.Itoa(i+1))
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	// Ignore the exit status, because h2spec exits with an error if any case fails.
 	out, _ := exec.CommandContext(ctx, filepath.Join(tools, "h2spec"), args...).CombinedOutput()

@@ -51,7 +51,7 @@ func TestHAProxyCarriesGRPCAndJSONOverTLS(t *testing.T) {
 		Logger: zap.NewNop()})
 	require.NoError(t, err)
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*waitLimit)
 	defer cancel()
 
 	w := startWriters(t, func(name string) bool {

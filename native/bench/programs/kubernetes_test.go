@@ -47,7 +47,7 @@ func TestKubernetesLosesNothingAndWatchesInOrder(t *testing.T) {
 		require.NoError(t, json.Unmarshal([]byte(text), &all))
 		return all
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*waitLimit)
 	defer cancel()
 	events := make(chan object, 1<<20)
 	go x.watch(ctx, maps, list().Metadata.ResourceVersion, events)

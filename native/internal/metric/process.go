@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// plain reports a metric without labels. By convention, the name of a counter ends in "_total".
-func (s Sink) plain(name, help string, v float64) {
+// unlabeled reports a metric without labels. By convention, the name of a counter ends in "_total".
+func (s Sink) unlabeled(name, help string, v float64) {
 	kind := KindGauge
 	if strings.HasSuffix(name, "_total") {
 		kind = KindCounter
@@ -35,9 +35,10 @@ func Runtime(out Sink) {
 		"buck_hash_sys_bytes": m.BuckHashSys, "gc_sys_bytes": m.GCSys,
 		"other_sys_bytes": m.OtherSys,
 	} {
-		out.plain("go_memstats_"+name, "See runtime.MemStats.", float64(v))
+		out.unlabeled("go_memstats_"+name, "See runtime.MemStats.", float64(v))
 	}
-	out.plain("go_memstats_last_gc_time_seconds", "See runtime.MemStats.", float64(m.LastGC)/1e9)
+	out.unlabeled("go_memstats_last_gc_time_seconds", "See runtime.MemStats.",
+		float64(m.LastGC)/1e9)
 	for name, source := range map[string]string{
 		"go_gc_gogc_percent":          "/gc/gogc:percent",
 		"go_gc_gomemlimit_bytes":      "/gc/gomemlimit:bytes",
@@ -46,10 +47,10 @@ func Runtime(out Sink) {
 	} {
 		s := []metrics.Sample{{Name: source}}
 		if metrics.Read(s); s[0].Value.Kind() == metrics.KindUint64 {
-			out.plain(name, "See "+source+" in runtime/metrics.", float64(s[0].Value.Uint64()))
+			out.unlabeled(name, "See "+source+" in runtime/metrics.", float64(s[0].Value.Uint64()))
 		}
 	}
-	out.plain("go_goroutines", "The number of goroutines.", float64(runtime.NumGoroutine()))
+	out.unlabeled("go_goroutines", "The number of goroutines.", float64(runtime.NumGoroutine()))
 	out.Gauge(&Desc{"go_info", "The version of Go.", []string{"version"}}, 1, runtime.Version())
 
 	gc, quartiles := debug.GCStats{PauseQuantiles: make([]time.Duration, 5)}, map[float64]float64{}
@@ -71,15 +72,16 @@ func Process(out Sink) {
 		return
 	}
 	if s, err := p.Stat(); err == nil {
-		out.plain("process_virtual_memory_bytes", "Virtual memory.", float64(s.VirtualMemory()))
-		out.plain("process_resident_memory_bytes", "Resident memory.", float64(s.ResidentMemory()))
+		out.unlabeled("process_virtual_memory_bytes", "Virtual memory.", float64(s.VirtualMemory()))
+		out.unlabeled("process_resident_memory_bytes", "Resident memory.",
+			float64(s.ResidentMemory()))
 	}
 	if n, err := p.Netstat(); err == nil {
 		for way, v := range map[string]*float64{"receive": n.InOctets, "transmit": n.OutOctets} {
 			if v == nil {
 				v = new(float64)
 			}
-			out.plain("process_network_"+way+"_bytes_total", "Traffic of the namespace.", *v)
+			out.unlabeled("process_network_"+way+"_bytes_total", "Traffic of the namespace.", *v)
 		}
 	}
 }

@@ -16,10 +16,10 @@ type lease struct {
 	ttl time.Duration
 	// renewedAt is when the holder sent its last successful grant or renewal request. The holder
 	// may rely on the lease until renewedAt plus the TTL.
-	renewedAt time.Duration
-	renewals  int           // how many more times the holder wants to renew it
-	askedAt   time.Duration // when the current renewal was first attempted; 0 if none is pending
-	endedAt   time.Duration // when the expiry was chosen; 0 until then
+	renewedAt   time.Duration
+	renewals    int           // how many more times the holder wants to renew it
+	requestedAt time.Duration // when the current renewal was first attempted; 0 if none is pending
+	expiredAt   time.Duration // when the expiry was chosen; 0 until then
 }
 
 func (s *service) lease(id int64) *lease {
@@ -38,7 +38,7 @@ func (s *service) grant(ctx context.Context, p *sim.Process) {
 	}
 	l := s.lease(decode(b).Leases[0].ID)
 	l.ttl, l.renewals = time.Duration(ttl)*time.Second, s.w.Random.IntN(12)
-	s.renewed(l, sentAt)
+	s.onRenewed(l, sentAt)
 	s.keepAlive(l, p, l.ttl/3)
 	_ = s.put(ctx, p, l.id) // any outcome is acceptable
 }
@@ -52,7 +52,7 @@ func (s *service) keepAlive(l *lease, p *sim.Process, pause time.Duration) {
 		}
 		var nextNode *sim.Process
 		next := 100 * time.Millisecond
-		if l.renewals == 0 || l.endedAt != 0 {
+		if l.renewals == 0 || l.expiredAt != 0 {
 			return
 		} else if p == nil {
 			s.keepAlive(l, nil, next)
@@ -60,19 +60,19 @@ func (s *service) keepAlive(l *lease, p *sim.Process, pause time.Duration) {
 		}
 		p.Call(func() {
 			sentAt := s.w.Now()
-			l.askedAt = cmp.Or(l.askedAt, sentAt)
+			l.requestedAt = cmp.Or(l.requestedAt, sentAt)
 			leases, err := nodeOf(p).KeepAlive(context.Background(), []int64{l.id})
 			if err == nil && leases[0].TTL > 0 {
 				l.renewals, nextNode, next = l.renewals-1, p, l.ttl/3
-				s.renewed(l, sentAt)
+				s.onRenewed(l, sentAt)
 			}
 		}, func() { s.keepAlive(l, nextNode, next) })
 	})
 }
 
-func (s *service) renewed(l *lease, sentAt time.Duration) {
-	l.renewedAt, l.askedAt = sentAt, 0
-	s.checkEnd(l)
+func (s *service) onRenewed(l *lease, sentAt time.Duration) {
+	l.renewedAt, l.requestedAt = sentAt, 0
+	s.checkExpiry(l)
 }
 
 // noteExpiry records and checks the leases that expired in r, the response to a chosen command.
@@ -82,21 +82,21 @@ func (s *service) noteExpiry(r kv.Response) {
 	}
 	for _, ended := range r.Leases {
 		l := s.lease(ended.ID)
-		l.endedAt = cmp.Or(l.endedAt, s.w.Now())
-		s.checkEnd(l)
+		l.expiredAt = cmp.Or(l.expiredAt, s.w.Now())
+		s.checkExpiry(l)
 		// Treat the expiry as a bug only if the holder has been trying to renew for over a second.
 		// A holder that received its last response late may have started its next renewal too late.
-		trying := l.askedAt != 0 && s.w.Now()-l.askedAt > time.Second
-		if trying && s.w.Overloaded() && s.w.Plan.Loss == 0 && s.w.CalmSince(l.renewedAt) {
+		trying := l.requestedAt != 0 && s.w.Now()-l.requestedAt > time.Second
+		if trying && s.w.Overloaded() && s.w.Plan.Loss == 0 && s.w.FaultFreeSince(l.renewedAt) {
 			s.w.Fail("lease", "lease %x expired under overload although its client kept "+
 				"renewing it", l.id)
 		}
 	}
 }
 
-func (s *service) checkEnd(l *lease) {
-	if promised := l.renewedAt + l.ttl; l.endedAt != 0 && l.endedAt < promised {
+func (s *service) checkExpiry(l *lease) {
+	if promised := l.renewedAt + l.ttl; l.expiredAt != 0 && l.expiredAt < promised {
 		s.w.Fail("lease", "lease %x expired %v before the end of its TTL", l.id,
-			promised-l.endedAt)
+			promised-l.expiredAt)
 	}
 }

@@ -24,7 +24,7 @@ var (
 // idle cluster.
 func newIdleService(w *sim.World) sim.Writer {
 	s := newService(w).(*service)
-	s.keep = 0
+	s.retention = 0
 	return s
 }
 

@@ -29,10 +29,10 @@ func Run(seed uint64, o sim.Options) *sim.Result {
 
 // service implements sim.Writer.
 type service struct {
-	w      *sim.World
-	ledger *sim.Ledger
-	keep   time.Duration // how long nodes retain old revisions; 0 means forever
-	large  bool          // clients also send requests that are too large for one log entry
+	w             *sim.World
+	ledger        *sim.Ledger
+	retention     time.Duration // how long nodes retain old revisions; 0 means forever
+	largeRequests bool          // clients also send requests that are too large for one log entry
 
 	reference *kv.Store
 	events    []kv.Event // all events, including those that the nodes have compacted
@@ -47,10 +47,10 @@ var allKeys = kv.Watch{Key: []byte{0}, End: []byte{0}}
 func newService(w *sim.World) sim.Writer {
 	reference, _ := node.NewBuilder().Store(0)
 	return &service{w: w, ledger: sim.NewLedger(w), reference: reference,
-		keep:     sim.Pick(w.Random, 0, 0, 3*time.Second),
-		large:    w.Chance(3),
-		next:     kv.Position{Revision: 1},
-		versions: map[string][]kv.Event{}, leases: map[int64]*lease{},
+		retention:     sim.Pick(w.Random, 0, 0, 3*time.Second),
+		largeRequests: w.Chance(3),
+		next:          kv.Position{Revision: 1},
+		versions:      map[string][]kv.Event{}, leases: map[int64]*lease{},
 		watchers: map[*sim.Process]*watcher{}}
 }
 
@@ -58,7 +58,7 @@ func (s *service) Open(p *sim.Process, c *base.Config, adjust func(*base.Config)
 	config := node.Config{Dir: c.Dir, Cluster: c.Cluster,
 		Node: c.Node, Peers: c.Peers, Join: c.Join, Election: c.Election, Limits: c.Limits,
 		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
-		TraceValues: c.TraceValues, Logger: c.Logger, KeepFor: s.keep}
+		TraceValues: c.TraceValues, Logger: c.Logger, KeepFor: s.retention}
 	base.SetOverride(&config, adjust)
 	n, err := node.Open(config)
 	if err == nil {
@@ -113,7 +113,7 @@ func (s *service) Operate(ctx context.Context, p *sim.Process) {
 	// Deletes and compactions are not registered with sim.Ledger, so their outcomes are not
 	// checked.
 	switch n, choice := nodeOf(p), s.w.Random.IntN(100); {
-	case choice < 6 && s.large:
+	case choice < 6 && s.largeRequests:
 		s.writeInParts(ctx, p)
 	case choice < 45:
 		_ = s.put(ctx, p, 0)
@@ -237,32 +237,32 @@ func (s *service) get(ctx context.Context, p *sim.Process) (err error) {
 	return nil
 }
 
-func (s *service) Overload(p *sim.Process, commands int, patience time.Duration) {
+func (s *service) Overload(p *sim.Process, commands int, timeout time.Duration) {
 	if commands > s.w.Plan.Limits.Window { // add a lease that must survive the overload
 		ctx, cancel := p.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		s.grant(ctx, p)
 	}
-	n, leaves := nodeOf(p), s.w.Now()+patience
+	n, leaves := nodeOf(p), s.w.Now()+timeout
 	for range commands {
 		tag, put := s.newPut(0)
-		if !n.Start(encode(put), &impatient{s, tag, leaves}) {
+		if !n.Start(encode(put), &timedWaiter{s, tag, leaves}) {
 			s.ledger.Failed(tag, nil)
 		}
 	}
 	n.Work()
 }
 
-// impatient is a node.Waiter whose client gives up at a fixed time.
-type impatient struct {
-	s      *service
-	tag    int
-	leaves time.Duration
+// timedWaiter is a node.Waiter whose client gives up at a fixed time.
+type timedWaiter struct {
+	s        *service
+	tag      int
+	deadline time.Duration
 }
 
-func (c *impatient) Answer(b []byte, err error) { _ = c.s.checkWrite(c.tag, b, err) }
-func (c *impatient) Flush()                     {}
-func (c *impatient) Gone() bool                 { return c.s.w.Now() >= c.leaves }
+func (c *timedWaiter) Answer(b []byte, err error) { _ = c.s.checkWrite(c.tag, b, err) }
+func (c *timedWaiter) Flush()                     {}
+func (c *timedWaiter) Gone() bool                 { return c.s.w.Now() >= c.deadline }
 
 func (s *service) Probe(ctx context.Context, p *sim.Process) error {
 	if err := s.put(ctx, p, 0); err != nil {

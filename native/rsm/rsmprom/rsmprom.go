@@ -35,7 +35,7 @@ func Register(r prometheus.Registerer, g *rsm.Group) error {
 		prometheus.Labels{"group": name, "node": strconv.Itoa(node)}, r)
 	s, err := findSlot(r)
 	if err == nil {
-		err = s.fill(n.Collect, g.Done())
+		err = s.attach(n.Collect, g.Done())
 	}
 	if err != nil {
 		return fmt.Errorf("%w: registering node %d of %q: %w", rsm.ErrInvalid, node, name, err)
@@ -76,7 +76,7 @@ func (*slot) Collect(chan<- prometheus.Metric) {}
 
 func (s *slot) running() bool { return s.collect != nil && !base.Closed(s.done) }
 
-func (s *slot) fill(collect func(metric.Sink), done <-chan struct{}) error {
+func (s *slot) attach(collect func(metric.Sink), done <-chan struct{}) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.running() {

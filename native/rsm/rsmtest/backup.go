@@ -18,8 +18,8 @@ const losesBackup = "a backup does not bring the state back"
 
 // A savedBackup is the latest backup that a client has taken.
 type savedBackup struct {
-	data  []byte
-	floor uint64 // the number of commands that it must include
+	data        []byte
+	minCommands uint64 // the number of commands that it must include
 }
 
 func (s *service) takeBackup(ctx context.Context, n *node) {
@@ -46,7 +46,7 @@ func (s *service) checkBackup() (err error) {
 	if err := backup.Restore(ctx, cfg, r); err != nil {
 		return err
 	}
-	n := &node{checked: s.openChecked(false, crashImage{})}
+	n := &node{checkedMachine: s.openChecked(false, crashImage{})}
 	defer n.close()
 	if err := backup.Finish(cfg, n.machine()); err != nil {
 		return err
@@ -69,9 +69,9 @@ func (s *service) checkBackup() (err error) {
 
 // rewindTo discards the part of the history that the backup does not include.
 func (s *service) rewindTo(commands uint64) {
-	if commands < s.backup.floor {
+	if commands < s.backup.minCommands {
 		s.fail(losesBackup, "it has %d commands, but %d were acknowledged before it was taken",
-			commands, s.backup.floor)
+			commands, s.backup.minCommands)
 	}
 	s.reference.close()
 	s.history, s.reference = s.history[:commands], s.open(s.openNew, nil)

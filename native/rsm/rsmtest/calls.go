@@ -31,7 +31,7 @@ func (s *service) call(name string, f func() error) {
 }
 
 func (s *service) callAlways(name string, f func() error) {
-	defer s.calling.Store(s.calling.Swap(&name))
+	defer s.currentCall.Store(s.currentCall.Swap(&name))
 	defer func() {
 		if p := recover(); p != nil {
 			s.fail("panic", "%v\n%s", p, debug.Stack())
@@ -42,8 +42,8 @@ func (s *service) callAlways(name string, f func() error) {
 	}
 }
 
-// watch runs f on another goroutine, and abandons it if a call of the user's code hangs.
-func (s *service) watch(f func()) {
+// runWithWatchdog runs f on another goroutine, and abandons it if a call of the user's code hangs.
+func (s *service) runWithWatchdog(f func()) {
 	done := make(chan bool, 1)
 	go func() {
 		returned := false
@@ -64,7 +64,7 @@ func (s *service) watch(f func()) {
 			return
 		case <-time.After(hangLimit / ticksPerLimit):
 		}
-		if now := s.calling.Load(); now == nil || now != last {
+		if now := s.currentCall.Load(); now == nil || now != last {
 			last, ticks = now, 0
 		}
 	}

@@ -15,16 +15,16 @@ const (
 	versionsDiffer   = "the old and the new code disagree"
 )
 
-const beDeterministic = "Apply must not depend on the clock, on random numbers, on the order " +
+const determinismAdvice = "Apply must not depend on the clock, on random numbers, on the order " +
 	"of a map, on where batches end, or on anything outside the machine."
 
-// checked wraps the user's state machine on one node. It compares the machine with a reference
-// machine, which applies each command once and never restores a snapshot.
-type checked struct {
+// checkedMachine wraps the user's state machine on one node. It compares the machine with a
+// reference machine, which applies each command once and never restores a snapshot.
+type checkedMachine struct {
 	*instance
-	applied  uint64 // the number of commands in its state
-	old      bool   // it runs the code from before the upgrade
-	restored bool
+	applied     uint64 // the number of commands in its state
+	runsOldCode bool   // it runs the code from before the upgrade
+	restored    bool
 
 	onDisk    bool
 	image     crashImage
@@ -33,12 +33,12 @@ type checked struct {
 }
 
 // openChecked opens the machine of a node, on the files that the node's last process has left.
-func (s *service) openChecked(old bool, image crashImage) *checked {
+func (s *service) openChecked(old bool, image crashImage) *checkedMachine {
 	open := s.openNew
 	if old {
 		open = s.openOld
 	}
-	m := &checked{instance: s.open(open, image.files), old: old, image: image}
+	m := &checkedMachine{instance: s.open(open, image.files), runsOldCode: old, image: image}
 	if _, m.onDisk = m.user.(rsm.DiskMachine); m.onDisk && image.files != nil {
 		m.checkFiles()
 	}
@@ -46,24 +46,24 @@ func (s *service) openChecked(old bool, image crashImage) *checked {
 }
 
 // machine returns m as a machine of the same kind as the user's.
-func (m *checked) machine() rsm.Machine {
+func (m *checkedMachine) machine() rsm.Machine {
 	if m.onDisk {
-		return checkedOnDisk{m}
+		return checkedDiskMachine{m}
 	}
 	return m
 }
 
 func tagOf(entry []byte) int { return int(binary.LittleEndian.Uint64(entry)) }
 
-func (m *checked) VersionOf(entry []byte) (version int, known bool) {
+func (m *checkedMachine) VersionOf(entry []byte) (version int, known bool) {
 	return m.versionOf(m.s.commands[tagOf(entry)])
 }
 
-func (m *checked) Apply(slot uint64, entry []byte) []byte {
+func (m *checkedMachine) Apply(slot uint64, entry []byte) []byte {
 	s, tag := m.s, tagOf(entry)
 	if m.applied++; m.applied > uint64(len(s.history)) {
 		s.ledger.Executed(tag, m.applied)
-		s.extendHistory(applied{slot: slot, tag: tag, version: m.version})
+		s.extendHistory(appliedCommand{slot: slot, tag: tag, version: m.version})
 	}
 	want := s.history[m.applied-1]
 	if want.slot != slot || want.tag != tag || want.version != m.version {
@@ -75,17 +75,17 @@ func (m *checked) Apply(slot uint64, entry []byte) []byte {
 			s.describe(m.applied), want.result, result))
 	}
 	if m.onDisk && s.w.Chance(32) { // a crash in the middle of a batch
-		m.capture()
+		m.captureCrashImage()
 	}
 	return []byte(result)
 }
 
 // Snapshot writes the number of commands, and then the user's state.
-func (m *checked) Snapshot() io.WriterTo {
+func (m *checkedMachine) Snapshot() io.WriterTo {
 	return m.snapshot(binary.LittleEndian.AppendUint64(nil, m.applied))
 }
 
-func (m *checked) Restore(r io.Reader) (err error) {
+func (m *checkedMachine) Restore(r io.Reader) (err error) {
 	if err := binary.Read(r, binary.LittleEndian, &m.applied); err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (r *snapshotReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (m *checked) checkState() {
+func (m *checkedMachine) checkState() {
 	if diff := m.difference(); diff != "" {
 		m.fail(diff)
 	}
@@ -121,8 +121,8 @@ func (m *checked) checkState() {
 
 // difference compares the state with that of a new machine that applies the same commands. The
 // views do not fit the old code, whose state is compared after the upgrade instead.
-func (m *checked) difference() string {
-	if m.old {
+func (m *checkedMachine) difference() string {
+	if m.runsOldCode {
 		return ""
 	}
 	want := m.s.open(m.s.openNew, nil)
@@ -136,26 +136,26 @@ func (m *checked) difference() string {
 }
 
 // fail reports a difference between this machine and the reference, with its likely cause.
-func (m *checked) fail(difference string) {
+func (m *checkedMachine) fail(difference string) {
 	switch {
-	case m.old:
-		m.blame(versionsDiffer, difference, fmt.Sprintf("The first runs the new code, and the "+
+	case m.runsOldCode:
+		m.failAs(versionsDiffer, difference, fmt.Sprintf("The first runs the new code, and the "+
 			"second the old code. The version in effect is %d.", m.version))
 	case m.restored:
-		m.blame(losesState, difference, "The first has applied every command, and the second was "+
+		m.failAs(losesState, difference, "The first has applied every command, and the second was "+
 			"restored. Snapshot must write the whole state, later commands must not change the "+
 			"view that it returns, and Restore must discard the old state.")
 	default:
-		m.s.fail(notDeterministic, "%s\n%s", difference, beDeterministic)
+		m.s.fail(notDeterministic, "%s\n%s", difference, determinismAdvice)
 	}
 }
 
-// blame reports the named failure, unless nondeterminism explains the difference.
-func (m *checked) blame(name, difference, advice string) {
+// failAs reports the named failure, unless nondeterminism explains the difference.
+func (m *checkedMachine) failAs(name, difference, advice string) {
 	switch s := m.s; {
 	case s.failed():
 	case !s.replaysAgree() || s.clockDependence() != "":
-		s.fail(notDeterministic, "%s\n%s", difference, beDeterministic)
+		s.fail(notDeterministic, "%s\n%s", difference, determinismAdvice)
 	default:
 		s.fail(name, "%s\n%s%s", difference, advice, s.upgradeHint())
 	}

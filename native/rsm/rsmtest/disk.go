@@ -11,11 +11,11 @@ import (
 
 const losesCommit = "the machine's files do not survive a crash"
 
-// files is a copy of a machine's directory, by path.
-type files fstest.MapFS
+// dirContents is a copy of a machine's directory, by path.
+type dirContents fstest.MapFS
 
 // write copies the files into a new temporary directory.
-func (f files) write() (dir string, err error) {
+func (f dirContents) write() (dir string, err error) {
 	if dir, err = os.MkdirTemp("", "rsmtest"); err != nil {
 		return "", err
 	}
@@ -24,10 +24,10 @@ func (f files) write() (dir string, err error) {
 
 // readFiles copies a directory. A database may change its files in the background, so it reads them
 // until two passes agree.
-func readFiles(dir fs.FS) (files, error) {
+func readFiles(dir fs.FS) (dirContents, error) {
 	same := func(a, b *fstest.MapFile) bool { return bytes.Equal(a.Data, b.Data) }
-	for last := files(nil); ; {
-		next := files{}
+	for last := dirContents(nil); ; {
+		next := dirContents{}
 		err := fs.WalkDir(dir, ".", func(path string, d fs.DirEntry, err error) error {
 			if err != nil {
 				return err
@@ -47,13 +47,13 @@ func readFiles(dir fs.FS) (files, error) {
 // A crashImage is a state in which a crash may leave a machine's directory: its files at some
 // moment since the last Sync.
 type crashImage struct {
-	files     files
+	files     dirContents
 	synced    uint64 // the number of commands that Sync has made durable
 	restoring bool   // a Restore is not durable yet, so the files may hold anything
 }
 
-// capture makes the current files the ones that the node finds after a crash.
-func (m *checked) capture() {
+// captureCrashImage makes the current files the ones that the node finds after a crash.
+func (m *checkedMachine) captureCrashImage() {
 	if !m.onDisk {
 		return
 	}
@@ -66,7 +66,7 @@ func (m *checked) capture() {
 
 // checkFiles checks that a machine that has just been opened holds the state that its bookmark
 // names, and has lost nothing that it had synced.
-func (m *checked) checkFiles() {
+func (m *checkedMachine) checkFiles() {
 	if m.restoring = m.image.restoring; m.restoring {
 		return // the node must repeat the Restore
 	}
@@ -82,7 +82,7 @@ func (m *checked) checkFiles() {
 			"command %d", m.applied, m.image.synced)
 	default:
 		if diff := m.difference(); diff != "" {
-			m.blame(losesCommit, diff, "The second was opened from its files. Commit must store "+
+			m.failAs(losesCommit, diff, "The second was opened from its files. Commit must store "+
 				"the whole batch and the bookmark atomically, and Apply must store nothing.")
 		}
 	}
@@ -95,17 +95,17 @@ type position struct {
 	version int
 }
 
-// checkedOnDisk adds the methods of rsm.DiskMachine to checked.
-type checkedOnDisk struct{ *checked }
+// checkedDiskMachine adds the methods of rsm.DiskMachine to checked.
+type checkedDiskMachine struct{ *checkedMachine }
 
-func (m checkedOnDisk) Commit(bookmark []byte) error {
+func (m checkedDiskMachine) Commit(bookmark []byte) error {
 	m.s.bookmarks[string(bookmark)] = position{m.applied, m.version}
 	m.commit(bookmark)
 	m.committed = true
 	return nil
 }
 
-func (m checkedOnDisk) Sync() ([]byte, error) {
+func (m checkedDiskMachine) Sync() ([]byte, error) {
 	bookmark := m.sync()
 	if m.committed {
 		m.restoring, m.image.synced = false, m.applied
@@ -114,6 +114,6 @@ func (m checkedOnDisk) Sync() ([]byte, error) {
 			m.s.fail(losesCommit, "Sync does not return the bookmark of the last Commit")
 		}
 	}
-	m.capture()
+	m.captureCrashImage()
 	return bookmark, nil
 }

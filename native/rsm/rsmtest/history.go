@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// applied is a command that has taken effect, and the reference machine's result.
-type applied struct {
+// appliedCommand is a command that has taken effect, and the reference machine's result.
+type appliedCommand struct {
 	slot    uint64
 	tag     int
 	version int // the version in effect
@@ -25,7 +25,7 @@ func (s *service) describe(n uint64) string {
 }
 
 // extendHistory applies a command to the reference machine, in a batch of its own.
-func (s *service) extendHistory(c applied) {
+func (s *service) extendHistory(c appliedCommand) {
 	s.reference.UseVersion(c.version)
 	c.result = s.reference.apply(c.slot, s.commands[c.tag])
 	s.reference.commit(replayBookmark)

@@ -29,7 +29,7 @@ type instance struct {
 }
 
 // open creates a machine in a new directory that has the given files.
-func (s *service) open(open opener, contents files) *instance {
+func (s *service) open(open opener, contents dirContents) *instance {
 	m := &instance{s: s}
 	s.call("opening the machine", func() (err error) {
 		if s.needsDirectory {

@@ -42,19 +42,19 @@ type service struct {
 	old      oldCode
 
 	reference    *instance // it applies each command once, and never takes a snapshot
-	history      []applied
+	history      []appliedCommand
 	appliedAt    time.Time // real time at which reference applied its last command
 	acknowledged uint64    // the part of the history that clients have seen
 	bookmarks    map[string]position
 	backup       savedBackup
 
-	calling atomic.Pointer[string] // the name of the user's function that is running
-	failure atomic.Pointer[failure]
+	currentCall atomic.Pointer[string] // the name of the user's function that is running
+	failure     atomic.Pointer[failure]
 }
 
 // A node is one process of a simulated node.
 type node struct {
-	*checked
+	*checkedMachine
 	disk    *memfs.Disk
 	cfg     *base.Config
 	wrapper *plain.Machine
@@ -64,14 +64,14 @@ type node struct {
 // runSeed simulates one seed, and returns its failure or nil.
 func (sub *subject) runSeed(seed uint64) *failure {
 	s := &service{subject: sub, bookmarks: map[string]position{"": {}}}
-	s.watch(func() {
+	s.runWithWatchdog(func() {
 		defer s.closeAll()
 		if f := sim.Run(seed, sim.Options{}, s.begin).Failure; f != nil {
 			s.fail(f.Name, "%s", f.Detail)
 			return
 		}
 		if difference := s.clockDependence(); difference != "" {
-			s.fail(notDeterministic, "%s\n%s", difference, beDeterministic)
+			s.fail(notDeterministic, "%s\n%s", difference, determinismAdvice)
 		}
 		if s.backup.data != nil && !s.failed() {
 			if err := s.checkBackup(); err != nil {
@@ -104,19 +104,19 @@ func (s *service) closeAll() {
 }
 
 func (s *service) Open(p *sim.Process, cfg *base.Config, adjust func(*base.Config)) error {
-	var last *checked
+	var last *checkedMachine
 	var image crashImage
 	if n := s.nodes[p.ID()]; n != nil {
 		// Copy the files before Close, which a crashed process never calls. Half of the time, go
 		// back to an earlier copy, as a power cut might.
 		if n.onDisk && s.w.Chance(2) {
-			n.capture()
+			n.captureCrashImage()
 		}
 		if n.close(); n.disk == p.Disk() {
-			last, image = n.checked, n.image
+			last, image = n.checkedMachine, n.image
 		}
 	}
-	n := &node{checked: s.openChecked(s.chooseCode(p, last), image), disk: p.Disk()}
+	n := &node{checkedMachine: s.openChecked(s.chooseCode(p, last), image), disk: p.Disk()}
 	s.nodes[p.ID()] = n
 	err := n.start(cfg, adjust)
 	p.Node, p.Engine = n, n.engine
@@ -154,7 +154,7 @@ func (s *service) Operate(ctx context.Context, p *sim.Process) {
 func (s *service) do(ctx context.Context, n *node) error {
 	var command []byte
 	s.call("the workload", func() error { command = s.workload(s.w.Random); return nil })
-	if s.preventsRollBack(n.checked, command) {
+	if s.preventsRollBack(n.checkedMachine, command) {
 		return nil
 	}
 	tag := s.ledger.Begin()
@@ -184,11 +184,11 @@ func (s *service) read(ctx context.Context, n *node) error {
 	return plain.Read(ctx, n.engine, func() { end(n.applied) })
 }
 
-func (s *service) Overload(p *sim.Process, commands int, patience time.Duration) {
+func (s *service) Overload(p *sim.Process, commands int, timeout time.Duration) {
 	const most = 300 // each is a coroutine
 	for range min(commands, most) {
 		p.Go(func() {
-			ctx, cancel := p.WithTimeout(context.Background(), patience)
+			ctx, cancel := p.WithTimeout(context.Background(), timeout)
 			defer cancel()
 			_ = s.do(ctx, p.Node.(*node)) // any outcome will do
 		})

@@ -32,17 +32,17 @@ func (s *service) mayRollBack() bool {
 
 // chooseCode reports whether a new process runs the old code, and schedules the node's next deploy.
 // last is the machine of the node's previous process, or nil.
-func (s *service) chooseCode(p *sim.Process, last *checked) (old bool) {
+func (s *service) chooseCode(p *sim.Process, last *checkedMachine) (old bool) {
 	if !s.mayRollBack() {
 		return false
 	}
 	s.w.Redeploy(p, s.w.Between(0, s.w.Plan.Duration/4))
 	// A node whose state has moved to disk cannot go back to a machine in memory.
-	return last == nil || !last.old && (s.old.onDisk || !last.onDisk)
+	return last == nil || !last.runsOldCode && (s.old.onDisk || !last.onDisk)
 }
 
 // preventsRollBack reports whether a command has to wait for the second phase.
-func (s *service) preventsRollBack(m *checked, command []byte) bool {
+func (s *service) preventsRollBack(m *checkedMachine, command []byte) bool {
 	version, known := m.versionOf(command)
 	return s.mayRollBack() && known && version > s.old.version
 }

@@ -36,7 +36,7 @@ type View struct {
 // Methods maps the full name of each gRPC method to its implementation. On the wire, requests and
 // answers are wrapped in a google.protobuf.BytesValue. Each method is the only one of its service.
 var Methods = map[string]func(ctx context.Context, b Backend, request []byte) ([]byte, error){
-	MemberMethod: answerMembers,
+	MemberMethod: serveMembers,
 	FlightMethod: readFlight,
 }
 

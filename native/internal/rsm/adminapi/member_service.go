@@ -97,12 +97,12 @@ func (m *MemberLine) ShownRole() string {
 	return m.Role
 }
 
-func answerMembers(ctx context.Context, n Backend, body []byte) ([]byte, error) {
+func serveMembers(ctx context.Context, n Backend, body []byte) ([]byte, error) {
 	var r MemberRequest
 	if err := json.Unmarshal(body, &r); err != nil {
 		return nil, &Error{InvalidArgument, err.Error()}
 	}
-	answer, err := r.do(ctx, n)
+	answer, err := r.execute(ctx, n)
 	if err != nil {
 		return nil, err
 	}
@@ -113,11 +113,11 @@ var memberOps = map[string]member.Op{"add": member.Add, "promote": member.Promot
 	"replace": member.Replace, "remove": member.Remove, "lead": member.Lead,
 	"add witness": member.Add}
 
-// do makes the requested change, if there is one, and returns the member list.
-func (r *MemberRequest) do(ctx context.Context, n Backend) (*MemberAnswer, error) {
+// execute makes the requested change, if there is one, and returns the member list.
+func (r *MemberRequest) execute(ctx context.Context, n Backend) (*MemberAnswer, error) {
 	switch r.Op {
 	case "list":
-		return list(n, nil), nil
+		return listMembers(n, nil), nil
 	case RaiseLevel:
 		return raiseLevel(ctx, n, r.Level)
 	}
@@ -134,7 +134,7 @@ func (r *MemberRequest) do(ctx context.Context, n Backend) (*MemberAnswer, error
 	if err != nil {
 		return nil, &Error{Unavailable, err.Error()}
 	}
-	return list(n, &governed), nil
+	return listMembers(n, &governed), nil
 }
 
 func raiseLevel(ctx context.Context, n Backend, level uint16) (*MemberAnswer, error) {
@@ -149,12 +149,12 @@ func raiseLevel(ctx context.Context, n Backend, level uint16) (*MemberAnswer, er
 	case err != nil:
 		return nil, &Error{Unavailable, err.Error()}
 	}
-	return list(n, nil), nil
+	return listMembers(n, nil), nil
 }
 
-// list returns the members that a node knows. After a membership change, the caller also passes the
-// new configuration, because this node may not have executed the change yet.
-func list(n Backend, changed *paxos.Governed) *MemberAnswer {
+// listMembers returns the members that a node knows. After a membership change, the caller also
+// passes the new configuration, because this node may not have executed the change yet.
+func listMembers(n Backend, changed *paxos.Governed) *MemberAnswer {
 	s := n.View()
 	s.Self.Version = version.Get().Version
 	a := &MemberAnswer{Era: uint32(s.Era), From: uint64(s.From), Prepare: s.Prepare,

@@ -35,7 +35,7 @@ type Queue struct {
 	OnExecuted func(first paxos.Slot, entries []paxos.Entry, results []base.Result)
 	OnAdopted  func(slot paxos.Slot, summary *base.Summary)
 	// OnCommands is called with the commands that the state machine itself wants to propose, such
-	// as lease expiries, and with the ballot to propose them at. It must be set before Tend is
+	// as lease expiries, and with the ballot to propose them at. It must be set before Work is
 	// called.
 	OnCommands func(ballot paxos.Ballot, commands [][]byte)
 
@@ -43,8 +43,8 @@ type Queue struct {
 	// state as of the last finished background job.
 	Applied paxos.Slot
 	Summary base.Summary
-	// Highest is the highest client id in any chosen entry.
-	Highest uint64
+	// MaxClientID is the highest client id in any chosen entry.
+	MaxClientID uint64
 	// Disk is the machine if it keeps its data on disk, and otherwise nil.
 	Disk base.DiskMachine
 	// Speed tells a leader how many commands the machine can keep up with.
@@ -57,26 +57,26 @@ type Queue struct {
 	quick   base.QuickMachine // nil if any call of the machine may be slow
 	level   uint16            // the highest feature level that the machine supports
 
-	hold     hold
-	ready    []*step // steps that the next job will run
-	free     []*step
-	entries  int // number of entries in all unfinished steps
-	bytes    int
-	adopting int
+	holdback  holdback
+	ready     []*step // steps that the next job will run
+	freeSteps []*step
+	entries   int // number of entries in all unfinished steps
+	bytes     int
+	adopting  int
 
-	view   base.View // the view last passed to Machine.Tend
-	tendAt paxos.Time
+	view   base.View // the view last passed to Machine.Tick
+	tickAt paxos.Time
 
 	job     base.Job
 	stopped atomic.Bool
 	// The remaining fields belong to the background job while it runs.
-	running   []*step
-	tending   bool
-	replaying bool // the job was started by Flush
-	commands  [][]byte
-	next      paxos.Time
-	summary   base.Summary
-	err       error
+	running    []*step
+	ticking    bool
+	replaying  bool // the job was started by Flush
+	commands   [][]byte
+	nextTickAt paxos.Time
+	summary    base.Summary
+	err        error
 
 	responseBytes int     // the size of the responses so far
 	postponed     []*step // steps that were left out because of maxResponseBytes
@@ -100,40 +100,40 @@ type step struct {
 // NewQueue returns an empty queue for a machine in its initial state.
 func NewQueue(c base.Context, m base.Machine) *Queue {
 	q := &Queue{cfg: c.Config, turn: c.Turn, replica: c.Replica, machine: m, Summary: m.Summary(),
-		hold: hold{replica: c.Replica, held: m.MustHold}, level: m.Format().Level}
+		holdback: holdback{replica: c.Replica, isHeld: m.MustHold}, level: m.Format().Level}
 	q.quick, _ = m.(base.QuickMachine)
 	q.summary = q.Summary
 	if d, ok := m.(base.DiskMachine); ok && d.OnDisk() {
 		q.Disk = d
 	}
-	q.job = base.Job{Kind: base.MachineJob, Work: q.work, Done: q.done}
+	q.job = base.Job{Kind: base.MachineJob, Work: q.runJob, Done: q.finishJob}
 	return q
 }
 
 // Drain collects the replica's output and queues the chosen entries in it. The caller handles the
 // rest of the output, and must call Drain again if more is true.
 func (q *Queue) Drain() (o *paxos.Output, more bool) {
-	q.hold.beforeDrain()
+	q.holdback.beforeDrain()
 	o = q.replica.Drain()
 	held := false
 	if len(o.Chosen) > 0 {
 		s := q.copyEntries(o.First, o.Chosen)
 		// If the entries must wait for a log record, the replica emits that record in its next
 		// output, so ask the caller to drain again.
-		if held = q.hold.take(s); !held {
+		if held = q.holdback.holdIfNeeded(s); !held {
 			q.ready = append(q.ready, s)
 		}
 		q.replica.Applied(o.First + paxos.Slot(len(o.Chosen)) - 1)
 	}
-	q.ready = q.hold.release(q.ready, q.replica.Durable())
+	q.ready = q.holdback.release(q.ready, q.replica.Durable())
 	return o, o.More || held
 }
 
 // copyEntries copies entries from the replica's buffers into a new step.
 func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *step {
 	var s *step
-	if n := len(q.free); n > 0 {
-		s, q.free = q.free[n-1], q.free[:n-1]
+	if n := len(q.freeSteps); n > 0 {
+		s, q.freeSteps = q.freeSteps[n-1], q.freeSteps[:n-1]
 	} else {
 		s = new(step)
 	}
@@ -148,7 +148,7 @@ func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *step {
 		s.data = append(s.data, e.Data...)
 		e.Data = s.data[at:len(s.data):len(s.data)]
 		s.quick = s.quick && (e.Kind != paxos.Value || q.quick.IsQuick(e.Data))
-		q.Highest = max(q.Highest, e.Client)
+		q.MaxClientID = max(q.MaxClientID, e.Client)
 	}
 	q.entries, q.bytes = q.entries+len(entries), q.bytes+size
 	return s
@@ -160,10 +160,10 @@ func (q *Queue) Full() bool {
 	return q.entries >= q.cfg.Limits.Window || q.bytes >= q.cfg.Limits.WindowBytes
 }
 
-// Overdrawn reports whether so much is queued that the node must not accept more entries. Peers
+// Overloaded reports whether so much is queued that the node must not accept more entries. Peers
 // send them again. The bound is generous, because a follower that stops voting may cause an
 // election.
-func (q *Queue) Overdrawn() bool {
+func (q *Queue) Overloaded() bool {
 	l := &q.cfg.Limits
 	return q.bytes+entryOverhead*q.entries > 4*(l.WindowBytes+entryOverhead*l.Window)
 }
@@ -171,10 +171,10 @@ func (q *Queue) Overdrawn() bool {
 // FirstHeld returns the slot of the first unexecuted command that a restart must not undo (see
 // base.Codec.MustHold), or paxos.Forever if there is none.
 func (q *Queue) FirstHeld() paxos.Slot {
-	if len(q.hold.commands) == 0 {
+	if len(q.holdback.commands) == 0 {
 		return paxos.Forever
 	}
-	return q.hold.commands[0]
+	return q.holdback.commands[0]
 }
 
 // Quick reports whether the machine is a base.QuickMachine.
@@ -198,8 +198,8 @@ func (q *Queue) Freeze(after paxos.Slot, frozen func(*snapshot.State)) bool {
 
 func (q *Queue) freeze(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
 	frozen func(*snapshot.State)) bool {
-	s := &snapshot.State{Highest: q.Highest}
-	if !q.hold.checkpoint(&s.Record) || s.Slot() <= after {
+	s := &snapshot.State{MaxClientID: q.MaxClientID}
+	if !q.holdback.checkpoint(&s.Record) || s.Slot() <= after {
 		return false
 	}
 	// The record's entry points into the replica's memory, which the next call of the replica may
@@ -217,8 +217,8 @@ func (q *Queue) freeze(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
 func (q *Queue) Adopt(s *snapshot.State) {
 	// The snapshot covers all entries that were waiting for a log write, so they need not wait any
 	// longer. Execute them first, because their clients are still waiting for answers.
-	q.ready = q.hold.release(q.ready, q.replica.Written())
-	q.Highest = max(q.Highest, s.Highest)
+	q.ready = q.holdback.release(q.ready, q.replica.Written())
+	q.MaxClientID = max(q.MaxClientID, s.MaxClientID)
 	q.adopting++
 	var summary base.Summary
 	q.ready = append(q.ready, &step{
@@ -240,29 +240,29 @@ func (q *Queue) Adopting() bool { return q.adopting > 0 }
 
 // Trim releases the buffers of the queue and of the machine.
 func (q *Queue) Trim() {
-	q.free = nil
+	q.freeSteps = nil
 	q.Call(q.machine.Trim, false, func() {})
 }
 
 // Stop makes a running job end after its current entry. No further job may be started.
 func (q *Queue) Stop() { q.stopped.Store(true) }
 
-// DueAt returns when Tend must be called next.
+// DueAt returns when Work must be called next.
 func (q *Queue) DueAt() paxos.Time {
 	if q.job.Running() {
 		return paxos.Never
 	}
-	return q.tendAt
+	return q.tickAt
 }
 
-// Tend starts the background job that runs the state machine, if work is queued or if it is time to
-// call Machine.Tend.
-func (q *Queue) Tend(view base.View) {
+// Work starts the background job that runs the state machine, if work is queued or if it is time to
+// call Machine.Tick.
+func (q *Queue) Work(view base.View) {
 	last := q.view
 	last.Now = view.Now
-	if !q.job.Running() && (len(q.ready) > 0 || view.Now >= q.tendAt || view != last) {
+	if !q.job.Running() && (len(q.ready) > 0 || view.Now >= q.tickAt || view != last) {
 		q.view = view
-		q.start(true)
+		q.startJob(true)
 	}
 }
 
@@ -282,7 +282,7 @@ func (q *Queue) Replay(rec *paxos.Record) error {
 // runs.
 func (q *Queue) Flush() error {
 	for len(q.ready) > 0 {
-		q.start(false)
+		q.startJob(false)
 		if err := q.turn.RunStarted(); err != nil {
 			return err
 		}
@@ -290,15 +290,15 @@ func (q *Queue) Flush() error {
 	return q.turn.RunStarted()
 }
 
-func (q *Queue) start(tending bool) {
-	q.running, q.ready, q.tending = q.ready, q.running[:0], tending
-	q.replaying = !tending
+func (q *Queue) startJob(tick bool) {
+	q.running, q.ready, q.ticking = q.ready, q.running[:0], tick
+	q.replaying = !tick
 	// Any later call of the machine may wait until a view has been written, which begins only when
-	// the job has ended. A freeze therefore runs alone, and Machine.Tend follows in a later job.
+	// the job has ended. A freeze therefore runs alone, and Machine.Tick follows in a later job.
 	if i := slices.IndexFunc(q.running, func(s *step) bool { return s.freezes }); i >= 0 {
 		n := max(i, 1)
 		q.ready = append(q.ready, q.running[n:]...)
-		q.running, q.tending, q.tendAt = slices.Delete(q.running, n, len(q.running)), false, 0
+		q.running, q.ticking, q.tickAt = slices.Delete(q.running, n, len(q.running)), false, 0
 	}
 	q.job.Quick = q.Quick() &&
 		!slices.ContainsFunc(q.running, func(s *step) bool { return !s.quick })
@@ -306,8 +306,8 @@ func (q *Queue) start(tending bool) {
 	q.turn.Start(&q.job)
 }
 
-// work runs in the background, and executes the work items in q.running.
-func (q *Queue) work() {
+// runJob runs in the background, and executes the work items in q.running.
+func (q *Queue) runJob() {
 	for i, s := range q.running {
 		if q.stopped.Load() {
 			q.err = q.commitSteps(q.running[:i])
@@ -335,8 +335,8 @@ func (q *Queue) work() {
 	if !q.replaying {
 		q.err = q.commitSteps(q.running)
 	}
-	if q.tending {
-		q.commands, q.next = q.machine.Tend(q.view)
+	if q.ticking {
+		q.commands, q.nextTickAt = q.machine.Tick(q.view)
 	}
 	q.summary = q.machine.Summary()
 }
@@ -361,12 +361,12 @@ func (q *Queue) execute(s *step) error {
 	return nil
 }
 
-// done runs in the event loop after work has returned, and handles its results.
-func (q *Queue) done() error {
+// finishJob runs in the event loop after work has returned, and handles its results.
+func (q *Queue) finishJob() error {
 	q.Speed.end(q.turn.Now, countCommands(q.running))
 	for _, s := range q.running {
 		if s.work == nil {
-			q.executed(s)
+			q.onStepExecuted(s)
 		} else if s.finished {
 			s.done()
 		}
@@ -380,24 +380,24 @@ func (q *Queue) done() error {
 		return q.err
 	}
 	q.Summary = q.summary
-	for h := &q.hold; len(h.commands) > 0 && h.commands[0] <= q.Applied; {
+	for h := &q.holdback; len(h.commands) > 0 && h.commands[0] <= q.Applied; {
 		h.commands = h.commands[1:]
 	}
-	if q.tending {
-		q.tendAt = min(q.next, q.view.Now+base.StatusPeriod)
+	if q.ticking {
+		q.tickAt = min(q.nextTickAt, q.view.Now+base.StatusPeriod)
 		q.OnCommands(q.view.Ballot, q.commands)
 	}
 	return nil
 }
 
-func (q *Queue) executed(s *step) {
+func (q *Queue) onStepExecuted(s *step) {
 	if n := len(s.results); n > 0 {
 		q.Applied = s.first + paxos.Slot(n) - 1
 		q.OnExecuted(s.first, s.entries[:n], s.results)
 	}
 	q.entries, q.bytes = q.entries-len(s.entries), q.bytes-len(s.data)
-	if len(q.free) < maxFreeSteps && cap(s.data) <= maxFreeBytes {
+	if len(q.freeSteps) < maxFreeSteps && cap(s.data) <= maxFreeBytes {
 		clear(s.results)
-		q.free = append(q.free, s)
+		q.freeSteps = append(q.freeSteps, s)
 	}
 }

@@ -51,16 +51,16 @@ func copyFile(ctx context.Context, from, to disk.FS, name string) error {
 	for at := int64(0); at < size && err == nil; at += int64(len(buf)) {
 		buf = buf[:min(int64(len(buf)), size-at)]
 		if err = ctx.Err(); err == nil {
-			readAround(in, buf, at)
+			readSkippingBadBlocks(in, buf, at)
 			_, err = out.WriteAt(buf, at)
 		}
 	}
 	return errors.Join(err, out.Sync(), out.Close())
 }
 
-// readAround is like ReadAt, but puts garbage in place of unreadable blocks. The copy is then
-// damaged where the original is, and the rest can still be recovered.
-func readAround(in io.ReaderAt, b []byte, at int64) {
+// readSkippingBadBlocks is like ReadAt, but puts garbage in place of unreadable blocks. The copy is
+// then damaged where the original is, and the rest can still be recovered.
+func readSkippingBadBlocks(in io.ReaderAt, b []byte, at int64) {
 	if n, _ := in.ReadAt(b, at); n == len(b) {
 		return
 	}

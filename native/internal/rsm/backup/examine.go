@@ -41,9 +41,9 @@ func CheckFinished(dir string) error {
 		return err
 	}
 	switch s, err := t.stage(); s {
-	case interrupted:
+	case stageInterrupted:
 		return fmt.Errorf("data directory %s: %w", dir, ErrInterrupted)
-	case copied:
+	case stageCopied:
 		return fmt.Errorf("data directory %s holds the copy of a survivor: start your program "+
 			"there to complete the recovery", dir)
 	default:

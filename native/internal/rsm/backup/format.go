@@ -81,12 +81,12 @@ func encode(w io.Writer, h Header, state io.Reader) error {
 // io.EOF only if the backup is complete.
 type Reader struct {
 	Header
-	in    *bufio.Reader
-	at    int64 // the number of bytes consumed, after unpacking
-	crc   uint32
-	buf   []byte
-	chunk []byte // the unread part of the current chunk
-	err   error
+	in     *bufio.Reader
+	offset int64 // the number of bytes consumed, after unpacking
+	crc    uint32
+	buf    []byte
+	chunk  []byte // the unread part of the current chunk
+	err    error
 }
 
 // NewReader reads the header of a backup, which may be compressed with gzip.
@@ -96,7 +96,7 @@ func NewReader(in io.Reader) (*Reader, error) {
 	if bytes.HasPrefix(begins, []byte("\x1f\x8b")) {
 		var z *gzip.Reader
 		if z, err = gzip.NewReader(r.in); err != nil {
-			return nil, r.explain(err)
+			return nil, r.classifyError(err)
 		}
 		r.in = bufio.NewReader(z)
 		begins, err = r.in.Peek(len(magic))
@@ -106,13 +106,13 @@ func NewReader(in io.Reader) (*Reader, error) {
 	case !strings.HasPrefix(magic, string(begins[:min(len(begins), name)])):
 		return nil, ErrForeign
 	case err != nil:
-		r.at = int64(len(begins))
-		return nil, r.explain(err)
+		r.offset = int64(len(begins))
+		return nil, r.classifyError(err)
 	case string(begins) != magic:
 		return nil, fmt.Errorf("%w: it has format %q, and this program reads %q: use the version "+
 			"that wrote it, or a later one", ErrInvalid, begins, magic)
 	}
-	b, err := r.field(headerBytes)
+	b, err := r.readField(headerBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -127,55 +127,55 @@ func NewReader(in io.Reader) (*Reader, error) {
 // Read implements io.Reader.
 func (r *Reader) Read(b []byte) (int, error) {
 	if len(r.chunk) == 0 && r.err == nil {
-		r.chunk, r.err = r.next()
+		r.chunk, r.err = r.nextChunk()
 	}
 	n := copy(b, r.chunk)
 	r.chunk = r.chunk[n:]
 	return n, r.err
 }
 
-// next returns the next chunk, or io.EOF after the last one.
-func (r *Reader) next() ([]byte, error) {
-	b, err := r.field(4)
+// nextChunk returns the next chunk, or io.EOF after the last one.
+func (r *Reader) nextChunk() ([]byte, error) {
+	b, err := r.readField(4)
 	if err != nil {
 		return nil, err
 	}
 	switch n := le.Uint32(b); {
 	case n > chunkBytes:
-		return nil, fmt.Errorf("%w: the chunk at byte %d is too large", ErrDamaged, r.at)
+		return nil, fmt.Errorf("%w: the chunk at byte %d is too large", ErrDamaged, r.offset)
 	case n > 0:
-		return r.field(int(n))
+		return r.readField(int(n))
 	}
 	// If a newer backup was appended to the file, restoring the first one would lose data.
 	switch _, err := r.in.ReadByte(); err {
 	case io.EOF:
 		return nil, io.EOF
 	case nil:
-		return nil, fmt.Errorf("%w: other data follows its end at byte %d", ErrDamaged, r.at)
+		return nil, fmt.Errorf("%w: other data follows its end at byte %d", ErrDamaged, r.offset)
 	default:
-		return nil, r.explain(err)
+		return nil, r.classifyError(err)
 	}
 }
 
-// field reads n bytes, and checks the CRC that follows them.
-func (r *Reader) field(n int) ([]byte, error) {
-	from := r.at
+// readField reads n bytes, and checks the CRC that follows them.
+func (r *Reader) readField(n int) ([]byte, error) {
+	from := r.offset
 	got, err := io.ReadFull(r.in, r.buf[:n+4])
-	if r.at += int64(got); err != nil {
-		return nil, r.explain(err)
+	if r.offset += int64(got); err != nil {
+		return nil, r.classifyError(err)
 	}
 	if r.crc = crc32.Update(r.crc, castagnoli, r.buf[:n]); r.crc != le.Uint32(r.buf[n:]) {
 		return nil, fmt.Errorf("%w: bytes %d to %d do not match their checksum", ErrDamaged, from,
-			r.at-1)
+			r.offset-1)
 	}
 	return r.buf[:n], nil
 }
 
-// explain distinguishes a bad backup from a failure to read it.
-func (r *Reader) explain(err error) error {
+// classifyError distinguishes a bad backup from a failure to read it.
+func (r *Reader) classifyError(err error) error {
 	switch {
 	case err == io.EOF || err == io.ErrUnexpectedEOF:
-		return fmt.Errorf("%w after %d bytes", ErrTruncated, r.at)
+		return fmt.Errorf("%w after %d bytes", ErrTruncated, r.offset)
 	case err == gzip.ErrChecksum || err == gzip.ErrHeader ||
 		errors.As(err, new(flate.CorruptInputError)):
 		return fmt.Errorf("%w: %w", ErrDamaged, err)

@@ -25,7 +25,9 @@ func Restore(ctx context.Context, c base.Config, r *Reader) error {
 	if err != nil {
 		return err
 	}
-	return fill(&c, func(t target) error { return t.found(ctx, c, last, bufio.NewReader(state)) })
+	return populateTarget(&c, func(t target) error {
+		return t.bootstrap(ctx, c, last, bufio.NewReader(state))
+	})
 }
 
 // A Survivor is a data directory from which a new group can be founded.
@@ -51,8 +53,8 @@ func ReadSurvivor(c base.Config) (s *Survivor, err error) {
 	return &Survivor{found, m.Facts(), c.Files}, nil
 }
 
-// A plan says which group Finish must found from the copy of a survivor.
-type plan struct {
+// A recoveryPlan says which group Finish must found from the copy of a survivor.
+type recoveryPlan struct {
 	Node    paxos.NodeID `json:"node"`
 	Cluster string       `json:"cluster"`
 	Slot    paxos.Slot   `json:"slot"`
@@ -60,7 +62,7 @@ type plan struct {
 }
 
 // check returns an error unless the copy has yielded as much as the survivor itself.
-func (p *plan) check(s *storage.Survivor) error {
+func (p *recoveryPlan) check(s *storage.Survivor) error {
 	if s.Slot() < p.Slot {
 		return fmt.Errorf("only slot %d of %d was reached: %s", s.Slot(), p.Slot, s.Damage)
 	}
@@ -75,8 +77,8 @@ func (t target) copyConfig(c *base.Config) base.Config {
 // Recover creates a data directory in which Finish founds a new group with the state of s. The node
 // that c describes is the only voter.
 func Recover(ctx context.Context, c base.Config, s *Survivor) error {
-	p := plan{Node: c.Node, Cluster: c.Cluster, Slot: s.Slot(), Chosen: s.Chosen}
-	return fill(&c, func(t target) error {
+	p := recoveryPlan{Node: c.Node, Cluster: c.Cluster, Slot: s.Slot(), Chosen: s.Chosen}
+	return populateTarget(&c, func(t target) error {
 		// An invalid manifest keeps out `synod serve` and release 0.3, which ignore the marker and
 		// would start with an empty state.
 		if err := t.writeFile("DISK", []byte("see "+markerFile+"\n")); err != nil {
@@ -112,7 +114,7 @@ func Finish(c base.Config, user plain.UserMachine) error {
 	if err != nil {
 		return err
 	}
-	if s, err := t.stage(); err != nil || s == vacant || s == occupied {
+	if s, err := t.stage(); err != nil || s == stageEmpty || s == stageOccupied {
 		return err
 	}
 	lock, err := t.FS.Lock()
@@ -123,11 +125,11 @@ func Finish(c base.Config, user plain.UserMachine) error {
 	switch s, failure := t.stage(); {
 	case failure != nil:
 		return failure
-	case s == interrupted:
+	case s == stageInterrupted:
 		err = ErrInterrupted
-	case s == copied:
-		err = t.foundFromCopy(c, plain.New(user))
-	case s == founded:
+	case s == stageCopied:
+		err = t.bootstrapFromCopy(c, plain.New(user))
+	case s == stageBootstrapped:
 		err = t.checkReplaceable(plain.New(user))
 	}
 	if errors.As(err, new(*base.MismatchError)) {
@@ -157,8 +159,8 @@ func (t target) checkReplaceable(m *plain.Machine) error {
 	return err
 }
 
-func (t target) foundFromCopy(c base.Config, m *plain.Machine) error {
-	var p plan
+func (t target) bootstrapFromCopy(c base.Config, m *plain.Machine) error {
+	var p recoveryPlan
 	text, err := t.ReadFile(markerFile)
 	if err = errors.Join(err, json.Unmarshal(text, &p)); err != nil {
 		return fmt.Errorf("reading %s: %w", markerFile, err)
@@ -184,5 +186,5 @@ func (t target) foundFromCopy(c base.Config, m *plain.Machine) error {
 	if m.OnDisk() {
 		state = storage.TakenOver{WriterTo: state}
 	}
-	return t.found(context.Background(), c, last, state)
+	return t.bootstrap(context.Background(), c, last, state)
 }

@@ -137,7 +137,7 @@ func eachCrash(t *testing.T, from *memfs.Disk, work func(disk.FS) error, check f
 			d.CutPower(rand.New(rand.NewPCG(uint64(step), 0)))
 		}
 		if s, _ := (target{d.Mount()}).stage(); err == nil {
-			require.Greater(t, s, interrupted, "success was reported too early")
+			require.Greater(t, s, stageInterrupted, "success was reported too early")
 		}
 		check(d)
 	}

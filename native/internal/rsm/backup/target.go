@@ -47,15 +47,15 @@ func openTarget(c *base.Config) (t target, err error) {
 // Lock does nothing, because this package holds the lock of t.FS for longer than the log is open.
 func (t target) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
 
-// A stage says how far the founding of a group has come in a directory.
+// A stage says how far the bootstrap of a group has come in a directory.
 type stage int
 
 const (
-	vacant      stage = iota // it is empty
-	interrupted              // a restore has begun, and can only start over
-	copied                   // it holds a survivor's files, and awaits the machine
-	founded                  // the group exists, but no node has opened the directory yet
-	occupied                 // it has files, but no marker
+	stageEmpty        stage = iota // it is empty
+	stageInterrupted               // a restore has begun, and can only start over
+	stageCopied                    // it holds a survivor's files, and awaits the machine
+	stageBootstrapped              // the group exists, but no node has opened the directory yet
+	stageOccupied                  // it has files, but no marker
 )
 
 func (t target) stage() (stage, error) {
@@ -65,31 +65,31 @@ func (t target) stage() (stage, error) {
 	})
 	switch {
 	case len(names) == 0:
-		return vacant, err
+		return stageEmpty, err
 	case !slices.Contains(names, markerFile):
-		return occupied, err
+		return stageOccupied, err
 	case slices.ContainsFunc(names, snapshotFiles.MatchString):
-		return founded, err
+		return stageBootstrapped, err
 	}
 	plan, readErr := t.ReadFile(markerFile)
 	if len(plan) == 0 {
-		return interrupted, errors.Join(err, readErr)
+		return stageInterrupted, errors.Join(err, readErr)
 	}
-	return copied, errors.Join(err, readErr)
+	return stageCopied, errors.Join(err, readErr)
 }
 
 // checkFree returns an error if starting over in the directory could destroy data.
 func (t target) checkFree(dir string) error {
 	s, err := t.stage()
-	if err == nil && s > interrupted {
+	if err == nil && s > stageInterrupted {
 		return fmt.Errorf("data directory %s: %w", dir, ErrNotEmpty)
 	}
 	return err
 }
 
-// fill locks and marks the directory of c, and calls write. If that fails, it empties the directory
-// again.
-func fill(c *base.Config, write func(target) error) error {
+// populateTarget locks and marks the directory of c, and calls write. If that fails, it empties the
+// directory again.
+func populateTarget(c *base.Config, write func(target) error) error {
 	t, err := openTarget(c)
 	if err != nil {
 		return err
@@ -113,14 +113,14 @@ func fill(c *base.Config, write func(target) error) error {
 		err = write(t)
 	}
 	if err != nil {
-		return errors.Join(err, t.remove(snapshotFiles, logFiles, copiedFiles, only(markerFile),
-			only("LOCK")))
+		return errors.Join(err, t.remove(snapshotFiles, logFiles, copiedFiles,
+			matchName(markerFile), matchName("LOCK")))
 	}
 	return nil
 }
 
-// found creates the new group from a state that includes the slots up to last.
-func (t target) found(ctx context.Context, c base.Config, last paxos.Slot,
+// bootstrap creates the new group from a state that includes the slots up to last.
+func (t target) bootstrap(ctx context.Context, c base.Config, last paxos.Slot,
 	state io.WriterTo) error {
 	c.Files, c.Join = t, false
 	if err := storage.Create(ctx, c, last+SlotGap, state, nil); err != nil {
@@ -135,10 +135,10 @@ func (t target) unmark() error {
 	if err := t.SyncDir(); err != nil {
 		return err
 	}
-	return t.remove(copiedFiles, only(markerFile))
+	return t.remove(copiedFiles, matchName(markerFile))
 }
 
-func only(name string) *regexp.Regexp { return regexp.MustCompile("^" + name + "$") }
+func matchName(name string) *regexp.Regexp { return regexp.MustCompile("^" + name + "$") }
 
 // remove removes sets of files. The removal of each set is durable before the next one begins.
 func (t target) remove(sets ...*regexp.Regexp) error {

@@ -149,7 +149,7 @@ func (c *Config) Fill() error {
 		c.Beat = c.Election / 10
 	}
 	if c.Env == nil {
-		c.Env = newSystem()
+		c.Env = newSystemEnv()
 	}
 	c.Epoch = c.Env.Now()
 	return c.check()

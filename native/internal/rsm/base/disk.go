@@ -14,7 +14,7 @@ type DiskMachine interface {
 	// OnDisk reports whether the machine has such files. If not, the engine uses it as a Machine.
 	OnDisk() bool
 	// Attach is called before each replay with the ID of the data directory.
-	Attach(disk paxos.DiskID) (Holding, error)
+	Attach(disk paxos.DiskID) (DiskContents, error)
 	// Commit stores the entries that have been applied since the last call. Their results are
 	// valid only if it succeeds. An error stops the node.
 	Commit() error
@@ -22,8 +22,8 @@ type DiskMachine interface {
 	Export(slot paxos.Slot) io.WriterTo
 }
 
-// A Holding describes what the files of a DiskMachine hold at startup.
-type Holding struct {
+// A DiskContents describes what the files of a DiskMachine hold at startup.
+type DiskContents struct {
 	Slot      paxos.Slot // the last slot that has changed the data
 	Empty     bool       // nothing was ever committed
 	Restoring bool       // the data was being replaced

@@ -13,13 +13,13 @@ import (
 var (
 	ErrUnknownOutcome       = errors.New("unknown outcome: the command may or may not take effect")
 	ErrNoLeader             = errors.New("no leader")
-	ErrNotReady       error = unavailable("not ready: this node has not caught up with its " +
+	ErrNotReady       error = unavailableError("not ready: this node has not caught up with its " +
 		"cluster yet")
-	ErrAstray error = unavailable("this node's state differs from the majority's: ask " +
+	ErrAstray error = unavailableError("this node's state differs from the majority's: ask " +
 		"another node")
-	ErrRemoved error = unavailable("this node was removed from the cluster and serves no " +
+	ErrRemoved error = unavailableError("this node was removed from the cluster and serves no " +
 		"clients: shut it down, or run `synod member add` against another node to let it rejoin")
-	ErrDiskFull  error = unavailable("this node's disk is full: ask another node")
+	ErrDiskFull  error = unavailableError("this node's disk is full: ask another node")
 	ErrTooLarge        = errors.New("command is too large")
 	ErrBusy            = errors.New("too many commands are pending")
 	ErrBehind          = errors.New("this node is behind")
@@ -27,13 +27,14 @@ var (
 	ErrOlderNode       = errors.New("all nodes must run a version that supports this feature")
 )
 
-// unavailable is an error that wraps ErrNoLeader, so that callers who check only for ErrNoLeader
-// handle it too. Its text does not mention the leader, because the cluster may have one.
-type unavailable string
+// unavailableError is an error that wraps ErrNoLeader, so that callers who check only for
+// ErrNoLeader handle it too. Its text does not mention the leader, because the cluster may have
+// one.
+type unavailableError string
 
-func (e unavailable) Error() string { return string(e) }
+func (e unavailableError) Error() string { return string(e) }
 
-func (unavailable) Unwrap() error { return ErrNoLeader }
+func (unavailableError) Unwrap() error { return ErrNoLeader }
 
 // A MismatchError reports that a data directory does not match the configuration.
 type MismatchError struct {

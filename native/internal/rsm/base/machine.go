@@ -27,11 +27,11 @@ type Machine interface {
 	Freeze(slot paxos.Slot) io.WriterTo
 	// Adopt replaces the state with that of a snapshot. An error stops the node.
 	Adopt(slot paxos.Slot, image *Image) error
-	// Tend lets the machine propose commands of its own, such as lease expiries. They are proposed
-	// only if this node is still the leader at view.Ballot. Tend is called after entries have been
+	// Tick lets the machine propose commands of its own, such as lease expiries. They are proposed
+	// only if this node is still the leader at view.Ballot. Tick is called after entries have been
 	// applied, when the view changes, and at the time that the previous call returned as next. It
 	// is called at least once per StatusPeriod.
-	Tend(view View) (commands [][]byte, next paxos.Time)
+	Tick(view View) (commands [][]byte, next paxos.Time)
 	// Summary describes the current state.
 	Summary() Summary
 	// Trim releases buffers.
@@ -70,16 +70,16 @@ type Summary struct {
 	Shrinking     bool  // the machine is freeing data, so a snapshot will soon be smaller
 }
 
-// A View is the information about the cluster that Machine.Tend receives.
+// A View is the information about the cluster that Machine.Tick receives.
 type View struct {
 	Now    paxos.Time
 	Leader paxos.NodeID // paxos.NoNode if none is known
 	Ballot paxos.Ballot
 	Leads  bool // this node is the leader
-	// Unserved is the total time for which this node has known of no working leader. Each outage is
+	// Downtime is the total time for which this node has known of no working leader. Each outage is
 	// added when it ends.
-	Unserved paxos.Time
-	Idle     bool // all commands that Tend returned earlier have completed
+	Downtime paxos.Time
+	Idle     bool // all commands that Tick returned earlier have completed
 }
 
 // An Image is the content of a snapshot file, after Codec.Load has read and checked it.

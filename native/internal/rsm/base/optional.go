@@ -5,7 +5,7 @@ import "github.com/synodlab/synod/core/paxos"
 // A Machine may implement any of the interfaces in this file. Any goroutine may call their methods,
 // which must return at once.
 
-// A QuickMachine needs only microseconds for a read, for Tend and for some of its commands. The
+// A QuickMachine needs only microseconds for a read, for Tick and for some of its commands. The
 // engine may do such work without switching to another goroutine.
 type QuickMachine interface {
 	// IsQuick reports whether a command is known to take only microseconds.
@@ -16,9 +16,9 @@ type QuickMachine interface {
 // partition, such as how long ago each lease was renewed.
 type NoteSharer interface {
 	// Note returns the data for a peer. Its argument is the total time without a leader, as in
-	// View.Unserved. If the machine has not seen that value yet, its data does not account for the
+	// View.Downtime. If the machine has not seen that value yet, its data does not account for the
 	// latest outage, and Note returns nil.
-	Note(unserved paxos.Time) []byte
+	Note(downtime paxos.Time) []byte
 	// OnNote receives the data of a peer.
 	OnNote(note []byte)
 }

@@ -14,55 +14,57 @@ import (
 // maxIdleWorkers is how many idle goroutines a node keeps for running background work.
 const maxIdleWorkers = 4
 
-// system is the Env of the operating system.
-type system struct {
-	// Idle workers receive functions from next. Reusing a worker avoids growing a new stack each
+// systemEnv is the Env of the operating system.
+type systemEnv struct {
+	// Idle workers receive functions from tasks. Reusing a worker avoids growing a new stack each
 	// time.
-	next   chan func()
-	idle   atomic.Int32
-	closed chan struct{}
-	once   sync.Once
+	tasks       chan func()
+	idleWorkers atomic.Int32
+	closed      chan struct{}
+	once        sync.Once
 }
 
-func newSystem() *system { return &system{next: make(chan func()), closed: make(chan struct{})} }
+func newSystemEnv() *systemEnv {
+	return &systemEnv{tasks: make(chan func()), closed: make(chan struct{})}
+}
 
-func (*system) Now() time.Time { return time.Now() }
+func (*systemEnv) Now() time.Time { return time.Now() }
 
-func (*system) Random() uint64 {
+func (*systemEnv) Random() uint64 {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // it never fails
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-func (s *system) Run(_ JobKind, f func()) {
+func (s *systemEnv) Run(_ JobKind, f func()) {
 	select {
-	case s.next <- f:
+	case s.tasks <- f:
 	default:
-		go s.work(f)
+		go s.runWorker(f)
 	}
 }
 
-func (s *system) work(f func()) {
+func (s *systemEnv) runWorker(f func()) {
 	for f != nil {
 		f()
 		f = nil
-		if s.idle.Add(1) <= maxIdleWorkers {
+		if s.idleWorkers.Add(1) <= maxIdleWorkers {
 			select {
-			case f = <-s.next:
+			case f = <-s.tasks:
 			case <-s.closed:
 			}
 		}
-		s.idle.Add(-1)
+		s.idleWorkers.Add(-1)
 	}
 }
 
-func (*system) Inline() bool { return true }
+func (*systemEnv) Inline() bool { return true }
 
-func (*system) AfterFunc(d time.Duration, f func()) Timer { return time.AfterFunc(d, f) }
+func (*systemEnv) AfterFunc(d time.Duration, f func()) Timer { return time.AfterFunc(d, f) }
 
-func (*system) Go(task func()) { go task() }
+func (*systemEnv) Go(task func()) { go task() }
 
-func (*system) Wait(ctx context.Context, ready, stopped <-chan struct{},
+func (*systemEnv) Wait(ctx context.Context, ready, stopped <-chan struct{},
 	limit time.Duration) (err error) {
 	// Every command takes this path, and a plain receive is much cheaper than a select.
 	if ctx.Done() == nil && stopped == nil && limit == 0 {
@@ -92,18 +94,18 @@ func (*system) Wait(ctx context.Context, ready, stopped <-chan struct{},
 	return err
 }
 
-func (*system) WithTimeout(ctx context.Context, d time.Duration) (context.Context,
+func (*systemEnv) WithTimeout(ctx context.Context, d time.Duration) (context.Context,
 	context.CancelFunc) {
 	return context.WithTimeout(ctx, d)
 }
 
-func (*system) NewNetwork(c wire.Config) (Network, error) { return wire.NewPeers(c) }
+func (*systemEnv) NewNetwork(c wire.Config) (Network, error) { return wire.NewPeers(c) }
 
-func (*system) NewWitness(c wire.WitnessConfig) WitnessLink {
+func (*systemEnv) NewWitness(c wire.WitnessConfig) WitnessLink {
 	return systemWitness{wire.NewWitness(c)}
 }
 
-func (s *system) Close() { s.once.Do(func() { close(s.closed) }) }
+func (s *systemEnv) Close() { s.once.Do(func() { close(s.closed) }) }
 
 type systemWitness struct{ *wire.Witness }
 

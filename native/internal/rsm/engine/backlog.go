@@ -14,17 +14,17 @@ import (
 // replica can take them. The replica takes at most Limits.Window entries per disk sync, and the
 // peer sends more than that at a time.
 type backlog struct {
-	replica   *recording.Replica
-	machine   *apply.Queue
-	peers     *peer.Peers
-	arena     []paxos.Entry // scratch space for decoding a message
-	drain     func()        // processes the replica's output
-	overdrawn func() bool   // reports whether this node must not take more entries
+	replica    *recording.Replica
+	machine    *apply.Queue
+	peers      *peer.Peers
+	arena      []paxos.Entry // scratch space for decoding a message
+	drain      func()        // processes the replica's output
+	overloaded func() bool   // reports whether this node must not take more entries
 
-	messages []heldMessage // in the order of their slots, without a gap
-	bytes    int
-	triedAt  progress // the progress when the replica was last offered messages[0]
-	asked    bool     // firstFetch has returned a request
+	messages  []heldMessage // in the order of their slots, without a gap
+	bytes     int
+	triedAt   progress // the progress when the replica was last offered messages[0]
+	fetchSent bool     // firstFetch has returned a request
 }
 
 type heldMessage struct {
@@ -39,16 +39,16 @@ type progress struct {
 	delivered, applied paxos.Slot
 }
 
-var untried = progress{applied: paxos.Forever}
+var neverTried = progress{applied: paxos.Forever}
 
 func (b *backlog) progress() progress {
 	return progress{b.replica.Durable(), b.replica.AppliedTo(), b.machine.Applied}
 }
 
-// hold buffers a message with chosen entries, if they directly follow the entries that this node
+// add buffers a message with chosen entries, if they directly follow the entries that this node
 // already has. Any other message is dropped. It is either a duplicate, or it follows a lost message
 // and will be sent again.
-func (b *backlog) hold(m *paxos.Message, encoded []byte) {
+func (b *backlog) add(m *paxos.Message, encoded []byte) {
 	next := b.replica.Prefix() + 1
 	if n := len(b.messages); n > 0 {
 		next = max(next, b.messages[n-1].end)
@@ -57,7 +57,7 @@ func (b *backlog) hold(m *paxos.Message, encoded []byte) {
 	// A peer sends duplicates when it sees no progress. In that case, try again to pass the
 	// buffered entries to the replica.
 	if len(b.messages) == 0 || !follows {
-		b.triedAt = untried
+		b.triedAt = neverTried
 	}
 	if !follows {
 		return
@@ -68,7 +68,7 @@ func (b *backlog) hold(m *paxos.Message, encoded []byte) {
 
 // feed gives the replica as many of the buffered entries as it has space for.
 func (b *backlog) feed(now paxos.Time) {
-	for len(b.messages) > 0 && b.triedAt != b.progress() && !b.overdrawn() {
+	for len(b.messages) > 0 && b.triedAt != b.progress() && !b.overloaded() {
 		first := b.messages[0]
 		b.triedAt = b.progress()
 		var m paxos.Message
@@ -77,7 +77,7 @@ func (b *backlog) feed(now paxos.Time) {
 		b.drain()
 		if !again {
 			b.messages[0], b.messages = heldMessage{}, b.messages[1:]
-			b.bytes, b.triedAt = b.bytes-len(first.encoded), untried
+			b.bytes, b.triedAt = b.bytes-len(first.encoded), neverTried
 		}
 	}
 }
@@ -86,9 +86,9 @@ func (b *backlog) feed(now paxos.Time) {
 // to connect after a restart. Otherwise the replica would wait for a heartbeat, which costs two
 // more round trips.
 func (b *backlog) firstFetch(from paxos.NodeID) (m paxos.Message, ok bool) {
-	if b.asked || !(b.peers.Connected() & b.peers.Current()).Has(from) {
+	if b.fetchSent || !(b.peers.Connected() & b.peers.Current()).Has(from) {
 		return m, false
 	}
-	b.asked = true
+	b.fetchSent = true
 	return b.replica.FetchMessage(from, paxos.Forever, 0), true
 }

@@ -11,12 +11,12 @@ import (
 
 func (f *fixture) backlog() *backlog {
 	return &backlog{replica: f.Replica, machine: f.queue, peers: f.peers,
-		arena: make([]paxos.Entry, 16), drain: f.drain, overdrawn: func() bool { return false }}
+		arena: make([]paxos.Entry, 16), drain: f.drain, overloaded: func() bool { return false }}
 }
 
 func holdSlots(b *backlog, lo, hi paxos.Slot) {
 	m := chosen(lo, hi)
-	b.hold(m, paxos.AppendMessage(nil, m))
+	b.add(m, paxos.AppendMessage(nil, m))
 }
 
 func TestBacklogDropsDuplicatesAndMessagesAfterAGap(t *testing.T) {
@@ -41,12 +41,12 @@ func TestBacklogDropsMessagesWhenFull(t *testing.T) {
 
 func TestBacklogWaitsWhileTheNodeIsOverdrawn(t *testing.T) {
 	f := newFixture(t)
-	b, overdrawn := f.backlog(), true
-	b.overdrawn = func() bool { return overdrawn }
+	b, overloaded := f.backlog(), true
+	b.overloaded = func() bool { return overloaded }
 	holdSlots(b, 1, 4)
 	b.feed(f.Turn.Now)
 	require.Zero(t, f.Replica.Prefix())
-	overdrawn = false
+	overloaded = false
 	b.feed(f.Turn.Now)
 	require.EqualValues(t, 3, f.Replica.Prefix())
 }

@@ -62,7 +62,7 @@ func (n *Node) changeConfiguration(ctx context.Context, c member.Change) (paxos.
 // release 0.1 or 0.2. Those releases record on disk which slots are chosen only when they write
 // their next vote.
 func (n *Node) flushOlderVoters(ctx context.Context) {
-	ctx, cancel := n.cfg.Env.WithTimeout(ctx, n.cfg.Stretch(request.ChangeGrace))
+	ctx, cancel := n.cfg.Env.WithTimeout(ctx, n.cfg.ScaleTimeout(request.ChangeGrace))
 	defer cancel()
 	_, _ = n.Do(ctx, n.cfg.Codec.NoopCommand()) // the change is made whether this succeeds or not
 }

@@ -20,12 +20,12 @@ type diskCondition struct {
 	peers   *peer.Peers
 	space   spaceMonitor
 
-	lacking paxos.NodeSet // the peers whose latest report says that they lack disk space
+	lowPeers paxos.NodeSet // the peers whose latest report says that they lack disk space
 }
 
 // spaceMonitor has the methods of storage.Space that diskCondition uses.
 type spaceMonitor interface {
-	Lacks() bool
+	Low() bool
 	NoteCluster(lacking paxos.NodeSet, refuses bool)
 }
 
@@ -33,26 +33,26 @@ func newDiskCondition(c base.Context, p *peer.Peers, space spaceMonitor) *diskCo
 	return &diskCondition{cfg: c.Config, turn: c.Turn, replica: c.Replica, peers: p, space: space}
 }
 
-// share tells the peers whether this node lacks disk space, in a frame that also carries the given
-// flags. It then decides, from the reports of all nodes, whether to refuse writes.
-func (d *diskCondition) share(all []wire.PeerStatus, flags frame.Flags) {
-	if d.space.Lacks() {
+// broadcast tells the peers whether this node lacks disk space, in a frame that also carries the
+// given flags. It then decides, from the reports of all nodes, whether to refuse writes.
+func (d *diskCondition) broadcast(all []wire.PeerStatus, flags frame.Flags) {
+	if d.space.Low() {
 		flags |= frame.LacksSpace
 	}
 	to := d.peers.Connected() & d.peers.Current()
 	for id := to.Next(0); id != paxos.NoNode; id = to.Next(id + 1) {
 		d.peers.Send(id, wire.Urgent, frame.AppendCondition(d.peers.Buffer(), d.peers.Tag(), flags))
 	}
-	d.lacking &= d.peers.Current()
+	d.lowPeers &= d.peers.Current()
 	d.checkSpace(all)
 }
 
 // onReport records a peer's condition, and reports whether it has changed.
 func (d *diskCondition) onReport(from paxos.NodeID, flags frame.Flags) (changed bool) {
-	if lacks := flags&frame.LacksSpace != 0; lacks == d.lacking.Has(from) {
+	if lacks := flags&frame.LacksSpace != 0; lacks == d.lowPeers.Has(from) {
 		return false
 	}
-	d.lacking ^= paxos.NodeSet(0).With(from)
+	d.lowPeers ^= paxos.NodeSet(0).With(from)
 	return true
 }
 
@@ -61,14 +61,14 @@ func (d *diskCondition) onReport(from paxos.NodeID, flags frame.Flags) (changed 
 // the reserved space of the remaining voters.
 func (d *diskCondition) checkSpace(all []wire.PeerStatus) {
 	var lacking paxos.NodeSet
-	able, reconnect := 0, paxos.Time(d.cfg.Stretch(2*time.Second))
+	able, reconnect := 0, paxos.Time(d.cfg.ScaleTimeout(2*time.Second))
 	for _, m := range d.peers.Members(all) {
 		// A brief reconnection must not cause writes to be refused, so a peer counts as down only
 		// after some time.
 		seenAt := d.peers.Info(m.Node).SeenAt
 		switch {
 		case m.Life == 0 || !m.Up && (seenAt == 0 || d.turn.Now-seenAt > reconnect):
-		case d.lacking.Has(m.Node) || m.Node == d.cfg.Node && d.space.Lacks():
+		case d.lowPeers.Has(m.Node) || m.Node == d.cfg.Node && d.space.Low():
 			lacking = lacking.With(m.Node)
 		default:
 			able++

@@ -11,7 +11,7 @@ import (
 
 type fakeSpace struct{ lacks, refuses bool }
 
-func (s *fakeSpace) Lacks() bool                               { return s.lacks }
+func (s *fakeSpace) Low() bool                                 { return s.lacks }
 func (s *fakeSpace) NoteCluster(_ paxos.NodeSet, refuses bool) { s.refuses = refuses }
 
 func TestWritesAreRefusedWhenNoQuorumHasSpace(t *testing.T) {
@@ -37,7 +37,7 @@ func TestWritesAreRefusedWhenNoQuorumHasSpace(t *testing.T) {
 			}
 		}
 		f.Turn.Now += c.after
-		d.share(f.network.Status(), 0)
+		d.broadcast(f.network.Status(), 0)
 		require.Equal(t, c.refuses, space.refuses, name)
 	}
 }
@@ -47,7 +47,7 @@ func TestDiskConditionReportsOnlyChanges(t *testing.T) {
 	require.True(t, d.onReport(2, frame.LacksSpace))
 	require.False(t, d.onReport(2, frame.LacksSpace))
 	require.True(t, d.onReport(2, frame.WantsNote))
-	require.Zero(t, d.lacking)
+	require.Zero(t, d.lowPeers)
 }
 
 func TestDiskConditionIgnoresDowngradedPeers(t *testing.T) {
@@ -55,8 +55,8 @@ func TestDiskConditionIgnoresDowngradedPeers(t *testing.T) {
 	d := newDiskCondition(f.Context, f.peers, &fakeSpace{lacks: true})
 	d.onReport(2, frame.LacksSpace)
 	f.connect(2, diskOf(2), 0)
-	d.share(f.network.Status(), frame.WantsNote)
-	require.Zero(t, d.lacking, "an older release would never withdraw the report")
+	d.broadcast(f.network.Status(), frame.WantsNote)
+	require.Zero(t, d.lowPeers, "an older release would never withdraw the report")
 	require.Empty(t, f.network.sent[2])
 	require.Equal(t, frame.LacksSpace|frame.WantsNote, f.network.sent[3][0].Flags)
 }

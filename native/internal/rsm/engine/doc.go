@@ -81,42 +81,42 @@
 //
 // # Where to look
 //
-//	choosing the goroutine that runs a turn            inbox.go                 work
-//	taking the inputs and draining the replica         loop.go                  takeTurn
-//	routing a peer's frame to its component            receive.go               dispatch
-//	batching requests                                  ../request/gather.go     holds
-//	proposing a command, or forwarding it              ../request/proposal.go   giveOne
-//	retrying a command after a leader change           ../request/retry.go      checkInherited
-//	refusing commands under overload                   ../request/shed.go       admit
-//	confirming a linearizable read                     ../request/read.go       Give
-//	handing over to a better leader                    handover.go              placeLeader
-//	making a membership change                         ../request/change.go     Work
-//	deciding when a new disk may serve reads           ../request/readiness.go  Check
-//	delaying messages to followers outside the quorum  ../peer/thrift.go        Delays
-//	sharing the leader's votes with distant followers  ../peer/pairs.go         Share
-//	writing and syncing log records                    ../storage/journal.go    work
-//	executing chosen commands                          ../apply/queue.go        execute
-//	delaying commands that a restart must not undo     ../apply/hold.go         take
-//	writing snapshots and truncating the log           ../storage/snapshots.go  work
-//	reserving space for the next snapshot              ../storage/space.go      judge
-//	refusing writes when too few voters have space     condition.go             checkSpace
-//	measuring the time without a leader                outages.go               noteLeader
-//	reading old entries from the log for a peer        ../storage/supply.go     work
-//	flow control for those entries                     ../storage/stream.go     onFetch
-//	buffering those entries at the receiver            backlog.go               feed
-//	scanning files for damage                          ../storage/scrub.go      step
-//	rewriting damaged files from memory                ../storage/repair.go     work
-//	recovering lost data from peers at startup         salvage.go               beginSalvage
-//	installing a peer's snapshot                       loop.go                  install
-//	deciding which records of a log count              ../storage/survey.go     survey
-//	recording how far the log is durable               ../storage/summarizer.go work
-//	admitting or refusing a connection                 ../peer/roster.go        Judge
-//	refusing a disk that has lost records              ../peer/logends.go       Admit
-//	comparing the states of two nodes                  ../peer/copies.go        compare
-//	bootstrapping a cluster                            ../peer/genesis.go       create
-//	withholding data from a removed disk               exclusion.go             permitted
-//	announcing a witness                               change.go                planWitness
-//	receiving a witness's votes                        ../peer/witness.go       dialWitness
+//	choosing the goroutine that runs a turn            inbox.go                  work
+//	taking the inputs and draining the replica         loop.go                   runTurn
+//	routing a peer's frame to its component            receive.go                dispatch
+//	batching requests                                  ../request/batcher.go     shouldWait
+//	proposing a command, or forwarding it              ../request/proposal.go    dispatchOne
+//	retrying a command after a leader change           ../request/retry.go       checkBarrier
+//	refusing commands under overload                   ../request/shed.go        admit
+//	confirming a linearizable read                     ../request/read.go        Dispatch
+//	handing over to a better leader                    handover.go               placeLeader
+//	making a membership change                         ../request/change.go      Work
+//	deciding when a new disk may serve reads           ../request/readiness.go   Check
+//	delaying messages to followers outside the quorum  ../peer/coalesce.go       Delays
+//	sharing the leader's votes with distant followers  ../peer/pairs.go          Share
+//	writing and syncing log records                    ../storage/journal.go     runJob
+//	executing chosen commands                          ../apply/queue.go         execute
+//	delaying commands that a restart must not undo     ../apply/holdback.go      holdIfNeeded
+//	writing snapshots and truncating the log           ../storage/snapshots.go   startIfDue
+//	reserving space for the next snapshot              ../storage/space.go       onMeasured
+//	refusing writes when too few voters have space     condition.go              checkSpace
+//	measuring the time without a leader                outages.go                noteLeader
+//	reading old entries from the log for a peer        ../storage/supply.go      runJob
+//	flow control for those entries                     ../storage/stream.go      onFetch
+//	buffering those entries at the receiver            backlog.go                feed
+//	scanning files for damage                          ../storage/scrub.go       step
+//	rewriting damaged files from memory                ../storage/repair.go      advance
+//	recovering lost data from peers at startup         salvage.go                beginSalvage
+//	installing a peer's snapshot                       loop.go                   installSnapshot
+//	deciding which records of a log count              ../storage/survey.go      survey
+//	recording how far the log is durable               ../storage/summarizer.go  startIfDue
+//	admitting or refusing a connection                 ../peer/roster.go         CheckPeer
+//	refusing a disk that has lost records              ../peer/logends.go        Admit
+//	comparing the states of two nodes                  ../peer/hashcheck.go      compare
+//	bootstrapping a cluster                            ../peer/bootstrap.go      createGenesis
+//	withholding data from a removed disk               exclusion.go              visibleEntries
+//	announcing a witness                               change.go                 planWitness
+//	receiving a witness's votes                        ../peer/witness.go        dialWitness
 //
 // # Commands
 //
@@ -131,7 +131,7 @@
 // linearizable read, which finishes once it has executed all of them. A command that is still
 // unanswered at that point was most likely lost, and is sent to the new leader. If it was not lost,
 // it ends up in two slots, and only the first copy is executed. A command that has been sent more
-// than once is called doubtful. Its client can no longer be told that it had no effect, and gets
+// than once is in doubt. Its client can no longer be told that it had no effect, and gets
 // either the machine's response or ErrUnknownOutcome. A command whose client has stopped waiting is
 // not sent again.
 //
@@ -142,7 +142,7 @@
 // (B-27). A client that needs an order must wait for each answer.
 //
 // The session table remembers only the recent commands of recent processes. If it rejects a command
-// because it has evicted the process, the command is retried with a new ID, unless it is doubtful.
+// because it has evicted the process, the command is retried with a new ID, unless it is in doubt.
 //
 // # Overload
 //
@@ -151,7 +151,7 @@
 // finish in a short time. Other commands wait in its queue, where they are refused with ErrBusy
 // once they have too little time left. If its queue persists, each node also predicts the latency
 // of its clients' new commands, and refuses the late ones at once, before they use a link. Urgent,
-// doubtful and internal commands are never refused in these ways.
+// in-doubt and internal commands are never refused in these ways.
 //
 // # Reads
 //

@@ -26,7 +26,7 @@ import (
 // exclusion may be lifted later. A node that has missed that event may then need this disk to catch
 // up.
 
-// removalsFile holds the removals that are not in the replicated state yet, as a keptRemovals in
+// removalsFile holds the removals that are not in the replicated state yet, as a savedRemovals in
 // JSON.
 const removalsFile = "REMOVALS"
 
@@ -49,7 +49,7 @@ type removals struct {
 	record   func(member.Removal)
 	onChange func() // is called when the set of excluded disks has changed
 
-	keptRemovals
+	savedRemovals
 	memo    string // the replicated string from which listed and plans were parsed
 	listed  []member.Removal
 	plans   member.Plans
@@ -59,10 +59,10 @@ type removals struct {
 	recordAt  paxos.Time // a follower does not call record before this time
 	retryAt   paxos.Time
 
-	out atomic.Bool // this node has been removed; safe for any goroutine
+	selfExcluded atomic.Bool // this node has been removed; safe for any goroutine
 }
 
-type keptRemovals struct {
+type savedRemovals struct {
 	Version int              `json:"version"`
 	Pending []member.Removal `json:"pending,omitempty"` // not in the log yet
 	// OutAt is the slot after which this disk is excluded from the cluster, according to a peer, or
@@ -72,7 +72,7 @@ type keptRemovals struct {
 }
 
 // selfRemoved reports whether this node has been removed. Any goroutine may call it.
-func (k *removals) selfRemoved() bool { return k.out.Load() }
+func (k *removals) selfRemoved() bool { return k.selfExcluded.Load() }
 
 // endRecording notes that an attempt to record a removal has ended, whether or not it succeeded.
 func (k *removals) endRecording() { k.recording = false }
@@ -83,23 +83,23 @@ func (k *removals) load() {
 	if err != nil {
 		return
 	}
-	k.storage.SideFiles.Found(removalsFile, b)
-	var kept keptRemovals
+	k.storage.SideFiles.SetInitial(removalsFile, b)
+	var kept savedRemovals
 	err = json.Unmarshal(b, &kept)
 	sum := kept.Sum
-	if kept.Sum = 0; err == nil && kept.Version == 1 && sum == storage.SumOf(kept) {
-		k.keptRemovals = kept
+	if kept.Sum = 0; err == nil && kept.Version == 1 && sum == storage.Checksum(kept) {
+		k.savedRemovals = kept
 	}
 }
 
 func (k *removals) save() {
 	var b []byte
-	if kept := k.keptRemovals; len(kept.Pending) > 0 || kept.OutAt != 0 {
+	if kept := k.savedRemovals; len(kept.Pending) > 0 || kept.OutAt != 0 {
 		kept.Version = 1
-		kept.Sum = storage.SumOf(kept)
+		kept.Sum = storage.Checksum(kept)
 		b, _ = json.Marshal(kept) // numbers and strings can always be encoded
 	}
-	k.storage.SideFiles.Keep(removalsFile, b)
+	k.storage.SideFiles.Set(removalsFile, b)
 }
 
 // noteMembers handles a new configuration, and remembers the voters that it removed.
@@ -125,9 +125,9 @@ func (k *removals) addPending(r member.Removal, delay paxos.Time) {
 	}
 }
 
-// followMemo parses the pending membership changes and the removed disks from the replicated state
+// parseMemo parses the pending membership changes and the removed disks from the replicated state
 // (Summary.Memo), if that has changed.
-func (k *removals) followMemo() {
+func (k *removals) parseMemo() {
 	if memo := k.machine.Summary.Memo; memo != k.memo {
 		k.memo, k.listed, k.plans = memo, member.ParseRemovals(memo), member.ParsePlans(memo)
 		k.roster.NotePlans(&k.plans)
@@ -149,7 +149,7 @@ func (k *removals) updateExclusion() {
 		}
 	}
 	out := excluded(k.cfg.Node, k.peers.DiskOf(k.cfg.Node)) || k.machine.Applied < k.OutAt
-	if was := k.out.Swap(out); out != was || set != k.peers.Excluded() {
+	if was := k.selfExcluded.Swap(out); out != was || set != k.peers.Excluded() {
 		k.peers.SetExcluded(set, out)
 		k.onChange()
 		if out && !was {
@@ -158,10 +158,10 @@ func (k *removals) updateExclusion() {
 	}
 }
 
-// work drops the pending removals that have been recorded or are obsolete, and starts
+// advance drops the pending removals that have been recorded or are obsolete, and starts
 // recording the next one in the log.
-func (k *removals) work() {
-	k.followMemo()
+func (k *removals) advance() {
+	k.parseMemo()
 	if k.OutAt != 0 && k.machine.Applied >= k.OutAt {
 		k.OutAt = 0
 		k.save()
@@ -194,7 +194,7 @@ func (k *removals) work() {
 // state, and nothing prevents recording it now.
 func (k *removals) mayExclude(id paxos.NodeID) bool {
 	return slices.ContainsFunc(k.Pending, func(r member.Removal) bool { return r.Node == id }) &&
-		!k.out.Load() && k.level.Obstacle(k.cfg.Codec.Format().RemovalLevel) == nil
+		!k.selfExcluded.Load() && k.level.CheckUsable(k.cfg.Codec.Format().RemovalLevel) == nil
 }
 
 // notifyExcluded notifies the excluded nodes that they have been removed.
@@ -208,18 +208,19 @@ func (k *removals) notifyExcluded() {
 
 // onRemoved handles a peer's report that a disk is excluded after the given slot.
 func (k *removals) onRemoved(slot paxos.Slot, disk paxos.DiskID) {
-	if disk == k.peers.DiskOf(k.cfg.Node) && slot > k.machine.Applied && !k.out.Load() {
+	if disk == k.peers.DiskOf(k.cfg.Node) && slot > k.machine.Applied && !k.selfExcluded.Load() {
 		k.OutAt = slot
 		k.save()
 		k.updateExclusion()
 	}
 }
 
-// permitted returns the leading entries that a peer may see, of the chosen entries from slot first
-// on. It withholds entries from a peer that has been or may have been removed from the cluster.
-func (k *removals) permitted(to paxos.NodeID, first paxos.Slot,
+// visibleEntries returns the leading entries that a peer may see, of the chosen entries from slot
+// first on. It withholds entries from a peer that has been or may have been removed from the
+// cluster.
+func (k *removals) visibleEntries(to paxos.NodeID, first paxos.Slot,
 	entries []paxos.Entry) []paxos.Entry {
-	if k.followMemo(); k.peers.Excluded().Has(to) {
+	if k.parseMemo(); k.peers.Excluded().Has(to) {
 		return nil
 	}
 	// An entry that has not been executed yet may exclude the recipient from the cluster. Send a

@@ -42,18 +42,18 @@ func TestFollowerProposesARemovalUntilItIsRecorded(t *testing.T) {
 	k, proposed := f.removals()
 	k.noteMembers(f.members(t, 1, 2, 3), true)
 	k.noteMembers(f.members(t, 1, 2), true)
-	k.work()
+	k.advance()
 	require.Empty(t, *proposed, "the leader goes first")
 	for range 2 {
 		f.Turn.Now += followerDelay
-		k.work()
+		k.advance()
 		require.Equal(t, []member.Removal{removalOf(3)}, *proposed, "one attempt at a time")
 	}
 	k.endRecording()
-	k.work()
+	k.advance()
 	require.Len(t, *proposed, 2)
 	f.listRemoval(3)
-	k.work()
+	k.advance()
 	require.Empty(t, k.Pending)
 }
 
@@ -64,7 +64,7 @@ func TestRemovalWaitsForTheFeatureLevel(t *testing.T) {
 	for level := range 2 {
 		f.network.peers[2].Hello.Level = uint16(level)
 		f.Turn.Now += second
-		k.work()
+		k.advance()
 		require.Len(t, *proposed, level)
 	}
 }
@@ -82,7 +82,7 @@ func TestPendingRemovalIsDroppedWhenTheNodeVotesAgain(t *testing.T) {
 	k, proposed := f.removals()
 	k.addPending(removalOf(3), 0)
 	k.noteMembers(f.members(t, 1, 2, 3), true)
-	k.work()
+	k.advance()
 	require.Empty(t, k.Pending)
 	require.Empty(t, *proposed)
 }
@@ -109,14 +109,14 @@ func TestExcludedDiskIsNotifiedAndGetsNoEntries(t *testing.T) {
 	k, _ := f.removals()
 	entries := chosen(1, 4).Entries
 	f.listRemoval(4)
-	require.Empty(t, k.permitted(4, 1, entries))
+	require.Empty(t, k.visibleEntries(4, 1, entries))
 	k.notifyExcluded()
 	require.Equal(t, frame.Removed, f.network.sent[4][0].Kind)
 	require.Empty(t, f.network.sent[3])
 
 	f.connect(4, paxos.DiskID{44}, frame.Revision)
 	k.updateExclusion()
-	require.Equal(t, entries, k.permitted(4, 1, entries), "a new disk is not excluded")
+	require.Equal(t, entries, k.visibleEntries(4, 1, entries), "a new disk is not excluded")
 }
 
 func TestLearnerGetsNoEntriesAfterAHeldCommand(t *testing.T) {
@@ -127,9 +127,9 @@ func TestLearnerGetsNoEntriesAfterAHeldCommand(t *testing.T) {
 	m.Entries[1] = paxos.Entry{Kind: paxos.Value, Client: 1}
 	f.Replica.Receive(f.Turn.Now, m)
 	f.drain()
-	require.Len(t, k.permitted(4, 1, m.Entries), 2)
-	require.Empty(t, k.permitted(4, 4, m.Entries[3:]))
-	require.Len(t, k.permitted(3, 1, m.Entries), 4, "a voter gets everything")
+	require.Len(t, k.visibleEntries(4, 1, m.Entries), 2)
+	require.Empty(t, k.visibleEntries(4, 4, m.Entries[3:]))
+	require.Len(t, k.visibleEntries(3, 1, m.Entries), 4, "a voter gets everything")
 }
 
 func TestNoticeOfRemovalIsTrustedUntilItsSlotIsExecuted(t *testing.T) {
@@ -138,9 +138,9 @@ func TestNoticeOfRemovalIsTrustedUntilItsSlotIsExecuted(t *testing.T) {
 	k.onRemoved(7, diskOf(2))
 	require.False(t, k.selfRemoved())
 	k.onRemoved(7, diskOf(1))
-	k.work()
+	k.advance()
 	require.True(t, k.selfRemoved() && f.peers.Removed())
 	f.queue.Applied = 7
-	k.work()
+	k.advance()
 	require.False(t, k.selfRemoved() || f.peers.Removed())
 }

@@ -24,8 +24,8 @@ func (n *Node) Export(ctx context.Context, read func(slot paxos.Slot, file io.Re
 	defer n.inbox.call(func() { left = true; settle() })
 
 	s := n.loop.storage
-	if err := n.ask(ctx, func(c *request.Call) {
-		s.Exports.Borrow(func(at paxos.Slot, done func(), err error) {
+	if err := n.callInLoop(ctx, func(c *request.Call) {
+		s.Exports.Acquire(func(at paxos.Slot, done func(), err error) {
 			slot, release = at, done
 			settle()
 			c.Answer(nil, err)

@@ -54,11 +54,11 @@ func (l *loop) onAppointed(id paxos.NodeID) {
 func (l *loop) placementView(all []wire.PeerStatus) placement.View {
 	r, space, s := l.replica, l.storage.Space, l.reporter.Status()
 	v := placement.View{Now: l.turn.Now, Leader: l.replica.LiveLeader(), Chosen: r.Prefix(),
-		Applied: l.machine.Applied, Lacking: l.condition.lacking, Stuck: s.Stuck,
-		LacksSpace: space.Lacks() && !space.Refuses(), DiskFails: space.ShouldNotLead(),
+		Applied: l.machine.Applied, LowDisk: l.condition.lowPeers, Stuck: s.Stuck,
+		LacksSpace: space.Low() && !space.RefusesWrites(), DiskFails: space.ShouldNotLead(),
 		Changing: l.changes.Busy() || r.Era().From > r.Prefix()+1,
-		Healthy: s.Ready && s.Votes && !s.Behind && !space.Full() && !l.copies.MayBeWrong() &&
-			l.storage.Journal.Busy() < l.cfg.Election/2 && l.storage.Repair.Trouble() == ""}
+		Healthy: s.Ready && s.Votes && !s.Behind && !space.Full() && !l.hashChecker.MayBeWrong() &&
+			l.storage.Journal.BusyFor() < l.cfg.Election/2 && l.storage.Repair.Trouble() == ""}
 	members := r.Members()
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)

@@ -15,9 +15,9 @@ const (
 	inboxBytes = 16 << 20
 	// inboxMessages is the same limit for the number of messages.
 	inboxMessages = 1 << 16
-	// fewAnswers is the number of answers up to which delivering them directly is cheaper than
-	// waking another goroutine.
-	fewAnswers = 16
+	// maxInlineAnswers is the number of answers up to which delivering them directly is cheaper
+	// than waking another goroutine.
+	maxInlineAnswers = 16
 )
 
 // inbox holds the inputs of the event loop, and decides which goroutine runs the loop's next
@@ -26,15 +26,15 @@ const (
 type inbox struct {
 	env base.Env
 
-	mu        sync.Mutex // held only to add to the batch or to swap it
-	space     sync.Cond
-	filling   *batch // collects inputs until the loop takes it
-	closed    bool   // only the results of background jobs are still admitted
-	turn      func() turnResult
-	turning   bool      // a goroutine is running the event loop
-	due       bool      // an input is waiting for the event loop to run
-	woken     bool      // a goroutine has been started to run the event loop
-	gathering gathering // the kinds of requests that are delayed for batching
+	mu           sync.Mutex // held only to add to the batch or to swap it
+	notFull      sync.Cond
+	pending      *batch // collects inputs until the loop takes it
+	closed       bool   // only the results of background jobs are still admitted
+	turn         func() turnResult
+	loopRunning  bool     // a goroutine is running the event loop
+	inputPending bool     // an input is waiting for the event loop to run
+	woken        bool     // a goroutine has been started to run the event loop
+	batching     batching // the kinds of requests that are delayed for batching
 
 	onWake func()
 }
@@ -52,26 +52,26 @@ type batch struct {
 
 // packet is a frame from a peer: data[lo:hi] of its batch.
 type packet struct {
-	from   paxos.NodeID
-	life   paxos.Life
-	lo, hi int
+	from        paxos.NodeID
+	incarnation paxos.Life
+	lo, hi      int
 }
 
-// gathering says which kinds of requests are being delayed to form a batch. Another request of such
+// batching says which kinds of requests are being delayed to form a batch. Another request of such
 // a kind does not wake the event loop, unless it fills the batch.
-type gathering struct{ commands, reads bool }
+type batching struct{ commands, reads bool }
 
 // turnResult is the work left over from one iteration of the event loop: background jobs to start,
 // and answers to deliver. The goroutine that ran the iteration does that work.
 type turnResult struct {
-	jobs      *base.Job
-	answers   *request.Answers
-	gathering gathering
+	jobs     *base.Job
+	answers  *request.Answers
+	batching batching
 }
 
 func newInbox(env base.Env) *inbox {
-	in := &inbox{env: env, filling: new(batch)}
-	in.space.L = &in.mu
+	in := &inbox{env: env, pending: new(batch)}
+	in.notFull.L = &in.mu
 	in.onWake = func() {
 		in.mu.Lock()
 		in.woken = false
@@ -86,7 +86,7 @@ func newInbox(env base.Env) *inbox {
 func (in *inbox) open(turn func() turnResult) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.turn, in.due = turn, true
+	in.turn, in.inputPending = turn, true
 	in.signal()
 }
 
@@ -95,7 +95,7 @@ func (in *inbox) close() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.closed = true
-	in.space.Broadcast()
+	in.notFull.Broadcast()
 }
 
 // take returns all inputs, and puts an emptied batch in their place.
@@ -103,9 +103,9 @@ func (in *inbox) take(empty *batch) *batch {
 	empty.reset()
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	full := in.filling
-	in.filling, in.due = empty, false
-	in.space.Broadcast()
+	full := in.pending
+	in.pending, in.inputPending = empty, false
+	in.notFull.Broadcast()
 	return full
 }
 
@@ -121,8 +121,8 @@ func (b *batch) reset() {
 func (in *inbox) add(change func(*batch) (due bool)) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if !in.closed && change(in.filling) {
-		in.due = true
+	if !in.closed && change(in.pending) {
+		in.inputPending = true
 	}
 	return !in.closed
 }
@@ -130,14 +130,14 @@ func (in *inbox) add(change func(*batch) (due bool)) bool {
 func (in *inbox) addProposal(p *request.Proposal) bool {
 	return in.add(func(b *batch) bool {
 		b.proposals = append(b.proposals, p)
-		return !in.gathering.commands || len(b.proposals) >= request.MaxBatch
+		return !in.batching.commands || len(b.proposals) >= request.MaxBatch
 	})
 }
 
 func (in *inbox) addRead(r *request.Read) bool {
 	return in.add(func(b *batch) bool {
 		b.reads = append(b.reads, r)
-		return !in.gathering.reads || len(b.reads) >= request.MaxBatch
+		return !in.batching.reads || len(b.reads) >= request.MaxBatch
 	})
 }
 
@@ -152,14 +152,14 @@ func (in *inbox) onHello(h wire.Hello) {
 	in.wake()
 }
 
-// onAwake wakes the event loop to send the next batch of commands. It is called when all clients
-// that were blocked on the previous batch have resumed. The next batch waits for those clients,
-// because they usually send another command at once.
-func (in *inbox) onAwake() {
+// onCallersResumed wakes the event loop to send the next batch of commands. It is called when all
+// clients that were blocked on the previous batch have resumed. The next batch waits for those
+// clients, because they usually send another command at once.
+func (in *inbox) onCallersResumed() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.gathering.commands || in.turning { // a running event loop may yet delay commands
-		in.due = true
+	if in.batching.commands || in.loopRunning { // a running event loop may yet delay commands
+		in.inputPending = true
 		in.signal()
 	}
 }
@@ -174,18 +174,18 @@ func (in *inbox) receive(from uint8, life uint16, msg []byte) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	// A blocked connection stops reading, which pushes back on the peer's bounded send queue.
-	for !in.closed && in.filling.full() {
+	for !in.closed && in.pending.full() {
 		in.signal()
-		in.space.Wait()
+		in.notFull.Wait()
 	}
 	if in.closed {
 		return
 	}
-	b := in.filling
+	b := in.pending
 	lo := len(b.data)
 	b.data = append(b.data, msg...)
 	b.packets = append(b.packets, packet{paxos.NodeID(from), paxos.Life(life), lo, len(b.data)})
-	in.due = true
+	in.inputPending = true
 }
 
 func (b *batch) full() bool { return len(b.data) >= inboxBytes || len(b.packets) >= inboxMessages }
@@ -208,9 +208,9 @@ func (in *inbox) wake() {
 }
 
 // signal is like wake, but the caller must hold mu. It does nothing while the event loop is
-// running, because takeTurn calls it again afterwards.
+// running, because tryTurn calls it again afterwards.
 func (in *inbox) signal() {
-	if in.due && !in.turning && !in.woken && in.turn != nil {
+	if in.inputPending && !in.loopRunning && !in.woken && in.turn != nil {
 		in.woken = true
 		in.env.Run(base.NoWait, in.onWake)
 	}
@@ -228,7 +228,7 @@ func (in *inbox) signal() {
 // connections pass false, and then run at most one job, and only if it is quick.
 func (in *inbox) work(free bool) {
 	for first := true; ; first = false {
-		result := in.takeTurn()
+		result := in.tryTurn()
 		var own *base.Job
 		if in.env.Inline() && (free || first) {
 			own = chooseJob(result.jobs, free)
@@ -236,19 +236,19 @@ func (in *inbox) work(free bool) {
 		for j := result.jobs; j != nil; {
 			next := j.Next // the job may be started again as soon as it has run
 			if j != own {
-				in.runElsewhere(j)
+				in.runAsync(j)
 			}
 			j = next
 		}
-		if a := result.answers; a != nil && a.Len() > fewAnswers {
-			in.env.Run(base.NoWait, a.Give)
+		if a := result.answers; a != nil && a.Len() > maxInlineAnswers {
+			in.env.Run(base.NoWait, a.Deliver)
 		} else if a != nil {
-			a.Give()
+			a.Deliver()
 		}
 		if own == nil {
 			return
 		}
-		in.run(own)
+		in.runJob(own)
 	}
 }
 
@@ -266,31 +266,31 @@ func chooseJob(jobs *base.Job, free bool) *base.Job {
 	return nil
 }
 
-// takeTurn runs one iteration of the event loop. It returns an empty result instead if none is due,
+// tryTurn runs one iteration of the event loop. It returns an empty result instead if none is due,
 // or if another goroutine is already running one.
-func (in *inbox) takeTurn() turnResult {
+func (in *inbox) tryTurn() turnResult {
 	in.mu.Lock()
 	turn := in.turn
-	if turn == nil || in.turning || !in.due {
+	if turn == nil || in.loopRunning || !in.inputPending {
 		in.mu.Unlock()
 		return turnResult{}
 	}
-	in.turning, in.gathering = true, gathering{}
+	in.loopRunning, in.batching = true, batching{}
 	in.mu.Unlock()
 
 	result := turn()
 
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.turning, in.gathering = false, result.gathering
+	in.loopRunning, in.batching = false, result.batching
 	in.signal() // the caller has its own work, so later inputs are left to another goroutine
 	return result
 }
 
-func (in *inbox) runElsewhere(j *base.Job) {
+func (in *inbox) runAsync(j *base.Job) {
 	if j.Run == nil {
 		j.Run = func() {
-			if in.run(j); in.env.Inline() {
+			if in.runJob(j); in.env.Inline() {
 				in.work(true)
 			} else {
 				in.wake()
@@ -300,10 +300,10 @@ func (in *inbox) runElsewhere(j *base.Job) {
 	in.env.Run(j.Kind, j.Run)
 }
 
-// run runs a job, and queues its completion as an input of the loop.
-func (in *inbox) run(j *base.Job) {
+// runJob runs a job, and queues its completion as an input of the loop.
+func (in *inbox) runJob(j *base.Job) {
 	j.Work()
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.filling.finished, in.due = append(in.filling.finished, j), true
+	in.pending.finished, in.inputPending = append(in.pending.finished, j), true
 }

@@ -50,8 +50,8 @@ func (n *Node) Pending() (commands, reads int64) {
 // Leads reports whether this node is the leader. The channel is closed at the next change.
 func (n *Node) Leads() (bool, <-chan struct{}) { return n.loop.reporter.Leads() }
 
-// Leaders returns the number of leader changes that this node has seen.
-func (n *Node) Leaders() uint64 { return n.loop.reporter.Leaders() }
+// LeaderChanges returns the number of leader changes that this node has seen.
+func (n *Node) LeaderChanges() uint64 { return n.loop.reporter.LeaderChanges() }
 
 // Collect reports the metrics that do not depend on the machine.
 func (n *Node) Collect(out metric.Sink) { n.loop.metrics.Collect(out) }
@@ -59,8 +59,8 @@ func (n *Node) Collect(out metric.Sink) { n.loop.metrics.Collect(out) }
 // ErrNoFlight reports that a node was opened without a flight recorder.
 var ErrNoFlight = errors.New("node: the flight recorder is off")
 
-// flightPatience is how long FlightFiles waits for the newest events to be written.
-const flightPatience = time.Second
+// flightFlushTimeout is how long FlightFiles waits for the newest events to be written.
+const flightFlushTimeout = time.Second
 
 // FlightFiles flushes the flight recorder, and returns the names of its files.
 func (n *Node) FlightFiles() ([]string, error) {
@@ -68,11 +68,11 @@ func (n *Node) FlightFiles() ([]string, error) {
 	if f == nil {
 		return nil, ErrNoFlight
 	}
-	ctx, cancel := n.cfg.Env.WithTimeout(context.Background(), flightPatience)
+	ctx, cancel := n.cfg.Env.WithTimeout(context.Background(), flightFlushTimeout)
 	defer cancel()
 	// The recording matters most when a node hangs, so after a timeout return the files without the
 	// newest events instead of an error.
-	_ = n.ask(ctx, func(c *request.Call) { f.Flush(func() { c.Answer(nil, nil) }) })
+	_ = n.callInLoop(ctx, func(c *request.Call) { f.Flush(func() { c.Answer(nil, nil) }) })
 	return f.Store.Names(), nil
 }
 
@@ -85,23 +85,23 @@ func (n *Node) ReadFlightFile(name string) ([]byte, error) {
 	return n.loop.flight.Store.Read(name)
 }
 
-// RecallFile reports whether a file written by KeepFile still exists and is still valid. Older
-// releases do not keep such files up to date, so RecallFile removes the file if an older release
+// HasSideFile reports whether a file written by SaveSideFile still exists and is still valid. Older
+// releases do not keep such files up to date, so HasSideFile removes the file if an older release
 // has used the directory since. It must be called before Run.
-func (n *Node) RecallFile(name string) bool {
+func (n *Node) HasSideFile(name string) bool {
 	s := n.loop.storage
 	b, err := s.Log.ReadFile(name)
 	if err != nil {
 		return false
 	}
-	s.SideFiles.Found(name, b)
+	s.SideFiles.SetInitial(name, b)
 	if s.Upgraded {
-		s.SideFiles.Keep(name, nil)
+		s.SideFiles.Set(name, nil)
 	}
 	return !s.Upgraded
 }
 
-// KeepFile writes a small file into the data directory in the background.
-func (n *Node) KeepFile(name string, b []byte) {
-	n.inbox.call(func() { n.loop.storage.SideFiles.Keep(name, b) })
+// SaveSideFile writes a small file into the data directory in the background.
+func (n *Node) SaveSideFile(name string, b []byte) {
+	n.inbox.call(func() { n.loop.storage.SideFiles.Set(name, b) })
 }

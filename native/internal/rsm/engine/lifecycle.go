@@ -48,10 +48,10 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.clients.OnAwake, l.clients.MemoryBytes = n.inbox.onAwake, cfg.MemoryBytes
+	l.clients.OnResumed, l.clients.MemoryBytes = n.inbox.onCallersResumed, cfg.MemoryBytes
 	n.loop = l
 	l.removals.load()
-	if err = l.restart(); err == nil {
+	if err = l.replayLog(); err == nil {
 		l.network, err = cfg.Env.NewNetwork(n.networkConfig())
 	}
 	if err != nil {
@@ -62,7 +62,7 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	l.addresses.Load()
 	l.addresses.UpdateRoster()
 	if l.salvage != nil {
-		l.fail(l.storage.Forget())
+		l.fail(l.storage.ResetReplay())
 	}
 	l.reporter.Refresh(l.machine, base.Closed(l.readiness.Reached()), false)
 	if lost := l.peers.Unlocated(); len(lost) > 0 {
@@ -80,19 +80,20 @@ func (n *Node) Run() {
 	l.timer = n.cfg.Env.AfterFunc(0, n.inbox.onTimer)
 	n.logs.setDeferred(true)
 	l.peers.Connect()
-	n.inbox.open(l.takeTurn)
+	n.inbox.open(l.runTurn)
 }
 
 // newLoop opens the data directory and creates the components of the event loop.
 func newLoop(n *Node, m base.Machine) (l *loop, err error) {
 	cfg, c := n.cfg, base.NewContext(n.cfg)
 	l = &loop{cfg: cfg, turn: c.Turn, replica: c.Replica, counters: c.Counters, inbox: n.inbox,
-		spare: new(batch), wakeAt: paxos.Never,
+		spareBatch: new(batch), wakeAt: paxos.Never,
 		arena: make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
 	l.cancel, l.stopped, l.state = n.stop, n.stopped.Done(), m
 	l.finish = func(err error) { cfg.Env.Go(func() { n.finish(err) }) }
 	l.replica.Observer = cfg.Observer
-	l.sent = l.turn.Random.Uint32() // keeps message numbers in traces distinct across restarts
+	// keeps message numbers in traces distinct across restarts
+	l.messageSeq = l.turn.Random.Uint32()
 	l.machine = apply.NewQueue(c, m)
 	l.storage, err = storage.Open(c, l.machine, l.stopped)
 	if err != nil {
@@ -101,16 +102,16 @@ func newLoop(n *Node, m base.Machine) (l *loop, err error) {
 	id, incarnation := l.storage.Log.ID(), l.turn.Random.Uint64()
 	l.peers = peer.NewPeers(c, paxos.DiskID(id))
 	l.roster = peer.NewRoster(cfg, id, incarnation)
-	l.founding = peer.NewFounding(c, l.peers, l.roster)
+	l.bootstrap = peer.NewBootstrap(c, l.peers, l.roster)
 	l.level = peer.NewFeatureLevel(c, l.peers, l.roster)
-	l.copies = peer.NewCopies(c, l.peers, incarnation)
+	l.hashChecker = peer.NewHashChecker(c, l.peers, incarnation)
 	l.addresses = peer.NewAddressBook(c, l.peers, l.roster, l.storage)
 
 	l.supplier = l.storage.NewSupplier(l.sendBulk, l.onSupplied)
-	l.fetcher = snapshot.NewFetcher(l.storage.Files, l.turn, l.sendBulk, l.install)
+	l.fetcher = snapshot.NewFetcher(l.storage.Files, l.turn, l.sendBulk, l.installSnapshot)
 
 	l.backlog = &backlog{replica: c.Replica, machine: l.machine, peers: l.peers, arena: l.arena,
-		drain: l.drain, overdrawn: l.overdrawn}
+		drain: l.drain, overloaded: l.overloaded}
 	l.removals = &removals{cfg: cfg, turn: c.Turn, replica: c.Replica, machine: l.machine,
 		storage: l.storage, peers: l.peers, roster: l.roster, level: l.level,
 		record:   func(r member.Removal) { cfg.Env.Go(func() { n.recordRemoval(r) }) },
@@ -127,20 +128,20 @@ func newLoop(n *Node, m base.Machine) (l *loop, err error) {
 	l.transfers = request.NewTransfers(c, l.peers, &l.clients, l.successor)
 	l.readiness = request.NewReadiness(c, l.reads, l.storage)
 
-	l.reporter = status.NewReporter(c, l.peers, l.copies, l.roster, l.storage)
+	l.reporter = status.NewReporter(c, l.peers, l.hashChecker, l.roster, l.storage)
 	l.reporter.Priority = l.placement.Priority
 	l.events = status.NewEvents(cfg, l.turn)
 	l.metrics = status.NewMetrics(c, l.reporter, &l.clients, l.storage)
 	l.storage.Journal.OnSync = l.metrics.Synced
 	l.machine.OnExecuted, l.machine.OnAdopted = l.onExecuted, l.onAdopted
-	l.machine.OnCommands = l.proposals.AddTended
+	l.machine.OnCommands = l.proposals.AddInternal
 	return l, nil
 }
 
 func (n *Node) networkConfig() wire.Config {
 	l, in := n.loop, n.inbox
 	return wire.Config{
-		Hello: l.roster.OwnHello, Judge: l.roster.Judge, Admit: l.roster.Admit,
+		Hello: l.roster.OwnHello, Judge: l.roster.CheckPeer, Admit: l.roster.Admit,
 		Prefers: l.roster.Prefers, OnPing: n.cfg.OnPing, Timeout: n.cfg.LinkTimeout(),
 		OnHello: in.onHello, Receive: in.receive, OnFrame: in.onFrame,
 		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers, Logger: n.cfg.Logger,
@@ -153,9 +154,9 @@ func (n *Node) networkConfig() wire.Config {
 	}
 }
 
-// restart replays the log, which restores the replica's promises and votes and executes the chosen
-// commands again. If the log is empty, the node begins to bootstrap or join a cluster.
-func (l *loop) restart() error {
+// replayLog replays the log, which restores the replica's promises and votes and executes the
+// chosen commands again. If the log is empty, the node begins to bootstrap or join a cluster.
+func (l *loop) replayLog() error {
 	if err := l.replica.RecordTo(l.cfg.Record); err != nil {
 		return err
 	}
@@ -171,7 +172,7 @@ func (l *loop) restart() error {
 	if failure != nil {
 		return l.cfg.WithDir(l.beginSalvage(failure))
 	}
-	if err := l.storage.AdmitMachine(l.replica.IsOpen() && l.alone()); err != nil {
+	if err := l.storage.AdmitMachine(l.replica.IsOpen() && l.hasNoPeers()); err != nil {
 		return err
 	}
 	l.roster.SetWriters(l.storage.BeginWriting(l.roster.OwnHello().Incarnation))
@@ -181,22 +182,22 @@ func (l *loop) restart() error {
 			return err
 		}
 	}
-	if err := l.readiness.Recall(!founded); err != nil {
+	if err := l.readiness.Load(!founded); err != nil {
 		return err
 	}
 	if founded {
-		l.founding.Begin(l.storage.Genesis)
-		l.founding.Recall()
-		l.start()
+		l.bootstrap.Begin(l.storage.Genesis)
+		l.bootstrap.Resume()
+		l.startReplica()
 		return nil
 	}
 	own := l.roster.OwnHello()
-	return l.begin(l.founding.OnHello(&own))
+	return l.openNewReplica(l.bootstrap.OnHello(&own))
 }
 
-// ending is the shutdown state of the event loop. The loop keeps running until its last background
-// job has finished.
-type ending struct {
+// shutdownState is the shutdown state of the event loop. The loop keeps running until its last
+// background job has finished.
+type shutdownState struct {
 	stopping bool
 	err      error // why the node is stopping; nil after Close
 	answered bool  // all requests have been answered
@@ -215,8 +216,8 @@ func (l *loop) fail(err error) {
 	}
 }
 
-// windDown runs one iteration of the event loop for a node that is stopping.
-func (l *loop) windDown() {
+// advanceShutdown runs one iteration of the event loop for a node that is stopping.
+func (l *loop) advanceShutdown() {
 	if !l.answered {
 		l.answered = true
 		l.answerAll()
@@ -250,12 +251,12 @@ func (l *loop) answerAll() {
 	l.proposals.Stop()
 	l.peers.Flush(paxos.Never)
 	l.peers.CloseWitness()
-	l.addresses.KeepLast()
+	l.addresses.SaveFinal()
 	// Record on disk which slots are chosen, so that the next start executes everything that this
 	// process has executed.
 	if l.err == nil && l.replica.IsOpen() {
 		l.replica.WritePrefix()
-		l.write(l.replica.Drain())
+		l.queueRecords(l.replica.Drain())
 		l.storage.Journal.Retry()
 	}
 	l.events.Stopped(l.err)

@@ -32,23 +32,23 @@ type loop struct {
 	inbox    *inbox
 	network  base.Network
 
-	machine  *apply.Queue
-	storage  *storage.Storage
-	supplier *storage.Supplier
-	fetcher  *snapshot.Fetcher
-	state    base.Machine     // only background jobs may call it
-	salvage  *salvage.Salvage // nil unless lost log data is being fetched from peers
-	salvaged string           // the replay error that caused the last such recovery
+	machine      *apply.Queue
+	storage      *storage.Storage
+	supplier     *storage.Supplier
+	fetcher      *snapshot.Fetcher
+	state        base.Machine     // only background jobs may call it
+	salvage      *salvage.Salvage // nil unless lost log data is being fetched from peers
+	salvageCause string           // the replay error that caused the last such recovery
 
-	peers     *peer.Peers
-	roster    *peer.Roster
-	founding  *peer.Founding
-	level     *peer.FeatureLevel
-	copies    *peer.Copies
-	addresses *peer.AddressBook
-	thrift    peer.Thrift
-	pairs     *peer.Pairs
-	placement *placement.Policy
+	peers       *peer.Peers
+	roster      *peer.Roster
+	bootstrap   *peer.Bootstrap
+	level       *peer.FeatureLevel
+	hashChecker *peer.HashChecker
+	addresses   *peer.AddressBook
+	coalescer   peer.Coalescer
+	pairs       *peer.Pairs
+	placement   *placement.Policy
 
 	backlog   *backlog
 	removals  *removals
@@ -68,29 +68,29 @@ type loop struct {
 	metrics  *status.Metrics
 	recorder base.Job // writes the file of Config.Record
 
-	timer     base.Timer
-	timerAt   paxos.Time
-	wakeAt    paxos.Time   // when the replica needs its next Tick
-	timeoutAt paxos.Time   // when the deadlines of requests are checked next
-	statusAt  paxos.Time   // when report runs next
-	sent      uint32       // the sequence number of the last message sent
-	forwarded atomic.Int64 // unfinished commands forwarded by peers
-	era       paxos.Era    // the newest configuration number seen
-	spare     *batch       // an empty batch for the inbox to fill next
-	arena     []paxos.Entry
+	timer      base.Timer
+	timerAt    paxos.Time
+	wakeAt     paxos.Time   // when the replica needs its next Tick
+	timeoutAt  paxos.Time   // when the deadlines of requests are checked next
+	statusAt   paxos.Time   // when report runs next
+	messageSeq uint32       // the sequence number of the last message sent
+	forwarded  atomic.Int64 // unfinished commands forwarded by peers
+	era        paxos.Era    // the newest configuration number seen
+	spareBatch *batch       // an empty batch for the inbox to fill next
+	arena      []paxos.Entry
 
-	ending
+	shutdownState
 }
 
 func (l *loop) context() base.Context {
 	return base.Context{Config: l.cfg, Turn: l.turn, Replica: l.replica, Counters: l.counters}
 }
 
-// takeTurn runs one iteration of the event loop. It takes all inputs from the inbox and processes
+// runTurn runs one iteration of the event loop. It takes all inputs from the inbox and processes
 // them without blocking.
-func (l *loop) takeTurn() turnResult {
-	b := l.inbox.take(l.spare)
-	l.spare = b
+func (l *loop) runTurn() turnResult {
+	b := l.inbox.take(l.spareBatch)
+	l.spareBatch = b
 	if l.finished { // another goroutine is closing the components
 		return turnResult{}
 	}
@@ -104,11 +104,11 @@ func (l *loop) takeTurn() turnResult {
 		l.fail(l.advance(b))
 	}
 	if l.stopping {
-		l.windDown()
+		l.advanceShutdown()
 		return turnResult{jobs: l.turn.TakeStarted(), answers: l.clients.TakeAnswers()}
 	}
 	result := turnResult{jobs: l.turn.TakeStarted(), answers: l.clients.TakeAnswers()}
-	l.setTimer(&result.gathering)
+	l.setTimer(&result.batching)
 	return result
 }
 
@@ -127,25 +127,25 @@ func (l *loop) advance(b *batch) error {
 	// that is processed before the bootstrap is dropped.
 	for i := range b.hellos {
 		l.peers.NoteHello(&b.hellos[i])
-		l.roster.Meet(&b.hellos[i])
-		l.copies.Results.Meet(paxos.NodeID(b.hellos[i].Node), b.hellos[i].Incarnation)
+		l.roster.OnHello(&b.hellos[i])
+		l.hashChecker.Results.OnHello(paxos.NodeID(b.hellos[i].Node), b.hellos[i].Incarnation)
 		l.placement.OnHello(now, paxos.NodeID(b.hellos[i].Node), b.hellos[i].Incarnation)
 		l.removals.updateExclusion()
 		l.statusAt = now // share the node's address with the other peers at once
 		if l.salvage != nil {
 			continue // the replica is not open, but the cluster is already bootstrapped
 		}
-		if err := l.begin(l.founding.OnHello(&b.hellos[i])); err != nil {
+		if err := l.openNewReplica(l.bootstrap.OnHello(&b.hellos[i])); err != nil {
 			return err
 		}
-		if l.founding.Announced() {
+		if l.bootstrap.Announced() {
 			if m, ok := l.backlog.firstFetch(paxos.NodeID(b.hellos[i].Node)); ok {
 				l.send(&m)
 			}
 		}
 	}
 	if l.replica.IsOpen() {
-		l.removals.work()
+		l.removals.advance()
 	}
 	if l.salvage != nil {
 		l.advanceSalvage(b)
@@ -160,17 +160,17 @@ func (l *loop) advance(b *batch) error {
 		l.reads.CheckTimeouts(now)
 	}
 	if l.replica.IsOpen() {
-		l.workReplica(now)
+		l.driveReplica(now)
 	} else {
-		l.proposals.Give(now) // lets commands time out while there is no cluster yet
+		l.proposals.Dispatch(now) // lets commands time out while there is no cluster yet
 	}
 	l.startJobs()
 	l.reporter.Refresh(l.machine, base.Closed(l.readiness.Reached()), l.readiness.CaughtUp())
 	if now >= l.statusAt {
 		l.statusAt = now + base.StatusPeriod
-		l.report()
-	} else if l.copies.Results.Due() {
-		l.copies.TellResults()
+		l.reportStatus()
+	} else if l.hashChecker.Results.Due() {
+		l.hashChecker.SendResults()
 	}
 	l.peers.Flush(now)
 	l.flight.Work()
@@ -179,9 +179,9 @@ func (l *loop) advance(b *batch) error {
 	return nil
 }
 
-// workReplica tells the replica how much of the log is durable and what time it is, and gives it
+// driveReplica tells the replica how much of the log is durable and what time it is, and gives it
 // the pending requests. It then processes the replica's output.
-func (l *loop) workReplica(now paxos.Time) {
+func (l *loop) driveReplica(now paxos.Time) {
 	if durable := l.storage.Journal.Durable; durable > l.replica.Durable() {
 		l.replica.Persisted(durable)
 		l.events.Durable(durable)
@@ -196,15 +196,15 @@ func (l *loop) workReplica(now paxos.Time) {
 	// start.
 	for again := true; again; {
 		l.peers.MeasureLinks()
-		l.proposals.Give(now)
-		l.reads.Give(now)
+		l.proposals.Dispatch(now)
+		l.reads.Dispatch(now)
 		delivered := l.replica.AppliedTo()
 		l.drain()
 		queued, _, _ := l.proposals.Counts()
 		again = l.replica.AppliedTo() != delivered && queued > 0 || l.reads.Released()
 	}
-	if l.founding.Announce() {
-		l.peers.ShakeHands()
+	if l.bootstrap.Announce() {
+		l.peers.Reconnect()
 	}
 	if l.readiness.Check() {
 		l.statusAt = 0
@@ -214,7 +214,7 @@ func (l *loop) workReplica(now paxos.Time) {
 // startJobs lets each component start its background job.
 func (l *loop) startJobs() {
 	r := l.replica
-	l.supplier.Diverged = l.copies.MayBeWrong()
+	l.supplier.Diverged = l.hashChecker.MayBeWrong()
 	l.supplier.Work(l.peers.Connected)
 	l.writeRecording()
 	if l.storage.Work(); l.storage.Space.Changed() {
@@ -230,9 +230,9 @@ func (l *loop) startJobs() {
 		if l.outages.noteLeader(leader) {
 			l.statusAt = 0
 		}
-		l.machine.Tend(base.View{Now: l.turn.Now, Leader: leader, Ballot: r.Ballot(),
-			Leads: r.Role() == paxos.Leader, Idle: l.proposals.TendedIdle(),
-			Unserved: l.outages.unserved})
+		l.machine.Work(base.View{Now: l.turn.Now, Leader: leader, Ballot: r.Ballot(),
+			Leads: r.Role() == paxos.Leader, Idle: l.proposals.InternalIdle(),
+			Downtime: l.outages.downtime})
 	}
 }
 
@@ -248,10 +248,10 @@ func (l *loop) writeRecording() {
 }
 
 // setTimer sets the timer for the next time that the event loop must run even without input.
-func (l *loop) setTimer(g *gathering) {
+func (l *loop) setTimer(g *batching) {
 	var commandsAt, readsAt paxos.Time
-	g.commands, commandsAt = l.proposals.Gathering()
-	g.reads, readsAt = l.reads.Gathering()
+	g.commands, commandsAt = l.proposals.Batching()
+	g.reads, readsAt = l.reads.Batching()
 	at := min(l.wakeAt, l.statusAt, commandsAt, readsAt, l.peers.DueAt(),
 		l.storage.Summarizer.DueAt())
 	if l.replica.IsOpen() {
@@ -284,17 +284,18 @@ func (l *loop) drain() {
 			}
 		}
 		l.peers.Flush(0)
-		l.write(o)
-		l.proposals.OnFates(o.Fates)
+		l.queueRecords(o)
+		l.proposals.OnOutcomes(o.Fates)
 		l.checkConfiguration()
-		l.changes.OnFates(o.Fates)
+		l.changes.OnOutcomes(o.Fates)
 		l.changes.OnSettled(o.Settled)
 		l.reads.OnRounds(o.Reads)
 		l.reads.OnExecuted(l.machine.Applied)
 		for i := range o.Supply {
 			to := o.Supply[i].To
 			l.supplier.Supply(&o.Supply[i], l.peers.Tag(),
-				storage.Link{Streams: l.peers.Current().Has(to), Patience: l.peers.Patience(to, 0)})
+				storage.Link{Streams: l.peers.Current().Has(to),
+					ResendTimeout: l.peers.ResendTimeout(to, 0)})
 		}
 		l.wakeAt = o.WakeAt
 	}
@@ -304,8 +305,8 @@ func (l *loop) drain() {
 // send queues a message for a peer. Heartbeats, election messages and requests for missing entries
 // use a separate high-priority queue, so that they never wait behind bulk data (B-54).
 func (l *loop) send(m *paxos.Message) {
-	l.sent++
-	number := frame.MessageNumber(l.cfg.Node, l.sent)
+	l.messageSeq++
+	number := frame.MessageNumber(l.cfg.Node, l.messageSeq)
 	l.events.Message(trace.Send, number, m)
 	if witness, _ := l.peers.Witness(); m.To == witness && m.To != 0 {
 		l.peers.SendWitness(m)
@@ -317,7 +318,7 @@ func (l *loop) send(m *paxos.Message) {
 		lane = wire.Urgent
 	}
 	f := frame.AppendMessage(l.peers.Buffer(), l.peers.Tag(), number, m)
-	if l.thrift.Delays(l.turn.Now, m) {
+	if l.coalescer.Delays(l.turn.Now, m) {
 		l.peers.SendWithNext(m.To, f)
 	} else {
 		l.peers.Send(m.To, lane, f)
@@ -327,7 +328,7 @@ func (l *loop) send(m *paxos.Message) {
 // sendChosen sends a message with chosen entries. If the recipient may not see all of them, the
 // replica builds a shorter message.
 func (l *loop) sendChosen(m *paxos.Message) {
-	if len(l.removals.permitted(m.To, m.Span.Lo, m.Entries)) == len(m.Entries) {
+	if len(l.removals.visibleEntries(m.To, m.Span.Lo, m.Entries)) == len(m.Entries) {
 		l.send(m)
 	} else {
 		l.onSupplied(&paxos.Supply{To: m.To, Life: m.Echo, Span: m.Span}, m.Entries)
@@ -340,8 +341,8 @@ func (l *loop) sendBulk(to paxos.NodeID, f []byte) {
 	_ = l.network.Send(uint8(to), wire.Bulk, f)
 }
 
-// write queues the records in the replica's output for the next write to the log.
-func (l *loop) write(o *paxos.Output) {
+// queueRecords queues the records in the replica's output for the next write to the log.
+func (l *loop) queueRecords(o *paxos.Output) {
 	for i := range o.Write {
 		l.storage.Journal.Add(&o.Write[i])
 		l.events.Write(&o.Write[i])
@@ -354,9 +355,9 @@ func (l *loop) onExecuted(first paxos.Slot, entries []paxos.Entry, results []bas
 	for i := range entries {
 		e, slot := &entries[i], first+paxos.Slot(i)
 		l.events.Chosen(slot, e)
-		l.copies.Results.Executed(slot, results[i].Digest)
+		l.hashChecker.Results.Executed(slot, results[i].Digest)
 		if !results[i].Unhashed {
-			l.copies.Executed(slot, results[i].Hash)
+			l.hashChecker.Executed(slot, results[i].Hash)
 		}
 		if e.Kind == paxos.Value {
 			l.proposals.OnExecuted(e, &results[i])
@@ -367,7 +368,7 @@ func (l *loop) onExecuted(first paxos.Slot, entries []paxos.Entry, results []bas
 
 func (l *loop) onAdopted(slot paxos.Slot, state *base.Summary) {
 	if !state.Unhashed {
-		l.copies.Executed(slot, state.Hash)
+		l.hashChecker.Executed(slot, state.Hash)
 	}
 	l.level.Follow(state.Level, "a snapshot")
 }
@@ -375,14 +376,15 @@ func (l *loop) onAdopted(slot paxos.Slot, state *base.Summary) {
 // onSupplied sends a lagging peer the chosen entries that it requested, as far as it may see them.
 func (l *loop) onSupplied(s *paxos.Supply, entries []paxos.Entry) {
 	var m paxos.Message
-	if !l.stopping && l.replica.Supplied(s, l.removals.permitted(s.To, s.Span.Lo, entries), &m) {
+	if !l.stopping &&
+		l.replica.Supplied(s, l.removals.visibleEntries(s.To, s.Span.Lo, entries), &m) {
 		l.send(&m)
 	}
 }
 
-// install installs a peer's snapshot, whose file is already durable here. It ignores the snapshot
-// if this node has meanwhile learned all chosen slots that the snapshot covers (B-37).
-func (l *loop) install(s *snapshot.State) error {
+// installSnapshot installs a peer's snapshot, whose file is already durable here. It ignores the
+// snapshot if this node has meanwhile learned all chosen slots that the snapshot covers (B-37).
+func (l *loop) installSnapshot(s *snapshot.State) error {
 	if l.stopping {
 		return nil
 	}
@@ -403,30 +405,30 @@ func (l *loop) install(s *snapshot.State) error {
 	return nil
 }
 
-// begin opens and starts a new replica in the cluster whose initial configuration is g. It does
-// nothing if g is nil.
-func (l *loop) begin(g *paxos.Genesis) error {
+// openNewReplica opens and starts a new replica in the cluster whose initial configuration is g. It
+// does nothing if g is nil.
+func (l *loop) openNewReplica(g *paxos.Genesis) error {
 	if g == nil {
 		return nil
 	}
 	if err := l.storage.OpenReplica(g); err != nil {
 		return err
 	}
-	l.start()
+	l.startReplica()
 	id := g.ID()
 	l.cfg.Logger.Info("the cluster is bootstrapped", "cluster", hex.EncodeToString(id[:]))
 	return nil
 }
 
-// start starts the replica, which is either new or has been restored from the log.
-func (l *loop) start() {
-	l.founding.Begin(l.storage.Genesis)
+// startReplica starts the replica, which is either new or has been restored from the log.
+func (l *loop) startReplica() {
+	l.bootstrap.Begin(l.storage.Genesis)
 	l.replica.Start(l.turn.Now)
 	l.proposals.NewClient()
 	l.wakeAt = l.turn.Now
 	l.outages.start()
 	l.checkConfiguration()
-	l.removals.followMemo()
+	l.removals.parseMemo()
 }
 
 // checkConfiguration passes a new configuration to the components, and logs any change in whether
@@ -438,7 +440,7 @@ func (l *loop) checkConfiguration() {
 		l.reporter.Configure(&era)
 		l.removals.noteMembers(era.Members, l.readiness.CaughtUp())
 		l.events.Configured(&era)
-		if l.founding.Announced() {
+		if l.bootstrap.Announced() {
 			l.cfg.Logger.Info("configuration", "era", era.Era, "from slot", era.From, "voters",
 				status.VotersText(&era.Members), "quorums", status.QuorumsText(&era.Members))
 		}
@@ -446,39 +448,39 @@ func (l *loop) checkConfiguration() {
 			l.peers.WarnOfDisk(id)
 		}
 	}
-	if l.founding.Announced() {
-		l.reporter.LogStanding()
+	if l.bootstrap.Announced() {
+		l.reporter.LogVoterStatus()
 	}
 }
 
-// report runs twice a second. It checks the peers, sends them this node's state, and updates the
-// status and the metrics.
-func (l *loop) report() {
+// reportStatus runs twice a second. It checks the peers, sends them this node's state, and updates
+// the status and the metrics.
+func (l *loop) reportStatus() {
 	all := l.network.Status()
 	if l.salvage != nil {
 		l.reporter.Report(all) // the members are unknown, so do not save their addresses
 		return
 	}
 	if !l.replica.IsOpen() {
-		l.founding.AskGenesis()
+		l.bootstrap.AskGenesis()
 	}
 	l.peers.Update(all)
 	l.pairs.NotePings(all)
 	l.addresses.UpdateRoster()
-	l.copies.Tell(all, l.storage.Summarizer.Recorded)
+	l.hashChecker.SendHash(all, l.storage.Summarizer.Recorded)
 	if l.replica.IsOpen() {
-		l.condition.share(all, l.outages.flags())
+		l.condition.broadcast(all, l.outages.flags())
 		l.placeLeader(all)
 		l.removals.notifyExcluded()
 		l.fillForRepair()
 		l.peers.UpdateWitness(l.machine.Summary.Memo, l.storage.Genesis, l.receiveFromWitness)
 	}
 	s := l.reporter.Report(all)
-	l.addresses.Keep(s.Members)
+	l.addresses.Save(s.Members)
 	l.events.Health(l.replica, all, s.Troubles)
 	queued, open, _ := l.proposals.Counts()
 	l.metrics.Copy(queued, open)
-	l.thrift.Forget()
+	l.coalescer.Reset()
 	l.storage.SideFiles.Work()
 }
 

@@ -16,9 +16,9 @@ type outages struct {
 	peers  *peer.Peers
 	sharer base.NoteSharer // nil if the machine has no notes
 
-	servedAt paxos.Time // when a leader was last known to work
-	unserved paxos.Time // total time without a working leader
-	hasNote  bool       // a peer has sent a note that is still valid
+	leaderSeenAt paxos.Time // when a leader was last known to work
+	downtime     paxos.Time // total time without a working leader
+	hasNote      bool       // a peer has sent a note that is still valid
 }
 
 func newOutages(c base.Context, p *peer.Peers) *outages {
@@ -27,7 +27,7 @@ func newOutages(c base.Context, p *peer.Peers) *outages {
 }
 
 // start begins the measurement, when the replica starts.
-func (o *outages) start() { o.servedAt = o.turn.Now }
+func (o *outages) start() { o.leaderSeenAt = o.turn.Now }
 
 // minOutage returns how long the leader must be silent before that counts as an outage. Every
 // outage extends all leases, so normal delays must not count. The result therefore exceeds a few
@@ -48,11 +48,11 @@ func (o *outages) noteLeader(leader paxos.NodeID) (ended bool) {
 	default:
 		at = o.peers.Info(leader).HeardAt
 	}
-	if gap := at - o.servedAt; gap > o.minOutage() {
-		o.unserved += gap
+	if gap := at - o.leaderSeenAt; gap > o.minOutage() {
+		o.downtime += gap
 		o.hasNote, ended = false, true // ask the peers again: they may have had no outage
 	}
-	o.servedAt = max(o.servedAt, at)
+	o.leaderSeenAt = max(o.leaderSeenAt, at)
 	return ended
 }
 
@@ -70,8 +70,8 @@ func (o *outages) expireNote() { o.hasNote = false }
 // onReport sends a note to a peer whose flags ask for one, but only while this node has a leader. A
 // note depends on the length of each outage, which is unknown until the outage ends.
 func (o *outages) onReport(from paxos.NodeID, flags frame.Flags) {
-	if o.sharer != nil && flags&frame.WantsNote != 0 && o.turn.Now-o.servedAt <= o.minOutage() {
-		if b := o.sharer.Note(o.unserved); b != nil {
+	if o.sharer != nil && flags&frame.WantsNote != 0 && o.turn.Now-o.leaderSeenAt <= o.minOutage() {
+		if b := o.sharer.Note(o.downtime); b != nil {
 			o.peers.Send(from, wire.Bulk, frame.AppendNote(o.peers.Buffer(), o.peers.Tag(), b))
 		}
 	}

@@ -20,10 +20,10 @@ func TestOutageLastsFromTheLastHeartbeatToTheNext(t *testing.T) {
 	require.False(t, o.noteLeader(2), "the leader's failure has not been detected yet")
 	f.Turn.Now += second
 	require.False(t, o.noteLeader(paxos.NoNode))
-	require.Zero(t, o.unserved)
+	require.Zero(t, o.downtime)
 	f.peers.NoteHeartbeat(3, 0)
 	require.True(t, o.noteLeader(3))
-	require.Equal(t, 2*second, o.unserved)
+	require.Equal(t, 2*second, o.downtime)
 }
 
 func TestNoteIsRequestedWhileBehindAndAfterAnOutage(t *testing.T) {

@@ -50,7 +50,7 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string,
 					"the new quorum sizes to `synod member add`")
 			}
 		}
-		if p.Node = owners(all, s, addresses).Next(0); p.Node != paxos.NoNode {
+		if p.Node = addressOwners(all, s, addresses).Next(0); p.Node != paxos.NoNode {
 			if voters.Has(p.Node) || all[p.Node].Node != 0 {
 				return p, ErrAddressInUse
 			}
@@ -139,7 +139,7 @@ func (n *Node) writePlan(ctx context.Context, addresses []string,
 		if err != nil {
 			return member.Plan{}, err
 		}
-		if owners(&all, &s, addresses).Without(p.Node) != 0 {
+		if addressOwners(&all, &s, addresses).Without(p.Node) != 0 {
 			return member.Plan{}, ErrAddressInUse
 		}
 		p.Addresses = addresses
@@ -165,9 +165,9 @@ func (n *Node) setMemo(ctx context.Context, old string, memo []byte) (bool, erro
 	return n.cfg.Codec.MemoWasSet(response)
 }
 
-// owners returns the nodes that use one of the addresses, or for which one of them has been
+// addressOwners returns the nodes that use one of the addresses, or for which one of them has been
 // announced.
-func owners(all *member.Plans, s *status.Status, addresses []string) (found paxos.NodeSet) {
+func addressOwners(all *member.Plans, s *status.Status, addresses []string) (found paxos.NodeSet) {
 	for _, m := range s.Members {
 		if slices.Contains(addresses, m.PeerAddress) {
 			found = found.With(m.Node)

@@ -21,13 +21,13 @@ func (l *loop) receive(now paxos.Time, b *batch) error {
 		case f.Kind == frame.About:
 			l.peers.NoteAbout(p.from, f.HTTPAddress, f.ClientURLs)
 		case f.Kind == frame.Genesis:
-			if err := l.begin(l.founding.OnGenesis(&f)); err != nil {
+			if err := l.openNewReplica(l.bootstrap.OnGenesis(&f)); err != nil {
 				return err
 			}
 		case !l.replica.IsOpen():
 			l.counters.Drop(base.DropEarly)
 		case f.Kind == frame.AskGenesis: // the sender does not know the cluster's ID yet
-			l.founding.OnAskGenesis(p.from)
+			l.bootstrap.OnAskGenesis(p.from)
 		case f.Tag != l.peers.Tag():
 			l.counters.Drop(base.DropCluster)
 		case f.Kind == frame.Message:
@@ -57,14 +57,14 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 	case frame.Name:
 		l.peers.NoteName(p.from, f)
 	case frame.Forward, frame.TimedForward:
-		l.thrift.NoteServing(p.from)
+		l.coalescer.NoteServing(p.from)
 		l.pairs.NoteRequest(p.from)
 		l.proposals.OnForward(p.from, f)
 	case frame.ForwardResult:
 		l.proposals.OnForwardResult(now, p.from, f)
 	case frame.ReadIndex, frame.VouchedRead:
 		l.pairs.NoteRequest(p.from)
-		l.reads.OnReadIndex(now, p.from, p.life, f)
+		l.reads.OnReadIndex(now, p.from, p.incarnation, f)
 	case frame.ReadIndexResult:
 		l.reads.OnReadIndexResult(now, f)
 	case frame.Change:
@@ -77,16 +77,16 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 		// Ignore snapshot data while the state machine is loading a snapshot. A new snapshot could
 		// replace the file before the machine has read it. A snapshot also must not reach the disk
 		// before the first record, which identifies the node.
-		if !l.machine.Adopting() && l.founding.Announced() {
-			l.fetcher.Take(p.from, f, l.peers.Current().Has(p.from))
+		if !l.machine.Adopting() && l.bootstrap.Announced() {
+			l.fetcher.Enqueue(p.from, f, l.peers.Current().Has(p.from))
 		}
 	case frame.Addresses:
-		l.roster.NoteVouched(f.Body)
+		l.roster.NoteRelayed(f.Body)
 		l.peers.DialRelayed(f.Body)
-	case frame.Holding:
-		l.roster.NoteRecord(p.from, f.Holds.Process, f.Holds.Record)
-		l.copies.OnHolds(p.from, &f.Holds)
-		l.placement.OnApplied(p.from, f.Holds.Slot)
+	case frame.State:
+		l.roster.NoteRecord(p.from, f.State.Process, f.State.Record)
+		l.hashChecker.OnStateReport(p.from, &f.State)
+		l.placement.OnApplied(p.from, f.State.Slot)
 	case frame.Candidacy:
 		l.placement.OnFitness(now, p.from, f.Fitness)
 	case frame.Note:
@@ -94,10 +94,10 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 		if l.outages.sharesNotes() {
 			l.outages.onNote(f.Body, l.reporter.Status().Behind)
 		} else {
-			l.copies.Results.OnNote(p.from, f.Body)
+			l.hashChecker.Results.OnNote(p.from, f.Body)
 		}
 	case frame.Fill:
-		l.fill(f.Index)
+		l.proposeNoops(f.Index)
 	case frame.Condition:
 		if l.condition.onReport(p.from, f.Flags) {
 			l.statusAt = 0
@@ -116,7 +116,7 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 	case err != nil || n != len(f.Body):
 		l.counters.Drop(base.DropGarbage)
 		return
-	case m.From != p.from || m.Life != p.life: // a vote on behalf of another disk (B-11)
+	case m.From != p.from || m.Life != p.incarnation: // a vote on behalf of another disk (B-11)
 		l.counters.Drop(base.DropSender)
 		return
 	case m.Kind == paxos.Fetch && l.peers.Excluded().Has(m.From),
@@ -125,11 +125,11 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 	}
 	if m.Kind == paxos.Chosen && len(m.Entries) > 0 {
 		l.events.Message(trace.Deliver, f.Number, &m)
-		l.backlog.hold(&m, f.Body)
+		l.backlog.add(&m, f.Body)
 		l.backlog.feed(now)
 		return
 	}
-	if len(m.Entries) > 0 && l.overdrawn() {
+	if len(m.Entries) > 0 && l.overloaded() {
 		return // drop the message; the peer will resend the entries
 	}
 	switch m.Kind {
@@ -138,9 +138,9 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 	case paxos.Fetch:
 		l.supplier.Confirm(m.From, m.Span.Lo)
 	case paxos.Accepted:
-		l.thrift.NoteAnswer(m.From, m.Span.Hi > l.replica.Prefix()+1)
+		l.coalescer.NoteAnswer(m.From, m.Span.Hi > l.replica.Prefix()+1)
 	case paxos.ReadOK:
-		l.thrift.NoteAnswer(m.From, l.reads.WaitsFor(m.Round))
+		l.coalescer.NoteAnswer(m.From, l.reads.WaitsFor(m.Round))
 	}
 	l.events.Message(trace.Deliver, f.Number, &m)
 	if l.replica.Receive(now, &m) {
@@ -149,6 +149,6 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 	}
 }
 
-// overdrawn reports whether the log writer or the state machine is so far behind that this node
+// overloaded reports whether the log writer or the state machine is so far behind that this node
 // must not take more entries.
-func (l *loop) overdrawn() bool { return l.storage.Journal.Overdrawn() || l.machine.Overdrawn() }
+func (l *loop) overloaded() bool { return l.storage.Journal.Overloaded() || l.machine.Overloaded() }

@@ -28,7 +28,7 @@ func (n *Node) remove(ctx context.Context, c member.Change) (paxos.Governed, err
 	// lists it. For such a learner, it is enough to exclude its disk.
 	refused := (*request.ChangeError)(nil)
 	if learns && errors.As(err, &refused) && refused.Why == member.DoesNotVote(c.Node) {
-		governed, err = n.awaitGoverning(ctx)
+		governed, err = n.awaitConfigInEffect(ctx)
 	}
 	if err != nil {
 		return paxos.Governed{}, err
@@ -42,16 +42,16 @@ func (n *Node) remove(ctx context.Context, c member.Change) (paxos.Governed, err
 	return governed, nil
 }
 
-// awaitGoverning returns the newest configuration once a quorum of that configuration has accepted
-// a write. Removing a learner must wait for this, because the learner may be a former voter whose
-// removal is not durable yet, and such a node must not be shut down.
-func (n *Node) awaitGoverning(ctx context.Context) (paxos.Governed, error) {
+// awaitConfigInEffect returns the newest configuration once a quorum of that configuration has
+// accepted a write. Removing a learner must wait for this, because the learner may be a former
+// voter whose removal is not durable yet, and such a node must not be shut down.
+func (n *Node) awaitConfigInEffect(ctx context.Context) (paxos.Governed, error) {
 	var logged paxos.Era // the newest configuration that was seen in effect
 	var lsn paxos.LSN    // the record that says so
 	for {
 		var newest paxos.Governed
 		var governs bool
-		err := n.ask(ctx, func(c *request.Call) {
+		err := n.callInLoop(ctx, func(c *request.Call) {
 			r := n.loop.replica
 			if newest = r.Era(); logged != newest.Era && r.Prefix()+1 >= newest.From {
 				logged, lsn = newest.Era, r.WritePrefix()
@@ -73,7 +73,7 @@ func (n *Node) awaitGoverning(ctx context.Context) (paxos.Governed, error) {
 
 func (n *Node) awaitExclusion(ctx context.Context, id paxos.NodeID, era paxos.Era) {
 	const pause = 10 * time.Millisecond
-	ctx, cancel := n.cfg.Env.WithTimeout(ctx, n.cfg.Stretch(request.ChangeGrace))
+	ctx, cancel := n.cfg.Env.WithTimeout(ctx, n.cfg.ScaleTimeout(request.ChangeGrace))
 	defer cancel()
 	errPending := errors.New("pending")
 	check := func(c *request.Call) {
@@ -85,7 +85,7 @@ func (n *Node) awaitExclusion(ctx context.Context, id paxos.NodeID, era paxos.Er
 		n.loop.statusAt = 0
 		c.Answer(nil, nil)
 	}
-	for n.ask(ctx, check) == errPending && n.Wait(ctx, nil, pause) == base.ErrTimeout {
+	for n.callInLoop(ctx, check) == errPending && n.Wait(ctx, nil, pause) == base.ErrTimeout {
 	}
 }
 
@@ -107,7 +107,7 @@ func (n *Node) recordRemoval(r member.Removal) {
 
 // add makes a node a voter. If the change is refused, a removed node is excluded again.
 func (n *Node) add(ctx context.Context, c member.Change) (paxos.Governed, error) {
-	lifted, err := n.liftRemoval(ctx, c.Node)
+	lifted, err := n.revokeRemoval(ctx, c.Node)
 	if err != nil {
 		return paxos.Governed{}, err
 	}
@@ -116,7 +116,7 @@ func (n *Node) add(ctx context.Context, c member.Change) (paxos.Governed, error)
 	refused, ok := errors.AsType[*request.ChangeError](err)
 	if ok && !refused.Lags() && len(lifted) > 0 {
 		n.inbox.call(func() {
-			n.loop.removals.followMemo() // a removal that still seems to be listed would be dropped
+			n.loop.removals.parseMemo() // a removal that still seems to be listed would be dropped
 			for _, r := range lifted {
 				n.loop.removals.addPending(r, 0)
 			}
@@ -126,10 +126,10 @@ func (n *Node) add(ctx context.Context, c member.Change) (paxos.Governed, error)
 	return governed, err
 }
 
-// liftRemoval lets a removed node receive data again, so that it can catch up and be added back. It
-// does nothing if a different disk is connected under that node number. The caller then means to
+// revokeRemoval lets a removed node receive data again, so that it can catch up and be added back.
+// It does nothing if a different disk is connected under that node number. The caller then means to
 // add that disk, and the removed one stays excluded. It returns the removals that it has lifted.
-func (n *Node) liftRemoval(ctx context.Context, id paxos.NodeID) ([]member.Removal, error) {
+func (n *Node) revokeRemoval(ctx context.Context, id paxos.NodeID) ([]member.Removal, error) {
 	for read := false; ; read = true {
 		s := n.Status()
 		var kept, lifted []member.Removal

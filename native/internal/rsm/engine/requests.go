@@ -28,7 +28,7 @@ func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
 		err = base.ErrStopped
 	}
 	if err != nil {
-		clients.Dismiss(size)
+		clients.Release(size)
 		return nil, err
 	}
 	n.Work()
@@ -44,11 +44,11 @@ func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
 // or wait for the node to become ready, Start does nothing and reports false.
 func (n *Node) Start(command []byte, w request.Waiter) bool {
 	size, clients := len(command), &n.loop.clients
-	if size > n.cfg.Limits.EntryBytes || n.Obstacle() != nil || !clients.Admit(size) {
+	if size > n.cfg.Limits.EntryBytes || n.CheckServing() != nil || !clients.Admit(size) {
 		return false
 	}
 	if !n.inbox.addProposal(request.NewProposal(command, w)) {
-		clients.Dismiss(size)
+		clients.Release(size)
 		return false
 	}
 	return true
@@ -68,7 +68,7 @@ func (n *Node) Read(ctx context.Context, read func()) error {
 func (n *Node) ReadStale(ctx context.Context, read func()) error {
 	l := n.loop
 	return n.read(ctx, read, func(_ *request.Call, then func()) bool {
-		return n.inbox.call(func() { l.machine.Call(then, false, l.clients.DismissRead) })
+		return n.inbox.call(func() { l.machine.Call(then, false, l.clients.ReleaseRead) })
 	})
 }
 
@@ -96,7 +96,7 @@ func (n *Node) read(ctx context.Context, read func(),
 		err = base.ErrStopped
 	}
 	if err != nil {
-		clients.DismissRead()
+		clients.ReleaseRead()
 		return err
 	}
 	n.Work()
@@ -111,11 +111,11 @@ func (n *Node) read(ctx context.Context, read func(),
 // Confirm is the asynchronous form of Read, without a read function. It works like Start.
 func (n *Node) Confirm(w request.Waiter) bool {
 	clients := &n.loop.clients
-	if n.Obstacle() != nil || !clients.AdmitRead() {
+	if n.CheckServing() != nil || !clients.AdmitRead() {
 		return false
 	}
 	if !n.inbox.addRead(request.NewRead(w, nil)) {
-		clients.DismissRead()
+		clients.ReleaseRead()
 		return false
 	}
 	return true
@@ -125,10 +125,10 @@ func (n *Node) Confirm(w request.Waiter) bool {
 // happens on the caller's goroutine, and any Waiter may be called before Work returns.
 func (n *Node) Work() { n.inbox.work(false) }
 
-// Obstacle returns the reason why this node must not serve clients, or nil if it may.
-func (n *Node) Obstacle() error {
+// CheckServing returns the reason why this node must not serve clients, or nil if it may.
+func (n *Node) CheckServing() error {
 	switch {
-	case n.loop.copies.Astray():
+	case n.loop.hashChecker.Diverged():
 		return base.ErrAstray
 	case n.loop.removals.selfRemoved():
 		return base.ErrRemoved
@@ -140,7 +140,7 @@ func (n *Node) Obstacle() error {
 
 // awaitReady waits up to LeaderWait for a node with a new disk to catch up.
 func (n *Node) awaitReady(ctx context.Context) error {
-	if err := n.Obstacle(); err != base.ErrNotReady {
+	if err := n.CheckServing(); err != base.ErrNotReady {
 		return err
 	}
 	err := n.Wait(ctx, n.loop.readiness.Reached(), n.cfg.LeaderWait())
@@ -155,9 +155,9 @@ func (n *Node) Wait(ctx context.Context, ready <-chan struct{}, limit time.Durat
 	return n.cfg.Env.Wait(ctx, ready, n.stopped.Done(), limit)
 }
 
-// ask runs f in the event loop and waits for the call to be answered. f must make sure that the
-// call is answered eventually.
-func (n *Node) ask(ctx context.Context, f func(*request.Call)) error {
+// callInLoop runs f in the event loop and waits for the call to be answered. f must make sure that
+// the call is answered eventually.
+func (n *Node) callInLoop(ctx context.Context, f func(*request.Call)) error {
 	call := request.NewCall()
 	if !n.inbox.call(func() { f(call) }) {
 		return base.ErrStopped
@@ -170,7 +170,9 @@ func (n *Node) ask(ctx context.Context, f func(*request.Call)) error {
 // no longer take part afterwards, so call it only for a command that needs the level.
 func (n *Node) UseLevel(ctx context.Context, level uint16) error {
 	for n.Status().Level < level {
-		err := n.ask(ctx, func(c *request.Call) { c.Answer(nil, n.loop.level.Obstacle(level)) })
+		err := n.callInLoop(ctx, func(c *request.Call) {
+			c.Answer(nil, n.loop.level.CheckUsable(level))
+		})
 		if err != nil {
 			return err
 		}
@@ -187,7 +189,7 @@ func (n *Node) UseLevel(ctx context.Context, level uint16) error {
 // leader and all nodes have had time to learn that, or when ctx is done. It returns immediately if
 // this node is not the leader or reaches no other voter.
 func (n *Node) HandOver(ctx context.Context) {
-	_ = n.ask(ctx, func(c *request.Call) { // best effort
+	_ = n.callInLoop(ctx, func(c *request.Call) { // best effort
 		l := n.loop
 		l.placement.Leave(l.turn.Now)
 		l.statusAt = 0
@@ -195,9 +197,9 @@ func (n *Node) HandOver(ctx context.Context) {
 	})
 }
 
-// Settle returns when all requests of this node's clients and all commands forwarded by peers have
-// been answered, or when ctx is done.
-func (n *Node) Settle(ctx context.Context) {
+// AwaitIdle returns when all requests of this node's clients and all commands forwarded by peers
+// have been answered, or when ctx is done.
+func (n *Node) AwaitIdle(ctx context.Context) {
 	const pause = 2 * time.Millisecond
 	l := n.loop
 	for l.clients.Commands.Load() > 0 || l.clients.Reads.Load() > 0 || l.forwarded.Load() > 0 {
@@ -220,7 +222,7 @@ func (n *Node) Trim() {
 		if l.replica.IsOpen() {
 			l.replica.Trim()
 		}
-		l.spare = new(batch)
+		l.spareBatch = new(batch)
 		l.machine.Trim()
 		l.storage.Journal.Trim()
 	})
@@ -228,7 +230,7 @@ func (n *Node) Trim() {
 
 // Rewrite replaces all snapshots and all closed log segments with one new snapshot.
 func (n *Node) Rewrite(ctx context.Context) error {
-	return n.ask(ctx, func(c *request.Call) {
+	return n.callInLoop(ctx, func(c *request.Call) {
 		n.loop.storage.Snapshots.Rewrite(func(err error) { c.Answer(nil, err) })
 	})
 }

@@ -15,18 +15,18 @@ import (
 // While a node is being salvaged (recovering lost data from its peers), its replica is not open.
 // Clients and health probes therefore see a node that is not ready, as they do before bootstrap.
 
-// maxFill is the maximum number of no-op commands that a leader proposes at once, when a peer with
+// maxNoops is the maximum number of no-op commands that a leader proposes at once, when a peer with
 // a damaged log asks it to fill slots.
-const maxFill = 1024
+const maxNoops = 1024
 
 // beginSalvage starts fetching lost log data from peers, after the log replay has failed with the
 // error failure. It returns that error if peers cannot help. It leaves the replica open, because
-// the caller needs it to look up the peers before calling Storage.Forget.
+// the caller needs it to look up the peers before calling Storage.ResetReplay.
 func (l *loop) beginSalvage(failure error) (err error) {
 	// Without an open replica, the identity or the promise is lost, which no peer can supply. Also
 	// give up if the same error recurs after data was fetched, because retrying would loop forever.
-	if !errors.As(failure, new(*disk.CorruptError)) || !l.replica.IsOpen() || l.alone() ||
-		l.storage.LostVotes != nil || failure.Error() == l.salvaged {
+	if !errors.As(failure, new(*disk.CorruptError)) || !l.replica.IsOpen() || l.hasNoPeers() ||
+		l.storage.LostVotes != nil || failure.Error() == l.salvageCause {
 		return failure
 	}
 	l.salvage, err = salvage.New(salvage.Node{Context: l.context(), Storage: l.storage,
@@ -35,17 +35,17 @@ func (l *loop) beginSalvage(failure error) (err error) {
 	if err != nil {
 		return errors.Join(failure, err)
 	}
-	l.salvaged = failure.Error()
+	l.salvageCause = failure.Error()
 	l.storage.Repair.BeginSalvage(failure)
-	l.founding.Begin(l.storage.Genesis)
-	l.founding.Recall()
+	l.bootstrap.Begin(l.storage.Genesis)
+	l.bootstrap.Resume()
 	l.roster.Configure(l.replica.Era().Members)
 	return nil
 }
 
-// alone reports whether nothing suggests that this node has a peer. The replay may have stopped
-// before the cluster grew, so the replica's configuration is not enough to tell.
-func (l *loop) alone() bool {
+// hasNoPeers reports whether nothing suggests that this node has a peer. The replay may have
+// stopped before the cluster grew, so the replica's configuration is not enough to tell.
+func (l *loop) hasNoPeers() bool {
 	return len(l.cfg.Peers) == 1 && l.onlyVoter() && !l.storage.Survey.Reconfigured &&
 		!peer.KnowsOthers(l.cfg, l.storage.Log)
 }
@@ -61,14 +61,14 @@ func (l *loop) onlyVoter() bool {
 // starts the node. The replay blocks the event loop, which has nothing else to do yet.
 func (l *loop) endSalvage() error {
 	l.salvage = nil
-	if err := l.restart(); err != nil {
+	if err := l.replayLog(); err != nil {
 		return err
 	}
 	if l.salvage != nil {
-		return l.storage.Forget()
+		return l.storage.ResetReplay()
 	}
 	l.storage.Repair.EndSalvage()
-	l.peers.ShakeHands() // so that peers get the new list of processes that wrote this log
+	l.peers.Reconnect() // so that peers get the new list of processes that wrote this log
 	return nil
 }
 
@@ -80,7 +80,7 @@ func (l *loop) advanceSalvage(b *batch) {
 		p := &b.packets[i]
 		if f, err := frame.Decode(b.data[p.lo:p.hi:p.hi]); err == nil && f.Tag == l.peers.Tag() &&
 			p.from < paxos.MaxNodes {
-			l.salvage.Take(p.from, f)
+			l.salvage.Enqueue(p.from, f)
 		}
 	}
 	l.salvage.Work(salvage.Peers{Up: l.peers.Connected(), Current: l.peers.Current()})
@@ -90,23 +90,23 @@ func (l *loop) advanceSalvage(b *batch) {
 // fillForRepair asks the leader to propose no-ops in the slots that hold up a repair. This node can
 // remove its damaged log files only after all slots in them are chosen.
 func (l *loop) fillForRepair() {
-	switch to, leader := l.storage.Repair.Awaits(), l.replica.LiveLeader(); {
+	switch to, leader := l.storage.Repair.AwaitedSlot(), l.replica.LiveLeader(); {
 	case to == 0 || leader == paxos.NoNode:
 	case leader != l.cfg.Node && l.peers.Current().Has(leader):
 		l.peers.Send(leader, wire.Urgent, frame.AppendFill(l.peers.Buffer(), l.peers.Tag(), to))
 	default:
-		l.fill(to)
+		l.proposeNoops(to)
 	}
 }
 
-// fill proposes no-ops until all slots up to the given one are chosen, for a peer that may have
-// lost its votes in those slots.
-func (l *loop) fill(to paxos.Slot) {
+// proposeNoops proposes no-ops until all slots up to the given one are chosen, for a peer that may
+// have lost its votes in those slots.
+func (l *loop) proposeNoops(to paxos.Slot) {
 	// A leader of an earlier release does not understand Fill requests, so its followers propose
 	// the no-ops instead.
 	prefix, leader := l.replica.Prefix(), l.replica.LiveLeader()
 	inCharge := leader == l.cfg.Node || leader != paxos.NoNode && !l.peers.Current().Has(leader)
-	if inCharge && to > prefix && l.proposals.TendedIdle() {
-		l.proposals.AddFillers(int(min(to-prefix, maxFill)))
+	if inCharge && to > prefix && l.proposals.InternalIdle() {
+		l.proposals.AddNoops(int(min(to-prefix, maxNoops)))
 	}
 }

@@ -77,8 +77,8 @@ type State struct {
 	Hash      uint32 `json:"hash"` // as `etcdctl endpoint hashkv` reports it
 }
 
-// purposes describes the files of a data directory that have fixed names.
-var purposes = map[string]string{
+// filePurposes describes the files of a data directory that have fixed names.
+var filePurposes = map[string]string{
 	"DISK":                 "the disk's ID and the list of log files",
 	"LOCK":                 "locked by the process that uses the directory",
 	"next":                 "the next log file, in preparation",
@@ -99,8 +99,8 @@ var purposes = map[string]string{
 	"QUOTA":                "marks that the quota includes overhead",
 }
 
-// list fills in d.Files and d.Bytes.
-func (d *Directory) list() error {
+// listFiles fills in d.Files and d.Bytes.
+func (d *Directory) listFiles() error {
 	entries, err := os.ReadDir(d.Path)
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (d *Directory) list() error {
 		f := File{Name: e.Name(), Size: info.Size(), Holds: purpose(e.Name())}
 		d.Bytes += occupiedBytes(info)
 		if info.Mode().IsRegular() {
-			f.Format = begins(filepath.Join(d.Path, f.Name))
+			f.Format = readMagic(filepath.Join(d.Path, f.Name))
 		}
 		d.Files = append(d.Files, f)
 	}
@@ -124,10 +124,10 @@ func (d *Directory) list() error {
 }
 
 func purpose(name string) string {
-	if text := purposes[name]; text != "" {
+	if text := filePurposes[name]; text != "" {
 		return text
 	}
-	if of, is := strings.CutSuffix(name, ".new"); is && purposes[of] != "" {
+	if of, is := strings.CutSuffix(name, ".new"); is && filePurposes[of] != "" {
 		return "an unfinished " + of + "; not needed"
 	}
 	switch {
@@ -147,8 +147,8 @@ func purpose(name string) string {
 	return "not a Synod file"
 }
 
-// begins returns the format identifier at the start of a file, or "" if there is none.
-func begins(name string) string {
+// readMagic returns the format identifier at the start of a file, or "" if there is none.
+func readMagic(name string) string {
 	f, err := os.Open(name)
 	if err != nil {
 		return ""

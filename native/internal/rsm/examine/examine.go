@@ -35,7 +35,7 @@ type Kind struct {
 // if the directory is of another kind.
 func (k Kind) Examine(dir string, verify bool, progress func(share float64)) (*Directory, error) {
 	d := &Directory{Path: dir, Damage: []Fault{}}
-	if err := d.list(); err != nil {
+	if err := d.listFiles(); err != nil {
 		return nil, err
 	}
 	files, err := disk.ReadOnly(dir)
@@ -47,7 +47,7 @@ func (k Kind) Examine(dir string, verify bool, progress func(share float64)) (*D
 	if err != nil {
 		return nil, err
 	}
-	x := &examination{Directory: d, kind: k, files: &shownFS{FS: files, progress: progress},
+	x := &examination{Directory: d, kind: k, files: &progressFS{FS: files, progress: progress},
 		hashes: map[paxos.Slot]uint64{}}
 	lock, err := files.Lock()
 	if running := (*disk.LockedError)(nil); errors.As(err, &running) && !verify {
@@ -71,11 +71,11 @@ func isData(f File) bool { return strings.HasPrefix(f.Name, "log-") || isSnapsho
 // examination is the state of one call of Examine.
 type examination struct {
 	*Directory
-	kind   Kind
-	files  *shownFS
-	opened bool                  // the log could be opened
-	top    paxos.Slot            // the log may lack slots up to here
-	hashes map[paxos.Slot]uint64 // the state's hash in each intact snapshot
+	kind        Kind
+	files       *progressFS
+	opened      bool                  // the log could be opened
+	missingUpTo paxos.Slot            // the log may lack slots up to here
+	hashes      map[paxos.Slot]uint64 // the state's hash in each intact snapshot
 }
 
 func (x *examination) run(verify bool) error {
@@ -89,7 +89,7 @@ func (x *examination) run(verify bool) error {
 			x.files.total += f.Size
 		}
 	}
-	if err := x.fault(x.identify()); err != nil {
+	if err := x.noteDamage(x.identify()); err != nil {
 		return err
 	}
 	if err := x.loadSnapshots(); err != nil {
@@ -103,10 +103,10 @@ func (x *examination) run(verify bool) error {
 	for slot := range x.hashes {
 		newest = max(newest, slot)
 	}
-	for _, from := range x.bases(verify, newest) {
+	for _, from := range x.replayStarts(verify, newest) {
 		err := x.replay(from)
 		if errors.As(err, new(*disk.CorruptError)) && !errors.Is(err, paxos.ErrSnapshotNeeded) {
-			_ = x.fault(err) // report the damage, even if a node could start without the file
+			_ = x.noteDamage(err) // report the damage, even if a node could start without the file
 			break
 		}
 		if err == nil && x.State != nil && x.State.Chosen >= newest {
@@ -114,20 +114,20 @@ func (x *examination) run(verify bool) error {
 		}
 		// Try again from the next snapshot. The log may lack slots that came in a peer's snapshot.
 	}
-	return x.fault(x.replay(paxos.Forever))
+	return x.noteDamage(x.replay(paxos.Forever))
 }
 
-// bases returns the slots from which a verification may start to replay the log, oldest first. They
-// are the slots of snapshots older than the newest one, and 0 for the initial state.
-func (x *examination) bases(verify bool, newest paxos.Slot) (all []paxos.Slot) {
+// replayStarts returns the slots from which a verification may start to replay the log, oldest
+// first. They are the slots of snapshots older than the newest one, and 0 for the initial state.
+func (x *examination) replayStarts(verify bool, newest paxos.Slot) (all []paxos.Slot) {
 	if !verify || newest == 0 {
 		return nil
 	}
-	if x.top == 0 {
+	if x.missingUpTo == 0 {
 		all = append(all, 0)
 	}
 	for slot := range x.hashes {
-		if x.top <= slot && slot < newest {
+		if x.missingUpTo <= slot && slot < newest {
 			all = append(all, slot)
 		}
 	}
@@ -167,12 +167,12 @@ func (x *examination) identify() error {
 	if err != nil {
 		return err
 	}
-	x.Node, x.Cluster, x.top = h.Node, h.Name, h.Top
+	x.Node, x.Cluster, x.missingUpTo = h.Node, h.Name, h.Top
 	var last *File
 	for _, s := range log.Segments() {
 		// The replay reports a bad header.
 		h, _ := storage.ParseHeader(s.Head, x.kind.Codec.Format().Magic)
-		last.end(s.First-1, h.Top)
+		last.setEnd(s.First-1, h.Top)
 		if last = x.file(s.Name); last != nil {
 			last.Holds = "the log"
 			last.FirstRecord, last.FirstSlot = s.First, h.Top+1
@@ -182,8 +182,8 @@ func (x *examination) identify() error {
 	return nil
 }
 
-// end sets the last record and the highest slot of a log file.
-func (f *File) end(record uint64, slot paxos.Slot) {
+// setEnd sets the last record and the highest slot of a log file.
+func (f *File) setEnd(record uint64, slot paxos.Slot) {
 	if f == nil {
 		return
 	}
@@ -209,7 +209,7 @@ func (x *examination) loadSnapshots() error {
 		if err == nil {
 			hash, err = x.kind.Snapshot(&s.Image, f)
 		}
-		if err := x.fault(err); err != nil {
+		if err := x.noteDamage(err); err != nil {
 			return err
 		}
 		if err == nil {
@@ -230,7 +230,7 @@ func (x *examination) checkSideFiles() {
 			err = parse(b)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			x.damaged(Fault{File: name, What: err.Error()})
+			x.addFault(Fault{File: name, What: err.Error()})
 		}
 	}
 }
@@ -248,21 +248,22 @@ func (x *examination) replay(most paxos.Slot) error {
 	d.OnHash = func(s paxos.Slot, hash uint64) {
 		if held, known := x.hashes[s]; known && held != hash {
 			x.Differs = true
-			x.damaged(Fault{File: disk.SnapshotName(uint64(s)), What: fmt.Sprintf(
+			x.addFault(Fault{File: disk.SnapshotName(uint64(s)), What: fmt.Sprintf(
 				"its state has the hash %016x, but replaying the log gives %016x", held, hash)})
 		}
 	}
 	if err = d.Replay(most); err == nil {
 		err = d.LostVotes
 	}
-	_ = x.fault(d.Log.Skipped()) // a skipped segment is always damage, so fault returns nil
+	// a skipped segment is always damage, so noteDamage returns nil
+	_ = x.noteDamage(d.Log.Skipped())
 	log := d.Log.Status()
 	if cut := log.Cut; cut.File != "" {
 		x.Cut = &Fault{cut.File, cut.Offset, "the last write is incomplete"}
 	}
 	if x.Starts = err == nil; x.Starts {
-		x.file(d.Log.Segments()[log.Files-1].Name).end(log.Durable,
-			d.Journal.Top())
+		x.file(d.Log.Segments()[log.Files-1].Name).setEnd(log.Durable,
+			d.Journal.MaxSlot())
 	}
 	if d.Replica.IsOpen() {
 		x.State = stateOf(d)
@@ -294,10 +295,10 @@ func stateOf(d *storage.Stopped) *State {
 	return s
 }
 
-// fault records err as damage and returns nil. If err does not indicate damage, fault returns it
-// instead. That is the case if another version or another kind of state machine wrote the
-// directory, or if permission is denied.
-func (x *examination) fault(err error) error {
+// noteDamage records err as damage and returns nil. If err does not indicate damage, noteDamage
+// returns it instead. That is the case if another version or another kind of state machine wrote
+// the directory, or if permission is denied.
+func (x *examination) noteDamage(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -307,16 +308,16 @@ func (x *examination) fault(err error) error {
 	}
 	places := corruptions(err)
 	for _, c := range places {
-		x.damaged(Fault{c.File, c.Offset, c.What})
+		x.addFault(Fault{c.File, c.Offset, c.What})
 	}
 	if len(places) == 0 {
-		x.damaged(Fault{What: err.Error()})
+		x.addFault(Fault{What: err.Error()})
 	}
 	return nil
 }
 
-// damaged records a fault, unless it is already listed.
-func (x *examination) damaged(f Fault) {
+// addFault records a fault, unless it is already listed.
+func (x *examination) addFault(f Fault) {
 	if !slices.Contains(x.Damage, f) {
 		x.Damage = append(x.Damage, f)
 	}
@@ -337,28 +338,28 @@ func corruptions(err error) (all []*disk.CorruptError) {
 	return all
 }
 
-// shownFS wraps the file system for an examination. It counts the bytes that are read, for progress
-// reports. Its Lock does nothing, because Examine already holds the lock.
-type shownFS struct {
+// progressFS wraps the file system for an examination. It counts the bytes that are read, for
+// progress reports. Its Lock does nothing, because Examine already holds the lock.
+type progressFS struct {
 	disk.FS
 	read, total int64
 	percent     int64
 	progress    func(float64)
 }
 
-func (f *shownFS) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
+func (f *progressFS) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
 
-func (f *shownFS) Open(name string) (disk.File, error) {
+func (f *progressFS) Open(name string) (disk.File, error) {
 	file, err := f.FS.Open(name)
 	return countedFile{file, f}, err
 }
 
-func (f *shownFS) OpenBuffered(name string) (disk.File, error) {
+func (f *progressFS) OpenBuffered(name string) (disk.File, error) {
 	file, err := f.FS.OpenBuffered(name)
 	return countedFile{file, f}, err
 }
 
-func (f *shownFS) count(n int) {
+func (f *progressFS) count(n int) {
 	if f.read += int64(n); f.progress == nil || f.total == 0 {
 		return
 	}
@@ -370,7 +371,7 @@ func (f *shownFS) count(n int) {
 
 type countedFile struct {
 	disk.File
-	fs *shownFS
+	fs *progressFS
 }
 
 // Evict passes on the request to bypass the page cache.

@@ -2,7 +2,7 @@ package frame
 
 import "github.com/synodlab/synod/core/paxos"
 
-const candidacySize = head + 5
+const candidacySize = headerSize + 5
 
 // Fitness is a node's report on how suitable it is as the leader.
 type Fitness struct {
@@ -18,7 +18,7 @@ func AppendCandidacy(dst []byte, t Tag, f Fitness) []byte {
 	if f.Willing {
 		willing = 1
 	}
-	dst = append(begin(dst, Candidacy, t), f.Priority, willing, byte(f.Appointee))
+	dst = append(appendHeader(dst, Candidacy, t), f.Priority, willing, byte(f.Appointee))
 	return le.AppendUint16(dst, uint16(f.Reaches))
 }
 

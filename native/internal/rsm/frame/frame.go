@@ -81,7 +81,7 @@ const (
 	FetchSnapshot
 	SnapshotPiece
 	AboutAbsent
-	Holding
+	State
 	Condition
 	Note
 	TimedForward
@@ -90,7 +90,7 @@ const (
 	Name
 	Candidacy
 	VouchedRead
-	kinds
+	numKinds
 )
 
 // Revision is the version of the set of frame kinds that this program understands. Nodes announce
@@ -98,28 +98,28 @@ const (
 const Revision = 2
 
 const (
-	head = 1 + 8
+	headerSize = 1 + 8
 	// MessageHead is the size of the header before the Paxos message in a frame.
-	MessageHead         = head + 4
-	forwardHead         = head + 8 + 16
-	forwardResultSize   = head + 16 + 1
-	readIndexSize       = head + 16
-	readIndexResultSize = head + 16 + 8 + 1
+	MessageHead         = headerSize + 4
+	forwardHeaderSize   = headerSize + 8 + 16
+	forwardResultSize   = headerSize + 16 + 1
+	readIndexSize       = headerSize + 16
+	readIndexResultSize = headerSize + 16 + 8 + 1
 
 	maxTexts = 8
 	// MaxTextBytes is the maximum length of an address, a URL, or the reason for a refusal.
 	MaxTextBytes = 512
 )
 
-// A Fate is the outcome of a forwarded command that the leader did not get chosen.
-type Fate uint8
+// An Outcome is the outcome of a forwarded command that the leader did not get chosen.
+type Outcome uint8
 
 // The outcomes of a forwarded command.
 const (
-	Refused Fate = 1 + iota // the command was not proposed
-	Lost                    // another entry was chosen in its slot
-	Unknown                 // the leader cannot determine the outcome
-	Busy                    // it was not proposed, because it would have finished too late
+	Refused Outcome = 1 + iota // the command was not proposed
+	Lost                       // another entry was chosen in its slot
+	Unknown                    // the leader cannot determine the outcome
+	Busy                       // it was not proposed, because it would have finished too late
 )
 
 // ID identifies a request. Client identifies a process, and Seq counts the requests of that
@@ -141,7 +141,7 @@ var (
 	errText  = errors.New("node: frame: a string is too long or not valid UTF-8")
 )
 
-func begin(dst []byte, kind Kind, t Tag) []byte {
+func appendHeader(dst []byte, kind Kind, t Tag) []byte {
 	return append(append(dst, byte(kind)), t[:]...)
 }
 
@@ -156,14 +156,14 @@ func MessageNumber(from paxos.NodeID, n uint32) uint32 { return uint32(from)<<28
 
 // AppendMessage appends a frame with a Paxos message and its number.
 func AppendMessage(dst []byte, t Tag, number uint32, m *paxos.Message) []byte {
-	dst = le.AppendUint32(begin(dst, Message, t), number)
+	dst = le.AppendUint32(appendHeader(dst, Message, t), number)
 	return paxos.AppendMessage(dst, m)
 }
 
 // AppendForward appends a frame that forwards a command to the leader. The command may be proposed
 // only at ballot b.
 func AppendForward(dst []byte, t Tag, b paxos.Ballot, id ID, command []byte) []byte {
-	dst = le.AppendUint64(begin(dst, Forward, t), uint64(b))
+	dst = le.AppendUint64(appendHeader(dst, Forward, t), uint64(b))
 	return append(appendID(dst, id), command...)
 }
 
@@ -171,7 +171,7 @@ func AppendForward(dst []byte, t Tag, b paxos.Ballot, id ID, command []byte) []b
 // it within the given time.
 func AppendTimedForward(dst []byte, t Tag, left time.Duration, b paxos.Ballot, id ID,
 	command []byte) []byte {
-	dst = le.AppendUint32(begin(dst, TimedForward, t), uint32(left.Milliseconds()))
+	dst = le.AppendUint32(appendHeader(dst, TimedForward, t), uint32(left.Milliseconds()))
 	return append(appendID(le.AppendUint64(dst, uint64(b)), id), command...)
 }
 
@@ -187,52 +187,52 @@ const (
 // AppendCondition appends a frame with the sender's status flags, such as whether it lacks disk
 // space.
 func AppendCondition(dst []byte, t Tag, f Flags) []byte {
-	return append(begin(dst, Condition, t), byte(f))
+	return append(appendHeader(dst, Condition, t), byte(f))
 }
 
 // AppendNote appends a frame with data from the sender's state machine for the receiver's, such as
 // the ages of leases.
 func AppendNote(dst []byte, t Tag, note []byte) []byte {
-	return append(begin(dst, Note, t), note...)
+	return append(appendHeader(dst, Note, t), note...)
 }
 
 // AppendFill appends a request that the leader fill all slots up to the given one with no-ops.
 func AppendFill(dst []byte, t Tag, to paxos.Slot) []byte {
-	return le.AppendUint64(begin(dst, Fill, t), uint64(to))
+	return le.AppendUint64(appendHeader(dst, Fill, t), uint64(to))
 }
 
 // AppendRemoved appends a notification that a disk has been removed from the cluster as of the
 // given slot.
 func AppendRemoved(dst []byte, t Tag, after paxos.Slot, disk paxos.DiskID) []byte {
-	return append(le.AppendUint64(begin(dst, Removed, t), uint64(after)), disk[:]...)
+	return append(le.AppendUint64(appendHeader(dst, Removed, t), uint64(after)), disk[:]...)
 }
 
 // AppendName appends a frame with the human-readable name of a node.
 func AppendName(dst []byte, t Tag, id paxos.NodeID, name string) []byte {
-	return append(append(begin(dst, Name, t), byte(id)), name...)
+	return append(append(appendHeader(dst, Name, t), byte(id)), name...)
 }
 
 // AppendForwardResult appends the outcome of a forwarded command.
-func AppendForwardResult(dst []byte, t Tag, id ID, f Fate) []byte {
-	return append(appendID(begin(dst, ForwardResult, t), id), byte(f))
+func AppendForwardResult(dst []byte, t Tag, id ID, f Outcome) []byte {
+	return append(appendID(appendHeader(dst, ForwardResult, t), id), byte(f))
 }
 
 // AppendReadIndex appends a request for the read index, the slot that a node must execute before it
 // answers a linearizable read.
 func AppendReadIndex(dst []byte, t Tag, id ID) []byte {
-	return appendID(begin(dst, ReadIndex, t), id)
+	return appendID(appendHeader(dst, ReadIndex, t), id)
 }
 
 // AppendVouchedRead is like AppendReadIndex, but says that the sender had promised no ballot above
 // b after the reads arrived.
 func AppendVouchedRead(dst []byte, t Tag, id ID, b paxos.Ballot) []byte {
-	return le.AppendUint64(appendID(begin(dst, VouchedRead, t), id), uint64(b))
+	return le.AppendUint64(appendID(appendHeader(dst, VouchedRead, t), id), uint64(b))
 }
 
 // AppendReadIndexResult appends the reply to a read index request. If taken is false, the index is
 // not valid and the request must be retried.
 func AppendReadIndexResult(dst []byte, t Tag, id ID, index paxos.Slot, taken bool) []byte {
-	dst = le.AppendUint64(appendID(begin(dst, ReadIndexResult, t), id), uint64(index))
+	dst = le.AppendUint64(appendID(appendHeader(dst, ReadIndexResult, t), id), uint64(index))
 	if taken {
 		return append(dst, 1)
 	}
@@ -241,13 +241,13 @@ func AppendReadIndexResult(dst []byte, t Tag, id ID, index paxos.Slot, taken boo
 
 // AppendAbout appends a frame with a node's HTTP address, followed by its client URLs.
 func AppendAbout(dst []byte, t Tag, texts []string) []byte {
-	return appendTexts(begin(dst, About, t), texts)
+	return appendTexts(appendHeader(dst, About, t), texts)
 }
 
 // AppendAboutAbsent is like AppendAbout, but relays the addresses of a node that is down to nodes
 // that have never been connected to it.
 func AppendAboutAbsent(dst []byte, t Tag, id paxos.NodeID, texts []string) []byte {
-	return append(appendTexts(begin(dst, AboutAbsent, t), texts), byte(id))
+	return append(appendTexts(appendHeader(dst, AboutAbsent, t), texts), byte(id))
 }
 
 func appendTexts(dst []byte, texts []string) []byte {
@@ -267,9 +267,9 @@ type Frame struct {
 	Body         []byte // the payload, such as an encoded message, a command or snapshot data
 	Ballot       paxos.Ballot
 	ID           ID
-	Fate         Fate
+	Outcome      Outcome
 	Index        paxos.Slot // the slot in a ReadIndexResult, Fill or Removed frame
-	Taken        bool       // the read index is confirmed; if false, ask the leader again
+	Confirmed    bool       // the read index is confirmed; if false, ask the leader again
 	Snapshot     paxos.Slot // the slot of the snapshot
 	Size         int64      // the size of the snapshot file
 	Offset       int64      // an offset in the snapshot file
@@ -278,7 +278,7 @@ type Frame struct {
 	HTTPAddress  string
 	ClientURLs   []string
 	Absent       paxos.NodeID // the node that an AboutAbsent or Name frame describes
-	Holds        Holds
+	State        StateReport
 	Flags        Flags
 	Fitness      Fitness
 	TimeLeft     time.Duration // the client's remaining timeout, in a timed forward
@@ -287,66 +287,66 @@ type Frame struct {
 // Decode decodes and validates a frame from a peer. It accepts only frames that the Append
 // functions can produce. An embedded Paxos message is left for package paxos to validate.
 func Decode(b []byte) (f Frame, err error) {
-	if len(b) < head {
+	if len(b) < headerSize {
 		return f, errShort
 	}
 	f.Kind, f.Tag = Kind(b[0]), Tag(b[1:])
 	switch {
 	case f.Kind == Message && len(b) > MessageHead:
-		f.Number, f.Body = le.Uint32(b[head:]), b[MessageHead:]
-	case f.Kind == Forward && len(b) >= forwardHead:
-		f.Ballot = paxos.Ballot(le.Uint64(b[head:]))
-		f.ID, f.Body = decodeID(b[head+8:]), b[forwardHead:]
-	case f.Kind == TimedForward && len(b) >= forwardHead+4:
-		f.TimeLeft = time.Duration(le.Uint32(b[head:])) * time.Millisecond
-		f.Ballot = paxos.Ballot(le.Uint64(b[head+4:]))
-		f.ID, f.Body = decodeID(b[head+12:]), b[forwardHead+4:]
-	case f.Kind == Fill && len(b) == head+8:
-		f.Index = paxos.Slot(le.Uint64(b[head:]))
-	case f.Kind == Removed && len(b) == head+8+len(paxos.DiskID{}):
-		f.Index, f.Body = paxos.Slot(le.Uint64(b[head:])), b[head+8:]
-	case f.Kind == Name && len(b) > head:
-		f.Absent, f.Body = paxos.NodeID(b[head]), b[head+1:]
+		f.Number, f.Body = le.Uint32(b[headerSize:]), b[MessageHead:]
+	case f.Kind == Forward && len(b) >= forwardHeaderSize:
+		f.Ballot = paxos.Ballot(le.Uint64(b[headerSize:]))
+		f.ID, f.Body = decodeID(b[headerSize+8:]), b[forwardHeaderSize:]
+	case f.Kind == TimedForward && len(b) >= forwardHeaderSize+4:
+		f.TimeLeft = time.Duration(le.Uint32(b[headerSize:])) * time.Millisecond
+		f.Ballot = paxos.Ballot(le.Uint64(b[headerSize+4:]))
+		f.ID, f.Body = decodeID(b[headerSize+12:]), b[forwardHeaderSize+4:]
+	case f.Kind == Fill && len(b) == headerSize+8:
+		f.Index = paxos.Slot(le.Uint64(b[headerSize:]))
+	case f.Kind == Removed && len(b) == headerSize+8+len(paxos.DiskID{}):
+		f.Index, f.Body = paxos.Slot(le.Uint64(b[headerSize:])), b[headerSize+8:]
+	case f.Kind == Name && len(b) > headerSize:
+		f.Absent, f.Body = paxos.NodeID(b[headerSize]), b[headerSize+1:]
 		if f.Absent >= paxos.MaxNodes || len(f.Body) > MaxTextBytes || !utf8.Valid(f.Body) {
 			return f, errText
 		}
-	case f.Kind == Condition && len(b) == head+1:
-		f.Flags = Flags(b[head])
+	case f.Kind == Condition && len(b) == headerSize+1:
+		f.Flags = Flags(b[headerSize])
 	case f.Kind == ForwardResult && len(b) == forwardResultSize:
-		f.ID, f.Fate = decodeID(b[head:]), Fate(b[forwardResultSize-1])
-		if f.Fate < Refused || f.Fate > Busy {
+		f.ID, f.Outcome = decodeID(b[headerSize:]), Outcome(b[forwardResultSize-1])
+		if f.Outcome < Refused || f.Outcome > Busy {
 			return f, errKind
 		}
 	case f.Kind == ReadIndex && len(b) == readIndexSize:
-		f.ID = decodeID(b[head:])
+		f.ID = decodeID(b[headerSize:])
 	case f.Kind == VouchedRead && len(b) == readIndexSize+8:
-		f.ID, f.Ballot = decodeID(b[head:]), paxos.Ballot(le.Uint64(b[readIndexSize:]))
+		f.ID, f.Ballot = decodeID(b[headerSize:]), paxos.Ballot(le.Uint64(b[readIndexSize:]))
 	case f.Kind == ReadIndexResult && len(b) == readIndexResultSize && b[len(b)-1] <= 1:
-		f.ID = decodeID(b[head:])
-		f.Index, f.Taken = paxos.Slot(le.Uint64(b[head+16:])), b[len(b)-1] == 1
-	case f.Kind == AskGenesis && len(b) == head:
-	case f.Kind == Holding && len(b) == holdsSize:
-		f.Holds = decodeHolds(b[head:])
+		f.ID = decodeID(b[headerSize:])
+		f.Index, f.Confirmed = paxos.Slot(le.Uint64(b[headerSize+16:])), b[len(b)-1] == 1
+	case f.Kind == AskGenesis && len(b) == headerSize:
+	case f.Kind == State && len(b) == stateReportSize:
+		f.State = decodeStateReport(b[headerSize:])
 	case f.Kind == Genesis || f.Kind == Addresses || f.Kind == Note:
-		f.Body = b[head:]
+		f.Body = b[headerSize:]
 	case f.Kind == FetchSnapshot && len(b) == fetchSize,
-		f.Kind == SnapshotPiece && len(b) >= pieceHead:
-		return f, f.decodeSnapshot(b[head:])
+		f.Kind == SnapshotPiece && len(b) >= pieceHeaderSize:
+		return f, f.decodeSnapshot(b[headerSize:])
 	case f.Kind == Candidacy && len(b) == candidacySize:
-		return f, f.decodeFitness(b[head:])
+		return f, f.decodeFitness(b[headerSize:])
 	case f.Kind == Change:
 		return f, f.decodeChange(b)
 	case f.Kind == ChangeResult:
 		return f, f.decodeChangeResult(b)
 	case f.Kind == About:
-		return f, f.decodeTexts(b[head:])
-	case f.Kind == AboutAbsent && len(b) > head:
+		return f, f.decodeTexts(b[headerSize:])
+	case f.Kind == AboutAbsent && len(b) > headerSize:
 		f.Absent = paxos.NodeID(b[len(b)-1])
 		if f.Absent == 0 || f.Absent >= paxos.MaxNodes {
 			return f, errMembers
 		}
-		return f, f.decodeTexts(b[head : len(b)-1])
-	case f.Kind < Message || f.Kind >= kinds:
+		return f, f.decodeTexts(b[headerSize : len(b)-1])
+	case f.Kind < Message || f.Kind >= numKinds:
 		return f, errKind
 	default:
 		return f, errShort

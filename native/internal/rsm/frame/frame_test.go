@@ -34,7 +34,7 @@ func someFrames() [][]byte {
 		AppendSnapshotPiece(nil, t, 7, 1<<21, 1<<20, []byte("piece")),
 		AppendAddress(BeginAddresses(nil, t), 3, "127.0.0.1:2380"),
 		AppendAboutAbsent(nil, t, 3, []string{"127.0.0.1:2381", "http://127.0.0.1:2379"}),
-		AppendHolds(nil, t, &someHolds),
+		AppendStateReport(nil, t, &someState),
 		AppendCondition(nil, t, LacksSpace|WantsNote),
 		AppendNote(nil, t, []byte("note")),
 		AppendTimedForward(nil, t, time.Second, m.Ballot, ID{5, 6}, []byte("command")),
@@ -43,7 +43,7 @@ func someFrames() [][]byte {
 	}
 }
 
-var someHolds = Holds{Process: 1 << 60, Record: 88, Slot: 77, Hash: 99, Same: 2, Other: 8}
+var someState = StateReport{Process: 1 << 60, Record: 88, Slot: 77, Hash: 99, Same: 2, Other: 8}
 
 func someMembers() paxos.Members {
 	m, err := paxos.Majority(paxos.Member{Node: 1, Life: 1}, paxos.Member{Node: 4, Life: 2})
@@ -71,7 +71,7 @@ func TestFrameEncodingRoundTrips(t *testing.T) {
 
 	f, err = Decode(all[2])
 	require.NoError(t, err)
-	require.Equal(t, Lost, f.Fate)
+	require.Equal(t, Lost, f.Outcome)
 
 	f, err = Decode(all[3])
 	require.NoError(t, err)
@@ -86,7 +86,7 @@ func TestFrameEncodingRoundTrips(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, ID{5, 6}, f.ID)
 	require.EqualValues(t, 77, f.Index)
-	require.True(t, f.Taken)
+	require.True(t, f.Confirmed)
 
 	f, err = Decode(all[7])
 	require.NoError(t, err)
@@ -111,7 +111,7 @@ func TestFrameEncodingRoundTrips(t *testing.T) {
 	require.Equal(t, []string{"http://127.0.0.1:2379"}, f.ClientURLs)
 	f, err = Decode(all[15])
 	require.NoError(t, err)
-	require.Equal(t, someHolds, f.Holds)
+	require.Equal(t, someState, f.State)
 }
 
 func TestTruncatedFrameIsRefused(t *testing.T) {
@@ -150,7 +150,7 @@ func FuzzFramesAreJudgedAndNeverPanic(f *testing.F) {
 		case Note:
 			again = AppendNote(nil, got.Tag, got.Body)
 		case ForwardResult:
-			again = AppendForwardResult(nil, got.Tag, got.ID, got.Fate)
+			again = AppendForwardResult(nil, got.Tag, got.ID, got.Outcome)
 		case About:
 			again = AppendAbout(nil, got.Tag, append([]string{got.HTTPAddress}, got.ClientURLs...))
 		case AboutAbsent:
@@ -161,13 +161,13 @@ func FuzzFramesAreJudgedAndNeverPanic(f *testing.F) {
 		case VouchedRead:
 			again = AppendVouchedRead(nil, got.Tag, got.ID, got.Ballot)
 		case ReadIndexResult:
-			again = AppendReadIndexResult(nil, got.Tag, got.ID, got.Index, got.Taken)
+			again = AppendReadIndexResult(nil, got.Tag, got.ID, got.Index, got.Confirmed)
 		case FetchSnapshot:
 			again = AppendFetchSnapshot(nil, got.Tag, got.Snapshot, got.Offset)
 		case SnapshotPiece:
 			again = AppendSnapshotPiece(nil, got.Tag, got.Snapshot, got.Size, got.Offset, got.Body)
-		case Holding:
-			again = AppendHolds(nil, got.Tag, &got.Holds)
+		case State:
+			again = AppendStateReport(nil, got.Tag, &got.State)
 		case Change:
 			again = AppendChange(nil, got.Tag, got.ID, &got.Change)
 		case ChangeResult:

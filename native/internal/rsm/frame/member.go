@@ -13,8 +13,8 @@ import (
 // This file has the frames for bootstrap, address discovery and membership changes.
 
 const (
-	changeSize       = head + 16 + 1 + 1 + 4 + 1 + 1 + 4
-	changeResultHead = head + 16 + 1
+	changeSize             = headerSize + 16 + 1 + 1 + 4 + 1 + 1 + 4
+	changeResultHeaderSize = headerSize + 16 + 1
 
 	// The outcomes of a membership change.
 	changeDone    = 0
@@ -25,15 +25,15 @@ const (
 var errMembers = errors.New("node: frame: invalid member or membership change")
 
 // AppendAskGenesis appends a request for the cluster's initial configuration (its genesis).
-func AppendAskGenesis(dst []byte) []byte { return begin(dst, AskGenesis, Tag{}) }
+func AppendAskGenesis(dst []byte) []byte { return appendHeader(dst, AskGenesis, Tag{}) }
 
 // AppendGenesis appends a frame with the initial configuration (the genesis) of a cluster.
 func AppendGenesis(dst []byte, t Tag, g *paxos.Genesis) []byte {
-	return g.AppendTo(begin(dst, Genesis, t))
+	return g.AppendTo(appendHeader(dst, Genesis, t))
 }
 
 // BeginAddresses begins a frame that lists node addresses. Call AppendAddress to add each of them.
-func BeginAddresses(dst []byte, t Tag) []byte { return begin(dst, Addresses, t) }
+func BeginAddresses(dst []byte, t Tag) []byte { return appendHeader(dst, Addresses, t) }
 
 // AppendAddress adds a node and its address to a frame begun by BeginAddresses. It adds nothing for
 // a node without an address.
@@ -64,7 +64,7 @@ func EachAddress(b []byte) iter.Seq2[paxos.NodeID, string] {
 
 // AppendChange appends a frame that forwards a membership change to the leader.
 func AppendChange(dst []byte, t Tag, id ID, c *member.Change) []byte {
-	dst = append(appendID(begin(dst, Change, t), id), byte(c.Op), byte(c.Node))
+	dst = append(appendID(appendHeader(dst, Change, t), id), byte(c.Op), byte(c.Node))
 	dst = append(le.AppendUint32(dst, uint32(c.Base)), byte(c.Prepare), byte(c.Accept))
 	return le.AppendUint32(dst, uint32(c.Wait/time.Millisecond))
 }
@@ -73,7 +73,7 @@ func (f *Frame) decodeChange(b []byte) error {
 	if len(b) != changeSize {
 		return errShort
 	}
-	f.ID, b = decodeID(b[head:]), b[head+16:]
+	f.ID, b = decodeID(b[headerSize:]), b[headerSize+16:]
 	f.Change = member.Change{
 		Op: member.Op(b[0]), Node: paxos.NodeID(b[1]), Base: paxos.Era(le.Uint32(b[2:])),
 		Prepare: int(b[6]), Accept: int(b[7]),
@@ -94,7 +94,7 @@ type Result struct {
 
 // AppendChangeResult appends the outcome of a membership change.
 func AppendChangeResult(dst []byte, t Tag, id ID, r *Result) []byte {
-	dst = appendID(begin(dst, ChangeResult, t), id)
+	dst = appendID(appendHeader(dst, ChangeResult, t), id)
 	switch {
 	case r.Unknown:
 		return append(dst, changeUnknown)
@@ -108,11 +108,11 @@ func AppendChangeResult(dst []byte, t Tag, id ID, r *Result) []byte {
 
 func (f *Frame) decodeChangeResult(b []byte) (err error) {
 	const governedHead = 8 + 4
-	if len(b) < changeResultHead {
+	if len(b) < changeResultHeaderSize {
 		return errShort
 	}
-	f.ID = decodeID(b[head:])
-	r, kind, b := &f.ChangeResult, b[changeResultHead-1], b[changeResultHead:]
+	f.ID = decodeID(b[headerSize:])
+	r, kind, b := &f.ChangeResult, b[changeResultHeaderSize-1], b[changeResultHeaderSize:]
 	switch {
 	case kind == changeDone && len(b) > governedHead:
 		g := &r.Governed

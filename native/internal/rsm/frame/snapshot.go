@@ -5,13 +5,13 @@ import "github.com/synodlab/synod/core/paxos"
 // This file has the frames with which a node fetches a peer's snapshot, piece by piece.
 
 const (
-	fetchSize = head + 8 + 8
-	pieceHead = head + 8 + 8 + 8
+	fetchSize       = headerSize + 8 + 8
+	pieceHeaderSize = headerSize + 8 + 8 + 8
 )
 
 // AppendFetchSnapshot appends a request for the piece of a snapshot file that begins at offset.
 func AppendFetchSnapshot(dst []byte, t Tag, slot paxos.Slot, offset int64) []byte {
-	dst = le.AppendUint64(begin(dst, FetchSnapshot, t), uint64(slot))
+	dst = le.AppendUint64(appendHeader(dst, FetchSnapshot, t), uint64(slot))
 	return le.AppendUint64(dst, uint64(offset))
 }
 
@@ -19,7 +19,7 @@ func AppendFetchSnapshot(dst []byte, t Tag, slot paxos.Slot, offset int64) []byt
 // snapshot.
 func AppendSnapshotPiece(dst []byte, t Tag, slot paxos.Slot, size, offset int64,
 	data []byte) []byte {
-	dst = le.AppendUint64(begin(dst, SnapshotPiece, t), uint64(slot))
+	dst = le.AppendUint64(appendHeader(dst, SnapshotPiece, t), uint64(slot))
 	dst = le.AppendUint64(le.AppendUint64(dst, uint64(size)), uint64(offset))
 	return append(dst, data...)
 }

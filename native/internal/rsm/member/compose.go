@@ -39,7 +39,7 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 			return m, "", fmt.Errorf("node %d is the only voter", change.Node)
 		}
 	} else {
-		disk, err := c.candidate(change, votes)
+		disk, err := c.candidateDisk(change, votes)
 		if err != nil {
 			return m, "", err
 		}
@@ -48,17 +48,17 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 				c.Replica.Node()), nil
 		}
 		if !disk.IsWitness() { // a witness has no log to catch up on
-			waits = c.lag(now, change.Node)
+			waits = c.lagReason(now, change.Node)
 		}
 		voters = append(voters, c.Replica.Voter(change.Node, disk))
 	}
-	m, err = quorums(&old, change, voters)
+	m, err = buildMembers(&old, change, voters)
 	if m.Witnesses() != 0 && (m.Prepare() != 2 || m.Accept() != 2) {
 		err = errors.New("a witness requires exactly two other voters and quorums of 2/2: " +
 			"remove it first")
 	}
 	if err == nil && waits == "" {
-		waits = c.unreachable(&m, change)
+		waits = c.unreachableReason(&m, change)
 	}
 	return m, waits, err
 }
@@ -67,8 +67,8 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 // versions send exactly this text, and followers compare it, so it must not change.
 func DoesNotVote(id paxos.NodeID) string { return fmt.Sprintf("node %d does not vote", id) }
 
-// candidate returns the disk that would become a voter, or the zero ID if it is not connected.
-func (c *Cluster) candidate(change *Change, votes bool) (disk paxos.DiskID, err error) {
+// candidateDisk returns the disk that would become a voter, or the zero ID if it is not connected.
+func (c *Cluster) candidateDisk(change *Change, votes bool) (disk paxos.DiskID, err error) {
 	// Use the last known disk even if it is disconnected at the moment, so that the reason for a
 	// refusal does not depend on the state of the connection.
 	known := c.Peers.Nodes[change.Node].Disk
@@ -91,13 +91,13 @@ func (c *Cluster) candidate(change *Change, votes bool) (disk paxos.DiskID, err 
 	return disk, err
 }
 
-// lag returns the reason why a connected node must not vote yet, or "" if it has caught up. A voter
-// that lacks much of the log would stall the cluster.
+// lagReason returns the reason why a connected node must not vote yet, or "" if it has caught up. A
+// voter that lacks much of the log would stall the cluster.
 //
 // A node has caught up if it lacks at most c.Window chosen slots, or if it has everything that was
 // chosen a few seconds ago. The second rule is needed because the log may grow by more than
 // c.Window slots between two heartbeats.
-func (c *Cluster) lag(now paxos.Time, id paxos.NodeID) string {
+func (c *Cluster) lagReason(now paxos.Time, id paxos.NodeID) string {
 	peer, prefix := &c.Peers.Nodes[id], c.Replica.Prefix()
 	then := c.Peers.prefixes[len(c.Peers.prefixes)-1]
 	switch {
@@ -119,9 +119,11 @@ func Lags(waits string) bool {
 
 var errQuorums = errors.New("the quorums are not majorities: specify the new quorum sizes")
 
-// quorums builds a configuration from voters. It uses the quorum sizes in the change, if there are
-// any. Otherwise it uses majorities, provided that the old configuration did.
-func quorums(old *paxos.Members, change *Change, voters []paxos.Member) (paxos.Members, error) {
+// buildMembers builds a configuration from voters. It uses the quorum sizes in the change, if there
+// are any. Otherwise it uses majorities, provided that the old configuration did.
+func buildMembers(
+	old *paxos.Members, change *Change, voters []paxos.Member,
+) (paxos.Members, error) {
 	if change.Prepare != 0 || change.Accept != 0 {
 		return paxos.NewMembers(change.Prepare, change.Accept, voters...)
 	}
@@ -131,9 +133,9 @@ func quorums(old *paxos.Members, change *Change, voters []paxos.Member) (paxos.M
 	return paxos.Majority(voters...)
 }
 
-// unreachable returns a reason to wait if too few voters of the new configuration are reachable to
-// form its quorums, which would stall the cluster at once. Otherwise it returns "".
-func (c *Cluster) unreachable(m *paxos.Members, change *Change) string {
+// unreachableReason returns a reason to wait if too few voters of the new configuration are
+// reachable to form its quorums, which would stall the cluster at once. Otherwise it returns "".
+func (c *Cluster) unreachableReason(m *paxos.Members, change *Change) string {
 	here := 0
 	for v := m.Voters().Next(0); v != paxos.NoNode; v = m.Voters().Next(v + 1) {
 		_, heard := c.Replica.Heard(v)

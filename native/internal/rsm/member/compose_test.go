@@ -40,8 +40,8 @@ func threeVoters(t *testing.T) (*Cluster, *replica) {
 	require.NoError(t, err)
 	c := &Cluster{Replica: r, Peers: NewPeers(), Election: 1000, Window: 64}
 	for id := paxos.NodeID(2); id <= 4; id++ {
-		c.Peers.Met(id, paxos.DiskID{byte(id)}, now)
-		c.Peers.Heard(id, 1000, now)
+		c.Peers.OnHello(id, paxos.DiskID{byte(id)}, now)
+		c.Peers.OnHeartbeat(id, 1000, now)
 		c.Connected = c.Connected.With(id)
 	}
 	return c, r
@@ -78,8 +78,8 @@ func TestReplacingAWipedDiskRevokesTheOldDisksVote(t *testing.T) {
 	replace := Change{Op: Replace, Node: 3}
 	_, _, err := c.Compose(now, &replace)
 	require.ErrorContains(t, err, "node 3 has no new disk")
-	c.Peers.Met(3, paxos.DiskID{33}, now)
-	c.Peers.Heard(3, 1000, now)
+	c.Peers.OnHello(3, paxos.DiskID{33}, now)
+	c.Peers.OnHeartbeat(3, 1000, now)
 	_, _, err = c.Compose(now, &Change{Op: Add, Node: 3})
 	require.ErrorContains(t, err, "node 3 is a voter with a different disk")
 	m, waits, err := c.Compose(now, &replace)

@@ -11,9 +11,9 @@ type Peer struct {
 	HeardAt paxos.Time   // when it last sent such a report
 	// RoundTrip is the round-trip time of the last ping, or 0 before the first.
 	RoundTrip paxos.Time
-	// Announced is the last disk that caused a warning because it is not the disk that votes for
+	// WarnedDisk is the last disk that caused a warning because it is not the disk that votes for
 	// this node. It keeps the warning from being repeated.
-	Announced paxos.DiskID
+	WarnedDisk paxos.DiskID
 }
 
 // Peers holds this node's information about all other nodes. It is not safe for concurrent use.
@@ -36,18 +36,18 @@ func NewPeers() *Peers {
 	return p
 }
 
-// Met records a handshake. If the node has a different disk than before, the information about the
-// old disk is discarded.
-func (p *Peers) Met(id paxos.NodeID, disk paxos.DiskID, now paxos.Time) {
+// OnHello records a handshake. If the node has a different disk than before, the information about
+// the old disk is discarded.
+func (p *Peers) OnHello(id paxos.NodeID, disk paxos.DiskID, now paxos.Time) {
 	peer := &p.Nodes[id]
 	if peer.Disk != disk {
-		*peer = Peer{Disk: disk, Announced: peer.Announced}
+		*peer = Peer{Disk: disk, WarnedDisk: peer.WarnedDisk}
 	}
 	peer.SeenAt = now
 }
 
-// Heard records a peer's heartbeat, which reports that all slots up to prefix are chosen.
-func (p *Peers) Heard(id paxos.NodeID, prefix paxos.Slot, now paxos.Time) {
+// OnHeartbeat records a peer's heartbeat, which reports that all slots up to prefix are chosen.
+func (p *Peers) OnHeartbeat(id paxos.NodeID, prefix paxos.Slot, now paxos.Time) {
 	peer := &p.Nodes[id]
 	peer.Prefix, peer.HeardAt = max(peer.Prefix, prefix), now
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// removed is the value of the kind field that identifies a Removal. Removals are stored in the same
-// JSON list as announced membership changes (plans).
-const removed PlanKind = "removed"
+// removalKind is the value of the kind field that identifies a Removal. Removals are stored in the
+// same JSON list as announced membership changes (plans).
+const removalKind PlanKind = "removed"
 
 // maxRemovals is how many removals the replicated state holds. Beyond that, the oldest are dropped.
 const maxRemovals = 32
@@ -27,7 +27,7 @@ type Removal struct {
 
 // NewRemoval returns the removal of a disk.
 func NewRemoval(id paxos.NodeID, disk paxos.DiskID, address string) Removal {
-	return Removal{id, removed, hex.EncodeToString(disk[:]), address}
+	return Removal{id, removalKind, hex.EncodeToString(disk[:]), address}
 }
 
 // Is reports whether r is the removal of this disk.
@@ -49,6 +49,6 @@ func ParseRemovals(memo string) (all []Removal) {
 		return nil
 	}
 	return slices.DeleteFunc(all, func(r Removal) bool {
-		return r.Kind != removed || r.Node == 0 || r.Node >= paxos.MaxNodes
+		return r.Kind != removalKind || r.Node == 0 || r.Node >= paxos.MaxNodes
 	})
 }

@@ -46,29 +46,29 @@ type nodeAddresses struct {
 	// its address in this node's configuration when the file was written
 	Configured string `json:"configured,omitempty"`
 	// the last record known to be durable in its log
-	Log *keptLogEnd `json:"log,omitempty"`
+	Log *savedLogEnd `json:"log,omitempty"`
 }
 
-// keptLogEnd is the JSON form of a logEnd.
-type keptLogEnd struct {
+// savedLogEnd is the JSON form of a logEnd.
+type savedLogEnd struct {
 	Disk   string `json:"disk"` // in hex
 	Writer uint64 `json:"writer"`
 	Record uint64 `json:"record"`
 	Sum    uint32 `json:"sum"` // checksum of the other fields
 }
 
-func keepLogEnd(end *logEnd) *keptLogEnd {
-	k := &keptLogEnd{Disk: hex.EncodeToString(end.disk[:]), Writer: end.writer, Record: end.record}
-	k.Sum = storage.SumOf(k)
+func newSavedLogEnd(end *logEnd) *savedLogEnd {
+	k := &savedLogEnd{Disk: hex.EncodeToString(end.disk[:]), Writer: end.writer, Record: end.record}
+	k.Sum = storage.Checksum(k)
 	return k
 }
 
 // parse converts k to a logEnd. It returns the zero value if k is damaged.
-func (k keptLogEnd) parse() (end logEnd) {
+func (k savedLogEnd) parse() (end logEnd) {
 	sum := k.Sum
 	k.Sum = 0
 	disk, err := hex.DecodeString(k.Disk)
-	if err != nil || len(disk) != len(end.disk) || sum != storage.SumOf(k) {
+	if err != nil || len(disk) != len(end.disk) || sum != storage.Checksum(k) {
 		return logEnd{}
 	}
 	return logEnd{paxos.DiskID(disk), k.Writer, k.Record}
@@ -101,8 +101,8 @@ func CheckAddresses(b []byte) error {
 	return err
 }
 
-// write returns the encoded content of the file.
-func (a *addresses) write() []byte {
+// encode returns the encoded content of the file.
+func (a *addresses) encode() []byte {
 	b, err := json.MarshalIndent(a, "", "  ")
 	if err != nil {
 		panic(err) // numbers and strings can always be encoded
@@ -116,14 +116,14 @@ func AddressesOf(peers map[paxos.NodeID]string) []byte {
 	for _, id := range slices.Sorted(maps.Keys(peers)) {
 		a.Nodes = append(a.Nodes, nodeAddresses{Node: id, Peer: peers[id]})
 	}
-	return a.write()
+	return a.encode()
 }
 
-// KeptPeers returns the peer addresses saved in a data directory, for use in a Config that has no
+// SavedPeers returns the peer addresses saved in a data directory, for use in a Config that has no
 // other Peers. It also reports whether the node was still trying to join those peers. It returns no
 // addresses if the directory is new, damaged or from an older version. Opening the node logs a
 // warning if the file is damaged.
-func KeptPeers(dir string) (peers map[paxos.NodeID]string, join bool) {
+func SavedPeers(dir string) (peers map[paxos.NodeID]string, join bool) {
 	b, err := os.ReadFile(filepath.Join(dir, AddressesFile))
 	if err != nil {
 		return nil, false
@@ -182,9 +182,9 @@ type AddressBook struct {
 	peers   *Peers
 	roster  *Roster
 
-	members []Member               // the members that were saved last
-	ends    [paxos.MaxNodes]logEnd // each peer's last durable record, as saved in the file
-	endsAt  paxos.Time             // when ends is refreshed next
+	members   []Member               // the members that were saved last
+	logEnds   [paxos.MaxNodes]logEnd // each peer's last durable record, as saved in the file
+	logEndsAt paxos.Time             // when ends is refreshed next
 }
 
 // NewAddressBook returns the address book of a data directory.
@@ -211,7 +211,7 @@ func (k *AddressBook) Load() {
 			"the configured peers", "file", filepath.Join(k.cfg.Dir, AddressesFile), "err", err)
 		return
 	}
-	k.files.Found(AddressesFile, b)
+	k.files.SetInitial(AddressesFile, b)
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
 		if n.Node == k.cfg.Node {
@@ -220,13 +220,13 @@ func (k *AddressBook) Load() {
 		k.peers.NoteAbout(n.Node, n.HTTP, n.Clients)
 		k.peers.names[n.Node] = n.Name
 		if n.Log != nil {
-			k.roster.recallEnd(n.Node, n.Log.parse())
+			k.roster.restoreLogEnd(n.Node, n.Log.parse())
 		}
-		k.recallAddress(n)
+		k.restoreAddress(n)
 	}
 }
 
-func (k *AddressBook) recallAddress(n *nodeAddresses) {
+func (k *AddressBook) restoreAddress(n *nodeAddresses) {
 	p := &k.peers.known.Nodes[n.Node]
 	switch configured := k.cfg.Peers[n.Node]; {
 	case n.Peer == "":
@@ -244,21 +244,21 @@ func (k *AddressBook) recallAddress(n *nodeAddresses) {
 	}
 }
 
-// KeepLast saves the latest addresses, and the last durable log record of each peer. It is called
+// SaveFinal saves the latest addresses, and the last durable log record of each peer. It is called
 // when the node stops.
-func (k *AddressBook) KeepLast() {
+func (k *AddressBook) SaveFinal() {
 	if len(k.members) > 0 {
-		k.endsAt = 0
-		k.Keep(k.members)
+		k.logEndsAt = 0
+		k.Save(k.members)
 	}
 }
 
-// Keep saves the addresses of the voters and of this node. Removed members drop out of the file.
-func (k *AddressBook) Keep(members []Member) {
+// Save saves the addresses of the voters and of this node. Removed members drop out of the file.
+func (k *AddressBook) Save(members []Member) {
 	k.members = members
 	founded := k.replica.IsOpen()
-	if now := k.turn.Now; now >= k.endsAt {
-		k.ends, k.endsAt = k.roster.logEnds(), now+logEndsPeriod
+	if now := k.turn.Now; now >= k.logEndsAt {
+		k.logEnds, k.logEndsAt = k.roster.logEnds(), now+logEndsPeriod
 	}
 	a := addresses{Version: addressesVersion, Join: !founded && k.cfg.Join}
 	for i := range members {
@@ -271,10 +271,10 @@ func (k *AddressBook) Keep(members []Member) {
 		if Dialable(m.PeerAddress) {
 			n.Peer, n.Configured = m.PeerAddress, k.cfg.Peers[m.Node]
 		}
-		if end := &k.ends[m.Node]; end.record != 0 {
-			n.Log = keepLogEnd(end)
+		if end := &k.logEnds[m.Node]; end.record != 0 {
+			n.Log = newSavedLogEnd(end)
 		}
 		a.Nodes = append(a.Nodes, n)
 	}
-	k.files.Keep(AddressesFile, a.write())
+	k.files.Set(AddressesFile, a.encode())
 }

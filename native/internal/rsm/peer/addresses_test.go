@@ -10,14 +10,14 @@ import (
 )
 
 // keptAddresses is a file of addresses that includes the end of node 2's log.
-func keptAddresses() []byte {
+func savedAddresses() []byte {
 	a := addresses{Version: addressesVersion, Nodes: []nodeAddresses{{Node: 2, Peer: "a.example:1",
-		Log: keepLogEnd(&logEnd{paxos.DiskID{1, 2}, 71, 140})}}}
-	return a.write()
+		Log: newSavedLogEnd(&logEnd{paxos.DiskID{1, 2}, 71, 140})}}}
+	return a.encode()
 }
 
 func TestDamagedLogEndRecordNeverRejectsAHealthyDisk(t *testing.T) {
-	file := keptAddresses()
+	file := savedAddresses()
 	for i := bytes.Index(file, []byte(`"log"`)); i < len(file); i++ {
 		if file[i] < '0' || file[i] > '9' {
 			continue
@@ -31,15 +31,15 @@ func TestDamagedLogEndRecordNeverRejectsAHealthyDisk(t *testing.T) {
 }
 
 func FuzzAddressesThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
-	f.Add(keptAddresses())
+	f.Add(savedAddresses())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		a, err := parseAddresses(b)
 		if err != nil {
 			return
 		}
-		again, err := parseAddresses(a.write())
+		again, err := parseAddresses(a.encode())
 		require.NoError(t, err)
-		require.Equal(t, a.write(), again.write())
+		require.Equal(t, a.encode(), again.encode())
 		for i := range a.Nodes {
 			if kept := a.Nodes[i].Log; kept != nil {
 				kept.parse()

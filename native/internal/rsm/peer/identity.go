@@ -27,7 +27,7 @@ func peerURL(c *base.Config, address string) string {
 type knownAddresses struct {
 	planned []string // announced by an operator through the log
 	last    string   // announced by the node itself, perhaps before this node restarted
-	vouched string   // reported by another node
+	relayed string   // reported by another node
 }
 
 // NotePlans records the addresses that an operator has announced for new or moving members.
@@ -48,19 +48,20 @@ func (r *Roster) noteAddresses(known *member.Peers) {
 	}
 }
 
-// NoteVouched records the addresses that a peer has reported for other nodes.
-func (r *Roster) NoteVouched(list []byte) {
+// NoteRelayed records the addresses that a peer has reported for other nodes.
+func (r *Roster) NoteRelayed(list []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, address := range frame.EachAddress(list) {
 		if id < paxos.MaxNodes && address != "" {
-			r.addresses[id].vouched = address
+			r.addresses[id].relayed = address
 		}
 	}
 }
 
-// identify returns an error if a peer's certificate does not prove the node number that it claims.
-func identify(c *base.Config, h *wire.Hello, known *knownAddresses) error {
+// verifyIdentity returns an error if a peer's certificate does not prove the node number that it
+// claims.
+func verifyIdentity(c *base.Config, h *wire.Hello, known *knownAddresses) error {
 	switch {
 	case c.PeerTLS == nil, h.Certificate == nil && c.PlainPeers:
 		return nil
@@ -69,7 +70,7 @@ func identify(c *base.Config, h *wire.Hello, known *knownAddresses) error {
 	}
 	var hosts []string
 	for _, address := range append([]string{c.Peers[paxos.NodeID(h.Node)], known.last,
-		known.vouched}, known.planned...) {
+		known.relayed}, known.planned...) {
 		if host, _, _ := net.SplitHostPort(address); host != "" && !slices.Contains(hosts, host) {
 			hosts = append(hosts, host)
 		}

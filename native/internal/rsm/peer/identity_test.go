@@ -37,7 +37,8 @@ func TestPeerIdentityMustMatchItsCertificate(t *testing.T) {
 			c.PeerTLS = &tls.Config{}
 		}
 		// The address that a node claims in its handshake is not used to check its certificate.
-		err := identify(&c, &wire.Hello{Node: s.node, Address: "node3:2380", Certificate: s.cert},
+		err := verifyIdentity(&c,
+			&wire.Hello{Node: s.node, Address: "node3:2380", Certificate: s.cert},
 			new(knownAddresses))
 		if s.refused == "" {
 			require.NoError(t, err, s)

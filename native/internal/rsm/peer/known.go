@@ -24,7 +24,7 @@ func (p *Peers) Info(id paxos.NodeID) member.Peer { return p.known.Nodes[id] }
 
 // NoteHeartbeat records a peer's report that all slots up to prefix are chosen.
 func (p *Peers) NoteHeartbeat(from paxos.NodeID, prefix paxos.Slot) {
-	p.known.Heard(from, prefix, p.turn.Now)
+	p.known.OnHeartbeat(from, prefix, p.turn.Now)
 }
 
 // LongestPrefix returns the longest chosen prefix that any peer has reported.

@@ -18,7 +18,7 @@ type FeatureLevel struct {
 	replica *recording.Replica
 	peers   *Peers
 	roster  *Roster
-	used    uint16 // the level that the log has reached
+	current uint16 // the level that the log has reached
 }
 
 // NewFeatureLevel returns a FeatureLevel that starts at level 0.
@@ -29,24 +29,24 @@ func NewFeatureLevel(c base.Context, p *Peers, r *Roster) *FeatureLevel {
 // Follow records the state machine's feature level, and from then on refuses nodes that do not
 // support it. It is called whenever the level may have risen.
 func (f *FeatureLevel) Follow(level uint16, where string) {
-	if level > f.used {
-		f.used = level
-		f.roster.raise(level)
+	if level > f.current {
+		f.current = level
+		f.roster.raiseLevel(level)
 		notice.Log(f.cfg.Logger, "the cluster uses a feature level that older versions do not "+
 			"support; they can no longer take part", slog.Int("level", int(level)),
 			slog.String("says", where))
 		if f.peers.network != nil {
-			f.peers.ShakeHands() // an older node may already be connected
+			f.peers.Reconnect() // an older node may already be connected
 		}
 	}
 }
 
-// Obstacle returns the reason why the cluster cannot use a feature level yet, or nil if it can.
+// CheckUsable returns the reason why the cluster cannot use a feature level yet, or nil if it can.
 // Every voter and every connected learner must have announced support for the level in its
 // handshake. A recently connected node with an older version also blocks the level, because it may
 // come back.
-func (f *FeatureLevel) Obstacle(level uint16) error {
-	if level <= f.used { // the level has been raised in the meantime
+func (f *FeatureLevel) CheckUsable(level uint16) error {
+	if level <= f.current { // the level has been raised in the meantime
 		return nil
 	}
 	r, now := f.replica, f.turn.Now
@@ -65,7 +65,8 @@ func (f *FeatureLevel) Obstacle(level uint16) error {
 			return fmt.Errorf("%w: node %d runs an older version", base.ErrOlderNode, id)
 		case p.Up:
 			missing = missing.Without(id)
-		case seen != 0 && now-seen < paxos.Time(strangerPatience) && f.roster.Knew(id) < level:
+		case seen != 0 && now-seen < paxos.Time(nonMemberTimeout) &&
+			f.roster.SupportedLevel(id) < level:
 			missing = missing.With(id)
 		}
 	}
@@ -78,16 +79,17 @@ func (f *FeatureLevel) Obstacle(level uint16) error {
 	return nil
 }
 
-// raise sets the feature level that a node must support to be admitted.
-func (r *Roster) raise(level uint16) {
+// raiseLevel sets the feature level that a node must support to be admitted.
+func (r *Roster) raiseLevel(level uint16) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.level = level
 }
 
-// Knew returns the feature level in a node's last handshake, or 0 if it has never connected.
-func (r *Roster) Knew(id paxos.NodeID) uint16 {
+// SupportedLevel returns the feature level in a node's last handshake, or 0 if it has never
+// connected.
+func (r *Roster) SupportedLevel(id paxos.NodeID) uint16 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.met[id].Level
+	return r.peerHellos[id].Level
 }

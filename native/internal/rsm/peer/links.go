@@ -34,7 +34,7 @@ func (p *Peers) MeasureLinks() {
 		if w := p.witness; w.link != nil && int(w.node) == i {
 			b = w.link.Backlog()
 		}
-		now := linkLoad{rate: digits(uint64(b.PerSecond)),
+		now := linkLoad{rate: roundRate(uint64(b.PerSecond)),
 			queued: b.Bytes / queuedStep * queuedStep}
 		known := &p.links[i]
 		known.forwarded = 0 // the measured backlog includes the forwarded bytes
@@ -45,40 +45,40 @@ func (p *Peers) MeasureLinks() {
 	}
 }
 
-// digits rounds n down to three significant bits. An unrounded rate would change constantly, and
+// roundRate rounds n down to three significant bits. An unrounded rate would change constantly, and
 // every change is an input that the replica has to process and record.
-func digits(n uint64) uint64 {
+func roundRate(n uint64) uint64 {
 	if drop := bits.Len64(n) - 3; drop > 0 {
 		return n >> drop << drop
 	}
 	return n
 }
 
-// takes returns how long the link needs to send the given number of bytes.
-func (l *linkLoad) takes(bytes int) time.Duration {
+// sendTime returns how long the link needs to send the given number of bytes.
+func (l *linkLoad) sendTime(bytes int) time.Duration {
 	if l.rate == 0 {
 		return 0
 	}
 	return time.Duration(float64(bytes) / float64(l.rate) * float64(time.Second))
 }
 
-// Crowded reports whether the data queued for a node would take more than half an election timeout
-// to send. The caller then holds back further commands, so that it can still send them to another
-// node if the leader changes.
-func (p *Peers) Crowded(to paxos.NodeID) bool {
+// Congested reports whether the data queued for a node would take more than half an election
+// timeout to send. The caller then holds back further commands, so that it can still send them to
+// another node if the leader changes.
+func (p *Peers) Congested(to paxos.NodeID) bool {
 	l := &p.links[to]
-	return l.takes(l.queued+l.forwarded) > p.cfg.Election/2
+	return l.sendTime(l.queued+l.forwarded) > p.cfg.Election/2
 }
 
 // NoteForwarded records that a command frame of the given size was sent to a leader.
 func (p *Peers) NoteForwarded(to paxos.NodeID, bytes int) { p.links[to].forwarded += bytes }
 
-// Patience returns how long to wait for a node's reply before resending a request of the given
+// ResendTimeout returns how long to wait for a node's reply before resending a request of the given
 // size. It grows with the size, because most requests are not actually lost, and needless
 // retransmissions must not occupy the link for long.
-func (p *Peers) Patience(with paxos.NodeID, bytes int) paxos.Time {
+func (p *Peers) ResendTimeout(with paxos.NodeID, bytes int) paxos.Time {
 	l := &p.links[with]
 	// The node may itself have to ask others before it can reply, which takes a second round trip.
 	return 2*p.known.Nodes[with].RoundTrip +
-		paxos.Time(base.ResendAfter+2*l.takes(l.queued)+16*l.takes(bytes))
+		paxos.Time(base.ResendAfter+2*l.sendTime(l.queued)+16*l.sendTime(bytes))
 }

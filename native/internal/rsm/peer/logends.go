@@ -20,9 +20,9 @@ type logEnd struct {
 	record uint64 // 0: nothing is known
 }
 
-// endOf returns the logEnd for a peer whose log is durable up to record. It returns the zero value
-// if the handshake does not show which process wrote the record.
-func endOf(h *wire.Hello, record uint64) (end logEnd) {
+// logEndOf returns the logEnd for a peer whose log is durable up to record. It returns the zero
+// value if the handshake does not show which process wrote the record.
+func logEndOf(h *wire.Hello, record uint64) (end logEnd) {
 	for _, w := range h.Writers {
 		if w.Incarnation != 0 && w.After < record {
 			end = logEnd{paxos.DiskID(h.Disk), w.Incarnation, record}
@@ -52,11 +52,11 @@ func (r *Roster) Admit(h wire.Hello) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	id := paxos.NodeID(h.Node)
-	if r.ends[id].isIn(&h) {
-		r.lost = r.lost.Without(id)
+	if r.peerLogEnds[id].isIn(&h) {
+		r.lostRecords = r.lostRecords.Without(id)
 		return nil
 	}
-	r.lost = r.lost.With(id)
+	r.lostRecords = r.lostRecords.With(id)
 	// Only the first 123 bytes of this text reach the peer.
 	return fmt.Errorf("node %d has lost log records (old copy or bad disk): empty its data "+
 		"directory, then run `synod member replace %d`", h.Node, h.Node)
@@ -67,14 +67,14 @@ func (r *Roster) LacksMajority() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	voters := r.members.Voters()
-	return voters&r.lost != 0 && 2*(voters&^r.lost).Len() <= voters.Len()
+	return voters&r.lostRecords != 0 && 2*(voters&^r.lostRecords).Len() <= voters.Len()
 }
 
-// Meet saves the handshake of a peer that was allowed to connect.
-func (r *Roster) Meet(h *wire.Hello) {
+// OnHello saves the handshake of a peer that was allowed to connect.
+func (r *Roster) OnHello(h *wire.Hello) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.met[h.Node] = *h
+	r.peerHellos[h.Node] = *h
 }
 
 // NoteRecord records the last durable record that a peer has reported. It ignores disks that do not
@@ -82,12 +82,12 @@ func (r *Roster) Meet(h *wire.Hello) {
 func (r *Roster) NoteRecord(from paxos.NodeID, process, record uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	h := &r.met[from]
+	h := &r.peerHellos[from]
 	if h.Incarnation != process || r.members.Disk(from) != paxos.DiskID(h.Disk) {
 		return
 	}
-	if end := endOf(h, record); end.record != 0 {
-		r.ends[from] = end
+	if end := logEndOf(h, record); end.record != 0 {
+		r.peerLogEnds[from] = end
 	}
 }
 
@@ -98,12 +98,12 @@ func (r *Roster) LastRecord(id paxos.NodeID) uint64 { return r.logEnds()[id].rec
 func (r *Roster) logEnds() [paxos.MaxNodes]logEnd {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.ends
+	return r.peerLogEnds
 }
 
-// recallEnd restores the end of a peer's log that was saved before this node restarted.
-func (r *Roster) recallEnd(id paxos.NodeID, end logEnd) {
+// restoreLogEnd restores the end of a peer's log that was saved before this node restarted.
+func (r *Roster) restoreLogEnd(id paxos.NodeID, end logEnd) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.ends[id] = end
+	r.peerLogEnds[id] = end
 }

@@ -35,26 +35,26 @@ type Member struct {
 	Priority int
 }
 
-// about holds the HTTP address and client URLs that a member has announced.
-type about struct {
+// endpoints holds the HTTP address and client URLs that a member has announced.
+type endpoints struct {
 	address string
 	clients []string
 }
 
-func (a *about) texts() []string { return append([]string{a.address}, a.clients...) }
+func (a *endpoints) texts() []string { return append([]string{a.address}, a.clients...) }
 
-func (a *about) empty() bool { return a.address == "" && len(a.clients) == 0 }
+func (a *endpoints) empty() bool { return a.address == "" && len(a.clients) == 0 }
 
 // NoteAbout records the HTTP address and client URLs that a member has announced.
 func (p *Peers) NoteAbout(from paxos.NodeID, address string, clients []string) {
-	p.abouts[from] = about{address, clients}
+	p.endpoints[from] = endpoints{address, clients}
 }
 
 // NoteAboutAbsent records the addresses that a peer has relayed for a voter that is down. It never
 // overwrites known addresses, so the voter's own announcement takes precedence.
 func (p *Peers) NoteAboutAbsent(f *frame.Frame) {
-	if a := &p.abouts[f.Absent]; a.empty() {
-		*a = about{f.HTTPAddress, f.ClientURLs}
+	if a := &p.endpoints[f.Absent]; a.empty() {
+		*a = endpoints{f.HTTPAddress, f.ClientURLs}
 	}
 }
 
@@ -99,7 +99,7 @@ func (p *Peers) DiskOf(id paxos.NodeID) paxos.DiskID {
 }
 
 func (p *Peers) member(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStatus) Member {
-	a := &p.abouts[id]
+	a := &p.endpoints[id]
 	m := Member{Node: id, Name: p.names[id], Disk: disk.ID(p.DiskOf(id)),
 		PeerAddress: p.cfg.Peers[id],
 		HTTPAddress: a.address, ClientURLs: a.clients, Up: id == p.cfg.Node}
@@ -129,7 +129,7 @@ func (p *Peers) member(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStat
 // Announce sends all peers the name and client addresses of this node, and of the voters that are
 // down.
 func (p *Peers) Announce(all []wire.PeerStatus, members []Member) {
-	own := &p.abouts[p.cfg.Node]
+	own := &p.endpoints[p.cfg.Node]
 	p.sendAll(all, wire.Urgent, frame.AppendAbout(p.buf[:0], p.tag, own.texts()))
 	current := slices.DeleteFunc(slices.Clone(all), func(s wire.PeerStatus) bool {
 		return !p.current.Has(paxos.NodeID(s.Node))
@@ -139,7 +139,7 @@ func (p *Peers) Announce(all []wire.PeerStatus, members []Member) {
 		if m.Node == p.cfg.Node || m.Life != 0 && !m.Up && m.Name != "" {
 			p.sendAll(current, wire.Urgent, frame.AppendName(p.buf[:0], p.tag, m.Node, m.Name))
 		}
-		if a := &p.abouts[m.Node]; m.Life != 0 && !m.Up && !a.empty() {
+		if a := &p.endpoints[m.Node]; m.Life != 0 && !m.Up && !a.empty() {
 			f := frame.AppendAboutAbsent(p.buf[:0], p.tag, m.Node, a.texts())
 			p.sendAll(all, wire.Bulk, f)
 		}

@@ -13,9 +13,9 @@ const (
 	// nearRoundTrip is the round-trip time below which a follower gains too little from shared
 	// votes to justify their cost.
 	nearRoundTrip = 5 * time.Millisecond
-	// pairMemory is how long a request or a fast ping counts. It spans several pings, so that one
+	// pairWindow is how long a request or a fast ping counts. It spans several pings, so that one
 	// slow ping on a busy network changes nothing.
-	pairMemory = 3 * paxos.Time(wire.DefaultPingEvery)
+	pairWindow = 3 * paxos.Time(wire.DefaultPingEvery)
 )
 
 // Pairs decides when this node uses the rules by which a follower answers in one round trip. The
@@ -44,13 +44,13 @@ func NewPairs(c base.Context, p *Peers, repairing func() bool) *Pairs {
 func (k *Pairs) Allows(n paxos.NodeID) bool { return k.peers.latest.Has(n) && !k.repairing() }
 
 // NoteRequest records that node n has sent a command or a read for its clients.
-func (k *Pairs) NoteRequest(n paxos.NodeID) { k.servingUntil[n] = k.turn.Now + pairMemory }
+func (k *Pairs) NoteRequest(n paxos.NodeID) { k.servingUntil[n] = k.turn.Now + pairWindow }
 
 // NotePings records which peers are near. A peer that has answered no ping yet counts as distant.
 func (k *Pairs) NotePings(all []wire.PeerStatus) {
 	for i := range all {
 		if s := &all[i]; s.RTT > 0 && s.RTT < nearRoundTrip {
-			k.nearUntil[s.Node] = k.turn.Now + pairMemory
+			k.nearUntil[s.Node] = k.turn.Now + pairWindow
 		}
 	}
 }

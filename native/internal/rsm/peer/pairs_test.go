@@ -27,7 +27,7 @@ func TestVotesAreSharedOnlyWithDistantFollowersThatHaveClients(t *testing.T) {
 	require.Zero(t, k.partners())
 
 	repairing = false
-	k.turn.Now += pairMemory
+	k.turn.Now += pairWindow
 	k.NoteRequest(near)
 	require.EqualValues(t, 1<<near, k.partners(), "one has lost its clients, and one has moved")
 }

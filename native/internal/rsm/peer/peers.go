@@ -15,9 +15,9 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// strangerPatience is how long this node keeps dialing an unreachable node that is neither a voter
+// nonMemberTimeout is how long this node keeps dialing an unreachable node that is neither a voter
 // nor a configured peer.
-const strangerPatience = time.Minute
+const nonMemberTimeout = time.Minute
 
 // Peers sends frames to the other nodes and holds the event loop's information about them.
 type Peers struct {
@@ -40,16 +40,16 @@ type Peers struct {
 	removed         bool
 	processes       [paxos.MaxNodes]uint64
 
-	dialed  paxos.NodeSet // the nodes whose addresses are known
-	abouts  [paxos.MaxNodes]about
-	names   [paxos.MaxNodes]string
-	links   links
-	witness *witness
+	dialed    paxos.NodeSet // the nodes whose addresses are known
+	endpoints [paxos.MaxNodes]endpoints
+	names     [paxos.MaxNodes]string
+	links     links
+	witness   *witness
 
-	queued     paxos.NodeSet // the nodes with frames to send at the next Flush
-	later      paxos.NodeSet // the nodes with frames that are delayed for batching
-	laterBytes [paxos.MaxNodes]int
-	flushAt    paxos.Time // when the delayed frames must be sent
+	queued       paxos.NodeSet // the nodes with frames to send at the next Flush
+	delayed      paxos.NodeSet // the nodes with frames that are delayed for batching
+	delayedBytes [paxos.MaxNodes]int
+	flushAt      paxos.Time // when the delayed frames must be sent
 
 	refresh    base.Job // closes all connections, so that they are dialed again
 	refreshDue bool
@@ -63,12 +63,12 @@ func NewPeers(c base.Context, disk paxos.DiskID) *Peers {
 	for id := range cfg.Peers {
 		p.dialed = p.dialed.With(id)
 	}
-	p.abouts[cfg.Node] = about{cfg.HTTPAddress, cfg.ClientURLs}
+	p.endpoints[cfg.Node] = endpoints{cfg.HTTPAddress, cfg.ClientURLs}
 	p.names[cfg.Node] = cfg.Name
 	p.refresh = base.Job{Kind: base.ExternalJob, Work: func() { p.network.Refresh() },
 		Done: func() error {
 			if p.refreshDue {
-				p.ShakeHands()
+				p.Reconnect()
 			}
 			return nil
 		}}
@@ -92,8 +92,8 @@ func (p *Peers) Connect() {
 	}
 }
 
-// ShakeHands makes all connections repeat their handshakes, and does not wait for them.
-func (p *Peers) ShakeHands() {
+// Reconnect makes all connections repeat their handshakes, and does not wait for them.
+func (p *Peers) Reconnect() {
 	if p.refreshDue = p.refresh.Running(); !p.refreshDue {
 		p.turn.Start(&p.refresh)
 	}
@@ -119,17 +119,17 @@ func (p *Peers) Send(to paxos.NodeID, lane wire.Lane, f []byte) {
 	}
 }
 
-// SendWithNext is like Send, but may delay the frame for up to thriftTime so that it is sent
+// SendWithNext is like Send, but may delay the frame for up to coalesceDelay so that it is sent
 // together with the next frame to that node.
 func (p *Peers) SendWithNext(to paxos.NodeID, f []byte) {
-	p.laterBytes[to] += len(f)
-	if p.laterBytes[to] > thriftBytes || p.links[to].queued > 0 {
+	p.delayedBytes[to] += len(f)
+	if p.delayedBytes[to] > coalesceBytes || p.links[to].queued > 0 {
 		p.Send(to, wire.Bulk, f)
 		return
 	}
 	p.buf = f[:0]
-	p.queue(to, f, &p.later)
-	p.flushAt = min(p.flushAt, p.turn.Now+thriftTime)
+	p.queue(to, f, &p.delayed)
+	p.flushAt = min(p.flushAt, p.turn.Now+coalesceDelay)
 }
 
 func (p *Peers) queue(to paxos.NodeID, f []byte, waiting *paxos.NodeSet) {
@@ -144,13 +144,13 @@ func (p *Peers) queue(to paxos.NodeID, f []byte, waiting *paxos.NodeSet) {
 // frames go to the same node.
 func (p *Peers) Flush(now paxos.Time) {
 	if now >= p.flushAt {
-		p.queued |= p.later
+		p.queued |= p.delayed
 	}
 	for id := p.queued.Next(0); id != paxos.NoNode; id = p.queued.Next(id + 1) {
 		p.network.Flush(uint8(id))
-		p.laterBytes[id] = 0
+		p.delayedBytes[id] = 0
 	}
-	if p.queued, p.later = 0, p.later&^p.queued; p.later == 0 {
+	if p.queued, p.delayed = 0, p.delayed&^p.queued; p.delayed == 0 {
 		p.flushAt = paxos.Never
 	}
 }
@@ -176,7 +176,7 @@ func (p *Peers) Connected() (up paxos.NodeSet) {
 func (p *Peers) NoteHello(h *wire.Hello) {
 	p.processes[h.Node] = h.Incarnation
 	id := paxos.NodeID(h.Node)
-	p.known.Met(id, paxos.DiskID(h.Disk), p.turn.Now)
+	p.known.OnHello(id, paxos.DiskID(h.Disk), p.turn.Now)
 	if p.current = p.current.Without(id); h.Messages >= 1 {
 		p.current = p.current.With(id)
 	}
@@ -211,13 +211,13 @@ func (p *Peers) WarnOfDisk(id paxos.NodeID) {
 	peer, era := &p.known.Nodes[id], p.replica.Era()
 	named := era.Members.Disk(id)
 	if named == (paxos.DiskID{}) || peer.Disk == (paxos.DiskID{}) || named == peer.Disk ||
-		peer.Announced == peer.Disk {
+		peer.WarnedDisk == peer.Disk {
 		return
 	}
-	peer.Announced = peer.Disk
+	peer.WarnedDisk = peer.Disk
 	p.cfg.Logger.Warn("a voter connected with a wiped or replaced disk; it is a learner and "+
 		"cannot vote until you run `synod member replace`",
-		"peer", id, "disk", brief(peer.Disk), "votes", brief(named))
+		"peer", id, "disk", shortID(peer.Disk), "votes", shortID(named))
 }
 
 // Update records which nodes are connected, and sends every peer the addresses of the others. It
@@ -242,7 +242,7 @@ func (p *Peers) Update(all []wire.PeerStatus) {
 		case voters.Has(id):
 			// A node that joins while this voter is down needs the voter's address too.
 			f = frame.AppendAddress(f, id, cmp.Or(peer.Address, p.cfg.Peers[id]))
-		case !configured && now-peer.SeenAt > paxos.Time(strangerPatience):
+		case !configured && now-peer.SeenAt > paxos.Time(nonMemberTimeout):
 			p.network.Disconnect(uint8(id))
 			p.dialed = p.dialed.Without(id)
 		}

@@ -30,8 +30,8 @@ func noPeers() *Peers {
 }
 
 func TestOnlyABusyLeaderDelaysNonUrgentMessages(t *testing.T) {
-	var k Thrift
-	now := thriftTime
+	var k Coalescer
+	now := coalesceDelay
 	delays := func(kind paxos.Kind, to paxos.NodeID) bool {
 		return k.Delays(now, &paxos.Message{Kind: kind, To: to})
 	}
@@ -44,7 +44,7 @@ func TestOnlyABusyLeaderDelaysNonUrgentMessages(t *testing.T) {
 	require.True(t, delays(paxos.Accept, 3) && delays(paxos.Read, 3) && delays(paxos.Chosen, 2))
 	k.NoteAnswer(3, true)
 	require.False(t, delays(paxos.Accept, 3), "the other one fell silent")
-	k.serving = k.serving.With(2)
+	k.withClients = k.withClients.With(2)
 	require.False(t, delays(paxos.Chosen, 2))
 }
 
@@ -55,9 +55,9 @@ func TestRecordIsReportedLostOnlyWhenCertain(t *testing.T) {
 		return h
 	}
 	now := hello(wire.Writer{Incarnation: 5, After: 10}, wire.Writer{Incarnation: 6, After: 20})
-	require.Zero(t, endOf(now, 10), "it was written by a process that nobody knows")
-	require.Equal(t, logEnd{paxos.DiskID{1}, 5, 20}, endOf(now, 20))
-	end := endOf(now, 25)
+	require.Zero(t, logEndOf(now, 10), "it was written by a process that nobody knows")
+	require.Equal(t, logEnd{paxos.DiskID{1}, 5, 20}, logEndOf(now, 20))
+	end := logEndOf(now, 25)
 	require.Equal(t, logEnd{paxos.DiskID{1}, 6, 25}, end)
 	other := hello(wire.Writer{Incarnation: 6, After: 20}, wire.Writer{Incarnation: 7, After: 24})
 	other.Disk = [16]byte{2}

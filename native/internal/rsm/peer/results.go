@@ -20,7 +20,7 @@ const (
 
 // Results finds the slot in which two machines first returned different results. Each node sends
 // its peers a digest of every result. The node that executed a slot first therefore has both
-// digests, and tells the other one if they differ. Results only reports; see Copies for the
+// digests, and tells the other one if they differ. Results only reports; see HashChecker for the
 // comparison that takes a node out of service.
 //
 // The digests travel in frames of kind Note, which package rsm of release 0.3 ignores. A note holds
@@ -32,21 +32,21 @@ type Results struct {
 
 	digests     []uint32   // a ring buffer; nil until a result has a digest
 	first, next paxos.Slot // the range of slots in digests
-	toldAt      paxos.Slot // the value of next at the last call of Tell
+	sentUpTo    paxos.Slot // the value of next at the last call of Send
 	peers       [paxos.MaxNodes]comparison
 }
 
 type comparison struct {
-	process     uint64
-	unsent      paxos.Slot
-	found, told paxos.Slot // the first difference that this node and the peer have seen, or 0
+	process           uint64
+	unsent            paxos.Slot
+	ownDiff, peerDiff paxos.Slot // the first difference that this node and the peer have seen, or 0
 }
 
 func (c *comparison) slot() paxos.Slot {
-	if c.found == 0 || c.told != 0 && c.told < c.found {
-		return c.told
+	if c.ownDiff == 0 || c.peerDiff != 0 && c.peerDiff < c.ownDiff {
+		return c.peerDiff
 	}
-	return c.found
+	return c.ownDiff
 }
 
 // NewResults returns the Results of a node.
@@ -71,29 +71,29 @@ func (k *Results) Executed(slot paxos.Slot, digest uint32) {
 	}
 }
 
-// Meet notes the process that a peer runs. A new process may have computed new results.
-func (k *Results) Meet(id paxos.NodeID, process uint64) {
+// OnHello notes the process that a peer runs. A new process may have computed new results.
+func (k *Results) OnHello(id paxos.NodeID, process uint64) {
 	if k.peers[id].process != process {
 		k.peers[id] = comparison{process: process}
 	}
 }
 
-// Due reports whether a full note is waiting, so that Tell should be called ahead of its period.
-func (k *Results) Due() bool { return k.next >= k.toldAt+resultsPerNote }
+// Due reports whether a full note is waiting, so that Send should be called ahead of its period.
+func (k *Results) Due() bool { return k.next >= k.sentUpTo+resultsPerNote }
 
-// Tell sends the given peers the digests that they have not been sent yet.
-func (k *Results) Tell(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)) {
-	k.toldAt = k.next
+// Send sends the given peers the digests that they have not been sent yet.
+func (k *Results) Send(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)) {
+	k.sentUpTo = k.next
 	le := binary.LittleEndian
 	for id := up.Next(0); id != paxos.NoNode && k.digests != nil; id = up.Next(id + 1) {
 		c := &k.peers[id]
 		lo := min(max(c.unsent, k.first), k.next)
 		c.unsent = min(k.next, lo+2*resultsPerNote) // a peer that was away catches up gradually
-		if lo == c.unsent && c.found == 0 {
+		if lo == c.unsent && c.ownDiff == 0 {
 			continue
 		}
 		note := append(make([]byte, 0, resultsHead+4*(c.unsent-lo)), resultsFormat)
-		note = le.AppendUint64(le.AppendUint64(note, uint64(c.found)), uint64(lo))
+		note = le.AppendUint64(le.AppendUint64(note, uint64(c.ownDiff)), uint64(lo))
 		for s := lo; s < c.unsent; s++ {
 			note = le.AppendUint32(note, k.digests[s%resultSlots])
 		}
@@ -108,12 +108,12 @@ func (k *Results) OnNote(from paxos.NodeID, note []byte) {
 	}
 	le, c := binary.LittleEndian, &k.peers[from]
 	known := c.slot()
-	c.told = paxos.Slot(le.Uint64(note[1:]))
+	c.peerDiff = paxos.Slot(le.Uint64(note[1:]))
 	s := paxos.Slot(le.Uint64(note[9:]))
-	for b := note[resultsHead:]; len(b) >= 4 && s < k.next && c.found == 0; b, s = b[4:], s+1 {
+	for b := note[resultsHead:]; len(b) >= 4 && s < k.next && c.ownDiff == 0; b, s = b[4:], s+1 {
 		own, other := k.digests[s%resultSlots], le.Uint32(b)
 		if s >= k.first && own != other && own != 0 && other != 0 {
-			c.found = s
+			c.ownDiff = s
 		}
 	}
 	if c.slot() != known && c.slot() != 0 {

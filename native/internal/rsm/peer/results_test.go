@@ -13,8 +13,8 @@ func newTestResults(node paxos.NodeID) *Results {
 	return NewResults(node, slog.New(slog.DiscardHandler))
 }
 
-func tell(from, to *Results) {
-	from.Tell(paxos.NodeSet(0).With(to.node), func(_ paxos.NodeID, note []byte) {
+func sendDigests(from, to *Results) {
+	from.Send(paxos.NodeSet(0).With(to.node), func(_ paxos.NodeID, note []byte) {
 		to.OnNote(from.node, note)
 	})
 }
@@ -33,13 +33,13 @@ func TestBothNodesLearnTheFirstSlotWithDifferentResults(t *testing.T) {
 			b.Executed(s, uint32(s))
 		}
 		if a.Due() {
-			tell(a, b)
-			tell(b, a)
+			sendDigests(a, b)
+			sendDigests(b, a)
 		}
 	}
 	require.EqualValues(t, wrongFrom, a.peers[2].slot())
 	require.Equal(t, a.Troubles(), b.Troubles())
-	a.Meet(2, 99)
+	a.OnHello(2, 99)
 	require.Empty(t, a.Troubles())
 }
 
@@ -50,6 +50,6 @@ func FuzzResultsFindOnlySlotsThatWereExecuted(f *testing.F) {
 		k.OnNote(2, note)
 		k.Executed(5, 1)
 		k.OnNote(2, note)
-		require.Contains(t, []paxos.Slot{0, 5}, k.peers[2].found)
+		require.Contains(t, []paxos.Slot{0, 5}, k.peers[2].ownDiff)
 	})
 }

@@ -16,24 +16,24 @@ import (
 // Roster decides which nodes may connect. The event loop updates it, and connections consult it
 // during their handshakes. It is safe for concurrent use.
 type Roster struct {
-	cfg       *base.Config
-	genesis   atomic.Pointer[paxos.Genesis] // the initial configuration, once it is durable
-	mu        sync.Mutex
-	hello     wire.Hello
-	expect    map[paxos.NodeID]string // the nodes to admit before bootstrap
-	founded   bool                    // the cluster has been bootstrapped
-	members   paxos.Members           // the newest configuration, after bootstrap
-	level     uint16                  // feature level that the cluster uses
-	addresses [paxos.MaxNodes]knownAddresses
-	met       [paxos.MaxNodes]wire.Hello
-	ends      [paxos.MaxNodes]logEnd // the last record that each voter has reported as durable
-	lost      paxos.NodeSet          // nodes last refused because of lost records
+	cfg          *base.Config
+	genesis      atomic.Pointer[paxos.Genesis] // the initial configuration, once it is durable
+	mu           sync.Mutex
+	hello        wire.Hello
+	initialNodes map[paxos.NodeID]string // the nodes to admit before bootstrap
+	bootstrapped bool                    // the cluster has been bootstrapped
+	members      paxos.Members           // the newest configuration, after bootstrap
+	level        uint16                  // feature level that the cluster uses
+	addresses    [paxos.MaxNodes]knownAddresses
+	peerHellos   [paxos.MaxNodes]wire.Hello
+	peerLogEnds  [paxos.MaxNodes]logEnd // the last record that each voter has reported as durable
+	lostRecords  paxos.NodeSet          // nodes last refused because of lost records
 }
 
 // NewRoster returns the roster for a process. The incarnation is a random number that identifies
 // the process.
 func NewRoster(c *base.Config, disk disk.ID, incarnation uint64) *Roster {
-	return &Roster{cfg: c, expect: c.Peers, hello: wire.Hello{
+	return &Roster{cfg: c, initialNodes: c.Peers, hello: wire.Hello{
 		Cluster: c.Cluster, Node: uint8(c.Node), Disk: disk, Address: c.Peers[c.Node],
 		Alpha: uint32(c.Limits.Window), Limits: c.Digest(), Incarnation: incarnation,
 		Level: c.Codec.Format().Level, Messages: frame.Revision,
@@ -60,11 +60,11 @@ func (r *Roster) SetWriters(writers [wire.MaxWriters]wire.Writer) {
 // yet.
 func (r *Roster) Genesis() *paxos.Genesis { return r.genesis.Load() }
 
-// Judge returns an error if a peer must not connect. It admits any disk of the cluster, because a
-// disk that no configuration lists is only a learner, and its votes never count. It refuses a disk
-// that claims another disk's incarnation number. Before bootstrap, it admits only initial members
-// and nodes that already belong to a cluster.
-func (r *Roster) Judge(h wire.Hello) error {
+// CheckPeer returns an error if a peer must not connect. It admits any disk of the cluster, because
+// a disk that no configuration lists is only a learner, and its votes never count. It refuses a
+// disk that claims another disk's incarnation number. Before bootstrap, it admits only initial
+// members and nodes that already belong to a cluster.
+func (r *Roster) CheckPeer(h wire.Hello) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	id := paxos.NodeID(h.Node)
@@ -78,23 +78,24 @@ func (r *Roster) Judge(h wire.Hello) error {
 		return fmt.Errorf("node %d runs a version that is too old: it supports feature level %d, "+
 			"but the cluster uses level %d", h.Node, h.Level, r.level)
 	}
-	if err := identify(r.cfg, &h, &r.addresses[id]); err != nil {
+	if err := verifyIdentity(r.cfg, &h, &r.addresses[id]); err != nil {
 		return fmt.Errorf("node %d: %w", h.Node, err)
 	}
 	if r.members.Witnesses().Has(id) {
 		return fmt.Errorf("node %d is a witness: remove the witness, or use another number", id)
 	}
-	_, expected := r.expect[id]
-	if !r.founded && !expected && h.ClusterID == [32]byte{} {
+	_, expected := r.initialNodes[id]
+	if !r.bootstrapped && !expected && h.ClusterID == [32]byte{} {
 		return fmt.Errorf("node %d is not in the peer list of node %d, and the cluster is not "+
 			"bootstrapped yet", h.Node, r.hello.Node)
 	}
 	// Two disks with the same incarnation number would act as one voter, and each could break
 	// promises that only the other remembers (B-11).
 	m := r.members.Member(id)
-	if r.founded && h.Life != 0 && m.Life == paxos.Life(h.Life) && m.Disk != paxos.DiskID(h.Disk) {
+	if r.bootstrapped && h.Life != 0 && m.Life == paxos.Life(h.Life) &&
+		m.Disk != paxos.DiskID(h.Disk) {
 		return fmt.Errorf("disk %s of node %d claims incarnation %d, which belongs to disk %s",
-			brief(h.Disk), h.Node, h.Life, brief(m.Disk))
+			shortID(h.Disk), h.Node, h.Life, shortID(m.Disk))
 	}
 	return nil
 }
@@ -105,7 +106,7 @@ func (r *Roster) Prefers(h wire.Hello) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return h.Disk != [16]byte{} && r.members.Disk(paxos.NodeID(h.Node)) == paxos.DiskID(h.Disk) &&
-		r.ends[h.Node].isIn(&h)
+		r.peerLogEnds[h.Node].isIn(&h)
 }
 
 // setGenesis records the cluster's initial configuration, which must be durable. It adds the
@@ -123,7 +124,7 @@ func (r *Roster) setGenesis(g *paxos.Genesis, life paxos.Life) {
 func (r *Roster) Configure(m paxos.Members) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.founded, r.members = true, m
+	r.bootstrapped, r.members = true, m
 }
 
-func brief(id [16]byte) string { return hex.EncodeToString(id[:4]) }
+func shortID(id [16]byte) string { return hex.EncodeToString(id[:4]) }

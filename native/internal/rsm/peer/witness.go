@@ -19,13 +19,13 @@ import (
 // witness is this node's connection to the cluster's witness, a voter that has no state machine.
 // The replica decides when to use the witness.
 type witness struct {
-	node    paxos.NodeID // 0: there is none
-	url     string
-	link    base.WitnessLink
-	stop    func()
-	disk    paxos.DiskID // the connected disk; zero if there is none
-	trouble string
-	transit transit
+	node     paxos.NodeID // 0: there is none
+	url      string
+	link     base.WitnessLink
+	stop     func()
+	disk     paxos.DiskID // the connected disk; zero if there is none
+	trouble  string
+	inFlight inFlight
 
 	// The connection's goroutine and the event loop both use these fields.
 	voter     atomic.Pointer[paxos.Member] // the witness's entry in the configuration
@@ -113,7 +113,7 @@ func (p *Peers) UpdateWitness(memo string, g *paxos.Genesis, receive Receiver) {
 	}
 	disk, err := w.link.Status()
 	if w.disk = disk; w.disk.IsWitness() {
-		p.known.Met(id, disk, p.turn.Now)
+		p.known.OnHello(id, disk, p.turn.Now)
 	}
 	was := w.trouble
 	if w.trouble = p.witnessTrouble(w, err); w.trouble != "" && was == "" {
@@ -192,7 +192,7 @@ func (p *Peers) SendWitness(m *paxos.Message) {
 		// next message carries the same information.
 		return
 	}
-	if p.witness.transit.repeats(p.turn.Now, &p.links[m.To], m) {
+	if p.witness.inFlight.isDuplicate(p.turn.Now, &p.links[m.To], m) {
 		return
 	}
 	p.buf = paxos.AppendMessage(p.buf[:0], m)

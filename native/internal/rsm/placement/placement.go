@@ -38,7 +38,7 @@ type View struct {
 	Candidates paxos.NodeSet
 	Prefixes   [paxos.MaxNodes]paxos.Slot
 	Reaches    paxos.NodeSet // the voters to which this node has a good link
-	Lacking    paxos.NodeSet // the peers that lack disk space
+	LowDisk    paxos.NodeSet // the peers that lack disk space
 
 	Healthy    bool // nothing speaks against this node as the leader
 	LacksSpace bool // this node is low on disk space, and the others can do without it
@@ -74,22 +74,22 @@ type peer struct {
 	process    uint64
 	applied    paxos.Slot
 
-	behind chase // its state machine follows this node's log
-	ahead  chase // this node's state machine follows its state machine
+	peerLag lagTimer // its state machine follows this node's log
+	ownLag  lagTimer // this node's state machine follows its state machine
 
-	unreadyAt paxos.Time // when it was last unable to take over from this node
-	terms     int        // how often it has got the leadership since it last kept it for long
+	unreadyAt  paxos.Time // when it was last unable to take over from this node
+	shortTerms int        // how often it has got the leadership since it last kept it for long
 }
 
-// A chase measures in time how far one growing slot number trails another.
-type chase struct {
+// A lagTimer measures in time how far one growing slot number trails another.
+type lagTimer struct {
 	target paxos.Slot
 	since  paxos.Time // when the front was at target, which the back has not reached since
 }
 
-func (c *chase) note(now paxos.Time, back, front paxos.Slot) {
+func (c *lagTimer) update(now paxos.Time, back, front paxos.Slot) {
 	if back >= c.target {
-		*c = chase{front, now}
+		*c = lagTimer{front, now}
 	}
 }
 
@@ -103,7 +103,7 @@ func New(node paxos.NodeID, priority uint8, election time.Duration) *Policy {
 // OnHello notes a peer's handshake. The reports of an earlier process no longer count.
 func (p *Policy) OnHello(now paxos.Time, from paxos.NodeID, process uint64) {
 	if n := &p.peers[from]; n.process != process {
-		*n = peer{process: process, unreadyAt: now, terms: n.terms}
+		*n = peer{process: process, unreadyAt: now, shortTerms: n.shortTerms}
 	}
 }
 
@@ -158,21 +158,21 @@ func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
 	var why Reason
 	switch {
 	case v.LacksSpace:
-		among, why = v.Candidates&^v.Lacking, BadDisk
+		among, why = v.Candidates&^v.LowDisk, BadDisk
 	case v.DiskFails:
 		among, why = v.Candidates, BadDisk
 	case v.Stuck:
 		// A slow command delays every machine alike. Handing over helps only if another machine has
 		// been ahead for some time.
 		among, why = filter(v.Candidates, func(id paxos.NodeID) bool {
-			return p.willing(v, id) && v.Now-p.peers[id].ahead.since >= 2*base.StatusPeriod
+			return p.willing(v, id) && v.Now-p.peers[id].ownLag.since >= 2*base.StatusPeriod
 		}), StuckMachine
 	case !p.pinned && !v.Changing:
 		among, why = filter(v.Candidates, func(id paxos.NodeID) bool {
 			return p.Priority(id) > p.priority && p.stable(v, id)
 		}), Outranked
 	}
-	next := p.best(v, among)
+	next := p.bestCandidate(v, among)
 	if next != paxos.NoNode {
 		p.noteLeader(v.Now, next) // the attempt counts even if the node fails to take over
 		p.peers[next].unreadyAt = v.Now
@@ -181,7 +181,7 @@ func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
 }
 
 // Successor returns the best node to lead after this one has stopped, or paxos.NoNode.
-func (p *Policy) Successor(v *View) paxos.NodeID { return p.best(v, v.Candidates) }
+func (p *Policy) Successor(v *View) paxos.NodeID { return p.bestCandidate(v, v.Candidates) }
 
 func (p *Policy) observe(v *View) {
 	if v.Leader != paxos.NoNode {
@@ -190,8 +190,8 @@ func (p *Policy) observe(v *View) {
 	}
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		n := &p.peers[id]
-		n.behind.note(v.Now, n.applied, v.Chosen)
-		n.ahead.note(v.Now, v.Applied, n.applied)
+		n.peerLag.update(v.Now, n.applied, v.Chosen)
+		n.ownLag.update(v.Now, v.Applied, n.applied)
 		if v.Leader != p.node || !p.ready(v, id) {
 			n.unreadyAt = v.Now
 		}
@@ -208,23 +208,23 @@ func (p *Policy) noteLeader(now paxos.Time, id paxos.NodeID) {
 		if p.leader == p.node {
 			p.appointedUntil = 0
 		}
-		p.leader, p.ledSince, n.terms = id, now, min(n.terms+1, maxDoublings)
+		p.leader, p.ledSince, n.shortTerms = id, now, min(n.shortTerms+1, maxDoublings)
 	case now-p.ledSince >= p.probation<<maxDoublings:
-		n.terms = 0
+		n.shortTerms = 0
 	}
 }
 
 // willing reports whether a peer has said nothing against becoming the leader.
 func (p *Policy) willing(v *View, id paxos.NodeID) bool {
 	n := &p.peers[id]
-	return !v.Lacking.Has(id) && (n.reportedAt == 0 || n.fitness.Willing)
+	return !v.LowDisk.Has(id) && (n.reportedAt == 0 || n.fitness.Willing)
 }
 
 // ready reports whether a peer is healthy, keeps up, and is connected as well as this node is.
 func (p *Policy) ready(v *View, id paxos.NodeID) bool {
 	n := &p.peers[id]
 	if !(v.Candidates & v.Reaches).Has(id) || !p.willing(v, id) || v.Now-n.reportedAt > p.delay ||
-		v.Now-n.behind.since > p.delay {
+		v.Now-n.peerLag.since > p.delay {
 		return false
 	}
 	// A link may work in only one direction, so consult both of its ends.
@@ -238,11 +238,11 @@ func (p *Policy) ready(v *View, id paxos.NodeID) bool {
 // leader doubles the probation, so a node that keeps failing soon stops getting the leadership.
 func (p *Policy) stable(v *View, id paxos.NodeID) bool {
 	n := &p.peers[id]
-	return v.Now-n.unreadyAt >= p.probation<<n.terms
+	return v.Now-n.unreadyAt >= p.probation<<n.shortTerms
 }
 
-// best returns the node with the highest rank and, among equals, with the longest log.
-func (p *Policy) best(v *View, among paxos.NodeSet) paxos.NodeID {
+// bestCandidate returns the node with the highest rank and, among equals, with the longest log.
+func (p *Policy) bestCandidate(v *View, among paxos.NodeSet) paxos.NodeID {
 	best := among.Next(0)
 	for id := best; id != paxos.NoNode; id = among.Next(id + 1) {
 		if cmp.Or(cmp.Compare(p.rank(v, id), p.rank(v, best)),
@@ -258,7 +258,7 @@ func (p *Policy) rank(v *View, id paxos.NodeID) int {
 	switch {
 	case !p.willing(v, id):
 		return -1
-	case p.ready(v, id) && (p.peers[id].terms <= 1 || p.stable(v, id)):
+	case p.ready(v, id) && (p.peers[id].shortTerms <= 1 || p.stable(v, id)):
 		return int(p.Priority(id))
 	}
 	return 0

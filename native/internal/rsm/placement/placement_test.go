@@ -68,7 +68,7 @@ func TestLeaderHandsOverOnlyToASuitableNode(t *testing.T) {
 		"learner":             {none, func(c *cluster) { c.view.Candidates = two }},
 		"unhealthy":           {none, func(c *cluster) { c.reports[3].Willing = false }},
 		"silent":              {none, func(c *cluster) { c.reports[3] = nil }},
-		"full":                {none, func(c *cluster) { c.view.Lacking = three }},
+		"full":                {none, func(c *cluster) { c.view.LowDisk = three }},
 		"behind":              {none, func(c *cluster) { c.stuck = three }},
 		"slow link":           {none, func(c *cluster) { c.view.Reaches = two }},
 		"hears too few":       {none, func(c *cluster) { c.reports[3].Reaches &^= two }},
@@ -80,7 +80,7 @@ func TestLeaderHandsOverOnlyToASuitableNode(t *testing.T) {
 		"stuck, older peers": {2, func(c *cluster) {
 			c.Policy, c.view.Stuck, c.reports = New(1, 0, time.Second), true, nil
 		}},
-		"two lack space": {2, func(c *cluster) { c.view.LacksSpace, c.view.Lacking = true, three }},
+		"two lack space": {2, func(c *cluster) { c.view.LacksSpace, c.view.LowDisk = true, three }},
 		"appointed, bad disk": {3, func(c *cluster) {
 			c.Appoint(c.view.Now, 1)
 			c.view.DiskFails = true

@@ -11,7 +11,7 @@ type Codec struct{}
 
 var (
 	format = base.Format{Magic: "synodsm1",
-		Digest: fmt.Sprintf("rsm{Sessions:%d Window:%d}", maxSessions, window)}
+		Digest: fmt.Sprintf("rsm{Sessions:%d Window:%d}", maxSessions, sessionWindow)}
 	noop = Codec{}.LevelCommand(0)
 )
 

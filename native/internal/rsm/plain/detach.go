@@ -18,24 +18,24 @@ func Detach(slot paxos.Slot, r io.Reader) (last paxos.Slot, initial io.Reader, e
 	if s.checkpoint {
 		return 0, nil, errors.New("it is a checkpoint without the machine's data")
 	}
-	return max(slot, s.at.slot), io.MultiReader(bytes.NewReader(s.initialHead()), r), nil
+	return max(slot, s.pos.slot), io.MultiReader(bytes.NewReader(s.initialHead()), r), nil
 }
 
 // Detached is like Detach for the current state, which must not change until it has been written.
 func (m *Machine) Detached() (last paxos.Slot, initial io.WriterTo) {
-	return max(m.slot, m.state.at.slot), detached{m}
+	return max(m.slot, m.state.pos.slot), detachedView{m}
 }
 
 // initialHead keeps only the version. The sessions and the plans for members name processes and
 // disks of the old group.
 func (s *state) initialHead() []byte { return (&state{level: s.version()}).appendTo(nil) }
 
-// detached takes its view only when it is written, so that no view is left unreleased.
-type detached struct{ m *Machine }
+// detachedView takes its view only when it is written, so that no view is left unreleased.
+type detachedView struct{ m *Machine }
 
-func (d detached) WriteTo(w io.Writer) (int64, error) {
+func (d detachedView) WriteTo(w io.Writer) (int64, error) {
 	if err := d.m.Commit(); err != nil {
 		return 0, err
 	}
-	return frozen{d.m.state.initialHead(), d.m.user.Snapshot(), func(int64) {}}.WriteTo(w)
+	return frozenView{d.m.state.initialHead(), d.m.user.Snapshot(), func(int64) {}}.WriteTo(w)
 }

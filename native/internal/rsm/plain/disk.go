@@ -9,8 +9,8 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// onDisk has the methods that rsm.DiskMachine adds to a machine.
-type onDisk interface {
+// diskMachine has the methods that rsm.DiskMachine adds to a machine.
+type diskMachine interface {
 	Commit(bookmark []byte) error
 	Sync() (bookmark []byte, err error)
 }
@@ -46,21 +46,21 @@ func decodePosition(b []byte) position {
 // group, so a peer's bookmark in a half-restored snapshot is never taken for this node's.
 type bookmark struct {
 	owner paxos.DiskID
-	at    position
+	pos   position
 }
 
 const (
 	bookmarkFormat = 1
 	bookmarkBytes  = 1 + 16 + positionBytes + 4
-	// restoring is the slot in the bookmark of a machine whose data is being replaced.
-	restoring = paxos.Forever
+	// restoringSlot is the slot in the bookmark of a machine whose data is being replaced.
+	restoringSlot = paxos.Forever
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func (k bookmark) encode() []byte {
 	b := append(make([]byte, 0, bookmarkBytes), bookmarkFormat)
-	b = k.at.appendTo(append(b, k.owner[:]...))
+	b = k.pos.appendTo(append(b, k.owner[:]...))
 	return le.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
@@ -77,7 +77,7 @@ func parseBookmark(b []byte) (k bookmark, valid bool) {
 func (m *Machine) OnDisk() bool { return m.disk != nil }
 
 // Attach implements base.DiskMachine.
-func (m *Machine) Attach(owner paxos.DiskID) (h base.Holding, err error) {
+func (m *Machine) Attach(owner paxos.DiskID) (h base.DiskContents, err error) {
 	b, err := m.disk.Sync()
 	if err != nil {
 		return h, fmt.Errorf("rsm: reading the machine's bookmark: %w", err)
@@ -91,12 +91,12 @@ func (m *Machine) Attach(owner paxos.DiskID) (h base.Holding, err error) {
 	case k.owner != owner:
 		h.Unusable = errors.New("the machine's data belongs to another data directory: that of " +
 			"another group or node, or one that has been emptied")
-	case k.at.slot == restoring:
+	case k.pos.slot == restoringSlot:
 		h.Restoring = true
-	case k.at.version > m.supported:
-		return h, m.TooOld(k.at.version, m.supported, "the machine's data")
+	case k.pos.version > m.supported:
+		return h, m.TooOld(k.pos.version, m.supported, "the machine's data")
 	default:
-		m.state.at, m.stored, h.Slot = k.at, k.encode(), k.at.slot
+		m.state.pos, m.stored, h.Slot = k.pos, k.encode(), k.pos.slot
 	}
 	m.announceVersion()
 	return h, nil
@@ -107,28 +107,28 @@ func (m *Machine) noteApplied(size int) {
 	b := &m.batch
 	b.commands, b.bytes = b.commands+1, b.bytes+size
 	if b.commands >= maxBatchCommands || b.bytes >= maxBatchBytes {
-		m.store(m.state.at)
+		m.commitBookmark(m.state.pos)
 	}
 }
 
 // Commit implements base.DiskMachine.
 func (m *Machine) Commit() error {
 	if m.batch.commands > 0 {
-		m.store(m.state.at)
+		m.commitBookmark(m.state.pos)
 	}
 	return m.failure
 }
 
-// store ends the batch with a bookmark for the given position. Like sync, it leaves its error in
-// m.failure.
-func (m *Machine) store(at position) {
+// commitBookmark ends the batch with a bookmark for the given position. Like sync, it leaves its
+// error in m.failure.
+func (m *Machine) commitBookmark(at position) {
 	if m.failure != nil {
 		return
 	}
 	m.batch, m.stored = batch{}, bookmark{m.owner, at}.encode()
 	if err := m.disk.Commit(m.stored); err != nil {
 		m.failure = fmt.Errorf("rsm: the machine could not commit the commands up to slot %d: %w",
-			m.state.at.slot, err)
+			m.state.pos.slot, err)
 	}
 }
 
@@ -139,17 +139,17 @@ func (m *Machine) sync() {
 		return
 	}
 	if b, err := m.disk.Sync(); err != nil {
-		m.failure = fmt.Errorf("rsm: the machine could not sync slot %d: %w", m.state.at.slot, err)
+		m.failure = fmt.Errorf("rsm: the machine could not sync slot %d: %w", m.state.pos.slot, err)
 	} else if string(b) != string(m.stored) {
 		m.failure = errors.New("rsm: the machine's Sync did not return the bookmark of its last " +
 			"Commit")
 	}
 }
 
-// storeDurably commits a bookmark and waits for the disk, if the machine has one.
-func (m *Machine) storeDurably(at position) error {
+// commitDurably commits a bookmark and waits for the disk, if the machine has one.
+func (m *Machine) commitDurably(at position) error {
 	if m.disk != nil {
-		m.store(at)
+		m.commitBookmark(at)
 		m.sync()
 	}
 	return m.failure
@@ -163,7 +163,7 @@ func (m *Machine) ExpectVotesAfter(chosen paxos.Slot) { m.chosen = chosen }
 // checkHistory fails the machine if its data ends in the given slot, but came from other commands
 // than those that the hash covers.
 func (m *Machine) checkHistory(slot paxos.Slot, hash uint64) {
-	if at := m.state.at; m.disk != nil && m.failure == nil && slot == at.slot && hash != at.hash {
+	if at := m.state.pos; m.disk != nil && m.failure == nil && slot == at.slot && hash != at.hash {
 		if m.superseded = slot > m.chosen; m.superseded {
 			return
 		}

@@ -76,11 +76,11 @@ type Machine struct {
 	state state
 	slot  paxos.Slot // the last slot that state covers
 
-	versioned versioned // nil if the user's machine has no versions
-	supported uint16
-	inEffect  atomic.Int32 // state.level, for other goroutines
+	versioned     versionedMachine // nil if the user's machine has no versions
+	supported     uint16
+	activeVersion atomic.Int32 // state.level, for other goroutines
 
-	disk    onDisk // nil if the user's machine is in memory
+	disk    diskMachine // nil if the user's machine is in memory
 	owner   paxos.DiskID
 	stored  []byte // the machine's bookmark; nil if it has no usable one
 	batch   batch
@@ -93,7 +93,7 @@ type Machine struct {
 	// the next snapshot. The state is assumed to grow by at most the size of the commands that are
 	// applied to it.
 	commandBytes int64
-	measured     atomic.Pointer[measured]
+	lastSize     atomic.Pointer[sizeSample]
 }
 
 // state is the replicated state that this package keeps in addition to the user's machine.
@@ -103,21 +103,21 @@ type state struct {
 	memo     string
 	sessions sessions
 
-	at         position // of the user's data; zero in a snapshot of format 1
+	pos        position // of the user's data; zero in a snapshot of format 1
 	checkpoint bool     // this is the head of a snapshot without the user's data
 }
 
-// measured holds the size of a snapshot, and the value of Machine.commandBytes when it was taken.
-type measured struct{ size, commandBytes int64 }
+// sizeSample holds the size of a snapshot, and the value of Machine.commandBytes when it was taken.
+type sizeSample struct{ size, commandBytes int64 }
 
 // New wraps a user's state machine, which must be in its initial state unless it is on disk. With
 // a nil machine, the result replays only this package's state, at any version, and cannot be
 // frozen.
 func New(user UserMachine) *Machine {
 	m := &Machine{user: user, chosen: paxos.Forever}
-	m.measured.Store(new(measured))
-	m.disk, _ = user.(onDisk)
-	if m.versioned, _ = user.(versioned); m.versioned != nil {
+	m.lastSize.Store(new(sizeSample))
+	m.disk, _ = user.(diskMachine)
+	if m.versioned, _ = user.(versionedMachine); m.versioned != nil {
 		m.supported = uint16(m.versioned.Version())
 	} else if user == nil {
 		m.supported = math.MaxUint16
@@ -134,25 +134,25 @@ var errResultLost = fmt.Errorf("%w: this node caught up from a snapshot, which d
 var errForgotten = fmt.Errorf("%w: the cluster no longer remembers whether it was executed",
 	base.ErrUnknownOutcome)
 
-// prime is the multiplier of the FNV hash.
-const prime = 0x100000001b3
+// fnvPrime is the multiplier of the FNV hash.
+const fnvPrime = 0x100000001b3
 
 // Apply implements base.Machine.
 func (m *Machine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Result) {
 	s := &m.state
 	if e.Kind == paxos.Value && !m.superseded {
-		switch s.sessions.use(e.Client, e.Seq) {
-		case forgotten:
+		switch s.sessions.markExecuted(e.Client, e.Seq) {
+		case seqEvicted:
 			r.Forgotten, r.Err = true, errForgotten
-		case repeated:
+		case seqDuplicate:
 			r.Err = errResultLost
-		case fresh:
+		case seqNew:
 			// Nodes compare this hash, and so notice if they have not executed the same commands.
-			s.hash = ((s.hash^e.Client)*prime ^ e.Seq) * prime
+			s.hash = ((s.hash^e.Client)*fnvPrime ^ e.Seq) * fnvPrime
 			if len(e.Data) > 0 && e.Data[0] == userCommand {
 				r = m.applyCommand(slot, e.Data[1:], wanted)
 			} else {
-				r.Response = m.execute(e.Data)
+				r.Response = m.applyInternal(e.Data)
 			}
 		}
 	}
@@ -164,14 +164,14 @@ func (m *Machine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Re
 
 // hash returns the hash that nodes compare. It is unknown while the digest covers later slots.
 func (m *Machine) hash() (hash uint64, unknown bool) {
-	at := &m.state.at
+	at := &m.state.pos
 	return m.state.hash ^ at.digest, at.digest != 0 && at.slot > m.slot
 }
 
 // applyCommand passes a command to the user's machine, unless that already holds its slot.
 func (m *Machine) applyCommand(slot paxos.Slot, command []byte, wanted bool) (r base.Result) {
 	s := &m.state
-	if slot <= s.at.slot || m.failure != nil || m.user == nil {
+	if slot <= s.pos.slot || m.failure != nil || m.user == nil {
 		return base.Result{Err: errResultLost}
 	}
 	response := m.callApply(slot, command)
@@ -179,10 +179,10 @@ func (m *Machine) applyCommand(slot paxos.Slot, command []byte, wanted bool) (r 
 		r.Response = bytes.Clone(response) // the user's machine may reuse its buffer
 	}
 	r.Digest = max(crc32.Checksum(response, castagnoli), 1)
-	s.at = position{slot, s.hash, s.at.digest, s.level}
+	s.pos = position{slot, s.hash, s.pos.digest, s.level}
 	// At version 0, the hash must stay the one that release 0.3 computes.
 	if s.level > 0 {
-		s.at.digest = (s.at.digest ^ uint64(r.Digest)) * prime
+		s.pos.digest = (s.pos.digest ^ uint64(r.Digest)) * fnvPrime
 	}
 	if m.disk != nil {
 		m.noteApplied(len(command))
@@ -214,9 +214,9 @@ func (m *Machine) callApply(slot paxos.Slot, command []byte) []byte {
 	return response
 }
 
-// execute executes one of this package's own entries. An entry that cannot be decoded has no effect
-// on any node.
-func (m *Machine) execute(entry []byte) (response []byte) {
+// applyInternal executes one of this package's own entries. An entry that cannot be decoded has no
+// effect on any node.
+func (m *Machine) applyInternal(entry []byte) (response []byte) {
 	if len(entry) == 0 {
 		return nil
 	}
@@ -236,7 +236,7 @@ func (m *Machine) execute(entry []byte) (response []byte) {
 
 // Summary implements base.Machine.
 func (m *Machine) Summary() base.Summary {
-	s, last := &m.state, m.measured.Load()
+	s, last := &m.state, m.lastSize.Load()
 	out := base.Summary{Level: s.level, Memo: s.memo,
 		SnapshotBytes: last.size + max(m.commandBytes-last.commandBytes, 0)}
 	if m.disk != nil { // only a checkpoint is needed to trim the log
@@ -246,8 +246,8 @@ func (m *Machine) Summary() base.Summary {
 	return out
 }
 
-// Tend implements base.Machine. A user's machine never proposes commands of its own.
-func (m *Machine) Tend(base.View) ([][]byte, paxos.Time) { return nil, paxos.Never }
+// Tick implements base.Machine. A user's machine never proposes commands of its own.
+func (m *Machine) Tick(base.View) ([][]byte, paxos.Time) { return nil, paxos.Never }
 
 // BeginBatch implements base.Machine. The state is never used concurrently, so it needs no lock.
 func (m *Machine) BeginBatch() {}

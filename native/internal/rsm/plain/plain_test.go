@@ -62,20 +62,20 @@ func TestSessionsDetectDuplicatesAndForgetOnlyOldCommands(t *testing.T) {
 		executed, high := map[[2]uint64]bool{}, map[uint64]uint64{}
 		for range 30_000 {
 			client := 1 + r.Uint64N(1+r.Uint64N(clients))
-			reach := []uint64{3, 3, 3, 100, 2 * window}[r.IntN(5)]
+			reach := []uint64{3, 3, 3, 100, 2 * sessionWindow}[r.IntN(5)]
 			seq := high[client] + r.Uint64N(reach)
 			seq -= min(seq, r.Uint64N(reach))
-			switch id := [2]uint64{client, seq}; table.use(client, seq) {
-			case fresh:
+			switch id := [2]uint64{client, seq}; table.markExecuted(client, seq) {
+			case seqNew:
 				require.False(t, executed[id])
 				executed[id], high[client] = true, max(high[client], seq)
-			case repeated:
+			case seqDuplicate:
 				require.True(t, executed[id])
-			case forgotten:
-				require.True(t, client <= table.floor || seq+window <= high[client])
+			case seqEvicted:
+				require.True(t, client <= table.maxEvicted || seq+sessionWindow <= high[client])
 			}
 		}
-		require.Equal(t, clients > maxSessions, table.floor > 0)
+		require.Equal(t, clients > maxSessions, table.maxEvicted > 0)
 	}
 }
 
@@ -119,7 +119,7 @@ func FuzzASnapshotIsRefusedOrWrittenBackUnchanged(f *testing.F) {
 	stored, err := os.ReadFile("testdata/snapshot-1")
 	require.NoError(f, err)
 	f.Add(stored)
-	f.Add((&state{checkpoint: true, at: position{1, 2, 3, 4}}).appendTo(nil))
+	f.Add((&state{checkpoint: true, pos: position{1, 2, 3, 4}}).appendTo(nil))
 	f.Add(stored[:headBytes+2])
 	f.Fuzz(func(t *testing.T, snapshot []byte) {
 		r := bytes.NewBuffer(snapshot)

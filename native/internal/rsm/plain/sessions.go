@@ -10,67 +10,69 @@ import (
 const (
 	// maxSessions is how many client ids are remembered. Each process of each node has one.
 	maxSessions = 64
-	// window is how many of a client's most recent sequence numbers are remembered. It exceeds the
-	// number of commands that one node may have in flight.
-	window = 2 * base.PendingCommands
+	// sessionWindow is how many of a client's most recent sequence numbers are remembered. It
+	// exceeds the number of commands that one node may have in flight.
+	sessionWindow = 2 * base.PendingCommands
 )
 
 // sessions remembers which commands were executed, so that none is executed twice (B-31). It keeps
 // no results: only the node that took a command from its client needs the result, and that node
 // executes the first copy itself.
 type sessions struct {
-	list  []*session
-	floor uint64 // the highest client id that was evicted
-	uses  uint64 // counts the commands
+	list       []*session
+	maxEvicted uint64 // the highest client id that was evicted
+	uses       uint64 // counts the commands
 }
 
 type session struct {
 	client   uint64
-	high     uint64 // the highest sequence number that was executed
+	maxSeq   uint64 // the highest sequence number that was executed
 	lastUse  uint64
-	executed [window / 8]byte // bit seq % window is set if command seq was executed
+	executed [sessionWindow / 8]byte // bit seq % window is set if command seq was executed
 }
 
-// A verdict says whether a command may be executed.
-type verdict int
+// A seqStatus says whether a command may be executed.
+type seqStatus int
 
 const (
-	fresh     verdict = iota // it was never executed, and is now marked as executed
-	repeated                 // it was executed before
-	forgotten                // it may have been executed, so it never will be
+	seqNew       seqStatus = iota // it was never executed, and is now marked as executed
+	seqDuplicate                  // it was executed before
+	seqEvicted                    // it may have been executed, so it never will be
 )
 
-// use looks up a command, and marks it as executed.
-func (t *sessions) use(client, seq uint64) verdict {
+// markExecuted looks up a command, and marks it as executed.
+func (t *sessions) markExecuted(client, seq uint64) seqStatus {
 	var s *session
 	if i := slices.IndexFunc(t.list, func(s *session) bool { return s.client == client }); i >= 0 {
 		s = t.list[i]
-	} else if client <= t.floor {
-		return forgotten // it may be a late copy from an evicted client (B-36)
+	} else if client <= t.maxEvicted {
+		return seqEvicted // it may be a late copy from an evicted client (B-36)
 	} else {
 		s = t.add(client)
 	}
-	if s.high >= window && seq <= s.high-window {
-		return forgotten
+	if s.maxSeq >= sessionWindow && seq <= s.maxSeq-sessionWindow {
+		return seqEvicted
 	}
 	t.uses++
 	s.lastUse = t.uses
 	// The bitmap is circular. Clear the bits for the new sequence numbers up to seq, because they
 	// still hold the values of older numbers.
-	for n := range min(seq-min(seq, s.high), window) {
-		at, bit := place(seq - n)
+	for n := range min(seq-min(seq, s.maxSeq), sessionWindow) {
+		at, bit := bitPosition(seq - n)
 		s.executed[at] &^= bit
 	}
-	s.high = max(s.high, seq)
-	at, bit := place(seq)
+	s.maxSeq = max(s.maxSeq, seq)
+	at, bit := bitPosition(seq)
 	if s.executed[at]&bit != 0 {
-		return repeated
+		return seqDuplicate
 	}
 	s.executed[at] |= bit
-	return fresh
+	return seqNew
 }
 
-func place(seq uint64) (at uint64, bit byte) { return seq % window / 8, 1 << (seq % 8) }
+func bitPosition(seq uint64) (at uint64, bit byte) {
+	return seq % sessionWindow / 8, 1 << (seq % 8)
+}
 
 // add adds a session. If the table is full, it evicts the one that was used least recently.
 func (t *sessions) add(client uint64) *session {
@@ -78,7 +80,7 @@ func (t *sessions) add(client uint64) *session {
 		oldest := slices.MinFunc(t.list, func(a, b *session) int {
 			return cmp.Compare(a.lastUse, b.lastUse)
 		})
-		t.floor = max(t.floor, oldest.client)
+		t.maxEvicted = max(t.maxEvicted, oldest.client)
 		t.list = slices.DeleteFunc(t.list, func(s *session) bool { return s == oldest })
 	}
 	// The newest process is the most likely to be busy, so put it first for the linear search.

@@ -15,7 +15,7 @@ const (
 	shortFormat, longFormat = 1, 2 // without and with a position
 
 	headBytes    = 33
-	sessionBytes = 24 + window/8
+	sessionBytes = 24 + sessionWindow/8
 )
 
 // Freeze implements base.Machine. For a machine on disk it returns a checkpoint, after making the
@@ -25,7 +25,7 @@ func (m *Machine) Freeze(slot paxos.Slot) io.WriterTo {
 		return m.Export(slot)
 	}
 	if m.batch.commands > 0 || m.stored == nil {
-		m.store(m.state.at)
+		m.commitBookmark(m.state.pos)
 	}
 	if m.sync(); m.failure != nil {
 		return failedView{m.failure}
@@ -41,11 +41,11 @@ func (m *Machine) Export(slot paxos.Slot) io.WriterTo {
 		return failedView{err}
 	}
 	head, commandBytes := m.state, m.commandBytes
-	if head.at.digest == 0 && head.at.slot <= slot {
-		head.at = position{} // release 0.3 may have to read the snapshot
+	if head.pos.digest == 0 && head.pos.slot <= slot {
+		head.pos = position{} // release 0.3 may have to read the snapshot
 	}
-	return frozen{head.appendTo(nil), m.user.Snapshot(), func(size int64) {
-		m.measured.Store(&measured{size, commandBytes})
+	return frozenView{head.appendTo(nil), m.user.Snapshot(), func(size int64) {
+		m.lastSize.Store(&sizeSample{size, commandBytes})
 	}}
 }
 
@@ -58,7 +58,7 @@ func (m *Machine) Adopt(slot paxos.Slot, image *base.Image) error {
 	if err = errors.Join(m.adopt(slot, r), r.Close()); err != nil {
 		return fmt.Errorf("rsm: restoring the snapshot of slot %d: %w", slot, err)
 	}
-	m.measured.Store(&measured{image.State.(int64), m.commandBytes})
+	m.lastSize.Store(&sizeSample{image.State.(int64), m.commandBytes})
 	return nil
 }
 
@@ -67,13 +67,13 @@ func (m *Machine) adopt(slot paxos.Slot, r io.Reader) error {
 	if err = cmp.Or(err, m.Commit()); err != nil {
 		return err
 	}
-	if !s.checkpoint && s.at == (position{}) {
-		s.at = position{slot: slot, hash: s.hash, version: s.level}
+	if !s.checkpoint && s.pos == (position{}) {
+		s.pos = position{slot: slot, hash: s.hash, version: s.level}
 	}
-	holds := m.disk != nil && m.state.at.slot >= s.at.slot
+	holds := m.disk != nil && m.state.pos.slot >= s.pos.slot
 	if holds {
-		m.checkHistory(s.at.slot, s.at.hash)
-		s.at = m.state.at
+		m.checkHistory(s.pos.slot, s.pos.hash)
+		s.pos = m.state.pos
 	} else if s.checkpoint && m.user != nil {
 		return errors.New("it is a checkpoint of a DiskMachine, and this machine lacks its data")
 	}
@@ -83,7 +83,7 @@ func (m *Machine) adopt(slot paxos.Slot, r io.Reader) error {
 		return m.failure
 	}
 	// The old bookmark must not outlive the data that it describes.
-	if err := m.storeDurably(position{slot: restoring}); err != nil {
+	if err := m.commitDurably(position{slot: restoringSlot}); err != nil {
 		return err
 	}
 	checked := &checkedReader{Reader: r}
@@ -95,7 +95,7 @@ func (m *Machine) adopt(slot paxos.Slot, r io.Reader) error {
 	if m.disk != nil {
 		_, m.failure = m.disk.Sync()
 	}
-	return m.storeDurably(s.at)
+	return m.commitDurably(s.pos)
 }
 
 // checkedReader remembers the first error, so that a part of a snapshot is never taken for the
@@ -116,24 +116,24 @@ func (r *checkedReader) Read(b []byte) (int, error) {
 // appendTo appends the encoded state, which precedes the user's data in a snapshot.
 func (s *state) appendTo(b []byte) []byte {
 	t, format := &s.sessions, byte(shortFormat)
-	if s.checkpoint || s.at != (position{}) {
+	if s.checkpoint || s.pos != (position{}) {
 		format = longFormat
 	}
 	b = le.AppendUint64(le.AppendUint16(append(b, format), s.level), s.hash)
-	b = le.AppendUint64(le.AppendUint64(b, t.floor), t.uses)
+	b = le.AppendUint64(le.AppendUint64(b, t.maxEvicted), t.uses)
 	b = le.AppendUint16(le.AppendUint32(b, uint32(len(s.memo))), uint16(len(t.list)))
 	b = append(b, s.memo...)
 	for _, k := range t.list {
-		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, k.client), k.high), k.lastUse)
+		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, k.client), k.maxSeq), k.lastUse)
 		b = append(b, k.executed[:]...)
 	}
 	switch {
 	case format == shortFormat:
 		return b
 	case s.checkpoint:
-		return s.at.appendTo(append(b, 0))
+		return s.pos.appendTo(append(b, 0))
 	}
-	return s.at.appendTo(append(b, 1))
+	return s.pos.appendTo(append(b, 1))
 }
 
 // readState decodes the output of appendTo. If it fails after reading the feature level, it still
@@ -144,7 +144,7 @@ func readState(r io.Reader) (s state, err error) {
 		return s, err
 	}
 	s.level, s.hash = le.Uint16(b[1:]), le.Uint64(b[3:])
-	s.sessions = sessions{floor: le.Uint64(b[11:]), uses: le.Uint64(b[19:])}
+	s.sessions = sessions{maxEvicted: le.Uint64(b[11:]), uses: le.Uint64(b[19:])}
 	memoBytes, count := le.Uint32(b[27:]), int(le.Uint16(b[31:]))
 	format := b[0]
 	switch {
@@ -161,7 +161,8 @@ func readState(r io.Reader) (s state, err error) {
 	}
 	for s.memo, b = string(b[:memoBytes]), b[memoBytes:]; len(b) > 0; b = b[sessionBytes:] {
 		s.sessions.list = append(s.sessions.list, &session{client: le.Uint64(b),
-			high: le.Uint64(b[8:]), lastUse: le.Uint64(b[16:]), executed: [window / 8]byte(b[24:])})
+			maxSeq: le.Uint64(b[8:]), lastUse: le.Uint64(b[16:]),
+			executed: [sessionWindow / 8]byte(b[24:])})
 	}
 	if format == shortFormat {
 		return s, nil
@@ -170,8 +171,8 @@ func readState(r io.Reader) (s state, err error) {
 	if _, err := io.ReadFull(r, b); err != nil {
 		return s, err
 	}
-	s.checkpoint, s.at = b[0] == 0, decodePosition(b[1:])
-	if b[0] > 1 || !s.checkpoint && s.at.slot == 0 || s.at.slot == restoring {
+	s.checkpoint, s.pos = b[0] == 0, decodePosition(b[1:])
+	if b[0] > 1 || !s.checkpoint && s.pos.slot == 0 || s.pos.slot == restoringSlot {
 		return s, errors.New("the position of its data is not valid")
 	}
 	return s, nil
@@ -186,7 +187,7 @@ func (Codec) Load(r io.Reader) (base.Image, error) {
 	}
 	size, err := io.Copy(io.Discard, r)
 	return base.Image{Level: s.version(), State: size, Checkpoint: s.checkpoint,
-		DataSlot: s.at.slot}, err
+		DataSlot: s.pos.slot}, err
 }
 
 // failedView is the view of a machine that has failed.
@@ -194,15 +195,15 @@ type failedView struct{ err error }
 
 func (v failedView) WriteTo(io.Writer) (int64, error) { return 0, v.err }
 
-// frozen writes a snapshot, and then calls written with the size of the user's part.
-type frozen struct {
-	head    []byte
-	user    io.WriterTo
-	written func(size int64)
+// frozenView writes a snapshot, and then calls onWritten with the size of the user's part.
+type frozenView struct {
+	head      []byte
+	user      io.WriterTo
+	onWritten func(size int64)
 }
 
 // WriteTo implements io.WriterTo.
-func (f frozen) WriteTo(w io.Writer) (int64, error) {
+func (f frozenView) WriteTo(w io.Writer) (int64, error) {
 	if f.user == nil {
 		return 0, errors.New("the machine's Snapshot returned nil")
 	}
@@ -212,7 +213,7 @@ func (f frozen) WriteTo(w io.Writer) (int64, error) {
 	_, counted.err = w.Write(f.head)
 	_, err := f.user.WriteTo(counted)
 	if err = cmp.Or(counted.err, err); err == nil {
-		f.written(counted.size)
+		f.onWritten(counted.size)
 	}
 	return int64(len(f.head)) + counted.size, err
 }

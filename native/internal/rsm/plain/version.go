@@ -11,9 +11,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/engine"
 )
 
-// versioned has the methods that rsm.VersionedMachine adds to a machine. The version in effect is
-// the engine's feature level.
-type versioned interface {
+// versionedMachine has the methods that rsm.VersionedMachine adds to a machine. The version in
+// effect is the engine's feature level.
+type versionedMachine interface {
 	Version() int
 	VersionOf(command []byte) (version int, known bool)
 	UseVersion(version int)
@@ -51,14 +51,14 @@ func (Codec) TooOld(used, supported uint16, where string) error {
 }
 
 // version returns the version of the user's data, which may be ahead of the log.
-func (s *state) version() uint16 { return max(s.level, s.at.version) }
+func (s *state) version() uint16 { return max(s.level, s.pos.version) }
 
 // announceVersion passes the version in effect to the user's machine. If that version is too new,
 // the engine stops before the next entry.
 func (m *Machine) announceVersion() {
 	if v := m.state.version(); m.versioned != nil && v <= m.supported && m.failure == nil {
 		m.versioned.UseVersion(int(v))
-		m.inEffect.Store(int32(m.state.level))
+		m.activeVersion.Store(int32(m.state.level))
 	}
 }
 
@@ -73,18 +73,18 @@ func (m *Machine) Admit(ctx context.Context, n *engine.Node, command []byte) err
 	case !known || v < 0 || v > int(m.supported):
 		return versionError(fmt.Sprintf("version %d of the machine, which this node runs, does "+
 			"not know the command", m.supported))
-	case v <= int(m.inEffect.Load()):
+	case v <= int(m.activeVersion.Load()):
 		return nil
 	}
-	if err := raise(ctx, n, uint16(v)); err != nil {
+	if err := raiseVersion(ctx, n, uint16(v)); err != nil {
 		return fmt.Errorf("the command needs version %d of the machine: %w", v, err)
 	}
 	return nil
 }
 
-// raise raises the version in effect. It tries for a while, because a voter that has just started
-// needs a moment to connect.
-func raise(ctx context.Context, n *engine.Node, version uint16) error {
+// raiseVersion raises the version in effect. It tries for a while, because a voter that has just
+// started needs a moment to connect.
+func raiseVersion(ctx context.Context, n *engine.Node, version uint16) error {
 	const attempts, pause = 20, 100 * time.Millisecond
 	for attempt := 1; ctx.Err() == nil; attempt++ {
 		// The version may have risen in a slot that this node has not applied yet.

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// waitingBytes is the size at which a buffered recording is written to its file.
-	waitingBytes = 1 << 20
+	// flushBytes is the size at which a buffered recording is written to its file.
+	flushBytes = 1 << 20
 	// flushPeriod is the longest time between two such writes.
 	flushPeriod = paxos.Time(time.Second)
 	// maxWaitingBytes is the backlog at which a recording ends because its disk is too slow.
@@ -35,7 +35,7 @@ func (f *file) begin(name string) error {
 	if name == "" {
 		return nil
 	}
-	file, err := unwritten(name)
+	file, err := openUnused(name)
 	if err != nil {
 		return fmt.Errorf("node: recording: %w", err)
 	}
@@ -47,9 +47,9 @@ func (f *file) begin(name string) error {
 	return nil
 }
 
-// unwritten opens the first of name, name.2, name.3 … that is missing or empty. Earlier recordings
+// openUnused opens the first of name, name.2, name.3 … that is missing or empty. Earlier recordings
 // are never overwritten, because the run before a restart is often the interesting one.
-func unwritten(name string) (*os.File, error) {
+func openUnused(name string) (*os.File, error) {
 	const owner = 0o600 // a recording holds every command
 	for n, free := 2, name; ; n++ {
 		file, err := os.OpenFile(free, os.O_CREATE|os.O_WRONLY, owner)
@@ -67,11 +67,11 @@ func unwritten(name string) (*os.File, error) {
 	}
 }
 
-func (f *file) on() bool { return f.file != nil && f.err == nil }
+func (f *file) enabled() bool { return f.file != nil && f.err == nil }
 
 // flush writes the buffered recording on the caller's goroutine.
 func (f *file) flush() {
-	if f.on() {
+	if f.enabled() {
 		_, err := f.file.Write(f.transcript)
 		f.transcript = f.transcript[:0]
 		f.end(err)
@@ -87,7 +87,7 @@ func (f *file) end(err error) {
 }
 
 func (f *file) flushIfLarge() {
-	if len(f.transcript) >= waitingBytes {
+	if len(f.transcript) >= flushBytes {
 		f.flush()
 	}
 }
@@ -100,7 +100,7 @@ func (r *Replica) NextWrite(now paxos.Time, busy bool) (write func() error) {
 	if len(f.transcript) > maxWaitingBytes {
 		f.end(errors.New("its disk is too slow"))
 	}
-	if busy || !f.on() || len(f.transcript) < waitingBytes && now < f.flushedAt+flushPeriod {
+	if busy || !f.enabled() || len(f.transcript) < flushBytes && now < f.flushedAt+flushPeriod {
 		return nil
 	}
 	file, b := f.file, []byte(f.transcript)

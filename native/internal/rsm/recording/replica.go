@@ -82,8 +82,8 @@ func (r *Replica) RecordTo(name string) error { return r.file.begin(name) }
 // Close ends the recording, and returns the error that ended it before, if one did.
 func (r *Replica) Close() error { return r.file.close() }
 
-// Forget drops a replica that was not started, and ends its recording. Open may be called again.
-func (r *Replica) Forget() error {
+// Reset drops a replica that was not started, and ends its recording. Open may be called again.
+func (r *Replica) Reset() error {
 	err := r.file.close()
 	r.State, r.replica, r.file = nil, nil, file{logger: r.file.logger}
 	return err
@@ -119,7 +119,7 @@ func (r *Replica) Open(c *paxos.Config) error {
 	if err != nil {
 		return err
 	}
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Origin(version.Get().Build())
 		r.file.transcript.Open(c)
 	}
@@ -132,7 +132,7 @@ func (r *Replica) Open(c *paxos.Config) error {
 
 // Replay records its input and calls [paxos.Replica.Replay].
 func (r *Replica) Replay(rec *paxos.Record) error {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Replay(rec)
 		r.file.flushIfLarge() // a whole log is too large to buffer in memory
 	}
@@ -144,7 +144,7 @@ func (r *Replica) Replay(rec *paxos.Record) error {
 
 // Start records its input and calls [paxos.Replica.Start].
 func (r *Replica) Start(now paxos.Time) {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Start(now)
 	}
 	r.replica.Start(now)
@@ -155,7 +155,7 @@ func (r *Replica) Start(now paxos.Time) {
 
 // Tick records its input and calls [paxos.Replica.Tick].
 func (r *Replica) Tick(now paxos.Time) {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Tick(now)
 	}
 	if r.excerpt != nil {
@@ -166,7 +166,7 @@ func (r *Replica) Tick(now paxos.Time) {
 
 // Receive records its input and calls [paxos.Replica.Receive].
 func (r *Replica) Receive(now paxos.Time, m *paxos.Message) (again bool) {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Step(now, m)
 	}
 	if r.excerpt != nil {
@@ -181,7 +181,7 @@ func (r *Replica) Receive(now paxos.Time, m *paxos.Message) (again bool) {
 
 // Persisted records its input and calls [paxos.Replica.Persisted].
 func (r *Replica) Persisted(to paxos.LSN) {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Persisted(to)
 	}
 	if r.excerpt != nil {
@@ -195,7 +195,7 @@ func (r *Replica) Persisted(to paxos.LSN) {
 
 // Propose records its input and calls [paxos.Replica.Propose].
 func (r *Replica) Propose(e *paxos.Entry) (paxos.Slot, paxos.Refusal) {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Propose(e)
 	}
 	if r.excerpt != nil {
@@ -210,7 +210,7 @@ func (r *Replica) Propose(e *paxos.Entry) (paxos.Slot, paxos.Refusal) {
 
 // Applied records its input and calls [paxos.Replica.Applied].
 func (r *Replica) Applied(to paxos.Slot) {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Applied(to)
 	}
 	if r.excerpt != nil {
@@ -221,7 +221,7 @@ func (r *Replica) Applied(to paxos.Slot) {
 
 // Supplied records its input and calls [paxos.Replica.Supplied].
 func (r *Replica) Supplied(s *paxos.Supply, entries []paxos.Entry, out *paxos.Message) bool {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Supplied(s, entries)
 	}
 	if !r.replica.Supplied(s, entries, out) {
@@ -238,7 +238,7 @@ func (r *Replica) Supplied(s *paxos.Supply, entries []paxos.Entry, out *paxos.Me
 
 // Read records its input and calls [paxos.Replica.Read].
 func (r *Replica) Read(now paxos.Time) (round uint64, refusal paxos.Refusal) {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Read(now)
 	}
 	if r.excerpt != nil {
@@ -271,7 +271,7 @@ func (r *Replica) ReadFor(n paxos.NodeID, life paxos.Life, b paxos.Ballot) (paxo
 
 // ShareVotes records its input and calls [paxos.Replica.ShareVotes].
 func (r *Replica) ShareVotes(peers paxos.NodeSet) {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.ShareVotes(peers)
 	}
 	if r.excerpt != nil {
@@ -282,7 +282,7 @@ func (r *Replica) ShareVotes(peers paxos.NodeSet) {
 
 // Transfer records its input and calls [paxos.Replica.Transfer].
 func (r *Replica) Transfer(to paxos.NodeID) paxos.Refusal {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Transfer(to)
 	}
 	if r.excerpt != nil {
@@ -293,7 +293,7 @@ func (r *Replica) Transfer(to paxos.NodeID) paxos.Refusal {
 
 // Reconfigure records its input and calls [paxos.Replica.Reconfigure].
 func (r *Replica) Reconfigure(base paxos.Era, m *paxos.Members) (paxos.Slot, paxos.Refusal) {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Reconfigure(base, m)
 	}
 	if r.excerpt != nil {
@@ -304,7 +304,7 @@ func (r *Replica) Reconfigure(base paxos.Era, m *paxos.Members) (paxos.Slot, pax
 
 // Carries records its input and calls [paxos.Replica.Carries].
 func (r *Replica) Carries(to paxos.NodeID, rate uint64, queued int) {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Carries(to, rate, queued)
 	}
 	if r.excerpt != nil {
@@ -315,7 +315,7 @@ func (r *Replica) Carries(to paxos.NodeID, rate uint64, queued int) {
 
 // Snapshotted records its input and calls [paxos.Replica.Snapshotted].
 func (r *Replica) Snapshotted(to paxos.Slot) {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Snapshotted(to)
 	}
 	if r.excerpt != nil {
@@ -326,7 +326,7 @@ func (r *Replica) Snapshotted(to paxos.Slot) {
 
 // WritePrefix records its input and calls [paxos.Replica.WritePrefix].
 func (r *Replica) WritePrefix() paxos.LSN {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.WritePrefix()
 	}
 	if r.excerpt != nil {
@@ -337,7 +337,7 @@ func (r *Replica) WritePrefix() paxos.LSN {
 
 // Installed records its input and calls [paxos.Replica.Installed].
 func (r *Replica) Installed(rec *paxos.Record) error {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Installed(rec)
 	}
 	if r.excerpt != nil {
@@ -348,7 +348,7 @@ func (r *Replica) Installed(rec *paxos.Record) error {
 
 // Drain records its input and calls [paxos.Replica.Drain].
 func (r *Replica) Drain() *paxos.Output {
-	if r.file.on() {
+	if r.file.enabled() {
 		r.file.transcript.Drain()
 	}
 	o := r.replica.Drain()

@@ -40,15 +40,15 @@ func (e *ChangeError) Lags() bool { return member.Lags(e.Why) }
 type Change struct {
 	request
 	member.Change
-	state    changeState
-	slot     paxos.Slot     // the slot in which it was proposed
-	ballot   paxos.Ballot   // the ballot at which it was proposed or forwarded
-	waits    string         // the reason why it is waiting
-	governed paxos.Governed // the resulting configuration, once it is chosen
-	before   paxos.Governed // the newest configuration when it was forwarded
-	process  uint64         // the ID of the leader's process at that time
-	resent   bool           // it was forwarded more than once
-	planned  bool           // the node to remove was announced, and that is withdrawn first
+	state       changeState
+	slot        paxos.Slot     // the slot in which it was proposed
+	ballot      paxos.Ballot   // the ballot at which it was proposed or forwarded
+	waitReason  string         // the reason why it is waiting
+	governed    paxos.Governed // the resulting configuration, once it is chosen
+	priorConfig paxos.Governed // the newest configuration when it was forwarded
+	process     uint64         // the ID of the leader's process at that time
+	resent      bool           // it was forwarded more than once
+	planned     bool           // the node to remove was announced, and that is withdrawn first
 }
 
 // NewChange returns a membership change requested by a client. Once w has been answered without an
@@ -108,21 +108,21 @@ type Changes struct {
 	// OnTransfer is called when this node hands over to the node that a client has chosen.
 	OnTransfer func(to paxos.NodeID)
 
-	cfg       *base.Config
-	turn      *base.Turn
-	replica   *recording.Replica
-	machine   *apply.Queue
-	proposals *Proposals
-	peers     *peer.Peers
-	settled   paxos.Era
-	planner   *planner
-	clients   *Clients
+	cfg        *base.Config
+	turn       *base.Turn
+	replica    *recording.Replica
+	machine    *apply.Queue
+	proposals  *Proposals
+	peers      *peer.Peers
+	settledEra paxos.Era
+	planner    *planner
+	clients    *Clients
 
-	process uint64 // random, so that request IDs differ between processes
-	number  uint64 // the sequence number of the last client change
-	open    []*Change
-	past    [16]pastChange // the latest answers sent to peers
-	answers int
+	process       uint64 // random, so that request IDs differ between processes
+	lastSeq       uint64 // the sequence number of the last client change
+	pending       []*Change
+	recentAnswers [16]pastChange // the latest answers sent to peers
+	answers       int
 }
 
 // pastChange is an answer that is kept in case the peer asks again. A node that has just become a
@@ -142,31 +142,31 @@ func NewChanges(c base.Context, p *peer.Peers, proposals *Proposals, clients *Cl
 }
 
 // Busy reports whether any change has no answer yet.
-func (k *Changes) Busy() bool { return len(k.open) > 0 }
+func (k *Changes) Busy() bool { return len(k.pending) > 0 }
 
 // Add starts a change for a client of this node.
 func (k *Changes) Add(c *Change) {
 	c.id = k.nextID()
-	c.Wait = min(cmp.Or(max(c.Wait, 0), k.cfg.Stretch(defaultChangeWait)), maxChangeWait)
+	c.Wait = min(cmp.Or(max(c.Wait, 0), k.cfg.ScaleTimeout(defaultChangeWait)), maxChangeWait)
 	c.deadline = k.turn.Now + paxos.Time(c.Wait)
 	k.admit(c)
 }
 
 func (k *Changes) nextID() frame.ID {
-	k.number++
-	return frame.ID{Client: k.process, Seq: k.number}
+	k.lastSeq++
+	return frame.ID{Client: k.process, Seq: k.lastSeq}
 }
 
 func (k *Changes) admit(c *Change) {
-	k.open = append(k.open, c) // add it even if it will be refused, or end would ignore it
-	if len(k.open) > maxChanges {
+	k.pending = append(k.pending, c) // add it even if it will be refused, or end would ignore it
+	if len(k.pending) > maxChanges {
 		k.refuse(c, "too many changes are pending")
 	}
 }
 
 // OnChange handles a change that a peer has forwarded.
 func (k *Changes) OnChange(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
-	for _, c := range k.open {
+	for _, c := range k.pending {
 		if c.id == f.ID {
 			return // a duplicate of a change in progress
 		}
@@ -182,9 +182,9 @@ func (k *Changes) OnChange(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
 
 // RepeatAnswer sends a peer the answer to a change again. It reports false if it has no answer.
 func (k *Changes) RepeatAnswer(to paxos.NodeID, id frame.ID) bool {
-	for i := range k.past {
-		if p := &k.past[i]; p.id == id {
-			k.tell(to, id, &p.answer)
+	for i := range k.recentAnswers {
+		if p := &k.recentAnswers[i]; p.id == id {
+			k.sendResult(to, id, &p.answer)
 			return true
 		}
 	}
@@ -194,16 +194,16 @@ func (k *Changes) RepeatAnswer(to paxos.NodeID, id frame.ID) bool {
 // Work advances each open change as far as possible. The leader can change at any step, so every
 // state needs a way to continue under another leader.
 func (k *Changes) Work(now paxos.Time) {
-	k.planner.work(now)
-	for _, c := range slices.Clone(k.open) { // a change that ends leaves k.open
+	k.planner.advance(now)
+	for _, c := range slices.Clone(k.pending) { // a change that ends leaves k.pending
 		switch {
-		case c.gone() && c.state != changeProposed:
-			k.end(c, changeResult{err: context.Canceled})
+		case c.clientGone() && c.state != changeProposed:
+			k.finish(c, changeResult{err: context.Canceled})
 		case c.state == changeWaiting:
 			k.attempt(now, c)
 		case c.state == changeForwarded && k.outlivedLeader(c):
 			c.state, c.governed = changeDecided, k.replica.Era()
-		case c.state == changeForwarded && c.silent(now, paxos.Time(base.ResendAfter)):
+		case c.state == changeForwarded && c.unansweredFor(now, paxos.Time(base.ResendAfter)):
 			c.resent = true
 			k.forward(now, c)
 		case c.state == changeWithdrawing && k.replica.Role() == paxos.Leader:
@@ -215,7 +215,7 @@ func (k *Changes) Work(now paxos.Time) {
 		case c.state == changeTransferring:
 			k.checkTransfer(c)
 		case c.state == changeDecided && k.durable(&c.governed):
-			k.end(c, changeResult{governed: c.governed})
+			k.finish(c, changeResult{governed: c.governed})
 		}
 		// Peers send a removed node no entries and ignore its new requests. Wait only for an answer
 		// that the leader has already given.
@@ -239,7 +239,7 @@ func (k *Changes) resumeWithdrawal(c *Change) {
 		k.fillTo(p.slot)
 	case newest.Members.Voters().Has(c.Node) ||
 		member.ParsePlans(p.machine.Summary.Memo)[c.Node].Node != 0:
-		c.state, c.planned, c.waits = changeWaiting, false, "the leader has changed"
+		c.state, c.planned, c.waitReason = changeWaiting, false, "the leader has changed"
 	default:
 		c.state, c.governed = changeDecided, newest
 	}
@@ -249,33 +249,33 @@ func (k *Changes) resumeWithdrawal(c *Change) {
 // outcome before then, and an idle leader that never saw the proposal would leave its slot empty.
 func (k *Changes) fillTo(slot paxos.Slot) {
 	prefix, proposals := k.replica.Prefix(), k.proposals
-	if slot > prefix && k.replica.LiveLeader() != paxos.NoNode && proposals.TendedIdle() {
-		proposals.AddFillers(int(min(slot-prefix, MaxBatch)))
+	if slot > prefix && k.replica.LiveLeader() != paxos.NoNode && proposals.InternalIdle() {
+		proposals.AddNoops(int(min(slot-prefix, MaxBatch)))
 	}
 }
 
 // OnSettled takes [paxos.Output.Settled], which completes the changes up to that configuration.
-func (k *Changes) OnSettled(era paxos.Era) { k.settled = era }
+func (k *Changes) OnSettled(era paxos.Era) { k.settledEra = era }
 
 // durable reports whether configuration g would still be in effect after a power failure, and this
 // node has executed the slots before it.
 func (k *Changes) durable(g *paxos.Governed) bool {
-	return k.settled >= g.Era && k.machine.Applied+1 >= g.From
+	return k.settledEra >= g.Era && k.machine.Applied+1 >= g.From
 }
 
 // expire ends a change whose time is up.
 func (k *Changes) expire(now paxos.Time, c *Change) {
 	switch c.state {
 	case changeWaiting:
-		k.refuse(c, fmt.Sprintf("not done within %v: %s", c.Wait, c.waits))
+		k.refuse(c, fmt.Sprintf("not done within %v: %s", c.Wait, c.waitReason))
 	case changeTransferring:
 		k.refuse(c, fmt.Sprintf("node %d did not become the leader within %v", c.Node, c.Wait))
 	default:
 		// The change may already have been made. The leader has the same deadline, so wait a little
 		// longer for its answer before reporting an unknown outcome.
-		if now >= c.deadline+paxos.Time(k.cfg.Stretch(ChangeGrace)) {
+		if now >= c.deadline+paxos.Time(k.cfg.ScaleTimeout(ChangeGrace)) {
 			err := fmt.Errorf("%w: %s", base.ErrUnknownOutcome, k.whyUnknown(c))
-			k.end(c, changeResult{err: err})
+			k.finish(c, changeResult{err: err})
 		}
 	}
 }
@@ -299,29 +299,31 @@ func (k *Changes) attempt(now paxos.Time, c *Change) {
 	r := k.replica
 	switch {
 	case !r.IsOpen():
-		c.waits = "the cluster is not bootstrapped yet"
+		c.waitReason = "the cluster is not bootstrapped yet"
 	case r.Role() == paxos.Leader && c.Op == member.Lead:
 		k.transfer(c)
 	case r.Role() == paxos.Leader:
 		k.propose(now, c)
 	case c.fromPeer(): // a change is forwarded only once; the peer must find the leader
-		k.refuse(c, notLeading(k.cfg.Node))
+		k.refuse(c, notLeaderReason(k.cfg.Node))
 	case k.replica.LiveLeader() == paxos.NoNode:
-		c.waits = "no leader is known"
-	case k.replica.LiveLeader() == c.leader && !c.silent(now, paxos.Time(base.ResendAfter)):
+		c.waitReason = "no leader is known"
+	case k.replica.LiveLeader() == c.leader && !c.unansweredFor(now, paxos.Time(base.ResendAfter)):
 		// That node has just refused the change, and its successor is not known here yet.
-		c.waits = notLeading(c.leader)
+		c.waitReason = notLeaderReason(c.leader)
 	default:
 		c.state = changeForwarded
-		c.leader, c.ballot, c.before = k.replica.LiveLeader(), r.Ballot(), r.Era()
+		c.leader, c.ballot, c.priorConfig = k.replica.LiveLeader(), r.Ballot(), r.Era()
 		c.process = k.peers.Process(c.leader)
 		k.forward(now, c)
 	}
 }
 
-// notLeading returns the refusal of a node that is no longer the leader. Nodes of all versions send
-// this text and OnChangeResult compares it, so it must not change.
-func notLeading(id paxos.NodeID) string { return fmt.Sprintf("node %d does not lead any more", id) }
+// notLeaderReason returns the refusal of a node that is no longer the leader. Nodes of all versions
+// send this text and OnChangeResult compares it, so it must not change.
+func notLeaderReason(id paxos.NodeID) string {
+	return fmt.Sprintf("node %d does not lead any more", id)
+}
 
 // outlivedLeader reports whether a forwarded change has taken effect even though the leader that
 // received it has been replaced. That leader will never send an answer.
@@ -331,13 +333,13 @@ func (k *Changes) outlivedLeader(c *Change) bool {
 	}
 	era := k.replica.Era()
 	life := era.Members.Life(c.Node)
-	return life != c.before.Members.Life(c.Node) && (life == 0) == (c.Op == member.Remove)
+	return life != c.priorConfig.Members.Life(c.Node) && (life == 0) == (c.Op == member.Remove)
 }
 
 // forward sends a change to the leader. Retries go to the same node even if the leader has changed,
 // because otherwise two leaders could both make the change.
 func (k *Changes) forward(now paxos.Time, c *Change) {
-	c.sent(now)
+	c.markSent(now)
 	// Deduct the seconds that have passed, so that the leader answers before this node gives up.
 	change := c.Change
 	elapsed := c.Wait - time.Duration(c.deadline-now)
@@ -358,7 +360,7 @@ func (k *Changes) transfer(c *Change) {
 		return
 	}
 	if k.replica.Transfer(c.Node) != paxos.Taken {
-		c.waits = fmt.Sprintf("node %d was not heard of late", c.Node)
+		c.waitReason = fmt.Sprintf("node %d was not heard of late", c.Node)
 		return
 	}
 	c.state = changeTransferring
@@ -369,7 +371,7 @@ func (k *Changes) transfer(c *Change) {
 // checkTransfer ends a transfer when the other node leads.
 func (k *Changes) checkTransfer(c *Change) {
 	if k.replica.Leader() == c.Node {
-		k.end(c, changeResult{governed: k.replica.Era()})
+		k.finish(c, changeResult{governed: k.replica.Era()})
 	}
 }
 
@@ -390,7 +392,7 @@ func (k *Changes) propose(now paxos.Time, c *Change) {
 		return
 	}
 	if c.state = changeWaiting; c.planned && !newest.Members.Voters().Has(c.Node) {
-		k.end(c, changeResult{governed: newest})
+		k.finish(c, changeResult{governed: newest})
 		return
 	}
 	// Wait if this node is still connected to a previous witness. The connection is updated only
@@ -398,7 +400,7 @@ func (k *Changes) propose(now paxos.Time, c *Change) {
 	all := member.ParsePlans(k.machine.Summary.Memo)
 	id, url := all.Witness()
 	if dialed, at := k.peers.Witness(); id != dialed || url != at {
-		c.waits = "the witness is being dialed"
+		c.waitReason = "the witness is being dialed"
 		return
 	}
 	m, waits, err := k.peers.Compose(now, &c.Change)
@@ -406,7 +408,7 @@ func (k *Changes) propose(now paxos.Time, c *Change) {
 		k.refuse(c, err.Error())
 		return
 	}
-	if c.waits = waits; waits != "" {
+	if c.waitReason = waits; waits != "" {
 		if c.Op == member.Promote { // Promote is an Add that does not wait
 			k.refuse(c, waits)
 		}
@@ -417,31 +419,31 @@ func (k *Changes) propose(now paxos.Time, c *Change) {
 	case paxos.Taken:
 		c.state, c.slot, c.ballot = changeProposed, slot, k.replica.Ballot()
 	case paxos.Full, paxos.Electing, paxos.NotLeader: // only these refusals are temporary
-		c.waits = "the leader refused: " + refusal.String()
+		c.waitReason = "the leader refused: " + refusal.String()
 	default:
 		k.refuse(c, "the leader refused: "+refusal.String())
 	}
 }
 
-// OnFates handles the outcomes of the changes that were proposed to the local replica.
-func (k *Changes) OnFates(fates []paxos.Fate) {
-	if len(k.open) == 0 {
+// OnOutcomes handles the outcomes of the changes that were proposed to the local replica.
+func (k *Changes) OnOutcomes(outcomes []paxos.Fate) {
+	if len(k.pending) == 0 {
 		return
 	}
-	for i := range fates {
-		f := &fates[i]
-		for _, c := range slices.Clone(k.open) {
+	for i := range outcomes {
+		f := &outcomes[i]
+		for _, c := range slices.Clone(k.pending) {
 			// A configuration entry has no client. Its Client field holds the ballot at which it
 			// was proposed instead.
 			if f.Kind == paxos.Configure && c.state == changeProposed && c.slot == f.Slot &&
 				uint64(c.ballot) == f.Client {
-				k.onFate(c, f.Outcome)
+				k.onOutcome(c, f.Outcome)
 			}
 		}
 	}
 }
 
-func (k *Changes) onFate(c *Change, o paxos.Outcome) {
+func (k *Changes) onOutcome(c *Change, o paxos.Outcome) {
 	era := k.replica.Era()
 	switch o {
 	case paxos.Decided:
@@ -452,13 +454,13 @@ func (k *Changes) onFate(c *Change, o paxos.Outcome) {
 		c.state = changeWaiting
 	default:
 		err := fmt.Errorf("%w: this node cannot determine the result", base.ErrUnknownOutcome)
-		k.end(c, changeResult{err: err})
+		k.finish(c, changeResult{err: err})
 	}
 }
 
 // OnChangeResult handles the leader's answer to a forwarded change.
 func (k *Changes) OnChangeResult(f *frame.Frame) {
-	for _, c := range k.open {
+	for _, c := range k.pending {
 		if c.id != f.ID || c.state != changeForwarded {
 			continue
 		}
@@ -467,55 +469,56 @@ func (k *Changes) OnChangeResult(f *frame.Frame) {
 		// has merely stepped down remembers the first copy, and repeats its answer.
 		why, restarted := f.ChangeResult.Refused, k.peers.Process(c.leader) != c.process
 		if c.process == 0 { // release 0.1 sends no process ID, so stepping down may mean a restart
-			restarted = restarted || why == notLeading(c.leader) || k.replica.Ballot() != c.ballot
+			restarted = restarted || why == notLeaderReason(c.leader) ||
+				k.replica.Ballot() != c.ballot
 		}
 		if why != "" && c.resent && c.Op != member.Lead && restarted {
 			return
 		}
-		if why == notLeading(c.leader) {
+		if why == notLeaderReason(c.leader) {
 			// Nothing was changed, so ask the next leader. The change needs a new ID, because the
 			// same node may lead again, and would then repeat its answer.
 			c.id, c.state, c.resent = k.nextID(), changeWaiting, false
 			return
 		}
-		k.end(c, resultOf(&f.ChangeResult))
+		k.finish(c, resultOf(&f.ChangeResult))
 		return
 	}
 }
 
 func (k *Changes) refuse(c *Change, why string) {
-	k.end(c, changeResult{err: &ChangeError{why}})
+	k.finish(c, changeResult{err: &ChangeError{why}})
 }
 
-// end answers a change and forgets it.
-func (k *Changes) end(c *Change, r changeResult) {
-	i := slices.Index(k.open, c)
+// finish answers a change and forgets it.
+func (k *Changes) finish(c *Change, r changeResult) {
+	i := slices.Index(k.pending, c)
 	if i < 0 {
 		return // it has ended before
 	}
-	k.open = slices.Delete(k.open, i, i+1)
+	k.pending = slices.Delete(k.pending, i, i+1)
 	if !c.fromPeer() {
 		c.governed = r.governed
 		k.clients.answer(c.waiter, nil, r.err)
 		return
 	}
-	k.past[k.answers%len(k.past)] = pastChange{c.id, r}
+	k.recentAnswers[k.answers%len(k.recentAnswers)] = pastChange{c.id, r}
 	k.answers++
-	k.tell(c.from, c.id, &r)
+	k.sendResult(c.from, c.id, &r)
 }
 
-func (k *Changes) tell(to paxos.NodeID, id frame.ID, r *changeResult) {
+func (k *Changes) sendResult(to paxos.NodeID, id frame.ID, r *changeResult) {
 	f := frame.AppendChangeResult(k.peers.Buffer(), k.peers.Tag(), id, r.frame())
 	k.peers.Send(to, wire.Bulk, f)
 }
 
 // Stop ends all changes when the node stops.
 func (k *Changes) Stop() {
-	for _, c := range slices.Clone(k.open) {
+	for _, c := range slices.Clone(k.pending) {
 		err := base.ErrStopped
 		if c.state != changeWaiting {
 			err = fmt.Errorf("%w: the node is stopping", base.ErrUnknownOutcome)
 		}
-		k.end(c, changeResult{err: err})
+		k.finish(c, changeResult{err: err})
 	}
 }

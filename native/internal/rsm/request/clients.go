@@ -28,8 +28,8 @@ type Waiter interface {
 	Gone() bool
 }
 
-// An Impatient is a Waiter that has a deadline.
-type Impatient interface {
+// A DeadlineWaiter is a Waiter that has a deadline.
+type DeadlineWaiter interface {
 	Deadline() (at time.Time, known bool)
 }
 
@@ -46,9 +46,9 @@ type Call struct {
 	awaited atomic.Pointer[Clients]
 }
 
-// nobody is a sentinel for Call.awaited. It marks a Call whose caller has returned from Wait, so
-// that the event loop does not wait for that caller to resume.
-var nobody = new(Clients)
+// callerReturned is a sentinel for Call.awaited. It marks a Call whose caller has returned from
+// Wait, so that the event loop does not wait for that caller to resume.
+var callerReturned = new(Clients)
 
 // NewCall returns a call without an answer.
 func NewCall() *Call { return &Call{done: make(chan struct{})} }
@@ -60,7 +60,7 @@ func NewCallUntil(ctx context.Context) *Call {
 	return c
 }
 
-// Deadline implements Impatient.
+// Deadline implements DeadlineWaiter.
 func (c *Call) Deadline() (time.Time, bool) { return c.deadline, !c.deadline.IsZero() }
 
 // Answer implements Waiter.
@@ -83,8 +83,9 @@ func (c *Call) Gone() bool { return c.gone.Load() }
 // The channel stopped may be nil for requests that the event loop answers at shutdown.
 func (c *Call) Wait(ctx context.Context, env base.Env, stopped <-chan struct{}) ([]byte, error) {
 	err := env.Wait(ctx, c.done, stopped, 0)
-	if all := c.awaited.Swap(nobody); all != nil && all != nobody && all.waking.Add(-1) == 0 {
-		all.OnAwake()
+	all := c.awaited.Swap(callerReturned)
+	if all != nil && all != callerReturned && all.waking.Add(-1) == 0 {
+		all.OnResumed()
 	}
 	if err != nil {
 		c.gone.Store(true)
@@ -102,9 +103,9 @@ type Clients struct {
 	// MemoryBytes is the most memory that the process may use, or 0. Reads get an eighth of it.
 	MemoryBytes int64
 
-	// OnAwake is called when every blocked caller whose command was answered has resumed. It may
+	// OnResumed is called when every blocked caller whose command was answered has resumed. It may
 	// run on any goroutine.
-	OnAwake func()
+	OnResumed func()
 
 	waking  atomic.Int64 // callers that have an answer to a command, and have not resumed yet
 	bytes   atomic.Int64 // total size of the pending commands
@@ -137,7 +138,7 @@ func (c *Clients) Admit(bytes int) bool {
 	if count <= base.PendingCommands && (total <= pendingBytes || count == 1) {
 		return true
 	}
-	c.Dismiss(bytes)
+	c.Release(bytes)
 	return false
 }
 
@@ -147,12 +148,12 @@ func (c *Clients) AdmitUrgent(bytes int) bool {
 	if c.Commands.Add(1) <= base.PendingCommands+urgentReserve {
 		return true
 	}
-	c.Dismiss(bytes)
+	c.Release(bytes)
 	return false
 }
 
-// Dismiss undoes Admit or AdmitUrgent.
-func (c *Clients) Dismiss(bytes int) {
+// Release undoes Admit or AdmitUrgent.
+func (c *Clients) Release(bytes int) {
 	c.Commands.Add(-1)
 	c.bytes.Add(-int64(bytes))
 }
@@ -164,16 +165,16 @@ func (c *Clients) AdmitRead() bool {
 		pendingReadBytes) {
 		return true
 	}
-	c.DismissRead()
+	c.ReleaseRead()
 	return false
 }
 
-// DismissRead undoes AdmitRead.
-func (c *Clients) DismissRead() { c.Reads.Add(-1) }
+// ReleaseRead undoes AdmitRead.
+func (c *Clients) ReleaseRead() { c.Reads.Add(-1) }
 
-// expect counts a blocked caller that is about to be answered. The next batch of commands waits for
-// that caller to wake up, because it will probably send another command.
-func (c *Clients) expect(call *Call) {
+// expectResume counts a blocked caller that is about to be answered. The next batch of commands
+// waits for that caller to wake up, because it will probably send another command.
+func (c *Clients) expectResume(call *Call) {
 	if c.waking.Add(1); !call.awaited.CompareAndSwap(nil, c) {
 		c.waking.Add(-1)
 	}
@@ -183,7 +184,7 @@ func (c *Clients) expect(call *Call) {
 // node's status reflects the request, and a slow waiter cannot delay the loop.
 func (c *Clients) answer(to Waiter, response []byte, err error) {
 	if c.answers == nil {
-		c.answers = idleAnswers.Get().(*Answers)
+		c.answers = answersPool.Get().(*Answers)
 	}
 	c.answers.list = append(c.answers.list, answer{to, response, err})
 }
@@ -206,13 +207,13 @@ type answer struct {
 	err      error
 }
 
-var idleAnswers = sync.Pool{New: func() any { return new(Answers) }}
+var answersPool = sync.Pool{New: func() any { return new(Answers) }}
 
 // Len returns the number of answers.
 func (all *Answers) Len() int { return len(all.list) }
 
-// Give delivers the answers to their waiters. The Answers must not be used afterwards.
-func (all *Answers) Give() {
+// Deliver delivers the answers to their waiters. The Answers must not be used afterwards.
+func (all *Answers) Deliver() {
 	for _, a := range all.list {
 		a.to.Answer(a.response, a.err)
 	}
@@ -221,5 +222,5 @@ func (all *Answers) Give() {
 	}
 	clear(all.list)
 	all.list = all.list[:0]
-	idleAnswers.Put(all)
+	answersPool.Put(all)
 }

@@ -27,103 +27,103 @@ type forecast struct {
 	current period
 	past    [3]period // the newest comes first
 
-	idleAt   paxos.Time    // when the last command finished
-	unloaded paxos.Time    // the latency of a command that waits behind no other
-	lone     [3]paxos.Time // the latest latencies; 0 for a command that had others ahead
-	standing paxos.Time    // the lowest latency in all periods
-	pace     float64       // the time per unit of work in the past periods
+	idleAt        paxos.Time    // when the last command finished
+	baseLatency   paxos.Time    // the latency of a command that waits behind no other
+	soloLatencies [3]paxos.Time // the latest latencies; 0 for a command that had others ahead
+	minLatency    paxos.Time    // the lowest latency in all periods
+	timePerWork   float64       // the time per unit of work in the past periods
 
 	// Refusals shorten the queue, which hides the overload. Commands with a timeout of up to
-	// endangered are therefore still judged until calmAt.
-	endangered, calmAt paxos.Time
+	// riskyTimeout are therefore still checked until riskEndsAt.
+	riskyTimeout, riskEndsAt paxos.Time
 }
 
 // A period begins when a command finishes, so that it never divides a batch.
 type period struct {
-	begin   paxos.Time
-	work    int        // finished after begin, up to and including the begin of the next period
-	fastest paxos.Time // the lowest latency
+	begin      paxos.Time
+	work       int        // finished after begin, up to and including the begin of the next period
+	minLatency paxos.Time // the lowest latency
 }
 
-// arrive counts the work of a new command.
-func (f *forecast) arrive(now paxos.Time, work int) {
-	if f.work == 0 && f.current.begin != 0 && now-f.idleAt > minPeriod+f.standing/2 {
-		*f = forecast{unloaded: f.unloaded, lone: f.lone}
+// addWork counts the work of a new command.
+func (f *forecast) addWork(now paxos.Time, work int) {
+	if f.work == 0 && f.current.begin != 0 && now-f.idleAt > minPeriod+f.minLatency/2 {
+		*f = forecast{baseLatency: f.baseLatency, soloLatencies: f.soloLatencies}
 	}
 	f.work += work
 }
 
-// leave undoes arrive.
-func (f *forecast) leave(now paxos.Time, work int) { f.work, f.idleAt = f.work-work, now }
+// removeWork undoes arrive.
+func (f *forecast) removeWork(now paxos.Time, work int) { f.work, f.idleAt = f.work-work, now }
 
-// executed records the latency of a command.
-func (f *forecast) executed(now, latency paxos.Time, work int) {
+// recordLatency records the latency of a command.
+func (f *forecast) recordLatency(now, latency paxos.Time, work int) {
 	c := &f.current
-	if now-c.begin >= max(minPeriod, f.unloaded, min(c.fastest, latency)/4) {
+	if now-c.begin >= max(minPeriod, f.baseLatency, min(c.minLatency, latency)/4) {
 		copy(f.past[1:], f.past[:])
-		f.past[0], *c = *c, period{begin: now, fastest: latency}
+		f.past[0], *c = *c, period{begin: now, minLatency: latency}
 	}
 	if c.begin == now {
 		f.past[0].work += work
 	} else {
 		c.work += work
 	}
-	c.fastest = min(c.fastest, latency)
-	f.unloaded = min(f.unloaded, latency)
+	c.minLatency = min(c.minLatency, latency)
+	f.baseLatency = min(f.baseLatency, latency)
 	finished := 0
-	f.standing = c.fastest
+	f.minLatency = c.minLatency
 	for i := range f.past {
-		finished, f.standing = finished+f.past[i].work, min(f.standing, f.past[i].fastest)
+		finished, f.minLatency = finished+f.past[i].work, min(f.minLatency, f.past[i].minLatency)
 	}
-	f.pace = float64(c.begin-f.past[len(f.past)-1].begin) / float64(max(finished, 1))
+	f.timePerWork = float64(c.begin-f.past[len(f.past)-1].begin) / float64(max(finished, 1))
 }
 
-// relearn notices that a link or a sync has become slower, which no refusal would help. The sign is
-// a series of commands that were slow although none of this node's was ahead of them.
-func (f *forecast) relearn(latency paxos.Time, alone bool) {
+// updateBaseLatency notices that a link or a sync has become slower, which no refusal would help.
+// The sign is a series of commands that were slow although none of this node's was ahead of them.
+func (f *forecast) updateBaseLatency(latency paxos.Time, alone bool) {
 	if !alone {
 		latency = 0
 	}
-	copy(f.lone[1:], f.lone[:])
-	f.lone[0] = latency
-	f.unloaded = max(f.unloaded, slices.Min(f.lone[:]))
+	copy(f.soloLatencies[1:], f.soloLatencies[:])
+	f.soloLatencies[0] = latency
+	f.baseLatency = max(f.baseLatency, slices.Min(f.soloLatencies[:]))
 }
 
-// calm reports whether no command is in danger, whatever its timeout.
-func (f *forecast) calm(now paxos.Time) bool {
-	return f.standing < f.unloaded+minPeriod/2 && now >= f.calmAt
+// uncongested reports whether no command is in danger, whatever its timeout.
+func (f *forecast) uncongested(now paxos.Time) bool {
+	return f.minLatency < f.baseLatency+minPeriod/2 && now >= f.riskEndsAt
 }
 
 // exceeds reports whether the given work will take longer than limit. It reports false unless the
 // node is overloaded for a client with the given timeout.
 func (f *forecast) exceeds(now paxos.Time, work int, limit, timeout paxos.Time) bool {
-	if now >= f.calmAt {
-		f.endangered = 0
+	if now >= f.riskEndsAt {
+		f.riskyTimeout = 0
 	}
-	queues := f.standing-f.unloaded > (timeout-f.unloaded)/4
-	if !queues && timeout > f.endangered || paxos.Time(float64(work)*f.pace) <= limit {
+	queues := f.minLatency-f.baseLatency > (timeout-f.baseLatency)/4
+	if !queues && timeout > f.riskyTimeout || paxos.Time(float64(work)*f.timePerWork) <= limit {
 		return false
 	}
 	if queues {
-		f.endangered = max(f.endangered, timeout+timeout/2)
+		f.riskyTimeout = max(f.riskyTimeout, timeout+timeout/2)
 	}
-	if 3*timeout >= f.endangered { // a hasty client must not prolong the overload for the others
-		f.calmAt = now + timeout
+	if 3*timeout >= f.riskyTimeout { // a hasty client must not prolong the overload for the others
+		f.riskEndsAt = now + timeout
 	}
 	return true
 }
 
-// A transit estimates the time from proposing or forwarding a command to its execution. It works in
-// rounds. A round ends when a command finishes that was sent after the round began, so a stall
-// spoils only one round.
-type transit struct {
+// A latencyEstimator estimates the time from proposing or forwarding a command to its execution. It
+// works in rounds. A round ends when a command finishes that was sent after the round began, so a
+// stall spoils only one round.
+type latencyEstimator struct {
 	begin   paxos.Time
 	slowest [3]paxos.Time // in the current round, and in the two before it
 	counts  [2]int        // the commands in the current round, and in the one before it
 }
 
 // observe records a command that was sent at the given time, and that takes the given time in all.
-func (t *transit) observe(now, sentAt, takes paxos.Time) {
+func (t *latencyEstimator) observe(now, sentAt, takes paxos.Time) {
 	if s := &t.slowest; sentAt >= t.begin {
 		if sentAt-t.begin > 2*s[0]+minPeriod {
 			*s = [3]paxos.Time{} // the node has been idle
@@ -138,10 +138,10 @@ func (t *transit) observe(now, sentAt, takes paxos.Time) {
 }
 
 // commands returns how many commands finish in one round.
-func (t *transit) commands() int { return max(t.counts[0], t.counts[1]) }
+func (t *latencyEstimator) commands() int { return max(t.counts[0], t.counts[1]) }
 
 // estimate returns the median of the last three rounds, or 0 if they were long ago.
-func (t *transit) estimate(now paxos.Time) paxos.Time {
+func (t *latencyEstimator) estimate(now paxos.Time) paxos.Time {
 	a, b, c := t.slowest[0], t.slowest[1], t.slowest[2]
 	if now-t.begin > 3*max(a, b, c) {
 		return 0

@@ -25,7 +25,7 @@ const maxTimeout = 30 * 24 * time.Hour
 
 // forward sends a command to the node that is the leader at the command's ballot.
 func (k *Proposals) forward(now paxos.Time, p *Proposal) {
-	p.sent(now)
+	p.markSent(now)
 	var f []byte
 	if buf, tag := k.peers.Buffer(), k.peers.Tag(); k.peers.Current().Has(p.leader) {
 		f = frame.AppendTimedForward(buf, tag, k.timeLeft(p), p.ballot, p.id, p.command)
@@ -47,7 +47,7 @@ func (k *Proposals) timeLeft(p *Proposal) time.Duration {
 
 // clientTimeLeft returns the time until the deadline of a command's client, if it has one.
 func (k *Proposals) clientTimeLeft(p *Proposal) (left time.Duration, known bool) {
-	if w, ok := p.waiter.(Impatient); ok {
+	if w, ok := p.waiter.(DeadlineWaiter); ok {
 		if at, known := w.Deadline(); known {
 			return min(max(at.Sub(k.turn.Wall), 0), maxTimeout), true
 		}
@@ -59,12 +59,13 @@ func (k *Proposals) clientTimeLeft(p *Proposal) (left time.Duration, known bool)
 // keep finishing, it is only waiting behind them. A second copy would then add to the load, and
 // turn a later refusal into an unknown outcome.
 func (k *Proposals) seemsLost(now paxos.Time, p *Proposal) bool {
-	patience := k.peers.Patience(p.leader, len(p.command))
-	if k.machine.Speed.Busy(now) >= patience/2 && !p.urgent {
+	timeout := k.peers.ResendTimeout(p.leader, len(p.command))
+	if k.machine.Speed.BusyFor(now) >= timeout/2 && !p.urgent {
 		return false // the command may be waiting for this node's own state machine
 	}
 	last := k.lastAnswer(p)
-	return p.silent(now, patience) && (p.urgent || p.id.Seq < last.seq || now-last.at >= patience)
+	return p.unansweredFor(now, timeout) &&
+		(p.urgent || p.id.Seq < last.seq || now-last.at >= timeout)
 }
 
 // bulky reports whether a command waits its turn on the link. Other commands may overtake it.
@@ -86,23 +87,23 @@ func (k *Proposals) lastAnswer(p *Proposal) *progress {
 
 // noteAnswer records that a command of this node was executed.
 func (k *Proposals) noteAnswer(p *Proposal) {
-	if p.state == forwarded && !p.urgent {
+	if p.state == stateForwarded && !p.urgent {
 		*k.lastAnswer(p) = progress{p.id.Seq, k.turn.Now}
-		k.noteCrossed(p)
+		k.markDelivered(p)
 	}
 }
 
-// noteCrossed records that a command, and all before it, no longer count as being on the link.
-func (k *Proposals) noteCrossed(p *Proposal) {
+// markDelivered records that a command, and all before it, no longer count as being on the link.
+func (k *Proposals) markDelivered(p *Proposal) {
 	if p.bulky() {
-		k.crossed = max(k.crossed, p.id.Seq)
+		k.deliveredSeq = max(k.deliveredSeq, p.id.Seq)
 	}
 }
 
 // withdraw notifies the leader that a forwarded command is no longer wanted, for example because
 // its client has disconnected. The leader may have proposed it already.
 func (k *Proposals) withdraw(p *Proposal) {
-	if p.state == forwarded && k.peers.Current().Has(p.leader) {
+	if p.state == stateForwarded && k.peers.Current().Has(p.leader) {
 		k.peers.Send(p.leader, wire.Bulk,
 			frame.AppendTimedForward(k.peers.Buffer(), k.peers.Tag(), 0, p.ballot, p.id, nil))
 	}
@@ -123,8 +124,8 @@ func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 		k.counters.Drop(base.DropGarbage)
 		return
 	case left == 0:
-		if p := k.forwarded[f.ID]; p != nil && p.from == from && p.state == waiting {
-			k.forget(p)
+		if p := k.forwarded[f.ID]; p != nil && p.from == from && p.state == stateQueued {
+			k.untrack(p)
 		}
 		return
 	case k.forwarded[f.ID] != nil:
@@ -132,10 +133,11 @@ func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 	case k.replica.Role() != paxos.Leader || k.replica.Ballot() != f.Ballot ||
 		k.forwardedQueued >= maxForwardedQueued+urgentReserve || !urgent &&
 		(k.forwardedQueued >= maxForwardedQueued || k.forwardedBytes >= maxForwardedBytes):
-		k.tellFate(from, f.ID, frame.Refused)
+		k.sendOutcome(from, f.ID, frame.Refused)
 		return
 	}
-	p := &Proposal{command: bytes.Clone(f.Body), ballot: f.Ballot, bound: true, urgent: urgent}
+	p := &Proposal{command: bytes.Clone(f.Body), ballot: f.Ballot, ballotBound: true,
+		urgent: urgent}
 	p.id, p.from, p.deadline = f.ID, from, k.turn.Now+paxos.Time(left)
 	p.arrivedAt = k.turn.Now
 	k.forwarded[f.ID] = p
@@ -144,8 +146,8 @@ func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 	k.enqueue(p)
 }
 
-// dequeued records that a forwarded command has left the queue.
-func (k *Proposals) dequeued(p *Proposal) {
+// onDequeued records that a forwarded command has left the queue.
+func (k *Proposals) onDequeued(p *Proposal) {
 	k.forwardedQueued--
 	k.forwardedBytes -= len(p.command)
 }
@@ -156,32 +158,33 @@ func (k *Proposals) endForwarded(p *Proposal, o paxos.Outcome) {
 	switch o {
 	case paxos.Decided:
 		// The peer answers only at the end of a job, which also executes later commands.
-		now, waits := k.turn.Now, k.machine.Speed.Takes(int(p.slot-min(p.slot, k.machine.Applied)))
-		k.transit.observe(now, p.givenAt, now-p.givenAt+waits*3/2)
+		now := k.turn.Now
+		waits := k.machine.Speed.TimeFor(int(p.slot - min(p.slot, k.machine.Applied)))
+		k.latency.observe(now, p.dispatchedAt, now-p.dispatchedAt+waits*3/2)
 	case paxos.Lost:
-		k.tellFate(p.from, p.id, frame.Lost)
+		k.sendOutcome(p.from, p.id, frame.Lost)
 	case paxos.Unknown:
-		k.tellFate(p.from, p.id, frame.Unknown)
+		k.sendOutcome(p.from, p.id, frame.Unknown)
 	}
-	k.forget(p)
+	k.untrack(p)
 }
 
 // refuse notifies the peer that its command was not proposed.
 func (k *Proposals) refuse(p *Proposal) {
-	k.tellFate(p.from, p.id, frame.Refused)
-	k.forget(p)
+	k.sendOutcome(p.from, p.id, frame.Refused)
+	k.untrack(p)
 }
 
-// forget stops tracking a forwarded command.
-func (k *Proposals) forget(p *Proposal) {
-	if p.state == waiting {
-		k.dequeued(p)
+// untrack stops tracking a forwarded command.
+func (k *Proposals) untrack(p *Proposal) {
+	if p.state == stateQueued {
+		k.onDequeued(p)
 	}
-	p.state = answered
+	p.state = stateAnswered
 	delete(k.forwarded, p.id)
 }
 
-func (k *Proposals) tellFate(to paxos.NodeID, id frame.ID, f frame.Fate) {
+func (k *Proposals) sendOutcome(to paxos.NodeID, id frame.ID, f frame.Outcome) {
 	k.peers.Send(to, wire.Bulk, frame.AppendForwardResult(k.peers.Buffer(), k.peers.Tag(), id, f))
 }
 
@@ -189,19 +192,19 @@ func (k *Proposals) tellFate(to paxos.NodeID, id frame.ID, f frame.Fate) {
 // command for another attempt. The report is conclusive only if the command was sent once. If it
 // was resent, an earlier copy may have been chosen (B-22).
 func (k *Proposals) OnForwardResult(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
-	p := k.own[f.ID]
-	if p == nil || p.state != forwarded || p.leader != from {
+	p := k.inFlight[f.ID]
+	if p == nil || p.state != stateForwarded || p.leader != from {
 		return
 	}
-	k.noteCrossed(p)
-	if f.Fate == frame.Busy {
+	k.markDelivered(p)
+	if f.Outcome == frame.Busy {
 		k.noteMiss(p)
 		// If the command was resent, the first copy may still succeed.
-		if !p.doubtful {
-			k.end(p, nil, errOverloaded)
+		if !p.inDoubt {
+			k.finish(p, nil, errOverloaded)
 		}
 		return
 	}
-	p.doubtful = p.doubtful || f.Fate == frame.Unknown
+	p.inDoubt = p.inDoubt || f.Outcome == frame.Unknown
 	k.requeue(p, now+base.TimeoutPeriod)
 }

@@ -21,20 +21,20 @@ type planner struct {
 	machine   *apply.Queue
 	proposals *Proposals
 
-	lookAt  paxos.Time
-	writing *Proposal              // the pending command that changes the plans
-	ballot  paxos.Ballot           // the ballot at which that command was proposed
-	current paxos.Ballot           // the ballot of the last such command that was executed
-	slot    paxos.Slot             // the highest slot of any such command that has ended
-	warned  [paxos.MaxNodes]string // for each node, the unexpected address last warned about
+	checkAt        paxos.Time
+	writing        *Proposal              // the pending command that changes the plans
+	ballot         paxos.Ballot           // the ballot at which that command was proposed
+	executedBallot paxos.Ballot           // the ballot of the last such command that was executed
+	slot           paxos.Slot             // the highest slot of any such command that has ended
+	warned         [paxos.MaxNodes]string // for each node, the unexpected address last warned about
 }
 
-// work checks the announced membership changes twice a second, and takes the next step for each.
-func (k *planner) work(now paxos.Time) {
-	if now < k.lookAt {
+// advance checks the announced membership changes twice a second, and takes the next step for each.
+func (k *planner) advance(now paxos.Time) {
+	if now < k.checkAt {
 		return
 	}
-	k.lookAt = now + base.StatusPeriod
+	k.checkAt = now + base.StatusPeriod
 	r, memo := k.replica, k.machine.Summary.Memo
 	if memo == "" || !r.IsOpen() || r.Role() != paxos.Leader || !k.idle() {
 		return
@@ -43,7 +43,7 @@ func (k *planner) work(now paxos.Time) {
 	// A new leader may still have to execute a command that cancels an announced node. So it first
 	// proposes a command that rewrites the announcements, and promotes no node until that command
 	// has been executed.
-	write := k.current != r.Ballot()
+	write := k.executedBallot != r.Ballot()
 	for _, p := range all.List() {
 		votes, address := era.Members.Voters().Has(p.Node), k.address(p.Node)
 		arrived := slices.Contains(p.Addresses, address)
@@ -62,7 +62,7 @@ func (k *planner) work(now paxos.Time) {
 			all[p.Node].Started, write = true, true
 		case p.Kind != member.NewVoter || address == "":
 		case arrived && !write:
-			k.giveVote(now, p.Node)
+			k.promote(now, p.Node)
 		case !arrived && k.warned[p.Node] != address:
 			k.warned[p.Node] = address
 			k.cfg.Logger.Warn("a node connected with a different address than it was "+
@@ -72,7 +72,7 @@ func (k *planner) work(now paxos.Time) {
 		}
 	}
 	if write {
-		k.write(&all, memo)
+		k.writePlans(&all, memo)
 	}
 }
 
@@ -87,9 +87,9 @@ func (k *planner) address(id paxos.NodeID) string {
 	return ""
 }
 
-// giveVote proposes to make a connected node a voter, if it has caught up. Repeating the proposal
+// promote proposes to make a connected node a voter, if it has caught up. Repeating the proposal
 // is harmless, because only the first change based on a given configuration has any effect.
-func (k *planner) giveVote(now paxos.Time, id paxos.NodeID) {
+func (k *planner) promote(now paxos.Time, id paxos.NodeID) {
 	m, waits, err := k.peers.Compose(now, &member.Change{Op: member.Promote, Node: id})
 	if r := k.replica; err == nil && waits == "" {
 		r.Reconfigure(r.Era().Era, &m)
@@ -107,14 +107,14 @@ func (k *planner) withdraw(id paxos.NodeID) bool {
 	}
 	if k.idle() {
 		all[id] = member.Plan{}
-		k.write(&all, memo)
+		k.writePlans(&all, memo)
 	}
 	return true
 }
 
-func (k *planner) write(all *member.Plans, old string) {
+func (k *planner) writePlans(all *member.Plans, old string) {
 	command := k.cfg.Codec.MemoCommand([]byte(old), all.Memo(member.ParseRemovals(old)))
-	k.writing, k.ballot = k.proposals.addOwn(command), k.replica.Ballot()
+	k.writing, k.ballot = k.proposals.addLeaderCommand(command), k.replica.Ballot()
 }
 
 // idle reports whether no command that changes the announced members is in flight. While one is,
@@ -122,7 +122,7 @@ func (k *planner) write(all *member.Plans, old string) {
 func (k *planner) idle() bool {
 	if k.writing != nil && k.writing.ended() {
 		if k.writing.err == nil {
-			k.current = k.ballot
+			k.executedBallot = k.ballot
 		}
 		k.slot, k.writing = max(k.slot, k.writing.slot), nil
 	}

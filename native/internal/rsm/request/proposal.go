@@ -19,41 +19,41 @@ import (
 // Proposal is a command that is waiting to be chosen and executed.
 type Proposal struct {
 	request
-	ticket
+	workShare
 	command []byte
 
-	state     proposalState
-	ballot    paxos.Ballot // the ballot at which it was proposed or forwarded
-	bound     bool         // only this node may propose it, and only at that ballot
-	urgent    bool         // it is queued before all non-urgent commands
-	slot      paxos.Slot   // its slot, if it was proposed to the local replica
-	notBefore paxos.Time   // when it may be given to a leader again
-	due       paxos.Time   // the result of dueAt, or 0
-	blocked   bool         // it has had to wait behind other commands
-	// doubtful is true if an earlier copy of the command was given to a leader and may have been
+	state       proposalState
+	ballot      paxos.Ballot // the ballot at which it was proposed or forwarded
+	ballotBound bool         // only this node may propose it, and only at that ballot
+	urgent      bool         // it is queued before all non-urgent commands
+	slot        paxos.Slot   // its slot, if it was proposed to the local replica
+	notBefore   paxos.Time   // when it may be given to a leader again
+	due         paxos.Time   // the result of dueAt, or 0
+	blocked     bool         // it has had to wait behind other commands
+	// inDoubt is true if an earlier copy of the command was given to a leader and may have been
 	// chosen.
-	doubtful bool
-	err      error // the result of an internal command, once it has ended
+	inDoubt bool
+	err     error // the result of an internal command, once it has ended
 }
 
 // proposalState is the progress of a Proposal.
 type proposalState uint8
 
 const (
-	waiting   proposalState = iota // in the queue
-	proposed                       // proposed to the local replica
-	forwarded                      // sent to a leader
-	answered                       // finished; the client or forwarding peer has been answered
+	stateQueued    proposalState = iota // in the queue
+	stateProposed                       // proposed to the local replica
+	stateForwarded                      // sent to a leader
+	stateAnswered                       // finished; the client or forwarding peer has been answered
 )
 
-// idleProposals pools finished proposals for reuse. Without the pool, a busy node would collect
+// proposalPool pools finished proposals for reuse. Without the pool, a busy node would collect
 // garbage twice as often.
-var idleProposals = sync.Pool{New: func() any { return new(Proposal) }}
+var proposalPool = sync.Pool{New: func() any { return new(Proposal) }}
 
 // NewProposal returns a proposal for a command that Clients.Admit has counted. The command must not
 // be modified until w is answered.
 func NewProposal(command []byte, w Waiter) *Proposal {
-	p := idleProposals.Get().(*Proposal)
+	p := proposalPool.Get().(*Proposal)
 	*p = Proposal{command: command}
 	p.waiter = w
 	return p
@@ -76,26 +76,26 @@ type Proposals struct {
 	client    uint64                 // this process's client ID in the log
 	seq       uint64                 // the sequence number of its last command
 	queue     []*Proposal            // to be given to the leader, in order
-	own       map[frame.ID]*Proposal // local commands that have been given to a leader
+	inFlight  map[frame.ID]*Proposal // local commands that have been given to a leader
 	forwarded map[frame.ID]*Proposal // commands forwarded by peers
 	// forwardedQueued is the number of commands from peers that are in the queue, and
 	// forwardedBytes is their total size.
 	forwardedQueued, forwardedBytes int
 
-	tended []*Proposal // unfinished commands of the state machine itself, and no-ops
-	tendAt paxos.Time  // after an overload, the machine waits until then to propose more
+	numInternal     []*Proposal // unfinished commands of the state machine itself, and no-ops
+	internalRetryAt paxos.Time  // after an overload, the machine waits until then to propose more
 
-	gather     gather
+	batcher    batcher
 	last       *Proposal // the last command given to a leader, until it is answered
 	leaderWait paxos.Time
-	load
+	loadControl
 
-	// inherited is an internal linearizable read that is started after a leader change. When it
+	// barrier is an internal linearizable read that is started after a leader change. When it
 	// completes, this node has executed all proposals that the new leader recovered from earlier
 	// leaders. It is nil if no command is waiting for that. The field heir is the new leader's
 	// ballot.
-	inherited *Read
-	heir      paxos.Ballot
+	barrier       *Read
+	barrierBallot paxos.Ballot
 }
 
 // NewProposals returns a Proposals with no pending commands.
@@ -103,37 +103,37 @@ func NewProposals(c base.Context, p *peer.Peers, r *Reads, clients *Clients, mac
 	s *storage.Storage) *Proposals {
 	return &Proposals{cfg: c.Config, turn: c.Turn, replica: c.Replica, counters: c.Counters,
 		peers: p, reads: r, clients: clients, machine: machine, storage: s,
-		own: map[frame.ID]*Proposal{}, forwarded: map[frame.ID]*Proposal{},
+		inFlight: map[frame.ID]*Proposal{}, forwarded: map[frame.ID]*Proposal{},
 		leaderWait: paxos.Time(c.Config.LeaderWait())}
 }
 
 // NewClient gives this process a new client ID. It is called at startup, and whenever the session
 // table has evicted the old ID.
 func (k *Proposals) NewClient() {
-	k.client = mint(k.turn, k.machine.Highest, k.cfg.Node)
+	k.client = newClientID(k.turn, k.machine.MaxClientID, k.cfg.Node)
 }
 
-// mint generates a client ID. A session table refuses IDs below one that it has evicted (B-36), so
-// the new ID must be higher than those of all earlier processes. It is therefore derived from both
-// the clock and the highest ID in the log. Its lowest bits are the node number, so no two nodes
-// generate the same ID.
-func mint(t *base.Turn, highest uint64, node paxos.NodeID) uint64 {
+// newClientID generates a client ID. A session table refuses IDs below one that it has evicted
+// (B-36), so the new ID must be higher than those of all earlier processes. It is therefore derived
+// from both the clock and the highest ID in the log. Its lowest bits are the node number, so no two
+// nodes generate the same ID.
+func newClientID(t *base.Turn, highest uint64, node paxos.NodeID) uint64 {
 	const low = 20
 	high := max(uint64(t.Wall.UnixMilli()), highest>>low+1)
 	return high<<low | t.Random.Uint64N(1<<(low-4))<<4 | uint64(node)
 }
 
 // Busy reports whether any command of this node has no answer yet.
-func (k *Proposals) Busy() bool { return len(k.own) > 0 || len(k.queue) > 0 }
+func (k *Proposals) Busy() bool { return len(k.inFlight) > 0 || len(k.queue) > 0 }
 
 // Counts returns the numbers of queued commands, of local commands that have been given to a
 // leader, and of unfinished commands forwarded by peers.
 func (k *Proposals) Counts() (queued, open, forwarded int) {
-	return len(k.queue), len(k.own), len(k.forwarded)
+	return len(k.queue), len(k.inFlight), len(k.forwarded)
 }
 
-// Gathering reports whether commands are held back to form a batch, and until when.
-func (k *Proposals) Gathering() (bool, paxos.Time) { return k.gather.waits, k.gather.dueAt() }
+// Batching reports whether commands are held back to form a batch, and until when.
+func (k *Proposals) Batching() (bool, paxos.Time) { return k.batcher.holding, k.batcher.dueAt() }
 
 // Add queues new commands, and refuses those that would finish too late.
 func (k *Proposals) Add(all []*Proposal) {
@@ -143,7 +143,7 @@ func (k *Proposals) Add(all []*Proposal) {
 		if k.admit(k.turn.Now, p) {
 			k.enqueue(p)
 		} else {
-			k.end(p, nil, errOverloaded)
+			k.finish(p, nil, errOverloaded)
 		}
 	}
 }
@@ -159,73 +159,73 @@ func (k *Proposals) enqueue(p *Proposal) {
 	k.queue = slices.Insert(k.queue, at, p)
 }
 
-// tendPause is how long the state machine must wait before it proposes commands of its own again,
-// after some were refused because of overload.
-const tendPause = 250 * paxos.Time(time.Millisecond)
+// internalBackoff is how long the state machine must wait before it proposes commands of its own
+// again, after some were refused because of overload.
+const internalBackoff = 250 * paxos.Time(time.Millisecond)
 
-// AddTended queues commands that the state machine itself wants to propose, such as lease expiries.
-// They are proposed at the given ballot or not at all.
-func (k *Proposals) AddTended(ballot paxos.Ballot, commands [][]byte) {
+// AddInternal queues commands that the state machine itself wants to propose, such as lease
+// expiries. They are proposed at the given ballot or not at all.
+func (k *Proposals) AddInternal(ballot paxos.Ballot, commands [][]byte) {
 	for _, command := range commands {
-		p := k.addOwn(command)
+		p := k.addLeaderCommand(command)
 		if p == nil {
-			k.tendAt = k.turn.Now + tendPause
+			k.internalRetryAt = k.turn.Now + internalBackoff
 			return
 		}
 		p.ballot = ballot
-		k.tended = append(k.tended, p)
+		k.numInternal = append(k.numInternal, p)
 	}
 }
 
-// AddFillers queues no-op commands whose only purpose is to use up slots. They may be forwarded to
-// any leader, and TendedIdle reports false until they have ended.
-func (k *Proposals) AddFillers(count int) {
+// AddNoops queues no-op commands whose only purpose is to use up slots. They may be forwarded to
+// any leader, and InternalIdle reports false until they have ended.
+func (k *Proposals) AddNoops(count int) {
 	for noop := k.cfg.Codec.NoopCommand(); count > 0 && k.clients.Admit(len(noop)); count-- {
 		p := &Proposal{command: noop}
 		k.Add([]*Proposal{p})
-		k.tended = append(k.tended, p)
+		k.numInternal = append(k.numInternal, p)
 	}
 }
 
-// TendedIdle reports whether the state machine may propose more commands of its own. Its earlier
+// InternalIdle reports whether the state machine may propose more commands of its own. Its earlier
 // commands must have finished, and any pause after an overload must be over.
-func (k *Proposals) TendedIdle() bool {
-	k.tended = slices.DeleteFunc(k.tended, (*Proposal).ended)
-	return len(k.tended) == 0 && k.turn.Now >= k.tendAt
+func (k *Proposals) InternalIdle() bool {
+	k.numInternal = slices.DeleteFunc(k.numInternal, (*Proposal).ended)
+	return len(k.numInternal) == 0 && k.turn.Now >= k.internalRetryAt
 }
 
-func (p *Proposal) ended() bool { return p.state == answered }
+func (p *Proposal) ended() bool { return p.state == stateAnswered }
 
-// addOwn queues an internal command of the leader. The command is proposed at the current ballot or
-// not at all. addOwn returns nil if too many commands are pending.
-func (k *Proposals) addOwn(command []byte) *Proposal {
+// addLeaderCommand queues an internal command of the leader. The command is proposed at the current
+// ballot or not at all. It returns nil if too many commands are pending.
+func (k *Proposals) addLeaderCommand(command []byte) *Proposal {
 	urgent := k.cfg.Codec.IsUrgent(command)
 	if !k.clients.Admit(len(command)) && !(urgent && k.clients.AdmitUrgent(len(command))) {
 		return nil
 	}
-	p := &Proposal{command: command, ballot: k.replica.Ballot(), bound: true, urgent: urgent}
+	p := &Proposal{command: command, ballot: k.replica.Ballot(), ballotBound: true, urgent: urgent}
 	k.enqueue(p)
 	return p
 }
 
-// identify assigns a command its ID when it is first given to a leader. Retries keep the ID. The
+// assignID assigns a command its ID when it is first given to a leader. Retries keep the ID. The
 // state machine executes each ID only once, so it is safe to propose a command several times
 // (B-31).
-func (k *Proposals) identify(p *Proposal) {
+func (k *Proposals) assignID(p *Proposal) {
 	if p.id.Client == 0 {
 		k.seq++
 		p.id = frame.ID{Client: k.client, Seq: k.seq}
-		k.own[p.id] = p
+		k.inFlight[p.id] = p
 	}
 }
 
-// Give proposes or forwards as many queued commands as possible, and keeps the rest in order.
-func (k *Proposals) Give(now paxos.Time) {
-	if k.gather.holds(now, len(k.queue), k.underWay()) {
+// Dispatch proposes or forwards as many queued commands as possible, and keeps the rest in order.
+func (k *Proposals) Dispatch(now paxos.Time) {
+	if k.batcher.shouldWait(now, len(k.queue), k.batchInFlight()) {
 		return
 	}
 	if k.replica.IsOpen() {
-		k.followProgress(now)
+		k.trackProgress(now)
 	}
 	if len(k.queue) == 0 {
 		return
@@ -235,39 +235,40 @@ func (k *Proposals) Give(now paxos.Time) {
 	kept := k.queue[:0]
 	// A node whose machine or disk is far behind takes no more work, which bounds its queues.
 	full := !k.replica.IsOpen() ||
-		k.replica.Role() == paxos.Leader && (k.machine.Full() || k.storage.Journal.Overdrawn())
+		k.replica.Role() == paxos.Leader && (k.machine.Full() || k.storage.Journal.Overloaded())
 	for _, p := range k.queue {
 		switch {
-		case p.state != waiting: // answered meanwhile
+		case p.state != stateQueued: // answered meanwhile
 		case k.expire(now, p), k.refuseForSpace(p), k.shed(now, p, needs):
-		case full || now < p.notBefore || !k.giveOne(now, p, &full):
+		case full || now < p.notBefore || !k.dispatchOne(now, p, &full):
 			kept, p.blocked = append(kept, p), k.replica.LiveLeader() != paxos.NoNode
 		default:
-			k.last, k.gather.sentAt, p.givenAt = p, now, now
+			k.last, k.batcher.sentAt, p.dispatchedAt = p, now, now
 		}
 	}
 	clear(k.queue[len(kept):])
 	k.queue = kept
 }
 
-// underWay reports whether the last batch of commands is still in flight. If callers are blocked on
-// the batch, it counts as in flight until they have resumed, because they usually send their next
-// command at once. If the next batch did not wait for them, the callers would split into two
-// alternating groups that never share a disk sync.
-func (k *Proposals) underWay() bool {
+// batchInFlight reports whether the last batch of commands is still in flight. If callers are
+// blocked on the batch, it counts as in flight until they have resumed, because they usually send
+// their next command at once. If the next batch did not wait for them, the callers would split into
+// two alternating groups that never share a disk sync.
+func (k *Proposals) batchInFlight() bool {
 	p := k.last
-	if p == nil || p.state == answered {
+	if p == nil || p.state == stateAnswered {
 		k.last = nil // its command may be large, so let it be collected
 		return k.clients.waking.Load() > 0
 	}
 	_, blocks := p.waiter.(*Call)
-	return p.state == forwarded || p.state == proposed && (blocks || p.slot > k.replica.Prefix())
+	return p.state == stateForwarded ||
+		p.state == stateProposed && (blocks || p.slot > k.replica.Prefix())
 }
 
 // expire fails a command that has been queued for too long or whose client is gone, and reports
 // whether it did.
 func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
-	if p.bound {
+	if p.ballotBound {
 		if k.replica.Role() == paxos.Leader && k.replica.Ballot() == p.ballot &&
 			(!p.fromPeer() || now < p.deadline) {
 			return false
@@ -281,10 +282,10 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 		// There is a leader, but it cannot take more commands yet. On a slow link that can take
 		// long, so wait longer.
 		why, wait = base.ErrBusy, 2*k.leaderWait
-	case p.doubtful:
+	case p.inDoubt:
 		wait = 2 * k.leaderWait // an early "unknown outcome" would not help the client
 	}
-	if now < p.deadline+wait-k.leaderWait && !p.gone() || k.awaited(p) {
+	if now < p.deadline+wait-k.leaderWait && !p.clientGone() || k.beforeDeadline(p) {
 		return false
 	}
 	k.fail(p, fmt.Errorf("%w: not proposed within %v", why, time.Duration(wait)))
@@ -297,14 +298,14 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 func (k *Proposals) refuseForSpace(p *Proposal) bool {
 	space := k.storage.Space
 	switch {
-	case p.doubtful:
+	case p.inDoubt:
 		return false
-	case space.Full() && !space.Refuses() && k.replica.Role() != paxos.Leader:
+	case space.Full() && !space.RefusesWrites() && k.replica.Role() != paxos.Leader:
 		// The other nodes would choose the command, but this node could not store and execute it to
 		// get the result.
 		k.fail(p, base.ErrDiskFull)
 		return true
-	case !space.Refuses():
+	case !space.RefusesWrites():
 		return false
 	}
 	limiter, ok := k.cfg.Codec.(base.SpaceLimiter)
@@ -313,14 +314,14 @@ func (k *Proposals) refuseForSpace(p *Proposal) bool {
 	}
 	response := limiter.RefuseForSpace(p.command)
 	if response != nil {
-		k.end(p, response, nil)
+		k.finish(p, response, nil)
 	}
 	return response != nil
 }
 
-// giveOne proposes or forwards a command, and reports whether the command has left the queue. It
-// sets *full if there is no point in trying later commands.
-func (k *Proposals) giveOne(now paxos.Time, p *Proposal, full *bool) bool {
+// dispatchOne proposes or forwards a command, and reports whether the command has left the queue.
+// It sets *full if there is no point in trying later commands.
+func (k *Proposals) dispatchOne(now paxos.Time, p *Proposal, full *bool) bool {
 	leader := k.replica.LiveLeader()
 	switch {
 	case k.replica.Role() == paxos.Leader:
@@ -331,8 +332,8 @@ func (k *Proposals) giveOne(now paxos.Time, p *Proposal, full *bool) bool {
 	case p.bulky() && !k.mayForward(now, p, leader):
 		return false // a smaller command later in the queue may still be sent
 	}
-	k.identify(p)
-	p.state, p.ballot = forwarded, k.replica.Ballot()
+	k.assignID(p)
+	p.state, p.ballot = stateForwarded, k.replica.Ballot()
 	p.leader = p.ballot.Node()
 	p.deadline = now + 2*k.leaderWait
 	k.forward(now, p)
@@ -347,17 +348,17 @@ func (k *Proposals) propose(now paxos.Time, p *Proposal, full *bool) bool {
 		*full = true
 		return false
 	}
-	k.identify(p)
+	k.assignID(p)
 	e := paxos.Entry{Kind: paxos.Value, Client: p.id.Client, Seq: p.id.Seq, Data: p.command}
 	slot, refusal := k.replica.Propose(&e)
 	switch refusal {
 	case paxos.Taken:
 		k.slowStart.noteSent(now, uint64(slot), len(p.command))
 		k.lastSlot = slot
-		p.state, p.slot, p.ballot, p.sentAt = proposed, slot, k.replica.Ballot(), now
+		p.state, p.slot, p.ballot, p.sentAt = stateProposed, slot, k.replica.Ballot(), now
 		p.deadline = now + 2*k.leaderWait
 		if p.fromPeer() {
-			k.dequeued(p)
+			k.onDequeued(p)
 		}
 		return true
 	case paxos.TooLarge, paxos.Malformed:
@@ -375,14 +376,14 @@ func (k *Proposals) propose(now paxos.Time, p *Proposal, full *bool) bool {
 // answer yet.
 func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 	id := frame.ID{Client: e.Client, Seq: e.Seq}
-	p := k.own[id]
+	p := k.inFlight[id]
 	if id.Client == k.client && (p == nil || !p.urgent) {
 		k.passAbandoned(id.Seq)
 	}
 	if p == nil {
 		return
 	}
-	k.measure(&p.ticket)
+	k.recordExecution(&p.workShare)
 	k.noteAnswer(p)
 	if result.Forgotten {
 		// The session table has evicted this client or sequence number, and will never execute a
@@ -391,45 +392,45 @@ func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 			k.NewClient()
 		}
 		// If the command was sent only once, it was never executed, so retry it with a new ID.
-		if !p.doubtful && p.state != waiting {
-			delete(k.own, id)
+		if !p.inDoubt && p.state != stateQueued {
+			delete(k.inFlight, id)
 			p.id = frame.ID{}
 			k.requeue(p, 0)
 			return
 		}
 	}
 	// Do not reuse a proposal that the queue or k.last still refers to.
-	free := p.waiter != nil && p.state != waiting && p != k.last
-	k.end(p, result.Response, result.Err)
+	free := p.waiter != nil && p.state != stateQueued && p != k.last
+	k.finish(p, result.Response, result.Err)
 	if free {
 		p.command, p.waiter = nil, nil
-		idleProposals.Put(p)
+		proposalPool.Put(p)
 	}
 }
 
 // fail ends a command that will not be retried. If an earlier copy may still take effect, the error
 // becomes ErrUnknownOutcome (B-22).
 func (k *Proposals) fail(p *Proposal, why error) {
-	if p.doubtful {
+	if p.inDoubt {
 		why = fmt.Errorf("%w: it was sent to a former leader, and the retry failed: %v",
 			base.ErrUnknownOutcome, why)
 	}
-	k.end(p, nil, why)
+	k.finish(p, nil, why)
 }
 
-// end answers a command and forgets it.
-func (k *Proposals) end(p *Proposal, data []byte, err error) {
+// finish answers a command and forgets it.
+func (k *Proposals) finish(p *Proposal, data []byte, err error) {
 	if p.fromPeer() {
 		k.refuse(p)
 		return
 	}
-	delete(k.own, p.id)
-	p.state = answered
+	delete(k.inFlight, p.id)
+	p.state = stateAnswered
 	if p.work != 0 {
-		k.forecast.leave(k.turn.Now, p.work)
+		k.forecast.removeWork(k.turn.Now, p.work)
 	}
-	k.noteCrossed(p)
-	k.clients.Dismiss(len(p.command))
+	k.markDelivered(p)
+	k.clients.Release(len(p.command))
 	if p.waiter == nil {
 		p.err = err
 		return
@@ -437,18 +438,18 @@ func (k *Proposals) end(p *Proposal, data []byte, err error) {
 	// Count the failure only for asynchronous requests. A blocking caller counts its own failures,
 	// including those that happen before the command is queued.
 	if call, blocks := p.waiter.(*Call); blocks {
-		k.clients.expect(call)
+		k.clients.expectResume(call)
 	} else if err != nil {
 		k.counters.Failed.Add(1)
 	}
 	k.clients.answer(p.waiter, data, err)
 }
 
-// OnFates handles the outcomes of the commands proposed to the local replica. A chosen command is
-// answered later, when it is executed.
-func (k *Proposals) OnFates(fates []paxos.Fate) {
-	for i := range fates {
-		f := &fates[i]
+// OnOutcomes handles the outcomes of the commands proposed to the local replica. A chosen command
+// is answered later, when it is executed.
+func (k *Proposals) OnOutcomes(outcomes []paxos.Fate) {
+	for i := range outcomes {
+		f := &outcomes[i]
 		if f.Kind != paxos.Value {
 			continue
 		}
@@ -457,21 +458,21 @@ func (k *Proposals) OnFates(fates []paxos.Fate) {
 			k.endForwarded(p, f.Outcome)
 			continue
 		}
-		p := k.own[id]
-		if p == nil || p.state != proposed || p.slot != f.Slot {
+		p := k.inFlight[id]
+		if p == nil || p.state != stateProposed || p.slot != f.Slot {
 			continue // the outcome is for an earlier copy in another slot
 		}
 		if f.Outcome != paxos.Decided {
-			p.doubtful = p.doubtful || f.Outcome == paxos.Unknown // a snapshot skipped its slot
+			p.inDoubt = p.inDoubt || f.Outcome == paxos.Unknown // a snapshot skipped its slot
 			k.requeue(p, 0)
 		}
 	}
 }
 
-// requeue queues a command for another attempt. Unless the command is marked doubtful, the previous
+// requeue queues a command for another attempt. Unless the command is in doubt, the previous
 // attempt is known to have had no effect.
 func (k *Proposals) requeue(p *Proposal, notBefore paxos.Time) {
-	p.state, p.notBefore = waiting, notBefore
+	p.state, p.notBefore = stateQueued, notBefore
 	p.deadline = k.turn.Now + k.leaderWait
 	k.enqueue(p)
 }
@@ -479,11 +480,11 @@ func (k *Proposals) requeue(p *Proposal, notBefore paxos.Time) {
 // Stop answers all commands when the node stops.
 func (k *Proposals) Stop() {
 	for _, p := range k.queue {
-		if p.state == waiting && !p.fromPeer() && !p.doubtful {
-			k.end(p, nil, base.ErrStopped)
+		if p.state == stateQueued && !p.fromPeer() && !p.inDoubt {
+			k.finish(p, nil, base.ErrStopped)
 		}
 	}
-	for _, p := range slices.SortedFunc(maps.Values(k.own), bySeq) {
-		k.end(p, nil, fmt.Errorf("%w: the node is stopping", base.ErrUnknownOutcome))
+	for _, p := range slices.SortedFunc(maps.Values(k.inFlight), bySeq) {
+		k.finish(p, nil, fmt.Errorf("%w: the node is stopping", base.ErrUnknownOutcome))
 	}
 }

@@ -37,7 +37,7 @@ func noReads() *Reads {
 // answer.
 func answerOf(clients *Clients, r *request) *Call {
 	if all := clients.TakeAnswers(); all != nil {
-		all.Give()
+		all.Deliver()
 	}
 	if call := r.waiter.(*Call); base.Closed(call.done) {
 		return call
@@ -51,10 +51,10 @@ func oneForwarded() (*Proposals, *Proposal) {
 	c := base.Context{Config: reads.cfg, Turn: reads.turn, Replica: reads.replica,
 		Counters: reads.counters}
 	k := NewProposals(c, reads.peers, reads, reads.clients, reads.machine, nil)
-	p := &Proposal{state: forwarded, ballot: paxos.NewBallot(1, 1, 2)}
+	p := &Proposal{state: stateForwarded, ballot: paxos.NewBallot(1, 1, 2)}
 	p.id, p.leader, p.waiter = frame.ID{Client: 7, Seq: 1}, 2, NewCall()
 	k.client, k.last = 7, p
-	k.own[p.id] = p
+	k.inFlight[p.id] = p
 	return k, p
 }
 
@@ -63,35 +63,35 @@ func execute(k *Proposals, p *Proposal, r base.Result) {
 }
 
 func TestCommandIsRequeuedAfterFailedForwarding(t *testing.T) {
-	for fate, doubtful := range map[frame.Fate]bool{
+	for outcome, inDoubt := range map[frame.Outcome]bool{
 		frame.Refused: false, frame.Lost: false, frame.Unknown: true,
 	} {
 		k, p := oneForwarded()
-		k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Fate: fate})
-		require.Equal(t, waiting, p.state)
+		k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Outcome: outcome})
+		require.Equal(t, stateQueued, p.state)
 		require.Equal(t, []*Proposal{p}, k.queue)
-		require.Equal(t, doubtful, p.doubtful)
+		require.Equal(t, inDoubt, p.inDoubt)
 	}
 }
 
 func TestCommandIsReportedAsNotAppliedOnlyWhenCertain(t *testing.T) { // B-22
-	for doubtful, want := range map[bool]error{
+	for inDoubt, want := range map[bool]error{
 		false: base.ErrNoLeader, true: base.ErrUnknownOutcome,
 	} {
 		k, p := oneForwarded()
-		p.doubtful = doubtful
+		p.inDoubt = inDoubt
 		k.requeue(p, 0)
-		k.Give(p.deadline + 2*paxos.Time(base.LeaderWait))
+		k.Dispatch(p.deadline + 2*paxos.Time(base.LeaderWait))
 		err := answerOf(k.clients, &p.request).err
 		require.ErrorIs(t, err, want)
-		require.Equal(t, !doubtful, errors.Is(err, base.ErrNoLeader))
+		require.Equal(t, !inDoubt, errors.Is(err, base.ErrNoLeader))
 
 		k, p = oneForwarded()
-		p.doubtful = doubtful
+		p.inDoubt = inDoubt
 		k.requeue(p, 0)
 		k.Stop()
 		err = answerOf(k.clients, &p.request).err
-		require.Equal(t, doubtful, errors.Is(err, base.ErrUnknownOutcome))
+		require.Equal(t, inDoubt, errors.Is(err, base.ErrUnknownOutcome))
 	}
 }
 
@@ -100,7 +100,7 @@ func TestAbandonedCommandIsNotResent(t *testing.T) {
 	p.deadline = paxos.Never
 	p.waiter.(*Call).gone.Store(true)
 	k.CheckTimeouts(1)
-	require.Empty(t, k.own)
+	require.Empty(t, k.inFlight)
 }
 
 func TestCommandWithAnExpiredSessionGetsANewID(t *testing.T) {
@@ -109,33 +109,33 @@ func TestCommandWithAnExpiredSessionGetsANewID(t *testing.T) {
 	k, p := oneForwarded()
 	execute(k, p, base.Result{Response: refusal, Forgotten: true})
 	require.Equal(t, []*Proposal{p}, k.queue)
-	require.Empty(t, k.own)
-	k.identify(p)
+	require.Empty(t, k.inFlight)
+	k.assignID(p)
 	require.Greater(t, p.id.Client, uint64(7))
 
 	// An earlier copy may have been executed before the store forgot it.
 	k, p = oneForwarded()
-	p.doubtful = true
+	p.inDoubt = true
 	execute(k, p, base.Result{Response: refusal, Forgotten: true})
 	require.Equal(t, refusal, answerOf(k.clients, &p.request).response)
 	require.Empty(t, k.queue)
 }
 
 func TestForwardResultFromANonLeaderIsIgnored(t *testing.T) {
-	for _, f := range []frame.Fate{frame.Refused, frame.Lost, frame.Unknown} {
+	for _, f := range []frame.Outcome{frame.Refused, frame.Lost, frame.Unknown} {
 		k, p := oneForwarded()
-		k.OnForwardResult(1, 3, &frame.Frame{ID: p.id, Fate: f})
-		require.Equal(t, forwarded, p.state)
+		k.OnForwardResult(1, 3, &frame.Frame{ID: p.id, Outcome: f})
+		require.Equal(t, stateForwarded, p.state)
 		require.Nil(t, answerOf(k.clients, &p.request))
 	}
 }
 
 func TestCommandPresumedLostIsAnsweredIfItExecutes(t *testing.T) {
 	k, p := oneForwarded()
-	k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Fate: frame.Lost})
+	k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Outcome: frame.Lost})
 	execute(k, p, base.Result{Response: []byte("response")})
 	require.Equal(t, "response", string(answerOf(k.clients, &p.request).response))
-	k.Give(gatherTime)
+	k.Dispatch(maxBatchDelay)
 	require.Empty(t, k.queue, "it is not given out a second time")
 }
 
@@ -143,38 +143,38 @@ func TestPendingRequestsAreBoundedInCountAndBytes(t *testing.T) {
 	var n Clients
 	require.True(t, n.Admit(2*pendingBytes), "one is let in whatever its size")
 	require.False(t, n.Admit(1))
-	n.Dismiss(2 * pendingBytes)
+	n.Release(2 * pendingBytes)
 	for range base.PendingCommands {
 		require.True(t, n.Admit(pendingBytes/base.PendingCommands))
 	}
 	require.False(t, n.Admit(0))
-	n.Dismiss(pendingBytes / base.PendingCommands)
+	n.Release(pendingBytes / base.PendingCommands)
 	require.False(t, n.Admit(pendingBytes/base.PendingCommands+1))
 	require.True(t, n.Admit(pendingBytes/base.PendingCommands))
 }
 
 func TestNewClientIDExceedsAllEarlierOnes(t *testing.T) {
 	turn := noReads().turn
-	for _, highest := range []uint64{0, mint(turn, 0, 3), 1 << 63} {
-		id := mint(turn, highest, 3)
+	for _, highest := range []uint64{0, newClientID(turn, 0, 3), 1 << 63} {
+		id := newClientID(turn, highest, 3)
 		require.Greater(t, id, highest)
 		require.EqualValues(t, 3, id&15, "two nodes never draw the same")
 	}
 }
 
 func TestBatchingDelaysRequestsBrieflyAndOnlyBehindABatch(t *testing.T) {
-	g := gather{sentAt: 100}
-	require.True(t, g.holds(101, 1, true))
-	require.False(t, g.holds(g.dueAt(), 1, true))
-	require.False(t, g.holds(101, 1, false))
-	require.False(t, g.holds(101, MaxBatch, true))
+	g := batcher{sentAt: 100}
+	require.True(t, g.shouldWait(101, 1, true))
+	require.False(t, g.shouldWait(g.dueAt(), 1, true))
+	require.False(t, g.shouldWait(101, 1, false))
+	require.False(t, g.shouldWait(101, MaxBatch, true))
 	require.Equal(t, paxos.Never, g.dueAt())
 }
 
 func TestDecidedChangeDoesNotSucceedUnlessDurableInTime(t *testing.T) {
 	c := &Change{state: changeDecided}
 	c.waiter = NewCall()
-	k := &Changes{cfg: new(base.Config), peers: new(peer.Peers), open: []*Change{c},
+	k := &Changes{cfg: new(base.Config), peers: new(peer.Peers), pending: []*Change{c},
 		clients: new(Clients)}
 	k.expire(paxos.Time(time.Hour), c)
 	require.ErrorIs(t, answerOf(k.clients, &c.request).err, base.ErrUnknownOutcome)

@@ -21,26 +21,27 @@ const maxForwardedReads = 4096
 // Read is a pending linearizable read, or a peer's pending request for the read index.
 type Read struct {
 	request
-	number uint64     // the local confirmation round, or the number of the request to the leader
-	index  paxos.Slot // the slot that must be executed before the read is answered
-	then   func()     // if not nil, it runs instead of answering the waiter
-	ended  bool
-	err    error // the result, once the read has ended
+	number   uint64     // the local confirmation round, or the number of the request to the leader
+	index    paxos.Slot // the slot that must be executed before the read is answered
+	callback func()     // if not nil, it runs instead of answering the waiter
+	ended    bool
+	err      error // the result, once the read has ended
 
-	// first is the number of the first request that was sent to a leader after the read arrived, or
-	// 0. The reply to that request or to any later one confirms the read, however late it comes.
-	first uint64
+	// firstSent is the number of the first request that was sent to a leader after the read
+	// arrived, or 0. The reply to that request or to any later one confirms the read, however late
+	// it comes.
+	firstSent uint64
 	// vouched is the first ballot for which one of those requests has vouched, or 0.
 	vouched paxos.Ballot
-	// leaderBy is the time from which an unconfirmed read fails if no leader is known.
-	leaderBy paxos.Time
+	// leaderDeadline is the time from which an unconfirmed read fails if no leader is known.
+	leaderDeadline paxos.Time
 }
 
 // NewRead returns a read that Clients.AdmitRead has counted. If the callback then is not nil, it is
 // called with exclusive access to the state machine once the read is confirmed. In that case, w is
 // answered only on failure.
 func NewRead(w Waiter, then func()) *Read {
-	return &Read{request: request{waiter: w}, then: then}
+	return &Read{request: request{waiter: w}, callback: then}
 }
 
 // Reads tracks the reads of this node's clients until they can be answered and, on the leader, the
@@ -56,17 +57,17 @@ type Reads struct {
 	clients  *Clients
 	machine  *apply.Queue
 
-	process uint64     // random, so that replies to an earlier process are ignored
-	number  uint64     // the number of the last request to a leader
-	pause   paxos.Time // no request is sent to a leader before this time
+	process     uint64     // random, so that replies to an earlier process are ignored
+	lastRequest uint64     // the number of the last request to a leader
+	pausedUntil paxos.Time // no request is sent to a leader before this time
 
 	waiting    []*Read // no leader was asked yet
 	confirming []*Read // waiting for a local confirmation round; includes peers' reads
-	asked      []*Read // waiting for the leader's reply, ordered by number
+	requested  []*Read // waiting for the leader's reply, ordered by number
 	confirmed  []*Read // waiting for their read index to be executed
 
 	forwarded int // reads of peers
-	gather    gather
+	batcher   batcher
 }
 
 // NewReads returns a Reads with no pending reads.
@@ -78,7 +79,7 @@ func NewReads(c base.Context, p *peer.Peers, pairs *peer.Pairs, clients *Clients
 
 // Busy reports whether any read of this node has no answer yet.
 func (k *Reads) Busy() bool {
-	return len(k.waiting)+len(k.confirming)-k.forwarded+len(k.asked)+len(k.confirmed) > 0
+	return len(k.waiting)+len(k.confirming)-k.forwarded+len(k.requested)+len(k.confirmed) > 0
 }
 
 // Add queues new reads. While a leader is known, a read waits until its caller's deadline. If the
@@ -86,8 +87,8 @@ func (k *Reads) Busy() bool {
 func (k *Reads) Add(all []*Read) {
 	turn, wait := k.turn, paxos.Time(k.cfg.LeaderWait())
 	for _, r := range all {
-		r.leaderBy, r.deadline = turn.Now+wait, turn.Now+2*wait
-		if w, ok := r.waiter.(Impatient); ok {
+		r.leaderDeadline, r.deadline = turn.Now+wait, turn.Now+2*wait
+		if w, ok := r.waiter.(DeadlineWaiter); ok {
 			if _, known := w.Deadline(); known {
 				r.deadline = paxos.Never // the waiter is gone at its deadline
 			}
@@ -96,40 +97,40 @@ func (k *Reads) Add(all []*Read) {
 	k.waiting = append(k.waiting, all...)
 }
 
-// addOwn queues an internal read, which has no deadline.
-func (k *Reads) addOwn() *Read {
-	r := &Read{request: request{deadline: paxos.Never}, leaderBy: paxos.Never}
+// addInternal queues an internal read, which has no deadline.
+func (k *Reads) addInternal() *Read {
+	r := &Read{request: request{deadline: paxos.Never}, leaderDeadline: paxos.Never}
 	k.waiting = append(k.waiting, r)
 	return r
 }
 
-// Gathering reports whether reads are held back to form a batch, and until when.
-func (k *Reads) Gathering() (bool, paxos.Time) { return k.gather.waits, k.gather.dueAt() }
+// Batching reports whether reads are held back to form a batch, and until when.
+func (k *Reads) Batching() (bool, paxos.Time) { return k.batcher.holding, k.batcher.dueAt() }
 
 // Released reports whether reads that were held back for batching can now be sent, because the
 // previous batch has finished.
-func (k *Reads) Released() bool { return k.gather.waits && !k.underWay() }
+func (k *Reads) Released() bool { return k.batcher.holding && !k.inFlight() }
 
-// Give asks for one leadership confirmation that covers all waiting reads. A leader starts a
+// Dispatch asks for one leadership confirmation that covers all waiting reads. A leader starts a
 // confirmation round in its replica, and a follower asks the leader for the read index.
-func (k *Reads) Give(now paxos.Time) {
+func (k *Reads) Dispatch(now paxos.Time) {
 	r := k.replica
 	switch {
-	case k.gather.holds(now, len(k.waiting), k.underWay()):
+	case k.batcher.shouldWait(now, len(k.waiting), k.inFlight()):
 	case len(k.waiting) == 0 || !r.IsOpen():
 	case r.Role() == paxos.Leader:
 		if round, refusal := r.Read(now); refusal == paxos.Taken {
 			k.confirming = k.moveWaiting(k.confirming, now, round)
 		}
-	case r.Leader() != paxos.NoNode && r.Leader() != r.Node() && now >= k.pause:
-		k.ask(now, r.Leader())
+	case r.Leader() != paxos.NoNode && r.Leader() != r.Node() && now >= k.pausedUntil:
+		k.requestIndex(now, r.Leader())
 	}
 }
 
-// ask sends the leader one request for the read index of all waiting reads.
-func (k *Reads) ask(now paxos.Time, leader paxos.NodeID) {
-	k.number++
-	p, id, vouched := k.peers, frame.ID{Client: k.process, Seq: k.number}, paxos.Ballot(0)
+// requestIndex sends the leader one request for the read index of all waiting reads.
+func (k *Reads) requestIndex(now paxos.Time, leader paxos.NodeID) {
+	k.lastRequest++
+	p, id, vouched := k.peers, frame.ID{Client: k.process, Seq: k.lastRequest}, paxos.Ballot(0)
 	if k.pairs.Allows(leader) {
 		vouched = k.replica.Vouch()
 	}
@@ -139,29 +140,29 @@ func (k *Reads) ask(now paxos.Time, leader paxos.NodeID) {
 		p.Send(leader, wire.Bulk, frame.AppendVouchedRead(p.Buffer(), p.Tag(), id, vouched))
 	}
 	for _, r := range k.waiting {
-		r.first, r.vouched = cmp.Or(r.first, k.number), cmp.Or(r.vouched, vouched)
+		r.firstSent, r.vouched = cmp.Or(r.firstSent, k.lastRequest), cmp.Or(r.vouched, vouched)
 	}
-	k.asked = k.moveWaiting(k.asked, now, k.number)
+	k.requested = k.moveWaiting(k.requested, now, k.lastRequest)
 }
 
-// underWay reports whether any read is waiting for the leader's confirmation.
-func (k *Reads) underWay() bool { return len(k.confirming)+len(k.asked) > 0 }
+// inFlight reports whether any read is waiting for the leader's confirmation.
+func (k *Reads) inFlight() bool { return len(k.confirming)+len(k.requested) > 0 }
 
 // WaitsFor reports whether any read is waiting for the given confirmation round.
 func (k *Reads) WaitsFor(round uint64) bool {
 	return len(k.confirming) > 0 && k.confirming[0].number <= round
 }
 
-// end completes a local read. If err is nil, the client may now read the state.
-func (k *Reads) end(r *Read, err error) {
+// complete completes a local read. If err is nil, the client may now read the state.
+func (k *Reads) complete(r *Read, err error) {
 	r.ended, r.err = true, err
 	switch {
 	case r.waiter == nil:
-	case r.then != nil && err == nil:
+	case r.callback != nil && err == nil:
 		// The read counts as pending while it is queued, which bounds the queue.
-		k.machine.Call(r.then, k.machine.Quick(), k.clients.DismissRead)
+		k.machine.Call(r.callback, k.machine.Quick(), k.clients.ReleaseRead)
 	default:
-		k.clients.DismissRead()
+		k.clients.ReleaseRead()
 		k.clients.answer(r.waiter, nil, err)
 	}
 }
@@ -170,11 +171,11 @@ func (k *Reads) end(r *Read, err error) {
 func (k *Reads) moveWaiting(list []*Read, now paxos.Time, number uint64) []*Read {
 	for _, r := range k.waiting {
 		r.number = number
-		r.sent(now)
+		r.markSent(now)
 	}
 	list = append(list, k.waiting...)
 	clear(k.waiting)
-	k.waiting, k.gather.sentAt = k.waiting[:0], now
+	k.waiting, k.batcher.sentAt = k.waiting[:0], now
 	return list
 }
 
@@ -182,14 +183,14 @@ func (k *Reads) moveWaiting(list []*Read, now paxos.Time, number uint64) []*Read
 func (k *Reads) OnRounds(ended []paxos.Confirmed) {
 	for i := range ended {
 		c := &ended[i] // ignore c.Until, because leader leases are never enabled
-		k.confirming = k.finish(k.confirming, c.Round, c.Index, c.Refusal == paxos.Taken)
+		k.confirming = k.finishUpTo(k.confirming, c.Round, c.Index, c.Refusal == paxos.Taken)
 	}
 }
 
-// finish removes from list the reads whose number is at most to. A confirmation also covers all
+// finishUpTo removes from list the reads whose number is at most to. A confirmation also covers all
 // earlier reads. If taken is true, the reads are confirmed, and next wait for slot index to be
 // executed. Otherwise they are retried.
-func (k *Reads) finish(list []*Read, to uint64, index paxos.Slot,
+func (k *Reads) finishUpTo(list []*Read, to uint64, index paxos.Slot,
 	taken bool) []*Read {
 	return slices.DeleteFunc(list, func(r *Read) bool {
 		switch {
@@ -197,7 +198,7 @@ func (k *Reads) finish(list []*Read, to uint64, index paxos.Slot,
 			return false
 		case r.fromPeer():
 			k.forwarded--
-			k.tellIndex(r.from, r.id, index, taken)
+			k.sendIndex(r.from, r.id, index, taken)
 		case taken:
 			r.index = index
 			k.confirmed = append(k.confirmed, r)
@@ -214,10 +215,10 @@ func (k *Reads) OnExecuted(to paxos.Slot) {
 	k.confirmed = slices.DeleteFunc(k.confirmed, func(r *Read) bool {
 		switch {
 		case r.index <= to:
-			k.end(r, nil)
+			k.complete(r, nil)
 		case r.vouched != 0 && r.vouched != k.replica.Ballot() && r.index > k.replica.Prefix():
 			// The index may not be chosen, and the new leader may never fill its slot.
-			r.first, r.vouched = 0, 0
+			r.firstSent, r.vouched = 0, 0
 			k.waiting = append(k.waiting, r)
 		default:
 			return false
@@ -230,13 +231,13 @@ func (k *Reads) OnExecuted(to paxos.Slot) {
 func (k *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, life paxos.Life, f *frame.Frame) {
 	if f.Kind == frame.VouchedRead && k.pairs.Allows(from) {
 		if index, ok := k.replica.ReadFor(from, life, f.Ballot); ok {
-			k.tellIndex(from, f.ID, index, true)
+			k.sendIndex(from, f.ID, index, true)
 			return
 		}
 	}
 	if k.replica.Role() == paxos.Leader && k.forwarded < maxForwardedReads {
 		if round, refusal := k.replica.Read(now); refusal == paxos.Taken {
-			r := &Read{number: round, leaderBy: paxos.Never}
+			r := &Read{number: round, leaderDeadline: paxos.Never}
 			r.id, r.from = f.ID, from
 			r.deadline = paxos.Never // the replica ends each round, confirmed or not
 			k.confirming = append(k.confirming, r)
@@ -244,10 +245,10 @@ func (k *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, life paxos.Life, 
 			return
 		}
 	}
-	k.tellIndex(from, f.ID, 0, false)
+	k.sendIndex(from, f.ID, 0, false)
 }
 
-func (k *Reads) tellIndex(to paxos.NodeID, id frame.ID, index paxos.Slot, taken bool) {
+func (k *Reads) sendIndex(to paxos.NodeID, id frame.ID, index paxos.Slot, taken bool) {
 	f := frame.AppendReadIndexResult(k.peers.Buffer(), k.peers.Tag(), id, index, taken)
 	k.peers.Send(to, wire.Bulk, f)
 }
@@ -255,24 +256,24 @@ func (k *Reads) tellIndex(to paxos.NodeID, id frame.ID, index paxos.Slot, taken 
 // OnReadIndexResult handles a leader's reply to a read index request. A confirmed index stays valid
 // even if the sender is no longer the leader.
 func (k *Reads) OnReadIndexResult(now paxos.Time, f *frame.Frame) {
-	if f.ID.Client != k.process || f.ID.Seq > k.number {
+	if f.ID.Client != k.process || f.ID.Seq > k.lastRequest {
 		k.counters.Drop(base.DropSender)
 		return
 	}
-	if !f.Taken { // an immediate retry would be refused again
-		k.pause = now + base.TimeoutPeriod
-		k.asked = k.finish(k.asked, f.ID.Seq, 0, false)
+	if !f.Confirmed { // an immediate retry would be refused again
+		k.pausedUntil = now + base.TimeoutPeriod
+		k.requested = k.finishUpTo(k.requested, f.ID.Seq, 0, false)
 		return
 	}
 	confirm := func(r *Read) bool {
-		if r.first == 0 || r.first > f.ID.Seq {
+		if r.firstSent == 0 || r.firstSent > f.ID.Seq {
 			return false // the leader's check may have begun before the read arrived
 		}
 		r.index = f.Index
 		k.confirmed = append(k.confirmed, r)
 		return true
 	}
-	k.asked = slices.DeleteFunc(k.asked, confirm)
+	k.requested = slices.DeleteFunc(k.requested, confirm)
 	k.waiting = slices.DeleteFunc(k.waiting, confirm) // these were about to be sent again
 }
 
@@ -281,28 +282,28 @@ func (k *Reads) CheckTimeouts(now paxos.Time) {
 	// The reads are in the order in which they were sent. If one has timed out, so have all earlier
 	// ones.
 	lost := uint64(0)
-	for _, r := range k.asked {
-		if r.silent(now, paxos.Time(base.ResendAfter)) {
+	for _, r := range k.requested {
+		if r.unansweredFor(now, paxos.Time(base.ResendAfter)) {
 			lost = r.number
 		}
 	}
-	k.asked = k.finish(k.asked, lost, 0, false)
+	k.requested = k.finishUpTo(k.requested, lost, 0, false)
 	leaderless := k.replica.LiveLeader() == paxos.NoNode
 	unconfirmed := func(r *Read) bool {
-		if !r.overdue(now) && (!leaderless || now < r.leaderBy) {
+		if !r.overdue(now) && (!leaderless || now < r.leaderDeadline) {
 			return false
 		}
-		k.end(r, fmt.Errorf("%w within %v", base.ErrNoLeader, k.cfg.LeaderWait()))
+		k.complete(r, fmt.Errorf("%w within %v", base.ErrNoLeader, k.cfg.LeaderWait()))
 		return true
 	}
 	k.waiting = slices.DeleteFunc(k.waiting, unconfirmed)
 	k.confirming = slices.DeleteFunc(k.confirming, unconfirmed)
-	k.asked = slices.DeleteFunc(k.asked, unconfirmed)
+	k.requested = slices.DeleteFunc(k.requested, unconfirmed)
 	k.confirmed = slices.DeleteFunc(k.confirmed, func(r *Read) bool {
 		if !r.overdue(now) {
 			return false
 		}
-		k.end(r, fmt.Errorf("%w: it has executed slot %d, but the read needs slot %d",
+		k.complete(r, fmt.Errorf("%w: it has executed slot %d, but the read needs slot %d",
 			base.ErrBehind, k.machine.Applied, r.index))
 		return true
 	})
@@ -310,10 +311,10 @@ func (k *Reads) CheckTimeouts(now paxos.Time) {
 
 // Stop ends all reads when the node stops.
 func (k *Reads) Stop() {
-	for _, list := range [...][]*Read{k.waiting, k.confirming, k.asked, k.confirmed} {
+	for _, list := range [...][]*Read{k.waiting, k.confirming, k.requested, k.confirmed} {
 		for _, r := range list {
 			if !r.fromPeer() {
-				k.end(r, base.ErrStopped)
+				k.complete(r, base.ErrStopped)
 			}
 		}
 	}

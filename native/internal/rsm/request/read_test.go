@@ -15,16 +15,16 @@ import (
 // awayReads returns a Reads in which one read waits for the reply to read index request 3.
 func awayReads() (*Reads, *Read) {
 	k := noReads()
-	k.number = 3
+	k.lastRequest = 3
 	r := newRead(paxos.Never)
-	r.number, r.first = 3, 3
-	k.asked = []*Read{r}
+	r.number, r.firstSent = 3, 3
+	k.requested = []*Read{r}
 	return k, r
 }
 
 // confirmed returns a leader's reply that confirms a read with read index 5.
 func confirmed(process, number uint64) *frame.Frame {
-	return &frame.Frame{ID: frame.ID{Client: process, Seq: number}, Index: 5, Taken: true}
+	return &frame.Frame{ID: frame.ID{Client: process, Seq: number}, Index: 5, Confirmed: true}
 }
 
 func TestReadIsConfirmedOnlyByItsOwnOrALaterRequest(t *testing.T) {
@@ -32,7 +32,7 @@ func TestReadIsConfirmedOnlyByItsOwnOrALaterRequest(t *testing.T) {
 	k.OnReadIndexResult(1, confirmed(k.process+1, 3))
 	k.OnReadIndexResult(1, confirmed(k.process, 2))
 	k.OnReadIndexResult(1, confirmed(k.process, 4))
-	require.Len(t, k.asked, 1, "of another process, to an earlier question, to none (B-40)")
+	require.Len(t, k.requested, 1, "of another process, to an earlier question, to none (B-40)")
 	k.OnReadIndexResult(1, confirmed(k.process, 3))
 	require.Equal(t, []*Read{r}, k.confirmed)
 	k.OnExecuted(4)
@@ -54,7 +54,7 @@ func TestRefusedOrLostReadIsRetried(t *testing.T) {
 
 func TestFailedReadRoundIsRetriedWhileLaterReadsWait(t *testing.T) {
 	k, _ := awayReads()
-	k.asked = nil
+	k.requested = nil
 	first, second := newRead(paxos.Never), newRead(paxos.Never)
 	first.number, second.number = 1, 2
 	k.confirming = []*Read{first, second}
@@ -70,14 +70,14 @@ func TestLateReplyConfirmsOnlyReadsThatArrivedBeforeItsRequest(t *testing.T) {
 	for _, resent := range []bool{false, true} {
 		k, early := awayReads()
 		k.CheckTimeouts(paxos.Time(base.ResendAfter))
-		late := k.addOwn()
+		late := k.addInternal()
 		if resent {
-			k.number, late.first = 4, 4
-			k.asked = k.moveWaiting(k.asked, paxos.Time(base.ResendAfter), 4)
+			k.lastRequest, late.firstSent = 4, 4
+			k.requested = k.moveWaiting(k.requested, paxos.Time(base.ResendAfter), 4)
 		}
 		k.OnReadIndexResult(paxos.Time(2*base.ResendAfter), confirmed(k.process, 3))
 		require.Equal(t, []*Read{early}, k.confirmed)
-		require.Equal(t, []*Read{late}, append(k.waiting, k.asked...))
+		require.Equal(t, []*Read{late}, append(k.waiting, k.requested...))
 	}
 }
 
@@ -87,7 +87,7 @@ func TestConfirmedReadWaitsUntilItsCallersDeadline(t *testing.T) {
 	k := noReads()
 	patient, plain := NewRead(NewCallUntil(ctx), nil), NewRead(NewCall(), nil)
 	k.Add([]*Read{patient, plain})
-	k.waiting = k.finish(k.waiting, 0, 5, true)
+	k.waiting = k.finishUpTo(k.waiting, 0, 5, true)
 	k.CheckTimeouts(paxos.Time(time.Minute))
 	require.ErrorIs(t, plain.err, base.ErrBehind)
 	require.False(t, patient.ended)
@@ -97,5 +97,5 @@ func TestConfirmedReadWaitsUntilItsCallersDeadline(t *testing.T) {
 }
 
 func newRead(deadline paxos.Time) *Read {
-	return &Read{request: request{deadline: deadline}, leaderBy: deadline}
+	return &Read{request: request{deadline: deadline}, leaderDeadline: deadline}
 }

@@ -31,7 +31,7 @@ type Readiness struct {
 	caughtUp atomic.Bool // a leader has confirmed a read of this process
 }
 
-// NewReadiness returns a Readiness. Call Recall to read its state from the disk.
+// NewReadiness returns a Readiness. Call Load to read its state from the disk.
 func NewReadiness(c base.Context, reads *Reads, s *storage.Storage) *Readiness {
 	return &Readiness{replica: c.Replica, reads: reads, storage: s, reached: make(chan struct{})}
 }
@@ -42,13 +42,13 @@ func (r *Readiness) CaughtUp() bool { return r.caughtUp.Load() }
 // Reached returns a channel that is closed once the disk has held the cluster's state.
 func (r *Readiness) Reached() <-chan struct{} { return r.reached }
 
-// Recall finds out at startup whether the disk has ever held the complete state. It marks a new
+// Load finds out at startup whether the disk has ever held the complete state. It marks a new
 // disk as incomplete before the first record is written, so that a partial state cannot look
 // complete after a crash.
-func (r *Readiness) Recall(isNew bool) error {
+func (r *Readiness) Load(isNew bool) error {
 	log, files := r.storage.Log, r.storage.SideFiles
 	if isNew {
-		files.Found(storage.IncompleteFile, []byte(incompleteText))
+		files.SetInitial(storage.IncompleteFile, []byte(incompleteText))
 		return log.WriteFile(storage.IncompleteFile, []byte(incompleteText))
 	}
 	b, err := log.ReadFile(storage.IncompleteFile)
@@ -56,7 +56,8 @@ func (r *Readiness) Recall(isNew bool) error {
 		close(r.reached)
 		return nil
 	}
-	files.Found(storage.IncompleteFile, b) // only its presence matters, so it may be unreadable
+	// only its presence matters, so it may be unreadable
+	files.SetInitial(storage.IncompleteFile, b)
 	return nil
 }
 
@@ -69,7 +70,7 @@ func (r *Readiness) Check() (reached bool) {
 	case r.caughtUp.Load():
 		if r.durable != 0 && r.replica.Durable() >= r.durable {
 			r.durable = 0
-			files.Keep(storage.IncompleteFile, nil)
+			files.Set(storage.IncompleteFile, nil)
 		}
 	case r.read != nil && r.read.ended:
 		r.caughtUp.Store(r.read.err == nil)
@@ -81,7 +82,7 @@ func (r *Readiness) Check() (reached bool) {
 			return true
 		}
 	case r.read == nil && r.replica.LiveLeader() != paxos.NoNode:
-		r.read = r.reads.addOwn()
+		r.read = r.reads.addInternal()
 	}
 	return false
 }

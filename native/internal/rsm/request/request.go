@@ -29,13 +29,14 @@ type request struct {
 func (r *request) fromPeer() bool { return r.from != 0 }
 
 // overdue reports whether the deadline has passed or the client has stopped waiting.
-func (r *request) overdue(now paxos.Time) bool { return now >= r.deadline || r.gone() }
+func (r *request) overdue(now paxos.Time) bool { return now >= r.deadline || r.clientGone() }
 
-// gone reports whether the client has stopped waiting.
-func (r *request) gone() bool { return r.waiter != nil && r.waiter.Gone() }
+// clientGone reports whether the client has stopped waiting.
+func (r *request) clientGone() bool { return r.waiter != nil && r.waiter.Gone() }
 
-// sent records when the request was sent or resent to the leader.
-func (r *request) sent(now paxos.Time) { r.sentAt = now }
+// markSent records when the request was sent or resent to the leader.
+func (r *request) markSent(now paxos.Time) { r.sentAt = now }
 
-// silent reports whether the request has gone without an answer for at least the duration patience.
-func (r *request) silent(now, patience paxos.Time) bool { return now-r.sentAt >= patience }
+// unansweredFor reports whether the request has gone without an answer for at least the duration
+// timeout.
+func (r *request) unansweredFor(now, timeout paxos.Time) bool { return now-r.sentAt >= timeout }

@@ -13,19 +13,19 @@ import (
 // leader has been replaced, whose frames were lost, whose deadline has passed, or whose client is
 // gone.
 func (k *Proposals) CheckTimeouts(now paxos.Time) {
-	for len(k.abandoned) > 0 && now-k.abandoned[0].givenAt > 2*k.leaderWait {
+	for len(k.abandoned) > 0 && now-k.abandoned[0].dispatchedAt > 2*k.leaderWait {
 		k.dropAbandoned()
 	}
 	orphaned := false
 	var silent []*Proposal
-	for _, p := range k.own {
+	for _, p := range k.inFlight {
 		switch {
-		case p.state == waiting: // expire handles queued commands
+		case p.state == stateQueued: // expire handles queued commands
 		case k.tooLate(now, p):
 			silent = append(silent, p)
 		case k.replica.Ballot() != p.ballot:
 			orphaned = true
-		case p.state == forwarded && k.seemsLost(now, p):
+		case p.state == stateForwarded && k.seemsLost(now, p):
 			silent = append(silent, p)
 		}
 	}
@@ -35,16 +35,16 @@ func (k *Proposals) CheckTimeouts(now paxos.Time) {
 		if k.tooLate(now, p) {
 			k.withdraw(p)
 			k.abandon(p)
-			k.end(p, nil, fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome))
+			k.finish(p, nil, fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome))
 		} else {
-			p.doubtful = true
+			p.inDoubt = true
 			k.forward(now, p)
 		}
 	}
-	if k.inherited != nil {
-		k.checkInherited()
+	if k.barrier != nil {
+		k.checkBarrier()
 	} else if orphaned && k.replica.LiveLeader() != paxos.NoNode {
-		k.inherited, k.heir = k.reads.addOwn(), k.replica.Ballot()
+		k.barrier, k.barrierBallot = k.reads.addInternal(), k.replica.Ballot()
 	}
 }
 
@@ -52,22 +52,22 @@ func (k *Proposals) CheckTimeouts(now paxos.Time) {
 // or if too many later commands have been sent. The session table remembers only each process's
 // most recent commands, so it might soon be unable to recognize a duplicate of this one.
 func (k *Proposals) tooLate(now paxos.Time, p *Proposal) bool {
-	return p.overdue(now) && !k.awaited(p) || p.id.Seq+base.PendingCommands < k.seq
+	return p.overdue(now) && !k.beforeDeadline(p) || p.id.Seq+base.PendingCommands < k.seq
 }
 
 func bySeq(a, b *Proposal) int { return cmp.Compare(a.id.Seq, b.id.Seq) }
 
-// checkInherited requeues the commands that were given to earlier leaders, once this node has
+// checkBarrier requeues the commands that were given to earlier leaders, once this node has
 // executed all proposals that the new leader recovered. A command that is still unanswered by then
 // was most likely lost. If it was not, the session table executes only the first copy (B-31).
-func (k *Proposals) checkInherited() {
-	if !k.inherited.ended {
+func (k *Proposals) checkBarrier() {
+	if !k.barrier.ended {
 		return
 	}
-	k.inherited = nil
+	k.barrier = nil
 	var again []*Proposal
-	for _, p := range k.own {
-		if p.state != waiting && p.ballot < k.heir {
+	for _, p := range k.inFlight {
+		if p.state != stateQueued && p.ballot < k.barrierBallot {
 			again = append(again, p)
 		}
 	}
@@ -75,7 +75,7 @@ func (k *Proposals) checkInherited() {
 	others := k.queue
 	k.queue = nil
 	for _, p := range again {
-		p.doubtful = true
+		p.inDoubt = true
 		k.requeue(p, 0)
 	}
 	for _, p := range others { // these are newer, so they go last

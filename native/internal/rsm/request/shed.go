@@ -16,15 +16,15 @@ import (
 var errOverloaded = fmt.Errorf("%w: this one could not have finished in time, and was not executed",
 	base.ErrBusy)
 
-// load holds the measurements with which Proposals limits and refuses commands.
-type load struct {
-	ballot paxos.Ballot // the latest one
-	ledAt  paxos.Time   // since when its leader has been known
+// loadControl holds the measurements with which Proposals limits and refuses commands.
+type loadControl struct {
+	ballot      paxos.Ballot // the latest one
+	leaderSince paxos.Time   // since when its leader has been known
 
-	forecast  forecast
-	transit   transit
-	abandoned []abandoned // in the order of their sequence numbers
-	lenientAt paxos.Time  // when the last refusal is forgotten
+	forecast    forecast
+	latency     latencyEstimator
+	abandoned   []abandonedCommand // in the order of their sequence numbers
+	strictUntil paxos.Time         // when the last refusal is forgotten
 
 	// A leader uses these fields.
 	slowStart slowStart
@@ -33,42 +33,42 @@ type load struct {
 
 	// A follower uses these fields.
 	forwarding           slowStart
-	crossed              uint64 // the sequence number of the last bulky command that has ended
+	deliveredSeq         uint64 // the sequence number of the last bulky command that has ended
 	lastBulky, lastSmall progress
 	// A forwarded command with the timeout missedTimeout last ran out of time at missedAt.
 	missedAt, missedTimeout paxos.Time
 }
 
-// followProgress takes note of chosen commands and of a change of leader.
-func (k *Proposals) followProgress(now paxos.Time) {
+// trackProgress takes note of chosen commands and of a change of leader.
+func (k *Proposals) trackProgress(now paxos.Time) {
 	ballot := k.replica.Ballot()
 	k.slowStart.noteFinished(now, ballot, uint64(k.replica.Prefix()))
-	k.forwarding.noteFinished(now, ballot, k.crossed)
+	k.forwarding.noteFinished(now, ballot, k.deliveredSeq)
 	// A wait for a leader says nothing about the load, and older slots may never be chosen.
 	if k.ballot != ballot || k.replica.LiveLeader() == paxos.NoNode {
-		k.ballot, k.ledAt, k.lastSlot = ballot, now, 0
-		k.forecast, k.transit = forecast{work: k.forecast.work}, transit{}
+		k.ballot, k.leaderSince, k.lastSlot = ballot, now, 0
+		k.forecast, k.latency = forecast{work: k.forecast.work}, latencyEstimator{}
 	}
 }
 
-// A ticket is the share of one command in the forecast.
-type ticket struct {
-	arrivedAt paxos.Time
-	givenAt   paxos.Time // when it was proposed or first forwarded
-	work      int        // 0 if the forecast does not count the command
-	alone     bool       // no other command of this node was ahead of it
+// A workShare is the share of one command in the forecast.
+type workShare struct {
+	arrivedAt    paxos.Time
+	dispatchedAt paxos.Time // when it was proposed or first forwarded
+	work         int        // 0 if the forecast does not count the command
+	alone        bool       // no other command of this node was ahead of it
 }
 
-// An abandoned command is in flight, but its client has given up. It still delays later commands,
-// and under a heavy overload such commands are the only ones that show the latency.
-type abandoned struct {
+// An abandonedCommand command is in flight, but its client has given up. It still delays later
+// commands, and under a heavy overload such commands are the only ones that show the latency.
+type abandonedCommand struct {
 	seq uint64
-	ticket
+	workShare
 }
 
 // sheddable reports whether a command may be refused because of overload.
 func (p *Proposal) sheddable() bool {
-	return !p.urgent && !p.doubtful && (p.waiter != nil || p.fromPeer())
+	return !p.urgent && !p.inDoubt && (p.waiter != nil || p.fromPeer())
 }
 
 // dueAt returns the time after which the answer to a command is useless.
@@ -85,11 +85,11 @@ func (k *Proposals) dueAt(p *Proposal) paxos.Time {
 	return p.due
 }
 
-// awaited reports whether a command's client has a deadline that is still ahead. Such a command
-// outlasts the node's own time limits, but only while there is a leader.
-func (k *Proposals) awaited(p *Proposal) bool {
+// beforeDeadline reports whether a command's client has a deadline that is still ahead. Such a
+// command outlasts the node's own time limits, but only while there is a leader.
+func (k *Proposals) beforeDeadline(p *Proposal) bool {
 	left, _ := k.clientTimeLeft(p)
-	return left > 0 && !p.gone() && k.replica.LiveLeader() != paxos.NoNode
+	return left > 0 && !p.clientGone() && k.replica.LiveLeader() != paxos.NoNode
 }
 
 // admit reports whether a new command of a client is likely to finish in time, and if so adds it to
@@ -100,18 +100,18 @@ func (k *Proposals) admit(now paxos.Time, p *Proposal) bool {
 	}
 	f, work := &k.forecast, commandWork+len(p.command)
 	// A lone command is always admitted, because only a measurement can end the overload.
-	if !f.calm(now) && f.work > 0 && k.Busy() && k.replica.LiveLeader() != paxos.NoNode {
+	if !f.uncongested(now) && f.work > 0 && k.Busy() && k.replica.LiveLeader() != paxos.NoNode {
 		// A leader notices sooner than the forecast that the round trip has become longer.
-		f.unloaded = max(f.unloaded, min(k.slowStart.fastest, f.standing))
+		f.baseLatency = max(f.baseLatency, min(k.slowStart.minLatency, f.minLatency))
 		// Leave a margin for errors, since a late command wastes its work.
 		timeout := k.dueAt(p) - now
-		if f.exceeds(now, f.work+work, timeout-max(timeout-f.unloaded, 0)/3, timeout) {
-			k.lenientAt = max(k.lenientAt, now+timeout)
+		if f.exceeds(now, f.work+work, timeout-max(timeout-f.baseLatency, 0)/3, timeout) {
+			k.strictUntil = max(k.strictUntil, now+timeout)
 			return false
 		}
 	}
 	p.work, p.alone = work, f.work == 0
-	f.arrive(now, work)
+	f.addWork(now, work)
 	return true
 }
 
@@ -122,26 +122,26 @@ func (k *Proposals) mayPropose(now paxos.Time, p *Proposal) bool {
 	if !s.admits(len(p.command)) || k.lastSlot >= k.machine.Applied+k.backlog {
 		return false
 	}
-	return !s.queues() ||
-		!s.delays(now, min(paxos.Time(k.cfg.Election)/3, (k.dueAt(p)-p.arrivedAt)/6))
+	return !s.isQueueing() ||
+		!s.wouldExceed(now, min(paxos.Time(k.cfg.Election)/3, (k.dueAt(p)-p.arrivedAt)/6))
 }
 
 // mayForward is like mayPropose, for a follower. Its commands may spend most of their time in the
 // leader's queue, because they would otherwise lose against the leader's own clients.
 func (k *Proposals) mayForward(now paxos.Time, p *Proposal, leader paxos.NodeID) bool {
 	s := &k.forwarding
-	if !s.admits(len(p.command)) || k.peers.Crowded(leader) {
+	if !s.admits(len(p.command)) || k.peers.Congested(leader) {
 		return false
 	}
-	return !s.queues() || !s.delays(now, (k.dueAt(p)-p.arrivedAt)*2/3)
+	return !s.isQueueing() || !s.wouldExceed(now, (k.dueAt(p)-p.arrivedAt)*2/3)
 }
 
 // timeNeeded returns the time that a command must have left when it leaves the queue, or 0 if that
 // is unknown.
 func (k *Proposals) timeNeeded(now paxos.Time) paxos.Time {
-	takes := k.transit.estimate(now)
+	takes := k.latency.estimate(now)
 	// At the end of a burst, no other command would gain from a refusal, so take the chance.
-	ending := len(k.queue) <= k.transit.commands() && now >= k.lenientAt
+	ending := len(k.queue) <= k.latency.commands() && now >= k.strictUntil
 	if takes == 0 || ending {
 		return takes / 3
 	}
@@ -163,18 +163,18 @@ func (k *Proposals) shed(now paxos.Time, p *Proposal, needs paxos.Time) bool {
 		return false
 	}
 	if p.fromPeer() {
-		needs += k.slowStart.fastest // the round trip between the follower and this node
+		needs += k.slowStart.minLatency // the round trip between the follower and this node
 	}
 	if now+needs < k.dueAt(p) {
 		return false
 	}
-	k.lenientAt = max(k.lenientAt, now+k.dueAt(p)-p.arrivedAt)
+	k.strictUntil = max(k.strictUntil, now+k.dueAt(p)-p.arrivedAt)
 	switch {
 	case !p.fromPeer():
-		k.end(p, nil, errOverloaded)
+		k.finish(p, nil, errOverloaded)
 	case k.peers.Latest().Has(p.from):
-		k.tellFate(p.from, p.id, frame.Busy)
-		k.forget(p)
+		k.sendOutcome(p.from, p.id, frame.Busy)
+		k.untrack(p)
 	default:
 		// An older follower would answer a refusal by sending the command again. Let it expire.
 		p.notBefore = paxos.Never
@@ -183,16 +183,16 @@ func (k *Proposals) shed(now paxos.Time, p *Proposal, needs paxos.Time) bool {
 	return true
 }
 
-// measure records that a command of this node was executed.
-func (k *Proposals) measure(t *ticket) {
-	if now := k.turn.Now; t.work != 0 && t.arrivedAt > k.ledAt {
-		if k.forecast.unloaded == 0 {
+// recordExecution records that a command of this node was executed.
+func (k *Proposals) recordExecution(t *workShare) {
+	if now := k.turn.Now; t.work != 0 && t.arrivedAt > k.leaderSince {
+		if k.forecast.baseLatency == 0 {
 			// The first command may have met a queue already. A round trip is shorter than this.
-			k.forecast.unloaded = paxos.Time(k.cfg.Election) / 2
+			k.forecast.baseLatency = paxos.Time(k.cfg.Election) / 2
 		}
-		k.forecast.executed(now, now-t.arrivedAt, t.work)
-		k.forecast.relearn(now-t.arrivedAt, t.alone)
-		k.transit.observe(now, t.givenAt, now-t.givenAt)
+		k.forecast.recordLatency(now, now-t.arrivedAt, t.work)
+		k.forecast.updateBaseLatency(now-t.arrivedAt, t.alone)
+		k.latency.observe(now, t.dispatchedAt, now-t.dispatchedAt)
 	}
 }
 
@@ -200,21 +200,21 @@ func (k *Proposals) measure(t *ticket) {
 func (k *Proposals) noteMiss(p *Proposal) {
 	now, timeout := k.turn.Now, k.dueAt(p)-p.arrivedAt
 	// The follower is to blame only if the command has waited in its queue for long.
-	if p.givenAt-p.arrivedAt > timeout/4 && now+timeout > k.missedAt+k.missedTimeout {
+	if p.dispatchedAt-p.arrivedAt > timeout/4 && now+timeout > k.missedAt+k.missedTimeout {
 		k.missedAt, k.missedTimeout = now, timeout
 	}
 }
 
 // abandon keeps a command in the forecast although it is about to end.
 func (k *Proposals) abandon(p *Proposal) {
-	if p.state == forwarded {
+	if p.state == stateForwarded {
 		k.noteMiss(p)
 	}
 	if p.work != 0 && len(k.abandoned) < base.PendingCommands {
 		at := sort.Search(len(k.abandoned), func(i int) bool {
 			return k.abandoned[i].seq > p.id.Seq
 		})
-		k.abandoned = slices.Insert(k.abandoned, at, abandoned{p.id.Seq, p.ticket})
+		k.abandoned = slices.Insert(k.abandoned, at, abandonedCommand{p.id.Seq, p.workShare})
 		p.work = 0
 	}
 }
@@ -224,7 +224,7 @@ func (k *Proposals) abandon(p *Proposal) {
 func (k *Proposals) passAbandoned(seq uint64) {
 	for len(k.abandoned) > 0 && k.abandoned[0].seq <= seq {
 		if a := &k.abandoned[0]; a.seq == seq {
-			k.measure(&a.ticket)
+			k.recordExecution(&a.workShare)
 		}
 		k.dropAbandoned()
 	}
@@ -232,6 +232,6 @@ func (k *Proposals) passAbandoned(seq uint64) {
 
 // dropAbandoned removes the oldest abandoned command from the forecast.
 func (k *Proposals) dropAbandoned() {
-	k.forecast.leave(k.turn.Now, k.abandoned[0].work)
+	k.forecast.removeWork(k.turn.Now, k.abandoned[0].work)
 	k.abandoned = k.abandoned[1:]
 }

@@ -14,14 +14,14 @@ import (
 func TestFollowerWithoutMeasurementsRefusesOldCommandsAfterAMiss(t *testing.T) {
 	const second = paxos.Time(time.Second)
 	k, late := oneForwarded()
-	k.turn.Now, late.givenAt = 7*second, 7*second
+	k.turn.Now, late.dispatchedAt = 7*second, 7*second
 	queued := func(since paxos.Time) *Proposal {
 		p := NewProposal(nil, NewCall())
 		p.arrivedAt, p.blocked = since, true
 		return p
 	}
 	require.False(t, k.shed(k.turn.Now, queued(second), 0))
-	k.OnForwardResult(k.turn.Now, 2, &frame.Frame{ID: late.id, Fate: frame.Busy})
+	k.OnForwardResult(k.turn.Now, 2, &frame.Frame{ID: late.id, Outcome: frame.Busy})
 	require.ErrorIs(t, answerOf(k.clients, &late.request).err, base.ErrBusy)
 	require.True(t, k.shed(k.turn.Now, queued(second), 0))
 	require.False(t, k.shed(k.turn.Now, queued(6*second), 0))
@@ -29,8 +29,8 @@ func TestFollowerWithoutMeasurementsRefusesOldCommandsAfterAMiss(t *testing.T) {
 
 func TestResentCommandIsNeverReportedAsRefused(t *testing.T) {
 	k, p := oneForwarded()
-	p.doubtful = true
-	k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Fate: frame.Busy})
+	p.inDoubt = true
+	k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Outcome: frame.Busy})
 	require.Nil(t, answerOf(k.clients, &p.request))
 }
 
@@ -42,7 +42,7 @@ func TestAdmissionAllocatesNothing(t *testing.T) {
 		k.admit(now, p)
 		k.slowStart.noteSent(now, 1, 100)
 		k.slowStart.noteFinished(now, 0, 1)
-		k.measure(&p.ticket)
-		k.forecast.leave(now, p.work)
+		k.recordExecution(&p.workShare)
+		k.forecast.removeWork(now, p.work)
 	}))
 }

@@ -18,35 +18,36 @@ type transfer struct {
 
 // Transfers tracks the leadership transfers in progress.
 type Transfers struct {
-	cfg     *base.Config
-	replica *recording.Replica
-	peers   *peer.Peers
-	clients *Clients
-	choose  func() paxos.NodeID
-	open    []*transfer
+	cfg           *base.Config
+	replica       *recording.Replica
+	peers         *peer.Peers
+	clients       *Clients
+	pickSuccessor func() paxos.NodeID
+	pending       []*transfer
 }
 
 // NewTransfers returns a Transfers with no leadership transfers in progress. The function choose
 // returns the successor, or paxos.NoNode if there is none.
 func NewTransfers(c base.Context, p *peer.Peers, clients *Clients,
 	choose func() paxos.NodeID) *Transfers {
-	return &Transfers{cfg: c.Config, replica: c.Replica, peers: p, clients: clients, choose: choose}
+	return &Transfers{cfg: c.Config, replica: c.Replica, peers: p, clients: clients,
+		pickSuccessor: choose}
 }
 
 // Busy reports whether a transfer is in progress.
-func (k *Transfers) Busy() bool { return len(k.open) > 0 }
+func (k *Transfers) Busy() bool { return len(k.pending) > 0 }
 
 // Add begins a transfer.
-func (k *Transfers) Add(w Waiter) { k.open = append(k.open, &transfer{waiter: w}) }
+func (k *Transfers) Add(w Waiter) { k.pending = append(k.pending, &transfer{waiter: w}) }
 
 // Work advances each transfer as far as possible.
 func (k *Transfers) Work(now paxos.Time) {
-	if len(k.open) == 0 {
+	if len(k.pending) == 0 {
 		return
 	}
 	connected := k.peers.Connected()
-	k.open = slices.DeleteFunc(k.open, func(t *transfer) bool {
-		if k.unfinished(now, t, connected) {
+	k.pending = slices.DeleteFunc(k.pending, func(t *transfer) bool {
+		if k.advance(now, t, connected) {
 			return false
 		}
 		k.clients.answer(t.waiter, nil, nil)
@@ -54,8 +55,8 @@ func (k *Transfers) Work(now paxos.Time) {
 	})
 }
 
-// unfinished advances a transfer, and reports whether it is still in progress.
-func (k *Transfers) unfinished(now paxos.Time, t *transfer, connected paxos.NodeSet) bool {
+// advance advances a transfer, and reports whether it is still in progress.
+func (k *Transfers) advance(now paxos.Time, t *transfer, connected paxos.NodeSet) bool {
 	r := k.replica
 	switch {
 	case !r.IsOpen():
@@ -63,7 +64,7 @@ func (k *Transfers) unfinished(now paxos.Time, t *transfer, connected paxos.Node
 	case t.end != 0:
 		return now < t.end
 	case r.Role() == paxos.Leader:
-		t.successor = k.choose()
+		t.successor = k.pickSuccessor()
 		if t.successor == paxos.NoNode {
 			return false
 		}

@@ -13,14 +13,14 @@ import (
 type exchange struct {
 	tag frame.Tag
 
-	fetched map[paxos.Slot]paxos.Entry // entries that peers have sent
-	arrived []*snapshot.State
+	fetched   map[paxos.Slot]paxos.Entry // entries that peers have sent
+	snapshots []*snapshot.State
 
-	source     paxos.NodeID // the peer that was asked last, or that has answered
-	progressed bool         // source has sent new entries since the last request
-	askedAt    paxos.Time
-	retryAt    paxos.Time // when to retry the snapshot after the disk was full
-	exportAt   paxos.Time // no export is tried before then
+	source      paxos.NodeID // the peer that was asked last, or that has answered
+	progressed  bool         // source has sent new entries since the last request
+	requestedAt paxos.Time
+	retryAt     paxos.Time // when to retry the snapshot after the disk was full
+	exportAt    paxos.Time // no export is tried before then
 
 	arena []paxos.Entry
 }
@@ -37,11 +37,11 @@ func (k *Salvage) entry(s paxos.Slot, chosenVote paxos.Ballot) (e paxos.Entry, k
 	return e, err == nil // if the record was damaged after the survey, it is fetched too
 }
 
-// ask requests the next lost entries from one peer, and tries another peer if that one stays
-// silent.
-func (k *Salvage) ask() {
+// requestEntries requests the next lost entries from one peer, and tries another peer if that one
+// stays silent.
+func (k *Salvage) requestEntries() {
 	v, up := k.survey, k.peers.Up
-	silent := k.askedAt == 0 || k.turn.Now-k.askedAt >= paxos.Time(k.node.Config.Election)/4
+	silent := k.requestedAt == 0 || k.turn.Now-k.requestedAt >= paxos.Time(k.node.Config.Election)/4
 	if up == 0 || !k.progressed && !silent {
 		return
 	}
@@ -50,7 +50,7 @@ func (k *Salvage) ask() {
 			k.source = up.Next(0)
 		}
 	}
-	k.progressed, k.askedAt = false, k.turn.Now
+	k.progressed, k.requestedAt = false, k.turn.Now
 	if k.needsSnapshot() {
 		k.node.Send(k.source, frame.AppendFetchSnapshot(nil, k.tag, snapshot.Any, 0))
 		return
@@ -59,7 +59,7 @@ func (k *Salvage) ask() {
 	// chosen.
 	first := k.state.prefix() + 1
 	end, ballot := first+1, v.ChosenVote(first)
-	for end <= k.target && end < first+maxAsked && !v.HasChosen(end) &&
+	for end <= k.target && end < first+maxRequestSlots && !v.HasChosen(end) &&
 		v.ChosenVote(end) == ballot {
 		end++
 	}
@@ -80,9 +80,9 @@ func (k *Salvage) receive(p *packet) {
 		_ = k.supplier.Piece(p.from, k.tag, f.Snapshot, f.Offset) // the peer will ask elsewhere
 	case frame.SnapshotPiece:
 		if k.needsSnapshot() && len(f.Body) > 0 {
-			k.askedAt = k.turn.Now // do not make other peers export their state too
+			k.requestedAt = k.turn.Now // do not make other peers export their state too
 		}
-		k.fetcher.Take(p.from, f, k.peers.Current.Has(p.from))
+		k.fetcher.Enqueue(p.from, f, k.peers.Current.Has(p.from))
 	default:
 		var m paxos.Message
 		if _, err := paxos.DecodeMessage(f.Body, &m, k.arena); err != nil || m.From != p.from {
@@ -91,13 +91,13 @@ func (k *Salvage) receive(p *packet) {
 		if m.Kind == paxos.Fetch {
 			k.supply(&m)
 		} else if m.Kind == paxos.Chosen && m.Span.Len() == uint64(len(m.Entries)) {
-			k.keep(&m)
+			k.storeEntries(&m)
 		}
 	}
 }
 
-// keep stores the chosen entries that a peer has sent.
-func (k *Salvage) keep(m *paxos.Message) {
+// storeEntries stores the chosen entries that a peer has sent.
+func (k *Salvage) storeEntries(m *paxos.Message) {
 	for i, e := range m.Entries {
 		s := m.Span.Lo + paxos.Slot(i)
 		if _, had := k.fetched[s]; s > k.state.prefix() && !had {

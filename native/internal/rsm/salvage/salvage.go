@@ -20,8 +20,8 @@ const (
 	// maxQueuedBytes limits the size of the received frames that wait to be processed. Further
 	// frames are dropped, and are requested again later.
 	maxQueuedBytes = 2 * base.MaxInFlight
-	// maxAsked limits the number of slots in one request.
-	maxAsked = 1 << 16
+	// maxRequestSlots limits the number of slots in one request.
+	maxRequestSlots = 1 << 16
 )
 
 // A Node holds the components that are needed to recover a node whose log replay has failed.
@@ -62,9 +62,9 @@ type Salvage struct {
 	fetcher  *snapshot.Fetcher
 	supplier *snapshot.Supplier
 	exchange
-	spaceAt  paxos.Time // when the free space is checked next
-	finished bool
-	err      error
+	spaceCheckAt paxos.Time // when the free space is checked next
+	finished     bool
+	err          error
 }
 
 type packet struct {
@@ -88,15 +88,15 @@ func New(n Node) (k *Salvage, err error) {
 		fetched: map[paxos.Slot]paxos.Entry{},
 		arena:   make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
 	k.fetcher = snapshot.NewFetcher(s.Files, k.turn, n.Send, func(fetched *snapshot.State) error {
-		k.arrived = append(k.arrived, fetched)
+		k.snapshots = append(k.snapshots, fetched)
 		return nil
 	})
-	k.job = base.Job{Kind: base.DiskJob, Work: func() { k.err = k.work() }, Done: k.done}
+	k.job = base.Job{Kind: base.DiskJob, Work: func() { k.err = k.runJob() }, Done: k.finishJob}
 	return k, nil
 }
 
-// Take queues a frame from a peer for processing in the background.
-func (k *Salvage) Take(from paxos.NodeID, f frame.Frame) {
+// Enqueue queues a frame from a peer for processing in the background.
+func (k *Salvage) Enqueue(from paxos.NodeID, f frame.Frame) {
 	const overhead = 256
 	wanted := f.Kind == frame.Message || f.Kind == frame.FetchSnapshot ||
 		f.Kind == frame.SnapshotPiece
@@ -122,9 +122,9 @@ func (k *Salvage) Work(peers Peers) {
 // Close abandons the recovery. The background job must not be running.
 func (k *Salvage) Close() { k.fetcher.Close() }
 
-func (k *Salvage) work() error {
-	if k.turn.Now >= k.spaceAt {
-		k.spaceAt = k.turn.Now + paxos.Time(time.Second)
+func (k *Salvage) runJob() error {
+	if k.turn.Now >= k.spaceCheckAt {
+		k.spaceCheckAt = k.turn.Now + paxos.Time(time.Second)
 		// The files that earlier repairs have set aside must not take the space for the snapshot.
 		log := k.node.Storage.Log
 		if free, known := log.Free(); known && free < log.Taken() || k.retryAt != 0 {
@@ -138,17 +138,17 @@ func (k *Salvage) work() error {
 	if err := k.turn.RunStarted(); err != nil {
 		return err
 	}
-	for _, fetched := range k.arrived {
+	for _, fetched := range k.snapshots {
 		if err := k.state.adopt(fetched); err != nil {
 			return err
 		}
 	}
-	k.arrived = nil
+	k.snapshots = nil
 	if err := cmp.Or(k.executeKnown(), k.state.queue.Commit()); err != nil {
 		return err
 	}
 	if k.state.prefix() < k.target {
-		k.ask()
+		k.requestEntries()
 		return nil
 	}
 	return k.finish()
@@ -190,7 +190,7 @@ func (k *Salvage) finish() error {
 	return nil
 }
 
-func (k *Salvage) done() error {
+func (k *Salvage) finishJob() error {
 	if base.Closed(k.node.Stopped) {
 		return nil
 	}

@@ -22,7 +22,7 @@ func newState(cfg *base.Config, turn *base.Turn, core *paxos.Config, failed *rec
 	s.queue = apply.NewQueue(base.Context{Config: cfg, Turn: turn, Replica: s.replica}, m)
 	s.queue.OnExecuted = func(paxos.Slot, []paxos.Entry, []base.Result) {}
 	s.queue.OnAdopted = func(paxos.Slot, *base.Summary) {}
-	s.queue.Highest = q.Highest
+	s.queue.MaxClientID = q.MaxClientID
 	if err := s.replica.Open(core); err != nil {
 		return nil, err
 	}

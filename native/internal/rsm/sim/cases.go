@@ -19,13 +19,13 @@ const (
 
 // The circumstances of the damage.
 const (
-	othersUp     = "up"         // the other nodes keep running
-	otherDown    = "down"       // one node missed the last writes, and stays down at first
-	otherLagging = "lagging"    // that node returns, but the one that has the writes goes down
-	othersHurt   = "damaged"    // the other nodes are damaged too, at other places
-	oneSummary   = "onesummary" // the victim also loses one copy of its summary
-	noSummary    = "nosummary"  // it loses both copies
-	restored     = "restored"   // its whole directory is replaced with an earlier copy
+	othersUp      = "up"         // the other nodes keep running
+	otherDown     = "down"       // one node missed the last writes, and stays down at first
+	otherLagging  = "lagging"    // that node returns, but the one that has the writes goes down
+	othersDamaged = "damaged"    // the other nodes are damaged too, at other places
+	oneSummary    = "onesummary" // the victim also loses one copy of its summary
+	noSummary     = "nosummary"  // it loses both copies
+	restoredCopy  = "restored"   // its whole directory is replaced with an earlier copy
 )
 
 type scenario struct{ stop, circumstance string }
@@ -40,19 +40,22 @@ func combine(stops []string, circumstances ...string) (all []scenario) {
 }
 
 var (
-	stops = []string{stopClean, stopKilled, stopPowerCut}
+	stopModes = []string{stopClean, stopKilled, stopPowerCut}
 
 	// These are the scenarios for clusters of one, two and three nodes.
-	alone = slices.Concat(combine(stops, othersUp, oneSummary),
+	oneNodeScenarios = slices.Concat(combine(stopModes, othersUp, oneSummary),
 		[]scenario{{stopClean, noSummary}, {stopNever, othersUp}, {stopUncached, othersUp}})
-	paired = slices.Concat(alone, combine([]string{stopStranded}, othersUp, othersHurt),
-		combine(stops, othersHurt))
-	withPeers = slices.Concat(paired, combine(stops, otherDown, otherLagging),
+	twoNodeScenarios = slices.Concat(oneNodeScenarios,
+		combine([]string{stopStranded}, othersUp, othersDamaged),
+		combine(stopModes, othersDamaged))
+	threeNodeScenarios = slices.Concat(twoNodeScenarios,
+		combine(stopModes, otherDown, otherLagging),
 		combine([]string{stopStranded, stopUncached}, otherDown, otherLagging),
-		[]scenario{{stopClean, restored}})
+		[]scenario{{stopClean, restoredCopy}})
 
-	// interrupted lists the scenarios in which the repair is also interrupted at each step.
-	interrupted = []scenario{{stopKilled, othersUp}, {stopUncached, othersUp},
+	// interruptedScenarios lists the scenarios in which the repair is also interrupted at each
+	// step.
+	interruptedScenarios = []scenario{{stopKilled, othersUp}, {stopUncached, othersUp},
 		{stopClean, otherDown}}
 )
 
@@ -112,11 +115,11 @@ func Cases(newWriter func(*World) Writer) (all, toInterrupt []Case, err error) {
 			c := Case{Directory: dir.name, Stop: sc.stop, Circumstance: sc.circumstance}
 			r := c.simulate(Options{}, newWriter, func(s *script) {
 				seen := map[string]bool{"": true}
-				for _, c.Damage = range c.places(s) {
-					if all = append(all, c); !slices.Contains(interrupted, sc) {
+				for _, c.Damage = range c.damageSites(s) {
+					if all = append(all, c); !slices.Contains(interruptedScenarios, sc) {
 						continue
 					}
-					if class := s.classify(c.Damage); !seen[class] {
+					if class := s.classifyDamage(c.Damage); !seen[class] {
 						seen[class], toInterrupt = true, append(toInterrupt, c)
 					}
 				}
@@ -129,35 +132,35 @@ func Cases(newWriter func(*World) Writer) (all, toInterrupt []Case, err error) {
 	return all, toInterrupt, nil
 }
 
-// places returns the damage that is enumerated in the scenario of c.
-func (c Case) places(s *script) (all []Damage) {
+// damageSites returns the damage that is enumerated in the scenario of c.
+func (c Case) damageSites(s *script) (all []Damage) {
 	switch c.Circumstance {
 	case othersUp:
-		return s.distinctPlaces(s.victim)
-	case restored:
-		for i := range s.victim.copies {
-			all = append(all, Damage{outdated, "all", i})
+		return s.distinctDamageSites(s.victim)
+	case restoredCopy:
+		for i := range s.victim.diskCopies {
+			all = append(all, Damage{outdatedFile, "all", i})
 		}
 		return all
 	}
 	// The circumstances matter little for files other than the log and the snapshots.
-	return slices.DeleteFunc(s.distinctPlaces(s.victim), func(d Damage) bool {
-		return !isLog(d.File) && !isSnapshot(d.File) && d.Kind != missing
+	return slices.DeleteFunc(s.distinctDamageSites(s.victim), func(d Damage) bool {
+		return !isLog(d.File) && !isSnapshot(d.File) && d.Kind != missingFile
 	})
 }
 
-// classify names the information that the victim would lose. Damage of the same class leads to the
-// same steps of repair. It returns "" if the damage is harmless or might go undetected.
-func (s *script) classify(d Damage) string {
-	switch l := s.judge(s.victim, d); {
+// classifyDamage names the information that the victim would lose. Damage of the same class leads
+// to the same steps of repair. It returns "" if the damage is harmless or might go undetected.
+func (s *script) classifyDamage(d Damage) string {
+	switch l := s.assessDamage(s.victim, d); {
 	case d.File == "DISK" || d.File == summaryFiles[0]:
 		return d.File
-	case !l.harmed || l.hiddenFrom != 0:
+	case !l.damaged || l.hiddenFrom != 0:
 		return ""
 	case isSnapshot(d.File):
-		return fmt.Sprint("snapshot", len(l.needs) > 0)
+		return fmt.Sprint("snapshot", len(l.lostEntries) > 0)
 	default:
-		return fmt.Sprint("log", len(l.needs) > 0, l.records[0].lost,
+		return fmt.Sprint("log", len(l.lostEntries) > 0, l.records[0].lost,
 			l.records[len(l.records)-1].lost)
 	}
 }
@@ -173,12 +176,12 @@ func (c Case) Interruptions(steps int) (all []Case) {
 	return all
 }
 
-// alsoLost returns the damage that the circumstance adds to the victim's.
-func (c Case) alsoLost(victim *Machine) (all []Damage) {
+// extraDamage returns the damage that the circumstance adds to the victim's.
+func (c Case) extraDamage(victim *Machine) (all []Damage) {
 	count := map[string]int{oneSummary: 1, noSummary: 2}[c.Circumstance]
 	for _, name := range summaryFiles[:count] {
 		if name != c.File && victim.disk.Stored(name) != nil {
-			all = append(all, Damage{Kind: missing, File: name})
+			all = append(all, Damage{Kind: missingFile, File: name})
 		}
 	}
 	return all

@@ -88,12 +88,12 @@ type contents struct {
 	prefix    paxos.Slot // the highest slot up to which an intact record says that all are chosen
 
 	logDamaged bool // a record or a segment's header is lost
-	harmed     bool // the log or a snapshot is damaged
+	damaged    bool // the log or a snapshot is damaged
 }
 
-// compare returns the contents of the disk after, which is the disk before with some damage. It
-// looks at the device, not at the page cache.
-func (w *World) compare(before, after *memfs.Disk) *contents {
+// compareDisks returns the contents of the disk after, which is the disk before with some damage.
+// It looks at the device, not at the page cache.
+func (w *World) compareDisks(before, after *memfs.Disk) *contents {
 	c := &contents{bySlot: map[paxos.Slot]*record{}}
 	for _, name := range before.Names() {
 		if !isLog(name) {
@@ -123,7 +123,7 @@ func (w *World) compare(before, after *memfs.Disk) *contents {
 	}
 	was, is := intactSnapshots(before), intactSnapshots(after)
 	c.covered, c.snapshot = slices.Max(was), slices.Max(is)
-	c.harmed = c.logDamaged || len(was) != len(is)
+	c.damaged = c.logDamaged || len(was) != len(is)
 	return c
 }
 
@@ -143,30 +143,30 @@ func intactSnapshots(d *memfs.Disk) []paxos.Slot {
 	return slots
 }
 
-// A need is an entry that a node has lost and cannot do without.
-type need struct {
+// A lostEntry is an entry that a node has lost and cannot do without.
+type lostEntry struct {
 	slot   paxos.Slot
 	ballot paxos.Ballot // of the lost vote; 0 if the node had learned the entry without voting
 }
 
-// needs returns the lost entries that no intact snapshot covers.
-func (c *contents) needs() (all []need) {
+// lostEntries returns the lost entries that no intact snapshot covers.
+func (c *contents) lostEntries() (all []lostEntry) {
 	for s := c.snapshot + 1; s <= max(c.covered, c.installed); s++ {
 		if s <= c.installed || c.bySlot[s] == nil {
-			all = append(all, need{slot: s})
+			all = append(all, lostEntry{slot: s})
 		}
 	}
 	for _, s := range slices.Sorted(maps.Keys(c.bySlot)) {
 		if r := c.bySlot[s]; r.lost && s > max(c.snapshot, c.installed) {
-			all = append(all, need{s, r.Ballot})
+			all = append(all, lostEntry{s, r.Ballot})
 		}
 	}
 	return all
 }
 
-// holds reports whether the directory can supply an entry: in a snapshot, as a chosen entry, or as
-// a vote at the same ballot.
-func (c *contents) holds(n need) bool {
+// canSupply reports whether the directory can supply an entry: in a snapshot, as a chosen entry, or
+// as a vote at the same ballot.
+func (c *contents) canSupply(n lostEntry) bool {
 	r := c.bySlot[n.slot]
 	return n.slot <= c.snapshot || r != nil && !r.lost && n.slot > c.installed &&
 		(n.slot <= c.prefix || r.Kind == paxos.Chosen || r.Ballot == n.ballot)

@@ -11,21 +11,21 @@ import (
 
 // The kinds of damage.
 const (
-	flippedBit  = "flipped"     // one bit is flipped
-	zeroedBlock = "zeroed"      // one block reads as zeros
-	readError   = "unreadable"  // reading one block fails with EIO
-	lostWrite   = "lost"        // the last write to a block never reached the device
-	misdirected = "misdirected" // that write went to the wrong place in the same file
-	strayWrite  = "overwritten" // a block is overwritten with the last block of the log
-	truncated   = "truncated"
-	missing     = "missing"
-	outdated    = "outdated" // the file is replaced with an earlier copy
+	flippedBit       = "flipped"     // one bit is flipped
+	zeroedBlock      = "zeroed"      // one block reads as zeros
+	readError        = "unreadable"  // reading one block fails with EIO
+	lostWrite        = "lost"        // the last write to a block never reached the device
+	misdirectedWrite = "misdirected" // that write went to the wrong place in the same file
+	strayWrite       = "overwritten" // a block is overwritten with the last block of the log
+	truncatedFile    = "truncated"
+	missingFile      = "missing"
+	outdatedFile     = "outdated" // the file is replaced with an earlier copy
 )
 
 // DamageKinds returns the name of each kind of damage.
 func DamageKinds() []string {
-	return []string{flippedBit, zeroedBlock, readError, lostWrite, misdirected, strayWrite,
-		truncated, missing, outdated}
+	return []string{flippedBit, zeroedBlock, readError, lostWrite, misdirectedWrite, strayWrite,
+		truncatedFile, missingFile, outdatedFile}
 }
 
 // A Damage is one kind of damage at one place in a data directory.
@@ -43,17 +43,17 @@ func (d Damage) oneBlock() bool {
 
 // wholeFile reports whether the damage happens in the file system instead of on the device.
 func (d Damage) wholeFile() bool {
-	return d.Kind == truncated || d.Kind == missing || d.Kind == outdated
+	return d.Kind == truncatedFile || d.Kind == missingFile || d.Kind == outdatedFile
 }
 
-// keepCopy saves a copy of a machine's disk, from which outdated files are taken.
-func (m *Machine) keepCopy() {
+// saveDiskCopy saves a copy of a machine's disk, from which outdated files are taken.
+func (m *Machine) saveDiskCopy() {
 	const most = 3
-	m.copies = append(m.copies[max(len(m.copies)-most+1, 0):], m.disk.Copy())
+	m.diskCopies = append(m.diskCopies[max(len(m.diskCopies)-most+1, 0):], m.disk.Copy())
 }
 
-// apply damages a disk, which is either the disk of m or a copy of it.
-func (w *World) apply(d Damage, m *Machine, disk *memfs.Disk) {
+// applyDamage damages a disk, which is either the disk of m or a copy of it.
+func (w *World) applyDamage(d Damage, m *Machine, disk *memfs.Disk) {
 	at, data := int64(d.At), disk.Stored(d.File)
 	switch d.Kind {
 	case flippedBit:
@@ -62,10 +62,10 @@ func (w *World) apply(d Damage, m *Machine, disk *memfs.Disk) {
 		disk.Corrupt(d.File, at, make([]byte, blockBytes))
 	case readError:
 		disk.FailReads(d.File, at)
-	case lostWrite, misdirected:
+	case lostWrite, misdirectedWrite:
 		from, old := disk.LastWrite(d.File, at)
 		disk.Corrupt(d.File, from, old)
-		if d.Kind == misdirected && from >= blockBytes {
+		if d.Kind == misdirectedWrite && from >= blockBytes {
 			disk.Corrupt(d.File, from-blockBytes, data[from:min(int(from)+len(old), len(data))])
 		}
 	case strayWrite:
@@ -75,20 +75,20 @@ func (w *World) apply(d Damage, m *Machine, disk *memfs.Disk) {
 			from = (records[len(records)-1].hi - 1) &^ (blockBytes - 1)
 		}
 		disk.Corrupt(d.File, at, log[from:min(from+blockBytes, len(log))])
-	case truncated:
+	case truncatedFile:
 		disk.Truncate(d.File, at)
-	case missing:
+	case missingFile:
 		disk.Replace(d.File, nil)
-	case outdated:
-		if old := m.copies[d.At].Stored(d.File); old != nil {
+	case outdatedFile:
+		if old := m.diskCopies[d.At].Stored(d.File); old != nil {
 			disk.Replace(d.File, old)
 		}
 	}
 }
 
-// places lists each kind of damage for each record, block and file of a machine. Of the unused
+// damageSites lists each kind of damage for each record, block and file of a machine. Of the unused
 // blocks at the end of a file, it includes only the first.
-func (w *World) places(m *Machine) (all []Damage) {
+func (w *World) damageSites(m *Machine) (all []Damage) {
 	for _, name := range m.disk.Names() {
 		if strings.HasPrefix(name, "damaged-") {
 			continue
@@ -103,18 +103,18 @@ func (w *World) places(m *Machine) (all []Damage) {
 		if name == "spare" || name == "next" || name == "ballast" { // these hold no information
 			used = 0
 		}
-		add(0, missing)
-		for i := range m.copies {
-			add(i, outdated)
+		add(0, missingFile)
+		for i := range m.diskCopies {
+			add(i, outdatedFile)
 		}
 		for at := 0; at < min(used+blockBytes, len(data)); at += blockBytes {
-			add(at, zeroedBlock, readError, lostWrite, misdirected, strayWrite, truncated)
+			add(at, zeroedBlock, readError, lostWrite, misdirectedWrite, strayWrite, truncatedFile)
 			inUse := bytes.TrimRight(data[at:min(at+blockBytes, len(data))], "\x00")
 			add(at+len(inUse)/2, flippedBit)
 		}
 		if used > 0 {
 			add(0, flippedBit)
-			add(used-1, truncated)
+			add(used-1, truncatedFile)
 		}
 		if !isLog(name) {
 			continue
@@ -128,9 +128,9 @@ func (w *World) places(m *Machine) (all []Damage) {
 	return all
 }
 
-// distinctPlaces is like places, but omits damage that changes nothing, or that leaves the same
-// bytes as other damage.
-func (w *World) distinctPlaces(m *Machine) []Damage {
+// distinctDamageSites is like damageSites, but omits damage that changes nothing, or that leaves
+// the same bytes as other damage.
+func (w *World) distinctDamageSites(m *Machine) []Damage {
 	type result struct {
 		file, contents string
 		exists         bool
@@ -139,10 +139,10 @@ func (w *World) distinctPlaces(m *Machine) []Damage {
 	for _, name := range m.disk.Names() {
 		seen[result{name, string(m.disk.Stored(name)), true}] = true
 	}
-	return slices.DeleteFunc(w.places(m), func(d Damage) bool {
+	return slices.DeleteFunc(w.damageSites(m), func(d Damage) bool {
 		after := m.disk.Copy()
-		w.apply(d, m, after)
-		r := result{d.File, string(after.Stored(d.File)), d.Kind != missing}
+		w.applyDamage(d, m, after)
+		r := result{d.File, string(after.Stored(d.File)), d.Kind != missingFile}
 		defer func() { seen[r] = true }()
 		return seen[r]
 	})

@@ -15,25 +15,26 @@ import (
 
 // anyLoss reports whether some machine may have damage that is not repaired.
 func (w *World) anyLoss() bool {
-	return slices.ContainsFunc(w.active(), func(m *Machine) bool { return m.loss != nil })
+	return slices.ContainsFunc(w.activeMachines(), func(m *Machine) bool { return m.loss != nil })
 }
 
-// mayDamage reports whether the oracle can judge new damage on a machine.
+// mayDamage reports whether the oracle can assess new damage on a machine.
 func (w *World) mayDamage(m *Machine) bool {
-	return w.operator.founded && !w.healed && m.loss == nil && m.disk.Synced() &&
-		len(m.journal.writes) > 0 && !slices.ContainsFunc(w.active(), func(x *Machine) bool {
-		return x.wiped || x.loss != nil && x.loss.replaceable
-	})
+	return w.operator.bootstrapped && !w.healed && m.loss == nil && m.disk.Synced() &&
+		len(m.journal.writes) > 0 &&
+		!slices.ContainsFunc(w.activeMachines(), func(x *Machine) bool {
+			return x.wiped || x.loss != nil && x.loss.replaceable
+		})
 }
 
 // tryDamage damages a machine if wanted returns true and the cluster must recover from the damage.
 func (w *World) tryDamage(m *Machine, d Damage, wanted func(Damage, *loss) bool) bool {
-	l := w.judge(m, d)
+	l := w.assessDamage(m, d)
 	m.loss = l
-	ok := l.hiddenFrom == 0 && wanted(d, l) && w.mustRecover(w.active())
+	ok := l.hiddenFrom == 0 && wanted(d, l) && w.mustRecover(w.activeMachines())
 	if m.loss = nil; ok {
-		w.inflict(m, l, d)
-		w.disturb(w.Plan.Duration)
+		w.inflictDamage(m, l, d)
+		w.markFaultActive(w.Plan.Duration)
 	}
 	return ok
 }
@@ -41,7 +42,7 @@ func (w *World) tryDamage(m *Machine, d Damage, wanted func(Damage, *loss) bool)
 // damageAnywhere tries random kinds of damage at random places, until tryDamage accepts one. It
 // considers only the files whose names begin with prefix.
 func (w *World) damageAnywhere(m *Machine, prefix string, wanted func(Damage, *loss) bool) {
-	places := w.places(m)
+	places := w.damageSites(m)
 	for range 20 {
 		kind := Pick(w.Random, DamageKinds()...)
 		some := slices.DeleteFunc(slices.Clone(places), func(d Damage) bool {
@@ -53,7 +54,7 @@ func (w *World) damageAnywhere(m *Machine, prefix string, wanted func(Damage, *l
 	}
 }
 
-func losesEntries(_ Damage, l *loss) bool { return len(l.needs) > 0 }
+func losesEntries(_ Damage, l *loss) bool { return len(l.lostEntries) > 0 }
 
 // damageOne damages a node that keeps running, or one that it stops in one of three ways.
 func (w *World) damageOne(p *Process, down time.Duration) {
@@ -64,9 +65,9 @@ func (w *World) damageOne(p *Process, down time.Duration) {
 		}
 		harm := !w.Chance(4)
 		w.damageAnywhere(m, "", func(d Damage, l *loss) bool {
-			// A running node would go on writing to its newest file. The oracle cannot judge the
+			// A running node would go on writing to its newest file. The oracle cannot assess the
 			// loss of those records in advance.
-			return (l.harmed || !harm) && (m.process == nil || !d.wholeFile() ||
+			return (l.damaged || !harm) && (m.process == nil || !d.wholeFile() ||
 				d.File != newestFile(m.disk, isLog) && d.File != "next")
 		})
 		if m.process == nil || w.Chance(3) {
@@ -87,7 +88,7 @@ func (w *World) damageOne(p *Process, down time.Duration) {
 // damageAll cuts the power everywhere, and damages entries that each node needs.
 func (w *World) damageAll(_ *Process, down time.Duration) {
 	w.cutAllPower(nil, down)
-	for _, m := range w.active() {
+	for _, m := range w.activeMachines() {
 		if w.mayDamage(m) {
 			w.damageAnywhere(m, "", losesEntries)
 			m.disk.DropCache()
@@ -95,42 +96,42 @@ func (w *World) damageAll(_ *Process, down time.Duration) {
 	}
 }
 
-// aimAtRepair often makes a process that has begun a repair die in the middle of it.
-func (w *World) aimAtRepair(p *Process) {
+// crashDuringRepair often makes a process that has begun a repair die in the middle of it.
+func (w *World) crashDuringRepair(p *Process) {
 	if len(w.Plan.Faults) > 0 && !w.healed && w.Chance(2) {
-		w.armFuse(p)
+		w.armCrash(p)
 	}
 }
 
-// followRepair keeps copies of a running node's disk, and notes when its damage is gone, so that it
+// trackDamage keeps copies of a running node's disk, and notes when its damage is gone, so that it
 // can be damaged again.
-func (w *World) followRepair(p *Process) {
+func (w *World) trackDamage(p *Process) {
 	switch m := p.machine; {
 	case len(w.Plan.Faults) == 0 || p.repairing:
 	case m.loss == nil:
-		if w.has(damagedFile) && w.Chance(10) {
-			m.keepCopy()
+		if w.hasFault(damagedFile) && w.Chance(10) {
+			m.saveDiskCopy()
 		}
-	case w.now < max(p.startedAt, m.repairedAt, m.journal.calmAt)+detectionDelay:
-	case m.repairedAt > m.loss.at || !m.loss.harmed && p.startedAt > m.loss.at:
+	case w.now < max(p.startedAt, m.repairedAt, m.journal.writableSince)+detectionDelay:
+	case m.repairedAt > m.loss.at || !m.loss.damaged && p.startedAt > m.loss.at:
 		m.loss = nil
 	}
 }
 
-// expendable returns a running process whose disk the cluster can do without, or nil. Each run
-// picks these processes from a fixed minority of the voters.
-func (w *World) expendable() *Process {
+// expendableProcess returns a running process whose disk the cluster can do without, or nil. Each
+// run picks these processes from a fixed minority of the voters.
+func (w *World) expendableProcess() *Process {
 	first := int(w.result.Seed % uint64(w.Plan.Nodes))
 	i := first + w.Random.IntN((w.Plan.Nodes-1)/2)
-	p := w.running(paxos.NodeID(i%w.Plan.Nodes + 1))
-	if p == nil || p.stopping || !w.operator.founded || w.anyLoss() {
+	p := w.runningProcess(paxos.NodeID(i%w.Plan.Nodes + 1))
+	if p == nil || p.stopping || !w.operator.bootstrapped || w.anyLoss() {
 		return nil
 	}
 	return p
 }
 
 func (w *World) loseDisk(_ *Process, down time.Duration) {
-	if p := w.expendable(); p != nil {
+	if p := w.expendableProcess(); p != nil {
 		w.crash(p, down)
 		w.replaceDisk(p.machine)
 	}
@@ -139,21 +140,21 @@ func (w *World) loseDisk(_ *Process, down time.Duration) {
 // losePromise destroys both copies of a node's summary and the header of its newest log file. This
 // is the only damage after which the operator may replace the disk.
 func (w *World) losePromise(_ *Process, down time.Duration) {
-	p := w.expendable()
+	p := w.expendableProcess()
 	if p == nil || !w.mayDamage(p.machine) {
 		return
 	}
 	m := p.machine
 	w.crash(p, down)
 	all := []Damage{{Kind: zeroedBlock, File: newestFile(m.disk, isLog)},
-		{Kind: missing, File: summaryFiles[0]}, {Kind: missing, File: summaryFiles[1]}}
-	l := w.judge(m, all...)
-	w.inflict(m, l, all...)
+		{Kind: missingFile, File: summaryFiles[0]}, {Kind: missingFile, File: summaryFiles[1]}}
+	l := w.assessDamage(m, all...)
+	w.inflictDamage(m, l, all...)
 	m.disk.DropCache()
 	m.refusal = nil
 	var check func()
 	check = func() {
-		switch p := w.running(m.ID); {
+		switch p := w.runningProcess(m.ID); {
 		case m.loss != l:
 		case p == nil && m.refusal != nil || p != nil && w.now > w.Plan.Duration+stepLimit:
 			w.checkRefusal(m)
@@ -180,7 +181,7 @@ func (w *World) damageInstall(p *Process, _ time.Duration) {
 		ctx, cancel := p.WithTimeout(context.Background(), handOver)
 		defer cancel()
 		_, _ = p.Engine.Change(ctx, member.Change{Op: member.Lead, Node: p.ID()}, "")
-		w.note(p.ID(), "is isolated and receives a full window of commands")
+		w.logEvent(p.ID(), "is isolated and receives a full window of commands")
 		w.isolate(p.machine, apart)
 		w.service.Overload(p, w.Plan.Limits.Window, time.Second)
 		w.After(apart*5/8, func() {
@@ -225,7 +226,7 @@ func (w *World) damageNextSnapshot(p *Process, old string) {
 			w.After(w.Between(0, w.quietUntil-w.now)/8, func() {
 				if m := p.machine; !p.dead && w.mayDamage(m) {
 					w.crash(p, 0)
-					w.damageAnywhere(m, name, func(_ Damage, l *loss) bool { return l.harmed })
+					w.damageAnywhere(m, name, func(_ Damage, l *loss) bool { return l.damaged })
 					m.disk.DropCache()
 				}
 			})

@@ -18,7 +18,7 @@ func (w *World) Redeploy(p *Process, after time.Duration) {
 		case w.now < w.quietUntil: // a scripted fault is in progress
 			w.Redeploy(p, w.quietUntil-w.now)
 		default:
-			w.lonelyFull = 0
+			w.onlyDiskFullUntil = 0
 			w.restart(p, 0)
 		}
 	})

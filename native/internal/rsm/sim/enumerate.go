@@ -10,12 +10,12 @@ import (
 
 // The outcomes of a case that passes.
 const (
-	harmless = "served without a repair"
-	repaired = "repaired"
-	waited   = "repaired after a node returned"
-	replaced = "refused, and the disk was replaced"
-	refused  = "refused, because no repair is possible"
-	hidden   = "undetected, within the stated bound"
+	outcomeHarmless = "served without a repair"
+	outcomeRepaired = "repaired"
+	outcomeWaited   = "repaired after a node returned"
+	outcomeReplaced = "refused, and the disk was replaced"
+	outcomeRefused  = "refused, because no repair is possible"
+	outcomeHidden   = "undetected, within the stated bound"
 )
 
 const (
@@ -25,8 +25,8 @@ const (
 	scrubTime            = 900 * time.Millisecond
 	// serveLimit is the time within which two nodes must serve without the third.
 	serveLimit = 6 * time.Second
-	// patience is how long a case waits for a recovery that the oracle does not require.
-	patience = 3 * time.Second
+	// optionalWait is how long a case waits for a recovery that the oracle does not require.
+	optionalWait = 3 * time.Second
 )
 
 // A Verdict is the result of one Case.
@@ -38,11 +38,11 @@ type Verdict struct {
 
 // Run runs the case. Of the options, only Trace is used.
 func (c Case) Run(o Options, newWriter func(*World) Writer) Verdict {
-	v := Verdict{Outcome: hidden} // only World.excuse ends a run early without a failure
+	v := Verdict{Outcome: outcomeHidden} // only World.excuseLoss ends a run early without a failure
 	v.Result = c.simulate(o, newWriter, func(s *script) {
 		// Vary the timing of the repair, and the writes that a power cut tears.
 		s.Random = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(c.String()))), 0))
-		if c.Circumstance == restored {
+		if c.Circumstance == restoredCopy {
 			v.Outcome = c.restore(s)
 			return
 		}
@@ -70,7 +70,7 @@ func (c Case) simulate(o Options, newWriter func(*World) Writer, rest func(*scri
 
 // others returns the machines other than the victim. The last one is the one that lags.
 func (s *script) others() []*Machine {
-	return slices.DeleteFunc(s.active(), func(m *Machine) bool { return m == s.victim })
+	return slices.DeleteFunc(s.activeMachines(), func(m *Machine) bool { return m == s.victim })
 }
 
 // stop makes the last writes, and then stops the victim and any other nodes that the case stops.
@@ -81,18 +81,18 @@ func (c Case) stop(s *script) {
 		s.crash(others[1].process, never)
 	}
 	s.write(victim.ID, 2, smallValue)
-	victim.keepCopy()
+	victim.saveDiskCopy()
 	s.write(victim.ID, 2, smallValue)
 	if c.directory().idle {
 		s.defragment(victim.ID)
 	}
 
-	if c.Circumstance == restored {
+	if c.Circumstance == restoredCopy {
 		s.sleep(detectionDelay) // lets the peers learn where the log ends
 	}
 
 	stopped := []*Machine{victim}
-	if c.hasLaggard() || c.Circumstance == othersHurt {
+	if c.hasLaggard() || c.Circumstance == othersDamaged {
 		stopped = append(stopped, others...)
 	}
 	switch c.Stop {
@@ -100,7 +100,7 @@ func (c Case) stop(s *script) {
 		s.sleep(detectionDelay + 2*supervisePeriod)
 		stopped = stopped[1:]
 	case stopStranded:
-		s.strand(victim, detectionDelay+2*supervisePeriod)
+		s.strandVotes(victim, detectionDelay+2*supervisePeriod)
 	case stopPowerCut:
 		p := victim.process
 		p.files.KillAt(2, func() { p.dead = true }) // after the next write, before its sync
@@ -123,14 +123,14 @@ func (c Case) stop(s *script) {
 // damage damages the victim, and the other nodes if the case says so.
 func (c Case) damage(s *script) {
 	s.require(slices.Contains(s.victim.disk.Names(), c.File), "setup", "there is no such file")
-	all := append([]Damage{c.Damage}, c.alsoLost(s.victim)...)
-	s.inflict(s.victim, s.judge(s.victim, all...), all...)
+	all := append([]Damage{c.Damage}, c.extraDamage(s.victim)...)
+	s.inflictDamage(s.victim, s.assessDamage(s.victim, all...), all...)
 	for _, m := range s.others() {
-		if c.Circumstance == othersHurt {
+		if c.Circumstance == othersDamaged {
 			s.damageAnywhere(m, "", losesEntries)
 		}
 	}
-	for _, m := range s.active() {
+	for _, m := range s.activeMachines() {
 		if m.process == nil || c.Stop == stopUncached {
 			m.disk.DropCache()
 		}
@@ -140,7 +140,7 @@ func (c Case) damage(s *script) {
 // recover starts the nodes, checks that they recover as far as the oracle requires, and returns the
 // outcome.
 func (c Case) recover(s *script, steps *int) (outcome string) {
-	victim, all, since := s.victim, s.active(), s.now
+	victim, all, since := s.victim, s.activeMachines(), s.now
 	// A running node has everything in memory, and can repair any damage unless it crashes.
 	fromMemory := c.keepsRunning() && c.Crash == ""
 	required := fromMemory || s.mustRecover(all)
@@ -156,7 +156,7 @@ func (c Case) recover(s *script, steps *int) (outcome string) {
 		victim.onStart(p)
 	}
 
-	outcome = repaired
+	outcome = outcomeRepaired
 	if c.hasLaggard() {
 		present := []*Machine{victim, s.others()[0]}
 		if c.Circumstance == otherLagging {
@@ -164,34 +164,34 @@ func (c Case) recover(s *script, steps *int) (outcome string) {
 		}
 		must := fromMemory || s.mustRecover(present)
 		if s.boot(present...); must {
-			s.require(s.serve(serveLimit, present...), "availability",
+			s.require(s.allServe(serveLimit, present...), "availability",
 				"two nodes that have all the data do not serve")
-		} else if !s.serve(patience, present...) {
-			outcome = waited
+		} else if !s.allServe(optionalWait, present...) {
+			outcome = outcomeWaited
 		}
 	}
 	s.boot(all...)
 	if fromMemory { // these writes may go to a file that is no longer in the directory
-		s.require(s.serve(stepLimit, victim), "availability", "a running node stops serving")
+		s.require(s.allServe(stepLimit, victim), "availability", "a running node stops serving")
 	}
 
-	limit := patience
+	limit := optionalWait
 	if required {
 		limit = stepLimit
 	}
-	recovered := s.await(limit, func() bool { return s.atRest(all, since) })
-	if p := s.running(victim.ID); p != nil {
+	recovered := s.await(limit, func() bool { return s.repairsDone(all, since) })
+	if p := s.runningProcess(victim.ID); p != nil {
 		*steps += p.files.Changes()
 		p.files.KillAt(0, nil)
 	}
-	recovered = recovered && s.serve(limit, all...)
+	recovered = recovered && s.allServe(limit, all...)
 	s.require(recovered || !required, "recovery", "the damage is not repaired")
 	switch {
 	case recovered && victim.repairedAt == 0:
-		outcome = harmless
+		outcome = outcomeHarmless
 	case !recovered:
 		if s.checkRefusal(victim); !victim.loss.replaceable || len(all) < 3 {
-			return refused
+			return outcomeRefused
 		}
 		return s.replaceVictim()
 	}
@@ -203,10 +203,11 @@ func (c Case) recover(s *script, steps *int) (outcome string) {
 // its peers must refuse it.
 func (c Case) restore(s *script) (outcome string) {
 	m := s.victim
-	s.note(m.ID, "gets an earlier copy of its directory")
-	m.disk, m.restored = m.copies[c.At], true
+	s.logEvent(m.ID, "gets an earlier copy of its directory")
+	m.disk, m.restored = m.diskCopies[c.At], true
 	s.boot(m)
-	s.require(!s.serve(patience, m) && m.refusal != nil && advice.MatchString(m.refusal.Error()),
+	s.require(!s.allServe(optionalWait, m) && m.refusal != nil &&
+		remedyPattern.MatchString(m.refusal.Error()),
 		"old copy", "the peers do not refuse an earlier copy of a directory")
 	return s.replaceVictim()
 }
@@ -216,13 +217,14 @@ func (s *script) replaceVictim() (outcome string) {
 	s.require(s.await(stepLimit, func() bool { return !s.victim.wiped }), "recovery",
 		"the new disk does not vote")
 	s.checkRestart()
-	return replaced
+	return outcomeReplaced
 }
 
-// atRest reports whether the machines have had time to check their files, and are not repairing.
-func (s *script) atRest(machines []*Machine, since time.Duration) bool {
+// repairsDone reports whether the machines have had time to check their files, and are not
+// repairing.
+func (s *script) repairsDone(machines []*Machine, since time.Duration) bool {
 	return !slices.ContainsFunc(machines, func(m *Machine) bool {
-		p := s.running(m.ID)
+		p := s.runningProcess(m.ID)
 		return p == nil || p.repairing ||
 			m.damaged && m.repairedAt == 0 &&
 				s.now < max(since, p.startedAt)+s.Plan.ScrubPause+scrubTime
@@ -231,11 +233,11 @@ func (s *script) atRest(machines []*Machine, since time.Duration) bool {
 
 // checkRestart cuts the power everywhere. The nodes must then find no damage, and serve all data.
 func (s *script) checkRestart() {
-	for _, m := range s.active() {
+	for _, m := range s.activeMachines() {
 		m.loss, m.damaged = nil, false
 	}
 	s.cutAllPower(nil, 0)
-	s.boot(s.active()...)
-	s.require(s.serve(stepLimit, s.victim), "recovery", "a node does not serve after a restart")
+	s.boot(s.activeMachines()...)
+	s.require(s.allServe(stepLimit, s.victim), "recovery", "a node does not serve after a restart")
 	s.service.Finish(s.victim.process)
 }

@@ -40,7 +40,7 @@ var faults = []fault{
 	{"crash", "", (*World).crash},
 	{"power cut", "", (*World).cutPower},
 	{"power cut everywhere", "", (*World).cutAllPower},
-	{crashInJob, "", func(w *World, p *Process, _ time.Duration) { w.armFuse(p) }},
+	{crashInJob, "", func(w *World, p *Process, _ time.Duration) { w.armCrash(p) }},
 	{"clean restart", "", (*World).restart},
 	{"pause", "", (*World).pause},
 	{"stalled disk", "", (*World).stallDisk},
@@ -49,7 +49,7 @@ var faults = []fault{
 	{"partition", "", (*World).partition},
 	{"slow link", "", (*World).slowLink},
 	{overload, "", (*World).overload},
-	{"maintenance", "", (*World).maintain},
+	{"maintenance", "", (*World).runMaintenance},
 	{"long outage", "", (*World).stayDown},
 	{membershipChange, changesMembers, (*World).changeMembers},
 	{lostDisk, losesDisks, (*World).loseDisk},
@@ -63,7 +63,7 @@ func faultNamed(name string) fault {
 	return faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == name })]
 }
 
-func (w *World) has(fault string) bool { return slices.Contains(w.Plan.Faults, fault) }
+func (w *World) hasFault(fault string) bool { return slices.Contains(w.Plan.Faults, fault) }
 
 // scheduleFault injects random faults at random intervals until Plan.Duration has passed.
 func (w *World) scheduleFault() {
@@ -80,17 +80,17 @@ func (w *World) scheduleFault() {
 			name = Pick(w.Random, w.Plan.Faults...)
 		}
 		// A third of the faults hit the leader, where they do the most harm.
-		if p := cmp.Or(w.leaderSometimes(), w.AnyProcess()); p != nil && w.now >= w.quietUntil {
+		if p := cmp.Or(w.maybeLeader(), w.AnyProcess()); p != nil && w.now >= w.quietUntil {
 			longest := Pick(w.Random, 200*time.Millisecond, 2*time.Second, 8*time.Second)
 			w.result.Faults[name]++
-			w.lonelyFull = 0
+			w.onlyDiskFullUntil = 0
 			faultNamed(name).inject(w, p, min(w.Between(0, longest), w.Plan.Duration-w.now))
 		}
 		w.scheduleFault()
 	})
 }
 
-func (w *World) leaderSometimes() *Process {
+func (w *World) maybeLeader() *Process {
 	if !w.Chance(3) {
 		return nil
 	}
@@ -108,43 +108,43 @@ func (w *World) leader() *Process {
 }
 
 func (w *World) crash(p *Process, down time.Duration) {
-	w.note(p.ID(), "is killed")
+	w.logEvent(p.ID(), "is killed")
 	w.kill(p, down)
 }
 
 func (w *World) cutPower(p *Process, down time.Duration) {
-	w.note(p.ID(), "loses power")
+	w.logEvent(p.ID(), "loses power")
 	w.kill(p, down)
-	w.tear(p.machine)
+	w.tearWrites(p.machine)
 }
 
-// tear cuts the power of a machine that is down.
-func (w *World) tear(m *Machine) {
+// tearWrites cuts the power of a machine that is down.
+func (w *World) tearWrites(m *Machine) {
 	m.torn = m.torn || !m.disk.Synced()
 	m.disk.CutPower(w.Random)
 }
 
 // stayDown kills a process for the rest of the faults, unless another node is down for that long.
 func (w *World) stayDown(p *Process, _ time.Duration) {
-	if w.operator.founded && w.now > w.Plan.Duration/3 && w.absentee() == nil {
+	if w.operator.bootstrapped && w.now > w.Plan.Duration/3 && w.absentMachine() == nil {
 		w.crash(p, never)
 		p.machine.absent = true
 	}
 }
 
 func (w *World) cutAllPower(_ *Process, down time.Duration) {
-	for _, m := range w.active() {
+	for _, m := range w.activeMachines() {
 		if m.process != nil {
 			w.cutPower(m.process, w.Between(down/2, down))
 		} else {
-			w.tear(m)
+			w.tearWrites(m)
 		}
 	}
 }
 
-// armFuse makes a process die during one of its next disk modifications, either by a crash or by a
+// armCrash makes a process die during one of its next disk modifications, either by a crash or by a
 // power failure.
-func (w *World) armFuse(p *Process) {
+func (w *World) armCrash(p *Process) {
 	end := Pick(w.Random, w.crash, w.cutPower, w.cutPower)
 	w.crashAt(p, 1+w.Random.IntN(Pick(w.Random, 4, 40)), end, w.Between(0, time.Second))
 }
@@ -159,11 +159,11 @@ func (w *World) crashAt(p *Process, n int, end func(*Process, time.Duration), do
 
 // restart stops a process as a service manager would.
 func (w *World) restart(p *Process, down time.Duration) {
-	w.note(p.ID(), "is asked to stop")
-	w.disturb(down + 5*time.Second)
+	w.logEvent(p.ID(), "is asked to stop")
+	w.markFaultActive(down + 5*time.Second)
 	p.stopping = true
 	p.Call(func() {
-		for _, wait := range [...]func(context.Context){p.Engine.HandOver, p.Engine.Settle} {
+		for _, wait := range [...]func(context.Context){p.Engine.HandOver, p.Engine.AwaitIdle} {
 			ctx, cancel := p.WithTimeout(context.Background(), time.Second)
 			wait(ctx)
 			cancel()
@@ -171,8 +171,8 @@ func (w *World) restart(p *Process, down time.Duration) {
 		if err := p.Engine.Close(); err != nil {
 			w.Fail("stopped", "node %d did not stop cleanly: %v", p.ID(), err)
 		}
-		if j := &p.machine.journal; !p.dead && j.calmAt <= w.now {
-			j.settled = j.durable
+		if j := &p.machine.journal; !p.dead && j.writableSince <= w.now {
+			j.detectable = j.durable
 		}
 	}, func() { w.kill(p, down) })
 }
@@ -181,43 +181,43 @@ func (w *World) pause(p *Process, lasts time.Duration) {
 	if p.paused {
 		return
 	}
-	w.note(p.ID(), fmt.Sprint("is paused for ", lasts.Round(time.Millisecond)))
-	w.disturb(lasts)
+	w.logEvent(p.ID(), fmt.Sprint("is paused for ", lasts.Round(time.Millisecond)))
+	w.markFaultActive(lasts)
 	p.paused = true
-	p.machine.journal.delay(w.now + lasts)
+	p.machine.journal.stallUntil(w.now + lasts)
 	p.network.timeOut(func(paxos.NodeID) bool { return p.paused })
 	w.After(lasts, func() {
-		for _, f := range p.frozen {
+		for _, f := range p.deferredEvents {
 			w.schedule(p, 0, f)
 		}
-		p.paused, p.frozen = false, nil
+		p.paused, p.deferredEvents = false, nil
 	})
 }
 
 func (w *World) stallDisk(p *Process, lasts time.Duration) {
-	w.note(p.ID(), fmt.Sprint("has a stalled disk for ", lasts.Round(time.Millisecond)))
-	w.disturb(lasts)
+	w.logEvent(p.ID(), fmt.Sprint("has a stalled disk for ", lasts.Round(time.Millisecond)))
+	w.markFaultActive(lasts)
 	p.machine.stalledUntil = w.now + lasts
-	p.machine.journal.delay(w.now + lasts)
+	p.machine.journal.stallUntil(w.now + lasts)
 }
 
 func (w *World) slowMachine(p *Process, lasts time.Duration) {
-	w.note(p.ID(), fmt.Sprint("takes ", lasts.Round(time.Millisecond), " to apply a command"))
-	w.disturb(lasts)
+	w.logEvent(p.ID(), fmt.Sprint("takes ", lasts.Round(time.Millisecond), " to apply a command"))
+	w.markFaultActive(lasts)
 	p.machine.slowUntil = w.now + lasts
 }
 
 // fillDisk simulates another program that uses up all or nearly all of the free disk space.
 func (w *World) fillDisk(p *Process, lasts time.Duration) {
-	w.note(p.ID(), fmt.Sprint("has a full disk for ", lasts.Round(time.Millisecond)))
+	w.logEvent(p.ID(), fmt.Sprint("has a full disk for ", lasts.Round(time.Millisecond)))
 	// The node may report a full disk for a little longer than the fault lasts, because the log
 	// pauses before it retries a write.
 	until := w.now + lasts + 3*time.Second
-	if w.disturbedAt < w.now-time.Second {
-		w.lonelyFull = until
+	if w.faultsEndAt < w.now-time.Second {
+		w.onlyDiskFullUntil = until
 	}
-	w.disturbedAt = max(w.disturbedAt, until)
-	p.machine.journal.delay(until)
+	w.faultsEndAt = max(w.faultsEndAt, until)
+	p.machine.journal.stallUntil(until)
 	d := p.machine.disk
 	d.Resize(d.Used() + Pick[int64](w.Random, 0, 0, 8<<10, 64<<10))
 	w.After(lasts, func() { d.Resize(diskBytes) })
@@ -226,8 +226,8 @@ func (w *World) fillDisk(p *Process, lasts time.Duration) {
 // QuorumHasSpace reports whether a quorum is certain to be running and to have free disk space.
 // This is the case if one full disk is the only active fault and the other nodes form a quorum.
 func (w *World) QuorumHasSpace() bool {
-	return w.now < w.lonelyFull && w.operator.founded && len(w.processes()) >= 3 &&
-		!w.has(membershipChange) && !w.has(lostDisk) && !w.has(crashInJob)
+	return w.now < w.onlyDiskFullUntil && w.operator.bootstrapped && len(w.processes()) >= 3 &&
+		!w.hasFault(membershipChange) && !w.hasFault(lostDisk) && !w.hasFault(crashInJob)
 }
 
 // partition cuts the links between a process and some or all other nodes, in one or both
@@ -239,40 +239,40 @@ func (w *World) partition(p *Process, lasts time.Duration) {
 		if !exists || other == p.ID() || !all && w.Chance(2) {
 			continue
 		}
-		w.note(p.ID(), fmt.Sprintf("loses its link %s node %d for %v", directions, other,
+		w.logEvent(p.ID(), fmt.Sprintf("loses its link %s node %d for %v", directions, other,
 			lasts.Round(time.Millisecond)))
 		if directions != "from" {
-			w.cut(p.ID(), other, lasts)
+			w.cutLink(p.ID(), other, lasts)
 		}
 		if directions != "to" {
-			w.cut(other, p.ID(), lasts)
+			w.cutLink(other, p.ID(), lasts)
 		}
 	}
 }
 
 // isolate cuts all links of a machine.
 func (w *World) isolate(m *Machine, lasts time.Duration) {
-	for _, other := range w.active() {
-		w.cut(m.ID, other.ID, lasts)
-		w.cut(other.ID, m.ID, lasts)
+	for _, other := range w.activeMachines() {
+		w.cutLink(m.ID, other.ID, lasts)
+		w.cutLink(other.ID, m.ID, lasts)
 	}
 }
 
-func (w *World) cut(from, to paxos.NodeID, lasts time.Duration) {
-	w.disturb(lasts + 2*time.Second) // a broken connection is redialed only after a pause
+func (w *World) cutLink(from, to paxos.NodeID, lasts time.Duration) {
+	w.markFaultActive(lasts + 2*time.Second) // a broken connection is redialed only after a pause
 	w.links[from][to].cut = true
 	w.After(lasts, func() { w.links[from][to].cut = false })
 	for _, id := range [...]paxos.NodeID{from, to} {
-		if p := w.running(id); p != nil {
-			p.network.timeOut(func(dialer paxos.NodeID) bool { return w.apart(dialer, id) })
+		if p := w.runningProcess(id); p != nil {
+			p.network.timeOut(func(dialer paxos.NodeID) bool { return w.partitioned(dialer, id) })
 		}
 	}
 }
 
 func (w *World) slowLink(p *Process, lasts time.Duration) {
 	delay := w.Between(0, w.Plan.Election)
-	w.note(p.ID(), fmt.Sprint("sends with a delay of ", delay.Round(time.Millisecond)))
-	w.disturb(lasts + delay)
+	w.logEvent(p.ID(), fmt.Sprint("sends with a delay of ", delay.Round(time.Millisecond)))
+	w.markFaultActive(lasts + delay)
 	for to := range w.links[p.ID()] {
 		l := &w.links[p.ID()][to]
 		l.delay = delay
@@ -282,14 +282,14 @@ func (w *World) slowLink(p *Process, lasts time.Duration) {
 
 func (w *World) overload(p *Process, lasts time.Duration) {
 	commands := Pick(w.Random, 100, 100, 300, 300, 1000, base.PendingCommands+100)
-	w.note(p.ID(), fmt.Sprint("receives ", commands, " commands at once"))
+	w.logEvent(p.ID(), fmt.Sprint("receives ", commands, " commands at once"))
 	w.overloadAt = w.now
 	p.Go(func() { w.service.Overload(p, commands, lasts) })
 }
 
-// maintain runs routine maintenance and monitoring commands on a node. None of them should do any
-// harm.
-func (w *World) maintain(p *Process, _ time.Duration) {
+// runMaintenance runs routine maintenance and monitoring commands on a node. None of them should do
+// any harm.
+func (w *World) runMaintenance(p *Process, _ time.Duration) {
 	p.Go(func() {
 		ctx, cancel := p.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()

@@ -16,21 +16,22 @@ import (
 type history struct {
 	checker *invariant.Checker // nil until the first replica is opened
 	model   conform.Monitor    // gets no times, because nodes use no read leases
-	disks   map[life]paxos.DiskID
+	disks   map[voterID]paxos.DiskID
 	entries []uint64              // a digest of each slot's entry, including its command
 	bytes   int                   // the total size of the chosen commands
 	hashes  map[paxos.Slot]uint64 // the expected hash of the state after each slot
 }
 
-// life identifies a voter by its node number and the incarnation number of its disk.
-type life struct {
-	node paxos.NodeID
-	life paxos.Life
+// voterID identifies a voter by its node number and the incarnation number of its disk.
+type voterID struct {
+	node        paxos.NodeID
+	incarnation paxos.Life
 }
 
-// met records the disk ID in a handshake under the sender's node number and incarnation number.
-func (h *history) met(hello *wire.Hello) {
-	h.disks[life{paxos.NodeID(hello.Node), paxos.Life(hello.Life)}] = hello.Disk
+// recordHello records the disk ID in a handshake under the sender's node number and incarnation
+// number.
+func (h *history) recordHello(hello *wire.Hello) {
+	h.disks[voterID{paxos.NodeID(hello.Node), paxos.Life(hello.Life)}] = hello.Disk
 }
 
 // observer implements recording.Observer for one process.
@@ -70,7 +71,7 @@ func (o *observer) Replayed(rec *paxos.Record) {
 }
 
 func (o *observer) Started() {
-	o.p.w.checkMemory(o.p.machine, o.replica, o.replayed)
+	o.p.w.checkDurability(o.p.machine, o.replica, o.replayed)
 	for i := range o.replayed {
 		o.checker.Replayed(o.disk, &o.replayed[i])
 		o.model().Replayed(o.disk, &o.replayed[i])
@@ -92,7 +93,7 @@ func (o *observer) Read(round uint64) {
 }
 
 func (o *observer) ReadFor(n paxos.NodeID, l paxos.Life, vouched paxos.Ballot, index paxos.Slot) {
-	o.model().ReadFor(o.disk, o.p.w.history.disks[life{n, l}], vouched, index)
+	o.model().ReadFor(o.disk, o.p.w.history.disks[voterID{n, l}], vouched, index)
 }
 
 func (o *observer) Vouched(b paxos.Ballot)    { o.model().Vouched(o.disk, b) }
@@ -102,7 +103,7 @@ func (o *observer) Supplied(m *paxos.Message) { o.checker.Sent(o.disk, m) }
 
 func (o *observer) Received(m *paxos.Message) {
 	w := o.p.w
-	from := w.history.disks[life{m.From, m.Life}]
+	from := w.history.disks[voterID{m.From, m.Life}]
 	if w.witness != nil && m.From == witnessID {
 		from = w.witness.disk
 		o.checker.Believe(from, m)
@@ -117,7 +118,7 @@ func (o *observer) Drained(out *paxos.Output) {
 	w := o.p.w
 	if o.started {
 		o.p.machine.journal.add(out.Write)
-		o.p.charge(out)
+		o.p.chargeWorkTime(out)
 		o.checker.Drained(o.disk, o.replica, out)
 		o.model().Drained(o.disk, 0, out)
 	}
@@ -128,17 +129,17 @@ func (o *observer) Drained(out *paxos.Output) {
 		w.Fail("model", "%v", err)
 	}
 	for i := range out.Chosen {
-		w.chosen(o.p, out.First+paxos.Slot(i), &out.Chosen[i])
+		w.recordChosen(o.p, out.First+paxos.Slot(i), &out.Chosen[i])
 	}
 }
 
-// chosen is called before a process executes an entry. It adds a new entry to the history, and
-// checks that an entry for a known slot matches the history.
-func (w *World) chosen(p *Process, slot paxos.Slot, e *paxos.Entry) {
+// recordChosen is called before a process executes an entry. It adds a new entry to the history,
+// and checks that an entry for a known slot matches the history.
+func (w *World) recordChosen(p *Process, slot paxos.Slot, e *paxos.Entry) {
 	h := &w.history
 	digest := e.Digest() ^ uint64(crc32.ChecksumIEEE(e.Data))
 	switch known := paxos.Slot(len(h.entries)); {
-	case w.over:
+	case w.ended:
 	case slot == known+1:
 		h.entries, h.bytes = append(h.entries, digest), h.bytes+len(e.Data)
 		if hash, ok := w.service.Chosen(slot, e); ok {

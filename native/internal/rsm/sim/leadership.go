@@ -15,11 +15,12 @@ const placementLimit = 11 * time.Minute
 // leaderMisplaced reports whether the leader still has to hand over to a higher priority.
 func (w *World) leaderMisplaced() bool {
 	// An older leader ignores priorities, and so does one that a fault of a group has appointed.
-	if w.Plan.Older || w.has(membershipChange) || w.has(damagedFile) || w.has(lostDisk) {
+	if w.Plan.Older || w.hasFault(membershipChange) || w.hasFault(damagedFile) ||
+		w.hasFault(lostDisk) {
 		return false
 	}
 	leader := w.leader()
-	return slices.ContainsFunc(w.active(), func(m *Machine) bool {
+	return slices.ContainsFunc(w.activeMachines(), func(m *Machine) bool {
 		priority := w.Plan.Priorities[m.ID]
 		return priority > 0 && (leader == nil || priority > w.Plan.Priorities[leader.ID()])
 	})
@@ -31,7 +32,7 @@ func leadershipRegressions() []Regression {
 	three := func(name string, election time.Duration, steps func(*script)) Regression {
 		// These scripts last minutes, and would spend most of that time scanning intact files.
 		return Regression{Name: name, nodes: 3, steps: steps, Long: true,
-			adjust: func(p *Plan) { p.Election, p.ScrubPause = election, 0 }}
+			adjustPlan: func(p *Plan) { p.Election, p.ScrubPause = election, 0 }}
 	}
 	return []Regression{
 		three("takeover-under-load", usual, takeOverUnderLoad),
@@ -41,20 +42,21 @@ func leadershipRegressions() []Regression {
 		three("preferred-full", usual, impairPreferredNode((*World).leaveNoSpace)),
 		three("preferred-cut", usual, impairPreferredNode((*World).cutFromFollower)),
 		three("manual-transfer", usual, appointOverPriority),
-		three("stuck-machine", usual, stickMachines),
+		three("stuck-machine", usual, blockMachines),
 		three("slow-links", 10*time.Second, workOnSlowLinks),
 	}
 }
 
-// prefer restarts node 3 with a priority, and lets node 1 or 2 lead without having been appointed.
-func (s *script) prefer() *Machine {
+// setUpPriority restarts node 3 with a priority, and lets node 1 or 2 lead without having been
+// appointed.
+func (s *script) setUpPriority() *Machine {
 	m := s.machines[3]
-	s.lead(3)
+	s.makeLeader(3)
 	s.sleep(2 * time.Second)
 	s.shutDown(m)
 	s.Plan.Priorities[3] = 9
 	s.boot(m)
-	s.require(s.serve(stepLimit, m), "setup", "a restarted node does not serve")
+	s.require(s.allServe(stepLimit, m), "setup", "a restarted node does not serve")
 	return m
 }
 
@@ -64,9 +66,9 @@ func (s *script) leads(id paxos.NodeID) func() bool {
 
 // keepProbing writes and reads through a node until the run ends. No request may fail.
 func (s *script) keepProbing(id paxos.NodeID) {
-	p := s.running(id)
+	p := s.runningProcess(id)
 	p.Go(func() {
-		for ; !s.over; p.Sleep(time.Millisecond) {
+		for ; !s.ended; p.Sleep(time.Millisecond) {
 			if err := s.service.Probe(context.Background(), p); err != nil {
 				s.Fail("failed request", "node %d: %v", id, err)
 			}
@@ -76,9 +78,9 @@ func (s *script) keepProbing(id paxos.NodeID) {
 
 // takeOverUnderLoad has requests in flight at every node while the preferred one takes over.
 func takeOverUnderLoad(s *script) {
-	s.prefer()
+	s.setUpPriority()
 	s.Plan.LinkTime = 20 * time.Millisecond
-	for _, m := range s.active() {
+	for _, m := range s.activeMachines() {
 		s.keepProbing(m.ID)
 	}
 	s.require(s.await(2*stepLimit, s.leads(3)), "placement", "the preferred node does not lead")
@@ -87,7 +89,7 @@ func takeOverUnderLoad(s *script) {
 
 // crashPreferredNode kills the preferred node every 15 s, which is longer than its first probation.
 func crashPreferredNode(s *script) {
-	m, terms := s.prefer(), 0
+	m, terms := s.setUpPriority(), 0
 	for range 6 {
 		if s.sleep(15 * time.Second); s.leads(3)() {
 			terms++
@@ -101,7 +103,7 @@ func crashPreferredNode(s *script) {
 func impairPreferredNode(inject func(*World, *Process, time.Duration)) func(*script) {
 	return func(s *script) {
 		const lasts = 30 * time.Second
-		p := s.prefer().process
+		p := s.setUpPriority().process
 		leader := s.leader()
 		ballot := leader.Engine.Status().Ballot
 		inject(s.World, p, lasts)
@@ -121,22 +123,22 @@ func (w *World) leaveNoSpace(p *Process, lasts time.Duration) {
 
 // cutFromFollower cuts the link from node 3 to the other follower.
 func (w *World) cutFromFollower(p *Process, lasts time.Duration) {
-	w.cut(p.ID(), 3-w.leader().ID(), lasts)
+	w.cutLink(p.ID(), 3-w.leader().ID(), lasts)
 }
 
 // appointOverPriority moves the leadership by hand, and then stops the appointed node.
 func appointOverPriority(s *script) {
-	s.prefer()
+	s.setUpPriority()
 	other := 3 - s.leader().ID()
-	s.lead(other)
+	s.makeLeader(other)
 	s.require(!s.await(2*stepLimit, s.leads(3)), "placement", "a manual transfer is undone")
 	s.shutDown(s.machines[other])
 	s.require(s.leads(3)(), "placement", "a stopping leader ignores priorities")
 }
 
-// stickMachines blocks all state machines, and then only the leader's.
-func stickMachines(s *script) {
-	ballot := s.running(1).Engine.Status().Ballot
+// blockMachines blocks all state machines, and then only the leader's.
+func blockMachines(s *script) {
+	ballot := s.runningProcess(1).Engine.Status().Ballot
 	for _, p := range s.processes() {
 		s.slowMachine(p, 8*time.Second)
 	}
@@ -147,10 +149,10 @@ func stickMachines(s *script) {
 		s.require(now.Behind && len(now.Troubles) == 1, "health", "a stuck machine is not reported")
 	}
 	s.sleep(4 * time.Second)
-	now := s.running(1).Engine.Status()
+	now := s.runningProcess(1).Engine.Status()
 	s.require(!now.Behind && len(now.Troubles) == 0, "health", "a machine does not recover")
 	s.require(now.Ballot == ballot, "placement", "the leader hands over to an equally slow node")
-	s.slowMachine(s.running(1), time.Hour)
+	s.slowMachine(s.runningProcess(1), time.Hour)
 	s.write(2, 1, smallValue)
 	s.require(s.await(6*time.Second, func() bool { return s.leads(2)() || s.leads(3)() }),
 		"placement", "a leader with a stuck machine does not hand over")
@@ -160,20 +162,21 @@ func stickMachines(s *script) {
 // workOnSlowLinks uses a cluster whose round trip takes two seconds. No request is repeated.
 func workOnSlowLinks(s *script) {
 	s.write(1, 20, smallValue)
-	s.discardLogs(s.active()) // so that the new node needs a snapshot
-	s.require(s.serve(time.Minute, s.active()...), "setup", "the cluster does not restart")
+	s.discardLogs(s.activeMachines()) // so that the new node needs a snapshot
+	s.require(s.allServe(time.Minute, s.activeMachines()...), "setup",
+		"the cluster does not restart")
 	for from := range s.links {
 		for to := range s.links[from] {
 			s.links[from][to].delay = time.Second
 		}
 	}
-	for _, m := range s.active() {
+	for _, m := range s.activeMachines() {
 		s.keepProbing(m.ID)
 	}
 	s.Plan.Priorities[4] = 1
 	s.addMachine(4, true)
 	s.boot(s.machines[4])
-	p := s.running(s.leader().ID()%3 + 1)
+	p := s.runningProcess(s.leader().ID()%3 + 1)
 	p.Go(func() {
 		if _, err := p.Engine.Change(context.Background(), member.Change{Op: member.Add, Node: 4},
 			""); err != nil {
@@ -182,6 +185,6 @@ func workOnSlowLinks(s *script) {
 	})
 	s.require(s.await(3*time.Minute, s.leads(4)), "placement", "the preferred node does not lead")
 	s.sleep(stepLimit)
-	s.crash(s.running(4), never)
+	s.crash(s.runningProcess(4), never)
 	s.sleep(2 * stepLimit)
 }

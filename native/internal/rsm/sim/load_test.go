@@ -102,7 +102,7 @@ func runLoad(t *testing.T, b bottleneck, steps func(*loadTest)) {
 	l := &loadTest{bottleneck: b}
 	r := w.runScript(loadService{test: l}, func(s *script) {
 		l.script = s
-		s.lead(1)
+		s.makeLeader(1)
 		l.delayLinks(b.delay)
 		s.sleep(time.Second)
 		steps(l)
@@ -128,7 +128,7 @@ var zeros [64 << 10]byte
 
 // send starts the given number of puts at once.
 func (l *loadTest) send(to paxos.NodeID, count int, timeout time.Duration) {
-	n := l.running(to).Engine
+	n := l.runningProcess(to).Engine
 	for range count {
 		c := &put{w: l.World, timeout: timeout, sentAt: l.now}
 		key := binary.BigEndian.AppendUint32(nil, uint32(len(l.puts)))
@@ -156,14 +156,14 @@ func (l *loadTest) offer(factor float64, lasts time.Duration, nodes []paxos.Node
 // timed makes one call on a node, and fails the run unless it succeeds within the limit.
 func (l *loadTest) timed(what string, id paxos.NodeID, limit time.Duration,
 	call func(context.Context, *node.Node) error) {
-	p, returned := l.running(id), false
+	p, returned := l.runningProcess(id), false
 	p.Call(func() {
 		ctx, cancel := p.WithTimeout(context.Background(), limit)
 		defer cancel()
-		l.operator.why = call(ctx, p.Node.(*node.Node))
+		l.operator.lastErr = call(ctx, p.Node.(*node.Node))
 	}, func() { returned = true })
 	l.await(2*limit, func() bool { return returned })
-	l.require(returned && l.operator.why == nil, "overload",
+	l.require(returned && l.operator.lastErr == nil, "overload",
 		fmt.Sprintf("%s fails at node %d", what, id))
 }
 

@@ -16,19 +16,19 @@ import (
 const (
 	// switchStall outlasts the time for which a removal waits for the writes that follow it.
 	switchStall = 2*request.ChangeGrace + time.Second
-	// drills is how often a run with membership changes calls drill.
-	drills = 4
+	// removalTrials is how often a run with membership changes calls runRemovalTrial.
+	removalTrials = 4
 	// changeLimit is the time within which running nodes must settle a membership change.
 	changeLimit = 30 * time.Second
 )
 
 // changeMembers adds a node, removes one, or moves the leadership.
 func (w *World) changeMembers(target *Process, down time.Duration) {
-	if !w.operator.founded {
+	if !w.operator.bootstrapped {
 		return
 	}
-	w.disturb(20 * time.Second)
-	w.change(func(ctx context.Context, p *Process) {
+	w.markFaultActive(20 * time.Second)
+	w.runChange(func(ctx context.Context, p *Process) {
 		// Pass the current configuration number (era), so that a change with an unknown outcome
 		// cannot take effect after a later change.
 		r := adminapi.MemberRequest{Op: Pick(w.Random, "add", "remove", "remove", "lead"),
@@ -41,7 +41,7 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 			_ = p.member(ctx, r) // any outcome is acceptable
 		case w.anyLoss(): // the target may have the last copy of an entry
 		default:
-			w.note(target.ID(), "is about to be removed")
+			w.logEvent(target.ID(), "is about to be removed")
 			m := target.machine
 			m.removals++
 			if w.Chance(2) {
@@ -62,11 +62,11 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 // addNode starts a new machine and makes it a voter in one of the ways that the manual describes.
 func (w *World) addNode(ctx context.Context, p *Process, r adminapi.MemberRequest) {
 	id := paxos.NodeID(1 + slices.Index(w.machines[1:], nil))
-	if id == 0 || len(w.active()) == MaxNodes {
+	if id == 0 || len(w.activeMachines()) == MaxNodes {
 		return
 	}
 	w.addMachine(id, true)
-	w.note(id, "is about to be added")
+	w.logEvent(id, "is about to be added")
 	// If a step fails here, the new node remains a learner, which must serve like any other node.
 	addresses := []string{w.machines[id].address()}
 	switch w.Random.IntN(3) {
@@ -86,12 +86,12 @@ func (w *World) addNode(ctx context.Context, p *Process, r adminapi.MemberReques
 // retire permanently switches off a removed machine. To check that the removal is durable, it then
 // cuts the power everywhere: always if a disk is stalled, and otherwise half of the time.
 func (w *World) retire(m *Machine, down time.Duration) {
-	w.note(m.ID, "is switched off permanently")
+	w.logEvent(m.ID, "is switched off permanently")
 	if m.retired = true; m.process != nil {
 		w.kill(m.process, 0)
 	}
 	stalled := func(m *Machine) bool { return m.stalledUntil > w.now }
-	if !w.healed && (slices.ContainsFunc(w.active(), stalled) || w.Chance(2)) {
+	if !w.healed && (slices.ContainsFunc(w.activeMachines(), stalled) || w.Chance(2)) {
 		w.cutAllPower(nil, down)
 	}
 }
@@ -120,14 +120,14 @@ func (p *Process) stallIfSwitched() {
 	}
 }
 
-// drill removes a member from a cluster that has recovered and is idle, and aims one fault at the
-// removal. Every node must then serve again.
-func (w *World) drill() {
+// runRemovalTrial removes a member from a cluster that has recovered and is idle, and aims one
+// fault at the removal. Every node must then serve again.
+func (w *World) runRemovalTrial() {
 	o := &w.operator
-	o.drills, o.drillAt, o.served = o.drills+1, w.now, 0
+	o.removalTrials, o.lastTrialAt, o.served = o.removalTrials+1, w.now, 0
 	switch leader := w.leader(); {
-	case leader == nil || len(w.active()) == 1 || w.anyLoss():
-	case o.drills < drills:
+	case leader == nil || len(w.activeMachines()) == 1 || w.anyLoss():
+	case o.removalTrials < removalTrials:
 		w.interruptRemoval(leader, w.AnyProcess())
 	default:
 		w.cutPowerAfterRemoval(w.AnyProcess())
@@ -138,7 +138,7 @@ func (w *World) drill() {
 func (w *World) cutPowerAfterRemoval(target *Process) {
 	w.service.Finish(target)
 	w.stallAtSwitch()
-	w.change(func(_ context.Context, p *Process) {
+	w.runChange(func(_ context.Context, p *Process) {
 		if p.removeInTime(target.ID()) == nil {
 			w.After(0, func() {
 				w.retire(target.machine, 0)
@@ -149,13 +149,13 @@ func (w *World) cutPowerAfterRemoval(target *Process) {
 }
 
 // interruptRemoval removes the target or an announced node, and isolates the leader for long enough
-// to depose it. While other faults are active, any change may time out, so only a drill can show
+// to depose it. While other faults are active, any change may time out, so only this trial can show
 // that a change is stuck.
 func (w *World) interruptRemoval(leader, target *Process) {
-	w.change(func(ctx context.Context, p *Process) {
+	w.runChange(func(ctx context.Context, p *Process) {
 		id := target.ID()
 		if w.Chance(2) {
-			address := fmt.Sprintf("planned%d.test:2380", w.operator.drills)
+			address := fmt.Sprintf("planned%d.test:2380", w.operator.removalTrials)
 			plan, err := p.Engine.PlanMember(ctx, []string{address}, true)
 			if err != nil {
 				return
@@ -163,7 +163,7 @@ func (w *World) interruptRemoval(leader, target *Process) {
 			id = plan.Node
 		}
 		w.After(w.Between(0, Pick(w.Random, 0, 2*w.Plan.LinkTime, w.Plan.Election/2)), func() {
-			w.note(leader.ID(), "is isolated")
+			w.logEvent(leader.ID(), "is isolated")
 			w.isolate(leader.machine, 3*w.Plan.Election)
 		})
 		_ = p.removeInTime(id) // a refusal is acceptable
@@ -173,7 +173,7 @@ func (w *World) interruptRemoval(leader, target *Process) {
 // removeInTime removes a node, and fails the run if the removal times out with an unknown outcome.
 func (p *Process) removeInTime(id paxos.NodeID) error {
 	w, m, begin := p.w, p.w.machines[id], p.w.now
-	w.note(p.ID(), fmt.Sprint("is asked to remove node ", id))
+	w.logEvent(p.ID(), fmt.Sprint("is asked to remove node ", id))
 	if m != nil {
 		m.removals++
 	}

@@ -38,7 +38,7 @@ type network struct {
 type connection struct {
 	to      paxos.NodeID
 	session *session // nil while the peer is down
-	pause   time.Duration
+	backoff time.Duration
 	refusal string
 	queued  [][]byte
 	arrival [2]time.Duration // when the latest message of each priority arrives
@@ -46,8 +46,8 @@ type connection struct {
 
 // A session is one established connection. It lasts from a handshake until either end closes it.
 type session struct {
-	from, to     *network
-	mine, theirs wire.Hello
+	from, to                *network
+	localHello, remoteHello wire.Hello
 }
 
 // NewNetwork implements base.Env.
@@ -74,36 +74,37 @@ func (n *network) Disconnect(node uint8) { n.peers[node] = nil }
 // wire.
 func (n *network) redial(c *connection) {
 	w := n.p.w
-	pause := w.Between(c.pause/2, c.pause) + 3*w.delay(n.p.ID(), c.to)
+	pause := w.Between(c.backoff/2, c.backoff) + 3*w.messageDelay(n.p.ID(), c.to)
 	c.session, c.queued = nil, nil
-	c.pause = min(max(2*c.pause, 50*time.Millisecond), 2*time.Second)
+	c.backoff = min(max(2*c.backoff, 50*time.Millisecond), 2*time.Second)
 	w.schedule(n.p, pause, func() {
-		if n.peers[c.to] == c && !n.closed && !n.shakeHands(c) {
+		if n.peers[c.to] == c && !n.closed && !n.handshake(c) {
 			n.redial(c)
 		}
 	})
 }
 
-func (n *network) shakeHands(c *connection) bool {
+func (n *network) handshake(c *connection) bool {
 	w, from := n.p.w, n.p.ID()
-	other := w.running(c.to)
-	if other == nil || other.paused || other.network.closed || w.apart(from, c.to) {
+	other := w.runningProcess(c.to)
+	if other == nil || other.paused || other.network.closed || w.partitioned(from, c.to) {
 		c.refusal = ""
 		return false
 	}
-	s := &session{from: n, to: other.network, mine: n.hello(), theirs: other.network.hello()}
-	if err := s.to.admit(&s.theirs, &s.mine); err != nil {
+	s := &session{from: n, to: other.network, localHello: n.hello(),
+		remoteHello: other.network.hello()}
+	if err := s.to.admit(&s.remoteHello, &s.localHello); err != nil {
 		c.refusal = err.Error()
 		return false
 	}
-	s.to.cfg.OnHello(s.mine)
-	if err := n.admit(&s.mine, &s.theirs); err != nil {
+	s.to.cfg.OnHello(s.localHello)
+	if err := n.admit(&s.localHello, &s.remoteHello); err != nil {
 		c.refusal = err.Error()
 		return false
 	}
-	n.cfg.OnHello(s.theirs)
-	c.session, c.pause, c.refusal, s.to.inbound[from] = s, 0, "", s
-	w.history.met(&s.mine)
+	n.cfg.OnHello(s.remoteHello)
+	c.session, c.backoff, c.refusal, s.to.inbound[from] = s, 0, "", s
+	w.history.recordHello(&s.localHello)
 	return true
 }
 
@@ -127,7 +128,7 @@ func (n *network) admit(mine, theirs *wire.Hello) error {
 		w := n.p.w
 		if m := w.machines[theirs.Node]; m.restored {
 			m.refusal = err
-		} else if !w.excuse(m, math.MaxUint64) {
+		} else if !w.excuseLoss(m, math.MaxUint64) {
 			w.Fail("refused", "node %d refused a peer whose disk needs no replacement: %v",
 				n.p.ID(), err)
 		}
@@ -173,7 +174,7 @@ func (n *network) transmit(c *connection, lane wire.Lane, messages [][]byte) {
 	}
 	for _, m := range messages {
 		size += len(m)
-		w.mixBytes(m)
+		w.hashBytes(m)
 	}
 	leaves, purpose := w.now, wire.ForUrgent
 	if lane == wire.Bulk {
@@ -187,13 +188,13 @@ func (n *network) transmit(c *connection, lane wire.Lane, messages [][]byte) {
 			leaves = l.busyUntil
 		}
 	}
-	c.arrival[lane] = max(c.arrival[lane], leaves+w.delay(from, c.to))
+	c.arrival[lane] = max(c.arrival[lane], leaves+w.messageDelay(from, c.to))
 	w.schedule(s.to.p, c.arrival[lane]-w.now, func() {
 		if s.to.inbound[from] != s || s.to.closed {
 			return
 		}
 		for _, m := range messages {
-			s.to.cfg.Receive(uint8(from), s.mine.Life, m)
+			s.to.cfg.Receive(uint8(from), s.localHello.Life, m)
 		}
 		s.to.cfg.OnFrame(purpose)
 	})
@@ -216,7 +217,7 @@ func (n *network) Status() (all []wire.PeerStatus) {
 		}
 		s := wire.PeerStatus{Node: uint8(id), Refused: c.refusal != "", Why: c.refusal}
 		if c.session != nil {
-			s.Up, s.Data, s.Hello = true, true, c.session.theirs
+			s.Up, s.Data, s.Hello = true, true, c.session.remoteHello
 			s.RTT = n.p.w.roundTrip(n.p.ID(), c.to)
 		}
 		all = append(all, s)
@@ -233,7 +234,9 @@ func (n *network) Refresh() {
 			n.redial(c)
 		}
 		if s := n.inbound[id]; s != nil {
-			s.breakAfter(n.p.w.delay(n.p.ID(), paxos.NodeID(id)), func() bool { return true })
+			s.breakAfter(n.p.w.messageDelay(n.p.ID(), paxos.NodeID(id)), func() bool {
+				return true
+			})
 		}
 	}
 }
@@ -264,8 +267,8 @@ func (n *network) timeOut(silent func(dialer paxos.NodeID) bool) {
 	}
 }
 
-// delay returns a random latency for one message.
-func (w *World) delay(from, to paxos.NodeID) time.Duration {
+// messageDelay returns a random latency for one message.
+func (w *World) messageDelay(from, to paxos.NodeID) time.Duration {
 	return w.Between(w.Plan.LinkTime/2, w.Plan.LinkTime) + w.links[from][to].delay
 }
 
@@ -274,5 +277,8 @@ func (w *World) roundTrip(a, b paxos.NodeID) time.Duration {
 	return w.Plan.LinkTime*3/2 + w.links[a][b].delay + w.links[b][a].delay
 }
 
-// apart reports whether the link is cut in either direction, so that no connection can be made.
-func (w *World) apart(a, b paxos.NodeID) bool { return w.links[a][b].cut || w.links[b][a].cut }
+// partitioned reports whether the link is cut in either direction, so that no connection can be
+// made.
+func (w *World) partitioned(a, b paxos.NodeID) bool {
+	return w.links[a][b].cut || w.links[b][a].cut
+}

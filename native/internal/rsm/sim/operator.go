@@ -26,17 +26,17 @@ const (
 
 // operator holds the state of the simulated service manager and human operator.
 type operator struct {
-	founded    bool // all initial members have become ready
-	changing   bool // a membership change is in progress
-	hasWitness bool
+	bootstrapped bool // all initial members have become ready
+	changing     bool // a membership change is in progress
+	hasWitness   bool
 
-	drills  int           // the number of calls of drill
-	drillAt time.Duration // the time of the last one
+	removalTrials int           // the number of calls of runRemovalTrial
+	lastTrialAt   time.Duration // the time of the last one
 
-	placing bool // all nodes have served, and only the leader has yet to move
-	probing bool
-	served  paxos.NodeSet // the nodes that have served a test request since the faults ended
-	why     error         // the latest error of a test request or membership change
+	placingLeader bool // all nodes have served, and only the leader has yet to move
+	probing       bool
+	served        paxos.NodeSet // the nodes that have served a test request since the faults ended
+	lastErr       error         // the latest error of a test request or membership change
 }
 
 // supervise does the periodic work of the simulated operator. It starts machines that are down,
@@ -44,7 +44,7 @@ type operator struct {
 func (w *World) supervise() {
 	w.After(supervisePeriod, w.supervise)
 	o, ready := &w.operator, 0
-	for _, m := range w.active() {
+	for _, m := range w.activeMachines() {
 		switch p := m.process; {
 		case p == nil && w.now >= m.startAt && !m.absent:
 			w.start(m)
@@ -56,23 +56,23 @@ func (w *World) supervise() {
 				p.checkHealth()
 			}
 			w.checkState(p)
-			m.journal.settle(w.now)
+			m.journal.markDetectable(w.now)
 			if s := p.Engine.Status(); s.Ready {
 				ready, m.votes = ready+1, s.Votes
 			}
-			w.followRepair(p)
+			w.trackDamage(p)
 		}
 	}
-	o.founded = o.founded || ready == w.Plan.Nodes
-	if i := slices.IndexFunc(w.active(), func(m *Machine) bool { return m.wiped }); i >= 0 {
-		w.replace(w.active()[i])
+	o.bootstrapped = o.bootstrapped || ready == w.Plan.Nodes
+	if i := slices.IndexFunc(w.activeMachines(), func(m *Machine) bool { return m.wiped }); i >= 0 {
+		w.replaceMember(w.activeMachines()[i])
 	} else if w.witness != nil && !o.hasWitness {
 		w.addWitness()
 	} else if w.healed {
 		w.probe()
 	}
 	limit := recoveryLimit
-	if len(w.Plan.Faults) == 1 && w.has(overload) && w.Plan.Loss == 0 {
+	if len(w.Plan.Faults) == 1 && w.hasFault(overload) && w.Plan.Loss == 0 {
 		limit = overloadLimit
 	}
 	// A node may lag far behind the quorum. On a link with limited bandwidth, allow extra time for
@@ -81,12 +81,12 @@ func (w *World) supervise() {
 		// The factor of two allows for framing and resends.
 		limit += time.Duration(2*w.history.bytes/rate) * time.Second
 	}
-	if o.placing {
+	if o.placingLeader {
 		limit += placementLimit
 	}
-	if w.now > max(w.Plan.Duration, o.drillAt)+limit {
+	if w.now > max(w.Plan.Duration, o.lastTrialAt)+limit {
 		w.Fail("recovery", "some nodes still do not serve %v after the last fault: %v%s", limit,
-			o.why, w.describeNodes())
+			o.lastErr, w.describeNodes())
 	}
 }
 
@@ -116,10 +116,10 @@ func (w *World) onFailedStart(m *Machine, err error) {
 
 // onRefusal fails the named check, unless the oracle allows a damaged node to give up.
 func (w *World) onRefusal(m *Machine, check string, err error) {
-	w.note(m.ID, "refuses to run")
+	w.logEvent(m.ID, "refuses to run")
 	w.logf("%v", err)
 	m.refusal = err
-	if m.loss == nil || w.mustRecover(w.active()) {
+	if m.loss == nil || w.mustRecover(w.activeMachines()) {
 		w.Fail(check, "node %d refuses to run: %v", m.ID, err)
 	}
 }
@@ -129,14 +129,14 @@ func (w *World) replaceDisk(m *Machine) {
 	if m.process != nil {
 		w.kill(m.process, 0)
 	}
-	w.note(m.ID, "gets an empty disk")
-	m.disk, m.journal, m.copies = memfs.New(diskBytes), journal{}, nil
+	w.logEvent(m.ID, "gets an empty disk")
+	m.disk, m.journal, m.diskCopies = memfs.New(diskBytes), journal{}, nil
 	m.loss, m.damaged, m.restored, m.wiped = nil, false, false, true
 	m.listsNoPeers = false // otherwise the node would bootstrap a new cluster
 }
 
-// change runs a membership change on a random node, unless another change is in progress.
-func (w *World) change(run func(context.Context, *Process)) {
+// runChange runs a membership change on a random node, unless another change is in progress.
+func (w *World) runChange(run func(context.Context, *Process)) {
 	p := w.AnyProcess()
 	if p == nil || w.operator.changing {
 		return
@@ -149,23 +149,23 @@ func (w *World) change(run func(context.Context, *Process)) {
 	}, func() { w.operator.changing = false })
 }
 
-// replace runs `synod member replace` for a wiped machine, so that its new disk can vote.
-func (w *World) replace(m *Machine) {
-	if p := w.running(m.ID); p == nil {
+// replaceMember runs `synod member replace` for a wiped machine, so that its new disk can vote.
+func (w *World) replaceMember(m *Machine) {
+	if p := w.runningProcess(m.ID); p == nil {
 		return
 	} else if p.Engine.Status().Votes {
 		m.wiped = false
 		return
 	}
-	w.change(func(ctx context.Context, p *Process) {
-		w.operator.why = p.member(ctx, adminapi.MemberRequest{Op: "replace", Node: uint8(m.ID),
+	w.runChange(func(ctx context.Context, p *Process) {
+		w.operator.lastErr = p.member(ctx, adminapi.MemberRequest{Op: "replace", Node: uint8(m.ID),
 			WaitMS: 2000})
 	})
 }
 
 func (w *World) addWitness() {
-	w.change(func(ctx context.Context, p *Process) {
-		w.operator.why = p.member(ctx, adminapi.MemberRequest{Op: "add witness",
+	w.runChange(func(ctx context.Context, p *Process) {
+		w.operator.lastErr = p.member(ctx, adminapi.MemberRequest{Op: "add witness",
 			Node: uint8(witnessID), Witness: witnessURL, WaitMS: 2000})
 		w.operator.hasWitness = p.Engine.Status().Era > 1
 	})
@@ -174,25 +174,26 @@ func (w *World) addWitness() {
 // heal ends the part of the run in which faults are injected. It need not undo temporary faults,
 // because they were scheduled to be over by this time.
 func (w *World) heal() {
-	w.note(0, "the faults end")
+	w.logEvent(0, "the faults end")
 	w.healed = true
-	for _, m := range w.active() {
+	for _, m := range w.activeMachines() {
 		if m.startAt = min(m.startAt, w.now); m.process != nil {
 			m.process.files.KillAt(0, nil)
 			m.process.stallsAfter = 0
 		}
 	}
-	if m := w.absentee(); m != nil {
-		others := slices.DeleteFunc(w.active(), func(x *Machine) bool { return x == m })
-		m.absent = len(others) >= 2 && !w.has(membershipChange) && !w.has(lostDisk) &&
+	if m := w.absentMachine(); m != nil {
+		others := slices.DeleteFunc(w.activeMachines(), func(x *Machine) bool { return x == m })
+		m.absent = len(others) >= 2 && !w.hasFault(membershipChange) && !w.hasFault(lostDisk) &&
 			w.mustRecover(others)
 	}
 }
 
-// absentee returns the machine that stays down, or nil.
-func (w *World) absentee() *Machine {
-	if i := slices.IndexFunc(w.active(), func(m *Machine) bool { return m.absent }); i >= 0 {
-		return w.active()[i]
+// absentMachine returns the machine that stays down, or nil.
+func (w *World) absentMachine() *Machine {
+	i := slices.IndexFunc(w.activeMachines(), func(m *Machine) bool { return m.absent })
+	if i >= 0 {
+		return w.activeMachines()[i]
 	}
 	return nil
 }
@@ -202,9 +203,10 @@ func (w *World) addAgain(removed *Process) {
 	if removed.machine.removals == 0 {
 		w.Fail("members", "node %d is excluded although it was never removed", removed.ID())
 	}
-	w.change(func(ctx context.Context, p *Process) {
-		w.operator.why = p.member(ctx, adminapi.MemberRequest{Op: "add", Node: uint8(removed.ID()),
-			WaitMS: 2000})
+	w.runChange(func(ctx context.Context, p *Process) {
+		w.operator.lastErr = p.member(ctx,
+			adminapi.MemberRequest{Op: "add", Node: uint8(removed.ID()),
+				WaitMS: 2000})
 	})
 }
 
@@ -214,15 +216,15 @@ func (w *World) probe() {
 	if o.probing || o.changing {
 		return
 	}
-	i := slices.IndexFunc(w.active(), func(m *Machine) bool {
+	i := slices.IndexFunc(w.activeMachines(), func(m *Machine) bool {
 		return !o.served.Has(m.ID) && !m.absent
 	})
-	if m := w.absentee(); i < 0 && m != nil {
+	if m := w.absentMachine(); i < 0 && m != nil {
 		m.absent, o.served = false, 0
 		return
 	}
 	if i < 0 && w.leaderMisplaced() {
-		o.placing, o.why = true, errors.New("no node with the highest priority leads")
+		o.placingLeader, o.lastErr = true, errors.New("no node with the highest priority leads")
 		return
 	}
 	if i < 0 {
@@ -232,17 +234,17 @@ func (w *World) probe() {
 			}
 			w.checkState(p)
 		}
-		if w.has(membershipChange) && o.drills < drills {
-			w.drill()
+		if w.hasFault(membershipChange) && o.removalTrials < removalTrials {
+			w.runRemovalTrial()
 			return
 		}
 		for _, p := range w.processes() {
 			w.service.Finish(p)
 		}
-		w.over = true
+		w.ended = true
 		return
 	}
-	p := w.running(w.active()[i].ID)
+	p := w.runningProcess(w.activeMachines()[i].ID)
 	if p == nil || p.stopping {
 		return
 	}
@@ -265,9 +267,9 @@ func (w *World) probe() {
 		ctx, cancel := p.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		if err := w.service.Probe(ctx, p); err != nil {
-			o.why = fmt.Errorf("node %d: %w", p.ID(), err)
-		} else if p.repairing && w.absentee() == nil {
-			o.why = fmt.Errorf("node %d is still repairing its files", p.ID())
+			o.lastErr = fmt.Errorf("node %d: %w", p.ID(), err)
+		} else if p.repairing && w.absentMachine() == nil {
+			o.lastErr = fmt.Errorf("node %d is still repairing its files", p.ID())
 		} else {
 			o.served = o.served.With(p.ID())
 		}

@@ -20,16 +20,16 @@ const detectionDelay = time.Second
 
 // A journal lists the records that a node has written to its current disk.
 type journal struct {
-	writes  []write
-	durable int           // the number of writes that the replica knows to be durable
-	settled int           // the number of writes whose loss must always be detected
-	calmAt  time.Duration // the time since which the node has been able to write to its disk
+	writes        []write
+	durable       int           // the number of writes that the replica knows to be durable
+	detectable    int           // the number of writes whose loss must always be detected
+	writableSince time.Duration // the time since which the node has been able to write to its disk
 }
 
 // A write is a log record without its entries.
 type write struct {
 	paxos.Record
-	at time.Duration // when it became durable
+	durableAt time.Duration // when it became durable
 }
 
 func (j *journal) add(records []paxos.Record) {
@@ -41,26 +41,27 @@ func (j *journal) add(records []paxos.Record) {
 
 func (j *journal) persist(lsn paxos.LSN, now time.Duration) {
 	for ; j.durable < len(j.writes) && j.writes[j.durable].LSN <= lsn; j.durable++ {
-		j.writes[j.durable].at = now
+		j.writes[j.durable].durableAt = now
 	}
 }
 
-// settle notes that the node is still running.
-func (j *journal) settle(now time.Duration) {
-	for j.settled < j.durable && max(j.writes[j.settled].at, j.calmAt)+detectionDelay <= now {
-		j.settled++
+// markDetectable notes that the node is still running.
+func (j *journal) markDetectable(now time.Duration) {
+	for j.detectable < j.durable &&
+		max(j.writes[j.detectable].durableAt, j.writableSince)+detectionDelay <= now {
+		j.detectable++
 	}
 }
 
-// delay notes that the node cannot write to its disk until the given time.
-func (j *journal) delay(until time.Duration) { j.calmAt = max(j.calmAt, until) }
+// stallUntil notes that the node cannot write to its disk until the given time.
+func (j *journal) stallUntil(until time.Duration) { j.writableSince = max(j.writableSince, until) }
 
 // A loss is the oracle's verdict on the damage to one disk.
 type loss struct {
 	*contents
-	disk  *memfs.Disk // a copy of the disk right after the damage
-	at    time.Duration
-	needs []need
+	disk        *memfs.Disk // a copy of the disk right after the damage
+	at          time.Duration
+	lostEntries []lostEntry
 
 	// hiddenFrom is the first record whose loss the node may fail to detect, or 0 if it must detect
 	// the whole loss.
@@ -69,14 +70,14 @@ type loss struct {
 	replaceable bool
 }
 
-// judge returns the loss that damage would cause on a machine, without damaging it.
-func (w *World) judge(m *Machine, damage ...Damage) *loss {
+// assessDamage returns the loss that damage would cause on a machine, without damaging it.
+func (w *World) assessDamage(m *Machine, damage ...Damage) *loss {
 	l := &loss{disk: m.disk.Copy(), at: w.now}
 	for _, d := range damage {
-		w.apply(d, m, l.disk)
+		w.applyDamage(d, m, l.disk)
 	}
-	l.contents = w.compare(m.disk, l.disk)
-	l.needs = l.contents.needs()
+	l.contents = w.compareDisks(m.disk, l.disk)
+	l.lostEntries = l.contents.lostEntries()
 	summaries := 0
 	for _, d := range damage {
 		if slices.Contains(summaryFiles, d.File) {
@@ -90,8 +91,8 @@ func (w *World) judge(m *Machine, damage ...Damage) *loss {
 
 	last, j := l.records[len(l.records)-1], &m.journal
 	exposed := last.LSN + 1 // the loss of this record or a later one can be hidden
-	if j.settled > 0 {
-		exposed = j.writes[j.settled-1].LSN + 1
+	if j.detectable > 0 {
+		exposed = j.writes[j.detectable-1].LSN + 1
 	} else if len(j.writes) > 0 {
 		exposed = 1
 	}
@@ -112,19 +113,19 @@ func (w *World) judge(m *Machine, damage ...Damage) *loss {
 		l.hiddenFrom = l.records[i].LSN
 	}
 	if l.hiddenFrom != 0 && m.torn { // the node may not know which slots the records were for
-		l.needs = append(l.needs, need{slot: paxos.Forever})
+		l.lostEntries = append(l.lostEntries, lostEntry{slot: paxos.Forever})
 	}
 	return l
 }
 
-// inflict damages a machine's disk. The page cache hides the damage if it can.
-func (w *World) inflict(m *Machine, l *loss, damage ...Damage) {
+// inflictDamage damages a machine's disk. The page cache hides the damage if it can.
+func (w *World) inflictDamage(m *Machine, l *loss, damage ...Damage) {
 	for _, d := range damage {
-		w.note(m.ID, "suffers the damage "+d.String())
-		w.apply(d, m, m.disk)
+		w.logEvent(m.ID, "suffers the damage "+d.String())
+		w.applyDamage(d, m, m.disk)
 	}
 	w.logf("oracle: snapshot %d, chosen prefix %d, needs (slot, ballot) %v, hidden from record %d",
-		l.snapshot, l.prefix, l.needs, l.hiddenFrom)
+		l.snapshot, l.prefix, l.lostEntries, l.hiddenFrom)
 	m.loss, m.damaged = l, true
 }
 
@@ -132,20 +133,20 @@ func (w *World) inflict(m *Machine, l *loss, damage ...Damage) {
 // other machines. They must if the voters that have lost nothing are a majority. They also must if
 // every lost entry is readable on a peer and some candidate can win an election.
 func (w *World) mustRecover(machines []*Machine) bool {
-	var needs []need
+	var needs []lostEntry
 	var holders []*contents
 	unharmed := 0
 	for _, m := range machines {
 		switch {
 		case m.loss != nil && m.loss.replaceable:
 			return false
-		case m.loss != nil && len(m.loss.needs) > 0:
-			needs = append(needs, m.loss.needs...)
+		case m.loss != nil && len(m.loss.lostEntries) > 0:
+			needs = append(needs, m.loss.lostEntries...)
 		case m.isVoter():
 			unharmed++
 		}
 	}
-	if len(needs) == 0 || !w.has(membershipChange) && 2*unharmed > len(w.active()) {
+	if len(needs) == 0 || !w.hasFault(membershipChange) && 2*unharmed > len(w.activeMachines()) {
 		return true
 	}
 	for _, m := range machines {
@@ -154,11 +155,11 @@ func (w *World) mustRecover(machines []*Machine) bool {
 		case m.loss != nil:
 			holders = append(holders, m.loss.contents)
 		default:
-			holders = append(holders, w.compare(m.disk, m.disk))
+			holders = append(holders, w.compareDisks(m.disk, m.disk))
 		}
 	}
-	return !slices.ContainsFunc(needs, func(n need) bool {
-		return !slices.ContainsFunc(holders, func(c *contents) bool { return c.holds(n) })
+	return !slices.ContainsFunc(needs, func(n lostEntry) bool {
+		return !slices.ContainsFunc(holders, func(c *contents) bool { return c.canSupply(n) })
 	}) && slices.ContainsFunc(machines, func(m *Machine) bool {
 		return w.canWinElection(m, machines, holders)
 	})
@@ -172,12 +173,12 @@ func (w *World) canWinElection(candidate *Machine, machines []*Machine, holders 
 	for _, c := range holders {
 		decided = max(decided, c.prefix, c.snapshot)
 	}
-	voters, lostBy := len(w.active()), map[paxos.Slot]int{}
+	voters, lostBy := len(w.activeMachines()), map[paxos.Slot]int{}
 	for _, m := range machines {
 		if m == candidate || m.loss == nil {
 			continue
 		}
-		for _, n := range m.loss.needs {
+		for _, n := range m.loss.lostEntries {
 			if lostBy[n.slot]++; n.slot > decided && 2*(len(machines)-lostBy[n.slot]) < voters {
 				return false
 			}
@@ -189,10 +190,11 @@ func (w *World) canWinElection(candidate *Machine, machines []*Machine, holders 
 // isVoter reports whether the machine votes and is certain to remain a voter.
 func (m *Machine) isVoter() bool { return m.votes && m.removals == 0 && !m.wiped }
 
-// checkMemory checks that a replica that has just started remembers every promise and vote that was
-// durable. A vote counts as remembered if its slot is chosen, or if the node knows that it has lost
-// the vote. If the node has forgotten only records whose loss it could not detect, the run ends.
-func (w *World) checkMemory(m *Machine, r *paxos.Replica, replayed []paxos.Record) {
+// checkDurability checks that a replica that has just started remembers every promise and vote that
+// was durable. A vote counts as remembered if its slot is chosen, or if the node knows that it has
+// lost the vote. If the node has forgotten only records whose loss it could not detect, the run
+// ends.
+func (w *World) checkDurability(m *Machine, r *paxos.Replica, replayed []paxos.Record) {
 	if m.restored {
 		return
 	}
@@ -216,21 +218,21 @@ func (w *World) checkMemory(m *Machine, r *paxos.Replica, replayed []paxos.Recor
 		if r.Promised() < x.Ballot {
 			forgotten = "promise"
 		}
-		if forgotten != "" && !w.excuse(m, x.LSN) {
+		if forgotten != "" && !w.excuseLoss(m, x.LSN) {
 			w.Fail("forgotten "+forgotten, "node %d has forgotten the %s in record %d (ballot %v, "+
 				"slots %v)", m.ID, forgotten, x.LSN, x.Ballot, x.Span)
 		}
 	}
 }
 
-// excuse reports whether a machine may have lost the given record without noticing. If so, it ends
-// the run, because the guarantees no longer hold.
-func (w *World) excuse(m *Machine, lsn paxos.LSN) bool {
+// excuseLoss reports whether a machine may have lost the given record without noticing. If so, it
+// ends the run, because the guarantees no longer hold.
+func (w *World) excuseLoss(m *Machine, lsn paxos.LSN) bool {
 	if m.loss == nil || m.loss.hiddenFrom == 0 || lsn < m.loss.hiddenFrom {
 		return false
 	}
-	w.note(m.ID, "has lost records that it could not know about")
-	w.over = true
+	w.logEvent(m.ID, "has lost records that it could not know about")
+	w.ended = true
 	return true
 }
 
@@ -246,23 +248,23 @@ func (w *World) watchRepair(p *Process) {
 	case !m.damaged:
 		w.Fail("damage report", "node %d reports damage on a disk that should be intact", m.ID)
 	default:
-		w.aimAtRepair(p)
+		w.crashDuringRepair(p)
 	}
 }
 
-// advice matches the remedies that the manual offers for damage that a node cannot repair.
-var advice = regexp.MustCompile("synod member replace|synod recover|synod restore")
+// remedyPattern matches the remedies that the manual offers for damage that a node cannot repair.
+var remedyPattern = regexp.MustCompile("synod member replace|synod recover|synod restore")
 
 // checkRefusal checks a damaged node that does not serve. It must tell the operator what to do, and
 // must have kept its log and snapshots.
 func (w *World) checkRefusal(m *Machine) {
 	text := ""
-	if p := w.running(m.ID); p != nil {
+	if p := w.runningProcess(m.ID); p != nil {
 		text = strings.Join(p.Engine.Status().Troubles, "; ")
 	} else if m.refusal != nil {
 		text = m.refusal.Error()
 	}
-	if !advice.MatchString(text) {
+	if !remedyPattern.MatchString(text) {
 		w.Fail("advice", "node %d does not serve, and does not say what to do: %q", m.ID, text)
 	}
 	for _, name := range m.loss.disk.Names() {

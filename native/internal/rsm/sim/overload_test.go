@@ -163,7 +163,7 @@ func TestOverloadSparesABurstThatCanFinish(t *testing.T) {
 	}
 	stall := func(l *loadTest, at []paxos.NodeID, lasts time.Duration) {
 		trickle(l, at)
-		for _, m := range l.active() {
+		for _, m := range l.activeMachines() {
 			m.stalledUntil = l.now + lasts
 		}
 		trickle(l, at)
@@ -179,13 +179,13 @@ func TestOverloadSparesABurstThatCanFinish(t *testing.T) {
 			stall(l, at, time.Second*11/10)
 		}},
 		{"after an election", func(l *loadTest, at []paxos.NodeID) {
-			l.lead(3)
+			l.makeLeader(3)
 			trickle(l, at)
-			l.crash(l.running(3), never)
+			l.crash(l.runningProcess(3), never)
 			l.offer(0.1, time.Second, at, 0)
 			l.await(stepLimit, func() bool {
-				return l.running(1).Engine.Status().Role == paxos.Leader ||
-					l.running(2).Engine.Status().Role == paxos.Leader
+				return l.runningProcess(1).Engine.Status().Role == paxos.Leader ||
+					l.runningProcess(2).Engine.Status().Role == paxos.Leader
 			})
 		}},
 		{"after an overload", func(l *loadTest, at []paxos.NodeID) {
@@ -259,10 +259,10 @@ func checkOtherRequests(l *loadTest) {
 			return err
 		})
 		l.timed("a read", id, time.Second, func(ctx context.Context, _ *node.Node) error {
-			return l.running(id).Engine.Read(ctx, func() {})
+			return l.runningProcess(id).Engine.Read(ctx, func() {})
 		})
 	}
-	p := l.running(2)
+	p := l.runningProcess(2)
 	l.timed("an announcement", 2, 4*time.Second, func(ctx context.Context, _ *node.Node) error {
 		_, err := p.Engine.PlanMember(ctx, []string{(&Machine{ID: 4}).address()}, true)
 		return err

@@ -11,8 +11,8 @@ import (
 
 // This file holds the scripts for followers that answer in one round trip.
 
-// regionTrip is the round-trip time between two regions.
-const regionTrip = 80 * time.Millisecond
+// regionRoundTrip is the round-trip time between two regions.
+const regionRoundTrip = 80 * time.Millisecond
 
 // Latencies holds the mean latencies of the clients of three nodes, by node. Node 1 leads.
 type Latencies struct{ Read, Write [4]time.Duration }
@@ -31,10 +31,10 @@ func MeasureLatencies(l Layout, newWriter func(*World) Writer) (mean Latencies, 
 	w.Plan = scriptPlan(3)
 	w.Plan.Limits.Window, w.Plan.ScrubPause, w.Plan.LinkTime = 256, 0, 20*time.Microsecond
 	w.Plan.DiskTime, w.Plan.unpaired = cmp.Or(l.DiskTime, w.Plan.DiskTime), l.Unpaired
-	w.Plan.punctual = true
+	w.Plan.noJitter = true
 	r = w.runScript(newWriter(w), func(s *script) {
-		s.lead(1)
-		s.spread(l.RoundTrip)
+		s.makeLeader(1)
+		s.setRoundTrip(l.RoundTrip)
 		const clients, calls = 4, 50
 		running := 0
 		measure := func(p *Process, mean *time.Duration, call func() error) {
@@ -51,7 +51,7 @@ func MeasureLatencies(l Layout, newWriter func(*World) Writer) (mean Latencies, 
 			}, func() { running-- })
 		}
 		for _, id := range l.Clients {
-			p, ctx := s.running(id), context.Background()
+			p, ctx := s.runningProcess(id), context.Background()
 			for range clients {
 				measure(p, &mean.Read[id], func() error { return p.Engine.Read(ctx, func() {}) })
 				measure(p, &mean.Write[id], func() error { return s.writer.Write(ctx, p, 16) })
@@ -63,8 +63,8 @@ func MeasureLatencies(l Layout, newWriter func(*World) Writer) (mean Latencies, 
 	return mean, r
 }
 
-// spread adds a round-trip time to all links, and waits until the nodes have noticed it.
-func (s *script) spread(roundTrip time.Duration) {
+// setRoundTrip adds a round-trip time to all links, and waits until the nodes have noticed it.
+func (s *script) setRoundTrip(roundTrip time.Duration) {
 	for from := range s.links {
 		for to := range s.links[from] {
 			s.links[from][to].delay = roundTrip / 2
@@ -76,22 +76,22 @@ func (s *script) spread(roundTrip time.Duration) {
 // readAtUnchosenIndex gives node 2 a read index in whose slot only the leader has voted, and then
 // kills the leader. Its successor has no reason to fill that slot.
 func readAtUnchosenIndex(s *script) {
-	s.spread(regionTrip)
+	s.setRoundTrip(regionRoundTrip)
 	s.write(2, 1, smallValue) // from now on, the leader shares its votes with node 2
-	s.sleep(regionTrip)
+	s.sleep(regionRoundTrip)
 
 	var err error
-	p, returned := s.running(2), false
+	p, returned := s.runningProcess(2), false
 	p.Call(func() { err = p.Engine.Read(context.Background(), func() {}) },
 		func() { returned = true })
 	s.links[1][2].cut, s.links[1][3].cut = true, true
 	for range 4 { // more slots than a new leader's own commands take
 		s.propose(1)
 	}
-	s.sleep(regionTrip/2 - time.Millisecond)
+	s.sleep(regionRoundTrip/2 - time.Millisecond)
 	s.links[1][2].cut = false // just in time for the reply
 	s.sleep(3 * time.Millisecond)
-	s.crash(s.running(1), never)
+	s.crash(s.runningProcess(1), never)
 
 	s.await(stepLimit, func() bool { return returned })
 	s.require(returned && err == nil, "availability", fmt.Sprint("a read fails with ", err))

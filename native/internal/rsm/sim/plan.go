@@ -41,15 +41,15 @@ type Plan struct {
 	Faults     []string
 
 	unpaired bool // see Layout.Unpaired
-	punctual bool // no job is delayed at random, which would drown a measurement in noise
+	noJitter bool // no job is delayed at random, which would drown a measurement in noise
 }
 
 func newRandom(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x53594e4f44)) }
 
 // Draw returns the plan for a seed without running the simulation.
-func Draw(seed uint64, o Options) Plan { return draw(newRandom(seed), &o) }
+func Draw(seed uint64, o Options) Plan { return drawPlan(newRandom(seed), &o) }
 
-func draw(r *rand.Rand, o *Options) Plan {
+func drawPlan(r *rand.Rand, o *Options) Plan {
 	const ms = time.Millisecond
 	p := Plan{
 		Nodes: Pick(r, 1, 2, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5),

@@ -33,7 +33,7 @@ type Machine struct {
 	onStart      func(*Process) // if not nil, is called before a process opens the disk
 
 	journal    journal
-	copies     []*memfs.Disk // earlier copies of the disk, oldest first
+	diskCopies []*memfs.Disk // earlier copies of the disk, oldest first
 	torn       bool          // a power cut has torn a write since the node last started
 	restored   bool          // the disk is an earlier copy, so the node may have forgotten anything
 	damaged    bool          // the disk has been damaged at some time
@@ -60,14 +60,14 @@ type Process struct {
 	network  *network
 	observer *observer
 
-	startedAt    time.Duration
-	dead, paused bool
-	repairing    bool
-	stopping     bool     // a clean shutdown is in progress
-	frozen       []func() // events that became due while the process was paused
-	tasks        []*task  // the coroutines that have not finished
-	current      *task
-	stallsAfter  paxos.Era // see stallAtSwitch; 0 if no stall is planned
+	startedAt      time.Duration
+	dead, paused   bool
+	repairing      bool
+	stopping       bool     // a clean shutdown is in progress
+	deferredEvents []func() // events that became due while the process was paused
+	tasks          []*task  // the coroutines that have not finished
+	current        *task
+	stallsAfter    paxos.Era // see stallAtSwitch; 0 if no stall is planned
 
 	diskWork, machineWork time.Duration // the time that the next job of each kind must spend
 }
@@ -106,14 +106,15 @@ func (p *Process) Run(kind base.JobKind, f func()) {
 		delay += max(m.slowUntil-w.now, 0) + p.machineWork
 		p.machineWork = 0
 	}
-	if !w.Plan.punctual && w.Chance(200) { // simulate a goroutine that the scheduler delays
+	if !w.Plan.noJitter && w.Chance(200) { // simulate a goroutine that the scheduler delays
 		delay += w.Between(0, 20*time.Millisecond)
 	}
 	w.schedule(p, delay, f)
 }
 
-// charge adds up the time that the disk and the state machine need for the replica's output.
-func (p *Process) charge(out *paxos.Output) {
+// chargeWorkTime adds up the time that the disk and the state machine need for the replica's
+// output.
+func (p *Process) chargeWorkTime(out *paxos.Output) {
 	plan := &p.w.Plan
 	for i := 0; i < len(out.Write) && plan.DiskRate > 0; i++ {
 		for _, e := range out.Write[i].Entries {
@@ -204,15 +205,15 @@ type task struct {
 	until                time.Duration // 0 for no limit
 }
 
-// killed is the panic value that unwinds a coroutine whose process has died.
-type killed struct{}
+// killedPanic is the panic value that unwinds a coroutine whose process has died.
+type killedPanic struct{}
 
 // Go implements base.Env. If the process dies, the task's deferred calls run.
 func (p *Process) Go(f func()) {
 	t := new(task)
 	t.resume, t.cancel = iter.Pull(func(yield func(struct{}) bool) {
 		defer func() {
-			if r := recover(); r != nil && r != (killed{}) {
+			if r := recover(); r != nil && r != (killedPanic{}) {
 				p.w.Fail("panic", "%v\n%s", r, debug.Stack())
 			}
 		}()
@@ -237,7 +238,7 @@ func (p *Process) Wait(ctx context.Context, ready, stopped <-chan struct{},
 		p.w.schedule(p, limit, func() {})
 	}
 	if !t.canResume(p.w.now) && !t.yield(struct{}{}) {
-		panic(killed{})
+		panic(killedPanic{})
 	}
 	switch {
 	case base.Closed(ready):
@@ -261,7 +262,7 @@ func (t *task) canResume(now time.Duration) bool {
 
 // resumeTasks runs the runnable tasks until all remaining tasks are blocked.
 func (p *Process) resumeTasks() {
-	for i := 0; i < len(p.tasks) && !p.dead && !p.w.over; i++ {
+	for i := 0; i < len(p.tasks) && !p.dead && !p.w.ended; i++ {
 		t := p.tasks[i]
 		if !t.canResume(p.w.now) {
 			continue

@@ -14,11 +14,11 @@ type Regression struct {
 	Name string
 	Long bool // it lasts so long that tests give it a quarter of the seeds
 
-	nodes int
-	older bool // see Plan.Older
-	steps func(*script)
+	nodes     int
+	olderNode bool // see Plan.Older
+	steps     func(*script)
 
-	adjust func(*Plan) // if not nil, it changes the plan
+	adjustPlan func(*Plan) // if not nil, it changes the plan
 }
 
 // Regressions returns all regression scripts.
@@ -44,7 +44,7 @@ func Regressions() []Regression {
 		}},
 		{Name: "power-cut-after-leader-removal", nodes: 2, steps: func(s *script) {
 			s.stallAtSwitch()
-			s.running(1).stallsAfter = 0
+			s.runningProcess(1).stallsAfter = 0
 			removeAndCutPower(s, 1)
 		}},
 		{Name: "power-cut-after-second-removal", nodes: 2, steps: func(s *script) {
@@ -53,11 +53,11 @@ func Regressions() []Regression {
 			s.sleep(time.Second)
 			removeAndCutPower(s, 2)
 		}},
-		{Name: "catch-up-from-older-node", nodes: 1, older: true, steps: catchUpOnNarrowLink},
-		{Name: "repair-under-older-leader", nodes: 3, older: true, steps: repairInIdleCluster},
+		{Name: "catch-up-from-older-node", nodes: 1, olderNode: true, steps: catchUpOnNarrowLink},
+		{Name: "repair-under-older-leader", nodes: 3, olderNode: true, steps: repairInIdleCluster},
 		{Name: "repair-before-joining", nodes: 1, steps: repairBeforeJoining},
 		{Name: "snapshot-before-first-record", nodes: 3, steps: stallFirstRecord,
-			adjust: func(p *Plan) { p.SnapshotBytes = 1 }},
+			adjustPlan: func(p *Plan) { p.SnapshotBytes = 1 }},
 	}, leadershipRegressions()...)
 }
 
@@ -66,11 +66,11 @@ func Regressions() []Regression {
 func (r Regression) Run(seed uint64, o Options, newWriter func(*World) Writer) *Result {
 	w := newWorld(seed, o)
 	w.Plan = scriptPlan(r.nodes)
-	if w.Plan.Older = r.older; r.adjust != nil {
-		r.adjust(&w.Plan)
+	if w.Plan.Older = r.olderNode; r.adjustPlan != nil {
+		r.adjustPlan(&w.Plan)
 	}
 	return w.runScript(newWriter(w), func(s *script) {
-		s.lead(1)
+		s.makeLeader(1)
 		s.sleep(time.Second)
 		r.steps(s)
 	})
@@ -85,7 +85,7 @@ func removeNewVoter(s *script) {
 	s.announce(2, false)
 	s.addMachine(2, true)
 	s.boot(s.machines[2])
-	s.require(s.await(stepLimit, func() bool { return s.running(2).Engine.Status().Votes }),
+	s.require(s.await(stepLimit, func() bool { return s.runningProcess(2).Engine.Status().Votes }),
 		"setup", "an announced node does not become a voter")
 	removeDuringTransfer(s, 2)
 }
@@ -99,9 +99,9 @@ func transferDuringWithdrawal(s *script) {
 
 // removeDuringTransfer makes node 2 the leader before node 1 has executed any part of a removal.
 func removeDuringTransfer(s *script, id paxos.NodeID) {
-	s.slowMachine(s.running(1), 3*time.Second)
+	s.slowMachine(s.runningProcess(1), 3*time.Second)
 	answer := s.beginRemoval(1, id)
-	s.lead(2)
+	s.makeLeader(2)
 	s.requireRemoval(answer)
 }
 
@@ -118,34 +118,34 @@ func removeThroughIsolatedLeader(s *script, id paxos.NodeID) {
 
 // resendToDeposedLeader loses a forwarded change, and moves the leadership before it is resent.
 func resendToDeposedLeader(s *script) {
-	s.cut(2, 1, supervisePeriod)
+	s.cutLink(2, 1, supervisePeriod)
 	answer := s.beginRemoval(2, 3)
-	s.lead(3)
+	s.makeLeader(3)
 	s.requireRemoval(answer)
 }
 
 // resendToRestartedLeader restarts a leader that has proposed a forwarded change. It refuses the
 // second copy, and the first copy is chosen afterwards.
 func resendToRestartedLeader(s *script) {
-	s.stallDisk(s.running(2), 3*time.Second)
-	s.stallDisk(s.running(3), 3*time.Second)
+	s.stallDisk(s.runningProcess(2), 3*time.Second)
+	s.stallDisk(s.runningProcess(3), 3*time.Second)
 	answer := s.beginRemoval(2, 3)
-	s.crash(s.running(1), 0)
+	s.crash(s.runningProcess(1), 0)
 	s.requireRemoval(answer)
 }
 
 // excludeBeforeAnswer asks a follower to remove itself. It hears nothing until it is excluded, and
 // the leader's answer cannot reach it in time.
 func excludeBeforeAnswer(s *script) {
-	s.cut(1, 2, 2*changeLimit)
-	s.cut(3, 2, 2*time.Second)
+	s.cutLink(1, 2, 2*changeLimit)
+	s.cutLink(3, 2, 2*time.Second)
 	s.require(!isRefusal(s.beginRemoval(2, 2)()), "members", "a removal is refused")
 }
 
 // answerAfterExclusion asks a follower to remove itself. The leader's first answer is lost.
 func answerAfterExclusion(s *script) {
-	s.cut(1, 2, 2*time.Second)
-	s.cut(3, 2, 2*time.Second)
+	s.cutLink(1, 2, 2*time.Second)
+	s.cutLink(3, 2, 2*time.Second)
 	s.requireRemoval(s.beginRemoval(2, 2))
 }
 
@@ -155,15 +155,15 @@ func removeAndCutPower(s *script, id paxos.NodeID) {
 	s.requireRemoval(s.beginRemoval(1, id))
 	s.retire(s.machines[id], 0)
 	s.cutAllPower(nil, 0)
-	s.require(s.serve(stepLimit, s.active()...), "recovery", "a removal was forgotten")
+	s.require(s.allServe(stepLimit, s.activeMachines()...), "recovery", "a removal was forgotten")
 }
 
 // repairInIdleCluster damages a follower whose log has votes in slots that the leader has not used.
 func repairInIdleCluster(s *script) {
 	m := s.machines[2]
 	s.write(1, 2, smallValue)
-	s.strand(m, detectionDelay+2*supervisePeriod)
-	s.lead(1)
+	s.strandVotes(m, detectionDelay+2*supervisePeriod)
+	s.makeLeader(1)
 	s.damageAnywhere(m, "log-", losesEntries)
 	m.disk.DropCache()
 	s.boot(m)
@@ -179,7 +179,7 @@ func repairBeforeJoining(s *script) {
 	s.sleep(time.Second)
 	s.crash(m.process, never)
 	d := Damage{Kind: flippedBit, File: newestFile(m.disk, isLog)}
-	s.inflict(m, s.judge(m, d), d)
+	s.inflictDamage(m, s.assessDamage(m, d), d)
 	m.disk.DropCache()
 	s.boot(m)
 	s.requireRepair(m)
@@ -197,9 +197,9 @@ func catchUpOnNarrowLink(s *script) {
 	s.Plan.Bandwidth, s.Plan.DiskTime = 200<<10, 40*time.Millisecond
 	s.addMachine(2, true)
 	s.boot(s.machines[2])
-	last := s.running(1).Engine.Status().Chosen
-	caughtUp := func() bool { return s.running(2).Engine.Status().Chosen >= last }
-	s.await(stepLimit, func() bool { return s.running(2).Engine.Status().Chosen > 0 })
+	last := s.runningProcess(1).Engine.Status().Chosen
+	caughtUp := func() bool { return s.runningProcess(2).Engine.Status().Chosen >= last }
+	s.await(stepLimit, func() bool { return s.runningProcess(2).Engine.Status().Chosen > 0 })
 	s.require(s.await(time.Second, caughtUp), "recovery", "a node catches up too slowly")
 }
 
@@ -216,5 +216,5 @@ func stallFirstRecord(s *script) {
 	s.sleep(3 * time.Second)
 	s.cutPower(m.process, 0)
 	s.boot(m)
-	s.require(s.serve(stepLimit, m), "recovery", "the new node does not serve")
+	s.require(s.allServe(stepLimit, m), "recovery", "the new node does not serve")
 }

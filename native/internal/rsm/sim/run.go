@@ -25,9 +25,9 @@ type Service interface {
 	Chosen(slot paxos.Slot, e *paxos.Entry) (hash uint64, known bool)
 	// Operate performs one random client operation and checks its outcome.
 	Operate(ctx context.Context, p *Process)
-	// Overload starts the given number of commands at once. The argument patience is the timeout of
+	// Overload starts the given number of commands at once. The timeout is that of
 	// their clients.
-	Overload(p *Process, commands int, patience time.Duration)
+	Overload(p *Process, commands int, timeout time.Duration)
 	// Probe performs one write and one read, and returns an error if either fails.
 	Probe(ctx context.Context, p *Process) error
 	// Finish runs the final checks on p, after every node has recovered.
@@ -74,8 +74,8 @@ type Failure struct {
 // Run simulates one seed with the service that newService creates.
 func Run(seed uint64, o Options, newService func(*World) Service) *Result {
 	w := newWorld(seed, o)
-	w.Plan = draw(w.Random, &o)
-	w.begin(newService(w))
+	w.Plan = drawPlan(w.Random, &o)
+	w.createCluster(newService(w))
 	for range w.Plan.Clients {
 		w.runClient()
 	}
@@ -88,11 +88,11 @@ func Run(seed uint64, o Options, newService func(*World) Service) *Result {
 func newWorld(seed uint64, o Options) *World {
 	return &World{Random: newRandom(seed), options: o,
 		result:  &Result{Seed: seed, Faults: map[string]int{}},
-		history: history{disks: map[life]paxos.DiskID{}, hashes: map[paxos.Slot]uint64{}}}
+		history: history{disks: map[voterID]paxos.DiskID{}, hashes: map[paxos.Slot]uint64{}}}
 }
 
-// begin creates the cluster that the plan describes.
-func (w *World) begin(service Service) {
+// createCluster creates the cluster that the plan describes.
+func (w *World) createCluster(service Service) {
 	w.service = service
 	if w.Plan.Witness {
 		w.witness = &witness{disk: paxos.WitnessDisk(w.result.Seed), rows: map[paxos.Slot][]byte{}}
@@ -104,7 +104,7 @@ func (w *World) begin(service Service) {
 }
 
 func (w *World) end() *Result {
-	w.over = true
+	w.ended = true
 	for _, p := range w.processes() {
 		p.unwind()
 	}
@@ -126,8 +126,8 @@ func (w *World) addMachine(id paxos.NodeID, join bool) {
 		startAt: w.now + w.Between(0, 300*time.Millisecond)}
 }
 
-// active returns the machines that are not retired.
-func (w *World) active() (all []*Machine) {
+// activeMachines returns the machines that are not retired.
+func (w *World) activeMachines() (all []*Machine) {
 	for _, m := range w.machines {
 		if m != nil && !m.retired {
 			all = append(all, m)
@@ -136,8 +136,8 @@ func (w *World) active() (all []*Machine) {
 	return all
 }
 
-// running returns the process of a node, or nil.
-func (w *World) running(id paxos.NodeID) *Process {
+// runningProcess returns the process of a node, or nil.
+func (w *World) runningProcess(id paxos.NodeID) *Process {
 	if m := w.machines[id]; m != nil && m.process != nil && !m.process.dead {
 		return m.process
 	}
@@ -173,8 +173,8 @@ func (w *World) runClient() {
 			w.runClient()
 		default:
 			p.Call(func() {
-				patience := Pick(w.Random, 50*time.Millisecond, time.Second, 15*time.Second)
-				ctx, cancel := p.WithTimeout(context.Background(), patience)
+				timeout := Pick(w.Random, 50*time.Millisecond, time.Second, 15*time.Second)
+				ctx, cancel := p.WithTimeout(context.Background(), timeout)
 				defer cancel()
 				w.service.Operate(ctx, p)
 			}, w.runClient)
@@ -185,16 +185,16 @@ func (w *World) runClient() {
 // start starts a process on a machine.
 func (w *World) start(m *Machine) {
 	if w.Chance(4) {
-		w.inspect(m)
+		w.inspectDisk(m)
 	}
 	p := &Process{w: w, machine: m, files: m.disk.Mount(), startedAt: w.now}
 	m.process, p.observer = p, &observer{p: p}
-	m.journal.delay(w.now)
+	m.journal.stallUntil(w.now)
 	if m.onStart != nil {
 		m.onStart(p)
 	}
-	if w.has(crashInJob) && !w.healed && w.Chance(8) {
-		w.armFuse(p)
+	if w.hasFault(crashInJob) && !w.healed && w.Chance(8) {
+		w.armCrash(p)
 	}
 	cfg := base.Config{Dir: "node" + strconv.Itoa(int(m.ID)), Cluster: "sim", Node: m.ID,
 		Peers: map[paxos.NodeID]string{}, Join: m.join, Election: w.Plan.Election,
@@ -202,7 +202,7 @@ func (w *World) start(m *Machine) {
 		SnapshotBytes: w.Plan.SnapshotBytes,
 		ClientURLs:    []string{"http://" + m.address()}, TraceValues: w.result.Seed%2 == 0,
 		Logger: slog.New(logHandler{w, m.ID})}
-	for _, other := range w.active() {
+	for _, other := range w.activeMachines() {
 		if other == m || !m.listsNoPeers {
 			cfg.Peers[other.ID] = other.address()
 		}
@@ -241,8 +241,8 @@ func (w *World) kill(p *Process, down time.Duration) {
 		return
 	}
 	p.dead, m.process, m.startAt = true, nil, w.now+down
-	m.journal.settle(w.now)
-	w.disturb(down)
+	m.journal.markDetectable(w.now)
+	w.markFaultActive(down)
 	p.files.Kill()
 	p.unwind()
 	if p.network != nil {
@@ -250,5 +250,5 @@ func (w *World) kill(p *Process, down time.Duration) {
 	}
 }
 
-// disturb records that a fault is active for the next d.
-func (w *World) disturb(d time.Duration) { w.disturbedAt = max(w.disturbedAt, w.now+d) }
+// markFaultActive records that a fault is active for the next d.
+func (w *World) markFaultActive(d time.Duration) { w.faultsEndAt = max(w.faultsEndAt, w.now+d) }

@@ -23,7 +23,7 @@ type script struct {
 	victim *Machine
 }
 
-type ended struct{}
+type scriptEnded struct{}
 
 // stepLimit is the time within which a step must be complete.
 const stepLimit = 20 * time.Second
@@ -40,16 +40,16 @@ func scriptPlan(nodes int) Plan {
 
 // runScript bootstraps the cluster that the plan describes, and then calls steps.
 func (w *World) runScript(writer Writer, steps func(*script)) (r *Result) {
-	w.begin(writer)
+	w.createCluster(writer)
 	s := &script{World: w, writer: writer, victim: w.machines[1]}
 	defer func() {
-		if p := recover(); p != nil && p != (ended{}) {
+		if p := recover(); p != nil && p != (scriptEnded{}) {
 			panic(p)
 		}
 		r = s.end()
 	}()
-	s.boot(s.active()...)
-	s.require(s.await(stepLimit, func() bool { return s.operator.founded }), "setup",
+	s.boot(s.activeMachines()...)
+	s.require(s.await(stepLimit, func() bool { return s.operator.bootstrapped }), "setup",
 		"the cluster is not bootstrapped")
 	steps(s)
 	return nil
@@ -59,8 +59,8 @@ func (w *World) runScript(writer Writer, steps func(*script)) (r *Result) {
 func (s *script) await(limit time.Duration, done func() bool) bool {
 	deadline := s.now + limit
 	s.After(limit, func() {})
-	if s.runEvents(func() bool { return s.now >= deadline || done() }); s.over {
-		panic(ended{})
+	if s.runEvents(func() bool { return s.now >= deadline || done() }); s.ended {
+		panic(scriptEnded{})
 	}
 	return done()
 }
@@ -70,8 +70,8 @@ func (s *script) sleep(d time.Duration) { s.await(d, func() bool { return false 
 // require fails the run unless ok is true.
 func (s *script) require(ok bool, check, problem string) {
 	if !ok {
-		s.Fail(check, "%s: %v%s", problem, s.operator.why, s.describeNodes())
-		panic(ended{})
+		s.Fail(check, "%s: %v%s", problem, s.operator.lastErr, s.describeNodes())
+		panic(scriptEnded{})
 	}
 }
 
@@ -79,15 +79,15 @@ func (s *script) require(ok bool, check, problem string) {
 func (s *script) try(id paxos.NodeID, limit time.Duration,
 	call func(context.Context, *Process) error) (ok bool) {
 	for deadline := s.now + limit; s.now < deadline; s.sleep(supervisePeriod) {
-		p, returned := s.running(id), false
+		p, returned := s.runningProcess(id), false
 		if p == nil {
 			continue
 		}
 		p.Call(func() {
 			ctx, cancel := p.WithTimeout(context.Background(), min(deadline-s.now, 5*time.Second))
 			defer cancel()
-			s.operator.why = call(ctx, p)
-			ok = s.operator.why == nil
+			s.operator.lastErr = call(ctx, p)
+			ok = s.operator.lastErr == nil
 		}, func() { returned = true })
 		if s.await(stepLimit, func() bool { return returned }); ok {
 			return true
@@ -111,29 +111,29 @@ func (s *script) write(id paxos.NodeID, count, bytes int) {
 
 // propose starts a write that need not succeed.
 func (s *script) propose(id paxos.NodeID) {
-	p := s.running(id)
+	p := s.runningProcess(id)
 	p.Go(func() { _ = s.writer.Write(context.Background(), p, 100) })
 }
 
-// member runs `synod member` on node 1.
-func (s *script) member(op string, id paxos.NodeID) {
+// changeMember runs `synod member` on node 1.
+func (s *script) changeMember(op string, id paxos.NodeID) {
 	s.do(1, func(ctx context.Context, p *Process) error {
 		return p.member(ctx, adminapi.MemberRequest{Op: op, Node: uint8(id), WaitMS: 2000})
 	})
 }
 
-func (s *script) lead(id paxos.NodeID) {
+func (s *script) makeLeader(id paxos.NodeID) {
 	s.do(id, func(ctx context.Context, p *Process) error {
 		return p.member(ctx, adminapi.MemberRequest{Op: "lead", Node: uint8(id), WaitMS: 2000})
 	})
 }
 
-// add starts a new node and makes it a voter.
-func (s *script) add(id paxos.NodeID) {
+// addVoter starts a new node and makes it a voter.
+func (s *script) addVoter(id paxos.NodeID) {
 	s.addMachine(id, true)
 	s.boot(s.machines[id])
 	s.sleep(3 * supervisePeriod)
-	s.member("add", id)
+	s.changeMember("add", id)
 }
 
 // announce announces a future member through node 1, as `etcdctl member add` does.
@@ -147,13 +147,13 @@ func (s *script) announce(id paxos.NodeID, learner bool) {
 // beginRemoval asks a node to remove a member, and returns a function that waits for the answer.
 func (s *script) beginRemoval(through, id paxos.NodeID) (answer func() error) {
 	var err error
-	p, returned := s.running(through), false
+	p, returned := s.runningProcess(through), false
 	p.Call(func() { err = p.removeInTime(id) }, func() { returned = true })
 	s.sleep(supervisePeriod / 2)
 	return func() error {
 		s.require(s.await(2*changeLimit, func() bool { return returned }), "stuck change",
 			"a removal does not return")
-		s.operator.why = err
+		s.operator.lastErr = err
 		return err
 	}
 }
@@ -172,10 +172,10 @@ func (s *script) discardLogs(machines []*Machine) {
 	}
 }
 
-// strand makes a node the leader, isolates it, and lets it vote for entries that are never chosen.
-// It then kills the node, at a time when the node has been idle for the given time.
-func (s *script) strand(m *Machine, idle time.Duration) {
-	s.lead(m.ID)
+// strandVotes makes a node the leader, isolates it, and lets it vote for entries that are never
+// chosen. It then kills the node, at a time when the node has been idle for the given time.
+func (s *script) strandVotes(m *Machine, idle time.Duration) {
+	s.makeLeader(m.ID)
 	s.isolate(m, idle+supervisePeriod)
 	for range 2 {
 		s.propose(m.ID)
@@ -202,8 +202,8 @@ func (s *script) shutDown(m *Machine) {
 		"a node does not stop")
 }
 
-// serve reports whether all the machines serve a write and a read within the given time.
-func (s *script) serve(limit time.Duration, machines ...*Machine) bool {
+// allServe reports whether all the machines serve a write and a read within the given time.
+func (s *script) allServe(limit time.Duration, machines ...*Machine) bool {
 	for _, m := range machines {
 		if !s.try(m.ID, limit, s.service.Probe) {
 			return false

@@ -61,16 +61,16 @@ func (p *Process) checkHealth() {
 	if s.WriteHealth(answer, p.Now()); answer.Code != http.StatusOK {
 		return
 	}
-	if p.Engine.Obstacle() != nil {
+	if p.Engine.CheckServing() != nil {
 		p.w.Fail("health", "node %d reports %q on /healthz but refuses client requests: %v",
-			p.ID(), answer.Body, p.Engine.Obstacle())
+			p.ID(), answer.Body, p.Engine.CheckServing())
 	}
 }
 
-// inspect reads a copy of a machine's data directory, as `synod disk verify` and `synod recover`
-// do. Every entry that it replays must match the cluster's history, even if the replay later stops
-// at a damaged record.
-func (w *World) inspect(m *Machine) {
+// inspectDisk reads a copy of a machine's data directory, as `synod disk verify` and `synod
+// recover` do. Every entry that it replays must match the cluster's history, even if the replay
+// later stops at a damaged record.
+func (w *World) inspectDisk(m *Machine) {
 	if len(m.disk.Names()) == 0 {
 		return
 	}
@@ -92,7 +92,7 @@ type inspector struct {
 }
 
 func (x inspector) Apply(slot paxos.Slot, e *paxos.Entry, _ bool) base.Result {
-	x.p.w.chosen(x.p, slot, e)
+	x.p.w.recordChosen(x.p, slot, e)
 	return base.Result{}
 }
 
@@ -103,4 +103,4 @@ func (inspector) Summary() base.Summary               { return base.Summary{} }
 func (inspector) Freeze(paxos.Slot) io.WriterTo       { return nil }
 func (inspector) Trim()                               {}
 
-func (inspector) Tend(base.View) ([][]byte, paxos.Time) { return nil, paxos.Never }
+func (inspector) Tick(base.View) ([][]byte, paxos.Time) { return nil, paxos.Never }

@@ -10,16 +10,16 @@ import (
 	"github.com/synodlab/synod/native/internal/flight"
 )
 
-// note adds an event to the log and the trace. The text is a verb phrase whose subject is the node.
-// If id is 0, the text is a full sentence about the whole cluster.
-func (w *World) note(id paxos.NodeID, text string) {
+// logEvent adds an event to the log and the trace. The text is a verb phrase whose subject is the
+// node. If id is 0, the text is a full sentence about the whole cluster.
+func (w *World) logEvent(id paxos.NodeID, text string) {
 	if !w.options.Trace {
 		return
 	}
 	m := w.machines[id]
 	if id == 0 {
 		w.logf("*** %s", text)
-		m, text = w.active()[0], "sees that "+text
+		m, text = w.activeMachines()[0], "sees that "+text
 	} else {
 		w.logf("*** node %d %s", id, text)
 	}

@@ -69,18 +69,18 @@ func (l *witnessLink) Connect() (stop func()) {
 }
 
 func (l *witnessLink) Status() ([16]byte, error) {
-	if w := l.p.w; !w.apart(l.p.ID(), witnessID) {
+	if w := l.p.w; !w.partitioned(l.p.ID(), witnessID) {
 		return w.witness.disk, nil
 	}
 	return [16]byte{}, errors.New("the link is cut")
 }
 
-// travel returns the latency of the next request (direction 0) or response (direction 1). Messages
-// with the same priority (lane) stay in order.
-func (l *witnessLink) travel(lane wire.Lane, direction int) time.Duration {
+// nextLatency returns the latency of the next request (direction 0) or response (direction 1).
+// Messages with the same priority (lane) stay in order.
+func (l *witnessLink) nextLatency(lane wire.Lane, direction int) time.Duration {
 	w := l.p.w
 	at := &l.arrival[lane][direction]
-	*at = max(*at, w.now+w.delay(l.p.ID(), witnessID))
+	*at = max(*at, w.now+w.messageDelay(l.p.ID(), witnessID))
 	return *at - w.now
 }
 
@@ -90,11 +90,11 @@ func (l *witnessLink) SendUrgent(msg []byte) { l.send(wire.Urgent, msg) }
 
 func (l *witnessLink) send(lane wire.Lane, msg []byte) {
 	w, x := l.p.w, l.p.w.witness
-	if !l.connected || w.apart(l.p.ID(), witnessID) {
+	if !l.connected || w.partitioned(l.p.ID(), witnessID) {
 		return
 	}
 	msg = bytes.Clone(msg)
-	w.After(l.travel(lane, 0), func() {
+	w.After(l.nextLatency(lane, 0), func() {
 		limits := w.Plan.Limits
 		var m paxos.Message
 		_, err := paxos.DecodeMessage(msg, &m, make([]paxos.Entry, limits.BatchEntries))
@@ -110,7 +110,7 @@ func (l *witnessLink) send(lane wire.Lane, msg []byte) {
 			b := paxos.AppendMessage(nil, answer)
 			w.history.model.Witnessed(x.disk, x.newVotes, x.core.Promised(), b)
 			x.newVotes = nil
-			w.schedule(l.p, l.travel(lane, 1), func() {
+			w.schedule(l.p, l.nextLatency(lane, 1), func() {
 				if l.connected {
 					l.cfg.Receive(x.disk, b)
 				}

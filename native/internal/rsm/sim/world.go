@@ -35,13 +35,13 @@ type World struct {
 	history  history
 	operator operator
 
-	healed      bool          // the faults have ended
-	over        bool          // the run has ended
-	disturbedAt time.Duration // when the last fault other than overload ends
-	lonelyFull  time.Duration // until this time, one full disk is the only active fault
-	quietUntil  time.Duration // clients and faults pause until then, during a scripted fault
-	overloadAt  time.Duration // when the last overload began; 0 if there was none
-	log         []string      // log lines of the nodes and faults, if Options.Trace is set
+	healed            bool          // the faults have ended
+	ended             bool          // the run has ended
+	faultsEndAt       time.Duration // when the last fault other than overload ends
+	onlyDiskFullUntil time.Duration // until this time, one full disk is the only active fault
+	quietUntil        time.Duration // clients and faults pause until then, during a scripted fault
+	overloadAt        time.Duration // when the last overload began; 0 if there was none
+	log               []string      // log lines of the nodes and faults, if Options.Trace is set
 }
 
 // An event is a function that is scheduled to run at a virtual time, either in a process or outside
@@ -99,18 +99,18 @@ func (w *World) runEvents(done func() bool) {
 			w.Fail("panic", "%v\n%s", p, debug.Stack())
 		}
 	}()
-	for !w.over && len(w.events) > 0 && !done() {
+	for !w.ended && len(w.events) > 0 && !done() {
 		e := w.events[0]
 		heap.Pop(&w.events)
 		w.now = e.at
 		w.result.Events++
-		w.mix(uint64(e.at), e.seq)
+		w.hashNumbers(uint64(e.at), e.seq)
 		switch p := e.process; {
 		case p == nil:
 			e.run()
 		case p.dead:
 		case p.paused:
-			p.frozen = append(p.frozen, e.run)
+			p.deferredEvents = append(p.deferredEvents, e.run)
 		default:
 			e.run()
 			p.resumeTasks()
@@ -119,29 +119,29 @@ func (w *World) runEvents(done func() bool) {
 	}
 }
 
-// mix adds numbers to the hash of the run.
-func (w *World) mix(numbers ...uint64) {
+// hashNumbers adds numbers to the hash of the run.
+func (w *World) hashNumbers(numbers ...uint64) {
 	for _, n := range numbers {
 		w.result.Hash = (w.result.Hash ^ n) * 0x100000001b3
 	}
 }
 
-func (w *World) mixBytes(b []byte) { w.mix(uint64(crc32.ChecksumIEEE(b))) }
+func (w *World) hashBytes(b []byte) { w.hashNumbers(uint64(crc32.ChecksumIEEE(b))) }
 
 // Fail ends the run with a failure, unless it has already failed.
 func (w *World) Fail(name, format string, args ...any) {
-	if !w.over {
-		w.over = true
+	if !w.ended {
+		w.ended = true
 		w.result.Failure = &Failure{Name: name, At: w.now, Detail: fmt.Sprintf(format, args...)}
-		w.note(0, "the check \""+name+"\" fails")
+		w.logEvent(0, "the check \""+name+"\" fails")
 	}
 }
 
 // Over reports whether the run has ended or failed.
-func (w *World) Over() bool { return w.over }
+func (w *World) Over() bool { return w.ended }
 
-// CalmSince reports whether no fault other than overload has been active since the given time.
-func (w *World) CalmSince(since time.Duration) bool { return w.disturbedAt < since }
+// FaultFreeSince reports whether no fault other than overload has been active since the given time.
+func (w *World) FaultFreeSince(since time.Duration) bool { return w.faultsEndAt < since }
 
 // Overloaded reports whether clients have overloaded a node at any time in this run.
 func (w *World) Overloaded() bool { return w.overloadAt != 0 }

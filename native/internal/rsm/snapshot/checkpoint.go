@@ -14,16 +14,16 @@ import (
 
 // UseCheckpoints declares that Write stores checkpoints, and that the machine holds the data up to
 // the given slot. Call it before Recover.
-func (f *Files) UseCheckpoints(held paxos.Slot) { f.checkpoints, f.held = true, held }
+func (f *Files) UseCheckpoints(held paxos.Slot) { f.checkpoints, f.machineSlot = true, held }
 
-// checkHeld returns a *disk.CorruptError for a checkpoint whose data the machine has lost.
-func (f *Files) checkHeld(s *State) error {
-	if !f.checkpoints || !s.Image.Checkpoint || s.Image.DataSlot <= f.held {
+// checkMachineData returns a *disk.CorruptError for a checkpoint whose data the machine has lost.
+func (f *Files) checkMachineData(s *State) error {
+	if !f.checkpoints || !s.Image.Checkpoint || s.Image.DataSlot <= f.machineSlot {
 		return nil
 	}
 	return &disk.CorruptError{File: disk.SnapshotName(uint64(s.Slot())), What: fmt.Sprintf(
 		"this checkpoint needs the machine's data up to slot %d, but the machine holds only slot "+
-			"%d, so its files are missing or are an old copy", s.Image.DataSlot, f.held)}
+			"%d, so its files are missing or are an old copy", s.Image.DataSlot, f.machineSlot)}
 }
 
 // Unreadable reports whether Recover has skipped a file because it could not be read.

@@ -28,8 +28,8 @@ const (
 	// space. It doubles with each further failure, up to maxRetryPause.
 	RetryPause    = time.Second
 	maxRetryPause = time.Minute
-	// fetchQueue limits the frames queued for the fetcher. Dropped pieces are requested again.
-	fetchQueue = 2 * MaxPiecesAhead
+	// maxQueuedPieces limits the frames queued for the fetcher. Dropped pieces are requested again.
+	maxQueuedPieces = 2 * MaxPiecesAhead
 )
 
 // piece is a frame that offers a snapshot or carries a part of it.
@@ -47,10 +47,10 @@ type piece struct {
 // the network ever buffers more than a few. A snapshot is used only after the whole file is durable
 // and has been read back.
 type Fetcher struct {
-	files   *Files
-	turn    *base.Turn
-	send    Send
-	fetched func(*State) error
+	files     *Files
+	turn      *base.Turn
+	send      Send
+	onFetched func(*State) error
 
 	job     base.Job
 	queue   []piece    // pieces that are waiting for the background job
@@ -62,18 +62,18 @@ type Fetcher struct {
 	applied paxos.Slot // a snapshot up to this slot is of no use
 	state   *State     // the fetched snapshot, once it is complete
 
-	part       *disk.SnapshotPart // nil if nothing is being fetched
-	offer      piece              // the offer that began the transfer
-	received   int64              // everything up to this offset has arrived
-	asked      int64              // everything up to this offset was asked for
-	receivedAt paxos.Time
-	askedAt    paxos.Time
-	patience   paxos.Time // how long to wait for a piece of this transfer
-	pace       base.Pace
-	lacksRoom  bool // the last offer was too large for the disk
+	part         *disk.SnapshotPart // nil if nothing is being fetched
+	offer        piece              // the offer that began the transfer
+	received     int64              // everything up to this offset has arrived
+	requested    int64              // everything up to this offset was asked for
+	receivedAt   paxos.Time
+	requestedAt  paxos.Time
+	pieceTimeout paxos.Time // how long to wait for a piece of this transfer
+	pacer        base.Pacer
+	lacksSpace   bool // the last offer was too large for the disk
 
-	pause time.Duration // current backoff after a failure; 0 after a success
-	until paxos.Time    // when the pause ends
+	backoff time.Duration // current backoff after a failure; 0 after a success
+	retryAt paxos.Time    // when the pause ends
 }
 
 // Send sends a frame to a peer, and may be called from any goroutine. The frame may be lost.
@@ -82,15 +82,15 @@ type Send func(to paxos.NodeID, frame []byte)
 // NewFetcher returns a Fetcher. The event loop calls fetched with each snapshot that has been
 // received and made durable.
 func NewFetcher(files *Files, turn *base.Turn, send Send, fetched func(*State) error) *Fetcher {
-	f := &Fetcher{files: files, turn: turn, send: send, fetched: fetched, checkAt: paxos.Never}
-	f.job = base.Job{Kind: base.DiskJob, Work: f.work, Done: f.done}
+	f := &Fetcher{files: files, turn: turn, send: send, onFetched: fetched, checkAt: paxos.Never}
+	f.job = base.Job{Kind: base.DiskJob, Work: f.runJob, Done: f.finishJob}
 	return f
 }
 
-// Take queues a received piece of a snapshot, or drops it if the queue is full. Pass true for
+// Enqueue queues a received piece of a snapshot, or drops it if the queue is full. Pass true for
 // streams if the sender runs release 0.3 or later, and so can queue more requests.
-func (f *Fetcher) Take(from paxos.NodeID, in *frame.Frame, streams bool) {
-	if len(f.queue) == fetchQueue {
+func (f *Fetcher) Enqueue(from paxos.NodeID, in *frame.Frame, streams bool) {
+	if len(f.queue) == maxQueuedPieces {
 		return
 	}
 	p := piece{from: from, tag: in.Tag, slot: in.Snapshot, size: in.Size, offset: in.Offset,
@@ -111,7 +111,7 @@ func (f *Fetcher) Work(applied paxos.Slot) {
 	}
 }
 
-func (f *Fetcher) work() {
+func (f *Fetcher) runJob() {
 	for _, p := range f.pieces {
 		switch {
 		case f.state != nil: // another transfer could remove the file before it is installed
@@ -124,7 +124,7 @@ func (f *Fetcher) work() {
 	f.checkTimeouts()
 }
 
-func (f *Fetcher) done() error {
+func (f *Fetcher) finishJob() error {
 	s := f.state
 	f.pieces, f.state, f.checkAt = nil, nil, paxos.Never
 	if f.part != nil {
@@ -133,60 +133,60 @@ func (f *Fetcher) done() error {
 	if s == nil {
 		return nil
 	}
-	return f.fetched(s)
+	return f.onFetched(s)
 }
 
 // Close abandons the transfer. The background job must not be running.
-func (f *Fetcher) Close() { f.drop() }
+func (f *Fetcher) Close() { f.abort() }
 
 // onOffer starts fetching an offered snapshot, unless a transfer is in progress. A node that is
 // behind receives offers several times a second.
 func (f *Fetcher) onOffer(p piece) {
 	switch o := &f.offer; {
-	case p.size <= 0 || p.slot <= max(f.files.Inventory().Newest, f.applied) || f.now < f.until:
+	case p.size <= 0 || p.slot <= max(f.files.Inventory().Newest, f.applied) || f.now < f.retryAt:
 		return
 	case f.part == nil:
-	case p.from == o.from && p.slot > o.slot && f.now-f.receivedAt > f.patience:
-		f.drop() // the peer has replaced the file, perhaps because it was damaged
-	case f.now-f.receivedAt <= max(suspendAfter, 2*f.patience):
+	case p.from == o.from && p.slot > o.slot && f.now-f.receivedAt > f.pieceTimeout:
+		f.abort() // the peer has replaced the file, perhaps because it was damaged
+	case f.now-f.receivedAt <= max(suspendAfter, 2*f.pieceTimeout):
 		return
 	case p.from == o.from && p.slot == o.slot && p.size == o.size:
 		f.receivedAt = f.now // the peer is back, and checkTimeouts keeps asking it
 		return
 	default:
-		f.drop()
+		f.abort()
 	}
 	// Check the free space first, because filling the disk would harm other programs. The check is
 	// cheap, so it is retried without backoff, and the node catches up soon after space is freed.
 	if free, known := f.files.files.Free(); known && free <= p.size {
-		if !f.lacksRoom {
+		if !f.lacksSpace {
 			f.files.cfg.Logger.Error("cannot store a peer's snapshot", "from", p.from,
 				"err", disk.ErrNoRoom, "bytes", p.size)
 		}
-		f.lacksRoom, f.until = true, f.now+paxos.Time(RetryPause)
+		f.lacksSpace, f.retryAt = true, f.now+paxos.Time(RetryPause)
 		return
 	}
 	part, err := f.files.files.Receive(uint64(p.slot))
-	if f.lacksRoom = false; err != nil {
+	if f.lacksSpace = false; err != nil {
 		f.fail("cannot store a peer's snapshot", p.from, err)
 		return
 	}
-	f.part, f.offer, f.received, f.asked = part, p, 0, 0
+	f.part, f.offer, f.received, f.requested = part, p, 0, 0
 	f.receivedAt = f.now
-	f.patience = min(max(resendAfter, paxos.Time(f.files.cfg.Election)), giveUpAfter/4)
-	f.ask()
+	f.pieceTimeout = min(max(resendAfter, paxos.Time(f.files.cfg.Election)), giveUpAfter/4)
+	f.requestPieces()
 }
 
-// ask requests the next pieces of the snapshot, up to the limit on bytes in flight.
-func (f *Fetcher) ask() {
-	f.askedAt = f.now
+// requestPieces requests the next pieces of the snapshot, up to the limit on bytes in flight.
+func (f *Fetcher) requestPieces() {
+	f.requestedAt = f.now
 	ahead := base.MinInFlight
 	if f.offer.streams {
-		ahead = f.pace.InFlight()
+		ahead = f.pacer.InFlight()
 	}
 	end := min(f.offer.size, f.received+int64(ahead))
-	for ; f.asked < end; f.asked += pieceBytes {
-		f.send(f.offer.from, frame.AppendFetchSnapshot(nil, f.offer.tag, f.offer.slot, f.asked))
+	for ; f.requested < end; f.requested += pieceBytes {
+		f.send(f.offer.from, frame.AppendFetchSnapshot(nil, f.offer.tag, f.offer.slot, f.requested))
 	}
 }
 
@@ -200,7 +200,7 @@ func (f *Fetcher) onPiece(p piece) {
 	if p.offset < f.received {
 		// The first copy was late, not lost. Asking again as early would fill a thin link with
 		// duplicates.
-		f.patience = max(f.patience, min(2*f.patience, suspendAfter/2))
+		f.pieceTimeout = max(f.pieceTimeout, min(2*f.pieceTimeout, suspendAfter/2))
 		f.receivedAt = f.now
 		return
 	}
@@ -210,42 +210,42 @@ func (f *Fetcher) onPiece(p piece) {
 	}
 	f.received += int64(len(p.data))
 	f.receivedAt = f.now
-	f.pace.Arrived(f.now, len(p.data))
+	f.pacer.Arrived(f.now, len(p.data))
 	if f.received < f.offer.size {
-		f.ask()
+		f.requestPieces()
 		return
 	}
 	if err := f.finish(); err != nil && !base.Closed(f.files.Stopped) {
 		f.fail("cannot use a peer's snapshot", p.from, err)
 		return
 	}
-	f.pause = 0
+	f.backoff = 0
 }
 
 // fail abandons the transfer, logs the error, and pauses before the next attempt.
 func (f *Fetcher) fail(what string, from paxos.NodeID, err error) {
-	f.drop()
+	f.abort()
 	// Peers repeat their offers several times a second. Without a pause, a nearly full disk would
 	// be filled and emptied constantly.
-	f.pause = min(max(2*f.pause, RetryPause), maxRetryPause)
-	f.until = f.now + paxos.Time(f.pause)
-	f.files.cfg.Logger.Error(what, "from", from, "err", err, "again in", f.pause)
+	f.backoff = min(max(2*f.backoff, RetryPause), maxRetryPause)
+	f.retryAt = f.now + paxos.Time(f.backoff)
+	f.files.cfg.Logger.Error(what, "from", from, "err", err, "again in", f.backoff)
 }
 
-var errSilent = errors.New("the peer stopped sending")
+var errPeerSilent = errors.New("the peer stopped sending")
 
 // checkTimeouts requests lost pieces again, or abandons a stalled transfer.
 func (f *Fetcher) checkTimeouts() {
 	switch {
 	case f.part == nil:
 	case f.offer.slot <= f.applied:
-		f.drop() // the node has caught up in another way
+		f.abort() // the node has caught up in another way
 	case f.now-f.receivedAt > giveUpAfter:
-		f.fail("the transfer of a peer's snapshot timed out", f.offer.from, errSilent)
-	case f.now-f.receivedAt > f.patience && f.now-f.askedAt > f.patience:
-		f.pace = base.Pace{}
-		f.asked = f.received // pieces in flight are lost, or will be ignored as duplicates
-		f.ask()
+		f.fail("the transfer of a peer's snapshot timed out", f.offer.from, errPeerSilent)
+	case f.now-f.receivedAt > f.pieceTimeout && f.now-f.requestedAt > f.pieceTimeout:
+		f.pacer = base.Pacer{}
+		f.requested = f.received // pieces in flight are lost, or will be ignored as duplicates
+		f.requestPieces()
 	}
 }
 
@@ -268,8 +268,8 @@ func (f *Fetcher) finish() error {
 	return nil
 }
 
-// drop abandons the current transfer.
-func (f *Fetcher) drop() {
+// abort abandons the current transfer.
+func (f *Fetcher) abort() {
 	if f.part != nil {
 		_ = f.part.Abort() // the next transfer overwrites the file anyway
 		f.part = nil

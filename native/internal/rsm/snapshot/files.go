@@ -33,9 +33,9 @@ type Files struct {
 
 	exports     bool // see NewExports
 	checkpoints bool // see UseCheckpoints
-	held        paxos.Slot
+	machineSlot paxos.Slot
 
-	changing  sync.Mutex // held while files are added or removed
+	changeMu  sync.Mutex // held while files are added or removed
 	inventory atomic.Pointer[Inventory]
 	pinned    atomic.Pointer[[paxos.MaxNodes]paxos.Slot]
 }
@@ -44,18 +44,18 @@ type Files struct {
 type Inventory struct {
 	Newest paxos.Slot // 0 if there is none
 	Size   int64      // size of the newest snapshot, in bytes
-	All    int64      // total size of all snapshots, in bytes
+	Total  int64      // total size of all snapshots, in bytes
 	// Redundant reports that the newest snapshot includes the data of a machine on disk. A
 	// checkpoint should replace it as soon as the machine has restored it.
 	Redundant bool
 
-	older paxos.Slot // 0 if there is none
-	alone paxos.Slot // the last snapshot that Thin verified and kept as the only one
+	older    paxos.Slot // 0 if there is none
+	prunedTo paxos.Slot // the last snapshot that Prune verified and kept as the only one
 }
 
-// Alone reports whether there is no snapshot, or whether Thin has verified the newest one and
+// Pruned reports whether there is no snapshot, or whether Prune has verified the newest one and
 // removed all others.
-func (v *Inventory) Alone() bool { return v.alone == v.Newest || v.Newest == 0 }
+func (v *Inventory) Pruned() bool { return v.prunedTo == v.Newest || v.Newest == 0 }
 
 // Has reports whether the snapshot of a slot is kept.
 func (v *Inventory) Has(slot paxos.Slot) bool { return slot == v.Newest || slot == v.older }
@@ -68,8 +68,8 @@ func (v *Inventory) Slots() []paxos.Slot {
 
 // Covered returns the slot up to which the log is no longer needed. That is normally the slot of
 // the older snapshot, which is the fallback if the newer one is damaged. With only one snapshot the
-// result is 0, unless Thin has verified that snapshot in order to free space.
-func (v *Inventory) Covered() paxos.Slot { return cmp.Or(v.older, v.alone) }
+// result is 0, unless Prune has verified that snapshot in order to free space.
+func (v *Inventory) Covered() paxos.Slot { return cmp.Or(v.older, v.prunedTo) }
 
 // NewFiles returns a Files that manages the given snapshot files.
 func NewFiles(cfg *base.Config, files *disk.Snapshots) *Files {
@@ -89,10 +89,11 @@ func (f *Files) Pin(slots [paxos.MaxNodes]paxos.Slot) {
 	}
 }
 
-// tooNew is the error for an intact snapshot whose feature level this program does not support.
-type tooNew struct{ error }
+// tooNewError is the error for an intact snapshot whose feature level this program does not
+// support.
+type tooNewError struct{ error }
 
-func (e tooNew) Unwrap() error { return e.error }
+func (e tooNewError) Unwrap() error { return e.error }
 
 // Write writes s to a snapshot file and makes it durable. It gives up if stopped is closed first.
 func (f *Files) Write(s *State, stopped <-chan struct{}) error {
@@ -107,13 +108,13 @@ func (f *Files) Write(s *State, stopped <-chan struct{}) error {
 	return f.commit(s.Slot(), false, w.Commit)
 }
 
-// Thin verifies the newest snapshot and, if it is intact, removes all others. The log up to that
+// Prune verifies the newest snapshot and, if it is intact, removes all others. The log up to that
 // snapshot is then no longer needed.
-func (f *Files) Thin() {
-	f.changing.Lock()
-	defer f.changing.Unlock()
+func (f *Files) Prune() {
+	f.changeMu.Lock()
+	defer f.changeMu.Unlock()
 	v := f.Inventory()
-	if v.Alone() {
+	if v.Pruned() {
 		return
 	}
 	r, err := f.files.Open(uint64(v.Newest))
@@ -125,7 +126,7 @@ func (f *Files) Thin() {
 		f.logDamage(err)
 		return
 	}
-	f.inventory.Store(&Inventory{Newest: v.Newest, Size: v.Size, All: v.Size, alone: v.Newest,
+	f.inventory.Store(&Inventory{Newest: v.Newest, Size: v.Size, Total: v.Size, prunedTo: v.Newest,
 		Redundant: v.Redundant})
 	f.cfg.Logger.Info("keeping only the newest snapshot to free disk space", "dir", f.cfg.Dir,
 		"slot", v.Newest)
@@ -139,8 +140,8 @@ func (f *Files) Written() int64 { return f.files.Begun() }
 
 // commit makes a snapshot durable, and removes those that are no longer needed.
 func (f *Files) commit(slot paxos.Slot, redundant bool, durable func() error) error {
-	f.changing.Lock()
-	defer f.changing.Unlock()
+	f.changeMu.Lock()
+	defer f.changeMu.Unlock()
 	if err := durable(); err != nil {
 		return err
 	}
@@ -151,12 +152,12 @@ func (f *Files) commit(slot paxos.Slot, redundant bool, durable func() error) er
 	case f.checkpoints && slot == v.Newest, v.Redundant && slot > v.Newest:
 		// The new file takes the place of the newest one.
 		size := f.files.Size(uint64(slot))
-		v = &Inventory{Newest: slot, Size: size, All: v.All - v.Size + size, older: v.older,
-			alone: v.alone, Redundant: redundant}
+		v = &Inventory{Newest: slot, Size: size, Total: v.Total - v.Size + size, older: v.older,
+			prunedTo: v.prunedTo, Redundant: redundant}
 	case slot > v.Newest:
 		size := f.files.Size(uint64(slot))
-		v = &Inventory{Newest: slot, Size: size, All: v.Size + size, older: v.Newest,
-			alone: v.alone, Redundant: redundant}
+		v = &Inventory{Newest: slot, Size: size, Total: v.Size + size, older: v.Newest,
+			prunedTo: v.prunedTo, Redundant: redundant}
 	}
 	if f.inventory.Store(v); f.exports {
 		return nil
@@ -190,13 +191,13 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 			continue
 		}
 		s, err := f.Load(paxos.Slot(number))
-		if old := (tooNew{}); errors.As(err, &old) {
+		if old := (tooNewError{}); errors.As(err, &old) {
 			// Do not fall back to an older snapshot. Replaying the log from there would reach the
 			// same unsupported feature level.
 			return nil, old.error
 		}
 		if f.unreadable = f.unreadable || err != nil; err == nil {
-			err = f.checkHeld(s)
+			err = f.checkMachineData(s)
 		}
 		if err != nil {
 			f.logDamage(err)
@@ -205,7 +206,7 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 			continue
 		}
 		size := f.files.Size(number)
-		f.inventory.Store(&Inventory{Newest: s.Slot(), Size: size, All: size,
+		f.inventory.Store(&Inventory{Newest: s.Slot(), Size: size, Total: size,
 			Redundant: f.checkpoints && !s.Image.Checkpoint})
 		return s, nil
 	}
@@ -213,12 +214,12 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 }
 
 func (f *Files) logDamage(err error) {
-	f.cfg.Logger.Error("a snapshot is damaged", "dir", f.cfg.Dir, "err", Finding(err))
+	f.cfg.Logger.Error("a snapshot is damaged", "dir", f.cfg.Dir, "err", DescribeDamage(err))
 }
 
-// Finding describes damage without the advice to replace the disk, for a node that may be able to
-// repair it.
-func Finding(err error) string {
+// DescribeDamage describes damage without the advice to replace the disk, for a node that may be
+// able to repair it.
+func DescribeDamage(err error) string {
 	if damage := (*disk.CorruptError)(nil); errors.As(err, &damage) {
 		return damage.Finding()
 	}
@@ -245,14 +246,14 @@ func (f *Files) Load(slot paxos.Slot) (*State, error) {
 }
 
 // check reads a snapshot whose file name has the given slot number. It returns a *disk.CorruptError
-// if the snapshot is unreadable or is for a different slot, and tooNew if it is intact but needs a
-// newer program.
+// if the snapshot is unreadable or is for a different slot, and tooNewError if it is intact but
+// needs a newer program.
 func (f *Files) check(r io.Reader, number uint64) (*State, error) {
 	s, err := Read(r, f.cfg.Codec.Load)
 	known := (*disk.CorruptError)(nil)
 	if s != nil && !errors.As(err, &known) {
 		if old := f.cfg.CheckLevel(s.Image.Level, disk.SnapshotName(number)); old != nil {
-			return nil, tooNew{old}
+			return nil, tooNewError{old}
 		}
 	}
 	if err == nil && uint64(s.Slot()) != number {

@@ -22,8 +22,8 @@ var le = binary.LittleEndian
 // State is a snapshot in memory. A snapshot file holds the length of Record (4 bytes), Record
 // itself, the highest client ID (8 bytes), and then the state machine's data.
 type State struct {
-	Record  paxos.Record // of kind Snapshot; shares no memory with the replica
-	Highest uint64       // the highest client id in the log up to here
+	Record      paxos.Record // of kind Snapshot; shares no memory with the replica
+	MaxClientID uint64       // the highest client id in the log up to here
 
 	Frozen io.WriterTo // the state that is to be written
 	Image  base.Image  // the state that was read
@@ -36,30 +36,30 @@ func (s *State) Slot() paxos.Slot { return s.Record.Chosen }
 func (s *State) Encode(w io.Writer, stopped <-chan struct{}) error {
 	rec := paxos.AppendRecord(nil, &s.Record)
 	b := append(le.AppendUint32(nil, uint32(len(rec))), rec...)
-	if _, err := w.Write(le.AppendUint64(b, s.Highest)); err != nil {
+	if _, err := w.Write(le.AppendUint64(b, s.MaxClientID)); err != nil {
 		s.Release(err)
 		return err
 	}
-	_, err := s.Frozen.WriteTo(stoppable{w, stopped})
+	_, err := s.Frozen.WriteTo(stoppableWriter{w, stopped})
 	return err
 }
 
 // Release gives up a view that cannot be written because of err. The view may hold a transaction or
 // a lock until its WriteTo is called, so it is called with a writer that fails.
-func (s *State) Release(err error) { _, _ = s.Frozen.WriteTo(failing{err}) }
+func (s *State) Release(err error) { _, _ = s.Frozen.WriteTo(failingWriter{err}) }
 
-type failing struct{ err error }
+type failingWriter struct{ err error }
 
-func (w failing) Write([]byte) (int, error) { return 0, w.err }
+func (w failingWriter) Write([]byte) (int, error) { return 0, w.err }
 
-// stoppable is a writer that fails once stopped is closed. A large snapshot takes seconds to write,
-// and a node that stops must not wait for it.
-type stoppable struct {
+// stoppableWriter is a writer that fails once stopped is closed. A large snapshot takes seconds to
+// write, and a node that stops must not wait for it.
+type stoppableWriter struct {
 	io.Writer
 	stopped <-chan struct{}
 }
 
-func (w stoppable) Write(b []byte) (int, error) {
+func (w stoppableWriter) Write(b []byte) (int, error) {
 	if base.Closed(w.stopped) {
 		return 0, base.ErrStopped
 	}
@@ -108,7 +108,7 @@ func readHead(r io.Reader) (*State, error) {
 	if _, err := io.ReadFull(r, b); err != nil {
 		return nil, err
 	}
-	s := &State{Highest: le.Uint64(b[n:])}
+	s := &State{MaxClientID: le.Uint64(b[n:])}
 	used, err := paxos.DecodeRecord(b[:n], &s.Record, make([]paxos.Entry, 1))
 	if err == nil && (used != int(n) || s.Record.Kind != paxos.Snapshot) {
 		err = errors.New("node: snapshot: it does not begin with a snapshot record")

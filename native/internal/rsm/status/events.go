@@ -18,11 +18,11 @@ const (
 	// and their count is reported. Elections and faults are never dropped.
 	eventsPerRefill = 50
 	refillPeriod    = 100 * time.Millisecond
-	// calmPeriods is the number of consecutive refill periods with few events after which a node
+	// quietPeriods is the number of consecutive refill periods with few events after which a node
 	// samples twice as many commands.
-	calmPeriods = 50
-	maxPart     = 1 << 20
-	maxHeld     = 256 // limits the accept events that wait for their record to be durable
+	quietPeriods   = 50
+	maxSampleEvery = 1 << 20
+	maxHeld        = 256 // limits the accept events that wait for their record to be durable
 )
 
 // Events emits the node's activity as JSON lines in the format of package trace. By default, a
@@ -32,17 +32,17 @@ type Events struct {
 	cfg    *base.Config
 	turn   *base.Turn
 	flight *Flight
-	faults faults
+	faults reportedFaults
 	self   string
 
-	next    uint64 // number of the next event
-	part    uint64 // one in this many commands is sampled
-	leftOut uint64 // events that the rate limit has dropped in this period
-	budget  int
-	calm    int // consecutive periods that used at most half of the rate limit
-	filled  paxos.Time
-	line    []byte
-	held    []heldEvent
+	next         uint64 // number of the next event
+	sampleEvery  uint64 // one in this many commands is sampled
+	dropped      uint64 // events that the rate limit has dropped in this period
+	budget       int
+	quietPeriods int // consecutive periods that used at most half of the rate limit
+	refilledAt   paxos.Time
+	line         []byte
+	held         []heldEvent
 	// accepted holds, for each peer, the end of the slot range in the last Accepted message
 	// exchanged with that peer.
 	accepted [paxos.MaxNodes]paxos.Slot
@@ -65,68 +65,70 @@ type heldEvent struct {
 // NewEvents returns an Events for the node that c configures.
 func NewEvents(c *base.Config, turn *base.Turn) *Events {
 	return &Events{cfg: c, turn: turn,
-		self: strconv.Itoa(int(c.Node)), budget: eventsPerRefill, part: 1}
+		self: strconv.Itoa(int(c.Node)), budget: eventsPerRefill, sampleEvery: 1}
 }
 
-func (v *Events) off() bool { return v.cfg.Feed == nil && v.flight == nil }
+func (v *Events) disabled() bool { return v.cfg.Feed == nil && v.flight == nil }
 
-// notable is called before an election or configuration event, and reports whether events are
+// markNotable is called before an election or configuration event, and reports whether events are
 // enabled. Such events are exempt from the rate limit, and make the flight recorder write at the
 // end of this iteration of the event loop.
-func (v *Events) notable() bool {
+func (v *Events) markNotable() bool {
 	if v.flight != nil {
 		v.flight.notable = true
 	}
-	return !v.off()
+	return !v.disabled()
 }
 
-// spend reports whether the rate limit allows one more event now, and counts the event if so.
-func (v *Events) spend() bool {
-	if v.off() {
+// spendBudget reports whether the rate limit allows one more event now, and counts the event if so.
+func (v *Events) spendBudget() bool {
+	if v.disabled() {
 		return false
 	}
-	if now := v.turn.Now; now-v.filled >= paxos.Time(refillPeriod) {
-		v.choosePart(uint64(eventsPerRefill-v.budget) + v.leftOut)
-		v.budget, v.filled = eventsPerRefill, now
-		if v.leftOut > 0 {
+	if now := v.turn.Now; now-v.refilledAt >= paxos.Time(refillPeriod) {
+		v.adjustSampling(uint64(eventsPerRefill-v.budget) + v.dropped)
+		v.budget, v.refilledAt = eventsPerRefill, now
+		if v.dropped > 0 {
 			v.begin(trace.Note)
-			v.text(`,"note":`, strconv.FormatUint(v.leftOut, 10)+" events are not shown")
+			v.addText(`,"note":`, strconv.FormatUint(v.dropped, 10)+" events are not shown")
 			v.finish()
 			v.publish()
-			v.leftOut = 0
+			v.dropped = 0
 		}
 	}
 	if v.budget == 0 {
-		v.leftOut++
+		v.dropped++
 		return false
 	}
 	v.budget--
 	return true
 }
 
-// choosePart adjusts the sampling rate. wanted is the number of events in the last period,
+// adjustSampling adjusts the sampling rate. wanted is the number of events in the last period,
 // including those that the rate limit dropped.
-func (v *Events) choosePart(wanted uint64) {
-	for ; wanted > eventsPerRefill && v.part < maxPart; wanted /= 2 {
-		v.part, v.calm = 2*v.part, 0
+func (v *Events) adjustSampling(wanted uint64) {
+	for ; wanted > eventsPerRefill && v.sampleEvery < maxSampleEvery; wanted /= 2 {
+		v.sampleEvery, v.quietPeriods = 2*v.sampleEvery, 0
 	}
-	if v.calm++; wanted > eventsPerRefill/2 {
-		v.calm = 0
+	if v.quietPeriods++; wanted > eventsPerRefill/2 {
+		v.quietPeriods = 0
 	}
-	if v.calm >= calmPeriods && v.part > 1 {
-		v.part, v.calm = v.part/2, 0
+	if v.quietPeriods >= quietPeriods && v.sampleEvery > 1 {
+		v.sampleEvery, v.quietPeriods = v.sampleEvery/2, 0
 	}
 }
 
-// shows reports whether to emit an event about the n slots starting at first. That requires that
-// one of the slots is selected by sampling, and that the rate limit allows another event. If so,
-// shows counts the event against the limit.
-func (v *Events) shows(first, n uint64) bool {
-	return v.nextShown(first) < first+n && v.spend()
+// shouldEmit reports whether to emit an event about the n slots starting at first. That requires
+// that one of the slots is selected by sampling, and that the rate limit allows another event. If
+// so, shows counts the event against the limit.
+func (v *Events) shouldEmit(first, n uint64) bool {
+	return v.nextSampled(first) < first+n && v.spendBudget()
 }
 
-// nextShown returns the first sampled slot at or after s.
-func (v *Events) nextShown(s uint64) uint64 { return (s + v.part - 1) &^ (v.part - 1) }
+// nextSampled returns the first sampled slot at or after s.
+func (v *Events) nextSampled(s uint64) uint64 {
+	return (s + v.sampleEvery - 1) &^ (v.sampleEvery - 1)
+}
 
 // slotsOf returns the slots that a message concerns, as the first slot and a count. The message
 // appears in the trace only if one of them is selected by sampling. For a read confirmation, the
@@ -172,26 +174,26 @@ func (v *Events) begin(kind trace.Kind) {
 	v.line = append(b, '"')
 }
 
-func (v *Events) text(key, text string) {
+func (v *Events) addText(key, text string) {
 	if text != "" {
 		v.line = trace.AppendString(append(v.line, key...), text)
 	}
 }
 
-func (v *Events) number(key string, n uint64) {
+func (v *Events) addNumber(key string, n uint64) {
 	if n != 0 {
 		v.line = strconv.AppendUint(append(v.line, key...), n, 10)
 	}
 }
 
-// ballot writes a ballot as a string, as a status line does. As a number it would have more digits
-// than JSON parsers are required to preserve.
-func (v *Events) ballot(key string, b paxos.Ballot) {
+// addBallot writes a ballot as a string, as a status line does. As a number it would have more
+// digits than JSON parsers are required to preserve.
+func (v *Events) addBallot(key string, b paxos.Ballot) {
 	if b != 0 {
 		if b != v.lastBallot {
 			v.lastBallot, v.lastBallotText = b, BallotText(b)
 		}
-		v.text(key, v.lastBallotText)
+		v.addText(key, v.lastBallotText)
 	}
 }
 
@@ -202,8 +204,8 @@ func (v *Events) end() {
 }
 
 func (v *Events) finish() {
-	if v.part > 1 {
-		v.number(`,"every":`, v.part)
+	if v.sampleEvery > 1 {
+		v.addNumber(`,"every":`, v.sampleEvery)
 	}
 	v.line = append(v.line, '}')
 }
@@ -226,41 +228,41 @@ func (v *Events) record() {
 // Message emits the event for a sent or received message. Only the value of its first entry is
 // shown.
 func (v *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
-	v.faults.met = v.faults.met.With(m.From)
+	v.faults.seenPeers = v.faults.seenPeers.With(m.From)
 	first, n := v.slotsOf(kind, m)
 	var shown bool
 	switch {
 	case n > 0:
-		shown = v.shows(first, n)
+		shown = v.shouldEmit(first, n)
 	case m.Kind == paxos.Prepare, m.Kind == paxos.Promise, m.Kind == paxos.Nack:
-		shown = v.notable()
+		shown = v.markNotable()
 	default:
-		shown = v.spend()
+		shown = v.spendBudget()
 	}
 	if !shown {
 		return
 	}
 	value := ""
 	if len(m.Entries) > 0 {
-		value = v.value(&m.Entries[0])
+		value = v.entryText(&m.Entries[0])
 	}
 	v.begin(kind)
-	v.number(`,"id":`, uint64(number))
-	v.text(`,"from":`, strconv.Itoa(int(m.From)))
-	v.text(`,"to":`, strconv.Itoa(int(m.To)))
-	v.text(`,"message":`, m.Kind.String())
-	v.ballot(`,"ballot":`, m.Ballot)
-	v.ballot(`,"vballot":`, m.VBallot)
-	v.number(`,"slot":`, uint64(m.Span.Lo))
-	v.text(`,"value":`, value)
+	v.addNumber(`,"id":`, uint64(number))
+	v.addText(`,"from":`, strconv.Itoa(int(m.From)))
+	v.addText(`,"to":`, strconv.Itoa(int(m.To)))
+	v.addText(`,"message":`, m.Kind.String())
+	v.addBallot(`,"ballot":`, m.Ballot)
+	v.addBallot(`,"vballot":`, m.VBallot)
+	v.addNumber(`,"slot":`, uint64(m.Span.Lo))
+	v.addText(`,"value":`, value)
 	if n := len(m.Entries); n > 1 {
-		v.text(`,"note":`, strconv.Itoa(n)+" slots")
+		v.addText(`,"note":`, strconv.Itoa(n)+" slots")
 	}
 	if n > 1 {
-		v.number(`,"slots":`, n)
+		v.addNumber(`,"slots":`, n)
 	}
 	if n > 0 && first != uint64(m.Span.Lo) {
-		v.number(`,"round":`, first)
+		v.addNumber(`,"round":`, first)
 	}
 	v.end()
 }
@@ -268,7 +270,7 @@ func (v *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 // Write queues the promise or accept events of a record. They are emitted when the record is
 // durable (B-01).
 func (v *Events) Write(rec *paxos.Record) {
-	if v.off() {
+	if v.disabled() {
 		return
 	}
 	switch rec.Kind {
@@ -276,9 +278,9 @@ func (v *Events) Write(rec *paxos.Record) {
 		v.held = append(v.held, heldEvent{rec.LSN, trace.Promise, rec.Ballot, 0, ""})
 	case paxos.Accepted:
 		lo, n := uint64(rec.Span.Lo), uint64(len(rec.Entries))
-		for i := v.nextShown(lo) - lo; i < n && len(v.held) < maxHeld; i += v.part {
+		for i := v.nextSampled(lo) - lo; i < n && len(v.held) < maxHeld; i += v.sampleEvery {
 			v.held = append(v.held, heldEvent{rec.LSN, trace.Accept, rec.Ballot,
-				rec.Span.Lo + paxos.Slot(i), v.value(&rec.Entries[i])})
+				rec.Span.Lo + paxos.Slot(i), v.entryText(&rec.Entries[i])})
 		}
 	}
 }
@@ -288,8 +290,8 @@ func (v *Events) Durable(to paxos.LSN) {
 	n := 0
 	for ; n < len(v.held) && v.held[n].lsn <= to; n++ {
 		h := &v.held[n]
-		if h.slot == 0 && v.notable() || h.slot > 0 && v.shows(uint64(h.slot), 1) {
-			v.show(h.kind, h.ballot, h.slot, h.value)
+		if h.slot == 0 && v.markNotable() || h.slot > 0 && v.shouldEmit(uint64(h.slot), 1) {
+			v.emitSlotEvent(h.kind, h.ballot, h.slot, h.value)
 		}
 	}
 	v.held = append(v.held[:0], v.held[n:]...)
@@ -297,19 +299,20 @@ func (v *Events) Durable(to paxos.LSN) {
 
 // Chosen emits the events for a slot that has been chosen and executed.
 func (v *Events) Chosen(s paxos.Slot, e *paxos.Entry) {
-	if uint64(s)&(v.part-1) == 0 { // kept small enough to inline, as it runs for every command
-		v.showChosen(s, e)
+	// kept small enough to inline, as it runs for every command
+	if uint64(s)&(v.sampleEvery-1) == 0 {
+		v.emitChosen(s, e)
 	}
 }
 
-func (v *Events) showChosen(s paxos.Slot, e *paxos.Entry) {
-	if !v.spend() {
+func (v *Events) emitChosen(s paxos.Slot, e *paxos.Entry) {
+	if !v.spendBudget() {
 		return
 	}
-	value := v.value(e)
-	v.show(trace.Chosen, 0, s, value)
-	if v.spend() {
-		v.show(trace.Execute, 0, s, value)
+	value := v.entryText(e)
+	v.emitSlotEvent(trace.Chosen, 0, s, value)
+	if v.spendBudget() {
+		v.emitSlotEvent(trace.Execute, 0, s, value)
 	}
 }
 
@@ -317,41 +320,41 @@ func (v *Events) showChosen(s paxos.Slot, e *paxos.Entry) {
 func (v *Events) Role(r *recording.Replica) {
 	if leads := r.Role() == paxos.Leader; leads != v.leads {
 		v.leads = leads
-		if !v.notable() {
+		if !v.markNotable() {
 			return
 		}
 		kind := trace.StepDown
 		if leads {
 			kind = trace.Lead
 		}
-		v.show(kind, r.Ballot(), 0, "")
+		v.emitSlotEvent(kind, r.Ballot(), 0, "")
 	}
 }
 
 // Configured emits the event for a newly chosen configuration.
 func (v *Events) Configured(era *paxos.Governed) {
-	if !v.notable() {
+	if !v.markNotable() {
 		return
 	}
 	v.begin(trace.Configure)
-	v.number(`,"ballot":`, uint64(era.Era))
-	v.number(`,"slot":`, uint64(era.From))
-	v.text(`,"value":`, VotersText(&era.Members))
-	v.text(`,"note":`, "quorums "+QuorumsText(&era.Members))
+	v.addNumber(`,"ballot":`, uint64(era.Era))
+	v.addNumber(`,"slot":`, uint64(era.From))
+	v.addText(`,"value":`, VotersText(&era.Members))
+	v.addText(`,"note":`, "quorums "+QuorumsText(&era.Members))
 	v.end()
 }
 
-func (v *Events) show(kind trace.Kind, b paxos.Ballot, s paxos.Slot, value string) {
+func (v *Events) emitSlotEvent(kind trace.Kind, b paxos.Ballot, s paxos.Slot, value string) {
 	v.begin(kind)
-	v.ballot(`,"ballot":`, b)
-	v.number(`,"slot":`, uint64(s))
-	v.text(`,"value":`, value)
+	v.addBallot(`,"ballot":`, b)
+	v.addNumber(`,"slot":`, uint64(s))
+	v.addText(`,"value":`, value)
 	v.end()
 }
 
-// value returns the text that represents an entry in events: a description of the command if
+// entryText returns the text that represents an entry in events: a description of the command if
 // Config.TraceValues is set, and otherwise its digest and length.
-func (v *Events) value(e *paxos.Entry) string {
+func (v *Events) entryText(e *paxos.Entry) string {
 	if e.Kind != paxos.Value {
 		return e.Kind.String()
 	}

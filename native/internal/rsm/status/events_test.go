@@ -16,23 +16,23 @@ import (
 // rates is sampled by all of the nodes.
 func TestBusyNodeSamplesCommandsThenResumesFullTracing(t *testing.T) {
 	v := NewEvents(&base.Config{Feed: wire.NewFeed(wire.FeedOptions{})}, new(base.Turn))
-	v.choosePart(eventsPerRefill * 7)
-	require.EqualValues(t, 8, v.part)
+	v.adjustSampling(eventsPerRefill * 7)
+	require.EqualValues(t, 8, v.sampleEvery)
 	v.budget = 1 << 20
 	shown := 0
 	for s := uint64(1); s <= 80; s++ {
-		if v.shows(s, 1) {
+		if v.shouldEmit(s, 1) {
 			require.Zero(t, s%8)
 			shown++
 		}
 	}
 	require.Equal(t, 10, shown)
-	require.True(t, v.shows(14, 3))
-	require.False(t, v.shows(17, 7))
-	for range 3 * calmPeriods {
-		v.choosePart(eventsPerRefill / 2)
+	require.True(t, v.shouldEmit(14, 3))
+	require.False(t, v.shouldEmit(17, 7))
+	for range 3 * quietPeriods {
+		v.adjustSampling(eventsPerRefill / 2)
 	}
-	require.EqualValues(t, 1, v.part)
+	require.EqualValues(t, 1, v.sampleEvery)
 	accepted := paxos.Message{Kind: paxos.Accepted, From: 1, To: 2, Span: paxos.Span{Lo: 1, Hi: 9}}
 	for _, want := range [][3]uint64{{9, 0, 9}, {13, 9, 4}, {13, 13, 1}} {
 		accepted.Span.Hi = paxos.Slot(want[0])
@@ -44,10 +44,10 @@ func TestBusyNodeSamplesCommandsThenResumesFullTracing(t *testing.T) {
 func TestElectionEventsAreTracedDespiteAnExhaustedBudget(t *testing.T) {
 	v := NewEvents(new(base.Config), new(base.Turn))
 	v.flight = new(Flight)
-	v.budget, v.part = 0, maxPart
+	v.budget, v.sampleEvery = 0, maxSampleEvery
 	v.held = make([]heldEvent, maxHeld)
 	for i := range v.held {
-		v.held[i].slot = maxPart
+		v.held[i].slot = maxSampleEvery
 	}
 	for _, kind := range []paxos.Kind{paxos.Beat, paxos.Prepare, paxos.Promise, paxos.Nack} {
 		v.Message(trace.Send, 1, &paxos.Message{Kind: kind})

@@ -10,42 +10,42 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// faults holds the problems that have already been written to the flight recorder. They are not
-// sent to the live feed. Its subscribers get status lines instead, and notice a stopped node when
-// the connection closes.
-type faults struct {
-	met       paxos.NodeSet // the peers seen in this process's messages
+// reportedFaults holds the problems that have already been written to the flight recorder. They are
+// not sent to the live feed. Its subscribers get status lines instead, and notice a stopped node
+// when the connection closes.
+type reportedFaults struct {
+	seenPeers paxos.NodeSet // the peers seen in this process's messages
 	suspected paxos.NodeSet
 	troubles  []string
 }
 
-// fault writes an event to the flight recorder, regardless of the rate limit. If kind is
+// recordFault writes an event to the flight recorder, regardless of the rate limit. If kind is
 // trace.Note, text is a verb phrase whose subject is the node, such as "starts".
-func (v *Events) fault(kind trace.Kind, text string, about paxos.NodeID) {
+func (v *Events) recordFault(kind trace.Kind, text string, about paxos.NodeID) {
 	if v.flight == nil {
 		return
 	}
 	v.begin(kind)
 	if about != paxos.NoNode {
-		v.text(`,"to":`, strconv.Itoa(int(about)))
+		v.addText(`,"to":`, strconv.Itoa(int(about)))
 	}
-	v.text(`,"note":`, text)
+	v.addText(`,"note":`, text)
 	v.finish()
 	v.record()
 	v.flight.notable = true
 }
 
-func (v *Events) started(again bool) {
+func (v *Events) recordStart(again bool) {
 	if again {
-		v.fault(trace.Restart, "", paxos.NoNode)
+		v.recordFault(trace.Restart, "", paxos.NoNode)
 	} else {
-		v.fault(trace.Note, "starts", paxos.NoNode)
+		v.recordFault(trace.Note, "starts", paxos.NoNode)
 	}
 }
 
 // Note writes a free-text event to the flight recorder. The text is a verb phrase whose subject is
 // the node, such as "installs a snapshot".
-func (v *Events) Note(text string) { v.fault(trace.Note, text, paxos.NoNode) }
+func (v *Events) Note(text string) { v.recordFault(trace.Note, text, paxos.NoNode) }
 
 // Stopped records the node's last events. The error is the reason for stopping, or nil after Close.
 func (v *Events) Stopped(err error) {
@@ -53,8 +53,8 @@ func (v *Events) Stopped(err error) {
 	if err != nil {
 		text += ": " + err.Error()
 	}
-	v.fault(trace.Note, text, paxos.NoNode)
-	v.fault(trace.Crash, trace.Vanishes, paxos.NoNode)
+	v.recordFault(trace.Note, text, paxos.NoNode)
+	v.recordFault(trace.Crash, trace.Vanishes, paxos.NoNode)
 }
 
 // Health records which peers have fallen silent or have come back, and any new health messages.
@@ -72,15 +72,15 @@ func (v *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles []
 		switch {
 		case heard && f.suspected.Has(id):
 			f.suspected = f.suspected.Without(id)
-			v.fault(trace.Note, trace.Trusts, id)
-		case !heard && f.met.Has(id) && !f.suspected.Has(id):
+			v.recordFault(trace.Note, trace.Trusts, id)
+		case !heard && f.seenPeers.Has(id) && !f.suspected.Has(id):
 			f.suspected = f.suspected.With(id)
-			v.fault(trace.Note, trace.Suspects, id)
+			v.recordFault(trace.Note, trace.Suspects, id)
 		}
 	}
 	for _, text := range troubles {
 		if !slices.Contains(f.troubles, text) {
-			v.fault(trace.Note, "says: "+text, paxos.NoNode)
+			v.recordFault(trace.Note, "says: "+text, paxos.NoNode)
 		}
 	}
 	f.troubles = troubles

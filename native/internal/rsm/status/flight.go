@@ -28,13 +28,13 @@ type Flight struct {
 	turn    *base.Turn
 	replica *recording.Replica
 
-	lines     []byte
-	inputs    paxos.Excerpt
-	notable   bool       // the buffered data includes an election or a fault
-	dueAt     paxos.Time // when the buffered data is next queued for writing
-	lineRoom  int        // the bytes left in the current file of events
-	inputRoom int        // the same for the file of inputs
-	tooLarge  bool       // the replica's state is too large to record
+	lines          []byte
+	inputs         paxos.Excerpt
+	notable        bool       // the buffered data includes an election or a fault
+	dueAt          paxos.Time // when the buffered data is next queued for writing
+	lineBytesLeft  int        // the bytes left in the current file of events
+	inputBytesLeft int        // the same for the file of inputs
+	tooLarge       bool       // the replica's state is too large to record
 
 	job              base.Job
 	waiting, writing backlog // writing belongs to the job while it runs
@@ -63,10 +63,10 @@ func (v *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight {
 	}
 	f := &Flight{cfg: c, turn: v.turn, replica: r,
 		Store: flight.Open(dir, int(c.FlightBytes), flightSpace(c, s), c.Logger)}
-	f.job = base.Job{Kind: base.DiskJob, Done: f.written,
+	f.job = base.Job{Kind: base.DiskJob, Done: f.onWritten,
 		Work: func() { f.Store.Write(f.writing.parts...) }}
 	v.flight = f
-	v.started(s.Log.Status().Durable > 0)
+	v.recordStart(s.Log.Status().Durable > 0)
 	return f
 }
 
@@ -104,9 +104,9 @@ func (f *Flight) Work() {
 		return
 	}
 	if f.notable || f.turn.Now >= f.dueAt ||
-		len(f.inputs.Transcript) > min(flightBatchBytes, f.inputRoom) {
+		len(f.inputs.Transcript) > min(flightBatchBytes, f.inputBytesLeft) {
 		f.dueAt = f.turn.Now + flightPeriod
-		f.handOver()
+		f.queueBuffered()
 	}
 	if w := &f.waiting; !f.job.Running() && len(w.parts)+len(w.readers) > 0 {
 		*w, f.writing = backlog{parts: f.writing.parts[:0], bytes: f.writing.bytes[:0]}, *w
@@ -114,7 +114,7 @@ func (f *Flight) Work() {
 	}
 }
 
-func (f *Flight) written() error {
+func (f *Flight) onWritten() error {
 	for _, done := range f.writing.readers {
 		done()
 	}
@@ -134,28 +134,29 @@ func (f *Flight) queue(p flight.Part) bool {
 	return true
 }
 
-func (f *Flight) handOver() {
-	f.handOverLines()
+func (f *Flight) queueBuffered() {
+	f.queueLines()
 	if b := f.inputs.Take(); len(b) > 0 {
-		f.inputRoom = max(f.inputRoom-len(b), 0)
+		f.inputBytesLeft = max(f.inputBytesLeft-len(b), 0)
 		if !f.queue(flight.Part{Track: flight.Inputs, Bytes: b, Notable: f.notable}) {
-			f.inputRoom = 0 // inputs were dropped, so start a new file with the replica's state
+			// inputs were dropped, so start a new file with the replica's state
+			f.inputBytesLeft = 0
 		}
 	}
-	if f.notable = false; f.inputRoom == 0 && f.replica.IsOpen() && !f.tooLarge {
+	if f.notable = false; f.inputBytesLeft == 0 && f.replica.IsOpen() && !f.tooLarge {
 		f.beginInputs()
 	}
 }
 
-func (f *Flight) handOverLines() {
-	p := flight.Part{Track: flight.Events, Bytes: f.lines, Begins: f.lineRoom <= 0}
+func (f *Flight) queueLines() {
+	p := flight.Part{Track: flight.Events, Bytes: f.lines, Begins: f.lineBytesLeft <= 0}
 	switch {
 	case len(f.lines) == 0:
 	case f.queue(p):
 		if p.Begins {
-			f.lineRoom = f.Store.FileBytes()
+			f.lineBytesLeft = f.Store.FileBytes()
 		}
-		f.lineRoom -= len(f.lines)
+		f.lineBytesLeft -= len(f.lines)
 	case len(f.lines) < f.Store.FileBytes():
 		return // keep the events a while longer: the slow disk may be the cause of an election
 	}
@@ -172,7 +173,7 @@ func (f *Flight) beginInputs() {
 			"but no inputs; increase its size (--flight-mib for `synod serve`)",
 			"window", f.cfg.Limits.Window)
 	} else if f.queue(flight.Part{Track: flight.Inputs, Bytes: image, Begins: true}) {
-		f.inputRoom = f.Store.FileBytes()
+		f.inputBytesLeft = f.Store.FileBytes()
 		return
 	}
 	f.replica.EndExcerpt()

@@ -11,12 +11,12 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// loopLimit is the time without an iteration after which the event loop counts as stuck. It
+// loopStallLimit is the time without an iteration after which the event loop counts as stuck. It
 // normally runs at least twice a second.
-const loopLimit = 10 * time.Second
+const loopStallLimit = 10 * time.Second
 
 // LoopStalled reports whether the status is so old that the loop must be stuck.
-func (s *Status) LoopStalled(now time.Time) bool { return now.Sub(s.Updated) > loopLimit }
+func (s *Status) LoopStalled(now time.Time) bool { return now.Sub(s.Updated) > loopStallLimit }
 
 // WriteHealth answers a request for /healthz. A node is healthy if it knows a leader, keeps up with
 // it, can write its log, and has the same state as the majority. The response ends with the node's

@@ -7,9 +7,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// farBehind is how long a node may take to learn the chosen slots that a peer has reported, or to
+// maxLag is how long a node may take to learn the chosen slots that a peer has reported, or to
 // apply those that it has learned, before it counts as unhealthy.
-const farBehind = 3 * paxos.Time(time.Second)
+const maxLag = 3 * paxos.Time(time.Second)
 
 const behindText = "this node is far behind and is catching up: wait before you stop another node"
 
@@ -21,32 +21,32 @@ const stuckText = "the state machine is stuck or too slow: chosen commands have 
 type lag struct {
 	election time.Duration // the election timeout, if the lag depends on the network
 
-	current bool       // the node keeps up
-	target  paxos.Slot // the highest slot that any peer had reported as chosen
-	since   paxos.Time // when target was set
-	sampled bool       // a leader had confirmed a read when target was set
-	okAt    paxos.Time // when it last kept up, or the process started
+	caughtUp   bool       // the node keeps up
+	target     paxos.Slot // the highest slot that any peer had reported as chosen
+	since      paxos.Time // when target was set
+	sampled    bool       // a leader had confirmed a read when target was set
+	caughtUpAt paxos.Time // when it last kept up, or the process started
 }
 
-// note updates the lag. This node knows the log to be chosen up to slot own, and the most advanced
-// peer up to slot longest. After a start, a node counts as behind until a leader has confirmed a
-// read, because before that it may not have heard from any peer.
-func (g *lag) note(now paxos.Time, own, longest paxos.Slot, confirmed bool) {
+// update updates the lag. This node knows the log to be chosen up to slot own, and the most
+// advanced peer up to slot longest. After a start, a node counts as behind until a leader has
+// confirmed a read, because before that it may not have heard from any peer.
+func (g *lag) update(now paxos.Time, own, longest paxos.Slot, confirmed bool) {
 	switch took := now - g.since; {
 	case own >= g.target:
 		// The threshold for recovering is stricter than the one for staying healthy, so that the
 		// status does not flap.
-		g.current = g.current || confirmed && (own >= longest || g.sampled &&
-			took <= g.stretch(base.StatusPeriod))
+		g.caughtUp = g.caughtUp || confirmed && (own >= longest || g.sampled &&
+			took <= g.scaleTimeout(base.StatusPeriod))
 		g.target, g.since, g.sampled = longest, now, confirmed
-	case took > g.stretch(farBehind):
-		g.current = false
+	case took > g.scaleTimeout(maxLag):
+		g.caughtUp = false
 	}
-	if g.current {
-		g.okAt = now
+	if g.caughtUp {
+		g.caughtUpAt = now
 	}
 }
 
-func (g *lag) stretch(limit paxos.Time) paxos.Time {
-	return paxos.Time(base.Stretch(time.Duration(limit), g.election))
+func (g *lag) scaleTimeout(limit paxos.Time) paxos.Time {
+	return paxos.Time(base.ScaleTimeout(time.Duration(limit), g.election))
 }

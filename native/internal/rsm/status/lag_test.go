@@ -25,8 +25,8 @@ func TestLagStatusTracksCatchingUpAndFallingBehind(t *testing.T) {
 		{10300, 21060, 40000, true, false},
 		{11000, 40000, 40000, true, true}, // caught up completely, so the delay is irrelevant
 	} {
-		g.note(paxos.Time(step.ms)*paxos.Time(time.Millisecond), step.own, step.longest,
+		g.update(paxos.Time(step.ms)*paxos.Time(time.Millisecond), step.own, step.longest,
 			step.confirmed)
-		require.Equal(t, step.current, g.current, "step %d", i)
+		require.Equal(t, step.current, g.caughtUp, "step %d", i)
 	}
 }

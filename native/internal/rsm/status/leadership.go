@@ -8,7 +8,7 @@ type leadership struct {
 	changed chan struct{} // nil until somebody asks
 }
 
-func (l *leadership) note(s *Status) {
+func (l *leadership) update(s *Status) {
 	var ballot paxos.Ballot
 	if s.Role == paxos.Leader && s.Leader == s.Node && !s.Removed && !s.WrongStores.Has(s.Node) {
 		ballot = s.Ballot

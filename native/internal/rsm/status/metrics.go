@@ -31,10 +31,10 @@ type Metrics struct {
 	clients  *request.Clients
 	fsync    *metric.Histogram
 
-	mu     sync.Mutex // guards what follows
-	copied []uint64   // the replica's counters, indexed by paxos.Counter; empty before bootstrap
-	queued int        // commands that have not been given to a leader yet
-	open   int        // commands of this node's clients that were given to a leader
+	mu       sync.Mutex // guards what follows
+	copied   []uint64   // the replica's counters, indexed by paxos.Counter; empty before bootstrap
+	queued   int        // commands that have not been given to a leader yet
+	inFlight int        // commands of this node's clients that were given to a leader
 }
 
 // NewMetrics returns the metrics of a node.
@@ -67,7 +67,7 @@ func (m *Metrics) Synced(took time.Duration) {
 func (m *Metrics) Copy(queued, open int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.queued, m.open, m.copied = queued, open, m.copied[:0]
+	m.queued, m.inFlight, m.copied = queued, open, m.copied[:0]
 	if r := m.replica; r.IsOpen() {
 		for i := range paxos.Counters() {
 			m.copied = append(m.copied, r.Counter(paxos.Counter(i)))
@@ -87,12 +87,12 @@ var (
 		"The number of consecutive log slots that this node knows to be chosen.")
 	appliedDesc = Describe("applied_slots",
 		"The number of log slots that this node has executed.")
-	leaderDesc = Describe("leads", "The value is 1 if this node is the leader, and 0 otherwise.")
-	leadDesc   = Describe("leader",
+	leaderDesc   = Describe("leads", "The value is 1 if this node is the leader, and 0 otherwise.")
+	leaderIDDesc = Describe("leader",
 		"The node number of the leader that this node follows, or 0 if no leader is known.")
 	roundDesc = Describe("ballot_round",
 		"The round of the highest ballot that this node has promised. It rises with each election.")
-	otherDesc = Describe("other_stores",
+	otherStoresDesc = Describe("other_stores",
 		"The number of nodes whose state was found to differ from this node's.")
 	fullDesc = Describe("disk_full",
 		"The value is 1 if the disk is nearly full, 2 if the log is waiting for free space, and "+
@@ -112,7 +112,7 @@ var (
 	witnessDesc = Describe("witness_can_vote",
 		"The value is 1 if this node can reach the witness and the witness can write to its "+
 			"storage. The metric is absent in a cluster without a witness.")
-	singleDesc = Describe("single_copy_slots",
+	singleCopyDesc = Describe("single_copy_slots",
 		"The number of chosen slots that neither the other machine nor the witness is known to "+
 			"have. The metric is absent in a cluster without a witness.")
 	eraDesc = Describe("era",
@@ -176,17 +176,17 @@ func (m *Metrics) collectReplica(out metric.Sink) {
 	out.Gauge(chosenDesc, float64(s.Chosen))
 	out.Gauge(appliedDesc, float64(s.Applied))
 	out.Flag(leaderDesc, s.Role == paxos.Leader)
-	out.Gauge(leadDesc, leader)
+	out.Gauge(leaderIDDesc, leader)
 	out.Gauge(roundDesc, float64(s.Promised.Round()))
 	for i := range s.Members {
 		if m := &s.Members[i]; m.Node != s.Node && m.Up && m.Behind >= 0 {
 			out.Gauge(behindDesc, float64(m.Behind), strconv.Itoa(int(m.Node)))
 		} else if m.Witness {
 			out.Flag(witnessDesc, m.Up)
-			out.Gauge(singleDesc, float64(s.SingleCopies))
+			out.Gauge(singleCopyDesc, float64(s.SingleCopies))
 		}
 	}
-	out.Gauge(otherDesc, float64(s.OtherStores.Len()))
+	out.Gauge(otherStoresDesc, float64(s.OtherStores.Len()))
 	out.Gauge(pendingDesc, float64(m.clients.Commands.Load()))
 }
 
@@ -198,7 +198,7 @@ func (m *Metrics) collectCounters(out metric.Sink) {
 	}
 	// The sink may block, and the loop must not wait for the lock meanwhile.
 	m.mu.Lock()
-	open, queued, counters := m.open, m.queued, slices.Clone(m.copied)
+	open, queued, counters := m.inFlight, m.queued, slices.Clone(m.copied)
 	m.mu.Unlock()
 	out.Gauge(openDesc, float64(open))
 	out.Gauge(queuedDesc, float64(queued))

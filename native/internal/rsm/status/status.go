@@ -62,7 +62,7 @@ type Status struct {
 func (s *Status) Founded() bool { return s.Cluster != (paxos.ClusterID{}) }
 
 // Reporter maintains the Status, and reports it to the logger, the live feed and the peers. Only
-// the event loop may use it, except that any goroutine may call Status and Leaders.
+// the event loop may use it, except that any goroutine may call Status and LeaderChanges.
 type Reporter struct {
 	// Priority returns a node's priority as the leader. It must be set.
 	Priority func(paxos.NodeID) uint8
@@ -72,30 +72,30 @@ type Reporter struct {
 	replica *recording.Replica
 	disk    paxos.DiskID
 	peers   *peer.Peers
-	copies  *peer.Copies
+	hashes  *peer.HashChecker
 	roster  *peer.Roster
 	storage *storage.Storage
 
-	leaders atomic.Uint64
+	leaderChanges atomic.Uint64
 
 	mu         sync.Mutex // held only while these fields are copied or changed
 	last       Status
 	leadership leadership
 
-	standing string     // the last result of whyNoVote that was logged
-	lag      lag        // of the log behind the peers' logs
-	applyLag lag        // of the state machine behind the log
-	ledAt    paxos.Time // when a leader was last known
-	term     term
-	lead     lead // logs leader changes
+	noVoteReason string     // the last result of whyNoVote that was logged
+	lag          lag        // of the log behind the peers' logs
+	applyLag     lag        // of the state machine behind the log
+	leaderSeenAt paxos.Time // when a leader was last known
+	term         term
+	leaderLogger leaderLogger // logs leader changes
 }
 
 // NewReporter returns the reporter of a node.
-func NewReporter(c base.Context, p *peer.Peers, copies *peer.Copies, roster *peer.Roster,
+func NewReporter(c base.Context, p *peer.Peers, hashes *peer.HashChecker, roster *peer.Roster,
 	s *storage.Storage) *Reporter {
 	return &Reporter{cfg: c.Config, turn: c.Turn, replica: c.Replica,
-		disk: paxos.DiskID(s.Log.ID()), peers: p, copies: copies, roster: roster, storage: s,
-		lag: lag{election: c.Config.Election}, applyLag: lag{current: true},
+		disk: paxos.DiskID(s.Log.ID()), peers: p, hashes: hashes, roster: roster, storage: s,
+		lag: lag{election: c.Config.Election}, applyLag: lag{caughtUp: true},
 		last: Status{Node: c.Config.Node, Behind: true, Updated: c.Turn.Wall, Disk: s.Log.ID(),
 			Leader: paxos.NoNode}}
 }
@@ -107,8 +107,8 @@ func (r *Reporter) Status() Status {
 	return r.last
 }
 
-// Leaders returns the number of leader changes that this node has seen.
-func (r *Reporter) Leaders() uint64 { return r.leaders.Load() }
+// LeaderChanges returns the number of leader changes that this node has seen.
+func (r *Reporter) LeaderChanges() uint64 { return r.leaderChanges.Load() }
 
 // Configure notes the newest configuration.
 func (r *Reporter) Configure(era *paxos.Governed) {
@@ -131,35 +131,35 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 	s.Removed = r.peers.Removed()
 	// Full stays false while the whole cluster refuses writes for lack of space. Otherwise every
 	// node would report itself unhealthy, and clients could reach none of them to delete keys.
-	s.Stalled, s.Full = space.Stalled(), space.Full() && !space.Refuses()
+	s.Stalled, s.Full = space.Stalled(), space.Full() && !space.RefusesWrites()
 	if p := r.replica; p.IsOpen() {
 		s.Cluster = p.Cluster()
 		leader := r.replica.LiveLeader()
 		if leader != s.Leader && leader != paxos.NoNode {
-			r.leaders.Add(1)
+			r.leaderChanges.Add(1)
 		}
 		s.Role, s.Leader = p.Role(), leader
 		s.Ballot, s.Promised = p.Ballot(), p.Promised()
 		s.Chosen, s.Life, s.Votes = p.Prefix(), p.Life(), p.Votes()
 		var round uint64
 		if leader != paxos.NoNode {
-			round, r.ledAt = s.Ballot.Round(), r.turn.Now
+			round, r.leaderSeenAt = s.Ballot.Round(), r.turn.Now
 		}
 		s.Electing = leader == paxos.NoNode && r.expectsLeader()
-		r.term.note(p, round, r.storage)
+		r.term.update(p, round, r.storage)
 		s.Term = r.term.round
-		r.lag.note(r.turn.Now, p.Prefix(), r.peers.LongestPrefix(), caughtUp)
-		r.applyLag.note(r.turn.Now, machine.Applied, p.Prefix(), true)
+		r.lag.update(r.turn.Now, p.Prefix(), r.peers.LongestPrefix(), caughtUp)
+		r.applyLag.update(r.turn.Now, machine.Applied, p.Prefix(), true)
 	}
-	r.leadership.note(s)
-	s.Stuck = !r.applyLag.current
-	s.Behind = !r.lag.current || s.Stuck
+	r.leadership.update(s)
+	s.Stuck = !r.applyLag.caughtUp
+	s.Behind = !r.lag.caughtUp || s.Stuck
 }
 
 // expectsLeader reports whether this node has only just lost its leader and is not cut off, as
 // during a hand-over.
 func (r *Reporter) expectsLeader() bool {
-	if r.ledAt == 0 || r.turn.Now-r.ledAt > paxos.Time(r.cfg.Election) {
+	if r.leaderSeenAt == 0 || r.turn.Now-r.leaderSeenAt > paxos.Time(r.cfg.Election) {
 		return false
 	}
 	for id := range paxos.NodeID(paxos.MaxNodes) {
@@ -174,19 +174,19 @@ func (r *Reporter) expectsLeader() bool {
 // reports the node's state to the logger, the live feed and the peers.
 func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	if r.replica.IsOpen() {
-		r.lead.note(r.cfg.Logger, r.turn.Now, r.replica.LiveLeader(),
+		r.leaderLogger.update(r.cfg.Logger, r.turn.Now, r.replica.LiveLeader(),
 			r.replica.Promised().Round())
 	}
 	members, troubles := r.peers.Members(all), r.troubles(all)
 	for i := range members {
 		members[i].Priority = int(r.Priority(members[i].Node))
 	}
-	if slices.Contains(troubles, contradicted) && !slices.Contains(r.last.Troubles, contradicted) {
-		r.cfg.Logger.Error(contradicted)
+	if slices.Contains(troubles, conflictText) && !slices.Contains(r.last.Troubles, conflictText) {
+		r.cfg.Logger.Error(conflictText)
 	}
 	r.mu.Lock()
 	r.last.Members, r.last.Troubles, r.last.LogBytes = members, troubles, r.storage.Journal.Bytes()
-	r.last.OtherStores, r.last.WrongStores = r.copies.Other(), r.copies.Wrong()
+	r.last.OtherStores, r.last.WrongStores = r.hashes.Differing(), r.hashes.Wrong()
 	r.last.SingleCopies = r.singleCopies()
 	r.last.Excluded = r.peers.Excluded() & r.peers.Connected()
 	s := r.last
@@ -198,8 +198,8 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	return &s
 }
 
-// contradicted is the health message for a nonzero paxos.Contradictions counter.
-const contradicted = "a leader proposed two different values for one slot at the same ballot: " +
+// conflictText is the health message for a nonzero paxos.Contradictions counter.
+const conflictText = "a leader proposed two different values for one slot at the same ballot: " +
 	"its disk has lost durable data, perhaps because an old copy of the data directory was " +
 	"restored; replace that node with `synod member replace`"
 
@@ -224,7 +224,8 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 		out = append(out, text)
 	}
 	// Every node is briefly behind after it starts, so report only a lag that persists.
-	if r.replica.LiveLeader() != paxos.NoNode && r.turn.Now-r.lag.okAt > r.lag.stretch(farBehind) {
+	if r.replica.LiveLeader() != paxos.NoNode &&
+		r.turn.Now-r.lag.caughtUpAt > r.lag.scaleTimeout(maxLag) {
 		out = append(out, behindText)
 	}
 	// Some commands wait for the disk before they are applied. The machine is not to blame then.
@@ -243,7 +244,7 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 			"peer list (--peers or Config.Peers)")
 	}
 	if r.replica.IsOpen() && r.replica.Counter(paxos.Contradictions) > 0 {
-		out = append(out, contradicted)
+		out = append(out, conflictText)
 	}
 	if r.roster.LacksMajority() {
 		// The refused nodes are a majority, so they may have elected a leader among themselves.
@@ -251,7 +252,7 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 			"before you empty any data directory, and rebuild the cluster from this one (for the "+
 			"key-value store, with `synod restore --survivor`)")
 	}
-	out = append(out, r.copies.Troubles()...)
+	out = append(out, r.hashes.Troubles()...)
 	for i := range all {
 		// Report a peer that refuses the handshake, because an operator has to fix that. A failed
 		// TCP connection only means that the peer is down.

@@ -21,9 +21,9 @@ type term struct {
 	started bool
 
 	promised uint64    // the round of a promise that is durable
-	next     uint64    // the promised round at the last call of note
+	next     uint64    // the promised round at the last call of update
 	nextAt   paxos.LSN // the promise of next is durable once this log record is
-	kept     uint64    // the round last written, or being written, to termFile
+	saved    uint64    // the round last written, or being written, to termFile
 }
 
 func termText(round uint64) []byte {
@@ -31,11 +31,11 @@ func termText(round uint64) []byte {
 	return fmt.Appendf(b, "%08x\n", crc32.ChecksumIEEE(b))
 }
 
-// note updates the term. The argument leader is the ballot round of the current leader, or 0 if
+// update updates the term. The argument leader is the ballot round of the current leader, or 0 if
 // none is known.
-func (t *term) note(r recording.State, leader uint64, s *storage.Storage) {
+func (t *term) update(r recording.State, leader uint64, s *storage.Storage) {
 	if !t.started {
-		t.started, t.round = true, max(r.Promised().Round(), recallTerm(s))
+		t.started, t.round = true, max(r.Promised().Round(), loadTerm(s))
 	}
 	if r.Durable() >= t.nextAt {
 		t.promised, t.next, t.nextAt = t.next, r.Promised().Round(), r.Written()
@@ -44,16 +44,16 @@ func (t *term) note(r recording.State, leader uint64, s *storage.Storage) {
 	case leader <= t.round:
 	case leader <= t.promised || r.Durable() >= r.Written() && leader <= r.Promised().Round():
 		t.round = leader
-	case leader > t.kept && leader > r.Promised().Round():
-		t.kept = leader
-		s.SideFiles.Keep(termFile, termText(leader))
+	case leader > t.saved && leader > r.Promised().Round():
+		t.saved = leader
+		s.SideFiles.Set(termFile, termText(leader))
 		s.SideFiles.Work()
-	case leader == t.kept && s.SideFiles.Holds(termFile):
+	case leader == t.saved && s.SideFiles.IsDurable(termFile):
 		t.round = leader
 	}
 }
 
-func recallTerm(s *storage.Storage) (round uint64) {
+func loadTerm(s *storage.Storage) (round uint64) {
 	b, _ := s.Log.ReadFile(termFile) // without the file, the promise is all that is known
 	if _, err := fmt.Sscanf(string(b), "synod term 1\n%d", &round); err != nil ||
 		string(b) != string(termText(round)) {

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// transferPause is the time without a request after which a transfer counts as over.
-	transferPause = 10 * paxos.Time(time.Second)
+	// transferIdleTime is the time without a request after which a transfer counts as over.
+	transferIdleTime = 10 * paxos.Time(time.Second)
 	// maxExportPause limits the pause after a failed export, which doubles with each failure.
 	maxExportPause = 16 * retryEvery
 )
@@ -27,46 +27,46 @@ type Exports struct {
 	// Files holds the exported snapshots.
 	Files *snapshot.Files
 
-	s       *Storage
-	stopped <-chan struct{}
-	list    []*export // oldest first
-	loans   []loan    // those that are waiting for a file
-	wanted  bool      // a peer needs a newer file
+	s        *Storage
+	stopped  <-chan struct{}
+	list     []*export       // oldest first
+	requests []exportRequest // those that are waiting for a file
+	wanted   bool            // a peer needs a newer file
 
 	writing bool
-	from    paxos.Slot // the file that is being written covers at least this slot
+	minSlot paxos.Slot // the file that is being written covers at least this slot
 	failure error      // of the last attempt
-	pause   paxos.Time
+	backoff paxos.Time
 	retryAt paxos.Time
 	job     base.Job
 }
 
 type export struct {
 	slot      paxos.Slot
-	borrowers int
-	until     paxos.Time // peers may need the file until then
+	refs      int
+	keepUntil paxos.Time // peers may need the file until then
 	fetchedAt paxos.Time // when it was written, or a peer last asked for a piece
 	damaged   bool
 }
 
-type loan struct {
+type exportRequest struct {
 	slot paxos.Slot
 	done func(slot paxos.Slot, release func(), err error)
 }
 
-// Borrow calls done with the slot of an exported snapshot that covers everything applied so far.
+// Acquire calls done with the slot of an exported snapshot that covers everything applied so far.
 // The file stays until the event loop calls release.
-func (k *Exports) Borrow(done func(slot paxos.Slot, release func(), err error)) {
+func (k *Exports) Acquire(done func(slot paxos.Slot, release func(), err error)) {
 	if k.s.queue.Applied == 0 {
 		done(0, nil, errors.New("nothing has been applied yet"))
 		return
 	}
-	k.loans = append(k.loans, loan{k.s.queue.Applied, done})
+	k.requests = append(k.requests, exportRequest{k.s.queue.Applied, done})
 }
 
 // Trouble returns the health message for a recent failure, or "".
 func (k *Exports) Trouble() string {
-	if k.failure == nil || !k.writing && k.s.turn.Now > k.retryAt+transferPause {
+	if k.failure == nil || !k.writing && k.s.turn.Now > k.retryAt+transferIdleTime {
 		return ""
 	}
 	return "a snapshot for a peer or a backup could not be written: " + k.failure.Error()
@@ -84,8 +84,8 @@ func (k *Exports) newest(slot paxos.Slot) *export {
 func (k *Exports) noteNeed(lacks paxos.Slot) {
 	// A file is of little use once the log that follows it is gone, but a transfer may finish.
 	e, now := k.newest(lacks), k.s.turn.Now
-	if e != nil && (e.slot >= k.s.Journal.obsolete || now < e.fetchedAt+transferPause) {
-		e.until = now + pinTime
+	if e != nil && (e.slot >= k.s.Journal.obsoleteUpTo || now < e.fetchedAt+transferIdleTime) {
+		e.keepUntil = now + pinTime
 	} else if !k.writing && now >= k.retryAt && lacks <= k.s.queue.Applied {
 		k.wanted = true
 	}
@@ -95,7 +95,7 @@ func (k *Exports) noteNeed(lacks paxos.Slot) {
 func (k *Exports) noteFetch(slot paxos.Slot) {
 	for _, e := range k.list {
 		if e.slot == slot {
-			e.fetchedAt, e.until = k.s.turn.Now, k.s.turn.Now+pinTime
+			e.fetchedAt, e.keepUntil = k.s.turn.Now, k.s.turn.Now+pinTime
 		}
 	}
 }
@@ -108,12 +108,12 @@ func (k *Exports) discard() {
 	}
 }
 
-// held returns the slot after which a peer that is about to fetch a file will need the log.
-func (k *Exports) held() paxos.Slot {
+// pinnedSlot returns the slot after which a peer that is about to fetch a file will need the log.
+func (k *Exports) pinnedSlot() paxos.Slot {
 	if k.writing {
-		return k.from
+		return k.minSlot
 	}
-	if e := k.newest(0); e != nil && k.s.turn.Now < e.fetchedAt+transferPause {
+	if e := k.newest(0); e != nil && k.s.turn.Now < e.fetchedAt+transferIdleTime {
 		return e.slot
 	}
 	return paxos.Forever
@@ -121,17 +121,17 @@ func (k *Exports) held() paxos.Slot {
 
 func (k *Exports) bytes() int64 { return max(k.Files.Inventory().Size, k.Files.Written()) }
 
-func (k *Exports) work() {
+func (k *Exports) advance() {
 	if k.writing || k.job.Running() {
 		return
 	}
 	k.noteNewFile()
-	k.lend()
+	k.serveRequests()
 	before := len(k.list)
 	if k.list = slices.DeleteFunc(k.list, k.unused); len(k.list) < before {
 		k.removeOthers()
-	} else if k.wanted || len(k.loans) > 0 {
-		k.from = k.s.queue.Applied
+	} else if k.wanted || len(k.requests) > 0 {
+		k.minSlot = k.s.queue.Applied
 		k.writing = k.s.queue.Export(k.Files.Inventory().Newest, k.write)
 		k.wanted = k.wanted && k.writing
 	}
@@ -145,17 +145,17 @@ func (k *Exports) noteNewFile() {
 	}
 	e := &export{slot: slot, fetchedAt: now}
 	if k.wanted {
-		e.until = now + pinTime
+		e.keepUntil = now + pinTime
 	}
 	k.list, k.wanted = append(k.list, e), false
 }
 
-func (k *Exports) lend() {
-	k.loans = slices.DeleteFunc(k.loans, func(l loan) bool {
+func (k *Exports) serveRequests() {
+	k.requests = slices.DeleteFunc(k.requests, func(l exportRequest) bool {
 		e := k.newest(l.slot)
 		if e != nil {
-			e.borrowers++
-			l.done(e.slot, func() { e.borrowers-- }, nil)
+			e.refs++
+			l.done(e.slot, func() { e.refs-- }, nil)
 		}
 		return e != nil
 	})
@@ -164,9 +164,9 @@ func (k *Exports) lend() {
 // unused reports whether a file can be removed. An interrupted transfer loses its file early if the
 // space is needed.
 func (k *Exports) unused(e *export) bool {
-	now, crowded := k.s.turn.Now, k.wanted || len(k.loans) > 0 || k.s.Space.Tight()
-	return e.borrowers == 0 &&
-		(e.damaged || now >= e.until || crowded && now >= e.fetchedAt+transferPause)
+	now, crowded := k.s.turn.Now, k.wanted || len(k.requests) > 0 || k.s.Space.Tight()
+	return e.refs == 0 &&
+		(e.damaged || now >= e.keepUntil || crowded && now >= e.fetchedAt+transferIdleTime)
 }
 
 func (k *Exports) removeOthers() {
@@ -181,29 +181,29 @@ func (k *Exports) removeOthers() {
 
 func (k *Exports) write(state *snapshot.State) {
 	var err error
-	state.Frozen = &sparing{view: state.Frozen, log: k.s.Log, reserve: k.s.cfg.SegmentBytes}
+	state.Frozen = &reservingWriter{view: state.Frozen, log: k.s.Log, reserve: k.s.cfg.SegmentBytes}
 	k.job = base.Job{Kind: base.DiskJob, Work: func() { err = k.Files.Write(state, k.stopped) },
-		Done: func() error { k.written(err); return nil }}
+		Done: func() error { k.onWritten(err); return nil }}
 	k.s.turn.Start(&k.job)
 }
 
-func (k *Exports) written(err error) {
+func (k *Exports) onWritten(err error) {
 	if k.writing, k.failure = false, err; err == nil || base.Closed(k.stopped) {
-		k.pause = 0
+		k.backoff = 0
 		return
 	}
-	k.pause = min(max(2*k.pause, retryEvery), maxExportPause)
-	k.retryAt = k.s.turn.Now + k.pause
+	k.backoff = min(max(2*k.backoff, retryEvery), maxExportPause)
+	k.retryAt = k.s.turn.Now + k.backoff
 	k.s.cfg.Logger.Error(k.Trouble())
-	for _, l := range k.loans {
+	for _, l := range k.requests {
 		l.done(0, nil, fmt.Errorf("the snapshot could not be written: %w", err))
 	}
-	k.loans, k.wanted = nil, false
+	k.requests, k.wanted = nil, false
 }
 
-// sparing writes a view, but fails before it takes the space that the log needs to continue. The
-// size of a view is not known in advance.
-type sparing struct {
+// reservingWriter writes a view, but fails before it takes the space that the log needs to
+// continue. The size of a view is not known in advance.
+type reservingWriter struct {
 	view    io.WriterTo
 	log     *disk.Log
 	reserve int64
@@ -212,12 +212,12 @@ type sparing struct {
 	allowed int64 // the bytes that may be written before the next measurement
 }
 
-func (s *sparing) WriteTo(w io.Writer) (int64, error) {
+func (s *reservingWriter) WriteTo(w io.Writer) (int64, error) {
 	s.w = w
 	return s.view.WriteTo(s)
 }
 
-func (s *sparing) Write(b []byte) (int, error) {
+func (s *reservingWriter) Write(b []byte) (int, error) {
 	if s.allowed -= int64(len(b)); s.allowed < 0 {
 		step := s.reserve / 16
 		if free, known := s.log.Free(); known && free < s.reserve+step+int64(len(b)) {

@@ -7,9 +7,9 @@ import (
 	"github.com/synodlab/synod/native/disk"
 )
 
-// facts describe the log up to some record. They hold everything that a node must remember except
-// the entries themselves, and are stored away from the log as the data of a disk.Summary. After
-// damage, they tell the node exactly what it has lost.
+// logFacts describe the log up to some record. They hold everything that a node must remember
+// except the entries themselves, and are stored away from the log as the data of a disk.Summary.
+// After damage, they tell the node exactly what it has lost.
 //
 // The format is a sequence of unsigned varints:
 //
@@ -25,11 +25,11 @@ import (
 //
 // The summary file's facts continue with a [Header]. A trailer has no header, and only the last few
 // steps.
-type facts struct {
-	lsn         paxos.LSN
-	promised    paxos.Ballot
-	top, chosen paxos.Slot
-	floor       paxos.Slot // the log has no record left for any slot up to this one
+type logFacts struct {
+	lsn             paxos.LSN
+	promised        paxos.Ballot
+	maxSlot, chosen paxos.Slot
+	floor           paxos.Slot // the log has no record left for any slot up to this one
 	// ballots holds the ballot of the last record for each slot, which is paxos.Certain for an
 	// entry that arrived as chosen. A ballot has one entry per slot, so it identifies the entry.
 	ballots ballots
@@ -43,25 +43,25 @@ const inSnapshot = paxos.Certain - 1
 
 const (
 	factsVersion = 1
-	trailerSteps = 16
+	trailerRuns  = 16
 )
 
-// note adds the next record of the log, whose entries may have been left out.
-func (f *facts) note(rec *paxos.Record) {
+// addRecord adds the next record of the log, whose entries may have been left out.
+func (f *logFacts) addRecord(rec *paxos.Record) {
 	f.lsn, f.promised = rec.LSN, max(f.promised, rec.Ballot)
 	installed, _ := rec.Mark()
 	f.install(installed)
 	f.chosen = max(f.chosen, rec.Chosen)
-	if !f.ballots.note(rec) {
+	if !f.ballots.addRecord(rec) {
 		return
 	}
-	if f.top = max(f.top, rec.Span.Hi-1); rec.Kind == paxos.Chosen {
+	if f.maxSlot = max(f.maxSlot, rec.Span.Hi-1); rec.Kind == paxos.Chosen {
 		f.chosen = max(f.chosen, rec.Span.Hi-1)
 	}
 }
 
 // install notes that a snapshot has supplied the undecided slots up to s.
-func (f *facts) install(s paxos.Slot) {
+func (f *logFacts) install(s paxos.Slot) {
 	if s > f.chosen {
 		f.ballots.set(paxos.Span{Lo: f.chosen + 1, Hi: s + 1}, inSnapshot)
 		f.chosen = s
@@ -70,9 +70,9 @@ func (f *facts) install(s paxos.Slot) {
 
 // release notes that segments have been removed, whose highest slot was top. The slots more than a
 // window below top were chosen before those segments ended, so no later record holds them.
-func (f *facts) release(top, window paxos.Slot) { f.raiseFloor(top - min(top, window)) }
+func (f *logFacts) release(top, window paxos.Slot) { f.raiseFloor(top - min(top, window)) }
 
-func (f *facts) raiseFloor(s paxos.Slot) {
+func (f *logFacts) raiseFloor(s paxos.Slot) {
 	if s > f.floor {
 		f.floor, f.chosen = s, max(f.chosen, s)
 		f.ballots.set(paxos.Span{Lo: 1, Hi: s + 1}, 0)
@@ -81,21 +81,21 @@ func (f *facts) raiseFloor(s paxos.Slot) {
 
 // merge adds other facts about the same log. Each fact only grows as the log does, so it does not
 // matter which of the two are newer.
-func (f *facts) merge(other *facts) {
-	f.promised, f.top = max(f.promised, other.promised), max(f.top, other.top)
-	f.chosen, f.ballots = max(f.chosen, other.chosen), higher(f.ballots, other.ballots)
+func (f *logFacts) merge(other *logFacts) {
+	f.promised, f.maxSlot = max(f.promised, other.promised), max(f.maxSlot, other.maxSlot)
+	f.chosen, f.ballots = max(f.chosen, other.chosen), maxBallots(f.ballots, other.ballots)
 	f.raiseFloor(other.floor)
 }
 
 // appendTo encodes the facts with at most the given number of steps.
-func (f *facts) appendTo(dst []byte, maxSteps int) []byte {
+func (f *logFacts) appendTo(dst []byte, maxSteps int) []byte {
 	steps, omitted := f.ballots, paxos.Slot(0)
 	if len(steps) > maxSteps {
 		steps = steps[len(steps)-maxSteps:]
 		omitted = steps[0].from - 1
 	}
-	for _, n := range [...]uint64{factsVersion, uint64(f.promised), uint64(f.top), uint64(f.chosen),
-		uint64(f.floor), uint64(omitted), f.process, uint64(len(steps))} {
+	for _, n := range [...]uint64{factsVersion, uint64(f.promised), uint64(f.maxSlot),
+		uint64(f.chosen), uint64(f.floor), uint64(omitted), f.process, uint64(len(steps))} {
 		dst = binary.AppendUvarint(dst, n)
 	}
 	previous := paxos.Slot(0)
@@ -108,7 +108,7 @@ func (f *facts) appendTo(dst []byte, maxSteps int) []byte {
 
 // parseFacts decodes a summary, and returns the bytes that follow the facts. If there is no summary
 // or it has another version, the result is the zero value, which describes an empty log.
-func parseFacts(s disk.Summary) (f facts, rest []byte) {
+func parseFacts(s disk.Summary) (f logFacts, rest []byte) {
 	rest, valid := s.Data, true
 	next := func() uint64 {
 		n, size := binary.Uvarint(rest)
@@ -116,20 +116,20 @@ func parseFacts(s disk.Summary) (f facts, rest []byte) {
 		return n
 	}
 	if next() != factsVersion {
-		return facts{}, nil
+		return logFacts{}, nil
 	}
 	f.lsn, f.promised = paxos.LSN(s.LSN), paxos.Ballot(next())
-	for _, slot := range [...]*paxos.Slot{&f.top, &f.chosen, &f.floor, &f.omitted} {
+	for _, slot := range [...]*paxos.Slot{&f.maxSlot, &f.chosen, &f.floor, &f.omitted} {
 		*slot = paxos.Slot(next())
 	}
 	f.process = next()
 	for n, previous := next(), paxos.Slot(0); n > 0 && valid; n-- {
 		from := previous + paxos.Slot(next())
-		f.ballots = append(f.ballots, step{from, paxos.Ballot(next())})
+		f.ballots = append(f.ballots, ballotRun{from, paxos.Ballot(next())})
 		valid, previous = valid && from > previous, from
 	}
 	if !valid || f.ballots.at(paxos.Forever) != 0 {
-		return facts{}, nil
+		return logFacts{}, nil
 	}
 	return f, rest
 }

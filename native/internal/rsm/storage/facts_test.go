@@ -29,7 +29,7 @@ func TestBallotsBehaveLikeAnArray(t *testing.T) {
 	for range 2000 {
 		a, plainA := randomBallots(r)
 		b, plainB := randomBallots(r)
-		both, changes := higher(a, b), 0
+		both, changes := maxBallots(a, b), 0
 		for s := 1; s < len(plainA); s++ {
 			require.Equal(t, plainA[s], a.at(paxos.Slot(s)))
 			require.Equal(t, max(plainA[s], plainB[s]), both.at(paxos.Slot(s)))
@@ -44,28 +44,28 @@ func TestBallotsBehaveLikeAnArray(t *testing.T) {
 func TestTrailerSaysWhichBallotsItOmits(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 200 {
-		f := facts{lsn: 9, promised: 8, top: 40, chosen: 6, floor: 5, process: 4}
+		f := logFacts{lsn: 9, promised: 8, maxSlot: 40, chosen: 6, floor: 5, process: 4}
 		f.ballots, _ = randomBallots(r)
 		short, _ := parseFacts(disk.Summary{LSN: 9, Data: f.appendTo(nil, 3)})
 		require.Equal(t, f.promised, short.promised)
-		for s := short.omitted + 1; s <= f.top; s++ {
+		for s := short.omitted + 1; s <= f.maxSlot; s++ {
 			require.Equal(t, f.ballots.at(s), short.ballots.at(s))
 		}
 	}
 }
 
 func TestNotingARecordAllocatesNothing(t *testing.T) {
-	var f facts
+	var f logFacts
 	rec, buf := paxos.Record{Kind: paxos.Accepted, Ballot: 1}, make([]byte, 0, 100)
 	require.Zero(t, testing.AllocsPerRun(100, func() {
-		rec.Span = paxos.Span{Lo: f.top + 1, Hi: f.top + 2}
-		f.note(&rec)
-		f.appendTo(buf, trailerSteps)
+		rec.Span = paxos.Span{Lo: f.maxSlot + 1, Hi: f.maxSlot + 2}
+		f.addRecord(&rec)
+		f.appendTo(buf, trailerRuns)
 	}))
 }
 
 func FuzzFactsThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
-	seed := facts{promised: 3, top: 9, ballots: ballots{{2, 3}, {5, paxos.Certain}, {10, 0}}}
+	seed := logFacts{promised: 3, maxSlot: 9, ballots: ballots{{2, 3}, {5, paxos.Certain}, {10, 0}}}
 	f.Add(seed.appendTo(nil, math.MaxInt))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		parsed, _ := parseFacts(disk.Summary{Data: b})

@@ -15,8 +15,8 @@ import (
 type gap struct {
 	disk.Gap
 	// The lost records held no slot up to chosenBefore or above top.
-	chosenBefore, top paxos.Slot
-	promiseKnown      bool // a later promise is known, which implies any that was lost
+	chosenBefore, maxSlot paxos.Slot
+	promiseKnown          bool // a later promise is known, which implies any that was lost
 }
 
 // checkEnd returns a *disk.CorruptError if anything shows that the end of the log is lost. It is
@@ -40,7 +40,7 @@ func (v *Survey) checkEnd(log *disk.Log, history *logHistory) error {
 // earlier release ignores the facts, so it may have cut off a damaged end of the log and reused the
 // numbers of those records. The facts still say what was lost then, but not what the numbers hold
 // now.
-func (v *Survey) limitTo(f *facts, end paxos.LSN) {
+func (v *Survey) limitTo(f *logFacts, end paxos.LSN) {
 	if end >= f.lsn {
 		return
 	}
@@ -51,33 +51,33 @@ func (v *Survey) limitTo(f *facts, end paxos.LSN) {
 	f.lsn = end
 }
 
-// doubtGaps adds to the known facts whatever the gaps may have held, for the slots of which the
-// sources say nothing. That is needed only if the summaries are missing or out of date, as in a
+// accountForGaps adds to the known facts whatever the gaps may have held, for the slots of which
+// the sources say nothing. That is needed only if the summaries are missing or out of date, as in a
 // directory of an earlier release.
-func (v *Survey) doubtGaps(sources []*facts) error {
+func (v *Survey) accountForGaps(sources []*logFacts) error {
 	k := &v.known
 	for i := range v.gaps {
 		g := &v.gaps[i]
 		for _, f := range sources {
 			if f.covers(g) {
-				g.top, g.promiseKnown = min(g.top, f.top), true
+				g.maxSlot, g.promiseKnown = min(g.maxSlot, f.maxSlot), true
 			}
 		}
 		if !g.promiseKnown {
 			return g.Err
 		}
-		if g.top == paxos.Forever { // the gap held the first record, which gives the window
-			g.top = k.chosen + v.window
+		if g.maxSlot == paxos.Forever { // the gap held the first record, which gives the window
+			g.maxSlot = k.chosen + v.window
 		}
 	}
 	for i := range v.gaps {
-		v.narrow(&v.gaps[i])
-		k.top = max(k.top, v.gaps[i].top)
+		v.narrowGap(&v.gaps[i])
+		k.maxSlot = max(k.maxSlot, v.gaps[i].maxSlot)
 	}
-	k.chosen = max(k.chosen, k.top-min(k.top, v.window))
+	k.chosen = max(k.chosen, k.maxSlot-min(k.maxSlot, v.window))
 	for i := range v.gaps {
 		g := &v.gaps[i]
-		for s := max(g.chosenBefore, k.floor) + 1; s <= g.top; s++ {
+		for s := max(g.chosenBefore, k.floor) + 1; s <= g.maxSlot; s++ {
 			// A record after the gap replaces whatever was lost.
 			if uint64(v.slots.Of(s)) >= g.Next || sources[0].explains(g, s) ||
 				sources[1].explains(g, s) {
@@ -95,31 +95,31 @@ func (v *Survey) doubtGaps(sources []*facts) error {
 	return nil
 }
 
-// narrow lowers the bound for a gap of a single record. A record holds consecutive slots. If a
+// narrowGap lowers the bound for a gap of a single record. A record holds consecutive slots. If a
 // chosen slot has no other record, it was in this one, whose size limits how many later slots it
 // held.
-func (v *Survey) narrow(g *gap) {
+func (v *Survey) narrowGap(g *gap) {
 	most := (g.Bytes - paxos.RecordHeaderBytes) / paxos.EntryHeaderBytes
 	if g.Next != g.First+1 || most < 1 {
 		return
 	}
 	first := max(g.chosenBefore, v.removedTop, v.known.floor) + 1
-	for s := first; s <= min(g.top, v.known.chosen); s++ {
+	for s := first; s <= min(g.maxSlot, v.known.chosen); s++ {
 		if v.known.ballots.at(s) == 0 && !slices.ContainsFunc(v.gaps, func(other gap) bool {
 			// An installed snapshot, whose mark another gap may have held, also skips slots.
 			return other.First != g.First && other.chosenBefore < s
 		}) {
-			g.top = min(g.top, s+paxos.Slot(most)-1)
+			g.maxSlot = min(g.maxSlot, s+paxos.Slot(most)-1)
 			return
 		}
 	}
 }
 
 // covers reports whether the facts include all records of a gap.
-func (f *facts) covers(g *gap) bool { return uint64(f.lsn) >= g.Next-1 }
+func (f *logFacts) covers(g *gap) bool { return uint64(f.lsn) >= g.Next-1 }
 
 // explains reports whether the facts include anything that a gap held for slot s. No record changes
 // a slot after it is known to be chosen.
-func (f *facts) explains(g *gap, s paxos.Slot) bool {
+func (f *logFacts) explains(g *gap, s paxos.Slot) bool {
 	return s > f.omitted && (f.covers(g) || s <= f.chosen)
 }

@@ -28,7 +28,7 @@ func (s *Storage) newInstallFinder(h *logHistory, recorded paxos.LSN) (*installF
 
 // check notes an installation in f if the record rec, which follows the records that f describes,
 // may declare slots chosen that came in a snapshot.
-func (c *installFinder) check(f *facts, rec *paxos.Record) {
+func (c *installFinder) check(f *logFacts, rec *paxos.Record) {
 	if from := c.history.MarkedFrom; from != 0 && uint64(rec.LSN) >= from {
 		return
 	}

@@ -15,8 +15,8 @@ import (
 const (
 	// retryEvery is the pause before a write that failed on a full disk is tried again.
 	retryEvery = paxos.Time(time.Second)
-	// maxKeptBytes is the size of the largest buffer of records that is reused.
-	maxKeptBytes = 8 << 20
+	// maxReusedBytes is the size of the largest buffer of records that is reused.
+	maxReusedBytes = 8 << 20
 )
 
 // Journal writes the replica's records to the log. The event loop encodes records into one buffer
@@ -34,7 +34,7 @@ type Journal struct {
 	log        *disk.Log
 	summarizer *Summarizer
 
-	filling       records
+	pending       records
 	slots         Slots
 	status        disk.Status // the log's status after the last job
 	unwritten     int         // bytes of records that are not in the log yet
@@ -45,14 +45,14 @@ type Journal struct {
 	retryAt   paxos.Time // when a write that found no space is retried
 	startedAt paxos.Time // when the running job started
 
-	obsolete      paxos.Slot // the log is not needed up to this slot
-	released      paxos.Slot // the log has been truncated up to this slot
+	obsoleteUpTo  paxos.Slot // the log is not needed up to this slot
+	releasedUpTo  paxos.Slot // the log has been truncated up to this slot
 	releaseFailed bool       // the last truncation failed for lack of space
 	releaseAt     paxos.Time // when the truncation is retried
 
 	rollDue bool   // a new segment is needed, so that a damaged one can be removed
 	first   uint64 // the oldest record that is kept
-	rolled  rolled
+	rolled  rolledSegment
 	// damaged is true while the directory must be marked as damaged, and marked while it is.
 	damaged, marked bool
 
@@ -60,7 +60,7 @@ type Journal struct {
 	// The remaining fields belong to the background job while it runs.
 	writing   records
 	format    []byte     // the encoded disk identity and promise, for a new segment's header
-	top       paxos.Slot // the highest slot in the log
+	maxSlot   paxos.Slot // the highest slot in the log
 	releasing paxos.Slot // the slot to truncate the log up to, or 0
 	rolling   bool
 	marking   bool // the value that the mark must have
@@ -68,16 +68,16 @@ type Journal struct {
 	result    journalResult
 }
 
-// rolled describes the segment that a repair has started, so that the damaged segments before it
-// can be removed.
-type rolled struct {
-	first uint64
-	top   paxos.Slot // the highest slot in the earlier segments
+// rolledSegment describes the segment that a repair has started, so that the damaged segments
+// before it can be removed.
+type rolledSegment struct {
+	first   uint64
+	maxSlot paxos.Slot // the highest slot in the earlier segments
 }
 
 type journalResult struct {
 	durable, first           uint64
-	rolled                   rolled
+	rolled                   rolledSegment
 	removedTop               paxos.Slot // the highest slot in the segments that were removed
 	status                   disk.Status
 	err, releaseErr, markErr error
@@ -91,13 +91,13 @@ type records struct {
 }
 
 type pendingRecord struct {
-	lo, hi int // in data
-	lsn    paxos.LSN
-	top    paxos.Slot // the highest slot in this record or any earlier one
+	lo, hi  int // in data
+	lsn     paxos.LSN
+	maxSlot paxos.Slot // the highest slot in this record or any earlier one
 }
 
-// left returns the size of the records that are not appended to the log.
-func (r *records) left() int {
+// remainingBytes returns the size of the records that are not appended to the log.
+func (r *records) remainingBytes() int {
 	if r.next == len(r.list) {
 		return 0
 	}
@@ -106,7 +106,7 @@ func (r *records) left() int {
 
 func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Replica) *Journal {
 	j := &Journal{cfg: cfg, turn: turn, replica: r, summarizer: new(Summarizer)}
-	j.job = base.Job{Kind: base.DiskJob, Work: j.work, Done: j.done}
+	j.job = base.Job{Kind: base.DiskJob, Work: j.runJob, Done: j.finishJob}
 	return j
 }
 
@@ -114,7 +114,7 @@ func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Replica) *Journa
 func (j *Journal) open() error {
 	c := j.cfg
 	l, err := disk.Open(c.Dir, disk.Options{
-		Header: func(dst []byte) []byte { return appendHeader(dst, c, j.top, j.format) },
+		Header: func(dst []byte) []byte { return appendHeader(dst, c, j.maxSlot, j.format) },
 		Logger: c.Logger, Buffered: c.Buffered, KeepSummary: true,
 		FS: c.Files, Rand: base.RandomReader{Env: c.Env},
 		SegmentBytes: c.SegmentBytes, BatchBytes: int(min(disk.DefaultBatchBytes, c.SegmentBytes)),
@@ -132,34 +132,35 @@ func (j *Journal) open() error {
 // resume positions the journal at the end of a log that has been surveyed.
 func (j *Journal) resume(v *Survey) {
 	j.slots, j.status, j.sinceSnapshot = v.slots, j.log.Status(), 0
-	j.slots.top, j.top = v.known.top, v.known.top
+	j.slots.maxSlot, j.maxSlot = v.known.maxSlot, v.known.maxSlot
 }
 
 // Add queues a record for the next write to the log.
 func (j *Journal) Add(rec *paxos.Record) {
-	f, lo := &j.filling, len(j.filling.data)
+	f, lo := &j.pending, len(j.pending.data)
 	f.data = paxos.AppendRecord(f.data, rec)
-	j.slots.Note(rec)
+	j.slots.Add(rec)
 	j.summarizer.add(rec, f.data[lo:])
-	f.list = append(f.list, pendingRecord{lo, len(f.data), rec.LSN, j.slots.top})
+	f.list = append(f.list, pendingRecord{lo, len(f.data), rec.LSN, j.slots.maxSlot})
 	size := len(f.data) - lo
 	j.unwritten += size
 	j.sinceSnapshot += int64(size)
 	j.appended += int64(size)
 }
 
-// Top returns the highest slot in any record.
-func (j *Journal) Top() paxos.Slot { return j.slots.top }
+// MaxSlot returns the highest slot in any record.
+func (j *Journal) MaxSlot() paxos.Slot { return j.slots.maxSlot }
 
 // Bytes returns the size of the log's files.
 func (j *Journal) Bytes() int64 { return int64(j.status.Files) * j.cfg.SegmentBytes }
 
-// Overdrawn reports whether the backlog of unwritten records is too large. If so, the node drops
+// Overloaded reports whether the backlog of unwritten records is too large. If so, the node drops
 // new entries, and its peers resend those later.
-func (j *Journal) Overdrawn() bool { return j.unwritten > 2*j.cfg.Limits.WindowBytes }
+func (j *Journal) Overloaded() bool { return j.unwritten > 2*j.cfg.Limits.WindowBytes }
 
-// Busy returns how long the current write to the log has taken so far, or 0 if none is in progress.
-func (j *Journal) Busy() time.Duration {
+// BusyFor returns how long the current write to the log has taken so far, or 0 if none is in
+// progress.
+func (j *Journal) BusyFor() time.Duration {
 	if !j.job.Running() {
 		return 0
 	}
@@ -173,7 +174,7 @@ func (j *Journal) Retry() { j.retryAt, j.releaseAt = 0, 0 }
 // Trim releases the buffers that are not in use.
 func (j *Journal) Trim() {
 	if j.unwritten == 0 && !j.job.Running() {
-		j.filling, j.writing = records{}, records{}
+		j.pending, j.writing = records{}, records{}
 	}
 }
 
@@ -184,8 +185,8 @@ func (j *Journal) Work() {
 	}
 	now := j.turn.Now
 	j.releasing = 0
-	if j.obsolete > j.released && now >= j.releaseAt {
-		j.releasing = j.obsolete
+	if j.obsoleteUpTo > j.releasedUpTo && now >= j.releaseAt {
+		j.releasing = j.obsoleteUpTo
 	}
 	// A new segment's header comes from the replica, so none can be started before bootstrap.
 	j.rolling = j.rollDue && !j.full && now >= j.retryAt && j.replica.IsOpen()
@@ -197,12 +198,12 @@ func (j *Journal) Work() {
 		return
 	}
 	// Records that found no space are written before any later ones.
-	if j.writing.left() == 0 {
+	if j.writing.remainingBytes() == 0 {
 		empty := records{data: j.writing.data[:0], list: j.writing.list[:0]}
-		if cap(empty.data) > maxKeptBytes {
+		if cap(empty.data) > maxReusedBytes {
 			empty = records{}
 		}
-		j.writing, j.filling = j.filling, empty
+		j.writing, j.pending = j.pending, empty
 	}
 	// Prepare the header for a new segment. Its promise and incarnation number may come from a
 	// record that is not durable yet, which is safe. A promise that is stored too early only makes
@@ -216,9 +217,9 @@ func (j *Journal) Work() {
 	j.turn.Start(&j.job)
 }
 
-// work runs in the background, and writes and syncs the queued records. It removes old segments
+// runJob runs in the background, and writes and syncs the queued records. It removes old segments
 // first, because that may free space for the new records.
-func (j *Journal) work() {
+func (j *Journal) runJob() {
 	r := journalResult{}
 	if j.releasing != 0 {
 		r.removedTop, r.releaseErr = j.release(j.releasing)
@@ -231,7 +232,7 @@ func (j *Journal) work() {
 		// Ignore a full disk here. It only delays the repair, and an append will report it.
 		if first, err := j.log.Roll(); !errors.Is(err, disk.ErrNoRoom) {
 			// Nothing is removed without a snapshot, which needs at least one chosen slot.
-			r.rolled, appendErr = rolled{first, max(j.top, 1)}, err
+			r.rolled, appendErr = rolledSegment{first, max(j.maxSlot, 1)}, err
 		}
 	}
 	j.log.SetTrailer(j.trailer)
@@ -259,7 +260,7 @@ func (j *Journal) append() error {
 		if lsn != uint64(rec.lsn) {
 			return fmt.Errorf("node: record %d became record %d of the log", rec.lsn, lsn)
 		}
-		j.top = rec.top
+		j.maxSlot = rec.maxSlot
 	}
 	return nil
 }
@@ -279,12 +280,13 @@ func (j *Journal) release(to paxos.Slot) (paxos.Slot, error) {
 	return 0, nil
 }
 
-// done handles the result of a background write. A write that found the disk full is retried. Any
-// other error stops the node, because only a restart can determine what reached the disk (B-08).
-func (j *Journal) done() error {
+// finishJob handles the result of a background write. A write that found the disk full is retried.
+// Any other error stops the node, because only a restart can determine what reached the disk
+// (B-08).
+func (j *Journal) finishJob() error {
 	r, now := &j.result, j.turn.Now
 	j.Durable, j.status = max(j.Durable, paxos.LSN(r.durable)), r.status
-	j.unwritten, j.first = j.writing.left()+j.filling.left(), r.first
+	j.unwritten, j.first = j.writing.remainingBytes()+j.pending.remainingBytes(), r.first
 	j.summarizer.noteDurable(j.Durable)
 	switch {
 	case r.markErr == nil:
@@ -302,8 +304,8 @@ func (j *Journal) done() error {
 		case r.releaseErr != nil:
 			return r.releaseErr
 		default:
-			j.released = j.releasing
-			j.slots.release(j.released)
+			j.releasedUpTo = j.releasing
+			j.slots.release(j.releasedUpTo)
 			j.summarizer.facts.release(r.removedTop, paxos.Slot(j.cfg.Limits.Window))
 		}
 	}

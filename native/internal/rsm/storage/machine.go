@@ -21,7 +21,7 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.held, s.LostData = h.Slot, nil
+	s.machineSlot, s.LostData = h.Slot, nil
 	s.Files.UseCheckpoints(h.Slot)
 	state, err := s.Files.Recover(most)
 	if err != nil {
@@ -58,10 +58,10 @@ func (s *Storage) AdmitMachine(alone bool) error {
 	}
 	// A machine may be ahead of the local log, because peers can choose an entry without this node.
 	// A single node would choose new commands for those slots, and the machine would skip them.
-	if alone && s.held > max(s.Journal.Top(), s.queue.Applied) {
+	if alone && s.machineSlot > max(s.Journal.MaxSlot(), s.queue.Applied) {
 		return mismatch(s.cfg, "the machine holds slot %d, but the log ends at slot %d, so the "+
 			"directory is an old copy or has lost data. Use the current directory, or run "+
-			"`synod restore` with a backup", s.held, s.Journal.Top())
+			"`synod restore` with a backup", s.machineSlot, s.Journal.MaxSlot())
 	}
 	return s.Log.MarkExternalState()
 }

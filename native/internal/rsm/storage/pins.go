@@ -15,14 +15,14 @@ const pinTime = paxos.Time(time.Minute)
 // start over forever.
 type pin struct {
 	snapshot paxos.Slot // the snapshot that the peer is fetching, or 0
-	has      paxos.Slot // the peer needs the log after this slot
+	logAfter paxos.Slot // the peer needs the log after this slot
 	until    paxos.Time
 }
 
 type pins [paxos.MaxNodes]pin
 
 func (all *pins) noteSnapshot(now paxos.Time, from paxos.NodeID, slot paxos.Slot) {
-	all[from] = pin{snapshot: slot, has: slot, until: now + pinTime}
+	all[from] = pin{snapshot: slot, logAfter: slot, until: now + pinTime}
 }
 
 func (all *pins) noteEntries(now paxos.Time, want *paxos.Supply) {
@@ -30,8 +30,8 @@ func (all *pins) noteEntries(now paxos.Time, want *paxos.Supply) {
 	// pinned snapshot covers, which the peer keeps sending until it has installed that snapshot.
 	// Also ignore a repeated request, because the peer may be unable to store the entries.
 	if p := &all[want.To]; !want.Snapshot && want.Span.Lo > p.snapshot &&
-		(want.Span.Lo-1 != p.has || p.until == 0) {
-		*p = pin{has: want.Span.Lo - 1, until: now + pinTime}
+		(want.Span.Lo-1 != p.logAfter || p.until == 0) {
+		*p = pin{logAfter: want.Span.Lo - 1, until: now + pinTime}
 	}
 }
 
@@ -45,7 +45,7 @@ func (all *pins) held(now paxos.Time, lacking paxos.NodeSet) (snapshots [paxos.M
 		if p := &all[i]; now >= p.until || lacking.Has(paxos.NodeID(i)) {
 			p.snapshot = 0
 		} else {
-			snapshots[i], after = p.snapshot, min(after, p.has)
+			snapshots[i], after = p.snapshot, min(after, p.logAfter)
 		}
 	}
 	return snapshots, after

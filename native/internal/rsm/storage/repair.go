@@ -39,11 +39,11 @@ type Repair struct {
 	Found  atomic.Uint64
 	Active atomic.Bool
 
-	s         *Storage
-	salvaging bool       // lost data is still being fetched from peers
-	lostTo    paxos.Slot // votes up to this slot were found to be lost at startup
-	written   bool       // the new snapshot has been started
-	nextAt    paxos.Time // the next step waits until then
+	s               *Storage
+	salvaging       bool       // lost data is still being fetched from peers
+	lostTo          paxos.Slot // votes up to this slot were found to be lost at startup
+	snapshotStarted bool       // the new snapshot has been started
+	nextAt          paxos.Time // the next step waits until then
 }
 
 // AfterReplay marks the directory according to the result of Replay, and begins the repair of any
@@ -67,7 +67,7 @@ func (k *Repair) AfterReplay(failure error) error {
 		return err
 	}
 	if k.lostTo = 0; s.LostVotes != nil {
-		k.lostTo = j.top
+		k.lostTo = j.maxSlot
 	}
 	if failure == nil && damage != nil && !k.Active.Load() {
 		k.begin(damage)
@@ -97,12 +97,13 @@ func (k *Repair) noteRecord(lsn uint64, err error) {
 	}
 }
 
-// saved reports whether a restart would find every chosen entry, or no snapshot can be written.
-func (k *Repair) saved() bool {
+// safeToRestart reports whether a restart would find every chosen entry, or no snapshot can be
+// written.
+func (k *Repair) safeToRestart() bool {
 	s, j := k.s, k.s.Journal
-	return !k.Active.Load() || k.written && !s.Snapshots.writing && (s.Snapshots.wasFull ||
+	return !k.Active.Load() || k.snapshotStarted && !s.Snapshots.writing && (s.Snapshots.wasFull ||
 		!s.Snapshots.failed && !j.rollDue &&
-			s.Files.Inventory().Newest >= min(j.rolled.top, s.replica.Prefix()))
+			s.Files.Inventory().Newest >= min(j.rolled.maxSlot, s.replica.Prefix()))
 }
 
 // BeginSalvage notes that the node must fetch data from its peers before the repair can begin.
@@ -117,14 +118,14 @@ func (k *Repair) Salvaging() bool { return k.salvaging }
 // EndSalvage is called when no more data has to be fetched from peers. It begins to replace the
 // damaged files.
 func (k *Repair) EndSalvage() {
-	k.salvaging, k.written, k.nextAt = false, false, 0
+	k.salvaging, k.snapshotStarted, k.nextAt = false, false, 0
 	k.s.Journal.rollDue, k.s.Journal.damaged = true, true
 }
 
 func (k *Repair) report(damage error) {
 	k.Found.Add(1)
 	k.Active.Store(true)
-	k.s.cfg.Logger.Error(k.Trouble(), "dir", k.s.cfg.Dir, "err", snapshot.Finding(damage))
+	k.s.cfg.Logger.Error(k.Trouble(), "dir", k.s.cfg.Dir, "err", snapshot.DescribeDamage(damage))
 }
 
 // Trouble returns the health message for a repair in progress, or "".
@@ -140,19 +141,19 @@ func (k *Repair) Trouble() string {
 	return ""
 }
 
-// Awaits returns the slot that must be chosen before the repair can end, or 0. An old segment may
-// hold a vote for a slot far beyond the last chosen one, and an idle cluster would never reach that
-// slot by itself.
-func (k *Repair) Awaits() paxos.Slot {
+// AwaitedSlot returns the slot that must be chosen before the repair can end, or 0. An old segment
+// may hold a vote for a slot far beyond the last chosen one, and an idle cluster would never reach
+// that slot by itself.
+func (k *Repair) AwaitedSlot() paxos.Slot {
 	s, j := k.s, k.s.Journal
-	if !k.Active.Load() || k.salvaging || !k.written || j.rollDue ||
-		s.turn.Now < k.nextAt+retryEvery || s.queue.Applied >= j.rolled.top {
+	if !k.Active.Load() || k.salvaging || !k.snapshotStarted || j.rollDue ||
+		s.turn.Now < k.nextAt+retryEvery || s.queue.Applied >= j.rolled.maxSlot {
 		return 0
 	}
-	return j.rolled.top
+	return j.rolled.maxSlot
 }
 
-func (k *Repair) work() {
+func (k *Repair) advance() {
 	s, j, snapshots := k.s, k.s.Journal, k.s.Snapshots
 	switch {
 	case !k.Active.Load():
@@ -162,25 +163,25 @@ func (k *Repair) work() {
 			s.cfg.Logger.Warn("the damaged file has been replaced", "dir", s.cfg.Dir)
 		}
 	case snapshots.writing || len(snapshots.rewrites) > 0:
-	case s.turn.Now < max(k.nextAt, snapshots.pause):
-	case !k.written || snapshots.failed:
+	case s.turn.Now < max(k.nextAt, snapshots.pausedUntil):
+	case !k.snapshotStarted || snapshots.failed:
 		// Write a snapshot even if one exists for the same slot, because that file may be the
 		// damaged one.
 		snapshots.writing = s.queue.Freeze(0, snapshots.start)
-		k.written = snapshots.writing || s.Files.Inventory().Newest == 0
+		k.snapshotStarted = snapshots.writing || s.Files.Inventory().Newest == 0
 		k.nextAt = s.turn.Now + retryEvery/10
 	case j.rollDue:
-	case j.first >= j.rolled.first && s.Files.Inventory().Alone():
+	case j.first >= j.rolled.first && s.Files.Inventory().Pruned():
 		j.damaged = false
-	case s.queue.Applied >= j.rolled.top: // until then the old segments hold undecided votes
+	case s.queue.Applied >= j.rolled.maxSlot: // until then the old segments hold undecided votes
 		// Truncate the log again, because the segment that the repair has closed may be removable
 		// too. Until now, the only snapshot that covered it may have been the damaged one.
-		k.nextAt, j.released = s.turn.Now+retryEvery, 0
+		k.nextAt, j.releasedUpTo = s.turn.Now+retryEvery, 0
 		snapshots.Rewrite(func(err error) {
-			// Skip the pause, so that the repair finishes at the next call of work. It can finish
-			// only while there is a single snapshot, and the next regular snapshot would add a
-			// second one.
-			if k.written = err == nil; k.written && j.first >= j.rolled.first {
+			// Skip the pause, so that the repair finishes at the next call of advance. It can
+			// finish only while there is a single snapshot, and the next regular snapshot would add
+			// a second one.
+			if k.snapshotStarted = err == nil; k.snapshotStarted && j.first >= j.rolled.first {
 				k.nextAt = 0
 			}
 		})

@@ -65,8 +65,8 @@ func (s *Storage) replayChosen() error {
 	v := s.Survey
 	for slot := s.replica.Prefix() + 1; slot <= v.known.chosen; slot = s.replica.Prefix() + 1 {
 		// The vote of the only voter is chosen at once, so nothing can have replaced it.
-		if !v.HasChosen(slot) && (v.slots.Of(slot) == 0 || !s.votesAlone()) {
-			return s.missing(slot)
+		if !v.HasChosen(slot) && (v.slots.Of(slot) == 0 || !s.isOnlyVoter()) {
+			return s.lostEntryError(slot)
 		}
 		if _, err := v.Entry(slot); err != nil {
 			return err
@@ -85,8 +85,8 @@ func (s *Storage) replayChosen() error {
 	return nil
 }
 
-// votesAlone reports whether this disk is the only voter in the first undecided slot.
-func (s *Storage) votesAlone() bool {
+// isOnlyVoter reports whether this disk is the only voter in the first undecided slot.
+func (s *Storage) isOnlyVoter() bool {
 	m := s.replica.Members()
 	return m.Voters().Len() == 1 && m.Disk(s.cfg.Node) == paxos.DiskID(s.Log.ID())
 }
@@ -95,7 +95,7 @@ func (s *Storage) votesAlone() bool {
 func (s *Storage) replayVotes() error {
 	v := s.Survey
 	var slots []paxos.Slot
-	for slot := s.replica.Prefix() + 1; slot <= v.known.top; slot++ {
+	for slot := s.replica.Prefix() + 1; slot <= v.known.maxSlot; slot++ {
 		if v.known.ballots.at(slot) != 0 {
 			slots = append(slots, slot)
 		}
@@ -107,14 +107,14 @@ func (s *Storage) replayVotes() error {
 	for _, slot := range slots {
 		rec := paxos.Record{Kind: paxos.Unreadable, Ballot: v.known.ballots.at(slot),
 			Span: paxos.Span{Lo: slot, Hi: slot + 1}}
-		if v.counts(slot) {
+		if v.hasLatestRecord(slot) {
 			e, err := v.Entry(slot)
 			if err != nil {
 				return err
 			}
 			rec.Kind, rec.Entries = paxos.Accepted, []paxos.Entry{e}
 		} else if s.LostVotes == nil {
-			s.LostVotes = s.missing(slot)
+			s.LostVotes = s.lostEntryError(slot)
 		}
 		if err := s.replay(&rec); err != nil {
 			return err
@@ -123,9 +123,9 @@ func (s *Storage) replayVotes() error {
 	return nil
 }
 
-// missing returns the *disk.CorruptError for a slot whose entry is lost. If the log never had the
-// entry or no longer has it, the error also wraps paxos.ErrSnapshotNeeded.
-func (s *Storage) missing(slot paxos.Slot) error {
+// lostEntryError returns the *disk.CorruptError for a slot whose entry is lost. If the log never
+// had the entry or no longer has it, the error also wraps paxos.ErrSnapshotNeeded.
+func (s *Storage) lostEntryError(slot paxos.Slot) error {
 	v := s.Survey
 	snapshot := v.snapshotFor(slot)
 	if damage := cmp.Or(v.damageAt(slot), s.Log.Skipped()); damage != nil && snapshot == 0 {
@@ -159,11 +159,11 @@ func (s *Storage) Damage() error {
 	return cmp.Or(errors.Join(s.Log.Skipped(), s.Files.Damage()), s.LostVotes)
 }
 
-// Forget undoes a failed replay, so that the log can be replayed again. The machine keeps its state
-// until the next replay loads a snapshot into it.
-func (s *Storage) Forget() error {
+// ResetReplay undoes a failed replay, so that the log can be replayed again. The machine keeps its
+// state until the next replay loads a snapshot into it.
+func (s *Storage) ResetReplay() error {
 	s.Genesis = nil
-	return s.replica.Forget()
+	return s.replica.Reset()
 }
 
 // openAs opens the replica as the disk that an encoded Format record describes, after checking that

@@ -21,9 +21,9 @@ const (
 // scrubber continuously rereads all files from the device, as a restart would. It aims to find
 // damage while the node still has all of the data in memory, and before a peer needs the file.
 type scrubber struct {
-	s   *Storage
-	at  paxos.Time // of the next step
-	job base.Job
+	s          *Storage
+	nextStepAt paxos.Time // of the next step
+	job        base.Job
 
 	// The remaining fields belong to the background job while it runs.
 	log       *disk.Reader // nil between two passes
@@ -35,17 +35,17 @@ type scrubber struct {
 
 func newScrubber(s *Storage) *scrubber {
 	// Startup has just read most of the files, so delay the first pass.
-	k := &scrubber{s: s, at: paxos.Time(min(s.cfg.ScrubPause, 10*time.Second))}
-	k.job = base.Job{Kind: base.DiskJob, Work: k.step, Done: k.done}
+	k := &scrubber{s: s, nextStepAt: paxos.Time(min(s.cfg.ScrubPause, 10*time.Second))}
+	k.job = base.Job{Kind: base.DiskJob, Work: k.step, Done: k.finishJob}
 	return k
 }
 
-func (k *scrubber) work() {
+func (k *scrubber) startIfDue() {
 	switch {
 	case k.job.Running():
 	case k.s.Repair.Active.Load():
 		k.endPass() // the repair replaces the files of this pass
-	case k.s.turn.Now >= k.at:
+	case k.s.turn.Now >= k.nextStepAt:
 		k.s.turn.Start(&k.job)
 	}
 }
@@ -116,10 +116,10 @@ func (k *scrubber) endPass() {
 	k.log = nil
 }
 
-func (k *scrubber) done() error {
+func (k *scrubber) finishJob() error {
 	k.s.Repair.beginIfDamage(k.damage)
-	if k.at, k.damage = k.s.turn.Now+scrubStep, nil; k.log == nil {
-		k.at = k.s.turn.Now + paxos.Time(k.s.cfg.ScrubPause)
+	if k.nextStepAt, k.damage = k.s.turn.Now+scrubStep, nil; k.log == nil {
+		k.nextStepAt = k.s.turn.Now + paxos.Time(k.s.cfg.ScrubPause)
 	}
 	return nil
 }

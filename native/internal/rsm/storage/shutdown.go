@@ -47,12 +47,12 @@ func (s *Storage) BeforeStop(stop func()) {
 	s.turn.Start(&s.shutdown.check)
 }
 
-// work stops the node if nothing is left to wait for.
-func (k *shutdown) work(s *Storage) {
+// stopIfReady stops the node if nothing is left to wait for.
+func (k *shutdown) stopIfReady(s *Storage) {
 	var limit paxos.Time
 	if k.check.Running() {
 		limit = lastCheckLimit
-	} else if !s.Repair.saved() {
+	} else if !s.Repair.safeToRestart() {
 		limit = lastSnapshotLimit
 	}
 	if s.turn.Now >= k.began+limit {

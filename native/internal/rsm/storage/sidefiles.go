@@ -8,7 +8,7 @@ import (
 )
 
 // SideFiles writes the small metadata files in the data directory. None of them is needed for
-// safety, so a write that fails is logged, and tried again at the next call of Keep.
+// safety, so a write that fails is logged, and tried again at the next call of Set.
 type SideFiles struct {
 	cfg   *base.Config
 	turn  *base.Turn
@@ -24,7 +24,7 @@ type SideFiles struct {
 type sideFile struct {
 	name            string
 	written, wanted []byte
-	due             bool // Keep was called since the last write began
+	due             bool // Set was called since the last write began
 	failed          bool // the last write failed, and that was logged
 }
 
@@ -36,7 +36,7 @@ type sideWrite struct {
 
 func newSideFiles(cfg *base.Config, turn *base.Turn, log *disk.Log) *SideFiles {
 	k := &SideFiles{cfg: cfg, turn: turn, log: log}
-	k.job = base.Job{Kind: base.DiskJob, Work: k.work, Done: k.done}
+	k.job = base.Job{Kind: base.DiskJob, Work: k.runJob, Done: k.finishJob}
 	return k
 }
 
@@ -51,18 +51,20 @@ func (k *SideFiles) file(name string) *sideFile {
 	return f
 }
 
-// Found records the content that a file had at startup.
-func (k *SideFiles) Found(name string, b []byte) { k.file(name).written = append([]byte{}, b...) }
+// SetInitial records the content that a file had at startup.
+func (k *SideFiles) SetInitial(name string, b []byte) {
+	k.file(name).written = append([]byte{}, b...)
+}
 
-// Keep sets the desired content of a file, which a later call of Work writes. Nil removes the file.
+// Set sets the desired content of a file, which a later call of Work writes. Nil removes the file.
 // The caller must not modify b.
-func (k *SideFiles) Keep(name string, b []byte) {
+func (k *SideFiles) Set(name string, b []byte) {
 	f := k.file(name)
 	f.wanted, f.due = b, true
 }
 
-// Holds reports whether the content last passed to Keep is durable.
-func (k *SideFiles) Holds(name string) bool {
+// IsDurable reports whether the content last passed to Set is durable.
+func (k *SideFiles) IsDurable(name string) bool {
 	f := k.file(name)
 	return bytes.Equal(f.written, f.wanted)
 }
@@ -83,7 +85,7 @@ func (k *SideFiles) Work() {
 	}
 }
 
-func (k *SideFiles) work() {
+func (k *SideFiles) runJob() {
 	for i := range k.writing {
 		if w := &k.writing[i]; w.content == nil {
 			w.err = k.log.RemoveFile(w.file.name)
@@ -93,7 +95,7 @@ func (k *SideFiles) work() {
 	}
 }
 
-func (k *SideFiles) done() error {
+func (k *SideFiles) finishJob() error {
 	for _, w := range k.writing {
 		f := w.file
 		if w.err == nil {

@@ -6,21 +6,21 @@ import "github.com/synodlab/synod/core/paxos"
 // slot.
 type Slots struct {
 	// The pages are in a map, because the slots of a restored cluster may start anywhere.
-	pages map[paxos.Slot]*[pageSlots]paxos.LSN
-	top   paxos.Slot // the highest slot in any record
+	pages   map[paxos.Slot]*[pageSlots]paxos.LSN
+	maxSlot paxos.Slot // the highest slot in any record
 }
 
 const pageSlots = 4096
 
-// Note adds the next log record to the index.
-func (x *Slots) Note(rec *paxos.Record) {
+// Add adds the next log record to the index.
+func (x *Slots) Add(rec *paxos.Record) {
 	if rec.Kind != paxos.Accepted && rec.Kind != paxos.Chosen {
 		return
 	}
 	var page *[pageSlots]paxos.LSN
 	for i := range rec.Entries {
 		s := rec.Span.Lo + paxos.Slot(i)
-		x.top = max(x.top, s)
+		x.maxSlot = max(x.maxSlot, s)
 		if page == nil || s%pageSlots == 0 {
 			page = x.page(s)
 		}

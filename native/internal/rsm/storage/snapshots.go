@@ -13,9 +13,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
-// thinEvery is the pause between two attempts to remove all snapshots but the newest one
-// (Files.Thin). An attempt fails if the newest snapshot is damaged.
-const thinEvery = paxos.Time(time.Minute)
+// pruneInterval is the pause between two attempts to remove all snapshots but the newest one
+// (Files.Prune). An attempt fails if the newest snapshot is damaged.
+const pruneInterval = paxos.Time(time.Minute)
 
 // retryFailedAfter is the pause before a failed snapshot is tried again, unless another one is due.
 const retryFailedAfter = paxos.Time(30 * time.Second)
@@ -28,21 +28,21 @@ type Snapshots struct {
 	s       *Storage
 	stopped <-chan struct{}
 
-	writing  bool       // a snapshot is being frozen, written or verified
-	failure  error      // the error of the snapshot that has just ended
-	failed   bool       // the last attempt to write a snapshot failed
-	trouble  string     // the health message about that attempt
-	wasFull  bool       // the last snapshot failed for lack of space
-	pause    paxos.Time // no snapshot is started before this time
-	needed   int64      // the expected size of the next snapshot
-	fits     bool       // at least three quarters of that size is free
-	surely   bool       // all of that size is free
-	lastFor  paxos.Slot // the newest snapshot when reserve last allowed an extra segment
-	lastFile uint64     // that segment's number, counted from the start of the process
-	thinned  paxos.Slot // the newest snapshot at the last call of Files.Thin
-	thinAt   paxos.Time // when Thin is retried for that snapshot
-	rewrites []*rewrite
-	pins     pins
+	writing         bool       // a snapshot is being frozen, written or verified
+	failure         error      // the error of the snapshot that has just ended
+	failed          bool       // the last attempt to write a snapshot failed
+	trouble         string     // the health message about that attempt
+	wasFull         bool       // the last snapshot failed for lack of space
+	pausedUntil     paxos.Time // no snapshot is started before this time
+	expectedBytes   int64      // the expected size of the next snapshot
+	mayFit          bool       // at least three quarters of that size is free
+	surelyFits      bool       // all of that size is free
+	extraSegmentFor paxos.Slot // the newest snapshot when reserve last allowed an extra segment
+	extraSegment    uint64     // that segment's number, counted from the start of the process
+	prunedFor       paxos.Slot // the newest snapshot at the last call of Files.Prune
+	pruneAt         paxos.Time // when Prune is retried for that snapshot
+	rewrites        []*rewrite
+	pins            pins
 
 	job base.Job
 	// The remaining fields belong to the background job while it runs.
@@ -52,7 +52,7 @@ type Snapshots struct {
 
 func newSnapshots(s *Storage, stopped <-chan struct{}) *Snapshots {
 	k := &Snapshots{s: s, stopped: stopped}
-	k.job = base.Job{Kind: base.DiskJob, Work: k.writeFile, Done: k.written}
+	k.job = base.Job{Kind: base.DiskJob, Work: k.writeFile, Done: k.onWritten}
 	return k
 }
 
@@ -62,44 +62,44 @@ func newSnapshots(s *Storage, stopped <-chan struct{}) *Snapshots {
 func (k *Snapshots) reserve(free, needs int64) int64 {
 	// Try a snapshot even if only three quarters of its estimated size is free. The estimate is
 	// generous, and a failed attempt costs little.
-	k.needed, k.fits, k.surely = needs, free >= needs-needs/4, free >= needs
+	k.expectedBytes, k.mayFit, k.surelyFits = needs, free >= needs-needs/4, free >= needs
 	kept := k.s.Files.Inventory()
-	if k.fits || !kept.Alone() || !k.s.Space.full.Load() {
+	if k.mayFit || !kept.Pruned() || !k.s.Space.full.Load() {
 		return needs
 	}
 	// Other programs have used up the reserved space. Allow the log one more segment, so that
 	// clients can delete data. The remaining space is for the smaller snapshot that follows.
 	begun := k.s.Journal.status.Stats.Segments
-	if kept.Newest != k.lastFor || k.lastFile == 0 {
-		k.lastFor, k.lastFile = kept.Newest, begun+1
+	if kept.Newest != k.extraSegmentFor || k.extraSegment == 0 {
+		k.extraSegmentFor, k.extraSegment = kept.Newest, begun+1
 	}
-	if begun < k.lastFile {
+	if begun < k.extraSegment {
 		return k.s.cfg.SegmentBytes / 4
 	}
 	return needs
 }
 
-// work marks the log as removable as far as the older snapshot covers it, and begins a new snapshot
-// if one is due.
-func (k *Snapshots) work() {
+// startIfDue marks the log as removable as far as the older snapshot covers it, and begins a new
+// snapshot if one is due.
+func (k *Snapshots) startIfDue() {
 	s := k.s
 	// After a crash, a snapshot without the log's first record would look like a damaged log.
 	if s.replica.Durable() == 0 {
 		return
 	}
-	if to := min(s.Files.Inventory().Covered(), k.keepForPeers()); to > s.Journal.obsolete {
+	if to := min(s.Files.Inventory().Covered(), k.keepForPeers()); to > s.Journal.obsoleteUpTo {
 		// Update the replica first, because it decides which entries this node offers to peers.
 		s.replica.Snapshotted(to)
-		s.Journal.obsolete = to
+		s.Journal.obsoleteUpTo = to
 	}
 	k.advanceRewrites()
 	// Replace a restored snapshot at once, so that the next start need not read it.
 	if kept := s.Files.Inventory(); kept.Redundant && s.queue.Applied >= kept.Newest &&
-		!k.writing && s.turn.Now >= k.pause {
+		!k.writing && s.turn.Now >= k.pausedUntil {
 		k.writing = s.queue.Freeze(kept.Newest-1, k.start)
 	}
 	if !k.due() || !k.write() {
-		k.thinIfTight()
+		k.pruneIfLowOnSpace()
 	}
 }
 
@@ -113,12 +113,12 @@ const minHeldBytes = 1 << 30
 // a snapshot.
 func (k *Snapshots) keepForPeers() paxos.Slot {
 	s := k.s
-	size, exported := max(s.Files.Inventory().Size, s.Exports.bytes()), s.Exports.held()
+	size, exported := max(s.Files.Inventory().Size, s.Exports.bytes()), s.Exports.pinnedSlot()
 	if s.Space.Tight() || len(k.rewrites) > 0 ||
 		s.Journal.Bytes() > max(4*size, 4*s.cfg.SnapshotBytes, minHeldBytes) {
 		k.pins, exported = pins{}, paxos.Forever
 	}
-	snapshots, after := k.pins.held(s.turn.Now, s.Space.lacking)
+	snapshots, after := k.pins.held(s.turn.Now, s.Space.lowVoters)
 	s.Files.Pin(snapshots)
 	return min(after, exported)
 }
@@ -130,28 +130,29 @@ func (k *Snapshots) keepForPeers() paxos.Slot {
 // instead of four, and startup would have twice as much log to read.
 func (k *Snapshots) due() bool {
 	s := k.s
-	if k.writing || s.turn.Now < k.pause {
+	if k.writing || s.turn.Now < k.pausedUntil {
 		return false
 	}
 	kept, state, segment := s.Files.Inventory(), &s.queue.Summary, s.cfg.SegmentBytes
 	if !s.Space.Tight() {
 		// Try again even if the log does not grow, so that the trouble ends with its cause.
-		if k.trouble != "" && s.turn.Now >= k.pause+retryFailedAfter {
+		if k.trouble != "" && s.turn.Now >= k.pausedUntil+retryFailedAfter {
 			return true
 		}
 		// Also write a snapshot if the last one is far larger than the current state, as after many
 		// deletions. It wastes space here and on any node that fetches it.
 		return s.Journal.sinceSnapshot >= max(s.cfg.SnapshotBytes, kept.Size/2, state.Bytes/2) ||
-			kept.Size >= 2*k.needed+segment && k.needed > 0 && !state.Shrinking
+			kept.Size >= 2*k.expectedBytes+segment && k.expectedBytes > 0 && !state.Shrinking
 	}
-	if !k.fits || !k.surely && !kept.Alone() { // remove the older snapshot first, to free space
+	// remove the older snapshot first, to free space
+	if !k.mayFit || !k.surelyFits && !kept.Pruned() {
 		return false
 	}
 	// Space is tight. A snapshot frees space, because afterwards only that snapshot and the current
 	// log segment are kept. A blocked log can then use the space that was reserved for the
 	// snapshot.
-	gain := kept.All + s.Journal.Bytes() - segment - k.needed
-	return s.Journal.full || gain >= max(segment/4, k.needed/8) && !state.Shrinking
+	gain := kept.Total + s.Journal.Bytes() - segment - k.expectedBytes
+	return s.Journal.full || gain >= max(segment/4, k.expectedBytes/8) && !state.Shrinking
 }
 
 // write begins a snapshot. It reports false if nothing has been executed since the newest snapshot.
@@ -168,12 +169,12 @@ func (k *Snapshots) start(state *snapshot.State) {
 	k.s.turn.Start(&k.job)
 }
 
-// thinIfTight removes the older snapshot, and with it the older log, if space is short.
-func (k *Snapshots) thinIfTight() {
+// pruneIfLowOnSpace removes the older snapshot, and with it the older log, if space is short.
+func (k *Snapshots) pruneIfLowOnSpace() {
 	kept, now := k.s.Files.Inventory(), k.s.turn.Now
-	if k.s.Space.Tight() && !k.writing && !kept.Alone() &&
-		(kept.Newest != k.thinned || now >= k.thinAt) {
-		k.thinned, k.thinAt = kept.Newest, now+thinEvery
+	if k.s.Space.Tight() && !k.writing && !kept.Pruned() &&
+		(kept.Newest != k.prunedFor || now >= k.pruneAt) {
+		k.prunedFor, k.pruneAt = kept.Newest, now+pruneInterval
 		k.start(nil)
 	}
 }
@@ -185,13 +186,13 @@ func (k *Snapshots) writeFile() {
 		k.err = k.s.Files.Write(k.state, k.stopped)
 	}
 	if k.state == nil || k.err == nil && k.s.Space.Tight() {
-		k.s.Files.Thin()
+		k.s.Files.Prune()
 	}
 }
 
-// written handles the result of writeFile. A failed snapshot does not stop the node; the log is
+// onWritten handles the result of writeFile. A failed snapshot does not stop the node; the log is
 // just not truncated.
-func (k *Snapshots) written() error {
+func (k *Snapshots) onWritten() error {
 	full := disk.Full(k.err)
 	// A full disk causes repeated attempts, so log only the first failure.
 	if k.err != nil && !base.Closed(k.stopped) && !(full && k.wasFull) {
@@ -199,18 +200,18 @@ func (k *Snapshots) written() error {
 			"err", k.err)
 	}
 	if k.state != nil {
-		k.count(k.err)
+		k.recordOutcome(k.err)
 	}
 	if k.err != nil {
-		k.pause = k.s.turn.Now + retryEvery
+		k.pausedUntil = k.s.turn.Now + retryEvery
 	}
 	k.writing, k.state, k.failure, k.wasFull = false, nil, k.err, full
 	k.s.Journal.Retry()
 	return nil
 }
 
-// count records the outcome of an attempt to write a snapshot.
-func (k *Snapshots) count(err error) {
+// recordOutcome records the outcome of an attempt to write a snapshot.
+func (k *Snapshots) recordOutcome(err error) {
 	k.failed, k.trouble = err != nil, ""
 	if err == nil {
 		k.Written.Add(1)
@@ -227,9 +228,9 @@ func (k *Snapshots) Trouble() string { return k.trouble }
 
 // A rewrite is a request to remove all files that are older than the current state.
 type rewrite struct {
-	slot    paxos.Slot // the last slot executed in that state
-	thinned bool       // the removal of older snapshots was tried
-	done    func(error)
+	slot   paxos.Slot // the last slot executed in that state
+	pruned bool       // the removal of older snapshots was tried
+	done   func(error)
 }
 
 // Rewrite replaces all snapshots and all closed log segments with one snapshot, and then calls
@@ -237,7 +238,7 @@ type rewrite struct {
 func (k *Snapshots) Rewrite(done func(error)) {
 	r := &rewrite{slot: k.s.Files.Inventory().Newest, done: done}
 	// On a disk that is nearly full, a new snapshot would take the last space.
-	if !k.s.Space.Tight() || k.fits {
+	if !k.s.Space.Tight() || k.mayFit {
 		r.slot = max(r.slot, k.s.queue.Applied)
 	}
 	k.rewrites = append(k.rewrites, r)
@@ -250,7 +251,7 @@ func (k *Snapshots) advanceRewrites() {
 		return
 	}
 	k.rewrites = slices.DeleteFunc(k.rewrites, func(r *rewrite) bool {
-		over, err := k.advance(r, failure)
+		over, err := k.advanceRewrite(r, failure)
 		if over {
 			r.done(err)
 		}
@@ -258,12 +259,12 @@ func (k *Snapshots) advanceRewrites() {
 	})
 }
 
-// advance begins the next step of a Rewrite request, and reports whether the request is finished.
-// The argument failure is the error of the snapshot that has just ended, or nil.
-func (k *Snapshots) advance(r *rewrite, failure error) (over bool, err error) {
+// advanceRewrite begins the next step of a Rewrite request, and reports whether the request is
+// finished. The argument failure is the error of the snapshot that has just ended, or nil.
+func (k *Snapshots) advanceRewrite(r *rewrite, failure error) (over bool, err error) {
 	j := k.s.Journal
 	switch {
-	case j.released >= r.slot:
+	case j.releasedUpTo >= r.slot:
 		return true, nil
 	case failure != nil:
 		return true, fmt.Errorf("the snapshot could not be written: %w", failure)
@@ -272,11 +273,11 @@ func (k *Snapshots) advance(r *rewrite, failure error) (over bool, err error) {
 		k.write()
 	case j.releaseFailed:
 		return true, fmt.Errorf("the log could not be released: %w", disk.ErrNoRoom)
-	case j.obsolete >= r.slot: // wait for the journal to truncate the log
-	case r.thinned:
+	case j.obsoleteUpTo >= r.slot: // wait for the journal to truncate the log
+	case r.pruned:
 		return true, errors.New("the newest snapshot is damaged, so the older files were kept")
 	default:
-		r.thinned = true
+		r.pruned = true
 		k.start(nil)
 	}
 	return false, nil

@@ -32,53 +32,53 @@ const FullText = "the disk is full: this node cannot write its log or vote; free
 type Space struct {
 	s *Storage
 
-	measureAt paxos.Time
-	appended  int64 // Journal.appended at the last measurement
-	lacked    bool  // the last measurement found too little space
-	missing   int64 // the number of bytes that are missing
-	changed   bool  // the result of Trouble has changed since the last call of Changed
+	measureAt    paxos.Time
+	appended     int64 // Journal.appended at the last measurement
+	wasLow       bool  // the last measurement found too little space
+	missingBytes int64 // the number of bytes that are missing
+	changed      bool  // the result of Trouble has changed since the last call of Changed
 
 	fullSince paxos.Time // since when the log waits for space; 0 if it does not
 	stalled   bool
-	lacking   paxos.NodeSet // the voters without space
+	lowVoters paxos.NodeSet // the voters without space
 	prefix    paxos.Slot    // how far the log was chosen when writes last made progress
 
-	lacks   atomic.Bool // this disk has less free space than must be reserved
-	wanted  atomic.Bool // some voter lacks space
-	refuses atomic.Bool // too few voters have space, so commands that add data are refused
-	full    atomic.Bool // the log has been blocked long enough to report it
-	tight   atomic.Bool // space is low, so superseded files are removed early
+	low           atomic.Bool // this disk has less free space than must be reserved
+	anyVoterLow   atomic.Bool // some voter lacks space
+	refusesWrites atomic.Bool // too few voters have space, so commands that add data are refused
+	full          atomic.Bool // the log has been blocked long enough to report it
+	tight         atomic.Bool // space is low, so superseded files are removed early
 
 	job base.Job
 	// The remaining fields belong to the background job while it runs.
-	needs, least int64 // the bytes needed for the next snapshot, and for all files
-	found        measurement
+	neededBytes, minBytes int64 // the bytes needed for the next snapshot, and for all files
+	measurement           measurement
 }
 
 type measurement struct {
-	valid    bool
-	free     int64
-	taken    int64 // size of the node's files; measured only when space is short
-	begun    int64 // the size of the snapshot that is being written
-	hasSpare bool
+	valid        bool
+	free         int64
+	usedBytes    int64 // size of the node's files; measured only when space is short
+	partialBytes int64 // the size of the snapshot that is being written
+	hasSpare     bool
 }
 
 func newSpace(s *Storage) *Space {
 	k := &Space{s: s}
-	k.job = base.Job{Kind: base.DiskJob, Work: k.measure, Done: k.judge}
+	k.job = base.Job{Kind: base.DiskJob, Work: k.measure, Done: k.onMeasured}
 	return k
 }
 
-// Refuses reports whether commands that add data should be refused. Any goroutine may call it, and
-// also Wanted, Lacks, Full, Tight and Metric.
-func (k *Space) Refuses() bool { return k.refuses.Load() }
+// RefusesWrites reports whether commands that add data should be refused. Any goroutine may call
+// it, and also AnyVoterLow, Low, Full, Tight and Metric.
+func (k *Space) RefusesWrites() bool { return k.refusesWrites.Load() }
 
-// Wanted reports whether any voter lacks space.
-func (k *Space) Wanted() bool { return k.wanted.Load() }
+// AnyVoterLow reports whether any voter lacks space.
+func (k *Space) AnyVoterLow() bool { return k.anyVoterLow.Load() }
 
-// Lacks reports whether this disk has less free space than must be reserved for snapshots and
+// Low reports whether this disk has less free space than must be reserved for snapshots and
 // deletions.
-func (k *Space) Lacks() bool { return k.lacks.Load() }
+func (k *Space) Low() bool { return k.low.Load() }
 
 // Full reports whether writes to the log have been blocked for a while by a full disk.
 func (k *Space) Full() bool { return k.full.Load() }
@@ -94,7 +94,7 @@ func (k *Space) Metric() float64 {
 	switch {
 	case k.full.Load():
 		return 2
-	case k.lacks.Load():
+	case k.low.Load():
 		return 1
 	}
 	return 0
@@ -113,10 +113,10 @@ func (k *Space) Trouble() string {
 		return k.stallText()
 	case k.full.Load():
 		return FullText
-	case k.refuses.Load() && k.machineRefuses():
+	case k.refusesWrites.Load() && k.machineRefuses():
 		return k.refusal()
-	case k.lacks.Load():
-		return k.lackText()
+	case k.low.Load():
+		return k.lowSpaceText()
 	}
 	return ""
 }
@@ -130,9 +130,9 @@ func (k *Space) machineRefuses() bool {
 // NoteCluster records which voters lack disk space. refuses is true if the remaining voters cannot
 // form a quorum, so that commands that add data must be refused.
 func (k *Space) NoteCluster(lacking paxos.NodeSet, refuses bool) {
-	k.lacking = lacking
-	k.wanted.Store(lacking != 0)
-	if k.refuses.Swap(refuses) == refuses || !k.machineRefuses() {
+	k.lowVoters = lacking
+	k.anyVoterLow.Store(lacking != 0)
+	if k.refusesWrites.Swap(refuses) == refuses || !k.machineRefuses() {
 		return
 	}
 	if refuses {
@@ -148,9 +148,9 @@ func (k *Space) ShouldNotLead() bool {
 	return (k.full.Load() || k.stalled) && k.s.replica.Prefix() > k.prefix
 }
 
-// work checks whether log writes are stalled or blocked, and starts measuring the free space if
+// poll checks whether log writes are stalled or blocked, and starts measuring the free space if
 // that is due.
-func (k *Space) work() {
+func (k *Space) poll() {
 	j, now := k.s.Journal, k.s.turn.Now
 	k.noteStall()
 	if j.full != (k.fullSince != 0) {
@@ -165,8 +165,8 @@ func (k *Space) work() {
 	// one, the next one, and one that no snapshot covers yet. It also needs space for the commands
 	// that are in flight when writes start to be refused, and for deleting all data.
 	segment, state := k.s.cfg.SegmentBytes, &k.s.queue.Summary
-	k.needs = state.SnapshotBytes + state.SnapshotBytes/16 + segment/16
-	k.least = 2*k.needs + k.needs/4 + state.DeletionBytes + 3*segment + segment/4
+	k.neededBytes = state.SnapshotBytes + state.SnapshotBytes/16 + segment/16
+	k.minBytes = 2*k.neededBytes + k.neededBytes/4 + state.DeletionBytes + 3*segment + segment/4
 	k.s.turn.Start(&k.job)
 }
 
@@ -177,41 +177,41 @@ func (k *Space) measure() {
 		// Damaged files are kept only as a precaution, after they have been replaced.
 		_ = log.RemoveDamaged() // a file that remains still counts as used space
 	}
-	m := measurement{begun: files.Written(), hasSpare: log.HasSpare()}
+	m := measurement{partialBytes: files.Written(), hasSpare: log.HasSpare()}
 	free, known := log.Free()
 	// The measurement is inconsistent if the snapshot file grew while it was taken.
-	m.valid = files.Written() == m.begun
+	m.valid = files.Written() == m.partialBytes
 	if m.free = free; !known {
 		m.free = math.MaxInt64 / 4 // assume plenty; a full disk will show up as a failed write
 	}
-	if m.free < k.least {
-		m.taken = log.Taken()
+	if m.free < k.minBytes {
+		m.usedBytes = log.Taken()
 	}
-	k.found = m
+	k.measurement = m
 }
 
-// judge acts on the latest measurement of free space. It updates the low-space flags, and tells the
-// log how much space to leave free.
-func (k *Space) judge() error {
-	m, s := &k.found, k.s
+// onMeasured acts on the latest measurement of free space. It updates the low-space flags, and
+// tells the log how much space to leave free.
+func (k *Space) onMeasured() error {
+	m, s := &k.measurement, k.s
 	if !m.valid {
 		k.measureAt = 0
 		return nil
 	}
-	k.missing = max(k.least-m.free-m.taken, 0)
+	k.missingBytes = max(k.minBytes-m.free-m.usedBytes, 0)
 	// A file that was just removed may count as neither free nor used, so require two consecutive
 	// measurements that find too little space.
-	lacked := k.lacked
-	k.lacked = k.missing > 0
-	k.noteLack(lacked && k.lacked || k.full.Load())
+	lacked := k.wasLow
+	k.wasLow = k.missingBytes > 0
+	k.noteLow(lacked && k.wasLow || k.full.Load())
 
-	free, segment := m.free+m.begun, s.cfg.SegmentBytes
+	free, segment := m.free+m.partialBytes, s.cfg.SegmentBytes
 	next := free
 	if m.hasSpare {
 		next += segment
 	}
-	k.tight.Store(s.Journal.full || k.lacks.Load() || next < k.needs+segment)
-	s.Log.KeepFree(s.Snapshots.reserve(free, k.needs))
+	k.tight.Store(s.Journal.full || k.low.Load() || next < k.neededBytes+segment)
+	s.Log.KeepFree(s.Snapshots.reserve(free, k.neededBytes))
 	return nil
 }
 
@@ -248,7 +248,7 @@ func (k *Space) stallText() string {
 }
 
 func (k *Space) noteStall() {
-	s, busy := k.s, k.s.Journal.Busy()
+	s, busy := k.s, k.s.Journal.BusyFor()
 	if busy == 0 && !s.Journal.full {
 		k.prefix = s.replica.Prefix()
 	}
@@ -264,24 +264,24 @@ func (k *Space) noteStall() {
 	}
 }
 
-func (k *Space) noteLack(lacks bool) {
-	if k.lacks.Swap(lacks) == lacks {
+func (k *Space) noteLow(lacks bool) {
+	if k.low.Swap(lacks) == lacks {
 		return
 	}
 	k.changed = true
 	if c := k.s.cfg; lacks {
-		c.Logger.Warn(k.lackText(), "dir", c.Dir)
+		c.Logger.Warn(k.lowSpaceText(), "dir", c.Dir)
 	} else {
 		c.Logger.Warn("the disk has enough free space again", "dir", c.Dir)
 	}
 }
 
-func (k *Space) lackText() string {
+func (k *Space) lowSpaceText() string {
 	return fmt.Sprintf("the disk is nearly full: free %d MiB, or this node will soon be unable "+
-		"to vote", k.missing>>20+1)
+		"to vote", k.missingBytes>>20+1)
 }
 
 func (k *Space) refusal() string {
 	return "too few voters have disk space, so writes that add data are refused: free space on " +
-		"node " + base.NodesText(k.lacking) + ", or delete keys and compact"
+		"node " + base.NodesText(k.lowVoters) + ", or delete keys and compact"
 }

@@ -22,8 +22,8 @@ import (
 // versions do not write this file.
 const IncompleteFile = "INCOMPLETE"
 
-// nowhere is a placeholder address for a node that has no peers.
-const nowhere = "127.0.0.1:0"
+// placeholderAddress is a placeholder address for a node that has no peers.
+const placeholderAddress = "127.0.0.1:0"
 
 // Stopped is the data directory of a node that is not running. Call Replay to read it.
 type Stopped struct {
@@ -48,7 +48,7 @@ func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
 		return nil, c.WithDir(err)
 	}
 	c.Node, c.Cluster, c.AdoptLimits = h.Node, h.Name, true
-	c.Peers = map[paxos.NodeID]string{c.Node: nowhere}
+	c.Peers = map[paxos.NodeID]string{c.Node: placeholderAddress}
 	if err := c.Fill(); err != nil {
 		return nil, err
 	}
@@ -81,14 +81,14 @@ type TakenOver struct{ io.WriterTo }
 // The snapshot is written last, and a node refuses to start without it.
 func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.WriterTo,
 	files map[string][]byte) (err error) {
-	c.Peers = map[paxos.NodeID]string{c.Node: nowhere}
+	c.Peers = map[paxos.NodeID]string{c.Node: placeholderAddress}
 	if err := c.Fill(); err != nil {
 		return err
 	}
 	j := newJournal(&c, nil, nil)
 	// The first segment header already says that a snapshot is required. If Create is interrupted,
 	// the directory therefore looks damaged rather than empty.
-	j.top, j.slots.top = slot, slot
+	j.maxSlot, j.slots.maxSlot = slot, slot
 	if err := j.open(); err != nil {
 		return err
 	}
@@ -148,8 +148,8 @@ func (j *Journal) begin(c *paxos.Config) (rec paxos.Record, err error) {
 			}
 		}
 	}
-	j.writing = j.filling
-	j.work()
+	j.writing = j.pending
+	j.runJob()
 	if err := j.result.err; err != nil {
 		return rec, err
 	}

@@ -55,13 +55,13 @@ type Storage struct {
 	// Upgraded is true if the previous process in this directory may have been an earlier release.
 	Upgraded bool
 
-	cfg      *base.Config
-	turn     *base.Turn
-	replica  *recording.Replica
-	queue    *apply.Queue
-	scrubber *scrubber
-	held     paxos.Slot // the last slot that a machine on disk held at startup
-	shutdown *shutdown  // nil until BeforeStop is called
+	cfg         *base.Config
+	turn        *base.Turn
+	replica     *recording.Replica
+	queue       *apply.Queue
+	scrubber    *scrubber
+	machineSlot paxos.Slot // the last slot that a machine on disk held at startup
+	shutdown    *shutdown  // nil until BeforeStop is called
 }
 
 // Open opens the data directory and checks that it belongs to this node. Closing stopped aborts any
@@ -97,17 +97,17 @@ func (s *Storage) OpenReplica(g *paxos.Genesis) error {
 // iteration, after it has processed the replica's output.
 func (s *Storage) Work() {
 	if s.replica.IsOpen() {
-		s.Space.work()
-		s.Repair.work()
-		s.Exports.work()
-		s.Snapshots.work()
-		s.scrubber.work()
+		s.Space.poll()
+		s.Repair.advance()
+		s.Exports.advance()
+		s.Snapshots.startIfDue()
+		s.scrubber.startIfDue()
 	}
 	if s.shutdown != nil {
-		s.shutdown.work(s)
+		s.shutdown.stopIfReady(s)
 	}
 	s.Journal.Work()
-	s.Summarizer.work()
+	s.Summarizer.startIfDue()
 	s.SideFiles.Work()
 }
 

@@ -21,15 +21,15 @@ type testCodec struct{ base.Codec }
 func (testCodec) Format() base.Format { return base.Format{Magic: magic} }
 
 // keptWriters returns the content of a WritersFile, which lists the processes that wrote a log.
-func keptWriters(t testing.TB) []byte {
+func savedWriters(t testing.TB) []byte {
 	all := []writer{{Process: 71, After: 0}, {Process: 72, After: 150}}
-	b, err := json.Marshal(&writers{writersVersion, all, SumOf(all)})
+	b, err := json.Marshal(&writers{writersVersion, all, Checksum(all)})
 	require.NoError(t, err)
 	return b
 }
 
 func TestDamagedWriterListNeverRejectsAHealthyDisk(t *testing.T) {
-	file := keptWriters(t)
+	file := savedWriters(t)
 	known, err := parseWriters(file)
 	require.NoError(t, err)
 	require.Len(t, known, 2)
@@ -43,11 +43,11 @@ func TestDamagedWriterListNeverRejectsAHealthyDisk(t *testing.T) {
 }
 
 func FuzzWritersAndHeadersThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
-	f.Add(keptWriters(f))
+	f.Add(savedWriters(f))
 	f.Add([]byte(magic + "\x01\x00\x00\x00\x00\x00\x00\x00\x00\x04test"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if known, err := parseWriters(b); err == nil {
-			again, err := json.Marshal(&writers{writersVersion, known, SumOf(known)})
+			again, err := json.Marshal(&writers{writersVersion, known, Checksum(known)})
 			require.NoError(t, err)
 			read, err := parseWriters(again)
 			require.NoError(t, err)
@@ -80,7 +80,7 @@ func TestDirectoryOfAnotherVersionOrStateMachineIsRefused(t *testing.T) {
 func TestRecordsAreWrittenInOrderOnceSpaceIsFreed(t *testing.T) {
 	small := memfs.New(1 << 20)
 	c := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Files: small.Mount(),
-		Peers: map[paxos.NodeID]string{1: nowhere}, Codec: testCodec{},
+		Peers: map[paxos.NodeID]string{1: placeholderAddress}, Codec: testCodec{},
 		SegmentBytes: 256 << 10, Limits: paxos.Limits{Window: 64, EntryBytes: 4096,
 			WindowBytes: 64 << 10, BatchEntries: 16, BatchBytes: 8 << 10}}
 	require.NoError(t, c.Fill())
@@ -99,7 +99,7 @@ func TestRecordsAreWrittenInOrderOnceSpaceIsFreed(t *testing.T) {
 	small.Resize(small.Used())
 	rec := &paxos.Record{Kind: paxos.Accepted, Ballot: 1, Entries: []paxos.Entry{{
 		Kind: paxos.Value, Client: 1, Seq: 1, Data: make([]byte, 4000)}}}
-	for !j.Overdrawn() {
+	for !j.Overloaded() {
 		rec.LSN++
 		rec.Span = paxos.Span{Lo: paxos.Slot(rec.LSN), Hi: paxos.Slot(rec.LSN) + 1}
 		j.Add(rec)
@@ -117,6 +117,6 @@ func TestRecordsAreWrittenInOrderOnceSpaceIsFreed(t *testing.T) {
 	j.Retry()
 	work()
 	work()
-	require.False(t, j.full || j.Overdrawn())
+	require.False(t, j.full || j.Overloaded())
 	require.Equal(t, rec.LSN, j.Durable)
 }

@@ -17,7 +17,7 @@ const ms = paxos.Time(time.Millisecond)
 // the stream allows, and returns the number of ten-slot batches sent.
 func (s *stream) fetch(now paxos.Time, lacks paxos.Slot, streams bool) (batches int) {
 	s.onFetch(now, &paxos.Supply{Life: 1, Span: paxos.Span{Lo: lacks, Hi: 1 << 20}}, frame.Tag{},
-		Link{Streams: streams, Patience: 1000 * ms})
+		Link{Streams: streams, ResendTimeout: 1000 * ms})
 	for ; s.due; batches++ {
 		s.noteSent(10, streamedBytes)
 	}

@@ -21,13 +21,13 @@ type Summarizer struct {
 	// Recorded is the last record that the summary on disk describes.
 	Recorded paxos.LSN
 
-	s       *Storage
-	facts   facts
-	format  []byte           // the last Format record, which identifies the disk
-	waiting []waitingSummary // the records that are not durable yet
-	begun   bool             // this process writes to the directory
-	at      paxos.Time       // the next write waits until then
-	failed  bool             // the last write failed, and that was logged
+	s           *Storage
+	facts       logFacts
+	format      []byte           // the last Format record, which identifies the disk
+	waiting     []waitingSummary // the records that are not durable yet
+	begun       bool             // this process writes to the directory
+	nextWriteAt paxos.Time       // the next write waits until then
+	failed      bool             // the last write failed, and that was logged
 
 	job base.Job
 	// The remaining fields belong to the background job while it runs.
@@ -44,7 +44,7 @@ type waitingSummary struct {
 // attach connects the journal's summarizer to the rest of an open directory, and returns it.
 func (k *Summarizer) attach(s *Storage) *Summarizer {
 	k.s, k.reader = s, s.Log.NewReader()
-	k.job = base.Job{Kind: base.DiskJob, Work: k.write, Done: k.done}
+	k.job = base.Job{Kind: base.DiskJob, Work: k.write, Done: k.finishJob}
 	return k
 }
 
@@ -72,18 +72,18 @@ func (k *Summarizer) noteDurable(lsn paxos.LSN) {
 		w := &k.waiting[n]
 		// The promise and the identity change rarely, and get their second copies at once.
 		if w.format != nil {
-			k.format, k.at = w.format, 0
+			k.format, k.nextWriteAt = w.format, 0
 		} else if w.Ballot > k.facts.promised {
-			k.at = 0
+			k.nextWriteAt = 0
 		}
-		k.facts.note(&w.Record)
+		k.facts.addRecord(&w.Record)
 	}
 	k.waiting = k.waiting[:copy(k.waiting, k.waiting[n:])]
 }
 
 // trailer encodes the facts into buf, for the trailer of the next batch.
 func (k *Summarizer) trailer(buf []byte) disk.Summary {
-	return disk.Summary{LSN: uint64(k.facts.lsn), Data: k.facts.appendTo(buf[:0], trailerSteps)}
+	return disk.Summary{LSN: uint64(k.facts.lsn), Data: k.facts.appendTo(buf[:0], trailerRuns)}
 }
 
 // DueAt returns when the summary must be written next.
@@ -91,10 +91,10 @@ func (k *Summarizer) DueAt() paxos.Time {
 	if k.job.Running() || k.facts.lsn == k.Recorded && !k.failed {
 		return paxos.Never
 	}
-	return k.at
+	return k.nextWriteAt
 }
 
-func (k *Summarizer) work() {
+func (k *Summarizer) startIfDue() {
 	if k.s.turn.Now >= k.DueAt() {
 		k.prepare()
 		k.s.turn.Start(&k.job)
@@ -102,7 +102,7 @@ func (k *Summarizer) work() {
 }
 
 func (k *Summarizer) prepare() {
-	k.at = k.s.turn.Now + summarizeEvery
+	k.nextWriteAt = k.s.turn.Now + summarizeEvery
 	k.summary = k.encode(k.s.cfg)
 }
 
@@ -118,7 +118,7 @@ func (k *Summarizer) write() {
 	_, k.damage = k.reader.Read(k.summary.LSN)
 }
 
-func (k *Summarizer) done() error {
+func (k *Summarizer) finishJob() error {
 	k.s.Repair.noteRecord(k.summary.LSN, k.damage)
 	k.noteResult()
 	return nil

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// supplyQueue limits the queued requests for snapshot pieces. Further requests are dropped, and
-	// the peer repeats them.
-	supplyQueue = 4 * snapshot.MaxPiecesAhead
+	// maxQueuedRequests limits the queued requests for snapshot pieces. Further requests are
+	// dropped, and the peer repeats them.
+	maxQueuedRequests = 4 * snapshot.MaxPiecesAhead
 	// streamedBytes is the maximum size of one message with old entries for a lagging peer. Small
 	// messages produce a steady flow of acknowledgments.
 	streamedBytes = 128 << 10
@@ -29,8 +29,8 @@ type Link struct {
 	// Streams is true if the peer can buffer entries that its replica has no space for yet, so that
 	// entries may be sent ahead of its requests.
 	Streams bool
-	// Patience is how long to wait for an acknowledgment before resending.
-	Patience paxos.Time
+	// ResendTimeout is how long to wait for an acknowledgment before resending.
+	ResendTimeout paxos.Time
 }
 
 // Supplier serves peers that need chosen entries that are no longer in memory. It reads the entries
@@ -40,10 +40,10 @@ type Supplier struct {
 	// snapshots, which would spread that state.
 	Diverged bool
 
-	s        *Storage
-	supplied func(*paxos.Supply, []paxos.Entry)
-	streams  [paxos.MaxNodes]stream
-	queue    []supplyRequest
+	s          *Storage
+	onSupplied func(*paxos.Supply, []paxos.Entry)
+	streams    [paxos.MaxNodes]stream
+	queue      []supplyRequest
 
 	job base.Job
 	// The remaining fields belong to the background job while it runs.
@@ -77,10 +77,10 @@ type supplyRequest struct {
 // goroutine. It calls supplied in the event loop with the entries that it has read from the log.
 func (s *Storage) NewSupplier(send snapshot.Send,
 	supplied func(*paxos.Supply, []paxos.Entry)) *Supplier {
-	k := &Supplier{s: s, supplied: supplied, log: s.Log.NewReader(),
+	k := &Supplier{s: s, onSupplied: supplied, log: s.Log.NewReader(),
 		snapshots: snapshot.NewSupplier(s.Offered(), send),
 		arena:     make([]paxos.Entry, s.cfg.Limits.BatchEntries)}
-	k.job = base.Job{Kind: base.DiskJob, Work: k.work, Done: k.done}
+	k.job = base.Job{Kind: base.DiskJob, Work: k.runJob, Done: k.finishJob}
 	return k
 }
 
@@ -94,11 +94,11 @@ func (k *Supplier) Supply(want *paxos.Supply, t frame.Tag, link Link) {
 // Confirm records that a peer has all entries before the slot lacks. It is called for every Fetch
 // message, including those that the replica does not pass on to Supply.
 func (k *Supplier) Confirm(from paxos.NodeID, lacks paxos.Slot) {
-	k.streams[from].confirm(k.s.turn.Now, lacks)
+	k.streams[from].acknowledge(k.s.turn.Now, lacks)
 }
 
 // Streams reports whether old entries are currently being streamed to a peer.
-func (k *Supplier) Streams(to paxos.NodeID) bool { return k.streams[to].flows(k.s.turn.Now) }
+func (k *Supplier) Streams(to paxos.NodeID) bool { return k.streams[to].active(k.s.turn.Now) }
 
 // OnFetchSnapshot handles a peer's request for a piece of a snapshot.
 func (k *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
@@ -107,7 +107,7 @@ func (k *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
 	if f.Snapshot == snapshot.Any && k.s.queue.Disk != nil {
 		k.s.Exports.noteNeed(1)
 	}
-	if len(k.queue) < supplyQueue {
+	if len(k.queue) < maxQueuedRequests {
 		k.queue = append(k.queue, supplyRequest{supply: paxos.Supply{To: from}, tag: f.Tag,
 			slot: f.Snapshot, piece: true, offset: f.Offset})
 	}
@@ -132,14 +132,14 @@ func (k *Supplier) Work(connected func() paxos.NodeSet) {
 
 func (k *Supplier) nextRequest(s *stream) supplyRequest {
 	limits := &k.s.cfg.Limits
-	w := supplyRequest{supply: s.want, tag: s.tag, budget: s.room(),
-		slot: k.s.Snapshots.pins[s.want.To].snapshot}
+	w := supplyRequest{supply: s.request, tag: s.tag, budget: s.sendWindow(),
+		slot: k.s.Snapshots.pins[s.request.To].snapshot}
 	w.supply.Span.Lo, s.due = s.next, false
 	count := streamedBatches * limits.BatchEntries
 	if !s.link.Streams {
 		w.budget, count = limits.BatchBytes, limits.BatchEntries
 	}
-	if !s.want.Snapshot {
+	if !s.request.Snapshot {
 		for i := range paxos.Slot(min(w.supply.Span.Len(), uint64(count))) {
 			w.lsns = append(w.lsns, k.s.Journal.slots.Of(s.next+i))
 		}
@@ -147,7 +147,7 @@ func (k *Supplier) nextRequest(s *stream) supplyRequest {
 	return w
 }
 
-func (k *Supplier) work() {
+func (k *Supplier) runJob() {
 	for i := range k.requests {
 		w := &k.requests[i]
 		var err error
@@ -173,7 +173,7 @@ func (k *Supplier) work() {
 	}
 }
 
-func (k *Supplier) done() error {
+func (k *Supplier) finishJob() error {
 	for i := range k.requests {
 		w := &k.requests[i]
 		if len(w.entries) > 0 {
@@ -207,7 +207,7 @@ func (k *Supplier) send(w *supplyRequest) {
 			size += len(entries[n].Data)
 		}
 		w.supply.Span.Lo = s.next
-		k.supplied(&w.supply, entries[:n])
+		k.onSupplied(&w.supply, entries[:n])
 		s.noteSent(n, size+n*entryOverhead)
 		entries = entries[n:]
 	}
@@ -219,7 +219,8 @@ func (k *Supplier) logFailure(to paxos.NodeID, err error) {
 	text, now := err.Error(), k.s.cfg.Now()
 	if text != k.failure || now-k.failedAt >= paxos.Time(time.Minute) {
 		k.failure, k.failedAt = text, now
-		k.s.cfg.Logger.Error("a snapshot cannot be read", "to", to, "err", snapshot.Finding(err))
+		k.s.cfg.Logger.Error("a snapshot cannot be read", "to", to, "err",
+			snapshot.DescribeDamage(err))
 	}
 }
 

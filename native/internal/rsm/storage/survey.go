@@ -18,11 +18,11 @@ import (
 // the slot is known to have had. Otherwise the entry is lost. Which file held it, and what happened
 // to that file, makes no difference.
 type Survey struct {
-	known    facts   // what the log is known to have held
-	readable facts   // the part of that which its readable records show
-	slots    Slots   // the last readable record of each slot
-	ballots  ballots // the ballots of those records
-	format   []byte  // the Format record with the highest incarnation, or nil before bootstrap
+	known    logFacts // what the log is known to have held
+	readable logFacts // the part of that which its readable records show
+	slots    Slots    // the last readable record of each slot
+	ballots  ballots  // the ballots of those records
+	format   []byte   // the Format record with the highest incarnation, or nil before bootstrap
 	window   paxos.Slot
 	gaps     []gap
 	// removedTop is the highest slot in the segments that were removed, and logged is the chosen
@@ -67,7 +67,7 @@ func (s *Storage) survey() (*Survey, error) {
 
 	_, trailer := s.Log.Summaries()
 	trailing, _ := parseFacts(trailer)
-	sources := []*facts{&recorded, &trailing}
+	sources := []*logFacts{&recorded, &trailing}
 	v.known.merge(&v.readable)
 	v.known.lsn = paxos.LSN(s.Log.Status().Durable)
 	for _, f := range sources {
@@ -80,7 +80,7 @@ func (s *Storage) survey() (*Survey, error) {
 			return nil, err
 		}
 	}
-	if err := v.doubtGaps(sources); err != nil {
+	if err := v.accountForGaps(sources); err != nil {
 		return nil, err
 	}
 	// Segments are removed only after a snapshot has covered them, which no record may say yet.
@@ -94,19 +94,19 @@ func (v *Survey) read(s *Storage, installs *installFinder) error {
 	r, bounded := &v.readable, 0 // bounded counts the gaps that a record has followed
 	onHeader := func(at disk.Segment) error {
 		h, err := ParseHeader(at.Head, s.cfg.Codec.Format().Magic)
-		r.top, r.promised = max(r.top, h.Top), max(r.promised, v.noteFormat(h.Format))
+		r.maxSlot, r.promised = max(r.maxSlot, h.Top), max(r.promised, v.noteFormat(h.Format))
 		if at.First == s.Log.First() {
 			v.removedTop = max(v.removedTop, h.Top)
 			r.release(h.Top, v.window)
 		}
 		for i := range v.gaps {
 			g := &v.gaps[i]
-			g.top, g.promiseKnown = min(g.top, h.Top), true
+			g.maxSlot, g.promiseKnown = min(g.maxSlot, h.Top), true
 		}
 		return err
 	}
 	onGap := func(g disk.Gap) error {
-		v.gaps = append(v.gaps, gap{Gap: g, chosenBefore: r.chosen, top: paxos.Forever})
+		v.gaps = append(v.gaps, gap{Gap: g, chosenBefore: r.chosen, maxSlot: paxos.Forever})
 		return nil
 	}
 	return s.Log.ReplayWithGaps(onHeader, onGap, func(lsn uint64, b []byte) error {
@@ -118,16 +118,16 @@ func (v *Survey) read(s *Storage, installs *installFinder) error {
 			v.noteFormat(b)
 		}
 		installs.check(r, rec)
-		r.note(rec)
-		v.slots.Note(rec)
-		v.ballots.note(rec)
+		r.addRecord(rec)
+		v.slots.Add(rec)
+		v.ballots.addRecord(rec)
 		for i := range rec.Entries {
 			v.Reconfigured = v.Reconfigured ||
 				rec.Kind != paxos.Format && rec.Entries[i].Kind == paxos.Configure
 		}
 		// A record never holds a slot that is more than a window above the chosen prefix.
 		for ; bounded < len(v.gaps) && v.window != 0; bounded++ {
-			v.gaps[bounded].top = min(v.gaps[bounded].top, r.chosen+v.window)
+			v.gaps[bounded].maxSlot = min(v.gaps[bounded].maxSlot, r.chosen+v.window)
 		}
 		// Ballots never decrease in a log, so a later vote or promise implies a lost promise.
 		for i := len(v.gaps) - 1; rec.Ballot != 0 && i >= 0 && !v.gaps[i].promiseKnown; i-- {
@@ -166,14 +166,15 @@ func (v *Survey) noteFormat(b []byte) paxos.Ballot {
 	return id.record.Ballot
 }
 
-// counts reports whether the last readable record for slot s is the last that the log had for it.
-func (v *Survey) counts(s paxos.Slot) bool {
+// hasLatestRecord reports whether the last readable record for slot s is the last that the log had
+// for it.
+func (v *Survey) hasLatestRecord(s paxos.Slot) bool {
 	b := v.ballots.at(s)
 	return s > v.known.floor && b != 0 && b >= v.known.ballots.at(s)
 }
 
 // HasChosen reports whether the log holds the chosen entry of slot s.
-func (v *Survey) HasChosen(s paxos.Slot) bool { return s <= v.known.chosen && v.counts(s) }
+func (v *Survey) HasChosen(s paxos.Slot) bool { return s <= v.known.chosen && v.hasLatestRecord(s) }
 
 // HasVote reports whether the log holds the entry that was accepted in slot s at ballot b.
 func (v *Survey) HasVote(s paxos.Slot, b paxos.Ballot) bool {
@@ -196,7 +197,7 @@ func (v *Survey) snapshotFor(s paxos.Slot) paxos.Slot {
 	case s <= v.known.floor, s <= v.removedTop && v.ballots.at(s) == 0:
 		return max(v.known.floor, v.removedTop)
 	case m.at(s) == inSnapshot:
-		return m[m.after(s)].from - 1
+		return m[m.indexAfter(s)].from - 1
 	}
 	return 0
 }
@@ -229,7 +230,7 @@ func (v *Survey) Entry(s paxos.Slot) (paxos.Entry, error) {
 // damageAt returns the damage that has cost the entry of slot s, or nil if no gap can have held it.
 func (v *Survey) damageAt(s paxos.Slot) error {
 	for _, g := range slices.Backward(v.gaps) {
-		if g.chosenBefore < s && s <= g.top {
+		if g.chosenBefore < s && s <= g.maxSlot {
 			return g.Err
 		}
 	}

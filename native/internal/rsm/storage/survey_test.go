@@ -25,7 +25,7 @@ type handWritten struct {
 	*Storage
 	t     *testing.T
 	disk  *memfs.Disk
-	facts facts
+	facts logFacts
 }
 
 func newHandWritten(t *testing.T) *handWritten {
@@ -43,7 +43,7 @@ func newHandWritten(t *testing.T) *handWritten {
 
 func (h *handWritten) open() {
 	c := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Files: h.disk.Mount(),
-		Peers: map[paxos.NodeID]string{1: nowhere}, Codec: testCodec{},
+		Peers: map[paxos.NodeID]string{1: placeholderAddress}, Codec: testCodec{},
 		SegmentBytes: 64 << 10, Limits: paxos.Limits{Window: window, EntryBytes: 100,
 			WindowBytes: 1000, BatchEntries: 4, BatchBytes: 400}}
 	require.NoError(h.t, c.Fill())
@@ -54,7 +54,7 @@ func (h *handWritten) open() {
 
 func (h *handWritten) add(rec paxos.Record) {
 	rec.LSN = h.facts.lsn + 1
-	h.facts.note(&rec)
+	h.facts.addRecord(&rec)
 	_, err := h.Log.Append(paxos.AppendRecord(nil, &rec))
 	require.NoError(h.t, err)
 	_, err = h.Log.Sync()
@@ -74,7 +74,7 @@ func (h *handWritten) summarize() {
 }
 
 func (h *handWritten) writers(summarized bool, all ...writer) {
-	b, err := json.Marshal(logHistory{writers{writersVersion, all, SumOf(all)}, 1, summarized})
+	b, err := json.Marshal(logHistory{writers{writersVersion, all, Checksum(all)}, 1, summarized})
 	require.NoError(h.t, err)
 	require.NoError(h.t, h.Log.WriteFile(WritersFile, b))
 }
@@ -103,7 +103,7 @@ func TestLogGapWithoutMetadataAssumesTheWorstLoss(t *testing.T) {
 		require.True(t, v.HasChosen(1), "it was chosen before the gap")
 		require.False(t, v.HasChosen(2))
 		require.Equal(t, paxos.Certain, v.ChosenVote(2), "the ballot is unknown")
-		require.True(t, v.counts(3), "its record follows the gap")
+		require.True(t, v.hasLatestRecord(3), "its record follows the gap")
 		require.EqualValues(t, 2, v.known.ballots.at(2+window), "the gap may have held a vote")
 		require.Zero(t, v.known.ballots.at(3+window))
 	}
@@ -118,7 +118,7 @@ func TestSingleLostRecordIsBoundedByItsSize(t *testing.T) {
 	v, err := h.surveyWithout(3)
 	require.NoError(t, err)
 	require.EqualValues(t, 2, v.LastMissing())
-	require.EqualValues(t, 4, v.known.top, "a record with slot 2 cannot have held later votes")
+	require.EqualValues(t, 4, v.known.maxSlot, "a record with slot 2 cannot have held later votes")
 }
 
 func TestLostLogTailIsRefusedUnlessTheSummaryIsCurrent(t *testing.T) {
@@ -162,7 +162,8 @@ func TestMetadataIsIgnoredForRecordsAnOlderReleaseRewrote(t *testing.T) {
 		h := newHandWritten(t)
 		h.vote(1, 1, 0)
 		// The summary describes records 3 to 5, which an earlier release has cut off.
-		lost := facts{promised: 7, top: 2, ballots: ballots{{1, 1}, {2, 7}, {3, 0}}, process: 1}
+		lost := logFacts{promised: 7, maxSlot: 2, ballots: ballots{{1, 1}, {2, 7}, {3, 0}},
+			process: 1}
 		require.NoError(t, h.Log.WriteSummary(disk.Summary{LSN: 5,
 			Data: lost.appendTo(nil, math.MaxInt)}))
 		h.writers(false, writer{Process: 1}, writer{Process: 2, After: 2})
@@ -173,7 +174,7 @@ func TestMetadataIsIgnoredForRecordsAnOlderReleaseRewrote(t *testing.T) {
 		v, err := h.surveyWithout(3)
 		require.NoError(t, err)
 		require.EqualValues(t, 7, v.known.promised, "the highest promise is kept")
-		require.False(t, v.counts(2))
+		require.False(t, v.hasLatestRecord(2))
 		require.Equal(t, grown, v.known.ballots.at(5) != 0, "only a later batch reveals the loss")
 	}
 }

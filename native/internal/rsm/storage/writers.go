@@ -80,9 +80,10 @@ type writer struct {
 	After   uint64 `json:"after"`
 }
 
-// SumOf returns the CRC-32 of a value's JSON encoding, as a checksum for metadata files. One wrong
-// digit in such a file could make peers refuse a healthy disk, and lead an operator to wipe it.
-func SumOf(kept any) uint32 {
+// Checksum returns the CRC-32 of a value's JSON encoding, as a checksum for metadata files. One
+// wrong digit in such a file could make peers refuse a healthy disk, and lead an operator to wipe
+// it.
+func Checksum(kept any) uint32 {
 	b, err := json.Marshal(kept)
 	if err != nil {
 		panic(err) // numbers and strings can always be encoded
@@ -98,7 +99,7 @@ func parseWriters(b []byte) ([]writer, error) {
 	if all.Version != writersVersion {
 		return nil, fmt.Errorf("version %d, expected %d", all.Version, writersVersion)
 	}
-	if all.Sum != SumOf(all.Writers) {
+	if all.Sum != Checksum(all.Writers) {
 		return nil, errors.New("it is damaged: checksum mismatch")
 	}
 	// Handshakes reject a list with a zero process or with writers out of order.
@@ -114,7 +115,7 @@ func parseWriters(b []byte) ([]writer, error) {
 // the list for handshakes. The log must have been replayed. The list is made durable before any
 // peer learns of this process's records. If a crash lost the new list entry, peers would mistake a
 // healthy disk for an old copy. BeginWriting also brings the summary of the log up to date.
-func (s *Storage) BeginWriting(process uint64) (told [wire.MaxWriters]wire.Writer) {
+func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.Writer) {
 	c, log, end := s.cfg, s.Log, s.Log.Status().Durable
 	summary, _ := log.Summaries()
 	s.Summarizer.begin(s.Survey, process)
@@ -134,7 +135,7 @@ func (s *Storage) BeginWriting(process uint64) (told [wire.MaxWriters]wire.Write
 	}
 	known = append(known, writer{process, end})
 	known = known[max(0, len(known)-wire.MaxWriters):]
-	b, err := json.Marshal(&logHistory{writers{writersVersion, known, SumOf(known)}, marked,
+	b, err := json.Marshal(&logHistory{writers{writersVersion, known, Checksum(known)}, marked,
 		!s.Summarizer.failed})
 	if err == nil {
 		err = log.WriteFile(WritersFile, append(b, '\n'))
@@ -142,12 +143,12 @@ func (s *Storage) BeginWriting(process uint64) (told [wire.MaxWriters]wire.Write
 	if err != nil {
 		c.Logger.Warn("cannot write a file in the data directory; the other nodes will not "+
 			"notice if this disk loses data", "file", WritersFile, "err", err)
-		return told
+		return announced
 	}
 	for i, w := range known {
-		told[i] = wire.Writer{Incarnation: w.Process, After: w.After}
+		announced[i] = wire.Writer{Incarnation: w.Process, After: w.After}
 	}
-	return told
+	return announced
 }
 
 // CheckWriters returns an error if b is not valid content for WritersFile.

@@ -69,7 +69,7 @@ func (f *levelFlags) run(ctx context.Context, out io.Writer, atLeast uint16) err
 	// Ask first, because an older node would only answer that the operation is unknown.
 	state, err := f.nodeState(ctx, statusPatience, &adminapi.MemberRequest{Op: "list"})
 	if err == nil && state.Level < atLeast {
-		limit := base.Stretch(statusPatience, time.Duration(state.ElectionMS)*time.Millisecond)
+		limit := base.ScaleTimeout(statusPatience, time.Duration(state.ElectionMS)*time.Millisecond)
 		state, err = f.nodeState(ctx, limit,
 			&adminapi.MemberRequest{Op: adminapi.RaiseLevel, Level: atLeast})
 	}

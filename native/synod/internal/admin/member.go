@@ -178,7 +178,7 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	began, limit := time.Now(), statusPatience
 	if r.Op != "list" {
 		// A change takes many round trips, some of them before and after the node's own wait.
-		limit = f.wait + base.Stretch(grace, f.election(ctx, f.wait+grace))
+		limit = f.wait + base.ScaleTimeout(grace, f.election(ctx, f.wait+grace))
 	}
 	ctx, cancel := context.WithDeadline(ctx, began.Add(limit))
 	defer cancel()

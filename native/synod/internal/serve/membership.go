@@ -41,7 +41,7 @@ func (s *server) closeWhileRemoved(ctx context.Context) {
 		clients.Refuse(true)
 		s.grpc.Drain()
 		s.probes.SetKeepAlivesEnabled(false)
-		late := time.AfterFunc(base.Stretch(removalGrace, s.node.ElectionTimeout()),
+		late := time.AfterFunc(base.ScaleTimeout(removalGrace, s.node.ElectionTimeout()),
 			clients.CloseAll)
 
 		if !s.awaitStatus(ctx, func(now node.Status) bool { return !now.Removed }) {

@@ -274,7 +274,7 @@ func (s *server) tellSystemd(state string) {
 // flight, and gives the responses some time to arrive.
 func (s *server) close() error {
 	election := s.node.ElectionTimeout()
-	within(base.Stretch(transferWait, election), s.node.HandOver)
+	within(base.ScaleTimeout(transferWait, election), s.node.HandOver)
 	for _, p := range s.ports {
 		if p.role == clientListener {
 			_ = p.listener.Close() // s.probes closes it again, and reports any error
@@ -291,7 +291,7 @@ func (s *server) close() error {
 	case <-gone:
 	case <-time.After(drainWait):
 	}
-	within(base.Stretch(lastAnswers, election), s.node.Settle)
+	within(base.ScaleTimeout(lastAnswers, election), s.node.Settle)
 	err := s.node.Close()
 	late := time.AfterFunc(lastAnswers, s.grpc.Stop)
 	defer late.Stop()

@@ -2,10 +2,10 @@ package frame
 
 import "github.com/synodlab/synod/core/paxos"
 
-const holdsSize = head + 8 + 8 + 8 + 8 + 2 + 2
+const stateReportSize = headerSize + 8 + 8 + 8 + 8 + 2 + 2
 
-// Holds is a node's report on its durable log and on its state machine.
-type Holds struct {
+// StateReport is a node's report on its durable log and on its state machine.
+type StateReport struct {
 	Process uint64 // the random number that identifies the sending process
 	Record  uint64 // the last durable record in its log
 	Slot    paxos.Slot
@@ -15,15 +15,15 @@ type Holds struct {
 	Same, Other paxos.NodeSet
 }
 
-// AppendHolds appends a frame of kind Holding.
-func AppendHolds(dst []byte, t Tag, h *Holds) []byte {
-	dst = le.AppendUint64(le.AppendUint64(begin(dst, Holding, t), h.Process), h.Record)
+// AppendStateReport appends a frame of kind State.
+func AppendStateReport(dst []byte, t Tag, h *StateReport) []byte {
+	dst = le.AppendUint64(le.AppendUint64(appendHeader(dst, State, t), h.Process), h.Record)
 	dst = le.AppendUint64(le.AppendUint64(dst, uint64(h.Slot)), h.Hash)
 	return le.AppendUint16(le.AppendUint16(dst, uint16(h.Same)), uint16(h.Other))
 }
 
-func decodeHolds(b []byte) Holds {
-	return Holds{
+func decodeStateReport(b []byte) StateReport {
+	return StateReport{
 		Process: le.Uint64(b), Record: le.Uint64(b[8:]),
 		Slot: paxos.Slot(le.Uint64(b[16:])), Hash: le.Uint64(b[24:]),
 		Same: paxos.NodeSet(le.Uint16(b[32:])), Other: paxos.NodeSet(le.Uint16(b[34:])),

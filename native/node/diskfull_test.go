@@ -35,7 +35,7 @@ func onDisks(disks map[paxos.NodeID]*memfs.Disk) func(*Config) {
 func (c *cluster) answer(id paxos.NodeID, command []byte) (r kv.Response) {
 	c.t.Helper()
 	c.eventually("an answer", func() bool {
-		ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+		ctx, cancel := context.WithTimeout(c.t.Context(), timeout)
 		defer cancel()
 		b, err := c.nodes[id].Do(ctx, command)
 		if errors.Is(err, ErrNoLeader) || errors.Is(err, ErrUnknownOutcome) {
@@ -69,12 +69,12 @@ func countFill() []byte {
 }
 
 // makeRoom deletes what fillUp wrote, and waits until writes are served again.
-func (c *cluster) makeRoom(id paxos.NodeID) {
+func (c *cluster) freeSpace(id paxos.NodeID) {
 	c.t.Helper()
 	deleted := c.answer(id, deleteFill())
 	require.Equal(c.t, kv.OK, deleted.Code)
 	c.answer(id, compactAt(deleted.Revision))
-	c.eventually("room on all disks", func() bool {
+	c.eventually("space on all disks", func() bool {
 		for _, n := range c.nodes {
 			if n.engine.Space().Metric() != 0 {
 				return false
@@ -82,19 +82,19 @@ func (c *cluster) makeRoom(id paxos.NodeID) {
 		}
 		return true
 	})
-	c.eventually("room for writes", func() bool {
+	c.eventually("space for writes", func() bool {
 		return c.answer(id, put("k", "v")).Code == kv.OK
 	})
 }
 
 func TestCommandNeedsSpaceIfAnyBranchAddsData(t *testing.T) {
-	require.True(t, adds(put("k", "v")))
-	require.True(t, adds(encode(kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{TTL: 60}})))
+	require.True(t, addsData(put("k", "v")))
+	require.True(t, addsData(encode(kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{TTL: 60}})))
 	within := &kv.Txn{Failure: []kv.Request{{Op: kv.OpPut, Put: kv.Put{Key: []byte("k")}}}}
-	require.True(t, adds(encode(kv.Request{Op: kv.OpTxn, Txn: within})))
-	require.False(t, adds(encode(kv.Request{Op: kv.OpTxn, Txn: new(kv.Txn)})))
-	require.False(t, adds(deleteFill()))
-	require.False(t, adds(get("k")))
+	require.True(t, addsData(encode(kv.Request{Op: kv.OpTxn, Txn: within})))
+	require.False(t, addsData(encode(kv.Request{Op: kv.OpTxn, Txn: new(kv.Txn)})))
+	require.False(t, addsData(deleteFill()))
+	require.False(t, addsData(get("k")))
 }
 
 func TestFullDiskRefusesWritesUntilDeletionsFreeSpace(t *testing.T) {
@@ -119,7 +119,7 @@ func TestFullDiskRefusesWritesUntilDeletionsFreeSpace(t *testing.T) {
 		if round == 2 {
 			disk.Resize(2 << 20)
 		}
-		c.makeRoom(1)
+		c.freeSpace(1)
 	}
 }
 
@@ -136,7 +136,7 @@ func TestRepeatedDeletionsLeaveSpaceForASnapshot(t *testing.T) {
 		require.Equal(t, kv.OK, c.answer(1, absent).Code)
 	}
 	require.EqualValues(t, keys, c.answer(1, countFill()).Count)
-	c.makeRoom(1)
+	c.freeSpace(1)
 }
 
 func TestNodeWithAFullDiskWaitsWhileOthersContinue(t *testing.T) {
@@ -153,7 +153,7 @@ func TestNodeWithAFullDiskWaitsWhileOthersContinue(t *testing.T) {
 	do(t, c.nodes[full], put("old", "v"))
 	disks[full].Resize(disks[full].Used())
 	absent := encode(kv.Request{Op: kv.OpDelete, Delete: kv.Delete{Key: make([]byte, 4000)}})
-	c.eventually("the log to have no room", func() bool {
+	c.eventually("the log to have no space", func() bool {
 		c.answer(other, absent)
 		return c.nodes[full].engine.Space().Metric() == 2
 	})
@@ -179,9 +179,9 @@ func TestNodeWithAFullDiskWaitsWhileOthersContinue(t *testing.T) {
 	c.stop(full)
 	c.start(full)
 	disks[full].Resize(large)
-	c.eventually("room", func() bool { return c.nodes[full].engine.Space().Metric() == 0 })
+	c.eventually("space", func() bool { return c.nodes[full].engine.Space().Metric() == 0 })
 	c.sameState()
-	c.makeRoom(full)
+	c.freeSpace(full)
 }
 
 func TestFollowerWithAFullDiskCatchesUpAfterSpaceIsFreed(t *testing.T) {
@@ -202,7 +202,7 @@ func TestFollowerWithAFullDiskCatchesUpAfterSpaceIsFreed(t *testing.T) {
 	c.eventually("the smallest disk to be full", func() bool {
 		return c.nodes[small].engine.Space().Metric() != 0
 	})
-	c.makeRoom(leader)
+	c.freeSpace(leader)
 	c.sameState()
 }
 
@@ -219,7 +219,7 @@ func TestWritesAreRefusedOnlyWhileAQuorumLacksSpace(t *testing.T) {
 	}
 	answersWith(kv.OK)
 	disks[1].Resize(disks[1].Used())
-	c.eventually("node 1 to lack space", c.nodes[1].engine.Space().Lacks)
+	c.eventually("node 1 to lack space", c.nodes[1].engine.Space().Low)
 	c.eventually("another leader", func() bool { return c.leader() != 1 })
 	require.Equal(t, kv.OK, c.answer(3, put("k", "v")).Code)
 

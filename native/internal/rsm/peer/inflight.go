@@ -6,19 +6,19 @@ import "github.com/synodlab/synod/core/paxos"
 // queue has become empty.
 const bufferedBytes = 256 << 10
 
-// transit remembers the proposals that are still crossing a link. The replica times its
+// inFlight remembers the proposals that are still crossing a link. The replica times its
 // retransmissions by the link's throughput, but a thin link looks fast until a burst has filled its
 // buffers. A second copy of the burst would then block later proposals for so long that the leader
 // steps down.
-type transit struct {
+type inFlight struct {
 	ballot paxos.Ballot
 	slots  paxos.Span // the slots that were sent at that ballot, without a gap
 	busyAt paxos.Time // when data last waited in the link's queue
 }
 
-// repeats reports whether m only repeats proposals that may not have arrived yet. Otherwise it
+// isDuplicate reports whether m only repeats proposals that may not have arrived yet. Otherwise it
 // assumes that m is sent.
-func (t *transit) repeats(now paxos.Time, l *linkLoad, m *paxos.Message) bool {
+func (t *inFlight) isDuplicate(now paxos.Time, l *linkLoad, m *paxos.Message) bool {
 	if l.queued > 0 {
 		t.busyAt = now
 	}
@@ -29,7 +29,7 @@ func (t *transit) repeats(now paxos.Time, l *linkLoad, m *paxos.Message) bool {
 	case m.Span.Hi > t.slots.Hi:
 		t.slots.Hi = m.Span.Hi
 	default:
-		return t.busyAt != 0 && now-t.busyAt <= paxos.Time(l.takes(bufferedBytes))
+		return t.busyAt != 0 && now-t.busyAt <= paxos.Time(l.sendTime(bufferedBytes))
 	}
 	return false
 }

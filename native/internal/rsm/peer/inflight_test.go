@@ -10,7 +10,7 @@ import (
 )
 
 func TestProposalIsNotResentWhileItCrossesASlowLink(t *testing.T) {
-	var sent transit
+	var sent inFlight
 	for _, step := range []struct {
 		why        string
 		ms, queued int
@@ -32,6 +32,6 @@ func TestProposalIsNotResentWhileItCrossesASlowLink(t *testing.T) {
 			Span: paxos.Span{Lo: step.lo, Hi: step.hi}}
 		now := paxos.Time(step.ms) * paxos.Time(time.Millisecond)
 		link := linkLoad{rate: 250_000, queued: step.queued}
-		require.Equal(t, step.dropped, sent.repeats(now, &link, &m), step.why)
+		require.Equal(t, step.dropped, sent.isDuplicate(now, &link, &m), step.why)
 	}
 }

@@ -16,50 +16,50 @@ import (
 //
 // The reply, called a note, is a list of renewal numbers and their ages, oldest first. Each element
 // is two uvarints: the difference from the previous renewal number, and the age in milliseconds
-// plus noteAhead.
+// plus sharedAgeOffset.
 
-// noteAhead is added to each age that is sent to a peer. Renewal times are rounded up, so an age
-// could otherwise be negative.
-const noteAhead = markStep
+// sharedAgeOffset is added to each age that is sent to a peer. Renewal times are rounded up, so an
+// age could otherwise be negative.
+const sharedAgeOffset = markStep
 
 const millisecond = paxos.Time(time.Millisecond)
 
 // sharedMarks is an immutable copy of the recorded lease renewal times, for sending to peers.
 type sharedMarks struct {
-	marks    []mark
-	unserved paxos.Time
+	marks    []renewalMark
+	downtime paxos.Time
 }
 
-// share periodically refreshes the copy of the renewal times that is sent to peers. The argument
-// unserved is the total time without a leader, from the latest base.View.
-func (t *terms) share(now, unserved paxos.Time) {
+// publishMarks periodically refreshes the copy of the renewal times that is sent to peers. The
+// argument downtime is the total time without a leader, from the latest base.View.
+func (t *leaseClock) publishMarks(now, downtime paxos.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if now >= t.sharedAt {
 		t.sharedAt = now + base.StatusPeriod
-		t.shared.Store(&sharedMarks{slices.Clone(t.marks), unserved})
+		t.shared.Store(&sharedMarks{slices.Clone(t.marks), downtime})
 	}
 }
 
-// note encodes the ages of lease renewals for a peer.
-func (t *terms) note(now, unserved paxos.Time) []byte {
+// encodeAges encodes the ages of lease renewals for a peer.
+func (t *leaseClock) encodeAges(now, downtime paxos.Time) []byte {
 	s := t.shared.Load()
-	if s == nil || s.unserved != unserved {
+	if s == nil || s.downtime != downtime {
 		return nil
 	}
 	b, last := []byte{}, uint64(0)
 	for _, m := range s.marks {
-		age := max(now+noteAhead-m.at, 0) / millisecond
+		age := max(now+sharedAgeOffset-m.at, 0) / millisecond
 		b, last = binary.AppendUvarint(binary.AppendUvarint(b, m.renewal-last), uint64(age)),
 			m.renewal
 	}
 	return b
 }
 
-// hear decodes the ages of lease renewals that a peer has sent, and ignores malformed data.
-func (t *terms) hear(now paxos.Time, note []byte) {
+// receiveAges decodes the ages of lease renewals that a peer has sent, and ignores malformed data.
+func (t *leaseClock) receiveAges(now paxos.Time, note []byte) {
 	const maxAge = 1 << 42 // milliseconds, which is over a century and fits a Time
-	var marks []mark
+	var marks []renewalMark
 	for last := uint64(0); len(note) > 0; {
 		step, n := binary.Uvarint(note)
 		age, m := binary.Uvarint(note[max(n, 0):])
@@ -67,26 +67,27 @@ func (t *terms) hear(now paxos.Time, note []byte) {
 			return
 		}
 		last, note = last+step, note[n+m:]
-		marks = append(marks, mark{last, now + noteAhead - paxos.Time(age)*millisecond})
+		marks = append(marks,
+			renewalMark{last, now + sharedAgeOffset - paxos.Time(age)*millisecond})
 	}
-	t.heard.Store(&marks)
+	t.peerMarks.Store(&marks)
 }
 
-// adopt merges the renewal times received from a peer with this node's. Each time is an upper bound
-// for all renewals up to its number, so the earliest time for a renewal is the most accurate. The
-// caller must hold mu.
-func (t *terms) adopt() {
-	heard := t.heard.Swap(nil)
+// mergePeerMarks merges the renewal times received from a peer with this node's. Each time is an
+// upper bound for all renewals up to its number, so the earliest time for a renewal is the most
+// accurate. The caller must hold mu.
+func (t *leaseClock) mergePeerMarks() {
+	heard := t.peerMarks.Swap(nil)
 	if heard == nil {
 		return
 	}
 	all := t.marks
 	for _, m := range *heard {
-		all = append(all, mark{min(m.renewal, t.renewed), m.at})
+		all = append(all, renewalMark{min(m.renewal, t.lastRenewal), m.at})
 	}
 	// Going from the highest renewal number down, keep an element only if its time is earlier than
 	// that of all elements kept so far.
-	slices.SortFunc(all, func(a, b mark) int {
+	slices.SortFunc(all, func(a, b renewalMark) int {
 		return cmp.Or(cmp.Compare(b.renewal, a.renewal), cmp.Compare(a.at, b.at))
 	})
 	kept := all[:0]
@@ -96,14 +97,14 @@ func (t *terms) adopt() {
 		}
 	}
 	slices.Reverse(kept)
-	t.marks, t.adopted, t.sharedAt, t.expiries = kept, true, 0, expiries{}
+	t.marks, t.merged, t.sharedAt, t.expiries = kept, true, 0, expiryQueue{}
 }
 
-// endsMoved reports whether any lease may end sooner than at the last call.
-func (t *terms) endsMoved() (moved bool) {
+// expiriesMoved reports whether any lease may end sooner than at the last call.
+func (t *leaseClock) expiriesMoved() (moved bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.adopt()
-	moved, t.adopted = t.adopted, false
+	t.mergePeerMarks()
+	moved, t.merged = t.merged, false
 	return moved
 }

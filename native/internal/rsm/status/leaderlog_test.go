@@ -15,14 +15,14 @@ import (
 func TestLeaderChangesAreLoggedWithARateLimit(t *testing.T) {
 	var out bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	var l lead
+	var l leaderLogger
 	now, round := paxos.Time(0), uint64(0)
 	// see reports a leader twice a second, as a node does, and returns the log output.
 	see := func(leader paxos.NodeID, lasts time.Duration) string {
 		out.Reset()
 		round++
 		for end := now + paxos.Time(lasts); now < end; now += paxos.Time(time.Second / 2) {
-			l.note(log, now, leader, round)
+			l.update(log, now, leader, round)
 		}
 		return out.String()
 	}

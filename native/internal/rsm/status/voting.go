@@ -41,13 +41,13 @@ func (r *Reporter) whyNoVote() string {
 		"make it a voter", own)
 }
 
-// LogStanding logs whether this node votes, and if not, why. It logs only when that has changed.
-func (r *Reporter) LogStanding() {
+// LogVoterStatus logs whether this node votes, and if not, why. It logs only when that has changed.
+func (r *Reporter) LogVoterStatus() {
 	text := r.whyNoVote()
-	if text == r.standing {
+	if text == r.noVoteReason {
 		return
 	}
-	r.standing = text
+	r.noVoteReason = text
 	if text == "" {
 		notice.Log(r.cfg.Logger, "this node is a voter now")
 		return

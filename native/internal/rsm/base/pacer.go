@@ -16,25 +16,25 @@ const (
 	pacePeriod = 500 * paxos.Time(time.Millisecond)
 )
 
-// Pace limits how much of a transfer may be in flight. The limit is MinInFlight plus the bytes that
-// arrived in the last half second. It therefore doubles with each round trip until the link is
+// Pacer limits how much of a transfer may be in flight. The limit is MinInFlight plus the bytes
+// that arrived in the last half second. It therefore doubles with each round trip until the link is
 // saturated, at which point the transfer delays other traffic by about half a second. The zero
 // value is ready to use.
-type Pace struct {
-	since         paxos.Time
-	current, last int // the bytes that have arrived in this period, and in the one before
+type Pacer struct {
+	periodStart       paxos.Time
+	current, previous int // the bytes that have arrived in this period, and in the one before
 }
 
 // Arrived records that the given number of bytes has reached the receiver.
-func (p *Pace) Arrived(now paxos.Time, bytes int) {
-	switch age := now - p.since; {
+func (p *Pacer) Arrived(now paxos.Time, bytes int) {
+	switch age := now - p.periodStart; {
 	case age >= 2*pacePeriod:
-		*p = Pace{since: now}
+		*p = Pacer{periodStart: now}
 	case age >= pacePeriod:
-		*p = Pace{since: p.since + pacePeriod, last: p.current}
+		*p = Pacer{periodStart: p.periodStart + pacePeriod, previous: p.current}
 	}
 	p.current += bytes
 }
 
 // InFlight returns how many bytes may be in flight.
-func (p *Pace) InFlight() int { return min(MinInFlight+max(p.current, p.last), MaxInFlight) }
+func (p *Pacer) InFlight() int { return min(MinInFlight+max(p.current, p.previous), MaxInFlight) }

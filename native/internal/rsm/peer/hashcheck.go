@@ -20,49 +20,51 @@ const hashedSlots = 1 << 14
 // other's comparisons.
 const maxUndecided = 10
 
-// tellsHolds is the first handshake version whose nodes understand frame.Holding.
-const tellsHolds = 3
+// stateReportVersion is the first handshake version whose nodes understand frame.State.
+const stateReportVersion = 3
 
-// Copies compares this node's state with the states of its peers, using hashes. All nodes execute
-// the same commands in the same order. A difference therefore means a faulty processor, disk or
-// memory, or two versions of the program that execute a command differently. The log itself is
-// still the same on all nodes.
-type Copies struct {
+// HashChecker compares this node's state with the states of its peers, using hashes. All nodes
+// execute the same commands in the same order. A difference therefore means a faulty processor,
+// disk or memory, or two versions of the program that execute a command differently. The log itself
+// is still the same on all nodes.
+type HashChecker struct {
 	// Results finds the slot in which a difference began.
 	Results Results
 
-	cfg     *base.Config
-	replica *recording.Replica
-	peers   *Peers
-	process uint64 // the random number that identifies this process
-	astray  atomic.Bool
+	cfg      *base.Config
+	replica  *recording.Replica
+	peers    *Peers
+	process  uint64 // the random number that identifies this process
+	diverged atomic.Bool
 
 	hashes [hashedSlots]uint64 // the state hash after each slot, as a ring buffer
 	first  paxos.Slot          // the first slot from which hashes has no gap
 	last   paxos.Slot          // the last executed slot, or 0
-	// heard holds the latest state hash that each peer has reported. ahead holds each peer's oldest
-	// report that is still waiting to be compared, because this node has not executed its slot yet.
-	heard, ahead [paxos.MaxNodes]frame.Holds
-	same, other  paxos.NodeSet // the peers that matched and differed at the last comparison
-	voters       paxos.NodeSet
-	undecided    int // consecutive reports with all voters compared and no majority
+	// reports holds the latest state hash that each peer has reported. pending holds each peer's
+	// oldest report that is still waiting to be compared, because this node has not executed its
+	// slot yet.
+	reports, pending    [paxos.MaxNodes]frame.StateReport
+	matching, differing paxos.NodeSet // the peers that matched and differed at the last comparison
+	voters              paxos.NodeSet
+	undecided           int // consecutive reports with all voters compared and no majority
 }
 
-// NewCopies returns a Copies. The argument process is the random number that identifies this
-// process.
-func NewCopies(c base.Context, p *Peers, process uint64) *Copies {
-	return &Copies{cfg: c.Config, replica: c.Replica, peers: p, process: process,
+// NewHashChecker returns a HashChecker. The argument process is the random number that identifies
+// this process.
+func NewHashChecker(c base.Context, p *Peers, process uint64) *HashChecker {
+	return &HashChecker{cfg: c.Config, replica: c.Replica, peers: p, process: process,
 		Results: *NewResults(c.Config.Node, c.Config.Logger)}
 }
 
-// Astray reports whether this node's state differs from the majority's. Any goroutine may call it.
-func (k *Copies) Astray() bool { return k.astray.Load() }
+// Diverged reports whether this node's state differs from the majority's. Any goroutine may call
+// it.
+func (k *HashChecker) Diverged() bool { return k.diverged.Load() }
 
-// Other returns the nodes whose states differ from this node's.
-func (k *Copies) Other() paxos.NodeSet { return k.other }
+// Differing returns the nodes whose states differ from this node's.
+func (k *HashChecker) Differing() paxos.NodeSet { return k.differing }
 
 // Executed records the state hash after a slot.
-func (k *Copies) Executed(s paxos.Slot, hash uint64) {
+func (k *HashChecker) Executed(s paxos.Slot, hash uint64) {
 	if s != k.last+1 {
 		k.first = s // a snapshot skipped the slots in between
 	}
@@ -70,17 +72,17 @@ func (k *Copies) Executed(s paxos.Slot, hash uint64) {
 	k.hashes[s%hashedSlots] = hash
 }
 
-// Tell sends this node's state hash to its peers, and checks the hashes that they have sent for
+// SendHash sends this node's state hash to its peers, and checks the hashes that they have sent for
 // slots that this node has now executed. It also tells them the last record that the summary of the
 // log describes. The node notices by itself if the log loses that record, so they refuse its disk
 // only if the summary has gone back too.
-func (k *Copies) Tell(all []wire.PeerStatus, recorded paxos.LSN) {
+func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 	p := k.peers
 	if !k.replica.IsOpen() {
 		return
 	}
-	h := frame.Holds{Process: k.process, Record: uint64(recorded), Slot: k.last,
-		Hash: k.hashes[k.last%hashedSlots], Same: k.same, Other: k.other}
+	h := frame.StateReport{Process: k.process, Record: uint64(recorded), Slot: k.last,
+		Hash: k.hashes[k.last%hashedSlots], Same: k.matching, Other: k.differing}
 	era := k.replica.Era()
 	k.voters = era.Members.Voters() &^ era.Members.Witnesses() // witnesses have no state
 	there := paxos.NodeSet(0)
@@ -89,45 +91,46 @@ func (k *Copies) Tell(all []wire.PeerStatus, recorded paxos.LSN) {
 		if all[i].Up {
 			there = there.With(id)
 		}
-		if all[i].Up && all[i].Hello.Version >= tellsHolds {
-			p.Send(id, wire.Urgent, frame.AppendHolds(p.buf[:0], p.tag, &h))
+		if all[i].Up && all[i].Hello.Version >= stateReportVersion {
+			p.Send(id, wire.Urgent, frame.AppendStateReport(p.buf[:0], p.tag, &h))
 		}
 		k.compare(id)
 	}
-	k.same, k.other = k.same&there, k.other&there // forget the results for disconnected peers
-	k.judge()
-	k.TellResults()
+	// forget the results for disconnected peers
+	k.matching, k.differing = k.matching&there, k.differing&there
+	k.checkDivergence()
+	k.SendResults()
 }
 
-// TellResults sends the digests of recent results to the peers.
-func (k *Copies) TellResults() {
+// SendResults sends the digests of recent results to the peers.
+func (k *HashChecker) SendResults() {
 	p := k.peers
 	if k.Results.digests == nil {
 		return
 	}
-	k.Results.Tell(p.Connected()&p.current&^p.excluded, func(to paxos.NodeID, note []byte) {
+	k.Results.Send(p.Connected()&p.current&^p.excluded, func(to paxos.NodeID, note []byte) {
 		p.Send(to, wire.Bulk, frame.AppendNote(p.buf[:0], p.tag, note))
 	})
 }
 
-// OnHolds handles a peer's report of its state hash.
-func (k *Copies) OnHolds(from paxos.NodeID, h *frame.Holds) {
-	if k.heard[from].Process != h.Process {
+// OnStateReport handles a peer's report of its state hash.
+func (k *HashChecker) OnStateReport(from paxos.NodeID, h *frame.StateReport) {
+	if k.reports[from].Process != h.Process {
 		// The peer has restarted and rebuilt its state, so earlier results no longer apply.
-		k.ahead[from] = frame.Holds{}
-		k.same, k.other = k.same.Without(from), k.other.Without(from)
+		k.pending[from] = frame.StateReport{}
+		k.matching, k.differing = k.matching.Without(from), k.differing.Without(from)
 	}
-	k.heard[from] = *h
-	if k.ahead[from].Slot == 0 {
-		k.ahead[from] = *h
+	k.reports[from] = *h
+	if k.pending[from].Slot == 0 {
+		k.pending[from] = *h
 	}
 	k.compare(from)
 }
 
 // compare compares a peer's state hash with this node's hash after the same slot, if both are
 // known.
-func (k *Copies) compare(id paxos.NodeID) {
-	h := &k.ahead[id]
+func (k *HashChecker) compare(id paxos.NodeID) {
+	h := &k.pending[id]
 	if h.Slot == 0 || h.Slot > k.last {
 		return
 	}
@@ -137,28 +140,28 @@ func (k *Copies) compare(id paxos.NodeID) {
 		return
 	}
 	if k.hashes[slot%hashedSlots] == hash {
-		k.same, k.other = k.same.With(id), k.other.Without(id)
+		k.matching, k.differing = k.matching.With(id), k.differing.Without(id)
 		return
 	}
-	if !k.other.Has(id) {
+	if !k.differing.Has(id) {
 		k.cfg.Logger.Error("the states of two nodes differ: one of them did not execute the log "+
 			"correctly", "other", id, "slot", slot)
 	}
-	k.same, k.other = k.same.Without(id), k.other.With(id)
+	k.matching, k.differing = k.matching.Without(id), k.differing.With(id)
 }
 
 // majority returns the nodes that share the state of a majority of voters. It returns the empty set
 // if the comparisons so far show no such state.
-func (k *Copies) majority() paxos.NodeSet {
-	own := k.same.With(k.cfg.Node)
-	if k.areMost(own) {
+func (k *HashChecker) majority() paxos.NodeSet {
+	own := k.matching.With(k.cfg.Node)
+	if k.isMajority(own) {
 		return own
 	}
-	for id := k.other.Next(0); id != paxos.NoNode; id = k.other.Next(id + 1) {
+	for id := k.differing.Next(0); id != paxos.NoNode; id = k.differing.Next(id + 1) {
 		// Peer id's report of the nodes that match it may be out of date. Count such a node only if
 		// it is also known to differ from this node, as the peer does.
 		same, _ := k.comparedWith(id)
-		if group := same & k.other; k.areMost(group) {
+		if group := same & k.differing; k.isMajority(group) {
 			return group
 		}
 	}
@@ -168,11 +171,11 @@ func (k *Copies) majority() paxos.NodeSet {
 // comparedWith returns the nodes whose state matches that of peer id, including id itself, and the
 // nodes whose state differs. It combines the peers' own reports with a direct comparison of hashes
 // that they sent for the same slot, because the peers may be unable to reach each other.
-func (k *Copies) comparedWith(id paxos.NodeID) (same, other paxos.NodeSet) {
-	h := &k.heard[id]
+func (k *HashChecker) comparedWith(id paxos.NodeID) (same, other paxos.NodeSet) {
+	h := &k.reports[id]
 	same, other = h.Same.With(id), h.Other
-	for n := range k.heard {
-		at := &k.heard[n]
+	for n := range k.reports {
+		at := &k.reports[n]
 		if at.Other.Has(id) {
 			other = other.With(paxos.NodeID(n))
 		}
@@ -190,68 +193,68 @@ func (k *Copies) comparedWith(id paxos.NodeID) (same, other paxos.NodeSet) {
 // mayAgree reports whether a majority of voters might still turn out to have the same state. That
 // is possible while some of the peers that differ from this node have not been compared with each
 // other.
-func (k *Copies) mayAgree() bool {
-	for id := k.other.Next(0); id != paxos.NoNode; id = k.other.Next(id + 1) {
-		if _, other := k.comparedWith(id); k.areMost(k.other &^ other) {
+func (k *HashChecker) mayAgree() bool {
+	for id := k.differing.Next(0); id != paxos.NoNode; id = k.differing.Next(id + 1) {
+		if _, other := k.comparedWith(id); k.isMajority(k.differing &^ other) {
 			return true
 		}
 	}
 	return false
 }
 
-// areMost reports whether group contains a majority of the voters.
-func (k *Copies) areMost(group paxos.NodeSet) bool {
+// isMajority reports whether group contains a majority of the voters.
+func (k *HashChecker) isMajority(group paxos.NodeSet) bool {
 	return 2*(group&k.voters).Len() > k.voters.Len()
 }
 
 // Wrong returns the nodes whose state differs from the majority's. It returns the empty set if no
 // majority is known.
-func (k *Copies) Wrong() paxos.NodeSet {
+func (k *HashChecker) Wrong() paxos.NodeSet {
 	most := k.majority()
-	if k.other == 0 || most == 0 {
+	if k.differing == 0 || most == 0 {
 		return 0
 	}
-	return (k.same | k.other).With(k.cfg.Node) &^ most
+	return (k.matching | k.differing).With(k.cfg.Node) &^ most
 }
 
 // MayBeWrong reports whether this node's state differs from another's, and no majority is known to
 // share it.
-func (k *Copies) MayBeWrong() bool { return k.other != 0 && !k.majority().Has(k.cfg.Node) }
+func (k *HashChecker) MayBeWrong() bool { return k.differing != 0 && !k.majority().Has(k.cfg.Node) }
 
-// judge acts on the comparisons. If this node's state differs from the majority's, the node stops
-// serving clients and gives up leadership. If all voters have been compared and no majority agrees,
-// no node's answers can be trusted. judge then notifies the machine. The key-value store
-// raises an alarm that stops all writes until an operator intervenes.
-func (k *Copies) judge() {
-	wrong, all := k.Wrong(), (k.same | k.other).With(k.cfg.Node)
-	astray := wrong.Has(k.cfg.Node)
-	k.astray.Store(astray)
-	if r := k.replica; astray && r.Role() == paxos.Leader {
+// checkDivergence acts on the comparisons. If this node's state differs from the majority's, the
+// node stops serving clients and gives up leadership. If all voters have been compared and no
+// majority agrees, no node's answers can be trusted. It then notifies the machine. The key-value
+// store raises an alarm that stops all writes until an operator intervenes.
+func (k *HashChecker) checkDivergence() {
+	wrong, all := k.Wrong(), (k.matching | k.differing).With(k.cfg.Node)
+	diverged := wrong.Has(k.cfg.Node)
+	k.diverged.Store(diverged)
+	if r := k.replica; diverged && r.Role() == paxos.Leader {
 		for next := k.majority() & k.voters; next != 0; next = next.Without(next.Next(0)) {
 			if r.Transfer(next.Next(0)) == paxos.Taken {
 				break
 			}
 		}
 	}
-	if k.other == 0 || wrong != 0 || k.voters&^all != 0 || k.mayAgree() {
+	if k.differing == 0 || wrong != 0 || k.voters&^all != 0 || k.mayAgree() {
 		k.undecided = 0
 		return
 	}
 	k.undecided++
 	if m, ok := k.cfg.Codec.(base.DivergenceHandler); ok && k.undecided > maxUndecided {
-		m.OnDiverged(k.other.With(k.cfg.Node))
+		m.OnDiverged(k.differing.With(k.cfg.Node))
 	}
 }
 
 // Troubles returns health messages that say which states differ and what to do.
-func (k *Copies) Troubles() (out []string) {
+func (k *HashChecker) Troubles() (out []string) {
 	out, wrong := k.Results.Troubles(), k.Wrong()
-	if k.other != 0 && wrong == 0 {
+	if k.differing != 0 && wrong == 0 {
 		return append(out, fmt.Sprintf("the state of node %d differs from that of node %s, and "+
 			"no majority shows which is right: compare their data (in the key-value store, with "+
 			"`etcdctl get --consistency=s`), then empty the data directory of the wrong node, "+
 			"start it, and run `synod member replace NODE`",
-			k.cfg.Node, base.NodesText(k.other)))
+			k.cfg.Node, base.NodesText(k.differing)))
 	}
 	for id := wrong.Next(0); id != paxos.NoNode; id = wrong.Next(id + 1) {
 		out = append(out, fmt.Sprintf("node %d: its state differs from that of nodes %s, which "+

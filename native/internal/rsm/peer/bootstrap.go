@@ -8,43 +8,43 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// Founding determines the cluster to which a node belongs. A cluster is identified by its genesis,
+// Bootstrap determines the cluster to which a node belongs. A cluster is identified by its genesis,
 // which is its initial configuration. The node either creates the genesis together with its peers,
-// or gets it from an existing member. Founding also answers other nodes' requests for the genesis.
-type Founding struct {
+// or gets it from an existing member. Bootstrap also answers other nodes' requests for the genesis.
+type Bootstrap struct {
 	cfg      *base.Config
 	replica  *recording.Replica
 	counters *base.Counters
 	peers    *Peers
 	roster   *Roster
 
-	genesis   *paxos.Genesis // the cluster's initial configuration; nil until it is known
-	hellos    [paxos.MaxNodes]wire.Hello
-	known     paxos.NodeSet // the initial members that have an entry in hellos
-	met       bool          // a peer connected before handshakes included the cluster ID
-	announced bool          // genesis is durable, and handshakes include the cluster ID
-	life      paxos.Life    // this disk's incarnation number, as sent in handshakes
+	genesis      *paxos.Genesis // the cluster's initial configuration; nil until it is known
+	hellos       [paxos.MaxNodes]wire.Hello
+	known        paxos.NodeSet // the initial members that have an entry in hellos
+	hadEarlyPeer bool          // a peer connected before handshakes included the cluster ID
+	announced    bool          // genesis is durable, and handshakes include the cluster ID
+	incarnation  paxos.Life    // this disk's incarnation number, as sent in handshakes
 }
 
-// NewFounding returns the Founding for a node that does not know its cluster yet.
-func NewFounding(c base.Context, p *Peers, r *Roster) *Founding {
-	return &Founding{cfg: c.Config, replica: c.Replica, counters: c.Counters, peers: p, roster: r}
+// NewBootstrap returns the Bootstrap for a node that does not know its cluster yet.
+func NewBootstrap(c base.Context, p *Peers, r *Roster) *Bootstrap {
+	return &Bootstrap{cfg: c.Config, replica: c.Replica, counters: c.Counters, peers: p, roster: r}
 }
 
 // Begin records the cluster's initial configuration, once the replica has been opened with it.
-func (f *Founding) Begin(g *paxos.Genesis) { f.genesis, f.peers.tag = g, frame.TagOf(g.ID()) }
+func (f *Bootstrap) Begin(g *paxos.Genesis) { f.genesis, f.peers.tag = g, frame.TagOf(g.ID()) }
 
 // Announced reports whether the cluster's initial configuration is durable on this node, so that
 // its handshakes include the cluster ID.
-func (f *Founding) Announced() bool { return f.announced }
+func (f *Bootstrap) Announced() bool { return f.announced }
 
 // OnHello handles a handshake, and records the disk ID if the sender is an initial member. If this
 // node can now bootstrap the cluster, OnHello returns the cluster's initial configuration.
 // Otherwise it returns nil, and requests that configuration from any peers that already belong to a
 // cluster.
-func (f *Founding) OnHello(h *wire.Hello) *paxos.Genesis {
+func (f *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
 	if paxos.NodeID(h.Node) != f.cfg.Node {
-		f.met = true
+		f.hadEarlyPeer = true
 	}
 	if f.replica.IsOpen() {
 		return nil
@@ -56,17 +56,17 @@ func (f *Founding) OnHello(h *wire.Hello) *paxos.Genesis {
 	}
 	f.hellos[h.Node] = *h
 	f.known = f.known.With(paxos.NodeID(h.Node))
-	g := f.create()
+	g := f.createGenesis()
 	if g == nil {
 		f.AskGenesis()
 	}
 	return g
 }
 
-// create returns the cluster's initial configuration, once this node knows the disk IDs of all
-// initial members. It returns nil if one of them already belongs to a cluster that was bootstrapped
-// with other disks. This node can then join that cluster as a learner.
-func (f *Founding) create() *paxos.Genesis {
+// createGenesis returns the cluster's initial configuration, once this node knows the disk IDs of
+// all initial members. It returns nil if one of them already belongs to a cluster that was
+// bootstrapped with other disks. This node can then join that cluster as a learner.
+func (f *Bootstrap) createGenesis() *paxos.Genesis {
 	g := f.cfg.Genesis()
 	for id := range f.cfg.Peers {
 		if !f.known.Has(id) {
@@ -86,7 +86,7 @@ func (f *Founding) create() *paxos.Genesis {
 
 // AskGenesis requests the cluster's initial configuration from each connected node that belongs to
 // a cluster. It is called repeatedly until that configuration is known.
-func (f *Founding) AskGenesis() {
+func (f *Bootstrap) AskGenesis() {
 	if f.peers.network == nil {
 		return
 	}
@@ -100,7 +100,7 @@ func (f *Founding) AskGenesis() {
 
 // OnAskGenesis sends the cluster's initial configuration to a node that has asked for it. It sends
 // nothing until that configuration is durable here.
-func (f *Founding) OnAskGenesis(from paxos.NodeID) {
+func (f *Bootstrap) OnAskGenesis(from paxos.NodeID) {
 	if f.announced {
 		f.peers.Send(from, wire.Bulk, frame.AppendGenesis(f.peers.buf[:0], f.peers.tag, f.genesis))
 	}
@@ -110,7 +110,7 @@ func (f *Founding) OnAskGenesis(from paxos.NodeID) {
 // should start with it. If it lists this node's disk, this node is an initial member that missed
 // the bootstrap. Otherwise this node joins as a learner. The choice is permanent: if peers belong
 // to different clusters, an operator has to resolve the conflict.
-func (f *Founding) OnGenesis(in *frame.Frame) *paxos.Genesis {
+func (f *Bootstrap) OnGenesis(in *frame.Frame) *paxos.Genesis {
 	if f.replica.IsOpen() {
 		return nil
 	}
@@ -124,25 +124,25 @@ func (f *Founding) OnGenesis(in *frame.Frame) *paxos.Genesis {
 	return g
 }
 
-// Recall adds the cluster ID to future handshakes. It is for a restarted node, which has read the
+// Resume adds the cluster ID to future handshakes. It is for a restarted node, which has read the
 // cluster's initial configuration from its log.
-func (f *Founding) Recall() {
-	f.announced, f.life = true, f.replica.Life()
-	f.roster.setGenesis(f.genesis, f.life)
+func (f *Bootstrap) Resume() {
+	f.announced, f.incarnation = true, f.replica.Life()
+	f.roster.setGenesis(f.genesis, f.incarnation)
 }
 
 // Announce adds the cluster ID to this node's handshake once the cluster's initial configuration is
 // durable. It updates the handshake again when the disk becomes a voter and gets an incarnation
 // number. It reports whether the existing connections must repeat their handshakes.
-func (f *Founding) Announce() (again bool) {
+func (f *Bootstrap) Announce() (again bool) {
 	life := f.replica.Life()
 	// Until the first log record is durable, a crash would make this node forget its cluster. It
 	// could then bootstrap a different cluster, so it must not act as a member of this one yet.
-	if f.replica.Durable() == 0 || f.announced && life == f.life {
+	if f.replica.Durable() == 0 || f.announced && life == f.incarnation {
 		return false
 	}
-	again = f.announced || f.met
-	f.announced, f.life = true, life
+	again = f.announced || f.hadEarlyPeer
+	f.announced, f.incarnation = true, life
 	f.roster.setGenesis(f.genesis, life)
 	return again
 }

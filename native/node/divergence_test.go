@@ -15,7 +15,7 @@ const differingStores = "the states of two nodes differ"
 func TestDivergedStoreIsIdentifiedByEveryNode(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	c.astray = true
+	c.diverged = true
 	c.startAll()
 	c.leader()
 	do(t, c.nodes[1], put("a", "1"))
@@ -28,7 +28,7 @@ func TestDivergedStoreIsIdentifiedByEveryNode(t *testing.T) {
 	m.mu.Unlock()
 	do(t, c.nodes[1], put("b", "1"))
 	for id := range c.peers {
-		c.says(id, 3, ": its state differs from that of nodes 1, 2, which agree")
+		c.awaitTrouble(id, 3, ": its state differs from that of nodes 1, 2, which agree")
 	}
 	require.Contains(t, c.logs[1].String(), differingStores)
 	require.Equal(t, paxos.NodeSet(0).With(1).With(2), c.nodes[3].Status().OtherStores)
@@ -61,7 +61,7 @@ func TestDivergedStoreIsIdentifiedByEveryNode(t *testing.T) {
 func TestDivergenceWithoutAMajorityStopsAllWrites(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
-	c.astray = true
+	c.diverged = true
 	c.startAll()
 	c.leader()
 	m := c.nodes[2].machine
@@ -69,7 +69,7 @@ func TestDivergenceWithoutAMajorityStopsAllWrites(t *testing.T) {
 	m.store.Apply(put("a", "changed by a cosmic ray"), nil)
 	m.mu.Unlock()
 	do(t, c.nodes[1], put("b", "1"))
-	c.says(1, 1, " differs from that of node 2, and no majority")
+	c.awaitTrouble(1, 1, " differs from that of node 2, and no majority")
 	c.eventually("the alarm", func() bool { return c.nodes[1].Status().Store.Alarms.Corrupt == 6 })
 	b, err := c.nodes[1].Do(t.Context(), put("b", "2"))
 	require.NoError(t, err)

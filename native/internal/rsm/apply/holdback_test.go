@@ -18,9 +18,9 @@ func TestHeldCommandIsExecutedOnlyOnceItIsDurable(t *testing.T) {
 	require.NoError(t, r.Open(&paxos.Config{Genesis: g, Node: 1, Disk: g.Founders[1], Life: 1,
 		Election: 1000, Beat: 100}))
 	r.Start(0)
-	q := &Queue{cfg: new(base.Config), replica: r, hold: hold{replica: r}}
-	h := &q.hold
-	h.held = func([]byte) bool { return true }
+	q := &Queue{cfg: new(base.Config), replica: r, holdback: holdback{replica: r}}
+	h := &q.holdback
+	h.isHeld = func([]byte) bool { return true }
 	learn := func(e paxos.Entry) (held bool) {
 		s := r.Prefix() + 1
 		r.Receive(0, &paxos.Message{Kind: paxos.Chosen, From: 2, To: 1, Life: 1, Echo: 1,

@@ -2,29 +2,30 @@ package node
 
 import "github.com/synodlab/synod/core/kv"
 
-// briefCommandBytes is the size of the largest command that is decoded while the store is locked.
-const briefCommandBytes = 16 << 10
+// maxLockedDecodeBytes is the size of the largest command that is decoded while the store is
+// locked.
+const maxLockedDecodeBytes = 16 << 10
 
-// reading is a read that no longer needs the store's lock. A brief read has its response already.
-// Any other has a copy of the store, so that it does not block writes. Copies are avoided because
-// the writes that follow one have to duplicate every tree node that they touch.
-type reading struct {
+// pendingRead is a read that no longer needs the store's lock. A brief read has its response
+// already. Any other has a copy of the store, so that it does not block writes. Copies are avoided
+// because the writes that follow one have to duplicate every tree node that they touch.
+type pendingRead struct {
 	response kv.Response
 	store    *kv.Store // nil if the read was brief
 }
 
 // beginRead fixes the state that a read-only command sees. The caller must hold mu.
-func (m *stateMachine) beginRead(command []byte) reading {
+func (m *stateMachine) beginRead(command []byte) pendingRead {
 	defer func() { m.request = kv.Request{} }() // the request refers to the caller's memory
-	if len(command) <= briefCommandBytes && kv.DecodeRequest(command, &m.request) == nil &&
+	if len(command) <= maxLockedDecodeBytes && kv.DecodeRequest(command, &m.request) == nil &&
 		m.store.Brief(&m.request) {
-		return reading{response: m.store.Query(&m.request)}
+		return pendingRead{response: m.store.Query(&m.request)}
 	}
-	return reading{store: m.store.Clone()}
+	return pendingRead{store: m.store.Clone()}
 }
 
 // encoded finishes the read of command, and returns the encoded response.
-func (r *reading) encoded(command []byte) []byte {
+func (r *pendingRead) encoded(command []byte) []byte {
 	if r.store != nil {
 		return r.store.Read(command, nil)
 	}
@@ -32,7 +33,7 @@ func (r *reading) encoded(command []byte) []byte {
 }
 
 // decoded finishes the read of command, and returns a response that shares memory with the store.
-func (r *reading) decoded(command []byte) kv.Response {
+func (r *pendingRead) decoded(command []byte) kv.Response {
 	if r.store != nil {
 		return query(r.store, command, new(kv.Request))
 	}
