@@ -32,7 +32,6 @@ var allowances = []struct {
 	{"Duplicate keys", allowDuplicateKeys},
 	{"Missing key and lease", allowMissingKeyAndLease},
 	{"Unknown codes", allowUnknownCodes},
-	{"Compacted watches", allowCompactedWatches},
 	{"Order of permissions", allowPermissionOrder},
 	{"Repeated grants", allowRepeatedGrants},
 	{"No login", allowNoLogin},
@@ -187,15 +186,6 @@ func allowNegativeRevisions(x *exchange) {
 	x.askEtcd("Txn", x.request)
 }
 
-func allowCompactedWatches(x *exchange) {
-	watches, _ := x.etcd.response.(transcript)
-	for id, r := range watches {
-		if len(r) == 2 && r[0].CompactRevision != 0 && r[1].Canceled {
-			watches[id] = r[:1]
-		}
-	}
-}
-
 // allowEmptyRanges expects the answer that etcd gives to root, provided that etcd permits the
 // request with each empty range reduced to its start key. No generated request with an empty range
 // changes any data, so it can be repeated.
@@ -227,13 +217,11 @@ func withoutEmptyRanges(txn *pb.TxnRequest) *pb.TxnRequest {
 	return txn
 }
 
-func compareRanges(a, b *authpb.Permission) int {
-	return cmp.Or(bytes.Compare(a.Key, b.Key), bytes.Compare(a.RangeEnd, b.RangeEnd))
-}
-
+// allowPermissionOrder knows the one role whose first permission is granted again.
 func allowPermissionOrder(x *exchange) {
-	if e, _, ok := responses[*pb.AuthRoleGetResponse](x); ok {
-		slices.SortStableFunc(e.Perm, compareRanges)
+	e, _, ok := responses[*pb.AuthRoleGetResponse](x)
+	if ok && x.request.(*pb.AuthRoleGetRequest).Role == reorderedRole {
+		e.Perm = append(e.Perm[1:], e.Perm[0])
 	}
 }
 
@@ -242,7 +230,7 @@ func allowRepeatedGrants(x *exchange) {
 	if e, _, ok := responses[*pb.AuthRoleGetResponse](x); ok {
 		slices.Reverse(e.Perm)
 		e.Perm = slices.CompactFunc(e.Perm, func(a, b *authpb.Permission) bool {
-			return compareRanges(a, b) == 0
+			return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.RangeEnd, b.RangeEnd)
 		})
 		slices.Reverse(e.Perm)
 	}

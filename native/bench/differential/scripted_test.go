@@ -105,13 +105,19 @@ func changePasswords(p *pair) {
 	}
 }
 
+const reorderedRole = "reordered"
+
 // grantUnusualPermissions leaves the servers with different roles, so it must come last.
 func grantUnusualPermissions(p *pair) {
-	p.must("RoleAdd", &pb.AuthRoleAddRequest{Name: "red"})
+	grantAgain := func(role, end string) {
+		p.must("RoleAdd", &pb.AuthRoleAddRequest{Name: role})
+		p.must("RoleGrantPermission", grant(role, authpb.READ, "a", "b"))
+		p.must("RoleGrantPermission", grant(role, authpb.READ, "a", "c"))
+		p.must("RoleGrantPermission", grant(role, authpb.WRITE, "a", end))
+		p.must("RoleGet", &pb.AuthRoleGetRequest{Role: role})
+	}
+	grantAgain(reorderedRole, "b")
+	grantAgain("red", "c")
 	p.send("root", "RoleGrantPermission", &pb.AuthRoleGrantPermissionRequest{Name: "red"})
-	p.must("RoleGrantPermission", grant("red", authpb.READ, "a", "b"))
-	p.must("RoleGrantPermission", grant("red", authpb.READ, "a", "c"))
-	p.must("RoleGrantPermission", grant("red", authpb.WRITE, "a", "c"))
-	p.must("RoleGet", &pb.AuthRoleGetRequest{Role: "red"})
 	p.send("root", "RoleGrantPermission", grant("red", 3, "b", ""))
 }
