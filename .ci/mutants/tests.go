@@ -76,10 +76,11 @@ func testAll(all []mutant, wanted *regexp.Regexp) error {
 // checkBaselines requires each selection of tests to pass without a mutant. Otherwise a broken
 // test, or a timeout on a slow machine, would seem to kill every mutant.
 func checkBaselines(b *builder) error {
-	passed := map[[3]string]bool{}
+	passed := map[[2]string]bool{}
 	for _, m := range b.mutants {
-		selection := [...]string{m.testPackage(), m.testPattern, m.cases}
-		if passed[selection] {
+		selection := [...]string{m.testPackage(), m.testPattern}
+		// The damage cases are slow and have no timeout, and `make soak-tests` runs all of them.
+		if passed[selection] || m.cases != "" {
 			continue
 		}
 		tests, err := b.bundle(m.testPackage())
