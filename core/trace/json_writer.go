@@ -28,8 +28,8 @@ func (w *JSONWriter) beginValue(name string) []byte {
 	return append(append(append(buf, '"'), name...), '"', ':')
 }
 
-// Open begins an object if bracket is '{', or an array if it is '['. Like Close and Bool, it has so many
-// callers that inlining it would enlarge the download.
+// Open begins an object if bracket is '{', or an array if it is '['. Like Close and Bool, it has
+// so many callers that inlining it would enlarge the download.
 //
 //go:noinline
 func (w *JSONWriter) Open(name string, bracket byte) {

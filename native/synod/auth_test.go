@@ -70,7 +70,7 @@ func TestUsersSurviveDiskLossAndLeaderChanges(t *testing.T) {
 	require.NoError(t, err)
 	holdsAt := func(number int) {
 		client := c.client(number)
-		again(t, func(ctx context.Context) error {
+		retry(t, func(ctx context.Context) error {
 			ctx = metadata.AppendToOutgoingContext(ctx, "token", login.Token)
 			_, err := client.Put(ctx, "a", "1")
 			return err
@@ -119,7 +119,7 @@ func TestUsersSurviveDiskLossAndLeaderChanges(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	out, _, _ := run(t, "restore", save(t, root), "--data-dir", dir)
 	require.Contains(t, out, "users 2, roles 1, authentication enabled")
-	require.Equal(t, kv.UserEmpty, holds(t, dir, "synod", 1, "a").Code)
+	require.Equal(t, kv.UserEmpty, readFromDir(t, dir, "synod", 1, "a").Code)
 
 	c.kill(1)
 	c.kill(2)

@@ -52,7 +52,7 @@ func TestPipelinedPutsTakeEffectOnceThoughTheLeaderIsKilled(t *testing.T) {
 	leader := c.leader()
 	client, out := c.client(leader%3+1), new(buffer)
 	stored := func() (r *clientv3.GetResponse) {
-		again(t, func(ctx context.Context) (err error) {
+		retry(t, func(ctx context.Context) (err error) {
 			r, err = client.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithCountOnly())
 			return err
 		})

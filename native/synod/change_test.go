@@ -16,8 +16,8 @@ import (
 func TestAcknowledgedWritesSurviveMembershipChanges(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms")
-	changes := soaked(clusterSize)
-	judge(t, c, func(*history) {
+	changes := soakRepeats(clusterSize)
+	checkUnderFaults(t, c, func(*history) {
 		for round := range changes {
 			victim := round%clusterSize + 1
 			by := victim%clusterSize + 1

@@ -162,7 +162,7 @@ func (h *hosts) bootDebian(numbers ...int) {
 			out, _ := exec.Command("pgrep", "-x", "systemd", "-P", firstLine(root+".pid")).Output()
 			init, _ = strconv.Atoi(strings.TrimSpace(string(out)))
 			return init != 0
-		}, patience, 100*time.Millisecond, "systemd does not start: %s", log)
+		}, waitLimit, 100*time.Millisecond, "systemd does not start: %s", log)
 		h.booted[n] = init
 		t.Cleanup(func() {
 			if t.Failed() {

@@ -178,13 +178,13 @@ func TestRaisedLimitsApplyToAnExistingClusterAndItsBackup(t *testing.T) {
 	require.ErrorIs(t, err, rpctypes.ErrTooManyOps)
 	_, err = strict.Put(t.Context(), "large", value[:1600<<10])
 	require.ErrorIs(t, err, rpctypes.ErrRequestTooLarge)
-	again(t, func(ctx context.Context) error {
+	retry(t, func(ctx context.Context) error {
 		_, err := generous.Txn(ctx).Then(puts[1:]...).Commit()
 		return err
 	})
 	put(t, generous, "large", value)
 	put(t, strict, strings.Repeat("k", 40_000), "v")
-	again(t, func(ctx context.Context) error {
+	retry(t, func(ctx context.Context) error {
 		got, err := strict.Get(ctx, "large")
 		require.True(t, err != nil || string(got.Kvs[0].Value) == value)
 		return err
@@ -261,7 +261,7 @@ func TestTermNeverDecreases(t *testing.T) {
 	c.startAll()
 	client, highest := c.client(3), uint64(0)
 	check := func() {
-		again(t, func(ctx context.Context) error {
+		retry(t, func(ctx context.Context) error {
 			s, err := client.Status(ctx, c.places[2].client)
 			if err == nil {
 				require.GreaterOrEqual(t, s.RaftTerm, highest)
@@ -299,7 +299,7 @@ func TestOneMillionLeasesSurviveARestart(t *testing.T) {
 	for range 1000 {
 		clients.Go(func() {
 			for range 1000 {
-				again(t, func(ctx context.Context) error {
+				retry(t, func(ctx context.Context) error {
 					_, err := client.Grant(ctx, 100_000)
 					return err
 				})

@@ -35,8 +35,8 @@ func TestDataMovesFromEtcdAndBack(t *testing.T) {
 		return string(said)
 	}
 	first, stop := startEtcd(t, server, filepath.Join(t.TempDir(), "etcd"))
-	live(t, first)
-	before := seen(t, first)
+	populateStore(t, first)
+	before := visibleState(t, first)
 	file := save(t, first)
 	stop()
 
@@ -54,18 +54,18 @@ func TestDataMovesFromEtcdAndBack(t *testing.T) {
 	go api.Serve(l)
 	defer api.Stop()
 	moved := dialEtcd(t, l.Addr().String())
-	require.Equal(t, before, seen(t, moved))
-	live(t, moved)
+	require.Equal(t, before, visibleState(t, moved))
+	populateStore(t, moved)
 
-	before, file = seen(t, moved), save(t, moved)
+	before, file = visibleState(t, moved), save(t, moved)
 	revision := before[len(before)-1]
 	require.Contains(t, utl("snapshot", "status", file, "-w", "fields"), revision)
 	back := filepath.Join(t.TempDir(), "default.etcd")
 	utl("snapshot", "restore", file, "--data-dir", back)
 	last, stop := startEtcd(t, server, back)
 	defer stop()
-	require.Equal(t, before, seen(t, last))
-	live(t, last)
+	require.Equal(t, before, visibleState(t, last))
+	populateStore(t, last)
 }
 
 // ofEtcd builds one of etcd's programs, and returns its path.
@@ -98,7 +98,7 @@ func startEtcd(t *testing.T, server, dir string) (*clientv3.Client, func()) {
 		"--initial-cluster", "default="+urls[1])
 	require.NoError(t, c.Start())
 	client := dialEtcd(t, strings.TrimPrefix(urls[0], "http://"))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	_, err := client.Get(ctx, "a")
 	require.NoError(t, err)
@@ -115,8 +115,8 @@ func dialEtcd(t *testing.T, address string) *clientv3.Client {
 	return client
 }
 
-// live fills a store with puts, deletes, transactions, a lease and a compaction.
-func live(t *testing.T, client *clientv3.Client) {
+// populateStore fills a store with puts, deletes, transactions, a lease and a compaction.
+func populateStore(t *testing.T, client *clientv3.Client) {
 	lease, err := client.Grant(t.Context(), 10_000)
 	require.NoError(t, err)
 	key := func() string { return fmt.Sprint("key ", rand.IntN(40)) }
@@ -140,9 +140,9 @@ func live(t *testing.T, client *clientv3.Client) {
 	}
 }
 
-// seen returns the state that clients can observe: current and past key-value pairs, leases, and
-// the revision.
-func seen(t *testing.T, client *clientv3.Client) (all []string) {
+// visibleState returns the state that clients can observe: current and past key-value pairs,
+// leases, and the revision.
+func visibleState(t *testing.T, client *clientv3.Client) (all []string) {
 	now, err := client.Get(t.Context(), "", clientv3.WithPrefix())
 	require.NoError(t, err)
 	for back := range int64(250) {

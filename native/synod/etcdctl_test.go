@@ -23,7 +23,7 @@ func TestEtcdctlWorksUnmodified(t *testing.T) {
 	endpoints := c.places[0].client + "," + c.places[1].client + "," + c.places[2].client
 	ctl := func(args ...string) string {
 		t.Helper()
-		short, cancel := context.WithTimeout(t.Context(), patience)
+		short, cancel := context.WithTimeout(t.Context(), waitLimit)
 		defer cancel()
 		cmd := exec.CommandContext(short, tool,
 			append([]string{"--endpoints", endpoints, "--command-timeout", "20s"}, args...)...)

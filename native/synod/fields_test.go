@@ -155,7 +155,7 @@ func (f fields) ofNodes(t *testing.T, wanted fields) {
 	require.NoError(t, c.stop(3))
 	ask("disk inspect", c.data(3))
 	ask("disk verify", c.data(3))
-	for end := time.Now().Add(patience); time.Now().Before(end) && !f.has(wanted); {
+	for end := time.Now().Add(waitLimit); time.Now().Before(end) && !f.has(wanted); {
 		var writers sync.WaitGroup
 		for range 50 { // enough concurrent writes that the node traces only a sample of them
 			writers.Go(func() { _, _ = client.Put(t.Context(), "a", "2") })

@@ -16,7 +16,7 @@ func TestGatewayIsServedOnTheClientPort(t *testing.T) {
 	c := newCertified(t)
 	c.start(1, append(c.with("node-1"), "--peers", "1="+c.places[0].peer)...)
 	client := c.client(1)
-	again(t, func(ctx context.Context) error {
+	retry(t, func(ctx context.Context) error {
 		_, err := client.Get(ctx, "a")
 		return err
 	})

@@ -116,8 +116,8 @@ const (
 	answers   = 100                   // this many answers show that the cluster is making progress
 )
 
-// soaked returns how often to repeat a fault: times, or ten times as often in a soak run.
-func soaked(times int) int {
+// soakRepeats returns how often to repeat a fault: times, or ten times as often in a soak run.
+func soakRepeats(times int) int {
 	if os.Getenv("SYNOD_SOAK") != "" {
 		return 10 * times
 	}
@@ -198,8 +198,8 @@ func (h *history) answered() int {
 func TestAcknowledgedWritesSurviveLeaderKills(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms")
-	judge(t, c, func(h *history) {
-		for range soaked(4) {
+	checkUnderFaults(t, c, func(h *history) {
+		for range soakRepeats(4) {
 			h.goesOn(c)
 			leader := c.leader()
 			c.kill(leader)
@@ -215,8 +215,8 @@ func TestAcknowledgedWritesSurviveLeaderKills(t *testing.T) {
 func TestAcknowledgedWritesSurviveHandOversAndSnapshots(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms", "--snapshot-mib", "1")
-	judge(t, c, func(*history) {
-		for round := range soaked(clusterSize) {
+	checkUnderFaults(t, c, func(*history) {
+		for round := range soakRepeats(clusterSize) {
 			victim := round%clusterSize + 1
 			c.kill(victim)
 			c.ballast(c.client(victim%clusterSize+1), 80)
@@ -272,7 +272,7 @@ func TestSnapshotFetchCompletesDespiteRepeatedKills(t *testing.T) {
 	c.start(3)
 	put(t, client, "last", "1")
 	own := c.client(3)
-	again(t, func(ctx context.Context) error {
+	retry(t, func(ctx context.Context) error {
 		answer, err := own.Get(ctx, "l", clientv3.WithPrefix(), clientv3.WithCountOnly())
 		if err == nil && answer.Count != 61 {
 			err = fmt.Errorf("%d keys", answer.Count)
@@ -290,8 +290,9 @@ func (c *processes) ballast(client *clientv3.Client, count int) {
 	}
 }
 
-// judge runs concurrent callers while disturb injects faults, and then checks their history.
-func judge(t *testing.T, c *processes, disturb func(*history)) {
+// checkUnderFaults runs concurrent callers while disturb injects faults, and then checks their
+// history.
+func checkUnderFaults(t *testing.T, c *processes, disturb func(*history)) {
 	c.startAll()
 	c.leader()
 	h := &history{begin: time.Now(), acked: map[string]string{}, kinds: map[string]int{}}
@@ -328,7 +329,7 @@ func (h *history) finish(t *testing.T, c *processes) {
 		client := c.client(i + 1)
 		found := map[string]string{}
 		var answer *clientv3.GetResponse
-		again(t, func(ctx context.Context) (err error) {
+		retry(t, func(ctx context.Context) (err error) {
 			answer, err = client.Get(ctx, "unique/", clientv3.WithPrefix())
 			return err
 		})
@@ -341,7 +342,7 @@ func (h *history) finish(t *testing.T, c *processes) {
 		for k := range registers {
 			r := request{kind: "get", key: fmt.Sprint("r", k)}
 			h.call(callers+i, r, func() (o outcome, err error) {
-				again(t, func(ctx context.Context) error {
+				retry(t, func(ctx context.Context) error {
 					answer, err = client.Get(ctx, r.key)
 					return err
 				})

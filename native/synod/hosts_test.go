@@ -116,7 +116,7 @@ func (h *hosts) move(from, to int, path string) {
 // on runs a shell command on host n, and returns its standard output.
 func (h *hosts) on(n int, line string) string {
 	h.t.Helper()
-	ctx, cancel := context.WithTimeout(h.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(h.t.Context(), waitLimit)
 	defer cancel()
 	c := h.command(ctx, n, line)
 	var out, log bytes.Buffer

@@ -53,7 +53,7 @@ func TestConnectionFloodLeavesFileDescriptorsForTheLog(t *testing.T) {
 	put(t, client, "k", "v")
 	for _, address := range addresses {
 		for range 150 {
-			conn, err := net.DialTimeout("tcp", address, patience)
+			conn, err := net.DialTimeout("tcp", address, waitLimit)
 			require.NoError(t, err)
 			defer conn.Close()
 		}
@@ -61,7 +61,7 @@ func TestConnectionFloodLeavesFileDescriptorsForTheLog(t *testing.T) {
 	time.Sleep(100 * time.Millisecond) // let the node accept as many connections as it allows
 	value := strings.Repeat("v", 1<<20)
 	for range 20 { // enough to need a new log segment
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 		_, err := client.Put(ctx, "k", value)
 		cancel()
 		require.NoError(t, err)

@@ -34,8 +34,8 @@ type holders struct {
 	doing    [2 * clusterSize]string
 }
 
-// does records a caller's current activity, to help diagnose a test that hangs.
-func (h *holders) does(number int, what string) {
+// setActivity records a caller's current activity, to help diagnose a test that hangs.
+func (h *holders) setActivity(number int, what string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.doing[number] = time.Now().Format(time.TimeOnly) + " " + what
@@ -51,11 +51,11 @@ func (h *holders) count() int {
 func (h *holders) caller(ctx context.Context, client *clientv3.Client, number int) {
 	for ctx.Err() == nil {
 		one, cancel := context.WithTimeout(ctx, 10*time.Second)
-		h.does(number, "asks for a lease")
+		h.setActivity(number, "asks for a lease")
 		session, err := concurrency.NewSession(client, concurrency.WithTTL(3),
 			concurrency.WithContext(ctx))
 		for err == nil && one.Err() == nil {
-			h.does(number, fmt.Sprintf("wants to hold, or holds, %x", session.Lease()))
+			h.setActivity(number, fmt.Sprintf("wants to hold, or holds, %x", session.Lease()))
 			if number%2 == 0 {
 				err = h.lock(one, session)
 			} else {
@@ -63,7 +63,7 @@ func (h *holders) caller(ctx context.Context, client *clientv3.Client, number in
 			}
 		}
 		if session != nil {
-			h.does(number, fmt.Sprintf("gives back %x", session.Lease()))
+			h.setActivity(number, fmt.Sprintf("gives back %x", session.Lease()))
 			// The session may have left a key that others are waiting for. If Close fails too, the
 			// key is deleted when the lease expires.
 			_ = session.Close()
@@ -141,7 +141,7 @@ func TestNoLockIsHeldTwice(t *testing.T) {
 		before := h.count()
 		c.eventually("locks to be taken", func() bool { return h.count() > before+10 })
 	}
-	for range soaked(1) {
+	for range soakRepeats(1) {
 		goesOn()
 		leader := c.leader()
 		c.kill(leader)
@@ -157,7 +157,7 @@ func TestNoLockIsHeldTwice(t *testing.T) {
 	}
 	stop()
 	all.Wait()
-	h.judge(t, c.client())
+	h.check(t, c.client())
 }
 
 // explain logs what each caller is waiting for, and each node's view of the queued keys and their
@@ -189,9 +189,9 @@ func (h *holders) explain(c *processes) {
 	}
 }
 
-// judge checks the recorded holdings against the history of the keys. A caller that held a lock
+// check checks the recorded holdings against the history of the keys. A caller that held a lock
 // must have had the oldest existing key in that lock's queue.
-func (h *holders) judge(t *testing.T, client *clientv3.Client) {
+func (h *holders) check(t *testing.T, client *clientv3.Client) {
 	type life struct {
 		key           string
 		created, gone int64
@@ -199,7 +199,7 @@ func (h *holders) judge(t *testing.T, client *clientv3.Client) {
 	var lives []*life
 	last := map[string]*life{}
 	put(t, client, "end", "")
-	ctx, stop := context.WithTimeout(t.Context(), patience)
+	ctx, stop := context.WithTimeout(t.Context(), waitLimit)
 	defer stop()
 	for r := range client.Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(1)) {
 		require.NoError(t, r.Err())

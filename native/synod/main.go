@@ -66,14 +66,14 @@ cluster. To get started:
 	return root
 }
 
-// output wraps standard output and remembers the first write error. A command whose output was
-// lost, for example on a full disk, must not exit with 0.
-type output struct {
+// checkedWriter wraps standard output and remembers the first write error. A command whose output
+// was lost, for example on a full disk, must not exit with 0.
+type checkedWriter struct {
 	w   io.Writer
 	err error
 }
 
-func (o *output) Write(p []byte) (int, error) {
+func (o *checkedWriter) Write(p []byte) (int, error) {
 	n, err := o.w.Write(p)
 	if o.err == nil {
 		o.err = err
@@ -81,9 +81,9 @@ func (o *output) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// longDash rejects an argument that begins with a long dash. Word processors replace two hyphens
-// with a long dash, and the flag would then be mistaken for a file name.
-func longDash(args []string) error {
+// rejectLongDash rejects an argument that begins with a long dash. Word processors replace two
+// hyphens with a long dash, and the flag would then be mistaken for a file name.
+func rejectLongDash(args []string) error {
 	for _, arg := range args {
 		if arg == "--" {
 			break
@@ -97,9 +97,9 @@ func longDash(args []string) error {
 }
 
 func main() {
-	root, out := rootCommand(), &output{w: os.Stdout}
+	root, out := rootCommand(), &checkedWriter{w: os.Stdout}
 	root.SetOut(out)
-	err := cli.BadInput(longDash(os.Args[1:]))
+	err := cli.BadInput(rejectLongDash(os.Args[1:]))
 	if err == nil {
 		err = root.Execute()
 	}
@@ -115,14 +115,14 @@ func main() {
 		code = e.Code
 	}
 	if text := err.Error(); text != "" {
-		fmt.Fprintln(os.Stderr, "synod: "+text+hint(err))
+		fmt.Fprintln(os.Stderr, "synod: "+text+errorHint(err))
 	}
 	os.Exit(code)
 }
 
-// hint returns a suffix for a scenario error that names a helpful command, or "". The scenario
+// errorHint returns a suffix for a scenario error that names a helpful command, or "". The scenario
 // package cannot add the suffix itself, because its messages also appear in the browser.
-func hint(err error) string {
+func errorHint(err error) string {
 	var one *scenario.Error
 	var all scenario.Errors
 	if errors.As(err, &all) {

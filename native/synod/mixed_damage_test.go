@@ -70,7 +70,7 @@ func TestDamagedNodeIsSafeAmongReleasedNodes(t *testing.T) {
 	require.NoError(t, c.stop(2))
 	for _, r := range testenv.Releases(t, "0.1") {
 		program := buildReleased(t, r.Version)
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 		out, _ := exec.CommandContext(ctx, program, c.arguments(2)...).CombinedOutput()
 		cancel()
 		require.Contains(t, string(out), "DISK", r.Version)
@@ -78,7 +78,7 @@ func TestDamagedNodeIsSafeAmongReleasedNodes(t *testing.T) {
 
 	c.start(2)
 	c.start(1)
-	again(t, count)
+	retry(t, count)
 	c.eventually("the repair", func() bool {
 		return strings.Contains(c.nodes[1].log.String(), "the damaged file has been replaced")
 	})
@@ -89,5 +89,5 @@ func TestDamagedNodeIsSafeAmongReleasedNodes(t *testing.T) {
 	require.NoError(t, c.stop(1))
 	c.programs[1] = old
 	c.start(2)
-	again(t, count)
+	retry(t, count)
 }

@@ -41,7 +41,7 @@ func TestReleasedLeaderFindsAWriteThatOnlyAFollowerKnewToBeChosen(t *testing.T) 
 
 	clients := [...]*clientv3.Client{1: c.client(1), 2: c.client(2), 3: c.client(3)}
 	valueAt := func(n int, options ...clientv3.OpOption) (value string) {
-		again(t, func(ctx context.Context) error {
+		retry(t, func(ctx context.Context) error {
 			got, err := clients[n].Get(ctx, "k", options...)
 			if err == nil {
 				value = string(got.Kvs[0].Value)

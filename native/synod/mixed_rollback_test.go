@@ -34,7 +34,7 @@ func (l *strictLoad) run(ctx context.Context, client *clientv3.Client, writer in
 }
 
 func (l *strictLoad) writeAndRead(client *clientv3.Client, key string) error {
-	ctx, cancel := context.WithTimeout(l.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(l.t.Context(), waitLimit)
 	defer cancel()
 	written, err := client.Put(ctx, key, strictValue)
 	if err != nil {
@@ -111,7 +111,7 @@ func TestUpgradeAndRollbackUnderLoadCauseNoClientError(t *testing.T) {
 				load.requireWritten(event.Kv.Key, next)
 				next++
 			}
-		case <-time.After(patience):
+		case <-time.After(waitLimit):
 			t.Fatalf("the watch never delivers revision %d", next)
 		}
 	}

@@ -66,13 +66,13 @@ func TestAcknowledgedWritesSurviveARollingUpgrade(t *testing.T) {
 func upgradeUnderLoad(t *testing.T, old string) {
 	c := newProcesses(t, "--election", "400ms", "--snapshot-mib", "1")
 	c.programs = [clusterSize]string{old, old, ""}
-	judge(t, c, func(h *history) {
+	checkUnderFaults(t, c, func(h *history) {
 		becomes := func(number int, program string) {
 			require.NoError(t, c.stop(number))
 			c.programs[number-1] = program
 			c.start(number)
 			client := c.client(number)
-			again(t, func(ctx context.Context) error { // it has caught up, and follows the leader
+			retry(t, func(ctx context.Context) error { // it has caught up, and follows the leader
 				_, err := client.Get(ctx, "r0")
 				return err
 			})

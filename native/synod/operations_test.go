@@ -49,7 +49,7 @@ func TestRemovedNodeClosesItsClientConnections(t *testing.T) {
 		conn, err := net.Dial("tcp", c.places[2].client)
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = conn.Close() })
-		require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
+		require.NoError(t, conn.SetDeadline(time.Now().Add(waitLimit)))
 		return conn
 	}
 	idle := dial()
@@ -78,7 +78,7 @@ func TestLimitRaisedAtBootstrapAppliesWhileANodeIsDown(t *testing.T) {
 		puts = append(puts, clientv3.OpPut(fmt.Sprint(i), "v"))
 	}
 	client := c.client(1)
-	again(t, func(ctx context.Context) error {
+	retry(t, func(ctx context.Context) error {
 		_, err := client.Txn(ctx).Then(puts...).Commit()
 		return err
 	})

@@ -49,7 +49,7 @@ func TestPageStopsAndRestartsAllNodesAndTheyKeepTheirData(t *testing.T) {
 			require.Equal(t, http.StatusNoContent, postAsPage(t, p.page, n.Control+"/restart"))
 		}
 	}
-	p.holds(t, "greeting", "hello")
+	p.awaitValue(t, "greeting", "hello")
 	require.Equal(t, len(nodes), strings.Count(p.log.String(), "has restarted"))
 
 	nodes = p.nodes(t)

@@ -82,7 +82,7 @@ func (p *playProcess) end(t *testing.T) error {
 	select {
 	case err := <-p.ended:
 		return err
-	case <-time.After(patience):
+	case <-time.After(waitLimit):
 		t.Fatalf("play does not end: %s", p.log)
 		return nil
 	}
@@ -90,7 +90,7 @@ func (p *playProcess) end(t *testing.T) error {
 
 func fetch(t *testing.T, url string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	require.NoError(t, err)
@@ -202,19 +202,19 @@ func TestPlayDirectoryKeepsItsNumberOfNodes(t *testing.T) {
 
 	p = startPlay(t, "--data-dir", dir)
 	require.Len(t, p.nodes(t), 2)
-	p.holds(t, "greeting", "hello")
+	p.awaitValue(t, "greeting", "hello")
 	require.NoError(t, p.cmd.Process.Signal(os.Interrupt))
 	require.NoError(t, p.end(t))
 }
 
-// holds waits until a read returns a value.
-func (p *playProcess) holds(t *testing.T, key, value string) {
+// awaitValue waits until a read returns a value.
+func (p *playProcess) awaitValue(t *testing.T, key, value string) {
 	t.Helper()
 	client := p.client(t)
 	require.Eventually(t, func() bool {
 		answer, err := client.Get(t.Context(), key)
 		return err == nil && len(answer.Kvs) == 1 && string(answer.Kvs[0].Value) == value
-	}, patience, 50*time.Millisecond)
+	}, waitLimit, 50*time.Millisecond)
 }
 
 func TestPlayDirectoryOfAnEarlierReleaseHasThreeNodes(t *testing.T) {
@@ -247,11 +247,11 @@ func TestPlayReportsNodeExitsAndLeavesNoOrphans(t *testing.T) {
 	require.NoError(t, syscall.Kill(victim, syscall.SIGKILL))
 	require.Eventually(t, func() bool {
 		return strings.Contains(p.log.String(), "node 2 has stopped: signal: killed")
-	}, patience, 20*time.Millisecond, p.log.String())
+	}, waitLimit, 20*time.Millisecond, p.log.String())
 	survivor := nodePID(t, p.data, 1)
 	require.NoError(t, p.cmd.Process.Kill())
 	require.Error(t, p.end(t))
-	require.Eventually(t, func() bool { return syscall.Kill(survivor, 0) != nil }, patience,
+	require.Eventually(t, func() bool { return syscall.Kill(survivor, 0) != nil }, waitLimit,
 		20*time.Millisecond, "a node outlives its parent")
 }
 

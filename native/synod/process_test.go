@@ -41,8 +41,10 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// patience is the timeout for things that must happen eventually, even on a busy machine.
-const patience = time.Minute
+// waitLimit is the timeout for things that must happen eventually, even on a busy machine.
+const waitLimit = time.Minute
+
+const pollInterval = 20 * time.Millisecond
 
 // synod returns a command that runs synod with the given arguments.
 func synod(ctx context.Context, args ...string) *exec.Cmd {
@@ -54,13 +56,13 @@ func synod(ctx context.Context, args ...string) *exec.Cmd {
 // run runs synod and returns its standard output, standard error and exit code.
 func run(t *testing.T, args ...string) (out, log string, code int) {
 	t.Helper()
-	return given(t, "", args...)
+	return runWithInput(t, "", args...)
 }
 
-// given is like run, but passes input on standard input.
-func given(t *testing.T, input string, args ...string) (out, log string, code int) {
+// runWithInput is like run, but passes input on standard input.
+func runWithInput(t *testing.T, input string, args ...string) (out, log string, code int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	c := synod(ctx, args...)
 	var stdout, stderr bytes.Buffer
@@ -216,7 +218,7 @@ func (c *processes) stop(number int) error {
 	case err := <-p.ended:
 		p.ended <- nil
 		return err
-	case <-time.After(patience):
+	case <-time.After(waitLimit):
 		c.t.Fatalf("node %d does not end", number)
 		return nil
 	}
@@ -237,7 +239,7 @@ func (c *processes) client(numbers ...int) *clientv3.Client {
 	// Without keepalive pings, a call to a frozen process hangs forever unless it has a deadline,
 	// and some calls in etcd's locks have none. 10 s is the shortest interval that gRPC allows.
 	client, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop(),
-		DialTimeout: patience, TLS: c.tls, DialKeepAliveTime: 10 * time.Second,
+		DialTimeout: waitLimit, TLS: c.tls, DialKeepAliveTime: 10 * time.Second,
 		DialKeepAliveTimeout: 3 * time.Second})
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { _ = client.Close() })
@@ -248,16 +250,16 @@ func (c *processes) client(numbers ...int) *clientv3.Client {
 // machine.
 func put(t *testing.T, client *clientv3.Client, key, value string) {
 	t.Helper()
-	again(t, func(ctx context.Context) error {
+	retry(t, func(ctx context.Context) error {
 		_, err := client.Put(ctx, key, value)
 		return err
 	})
 }
 
-// again retries an idempotent operation until it succeeds.
-func again(t *testing.T, do func(context.Context) error) {
+// retry retries an idempotent operation until it succeeds.
+func retry(t *testing.T, do func(context.Context) error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	err := do(ctx)
 	for err != nil && ctx.Err() == nil {
@@ -270,7 +272,7 @@ func again(t *testing.T, do func(context.Context) error) {
 // leader polls the nodes until one reports that it is the leader, and returns its number.
 func (c *processes) leader() int {
 	c.t.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(waitLimit); time.Now().Before(end); time.Sleep(pollInterval) {
 		for i := range c.places {
 			metrics := c.page(i+1, "/metrics")
 			if strings.Contains(metrics, "\nsynod_leads 1\n") {
@@ -326,7 +328,7 @@ func getWith(t *testing.T, secure *tls.Config, address, path string) string {
 
 func (c *processes) eventually(what string, is func() bool) {
 	c.t.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(waitLimit); time.Now().Before(end); time.Sleep(pollInterval) {
 		if is() {
 			return
 		}

@@ -102,7 +102,7 @@ func TestReferenceListsEveryMetric(t *testing.T) {
 	t.Parallel()
 	c := newNativelyWitnessed(t)
 	client := c.client(1)
-	again(t, func(ctx context.Context) error {
+	retry(t, func(ctx context.Context) error {
 		_, err := client.Defragment(ctx, client.Endpoints()[0])
 		return err
 	})

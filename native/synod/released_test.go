@@ -47,7 +47,7 @@ func TestReleasedDataDirectoriesVerifyAndServeTheirData(t *testing.T) {
 		for n := 1; n <= clusterSize; n++ {
 			client := c.client(n)
 			var got *clientv3.GetResponse
-			again(t, func(ctx context.Context) (err error) {
+			retry(t, func(ctx context.Context) (err error) {
 				got, err = client.Get(ctx, "", clientv3.WithPrefix())
 				return err
 			})
@@ -210,7 +210,7 @@ func fillAndKill(t *testing.T, c *processes) (revision int64, hash uint32) {
 	c.kill(3)
 	require.NoError(t, os.RemoveAll(c.data(3)))
 	c.start(3)
-	c.member(1, "replace", "3", "--wait", patience.String())
+	c.member(1, "replace", "3", "--wait", waitLimit.String())
 	put(t, c.client(3), "first", "1") // returns once node 3 has caught up
 	c.eventually("node 3 to write its flight recorder files", func() bool {
 		inputs, _ := filepath.Glob(filepath.Join(c.data(3), "flight-*.inputs"))

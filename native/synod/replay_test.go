@@ -19,8 +19,8 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/lab"
 )
 
-// enough is the number of chosen slots that a recording needs to be useful for the test.
-const enough = 30
+// minRecordedSlots is the number of chosen slots that a recording needs to be useful for the test.
+const minRecordedSlots = 30
 
 // recorded replays a recording, which may be incomplete. It returns the slot up to which the
 // replayed node knows every slot to be chosen, or 0 on an error.
@@ -54,7 +54,7 @@ func recordings(t *testing.T) (files []string) {
 	}
 	puts(50)
 	c.eventually("the recording to be written, as it is each second", func() bool {
-		return recorded(files[leader-1]) > enough
+		return recorded(files[leader-1]) > minRecordedSlots
 	})
 	c.kill(leader)
 	c.leader()
@@ -63,7 +63,7 @@ func recordings(t *testing.T) (files []string) {
 	files = append(files, files[leader-1]+".2")
 	puts(20)
 	c.eventually("the other recordings to be written", func() bool {
-		return recorded(files[len(files)-1]) > enough
+		return recorded(files[len(files)-1]) > minRecordedSlots
 	})
 	for i := range c.places {
 		require.NoError(t, c.stop(i+1))
@@ -90,7 +90,7 @@ func TestReplayOfARecordedRunIsDeterministic(t *testing.T) {
 		seen[hash] = true
 		second, _, _ := run(t, "replay", file)
 		require.Equal(t, first, second)
-		require.Greater(t, recorded(file), paxos.Slot(enough))
+		require.Greater(t, recorded(file), paxos.Slot(minRecordedSlots))
 	}
 	require.Len(t, seen, len(files), "every run is another")
 }

@@ -31,8 +31,8 @@ func etcdFile(t *testing.T) string {
 	return name
 }
 
-// holds opens a data directory as a single-node cluster, and reads a key.
-func holds(t *testing.T, dir, cluster string, id paxos.NodeID, key string) kv.Response {
+// readFromDir opens a data directory as a single-node cluster, and reads a key.
+func readFromDir(t *testing.T, dir, cluster string, id paxos.NodeID, key string) kv.Response {
 	n, err := node.Open(node.Config{Dir: dir, Cluster: cluster, Node: id,
 		Peers: map[paxos.NodeID]string{id: "127.0.0.1:2380"}}) // nobody dials it
 	require.NoError(t, err)
@@ -55,7 +55,7 @@ func TestClusterIsRestoredFromASnapshotThenFromOneDisk(t *testing.T) {
 	require.Contains(t, out, "revision 12: keys 5, ")
 	require.Contains(t, out, "users 1, roles 1")
 	require.Contains(t, out, "synod serve --data-dir "+dir+" --node 3 --cluster moved\n")
-	got := holds(t, dir, "moved", 3, "a")
+	got := readFromDir(t, dir, "moved", 3, "a")
 	require.EqualValues(t, 12, got.Revision)
 	require.Equal(t, "4", string(got.KVs[0].Value))
 
@@ -79,7 +79,7 @@ func TestClusterIsRestoredFromASnapshotThenFromOneDisk(t *testing.T) {
 	require.Empty(t, files)
 	_, log, code = run(t, append(survivor, "--accept-loss", "12", "--cluster", "again")...)
 	require.Zero(t, code, log)
-	again := holds(t, next, "again", 3, "a")
+	again := readFromDir(t, next, "again", 3, "a")
 	require.Equal(t, got.KVs, again.KVs)
 	require.EqualValues(t, 12+datadir.SurvivorBump, again.Revision, "no client sees one twice")
 }

@@ -131,7 +131,7 @@ func TestSystemdIsNotifiedOfReadinessAndShutdown(t *testing.T) {
 		"--until-stdin-ends")
 	c.Env = append(c.Env, "NOTIFY_SOCKET="+manager.LocalAddr().String())
 	require.NoError(t, c.Run())
-	require.NoError(t, manager.SetReadDeadline(time.Now().Add(patience)))
+	require.NoError(t, manager.SetReadDeadline(time.Now().Add(waitLimit)))
 	for _, state := range []string{"READY=1\nSTATUS=node 1 of cluster", "STOPPING=1"} {
 		said := make([]byte, 1024)
 		n, err := manager.Read(said)
@@ -240,7 +240,7 @@ func TestSilentConnectionDoesNotDelayShutdown(t *testing.T) {
 		require.Contains(t, counts, line)
 	}
 	for _, begun := range []string{"", "PRI * HTTP/2.0\r\n", grpcPreface, "G", "GET /health"} {
-		conn, err := net.DialTimeout("tcp", c.places[0].client, patience)
+		conn, err := net.DialTimeout("tcp", c.places[0].client, waitLimit)
 		require.NoError(t, err)
 		defer conn.Close()
 		_, err = conn.Write([]byte(begun))
@@ -339,7 +339,7 @@ func TestNodeShutsDownCleanlyOnRequest(t *testing.T) {
 		require.NoError(t, c.stop(i+1), "exit code 0")
 	}
 	c.startAll()
-	again(t, func(ctx context.Context) error {
+	retry(t, func(ctx context.Context) error {
 		answer, err := c.client().Get(ctx, "k")
 		if err == nil {
 			require.EqualValues(t, 1, answer.Count)

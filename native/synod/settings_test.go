@@ -13,8 +13,10 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// settled parses a command line of `synod serve`, without running it, and returns the flags.
-func settled(t *testing.T, args ...string) (flag func(string) string, log string, err error) {
+// parseServeFlags parses a command line of `synod serve`, without running it, and returns the
+// flags.
+func parseServeFlags(t *testing.T,
+	args ...string) (flag func(string) string, log string, err error) {
 	t.Helper()
 	// these configure the tests
 	for _, own := range []string{"SOAK", "COMMAND", "EDGE", "PAGE", "WASM"} {
@@ -46,7 +48,7 @@ func TestSettingsPrecedenceIsFlagThenEnvironmentThenFile(t *testing.T) {
 	t.Setenv("SYNOD_HTTP_HOST", "a.example,b.example")
 	t.Setenv("SYNOD_CONFIG", config(t, "# a node\ndata-dir: /d\nelection: 4s\nbeat: 30ms\n"+
 		"cluster: demo\ninsecure: true\nendpoint: 127.0.0.1:1\npeers: [1=a:1, 2=b:2]\nrecord:\n"))
-	flag, log, err := settled(t, "--beat", "10ms")
+	flag, log, err := parseServeFlags(t, "--beat", "10ms")
 	require.NoError(t, err)
 	require.Empty(t, log)
 	for name, value := range map[string]string{"beat": "10ms", "election": "3s", "data-dir": "/d",
@@ -66,13 +68,13 @@ func TestConfigFileAcceptsCommonEncodingsAndYAMLStyles(t *testing.T) {
 		"---\ndata-dir: '/d' # there\n\nnode:\u00a03\n...\n", string(wide),
 		"{data-dir: /d, node: 3}",
 	} {
-		flag, _, err := settled(t, "--config", config(t, text))
+		flag, _, err := parseServeFlags(t, "--config", config(t, text))
 		require.NoError(t, err, "%q", text)
 		require.Equal(t, "/d", flag("data-dir"), "%q", text)
 		require.Equal(t, "3", flag("node"), "%q", text)
 	}
 	for _, text := range []string{"", "# nothing\n", "---\n"} {
-		_, _, err := settled(t, "--config", config(t, text))
+		_, _, err := parseServeFlags(t, "--config", config(t, text))
 		require.NoError(t, err, "%q", text)
 	}
 }
@@ -101,7 +103,7 @@ func TestConfigFileErrorGivesTheLineAndASuggestion(t *testing.T) {
 		"node: 1\ndata-dir: /\xe9":             ".yaml:2: invalid UTF-8",
 		strings.Repeat("#", cli.MaxSettings+1): "at most 1 MiB",
 	} {
-		_, _, err := settled(t, "--config", config(t, text))
+		_, _, err := parseServeFlags(t, "--config", config(t, text))
 		require.ErrorContains(t, err, expected, "%.40q", text)
 	}
 }
@@ -112,13 +114,13 @@ func TestUnknownEnvironmentVariableIsReported(t *testing.T) {
 	t.Setenv("SYNOD_PORT_2379_TCP_ADDR", "10.0.0.1") // set by Kubernetes
 	t.Setenv("SYNOD_SERVICE_PORT_CLIENT", "2379")    // set by Kubernetes
 	t.Setenv("SYNOD_WAIT", "1m")                     // a flag of `synod member`
-	_, log, err := settled(t)
+	_, log, err := parseServeFlags(t)
 	require.NoError(t, err)
 	require.Equal(t, "synod: SYNOD_DATADIR is set, but is not a synod flag; did you mean "+
 		"SYNOD_DATA_DIR?\n", log)
 	t.Setenv("SYNOD_NODE", "x")
-	_, _, err = settled(t)
+	_, _, err = parseServeFlags(t)
 	require.ErrorContains(t, err, "SYNOD_NODE: ")
-	_, _, err = settled(t, "--datadir", "x")
+	_, _, err = parseServeFlags(t, "--datadir", "x")
 	require.ErrorContains(t, err, "did you mean --data-dir?")
 }

@@ -28,7 +28,7 @@ func TestLinkOpensTheSameTextFromArgumentFileOrStdin(t *testing.T) {
 			"file":     {"", "show", file(t, sent)},
 			"input":    {sent, "show", "-"},
 		} {
-			text, log, code := given(t, got[0], got[1:]...)
+			text, log, code := runWithInput(t, got[0], got[1:]...)
 			require.Zero(t, code, "%s: %s: %s", how, sent, log)
 			require.Equal(t, want, text, "%s: %s", how, sent)
 		}

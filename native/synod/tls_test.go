@@ -22,14 +22,14 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// certified is a cluster whose nodes and clients have certificates.
-type certified struct {
+// tlsCluster is a cluster whose nodes and clients have certificates.
+type tlsCluster struct {
 	*processes
 	dir string // the directory with the certificates
 }
 
-func newCertified(t *testing.T) *certified {
-	c := &certified{newProcesses(t), filepath.Join(t.TempDir(), "certs")}
+func newCertified(t *testing.T) *tlsCluster {
+	c := &tlsCluster{newProcesses(t), filepath.Join(t.TempDir(), "certs")}
 	made := [][]string{{"ca"}, {"client", "client"}}
 	for i := range c.places {
 		p := &c.places[i]
@@ -45,11 +45,11 @@ func newCertified(t *testing.T) *certified {
 	return c
 }
 
-func (c *certified) file(name string) string { return filepath.Join(c.dir, name) }
+func (c *tlsCluster) file(name string) string { return filepath.Join(c.dir, name) }
 
 // clientConfig returns a TLS configuration with the named client certificate, or with none if name
 // is "".
-func (c *certified) clientConfig(name string) *tls.Config {
+func (c *tlsCluster) clientConfig(name string) *tls.Config {
 	files := certs.Files{CA: c.file("ca.crt")}
 	if name != "" {
 		files.Cert, files.Key = c.file(name+".crt"), c.file(name+".key")
@@ -60,13 +60,13 @@ func (c *certified) clientConfig(name string) *tls.Config {
 }
 
 // with returns the TLS flags for a node that uses the named certificate.
-func (c *certified) with(name string) []string {
+func (c *tlsCluster) with(name string) []string {
 	return []string{"--cert-file", c.file(name + ".crt"), "--key-file", c.file(name + ".key"),
 		"--trusted-ca-file", c.file("ca.crt")}
 }
 
 // issue creates a certificate signed by the cluster's CA.
-func (c *certified) issue(name string, s certs.Subject, life time.Duration) {
+func (c *tlsCluster) issue(name string, s certs.Subject, life time.Duration) {
 	c.t.Helper()
 	a, err := certs.OpenAuthority(c.dir)
 	require.NoError(c.t, err)
@@ -74,7 +74,7 @@ func (c *certified) issue(name string, s certs.Subject, life time.Duration) {
 }
 
 // logs waits for a text in the log of a node.
-func (c *certified) logs(number int, text string) {
+func (c *tlsCluster) logs(number int, text string) {
 	c.t.Helper()
 	c.eventually("the log to say "+text, func() bool {
 		return strings.Contains(c.nodes[number-1].log.String(), text)
@@ -82,13 +82,13 @@ func (c *certified) logs(number int, text string) {
 }
 
 // try connects to node 1 as a client, and returns any TLS error.
-func (c *certified) try(cfg *tls.Config) error {
+func (c *tlsCluster) try(cfg *tls.Config) error {
 	conn, err := tls.Dial("tcp", c.places[0].client, cfg)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	require.NoError(c.t, conn.SetDeadline(time.Now().Add(patience)))
+	require.NoError(c.t, conn.SetDeadline(time.Now().Add(waitLimit)))
 	_, err = conn.Write([]byte(grpcPreface + "\x00\x00\x00\x04\x00\x00\x00\x00\x00"))
 	require.NoError(c.t, err)
 	_, err = conn.Read(make([]byte, 1))
@@ -124,7 +124,7 @@ func TestCertificatesIdentifyNodesAndClients(t *testing.T) {
 	put(t, c.client(3), "k", "v")
 
 	c.issue("late", certs.Subject{Name: "late"}, -time.Minute)
-	other := &certified{c.processes, filepath.Join(t.TempDir(), "other")}
+	other := &tlsCluster{c.processes, filepath.Join(t.TempDir(), "other")}
 	_, log, code = run(t, "cert", "cluster", "--dir", other.dir, "--peers", "1=127.0.0.1:1")
 	require.Zero(t, code, log)
 	foreign := other.clientConfig("client")
@@ -177,7 +177,7 @@ func TestCertificatesIdentifyNodesAndClients(t *testing.T) {
 
 // useSecrets sends successful and failing requests with recognizable keys, values and leases. It
 // returns the strings that must never appear in a log, including parts of the nodes' private keys.
-func (c *certified) useSecrets() (secrets []string) {
+func (c *tlsCluster) useSecrets() (secrets []string) {
 	const key, value = "marked-key", "marked-value"
 	client, ctx := c.client(), c.t.Context()
 	lease, err := client.Grant(ctx, 100)
@@ -207,7 +207,7 @@ func (c *certified) useSecrets() (secrets []string) {
 
 // renewUnderLoad renews all certificates while clients are writing and connecting, and checks that
 // no request fails.
-func (c *certified) renewUnderLoad() {
+func (c *tlsCluster) renewUnderLoad() {
 	var done atomic.Bool
 	var work sync.WaitGroup
 	var writes atomic.Int64

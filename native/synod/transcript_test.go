@@ -80,9 +80,9 @@ func (x *exchange) write(b *strings.Builder) {
 	b.WriteString(x.output)
 }
 
-// changing lists the parts of the output that differ between runs or clusters, each with the
+// volatileParts lists the parts of the output that differ between runs or clusters, each with the
 // placeholder that replaces it.
-var changing = []struct {
+var volatileParts = []struct {
 	part *regexp.Regexp
 	name string
 }{
@@ -110,7 +110,7 @@ var granted = regexp.MustCompile(`lease ([0-9a-f]+) granted`)
 
 // run returns a command's output, with placeholders for the parts that vary between runs.
 func (r *transcriber) run(x *exchange) string {
-	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.t.Context(), waitLimit)
 	defer cancel()
 	if x.line == "alarm raise" {
 		r.raiseAlarm(ctx)
@@ -155,7 +155,7 @@ func (r *transcriber) run(x *exchange) string {
 	if code := c.ProcessState.ExitCode(); code != 0 && !x.endless {
 		said += fmt.Sprintf("= %d\n", code)
 	}
-	for _, c := range changing {
+	for _, c := range volatileParts {
 		said = c.part.ReplaceAllString(said, c.name)
 	}
 	return said

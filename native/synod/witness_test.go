@@ -16,12 +16,12 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func (c *witnessed) addWitness() {
+func (c *witnessCluster) addWitness() {
 	require.Regexp(c.t, `3 +witness`, c.member(1, "add", "3", "--witness", c.url, "--wait", "50s"))
 	put(c.t, c.client(2), "added", "")
 }
 
-func (c *witnessed) refuses(why string, args ...string) {
+func (c *witnessCluster) refuses(why string, args ...string) {
 	c.t.Helper()
 	args = append([]string{"member", "--endpoint", c.places[0].client}, args...)
 	_, log, code := run(c.t, args...)
@@ -30,14 +30,14 @@ func (c *witnessed) refuses(why string, args ...string) {
 	require.NotContains(c.t, log, witnessSecret)
 }
 
-func (c *witnessed) lists(by int, text string) {
+func (c *witnessCluster) lists(by int, text string) {
 	c.t.Helper()
 	c.eventually(text, func() bool { return strings.Contains(c.member(by, "list"), text) })
 }
 
 // writeOn keeps writing through both nodes until the test ends. The returned function checks that a
 // node accepts a write and has every write that was acknowledged.
-func (c *witnessed) writeOn() (serves func(node int)) {
+func (c *witnessCluster) writeOn() (serves func(node int)) {
 	var mu sync.Mutex
 	var acknowledged []string
 	var writers sync.WaitGroup
@@ -66,7 +66,7 @@ func (c *witnessed) writeOn() (serves func(node int)) {
 		want := acknowledged
 		mu.Unlock()
 		var got *clientv3.GetResponse
-		again(c.t, func(ctx context.Context) (err error) {
+		retry(c.t, func(ctx context.Context) (err error) {
 			got, err = client.Get(ctx, "k/", clientv3.WithPrefix())
 			return err
 		})
@@ -124,7 +124,7 @@ func TestOneNodeAndTheWitnessKeepServingWithoutDataLoss(t *testing.T) {
 	}
 }
 
-func soakWitnessed(t *testing.T) *witnessed {
+func soakWitnessed(t *testing.T) *witnessCluster {
 	testenv.Soak(t)
 	c := newWitnessed(t, "1s")
 	c.addWitness()
@@ -259,7 +259,7 @@ func TestWitnessSleepsOnOpenConnectionsAndWakes(t *testing.T) {
 }
 
 // nativelyWitnessed is a TLS cluster of nodes 1 and 2, with `synod witness` as node 3.
-type nativelyWitnessed struct{ *certified }
+type nativelyWitnessed struct{ *tlsCluster }
 
 func newNativelyWitnessed(t *testing.T) nativelyWitnessed {
 	c := nativelyWitnessed{newCertified(t)}
@@ -316,7 +316,7 @@ func TestWitnessCommandServesTLSAndItsAbsenceIsReported(t *testing.T) {
 	c.startWitness()
 	c.startNode(2)
 	client := c.client(2)
-	again(t, func(ctx context.Context) error {
+	retry(t, func(ctx context.Context) error {
 		got, err := client.Get(ctx, "k")
 		require.True(t, err != nil || string(got.Kvs[0].Value) == "v")
 		return err

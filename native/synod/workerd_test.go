@@ -21,17 +21,17 @@ const (
 	witnessSecret  = "the-secret-of-this-test"
 )
 
-// witnessed is a cluster of two nodes and a witness, which runs in workerd as node 3.
-type witnessed struct {
+// witnessCluster is a cluster of two nodes and a witness, which runs in workerd as node 3.
+type witnessCluster struct {
 	*processes
 	url, secretFile string
 	// These flags cut the relays between the two nodes, and between the nodes and the witness.
 	machinesCut, witnessCut atomic.Bool
 }
 
-func newWitnessed(t *testing.T, election string) *witnessed {
+func newWitnessed(t *testing.T, election string) *witnessCluster {
 	testenv.Program(t, workerdProgram)
-	c := &witnessed{processes: newProcesses(t)}
+	c := &witnessCluster{processes: newProcesses(t)}
 	machinesOpen := func() bool { return !c.machinesCut.Load() }
 	peers := "1=" + relay(t, c.places[0].peer, machinesOpen) +
 		",2=" + relay(t, c.places[1].peer, machinesOpen)
@@ -52,11 +52,11 @@ func newWitnessed(t *testing.T, election string) *witnessed {
 	return c
 }
 
-func (c *witnessed) setSecret(secret string) {
+func (c *witnessCluster) setSecret(secret string) {
 	require.NoError(c.t, os.WriteFile(c.secretFile, []byte(secret+"\n"), 0o600))
 }
 
-func (c *witnessed) start(numbers ...int) {
+func (c *witnessCluster) start(numbers ...int) {
 	for _, n := range numbers {
 		if n == 3 {
 			c.startWorkerd()
@@ -66,7 +66,7 @@ func (c *witnessed) start(numbers ...int) {
 	}
 }
 
-func (c *witnessed) startWorkerd() {
+func (c *witnessCluster) startWorkerd() {
 	require.NoError(c.t, os.MkdirAll(c.data(3), 0o700))
 	p := &process{log: new(buffer), ended: make(chan error, 1)}
 	p.cmd = exec.Command(workerdProgram, "serve", filepath.Join(c.dir, "config.capnp"),
@@ -82,12 +82,12 @@ func (c *witnessed) startWorkerd() {
 }
 
 // usage returns the resource usage that the witness's Durable Object reports.
-func (c *witnessed) usage() (u struct{ Requests, MemoryBytes, StorageBytes int }) {
+func (c *witnessCluster) usage() (u struct{ Requests, MemoryBytes, StorageBytes int }) {
 	r, err := http.NewRequest(http.MethodGet, "http"+c.url[2:], nil)
 	require.NoError(c.t, err)
 	r.Header.Set("Authorization", "Bearer "+witnessSecret)
 	r.Close = true
-	answer, err := (&http.Client{Timeout: patience}).Do(r)
+	answer, err := (&http.Client{Timeout: waitLimit}).Do(r)
 	require.NoError(c.t, err)
 	defer answer.Body.Close()
 	require.NoError(c.t, json.NewDecoder(answer.Body).Decode(&u))
@@ -95,7 +95,7 @@ func (c *witnessed) usage() (u struct{ Requests, MemoryBytes, StorageBytes int }
 }
 
 // killWorkerd kills workerd, and returns the CPU time that it used.
-func (c *witnessed) killWorkerd() time.Duration {
+func (c *witnessCluster) killWorkerd() time.Duration {
 	c.kill(3)
 	s := c.nodes[2].cmd.ProcessState
 	return s.UserTime() + s.SystemTime()

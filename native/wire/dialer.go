@@ -66,7 +66,7 @@ func (d *dialer) dialTLS(ctx context.Context, network, addr string) (net.Conn, e
 // refusedByTLS converts a certificate error to a refusedError, because unlike other errors it will
 // not go away on retry. It returns other errors unchanged.
 func refusedByTLS(addr string, err error) error {
-	if why := certs.Why(err); why != "" {
+	if why := certs.ExplainError(err); why != "" {
 		return &refusedError{reason: addr + ": " + why}
 	}
 	return err

@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// AuthorityLife is the validity period of a new CA. When the CA expires, all its certificates
+	// CAValidity is the validity period of a new CA. When the CA expires, all its certificates
 	// must be replaced.
-	AuthorityLife = 10 * 365 * 24 * time.Hour
+	CAValidity = 10 * 365 * 24 * time.Hour
 	// clockSkew is how far new certificates are backdated, so that they are immediately valid on
 	// machines whose clocks are behind.
 	clockSkew = time.Hour
@@ -71,7 +71,7 @@ func NewAuthority(dir, name string) (*Authority, error) {
 		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
 		MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
-	if err := a.write(authorityName, template, AuthorityLife); err != nil {
+	if err := a.write(authorityName, template, CAValidity); err != nil {
 		return nil, err
 	}
 	return OpenAuthority(dir)

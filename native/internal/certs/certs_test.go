@@ -116,7 +116,7 @@ func TestRenewalChangesOnlyTheCertificateExpiry(t *testing.T) {
 	require.Equal(t, old.Subject.String(), all[0].Subject.String())
 	require.ErrorContains(t, p.Renew(p.file("ca.crt"), time.Hour), "is a CA certificate")
 	require.ErrorContains(t, newPlace(t).Renew(p.file("a.crt"), time.Hour), "was not issued by")
-	require.ErrorContains(t, p.Renew(p.file("a.crt"), 2*AuthorityLife), "the CA expires on")
+	require.ErrorContains(t, p.Renew(p.file("a.crt"), 2*CAValidity), "the CA expires on")
 }
 
 func TestHostsCanBeDNSNamesOrIPAddresses(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// Why explains a connection error that was caused by a certificate, as a phrase about the other
-// end. It returns "" for any other error. The text is the same for each attempt, so that callers
-// can suppress repeated log messages.
-func Why(err error) string {
+// ExplainError explains a connection error that was caused by a certificate, as a phrase about the
+// other end. It returns "" for any other error. The text is the same for each attempt, so that
+// callers can suppress repeated log messages.
+func ExplainError(err error) string {
 	// The other end rejects this end's certificate with a TLS alert. With TLS 1.3, the alert may
 	// arrive after the handshake, on the first read.
 	if alert := (*net.OpError)(nil); errors.As(err, &alert) && alert.Op == "remote error" {

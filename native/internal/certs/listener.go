@@ -130,7 +130,7 @@ func (l *listener) negotiateTLS(c net.Conn) (net.Conn, error) {
 	if _, err := io.ReadFull(c, first); err != nil {
 		return nil, err
 	}
-	begun := Begun(c, first)
+	begun := WithPrefix(c, first)
 	// Every TLS connection starts with this byte, which is not a printable character.
 	const handshakeRecord = 22
 	if first[0] == handshakeRecord {
@@ -147,9 +147,9 @@ func (l *listener) negotiateTLS(c net.Conn) (net.Conn, error) {
 	return nil, errPlaintext
 }
 
-// Begun returns a connection that yields first and then continues with the data from c. It puts
-// back bytes that were read to detect the protocol.
-func Begun(c net.Conn, first []byte) net.Conn {
+// WithPrefix returns a connection that yields first and then continues with the data from c. It
+// puts back bytes that were read to detect the protocol.
+func WithPrefix(c net.Conn, first []byte) net.Conn {
 	if secure, ok := c.(*tls.Conn); ok {
 		return &prefixedTLSConn{prefixedConn{c, first}, secure}
 	}
@@ -186,7 +186,7 @@ func (b *prefixedConn) Read(p []byte) (int, error) {
 // is open, and clients abandon a connection once they have another.
 func isDisconnect(err error) bool {
 	var op *net.OpError
-	return errors.Is(err, io.EOF) || errors.As(err, &op) && Why(err) == ""
+	return errors.Is(err, io.EOF) || errors.As(err, &op) && ExplainError(err) == ""
 }
 
 // refusal identifies a refused host and the reason.
@@ -206,7 +206,7 @@ func (l *listener) logFailure(from net.Addr, err error) {
 		return
 	}
 	level := slog.LevelDebug
-	why := cmp.Or(Why(err), err.Error())
+	why := cmp.Or(ExplainError(err), err.Error())
 	host, _, _ := net.SplitHostPort(from.String())
 	if r := (refusal{host, why}); !isDisconnect(err) && l.shouldWarn(r) {
 		level = slog.LevelWarn

@@ -70,9 +70,9 @@ func TestRevokedCertificateIsRefusedInBothDirections(t *testing.T) {
 	for _, text := range []string{list, string(der.Bytes), "\ufeff" + list, "no list at all"} {
 		p.write(crlFile, text)
 		atServer, _ := handshake(t, a, b.Peer())
-		require.Equal(t, errRevoked.Error(), Why(atServer))
+		require.Equal(t, errRevoked.Error(), ExplainError(atServer))
 		_, atClient := handshake(t, b, a.Peer())
-		require.Equal(t, errRevoked.Error(), Why(atClient))
+		require.Equal(t, errRevoked.Error(), ExplainError(atClient))
 		atServer, _ = handshake(t, a, c.Peer())
 		require.NoError(t, atServer)
 	}

@@ -85,14 +85,14 @@ func (f *backupFlags) run(ctx context.Context, out io.Writer, name string) error
 	var h backup.Header
 	write := func(w io.Writer) (err error) {
 		if h, err = download(ctx, transport, url, w); err != nil {
-			return fmt.Errorf("%s: %s", address, explained(err))
+			return fmt.Errorf("%s: %s", address, errorWithHint(err))
 		}
 		return nil
 	}
 	if name == "-" {
 		return cli.Failed(write(out))
 	}
-	if err := createWhole(name, write); err != nil {
+	if err := createAtomically(name, write); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "%s holds %v\n", name, h)
@@ -128,8 +128,8 @@ func download(ctx context.Context, transport http.RoundTripper, url string,
 	return r.Header, err
 }
 
-// createWhole creates a file that appears only when it is complete and durable.
-func createWhole(name string, write func(io.Writer) error) error {
+// createAtomically creates a file that appears only when it is complete and durable.
+func createAtomically(name string, write func(io.Writer) error) error {
 	exists := cli.BadInputf("%s already exists; choose a new name", name)
 	if _, err := os.Lstat(name); err == nil {
 		return exists

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// benchTotal is the number of requests if neither --total nor --for is given.
-	benchTotal = 100_000
+	// defaultBenchTotal is the number of requests if neither --total nor --for is given.
+	defaultBenchTotal = 100_000
 	// maxBenchValue and maxBenchKeys limit --value-bytes and --keys. Keys are numbered with eight
 	// digits.
 	maxBenchValue, maxBenchKeys = 1 << 20, 100_000_000
@@ -26,9 +26,9 @@ const (
 // benchFlags are the flags of `synod bench`.
 type benchFlags struct {
 	clientTLS
-	at                                   string
+	address                              string
 	outstanding, total, keys, valueBytes int
-	lasts                                time.Duration
+	duration                             time.Duration
 	serializable, keep, json             bool
 }
 
@@ -66,11 +66,12 @@ and 2 if a flag is invalid.`,
 	}
 	flags := c.Flags()
 	f.define(flags)
-	flags.StringVar(&f.at, "endpoint", "127.0.0.1:2379", "client address of a node, as `HOST:PORT`")
+	flags.StringVar(&f.address, "endpoint", "127.0.0.1:2379",
+		"client address of a node, as `HOST:PORT`")
 	flags.IntVar(&f.outstanding, "outstanding", 1000, "`NUMBER` of requests to keep in flight")
 	flags.IntVar(&f.total, "total", 0,
 		"total `NUMBER` of requests (default: 100000, or no limit with --for)")
-	flags.DurationVar(&f.lasts, "for", 0, "stop after this `DURATION`, such as 10s")
+	flags.DurationVar(&f.duration, "for", 0, "stop after this `DURATION`, such as 10s")
 	flags.IntVar(&f.keys, "keys", 10_000, "`NUMBER` of keys, which are used in turn")
 	flags.IntVar(&f.valueBytes, "value-bytes", 256, "`SIZE` of each value, in bytes")
 	flags.BoolVar(&f.serializable, "serializable", false,
@@ -95,29 +96,30 @@ func (f *benchFlags) check(args []string) (operation string, err error) {
 		err = fmt.Errorf("--value-bytes %d: must be from 0 to %d", f.valueBytes, maxBenchValue)
 	case f.total < 0:
 		err = fmt.Errorf("--total %d: must not be negative", f.total)
-	case f.lasts < 0:
-		err = fmt.Errorf("--for %v: must not be negative", f.lasts)
+	case f.duration < 0:
+		err = fmt.Errorf("--for %v: must not be negative", f.duration)
 	case f.serializable && operation != "get":
 		err = fmt.Errorf("--serializable applies only to `synod bench get`")
-	case f.total == 0 && f.lasts == 0:
-		f.total = benchTotal
+	case f.total == 0 && f.duration == 0:
+		f.total = defaultBenchTotal
 	}
 	return operation, err
 }
 
 func (f *benchFlags) run(ctx context.Context, operation string, out io.Writer) error {
-	address, config, err := f.transport(f.at)
+	address, config, err := f.transport(f.address)
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	dialing, cancel := context.WithTimeout(ctx, statusPatience)
+	dialing, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	client, err := pipeline.Dial(dialing, address, config)
 	if err != nil {
-		return cli.Failed(fmt.Errorf("cannot connect to /kv at %s: %s", address, explained(err)))
+		return cli.Failed(fmt.Errorf("cannot connect to /kv at %s: %s", address,
+			errorWithHint(err)))
 	}
 	defer client.Close()
-	result, err := newLoad(f, client).measure(ctx, operation)
+	result, err := newLoadGenerator(f, client).measure(ctx, operation)
 	if result.Requests > 0 {
 		if f.json {
 			_ = json.NewEncoder(out).Encode(result) // main reports write errors
@@ -126,7 +128,7 @@ func (f *benchFlags) run(ctx context.Context, operation string, out io.Writer) e
 		}
 	}
 	if err != nil {
-		return cli.Failed(fmt.Errorf("a request to %s failed: %s", address, explained(err)))
+		return cli.Failed(fmt.Errorf("a request to %s failed: %s", address, errorWithHint(err)))
 	}
 	return nil
 }

@@ -16,25 +16,25 @@ import (
 	"github.com/synodlab/synod/native/pipeline"
 )
 
-// benchSilence is how long to wait for any response. It is longer than a node's request timeout.
-const benchSilence = 15 * time.Second
+// benchTimeout is how long to wait for any response. It is longer than a node's request timeout.
+const benchTimeout = 15 * time.Second
 
-// load sends the requests of `synod bench`.
-type load struct {
+// loadGenerator sends the requests of `synod bench`.
+type loadGenerator struct {
 	*benchFlags
 	client *pipeline.Client
 	prefix string
 	key    []byte // the key of the next request
 }
 
-func newLoad(f *benchFlags, client *pipeline.Client) *load {
+func newLoadGenerator(f *benchFlags, client *pipeline.Client) *loadGenerator {
 	prefix := "synod-bench/" + rand.Text()[:6] + "/"
-	return &load{f, client, prefix, []byte(prefix + "00000000")}
+	return &loadGenerator{f, client, prefix, []byte(prefix + "00000000")}
 }
 
 // measure prepares the keys, runs the measurement and deletes the keys. After an error, the result
 // covers the requests that succeeded.
-func (l *load) measure(ctx context.Context, operation string) (BenchResult, error) {
+func (l *loadGenerator) measure(ctx context.Context, operation string) (BenchResult, error) {
 	if name, password := l.account(); name != "" {
 		login := &pb.AuthenticateRequest{Name: name, Password: password}
 		_, err := l.repeat(ctx, 1, pipeline.Authenticate, login)
@@ -55,9 +55,9 @@ func (l *load) measure(ctx context.Context, operation string) (BenchResult, erro
 	_, err := l.repeat(ctx, prepared, pipeline.Put, put)
 	var result BenchResult
 	if err == nil {
-		if l.lasts > 0 {
+		if l.duration > 0 {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(ctx, l.lasts)
+			ctx, cancel = context.WithTimeout(ctx, l.duration)
 			defer cancel()
 		}
 		var seen *latencies
@@ -77,9 +77,9 @@ func (l *load) measure(ctx context.Context, operation string) (BenchResult, erro
 
 // repeat sends a request the given number of times, cycling through the keys. When ctx is done or a
 // request fails, it stops sending and waits for the requests in flight.
-func (l *load) repeat(ctx context.Context, times int, method pipeline.Method,
+func (l *loadGenerator) repeat(ctx context.Context, times int, method pipeline.Method,
 	request pipeline.Message) (seen *latencies, refused error) {
-	silence := time.AfterFunc(benchSilence, l.client.Close)
+	silence := time.AfterFunc(benchTimeout, l.client.Close)
 	defer silence.Stop()
 	seen = new(latencies)
 	began, heard := time.Now(), time.Duration(0)
@@ -101,7 +101,7 @@ func (l *load) repeat(ctx context.Context, times int, method pipeline.Method,
 		now := time.Since(began)
 		if now-heard > time.Second {
 			heard = now
-			silence.Reset(benchSilence)
+			silence.Reset(benchTimeout)
 		}
 		if answer.ID >= uint32(len(sentAt)) {
 			return seen, fmt.Errorf("received a response to unknown request %d", answer.ID)
@@ -116,12 +116,12 @@ func (l *load) repeat(ctx context.Context, times int, method pipeline.Method,
 		}
 	}
 	if !silence.Stop() {
-		err = fmt.Errorf("no response within %v", benchSilence)
+		err = fmt.Errorf("no response within %v", benchTimeout)
 	}
 	return seen, cmp.Or(refused, err)
 }
 
-func (l *load) chooseKey(n int) {
+func (l *loadGenerator) chooseKey(n int) {
 	for i := len(l.key) - 1; i >= len(l.prefix); i, n = i-1, n/10 {
 		l.key[i] = '0' + byte(n%10)
 	}

@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// steps is the number of histogram buckets per power of ten, one for each three-digit number from
-// 100 to 999.
-const steps = 900
+// bucketsPerDecade is the number of histogram buckets per power of ten, one for each three-digit
+// number from 100 to 999.
+const bucketsPerDecade = 900
 
 // latencies is a histogram of durations of up to 1000 seconds. Durations are counted in
 // microseconds, rounded up to three significant digits.
 type latencies struct {
-	counts [1000 + 6*steps + 1]int
-	all    int
+	counts [1000 + 6*bucketsPerDecade + 1]int
+	total  int
 }
 
 func (l *latencies) add(d time.Duration) {
@@ -24,23 +24,23 @@ func (l *latencies) add(d time.Duration) {
 	for ; us >= 1000; decade++ {
 		us = (us + 9) / 10
 	}
-	l.counts[min(us+decade*steps, len(l.counts)-1)]++
-	l.all++
+	l.counts[min(us+decade*bucketsPerDecade, len(l.counts)-1)]++
+	l.total++
 }
 
-// milliseconds returns the duration that the bucket at index stands for.
-func milliseconds(index int) float64 {
-	decade := max(index-100, 0) / steps
-	return float64(index-decade*steps) * math.Pow10(decade) / 1000
+// bucketMillis returns the duration that the bucket at index stands for.
+func bucketMillis(index int) float64 {
+	decade := max(index-100, 0) / bucketsPerDecade
+	return float64(index-decade*bucketsPerDecade) * math.Pow10(decade) / 1000
 }
 
 // quantile returns the time, in milliseconds, within which perMille thousandths of the requests
 // were answered.
 func (l *latencies) quantile(perMille int) float64 {
-	left := max((l.all*perMille+999)/1000, 1)
+	left := max((l.total*perMille+999)/1000, 1)
 	for i, n := range l.counts[:] {
 		if left -= n; left <= 0 {
-			return milliseconds(i)
+			return bucketMillis(i)
 		}
 	}
 	return 0
@@ -48,10 +48,10 @@ func (l *latencies) quantile(perMille int) float64 {
 
 // histogram groups the counts into six rows per power of ten. It omits empty rows at both ends.
 func (l *latencies) histogram() (rows []benchRow) {
-	for i, left, scale := 0, l.all, 1.0; left > 0; scale *= 10 {
+	for i, left, scale := 0, l.total, 1.0; left > 0; scale *= 10 {
 		for _, us := range [...]float64{10, 15, 20, 30, 50, 70} {
 			row := benchRow{UpToMS: us * scale / 1000}
-			for ; i < len(l.counts) && milliseconds(i) <= row.UpToMS; i++ {
+			for ; i < len(l.counts) && bucketMillis(i) <= row.UpToMS; i++ {
 				row.Count += l.counts[i]
 			}
 			if left > 0 && len(rows)+row.Count > 0 {
@@ -64,8 +64,8 @@ func (l *latencies) histogram() (rows []benchRow) {
 }
 
 func (l *latencies) result(took time.Duration) BenchResult {
-	return BenchResult{Requests: l.all, Seconds: took.Seconds(),
-		PerSecond: math.Round(float64(l.all) / took.Seconds()), Histogram: l.histogram(),
+	return BenchResult{Requests: l.total, Seconds: took.Seconds(),
+		PerSecond: math.Round(float64(l.total) / took.Seconds()), Histogram: l.histogram(),
 		Latency: benchLatency{l.quantile(0), l.quantile(500), l.quantile(900), l.quantile(990),
 			l.quantile(999), l.quantile(1000)}}
 }

@@ -27,8 +27,8 @@ func (c *clientTLS) account() (name, password string) {
 	return name, password
 }
 
-// completeAccount asks for the password if the flags give only a name, as etcdctl does.
-func (c *clientTLS) completeAccount() error {
+// promptForPassword asks for the password if the flags give only a name, as etcdctl does.
+func (c *clientTLS) promptForPassword() error {
 	name, password := c.account()
 	if in := int(os.Stdin.Fd()); name != "" && password == "" && term.IsTerminal(in) {
 		fmt.Fprint(os.Stderr, "Password: ")
@@ -59,16 +59,17 @@ func (c *clientTLS) token(ctx context.Context, conn *grpc.ClientConn) (string, e
 	return answer.GetToken(), err
 }
 
-// login is a gRPC interceptor that logs in before the first call on a connection, and adds the
-// token to every call.
-type login struct {
+// loginInterceptor is a gRPC interceptor that logs in before the first call on a connection, and
+// adds the token to every call.
+type loginInterceptor struct {
 	flags *clientTLS
 	mu    sync.Mutex
 	done  bool
 	token string
 }
 
-func (l *login) context(ctx context.Context, conn *grpc.ClientConn) (_ context.Context, err error) {
+func (l *loginInterceptor) context(ctx context.Context,
+	conn *grpc.ClientConn) (_ context.Context, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.done {
@@ -78,7 +79,7 @@ func (l *login) context(ctx context.Context, conn *grpc.ClientConn) (_ context.C
 	return metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, l.token), err
 }
 
-func (l *login) unary(ctx context.Context, method string, request, answer any,
+func (l *loginInterceptor) unary(ctx context.Context, method string, request, answer any,
 	conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) (err error) {
 	if _, logsIn := request.(*pb.AuthenticateRequest); !logsIn {
 		if ctx, err = l.context(ctx, conn); err != nil {
@@ -88,7 +89,7 @@ func (l *login) unary(ctx context.Context, method string, request, answer any,
 	return invoke(ctx, method, request, answer, conn, opts...)
 }
 
-func (l *login) stream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn,
+func (l *loginInterceptor) stream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn,
 	method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
 	ctx, err := l.context(ctx, conn)
 	if err != nil {

@@ -52,7 +52,7 @@ func (c *clientTLS) endpoint(text string) (cli.Endpoint, error) {
 	case (c.files.Cert == "") != (c.files.Key == ""):
 		return e, errors.New("--cert and --key must be given together")
 	}
-	return e, c.completeAccount()
+	return e, c.promptForPassword()
 }
 
 // transport returns the address of an endpoint, as HOST:PORT or unix://PATH, and its TLS
@@ -92,7 +92,7 @@ func (c *clientTLS) connect(endpoint string) (*grpc.ClientConn, error) {
 			}))
 	}
 	if c.user != "" {
-		l := &login{flags: c}
+		l := &loginInterceptor{flags: c}
 		opts = append(opts, grpc.WithUnaryInterceptor(l.unary),
 			grpc.WithStreamInterceptor(l.stream))
 	}
@@ -101,9 +101,9 @@ func (c *clientTLS) connect(endpoint string) (*grpc.ClientConn, error) {
 
 const closedHint = "the node closed the connection; if it was removed, its /healthz says so"
 
-// hints map parts of gRPC's error texts to advice about the flag that probably caused the error.
-// The first entry exists because a node with TLS answers a plaintext client in HTTP/1.
-var hints = []struct{ text, hint string }{
+// errorHints map parts of gRPC's error texts to advice about the flag that probably caused the
+// error. The first entry exists because a node with TLS answers a plaintext client in HTTP/1.
+var errorHints = []struct{ text, hint string }{
 	{"HTTP/1.1 header", "the node requires TLS: use https:// and --cacert, plus --cert and " +
 		"--key if it requires client certificates; otherwise this is not its client port"},
 	{"does not look like a TLS handshake", "the node does not use TLS: put http:// before " +
@@ -118,10 +118,10 @@ var hints = []struct{ text, hint string }{
 	{"unexpected HTTP status code", "this is not the node's client port"},
 }
 
-// explained returns the text of an error, followed by a hint if a flag probably caused it.
-func explained(err error) string {
+// errorWithHint returns the text of an error, followed by a hint if a flag probably caused it.
+func errorWithHint(err error) string {
 	text := status.Convert(err).Message()
-	for _, h := range hints {
+	for _, h := range errorHints {
 		if strings.Contains(text, h.text) {
 			return text + "\n" + h.hint
 		}

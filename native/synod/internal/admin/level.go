@@ -67,14 +67,14 @@ func (f *levelFlags) run(ctx context.Context, out io.Writer, atLeast uint16) err
 		return cli.BadInput(err)
 	}
 	// Ask first, because an older node would only answer that the operation is unknown.
-	state, err := f.nodeState(ctx, statusPatience, &adminapi.MemberRequest{Op: "list"})
+	state, err := f.nodeState(ctx, statusTimeout, &adminapi.MemberRequest{Op: "list"})
 	if err == nil && state.Level < atLeast {
-		limit := base.ScaleTimeout(statusPatience, time.Duration(state.ElectionMS)*time.Millisecond)
+		limit := base.ScaleTimeout(statusTimeout, time.Duration(state.ElectionMS)*time.Millisecond)
 		state, err = f.nodeState(ctx, limit,
 			&adminapi.MemberRequest{Op: adminapi.RaiseLevel, Level: atLeast})
 	}
 	if err != nil {
-		return cli.Failed(fmt.Errorf("%s: %s", f.endpoint, explained(err)))
+		return cli.Failed(fmt.Errorf("%s: %s", f.endpoint, errorWithHint(err)))
 	}
 	if f.json {
 		return cli.Failed(json.NewEncoder(out).Encode(

@@ -175,21 +175,21 @@ func (f *memberFlags) request(op string, args []string) (*adminapi.MemberRequest
 func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	r *adminapi.MemberRequest) error {
 	const grace = 5 * time.Second
-	began, limit := time.Now(), statusPatience
+	began, limit := time.Now(), statusTimeout
 	if r.Op != "list" {
 		// A change takes many round trips, some of them before and after the node's own wait.
-		limit = f.wait + base.ScaleTimeout(grace, f.election(ctx, f.wait+grace))
+		limit = f.wait + base.ScaleTimeout(grace, f.electionTimeout(ctx, f.wait+grace))
 	}
 	ctx, cancel := context.WithDeadline(ctx, began.Add(limit))
 	defer cancel()
 	end := func() {}
 	if r.Op == "add" || r.Op == "replace" {
-		end = f.showCatchingUp(ctx, log, r.Node)
+		end = f.showCatchUp(ctx, log, r.Node)
 	}
 	answer, err := askNode(ctx, &f.tls, f.endpoint, r)
 	end()
 	if err != nil {
-		return cli.Failed(fmt.Errorf("%s: %s", f.endpoint, explained(err)))
+		return cli.Failed(fmt.Errorf("%s: %s", f.endpoint, errorWithHint(err)))
 	}
 	if f.json {
 		return cli.Failed(json.NewEncoder(out).Encode(answer))
@@ -198,9 +198,9 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	return nil
 }
 
-// election returns the election timeout of the node at the endpoint, or 0 if it reports none. An
-// error is left for the request that follows to report.
-func (f *memberFlags) election(ctx context.Context, limit time.Duration) time.Duration {
+// electionTimeout returns the election timeout of the node at the endpoint, or 0 if it reports
+// none. An error is left for the request that follows to report.
+func (f *memberFlags) electionTimeout(ctx context.Context, limit time.Duration) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	answer, err := askNode(ctx, &f.tls, f.endpoint, &adminapi.MemberRequest{Op: "list"})

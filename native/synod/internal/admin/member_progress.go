@@ -13,21 +13,21 @@ import (
 )
 
 const (
-	// progressPause is the interval between progress updates. progressWait is the delay before the
-	// first update, because most changes finish immediately.
-	progressPause, progressWait = 500 * time.Millisecond, time.Second
-	progressWidth               = 24
+	// progressInterval is the interval between progress updates. progressDelay is the delay before
+	// the first update, because most changes finish immediately.
+	progressInterval, progressDelay = 500 * time.Millisecond, time.Second
+	progressWidth                   = 24
 )
 
-// catchingUp renders the progress of a node that has to catch up before it can vote.
-type catchingUp struct {
-	node  uint8
-	began time.Time
-	most  int64 // the largest lag seen so far, in slots
+// catchUpProgress renders the progress of a node that has to catch up before it can vote.
+type catchUpProgress struct {
+	node   uint8
+	began  time.Time
+	maxLag int64 // the largest lag seen so far, in slots
 }
 
 // line returns the progress line for the latest member list a, which is nil if the request failed.
-func (c *catchingUp) line(a *adminapi.MemberAnswer, now time.Time) string {
+func (c *catchUpProgress) line(a *adminapi.MemberAnswer, now time.Time) string {
 	waited := now.Sub(c.began).Round(time.Second)
 	if a != nil {
 		for _, m := range a.Members {
@@ -36,8 +36,8 @@ func (c *catchingUp) line(a *adminapi.MemberAnswer, now time.Time) string {
 			case m.Behind == nil:
 				return fmt.Sprintf("node %d is starting to catch up, %v", c.node, waited)
 			default:
-				c.most = max(c.most, *m.Behind, 1)
-				full := int((c.most - *m.Behind) * progressWidth / c.most)
+				c.maxLag = max(c.maxLag, *m.Behind, 1)
+				full := int((c.maxLag - *m.Behind) * progressWidth / c.maxLag)
 				return fmt.Sprintf("[%s%s] node %d is %d slots behind, %v",
 					strings.Repeat("█", full), strings.Repeat("·", progressWidth-full), c.node,
 					*m.Behind, waited)
@@ -48,17 +48,17 @@ func (c *catchingUp) line(a *adminapi.MemberAnswer, now time.Time) string {
 		waited)
 }
 
-// showCatchingUp shows a node's progress on w, if w is a terminal. Calling end stops the updates
+// showCatchUp shows a node's progress on w, if w is a terminal. Calling end stops the updates
 // and clears the line.
-func (f *memberFlags) showCatchingUp(ctx context.Context, w io.Writer, node uint8) (end func()) {
+func (f *memberFlags) showCatchUp(ctx context.Context, w io.Writer, node uint8) (end func()) {
 	if !cli.IsTerminal(w) || node == 0 {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var work sync.WaitGroup
 	work.Go(func() {
-		c := catchingUp{node: node, began: time.Now()}
-		for wait := progressWait; ; wait = progressPause {
+		c := catchUpProgress{node: node, began: time.Now()}
+		for wait := progressDelay; ; wait = progressInterval {
 			select {
 			case <-ctx.Done():
 				fmt.Fprint(w, "\r\x1b[K")

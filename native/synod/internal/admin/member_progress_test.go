@@ -11,7 +11,7 @@ import (
 
 func TestWaitingForANodeShowsItsProgress(t *testing.T) {
 	began := time.Unix(1e9, 0)
-	c := catchingUp{node: 4, began: began}
+	c := catchUpProgress{node: 4, began: began}
 	answer := func(up bool, behind ...int64) *adminapi.MemberAnswer {
 		m := adminapi.MemberLine{Node: 4, Up: up}
 		if len(behind) > 0 {

@@ -21,16 +21,18 @@ import (
 )
 
 const (
-	// statusPatience is the timeout for a request to a node. It allows for the five round trips
-	// of a new connection on a slow link. downPatience is for a node that is reported to be down.
-	statusPatience, downPatience = 15 * time.Second, 3 * time.Second
+	// statusTimeout is the timeout for a request to a node. It allows for the five round trips
+	// of a new connection on a slow link. downNodeTimeout is for a node that is reported to be
+	// down.
+	statusTimeout, downNodeTimeout = 15 * time.Second, 3 * time.Second
 	// statusEvery is the refresh interval of --watch.
 	statusEvery = 2 * time.Second
-	// farBehind is the lag, in slots, above which a node is reported as a problem. A healthy node
-	// lags only by the slots in flight, whose number the leader limits.
-	farBehind = 10_000
-	// nearlyFull is the percentage of the quota at which the store is reported as nearly full.
-	nearlyFull = 80
+	// maxHealthyLag is the lag, in slots, above which a node is reported as a problem. A healthy
+	// node lags only by the slots in flight, whose number the leader limits.
+	maxHealthyLag = 10_000
+	// nearlyFullPercent is the percentage of the quota at which the store is reported as nearly
+	// full.
+	nearlyFullPercent = 80
 )
 
 // statusFlags are the flags of `synod status`.
@@ -74,7 +76,7 @@ func (f *statusFlags) run(ctx context.Context, out io.Writer) error {
 		return cli.BadInput(err)
 	}
 	for {
-		s, err := f.look(ctx)
+		s, err := f.queryCluster(ctx)
 		if !f.watch || ctx.Err() != nil {
 			if err != nil {
 				return cli.Failed(err)
@@ -137,11 +139,11 @@ type finding struct {
 	Do   string `json:"do,omitempty"`
 }
 
-// look queries the node at the endpoint, and then every other member that this node lists.
-func (f *statusFlags) look(ctx context.Context) (*clusterStatus, error) {
-	first, err := f.ask(ctx, f.endpoint)
+// queryCluster queries the node at the endpoint, and then every other member that this node lists.
+func (f *statusFlags) queryCluster(ctx context.Context) (*clusterStatus, error) {
+	first, err := f.queryNode(ctx, f.endpoint)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %s", f.endpoint, explained(err))
+		return nil, fmt.Errorf("%s: %s", f.endpoint, errorWithHint(err))
 	}
 	answers := make([]*adminapi.MemberAnswer, len(first.Members))
 	s := &clusterStatus{Nodes: make([]nodeStatus, len(first.Members))}
@@ -156,7 +158,7 @@ func (f *statusFlags) look(ctx context.Context) (*clusterStatus, error) {
 			continue
 		}
 		all.Go(func() {
-			answer, err := f.askAny(ctx, &first.Members[i])
+			answer, err := f.queryAnyAddress(ctx, &first.Members[i])
 			if answers[i] = answer; err != nil {
 				s.Nodes[i].Error = err.Error()
 			}
@@ -168,27 +170,28 @@ func (f *statusFlags) look(ctx context.Context) (*clusterStatus, error) {
 	return s, nil
 }
 
-// askAny tries a node's addresses in order, and returns the first response.
-func (f *statusFlags) askAny(ctx context.Context,
+// queryAnyAddress tries a node's addresses in order, and returns the first response.
+func (f *statusFlags) queryAnyAddress(ctx context.Context,
 	m *adminapi.MemberLine) (*adminapi.MemberAnswer, error) {
 	if !m.Up {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, downPatience)
+		ctx, cancel = context.WithTimeout(ctx, downNodeTimeout)
 		defer cancel()
 	}
 	err := errors.New("it has not advertised a client address")
 	for _, address := range m.Clients {
 		var answer *adminapi.MemberAnswer
-		if answer, err = f.ask(ctx, address); err == nil {
+		if answer, err = f.queryNode(ctx, address); err == nil {
 			return answer, nil
 		}
-		err = errors.New(explained(err))
+		err = errors.New(errorWithHint(err))
 	}
 	return nil, err
 }
 
-func (f *statusFlags) ask(ctx context.Context, address string) (*adminapi.MemberAnswer, error) {
-	ctx, cancel := context.WithTimeout(ctx, statusPatience)
+func (f *statusFlags) queryNode(ctx context.Context,
+	address string) (*adminapi.MemberAnswer, error) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	return askNode(ctx, &f.tls, address, &adminapi.MemberRequest{Op: "list"})
 }
@@ -225,12 +228,12 @@ func (s *clusterStatus) diagnose() {
 		switch {
 		case n.Witness: // the other nodes report any problems with the witness
 		case !n.Up && s.Era == 0:
-			s.problem(n.Node, "has not connected yet", "start it")
+			s.addProblem(n.Node, "has not connected yet", "start it")
 		case !n.Up && s.runsOnAnotherDisk(n):
-			s.problem(n.Node, "has a new disk, which does not vote yet",
+			s.addProblem(n.Node, "has a new disk, which does not vote yet",
 				fmt.Sprintf("run: synod member replace %d", n.Node))
 		case !n.Up:
-			s.problem(n.Node, "down, or unreachable from the other nodes", fmt.Sprintf("start "+
+			s.addProblem(n.Node, "down, or unreachable from the other nodes", fmt.Sprintf("start "+
 				"it; if its disk is lost, start it with an empty data directory and run: synod "+
 				"member replace %d", n.Node))
 		case n.Error != "":
@@ -246,8 +249,9 @@ func (s *clusterStatus) diagnose() {
 	}
 	if s.Era != 0 && s.Leader == 0 {
 		up, voters := s.countVoters()
-		s.problem(0, "no leader is known: writes are blocked", fmt.Sprintf("%d of %d voters are "+
-			"up; start the others, and check the network between them", up, voters))
+		s.addProblem(0, "no leader is known: writes are blocked",
+			fmt.Sprintf("%d of %d voters are "+
+				"up; start the others, and check the network between them", up, voters))
 	}
 	if len(versions) > 1 {
 		s.Notes = append(s.Notes, finding{0, "the nodes run different versions",
@@ -274,9 +278,9 @@ func (s *clusterStatus) runsOnAnotherDisk(n *nodeStatus) bool {
 	})
 }
 
-// problem adds a problem unless it is already listed. Several nodes may report the same
+// addProblem adds a problem unless it is already listed. Several nodes may report the same
 // cluster-wide problem.
-func (s *clusterStatus) problem(node uint8, what, do string) {
+func (s *clusterStatus) addProblem(node uint8, what, do string) {
 	if f := (finding{node, what, do}); !slices.Contains(s.Problems, f) {
 		s.Problems = append(s.Problems, f)
 	}
@@ -290,13 +294,13 @@ func (s *clusterStatus) checkNode(n *nodeStatus) {
 		if s.Era == 0 {
 			do = "start all initial members; each must reach the others' peer addresses"
 		}
-		s.problem(n.Node, text, do)
+		s.addProblem(n.Node, text, do)
 	}
 	if !self.Ready && len(self.Troubles) == 0 {
-		s.problem(n.Node, "not ready: it has not caught up yet", "wait")
+		s.addProblem(n.Node, "not ready: it has not caught up yet", "wait")
 	}
-	if n.Behind != nil && *n.Behind > farBehind {
-		s.problem(n.Node, fmt.Sprintf("%d slots behind", *n.Behind),
+	if n.Behind != nil && *n.Behind > maxHealthyLag {
+		s.addProblem(n.Node, fmt.Sprintf("%d slots behind", *n.Behind),
 			"wait; if the lag grows, check its disk and its network link")
 	}
 	for _, alarm := range self.Alarms {
@@ -305,10 +309,10 @@ func (s *clusterStatus) checkNode(n *nodeStatus) {
 			do = "replace the node whose data differs (synod member replace NODE); then run: " +
 				"etcdctl alarm disarm"
 		}
-		s.problem(0, "alarm "+alarm+": writes are refused", do)
+		s.addProblem(0, "alarm "+alarm+": writes are refused", do)
 	}
-	if q := self.Quota; q > 0 && len(self.Alarms) == 0 && self.Bytes*100 >= q*nearlyFull {
-		s.problem(n.Node, fmt.Sprintf("the store uses %d %% of its quota", self.Bytes*100/q),
+	if q := self.Quota; q > 0 && len(self.Alarms) == 0 && self.Bytes*100 >= q*nearlyFullPercent {
+		s.addProblem(n.Node, fmt.Sprintf("the store uses %d %% of its quota", self.Bytes*100/q),
 			"compact, delete keys, or raise the quota")
 	}
 }

@@ -72,9 +72,9 @@ directory is invalid.`,
 	return c
 }
 
-// origin is the address or directory of a node's recording, and the result of reading it.
-type origin struct {
-	place     string
+// recordingSource is the address or directory of a node's recording, and the result of reading it.
+type recordingSource struct {
+	location  string
 	recording *flight.Recording // nil after an error
 	err       error
 }
@@ -87,16 +87,16 @@ func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks
 	if err = cmp.Or(err, cli.CheckURL("--public-url", f.publicURL)); err != nil {
 		return cli.BadInput(err)
 	}
-	origins := map[uint8]*origin{}
+	origins := map[uint8]*recordingSource{}
 	for _, dir := range dirs {
 		r, err := ReadFlightDir(dir)
 		if err != nil {
 			return cli.BadInput(err)
 		}
 		if other := origins[r.Node()]; other != nil {
-			return cli.BadInputf("%s and %s both belong to node %d", other.place, dir, r.Node())
+			return cli.BadInputf("%s and %s both belong to node %d", other.location, dir, r.Node())
 		}
-		origins[r.Node()] = &origin{place: dir, recording: r}
+		origins[r.Node()] = &recordingSource{location: dir, recording: r}
 	}
 	if asks {
 		if err := f.fetchAll(ctx, origins); err != nil {
@@ -105,7 +105,7 @@ func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks
 	}
 	report := TraceReport{Missing: []finding{},
 		File: cmp.Or(f.out, time.Now().UTC().Format("trace-20060102-150405.jsonl"))}
-	var found []*origin
+	var found []*recordingSource
 	var reasons error
 	for _, n := range slices.Sorted(maps.Keys(origins)) {
 		if o := origins[n]; o.err != nil {
@@ -135,11 +135,11 @@ func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks
 
 // fetchAll concurrently fetches the recordings of the members that are not in origins yet, and adds
 // them to it.
-func (f *traceFlags) fetchAll(ctx context.Context, origins map[uint8]*origin) error {
-	first, err := f.ask(ctx, f.endpoint)
+func (f *traceFlags) fetchAll(ctx context.Context, origins map[uint8]*recordingSource) error {
+	first, err := f.queryNode(ctx, f.endpoint)
 	if err != nil {
 		return fmt.Errorf("%s: %s\ntry another node, or pass data directories without --endpoint",
-			f.endpoint, explained(err))
+			f.endpoint, errorWithHint(err))
 	}
 	addresses := map[uint8][]string{}
 	for _, m := range first.Members { // a node whose disk was replaced is listed twice
@@ -153,7 +153,7 @@ func (f *traceFlags) fetchAll(ctx context.Context, origins map[uint8]*origin) er
 	var all sync.WaitGroup
 	for n := range addresses {
 		if origins[n] == nil {
-			o := new(origin)
+			o := new(recordingSource)
 			origins[n] = o
 			all.Go(func() { *o = f.fetch(ctx, n, addresses[n]) })
 		}
@@ -163,19 +163,19 @@ func (f *traceFlags) fetchAll(ctx context.Context, origins map[uint8]*origin) er
 }
 
 // fetch tries the addresses of node n in order until one returns the node's recording.
-func (f *traceFlags) fetch(ctx context.Context, n uint8, addresses []string) origin {
+func (f *traceFlags) fetch(ctx context.Context, n uint8, addresses []string) recordingSource {
 	why := errors.New("it has not advertised a client address")
 	for _, address := range addresses {
 		switch r, err := fetchFlight(ctx, &f.tls, address); {
 		case err != nil:
-			why = fmt.Errorf("%s: %s", address, explained(err))
+			why = fmt.Errorf("%s: %s", address, errorWithHint(err))
 		case r.Node() != n:
 			why = fmt.Errorf("%s has no events of this node; check its --advertise-client", address)
 		default:
-			return origin{place: address, recording: r}
+			return recordingSource{location: address, recording: r}
 		}
 	}
-	return origin{err: why}
+	return recordingSource{err: why}
 }
 
 // ReadFlightDir reads the recent events that a node's flight recorder has stored in a directory. It
@@ -185,7 +185,7 @@ func ReadFlightDir(dir string) (*flight.Recording, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &flight.Recording{Dead: !inUse(dir)}
+	r := &flight.Recording{Dead: !isDirLocked(dir)}
 	for _, name := range names {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a running node deletes old files
@@ -201,8 +201,8 @@ func ReadFlightDir(dir string) (*flight.Recording, error) {
 	return r, nil
 }
 
-// inUse reports whether a running node has locked the directory.
-func inUse(dir string) bool {
+// isDirLocked reports whether a running node has locked the directory.
+func isDirLocked(dir string) bool {
 	files, err := disk.ReadOnly(dir)
 	if err != nil {
 		return false // not a data directory, but a copy of the recorded events
@@ -230,7 +230,7 @@ func fetchFlight(ctx context.Context, t *clientTLS, address string) (*flight.Rec
 			back, grpc.MaxCallRecvMsgSize(adminapi.MaxFlightFile))
 		return back.Value, err
 	}
-	names, err := read("", statusPatience)
+	names, err := read("", statusTimeout)
 	if status.Code(err) == codes.Unimplemented {
 		return nil, errors.New("it runs an older version, which has no flight recorder")
 	}

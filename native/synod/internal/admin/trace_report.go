@@ -37,7 +37,7 @@ type tracedNode struct {
 }
 
 // write merges recordings, writes the files, and fills in the report.
-func (r *TraceReport) write(found []*origin, last time.Duration, publicURL string) error {
+func (r *TraceReport) write(found []*recordingSource, last time.Duration, publicURL string) error {
 	const owner = 0o600 // with --trace-values, the files contain keys and values
 	var recordings []*flight.Recording
 	for _, o := range found {
@@ -49,7 +49,7 @@ func (r *TraceReport) write(found []*origin, last time.Duration, publicURL strin
 		return err
 	}
 	for i, s := range t.Nodes {
-		n := tracedNode{Node: recordings[i].Node(), Source: found[i].place, Events: s.Events,
+		n := tracedNode{Node: recordings[i].Node(), Source: found[i].location, Events: s.Events,
 			From: s.From.UTC(), To: s.To.UTC(), Every: s.Every, AheadUS: s.Ahead.Microseconds()}
 		if inputs := recordings[i].Inputs; len(inputs) > 0 {
 			n.Inputs = fmt.Sprintf("%s.node%d.inputs", strings.TrimSuffix(r.File, ".jsonl"), n.Node)

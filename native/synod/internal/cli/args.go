@@ -59,7 +59,7 @@ func CheckDirectory(dir string, number int, cluster string, window int) error {
 	// Check the cluster name only for a new directory. An existing directory has stored its name,
 	// and the node rejects any other.
 	if IsNewDirectory(dir) {
-		if why := uncleaned(cluster); why != "" {
+		if why := unexpandedPart(cluster); why != "" {
 			return fmt.Errorf("--cluster %q %s", cluster, why)
 		}
 	}
@@ -75,18 +75,18 @@ func IsNewDirectory(dir string) bool {
 // CheckNewPath rejects a data directory that does not exist and whose path contains unexpanded
 // shell syntax, such as ~ or $HOME. The node would otherwise create it and start without its data.
 func CheckNewPath(dir string) error {
-	if _, err := os.Stat(dir); err != nil && uncleaned(dir) != "" {
+	if _, err := os.Stat(dir); err != nil && unexpandedPart(dir) != "" {
 		return fmt.Errorf("--data-dir %q %s; if you do mean this name, create the directory first",
-			dir, uncleaned(dir))
+			dir, unexpandedPart(dir))
 	}
 	return nil
 }
 
 var shellVariable = regexp.MustCompile(`\$[A-Za-z_{(]`)
 
-// uncleaned describes any part of value that a shell would have expanded or removed. It returns ""
-// if there is none.
-func uncleaned(value string) string {
+// unexpandedPart describes any part of value that a shell would have expanded or removed. It
+// returns "" if there is none.
+func unexpandedPart(value string) string {
 	invisible := func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Cf) }
 	switch {
 	case strings.HasPrefix(value, "~"):

@@ -8,8 +8,8 @@ import (
 
 // Bar is a labeled progress bar. It writes nothing unless its output is a terminal.
 type Bar struct {
-	w    io.Writer
-	what string
+	w     io.Writer
+	label string
 }
 
 // NewBar returns a progress bar with a label.
@@ -26,7 +26,7 @@ func (b *Bar) Show(share float64) {
 	const width = 24
 	full := min(width, int(share*width))
 	fmt.Fprintf(b.w, "\r\x1b[K[%s%s] %3.0f %%  %s", strings.Repeat("█", full),
-		strings.Repeat("·", width-full), 100*share, b.what)
+		strings.Repeat("·", width-full), 100*share, b.label)
 }
 
 // End clears the line.

@@ -95,7 +95,7 @@ func etcdVariables(environment, known []string) (warnings []string) {
 		case !isEtcd || value == "" || advice == "" && etcdService.MatchString(name):
 			continue
 		case slices.Contains(known, flag):
-			advice = "set " + variable(flag) + " instead"
+			advice = "set " + envVarName(flag) + " instead"
 		case advice == "":
 			advice = "synod reads only variables that begin with " + settingPrefix
 		}

@@ -34,7 +34,9 @@ func Configurable(c *cobra.Command) *cobra.Command {
 	c.Annotations = map[string]string{isConfigurable: ""}
 	c.PersistentFlags().String("config", "",
 		"read flags from this YAML `FILE`, with one 'name: value' on each line")
-	c.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return BadInput(settle(c)) }
+	c.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
+		return BadInput(applySettings(c))
+	}
 	example := "data-dir"
 	if c.Flags().Lookup(example) == nil {
 		example = "endpoint"
@@ -43,20 +45,21 @@ func Configurable(c *cobra.Command) *cobra.Command {
 
 You can also set each flag as an environment variable (%s for --%s) or in the
 --config file. The command line overrides the environment, which overrides the file. An empty
-variable counts as unset.`, variable(example), example)
+variable counts as unset.`, envVarName(example), example)
 	return c
 }
 
-// settle sets the flags that are not on the command line, from the environment and then the file.
-func settle(c *cobra.Command) error {
+// applySettings sets the flags that are not on the command line, from the environment and then the
+// file.
+func applySettings(c *cobra.Command) error {
 	known := Settings(c.Root())
 	// Defer the warnings, because their format depends on --log-format, which may be set below.
 	defer warnOfVariables(c, known)
 	var err error
 	c.Flags().VisitAll(func(f *pflag.Flag) {
-		name := variable(f.Name)
+		name := envVarName(f.Name)
 		if value := os.Getenv(name); value != "" && isSetting(f) && !f.Changed && err == nil {
-			err = set(c, name, f.Name, value)
+			err = setFlag(c, name, f.Name, value)
 		}
 	})
 	file, _ := c.Flags().GetString("config") // Configurable has defined this flag
@@ -72,13 +75,14 @@ func settle(c *cobra.Command) error {
 		f := c.Flags().Lookup(l.name)
 		switch {
 		case etcdAdvice(l.name) != "":
-			unknown = append(unknown, fmt.Errorf("%s: %s is an etcd setting; %s", l.place, l.name,
+			unknown = append(unknown, fmt.Errorf("%s: %s is an etcd setting; %s", l.location,
+				l.name,
 				etcdAdvice(l.name)))
 		case !slices.Contains(known, l.name) || l.name == "config":
-			unknown = append(unknown, fmt.Errorf("%s: %q is not a synod flag%s", l.place, l.name,
-				meant(func(s string) string { return s }, FlagName(l.name), known)))
+			unknown = append(unknown, fmt.Errorf("%s: %q is not a synod flag%s", l.location, l.name,
+				didYouMean(func(s string) string { return s }, FlagName(l.name), known)))
 		case f != nil && !f.Changed && l.value != "":
-			if err := set(c, l.place, l.name, l.value); err != nil {
+			if err := setFlag(c, l.location, l.name, l.value); err != nil {
 				return errors.Join(append(unknown, err)...)
 			}
 		}
@@ -90,8 +94,8 @@ func settle(c *cobra.Command) error {
 // ignores the log level.
 func warnOfVariables(c *cobra.Command, known []string) {
 	var warnings []string
-	for _, name := range strangers(os.Environ(), known) {
-		hint := meant(variable, strings.ToUpper(name), known)
+	for _, name := range unknownVariables(os.Environ(), known) {
+		hint := didYouMean(envVarName, strings.ToUpper(name), known)
 		if advice := etcdAdvice(FlagName(name)); advice != "" {
 			hint = "; " + advice
 		}
@@ -111,8 +115,8 @@ func warnOfVariables(c *cobra.Command, known []string) {
 	}
 }
 
-// set sets a flag. place names the variable or the line that the value came from, for errors.
-func set(c *cobra.Command, place, name, value string) error {
+// setFlag sets a flag. place names the variable or the line that the value came from, for errors.
+func setFlag(c *cobra.Command, place, name, value string) error {
 	if err := c.Flags().Set(name, value); err != nil {
 		return fmt.Errorf("%s: %w", place, ExplainValue(err))
 	}
@@ -147,8 +151,8 @@ func ExplainValue(err error) error {
 // isSetting reports whether a flag can also be set in the environment or in the --config file.
 func isSetting(f *pflag.Flag) bool { return !f.Hidden && f.Name != "help" }
 
-// variable returns the name of the environment variable for a flag.
-func variable(flag string) string {
+// envVarName returns the name of the environment variable for a flag.
+func envVarName(flag string) string {
 	return settingPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
@@ -182,20 +186,20 @@ func Settings(root *cobra.Command) (names []string) {
 	return slices.Compact(names)
 }
 
-// foreign matches variables that begin with SYNOD_ but are not flags. Kubernetes sets them for a
-// service named synod, and the systemd unit passes the whole command line in SYNOD_FLAGS.
-var foreign = regexp.MustCompile(`^SYNOD_(FLAGS|SERVICE_.*|PORT|PORT_\d+_.*)$`)
+// nonFlagVariable matches variables that begin with SYNOD_ but are not flags. Kubernetes sets them
+// for a service named synod, and the systemd unit passes the whole command line in SYNOD_FLAGS.
+var nonFlagVariable = regexp.MustCompile(`^SYNOD_(FLAGS|SERVICE_.*|PORT|PORT_\d+_.*)$`)
 
-// strangers returns the names of the SYNOD_ variables that match no known flag.
-func strangers(environment, known []string) (names []string) {
+// unknownVariables returns the names of the SYNOD_ variables that match no known flag.
+func unknownVariables(environment, known []string) (names []string) {
 	for _, pair := range environment {
 		name, value, _ := strings.Cut(pair, "=")
 		if value == "" || len(name) <= len(settingPrefix) ||
 			!strings.EqualFold(name[:len(settingPrefix)], settingPrefix) ||
-			foreign.MatchString(name) {
+			nonFlagVariable.MatchString(name) {
 			continue
 		}
-		if !slices.ContainsFunc(known, func(f string) bool { return variable(f) == name }) {
+		if !slices.ContainsFunc(known, func(f string) bool { return envVarName(f) == name }) {
 			names = append(names, name)
 		}
 	}
@@ -210,9 +214,9 @@ func WithoutSettings(environment []string) []string {
 	})
 }
 
-// meant returns a "did you mean" suffix with the known name that is closest to name, or "" if none
-// is close. write formats each known name before the comparison.
-func meant(write func(string) string, name string, known []string) string {
+// didYouMean returns a "did you mean" suffix with the known name that is closest to name, or "" if
+// none is close. write formats each known name before the comparison.
+func didYouMean(write func(string) string, name string, known []string) string {
 	names := cobra.Command{}
 	for _, k := range known {
 		names.AddCommand(&cobra.Command{Use: write(k), Run: func(*cobra.Command, []string) {}})
@@ -244,11 +248,12 @@ func SuggestFlag(c *cobra.Command, err error) string {
 			known = append(known, f.Name)
 		}
 	})
-	return meant(func(s string) string { return "--" + s }, "--"+unknown.GetSpecifiedName(), known)
+	return didYouMean(func(s string) string { return "--" + s }, "--"+unknown.GetSpecifiedName(),
+		known)
 }
 
 // setting is one entry of the --config file.
-type setting struct{ place, name, value string }
+type setting struct{ location, name, value string }
 
 // readSettings reads a --config file, which is a YAML mapping like etcd's. Values are used
 // verbatim, so they have the same syntax as on the command line. A list may also be a YAML
@@ -266,7 +271,7 @@ func readSettings(file string) (all []setting, err error) {
 	if len(text) > MaxSettings {
 		return nil, fmt.Errorf("--config %s: the file must be at most 1 MiB", file)
 	}
-	if i := notText(text); i >= 0 {
+	if i := findInvalidUTF8(text); i >= 0 {
 		return nil, fmt.Errorf("%s:%d: invalid UTF-8; save the file with the UTF-8 encoding",
 			file, lineAt(text, i))
 	}
@@ -275,7 +280,7 @@ func readSettings(file string) (all []setting, err error) {
 			lineAt(text, at[0]))
 	}
 	var top yaml.Node
-	documents := yaml.NewDecoder(bytes.NewReader(hardSpace.ReplaceAll(text, []byte("$1 "))))
+	documents := yaml.NewDecoder(bytes.NewReader(nonBreakingSpace.ReplaceAll(text, []byte("$1 "))))
 	if err := documents.Decode(&top); err == io.EOF {
 		return nil, nil // the file is empty, or has only comments
 	} else if err != nil {
@@ -294,9 +299,9 @@ func readSettings(file string) (all []setting, err error) {
 	}
 	for i := 0; i < len(lines.Content); i += 2 {
 		key, value := lines.Content[i], lines.Content[i+1]
-		s := setting{place: file + ":" + strconv.Itoa(key.Line), name: key.Value}
+		s := setting{location: file + ":" + strconv.Itoa(key.Line), name: key.Value}
 		if slices.ContainsFunc(all, func(other setting) bool { return other.name == s.name }) {
-			return nil, fmt.Errorf("%s: %s is given twice", s.place, s.name)
+			return nil, fmt.Errorf("%s: %s is given twice", s.location, s.name)
 		}
 		parts := []*yaml.Node{value}
 		if value.Kind == yaml.SequenceNode {
@@ -306,7 +311,7 @@ func readSettings(file string) (all []setting, err error) {
 		for _, part := range parts {
 			if part.Kind != yaml.ScalarNode && etcdAdvice(s.name) == "" {
 				return nil, fmt.Errorf("%s: %s: must be a value as on the command line, or a list",
-					s.place, s.name)
+					s.location, s.name)
 			}
 			if part.Tag != "!!null" { // null leaves the flag unset, like an empty variable
 				values = append(values, part.Value)
@@ -324,13 +329,14 @@ func lineAt(text []byte, offset int) int { return 1 + bytes.Count(text[:offset],
 // fence matches the first or last line of a code block that was copied from Markdown.
 var fence = regexp.MustCompile("(?m)^\ufeff?[ \t]*(```|~~~)")
 
-// hardSpace matches non-breaking spaces after a key, as in text copied from a web page or a word
-// processor.
-var hardSpace = regexp.MustCompile(`(?m)^([\w-]+:)\x{a0}+`)
+// nonBreakingSpace matches non-breaking spaces after a key, as in text copied from a web page or a
+// word processor.
+var nonBreakingSpace = regexp.MustCompile(`(?m)^([\w-]+:)\x{a0}+`)
 
-// notText returns the offset of the first byte that is not valid UTF-8, or -1. It also returns -1
-// for UTF-16 with a byte order mark, which Windows writes and the YAML parser understands.
-func notText(text []byte) int {
+// findInvalidUTF8 returns the offset of the first byte that is not valid UTF-8, or -1. It also
+// returns -1 for UTF-16 with a byte order mark, which Windows writes and the YAML parser
+// understands.
+func findInvalidUTF8(text []byte) int {
 	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
 		return -1
 	}

@@ -11,8 +11,8 @@ import (
 // RunsNodes marks a command that is unavailable on Windows. On Unix it returns c unchanged.
 func RunsNodes(c *cobra.Command) *cobra.Command { return c }
 
-// takesEscapes reports whether f is a terminal, on which a line can be redrawn.
-func takesEscapes(f *os.File) bool {
+// supportsEscapes reports whether f is a terminal, on which a line can be redrawn.
+func supportsEscapes(f *os.File) bool {
 	info, err := f.Stat()
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }

@@ -22,9 +22,9 @@ func RunsNodes(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// takesEscapes reports whether f is a console on which a line can be redrawn. A console prints
-// escape sequences literally by default, so takesEscapes also enables their processing.
-func takesEscapes(f *os.File) bool {
+// supportsEscapes reports whether f is a console on which a line can be redrawn. A console prints
+// escape sequences literally by default, so supportsEscapes also enables their processing.
+func supportsEscapes(f *os.File) bool {
 	const escapes = windows.ENABLE_PROCESSED_OUTPUT | windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING
 	var mode uint32
 	h := windows.Handle(f.Fd())

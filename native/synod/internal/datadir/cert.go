@@ -94,7 +94,7 @@ a renewed certificate as soon as you copy the file into place.`,
 			"Add certificates to the revocation list, and create the list "+
 				"if it does not exist", cobra.ArbitraryArgs, f.revoke),
 		f.command("show FILE...", "Show the subject, issuer and expiry date of certificates",
-			cobra.MinimumNArgs(1), show))
+			cobra.MinimumNArgs(1), showCertFiles))
 	return c
 }
 
@@ -109,7 +109,7 @@ func (f *certFlags) command(use, short string, args cobra.PositionalArgs,
 			return cli.BadInputf("too few arguments; usage: synod cert %s", use)
 		},
 		RunE: func(c *cobra.Command, given []string) error {
-			if f.days < 1 || time.Duration(f.days)*day > certs.AuthorityLife {
+			if f.days < 1 || time.Duration(f.days)*day > certs.CAValidity {
 				return cli.BadInputf("--days %d: must be from 1 to 3650", f.days)
 			}
 			if f.cluster == "" || len(f.cluster) > node.MaxNameBytes {
@@ -122,7 +122,7 @@ func (f *certFlags) command(use, short string, args cobra.PositionalArgs,
 
 const day = 24 * time.Hour
 
-func (f *certFlags) life() time.Duration { return time.Duration(f.days) * day }
+func (f *certFlags) validity() time.Duration { return time.Duration(f.days) * day }
 
 func (f *certFlags) makeCluster(out io.Writer, _ []string) error {
 	peers, err := cli.ParseAddresses("--peers", f.peers)
@@ -148,7 +148,7 @@ func (f *certFlags) makeCluster(out io.Writer, _ []string) error {
 			}
 		}
 	}
-	if err := a.Issue("client", certs.Subject{Name: "client"}, f.life()); err != nil {
+	if err := a.Issue("client", certs.Subject{Name: "client"}, f.validity()); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "wrote the certificates to %s; `synod cert --help` explains where each "+
@@ -158,7 +158,7 @@ func (f *certFlags) makeCluster(out io.Writer, _ []string) error {
 
 func (f *certFlags) issueNode(a *certs.Authority, number uint8, hosts []string) error {
 	subject := certs.Node(f.cluster, number, hosts)
-	return a.Issue("node-"+strconv.Itoa(int(number)), subject, f.life())
+	return a.Issue("node-"+strconv.Itoa(int(number)), subject, f.validity())
 }
 
 var errHost = errors.New("must be a host name like node1.example or an IP address, without a port")
@@ -174,14 +174,14 @@ func (f *certFlags) makeNode(out io.Writer, args []string) error {
 			return fmt.Errorf("%q: %w", host, errHost)
 		}
 	}
-	a, err := f.authority()
+	a, err := f.openCA()
 	if err != nil {
 		return err
 	}
 	if err := f.issueNode(a, uint8(number), args[1:]); err != nil {
 		return err
 	}
-	return f.tell(out, "node-"+args[0])
+	return f.printPaths(out, "node-"+args[0])
 }
 
 func (f *certFlags) makeClient(out io.Writer, args []string) error {
@@ -192,24 +192,24 @@ func (f *certFlags) makeClient(out io.Writer, args []string) error {
 		return fmt.Errorf("invalid client name %q: must be a plain file name other than ca or "+
 			"node-…", name)
 	}
-	a, err := f.authority()
+	a, err := f.openCA()
 	if err != nil {
 		return err
 	}
-	if err := a.Issue(args[0], certs.Subject{Name: args[0]}, f.life()); err != nil {
+	if err := a.Issue(args[0], certs.Subject{Name: args[0]}, f.validity()); err != nil {
 		return err
 	}
-	return f.tell(out, args[0])
+	return f.printPaths(out, args[0])
 }
 
-// tell prints the paths of a new certificate and its key.
-func (f *certFlags) tell(out io.Writer, name string) error {
+// printPaths prints the paths of a new certificate and its key.
+func (f *certFlags) printPaths(out io.Writer, name string) error {
 	path := filepath.Join(f.dir, name)
 	_, err := fmt.Fprintf(out, "wrote %s.crt and its key, %s.key\n", path, path)
 	return err
 }
 
-func (f *certFlags) authority() (*certs.Authority, error) {
+func (f *certFlags) openCA() (*certs.Authority, error) {
 	a, err := certs.OpenAuthority(f.dir)
 	if err != nil {
 		return nil, fmt.Errorf("cannot open the CA in %s (`synod cert ca` creates one): %w",
@@ -219,12 +219,12 @@ func (f *certFlags) authority() (*certs.Authority, error) {
 }
 
 func (f *certFlags) renew(_ io.Writer, args []string) error {
-	a, err := f.authority()
+	a, err := f.openCA()
 	if err != nil {
 		return err
 	}
 	for _, path := range args {
-		if err := a.Renew(path, f.life()); err != nil {
+		if err := a.Renew(path, f.validity()); err != nil {
 			return err
 		}
 	}
@@ -232,7 +232,7 @@ func (f *certFlags) renew(_ io.Writer, args []string) error {
 }
 
 func (f *certFlags) revoke(out io.Writer, args []string) error {
-	a, err := f.authority()
+	a, err := f.openCA()
 	if err != nil {
 		return err
 	}
@@ -243,7 +243,7 @@ func (f *certFlags) revoke(out io.Writer, args []string) error {
 	return err
 }
 
-func show(out io.Writer, args []string) error {
+func showCertFiles(out io.Writer, args []string) error {
 	for _, path := range args {
 		all, err := certs.Read(path)
 		if err != nil {

@@ -72,7 +72,7 @@ cannot be checked: it is not a data directory, another version wrote it, or a fl
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			bar := cli.NewBar(c.ErrOrStderr(), "reading "+args[0])
-			d, err := examine(args[0], verify, bar.Show)
+			d, err := examineDirectory(args[0], verify, bar.Show)
 			bar.End()
 			if errors.As(err, new(*disk.LockedError)) {
 				err = fmt.Errorf("%w: stop the node first", err)
@@ -99,37 +99,38 @@ cannot be checked: it is not a data directory, another version wrote it, or a fl
 	return c
 }
 
-// directory is the result of `synod disk`.
-type directory struct {
+// directoryReport is the result of `synod disk`.
+type directoryReport struct {
 	*node.Directory
 	Machine *plain.Facts `json:"machine,omitempty"` // nil for the key-value store
 }
 
-// examine examines the data directory of either kind of node.
-func examine(dir string, verify bool, progress func(float64)) (*directory, error) {
+// examineDirectory examines the data directory of either kind of node.
+func examineDirectory(dir string, verify bool, progress func(float64)) (*directoryReport, error) {
 	if err := backup.CheckFinished(dir); err != nil {
 		return nil, err
 	}
 	d, err := node.Examine(dir, verify, progress)
 	if !errors.Is(err, storage.ErrOtherMachine) {
-		return &directory{Directory: d}, err
+		return &directoryReport{Directory: d}, err
 	}
 	d, facts, err := backup.Examine(dir, verify, progress)
-	return &directory{d, &facts}, err
+	return &directoryReport{d, &facts}, err
 }
 
 // writeDirectory prints the output of `synod disk inspect`.
-func writeDirectory(out io.Writer, d *directory) error {
-	fmt.Fprintf(out, "%s is %s\n", d.Path, owner(d))
+func writeDirectory(out io.Writer, d *directoryReport) error {
+	fmt.Fprintf(out, "%s is %s\n", d.Path, describeOwner(d))
 	if d.InUse {
 		fmt.Fprintf(out, "It is in use%s. Stop the node to see more here, or run `synod status` "+
-			"to check the running node.\n", byProcess(d))
+			"to check the running node.\n", processSuffix(d))
 	}
 	tw := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(tw, "\ndisk\t%s\n", d.Disk)
 	if s := d.State; s != nil {
 		fmt.Fprintf(tw, "cluster\t%s, feature level %d\n", s.ClusterID, s.Level)
-		fmt.Fprintf(tw, "voters\t%s%s\n", strings.Trim(fmt.Sprint(s.Voters), "[]"), standing(s))
+		fmt.Fprintf(tw, "voters\t%s%s\n", strings.Trim(fmt.Sprint(s.Voters), "[]"),
+			nonVoterSuffix(s))
 		fmt.Fprintf(tw, "promised\tballot %s\n", s.Promised)
 		fmt.Fprintf(tw, "chosen\tup to slot %d; accepted slots after it: %d\n", s.Chosen,
 			s.Accepted)
@@ -137,7 +138,7 @@ func writeDirectory(out io.Writer, d *directory) error {
 		if d.Machine != nil {
 			label = "state"
 		}
-		fmt.Fprintf(tw, "%s\t%s\n", label, stored(d))
+		fmt.Fprintf(tw, "%s\t%s\n", label, describeState(d))
 	}
 	fmt.Fprintf(tw, "size\t%s on disk\n", cli.FormatBytes(d.Bytes))
 	fmt.Fprintf(tw, "\nFILE\tSIZE\tFORMAT\tHOLDS\n")
@@ -146,7 +147,8 @@ func writeDirectory(out io.Writer, d *directory) error {
 		if format == "" {
 			format = "-"
 		}
-		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", f.Name, cli.FormatBytes(f.Size), format, held(&f))
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", f.Name, cli.FormatBytes(f.Size), format,
+			describeFile(&f))
 	}
 	if err := tw.Flush(); err != nil {
 		return err
@@ -158,14 +160,14 @@ func writeDirectory(out io.Writer, d *directory) error {
 	return nil
 }
 
-func byProcess(d *directory) string {
+func processSuffix(d *directoryReport) string {
 	if d.Process == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" by process %d", d.Process)
 }
 
-func owner(d *directory) string {
+func describeOwner(d *directoryReport) string {
 	if d.Node == 0 {
 		return "the data directory of an unknown node"
 	}
@@ -176,14 +178,14 @@ func owner(d *directory) string {
 	return text
 }
 
-func standing(s *node.DirectoryState) string {
+func nonVoterSuffix(s *node.DirectoryState) string {
 	if s.Votes {
 		return ""
 	}
 	return "; this disk does not vote"
 }
 
-func stored(d *directory) string {
+func describeState(d *directoryReport) string {
 	s := d.State
 	if d.Machine == nil {
 		return storeState(s)
@@ -208,8 +210,8 @@ func storeState(s *node.DirectoryState) string {
 	return text
 }
 
-// held describes the contents of a file.
-func held(f *node.DirectoryFile) string {
+// describeFile describes the contents of a file.
+func describeFile(f *node.DirectoryFile) string {
 	text := f.Holds
 	if f.LastRecord > 0 {
 		text += fmt.Sprintf(": records %d to %d", f.FirstRecord, f.LastRecord)
@@ -228,14 +230,14 @@ func held(f *node.DirectoryFile) string {
 
 // writeVerdict prints the output of `synod disk verify`. That is any damage or, if there is none,
 // the state that the store would have if the node were started.
-func writeVerdict(out io.Writer, d *directory) {
+func writeVerdict(out io.Writer, d *directoryReport) {
 	writeDamage(out, d)
 	if len(d.Damage) > 0 {
 		return
 	}
-	fmt.Fprintf(out, "ok: %s is %s\n", d.Path, owner(d))
+	fmt.Fprintf(out, "ok: %s is %s\n", d.Path, describeOwner(d))
 	if d.State != nil {
-		fmt.Fprintf(out, "After a start it holds %s\n", stored(d))
+		fmt.Fprintf(out, "After a start it holds %s\n", describeState(d))
 		if d.State.Accepted > 0 {
 			fmt.Fprintf(out, "Accepted slots after that: %d. They take effect once a majority "+
 				"is up.\n",
@@ -245,7 +247,7 @@ func writeVerdict(out io.Writer, d *directory) {
 }
 
 // writeDamage prints an incomplete last write and any damage, with advice on repairing the damage.
-func writeDamage(out io.Writer, d *directory) {
+func writeDamage(out io.Writer, d *directoryReport) {
 	if c := d.Cut; c != nil {
 		fmt.Fprintf(out, "%s, byte %d: %s. This is normal after a power failure: the write was "+
 			"never acknowledged, and the next start removes it.\n", c.File, c.Offset, c.What)
@@ -258,12 +260,12 @@ func writeDamage(out io.Writer, d *directory) {
 		fmt.Fprintf(out, "DAMAGED: %s, byte %d: %s\n", f.File, f.Offset, f.What)
 	}
 	if len(d.Damage) > 0 {
-		fmt.Fprintf(out, "\n%s\n", remedy(d))
+		fmt.Fprintf(out, "\n%s\n", repairAdvice(d))
 	}
 }
 
-// remedy returns advice on repairing a damaged directory.
-func remedy(d *directory) string {
+// repairAdvice returns advice on repairing a damaged directory.
+func repairAdvice(d *directoryReport) string {
 	if d.Starts && !d.Differs {
 		return "The node can start without the damaged data, and will rewrite it later.\n" +
 			"If this happens again, replace the disk."

@@ -56,7 +56,7 @@ func (f *restoreFlags) groupFromSurvivor(c *cobra.Command, log *slog.Logger) err
 		return cli.BadInput(err)
 	}
 	held := machineState(s.Slot(), &s.Facts)
-	if err := f.confirm(c, s.Survivor, held, "slot", int64(s.Slot())); err != nil {
+	if err := f.confirmLoss(c, s.Survivor, held, "slot", int64(s.Slot())); err != nil {
 		return err
 	}
 	fmt.Fprintln(c.OutOrStdout())

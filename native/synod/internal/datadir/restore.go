@@ -28,7 +28,7 @@ type restoreFlags struct {
 	node, window int
 	peers        string
 	nodes        map[paxos.NodeID]string // parsed from peers
-	read         snapfile.Options
+	readOptions  snapfile.Options
 	survivor     string
 	acceptLoss   int64
 }
@@ -99,14 +99,14 @@ func (f *restoreFlags) define(c *cobra.Command) {
 			"that 'synod serve' needs no --peers; this does not make the other nodes voters")
 	flags.IntVar(&f.window, "window", node.DefaultLimits().Window,
 		"window of the new cluster, in `SLOTS`; 'synod serve' must use the same --window")
-	flags.Int64Var(&f.read.BumpRevision, "bump-revision", 0,
+	flags.Int64Var(&f.readOptions.BumpRevision, "bump-revision", 0,
 		"add `NUMBER` to the revision; choose more than the number of writes since the snapshot, "+
 			"so that clients never see a revision twice; requires --mark-compacted (default with "+
 			"--survivor: 1000000000)")
-	flags.BoolVar(&f.read.MarkCompacted, "mark-compacted", false,
+	flags.BoolVar(&f.readOptions.MarkCompacted, "mark-compacted", false,
 		"compact the history at the new revision, which forces watchers to start over; requires "+
 			"--bump-revision")
-	flags.BoolVar(&f.read.SkipHashCheck, "skip-hash-check", false,
+	flags.BoolVar(&f.readOptions.SkipHashCheck, "skip-hash-check", false,
 		"accept a file without a checksum, such as member/snap/db of a stopped etcd")
 	flags.StringVar(&f.survivor, "survivor", "",
 		"read the data `DIR` of a stopped node instead of a snapshot; it is not modified")
@@ -122,16 +122,16 @@ const SurvivorBump = 1_000_000_000
 func (f *restoreFlags) check(c *cobra.Command) error {
 	if flags := c.Flags(); f.survivor != "" && !flags.Changed("bump-revision") &&
 		!flags.Changed("mark-compacted") {
-		f.read.BumpRevision, f.read.MarkCompacted = SurvivorBump, true
+		f.readOptions.BumpRevision, f.readOptions.MarkCompacted = SurvivorBump, true
 	}
 	switch {
-	case f.read.BumpRevision < 0 || f.read.BumpRevision > 1<<40:
-		return fmt.Errorf("--bump-revision %d: must be from 1 to %d", f.read.BumpRevision,
+	case f.readOptions.BumpRevision < 0 || f.readOptions.BumpRevision > 1<<40:
+		return fmt.Errorf("--bump-revision %d: must be from 1 to %d", f.readOptions.BumpRevision,
 			int64(1)<<40)
-	case (f.read.BumpRevision > 0) != f.read.MarkCompacted:
+	case (f.readOptions.BumpRevision > 0) != f.readOptions.MarkCompacted:
 		return errors.New("--bump-revision and --mark-compacted must be given together, so " +
 			"that clients never see a history with a gap")
-	case f.survivor != "" && f.read.SkipHashCheck:
+	case f.survivor != "" && f.readOptions.SkipHashCheck:
 		return errors.New("--skip-hash-check applies only to a snapshot file, not to --survivor")
 	case f.survivor == "" && c.Flags().Changed("accept-loss"):
 		return errors.New("--accept-loss requires --survivor")
@@ -146,14 +146,14 @@ func (f *restoreFlags) check(c *cobra.Command) error {
 	if errors.Is(backup.CheckFinished(f.dir), backup.ErrInterrupted) {
 		return nil // the restore of a group starts over
 	}
-	return vacant(f.dir)
+	return checkEmptyDir(f.dir)
 }
 
 // lostAndFound exists at the root of a mounted file system, even if that is otherwise empty.
 const lostAndFound = "lost+found"
 
-// vacant returns an error unless dir is empty or does not exist.
-func vacant(dir string) error {
+// checkEmptyDir returns an error unless dir is empty or does not exist.
+func checkEmptyDir(dir string) error {
 	files, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -186,8 +186,8 @@ func (f *restoreFlags) readFile(c *cobra.Command, file *os.File) (*kv.Store, *sn
 	if err != nil {
 		return nil, nil, err
 	}
-	f.read.Progress = bar.Show
-	s, held, err := snapfile.Read(file, info.Size(), f.read, node.NewBuilder())
+	f.readOptions.Progress = bar.Show
+	s, held, err := snapfile.Read(file, info.Size(), f.readOptions, node.NewBuilder())
 	if errors.Is(err, snapfile.ErrNoSum) && isDatabase(headOf(file)) {
 		err = fmt.Errorf("%w; if the database is complete, read it with --skip-hash-check", err)
 	}
@@ -219,11 +219,11 @@ func (f *restoreFlags) fromFile(c *cobra.Command, name string) error {
 		return err
 	}
 	out := c.OutOrStdout()
-	fmt.Fprintf(out, "%s holds %s\n", f.dir, contents(s))
+	fmt.Fprintf(out, "%s holds %s\n", f.dir, summarizeStore(s))
 	for _, what := range held.LeftOut {
 		fmt.Fprintln(out, "not restored:", what)
 	}
-	f.sayNext(out, neededFlags(out, s, held))
+	f.printNextSteps(out, neededFlags(out, s, held))
 	return nil
 }
 
@@ -249,8 +249,8 @@ func neededFlags(out io.Writer, s *kv.Store, held *snapfile.Contents) (flags str
 	return flags
 }
 
-// contents returns a one-line summary of a store.
-func contents(s *kv.Store) string {
+// summarizeStore returns a one-line summary of a store.
+func summarizeStore(s *kv.Store) string {
 	t := s.Stats()
 	text := fmt.Sprintf("revision %d: keys %d, versions %d, leases %d", t.Revision, t.Keys,
 		t.Versions, t.Leases)
@@ -279,7 +279,7 @@ func (f *restoreFlags) config(limits paxos.Limits) (node.Config, error) {
 
 // writeStore creates the data directory of a new cluster that holds s.
 func (f *restoreFlags) writeStore(c *cobra.Command, config node.Config, s *kv.Store) error {
-	return f.make(c, func(ctx context.Context) error {
+	return f.createDataDir(c, func(ctx context.Context) error {
 		if err := node.Restore(ctx, config, s); err != nil {
 			return err
 		}
@@ -288,9 +288,10 @@ func (f *restoreFlags) writeStore(c *cobra.Command, config node.Config, s *kv.St
 	})
 }
 
-// make calls write to fill the data directory. If that fails, it removes everything written.
-func (f *restoreFlags) make(c *cobra.Command, write func(context.Context) error) error {
-	if err := vacant(f.dir); err != nil {
+// createDataDir calls write to fill the data directory. If that fails, it removes everything
+// written.
+func (f *restoreFlags) createDataDir(c *cobra.Command, write func(context.Context) error) error {
+	if err := checkEmptyDir(f.dir); err != nil {
 		return cli.BadInput(err)
 	}
 	_, before := os.Stat(f.dir)
@@ -314,8 +315,8 @@ func (f *restoreFlags) make(c *cobra.Command, write func(context.Context) error)
 	return cli.Failed(err)
 }
 
-// sayNext prints the commands that start the new cluster.
-func (f *restoreFlags) sayNext(out io.Writer, flags string) {
+// printNextSteps prints the commands that start the new cluster.
+func (f *restoreFlags) printNextSteps(out io.Writer, flags string) {
 	serve := fmt.Sprintf("synod serve --data-dir %s --node %d --cluster %s%s", f.dir, f.node,
 		f.cluster, flags)
 	if f.window != node.DefaultLimits().Window {

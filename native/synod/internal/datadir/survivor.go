@@ -34,14 +34,14 @@ func (f *restoreFlags) fromSurvivor(c *cobra.Command) error {
 	found := &storage.Survivor{Node: s.Node, Name: s.Name, Cluster: s.Cluster, Members: s.Members,
 		Limits: s.Limits, Chosen: s.Chosen, Accepted: s.Accepted, Skipped: s.Skipped,
 		Partial: s.Partial, Damage: s.Damage}
-	if err := f.confirm(c, found, contents(s.Store), "revision", revision); err != nil {
+	if err := f.confirmLoss(c, found, summarizeStore(s.Store), "revision", revision); err != nil {
 		return err
 	}
 	b := node.NewBuilder()
 	if code := b.Add(s.Store); code != kv.OK {
 		return cli.BadInputf("%s: %v", f.survivor, code) // the data exceeds this program's limits
 	}
-	if revision += f.read.BumpRevision; f.read.MarkCompacted {
+	if revision += f.readOptions.BumpRevision; f.readOptions.MarkCompacted {
 		b.Compact(revision)
 	}
 	state, _ := b.Store(revision)
@@ -52,14 +52,14 @@ func (f *restoreFlags) fromSurvivor(c *cobra.Command) error {
 	if err := f.writeStore(c, config, state); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "\n%s holds %s\n", f.dir, contents(state))
-	f.sayNext(out, neededFlags(out, state, new(snapfile.Contents)))
+	fmt.Fprintf(out, "\n%s holds %s\n", f.dir, summarizeStore(state))
+	f.printNextSteps(out, neededFlags(out, state, new(snapfile.Contents)))
 	return nil
 }
 
-// confirm describes a survivor, and returns an error unless --accept-loss repeats its position,
+// confirmLoss describes a survivor, and returns an error unless --accept-loss repeats its position,
 // whose unit is "revision" or "slot". Flags that were not given get the survivor's values.
-func (f *restoreFlags) confirm(c *cobra.Command, s *storage.Survivor, held, unit string,
+func (f *restoreFlags) confirmLoss(c *cobra.Command, s *storage.Survivor, held, unit string,
 	position int64) error {
 	flags := c.Flags()
 	if !flags.Changed("node") {
@@ -71,7 +71,7 @@ func (f *restoreFlags) confirm(c *cobra.Command, s *storage.Survivor, held, unit
 	if !flags.Changed("window") {
 		f.window = s.Limits.Window
 	}
-	f.describe(c.OutOrStdout(), s, held, unit)
+	f.describeSurvivor(c.OutOrStdout(), s, held, unit)
 	if !flags.Changed("accept-loss") {
 		return cli.BadInputf("nothing was done yet; add --accept-loss %d to create the new cluster",
 			position)
@@ -83,8 +83,8 @@ func (f *restoreFlags) confirm(c *cobra.Command, s *storage.Survivor, held, unit
 	return nil
 }
 
-// describe prints what the disk contains, and warns about what a restore from it may lose.
-func (f *restoreFlags) describe(out io.Writer, s *storage.Survivor, held, unit string) {
+// describeSurvivor prints what the disk contains, and warns about what a restore from it may lose.
+func (f *restoreFlags) describeSurvivor(out io.Writer, s *storage.Survivor, held, unit string) {
 	fmt.Fprintf(out, "%s is the disk of node %d of cluster %q (%s).\n", f.survivor, s.Node, s.Name,
 		hex.EncodeToString(s.Cluster[:]))
 	fmt.Fprintf(out, "It holds %s.\n", held)

@@ -14,8 +14,8 @@ import (
 // headBytes is how many bytes of a file are needed to detect its format.
 const headBytes = 512
 
-// formats lists common compression and archive formats, with their magic numbers.
-var formats = []struct {
+// archiveFormats lists common compression and archive formats, with their magic numbers.
+var archiveFormats = []struct {
 	name, magic string
 	offset      int
 }{
@@ -30,9 +30,9 @@ func hasMagic(head []byte, magic string, offset int) bool {
 	return len(head) > offset && bytes.HasPrefix(head[offset:], []byte(magic))
 }
 
-// packedWith returns the name of a file's compression or archive format, or "".
-func packedWith(head []byte) string {
-	for _, f := range formats {
+// archiveFormatOf returns the name of a file's compression or archive format, or "".
+func archiveFormatOf(head []byte) string {
+	for _, f := range archiveFormats {
 		if hasMagic(head, f.magic, f.offset) && !isDatabase(head) {
 			return f.name
 		}
@@ -50,7 +50,7 @@ func headOf(file *os.File) []byte {
 // unpack returns the uncompressed snapshot file, and a cleanup function to call after reading it. A
 // database needs random access, so a gzipped one is unpacked into a temporary file near dir.
 func unpack(file *os.File, dir string) (*os.File, func(), error) {
-	switch format := packedWith(headOf(file)); format {
+	switch format := archiveFormatOf(headOf(file)); format {
 	case "":
 		return file, func() {}, nil
 	case "gzip":
@@ -62,13 +62,13 @@ func unpack(file *os.File, dir string) (*os.File, func(), error) {
 		return nil, nil, err
 	}
 	content := bufio.NewReader(z)
-	if head, err := content.Peek(headBytes); err == nil && packedWith(head) != "" {
+	if head, err := content.Peek(headBytes); err == nil && archiveFormatOf(head) != "" {
 		return nil, nil, fmt.Errorf("it is packed with %s and gzip: unpack it first",
-			packedWith(head))
+			archiveFormatOf(head))
 	} else if !isDatabase(head) {
 		return nil, nil, errors.Join(errors.New("the gzip file does not contain a snapshot"), err)
 	}
-	temporary, err := createNear(dir)
+	temporary, err := createTempNear(dir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -83,9 +83,9 @@ func unpack(file *os.File, dir string) (*os.File, func(), error) {
 	return temporary, done, nil
 }
 
-// createNear creates a temporary file, preferably in dir or its parent, because the system's
+// createTempNear creates a temporary file, preferably in dir or its parent, because the system's
 // temporary directory may be small or in memory.
-func createNear(dir string) (file *os.File, err error) {
+func createTempNear(dir string) (file *os.File, err error) {
 	for _, place := range []string{dir, filepath.Dir(filepath.Clean(dir)), ""} {
 		if file, err = os.CreateTemp(place, "synod-restore-"); err == nil {
 			break

@@ -15,8 +15,8 @@ import (
 const (
 	// http2Preface is how every gRPC connection begins. No HTTP/1 request begins this way.
 	http2Preface = "PRI "
-	// greetingWait is how long a client may take to send its first bytes.
-	greetingWait = 30 * time.Second
+	// firstBytesTimeout is how long a client may take to send its first bytes.
+	firstBytesTimeout = 30 * time.Second
 )
 
 // clientPort serves HTTP/1 next to gRPC on the client port, because tools made for etcd request
@@ -43,7 +43,7 @@ func (p *clientPort) run() {
 	for {
 		conn, err := p.Listener.Accept()
 		if err == nil {
-			go p.sort(conn)
+			go p.route(conn)
 			continue
 		}
 		select {
@@ -54,10 +54,10 @@ func (p *clientPort) run() {
 	}
 }
 
-// sort passes a connection to the server for its protocol.
-func (p *clientPort) sort(conn net.Conn) {
+// route passes a connection to the server for its protocol.
+func (p *clientPort) route(conn net.Conn) {
 	keep := context.AfterFunc(p.closed, func() { _ = conn.Close() })
-	first, err := firstWord(conn)
+	first, err := sniffProtocol(conn)
 	if keep() && err == nil {
 		// If TLS negotiated HTTP/2, the HTTP/2 server handles the connection and reports any
 		// errors, whatever the client sends.
@@ -67,7 +67,7 @@ func (p *clientPort) sort(conn net.Conn) {
 			return
 		}
 		select {
-		case p.web <- certs.Begun(conn, first):
+		case p.web <- certs.WithPrefix(conn, first):
 			return
 		case <-p.closed.Done():
 		}
@@ -75,10 +75,10 @@ func (p *clientPort) sort(conn net.Conn) {
 	_ = conn.Close() // nothing was written to it
 }
 
-// firstWord reads just enough bytes to distinguish HTTP/2 from HTTP/1.
-func firstWord(conn net.Conn) ([]byte, error) {
+// sniffProtocol reads just enough bytes to distinguish HTTP/2 from HTTP/1.
+func sniffProtocol(conn net.Conn) ([]byte, error) {
 	first := make([]byte, 0, len(http2Preface))
-	err := conn.SetDeadline(time.Now().Add(greetingWait))
+	err := conn.SetDeadline(time.Now().Add(firstBytesTimeout))
 	for err == nil && len(first) < cap(first) && strings.HasPrefix(http2Preface, string(first)) {
 		var n int
 		n, err = conn.Read(first[len(first):cap(first)])

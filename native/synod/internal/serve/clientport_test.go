@@ -29,8 +29,10 @@ func TestClientPortSeparatesGRPCFromHTTPWithoutLosingBytes(t *testing.T) {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
 			require.NoError(t, err)
 			rpc := make(chan net.Conn, 1)
-			web := newClientPort(l, func(c net.Conn, first []byte) { rpc <- certs.Begun(c, first) })
-			go web.sort(conn)
+			web := newClientPort(l, func(c net.Conn, first []byte) {
+				rpc <- certs.WithPrefix(c, first)
+			})
+			go web.route(conn)
 			var got net.Conn
 			select {
 			case got = <-rpc:

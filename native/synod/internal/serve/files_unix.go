@@ -4,11 +4,11 @@ package serve
 
 import "syscall"
 
-// openFiles returns this process's limit on open files, capped at maxFiles.
-func openFiles() int {
+// openFileLimit returns this process's limit on open files, capped at maxFiles.
+func openFileLimit() int {
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
-		return ownFiles
+		return reservedFiles
 	}
 	return int(min(limit.Cur, maxFiles))
 }

@@ -1,4 +1,4 @@
 package serve
 
-// openFiles returns maxFiles, because Windows has no relevant limit on open files.
-func openFiles() int { return maxFiles }
+// openFileLimit returns maxFiles, because Windows has no relevant limit on open files.
+func openFileLimit() int { return maxFiles }

@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// ownFiles is the number of file descriptors reserved for the node's log, snapshots and
+	// reservedFiles is the number of file descriptors reserved for the node's log, snapshots and
 	// outgoing connections.
-	ownFiles = 128
+	reservedFiles = 128
 	// maxFiles is the limit to assume if the system sets none.
 	maxFiles = 1 << 30
-	// maxOthers limits the connections from peers and, separately, those from browsers and
+	// maxNonClientConns limits the connections from peers and, separately, those from browsers and
 	// monitoring.
-	maxOthers = 1024
+	maxNonClientConns = 1024
 	// minConnections is the lowest limit for any kind of listener, however few files the system
 	// allows.
 	minConnections = 16
@@ -31,13 +31,13 @@ const (
 type connections struct {
 	clients, peers, pages *socket.Limiter
 
-	log    *slog.Logger
-	warned atomic.Int64 // time of the last warning, in minutes since 1970
+	log      *slog.Logger
+	warnedAt atomic.Int64 // time of the last warning, in minutes since 1970
 }
 
 func newConnections(files int, log *slog.Logger) *connections {
-	room := files - ownFiles
-	others := max(min(room/8, maxOthers), minConnections)
+	room := files - reservedFiles
+	others := max(min(room/8, maxNonClientConns), minConnections)
 	c := &connections{log: log, peers: socket.NewLimiter(others, func() {}),
 		pages: socket.NewLimiter(others, func() {})}
 	c.clients = socket.NewLimiter(max(room-2*others, minConnections), c.warn)
@@ -46,13 +46,13 @@ func newConnections(files int, log *slog.Logger) *connections {
 
 func (c *connections) warn() {
 	minute := time.Now().Unix() / 60
-	if err := c.crowded(); err != nil && c.warned.Swap(minute) != minute {
+	if err := c.checkClientLimit(); err != nil && c.warnedAt.Swap(minute) != minute {
 		c.log.Error(err.Error())
 	}
 }
 
-// crowded returns an error while the limit on client connections is reached.
-func (c *connections) crowded() error {
+// checkClientLimit returns an error while the limit on client connections is reached.
+func (c *connections) checkClientLimit() error {
 	if open, most := c.clients.Count(); open == most {
 		return fmt.Errorf("all %d client connections are in use, and further clients wait: raise "+
 			"the limit of open files (ulimit -n, or LimitNOFILE)", most)

@@ -27,10 +27,10 @@ func TestClientPortReportsItsConnectionLimitAndRecovers(t *testing.T) {
 	var first net.Conn
 	for i := range minConnections + 1 {
 		if i == minConnections {
-			require.ErrorContains(t, c.crowded(), "all 16 client connections are in use")
+			require.ErrorContains(t, c.checkClientLimit(), "all 16 client connections are in use")
 			require.Empty(t, log.String())
 			go func() {
-				for c.warned.Load() == 0 {
+				for c.warnedAt.Load() == 0 {
 					time.Sleep(time.Millisecond)
 				}
 				_ = first.Close()

@@ -11,12 +11,12 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// A role is the purpose of a listener. `synod play` passes the client, peer and page sockets to a
-// node in the order of these constants.
-type role int
+// A listenerRole is the purpose of a listener. `synod play` passes the client, peer and page
+// sockets to a node in the order of these constants.
+type listenerRole int
 
 const (
-	clientListener role = iota
+	clientListener listenerRole = iota
 	peerListener
 	pageListener
 	metricsListener
@@ -24,10 +24,10 @@ const (
 
 // A port is one listener with its configuration.
 type port struct {
-	role             role
+	role             listenerRole
 	network, address string
 	secure           bool // it uses TLS
-	explicit         bool // the URL's scheme decided about TLS, so --insecure does not apply
+	hasScheme        bool // the URL's scheme decided about TLS, so --insecure does not apply
 	listener         net.Listener
 }
 
@@ -52,7 +52,7 @@ func (f *serveFlags) ports() (all []port, err error) {
 			switch {
 			case err != nil:
 				return nil, fmt.Errorf("%s %q: %w", l.flag, text, err)
-			case p.explicit && p.secure && !hasCert:
+			case p.hasScheme && p.secure && !hasCert:
 				return nil, fmt.Errorf("%s %s needs --cert-file and --key-file", l.flag, text)
 			case p.exposed() && !f.insecure:
 				return nil, fmt.Errorf("%s %s is open to other machines without TLS; set "+
@@ -69,9 +69,10 @@ func (f *serveFlags) ports() (all []port, err error) {
 // parsePort parses HOST:PORT. For client and metrics listeners it also accepts a URL, as etcd does.
 func parsePort(text string, kind int, secure bool) (port, error) {
 	e, err := cli.ParseEndpoint(text)
-	p := port{role: role(kind), network: e.Network, address: e.Address, secure: e.Secure(secure),
-		explicit: e.Scheme != ""}
-	if p.explicit && p.role != clientListener && p.role != metricsListener {
+	p := port{role: listenerRole(kind), network: e.Network, address: e.Address,
+		secure:    e.Secure(secure),
+		hasScheme: e.Scheme != ""}
+	if p.hasScheme && p.role != clientListener && p.role != metricsListener {
 		err = errors.New("must be HOST:PORT")
 	}
 	return p, err
@@ -123,22 +124,22 @@ func (p *port) url(insecure bool) string {
 	if p.network == "unix" {
 		scheme = "unix"
 	}
-	if p.secure && (p.explicit || !insecure) {
+	if p.secure && (p.hasScheme || !insecure) {
 		scheme += "s"
 	}
 	return scheme + "://" + p.listener.Addr().String()
 }
 
-// advertised returns the URLs of the most widely reachable client ports. It prefers network
+// advertisedURLs returns the URLs of the most widely reachable client ports. It prefers network
 // addresses, then 0.0.0.0, then loopback, then Unix sockets, so that a remote client is not sent to
 // its own loopback address.
-func advertised(ports []port, insecure bool) []string {
+func advertisedURLs(ports []port, insecure bool) []string {
 	var byReach [4][]string
 	for _, p := range ports {
 		rank := 3
 		if p.network == "tcp" {
-			rank = [...]int{network: 0, unspecified: 1,
-				thisMachine: 2}[reachOf(cli.HostOf(p.url(true)))]
+			rank = [...]int{scopeNetwork: 0, scopeUnspecified: 1,
+				scopeLoopback: 2}[scopeOf(cli.HostOf(p.url(true)))]
 		}
 		if p.role == clientListener {
 			byReach[rank] = append(byReach[rank], p.url(insecure))

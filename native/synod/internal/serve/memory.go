@@ -12,62 +12,62 @@ import (
 )
 
 const (
-	// A collection starts when the garbage reaches spareGarbage bytes or leastPercent of the live
+	// A collection starts when the garbage reaches minGarbage bytes or minGCPercent of the live
 	// heap, whichever is more. Without the fixed minimum, a small store would be scanned many times
 	// a second. A large store is cheap to scan, because its key-value pairs contain no pointers.
-	spareGarbage = 64 << 20
-	leastPercent = 40
-	// For a large store, garbage is limited to largeGarbage or largePercent of the live heap,
-	// whichever is more.
-	largeGarbage, largePercent = 256 << 20, 10
-	// mostGarbage limits the garbage right after a store stops growing.
-	mostGarbage = 4 * spareGarbage
+	minGarbage   = 64 << 20
+	minGCPercent = 40
+	// For a large store, garbage is limited to largeStoreGarbage or largeStorePercent of the live
+	// heap, whichever is more.
+	largeStoreGarbage, largeStorePercent = 256 << 20, 10
+	// maxGarbage limits the garbage right after a store stops growing.
+	maxGarbage = 4 * minGarbage
 	// idleGarbage is how much garbage an idle node may keep.
 	idleGarbage = 16 << 20
-	// The node's allocations are checked at the interval memoryLooks. It counts as idle if it has
-	// allocated at most quietBytes since the last check. After quietLooks idle checks in a row, it
-	// releases memory.
-	quietBytes   = 4 << 20
-	memoryLooks  = time.Second
-	quietLooks   = 3
-	collectShare = 100 // at most 1/collectShare of the time is spent releasing memory
+	// The node's allocations are checked at the interval idleCheckInterval. It counts as idle if it
+	// has allocated at most idleAllocBytes since the last check. After minIdleChecks idle checks in
+	// a row, it releases memory.
+	idleAllocBytes    = 4 << 20
+	idleCheckInterval = time.Second
+	minIdleChecks     = 3
+	collectShare      = 100 // at most 1/collectShare of the time is spent releasing memory
 )
 
-// memory returns unused memory to the operating system when the node becomes idle.
-type memory struct {
-	trim      func() // drops the buffers that only a busy node needs
-	give      func() // collects garbage, and returns free memory to the system
-	wasBusy   bool   // the node has been busy since memory was last released
-	quiet     int    // consecutive idle checks
-	allocated uint64 // total bytes allocated at the last check
-	notBefore time.Time
+// memoryReleaser returns unused memory to the operating system when the node becomes idle.
+type memoryReleaser struct {
+	trimBuffers  func() // drops the buffers that only a busy node needs
+	freeOSMemory func() // collects garbage, and returns free memory to the system
+	wasBusy      bool   // the node has been busy since memory was last released
+	idleChecks   int    // consecutive idle checks
+	allocated    uint64 // total bytes allocated at the last check
+	notBefore    time.Time
 }
 
-// usage is a sample of the runtime's memory statistics, in bytes.
-type usage struct {
-	allocated uint64 // total since the process started
-	live      uint64 // in use at the last collection
-	loose     uint64 // garbage, plus free memory not yet returned to the system
+// memoryUsage is a sample of the runtime's memory statistics, in bytes.
+type memoryUsage struct {
+	allocated   uint64 // total since the process started
+	live        uint64 // in use at the last collection
+	reclaimable uint64 // garbage, plus free memory not yet returned to the system
 }
 
 // tuneCollector limits garbage until ctx is done, and makes the collector work harder near a
 // container's memory limit. It does not override GOGC or GOMEMLIMIT from the environment.
 func tuneCollector(ctx context.Context) {
 	if os.Getenv("GOGC") == "" {
-		pace(ctx, 0, usage{})
+		adjustGCPercent(ctx, 0, memoryUsage{})
 	}
 	if limit := sysmem.Limit(); limit > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(limit - limit/10)
 	}
 }
 
-// keepMemory periodically releases unused memory until ctx is done.
-func keepMemory(ctx context.Context, trim func()) {
-	m := memory{trim: trim, give: debug.FreeOSMemory, wasBusy: true}
-	ticker := time.NewTicker(memoryLooks)
+// releaseMemoryLoop periodically releases unused memory until ctx is done.
+func releaseMemoryLoop(ctx context.Context, trim func()) {
+	m := memoryReleaser{trimBuffers: trim, freeOSMemory: debug.FreeOSMemory, wasBusy: true}
+	ticker := time.NewTicker(idleCheckInterval)
 	defer ticker.Stop()
 	for {
-		m.look(time.Now(), readUsage())
+		m.releaseIfIdle(time.Now(), readUsage())
 		select {
 		case <-ctx.Done():
 			return
@@ -76,11 +76,11 @@ func keepMemory(ctx context.Context, trim func()) {
 	}
 }
 
-// pace updates the GC percentage now, and again after each collection until ctx is done. Updates
-// must be that frequent, because the right percentage changes within a second while a store is
-// being filled. told is the percentage that was set last, and before is the memory usage at that
+// adjustGCPercent updates the GC percentage now, and again after each collection until ctx is done.
+// Updates must be that frequent, because the right percentage changes within a second while a store
+// is being filled. told is the percentage that was set last, and before is the memory usage at that
 // time.
-func pace(ctx context.Context, told int, before usage) {
+func adjustGCPercent(ctx context.Context, told int, before memoryUsage) {
 	if ctx.Err() != nil {
 		return
 	}
@@ -89,24 +89,24 @@ func pace(ctx context.Context, told int, before usage) {
 	if percent != told {
 		debug.SetGCPercent(percent)
 	}
-	// The object is unreachable, so its cleanup calls pace again after the next collection.
-	runtime.AddCleanup(new(*byte), func(told int) { pace(ctx, told, now) }, percent)
+	// The object is unreachable, so its cleanup repeats this call after the next collection.
+	runtime.AddCleanup(new(*byte), func(told int) { adjustGCPercent(ctx, told, now) }, percent)
 }
 
 // growthPercent returns the GOGC value, which it raises above garbagePercent while the store is
 // growing. Most allocations then stay live, so the allowed garbage takes longer to accumulate, and
 // an earlier collection would only delay clients.
-func growthPercent(before, now usage) int {
+func growthPercent(before, now memoryUsage) int {
 	percent, allocated := garbagePercent(now.live), now.allocated-before.allocated
-	if before.live == 0 || now.live <= before.live || allocated < spareGarbage/2 {
+	if before.live == 0 || now.live <= before.live || allocated < minGarbage/2 {
 		return percent // the store is not growing, or the sample is too small
 	}
 	garbage := max(allocated-min(now.live-before.live, allocated), 1)
 	// The store may stop growing at any time, and then all new allocations are garbage. Cap the
-	// percentage so that this garbage is at most mostGarbage. For a small store, allow as much
+	// percentage so that this garbage is at most maxGarbage. For a small store, allow as much
 	// garbage as the live heap if that is more.
-	most := max(mostGarbage*100/now.live, uint64(percent))
-	if now.live < 2*mostGarbage {
+	most := max(maxGarbage*100/now.live, uint64(percent))
+	if now.live < 2*maxGarbage {
 		most = max(most, 100)
 	}
 	return int(min(uint64(percent)*allocated/garbage, most))
@@ -117,37 +117,38 @@ func growthPercent(before, now usage) int {
 func garbagePercent(live uint64) int {
 	const step, most = 20, 1600
 	live = max(live, 1)
-	least := min(max(largeGarbage*100/live/5*5, largePercent), leastPercent)
-	return int(min(max(spareGarbage*100/live/step*step, least), most))
+	least := min(max(largeStoreGarbage*100/live/5*5, largeStorePercent), minGCPercent)
+	return int(min(max(minGarbage*100/live/step*step, least), most))
 }
 
-// look releases memory if the node was busy and is now idle, or if an idle node has slowly
+// releaseIfIdle releases memory if the node was busy and is now idle, or if an idle node has slowly
 // accumulated a lot of garbage.
-func (m *memory) look(now time.Time, u usage) {
-	busy := u.allocated-m.allocated > quietBytes
+func (m *memoryReleaser) releaseIfIdle(now time.Time, u memoryUsage) {
+	busy := u.allocated-m.allocated > idleAllocBytes
 	m.allocated = u.allocated
 	if busy {
-		m.wasBusy, m.quiet = true, 0
+		m.wasBusy, m.idleChecks = true, 0
 		return
 	}
-	m.quiet++
-	if m.quiet < quietLooks || now.Before(m.notBefore) || !m.wasBusy && u.loose < idleGarbage {
+	m.idleChecks++
+	if m.idleChecks < minIdleChecks || now.Before(m.notBefore) ||
+		!m.wasBusy && u.reclaimable < idleGarbage {
 		return
 	}
-	m.wasBusy, m.quiet = false, 0
-	m.trim()
+	m.wasBusy, m.idleChecks = false, 0
+	m.trimBuffers()
 	began := time.Now()
-	m.give()
+	m.freeOSMemory()
 	m.notBefore = now.Add(collectShare * time.Since(began))
 }
 
-func readUsage() usage {
+func readUsage() memoryUsage {
 	s := [...]metrics.Sample{
 		{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
 	}
 	metrics.Read(s[:])
 	live, objects := s[1].Value.Uint64(), s[2].Value.Uint64()
-	return usage{allocated: s[0].Value.Uint64(), live: live,
-		loose: max(objects, live) - live + s[3].Value.Uint64()}
+	return memoryUsage{allocated: s[0].Value.Uint64(), live: live,
+		reclaimable: max(objects, live) - live + s[3].Value.Uint64()}
 }

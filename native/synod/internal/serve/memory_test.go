@@ -9,25 +9,25 @@ import (
 
 func TestMemoryIsReleasedOnceAfterHeavyLoad(t *testing.T) {
 	given, trimmed, now := 0, 0, time.Unix(0, 0)
-	m := memory{trim: func() { trimmed++ }, give: func() { given++ }}
-	u := usage{}
+	m := memoryReleaser{trimBuffers: func() { trimmed++ }, freeOSMemory: func() { given++ }}
+	u := memoryUsage{}
 	look := func(times int, allocated, loose uint64) {
 		for range times {
-			now = now.Add(memoryLooks)
+			now = now.Add(idleCheckInterval)
 			u.allocated += allocated
-			u.loose = loose
-			m.look(now, u)
+			u.reclaimable = loose
+			m.releaseIfIdle(now, u)
 		}
 	}
 	look(100, 1<<20, 1<<20)
 	require.Zero(t, given, "there was no work")
 	look(100, 100<<20, 1<<30)
 	require.Zero(t, given, "there still is")
-	look(quietLooks-1, 0, 1<<30)
+	look(minIdleChecks-1, 0, 1<<30)
 	require.Zero(t, given, "it may be a pause")
 	look(100, 1<<20, 1<<20)
 	require.Equal(t, 1, given)
-	look(2*quietLooks, 1<<20, 2*idleGarbage)
+	look(2*minIdleChecks, 1<<20, 2*idleGarbage)
 	require.Equal(t, 3, given, "garbage that comes together slowly")
 	require.Equal(t, given, trimmed)
 	m.notBefore = now.Add(time.Minute)
@@ -49,9 +49,9 @@ func TestGCRunsNoMoreOftenForASmallStoreThanALargeOne(t *testing.T) {
 func TestGCRunsRarelyWhileTheStoreGrows(t *testing.T) {
 	const mib = 1 << 20
 	for kept, percent := range map[uint64]int{0: 40, 50: 80, 100: 128} {
-		require.Equal(t, percent, growthPercent(usage{live: (200 - kept) * mib},
-			usage{live: 200 * mib, allocated: 100 * mib}), kept)
+		require.Equal(t, percent, growthPercent(memoryUsage{live: (200 - kept) * mib},
+			memoryUsage{live: 200 * mib, allocated: 100 * mib}), kept)
 	}
-	require.Equal(t, 12, growthPercent(usage{live: 1000 * mib},
-		usage{live: 2000 * mib, allocated: 1000 * mib}))
+	require.Equal(t, 12, growthPercent(memoryUsage{live: 1000 * mib},
+		memoryUsage{live: 2000 * mib, allocated: 1000 * mib}))
 }

@@ -12,37 +12,37 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// reach classifies a host by which machines can connect to it, without resolving its name.
-type reach uint8
+// hostScope classifies a host by which machines can connect to it, without resolving its name.
+type hostScope uint8
 
 const (
-	unspecified reach = iota // such as 0.0.0.0: valid for listening, but not for connecting
-	thisMachine              // a loopback address
-	network                  // any machine that the network allows
+	scopeUnspecified hostScope = iota // such as 0.0.0.0: valid only for listening
+	scopeLoopback                     // a loopback address
+	scopeNetwork                      // any machine that the network allows
 )
 
-func reachOf(host string) reach {
+func scopeOf(host string) hostScope {
 	ip := net.ParseIP(host)
 	switch {
 	case host == "" || ip != nil && ip.IsUnspecified():
-		return unspecified
+		return scopeUnspecified
 	case cli.IsLoopback(host):
-		return thisMachine
+		return scopeLoopback
 	}
-	return network
+	return scopeNetwork
 }
 
-// keptPeers returns the peer addresses for a start without --peers. They come from the data
+// storedPeers returns the peer addresses for a start without --peers. They come from the data
 // directory, except that this node's own address is --peer-listen. However, this node keeps its
 // stored address if that is more widely reachable than --peer-listen, because there must then be a
 // tunnel or a NAT.
-func (f *serveFlags) keptPeers() (peers map[paxos.NodeID]string, join bool) {
+func (f *serveFlags) storedPeers() (peers map[paxos.NodeID]string, join bool) {
 	self := paxos.NodeID(f.node)
 	peers, join = node.KeptPeers(f.dir)
 	if peers == nil {
 		peers = map[paxos.NodeID]string{}
 	}
-	if reachOf(cli.HostOf(peers[self])) <= reachOf(cli.HostOf(f.peer)) {
+	if scopeOf(cli.HostOf(peers[self])) <= scopeOf(cli.HostOf(f.peer)) {
 		peers[self] = f.peer
 	}
 	return peers, join
@@ -72,8 +72,8 @@ func (f *serveFlags) advertisePeerTo(c *node.Config) error {
 	return nil
 }
 
-// logKeptPeers logs the peer addresses that came from the data directory instead of --peers.
-func (p *serverConfig) logKeptPeers() {
+// logStoredPeers logs the peer addresses that came from the data directory instead of --peers.
+func (p *serverConfig) logStoredPeers() {
 	var others []string
 	for id, address := range p.node.Peers {
 		if id != p.node.Node {
@@ -87,13 +87,14 @@ func (p *serverConfig) logKeptPeers() {
 	}
 }
 
-// warnOfReach warns about advertised addresses that other nodes or clients cannot connect to.
-func warnOfReach(log *slog.Logger, c *node.Config, peerListen, advertised string) {
+// warnIfUnreachable warns about advertised addresses that other nodes or clients cannot connect to.
+func warnIfUnreachable(log *slog.Logger, c *node.Config, peerListen, advertised string) {
 	own, beyond := c.Peers[c.Node], false
 	for id, address := range c.Peers {
-		beyond = beyond || id != c.Node && reachOf(cli.HostOf(address)) == network
+		beyond = beyond || id != c.Node && scopeOf(cli.HostOf(address)) == scopeNetwork
 	}
-	if reachOf(cli.HostOf(peerListen)) == thisMachine && reachOf(cli.HostOf(own)) == network {
+	if scopeOf(cli.HostOf(peerListen)) == scopeLoopback &&
+		scopeOf(cli.HostOf(own)) == scopeNetwork {
 		log.Warn("this node listens for peers only on loopback, not at its address in --peers; "+
 			"set --peer-listen to an address that the other nodes can reach", "peers", own,
 			"listens", peerListen)
@@ -101,11 +102,11 @@ func warnOfReach(log *slog.Logger, c *node.Config, peerListen, advertised string
 	if strings.HasPrefix(advertised, "unix") {
 		return // a Unix socket is local by design
 	}
-	switch reachOf(cli.HostOf(advertised)) {
-	case unspecified:
+	switch scopeOf(cli.HostOf(advertised)) {
+	case scopeUnspecified:
 		log.Warn("the advertised client URL is a wildcard address; set --advertise-client "+
 			"to an address that clients can reach", "url", advertised)
-	case thisMachine:
+	case scopeLoopback:
 		if beyond {
 			log.Warn("the advertised client URL is a loopback address, but the cluster spans "+
 				"several machines; set --advertise-client to an address that clients can reach",

@@ -28,7 +28,7 @@ func TestUnreachableAdvertisedAddressesAreReported(t *testing.T) {
 	} {
 		var log bytes.Buffer
 		cfg := node.Config{Node: 1, Peers: c.peers}
-		warnOfReach(slog.New(slog.NewTextHandler(&log, nil)), &cfg, c.listen, c.advertised)
+		warnIfUnreachable(slog.New(slog.NewTextHandler(&log, nil)), &cfg, c.listen, c.advertised)
 		if c.told == "" {
 			require.Empty(t, log.String(), c)
 		} else {

@@ -22,27 +22,27 @@ import (
 
 // serveFlags are the flags of `synod serve`.
 type serveFlags struct {
-	dir, cluster, peers                  string
-	node, window, segmentMiB             int
-	snapshotMiB                          int
-	space                                spaceFlags
-	clients, advertise, metrics          []string
-	peer, http                           string
-	advertisePeer, httpPeers             string
-	name, logFormat                      string
-	pprof, openLists                     bool
-	publicURL                            string
-	httpHosts                            []string
-	httpKV                               bool
-	election, beat, watchProgress        time.Duration
-	priority                             int
-	tokenSeconds, bcryptCost             int
-	flightMiB                            int
-	witnessSecretFile                    string
-	record, level                        string
-	values, insecure, untilDone, inherit bool
-	join                                 bool
-	tls                                  tlsFlags
+	dir, cluster, peers                              string
+	node, window, segmentMiB                         int
+	snapshotMiB                                      int
+	space                                            spaceFlags
+	clients, advertise, metrics                      []string
+	peer, http                                       string
+	advertisePeer, httpPeers                         string
+	name, logFormat                                  string
+	pprof, openLists                                 bool
+	publicURL                                        string
+	httpHosts                                        []string
+	httpKV                                           bool
+	election, heartbeat, watchProgress               time.Duration
+	priority                                         int
+	tokenSeconds, bcryptCost                         int
+	flightMiB                                        int
+	witnessSecretFile                                string
+	record, logLevel                                 string
+	values, insecure, untilStdinEnds, inheritSockets bool
+	join                                             bool
+	tls                                              tlsFlags
 }
 
 // Command returns `synod serve`.
@@ -86,7 +86,7 @@ flag is invalid.`,
 			if !c.Flags().Changed("http-kv") {
 				// If the page is reachable from other machines or through a proxy, it must not
 				// allow access to keys unless --http-kv says so.
-				f.httpKV = reachOf(cli.HostOf(f.http)) == thisMachine && len(f.httpHosts) == 0
+				f.httpKV = scopeOf(cli.HostOf(f.http)) == scopeLoopback && len(f.httpHosts) == 0
 			}
 			return f.run(c.Context(), c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr())
 		},
@@ -153,7 +153,7 @@ func (f *serveFlags) define(c *cobra.Command) {
 	flags.IntVar(&f.priority, "priority", 0,
 		"preference for this node as the leader, a `NUMBER` from 0 to 255; the leader hands over "+
 			"to a healthy, stable voter with a higher priority")
-	flags.DurationVar(&f.beat, "beat", 0,
+	flags.DurationVar(&f.heartbeat, "beat", 0,
 		"heartbeat interval of the leader, as a `DURATION` (default: a tenth of --election)")
 	flags.IntVar(&f.tokenSeconds, "auth-token-ttl", 300,
 		"number of `SECONDS` that a login token stays valid after its last use")
@@ -178,7 +178,7 @@ func (f *serveFlags) define(c *cobra.Command) {
 	flags.BoolVar(&f.insecure, "insecure", false,
 		"allow plaintext connections, even from other machines; with certificates, accept both "+
 			"plaintext and TLS while the cluster migrates to TLS")
-	flags.StringVar(&f.level, "log-level", "warn",
+	flags.StringVar(&f.logLevel, "log-level", "warn",
 		"lowest `LEVEL` to log: debug, info, warn or error; a few INFO lines, such as the version "+
 			"at start-up and leader changes, are always written unless the level is error")
 	flags.StringVar(&f.logFormat, "log-format", "text", "`FORMAT` of the log: text or json")
@@ -193,8 +193,9 @@ func (f *serveFlags) define(c *cobra.Command) {
 			"snapshot or of the store if that is more; larger values write less, but make "+
 			"restarts slower")
 	f.space.define(flags)
-	flags.BoolVar(&f.untilDone, "until-stdin-ends", false, "stop when standard input is closed")
-	flags.BoolVar(&f.inherit, "inherit", false,
+	flags.BoolVar(&f.untilStdinEnds, "until-stdin-ends", false,
+		"stop when standard input is closed")
+	flags.BoolVar(&f.inheritSockets, "inherit", false,
 		"use the inherited file descriptors 3, 4 and 5 as the client, peer and HTTP listeners")
 	for _, own := range []string{"until-stdin-ends", "inherit"} { // only for 'synod play'
 		if err := flags.MarkHidden(own); err != nil {
@@ -207,7 +208,7 @@ func (f *serveFlags) define(c *cobra.Command) {
 func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) error {
 	ctx, stop := cli.ServerContext(ctx)
 	defer stop()
-	if f.untilDone {
+	if f.untilStdinEnds {
 		go func() {
 			_, _ = io.Copy(io.Discard, in) // wait until the input is closed
 			stop()
@@ -223,17 +224,17 @@ func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) 
 		return cli.Failed(err)
 	}
 	relaxTimers()
-	go keepMemory(ctx, s.node.Trim)
-	fmt.Fprintln(out, s.greeting())
-	s.tellSystemd(daemon.SdNotifyReady + "\nSTATUS=" + s.greeting())
+	go releaseMemoryLoop(ctx, s.node.Trim)
+	fmt.Fprintln(out, s.startupLine())
+	s.notifySystemd(daemon.SdNotifyReady + "\nSTATUS=" + s.startupLine())
 	return cli.Failed(s.wait(ctx))
 }
 
 // serverConfig validates all flags and combines them into the server's configuration.
 func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
-	p := &serverConfig{http: f.http, inherit: f.inherit, pprof: f.pprof,
+	p := &serverConfig{http: f.http, inheritSockets: f.inheritSockets, pprof: f.pprof,
 		publicURL: f.publicURL, httpHosts: f.httpHosts,
-		watchProgress: f.watchProgress, httpKV: f.httpKV, level: f.space.level(),
+		watchProgress: f.watchProgress, httpKV: f.httpKV, featureLevel: f.space.requiredLevel(),
 		logins: etcd.Logins{BcryptCost: f.bcryptCost, OpenLists: f.openLists,
 			TokenTTL: time.Duration(f.tokenSeconds) * time.Second}}
 	var err error
@@ -289,7 +290,7 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 		p.log.Warn(warning)
 	}
 	if f.peers == "" {
-		p.logKeptPeers()
+		p.logStoredPeers()
 	}
 	return p, nil
 }
@@ -297,7 +298,7 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 func (f *serveFlags) config() (node.Config, error) {
 	c := node.Config{
 		Dir: f.dir, Cluster: f.cluster, Node: paxos.NodeID(f.node), Limits: node.DefaultLimits(),
-		Election: f.election, Beat: f.beat, Record: f.record, TraceValues: f.values,
+		Election: f.election, Beat: f.heartbeat, Record: f.record, TraceValues: f.values,
 		WitnessSecretFile: f.witnessSecretFile, Name: f.name, Priority: f.priority,
 		SegmentBytes: int64(f.segmentMiB) << 20, Join: f.join,
 		SnapshotBytes: int64(f.snapshotMiB) << 20,
@@ -312,12 +313,12 @@ func (f *serveFlags) config() (node.Config, error) {
 	}
 	c.Limits.Window = f.window
 	c.Limits.BatchEntries = min(c.Limits.BatchEntries, max(f.window, 1))
-	if err := errors.Join(f.checkBounds(), f.space.fill(&c)); err != nil {
+	if err := errors.Join(f.checkBounds(), f.space.applyTo(&c)); err != nil {
 		return c, err
 	}
 	if f.peers == "" {
 		var join bool
-		c.Peers, join = f.keptPeers()
+		c.Peers, join = f.storedPeers()
 		c.Join = c.Join || join
 		return c, f.advertisePeerTo(&c)
 	}
@@ -344,8 +345,8 @@ func (f *serveFlags) checkBounds() error {
 		return fmt.Errorf("--election %v: must be from 10ms to 1h", f.election)
 	case f.priority < 0 || f.priority > 255:
 		return fmt.Errorf("--priority %d: must be from 0 to 255", f.priority)
-	case f.beat != 0 && f.beat < time.Millisecond || f.beat >= f.election:
-		return fmt.Errorf("--beat %v: must be 1ms or more, and less than --election", f.beat)
+	case f.heartbeat != 0 && f.heartbeat < time.Millisecond || f.heartbeat >= f.election:
+		return fmt.Errorf("--beat %v: must be 1ms or more, and less than --election", f.heartbeat)
 	case f.watchProgress < 100*time.Millisecond || f.watchProgress > time.Hour:
 		return fmt.Errorf("--watch-progress %v: must be from 100ms to 1h", f.watchProgress)
 	case f.tokenSeconds < 1 || f.tokenSeconds > 1e9:
@@ -362,7 +363,7 @@ func (f *serveFlags) checkBounds() error {
 }
 
 func (f *serveFlags) logger(w io.Writer) (*slog.Logger, error) {
-	level, err := cli.ParseLogLevel(f.level)
+	level, err := cli.ParseLogLevel(f.logLevel)
 	if err != nil {
 		return nil, err
 	}
@@ -370,15 +371,15 @@ func (f *serveFlags) logger(w io.Writer) (*slog.Logger, error) {
 	case "text", "console": // "console" is etcd's name for the text format
 		return slog.New(slog.NewTextHandler(w, options)).With("node", f.node), nil
 	case "json":
-		options.ReplaceAttr = asText
+		options.ReplaceAttr = stringifyAttr
 		return slog.New(slog.NewJSONHandler(w, options)).With("node", f.node), nil
 	}
 	return nil, fmt.Errorf("--log-format %q: must be text or json", f.logFormat)
 }
 
-// asText makes the JSON log format values with their String method, as the text log does. Otherwise
-// a duration would be logged as a bare number.
-func asText(_ []string, a slog.Attr) slog.Attr {
+// stringifyAttr makes the JSON log format values with their String method, as the text log does.
+// Otherwise a duration would be logged as a bare number.
+func stringifyAttr(_ []string, a slog.Attr) slog.Attr {
 	if s, ok := a.Value.Any().(fmt.Stringer); ok && a.Value.Kind() != slog.KindTime {
 		a.Value = slog.StringValue(fmt.Sprint(s))
 	}

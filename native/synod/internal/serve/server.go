@@ -28,22 +28,22 @@ import (
 
 // serverConfig is the validated configuration of `synod serve`.
 type serverConfig struct {
-	node          node.Config
-	ports         []port
-	http          string // the value of --http-listen
-	pprof         bool
-	limits        etcd.Limits
-	level         uint16 // the feature level that the limits and the quota need
-	inherit       bool   // the parent process has opened the sockets
-	advertise     []string
-	httpPeers     map[paxos.NodeID]string
-	publicURL     string
-	httpHosts     []string // additional host names of this machine
-	httpKV        bool     // the HTTP port also serves /kv
-	watchProgress time.Duration
-	logins        etcd.Logins
-	security      security
-	log           *slog.Logger
+	node           node.Config
+	ports          []port
+	http           string // the value of --http-listen
+	pprof          bool
+	limits         etcd.Limits
+	featureLevel   uint16 // the feature level that the limits and the quota need
+	inheritSockets bool   // the parent process has opened the sockets
+	advertise      []string
+	httpPeers      map[paxos.NodeID]string
+	publicURL      string
+	httpHosts      []string // additional host names of this machine
+	httpKV         bool     // the HTTP port also serves /kv
+	watchProgress  time.Duration
+	logins         etcd.Logins
+	security       security
+	log            *slog.Logger
 }
 
 // server is a node with its listeners.
@@ -57,43 +57,43 @@ type server struct {
 	monitoring  *http.Server // at --listen-metrics-urls
 	ports       []port
 	connections *connections
-	ended       chan error // receives the error of a listener that failed
-	number      paxos.NodeID
+	listenErr   chan error // receives the error of a listener that failed
+	nodeID      paxos.NodeID
 	cluster     string
 	log         *slog.Logger
 	scheme      string // of the page's URL
 }
 
 const (
-	// transferWait is the timeout for transferring leadership during shutdown.
-	transferWait = time.Second
+	// transferTimeout is the timeout for transferring leadership during shutdown.
+	transferTimeout = time.Second
 	// drainWait is how long clients get to learn that this server accepts no more requests.
 	drainWait = 100 * time.Millisecond
-	// lastAnswers is the timeout for finishing the requests in flight, and also the timeout for
+	// shutdownTimeout is the timeout for finishing the requests in flight, and also the timeout for
 	// delivering their responses.
-	lastAnswers = 2 * time.Second
+	shutdownTimeout = 2 * time.Second
 )
 
 // start opens the listeners and then the node. With this order, a busy address fails the start
 // before a data directory is created.
 func (p *serverConfig) start(ctx context.Context) (*server, error) {
-	s := &server{ended: make(chan error, len(p.ports)), number: p.node.Node, ports: p.ports,
+	s := &server{listenErr: make(chan error, len(p.ports)), nodeID: p.node.Node, ports: p.ports,
 		cluster: p.node.Cluster, scheme: p.security.scheme(), log: p.log,
-		connections: newConnections(openFiles(), p.log)}
+		connections: newConnections(openFileLimit(), p.log)}
 	for i := range s.ports {
 		at, c := &s.ports[i], s.connections
-		if err := at.listen(p.inherit); err != nil {
-			return nil, errors.Join(err, s.unlisten())
+		if err := at.listen(p.inheritSockets); err != nil {
+			return nil, errors.Join(err, s.closeListeners())
 		}
 		limiters := [...]*socket.Limiter{clientListener: c.clients, peerListener: c.peers,
 			pageListener: c.pages, metricsListener: c.pages}
 		at.listener = limiters[at.role].Limit(at.listener)
-		p.security.secure(at)
+		p.security.wrapListener(at)
 	}
 	if len(p.advertise) == 0 {
-		p.advertise = advertised(s.ports, p.security.plain)
+		p.advertise = advertisedURLs(s.ports, p.security.allowPlaintext)
 	}
-	warnOfReach(p.log, &p.node, s.address(peerListener), p.advertise[0])
+	warnIfUnreachable(p.log, &p.node, s.address(peerListener), p.advertise[0])
 	p.node.ClientURLs = p.advertise
 	p.node.HTTPAddress = s.address(pageListener)
 	s.feed = p.feed()
@@ -101,13 +101,13 @@ func (p *serverConfig) start(ctx context.Context) (*server, error) {
 	isNew := cli.IsNewDirectory(p.node.Dir)
 	var err error
 	if s.node, err = s.open(ctx, &p.node); err != nil {
-		return nil, errors.Join(err, s.unlisten())
+		return nil, errors.Join(err, s.closeListeners())
 	}
 	warnOfLoweredQuota(p.log, p.node.QuotaBytes, s.node.Status().Quota)
 	s.serve(p)
 	go s.closeWhileRemoved(ctx)
-	if restored := cli.ClearRestored(p.node.Dir); (isNew || restored) && p.level > 0 {
-		go s.bootstrapAtLevel(ctx, p.level, p.node.Election)
+	if restored := cli.ClearRestored(p.node.Dir); (isNew || restored) && p.featureLevel > 0 {
+		go s.bootstrapAtLevel(ctx, p.featureLevel, p.node.Election)
 	}
 	if files := p.security.peers; files != nil {
 		// Peer connections stay open indefinitely, so a revocation has to close them.
@@ -125,7 +125,7 @@ func (s *server) open(ctx context.Context, c *node.Config) (*node.Node, error) {
 	}
 	flight.Remove(c.Dir) // deleting the flight recorder's files may free enough space
 	s.log.Error("the disk is full; waiting for free space before starting", "err", err)
-	s.tellSystemd(daemon.SdNotifyReady + "\nSTATUS=waiting for free disk space")
+	s.notifySystemd(daemon.SdNotifyReady + "\nSTATUS=waiting for free disk space")
 	for disk.Full(err) {
 		select {
 		case <-ctx.Done():
@@ -138,7 +138,7 @@ func (s *server) open(ctx context.Context, c *node.Config) (*node.Node, error) {
 }
 
 // address returns the addresses of the listeners with the given role, separated by commas.
-func (s *server) address(of role) string {
+func (s *server) address(of listenerRole) string {
 	var all []string
 	for _, p := range s.ports {
 		if p.role == of {
@@ -148,7 +148,7 @@ func (s *server) address(of role) string {
 	return strings.Join(all, ",")
 }
 
-func (s *server) unlisten() (err error) {
+func (s *server) closeListeners() (err error) {
 	for _, p := range s.ports {
 		if p.listener != nil {
 			err = errors.Join(err, p.listener.Close())
@@ -171,9 +171,9 @@ func (p *serverConfig) feed() *wire.Feed {
 	return wire.NewFeed(wire.FeedOptions{Accept: accept, Logger: p.log})
 }
 
-// names returns the host names under which browsers may open this node's page: the machine's host
-// name, and every host that the flags give for this node.
-func (p *serverConfig) names() []string {
+// hostNames returns the host names under which browsers may open this node's page: the machine's
+// host name, and every host that the flags give for this node.
+func (p *serverConfig) hostNames() []string {
 	names := append([]string(nil), p.httpHosts...)
 	if name, err := os.Hostname(); err == nil {
 		names = append(names, name)
@@ -198,12 +198,13 @@ func (s *server) serve(p *serverConfig) {
 	s.peers = &http.Server{Handler: mux, ReadTimeout: patience, WriteTimeout: patience,
 		IdleTimeout: patience, MaxHeaderBytes: headerBytes}
 	options := web.Options{Node: s.node, Trace: s.feed, Address: p.node.HTTPAddress,
-		Hosts: p.names(), AnyHost: reachOf(cli.HostOf(p.node.HTTPAddress)) == unspecified,
-		Peers: p.httpPeers, TLS: p.security.scheme() == "https://", Certificates: p.security.demand,
-		PublicURL: p.publicURL,
-		Gateway:   s.grpc.Gateway(),
-		Metrics:   append(append(p.security.metrics(), s.connections.metrics()...), counts),
-		Crowded:   s.connections.crowded}
+		Hosts: p.hostNames(), AnyHost: scopeOf(cli.HostOf(p.node.HTTPAddress)) == scopeUnspecified,
+		Peers: p.httpPeers, TLS: p.security.scheme() == "https://",
+		Certificates: p.security.requireCert,
+		PublicURL:    p.publicURL,
+		Gateway:      s.grpc.Gateway(),
+		Metrics:      append(append(p.security.metrics(), s.connections.metrics()...), counts),
+		Crowded:      s.connections.checkClientLimit}
 	options.Pipeline = s.grpc.Pipeline()
 	s.probes = web.ProbeServer(options)
 	if p.pprof {
@@ -226,7 +227,7 @@ func (s *server) serve(p *serverConfig) {
 		if at.role == clientListener {
 			at.listener = newClientPort(at.listener, s.grpc.ServeConn)
 		}
-		go func() { s.ended <- servers[at.role].Serve(at.listener) }()
+		go func() { s.listenErr <- servers[at.role].Serve(at.listener) }()
 	}
 }
 
@@ -241,9 +242,9 @@ func withProfiles(rest http.Handler) http.Handler {
 	return mux
 }
 
-// greeting returns the line that a node prints to standard output once it has started.
-func (s *server) greeting() string {
-	return fmt.Sprintf("node %d of cluster %q: clients %s, peers %s, page %s%s/", s.number,
+// startupLine returns the line that a node prints to standard output once it has started.
+func (s *server) startupLine() string {
+	return fmt.Sprintf("node %d of cluster %q: clients %s, peers %s, page %s%s/", s.nodeID,
 		s.cluster, s.address(clientListener), s.address(peerListener), s.scheme,
 		s.address(pageListener))
 }
@@ -254,16 +255,16 @@ func (s *server) wait(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 	case <-s.node.Done():
-	case err = <-s.ended:
+	case err = <-s.listenErr:
 	}
-	s.tellSystemd(daemon.SdNotifyStopping)
+	s.notifySystemd(daemon.SdNotifyStopping)
 	return errors.Join(err, s.close())
 }
 
-// tellSystemd sends a state notification to the service manager, if there is one. "Ready" means
+// notifySystemd sends a state notification to the service manager, if there is one. "Ready" means
 // that the log has been read and the listeners are open. It does not mean that there is a leader,
 // because that may need other nodes, which may be waiting for this one to become ready.
-func (s *server) tellSystemd(state string) {
+func (s *server) notifySystemd(state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
 		s.log.Warn("cannot notify the service manager", "err", err)
 	}
@@ -274,7 +275,7 @@ func (s *server) tellSystemd(state string) {
 // flight, and gives the responses some time to arrive.
 func (s *server) close() error {
 	election := s.node.ElectionTimeout()
-	within(base.ScaleTimeout(transferWait, election), s.node.HandOver)
+	withTimeout(base.ScaleTimeout(transferTimeout, election), s.node.HandOver)
 	for _, p := range s.ports {
 		if p.role == clientListener {
 			_ = p.listener.Close() // s.probes closes it again, and reports any error
@@ -291,20 +292,20 @@ func (s *server) close() error {
 	case <-gone:
 	case <-time.After(drainWait):
 	}
-	within(base.ScaleTimeout(lastAnswers, election), s.node.Settle)
+	withTimeout(base.ScaleTimeout(shutdownTimeout, election), s.node.Settle)
 	err := s.node.Close()
-	late := time.AfterFunc(lastAnswers, s.grpc.Stop)
+	late := time.AfterFunc(shutdownTimeout, s.grpc.Stop)
 	defer late.Stop()
 	// Let the JSON gateway send its last responses. The Close below aborts any that take longer.
-	within(lastAnswers, func(ctx context.Context) { _ = s.probes.Shutdown(ctx) })
+	withTimeout(shutdownTimeout, func(ctx context.Context) { _ = s.probes.Shutdown(ctx) })
 	<-gone
 	s.feed.Close()
 	return errors.Join(err, s.peers.Close(), s.web.Close(), s.probes.Close(),
 		s.monitoring.Close())
 }
 
-// within calls wait with a context that expires after limit.
-func within(limit time.Duration, wait func(context.Context)) {
+// withTimeout calls wait with a context that expires after limit.
+func withTimeout(limit time.Duration, wait func(context.Context)) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	wait(ctx)

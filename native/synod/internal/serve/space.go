@@ -18,9 +18,9 @@ import (
 // spaceFlags limit the size of requests, of the store and of its history. They have the same names
 // as in etcd.
 type spaceFlags struct {
-	quota, requestBytes cli.Size
-	txnOps              int
-	mode, retention     string
+	quota, requestBytes       cli.Size
+	txnOps                    int
+	compactionMode, retention string
 }
 
 func (f *spaceFlags) define(flags *pflag.FlagSet) {
@@ -34,7 +34,7 @@ func (f *spaceFlags) define(flags *pflag.FlagSet) {
 	flags.IntVar(&f.txnOps, "max-txn-ops", kv.MaxTxnOps,
 		"maximum `NUMBER` of comparisons, and of operations in each branch, that this node "+
 			"accepts in a transaction, up to 1048576")
-	flags.StringVar(&f.mode, "auto-compaction-mode", "periodic",
+	flags.StringVar(&f.compactionMode, "auto-compaction-mode", "periodic",
 		"`MODE` of --auto-compaction-retention: periodic for a duration, or revision for a "+
 			"number of revisions")
 	flags.StringVar(&f.retention, "auto-compaction-retention", "0",
@@ -54,8 +54,9 @@ func (f *spaceFlags) limits() (etcd.Limits, error) {
 	return l, nil
 }
 
-// level returns the feature level that a cluster needs in order to use these limits in full.
-func (f *spaceFlags) level() uint16 {
+// requiredLevel returns the feature level that a cluster needs in order to use these limits in
+// full.
+func (f *spaceFlags) requiredLevel() uint16 {
 	switch {
 	case f.requestBytes > kv.MaxCommandBytes || f.txnOps > kv.MaxTxnOps:
 		return kv.LargeLevel
@@ -65,12 +66,12 @@ func (f *spaceFlags) level() uint16 {
 	return 0
 }
 
-// fill validates the quota and compaction flags, and copies them into c.
-func (f *spaceFlags) fill(c *node.Config) error {
+// applyTo validates the quota and compaction flags, and copies them into c.
+func (f *spaceFlags) applyTo(c *node.Config) error {
 	c.QuotaBytes, c.MemoryBytes = int64(f.quota), sysmem.Limit()
 	count, err := strconv.ParseInt(f.retention, 10, 64)
 	kept, notTime := time.ParseDuration(f.retention)
-	switch f.mode {
+	switch f.compactionMode {
 	case "revision":
 		if err != nil || count < 0 {
 			return fmt.Errorf("--auto-compaction-retention %q: must be a number of revisions, "+
@@ -88,7 +89,7 @@ func (f *spaceFlags) fill(c *node.Config) error {
 		}
 		c.KeepFor = kept
 	default:
-		return errors.New("--auto-compaction-mode " + strconv.Quote(f.mode) +
+		return errors.New("--auto-compaction-mode " + strconv.Quote(f.compactionMode) +
 			": must be periodic or revision")
 	}
 	return nil

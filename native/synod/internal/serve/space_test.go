@@ -20,8 +20,8 @@ func TestHistoryIsKeptByTimeOrByRevisions(t *testing.T) {
 		{"revision", "1000", node.Config{KeepRevisions: 1000}},
 		{"revision", "0", node.Config{}},
 	} {
-		f, got := spaceFlags{mode: c.mode, retention: c.retention}, node.Config{}
-		require.NoError(t, f.fill(&got))
+		f, got := spaceFlags{compactionMode: c.mode, retention: c.retention}, node.Config{}
+		require.NoError(t, f.applyTo(&got))
 		require.Equal(t, c.want, got)
 	}
 }

@@ -96,23 +96,23 @@ func (f *tlsFlags) securesPeers() bool { return f.peers.Cert != "" && f.peers.CA
 type security struct {
 	clients *certs.Keeper // for the client and HTTP listeners
 	peers   *certs.Keeper
-	// demand is set if clients must present a certificate.
-	demand bool
-	// plain is set if plaintext connections are also allowed.
-	plain bool
-	log   *slog.Logger
+	// requireCert is set if clients must present a certificate.
+	requireCert bool
+	// allowPlaintext is set if plaintext connections are also allowed.
+	allowPlaintext bool
+	log            *slog.Logger
 }
 
 // openSecurity loads the certificates.
 func (f *serveFlags) openSecurity(log *slog.Logger) (s security, err error) {
-	s = security{demand: f.tls.clientAuth, plain: f.insecure, log: log}
+	s = security{requireCert: f.tls.clientAuth, allowPlaintext: f.insecure, log: log}
 	if f.tls.clients.Cert != "" {
 		if s.clients, err = certs.Open(f.tls.clients, log, nil); err != nil {
 			return s, err
 		}
 	}
 	if f.tls.securesPeers() {
-		if s.peers, err = certs.Open(f.tls.peers, log, f.ownCertificate); err != nil {
+		if s.peers, err = certs.Open(f.tls.peers, log, f.checkOwnCertificate); err != nil {
 			return s, err
 		}
 	}
@@ -122,10 +122,10 @@ func (f *serveFlags) openSecurity(log *slog.Logger) (s security, err error) {
 	return s, nil
 }
 
-// ownCertificate rejects a certificate that names a different node, because all peers would reject
-// it too. A certificate that names no node is accepted here: only the peers can check it, against
-// the host that they dial.
-func (f *serveFlags) ownCertificate(cert *x509.Certificate) error {
+// checkOwnCertificate rejects a certificate that names a different node, because all peers would
+// reject it too. A certificate that names no node is accepted here: only the peers can check it,
+// against the host that they dial.
+func (f *serveFlags) checkOwnCertificate(cert *x509.Certificate) error {
 	if !certs.NamesNodes(cert) {
 		return nil
 	}
@@ -135,7 +135,7 @@ func (f *serveFlags) ownCertificate(cert *x509.Certificate) error {
 // scheme returns the URL scheme for clients and browsers. It stays http:// while plaintext
 // connections are allowed, so that clients without TLS can use the URLs.
 func (s *security) scheme() string {
-	if s.clients == nil || s.plain {
+	if s.clients == nil || s.allowPlaintext {
 		return "http://"
 	}
 	return "https://"
@@ -155,8 +155,8 @@ func (s *security) metrics() (all []prometheus.Collector) {
 	return all
 }
 
-// secure wraps the listener of p in TLS, if p uses TLS.
-func (s *security) secure(p *port) {
+// wrapListener wraps the listener of p in TLS, if p uses TLS.
+func (s *security) wrapListener(p *port) {
 	if !p.secure {
 		return
 	}
@@ -165,14 +165,14 @@ func (s *security) secure(p *port) {
 	case p.role == peerListener:
 		name, files, ask, speak = "peers", s.peers, tls.RequireAndVerifyClientCert, speak[1:]
 	case p.role == clientListener:
-		if name = "clients"; s.demand {
+		if name = "clients"; s.requireCert {
 			ask = tls.RequireAndVerifyClientCert
 		}
 	// Monitoring tools have no certificate, so make it optional here. The HTTP handler decides
 	// which paths require one.
-	case s.demand:
+	case s.requireCert:
 		ask = tls.VerifyClientCertIfGiven
 	}
 	p.listener = certs.Listen(p.listener, certs.ListenOptions{TLS: files.Server(ask, speak...),
-		Plain: s.plain && !p.explicit, Name: name, Logger: s.log})
+		Plain: s.allowPlaintext && !p.hasScheme, Name: name, Logger: s.log})
 }
