@@ -76,8 +76,7 @@ func applySettings(c *cobra.Command) error {
 		switch {
 		case etcdAdvice(l.name) != "":
 			unknown = append(unknown, fmt.Errorf("%s: %s is an etcd setting; %s", l.location,
-				l.name,
-				etcdAdvice(l.name)))
+				l.name, etcdAdvice(l.name)))
 		case !slices.Contains(known, l.name) || l.name == "config":
 			unknown = append(unknown, fmt.Errorf("%s: %q is not a synod flag%s", l.location, l.name,
 				didYouMean(func(s string) string { return s }, FlagName(l.name), known)))
