@@ -19,13 +19,12 @@ import (
 // mutant. The first group normally takes seconds.
 const (
 	firstGroupTimeout  = time.Minute
-	secondGroupTimeout = 3 * time.Minute
+	secondGroupTimeout = 5 * time.Minute
 )
 
-// seededTests matches the tests that run in the second group. Randomized tests kill many mutants
-// but are slow. Examples can hang forever on a mutant, and they run even after an earlier test has
-// failed.
-const seededTests = "Agree|MatchesTheReferenceModel|TestTranscriptReplay|^Example"
+// slowTest is the duration above which a test runs in the second group. Quick tests kill most
+// mutants, so they run first.
+const slowTest = 100 * time.Millisecond
 
 // skippedTests matches the tests that are always skipped. They compare the hash of a run, which any
 // mutation changes, so they would kill every mutant without showing that its rule is tested.
@@ -48,13 +47,17 @@ func testAll(all []mutant, wanted *regexp.Regexp) error {
 	}
 	defer os.RemoveAll(dir)
 	b := &builder{dir: dir, mutants: all, bundled: map[string][]mutant{}}
-	if err := checkBaselines(b); err != nil {
-		return err
-	}
+	slow := map[string]string{}
 	begin, killed, equivalent, survived := time.Now(), 0, 0, 0
 	var faults []error
 	for _, m := range all {
-		switch lives, err := m.test(b); {
+		pkg := m.testPackage()
+		if slow[pkg] == "" && m.testPattern == "" && m.cases == "" {
+			if slow[pkg], err = secondGroup(b, pkg); err != nil {
+				return err
+			}
+		}
+		switch lives, err := m.test(b, slow[pkg]); {
 		case err != nil:
 			faults = append(faults, err)
 		case !lives:
@@ -73,34 +76,36 @@ func testAll(all []mutant, wanted *regexp.Regexp) error {
 	return errors.Join(faults...)
 }
 
-// checkBaselines requires each selection of tests to pass without a mutant. Otherwise a broken
-// test, or a timeout on a slow machine, would seem to kill every mutant.
-func checkBaselines(b *builder) error {
-	passed := map[[2]string]bool{}
-	for _, m := range b.mutants {
-		selection := [...]string{m.testPackage(), m.testPattern}
-		// The damage cases are slow and have no timeout, and `make soak-tests` runs all of them.
-		if passed[selection] || m.cases != "" {
-			continue
-		}
-		tests, err := b.bundle(m.testPackage())
-		if err != nil {
-			return err
-		}
-		name, err := m.firstFailure(tests)
-		if err != nil {
-			return err
-		}
-		if name != "" {
-			return fmt.Errorf("the tests of %s fail without a mutant: %s", tests.pkg, name)
-		}
-		passed[selection] = true
+// secondGroup returns a pattern for the slow tests of a package. It measures them without a mutant,
+// and requires them to pass, because a broken test would seem to kill every mutant.
+func secondGroup(b *builder, pkg string) (string, error) {
+	tests, err := b.bundle(pkg)
+	if err != nil {
+		return "", err
 	}
-	return nil
+	out, err := tests.command("-test.v", "-test.skip="+skippedTests,
+		"-test.timeout", secondGroupTimeout.String()).CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("the tests of %s fail without a mutant: %w:\n%s", pkg, err, out)
+	}
+	// Subtests are added to their parent, whose own time excludes those that run in parallel.
+	total := map[string]time.Duration{}
+	for _, match := range passedTest.FindAllStringSubmatch(string(out), -1) {
+		took, _ := time.ParseDuration(match[2]) // the pattern matches only durations
+		total[match[1]] += took
+	}
+	// Examples can hang forever on a mutant, and they run even after an earlier test has failed.
+	patterns := []string{"^Example"}
+	for name, took := range total {
+		if took > slowTest {
+			patterns = append(patterns, "^"+name+"$")
+		}
+	}
+	return strings.Join(patterns, "|"), nil
 }
 
 // test runs the tests against the mutant, and reports whether it survives.
-func (m *mutant) test(b *builder) (lives bool, err error) {
+func (m *mutant) test(b *builder, slowTests string) (lives bool, err error) {
 	if err := m.checkSearch(b); err != nil {
 		return false, err
 	}
@@ -109,7 +114,7 @@ func (m *mutant) test(b *builder) (lives bool, err error) {
 		return false, err
 	}
 	begin := time.Now()
-	by, err := m.firstFailure(tests)
+	by, err := m.firstFailure(tests, slowTests)
 	if err != nil {
 		return false, err
 	}
@@ -131,17 +136,17 @@ func (m *mutant) test(b *builder) (lives bool, err error) {
 var failedCase = regexp.MustCompile(`-case (\S+: [^:]+)`)
 
 // firstFailure runs the tests, and returns the name of one that fails, or "" if all pass.
-func (m *mutant) firstFailure(tests testBinary) (string, error) {
+func (m *mutant) firstFailure(tests testBinary, slowTests string) (string, error) {
 	if m.testPattern != "" {
 		return findKillingTest(tests, "-test.run="+m.testPattern, secondGroupTimeout)
 	}
 	if m.cases == "" {
-		by, err := findKillingTest(tests, "-test.skip="+seededTests+"|"+skippedTests,
+		by, err := findKillingTest(tests, "-test.skip="+slowTests+"|"+skippedTests,
 			firstGroupTimeout)
 		if err != nil || by != "" {
 			return by, err
 		}
-		return findKillingTest(tests, "-test.run="+seededTests, secondGroupTimeout)
+		return findKillingTest(tests, "-test.run="+slowTests, secondGroupTimeout)
 	}
 	cmd := tests.command("-test.run=TestAllDamage", "-cases", m.cases)
 	cmd.Env = append(cmd.Env, "SYNOD_SOAK=1")
@@ -182,6 +187,7 @@ func (m *mutant) checkSearch(b *builder) error {
 }
 
 var (
+	passedTest = regexp.MustCompile(`--- PASS: (\w+)\S* \((\d+\.\d+s)\)`)
 	failedTest = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)`)
 	hungTest   = regexp.MustCompile(`(?m)^\s*running tests:\s*(\S+)`)
 )
