@@ -76,9 +76,10 @@ func TestRepairKeepsTheLogUntilItsSnapshotIsVerified(t *testing.T) {
 				return slices.Contains(d.Names(), "log-00000002")
 			})
 			n := c.nodes[1] // the last call of the condition can outlive Never
+			// The repair pauses for a second after a failure, so watch its next step too.
 			require.Never(t, func() bool {
 				return !slices.Contains(d.Names(), "log-00000001") || !n.engine.Repairing()
-			}, time.Second, 20*time.Millisecond)
+			}, 3*time.Second, 20*time.Millisecond)
 			require.True(t, markedAsDamaged(d))
 
 			faulty.Store(false)
