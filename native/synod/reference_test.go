@@ -139,7 +139,7 @@ var route = regexp.MustCompile(
 	`(?m)^func (?:\(.*?\) )?(\w+)|((?:^\t+// .*\n)*)\t+mux\.Handle(?:Func)?\("(?:GET )?([^"]+)"`)
 
 func TestReferenceListsEveryEndpoint(t *testing.T) {
-	portsOf := map[string]string{"probes": "HTTP, client, metrics", "Handler": "HTTP",
+	portsOf := map[string]string{"registerProbes": "HTTP, client, metrics", "Handler": "HTTP",
 		"ProbeServer": "client", "pipeline": "HTTP, client"}
 	rows := []string{tableRow("`"+wire.PeerPath+"`", "peer",
 		"Carries the traffic between nodes over WebSockets.")}
