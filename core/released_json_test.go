@@ -50,7 +50,7 @@ func jsonNames(s *ast.StructType) (names []string) {
 }
 
 // A struct may move, change its name or gain fields, so it is identified by its fields alone.
-func TestReleasedJSONObjectsKeepTheirFields(t *testing.T) {
+func TestJSONFieldsOfEarlierReleasesStillExist(t *testing.T) {
 	today := jsonObjects(t)
 	for line := range releasedObjects.Lines(t) {
 		hasAll := func(names []string) bool {

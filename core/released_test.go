@@ -170,7 +170,7 @@ func versionParts(value string) (parts []int) {
 	return parts
 }
 
-func TestReleasedExportedNamesStillExist(t *testing.T) {
+func TestExportedNamesOfEarlierReleasesStillExist(t *testing.T) {
 	today := exported(t)
 	for line, version := range releasedNames.Lines(t) {
 		name, was, _ := strings.Cut(line, " ")

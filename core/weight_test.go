@@ -49,7 +49,7 @@ func TestWasmBuildLinksNoHeavyPackage(t *testing.T) {
 	}
 }
 
-func TestWasmDownloadFitsItsSizeBudget(t *testing.T) {
+func TestWasmDownloadStaysWithinItsSizeBudget(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds and packs the tab's program")
 	}

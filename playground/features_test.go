@@ -13,17 +13,17 @@ import (
 // quickTests names, for each feature of the page, a browser test that `make test` must run.
 var quickTests = map[string]string{
 	"Play":              "TestHomePageRunsAClusterWhoseLeaderStopsOnClick",
-	"Play's challenges": "TestForgetfulDisksLetTwoValuesBeChosen",
+	"Play's challenges": "TestDisksThatLoseDataOnRestartLetTwoValuesBeChosen",
 	"Play's links":      "TestSharedLinkOpensTheSameRunAtTheSameMoment",
-	"rewinding Play":    "TestActionInThePastStartsABranchThatBackUndoes",
+	"rewinding Play":    "TestActionAfterRewindingForksTheRunAndTheBackButtonUndoesIt",
 
 	"lessons":         "TestEveryLessonPageWorksByClickingWhatItHighlights",
 	"ballot exercise": "TestBallotExerciseIsFinishedOnlyWithoutMistakes",
 	"lesson editor":   "TestTeacherWritesALessonAndSendsItAsALink",
-	"presenting":      "TestClickerStepsThroughALessonAndBack",
+	"presenting":      "TestPresentationRemoteStepsForwardAndBackThroughALesson",
 	"embedding":       "TestIframeOpensInPresentationMode",
-	"game":            "TestGameLevelIsPlayedInThePicture",
-	"library search":  "TestEnterOpensTheBestMatchOfTheFinder",
+	"game":            "TestGameLevelCanBePlayedByTappingTheClusterView",
+	"library search":  "TestEnterKeyOpensTheBestMatchOfALibrarySearch",
 
 	"playback":            "TestPlayingReachesTheEndAndStops",
 	"state table":         "TestStateTablesMatchTheLecture",
@@ -40,21 +40,21 @@ var quickTests = map[string]string{
 	"comparison":          "TestComparedRunFollowsEditsToTheFirst",
 	"exhaustive search":   "TestSearchResultIsShownWithItsBounds",
 	"counterexamples":     "TestCounterexampleOpensAsARunAndBackReturns",
-	"Can this go wrong?":  "TestCanThisGoWrongReportsTheRunsOwnViolation",
-	"Why?":                "TestWhyPanelListsAnEarlierStateAndTheWholeQuorum",
+	"Can this go wrong?":  "TestCanThisGoWrongButtonReportsAViolationOfTheCurrentRun",
+	"Why?":                "TestViolationExplanationListsAnEarlierVoteAndTheWholeQuorum",
 
 	"browser history": "TestBackButtonReturnsToThePreviousRun",
-	"My runs":         "TestMyRunsKeepsAnEditedRunAcrossVisits",
+	"My runs":         "TestSavedRunsListKeepsAnEditedRunAcrossVisits",
 	"copying a link":  "TestSharedLinkUsesThePublicURL",
 	"damaged links":   "TestDamagedLinkIsRefusedWithItsReason",
 	"opening files":   "TestDroppedFilesAreRecognizedByContent",
 	"export":          "TestRunIsExportedInEachFormat",
 	"clips":           "TestPhoneSavesAClipWithCaptions",
-	"offline use":     "TestPlayWorksOfflineAfterTheFirstVisit",
-	"phones":          "TestPhoneShowsClusterSentenceAndActionsTogether",
-	"keyboard":        "TestPlayWorksByKeyboardAndWithReducedMotion",
+	"offline use":     "TestPlayScreenWorksOfflineAfterTheFirstVisit",
+	"phones":          "TestPlayScreenKeepsClusterCaptionAndActionsVisibleOnAPhone",
+	"keyboard":        "TestPlayScreenWorksByKeyboardAndWithReducedMotion",
 
-	"real cluster": "TestClickKillsTheRealLeaderAndAnotherRestartsIt",
+	"real cluster": "TestClickKillsTheLeaderProcessAndASecondClickRestartsIt",
 	"key form":     "TestPageReadsAndWritesKeysOfItsCluster",
 }
 

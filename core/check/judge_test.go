@@ -247,7 +247,7 @@ func chain(t *trace.Histories, states []trace.History, kept int) bool {
 	return true
 }
 
-func TestOrderPrefixAndStableChecksMatchTheirDefinitions(t *testing.T) {
+func TestOrderPrefixAndStabilityChecksMatchTheirDefinitions(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := newRun(t).without()
 		type sequence struct {

@@ -8,7 +8,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-func TestDecidesCheckCountsRoundsUntilAValueIsChosen(t *testing.T) {
+func TestTerminationCheckCountsRoundsUntilAValueIsChosen(t *testing.T) {
 	r := newRun(t).round(s1, 1).round(s2, 2).chooses(2, "red").round(s3, 3)
 	require.Equal(t, Holds, r.j.Decides(2).Status)
 	require.Equal(t, Holds, r.j.Decides(0).Status)
@@ -17,11 +17,11 @@ func TestDecidesCheckCountsRoundsUntilAValueIsChosen(t *testing.T) {
 	require.Equal(t, 3, r.j.Rounds())
 }
 
-func TestDecidesCheckFailsWhenNothingIsChosen(t *testing.T) {
+func TestTerminationCheckFailsWhenNothingIsChosen(t *testing.T) {
 	newRun(t).issues(s1, "red").round(s1, 1).accepts(s1, 1, "red").breaks("decides", -1, -1)
 }
 
-func TestDecidesCheckCountsExecutionWithoutAcceptors(t *testing.T) {
+func TestTerminationCheckPassesOnExecutionIfThereAreNoAcceptors(t *testing.T) {
 	newRun(t).without().issues(c1, "m").executes(s1, "m").is(Holds, "decides")
 }
 
@@ -64,7 +64,7 @@ func TestLivelockIsNotReportedAfterAFaultOrDecision(t *testing.T) {
 	}
 }
 
-func TestLivelockCountResetsAfterAnUnrefusedRound(t *testing.T) {
+func TestLivelockCountResetsAfterARoundThatIsNotPreempted(t *testing.T) {
 	r := newRun(t).duel(1, 2).round(s1, 3).duel(4, 2)
 	require.Equal(t, Breaks, r.j.Livelock(3).Status)
 	require.Equal(t, Holds, r.j.Livelock(2).Status)
@@ -83,7 +83,7 @@ func TestNoProgressCheckCountsTicksSinceLastProgress(t *testing.T) {
 	r.breaks("no-progress", -1, -1)
 }
 
-func TestNoProgressCheckTreatsAnIdleEndAsPermanent(t *testing.T) {
+func TestRunThatEndsIdleWithAPendingRequestCountsAsStalledForever(t *testing.T) {
 	r := newRun(t).issues(s1, "red").accepts(s1, 0, "red").end(true)
 	require.Equal(t, Holds, r.j.NoProgress(1_000_000, 0).Status)
 	r = newRun(t).chooses(1, "red").end(true)
@@ -114,26 +114,26 @@ func TestNodeIsBlockedUntilAllItsTransactionsSettle(t *testing.T) {
 	r.note(s1, trace.Settled, "").end(true).breaks("blocked", -1, -1)
 }
 
-func TestBlockedCheckTreatsAHopelessWaitAsPermanent(t *testing.T) {
+func TestNodeWhoseWaitCannotEndCountsAsBlockedForever(t *testing.T) {
 	r := newRun(t).note(s1, trace.Waits, "").note(s1, trace.Hopeless, "").end(false)
 	require.Equal(t, Holds, r.j.Blocked(100).Status)
 	r.does(trace.Restart, s2).end(false)
 	require.Equal(t, Breaks, r.j.Blocked(100).Status)
 }
 
-func TestAllExecuteCheckFailsWhenAServerMissesACommand(t *testing.T) {
+func TestExecutedByAllCheckFailsWhenAServerMissesACommand(t *testing.T) {
 	r := newRun(t).without().executes(s1, "m2").executes(s1, "m2", "m1").executes(s2, "m2").
 		executes(s3, "m2").executes(s3, "m2", "m1").end(true)
 	require.Equal(t, "S1 executed m1, S2 did not", r.breaks("all-execute", 1, -1).Detail)
 	r.executes(s2, "m2", "m1").is(Holds, "all-execute")
 }
 
-func TestAllExecuteCheckIgnoresCrashedServers(t *testing.T) {
+func TestExecutedByAllCheckIgnoresCrashedServers(t *testing.T) {
 	newRun(t).without().executes(s1, "m").executes(s2, "m").does(trace.Crash, s3).
 		is(Holds, "all-execute")
 }
 
-func TestAllExecuteCheckCountsCommandsInRestoredState(t *testing.T) {
+func TestExecutedByAllCheckCountsCommandsInRestoredState(t *testing.T) {
 	newRun(t).without().executes(s1, "a").executes(s1, "a", "b").executes(s2, "a").
 		executes(s2, "a", "b").executes(s3, "a", "b").is(Holds, "all-execute")
 }
@@ -192,7 +192,7 @@ func TestBlockedCheckReportsTheLongestWaitingNode(t *testing.T) {
 	require.Equal(t, 0, r.j.Blocked(1).Event)
 }
 
-func TestProposalLatencyEndsWhenFirstLearned(t *testing.T) {
+func TestProposalLatencyIsMeasuredUntilTheFirstNodeLearnsTheValue(t *testing.T) {
 	r := newRun(t).issues(s1, "v").learns(s1, single, "v").learns(s2, single, "v")
 	us, _ := r.j.Latency(r.v("v"))
 	require.EqualValues(t, 1000, us)

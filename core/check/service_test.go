@@ -36,7 +36,7 @@ func TestLaggingServerViolatesNoProperty(t *testing.T) {
 	require.Zero(t, r.j.RolledBack())
 }
 
-func TestStableCheckFailsOnADifferentHistoryAfterRestart(t *testing.T) {
+func TestStabilityCheckFailsOnADifferentHistoryAfterRestart(t *testing.T) {
 	r := newRun(t).without().executes(s1, "m1").does(trace.Crash, s1).does(trace.Restart, s1).
 		executes(s1, "m2")
 	r.breaks("stable", 3, 0)
@@ -44,14 +44,14 @@ func TestStableCheckFailsOnADifferentHistoryAfterRestart(t *testing.T) {
 	r.executes(s2, "m1").breaks("order", 4, 3)
 }
 
-func TestStableCheckAllowsReplayAfterRestart(t *testing.T) {
+func TestStabilityCheckAllowsReplayAfterRestart(t *testing.T) {
 	r := newRun(t).without().issues(c1, "a").issues(c1, "b").
 		executes(s1, "a").executes(s1, "a", "b").
 		does(trace.Crash, s1).does(trace.Restart, s1).executes(s1, "a").executes(s1, "a", "b")
 	r.is(Holds, "stable", "once", "order")
 }
 
-func TestStableCheckFailsWhenALiveServersHistoryShrinks(t *testing.T) {
+func TestStabilityCheckFailsWhenALiveServersHistoryShrinks(t *testing.T) {
 	newRun(t).without().executes(s1, "a").executes(s1, "a", "b").executes(s1, "a").
 		breaks("stable", 2, 1)
 }
@@ -61,28 +61,28 @@ func TestOrderCheckIncludesCrashedServers(t *testing.T) {
 		breaks("order", 2, 0)
 }
 
-func TestOnceCheckFailsOnDuplicateExecution(t *testing.T) {
+func TestAtMostOnceCheckFailsOnDuplicateExecution(t *testing.T) {
 	newRun(t).without().executes(s1, "x").executes(s1, "x", "y").executes(s1, "x", "y", "x").
 		breaks("once", 2, 0)
 }
 
-func TestOnceCheckIncludesCommandsInRestoredState(t *testing.T) {
+func TestAtMostOnceCheckIncludesCommandsInRestoredState(t *testing.T) {
 	newRun(t).without().executes(s1, "c").executes(s1, "c", "d").does(trace.Crash, s2).
 		does(trace.Restart, s2).executes(s2, "c", "d", "c").breaks("once", 4, 0)
 }
 
-func TestOnceCheckStillAppliesAfterServersDiverge(t *testing.T) {
+func TestAtMostOnceCheckStillAppliesAfterServersDiverge(t *testing.T) {
 	newRun(t).without().executes(s1, "a").executes(s2, "b").executes(s2, "b", "c").
 		executes(s2, "b", "c", "b").breaks("once", 3, -1)
 }
 
-func TestReplyDurableCheckFailsOnAConflictingExecution(t *testing.T) {
+func TestReplyDurabilityCheckFailsOnAConflictingExecution(t *testing.T) {
 	r := newRun(t).without().executes(s1, "m1").hears(c1, "m1", "m1").does(trace.Crash, s1)
 	r.is(Holds, "reply-durable")
 	r.executes(s2, "m2").breaks("reply-durable", 3, 1)
 }
 
-func TestReplyDurableCheckFailsOnAConflictingReply(t *testing.T) {
+func TestReplyDurabilityCheckFailsOnAConflictingReply(t *testing.T) {
 	r := newRun(t).without().hears(c1, "m1", "m1").hears(c2, "m2", "m2")
 	r.breaks("reply-durable", 1, 0)
 	r.breaks("prefix", 1, 0)
@@ -93,7 +93,7 @@ func TestUnacknowledgedExecutionMayBeLost(t *testing.T) {
 		hears(c2, "m2", "m2").end(true).is(Holds, "reply-durable")
 }
 
-func TestReplyDurableCheckFailsOnAConflictingFinalState(t *testing.T) {
+func TestReplyDurabilityCheckFailsOnAConflictingFinalState(t *testing.T) {
 	r := newRun(t).without().executes(s2, "m2").executes(s1, "m1").hears(c1, "m1", "m1")
 	r.is(Holds, "reply-durable")
 	r.end(true).breaks("reply-durable", 0, 2)
@@ -158,7 +158,7 @@ func TestOnePrimaryCheckFailsOnTwoPrimariesInOneView(t *testing.T) {
 	r.leads(s3, 1).breaks("one-primary", 3, 0)
 }
 
-func TestAtomicCheckFailsOnMixedCommitAndAbort(t *testing.T) {
+func TestAtomicityCheckFailsOnMixedCommitAndAbort(t *testing.T) {
 	r := newRun(t).note(s1, trace.Commits, "t1").note(s2, trace.Aborts, "t2")
 	r.is(Holds, "atomic")
 	require.Equal(t, "S1 committed t1, S3 aborts t1",
@@ -196,7 +196,7 @@ func TestPrefixViolationCitesAReplyToTheSameClient(t *testing.T) {
 	r.breaks("prefix", 3, 1)
 }
 
-func TestOnceCheckIgnoresDuplicatesWithoutEffect(t *testing.T) {
+func TestAtMostOnceCheckIgnoresDuplicatesWithoutEffect(t *testing.T) {
 	newRun(t).issues(c1, "a").executes(s1, "b", "a").executes(s1, "b", "a").is(Holds, "once")
 	r := newRun(t).executes(s1, "a").executes(s1, "a", "b")
 	again := trace.New(trace.Execute, s1)

@@ -35,23 +35,23 @@ func TestNoCheckAppliesToAnEmptyRun(t *testing.T) {
 	newRun(t).end(true).is(NotApplicable, Names()...)
 }
 
-func TestAgreeCheckFailsWhenNodesLearnDifferentValues(t *testing.T) {
+func TestAgreementCheckFailsWhenNodesLearnDifferentValues(t *testing.T) {
 	r := newRun(t).learns(s1, single, "v").learns(s2, single, "v").learns(s3, single, "w")
 	require.Equal(t, "S1 has v, S3 has w", r.breaks("agree", 2, 0).Detail)
 }
 
-func TestAgreeCheckAllowsDifferentValuesInDifferentSlots(t *testing.T) {
+func TestAgreementCheckAllowsDifferentValuesInDifferentSlots(t *testing.T) {
 	newRun(t).learns(s1, 1, "v").learns(s2, 2, "w").is(Holds, "agree", "stable")
 }
 
-func TestAgreeAndStableChecksFailWhenANodeLearnsTwoValues(t *testing.T) {
+func TestAgreementAndStabilityChecksFailWhenANodeLearnsTwoValues(t *testing.T) {
 	r := newRun(t).learns(s1, single, "c1").does(trace.Crash, s1).does(trace.Restart, s1).
 		learns(s1, single, "c2")
 	r.breaks("agree", 3, 0)
 	r.breaks("stable", 3, 0)
 }
 
-func TestAgreeCheckFailsOnTwoSuccessorsOfOneView(t *testing.T) {
+func TestAgreementCheckFailsOnTwoSuccessorsOfOneView(t *testing.T) {
 	r := newRun(t)
 	view := func(n trace.Node, number int64, members string) {
 		rec := trace.New(trace.Configure, n)
@@ -65,7 +65,7 @@ func TestAgreeCheckFailsOnTwoSuccessorsOfOneView(t *testing.T) {
 	r.breaks("agree", 2, 0)
 }
 
-func TestAgreeCheckFailsWhenServersExecuteDifferentCommands(t *testing.T) {
+func TestAgreementCheckFailsWhenServersExecuteDifferentCommands(t *testing.T) {
 	newRun(t).without().executes(s1, "c2").executes(s2, "c1").breaks("agree", 1, 0)
 }
 
@@ -115,7 +115,7 @@ func TestConfigurationChangesTheQuorumFromItsSlotOn(t *testing.T) {
 	require.Equal(t, 5, event)
 }
 
-func TestValidCheckFailsOnAnUnproposedValue(t *testing.T) {
+func TestValidityCheckFailsOnAnUnproposedValue(t *testing.T) {
 	newRun(t).issues(c1, "red").accepts(s1, 1, "red").accepts(s2, 1, "blue").breaks("valid", 2, -1)
 }
 
@@ -168,7 +168,7 @@ func TestPromiseForOneSlotBindsNoOther(t *testing.T) {
 	r.acceptsIn(1, s1, 6, "v").breaks("promise", 4, 0)
 }
 
-func TestUniqueCheckFailsOnTwoValuesInOneBallot(t *testing.T) {
+func TestUniqueProposalCheckFailsOnTwoValuesInOneBallot(t *testing.T) {
 	r := newRun(t).proposes(s1, 1, "c1").proposes(s1, 1, "c1").proposes(s2, 2, "c2")
 	r.is(Holds, "unique")
 	r.proposes(s2, 1, "c2").breaks("unique", 3, 0)

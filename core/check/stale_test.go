@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestReadWithoutAStateIsCheckedByItsValue(t *testing.T) {
+func TestLinearizabilityCheckUsesTheValueReadIfAReplyHasNoHistory(t *testing.T) {
 	const first, second = "put(k,1)", "C1:put(k,2)#2"
 	written := func() *run {
 		return newRun(t).issues(c1, first).hears(c1, first, first).

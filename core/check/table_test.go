@@ -42,7 +42,7 @@ func TestNodeSetOperations(t *testing.T) {
 	require.Equal(t, trace.NoNode, Set(0).first())
 }
 
-func TestPrefixChainKeepsTheLongestOfComparableSequences(t *testing.T) {
+func TestPrefixChainKeepsTheLongestHistoryAndRefusesDivergentOnes(t *testing.T) {
 	var log trace.Histories
 	var s prefixChain
 	a := log.Then(0, 1)

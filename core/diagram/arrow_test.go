@@ -162,7 +162,7 @@ func TestViolationMarkGetsNoCommandColour(t *testing.T) {
 
 // Two proposers may pick the same ballot number (scenario E-30). A message with that number then
 // belongs to the proposer that sends or receives it.
-func TestSharedBallotBelongsToTheSendingOrReceivingProposer(t *testing.T) {
+func TestBallotUsedByTwoProposersIsAttributedBySenderOrReceiver(t *testing.T) {
 	s := newStory("u1", "u2", "s1")
 	s.note(trace.Round, 0, s.ballot(1))
 	s.note(trace.Round, 1, s.ballot(1))

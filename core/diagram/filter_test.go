@@ -54,7 +54,7 @@ func shownEvents(d *Diagram, log *trace.Log, detail Detail) (events []int) {
 	return events
 }
 
-func TestStoryViewShowsOnlyTheMissedHeartbeat(t *testing.T) {
+func TestKeyEventsViewHidesAllHeartbeatsExceptTheMissedOne(t *testing.T) {
 	s, missed := patience()
 	var d Diagram
 	var kinds []trace.Kind
@@ -82,7 +82,7 @@ func TestMessagesViewOmitsTimersAndWrites(t *testing.T) {
 	require.Empty(t, d.Left)
 }
 
-func TestSuspicionShowsTheMissedHeartbeat(t *testing.T) {
+func TestKeyEventsViewShowsTheLateHeartbeatThatCausedASuspicion(t *testing.T) {
 	s := newStory("S1", "S2")
 	s.Kinds = append(slices.Clone(paxosKinds), "beat")
 	first := s.send(0, 1, beat)
@@ -95,7 +95,7 @@ func TestSuspicionShowsTheMissedHeartbeat(t *testing.T) {
 	require.Equal(t, []int{first, 2, late}, shownEvents(&d, s.Log, Story), "it came too late")
 }
 
-func TestStoryViewShowsAWriteLostInACrash(t *testing.T) {
+func TestKeyEventsViewShowsAWriteLostInACrash(t *testing.T) {
 	s := newStory("S1")
 	s.event(trace.Write, 0)
 	s.event(trace.Sync, 0)

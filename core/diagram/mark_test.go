@@ -37,7 +37,7 @@ func TestEveryKindOfEventHasItsMark(t *testing.T) {
 	}
 }
 
-func TestNotesThatShowElsewhereHaveNoMark(t *testing.T) {
+func TestNotesThatAreDrawnAnotherWayGetNoMarker(t *testing.T) {
 	s := newStory("S1", "S2")
 	for _, word := range []string{trace.Round, trace.Settled, trace.Pauses, trace.Resumes,
 		trace.Cuts, trace.Mends, trace.Holds, trace.Releases, trace.Corrupts} {
@@ -62,7 +62,7 @@ func TestCrashIsDrawnAsAGapUntilRestart(t *testing.T) {
 	require.Greater(t, d.X[2], int32(80))
 }
 
-func TestCrashGapEndsEvenAfterGapsAreReordered(t *testing.T) {
+func TestRestartClosesTheRightDowntimeGapAfterGapsAreSorted(t *testing.T) {
 	s := newStory("S1", "S2")
 	s.event(trace.Write, 0)
 	s.event(trace.Crash, 0)

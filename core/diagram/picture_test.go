@@ -9,7 +9,7 @@ import (
 )
 
 // This test writes the sample pictures to the directory named by SYNOD_PICTURES, for inspection.
-func TestSamplePicturesAreWrittenForInspection(t *testing.T) {
+func TestSampleDiagramsAreWrittenForInspection(t *testing.T) {
 	dir := os.Getenv("SYNOD_PICTURES")
 	if dir == "" {
 		t.Skip("SYNOD_PICTURES names no folder")

@@ -261,7 +261,7 @@ func handover() *story {
 	s.now = 104_000
 	s.deliver(len(s.Records) - 1)
 	s.now = 130_000
-	s.mendAll(nodes(0, 1), nodes(2, 3))
+	s.healAll(nodes(0, 1), nodes(2, 3))
 	s.note(trace.Pauses, 2)
 	s.now = 133_000
 	s.note(trace.Resumes, 2)
@@ -270,7 +270,7 @@ func handover() *story {
 }
 
 func (s *story) cutAll(a, b []trace.Node)  { s.links(trace.Cuts, a, b) }
-func (s *story) mendAll(a, b []trace.Node) { s.links(trace.Mends, a, b) }
+func (s *story) healAll(a, b []trace.Node) { s.links(trace.Mends, a, b) }
 
 func (s *story) links(word string, as, bs []trace.Node) {
 	for _, a := range as {

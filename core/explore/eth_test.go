@@ -26,7 +26,7 @@ func TestTicketAlgorithmHasTheExpectedStateCounts(t *testing.T) {
 	require.Equal(t, []int{24439, 74509}, []int{r.Distinct, r.Generated})
 }
 
-func TestTicketDefectsYieldShortestCounterexamples(t *testing.T) {
+func TestTicketAlgorithmDefectsYieldShortestCounterexamples(t *testing.T) {
 	for _, x := range []struct {
 		use                          string
 		attempts, restarts, shortest int

@@ -85,7 +85,7 @@ func TestProductionPaxosStateCountMatchesPaxosTLA(t *testing.T) {
 	}
 }
 
-func TestWrongRulesYieldShortestCounterexamples(t *testing.T) {
+func TestBrokenPaxosVariantsYieldShortestCounterexamples(t *testing.T) {
 	for _, x := range []struct {
 		use                          string
 		proposers, acceptors, number int

@@ -57,7 +57,7 @@ func TestSearchCompletesExactlyAtItsStateLimit(t *testing.T) {
 	require.True(t, r.Settled)
 }
 
-func TestEveryStateIsReachedByItsPath(t *testing.T) {
+func TestReplayingTheRecordedPathOfAStateReachesThatState(t *testing.T) {
 	for _, sorted := range []bool{false, true} {
 		m := two()
 		m.SortAcceptors, m.SortValues = sorted, sorted

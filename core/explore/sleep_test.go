@@ -20,7 +20,7 @@ func (m sleepless) Narrow() bool { return m.Model.(explore.Grower).Narrow() }
 
 func (m sleepless) Grow() func(out, state []uint64) { return m.Model.(explore.Grower).Grow() }
 
-func TestSleepSetsLoseNoStates(t *testing.T) {
+func TestSleepSetReductionFindsTheSameStatesAsAFullSearch(t *testing.T) {
 	testenv.Soak(t)
 	for name, change := range map[string]func(*explore.Scene){
 		"numbers":  func(s *explore.Scene) { numbered(s, 2) },

@@ -72,7 +72,7 @@ func (g *digraph) hopeful() []bool {
 
 // For any graph and any number of workers, Result.Stuck must count exactly the states that cannot
 // reach a goal.
-func TestStuckCountsStatesThatCannotReachAGoal(t *testing.T) {
+func TestSearchCountsExactlyTheStatesThatCannotReachAGoal(t *testing.T) {
 	both := 0
 	for seed := range int64(200) {
 		g := drawn(rand.New(rand.NewSource(seed)))

@@ -60,7 +60,7 @@ func TestAlarmIsOnUntilItIsCleared(t *testing.T) {
 	require.Equal(t, OK, do(t, s, large).Code)
 }
 
-func TestReadListsTheAlarmsAtAnyLevel(t *testing.T) {
+func TestAlarmsCanBeListedAtAnyFeatureLevel(t *testing.T) {
 	list := Request{Op: OpAlarm}
 	for _, s := range []*Store{New(Limits{}), alarmedStore(t, Alarms{Corrupt: 8})} {
 		var out Response

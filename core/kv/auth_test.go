@@ -131,7 +131,7 @@ func TestOldPasswordNoLongerAuthenticates(t *testing.T) {
 	}
 }
 
-func TestTokensEndOnExpiryEvictionOrAuthDisable(t *testing.T) {
+func TestAuthTokenIsInvalidatedByExpiryEvictionOrDisablingAuth(t *testing.T) {
 	s := guardedStore(t)
 	administer(t, s, login(s, "a", 0, 5), login(s, "b", 0, 7), login(s, "c", 6, 9))
 	require.Nil(t, s.Auth().Token("a"))

@@ -155,7 +155,7 @@ func TestReadAllocatesNothing(t *testing.T) {
 	require.Zero(t, allocs)
 }
 
-func TestConditionalUpdateAllocatesOnlyItsVersion(t *testing.T) {
+func TestConditionalUpdateAllocatesAtMostOnce(t *testing.T) {
 	s, command := New(Limits{}), conditionalUpdate()
 	var answer []byte
 	var seq uint64

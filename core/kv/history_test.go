@@ -81,15 +81,15 @@ func TestHistoryIsIndependentOfCompactionCleanup(t *testing.T) {
 		do(t, swept, get("a", "")) // each command frees some compacted versions
 	}
 	require.NotEqual(t, s.Stats().Versions, swept.Stats().Versions)
-	gather := func(s *Store) (out []Position) {
+	positions := func(s *Store) (out []Position) {
 		for at := range s.History() {
 			out = append(out, at)
 		}
 		return out
 	}
-	require.Equal(t, gather(s), gather(swept))
-	require.Len(t, gather(s), 1+602-500+1, "a pair of before, and the changes from there on")
-	require.True(t, slices.IsSortedFunc(gather(s), func(a, b Position) int {
+	require.Equal(t, positions(s), positions(swept))
+	require.Len(t, positions(s), 1+602-500+1, "a pair of before, and the changes from there on")
+	require.True(t, slices.IsSortedFunc(positions(s), func(a, b Position) int {
 		if a.Before(b) {
 			return -1
 		}
@@ -139,7 +139,7 @@ func TestBuilderRefusesAnInvalidHistory(t *testing.T) {
 	require.Equal(t, TooManyLeases, b.Lease(Lease{ID: 2, TTL: 5}))
 }
 
-func TestBuilderKeepsAKeyWhoseLeaseHasEnded(t *testing.T) {
+func TestStoreRebuiltFromHistoryKeepsAKeyWhoseLeaseIsGone(t *testing.T) {
 	b := NewBuilder(Limits{})
 	for mod := int64(2); mod < 4; mod++ {
 		e := Event{KV: &KeyValue{Key: []byte("a"), Mod: mod, Create: 2, Version: mod - 1, Lease: 7}}

@@ -225,7 +225,7 @@ func TestTimeToLiveAndLeaseListReportCurrentLeases(t *testing.T) {
 	require.False(t, found)
 }
 
-func TestLeasesRenewedAfterListsOnlyNewerRenewals(t *testing.T) {
+func TestListingRenewedLeasesOmitsThoseRenewedBeforeTheCursor(t *testing.T) {
 	s := New(Limits{})
 	since := func(renewal uint64) (ids []int64) {
 		for l := range s.LeasesRenewedAfter(renewal) {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestMemoUsesCompareAndSwapAndIsPartOfTheState(t *testing.T) {
+func TestMemoFieldIsSetByCompareAndSwapAndIsInSnapshotAndHash(t *testing.T) {
 	s := alarmedStore(t, Alarms{NoSpace: 1, Corrupt: 1})
 	swap := func(from, to string) Request {
 		return Request{Op: OpMemo, Memo: &MemoChange{Old: raw(from), New: raw(to)}}

@@ -112,7 +112,7 @@ func TestUnfinishedMultipartCommandsAreEvictedOldestFirst(t *testing.T) {
 	}
 }
 
-func TestMillionLeasesFitAtTheLargeLevel(t *testing.T) {
+func TestStoreHoldsAMillionLeasesAtFeatureLevel4(t *testing.T) {
 	s := atLargeLevel(t)
 	var command, response []byte
 	for id := range int64(1_000_000) {
@@ -128,7 +128,7 @@ func TestMillionLeasesFitAtTheLargeLevel(t *testing.T) {
 
 // The stored snapshot uses the features of level 4. It holds three leases although the limit is
 // two, a key longer than MaxKeyBytes, and the first of the two parts of a large put.
-func TestStoredSnapshotOfTheLargeLevelStillOpens(t *testing.T) {
+func TestGoldenSnapshotOfFeatureLevel4CanStillBeRestored(t *testing.T) {
 	s, parts := atLargeLevel(t), partsOf(7, large(put("key", "some value")), 12)
 	for _, r := range []Request{grant(1, 60), grant(2, 60), grant(3, 60), parts[0],
 		large(put(strings.Repeat("k", MaxKeyBytes+1), "v"))} {

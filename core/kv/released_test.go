@@ -23,7 +23,7 @@ type snapshotReport struct {
 	Stats Stats
 }
 
-func TestReleasedSnapshotsAreReadAndWrittenUnchanged(t *testing.T) {
+func TestSnapshotsOfEarlierReleasesAreReadAndWrittenUnchanged(t *testing.T) {
 	testenv.EachRelease(t, "0.2", func(t *testing.T, commit string) {
 		reports := testenv.ReadJSON[[]snapshotReport](t, fmt.Sprintf(releasedReports, commit))
 		for _, want := range reports {

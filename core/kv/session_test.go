@@ -100,7 +100,7 @@ func TestRetryProtectsASessionFromEviction(t *testing.T) {
 	require.Equal(t, SessionExpired, once(t, s, 20, 1, put("a", "2")).Code)
 }
 
-func TestOversizedReplyIsDroppedButNotReexecuted(t *testing.T) {
+func TestRetriedWriteIsNotReexecutedIfItsReplyWasTooLargeToCache(t *testing.T) {
 	s := New(Limits{ReplyBytes: 64})
 	long := put("a", string(make([]byte, 100)))
 	long.Put.PrevKV = true

@@ -221,7 +221,7 @@ func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 	}
 }
 
-func TestSnapshotReplyOfAnUnknownSessionIsRefused(t *testing.T) {
+func TestSnapshotWithACachedReplyForAnUnknownSessionIsRefused(t *testing.T) {
 	head, _ := New(Limits{}).Snapshot().Append(nil)
 	_, err := Restore(appendBytes(append(head, kindReply), []byte{99, 1, 0, 0}))
 	require.ErrorContains(t, err, "of a known session")

@@ -119,7 +119,7 @@ func writeAtRandom(t *testing.T, r *rand.Rand, s *Store) {
 	}
 }
 
-func TestTotalsGiveTheSameAnswersAsAFullScan(t *testing.T) {
+func TestRangesAndWatchesUsingSubtreeStatsMatchAFullScan(t *testing.T) {
 	for seed := range uint64(3) {
 		r, s := rand.New(rand.NewPCG(seed, 1)), New(Limits{})
 		for round := range 16 {
@@ -158,7 +158,7 @@ func putNumbered(t require.TestingT, s *Store, keys, puts int) {
 	}
 }
 
-func TestCountExaminesFewKeysAfterAllWereUpdated(t *testing.T) {
+func TestCountAtAPastRevisionScansFewKeysEvenIfAllWereUpdated(t *testing.T) {
 	const keys = 5000
 	s := numbered(t, keys)
 	listed := s.revision
@@ -169,7 +169,7 @@ func TestCountExaminesFewKeysAfterAllWereUpdated(t *testing.T) {
 	require.LessOrEqual(t, math.MaxInt-rest, 5*fanout)
 }
 
-func TestBriefAcceptsOnlyReadsOfFewKeys(t *testing.T) {
+func TestOnlyReadsThatScanFewKeysAreClassifiedAsCheap(t *testing.T) {
 	s, all := numbered(t, 2*maxBriefKeys), get("k", "l")
 	page := with(all, func(r *Request) { r.Range.Limit = 500 })
 	for i, r := range []Request{

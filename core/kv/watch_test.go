@@ -169,7 +169,7 @@ func TestWatchBatchSplitsARevisionOnlyIfAllowed(t *testing.T) {
 	require.Equal(t, Position{Revision: 4, Sub: 2}, next)
 }
 
-func TestWatchLimitAppliesOnlyToAppendedEvents(t *testing.T) {
+func TestWatchLimitIgnoresEventsAlreadyInTheCallersBuffer(t *testing.T) {
 	s, w := history(t), Watch{Key: raw("a")}
 	events, _, _ := s.Watch(&w, Position{}, 1, make([]Event, 2, 8))
 	require.Len(t, events, 3)

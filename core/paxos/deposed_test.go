@@ -40,7 +40,7 @@ func TestIdleLeaderThatInstallsASnapshotStepsDown(t *testing.T) {
 
 // B-56: a leader that hands over leadership must not announce slots that it learned to be chosen
 // after stepping down. Its successor would wrongly treat its own votes in those slots as chosen.
-func TestTransferOmitsSlotsLearnedAfterSteppingDown(t *testing.T) {
+func TestLeadershipTransferOmitsSlotsLearnedAfterSteppingDown(t *testing.T) {
 	a := newSolo(t, 3, 0)
 	a.elect(1)
 	a.offer(1)

@@ -79,7 +79,7 @@ func faultyRun(t *testing.T, seed int64) (scripts []Transcript) {
 	return scripts
 }
 
-func TestExcerptReplaysIdenticallyFromAnyPoint(t *testing.T) {
+func TestReplicaRecordingReplaysIdenticallyFromAnyStartingPoint(t *testing.T) {
 	p := NewPlayer(1 << 20)
 	for seed := range int64(8) {
 		for _, script := range faultyRun(t, seed) {
@@ -102,7 +102,7 @@ func TestExcerptReplaysIdenticallyFromAnyPoint(t *testing.T) {
 //go:embed testdata/excerpt-*
 var oldExcerpts embed.FS
 
-func TestExcerptsOfEarlierVersionsStillReplay(t *testing.T) {
+func TestReplicaRecordingsInEarlierFormatsStillReplay(t *testing.T) {
 	for _, version := range []string{"4", "5"} {
 		b, err := oldExcerpts.ReadFile("testdata/excerpt-" + version)
 		require.NoError(t, err)
@@ -117,13 +117,13 @@ func TestExcerptsOfEarlierVersionsStillReplay(t *testing.T) {
 	}
 }
 
-func TestStateImageCoversEveryReplicaField(t *testing.T) {
+func TestStateDumpCoversEveryReplicaField(t *testing.T) {
 	eachFieldChanges(t, imageOf,
 		".memory.pending.count", ".memory.log.mask", // derived from other fields
 		".memory.log.arena", ".memory.log.entries.Data", ".memory.proposer.adopted.entries.Data")
 }
 
-func TestExcerptOmitsPayloadsAndDetectsMissingInput(t *testing.T) {
+func TestReplicaRecordingOmitsPayloadsAndReplayDetectsMissingInput(t *testing.T) {
 	s := newSolo(t, 3, 1)
 	s.elect(2)
 	var x Excerpt
@@ -159,7 +159,7 @@ func TestExcerptOmitsPayloadsAndDetectsMissingInput(t *testing.T) {
 
 // An excerpt starts with a dump of the replica's state. This test corrupts each number in that dump
 // in turn, and fixes the checksum so that the dump is still loaded.
-func TestCorruptStateImageNeitherCrashesNorHangs(t *testing.T) {
+func TestReplayOfACorruptStateDumpNeitherCrashesNorHangs(t *testing.T) {
 	byRole := map[Role][]byte{}
 	for _, script := range faultyRun(t, 0) {
 		excerpts(t, script, 100, func(b []byte, end *Replica) {

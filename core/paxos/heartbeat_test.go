@@ -101,7 +101,7 @@ func TestSoleNodeThatReachesAQuorumTakesOver(t *testing.T) {
 	}
 }
 
-func TestLedIsTrueWhileANodeHearsOfALeader(t *testing.T) {
+func TestNodeHasALeaderOnlyWhileItHearsOfOneDirectlyOrViaAPeer(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 1)
 	lead := w.lead()
 	ends := w.others(lead)
@@ -365,7 +365,7 @@ func TestLateTakeoverRequestIsIgnored(t *testing.T) {
 }
 
 // A node with Config.Delay becomes leader only if no other node can.
-func TestDelayedNodeLeadsOnlyIfNoOtherCan(t *testing.T) {
+func TestNodeWithAnElectionDelayLeadsOnlyIfNoOtherCan(t *testing.T) {
 	for seed := range int64(20) {
 		w := newNetwork(t, 3, smallLimits(), seed)
 		w.nodes, w.queue = nil, nil

@@ -85,7 +85,7 @@ func TestElectionTimeoutDoesNotOverrideALeaseGrant(t *testing.T) {
 	}
 }
 
-func TestLeaseGrantBlocksAnUnsentPromise(t *testing.T) {
+func TestGrantingALeaseSuppressesAnUnsentPromiseToAnotherNode(t *testing.T) {
 	s := newLeased(t, 0)
 	s.now = testLease
 	s.step(Message{Kind: Prepare, From: 2, Life: 1, Ballot: NewBallot(1, 1, 2),

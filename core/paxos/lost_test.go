@@ -47,13 +47,13 @@ func (s *solo) promisedSpans(b Ballot) (spans []Span) {
 	return spans
 }
 
-func TestPromiseSkipsALostVote(t *testing.T) {
+func TestPromiseOmitsASlotWhoseVoteWasLostToDiskDamage(t *testing.T) {
 	s := damagedSolo(t, 3)
 	require.Equal(t, lostBallot, s.r.Promised(), "a lost vote still implies its promise")
 	require.Equal(t, []Span{{1, 2}, {3, Forever}}, s.promisedSpans(NewBallot(3, 1, 1)))
 }
 
-func TestPromiseIsCompleteOnceTheLostVoteIsReplaced(t *testing.T) {
+func TestPromiseHasNoGapOnceAnUnreadableVoteIsReplaced(t *testing.T) {
 	voted := damagedSolo(t, 3)
 	voted.step(voted.accept(1, lostBallot, 2, 0, "b"))
 	require.Len(t, voted.persist().Send, 1, "the replica still accepts entries")
@@ -70,7 +70,7 @@ func reports(b Ballot, v string) []Message {
 		{Span: Span{2, Forever}, VBallot: b, Entries: []Entry{value(9, 2, v)}}}
 }
 
-func TestCandidateWithALostVoteNeedsEvidenceAboutItsSlot(t *testing.T) {
+func TestCandidateWithAnUnreadableVoteNeedsPeersToReportThatSlot(t *testing.T) {
 	empty := []Message{{Span: Span{1, Forever}}}
 	gap := func(s Slot) []Message {
 		return []Message{{Span: Span{1, s}}, {Span: Span{s + 1, Forever}}}
@@ -110,13 +110,13 @@ func TestCandidateWithALostVoteNeedsEvidenceAboutItsSlot(t *testing.T) {
 	}
 }
 
-func TestCandidateWithALostVoteWinsATieWithAHigherID(t *testing.T) {
+func TestCandidateWithAnUnreadableVoteOutbidsARivalWithAHigherID(t *testing.T) {
 	s := damagedSolo(t, 3)
 	s.campaign()
 	require.Greater(t, s.r.Ballot(), NewBallot(lostBallot.Round()+1, 1, 2))
 }
 
-func TestCandidateWithALostVoteCountsOnlyCurrentReports(t *testing.T) {
+func TestCandidateWithAnUnreadableVoteIgnoresOutdatedPromises(t *testing.T) {
 	s := damagedSolo(t, 3)
 	s.campaign()
 	s.promise(1, Message{Span: Span{1, 3}})
@@ -129,7 +129,7 @@ func TestCandidateWithALostVoteCountsOnlyCurrentReports(t *testing.T) {
 	require.Equal(t, Candidate, s.r.Role(), "node 1 may have voted since it reported slot 2")
 }
 
-func TestCandidateWithALostVoteIgnoresUnadoptedReports(t *testing.T) {
+func TestCandidateWithAnUnreadableVoteIgnoresVotesItDidNotAdopt(t *testing.T) {
 	s := damagedSolo(t, 2)
 	s.campaign()
 	s.promise(1, Message{Span: Span{2, Forever}, Chosen: 1, VBallot: lostBallot,
@@ -167,7 +167,7 @@ func TestFetchOfLostEntriesMarksOnlyVotesAtItsBallotAsChosen(t *testing.T) {
 	require.Equal(t, Span{2, 3}, s.sent(Chosen, 1)[0].Span)
 }
 
-func TestUnreadableRecordIsValidated(t *testing.T) {
+func TestReplayRefusesAMalformedMarkerForUnreadableVotes(t *testing.T) {
 	for _, rec := range []Record{
 		{Span: Span{1, 2}},
 		{Ballot: Certain, Span: Span{1, 2}},
@@ -238,7 +238,7 @@ func TestNodesThatLoseVotesAgree(t *testing.T) {
 	require.Greater(t, lost, 1000)
 }
 
-func TestLostVotesSurviveAnExcerpt(t *testing.T) {
+func TestReplicaRecordingPreservesWhichVotesAreUnreadable(t *testing.T) {
 	s := damagedSolo(t, 3)
 	s.campaign()
 	s.promise(1, s.emptyPromise())

@@ -96,7 +96,7 @@ func (w *network) joinedBy(n int) *network {
 }
 
 // B-44: even the largest configuration fits in an entry, however small the limit on commands is.
-func TestMembershipChangeFitsUnderASmallCommandLimit(t *testing.T) {
+func TestMembershipChangeSucceedsDespiteASmallCommandSizeLimit(t *testing.T) {
 	for _, limits := range []Limits{OneSlot(16), smallLimits(), largeLimits()} {
 		w := newNetwork(t, 3, limits, 5).joinedBy(MaxNodes)
 		all := make([]NodeID, MaxNodes)

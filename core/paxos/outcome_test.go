@@ -53,7 +53,7 @@ func TestCommandIsNotMistakenForAConfigurationWithItsID(t *testing.T) {
 
 // An outcome is reported no earlier than the chosen entry, so a client that is notified can read
 // its own write.
-func TestOutcomeIsReportedWithItsEntry(t *testing.T) {
+func TestProposalOutcomeIsReportedTogetherWithItsChosenEntry(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	s.offer(2)

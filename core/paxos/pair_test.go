@@ -135,7 +135,7 @@ func TestFollowerUsesSharedVotesOnlyInAStableQuorumOfTwo(t *testing.T) {
 	}
 }
 
-func TestLeaderReadWaitsForSharedSlots(t *testing.T) {
+func TestLeaderDelaysReadsUntilSlotsWhoseVotesItSharedAreChosen(t *testing.T) {
 	for _, s := range []*solo{newSolo(t, 3, 0), newLeased(t, 0)} {
 		s.now = testLease
 		s.r.ShareVotes(allNodes)
@@ -148,7 +148,7 @@ func TestLeaderReadWaitsForSharedSlots(t *testing.T) {
 	}
 }
 
-func TestReadOfASharedSlotFailsAtAHandOver(t *testing.T) {
+func TestLeadershipTransferFailsAReadWaitingOnASharedVote(t *testing.T) {
 	s := sharing(newSolo(t, 3, 0))
 	require.Empty(t, s.readRound())
 	require.Equal(t, Taken, s.r.Transfer(1))
@@ -166,7 +166,7 @@ func TestLeaderFetchesFromAFollowerThatIsAhead(t *testing.T) {
 	require.Equal(t, Leader, s.r.Role())
 }
 
-func TestVouchReturnsThePromisedBallot(t *testing.T) {
+func TestFollowerReportsItsPromisedBallotToConfirmARead(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	require.Zero(t, s.r.Vouch())
 	s.step(s.accept(1, pairBallot, 1, 0, "a"))
@@ -175,7 +175,7 @@ func TestVouchReturnsThePromisedBallot(t *testing.T) {
 	require.Equal(t, NewBallot(6, 1, 2), s.r.Vouch())
 }
 
-func TestRemovedOrUnstartedNodeDoesNotVouch(t *testing.T) {
+func TestRemovedOrUnstartedNodeReportsNoBallotToConfirmARead(t *testing.T) {
 	s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
 	require.True(t, s.ask(6))
 	s.r.started = false
@@ -190,7 +190,7 @@ func TestRemovedOrUnstartedNodeDoesNotVouch(t *testing.T) {
 	require.Zero(t, s.r.Vouch())
 }
 
-func TestReadForNeedsAnotherVoterAtTheLeadersBallot(t *testing.T) {
+func TestLeaderGivesAReadIndexOnlyToAnotherVoterAtItsBallot(t *testing.T) {
 	s := sharing(newSolo(t, 3, 0))
 	b := s.r.Ballot()
 	index, ok := s.r.ReadFor(2, 1, b)

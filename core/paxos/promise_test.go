@@ -9,7 +9,7 @@ import (
 // B-24: a promise that is split into several messages counts only when they cover all requested
 // slots. The first message says nothing about later slots, where the acceptor may hold a chosen
 // value.
-func TestPromiseIsNotCountedAfterItsFirstPart(t *testing.T) {
+func TestMultipartPromiseIsNotCountedUntilItsLastPartArrives(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.campaign()
 	b := NewBallot(0, 1, 2)
@@ -31,7 +31,7 @@ func TestPromiseIsNotCountedAfterItsFirstPart(t *testing.T) {
 }
 
 // B-24: if one message of a promise is missing, the later ones do not complete the promise.
-func TestPartBeyondAGapDoesNotCompleteAPromise(t *testing.T) {
+func TestMultipartPromiseIsIncompleteWhileAnEarlierPartIsMissing(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.campaign()
 	s.promise(1, Message{Span: Span{3, Forever}})
@@ -81,7 +81,7 @@ func TestMissingPromisePartsAreRequestedImmediately(t *testing.T) {
 
 // A promise may report an entry that is too far ahead for the candidate to store. That entry is
 // never silently dropped: the promise counts only after the candidate has caught up far enough.
-func TestReportBeyondTheWindowCountsOnlyAfterCatchingUp(t *testing.T) {
+func TestPromiseWithAVoteBeyondTheWindowCountsOnlyAfterCatchUp(t *testing.T) {
 	s := newSolo(t, 3, 0) // it can hold slots 1 to 16
 	s.campaign()
 	far := Message{Span: Span{17, Forever}, VBallot: NewBallot(0, 1, 1),

@@ -173,7 +173,7 @@ func TestEntriesOfALockedRingStayValidUntilUnlock(t *testing.T) {
 	require.True(t, fill(b))
 }
 
-func TestRingKeepsEntriesOfAnUnsealedRecord(t *testing.T) {
+func TestRingBufferKeepsAnEntryWhileItsLogRecordIsBeingBuilt(t *testing.T) {
 	l := Limits{Window: 4, EntryBytes: 10, WindowBytes: 20, BatchEntries: 1, BatchBytes: 10}
 	g := reuseRing(nil, &l)
 	require.True(t, g.put(1, 1, 1, &Entry{Kind: Noop}))

@@ -503,7 +503,7 @@ func FuzzStep(f *testing.F) {
 // With three nodes, a single command costs six messages, including the explicit Chosen. A batch of
 // 64 commands also costs six. If the driver drains after each of the 64 commands, each one costs
 // two Accept messages, and all of them share two Accepted and two Chosen messages.
-func TestMessagesPerDecision(t *testing.T) {
+func TestThreeNodesCommitACommandOrABatchInSixMessages(t *testing.T) {
 	l := newSyncCluster(t, 3, benchLimits(64))
 	l.messages = 0
 	for range 100 {
@@ -539,7 +539,7 @@ func TestSteadyStateAllocatesNothing(t *testing.T) {
 	}
 }
 
-func TestBytesEstimatesTheMemoryThatOpenAllocates(t *testing.T) {
+func TestMemoryEstimateIsCloseToWhatANewReplicaAllocates(t *testing.T) {
 	for _, limits := range []Limits{smallLimits(), benchLimits(64)} {
 		c := configOf(3, 0, limits, 1)
 		var before, after runtime.MemStats

@@ -44,7 +44,7 @@ func (s *solo) settledAfter(from NodeID, prefix Slot) Era {
 	return s.drain().Settled
 }
 
-func TestEndOfAConfigurationIsReportedOnlyOnceItIsDurable(t *testing.T) {
+func TestLastSlotOfAConfigurationIsReportedChosenOnlyOnceDurable(t *testing.T) {
 	s := withRules(t, 1)
 	last := s.endConfiguration(members(t, 0, 1))
 	require.Len(t, s.drain().Write, 1)
@@ -55,7 +55,7 @@ func TestEndOfAConfigurationIsReportedOnlyOnceItIsDurable(t *testing.T) {
 	require.Equal(t, last, s.reportedPrefix())
 }
 
-func TestSecondReconfigurationDoesNotReportTheFirstEarly(t *testing.T) {
+func TestSecondReconfigurationDoesNotReportTheFirstBeforeItIsDurable(t *testing.T) {
 	s := withRules(t, 1)
 	last := s.endConfiguration(members(t, 0, 1))
 	s.drain()
@@ -66,7 +66,7 @@ func TestSecondReconfigurationDoesNotReportTheFirstEarly(t *testing.T) {
 	require.Equal(t, last-1, s.reportedPrefix())
 }
 
-func TestConfigurationIsSettledByHeartbeatsOfAnAcceptQuorum(t *testing.T) {
+func TestReconfigurationCompletesOnHeartbeatsFromAnAcceptQuorum(t *testing.T) {
 	s := withRules(t, 1)
 	last := s.endConfiguration(members(t, 0, 1, 3))
 	require.Equal(t, Era(1), s.persist().Settled, "the prefix in other messages may not be durable")
@@ -75,7 +75,7 @@ func TestConfigurationIsSettledByHeartbeatsOfAnAcceptQuorum(t *testing.T) {
 	require.Equal(t, Era(2), s.settledAfter(3, last))
 }
 
-func TestReplacedDiskDoesNotSettleAConfiguration(t *testing.T) {
+func TestReplacedDiskDoesNotCountTowardCompletingAReconfiguration(t *testing.T) {
 	s := withRules(t, 1)
 	m, err := Majority(s.r.Voter(0, DiskID{99}), s.r.Voter(1, DiskID{2}))
 	require.NoError(t, err)
@@ -85,7 +85,7 @@ func TestReplacedDiskDoesNotSettleAConfiguration(t *testing.T) {
 	require.Equal(t, Era(1), s.settledAfter(1, last))
 }
 
-func TestWitnessDoesNotSettleAConfiguration(t *testing.T) {
+func TestWitnessDoesNotCountTowardCompletingAReconfiguration(t *testing.T) {
 	voters := []Member{{3, 1, WitnessDisk(7)}, {0, 1, DiskID{1}}, {1, 1, DiskID{2}}}
 	for replicas, want := range map[int]Era{1: 2, 2: 1} {
 		s := withRules(t, 1)
@@ -97,7 +97,7 @@ func TestWitnessDoesNotSettleAConfiguration(t *testing.T) {
 	}
 }
 
-func TestRulesVersion0ReportsAConfigurationEndImmediately(t *testing.T) {
+func TestProtocolVersion0ReportsAConfigurationsLastSlotWithoutASync(t *testing.T) {
 	s := withRules(t, 0)
 	last := s.endConfiguration(members(t, 0, 1))
 	require.Empty(t, s.drain().Write)

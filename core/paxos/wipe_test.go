@@ -61,7 +61,7 @@ func TestPromisePartsOfOldAndNewDisksAreNotCombined(t *testing.T) {
 	require.Equal(t, Leader, s.r.Role())
 }
 
-func TestReadOKOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
+func TestReadAckOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
 	s := newLargeSolo(t)
 	s.promise(2, s.emptyPromise())
 	s.reconfigure(replaced(t))

@@ -77,7 +77,7 @@ func TestBanksWithEqualBalancesAreEqual(t *testing.T) {
 	require.NotEqual(t, a.appendState(nil), b.appendState(nil))
 }
 
-func TestDiceMachineDiffersByNodeAndRepeatsBySeed(t *testing.T) {
+func TestRandomStateMachineDiffersBetweenNodesButIsReproducible(t *testing.T) {
 	roll := func(n sim.Node) string {
 		p := placeOf("dice", nil)
 		m := newMachine(p, n)

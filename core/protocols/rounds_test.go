@@ -58,7 +58,7 @@ func TestLeaderBasedProtocolsSurviveForgedMessages(t *testing.T) {
 
 // No matter when a crash, a message loss or a second leader occurs, the correct variants of the
 // rounds protocol keep commands in order and never choose two values.
-func TestCorrectRoundsVariantsAreSafeForAnyFaultTiming(t *testing.T) {
+func TestCorrectVariantsOfTheRoundsProtocolAreSafeForAnyFaultTiming(t *testing.T) {
 	for _, protocol := range []string{"rounds learn=all-to-all", "rounds learn=commit", "rounds"} {
 		n := 5
 		if protocol == "rounds" {
@@ -81,7 +81,7 @@ func TestCorrectRoundsVariantsAreSafeForAnyFaultTiming(t *testing.T) {
 	}
 }
 
-func TestWaitForLearnIsSafeForAnySingleFaultTiming(t *testing.T) { // M-33
+func TestWaitForLearnProtocolIsSafeForAnySingleFaultTiming(t *testing.T) { // M-33
 	for _, failure := range []string{"crash $a", "partition $a | $b $c"} {
 		v, err := runText("protocol wait-for-learn\nservers S1 S2 S3\nclients C1 C2\n" +
 			"network delay 1ms..15ms\ntimeout 70ms\ndetector pings 10ms\nretry 60ms next\n" +

@@ -134,7 +134,7 @@ func TestTeachingProtocolsExplainUnsupportedSteps(t *testing.T) {
 	}
 }
 
-func TestInstancesServerKeepsPromisesAndNeverVotesAfterAWipe(t *testing.T) { // B-11
+func TestServerOfTheInstancesProtocolKeepsPromisesAndNeverVotesAfterAWipe(t *testing.T) { // B-11
 	const steps = "servers A B C\nclients U V\nschedule by-hand\nprotocol instances\n" +
 		"U sends m1\ndeliver ask U -> A B\ndeliver ok A B -> U\ndeliver accept U -> A\n"
 	for _, text := range []string{

@@ -78,7 +78,7 @@ func finished(t require.TestingT, f *scenario.File, c, run int, finals *scenario
 	return r
 }
 
-func TestTextbookMatchesProductionPaxosInTheLibrary(t *testing.T) {
+func TestTextbookPaxosMatchesProductionPaxosOnLibraryScenarios(t *testing.T) {
 	testenv.Soak(t)
 	texts := 0
 	for _, e := range library.All() {
@@ -90,7 +90,7 @@ func TestTextbookMatchesProductionPaxosInTheLibrary(t *testing.T) {
 	require.Greater(t, texts, 20)
 }
 
-func TestTextbookMatchesProductionPaxosInTheExamples(t *testing.T) {
+func TestTextbookPaxosMatchesProductionPaxosOnExampleScenarios(t *testing.T) {
 	paths, err := filepath.Glob("../scenario/testdata/examples/*.synod")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)

@@ -42,7 +42,7 @@ func TestEachViewHasOneSuccessorUnderAnyFaults(t *testing.T) { // K-39
 	}
 }
 
-func TestViewsWithoutAMajorityOfAllDivergeUnderSomeFaults(t *testing.T) { // K-14, K-38
+func TestViewChangeWithoutAMajorityOfAllServersCanCauseSplitBrain(t *testing.T) { // K-14, K-38
 	for _, wrong := range []string{"agree=local", "majority=reachable"} {
 		v, err := scenario.RunFile(parsed(t, wrong, "protocol view-change "+wrong+"\n"+changes+
 			"expect in some run breaks one-primary\nexpect in some run breaks agree\n"),

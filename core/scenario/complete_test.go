@@ -115,9 +115,9 @@ func TestCompletionKnowsWhereALineMayEnd(t *testing.T) {
 	require.True(t, json.Valid(scenario.AppendReference(nil)))
 }
 
-// TestMessagesMentionNoShellCommand scans the source for messages that name a shell command,
-// because a browser shows these messages too.
-func TestMessagesMentionNoShellCommand(t *testing.T) {
+// TestUserFacingMessagesMentionNoShellCommand scans the source for messages that name a shell
+// command, because a browser shows these messages too.
+func TestUserFacingMessagesMentionNoShellCommand(t *testing.T) {
 	command := regexp.MustCompile("synod [a-z]+|--[a-z]")
 	read := 0
 	for _, folder := range []string{".", "internal/syntax", "link", "address", "../protocols",

@@ -39,7 +39,7 @@ func TestRepeatingSendNeedsATimedScheduleAndAnInterval(t *testing.T) {
 	require.ErrorContains(t, err, "must be positive")
 }
 
-func TestSendWithoutATargetReadsEveryAsACommandName(t *testing.T) {
+func TestKeywordEveryIsParsedAsACommandInASendWithoutATarget(t *testing.T) {
 	r := finished(t, "protocol single-server\nservers S1\nclients C1\nC1 sends m1 every 5s\n")
 	require.Len(t, r.commands, 3)
 }

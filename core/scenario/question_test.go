@@ -27,7 +27,7 @@ func opened(t *testing.T, text string, over func(*scenario.Run) bool) *scenario.
 
 // The search that Question builds for an event must start from the state that the run had at that
 // event, unless the run has already violated a check.
-func TestQuestionSearchStartsFromTheSelectedEvent(t *testing.T) {
+func TestWhatIfSearchStartsFromTheSelectedEvent(t *testing.T) {
 	asked, wrong := 0, 0
 	for i, e := range library.All() {
 		r := opened(t, e.Text, func(r *scenario.Run) bool { return len(r.Log.Records) > 200 })
@@ -92,7 +92,7 @@ func asked(t *testing.T, text string, states, slice int) *scenario.Search {
 // The playground runs a search in increments whose size depends on the wall clock, so the size must
 // not affect the result. The test also checks that a search really makes another proposal if its
 // description says that it may.
-func TestQuestionSearchIsDeterministicAndMatchesItsDescription(t *testing.T) {
+func TestWhatIfSearchIsDeterministicAndMatchesItsDescription(t *testing.T) {
 	for i, e := range library.All() {
 		if i%5 != 1 {
 			continue
@@ -112,7 +112,7 @@ func TestQuestionSearchIsDeterministicAndMatchesItsDescription(t *testing.T) {
 	}
 }
 
-func TestQuestionSearchListsTheRecoveriesItOmits(t *testing.T) {
+func TestWhatIfSearchListsTheRecoveriesItOmits(t *testing.T) {
 	r := opened(t, "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nschedule by-hand\n"+
 		"P1 proposes red\nhold prepare P1 -> A1\npause A2\ncut P1 -> A3\ncrash P1\n",
 		(*scenario.Run).Ended)

@@ -136,7 +136,7 @@ func TestUnmetExpectationsSayWhatWasFoundInstead(t *testing.T) {
 	require.Equal(t, "not by the deadline; nothing is chosen", v.Cases[0].Expectations[0].Detail)
 }
 
-func TestControlRunSkipsImpossibleDeliveriesIndividually(t *testing.T) {
+func TestControlExperimentSkipsImpossibleDeliveriesIndividually(t *testing.T) {
 	v := requirePassed(t, two+"schedule by-hand\nC1 sends m1\nC2 sends m2\n"+
 		"deliver request C1 C2 -> S1\n"+
 		"deliver request C2 C1 -> S2\nexpect breaks order\ncontrol paxos\nrun\nexpect agree\n")
@@ -167,12 +167,12 @@ func TestPartlyExecutedStepReportsTheSkippedPart(t *testing.T) {
 	}
 }
 
-func TestControlRunNeverSkipsItsOwnSteps(t *testing.T) {
+func TestControlExperimentNeverSkipsItsOwnSteps(t *testing.T) {
 	text := two + "schedule by-hand\nC1 sends m1\ncontrol paxos\ndeliver reply\nexpect agree\n"
 	require.Contains(t, refusedWith(t, text), "test:7:1: this step is not possible")
 }
 
-func TestControlRunSkipsAWaitThatNeverEnds(t *testing.T) {
+func TestControlExperimentSkipsAWaitThatNeverEnds(t *testing.T) {
 	v := requirePassed(t, two+"C1 sends m1\nrun until S2 received request\nC1 sends m2\nrun\n"+
 		"control paxos\nC1 sends m3\nrun\nexpect C1 has heard m3\n")
 	require.NotEmpty(t, v.Controls[0].Skipped)
@@ -274,7 +274,7 @@ func TestRunThatExpectsNoViolationFailsOnOne(t *testing.T) {
 		func(c check.Result) bool { return c.Name == "order" }))
 }
 
-func TestStepsAfterAnUntriggeredWheneverAreReportedSkipped(t *testing.T) {
+func TestStepsAfterATriggerThatNeverFiresAreReportedAsSkipped(t *testing.T) {
 	v := requirePassed(t, one+"whenever C1 heard m1 crash S1\nC1 sends m1\nexpect nothing chosen\n")
 	require.Len(t, v.First.Skipped, 1)
 	require.Equal(t, 5, v.First.Skipped[0].Line)

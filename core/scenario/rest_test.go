@@ -93,7 +93,7 @@ func TestTimedStepsAreRefusedAfterARestStatement(t *testing.T) {
 
 // `at event N rest` switches to manual scheduling after event N. It must run before other steps
 // that are due at the same time, and cancel the steps in progress.
-func TestRestAtAnEventSwitchesToManualScheduling(t *testing.T) {
+func TestRestStatementSwitchesToManualSchedulingAtTheGivenEvent(t *testing.T) {
 	const timed = "protocol single-server\nservers S1\nclients C1 C2\nC1 sends m1\nC2 sends m2\n" +
 		"run until C2 heard m2\ncrash S1\n"
 	const byHand = "protocol single-server\nschedule by-hand\nservers S1\nclients C1 C2\n" +

@@ -194,7 +194,7 @@ func BenchmarkALongRun(b *testing.B) {
 	}
 }
 
-func TestMeasureSummarizesAllRuns(t *testing.T) {
+func TestMeasurementReportsMinMedianP99AndMaxOverAllRuns(t *testing.T) {
 	s := sample{text: "rounds"}
 	for n := range int64(200) {
 		s.values = append(s.values, 199-n)

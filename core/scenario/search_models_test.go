@@ -115,7 +115,7 @@ func known(v *scenario.Verdict, checks []string) bool {
 
 // A search that models proposers by their messages must give the same answer as one that tracks
 // their full state, for any protocol options, initial steps and bounds.
-func TestAbstractAndFullProposerSearchesAgree(t *testing.T) {
+func TestSearchesAgreeWhetherOrNotProposerStateIsAbstracted(t *testing.T) {
 	draws, seed, most := 60, 0, 4_000
 	if s := os.Getenv("SYNOD_DRAWS"); s != "" { // has the form COUNT/FIRST_SEED
 		n, from, _ := strings.Cut(s, "/")

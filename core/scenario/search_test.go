@@ -125,7 +125,7 @@ func TestSearchReportsBallotsThatNoProposerCanStart(t *testing.T) {
 
 // If an acceptor accepts only ballots that it has promised, it does not matter whether accepting
 // raises the promise.
-func TestRaiseOnAcceptIsRedundantForPromisedBallots(t *testing.T) {
+func TestAcceptNeedNotRaiseThePromiseIfOnlyPromisedBallotsAreAccepted(t *testing.T) {
 	v := searchedFile(t, "protocol textbook accept=equal raises=no\n"+three+
 		"explore numbers 0..2 values red blue\nexpect safe\nexpect states 71465\n")
 	require.True(t, v.Passed, details(v))
@@ -157,7 +157,7 @@ func TestSearchFindsDivergenceOfTwoUnorderedServers(t *testing.T) {
 	require.True(t, v.Passed, details(v))
 }
 
-func TestControlRunRepeatsTheScenariosSearch(t *testing.T) {
+func TestControlExperimentRepeatsTheScenariosSearch(t *testing.T) {
 	v := searchedFile(t, "protocol textbook quorum=2\nacceptors A1..A4\nproposers P1 P2\n"+
 		"explore numbers 0..1 values red blue\nexpect violation chosen-once\n"+
 		"control textbook\nexpect safe\nexpect states 20609\ncontrol textbook quorum=3\n")
@@ -482,7 +482,7 @@ explore numbers 0..0 values red crashes 1`
 }
 
 // Each ballot is started only once, so nothing is chosen if its proposer crashes before phase 2.
-func TestSearchEndStatesAccountForCrashedProposers(t *testing.T) {
+func TestSearchFindsFinalStatesWhereAProposerCrashLeftNothingChosen(t *testing.T) {
 	v := searchedFile(t, "protocol paxos\nproposers P1\nacceptors A1 A2 A3\n"+
 		"explore numbers 0..0 values red crashes 1\nexpect safe\nexpect some end chosen red\n"+
 		"expect some end nothing chosen\nexpect some end P1.value = red\n")

@@ -109,7 +109,7 @@ type salvager struct{ player }
 
 func (*salvager) Salvages() bool { return true }
 
-func TestSalvagingProcessStartsOnADamagedDisk(t *testing.T) {
+func TestProcessThatCanSalvageDataStartsOnADamagedDisk(t *testing.T) {
 	w := pair(Settings{})
 	w.boot = func(n Node) Process { return &salvager{player{ball{self: n}}} }
 	serve(w)
@@ -181,7 +181,7 @@ type heir struct {
 
 func (h *heir) Inherit(old Process) { h.old = old }
 
-func TestRestartedProcessReceivesItsPredecessor(t *testing.T) {
+func TestRestartedProcessIsHandedThePreviousProcessObject(t *testing.T) {
 	w := pair(Settings{})
 	serve(w)
 	first := w.nodes[0].proc

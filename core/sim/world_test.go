@@ -112,7 +112,7 @@ func TestSimulatorAllocatesNothingAfterWarmUp(t *testing.T) {
 	}
 }
 
-func TestEqualChoicesGiveEqualTraces(t *testing.T) {
+func TestRunsWithEqualSettingsProduceEqualTraces(t *testing.T) {
 	hash := func(rows bool) uint64 {
 		w := pair(Settings{Delay: Range{Lo: 5000, Hi: 20000}, Copies: 10_000, Sync: 700,
 			Rows: rows})

@@ -60,7 +60,7 @@ func TestTraceHashIsFNV1aWithoutLineNumbers(t *testing.T) {
 	require.Equal(t, h.Sum64(), l.Hash())
 }
 
-func TestHistoriesInternSequencesAndFindPrefixes(t *testing.T) {
+func TestHistoryTableDeduplicatesSequencesAndDetectsPrefixes(t *testing.T) {
 	var h Histories
 	a := h.Then(0, 1)
 	ab := h.Then(a, 2)
@@ -73,7 +73,7 @@ func TestHistoriesInternSequencesAndFindPrefixes(t *testing.T) {
 	require.Equal(t, []Value{2, 1}, h.Append(nil, ba))
 }
 
-func TestCellHoldsANumberATextOrNothing(t *testing.T) {
+func TestTableCellIsANumberOrTextOrEmpty(t *testing.T) {
 	n, ok := NumberCell(-1).Number()
 	require.True(t, ok)
 	require.EqualValues(t, -1, n)

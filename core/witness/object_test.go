@@ -81,7 +81,7 @@ func (c *counted) Put(s paxos.Slot, row []byte) {
 	c.table.Put(s, row)
 }
 
-func TestEveryProbeWritesOneRow(t *testing.T) {
+func TestRepeatedProbeRequestWritesExactlyOneStorageRow(t *testing.T) {
 	rows := &counted{table: table{}}
 	o := New(rows, func() uint64 { return 1 }, func([]byte) {})
 	require.NoError(t, o.Step(0, requestOf("a", 8)))

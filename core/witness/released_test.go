@@ -43,7 +43,7 @@ func askReleased(t *testing.T, rows table, m paxos.Message) (kind paxos.Kind, vo
 	return kind, votes
 }
 
-func TestReleasedWitnessKeepsItsPromiseAndItsVotes(t *testing.T) {
+func TestWitnessRestoresPromiseAndVotesStoredByEarlierReleases(t *testing.T) {
 	testenv.EachRelease(t, "0.2", func(t *testing.T, commit string) {
 		rows, text := table{}, testenv.ReadFile(t, fmt.Sprintf(releasedRows, commit))
 		for line := range strings.Lines(string(text)) {

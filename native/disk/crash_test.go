@@ -258,7 +258,7 @@ func TestStaleRecordAfterATornWriteIsNotReplayed(t *testing.T) {
 }
 
 // A client's value may imitate a record with the right length and LSN, but it fails the salted CRC.
-func TestValueCannotImitateARecord(t *testing.T) {
+func TestRecordForgedInsideAClientValueIsNotReplayed(t *testing.T) {
 	forged := make([]byte, frameBytes+4)
 	putFrame(forged, 0, 3, 0, []byte("evil"))
 	require.Equal(t, uint64(3), binary.LittleEndian.Uint64(forged[8:]))

@@ -20,7 +20,7 @@ func (f *countedFile) ReadAt(b []byte, at int64) (int, error) {
 	return copy(b, f.data[at:]), nil
 }
 
-func TestWholeRecordsAreFoundAmongFalseFramesInTwoPasses(t *testing.T) {
+func TestScanFindsAnIntactRecordAmongFalseFramesInLinearTime(t *testing.T) {
 	const size, tail = 8 * windowBytes, 100
 	le := binary.LittleEndian
 	// Place the intact record before, across and after the end of the first read.

@@ -190,7 +190,7 @@ func TestFailedSyncStopsTheLogPermanently(t *testing.T) {
 	require.Equal(t, syncs, fs.syncs)
 }
 
-func TestReleasedSegmentsAreRemovedAndOneIsReused(t *testing.T) {
+func TestLogTrimmingRemovesOldSegmentsAndReusesOne(t *testing.T) {
 	dir := t.TempDir()
 	l, _ := start(t, dir, small(dir))
 	all := long(18)

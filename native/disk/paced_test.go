@@ -48,7 +48,7 @@ func (f *failsOnce) Sync() error {
 	return nil
 }
 
-func TestFailedIntermediateSyncFailsTheFile(t *testing.T) {
+func TestSyncErrorDuringAWriteAlsoFailsTheNextSync(t *testing.T) {
 	f := pacedFile{File: &failsOnce{}}
 	_, err := f.WriteAt(make([]byte, syncBytes), 0)
 	require.ErrorIs(t, err, syscall.EIO)

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlySmallBatchesZeroFillAheadWithinTheFile(t *testing.T) {
+func TestSegmentIsZeroedAheadOnlyForSmallBatchesAndNotPastItsEnd(t *testing.T) {
 	s, b := &segment{size: 1 << 20}, &batch{start: blockBytes, used: 100}
 	require.Equal(t, 256<<10, s.zeroFillBytes(b, 0))
 	s.writtenEnd = 2 * blockBytes

@@ -56,7 +56,7 @@ func (c *crashFS) block(seq uint64, i int) []byte {
 	return c.names[segmentName(seq)].view[i*blockBytes:][:blockBytes]
 }
 
-func TestSummaryRevealsALostEndOfTheLog(t *testing.T) {
+func TestLostLogTailIsDetectedFromTheSummaryFile(t *testing.T) {
 	fs := summarized(t, 9, 9)
 	clear(fs.names[segmentName(1)].view[blockBytes:])
 	l, records, gaps := survey(t, fs)
@@ -71,7 +71,7 @@ func TestSummaryRevealsALostEndOfTheLog(t *testing.T) {
 	require.Equal(t, []uint64{10}, records)
 }
 
-func TestBadLastBlockHidesOnlyTheLastBatch(t *testing.T) {
+func TestLossOfTheLastBlockIsDetectedForAllButTheLastBatch(t *testing.T) {
 	fs := summarized(t, 0, 9)
 	clear(fs.block(1, 1))
 	l, _, gaps := survey(t, fs)
@@ -102,7 +102,7 @@ func TestStaleCopyOfTheLastBlockHidesNoRecord(t *testing.T) {
 	}
 }
 
-func TestNewestIntactCopyOfTheSummaryIsUsed(t *testing.T) {
+func TestLogUsesTheNewestIntactCopyOfItsSummaryFile(t *testing.T) {
 	for _, name := range summaryNames {
 		fs := summarized(t, 1, 2)
 		outdated := slices.Clone(fs.names[name].view)
@@ -123,7 +123,7 @@ func TestNewestIntactCopyOfTheSummaryIsUsed(t *testing.T) {
 	}
 }
 
-func TestDirectoryWithOnlyASummaryIsNotNew(t *testing.T) {
+func TestDirectoryWithOnlyLogSummaryFilesReportsItsRecordsAsLost(t *testing.T) {
 	fs := summarized(t, 9, 9)
 	delete(fs.names, manifestName)
 	delete(fs.names, segmentName(1))
@@ -131,14 +131,14 @@ func TestDirectoryWithOnlyASummaryIsNotNew(t *testing.T) {
 	require.Equal(t, [][2]uint64{{1, 10}}, gaps)
 }
 
-func TestValueCannotImitateATrailer(t *testing.T) {
+func TestBatchTrailerForgedWithoutTheSaltIsIgnored(t *testing.T) {
 	fs := summarized(t, 0, 1)
 	putTrailer(fs.block(1, 4), 12345, Summary{99, []byte("forged without the salt")})
 	_, _, gaps := survey(t, fs)
 	require.Empty(t, gaps)
 }
 
-func TestSummaryListsANewSegmentBeforeItsFirstRecord(t *testing.T) {
+func TestNewSegmentWithALostHeaderIsReadUsingTheLogSummaryFile(t *testing.T) {
 	fs := summarized(t, 1, 65)
 	clear(fs.block(2, 0))
 	l, records, gaps := survey(t, fs)
@@ -147,7 +147,7 @@ func TestSummaryListsANewSegmentBeforeItsFirstRecord(t *testing.T) {
 	require.ErrorContains(t, l.Skipped(), segmentName(2))
 }
 
-func TestNewestSegmentIsRefusedIfNothingDescribesIt(t *testing.T) {
+func TestOpenFailsIfTheNewestSegmentAndLogSummaryFilesAreMissing(t *testing.T) {
 	fs := summarized(t, 65, 65)
 	for _, name := range []string{segmentName(2), summaryNames[0], summaryNames[1]} {
 		delete(fs.names, name)
@@ -156,7 +156,7 @@ func TestNewestSegmentIsRefusedIfNothingDescribesIt(t *testing.T) {
 	require.ErrorAs(t, err, new(*CorruptError))
 }
 
-func TestUnlistedSegmentWithoutAHeaderIsKept(t *testing.T) {
+func TestUnknownSegmentWithoutAHeaderIsReportedAndQuarantined(t *testing.T) {
 	fs := summarized(t, 1, 1)
 	require.NoError(t, replaceFile(fs, segmentName(2), []byte("unknown")))
 	l, _, _ := survey(t, fs)
@@ -193,7 +193,7 @@ func (f badFile) ReadAt(b []byte, at int64) (int, error) {
 	return f.File.ReadAt(b, at)
 }
 
-func TestOutcomeDependsOnlyOnTheLostBytes(t *testing.T) {
+func TestZeroedUnreadableOrOverwrittenBlockLosesTheSameRecords(t *testing.T) {
 	for name, damage := range map[string]func(*crashFS) FS{
 		"zeros":        func(fs *crashFS) FS { clear(fs.block(1, 2)); return fs },
 		"a read error": func(fs *crashFS) FS { return badBlock{fs, 2 * blockBytes} },
@@ -246,7 +246,7 @@ func TestPowerFailureNeverLooksLikeDamage(t *testing.T) {
 	}
 }
 
-func TestMarkedDirectoryOpensOnlyWithItsSummary(t *testing.T) {
+func TestLogMarkedAsDamagedOpensOnlyWithSummaryFilesEnabled(t *testing.T) {
 	fs := summarized(t, 1, 1)
 	for _, damaged := range []bool{true, false} {
 		l, _, _ := survey(t, fs)
@@ -260,7 +260,7 @@ func TestMarkedDirectoryOpensOnlyWithItsSummary(t *testing.T) {
 	}
 }
 
-func TestChecksOpenFilesByName(t *testing.T) {
+func TestHeaderCheckDetectsFilesDeletedWhileTheLogIsOpen(t *testing.T) {
 	for _, name := range []string{segmentName(1), manifestName, summaryNames[0], summaryNames[1]} {
 		fs := summarized(t, 1, 1)
 		l, _, _ := survey(t, fs)
@@ -273,7 +273,7 @@ func TestChecksOpenFilesByName(t *testing.T) {
 	}
 }
 
-func TestDamagedFilesAreSetAside(t *testing.T) {
+func TestDamagedSegmentsAndSnapshotsAreQuarantined(t *testing.T) {
 	fs := summarized(t, 9, 9)
 	clear(fs.block(1, 1))
 	l, _, _ := survey(t, fs)
@@ -367,7 +367,7 @@ func FuzzSummaryAndTrailerAreExactOrRefused(f *testing.F) {
 	})
 }
 
-func TestReleasedSegmentOfADamagedLogIsSetAside(t *testing.T) {
+func TestTrimmedSegmentLeftInADamagedLogIsQuarantined(t *testing.T) {
 	for name, putBack := range map[string][]string{
 		"an earlier copy of the log beside a newer summary": {segmentName(1), manifestName},
 		"a crash while a repair releases the segment":       {segmentName(1)},

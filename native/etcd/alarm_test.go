@@ -101,7 +101,7 @@ func TestCorruptMemberIsListedWhileTheOthersKeepServing(t *testing.T) {
 	require.ErrorContains(t, nodeError(ErrAstray), "ask another node")
 }
 
-func TestPhysicalCompactionAndDisarmWaitUntilSpaceIsFreed(t *testing.T) {
+func TestPhysicalCompactionAndClearingAnAlarmWaitUntilSpaceIsFreed(t *testing.T) {
 	t.Parallel()
 	n := newReplica(t, nil)
 	client := serve(t, n)

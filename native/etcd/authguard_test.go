@@ -296,7 +296,7 @@ func TestLaggingNodeMakesTheSameAuthDecisions(t *testing.T) {
 	require.ErrorIs(t, put(ann, before, 99), rpctypes.ErrGRPCPermissionDenied)
 }
 
-func TestUsersWaitForLocksConcurrently(t *testing.T) {
+func TestUserWaitingForALockDoesNotBlockAnotherUsersLock(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	locks, root := v3lockpb.NewLockClient(u.ActiveConnection()), u.as("root")

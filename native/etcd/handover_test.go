@@ -15,7 +15,7 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-func TestHandOverFailsNoWriteThatRequiresALeader(t *testing.T) {
+func TestWritesThatRequireALeaderSucceedDuringLeadershipTransfer(t *testing.T) {
 	t.Parallel()
 	peers, servers := map[paxos.NodeID]string{}, map[paxos.NodeID]*httptest.Server{}
 	for id := paxos.NodeID(1); id <= 2; id++ {

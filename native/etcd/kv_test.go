@@ -141,7 +141,7 @@ func TestReadsBypassTheLogAndAreConfirmedUnlessSerializable(t *testing.T) {
 	require.Equal(t, before+1, node.slots(), "what may write is a command, whatever it does")
 }
 
-func TestUnconfirmedReadDoesNotReturnStaleData(t *testing.T) {
+func TestLinearizableReadFailsOnALeaderlessOrLaggingNode(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	for fails, want := range map[error]error{

@@ -15,7 +15,7 @@ import (
 	"github.com/synodlab/synod/native/pipeline"
 )
 
-func TestLargeWriteResponsesMatchTheRegularHandler(t *testing.T) {
+func TestLargeWriteResponsesAreTheSameOnTheFastAndRegularPaths(t *testing.T) {
 	t.Parallel()
 	large, prev := strings.Repeat("v", largeResponseBytes), clientv3.WithPrevKV()
 	txn := func(ops ...clientv3.Op) clientv3.Op { return clientv3.OpTxn(nil, ops, nil) }
@@ -36,7 +36,7 @@ func TestLargeWriteResponsesMatchTheRegularHandler(t *testing.T) {
 	}
 }
 
-func TestWriteResponseSharesValuesUntilCompaction(t *testing.T) {
+func TestWriteResponseAvoidsCopyingValuesUnlessTheyWereCompacted(t *testing.T) {
 	t.Parallel()
 	store := kv.New(kv.Limits{})
 	do := func(r kv.Request) (out kv.Response) {

@@ -46,7 +46,7 @@ type quietStream struct {
 
 func (s quietStream) Context() context.Context { return s.ctx }
 
-func TestRequireLeaderStreamWaitsOnlyForOneElection(t *testing.T) {
+func TestStreamThatRequiresALeaderWaitsBrieflyThenFailsWithoutOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newMemoryNode()
 		ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(

@@ -142,7 +142,7 @@ func detectsRaces() bool {
 	return slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
 
-func TestLargeResponsesWaitForEachOther(t *testing.T) {
+func TestLargeResponseWaitsWhileOthersUseUpTheMemoryLimit(t *testing.T) {
 	a := newResponseBudget()
 	release, err := a.reserve(t.Context(), 10*budgetBytes)
 	require.NoError(t, err, "the largest comes alone")

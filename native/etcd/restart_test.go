@@ -87,7 +87,7 @@ func watchFrom(revision int64) *pb.WatchRequest {
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("bob"), StartRevision: revision}}}
 }
 
-func TestRestartedNodeMakesNoFinalDecisionFromStaleState(t *testing.T) {
+func TestRestartedNodeRefusesATokenInvalidatedWhileItWasDown(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t)
 	admin := serve(t, c.node(1))

@@ -43,7 +43,7 @@ type unconfirmed struct {
 
 func (n unconfirmed) Read(context.Context, []byte) ([]byte, error) { return nil, n.err }
 
-func TestOnlyANodeWithoutALeaderSendsAnUnconfirmedSnapshot(t *testing.T) {
+func TestSnapshotIsServedByALeaderlessNodeButNotByALaggingOne(t *testing.T) {
 	t.Parallel()
 	n := newReplica(t, nil).(replica)
 	_, err := serve(t, n).Put(t.Context(), "a", "1")

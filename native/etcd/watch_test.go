@@ -22,7 +22,7 @@ import (
 )
 
 // Follow implements Follower.
-func (n *memoryNode) Follow(ctx context.Context, tell func(*kv.Store)) error {
+func (n *memoryNode) Follow(ctx context.Context, notify func(*kv.Store)) error {
 	for {
 		n.mu.Lock()
 		if n.changed == nil {
@@ -30,7 +30,7 @@ func (n *memoryNode) Follow(ctx context.Context, tell func(*kv.Store)) error {
 		}
 		store, changed := n.store.Clone(), n.changed
 		n.mu.Unlock()
-		tell(store)
+		notify(store)
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -299,7 +299,7 @@ type stoppable struct {
 	stopped chan struct{}
 }
 
-func (n stoppable) Follow(ctx context.Context, tell func(*kv.Store)) error {
+func (n stoppable) Follow(ctx context.Context, notify func(*kv.Store)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
@@ -309,11 +309,11 @@ func (n stoppable) Follow(ctx context.Context, tell func(*kv.Store)) error {
 		case <-ctx.Done():
 		}
 	}()
-	_ = n.memoryNode.Follow(ctx, tell)
+	_ = n.memoryNode.Follow(ctx, notify)
 	return ErrStopped
 }
 
-func TestWatchEndsWithItsNodeAndCanResumeElsewhere(t *testing.T) {
+func TestWatchFailsWithARetryableErrorWhenItsNodeStops(t *testing.T) {
 	t.Parallel()
 	node := stoppable{newMemoryNode(), make(chan struct{})}
 	w := openWatch(t, serve(t, node))
@@ -384,7 +384,7 @@ func TestHistoryGapCancelsTheAffectedWatches(t *testing.T) {
 	require.Equal(t, map[int64]int{3: 3, 4: 1}, events, "the others go on")
 }
 
-func TestNewWatchSeesACompactionBeforeTheHubDoes(t *testing.T) {
+func TestWatchFromAJustCompactedRevisionIsCanceledWithoutEvents(t *testing.T) {
 	store := kv.New(kv.Limits{})
 	apply := func(r kv.Request) { store.Apply(kv.AppendRequest(nil, &r), nil) }
 	for range 3 {

@@ -82,7 +82,7 @@ func TestWatchWithAPasswordSurvivesEnablingAuth(t *testing.T) {
 	require.ErrorContains(t, refused.Err(), rpctypes.ErrPermissionDenied.Error())
 }
 
-func TestWatchFromNowSkipsTheWritesThatItsNodeHadMissed(t *testing.T) {
+func TestWatchWithoutAStartRevisionSkipsOldWritesOnALaggingNode(t *testing.T) {
 	t.Parallel()
 	node := newMemoryNode()
 	w := openWatch(t, serve(t, pausedNode{node, t}))
@@ -103,7 +103,7 @@ func (n pausedNode) Read(ctx context.Context, command []byte) ([]byte, error) {
 	return n.memoryNode.Read(ctx, command)
 }
 
-func TestNodeThatLostItsLeaderAcceptsWatchesAndWaitsOnlyOnce(t *testing.T) {
+func TestLeaderlessNodeAcceptsWatchesAndWaitsForALeaderOnlyOnce(t *testing.T) {
 	t.Parallel()
 	node := newMemoryNode()
 	node.setLeader(0)
@@ -116,7 +116,7 @@ func TestNodeThatLostItsLeaderAcceptsWatchesAndWaitsOnlyOnce(t *testing.T) {
 	require.Equal(t, 1, node.confirmations())
 }
 
-func TestNodeFarBehindRefusesAWatchFromNow(t *testing.T) {
+func TestNodeFarBehindRefusesAWatchWithoutAStartRevision(t *testing.T) {
 	t.Parallel()
 	node := newMemoryNode()
 	node.failWith(func(context.Context, []byte) error { return ErrBehind })
@@ -128,7 +128,7 @@ func TestNodeFarBehindRefusesAWatchFromNow(t *testing.T) {
 	require.Equal(t, codes.Unavailable, status.Code(err))
 }
 
-func TestWatchesShareASlowCheckWithTheLeader(t *testing.T) {
+func TestWatchesCreatedInQuickSuccessionShareOneReadBarrier(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, stream := newMemoryNode(), new(watchStream)
 		node.failWith(func(context.Context, []byte) error {

@@ -83,7 +83,7 @@ func TestWatchProgressDoesNotGoBackOnALaggingNode(t *testing.T) {
 	}
 }
 
-func TestLaggingWatchIsRecheckedIfItsCopyIsAheadOfTheHub(t *testing.T) {
+func TestLaggingWatchIsCanceledIfItsPermissionWasJustRevoked(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	r, root := u.node.(replica), u.as("root")

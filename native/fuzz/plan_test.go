@@ -31,7 +31,7 @@ func TestEveryPlanIsAValidScenario(t *testing.T) {
 	}
 }
 
-func TestBothPlanFormatsProduceTheSameRun(t *testing.T) {
+func TestPlanRunsTheSameWithRelativeAndAbsoluteTimes(t *testing.T) {
 	for seed := range uint64(3) {
 		p := Draw(seed, Shape{Servers: 3})
 		chain, err := scenario.Parse("chain", p.Text(), scenario.Known())

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-func TestLateDecisionIsAFailure(t *testing.T) {
+func TestRunFailsIfNothingIsChosenByTheRecoveryDeadline(t *testing.T) {
 	p := manualPlan(Step{At: 0, Text: "S1 leads"}, Step{At: 100, Text: "partition S1 | S2 | S3"},
 		Step{At: 200, Text: "C1 sends put(a,1)"})
 	p.Recovers, p.Measured = true, true
@@ -77,7 +77,7 @@ func TestRecoveryDeadlineAllowsForASlowLeadersBacklog(t *testing.T) {
 		"the limit without it")
 }
 
-func TestRequestThatDiesWithTheLeaderStartsNoDeadline(t *testing.T) {
+func TestRequestLostInALeaderCrashStartsNoRecoveryDeadline(t *testing.T) {
 	p := manualPlan(Step{At: 0, Text: "S1 leads"}, Step{At: 300, Text: "crash S1"},
 		Step{At: 300, Text: "C1 sends put(a,1) to S2"})
 	p.Recovers, p.Measured, p.Rest = true, true, 10_000
@@ -86,7 +86,7 @@ func TestRequestThatDiesWithTheLeaderStartsNoDeadline(t *testing.T) {
 	require.Greater(t, r.checker.recovery.startedAt, 400*scenario.Millisecond)
 }
 
-func TestReportIsSlowUnlessNineOfTenRunsRecoverQuickly(t *testing.T) {
+func TestRecoveryIsReportedAsSlowIfOverATenthOfRunsAreSlow(t *testing.T) {
 	require.True(t, (&Report{Measured: 100, Soon: 89}).Slow())
 	require.False(t, (&Report{Measured: 100, Soon: 90}).Slow())
 	require.False(t, (&Report{Measured: 99}).Slow(), "few runs say nothing")

@@ -87,7 +87,7 @@ func (c *cluster) freeSpace(id paxos.NodeID) {
 	})
 }
 
-func TestCommandNeedsSpaceIfAnyBranchAddsData(t *testing.T) {
+func TestCommandNeedsDiskSpaceIfItOrAnyTransactionBranchAddsData(t *testing.T) {
 	require.True(t, addsData(put("k", "v")))
 	require.True(t, addsData(encode(kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{TTL: 60}})))
 	within := &kv.Txn{Failure: []kv.Request{{Op: kv.OpPut, Put: kv.Put{Key: []byte("k")}}}}

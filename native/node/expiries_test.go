@@ -17,7 +17,7 @@ func expireAll(store *kv.Store, due []kv.Lease) {
 	store.Apply(encode(kv.Request{Op: kv.OpLeaseExpire, Leases: due}), nil)
 }
 
-func TestDueLeasesMatchAFullScan(t *testing.T) {
+func TestExpiryQueueFindsTheSameExpiredLeasesAsAFullScan(t *testing.T) {
 	t.Parallel()
 	draw := rand.New(rand.NewPCG(2, 2))
 	store, all, now := kv.New(kv.Limits{}), new(leaseClock), paxos.Time(0)
@@ -46,7 +46,7 @@ func TestDueLeasesMatchAFullScan(t *testing.T) {
 	}
 }
 
-func TestExpiryExaminesFewOtherLeases(t *testing.T) {
+func TestExpiringOneLeaseDoesNotScanAllLeases(t *testing.T) {
 	t.Parallel()
 	store := leasesOf(append(slices.Repeat([]int64{3600}, 5000), 10)...)
 	examined, x := 0, new(expiryQueue)
@@ -58,7 +58,7 @@ func TestExpiryExaminesFewOtherLeases(t *testing.T) {
 	require.LessOrEqual(t, examined, maxGroupLeases)
 }
 
-func TestRenewalsLeaveFewEmptyGroupsBehind(t *testing.T) {
+func TestLeaseRenewalsDoNotGrowTheExpiryQueue(t *testing.T) {
 	t.Parallel()
 	store, x := leasesOf(3600), new(expiryQueue)
 	for range 100 {
@@ -68,7 +68,7 @@ func TestRenewalsLeaveFewEmptyGroupsBehind(t *testing.T) {
 	require.LessOrEqual(t, x.groups.Len(), 2)
 }
 
-func TestLeaseOutlivesItsTTLLongerOnASlowNetwork(t *testing.T) {
+func TestLeaseExpiryMarginGrowsWithTheElectionTimeout(t *testing.T) {
 	t.Parallel()
 	store, all := leasesOf(60), &leaseClock{election: 10 * time.Second}
 	all.recordRenewals(0, store)

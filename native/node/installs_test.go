@@ -105,7 +105,7 @@ func appendRecords(t *testing.T, dir string,
 	return first
 }
 
-func TestSnapshotInstallsAreInferredInALogWithoutMarkers(t *testing.T) {
+func TestSnapshotInstallsAreInferredInOldLogsThatDoNotRecordThem(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

@@ -109,7 +109,7 @@ func TestFrozenProcessCountsAsOneOutage(t *testing.T) {
 	require.Equal(t, 3*second, k.outage(&base.View{Now: 9 * second, Downtime: 7 * second}))
 }
 
-func TestRestartedNodeLearnsTheAgesOfRenewalsFromAPeer(t *testing.T) {
+func TestRestartedNodeLearnsFromAPeerWhenLeasesWereRenewed(t *testing.T) {
 	store, peer, restarted := leasesOf(300, 300), new(leaseClock), new(leaseClock)
 	peer.recordRenewals(1000*second, store)
 	store.Apply(renew(2), nil)

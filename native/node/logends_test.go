@@ -102,9 +102,9 @@ func TestOldCopyOfADirectoryIsRefusedUntilTheDiskIsReplaced(t *testing.T) { // B
 	c.sameState()
 }
 
-// TestRemainingNodeDetectsARolledBackMajority rolls back a majority, and lets its log grow past
-// its former end before the third node connects.
-func TestRemainingNodeDetectsARolledBackMajority(t *testing.T) {
+// TestUpToDateNodeDetectsThatAMajorityWasRolledBack rolls back a majority, and lets its log grow
+// past its former end before the third node connects.
+func TestUpToDateNodeDetectsThatAMajorityWasRolledBack(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.diverged = true

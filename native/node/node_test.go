@@ -103,7 +103,7 @@ func TestClusterKeepsItsDataAcrossARestart(t *testing.T) {
 	c.eventually("all keys", func() bool { return c.nodes[2].Status().Store.Keys == 100 })
 }
 
-func TestNodeBehindTheWindowCatchesUpFromTheLog(t *testing.T) {
+func TestNodeBehindTheInMemoryEntriesCatchesUpFromAPeersLog(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

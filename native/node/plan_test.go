@@ -30,7 +30,7 @@ func (c *cluster) awaitPlans(count int) {
 	}
 }
 
-func TestPlannedVoterSurvivesRestartsAndBindsToOneDisk(t *testing.T) {
+func TestVoterAddedInAdvanceSurvivesRestartsAndVotesWithOnlyOneDisk(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
 	c.startAll()
@@ -57,7 +57,7 @@ func TestPlannedVoterSurvivesRestartsAndBindsToOneDisk(t *testing.T) {
 	require.ErrorIs(t, err, ErrAddressInUse)
 }
 
-func TestPlannedLearnerOrUnplannedNodeIsNotAutoPromoted(t *testing.T) {
+func TestJoiningNodeIsAutoPromotedOnlyIfAddedInAdvanceAsAVoter(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.startAll()
@@ -87,7 +87,7 @@ func TestPlannedLearnerOrUnplannedNodeIsNotAutoPromoted(t *testing.T) {
 	c.awaitPlans(0)
 }
 
-func TestFailedVoterThatWasRemovedCanBePlannedAgainAtOnce(t *testing.T) {
+func TestFailedVoterCanBeAddedAgainRightAfterItsRemoval(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

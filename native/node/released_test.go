@@ -101,9 +101,10 @@ func TestDataOfAReleasedNodeIsReadCompletely(t *testing.T) {
 	}
 }
 
-// TestClusterResumesFromReleasedDataDirectories starts a cluster from directories in which release
-// 0.1 left some slots undecided. All nodes must reach the same state that release 0.1 reached.
-func TestClusterResumesFromReleasedDataDirectories(t *testing.T) {
+// TestClusterResumesFromDataDirectoriesOfAnEarlierRelease starts a cluster from directories in
+// which release 0.1 left some slots undecided. All nodes must reach the same state that release 0.1
+// reached.
+func TestClusterResumesFromDataDirectoriesOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	c := newReleased(t)
 	c.startAll()
@@ -122,9 +123,9 @@ func TestClusterResumesFromReleasedDataDirectories(t *testing.T) {
 	require.Len(t, do(t, c.nodes[5], get("new")).KVs, 1)
 }
 
-// TestMessagesFromReleasedNodesRoundTrip decodes each message that release 0.1 sent, and checks
-// that encoding it again gives the same bytes.
-func TestMessagesFromReleasedNodesRoundTrip(t *testing.T) {
+// TestMessagesOfAnEarlierReleaseReencodeToTheSameBytes decodes each message that release 0.1 sent,
+// and checks that encoding it again gives the same bytes.
+func TestMessagesOfAnEarlierReleaseReencodeToTheSameBytes(t *testing.T) {
 	t.Parallel()
 	cfg := Config{Dir: "unused", Cluster: "golden", Node: 5,
 		Peers: map[paxos.NodeID]string{5: "127.0.0.1:1"}}

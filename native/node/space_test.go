@@ -121,7 +121,7 @@ func TestQuotaAboveTheBuiltInLimitNeedsAFeatureLevel(t *testing.T) {
 	require.EqualValues(t, 1, n.level())
 }
 
-func TestTraceNamesAlarms(t *testing.T) {
+func TestTraceDescribesAlarmCommandsByAlarmTypeAndNode(t *testing.T) {
 	some := kv.Alarms{NoSpace: 0b110, Corrupt: 1 << 9}
 	const text = "NOSPACE of node 1, NOSPACE of node 2, CORRUPT of node 9"
 	require.Equal(t, "raise "+text,

@@ -81,7 +81,7 @@ func TestSubscriberSeesWritesFromBeforeASnapshotInstall(t *testing.T) {
 	require.Empty(t, current.saved, "it has seen all that there was")
 }
 
-func TestCompactionCopiesTheStoreOnlyForUnseenHistory(t *testing.T) {
+func TestCompactionCopiesTheStoreOnlyIfASubscriberNeedsTheHistory(t *testing.T) {
 	m, execute := newStore()
 	f := &subscriber{revision: m.store.Stats().Revision}
 	m.subscribers = []*subscriber{f}

@@ -58,7 +58,7 @@ func TestHandOverReturnsAtOnceIfThereIsNothingToTransfer(t *testing.T) {
 	do(t, alone.nodes[1], put("a", "1"))
 }
 
-func TestSettleWaitsForRequestsInFlight(t *testing.T) {
+func TestDrainingANodeWaitsForRequestsInFlight(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.start(1)

@@ -27,7 +27,7 @@ func (h *testWaiter) Answer(response []byte, err error) { h.result = commandResu
 func (h *testWaiter) Flush()                            { h.to <- h.result }
 func (h *testWaiter) Gone() bool                        { return h.gone }
 
-func TestCommandsThatFillTheWindowRunOnceWithoutResending(t *testing.T) {
+func TestBurstOfCommandsIsExecutedOnceWithFewRetransmissions(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, func(c *Config) { c.Election = 2 * time.Second })
 	c.startAll()
@@ -64,7 +64,7 @@ func TestCommandsThatFillTheWindowRunOnceWithoutResending(t *testing.T) {
 	require.Less(t, metricOf(t, n, "synod_replica_total", paxos.Resent.String()), float64(windows))
 }
 
-func TestWaiterIsAnsweredOnCancellationAndShutdown(t *testing.T) {
+func TestAsynchronousRequestGetsAnErrorOnCancellationOrShutdown(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
 	c.start(1)

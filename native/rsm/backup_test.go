@@ -90,7 +90,7 @@ func TestRestoredGroupsRefuseEachOtherAndTheOldOne(t *testing.T) {
 // The file holds releasedCommands. It must never be written again.
 const storedBackup = "testdata/synodbk1.backup"
 
-func TestStoredBackupIsRestoredButOverwritesNothing(t *testing.T) {
+func TestGoldenBackupIsRestoredButNeverOverExistingData(t *testing.T) {
 	t.Parallel()
 	c, file := newCluster(t, 1), testenv.ReadFile(t, storedBackup)
 	require.ErrorIs(t, Restore(t.Context(), c.target(1), bytes.NewReader(file[:len(file)-1])),
@@ -107,7 +107,7 @@ func TestStoredBackupIsRestoredButOverwritesNothing(t *testing.T) {
 	require.Equal(t, append(releasedCommands(), "new"), c.read(1))
 }
 
-func TestReleasedDirectoryIsRecoveredWithoutBeingModified(t *testing.T) {
+func TestDirectoryOfAnEarlierReleaseIsRecoveredWithoutBeingModified(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.3", func(t *testing.T, commit string) {
 		c, old := newCluster(t, 2), t.TempDir()

@@ -30,7 +30,7 @@ func (c *cluster) commandEndsByItsDeadline(node int) {
 	require.ErrorIs(c.t, err, ErrUnknownOutcome)
 }
 
-func TestStuckApplyEverywhereFailsHealthButKeepsTheLeader(t *testing.T) {
+func TestApplyStuckOnAllNodesFailsHealthChecksButCausesNoElection(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	var inside sync.WaitGroup

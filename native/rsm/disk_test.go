@@ -135,7 +135,7 @@ func TestWaitingCommandsShareOneCommit(t *testing.T) {
 	require.EqualValues(t, 2, l.commits.Load())
 }
 
-func TestOpenRefusesAMachineThatDoesNotFitTheDirectory(t *testing.T) {
+func TestOpenRefusesAStateMachineInconsistentWithTheDataDirectory(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 5)
 	oldFile, oldDisk := l.file, r.disks[1].Copy()
@@ -216,7 +216,7 @@ func TestDiskMachineCatchesUpFromAPeer(t *testing.T) {
 	}
 }
 
-func TestExportIsRemovedAfterUseAndAfterACrash(t *testing.T) {
+func TestExportedSnapshotFileIsRemovedAfterUseOrACrash(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 2)
 	r.run(1, l)
@@ -237,7 +237,7 @@ func TestExportIsRemovedAfterUseAndAfterACrash(t *testing.T) {
 	require.Empty(t, r.files(1, "export-"))
 }
 
-func TestOversizedExportIsReportedAndLeavesSpaceForTheLog(t *testing.T) {
+func TestSnapshotTooLargeToExportIsReportedAndLeavesSpaceForTheLog(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 1)
 	l.file.Lines = []string{string(bytes.Repeat([]byte("x"), 1<<20))}

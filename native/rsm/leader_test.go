@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestLeaderTaskFollowsTheLeadership(t *testing.T) {
+func TestLeaderTaskRunsOnlyOnTheCurrentLeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.start(1, 2, 3)

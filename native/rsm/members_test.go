@@ -68,7 +68,7 @@ func TestMovedNodesFindEachOther(t *testing.T) {
 	})
 }
 
-func TestErrorsWrapExportedValues(t *testing.T) {
+func TestReturnedErrorsWrapTheExportedSentinelErrors(t *testing.T) {
 	t.Parallel()
 	c, ctx := newCluster(t, 2), t.Context()
 	briefly := func(node int, change member.Change) error {
@@ -105,7 +105,7 @@ func TestErrorsWrapExportedValues(t *testing.T) {
 	}
 }
 
-func TestChangeWaitsForALongDeadline(t *testing.T) {
+func TestMembershipChangeIsRetriedUntilTheCallersDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		timeToFail := func(ctx context.Context) float64 {
 			start := time.Now()

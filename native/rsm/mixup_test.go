@@ -34,7 +34,7 @@ func (r rack) recoverFrom(survivor *memfs.Disk) {
 	require.NoError(r.t, backup.Recover(r.t.Context(), *cfg, s))
 }
 
-func TestMoveToDiskDoesNotOverwriteAForeignDatabase(t *testing.T) {
+func TestMigrationToADiskMachineDoesNotOverwriteAnotherNodesDatabase(t *testing.T) {
 	t.Parallel()
 	r := stoppedMemoryLedger(t)
 	_, foreign := stoppedLedger(t, 3)
@@ -77,7 +77,7 @@ func TestRecoverySucceedsAfterAttemptsWithWrongDatabases(t *testing.T) {
 	require.Equal(t, 20, r.count(1, l))
 }
 
-func TestRecoveryRefusesAHalfRestoredSurvivorWithoutItsSnapshot(t *testing.T) {
+func TestRecoveryRefusesAPartlyRestoredDatabaseIfItsSnapshotIsDamaged(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedMemoryLedger(t), newLedger(ledgerFile{})
 	l.io = func() error {
@@ -155,7 +155,7 @@ func TestForeignDatabaseIsRefusedAfterTheFirstCheckpoint(t *testing.T) {
 	}
 }
 
-func TestRecoveryKeepsADatabaseThatIsAheadOfTheSurvivor(t *testing.T) {
+func TestRecoveryKeepsADatabaseThatIsNewerThanTheSurvivingLog(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 5)
 	survivor := r.disks[1].Copy()

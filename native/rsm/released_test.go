@@ -21,7 +21,7 @@ func releasedCommands() (commands []string) {
 	return commands
 }
 
-func TestReleasedDataDirectoriesKeepTheirCommands(t *testing.T) {
+func TestDataDirectoriesOfEarlierReleasesKeepTheirCommands(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.3", func(t *testing.T, commit string) {
 		c := newCluster(t, 3)

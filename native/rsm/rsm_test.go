@@ -28,7 +28,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 )
 
-func TestEachResultBelongsToOneExecutionWhileLeadersStop(t *testing.T) {
+func TestCommandsRunAtMostOnceAndGetTheirOwnResultsIfTheLeaderStops(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.start(1, 2, 3)
@@ -158,7 +158,7 @@ func TestInvalidConfigIsReportedAndLeavesNoDirectory(t *testing.T) {
 	require.ErrorContains(t, err, "directory")
 }
 
-func TestMembersDirectoryIsNotOpenedWithoutPeers(t *testing.T) {
+func TestOpenRefusesAClusterMembersDirectoryIfNoPeersAreConfigured(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	c.start(1, 2)

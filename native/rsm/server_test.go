@@ -53,7 +53,7 @@ func freeListener(t *testing.T) net.Listener {
 	return l
 }
 
-func TestOwnTLSConfigAuthenticatesClients(t *testing.T) {
+func TestCallerSuppliedTLSConfigAuthenticatesClients(t *testing.T) {
 	t.Parallel()
 	c, own, foreign := newCluster(t, 2), ownTLS(t), ownTLS(t)
 	foreign.RootCAs = own.RootCAs

@@ -31,7 +31,7 @@ func (m *release) Apply(slot uint64, command []byte) []byte {
 	return fmt.Appendf(m.Machine.Apply(slot, command), " at %d", m.inEffect)
 }
 
-func TestVersionRisesOnlyWhenNeededAndSupportedByAllVoters(t *testing.T) {
+func TestStateMachineVersionRisesOnlyWhenNeededAndSupportedByAllVoters(t *testing.T) {
 	t.Parallel()
 	r := newRack(t, 3)
 	deploy := func(node, version int) {

@@ -55,7 +55,7 @@ func openLocking(t *testing.T, m *locking, snapshotBytes int64) *cluster {
 	return c
 }
 
-func TestCommandsAndReadsMayWaitForAView(t *testing.T) {
+func TestCommandsAndReadsMayBlockWhileASnapshotIsWritten(t *testing.T) {
 	t.Parallel()
 	m := new(locking)
 	g := openLocking(t, m, 1).groups[1]
@@ -72,7 +72,7 @@ func TestCommandsAndReadsMayWaitForAView(t *testing.T) {
 	clients.Wait()
 }
 
-func TestViewIsReleasedAtClose(t *testing.T) {
+func TestCloseReleasesTheLockHeldByAnUnfinishedSnapshot(t *testing.T) {
 	t.Parallel()
 	m := new(locking)
 	g := openLocking(t, m, 0).groups[1]

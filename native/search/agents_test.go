@@ -56,7 +56,7 @@ func TestParallelSearchDiscoversTheSameStatesAsSerial(t *testing.T) {
 
 // More workers mean that the set of states is split into more shards, each of which allocates
 // memory. A search with 64 workers must still finish with the same result.
-func TestSearchWithManyWorkersFitsInMemory(t *testing.T) {
+func TestSearchWithManyWorkersFinishesWithinTheMemoryLimit(t *testing.T) {
 	alone := explore.New(agents(t), explore.Limits{})
 	for !alone.Run(1 << 20) {
 	}

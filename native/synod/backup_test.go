@@ -96,7 +96,7 @@ func TestRestoreExplainsAnInvalidGroupBackup(t *testing.T) {
 	requireExit(t, 0, "disk", "verify", dir)
 }
 
-func TestDiskCommandVerifiesAReleasedGroupDirectory(t *testing.T) {
+func TestDiskVerifyChecksALibraryDataDirectoryOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.3", func(t *testing.T, commit string) {
 		all := t.TempDir()

@@ -17,9 +17,9 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// TestDebianPackageSurvivesAnUpgradeAndEachRecovery follows the manual on three Debian containers
-// that run systemd.
-func TestDebianPackageSurvivesAnUpgradeAndEachRecovery(t *testing.T) {
+// TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage follows the manual on three Debian
+// containers that run systemd.
+func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	r := newReader(t, 1, 2, 3, operator)

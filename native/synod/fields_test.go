@@ -224,7 +224,7 @@ func frame(t *testing.T, in io.Reader) string {
 	return string(text)
 }
 
-func TestReleasedFlagsAndOutputFieldsStillExist(t *testing.T) {
+func TestFlagsAndOutputFieldsOfEarlierReleasesStillExist(t *testing.T) {
 	t.Parallel()
 	wanted, today := fields{}, fields{}
 	for line := range releasedFields.Lines(t) {

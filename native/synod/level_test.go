@@ -58,7 +58,7 @@ func TestLevelCommandRaisesTheLevelOnlyWhileAllVotersRun(t *testing.T) {
 	require.Contains(t, out, "feature level 4;")
 }
 
-func TestRaisedLimitSetsTheLevelOnlyAtTheFirstStartAfterARestore(t *testing.T) {
+func TestHigherLimitRaisesTheFeatureLevelOnlyAtFirstStartAfterRestore(t *testing.T) {
 	t.Parallel()
 	for firstLimit, want := range map[string]string{"1024": "level 4;", "128": "level 2;"} {
 		c := newProcesses(t)

@@ -21,7 +21,7 @@ func listedIDs(t *testing.T, flags ...string) (ids []string) {
 	return ids
 }
 
-func TestPipedLibraryListsOneScenarioPerLineInOrder(t *testing.T) {
+func TestLibraryCommandListsOneScenarioPerLineInOrderWhenPiped(t *testing.T) {
 	var all, karp []string
 	for _, e := range library.All() {
 		if all = append(all, e.ID); e.Document == "karp" {

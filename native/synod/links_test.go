@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestCommandOpensEveryLinkThatItPrints(t *testing.T) {
+func TestShowAndRunAcceptEveryURLThatTheLinkCommandPrints(t *testing.T) {
 	t.Parallel()
 	says := func(args ...string) string {
 		out, log, code := run(t, args...)

@@ -25,7 +25,7 @@ func (c *processes) distantPeers(from int, muted *atomic.Int32) string {
 	return "--peers=" + strings.Join(peers, ",")
 }
 
-func TestReleasedLeaderFindsAWriteThatOnlyAFollowerKnewToBeChosen(t *testing.T) {
+func TestLeaderOfAnEarlierReleaseKeepsAWriteOnlyAFollowerKnewWasChosen(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds another program")
 	}

@@ -17,7 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-func TestNodeSurvivesAHangupAndAClosedLog(t *testing.T) {
+func TestNodeSurvivesSIGHUPAndAClosedStderr(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	node := synod(t.Context(), append(c.arguments(1), "--peers", "1="+c.places[0].peer)...)
@@ -84,7 +84,7 @@ func TestLimitRaisedAtBootstrapAppliesWhileANodeIsDown(t *testing.T) {
 	})
 }
 
-func TestRaisedLimitAloneKeepsTheLevelOfAnExistingCluster(t *testing.T) {
+func TestHigherLimitAloneDoesNotRaiseAnExistingClustersFeatureLevel(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()

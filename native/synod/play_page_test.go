@@ -61,7 +61,7 @@ func TestPageStopsAndRestartsAllNodesAndTheyKeepTheirData(t *testing.T) {
 	}
 }
 
-func TestOrdinaryNodeHasNoControlsAndShowsNoValues(t *testing.T) {
+func TestNodeOutsidePlayModeHasNoWebControlsAndHidesValues(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()

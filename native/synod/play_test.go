@@ -133,7 +133,7 @@ func TestPlayRunsThreeNodesAndCleansUpOnInterrupt(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestPlayEndsWithItsTerminal(t *testing.T) {
+func TestPlayExitsAndRemovesItsDataOnSIGHUP(t *testing.T) {
 	t.Parallel()
 	hangups := make(chan os.Signal, 1) // under nohup, the child would ignore them
 	signal.Notify(hangups, syscall.SIGHUP)
@@ -177,7 +177,7 @@ func upgrade(t *testing.T, url, origin string) int {
 	return answer.StatusCode
 }
 
-func TestPlayExitsByItselfAndKeepsAnExplicitDirectory(t *testing.T) {
+func TestPlayExitsAtItsTimeLimitAndKeepsAUserSuppliedDirectory(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mine")
 	p := startPlay(t, "--data-dir", dir, "--for", "1s")

@@ -34,7 +34,7 @@ func releasedCluster(t *testing.T, commit string) *processes {
 	return c
 }
 
-func TestReleasedDataDirectoriesVerifyAndServeTheirData(t *testing.T) {
+func TestDataDirectoriesOfEarlierReleasesPassVerificationAndAreServed(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.2", func(t *testing.T, commit string) {
 		c := releasedCluster(t, commit)
@@ -82,7 +82,7 @@ func replayOld(t *testing.T, file string) (out string) {
 	return out
 }
 
-func TestReleasedFlightFilesAreMergedAndReplayed(t *testing.T) {
+func TestFlightRecorderFilesOfEarlierReleasesAreMergedAndReplayed(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.2", func(t *testing.T, commit string) {
 		c := releasedCluster(t, commit)
@@ -96,7 +96,7 @@ func TestReleasedFlightFilesAreMergedAndReplayed(t *testing.T) {
 	})
 }
 
-func TestReleasedRecordingsAreReplayed(t *testing.T) {
+func TestRecordingsOfEarlierReleasesAreReplayed(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.2", func(t *testing.T, commit string) {
 		report := testenv.ReadJSON[releasedReport](t, releasedFile(commit, "report.json"))
@@ -108,7 +108,7 @@ func TestReleasedRecordingsAreReplayed(t *testing.T) {
 	replayOld(t, "testdata/version3.inputs")
 }
 
-func TestReleasedLinksOpen(t *testing.T) {
+func TestScenarioAndTraceLinksOfEarlierReleasesStillOpen(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.2", func(t *testing.T, commit string) {
 		for l := range strings.FieldsSeq(document(t, releasedFile(commit, "links.txt"))) {

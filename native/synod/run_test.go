@@ -159,7 +159,7 @@ func TestProtocolListUsesEmptyArraysInsteadOfNull(t *testing.T) {
 	require.True(t, json.Valid([]byte(out)))
 }
 
-func TestUnnamedScenarioFamilyIsTitledByItsRunCount(t *testing.T) {
+func TestUnnamedScenarioWithSeveralRunsIsTitledByItsRunCount(t *testing.T) {
 	family := "protocol single-server\nservers S1\nclients C1\neach m in a b\nC1 sends $m\n"
 	for text, want := range map[string]string{
 		family:                     "2 runs\n",

@@ -249,7 +249,7 @@ func TestSilentConnectionDoesNotDelayShutdown(t *testing.T) {
 	require.NoError(t, c.stop(1))
 }
 
-func TestFirstStartPrintsOnlyTheGreeting(t *testing.T) {
+func TestFirstStartOfAClusterLogsNoWarningsAboutPeers(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	begin := time.Now()

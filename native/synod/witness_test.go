@@ -236,7 +236,7 @@ func TestOneNodeKeepsServingWhicheverLinkIsCut(t *testing.T) {
 	}
 }
 
-func TestWitnessSleepsOnOpenConnectionsAndWakes(t *testing.T) {
+func TestIdleWitnessHibernatesWithoutDisconnectingAndWakesWhenNeeded(t *testing.T) {
 	c := soakWitnessed(t)
 	c.eventually("the object to leave memory", func() bool {
 		time.Sleep(15 * time.Second) // poll rarely, because each request wakes the sleeping witness

@@ -69,7 +69,7 @@ func ask(t *testing.T, address, host, path string) (int, http.Header, string) {
 	return res.StatusCode, res.Header, string(body)
 }
 
-func TestPageReceivesTheNodesThatItMayWatch(t *testing.T) {
+func TestWebPageGetsEachNodesTraceURLAndMayConnectToIt(t *testing.T) {
 	address := served(t, nil)
 	code, header, body := ask(t, address, address, "/cluster.json")
 	require.Equal(t, http.StatusOK, code)
@@ -311,7 +311,7 @@ func TestTraceShowsValuesWhenEnabled(t *testing.T) {
 	})
 }
 
-func TestOnlyProbesAreServedWithoutAClientCertificate(t *testing.T) {
+func TestOnlyHealthAndMetricsAreServedWithoutAClientCertificate(t *testing.T) {
 	t.Parallel()
 	o := Options{Certificates: true, TLS: true, AnyHost: true,
 		Peers: map[paxos.NodeID]string{2: "node2:2381"}}

@@ -38,7 +38,7 @@ func TestSecondProcessWithTheSameDiskIsExcluded(t *testing.T) {
 	require.Empty(t, out)
 }
 
-func TestDuplicateProcessDialedSecondIsExcluded(t *testing.T) {
+func TestSecondProcessWithTheSameDiskIsExcludedWhenAPeerDialsIt(t *testing.T) {
 	b := newNode(t, 1, nil)
 	first, _ := process(t, 1)
 	connect(t, first, 1, b)
@@ -71,7 +71,7 @@ func TestRestartIsNotTakenForASecondProcess(t *testing.T) {
 	})
 }
 
-func TestDuplicateVersion2ProcessesAreDetectedByConnection(t *testing.T) {
+func TestDuplicateProcessOnProtocol2IsRefusedWhileTheFirstIsConnected(t *testing.T) {
 	b := newNode(t, 1, nil)
 	first, second := newNode(t, 0, nil), newNode(t, 0, nil)
 	first.protocols, second.protocols = nil, nil
@@ -87,7 +87,7 @@ func TestDuplicateVersion2ProcessesAreDetectedByConnection(t *testing.T) {
 	waitUntil(t, "admission", func() bool { return second.up(1) })
 }
 
-func TestPreferredDiskReclaimsItsNodeID(t *testing.T) {
+func TestPeerWithThePreferredDiskDisplacesAnotherWithTheSameNodeID(t *testing.T) {
 	b := newNode(t, 1, func(_ *Hello, c *Config) {
 		c.Prefers = func(h Hello) bool { return h.Disk == [16]byte{0} }
 	})

@@ -95,7 +95,7 @@ func FuzzAFrameIsExactOrRefused(f *testing.F) {
 	})
 }
 
-func TestRingDropsTheOldestMessagesAndKeepsTheRestIntact(t *testing.T) {
+func TestRingBufferDropsTheOldestMessagesAndKeepsTheRestIntact(t *testing.T) {
 	r := ring{buf: make([]byte, 50)}
 	var kept []string
 	for i := range 1000 {

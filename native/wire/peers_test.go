@@ -323,7 +323,7 @@ func TestDialerCanRefuseAHandshake(t *testing.T) {
 	})
 }
 
-func TestAnyClusterIDIsAcceptedUntilBootstrapAndRefresh(t *testing.T) {
+func TestPeerWithoutAClusterIDIsAcceptedAndSendsItInALaterHandshake(t *testing.T) {
 	var mu sync.Mutex
 	hello := helloOf(0)
 	hello.ClusterID = [32]byte{}
@@ -555,7 +555,7 @@ func TestSlowPeerQueueIsBoundedAndDropsTheOldest(t *testing.T) {
 	require.GreaterOrEqual(t, overtaken, 30, "the beat overtook what waited")
 }
 
-func TestMessagesOutOfBoundsAreRefused(t *testing.T) {
+func TestSendRefusesUnknownPeersAndEmptyOrOversizedMessages(t *testing.T) {
 	a := newNode(t, 0, nil)
 	require.ErrorIs(t, a.Send(9, Bulk, []byte("x")), ErrNoPeer)
 	require.NoError(t, a.Connect(9, "ws://127.0.0.1:1/peer"))

@@ -39,7 +39,7 @@ func eachFile(t *testing.T, test func(t *testing.T, text string)) {
 	t.Run("template.md", func(t *testing.T) { test(t, example(t)) })
 }
 
-func TestCoursePassesTheChecksOfTheEditor(t *testing.T) {
+func TestBuiltInLessonsCauseNoErrorOrWarningInTheLessonEditor(t *testing.T) {
 	eachFile(t, func(t *testing.T, text string) {
 		r := report(t, text)
 		for _, problem := range slices.Concat(r.Errors, r.Warnings) {
@@ -60,7 +60,7 @@ func drawsConclusion(r *playthrough) bool {
 	})
 }
 
-func TestConclusionIsDrawnOnlyWhenItsExpectationsHold(t *testing.T) {
+func TestLessonShowsItsConclusionOnlyWhenItsExpectationsHold(t *testing.T) {
 	eachFile(t, func(t *testing.T, text string) {
 		d := parseDocument(text, true)
 		require.Empty(t, d.errors)

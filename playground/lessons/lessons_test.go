@@ -18,7 +18,7 @@ func example(t testing.TB) string {
 	return string(text)
 }
 
-func TestEveryReleasedPageNumberStillOpensOnePage(t *testing.T) {
+func TestPageNumbersOfEarlierReleasesStillResolveToOnePageEach(t *testing.T) {
 	paths, err := All()
 	require.NoError(t, err)
 	for name, count := range map[string]int{
@@ -39,7 +39,7 @@ func TestEveryReleasedPageNumberStillOpensOnePage(t *testing.T) {
 	require.Equal(t, "promises", page.Name)
 }
 
-func TestLessonInTheReleasedFormatStillParses(t *testing.T) {
+func TestLessonInTheFormatOfAnEarlierReleaseStillParses(t *testing.T) {
 	path, err := parse("7-x.md", "# X\n\n## 1. A page!\n\nText.\n\nDo: Crash it.\n\n"+
 		"```run\nprotocol single-server\nservers S1\n```\n\n```deed\ncrash S1\n```\n")
 	require.NoError(t, err)

@@ -187,7 +187,7 @@ func TestRepairedProtocolsPassTheExhaustiveSearch(t *testing.T) {
 	}
 }
 
-func TestEveryPageShowsAFailureOrIsSearched(t *testing.T) {
+func TestEveryLessonPageShowsAViolationOrIsModelCheckedOrExempt(t *testing.T) {
 	covered := slices.Clone(unrepaired)
 	for _, r := range repairs {
 		covered = append(covered, strings.Fields(r.pages)...)

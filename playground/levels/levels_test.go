@@ -17,7 +17,7 @@ import (
 // An exhaustive search must confirm each level's par, which is its minimum number of steps. Each
 // step of the solution found must be a move that the game offers, and the solution must reach the
 // goal.
-func TestLevelParIsTheShortestSolution(t *testing.T) {
+func TestTargetStepCountOfEachGameLevelMatchesItsShortestSolution(t *testing.T) {
 	files, err := filepath.Glob("*.synod")
 	require.NoError(t, err)
 	require.Len(t, files, 13)

@@ -147,7 +147,7 @@ func TestClipReportsProgressAndFailure(t *testing.T) {
 	p.shows("dialog [role=alert]", "nothing has happened yet")
 }
 
-func TestPNGShowsThePictureOnScreen(t *testing.T) {
+func TestExportedPNGMatchesTheViewOnScreen(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	dark := view{desk.width, desk.height, true}

@@ -72,7 +72,7 @@ func TestSkipLinkKeepsTheCurrentRun(t *testing.T) {
 	require.Equal(t, link, eval[string](p, `location.hash`))
 }
 
-func TestFocusFollowsFromAnErrorToTheScenarioTab(t *testing.T) {
+func TestShowScenarioButtonOfAnErrorMovesFocusToTheScenarioTab(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(mistaken)))
@@ -149,7 +149,7 @@ func (p *tab) walkTo(item string) {
 	require.Fail(p.t, "the arrow keys do not reach "+item)
 }
 
-func TestEnterOpensTheBestMatchOfTheFinder(t *testing.T) {
+func TestEnterKeyOpensTheBestMatchOfALibrarySearch(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.openLibrary()

@@ -54,7 +54,7 @@ func TestCanThisGoWrongButtonSearchesForViolations(t *testing.T) {
 	p.shows(".doubt", "Can this go wrong?") // the answer applied only to the previous position
 }
 
-func TestGameLevelIsPlayedInThePicture(t *testing.T) {
+func TestGameLevelCanBePlayedByTappingTheClusterView(t *testing.T) {
 	t.Parallel()
 	level, err := os.ReadFile("../levels/04-answered-and-died.synod")
 	require.NoError(t, err)

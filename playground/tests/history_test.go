@@ -122,7 +122,7 @@ func TestLinkWithADifferentTraceHashShowsAWarning(t *testing.T) {
 
 // When a link is clicked, the browser changes the URL immediately but fires the event later. This
 // test makes the page save its position between the two.
-func TestSavingThePositionDoesNotUndoAClickOnALink(t *testing.T) {
+func TestSavingThePlaybackPositionInTheURLDoesNotUndoALinkClick(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")

@@ -106,7 +106,7 @@ func (p *tab) present(page lessons.Page) {
 	p.wait(inSight(".goal"))
 }
 
-func TestClickerStepsThroughALessonAndBack(t *testing.T) {
+func TestPresentationRemoteStepsForwardAndBackThroughALesson(t *testing.T) {
 	t.Parallel()
 	page := firstLesson(t)
 	p := open(t, projector, "#learn")
@@ -122,7 +122,7 @@ func TestClickerStepsThroughALessonAndBack(t *testing.T) {
 	require.Empty(t, p.axe())
 }
 
-func TestClickerPresentsEveryPage(t *testing.T) {
+func TestPresentationRemoteCanStepThroughEveryLessonPage(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	paths, err := lessons.All()

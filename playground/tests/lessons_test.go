@@ -80,7 +80,7 @@ func TestPlaybackStopsAtTheDecisiveEvent(t *testing.T) {
 	require.Equal(t, "chosenbonus", strings.Join(strings.Fields(p.text("#nodes .decision")), ""))
 }
 
-func TestProposerLessonHidesUnseenStateAndPlaysAWrongChoice(t *testing.T) {
+func TestLessonHidesWhatAProposerCannotSeeAndSimulatesAWrongAnswer(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#paxos.highest-ballot")
@@ -114,7 +114,7 @@ func TestUnexpectedLessonMoveCanBeUndone(t *testing.T) {
 	p.wait(`location.hash === "#paxos.voting-again" && document.querySelector(".question.prompt")`)
 }
 
-func TestReleasedLessonURLsAndSavedProgressStillWork(t *testing.T) {
+func TestLessonURLsAndSavedProgressOfEarlierReleasesStillWork(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#paxos.12")
 	require.Equal(t, "#paxos.discovery", eval[string](p, "location.hash"))
@@ -231,7 +231,7 @@ func TestEveryLessonPageWorksByClickingWhatItHighlights(t *testing.T) {
 	})
 }
 
-func TestLessonPageLeadsToTheOtherPaths(t *testing.T) {
+func TestLessonPageLinksToTheOtherLearningPaths(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#learn")

@@ -95,7 +95,7 @@ func (p playTab) write() {
 	}
 }
 
-func TestClickKillsTheRealLeaderAndAnotherRestartsIt(t *testing.T) {
+func TestClickKillsTheLeaderProcessAndASecondClickRestartsIt(t *testing.T) {
 	t.Parallel()
 	p := openLocalCluster(t, desk)
 	old := p.leaderName()

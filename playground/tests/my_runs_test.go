@@ -26,7 +26,7 @@ func (p *tab) crash(node string) {
 
 const savedRuns = `document.querySelectorAll(".my-runs .open").length`
 
-func TestMyRunsKeepsAnEditedRunAcrossVisits(t *testing.T) {
+func TestSavedRunsListKeepsAnEditedRunAcrossVisits(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(twoProposers))+"&at=3")
 	p.openLibrary()
@@ -57,7 +57,7 @@ func TestMyRunsKeepsAnEditedRunAcrossVisits(t *testing.T) {
 	require.Empty(t, p.axe())
 }
 
-func TestMyRunsKeepsABranchThatWasLeft(t *testing.T) {
+func TestSavedRunsListKeepsABranchAfterTheUserLeavesIt(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(twoProposers))+"&at=3")
@@ -68,7 +68,7 @@ func TestMyRunsKeepsABranchThatWasLeft(t *testing.T) {
 	require.Equal(t, 2, eval[int](p, savedRuns))
 }
 
-func TestMyRunsSaysWhenItCannotSave(t *testing.T) {
+func TestSavedRunsListSaysWhenItCannotSave(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(twoProposers))+"&at=3")

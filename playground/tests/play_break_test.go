@@ -59,7 +59,7 @@ func (p playTab) replaysSafely(lastAction string) {
 	runText(p.t, text)
 }
 
-func TestForgetfulDisksLetTwoValuesBeChosen(t *testing.T) {
+func TestDisksThatLoseDataOnRestartLetTwoValuesBeChosen(t *testing.T) {
 	t.Parallel()
 	p := pausedPlay(t, desk)
 	p.takeAway("Disks forget on restart")
@@ -81,7 +81,7 @@ func TestForgetfulDisksLetTwoValuesBeChosen(t *testing.T) {
 	p.replaysSafely("restart S5")
 }
 
-func TestCutOffServerAnswersAStaleReadOnAPhone(t *testing.T) {
+func TestPhoneUserCanGetAStaleReadFromAPartitionedServer(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for i, safeguard := range []string{"Reads ask nobody", "Slow clock under a lease"} {
@@ -108,7 +108,7 @@ func TestCutOffServerAnswersAStaleReadOnAPhone(t *testing.T) {
 	}
 }
 
-func TestServerMenuInspectsTimesOutAndTakesAWrite(t *testing.T) {
+func TestServerMenuCanShowStateForceATimeoutAndSendAWrite(t *testing.T) {
 	t.Parallel()
 	p := pausedPlay(t, desk)
 	p.tap(labelled("Menu of S1"))
@@ -127,7 +127,7 @@ func TestServerMenuInspectsTimesOutAndTakesAWrite(t *testing.T) {
 	p.playUntil(roleIs("S3", "leader") + " && " + answered("wrote a=42"))
 }
 
-func TestRemovalWaitsVisiblyAndReachesTheNewLeader(t *testing.T) {
+func TestServerRemovalIsShownAsPendingUntilANewLeaderCommitsIt(t *testing.T) {
 	t.Parallel()
 	p := pausedPlay(t, desk)
 	p.tap(labelled("Compare logs"))
@@ -159,7 +159,7 @@ func TestImpossibleActionsSayWhy(t *testing.T) {
 	p.said("until the lease that it granted has expired")
 }
 
-func TestPhoneShowsClusterSentenceAndActionsTogether(t *testing.T) {
+func TestPlayScreenKeepsClusterCaptionAndActionsVisibleOnAPhone(t *testing.T) {
 	t.Parallel()
 	p := pausedPlay(t, smallPhone)
 	for _, y := range []int{0, 300, 9999} {

@@ -28,7 +28,7 @@ func TestHomePageRunsAClusterWhoseLeaderStopsOnClick(t *testing.T) {
 	require.Regexp(t, `at \d+ms try crash S1\nat \d+ms try restart S1\n`, p.savedText("restart S1"))
 }
 
-func TestPlayReplacesAStoppedLeaderWithinTenSeconds(t *testing.T) {
+func TestClusterOnThePlayScreenReplacesAStoppedLeaderWithinTenSeconds(t *testing.T) {
 	t.Parallel()
 	for at := 18_000; at < 60_000; at += 730 {
 		r := runText(t, playText(t, fmt.Sprintf("at %dms crash S1\n", at), at+10_000))
@@ -125,7 +125,7 @@ func TestServerCanBeAddedAndRemoved(t *testing.T) {
 	p.playUntil(roleIs("S3", "follower"))
 }
 
-func TestActionInThePastStartsABranchThatBackUndoes(t *testing.T) {
+func TestActionAfterRewindingForksTheRunAndTheBackButtonUndoesIt(t *testing.T) {
 	t.Parallel()
 	p := openPlay(t, desk, playLink(t, playText(t, "at 20000ms try crash S1\n", 28_000)))
 	p.hasRole("S1", "stopped")
@@ -172,7 +172,7 @@ func TestSharedLinkOpensTheSameRunAtTheSameMoment(t *testing.T) {
 	require.Equal(t, events, shown)
 }
 
-func TestTwoHoursOfPlayFitTheEventLimit(t *testing.T) {
+func TestTwoHourRunOnThePlayScreenStaysUnderTheEventLimit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	seventh := "at 1s restart S7\nat 1s join S7\n"
@@ -182,7 +182,7 @@ func TestTwoHoursOfPlayFitTheEventLimit(t *testing.T) {
 	runText(t, playText(t, "", 7_200_000))
 }
 
-func TestPlayOffersANewClusterOnReachingALimit(t *testing.T) {
+func TestPlayScreenOffersANewClusterOnReachingALimit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := playText(t, "", midWrite)
@@ -201,7 +201,7 @@ func TestPlayOffersANewClusterOnReachingALimit(t *testing.T) {
 	}
 }
 
-func TestPlayPausesInAHiddenTab(t *testing.T) {
+func TestPlayScreenPausesInAHiddenTab(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := openPlay(t, desk, "")
@@ -240,7 +240,7 @@ func (p playTab) reduceMotion() {
 	require.NoError(p.t, err)
 }
 
-func TestPlayWorksByKeyboardAndWithReducedMotion(t *testing.T) {
+func TestPlayScreenWorksByKeyboardAndWithReducedMotion(t *testing.T) {
 	t.Parallel()
 	p := pausedPlay(t, desk)
 	p.reduceMotion()
@@ -261,7 +261,7 @@ func TestPlayWorksByKeyboardAndWithReducedMotion(t *testing.T) {
 	p.savedText("cut S1 <-> S3")
 }
 
-func TestPlayFitsItsWindowAndPassesAccessibilityAudit(t *testing.T) {
+func TestPlayScreenAdaptsToTheWindowAndPassesAccessibilityAudit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, smallPhone} {
@@ -332,14 +332,14 @@ func openPlayOffline(t *testing.T) playTab {
 	return p
 }
 
-func TestPlayWorksOfflineAfterTheFirstVisit(t *testing.T) {
+func TestPlayScreenWorksOfflineAfterTheFirstVisit(t *testing.T) {
 	t.Parallel()
 	p := openPlayOffline(t)
 	p.tap(server("S1"))
 	p.hasRole("S1", "stopped")
 }
 
-func TestLazilyLoadedViewsOfPlayWorkOffline(t *testing.T) {
+func TestLazilyLoadedViewsOfThePlayScreenWorkOffline(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := openPlayOffline(t)

@@ -10,7 +10,7 @@ import (
 
 const answerLine = ".doubt"
 
-func TestCanThisGoWrongReportsTheRunsOwnViolation(t *testing.T) {
+func TestCanThisGoWrongButtonReportsAViolationOfTheCurrentRun(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#B-02&at=0") // the violation needs a crash, which the first searches omit
 	p.click("#story", "Can this go wrong?")

@@ -47,7 +47,7 @@ func TestStateTablesMatchTheLecture(t *testing.T) {
 	require.Equal(t, same("T", 5), p.row("done"))
 }
 
-func TestFrameDependsOnNothingButThePosition(t *testing.T) {
+func TestRenderedFrameDependsOnlyOnThePlaybackPosition(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")

@@ -28,7 +28,7 @@ func TestEveryScreenHasTheSameHeader(t *testing.T) {
 	}
 }
 
-func TestPhoneShowsTheClusterItsSentenceAndTheActions(t *testing.T) {
+func TestLessonAndWorkbenchShowClusterCaptionAndActionsOnAPhone(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for screen, action := range map[string]string{"#learn": ".question", "#workbench": ".asks"} {

@@ -147,7 +147,7 @@ const pictured = `new Promise((seen) => {
 // This test counts the bytes needed for the first picture, which determine the load time on any
 // connection. Timing would be unreliable while other tests run, so `make bench-page` measures that
 // instead.
-func TestFirstPictureNeedsASmallDownloadFromAnyServer(t *testing.T) {
+func TestFirstRenderDownloadsUnder2MiBFromAPlainFileServer(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	dir := makeSite(t)

@@ -68,7 +68,7 @@ func TestLessonsDrawLeasesAndMembers(t *testing.T) {
 	p.shows("#nodes .roster", "Oslo, Rome, Cairo")
 }
 
-func TestWorkbenchNamesAChangeOfMembers(t *testing.T) {
+func TestWorkbenchLabelsAMembershipChangeInTablesAndDiagram(t *testing.T) {
 	t.Parallel()
 	const name = "members(−S5)"
 	p := open(t, desk, linkOf(t, []byte(playText(t, "at 18800ms members S1..S4\n", 30_000))))
@@ -98,7 +98,7 @@ func TestBallotTableShowsBothValuesOfAReusedBallot(t *testing.T) {
 	require.Regexp(t, `deposit\s*fee`, p.text(".ballots td:nth-of-type(2)"), "Rome's votes")
 }
 
-func TestDiagramIsUnavailableWhileNodesAreConcealed(t *testing.T) {
+func TestDiagramIsDisabledWhileAnExerciseHidesNodeState(t *testing.T) {
 	t.Parallel()
 	const diagram = `document.querySelector(".pictures button:last-child")`
 	p := open(t, desk, "#paxos.your-ballot")
@@ -134,7 +134,7 @@ const overlappingLabels = `(() => {
 	return [...pairs, ...covered.map((text) => text.textContent + " / a node")];
 })()`
 
-func TestMessagesInPausedPlayDoNotOverlap(t *testing.T) {
+func TestMessagesDoNotOverlapOnThePausedPlayScreen(t *testing.T) {
 	t.Parallel()
 	p := openPlay(t, desk, playLink(t, playText(t, "at 18800ms crash S1\n", 26_000)))
 	p.wait(`document.querySelectorAll(".message").length > 1`)
@@ -147,7 +147,7 @@ func TestMessagesInPausedPlayDoNotOverlap(t *testing.T) {
 	require.Empty(t, eval[[]string](p.tab, overlappingLabels), "with reduced motion")
 }
 
-func TestLabelsInLessonPicturesDoNotOverlap(t *testing.T) {
+func TestLabelsDoNotOverlapInTheClusterViewOfAnyLesson(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	paths, err := lessons.All()

@@ -70,7 +70,7 @@ func navigate(t testing.TB, v view, origin, fragment string) *tab {
 		chromedp.WithListener(p.hear))
 	t.Cleanup(leave)
 	p.ctx = ctx
-	t.Cleanup(p.judge)
+	t.Cleanup(p.checkErrorsAndRequests)
 	require.NoError(t, chromedp.Do(ctx, p.window(v), chromedp.Navigate(origin+"/"+fragment)))
 	return p
 }
@@ -128,7 +128,7 @@ func (p *tab) hear(event any) {
 	}
 }
 
-func (p *tab) judge() {
+func (p *tab) checkErrorsAndRequests() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	require.Empty(p.t, p.faults)

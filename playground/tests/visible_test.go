@@ -63,7 +63,7 @@ func TestEveryArrowRespondsToThePointerWhereItIsDrawn(t *testing.T) {
 	}
 }
 
-func TestPhoneShowsThePictureWithoutScrolling(t *testing.T) {
+func TestVisualizationIsVisibleOnAPhoneWithoutScrolling(t *testing.T) {
 	t.Parallel()
 	for _, id := range []string{"#K-15", "#M-55"} {
 		require.GreaterOrEqual(t, eval[float64](open(t, shortPhone, id), pictureInSight), 0.4, id)
@@ -74,7 +74,7 @@ func TestPhoneShowsThePictureWithoutScrolling(t *testing.T) {
 const pictureIsDark = `document.querySelector("#diagram").getContext("2d")
 	.getImageData(1, 1, 1, 1).data[0] < 128`
 
-func TestPictureHasTheChosenThemeAtTheNextVisit(t *testing.T) {
+func TestVisualizationKeepsTheSelectedThemeAfterAReload(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")

@@ -28,7 +28,7 @@ func TestPropertyChipExplainsThePropertyAndItsViolation(t *testing.T) {
 	require.NotContains(t, p.text(".focus"), "m1 ")
 }
 
-func TestWhyPanelListsAnEarlierStateAndTheWholeQuorum(t *testing.T) {
+func TestViolationExplanationListsAnEarlierVoteAndTheWholeQuorum(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#B-14")
 	p.clickOn(`[...document.querySelectorAll(".chip")]

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func TestDiagramGetsMostOfTheWorkbench(t *testing.T) {
+func TestDiagramFillsMoreThanHalfOfTheWorkbenchScreen(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#L-08")

@@ -126,7 +126,7 @@ func (in isolate) runAtOnce(t testing.TB, texts ...string) []httpResult {
 }
 
 // The subtests share one isolate, and must run in this order.
-func TestWorkerServesCachesAndStaysWithinItsMemory(t *testing.T) {
+func TestWorkerServesAndCachesResponsesWithinItsMemoryLimit(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the worker and starts workerd")
 	}

@@ -88,7 +88,7 @@ func tagsOf(t *testing.T, page string) map[string]string {
 	return tags
 }
 
-func TestEachKindOfLinkHasItsPicture(t *testing.T) {
+func TestEachKindOfLinkGetsAPreviewImage(t *testing.T) {
 	at := link.Link{Text: small, View: link.View{HasAt: true, At: 4}}
 	for fragment, want := range map[string]string{
 		"L-08":                        "Livelock: two proposers preempt",
@@ -127,7 +127,7 @@ func TestEveryLibraryScenarioHasAPreviewCard(t *testing.T) {
 	}
 }
 
-func TestLinkWithoutAPictureIsRefusedWithTheReason(t *testing.T) {
+func TestLinkThatCannotBePreviewedIsRefusedWithTheReason(t *testing.T) {
 	for _, c := range []struct {
 		fragment string
 		status   int

@@ -18,7 +18,7 @@ func TestReplicatedGroupsWorkOnTheSimulatedPlatform(t *testing.T) {
 	runScript(t, project(t), "groups", testdata)
 }
 
-func TestGroupsInteroperateWithTheReleasedPackage(t *testing.T) {
+func TestReplicasInteroperateWithThoseOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	testenv.Soak(t)
 	dir := project(t)
@@ -58,7 +58,7 @@ func TestTutorialWorksAsWritten(t *testing.T) {
 	}
 }
 
-func TestWrappedObjectCanBeOperatedInWorkerd(t *testing.T) {
+func TestWrappedDurableObjectSupportsAdminOperationsInWorkerd(t *testing.T) {
 	t.Parallel()
 	dir := project(t)
 	script(t, dir, "wrapped", packageName)

@@ -52,7 +52,7 @@ func publicNames(t *testing.T) (names []string) {
 	return names
 }
 
-func TestReleasedExportedNamesStillExist(t *testing.T) {
+func TestExportedNamesOfEarlierReleasesStillExist(t *testing.T) {
 	missing := releasedNames.Lines(t)
 	for _, name := range publicNames(t) {
 		delete(missing, name)
@@ -69,7 +69,7 @@ const (
 	releasedCommands = 22
 )
 
-func TestReleasedObjectsKeepTheirState(t *testing.T) {
+func TestDurableObjectsRestoreStateStoredByEarlierReleases(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.3", func(t *testing.T, commit string) {
 		d := newCounters(t)

@@ -130,7 +130,7 @@ func TestEveryScenarioHasADescriptiveHeader(t *testing.T) {
 	})
 }
 
-func TestEveryScenarioOpensBetweenItsFirstEventAndItsLast(t *testing.T) {
+func TestEveryScenarioIsFirstShownAtANoteInsideItsRun(t *testing.T) {
 	each(t, func(t *testing.T, e library.Entry, f *scenario.File) {
 		r := firstRuns(t, f)[0]
 		require.Positive(t, r.OpenAt)
@@ -182,7 +182,7 @@ func TestFindIgnoresTheCaseOfAnID(t *testing.T) {
 	require.False(t, ok)
 }
 
-func TestBothClientsOfDivergedServersAreReported(t *testing.T) { // M-05
+func TestPrefixViolationIsReportedForBothClientsOfDivergedServers(t *testing.T) { // M-05
 	e, ok := library.Find("M-05")
 	require.True(t, ok)
 	log := firstRuns(t, parse(t, e.ID, e.Text))[0].Log

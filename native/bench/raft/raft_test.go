@@ -53,7 +53,7 @@ func TestEveryClusterAppliesEveryCommandOnce(t *testing.T) {
 	}
 }
 
-func TestReportHasALineForEachShapeAndSize(t *testing.T) {
+func TestReportHasALineForEachWorkloadAndClusterSize(t *testing.T) {
 	var out bytes.Buffer
 	report(&out, 1, time.Millisecond)
 	require.Equal(t, 2+2*len(workloads), strings.Count(out.String(), "\n"))

@@ -36,7 +36,7 @@ func TestEveryLibraryCommitsCommandsOnAllThreeNodes(t *testing.T) {
 	}
 }
 
-func TestRatiosCompareTheSameRound(t *testing.T) {
+func TestThroughputRatiosCompareSamplesFromTheSameRound(t *testing.T) {
 	var b strings.Builder
 	printRow(&b, row{"peer", setup{3, 64}}, []Sample{{Rate: 10}, {Rate: 40}, {Rate: 90}},
 		[]Sample{{Rate: 10}, {Rate: 5}, {Rate: 30}})

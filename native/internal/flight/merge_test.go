@@ -81,7 +81,7 @@ func TestMergedTraceHasOnlyCommandsSampledByAllNodes(t *testing.T) {
 	require.Regexp(t, `(?s)"slot":24.*node 2 are missing`, string(alone.Lines()))
 }
 
-func TestAbridgedTraceHasTheElectionAndWholeMessages(t *testing.T) {
+func TestShortenedTraceKeepsTheElectionAndBothEndsOfEachMessage(t *testing.T) {
 	var p pair
 	p.commands(500)
 	p.message(2, "prepare", true)

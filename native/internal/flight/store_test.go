@@ -28,7 +28,7 @@ func fill(t *testing.T, s *Store, files int, notable bool) string {
 	return names[len(names)-1]
 }
 
-func TestRotationKeepsFilesOfElectionsAndThePreviousProcess(t *testing.T) {
+func TestRotationKeepsFilesThatRecordAnElectionOrPrecedeARestart(t *testing.T) {
 	dir := t.TempDir()
 	beforeKill := fill(t, open(t, dir, new(true)), 20, false)
 	s := open(t, dir, new(true))

@@ -38,7 +38,7 @@ func TestPowerCutKeepsSyncedDataAndMayTearTheRest(t *testing.T) {
 	}
 }
 
-func TestDiskFillsUpAndAKilledProcessChangesNothing(t *testing.T) {
+func TestFileOperationsFailOnAFullDiskOrAfterTheProcessIsKilled(t *testing.T) {
 	d := New(8 << 10)
 	files := d.Mount()
 	_, err := files.Create("large", 16<<10)

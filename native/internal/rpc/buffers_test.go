@@ -18,7 +18,7 @@ type sized []byte
 func (s *sized) Size() int                                  { return len(*s) }
 func (s *sized) MarshalToSizedBuffer(b []byte) (int, error) { return copy(b, *s), nil }
 
-func TestInputReturnsItsBorrowedBuffer(t *testing.T) {
+func TestConnectionReaderReturnsItsBufferToThePoolAtEOF(t *testing.T) {
 	data := make([]byte, 3*largeBufferBytes)
 	rand.Read(data)
 	in := &input{unread: data[:5], source: bytes.NewReader(data[5:]),

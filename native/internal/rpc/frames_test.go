@@ -95,7 +95,7 @@ func TestLastGoAwayCoversEveryCallThatWasServed(t *testing.T) {
 	require.Equal(t, http2.ErrCodeRefusedStream, next[*http2.RSTStreamFrame](t, f).ErrCode)
 }
 
-func TestProbePingIsAnsweredAfterOtherPings(t *testing.T) {
+func TestFlowControlPingIsAcknowledgedAfterOrdinaryPings(t *testing.T) {
 	f, c := dialRaw(t, newEchoes())
 	var both bytes.Buffer
 	for _, ping := range [][8]byte{probePing, {}} {

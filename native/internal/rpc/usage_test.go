@@ -29,7 +29,7 @@ func outcome(t *testing.T, f *http2.Framer) (uint32, string) {
 	}
 }
 
-func TestIncompleteRequestEndsAtItsDeadline(t *testing.T) {
+func TestIncompleteRequestTimesOutAtItsDeadline(t *testing.T) {
 	f, _ := dialRaw(t, newEchoes())
 	require.NoError(t, beginCall(f, 1, "Echo"))
 	require.NoError(t, writeFields(f, 3, callFields("Echo", "20m")))
@@ -39,7 +39,7 @@ func TestIncompleteRequestEndsAtItsDeadline(t *testing.T) {
 	require.Equal(t, "4", code)
 }
 
-func TestUnreadResponseEndsAtItsDeadline(t *testing.T) {
+func TestStreamWithAnUnreadResponseIsResetAtItsDeadline(t *testing.T) {
 	f, _ := dialRaw(t, newEchoes())
 	require.NoError(t, f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 2}))
 	require.NoError(t, writeFields(f, 1, callFields("Echo", "200m")))

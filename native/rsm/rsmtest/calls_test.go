@@ -58,7 +58,7 @@ func TestEveryMachineIsClosedOnce(t *testing.T) {
 	}
 }
 
-func TestMachineMayLeaveItsGoroutinesToTheTest(t *testing.T) {
+func TestStateMachineGoroutinesMayRunUntilTestCleanup(t *testing.T) {
 	t.Setenv("RSMTEST_SEEDS", "2")
 	rsmtest.Run(t, func() worker {
 		m := newWorker("")
@@ -95,7 +95,7 @@ func (m *waiter) Snapshot() io.WriterTo {
 	})
 }
 
-func TestApplyMayWaitForAView(t *testing.T) {
+func TestApplyMayBlockWhileASnapshotIsWritten(t *testing.T) {
 	t.Setenv("RSMTEST_SEEDS", "5")
 	rsmtest.Run(t, func() *waiter { return &waiter{tally: tallyWith("")()} }, words)
 }

@@ -163,7 +163,7 @@ func TestReportedSeedReproducesTheFailure(t *testing.T) {
 	require.Equal(t, message, failureOf(t, "old state is kept"))
 }
 
-func TestViewsLeaveOutFieldsThatMayDiffer(t *testing.T) {
+func TestStateComparisonCanBeLimitedToSelectedFields(t *testing.T) {
 	t.Setenv("RSMTEST_SEEDS", "8")
 	require.Contains(t, failureOf(t, "cache"), "lookups")
 	rsmtest.Run(t, tallyWith("cache"), words, func(m *tally) any { return m.Counts },

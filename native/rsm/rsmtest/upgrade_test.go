@@ -50,7 +50,7 @@ func newWords(r *rand.Rand) []byte {
 	return words(r)
 }
 
-func TestUpgradeFailsOnlyWithABug(t *testing.T) {
+func TestRunUpgradePassesCorrectCodeAndDiagnosesEachBug(t *testing.T) {
 	t.Parallel()
 	for bug, want := range map[string]string{
 		"":                   `^$`,

@@ -86,9 +86,10 @@ func TestPackedProgramSupportsGCAndStackTraces(t *testing.T) {
 	require.NotContains(t, stack, "runtime.?")
 }
 
-// TestUnknownGoReleaseSkipsTheLinesPassWithAWarning checks that pack skips the lines pass with a
-// warning, both for a future Go release and for a function table with an unknown magic number.
-func TestUnknownGoReleaseSkipsTheLinesPassWithAWarning(t *testing.T) {
+// TestLineTablePassIsSkippedWithAWarningOnAnUnknownGoVersion checks that pack skips the lines pass
+// with a warning, both for a future Go release and for a function table with an unknown magic
+// number.
+func TestLineTablePassIsSkippedWithAWarningOnAnUnknownGoVersion(t *testing.T) {
 	program := built(t, small)
 	strange := bytes.Replace(program, magic, []byte{0xef, 0xff, 0xff, 0xff, 0, 0, 1, 8}, 1)
 	for _, c := range []struct {

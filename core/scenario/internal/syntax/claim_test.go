@@ -69,7 +69,7 @@ func TestParserReadsMessageCountClaims(t *testing.T) {
 		Message: Selector{Pos: Pos{4, 14}, Kind: "accept"}}, m.Figure)
 }
 
-func TestParserReadsBeforeClaims(t *testing.T) {
+func TestParserReadsClaimsThatOneEventPrecedesAnother(t *testing.T) {
 	c := single(t, "expect S1 sent accept #2 before S1 executed m1").(*Expect).Claim
 	require.Equal(t, &Before{
 		First: Condition{Pos: Pos{4, 8}, Kind: Sent, Node: "S1",

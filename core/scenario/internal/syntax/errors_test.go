@@ -68,14 +68,14 @@ func TestManualScheduleRefusesTimedSteps(t *testing.T) {
 	}
 }
 
-func TestCaseComparesWithAnEarlierOneOnly(t *testing.T) {
+func TestScenarioCaseMayBeComparedOnlyWithAnEarlierCase(t *testing.T) {
 	text := head + "heal\ncase a\nexpect same-chosen with case b\n" +
 		"case b\nexpect same-chosen with case a\n"
 	require.Contains(t, refused(t, text), "6:30: no earlier case is named `b`")
 	require.Contains(t, refused(t, head+"case a\ncase a\n"), "5:6: case `a` is already defined")
 }
 
-func TestLaterRunsOfAnEachLoopAreValidated(t *testing.T) {
+func TestLaterIterationsOfALoopAreAlsoValidated(t *testing.T) {
 	text := head + "each n in 1..9\ncrash S$n\n"
 	require.Contains(t, refused(t, text), "unknown node `S9`")
 	text = head + "each n in 1 9 2\ncrash S$n\n"

@@ -20,17 +20,17 @@ func family(t *testing.T, each ...string) (notes []string) {
 	return notes
 }
 
-func TestEachLoopsNestInOrder(t *testing.T) {
+func TestNestedLoopsExpandInDeclarationOrder(t *testing.T) {
 	require.Equal(t, words("1a", "1b", "2a", "2b"),
 		family(t, "each n in 1..2", "each w in a b", `note "$n$w"`))
 }
 
-func TestEachLoopMayUseOuterVariables(t *testing.T) {
+func TestInnerLoopMayUseVariablesOfAnOuterLoop(t *testing.T) {
 	require.Equal(t, words("1 1", "2 1", "2 2"),
 		family(t, "each n in 0..2", "each k in 1..$n", `note "$n $k"`))
 }
 
-func TestEachLoopBindsSeveralVariablesTogether(t *testing.T) {
+func TestLoopCanBindSeveralVariablesAtOnce(t *testing.T) {
 	require.Equal(t, words("3ms of 1", "4ms of 2"),
 		family(t, "each t n in 3/1 4/2", `note "${t}ms of $n"`))
 }
@@ -41,7 +41,7 @@ func TestSubsetsAreEnumeratedBySizeThenPosition(t *testing.T) {
 	require.Len(t, family(t, "each s in sets of 2 from 0..4", `note "$s"`), 10)
 }
 
-func TestSplitsAreEnumeratedByGroupCountThenGroup(t *testing.T) {
+func TestSetPartitionsAreEnumeratedWithFewestGroupsFirst(t *testing.T) {
 	require.Equal(t, words("a b | c", "a c | b", "a | b c", "a | b | c"),
 		family(t, "each s in splits of a b c into 2..3", `note "$s"`))
 	require.Len(t, family(t, "each s in splits of S1..S5 into 2..3", `note "$s"`), 15+25)
@@ -78,7 +78,7 @@ func TestLoopVariableNamedSeedSetsTheSeed(t *testing.T) {
 	require.Contains(t, refused(t, head+"each seed in 1 x\nheal\n"), "4:1: `x` is not a valid seed")
 }
 
-func TestCaseLoopsMultiplyWithCommonLoops(t *testing.T) {
+func TestCaseRunsEveryCombinationOfItsOwnAndTheSharedLoops(t *testing.T) {
 	text := head + "each a in 1 2\ncase x\neach b in 3 4\nnote \"$a$b\"\ncase y\n"
 	f, err := Parse("", text, nil)
 	require.NoError(t, err)

@@ -161,7 +161,7 @@ expect C1 heard a, b c
 `, Format(f))
 }
 
-func TestRolesAfterAVariableRoleKeepTheirOrder(t *testing.T) {
+func TestNodeDeclarationsKeepTheirOrderIfOneUsesALoopVariable(t *testing.T) {
 	text := "protocol paxos\neach n in 1 2\nservers S1..S$n\nclients C1\nheal\n"
 	f, err := Parse("", text, nil)
 	require.NoError(t, err)
@@ -169,7 +169,7 @@ func TestRolesAfterAVariableRoleKeepTheirOrder(t *testing.T) {
 	require.Equal(t, words("S1", "S2", "C1"), expanded(t, text, 0, 1).Header.Nodes)
 }
 
-func TestHeaderLineAfterAControlAppliesToTheScenario(t *testing.T) {
+func TestHeaderLineAfterAControlBlockAppliesToTheWholeScenario(t *testing.T) {
 	s := expanded(t, head+"heal\ncontrol textbook\nheal\nseed 9\n", 0, 0)
 	require.Equal(t, uint64(9), s.Header.Seed)
 	require.Len(t, s.Controls[0].Body, 1)

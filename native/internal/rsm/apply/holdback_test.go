@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
-func TestHeldCommandIsExecutedOnlyOnceItIsDurable(t *testing.T) {
+func TestCommandThatRequiresDurabilityIsExecutedOnlyAfterTheSync(t *testing.T) {
 	g := paxos.Genesis{Name: "test", Limits: paxos.Limits{Window: 64, EntryBytes: 4096,
 		WindowBytes: 64 << 10, BatchEntries: 16, BatchBytes: 8 << 10}}
 	g.Founders[1], g.Founders[2] = paxos.DiskID{1}, paxos.DiskID{2}

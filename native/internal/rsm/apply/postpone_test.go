@@ -25,7 +25,7 @@ func (m *verboseMachine) Apply(_ paxos.Slot, e *paxos.Entry, _ bool) base.Result
 	return base.Result{Response: m.response}
 }
 
-func TestLargeResponsesAreHandedOverBeforeMoreCommandsRun(t *testing.T) {
+func TestLargeResponsesAreDeliveredBeforeMoreCommandsRun(t *testing.T) {
 	m := &verboseMachine{response: make([]byte, maxResponseBytes/2)}
 	q := NewQueue(base.Context{Config: new(base.Config), Turn: new(base.Turn)}, m)
 	add := func(commands string) {

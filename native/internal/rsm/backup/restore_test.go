@@ -185,7 +185,7 @@ func TestFirstStartAfterRecoverySurvivesEveryCrash(t *testing.T) {
 	}
 }
 
-func TestRecoveryWaitsForTheSurvivorsStateMachine(t *testing.T) {
+func TestRecoveryFinishesOnlyWithTheSurvivingNodesStateMachine(t *testing.T) {
 	own, other, d := always(storedText{}), always(storedText{}), newDisk()
 	// Only the machine holds the command "a", because the log of a restored group starts after it.
 	first, old := newDisk(), newDisk()
@@ -217,7 +217,7 @@ func TestRecoveryKeepsDataFromBothLogAndStateMachine(t *testing.T) {
 	}
 }
 
-func TestRecoveryReadsAroundEachUnreadableBlock(t *testing.T) {
+func TestRecoverySkipsAnUnreadableBlockAndReportsAnyLoss(t *testing.T) {
 	whole, complete := oldGroup(t, inMemory), 0
 	for block := range int64(16) {
 		old, d := whole.Copy(), newDisk()
@@ -236,7 +236,7 @@ func TestRecoveryReadsAroundEachUnreadableBlock(t *testing.T) {
 	require.Equal(t, 15, complete, "only one block holds the last command")
 }
 
-func TestBackupDoesNotOverwriteAMachineOnDisk(t *testing.T) {
+func TestRestoreDoesNotOverwriteANonEmptyOnDiskStateMachine(t *testing.T) {
 	old, d := always(storedText{}), newDisk()
 	require.NoError(t, restore(t.Context(), d.Mount(), backupOf(t, oldGroup(t, old), old())))
 	require.ErrorIs(t, Finish(config(d.Mount()), old()), ErrMachineNotEmpty)
@@ -259,7 +259,7 @@ func TestFailedRestoreLeavesNothing(t *testing.T) {
 	require.Empty(t, d.Names())
 }
 
-func TestBackupMovesBetweenMachinesInMemoryAndOnDisk(t *testing.T) {
+func TestBackupIsPortableBetweenInMemoryAndOnDiskStateMachines(t *testing.T) {
 	d, m := newDisk(), plain.UserMachine(new(text))
 	want := "" // the first backup is that of a group without commands
 	for _, next := range []func() plain.UserMachine{inMemory, always(storedText{}), inMemory} {

@@ -19,7 +19,7 @@ func holdSlots(b *backlog, lo, hi paxos.Slot) {
 	b.add(m, paxos.AppendMessage(nil, m))
 }
 
-func TestBacklogDropsDuplicatesAndMessagesAfterAGap(t *testing.T) {
+func TestCatchUpBufferDropsDuplicatesAndMessagesAfterAGap(t *testing.T) {
 	f := newFixture(t)
 	b := f.backlog()
 	holdSlots(b, 1, 4)
@@ -32,14 +32,14 @@ func TestBacklogDropsDuplicatesAndMessagesAfterAGap(t *testing.T) {
 	require.Zero(t, b.bytes)
 }
 
-func TestBacklogDropsMessagesWhenFull(t *testing.T) {
+func TestCatchUpBufferDropsMessagesWhenFull(t *testing.T) {
 	b := newFixture(t).backlog()
 	b.bytes = 2*base.MaxInFlight + 1
 	holdSlots(b, 1, 4)
 	require.Empty(t, b.messages)
 }
 
-func TestBacklogWaitsWhileTheNodeIsOverdrawn(t *testing.T) {
+func TestCatchUpBufferDeliversNothingWhileTheNodeIsTooBusy(t *testing.T) {
 	f := newFixture(t)
 	b, overloaded := f.backlog(), true
 	b.overloaded = func() bool { return overloaded }
@@ -51,7 +51,7 @@ func TestBacklogWaitsWhileTheNodeIsOverdrawn(t *testing.T) {
 	require.EqualValues(t, 3, f.Replica.Prefix())
 }
 
-func TestBacklogRetriesOnlyAfterProgressOrADuplicate(t *testing.T) {
+func TestCatchUpBufferRetriesOnlyAfterProgressOrADuplicateMessage(t *testing.T) {
 	f := newFixture(t)
 	b, offers := f.backlog(), 0
 	b.drain = func() { offers++ } // the replica's window fills up
@@ -75,7 +75,7 @@ func TestBacklogRetriesOnlyAfterProgressOrADuplicate(t *testing.T) {
 	require.EqualValues(t, 96, f.Replica.Prefix())
 }
 
-func TestBacklogAsksOnlyTheFirstPeerThatCanStream(t *testing.T) {
+func TestCatchUpFetchesOnlyFromTheFirstPeerThatSupportsStreaming(t *testing.T) {
 	f := newFixture(t)
 	b := f.backlog()
 	f.connect(2, diskOf(2), 0)

@@ -42,7 +42,7 @@ func TestWritesAreRefusedWhenNoQuorumHasSpace(t *testing.T) {
 	}
 }
 
-func TestDiskConditionReportsOnlyChanges(t *testing.T) {
+func TestRepeatedLowDiskSpaceReportIsNotTreatedAsAChange(t *testing.T) {
 	var d diskCondition
 	require.True(t, d.onReport(2, frame.LacksSpace))
 	require.False(t, d.onReport(2, frame.LacksSpace))
@@ -50,7 +50,7 @@ func TestDiskConditionReportsOnlyChanges(t *testing.T) {
 	require.Zero(t, d.lowPeers)
 }
 
-func TestDiskConditionIgnoresDowngradedPeers(t *testing.T) {
+func TestLowDiskSpaceReportIsForgottenWhenThePeerIsDowngraded(t *testing.T) {
 	f := newFixture(t)
 	d := newDiskCondition(f.Context, f.peers, &fakeSpace{lacks: true})
 	d.onReport(2, frame.LacksSpace)

@@ -37,7 +37,7 @@ func (f *fixture) listRemoval(id paxos.NodeID) {
 
 func removalOf(id paxos.NodeID) member.Removal { return member.NewRemoval(id, diskOf(id), "") }
 
-func TestFollowerProposesARemovalUntilItIsRecorded(t *testing.T) {
+func TestFollowerProposesAMemberRemovalUntilItIsRecorded(t *testing.T) {
 	f := newFixture(t)
 	k, proposed := f.removals()
 	k.noteMembers(f.members(t, 1, 2, 3), true)
@@ -57,7 +57,7 @@ func TestFollowerProposesARemovalUntilItIsRecorded(t *testing.T) {
 	require.Empty(t, k.Pending)
 }
 
-func TestRemovalWaitsForTheFeatureLevel(t *testing.T) {
+func TestMemberRemovalIsRecordedOnlyOnceThePeersSupportIt(t *testing.T) {
 	f := newFixture(t)
 	k, proposed := f.removals()
 	k.addPending(removalOf(4), 0)
@@ -69,7 +69,7 @@ func TestRemovalWaitsForTheFeatureLevel(t *testing.T) {
 	}
 }
 
-func TestRemovalIsIgnoredDuringCatchUp(t *testing.T) {
+func TestMemberRemovalSeenDuringCatchUpIsNotProposedAgain(t *testing.T) {
 	f := newFixture(t)
 	k, _ := f.removals()
 	k.noteMembers(f.members(t, 1, 2, 3), false)
@@ -77,7 +77,7 @@ func TestRemovalIsIgnoredDuringCatchUp(t *testing.T) {
 	require.Empty(t, k.Pending)
 }
 
-func TestPendingRemovalIsDroppedWhenTheNodeVotesAgain(t *testing.T) {
+func TestPendingMemberRemovalIsDroppedIfTheNodeIsAVoterAgain(t *testing.T) {
 	f := newFixture(t)
 	k, proposed := f.removals()
 	k.addPending(removalOf(3), 0)
@@ -87,7 +87,7 @@ func TestPendingRemovalIsDroppedWhenTheNodeVotesAgain(t *testing.T) {
 	require.Empty(t, *proposed)
 }
 
-func TestPendingRemovalSurvivesARestartUnlessDamaged(t *testing.T) {
+func TestPendingMemberRemovalSurvivesARestartUnlessItsFileIsDamaged(t *testing.T) {
 	f := newFixture(t)
 	k, _ := f.removals()
 	k.addPending(removalOf(4), 0)
@@ -104,7 +104,7 @@ func TestPendingRemovalSurvivesARestartUnlessDamaged(t *testing.T) {
 	require.Empty(t, k.Pending)
 }
 
-func TestExcludedDiskIsNotifiedAndGetsNoEntries(t *testing.T) {
+func TestRemovedMemberIsNotifiedAndGetsNoEntriesUntilItHasANewDisk(t *testing.T) {
 	f := newFixture(t)
 	k, _ := f.removals()
 	entries := chosen(1, 4).Entries
@@ -119,7 +119,7 @@ func TestExcludedDiskIsNotifiedAndGetsNoEntries(t *testing.T) {
 	require.Equal(t, entries, k.visibleEntries(4, 1, entries), "a new disk is not excluded")
 }
 
-func TestLearnerGetsNoEntriesAfterAHeldCommand(t *testing.T) {
+func TestLearnerGetsNoEntriesBeyondACommandThatAwaitsDurability(t *testing.T) {
 	f := newFixture(t)
 	k, _ := f.removals()
 	k.noteMembers(f.members(t, 1, 2, 3), true)
@@ -132,7 +132,7 @@ func TestLearnerGetsNoEntriesAfterAHeldCommand(t *testing.T) {
 	require.Len(t, k.visibleEntries(3, 1, m.Entries), 4, "a voter gets everything")
 }
 
-func TestNoticeOfRemovalIsTrustedUntilItsSlotIsExecuted(t *testing.T) {
+func TestNodeToldOfItsRemovalBelievesItUntilItExecutesThatSlot(t *testing.T) {
 	f := newFixture(t)
 	k, _ := f.removals()
 	k.onRemoved(7, diskOf(2))

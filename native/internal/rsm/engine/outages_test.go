@@ -26,7 +26,7 @@ func TestOutageLastsFromTheLastHeartbeatToTheNext(t *testing.T) {
 	require.Equal(t, 2*second, o.downtime)
 }
 
-func TestNoteIsRequestedWhileBehindAndAfterAnOutage(t *testing.T) {
+func TestLeaseAgesAreRequestedFromPeersWhileBehindAndAfterAnOutage(t *testing.T) {
 	f := newFixture(t)
 	o := newOutages(f.Context, f.peers)
 	o.onNote([]byte("ages"), true)
@@ -38,7 +38,7 @@ func TestNoteIsRequestedWhileBehindAndAfterAnOutage(t *testing.T) {
 	require.Equal(t, frame.WantsNote, o.flags())
 }
 
-func TestNoteIsNotSentDuringAnOutage(t *testing.T) {
+func TestLeaseAgesAreNotSentToPeersWhileThereIsNoLeader(t *testing.T) {
 	f := newFixture(t)
 	o := newOutages(f.Context, f.peers)
 	f.machine.note = []byte("ages")

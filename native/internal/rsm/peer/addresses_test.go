@@ -16,7 +16,7 @@ func savedAddresses() []byte {
 	return a.encode()
 }
 
-func TestDamagedLogEndRecordNeverRejectsAHealthyDisk(t *testing.T) {
+func TestDamagedLogPositionInThePeerAddressFileIsIgnored(t *testing.T) {
 	file := savedAddresses()
 	for i := bytes.Index(file, []byte(`"log"`)); i < len(file); i++ {
 		if file[i] < '0' || file[i] > '9' {

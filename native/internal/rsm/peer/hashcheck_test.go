@@ -48,7 +48,7 @@ func TestStoreHashesAreComparedOnlyAtTheSameSlot(t *testing.T) {
 	require.Zero(t, k.differing, "it is too long ago")
 }
 
-func TestDivergenceVerdictRequiresTheNodesOwnComparison(t *testing.T) {
+func TestNodeReportsDivergenceOnlyFromHashesThatItComparedItself(t *testing.T) {
 	p := noPeers()
 	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}

@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-func TestLinkIsCongestedAtHalfAnElectionTimeoutOfBacklog(t *testing.T) {
+func TestLinkIsCongestedIfItsQueueTakesHalfAnElectionTimeoutToSend(t *testing.T) {
 	p := noPeers()
 	l := &p.links[2]
 	*l = linkLoad{rate: 5 << 20, queued: 2 << 20}

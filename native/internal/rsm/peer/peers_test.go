@@ -48,7 +48,7 @@ func TestOnlyABusyLeaderDelaysNonUrgentMessages(t *testing.T) {
 	require.False(t, delays(paxos.Chosen, 2))
 }
 
-func TestRecordIsReportedLostOnlyWhenCertain(t *testing.T) {
+func TestPeerIsReportedToHaveLostLogRecordsOnlyWhenCertain(t *testing.T) {
 	hello := func(writers ...wire.Writer) *wire.Hello {
 		h := &wire.Hello{Disk: [16]byte{1}}
 		copy(h.Writers[:], writers)

@@ -94,7 +94,7 @@ func TestLeaderHandsOverOnlyToASuitableNode(t *testing.T) {
 	}
 }
 
-func TestProbationDoublesUntilANodeLeadsForLong(t *testing.T) {
+func TestWaitToBecomeLeaderDoublesAfterFailuresAndResetsAfterALongTerm(t *testing.T) {
 	c := newCluster()
 	for _, seconds := range []float64{10, 20, 40, 80, 160, 320, 640, 640} {
 		_, took := c.run(time.Hour) // node 3 fails to take over
@@ -107,7 +107,7 @@ func TestProbationDoublesUntilANodeLeadsForLong(t *testing.T) {
 	require.Equal(t, 10*time.Second, took)
 }
 
-func TestProbationStartsAgainAfterARestart(t *testing.T) {
+func TestWaitToBecomeLeaderStartsOverWhenThePreferredNodeRestarts(t *testing.T) {
 	c := newCluster()
 	for process := range uint64(5) {
 		c.OnHello(c.view.Now, 3, process+1)
@@ -116,7 +116,7 @@ func TestProbationStartsAgainAfterARestart(t *testing.T) {
 	}
 }
 
-func TestAppointmentEndsWhenAnotherNodeLeads(t *testing.T) {
+func TestManuallyChosenLeaderOverridesPrioritiesUntilAnotherNodeLeads(t *testing.T) {
 	c := newCluster()
 	c.OnFitness(1, 2, frame.Fitness{Appointee: 1})
 	next, _ := c.run(time.Hour)
@@ -128,7 +128,7 @@ func TestAppointmentEndsWhenAnotherNodeLeads(t *testing.T) {
 	require.EqualValues(t, 3, next)
 }
 
-func TestStoppingNodeIsTheLastChoice(t *testing.T) {
+func TestStoppingNodeIsTheLastChoiceForTheNextLeader(t *testing.T) {
 	c, stopping := newCluster(), New(3, 9, time.Second)
 	c.run(time.Second)
 	require.EqualValues(t, 3, c.Successor(&c.view))

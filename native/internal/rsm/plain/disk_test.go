@@ -44,7 +44,7 @@ func contentOf(t *testing.T, view io.WriterTo) []byte {
 	return b.Bytes()
 }
 
-func TestAnyCheckpointResumesWithAnyLaterData(t *testing.T) {
+func TestStateMachineResumesFromAnyCheckpointOlderThanItsData(t *testing.T) {
 	value := func(seq uint64, data string) paxos.Entry {
 		return paxos.Entry{Kind: paxos.Value, Client: 7, Seq: seq, Data: []byte(data)}
 	}
@@ -92,7 +92,7 @@ func TestDataFromAnotherHistoryStopsTheNode(t *testing.T) {
 	require.ErrorContains(t, m.Commit(), "other commands up to slot 1")
 }
 
-func TestDataOfASurvivorOverridesItsSupersededVotes(t *testing.T) {
+func TestRecoveredStateMachineDataOverridesSupersededVotesInTheLog(t *testing.T) {
 	m := attach(t, textFile{})
 	apply(m, 7, 1, []byte("\x00a"))
 	require.NoError(t, m.Commit())
@@ -104,7 +104,7 @@ func TestDataOfASurvivorOverridesItsSupersededVotes(t *testing.T) {
 	require.Equal(t, "a0", m.user.(*textFile).all)
 }
 
-func TestLostCommitPreventsACheckpoint(t *testing.T) {
+func TestCheckpointFailsIfTheStateMachineLostACommit(t *testing.T) {
 	m := attach(t, textFile{})
 	apply(m, 7, 1, []byte("\x00a"))
 	require.NoError(t, m.Commit())

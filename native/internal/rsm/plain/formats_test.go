@@ -11,7 +11,7 @@ import (
 )
 
 // The files were written after the same two entries. They must never be written again.
-func TestStoredFormat2BookmarkAndSnapshotsStayReadable(t *testing.T) {
+func TestGoldenFilesOfSnapshotFormat2StayReadable(t *testing.T) {
 	run := func(m *Machine, slot paxos.Slot, seq uint64, data string) {
 		m.Apply(slot, &paxos.Entry{Kind: paxos.Value, Client: 7, Seq: seq, Data: []byte(data)},
 			false)

@@ -80,7 +80,7 @@ func TestSessionsDetectDuplicatesAndForgetOnlyOldCommands(t *testing.T) {
 }
 
 // The file was written by the first version of the format, after the same three commands.
-func TestFormat1SnapshotRestoresSessionsMemoAndState(t *testing.T) {
+func TestGoldenFileOfSnapshotFormat1IsRestoredCompletely(t *testing.T) {
 	m, d := New(new(text)), Codec{}
 	apply(m, 7, 1, []byte("\x00hello"))
 	apply(m, 7, 3, d.MemoCommand(nil, []byte("plans")))

@@ -162,7 +162,7 @@ func TestNewClientIDExceedsAllEarlierOnes(t *testing.T) {
 	}
 }
 
-func TestBatchingDelaysRequestsBrieflyAndOnlyBehindABatch(t *testing.T) {
+func TestRequestsWaitBrieflyForBatchingOnlyWhileABatchIsInFlight(t *testing.T) {
 	g := batcher{sentAt: 100}
 	require.True(t, g.shouldWait(101, 1, true))
 	require.False(t, g.shouldWait(g.dueAt(), 1, true))
@@ -171,7 +171,7 @@ func TestBatchingDelaysRequestsBrieflyAndOnlyBehindABatch(t *testing.T) {
 	require.Equal(t, paxos.Never, g.dueAt())
 }
 
-func TestDecidedChangeDoesNotSucceedUnlessDurableInTime(t *testing.T) {
+func TestChosenMembershipChangeHasAnUnknownOutcomeIfNotDurableInTime(t *testing.T) {
 	c := &Change{state: changeDecided}
 	c.waiter = NewCall()
 	k := &Changes{cfg: new(base.Config), peers: new(peer.Peers), pending: []*Change{c},

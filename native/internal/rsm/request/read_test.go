@@ -27,7 +27,7 @@ func confirmed(process, number uint64) *frame.Frame {
 	return &frame.Frame{ID: frame.ID{Client: process, Seq: number}, Index: 5, Confirmed: true}
 }
 
-func TestReadIsConfirmedOnlyByItsOwnOrALaterRequest(t *testing.T) {
+func TestReadIgnoresReadIndexRepliesToEarlierOrUnknownRequests(t *testing.T) {
 	k, r := awayReads()
 	k.OnReadIndexResult(1, confirmed(k.process+1, 3))
 	k.OnReadIndexResult(1, confirmed(k.process, 2))

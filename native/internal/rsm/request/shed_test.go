@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-func TestFollowerWithoutMeasurementsRefusesOldCommandsAfterAMiss(t *testing.T) {
+func TestFollowerWithoutLatencyDataShedsOldCommandsAfterABusyReply(t *testing.T) {
 	const second = paxos.Time(time.Second)
 	k, late := oneForwarded()
 	k.turn.Now, late.dispatchedAt = 7*second, 7*second

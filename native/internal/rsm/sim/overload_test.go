@@ -32,7 +32,7 @@ var (
 		{"absent", []time.Duration{0}}}
 )
 
-func TestOverloadKeepsTheRateOfAcknowledgedWrites(t *testing.T) {
+func TestOverloadDoesNotReduceWriteThroughput(t *testing.T) {
 	for i, b := range bottlenecks {
 		for _, factor := range []float64{1.3, 2, 4, 10} {
 			for j, at := range placements {
@@ -75,7 +75,7 @@ func distant(b bottleneck) bottleneck {
 	return b
 }
 
-func TestOverloadKeepsTheRateOnALongRoundTrip(t *testing.T) {
+func TestOverloadDoesNotReduceThroughputOnHighLatencyLinks(t *testing.T) {
 	testenv.Soak(t)
 	for _, b := range bottlenecks {
 		for _, at := range placements {
@@ -107,7 +107,7 @@ func TestOverloadIsNotConfusedWithHigherLatency(t *testing.T) {
 }
 
 // A round trip that grows to most of the timeout looks like a queue at first.
-func TestOverloadEndsIfRefusalsDoNotLowerTheLatency(t *testing.T) {
+func TestOverloadControlStopsRefusingIfThatDoesNotLowerLatency(t *testing.T) {
 	runLoad(t, bottleneck{capacity: 100, bytes: 16, impose: func(*Plan) {}}, func(l *loadTest) {
 		l.offer(1, 60*time.Second, []paxos.NodeID{2}, 550*time.Millisecond)
 		l.sleep(time.Second)
@@ -119,7 +119,7 @@ func TestOverloadEndsIfRefusalsDoNotLowerTheLatency(t *testing.T) {
 	})
 }
 
-func TestOverloadThatBeginsWithoutALeaderKeepsTheRate(t *testing.T) {
+func TestOverloadThatBeginsWithoutALeaderDoesNotReduceThroughput(t *testing.T) {
 	runLoad(t, distant(slowLink), func(l *loadTest) {
 		l.offer(10, 16*time.Second, []paxos.NodeID{2}, 2*time.Second)
 		l.isolate(l.machines[2], 3*time.Second)
@@ -130,7 +130,7 @@ func TestOverloadThatBeginsWithoutALeaderKeepsTheRate(t *testing.T) {
 	})
 }
 
-func TestOverloadHonorsALongDeadline(t *testing.T) {
+func TestOverloadControlAdmitsSlowWritesWithALongDeadline(t *testing.T) {
 	b := bottleneck{impose: func(p *Plan) { p.ApplyTime = 12 * time.Second }}
 	runLoad(t, b, func(l *loadTest) {
 		for i := range 6 {
@@ -146,7 +146,7 @@ func TestOverloadHonorsALongDeadline(t *testing.T) {
 	})
 }
 
-func TestOverloadKeepsTheRateWithAnOlderLeader(t *testing.T) {
+func TestOverloadDoesNotReduceThroughputUnderAnOlderReleasesLeader(t *testing.T) {
 	b := slowApply
 	b.impose = func(p *Plan) {
 		slowApply.impose(p)
@@ -155,7 +155,7 @@ func TestOverloadKeepsTheRateWithAnOlderLeader(t *testing.T) {
 	checkOverload(t, b, 2, []paxos.NodeID{2, 3}, time.Second)
 }
 
-func TestOverloadSparesABurstThatCanFinish(t *testing.T) {
+func TestOverloadControlAdmitsABurstThatCanFinishInTime(t *testing.T) {
 	const timeout = 2 * time.Second
 	trickle := func(l *loadTest, at []paxos.NodeID) {
 		l.offer(0.1, time.Second, at, timeout)
@@ -231,7 +231,7 @@ func checkBurst(t *testing.T, l *loadTest, to paxos.NodeID, timeout time.Duratio
 	}
 }
 
-func TestOverloadSparesRenewalsReadsAndMembershipChanges(t *testing.T) {
+func TestOverloadControlAdmitsLeaseRenewalsReadsAndMembershipChanges(t *testing.T) {
 	for _, b := range bottlenecks {
 		t.Run(b.name, func(t *testing.T) {
 			if b.name != slowApply.name {

@@ -24,7 +24,7 @@ func randomBallots(r *rand.Rand) (m ballots, plain [40]paxos.Ballot) {
 	return m, plain
 }
 
-func TestBallotsBehaveLikeAnArray(t *testing.T) {
+func TestRunLengthEncodedBallotsMatchAPlainArray(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 2000 {
 		a, plainA := randomBallots(r)
@@ -41,7 +41,7 @@ func TestBallotsBehaveLikeAnArray(t *testing.T) {
 	}
 }
 
-func TestTrailerSaysWhichBallotsItOmits(t *testing.T) {
+func TestShortenedLogMetadataIsExactForTheSlotsThatItStillCovers(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 200 {
 		f := logFacts{lsn: 9, promised: 8, maxSlot: 40, chosen: 6, floor: 5, process: 4}
@@ -54,7 +54,7 @@ func TestTrailerSaysWhichBallotsItOmits(t *testing.T) {
 	}
 }
 
-func TestNotingARecordAllocatesNothing(t *testing.T) {
+func TestUpdatingLogMetadataAllocatesNothing(t *testing.T) {
 	var f logFacts
 	rec, buf := paxos.Record{Kind: paxos.Accepted, Ballot: 1}, make([]byte, 0, 100)
 	require.Zero(t, testing.AllocsPerRun(100, func() {

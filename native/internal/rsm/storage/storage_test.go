@@ -28,7 +28,7 @@ func savedWriters(t testing.TB) []byte {
 	return b
 }
 
-func TestDamagedWriterListNeverRejectsAHealthyDisk(t *testing.T) {
+func TestListOfProcessesThatWroteTheLogIsRejectedIfADigitChanges(t *testing.T) {
 	file := savedWriters(t)
 	known, err := parseWriters(file)
 	require.NoError(t, err)

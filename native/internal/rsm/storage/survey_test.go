@@ -88,7 +88,7 @@ func (h *handWritten) surveyWithout(lsn int) (*Survey, error) {
 	return h.survey()
 }
 
-func TestLogGapWithoutMetadataAssumesTheWorstLoss(t *testing.T) {
+func TestLogGapWithoutMetadataIsAssumedToHideEveryPossibleVote(t *testing.T) {
 	for _, summarized := range []bool{false, true} {
 		h := newHandWritten(t)
 		h.vote(1, 1, 0)
@@ -109,7 +109,7 @@ func TestLogGapWithoutMetadataAssumesTheWorstLoss(t *testing.T) {
 	}
 }
 
-func TestSingleLostRecordIsBoundedByItsSize(t *testing.T) {
+func TestSizeOfASingleLostRecordLimitsWhichVotesItMayHaveHeld(t *testing.T) {
 	h := newHandWritten(t)
 	h.writers(false, writer{Process: 1})
 	for s := range paxos.Slot(4) {
@@ -121,7 +121,7 @@ func TestSingleLostRecordIsBoundedByItsSize(t *testing.T) {
 	require.EqualValues(t, 4, v.known.maxSlot, "a record with slot 2 cannot have held later votes")
 }
 
-func TestLostLogTailIsRefusedUnlessTheSummaryIsCurrent(t *testing.T) {
+func TestLostLogTailPreventsStartupUnlessTheSummaryFileIsUpToDate(t *testing.T) {
 	for name, tc := range map[string]struct {
 		summary, summarized, truncated, starts bool
 		after                                  uint64
@@ -149,7 +149,7 @@ func TestLostLogTailIsRefusedUnlessTheSummaryIsCurrent(t *testing.T) {
 	}
 }
 
-func TestLogGapWithoutMetadataNeedsALaterPromise(t *testing.T) {
+func TestLogGapWithoutMetadataOrALaterPromiseIsReportedAsCorrupt(t *testing.T) {
 	h := newHandWritten(t)
 	h.vote(1, 1, 0)
 	h.add(paxos.Record{Kind: paxos.Chosen, Span: paxos.Span{Lo: 1, Hi: 1}, Chosen: 1})

@@ -72,7 +72,7 @@ func TestFuzzFailureIsPrintedAsAReproducingScenario(t *testing.T) {
 	require.Empty(t, log.String())
 }
 
-func TestFuzzProgressTracksTheNearestLimit(t *testing.T) {
+func TestFuzzProgressBarTracksTheNearerOfTheTimeAndSeedLimits(t *testing.T) {
 	t.Parallel()
 	c := fuzz.Config{Count: 100, For: time.Minute}
 	line := progressLine(fuzz.Totals{Runs: 25, Events: 3e6, Failed: 2}, &c, 30*time.Second)

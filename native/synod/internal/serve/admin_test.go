@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 )
 
-func TestAdminMethodsPassTheInterceptor(t *testing.T) {
+func TestGRPCInterceptorCanRefuseEveryAdminMethod(t *testing.T) {
 	refused := errors.New("refused")
 	for name := range adminapi.Methods {
 		refuse := func(_ context.Context, _ any, info *grpc.UnaryServerInfo,

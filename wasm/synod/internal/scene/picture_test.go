@@ -37,7 +37,7 @@ func (w watched) captions(until int64) string {
 
 const splitCluster = cluster + "at 10s cut S1 S2 <-> S3..S6\n"
 
-func TestChosenEntryHasTheWinningBallotOnBothSides(t *testing.T) {
+func TestChosenEntryShowsTheWinningBallotOnAllNodesAfterAPartition(t *testing.T) {
 	w := watch(t, splitCluster+"at 11s App sends put(a,42) to S1\nat 40s heal\n")
 	require.Equal(t, 0, *w.at(39_000).Nodes[1].Log[0].Owner)
 	f := w.at(50_000)
@@ -67,14 +67,14 @@ func TestMembershipChangeInAMinorityWaitsAndIsReplaced(t *testing.T) {
 	require.Contains(t, w.captions(50_000), "unchosen entry is replaced by b=1 in slot 1.")
 }
 
-func TestUnchosenChangeKeepsItsLabelWhenAnotherWins(t *testing.T) {
+func TestUnchosenMembershipChangeKeepsItsLabelWhenAnotherWins(t *testing.T) {
 	f := watch(t, splitCluster+"App sends put(a,1) to S1\nat 11s crash App\nmembers S1..S4\n"+
 		"at 30s members S2..S5\n").at(40_000)
 	require.Equal(t, "−S1", f.Nodes[3].Log[0].Label)
 	require.Equal(t, "−S5", f.Nodes[0].Log[1].Label)
 }
 
-func TestOnlyAReportedValueIsCaptionedAsFound(t *testing.T) {
+func TestCaptionSaysAValueWasFoundOnlyIfAPromiseReportedIt(t *testing.T) {
 	const write = "at 5s App sends put(y,5) to S1\n"
 	require.Contains(t, watch(t, cluster+write+"at 5800ms crash S1\n").captions(25_000),
 		"found y=5 in a promise and must finish it.")
@@ -124,7 +124,7 @@ func TestUnsyncedPromiseIsNotShownOnDisk(t *testing.T) {
 	require.Equal(t, "1", f.Nodes[2].Stored["promised"])
 }
 
-func TestWatchingARunKeepsItsHash(t *testing.T) {
+func TestRenderingARunDoesNotChangeItsTraceHash(t *testing.T) {
 	for _, entry := range library.All() {
 		if strings.Contains(entry.Text, "explore") {
 			continue
@@ -144,7 +144,7 @@ const realTrace = `{"at":1,"node":"2","kind":"accept","ballot":"3.1.1","slot":5,
 {"at":4,"node":"2","kind":"chosen","slot":5,"value":"put k=v"}
 `
 
-func TestRealClusterCombinesTraceAndReports(t *testing.T) {
+func TestViewOfARealClusterCombinesItsTraceWithNodeStatusReports(t *testing.T) {
 	r := trace.NewReader("1", "2", "3")
 	require.Equal(t, "follower", pictureOf(t, OfFeed(r, nil), 0).Nodes[0].Role)
 	r.Take([]byte(realTrace))

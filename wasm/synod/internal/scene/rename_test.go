@@ -8,7 +8,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-func TestRenamedTraceNamesAChangeAndKeepsTheOriginal(t *testing.T) {
+func TestMembershipChangeIsLabeledInACopyOfTheTraceNotTheOriginal(t *testing.T) {
 	// A crashes before the others know the outcome, so their promises report the change.
 	run := beginRun(t, `protocol multi-paxos window=4
 servers A B C

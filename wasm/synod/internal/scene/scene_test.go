@@ -88,7 +88,7 @@ func (w watched) at(ms int64) (f frame) {
 	return f
 }
 
-func TestVotesFillUpAndThenTheValueIsChosen(t *testing.T) {
+func TestValueIsShownAsChosenOnlyOnceItsVoteCountReachesAQuorum(t *testing.T) {
 	w := watch(t, cluster+"at 5s App sends put(x,1) to S1\n")
 	var votes []int
 	for ms := int64(5000); ms < 8000; ms++ {
@@ -104,7 +104,7 @@ func TestVotesFillUpAndThenTheValueIsChosen(t *testing.T) {
 	}
 }
 
-func TestTimersRunDownOnlyWithoutALeader(t *testing.T) {
+func TestElectionTimersReachZeroOnlyWithoutALeader(t *testing.T) {
 	w := watch(t, cluster+"at 10s crash S1\n")
 	require.Greater(t, *w.at(9999).Nodes[1].Timer, 700)
 	require.Nil(t, w.at(10_001).Leader)
@@ -127,7 +127,7 @@ func TestCaptionExplainsWhyNothingIsChosen(t *testing.T) {
 	require.False(t, watch(t, cluster+"at 5s partition S1 S2 | S3..S5\n").at(6000).Stalled)
 }
 
-func TestSpareAppearsOnStartAndRaisesTheQuorumOnJoin(t *testing.T) {
+func TestSpareServerIsShownOnceStartedAndEnlargesTheQuorumOnJoining(t *testing.T) {
 	w := watch(t, cluster+"at 5s restart S6\njoin S6\nat 30s crash S4..S6\n")
 	require.True(t, w.at(5000).Nodes[5].Hidden)
 	require.Equal(t, "learner", w.at(5001).Nodes[5].Role)
@@ -143,7 +143,7 @@ func TestServerThatCatchesUpFromASnapshotShowsTheSameLog(t *testing.T) {
 	require.Equal(t, f.Nodes[0].Log, f.Nodes[4].Log)
 }
 
-func TestHeldMessageStaysWhereItWas(t *testing.T) {
+func TestHeldMessageIsDrawnAtTheSamePositionUntilItResumes(t *testing.T) {
 	w := watch(t, cluster+"at 200ms hold every prepare #1 S1 -> S2 until 3s\n")
 	before, held := w.at(200).Messages[0], w.at(2900).Messages[0]
 	require.True(t, held.Held)
