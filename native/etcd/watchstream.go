@@ -354,7 +354,7 @@ func (s *watchStream) catchUp() error {
 }
 
 // readHistory reads the next batch of events for a lagging watcher from a copy of the store. The
-// caller holds the hub's mu, which read releases while it reads, so that a long history does not
+// caller holds the hub's mu, which is released during the read, so that a long history does not
 // delay other streams.
 func (s *watchStream) readHistory(w *watcher) (err error) {
 	h := s.hub
