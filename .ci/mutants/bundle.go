@@ -14,7 +14,7 @@ import (
 
 // Building a program takes longer than killing most mutants, so it is built only once, with
 // all mutants included. Each mutated function is added as a copy next to the original. The original
-// calls the copy when the environment variable named by selector holds the mutant's number.
+// calls the copy when the environment variable selectorEnv holds the mutant's number.
 const selectorEnv = "SYNOD_MUTANT"
 
 const selectorFile = `package %s

@@ -22,7 +22,7 @@ import (
 // versions do not write this file.
 const IncompleteFile = "INCOMPLETE"
 
-// placeholderAddress is a placeholder address for a node that has no peers.
+// placeholderAddress is the address of a node that has no peers.
 const placeholderAddress = "127.0.0.1:0"
 
 // Stopped is the data directory of a node that is not running. Call Replay to read it.
