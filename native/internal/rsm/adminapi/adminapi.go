@@ -37,7 +37,7 @@ type View struct {
 // answers are wrapped in a google.protobuf.BytesValue. Each method is the only one of its service.
 var Methods = map[string]func(ctx context.Context, b Backend, request []byte) ([]byte, error){
 	MemberMethod: serveMembers,
-	FlightMethod: readFlight,
+	FlightMethod: serveFlightRecording,
 }
 
 // A Code is a status code of gRPC.

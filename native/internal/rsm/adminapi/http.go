@@ -16,14 +16,14 @@ import (
 //	bytes
 //	1      0, for no compression
 //	4      length of the rest, big-endian
-//	…      a google.protobuf.BytesValue: nothing if it is empty, or else valueTag, the length of
-//	       the value as a varint, and the value
+//	…      a google.protobuf.BytesValue: nothing if it is empty, or else protobufValueTag,
+//	       the length of the value as a varint, and the value
 
 const (
-	contentType     = "application/grpc"
-	prefixBytes     = 5
-	valueTag        = 0x0a
-	maxRequestBytes = 64 << 10
+	grpcContentType  = "application/grpc"
+	grpcPrefixBytes  = 5
+	protobufValueTag = 0x0a
+	maxRequestBytes  = 64 << 10
 )
 
 // Handler serves the methods over HTTP/2. The caller must authorize the requests.
@@ -33,18 +33,18 @@ func Handler(b Backend) http.Handler {
 			http.Error(w, "expected a gRPC request", http.StatusUnsupportedMediaType)
 			return
 		}
-		answer, err := serve(b, r)
+		answer, err := serveCall(b, r)
 		if err != nil {
 			WriteError(w, err)
 			return
 		}
-		w.Header().Set("Content-Type", contentType)
+		w.Header().Set("Content-Type", grpcContentType)
 		w.Header().Set(http.TrailerPrefix+"Grpc-Status", "0")
 		_, _ = w.Write(encodeMessage(answer)) // it fails only if the client has left
 	})
 }
 
-func serve(b Backend, r *http.Request) ([]byte, error) {
+func serveCall(b Backend, r *http.Request) ([]byte, error) {
 	// Check the method first, because the client of a stream never ends its request.
 	method := Methods[r.URL.Path]
 	if method == nil {
@@ -62,35 +62,35 @@ func serve(b Backend, r *http.Request) ([]byte, error) {
 
 // IsCall reports whether a request comes from a gRPC client.
 func IsCall(r *http.Request) bool {
-	return r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), contentType)
+	return r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), grpcContentType)
 }
 
 // WriteError answers a gRPC client with an error.
 func WriteError(w http.ResponseWriter, err error) {
-	w.Header().Set("Content-Type", contentType)
+	w.Header().Set("Content-Type", grpcContentType)
 	w.Header().Set("Grpc-Status", strconv.Itoa(int(CodeOf(err))))
 	w.Header().Set("Grpc-Message", url.PathEscape(err.Error()))
 }
 
 func encodeMessage(value []byte) []byte {
-	b := make([]byte, prefixBytes)
+	b := make([]byte, grpcPrefixBytes)
 	if len(value) > 0 {
-		b = append(binary.AppendUvarint(append(b, valueTag), uint64(len(value))), value...)
+		b = append(binary.AppendUvarint(append(b, protobufValueTag), uint64(len(value))), value...)
 	}
-	binary.BigEndian.PutUint32(b[1:], uint32(len(b)-prefixBytes))
+	binary.BigEndian.PutUint32(b[1:], uint32(len(b)-grpcPrefixBytes))
 	return b
 }
 
 func decodeMessage(b []byte) ([]byte, error) {
-	if len(b) < prefixBytes || b[0] != 0 ||
-		binary.BigEndian.Uint32(b[1:]) != uint32(len(b)-prefixBytes) {
+	if len(b) < grpcPrefixBytes || b[0] != 0 ||
+		binary.BigEndian.Uint32(b[1:]) != uint32(len(b)-grpcPrefixBytes) {
 		return nil, errors.New("the request must be one uncompressed message")
 	}
-	if b = b[prefixBytes:]; len(b) == 0 {
+	if b = b[grpcPrefixBytes:]; len(b) == 0 {
 		return nil, nil
 	}
 	size, n := binary.Uvarint(b[1:])
-	if b[0] != valueTag || n <= 0 || size != uint64(len(b)-1-n) {
+	if b[0] != protobufValueTag || n <= 0 || size != uint64(len(b)-1-n) {
 		return nil, errors.New("the request must be a BytesValue")
 	}
 	return b[1+n:], nil

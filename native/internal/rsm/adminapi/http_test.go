@@ -64,7 +64,7 @@ func FuzzDecodeMessageAgreesWithProtobuf(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if value, err := decodeMessage(b); err == nil {
 			want := new(wrapperspb.BytesValue)
-			require.NoError(t, proto.Unmarshal(b[prefixBytes:], want))
+			require.NoError(t, proto.Unmarshal(b[grpcPrefixBytes:], want))
 			require.Equal(t, string(want.Value), string(value))
 		}
 	})

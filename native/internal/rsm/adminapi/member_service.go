@@ -109,7 +109,7 @@ func serveMembers(ctx context.Context, n Backend, body []byte) ([]byte, error) {
 	return json.Marshal(answer)
 }
 
-var memberOps = map[string]member.Op{"add": member.Add, "promote": member.Promote,
+var memberOpsByName = map[string]member.Op{"add": member.Add, "promote": member.Promote,
 	"replace": member.Replace, "remove": member.Remove, "lead": member.Lead,
 	"add witness": member.Add}
 
@@ -119,9 +119,9 @@ func (r *MemberRequest) execute(ctx context.Context, n Backend) (*MemberAnswer, 
 	case "list":
 		return listMembers(n, nil), nil
 	case RaiseLevel:
-		return raiseLevel(ctx, n, r.Level)
+		return raiseFeatureLevel(ctx, n, r.Level)
 	}
-	op, known := memberOps[r.Op]
+	op, known := memberOpsByName[r.Op]
 	if !known {
 		return nil, &Error{InvalidArgument, fmt.Sprintf("unknown operation %q", r.Op)}
 	}
@@ -137,7 +137,7 @@ func (r *MemberRequest) execute(ctx context.Context, n Backend) (*MemberAnswer, 
 	return listMembers(n, &governed), nil
 }
 
-func raiseLevel(ctx context.Context, n Backend, level uint16) (*MemberAnswer, error) {
+func raiseFeatureLevel(ctx context.Context, n Backend, level uint16) (*MemberAnswer, error) {
 	if level > n.View().Self.MaxLevel {
 		return nil, &Error{InvalidArgument,
 			fmt.Sprintf("this node does not support feature level %d", level)}

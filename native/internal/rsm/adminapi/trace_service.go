@@ -23,8 +23,8 @@ const (
 	MaxFlightFile = base.MaxFlightBytes / 4
 )
 
-func readFlight(_ context.Context, n Backend, name []byte) ([]byte, error) {
-	b, err := flightFile(n, string(name))
+func serveFlightRecording(_ context.Context, n Backend, name []byte) ([]byte, error) {
+	b, err := readOrListRecordings(n, string(name))
 	switch {
 	case errors.Is(err, engine.ErrNoFlight):
 		return nil, &Error{FailedPrecondition, "its flight recorder is off"}
@@ -34,7 +34,7 @@ func readFlight(_ context.Context, n Backend, name []byte) ([]byte, error) {
 	return b, err
 }
 
-func flightFile(n Backend, name string) ([]byte, error) {
+func readOrListRecordings(n Backend, name string) ([]byte, error) {
 	if name != "" {
 		return n.ReadFlightFile(name)
 	}

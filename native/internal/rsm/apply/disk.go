@@ -10,7 +10,7 @@ func (q *Queue) Export(after paxos.Slot, frozen func(*snapshot.State)) bool {
 	if q.Disk == nil {
 		return q.Freeze(after, frozen)
 	}
-	return q.freeze(q.Disk.Export, after, frozen)
+	return q.queueSnapshot(q.Disk.Export, after, frozen)
 }
 
 // Commit ends the batch of a machine on disk. Replay and Flush leave the batch open, so that a
@@ -22,12 +22,12 @@ func (q *Queue) Commit() error {
 	return q.Disk.Commit()
 }
 
-// commitSteps commits the entries of the given steps of the running job. If that fails, it
+// commitTasks commits the entries of the given tasks of the running job. If that fails, it
 // withdraws their results, so that no client is answered.
-func (q *Queue) commitSteps(steps []*step) error {
+func (q *Queue) commitTasks(tasks []*machineTask) error {
 	err := q.Commit()
-	for i := len(steps) - 1; err != nil && i >= 0 && steps[i].work == nil; i-- {
-		steps[i].results = steps[i].results[:0]
+	for i := len(tasks) - 1; err != nil && i >= 0 && tasks[i].run == nil; i-- {
+		tasks[i].results = tasks[i].results[:0]
 	}
 	return err
 }

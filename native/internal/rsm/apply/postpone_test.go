@@ -26,19 +26,19 @@ func (m *verboseMachine) Apply(_ paxos.Slot, e *paxos.Entry, _ bool) base.Result
 }
 
 func TestLargeResponsesAreDeliveredBeforeMoreCommandsRun(t *testing.T) {
-	m := &verboseMachine{response: make([]byte, maxResponseBytes/2)}
+	m := &verboseMachine{response: make([]byte, maxResponseBytesPerJob/2)}
 	q := NewQueue(base.Context{Config: new(base.Config), Turn: new(base.Turn)}, m)
 	add := func(commands string) {
 		var entries []paxos.Entry
 		for _, c := range []byte(commands) {
 			entries = append(entries, paxos.Entry{Kind: paxos.Value, Data: []byte{c}})
 		}
-		q.ready = append(q.ready, q.copyEntries(paxos.Slot(commands[0]), entries))
+		q.readyTasks = append(q.readyTasks, q.copyEntries(paxos.Slot(commands[0]), entries))
 	}
 	q.OnExecuted = func(first paxos.Slot, entries []paxos.Entry, _ []base.Result) {
 		require.EqualValues(t, entries[0].Data[0], first)
 		if m.log = append(m.log, '|'); first == 'c' {
-			add("ijklm") // this reuses the first step, whose last entry is still waiting
+			add("ijklm") // this reuses the first task, whose last entry is still waiting
 		}
 	}
 	add("abcde")
@@ -46,6 +46,6 @@ func TestLargeResponsesAreDeliveredBeforeMoreCommandsRun(t *testing.T) {
 	add("fgh")
 	require.NoError(t, q.Flush())
 	require.Equal(t, "ab|cd|e?f||gh|ij|kl|m|", string(m.log))
-	require.Zero(t, q.entries)
-	require.Zero(t, q.bytes)
+	require.Zero(t, q.pendingEntries)
+	require.Zero(t, q.pendingBytes)
 }

@@ -4,7 +4,7 @@
 //
 // The queue reports an entry to the replica as applied as soon as it has copied the entry. The
 // replica uses that report only for flow control, which the queue does itself: see Full and
-// Overdrawn.
+// Overloaded.
 package apply
 
 import (
@@ -21,11 +21,11 @@ import (
 )
 
 const (
-	// entryOverhead is the memory that a queued entry takes in addition to its command.
-	entryOverhead = 128
-	// maxFreeSteps limits how many finished work items (steps) are kept for reuse, and maxFreeBytes
-	// limits the buffer size of each.
-	maxFreeSteps, maxFreeBytes = 8, 1 << 20
+	// entryOverheadBytes is the memory that a queued entry takes in addition to its command.
+	entryOverheadBytes = 128
+	// maxPooledTasks limits how many finished tasks are kept for reuse, and
+	// maxPooledTaskBytes limits the buffer size of each.
+	maxPooledTasks, maxPooledTaskBytes = 8, 1 << 20
 )
 
 // Queue holds the pending work of the state machine. Only the event loop may use it.
@@ -50,114 +50,117 @@ type Queue struct {
 	// Speed tells a leader how many commands the machine can keep up with.
 	Speed Speed
 
-	cfg     *base.Config
-	turn    *base.Turn
-	replica *recording.Replica
-	machine base.Machine
-	quick   base.QuickMachine // nil if any call of the machine may be slow
-	level   uint16            // the highest feature level that the machine supports
+	cfg             *base.Config
+	loopTurn        *base.Turn
+	replica         *recording.Replica
+	machine         base.Machine
+	quickMachine    base.QuickMachine // nil if any call of the machine may be slow
+	maxFeatureLevel uint16            // the highest feature level that the machine supports
 
-	holdback  holdback
-	ready     []*step // steps that the next job will run
-	freeSteps []*step
-	entries   int // number of entries in all unfinished steps
-	bytes     int
-	adopting  int
+	durabilityGate  durabilityGate
+	readyTasks      []*machineTask // tasks that the next job will run
+	taskPool        []*machineTask
+	pendingEntries  int // number of entries in all unfinished tasks
+	pendingBytes    int
+	pendingRestores int
 
-	view   base.View // the view last passed to Machine.Tick
-	tickAt paxos.Time
+	clusterView base.View // the view last passed to Machine.Tick
+	tickAt      paxos.Time
 
-	job     base.Job
-	stopped atomic.Bool
+	applyJob base.Job
+	stopped  atomic.Bool
 	// The remaining fields belong to the background job while it runs.
-	running    []*step
-	ticking    bool
-	replaying  bool // the job was started by Flush
-	commands   [][]byte
-	nextTickAt paxos.Time
-	summary    base.Summary
-	err        error
+	runningTasks      []*machineTask
+	shouldTickMachine bool
+	replaying         bool // the job was started by Flush
+	commandsToPropose [][]byte
+	requestedTickAt   paxos.Time
+	machineSummary    base.Summary
+	err               error
 
-	responseBytes int     // the size of the responses so far
-	postponed     []*step // steps that were left out because of maxResponseBytes
+	responseBytes  int            // the size of the responses so far
+	postponedTasks []*machineTask // tasks that were left out because of maxResponseBytesPerJob
 }
 
-// A step is one unit of the queue's work: either a batch of chosen entries or a function to call.
-type step struct {
-	first   paxos.Slot
-	entries []paxos.Entry
-	data    []byte // backing memory for the entries' commands
-	results []base.Result
-	lsn     paxos.LSN // the log must be durable up to here before the step runs
+// A machineTask is one unit of the queue's work: either a batch of chosen entries or a function to
+// call.
+type machineTask struct {
+	firstSlot   paxos.Slot
+	entries     []paxos.Entry
+	commandBuf  []byte // backing memory for the entries' commands
+	results     []base.Result
+	requiredLSN paxos.LSN // the log must be durable up to here before the task runs
 
-	work     func() error // runs in the job
-	done     func()       // runs in the loop afterwards, if work has succeeded
-	finished bool
-	quick    bool
-	freezes  bool // the step takes a view of the state, and so needs a job of its own
+	run           func() error // runs in the job
+	onDone        func()       // runs in the loop afterwards, if run has succeeded
+	finished      bool
+	mayRunInline  bool
+	takesSnapshot bool // the task takes a view of the state, and so needs a job of its own
 }
 
 // NewQueue returns an empty queue for a machine in its initial state.
 func NewQueue(c base.Context, m base.Machine) *Queue {
-	q := &Queue{cfg: c.Config, turn: c.Turn, replica: c.Replica, machine: m, Summary: m.Summary(),
-		holdback: holdback{replica: c.Replica, isHeld: m.MustHold}, level: m.Format().Level}
-	q.quick, _ = m.(base.QuickMachine)
-	q.summary = q.Summary
+	q := &Queue{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, machine: m,
+		Summary: m.Summary(), maxFeatureLevel: m.Format().Level,
+		durabilityGate: durabilityGate{replica: c.Replica, commandNeedsSync: m.MustHold}}
+	q.quickMachine, _ = m.(base.QuickMachine)
+	q.machineSummary = q.Summary
 	if d, ok := m.(base.DiskMachine); ok && d.OnDisk() {
 		q.Disk = d
 	}
-	q.job = base.Job{Kind: base.MachineJob, Work: q.runJob, Done: q.finishJob}
+	q.applyJob = base.Job{Kind: base.MachineJob, Work: q.runTasks, Done: q.onTasksDone}
 	return q
 }
 
 // Drain collects the replica's output and queues the chosen entries in it. The caller handles the
 // rest of the output, and must call Drain again if more is true.
 func (q *Queue) Drain() (o *paxos.Output, more bool) {
-	q.holdback.beforeDrain()
+	q.durabilityGate.saveSnapshotMeta()
 	o = q.replica.Drain()
 	held := false
 	if len(o.Chosen) > 0 {
 		s := q.copyEntries(o.First, o.Chosen)
 		// If the entries must wait for a log record, the replica emits that record in its next
 		// output, so ask the caller to drain again.
-		if held = q.holdback.holdIfNeeded(s); !held {
-			q.ready = append(q.ready, s)
+		if held = q.durabilityGate.holdIfNeeded(s); !held {
+			q.readyTasks = append(q.readyTasks, s)
 		}
 		q.replica.Applied(o.First + paxos.Slot(len(o.Chosen)) - 1)
 	}
-	q.ready = q.holdback.release(q.ready, q.replica.Durable())
+	q.readyTasks = q.durabilityGate.releaseUpTo(q.readyTasks, q.replica.Durable())
 	return o, o.More || held
 }
 
-// copyEntries copies entries from the replica's buffers into a new step.
-func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *step {
-	var s *step
-	if n := len(q.freeSteps); n > 0 {
-		s, q.freeSteps = q.freeSteps[n-1], q.freeSteps[:n-1]
+// copyEntries copies entries from the replica's buffers into a new task.
+func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *machineTask {
+	var s *machineTask
+	if n := len(q.taskPool); n > 0 {
+		s, q.taskPool = q.taskPool[n-1], q.taskPool[:n-1]
 	} else {
-		s = new(step)
+		s = new(machineTask)
 	}
 	size := 0
 	for i := range entries {
 		size += len(entries[i].Data)
 	}
-	*s = step{first: first, entries: append(s.entries[:0], entries...),
-		data: slices.Grow(s.data[:0], size), results: s.results[:0], quick: q.Quick()}
+	*s = machineTask{firstSlot: first, entries: append(s.entries[:0], entries...),
+		commandBuf: slices.Grow(s.commandBuf[:0], size), results: s.results[:0],
+		mayRunInline: q.Quick()}
 	for i := range s.entries {
-		e, at := &s.entries[i], len(s.data)
-		s.data = append(s.data, e.Data...)
-		e.Data = s.data[at:len(s.data):len(s.data)]
-		s.quick = s.quick && (e.Kind != paxos.Value || q.quick.IsQuick(e.Data))
+		e, at := &s.entries[i], len(s.commandBuf)
+		s.commandBuf = append(s.commandBuf, e.Data...)
+		e.Data = s.commandBuf[at:len(s.commandBuf):len(s.commandBuf)]
+		s.mayRunInline = s.mayRunInline && (e.Kind != paxos.Value || q.quickMachine.IsQuick(e.Data))
 		q.MaxClientID = max(q.MaxClientID, e.Client)
 	}
-	q.entries, q.bytes = q.entries+len(entries), q.bytes+size
+	q.pendingEntries, q.pendingBytes = q.pendingEntries+len(entries), q.pendingBytes+size
 	return s
 }
 
 // Full reports whether the backlog of unexecuted entries has reached Limits.Window entries or
 // Limits.WindowBytes bytes. A leader then proposes nothing more.
 func (q *Queue) Full() bool {
-	return q.entries >= q.cfg.Limits.Window || q.bytes >= q.cfg.Limits.WindowBytes
+	return q.pendingEntries >= q.cfg.Limits.Window || q.pendingBytes >= q.cfg.Limits.WindowBytes
 }
 
 // Overloaded reports whether so much is queued that the node must not accept more entries. Peers
@@ -165,26 +168,27 @@ func (q *Queue) Full() bool {
 // election.
 func (q *Queue) Overloaded() bool {
 	l := &q.cfg.Limits
-	return q.bytes+entryOverhead*q.entries > 4*(l.WindowBytes+entryOverhead*l.Window)
+	return q.pendingBytes+entryOverheadBytes*q.pendingEntries >
+		4*(l.WindowBytes+entryOverheadBytes*l.Window)
 }
 
 // FirstHeld returns the slot of the first unexecuted command that a restart must not undo (see
 // base.Codec.MustHold), or paxos.Forever if there is none.
 func (q *Queue) FirstHeld() paxos.Slot {
-	if len(q.holdback.commands) == 0 {
+	if len(q.durabilityGate.heldCommandSlots) == 0 {
 		return paxos.Forever
 	}
-	return q.holdback.commands[0]
+	return q.durabilityGate.heldCommandSlots[0]
 }
 
 // Quick reports whether the machine is a base.QuickMachine.
-func (q *Queue) Quick() bool { return q.quick != nil }
+func (q *Queue) Quick() bool { return q.quickMachine != nil }
 
 // Call queues work, a function that uses the state machine. After work has run, the event loop
 // calls done. Neither is called if the node stops first. Set quick if work takes only microseconds.
 func (q *Queue) Call(work func(), quick bool, done func()) {
-	q.ready = append(q.ready, &step{quick: quick, done: done,
-		work: func() error { work(); return nil }})
+	q.readyTasks = append(q.readyTasks, &machineTask{mayRunInline: quick, onDone: done,
+		run: func() error { work(); return nil }})
 }
 
 // Freeze queues a call of Machine.Freeze, and later passes the resulting snapshot to frozen. If the
@@ -193,13 +197,13 @@ func (q *Queue) Call(work func(), quick bool, done func()) {
 // Once the machine has returned a view, frozen is called even if the node is stopping. It must
 // write or release the view without waiting for the machine.
 func (q *Queue) Freeze(after paxos.Slot, frozen func(*snapshot.State)) bool {
-	return q.freeze(q.machine.Freeze, after, frozen)
+	return q.queueSnapshot(q.machine.Freeze, after, frozen)
 }
 
-func (q *Queue) freeze(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
+func (q *Queue) queueSnapshot(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
 	frozen func(*snapshot.State)) bool {
 	s := &snapshot.State{MaxClientID: q.MaxClientID}
-	if !q.holdback.checkpoint(&s.Record) || s.Slot() <= after {
+	if !q.durabilityGate.fillSnapshotMeta(&s.Record) || s.Slot() <= after {
 		return false
 	}
 	// The record's entry points into the replica's memory, which the next call of the replica may
@@ -207,8 +211,9 @@ func (q *Queue) freeze(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
 	entry := s.Record.Entries[0]
 	entry.Data = slices.Clone(entry.Data)
 	s.Record.Entries = []paxos.Entry{entry}
-	q.ready = append(q.ready, &step{freezes: true, done: func() { frozen(s) },
-		work: func() error { s.Frozen = view(s.Slot()); return nil }})
+	q.readyTasks = append(q.readyTasks,
+		&machineTask{takesSnapshot: true, onDone: func() { frozen(s) },
+			run: func() error { s.Frozen = view(s.Slot()); return nil }})
 	return true
 }
 
@@ -217,18 +222,18 @@ func (q *Queue) freeze(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
 func (q *Queue) Adopt(s *snapshot.State) {
 	// The snapshot covers all entries that were waiting for a log write, so they need not wait any
 	// longer. Execute them first, because their clients are still waiting for answers.
-	q.ready = q.holdback.release(q.ready, q.replica.Written())
+	q.readyTasks = q.durabilityGate.releaseUpTo(q.readyTasks, q.replica.Written())
 	q.MaxClientID = max(q.MaxClientID, s.MaxClientID)
-	q.adopting++
+	q.pendingRestores++
 	var summary base.Summary
-	q.ready = append(q.ready, &step{
-		work: func() error {
+	q.readyTasks = append(q.readyTasks, &machineTask{
+		run: func() error {
 			err := q.machine.Adopt(s.Slot(), &s.Image)
 			summary = q.machine.Summary()
 			return err
 		},
-		done: func() {
-			q.adopting--
+		onDone: func() {
+			q.pendingRestores--
 			q.Applied = s.Slot()
 			q.OnAdopted(s.Slot(), &summary)
 		},
@@ -236,11 +241,11 @@ func (q *Queue) Adopt(s *snapshot.State) {
 }
 
 // Adopting reports whether the machine may still have to read a snapshot's file.
-func (q *Queue) Adopting() bool { return q.adopting > 0 }
+func (q *Queue) Adopting() bool { return q.pendingRestores > 0 }
 
 // Trim releases the buffers of the queue and of the machine.
 func (q *Queue) Trim() {
-	q.freeSteps = nil
+	q.taskPool = nil
 	q.Call(q.machine.Trim, false, func() {})
 }
 
@@ -249,7 +254,7 @@ func (q *Queue) Stop() { q.stopped.Store(true) }
 
 // DueAt returns when Work must be called next.
 func (q *Queue) DueAt() paxos.Time {
-	if q.job.Running() {
+	if q.applyJob.Running() {
 		return paxos.Never
 	}
 	return q.tickAt
@@ -258,10 +263,10 @@ func (q *Queue) DueAt() paxos.Time {
 // Work starts the background job that runs the state machine, if work is queued or if it is time to
 // call Machine.Tick.
 func (q *Queue) Work(view base.View) {
-	last := q.view
+	last := q.clusterView
 	last.Now = view.Now
-	if !q.job.Running() && (len(q.ready) > 0 || view.Now >= q.tickAt || view != last) {
-		q.view = view
+	if !q.applyJob.Running() && (len(q.readyTasks) > 0 || view.Now >= q.tickAt || view != last) {
+		q.clusterView = view
 		q.startJob(true)
 	}
 }
@@ -281,123 +286,127 @@ func (q *Queue) Replay(rec *paxos.Record) error {
 // Flush executes all queued work on the caller's goroutine. It is for use before the event loop
 // runs.
 func (q *Queue) Flush() error {
-	for len(q.ready) > 0 {
+	for len(q.readyTasks) > 0 {
 		q.startJob(false)
-		if err := q.turn.RunStarted(); err != nil {
+		if err := q.loopTurn.RunStarted(); err != nil {
 			return err
 		}
 	}
-	return q.turn.RunStarted()
+	return q.loopTurn.RunStarted()
 }
 
 func (q *Queue) startJob(tick bool) {
-	q.running, q.ready, q.ticking = q.ready, q.running[:0], tick
+	q.runningTasks, q.readyTasks, q.shouldTickMachine = q.readyTasks, q.runningTasks[:0], tick
 	q.replaying = !tick
 	// Any later call of the machine may wait until a view has been written, which begins only when
 	// the job has ended. A freeze therefore runs alone, and Machine.Tick follows in a later job.
-	if i := slices.IndexFunc(q.running, func(s *step) bool { return s.freezes }); i >= 0 {
+	i := slices.IndexFunc(q.runningTasks, func(s *machineTask) bool { return s.takesSnapshot })
+	if i >= 0 {
 		n := max(i, 1)
-		q.ready = append(q.ready, q.running[n:]...)
-		q.running, q.ticking, q.tickAt = slices.Delete(q.running, n, len(q.running)), false, 0
+		q.readyTasks = append(q.readyTasks, q.runningTasks[n:]...)
+		q.runningTasks = slices.Delete(q.runningTasks, n, len(q.runningTasks))
+		q.shouldTickMachine = false
+		q.tickAt = 0
 	}
-	q.job.Quick = q.Quick() &&
-		!slices.ContainsFunc(q.running, func(s *step) bool { return !s.quick })
-	q.Speed.begin(q.turn.Now, countCommands(q.running))
-	q.turn.Start(&q.job)
+	q.applyJob.Quick = q.Quick() &&
+		!slices.ContainsFunc(q.runningTasks, func(s *machineTask) bool { return !s.mayRunInline })
+	q.Speed.beginJob(q.loopTurn.Now, countCommands(q.runningTasks))
+	q.loopTurn.Start(&q.applyJob)
 }
 
-// runJob runs in the background, and executes the work items in q.running.
-func (q *Queue) runJob() {
-	for i, s := range q.running {
+// runTasks runs in the background, and executes the tasks in q.runningTasks.
+func (q *Queue) runTasks() {
+	for i, s := range q.runningTasks {
 		if q.stopped.Load() {
-			q.err = q.commitSteps(q.running[:i])
+			q.err = q.commitTasks(q.runningTasks[:i])
 			return
 		}
-		// Consecutive steps with entries form one batch, which ends before any other work.
-		if s.work == nil {
-			if q.err = q.execute(s); q.err != nil {
-				q.err = cmp.Or(q.commitSteps(q.running[:i+1]), q.err)
+		// Consecutive tasks with entries form one batch, which ends before any other work.
+		if s.run == nil {
+			if q.err = q.applyEntries(s); q.err != nil {
+				q.err = cmp.Or(q.commitTasks(q.runningTasks[:i+1]), q.err)
 			}
-		} else if q.err = q.commitSteps(q.running[:i]); q.err == nil {
-			q.err = s.work()
+		} else if q.err = q.commitTasks(q.runningTasks[:i]); q.err == nil {
+			q.err = s.run()
 		}
 		if q.err != nil {
 			return
 		}
-		if s.finished = true; s.freezes {
+		if s.finished = true; s.takesSnapshot {
 			return
 		}
-		if q.responseBytes >= maxResponseBytes {
-			q.postponeAfter(s)
+		if q.responseBytes >= maxResponseBytesPerJob {
+			q.postponeTasksAfter(s)
 			break
 		}
 	}
 	if !q.replaying {
-		q.err = q.commitSteps(q.running)
+		q.err = q.commitTasks(q.runningTasks)
 	}
-	if q.ticking {
-		q.commands, q.nextTickAt = q.machine.Tick(q.view)
+	if q.shouldTickMachine {
+		q.commandsToPropose, q.requestedTickAt = q.machine.Tick(q.clusterView)
 	}
-	q.summary = q.machine.Summary()
+	q.machineSummary = q.machine.Summary()
 }
 
-// execute applies the entries of a step. It stops with an error at an entry that raises the feature
-// level beyond what this program supports.
-func (q *Queue) execute(s *step) error {
+// applyEntries applies the entries of a task. It stops with an error at an entry that raises the
+// feature level beyond what this program supports.
+func (q *Queue) applyEntries(s *machineTask) error {
 	q.machine.BeginBatch()
 	defer q.machine.EndBatch()
 	for i := 0; i < len(s.entries) && !q.stopped.Load(); i++ {
 		e := &s.entries[i]
 		// The lowest four bits of a client ID are the number of the node that needs the response.
-		r := q.machine.Apply(s.first+paxos.Slot(i), e, paxos.NodeID(e.Client&15) == q.cfg.Node)
-		if r.Level > q.level {
+		r := q.machine.Apply(s.firstSlot+paxos.Slot(i), e, paxos.NodeID(e.Client&15) == q.cfg.Node)
+		if r.Level > q.maxFeatureLevel {
 			return q.cfg.CheckLevel(r.Level, "the log")
 		}
 		s.results = append(s.results, r)
-		if q.responseBytes += len(r.Response); q.responseBytes >= maxResponseBytes {
+		if q.responseBytes += len(r.Response); q.responseBytes >= maxResponseBytesPerJob {
 			break
 		}
 	}
 	return nil
 }
 
-// finishJob runs in the event loop after work has returned, and handles its results.
-func (q *Queue) finishJob() error {
-	q.Speed.end(q.turn.Now, countCommands(q.running))
-	for _, s := range q.running {
-		if s.work == nil {
-			q.onStepExecuted(s)
+// onTasksDone runs in the event loop after runTasks has returned, and handles its results.
+func (q *Queue) onTasksDone() error {
+	q.Speed.endJob(q.loopTurn.Now, countCommands(q.runningTasks))
+	for _, s := range q.runningTasks {
+		if s.run == nil {
+			q.onEntriesApplied(s)
 		} else if s.finished {
-			s.done()
+			s.onDone()
 		}
 	}
 	q.requeuePostponed()
-	clear(q.running)
+	clear(q.runningTasks)
 	if q.stopped.Load() && errors.Is(q.err, base.ErrStopped) {
 		return nil // the shutdown has interrupted the reading of a snapshot
 	}
 	if q.err != nil || q.stopped.Load() {
 		return q.err
 	}
-	q.Summary = q.summary
-	for h := &q.holdback; len(h.commands) > 0 && h.commands[0] <= q.Applied; {
-		h.commands = h.commands[1:]
+	q.Summary = q.machineSummary
+	for h := &q.durabilityGate; len(h.heldCommandSlots) > 0 && h.heldCommandSlots[0] <= q.Applied; {
+		h.heldCommandSlots = h.heldCommandSlots[1:]
 	}
-	if q.ticking {
-		q.tickAt = min(q.nextTickAt, q.view.Now+base.StatusPeriod)
-		q.OnCommands(q.view.Ballot, q.commands)
+	if q.shouldTickMachine {
+		q.tickAt = min(q.requestedTickAt, q.clusterView.Now+base.StatusPeriod)
+		q.OnCommands(q.clusterView.Ballot, q.commandsToPropose)
 	}
 	return nil
 }
 
-func (q *Queue) onStepExecuted(s *step) {
+func (q *Queue) onEntriesApplied(s *machineTask) {
 	if n := len(s.results); n > 0 {
-		q.Applied = s.first + paxos.Slot(n) - 1
-		q.OnExecuted(s.first, s.entries[:n], s.results)
+		q.Applied = s.firstSlot + paxos.Slot(n) - 1
+		q.OnExecuted(s.firstSlot, s.entries[:n], s.results)
 	}
-	q.entries, q.bytes = q.entries-len(s.entries), q.bytes-len(s.data)
-	if len(q.freeSteps) < maxFreeSteps && cap(s.data) <= maxFreeBytes {
+	q.pendingEntries -= len(s.entries)
+	q.pendingBytes -= len(s.commandBuf)
+	if len(q.taskPool) < maxPooledTasks && cap(s.commandBuf) <= maxPooledTaskBytes {
 		clear(s.results)
-		q.freeSteps = append(q.freeSteps, s)
+		q.taskPool = append(q.taskPool, s)
 	}
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/synodlab/synod/native/disk"
 )
 
-// copyPrefix begins the names of a survivor's files in the new directory.
-const copyPrefix = "survivor-"
+// survivorFilePrefix begins the names of a survivor's files in the new directory.
+const survivorFilePrefix = "survivor-"
 
-// replayedFiles are the files that a replay reads.
-var replayedFiles = regexp.MustCompile(`^(DISK|SUMMARY-\d|WRITERS|(log|snap)-\d+)$`)
+// replayedFilePattern are the files that a replay reads.
+var replayedFilePattern = regexp.MustCompile(`^(DISK|SUMMARY-\d|WRITERS|(log|snap)-\d+)$`)
 
 // copyDirectory copies a data directory. The caller must sync the directory to.
 func copyDirectory(ctx context.Context, from, to disk.FS) error {
@@ -26,7 +26,7 @@ func copyDirectory(ctx context.Context, from, to disk.FS) error {
 	defer lock.Close()
 	names, err := from.List()
 	for _, name := range names {
-		if err == nil && replayedFiles.MatchString(name) {
+		if err == nil && replayedFilePattern.MatchString(name) {
 			err = copyFile(ctx, from, to, name)
 		}
 	}
@@ -72,35 +72,38 @@ func readSkippingBadBlocks(in io.ReaderAt, b []byte, at int64) {
 	}
 }
 
-// survivorCopy presents the files that begin with copyPrefix as a data directory of their own.
-type survivorCopy struct{ disk.FS }
+// survivorCopyFS presents the files that begin with survivorFilePrefix as a data directory of their
+// own.
+type survivorCopyFS struct{ disk.FS }
 
-func (c survivorCopy) List() (own []string, err error) {
+func (c survivorCopyFS) List() (own []string, err error) {
 	all, err := c.FS.List()
 	for _, name := range all {
-		if name, found := strings.CutPrefix(name, copyPrefix); found {
+		if name, found := strings.CutPrefix(name, survivorFilePrefix); found {
 			own = append(own, name)
 		}
 	}
 	return own, err
 }
 
-func (c survivorCopy) ReadFile(name string) ([]byte, error) {
-	return c.FS.ReadFile(copyPrefix + name)
+func (c survivorCopyFS) ReadFile(name string) ([]byte, error) {
+	return c.FS.ReadFile(survivorFilePrefix + name)
 }
 
-func (c survivorCopy) Open(name string) (disk.File, error) { return c.FS.Open(copyPrefix + name) }
-
-func (c survivorCopy) OpenBuffered(name string) (disk.File, error) {
-	return c.FS.OpenBuffered(copyPrefix + name)
+func (c survivorCopyFS) Open(name string) (disk.File, error) {
+	return c.FS.Open(survivorFilePrefix + name)
 }
 
-func (c survivorCopy) Create(name string, bytes int64) (disk.File, error) {
-	return c.FS.Create(copyPrefix+name, bytes)
+func (c survivorCopyFS) OpenBuffered(name string) (disk.File, error) {
+	return c.FS.OpenBuffered(survivorFilePrefix + name)
 }
 
-func (c survivorCopy) Rename(old, new string) error {
-	return c.FS.Rename(copyPrefix+old, copyPrefix+new)
+func (c survivorCopyFS) Create(name string, bytes int64) (disk.File, error) {
+	return c.FS.Create(survivorFilePrefix+name, bytes)
 }
 
-func (c survivorCopy) Remove(name string) error { return c.FS.Remove(copyPrefix + name) }
+func (c survivorCopyFS) Rename(old, new string) error {
+	return c.FS.Rename(survivorFilePrefix+old, survivorFilePrefix+new)
+}
+
+func (c survivorCopyFS) Remove(name string) error { return c.FS.Remove(survivorFilePrefix + name) }

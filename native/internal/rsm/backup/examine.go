@@ -34,16 +34,16 @@ func Examine(dir string, verify bool, progress func(share float64)) (*examine.Di
 // Its files would otherwise look damaged.
 func CheckFinished(dir string) error {
 	if _, err := os.Stat(dir); err != nil {
-		return nil // the caller reports that, and openTarget must not create the directory
+		return nil // the caller reports that, and openRestoreDir must not create the directory
 	}
-	t, err := openTarget(&base.Config{Dir: dir})
+	t, err := openRestoreDir(&base.Config{Dir: dir})
 	if err != nil {
 		return err
 	}
-	switch s, err := t.stage(); s {
-	case stageInterrupted:
+	switch s, err := t.detectStage(); s {
+	case stageRestoreInterrupted:
 		return fmt.Errorf("data directory %s: %w", dir, ErrInterrupted)
-	case stageCopied:
+	case stageSurvivorCopied:
 		return fmt.Errorf("data directory %s holds the copy of a survivor: start your program "+
 			"there to complete the recovery", dir)
 	default:

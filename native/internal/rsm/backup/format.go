@@ -18,16 +18,16 @@ import (
 )
 
 const (
-	magic       = "synodbk1"
+	fileMagic   = "synodbk1"
 	headerBytes = 41 + base.MaxNameBytes
 	chunkBytes  = 64 << 10
-	// maxSlot leaves room for the slots of the new group.
-	maxSlot = 1 << 62
+	// maxRestorableSlot leaves room for the slots of the new group.
+	maxRestorableSlot = 1 << 62
 )
 
 var (
-	le         = binary.LittleEndian
-	castagnoli = crc32.MakeTable(crc32.Castagnoli)
+	littleEndian = binary.LittleEndian
+	castagnoli   = crc32.MakeTable(crc32.Castagnoli)
 )
 
 // The reasons for refusing a file. Each wraps ErrInvalid.
@@ -46,17 +46,17 @@ type Header struct {
 	Name    string // of the group
 }
 
-// encode writes a backup of state. It writes the end only if it could read all of state.
-func encode(w io.Writer, h Header, state io.Reader) error {
+// encodeBackup writes a backup of state. It writes the end only if it could read all of state.
+func encodeBackup(w io.Writer, h Header, state io.Reader) error {
 	var out []byte
 	var crc uint32
 	add := func(field []byte) {
 		crc = crc32.Update(crc, castagnoli, field)
-		out = le.AppendUint32(append(out, field...), crc)
+		out = littleEndian.AppendUint32(append(out, field...), crc)
 	}
 	buf := make([]byte, chunkBytes)
-	head := le.AppendUint64(append(buf[:0], magic...), uint64(h.Slot))
-	head = append(le.AppendUint64(head, uint64(h.Taken.Unix())), h.Cluster[:]...)
+	head := littleEndian.AppendUint64(append(buf[:0], fileMagic...), uint64(h.Slot))
+	head = append(littleEndian.AppendUint64(head, uint64(h.Taken.Unix())), h.Cluster[:]...)
 	add(append(append(head, byte(len(h.Name))), h.Name...)[:headerBytes])
 	for ended := false; !ended; out = out[:0] {
 		n, err := state.Read(buf)
@@ -64,11 +64,11 @@ func encode(w io.Writer, h Header, state io.Reader) error {
 			return err
 		}
 		if n > 0 {
-			add(le.AppendUint32(nil, uint32(n)))
+			add(littleEndian.AppendUint32(nil, uint32(n)))
 			add(buf[:n])
 		}
 		if ended {
-			add(le.AppendUint32(nil, 0))
+			add(littleEndian.AppendUint32(nil, 0))
 		}
 		if _, err := w.Write(out); err != nil {
 			return err
@@ -81,7 +81,7 @@ func encode(w io.Writer, h Header, state io.Reader) error {
 // io.EOF only if the backup is complete.
 type Reader struct {
 	Header
-	in     *bufio.Reader
+	src    *bufio.Reader
 	offset int64 // the number of bytes consumed, after unpacking
 	crc    uint32
 	buf    []byte
@@ -91,36 +91,40 @@ type Reader struct {
 
 // NewReader reads the header of a backup, which may be compressed with gzip.
 func NewReader(in io.Reader) (*Reader, error) {
-	r := &Reader{in: bufio.NewReader(in), buf: make([]byte, chunkBytes+4)}
-	begins, err := r.in.Peek(len(magic))
+	r := &Reader{src: bufio.NewReader(in), buf: make([]byte, chunkBytes+4)}
+	begins, err := r.src.Peek(len(fileMagic))
 	if bytes.HasPrefix(begins, []byte("\x1f\x8b")) {
 		var z *gzip.Reader
-		if z, err = gzip.NewReader(r.in); err != nil {
+		if z, err = gzip.NewReader(r.src); err != nil {
 			return nil, r.classifyError(err)
 		}
-		r.in = bufio.NewReader(z)
-		begins, err = r.in.Peek(len(magic))
+		r.src = bufio.NewReader(z)
+		begins, err = r.src.Peek(len(fileMagic))
 	}
-	const name = len(magic) - 1 // without the version
+	const name = len(fileMagic) - 1 // without the version
 	switch {
-	case !strings.HasPrefix(magic, string(begins[:min(len(begins), name)])):
+	case !strings.HasPrefix(fileMagic, string(begins[:min(len(begins), name)])):
 		return nil, ErrForeign
 	case err != nil:
 		r.offset = int64(len(begins))
 		return nil, r.classifyError(err)
-	case string(begins) != magic:
+	case string(begins) != fileMagic:
 		return nil, fmt.Errorf("%w: it has format %q, and this program reads %q: use the version "+
-			"that wrote it, or a later one", ErrInvalid, begins, magic)
+			"that wrote it, or a later one", ErrInvalid, begins, fileMagic)
 	}
 	b, err := r.readField(headerBytes)
 	if err != nil {
 		return nil, err
 	}
-	if le.Uint64(b[8:]) > maxSlot || b[40] > base.MaxNameBytes {
+	if littleEndian.Uint64(b[8:]) > maxRestorableSlot || b[40] > base.MaxNameBytes {
 		return nil, fmt.Errorf("%w: its header exceeds the limits", ErrDamaged)
 	}
-	r.Header = Header{Slot: paxos.Slot(le.Uint64(b[8:])), Cluster: paxos.ClusterID(b[24:]),
-		Taken: time.Unix(int64(le.Uint64(b[16:])), 0).UTC(), Name: string(b[41:][:b[40]])}
+	r.Header = Header{
+		Slot:    paxos.Slot(littleEndian.Uint64(b[8:])),
+		Taken:   time.Unix(int64(littleEndian.Uint64(b[16:])), 0).UTC(),
+		Cluster: paxos.ClusterID(b[24:]),
+		Name:    string(b[41:][:b[40]]),
+	}
 	return r, nil
 }
 
@@ -140,14 +144,14 @@ func (r *Reader) nextChunk() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch n := le.Uint32(b); {
+	switch n := littleEndian.Uint32(b); {
 	case n > chunkBytes:
 		return nil, fmt.Errorf("%w: the chunk at byte %d is too large", ErrDamaged, r.offset)
 	case n > 0:
 		return r.readField(int(n))
 	}
 	// If a newer backup was appended to the file, restoring the first one would lose data.
-	switch _, err := r.in.ReadByte(); err {
+	switch _, err := r.src.ReadByte(); err {
 	case io.EOF:
 		return nil, io.EOF
 	case nil:
@@ -160,11 +164,11 @@ func (r *Reader) nextChunk() ([]byte, error) {
 // readField reads n bytes, and checks the CRC that follows them.
 func (r *Reader) readField(n int) ([]byte, error) {
 	from := r.offset
-	got, err := io.ReadFull(r.in, r.buf[:n+4])
+	got, err := io.ReadFull(r.src, r.buf[:n+4])
 	if r.offset += int64(got); err != nil {
 		return nil, r.classifyError(err)
 	}
-	if r.crc = crc32.Update(r.crc, castagnoli, r.buf[:n]); r.crc != le.Uint32(r.buf[n:]) {
+	if r.crc = crc32.Update(r.crc, castagnoli, r.buf[:n]); r.crc != littleEndian.Uint32(r.buf[n:]) {
 		return nil, fmt.Errorf("%w: bytes %d to %d do not match their checksum", ErrDamaged, from,
 			r.offset-1)
 	}

@@ -27,7 +27,7 @@ func sample(t testing.TB, parts ...string) []byte {
 		readers = append(readers, strings.NewReader(part))
 	}
 	var b bytes.Buffer
-	require.NoError(t, encode(&b, sampleHeader, io.MultiReader(readers...)))
+	require.NoError(t, encodeBackup(&b, sampleHeader, io.MultiReader(readers...)))
 	return b.Bytes()
 }
 
@@ -60,7 +60,7 @@ func TestBackupOfAnySizeReadsBack(t *testing.T) {
 	}
 }
 
-func TestEveryTruncationIsRefused(t *testing.T) {
+func TestBackupTruncatedAtAnyLengthIsRefused(t *testing.T) {
 	file := sample(t, "one", "two")
 	for n := range file {
 		_, err := decode(file[:n])
@@ -73,19 +73,20 @@ func TestEveryTruncationIsRefused(t *testing.T) {
 	}
 }
 
-func TestEveryFlippedBitIsRefused(t *testing.T) {
+func TestBackupWithAnyFlippedBitIsRefused(t *testing.T) {
 	whole := sample(t, "one", "two")
 	for bit := range 8 * len(whole) {
 		file := bytes.Clone(whole)
 		file[bit/8] ^= 1 << (bit % 8)
 		state, err := decode(file)
 		require.ErrorIs(t, err, ErrInvalid)
-		require.Equal(t, bit/8 >= len(magic), errors.Is(err, ErrDamaged), "bit %d: %v", bit, err)
+		require.Equal(t, bit/8 >= len(fileMagic), errors.Is(err, ErrDamaged),
+			"bit %d: %v", bit, err)
 		require.True(t, strings.HasPrefix("onetwo", state), "unchecked data was returned")
 	}
 }
 
-func TestRearrangedBackupIsRefused(t *testing.T) {
+func TestBackupWithMissingOrReorderedChunksIsRefused(t *testing.T) {
 	const first, second, end = headerBytes + 4, headerBytes + 19, headerBytes + 34
 	b := sample(t, "one", "two")
 	for name, file := range map[string][]byte{
@@ -114,7 +115,7 @@ func TestNonBackupFilesAreRefusedWithTheCause(t *testing.T) {
 func TestFailedBackupHasNoEndMarker(t *testing.T) {
 	var b bytes.Buffer
 	state := io.MultiReader(strings.NewReader("one"), iotest.ErrReader(io.ErrUnexpectedEOF))
-	require.Error(t, encode(&b, sampleHeader, state))
+	require.Error(t, encodeBackup(&b, sampleHeader, state))
 	_, err := decode(b.Bytes())
 	require.ErrorIs(t, err, ErrTruncated)
 }

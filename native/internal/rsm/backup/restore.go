@@ -25,7 +25,7 @@ func Restore(ctx context.Context, c base.Config, r *Reader) error {
 	if err != nil {
 		return err
 	}
-	return populateTarget(&c, func(t target) error {
+	return populateRestoreDir(&c, func(t restoreDir) error {
 		return t.bootstrap(ctx, c, last, bufio.NewReader(state))
 	})
 }
@@ -61,45 +61,47 @@ type recoveryPlan struct {
 	Chosen  paxos.Slot   `json:"chosen"` // the later slots hold only votes
 }
 
-// check returns an error unless the copy has yielded as much as the survivor itself.
-func (p *recoveryPlan) check(s *storage.Survivor) error {
+// checkSlotReached returns an error unless the copy has yielded as much as the survivor itself.
+func (p *recoveryPlan) checkSlotReached(s *storage.Survivor) error {
 	if s.Slot() < p.Slot {
 		return fmt.Errorf("only slot %d of %d was reached: %s", s.Slot(), p.Slot, s.Damage)
 	}
 	return nil
 }
 
-// copyConfig returns the configuration for reading the copy of a survivor in the directory of c.
-func (t target) copyConfig(c *base.Config) base.Config {
-	return base.Config{Dir: c.Dir, Files: survivorCopy{t}, Env: c.Env, Logger: c.Logger}
+// survivorCopyConfig returns the configuration for reading the copy of a survivor in the directory
+// of c.
+func (t restoreDir) survivorCopyConfig(c *base.Config) base.Config {
+	return base.Config{Dir: c.Dir, Files: survivorCopyFS{t}, Env: c.Env, Logger: c.Logger}
 }
 
 // Recover creates a data directory in which Finish founds a new group with the state of s. The node
 // that c describes is the only voter.
 func Recover(ctx context.Context, c base.Config, s *Survivor) error {
 	p := recoveryPlan{Node: c.Node, Cluster: c.Cluster, Slot: s.Slot(), Chosen: s.Chosen}
-	return populateTarget(&c, func(t target) error {
+	return populateRestoreDir(&c, func(t restoreDir) error {
 		// An invalid manifest keeps out `synod serve` and release 0.3, which ignore the marker and
 		// would start with an empty state.
-		if err := t.writeFile("DISK", []byte("see "+markerFile+"\n")); err != nil {
+		if err := t.writeFile("DISK", []byte("see "+restoreMarkerFile+"\n")); err != nil {
 			return err
 		}
-		if err := copyDirectory(ctx, s.files, survivorCopy{t}); err != nil {
+		if err := copyDirectory(ctx, s.files, survivorCopyFS{t}); err != nil {
 			return err
 		}
 		// Read the copy back, because the operator may delete the survivor next.
-		again, err := ReadSurvivor(t.copyConfig(&c))
+		again, err := ReadSurvivor(t.survivorCopyConfig(&c))
 		if err == nil {
-			err = p.check(again.Survivor)
+			err = p.checkSlotReached(again.Survivor)
 		}
 		if err != nil {
 			return fmt.Errorf("reading the copy of the survivor: %w", err)
 		}
 		text, _ := json.Marshal(p) // it cannot fail for this type
-		if err := t.writeFile(copyPrefix+markerFile, text); err != nil {
+		if err := t.writeFile(survivorFilePrefix+restoreMarkerFile, text); err != nil {
 			return err
 		}
-		return errors.Join(t.Rename(copyPrefix+markerFile, markerFile), t.SyncDir())
+		return errors.Join(t.Rename(survivorFilePrefix+restoreMarkerFile, restoreMarkerFile),
+			t.SyncDir())
 	})
 }
 
@@ -110,11 +112,11 @@ var ErrInterrupted = errors.New("a restore into it was interrupted: repeat the r
 // Finish replays the survivor into the user's machine and founds the group. The node then restores
 // that machine from the group's first snapshot. After a crash or an error, call Finish again.
 func Finish(c base.Config, user plain.UserMachine) error {
-	t, err := openTarget(&c)
+	t, err := openRestoreDir(&c)
 	if err != nil {
 		return err
 	}
-	if s, err := t.stage(); err != nil || s == stageEmpty || s == stageOccupied {
+	if s, err := t.detectStage(); err != nil || s == stageEmptyDir || s == stageOccupiedDir {
 		return err
 	}
 	lock, err := t.FS.Lock()
@@ -122,15 +124,15 @@ func Finish(c base.Config, user plain.UserMachine) error {
 		return err
 	}
 	defer lock.Close()
-	switch s, failure := t.stage(); {
+	switch s, failure := t.detectStage(); {
 	case failure != nil:
 		return failure
-	case s == stageInterrupted:
+	case s == stageRestoreInterrupted:
 		err = ErrInterrupted
-	case s == stageCopied:
+	case s == stageSurvivorCopied:
 		err = t.bootstrapFromCopy(c, plain.New(user))
 	case s == stageBootstrapped:
-		err = t.checkReplaceable(plain.New(user))
+		err = t.checkMachineReplaceable(plain.New(user))
 	}
 	if errors.As(err, new(*base.MismatchError)) {
 		return err // it names the directory
@@ -138,18 +140,18 @@ func Finish(c base.Config, user plain.UserMachine) error {
 	if err != nil {
 		return fmt.Errorf("data directory %s: %w", c.Dir, err)
 	}
-	return t.unmark()
+	return t.removeTemporaryFiles()
 }
 
 // ErrMachineNotEmpty reports that a backup would overwrite the files of a machine on disk.
 var ErrMachineNotEmpty = errors.New("it was restored from a backup, which would overwrite the " +
 	"data that the machine already holds: move the machine's files away")
 
-// checkReplaceable returns an error if the group's first snapshot must not replace the state of m,
-// which may be the only copy of the commands since the backup.
-func (t target) checkReplaceable(m *plain.Machine) error {
+// checkMachineReplaceable returns an error if the group's first snapshot must not replace the state
+// of m, which may be the only copy of the commands since the backup.
+func (t restoreDir) checkMachineReplaceable(m *plain.Machine) error {
 	// After a recovery, the snapshot was taken from this very machine.
-	if plan, err := t.ReadFile(markerFile); err != nil || len(plan) > 0 || !m.OnDisk() {
+	if plan, err := t.ReadFile(restoreMarkerFile); err != nil || len(plan) > 0 || !m.OnDisk() {
 		return err
 	}
 	held, err := m.Attach(paxos.DiskID{})
@@ -159,27 +161,27 @@ func (t target) checkReplaceable(m *plain.Machine) error {
 	return err
 }
 
-func (t target) bootstrapFromCopy(c base.Config, m *plain.Machine) error {
+func (t restoreDir) bootstrapFromCopy(c base.Config, m *plain.Machine) error {
 	var p recoveryPlan
-	text, err := t.ReadFile(markerFile)
+	text, err := t.ReadFile(restoreMarkerFile)
 	if err = errors.Join(err, json.Unmarshal(text, &p)); err != nil {
-		return fmt.Errorf("reading %s: %w", markerFile, err)
+		return fmt.Errorf("reading %s: %w", restoreMarkerFile, err)
 	}
 	if p.Node != c.Node || p.Cluster != c.Cluster {
 		return &base.MismatchError{Dir: c.Dir, What: fmt.Sprintf("it belongs to node %d of "+
 			"cluster %q, expected node %d of cluster %q", p.Node, p.Cluster, c.Node, c.Cluster)}
 	}
-	old := t.copyConfig(&c)
+	old := t.survivorCopyConfig(&c)
 	m.ExpectVotesAfter(p.Chosen)
 	s, err := storage.ReadSurvivor(old, m)
 	if err == nil {
-		err = p.check(s)
+		err = p.checkSlotReached(s)
 	}
 	if err != nil {
 		return fmt.Errorf("replaying the survivor (a machine on disk needs the survivor's "+
 			"files): %w", err)
 	}
-	if err := t.remove(logFiles); err != nil {
+	if err := t.removeMatching(logFilePattern); err != nil {
 		return err
 	}
 	last, state := m.Detached()

@@ -136,19 +136,19 @@ func eachCrash(t *testing.T, from *memfs.Disk, work func(disk.FS) error, check f
 		if step%2 == 1 {
 			d.CutPower(rand.New(rand.NewPCG(uint64(step), 0)))
 		}
-		if s, _ := (target{d.Mount()}).stage(); err == nil {
-			require.Greater(t, s, stageInterrupted, "success was reported too early")
+		if s, _ := (restoreDir{d.Mount()}).detectStage(); err == nil {
+			require.Greater(t, s, stageRestoreInterrupted, "success was reported too early")
 		}
 		check(d)
 	}
 }
 
 func requireNoLeftovers(t *testing.T, d *memfs.Disk) {
-	require.NotContains(t, d.Names(), markerFile)
-	require.False(t, slices.ContainsFunc(d.Names(), copiedFiles.MatchString))
+	require.NotContains(t, d.Names(), restoreMarkerFile)
+	require.False(t, slices.ContainsFunc(d.Names(), survivorFilePattern.MatchString))
 }
 
-func TestInterruptedRestoreIsRefusedUntilItIsRepeated(t *testing.T) {
+func TestNodeCannotStartUntilAnInterruptedRestoreIsRepeated(t *testing.T) {
 	old := oldGroup(t, inMemory)
 	file := backupOf(t, old.Copy(), new(text))
 	for name, work := range map[string]func(disk.FS) error{
@@ -185,7 +185,7 @@ func TestFirstStartAfterRecoverySurvivesEveryCrash(t *testing.T) {
 	}
 }
 
-func TestRecoveryFinishesOnlyWithTheSurvivingNodesStateMachine(t *testing.T) {
+func TestRecoveryRejectsAnEmptyOrUnrelatedStateMachine(t *testing.T) {
 	own, other, d := always(storedText{}), always(storedText{}), newDisk()
 	// Only the machine holds the command "a", because the log of a restored group starts after it.
 	first, old := newDisk(), newDisk()
@@ -243,7 +243,7 @@ func TestRestoreDoesNotOverwriteANonEmptyOnDiskStateMachine(t *testing.T) {
 	require.Equal(t, "abc", do(t, d, new(storedText), "c"))
 }
 
-func TestFailedRestoreLeavesNothing(t *testing.T) {
+func TestFailedRestoreLeavesTheDirectoryEmpty(t *testing.T) {
 	file := backupOf(t, oldGroup(t, inMemory), new(text))
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()

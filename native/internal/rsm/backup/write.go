@@ -40,7 +40,7 @@ func Write(ctx context.Context, n *engine.Node, c *base.Config, w io.Writer) err
 	return n.Export(ctx, func(slot paxos.Slot, file io.Reader) error {
 		_, err := snapshot.Read(file, func(state io.Reader) (_ base.Image, err error) {
 			if h.Slot, state, err = plain.Detach(slot, state); err == nil {
-				err = encode(out, h, state)
+				err = encodeBackup(out, h, state)
 			}
 			return base.Image{}, err
 		})
@@ -55,9 +55,9 @@ func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
 // Path is the route from which `synod backup` gets a backup.
 const Path = "/backup"
 
-// stallLimit is how long a client may stop reading. The space of its snapshot is not freed
+// clientStallTimeout is how long a client may stop reading. The space of its snapshot is not freed
 // meanwhile.
-const stallLimit = time.Minute
+const clientStallTimeout = time.Minute
 
 // Handler serves backups. The caller must check the client's certificate.
 func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
@@ -66,7 +66,8 @@ func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
 		w.Header().Set("Content-Type", "application/octet-stream")
 		err := Write(r.Context(), n, c, writerFunc(func(b []byte) (int, error) {
 			began = true
-			_ = control.SetWriteDeadline(time.Now().Add(stallLimit)) // it fails only if Write will
+			// It fails only if Write will.
+			_ = control.SetWriteDeadline(time.Now().Add(clientStallTimeout))
 			return w.Write(b)
 		}))
 		if err == nil {

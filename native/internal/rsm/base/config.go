@@ -121,7 +121,7 @@ func DefaultLimits() paxos.Limits {
 	}
 }
 
-var errTooLargeLimits = errors.New("node: the limits allow messages or records that are too " +
+var errLimitsTooLarge = errors.New("node: the limits allow messages or records that are too " +
 	"large: lower BatchBytes or BatchEntries, or raise SegmentBytes")
 
 // Fill sets the defaults and checks the result.
@@ -152,10 +152,10 @@ func (c *Config) Fill() error {
 		c.Env = newSystemEnv()
 	}
 	c.Epoch = c.Env.Now()
-	return c.check()
+	return c.validate()
 }
 
-func (c *Config) check() error {
+func (c *Config) validate() error {
 	if _, err := c.WitnessSecret(); err != nil && c.WitnessSecretFile != "" {
 		return err
 	}
@@ -176,11 +176,11 @@ func (c *Config) check() error {
 	// stop the cluster.
 	case c.Limits.MessageBytes()+frame.MessageHead > wire.DefaultMaxMessageBytes,
 		int64(c.Limits.RecordBytes()) > min(disk.DefaultBatchBytes, c.SegmentBytes/2)-1024:
-		return errTooLargeLimits
+		return errLimitsTooLarge
 	case c.FlightBytes > 0 && c.FlightBytes < 1<<20 || c.FlightBytes > MaxFlightBytes:
 		return errors.New("node: the size of the flight recorder must be from 1 to 256 MiB")
 	}
-	if err := c.checkPeers(); err != nil {
+	if err := c.validatePeers(); err != nil {
 		return err
 	}
 	// Package paxos validates the limits and timeouts. Give it placeholder disk IDs, so that it can
@@ -194,7 +194,7 @@ func (c *Config) check() error {
 	return c.Core(g, paxos.DiskID{byte(c.Node)}, 0).Check()
 }
 
-func (c *Config) checkPeers() error {
+func (c *Config) validatePeers() error {
 	if _, found := c.Peers[c.Node]; !found {
 		return fmt.Errorf("node: node %d is not in its own peer list", c.Node)
 	}
@@ -275,8 +275,8 @@ func (c *Config) WithDir(err error) error {
 	return err
 }
 
-// minSecretBytes is the length of the shortest secret that the witness accepts.
-const minSecretBytes = 16
+// minWitnessSecretBytes is the length of the shortest secret that the witness accepts.
+const minWitnessSecretBytes = 16
 
 // WitnessSecret reads the witness's secret from its file. Errors never contain any part of the
 // secret.
@@ -290,10 +290,10 @@ func (c *Config) WitnessSecret() (string, error) {
 		return "", fmt.Errorf("cannot read the witness secret file: %w", errors.Unwrap(err))
 	}
 	secret := strings.TrimSpace(string(b))
-	if len(secret) < minSecretBytes ||
+	if len(secret) < minWitnessSecretBytes ||
 		strings.ContainsFunc(secret, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return "", fmt.Errorf("the witness secret file must contain one word of at least %d "+
-			"ASCII characters", minSecretBytes)
+			"ASCII characters", minWitnessSecretBytes)
 	}
 	return secret, nil
 }

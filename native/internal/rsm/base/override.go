@@ -4,9 +4,9 @@ package base
 // offer, such as the clock and the files. That configuration embeds the Override under an
 // unexported alias. An Override has no exported fields or methods, so it adds nothing to the public
 // API. The zero value changes nothing.
-type Override struct{ adjust func(*Config) }
+type Override struct{ adjustConfig func(*Config) }
 
-func (o *Override) set(adjust func(*Config)) { o.adjust = adjust }
+func (o *Override) set(adjust func(*Config)) { o.adjustConfig = adjust }
 
 // SetOverride stores adjust in a configuration that embeds an Override.
 func SetOverride(config interface{ set(func(*Config)) }, adjust func(*Config)) {
@@ -15,7 +15,7 @@ func SetOverride(config interface{ set(func(*Config)) }, adjust func(*Config)) {
 
 // Apply changes c with the function that o holds, if there is one.
 func (c *Config) Apply(o Override) {
-	if o.adjust != nil {
-		o.adjust(c)
+	if o.adjustConfig != nil {
+		o.adjustConfig(c)
 	}
 }

@@ -13,7 +13,7 @@ const (
 	// bulk data to a peer, and is enough to fill 400 Mbit/s at a round-trip time of 160 ms.
 	MaxInFlight = 8 << 20
 
-	pacePeriod = 500 * paxos.Time(time.Millisecond)
+	pacerPeriod = 500 * paxos.Time(time.Millisecond)
 )
 
 // Pacer limits how much of a transfer may be in flight. The limit is MinInFlight plus the bytes
@@ -21,20 +21,22 @@ const (
 // saturated, at which point the transfer delays other traffic by about half a second. The zero
 // value is ready to use.
 type Pacer struct {
-	periodStart       paxos.Time
-	current, previous int // the bytes that have arrived in this period, and in the one before
+	periodStart                      paxos.Time
+	bytesThisPeriod, bytesLastPeriod int // that have arrived
 }
 
 // Arrived records that the given number of bytes has reached the receiver.
 func (p *Pacer) Arrived(now paxos.Time, bytes int) {
 	switch age := now - p.periodStart; {
-	case age >= 2*pacePeriod:
+	case age >= 2*pacerPeriod:
 		*p = Pacer{periodStart: now}
-	case age >= pacePeriod:
-		*p = Pacer{periodStart: p.periodStart + pacePeriod, previous: p.current}
+	case age >= pacerPeriod:
+		*p = Pacer{periodStart: p.periodStart + pacerPeriod, bytesLastPeriod: p.bytesThisPeriod}
 	}
-	p.current += bytes
+	p.bytesThisPeriod += bytes
 }
 
 // InFlight returns how many bytes may be in flight.
-func (p *Pacer) InFlight() int { return min(MinInFlight+max(p.current, p.previous), MaxInFlight) }
+func (p *Pacer) InFlight() int {
+	return min(MinInFlight+max(p.bytesThisPeriod, p.bytesLastPeriod), MaxInFlight)
+}

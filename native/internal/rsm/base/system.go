@@ -21,7 +21,7 @@ type systemEnv struct {
 	tasks       chan func()
 	idleWorkers atomic.Int32
 	closed      chan struct{}
-	once        sync.Once
+	closeOnce   sync.Once
 }
 
 func newSystemEnv() *systemEnv {
@@ -102,14 +102,14 @@ func (*systemEnv) WithTimeout(ctx context.Context, d time.Duration) (context.Con
 func (*systemEnv) NewNetwork(c wire.Config) (Network, error) { return wire.NewPeers(c) }
 
 func (*systemEnv) NewWitness(c wire.WitnessConfig) WitnessLink {
-	return systemWitness{wire.NewWitness(c)}
+	return networkWitnessLink{wire.NewWitness(c)}
 }
 
-func (s *systemEnv) Close() { s.once.Do(func() { close(s.closed) }) }
+func (s *systemEnv) Close() { s.closeOnce.Do(func() { close(s.closed) }) }
 
-type systemWitness struct{ *wire.Witness }
+type networkWitnessLink struct{ *wire.Witness }
 
-func (w systemWitness) Connect() (stop func()) {
+func (w networkWitnessLink) Connect() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	go w.Run(ctx)
 	return cancel

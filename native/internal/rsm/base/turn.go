@@ -53,9 +53,9 @@ type Turn struct {
 	Wall   time.Time
 	Random *rand.Rand
 
-	epoch   time.Time
-	started *Job
-	running int
+	clockOrigin    time.Time
+	startedJobs    *Job
+	numRunningJobs int
 }
 
 // NewTurn returns the Turn for a node. Config.Fill must have been called on c.
@@ -64,11 +64,11 @@ func NewTurn(c *Config) *Turn {
 	for i := 0; i < len(seed); i += 8 {
 		binary.LittleEndian.PutUint64(seed[i:], c.Env.Random())
 	}
-	return &Turn{Wall: c.Epoch, Random: rand.New(rand.NewChaCha8(seed)), epoch: c.Epoch}
+	return &Turn{Wall: c.Epoch, Random: rand.New(rand.NewChaCha8(seed)), clockOrigin: c.Epoch}
 }
 
 // Begin begins an iteration of the event loop at the given time.
-func (t *Turn) Begin(now time.Time) { t.Now, t.Wall = paxos.Time(now.Sub(t.epoch)), now }
+func (t *Turn) Begin(now time.Time) { t.Now, t.Wall = paxos.Time(now.Sub(t.clockOrigin)), now }
 
 // Start schedules j to run in the background when the current iteration of the event loop ends. The
 // job must not be running already.
@@ -76,33 +76,33 @@ func (t *Turn) Start(j *Job) {
 	if j.running {
 		panic("rsm: a job was started twice")
 	}
-	j.running, j.Next, t.started = true, t.started, j
-	t.running++
+	j.running, j.Next, t.startedJobs = true, t.startedJobs, j
+	t.numRunningJobs++
 }
 
 // Finish marks a job as finished and calls its Done. The job's Work must have returned.
 func (t *Turn) Finish(j *Job) error {
 	j.running = false
-	t.running--
+	t.numRunningJobs--
 	return j.Done()
 }
 
 // TakeStarted returns the list of jobs that were started since the last call.
 func (t *Turn) TakeStarted() *Job {
-	list := t.started
-	t.started = nil
+	list := t.startedJobs
+	t.startedJobs = nil
 	return list
 }
 
 // Idle reports whether no job is running.
-func (t *Turn) Idle() bool { return t.running == 0 }
+func (t *Turn) Idle() bool { return t.numRunningJobs == 0 }
 
 // RunStarted runs the started jobs, and any jobs that they start, on the caller's goroutine. It is
 // meant for startup, before the event loop runs, when blocking is harmless.
 func (t *Turn) RunStarted() error {
-	for t.started != nil {
-		j := t.started
-		t.started = j.Next
+	for t.startedJobs != nil {
+		j := t.startedJobs
+		t.startedJobs = j.Next
 		j.Work()
 		if err := t.Finish(j); err != nil {
 			return err

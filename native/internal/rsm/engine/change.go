@@ -18,20 +18,20 @@ import (
 func (n *Node) Change(ctx context.Context, c member.Change,
 	witness string) (paxos.Governed, error) {
 	if !c.Valid() {
-		return paxos.Governed{}, refusal("invalid change: %v of node %d", c.Op, c.Node)
+		return paxos.Governed{}, changeRefusedError("invalid change: %v of node %d", c.Op, c.Node)
 	}
 	var err error
 	switch {
 	case witness != "":
-		err = n.planWitness(ctx, &c, witness)
+		err = n.announceWitness(ctx, &c, witness)
 	case c.Op == member.Add && c.Base != 0 && c.Base < n.Status().Era:
 		// The leader will refuse this outdated change, so do not admit the node as a learner.
 	case c.Op == member.Add && c.Address != "":
-		err = n.planLearner(ctx, c.Node, c.Address)
+		err = n.announceLearner(ctx, c.Node, c.Address)
 	case c.Op == member.Add:
-		return n.add(ctx, c)
+		return n.addVoter(ctx, c)
 	case c.Op == member.Remove:
-		return n.remove(ctx, c)
+		return n.removeMember(ctx, c)
 	}
 	if err != nil {
 		return paxos.Governed{}, err
@@ -41,44 +41,44 @@ func (n *Node) Change(ctx context.Context, c member.Change,
 
 // changeConfiguration asks the leader to make a membership change, and waits for the result.
 func (n *Node) changeConfiguration(ctx context.Context, c member.Change) (paxos.Governed, error) {
-	if n.loop.removals.selfRemoved() {
+	if n.loop.memberRemovals.selfRemoved() {
 		return paxos.Governed{}, base.ErrRemoved
 	}
 	call := request.NewCall()
 	change := request.NewChange(c, call)
-	if !n.inbox.call(func() { n.loop.changes.Add(change) }) {
+	if !n.inbox.queueCall(func() { n.loop.memberChanges.Add(change) }) {
 		return paxos.Governed{}, base.ErrStopped
 	}
 	if _, err := call.Wait(ctx, n.cfg.Env, nil); err != nil {
 		return paxos.Governed{}, err
 	}
 	if c.Op != member.Lead && n.cfg.OlderVoters {
-		n.flushOlderVoters(ctx)
+		n.syncOlderReleaseVoters(ctx)
 	}
 	return change.Governed(), nil
 }
 
-// flushOlderVoters commits a no-op command to make a membership change durable on voters that run
-// release 0.1 or 0.2. Those releases record on disk which slots are chosen only when they write
+// syncOlderReleaseVoters commits a no-op command to make a membership change durable on voters that
+// run release 0.1 or 0.2. Those releases record on disk which slots are chosen only when they write
 // their next vote.
-func (n *Node) flushOlderVoters(ctx context.Context) {
+func (n *Node) syncOlderReleaseVoters(ctx context.Context) {
 	ctx, cancel := n.cfg.Env.WithTimeout(ctx, n.cfg.ScaleTimeout(request.ChangeGrace))
 	defer cancel()
 	_, _ = n.Do(ctx, n.cfg.Codec.NoopCommand()) // the change is made whether this succeeds or not
 }
 
-// planWitness publishes the URL of a new witness through the log. All nodes then dial the witness,
-// and the leader can make it a voter like any other connected disk.
-func (n *Node) planWitness(ctx context.Context, c *member.Change, url string) error {
+// announceWitness publishes the URL of a new witness through the log. All nodes then dial the
+// witness, and the leader can make it a voter like any other connected disk.
+func (n *Node) announceWitness(ctx context.Context, c *member.Change, url string) error {
 	if err := member.CheckWitnessURL(url); err != nil {
-		return refusal("%s", err.Error())
+		return changeRefusedError("%s", err.Error())
 	}
 	if err := n.Read(ctx, nil); err != nil {
 		return err
 	}
 	choose := func(all *member.Plans, s *status.Status) (member.Plan, error) {
-		if why := whyNoWitness(c, all, s); why != "" {
-			return member.Plan{}, refusal("%s", why)
+		if why := witnessRefusalReason(c, all, s); why != "" {
+			return member.Plan{}, changeRefusedError("%s", why)
 		}
 		if old, _ := all.Witness(); old != 0 {
 			all[old] = member.Plan{} // the old witness is no longer a voter
@@ -98,18 +98,18 @@ func (n *Node) planWitness(ctx context.Context, c *member.Change, url string) er
 	}
 	link := n.cfg.Env.NewWitness(peer.WitnessConfig(n.cfg, url, genesis))
 	if _, err := link.Probe(ctx); err != nil {
-		return refusal("the witness is unreachable: %v", err)
+		return changeRefusedError("the witness is unreachable: %v", err)
 	}
 	if err := n.UseLevel(ctx, n.cfg.Codec.Format().WitnessLevel); err != nil {
 		return err
 	}
-	_, err := n.writePlan(ctx, []string{url}, choose)
+	_, err := n.commitMemberPlan(ctx, []string{url}, choose)
 	return err
 }
 
-// whyNoWitness returns the reason why a witness cannot be added, or "" if it can.
-func whyNoWitness(c *member.Change, all *member.Plans, s *status.Status) string {
-	voters, _ := nodeSets(s)
+// witnessRefusalReason returns the reason why a witness cannot be added, or "" if it can.
+func witnessRefusalReason(c *member.Change, all *member.Plans, s *status.Status) string {
+	voters, _ := votersAndMembers(s)
 	// Ignore witnesses when checking whether the node number is taken. A removed witness stays in
 	// the member list for a short time.
 	taken := func(m peer.Member) bool { return m.Node == c.Node && !m.Witness }
@@ -133,7 +133,7 @@ func whyNoWitness(c *member.Change, all *member.Plans, s *status.Status) string 
 	return ""
 }
 
-// refusal returns the error for a membership change that was refused.
-func refusal(format string, args ...any) error {
+// changeRefusedError returns the error for a membership change that was refused.
+func changeRefusedError(format string, args ...any) error {
 	return &request.ChangeError{Why: fmt.Sprintf(format, args...)}
 }

@@ -63,7 +63,7 @@
 //
 // The loop passes each input to a component. Components share only a [base.Context]: the
 // configuration, the turn, the replica and the counters. Every other dependency is passed to them
-// in newLoop (lifecycle.go), so a test can build one without a loop.
+// in newEventLoop (lifecycle.go), so a test can build one without a loop.
 //
 // Anything that may block runs as a [base.Job], including all disk I/O and all calls of the state
 // machine. The loop does not touch a job's data until the job is done, so they share no lock. Even
@@ -81,41 +81,41 @@
 //
 // # Where to look
 //
-//	choosing the goroutine that runs a turn            inbox.go                  work
+//	choosing the goroutine that runs a turn            inbox.go                  runLoopInline
 //	taking the inputs and draining the replica         loop.go                   runTurn
-//	routing a peer's frame to its component            receive.go                dispatch
+//	routing a peer's frame to its component            receive.go                dispatchFrame
 //	batching requests                                  ../request/batcher.go     shouldWait
 //	proposing a command, or forwarding it              ../request/proposal.go    dispatchOne
-//	retrying a command after a leader change           ../request/retry.go       checkBarrier
+//	retrying a command after a leader change           ../request/retry.go       retryAfterBarrier
 //	refusing commands under overload                   ../request/shed.go        admit
 //	confirming a linearizable read                     ../request/read.go        Dispatch
-//	handing over to a better leader                    handover.go               placeLeader
+//	handing over to a better leader                    handover.go               considerHandover
 //	making a membership change                         ../request/change.go      Work
 //	deciding when a new disk may serve reads           ../request/readiness.go   Check
 //	delaying messages to followers outside the quorum  ../peer/coalesce.go       Delays
 //	sharing the leader's votes with distant followers  ../peer/pairs.go          Share
-//	writing and syncing log records                    ../storage/journal.go     runJob
-//	executing chosen commands                          ../apply/queue.go         execute
-//	delaying commands that a restart must not undo     ../apply/holdback.go      holdIfNeeded
+//	writing and syncing log records                    ../storage/journal.go     writeAndSync
+//	executing chosen commands                          ../apply/queue.go         applyEntries
+//	delaying commands that a restart must not undo     ../apply/durability.go    holdIfNeeded
 //	writing snapshots and truncating the log           ../storage/snapshots.go   startIfDue
 //	reserving space for the next snapshot              ../storage/space.go       onMeasured
-//	refusing writes when too few voters have space     condition.go              checkSpace
+//	refusing writes when too few voters have space     lowspace.go               checkQuorumSpace
 //	measuring the time without a leader                outages.go                noteLeader
-//	reading old entries from the log for a peer        ../storage/supply.go      runJob
+//	reading old entries from the log for a peer        ../storage/supply.go      readRequestedData
 //	flow control for those entries                     ../storage/stream.go      onFetch
-//	buffering those entries at the receiver            backlog.go                feed
-//	scanning files for damage                          ../storage/scrub.go       step
+//	buffering those entries at the receiver            catchup.go                deliverToReplica
+//	scanning files for damage                          ../storage/scrub.go       verifyNextChunk
 //	rewriting damaged files from memory                ../storage/repair.go      advance
 //	recovering lost data from peers at startup         salvage.go                beginSalvage
 //	installing a peer's snapshot                       loop.go                   installSnapshot
-//	deciding which records of a log count              ../storage/survey.go      survey
+//	deciding which records of a log count              ../storage/survey.go      surveyLog
 //	recording how far the log is durable               ../storage/summarizer.go  startIfDue
 //	admitting or refusing a connection                 ../peer/roster.go         CheckPeer
 //	refusing a disk that has lost records              ../peer/logends.go        Admit
-//	comparing the states of two nodes                  ../peer/hashcheck.go      compare
+//	comparing the states of two nodes                  ../peer/hashcheck.go      compareWithPeer
 //	bootstrapping a cluster                            ../peer/bootstrap.go      createGenesis
-//	withholding data from a removed disk               exclusion.go              visibleEntries
-//	announcing a witness                               change.go                 planWitness
+//	withholding data from a removed disk               exclusion.go              entriesVisibleTo
+//	announcing a witness                               change.go                 announceWitness
 //	receiving a witness's votes                        ../peer/witness.go        dialWitness
 //
 // # Commands

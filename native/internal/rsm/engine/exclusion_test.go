@@ -13,13 +13,13 @@ import (
 )
 
 // removals returns the component as it is after a start, and the removals that it has proposed.
-func (f *fixture) removals() (*removals, *[]member.Removal) {
+func (f *fixture) removals() (*memberRemovals, *[]member.Removal) {
 	roster := peer.NewRoster(f.Config, f.storage.Log.ID(), 1)
 	var proposed []member.Removal
-	k := &removals{cfg: f.Config, turn: f.Turn, replica: f.Replica, machine: f.queue,
+	k := &memberRemovals{cfg: f.Config, loopTurn: f.Turn, replica: f.Replica, applyQueue: f.queue,
 		storage: f.storage, peers: f.peers, roster: roster, onChange: func() {},
-		level:  peer.NewFeatureLevel(f.Context, f.peers, roster),
-		record: func(r member.Removal) { proposed = append(proposed, r) }}
+		featureLevel: peer.NewFeatureLevel(f.Context, f.peers, roster),
+		propose:      func(r member.Removal) { proposed = append(proposed, r) }}
 	k.load()
 	return k, &proposed
 }
@@ -40,20 +40,20 @@ func removalOf(id paxos.NodeID) member.Removal { return member.NewRemoval(id, di
 func TestFollowerProposesAMemberRemovalUntilItIsRecorded(t *testing.T) {
 	f := newFixture(t)
 	k, proposed := f.removals()
-	k.noteMembers(f.members(t, 1, 2, 3), true)
-	k.noteMembers(f.members(t, 1, 2), true)
-	k.advance()
+	k.onNewConfiguration(f.members(t, 1, 2, 3), true)
+	k.onNewConfiguration(f.members(t, 1, 2), true)
+	k.proposePending()
 	require.Empty(t, *proposed, "the leader goes first")
 	for range 2 {
-		f.Turn.Now += followerDelay
-		k.advance()
+		f.Turn.Now += followerRemovalDelay
+		k.proposePending()
 		require.Equal(t, []member.Removal{removalOf(3)}, *proposed, "one attempt at a time")
 	}
-	k.endRecording()
-	k.advance()
+	k.onProposalDone()
+	k.proposePending()
 	require.Len(t, *proposed, 2)
 	f.listRemoval(3)
-	k.advance()
+	k.proposePending()
 	require.Empty(t, k.Pending)
 }
 
@@ -64,7 +64,7 @@ func TestMemberRemovalIsRecordedOnlyOnceThePeersSupportIt(t *testing.T) {
 	for level := range 2 {
 		f.network.peers[2].Hello.Level = uint16(level)
 		f.Turn.Now += second
-		k.advance()
+		k.proposePending()
 		require.Len(t, *proposed, level)
 	}
 }
@@ -72,8 +72,8 @@ func TestMemberRemovalIsRecordedOnlyOnceThePeersSupportIt(t *testing.T) {
 func TestMemberRemovalSeenDuringCatchUpIsNotProposedAgain(t *testing.T) {
 	f := newFixture(t)
 	k, _ := f.removals()
-	k.noteMembers(f.members(t, 1, 2, 3), false)
-	k.noteMembers(f.members(t, 1, 2), false)
+	k.onNewConfiguration(f.members(t, 1, 2, 3), false)
+	k.onNewConfiguration(f.members(t, 1, 2), false)
 	require.Empty(t, k.Pending)
 }
 
@@ -81,8 +81,8 @@ func TestPendingMemberRemovalIsDroppedIfTheNodeIsAVoterAgain(t *testing.T) {
 	f := newFixture(t)
 	k, proposed := f.removals()
 	k.addPending(removalOf(3), 0)
-	k.noteMembers(f.members(t, 1, 2, 3), true)
-	k.advance()
+	k.onNewConfiguration(f.members(t, 1, 2, 3), true)
+	k.proposePending()
 	require.Empty(t, k.Pending)
 	require.Empty(t, *proposed)
 }
@@ -96,10 +96,10 @@ func TestPendingMemberRemovalSurvivesARestartUnlessItsFileIsDamaged(t *testing.T
 	k, _ = f.removals()
 	require.Equal(t, []member.Removal{removalOf(4)}, k.Pending)
 
-	b, err := f.storage.Log.ReadFile(removalsFile)
+	b, err := f.storage.Log.ReadFile(pendingRemovalsFile)
 	require.NoError(t, err)
 	b = bytes.Replace(b, []byte(`"node":4`), []byte(`"node":5`), 1)
-	require.NoError(t, f.storage.Log.WriteFile(removalsFile, b))
+	require.NoError(t, f.storage.Log.WriteFile(pendingRemovalsFile, b))
 	k, _ = f.removals()
 	require.Empty(t, k.Pending)
 }
@@ -109,38 +109,38 @@ func TestRemovedMemberIsNotifiedAndGetsNoEntriesUntilItHasANewDisk(t *testing.T)
 	k, _ := f.removals()
 	entries := chosen(1, 4).Entries
 	f.listRemoval(4)
-	require.Empty(t, k.visibleEntries(4, 1, entries))
+	require.Empty(t, k.entriesVisibleTo(4, 1, entries))
 	k.notifyExcluded()
 	require.Equal(t, frame.Removed, f.network.sent[4][0].Kind)
 	require.Empty(t, f.network.sent[3])
 
 	f.connect(4, paxos.DiskID{44}, frame.Revision)
-	k.updateExclusion()
-	require.Equal(t, entries, k.visibleEntries(4, 1, entries), "a new disk is not excluded")
+	k.updateExcludedNodes()
+	require.Equal(t, entries, k.entriesVisibleTo(4, 1, entries), "a new disk is not excluded")
 }
 
 func TestLearnerGetsNoEntriesBeyondACommandThatAwaitsDurability(t *testing.T) {
 	f := newFixture(t)
 	k, _ := f.removals()
-	k.noteMembers(f.members(t, 1, 2, 3), true)
+	k.onNewConfiguration(f.members(t, 1, 2, 3), true)
 	m := chosen(1, 5)
 	m.Entries[1] = paxos.Entry{Kind: paxos.Value, Client: 1}
 	f.Replica.Receive(f.Turn.Now, m)
 	f.drain()
-	require.Len(t, k.visibleEntries(4, 1, m.Entries), 2)
-	require.Empty(t, k.visibleEntries(4, 4, m.Entries[3:]))
-	require.Len(t, k.visibleEntries(3, 1, m.Entries), 4, "a voter gets everything")
+	require.Len(t, k.entriesVisibleTo(4, 1, m.Entries), 2)
+	require.Empty(t, k.entriesVisibleTo(4, 4, m.Entries[3:]))
+	require.Len(t, k.entriesVisibleTo(3, 1, m.Entries), 4, "a voter gets everything")
 }
 
-func TestNodeToldOfItsRemovalBelievesItUntilItExecutesThatSlot(t *testing.T) {
+func TestNodeTrustsARemovalNoticeUntilItCanCheckItsOwnState(t *testing.T) {
 	f := newFixture(t)
 	k, _ := f.removals()
 	k.onRemoved(7, diskOf(2))
 	require.False(t, k.selfRemoved())
 	k.onRemoved(7, diskOf(1))
-	k.advance()
+	k.proposePending()
 	require.True(t, k.selfRemoved() && f.peers.Removed())
 	f.queue.Applied = 7
-	k.advance()
+	k.proposePending()
 	require.False(t, k.selfRemoved() || f.peers.Removed())
 }

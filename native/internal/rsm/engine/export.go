@@ -21,7 +21,7 @@ func (n *Node) Export(ctx context.Context, read func(slot paxos.Slot, file io.Re
 			release()
 		}
 	}
-	defer n.inbox.call(func() { left = true; settle() })
+	defer n.inbox.queueCall(func() { left = true; settle() })
 
 	s := n.loop.storage
 	if err := n.callInLoop(ctx, func(c *request.Call) {

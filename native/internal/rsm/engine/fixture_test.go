@@ -23,23 +23,23 @@ const second = paxos.Time(time.Second)
 // and node 4 is a learner. All of them are connected.
 type fixture struct {
 	base.Context
-	machine *fakeMachine
-	network *fakeNetwork
-	queue   *apply.Queue
-	storage *storage.Storage
-	peers   *peer.Peers
+	applyQueue *fakeMachine
+	network    *fakeNetwork
+	queue      *apply.Queue
+	storage    *storage.Storage
+	peers      *peer.Peers
 }
 
 func newFixture(t *testing.T) *fixture {
-	f := &fixture{machine: new(fakeMachine), network: new(fakeNetwork)}
-	cfg := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Codec: f.machine,
+	f := &fixture{applyQueue: new(fakeMachine), network: new(fakeNetwork)}
+	cfg := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Codec: f.applyQueue,
 		Files: memfs.New(1 << 20).Mount(), Peers: map[paxos.NodeID]string{1: "node1:2380"},
 		SegmentBytes: 256 << 10, Limits: paxos.Limits{Window: 64, EntryBytes: 4096,
 			WindowBytes: 64 << 10, BatchEntries: 16, BatchBytes: 8 << 10}}
 	require.NoError(t, cfg.Fill())
 	f.Context = base.NewContext(cfg)
 	f.Turn.Now = second
-	f.queue = apply.NewQueue(f.Context, f.machine)
+	f.queue = apply.NewQueue(f.Context, f.applyQueue)
 	var err error
 	f.storage, err = storage.Open(f.Context, f.queue, nil)
 	require.NoError(t, err)

@@ -14,18 +14,18 @@ import (
 // ElectionTimeout returns how long a leader may be silent before another node takes over.
 func (n *Node) ElectionTimeout() time.Duration { return n.cfg.Election }
 
-// placeLeader tells the peers how suitable this node is as the leader, and hands over if package
-// placement decides so.
-func (l *loop) placeLeader(all []wire.PeerStatus) {
-	v := l.placementView(all)
-	fitness := l.placement.Fitness(&v)
+// considerHandover tells the peers how suitable this node is as the leader, and hands over
+// if package placement decides so.
+func (l *eventLoop) considerHandover(all []wire.PeerStatus) {
+	v := l.leaderPlacementView(all)
+	fitness := l.leaderPolicy.Fitness(&v)
 	for i := range all {
 		if p := &all[i]; p.Up && l.peers.Latest().Has(paxos.NodeID(p.Node)) {
 			l.peers.Send(paxos.NodeID(p.Node), wire.Urgent,
 				frame.AppendCandidacy(l.peers.Buffer(), l.peers.Tag(), fitness))
 		}
 	}
-	next, why := l.placement.Decide(&v)
+	next, why := l.leaderPolicy.Decide(&v)
 	if next == paxos.NoNode {
 		return
 	}
@@ -36,27 +36,27 @@ func (l *loop) placeLeader(all []wire.PeerStatus) {
 	l.cfg.Logger.Log(context.Background(), level, "transferring leadership because "+string(why),
 		"successor", next)
 	l.replica.Transfer(next)
-	l.wakeAt = l.turn.Now // the successor must not have to wait for the next heartbeat
+	l.nextTickAt = l.currentTurn.Now // the successor must not have to wait for the next heartbeat
 }
 
-// successor returns the node that should lead after this one has stopped, or paxos.NoNode.
-func (l *loop) successor() paxos.NodeID {
-	v := l.placementView(l.network.Status())
-	return l.placement.Successor(&v)
+// pickNextLeader returns the node that should lead after this one has stopped, or paxos.NoNode.
+func (l *eventLoop) pickNextLeader() paxos.NodeID {
+	v := l.leaderPlacementView(l.network.Status())
+	return l.leaderPolicy.Successor(&v)
 }
 
-// onAppointed handles a transfer that an operator has requested.
-func (l *loop) onAppointed(id paxos.NodeID) {
-	l.placement.Appoint(l.turn.Now, id)
-	l.statusAt = 0 // tell the node at once, because the operator may stop this one next
+// onManualTransfer handles a transfer that an operator has requested.
+func (l *eventLoop) onManualTransfer(id paxos.NodeID) {
+	l.leaderPolicy.Appoint(l.currentTurn.Now, id)
+	l.reportStatusAt = 0 // tell the node at once, because the operator may stop this one next
 }
 
-func (l *loop) placementView(all []wire.PeerStatus) placement.View {
-	r, space, s := l.replica, l.storage.Space, l.reporter.Status()
-	v := placement.View{Now: l.turn.Now, Leader: l.replica.LiveLeader(), Chosen: r.Prefix(),
-		Applied: l.machine.Applied, LowDisk: l.condition.lowPeers, Stuck: s.Stuck,
+func (l *eventLoop) leaderPlacementView(all []wire.PeerStatus) placement.View {
+	r, space, s := l.replica, l.storage.Space, l.statusReporter.Status()
+	v := placement.View{Now: l.currentTurn.Now, Leader: l.replica.LiveLeader(), Chosen: r.Prefix(),
+		Applied: l.applyQueue.Applied, LowDisk: l.lowSpace.lowPeers, Stuck: s.Stuck,
 		LacksSpace: space.Low() && !space.RefusesWrites(), DiskFails: space.ShouldNotLead(),
-		Changing: l.changes.Busy() || r.Era().From > r.Prefix()+1,
+		Changing: l.memberChanges.Busy() || r.Era().From > r.Prefix()+1,
 		Healthy: s.Ready && s.Votes && !s.Behind && !space.Full() && !l.hashChecker.MayBeWrong() &&
 			l.storage.Journal.BusyFor() < l.cfg.Election/2 && l.storage.Repair.Trouble() == ""}
 	members := r.Members()

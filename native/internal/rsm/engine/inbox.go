@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// inboxBytes is how many bytes from peers may be queued before their connections block. A
+	// maxInboxBytes is how many bytes from peers may be queued before their connections block. A
 	// single message is admitted regardless of its size.
-	inboxBytes = 16 << 20
-	// inboxMessages is the same limit for the number of messages.
-	inboxMessages = 1 << 16
+	maxInboxBytes = 16 << 20
+	// maxInboxMessages is the same limit for the number of messages.
+	maxInboxMessages = 1 << 16
 	// maxInlineAnswers is the number of answers up to which delivering them directly is cheaper
 	// than waking another goroutine.
 	maxInlineAnswers = 16
@@ -26,68 +26,68 @@ const (
 type inbox struct {
 	env base.Env
 
-	mu           sync.Mutex // held only to add to the batch or to swap it
-	notFull      sync.Cond
-	pending      *batch // collects inputs until the loop takes it
-	closed       bool   // only the results of background jobs are still admitted
-	turn         func() turnResult
-	loopRunning  bool     // a goroutine is running the event loop
-	inputPending bool     // an input is waiting for the event loop to run
-	woken        bool     // a goroutine has been started to run the event loop
-	batching     batching // the kinds of requests that are delayed for batching
+	mu            sync.Mutex // held only to add to the batch or to swap it
+	notFull       sync.Cond
+	pending       *inputBatch // collects inputs until the loop takes it
+	closed        bool        // only the results of background jobs are still admitted
+	runLoopOnce   func() loopTurnResult
+	loopRunning   bool          // a goroutine is running the event loop
+	inputPending  bool          // an input is waiting for the event loop to run
+	wakeScheduled bool          // a goroutine has been started to run the event loop
+	batchingKinds batchingKinds // the kinds of requests that are delayed for batching
 
 	onWake func()
 }
 
-// batch holds all inputs that have arrived since the last iteration of the event loop.
-type batch struct {
-	packets   []packet
-	data      []byte // the bytes of all packets
-	proposals []*request.Proposal
-	reads     []*request.Read
-	hellos    []wire.Hello
-	finished  []*base.Job
-	calls     []func() // functions to run in the event loop, for rare requests
+// inputBatch holds all inputs that have arrived since the last iteration of the event loop.
+type inputBatch struct {
+	frames       []receivedFrame
+	frameData    []byte // the bytes of all packets
+	proposals    []*request.Proposal
+	reads        []*request.Read
+	handshakes   []wire.Hello
+	finishedJobs []*base.Job
+	callbacks    []func() // functions to run in the event loop, for rare requests
 }
 
-// packet is a frame from a peer: data[lo:hi] of its batch.
-type packet struct {
-	from        paxos.NodeID
-	incarnation paxos.Life
-	lo, hi      int
+// receivedFrame is a frame from a peer: frameData[dataStart:dataEnd] of its batch.
+type receivedFrame struct {
+	from               paxos.NodeID
+	incarnation        paxos.Life
+	dataStart, dataEnd int
 }
 
-// batching says which kinds of requests are being delayed to form a batch. Another request of such
-// a kind does not wake the event loop, unless it fills the batch.
-type batching struct{ commands, reads bool }
+// batchingKinds says which kinds of requests are being delayed to form a batch. Another request of
+// such a kind does not wake the event loop, unless it fills the batch.
+type batchingKinds struct{ commands, reads bool }
 
-// turnResult is the work left over from one iteration of the event loop: background jobs to start,
-// and answers to deliver. The goroutine that ran the iteration does that work.
-type turnResult struct {
-	jobs     *base.Job
-	answers  *request.Answers
-	batching batching
+// loopTurnResult is the work left over from one iteration of the event loop: background jobs to
+// start, and answers to deliver. The goroutine that ran the iteration does that work.
+type loopTurnResult struct {
+	jobsToStart   *base.Job
+	clientAnswers *request.Answers
+	batchingKinds batchingKinds
 }
 
 func newInbox(env base.Env) *inbox {
-	in := &inbox{env: env, pending: new(batch)}
+	in := &inbox{env: env, pending: new(inputBatch)}
 	in.notFull.L = &in.mu
 	in.onWake = func() {
 		in.mu.Lock()
-		in.woken = false
+		in.wakeScheduled = false
 		in.mu.Unlock()
-		in.work(true)
+		in.runLoopInline(true)
 	}
 	return in
 }
 
 // open sets the function that runs one iteration of the event loop, and triggers the first
 // iteration.
-func (in *inbox) open(turn func() turnResult) {
+func (in *inbox) open(turn func() loopTurnResult) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.turn, in.inputPending = turn, true
-	in.signal()
+	in.runLoopOnce, in.inputPending = turn, true
+	in.wakeLoopLocked()
 }
 
 // close rejects all further requests and messages, and unblocks waiting connections.
@@ -98,8 +98,8 @@ func (in *inbox) close() {
 	in.notFull.Broadcast()
 }
 
-// take returns all inputs, and puts an emptied batch in their place.
-func (in *inbox) take(empty *batch) *batch {
+// takeBatch returns all inputs, and puts an emptied batch in their place.
+func (in *inbox) takeBatch(empty *inputBatch) *inputBatch {
 	empty.reset()
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -109,16 +109,16 @@ func (in *inbox) take(empty *batch) *batch {
 	return full
 }
 
-func (b *batch) reset() {
+func (b *inputBatch) reset() {
 	clear(b.proposals)
 	clear(b.reads)
-	*b = batch{packets: b.packets[:0], data: b.data[:0], proposals: b.proposals[:0],
-		reads: b.reads[:0], finished: b.finished[:0]}
+	*b = inputBatch{frames: b.frames[:0], frameData: b.frameData[:0], proposals: b.proposals[:0],
+		reads: b.reads[:0], finishedJobs: b.finishedJobs[:0]}
 }
 
 // add calls change on the current batch under the lock. It reports false if the node is stopping.
-// The caller must then call work or wake, so that the event loop processes the input.
-func (in *inbox) add(change func(*batch) (due bool)) bool {
+// The caller must then call runLoopInline or wakeLoop, so that the event loop processes the input.
+func (in *inbox) add(change func(*inputBatch) (due bool)) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if !in.closed && change(in.pending) {
@@ -128,28 +128,28 @@ func (in *inbox) add(change func(*batch) (due bool)) bool {
 }
 
 func (in *inbox) addProposal(p *request.Proposal) bool {
-	return in.add(func(b *batch) bool {
+	return in.add(func(b *inputBatch) bool {
 		b.proposals = append(b.proposals, p)
-		return !in.batching.commands || len(b.proposals) >= request.MaxBatch
+		return !in.batchingKinds.commands || len(b.proposals) >= request.MaxBatch
 	})
 }
 
 func (in *inbox) addRead(r *request.Read) bool {
-	return in.add(func(b *batch) bool {
+	return in.add(func(b *inputBatch) bool {
 		b.reads = append(b.reads, r)
-		return !in.batching.reads || len(b.reads) >= request.MaxBatch
+		return !in.batchingKinds.reads || len(b.reads) >= request.MaxBatch
 	})
 }
 
-// call schedules f to run in the event loop. It reports false if the node is stopping.
-func (in *inbox) call(f func()) bool {
-	defer in.wake()
-	return in.add(func(b *batch) bool { b.calls = append(b.calls, f); return true })
+// queueCall schedules f to run in the event loop. It reports false if the node is stopping.
+func (in *inbox) queueCall(f func()) bool {
+	defer in.wakeLoop()
+	return in.add(func(b *inputBatch) bool { b.callbacks = append(b.callbacks, f); return true })
 }
 
 func (in *inbox) onHello(h wire.Hello) {
-	in.add(func(b *batch) bool { b.hellos = append(b.hellos, h); return true })
-	in.wake()
+	in.add(func(b *inputBatch) bool { b.handshakes = append(b.handshakes, h); return true })
+	in.wakeLoop()
 }
 
 // onCallersResumed wakes the event loop to send the next batch of commands. It is called when all
@@ -158,66 +158,69 @@ func (in *inbox) onHello(h wire.Hello) {
 func (in *inbox) onCallersResumed() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.batching.commands || in.loopRunning { // a running event loop may yet delay commands
+	if in.batchingKinds.commands || in.loopRunning { // a running event loop may yet delay commands
 		in.inputPending = true
-		in.signal()
+		in.wakeLoopLocked()
 	}
 }
 
 func (in *inbox) onTimer() {
-	in.add(func(*batch) bool { return true })
-	in.work(true)
+	in.add(func(*inputBatch) bool { return true })
+	in.runLoopInline(true)
 }
 
-// receive copies a peer's frame into the batch, and first waits for space there.
-func (in *inbox) receive(from uint8, life uint16, msg []byte) {
+// addFrame copies a peer's frame into the batch, and first waits for space there.
+func (in *inbox) addFrame(from uint8, life uint16, msg []byte) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	// A blocked connection stops reading, which pushes back on the peer's bounded send queue.
 	for !in.closed && in.pending.full() {
-		in.signal()
+		in.wakeLoopLocked()
 		in.notFull.Wait()
 	}
 	if in.closed {
 		return
 	}
 	b := in.pending
-	lo := len(b.data)
-	b.data = append(b.data, msg...)
-	b.packets = append(b.packets, packet{paxos.NodeID(from), paxos.Life(life), lo, len(b.data)})
+	lo := len(b.frameData)
+	b.frameData = append(b.frameData, msg...)
+	b.frames = append(b.frames,
+		receivedFrame{paxos.NodeID(from), paxos.Life(life), lo, len(b.frameData)})
 	in.inputPending = true
 }
 
-func (b *batch) full() bool { return len(b.data) >= inboxBytes || len(b.packets) >= inboxMessages }
+func (b *inputBatch) full() bool {
+	return len(b.frameData) >= maxInboxBytes || len(b.frames) >= maxInboxMessages
+}
 
-// onFrame makes the event loop process the frames that receive has queued. The goroutine of a
+// onFrame makes the event loop process the frames that addFrame has queued. The goroutine of a
 // heartbeat connection never runs the loop itself, because it must always be able to answer pings.
 func (in *inbox) onFrame(connection wire.Purpose) {
 	if connection == wire.ForBulk {
-		in.work(false)
+		in.runLoopInline(false)
 	} else {
-		in.wake()
+		in.wakeLoop()
 	}
 }
 
-// wake starts another goroutine to run the event loop, if any input is waiting.
-func (in *inbox) wake() {
+// wakeLoop starts another goroutine to run the event loop, if any input is waiting.
+func (in *inbox) wakeLoop() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.signal()
+	in.wakeLoopLocked()
 }
 
-// signal is like wake, but the caller must hold mu. It does nothing while the event loop is
-// running, because tryTurn calls it again afterwards.
-func (in *inbox) signal() {
-	if in.inputPending && !in.loopRunning && !in.woken && in.turn != nil {
-		in.woken = true
+// wakeLoopLocked is like wakeLoop, but the caller must hold mu. It does nothing while the event
+// loop is running, because tryRunLoop calls it again afterwards.
+func (in *inbox) wakeLoopLocked() {
+	if in.inputPending && !in.loopRunning && !in.wakeScheduled && in.runLoopOnce != nil {
+		in.wakeScheduled = true
 		in.env.Run(base.NoWait, in.onWake)
 	}
 }
 
-// work runs one iteration of the event loop on the caller's goroutine, if input is waiting and no
-// other goroutine is running the loop. Waking another goroutine would cost more than most
+// runLoopInline runs one iteration of the event loop on the caller's goroutine, if input is waiting
+// and no other goroutine is running the loop. Waking another goroutine would cost more than most
 // iterations do.
 //
 // For the same reason, the caller then runs one of the background jobs that the iteration started,
@@ -226,21 +229,21 @@ func (in *inbox) signal() {
 //
 // Pass true for free if the calling goroutine has nothing else to do. The goroutines of clients and
 // connections pass false, and then run at most one job, and only if it is quick.
-func (in *inbox) work(free bool) {
+func (in *inbox) runLoopInline(free bool) {
 	for first := true; ; first = false {
-		result := in.tryTurn()
+		result := in.tryRunLoop()
 		var own *base.Job
 		if in.env.Inline() && (free || first) {
-			own = chooseJob(result.jobs, free)
+			own = chooseInlineJob(result.jobsToStart, free)
 		}
-		for j := result.jobs; j != nil; {
+		for j := result.jobsToStart; j != nil; {
 			next := j.Next // the job may be started again as soon as it has run
 			if j != own {
-				in.runAsync(j)
+				in.runJobAsync(j)
 			}
 			j = next
 		}
-		if a := result.answers; a != nil && a.Len() > maxInlineAnswers {
+		if a := result.clientAnswers; a != nil && a.Len() > maxInlineAnswers {
 			in.env.Run(base.NoWait, a.Deliver)
 		} else if a != nil {
 			a.Deliver()
@@ -252,9 +255,9 @@ func (in *inbox) work(free bool) {
 	}
 }
 
-// chooseJob returns the background job that the current goroutine should run itself, or nil. It
-// prefers a quick job, and picks a slow one only if the goroutine is free of other work.
-func chooseJob(jobs *base.Job, free bool) *base.Job {
+// chooseInlineJob returns the background job that the current goroutine should run itself, or nil.
+// It prefers a quick job, and picks a slow one only if the goroutine is free of other work.
+func chooseInlineJob(jobs *base.Job, free bool) *base.Job {
 	for j := jobs; j != nil; j = j.Next {
 		if j.Quick {
 			return j
@@ -266,34 +269,34 @@ func chooseJob(jobs *base.Job, free bool) *base.Job {
 	return nil
 }
 
-// tryTurn runs one iteration of the event loop. It returns an empty result instead if none is due,
-// or if another goroutine is already running one.
-func (in *inbox) tryTurn() turnResult {
+// tryRunLoop runs one iteration of the event loop. It returns an empty result instead if none is
+// due, or if another goroutine is already running one.
+func (in *inbox) tryRunLoop() loopTurnResult {
 	in.mu.Lock()
-	turn := in.turn
+	turn := in.runLoopOnce
 	if turn == nil || in.loopRunning || !in.inputPending {
 		in.mu.Unlock()
-		return turnResult{}
+		return loopTurnResult{}
 	}
-	in.loopRunning, in.batching = true, batching{}
+	in.loopRunning, in.batchingKinds = true, batchingKinds{}
 	in.mu.Unlock()
 
 	result := turn()
 
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.loopRunning, in.batching = false, result.batching
-	in.signal() // the caller has its own work, so later inputs are left to another goroutine
+	in.loopRunning, in.batchingKinds = false, result.batchingKinds
+	in.wakeLoopLocked() // the caller has its own work, so another goroutine takes later inputs
 	return result
 }
 
-func (in *inbox) runAsync(j *base.Job) {
+func (in *inbox) runJobAsync(j *base.Job) {
 	if j.Run == nil {
 		j.Run = func() {
 			if in.runJob(j); in.env.Inline() {
-				in.work(true)
+				in.runLoopInline(true)
 			} else {
-				in.wake()
+				in.wakeLoop()
 			}
 		}
 	}
@@ -305,5 +308,5 @@ func (in *inbox) runJob(j *base.Job) {
 	j.Work()
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.pending.finished, in.inputPending = append(in.pending.finished, j), true
+	in.pending.finishedJobs, in.inputPending = append(in.pending.finishedJobs, j), true
 }

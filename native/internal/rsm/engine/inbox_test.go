@@ -9,11 +9,11 @@ import (
 
 func TestPeersWaitWhileTheInboxIsFull(t *testing.T) {
 	in := newInbox(nil)
-	large := make([]byte, inboxBytes)
-	in.receive(1, 1, large)
+	large := make([]byte, maxInboxBytes)
+	in.addFrame(1, 1, large)
 	came := make(chan struct{})
 	go func() {
-		in.receive(1, 1, []byte("one more"))
+		in.addFrame(1, 1, []byte("one more"))
 		close(came)
 	}()
 	select {
@@ -21,13 +21,13 @@ func TestPeersWaitWhileTheInboxIsFull(t *testing.T) {
 		t.Fatal("there was no room")
 	case <-time.After(50 * time.Millisecond):
 	}
-	require.Len(t, in.take(new(batch)).packets, 1)
+	require.Len(t, in.takeBatch(new(inputBatch)).frames, 1)
 	<-came
-	b := in.take(new(batch))
-	require.Equal(t, "one more", string(b.data[b.packets[0].lo:b.packets[0].hi]))
+	b := in.takeBatch(new(inputBatch))
+	require.Equal(t, "one more", string(b.frameData[b.frames[0].dataStart:b.frames[0].dataEnd]))
 
-	in.receive(1, 1, large)
+	in.addFrame(1, 1, large)
 	go in.close()
-	in.receive(1, 1, large) // does not block, because the node is stopping
-	require.False(t, in.call(func() {}))
+	in.addFrame(1, 1, large) // does not block, because the node is stopping
+	require.False(t, in.queueCall(func() {}))
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // Status returns a copy of the node's status. It reflects every request that the node has answered.
-func (n *Node) Status() status.Status { return n.loop.reporter.Status() }
+func (n *Node) Status() status.Status { return n.loop.statusReporter.Status() }
 
 // ClusterName returns Config.Cluster.
 func (n *Node) ClusterName() string { return n.cfg.Cluster }
@@ -48,10 +48,10 @@ func (n *Node) Pending() (commands, reads int64) {
 }
 
 // Leads reports whether this node is the leader. The channel is closed at the next change.
-func (n *Node) Leads() (bool, <-chan struct{}) { return n.loop.reporter.Leads() }
+func (n *Node) Leads() (bool, <-chan struct{}) { return n.loop.statusReporter.Leads() }
 
 // LeaderChanges returns the number of leader changes that this node has seen.
-func (n *Node) LeaderChanges() uint64 { return n.loop.reporter.LeaderChanges() }
+func (n *Node) LeaderChanges() uint64 { return n.loop.statusReporter.LeaderChanges() }
 
 // Collect reports the metrics that do not depend on the machine.
 func (n *Node) Collect(out metric.Sink) { n.loop.metrics.Collect(out) }
@@ -59,16 +59,16 @@ func (n *Node) Collect(out metric.Sink) { n.loop.metrics.Collect(out) }
 // ErrNoFlight reports that a node was opened without a flight recorder.
 var ErrNoFlight = errors.New("node: the flight recorder is off")
 
-// flightFlushTimeout is how long FlightFiles waits for the newest events to be written.
-const flightFlushTimeout = time.Second
+// recorderFlushTimeout is how long FlightFiles waits for the newest events to be written.
+const recorderFlushTimeout = time.Second
 
 // FlightFiles flushes the flight recorder, and returns the names of its files.
 func (n *Node) FlightFiles() ([]string, error) {
-	f := n.loop.flight
+	f := n.loop.flightRecorder
 	if f == nil {
 		return nil, ErrNoFlight
 	}
-	ctx, cancel := n.cfg.Env.WithTimeout(context.Background(), flightFlushTimeout)
+	ctx, cancel := n.cfg.Env.WithTimeout(context.Background(), recorderFlushTimeout)
 	defer cancel()
 	// The recording matters most when a node hangs, so after a timeout return the files without the
 	// newest events instead of an error.
@@ -79,10 +79,10 @@ func (n *Node) FlightFiles() ([]string, error) {
 // ReadFlightFile returns a file that FlightFiles has named. If a newer file has replaced it since,
 // the error wraps fs.ErrNotExist.
 func (n *Node) ReadFlightFile(name string) ([]byte, error) {
-	if n.loop.flight == nil {
+	if n.loop.flightRecorder == nil {
 		return nil, ErrNoFlight
 	}
-	return n.loop.flight.Store.Read(name)
+	return n.loop.flightRecorder.Store.Read(name)
 }
 
 // HasSideFile reports whether a file written by SaveSideFile still exists and is still valid. Older
@@ -103,5 +103,5 @@ func (n *Node) HasSideFile(name string) bool {
 
 // SaveSideFile writes a small file into the data directory in the background.
 func (n *Node) SaveSideFile(name string, b []byte) {
-	n.inbox.call(func() { n.loop.storage.SideFiles.Set(name, b) })
+	n.inbox.queueCall(func() { n.loop.storage.SideFiles.Set(name, b) })
 }

@@ -22,10 +22,10 @@ import (
 
 // Node is one running member of a cluster. Any goroutine may call its methods.
 type Node struct {
-	cfg   *base.Config
-	loop  *loop // other goroutines may use only the parts documented as safe
-	inbox *inbox
-	logs  *logQueue
+	cfg         *base.Config
+	loop        *eventLoop // other goroutines may use only the parts documented as safe
+	inbox       *inbox
+	loggerQueue *loggerQueue
 
 	stop    context.CancelFunc
 	stopped context.Context // done when the node begins to stop
@@ -42,15 +42,15 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	}
 	cfg.Codec = m
 	n := &Node{cfg: cfg, inbox: newInbox(cfg.Env), done: make(chan struct{})}
-	n.logs = queueLogs(cfg)
+	n.loggerQueue = installLoggerQueue(cfg)
 	n.stopped, n.stop = context.WithCancel(context.Background())
-	l, err := newLoop(n, m)
+	l, err := newEventLoop(n, m)
 	if err != nil {
 		return nil, err
 	}
 	l.clients.OnResumed, l.clients.MemoryBytes = n.inbox.onCallersResumed, cfg.MemoryBytes
 	n.loop = l
-	l.removals.load()
+	l.memberRemovals.load()
 	if err = l.replayLog(); err == nil {
 		l.network, err = cfg.Env.NewNetwork(n.networkConfig())
 	}
@@ -59,18 +59,18 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	}
 	l.peers.SetNetwork(l.network)
 	l.metrics.SetNetwork(l.network)
-	l.addresses.Load()
-	l.addresses.UpdateRoster()
+	l.addressBook.Load()
+	l.addressBook.UpdateRoster()
 	if l.salvage != nil {
 		l.fail(l.storage.ResetReplay())
 	}
-	l.reporter.Refresh(l.machine, base.Closed(l.readiness.Reached()), false)
+	l.statusReporter.Refresh(l.applyQueue, base.Closed(l.readiness.Reached()), false)
 	if lost := l.peers.Unlocated(); len(lost) > 0 {
 		cfg.Logger.Warn("no address is known for some members; waiting for them to connect. "+
 			"Add them to the peer list (--peers or Config.Peers)",
 			"nodes", strings.Trim(fmt.Sprint(lost), "[]"))
 	}
-	l.flight = l.events.BeginFlight(l.replica, l.storage)
+	l.flightRecorder = l.traceEvents.BeginFlight(l.replica, l.storage)
 	return n, nil
 }
 
@@ -78,63 +78,65 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 func (n *Node) Run() {
 	l := n.loop
 	l.timer = n.cfg.Env.AfterFunc(0, n.inbox.onTimer)
-	n.logs.setDeferred(true)
+	n.loggerQueue.setAsync(true)
 	l.peers.Connect()
 	n.inbox.open(l.runTurn)
 }
 
-// newLoop opens the data directory and creates the components of the event loop.
-func newLoop(n *Node, m base.Machine) (l *loop, err error) {
+// newEventLoop opens the data directory and creates the components of the event loop.
+func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	cfg, c := n.cfg, base.NewContext(n.cfg)
-	l = &loop{cfg: cfg, turn: c.Turn, replica: c.Replica, counters: c.Counters, inbox: n.inbox,
-		spareBatch: new(batch), wakeAt: paxos.Never,
-		arena: make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
-	l.cancel, l.stopped, l.state = n.stop, n.stopped.Done(), m
-	l.finish = func(err error) { cfg.Env.Go(func() { n.finish(err) }) }
+	l = &eventLoop{cfg: cfg, currentTurn: c.Turn, replica: c.Replica, counters: c.Counters,
+		inbox: n.inbox, spareBatch: new(inputBatch), nextTickAt: paxos.Never,
+		entryBuf: make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
+	l.cancel, l.stopped, l.stateMachine = n.stop, n.stopped.Done(), m
+	l.onLoopFinished = func(err error) { cfg.Env.Go(func() { n.releaseResources(err) }) }
 	l.replica.Observer = cfg.Observer
 	// keeps message numbers in traces distinct across restarts
-	l.messageSeq = l.turn.Random.Uint32()
-	l.machine = apply.NewQueue(c, m)
-	l.storage, err = storage.Open(c, l.machine, l.stopped)
+	l.messageSeq = l.currentTurn.Random.Uint32()
+	l.applyQueue = apply.NewQueue(c, m)
+	l.storage, err = storage.Open(c, l.applyQueue, l.stopped)
 	if err != nil {
 		return nil, err
 	}
-	id, incarnation := l.storage.Log.ID(), l.turn.Random.Uint64()
+	id, incarnation := l.storage.Log.ID(), l.currentTurn.Random.Uint64()
 	l.peers = peer.NewPeers(c, paxos.DiskID(id))
 	l.roster = peer.NewRoster(cfg, id, incarnation)
 	l.bootstrap = peer.NewBootstrap(c, l.peers, l.roster)
-	l.level = peer.NewFeatureLevel(c, l.peers, l.roster)
+	l.featureLevel = peer.NewFeatureLevel(c, l.peers, l.roster)
 	l.hashChecker = peer.NewHashChecker(c, l.peers, incarnation)
-	l.addresses = peer.NewAddressBook(c, l.peers, l.roster, l.storage)
+	l.addressBook = peer.NewAddressBook(c, l.peers, l.roster, l.storage)
 
-	l.supplier = l.storage.NewSupplier(l.sendBulk, l.onSupplied)
-	l.fetcher = snapshot.NewFetcher(l.storage.Files, l.turn, l.sendBulk, l.installSnapshot)
+	l.catchUpSupplier = l.storage.NewSupplier(l.sendBulk, l.sendCatchUpEntries)
+	l.snapshotFetcher = snapshot.NewFetcher(l.storage.Files, l.currentTurn, l.sendBulk,
+		l.installSnapshot)
 
-	l.backlog = &backlog{replica: c.Replica, machine: l.machine, peers: l.peers, arena: l.arena,
-		drain: l.drain, overloaded: l.overloaded}
-	l.removals = &removals{cfg: cfg, turn: c.Turn, replica: c.Replica, machine: l.machine,
-		storage: l.storage, peers: l.peers, roster: l.roster, level: l.level,
-		record:   func(r member.Removal) { cfg.Env.Go(func() { n.recordRemoval(r) }) },
-		onChange: func() { l.statusAt = 0 }}
-	l.condition = newDiskCondition(c, l.peers, l.storage.Space)
-	l.outages = newOutages(c, l.peers)
+	l.catchUp = &catchUpBuffer{replica: c.Replica, applyQueue: l.applyQueue, peers: l.peers,
+		entryBuf: l.entryBuf, drainReplica: l.drainReplica, nodeOverloaded: l.overloaded}
+	l.memberRemovals = &memberRemovals{cfg: cfg, loopTurn: c.Turn, replica: c.Replica,
+		applyQueue: l.applyQueue, storage: l.storage, peers: l.peers, roster: l.roster,
+		featureLevel: l.featureLevel,
+		propose:      func(r member.Removal) { cfg.Env.Go(func() { n.proposeRemoval(r) }) },
+		onChange:     func() { l.reportStatusAt = 0 }}
+	l.lowSpace = newLowSpaceTracker(c, l.peers, l.storage.Space)
+	l.leaderOutages = newLeaderOutages(c, l.peers)
 
-	l.pairs = peer.NewPairs(c, l.peers, l.storage.Repair.Active.Load)
-	l.reads = request.NewReads(c, l.peers, l.pairs, &l.clients, l.machine)
-	l.proposals = request.NewProposals(c, l.peers, l.reads, &l.clients, l.machine, l.storage)
-	l.changes = request.NewChanges(c, l.peers, l.proposals, &l.clients, l.machine)
-	l.placement = placement.New(cfg.Node, uint8(cfg.Priority), cfg.Election)
-	l.changes.OnTransfer = l.onAppointed
-	l.transfers = request.NewTransfers(c, l.peers, &l.clients, l.successor)
+	l.quorumPairs = peer.NewPairs(c, l.peers, l.storage.Repair.Active.Load)
+	l.reads = request.NewReads(c, l.peers, l.quorumPairs, &l.clients, l.applyQueue)
+	l.proposals = request.NewProposals(c, l.peers, l.reads, &l.clients, l.applyQueue, l.storage)
+	l.memberChanges = request.NewChanges(c, l.peers, l.proposals, &l.clients, l.applyQueue)
+	l.leaderPolicy = placement.New(cfg.Node, uint8(cfg.Priority), cfg.Election)
+	l.memberChanges.OnTransfer = l.onManualTransfer
+	l.leaderTransfers = request.NewTransfers(c, l.peers, &l.clients, l.pickNextLeader)
 	l.readiness = request.NewReadiness(c, l.reads, l.storage)
 
-	l.reporter = status.NewReporter(c, l.peers, l.hashChecker, l.roster, l.storage)
-	l.reporter.Priority = l.placement.Priority
-	l.events = status.NewEvents(cfg, l.turn)
-	l.metrics = status.NewMetrics(c, l.reporter, &l.clients, l.storage)
+	l.statusReporter = status.NewReporter(c, l.peers, l.hashChecker, l.roster, l.storage)
+	l.statusReporter.Priority = l.leaderPolicy.Priority
+	l.traceEvents = status.NewEvents(cfg, l.currentTurn)
+	l.metrics = status.NewMetrics(c, l.statusReporter, &l.clients, l.storage)
 	l.storage.Journal.OnSync = l.metrics.Synced
-	l.machine.OnExecuted, l.machine.OnAdopted = l.onExecuted, l.onAdopted
-	l.machine.OnCommands = l.proposals.AddInternal
+	l.applyQueue.OnExecuted, l.applyQueue.OnAdopted = l.onExecuted, l.onSnapshotRestored
+	l.applyQueue.OnCommands = l.proposals.AddInternal
 	return l, nil
 }
 
@@ -143,12 +145,12 @@ func (n *Node) networkConfig() wire.Config {
 	return wire.Config{
 		Hello: l.roster.OwnHello, Judge: l.roster.CheckPeer, Admit: l.roster.Admit,
 		Prefers: l.roster.Prefers, OnPing: n.cfg.OnPing, Timeout: n.cfg.LinkTimeout(),
-		OnHello: in.onHello, Receive: in.receive, OnFrame: in.onFrame,
+		OnHello: in.onHello, Receive: in.addFrame, OnFrame: in.onFrame,
 		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers, Logger: n.cfg.Logger,
 		OnDuplicate: func(why string) {
-			in.call(func() {
+			in.queueCall(func() {
 				l.peers.SetDuplicate(why)
-				l.statusAt = 0
+				l.reportStatusAt = 0
 			})
 		},
 	}
@@ -156,14 +158,14 @@ func (n *Node) networkConfig() wire.Config {
 
 // replayLog replays the log, which restores the replica's promises and votes and executes the
 // chosen commands again. If the log is empty, the node begins to bootstrap or join a cluster.
-func (l *loop) replayLog() error {
+func (l *eventLoop) replayLog() error {
 	if err := l.replica.RecordTo(l.cfg.Record); err != nil {
 		return err
 	}
 	failure := l.storage.Replay(paxos.Forever)
-	l.turn.Begin(l.cfg.Env.Now()) // the replay may have taken long
+	l.currentTurn.Begin(l.cfg.Env.Now()) // the replay may have taken long
 	lost := l.storage.LostVotes
-	if lost != nil && l.onlyVoter() {
+	if lost != nil && l.isOnlyVoter() {
 		failure = lost // the write may have been acknowledged, and has no other copy
 	}
 	if err := l.storage.Repair.AfterReplay(failure); err != nil {
@@ -198,18 +200,18 @@ func (l *loop) replayLog() error {
 // shutdownState is the shutdown state of the event loop. The loop keeps running until its last
 // background job has finished.
 type shutdownState struct {
-	stopping bool
-	err      error // why the node is stopping; nil after Close
-	answered bool  // all requests have been answered
-	finished bool
+	stopping         bool
+	err              error // why the node is stopping; nil after Close
+	requestsAnswered bool  // all requests have been answered
+	loopFinished     bool
 
-	cancel  func() // closes stopped
-	stopped <-chan struct{}
-	finish  func(error) // is called once, when no background job is left
+	cancel         func() // closes stopped
+	stopped        <-chan struct{}
+	onLoopFinished func(error) // is called once, when no background job is left
 }
 
 // fail stops the node if err is not nil.
-func (l *loop) fail(err error) {
+func (l *eventLoop) fail(err error) {
 	if err != nil && l.err == nil {
 		l.cfg.Logger.Error("the node is stopping", "err", err)
 		l.stopping, l.err = true, err
@@ -217,10 +219,10 @@ func (l *loop) fail(err error) {
 }
 
 // advanceShutdown runs one iteration of the event loop for a node that is stopping.
-func (l *loop) advanceShutdown() {
-	if !l.answered {
-		l.answered = true
-		l.answerAll()
+func (l *eventLoop) advanceShutdown() {
+	if !l.requestsAnswered {
+		l.requestsAnswered = true
+		l.failPendingRequests()
 	}
 	// Write the remaining records. It is harmless if the disk is too full for them, because every
 	// entry that must survive a restart was made durable before it was executed.
@@ -228,30 +230,31 @@ func (l *loop) advanceShutdown() {
 		l.storage.Journal.Work()
 	}
 	l.storage.SideFiles.Work()
-	l.flight.Work()
-	if l.turn.Idle() {
-		l.finished = true
-		l.finish(l.err)
+	l.flightRecorder.Work()
+	if l.currentTurn.Idle() {
+		l.loopFinished = true
+		l.onLoopFinished(l.err)
 	}
 }
 
-// answerAll ends all requests when the node stops, including those that are still in the inbox.
-func (l *loop) answerAll() {
+// failPendingRequests ends all requests when the node stops, including those that are still in the
+// inbox.
+func (l *eventLoop) failPendingRequests() {
 	l.inbox.close()
 	l.cancel()
 	l.timer.Stop()
-	l.machine.Stop()
-	last := l.inbox.take(new(batch))
+	l.applyQueue.Stop()
+	last := l.inbox.takeBatch(new(inputBatch))
 	l.takeRequests(last)
-	for _, j := range last.finished {
-		l.fail(l.turn.Finish(j))
+	for _, j := range last.finishedJobs {
+		l.fail(l.currentTurn.Finish(j))
 	}
-	l.changes.Stop()
+	l.memberChanges.Stop()
 	l.reads.Stop()
 	l.proposals.Stop()
 	l.peers.Flush(paxos.Never)
 	l.peers.CloseWitness()
-	l.addresses.SaveFinal()
+	l.addressBook.SaveFinal()
 	// Record on disk which slots are chosen, so that the next start executes everything that this
 	// process has executed.
 	if l.err == nil && l.replica.IsOpen() {
@@ -259,22 +262,22 @@ func (l *loop) answerAll() {
 		l.queueRecords(l.replica.Drain())
 		l.storage.Journal.Retry()
 	}
-	l.events.Stopped(l.err)
+	l.traceEvents.Stopped(l.err)
 }
 
-// finish releases the node's resources after the event loop has ended.
-func (n *Node) finish(err error) {
+// releaseResources releases the node's resources after the event loop has ended.
+func (n *Node) releaseResources(err error) {
 	l := n.loop
-	l.fetcher.Close()
+	l.snapshotFetcher.Close()
 	if l.salvage != nil {
 		l.salvage.Close()
 	}
-	if l.flight != nil {
-		l.flight.Store.Close()
+	if l.flightRecorder != nil {
+		l.flightRecorder.Store.Close()
 	}
 	l.network.Close()
 	n.err = errors.Join(err, l.storage.Close())
-	n.logs.setDeferred(false)
+	n.loggerQueue.setAsync(false)
 	n.cfg.Env.Close()
 	close(n.done)
 }
@@ -282,7 +285,7 @@ func (n *Node) finish(err error) {
 // Close stops the node and returns when it has stopped. It returns the error that had stopped the
 // node before, if there was one.
 func (n *Node) Close() error {
-	n.inbox.call(func() { n.loop.storage.BeforeStop(func() { n.loop.stopping = true }) })
+	n.inbox.queueCall(func() { n.loop.storage.BeforeStop(func() { n.loop.stopping = true }) })
 	if err := n.cfg.Env.Wait(context.Background(), n.done, nil, 0); err != nil {
 		return err
 	}

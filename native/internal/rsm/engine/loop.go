@@ -21,141 +21,145 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// loop is the event loop: the replica together with the components that handle its output. Only the
-// goroutine that is running the current iteration may use it. The components do not refer back to
-// the loop.
-type loop struct {
-	cfg      *base.Config
-	turn     *base.Turn
-	replica  *recording.Replica // open once the cluster's initial configuration is known
-	counters *base.Counters
-	inbox    *inbox
-	network  base.Network
+// eventLoop is the event loop: the replica together with the components that handle its output.
+// Only the goroutine that is running the current iteration may use it. The components do not refer
+// back to the loop.
+type eventLoop struct {
+	cfg         *base.Config
+	currentTurn *base.Turn
+	replica     *recording.Replica // open once the cluster's initial configuration is known
+	counters    *base.Counters
+	inbox       *inbox
+	network     base.Network
 
-	machine      *apply.Queue
-	storage      *storage.Storage
-	supplier     *storage.Supplier
-	fetcher      *snapshot.Fetcher
-	state        base.Machine     // only background jobs may call it
-	salvage      *salvage.Salvage // nil unless lost log data is being fetched from peers
-	salvageCause string           // the replay error that caused the last such recovery
+	applyQueue      *apply.Queue
+	storage         *storage.Storage
+	catchUpSupplier *storage.Supplier
+	snapshotFetcher *snapshot.Fetcher
+	stateMachine    base.Machine     // only background jobs may call it
+	salvage         *salvage.Salvage // nil unless lost log data is being fetched from peers
+	salvageCause    string           // the replay error that caused the last such recovery
 
-	peers       *peer.Peers
-	roster      *peer.Roster
-	bootstrap   *peer.Bootstrap
-	level       *peer.FeatureLevel
-	hashChecker *peer.HashChecker
-	addresses   *peer.AddressBook
-	coalescer   peer.Coalescer
-	pairs       *peer.Pairs
-	placement   *placement.Policy
+	peers        *peer.Peers
+	roster       *peer.Roster
+	bootstrap    *peer.Bootstrap
+	featureLevel *peer.FeatureLevel
+	hashChecker  *peer.HashChecker
+	addressBook  *peer.AddressBook
+	coalescer    peer.Coalescer
+	quorumPairs  *peer.Pairs
+	leaderPolicy *placement.Policy
 
-	backlog   *backlog
-	removals  *removals
-	condition *diskCondition
-	outages   *outages
+	catchUp        *catchUpBuffer
+	memberRemovals *memberRemovals
+	lowSpace       *lowSpaceTracker
+	leaderOutages  *leaderOutages
 
-	clients   request.Clients
-	proposals *request.Proposals
-	reads     *request.Reads
-	changes   *request.Changes
-	transfers *request.Transfers
-	readiness *request.Readiness
+	clients         request.Clients
+	proposals       *request.Proposals
+	reads           *request.Reads
+	memberChanges   *request.Changes
+	leaderTransfers *request.Transfers
+	readiness       *request.Readiness
 
-	reporter *status.Reporter
-	events   *status.Events
-	flight   *status.Flight
-	metrics  *status.Metrics
-	recorder base.Job // writes the file of Config.Record
+	statusReporter    *status.Reporter
+	traceEvents       *status.Events
+	flightRecorder    *status.Flight
+	metrics           *status.Metrics
+	writeRecordingJob base.Job // writes the file of Config.Record
 
-	timer      base.Timer
-	timerAt    paxos.Time
-	wakeAt     paxos.Time   // when the replica needs its next Tick
-	timeoutAt  paxos.Time   // when the deadlines of requests are checked next
-	statusAt   paxos.Time   // when report runs next
-	messageSeq uint32       // the sequence number of the last message sent
-	forwarded  atomic.Int64 // unfinished commands forwarded by peers
-	era        paxos.Era    // the newest configuration number seen
-	spareBatch *batch       // an empty batch for the inbox to fill next
-	arena      []paxos.Entry
+	timer           base.Timer
+	timerAt         paxos.Time
+	nextTickAt      paxos.Time   // when the replica needs its next Tick
+	checkTimeoutsAt paxos.Time   // when the deadlines of requests are checked next
+	reportStatusAt  paxos.Time   // when reportStatus runs next
+	messageSeq      uint32       // the sequence number of the last message sent
+	numForwarded    atomic.Int64 // unfinished commands forwarded by peers
+	configNumber    paxos.Era    // the newest configuration number seen
+	spareBatch      *inputBatch  // an empty batch for the inbox to fill next
+	entryBuf        []paxos.Entry
 
 	shutdownState
 }
 
-func (l *loop) context() base.Context {
-	return base.Context{Config: l.cfg, Turn: l.turn, Replica: l.replica, Counters: l.counters}
+func (l *eventLoop) componentContext() base.Context {
+	return base.Context{Config: l.cfg, Turn: l.currentTurn, Replica: l.replica,
+		Counters: l.counters}
 }
 
 // runTurn runs one iteration of the event loop. It takes all inputs from the inbox and processes
 // them without blocking.
-func (l *loop) runTurn() turnResult {
-	b := l.inbox.take(l.spareBatch)
+func (l *eventLoop) runTurn() loopTurnResult {
+	b := l.inbox.takeBatch(l.spareBatch)
 	l.spareBatch = b
-	if l.finished { // another goroutine is closing the components
-		return turnResult{}
+	if l.loopFinished { // another goroutine is closing the components
+		return loopTurnResult{}
 	}
 	// Read the clock after taking the inputs, so that no input is newer than this iteration's time.
-	l.turn.Begin(l.cfg.Env.Now())
+	l.currentTurn.Begin(l.cfg.Env.Now())
 	l.takeRequests(b)
-	for _, j := range b.finished {
-		l.fail(l.turn.Finish(j))
+	for _, j := range b.finishedJobs {
+		l.fail(l.currentTurn.Finish(j))
 	}
 	if !l.stopping {
-		l.fail(l.advance(b))
+		l.fail(l.processInputs(b))
 	}
 	if l.stopping {
 		l.advanceShutdown()
-		return turnResult{jobs: l.turn.TakeStarted(), answers: l.clients.TakeAnswers()}
+		return loopTurnResult{jobsToStart: l.currentTurn.TakeStarted(),
+			clientAnswers: l.clients.TakeAnswers()}
 	}
-	result := turnResult{jobs: l.turn.TakeStarted(), answers: l.clients.TakeAnswers()}
-	l.setTimer(&result.batching)
+	result := loopTurnResult{jobsToStart: l.currentTurn.TakeStarted(),
+		clientAnswers: l.clients.TakeAnswers()}
+	l.setTimer(&result.batchingKinds)
 	return result
 }
 
-func (l *loop) takeRequests(b *batch) {
+func (l *eventLoop) takeRequests(b *inputBatch) {
 	l.proposals.Add(b.proposals)
 	l.reads.Add(b.reads)
-	for _, call := range b.calls {
+	for _, call := range b.callbacks {
 		call()
 	}
 }
 
-// advance runs one iteration of the event loop for a node that is not stopping.
-func (l *loop) advance(b *batch) error {
-	now := l.turn.Now
+// processInputs runs one iteration of the event loop for a node that is not stopping.
+func (l *eventLoop) processInputs(b *inputBatch) error {
+	now := l.currentTurn.Now
 	// Process handshakes before messages. A handshake may complete the bootstrap, and any message
 	// that is processed before the bootstrap is dropped.
-	for i := range b.hellos {
-		l.peers.NoteHello(&b.hellos[i])
-		l.roster.OnHello(&b.hellos[i])
-		l.hashChecker.Results.OnHello(paxos.NodeID(b.hellos[i].Node), b.hellos[i].Incarnation)
-		l.placement.OnHello(now, paxos.NodeID(b.hellos[i].Node), b.hellos[i].Incarnation)
-		l.removals.updateExclusion()
-		l.statusAt = now // share the node's address with the other peers at once
+	for i := range b.handshakes {
+		l.peers.NoteHello(&b.handshakes[i])
+		l.roster.OnHello(&b.handshakes[i])
+		l.hashChecker.Results.OnHello(paxos.NodeID(b.handshakes[i].Node),
+			b.handshakes[i].Incarnation)
+		l.leaderPolicy.OnHello(now, paxos.NodeID(b.handshakes[i].Node), b.handshakes[i].Incarnation)
+		l.memberRemovals.updateExcludedNodes()
+		l.reportStatusAt = now // share the node's address with the other peers at once
 		if l.salvage != nil {
 			continue // the replica is not open, but the cluster is already bootstrapped
 		}
-		if err := l.openNewReplica(l.bootstrap.OnHello(&b.hellos[i])); err != nil {
+		if err := l.openNewReplica(l.bootstrap.OnHello(&b.handshakes[i])); err != nil {
 			return err
 		}
 		if l.bootstrap.Announced() {
-			if m, ok := l.backlog.firstFetch(paxos.NodeID(b.hellos[i].Node)); ok {
+			if m, ok := l.catchUp.firstFetchRequest(paxos.NodeID(b.handshakes[i].Node)); ok {
 				l.send(&m)
 			}
 		}
 	}
 	if l.replica.IsOpen() {
-		l.removals.advance()
+		l.memberRemovals.proposePending()
 	}
 	if l.salvage != nil {
 		l.advanceSalvage(b)
-	} else if err := l.receive(now, b); err != nil {
+	} else if err := l.receiveFrames(now, b); err != nil {
 		return err
 	}
-	l.changes.Work(now)
-	l.transfers.Work(now)
-	if now >= l.timeoutAt {
-		l.timeoutAt = now + base.TimeoutPeriod
+	l.memberChanges.Work(now)
+	l.leaderTransfers.Work(now)
+	if now >= l.checkTimeoutsAt {
+		l.checkTimeoutsAt = now + base.TimeoutPeriod
 		l.proposals.CheckTimeouts(now)
 		l.reads.CheckTimeouts(now)
 	}
@@ -165,30 +169,31 @@ func (l *loop) advance(b *batch) error {
 		l.proposals.Dispatch(now) // lets commands time out while there is no cluster yet
 	}
 	l.startJobs()
-	l.reporter.Refresh(l.machine, base.Closed(l.readiness.Reached()), l.readiness.CaughtUp())
-	if now >= l.statusAt {
-		l.statusAt = now + base.StatusPeriod
+	l.statusReporter.Refresh(l.applyQueue, base.Closed(l.readiness.Reached()),
+		l.readiness.CaughtUp())
+	if now >= l.reportStatusAt {
+		l.reportStatusAt = now + base.StatusPeriod
 		l.reportStatus()
 	} else if l.hashChecker.Results.Due() {
 		l.hashChecker.SendResults()
 	}
 	l.peers.Flush(now)
-	l.flight.Work()
+	l.flightRecorder.Work()
 	_, _, forwarded := l.proposals.Counts()
-	l.forwarded.Store(int64(forwarded))
+	l.numForwarded.Store(int64(forwarded))
 	return nil
 }
 
 // driveReplica tells the replica how much of the log is durable and what time it is, and gives it
 // the pending requests. It then processes the replica's output.
-func (l *loop) driveReplica(now paxos.Time) {
+func (l *eventLoop) driveReplica(now paxos.Time) {
 	if durable := l.storage.Journal.Durable; durable > l.replica.Durable() {
 		l.replica.Persisted(durable)
-		l.events.Durable(durable)
+		l.traceEvents.Durable(durable)
 	}
-	l.pairs.Share()
-	l.backlog.feed(now)
-	if now >= l.wakeAt {
+	l.quorumPairs.Share()
+	l.catchUp.deliverToReplica(now)
+	if now >= l.nextTickAt {
 		l.replica.Tick(now)
 	}
 	// Processing the output may unblock more requests, so repeat while it does. Newly chosen slots
@@ -199,7 +204,7 @@ func (l *loop) driveReplica(now paxos.Time) {
 		l.proposals.Dispatch(now)
 		l.reads.Dispatch(now)
 		delivered := l.replica.AppliedTo()
-		l.drain()
+		l.drainReplica()
 		queued, _, _ := l.proposals.Counts()
 		again = l.replica.AppliedTo() != delivered && queued > 0 || l.reads.Released()
 	}
@@ -207,70 +212,70 @@ func (l *loop) driveReplica(now paxos.Time) {
 		l.peers.Reconnect()
 	}
 	if l.readiness.Check() {
-		l.statusAt = 0
+		l.reportStatusAt = 0
 	}
 }
 
 // startJobs lets each component start its background job.
-func (l *loop) startJobs() {
+func (l *eventLoop) startJobs() {
 	r := l.replica
-	l.supplier.Diverged = l.hashChecker.MayBeWrong()
-	l.supplier.Work(l.peers.Connected)
+	l.catchUpSupplier.Diverged = l.hashChecker.MayBeWrong()
+	l.catchUpSupplier.Work(l.peers.Connected)
 	l.writeRecording()
 	if l.storage.Work(); l.storage.Space.Changed() {
-		l.statusAt = 0
+		l.reportStatusAt = 0
 	}
 	if r.IsOpen() {
 		// The first record identifies the node. A snapshot without it would look like damage after
 		// a power cut.
 		if r.Durable() > 0 {
-			l.fetcher.Work(r.Prefix())
+			l.snapshotFetcher.Work(r.Prefix())
 		}
 		leader := r.LiveLeader()
-		if l.outages.noteLeader(leader) {
-			l.statusAt = 0
+		if l.leaderOutages.noteLeader(leader) {
+			l.reportStatusAt = 0
 		}
-		l.machine.Work(base.View{Now: l.turn.Now, Leader: leader, Ballot: r.Ballot(),
+		l.applyQueue.Work(base.View{Now: l.currentTurn.Now, Leader: leader, Ballot: r.Ballot(),
 			Leads: r.Role() == paxos.Leader, Idle: l.proposals.InternalIdle(),
-			Downtime: l.outages.downtime})
+			Downtime: l.leaderOutages.downtime})
 	}
 }
 
-func (l *loop) writeRecording() {
-	write := l.replica.NextWrite(l.turn.Now, l.recorder.Running())
+func (l *eventLoop) writeRecording() {
+	write := l.replica.NextWrite(l.currentTurn.Now, l.writeRecordingJob.Running())
 	if write == nil {
 		return
 	}
 	var err error
-	l.recorder = base.Job{Kind: base.ExternalJob, Work: func() { err = write() },
+	l.writeRecordingJob = base.Job{Kind: base.ExternalJob, Work: func() { err = write() },
 		Done: func() error { l.replica.Wrote(err); return nil }}
-	l.turn.Start(&l.recorder)
+	l.currentTurn.Start(&l.writeRecordingJob)
 }
 
 // setTimer sets the timer for the next time that the event loop must run even without input.
-func (l *loop) setTimer(g *batching) {
+func (l *eventLoop) setTimer(g *batchingKinds) {
 	var commandsAt, readsAt paxos.Time
 	g.commands, commandsAt = l.proposals.Batching()
 	g.reads, readsAt = l.reads.Batching()
-	at := min(l.wakeAt, l.statusAt, commandsAt, readsAt, l.peers.DueAt(),
+	at := min(l.nextTickAt, l.reportStatusAt, commandsAt, readsAt, l.peers.DueAt(),
 		l.storage.Summarizer.DueAt())
 	if l.replica.IsOpen() {
-		at = min(at, l.machine.DueAt())
+		at = min(at, l.applyQueue.DueAt())
 	}
-	if l.proposals.Busy() || l.reads.Busy() || l.changes.Busy() || l.transfers.Busy() {
-		at = min(at, l.timeoutAt)
+	if l.proposals.Busy() || l.reads.Busy() || l.memberChanges.Busy() || l.leaderTransfers.Busy() {
+		at = min(at, l.checkTimeoutsAt)
 	}
-	if now := l.turn.Now; at != l.timerAt || at <= now {
+	if now := l.currentTurn.Now; at != l.timerAt || at <= now {
 		l.timerAt = at
 		l.timer.Reset(time.Duration(at - now))
 	}
 }
 
-// drain processes the replica's output until there is none left.
-func (l *loop) drain() {
+// drainReplica processes the replica's output until there is none left.
+func (l *eventLoop) drainReplica() {
 	for more := true; more; {
 		var o *paxos.Output
-		o, more = l.machine.Drain()
+		o, more = l.applyQueue.Drain()
 		// The replica itself withholds messages that depend on a record that is not durable yet.
 		// The messages in Send can therefore go out immediately, in parallel with the disk write.
 		for i := range o.Send {
@@ -279,35 +284,35 @@ func (l *loop) drain() {
 			// otherwise resend all of them after each acknowledgment.
 			if m := &o.Send[i]; m.Kind != paxos.Chosen || len(m.Entries) == 0 {
 				l.send(m)
-			} else if !l.supplier.Streams(m.To) {
+			} else if !l.catchUpSupplier.Streams(m.To) {
 				l.sendChosen(m)
 			}
 		}
 		l.peers.Flush(0)
 		l.queueRecords(o)
 		l.proposals.OnOutcomes(o.Fates)
-		l.checkConfiguration()
-		l.changes.OnOutcomes(o.Fates)
-		l.changes.OnSettled(o.Settled)
+		l.applyNewConfiguration()
+		l.memberChanges.OnOutcomes(o.Fates)
+		l.memberChanges.OnSettled(o.Settled)
 		l.reads.OnRounds(o.Reads)
-		l.reads.OnExecuted(l.machine.Applied)
+		l.reads.OnExecuted(l.applyQueue.Applied)
 		for i := range o.Supply {
 			to := o.Supply[i].To
-			l.supplier.Supply(&o.Supply[i], l.peers.Tag(),
+			l.catchUpSupplier.Supply(&o.Supply[i], l.peers.Tag(),
 				storage.Link{Streams: l.peers.Current().Has(to),
 					ResendTimeout: l.peers.ResendTimeout(to, 0)})
 		}
-		l.wakeAt = o.WakeAt
+		l.nextTickAt = o.WakeAt
 	}
-	l.events.Role(l.replica)
+	l.traceEvents.Role(l.replica)
 }
 
 // send queues a message for a peer. Heartbeats, election messages and requests for missing entries
 // use a separate high-priority queue, so that they never wait behind bulk data (B-54).
-func (l *loop) send(m *paxos.Message) {
+func (l *eventLoop) send(m *paxos.Message) {
 	l.messageSeq++
 	number := frame.MessageNumber(l.cfg.Node, l.messageSeq)
-	l.events.Message(trace.Send, number, m)
+	l.traceEvents.Message(trace.Send, number, m)
 	if witness, _ := l.peers.Witness(); m.To == witness && m.To != 0 {
 		l.peers.SendWitness(m)
 		return
@@ -318,7 +323,7 @@ func (l *loop) send(m *paxos.Message) {
 		lane = wire.Urgent
 	}
 	f := frame.AppendMessage(l.peers.Buffer(), l.peers.Tag(), number, m)
-	if l.coalescer.Delays(l.turn.Now, m) {
+	if l.coalescer.Delays(l.currentTurn.Now, m) {
 		l.peers.SendWithNext(m.To, f)
 	} else {
 		l.peers.Send(m.To, lane, f)
@@ -327,34 +332,34 @@ func (l *loop) send(m *paxos.Message) {
 
 // sendChosen sends a message with chosen entries. If the recipient may not see all of them, the
 // replica builds a shorter message.
-func (l *loop) sendChosen(m *paxos.Message) {
-	if len(l.removals.visibleEntries(m.To, m.Span.Lo, m.Entries)) == len(m.Entries) {
+func (l *eventLoop) sendChosen(m *paxos.Message) {
+	if len(l.memberRemovals.entriesVisibleTo(m.To, m.Span.Lo, m.Entries)) == len(m.Entries) {
 		l.send(m)
 	} else {
-		l.onSupplied(&paxos.Supply{To: m.To, Life: m.Echo, Span: m.Span}, m.Entries)
+		l.sendCatchUpEntries(&paxos.Supply{To: m.To, Life: m.Echo, Span: m.Span}, m.Entries)
 	}
 }
 
 // sendBulk sends a frame, and may be called from any goroutine. Errors are ignored, because a peer
 // that misses the frame asks again.
-func (l *loop) sendBulk(to paxos.NodeID, f []byte) {
+func (l *eventLoop) sendBulk(to paxos.NodeID, f []byte) {
 	_ = l.network.Send(uint8(to), wire.Bulk, f)
 }
 
 // queueRecords queues the records in the replica's output for the next write to the log.
-func (l *loop) queueRecords(o *paxos.Output) {
+func (l *eventLoop) queueRecords(o *paxos.Output) {
 	for i := range o.Write {
 		l.storage.Journal.Add(&o.Write[i])
-		l.events.Write(&o.Write[i])
+		l.traceEvents.Write(&o.Write[i])
 	}
 }
 
 // onExecuted handles the results of entries that the state machine has executed, and answers this
 // node's own commands.
-func (l *loop) onExecuted(first paxos.Slot, entries []paxos.Entry, results []base.Result) {
+func (l *eventLoop) onExecuted(first paxos.Slot, entries []paxos.Entry, results []base.Result) {
 	for i := range entries {
 		e, slot := &entries[i], first+paxos.Slot(i)
-		l.events.Chosen(slot, e)
+		l.traceEvents.Chosen(slot, e)
 		l.hashChecker.Results.Executed(slot, results[i].Digest)
 		if !results[i].Unhashed {
 			l.hashChecker.Executed(slot, results[i].Hash)
@@ -363,51 +368,52 @@ func (l *loop) onExecuted(first paxos.Slot, entries []paxos.Entry, results []bas
 			l.proposals.OnExecuted(e, &results[i])
 		}
 	}
-	l.level.Follow(results[len(results)-1].Level, "the log")
+	l.featureLevel.Follow(results[len(results)-1].Level, "the log")
 }
 
-func (l *loop) onAdopted(slot paxos.Slot, state *base.Summary) {
+func (l *eventLoop) onSnapshotRestored(slot paxos.Slot, state *base.Summary) {
 	if !state.Unhashed {
 		l.hashChecker.Executed(slot, state.Hash)
 	}
-	l.level.Follow(state.Level, "a snapshot")
+	l.featureLevel.Follow(state.Level, "a snapshot")
 }
 
-// onSupplied sends a lagging peer the chosen entries that it requested, as far as it may see them.
-func (l *loop) onSupplied(s *paxos.Supply, entries []paxos.Entry) {
+// sendCatchUpEntries sends a lagging peer the chosen entries that it requested, as far as it may
+// see them.
+func (l *eventLoop) sendCatchUpEntries(s *paxos.Supply, entries []paxos.Entry) {
 	var m paxos.Message
 	if !l.stopping &&
-		l.replica.Supplied(s, l.removals.visibleEntries(s.To, s.Span.Lo, entries), &m) {
+		l.replica.Supplied(s, l.memberRemovals.entriesVisibleTo(s.To, s.Span.Lo, entries), &m) {
 		l.send(&m)
 	}
 }
 
 // installSnapshot installs a peer's snapshot, whose file is already durable here. It ignores the
 // snapshot if this node has meanwhile learned all chosen slots that the snapshot covers (B-37).
-func (l *loop) installSnapshot(s *snapshot.State) error {
+func (l *eventLoop) installSnapshot(s *snapshot.State) error {
 	if l.stopping {
 		return nil
 	}
 	// The replica accepts a snapshot only right after its output has been processed. That output
 	// may include more chosen slots, so compare the slots afterwards.
-	if l.drain(); s.Slot() <= l.replica.Prefix() {
+	if l.drainReplica(); s.Slot() <= l.replica.Prefix() {
 		return nil
 	}
 	if err := l.replica.Installed(&s.Record); err != nil {
 		l.cfg.Logger.Error("cannot install a peer's snapshot", "err", err)
 		return nil
 	}
-	l.machine.Adopt(s)
-	l.outages.expireNote()
+	l.applyQueue.Adopt(s)
+	l.leaderOutages.expireSoftState()
 	l.cfg.Logger.Info("a snapshot was installed", "slot", s.Slot())
-	l.events.Note("installs a snapshot")
-	l.drain()
+	l.traceEvents.Note("installs a snapshot")
+	l.drainReplica()
 	return nil
 }
 
 // openNewReplica opens and starts a new replica in the cluster whose initial configuration is g. It
 // does nothing if g is nil.
-func (l *loop) openNewReplica(g *paxos.Genesis) error {
+func (l *eventLoop) openNewReplica(g *paxos.Genesis) error {
 	if g == nil {
 		return nil
 	}
@@ -421,25 +427,25 @@ func (l *loop) openNewReplica(g *paxos.Genesis) error {
 }
 
 // startReplica starts the replica, which is either new or has been restored from the log.
-func (l *loop) startReplica() {
+func (l *eventLoop) startReplica() {
 	l.bootstrap.Begin(l.storage.Genesis)
-	l.replica.Start(l.turn.Now)
+	l.replica.Start(l.currentTurn.Now)
 	l.proposals.NewClient()
-	l.wakeAt = l.turn.Now
-	l.outages.start()
-	l.checkConfiguration()
-	l.removals.parseMemo()
+	l.nextTickAt = l.currentTurn.Now
+	l.leaderOutages.startMeasuring()
+	l.applyNewConfiguration()
+	l.memberRemovals.parseMembershipMemo()
 }
 
-// checkConfiguration passes a new configuration to the components, and logs any change in whether
-// this node votes.
-func (l *loop) checkConfiguration() {
-	if era := l.replica.Era(); era.Era != l.era {
-		l.era, l.statusAt = era.Era, 0 // update the status at once
+// applyNewConfiguration passes a new configuration to the components, and logs any change in
+// whether this node votes.
+func (l *eventLoop) applyNewConfiguration() {
+	if era := l.replica.Era(); era.Era != l.configNumber {
+		l.configNumber, l.reportStatusAt = era.Era, 0 // update the status at once
 		l.roster.Configure(era.Members)
-		l.reporter.Configure(&era)
-		l.removals.noteMembers(era.Members, l.readiness.CaughtUp())
-		l.events.Configured(&era)
+		l.statusReporter.Configure(&era)
+		l.memberRemovals.onNewConfiguration(era.Members, l.readiness.CaughtUp())
+		l.traceEvents.Configured(&era)
 		if l.bootstrap.Announced() {
 			l.cfg.Logger.Info("configuration", "era", era.Era, "from slot", era.From, "voters",
 				status.VotersText(&era.Members), "quorums", status.QuorumsText(&era.Members))
@@ -449,42 +455,42 @@ func (l *loop) checkConfiguration() {
 		}
 	}
 	if l.bootstrap.Announced() {
-		l.reporter.LogVoterStatus()
+		l.statusReporter.LogVoterStatus()
 	}
 }
 
 // reportStatus runs twice a second. It checks the peers, sends them this node's state, and updates
 // the status and the metrics.
-func (l *loop) reportStatus() {
+func (l *eventLoop) reportStatus() {
 	all := l.network.Status()
 	if l.salvage != nil {
-		l.reporter.Report(all) // the members are unknown, so do not save their addresses
+		l.statusReporter.Report(all) // the members are unknown, so do not save their addresses
 		return
 	}
 	if !l.replica.IsOpen() {
 		l.bootstrap.AskGenesis()
 	}
 	l.peers.Update(all)
-	l.pairs.NotePings(all)
-	l.addresses.UpdateRoster()
+	l.quorumPairs.NotePings(all)
+	l.addressBook.UpdateRoster()
 	l.hashChecker.SendHash(all, l.storage.Summarizer.Recorded)
 	if l.replica.IsOpen() {
-		l.condition.broadcast(all, l.outages.flags())
-		l.placeLeader(all)
-		l.removals.notifyExcluded()
-		l.fillForRepair()
-		l.peers.UpdateWitness(l.machine.Summary.Memo, l.storage.Genesis, l.receiveFromWitness)
+		l.lowSpace.broadcast(all, l.leaderOutages.softStateRequestFlag())
+		l.considerHandover(all)
+		l.memberRemovals.notifyExcluded()
+		l.requestNoopsForRepair()
+		l.peers.UpdateWitness(l.applyQueue.Summary.Memo, l.storage.Genesis, l.receiveFromWitness)
 	}
-	s := l.reporter.Report(all)
-	l.addresses.Save(s.Members)
-	l.events.Health(l.replica, all, s.Troubles)
+	s := l.statusReporter.Report(all)
+	l.addressBook.Save(s.Members)
+	l.traceEvents.Health(l.replica, all, s.Troubles)
 	queued, open, _ := l.proposals.Counts()
 	l.metrics.Copy(queued, open)
 	l.coalescer.Reset()
 	l.storage.SideFiles.Work()
 }
 
-func (l *loop) receiveFromWitness(from paxos.NodeID, life paxos.Life, f []byte) {
-	l.inbox.receive(uint8(from), uint16(life), f)
-	l.inbox.wake()
+func (l *eventLoop) receiveFromWitness(from paxos.NodeID, life paxos.Life, f []byte) {
+	l.inbox.addFrame(uint8(from), uint16(life), f)
+	l.inbox.wakeLoop()
 }

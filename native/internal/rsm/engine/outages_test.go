@@ -9,11 +9,11 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-func TestOutageLastsFromTheLastHeartbeatToTheNext(t *testing.T) {
+func TestLeaderOutageIsMeasuredBetweenHeartbeats(t *testing.T) {
 	f := newFixture(t)
-	o := newOutages(f.Context, f.peers)
-	o.start()
-	f.Turn.Now += o.minOutage()
+	o := newLeaderOutages(f.Context, f.peers)
+	o.startMeasuring()
+	f.Turn.Now += o.minDuration()
 	f.peers.NoteHeartbeat(2, 0)
 	require.False(t, o.noteLeader(2), "a short silence is not an outage")
 	f.Turn.Now += second
@@ -26,26 +26,26 @@ func TestOutageLastsFromTheLastHeartbeatToTheNext(t *testing.T) {
 	require.Equal(t, 2*second, o.downtime)
 }
 
-func TestLeaseAgesAreRequestedFromPeersWhileBehindAndAfterAnOutage(t *testing.T) {
+func TestNodeAsksPeersForLeaseAgesWhileLaggingOrAfterLeaderLoss(t *testing.T) {
 	f := newFixture(t)
-	o := newOutages(f.Context, f.peers)
-	o.onNote([]byte("ages"), true)
-	require.Equal(t, frame.WantsNote, o.flags())
-	o.onNote([]byte("ages"), false)
-	require.Zero(t, o.flags())
+	o := newLeaderOutages(f.Context, f.peers)
+	o.onSoftState([]byte("ages"), true)
+	require.Equal(t, frame.WantsNote, o.softStateRequestFlag())
+	o.onSoftState([]byte("ages"), false)
+	require.Zero(t, o.softStateRequestFlag())
 	f.Turn.Now += 2 * second
 	o.noteLeader(1)
-	require.Equal(t, frame.WantsNote, o.flags())
+	require.Equal(t, frame.WantsNote, o.softStateRequestFlag())
 }
 
 func TestLeaseAgesAreNotSentToPeersWhileThereIsNoLeader(t *testing.T) {
 	f := newFixture(t)
-	o := newOutages(f.Context, f.peers)
-	f.machine.note = []byte("ages")
+	o := newLeaderOutages(f.Context, f.peers)
+	f.applyQueue.note = []byte("ages")
 	f.Turn.Now += 2 * second
-	o.onReport(2, frame.WantsNote)
+	o.sendSoftStateIfAsked(2, frame.WantsNote)
 	require.Empty(t, f.network.sent[2])
 	o.noteLeader(1)
-	o.onReport(2, frame.WantsNote)
-	require.Equal(t, f.machine.note, f.network.sent[2][0].Body)
+	o.sendSoftStateIfAsked(2, frame.WantsNote)
+	require.Equal(t, f.applyQueue.note, f.network.sent[2][0].Body)
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/status"
 )
 
-// addressesBytes limits the JSON size of the addresses announced for one node, so that the
+// maxAddressListBytes limits the JSON size of the addresses announced for one node, so that the
 // announcements for all nodes together fit into base.MaxMemoBytes.
-const addressesBytes = base.MaxMemoBytes / paxos.MaxNodes
+const maxAddressListBytes = base.MaxMemoBytes / paxos.MaxNodes
 
 // The errors of PlanMember and PlanAddress.
 var (
@@ -37,17 +37,18 @@ func (n *Node) Plans() []member.Plan {
 // of Do.
 func (n *Node) PlanMember(ctx context.Context, addresses []string,
 	learner bool) (member.Plan, error) {
-	return n.plan(ctx, addresses, func(all *member.Plans, s *status.Status) (member.Plan, error) {
+	choose := func(all *member.Plans, s *status.Status) (member.Plan, error) {
 		p := member.Plan{Kind: member.NewLearner}
-		voters, listed := nodeSets(s)
+		voters, listed := votersAndMembers(s)
 		if !learner {
 			p.Kind = member.NewVoter
 			if id, _ := all.Witness(); voters.Has(id) && voters.Len() > 2 {
-				return p, refusal("a witness requires exactly two other voters: remove it first")
+				return p, changeRefusedError(
+					"a witness requires exactly two other voters: remove it first")
 			}
 			if most := voters.Len()/2 + 1; s.Prepare != most || s.Accept != most {
-				return p, refusal("the quorums are not majorities: add a learner, then pass " +
-					"the new quorum sizes to `synod member add`")
+				return p, changeRefusedError("the quorums are not majorities: add a learner, " +
+					"then pass the new quorum sizes to `synod member add`")
 			}
 		}
 		if p.Node = addressOwners(all, s, addresses).Next(0); p.Node != paxos.NoNode {
@@ -70,21 +71,22 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string,
 				return p, nil
 			}
 		}
-		return p, refusal("a cluster can have %d nodes at most", paxos.MaxNodes-1)
-	})
+		return p, changeRefusedError("a cluster can have %d nodes at most", paxos.MaxNodes-1)
+	}
+	return n.announceMember(ctx, addresses, choose)
 }
 
-// planLearner announces the address of a node that is about to be added under a given number.
-func (n *Node) planLearner(ctx context.Context, id paxos.NodeID, address string) error {
-	_, err := n.plan(ctx, []string{address}, func(all *member.Plans,
+// announceLearner announces the address of a node that is about to be added under a given number.
+func (n *Node) announceLearner(ctx context.Context, id paxos.NodeID, address string) error {
+	_, err := n.announceMember(ctx, []string{address}, func(all *member.Plans,
 		s *status.Status) (member.Plan, error) {
-		if voters, _ := nodeSets(s); voters.Has(id) || all[id].Kind == member.Witness {
-			return member.Plan{}, refusal("node %d is already a voter", id)
+		if voters, _ := votersAndMembers(s); voters.Has(id) || all[id].Kind == member.Witness {
+			return member.Plan{}, changeRefusedError("node %d is already a voter", id)
 		}
 		return member.Plan{Node: id, Kind: member.NewLearner}, nil
 	})
 	if errors.Is(err, ErrBadAddress) || errors.Is(err, ErrAddressInUse) {
-		return refusal("%s: %v", address, err)
+		return changeRefusedError("%s: %v", address, err)
 	}
 	return err
 }
@@ -94,10 +96,11 @@ func (n *Node) planLearner(ctx context.Context, id paxos.NodeID, address string)
 // ErrUnknownNode and those of PlanMember.
 func (n *Node) PlanAddress(ctx context.Context, id paxos.NodeID, addresses []string) error {
 	choose := func(all *member.Plans, s *status.Status) (member.Plan, error) {
-		switch voters, listed := nodeSets(s); {
+		switch voters, listed := votersAndMembers(s); {
 		case id >= paxos.MaxNodes:
 		case all[id].Kind == member.Witness:
-			return member.Plan{}, refusal("a witness cannot move: remove it and add it again")
+			return member.Plan{},
+				changeRefusedError("a witness cannot move: remove it and add it again")
 		case voters.Has(id):
 			return member.Plan{Node: id, Kind: member.NewAddress}, nil
 		case all[id].Node != 0:
@@ -107,24 +110,24 @@ func (n *Node) PlanAddress(ctx context.Context, id paxos.NodeID, addresses []str
 		}
 		return member.Plan{}, ErrUnknownNode
 	}
-	_, err := n.plan(ctx, addresses, choose)
+	_, err := n.announceMember(ctx, addresses, choose)
 	return err
 }
 
-// plan announces a future membership change through the log. It validates the addresses, and calls
-// choose to build the announcement. It calls choose again if another announcement was stored
-// concurrently.
-func (n *Node) plan(ctx context.Context, addresses []string,
+// announceMember announces a future membership change through the log. It validates the addresses,
+// and calls choose to build the announcement. It calls choose again if another announcement was
+// stored concurrently.
+func (n *Node) announceMember(ctx context.Context, addresses []string,
 	choose func(*member.Plans, *status.Status) (member.Plan, error)) (member.Plan, error) {
-	if text, _ := json.Marshal(addresses); len(addresses) == 0 || len(text) > addressesBytes ||
+	if text, _ := json.Marshal(addresses); len(addresses) == 0 || len(text) > maxAddressListBytes ||
 		slices.ContainsFunc(addresses, func(a string) bool { return !peer.Dialable(a) }) {
 		return member.Plan{}, ErrBadAddress
 	}
-	return n.writePlan(ctx, addresses, choose)
+	return n.commitMemberPlan(ctx, addresses, choose)
 }
 
-// writePlan is like plan, but does not validate the addresses.
-func (n *Node) writePlan(ctx context.Context, addresses []string,
+// commitMemberPlan is like announceMember, but does not validate the addresses.
+func (n *Node) commitMemberPlan(ctx context.Context, addresses []string,
 	choose func(*member.Plans, *status.Status) (member.Plan, error)) (member.Plan, error) {
 	for {
 		// Take the announced changes and the members from the same status. Otherwise an announced
@@ -144,7 +147,8 @@ func (n *Node) writePlan(ctx context.Context, addresses []string,
 		}
 		p.Addresses = addresses
 		all[p.Node] = p
-		if set, err := n.setMemo(ctx, s.Memo, all.Memo(member.ParseRemovals(s.Memo))); err != nil {
+		set, err := n.swapMembershipMemo(ctx, s.Memo, all.Memo(member.ParseRemovals(s.Memo)))
+		if err != nil {
 			return member.Plan{}, err
 		} else if set {
 			return p, nil
@@ -152,9 +156,10 @@ func (n *Node) writePlan(ctx context.Context, addresses []string,
 	}
 }
 
-// setMemo does a compare-and-swap on the memo, the replicated string that lists pending membership
-// changes and removed disks. It reports whether the memo still equaled old and was replaced.
-func (n *Node) setMemo(ctx context.Context, old string, memo []byte) (bool, error) {
+// swapMembershipMemo does a compare-and-swap on the memo, the replicated string that lists pending
+// membership changes and removed disks. It reports whether the memo still equaled old and was
+// replaced.
+func (n *Node) swapMembershipMemo(ctx context.Context, old string, memo []byte) (bool, error) {
 	if err := n.UseLevel(ctx, n.cfg.Codec.Format().PlanLevel); err != nil {
 		return false, err
 	}
@@ -183,8 +188,8 @@ func addressOwners(all *member.Plans, s *status.Status, addresses []string) (fou
 	return found
 }
 
-// nodeSets returns the set of voters and the set of all members, including learners.
-func nodeSets(s *status.Status) (voters, listed paxos.NodeSet) {
+// votersAndMembers returns the set of voters and the set of all members, including learners.
+func votersAndMembers(s *status.Status) (voters, listed paxos.NodeSet) {
 	for _, m := range s.Members {
 		if listed = listed.With(m.Node); m.Life != 0 {
 			voters = voters.With(m.Node)

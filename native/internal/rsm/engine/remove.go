@@ -13,12 +13,12 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/request"
 )
 
-// remove removes a voter, a learner, or a node that has only been announced. It then waits briefly
-// until the node's disk is excluded, so that it gets no more data. The exclusion may have to wait
-// for a higher feature level, but the removal succeeds regardless.
-func (n *Node) remove(ctx context.Context, c member.Change) (paxos.Governed, error) {
+// removeMember removes a voter, a learner, or a node that has only been announced. It then waits
+// briefly until the node's disk is excluded, so that it gets no more data. The exclusion may have
+// to wait for a higher feature level, but the removal succeeds regardless.
+func (n *Node) removeMember(ctx context.Context, c member.Change) (paxos.Governed, error) {
 	s := n.Status()
-	voters, _ := nodeSets(&s)
+	voters, _ := votersAndMembers(&s)
 	i := slices.IndexFunc(s.Members, func(m peer.Member) bool {
 		return m.Node == c.Node && m.Life == 0 && !m.Witness
 	})
@@ -36,9 +36,9 @@ func (n *Node) remove(ctx context.Context, c member.Change) (paxos.Governed, err
 	if learns {
 		m := &s.Members[i]
 		r := member.NewRemoval(m.Node, paxos.DiskID(m.Disk), m.PeerAddress)
-		n.inbox.call(func() { n.loop.removals.addPending(r, 0) })
+		n.inbox.queueCall(func() { n.loop.memberRemovals.addPending(r, 0) })
 	}
-	n.awaitExclusion(ctx, c.Node, governed.Era)
+	n.awaitMemberExcluded(ctx, c.Node, governed.Era)
 	return governed, nil
 }
 
@@ -71,42 +71,44 @@ func (n *Node) awaitConfigInEffect(ctx context.Context) (paxos.Governed, error) 
 	}
 }
 
-func (n *Node) awaitExclusion(ctx context.Context, id paxos.NodeID, era paxos.Era) {
+func (n *Node) awaitMemberExcluded(ctx context.Context, id paxos.NodeID, era paxos.Era) {
 	const pause = 10 * time.Millisecond
 	ctx, cancel := n.cfg.Env.WithTimeout(ctx, n.cfg.ScaleTimeout(request.ChangeGrace))
 	defer cancel()
 	errPending := errors.New("pending")
 	check := func(c *request.Call) {
 		// If this node is excluded itself, it will never learn more.
-		if l := n.loop; !l.peers.Removed() && (l.era < era || l.removals.mayExclude(id)) {
+		l := n.loop
+		if !l.peers.Removed() && (l.configNumber < era || l.memberRemovals.mayExclude(id)) {
 			c.Answer(nil, errPending)
 			return
 		}
-		n.loop.statusAt = 0
+		n.loop.reportStatusAt = 0
 		c.Answer(nil, nil)
 	}
 	for n.callInLoop(ctx, check) == errPending && n.Wait(ctx, nil, pause) == base.ErrTimeout {
 	}
 }
 
-// recordRemoval records a removal in the log, unless the node has been added again in the meantime.
-func (n *Node) recordRemoval(r member.Removal) {
+// proposeRemoval records a removal in the log, unless the node has been added again in the
+// meantime.
+func (n *Node) proposeRemoval(r member.Removal) {
 	ctx, cancel := n.cfg.Env.WithTimeout(n.stopped, n.cfg.LeaderWait())
 	defer cancel()
-	// If any step below fails, the event loop calls recordRemoval again later.
-	defer n.inbox.call(n.loop.removals.endRecording)
+	// If any step below fails, the event loop calls proposeRemoval again later.
+	defer n.inbox.queueCall(n.loop.memberRemovals.onProposalDone)
 	if n.UseLevel(ctx, n.cfg.Codec.Format().RemovalLevel) != nil || n.Read(ctx, nil) != nil {
 		return
 	}
 	s := n.Status()
 	all, removals := member.ParsePlans(s.Memo), member.ParseRemovals(s.Memo)
-	if voters, _ := nodeSets(&s); !voters.Has(r.Node) && !r.In(removals) {
-		_, _ = n.setMemo(ctx, s.Memo, all.Memo(append(removals, r)))
+	if voters, _ := votersAndMembers(&s); !voters.Has(r.Node) && !r.In(removals) {
+		_, _ = n.swapMembershipMemo(ctx, s.Memo, all.Memo(append(removals, r)))
 	}
 }
 
-// add makes a node a voter. If the change is refused, a removed node is excluded again.
-func (n *Node) add(ctx context.Context, c member.Change) (paxos.Governed, error) {
+// addVoter makes a node a voter. If the change is refused, a removed node is excluded again.
+func (n *Node) addVoter(ctx context.Context, c member.Change) (paxos.Governed, error) {
 	lifted, err := n.revokeRemoval(ctx, c.Node)
 	if err != nil {
 		return paxos.Governed{}, err
@@ -115,13 +117,14 @@ func (n *Node) add(ctx context.Context, c member.Change) (paxos.Governed, error)
 	// A node that only needs more time stays a learner, so that a retry finds it further ahead.
 	refused, ok := errors.AsType[*request.ChangeError](err)
 	if ok && !refused.Lags() && len(lifted) > 0 {
-		n.inbox.call(func() {
-			n.loop.removals.parseMemo() // a removal that still seems to be listed would be dropped
+		n.inbox.queueCall(func() {
+			// A removal that still seems to be listed would be dropped.
+			n.loop.memberRemovals.parseMembershipMemo()
 			for _, r := range lifted {
-				n.loop.removals.addPending(r, 0)
+				n.loop.memberRemovals.addPending(r, 0)
 			}
 		})
-		n.awaitExclusion(ctx, c.Node, 0)
+		n.awaitMemberExcluded(ctx, c.Node, 0)
 	}
 	return governed, err
 }
@@ -140,12 +143,12 @@ func (n *Node) revokeRemoval(ctx context.Context, id paxos.NodeID) ([]member.Rem
 				kept = append(kept, r)
 			}
 		}
-		if _, listed := nodeSets(&s); listed.Has(id) || len(lifted) == 0 {
+		if _, listed := votersAndMembers(&s); listed.Has(id) || len(lifted) == 0 {
 			return nil, nil
 		}
 		if read {
 			all := member.ParsePlans(s.Memo)
-			if set, err := n.setMemo(ctx, s.Memo, all.Memo(kept)); set || err != nil {
+			if set, err := n.swapMembershipMemo(ctx, s.Memo, all.Memo(kept)); set || err != nil {
 				return lifted, err
 			}
 		}

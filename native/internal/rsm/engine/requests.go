@@ -68,7 +68,7 @@ func (n *Node) Read(ctx context.Context, read func()) error {
 func (n *Node) ReadStale(ctx context.Context, read func()) error {
 	l := n.loop
 	return n.read(ctx, read, func(_ *request.Call, then func()) bool {
-		return n.inbox.call(func() { l.machine.Call(then, false, l.clients.ReleaseRead) })
+		return n.inbox.queueCall(func() { l.applyQueue.Call(then, false, l.clients.ReleaseRead) })
 	})
 }
 
@@ -123,14 +123,14 @@ func (n *Node) Confirm(w request.Waiter) bool {
 
 // Work begins processing the requests passed to Start and Confirm. If the node is idle, the work
 // happens on the caller's goroutine, and any Waiter may be called before Work returns.
-func (n *Node) Work() { n.inbox.work(false) }
+func (n *Node) Work() { n.inbox.runLoopInline(false) }
 
 // CheckServing returns the reason why this node must not serve clients, or nil if it may.
 func (n *Node) CheckServing() error {
 	switch {
 	case n.loop.hashChecker.Diverged():
 		return base.ErrAstray
-	case n.loop.removals.selfRemoved():
+	case n.loop.memberRemovals.selfRemoved():
 		return base.ErrRemoved
 	case !base.Closed(n.loop.readiness.Reached()):
 		return base.ErrNotReady
@@ -159,7 +159,7 @@ func (n *Node) Wait(ctx context.Context, ready <-chan struct{}, limit time.Durat
 // the call is answered eventually.
 func (n *Node) callInLoop(ctx context.Context, f func(*request.Call)) error {
 	call := request.NewCall()
-	if !n.inbox.call(func() { f(call) }) {
+	if !n.inbox.queueCall(func() { f(call) }) {
 		return base.ErrStopped
 	}
 	_, err := call.Wait(ctx, n.cfg.Env, n.stopped.Done())
@@ -171,7 +171,7 @@ func (n *Node) callInLoop(ctx context.Context, f func(*request.Call)) error {
 func (n *Node) UseLevel(ctx context.Context, level uint16) error {
 	for n.Status().Level < level {
 		err := n.callInLoop(ctx, func(c *request.Call) {
-			c.Answer(nil, n.loop.level.CheckUsable(level))
+			c.Answer(nil, n.loop.featureLevel.CheckUsable(level))
 		})
 		if err != nil {
 			return err
@@ -191,9 +191,9 @@ func (n *Node) UseLevel(ctx context.Context, level uint16) error {
 func (n *Node) HandOver(ctx context.Context) {
 	_ = n.callInLoop(ctx, func(c *request.Call) { // best effort
 		l := n.loop
-		l.placement.Leave(l.turn.Now)
-		l.statusAt = 0
-		l.transfers.Add(c)
+		l.leaderPolicy.Leave(l.currentTurn.Now)
+		l.reportStatusAt = 0
+		l.leaderTransfers.Add(c)
 	})
 }
 
@@ -202,7 +202,7 @@ func (n *Node) HandOver(ctx context.Context) {
 func (n *Node) AwaitIdle(ctx context.Context) {
 	const pause = 2 * time.Millisecond
 	l := n.loop
-	for l.clients.Commands.Load() > 0 || l.clients.Reads.Load() > 0 || l.forwarded.Load() > 0 {
+	for l.clients.Commands.Load() > 0 || l.clients.Reads.Load() > 0 || l.numForwarded.Load() > 0 {
 		if n.Wait(ctx, nil, pause) != base.ErrTimeout {
 			return
 		}
@@ -212,18 +212,18 @@ func (n *Node) AwaitIdle(ctx context.Context) {
 // Trim releases buffers that have grown because of many or large commands.
 func (n *Node) Trim() {
 	l := n.loop
-	n.inbox.add(func(b *batch) bool {
-		if len(b.data) == 0 {
-			b.data, b.packets = nil, nil
+	n.inbox.add(func(b *inputBatch) bool {
+		if len(b.frameData) == 0 {
+			b.frameData, b.frames = nil, nil
 		}
 		return false
 	})
-	n.inbox.call(func() {
+	n.inbox.queueCall(func() {
 		if l.replica.IsOpen() {
 			l.replica.Trim()
 		}
-		l.spareBatch = new(batch)
-		l.machine.Trim()
+		l.spareBatch = new(inputBatch)
+		l.applyQueue.Trim()
 		l.storage.Journal.Trim()
 	})
 }

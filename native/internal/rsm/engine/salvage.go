@@ -15,22 +15,22 @@ import (
 // While a node is being salvaged (recovering lost data from its peers), its replica is not open.
 // Clients and health probes therefore see a node that is not ready, as they do before bootstrap.
 
-// maxNoops is the maximum number of no-op commands that a leader proposes at once, when a peer with
-// a damaged log asks it to fill slots.
-const maxNoops = 1024
+// maxNoopsPerBatch is the maximum number of no-op commands that a leader proposes at once, when a
+// peer with a damaged log asks it to fill slots.
+const maxNoopsPerBatch = 1024
 
 // beginSalvage starts fetching lost log data from peers, after the log replay has failed with the
 // error failure. It returns that error if peers cannot help. It leaves the replica open, because
 // the caller needs it to look up the peers before calling Storage.ResetReplay.
-func (l *loop) beginSalvage(failure error) (err error) {
+func (l *eventLoop) beginSalvage(failure error) (err error) {
 	// Without an open replica, the identity or the promise is lost, which no peer can supply. Also
 	// give up if the same error recurs after data was fetched, because retrying would loop forever.
 	if !errors.As(failure, new(*disk.CorruptError)) || !l.replica.IsOpen() || l.hasNoPeers() ||
 		l.storage.LostVotes != nil || failure.Error() == l.salvageCause {
 		return failure
 	}
-	l.salvage, err = salvage.New(salvage.Node{Context: l.context(), Storage: l.storage,
-		Queue: l.machine, Machine: l.state, Send: l.sendBulk,
+	l.salvage, err = salvage.New(salvage.Node{Context: l.componentContext(), Storage: l.storage,
+		Queue: l.applyQueue, Machine: l.stateMachine, Send: l.sendBulk,
 		Stopped: l.stopped, Done: l.endSalvage})
 	if err != nil {
 		return errors.Join(failure, err)
@@ -45,13 +45,13 @@ func (l *loop) beginSalvage(failure error) (err error) {
 
 // hasNoPeers reports whether nothing suggests that this node has a peer. The replay may have
 // stopped before the cluster grew, so the replica's configuration is not enough to tell.
-func (l *loop) hasNoPeers() bool {
-	return len(l.cfg.Peers) == 1 && l.onlyVoter() && !l.storage.Survey.Reconfigured &&
+func (l *eventLoop) hasNoPeers() bool {
+	return len(l.cfg.Peers) == 1 && l.isOnlyVoter() && !l.storage.Survey.Reconfigured &&
 		!peer.KnowsOthers(l.cfg, l.storage.Log)
 }
 
-// onlyVoter reports whether no other node votes in any undecided slot.
-func (l *loop) onlyVoter() bool {
+// isOnlyVoter reports whether no other node votes in any undecided slot.
+func (l *eventLoop) isOnlyVoter() bool {
 	return !slices.ContainsFunc(l.replica.Governing(nil), func(g paxos.Governed) bool {
 		return g.Members.Voters().Without(l.cfg.Node) != 0
 	})
@@ -59,7 +59,7 @@ func (l *loop) onlyVoter() bool {
 
 // endSalvage is called when the lost data has been fetched from peers. It replays the log again and
 // starts the node. The replay blocks the event loop, which has nothing else to do yet.
-func (l *loop) endSalvage() error {
+func (l *eventLoop) endSalvage() error {
 	l.salvage = nil
 	if err := l.replayLog(); err != nil {
 		return err
@@ -74,22 +74,22 @@ func (l *loop) endSalvage() error {
 
 // advanceSalvage runs one iteration of the event loop for a node that is fetching lost log data
 // from its peers.
-func (l *loop) advanceSalvage(b *batch) {
-	now := l.turn.Now
-	for i := range b.packets {
-		p := &b.packets[i]
-		if f, err := frame.Decode(b.data[p.lo:p.hi:p.hi]); err == nil && f.Tag == l.peers.Tag() &&
-			p.from < paxos.MaxNodes {
+func (l *eventLoop) advanceSalvage(b *inputBatch) {
+	now := l.currentTurn.Now
+	for i := range b.frames {
+		p := &b.frames[i]
+		f, err := frame.Decode(b.frameData[p.dataStart:p.dataEnd:p.dataEnd])
+		if err == nil && f.Tag == l.peers.Tag() && p.from < paxos.MaxNodes {
 			l.salvage.Enqueue(p.from, f)
 		}
 	}
 	l.salvage.Work(salvage.Peers{Up: l.peers.Connected(), Current: l.peers.Current()})
-	l.wakeAt = now + salvage.Period
+	l.nextTickAt = now + salvage.Period
 }
 
-// fillForRepair asks the leader to propose no-ops in the slots that hold up a repair. This node can
-// remove its damaged log files only after all slots in them are chosen.
-func (l *loop) fillForRepair() {
+// requestNoopsForRepair asks the leader to propose no-ops in the slots that hold up a repair. This
+// node can remove its damaged log files only after all slots in them are chosen.
+func (l *eventLoop) requestNoopsForRepair() {
 	switch to, leader := l.storage.Repair.AwaitedSlot(), l.replica.LiveLeader(); {
 	case to == 0 || leader == paxos.NoNode:
 	case leader != l.cfg.Node && l.peers.Current().Has(leader):
@@ -101,12 +101,12 @@ func (l *loop) fillForRepair() {
 
 // proposeNoops proposes no-ops until all slots up to the given one are chosen, for a peer that may
 // have lost its votes in those slots.
-func (l *loop) proposeNoops(to paxos.Slot) {
+func (l *eventLoop) proposeNoops(to paxos.Slot) {
 	// A leader of an earlier release does not understand Fill requests, so its followers propose
 	// the no-ops instead.
 	prefix, leader := l.replica.Prefix(), l.replica.LiveLeader()
 	inCharge := leader == l.cfg.Node || leader != paxos.NoNode && !l.peers.Current().Has(leader)
 	if inCharge && to > prefix && l.proposals.InternalIdle() {
-		l.proposals.AddNoops(int(min(to-prefix, maxNoops)))
+		l.proposals.AddNoops(int(min(to-prefix, maxNoopsPerBatch)))
 	}
 }

@@ -113,7 +113,7 @@ func (d *Directory) listFiles() error {
 		if err != nil {
 			return err
 		}
-		f := File{Name: e.Name(), Size: info.Size(), Holds: purpose(e.Name())}
+		f := File{Name: e.Name(), Size: info.Size(), Holds: filePurpose(e.Name())}
 		d.Bytes += occupiedBytes(info)
 		if info.Mode().IsRegular() {
 			f.Format = readMagic(filepath.Join(d.Path, f.Name))
@@ -123,7 +123,7 @@ func (d *Directory) listFiles() error {
 	return nil
 }
 
-func purpose(name string) string {
+func filePurpose(name string) string {
 	if text := filePurposes[name]; text != "" {
 		return text
 	}
@@ -166,8 +166,8 @@ func readMagic(name string) string {
 	return ""
 }
 
-// file returns the entry for the named file, or nil if there is none.
-func (d *Directory) file(name string) *File {
+// fileNamed returns the entry for the named file, or nil if there is none.
+func (d *Directory) fileNamed(name string) *File {
 	for i := range d.Files {
 		if d.Files[i].Name == name {
 			return &d.Files[i]

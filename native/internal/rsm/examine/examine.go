@@ -39,7 +39,7 @@ func (k Kind) Examine(dir string, verify bool, progress func(share float64)) (*D
 		return nil, err
 	}
 	files, err := disk.ReadOnly(dir)
-	if errors.Is(err, fs.ErrNotExist) && slices.ContainsFunc(d.Files, isData) {
+	if errors.Is(err, fs.ErrNotExist) && slices.ContainsFunc(d.Files, isLogOrSnapshot) {
 		d.Damage = append(d.Damage, Fault{File: "DISK",
 			What: "missing, although the directory has log or snapshot files"})
 		return d, nil
@@ -47,13 +47,14 @@ func (k Kind) Examine(dir string, verify bool, progress func(share float64)) (*D
 	if err != nil {
 		return nil, err
 	}
-	x := &examination{Directory: d, kind: k, files: &progressFS{FS: files, progress: progress},
-		hashes: map[paxos.Slot]uint64{}}
+	x := &dataDirCheck{Directory: d, machineKind: k,
+		files:          &progressFS{FS: files, onProgress: progress},
+		snapshotHashes: map[paxos.Slot]uint64{}}
 	lock, err := files.Lock()
 	if running := (*disk.LockedError)(nil); errors.As(err, &running) && !verify {
 		d.InUse, d.Process = true, running.PID
 		// Other errors are not damage here, because the running node may be removing files.
-		if err := x.identify(); errors.Is(err, storage.ErrOtherMachine) {
+		if err := x.identifyNodeAndFiles(); errors.Is(err, storage.ErrOtherMachine) {
 			return nil, err
 		}
 		return d, nil
@@ -66,45 +67,45 @@ func (k Kind) Examine(dir string, verify bool, progress func(share float64)) (*D
 
 func isSnapshot(f File) bool { return strings.HasPrefix(f.Name, "snap-") }
 
-func isData(f File) bool { return strings.HasPrefix(f.Name, "log-") || isSnapshot(f) }
+func isLogOrSnapshot(f File) bool { return strings.HasPrefix(f.Name, "log-") || isSnapshot(f) }
 
-// examination is the state of one call of Examine.
-type examination struct {
+// dataDirCheck is the state of one call of Examine.
+type dataDirCheck struct {
 	*Directory
-	kind        Kind
-	files       *progressFS
-	opened      bool                  // the log could be opened
-	missingUpTo paxos.Slot            // the log may lack slots up to here
-	hashes      map[paxos.Slot]uint64 // the state's hash in each intact snapshot
+	machineKind      Kind
+	files            *progressFS
+	logOpened        bool                  // the log could be opened
+	logTruncatedUpTo paxos.Slot            // the log may lack slots up to here
+	snapshotHashes   map[paxos.Slot]uint64 // the state's hash in each intact snapshot
 }
 
-func (x *examination) run(verify bool) error {
+func (x *dataDirCheck) run(verify bool) error {
 	// Add up the bytes to read, for progress reports. The newest snapshot, which sorts last by
 	// name, counts twice because it is read twice.
 	for i, f := range x.Files {
-		if isData(f) {
-			x.files.total += f.Size
+		if isLogOrSnapshot(f) {
+			x.files.totalBytes += f.Size
 		}
 		if isSnapshot(f) && (i+1 == len(x.Files) || !isSnapshot(x.Files[i+1])) {
-			x.files.total += f.Size
+			x.files.totalBytes += f.Size
 		}
 	}
-	if err := x.noteDamage(x.identify()); err != nil {
+	if err := x.noteDamage(x.identifyNodeAndFiles()); err != nil {
 		return err
 	}
 	if err := x.loadSnapshots(); err != nil {
 		return err
 	}
 	x.checkSideFiles()
-	if !x.opened {
+	if !x.logOpened {
 		return nil
 	}
 	newest := paxos.Slot(0)
-	for slot := range x.hashes {
+	for slot := range x.snapshotHashes {
 		newest = max(newest, slot)
 	}
-	for _, from := range x.replayStarts(verify, newest) {
-		err := x.replay(from)
+	for _, from := range x.replayStartSlots(verify, newest) {
+		err := x.replayLog(from)
 		if errors.As(err, new(*disk.CorruptError)) && !errors.Is(err, paxos.ErrSnapshotNeeded) {
 			_ = x.noteDamage(err) // report the damage, even if a node could start without the file
 			break
@@ -114,20 +115,20 @@ func (x *examination) run(verify bool) error {
 		}
 		// Try again from the next snapshot. The log may lack slots that came in a peer's snapshot.
 	}
-	return x.noteDamage(x.replay(paxos.Forever))
+	return x.noteDamage(x.replayLog(paxos.Forever))
 }
 
-// replayStarts returns the slots from which a verification may start to replay the log, oldest
+// replayStartSlots returns the slots from which a verification may start to replay the log, oldest
 // first. They are the slots of snapshots older than the newest one, and 0 for the initial state.
-func (x *examination) replayStarts(verify bool, newest paxos.Slot) (all []paxos.Slot) {
+func (x *dataDirCheck) replayStartSlots(verify bool, newest paxos.Slot) (all []paxos.Slot) {
 	if !verify || newest == 0 {
 		return nil
 	}
-	if x.missingUpTo == 0 {
+	if x.logTruncatedUpTo == 0 {
 		all = append(all, 0)
 	}
-	for slot := range x.hashes {
-		if x.missingUpTo <= slot && slot < newest {
+	for slot := range x.snapshotHashes {
+		if x.logTruncatedUpTo <= slot && slot < newest {
 			all = append(all, slot)
 		}
 	}
@@ -135,15 +136,15 @@ func (x *examination) replayStarts(verify bool, newest paxos.Slot) (all []paxos.
 	return all
 }
 
-// identify reads the directory's node, cluster and disk ID, and describes its log and snapshot
-// files.
-func (x *examination) identify() error {
+// identifyNodeAndFiles reads the directory's node, cluster and disk ID, and describes its log and
+// snapshot files.
+func (x *dataDirCheck) identifyNodeAndFiles() error {
 	numbers, err := disk.SnapshotsIn(x.files).List()
 	if err != nil {
 		return err
 	}
 	for _, n := range numbers {
-		if f := x.file(disk.SnapshotName(n)); f != nil {
+		if f := x.fileNamed(disk.SnapshotName(n)); f != nil {
 			f.Slot = paxos.Slot(n)
 		}
 	}
@@ -151,7 +152,7 @@ func (x *examination) identify() error {
 		Header: func(b []byte) []byte { return b }})
 	if err != nil {
 		if id, head := disk.HeaderIn(x.files); head != nil {
-			h, wrong := storage.ParseHeader(head, x.kind.Codec.Format().Magic)
+			h, wrong := storage.ParseHeader(head, x.machineKind.Codec.Format().Magic)
 			if errors.Is(wrong, storage.ErrOtherMachine) {
 				return wrong
 			}
@@ -163,27 +164,27 @@ func (x *examination) identify() error {
 	}
 	defer log.Close()
 	x.Disk = log.ID().String()
-	h, err := storage.HeaderOf(log, x.kind.Codec.Format().Magic)
+	h, err := storage.HeaderOf(log, x.machineKind.Codec.Format().Magic)
 	if err != nil {
 		return err
 	}
-	x.Node, x.Cluster, x.missingUpTo = h.Node, h.Name, h.Top
+	x.Node, x.Cluster, x.logTruncatedUpTo = h.Node, h.Name, h.Top
 	var last *File
 	for _, s := range log.Segments() {
 		// The replay reports a bad header.
-		h, _ := storage.ParseHeader(s.Head, x.kind.Codec.Format().Magic)
-		last.setEnd(s.First-1, h.Top)
-		if last = x.file(s.Name); last != nil {
+		h, _ := storage.ParseHeader(s.Head, x.machineKind.Codec.Format().Magic)
+		last.setLastRecordAndSlot(s.First-1, h.Top)
+		if last = x.fileNamed(s.Name); last != nil {
 			last.Holds = "the log"
 			last.FirstRecord, last.FirstSlot = s.First, h.Top+1
 		}
 	}
-	x.opened = true
+	x.logOpened = true
 	return nil
 }
 
-// setEnd sets the last record and the highest slot of a log file.
-func (f *File) setEnd(record uint64, slot paxos.Slot) {
+// setLastRecordAndSlot sets the last record and the highest slot of a log file.
+func (f *File) setLastRecordAndSlot(record uint64, slot paxos.Slot) {
 	if f == nil {
 		return
 	}
@@ -196,8 +197,8 @@ func (f *File) setEnd(record uint64, slot paxos.Slot) {
 }
 
 // loadSnapshots reads every snapshot to its end.
-func (x *examination) loadSnapshots() error {
-	c := base.Config{Dir: x.Path, Codec: x.kind.Codec, Logger: slog.New(slog.DiscardHandler)}
+func (x *dataDirCheck) loadSnapshots() error {
+	c := base.Config{Dir: x.Path, Codec: x.machineKind.Codec, Logger: slog.New(slog.DiscardHandler)}
 	files := snapshot.NewFiles(&c, disk.SnapshotsIn(x.files))
 	for i := range x.Files {
 		f := &x.Files[i]
@@ -207,20 +208,20 @@ func (x *examination) loadSnapshots() error {
 		var hash uint64
 		s, err := files.Load(f.Slot)
 		if err == nil {
-			hash, err = x.kind.Snapshot(&s.Image, f)
+			hash, err = x.machineKind.Snapshot(&s.Image, f)
 		}
 		if err := x.noteDamage(err); err != nil {
 			return err
 		}
 		if err == nil {
-			x.hashes[f.Slot] = hash
+			x.snapshotHashes[f.Slot] = hash
 		}
 	}
 	return nil
 }
 
 // checkSideFiles validates the optional metadata files.
-func (x *examination) checkSideFiles() {
+func (x *dataDirCheck) checkSideFiles() {
 	for name, parse := range map[string]func([]byte) error{
 		peer.AddressesFile:  peer.CheckAddresses,
 		storage.WritersFile: storage.CheckWriters,
@@ -235,10 +236,10 @@ func (x *examination) checkSideFiles() {
 	}
 }
 
-// replay replays the log as a starting node does, and stores the resulting state in x.State. It
+// replayLog replays the log as a starting node does, and stores the resulting state in x.State. It
 // ignores snapshots whose slot is greater than the argument most.
-func (x *examination) replay(most paxos.Slot) error {
-	m, describe := x.kind.NewMachine()
+func (x *dataDirCheck) replayLog(most paxos.Slot) error {
+	m, describe := x.machineKind.NewMachine()
 	c := base.Config{Dir: x.Path, Files: x.files}
 	d, err := storage.OpenStopped(c, m)
 	if err != nil {
@@ -246,7 +247,7 @@ func (x *examination) replay(most paxos.Slot) error {
 	}
 	defer d.Log.Close()
 	d.OnHash = func(s paxos.Slot, hash uint64) {
-		if held, known := x.hashes[s]; known && held != hash {
+		if held, known := x.snapshotHashes[s]; known && held != hash {
 			x.Differs = true
 			x.addFault(Fault{File: disk.SnapshotName(uint64(s)), What: fmt.Sprintf(
 				"its state has the hash %016x, but replaying the log gives %016x", held, hash)})
@@ -262,19 +263,19 @@ func (x *examination) replay(most paxos.Slot) error {
 		x.Cut = &Fault{cut.File, cut.Offset, "the last write is incomplete"}
 	}
 	if x.Starts = err == nil; x.Starts {
-		x.file(d.Log.Segments()[log.Files-1].Name).setEnd(log.Durable,
+		x.fileNamed(d.Log.Segments()[log.Files-1].Name).setLastRecordAndSlot(log.Durable,
 			d.Journal.MaxSlot())
 	}
 	if d.Replica.IsOpen() {
-		x.State = stateOf(d)
+		x.State = stateAfterReplay(d)
 		x.State.Level = m.Summary().Level
 		describe(x.State)
 	}
 	return err
 }
 
-// stateOf returns the node's state after the replay.
-func stateOf(d *storage.Stopped) *State {
+// stateAfterReplay returns the node's state after the replay.
+func stateAfterReplay(d *storage.Stopped) *State {
 	r, id := d.Replica, d.Replica.Cluster()
 	_, err := d.Log.ReadFile(storage.IncompleteFile)
 	s := &State{
@@ -298,7 +299,7 @@ func stateOf(d *storage.Stopped) *State {
 // noteDamage records err as damage and returns nil. If err does not indicate damage, noteDamage
 // returns it instead. That is the case if another version or another kind of state machine wrote
 // the directory, or if permission is denied.
-func (x *examination) noteDamage(err error) error {
+func (x *dataDirCheck) noteDamage(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -306,7 +307,7 @@ func (x *examination) noteDamage(err error) error {
 		errors.Is(err, fs.ErrPermission) || errors.Is(err, storage.ErrOtherMachine) {
 		return err
 	}
-	places := corruptions(err)
+	places := collectCorruptErrors(err)
 	for _, c := range places {
 		x.addFault(Fault{c.File, c.Offset, c.What})
 	}
@@ -317,23 +318,23 @@ func (x *examination) noteDamage(err error) error {
 }
 
 // addFault records a fault, unless it is already listed.
-func (x *examination) addFault(f Fault) {
+func (x *dataDirCheck) addFault(f Fault) {
 	if !slices.Contains(x.Damage, f) {
 		x.Damage = append(x.Damage, f)
 	}
 }
 
-// corruptions returns all CorruptErrors in the tree of err.
-func corruptions(err error) (all []*disk.CorruptError) {
+// collectCorruptErrors returns all CorruptErrors in the tree of err.
+func collectCorruptErrors(err error) (all []*disk.CorruptError) {
 	switch e := err.(type) {
 	case *disk.CorruptError:
 		return []*disk.CorruptError{e}
 	case interface{ Unwrap() []error }:
 		for _, inner := range e.Unwrap() {
-			all = append(all, corruptions(inner)...)
+			all = append(all, collectCorruptErrors(inner)...)
 		}
 	case interface{ Unwrap() error }:
-		return corruptions(e.Unwrap())
+		return collectCorruptErrors(e.Unwrap())
 	}
 	return all
 }
@@ -342,47 +343,47 @@ func corruptions(err error) (all []*disk.CorruptError) {
 // progress reports. Its Lock does nothing, because Examine already holds the lock.
 type progressFS struct {
 	disk.FS
-	read, total int64
-	percent     int64
-	progress    func(float64)
+	bytesRead, totalBytes int64
+	percent               int64
+	onProgress            func(float64)
 }
 
 func (f *progressFS) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
 
 func (f *progressFS) Open(name string) (disk.File, error) {
 	file, err := f.FS.Open(name)
-	return countedFile{file, f}, err
+	return progressFile{file, f}, err
 }
 
 func (f *progressFS) OpenBuffered(name string) (disk.File, error) {
 	file, err := f.FS.OpenBuffered(name)
-	return countedFile{file, f}, err
+	return progressFile{file, f}, err
 }
 
-func (f *progressFS) count(n int) {
-	if f.read += int64(n); f.progress == nil || f.total == 0 {
+func (f *progressFS) addBytesRead(n int) {
+	if f.bytesRead += int64(n); f.onProgress == nil || f.totalBytes == 0 {
 		return
 	}
-	if percent := min(100*f.read/f.total, 100); percent != f.percent {
+	if percent := min(100*f.bytesRead/f.totalBytes, 100); percent != f.percent {
 		f.percent = percent
-		f.progress(float64(percent) / 100)
+		f.onProgress(float64(percent) / 100)
 	}
 }
 
-type countedFile struct {
+type progressFile struct {
 	disk.File
 	fs *progressFS
 }
 
 // Evict passes on the request to bypass the page cache.
-func (f countedFile) Evict() {
+func (f progressFile) Evict() {
 	if cached, ok := f.File.(interface{ Evict() }); ok {
 		cached.Evict()
 	}
 }
 
-func (f countedFile) ReadAt(b []byte, at int64) (int, error) {
+func (f progressFile) ReadAt(b []byte, at int64) (int, error) {
 	n, err := f.File.ReadAt(b, at)
-	f.fs.count(n)
+	f.fs.addBytesRead(n)
 	return n, err
 }

@@ -2,7 +2,7 @@ package frame
 
 import "github.com/synodlab/synod/core/paxos"
 
-const candidacySize = headerSize + 5
+const candidacyFrameSize = headerSize + 5
 
 // Fitness is a node's report on how suitable it is as the leader.
 type Fitness struct {
@@ -22,9 +22,9 @@ func AppendCandidacy(dst []byte, t Tag, f Fitness) []byte {
 	return le.AppendUint16(dst, uint16(f.Reaches))
 }
 
-func (f *Frame) decodeFitness(b []byte) error {
+func (f *Frame) decodeLeaderFitness(b []byte) error {
 	if b[1] > 1 || b[2] >= paxos.MaxNodes {
-		return errKind
+		return errUnknownKind
 	}
 	f.Fitness = Fitness{Priority: b[0], Willing: b[1] == 1, Appointee: paxos.NodeID(b[2]),
 		Reaches: paxos.NodeSet(le.Uint16(b[3:]))}

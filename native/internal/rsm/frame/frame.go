@@ -106,7 +106,7 @@ const (
 	readIndexSize       = headerSize + 16
 	readIndexResultSize = headerSize + 16 + 8 + 1
 
-	maxTexts = 8
+	maxEndpoints = 8
 	// MaxTextBytes is the maximum length of an address, a URL, or the reason for a refusal.
 	MaxTextBytes = 512
 )
@@ -136,20 +136,20 @@ func TagOf(id paxos.ClusterID) Tag { return Tag(id[:8]) }
 var (
 	le = binary.LittleEndian
 
-	errShort = errors.New("node: frame: wrong length")
-	errKind  = errors.New("node: frame: unknown kind")
-	errText  = errors.New("node: frame: a string is too long or not valid UTF-8")
+	errWrongLength = errors.New("node: frame: wrong length")
+	errUnknownKind = errors.New("node: frame: unknown kind")
+	errInvalidText = errors.New("node: frame: a string is too long or not valid UTF-8")
 )
 
 func appendHeader(dst []byte, kind Kind, t Tag) []byte {
 	return append(append(dst, byte(kind)), t[:]...)
 }
 
-func appendID(dst []byte, id ID) []byte {
+func appendRequestID(dst []byte, id ID) []byte {
 	return le.AppendUint64(le.AppendUint64(dst, id.Client), id.Seq)
 }
 
-func decodeID(b []byte) ID { return ID{le.Uint64(b), le.Uint64(b[8:])} }
+func decodeRequestID(b []byte) ID { return ID{le.Uint64(b), le.Uint64(b[8:])} }
 
 // MessageNumber returns the number of a node's nth message. No other node uses the same numbers.
 func MessageNumber(from paxos.NodeID, n uint32) uint32 { return uint32(from)<<28 | n&(1<<28-1) }
@@ -164,7 +164,7 @@ func AppendMessage(dst []byte, t Tag, number uint32, m *paxos.Message) []byte {
 // only at ballot b.
 func AppendForward(dst []byte, t Tag, b paxos.Ballot, id ID, command []byte) []byte {
 	dst = le.AppendUint64(appendHeader(dst, Forward, t), uint64(b))
-	return append(appendID(dst, id), command...)
+	return append(appendRequestID(dst, id), command...)
 }
 
 // AppendTimedForward is like AppendForward, but the leader drops the command if it cannot propose
@@ -172,7 +172,7 @@ func AppendForward(dst []byte, t Tag, b paxos.Ballot, id ID, command []byte) []b
 func AppendTimedForward(dst []byte, t Tag, left time.Duration, b paxos.Ballot, id ID,
 	command []byte) []byte {
 	dst = le.AppendUint32(appendHeader(dst, TimedForward, t), uint32(left.Milliseconds()))
-	return append(appendID(le.AppendUint64(dst, uint64(b)), id), command...)
+	return append(appendRequestID(le.AppendUint64(dst, uint64(b)), id), command...)
 }
 
 // Flags describe the condition of a node. A receiver ignores unknown flags.
@@ -214,25 +214,25 @@ func AppendName(dst []byte, t Tag, id paxos.NodeID, name string) []byte {
 
 // AppendForwardResult appends the outcome of a forwarded command.
 func AppendForwardResult(dst []byte, t Tag, id ID, f Outcome) []byte {
-	return append(appendID(appendHeader(dst, ForwardResult, t), id), byte(f))
+	return append(appendRequestID(appendHeader(dst, ForwardResult, t), id), byte(f))
 }
 
 // AppendReadIndex appends a request for the read index, the slot that a node must execute before it
 // answers a linearizable read.
 func AppendReadIndex(dst []byte, t Tag, id ID) []byte {
-	return appendID(appendHeader(dst, ReadIndex, t), id)
+	return appendRequestID(appendHeader(dst, ReadIndex, t), id)
 }
 
 // AppendVouchedRead is like AppendReadIndex, but says that the sender had promised no ballot above
 // b after the reads arrived.
 func AppendVouchedRead(dst []byte, t Tag, id ID, b paxos.Ballot) []byte {
-	return le.AppendUint64(appendID(appendHeader(dst, VouchedRead, t), id), uint64(b))
+	return le.AppendUint64(appendRequestID(appendHeader(dst, VouchedRead, t), id), uint64(b))
 }
 
 // AppendReadIndexResult appends the reply to a read index request. If taken is false, the index is
 // not valid and the request must be retried.
 func AppendReadIndexResult(dst []byte, t Tag, id ID, index paxos.Slot, taken bool) []byte {
-	dst = le.AppendUint64(appendID(appendHeader(dst, ReadIndexResult, t), id), uint64(index))
+	dst = le.AppendUint64(appendRequestID(appendHeader(dst, ReadIndexResult, t), id), uint64(index))
 	if taken {
 		return append(dst, 1)
 	}
@@ -241,16 +241,16 @@ func AppendReadIndexResult(dst []byte, t Tag, id ID, index paxos.Slot, taken boo
 
 // AppendAbout appends a frame with a node's HTTP address, followed by its client URLs.
 func AppendAbout(dst []byte, t Tag, texts []string) []byte {
-	return appendTexts(appendHeader(dst, About, t), texts)
+	return appendEndpoints(appendHeader(dst, About, t), texts)
 }
 
 // AppendAboutAbsent is like AppendAbout, but relays the addresses of a node that is down to nodes
 // that have never been connected to it.
 func AppendAboutAbsent(dst []byte, t Tag, id paxos.NodeID, texts []string) []byte {
-	return append(appendTexts(appendHeader(dst, AboutAbsent, t), texts), byte(id))
+	return append(appendEndpoints(appendHeader(dst, AboutAbsent, t), texts), byte(id))
 }
 
-func appendTexts(dst []byte, texts []string) []byte {
+func appendEndpoints(dst []byte, texts []string) []byte {
 	dst = append(dst, byte(len(texts)))
 	for _, s := range texts {
 		dst = append(le.AppendUint16(dst, uint16(len(s))), s...)
@@ -288,7 +288,7 @@ type Frame struct {
 // functions can produce. An embedded Paxos message is left for package paxos to validate.
 func Decode(b []byte) (f Frame, err error) {
 	if len(b) < headerSize {
-		return f, errShort
+		return f, errWrongLength
 	}
 	f.Kind, f.Tag = Kind(b[0]), Tag(b[1:])
 	switch {
@@ -296,11 +296,11 @@ func Decode(b []byte) (f Frame, err error) {
 		f.Number, f.Body = le.Uint32(b[headerSize:]), b[MessageHead:]
 	case f.Kind == Forward && len(b) >= forwardHeaderSize:
 		f.Ballot = paxos.Ballot(le.Uint64(b[headerSize:]))
-		f.ID, f.Body = decodeID(b[headerSize+8:]), b[forwardHeaderSize:]
+		f.ID, f.Body = decodeRequestID(b[headerSize+8:]), b[forwardHeaderSize:]
 	case f.Kind == TimedForward && len(b) >= forwardHeaderSize+4:
 		f.TimeLeft = time.Duration(le.Uint32(b[headerSize:])) * time.Millisecond
 		f.Ballot = paxos.Ballot(le.Uint64(b[headerSize+4:]))
-		f.ID, f.Body = decodeID(b[headerSize+12:]), b[forwardHeaderSize+4:]
+		f.ID, f.Body = decodeRequestID(b[headerSize+12:]), b[forwardHeaderSize+4:]
 	case f.Kind == Fill && len(b) == headerSize+8:
 		f.Index = paxos.Slot(le.Uint64(b[headerSize:]))
 	case f.Kind == Removed && len(b) == headerSize+8+len(paxos.DiskID{}):
@@ -308,71 +308,71 @@ func Decode(b []byte) (f Frame, err error) {
 	case f.Kind == Name && len(b) > headerSize:
 		f.Absent, f.Body = paxos.NodeID(b[headerSize]), b[headerSize+1:]
 		if f.Absent >= paxos.MaxNodes || len(f.Body) > MaxTextBytes || !utf8.Valid(f.Body) {
-			return f, errText
+			return f, errInvalidText
 		}
 	case f.Kind == Condition && len(b) == headerSize+1:
 		f.Flags = Flags(b[headerSize])
 	case f.Kind == ForwardResult && len(b) == forwardResultSize:
-		f.ID, f.Outcome = decodeID(b[headerSize:]), Outcome(b[forwardResultSize-1])
+		f.ID, f.Outcome = decodeRequestID(b[headerSize:]), Outcome(b[forwardResultSize-1])
 		if f.Outcome < Refused || f.Outcome > Busy {
-			return f, errKind
+			return f, errUnknownKind
 		}
 	case f.Kind == ReadIndex && len(b) == readIndexSize:
-		f.ID = decodeID(b[headerSize:])
+		f.ID = decodeRequestID(b[headerSize:])
 	case f.Kind == VouchedRead && len(b) == readIndexSize+8:
-		f.ID, f.Ballot = decodeID(b[headerSize:]), paxos.Ballot(le.Uint64(b[readIndexSize:]))
+		f.ID, f.Ballot = decodeRequestID(b[headerSize:]), paxos.Ballot(le.Uint64(b[readIndexSize:]))
 	case f.Kind == ReadIndexResult && len(b) == readIndexResultSize && b[len(b)-1] <= 1:
-		f.ID = decodeID(b[headerSize:])
+		f.ID = decodeRequestID(b[headerSize:])
 		f.Index, f.Confirmed = paxos.Slot(le.Uint64(b[headerSize+16:])), b[len(b)-1] == 1
 	case f.Kind == AskGenesis && len(b) == headerSize:
 	case f.Kind == State && len(b) == stateReportSize:
 		f.State = decodeStateReport(b[headerSize:])
 	case f.Kind == Genesis || f.Kind == Addresses || f.Kind == Note:
 		f.Body = b[headerSize:]
-	case f.Kind == FetchSnapshot && len(b) == fetchSize,
-		f.Kind == SnapshotPiece && len(b) >= pieceHeaderSize:
+	case f.Kind == FetchSnapshot && len(b) == fetchSnapshotSize,
+		f.Kind == SnapshotPiece && len(b) >= snapshotPieceHeaderSize:
 		return f, f.decodeSnapshot(b[headerSize:])
-	case f.Kind == Candidacy && len(b) == candidacySize:
-		return f, f.decodeFitness(b[headerSize:])
+	case f.Kind == Candidacy && len(b) == candidacyFrameSize:
+		return f, f.decodeLeaderFitness(b[headerSize:])
 	case f.Kind == Change:
-		return f, f.decodeChange(b)
+		return f, f.decodeMemberChange(b)
 	case f.Kind == ChangeResult:
 		return f, f.decodeChangeResult(b)
 	case f.Kind == About:
-		return f, f.decodeTexts(b[headerSize:])
+		return f, f.decodeEndpoints(b[headerSize:])
 	case f.Kind == AboutAbsent && len(b) > headerSize:
 		f.Absent = paxos.NodeID(b[len(b)-1])
 		if f.Absent == 0 || f.Absent >= paxos.MaxNodes {
-			return f, errMembers
+			return f, errInvalidMembership
 		}
-		return f, f.decodeTexts(b[headerSize : len(b)-1])
+		return f, f.decodeEndpoints(b[headerSize : len(b)-1])
 	case f.Kind < Message || f.Kind >= numKinds:
-		return f, errKind
+		return f, errUnknownKind
 	default:
-		return f, errShort
+		return f, errWrongLength
 	}
 	return f, nil
 }
 
-// decodeTexts decodes the output of appendTexts. The strings are shown to users, so they must be
-// valid UTF-8.
-func (f *Frame) decodeTexts(b []byte) error {
-	if len(b) == 0 || b[0] == 0 || b[0] > maxTexts {
-		return errShort
+// decodeEndpoints decodes the output of appendEndpoints. The strings are shown to users, so they
+// must be valid UTF-8.
+func (f *Frame) decodeEndpoints(b []byte) error {
+	if len(b) == 0 || b[0] == 0 || b[0] > maxEndpoints {
+		return errWrongLength
 	}
 	count := int(b[0])
 	b = b[1:]
 	for i := range count {
 		if len(b) < 2 {
-			return errShort
+			return errWrongLength
 		}
 		n := int(le.Uint16(b))
 		if n > len(b)-2 {
-			return errShort
+			return errWrongLength
 		}
 		text := string(b[2 : 2+n])
 		if n > MaxTextBytes || !utf8.ValidString(text) {
-			return errText
+			return errInvalidText
 		}
 		if b = b[2+n:]; i == 0 {
 			f.HTTPAddress = text
@@ -381,7 +381,7 @@ func (f *Frame) decodeTexts(b []byte) error {
 		}
 	}
 	if len(b) > 0 {
-		return errText
+		return errInvalidText
 	}
 	return nil
 }

@@ -13,16 +13,16 @@ import (
 // This file has the frames for bootstrap, address discovery and membership changes.
 
 const (
-	changeSize             = headerSize + 16 + 1 + 1 + 4 + 1 + 1 + 4
+	changeFrameSize        = headerSize + 16 + 1 + 1 + 4 + 1 + 1 + 4
 	changeResultHeaderSize = headerSize + 16 + 1
 
 	// The outcomes of a membership change.
-	changeDone    = 0
-	changeRefused = 1
-	changeUnknown = 2
+	changeResultDone    = 0
+	changeResultRefused = 1
+	changeResultUnknown = 2
 )
 
-var errMembers = errors.New("node: frame: invalid member or membership change")
+var errInvalidMembership = errors.New("node: frame: invalid member or membership change")
 
 // AppendAskGenesis appends a request for the cluster's initial configuration (its genesis).
 func AppendAskGenesis(dst []byte) []byte { return appendHeader(dst, AskGenesis, Tag{}) }
@@ -64,23 +64,23 @@ func EachAddress(b []byte) iter.Seq2[paxos.NodeID, string] {
 
 // AppendChange appends a frame that forwards a membership change to the leader.
 func AppendChange(dst []byte, t Tag, id ID, c *member.Change) []byte {
-	dst = append(appendID(appendHeader(dst, Change, t), id), byte(c.Op), byte(c.Node))
+	dst = append(appendRequestID(appendHeader(dst, Change, t), id), byte(c.Op), byte(c.Node))
 	dst = append(le.AppendUint32(dst, uint32(c.Base)), byte(c.Prepare), byte(c.Accept))
 	return le.AppendUint32(dst, uint32(c.Wait/time.Millisecond))
 }
 
-func (f *Frame) decodeChange(b []byte) error {
-	if len(b) != changeSize {
-		return errShort
+func (f *Frame) decodeMemberChange(b []byte) error {
+	if len(b) != changeFrameSize {
+		return errWrongLength
 	}
-	f.ID, b = decodeID(b[headerSize:]), b[headerSize+16:]
+	f.ID, b = decodeRequestID(b[headerSize:]), b[headerSize+16:]
 	f.Change = member.Change{
 		Op: member.Op(b[0]), Node: paxos.NodeID(b[1]), Base: paxos.Era(le.Uint32(b[2:])),
 		Prepare: int(b[6]), Accept: int(b[7]),
 		Wait: time.Duration(le.Uint32(b[8:])) * time.Millisecond,
 	}
 	if !f.Change.Valid() {
-		return errMembers
+		return errInvalidMembership
 	}
 	return nil
 }
@@ -94,14 +94,14 @@ type Result struct {
 
 // AppendChangeResult appends the outcome of a membership change.
 func AppendChangeResult(dst []byte, t Tag, id ID, r *Result) []byte {
-	dst = appendID(appendHeader(dst, ChangeResult, t), id)
+	dst = appendRequestID(appendHeader(dst, ChangeResult, t), id)
 	switch {
 	case r.Unknown:
-		return append(dst, changeUnknown)
+		return append(dst, changeResultUnknown)
 	case r.Refused != "":
-		return append(append(dst, changeRefused), r.Refused...)
+		return append(append(dst, changeResultRefused), r.Refused...)
 	}
-	dst = le.AppendUint64(append(dst, changeDone), uint64(r.Governed.From))
+	dst = le.AppendUint64(append(dst, changeResultDone), uint64(r.Governed.From))
 	dst = le.AppendUint32(dst, uint32(r.Governed.Era))
 	return r.Governed.Members.AppendTo(dst)
 }
@@ -109,22 +109,22 @@ func AppendChangeResult(dst []byte, t Tag, id ID, r *Result) []byte {
 func (f *Frame) decodeChangeResult(b []byte) (err error) {
 	const governedHead = 8 + 4
 	if len(b) < changeResultHeaderSize {
-		return errShort
+		return errWrongLength
 	}
-	f.ID = decodeID(b[headerSize:])
+	f.ID = decodeRequestID(b[headerSize:])
 	r, kind, b := &f.ChangeResult, b[changeResultHeaderSize-1], b[changeResultHeaderSize:]
 	switch {
-	case kind == changeDone && len(b) > governedHead:
+	case kind == changeResultDone && len(b) > governedHead:
 		g := &r.Governed
 		g.From, g.Era = paxos.Slot(le.Uint64(b)), paxos.Era(le.Uint32(b[8:]))
 		g.Members, err = paxos.DecodeMembers(b[governedHead:])
 		return err
-	case kind == changeRefused && len(b) > 0 && len(b) <= MaxTextBytes && utf8.Valid(b):
+	case kind == changeResultRefused && len(b) > 0 && len(b) <= MaxTextBytes && utf8.Valid(b):
 		r.Refused = string(b)
-	case kind == changeUnknown && len(b) == 0:
+	case kind == changeResultUnknown && len(b) == 0:
 		r.Unknown = true
 	default:
-		return errMembers
+		return errInvalidMembership
 	}
 	return nil
 }

@@ -5,8 +5,8 @@ import "github.com/synodlab/synod/core/paxos"
 // This file has the frames with which a node fetches a peer's snapshot, piece by piece.
 
 const (
-	fetchSize       = headerSize + 8 + 8
-	pieceHeaderSize = headerSize + 8 + 8 + 8
+	fetchSnapshotSize       = headerSize + 8 + 8
+	snapshotPieceHeaderSize = headerSize + 8 + 8 + 8
 )
 
 // AppendFetchSnapshot appends a request for the piece of a snapshot file that begins at offset.
@@ -32,7 +32,7 @@ func (f *Frame) decodeSnapshot(b []byte) error {
 	}
 	f.Size, f.Offset, f.Body = int64(le.Uint64(b[8:])), int64(le.Uint64(b[16:])), b[24:]
 	if f.Size < 0 || f.Offset < 0 || f.Offset > f.Size {
-		return errShort
+		return errWrongLength
 	}
 	return nil
 }

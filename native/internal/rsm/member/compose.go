@@ -39,7 +39,7 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 			return m, "", fmt.Errorf("node %d is the only voter", change.Node)
 		}
 	} else {
-		disk, err := c.candidateDisk(change, votes)
+		disk, err := c.newVoterDiskID(change, votes)
 		if err != nil {
 			return m, "", err
 		}
@@ -67,8 +67,8 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 // versions send exactly this text, and followers compare it, so it must not change.
 func DoesNotVote(id paxos.NodeID) string { return fmt.Sprintf("node %d does not vote", id) }
 
-// candidateDisk returns the disk that would become a voter, or the zero ID if it is not connected.
-func (c *Cluster) candidateDisk(change *Change, votes bool) (disk paxos.DiskID, err error) {
+// newVoterDiskID returns the disk that would become a voter, or the zero ID if it is not connected.
+func (c *Cluster) newVoterDiskID(change *Change, votes bool) (disk paxos.DiskID, err error) {
 	// Use the last known disk even if it is disconnected at the moment, so that the reason for a
 	// refusal does not depend on the state of the connection.
 	known := c.Peers.Nodes[change.Node].Disk
@@ -99,7 +99,7 @@ func (c *Cluster) candidateDisk(change *Change, votes bool) (disk paxos.DiskID, 
 // c.Window slots between two heartbeats.
 func (c *Cluster) lagReason(now paxos.Time, id paxos.NodeID) string {
 	peer, prefix := &c.Peers.Nodes[id], c.Replica.Prefix()
-	then := c.Peers.prefixes[len(c.Peers.prefixes)-1]
+	then := c.Peers.ownPrefixSamples[len(c.Peers.ownPrefixSamples)-1]
 	switch {
 	case now-peer.HeardAt > 2*c.Election:
 		return fmt.Sprintf("node %d was not heard of late", id)
@@ -117,7 +117,8 @@ func Lags(waits string) bool {
 		strings.HasSuffix(waits, " heard of late") || strings.HasSuffix(waits, " slots behind")
 }
 
-var errQuorums = errors.New("the quorums are not majorities: specify the new quorum sizes")
+var errQuorumSizesRequired = errors.New(
+	"the quorums are not majorities: specify the new quorum sizes")
 
 // buildMembers builds a configuration from voters. It uses the quorum sizes in the change, if there
 // are any. Otherwise it uses majorities, provided that the old configuration did.
@@ -128,7 +129,7 @@ func buildMembers(
 		return paxos.NewMembers(change.Prepare, change.Accept, voters...)
 	}
 	if n := old.Voters().Len(); old.Prepare() != n/2+1 || old.Accept() != n/2+1 {
-		return paxos.Members{}, errQuorums
+		return paxos.Members{}, errQuorumSizesRequired
 	}
 	return paxos.Majority(voters...)
 }

@@ -47,7 +47,7 @@ func threeVoters(t *testing.T) (*Cluster, *replica) {
 	return c, r
 }
 
-func TestMembershipChangesProduceTheExpectedMembers(t *testing.T) {
+func TestAddingOrRemovingANodeUpdatesVotersAndQuorumSizes(t *testing.T) {
 	voters := func(ids ...paxos.NodeID) (s paxos.NodeSet) {
 		for _, id := range ids {
 			s = s.With(id)
@@ -115,7 +115,7 @@ func TestNodeWaitsToVoteUntilItHasCaughtUp(t *testing.T) {
 // heartbeat.
 func TestCatchUpCheckAllowsForAFastGrowingLog(t *testing.T) {
 	c, r := threeVoters(t)
-	for range len(c.Peers.prefixes) {
+	for range len(c.Peers.ownPrefixSamples) {
 		c.Peers.NotePrefix(1000)
 	}
 	r.prefix = 5000

@@ -19,19 +19,19 @@ type Peer struct {
 // Peers holds this node's information about all other nodes. It is not safe for concurrent use.
 type Peers struct {
 	Nodes [paxos.MaxNodes]Peer
-	// prefixes shows how far this node's log was chosen at each of the last calls of NotePrefix,
-	// newest first.
-	prefixes [4]paxos.Slot
-	sampleAt paxos.Time
+	// ownPrefixSamples shows how far this node's log was chosen at each of the last calls of
+	// NotePrefix, newest first.
+	ownPrefixSamples   [4]paxos.Slot
+	nextPrefixSampleAt paxos.Time
 }
 
 // NewPeers returns a Peers that knows no other node yet.
 func NewPeers() *Peers {
 	p := new(Peers)
-	for i := range p.prefixes {
+	for i := range p.ownPrefixSamples {
 		// A peer counts as caught up if it has reached the oldest of these slots. Start with a
 		// value that no peer can reach.
-		p.prefixes[i] = paxos.Forever
+		p.ownPrefixSamples[i] = paxos.Forever
 	}
 	return p
 }
@@ -62,15 +62,15 @@ func (p *Peers) LongestPrefix() (longest paxos.Slot) {
 
 // NotePrefix records the slot up to which this node knows the log to be chosen.
 func (p *Peers) NotePrefix(prefix paxos.Slot) {
-	copy(p.prefixes[1:], p.prefixes[:])
-	p.prefixes[0] = prefix
+	copy(p.ownPrefixSamples[1:], p.ownPrefixSamples[:])
+	p.ownPrefixSamples[0] = prefix
 }
 
 // SamplePrefix is called twice a second, and calls NotePrefix. It skips calls if the election
 // timeout is long, so that the oldest sample stays older than the heartbeats of a distant peer.
 func (p *Peers) SamplePrefix(now paxos.Time, prefix paxos.Slot, election paxos.Time) {
-	if now >= p.sampleAt {
-		p.sampleAt = now + election/4
+	if now >= p.nextPrefixSampleAt {
+		p.nextPrefixSampleAt = now + election/4
 		p.NotePrefix(prefix)
 	}
 }

@@ -46,7 +46,7 @@ func ParsePlans(memo string) (all Plans) {
 		return all
 	}
 	for _, p := range list {
-		if p.Node != 0 && p.Node < paxos.MaxNodes && p.Kind != removalKind {
+		if p.Node != 0 && p.Node < paxos.MaxNodes && p.Kind != removalPlanKind {
 			all[p.Node] = p
 		}
 	}
@@ -95,7 +95,7 @@ func (all *Plans) Memo(removals []Removal) (memo []byte) {
 	for _, p := range all.List() {
 		list = append(list, p)
 	}
-	for _, r := range removals[max(len(removals)-maxRemovals, 0):] {
+	for _, r := range removals[max(len(removals)-maxStoredRemovals, 0):] {
 		if !all.Admits(r.Node) {
 			list = append(list, r)
 		}

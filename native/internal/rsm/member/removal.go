@@ -8,12 +8,13 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// removalKind is the value of the kind field that identifies a Removal. Removals are stored in the
-// same JSON list as announced membership changes (plans).
-const removalKind PlanKind = "removed"
+// removalPlanKind is the value of the kind field that identifies a Removal. Removals are stored in
+// the same JSON list as announced membership changes (plans).
+const removalPlanKind PlanKind = "removed"
 
-// maxRemovals is how many removals the replicated state holds. Beyond that, the oldest are dropped.
-const maxRemovals = 32
+// maxStoredRemovals is how many removals the replicated state holds. Beyond that, the oldest are
+// dropped.
+const maxStoredRemovals = 32
 
 // A Removal excludes a removed disk from the cluster. An excluded disk is not listed as a member
 // and receives no data.
@@ -27,7 +28,7 @@ type Removal struct {
 
 // NewRemoval returns the removal of a disk.
 func NewRemoval(id paxos.NodeID, disk paxos.DiskID, address string) Removal {
-	return Removal{id, removalKind, hex.EncodeToString(disk[:]), address}
+	return Removal{id, removalPlanKind, hex.EncodeToString(disk[:]), address}
 }
 
 // Is reports whether r is the removal of this disk.
@@ -49,6 +50,6 @@ func ParseRemovals(memo string) (all []Removal) {
 		return nil
 	}
 	return slices.DeleteFunc(all, func(r Removal) bool {
-		return r.Kind != removalKind || r.Node == 0 || r.Node >= paxos.MaxNodes
+		return r.Kind != removalPlanKind || r.Node == 0 || r.Node >= paxos.MaxNodes
 	})
 }

@@ -25,11 +25,11 @@ import (
 // address only costs a connection attempt, because the node that answers identifies itself.
 const AddressesFile = "ADDRESSES"
 
-// addressesVersion is the version of the file's format. Adding a field does not change it.
-const addressesVersion = 1
+// addressFileVersion is the version of the file's format. Adding a field does not change it.
+const addressFileVersion = 1
 
-// addresses is the JSON content of AddressesFile. Unknown fields are ignored.
-type addresses struct {
+// addressFileContent is the JSON content of AddressesFile. Unknown fields are ignored.
+type addressFileContent struct {
 	Version int `json:"version"`
 	// Join is set while this node is trying to join an existing cluster, and must not bootstrap a
 	// new one.
@@ -49,7 +49,7 @@ type nodeAddresses struct {
 	Log *savedLogEnd `json:"log,omitempty"`
 }
 
-// savedLogEnd is the JSON form of a logEnd.
+// savedLogEnd is the JSON form of a durableLogEnd.
 type savedLogEnd struct {
 	Disk   string `json:"disk"` // in hex
 	Writer uint64 `json:"writer"`
@@ -57,38 +57,41 @@ type savedLogEnd struct {
 	Sum    uint32 `json:"sum"` // checksum of the other fields
 }
 
-func newSavedLogEnd(end *logEnd) *savedLogEnd {
-	k := &savedLogEnd{Disk: hex.EncodeToString(end.disk[:]), Writer: end.writer, Record: end.record}
+func newSavedLogEnd(end *durableLogEnd) *savedLogEnd {
+	k := &savedLogEnd{Disk: hex.EncodeToString(end.diskID[:]), Writer: end.writerProcess,
+		Record: end.lsn}
 	k.Sum = storage.Checksum(k)
 	return k
 }
 
-// parse converts k to a logEnd. It returns the zero value if k is damaged.
-func (k savedLogEnd) parse() (end logEnd) {
+// parse converts k to a durableLogEnd. It returns the zero value if k is damaged.
+func (k savedLogEnd) parse() (end durableLogEnd) {
 	sum := k.Sum
 	k.Sum = 0
 	disk, err := hex.DecodeString(k.Disk)
-	if err != nil || len(disk) != len(end.disk) || sum != storage.Checksum(k) {
-		return logEnd{}
+	if err != nil || len(disk) != len(end.diskID) || sum != storage.Checksum(k) {
+		return durableLogEnd{}
 	}
-	return logEnd{paxos.DiskID(disk), k.Writer, k.Record}
+	return durableLogEnd{paxos.DiskID(disk), k.Writer, k.Record}
 }
 
-func parseAddresses(b []byte) (a addresses, err error) {
+func parseAddressFile(b []byte) (a addressFileContent, err error) {
 	if err := json.Unmarshal(b, &a); err != nil {
-		return addresses{}, err
+		return addressFileContent{}, err
 	}
-	if a.Version != addressesVersion {
-		return addresses{}, fmt.Errorf("version %d, expected %d", a.Version, addressesVersion)
+	if a.Version != addressFileVersion {
+		return addressFileContent{},
+			fmt.Errorf("version %d, expected %d", a.Version, addressFileVersion)
 	}
 	var seen paxos.NodeSet
 	for _, n := range a.Nodes {
 		if n.Node == 0 || n.Node >= paxos.MaxNodes || seen.Has(n.Node) {
-			return addresses{}, fmt.Errorf("node %d: numbers must be unique and from 1 to %d",
-				n.Node, paxos.MaxNodes-1)
+			return addressFileContent{},
+				fmt.Errorf("node %d: numbers must be unique and from 1 to %d",
+					n.Node, paxos.MaxNodes-1)
 		}
 		if n.Peer != "" && !Dialable(n.Peer) {
-			return addresses{}, fmt.Errorf("node %d: %q is not host:port", n.Node, n.Peer)
+			return addressFileContent{}, fmt.Errorf("node %d: %q is not host:port", n.Node, n.Peer)
 		}
 		seen = seen.With(n.Node)
 	}
@@ -97,12 +100,12 @@ func parseAddresses(b []byte) (a addresses, err error) {
 
 // CheckAddresses returns an error if b is not valid content for AddressesFile.
 func CheckAddresses(b []byte) error {
-	_, err := parseAddresses(b)
+	_, err := parseAddressFile(b)
 	return err
 }
 
 // encode returns the encoded content of the file.
-func (a *addresses) encode() []byte {
+func (a *addressFileContent) encode() []byte {
 	b, err := json.MarshalIndent(a, "", "  ")
 	if err != nil {
 		panic(err) // numbers and strings can always be encoded
@@ -112,7 +115,7 @@ func (a *addresses) encode() []byte {
 
 // AddressesOf returns the content of an AddressesFile that lists only the given peer addresses.
 func AddressesOf(peers map[paxos.NodeID]string) []byte {
-	a := addresses{Version: addressesVersion}
+	a := addressFileContent{Version: addressFileVersion}
 	for _, id := range slices.Sorted(maps.Keys(peers)) {
 		a.Nodes = append(a.Nodes, nodeAddresses{Node: id, Peer: peers[id]})
 	}
@@ -128,7 +131,7 @@ func SavedPeers(dir string) (peers map[paxos.NodeID]string, join bool) {
 	if err != nil {
 		return nil, false
 	}
-	a, err := parseAddresses(b)
+	a, err := parseAddressFile(b)
 	if err != nil {
 		return nil, false
 	}
@@ -152,7 +155,7 @@ func CheckFounders(c *base.Config, log *disk.Log) error {
 		return nil
 	}
 	if err == nil {
-		_, err = parseAddresses(b)
+		_, err = parseAddressFile(b)
 	}
 	if err != nil {
 		return fmt.Errorf("node: cannot read %s, so the peer list (--peers or Config.Peers) must "+
@@ -164,54 +167,54 @@ func CheckFounders(c *base.Config, log *disk.Log) error {
 // KnowsOthers reports whether the address file names any node but this one.
 func KnowsOthers(c *base.Config, log *disk.Log) bool {
 	b, _ := log.ReadFile(AddressesFile) // an unreadable file names nobody
-	a, _ := parseAddresses(b)
+	a, _ := parseAddressFile(b)
 	return slices.ContainsFunc(a.Nodes, func(n nodeAddresses) bool { return n.Node != c.Node })
 }
 
-// logEndsPeriod is how often a node saves the last durable log record that each peer has reported.
-// These numbers change constantly, and every write of the file costs a sync.
-const logEndsPeriod = 10 * paxos.Time(time.Second)
+// logEndsSaveInterval is how often a node saves the last durable log record that each peer has
+// reported. These numbers change constantly, and every write of the file costs a sync.
+const logEndsSaveInterval = 10 * paxos.Time(time.Second)
 
 // AddressBook loads and updates AddressesFile.
 type AddressBook struct {
-	cfg     *base.Config
-	turn    *base.Turn
-	replica *recording.Replica
-	log     *disk.Log
-	files   *storage.SideFiles
-	peers   *Peers
-	roster  *Roster
+	cfg       *base.Config
+	loopTurn  *base.Turn
+	replica   *recording.Replica
+	dataDir   *disk.Log
+	sideFiles *storage.SideFiles
+	peers     *Peers
+	roster    *Roster
 
-	members   []Member               // the members that were saved last
-	logEnds   [paxos.MaxNodes]logEnd // each peer's last durable record, as saved in the file
-	logEndsAt paxos.Time             // when ends is refreshed next
+	savedMembers     []Member                      // the members that were saved last
+	peerLogEnds      [paxos.MaxNodes]durableLogEnd // as saved in the file
+	refreshLogEndsAt paxos.Time
 }
 
 // NewAddressBook returns the address book of a data directory.
 func NewAddressBook(c base.Context, p *Peers, r *Roster, s *storage.Storage) *AddressBook {
-	return &AddressBook{cfg: c.Config, turn: c.Turn, replica: c.Replica, log: s.Log,
-		files: s.SideFiles, peers: p, roster: r}
+	return &AddressBook{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, dataDir: s.Log,
+		sideFiles: s.SideFiles, peers: p, roster: r}
 }
 
 // UpdateRoster passes the addresses that the peers have announced to the roster.
-func (k *AddressBook) UpdateRoster() { k.roster.noteAddresses(k.peers.known) }
+func (k *AddressBook) UpdateRoster() { k.roster.noteAddresses(k.peers.peerInfo) }
 
 // Load reads the saved addresses. Addresses in the configuration are tried first.
 func (k *AddressBook) Load() {
-	b, err := k.log.ReadFile(AddressesFile)
+	b, err := k.dataDir.ReadFile(AddressesFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	var a addresses
+	var a addressFileContent
 	if err == nil {
-		a, err = parseAddresses(b)
+		a, err = parseAddressFile(b)
 	}
 	if err != nil {
 		k.cfg.Logger.Warn("the address file is unreadable and will be rewritten; dialing only "+
 			"the configured peers", "file", filepath.Join(k.cfg.Dir, AddressesFile), "err", err)
 		return
 	}
-	k.files.SetInitial(AddressesFile, b)
+	k.sideFiles.SetInitial(AddressesFile, b)
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
 		if n.Node == k.cfg.Node {
@@ -227,13 +230,13 @@ func (k *AddressBook) Load() {
 }
 
 func (k *AddressBook) restoreAddress(n *nodeAddresses) {
-	p := &k.peers.known.Nodes[n.Node]
+	p := &k.peers.peerInfo.Nodes[n.Node]
 	switch configured := k.cfg.Peers[n.Node]; {
 	case n.Peer == "":
 	case configured == "":
 		// Before bootstrap, dial only configured peers: they alone are the initial members.
 		if k.replica.IsOpen() {
-			p.Address, p.SeenAt = n.Peer, k.turn.Now
+			p.Address, p.SeenAt = n.Peer, k.loopTurn.Now
 			k.peers.dial(n.Node, n.Peer)
 		}
 	case n.Configured == configured || n.Configured == "":
@@ -247,20 +250,20 @@ func (k *AddressBook) restoreAddress(n *nodeAddresses) {
 // SaveFinal saves the latest addresses, and the last durable log record of each peer. It is called
 // when the node stops.
 func (k *AddressBook) SaveFinal() {
-	if len(k.members) > 0 {
-		k.logEndsAt = 0
-		k.Save(k.members)
+	if len(k.savedMembers) > 0 {
+		k.refreshLogEndsAt = 0
+		k.Save(k.savedMembers)
 	}
 }
 
 // Save saves the addresses of the voters and of this node. Removed members drop out of the file.
 func (k *AddressBook) Save(members []Member) {
-	k.members = members
+	k.savedMembers = members
 	founded := k.replica.IsOpen()
-	if now := k.turn.Now; now >= k.logEndsAt {
-		k.logEnds, k.logEndsAt = k.roster.logEnds(), now+logEndsPeriod
+	if now := k.loopTurn.Now; now >= k.refreshLogEndsAt {
+		k.peerLogEnds, k.refreshLogEndsAt = k.roster.logEnds(), now+logEndsSaveInterval
 	}
-	a := addresses{Version: addressesVersion, Join: !founded && k.cfg.Join}
+	a := addressFileContent{Version: addressFileVersion, Join: !founded && k.cfg.Join}
 	for i := range members {
 		m := &members[i]
 		if m.Witness || m.Life == 0 && m.Node != k.cfg.Node && founded ||
@@ -271,10 +274,10 @@ func (k *AddressBook) Save(members []Member) {
 		if Dialable(m.PeerAddress) {
 			n.Peer, n.Configured = m.PeerAddress, k.cfg.Peers[m.Node]
 		}
-		if end := &k.logEnds[m.Node]; end.record != 0 {
+		if end := &k.peerLogEnds[m.Node]; end.lsn != 0 {
 			n.Log = newSavedLogEnd(end)
 		}
 		a.Nodes = append(a.Nodes, n)
 	}
-	k.files.Set(AddressesFile, a.encode())
+	k.sideFiles.Set(AddressesFile, a.encode())
 }

@@ -9,10 +9,11 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// keptAddresses is a file of addresses that includes the end of node 2's log.
+// savedAddresses is a file of addresses that includes the end of node 2's log.
 func savedAddresses() []byte {
-	a := addresses{Version: addressesVersion, Nodes: []nodeAddresses{{Node: 2, Peer: "a.example:1",
-		Log: newSavedLogEnd(&logEnd{paxos.DiskID{1, 2}, 71, 140})}}}
+	a := addressFileContent{Version: addressFileVersion,
+		Nodes: []nodeAddresses{{Node: 2, Peer: "a.example:1",
+			Log: newSavedLogEnd(&durableLogEnd{paxos.DiskID{1, 2}, 71, 140})}}}
 	return a.encode()
 }
 
@@ -24,7 +25,7 @@ func TestDamagedLogPositionInThePeerAddressFileIsIgnored(t *testing.T) {
 		}
 		changed := bytes.Clone(file)
 		changed[i] = '0' + (file[i]-'0'+1)%10
-		a, err := parseAddresses(changed)
+		a, err := parseAddressFile(changed)
 		require.NoError(t, err)
 		require.Zero(t, a.Nodes[0].Log.parse(), "%s", changed)
 	}
@@ -33,11 +34,11 @@ func TestDamagedLogPositionInThePeerAddressFileIsIgnored(t *testing.T) {
 func FuzzAddressesThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
 	f.Add(savedAddresses())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		a, err := parseAddresses(b)
+		a, err := parseAddressFile(b)
 		if err != nil {
 			return
 		}
-		again, err := parseAddresses(a.encode())
+		again, err := parseAddressFile(a.encode())
 		require.NoError(t, err)
 		require.Equal(t, a.encode(), again.encode())
 		for i := range a.Nodes {

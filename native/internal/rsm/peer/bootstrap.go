@@ -18,12 +18,12 @@ type Bootstrap struct {
 	peers    *Peers
 	roster   *Roster
 
-	genesis      *paxos.Genesis // the cluster's initial configuration; nil until it is known
-	hellos       [paxos.MaxNodes]wire.Hello
-	known        paxos.NodeSet // the initial members that have an entry in hellos
-	hadEarlyPeer bool          // a peer connected before handshakes included the cluster ID
-	announced    bool          // genesis is durable, and handshakes include the cluster ID
-	incarnation  paxos.Life    // this disk's incarnation number, as sent in handshakes
+	genesis            *paxos.Genesis // the cluster's initial configuration; nil until it is known
+	founderHellos      [paxos.MaxNodes]wire.Hello
+	knownFounders      paxos.NodeSet // the initial members in founderHellos
+	peerConnectedEarly bool          // a peer connected before handshakes included the cluster ID
+	clusterIDAnnounced bool          // genesis is durable, and handshakes include the cluster ID
+	incarnation        paxos.Life    // this disk's incarnation number, as sent in handshakes
 }
 
 // NewBootstrap returns the Bootstrap for a node that does not know its cluster yet.
@@ -32,11 +32,13 @@ func NewBootstrap(c base.Context, p *Peers, r *Roster) *Bootstrap {
 }
 
 // Begin records the cluster's initial configuration, once the replica has been opened with it.
-func (f *Bootstrap) Begin(g *paxos.Genesis) { f.genesis, f.peers.tag = g, frame.TagOf(g.ID()) }
+func (f *Bootstrap) Begin(g *paxos.Genesis) {
+	f.genesis, f.peers.clusterTag = g, frame.TagOf(g.ID())
+}
 
 // Announced reports whether the cluster's initial configuration is durable on this node, so that
 // its handshakes include the cluster ID.
-func (f *Bootstrap) Announced() bool { return f.announced }
+func (f *Bootstrap) Announced() bool { return f.clusterIDAnnounced }
 
 // OnHello handles a handshake, and records the disk ID if the sender is an initial member. If this
 // node can now bootstrap the cluster, OnHello returns the cluster's initial configuration.
@@ -44,7 +46,7 @@ func (f *Bootstrap) Announced() bool { return f.announced }
 // cluster.
 func (f *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
 	if paxos.NodeID(h.Node) != f.cfg.Node {
-		f.hadEarlyPeer = true
+		f.peerConnectedEarly = true
 	}
 	if f.replica.IsOpen() {
 		return nil
@@ -54,8 +56,8 @@ func (f *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
 		f.AskGenesis()
 		return nil
 	}
-	f.hellos[h.Node] = *h
-	f.known = f.known.With(paxos.NodeID(h.Node))
+	f.founderHellos[h.Node] = *h
+	f.knownFounders = f.knownFounders.With(paxos.NodeID(h.Node))
 	g := f.createGenesis()
 	if g == nil {
 		f.AskGenesis()
@@ -69,15 +71,16 @@ func (f *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
 func (f *Bootstrap) createGenesis() *paxos.Genesis {
 	g := f.cfg.Genesis()
 	for id := range f.cfg.Peers {
-		if !f.known.Has(id) {
+		if !f.knownFounders.Has(id) {
 			return nil
 		}
-		g.Founders[id] = paxos.DiskID(f.hellos[id].Disk)
+		g.Founders[id] = paxos.DiskID(f.founderHellos[id].Disk)
 	}
 	id := g.ID()
 	for n := range f.cfg.Peers {
 		var none [32]byte
-		if theirs := f.hellos[n].ClusterID; theirs != none && paxos.ClusterID(theirs[:16]) != id {
+		theirs := f.founderHellos[n].ClusterID
+		if theirs != none && paxos.ClusterID(theirs[:16]) != id {
 			return nil
 		}
 	}
@@ -101,8 +104,9 @@ func (f *Bootstrap) AskGenesis() {
 // OnAskGenesis sends the cluster's initial configuration to a node that has asked for it. It sends
 // nothing until that configuration is durable here.
 func (f *Bootstrap) OnAskGenesis(from paxos.NodeID) {
-	if f.announced {
-		f.peers.Send(from, wire.Bulk, frame.AppendGenesis(f.peers.buf[:0], f.peers.tag, f.genesis))
+	if f.clusterIDAnnounced {
+		f.peers.Send(from, wire.Bulk,
+			frame.AppendGenesis(f.peers.buf[:0], f.peers.clusterTag, f.genesis))
 	}
 }
 
@@ -127,7 +131,7 @@ func (f *Bootstrap) OnGenesis(in *frame.Frame) *paxos.Genesis {
 // Resume adds the cluster ID to future handshakes. It is for a restarted node, which has read the
 // cluster's initial configuration from its log.
 func (f *Bootstrap) Resume() {
-	f.announced, f.incarnation = true, f.replica.Life()
+	f.clusterIDAnnounced, f.incarnation = true, f.replica.Life()
 	f.roster.setGenesis(f.genesis, f.incarnation)
 }
 
@@ -138,11 +142,11 @@ func (f *Bootstrap) Announce() (again bool) {
 	life := f.replica.Life()
 	// Until the first log record is durable, a crash would make this node forget its cluster. It
 	// could then bootstrap a different cluster, so it must not act as a member of this one yet.
-	if f.replica.Durable() == 0 || f.announced && life == f.incarnation {
+	if f.replica.Durable() == 0 || f.clusterIDAnnounced && life == f.incarnation {
 		return false
 	}
-	again = f.announced || f.hadEarlyPeer
-	f.announced, f.incarnation = true, life
+	again = f.clusterIDAnnounced || f.peerConnectedEarly
+	f.clusterIDAnnounced, f.incarnation = true, life
 	f.roster.setGenesis(f.genesis, life)
 	return again
 }

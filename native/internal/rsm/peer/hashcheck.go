@@ -11,17 +11,17 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// hashedSlots is the number of recent slots for which a node remembers its state hash. It must
+// hashHistorySlots is the number of recent slots for which a node remembers its state hash. It must
 // cover the slots that can be executed while a peer's hash is in transit.
-const hashedSlots = 1 << 14
+const hashHistorySlots = 1 << 14
 
-// maxUndecided is how many consecutive checks may find that no majority of the voters has the same
-// state. After that, the states count as diverged. The delay gives all nodes time to receive each
-// other's comparisons.
-const maxUndecided = 10
+// maxChecksWithoutMajority is how many consecutive checks may find that no majority of the voters
+// has the same state. After that, the states count as diverged. The delay gives all nodes time to
+// receive each other's comparisons.
+const maxChecksWithoutMajority = 10
 
-// stateReportVersion is the first handshake version whose nodes understand frame.State.
-const stateReportVersion = 3
+// minStateReportVersion is the first handshake version whose nodes understand frame.State.
+const minStateReportVersion = 3
 
 // HashChecker compares this node's state with the states of its peers, using hashes. All nodes
 // execute the same commands in the same order. A difference therefore means a faulty processor,
@@ -31,28 +31,28 @@ type HashChecker struct {
 	// Results finds the slot in which a difference began.
 	Results Results
 
-	cfg      *base.Config
-	replica  *recording.Replica
-	peers    *Peers
-	process  uint64 // the random number that identifies this process
-	diverged atomic.Bool
+	cfg       *base.Config
+	replica   *recording.Replica
+	peers     *Peers
+	processID uint64 // the random number that identifies this process
+	diverged  atomic.Bool
 
-	hashes [hashedSlots]uint64 // the state hash after each slot, as a ring buffer
-	first  paxos.Slot          // the first slot from which hashes has no gap
-	last   paxos.Slot          // the last executed slot, or 0
-	// reports holds the latest state hash that each peer has reported. pending holds each peer's
-	// oldest report that is still waiting to be compared, because this node has not executed its
-	// slot yet.
-	reports, pending    [paxos.MaxNodes]frame.StateReport
-	matching, differing paxos.NodeSet // the peers that matched and differed at the last comparison
-	voters              paxos.NodeSet
-	undecided           int // consecutive reports with all voters compared and no majority
+	hashes    [hashHistorySlots]uint64 // the state hash after each slot, as a ring buffer
+	firstSlot paxos.Slot               // the first slot from which hashes has no gap
+	lastSlot  paxos.Slot               // the last executed slot, or 0
+	// peerReports holds the latest state hash that each peer has reported. pendingReports holds
+	// each peer's oldest report that is still waiting to be compared, because this node has not
+	// executed its slot yet.
+	peerReports, pendingReports   [paxos.MaxNodes]frame.StateReport
+	matchingPeers, differingPeers paxos.NodeSet // at the last comparison
+	voters                        paxos.NodeSet
+	checksWithoutMajority         int // consecutive checks with all voters compared
 }
 
 // NewHashChecker returns a HashChecker. The argument process is the random number that identifies
 // this process.
 func NewHashChecker(c base.Context, p *Peers, process uint64) *HashChecker {
-	return &HashChecker{cfg: c.Config, replica: c.Replica, peers: p, process: process,
+	return &HashChecker{cfg: c.Config, replica: c.Replica, peers: p, processID: process,
 		Results: *NewResults(c.Config.Node, c.Config.Logger)}
 }
 
@@ -61,15 +61,15 @@ func NewHashChecker(c base.Context, p *Peers, process uint64) *HashChecker {
 func (k *HashChecker) Diverged() bool { return k.diverged.Load() }
 
 // Differing returns the nodes whose states differ from this node's.
-func (k *HashChecker) Differing() paxos.NodeSet { return k.differing }
+func (k *HashChecker) Differing() paxos.NodeSet { return k.differingPeers }
 
 // Executed records the state hash after a slot.
 func (k *HashChecker) Executed(s paxos.Slot, hash uint64) {
-	if s != k.last+1 {
-		k.first = s // a snapshot skipped the slots in between
+	if s != k.lastSlot+1 {
+		k.firstSlot = s // a snapshot skipped the slots in between
 	}
-	k.last = s
-	k.hashes[s%hashedSlots] = hash
+	k.lastSlot = s
+	k.hashes[s%hashHistorySlots] = hash
 }
 
 // SendHash sends this node's state hash to its peers, and checks the hashes that they have sent for
@@ -81,8 +81,8 @@ func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 	if !k.replica.IsOpen() {
 		return
 	}
-	h := frame.StateReport{Process: k.process, Record: uint64(recorded), Slot: k.last,
-		Hash: k.hashes[k.last%hashedSlots], Same: k.matching, Other: k.differing}
+	h := frame.StateReport{Process: k.processID, Record: uint64(recorded), Slot: k.lastSlot,
+		Hash: k.hashes[k.lastSlot%hashHistorySlots], Same: k.matchingPeers, Other: k.differingPeers}
 	era := k.replica.Era()
 	k.voters = era.Members.Voters() &^ era.Members.Witnesses() // witnesses have no state
 	there := paxos.NodeSet(0)
@@ -91,13 +91,13 @@ func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 		if all[i].Up {
 			there = there.With(id)
 		}
-		if all[i].Up && all[i].Hello.Version >= stateReportVersion {
-			p.Send(id, wire.Urgent, frame.AppendStateReport(p.buf[:0], p.tag, &h))
+		if all[i].Up && all[i].Hello.Version >= minStateReportVersion {
+			p.Send(id, wire.Urgent, frame.AppendStateReport(p.buf[:0], p.clusterTag, &h))
 		}
-		k.compare(id)
+		k.compareWithPeer(id)
 	}
 	// forget the results for disconnected peers
-	k.matching, k.differing = k.matching&there, k.differing&there
+	k.matchingPeers, k.differingPeers = k.matchingPeers&there, k.differingPeers&there
 	k.checkDivergence()
 	k.SendResults()
 }
@@ -108,74 +108,77 @@ func (k *HashChecker) SendResults() {
 	if k.Results.digests == nil {
 		return
 	}
-	k.Results.Send(p.Connected()&p.current&^p.excluded, func(to paxos.NodeID, note []byte) {
-		p.Send(to, wire.Bulk, frame.AppendNote(p.buf[:0], p.tag, note))
+	recipients := p.Connected() & p.supportsRevision1 &^ p.excludedPeers
+	k.Results.Send(recipients, func(to paxos.NodeID, note []byte) {
+		p.Send(to, wire.Bulk, frame.AppendNote(p.buf[:0], p.clusterTag, note))
 	})
 }
 
 // OnStateReport handles a peer's report of its state hash.
 func (k *HashChecker) OnStateReport(from paxos.NodeID, h *frame.StateReport) {
-	if k.reports[from].Process != h.Process {
+	if k.peerReports[from].Process != h.Process {
 		// The peer has restarted and rebuilt its state, so earlier results no longer apply.
-		k.pending[from] = frame.StateReport{}
-		k.matching, k.differing = k.matching.Without(from), k.differing.Without(from)
+		k.pendingReports[from] = frame.StateReport{}
+		k.matchingPeers = k.matchingPeers.Without(from)
+		k.differingPeers = k.differingPeers.Without(from)
 	}
-	k.reports[from] = *h
-	if k.pending[from].Slot == 0 {
-		k.pending[from] = *h
+	k.peerReports[from] = *h
+	if k.pendingReports[from].Slot == 0 {
+		k.pendingReports[from] = *h
 	}
-	k.compare(from)
+	k.compareWithPeer(from)
 }
 
-// compare compares a peer's state hash with this node's hash after the same slot, if both are
-// known.
-func (k *HashChecker) compare(id paxos.NodeID) {
-	h := &k.pending[id]
-	if h.Slot == 0 || h.Slot > k.last {
+// compareWithPeer compares a peer's state hash with this node's hash after the same slot, if both
+// are known.
+func (k *HashChecker) compareWithPeer(id paxos.NodeID) {
+	h := &k.pendingReports[id]
+	if h.Slot == 0 || h.Slot > k.lastSlot {
 		return
 	}
 	slot, hash := h.Slot, h.Hash
 	h.Slot = 0
-	if slot < k.first || k.last-slot >= hashedSlots {
+	if slot < k.firstSlot || k.lastSlot-slot >= hashHistorySlots {
 		return
 	}
-	if k.hashes[slot%hashedSlots] == hash {
-		k.matching, k.differing = k.matching.With(id), k.differing.Without(id)
+	if k.hashes[slot%hashHistorySlots] == hash {
+		k.matchingPeers, k.differingPeers = k.matchingPeers.With(id), k.differingPeers.Without(id)
 		return
 	}
-	if !k.differing.Has(id) {
+	if !k.differingPeers.Has(id) {
 		k.cfg.Logger.Error("the states of two nodes differ: one of them did not execute the log "+
 			"correctly", "other", id, "slot", slot)
 	}
-	k.matching, k.differing = k.matching.Without(id), k.differing.With(id)
+	k.matchingPeers, k.differingPeers = k.matchingPeers.Without(id), k.differingPeers.With(id)
 }
 
-// majority returns the nodes that share the state of a majority of voters. It returns the empty set
-// if the comparisons so far show no such state.
-func (k *HashChecker) majority() paxos.NodeSet {
-	own := k.matching.With(k.cfg.Node)
+// agreeingMajority returns the nodes that share the state of a majority of voters. It returns the
+// empty set if the comparisons so far show no such state.
+func (k *HashChecker) agreeingMajority() paxos.NodeSet {
+	own := k.matchingPeers.With(k.cfg.Node)
 	if k.isMajority(own) {
 		return own
 	}
-	for id := k.differing.Next(0); id != paxos.NoNode; id = k.differing.Next(id + 1) {
+	for id := k.differingPeers.Next(0); id != paxos.NoNode; id = k.differingPeers.Next(id + 1) {
 		// Peer id's report of the nodes that match it may be out of date. Count such a node only if
 		// it is also known to differ from this node, as the peer does.
-		same, _ := k.comparedWith(id)
-		if group := same & k.differing; k.isMajority(group) {
+		same, _ := k.matchesAndMismatchesOf(id)
+		if group := same & k.differingPeers; k.isMajority(group) {
 			return group
 		}
 	}
 	return 0
 }
 
-// comparedWith returns the nodes whose state matches that of peer id, including id itself, and the
-// nodes whose state differs. It combines the peers' own reports with a direct comparison of hashes
-// that they sent for the same slot, because the peers may be unable to reach each other.
-func (k *HashChecker) comparedWith(id paxos.NodeID) (same, other paxos.NodeSet) {
-	h := &k.reports[id]
+// matchesAndMismatchesOf returns the nodes whose state matches that of peer id, including id
+// itself, and the nodes whose state differs. It combines the peers' own reports with a direct
+// comparison of hashes that they sent for the same slot, because the peers may be unable to reach
+// each other.
+func (k *HashChecker) matchesAndMismatchesOf(id paxos.NodeID) (same, other paxos.NodeSet) {
+	h := &k.peerReports[id]
 	same, other = h.Same.With(id), h.Other
-	for n := range k.reports {
-		at := &k.reports[n]
+	for n := range k.peerReports {
+		at := &k.peerReports[n]
 		if at.Other.Has(id) {
 			other = other.With(paxos.NodeID(n))
 		}
@@ -190,12 +193,12 @@ func (k *HashChecker) comparedWith(id paxos.NodeID) (same, other paxos.NodeSet) 
 	return same, other
 }
 
-// mayAgree reports whether a majority of voters might still turn out to have the same state. That
-// is possible while some of the peers that differ from this node have not been compared with each
-// other.
-func (k *HashChecker) mayAgree() bool {
-	for id := k.differing.Next(0); id != paxos.NoNode; id = k.differing.Next(id + 1) {
-		if _, other := k.comparedWith(id); k.isMajority(k.differing &^ other) {
+// majorityMayAgree reports whether a majority of voters might still turn out to have the same
+// state. That is possible while some of the peers that differ from this node have not been compared
+// with each other.
+func (k *HashChecker) majorityMayAgree() bool {
+	for id := k.differingPeers.Next(0); id != paxos.NoNode; id = k.differingPeers.Next(id + 1) {
+		if _, other := k.matchesAndMismatchesOf(id); k.isMajority(k.differingPeers &^ other) {
 			return true
 		}
 	}
@@ -210,56 +213,59 @@ func (k *HashChecker) isMajority(group paxos.NodeSet) bool {
 // Wrong returns the nodes whose state differs from the majority's. It returns the empty set if no
 // majority is known.
 func (k *HashChecker) Wrong() paxos.NodeSet {
-	most := k.majority()
-	if k.differing == 0 || most == 0 {
+	most := k.agreeingMajority()
+	if k.differingPeers == 0 || most == 0 {
 		return 0
 	}
-	return (k.matching | k.differing).With(k.cfg.Node) &^ most
+	return (k.matchingPeers | k.differingPeers).With(k.cfg.Node) &^ most
 }
 
 // MayBeWrong reports whether this node's state differs from another's, and no majority is known to
 // share it.
-func (k *HashChecker) MayBeWrong() bool { return k.differing != 0 && !k.majority().Has(k.cfg.Node) }
+func (k *HashChecker) MayBeWrong() bool {
+	return k.differingPeers != 0 && !k.agreeingMajority().Has(k.cfg.Node)
+}
 
 // checkDivergence acts on the comparisons. If this node's state differs from the majority's, the
 // node stops serving clients and gives up leadership. If all voters have been compared and no
 // majority agrees, no node's answers can be trusted. It then notifies the machine. The key-value
 // store raises an alarm that stops all writes until an operator intervenes.
 func (k *HashChecker) checkDivergence() {
-	wrong, all := k.Wrong(), (k.matching | k.differing).With(k.cfg.Node)
+	wrong, all := k.Wrong(), (k.matchingPeers | k.differingPeers).With(k.cfg.Node)
 	diverged := wrong.Has(k.cfg.Node)
 	k.diverged.Store(diverged)
 	if r := k.replica; diverged && r.Role() == paxos.Leader {
-		for next := k.majority() & k.voters; next != 0; next = next.Without(next.Next(0)) {
+		for next := k.agreeingMajority() & k.voters; next != 0; next = next.Without(next.Next(0)) {
 			if r.Transfer(next.Next(0)) == paxos.Taken {
 				break
 			}
 		}
 	}
-	if k.differing == 0 || wrong != 0 || k.voters&^all != 0 || k.mayAgree() {
-		k.undecided = 0
+	if k.differingPeers == 0 || wrong != 0 || k.voters&^all != 0 || k.majorityMayAgree() {
+		k.checksWithoutMajority = 0
 		return
 	}
-	k.undecided++
-	if m, ok := k.cfg.Codec.(base.DivergenceHandler); ok && k.undecided > maxUndecided {
-		m.OnDiverged(k.differing.With(k.cfg.Node))
+	k.checksWithoutMajority++
+	m, ok := k.cfg.Codec.(base.DivergenceHandler)
+	if ok && k.checksWithoutMajority > maxChecksWithoutMajority {
+		m.OnDiverged(k.differingPeers.With(k.cfg.Node))
 	}
 }
 
 // Troubles returns health messages that say which states differ and what to do.
 func (k *HashChecker) Troubles() (out []string) {
 	out, wrong := k.Results.Troubles(), k.Wrong()
-	if k.differing != 0 && wrong == 0 {
+	if k.differingPeers != 0 && wrong == 0 {
 		return append(out, fmt.Sprintf("the state of node %d differs from that of node %s, and "+
 			"no majority shows which is right: compare their data (in the key-value store, with "+
 			"`etcdctl get --consistency=s`), then empty the data directory of the wrong node, "+
 			"start it, and run `synod member replace NODE`",
-			k.cfg.Node, base.NodesText(k.differing)))
+			k.cfg.Node, base.NodesText(k.differingPeers)))
 	}
 	for id := wrong.Next(0); id != paxos.NoNode; id = wrong.Next(id + 1) {
 		out = append(out, fmt.Sprintf("node %d: its state differs from that of nodes %s, which "+
 			"agree, so it serves no clients: empty its data directory, start it, and run `synod "+
-			"member replace %d`", id, base.NodesText(k.majority()), id))
+			"member replace %d`", id, base.NodesText(k.agreeingMajority()), id))
 	}
 	return out
 }

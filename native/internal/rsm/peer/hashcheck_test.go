@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-func TestStoreHashesAreComparedOnlyAtTheSameSlot(t *testing.T) {
+func TestStateHashesOfDifferentSlotsAreNeverCompared(t *testing.T) {
 	p := noPeers()
 	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
@@ -21,17 +21,17 @@ func TestStoreHashesAreComparedOnlyAtTheSameSlot(t *testing.T) {
 	}
 	report(2, 50, 1) // too old: this node has no hash for the slot
 	report(3, 112, 1)
-	require.Zero(t, k.matching|k.differing)
+	require.Zero(t, k.matchingPeers|k.differingPeers)
 	report(3, 113, 113) // a newer report does not replace the pending one
 	for s := paxos.Slot(110); s < 120; s++ {
 		k.Executed(s, uint64(s))
 	}
-	k.compare(3)
-	require.Equal(t, paxos.NodeSet(0).With(3), k.differing)
+	k.compareWithPeer(3)
+	require.Equal(t, paxos.NodeSet(0).With(3), k.differingPeers)
 	require.Len(t, k.Troubles(), 1)
 	require.Contains(t, k.Troubles()[0], "no majority")
 	report(2, 119, 119)
-	require.Equal(t, paxos.NodeSet(0).With(2), k.matching)
+	require.Equal(t, paxos.NodeSet(0).With(2), k.matchingPeers)
 	require.Equal(t, paxos.NodeSet(0).With(3), k.Wrong())
 
 	// The peer has restarted and rebuilt its state.
@@ -40,35 +40,35 @@ func TestStoreHashesAreComparedOnlyAtTheSameSlot(t *testing.T) {
 
 	k.Executed(1000, 1) // skips slots, as installing a snapshot does
 	report(2, 119, 5)
-	require.Zero(t, k.differing)
-	for s := paxos.Slot(1001); s < 1001+hashedSlots; s++ {
+	require.Zero(t, k.differingPeers)
+	for s := paxos.Slot(1001); s < 1001+hashHistorySlots; s++ {
 		k.Executed(s, 1)
 	}
 	report(2, 1000, 5)
-	require.Zero(t, k.differing, "it is too long ago")
+	require.Zero(t, k.differingPeers, "it is too long ago")
 }
 
 func TestNodeReportsDivergenceOnlyFromHashesThatItComparedItself(t *testing.T) {
 	p := noPeers()
 	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
-	k.reports[3].Same = paxos.NodeSet(0).With(2) // stale: node 3's state has changed since
-	k.differing = paxos.NodeSet(0).With(3)
+	k.peerReports[3].Same = paxos.NodeSet(0).With(2) // stale: node 3's state has changed since
+	k.differingPeers = paxos.NodeSet(0).With(3)
 	require.Zero(t, k.Wrong())
-	k.matching = paxos.NodeSet(0).With(2)
+	k.matchingPeers = paxos.NodeSet(0).With(2)
 	require.Equal(t, paxos.NodeSet(0).With(3), k.Wrong())
-	k.matching, k.differing = 0, paxos.NodeSet(0).With(2).With(3)
+	k.matchingPeers, k.differingPeers = 0, paxos.NodeSet(0).With(2).With(3)
 	require.Equal(t, paxos.NodeSet(0).With(1), k.Wrong())
 }
 
-func TestStoresThatWereNotComparedWithEachOtherRaiseNoAlarm(t *testing.T) {
+func TestDivergenceAlarmWaitsUntilAllStateHashesAreCompared(t *testing.T) {
 	p := noPeers()
 	machine := new(testCodec)
 	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	p.cfg.Codec = machine
 	check := func() {
-		for range 2 * maxUndecided {
+		for range 2 * maxChecksWithoutMajority {
 			k.checkDivergence()
 		}
 	}
@@ -78,7 +78,7 @@ func TestStoresThatWereNotComparedWithEachOtherRaiseNoAlarm(t *testing.T) {
 	// The peers have the same state, but cannot reach each other.
 	k.OnStateReport(2, &frame.StateReport{Slot: 10, Hash: 2})
 	k.OnStateReport(3, &frame.StateReport{Slot: 11, Hash: 3})
-	require.Equal(t, paxos.NodeSet(0).With(2).With(3), k.differing)
+	require.Equal(t, paxos.NodeSet(0).With(2).With(3), k.differingPeers)
 	check()
 	require.Zero(t, machine.diverged)
 	require.Zero(t, k.Wrong())

@@ -25,9 +25,9 @@ func peerURL(c *base.Config, address string) string {
 // The host names in a peer's certificate are checked against them. They must therefore come only
 // from connections that were already admitted, or any certificate could claim to be any node.
 type knownAddresses struct {
-	planned []string // announced by an operator through the log
-	last    string   // announced by the node itself, perhaps before this node restarted
-	relayed string   // reported by another node
+	fromOperator  []string // announced by an operator through the log
+	selfAnnounced string   // announced by the node itself, perhaps before this node restarted
+	relayedByPeer string   // reported by another node
 }
 
 // NotePlans records the addresses that an operator has announced for new or moving members.
@@ -35,7 +35,7 @@ func (r *Roster) NotePlans(all *member.Plans) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id := range all {
-		r.addresses[id].planned = all[id].Addresses
+		r.addresses[id].fromOperator = all[id].Addresses
 	}
 }
 
@@ -44,7 +44,7 @@ func (r *Roster) noteAddresses(known *member.Peers) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id := range known.Nodes {
-		r.addresses[id].last = known.Nodes[id].Address
+		r.addresses[id].selfAnnounced = known.Nodes[id].Address
 	}
 }
 
@@ -54,7 +54,7 @@ func (r *Roster) NoteRelayed(list []byte) {
 	defer r.mu.Unlock()
 	for id, address := range frame.EachAddress(list) {
 		if id < paxos.MaxNodes && address != "" {
-			r.addresses[id].relayed = address
+			r.addresses[id].relayedByPeer = address
 		}
 	}
 }
@@ -69,8 +69,8 @@ func verifyIdentity(c *base.Config, h *wire.Hello, known *knownAddresses) error 
 		return errors.New("it connected without a certificate")
 	}
 	var hosts []string
-	for _, address := range append([]string{c.Peers[paxos.NodeID(h.Node)], known.last,
-		known.relayed}, known.planned...) {
+	for _, address := range append([]string{c.Peers[paxos.NodeID(h.Node)], known.selfAnnounced,
+		known.relayedByPeer}, known.fromOperator...) {
 		if host, _, _ := net.SplitHostPort(address); host != "" && !slices.Contains(hosts, host) {
 			hosts = append(hosts, host)
 		}

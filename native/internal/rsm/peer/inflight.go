@@ -2,25 +2,25 @@ package peer
 
 import "github.com/synodlab/synod/core/paxos"
 
-// bufferedBytes is roughly how much data the kernel and the network still hold when a link's own
-// queue has become empty.
-const bufferedBytes = 256 << 10
+// networkBufferBytes is roughly how much data the kernel and the network still hold when a link's
+// own queue has become empty.
+const networkBufferBytes = 256 << 10
 
-// inFlight remembers the proposals that are still crossing a link. The replica times its
+// inFlightProposals remembers the proposals that are still crossing a link. The replica times its
 // retransmissions by the link's throughput, but a thin link looks fast until a burst has filled its
 // buffers. A second copy of the burst would then block later proposals for so long that the leader
 // steps down.
-type inFlight struct {
-	ballot paxos.Ballot
-	slots  paxos.Span // the slots that were sent at that ballot, without a gap
-	busyAt paxos.Time // when data last waited in the link's queue
+type inFlightProposals struct {
+	ballot     paxos.Ballot
+	slots      paxos.Span // the slots that were sent at that ballot, without a gap
+	linkBusyAt paxos.Time // when data last waited in the link's queue
 }
 
 // isDuplicate reports whether m only repeats proposals that may not have arrived yet. Otherwise it
 // assumes that m is sent.
-func (t *inFlight) isDuplicate(now paxos.Time, l *linkLoad, m *paxos.Message) bool {
-	if l.queued > 0 {
-		t.busyAt = now
+func (t *inFlightProposals) isDuplicate(now paxos.Time, l *linkLoad, m *paxos.Message) bool {
+	if l.queuedBytes > 0 {
+		t.linkBusyAt = now
 	}
 	switch {
 	case m.Kind != paxos.Accept:
@@ -29,7 +29,7 @@ func (t *inFlight) isDuplicate(now paxos.Time, l *linkLoad, m *paxos.Message) bo
 	case m.Span.Hi > t.slots.Hi:
 		t.slots.Hi = m.Span.Hi
 	default:
-		return t.busyAt != 0 && now-t.busyAt <= paxos.Time(l.sendTime(bufferedBytes))
+		return t.linkBusyAt != 0 && now-t.linkBusyAt <= paxos.Time(l.sendTime(networkBufferBytes))
 	}
 	return false
 }

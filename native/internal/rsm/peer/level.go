@@ -13,17 +13,17 @@ import (
 // FeatureLevel tracks the cluster's feature level, a version number that rises when the cluster
 // starts to use a newer feature. Every node's program must support that level.
 type FeatureLevel struct {
-	cfg     *base.Config
-	turn    *base.Turn
-	replica *recording.Replica
-	peers   *Peers
-	roster  *Roster
-	current uint16 // the level that the log has reached
+	cfg      *base.Config
+	loopTurn *base.Turn
+	replica  *recording.Replica
+	peers    *Peers
+	roster   *Roster
+	current  uint16 // the level that the log has reached
 }
 
 // NewFeatureLevel returns a FeatureLevel that starts at level 0.
 func NewFeatureLevel(c base.Context, p *Peers, r *Roster) *FeatureLevel {
-	return &FeatureLevel{cfg: c.Config, turn: c.Turn, replica: c.Replica, peers: p, roster: r}
+	return &FeatureLevel{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, peers: p, roster: r}
 }
 
 // Follow records the state machine's feature level, and from then on refuses nodes that do not
@@ -31,7 +31,7 @@ func NewFeatureLevel(c base.Context, p *Peers, r *Roster) *FeatureLevel {
 func (f *FeatureLevel) Follow(level uint16, where string) {
 	if level > f.current {
 		f.current = level
-		f.roster.raiseLevel(level)
+		f.roster.raiseFeatureLevel(level)
 		notice.Log(f.cfg.Logger, "the cluster uses a feature level that older versions do not "+
 			"support; they can no longer take part", slog.Int("level", int(level)),
 			slog.String("says", where))
@@ -49,7 +49,7 @@ func (f *FeatureLevel) CheckUsable(level uint16) error {
 	if level <= f.current { // the level has been raised in the meantime
 		return nil
 	}
-	r, now := f.replica, f.turn.Now
+	r, now := f.replica, f.loopTurn.Now
 	if !r.IsOpen() {
 		return base.ErrNotReady
 	}
@@ -59,13 +59,13 @@ func (f *FeatureLevel) CheckUsable(level uint16) error {
 	for i := range all {
 		p := &all[i]
 		id := paxos.NodeID(p.Node)
-		seen := f.peers.known.Nodes[id].SeenAt
+		seen := f.peers.peerInfo.Nodes[id].SeenAt
 		switch {
 		case p.Up && p.Hello.Level < level:
 			return fmt.Errorf("%w: node %d runs an older version", base.ErrOlderNode, id)
 		case p.Up:
 			missing = missing.Without(id)
-		case seen != 0 && now-seen < paxos.Time(nonMemberTimeout) &&
+		case seen != 0 && now-seen < paxos.Time(nonMemberDialTimeout) &&
 			f.roster.SupportedLevel(id) < level:
 			missing = missing.With(id)
 		}
@@ -79,11 +79,11 @@ func (f *FeatureLevel) CheckUsable(level uint16) error {
 	return nil
 }
 
-// raiseLevel sets the feature level that a node must support to be admitted.
-func (r *Roster) raiseLevel(level uint16) {
+// raiseFeatureLevel sets the feature level that a node must support to be admitted.
+func (r *Roster) raiseFeatureLevel(level uint16) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.level = level
+	r.featureLevel = level
 }
 
 // SupportedLevel returns the feature level in a node's last handshake, or 0 if it has never

@@ -9,45 +9,46 @@ import (
 )
 
 const (
-	// queuedStep is the unit to which the size of a link's send queue is rounded down before it is
-	// reported to the replica. A smaller backlog is normal on any active link.
-	queuedStep = 16 << 10
+	// queueGranularityBytes is the unit to which the size of a link's send queue is rounded down
+	// before it is reported to the replica. A smaller backlog is normal on any active link.
+	queueGranularityBytes = 16 << 10
 	// SmallFrame is the size up to which a frame may be sent ahead of queued bulk data. Sending so
 	// few bytes takes negligible time on any link.
 	SmallFrame = 512
 )
 
-// links holds the throughput and backlog of the link to each peer, as last reported to the replica.
-type links [paxos.MaxNodes]linkLoad
+// linkLoads holds the throughput and backlog of the link to each peer, as last reported to the
+// replica.
+type linkLoads [paxos.MaxNodes]linkLoad
 
 type linkLoad struct {
-	rate      uint64 // bytes per second, to three significant bits; 0 if unknown or unlimited
-	queued    int    // bytes, rounded down to a multiple of queuedStep
-	forwarded int    // bytes of commands forwarded to this peer since the last measurement
+	bytesPerSecond uint64 // bytes per second, to three significant bits; 0 if unknown or unlimited
+	queuedBytes    int    // bytes, rounded down to a multiple of queueGranularityBytes
+	forwardedBytes int    // bytes of commands forwarded to this peer since the last measurement
 }
 
 // MeasureLinks reports the throughput and backlog of each link to the replica, if they have
 // changed.
 func (p *Peers) MeasureLinks() {
-	for i := range p.links {
+	for i := range p.linkLoads {
 		b := p.network.Backlog(uint8(i))
 		if w := p.witness; w.link != nil && int(w.node) == i {
 			b = w.link.Backlog()
 		}
-		now := linkLoad{rate: roundRate(uint64(b.PerSecond)),
-			queued: b.Bytes / queuedStep * queuedStep}
-		known := &p.links[i]
-		known.forwarded = 0 // the measured backlog includes the forwarded bytes
+		now := linkLoad{bytesPerSecond: quantizeLinkRate(uint64(b.PerSecond)),
+			queuedBytes: b.Bytes / queueGranularityBytes * queueGranularityBytes}
+		known := &p.linkLoads[i]
+		known.forwardedBytes = 0 // the measured backlog includes the forwarded bytes
 		if now != *known {
 			*known = now
-			p.replica.Carries(paxos.NodeID(i), now.rate, now.queued)
+			p.replica.Carries(paxos.NodeID(i), now.bytesPerSecond, now.queuedBytes)
 		}
 	}
 }
 
-// roundRate rounds n down to three significant bits. An unrounded rate would change constantly, and
-// every change is an input that the replica has to process and record.
-func roundRate(n uint64) uint64 {
+// quantizeLinkRate rounds n down to three significant bits. An unrounded rate would change
+// constantly, and every change is an input that the replica has to process and record.
+func quantizeLinkRate(n uint64) uint64 {
 	if drop := bits.Len64(n) - 3; drop > 0 {
 		return n >> drop << drop
 	}
@@ -56,29 +57,31 @@ func roundRate(n uint64) uint64 {
 
 // sendTime returns how long the link needs to send the given number of bytes.
 func (l *linkLoad) sendTime(bytes int) time.Duration {
-	if l.rate == 0 {
+	if l.bytesPerSecond == 0 {
 		return 0
 	}
-	return time.Duration(float64(bytes) / float64(l.rate) * float64(time.Second))
+	return time.Duration(float64(bytes) / float64(l.bytesPerSecond) * float64(time.Second))
 }
 
 // Congested reports whether the data queued for a node would take more than half an election
 // timeout to send. The caller then holds back further commands, so that it can still send them to
 // another node if the leader changes.
 func (p *Peers) Congested(to paxos.NodeID) bool {
-	l := &p.links[to]
-	return l.sendTime(l.queued+l.forwarded) > p.cfg.Election/2
+	l := &p.linkLoads[to]
+	return l.sendTime(l.queuedBytes+l.forwardedBytes) > p.cfg.Election/2
 }
 
 // NoteForwarded records that a command frame of the given size was sent to a leader.
-func (p *Peers) NoteForwarded(to paxos.NodeID, bytes int) { p.links[to].forwarded += bytes }
+func (p *Peers) NoteForwarded(to paxos.NodeID, bytes int) {
+	p.linkLoads[to].forwardedBytes += bytes
+}
 
 // ResendTimeout returns how long to wait for a node's reply before resending a request of the given
 // size. It grows with the size, because most requests are not actually lost, and needless
 // retransmissions must not occupy the link for long.
 func (p *Peers) ResendTimeout(with paxos.NodeID, bytes int) paxos.Time {
-	l := &p.links[with]
+	l := &p.linkLoads[with]
 	// The node may itself have to ask others before it can reply, which takes a second round trip.
-	return 2*p.known.Nodes[with].RoundTrip +
-		paxos.Time(base.ResendAfter+2*l.sendTime(l.queued)+16*l.sendTime(bytes))
+	return 2*p.peerInfo.Nodes[with].RoundTrip +
+		paxos.Time(base.ResendAfter+2*l.sendTime(l.queuedBytes)+16*l.sendTime(bytes))
 }

@@ -12,30 +12,30 @@ import (
 
 func TestLinkIsCongestedIfItsQueueTakesHalfAnElectionTimeoutToSend(t *testing.T) {
 	p := noPeers()
-	l := &p.links[2]
-	*l = linkLoad{rate: 5 << 20, queued: 2 << 20}
+	l := &p.linkLoads[2]
+	*l = linkLoad{bytesPerSecond: 5 << 20, queuedBytes: 2 << 20}
 	require.False(t, p.Congested(2))
-	l.forwarded = 1 << 20 // forwarded since the link was last measured
+	l.forwardedBytes = 1 << 20 // forwarded since the link was last measured
 	require.True(t, p.Congested(2))
-	l.rate = 0
+	l.bytesPerSecond = 0
 	require.False(t, p.Congested(2), "its rate is not known")
 }
 
 func TestLargeMessageOnASlowLinkIsNotResentEarly(t *testing.T) {
 	p := noPeers()
 	require.Equal(t, paxos.Time(base.ResendAfter), p.ResendTimeout(2, 1<<20), "no limit is known")
-	p.links[2] = linkLoad{rate: 1 << 20}
+	p.linkLoads[2] = linkLoad{bytesPerSecond: 1 << 20}
 	require.Equal(t, paxos.Time(base.ResendAfter), p.ResendTimeout(2, 0))
 	require.Greater(t, p.ResendTimeout(2, 1<<20), 2*paxos.Time(base.LeaderWait),
 		"its command is answered by then")
-	p.links[2].queued = 1 << 20
+	p.linkLoads[2].queuedBytes = 1 << 20
 	require.Greater(t, p.ResendTimeout(2, 0), paxos.Time(2*time.Second), "it has not left")
 }
 
-func TestLinkRateIsRoundedToThreeDigits(t *testing.T) {
+func TestLinkRateIsRoundedDownToThreeSignificantBits(t *testing.T) {
 	for n, want := range map[uint64]uint64{
 		0: 0, 7: 7, 8: 8, 9: 8, 1000: 896, 1023: 896, 1024: 1024,
 	} {
-		require.Equal(t, want, roundRate(n), n)
+		require.Equal(t, want, quantizeLinkRate(n), n)
 	}
 }

@@ -35,26 +35,28 @@ type Member struct {
 	Priority int
 }
 
-// endpoints holds the HTTP address and client URLs that a member has announced.
-type endpoints struct {
-	address string
-	clients []string
+// clientEndpoints holds the HTTP address and client URLs that a member has announced.
+type clientEndpoints struct {
+	httpAddress string
+	clientURLs  []string
 }
 
-func (a *endpoints) texts() []string { return append([]string{a.address}, a.clients...) }
+func (a *clientEndpoints) asStrings() []string {
+	return append([]string{a.httpAddress}, a.clientURLs...)
+}
 
-func (a *endpoints) empty() bool { return a.address == "" && len(a.clients) == 0 }
+func (a *clientEndpoints) empty() bool { return a.httpAddress == "" && len(a.clientURLs) == 0 }
 
 // NoteAbout records the HTTP address and client URLs that a member has announced.
 func (p *Peers) NoteAbout(from paxos.NodeID, address string, clients []string) {
-	p.endpoints[from] = endpoints{address, clients}
+	p.endpoints[from] = clientEndpoints{address, clients}
 }
 
 // NoteAboutAbsent records the addresses that a peer has relayed for a voter that is down. It never
 // overwrites known addresses, so the voter's own announcement takes precedence.
 func (p *Peers) NoteAboutAbsent(f *frame.Frame) {
 	if a := &p.endpoints[f.Absent]; a.empty() {
-		*a = endpoints{f.HTTPAddress, f.ClientURLs}
+		*a = clientEndpoints{f.HTTPAddress, f.ClientURLs}
 	}
 }
 
@@ -75,8 +77,8 @@ func (p *Peers) Members(all []wire.PeerStatus) []Member {
 		era = p.replica.Era()
 	}
 	for id := range paxos.NodeID(paxos.MaxNodes) {
-		m := p.member(id, &era, all)
-		m.Up = m.Up && !p.excluded.Has(id)
+		m := p.describeMember(id, &era, all)
+		m.Up = m.Up && !p.excludedPeers.Has(id)
 		_, configured := p.cfg.Peers[id]
 		if m.Life != 0 || m.Witness || m.Up && founded || configured && !founded {
 			out = append(out, m)
@@ -93,16 +95,16 @@ func (p *Peers) Members(all []wire.PeerStatus) []Member {
 // DiskOf returns the ID of the disk that is, or was last, connected under the given node number.
 func (p *Peers) DiskOf(id paxos.NodeID) paxos.DiskID {
 	if id == p.cfg.Node {
-		return p.disk
+		return p.ownDiskID
 	}
-	return p.known.Nodes[id].Disk
+	return p.peerInfo.Nodes[id].Disk
 }
 
-func (p *Peers) member(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStatus) Member {
+func (p *Peers) describeMember(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStatus) Member {
 	a := &p.endpoints[id]
 	m := Member{Node: id, Name: p.names[id], Disk: disk.ID(p.DiskOf(id)),
 		PeerAddress: p.cfg.Peers[id],
-		HTTPAddress: a.address, ClientURLs: a.clients, Up: id == p.cfg.Node}
+		HTTPAddress: a.httpAddress, ClientURLs: a.clientURLs, Up: id == p.cfg.Node}
 	if life := era.Members.Life(id); life != 0 {
 		m.Life, m.Disk = life, disk.ID(era.Members.Disk(id))
 	}
@@ -111,17 +113,17 @@ func (p *Peers) member(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStat
 			m.Up, m.RoundTrip = true, all[i].RTT
 		}
 	}
-	if peer := &p.known.Nodes[id]; id != p.cfg.Node {
+	if peer := &p.peerInfo.Nodes[id]; id != p.cfg.Node {
 		m.Behind = -1
 		if p.replica.IsOpen() && peer.HeardAt != 0 {
 			m.Behind = int64(p.replica.Prefix() - min(peer.Prefix, p.replica.Prefix()))
 		}
 	}
-	if address := p.known.Nodes[id].Address; address != "" {
+	if address := p.peerInfo.Nodes[id].Address; address != "" {
 		m.PeerAddress = address
 	}
 	if w := p.witness; id == w.node && id != 0 {
-		w.describe(&m)
+		w.fillMemberInfo(&m)
 	}
 	return m
 }
@@ -130,17 +132,18 @@ func (p *Peers) member(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStat
 // down.
 func (p *Peers) Announce(all []wire.PeerStatus, members []Member) {
 	own := &p.endpoints[p.cfg.Node]
-	p.sendAll(all, wire.Urgent, frame.AppendAbout(p.buf[:0], p.tag, own.texts()))
+	p.sendAll(all, wire.Urgent, frame.AppendAbout(p.buf[:0], p.clusterTag, own.asStrings()))
 	current := slices.DeleteFunc(slices.Clone(all), func(s wire.PeerStatus) bool {
-		return !p.current.Has(paxos.NodeID(s.Node))
+		return !p.supportsRevision1.Has(paxos.NodeID(s.Node))
 	})
 	for i := range members {
 		m := &members[i]
 		if m.Node == p.cfg.Node || m.Life != 0 && !m.Up && m.Name != "" {
-			p.sendAll(current, wire.Urgent, frame.AppendName(p.buf[:0], p.tag, m.Node, m.Name))
+			p.sendAll(current, wire.Urgent,
+				frame.AppendName(p.buf[:0], p.clusterTag, m.Node, m.Name))
 		}
 		if a := &p.endpoints[m.Node]; m.Life != 0 && !m.Up && !a.empty() {
-			f := frame.AppendAboutAbsent(p.buf[:0], p.tag, m.Node, a.texts())
+			f := frame.AppendAboutAbsent(p.buf[:0], p.clusterTag, m.Node, a.asStrings())
 			p.sendAll(all, wire.Bulk, f)
 		}
 	}

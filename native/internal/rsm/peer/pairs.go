@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// nearRoundTrip is the round-trip time below which a follower gains too little from shared
+	// maxNearbyRoundTrip is the round-trip time below which a follower gains too little from shared
 	// votes to justify their cost.
-	nearRoundTrip = 5 * time.Millisecond
-	// pairWindow is how long a request or a fast ping counts. It spans several pings, so that one
-	// slow ping on a busy network changes nothing.
-	pairWindow = 3 * paxos.Time(wire.DefaultPingEvery)
+	maxNearbyRoundTrip = 5 * time.Millisecond
+	// peerObservationTTL is how long a request or a fast ping counts. It spans several pings, so
+	// that one slow ping on a busy network changes nothing.
+	peerObservationTTL = 3 * paxos.Time(wire.DefaultPingEvery)
 )
 
 // Pairs decides when this node uses the rules by which a follower answers in one round trip. The
@@ -25,48 +25,52 @@ const (
 // message per batch, and make the leader's reads wait for them. They therefore go only to distant
 // followers that have clients.
 type Pairs struct {
-	turn      *base.Turn
-	replica   *recording.Replica
-	peers     *Peers
-	repairing func() bool
+	loopTurn        *base.Turn
+	replica         *recording.Replica
+	peers           *Peers
+	isRepairingDisk func() bool
 
-	servingUntil [paxos.MaxNodes]paxos.Time
-	nearUntil    [paxos.MaxNodes]paxos.Time
-	sharing      paxos.NodeSet // the last argument of ShareVotes
+	hasClientsUntil  [paxos.MaxNodes]paxos.Time
+	lowLatencyUntil  [paxos.MaxNodes]paxos.Time
+	sharingVotesWith paxos.NodeSet // the last argument of ShareVotes
 }
 
 // NewPairs returns a Pairs that pauses while repairing reports damage to this node's files.
 func NewPairs(c base.Context, p *Peers, repairing func() bool) *Pairs {
-	return &Pairs{turn: c.Turn, replica: c.Replica, peers: p, repairing: repairing}
+	return &Pairs{loopTurn: c.Turn, replica: c.Replica, peers: p, isRepairingDisk: repairing}
 }
 
 // Allows reports whether this node may act as a pair with node n now.
-func (k *Pairs) Allows(n paxos.NodeID) bool { return k.peers.latest.Has(n) && !k.repairing() }
+func (k *Pairs) Allows(n paxos.NodeID) bool {
+	return k.peers.supportsRevision2.Has(n) && !k.isRepairingDisk()
+}
 
 // NoteRequest records that node n has sent a command or a read for its clients.
-func (k *Pairs) NoteRequest(n paxos.NodeID) { k.servingUntil[n] = k.turn.Now + pairWindow }
+func (k *Pairs) NoteRequest(n paxos.NodeID) {
+	k.hasClientsUntil[n] = k.loopTurn.Now + peerObservationTTL
+}
 
 // NotePings records which peers are near. A peer that has answered no ping yet counts as distant.
 func (k *Pairs) NotePings(all []wire.PeerStatus) {
 	for i := range all {
-		if s := &all[i]; s.RTT > 0 && s.RTT < nearRoundTrip {
-			k.nearUntil[s.Node] = k.turn.Now + pairWindow
+		if s := &all[i]; s.RTT > 0 && s.RTT < maxNearbyRoundTrip {
+			k.lowLatencyUntil[s.Node] = k.loopTurn.Now + peerObservationTTL
 		}
 	}
 }
 
 // Share tells the replica with which followers to share its votes, if they have changed.
 func (k *Pairs) Share() {
-	if set := k.partners(); set != k.sharing {
-		k.sharing = set
+	if set := k.pickVoteRecipients(); set != k.sharingVotesWith {
+		k.sharingVotesWith = set
 		k.replica.ShareVotes(set)
 	}
 }
 
-func (k *Pairs) partners() (set paxos.NodeSet) {
-	now := k.turn.Now
+func (k *Pairs) pickVoteRecipients() (set paxos.NodeSet) {
+	now := k.loopTurn.Now
 	for n := range paxos.NodeID(paxos.MaxNodes) {
-		if now < k.servingUntil[n] && now >= k.nearUntil[n] && k.Allows(n) {
+		if now < k.hasClientsUntil[n] && now >= k.lowLatencyUntil[n] && k.Allows(n) {
 			set = set.With(n)
 		}
 	}

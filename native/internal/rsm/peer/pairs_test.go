@@ -11,9 +11,9 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-func TestVotesAreSharedOnlyWithDistantFollowersThatHaveClients(t *testing.T) {
+func TestLeaderSendsItsVotesOnlyToDistantFollowersWithClients(t *testing.T) {
 	const distant, near, idle, older = 1, 2, 3, 4
-	p, repairing := &Peers{latest: 1<<distant | 1<<near | 1<<idle}, false
+	p, repairing := &Peers{supportsRevision2: 1<<distant | 1<<near | 1<<idle}, false
 	k := NewPairs(base.Context{Turn: new(base.Turn)}, p, func() bool { return repairing })
 	k.NotePings([]wire.PeerStatus{{Node: distant, RTT: 80 * time.Millisecond},
 		{Node: near, RTT: time.Millisecond}})
@@ -21,13 +21,14 @@ func TestVotesAreSharedOnlyWithDistantFollowersThatHaveClients(t *testing.T) {
 	for _, n := range []paxos.NodeID{distant, near, older} {
 		k.NoteRequest(n)
 	}
-	require.EqualValues(t, 1<<distant, k.partners())
+	require.EqualValues(t, 1<<distant, k.pickVoteRecipients())
 
 	repairing = true
-	require.Zero(t, k.partners())
+	require.Zero(t, k.pickVoteRecipients())
 
 	repairing = false
-	k.turn.Now += pairWindow
+	k.loopTurn.Now += peerObservationTTL
 	k.NoteRequest(near)
-	require.EqualValues(t, 1<<near, k.partners(), "one has lost its clients, and one has moved")
+	require.EqualValues(t, 1<<near, k.pickVoteRecipients(),
+		"one has lost its clients, and one has moved")
 }

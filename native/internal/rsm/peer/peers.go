@@ -15,59 +15,60 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// nonMemberTimeout is how long this node keeps dialing an unreachable node that is neither a voter
-// nor a configured peer.
-const nonMemberTimeout = time.Minute
+// nonMemberDialTimeout is how long this node keeps dialing an unreachable node that is neither a
+// voter nor a configured peer.
+const nonMemberDialTimeout = time.Minute
 
 // Peers sends frames to the other nodes and holds the event loop's information about them.
 type Peers struct {
-	cfg      *base.Config
-	turn     *base.Turn
-	replica  *recording.Replica
-	counters *base.Counters
-	disk     paxos.DiskID // this node's disk ID
+	cfg       *base.Config
+	loopTurn  *base.Turn
+	replica   *recording.Replica
+	counters  *base.Counters
+	ownDiskID paxos.DiskID // this node's disk ID
 
 	// network is nil until the local log has been replayed, so that no peer connects before then.
-	network base.Network
-	known   *member.Peers // from handshakes and heartbeats
-	buf     []byte        // for building the next frame
+	network  base.Network
+	peerInfo *member.Peers // from handshakes and heartbeats
+	buf      []byte        // for building the next frame
 
 	// These fields are described at their accessors in known.go.
-	tag             frame.Tag
-	duplicate       string
-	current, latest paxos.NodeSet
-	excluded        paxos.NodeSet
-	removed         bool
-	processes       [paxos.MaxNodes]uint64
+	clusterTag                           frame.Tag
+	duplicateDiskReason                  string
+	supportsRevision1, supportsRevision2 paxos.NodeSet
+	excludedPeers                        paxos.NodeSet
+	selfRemoved                          bool
+	processIDs                           [paxos.MaxNodes]uint64
 
 	dialed    paxos.NodeSet // the nodes whose addresses are known
-	endpoints [paxos.MaxNodes]endpoints
+	endpoints [paxos.MaxNodes]clientEndpoints
 	names     [paxos.MaxNodes]string
-	links     links
-	witness   *witness
+	linkLoads linkLoads
+	witness   *witnessConn
 
-	queued       paxos.NodeSet // the nodes with frames to send at the next Flush
-	delayed      paxos.NodeSet // the nodes with frames that are delayed for batching
-	delayedBytes [paxos.MaxNodes]int
-	flushAt      paxos.Time // when the delayed frames must be sent
+	hasQueuedFrames  paxos.NodeSet // the nodes with frames to send at the next Flush
+	hasDelayedFrames paxos.NodeSet // the nodes with frames that are delayed for batching
+	delayedBytes     [paxos.MaxNodes]int
+	flushAt          paxos.Time // when the delayed frames must be sent
 
-	refresh    base.Job // closes all connections, so that they are dialed again
-	refreshDue bool
+	reconnectJob base.Job // closes all connections, so that they are dialed again
+	reconnectDue bool
 }
 
 // NewPeers returns the peers of the node with this disk.
 func NewPeers(c base.Context, disk paxos.DiskID) *Peers {
 	cfg := c.Config
-	p := &Peers{cfg: cfg, turn: c.Turn, replica: c.Replica, counters: c.Counters, disk: disk,
-		known: member.NewPeers(), flushAt: paxos.Never, witness: new(witness)}
+	p := &Peers{cfg: cfg, loopTurn: c.Turn, replica: c.Replica, counters: c.Counters,
+		ownDiskID: disk, peerInfo: member.NewPeers(), flushAt: paxos.Never,
+		witness: new(witnessConn)}
 	for id := range cfg.Peers {
 		p.dialed = p.dialed.With(id)
 	}
-	p.endpoints[cfg.Node] = endpoints{cfg.HTTPAddress, cfg.ClientURLs}
+	p.endpoints[cfg.Node] = clientEndpoints{cfg.HTTPAddress, cfg.ClientURLs}
 	p.names[cfg.Node] = cfg.Name
-	p.refresh = base.Job{Kind: base.ExternalJob, Work: func() { p.network.Refresh() },
+	p.reconnectJob = base.Job{Kind: base.ExternalJob, Work: func() { p.network.Refresh() },
 		Done: func() error {
-			if p.refreshDue {
+			if p.reconnectDue {
 				p.Reconnect()
 			}
 			return nil
@@ -85,7 +86,7 @@ func (p *Peers) Connect() {
 		if id != p.cfg.Node {
 			// It fails only after Close.
 			_ = p.network.Connect(uint8(id), peerURL(p.cfg, p.cfg.Peers[id]))
-			if saved := p.known.Nodes[id].Address; saved != "" {
+			if saved := p.peerInfo.Nodes[id].Address; saved != "" {
 				p.dial(id, saved)
 			}
 		}
@@ -94,8 +95,8 @@ func (p *Peers) Connect() {
 
 // Reconnect makes all connections repeat their handshakes, and does not wait for them.
 func (p *Peers) Reconnect() {
-	if p.refreshDue = p.refresh.Running(); !p.refreshDue {
-		p.turn.Start(&p.refresh)
+	if p.reconnectDue = p.reconnectJob.Running(); !p.reconnectDue {
+		p.loopTurn.Start(&p.reconnectJob)
 	}
 }
 
@@ -109,30 +110,30 @@ func (p *Peers) Buffer() []byte { return p.buf[:0] }
 // network cannot take is dropped, just as it might be lost in transit.
 func (p *Peers) Send(to paxos.NodeID, lane wire.Lane, f []byte) {
 	p.buf = f[:0]
-	if len(f) <= SmallFrame && p.links[to].queued > 0 {
+	if len(f) <= SmallFrame && p.linkLoads[to].queuedBytes > 0 {
 		lane = wire.Urgent // overtake bulk data, because a client may be waiting for this frame
 	}
 	if lane == wire.Bulk {
-		p.queue(to, f, &p.queued)
+		p.queueFrame(to, f, &p.hasQueuedFrames)
 	} else if err := p.network.Send(uint8(to), lane, f); err != nil {
 		p.counters.Drop(base.DropUnsent)
 	}
 }
 
-// SendWithNext is like Send, but may delay the frame for up to coalesceDelay so that it is sent
+// SendWithNext is like Send, but may delay the frame for up to maxCoalesceDelay so that it is sent
 // together with the next frame to that node.
 func (p *Peers) SendWithNext(to paxos.NodeID, f []byte) {
 	p.delayedBytes[to] += len(f)
-	if p.delayedBytes[to] > coalesceBytes || p.links[to].queued > 0 {
+	if p.delayedBytes[to] > maxCoalescedBytes || p.linkLoads[to].queuedBytes > 0 {
 		p.Send(to, wire.Bulk, f)
 		return
 	}
 	p.buf = f[:0]
-	p.queue(to, f, &p.delayed)
-	p.flushAt = min(p.flushAt, p.turn.Now+coalesceDelay)
+	p.queueFrame(to, f, &p.hasDelayedFrames)
+	p.flushAt = min(p.flushAt, p.loopTurn.Now+maxCoalesceDelay)
 }
 
-func (p *Peers) queue(to paxos.NodeID, f []byte, waiting *paxos.NodeSet) {
+func (p *Peers) queueFrame(to paxos.NodeID, f []byte, waiting *paxos.NodeSet) {
 	if err := p.network.Queue(uint8(to), f); err != nil {
 		p.counters.Drop(base.DropUnsent)
 		return
@@ -144,13 +145,15 @@ func (p *Peers) queue(to paxos.NodeID, f []byte, waiting *paxos.NodeSet) {
 // frames go to the same node.
 func (p *Peers) Flush(now paxos.Time) {
 	if now >= p.flushAt {
-		p.queued |= p.delayed
+		p.hasQueuedFrames |= p.hasDelayedFrames
 	}
-	for id := p.queued.Next(0); id != paxos.NoNode; id = p.queued.Next(id + 1) {
+	for id := p.hasQueuedFrames.Next(0); id != paxos.NoNode; id = p.hasQueuedFrames.Next(id + 1) {
 		p.network.Flush(uint8(id))
 		p.delayedBytes[id] = 0
 	}
-	if p.queued, p.delayed = 0, p.delayed&^p.queued; p.delayed == 0 {
+	p.hasDelayedFrames &^= p.hasQueuedFrames
+	p.hasQueuedFrames = 0
+	if p.hasDelayedFrames == 0 {
 		p.flushAt = paxos.Never
 	}
 }
@@ -174,17 +177,17 @@ func (p *Peers) Connected() (up paxos.NodeSet) {
 
 // NoteHello records a node's handshake, and begins to dial the address that the node announced.
 func (p *Peers) NoteHello(h *wire.Hello) {
-	p.processes[h.Node] = h.Incarnation
+	p.processIDs[h.Node] = h.Incarnation
 	id := paxos.NodeID(h.Node)
-	p.known.OnHello(id, paxos.DiskID(h.Disk), p.turn.Now)
-	if p.current = p.current.Without(id); h.Messages >= 1 {
-		p.current = p.current.With(id)
+	p.peerInfo.OnHello(id, paxos.DiskID(h.Disk), p.loopTurn.Now)
+	if p.supportsRevision1 = p.supportsRevision1.Without(id); h.Messages >= 1 {
+		p.supportsRevision1 = p.supportsRevision1.With(id)
 	}
-	if p.latest = p.latest.Without(id); h.Messages >= 2 {
-		p.latest = p.latest.With(id)
+	if p.supportsRevision2 = p.supportsRevision2.Without(id); h.Messages >= 2 {
+		p.supportsRevision2 = p.supportsRevision2.With(id)
 	}
 	if Dialable(h.Address) {
-		p.known.Nodes[id].Address = h.Address
+		p.peerInfo.Nodes[id].Address = h.Address
 		p.dial(id, h.Address)
 	}
 	p.WarnOfDisk(id)
@@ -208,7 +211,7 @@ func (p *Peers) WarnOfDisk(id paxos.NodeID) {
 	if !p.replica.IsOpen() || id == p.cfg.Node {
 		return
 	}
-	peer, era := &p.known.Nodes[id], p.replica.Era()
+	peer, era := &p.peerInfo.Nodes[id], p.replica.Era()
 	named := era.Members.Disk(id)
 	if named == (paxos.DiskID{}) || peer.Disk == (paxos.DiskID{}) || named == peer.Disk ||
 		peer.WarnedDisk == peer.Disk {
@@ -217,23 +220,23 @@ func (p *Peers) WarnOfDisk(id paxos.NodeID) {
 	peer.WarnedDisk = peer.Disk
 	p.cfg.Logger.Warn("a voter connected with a wiped or replaced disk; it is a learner and "+
 		"cannot vote until you run `synod member replace`",
-		"peer", id, "disk", shortID(peer.Disk), "votes", shortID(named))
+		"peer", id, "disk", shortDiskID(peer.Disk), "votes", shortDiskID(named))
 }
 
 // Update records which nodes are connected, and sends every peer the addresses of the others. It
 // stops dialing nodes that have long been unreachable and are neither voters nor configured peers.
 func (p *Peers) Update(all []wire.PeerStatus) {
-	now := p.turn.Now
+	now := p.loopTurn.Now
 	var voters paxos.NodeSet
 	if p.replica.IsOpen() {
-		p.known.SamplePrefix(now, p.replica.Prefix(), paxos.Time(p.cfg.Election))
+		p.peerInfo.SamplePrefix(now, p.replica.Prefix(), paxos.Time(p.cfg.Election))
 		era := p.replica.Era()
 		voters = era.Members.Voters() &^ era.Members.Witnesses()
 	}
-	f := frame.BeginAddresses(p.buf[:0], p.tag)
+	f := frame.BeginAddresses(p.buf[:0], p.clusterTag)
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)
-		peer := &p.known.Nodes[id]
+		peer := &p.peerInfo.Nodes[id]
 		_, configured := p.cfg.Peers[id]
 		switch {
 		case all[i].Up:
@@ -242,7 +245,7 @@ func (p *Peers) Update(all []wire.PeerStatus) {
 		case voters.Has(id):
 			// A node that joins while this voter is down needs the voter's address too.
 			f = frame.AppendAddress(f, id, cmp.Or(peer.Address, p.cfg.Peers[id]))
-		case !configured && now-peer.SeenAt > paxos.Time(nonMemberTimeout):
+		case !configured && now-peer.SeenAt > paxos.Time(nonMemberDialTimeout):
 			p.network.Disconnect(uint8(id))
 			p.dialed = p.dialed.Without(id)
 		}
@@ -258,7 +261,7 @@ func (p *Peers) DialRelayed(addresses []byte) {
 			continue
 		}
 		if !p.dialed.Has(id) {
-			p.known.Nodes[id].SeenAt = p.turn.Now
+			p.peerInfo.Nodes[id].SeenAt = p.loopTurn.Now
 		}
 		p.dial(id, address)
 	}

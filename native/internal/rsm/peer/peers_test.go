@@ -31,7 +31,7 @@ func noPeers() *Peers {
 
 func TestOnlyABusyLeaderDelaysNonUrgentMessages(t *testing.T) {
 	var k Coalescer
-	now := coalesceDelay
+	now := maxCoalesceDelay
 	delays := func(kind paxos.Kind, to paxos.NodeID) bool {
 		return k.Delays(now, &paxos.Message{Kind: kind, To: to})
 	}
@@ -44,7 +44,7 @@ func TestOnlyABusyLeaderDelaysNonUrgentMessages(t *testing.T) {
 	require.True(t, delays(paxos.Accept, 3) && delays(paxos.Read, 3) && delays(paxos.Chosen, 2))
 	k.NoteAnswer(3, true)
 	require.False(t, delays(paxos.Accept, 3), "the other one fell silent")
-	k.withClients = k.withClients.With(2)
+	k.peersWithClients = k.peersWithClients.With(2)
 	require.False(t, delays(paxos.Chosen, 2))
 }
 
@@ -55,10 +55,10 @@ func TestPeerIsReportedToHaveLostLogRecordsOnlyWhenCertain(t *testing.T) {
 		return h
 	}
 	now := hello(wire.Writer{Incarnation: 5, After: 10}, wire.Writer{Incarnation: 6, After: 20})
-	require.Zero(t, logEndOf(now, 10), "it was written by a process that nobody knows")
-	require.Equal(t, logEnd{paxos.DiskID{1}, 5, 20}, logEndOf(now, 20))
-	end := logEndOf(now, 25)
-	require.Equal(t, logEnd{paxos.DiskID{1}, 6, 25}, end)
+	require.Zero(t, logEndFromHello(now, 10), "it was written by a process that nobody knows")
+	require.Equal(t, durableLogEnd{paxos.DiskID{1}, 5, 20}, logEndFromHello(now, 20))
+	end := logEndFromHello(now, 25)
+	require.Equal(t, durableLogEnd{paxos.DiskID{1}, 6, 25}, end)
 	other := hello(wire.Writer{Incarnation: 6, After: 20}, wire.Writer{Incarnation: 7, After: 24})
 	other.Disk = [16]byte{2}
 	for what, c := range map[string]struct {
@@ -78,6 +78,6 @@ func TestPeerIsReportedToHaveLostLogRecordsOnlyWhenCertain(t *testing.T) {
 			wire.Writer{Incarnation: 5, After: 10}, wire.Writer{Incarnation: 7, After: 20},
 			wire.Writer{Incarnation: 8, After: 99}), false},
 	} {
-		require.Equal(t, c.is, end.isIn(c.hello), what)
+		require.Equal(t, c.is, end.isStillInLog(c.hello), what)
 	}
 }

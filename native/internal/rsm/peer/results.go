@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// resultSlots is the number of recent slots whose digests a node remembers.
-	resultSlots = 1 << 16
-	// resultsPerNote is the number of digests in a full note.
-	resultsPerNote = 1 << 12
+	// digestHistorySlots is the number of recent slots whose digests a node remembers.
+	digestHistorySlots = 1 << 16
+	// digestsPerMessage is the number of digests in a full note.
+	digestsPerMessage = 1 << 12
 
-	resultsFormat = 1
-	resultsHead   = 1 + 8 + 8
+	digestMessageVersion = 1
+	digestHeaderBytes    = 1 + 8 + 8
 )
 
 // Results finds the slot in which two machines first returned different results. Each node sends
@@ -30,23 +30,23 @@ type Results struct {
 	node   paxos.NodeID
 	logger *slog.Logger
 
-	digests     []uint32   // a ring buffer; nil until a result has a digest
-	first, next paxos.Slot // the range of slots in digests
-	sentUpTo    paxos.Slot // the value of next at the last call of Send
-	peers       [paxos.MaxNodes]comparison
+	digests             []uint32   // a ring buffer; nil until a result has a digest
+	firstSlot, nextSlot paxos.Slot // the range of slots in digests
+	sentUpTo            paxos.Slot // the value of nextSlot at the last call of Send
+	peerComparisons     [paxos.MaxNodes]digestComparison
 }
 
-type comparison struct {
-	process           uint64
-	unsent            paxos.Slot
-	ownDiff, peerDiff paxos.Slot // the first difference that this node and the peer have seen, or 0
+type digestComparison struct {
+	processID                         uint64
+	firstUnsentSlot                   paxos.Slot
+	ownMismatchSlot, peerMismatchSlot paxos.Slot // the first that each side has seen, or 0
 }
 
-func (c *comparison) slot() paxos.Slot {
-	if c.ownDiff == 0 || c.peerDiff != 0 && c.peerDiff < c.ownDiff {
-		return c.peerDiff
+func (c *digestComparison) firstMismatchSlot() paxos.Slot {
+	if c.ownMismatchSlot == 0 || c.peerMismatchSlot != 0 && c.peerMismatchSlot < c.ownMismatchSlot {
+		return c.peerMismatchSlot
 	}
-	return c.ownDiff
+	return c.ownMismatchSlot
 }
 
 // NewResults returns the Results of a node.
@@ -60,42 +60,44 @@ func (k *Results) Executed(slot paxos.Slot, digest uint32) {
 		if digest == 0 {
 			return
 		}
-		k.digests = make([]uint32, resultSlots)
+		k.digests = make([]uint32, digestHistorySlots)
 	}
-	if slot != k.next {
-		k.first = slot // a snapshot skipped the slots in between
+	if slot != k.nextSlot {
+		k.firstSlot = slot // a snapshot skipped the slots in between
 	}
-	k.digests[slot%resultSlots], k.next = digest, slot+1
-	if k.next-k.first > resultSlots {
-		k.first++
+	k.digests[slot%digestHistorySlots], k.nextSlot = digest, slot+1
+	if k.nextSlot-k.firstSlot > digestHistorySlots {
+		k.firstSlot++
 	}
 }
 
 // OnHello notes the process that a peer runs. A new process may have computed new results.
 func (k *Results) OnHello(id paxos.NodeID, process uint64) {
-	if k.peers[id].process != process {
-		k.peers[id] = comparison{process: process}
+	if k.peerComparisons[id].processID != process {
+		k.peerComparisons[id] = digestComparison{processID: process}
 	}
 }
 
 // Due reports whether a full note is waiting, so that Send should be called ahead of its period.
-func (k *Results) Due() bool { return k.next >= k.sentUpTo+resultsPerNote }
+func (k *Results) Due() bool { return k.nextSlot >= k.sentUpTo+digestsPerMessage }
 
 // Send sends the given peers the digests that they have not been sent yet.
 func (k *Results) Send(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)) {
-	k.sentUpTo = k.next
+	k.sentUpTo = k.nextSlot
 	le := binary.LittleEndian
 	for id := up.Next(0); id != paxos.NoNode && k.digests != nil; id = up.Next(id + 1) {
-		c := &k.peers[id]
-		lo := min(max(c.unsent, k.first), k.next)
-		c.unsent = min(k.next, lo+2*resultsPerNote) // a peer that was away catches up gradually
-		if lo == c.unsent && c.ownDiff == 0 {
+		c := &k.peerComparisons[id]
+		lo := min(max(c.firstUnsentSlot, k.firstSlot), k.nextSlot)
+		// A peer that was away catches up gradually.
+		c.firstUnsentSlot = min(k.nextSlot, lo+2*digestsPerMessage)
+		if lo == c.firstUnsentSlot && c.ownMismatchSlot == 0 {
 			continue
 		}
-		note := append(make([]byte, 0, resultsHead+4*(c.unsent-lo)), resultsFormat)
-		note = le.AppendUint64(le.AppendUint64(note, uint64(c.ownDiff)), uint64(lo))
-		for s := lo; s < c.unsent; s++ {
-			note = le.AppendUint32(note, k.digests[s%resultSlots])
+		note := append(make([]byte, 0, digestHeaderBytes+4*(c.firstUnsentSlot-lo)),
+			digestMessageVersion)
+		note = le.AppendUint64(le.AppendUint64(note, uint64(c.ownMismatchSlot)), uint64(lo))
+		for s := lo; s < c.firstUnsentSlot; s++ {
+			note = le.AppendUint32(note, k.digests[s%digestHistorySlots])
 		}
 		send(id, note)
 	}
@@ -103,36 +105,37 @@ func (k *Results) Send(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)
 
 // OnNote compares a peer's digests with this node's. It ignores a note of another format.
 func (k *Results) OnNote(from paxos.NodeID, note []byte) {
-	if len(note) < resultsHead || note[0] != resultsFormat {
+	if len(note) < digestHeaderBytes || note[0] != digestMessageVersion {
 		return
 	}
-	le, c := binary.LittleEndian, &k.peers[from]
-	known := c.slot()
-	c.peerDiff = paxos.Slot(le.Uint64(note[1:]))
+	le, c := binary.LittleEndian, &k.peerComparisons[from]
+	known := c.firstMismatchSlot()
+	c.peerMismatchSlot = paxos.Slot(le.Uint64(note[1:]))
 	s := paxos.Slot(le.Uint64(note[9:]))
-	for b := note[resultsHead:]; len(b) >= 4 && s < k.next && c.ownDiff == 0; b, s = b[4:], s+1 {
-		own, other := k.digests[s%resultSlots], le.Uint32(b)
-		if s >= k.first && own != other && own != 0 && other != 0 {
-			c.ownDiff = s
+	b := note[digestHeaderBytes:]
+	for ; len(b) >= 4 && s < k.nextSlot && c.ownMismatchSlot == 0; b, s = b[4:], s+1 {
+		own, other := k.digests[s%digestHistorySlots], le.Uint32(b)
+		if s >= k.firstSlot && own != other && own != 0 && other != 0 {
+			c.ownMismatchSlot = s
 		}
 	}
-	if c.slot() != known && c.slot() != 0 {
-		k.logger.Warn(k.trouble(from))
+	if c.firstMismatchSlot() != known && c.firstMismatchSlot() != 0 {
+		k.logger.Warn(k.mismatchWarning(from))
 	}
 }
 
 // Troubles returns a health message for each peer whose results have differed.
 func (k *Results) Troubles() (out []string) {
 	for id := range paxos.NodeID(paxos.MaxNodes) {
-		if k.peers[id].slot() != 0 {
-			out = append(out, k.trouble(id))
+		if k.peerComparisons[id].firstMismatchSlot() != 0 {
+			out = append(out, k.mismatchWarning(id))
 		}
 	}
 	return out
 }
 
-func (k *Results) trouble(id paxos.NodeID) string {
+func (k *Results) mismatchWarning(id paxos.NodeID) string {
 	return fmt.Sprintf("the results of nodes %d and %d differ in slot %d: Apply is not "+
 		"deterministic, or it was changed without a new version", min(id, k.node), max(id, k.node),
-		k.peers[id].slot())
+		k.peerComparisons[id].firstMismatchSlot())
 }

@@ -19,10 +19,10 @@ func sendDigests(from, to *Results) {
 	})
 }
 
-func TestBothNodesLearnTheFirstSlotWithDifferentResults(t *testing.T) {
-	const wrongFrom, lag = 2*resultSlots + 5, resultSlots / 2
+func TestDivergedNodesBothFindTheFirstSlotWhereResultsDiffer(t *testing.T) {
+	const wrongFrom, lag = 2*digestHistorySlots + 5, digestHistorySlots / 2
 	a, b := newTestResults(1), newTestResults(2)
-	for s := paxos.Slot(1); s < wrongFrom+resultSlots; s++ {
+	for s := paxos.Slot(1); s < wrongFrom+digestHistorySlots; s++ {
 		a.Executed(s+lag, uint32(s+lag))
 		switch {
 		case s >= wrongFrom:
@@ -37,7 +37,7 @@ func TestBothNodesLearnTheFirstSlotWithDifferentResults(t *testing.T) {
 			sendDigests(b, a)
 		}
 	}
-	require.EqualValues(t, wrongFrom, a.peers[2].slot())
+	require.EqualValues(t, wrongFrom, a.peerComparisons[2].firstMismatchSlot())
 	require.Equal(t, a.Troubles(), b.Troubles())
 	a.OnHello(2, 99)
 	require.Empty(t, a.Troubles())
@@ -50,6 +50,6 @@ func FuzzResultsFindOnlySlotsThatWereExecuted(f *testing.F) {
 		k.OnNote(2, note)
 		k.Executed(5, 1)
 		k.OnNote(2, note)
-		require.Contains(t, []paxos.Slot{0, 5}, k.peers[2].ownDiff)
+		require.Contains(t, []paxos.Slot{0, 5}, k.peerComparisons[2].ownMismatchSlot)
 	})
 }

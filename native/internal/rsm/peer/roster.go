@@ -16,24 +16,24 @@ import (
 // Roster decides which nodes may connect. The event loop updates it, and connections consult it
 // during their handshakes. It is safe for concurrent use.
 type Roster struct {
-	cfg          *base.Config
-	genesis      atomic.Pointer[paxos.Genesis] // the initial configuration, once it is durable
-	mu           sync.Mutex
-	hello        wire.Hello
-	initialNodes map[paxos.NodeID]string // the nodes to admit before bootstrap
-	bootstrapped bool                    // the cluster has been bootstrapped
-	members      paxos.Members           // the newest configuration, after bootstrap
-	level        uint16                  // feature level that the cluster uses
-	addresses    [paxos.MaxNodes]knownAddresses
-	peerHellos   [paxos.MaxNodes]wire.Hello
-	peerLogEnds  [paxos.MaxNodes]logEnd // the last record that each voter has reported as durable
-	lostRecords  paxos.NodeSet          // nodes last refused because of lost records
+	cfg                  *base.Config
+	genesis              atomic.Pointer[paxos.Genesis] // the initial configuration, once durable
+	mu                   sync.Mutex
+	ownHello             wire.Hello
+	initialNodes         map[paxos.NodeID]string // the nodes to admit before bootstrap
+	bootstrapped         bool                    // the cluster has been bootstrapped
+	members              paxos.Members           // the newest configuration, after bootstrap
+	featureLevel         uint16                  // feature level that the cluster uses
+	addresses            [paxos.MaxNodes]knownAddresses
+	peerHellos           [paxos.MaxNodes]wire.Hello
+	peerLogEnds          [paxos.MaxNodes]durableLogEnd // as each voter has last reported
+	peersWithLostRecords paxos.NodeSet                 // nodes last refused because of lost records
 }
 
 // NewRoster returns the roster for a process. The incarnation is a random number that identifies
 // the process.
 func NewRoster(c *base.Config, disk disk.ID, incarnation uint64) *Roster {
-	return &Roster{cfg: c, initialNodes: c.Peers, hello: wire.Hello{
+	return &Roster{cfg: c, initialNodes: c.Peers, ownHello: wire.Hello{
 		Cluster: c.Cluster, Node: uint8(c.Node), Disk: disk, Address: c.Peers[c.Node],
 		Alpha: uint32(c.Limits.Window), Limits: c.Digest(), Incarnation: incarnation,
 		Level: c.Codec.Format().Level, Messages: frame.Revision,
@@ -45,7 +45,7 @@ func NewRoster(c *base.Config, disk disk.ID, incarnation uint64) *Roster {
 func (r *Roster) OwnHello() wire.Hello {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.hello
+	return r.ownHello
 }
 
 // SetWriters sets the list of processes that have written this node's log. Handshakes carry the
@@ -53,7 +53,7 @@ func (r *Roster) OwnHello() wire.Hello {
 func (r *Roster) SetWriters(writers [wire.MaxWriters]wire.Writer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.hello.Writers = writers
+	r.ownHello.Writers = writers
 }
 
 // Genesis returns the cluster's initial configuration, or nil if it is not durable on this node
@@ -71,12 +71,13 @@ func (r *Roster) CheckPeer(h wire.Hello) error {
 	if id == 0 || id >= paxos.MaxNodes {
 		return fmt.Errorf("node %d: node numbers must be from 1 to %d", h.Node, paxos.MaxNodes-1)
 	}
-	if m, ok := r.cfg.Codec.(base.LevelExplainer); ok && h.Level < r.level {
-		return fmt.Errorf("node %d is too old: %w", h.Node, m.TooOld(r.level, h.Level, "the group"))
+	if m, ok := r.cfg.Codec.(base.LevelExplainer); ok && h.Level < r.featureLevel {
+		return fmt.Errorf("node %d is too old: %w", h.Node,
+			m.TooOld(r.featureLevel, h.Level, "the group"))
 	}
-	if h.Level < r.level {
+	if h.Level < r.featureLevel {
 		return fmt.Errorf("node %d runs a version that is too old: it supports feature level %d, "+
-			"but the cluster uses level %d", h.Node, h.Level, r.level)
+			"but the cluster uses level %d", h.Node, h.Level, r.featureLevel)
 	}
 	if err := verifyIdentity(r.cfg, &h, &r.addresses[id]); err != nil {
 		return fmt.Errorf("node %d: %w", h.Node, err)
@@ -87,7 +88,7 @@ func (r *Roster) CheckPeer(h wire.Hello) error {
 	_, expected := r.initialNodes[id]
 	if !r.bootstrapped && !expected && h.ClusterID == [32]byte{} {
 		return fmt.Errorf("node %d is not in the peer list of node %d, and the cluster is not "+
-			"bootstrapped yet", h.Node, r.hello.Node)
+			"bootstrapped yet", h.Node, r.ownHello.Node)
 	}
 	// Two disks with the same incarnation number would act as one voter, and each could break
 	// promises that only the other remembers (B-11).
@@ -95,7 +96,7 @@ func (r *Roster) CheckPeer(h wire.Hello) error {
 	if r.bootstrapped && h.Life != 0 && m.Life == paxos.Life(h.Life) &&
 		m.Disk != paxos.DiskID(h.Disk) {
 		return fmt.Errorf("disk %s of node %d claims incarnation %d, which belongs to disk %s",
-			shortID(h.Disk), h.Node, h.Life, shortID(m.Disk))
+			shortDiskID(h.Disk), h.Node, h.Life, shortDiskID(m.Disk))
 	}
 	return nil
 }
@@ -106,7 +107,7 @@ func (r *Roster) Prefers(h wire.Hello) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return h.Disk != [16]byte{} && r.members.Disk(paxos.NodeID(h.Node)) == paxos.DiskID(h.Disk) &&
-		r.peerLogEnds[h.Node].isIn(&h)
+		r.peerLogEnds[h.Node].isStillInLog(&h)
 }
 
 // setGenesis records the cluster's initial configuration, which must be durable. It adds the
@@ -116,8 +117,8 @@ func (r *Roster) setGenesis(g *paxos.Genesis, life paxos.Life) {
 	defer r.mu.Unlock()
 	r.genesis.Store(g)
 	id := g.ID()
-	copy(r.hello.ClusterID[:], id[:])
-	r.hello.Life = uint16(life)
+	copy(r.ownHello.ClusterID[:], id[:])
+	r.ownHello.Life = uint16(life)
 }
 
 // Configure sets the newest configuration.
@@ -127,4 +128,4 @@ func (r *Roster) Configure(m paxos.Members) {
 	r.bootstrapped, r.members = true, m
 }
 
-func shortID(id [16]byte) string { return hex.EncodeToString(id[:4]) }
+func shortDiskID(id [16]byte) string { return hex.EncodeToString(id[:4]) }

@@ -16,20 +16,20 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// witness is this node's connection to the cluster's witness, a voter that has no state machine.
-// The replica decides when to use the witness.
-type witness struct {
-	node     paxos.NodeID // 0: there is none
-	url      string
-	link     base.WitnessLink
-	stop     func()
-	disk     paxos.DiskID // the connected disk; zero if there is none
-	trouble  string
-	inFlight inFlight
+// witnessConn is this node's connection to the cluster's witness, a voter that has no state
+// machine. The replica decides when to use the witness.
+type witnessConn struct {
+	node          paxos.NodeID // 0: there is none
+	url           string
+	link          base.WitnessLink
+	stop          func()
+	diskID        paxos.DiskID // the connected disk; zero if there is none
+	healthWarning string
+	inFlight      inFlightProposals
 
 	// The connection's goroutine and the event loop both use these fields.
-	voter     atomic.Pointer[paxos.Member] // the witness's entry in the configuration
-	firstKept atomic.Uint64                // the witness has forgotten votes below this slot
+	configEntry   atomic.Pointer[paxos.Member] // the witness's entry in the configuration
+	firstKeptSlot atomic.Uint64                // the witness has forgotten votes below this slot
 }
 
 // WitnessConfig returns the settings for connecting to the witness at url.
@@ -80,7 +80,7 @@ type Receiver func(from paxos.NodeID, life paxos.Life, frame []byte)
 func (p *Peers) Witness() (paxos.NodeID, string) { return p.witness.node, p.witness.url }
 
 // WitnessTrouble returns the reason why the witness cannot be used, or "".
-func (p *Peers) WitnessTrouble() string { return p.witness.trouble }
+func (p *Peers) WitnessTrouble() string { return p.witness.healthWarning }
 
 // CloseWitness ends the connection to the witness, if there is one.
 func (p *Peers) CloseWitness() {
@@ -94,30 +94,30 @@ func (p *Peers) CloseWitness() {
 func (p *Peers) UpdateWitness(memo string, g *paxos.Genesis, receive Receiver) {
 	all := member.ParsePlans(memo)
 	id, url := all.Witness()
-	if p.duplicate != "" {
+	if p.duplicateDiskReason != "" {
 		id, url = 0, "" // a copied data directory must not form a quorum with the witness
 	}
 	w := p.witness
 	if id != w.node || url != w.url {
 		p.CloseWitness()
-		w = &witness{node: id, url: url}
+		w = &witnessConn{node: id, url: url}
 		p.witness = w
 	}
 	if id == 0 {
 		return
 	}
 	voter := p.WitnessVoter(id)
-	w.voter.Store(&voter)
+	w.configEntry.Store(&voter)
 	if w.link == nil {
 		p.dialWitness(w, g, receive)
 	}
 	disk, err := w.link.Status()
-	if w.disk = disk; w.disk.IsWitness() {
-		p.known.OnHello(id, disk, p.turn.Now)
+	if w.diskID = disk; w.diskID.IsWitness() {
+		p.peerInfo.OnHello(id, disk, p.loopTurn.Now)
 	}
-	was := w.trouble
-	if w.trouble = p.witnessTrouble(w, err); w.trouble != "" && was == "" {
-		p.cfg.Logger.Warn(w.trouble)
+	was := w.healthWarning
+	if w.healthWarning = p.diagnoseWitness(w, err); w.healthWarning != "" && was == "" {
+		p.cfg.Logger.Warn(w.healthWarning)
 	}
 }
 
@@ -126,29 +126,29 @@ func (p *Peers) UpdateWitness(memo string, g *paxos.Genesis, receive Receiver) {
 // already discarded.
 func (p *Peers) SingleCopies() paxos.Slot {
 	w := p.witness
-	if w.node == 0 || w.voter.Load().Life == 0 {
+	if w.node == 0 || w.configEntry.Load().Life == 0 {
 		return 0
 	}
-	members, forgotten := p.replica.Members(), paxos.Slot(max(w.firstKept.Load(), 1)-1)
+	members, forgotten := p.replica.Members(), paxos.Slot(max(w.firstKeptSlot.Load(), 1)-1)
 	other := (members.Voters() &^ members.Witnesses()).Without(p.cfg.Node).Next(0)
 	if other == paxos.NoNode {
 		return 0
 	}
-	if w.disk.IsWitness() && w.disk != w.voter.Load().Disk && !p.Connected().Has(other) {
+	if w.diskID.IsWitness() && w.diskID != w.configEntry.Load().Disk && !p.Connected().Has(other) {
 		forgotten = paxos.Forever // the witness has lost its storage
 	}
 	last := min(forgotten, p.replica.Prefix())
-	return last - min(p.known.Nodes[other].Prefix, last)
+	return last - min(p.peerInfo.Nodes[other].Prefix, last)
 }
 
-func (p *Peers) witnessTrouble(w *witness, err error) string {
-	voter, lacks := w.voter.Load(), uint64(p.replica.Prefix())+1
-	switch kept := w.firstKept.Load(); {
+func (p *Peers) diagnoseWitness(w *witnessConn, err error) string {
+	voter, lacks := w.configEntry.Load(), uint64(p.replica.Prefix())+1
+	switch kept := w.firstKeptSlot.Load(); {
 	case wire.WitnessRefused(err):
 		return fmt.Sprintf("witness %d cannot vote: %v", w.node, err)
 	case err != nil:
 		return fmt.Sprintf("witness %d is unreachable: %v", w.node, err)
-	case voter.Life != 0 && w.disk.IsWitness() && w.disk != voter.Disk:
+	case voter.Life != 0 && w.diskID.IsWitness() && w.diskID != voter.Disk:
 		return fmt.Sprintf("witness %d has lost its storage and can no longer vote: remove it "+
 			"and add it again", w.node)
 	case lacks < kept:
@@ -158,12 +158,12 @@ func (p *Peers) witnessTrouble(w *witness, err error) string {
 	return ""
 }
 
-func (p *Peers) dialWitness(w *witness, g *paxos.Genesis, receive Receiver) {
-	cfg, tag := WitnessConfig(p.cfg, w.url, g), p.tag
+func (p *Peers) dialWitness(w *witnessConn, g *paxos.Genesis, receive Receiver) {
+	cfg, tag := WitnessConfig(p.cfg, w.url, g), p.clusterTag
 	arena := make([]paxos.Entry, max(g.Limits.BatchEntries, 1))
-	received := p.turn.Random.Uint32() // keeps message numbers in traces distinct
+	received := p.loopTurn.Random.Uint32() // keeps message numbers in traces distinct
 	cfg.Receive = func(disk [16]byte, b []byte) {
-		voter := w.voter.Load()
+		voter := w.configEntry.Load()
 		if voter.Life == 0 || voter.Disk != disk {
 			return // a wiped witness has forgotten its promises, so ignore its votes (B-11)
 		}
@@ -174,7 +174,7 @@ func (p *Peers) dialWitness(w *witness, g *paxos.Genesis, receive Receiver) {
 				return
 			}
 			if b, m.Life = b[n:], voter.Life; m.Kind == paxos.Beat {
-				w.firstKept.Store(uint64(m.Span.Lo))
+				w.firstKeptSlot.Store(uint64(m.Span.Lo))
 			}
 			received++
 			number := frame.MessageNumber(w.node, received)
@@ -192,7 +192,7 @@ func (p *Peers) SendWitness(m *paxos.Message) {
 		// next message carries the same information.
 		return
 	}
-	if p.witness.inFlight.isDuplicate(p.turn.Now, &p.links[m.To], m) {
+	if p.witness.inFlight.isDuplicate(p.loopTurn.Now, &p.linkLoads[m.To], m) {
 		return
 	}
 	p.buf = paxos.AppendMessage(p.buf[:0], m)
@@ -205,22 +205,22 @@ func (p *Peers) SendWitness(m *paxos.Message) {
 	}
 }
 
-// describe fills in the witness-specific fields of m.
-func (w *witness) describe(m *Member) {
-	m.Witness, m.PeerAddress, m.Note = true, w.url, w.trouble
+// fillMemberInfo fills in the witness-specific fields of m.
+func (w *witnessConn) fillMemberInfo(m *Member) {
+	m.Witness, m.PeerAddress, m.Note = true, w.url, w.healthWarning
 	m.HTTPAddress, m.ClientURLs = "", nil // left over from an earlier node with this number
-	m.Up, m.Behind = w.disk.IsWitness() && w.disk == paxos.DiskID(m.Disk), -1
+	m.Up, m.Behind = w.diskID.IsWitness() && w.diskID == paxos.DiskID(m.Disk), -1
 }
 
 // Compose calls member.Cluster.Compose with this node's view of the cluster.
 func (p *Peers) Compose(now paxos.Time, c *member.Change) (paxos.Members, string, error) {
-	cluster := member.Cluster{Replica: p.replica, Peers: p.known,
-		Connected: p.Connected() &^ p.excluded,
+	cluster := member.Cluster{Replica: p.replica, Peers: p.peerInfo,
+		Connected: p.Connected() &^ p.excludedPeers,
 		Election:  paxos.Time(p.cfg.Election), Window: paxos.Slot(p.cfg.Limits.Window)}
-	if w := p.witness; w.disk.IsWitness() {
+	if w := p.witness; w.diskID.IsWitness() {
 		cluster.Connected = cluster.Connected.With(w.node)
 	} else if c.Node == w.node && c.Op != member.Remove {
-		return paxos.Members{}, cmp.Or(w.trouble, "the witness is being dialed"), nil
+		return paxos.Members{}, cmp.Or(w.healthWarning, "the witness is being dialed"), nil
 	}
 	return cluster.Compose(now, c)
 }

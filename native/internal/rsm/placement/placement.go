@@ -14,8 +14,8 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-// maxDoublings limits how often the probation of an unstable node doubles.
-const maxDoublings = 6
+// maxProbationDoublings limits how often the probation of an unstable node doubles.
+const maxProbationDoublings = 6
 
 // A Reason says why a leader hands over. It is meant for the log.
 type Reason string
@@ -52,43 +52,45 @@ type View struct {
 type Policy struct {
 	node     paxos.NodeID
 	priority uint8
-	// probation is how long a node must be ready before it gets the leadership for its priority.
-	probation paxos.Time
-	// delay is the longest time in which a healthy peer does something and its report arrives.
-	delay paxos.Time
+	// probationPeriod is how long a node must be ready before it gets the leadership for its
+	// priority.
+	probationPeriod paxos.Time
+	// maxReportDelay is the longest time in which a healthy peer does something and its report
+	// arrives.
+	maxReportDelay paxos.Time
 
-	peers    [paxos.MaxNodes]peer
-	leader   paxos.NodeID // the last node that led, or that this node handed over to
-	ledSince paxos.Time
+	peers       [paxos.MaxNodes]leaderCandidate
+	leader      paxos.NodeID // the last node that led, or that this node handed over to
+	leaderSince paxos.Time
 
-	leavingUntil   paxos.Time
-	appointee      paxos.NodeID // the node that an operator has chosen as the leader
-	appointedUntil paxos.Time   // when that choice lapses unless the node leads
-	announcesUntil paxos.Time   // until then, this node tells its peers of the choice
-	pinned         bool         // this node leads by an operator's choice
+	refuseLeadershipUntil paxos.Time
+	manualLeader          paxos.NodeID // the node that an operator has chosen as the leader
+	manualChoiceExpiresAt paxos.Time   // when that choice lapses unless the node leads
+	announceChoiceUntil   paxos.Time   // until then, this node tells its peers of the choice
+	leadsByManualChoice   bool         // this node leads by an operator's choice
 }
 
-type peer struct {
-	fitness    frame.Fitness
-	reportedAt paxos.Time // 0 if it has sent no fitness, as releases up to 0.3 never do
-	process    uint64
-	applied    paxos.Slot
+type leaderCandidate struct {
+	fitness     frame.Fitness
+	reportedAt  paxos.Time // 0 if it has sent no fitness, as releases up to 0.3 never do
+	processID   uint64
+	appliedSlot paxos.Slot
 
-	peerLag lagTimer // its state machine follows this node's log
-	ownLag  lagTimer // this node's state machine follows its state machine
+	lagBehindUs lagTimer // its state machine follows this node's log
+	leadOverUs  lagTimer // this node's state machine follows its state machine
 
-	unreadyAt  paxos.Time // when it was last unable to take over from this node
-	shortTerms int        // how often it has got the leadership since it last kept it for long
+	lastUnreadyAt paxos.Time // when it was last unable to take over from this node
+	numShortTerms int        // how often it has got the leadership since it last kept it for long
 }
 
 // A lagTimer measures in time how far one growing slot number trails another.
 type lagTimer struct {
-	target paxos.Slot
-	since  paxos.Time // when the front was at target, which the back has not reached since
+	targetSlot  paxos.Slot
+	targetSetAt paxos.Time // when the front was at target, which the back has not reached since
 }
 
 func (c *lagTimer) update(now paxos.Time, back, front paxos.Slot) {
-	if back >= c.target {
+	if back >= c.targetSlot {
 		*c = lagTimer{front, now}
 	}
 }
@@ -96,28 +98,28 @@ func (c *lagTimer) update(now paxos.Time, back, front paxos.Slot) {
 // New returns the policy of a node.
 func New(node paxos.NodeID, priority uint8, election time.Duration) *Policy {
 	return &Policy{node: node, priority: priority, leader: paxos.NoNode,
-		probation: paxos.Time(max(10*election, 5*time.Second)),
-		delay:     paxos.Time(election) + 2*base.StatusPeriod}
+		probationPeriod: paxos.Time(max(10*election, 5*time.Second)),
+		maxReportDelay:  paxos.Time(election) + 2*base.StatusPeriod}
 }
 
 // OnHello notes a peer's handshake. The reports of an earlier process no longer count.
 func (p *Policy) OnHello(now paxos.Time, from paxos.NodeID, process uint64) {
-	if n := &p.peers[from]; n.process != process {
-		*n = peer{process: process, unreadyAt: now, shortTerms: n.shortTerms}
+	if n := &p.peers[from]; n.processID != process {
+		*n = leaderCandidate{processID: process, lastUnreadyAt: now, numShortTerms: n.numShortTerms}
 	}
 }
 
 // OnApplied notes the last slot that a peer has applied.
-func (p *Policy) OnApplied(from paxos.NodeID, slot paxos.Slot) { p.peers[from].applied = slot }
+func (p *Policy) OnApplied(from paxos.NodeID, slot paxos.Slot) { p.peers[from].appliedSlot = slot }
 
 // OnFitness notes a peer's report.
 func (p *Policy) OnFitness(now paxos.Time, from paxos.NodeID, f frame.Fitness) {
 	n := &p.peers[from]
 	if n.fitness, n.reportedAt = f, now; !f.Willing {
-		n.unreadyAt = now // the next report may replace this one before Decide runs
+		n.lastUnreadyAt = now // the next report may replace this one before Decide runs
 	}
 	if f.Appointee == p.node {
-		p.appointedUntil = now + p.delay
+		p.manualChoiceExpiresAt = now + p.maxReportDelay
 	}
 }
 
@@ -132,9 +134,9 @@ func (p *Policy) Priority(id paxos.NodeID) uint8 {
 // Fitness returns the report to send to the peers.
 func (p *Policy) Fitness(v *View) frame.Fitness {
 	f := frame.Fitness{Priority: p.priority, Reaches: v.Reaches,
-		Willing: v.Healthy && v.Now >= p.leavingUntil}
-	if v.Now < p.announcesUntil {
-		f.Appointee = p.appointee
+		Willing: v.Healthy && v.Now >= p.refuseLeadershipUntil}
+	if v.Now < p.announceChoiceUntil {
+		f.Appointee = p.manualLeader
 	}
 	return f
 }
@@ -142,16 +144,20 @@ func (p *Policy) Fitness(v *View) frame.Fitness {
 // Appoint notes that this node hands over to a node at an operator's request. That node then
 // ignores priorities until another one leads.
 func (p *Policy) Appoint(now paxos.Time, id paxos.NodeID) {
-	p.appointee, p.announcesUntil, p.pinned = id, now+p.delay, id == p.node
+	p.manualLeader = id
+	p.announceChoiceUntil = now + p.maxReportDelay
+	p.leadsByManualChoice = id == p.node
 }
 
 // Leave notes that this node is about to stop, so that no peer hands over to it.
-func (p *Policy) Leave(now paxos.Time) { p.leavingUntil, p.announcesUntil = now+p.probation, 0 }
+func (p *Policy) Leave(now paxos.Time) {
+	p.refuseLeadershipUntil, p.announceChoiceUntil = now+p.probationPeriod, 0
+}
 
 // Decide returns the node to which this node should hand over now, or paxos.NoNode. Every node must
 // call it at least once per base.StatusPeriod.
 func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
-	if p.observe(v); v.Leader != p.node {
+	if p.updateFromView(v); v.Leader != p.node {
 		return paxos.NoNode, ""
 	}
 	var among paxos.NodeSet
@@ -164,18 +170,19 @@ func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
 	case v.Stuck:
 		// A slow command delays every machine alike. Handing over helps only if another machine has
 		// been ahead for some time.
-		among, why = filter(v.Candidates, func(id paxos.NodeID) bool {
-			return p.willing(v, id) && v.Now-p.peers[id].ownLag.since >= 2*base.StatusPeriod
+		among, why = filterNodes(v.Candidates, func(id paxos.NodeID) bool {
+			return p.willingToLead(v, id) &&
+				v.Now-p.peers[id].leadOverUs.targetSetAt >= 2*base.StatusPeriod
 		}), StuckMachine
-	case !p.pinned && !v.Changing:
-		among, why = filter(v.Candidates, func(id paxos.NodeID) bool {
-			return p.Priority(id) > p.priority && p.stable(v, id)
+	case !p.leadsByManualChoice && !v.Changing:
+		among, why = filterNodes(v.Candidates, func(id paxos.NodeID) bool {
+			return p.Priority(id) > p.priority && p.passedProbation(v, id)
 		}), Outranked
 	}
 	next := p.bestCandidate(v, among)
 	if next != paxos.NoNode {
 		p.noteLeader(v.Now, next) // the attempt counts even if the node fails to take over
-		p.peers[next].unreadyAt = v.Now
+		p.peers[next].lastUnreadyAt = v.Now
 	}
 	return next, why
 }
@@ -183,17 +190,18 @@ func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
 // Successor returns the best node to lead after this one has stopped, or paxos.NoNode.
 func (p *Policy) Successor(v *View) paxos.NodeID { return p.bestCandidate(v, v.Candidates) }
 
-func (p *Policy) observe(v *View) {
+func (p *Policy) updateFromView(v *View) {
 	if v.Leader != paxos.NoNode {
 		p.noteLeader(v.Now, v.Leader)
-		p.pinned = v.Leader == p.node && (p.pinned || v.Now < p.appointedUntil)
+		p.leadsByManualChoice = v.Leader == p.node &&
+			(p.leadsByManualChoice || v.Now < p.manualChoiceExpiresAt)
 	}
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		n := &p.peers[id]
-		n.peerLag.update(v.Now, n.applied, v.Chosen)
-		n.ownLag.update(v.Now, v.Applied, n.applied)
-		if v.Leader != p.node || !p.ready(v, id) {
-			n.unreadyAt = v.Now
+		n.lagBehindUs.update(v.Now, n.appliedSlot, v.Chosen)
+		n.leadOverUs.update(v.Now, v.Applied, n.appliedSlot)
+		if v.Leader != p.node || !p.readyToLead(v, id) {
+			n.lastUnreadyAt = v.Now
 		}
 	}
 }
@@ -202,50 +210,55 @@ func (p *Policy) noteLeader(now paxos.Time, id paxos.NodeID) {
 	switch n := &p.peers[id]; {
 	case id != p.leader:
 		// An appointment is for one term, even if the same node is soon elected again.
-		if p.leader == p.appointee {
-			p.announcesUntil = 0
+		if p.leader == p.manualLeader {
+			p.announceChoiceUntil = 0
 		}
 		if p.leader == p.node {
-			p.appointedUntil = 0
+			p.manualChoiceExpiresAt = 0
 		}
-		p.leader, p.ledSince, n.shortTerms = id, now, min(n.shortTerms+1, maxDoublings)
-	case now-p.ledSince >= p.probation<<maxDoublings:
-		n.shortTerms = 0
+		p.leader = id
+		p.leaderSince = now
+		n.numShortTerms = min(n.numShortTerms+1, maxProbationDoublings)
+	case now-p.leaderSince >= p.probationPeriod<<maxProbationDoublings:
+		n.numShortTerms = 0
 	}
 }
 
-// willing reports whether a peer has said nothing against becoming the leader.
-func (p *Policy) willing(v *View, id paxos.NodeID) bool {
+// willingToLead reports whether a peer has said nothing against becoming the leader.
+func (p *Policy) willingToLead(v *View, id paxos.NodeID) bool {
 	n := &p.peers[id]
 	return !v.LowDisk.Has(id) && (n.reportedAt == 0 || n.fitness.Willing)
 }
 
-// ready reports whether a peer is healthy, keeps up, and is connected as well as this node is.
-func (p *Policy) ready(v *View, id paxos.NodeID) bool {
+// readyToLead reports whether a peer is healthy, keeps up, and is connected as well as this node
+// is.
+func (p *Policy) readyToLead(v *View, id paxos.NodeID) bool {
 	n := &p.peers[id]
-	if !(v.Candidates & v.Reaches).Has(id) || !p.willing(v, id) || v.Now-n.reportedAt > p.delay ||
-		v.Now-n.peerLag.since > p.delay {
+	if !(v.Candidates & v.Reaches).Has(id) || !p.willingToLead(v, id) ||
+		v.Now-n.reportedAt > p.maxReportDelay ||
+		v.Now-n.lagBehindUs.targetSetAt > p.maxReportDelay {
 		return false
 	}
 	// A link may work in only one direction, so consult both of its ends.
-	return filter(v.Reaches.With(p.node).Without(id), func(other paxos.NodeID) bool {
+	return filterNodes(v.Reaches.With(p.node).Without(id), func(other paxos.NodeID) bool {
 		o := &p.peers[other]
 		return !n.fitness.Reaches.Has(other) || o.reportedAt != 0 && !o.fitness.Reaches.Has(id)
 	}) == 0
 }
 
-// stable reports whether a peer has been ready throughout its probation. Each short term as the
-// leader doubles the probation, so a node that keeps failing soon stops getting the leadership.
-func (p *Policy) stable(v *View, id paxos.NodeID) bool {
+// passedProbation reports whether a peer has been ready throughout its probation. Each short term
+// as the leader doubles the probation, so a node that keeps failing soon stops getting the
+// leadership.
+func (p *Policy) passedProbation(v *View, id paxos.NodeID) bool {
 	n := &p.peers[id]
-	return v.Now-n.unreadyAt >= p.probation<<n.shortTerms
+	return v.Now-n.lastUnreadyAt >= p.probationPeriod<<n.numShortTerms
 }
 
 // bestCandidate returns the node with the highest rank and, among equals, with the longest log.
 func (p *Policy) bestCandidate(v *View, among paxos.NodeSet) paxos.NodeID {
 	best := among.Next(0)
 	for id := best; id != paxos.NoNode; id = among.Next(id + 1) {
-		if cmp.Or(cmp.Compare(p.rank(v, id), p.rank(v, best)),
+		if cmp.Or(cmp.Compare(p.candidateRank(v, id), p.candidateRank(v, best)),
 			cmp.Compare(v.Prefixes[id], v.Prefixes[best])) > 0 {
 			best = id
 		}
@@ -253,18 +266,18 @@ func (p *Policy) bestCandidate(v *View, among paxos.NodeSet) paxos.NodeID {
 	return best
 }
 
-// rank returns a peer's priority as far as the peer can be trusted with the leadership.
-func (p *Policy) rank(v *View, id paxos.NodeID) int {
+// candidateRank returns a peer's priority as far as the peer can be trusted with the leadership.
+func (p *Policy) candidateRank(v *View, id paxos.NodeID) int {
 	switch {
-	case !p.willing(v, id):
+	case !p.willingToLead(v, id):
 		return -1
-	case p.ready(v, id) && (p.peers[id].shortTerms <= 1 || p.stable(v, id)):
+	case p.readyToLead(v, id) && (p.peers[id].numShortTerms <= 1 || p.passedProbation(v, id)):
 		return int(p.Priority(id))
 	}
 	return 0
 }
 
-func filter(set paxos.NodeSet, keep func(paxos.NodeID) bool) paxos.NodeSet {
+func filterNodes(set paxos.NodeSet, keep func(paxos.NodeID) bool) paxos.NodeSet {
 	for id := set.Next(0); id != paxos.NoNode; id = set.Next(id + 1) {
 		if !keep(id) {
 			set = set.Without(id)

@@ -50,7 +50,7 @@ func (c *cluster) run(limit time.Duration) (next paxos.NodeID, took time.Duratio
 	return next, took
 }
 
-func TestLeaderHandsOverOnlyToASuitableNode(t *testing.T) {
+func TestLeaderHandsOverOnlyToAHealthierOrHigherPriorityVoter(t *testing.T) {
 	const none = paxos.NoNode
 	two, three := paxos.NodeSet(0).With(2), paxos.NodeSet(0).With(3)
 	for name, test := range map[string]struct {
@@ -94,7 +94,7 @@ func TestLeaderHandsOverOnlyToASuitableNode(t *testing.T) {
 	}
 }
 
-func TestWaitToBecomeLeaderDoublesAfterFailuresAndResetsAfterALongTerm(t *testing.T) {
+func TestHandoverBackoffDoublesOnFailureAndResetsAfterAStableTerm(t *testing.T) {
 	c := newCluster()
 	for _, seconds := range []float64{10, 20, 40, 80, 160, 320, 640, 640} {
 		_, took := c.run(time.Hour) // node 3 fails to take over
@@ -107,7 +107,7 @@ func TestWaitToBecomeLeaderDoublesAfterFailuresAndResetsAfterALongTerm(t *testin
 	require.Equal(t, 10*time.Second, took)
 }
 
-func TestWaitToBecomeLeaderStartsOverWhenThePreferredNodeRestarts(t *testing.T) {
+func TestPreferredNodeThatKeepsRestartingIsNotMadeLeader(t *testing.T) {
 	c := newCluster()
 	for process := range uint64(5) {
 		c.OnHello(c.view.Now, 3, process+1)

@@ -11,10 +11,10 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/engine"
 )
 
-// entryPool holds the buffers of answered commands, of up to maxPooledEntry bytes each.
-var entryPool = sync.Pool{New: func() any { return new([]byte) }}
+// entryBufferPool holds the buffers of answered commands, of up to maxPooledEntryBytes bytes each.
+var entryBufferPool = sync.Pool{New: func() any { return new([]byte) }}
 
-const maxPooledEntry = 4 << 10
+const maxPooledEntryBytes = 4 << 10
 
 // Do implements rsm.Group.Do. maxBytes is the cluster's size limit for an entry.
 func Do(ctx context.Context, n *engine.Node, maxBytes int, command []byte) ([]byte, error) {
@@ -25,11 +25,12 @@ func Do(ctx context.Context, n *engine.Node, maxBytes int, command []byte) ([]by
 		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %d", base.ErrTooLarge,
 			len(command), maxBytes-1)
 	}
-	entry := entryPool.Get().(*[]byte)
-	*entry = append(append(slices.Grow((*entry)[:0], 1+len(command)), userCommand), command...)
+	entry := entryBufferPool.Get().(*[]byte)
+	*entry = append(append(slices.Grow((*entry)[:0], 1+len(command)), entryUserCommand), command...)
 	result, err := n.Do(ctx, *entry)
-	if err == nil && cap(*entry) <= maxPooledEntry { // after an error, the engine may still use it
-		entryPool.Put(entry)
+	// After an error, the engine may still use the entry.
+	if err == nil && cap(*entry) <= maxPooledEntryBytes {
+		entryBufferPool.Put(entry)
 	}
 	// Wrap context errors too, so that a caller needs only one check to find out whether the
 	// command may still take effect.

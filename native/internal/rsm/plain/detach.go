@@ -11,31 +11,34 @@ import (
 // Detach converts the machine's part of the snapshot of a slot into the initial state of a new
 // group. It also returns the last slot that the user's data includes, which may be a later one.
 func Detach(slot paxos.Slot, r io.Reader) (last paxos.Slot, initial io.Reader, err error) {
-	s, err := readState(r)
+	s, err := readMachineMetadata(r)
 	if err != nil {
 		return 0, nil, err
 	}
-	if s.checkpoint {
+	if s.omitsUserData {
 		return 0, nil, errors.New("it is a checkpoint without the machine's data")
 	}
-	return max(slot, s.pos.slot), io.MultiReader(bytes.NewReader(s.initialHead()), r), nil
+	return max(slot, s.applied.slot), io.MultiReader(bytes.NewReader(s.encodeForNewGroup()), r), nil
 }
 
 // Detached is like Detach for the current state, which must not change until it has been written.
 func (m *Machine) Detached() (last paxos.Slot, initial io.WriterTo) {
-	return max(m.slot, m.state.pos.slot), detachedView{m}
+	return max(m.appliedSlot, m.metadata.applied.slot), newGroupSnapshot{m}
 }
 
-// initialHead keeps only the version. The sessions and the plans for members name processes and
-// disks of the old group.
-func (s *state) initialHead() []byte { return (&state{level: s.version()}).appendTo(nil) }
+// encodeForNewGroup keeps only the version. The sessions and the plans for members name processes
+// and disks of the old group.
+func (s *machineMetadata) encodeForNewGroup() []byte {
+	return (&machineMetadata{featureLevel: s.dataVersion()}).appendTo(nil)
+}
 
-// detachedView takes its view only when it is written, so that no view is left unreleased.
-type detachedView struct{ m *Machine }
+// newGroupSnapshot takes its view only when it is written, so that no view is left unreleased.
+type newGroupSnapshot struct{ machine *Machine }
 
-func (d detachedView) WriteTo(w io.Writer) (int64, error) {
-	if err := d.m.Commit(); err != nil {
+func (d newGroupSnapshot) WriteTo(w io.Writer) (int64, error) {
+	if err := d.machine.Commit(); err != nil {
 		return 0, err
 	}
-	return frozenView{d.m.state.initialHead(), d.m.user.Snapshot(), func(int64) {}}.WriteTo(w)
+	return frozenSnapshot{d.machine.metadata.encodeForNewGroup(), d.machine.userMachine.Snapshot(),
+		func(int64) {}}.WriteTo(w)
 }

@@ -57,14 +57,15 @@ func TestStateMachineResumesFromAnyCheckpointOlderThanItsData(t *testing.T) {
 	for s := paxos.Slot(1); s < end; s++ {
 		results[s] = first.Apply(s, &log[s], true)
 		checkpoints[s] = contentOf(t, first.Freeze(s))
-		files[s] = *first.user.(*textFile)
+		files[s] = *first.userMachine.(*textFile)
 	}
 	for from := paxos.Slot(1); from < end; from++ {
 		for held := from; held < end; held++ {
 			// A peer restores a snapshot that was taken while the data was ahead of the log.
 			m, peer := attach(t, files[held]), attach(t, textFile{})
-			require.NoError(t, m.adopt(from, bytes.NewReader(checkpoints[from])))
-			require.NoError(t, peer.adopt(from, bytes.NewReader(contentOf(t, m.Export(from)))))
+			require.NoError(t, m.restoreSnapshot(from, bytes.NewReader(checkpoints[from])))
+			require.NoError(t, peer.restoreSnapshot(from,
+				bytes.NewReader(contentOf(t, m.Export(from)))))
 			for _, m := range []*Machine{m, peer} {
 				for s := from + 1; s < end; s++ {
 					got, want := m.Apply(s, &log[s], true), results[s]
@@ -77,38 +78,38 @@ func TestStateMachineResumesFromAnyCheckpointOlderThanItsData(t *testing.T) {
 					require.Equal(t, want, got, "checkpoint %d, data %d, slot %d", from, held, s)
 				}
 				require.NoError(t, m.Commit())
-				require.Equal(t, "a0b1c1d2e2", m.user.(*textFile).all)
+				require.Equal(t, "a0b1c1d2e2", m.userMachine.(*textFile).all)
 			}
 		}
 	}
 }
 
-func TestDataFromAnotherHistoryStopsTheNode(t *testing.T) {
+func TestStateMachineFailsIfItsDataContradictsTheLog(t *testing.T) {
 	m := attach(t, textFile{})
 	apply(m, 7, 1, []byte("\x00a"))
 	require.NoError(t, m.Commit())
-	m = attach(t, *m.user.(*textFile))
+	m = attach(t, *m.userMachine.(*textFile))
 	require.ErrorIs(t, apply(m, 8, 1, []byte("\x00b")).Err, base.ErrUnknownOutcome)
 	require.ErrorContains(t, m.Commit(), "other commands up to slot 1")
 }
 
-func TestRecoveredStateMachineDataOverridesSupersededVotesInTheLog(t *testing.T) {
+func TestRecoveryPrefersAppliedDataToConflictingUnchosenEntries(t *testing.T) {
 	m := attach(t, textFile{})
 	apply(m, 7, 1, []byte("\x00a"))
 	require.NoError(t, m.Commit())
-	m = attach(t, *m.user.(*textFile))
+	m = attach(t, *m.userMachine.(*textFile))
 	m.ExpectVotesAfter(0)
 	m.Apply(1, &paxos.Entry{Kind: paxos.Value, Client: 8, Seq: 1, Data: []byte("\x00b")}, false)
 	m.Apply(2, &paxos.Entry{Kind: paxos.Value, Client: 7, Seq: 1, Data: []byte("\x00a")}, false)
 	require.NoError(t, m.Commit())
-	require.Equal(t, "a0", m.user.(*textFile).all)
+	require.Equal(t, "a0", m.userMachine.(*textFile).all)
 }
 
 func TestCheckpointFailsIfTheStateMachineLostACommit(t *testing.T) {
 	m := attach(t, textFile{})
 	apply(m, 7, 1, []byte("\x00a"))
 	require.NoError(t, m.Commit())
-	m.user.(*textFile).bookmark = nil
+	m.userMachine.(*textFile).bookmark = nil
 	_, err := m.Freeze(1).WriteTo(io.Discard)
 	require.ErrorContains(t, err, "did not return the bookmark")
 }
@@ -119,12 +120,12 @@ func (panicking) Apply(uint64, []byte) []byte { panic("bad command") }
 
 func TestPanicInApplyNamesItsSlot(t *testing.T) {
 	require.PanicsWithError(t, "rsm: Apply panicked in slot 1: bad command", func() {
-		apply(New(new(panicking)), 7, 1, []byte{userCommand})
+		apply(New(new(panicking)), 7, 1, []byte{entryUserCommand})
 	})
 }
 
 func FuzzBookmarkIsRefusedOrWrittenBackUnchanged(f *testing.F) {
-	f.Add(bookmark{paxos.DiskID{1}, position{2, 3, 4, 5}}.encode())
+	f.Add(commitBookmark{paxos.DiskID{1}, appliedPosition{2, 3, 4, 5}}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if k, valid := parseBookmark(b); valid {
 			require.Equal(t, b, k.encode())

@@ -26,15 +26,15 @@ func TestGoldenFilesOfSnapshotFormat2StayReadable(t *testing.T) {
 	}
 	snapshot := stored("snapshot-2", contentOf(t, m.Export(2)))
 	checkpoint := stored("checkpoint-2", contentOf(t, m.Freeze(2)))
-	file := textFile{text: text{all: "hello2"}, bookmark: stored("bookmark-1", m.stored)}
+	file := textFile{text: text{all: "hello2"}, bookmark: stored("bookmark-1", m.storedBookmark)}
 
 	restored, resumed := attach(t, textFile{}), attach(t, file)
-	require.NoError(t, restored.adopt(2, bytes.NewReader(snapshot)))
-	require.NoError(t, resumed.adopt(2, bytes.NewReader(checkpoint)))
+	require.NoError(t, restored.restoreSnapshot(2, bytes.NewReader(snapshot)))
+	require.NoError(t, resumed.restoreSnapshot(2, bytes.NewReader(checkpoint)))
 	for _, next := range []*Machine{restored, resumed} {
-		require.Equal(t, m.state, next.state)
+		require.Equal(t, m.metadata, next.metadata)
 		run(next, 3, 2, "\x00hello") // a second copy has no effect
 		run(next, 4, 3, "\x00 world")
-		require.Equal(t, "hello2 world2", next.user.(*textFile).all)
+		require.Equal(t, "hello2 world2", next.userMachine.(*textFile).all)
 	}
 }

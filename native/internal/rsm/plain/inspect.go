@@ -11,7 +11,7 @@ import (
 // results, so its hashes cover only the identities of the executed commands.
 type Inspector struct {
 	*Machine
-	checkpoint bool
+	snapshotLacksData bool
 }
 
 // Facts describe a replayed directory.
@@ -25,23 +25,23 @@ type Facts struct {
 func NewInspector() *Inspector { return &Inspector{Machine: New(nil)} }
 
 // Facts returns what the replay has shown so far.
-func (x *Inspector) Facts() Facts { return Facts{x.state.version(), x.checkpoint} }
+func (x *Inspector) Facts() Facts { return Facts{x.metadata.dataVersion(), x.snapshotLacksData} }
 
 // Apply implements base.Machine.
 func (x *Inspector) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) base.Result {
 	level := x.Machine.Apply(slot, e, wanted).Level
-	return base.Result{Hash: x.state.hash, Level: level}
+	return base.Result{Hash: x.metadata.commandHash, Level: level}
 }
 
 // Adopt implements base.Machine.
 func (x *Inspector) Adopt(slot paxos.Slot, image *base.Image) error {
-	x.checkpoint = image.Checkpoint
+	x.snapshotLacksData = image.Checkpoint
 	return x.Machine.Adopt(slot, image)
 }
 
 // Summary implements base.Machine.
 func (x *Inspector) Summary() base.Summary {
-	return base.Summary{Hash: x.state.hash, Level: x.state.level}
+	return base.Summary{Hash: x.metadata.commandHash, Level: x.metadata.featureLevel}
 }
 
 // InspectedHash returns the hash that an Inspector must have at the slot of a snapshot.
@@ -50,6 +50,6 @@ func InspectedHash(image *base.Image) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	s, err := readState(r)
-	return s.hash, errors.Join(err, r.Close())
+	s, err := readMachineMetadata(r)
+	return s.commandHash, errors.Join(err, r.Close())
 }

@@ -61,9 +61,9 @@ type UserMachine interface {
 
 // The kinds of entries.
 const (
-	userCommand = iota
-	raiseLevel
-	setMemo
+	entryUserCommand = iota
+	entryRaiseVersion
+	entrySetMembershipMemo
 )
 
 var le = binary.LittleEndian
@@ -72,57 +72,59 @@ var le = binary.LittleEndian
 type Machine struct {
 	Codec
 
-	user  UserMachine
-	state state
-	slot  paxos.Slot // the last slot that state covers
+	userMachine UserMachine
+	metadata    machineMetadata
+	appliedSlot paxos.Slot // the last slot that metadata covers
 
-	versioned     versionedMachine // nil if the user's machine has no versions
-	supported     uint16
-	activeVersion atomic.Int32 // state.level, for other goroutines
+	versionedMachine versionedMachine // nil if the user's machine has no versions
+	maxVersion       uint16
+	activeVersion    atomic.Int32 // machineMetadata.featureLevel, for other goroutines
 
-	disk    diskMachine // nil if the user's machine is in memory
-	owner   paxos.DiskID
-	stored  []byte // the machine's bookmark; nil if it has no usable one
-	batch   batch
-	failure error // once this is set, the user's machine is not called again
+	diskMachine    diskMachine // nil if the user's machine is in memory
+	ownerDiskID    paxos.DiskID
+	storedBookmark []byte // the machine's bookmark; nil if it has no usable one
+	uncommitted    uncommittedBatch
+	fatalErr       error // once this is set, the user's machine is not called again
 
-	chosen     paxos.Slot // see ExpectVotesAfter
-	superseded bool       // the machine's data shows that those votes were not chosen
+	knownChosenUpTo paxos.Slot // see ExpectVotesAfter
+	votesSuperseded bool       // the machine's data shows that those votes were not chosen
 
 	// commandBytes is the total size of the applied commands. It is used to estimate the size of
 	// the next snapshot. The state is assumed to grow by at most the size of the commands that are
 	// applied to it.
-	commandBytes int64
-	lastSize     atomic.Pointer[sizeSample]
+	commandBytes     int64
+	lastSnapshotSize atomic.Pointer[snapshotSizeSample]
 }
 
-// state is the replicated state that this package keeps in addition to the user's machine.
-type state struct {
-	level    uint16
-	hash     uint64
-	memo     string
-	sessions sessions
+// machineMetadata is the replicated state that this package keeps in addition to the user's
+// machine.
+type machineMetadata struct {
+	featureLevel   uint16
+	commandHash    uint64
+	membershipMemo string
+	sessions       sessionTable
 
-	pos        position // of the user's data; zero in a snapshot of format 1
-	checkpoint bool     // this is the head of a snapshot without the user's data
+	applied       appliedPosition // of the user's data; zero in a snapshot of format 1
+	omitsUserData bool            // this is the head of a snapshot without the user's data
 }
 
-// sizeSample holds the size of a snapshot, and the value of Machine.commandBytes when it was taken.
-type sizeSample struct{ size, commandBytes int64 }
+// snapshotSizeSample holds the size of a snapshot, and the value of Machine.commandBytes when it
+// was taken.
+type snapshotSizeSample struct{ size, commandBytes int64 }
 
 // New wraps a user's state machine, which must be in its initial state unless it is on disk. With
 // a nil machine, the result replays only this package's state, at any version, and cannot be
 // frozen.
 func New(user UserMachine) *Machine {
-	m := &Machine{user: user, chosen: paxos.Forever}
-	m.lastSize.Store(new(sizeSample))
-	m.disk, _ = user.(diskMachine)
-	if m.versioned, _ = user.(versionedMachine); m.versioned != nil {
-		m.supported = uint16(m.versioned.Version())
+	m := &Machine{userMachine: user, knownChosenUpTo: paxos.Forever}
+	m.lastSnapshotSize.Store(new(snapshotSizeSample))
+	m.diskMachine, _ = user.(diskMachine)
+	if m.versionedMachine, _ = user.(versionedMachine); m.versionedMachine != nil {
+		m.maxVersion = uint16(m.versionedMachine.Version())
 	} else if user == nil {
-		m.supported = math.MaxUint16
+		m.maxVersion = math.MaxUint16
 	}
-	m.announceVersion()
+	m.activateVersion()
 	return m
 }
 
@@ -131,7 +133,7 @@ func New(user UserMachine) *Machine {
 var errResultLost = fmt.Errorf("%w: this node caught up from a snapshot, which does not keep "+
 	"results", base.ErrUnknownOutcome)
 
-var errForgotten = fmt.Errorf("%w: the cluster no longer remembers whether it was executed",
+var errSessionEvicted = fmt.Errorf("%w: the cluster no longer remembers whether it was executed",
 	base.ErrUnknownOutcome)
 
 // fnvPrime is the multiplier of the FNV hash.
@@ -139,39 +141,39 @@ const fnvPrime = 0x100000001b3
 
 // Apply implements base.Machine.
 func (m *Machine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Result) {
-	s := &m.state
-	if e.Kind == paxos.Value && !m.superseded {
+	s := &m.metadata
+	if e.Kind == paxos.Value && !m.votesSuperseded {
 		switch s.sessions.markExecuted(e.Client, e.Seq) {
 		case seqEvicted:
-			r.Forgotten, r.Err = true, errForgotten
+			r.Forgotten, r.Err = true, errSessionEvicted
 		case seqDuplicate:
 			r.Err = errResultLost
 		case seqNew:
 			// Nodes compare this hash, and so notice if they have not executed the same commands.
-			s.hash = ((s.hash^e.Client)*fnvPrime ^ e.Seq) * fnvPrime
-			if len(e.Data) > 0 && e.Data[0] == userCommand {
+			s.commandHash = ((s.commandHash^e.Client)*fnvPrime ^ e.Seq) * fnvPrime
+			if len(e.Data) > 0 && e.Data[0] == entryUserCommand {
 				r = m.applyCommand(slot, e.Data[1:], wanted)
 			} else {
 				r.Response = m.applyInternal(e.Data)
 			}
 		}
 	}
-	m.slot, r.Level = slot, s.level
-	m.checkHistory(slot, s.hash)
-	r.Hash, r.Unhashed = m.hash()
+	m.appliedSlot, r.Level = slot, s.featureLevel
+	m.checkDataMatchesLog(slot, s.commandHash)
+	r.Hash, r.Unhashed = m.stateHash()
 	return r
 }
 
-// hash returns the hash that nodes compare. It is unknown while the digest covers later slots.
-func (m *Machine) hash() (hash uint64, unknown bool) {
-	at := &m.state.pos
-	return m.state.hash ^ at.digest, at.digest != 0 && at.slot > m.slot
+// stateHash returns the hash that nodes compare. It is unknown while the digest covers later slots.
+func (m *Machine) stateHash() (hash uint64, unknown bool) {
+	at := &m.metadata.applied
+	return m.metadata.commandHash ^ at.resultDigest, at.resultDigest != 0 && at.slot > m.appliedSlot
 }
 
 // applyCommand passes a command to the user's machine, unless that already holds its slot.
 func (m *Machine) applyCommand(slot paxos.Slot, command []byte, wanted bool) (r base.Result) {
-	s := &m.state
-	if slot <= s.pos.slot || m.failure != nil || m.user == nil {
+	s := &m.metadata
+	if slot <= s.applied.slot || m.fatalErr != nil || m.userMachine == nil {
 		return base.Result{Err: errResultLost}
 	}
 	response := m.callApply(slot, command)
@@ -179,12 +181,12 @@ func (m *Machine) applyCommand(slot paxos.Slot, command []byte, wanted bool) (r 
 		r.Response = bytes.Clone(response) // the user's machine may reuse its buffer
 	}
 	r.Digest = max(crc32.Checksum(response, castagnoli), 1)
-	s.pos = position{slot, s.hash, s.pos.digest, s.level}
+	s.applied = appliedPosition{slot, s.commandHash, s.applied.resultDigest, s.featureLevel}
 	// At version 0, the hash must stay the one that release 0.3 computes.
-	if s.level > 0 {
-		s.pos.digest = (s.pos.digest ^ uint64(r.Digest)) * fnvPrime
+	if s.featureLevel > 0 {
+		s.applied.resultDigest = (s.applied.resultDigest ^ uint64(r.Digest)) * fnvPrime
 	}
-	if m.disk != nil {
+	if m.diskMachine != nil {
 		m.noteApplied(len(command))
 	} else {
 		m.commandBytes += int64(len(command))
@@ -204,12 +206,12 @@ func (m *Machine) callApply(slot paxos.Slot, command []byte) []byte {
 		if cause == nil {
 			cause = "it called runtime.Goexit, as t.Fatal does"
 		}
-		m.failure = fmt.Errorf("rsm: Apply panicked in slot %d: %v", slot, cause)
-		panic(m.failure)
+		m.fatalErr = fmt.Errorf("rsm: Apply panicked in slot %d: %v", slot, cause)
+		panic(m.fatalErr)
 	}()
 	// Copy the command, because the engine reuses the entry's memory and the user's machine may
 	// keep the command.
-	response := m.user.Apply(uint64(slot), bytes.Clone(command))
+	response := m.userMachine.Apply(uint64(slot), bytes.Clone(command))
 	returned = true
 	return response
 }
@@ -220,14 +222,15 @@ func (m *Machine) applyInternal(entry []byte) (response []byte) {
 	if len(entry) == 0 {
 		return nil
 	}
-	switch s, kind, body := &m.state, entry[0], entry[1:]; {
-	case kind == raiseLevel && len(body) == 2 && le.Uint16(body) > s.level:
-		s.level = le.Uint16(body)
-		m.announceVersion()
-	case kind == setMemo && len(body) >= 4 && int64(le.Uint32(body)) == int64(len(s.memo)):
-		if memo, unchanged := bytes.CutPrefix(body[4:], []byte(s.memo)); unchanged &&
+	switch s, kind, body := &m.metadata, entry[0], entry[1:]; {
+	case kind == entryRaiseVersion && len(body) == 2 && le.Uint16(body) > s.featureLevel:
+		s.featureLevel = le.Uint16(body)
+		m.activateVersion()
+	case kind == entrySetMembershipMemo && len(body) >= 4 &&
+		int64(le.Uint32(body)) == int64(len(s.membershipMemo)):
+		if memo, unchanged := bytes.CutPrefix(body[4:], []byte(s.membershipMemo)); unchanged &&
 			len(memo) <= base.MaxMemoBytes {
-			s.memo = string(memo)
+			s.membershipMemo = string(memo)
 			return []byte{1}
 		}
 	}
@@ -236,13 +239,14 @@ func (m *Machine) applyInternal(entry []byte) (response []byte) {
 
 // Summary implements base.Machine.
 func (m *Machine) Summary() base.Summary {
-	s, last := &m.state, m.lastSize.Load()
-	out := base.Summary{Level: s.level, Memo: s.memo,
+	s, last := &m.metadata, m.lastSnapshotSize.Load()
+	out := base.Summary{Level: s.featureLevel, Memo: s.membershipMemo,
 		SnapshotBytes: last.size + max(m.commandBytes-last.commandBytes, 0)}
-	if m.disk != nil { // only a checkpoint is needed to trim the log
-		out.SnapshotBytes = int64(headBytes + len(s.memo) + len(s.sessions.list)*sessionBytes)
+	if m.diskMachine != nil { // only a checkpoint is needed to trim the log
+		out.SnapshotBytes = int64(snapshotHeaderBytes + len(s.membershipMemo) +
+			len(s.sessions.list)*encodedSessionBytes)
 	}
-	out.Hash, out.Unhashed = m.hash()
+	out.Hash, out.Unhashed = m.stateHash()
 	return out
 }
 

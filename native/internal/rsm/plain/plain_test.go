@@ -31,13 +31,13 @@ func (m *text) Restore(r io.Reader) error {
 }
 
 func apply(m *Machine, client, seq uint64, entry []byte) base.Result {
-	return m.Apply(m.slot+1,
+	return m.Apply(m.appliedSlot+1,
 		&paxos.Entry{Kind: paxos.Value, Client: client, Seq: seq, Data: entry}, true)
 }
 
 func snapshotOf(t *testing.T, m *Machine) []byte {
 	var b bytes.Buffer
-	_, err := m.Freeze(m.slot).WriteTo(&b)
+	_, err := m.Freeze(m.appliedSlot).WriteTo(&b)
 	require.NoError(t, err)
 	return b.Bytes()
 }
@@ -58,11 +58,11 @@ func TestSessionsDetectDuplicatesAndForgetOnlyOldCommands(t *testing.T) {
 	for seed := range uint64(10) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		clients := uint64(maxSessions - 5 + seed) // some seeds overflow the table
-		var table sessions
+		var table sessionTable
 		executed, high := map[[2]uint64]bool{}, map[uint64]uint64{}
 		for range 30_000 {
 			client := 1 + r.Uint64N(1+r.Uint64N(clients))
-			reach := []uint64{3, 3, 3, 100, 2 * sessionWindow}[r.IntN(5)]
+			reach := []uint64{3, 3, 3, 100, 2 * sessionSeqWindow}[r.IntN(5)]
 			seq := high[client] + r.Uint64N(reach)
 			seq -= min(seq, r.Uint64N(reach))
 			switch id := [2]uint64{client, seq}; table.markExecuted(client, seq) {
@@ -72,10 +72,11 @@ func TestSessionsDetectDuplicatesAndForgetOnlyOldCommands(t *testing.T) {
 			case seqDuplicate:
 				require.True(t, executed[id])
 			case seqEvicted:
-				require.True(t, client <= table.maxEvicted || seq+sessionWindow <= high[client])
+				require.True(t, client <= table.maxEvictedClient ||
+					seq+sessionSeqWindow <= high[client])
 			}
 		}
-		require.Equal(t, clients > maxSessions, table.maxEvicted > 0)
+		require.Equal(t, clients > maxSessions, table.maxEvictedClient > 0)
 	}
 }
 
@@ -91,11 +92,11 @@ func TestGoldenFileOfSnapshotFormat1IsRestoredCompletely(t *testing.T) {
 
 	restored, err := restore(stored)
 	require.NoError(t, err)
-	require.Equal(t, m.state.sessions, restored.state.sessions)
+	require.Equal(t, m.metadata.sessions, restored.metadata.sessions)
 	require.Equal(t, snapshotOf(t, m), snapshotOf(t, restored))
 	require.ErrorIs(t, apply(restored, 7, 1, []byte("\x00hello")).Err, base.ErrUnknownOutcome)
 	require.NoError(t, apply(restored, 7, 2, []byte("\x00 world")).Err)
-	require.Equal(t, "hello world", restored.user.(*text).all)
+	require.Equal(t, "hello world", restored.userMachine.(*text).all)
 	require.Empty(t, apply(restored, 7, 4, d.MemoCommand([]byte("other"), nil)).Response)
 	require.Equal(t, "plans", restored.Summary().Memo)
 }
@@ -109,9 +110,9 @@ func FuzzAnyEntryLeavesAStateThatASnapshotRestores(f *testing.F) {
 		apply(m, 1, 1, entry)
 		restored, err := restore(snapshotOf(t, m))
 		require.NoError(t, err)
-		require.Equal(t, m.state.sessions, restored.state.sessions)
+		require.Equal(t, m.metadata.sessions, restored.metadata.sessions)
 		require.Equal(t, snapshotOf(t, m), snapshotOf(t, restored))
-		require.Equal(t, m.user, restored.user)
+		require.Equal(t, m.userMachine, restored.userMachine)
 	})
 }
 
@@ -119,14 +120,15 @@ func FuzzASnapshotIsRefusedOrWrittenBackUnchanged(f *testing.F) {
 	stored, err := os.ReadFile("testdata/snapshot-1")
 	require.NoError(f, err)
 	f.Add(stored)
-	f.Add((&state{checkpoint: true, pos: position{1, 2, 3, 4}}).appendTo(nil))
-	f.Add(stored[:headBytes+2])
+	f.Add((&machineMetadata{omitsUserData: true,
+		applied: appliedPosition{1, 2, 3, 4}}).appendTo(nil))
+	f.Add(stored[:snapshotHeaderBytes+2])
 	f.Fuzz(func(t *testing.T, snapshot []byte) {
 		r := bytes.NewBuffer(snapshot)
-		if s, err := readState(r); err == nil {
+		if s, err := readMachineMetadata(r); err == nil {
 			require.Equal(t, snapshot, append(s.appendTo(nil), r.Bytes()...))
 		}
-		if m, err := restore(snapshot); err == nil && snapshot[0] == shortFormat {
+		if m, err := restore(snapshot); err == nil && snapshot[0] == snapshotFormatV1 {
 			require.Equal(t, snapshot, snapshotOf(t, m))
 		}
 	})

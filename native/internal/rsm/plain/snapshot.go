@@ -12,40 +12,40 @@ import (
 )
 
 const (
-	shortFormat, longFormat = 1, 2 // without and with a position
+	snapshotFormatV1, snapshotFormatV2 = 1, 2 // without and with a position
 
-	headBytes    = 33
-	sessionBytes = 24 + sessionWindow/8
+	snapshotHeaderBytes = 33
+	encodedSessionBytes = 24 + sessionSeqWindow/8
 )
 
 // Freeze implements base.Machine. For a machine on disk it returns a checkpoint, after making the
 // machine durable. The log is trimmed only below a checkpoint, and so never above the durable slot.
 func (m *Machine) Freeze(slot paxos.Slot) io.WriterTo {
-	if m.disk == nil {
+	if m.diskMachine == nil {
 		return m.Export(slot)
 	}
-	if m.batch.commands > 0 || m.stored == nil {
-		m.commitBookmark(m.state.pos)
+	if m.uncommitted.commands > 0 || m.storedBookmark == nil {
+		m.commitBatch(m.metadata.applied)
 	}
-	if m.sync(); m.failure != nil {
-		return failedView{m.failure}
+	if m.sync(); m.fatalErr != nil {
+		return failedSnapshot{m.fatalErr}
 	}
-	head := m.state
-	head.checkpoint = true
+	head := m.metadata
+	head.omitsUserData = true
 	return bytes.NewReader(head.appendTo(nil))
 }
 
 // Export implements base.DiskMachine.
 func (m *Machine) Export(slot paxos.Slot) io.WriterTo {
 	if err := m.Commit(); err != nil {
-		return failedView{err}
+		return failedSnapshot{err}
 	}
-	head, commandBytes := m.state, m.commandBytes
-	if head.pos.digest == 0 && head.pos.slot <= slot {
-		head.pos = position{} // release 0.3 may have to read the snapshot
+	head, commandBytes := m.metadata, m.commandBytes
+	if head.applied.resultDigest == 0 && head.applied.slot <= slot {
+		head.applied = appliedPosition{} // release 0.3 may have to read the snapshot
 	}
-	return frozenView{head.appendTo(nil), m.user.Snapshot(), func(size int64) {
-		m.lastSize.Store(&sizeSample{size, commandBytes})
+	return frozenSnapshot{head.appendTo(nil), m.userMachine.Snapshot(), func(size int64) {
+		m.lastSnapshotSize.Store(&snapshotSizeSample{size, commandBytes})
 	}}
 }
 
@@ -55,57 +55,58 @@ func (m *Machine) Adopt(slot paxos.Slot, image *base.Image) error {
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(m.adopt(slot, r), r.Close()); err != nil {
+	if err = errors.Join(m.restoreSnapshot(slot, r), r.Close()); err != nil {
 		return fmt.Errorf("rsm: restoring the snapshot of slot %d: %w", slot, err)
 	}
-	m.lastSize.Store(&sizeSample{image.State.(int64), m.commandBytes})
+	m.lastSnapshotSize.Store(&snapshotSizeSample{image.State.(int64), m.commandBytes})
 	return nil
 }
 
-func (m *Machine) adopt(slot paxos.Slot, r io.Reader) error {
-	s, err := readState(r)
+func (m *Machine) restoreSnapshot(slot paxos.Slot, r io.Reader) error {
+	s, err := readMachineMetadata(r)
 	if err = cmp.Or(err, m.Commit()); err != nil {
 		return err
 	}
-	if !s.checkpoint && s.pos == (position{}) {
-		s.pos = position{slot: slot, hash: s.hash, version: s.level}
+	if !s.omitsUserData && s.applied == (appliedPosition{}) {
+		s.applied = appliedPosition{slot: slot, commandHash: s.commandHash,
+			machineVersion: s.featureLevel}
 	}
-	holds := m.disk != nil && m.state.pos.slot >= s.pos.slot
+	holds := m.diskMachine != nil && m.metadata.applied.slot >= s.applied.slot
 	if holds {
-		m.checkHistory(s.pos.slot, s.pos.hash)
-		s.pos = m.state.pos
-	} else if s.checkpoint && m.user != nil {
+		m.checkDataMatchesLog(s.applied.slot, s.applied.commandHash)
+		s.applied = m.metadata.applied
+	} else if s.omitsUserData && m.userMachine != nil {
 		return errors.New("it is a checkpoint of a DiskMachine, and this machine lacks its data")
 	}
-	s.checkpoint = false
-	m.state, m.slot = s, slot
-	if m.announceVersion(); holds || m.user == nil {
-		return m.failure
+	s.omitsUserData = false
+	m.metadata, m.appliedSlot = s, slot
+	if m.activateVersion(); holds || m.userMachine == nil {
+		return m.fatalErr
 	}
 	// The old bookmark must not outlive the data that it describes.
-	if err := m.commitDurably(position{slot: restoringSlot}); err != nil {
+	if err := m.commitDurably(appliedPosition{slot: restoreInProgressSlot}); err != nil {
 		return err
 	}
-	checked := &checkedReader{Reader: r}
-	err = m.user.Restore(checked)
-	if m.failure = cmp.Or(checked.err, err); m.failure != nil {
-		return m.failure
+	checked := &errorTrackingReader{Reader: r}
+	err = m.userMachine.Restore(checked)
+	if m.fatalErr = cmp.Or(checked.err, err); m.fatalErr != nil {
+		return m.fatalErr
 	}
 	// Nor may the new bookmark reach the disk before the new data.
-	if m.disk != nil {
-		_, m.failure = m.disk.Sync()
+	if m.diskMachine != nil {
+		_, m.fatalErr = m.diskMachine.Sync()
 	}
-	return m.commitDurably(s.pos)
+	return m.commitDurably(s.applied)
 }
 
-// checkedReader remembers the first error, so that a part of a snapshot is never taken for the
-// whole, even if the user's code ignores the error.
-type checkedReader struct {
+// errorTrackingReader remembers the first error, so that a part of a snapshot is never taken for
+// the whole, even if the user's code ignores the error.
+type errorTrackingReader struct {
 	io.Reader
 	err error
 }
 
-func (r *checkedReader) Read(b []byte) (int, error) {
+func (r *errorTrackingReader) Read(b []byte) (int, error) {
 	n, err := r.Reader.Read(b)
 	if err != io.EOF {
 		r.err = cmp.Or(r.err, err)
@@ -114,65 +115,67 @@ func (r *checkedReader) Read(b []byte) (int, error) {
 }
 
 // appendTo appends the encoded state, which precedes the user's data in a snapshot.
-func (s *state) appendTo(b []byte) []byte {
-	t, format := &s.sessions, byte(shortFormat)
-	if s.checkpoint || s.pos != (position{}) {
-		format = longFormat
+func (s *machineMetadata) appendTo(b []byte) []byte {
+	t, format := &s.sessions, byte(snapshotFormatV1)
+	if s.omitsUserData || s.applied != (appliedPosition{}) {
+		format = snapshotFormatV2
 	}
-	b = le.AppendUint64(le.AppendUint16(append(b, format), s.level), s.hash)
-	b = le.AppendUint64(le.AppendUint64(b, t.maxEvicted), t.uses)
-	b = le.AppendUint16(le.AppendUint32(b, uint32(len(s.memo))), uint16(len(t.list)))
-	b = append(b, s.memo...)
+	b = le.AppendUint64(le.AppendUint16(append(b, format), s.featureLevel), s.commandHash)
+	b = le.AppendUint64(le.AppendUint64(b, t.maxEvictedClient), t.lruClock)
+	b = le.AppendUint16(le.AppendUint32(b, uint32(len(s.membershipMemo))), uint16(len(t.list)))
+	b = append(b, s.membershipMemo...)
 	for _, k := range t.list {
 		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, k.client), k.maxSeq), k.lastUse)
-		b = append(b, k.executed[:]...)
+		b = append(b, k.executedBitmap[:]...)
 	}
 	switch {
-	case format == shortFormat:
+	case format == snapshotFormatV1:
 		return b
-	case s.checkpoint:
-		return s.pos.appendTo(append(b, 0))
+	case s.omitsUserData:
+		return s.applied.appendTo(append(b, 0))
 	}
-	return s.pos.appendTo(append(b, 1))
+	return s.applied.appendTo(append(b, 1))
 }
 
-// readState decodes the output of appendTo. If it fails after reading the feature level, it still
-// returns that level.
-func readState(r io.Reader) (s state, err error) {
-	b := make([]byte, headBytes)
+// readMachineMetadata decodes the output of appendTo. If it fails after reading the feature level,
+// it still returns that level.
+func readMachineMetadata(r io.Reader) (s machineMetadata, err error) {
+	b := make([]byte, snapshotHeaderBytes)
 	if _, err := io.ReadFull(r, b); err != nil {
 		return s, err
 	}
-	s.level, s.hash = le.Uint16(b[1:]), le.Uint64(b[3:])
-	s.sessions = sessions{maxEvicted: le.Uint64(b[11:]), uses: le.Uint64(b[19:])}
+	s.featureLevel, s.commandHash = le.Uint16(b[1:]), le.Uint64(b[3:])
+	s.sessions = sessionTable{maxEvictedClient: le.Uint64(b[11:]), lruClock: le.Uint64(b[19:])}
 	memoBytes, count := le.Uint32(b[27:]), int(le.Uint16(b[31:]))
 	format := b[0]
 	switch {
-	case format != shortFormat && format != longFormat:
+	case format != snapshotFormatV1 && format != snapshotFormatV2:
 		return s, fmt.Errorf("its state has format %d, and this program reads formats up to %d",
-			format, longFormat)
+			format, snapshotFormatV2)
 	case memoBytes > base.MaxMemoBytes || count > maxSessions:
 		return s, fmt.Errorf("its header exceeds the limits: %d bytes of plans and %d sessions",
 			memoBytes, count)
 	}
-	b = make([]byte, int(memoBytes)+count*sessionBytes)
+	b = make([]byte, int(memoBytes)+count*encodedSessionBytes)
 	if _, err := io.ReadFull(r, b); err != nil {
 		return s, err
 	}
-	for s.memo, b = string(b[:memoBytes]), b[memoBytes:]; len(b) > 0; b = b[sessionBytes:] {
+	s.membershipMemo = string(b[:memoBytes])
+	for b = b[memoBytes:]; len(b) > 0; b = b[encodedSessionBytes:] {
 		s.sessions.list = append(s.sessions.list, &session{client: le.Uint64(b),
 			maxSeq: le.Uint64(b[8:]), lastUse: le.Uint64(b[16:]),
-			executed: [sessionWindow / 8]byte(b[24:])})
+			executedBitmap: [sessionSeqWindow / 8]byte(b[24:])})
 	}
-	if format == shortFormat {
+	if format == snapshotFormatV1 {
 		return s, nil
 	}
-	b = make([]byte, 1+positionBytes)
+	b = make([]byte, 1+appliedPositionBytes)
 	if _, err := io.ReadFull(r, b); err != nil {
 		return s, err
 	}
-	s.checkpoint, s.pos = b[0] == 0, decodePosition(b[1:])
-	if b[0] > 1 || !s.checkpoint && s.pos.slot == 0 || s.pos.slot == restoringSlot {
+	s.omitsUserData, s.applied = b[0] == 0, decodeAppliedPosition(b[1:])
+	if b[0] > 1 || !s.omitsUserData && s.applied.slot == 0 ||
+		s.applied.slot == restoreInProgressSlot {
 		return s, errors.New("the position of its data is not valid")
 	}
 	return s, nil
@@ -181,41 +184,41 @@ func readState(r io.Reader) (s state, err error) {
 // Load checks a snapshot by reading it to its end. The result holds only the size of the user's
 // data, not the data itself, because a user's machine can be restored only in place.
 func (Codec) Load(r io.Reader) (base.Image, error) {
-	s, err := readState(r)
+	s, err := readMachineMetadata(r)
 	if err != nil {
-		return base.Image{Level: s.level}, err
+		return base.Image{Level: s.featureLevel}, err
 	}
 	size, err := io.Copy(io.Discard, r)
-	return base.Image{Level: s.version(), State: size, Checkpoint: s.checkpoint,
-		DataSlot: s.pos.slot}, err
+	return base.Image{Level: s.dataVersion(), State: size, Checkpoint: s.omitsUserData,
+		DataSlot: s.applied.slot}, err
 }
 
-// failedView is the view of a machine that has failed.
-type failedView struct{ err error }
+// failedSnapshot is the view of a machine that has failed.
+type failedSnapshot struct{ err error }
 
-func (v failedView) WriteTo(io.Writer) (int64, error) { return 0, v.err }
+func (v failedSnapshot) WriteTo(io.Writer) (int64, error) { return 0, v.err }
 
-// frozenView writes a snapshot, and then calls onWritten with the size of the user's part.
-type frozenView struct {
-	head      []byte
-	user      io.WriterTo
+// frozenSnapshot writes a snapshot, and then calls onWritten with the size of the user's part.
+type frozenSnapshot struct {
+	header    []byte
+	userData  io.WriterTo
 	onWritten func(size int64)
 }
 
 // WriteTo implements io.WriterTo.
-func (f frozenView) WriteTo(w io.Writer) (int64, error) {
-	if f.user == nil {
+func (f frozenSnapshot) WriteTo(w io.Writer) (int64, error) {
+	if f.userData == nil {
 		return 0, errors.New("the machine's Snapshot returned nil")
 	}
 	// The bytes are counted here, because WriteTo methods often return a wrong count.
 	counted := &countingWriter{Writer: w}
 	// Call the view even after an error, because that call releases whatever the view holds.
-	_, counted.err = w.Write(f.head)
-	_, err := f.user.WriteTo(counted)
+	_, counted.err = w.Write(f.header)
+	_, err := f.userData.WriteTo(counted)
 	if err = cmp.Or(counted.err, err); err == nil {
 		f.onWritten(counted.size)
 	}
-	return int64(len(f.head)) + counted.size, err
+	return int64(len(f.header)) + counted.size, err
 }
 
 // countingWriter counts the bytes written. It also remembers the first error, so that an incomplete

@@ -21,17 +21,17 @@ type versionedMachine interface {
 
 // Check returns an error if the user's machine declares an impossible version.
 func (m *Machine) Check() error {
-	if m.versioned != nil && m.versioned.Version() != int(m.supported) {
-		return fmt.Errorf("rsm: the machine's Version is %d: use 0 to %d", m.versioned.Version(),
-			math.MaxUint16)
+	if m.versionedMachine != nil && m.versionedMachine.Version() != int(m.maxVersion) {
+		return fmt.Errorf("rsm: the machine's Version is %d: use 0 to %d",
+			m.versionedMachine.Version(), math.MaxUint16)
 	}
 	return nil
 }
 
 // Format implements base.Codec. It includes the version that the user's machine supports.
 func (m *Machine) Format() base.Format {
-	f := format
-	f.Level = m.supported
+	f := machineFormat
+	f.Level = m.maxVersion
 	return f
 }
 
@@ -50,29 +50,32 @@ func (Codec) TooOld(used, supported uint16, where string) error {
 		"supports only versions up to %d: deploy newer code", where, used, supported))
 }
 
-// version returns the version of the user's data, which may be ahead of the log.
-func (s *state) version() uint16 { return max(s.level, s.pos.version) }
+// dataVersion returns the version of the user's data, which may be ahead of the log.
+func (s *machineMetadata) dataVersion() uint16 {
+	return max(s.featureLevel, s.applied.machineVersion)
+}
 
-// announceVersion passes the version in effect to the user's machine. If that version is too new,
+// activateVersion passes the version in effect to the user's machine. If that version is too new,
 // the engine stops before the next entry.
-func (m *Machine) announceVersion() {
-	if v := m.state.version(); m.versioned != nil && v <= m.supported && m.failure == nil {
-		m.versioned.UseVersion(int(v))
-		m.activeVersion.Store(int32(m.state.level))
+func (m *Machine) activateVersion() {
+	v := m.metadata.dataVersion()
+	if m.versionedMachine != nil && v <= m.maxVersion && m.fatalErr == nil {
+		m.versionedMachine.UseVersion(int(v))
+		m.activeVersion.Store(int32(m.metadata.featureLevel))
 	}
 }
 
 // Admit returns nil once the version that a command needs is in effect, and raises the version if
 // necessary. Any goroutine may call it.
 func (m *Machine) Admit(ctx context.Context, n *engine.Node, command []byte) error {
-	if m.versioned == nil {
+	if m.versionedMachine == nil {
 		return nil
 	}
-	v, known := m.versioned.VersionOf(command)
+	v, known := m.versionedMachine.VersionOf(command)
 	switch {
-	case !known || v < 0 || v > int(m.supported):
+	case !known || v < 0 || v > int(m.maxVersion):
 		return versionError(fmt.Sprintf("version %d of the machine, which this node runs, does "+
-			"not know the command", m.supported))
+			"not know the command", m.maxVersion))
 	case v <= int(m.activeVersion.Load()):
 		return nil
 	}

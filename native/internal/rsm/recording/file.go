@@ -11,31 +11,32 @@ import (
 )
 
 const (
-	// flushBytes is the size at which a buffered recording is written to its file.
-	flushBytes = 1 << 20
+	// flushThresholdBytes is the size at which a buffered recording is written to its file.
+	flushThresholdBytes = 1 << 20
 	// flushPeriod is the longest time between two such writes.
 	flushPeriod = paxos.Time(time.Second)
-	// maxWaitingBytes is the backlog at which a recording ends because its disk is too slow.
-	maxWaitingBytes = 256 << 20
+	// maxUnwrittenBytes is the backlog at which a recording ends because its disk is too slow.
+	maxUnwrittenBytes = 256 << 20
 )
 
-// file writes the recorded inputs of a replica to a file. The zero value records nothing.
-type file struct {
+// transcriptWriter writes the recorded inputs of a replica to a file. The zero value records
+// nothing.
+type transcriptWriter struct {
 	transcript paxos.Transcript
 	file       *os.File // nil if nothing is recorded
 	logger     *slog.Logger
 	err        error // of the first write that failed
 	flushedAt  paxos.Time
-	spare      []byte // the buffer that was written last
+	spareBuf   []byte // the buffer that was written last
 }
 
-// begin starts recording to the named file, or to the next unused name if that file has content. An
+// open starts recording to the named file, or to the next unused name if that file has content. An
 // empty name records nothing.
-func (f *file) begin(name string) error {
+func (f *transcriptWriter) open(name string) error {
 	if name == "" {
 		return nil
 	}
-	file, err := openUnused(name)
+	file, err := openFirstUnusedFile(name)
 	if err != nil {
 		return fmt.Errorf("node: recording: %w", err)
 	}
@@ -47,9 +48,9 @@ func (f *file) begin(name string) error {
 	return nil
 }
 
-// openUnused opens the first of name, name.2, name.3 … that is missing or empty. Earlier recordings
-// are never overwritten, because the run before a restart is often the interesting one.
-func openUnused(name string) (*os.File, error) {
+// openFirstUnusedFile opens the first of name, name.2, name.3 … that is missing or empty. Earlier
+// recordings are never overwritten, because the run before a restart is often the interesting one.
+func openFirstUnusedFile(name string) (*os.File, error) {
 	const owner = 0o600 // a recording holds every command
 	for n, free := 2, name; ; n++ {
 		file, err := os.OpenFile(free, os.O_CREATE|os.O_WRONLY, owner)
@@ -67,27 +68,27 @@ func openUnused(name string) (*os.File, error) {
 	}
 }
 
-func (f *file) enabled() bool { return f.file != nil && f.err == nil }
+func (f *transcriptWriter) enabled() bool { return f.file != nil && f.err == nil }
 
 // flush writes the buffered recording on the caller's goroutine.
-func (f *file) flush() {
+func (f *transcriptWriter) flush() {
 	if f.enabled() {
 		_, err := f.file.Write(f.transcript)
 		f.transcript = f.transcript[:0]
-		f.end(err)
+		f.stopOnError(err)
 	}
 }
 
-// end ends the recording if err is not nil.
-func (f *file) end(err error) {
+// stopOnError ends the recording if err is not nil.
+func (f *transcriptWriter) stopOnError(err error) {
 	if err != nil && f.err == nil {
 		f.logger.Error("the recording has ended", "err", err)
 		f.err, f.transcript = err, nil
 	}
 }
 
-func (f *file) flushIfLarge() {
-	if len(f.transcript) >= flushBytes {
+func (f *transcriptWriter) flushIfLarge() {
+	if len(f.transcript) >= flushThresholdBytes {
 		f.flush()
 	}
 }
@@ -96,15 +97,16 @@ func (f *file) flushIfLarge() {
 // function may be called on another goroutine, and its result must be passed to Wrote. Until then,
 // pass true for busy in any further calls of NextWrite.
 func (r *Replica) NextWrite(now paxos.Time, busy bool) (write func() error) {
-	f := &r.file
-	if len(f.transcript) > maxWaitingBytes {
-		f.end(errors.New("its disk is too slow"))
+	f := &r.recorder
+	if len(f.transcript) > maxUnwrittenBytes {
+		f.stopOnError(errors.New("its disk is too slow"))
 	}
-	if busy || !f.enabled() || len(f.transcript) < flushBytes && now < f.flushedAt+flushPeriod {
+	if busy || !f.enabled() ||
+		len(f.transcript) < flushThresholdBytes && now < f.flushedAt+flushPeriod {
 		return nil
 	}
 	file, b := f.file, []byte(f.transcript)
-	f.transcript, f.spare, f.flushedAt = f.spare[:0], b, now
+	f.transcript, f.spareBuf, f.flushedAt = f.spareBuf[:0], b, now
 	return func() error {
 		_, err := file.Write(b)
 		return err
@@ -113,9 +115,9 @@ func (r *Replica) NextWrite(now paxos.Time, busy bool) (write func() error) {
 
 // Wrote handles the result of a write. An error ends the recording, but does not affect the
 // replica.
-func (r *Replica) Wrote(err error) { r.file.end(err) }
+func (r *Replica) Wrote(err error) { r.recorder.stopOnError(err) }
 
-func (f *file) close() error {
+func (f *transcriptWriter) close() error {
 	f.flush()
 	if f.file != nil {
 		f.err = errors.Join(f.err, f.file.Close())

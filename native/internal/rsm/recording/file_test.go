@@ -13,8 +13,8 @@ func TestRestartNeverOverwritesARecording(t *testing.T) {
 	dir := t.TempDir()
 	name := filepath.Join(dir, "run")
 	record := func(what string) {
-		s := file{logger: slog.New(slog.DiscardHandler)}
-		require.NoError(t, s.begin(name))
+		s := transcriptWriter{logger: slog.New(slog.DiscardHandler)}
+		require.NoError(t, s.open(name))
 		s.transcript = append(s.transcript, what...)
 		require.NoError(t, s.close())
 	}

@@ -49,9 +49,9 @@ type State interface {
 // RecordTo and Close may be called.
 type Replica struct {
 	State
-	replica *paxos.Replica // nil before Open
-	file    file
-	excerpt *paxos.Excerpt // collects inputs for the flight recorder; may be nil
+	replica       *paxos.Replica // nil before Open
+	recorder      transcriptWriter
+	flightExcerpt *paxos.Excerpt // collects inputs for the flight recorder; may be nil
 
 	// Observer may be set before Open.
 	Observer Observer
@@ -73,19 +73,21 @@ type Observer interface {
 }
 
 // New returns a replica that is not open yet and records nothing.
-func New(logger *slog.Logger) *Replica { return &Replica{file: file{logger: logger}} }
+func New(logger *slog.Logger) *Replica {
+	return &Replica{recorder: transcriptWriter{logger: logger}}
+}
 
 // RecordTo records all inputs from Open on to the named file. If that file has content, it uses the
 // first unused name of name.2, name.3 and so on. An empty name records nothing.
-func (r *Replica) RecordTo(name string) error { return r.file.begin(name) }
+func (r *Replica) RecordTo(name string) error { return r.recorder.open(name) }
 
 // Close ends the recording, and returns the error that ended it before, if one did.
-func (r *Replica) Close() error { return r.file.close() }
+func (r *Replica) Close() error { return r.recorder.close() }
 
 // Reset drops a replica that was not started, and ends its recording. Open may be called again.
 func (r *Replica) Reset() error {
-	err := r.file.close()
-	r.State, r.replica, r.file = nil, nil, file{logger: r.file.logger}
+	err := r.recorder.close()
+	r.State, r.replica, r.recorder = nil, nil, transcriptWriter{logger: r.recorder.logger}
 	return err
 }
 
@@ -93,13 +95,13 @@ func (r *Replica) Reset() error {
 // x, followed by all later inputs. The replica must have been started. The argument epoch is as in
 // [paxos.Excerpt.Resume].
 func (r *Replica) BeginExcerpt(x *paxos.Excerpt, epoch int64) {
-	r.excerpt = x
+	r.flightExcerpt = x
 	x.Origin(version.Get().Build())
 	x.Resume(r.replica, epoch)
 }
 
 // EndExcerpt stops the recording that BeginExcerpt started.
-func (r *Replica) EndExcerpt() { r.excerpt = nil }
+func (r *Replica) EndExcerpt() { r.flightExcerpt = nil }
 
 // IsOpen reports whether Open has succeeded.
 func (r *Replica) IsOpen() bool { return r.replica != nil }
@@ -119,9 +121,9 @@ func (r *Replica) Open(c *paxos.Config) error {
 	if err != nil {
 		return err
 	}
-	if r.file.enabled() {
-		r.file.transcript.Origin(version.Get().Build())
-		r.file.transcript.Open(c)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Origin(version.Get().Build())
+		r.recorder.transcript.Open(c)
 	}
 	r.replica, r.State = opened, opened
 	if r.Observer != nil {
@@ -132,9 +134,9 @@ func (r *Replica) Open(c *paxos.Config) error {
 
 // Replay records its input and calls [paxos.Replica.Replay].
 func (r *Replica) Replay(rec *paxos.Record) error {
-	if r.file.enabled() {
-		r.file.transcript.Replay(rec)
-		r.file.flushIfLarge() // a whole log is too large to buffer in memory
+	if r.recorder.enabled() {
+		r.recorder.transcript.Replay(rec)
+		r.recorder.flushIfLarge() // a whole log is too large to buffer in memory
 	}
 	if r.Observer != nil {
 		r.Observer.Replayed(rec)
@@ -144,8 +146,8 @@ func (r *Replica) Replay(rec *paxos.Record) error {
 
 // Start records its input and calls [paxos.Replica.Start].
 func (r *Replica) Start(now paxos.Time) {
-	if r.file.enabled() {
-		r.file.transcript.Start(now)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Start(now)
 	}
 	r.replica.Start(now)
 	if r.Observer != nil {
@@ -155,22 +157,22 @@ func (r *Replica) Start(now paxos.Time) {
 
 // Tick records its input and calls [paxos.Replica.Tick].
 func (r *Replica) Tick(now paxos.Time) {
-	if r.file.enabled() {
-		r.file.transcript.Tick(now)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Tick(now)
 	}
-	if r.excerpt != nil {
-		r.excerpt.Tick(now)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Tick(now)
 	}
 	r.replica.Tick(now)
 }
 
 // Receive records its input and calls [paxos.Replica.Receive].
 func (r *Replica) Receive(now paxos.Time, m *paxos.Message) (again bool) {
-	if r.file.enabled() {
-		r.file.transcript.Step(now, m)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Step(now, m)
 	}
-	if r.excerpt != nil {
-		r.excerpt.Step(now, m)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Step(now, m)
 	}
 	again = r.replica.Receive(now, m)
 	if r.Observer != nil {
@@ -181,11 +183,11 @@ func (r *Replica) Receive(now paxos.Time, m *paxos.Message) (again bool) {
 
 // Persisted records its input and calls [paxos.Replica.Persisted].
 func (r *Replica) Persisted(to paxos.LSN) {
-	if r.file.enabled() {
-		r.file.transcript.Persisted(to)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Persisted(to)
 	}
-	if r.excerpt != nil {
-		r.excerpt.Persisted(to)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Persisted(to)
 	}
 	r.replica.Persisted(to)
 	if r.Observer != nil {
@@ -195,11 +197,11 @@ func (r *Replica) Persisted(to paxos.LSN) {
 
 // Propose records its input and calls [paxos.Replica.Propose].
 func (r *Replica) Propose(e *paxos.Entry) (paxos.Slot, paxos.Refusal) {
-	if r.file.enabled() {
-		r.file.transcript.Propose(e)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Propose(e)
 	}
-	if r.excerpt != nil {
-		r.excerpt.Propose(e)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Propose(e)
 	}
 	slot, refusal := r.replica.Propose(e)
 	if r.Observer != nil {
@@ -210,25 +212,25 @@ func (r *Replica) Propose(e *paxos.Entry) (paxos.Slot, paxos.Refusal) {
 
 // Applied records its input and calls [paxos.Replica.Applied].
 func (r *Replica) Applied(to paxos.Slot) {
-	if r.file.enabled() {
-		r.file.transcript.Applied(to)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Applied(to)
 	}
-	if r.excerpt != nil {
-		r.excerpt.Applied(to)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Applied(to)
 	}
 	r.replica.Applied(to)
 }
 
 // Supplied records its input and calls [paxos.Replica.Supplied].
 func (r *Replica) Supplied(s *paxos.Supply, entries []paxos.Entry, out *paxos.Message) bool {
-	if r.file.enabled() {
-		r.file.transcript.Supplied(s, entries)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Supplied(s, entries)
 	}
 	if !r.replica.Supplied(s, entries, out) {
 		out = nil
 	}
-	if r.excerpt != nil {
-		r.excerpt.Supplied(s, entries, out)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Supplied(s, entries, out)
 	}
 	if r.Observer != nil && out != nil {
 		r.Observer.Supplied(out)
@@ -238,11 +240,11 @@ func (r *Replica) Supplied(s *paxos.Supply, entries []paxos.Entry, out *paxos.Me
 
 // Read records its input and calls [paxos.Replica.Read].
 func (r *Replica) Read(now paxos.Time) (round uint64, refusal paxos.Refusal) {
-	if r.file.enabled() {
-		r.file.transcript.Read(now)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Read(now)
 	}
-	if r.excerpt != nil {
-		r.excerpt.Read(now)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Read(now)
 	}
 	round, refusal = r.replica.Read(now)
 	if r.Observer != nil && refusal == paxos.Taken {
@@ -271,89 +273,89 @@ func (r *Replica) ReadFor(n paxos.NodeID, life paxos.Life, b paxos.Ballot) (paxo
 
 // ShareVotes records its input and calls [paxos.Replica.ShareVotes].
 func (r *Replica) ShareVotes(peers paxos.NodeSet) {
-	if r.file.enabled() {
-		r.file.transcript.ShareVotes(peers)
+	if r.recorder.enabled() {
+		r.recorder.transcript.ShareVotes(peers)
 	}
-	if r.excerpt != nil {
-		r.excerpt.ShareVotes(peers)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.ShareVotes(peers)
 	}
 	r.replica.ShareVotes(peers)
 }
 
 // Transfer records its input and calls [paxos.Replica.Transfer].
 func (r *Replica) Transfer(to paxos.NodeID) paxos.Refusal {
-	if r.file.enabled() {
-		r.file.transcript.Transfer(to)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Transfer(to)
 	}
-	if r.excerpt != nil {
-		r.excerpt.Transfer(to)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Transfer(to)
 	}
 	return r.replica.Transfer(to)
 }
 
 // Reconfigure records its input and calls [paxos.Replica.Reconfigure].
 func (r *Replica) Reconfigure(base paxos.Era, m *paxos.Members) (paxos.Slot, paxos.Refusal) {
-	if r.file.enabled() {
-		r.file.transcript.Reconfigure(base, m)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Reconfigure(base, m)
 	}
-	if r.excerpt != nil {
-		r.excerpt.Reconfigure(base, m)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Reconfigure(base, m)
 	}
 	return r.replica.Reconfigure(base, m)
 }
 
 // Carries records its input and calls [paxos.Replica.Carries].
 func (r *Replica) Carries(to paxos.NodeID, rate uint64, queued int) {
-	if r.file.enabled() {
-		r.file.transcript.Carries(to, rate, queued)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Carries(to, rate, queued)
 	}
-	if r.excerpt != nil {
-		r.excerpt.Carries(to, rate, queued)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Carries(to, rate, queued)
 	}
 	r.replica.Carries(to, rate, queued)
 }
 
 // Snapshotted records its input and calls [paxos.Replica.Snapshotted].
 func (r *Replica) Snapshotted(to paxos.Slot) {
-	if r.file.enabled() {
-		r.file.transcript.Snapshotted(to)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Snapshotted(to)
 	}
-	if r.excerpt != nil {
-		r.excerpt.Snapshotted(to)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Snapshotted(to)
 	}
 	r.replica.Snapshotted(to)
 }
 
 // WritePrefix records its input and calls [paxos.Replica.WritePrefix].
 func (r *Replica) WritePrefix() paxos.LSN {
-	if r.file.enabled() {
-		r.file.transcript.WritePrefix()
+	if r.recorder.enabled() {
+		r.recorder.transcript.WritePrefix()
 	}
-	if r.excerpt != nil {
-		r.excerpt.WritePrefix()
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.WritePrefix()
 	}
 	return r.replica.WritePrefix()
 }
 
 // Installed records its input and calls [paxos.Replica.Installed].
 func (r *Replica) Installed(rec *paxos.Record) error {
-	if r.file.enabled() {
-		r.file.transcript.Installed(rec)
+	if r.recorder.enabled() {
+		r.recorder.transcript.Installed(rec)
 	}
-	if r.excerpt != nil {
-		r.excerpt.Installed(rec)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Installed(rec)
 	}
 	return r.replica.Installed(rec)
 }
 
 // Drain records its input and calls [paxos.Replica.Drain].
 func (r *Replica) Drain() *paxos.Output {
-	if r.file.enabled() {
-		r.file.transcript.Drain()
+	if r.recorder.enabled() {
+		r.recorder.transcript.Drain()
 	}
 	o := r.replica.Drain()
-	if r.excerpt != nil {
-		r.excerpt.Drain(o)
+	if r.flightExcerpt != nil {
+		r.flightExcerpt.Drain(o)
 	}
 	if r.Observer != nil {
 		r.Observer.Drained(o)

@@ -29,10 +29,10 @@ func inputs(t *testing.T, r *Replica) map[string]bool {
 	var x paxos.Excerpt
 	call := func(name string, in func()) {
 		called[name] = true
-		before, excerpt := len(r.file.transcript), len(x.Transcript)
+		before, excerpt := len(r.recorder.transcript), len(x.Transcript)
 		in()
-		require.Greater(t, len(r.file.transcript), before, "%s is not recorded", name)
-		if r.excerpt != nil {
+		require.Greater(t, len(r.recorder.transcript), before, "%s is not recorded", name)
+		if r.flightExcerpt != nil {
 			require.Greater(t, len(x.Transcript), excerpt, "%s is not in the excerpt", name)
 		}
 	}
@@ -90,7 +90,7 @@ func inputs(t *testing.T, r *Replica) map[string]bool {
 	return called
 }
 
-func TestEveryInputIsRecordedAndPlaysBackToTheSameState(t *testing.T) {
+func TestReplayingARecordingReproducesTheReplicasState(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "run")
 	r := New(slog.New(slog.DiscardHandler))
 	require.False(t, r.IsOpen())

@@ -18,14 +18,14 @@ const (
 // syncs. If no batch is in flight, a request is sent at once. On a slow link, the next batch is
 // sent after maxBatchDelay at the latest.
 type batcher struct {
-	sentAt  paxos.Time // when the last batch was sent
-	holding bool       // requests are held back
+	lastSentAt paxos.Time // when the last batch was sent
+	holding    bool       // requests are held back
 }
 
 // shouldWait reports whether the given number of queued requests should keep waiting. The argument
 // inFlight says whether the previous batch is still in flight.
 func (g *batcher) shouldWait(now paxos.Time, requests int, inFlight bool) bool {
-	g.holding = inFlight && 0 < requests && requests < MaxBatch && now < g.sentAt+maxBatchDelay
+	g.holding = inFlight && 0 < requests && requests < MaxBatch && now < g.lastSentAt+maxBatchDelay
 	return g.holding
 }
 
@@ -34,5 +34,5 @@ func (g *batcher) dueAt() paxos.Time {
 	if !g.holding {
 		return paxos.Never
 	}
-	return g.sentAt + maxBatchDelay
+	return g.lastSentAt + maxBatchDelay
 }

@@ -23,8 +23,8 @@ const (
 	maxChangeWait     = time.Hour
 	// ChangeGrace is the extra time, beyond Change.Wait, that a node waits for the leader's answer.
 	ChangeGrace = 3 * time.Second
-	// maxChanges is the maximum number of unanswered changes.
-	maxChanges = 64
+	// maxPendingChanges is the maximum number of unanswered changes.
+	maxPendingChanges = 64
 )
 
 // A ChangeError reports that a change was refused. The configuration and the leader are unchanged.
@@ -40,15 +40,15 @@ func (e *ChangeError) Lags() bool { return member.Lags(e.Why) }
 type Change struct {
 	request
 	member.Change
-	state       changeState
-	slot        paxos.Slot     // the slot in which it was proposed
-	ballot      paxos.Ballot   // the ballot at which it was proposed or forwarded
-	waitReason  string         // the reason why it is waiting
-	governed    paxos.Governed // the resulting configuration, once it is chosen
-	priorConfig paxos.Governed // the newest configuration when it was forwarded
-	process     uint64         // the ID of the leader's process at that time
-	resent      bool           // it was forwarded more than once
-	planned     bool           // the node to remove was announced, and that is withdrawn first
+	state              changeState
+	slot               paxos.Slot     // the slot in which it was proposed
+	ballot             paxos.Ballot   // the ballot at which it was proposed or forwarded
+	waitReason         string         // the reason why it is waiting
+	newConfig          paxos.Governed // the resulting configuration, once it is chosen
+	priorConfig        paxos.Governed // the newest configuration when it was forwarded
+	leaderProcessID    uint64         // the ID of the leader's process at that time
+	resent             bool           // it was forwarded more than once
+	cancelsPlannedJoin bool           // the node to remove had been announced
 }
 
 // NewChange returns a membership change requested by a client. Once w has been answered without an
@@ -58,48 +58,48 @@ func NewChange(c member.Change, w Waiter) *Change {
 }
 
 // Governed returns the configuration that resulted from a successful change.
-func (c *Change) Governed() paxos.Governed { return c.governed }
+func (c *Change) Governed() paxos.Governed { return c.newConfig }
 
 // changeState is the progress of a Change.
 type changeState uint8
 
 const (
-	changeWaiting      changeState = iota // nothing was done yet
-	changeForwarded                       // it was sent to the leader
-	changeProposed                        // it was proposed to the local replica
-	changeTransferring                    // this node has given up leadership
+	changeWaiting            changeState = iota // nothing was done yet
+	changeForwarded                             // it was sent to the leader
+	changeProposed                              // it was proposed to the local replica
+	changeTransferringLeader                    // this node has given up leadership
 	// the command that withdraws the node's announcement is proposed
-	changeWithdrawing
+	changeCancelingJoin
 	changeDecided // it is chosen, but not yet in effect on a quorum
 )
 
 type changeResult struct {
-	governed paxos.Governed
-	err      error
+	newConfig paxos.Governed
+	err       error
 }
 
-// frame converts the result for a reply to a peer. Any error other than a refusal becomes an
+// toFrame converts the result for a reply to a peer. Any error other than a refusal becomes an
 // unknown outcome.
-func (r *changeResult) frame() *frame.Result {
+func (r *changeResult) toFrame() *frame.Result {
 	var refused *ChangeError
 	switch {
 	case r.err == nil:
-		return &frame.Result{Governed: r.governed}
+		return &frame.Result{Governed: r.newConfig}
 	case errors.As(r.err, &refused):
 		return &frame.Result{Refused: refused.Why}
 	}
 	return &frame.Result{Unknown: true}
 }
 
-// resultOf converts the leader's reply to a changeResult.
-func resultOf(r *frame.Result) changeResult {
+// changeResultFromFrame converts the leader's reply to a changeResult.
+func changeResultFromFrame(r *frame.Result) changeResult {
 	switch {
 	case r.Unknown:
 		return changeResult{err: base.ErrUnknownOutcome}
 	case r.Refused != "":
 		return changeResult{err: &ChangeError{r.Refused}}
 	}
-	return changeResult{governed: r.Governed}
+	return changeResult{newConfig: r.Governed}
 }
 
 // Changes tracks the membership changes requested by this node's clients and, on the leader, those
@@ -108,26 +108,26 @@ type Changes struct {
 	// OnTransfer is called when this node hands over to the node that a client has chosen.
 	OnTransfer func(to paxos.NodeID)
 
-	cfg        *base.Config
-	turn       *base.Turn
-	replica    *recording.Replica
-	machine    *apply.Queue
-	proposals  *Proposals
-	peers      *peer.Peers
-	settledEra paxos.Era
-	planner    *planner
-	clients    *Clients
+	cfg                 *base.Config
+	loopTurn            *base.Turn
+	replica             *recording.Replica
+	applyQueue          *apply.Queue
+	proposals           *Proposals
+	peers               *peer.Peers
+	durableConfigNumber paxos.Era
+	planExecutor        *memberPlanExecutor
+	clients             *Clients
 
-	process       uint64 // random, so that request IDs differ between processes
+	processID     uint64 // random, so that request IDs differ between processes
 	lastSeq       uint64 // the sequence number of the last client change
 	pending       []*Change
-	recentAnswers [16]pastChange // the latest answers sent to peers
-	answers       int
+	recentAnswers [16]answeredChange // the latest answers sent to peers
+	numAnswers    int
 }
 
-// pastChange is an answer that is kept in case the peer asks again. A node that has just become a
-// voter repeats its handshakes, so the first answer is often lost.
-type pastChange struct {
+// answeredChange is an answer that is kept in case the peer asks again. A node that has just become
+// a voter repeats its handshakes, so the first answer is often lost.
+type answeredChange struct {
 	id     frame.ID
 	answer changeResult
 }
@@ -135,10 +135,10 @@ type pastChange struct {
 // NewChanges returns a Changes with no changes in progress.
 func NewChanges(c base.Context, p *peer.Peers, proposals *Proposals, clients *Clients,
 	machine *apply.Queue) *Changes {
-	return &Changes{cfg: c.Config, turn: c.Turn, replica: c.Replica, machine: machine,
-		proposals: proposals, peers: p, clients: clients, process: c.Turn.Random.Uint64(),
-		planner: &planner{cfg: c.Config, replica: c.Replica, peers: p, machine: machine,
-			proposals: proposals}}
+	return &Changes{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, applyQueue: machine,
+		proposals: proposals, peers: p, clients: clients, processID: c.Turn.Random.Uint64(),
+		planExecutor: &memberPlanExecutor{cfg: c.Config, replica: c.Replica, peers: p,
+			applyQueue: machine, proposals: proposals}}
 }
 
 // Busy reports whether any change has no answer yet.
@@ -148,18 +148,18 @@ func (k *Changes) Busy() bool { return len(k.pending) > 0 }
 func (k *Changes) Add(c *Change) {
 	c.id = k.nextID()
 	c.Wait = min(cmp.Or(max(c.Wait, 0), k.cfg.ScaleTimeout(defaultChangeWait)), maxChangeWait)
-	c.deadline = k.turn.Now + paxos.Time(c.Wait)
+	c.deadline = k.loopTurn.Now + paxos.Time(c.Wait)
 	k.admit(c)
 }
 
 func (k *Changes) nextID() frame.ID {
 	k.lastSeq++
-	return frame.ID{Client: k.process, Seq: k.lastSeq}
+	return frame.ID{Client: k.processID, Seq: k.lastSeq}
 }
 
 func (k *Changes) admit(c *Change) {
 	k.pending = append(k.pending, c) // add it even if it will be refused, or end would ignore it
-	if len(k.pending) > maxChanges {
+	if len(k.pending) > maxPendingChanges {
 		k.refuse(c, "too many changes are pending")
 	}
 }
@@ -194,32 +194,32 @@ func (k *Changes) RepeatAnswer(to paxos.NodeID, id frame.ID) bool {
 // Work advances each open change as far as possible. The leader can change at any step, so every
 // state needs a way to continue under another leader.
 func (k *Changes) Work(now paxos.Time) {
-	k.planner.advance(now)
+	k.planExecutor.advance(now)
 	for _, c := range slices.Clone(k.pending) { // a change that ends leaves k.pending
 		switch {
 		case c.clientGone() && c.state != changeProposed:
 			k.finish(c, changeResult{err: context.Canceled})
 		case c.state == changeWaiting:
-			k.attempt(now, c)
-		case c.state == changeForwarded && k.outlivedLeader(c):
-			c.state, c.governed = changeDecided, k.replica.Era()
+			k.tryStart(now, c)
+		case c.state == changeForwarded && k.succeededDespiteLeaderChange(c):
+			c.state, c.newConfig = changeDecided, k.replica.Era()
 		case c.state == changeForwarded && c.unansweredFor(now, paxos.Time(base.ResendAfter)):
 			c.resent = true
 			k.forward(now, c)
-		case c.state == changeWithdrawing && k.replica.Role() == paxos.Leader:
+		case c.state == changeCancelingJoin && k.replica.Role() == paxos.Leader:
 			k.propose(now, c)
-		case c.state == changeWithdrawing:
-			k.resumeWithdrawal(c)
+		case c.state == changeCancelingJoin:
+			k.resumeCancelingJoin(c)
 		case c.state == changeProposed && k.replica.Ballot() != c.ballot:
-			k.fillTo(c.slot)
-		case c.state == changeTransferring:
-			k.checkTransfer(c)
-		case c.state == changeDecided && k.durable(&c.governed):
-			k.finish(c, changeResult{governed: c.governed})
+			k.proposeNoopsUpTo(c.slot)
+		case c.state == changeTransferringLeader:
+			k.finishIfTransferred(c)
+		case c.state == changeDecided && k.isConfigDurable(&c.newConfig):
+			k.finish(c, changeResult{newConfig: c.newConfig})
 		}
 		// Peers send a removed node no entries and ignore its new requests. Wait only for an answer
 		// that the leader has already given.
-		if k.peers.Removed() && c.state != changeWaiting && c.state != changeTransferring {
+		if k.peers.Removed() && c.state != changeWaiting && c.state != changeTransferringLeader {
 			c.deadline = min(c.deadline, now)
 		}
 		if now >= c.deadline {
@@ -228,26 +228,27 @@ func (k *Changes) Work(now paxos.Time) {
 	}
 }
 
-// resumeWithdrawal continues a removal after this node has lost the leadership while it was
+// resumeCancelingJoin continues a removal after this node has lost the leadership while it was
 // withdrawing the node's announcement. It first waits for the outcome of that command, which may
 // have completed the removal.
-func (k *Changes) resumeWithdrawal(c *Change) {
-	p, newest := k.planner, k.replica.Era()
+func (k *Changes) resumeCancelingJoin(c *Change) {
+	p, newest := k.planExecutor, k.replica.Era()
 	switch {
 	case !p.idle():
-	case p.machine.Applied < p.slot:
-		k.fillTo(p.slot)
+	case p.applyQueue.Applied < p.lastUpdateSlot:
+		k.proposeNoopsUpTo(p.lastUpdateSlot)
 	case newest.Members.Voters().Has(c.Node) ||
-		member.ParsePlans(p.machine.Summary.Memo)[c.Node].Node != 0:
-		c.state, c.planned, c.waitReason = changeWaiting, false, "the leader has changed"
+		member.ParsePlans(p.applyQueue.Summary.Memo)[c.Node].Node != 0:
+		c.state, c.cancelsPlannedJoin, c.waitReason = changeWaiting, false, "the leader has changed"
 	default:
-		c.state, c.governed = changeDecided, newest
+		c.state, c.newConfig = changeDecided, newest
 	}
 }
 
-// fillTo sends no-ops to the leader until a slot is chosen. A proposal of an earlier ballot has no
-// outcome before then, and an idle leader that never saw the proposal would leave its slot empty.
-func (k *Changes) fillTo(slot paxos.Slot) {
+// proposeNoopsUpTo sends no-ops to the leader until a slot is chosen. A proposal of an earlier
+// ballot has no outcome before then, and an idle leader that never saw the proposal would leave its
+// slot empty.
+func (k *Changes) proposeNoopsUpTo(slot paxos.Slot) {
 	prefix, proposals := k.replica.Prefix(), k.proposals
 	if slot > prefix && k.replica.LiveLeader() != paxos.NoNode && proposals.InternalIdle() {
 		proposals.AddNoops(int(min(slot-prefix, MaxBatch)))
@@ -255,12 +256,12 @@ func (k *Changes) fillTo(slot paxos.Slot) {
 }
 
 // OnSettled takes [paxos.Output.Settled], which completes the changes up to that configuration.
-func (k *Changes) OnSettled(era paxos.Era) { k.settledEra = era }
+func (k *Changes) OnSettled(era paxos.Era) { k.durableConfigNumber = era }
 
-// durable reports whether configuration g would still be in effect after a power failure, and this
-// node has executed the slots before it.
-func (k *Changes) durable(g *paxos.Governed) bool {
-	return k.settledEra >= g.Era && k.machine.Applied+1 >= g.From
+// isConfigDurable reports whether configuration g would still be in effect after a power failure,
+// and this node has executed the slots before it.
+func (k *Changes) isConfigDurable(g *paxos.Governed) bool {
+	return k.durableConfigNumber >= g.Era && k.applyQueue.Applied+1 >= g.From
 }
 
 // expire ends a change whose time is up.
@@ -268,20 +269,20 @@ func (k *Changes) expire(now paxos.Time, c *Change) {
 	switch c.state {
 	case changeWaiting:
 		k.refuse(c, fmt.Sprintf("not done within %v: %s", c.Wait, c.waitReason))
-	case changeTransferring:
+	case changeTransferringLeader:
 		k.refuse(c, fmt.Sprintf("node %d did not become the leader within %v", c.Node, c.Wait))
 	default:
 		// The change may already have been made. The leader has the same deadline, so wait a little
 		// longer for its answer before reporting an unknown outcome.
 		if now >= c.deadline+paxos.Time(k.cfg.ScaleTimeout(ChangeGrace)) {
-			err := fmt.Errorf("%w: %s", base.ErrUnknownOutcome, k.whyUnknown(c))
+			err := fmt.Errorf("%w: %s", base.ErrUnknownOutcome, k.unknownOutcomeReason(c))
 			k.finish(c, changeResult{err: err})
 		}
 	}
 }
 
-// whyUnknown explains why a change has timed out without an outcome.
-func (k *Changes) whyUnknown(c *Change) string {
+// unknownOutcomeReason explains why a change has timed out without an outcome.
+func (k *Changes) unknownOutcomeReason(c *Change) string {
 	switch {
 	case k.peers.Removed():
 		return "this node has been removed from the cluster; ask another node for the members"
@@ -294,14 +295,14 @@ func (k *Changes) whyUnknown(c *Change) string {
 	return "no answer in time"
 }
 
-// attempt starts a change, or records the reason why it has to wait.
-func (k *Changes) attempt(now paxos.Time, c *Change) {
+// tryStart starts a change, or records the reason why it has to wait.
+func (k *Changes) tryStart(now paxos.Time, c *Change) {
 	r := k.replica
 	switch {
 	case !r.IsOpen():
 		c.waitReason = "the cluster is not bootstrapped yet"
 	case r.Role() == paxos.Leader && c.Op == member.Lead:
-		k.transfer(c)
+		k.transferLeadership(c)
 	case r.Role() == paxos.Leader:
 		k.propose(now, c)
 	case c.fromPeer(): // a change is forwarded only once; the peer must find the leader
@@ -314,7 +315,7 @@ func (k *Changes) attempt(now paxos.Time, c *Change) {
 	default:
 		c.state = changeForwarded
 		c.leader, c.ballot, c.priorConfig = k.replica.LiveLeader(), r.Ballot(), r.Era()
-		c.process = k.peers.Process(c.leader)
+		c.leaderProcessID = k.peers.Process(c.leader)
 		k.forward(now, c)
 	}
 }
@@ -325,9 +326,9 @@ func notLeaderReason(id paxos.NodeID) string {
 	return fmt.Sprintf("node %d does not lead any more", id)
 }
 
-// outlivedLeader reports whether a forwarded change has taken effect even though the leader that
-// received it has been replaced. That leader will never send an answer.
-func (k *Changes) outlivedLeader(c *Change) bool {
+// succeededDespiteLeaderChange reports whether a forwarded change has taken effect even though the
+// leader that received it has been replaced. That leader will never send an answer.
+func (k *Changes) succeededDespiteLeaderChange(c *Change) bool {
 	if k.replica.Ballot() == c.ballot || c.Op == member.Lead {
 		return false
 	}
@@ -348,8 +349,8 @@ func (k *Changes) forward(now paxos.Time, c *Change) {
 	k.peers.Send(c.leader, wire.Bulk, f)
 }
 
-// transfer starts transferring leadership to c.Node.
-func (k *Changes) transfer(c *Change) {
+// transferLeadership starts transferring leadership to c.Node.
+func (k *Changes) transferLeadership(c *Change) {
 	governing := k.replica.Members()
 	if !governing.Voters().Has(c.Node) {
 		k.refuse(c, fmt.Sprintf("node %d does not vote", c.Node))
@@ -363,15 +364,15 @@ func (k *Changes) transfer(c *Change) {
 		c.waitReason = fmt.Sprintf("node %d was not heard of late", c.Node)
 		return
 	}
-	c.state = changeTransferring
+	c.state = changeTransferringLeader
 	k.OnTransfer(c.Node)
-	k.checkTransfer(c)
+	k.finishIfTransferred(c)
 }
 
-// checkTransfer ends a transfer when the other node leads.
-func (k *Changes) checkTransfer(c *Change) {
+// finishIfTransferred ends a transfer when the other node leads.
+func (k *Changes) finishIfTransferred(c *Change) {
 	if k.replica.Leader() == c.Node {
-		k.finish(c, changeResult{governed: k.replica.Era()})
+		k.finish(c, changeResult{newConfig: k.replica.Era()})
 	}
 }
 
@@ -387,17 +388,17 @@ func (k *Changes) propose(now paxos.Time, c *Change) {
 	}
 	// If the node was announced as a future member, withdraw that announcement first. Otherwise the
 	// leader would make the node a voter again.
-	if c.Op == member.Remove && k.planner.withdraw(c.Node) {
-		c.state, c.planned = changeWithdrawing, true
+	if c.Op == member.Remove && k.planExecutor.cancelJoin(c.Node) {
+		c.state, c.cancelsPlannedJoin = changeCancelingJoin, true
 		return
 	}
-	if c.state = changeWaiting; c.planned && !newest.Members.Voters().Has(c.Node) {
-		k.finish(c, changeResult{governed: newest})
+	if c.state = changeWaiting; c.cancelsPlannedJoin && !newest.Members.Voters().Has(c.Node) {
+		k.finish(c, changeResult{newConfig: newest})
 		return
 	}
 	// Wait if this node is still connected to a previous witness. The connection is updated only
 	// twice a second.
-	all := member.ParsePlans(k.machine.Summary.Memo)
+	all := member.ParsePlans(k.applyQueue.Summary.Memo)
 	id, url := all.Witness()
 	if dialed, at := k.peers.Witness(); id != dialed || url != at {
 		c.waitReason = "the witness is being dialed"
@@ -447,7 +448,7 @@ func (k *Changes) onOutcome(c *Change, o paxos.Outcome) {
 	era := k.replica.Era()
 	switch o {
 	case paxos.Decided:
-		c.state, c.governed = changeDecided, era
+		c.state, c.newConfig = changeDecided, era
 	case paxos.Superseded:
 		k.refuse(c, fmt.Sprintf("another change came first: era %d", era.Era))
 	case paxos.Lost: // nothing was changed, so start over, perhaps with another leader
@@ -467,8 +468,9 @@ func (k *Changes) OnChangeResult(f *frame.Frame) {
 		// Ignore the refusal of a resent change if the leader has restarted. It may have made the
 		// change when it got the first copy, so only the log can show the outcome. A leader that
 		// has merely stepped down remembers the first copy, and repeats its answer.
-		why, restarted := f.ChangeResult.Refused, k.peers.Process(c.leader) != c.process
-		if c.process == 0 { // release 0.1 sends no process ID, so stepping down may mean a restart
+		why, restarted := f.ChangeResult.Refused, k.peers.Process(c.leader) != c.leaderProcessID
+		// Release 0.1 sends no process ID, so stepping down may mean a restart.
+		if c.leaderProcessID == 0 {
 			restarted = restarted || why == notLeaderReason(c.leader) ||
 				k.replica.Ballot() != c.ballot
 		}
@@ -481,7 +483,7 @@ func (k *Changes) OnChangeResult(f *frame.Frame) {
 			c.id, c.state, c.resent = k.nextID(), changeWaiting, false
 			return
 		}
-		k.finish(c, resultOf(&f.ChangeResult))
+		k.finish(c, changeResultFromFrame(&f.ChangeResult))
 		return
 	}
 }
@@ -498,17 +500,17 @@ func (k *Changes) finish(c *Change, r changeResult) {
 	}
 	k.pending = slices.Delete(k.pending, i, i+1)
 	if !c.fromPeer() {
-		c.governed = r.governed
-		k.clients.answer(c.waiter, nil, r.err)
+		c.newConfig = r.newConfig
+		k.clients.queueAnswer(c.waiter, nil, r.err)
 		return
 	}
-	k.recentAnswers[k.answers%len(k.recentAnswers)] = pastChange{c.id, r}
-	k.answers++
+	k.recentAnswers[k.numAnswers%len(k.recentAnswers)] = answeredChange{c.id, r}
+	k.numAnswers++
 	k.sendResult(c.from, c.id, &r)
 }
 
 func (k *Changes) sendResult(to paxos.NodeID, id frame.ID, r *changeResult) {
-	f := frame.AppendChangeResult(k.peers.Buffer(), k.peers.Tag(), id, r.frame())
+	f := frame.AppendChangeResult(k.peers.Buffer(), k.peers.Tag(), id, r.toFrame())
 	k.peers.Send(to, wire.Bulk, f)
 }
 

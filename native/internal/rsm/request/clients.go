@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// pendingBytes bounds the size of a node's unanswered commands. A single command is admitted
-	// whatever its size.
-	pendingBytes = 256 << 20
-	// readBytes is the approximate memory of one unanswered read, and pendingReadBytes limits the
-	// total for all of them.
-	readBytes, pendingReadBytes = 2 << 10, 512 << 20
-	// urgentReserve is how many more commands are admitted if they are urgent.
-	urgentReserve = 64
+	// maxPendingCommandBytes bounds the size of a node's unanswered commands. A single command is
+	// admitted whatever its size.
+	maxPendingCommandBytes = 256 << 20
+	// bytesPerPendingRead is the approximate memory of one unanswered read, and maxPendingReadBytes
+	// limits the total for all of them.
+	bytesPerPendingRead, maxPendingReadBytes = 2 << 10, 512 << 20
+	// extraUrgentCommands is how many more commands are admitted if they are urgent.
+	extraUrgentCommands = 64
 )
 
 // A Waiter receives the outcome of a request. Package node documents its methods.
@@ -35,20 +35,20 @@ type DeadlineWaiter interface {
 
 // A Call is a Waiter for a synchronous request, whose goroutine blocks until it has the answer.
 type Call struct {
-	done     chan struct{} // closed at the answer; a reusable call sends one value instead
-	response []byte
-	err      error
-	gone     atomic.Bool
-	deadline time.Time
-	// awaited lets the event loop find out when an answered caller has resumed. The loop sets it to
-	// the Clients that counts such callers, and Wait decrements that count. Wait then sets it to
-	// the sentinel nobody.
-	awaited atomic.Pointer[Clients]
+	done      chan struct{} // closed at the answer; a reusable call sends one value instead
+	response  []byte
+	err       error
+	abandoned atomic.Bool
+	deadline  time.Time
+	// notifyOnResume lets the event loop find out when an answered caller has resumed. The loop
+	// sets it to the Clients that counts such callers, and Wait decrements that count. Wait then
+	// sets it to callerReturnedSentinel.
+	notifyOnResume atomic.Pointer[Clients]
 }
 
-// callerReturned is a sentinel for Call.awaited. It marks a Call whose caller has returned from
-// Wait, so that the event loop does not wait for that caller to resume.
-var callerReturned = new(Clients)
+// callerReturnedSentinel is a sentinel for Call.notifyOnResume. It marks a Call whose caller has
+// returned from Wait, so that the event loop does not wait for that caller to resume.
+var callerReturnedSentinel = new(Clients)
 
 // NewCall returns a call without an answer.
 func NewCall() *Call { return &Call{done: make(chan struct{})} }
@@ -77,18 +77,18 @@ func (c *Call) Answer(response []byte, err error) {
 func (c *Call) Flush() {}
 
 // Gone implements Waiter.
-func (c *Call) Gone() bool { return c.gone.Load() }
+func (c *Call) Gone() bool { return c.abandoned.Load() }
 
 // Wait returns the answer. It returns an error instead if ctx is done or stopped is closed first.
 // The channel stopped may be nil for requests that the event loop answers at shutdown.
 func (c *Call) Wait(ctx context.Context, env base.Env, stopped <-chan struct{}) ([]byte, error) {
 	err := env.Wait(ctx, c.done, stopped, 0)
-	all := c.awaited.Swap(callerReturned)
-	if all != nil && all != callerReturned && all.waking.Add(-1) == 0 {
+	all := c.notifyOnResume.Swap(callerReturnedSentinel)
+	if all != nil && all != callerReturnedSentinel && all.wakingCallers.Add(-1) == 0 {
 		all.OnResumed()
 	}
 	if err != nil {
-		c.gone.Store(true)
+		c.abandoned.Store(true)
 		return nil, err
 	}
 	return c.response, c.err
@@ -107,15 +107,15 @@ type Clients struct {
 	// run on any goroutine.
 	OnResumed func()
 
-	waking  atomic.Int64 // callers that have an answer to a command, and have not resumed yet
-	bytes   atomic.Int64 // total size of the pending commands
-	answers *Answers
-	calls   sync.Pool
+	wakingCallers atomic.Int64 // callers that have an answer to a command, and have not resumed yet
+	pendingBytes  atomic.Int64 // total size of the pending commands
+	queuedAnswers *Answers
+	callPool      sync.Pool
 }
 
 // NewCall is like NewCallUntil, but may reuse a call that was passed to Recycle.
 func (c *Clients) NewCall(ctx context.Context) *Call {
-	call, found := c.calls.Get().(*Call)
+	call, found := c.callPool.Get().(*Call)
 	if !found {
 		call = &Call{done: make(chan struct{}, 1)}
 	}
@@ -127,15 +127,15 @@ func (c *Clients) NewCall(ctx context.Context) *Call {
 // answer a call whose caller has given up.
 func (c *Clients) Recycle(call *Call) {
 	call.response = nil
-	call.awaited.Store(nil)
-	c.calls.Put(call)
+	call.notifyOnResume.Store(nil)
+	c.callPool.Put(call)
 }
 
 // Admit counts a new pending command. It reports false if the number or total size of pending
 // commands is at its limit.
 func (c *Clients) Admit(bytes int) bool {
-	count, total := c.Commands.Add(1), c.bytes.Add(int64(bytes))
-	if count <= base.PendingCommands && (total <= pendingBytes || count == 1) {
+	count, total := c.Commands.Add(1), c.pendingBytes.Add(int64(bytes))
+	if count <= base.PendingCommands && (total <= maxPendingCommandBytes || count == 1) {
 		return true
 	}
 	c.Release(bytes)
@@ -144,8 +144,8 @@ func (c *Clients) Admit(bytes int) bool {
 
 // AdmitUrgent is Admit for a small command that must get through an overload.
 func (c *Clients) AdmitUrgent(bytes int) bool {
-	c.bytes.Add(int64(bytes))
-	if c.Commands.Add(1) <= base.PendingCommands+urgentReserve {
+	c.pendingBytes.Add(int64(bytes))
+	if c.Commands.Add(1) <= base.PendingCommands+extraUrgentCommands {
 		return true
 	}
 	c.Release(bytes)
@@ -155,14 +155,14 @@ func (c *Clients) AdmitUrgent(bytes int) bool {
 // Release undoes Admit or AdmitUrgent.
 func (c *Clients) Release(bytes int) {
 	c.Commands.Add(-1)
-	c.bytes.Add(-int64(bytes))
+	c.pendingBytes.Add(-int64(bytes))
 }
 
 // AdmitRead counts a new pending read. It reports false if pending reads already take too much
 // memory.
 func (c *Clients) AdmitRead() bool {
-	if c.Reads.Add(1)*readBytes <= min(cmp.Or(c.MemoryBytes/8, pendingReadBytes),
-		pendingReadBytes) {
+	if c.Reads.Add(1)*bytesPerPendingRead <= min(cmp.Or(c.MemoryBytes/8, maxPendingReadBytes),
+		maxPendingReadBytes) {
 		return true
 	}
 	c.ReleaseRead()
@@ -172,37 +172,37 @@ func (c *Clients) AdmitRead() bool {
 // ReleaseRead undoes AdmitRead.
 func (c *Clients) ReleaseRead() { c.Reads.Add(-1) }
 
-// expectResume counts a blocked caller that is about to be answered. The next batch of commands
-// waits for that caller to wake up, because it will probably send another command.
-func (c *Clients) expectResume(call *Call) {
-	if c.waking.Add(1); !call.awaited.CompareAndSwap(nil, c) {
-		c.waking.Add(-1)
+// countWakingCaller counts a blocked caller that is about to be answered. The next batch of
+// commands waits for that caller to wake up, because it will probably send another command.
+func (c *Clients) countWakingCaller(call *Call) {
+	if c.wakingCallers.Add(1); !call.notifyOnResume.CompareAndSwap(nil, c) {
+		c.wakingCallers.Add(-1)
 	}
 }
 
-// answer queues an answer for delivery after the current iteration of the event loop. By then the
-// node's status reflects the request, and a slow waiter cannot delay the loop.
-func (c *Clients) answer(to Waiter, response []byte, err error) {
-	if c.answers == nil {
-		c.answers = answersPool.Get().(*Answers)
+// queueAnswer queues an answer for delivery after the current iteration of the event loop. By then
+// the node's status reflects the request, and a slow waiter cannot delay the loop.
+func (c *Clients) queueAnswer(to Waiter, response []byte, err error) {
+	if c.queuedAnswers == nil {
+		c.queuedAnswers = answersPool.Get().(*Answers)
 	}
-	c.answers.list = append(c.answers.list, answer{to, response, err})
+	c.queuedAnswers.list = append(c.queuedAnswers.list, clientAnswer{to, response, err})
 }
 
 // TakeAnswers returns the answers queued in this iteration of the event loop, or nil if there are
 // none.
 func (c *Clients) TakeAnswers() *Answers {
-	all := c.answers
-	c.answers = nil
+	all := c.queuedAnswers
+	c.queuedAnswers = nil
 	return all
 }
 
 // Answers holds the answers from one iteration of the event loop. It belongs to the goroutine that
 // called TakeAnswers.
-type Answers struct{ list []answer }
+type Answers struct{ list []clientAnswer }
 
-type answer struct {
-	to       Waiter
+type clientAnswer struct {
+	waiter   Waiter
 	response []byte
 	err      error
 }
@@ -215,10 +215,10 @@ func (all *Answers) Len() int { return len(all.list) }
 // Deliver delivers the answers to their waiters. The Answers must not be used afterwards.
 func (all *Answers) Deliver() {
 	for _, a := range all.list {
-		a.to.Answer(a.response, a.err)
+		a.waiter.Answer(a.response, a.err)
 	}
 	for _, a := range all.list {
-		a.to.Flush()
+		a.waiter.Flush()
 	}
 	clear(all.list)
 	all.list = all.list[:0]

@@ -20,8 +20,8 @@ const (
 	maxForwardedBytes  = 64 << 20
 )
 
-// maxTimeout keeps a timeout within the range of a frame.
-const maxTimeout = 30 * 24 * time.Hour
+// maxForwardedTimeout keeps a timeout within the range of a frame.
+const maxForwardedTimeout = 30 * 24 * time.Hour
 
 // forward sends a command to the node that is the leader at the command's ballot.
 func (k *Proposals) forward(now paxos.Time, p *Proposal) {
@@ -38,7 +38,7 @@ func (k *Proposals) forward(now paxos.Time, p *Proposal) {
 
 // timeLeft returns the remaining timeout of a forwarded command.
 func (k *Proposals) timeLeft(p *Proposal) time.Duration {
-	left := time.Duration(p.deadline - k.turn.Now)
+	left := time.Duration(p.deadline - k.loopTurn.Now)
 	if client, known := k.clientTimeLeft(p); known {
 		left = client
 	}
@@ -49,7 +49,7 @@ func (k *Proposals) timeLeft(p *Proposal) time.Duration {
 func (k *Proposals) clientTimeLeft(p *Proposal) (left time.Duration, known bool) {
 	if w, ok := p.waiter.(DeadlineWaiter); ok {
 		if at, known := w.Deadline(); known {
-			return min(max(at.Sub(k.turn.Wall), 0), maxTimeout), true
+			return min(max(at.Sub(k.loopTurn.Wall), 0), maxForwardedTimeout), true
 		}
 	}
 	return 0, false
@@ -60,50 +60,51 @@ func (k *Proposals) clientTimeLeft(p *Proposal) (left time.Duration, known bool)
 // turn a later refusal into an unknown outcome.
 func (k *Proposals) seemsLost(now paxos.Time, p *Proposal) bool {
 	timeout := k.peers.ResendTimeout(p.leader, len(p.command))
-	if k.machine.Speed.BusyFor(now) >= timeout/2 && !p.urgent {
+	if k.applyQueue.Speed.BusyFor(now) >= timeout/2 && !p.urgent {
 		return false // the command may be waiting for this node's own state machine
 	}
-	last := k.lastAnswer(p)
+	last := k.lastExecutionInLane(p)
 	return p.unansweredFor(now, timeout) &&
-		(p.urgent || p.id.Seq < last.seq || now-last.at >= timeout)
+		(p.urgent || p.id.Seq < last.commandSeq || now-last.executedAt >= timeout)
 }
 
-// bulky reports whether a command waits its turn on the link. Other commands may overtake it.
-func (p *Proposal) bulky() bool { return len(p.command) > peer.SmallFrame && !p.urgent }
+// isBulkTraffic reports whether a command waits its turn on the link. Other commands may overtake
+// it.
+func (p *Proposal) isBulkTraffic() bool { return len(p.command) > peer.SmallFrame && !p.urgent }
 
-// progress says which forwarded command was executed last, and when.
-type progress struct {
-	seq uint64
-	at  paxos.Time
+// lastExecution says which forwarded command was executed last, and when.
+type lastExecution struct {
+	commandSeq uint64
+	executedAt paxos.Time
 }
 
-// lastAnswer returns the progress of the commands that stay in order with p.
-func (k *Proposals) lastAnswer(p *Proposal) *progress {
-	if p.bulky() {
-		return &k.lastBulky
+// lastExecutionInLane returns the progress of the commands that stay in order with p.
+func (k *Proposals) lastExecutionInLane(p *Proposal) *lastExecution {
+	if p.isBulkTraffic() {
+		return &k.lastBulkExecution
 	}
-	return &k.lastSmall
+	return &k.lastSmallExecution
 }
 
-// noteAnswer records that a command of this node was executed.
-func (k *Proposals) noteAnswer(p *Proposal) {
-	if p.state == stateForwarded && !p.urgent {
-		*k.lastAnswer(p) = progress{p.id.Seq, k.turn.Now}
+// noteForwardedExecuted records that a command of this node was executed.
+func (k *Proposals) noteForwardedExecuted(p *Proposal) {
+	if p.state == proposalForwarded && !p.urgent {
+		*k.lastExecutionInLane(p) = lastExecution{p.id.Seq, k.loopTurn.Now}
 		k.markDelivered(p)
 	}
 }
 
 // markDelivered records that a command, and all before it, no longer count as being on the link.
 func (k *Proposals) markDelivered(p *Proposal) {
-	if p.bulky() {
+	if p.isBulkTraffic() {
 		k.deliveredSeq = max(k.deliveredSeq, p.id.Seq)
 	}
 }
 
-// withdraw notifies the leader that a forwarded command is no longer wanted, for example because
-// its client has disconnected. The leader may have proposed it already.
-func (k *Proposals) withdraw(p *Proposal) {
-	if p.state == stateForwarded && k.peers.Current().Has(p.leader) {
+// cancelForwarded notifies the leader that a forwarded command is no longer wanted, for example
+// because its client has disconnected. The leader may have proposed it already.
+func (k *Proposals) cancelForwarded(p *Proposal) {
+	if p.state == proposalForwarded && k.peers.Current().Has(p.leader) {
 		k.peers.Send(p.leader, wire.Bulk,
 			frame.AppendTimedForward(k.peers.Buffer(), k.peers.Tag(), 0, p.ballot, p.id, nil))
 	}
@@ -120,27 +121,27 @@ func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 	}
 	switch {
 	// A peer's command with this process's client ID would be mistaken for a local one.
-	case f.ID.Client == 0 || f.ID.Client == k.client || len(f.Body) > k.cfg.Limits.EntryBytes:
+	case f.ID.Client == 0 || f.ID.Client == k.clientID || len(f.Body) > k.cfg.Limits.EntryBytes:
 		k.counters.Drop(base.DropGarbage)
 		return
 	case left == 0:
-		if p := k.forwarded[f.ID]; p != nil && p.from == from && p.state == stateQueued {
-			k.untrack(p)
+		if p := k.fromPeers[f.ID]; p != nil && p.from == from && p.state == proposalQueued {
+			k.untrackForwarded(p)
 		}
 		return
-	case k.forwarded[f.ID] != nil:
+	case k.fromPeers[f.ID] != nil:
 		return // a duplicate; the peer will learn the outcome of the first copy
 	case k.replica.Role() != paxos.Leader || k.replica.Ballot() != f.Ballot ||
-		k.forwardedQueued >= maxForwardedQueued+urgentReserve || !urgent &&
+		k.forwardedQueued >= maxForwardedQueued+extraUrgentCommands || !urgent &&
 		(k.forwardedQueued >= maxForwardedQueued || k.forwardedBytes >= maxForwardedBytes):
 		k.sendOutcome(from, f.ID, frame.Refused)
 		return
 	}
-	p := &Proposal{command: bytes.Clone(f.Body), ballot: f.Ballot, ballotBound: true,
+	p := &Proposal{command: bytes.Clone(f.Body), ballot: f.Ballot, boundToBallot: true,
 		urgent: urgent}
-	p.id, p.from, p.deadline = f.ID, from, k.turn.Now+paxos.Time(left)
-	p.arrivedAt = k.turn.Now
-	k.forwarded[f.ID] = p
+	p.id, p.from, p.deadline = f.ID, from, k.loopTurn.Now+paxos.Time(left)
+	p.arrivedAt = k.loopTurn.Now
+	k.fromPeers[f.ID] = p
 	k.forwardedQueued++
 	k.forwardedBytes += len(p.command)
 	k.enqueue(p)
@@ -158,30 +159,30 @@ func (k *Proposals) endForwarded(p *Proposal, o paxos.Outcome) {
 	switch o {
 	case paxos.Decided:
 		// The peer answers only at the end of a job, which also executes later commands.
-		now := k.turn.Now
-		waits := k.machine.Speed.TimeFor(int(p.slot - min(p.slot, k.machine.Applied)))
-		k.latency.observe(now, p.dispatchedAt, now-p.dispatchedAt+waits*3/2)
+		now := k.loopTurn.Now
+		waits := k.applyQueue.Speed.TimeFor(int(p.slot - min(p.slot, k.applyQueue.Applied)))
+		k.dispatchLatency.observe(now, p.dispatchedAt, now-p.dispatchedAt+waits*3/2)
 	case paxos.Lost:
 		k.sendOutcome(p.from, p.id, frame.Lost)
 	case paxos.Unknown:
 		k.sendOutcome(p.from, p.id, frame.Unknown)
 	}
-	k.untrack(p)
+	k.untrackForwarded(p)
 }
 
-// refuse notifies the peer that its command was not proposed.
-func (k *Proposals) refuse(p *Proposal) {
+// refuseForwarded notifies the peer that its command was not proposed.
+func (k *Proposals) refuseForwarded(p *Proposal) {
 	k.sendOutcome(p.from, p.id, frame.Refused)
-	k.untrack(p)
+	k.untrackForwarded(p)
 }
 
-// untrack stops tracking a forwarded command.
-func (k *Proposals) untrack(p *Proposal) {
-	if p.state == stateQueued {
+// untrackForwarded stops tracking a forwarded command.
+func (k *Proposals) untrackForwarded(p *Proposal) {
+	if p.state == proposalQueued {
 		k.onDequeued(p)
 	}
-	p.state = stateAnswered
-	delete(k.forwarded, p.id)
+	p.state = proposalAnswered
+	delete(k.fromPeers, p.id)
 }
 
 func (k *Proposals) sendOutcome(to paxos.NodeID, id frame.ID, f frame.Outcome) {
@@ -193,12 +194,12 @@ func (k *Proposals) sendOutcome(to paxos.NodeID, id frame.ID, f frame.Outcome) {
 // was resent, an earlier copy may have been chosen (B-22).
 func (k *Proposals) OnForwardResult(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
 	p := k.inFlight[f.ID]
-	if p == nil || p.state != stateForwarded || p.leader != from {
+	if p == nil || p.state != proposalForwarded || p.leader != from {
 		return
 	}
 	k.markDelivered(p)
 	if f.Outcome == frame.Busy {
-		k.noteMiss(p)
+		k.noteMissedDeadline(p)
 		// If the command was resent, the first copy may still succeed.
 		if !p.inDoubt {
 			k.finish(p, nil, errOverloaded)

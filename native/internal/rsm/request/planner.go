@@ -11,31 +11,31 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
-// planner carries out announced membership changes (plans) while this node is the leader. For
-// example, it makes an announced node a voter once the node has caught up. It keeps no state that a
-// new leader would need: any step that is lost is repeated at the next check.
-type planner struct {
-	cfg       *base.Config
-	replica   *recording.Replica
-	peers     *peer.Peers
-	machine   *apply.Queue
-	proposals *Proposals
+// memberPlanExecutor carries out announced membership changes (plans) while this node is the
+// leader. For example, it makes an announced node a voter once the node has caught up. It keeps no
+// state that a new leader would need: any step that is lost is repeated at the next check.
+type memberPlanExecutor struct {
+	cfg        *base.Config
+	replica    *recording.Replica
+	peers      *peer.Peers
+	applyQueue *apply.Queue
+	proposals  *Proposals
 
-	checkAt        paxos.Time
-	writing        *Proposal              // the pending command that changes the plans
-	ballot         paxos.Ballot           // the ballot at which that command was proposed
-	executedBallot paxos.Ballot           // the ballot of the last such command that was executed
-	slot           paxos.Slot             // the highest slot of any such command that has ended
-	warned         [paxos.MaxNodes]string // for each node, the unexpected address last warned about
+	nextCheckAt     paxos.Time
+	pendingUpdate   *Proposal              // the pending command that changes the plans
+	updateBallot    paxos.Ballot           // the ballot at which that command was proposed
+	executedBallot  paxos.Ballot           // the ballot of the last such command that was executed
+	lastUpdateSlot  paxos.Slot             // the highest slot of any such command that has ended
+	warnedAddresses [paxos.MaxNodes]string // the last unexpected address of each node
 }
 
 // advance checks the announced membership changes twice a second, and takes the next step for each.
-func (k *planner) advance(now paxos.Time) {
-	if now < k.checkAt {
+func (k *memberPlanExecutor) advance(now paxos.Time) {
+	if now < k.nextCheckAt {
 		return
 	}
-	k.checkAt = now + base.StatusPeriod
-	r, memo := k.replica, k.machine.Summary.Memo
+	k.nextCheckAt = now + base.StatusPeriod
+	r, memo := k.replica, k.applyQueue.Summary.Memo
 	if memo == "" || !r.IsOpen() || r.Role() != paxos.Leader || !k.idle() {
 		return
 	}
@@ -45,7 +45,7 @@ func (k *planner) advance(now paxos.Time) {
 	// has been executed.
 	write := k.executedBallot != r.Ballot()
 	for _, p := range all.List() {
-		votes, address := era.Members.Voters().Has(p.Node), k.address(p.Node)
+		votes, address := era.Members.Voters().Has(p.Node), k.connectedAddress(p.Node)
 		arrived := slices.Contains(p.Addresses, address)
 		switch {
 		case p.Kind == member.Witness:
@@ -63,8 +63,8 @@ func (k *planner) advance(now paxos.Time) {
 		case p.Kind != member.NewVoter || address == "":
 		case arrived && !write:
 			k.promote(now, p.Node)
-		case !arrived && k.warned[p.Node] != address:
-			k.warned[p.Node] = address
+		case !arrived && k.warnedAddresses[p.Node] != address:
+			k.warnedAddresses[p.Node] = address
 			k.cfg.Logger.Warn("a node connected with a different address than it was "+
 				"added with, and will not become a voter: correct its peer list (--peers or "+
 				"Config.Peers), or run `etcdctl member update`",
@@ -76,8 +76,8 @@ func (k *planner) advance(now paxos.Time) {
 	}
 }
 
-// address returns the address that a node has announced, or "" if it is not connected.
-func (k *planner) address(id paxos.NodeID) string {
+// connectedAddress returns the address that a node has announced, or "" if it is not connected.
+func (k *memberPlanExecutor) connectedAddress(id paxos.NodeID) string {
 	switch {
 	case id == k.cfg.Node:
 		return k.cfg.Peers[id]
@@ -89,17 +89,17 @@ func (k *planner) address(id paxos.NodeID) string {
 
 // promote proposes to make a connected node a voter, if it has caught up. Repeating the proposal
 // is harmless, because only the first change based on a given configuration has any effect.
-func (k *planner) promote(now paxos.Time, id paxos.NodeID) {
+func (k *memberPlanExecutor) promote(now paxos.Time, id paxos.NodeID) {
 	m, waits, err := k.peers.Compose(now, &member.Change{Op: member.Promote, Node: id})
 	if r := k.replica; err == nil && waits == "" {
 		r.Reconfigure(r.Era().Era, &m)
 	}
 }
 
-// withdraw starts deleting the announcement of a new node. It reports true as long as the
+// cancelJoin starts deleting the announcement of a new node. It reports true as long as the
 // announcement still exists.
-func (k *planner) withdraw(id paxos.NodeID) bool {
-	memo := k.machine.Summary.Memo
+func (k *memberPlanExecutor) cancelJoin(id paxos.NodeID) bool {
+	memo := k.applyQueue.Summary.Memo
 	all := member.ParsePlans(memo)
 	if all[id].Node == 0 || all[id].Kind == member.NewAddress ||
 		k.peers.WitnessVoter(id).Life != 0 {
@@ -112,19 +112,19 @@ func (k *planner) withdraw(id paxos.NodeID) bool {
 	return true
 }
 
-func (k *planner) writePlans(all *member.Plans, old string) {
+func (k *memberPlanExecutor) writePlans(all *member.Plans, old string) {
 	command := k.cfg.Codec.MemoCommand([]byte(old), all.Memo(member.ParseRemovals(old)))
-	k.writing, k.ballot = k.proposals.addLeaderCommand(command), k.replica.Ballot()
+	k.pendingUpdate, k.updateBallot = k.proposals.addLeaderCommand(command), k.replica.Ballot()
 }
 
 // idle reports whether no command that changes the announced members is in flight. While one is,
 // the planner must not promote a node, because that command may cancel the node's announcement.
-func (k *planner) idle() bool {
-	if k.writing != nil && k.writing.ended() {
-		if k.writing.err == nil {
-			k.executedBallot = k.ballot
+func (k *memberPlanExecutor) idle() bool {
+	if k.pendingUpdate != nil && k.pendingUpdate.ended() {
+		if k.pendingUpdate.err == nil {
+			k.executedBallot = k.updateBallot
 		}
-		k.slot, k.writing = max(k.slot, k.writing.slot), nil
+		k.lastUpdateSlot, k.pendingUpdate = max(k.lastUpdateSlot, k.pendingUpdate.slot), nil
 	}
-	return k.writing == nil
+	return k.pendingUpdate == nil
 }

@@ -19,17 +19,17 @@ import (
 // Proposal is a command that is waiting to be chosen and executed.
 type Proposal struct {
 	request
-	workShare
+	commandLoad
 	command []byte
 
-	state       proposalState
-	ballot      paxos.Ballot // the ballot at which it was proposed or forwarded
-	ballotBound bool         // only this node may propose it, and only at that ballot
-	urgent      bool         // it is queued before all non-urgent commands
-	slot        paxos.Slot   // its slot, if it was proposed to the local replica
-	notBefore   paxos.Time   // when it may be given to a leader again
-	due         paxos.Time   // the result of dueAt, or 0
-	blocked     bool         // it has had to wait behind other commands
+	state         proposalState
+	ballot        paxos.Ballot // the ballot at which it was proposed or forwarded
+	boundToBallot bool         // only this node may propose it, and only at that ballot
+	urgent        bool         // it is queued before all non-urgent commands
+	slot          paxos.Slot   // its slot, if it was proposed to the local replica
+	notBefore     paxos.Time   // when it may be given to a leader again
+	answerDueAt   paxos.Time   // the result of Proposals.answerDueAt, or 0
+	waitedInQueue bool         // it has had to wait behind other commands
 	// inDoubt is true if an earlier copy of the command was given to a leader and may have been
 	// chosen.
 	inDoubt bool
@@ -40,10 +40,10 @@ type Proposal struct {
 type proposalState uint8
 
 const (
-	stateQueued    proposalState = iota // in the queue
-	stateProposed                       // proposed to the local replica
-	stateForwarded                      // sent to a leader
-	stateAnswered                       // finished; the client or forwarding peer has been answered
+	proposalQueued    proposalState = iota // in the queue
+	proposalProposed                       // proposed to the local replica
+	proposalForwarded                      // sent to a leader
+	proposalAnswered                       // the client or forwarding peer has its answer
 )
 
 // proposalPool pools finished proposals for reuse. Without the pool, a busy node would collect
@@ -63,54 +63,54 @@ func NewProposal(command []byte, w Waiter) *Proposal {
 // forwarded by peers until their outcome is known. It proposes each command or forwards it to the
 // leader, and leaves the rest to package paxos.
 type Proposals struct {
-	cfg      *base.Config
-	turn     *base.Turn
-	replica  *recording.Replica
-	counters *base.Counters
-	peers    *peer.Peers
-	reads    *Reads
-	clients  *Clients
-	machine  *apply.Queue
-	storage  *storage.Storage
+	cfg        *base.Config
+	loopTurn   *base.Turn
+	replica    *recording.Replica
+	counters   *base.Counters
+	peers      *peer.Peers
+	reads      *Reads
+	clients    *Clients
+	applyQueue *apply.Queue
+	storage    *storage.Storage
 
-	client    uint64                 // this process's client ID in the log
-	seq       uint64                 // the sequence number of its last command
+	clientID  uint64                 // this process's client ID in the log
+	lastSeq   uint64                 // the sequence number of its last command
 	queue     []*Proposal            // to be given to the leader, in order
 	inFlight  map[frame.ID]*Proposal // local commands that have been given to a leader
-	forwarded map[frame.ID]*Proposal // commands forwarded by peers
+	fromPeers map[frame.ID]*Proposal // commands forwarded by peers
 	// forwardedQueued is the number of commands from peers that are in the queue, and
 	// forwardedBytes is their total size.
 	forwardedQueued, forwardedBytes int
 
-	numInternal     []*Proposal // unfinished commands of the state machine itself, and no-ops
-	internalRetryAt paxos.Time  // after an overload, the machine waits until then to propose more
+	internalCommands []*Proposal // unfinished commands of the state machine itself, and no-ops
+	internalRetryAt  paxos.Time  // after an overload, the machine waits until then to propose more
 
-	batcher    batcher
-	last       *Proposal // the last command given to a leader, until it is answered
-	leaderWait paxos.Time
+	batcher         batcher
+	lastDispatched  *Proposal // the last command given to a leader, until it is answered
+	noLeaderTimeout paxos.Time
 	loadControl
 
-	// barrier is an internal linearizable read that is started after a leader change. When it
-	// completes, this node has executed all proposals that the new leader recovered from earlier
-	// leaders. It is nil if no command is waiting for that. The field heir is the new leader's
+	// newLeaderBarrier is an internal linearizable read that is started after a leader change. When
+	// it completes, this node has executed all proposals that the new leader recovered from earlier
+	// leaders. It is nil if no command is waiting for that. barrierBallot is the new leader's
 	// ballot.
-	barrier       *Read
-	barrierBallot paxos.Ballot
+	newLeaderBarrier *Read
+	barrierBallot    paxos.Ballot
 }
 
 // NewProposals returns a Proposals with no pending commands.
 func NewProposals(c base.Context, p *peer.Peers, r *Reads, clients *Clients, machine *apply.Queue,
 	s *storage.Storage) *Proposals {
-	return &Proposals{cfg: c.Config, turn: c.Turn, replica: c.Replica, counters: c.Counters,
-		peers: p, reads: r, clients: clients, machine: machine, storage: s,
-		inFlight: map[frame.ID]*Proposal{}, forwarded: map[frame.ID]*Proposal{},
-		leaderWait: paxos.Time(c.Config.LeaderWait())}
+	return &Proposals{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, counters: c.Counters,
+		peers: p, reads: r, clients: clients, applyQueue: machine, storage: s,
+		inFlight: map[frame.ID]*Proposal{}, fromPeers: map[frame.ID]*Proposal{},
+		noLeaderTimeout: paxos.Time(c.Config.LeaderWait())}
 }
 
 // NewClient gives this process a new client ID. It is called at startup, and whenever the session
 // table has evicted the old ID.
 func (k *Proposals) NewClient() {
-	k.client = newClientID(k.turn, k.machine.MaxClientID, k.cfg.Node)
+	k.clientID = newClientID(k.loopTurn, k.applyQueue.MaxClientID, k.cfg.Node)
 }
 
 // newClientID generates a client ID. A session table refuses IDs below one that it has evicted
@@ -129,7 +129,7 @@ func (k *Proposals) Busy() bool { return len(k.inFlight) > 0 || len(k.queue) > 0
 // Counts returns the numbers of queued commands, of local commands that have been given to a
 // leader, and of unfinished commands forwarded by peers.
 func (k *Proposals) Counts() (queued, open, forwarded int) {
-	return len(k.queue), len(k.inFlight), len(k.forwarded)
+	return len(k.queue), len(k.inFlight), len(k.fromPeers)
 }
 
 // Batching reports whether commands are held back to form a batch, and until when.
@@ -138,9 +138,9 @@ func (k *Proposals) Batching() (bool, paxos.Time) { return k.batcher.holding, k.
 // Add queues new commands, and refuses those that would finish too late.
 func (k *Proposals) Add(all []*Proposal) {
 	for _, p := range all {
-		p.deadline = k.turn.Now + k.leaderWait
+		p.deadline = k.loopTurn.Now + k.noLeaderTimeout
 		p.urgent = k.cfg.Codec.IsUrgent(p.command)
-		if k.admit(k.turn.Now, p) {
+		if k.admit(k.loopTurn.Now, p) {
 			k.enqueue(p)
 		} else {
 			k.finish(p, nil, errOverloaded)
@@ -159,9 +159,9 @@ func (k *Proposals) enqueue(p *Proposal) {
 	k.queue = slices.Insert(k.queue, at, p)
 }
 
-// internalBackoff is how long the state machine must wait before it proposes commands of its own
-// again, after some were refused because of overload.
-const internalBackoff = 250 * paxos.Time(time.Millisecond)
+// internalCommandBackoff is how long the state machine must wait before it proposes commands of its
+// own again, after some were refused because of overload.
+const internalCommandBackoff = 250 * paxos.Time(time.Millisecond)
 
 // AddInternal queues commands that the state machine itself wants to propose, such as lease
 // expiries. They are proposed at the given ballot or not at all.
@@ -169,11 +169,11 @@ func (k *Proposals) AddInternal(ballot paxos.Ballot, commands [][]byte) {
 	for _, command := range commands {
 		p := k.addLeaderCommand(command)
 		if p == nil {
-			k.internalRetryAt = k.turn.Now + internalBackoff
+			k.internalRetryAt = k.loopTurn.Now + internalCommandBackoff
 			return
 		}
 		p.ballot = ballot
-		k.numInternal = append(k.numInternal, p)
+		k.internalCommands = append(k.internalCommands, p)
 	}
 }
 
@@ -183,18 +183,18 @@ func (k *Proposals) AddNoops(count int) {
 	for noop := k.cfg.Codec.NoopCommand(); count > 0 && k.clients.Admit(len(noop)); count-- {
 		p := &Proposal{command: noop}
 		k.Add([]*Proposal{p})
-		k.numInternal = append(k.numInternal, p)
+		k.internalCommands = append(k.internalCommands, p)
 	}
 }
 
 // InternalIdle reports whether the state machine may propose more commands of its own. Its earlier
 // commands must have finished, and any pause after an overload must be over.
 func (k *Proposals) InternalIdle() bool {
-	k.numInternal = slices.DeleteFunc(k.numInternal, (*Proposal).ended)
-	return len(k.numInternal) == 0 && k.turn.Now >= k.internalRetryAt
+	k.internalCommands = slices.DeleteFunc(k.internalCommands, (*Proposal).ended)
+	return len(k.internalCommands) == 0 && k.loopTurn.Now >= k.internalRetryAt
 }
 
-func (p *Proposal) ended() bool { return p.state == stateAnswered }
+func (p *Proposal) ended() bool { return p.state == proposalAnswered }
 
 // addLeaderCommand queues an internal command of the leader. The command is proposed at the current
 // ballot or not at all. It returns nil if too many commands are pending.
@@ -203,7 +203,8 @@ func (k *Proposals) addLeaderCommand(command []byte) *Proposal {
 	if !k.clients.Admit(len(command)) && !(urgent && k.clients.AdmitUrgent(len(command))) {
 		return nil
 	}
-	p := &Proposal{command: command, ballot: k.replica.Ballot(), ballotBound: true, urgent: urgent}
+	p := &Proposal{command: command, ballot: k.replica.Ballot(), boundToBallot: true,
+		urgent: urgent}
 	k.enqueue(p)
 	return p
 }
@@ -213,8 +214,8 @@ func (k *Proposals) addLeaderCommand(command []byte) *Proposal {
 // (B-31).
 func (k *Proposals) assignID(p *Proposal) {
 	if p.id.Client == 0 {
-		k.seq++
-		p.id = frame.ID{Client: k.client, Seq: k.seq}
+		k.lastSeq++
+		p.id = frame.ID{Client: k.clientID, Seq: k.lastSeq}
 		k.inFlight[p.id] = p
 	}
 }
@@ -225,25 +226,26 @@ func (k *Proposals) Dispatch(now paxos.Time) {
 		return
 	}
 	if k.replica.IsOpen() {
-		k.trackProgress(now)
+		k.updateLoadControl(now)
 	}
 	if len(k.queue) == 0 {
 		return
 	}
-	needs := k.timeNeeded(now)
-	k.backlog = paxos.Slot(k.machine.Speed.Backlog(now, k.slowStart.roundTrip(now)))
+	needs := k.timeNeededToFinish(now)
+	roundTrip := k.proposeWindow.roundTrip(now)
+	k.maxUnappliedSlots = paxos.Slot(k.applyQueue.Speed.Backlog(now, roundTrip))
 	kept := k.queue[:0]
 	// A node whose machine or disk is far behind takes no more work, which bounds its queues.
 	full := !k.replica.IsOpen() ||
-		k.replica.Role() == paxos.Leader && (k.machine.Full() || k.storage.Journal.Overloaded())
+		k.replica.Role() == paxos.Leader && (k.applyQueue.Full() || k.storage.Journal.Overloaded())
 	for _, p := range k.queue {
 		switch {
-		case p.state != stateQueued: // answered meanwhile
-		case k.expire(now, p), k.refuseForSpace(p), k.shed(now, p, needs):
+		case p.state != proposalQueued: // answered meanwhile
+		case k.expire(now, p), k.refuseForSpace(p), k.shedIfLate(now, p, needs):
 		case full || now < p.notBefore || !k.dispatchOne(now, p, &full):
-			kept, p.blocked = append(kept, p), k.replica.LiveLeader() != paxos.NoNode
+			kept, p.waitedInQueue = append(kept, p), k.replica.LiveLeader() != paxos.NoNode
 		default:
-			k.last, k.batcher.sentAt, p.dispatchedAt = p, now, now
+			k.lastDispatched, k.batcher.lastSentAt, p.dispatchedAt = p, now, now
 		}
 	}
 	clear(k.queue[len(kept):])
@@ -255,20 +257,20 @@ func (k *Proposals) Dispatch(now paxos.Time) {
 // their next command at once. If the next batch did not wait for them, the callers would split into
 // two alternating groups that never share a disk sync.
 func (k *Proposals) batchInFlight() bool {
-	p := k.last
-	if p == nil || p.state == stateAnswered {
-		k.last = nil // its command may be large, so let it be collected
-		return k.clients.waking.Load() > 0
+	p := k.lastDispatched
+	if p == nil || p.state == proposalAnswered {
+		k.lastDispatched = nil // its command may be large, so let it be collected
+		return k.clients.wakingCallers.Load() > 0
 	}
 	_, blocks := p.waiter.(*Call)
-	return p.state == stateForwarded ||
-		p.state == stateProposed && (blocks || p.slot > k.replica.Prefix())
+	return p.state == proposalForwarded ||
+		p.state == proposalProposed && (blocks || p.slot > k.replica.Prefix())
 }
 
 // expire fails a command that has been queued for too long or whose client is gone, and reports
 // whether it did.
 func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
-	if p.ballotBound {
+	if p.boundToBallot {
 		if k.replica.Role() == paxos.Leader && k.replica.Ballot() == p.ballot &&
 			(!p.fromPeer() || now < p.deadline) {
 			return false
@@ -276,16 +278,16 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 		k.fail(p, base.ErrNoLeader)
 		return true
 	}
-	why, wait := base.ErrNoLeader, k.leaderWait
+	why, wait := base.ErrNoLeader, k.noLeaderTimeout
 	switch {
 	case k.replica.LiveLeader() != paxos.NoNode:
 		// There is a leader, but it cannot take more commands yet. On a slow link that can take
 		// long, so wait longer.
-		why, wait = base.ErrBusy, 2*k.leaderWait
+		why, wait = base.ErrBusy, 2*k.noLeaderTimeout
 	case p.inDoubt:
-		wait = 2 * k.leaderWait // an early "unknown outcome" would not help the client
+		wait = 2 * k.noLeaderTimeout // an early "unknown outcome" would not help the client
 	}
-	if now < p.deadline+wait-k.leaderWait && !p.clientGone() || k.beforeDeadline(p) {
+	if now < p.deadline+wait-k.noLeaderTimeout && !p.clientGone() || k.beforeDeadline(p) {
 		return false
 	}
 	k.fail(p, fmt.Errorf("%w: not proposed within %v", why, time.Duration(wait)))
@@ -329,16 +331,16 @@ func (k *Proposals) dispatchOne(now paxos.Time, p *Proposal, full *bool) bool {
 	case leader == paxos.NoNode || leader == k.replica.Node():
 		*full = true // later commands have no leader either
 		return false
-	case p.bulky() && !k.mayForward(now, p, leader):
+	case p.isBulkTraffic() && !k.mayForward(now, p, leader):
 		return false // a smaller command later in the queue may still be sent
 	}
 	k.assignID(p)
-	p.state, p.ballot = stateForwarded, k.replica.Ballot()
+	p.state, p.ballot = proposalForwarded, k.replica.Ballot()
 	p.leader = p.ballot.Node()
-	p.deadline = now + 2*k.leaderWait
+	p.deadline = now + 2*k.noLeaderTimeout
 	k.forward(now, p)
-	if p.bulky() {
-		k.forwarding.noteSent(now, p.id.Seq, len(p.command))
+	if p.isBulkTraffic() {
+		k.forwardWindow.noteSent(now, p.id.Seq, len(p.command))
 	}
 	return true
 }
@@ -353,10 +355,10 @@ func (k *Proposals) propose(now paxos.Time, p *Proposal, full *bool) bool {
 	slot, refusal := k.replica.Propose(&e)
 	switch refusal {
 	case paxos.Taken:
-		k.slowStart.noteSent(now, uint64(slot), len(p.command))
-		k.lastSlot = slot
-		p.state, p.slot, p.ballot, p.sentAt = stateProposed, slot, k.replica.Ballot(), now
-		p.deadline = now + 2*k.leaderWait
+		k.proposeWindow.noteSent(now, uint64(slot), len(p.command))
+		k.lastProposedSlot = slot
+		p.state, p.slot, p.ballot, p.sentAt = proposalProposed, slot, k.replica.Ballot(), now
+		p.deadline = now + 2*k.noLeaderTimeout
 		if p.fromPeer() {
 			k.onDequeued(p)
 		}
@@ -377,30 +379,30 @@ func (k *Proposals) propose(now paxos.Time, p *Proposal, full *bool) bool {
 func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 	id := frame.ID{Client: e.Client, Seq: e.Seq}
 	p := k.inFlight[id]
-	if id.Client == k.client && (p == nil || !p.urgent) {
-		k.passAbandoned(id.Seq)
+	if id.Client == k.clientID && (p == nil || !p.urgent) {
+		k.dropAbandonedUpTo(id.Seq)
 	}
 	if p == nil {
 		return
 	}
-	k.recordExecution(&p.workShare)
-	k.noteAnswer(p)
+	k.recordExecution(&p.commandLoad)
+	k.noteForwardedExecuted(p)
 	if result.Forgotten {
 		// The session table has evicted this client or sequence number, and will never execute a
 		// command with this ID.
-		if id.Client == k.client {
+		if id.Client == k.clientID {
 			k.NewClient()
 		}
 		// If the command was sent only once, it was never executed, so retry it with a new ID.
-		if !p.inDoubt && p.state != stateQueued {
+		if !p.inDoubt && p.state != proposalQueued {
 			delete(k.inFlight, id)
 			p.id = frame.ID{}
 			k.requeue(p, 0)
 			return
 		}
 	}
-	// Do not reuse a proposal that the queue or k.last still refers to.
-	free := p.waiter != nil && p.state != stateQueued && p != k.last
+	// Do not reuse a proposal that the queue or k.lastDispatched still refers to.
+	free := p.waiter != nil && p.state != proposalQueued && p != k.lastDispatched
 	k.finish(p, result.Response, result.Err)
 	if free {
 		p.command, p.waiter = nil, nil
@@ -421,13 +423,13 @@ func (k *Proposals) fail(p *Proposal, why error) {
 // finish answers a command and forgets it.
 func (k *Proposals) finish(p *Proposal, data []byte, err error) {
 	if p.fromPeer() {
-		k.refuse(p)
+		k.refuseForwarded(p)
 		return
 	}
 	delete(k.inFlight, p.id)
-	p.state = stateAnswered
-	if p.work != 0 {
-		k.forecast.removeWork(k.turn.Now, p.work)
+	p.state = proposalAnswered
+	if p.costBytes != 0 {
+		k.predictor.removeWork(k.loopTurn.Now, p.costBytes)
 	}
 	k.markDelivered(p)
 	k.clients.Release(len(p.command))
@@ -438,11 +440,11 @@ func (k *Proposals) finish(p *Proposal, data []byte, err error) {
 	// Count the failure only for asynchronous requests. A blocking caller counts its own failures,
 	// including those that happen before the command is queued.
 	if call, blocks := p.waiter.(*Call); blocks {
-		k.clients.expectResume(call)
+		k.clients.countWakingCaller(call)
 	} else if err != nil {
 		k.counters.Failed.Add(1)
 	}
-	k.clients.answer(p.waiter, data, err)
+	k.clients.queueAnswer(p.waiter, data, err)
 }
 
 // OnOutcomes handles the outcomes of the commands proposed to the local replica. A chosen command
@@ -454,12 +456,12 @@ func (k *Proposals) OnOutcomes(outcomes []paxos.Fate) {
 			continue
 		}
 		id := frame.ID{Client: f.Client, Seq: f.Seq}
-		if p := k.forwarded[id]; p != nil {
+		if p := k.fromPeers[id]; p != nil {
 			k.endForwarded(p, f.Outcome)
 			continue
 		}
 		p := k.inFlight[id]
-		if p == nil || p.state != stateProposed || p.slot != f.Slot {
+		if p == nil || p.state != proposalProposed || p.slot != f.Slot {
 			continue // the outcome is for an earlier copy in another slot
 		}
 		if f.Outcome != paxos.Decided {
@@ -472,15 +474,15 @@ func (k *Proposals) OnOutcomes(outcomes []paxos.Fate) {
 // requeue queues a command for another attempt. Unless the command is in doubt, the previous
 // attempt is known to have had no effect.
 func (k *Proposals) requeue(p *Proposal, notBefore paxos.Time) {
-	p.state, p.notBefore = stateQueued, notBefore
-	p.deadline = k.turn.Now + k.leaderWait
+	p.state, p.notBefore = proposalQueued, notBefore
+	p.deadline = k.loopTurn.Now + k.noLeaderTimeout
 	k.enqueue(p)
 }
 
 // Stop answers all commands when the node stops.
 func (k *Proposals) Stop() {
 	for _, p := range k.queue {
-		if p.state == stateQueued && !p.fromPeer() && !p.inDoubt {
+		if p.state == proposalQueued && !p.fromPeer() && !p.inDoubt {
 			k.finish(p, nil, base.ErrStopped)
 		}
 	}

@@ -48,12 +48,12 @@ func answerOf(clients *Clients, r *request) *Call {
 // oneForwarded returns a Proposals with a single command, which has been forwarded to node 2.
 func oneForwarded() (*Proposals, *Proposal) {
 	reads := noReads()
-	c := base.Context{Config: reads.cfg, Turn: reads.turn, Replica: reads.replica,
+	c := base.Context{Config: reads.cfg, Turn: reads.loopTurn, Replica: reads.replica,
 		Counters: reads.counters}
-	k := NewProposals(c, reads.peers, reads, reads.clients, reads.machine, nil)
-	p := &Proposal{state: stateForwarded, ballot: paxos.NewBallot(1, 1, 2)}
+	k := NewProposals(c, reads.peers, reads, reads.clients, reads.applyQueue, nil)
+	p := &Proposal{state: proposalForwarded, ballot: paxos.NewBallot(1, 1, 2)}
 	p.id, p.leader, p.waiter = frame.ID{Client: 7, Seq: 1}, 2, NewCall()
-	k.client, k.last = 7, p
+	k.clientID, k.lastDispatched = 7, p
 	k.inFlight[p.id] = p
 	return k, p
 }
@@ -68,7 +68,7 @@ func TestCommandIsRequeuedAfterFailedForwarding(t *testing.T) {
 	} {
 		k, p := oneForwarded()
 		k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Outcome: outcome})
-		require.Equal(t, stateQueued, p.state)
+		require.Equal(t, proposalQueued, p.state)
 		require.Equal(t, []*Proposal{p}, k.queue)
 		require.Equal(t, inDoubt, p.inDoubt)
 	}
@@ -98,7 +98,7 @@ func TestCommandIsReportedAsNotAppliedOnlyWhenCertain(t *testing.T) { // B-22
 func TestAbandonedCommandIsNotResent(t *testing.T) {
 	k, p := oneForwarded()
 	p.deadline = paxos.Never
-	p.waiter.(*Call).gone.Store(true)
+	p.waiter.(*Call).abandoned.Store(true)
 	k.CheckTimeouts(1)
 	require.Empty(t, k.inFlight)
 }
@@ -125,12 +125,12 @@ func TestForwardResultFromANonLeaderIsIgnored(t *testing.T) {
 	for _, f := range []frame.Outcome{frame.Refused, frame.Lost, frame.Unknown} {
 		k, p := oneForwarded()
 		k.OnForwardResult(1, 3, &frame.Frame{ID: p.id, Outcome: f})
-		require.Equal(t, stateForwarded, p.state)
+		require.Equal(t, proposalForwarded, p.state)
 		require.Nil(t, answerOf(k.clients, &p.request))
 	}
 }
 
-func TestCommandPresumedLostIsAnsweredIfItExecutes(t *testing.T) {
+func TestClientGetsItsResponseIfACommandPresumedLostExecutes(t *testing.T) {
 	k, p := oneForwarded()
 	k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Outcome: frame.Lost})
 	execute(k, p, base.Result{Response: []byte("response")})
@@ -141,20 +141,20 @@ func TestCommandPresumedLostIsAnsweredIfItExecutes(t *testing.T) {
 
 func TestPendingRequestsAreBoundedInCountAndBytes(t *testing.T) {
 	var n Clients
-	require.True(t, n.Admit(2*pendingBytes), "one is let in whatever its size")
+	require.True(t, n.Admit(2*maxPendingCommandBytes), "one is let in whatever its size")
 	require.False(t, n.Admit(1))
-	n.Release(2 * pendingBytes)
+	n.Release(2 * maxPendingCommandBytes)
 	for range base.PendingCommands {
-		require.True(t, n.Admit(pendingBytes/base.PendingCommands))
+		require.True(t, n.Admit(maxPendingCommandBytes/base.PendingCommands))
 	}
 	require.False(t, n.Admit(0))
-	n.Release(pendingBytes / base.PendingCommands)
-	require.False(t, n.Admit(pendingBytes/base.PendingCommands+1))
-	require.True(t, n.Admit(pendingBytes/base.PendingCommands))
+	n.Release(maxPendingCommandBytes / base.PendingCommands)
+	require.False(t, n.Admit(maxPendingCommandBytes/base.PendingCommands+1))
+	require.True(t, n.Admit(maxPendingCommandBytes/base.PendingCommands))
 }
 
 func TestNewClientIDExceedsAllEarlierOnes(t *testing.T) {
-	turn := noReads().turn
+	turn := noReads().loopTurn
 	for _, highest := range []uint64{0, newClientID(turn, 0, 3), 1 << 63} {
 		id := newClientID(turn, highest, 3)
 		require.Greater(t, id, highest)
@@ -163,7 +163,7 @@ func TestNewClientIDExceedsAllEarlierOnes(t *testing.T) {
 }
 
 func TestRequestsWaitBrieflyForBatchingOnlyWhileABatchIsInFlight(t *testing.T) {
-	g := batcher{sentAt: 100}
+	g := batcher{lastSentAt: 100}
 	require.True(t, g.shouldWait(101, 1, true))
 	require.False(t, g.shouldWait(g.dueAt(), 1, true))
 	require.False(t, g.shouldWait(101, 1, false))
@@ -218,7 +218,7 @@ func TestForwardedCommandCarriesItsRemainingTimeout(t *testing.T) {
 	require.Equal(t, 8*time.Second, k.timeLeft(p))
 	for left, want := range map[time.Duration]time.Duration{time.Second: time.Second,
 		time.Minute: time.Minute, -time.Second: time.Millisecond} {
-		ctx, cancel := context.WithDeadline(t.Context(), k.turn.Wall.Add(left))
+		ctx, cancel := context.WithDeadline(t.Context(), k.loopTurn.Wall.Add(left))
 		p.waiter = NewCallUntil(ctx)
 		require.Equal(t, want, k.timeLeft(p))
 		cancel()

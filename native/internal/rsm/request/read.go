@@ -21,20 +21,20 @@ const maxForwardedReads = 4096
 // Read is a pending linearizable read, or a peer's pending request for the read index.
 type Read struct {
 	request
-	number   uint64     // the local confirmation round, or the number of the request to the leader
-	index    paxos.Slot // the slot that must be executed before the read is answered
-	callback func()     // if not nil, it runs instead of answering the waiter
-	ended    bool
-	err      error // the result, once the read has ended
+	batchNumber uint64     // of the local confirmation round, or of the request to the leader
+	index       paxos.Slot // the slot that must be executed before the read is answered
+	callback    func()     // if not nil, it runs instead of answering the waiter
+	ended       bool
+	err         error // the result, once the read has ended
 
-	// firstSent is the number of the first request that was sent to a leader after the read
+	// firstRequestSeq is the number of the first request that was sent to a leader after the read
 	// arrived, or 0. The reply to that request or to any later one confirms the read, however late
 	// it comes.
-	firstSent uint64
-	// vouched is the first ballot for which one of those requests has vouched, or 0.
-	vouched paxos.Ballot
-	// leaderDeadline is the time from which an unconfirmed read fails if no leader is known.
-	leaderDeadline paxos.Time
+	firstRequestSeq uint64
+	// vouchedBallot is the first ballot for which one of those requests has vouched, or 0.
+	vouchedBallot paxos.Ballot
+	// noLeaderDeadline is the time from which an unconfirmed read fails if no leader is known.
+	noLeaderDeadline paxos.Time
 }
 
 // NewRead returns a read that Clients.AdmitRead has counted. If the callback then is not nil, it is
@@ -48,59 +48,61 @@ func NewRead(w Waiter, then func()) *Read {
 // read index requests of peers. A read moves through the lists below, and returns to the first list
 // if the leader fails to confirm it. Reads have no side effects, so retrying is always safe.
 type Reads struct {
-	cfg      *base.Config
-	turn     *base.Turn
-	replica  *recording.Replica
-	counters *base.Counters
-	peers    *peer.Peers
-	pairs    *peer.Pairs
-	clients  *Clients
-	machine  *apply.Queue
+	cfg         *base.Config
+	loopTurn    *base.Turn
+	replica     *recording.Replica
+	counters    *base.Counters
+	peers       *peer.Peers
+	quorumPairs *peer.Pairs
+	clients     *Clients
+	applyQueue  *apply.Queue
 
-	process     uint64     // random, so that replies to an earlier process are ignored
-	lastRequest uint64     // the number of the last request to a leader
-	pausedUntil paxos.Time // no request is sent to a leader before this time
+	processID      uint64     // random, so that replies to an earlier process are ignored
+	lastRequestSeq uint64     // the number of the last request to a leader
+	pausedUntil    paxos.Time // no request is sent to a leader before this time
 
-	waiting    []*Read // no leader was asked yet
-	confirming []*Read // waiting for a local confirmation round; includes peers' reads
-	requested  []*Read // waiting for the leader's reply, ordered by number
-	confirmed  []*Read // waiting for their read index to be executed
+	queued         []*Read // no leader was asked yet
+	awaitingQuorum []*Read // waiting for a local confirmation round; includes peers' reads
+	awaitingLeader []*Read // waiting for the leader's reply, ordered by number
+	awaitingApply  []*Read // waiting for their read index to be executed
 
-	forwarded int // reads of peers
-	batcher   batcher
+	numFromPeers int // reads of peers
+	batcher      batcher
 }
 
 // NewReads returns a Reads with no pending reads.
 func NewReads(c base.Context, p *peer.Peers, pairs *peer.Pairs, clients *Clients,
 	machine *apply.Queue) *Reads {
-	return &Reads{cfg: c.Config, turn: c.Turn, replica: c.Replica, counters: c.Counters, peers: p,
-		pairs: pairs, clients: clients, machine: machine, process: c.Turn.Random.Uint64()}
+	return &Reads{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica,
+		counters: c.Counters, peers: p, quorumPairs: pairs, clients: clients, applyQueue: machine,
+		processID: c.Turn.Random.Uint64()}
 }
 
 // Busy reports whether any read of this node has no answer yet.
 func (k *Reads) Busy() bool {
-	return len(k.waiting)+len(k.confirming)-k.forwarded+len(k.requested)+len(k.confirmed) > 0
+	all := len(k.queued) + len(k.awaitingQuorum) + len(k.awaitingLeader) + len(k.awaitingApply)
+	return all > k.numFromPeers
 }
 
 // Add queues new reads. While a leader is known, a read waits until its caller's deadline. If the
 // caller has none, it waits as long as a command does.
 func (k *Reads) Add(all []*Read) {
-	turn, wait := k.turn, paxos.Time(k.cfg.LeaderWait())
+	turn, wait := k.loopTurn, paxos.Time(k.cfg.LeaderWait())
 	for _, r := range all {
-		r.leaderDeadline, r.deadline = turn.Now+wait, turn.Now+2*wait
+		r.noLeaderDeadline, r.deadline = turn.Now+wait, turn.Now+2*wait
 		if w, ok := r.waiter.(DeadlineWaiter); ok {
 			if _, known := w.Deadline(); known {
 				r.deadline = paxos.Never // the waiter is gone at its deadline
 			}
 		}
 	}
-	k.waiting = append(k.waiting, all...)
+	k.queued = append(k.queued, all...)
 }
 
 // addInternal queues an internal read, which has no deadline.
 func (k *Reads) addInternal() *Read {
-	r := &Read{request: request{deadline: paxos.Never}, leaderDeadline: paxos.Never}
-	k.waiting = append(k.waiting, r)
+	r := &Read{request: request{deadline: paxos.Never}, noLeaderDeadline: paxos.Never}
+	k.queued = append(k.queued, r)
 	return r
 }
 
@@ -116,11 +118,11 @@ func (k *Reads) Released() bool { return k.batcher.holding && !k.inFlight() }
 func (k *Reads) Dispatch(now paxos.Time) {
 	r := k.replica
 	switch {
-	case k.batcher.shouldWait(now, len(k.waiting), k.inFlight()):
-	case len(k.waiting) == 0 || !r.IsOpen():
+	case k.batcher.shouldWait(now, len(k.queued), k.inFlight()):
+	case len(k.queued) == 0 || !r.IsOpen():
 	case r.Role() == paxos.Leader:
 		if round, refusal := r.Read(now); refusal == paxos.Taken {
-			k.confirming = k.moveWaiting(k.confirming, now, round)
+			k.awaitingQuorum = k.moveQueuedTo(k.awaitingQuorum, now, round)
 		}
 	case r.Leader() != paxos.NoNode && r.Leader() != r.Node() && now >= k.pausedUntil:
 		k.requestIndex(now, r.Leader())
@@ -129,9 +131,9 @@ func (k *Reads) Dispatch(now paxos.Time) {
 
 // requestIndex sends the leader one request for the read index of all waiting reads.
 func (k *Reads) requestIndex(now paxos.Time, leader paxos.NodeID) {
-	k.lastRequest++
-	p, id, vouched := k.peers, frame.ID{Client: k.process, Seq: k.lastRequest}, paxos.Ballot(0)
-	if k.pairs.Allows(leader) {
+	k.lastRequestSeq++
+	p, id, vouched := k.peers, frame.ID{Client: k.processID, Seq: k.lastRequestSeq}, paxos.Ballot(0)
+	if k.quorumPairs.Allows(leader) {
 		vouched = k.replica.Vouch()
 	}
 	if vouched == 0 {
@@ -139,18 +141,19 @@ func (k *Reads) requestIndex(now paxos.Time, leader paxos.NodeID) {
 	} else {
 		p.Send(leader, wire.Bulk, frame.AppendVouchedRead(p.Buffer(), p.Tag(), id, vouched))
 	}
-	for _, r := range k.waiting {
-		r.firstSent, r.vouched = cmp.Or(r.firstSent, k.lastRequest), cmp.Or(r.vouched, vouched)
+	for _, r := range k.queued {
+		r.firstRequestSeq = cmp.Or(r.firstRequestSeq, k.lastRequestSeq)
+		r.vouchedBallot = cmp.Or(r.vouchedBallot, vouched)
 	}
-	k.requested = k.moveWaiting(k.requested, now, k.lastRequest)
+	k.awaitingLeader = k.moveQueuedTo(k.awaitingLeader, now, k.lastRequestSeq)
 }
 
 // inFlight reports whether any read is waiting for the leader's confirmation.
-func (k *Reads) inFlight() bool { return len(k.confirming)+len(k.requested) > 0 }
+func (k *Reads) inFlight() bool { return len(k.awaitingQuorum)+len(k.awaitingLeader) > 0 }
 
 // WaitsFor reports whether any read is waiting for the given confirmation round.
 func (k *Reads) WaitsFor(round uint64) bool {
-	return len(k.confirming) > 0 && k.confirming[0].number <= round
+	return len(k.awaitingQuorum) > 0 && k.awaitingQuorum[0].batchNumber <= round
 }
 
 // complete completes a local read. If err is nil, the client may now read the state.
@@ -160,22 +163,22 @@ func (k *Reads) complete(r *Read, err error) {
 	case r.waiter == nil:
 	case r.callback != nil && err == nil:
 		// The read counts as pending while it is queued, which bounds the queue.
-		k.machine.Call(r.callback, k.machine.Quick(), k.clients.ReleaseRead)
+		k.applyQueue.Call(r.callback, k.applyQueue.Quick(), k.clients.ReleaseRead)
 	default:
 		k.clients.ReleaseRead()
-		k.clients.answer(r.waiter, nil, err)
+		k.clients.queueAnswer(r.waiter, nil, err)
 	}
 }
 
-// moveWaiting assigns a round or request number to the waiting reads, and moves them to list.
-func (k *Reads) moveWaiting(list []*Read, now paxos.Time, number uint64) []*Read {
-	for _, r := range k.waiting {
-		r.number = number
+// moveQueuedTo assigns a round or request number to the waiting reads, and moves them to list.
+func (k *Reads) moveQueuedTo(list []*Read, now paxos.Time, number uint64) []*Read {
+	for _, r := range k.queued {
+		r.batchNumber = number
 		r.markSent(now)
 	}
-	list = append(list, k.waiting...)
-	clear(k.waiting)
-	k.waiting, k.batcher.sentAt = k.waiting[:0], now
+	list = append(list, k.queued...)
+	clear(k.queued)
+	k.queued, k.batcher.lastSentAt = k.queued[:0], now
 	return list
 }
 
@@ -183,27 +186,28 @@ func (k *Reads) moveWaiting(list []*Read, now paxos.Time, number uint64) []*Read
 func (k *Reads) OnRounds(ended []paxos.Confirmed) {
 	for i := range ended {
 		c := &ended[i] // ignore c.Until, because leader leases are never enabled
-		k.confirming = k.finishUpTo(k.confirming, c.Round, c.Index, c.Refusal == paxos.Taken)
+		k.awaitingQuorum = k.confirmOrRetryUpTo(k.awaitingQuorum, c.Round, c.Index,
+			c.Refusal == paxos.Taken)
 	}
 }
 
-// finishUpTo removes from list the reads whose number is at most to. A confirmation also covers all
-// earlier reads. If taken is true, the reads are confirmed, and next wait for slot index to be
-// executed. Otherwise they are retried.
-func (k *Reads) finishUpTo(list []*Read, to uint64, index paxos.Slot,
+// confirmOrRetryUpTo removes from list the reads whose number is at most to. A confirmation also
+// covers all earlier reads. If taken is true, the reads are confirmed, and next wait for slot index
+// to be executed. Otherwise they are retried.
+func (k *Reads) confirmOrRetryUpTo(list []*Read, to uint64, index paxos.Slot,
 	taken bool) []*Read {
 	return slices.DeleteFunc(list, func(r *Read) bool {
 		switch {
-		case r.number > to:
+		case r.batchNumber > to:
 			return false
 		case r.fromPeer():
-			k.forwarded--
+			k.numFromPeers--
 			k.sendIndex(r.from, r.id, index, taken)
 		case taken:
 			r.index = index
-			k.confirmed = append(k.confirmed, r)
+			k.awaitingApply = append(k.awaitingApply, r)
 		default:
-			k.waiting = append(k.waiting, r)
+			k.queued = append(k.queued, r)
 		}
 		return true
 	})
@@ -212,14 +216,15 @@ func (k *Reads) finishUpTo(list []*Read, to uint64, index paxos.Slot,
 // OnExecuted answers the reads whose read index has been executed, and retries those whose
 // index may never be.
 func (k *Reads) OnExecuted(to paxos.Slot) {
-	k.confirmed = slices.DeleteFunc(k.confirmed, func(r *Read) bool {
+	k.awaitingApply = slices.DeleteFunc(k.awaitingApply, func(r *Read) bool {
 		switch {
 		case r.index <= to:
 			k.complete(r, nil)
-		case r.vouched != 0 && r.vouched != k.replica.Ballot() && r.index > k.replica.Prefix():
+		case r.vouchedBallot != 0 && r.vouchedBallot != k.replica.Ballot() &&
+			r.index > k.replica.Prefix():
 			// The index may not be chosen, and the new leader may never fill its slot.
-			r.firstSent, r.vouched = 0, 0
-			k.waiting = append(k.waiting, r)
+			r.firstRequestSeq, r.vouchedBallot = 0, 0
+			k.queued = append(k.queued, r)
 		default:
 			return false
 		}
@@ -229,19 +234,19 @@ func (k *Reads) OnExecuted(to paxos.Slot) {
 
 // OnReadIndex handles a peer's request for the read index.
 func (k *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, life paxos.Life, f *frame.Frame) {
-	if f.Kind == frame.VouchedRead && k.pairs.Allows(from) {
+	if f.Kind == frame.VouchedRead && k.quorumPairs.Allows(from) {
 		if index, ok := k.replica.ReadFor(from, life, f.Ballot); ok {
 			k.sendIndex(from, f.ID, index, true)
 			return
 		}
 	}
-	if k.replica.Role() == paxos.Leader && k.forwarded < maxForwardedReads {
+	if k.replica.Role() == paxos.Leader && k.numFromPeers < maxForwardedReads {
 		if round, refusal := k.replica.Read(now); refusal == paxos.Taken {
-			r := &Read{number: round, leaderDeadline: paxos.Never}
+			r := &Read{batchNumber: round, noLeaderDeadline: paxos.Never}
 			r.id, r.from = f.ID, from
 			r.deadline = paxos.Never // the replica ends each round, confirmed or not
-			k.confirming = append(k.confirming, r)
-			k.forwarded++
+			k.awaitingQuorum = append(k.awaitingQuorum, r)
+			k.numFromPeers++
 			return
 		}
 	}
@@ -256,25 +261,25 @@ func (k *Reads) sendIndex(to paxos.NodeID, id frame.ID, index paxos.Slot, taken 
 // OnReadIndexResult handles a leader's reply to a read index request. A confirmed index stays valid
 // even if the sender is no longer the leader.
 func (k *Reads) OnReadIndexResult(now paxos.Time, f *frame.Frame) {
-	if f.ID.Client != k.process || f.ID.Seq > k.lastRequest {
+	if f.ID.Client != k.processID || f.ID.Seq > k.lastRequestSeq {
 		k.counters.Drop(base.DropSender)
 		return
 	}
 	if !f.Confirmed { // an immediate retry would be refused again
 		k.pausedUntil = now + base.TimeoutPeriod
-		k.requested = k.finishUpTo(k.requested, f.ID.Seq, 0, false)
+		k.awaitingLeader = k.confirmOrRetryUpTo(k.awaitingLeader, f.ID.Seq, 0, false)
 		return
 	}
 	confirm := func(r *Read) bool {
-		if r.firstSent == 0 || r.firstSent > f.ID.Seq {
+		if r.firstRequestSeq == 0 || r.firstRequestSeq > f.ID.Seq {
 			return false // the leader's check may have begun before the read arrived
 		}
 		r.index = f.Index
-		k.confirmed = append(k.confirmed, r)
+		k.awaitingApply = append(k.awaitingApply, r)
 		return true
 	}
-	k.requested = slices.DeleteFunc(k.requested, confirm)
-	k.waiting = slices.DeleteFunc(k.waiting, confirm) // these were about to be sent again
+	k.awaitingLeader = slices.DeleteFunc(k.awaitingLeader, confirm)
+	k.queued = slices.DeleteFunc(k.queued, confirm) // these were about to be sent again
 }
 
 // CheckTimeouts retries reads whose request or reply was lost, and fails overdue reads.
@@ -282,36 +287,37 @@ func (k *Reads) CheckTimeouts(now paxos.Time) {
 	// The reads are in the order in which they were sent. If one has timed out, so have all earlier
 	// ones.
 	lost := uint64(0)
-	for _, r := range k.requested {
+	for _, r := range k.awaitingLeader {
 		if r.unansweredFor(now, paxos.Time(base.ResendAfter)) {
-			lost = r.number
+			lost = r.batchNumber
 		}
 	}
-	k.requested = k.finishUpTo(k.requested, lost, 0, false)
+	k.awaitingLeader = k.confirmOrRetryUpTo(k.awaitingLeader, lost, 0, false)
 	leaderless := k.replica.LiveLeader() == paxos.NoNode
 	unconfirmed := func(r *Read) bool {
-		if !r.overdue(now) && (!leaderless || now < r.leaderDeadline) {
+		if !r.overdue(now) && (!leaderless || now < r.noLeaderDeadline) {
 			return false
 		}
 		k.complete(r, fmt.Errorf("%w within %v", base.ErrNoLeader, k.cfg.LeaderWait()))
 		return true
 	}
-	k.waiting = slices.DeleteFunc(k.waiting, unconfirmed)
-	k.confirming = slices.DeleteFunc(k.confirming, unconfirmed)
-	k.requested = slices.DeleteFunc(k.requested, unconfirmed)
-	k.confirmed = slices.DeleteFunc(k.confirmed, func(r *Read) bool {
+	k.queued = slices.DeleteFunc(k.queued, unconfirmed)
+	k.awaitingQuorum = slices.DeleteFunc(k.awaitingQuorum, unconfirmed)
+	k.awaitingLeader = slices.DeleteFunc(k.awaitingLeader, unconfirmed)
+	k.awaitingApply = slices.DeleteFunc(k.awaitingApply, func(r *Read) bool {
 		if !r.overdue(now) {
 			return false
 		}
 		k.complete(r, fmt.Errorf("%w: it has executed slot %d, but the read needs slot %d",
-			base.ErrBehind, k.machine.Applied, r.index))
+			base.ErrBehind, k.applyQueue.Applied, r.index))
 		return true
 	})
 }
 
 // Stop ends all reads when the node stops.
 func (k *Reads) Stop() {
-	for _, list := range [...][]*Read{k.waiting, k.confirming, k.requested, k.confirmed} {
+	lists := [...][]*Read{k.queued, k.awaitingQuorum, k.awaitingLeader, k.awaitingApply}
+	for _, list := range lists {
 		for _, r := range list {
 			if !r.fromPeer() {
 				k.complete(r, base.ErrStopped)

@@ -15,10 +15,10 @@ import (
 // awayReads returns a Reads in which one read waits for the reply to read index request 3.
 func awayReads() (*Reads, *Read) {
 	k := noReads()
-	k.lastRequest = 3
+	k.lastRequestSeq = 3
 	r := newRead(paxos.Never)
-	r.number, r.firstSent = 3, 3
-	k.requested = []*Read{r}
+	r.batchNumber, r.firstRequestSeq = 3, 3
+	k.awaitingLeader = []*Read{r}
 	return k, r
 }
 
@@ -29,12 +29,13 @@ func confirmed(process, number uint64) *frame.Frame {
 
 func TestReadIgnoresReadIndexRepliesToEarlierOrUnknownRequests(t *testing.T) {
 	k, r := awayReads()
-	k.OnReadIndexResult(1, confirmed(k.process+1, 3))
-	k.OnReadIndexResult(1, confirmed(k.process, 2))
-	k.OnReadIndexResult(1, confirmed(k.process, 4))
-	require.Len(t, k.requested, 1, "of another process, to an earlier question, to none (B-40)")
-	k.OnReadIndexResult(1, confirmed(k.process, 3))
-	require.Equal(t, []*Read{r}, k.confirmed)
+	k.OnReadIndexResult(1, confirmed(k.processID+1, 3))
+	k.OnReadIndexResult(1, confirmed(k.processID, 2))
+	k.OnReadIndexResult(1, confirmed(k.processID, 4))
+	require.Len(t, k.awaitingLeader, 1,
+		"of another process, to an earlier question, to none (B-40)")
+	k.OnReadIndexResult(1, confirmed(k.processID, 3))
+	require.Equal(t, []*Read{r}, k.awaitingApply)
 	k.OnExecuted(4)
 	require.False(t, r.ended)
 	k.OnExecuted(5)
@@ -45,24 +46,24 @@ func TestReadIgnoresReadIndexRepliesToEarlierOrUnknownRequests(t *testing.T) {
 
 func TestRefusedOrLostReadIsRetried(t *testing.T) {
 	k, r := awayReads()
-	k.OnReadIndexResult(1, &frame.Frame{ID: frame.ID{Client: k.process, Seq: 3}})
-	require.Equal(t, []*Read{r}, k.waiting)
+	k.OnReadIndexResult(1, &frame.Frame{ID: frame.ID{Client: k.processID, Seq: 3}})
+	require.Equal(t, []*Read{r}, k.queued)
 	k, r = awayReads()
 	k.CheckTimeouts(paxos.Time(base.ResendAfter))
-	require.Equal(t, []*Read{r}, k.waiting)
+	require.Equal(t, []*Read{r}, k.queued)
 }
 
-func TestFailedReadRoundIsRetriedWhileLaterReadsWait(t *testing.T) {
+func TestFailedLeadershipCheckRetriesOnlyTheReadsItCovered(t *testing.T) {
 	k, _ := awayReads()
-	k.requested = nil
+	k.awaitingLeader = nil
 	first, second := newRead(paxos.Never), newRead(paxos.Never)
-	first.number, second.number = 1, 2
-	k.confirming = []*Read{first, second}
+	first.batchNumber, second.batchNumber = 1, 2
+	k.awaitingQuorum = []*Read{first, second}
 	k.OnRounds([]paxos.Confirmed{{Round: 1, Refusal: paxos.NotLeader}})
-	require.Equal(t, []*Read{first}, k.waiting)
-	require.Equal(t, []*Read{second}, k.confirming)
+	require.Equal(t, []*Read{first}, k.queued)
+	require.Equal(t, []*Read{second}, k.awaitingQuorum)
 	k.OnRounds([]paxos.Confirmed{{Round: 2, Index: 7}})
-	require.Equal(t, []*Read{second}, k.confirmed)
+	require.Equal(t, []*Read{second}, k.awaitingApply)
 	require.EqualValues(t, 7, second.index)
 }
 
@@ -72,22 +73,22 @@ func TestLateReplyConfirmsOnlyReadsThatArrivedBeforeItsRequest(t *testing.T) {
 		k.CheckTimeouts(paxos.Time(base.ResendAfter))
 		late := k.addInternal()
 		if resent {
-			k.lastRequest, late.firstSent = 4, 4
-			k.requested = k.moveWaiting(k.requested, paxos.Time(base.ResendAfter), 4)
+			k.lastRequestSeq, late.firstRequestSeq = 4, 4
+			k.awaitingLeader = k.moveQueuedTo(k.awaitingLeader, paxos.Time(base.ResendAfter), 4)
 		}
-		k.OnReadIndexResult(paxos.Time(2*base.ResendAfter), confirmed(k.process, 3))
-		require.Equal(t, []*Read{early}, k.confirmed)
-		require.Equal(t, []*Read{late}, append(k.waiting, k.requested...))
+		k.OnReadIndexResult(paxos.Time(2*base.ResendAfter), confirmed(k.processID, 3))
+		require.Equal(t, []*Read{early}, k.awaitingApply)
+		require.Equal(t, []*Read{late}, append(k.queued, k.awaitingLeader...))
 	}
 }
 
-func TestConfirmedReadWaitsUntilItsCallersDeadline(t *testing.T) {
+func TestReadOnALaggingNodeWaitsUntilItsCallersDeadline(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	k := noReads()
 	patient, plain := NewRead(NewCallUntil(ctx), nil), NewRead(NewCall(), nil)
 	k.Add([]*Read{patient, plain})
-	k.waiting = k.finishUpTo(k.waiting, 0, 5, true)
+	k.queued = k.confirmOrRetryUpTo(k.queued, 0, 5, true)
 	k.CheckTimeouts(paxos.Time(time.Minute))
 	require.ErrorIs(t, plain.err, base.ErrBehind)
 	require.False(t, patient.ended)
@@ -97,5 +98,5 @@ func TestConfirmedReadWaitsUntilItsCallersDeadline(t *testing.T) {
 }
 
 func newRead(deadline paxos.Time) *Read {
-	return &Read{request: request{deadline: deadline}, leaderDeadline: deadline}
+	return &Read{request: request{deadline: deadline}, noLeaderDeadline: deadline}
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
-// incompleteText is the content of storage.IncompleteFile. It is only for human readers: the node
-// checks just whether the file exists.
-const incompleteText = "synod incomplete 1\n" +
+// incompleteFileContent is the content of storage.IncompleteFile. It is only for human readers: the
+// node checks just whether the file exists.
+const incompleteFileContent = "synod incomplete 1\n" +
 	"This directory has not held the whole state of its cluster yet.\n"
 
 // Readiness tracks how up to date a node is, in two steps. Once its disk has held the cluster's
@@ -24,23 +24,23 @@ type Readiness struct {
 	reads   *Reads
 	storage *storage.Storage
 
-	reached chan struct{} // closed once the disk has held the complete state
-	read    *Read         // the pending read that detects catch-up, or nil
-	durable paxos.LSN     // IncompleteFile is removed once this record is durable; 0 afterwards
+	ready       chan struct{} // closed once the disk has held the complete state
+	catchUpRead *Read         // the pending read that detects catch-up, or nil
+	catchUpLSN  paxos.LSN     // IncompleteFile is removed once this record is durable; 0 afterwards
 
 	caughtUp atomic.Bool // a leader has confirmed a read of this process
 }
 
 // NewReadiness returns a Readiness. Call Load to read its state from the disk.
 func NewReadiness(c base.Context, reads *Reads, s *storage.Storage) *Readiness {
-	return &Readiness{replica: c.Replica, reads: reads, storage: s, reached: make(chan struct{})}
+	return &Readiness{replica: c.Replica, reads: reads, storage: s, ready: make(chan struct{})}
 }
 
 // CaughtUp reports whether this process has caught up at least once. Any goroutine may call it.
 func (r *Readiness) CaughtUp() bool { return r.caughtUp.Load() }
 
 // Reached returns a channel that is closed once the disk has held the cluster's state.
-func (r *Readiness) Reached() <-chan struct{} { return r.reached }
+func (r *Readiness) Reached() <-chan struct{} { return r.ready }
 
 // Load finds out at startup whether the disk has ever held the complete state. It marks a new
 // disk as incomplete before the first record is written, so that a partial state cannot look
@@ -48,12 +48,12 @@ func (r *Readiness) Reached() <-chan struct{} { return r.reached }
 func (r *Readiness) Load(isNew bool) error {
 	log, files := r.storage.Log, r.storage.SideFiles
 	if isNew {
-		files.SetInitial(storage.IncompleteFile, []byte(incompleteText))
-		return log.WriteFile(storage.IncompleteFile, []byte(incompleteText))
+		files.SetInitial(storage.IncompleteFile, []byte(incompleteFileContent))
+		return log.WriteFile(storage.IncompleteFile, []byte(incompleteFileContent))
 	}
 	b, err := log.ReadFile(storage.IncompleteFile)
 	if errors.Is(err, fs.ErrNotExist) { // complete, or written by a version without this file
-		close(r.reached)
+		close(r.ready)
 		return nil
 	}
 	// only its presence matters, so it may be unreadable
@@ -68,21 +68,21 @@ func (r *Readiness) Check() (reached bool) {
 	files := r.storage.SideFiles
 	switch {
 	case r.caughtUp.Load():
-		if r.durable != 0 && r.replica.Durable() >= r.durable {
-			r.durable = 0
+		if r.catchUpLSN != 0 && r.replica.Durable() >= r.catchUpLSN {
+			r.catchUpLSN = 0
 			files.Set(storage.IncompleteFile, nil)
 		}
-	case r.read != nil && r.read.ended:
-		r.caughtUp.Store(r.read.err == nil)
-		if r.read = nil; r.caughtUp.Load() && !base.Closed(r.reached) {
+	case r.catchUpRead != nil && r.catchUpRead.ended:
+		r.caughtUp.Store(r.catchUpRead.err == nil)
+		if r.catchUpRead = nil; r.caughtUp.Load() && !base.Closed(r.ready) {
 			// A crash would lose the records that are not durable yet, so keep IncompleteFile until
 			// they are.
-			r.durable = r.replica.Written()
-			close(r.reached)
+			r.catchUpLSN = r.replica.Written()
+			close(r.ready)
 			return true
 		}
-	case r.read == nil && r.replica.LiveLeader() != paxos.NoNode:
-		r.read = r.reads.addInternal()
+	case r.catchUpRead == nil && r.replica.LiveLeader() != paxos.NoNode:
+		r.catchUpRead = r.reads.addInternal()
 	}
 	return false
 }

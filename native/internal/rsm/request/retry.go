@@ -13,61 +13,63 @@ import (
 // leader has been replaced, whose frames were lost, whose deadline has passed, or whose client is
 // gone.
 func (k *Proposals) CheckTimeouts(now paxos.Time) {
-	for len(k.abandoned) > 0 && now-k.abandoned[0].dispatchedAt > 2*k.leaderWait {
-		k.dropAbandoned()
+	for len(k.abandonedCommands) > 0 &&
+		now-k.abandonedCommands[0].dispatchedAt > 2*k.noLeaderTimeout {
+		k.dropOldestAbandoned()
 	}
 	orphaned := false
 	var silent []*Proposal
 	for _, p := range k.inFlight {
 		switch {
-		case p.state == stateQueued: // expire handles queued commands
-		case k.tooLate(now, p):
+		case p.state == proposalQueued: // expire handles queued commands
+		case k.tooLateToResend(now, p):
 			silent = append(silent, p)
 		case k.replica.Ballot() != p.ballot:
 			orphaned = true
-		case p.state == stateForwarded && k.seemsLost(now, p):
+		case p.state == proposalForwarded && k.seemsLost(now, p):
 			silent = append(silent, p)
 		}
 	}
 	slices.SortFunc(silent, bySeq) // the order of a map must not decide what the node does
 	for _, p := range silent {
-		// Calling tooLate again is safe, because its result can only change from false to true.
-		if k.tooLate(now, p) {
-			k.withdraw(p)
-			k.abandon(p)
+		// Calling tooLateToResend again is safe, because its result can only change from false to
+		// true.
+		if k.tooLateToResend(now, p) {
+			k.cancelForwarded(p)
+			k.trackAbandoned(p)
 			k.finish(p, nil, fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome))
 		} else {
 			p.inDoubt = true
 			k.forward(now, p)
 		}
 	}
-	if k.barrier != nil {
-		k.checkBarrier()
+	if k.newLeaderBarrier != nil {
+		k.retryAfterBarrier()
 	} else if orphaned && k.replica.LiveLeader() != paxos.NoNode {
-		k.barrier, k.barrierBallot = k.reads.addInternal(), k.replica.Ballot()
+		k.newLeaderBarrier, k.barrierBallot = k.reads.addInternal(), k.replica.Ballot()
 	}
 }
 
-// tooLate reports whether a command must not be sent any more. That is the case if it is overdue,
-// or if too many later commands have been sent. The session table remembers only each process's
-// most recent commands, so it might soon be unable to recognize a duplicate of this one.
-func (k *Proposals) tooLate(now paxos.Time, p *Proposal) bool {
-	return p.overdue(now) && !k.beforeDeadline(p) || p.id.Seq+base.PendingCommands < k.seq
+// tooLateToResend reports whether a command must not be sent any more. That is the case if it is
+// overdue, or if too many later commands have been sent. The session table remembers only each
+// process's most recent commands, so it might soon be unable to recognize a duplicate of this one.
+func (k *Proposals) tooLateToResend(now paxos.Time, p *Proposal) bool {
+	return p.overdue(now) && !k.beforeDeadline(p) || p.id.Seq+base.PendingCommands < k.lastSeq
 }
 
 func bySeq(a, b *Proposal) int { return cmp.Compare(a.id.Seq, b.id.Seq) }
 
-// checkBarrier requeues the commands that were given to earlier leaders, once this node has
+// retryAfterBarrier requeues the commands that were given to earlier leaders, once this node has
 // executed all proposals that the new leader recovered. A command that is still unanswered by then
 // was most likely lost. If it was not, the session table executes only the first copy (B-31).
-func (k *Proposals) checkBarrier() {
-	if !k.barrier.ended {
+func (k *Proposals) retryAfterBarrier() {
+	if !k.newLeaderBarrier.ended {
 		return
 	}
-	k.barrier = nil
+	k.newLeaderBarrier = nil
 	var again []*Proposal
 	for _, p := range k.inFlight {
-		if p.state != stateQueued && p.ballot < k.barrierBallot {
+		if p.state != proposalQueued && p.ballot < k.barrierBallot {
 			again = append(again, p)
 		}
 	}

@@ -21,49 +21,50 @@ type loadControl struct {
 	ballot      paxos.Ballot // the latest one
 	leaderSince paxos.Time   // since when its leader has been known
 
-	forecast    forecast
-	latency     latencyEstimator
-	abandoned   []abandonedCommand // in the order of their sequence numbers
-	strictUntil paxos.Time         // when the last refusal is forgotten
+	predictor         latencyPredictor
+	dispatchLatency   latencyEstimator
+	abandonedCommands []abandonedCommand // in the order of their sequence numbers
+	shedStrictlyUntil paxos.Time         // when the last refusal is forgotten
 
 	// A leader uses these fields.
-	slowStart slowStart
-	lastSlot  paxos.Slot // of the last command that it proposed
-	backlog   paxos.Slot // how many slots may be unexecuted
+	proposeWindow     congestionWindow
+	lastProposedSlot  paxos.Slot // of the last command that it proposed
+	maxUnappliedSlots paxos.Slot // how many slots may be unexecuted
 
 	// A follower uses these fields.
-	forwarding           slowStart
-	deliveredSeq         uint64 // the sequence number of the last bulky command that has ended
-	lastBulky, lastSmall progress
-	// A forwarded command with the timeout missedTimeout last ran out of time at missedAt.
-	missedAt, missedTimeout paxos.Time
+	forwardWindow                         congestionWindow
+	deliveredSeq                          uint64 // of the last bulk command that has ended
+	lastBulkExecution, lastSmallExecution lastExecution
+	// A forwarded command with the timeout missedTimeout last ran out of time at deadlineMissedAt.
+	deadlineMissedAt, missedTimeout paxos.Time
 }
 
-// trackProgress takes note of chosen commands and of a change of leader.
-func (k *Proposals) trackProgress(now paxos.Time) {
+// updateLoadControl takes note of chosen commands and of a change of leader.
+func (k *Proposals) updateLoadControl(now paxos.Time) {
 	ballot := k.replica.Ballot()
-	k.slowStart.noteFinished(now, ballot, uint64(k.replica.Prefix()))
-	k.forwarding.noteFinished(now, ballot, k.deliveredSeq)
+	k.proposeWindow.noteFinished(now, ballot, uint64(k.replica.Prefix()))
+	k.forwardWindow.noteFinished(now, ballot, k.deliveredSeq)
 	// A wait for a leader says nothing about the load, and older slots may never be chosen.
 	if k.ballot != ballot || k.replica.LiveLeader() == paxos.NoNode {
-		k.ballot, k.leaderSince, k.lastSlot = ballot, now, 0
-		k.forecast, k.latency = forecast{work: k.forecast.work}, latencyEstimator{}
+		k.ballot, k.leaderSince, k.lastProposedSlot = ballot, now, 0
+		k.predictor = latencyPredictor{pendingWork: k.predictor.pendingWork}
+		k.dispatchLatency = latencyEstimator{}
 	}
 }
 
-// A workShare is the share of one command in the forecast.
-type workShare struct {
+// A commandLoad is the share of one command in the forecast.
+type commandLoad struct {
 	arrivedAt    paxos.Time
 	dispatchedAt paxos.Time // when it was proposed or first forwarded
-	work         int        // 0 if the forecast does not count the command
-	alone        bool       // no other command of this node was ahead of it
+	costBytes    int        // 0 if the forecast does not count the command
+	nothingAhead bool       // no other command of this node was ahead of it
 }
 
-// An abandonedCommand command is in flight, but its client has given up. It still delays later
+// An abandonedCommand is in flight, but its client has given up. It still delays later
 // commands, and under a heavy overload such commands are the only ones that show the latency.
 type abandonedCommand struct {
 	seq uint64
-	workShare
+	commandLoad
 }
 
 // sheddable reports whether a command may be refused because of overload.
@@ -71,18 +72,18 @@ func (p *Proposal) sheddable() bool {
 	return !p.urgent && !p.inDoubt && (p.waiter != nil || p.fromPeer())
 }
 
-// dueAt returns the time after which the answer to a command is useless.
-func (k *Proposals) dueAt(p *Proposal) paxos.Time {
+// answerDueAt returns the time after which the answer to a command is useless.
+func (k *Proposals) answerDueAt(p *Proposal) paxos.Time {
 	if p.fromPeer() {
 		return p.deadline
 	}
-	if p.due == 0 {
-		p.due = p.arrivedAt + 2*k.leaderWait
+	if p.answerDueAt == 0 {
+		p.answerDueAt = p.arrivedAt + 2*k.noLeaderTimeout
 		if left, known := k.clientTimeLeft(p); known {
-			p.due = k.turn.Now + paxos.Time(left)
+			p.answerDueAt = k.loopTurn.Now + paxos.Time(left)
 		}
 	}
-	return p.due
+	return p.answerDueAt
 }
 
 // beforeDeadline reports whether a command's client has a deadline that is still ahead. Such a
@@ -98,19 +99,21 @@ func (k *Proposals) admit(now paxos.Time, p *Proposal) bool {
 	if p.arrivedAt = now; !p.sheddable() {
 		return true
 	}
-	f, work := &k.forecast, commandWork+len(p.command)
+	f, work := &k.predictor, commandOverheadBytes+len(p.command)
 	// A lone command is always admitted, because only a measurement can end the overload.
-	if !f.uncongested(now) && f.work > 0 && k.Busy() && k.replica.LiveLeader() != paxos.NoNode {
+	if !f.uncongested(now) && f.pendingWork > 0 && k.Busy() &&
+		k.replica.LiveLeader() != paxos.NoNode {
 		// A leader notices sooner than the forecast that the round trip has become longer.
-		f.baseLatency = max(f.baseLatency, min(k.slowStart.minLatency, f.minLatency))
+		f.baseLatency = max(f.baseLatency, min(k.proposeWindow.minLatency, f.minLatency))
 		// Leave a margin for errors, since a late command wastes its work.
-		timeout := k.dueAt(p) - now
-		if f.exceeds(now, f.work+work, timeout-max(timeout-f.baseLatency, 0)/3, timeout) {
-			k.strictUntil = max(k.strictUntil, now+timeout)
+		timeout := k.answerDueAt(p) - now
+		limit := timeout - max(timeout-f.baseLatency, 0)/3
+		if f.wouldExceedLimit(now, f.pendingWork+work, limit, timeout) {
+			k.shedStrictlyUntil = max(k.shedStrictlyUntil, now+timeout)
 			return false
 		}
 	}
-	p.work, p.alone = work, f.work == 0
+	p.costBytes, p.nothingAhead = work, f.pendingWork == 0
 	f.addWork(now, work)
 	return true
 }
@@ -118,63 +121,63 @@ func (k *Proposals) admit(now paxos.Time, p *Proposal) bool {
 // mayPropose reports whether the links, the disks and the state machine are ready for another
 // command. Until then it stays in the queue, where it can still be overtaken or refused.
 func (k *Proposals) mayPropose(now paxos.Time, p *Proposal) bool {
-	s := &k.slowStart
-	if !s.admits(len(p.command)) || k.lastSlot >= k.machine.Applied+k.backlog {
+	s := &k.proposeWindow
+	if !s.admits(len(p.command)) || k.lastProposedSlot >= k.applyQueue.Applied+k.maxUnappliedSlots {
 		return false
 	}
-	return !s.isQueueing() ||
-		!s.wouldExceed(now, min(paxos.Time(k.cfg.Election)/3, (k.dueAt(p)-p.arrivedAt)/6))
+	return !s.isQueueing() || !s.wouldExceedLatency(now,
+		min(paxos.Time(k.cfg.Election)/3, (k.answerDueAt(p)-p.arrivedAt)/6))
 }
 
 // mayForward is like mayPropose, for a follower. Its commands may spend most of their time in the
 // leader's queue, because they would otherwise lose against the leader's own clients.
 func (k *Proposals) mayForward(now paxos.Time, p *Proposal, leader paxos.NodeID) bool {
-	s := &k.forwarding
+	s := &k.forwardWindow
 	if !s.admits(len(p.command)) || k.peers.Congested(leader) {
 		return false
 	}
-	return !s.isQueueing() || !s.wouldExceed(now, (k.dueAt(p)-p.arrivedAt)*2/3)
+	return !s.isQueueing() || !s.wouldExceedLatency(now, (k.answerDueAt(p)-p.arrivedAt)*2/3)
 }
 
-// timeNeeded returns the time that a command must have left when it leaves the queue, or 0 if that
-// is unknown.
-func (k *Proposals) timeNeeded(now paxos.Time) paxos.Time {
-	takes := k.latency.estimate(now)
+// timeNeededToFinish returns the time that a command must have left when it leaves the queue, or 0
+// if that is unknown.
+func (k *Proposals) timeNeededToFinish(now paxos.Time) paxos.Time {
+	takes := k.dispatchLatency.estimate(now)
 	// At the end of a burst, no other command would gain from a refusal, so take the chance.
-	ending := len(k.queue) <= k.latency.commands() && now >= k.strictUntil
+	ending := len(k.queue) <= k.dispatchLatency.commandsPerRound() && now >= k.shedStrictlyUntil
 	if takes == 0 || ending {
 		return takes / 3
 	}
 	return takes + takes/4 + base.TimeoutPeriod
 }
 
-// shed refuses a queued command that can no longer finish in time, and reports whether it did. The
-// argument needs is the result of timeNeeded.
-func (k *Proposals) shed(now paxos.Time, p *Proposal, needs paxos.Time) bool {
-	if !p.blocked || !p.sheddable() {
+// shedIfLate refuses a queued command that can no longer finish in time, and reports whether it
+// did. The argument needs is the result of timeNeededToFinish.
+func (k *Proposals) shedIfLate(now paxos.Time, p *Proposal, needs paxos.Time) bool {
+	if !p.waitedInQueue || !p.sheddable() {
 		return false
 	}
 	// A follower that forwards every command too late sees none executed, and so never measures the
 	// time that they need. After a miss, it therefore forwards only commands with time to spare.
-	if now < k.missedAt+k.missedTimeout && k.replica.LiveLeader() != k.cfg.Node {
-		needs = max(needs, min(k.missedTimeout, k.dueAt(p)-p.arrivedAt)*2/3)
+	if now < k.deadlineMissedAt+k.missedTimeout && k.replica.LiveLeader() != k.cfg.Node {
+		needs = max(needs, min(k.missedTimeout, k.answerDueAt(p)-p.arrivedAt)*2/3)
 	}
 	if needs == 0 {
 		return false
 	}
 	if p.fromPeer() {
-		needs += k.slowStart.minLatency // the round trip between the follower and this node
+		needs += k.proposeWindow.minLatency // the round trip between the follower and this node
 	}
-	if now+needs < k.dueAt(p) {
+	if now+needs < k.answerDueAt(p) {
 		return false
 	}
-	k.strictUntil = max(k.strictUntil, now+k.dueAt(p)-p.arrivedAt)
+	k.shedStrictlyUntil = max(k.shedStrictlyUntil, now+k.answerDueAt(p)-p.arrivedAt)
 	switch {
 	case !p.fromPeer():
 		k.finish(p, nil, errOverloaded)
 	case k.peers.Latest().Has(p.from):
 		k.sendOutcome(p.from, p.id, frame.Busy)
-		k.untrack(p)
+		k.untrackForwarded(p)
 	default:
 		// An older follower would answer a refusal by sending the command again. Let it expire.
 		p.notBefore = paxos.Never
@@ -184,54 +187,55 @@ func (k *Proposals) shed(now paxos.Time, p *Proposal, needs paxos.Time) bool {
 }
 
 // recordExecution records that a command of this node was executed.
-func (k *Proposals) recordExecution(t *workShare) {
-	if now := k.turn.Now; t.work != 0 && t.arrivedAt > k.leaderSince {
-		if k.forecast.baseLatency == 0 {
+func (k *Proposals) recordExecution(t *commandLoad) {
+	if now := k.loopTurn.Now; t.costBytes != 0 && t.arrivedAt > k.leaderSince {
+		if k.predictor.baseLatency == 0 {
 			// The first command may have met a queue already. A round trip is shorter than this.
-			k.forecast.baseLatency = paxos.Time(k.cfg.Election) / 2
+			k.predictor.baseLatency = paxos.Time(k.cfg.Election) / 2
 		}
-		k.forecast.recordLatency(now, now-t.arrivedAt, t.work)
-		k.forecast.updateBaseLatency(now-t.arrivedAt, t.alone)
-		k.latency.observe(now, t.dispatchedAt, now-t.dispatchedAt)
+		k.predictor.recordLatency(now, now-t.arrivedAt, t.costBytes)
+		k.predictor.updateBaseLatency(now-t.arrivedAt, t.nothingAhead)
+		k.dispatchLatency.observe(now, t.dispatchedAt, now-t.dispatchedAt)
 	}
 }
 
-// noteMiss records that a forwarded command has run out of time.
-func (k *Proposals) noteMiss(p *Proposal) {
-	now, timeout := k.turn.Now, k.dueAt(p)-p.arrivedAt
+// noteMissedDeadline records that a forwarded command has run out of time.
+func (k *Proposals) noteMissedDeadline(p *Proposal) {
+	now, timeout := k.loopTurn.Now, k.answerDueAt(p)-p.arrivedAt
 	// The follower is to blame only if the command has waited in its queue for long.
-	if p.dispatchedAt-p.arrivedAt > timeout/4 && now+timeout > k.missedAt+k.missedTimeout {
-		k.missedAt, k.missedTimeout = now, timeout
+	if p.dispatchedAt-p.arrivedAt > timeout/4 && now+timeout > k.deadlineMissedAt+k.missedTimeout {
+		k.deadlineMissedAt, k.missedTimeout = now, timeout
 	}
 }
 
-// abandon keeps a command in the forecast although it is about to end.
-func (k *Proposals) abandon(p *Proposal) {
-	if p.state == stateForwarded {
-		k.noteMiss(p)
+// trackAbandoned keeps a command in the forecast although it is about to end.
+func (k *Proposals) trackAbandoned(p *Proposal) {
+	if p.state == proposalForwarded {
+		k.noteMissedDeadline(p)
 	}
-	if p.work != 0 && len(k.abandoned) < base.PendingCommands {
-		at := sort.Search(len(k.abandoned), func(i int) bool {
-			return k.abandoned[i].seq > p.id.Seq
+	if p.costBytes != 0 && len(k.abandonedCommands) < base.PendingCommands {
+		at := sort.Search(len(k.abandonedCommands), func(i int) bool {
+			return k.abandonedCommands[i].seq > p.id.Seq
 		})
-		k.abandoned = slices.Insert(k.abandoned, at, abandonedCommand{p.id.Seq, p.workShare})
-		p.work = 0
+		k.abandonedCommands = slices.Insert(k.abandonedCommands, at,
+			abandonedCommand{p.id.Seq, p.commandLoad})
+		p.costBytes = 0
 	}
 }
 
-// passAbandoned handles the execution of a command of this node. Earlier commands that were
+// dropAbandonedUpTo handles the execution of a command of this node. Earlier commands that were
 // abandoned have most likely been dropped.
-func (k *Proposals) passAbandoned(seq uint64) {
-	for len(k.abandoned) > 0 && k.abandoned[0].seq <= seq {
-		if a := &k.abandoned[0]; a.seq == seq {
-			k.recordExecution(&a.workShare)
+func (k *Proposals) dropAbandonedUpTo(seq uint64) {
+	for len(k.abandonedCommands) > 0 && k.abandonedCommands[0].seq <= seq {
+		if a := &k.abandonedCommands[0]; a.seq == seq {
+			k.recordExecution(&a.commandLoad)
 		}
-		k.dropAbandoned()
+		k.dropOldestAbandoned()
 	}
 }
 
-// dropAbandoned removes the oldest abandoned command from the forecast.
-func (k *Proposals) dropAbandoned() {
-	k.forecast.removeWork(k.turn.Now, k.abandoned[0].work)
-	k.abandoned = k.abandoned[1:]
+// dropOldestAbandoned removes the oldest abandoned command from the forecast.
+func (k *Proposals) dropOldestAbandoned() {
+	k.predictor.removeWork(k.loopTurn.Now, k.abandonedCommands[0].costBytes)
+	k.abandonedCommands = k.abandonedCommands[1:]
 }

@@ -11,20 +11,20 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-func TestFollowerWithoutLatencyDataShedsOldCommandsAfterABusyReply(t *testing.T) {
+func TestFollowerShedsLongQueuedCommandsAfterTheLeaderReportsBusy(t *testing.T) {
 	const second = paxos.Time(time.Second)
 	k, late := oneForwarded()
-	k.turn.Now, late.dispatchedAt = 7*second, 7*second
+	k.loopTurn.Now, late.dispatchedAt = 7*second, 7*second
 	queued := func(since paxos.Time) *Proposal {
 		p := NewProposal(nil, NewCall())
-		p.arrivedAt, p.blocked = since, true
+		p.arrivedAt, p.waitedInQueue = since, true
 		return p
 	}
-	require.False(t, k.shed(k.turn.Now, queued(second), 0))
-	k.OnForwardResult(k.turn.Now, 2, &frame.Frame{ID: late.id, Outcome: frame.Busy})
+	require.False(t, k.shedIfLate(k.loopTurn.Now, queued(second), 0))
+	k.OnForwardResult(k.loopTurn.Now, 2, &frame.Frame{ID: late.id, Outcome: frame.Busy})
 	require.ErrorIs(t, answerOf(k.clients, &late.request).err, base.ErrBusy)
-	require.True(t, k.shed(k.turn.Now, queued(second), 0))
-	require.False(t, k.shed(k.turn.Now, queued(6*second), 0))
+	require.True(t, k.shedIfLate(k.loopTurn.Now, queued(second), 0))
+	require.False(t, k.shedIfLate(k.loopTurn.Now, queued(6*second), 0))
 }
 
 func TestResentCommandIsNeverReportedAsRefused(t *testing.T) {
@@ -34,15 +34,15 @@ func TestResentCommandIsNeverReportedAsRefused(t *testing.T) {
 	require.Nil(t, answerOf(k.clients, &p.request))
 }
 
-func TestAdmissionAllocatesNothing(t *testing.T) {
+func TestAdmissionControlAllocatesNothing(t *testing.T) {
 	k, p := oneForwarded()
 	require.Zero(t, testing.AllocsPerRun(1000, func() {
-		k.turn.Now += paxos.Time(time.Millisecond)
-		now := k.turn.Now
+		k.loopTurn.Now += paxos.Time(time.Millisecond)
+		now := k.loopTurn.Now
 		k.admit(now, p)
-		k.slowStart.noteSent(now, 1, 100)
-		k.slowStart.noteFinished(now, 0, 1)
-		k.recordExecution(&p.workShare)
-		k.forecast.removeWork(now, p.work)
+		k.proposeWindow.noteSent(now, 1, 100)
+		k.proposeWindow.noteFinished(now, 0, 1)
+		k.recordExecution(&p.commandLoad)
+		k.predictor.removeWork(now, p.costBytes)
 	}))
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
-// transfer is a request to hand leadership to another node before this node stops.
-type transfer struct {
-	successor paxos.NodeID // the node that was asked to lead; 0 before that
-	end       paxos.Time   // once there is a new leader, when the transfer completes
-	waiter    Waiter       // answered when the transfer completes
+// leadershipTransfer is a request to hand leadership to another node before this node stops.
+type leadershipTransfer struct {
+	successor   paxos.NodeID // the node that was asked to lead; 0 before that
+	completesAt paxos.Time   // once there is a new leader, when the transfer completes
+	waiter      Waiter       // answered when the transfer completes
 }
 
 // Transfers tracks the leadership transfers in progress.
@@ -23,7 +23,7 @@ type Transfers struct {
 	peers         *peer.Peers
 	clients       *Clients
 	pickSuccessor func() paxos.NodeID
-	pending       []*transfer
+	pending       []*leadershipTransfer
 }
 
 // NewTransfers returns a Transfers with no leadership transfers in progress. The function choose
@@ -38,7 +38,7 @@ func NewTransfers(c base.Context, p *peer.Peers, clients *Clients,
 func (k *Transfers) Busy() bool { return len(k.pending) > 0 }
 
 // Add begins a transfer.
-func (k *Transfers) Add(w Waiter) { k.pending = append(k.pending, &transfer{waiter: w}) }
+func (k *Transfers) Add(w Waiter) { k.pending = append(k.pending, &leadershipTransfer{waiter: w}) }
 
 // Work advances each transfer as far as possible.
 func (k *Transfers) Work(now paxos.Time) {
@@ -46,23 +46,23 @@ func (k *Transfers) Work(now paxos.Time) {
 		return
 	}
 	connected := k.peers.Connected()
-	k.pending = slices.DeleteFunc(k.pending, func(t *transfer) bool {
+	k.pending = slices.DeleteFunc(k.pending, func(t *leadershipTransfer) bool {
 		if k.advance(now, t, connected) {
 			return false
 		}
-		k.clients.answer(t.waiter, nil, nil)
+		k.clients.queueAnswer(t.waiter, nil, nil)
 		return true
 	})
 }
 
 // advance advances a transfer, and reports whether it is still in progress.
-func (k *Transfers) advance(now paxos.Time, t *transfer, connected paxos.NodeSet) bool {
+func (k *Transfers) advance(now paxos.Time, t *leadershipTransfer, connected paxos.NodeSet) bool {
 	r := k.replica
 	switch {
 	case !r.IsOpen():
 		return false
-	case t.end != 0:
-		return now < t.end
+	case t.completesAt != 0:
+		return now < t.completesAt
 	case r.Role() == paxos.Leader:
 		t.successor = k.pickSuccessor()
 		if t.successor == paxos.NoNode {
@@ -76,7 +76,7 @@ func (k *Transfers) advance(now paxos.Time, t *transfer, connected paxos.NodeSet
 		// Nodes that do not know the new leader yet may still forward commands here. Stay up for
 		// a heartbeat interval and a round trip to refuse them, or their outcome would be unknown
 		// to their clients.
-		t.end = now + paxos.Time(k.cfg.Beat) + k.peers.Info(r.Leader()).RoundTrip
+		t.completesAt = now + paxos.Time(k.cfg.Beat) + k.peers.Info(r.Leader()).RoundTrip
 		return true
 	}
 	return connected.Has(t.successor) // do not wait for a successor that has stopped too

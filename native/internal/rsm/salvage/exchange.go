@@ -8,29 +8,29 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
-// exchange is the state of the communication with peers while lost data is being recovered. It uses
-// the messages of an ordinary catch-up, so healthy peers of any release can answer.
-type exchange struct {
-	tag frame.Tag
+// peerExchange is the state of the communication with peers while lost data is being recovered. It
+// uses the messages of an ordinary catch-up, so healthy peers of any release can answer.
+type peerExchange struct {
+	clusterTag frame.Tag
 
-	fetched   map[paxos.Slot]paxos.Entry // entries that peers have sent
-	snapshots []*snapshot.State
+	fetchedEntries   map[paxos.Slot]paxos.Entry // entries that peers have sent
+	fetchedSnapshots []*snapshot.State
 
-	source      paxos.NodeID // the peer that was asked last, or that has answered
-	progressed  bool         // source has sent new entries since the last request
-	requestedAt paxos.Time
-	retryAt     paxos.Time // when to retry the snapshot after the disk was full
-	exportAt    paxos.Time // no export is tried before then
+	sourcePeer      paxos.NodeID // the peer that was asked last, or that has answered
+	gotNewEntries   bool         // sourcePeer has sent new entries since the last request
+	requestedAt     paxos.Time
+	snapshotRetryAt paxos.Time // when to retry the snapshot after the disk was full
+	exportRetryAt   paxos.Time // no export is tried before then
 
-	arena []paxos.Entry
+	entryBuf []paxos.Entry
 }
 
-// entry returns the chosen entry of a slot, if this node knows it. Unless chosenVote is 0, a peer
-// has said that the entry accepted at that ballot is the chosen one. The entry's data is valid only
-// until the next call.
-func (k *Salvage) entry(s paxos.Slot, chosenVote paxos.Ballot) (e paxos.Entry, known bool) {
-	v := k.survey
-	if e, known = k.fetched[s]; known || !v.HasChosen(s) && !v.HasVote(s, chosenVote) {
+// chosenEntry returns the chosen entry of a slot, if this node knows it. Unless chosenVote is 0, a
+// peer has said that the entry accepted at that ballot is the chosen one. The entry's data is valid
+// only until the next call.
+func (k *Salvage) chosenEntry(s paxos.Slot, chosenVote paxos.Ballot) (e paxos.Entry, known bool) {
+	v := k.logSurvey
+	if e, known = k.fetchedEntries[s]; known || !v.HasChosen(s) && !v.HasVote(s, chosenVote) {
 		return e, known
 	}
 	e, err := v.Entry(s)
@@ -40,56 +40,58 @@ func (k *Salvage) entry(s paxos.Slot, chosenVote paxos.Ballot) (e paxos.Entry, k
 // requestEntries requests the next lost entries from one peer, and tries another peer if that one
 // stays silent.
 func (k *Salvage) requestEntries() {
-	v, up := k.survey, k.peers.Up
-	silent := k.requestedAt == 0 || k.turn.Now-k.requestedAt >= paxos.Time(k.node.Config.Election)/4
-	if up == 0 || !k.progressed && !silent {
+	v, up := k.logSurvey, k.peers.Up
+	silent := k.requestedAt == 0 ||
+		k.nestedLoopTurn.Now-k.requestedAt >= paxos.Time(k.node.Config.Election)/4
+	if up == 0 || !k.gotNewEntries && !silent {
 		return
 	}
-	if !k.progressed {
-		if k.source = up.Next(k.source + 1); k.source == paxos.NoNode {
-			k.source = up.Next(0)
+	if !k.gotNewEntries {
+		if k.sourcePeer = up.Next(k.sourcePeer + 1); k.sourcePeer == paxos.NoNode {
+			k.sourcePeer = up.Next(0)
 		}
 	}
-	k.progressed, k.requestedAt = false, k.turn.Now
+	k.gotNewEntries, k.requestedAt = false, k.nestedLoopTurn.Now
 	if k.needsSnapshot() {
-		k.node.Send(k.source, frame.AppendFetchSnapshot(nil, k.tag, snapshot.Any, 0))
+		k.node.Send(k.sourcePeer, frame.AppendFetchSnapshot(nil, k.clusterTag, snapshot.Any, 0))
 		return
 	}
 	// Name the ballot of the entries, because a peer may have them without knowing that they are
 	// chosen.
-	first := k.state.prefix() + 1
+	first := k.replayer.appliedSlot() + 1
 	end, ballot := first+1, v.ChosenVote(first)
-	for end <= k.target && end < first+maxRequestSlots && !v.HasChosen(end) &&
+	for end <= k.targetSlot && end < first+maxRequestSlots && !v.HasChosen(end) &&
 		v.ChosenVote(end) == ballot {
 		end++
 	}
-	m := k.state.replica.FetchMessage(k.source, end, ballot)
+	m := k.replayer.replica.FetchMessage(k.sourcePeer, end, ballot)
 	k.send(&m)
 }
 
 func (k *Salvage) send(m *paxos.Message) {
-	k.node.Send(m.To, frame.AppendMessage(nil, k.tag, frame.MessageNumber(m.From, 0), m))
+	k.node.Send(m.To, frame.AppendMessage(nil, k.clusterTag, frame.MessageNumber(m.From, 0), m))
 }
 
-func (k *Salvage) receive(p *packet) {
+func (k *Salvage) receive(p *receivedFrame) {
 	switch f := &p.frame; f.Kind {
 	case frame.FetchSnapshot:
-		if f.Snapshot == snapshot.Any && k.state.queue.Disk != nil {
-			k.export(1)
+		if f.Snapshot == snapshot.Any && k.replayer.applyQueue.Disk != nil {
+			k.exportSnapshot(1)
 		}
-		_ = k.supplier.Piece(p.from, k.tag, f.Snapshot, f.Offset) // the peer will ask elsewhere
+		// After an error, the peer will ask elsewhere.
+		_ = k.snapshotSupplier.Piece(p.from, k.clusterTag, f.Snapshot, f.Offset)
 	case frame.SnapshotPiece:
 		if k.needsSnapshot() && len(f.Body) > 0 {
-			k.requestedAt = k.turn.Now // do not make other peers export their state too
+			k.requestedAt = k.nestedLoopTurn.Now // do not make other peers export their state too
 		}
-		k.fetcher.Enqueue(p.from, f, k.peers.Current.Has(p.from))
+		k.snapshotFetcher.Enqueue(p.from, f, k.peers.Current.Has(p.from))
 	default:
 		var m paxos.Message
-		if _, err := paxos.DecodeMessage(f.Body, &m, k.arena); err != nil || m.From != p.from {
+		if _, err := paxos.DecodeMessage(f.Body, &m, k.entryBuf); err != nil || m.From != p.from {
 			return
 		}
 		if m.Kind == paxos.Fetch {
-			k.supply(&m)
+			k.answerFetch(&m)
 		} else if m.Kind == paxos.Chosen && m.Span.Len() == uint64(len(m.Entries)) {
 			k.storeEntries(&m)
 		}
@@ -100,18 +102,18 @@ func (k *Salvage) receive(p *packet) {
 func (k *Salvage) storeEntries(m *paxos.Message) {
 	for i, e := range m.Entries {
 		s := m.Span.Lo + paxos.Slot(i)
-		if _, had := k.fetched[s]; s > k.state.prefix() && !had {
-			k.fetched[s], k.source, k.progressed = e, m.From, true
+		if _, had := k.fetchedEntries[s]; s > k.replayer.appliedSlot() && !had {
+			k.fetchedEntries[s], k.sourcePeer, k.gotNewEntries = e, m.From, true
 		}
 	}
 }
 
-// supply answers a peer's request with one batch of entries, or with the offer of a snapshot.
-func (k *Salvage) supply(ask *paxos.Message) {
+// answerFetch answers a peer's request with one batch of entries, or with the offer of a snapshot.
+func (k *Salvage) answerFetch(ask *paxos.Message) {
 	limits, lo := &k.node.Config.Limits, ask.Span.Lo
 	var entries []paxos.Entry
 	for s, size := lo, 0; s < ask.Span.Hi && len(entries) < limits.BatchEntries; s++ {
-		e, known := k.entry(s, ask.VBallot)
+		e, known := k.chosenEntry(s, ask.VBallot)
 		if size += len(e.Data); !known || s > lo && size > limits.BatchBytes {
 			break
 		}
@@ -120,22 +122,24 @@ func (k *Salvage) supply(ask *paxos.Message) {
 	}
 	var m paxos.Message
 	want := paxos.Supply{To: ask.From, Life: ask.Life, Span: ask.Span}
-	if k.state.replica.Supplied(&want, entries, &m) {
+	if k.replayer.replica.Supplied(&want, entries, &m) {
 		k.send(&m)
 	} else if lo <= k.node.Storage.Files.Inventory().Newest {
-		k.export(lo)
-		_ = k.supplier.Offer(ask.From, k.tag, 0, lo) // the peer will ask elsewhere
+		k.exportSnapshot(lo)
+		_ = k.snapshotSupplier.Offer(ask.From, k.clusterTag, 0, lo) // the peer will ask elsewhere
 	}
 }
 
-// export writes a whole snapshot for a peer that lacks a slot, if only a checkpoint covers it.
-func (k *Salvage) export(lacks paxos.Slot) {
+// exportSnapshot writes a whole snapshot for a peer that lacks a slot, if only a checkpoint covers
+// it.
+func (k *Salvage) exportSnapshot(lacks paxos.Slot) {
 	files := k.node.Storage.Offered()
-	if lacks <= files.Inventory().Newest || k.turn.Now < k.exportAt {
+	if lacks <= files.Inventory().Newest || k.nestedLoopTurn.Now < k.exportRetryAt {
 		return
 	}
-	if err := k.state.write(k.state.queue.Export, files, k.node.Stopped); err != nil {
-		k.exportAt = k.node.Config.Now() + paxos.Time(snapshot.RetryPause)
+	err := k.replayer.writeSnapshot(k.replayer.applyQueue.Export, files, k.node.Stopped)
+	if err != nil {
+		k.exportRetryAt = k.node.Config.Now() + paxos.Time(snapshot.RetryPause)
 		k.node.Config.Logger.Error("a snapshot for a peer could not be written", "err", err)
 	}
 }

@@ -46,28 +46,28 @@ type Peers struct {
 // background job does all of the work, and has exclusive use of the state machine until the
 // recovery ends.
 type Salvage struct {
-	node        Node
-	queue       []packet
-	queuedBytes int
-	workAt      paxos.Time
+	node         Node
+	queuedFrames []receivedFrame
+	queuedBytes  int
+	nextRunAt    paxos.Time
 
-	job base.Job
+	recoveryJob base.Job
 	// The remaining fields belong to the background job while it runs.
-	packets  []packet
-	peers    Peers
-	turn     *base.Turn // runs the jobs of the components below inside this job
-	survey   *storage.Survey
-	target   paxos.Slot // the last slot that must be fetched
-	state    *state
-	fetcher  *snapshot.Fetcher
-	supplier *snapshot.Supplier
-	exchange
+	activeFrames     []receivedFrame
+	peers            Peers
+	nestedLoopTurn   *base.Turn // runs the jobs of the components below inside this job
+	logSurvey        *storage.Survey
+	targetSlot       paxos.Slot // the last slot that must be fetched
+	replayer         *entryReplayer
+	snapshotFetcher  *snapshot.Fetcher
+	snapshotSupplier *snapshot.Supplier
+	peerExchange
 	spaceCheckAt paxos.Time // when the free space is checked next
 	finished     bool
 	err          error
 }
 
-type packet struct {
+type receivedFrame struct {
 	from  paxos.NodeID
 	frame frame.Frame
 }
@@ -76,22 +76,25 @@ type packet struct {
 // node's replica open.
 func New(n Node) (k *Salvage, err error) {
 	s, cfg := n.Storage, n.Config
-	k = &Salvage{node: n, turn: base.NewTurn(cfg), survey: s.Survey,
+	k = &Salvage{node: n, nestedLoopTurn: base.NewTurn(cfg), logSurvey: s.Survey,
 		// The replay may also have stopped at a record that was damaged after the survey.
-		target:   max(s.Survey.LastMissing(), n.Replica.Prefix()+1),
-		supplier: snapshot.NewSupplier(s.Offered(), n.Send)}
+		targetSlot:       max(s.Survey.LastMissing(), n.Replica.Prefix()+1),
+		snapshotSupplier: snapshot.NewSupplier(s.Offered(), n.Send)}
 	core := cfg.Core(*s.Genesis, paxos.DiskID(s.Log.ID()), 0)
-	if k.state, err = newState(cfg, k.turn, core, n.Replica, n.Queue, n.Machine); err != nil {
+	k.replayer, err = newEntryReplayer(cfg, k.nestedLoopTurn, core, n.Replica, n.Queue, n.Machine)
+	if err != nil {
 		return nil, err
 	}
-	k.exchange = exchange{tag: frame.TagOf(s.Genesis.ID()),
-		fetched: map[paxos.Slot]paxos.Entry{},
-		arena:   make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
-	k.fetcher = snapshot.NewFetcher(s.Files, k.turn, n.Send, func(fetched *snapshot.State) error {
-		k.snapshots = append(k.snapshots, fetched)
-		return nil
-	})
-	k.job = base.Job{Kind: base.DiskJob, Work: func() { k.err = k.runJob() }, Done: k.finishJob}
+	k.peerExchange = peerExchange{clusterTag: frame.TagOf(s.Genesis.ID()),
+		fetchedEntries: map[paxos.Slot]paxos.Entry{},
+		entryBuf:       make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
+	k.snapshotFetcher = snapshot.NewFetcher(s.Files, k.nestedLoopTurn, n.Send,
+		func(fetched *snapshot.State) error {
+			k.fetchedSnapshots = append(k.fetchedSnapshots, fetched)
+			return nil
+		})
+	k.recoveryJob = base.Job{Kind: base.DiskJob, Work: func() { k.err = k.runRecoveryStep() },
+		Done: k.onRecoveryStepDone}
 	return k, nil
 }
 
@@ -102,7 +105,7 @@ func (k *Salvage) Enqueue(from paxos.NodeID, f frame.Frame) {
 		f.Kind == frame.SnapshotPiece
 	if wanted && k.queuedBytes < maxQueuedBytes {
 		f.Body = bytes.Clone(f.Body)
-		k.queue, k.queuedBytes = append(k.queue, packet{from, f}),
+		k.queuedFrames, k.queuedBytes = append(k.queuedFrames, receivedFrame{from, f}),
 			k.queuedBytes+overhead+len(f.Body)
 	}
 }
@@ -110,87 +113,89 @@ func (k *Salvage) Enqueue(from paxos.NodeID, f frame.Frame) {
 // Work starts the background job if frames have arrived, or if the job has not run for a Period.
 func (k *Salvage) Work(peers Peers) {
 	turn := k.node.Turn
-	if k.job.Running() || len(k.queue) == 0 && turn.Now < k.workAt {
+	if k.recoveryJob.Running() || len(k.queuedFrames) == 0 && turn.Now < k.nextRunAt {
 		return
 	}
-	k.packets, k.queue, k.queuedBytes = k.queue, nil, 0
-	k.peers, k.workAt = peers, turn.Now+Period
-	k.turn.Begin(turn.Wall)
-	turn.Start(&k.job)
+	k.activeFrames, k.queuedFrames, k.queuedBytes = k.queuedFrames, nil, 0
+	k.peers, k.nextRunAt = peers, turn.Now+Period
+	k.nestedLoopTurn.Begin(turn.Wall)
+	turn.Start(&k.recoveryJob)
 }
 
 // Close abandons the recovery. The background job must not be running.
-func (k *Salvage) Close() { k.fetcher.Close() }
+func (k *Salvage) Close() { k.snapshotFetcher.Close() }
 
-func (k *Salvage) runJob() error {
-	if k.turn.Now >= k.spaceCheckAt {
-		k.spaceCheckAt = k.turn.Now + paxos.Time(time.Second)
+func (k *Salvage) runRecoveryStep() error {
+	if k.nestedLoopTurn.Now >= k.spaceCheckAt {
+		k.spaceCheckAt = k.nestedLoopTurn.Now + paxos.Time(time.Second)
 		// The files that earlier repairs have set aside must not take the space for the snapshot.
 		log := k.node.Storage.Log
-		if free, known := log.Free(); known && free < log.Taken() || k.retryAt != 0 {
+		if free, known := log.Free(); known && free < log.Taken() || k.snapshotRetryAt != 0 {
 			_ = log.RemoveDamaged() // a lack of space is reported when the snapshot is written
 		}
 	}
-	for i := range k.packets {
-		k.receive(&k.packets[i])
+	for i := range k.activeFrames {
+		k.receive(&k.activeFrames[i])
 	}
-	k.fetcher.Work(k.state.prefix())
-	if err := k.turn.RunStarted(); err != nil {
+	k.snapshotFetcher.Work(k.replayer.appliedSlot())
+	if err := k.nestedLoopTurn.RunStarted(); err != nil {
 		return err
 	}
-	for _, fetched := range k.snapshots {
-		if err := k.state.adopt(fetched); err != nil {
+	for _, fetched := range k.fetchedSnapshots {
+		if err := k.replayer.restoreSnapshot(fetched); err != nil {
 			return err
 		}
 	}
-	k.snapshots = nil
-	if err := cmp.Or(k.executeKnown(), k.state.queue.Commit()); err != nil {
+	k.fetchedSnapshots = nil
+	if err := cmp.Or(k.executeKnownEntries(), k.replayer.applyQueue.Commit()); err != nil {
 		return err
 	}
-	if k.state.prefix() < k.target {
+	if k.replayer.appliedSlot() < k.targetSlot {
 		k.requestEntries()
 		return nil
 	}
-	return k.finish()
+	return k.writeFinalSnapshot()
 }
 
-// executeKnown executes the entries that follow the machine's state, as far as they are known.
-func (k *Salvage) executeKnown() error {
-	for s := k.state.prefix() + 1; s <= k.target && !base.Closed(k.node.Stopped); s++ {
-		e, known := k.entry(s, 0)
+// executeKnownEntries executes the entries that follow the machine's state, as far as they are
+// known.
+func (k *Salvage) executeKnownEntries() error {
+	for s := k.replayer.appliedSlot() + 1; s <= k.targetSlot && !base.Closed(k.node.Stopped); s++ {
+		e, known := k.chosenEntry(s, 0)
 		if !known || k.needsSnapshot() {
 			break
 		}
-		if err := k.state.execute(e); err != nil {
+		if err := k.replayer.execute(e); err != nil {
 			return err
 		}
-		delete(k.fetched, s)
+		delete(k.fetchedEntries, s)
 	}
 	return nil
 }
 
 // needsSnapshot reports whether the machine's data must be replaced before it can take entries.
 func (k *Salvage) needsSnapshot() bool {
-	return k.node.Storage.LostData != nil && k.state.prefix() == 0
+	return k.node.Storage.LostData != nil && k.replayer.appliedSlot() == 0
 }
 
-// finish writes the snapshot that replaces the lost entries.
-func (k *Salvage) finish() error {
-	if k.turn.Now < k.retryAt {
+// writeFinalSnapshot writes the snapshot that replaces the lost entries.
+func (k *Salvage) writeFinalSnapshot() error {
+	if k.nestedLoopTurn.Now < k.snapshotRetryAt {
 		return nil
 	}
-	err := k.state.write(k.state.queue.Freeze, k.node.Storage.Files, k.node.Stopped)
+	err := k.replayer.writeSnapshot(k.replayer.applyQueue.Freeze, k.node.Storage.Files,
+		k.node.Stopped)
 	if k.finished = err == nil; !disk.Full(err) {
 		return err
 	}
-	if k.retryAt == 0 {
+	if k.snapshotRetryAt == 0 {
 		k.node.Config.Logger.Error("the disk has no space for the salvaged data", "err", err)
 	}
-	k.retryAt = k.turn.Now + paxos.Time(time.Second)
+	k.snapshotRetryAt = k.nestedLoopTurn.Now + paxos.Time(time.Second)
 	return nil
 }
 
-func (k *Salvage) finishJob() error {
+func (k *Salvage) onRecoveryStepDone() error {
 	if base.Closed(k.node.Stopped) {
 		return nil
 	}
@@ -199,6 +204,6 @@ func (k *Salvage) finishJob() error {
 	}
 	k.Close()
 	k.node.Config.Logger.Warn("the lost data has been salvaged", "dir", k.node.Config.Dir,
-		"slot", k.state.prefix())
+		"slot", k.replayer.appliedSlot())
 	return k.node.Done()
 }

@@ -12,18 +12,20 @@ import (
 )
 
 const (
-	// pieceBytes is the amount of snapshot data in one frame. It is small enough not to delay other
-	// traffic.
-	pieceBytes = 128 << 10
+	// transferPieceBytes is the amount of snapshot data in one frame. It is small enough not to
+	// delay other traffic.
+	transferPieceBytes = 128 << 10
 	// MaxPiecesAhead is the maximum number of outstanding requests for pieces of a snapshot file.
-	MaxPiecesAhead = base.MaxInFlight / pieceBytes
-	// resendAfter is how long the fetcher waits for a piece before requesting it again, at first.
-	resendAfter = paxos.Time(time.Second)
-	// suspendAfter and giveUpAfter are timeouts for a transfer that makes no progress. After
-	// suspendAfter, the fetcher accepts the offer of another snapshot, but still resumes the
-	// transfer if the same one is offered again. After giveUpAfter, it removes the partial file.
-	suspendAfter = 10 * paxos.Time(time.Second)
-	giveUpAfter  = 2 * paxos.Time(time.Minute)
+	MaxPiecesAhead = base.MaxInFlight / transferPieceBytes
+	// initialPieceTimeout is how long the fetcher waits for a piece before requesting it again, at
+	// first.
+	initialPieceTimeout = paxos.Time(time.Second)
+	// stalledFetchTimeout and abandonFetchTimeout are timeouts for a transfer that makes no
+	// progress. After stalledFetchTimeout, the fetcher accepts the offer of another snapshot, but
+	// still resumes the transfer if the same one is offered again. After abandonFetchTimeout, it
+	// removes the partial file.
+	stalledFetchTimeout = 10 * paxos.Time(time.Second)
+	abandonFetchTimeout = 2 * paxos.Time(time.Minute)
 	// RetryPause is the pause after a failed transfer, which may have failed for lack of disk
 	// space. It doubles with each further failure, up to maxRetryPause.
 	RetryPause    = time.Second
@@ -32,15 +34,15 @@ const (
 	maxQueuedPieces = 2 * MaxPiecesAhead
 )
 
-// piece is a frame that offers a snapshot or carries a part of it.
-type piece struct {
-	from    paxos.NodeID
-	tag     frame.Tag
-	slot    paxos.Slot
-	size    int64
-	offset  int64
-	data    []byte // nil for an offer
-	streams bool   // the sender can queue up to MaxPiecesAhead requests
+// receivedPiece is a frame that offers a snapshot or carries a part of it.
+type receivedPiece struct {
+	from            paxos.NodeID
+	clusterTag      frame.Tag
+	slot            paxos.Slot
+	fileSize        int64
+	offset          int64
+	data            []byte // nil for an offer
+	senderCanStream bool   // the sender can queue up to MaxPiecesAhead requests
 }
 
 // Fetcher fetches snapshots from peers. The receiver requests each piece, so neither the sender nor
@@ -48,29 +50,29 @@ type piece struct {
 // and has been read back.
 type Fetcher struct {
 	files     *Files
-	turn      *base.Turn
+	loopTurn  *base.Turn
 	send      Send
 	onFetched func(*State) error
 
-	job     base.Job
-	queue   []piece    // pieces that are waiting for the background job
-	checkAt paxos.Time // when the job must look for timeouts
+	diskJob         base.Job
+	queuedPieces    []receivedPiece // pieces that are waiting for the background job
+	checkTimeoutsAt paxos.Time      // when the job must look for timeouts
 
 	// The remaining fields belong to the background job while it runs.
-	pieces  []piece
-	now     paxos.Time
-	applied paxos.Slot // a snapshot up to this slot is of no use
-	state   *State     // the fetched snapshot, once it is complete
+	activePieces []receivedPiece
+	now          paxos.Time
+	appliedSlot  paxos.Slot // a snapshot up to this slot is of no use
+	fetchedState *State     // the fetched snapshot, once it is complete
 
-	part         *disk.SnapshotPart // nil if nothing is being fetched
-	offer        piece              // the offer that began the transfer
-	received     int64              // everything up to this offset has arrived
-	requested    int64              // everything up to this offset was asked for
-	receivedAt   paxos.Time
-	requestedAt  paxos.Time
-	pieceTimeout paxos.Time // how long to wait for a piece of this transfer
-	pacer        base.Pacer
-	lacksSpace   bool // the last offer was too large for the disk
+	partialFile    *disk.SnapshotPart // nil if nothing is being fetched
+	acceptedOffer  receivedPiece      // the offer that began the transfer
+	receivedBytes  int64              // everything up to this offset has arrived
+	requestedBytes int64              // everything up to this offset was asked for
+	receivedAt     paxos.Time
+	requestedAt    paxos.Time
+	pieceTimeout   paxos.Time // how long to wait for a piece of this transfer
+	pacer          base.Pacer
+	lacksSpace     bool // the last offer was too large for the disk
 
 	backoff time.Duration // current backoff after a failure; 0 after a success
 	retryAt paxos.Time    // when the pause ends
@@ -82,39 +84,40 @@ type Send func(to paxos.NodeID, frame []byte)
 // NewFetcher returns a Fetcher. The event loop calls fetched with each snapshot that has been
 // received and made durable.
 func NewFetcher(files *Files, turn *base.Turn, send Send, fetched func(*State) error) *Fetcher {
-	f := &Fetcher{files: files, turn: turn, send: send, onFetched: fetched, checkAt: paxos.Never}
-	f.job = base.Job{Kind: base.DiskJob, Work: f.runJob, Done: f.finishJob}
+	f := &Fetcher{files: files, loopTurn: turn, send: send, onFetched: fetched,
+		checkTimeoutsAt: paxos.Never}
+	f.diskJob = base.Job{Kind: base.DiskJob, Work: f.processPieces, Done: f.onPiecesProcessed}
 	return f
 }
 
 // Enqueue queues a received piece of a snapshot, or drops it if the queue is full. Pass true for
 // streams if the sender runs release 0.3 or later, and so can queue more requests.
 func (f *Fetcher) Enqueue(from paxos.NodeID, in *frame.Frame, streams bool) {
-	if len(f.queue) == maxQueuedPieces {
+	if len(f.queuedPieces) == maxQueuedPieces {
 		return
 	}
-	p := piece{from: from, tag: in.Tag, slot: in.Snapshot, size: in.Size, offset: in.Offset,
-		streams: streams}
+	p := receivedPiece{from: from, clusterTag: in.Tag, slot: in.Snapshot, fileSize: in.Size,
+		offset: in.Offset, senderCanStream: streams}
 	if len(in.Body) > 0 {
 		p.data = bytes.Clone(in.Body)
 	}
-	f.queue = append(f.queue, p)
+	f.queuedPieces = append(f.queuedPieces, p)
 }
 
 // Work starts processing the queued pieces and timeouts in the background, if there are any. It
 // ignores offers of snapshots that are not newer than the slot applied.
 func (f *Fetcher) Work(applied paxos.Slot) {
-	if !f.job.Running() && (len(f.queue) > 0 || f.turn.Now >= f.checkAt) {
-		f.pieces, f.queue = f.queue, nil
-		f.now, f.applied = f.turn.Now, applied
-		f.turn.Start(&f.job)
+	if !f.diskJob.Running() && (len(f.queuedPieces) > 0 || f.loopTurn.Now >= f.checkTimeoutsAt) {
+		f.activePieces, f.queuedPieces = f.queuedPieces, nil
+		f.now, f.appliedSlot = f.loopTurn.Now, applied
+		f.loopTurn.Start(&f.diskJob)
 	}
 }
 
-func (f *Fetcher) runJob() {
-	for _, p := range f.pieces {
+func (f *Fetcher) processPieces() {
+	for _, p := range f.activePieces {
 		switch {
-		case f.state != nil: // another transfer could remove the file before it is installed
+		case f.fetchedState != nil: // another transfer could remove the file before it is installed
 		case p.data == nil:
 			f.onOffer(p)
 		default:
@@ -124,11 +127,11 @@ func (f *Fetcher) runJob() {
 	f.checkTimeouts()
 }
 
-func (f *Fetcher) finishJob() error {
-	s := f.state
-	f.pieces, f.state, f.checkAt = nil, nil, paxos.Never
-	if f.part != nil {
-		f.checkAt = f.turn.Now + resendAfter/4
+func (f *Fetcher) onPiecesProcessed() error {
+	s := f.fetchedState
+	f.activePieces, f.fetchedState, f.checkTimeoutsAt = nil, nil, paxos.Never
+	if f.partialFile != nil {
+		f.checkTimeoutsAt = f.loopTurn.Now + initialPieceTimeout/4
 	}
 	if s == nil {
 		return nil
@@ -141,16 +144,17 @@ func (f *Fetcher) Close() { f.abort() }
 
 // onOffer starts fetching an offered snapshot, unless a transfer is in progress. A node that is
 // behind receives offers several times a second.
-func (f *Fetcher) onOffer(p piece) {
-	switch o := &f.offer; {
-	case p.size <= 0 || p.slot <= max(f.files.Inventory().Newest, f.applied) || f.now < f.retryAt:
+func (f *Fetcher) onOffer(p receivedPiece) {
+	switch o := &f.acceptedOffer; {
+	case p.fileSize <= 0 || p.slot <= max(f.files.Inventory().Newest, f.appliedSlot) ||
+		f.now < f.retryAt:
 		return
-	case f.part == nil:
+	case f.partialFile == nil:
 	case p.from == o.from && p.slot > o.slot && f.now-f.receivedAt > f.pieceTimeout:
 		f.abort() // the peer has replaced the file, perhaps because it was damaged
-	case f.now-f.receivedAt <= max(suspendAfter, 2*f.pieceTimeout):
+	case f.now-f.receivedAt <= max(stalledFetchTimeout, 2*f.pieceTimeout):
 		return
-	case p.from == o.from && p.slot == o.slot && p.size == o.size:
+	case p.from == o.from && p.slot == o.slot && p.fileSize == o.fileSize:
 		f.receivedAt = f.now // the peer is back, and checkTimeouts keeps asking it
 		return
 	default:
@@ -158,22 +162,23 @@ func (f *Fetcher) onOffer(p piece) {
 	}
 	// Check the free space first, because filling the disk would harm other programs. The check is
 	// cheap, so it is retried without backoff, and the node catches up soon after space is freed.
-	if free, known := f.files.files.Free(); known && free <= p.size {
+	if free, known := f.files.dir.Free(); known && free <= p.fileSize {
 		if !f.lacksSpace {
 			f.files.cfg.Logger.Error("cannot store a peer's snapshot", "from", p.from,
-				"err", disk.ErrNoRoom, "bytes", p.size)
+				"err", disk.ErrNoRoom, "bytes", p.fileSize)
 		}
 		f.lacksSpace, f.retryAt = true, f.now+paxos.Time(RetryPause)
 		return
 	}
-	part, err := f.files.files.Receive(uint64(p.slot))
+	part, err := f.files.dir.Receive(uint64(p.slot))
 	if f.lacksSpace = false; err != nil {
 		f.fail("cannot store a peer's snapshot", p.from, err)
 		return
 	}
-	f.part, f.offer, f.received, f.requested = part, p, 0, 0
+	f.partialFile, f.acceptedOffer, f.receivedBytes, f.requestedBytes = part, p, 0, 0
 	f.receivedAt = f.now
-	f.pieceTimeout = min(max(resendAfter, paxos.Time(f.files.cfg.Election)), giveUpAfter/4)
+	f.pieceTimeout = min(max(initialPieceTimeout, paxos.Time(f.files.cfg.Election)),
+		abandonFetchTimeout/4)
 	f.requestPieces()
 }
 
@@ -181,41 +186,43 @@ func (f *Fetcher) onOffer(p piece) {
 func (f *Fetcher) requestPieces() {
 	f.requestedAt = f.now
 	ahead := base.MinInFlight
-	if f.offer.streams {
+	if f.acceptedOffer.senderCanStream {
 		ahead = f.pacer.InFlight()
 	}
-	end := min(f.offer.size, f.received+int64(ahead))
-	for ; f.requested < end; f.requested += pieceBytes {
-		f.send(f.offer.from, frame.AppendFetchSnapshot(nil, f.offer.tag, f.offer.slot, f.requested))
+	end := min(f.acceptedOffer.fileSize, f.receivedBytes+int64(ahead))
+	for ; f.requestedBytes < end; f.requestedBytes += transferPieceBytes {
+		f.send(f.acceptedOffer.from, frame.AppendFetchSnapshot(nil, f.acceptedOffer.clusterTag,
+			f.acceptedOffer.slot, f.requestedBytes))
 	}
 }
 
 // onPiece writes the next piece to the file. Pieces on one connection arrive in order, so any other
 // piece is ignored and requested again later.
-func (f *Fetcher) onPiece(p piece) {
-	if f.part == nil || p.from != f.offer.from || p.slot != f.offer.slot ||
-		p.size != f.offer.size || p.offset > f.received || int64(len(p.data)) > p.size-p.offset {
+func (f *Fetcher) onPiece(p receivedPiece) {
+	if f.partialFile == nil || p.from != f.acceptedOffer.from || p.slot != f.acceptedOffer.slot ||
+		p.fileSize != f.acceptedOffer.fileSize || p.offset > f.receivedBytes ||
+		int64(len(p.data)) > p.fileSize-p.offset {
 		return
 	}
-	if p.offset < f.received {
+	if p.offset < f.receivedBytes {
 		// The first copy was late, not lost. Asking again as early would fill a thin link with
 		// duplicates.
-		f.pieceTimeout = max(f.pieceTimeout, min(2*f.pieceTimeout, suspendAfter/2))
+		f.pieceTimeout = max(f.pieceTimeout, min(2*f.pieceTimeout, stalledFetchTimeout/2))
 		f.receivedAt = f.now
 		return
 	}
-	if _, err := f.part.WriteAt(p.data, p.offset); err != nil {
+	if _, err := f.partialFile.WriteAt(p.data, p.offset); err != nil {
 		f.fail("cannot store a peer's snapshot", p.from, err)
 		return
 	}
-	f.received += int64(len(p.data))
+	f.receivedBytes += int64(len(p.data))
 	f.receivedAt = f.now
 	f.pacer.Arrived(f.now, len(p.data))
-	if f.received < f.offer.size {
+	if f.receivedBytes < f.acceptedOffer.fileSize {
 		f.requestPieces()
 		return
 	}
-	if err := f.finish(); err != nil && !base.Closed(f.files.Stopped) {
+	if err := f.verifyAndCommit(); err != nil && !base.Closed(f.files.Stopped) {
 		f.fail("cannot use a peer's snapshot", p.from, err)
 		return
 	}
@@ -237,41 +244,43 @@ var errPeerSilent = errors.New("the peer stopped sending")
 // checkTimeouts requests lost pieces again, or abandons a stalled transfer.
 func (f *Fetcher) checkTimeouts() {
 	switch {
-	case f.part == nil:
-	case f.offer.slot <= f.applied:
+	case f.partialFile == nil:
+	case f.acceptedOffer.slot <= f.appliedSlot:
 		f.abort() // the node has caught up in another way
-	case f.now-f.receivedAt > giveUpAfter:
-		f.fail("the transfer of a peer's snapshot timed out", f.offer.from, errPeerSilent)
+	case f.now-f.receivedAt > abandonFetchTimeout:
+		f.fail("the transfer of a peer's snapshot timed out", f.acceptedOffer.from, errPeerSilent)
 	case f.now-f.receivedAt > f.pieceTimeout && f.now-f.requestedAt > f.pieceTimeout:
 		f.pacer = base.Pacer{}
-		f.requested = f.received // pieces in flight are lost, or will be ignored as duplicates
+		f.requestedBytes = f.receivedBytes // pieces in flight are lost, or will be duplicates
 		f.requestPieces()
 	}
 }
 
-// finish verifies the received file by reading it back, makes it durable, and stores the loaded
-// snapshot in f.state.
-func (f *Fetcher) finish() error {
-	r, err := f.part.Open()
+// verifyAndCommit verifies the received file by reading it back, makes it durable, and stores the
+// loaded snapshot in f.fetchedState.
+func (f *Fetcher) verifyAndCommit() error {
+	r, err := f.partialFile.Open()
 	if err != nil {
 		return err
 	}
-	s, err := f.files.check(stoppableReader{r, f.files.Stopped}, uint64(f.offer.slot))
+	s, err := f.files.readAndVerify(stoppableReader{r, f.files.Stopped},
+		uint64(f.acceptedOffer.slot))
 	if err = errors.Join(err, r.Close()); err != nil {
 		return err
 	}
-	err, f.part = f.files.commit(f.offer.slot, f.files.checkpoints, f.part.Commit), nil
+	err = f.files.commit(f.acceptedOffer.slot, f.files.omitsMachineData, f.partialFile.Commit)
+	f.partialFile = nil
 	if err != nil {
 		return err
 	}
-	f.state = s
+	f.fetchedState = s
 	return nil
 }
 
 // abort abandons the current transfer.
 func (f *Fetcher) abort() {
-	if f.part != nil {
-		_ = f.part.Abort() // the next transfer overwrites the file anyway
-		f.part = nil
+	if f.partialFile != nil {
+		_ = f.partialFile.Abort() // the next transfer overwrites the file anyway
+		f.partialFile = nil
 	}
 }

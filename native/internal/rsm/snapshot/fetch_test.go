@@ -17,7 +17,8 @@ import (
 )
 
 func TestInterruptedTransferResumesWhereItStopped(t *testing.T) {
-	require.Less(t, interruptedTransfer(t, time.Millisecond), pieceBytes, "nothing is sent twice")
+	require.Less(t, interruptedTransfer(t, time.Millisecond), transferPieceBytes,
+		"nothing is sent twice")
 }
 
 func TestTransferOnASlowLinkStopsDuplicatingRequests(t *testing.T) {

@@ -24,20 +24,20 @@ type Files struct {
 	// Stopped, once it is closed, interrupts a machine that is restoring a snapshot.
 	Stopped <-chan struct{}
 
-	cfg   *base.Config
-	files *disk.Snapshots
+	cfg *base.Config
+	dir *disk.Snapshots
 
-	skipped    []paxos.Slot // the snapshots that Recover skipped
-	damage     error        // what was wrong with them
-	unreadable bool
+	skippedSlots    []paxos.Slot // the snapshots that Recover skipped
+	damageErr       error        // what was wrong with them
+	foundUnreadable bool
 
-	exports     bool // see NewExports
-	checkpoints bool // see UseCheckpoints
-	machineSlot paxos.Slot
+	holdsExports     bool // see NewExports
+	omitsMachineData bool // see UseCheckpoints
+	machineDataSlot  paxos.Slot
 
-	changeMu  sync.Mutex // held while files are added or removed
-	inventory atomic.Pointer[Inventory]
-	pinned    atomic.Pointer[[paxos.MaxNodes]paxos.Slot]
+	changeMu      sync.Mutex // held while files are added or removed
+	inventory     atomic.Pointer[Inventory]
+	retainedSlots atomic.Pointer[[paxos.MaxNodes]paxos.Slot]
 }
 
 // An Inventory lists the intact snapshots. It is immutable; Files replaces it with a new one.
@@ -49,33 +49,33 @@ type Inventory struct {
 	// checkpoint should replace it as soon as the machine has restored it.
 	Redundant bool
 
-	older    paxos.Slot // 0 if there is none
-	prunedTo paxos.Slot // the last snapshot that Prune verified and kept as the only one
+	olderSlot    paxos.Slot // 0 if there is none
+	prunedToSlot paxos.Slot // the last snapshot that Prune verified and kept as the only one
 }
 
 // Pruned reports whether there is no snapshot, or whether Prune has verified the newest one and
 // removed all others.
-func (v *Inventory) Pruned() bool { return v.prunedTo == v.Newest || v.Newest == 0 }
+func (v *Inventory) Pruned() bool { return v.prunedToSlot == v.Newest || v.Newest == 0 }
 
 // Has reports whether the snapshot of a slot is kept.
-func (v *Inventory) Has(slot paxos.Slot) bool { return slot == v.Newest || slot == v.older }
+func (v *Inventory) Has(slot paxos.Slot) bool { return slot == v.Newest || slot == v.olderSlot }
 
 // Slots returns the slots of the snapshots that are kept, newest first.
 func (v *Inventory) Slots() []paxos.Slot {
-	all := []paxos.Slot{v.Newest, v.older}
+	all := []paxos.Slot{v.Newest, v.olderSlot}
 	return slices.DeleteFunc(all, func(s paxos.Slot) bool { return s == 0 })
 }
 
 // Covered returns the slot up to which the log is no longer needed. That is normally the slot of
 // the older snapshot, which is the fallback if the newer one is damaged. With only one snapshot the
 // result is 0, unless Prune has verified that snapshot in order to free space.
-func (v *Inventory) Covered() paxos.Slot { return cmp.Or(v.older, v.prunedTo) }
+func (v *Inventory) Covered() paxos.Slot { return cmp.Or(v.olderSlot, v.prunedToSlot) }
 
 // NewFiles returns a Files that manages the given snapshot files.
 func NewFiles(cfg *base.Config, files *disk.Snapshots) *Files {
-	f := &Files{cfg: cfg, files: files}
+	f := &Files{cfg: cfg, dir: files}
 	f.inventory.Store(new(Inventory))
-	f.pinned.Store(new([paxos.MaxNodes]paxos.Slot))
+	f.retainedSlots.Store(new([paxos.MaxNodes]paxos.Slot))
 	return f
 }
 
@@ -84,20 +84,20 @@ func (f *Files) Inventory() *Inventory { return f.inventory.Load() }
 
 // Pin names older snapshots that must not be removed when a new one is added. It never waits.
 func (f *Files) Pin(slots [paxos.MaxNodes]paxos.Slot) {
-	if *f.pinned.Load() != slots {
-		f.pinned.Store(new(slots))
+	if *f.retainedSlots.Load() != slots {
+		f.retainedSlots.Store(new(slots))
 	}
 }
 
-// tooNewError is the error for an intact snapshot whose feature level this program does not
+// featureLevelError is the error for an intact snapshot whose feature level this program does not
 // support.
-type tooNewError struct{ error }
+type featureLevelError struct{ error }
 
-func (e tooNewError) Unwrap() error { return e.error }
+func (e featureLevelError) Unwrap() error { return e.error }
 
 // Write writes s to a snapshot file and makes it durable. It gives up if stopped is closed first.
 func (f *Files) Write(s *State, stopped <-chan struct{}) error {
-	w, err := f.files.Create(uint64(s.Slot()))
+	w, err := f.dir.Create(uint64(s.Slot()))
 	if err != nil {
 		s.Release(err)
 		return err
@@ -117,7 +117,7 @@ func (f *Files) Prune() {
 	if v.Pruned() {
 		return
 	}
-	r, err := f.files.Open(uint64(v.Newest))
+	r, err := f.dir.Open(uint64(v.Newest))
 	if err == nil {
 		_, err = io.Copy(io.Discard, r)
 		err = errors.Join(err, r.Close())
@@ -126,17 +126,17 @@ func (f *Files) Prune() {
 		f.logDamage(err)
 		return
 	}
-	f.inventory.Store(&Inventory{Newest: v.Newest, Size: v.Size, Total: v.Size, prunedTo: v.Newest,
-		Redundant: v.Redundant})
+	f.inventory.Store(&Inventory{Newest: v.Newest, Size: v.Size, Total: v.Size,
+		prunedToSlot: v.Newest, Redundant: v.Redundant})
 	f.cfg.Logger.Info("keeping only the newest snapshot to free disk space", "dir", f.cfg.Dir,
 		"slot", v.Newest)
-	if err := f.files.Keep(uint64(v.Newest)); err != nil {
+	if err := f.dir.Keep(uint64(v.Newest)); err != nil {
 		f.cfg.Logger.Warn("an old snapshot cannot be removed", "dir", f.cfg.Dir, "err", err)
 	}
 }
 
 // Written returns the current size of the snapshot that is being written.
-func (f *Files) Written() int64 { return f.files.Begun() }
+func (f *Files) Written() int64 { return f.dir.Begun() }
 
 // commit makes a snapshot durable, and removes those that are no longer needed.
 func (f *Files) commit(slot paxos.Slot, redundant bool, durable func() error) error {
@@ -149,65 +149,65 @@ func (f *Files) commit(slot paxos.Slot, redundant bool, durable func() error) er
 	// written.
 	v := f.Inventory()
 	switch {
-	case f.checkpoints && slot == v.Newest, v.Redundant && slot > v.Newest:
+	case f.omitsMachineData && slot == v.Newest, v.Redundant && slot > v.Newest:
 		// The new file takes the place of the newest one.
-		size := f.files.Size(uint64(slot))
-		v = &Inventory{Newest: slot, Size: size, Total: v.Total - v.Size + size, older: v.older,
-			prunedTo: v.prunedTo, Redundant: redundant}
+		size := f.dir.Size(uint64(slot))
+		v = &Inventory{Newest: slot, Size: size, Total: v.Total - v.Size + size,
+			olderSlot: v.olderSlot, prunedToSlot: v.prunedToSlot, Redundant: redundant}
 	case slot > v.Newest:
-		size := f.files.Size(uint64(slot))
-		v = &Inventory{Newest: slot, Size: size, Total: v.Size + size, older: v.Newest,
-			prunedTo: v.prunedTo, Redundant: redundant}
+		size := f.dir.Size(uint64(slot))
+		v = &Inventory{Newest: slot, Size: size, Total: v.Size + size, olderSlot: v.Newest,
+			prunedToSlot: v.prunedToSlot, Redundant: redundant}
 	}
-	if f.inventory.Store(v); f.exports {
+	if f.inventory.Store(v); f.holdsExports {
 		return nil
 	}
-	keep := []uint64{uint64(v.Newest), uint64(v.older)}
-	for _, slot := range f.pinned.Load() {
+	keep := []uint64{uint64(v.Newest), uint64(v.olderSlot)}
+	for _, slot := range f.retainedSlots.Load() {
 		keep = append(keep, uint64(slot))
 	}
-	return f.files.Keep(keep...)
+	return f.dir.Keep(keep...)
 }
 
 // Damage returns the errors of the damaged snapshots that Recover skipped, or nil if there were
 // none.
-func (f *Files) Damage() error { return f.damage }
+func (f *Files) Damage() error { return f.damageErr }
 
 // Skipped returns the slots of the snapshots that Recover skipped, newest first.
-func (f *Files) Skipped() []paxos.Slot { return f.skipped }
+func (f *Files) Skipped() []paxos.Slot { return f.skippedSlots }
 
 // Recover reads the newest intact snapshot whose slot is not greater than the argument most. It
 // skips damaged snapshots, and returns nil if none is left.
 func (f *Files) Recover(most paxos.Slot) (*State, error) {
-	f.skipped, f.damage, f.unreadable = nil, nil, false
+	f.skippedSlots, f.damageErr, f.foundUnreadable = nil, nil, false
 	f.inventory.Store(new(Inventory))
-	all, err := f.files.List()
+	all, err := f.dir.List()
 	if err != nil {
 		return nil, err
 	}
 	for _, number := range all {
 		if paxos.Slot(number) > most {
-			f.skipped = append(f.skipped, paxos.Slot(number))
+			f.skippedSlots = append(f.skippedSlots, paxos.Slot(number))
 			continue
 		}
 		s, err := f.Load(paxos.Slot(number))
-		if old := (tooNewError{}); errors.As(err, &old) {
+		if old := (featureLevelError{}); errors.As(err, &old) {
 			// Do not fall back to an older snapshot. Replaying the log from there would reach the
 			// same unsupported feature level.
 			return nil, old.error
 		}
-		if f.unreadable = f.unreadable || err != nil; err == nil {
+		if f.foundUnreadable = f.foundUnreadable || err != nil; err == nil {
 			err = f.checkMachineData(s)
 		}
 		if err != nil {
 			f.logDamage(err)
-			f.damage = errors.Join(f.damage, err)
-			f.skipped = append(f.skipped, paxos.Slot(number))
+			f.damageErr = errors.Join(f.damageErr, err)
+			f.skippedSlots = append(f.skippedSlots, paxos.Slot(number))
 			continue
 		}
-		size := f.files.Size(number)
+		size := f.dir.Size(number)
 		f.inventory.Store(&Inventory{Newest: s.Slot(), Size: size, Total: size,
-			Redundant: f.checkpoints && !s.Image.Checkpoint})
+			Redundant: f.omitsMachineData && !s.Image.Checkpoint})
 		return s, nil
 	}
 	return nil, nil
@@ -237,30 +237,30 @@ func MissingAsDamage(slot paxos.Slot, err error) error {
 
 // Load reads one snapshot to its end.
 func (f *Files) Load(slot paxos.Slot) (*State, error) {
-	r, err := f.files.Open(uint64(slot))
+	r, err := f.dir.Open(uint64(slot))
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	return f.check(r, uint64(slot))
+	return f.readAndVerify(r, uint64(slot))
 }
 
-// check reads a snapshot whose file name has the given slot number. It returns a *disk.CorruptError
-// if the snapshot is unreadable or is for a different slot, and tooNewError if it is intact but
-// needs a newer program.
-func (f *Files) check(r io.Reader, number uint64) (*State, error) {
+// readAndVerify reads a snapshot whose file name has the given slot number. It returns a
+// *disk.CorruptError if the snapshot is unreadable or is for a different slot, and
+// featureLevelError if it is intact but needs a newer program.
+func (f *Files) readAndVerify(r io.Reader, number uint64) (*State, error) {
 	s, err := Read(r, f.cfg.Codec.Load)
 	known := (*disk.CorruptError)(nil)
 	if s != nil && !errors.As(err, &known) {
 		if old := f.cfg.CheckLevel(s.Image.Level, disk.SnapshotName(number)); old != nil {
-			return nil, tooNewError{old}
+			return nil, featureLevelError{old}
 		}
 	}
 	if err == nil && uint64(s.Slot()) != number {
 		err = fmt.Errorf("it contains the snapshot of slot %d", s.Slot())
 	}
 	if err == nil {
-		s.Image.Open = func() (io.ReadCloser, error) { return f.reopen(number) }
+		s.Image.Open = func() (io.ReadCloser, error) { return f.openMachineData(number) }
 	}
 	if err != nil && !errors.As(err, &known) {
 		err = &disk.CorruptError{File: disk.SnapshotName(number), What: err.Error()}
@@ -268,13 +268,13 @@ func (f *Files) check(r io.Reader, number uint64) (*State, error) {
 	return s, err
 }
 
-// reopen opens a snapshot file, positioned at the beginning of the state machine's data.
-func (f *Files) reopen(number uint64) (io.ReadCloser, error) {
-	r, err := f.files.Open(number)
+// openMachineData opens a snapshot file, positioned at the beginning of the state machine's data.
+func (f *Files) openMachineData(number uint64) (io.ReadCloser, error) {
+	r, err := f.dir.Open(number)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := readHead(r); err != nil {
+	if _, err := readHeader(r); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	return stoppableReader{r, f.Stopped}, nil

@@ -17,7 +17,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-var le = binary.LittleEndian
+var littleEndian = binary.LittleEndian
 
 // State is a snapshot in memory. A snapshot file holds the length of Record (4 bytes), Record
 // itself, the highest client ID (8 bytes), and then the state machine's data.
@@ -35,8 +35,8 @@ func (s *State) Slot() paxos.Slot { return s.Record.Chosen }
 // Encode writes the file's content, unless stopped is closed meanwhile.
 func (s *State) Encode(w io.Writer, stopped <-chan struct{}) error {
 	rec := paxos.AppendRecord(nil, &s.Record)
-	b := append(le.AppendUint32(nil, uint32(len(rec))), rec...)
-	if _, err := w.Write(le.AppendUint64(b, s.MaxClientID)); err != nil {
+	b := append(littleEndian.AppendUint32(nil, uint32(len(rec))), rec...)
+	if _, err := w.Write(littleEndian.AppendUint64(b, s.MaxClientID)); err != nil {
 		s.Release(err)
 		return err
 	}
@@ -66,7 +66,7 @@ func (w stoppableWriter) Write(b []byte) (int, error) {
 	return w.Writer.Write(b)
 }
 
-// stoppableReader is the counterpart of stoppable for reading.
+// stoppableReader is the counterpart of stoppableWriter for reading.
 type stoppableReader struct {
 	io.ReadCloser
 	stopped <-chan struct{}
@@ -79,14 +79,14 @@ func (r stoppableReader) Read(b []byte) (int, error) {
 	return r.ReadCloser.Read(b)
 }
 
-// maxRecordBytes limits the size of the metadata record at the start of a snapshot. The members and
-// quorums in that record take a few kilobytes at most.
-const maxRecordBytes = 1 << 20
+// maxHeaderRecordBytes limits the size of the metadata record at the start of a snapshot. The
+// members and quorums in that record take a few kilobytes at most.
+const maxHeaderRecordBytes = 1 << 20
 
 // Read reads and decodes a whole snapshot file. If it fails, it may still return a State in which
 // only the feature level is set.
 func Read(r io.Reader, load func(io.Reader) (base.Image, error)) (*State, error) {
-	s, err := readHead(r)
+	s, err := readHeader(r)
 	if err != nil {
 		return nil, err
 	}
@@ -94,21 +94,21 @@ func Read(r io.Reader, load func(io.Reader) (base.Image, error)) (*State, error)
 	return s, err
 }
 
-// readHead reads the part of a snapshot that precedes the machine's state.
-func readHead(r io.Reader) (*State, error) {
+// readHeader reads the part of a snapshot that precedes the machine's state.
+func readHeader(r io.Reader) (*State, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {
 		return nil, err
 	}
-	n := le.Uint32(size[:])
-	if n > maxRecordBytes {
+	n := littleEndian.Uint32(size[:])
+	if n > maxHeaderRecordBytes {
 		return nil, fmt.Errorf("node: snapshot: its record of %d bytes is too large", n)
 	}
 	b := make([]byte, n+8)
 	if _, err := io.ReadFull(r, b); err != nil {
 		return nil, err
 	}
-	s := &State{MaxClientID: le.Uint64(b[n:])}
+	s := &State{MaxClientID: littleEndian.Uint64(b[n:])}
 	used, err := paxos.DecodeRecord(b[:n], &s.Record, make([]paxos.Entry, 1))
 	if err == nil && (used != int(n) || s.Record.Kind != paxos.Snapshot) {
 		err = errors.New("node: snapshot: it does not begin with a snapshot record")

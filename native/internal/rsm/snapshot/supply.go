@@ -13,10 +13,10 @@ const Any paxos.Slot = 0
 // Supplier offers snapshots to peers, and sends the pieces that they request. It is not safe for
 // concurrent use.
 type Supplier struct {
-	files *Files
-	send  Send
-	buf   []byte // holds one piece
-	frame []byte
+	files    *Files
+	send     Send
+	buf      []byte // holds one piece
+	frameBuf []byte
 }
 
 // NewSupplier returns a supplier of these files.
@@ -27,17 +27,17 @@ func NewSupplier(files *Files, send Send) *Supplier { return &Supplier{files: fi
 // damaged or cannot be read.
 func (s *Supplier) Piece(to paxos.NodeID, t frame.Tag, slot paxos.Slot, offset int64) error {
 	if s.buf == nil {
-		s.buf = make([]byte, pieceBytes)
+		s.buf = make([]byte, transferPieceBytes)
 	}
-	n, size, err := s.files.files.Piece(uint64(slot), offset, s.buf)
+	n, size, err := s.files.dir.Piece(uint64(slot), offset, s.buf)
 	if disk.Missing(err) {
 		return s.Offer(to, t, 0, 1)
 	}
 	if err != nil || n == 0 {
 		return err // n is 0 past the end of the file
 	}
-	s.frame = frame.AppendSnapshotPiece(s.frame[:0], t, slot, size, offset, s.buf[:n])
-	s.send(to, s.frame)
+	s.frameBuf = frame.AppendSnapshotPiece(s.frameBuf[:0], t, slot, size, offset, s.buf[:n])
+	s.send(to, s.frameBuf)
 	return nil
 }
 
@@ -47,21 +47,21 @@ func (s *Supplier) Piece(to paxos.NodeID, t frame.Tag, slot paxos.Slot, offset i
 // an error if the file is damaged or cannot be read.
 func (s *Supplier) Offer(to paxos.NodeID, t frame.Tag, begun, lacks paxos.Slot) error {
 	slot := begun
-	if begun < lacks || s.files.files.Size(uint64(begun)) == 0 {
+	if begun < lacks || s.files.dir.Size(uint64(begun)) == 0 {
 		slot = s.files.Inventory().Newest
 	}
 	if slot == 0 {
 		return nil
 	}
 	var b [1]byte
-	_, size, err := s.files.files.Piece(uint64(slot), 0, b[:])
+	_, size, err := s.files.dir.Piece(uint64(slot), 0, b[:])
 	if disk.Missing(err) && slot != s.files.Inventory().Newest {
 		return nil // a newer snapshot has just replaced it; the peer will ask again
 	}
 	if err != nil {
 		return MissingAsDamage(slot, err)
 	}
-	s.frame = frame.AppendSnapshotPiece(s.frame[:0], t, slot, size, 0, nil)
-	s.send(to, s.frame)
+	s.frameBuf = frame.AppendSnapshotPiece(s.frameBuf[:0], t, slot, size, 0, nil)
+	s.send(to, s.frameBuf)
 	return nil
 }

@@ -16,9 +16,9 @@ import (
 // rates is sampled by all of the nodes.
 func TestBusyNodeSamplesCommandsThenResumesFullTracing(t *testing.T) {
 	v := NewEvents(&base.Config{Feed: wire.NewFeed(wire.FeedOptions{})}, new(base.Turn))
-	v.adjustSampling(eventsPerRefill * 7)
-	require.EqualValues(t, 8, v.sampleEvery)
-	v.budget = 1 << 20
+	v.adjustSampling(eventBudgetPerPeriod * 7)
+	require.EqualValues(t, 8, v.sampleStride)
+	v.rateBudget = 1 << 20
 	shown := 0
 	for s := uint64(1); s <= 80; s++ {
 		if v.shouldEmit(s, 1) {
@@ -29,25 +29,25 @@ func TestBusyNodeSamplesCommandsThenResumesFullTracing(t *testing.T) {
 	require.Equal(t, 10, shown)
 	require.True(t, v.shouldEmit(14, 3))
 	require.False(t, v.shouldEmit(17, 7))
-	for range 3 * quietPeriods {
-		v.adjustSampling(eventsPerRefill / 2)
+	for range 3 * quietPeriodsToSampleMore {
+		v.adjustSampling(eventBudgetPerPeriod / 2)
 	}
-	require.EqualValues(t, 1, v.sampleEvery)
+	require.EqualValues(t, 1, v.sampleStride)
 	accepted := paxos.Message{Kind: paxos.Accepted, From: 1, To: 2, Span: paxos.Span{Lo: 1, Hi: 9}}
 	for _, want := range [][3]uint64{{9, 0, 9}, {13, 9, 4}, {13, 13, 1}} {
 		accepted.Span.Hi = paxos.Slot(want[0])
-		first, n := v.slotsOf(trace.Send, &accepted)
+		first, n := v.slotsOfMessage(trace.Send, &accepted)
 		require.Equal(t, want, [3]uint64{want[0], first, n})
 	}
 }
 
-func TestElectionEventsAreTracedDespiteAnExhaustedBudget(t *testing.T) {
+func TestElectionEventsAreExemptFromTheTraceRateLimit(t *testing.T) {
 	v := NewEvents(new(base.Config), new(base.Turn))
-	v.flight = new(Flight)
-	v.budget, v.sampleEvery = 0, maxSampleEvery
-	v.held = make([]heldEvent, maxHeld)
-	for i := range v.held {
-		v.held[i].slot = maxSampleEvery
+	v.flightRecorder = new(Flight)
+	v.rateBudget, v.sampleStride = 0, maxSampleStride
+	v.awaitingSync = make([]unsyncedEvent, maxUnsyncedEvents)
+	for i := range v.awaitingSync {
+		v.awaitingSync[i].slot = maxSampleStride
 	}
 	for _, kind := range []paxos.Kind{paxos.Beat, paxos.Prepare, paxos.Promise, paxos.Nack} {
 		v.Message(trace.Send, 1, &paxos.Message{Kind: kind})
@@ -57,11 +57,11 @@ func TestElectionEventsAreTracedDespiteAnExhaustedBudget(t *testing.T) {
 	v.Configured(new(paxos.Governed))
 	v.Note("installs a snapshot")
 	require.Regexp(t, `^.*prepare.*\n.*promise.*\n.*nack.*\n.*promise.*\n.*configure.*\n.*installs`,
-		string(v.flight.lines))
+		string(v.flightRecorder.eventLines))
 }
 
 func TestRecordingBufferIsBoundedOnASlowDisk(t *testing.T) {
 	f := Flight{Store: flight.Open("", 32<<10, nil, nil)}
-	require.True(t, f.queue(flight.Part{Bytes: make([]byte, 8<<10), Begins: true}))
-	require.False(t, f.queue(flight.Part{Bytes: []byte{1}}))
+	require.True(t, f.queueForWrite(flight.Part{Bytes: make([]byte, 8<<10), Begins: true}))
+	require.False(t, f.queueForWrite(flight.Part{Bytes: []byte{1}}))
 }

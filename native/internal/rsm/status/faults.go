@@ -14,28 +14,28 @@ import (
 // not sent to the live feed. Its subscribers get status lines instead, and notice a stopped node
 // when the connection closes.
 type reportedFaults struct {
-	seenPeers paxos.NodeSet // the peers seen in this process's messages
-	suspected paxos.NodeSet
-	troubles  []string
+	seenPeers      paxos.NodeSet // the peers seen in this process's messages
+	suspectedPeers paxos.NodeSet
+	healthWarnings []string
 }
 
 // recordFault writes an event to the flight recorder, regardless of the rate limit. If kind is
 // trace.Note, text is a verb phrase whose subject is the node, such as "starts".
 func (v *Events) recordFault(kind trace.Kind, text string, about paxos.NodeID) {
-	if v.flight == nil {
+	if v.flightRecorder == nil {
 		return
 	}
-	v.begin(kind)
+	v.beginLine(kind)
 	if about != paxos.NoNode {
-		v.addText(`,"to":`, strconv.Itoa(int(about)))
+		v.addTextField(`,"to":`, strconv.Itoa(int(about)))
 	}
-	v.addText(`,"note":`, text)
-	v.finish()
-	v.record()
-	v.flight.notable = true
+	v.addTextField(`,"note":`, text)
+	v.closeLine()
+	v.recordLine()
+	v.flightRecorder.hasElectionOrFault = true
 }
 
-func (v *Events) recordStart(again bool) {
+func (v *Events) recordNodeStart(again bool) {
 	if again {
 		v.recordFault(trace.Restart, "", paxos.NoNode)
 	} else {
@@ -62,7 +62,7 @@ func (v *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles []
 	if !r.IsOpen() {
 		return
 	}
-	f, members := &v.faults, r.Members()
+	f, members := &v.reportedFaults, r.Members()
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)
 		// A link that drops packets can stay connected for a long time, so between voters require
@@ -70,18 +70,18 @@ func (v *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles []
 		_, lately := r.Heard(id)
 		heard := all[i].Up && (lately || !r.Votes() || !members.Voters().Has(id))
 		switch {
-		case heard && f.suspected.Has(id):
-			f.suspected = f.suspected.Without(id)
+		case heard && f.suspectedPeers.Has(id):
+			f.suspectedPeers = f.suspectedPeers.Without(id)
 			v.recordFault(trace.Note, trace.Trusts, id)
-		case !heard && f.seenPeers.Has(id) && !f.suspected.Has(id):
-			f.suspected = f.suspected.With(id)
+		case !heard && f.seenPeers.Has(id) && !f.suspectedPeers.Has(id):
+			f.suspectedPeers = f.suspectedPeers.With(id)
 			v.recordFault(trace.Note, trace.Suspects, id)
 		}
 	}
 	for _, text := range troubles {
-		if !slices.Contains(f.troubles, text) {
+		if !slices.Contains(f.healthWarnings, text) {
 			v.recordFault(trace.Note, "says: "+text, paxos.NoNode)
 		}
 	}
-	f.troubles = troubles
+	f.healthWarnings = troubles
 }

@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	// flightPeriod is how long recorded data stays in memory before it is written. A killed process
-	// loses at most that much of its recording.
-	flightPeriod = 250 * paxos.Time(time.Millisecond)
-	// flightBatchBytes is the size at which buffered inputs are written early.
-	flightBatchBytes = 256 << 10
+	// recorderFlushInterval is how long recorded data stays in memory before it is written. A
+	// killed process loses at most that much of its recording.
+	recorderFlushInterval = 250 * paxos.Time(time.Millisecond)
+	// recorderFlushBytes is the size at which buffered inputs are written early.
+	recorderFlushBytes = 256 << 10
 )
 
 // Flight is the flight recorder. It collects a node's events and its replica's inputs, and
@@ -24,28 +24,28 @@ type Flight struct {
 	// The methods of Store may block, so the event loop must not call them.
 	Store *flight.Store
 
-	cfg     *base.Config
-	turn    *base.Turn
-	replica *recording.Replica
+	cfg      *base.Config
+	loopTurn *base.Turn
+	replica  *recording.Replica
 
-	lines          []byte
-	inputs         paxos.Excerpt
-	notable        bool       // the buffered data includes an election or a fault
-	dueAt          paxos.Time // when the buffered data is next queued for writing
-	lineBytesLeft  int        // the bytes left in the current file of events
-	inputBytesLeft int        // the same for the file of inputs
-	tooLarge       bool       // the replica's state is too large to record
+	eventLines         []byte
+	replicaInputs      paxos.Excerpt
+	hasElectionOrFault bool       // the buffered data includes an election or a fault
+	nextFlushAt        paxos.Time // when the buffered data is next queued for writing
+	eventFileBytesLeft int        // the bytes left in the current file of events
+	inputFileBytesLeft int        // the same for the file of inputs
+	stateTooLarge      bool       // the replica's state is too large to record
 
-	job              base.Job
-	waiting, writing backlog // writing belongs to the job while it runs
+	writeJob                   base.Job
+	pendingBatch, writingBatch recorderBatch // writingBatch belongs to the job while it runs
 }
 
-// backlog holds the data for one background write, and the callbacks to run when that write is
-// done.
-type backlog struct {
-	parts   []flight.Part
-	bytes   []byte // of the parts
-	readers []func()
+// recorderBatch holds the data for one background write, and the callbacks to run when that write
+// is done.
+type recorderBatch struct {
+	fileParts      []flight.Part
+	buf            []byte // of the parts
+	flushCallbacks []func()
 }
 
 // BeginFlight starts the flight recorder, or returns nil if it is disabled. Call it after the log
@@ -61,17 +61,18 @@ func (v *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight {
 		}
 		return nil
 	}
-	f := &Flight{cfg: c, turn: v.turn, replica: r,
-		Store: flight.Open(dir, int(c.FlightBytes), flightSpace(c, s), c.Logger)}
-	f.job = base.Job{Kind: base.DiskJob, Done: f.onWritten,
-		Work: func() { f.Store.Write(f.writing.parts...) }}
-	v.flight = f
-	v.recordStart(s.Log.Status().Durable > 0)
+	f := &Flight{cfg: c, loopTurn: v.loopTurn, replica: r,
+		Store: flight.Open(dir, int(c.FlightBytes), newRecorderSpaceCheck(c, s), c.Logger)}
+	f.writeJob = base.Job{Kind: base.DiskJob, Done: f.onWritten,
+		Work: func() { f.Store.Write(f.writingBatch.fileParts...) }}
+	v.flightRecorder = f
+	v.recordNodeStart(s.Log.Status().Durable > 0)
 	return f
 }
 
-// flightSpace returns a function that reports whether the disk can spare the recorder's files.
-func flightSpace(c *base.Config, s *storage.Storage) func() bool {
+// newRecorderSpaceCheck returns a function that reports whether the disk can spare the recorder's
+// files.
+func newRecorderSpaceCheck(c *base.Config, s *storage.Storage) func() bool {
 	spares, measureAt := true, paxos.Time(0)
 	return func() bool {
 		if now := c.Now(); now >= measureAt {
@@ -94,7 +95,7 @@ func flightSpace(c *base.Config, s *storage.Storage) func() bool {
 
 // Flush writes everything recorded so far in the background, and then calls done.
 func (f *Flight) Flush(done func()) {
-	f.waiting.readers, f.dueAt = append(f.waiting.readers, done), 0
+	f.pendingBatch.flushCallbacks, f.nextFlushAt = append(f.pendingBatch.flushCallbacks, done), 0
 }
 
 // Work starts writing the recorded data in the background, if a write is due. The event loop calls
@@ -103,77 +104,80 @@ func (f *Flight) Work() {
 	if f == nil {
 		return
 	}
-	if f.notable || f.turn.Now >= f.dueAt ||
-		len(f.inputs.Transcript) > min(flightBatchBytes, f.inputBytesLeft) {
-		f.dueAt = f.turn.Now + flightPeriod
+	if f.hasElectionOrFault || f.loopTurn.Now >= f.nextFlushAt ||
+		len(f.replicaInputs.Transcript) > min(recorderFlushBytes, f.inputFileBytesLeft) {
+		f.nextFlushAt = f.loopTurn.Now + recorderFlushInterval
 		f.queueBuffered()
 	}
-	if w := &f.waiting; !f.job.Running() && len(w.parts)+len(w.readers) > 0 {
-		*w, f.writing = backlog{parts: f.writing.parts[:0], bytes: f.writing.bytes[:0]}, *w
-		f.turn.Start(&f.job)
+	if w := &f.pendingBatch; !f.writeJob.Running() && len(w.fileParts)+len(w.flushCallbacks) > 0 {
+		empty := recorderBatch{fileParts: f.writingBatch.fileParts[:0], buf: f.writingBatch.buf[:0]}
+		*w, f.writingBatch = empty, *w
+		f.loopTurn.Start(&f.writeJob)
 	}
 }
 
 func (f *Flight) onWritten() error {
-	for _, done := range f.writing.readers {
+	for _, done := range f.writingBatch.flushCallbacks {
 		done()
 	}
 	return nil
 }
 
-// queue copies recorded data for the next background write. It reports false, and copies nothing,
-// if the disk is so slow that too much data is already queued.
-func (f *Flight) queue(p flight.Part) bool {
-	w, at := &f.waiting, len(f.waiting.bytes)
+// queueForWrite copies recorded data for the next background write. It reports false, and copies
+// nothing, if the disk is so slow that too much data is already queued.
+func (f *Flight) queueForWrite(p flight.Part) bool {
+	w, at := &f.pendingBatch, len(f.pendingBatch.buf)
 	if at+len(p.Bytes) > f.Store.MaxWriteBytes() {
 		return false
 	}
-	w.bytes = append(w.bytes, p.Bytes...)
-	p.Bytes = w.bytes[at:]
-	w.parts = append(w.parts, p)
+	w.buf = append(w.buf, p.Bytes...)
+	p.Bytes = w.buf[at:]
+	w.fileParts = append(w.fileParts, p)
 	return true
 }
 
 func (f *Flight) queueBuffered() {
-	f.queueLines()
-	if b := f.inputs.Take(); len(b) > 0 {
-		f.inputBytesLeft = max(f.inputBytesLeft-len(b), 0)
-		if !f.queue(flight.Part{Track: flight.Inputs, Bytes: b, Notable: f.notable}) {
+	f.queueEventLines()
+	if b := f.replicaInputs.Take(); len(b) > 0 {
+		f.inputFileBytesLeft = max(f.inputFileBytesLeft-len(b), 0)
+		part := flight.Part{Track: flight.Inputs, Bytes: b, Notable: f.hasElectionOrFault}
+		if !f.queueForWrite(part) {
 			// inputs were dropped, so start a new file with the replica's state
-			f.inputBytesLeft = 0
+			f.inputFileBytesLeft = 0
 		}
 	}
-	if f.notable = false; f.inputBytesLeft == 0 && f.replica.IsOpen() && !f.tooLarge {
-		f.beginInputs()
+	f.hasElectionOrFault = false
+	if f.inputFileBytesLeft == 0 && f.replica.IsOpen() && !f.stateTooLarge {
+		f.beginInputFile()
 	}
 }
 
-func (f *Flight) queueLines() {
-	p := flight.Part{Track: flight.Events, Bytes: f.lines, Begins: f.lineBytesLeft <= 0}
+func (f *Flight) queueEventLines() {
+	p := flight.Part{Track: flight.Events, Bytes: f.eventLines, Begins: f.eventFileBytesLeft <= 0}
 	switch {
-	case len(f.lines) == 0:
-	case f.queue(p):
+	case len(f.eventLines) == 0:
+	case f.queueForWrite(p):
 		if p.Begins {
-			f.lineBytesLeft = f.Store.FileBytes()
+			f.eventFileBytesLeft = f.Store.FileBytes()
 		}
-		f.lineBytesLeft -= len(f.lines)
-	case len(f.lines) < f.Store.FileBytes():
+		f.eventFileBytesLeft -= len(f.eventLines)
+	case len(f.eventLines) < f.Store.FileBytes():
 		return // keep the events a while longer: the slow disk may be the cause of an election
 	}
-	f.lines = f.lines[:0]
+	f.eventLines = f.eventLines[:0]
 }
 
-// beginInputs starts a new file for the replica's recorded inputs. The file begins with a copy of
-// the replica's current state.
-func (f *Flight) beginInputs() {
-	f.replica.BeginExcerpt(&f.inputs, f.cfg.Epoch.UnixMicro())
-	image := f.inputs.Take()
-	if f.tooLarge = len(image) > 2*f.Store.FileBytes(); f.tooLarge {
+// beginInputFile starts a new file for the replica's recorded inputs. The file begins with a copy
+// of the replica's current state.
+func (f *Flight) beginInputFile() {
+	f.replica.BeginExcerpt(&f.replicaInputs, f.cfg.Epoch.UnixMicro())
+	image := f.replicaInputs.Take()
+	if f.stateTooLarge = len(image) > 2*f.Store.FileBytes(); f.stateTooLarge {
 		f.cfg.Logger.Warn("the flight recorder is too small for this window, so it records events "+
 			"but no inputs; increase its size (--flight-mib for `synod serve`)",
 			"window", f.cfg.Limits.Window)
-	} else if f.queue(flight.Part{Track: flight.Inputs, Bytes: image, Begins: true}) {
-		f.inputBytesLeft = f.Store.FileBytes()
+	} else if f.queueForWrite(flight.Part{Track: flight.Inputs, Bytes: image, Begins: true}) {
+		f.inputFileBytesLeft = f.Store.FileBytes()
 		return
 	}
 	f.replica.EndExcerpt()

@@ -11,12 +11,12 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// loopStallLimit is the time without an iteration after which the event loop counts as stuck. It
+// loopStallTimeout is the time without an iteration after which the event loop counts as stuck. It
 // normally runs at least twice a second.
-const loopStallLimit = 10 * time.Second
+const loopStallTimeout = 10 * time.Second
 
 // LoopStalled reports whether the status is so old that the loop must be stuck.
-func (s *Status) LoopStalled(now time.Time) bool { return now.Sub(s.Updated) > loopStallLimit }
+func (s *Status) LoopStalled(now time.Time) bool { return now.Sub(s.Updated) > loopStallTimeout }
 
 // WriteHealth answers a request for /healthz. A node is healthy if it knows a leader, keeps up with
 // it, can write its log, and has the same state as the majority. The response ends with the node's
@@ -34,9 +34,10 @@ func (s *Status) WriteHealth(w http.ResponseWriter, now time.Time) {
 	}
 	if !s.Ready {
 		lines = append(lines, "not ready: this node has not caught up with its cluster yet")
-	} else if s.Behind && s.Leader != paxos.NoNode && !slices.Contains(s.Troubles, stuckText) &&
-		!slices.Contains(s.Troubles, behindText) {
-		lines = append(lines, behindText)
+	} else if s.Behind && s.Leader != paxos.NoNode &&
+		!slices.Contains(s.Troubles, machineStuckWarning) &&
+		!slices.Contains(s.Troubles, nodeBehindWarning) {
+		lines = append(lines, nodeBehindWarning)
 	}
 	if s.LoopStalled(now) {
 		lines = append(lines, "this node has stopped working: restart it")

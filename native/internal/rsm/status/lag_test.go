@@ -10,7 +10,7 @@ import (
 )
 
 func TestLagStatusTracksCatchingUpAndFallingBehind(t *testing.T) {
-	var g lag
+	var g lagTracker
 	for i, step := range []struct {
 		ms                 int
 		own, longest       paxos.Slot

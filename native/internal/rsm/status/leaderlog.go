@@ -18,48 +18,49 @@ const (
 	minLeaderLogPause, maxLeaderLogPause = 2 * time.Second, time.Minute
 )
 
-// leaderLogger logs leader changes, at a limited rate. The zero value is ready to use.
-type leaderLogger struct {
-	lastLogged   paxos.NodeID  // the leader in the last log line, or 0
-	changes      int           // leader changes seen since that line
-	lastSeen     paxos.NodeID  // the leader at the last call of update
-	nextLogAt    paxos.Time    // the earliest time for the next line
-	pause        time.Duration // after the next line
-	missingSince paxos.Time    // when the leader went missing
-	missing      bool          // no leader is known
-	isWarned     bool          // the missing leader has been logged
+// leaderChangeLogger logs leader changes, at a limited rate. The zero value is ready to use.
+type leaderChangeLogger struct {
+	lastLogged       paxos.NodeID  // the leader in the last log line, or 0
+	unloggedChanges  int           // leader changes seen since that line
+	lastSeen         paxos.NodeID  // the leader at the last call of update
+	nextLogAt        paxos.Time    // the earliest time for the next line
+	backoff          time.Duration // after the next line
+	leaderlessSince  paxos.Time    // when the leader went missing
+	leaderless       bool          // no leader is known
+	warnedLeaderless bool          // the missing leader has been logged
 }
 
 // update records the current leader, which is NoNode if none is known, and logs it if necessary.
-func (l *leaderLogger) update(log *slog.Logger, now paxos.Time, leader paxos.NodeID, round uint64) {
+func (l *leaderChangeLogger) update(log *slog.Logger, now paxos.Time, leader paxos.NodeID,
+	round uint64) {
 	if leader == paxos.NoNode {
-		if !l.missing {
-			l.missing, l.missingSince = true, now
+		if !l.leaderless {
+			l.leaderless, l.leaderlessSince = true, now
 		}
-		if !l.isWarned && now-l.missingSince >= paxos.Time(noLeaderWarnAfter) {
-			l.isWarned = true
+		if !l.warnedLeaderless && now-l.leaderlessSince >= paxos.Time(noLeaderWarnAfter) {
+			l.warnedLeaderless = true
 			log.Warn("no leader is known: a majority of the voters is down or unreachable",
-				"for", time.Duration(now-l.missingSince).Round(time.Second))
+				"for", time.Duration(now-l.leaderlessSince).Round(time.Second))
 		}
 		return
 	}
-	l.missing = false
+	l.leaderless = false
 	if leader != l.lastSeen {
 		l.lastSeen = leader
-		l.changes++
+		l.unloggedChanges++
 	}
-	if leader == l.lastLogged && !l.isWarned || now < l.nextLogAt {
+	if leader == l.lastLogged && !l.warnedLeaderless || now < l.nextLogAt {
 		return
 	}
 	if now-l.nextLogAt > paxos.Time(maxLeaderLogPause) {
-		l.pause = 0
+		l.backoff = 0
 	}
-	l.nextLogAt = now + paxos.Time(l.pause)
-	l.pause = min(max(2*l.pause, minLeaderLogPause), maxLeaderLogPause)
+	l.nextLogAt = now + paxos.Time(l.backoff)
+	l.backoff = min(max(2*l.backoff, minLeaderLogPause), maxLeaderLogPause)
 	attrs := []slog.Attr{slog.Uint64("round", round)}
-	if l.changes > 1 {
-		attrs = append(attrs, slog.Int("changes", l.changes))
+	if l.unloggedChanges > 1 {
+		attrs = append(attrs, slog.Int("changes", l.unloggedChanges))
 	}
 	notice.Log(log, "node "+strconv.Itoa(int(leader))+" leads", attrs...)
-	l.lastLogged, l.changes, l.isWarned = leader, 0, false
+	l.lastLogged, l.unloggedChanges, l.warnedLeaderless = leader, 0, false
 }

@@ -15,7 +15,7 @@ import (
 func TestLeaderChangesAreLoggedWithARateLimit(t *testing.T) {
 	var out bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	var l leaderLogger
+	var l leaderChangeLogger
 	now, round := paxos.Time(0), uint64(0)
 	// see reports a leader twice a second, as a node does, and returns the log output.
 	see := func(leader paxos.NodeID, lasts time.Duration) string {

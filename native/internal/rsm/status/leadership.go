@@ -2,13 +2,14 @@ package status
 
 import "github.com/synodlab/synod/core/paxos"
 
-// leadership tracks the ballot at which this node leads, for goroutines that wait for a change.
-type leadership struct {
+// leadershipNotifier tracks the ballot at which this node leads, for goroutines that wait for a
+// change.
+type leadershipNotifier struct {
 	ballot  paxos.Ballot  // 0 if this node does not lead
 	changed chan struct{} // nil until somebody asks
 }
 
-func (l *leadership) update(s *Status) {
+func (l *leadershipNotifier) update(s *Status) {
 	var ballot paxos.Ballot
 	if s.Role == paxos.Leader && s.Leader == s.Node && !s.Removed && !s.WrongStores.Has(s.Node) {
 		ballot = s.Ballot

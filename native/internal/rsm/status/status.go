@@ -67,44 +67,45 @@ type Reporter struct {
 	// Priority returns a node's priority as the leader. It must be set.
 	Priority func(paxos.NodeID) uint8
 
-	cfg     *base.Config
-	turn    *base.Turn
-	replica *recording.Replica
-	disk    paxos.DiskID
-	peers   *peer.Peers
-	hashes  *peer.HashChecker
-	roster  *peer.Roster
-	storage *storage.Storage
+	cfg         *base.Config
+	loopTurn    *base.Turn
+	replica     *recording.Replica
+	diskID      paxos.DiskID
+	peers       *peer.Peers
+	hashChecker *peer.HashChecker
+	roster      *peer.Roster
+	storage     *storage.Storage
 
 	leaderChanges atomic.Uint64
 
 	mu         sync.Mutex // held only while these fields are copied or changed
-	last       Status
-	leadership leadership
+	lastStatus Status
+	leadership leadershipNotifier
 
-	noVoteReason string     // the last result of whyNoVote that was logged
-	lag          lag        // of the log behind the peers' logs
-	applyLag     lag        // of the state machine behind the log
-	leaderSeenAt paxos.Time // when a leader was last known
-	term         term
-	leaderLogger leaderLogger // logs leader changes
+	noVoteReason   string     // the last result of whyNoVote that was logged
+	replicationLag lagTracker // of the log behind the peers' logs
+	applyLag       lagTracker // of the state machine behind the log
+	leaderSeenAt   paxos.Time // when a leader was last known
+	raftTerm       emulatedRaftTerm
+	leaderLogger   leaderChangeLogger // logs leader changes
 }
 
 // NewReporter returns the reporter of a node.
 func NewReporter(c base.Context, p *peer.Peers, hashes *peer.HashChecker, roster *peer.Roster,
 	s *storage.Storage) *Reporter {
-	return &Reporter{cfg: c.Config, turn: c.Turn, replica: c.Replica,
-		disk: paxos.DiskID(s.Log.ID()), peers: p, hashes: hashes, roster: roster, storage: s,
-		lag: lag{election: c.Config.Election}, applyLag: lag{caughtUp: true},
-		last: Status{Node: c.Config.Node, Behind: true, Updated: c.Turn.Wall, Disk: s.Log.ID(),
-			Leader: paxos.NoNode}}
+	return &Reporter{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica,
+		diskID: paxos.DiskID(s.Log.ID()), peers: p, hashChecker: hashes, roster: roster, storage: s,
+		replicationLag: lagTracker{electionTimeout: c.Config.Election},
+		applyLag:       lagTracker{caughtUp: true},
+		lastStatus: Status{Node: c.Config.Node, Behind: true, Updated: c.Turn.Wall,
+			Disk: s.Log.ID(), Leader: paxos.NoNode}}
 }
 
 // Status returns a copy of the status.
 func (r *Reporter) Status() Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.last
+	return r.lastStatus
 }
 
 // LeaderChanges returns the number of leader changes that this node has seen.
@@ -114,7 +115,7 @@ func (r *Reporter) LeaderChanges() uint64 { return r.leaderChanges.Load() }
 func (r *Reporter) Configure(era *paxos.Governed) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s := &r.last
+	s := &r.lastStatus
 	s.Era, s.From = era.Era, era.From
 	s.Prepare, s.Accept = era.Members.Prepare(), era.Members.Accept()
 }
@@ -123,11 +124,11 @@ func (r *Reporter) Configure(era *paxos.Governed) {
 func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s, state := &r.last, &machine.Summary
+	s, state := &r.lastStatus, &machine.Summary
 	s.Hash, s.Level, s.Memo, s.Revision = state.Hash, state.Level, state.Memo, state.Revision
 	s.Unhashed = state.Unhashed
 	space := r.storage.Space
-	s.Applied, s.Ready, s.Updated = machine.Applied, ready && !r.peers.Removed(), r.turn.Wall
+	s.Applied, s.Ready, s.Updated = machine.Applied, ready && !r.peers.Removed(), r.loopTurn.Wall
 	s.Removed = r.peers.Removed()
 	// Full stays false while the whole cluster refuses writes for lack of space. Otherwise every
 	// node would report itself unhealthy, and clients could reach none of them to delete keys.
@@ -143,23 +144,23 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 		s.Chosen, s.Life, s.Votes = p.Prefix(), p.Life(), p.Votes()
 		var round uint64
 		if leader != paxos.NoNode {
-			round, r.leaderSeenAt = s.Ballot.Round(), r.turn.Now
+			round, r.leaderSeenAt = s.Ballot.Round(), r.loopTurn.Now
 		}
-		s.Electing = leader == paxos.NoNode && r.expectsLeader()
-		r.term.update(p, round, r.storage)
-		s.Term = r.term.round
-		r.lag.update(r.turn.Now, p.Prefix(), r.peers.LongestPrefix(), caughtUp)
-		r.applyLag.update(r.turn.Now, machine.Applied, p.Prefix(), true)
+		s.Electing = leader == paxos.NoNode && r.expectsLeaderSoon()
+		r.raftTerm.update(p, round, r.storage)
+		s.Term = r.raftTerm.reportedRound
+		r.replicationLag.update(r.loopTurn.Now, p.Prefix(), r.peers.LongestPrefix(), caughtUp)
+		r.applyLag.update(r.loopTurn.Now, machine.Applied, p.Prefix(), true)
 	}
 	r.leadership.update(s)
 	s.Stuck = !r.applyLag.caughtUp
-	s.Behind = !r.lag.caughtUp || s.Stuck
+	s.Behind = !r.replicationLag.caughtUp || s.Stuck
 }
 
-// expectsLeader reports whether this node has only just lost its leader and is not cut off, as
+// expectsLeaderSoon reports whether this node has only just lost its leader and is not cut off, as
 // during a hand-over.
-func (r *Reporter) expectsLeader() bool {
-	if r.leaderSeenAt == 0 || r.turn.Now-r.leaderSeenAt > paxos.Time(r.cfg.Election) {
+func (r *Reporter) expectsLeaderSoon() bool {
+	if r.leaderSeenAt == 0 || r.loopTurn.Now-r.leaderSeenAt > paxos.Time(r.cfg.Election) {
 		return false
 	}
 	for id := range paxos.NodeID(paxos.MaxNodes) {
@@ -174,37 +175,41 @@ func (r *Reporter) expectsLeader() bool {
 // reports the node's state to the logger, the live feed and the peers.
 func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	if r.replica.IsOpen() {
-		r.leaderLogger.update(r.cfg.Logger, r.turn.Now, r.replica.LiveLeader(),
+		r.leaderLogger.update(r.cfg.Logger, r.loopTurn.Now, r.replica.LiveLeader(),
 			r.replica.Promised().Round())
 	}
-	members, troubles := r.peers.Members(all), r.troubles(all)
+	members, troubles := r.peers.Members(all), r.healthWarnings(all)
 	for i := range members {
 		members[i].Priority = int(r.Priority(members[i].Node))
 	}
-	if slices.Contains(troubles, conflictText) && !slices.Contains(r.last.Troubles, conflictText) {
-		r.cfg.Logger.Error(conflictText)
+	if slices.Contains(troubles, conflictingValuesWarning) &&
+		!slices.Contains(r.lastStatus.Troubles, conflictingValuesWarning) {
+		r.cfg.Logger.Error(conflictingValuesWarning)
 	}
 	r.mu.Lock()
-	r.last.Members, r.last.Troubles, r.last.LogBytes = members, troubles, r.storage.Journal.Bytes()
-	r.last.OtherStores, r.last.WrongStores = r.hashes.Differing(), r.hashes.Wrong()
-	r.last.SingleCopies = r.singleCopies()
-	r.last.Excluded = r.peers.Excluded() & r.peers.Connected()
-	s := r.last
+	r.lastStatus.Members = members
+	r.lastStatus.Troubles = troubles
+	r.lastStatus.LogBytes = r.storage.Journal.Bytes()
+	r.lastStatus.OtherStores = r.hashChecker.Differing()
+	r.lastStatus.WrongStores = r.hashChecker.Wrong()
+	r.lastStatus.SingleCopies = r.singleCopySlots()
+	r.lastStatus.Excluded = r.peers.Excluded() & r.peers.Connected()
+	s := r.lastStatus
 	r.mu.Unlock()
 	r.peers.Announce(all, members)
 	if r.cfg.Feed != nil {
-		_ = r.cfg.Feed.Publish(s.appendLine(nil)) // a line is never empty or too long
+		_ = r.cfg.Feed.Publish(s.appendJSONLine(nil)) // a line is never empty or too long
 	}
 	return &s
 }
 
-// conflictText is the health message for a nonzero paxos.Contradictions counter.
-const conflictText = "a leader proposed two different values for one slot at the same ballot: " +
-	"its disk has lost durable data, perhaps because an old copy of the data directory was " +
-	"restored; replace that node with `synod member replace`"
+// conflictingValuesWarning is the health message for a nonzero paxos.Contradictions counter.
+const conflictingValuesWarning = "a leader proposed two different values for one slot at the " +
+	"same ballot: its disk has lost durable data, perhaps because an old copy of the data " +
+	"directory was restored; replace that node with `synod member replace`"
 
-// troubles returns the current health messages for operators.
-func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
+// healthWarnings returns the current health messages for operators.
+func (r *Reporter) healthWarnings(all []wire.PeerStatus) (out []string) {
 	if r.peers.Removed() {
 		return []string{base.ErrRemoved.Error()}
 	}
@@ -225,17 +230,17 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 	}
 	// Every node is briefly behind after it starts, so report only a lag that persists.
 	if r.replica.LiveLeader() != paxos.NoNode &&
-		r.turn.Now-r.lag.caughtUpAt > r.lag.scaleTimeout(maxLag) {
-		out = append(out, behindText)
+		r.loopTurn.Now-r.replicationLag.caughtUpAt > r.replicationLag.scaleTimeout(maxHealthyLag) {
+		out = append(out, nodeBehindWarning)
 	}
 	// Some commands wait for the disk before they are applied. The machine is not to blame then.
-	if space := r.storage.Space; r.last.Stuck && !space.Stalled() && !space.Full() {
-		out = append(out, stuckText)
+	if space := r.storage.Space; r.lastStatus.Stuck && !space.Stalled() && !space.Full() {
+		out = append(out, machineStuckWarning)
 	}
 	if text := r.peers.WitnessTrouble(); text != "" {
 		out = append(out, text)
 	}
-	if r.singleCopies() > 0 {
+	if r.singleCopySlots() > 0 {
 		out = append(out, "acknowledged writes may be on this disk alone: the other machine lacks "+
 			"them, and the witness no longer has them. Bring that machine back, or save a snapshot")
 	}
@@ -244,7 +249,7 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 			"peer list (--peers or Config.Peers)")
 	}
 	if r.replica.IsOpen() && r.replica.Counter(paxos.Contradictions) > 0 {
-		out = append(out, conflictText)
+		out = append(out, conflictingValuesWarning)
 	}
 	if r.roster.LacksMajority() {
 		// The refused nodes are a majority, so they may have elected a leader among themselves.
@@ -252,7 +257,7 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 			"before you empty any data directory, and rebuild the cluster from this one (for the "+
 			"key-value store, with `synod restore --survivor`)")
 	}
-	out = append(out, r.hashes.Troubles()...)
+	out = append(out, r.hashChecker.Troubles()...)
 	for i := range all {
 		// Report a peer that refuses the handshake, because an operator has to fix that. A failed
 		// TCP connection only means that the peer is down.
@@ -263,15 +268,15 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 	return out
 }
 
-func (r *Reporter) singleCopies() paxos.Slot {
+func (r *Reporter) singleCopySlots() paxos.Slot {
 	if !r.replica.IsOpen() {
 		return 0
 	}
 	return r.peers.SingleCopies()
 }
 
-// appendLine appends the status as one line of the live feed, without the newline.
-func (s *Status) appendLine(dst []byte) []byte {
+// appendJSONLine appends the status as one line of the live feed, without the newline.
+func (s *Status) appendJSONLine(dst []byte) []byte {
 	dst = append(dst, `{"status":{"node":`...)
 	dst = strconv.AppendUint(dst, uint64(s.Node), 10)
 	dst = trace.AppendString(append(dst, `,"role":`...), s.Role.String())
@@ -293,7 +298,7 @@ func (s *Status) appendLine(dst []byte) []byte {
 
 // AppendJSON appends the JSON object that a status line of the live feed has under "status".
 func (s *Status) AppendJSON(dst []byte) []byte {
-	line := s.appendLine(nil)
+	line := s.appendJSONLine(nil)
 	const before = len(`{"status":`)
 	return append(dst, line[before:len(line)-1]...)
 }

@@ -28,7 +28,7 @@ func (r *Reporter) whyNoVote() string {
 	era, own := p.Era(), p.Node()
 	named := era.Members.Disk(own)
 	switch {
-	case named == r.disk: // the configuration is chosen, but not in effect yet
+	case named == r.diskID: // the configuration is chosen, but not in effect yet
 		return fmt.Sprintf("learner: this disk votes from slot %d on", era.From)
 	case p.Life() != 0:
 		return fmt.Sprintf("learner: this disk no longer votes, because it is not in the "+

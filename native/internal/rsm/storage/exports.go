@@ -16,8 +16,8 @@ import (
 const (
 	// transferIdleTime is the time without a request after which a transfer counts as over.
 	transferIdleTime = 10 * paxos.Time(time.Second)
-	// maxExportPause limits the pause after a failed export, which doubles with each failure.
-	maxExportPause = 16 * retryEvery
+	// maxExportBackoff limits the pause after a failed export, which doubles with each failure.
+	maxExportBackoff = 16 * diskRetryInterval
 )
 
 // Exports writes whole snapshots on demand: for backups, and for the peers of a machine on disk,
@@ -27,21 +27,21 @@ type Exports struct {
 	// Files holds the exported snapshots.
 	Files *snapshot.Files
 
-	s        *Storage
-	stopped  <-chan struct{}
-	list     []*export       // oldest first
-	requests []exportRequest // those that are waiting for a file
-	wanted   bool            // a peer needs a newer file
+	storage        *Storage
+	stopped        <-chan struct{}
+	snapshots      []*exportedSnapshot // oldest first
+	requests       []exportRequest     // those that are waiting for a file
+	peerNeedsNewer bool                // a peer needs a newer file
 
-	writing bool
-	minSlot paxos.Slot // the file that is being written covers at least this slot
-	failure error      // of the last attempt
-	backoff paxos.Time
-	retryAt paxos.Time
-	job     base.Job
+	writing        bool
+	minPendingSlot paxos.Slot // the file that is being written covers at least this slot
+	lastErr        error      // of the last attempt
+	backoff        paxos.Time
+	retryAt        paxos.Time
+	diskJob        base.Job
 }
 
-type export struct {
+type exportedSnapshot struct {
 	slot      paxos.Slot
 	refs      int
 	keepUntil paxos.Time // peers may need the file until then
@@ -50,109 +50,112 @@ type export struct {
 }
 
 type exportRequest struct {
-	slot paxos.Slot
-	done func(slot paxos.Slot, release func(), err error)
+	minSlot paxos.Slot
+	done    func(slot paxos.Slot, release func(), err error)
 }
 
 // Acquire calls done with the slot of an exported snapshot that covers everything applied so far.
 // The file stays until the event loop calls release.
 func (k *Exports) Acquire(done func(slot paxos.Slot, release func(), err error)) {
-	if k.s.queue.Applied == 0 {
+	if k.storage.applyQueue.Applied == 0 {
 		done(0, nil, errors.New("nothing has been applied yet"))
 		return
 	}
-	k.requests = append(k.requests, exportRequest{k.s.queue.Applied, done})
+	k.requests = append(k.requests, exportRequest{k.storage.applyQueue.Applied, done})
 }
 
 // Trouble returns the health message for a recent failure, or "".
 func (k *Exports) Trouble() string {
-	if k.failure == nil || !k.writing && k.s.turn.Now > k.retryAt+transferIdleTime {
+	if k.lastErr == nil || !k.writing && k.storage.loopTurn.Now > k.retryAt+transferIdleTime {
 		return ""
 	}
-	return "a snapshot for a peer or a backup could not be written: " + k.failure.Error()
+	return "a snapshot for a peer or a backup could not be written: " + k.lastErr.Error()
 }
 
-// newest returns the newest file if it is intact and covers the given slot, and otherwise nil.
-func (k *Exports) newest(slot paxos.Slot) *export {
-	if n := len(k.list); n > 0 && k.list[n-1].slot >= slot && !k.list[n-1].damaged {
-		return k.list[n-1]
+// newestCovering returns the newest file if it is intact and covers the given slot, and otherwise
+// nil.
+func (k *Exports) newestCovering(slot paxos.Slot) *exportedSnapshot {
+	if n := len(k.snapshots); n > 0 && k.snapshots[n-1].slot >= slot && !k.snapshots[n-1].damaged {
+		return k.snapshots[n-1]
 	}
 	return nil
 }
 
-// noteNeed records that a peer lacks a slot that the log cannot supply.
-func (k *Exports) noteNeed(lacks paxos.Slot) {
+// notePeerLacks records that a peer lacks a slot that the log cannot supply.
+func (k *Exports) notePeerLacks(lacks paxos.Slot) {
 	// A file is of little use once the log that follows it is gone, but a transfer may finish.
-	e, now := k.newest(lacks), k.s.turn.Now
-	if e != nil && (e.slot >= k.s.Journal.obsoleteUpTo || now < e.fetchedAt+transferIdleTime) {
-		e.keepUntil = now + pinTime
-	} else if !k.writing && now >= k.retryAt && lacks <= k.s.queue.Applied {
-		k.wanted = true
+	e, now := k.newestCovering(lacks), k.storage.loopTurn.Now
+	if e != nil &&
+		(e.slot >= k.storage.Journal.obsoleteUpTo || now < e.fetchedAt+transferIdleTime) {
+		e.keepUntil = now + retainForPeerTime
+	} else if !k.writing && now >= k.retryAt && lacks <= k.storage.applyQueue.Applied {
+		k.peerNeedsNewer = true
 	}
 }
 
-// noteFetch records that a peer has asked for a piece of a file.
-func (k *Exports) noteFetch(slot paxos.Slot) {
-	for _, e := range k.list {
+// notePeerFetch records that a peer has asked for a piece of a file.
+func (k *Exports) notePeerFetch(slot paxos.Slot) {
+	for _, e := range k.snapshots {
 		if e.slot == slot {
-			e.fetchedAt, e.keepUntil = k.s.turn.Now, k.s.turn.Now+pinTime
+			e.fetchedAt = k.storage.loopTurn.Now
+			e.keepUntil = k.storage.loopTurn.Now + retainForPeerTime
 		}
 	}
 }
 
-// discard gives up the files after one of them could not be read. The peer's next request causes a
-// new one to be written.
-func (k *Exports) discard() {
-	for _, e := range k.list {
+// markAllDamaged gives up the files after one of them could not be read. The peer's next request
+// causes a new one to be written.
+func (k *Exports) markAllDamaged() {
+	for _, e := range k.snapshots {
 		e.damaged = true
 	}
 }
 
-// pinnedSlot returns the slot after which a peer that is about to fetch a file will need the log.
-func (k *Exports) pinnedSlot() paxos.Slot {
+// keepLogAfter returns the slot after which a peer that is about to fetch a file will need the log.
+func (k *Exports) keepLogAfter() paxos.Slot {
 	if k.writing {
-		return k.minSlot
+		return k.minPendingSlot
 	}
-	if e := k.newest(0); e != nil && k.s.turn.Now < e.fetchedAt+transferIdleTime {
+	if e := k.newestCovering(0); e != nil && k.storage.loopTurn.Now < e.fetchedAt+transferIdleTime {
 		return e.slot
 	}
 	return paxos.Forever
 }
 
-func (k *Exports) bytes() int64 { return max(k.Files.Inventory().Size, k.Files.Written()) }
+func (k *Exports) snapshotBytes() int64 { return max(k.Files.Inventory().Size, k.Files.Written()) }
 
-func (k *Exports) advance() {
-	if k.writing || k.job.Running() {
+func (k *Exports) serveAndPrune() {
+	if k.writing || k.diskJob.Running() {
 		return
 	}
 	k.noteNewFile()
 	k.serveRequests()
-	before := len(k.list)
-	if k.list = slices.DeleteFunc(k.list, k.unused); len(k.list) < before {
-		k.removeOthers()
-	} else if k.wanted || len(k.requests) > 0 {
-		k.minSlot = k.s.queue.Applied
-		k.writing = k.s.queue.Export(k.Files.Inventory().Newest, k.write)
-		k.wanted = k.wanted && k.writing
+	before := len(k.snapshots)
+	if k.snapshots = slices.DeleteFunc(k.snapshots, k.isRemovable); len(k.snapshots) < before {
+		k.removeUnlistedFiles()
+	} else if k.peerNeedsNewer || len(k.requests) > 0 {
+		k.minPendingSlot = k.storage.applyQueue.Applied
+		k.writing = k.storage.applyQueue.Export(k.Files.Inventory().Newest, k.startWrite)
+		k.peerNeedsNewer = k.peerNeedsNewer && k.writing
 	}
 }
 
 // noteNewFile lists a file that this component or package salvage has written.
 func (k *Exports) noteNewFile() {
-	slot, n, now := k.Files.Inventory().Newest, len(k.list), k.s.turn.Now
-	if slot == 0 || n > 0 && k.list[n-1].slot >= slot {
+	slot, n, now := k.Files.Inventory().Newest, len(k.snapshots), k.storage.loopTurn.Now
+	if slot == 0 || n > 0 && k.snapshots[n-1].slot >= slot {
 		return
 	}
-	e := &export{slot: slot, fetchedAt: now}
-	if k.wanted {
-		e.keepUntil = now + pinTime
+	e := &exportedSnapshot{slot: slot, fetchedAt: now}
+	if k.peerNeedsNewer {
+		e.keepUntil = now + retainForPeerTime
 	}
-	k.list, k.wanted = append(k.list, e), false
+	k.snapshots, k.peerNeedsNewer = append(k.snapshots, e), false
 }
 
 func (k *Exports) serveRequests() {
 	k.requests = slices.DeleteFunc(k.requests, func(l exportRequest) bool {
-		e := k.newest(l.slot)
+		e := k.newestCovering(l.minSlot)
 		if e != nil {
 			e.refs++
 			l.done(e.slot, func() { e.refs-- }, nil)
@@ -161,69 +164,71 @@ func (k *Exports) serveRequests() {
 	})
 }
 
-// unused reports whether a file can be removed. An interrupted transfer loses its file early if the
-// space is needed.
-func (k *Exports) unused(e *export) bool {
-	now, crowded := k.s.turn.Now, k.wanted || len(k.requests) > 0 || k.s.Space.Tight()
+// isRemovable reports whether a file can be removed. An interrupted transfer loses its file early
+// if the space is needed.
+func (k *Exports) isRemovable(e *exportedSnapshot) bool {
+	now := k.storage.loopTurn.Now
+	crowded := k.peerNeedsNewer || len(k.requests) > 0 || k.storage.Space.Tight()
 	return e.refs == 0 &&
 		(e.damaged || now >= e.keepUntil || crowded && now >= e.fetchedAt+transferIdleTime)
 }
 
-func (k *Exports) removeOthers() {
+func (k *Exports) removeUnlistedFiles() {
 	var keep []uint64
-	for _, e := range k.list {
+	for _, e := range k.snapshots {
 		keep = append(keep, uint64(e.slot))
 	}
-	k.job = base.Job{Kind: base.DiskJob, Work: func() { k.Files.KeepOnly(keep) },
+	k.diskJob = base.Job{Kind: base.DiskJob, Work: func() { k.Files.KeepOnly(keep) },
 		Done: func() error { return nil }}
-	k.s.turn.Start(&k.job)
+	k.storage.loopTurn.Start(&k.diskJob)
 }
 
-func (k *Exports) write(state *snapshot.State) {
+func (k *Exports) startWrite(state *snapshot.State) {
 	var err error
-	state.Frozen = &reservingWriter{view: state.Frozen, log: k.s.Log, reserve: k.s.cfg.SegmentBytes}
-	k.job = base.Job{Kind: base.DiskJob, Work: func() { err = k.Files.Write(state, k.stopped) },
+	state.Frozen = &spaceReservingWriter{source: state.Frozen, log: k.storage.Log,
+		reservedBytes: k.storage.cfg.SegmentBytes}
+	k.diskJob = base.Job{Kind: base.DiskJob, Work: func() { err = k.Files.Write(state, k.stopped) },
 		Done: func() error { k.onWritten(err); return nil }}
-	k.s.turn.Start(&k.job)
+	k.storage.loopTurn.Start(&k.diskJob)
 }
 
 func (k *Exports) onWritten(err error) {
-	if k.writing, k.failure = false, err; err == nil || base.Closed(k.stopped) {
+	if k.writing, k.lastErr = false, err; err == nil || base.Closed(k.stopped) {
 		k.backoff = 0
 		return
 	}
-	k.backoff = min(max(2*k.backoff, retryEvery), maxExportPause)
-	k.retryAt = k.s.turn.Now + k.backoff
-	k.s.cfg.Logger.Error(k.Trouble())
+	k.backoff = min(max(2*k.backoff, diskRetryInterval), maxExportBackoff)
+	k.retryAt = k.storage.loopTurn.Now + k.backoff
+	k.storage.cfg.Logger.Error(k.Trouble())
 	for _, l := range k.requests {
 		l.done(0, nil, fmt.Errorf("the snapshot could not be written: %w", err))
 	}
-	k.requests, k.wanted = nil, false
+	k.requests, k.peerNeedsNewer = nil, false
 }
 
-// reservingWriter writes a view, but fails before it takes the space that the log needs to
+// spaceReservingWriter writes a view, but fails before it takes the space that the log needs to
 // continue. The size of a view is not known in advance.
-type reservingWriter struct {
-	view    io.WriterTo
-	log     *disk.Log
-	reserve int64
+type spaceReservingWriter struct {
+	source        io.WriterTo
+	log           *disk.Log
+	reservedBytes int64
 
-	w       io.Writer
-	allowed int64 // the bytes that may be written before the next measurement
+	dst             io.Writer
+	bytesUntilCheck int64 // the bytes that may be written before the next measurement
 }
 
-func (s *reservingWriter) WriteTo(w io.Writer) (int64, error) {
-	s.w = w
-	return s.view.WriteTo(s)
+func (s *spaceReservingWriter) WriteTo(w io.Writer) (int64, error) {
+	s.dst = w
+	return s.source.WriteTo(s)
 }
 
-func (s *reservingWriter) Write(b []byte) (int, error) {
-	if s.allowed -= int64(len(b)); s.allowed < 0 {
-		step := s.reserve / 16
-		if free, known := s.log.Free(); known && free < s.reserve+step+int64(len(b)) {
+func (s *spaceReservingWriter) Write(b []byte) (int, error) {
+	if s.bytesUntilCheck -= int64(len(b)); s.bytesUntilCheck < 0 {
+		step := s.reservedBytes / 16
+		if free, known := s.log.Free(); known && free < s.reservedBytes+step+int64(len(b)) {
 			return 0, disk.ErrNoRoom
 		}
-		s.allowed = step
+		s.bytesUntilCheck = step
 	}
-	return s.w.Write(b)
+	return s.dst.Write(b)
 }

@@ -29,13 +29,13 @@ type Header struct {
 	Format []byte // the encoded record
 }
 
-const headerFixed = 18
+const fixedHeaderBytes = 18
 
 // ErrOtherMachine reports that a data directory holds another kind of state machine.
 var ErrOtherMachine = errors.New("it holds another kind of state machine: the directories of " +
 	"`synod serve` and those of programs built on package rsm are not interchangeable")
 
-func appendHeader(dst []byte, c *base.Config, top paxos.Slot, format []byte) []byte {
+func appendSegmentHeader(dst []byte, c *base.Config, top paxos.Slot, format []byte) []byte {
 	dst = append(append(dst, c.Codec.Format().Magic...), byte(c.Node))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(top))
 	dst = append(append(dst, byte(len(c.Cluster))), c.Cluster...)
@@ -50,12 +50,12 @@ func ParseHeader(b []byte, magic string) (h Header, err error) {
 	if text := string(b); strings.HasPrefix(text, "synod") && !strings.HasPrefix(text, magic[:7]) {
 		return h, ErrOtherMachine
 	}
-	if len(b) < headerFixed || string(b[:8]) != magic || len(b) < headerFixed+int(b[17]) {
+	if len(b) < fixedHeaderBytes || string(b[:8]) != magic || len(b) < fixedHeaderBytes+int(b[17]) {
 		return h, errors.New("node: a log segment has a header that this version cannot read")
 	}
-	n := headerFixed + int(b[17])
+	n := fixedHeaderBytes + int(b[17])
 	return Header{Node: paxos.NodeID(b[8]), Top: paxos.Slot(binary.LittleEndian.Uint64(b[9:])),
-		Name: string(b[headerFixed:n]), Format: b[n:]}, nil
+		Name: string(b[fixedHeaderBytes:n]), Format: b[n:]}, nil
 }
 
 // HeaderOf returns the header of a log's oldest segment. If that is damaged, it returns another one
@@ -67,53 +67,54 @@ func HeaderOf(log *disk.Log, magic string) (Header, error) {
 		}
 	}
 	summary, _ := log.Summaries()
-	if _, header := parseFacts(summary); header != nil {
+	if _, header := parseLogSummary(summary); header != nil {
 		return ParseHeader(header, magic)
 	}
 	return Header{}, log.Skipped()
 }
 
-// checkHeader checks that a data directory belongs to the configuration.
-func checkHeader(c *base.Config, log *disk.Log) error {
+// checkLogOwner checks that a data directory belongs to the configuration.
+func checkLogOwner(c *base.Config, log *disk.Log) error {
 	h, err := HeaderOf(log, c.Codec.Format().Magic)
 	if errors.As(err, new(*disk.CorruptError)) {
 		return c.WithDir(err)
 	}
 	if err != nil {
-		return mismatch(c, "%v", err)
+		return dirMismatchError(c, "%v", err)
 	}
 	if h.Node != c.Node || h.Name != c.Cluster {
-		return mismatch(c, "it belongs to node %d of cluster %q, expected node %d of cluster %q",
+		return dirMismatchError(c,
+			"it belongs to node %d of cluster %q, expected node %d of cluster %q",
 			h.Node, h.Name, c.Node, c.Cluster)
 	}
 	return nil
 }
 
-// identity is a decoded Format record.
-type identity struct {
-	record  paxos.Record
-	life    paxos.Life
-	disk    paxos.DiskID
-	genesis paxos.Genesis
+// diskIdentity is a decoded Format record.
+type diskIdentity struct {
+	record      paxos.Record
+	incarnation paxos.Life
+	diskID      paxos.DiskID
+	genesis     paxos.Genesis
 }
 
-// parseIdentity decodes a Format record. The result refers to b.
-func parseIdentity(b []byte) (id identity, err error) {
+// parseDiskIdentity decodes a Format record. The result refers to b.
+func parseDiskIdentity(b []byte) (id diskIdentity, err error) {
 	// The record's data holds the node number, the disk's incarnation number and the disk ID,
 	// followed by the cluster's initial configuration.
 	const before = 1 + 2 + 16
 	rec := &id.record
 	if _, err := paxos.DecodeRecord(b, rec, make([]paxos.Entry, 1)); err != nil ||
 		rec.Kind != paxos.Format || len(rec.Entries) != 1 || len(rec.Entries[0].Data) < before {
-		return identity{}, errors.New("its log does not begin with a genesis")
+		return diskIdentity{}, errors.New("its log does not begin with a genesis")
 	}
 	data := rec.Entries[0].Data
-	id.life = paxos.Life(binary.LittleEndian.Uint16(data[1:]))
-	id.disk = paxos.DiskID(data[3:before])
+	id.incarnation = paxos.Life(binary.LittleEndian.Uint16(data[1:]))
+	id.diskID = paxos.DiskID(data[3:before])
 	_, err = paxos.DecodeGenesis(data[before:], &id.genesis)
 	return id, err
 }
 
-func mismatch(c *base.Config, format string, args ...any) error {
+func dirMismatchError(c *base.Config, format string, args ...any) error {
 	return &base.MismatchError{Dir: c.Dir, What: fmt.Sprintf(format, args...)}
 }

@@ -6,43 +6,44 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// installFinder infers where releases 0.1 and 0.2 may have installed a peer's snapshot. The log can
-// hold votes that were never chosen for the slots of such a snapshot. Later releases record each
-// installation, but these logs only show that more slots became chosen.
-type installFinder struct {
-	node      paxos.NodeID
-	history   *logHistory
-	recorded  paxos.LSN // the summary lists the installations up to this record
-	snapshots []uint64  // the slots of all snapshot files, oldest first
-	// abandoned is the promised ballot at the last restart. After the restart, this node cannot
-	// have been the leader at that ballot or a lower one.
-	abandoned paxos.Ballot
+// snapshotInstallFinder infers where releases 0.1 and 0.2 may have installed a peer's snapshot. The
+// log can hold votes that were never chosen for the slots of such a snapshot. Later releases record
+// each installation, but these logs only show that more slots became chosen.
+type snapshotInstallFinder struct {
+	node          paxos.NodeID
+	writerHistory *logWriterHistory
+	summarizedLSN paxos.LSN // the summary lists the installations up to this record
+	snapshotSlots []uint64  // the slots of all snapshot files, oldest first
+	// ballotAtRestart is the promised ballot at the last restart. After the restart, this node
+	// cannot have been the leader at that ballot or a lower one.
+	ballotAtRestart paxos.Ballot
 }
 
-func (s *Storage) newInstallFinder(h *logHistory, recorded paxos.LSN) (*installFinder, error) {
+func (s *Storage) newSnapshotInstallFinder(h *logWriterHistory,
+	recorded paxos.LSN) (*snapshotInstallFinder, error) {
 	snapshots, err := s.Log.Snapshots().List()
 	slices.Reverse(snapshots)
-	return &installFinder{node: s.cfg.Node, history: h, recorded: recorded,
-		snapshots: snapshots}, err
+	return &snapshotInstallFinder{node: s.cfg.Node, writerHistory: h, summarizedLSN: recorded,
+		snapshotSlots: snapshots}, err
 }
 
-// check notes an installation in f if the record rec, which follows the records that f describes,
-// may declare slots chosen that came in a snapshot.
-func (c *installFinder) check(f *logFacts, rec *paxos.Record) {
-	if from := c.history.MarkedFrom; from != 0 && uint64(rec.LSN) >= from {
+// inferFromRecord notes an installation in f if the record rec, which follows the records that f
+// describes, may declare slots chosen that came in a snapshot.
+func (c *snapshotInstallFinder) inferFromRecord(f *logSummary, rec *paxos.Record) {
+	if from := c.writerHistory.MarkedFrom; from != 0 && uint64(rec.LSN) >= from {
 		return
 	}
-	if slices.ContainsFunc(c.history.Writers, func(w writer) bool {
+	if slices.ContainsFunc(c.writerHistory.Writers, func(w writerProcess) bool {
 		return w.After+1 == uint64(rec.LSN)
 	}) {
-		c.abandoned = f.promised
+		c.ballotAtRestart = f.promised
 	}
-	if _, isMark := rec.Mark(); isMark || rec.LSN <= c.recorded {
+	if _, isMark := rec.Mark(); isMark || rec.LSN <= c.summarizedLSN {
 		return
 	}
-	for s := f.chosen + 1; s <= rec.Chosen; s = max(s, f.chosen) + 1 {
+	for s := f.chosenUpTo + 1; s <= rec.Chosen; s = max(s, f.chosenUpTo) + 1 {
 		b := f.ballots.at(s)
-		i, _ := slices.BinarySearch(c.snapshots, uint64(s))
+		i, _ := slices.BinarySearch(c.snapshotSlots, uint64(s))
 		switch {
 		case rec.Span.Has(s), b == paxos.Certain:
 			// The entry is safe. Either it is in this record, which is newer than any snapshot
@@ -50,14 +51,14 @@ func (c *installFinder) check(f *logFacts, rec *paxos.Record) {
 		case rec.Kind == paxos.Accepted && b == rec.Ballot:
 			// The entry is safe, because the node still follows the leader that proposed it. Only a
 			// later leader could have chosen a different one.
-		case i < len(c.snapshots):
+		case i < len(c.snapshotSlots):
 			// Any snapshot that covers the slot may have come from a peer, or replaced one that
 			// did.
-			f.install(min(paxos.Slot(c.snapshots[i]), rec.Chosen))
-		case b == 0, b.Node() == c.node && b <= c.abandoned:
+			f.noteSnapshotInstall(min(paxos.Slot(c.snapshotSlots[i]), rec.Chosen))
+		case b == 0, b.Node() == c.node && b <= c.ballotAtRestart:
 			// The log has no entry, or this node proposed the entry as leader and then restarted.
 			// It must have learned of the slot through a snapshot, which is now missing.
-			f.install(rec.Chosen)
+			f.noteSnapshotInstall(rec.Chosen)
 		}
 	}
 }

@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// retryEvery is the pause before a write that failed on a full disk is tried again.
-	retryEvery = paxos.Time(time.Second)
-	// maxReusedBytes is the size of the largest buffer of records that is reused.
-	maxReusedBytes = 8 << 20
+	// diskRetryInterval is the pause before a write that failed on a full disk is tried again.
+	diskRetryInterval = paxos.Time(time.Second)
+	// maxReusedBufferBytes is the size of the largest buffer of records that is reused.
+	maxReusedBufferBytes = 8 << 20
 )
 
 // Journal writes the replica's records to the log. The event loop encodes records into one buffer
@@ -29,84 +29,85 @@ type Journal struct {
 	OnSync func(time.Duration)
 
 	cfg        *base.Config
-	turn       *base.Turn
+	loopTurn   *base.Turn
 	replica    *recording.Replica
 	log        *disk.Log
 	summarizer *Summarizer
 
-	pending       records
-	slots         Slots
-	status        disk.Status // the log's status after the last job
-	unwritten     int         // bytes of records that are not in the log yet
-	sinceSnapshot int64       // bytes of records since the last snapshot was started
-	appended      int64       // bytes of all records
+	pendingBatch       recordBatch
+	slotIndex          Slots
+	logStatus          disk.Status // the log's status after the last job
+	unwrittenBytes     int         // bytes of records that are not in the log yet
+	bytesSinceSnapshot int64       // bytes of records since the last snapshot was started
+	appendedBytes      int64       // bytes of all records
 
-	full      bool       // the last write failed for lack of space
-	retryAt   paxos.Time // when a write that found no space is retried
-	startedAt paxos.Time // when the running job started
+	diskFull       bool       // the last write failed for lack of space
+	retryAt        paxos.Time // when a write that found no space is retried
+	writeStartedAt paxos.Time // when the running job started
 
-	obsoleteUpTo  paxos.Slot // the log is not needed up to this slot
-	releasedUpTo  paxos.Slot // the log has been truncated up to this slot
-	releaseFailed bool       // the last truncation failed for lack of space
-	releaseAt     paxos.Time // when the truncation is retried
+	obsoleteUpTo    paxos.Slot // the log is not needed up to this slot
+	truncatedUpTo   paxos.Slot // the log has been truncated up to this slot
+	truncateFailed  bool       // the last truncation failed for lack of space
+	truncateRetryAt paxos.Time // when the truncation is retried
 
-	rollDue bool   // a new segment is needed, so that a damaged one can be removed
-	first   uint64 // the oldest record that is kept
-	rolled  rolledSegment
-	// damaged is true while the directory must be marked as damaged, and marked while it is.
-	damaged, marked bool
+	newSegmentDue bool   // a new segment is needed, so that a damaged one can be removed
+	firstLSN      uint64 // the oldest record that is kept
+	repairSegment repairSegment
+	// needsDamageMark is true while the directory must be marked as damaged, and hasDamageMark
+	// while it is.
+	needsDamageMark, hasDamageMark bool
 
-	job base.Job
+	writeJob base.Job
 	// The remaining fields belong to the background job while it runs.
-	writing   records
-	format    []byte     // the encoded disk identity and promise, for a new segment's header
-	maxSlot   paxos.Slot // the highest slot in the log
-	releasing paxos.Slot // the slot to truncate the log up to, or 0
-	rolling   bool
-	marking   bool // the value that the mark must have
-	trailer   disk.Summary
-	result    journalResult
+	writingBatch      recordBatch
+	identityRecord    []byte     // with the promise, encoded for a new segment's header
+	maxSlot           paxos.Slot // the highest slot in the log
+	truncatingUpTo    paxos.Slot // the slot to truncate the log up to, or 0
+	startingSegment   bool
+	damageMarkToWrite bool // the value that the mark must have
+	batchTrailer      disk.Summary
+	writeResult       logWriteResult
 }
 
-// rolledSegment describes the segment that a repair has started, so that the damaged segments
+// repairSegment describes the segment that a repair has started, so that the damaged segments
 // before it can be removed.
-type rolledSegment struct {
-	first   uint64
-	maxSlot paxos.Slot // the highest slot in the earlier segments
+type repairSegment struct {
+	firstLSN       uint64
+	maxEarlierSlot paxos.Slot // the highest slot in the earlier segments
 }
 
-type journalResult struct {
-	durable, first           uint64
-	rolled                   rolledSegment
-	removedTop               paxos.Slot // the highest slot in the segments that were removed
-	status                   disk.Status
-	err, releaseErr, markErr error
+type logWriteResult struct {
+	durableLSN, firstLSN            uint64
+	repairSegment                   repairSegment
+	maxRemovedSlot                  paxos.Slot // the highest slot in the segments that were removed
+	logStatus                       disk.Status
+	err, truncateErr, damageMarkErr error
 }
 
-// records is a series of encoded records.
-type records struct {
-	data []byte
-	list []pendingRecord
-	next int // the first one that is not appended to the log
+// recordBatch is a series of encoded records.
+type recordBatch struct {
+	data         []byte
+	records      []pendingRecord
+	nextToAppend int // the first one that is not appended to the log
 }
 
 type pendingRecord struct {
-	lo, hi  int // in data
-	lsn     paxos.LSN
-	maxSlot paxos.Slot // the highest slot in this record or any earlier one
+	dataStart, dataEnd int // in data
+	lsn                paxos.LSN
+	maxSlot            paxos.Slot // the highest slot in this record or any earlier one
 }
 
 // remainingBytes returns the size of the records that are not appended to the log.
-func (r *records) remainingBytes() int {
-	if r.next == len(r.list) {
+func (r *recordBatch) remainingBytes() int {
+	if r.nextToAppend == len(r.records) {
 		return 0
 	}
-	return len(r.data) - r.list[r.next].lo
+	return len(r.data) - r.records[r.nextToAppend].dataStart
 }
 
 func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Replica) *Journal {
-	j := &Journal{cfg: cfg, turn: turn, replica: r, summarizer: new(Summarizer)}
-	j.job = base.Job{Kind: base.DiskJob, Work: j.runJob, Done: j.finishJob}
+	j := &Journal{cfg: cfg, loopTurn: turn, replica: r, summarizer: new(Summarizer)}
+	j.writeJob = base.Job{Kind: base.DiskJob, Work: j.writeAndSync, Done: j.onWritten}
 	return j
 }
 
@@ -114,7 +115,9 @@ func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Replica) *Journa
 func (j *Journal) open() error {
 	c := j.cfg
 	l, err := disk.Open(c.Dir, disk.Options{
-		Header: func(dst []byte) []byte { return appendHeader(dst, c, j.maxSlot, j.format) },
+		Header: func(dst []byte) []byte {
+			return appendSegmentHeader(dst, c, j.maxSlot, j.identityRecord)
+		},
 		Logger: c.Logger, Buffered: c.Buffered, KeepSummary: true,
 		FS: c.Files, Rand: base.RandomReader{Env: c.Env},
 		SegmentBytes: c.SegmentBytes, BatchBytes: int(min(disk.DefaultBatchBytes, c.SegmentBytes)),
@@ -122,136 +125,137 @@ func (j *Journal) open() error {
 	if err != nil {
 		return c.WithDir(err)
 	}
-	if err := checkHeader(c, l); err != nil {
+	if err := checkLogOwner(c, l); err != nil {
 		return errors.Join(err, l.Close())
 	}
-	j.log, j.status = l, l.Status()
+	j.log, j.logStatus = l, l.Status()
 	return nil
 }
 
-// resume positions the journal at the end of a log that has been surveyed.
-func (j *Journal) resume(v *Survey) {
-	j.slots, j.status, j.sinceSnapshot = v.slots, j.log.Status(), 0
-	j.slots.maxSlot, j.maxSlot = v.known.maxSlot, v.known.maxSlot
+// resumeAtLogEnd positions the journal at the end of a log that has been surveyed.
+func (j *Journal) resumeAtLogEnd(v *Survey) {
+	j.slotIndex, j.logStatus, j.bytesSinceSnapshot = v.slotIndex, j.log.Status(), 0
+	j.slotIndex.maxSlot, j.maxSlot = v.knownLog.maxSlot, v.knownLog.maxSlot
 }
 
 // Add queues a record for the next write to the log.
 func (j *Journal) Add(rec *paxos.Record) {
-	f, lo := &j.pending, len(j.pending.data)
+	f, lo := &j.pendingBatch, len(j.pendingBatch.data)
 	f.data = paxos.AppendRecord(f.data, rec)
-	j.slots.Add(rec)
-	j.summarizer.add(rec, f.data[lo:])
-	f.list = append(f.list, pendingRecord{lo, len(f.data), rec.LSN, j.slots.maxSlot})
+	j.slotIndex.Add(rec)
+	j.summarizer.addRecord(rec, f.data[lo:])
+	f.records = append(f.records, pendingRecord{lo, len(f.data), rec.LSN, j.slotIndex.maxSlot})
 	size := len(f.data) - lo
-	j.unwritten += size
-	j.sinceSnapshot += int64(size)
-	j.appended += int64(size)
+	j.unwrittenBytes += size
+	j.bytesSinceSnapshot += int64(size)
+	j.appendedBytes += int64(size)
 }
 
 // MaxSlot returns the highest slot in any record.
-func (j *Journal) MaxSlot() paxos.Slot { return j.slots.maxSlot }
+func (j *Journal) MaxSlot() paxos.Slot { return j.slotIndex.maxSlot }
 
 // Bytes returns the size of the log's files.
-func (j *Journal) Bytes() int64 { return int64(j.status.Files) * j.cfg.SegmentBytes }
+func (j *Journal) Bytes() int64 { return int64(j.logStatus.Files) * j.cfg.SegmentBytes }
 
 // Overloaded reports whether the backlog of unwritten records is too large. If so, the node drops
 // new entries, and its peers resend those later.
-func (j *Journal) Overloaded() bool { return j.unwritten > 2*j.cfg.Limits.WindowBytes }
+func (j *Journal) Overloaded() bool { return j.unwrittenBytes > 2*j.cfg.Limits.WindowBytes }
 
 // BusyFor returns how long the current write to the log has taken so far, or 0 if none is in
 // progress.
 func (j *Journal) BusyFor() time.Duration {
-	if !j.job.Running() {
+	if !j.writeJob.Running() {
 		return 0
 	}
-	return time.Duration(j.turn.Now - j.startedAt)
+	return time.Duration(j.loopTurn.Now - j.writeStartedAt)
 }
 
 // Retry makes the next call of Work retry a write that failed on a full disk, without the usual
 // pause.
-func (j *Journal) Retry() { j.retryAt, j.releaseAt = 0, 0 }
+func (j *Journal) Retry() { j.retryAt, j.truncateRetryAt = 0, 0 }
 
 // Trim releases the buffers that are not in use.
 func (j *Journal) Trim() {
-	if j.unwritten == 0 && !j.job.Running() {
-		j.pending, j.writing = records{}, records{}
+	if j.unwrittenBytes == 0 && !j.writeJob.Running() {
+		j.pendingBatch, j.writingBatch = recordBatch{}, recordBatch{}
 	}
 }
 
 // Work starts the background job if there are records to write or old segments to remove.
 func (j *Journal) Work() {
-	if j.job.Running() {
+	if j.writeJob.Running() {
 		return
 	}
-	now := j.turn.Now
-	j.releasing = 0
-	if j.obsoleteUpTo > j.releasedUpTo && now >= j.releaseAt {
-		j.releasing = j.obsoleteUpTo
+	now := j.loopTurn.Now
+	j.truncatingUpTo = 0
+	if j.obsoleteUpTo > j.truncatedUpTo && now >= j.truncateRetryAt {
+		j.truncatingUpTo = j.obsoleteUpTo
 	}
 	// A new segment's header comes from the replica, so none can be started before bootstrap.
-	j.rolling = j.rollDue && !j.full && now >= j.retryAt && j.replica.IsOpen()
-	writes := j.rolling || j.unwritten > 0 && !j.full || j.full && now >= j.retryAt
-	if j.marking = j.marked; now >= j.retryAt {
-		j.marking = j.damaged
+	j.startingSegment = j.newSegmentDue && !j.diskFull && now >= j.retryAt && j.replica.IsOpen()
+	writes := j.startingSegment || j.unwrittenBytes > 0 && !j.diskFull ||
+		j.diskFull && now >= j.retryAt
+	if j.damageMarkToWrite = j.hasDamageMark; now >= j.retryAt {
+		j.damageMarkToWrite = j.needsDamageMark
 	}
-	if !writes && j.releasing == 0 && j.marking == j.marked {
+	if !writes && j.truncatingUpTo == 0 && j.damageMarkToWrite == j.hasDamageMark {
 		return
 	}
 	// Records that found no space are written before any later ones.
-	if j.writing.remainingBytes() == 0 {
-		empty := records{data: j.writing.data[:0], list: j.writing.list[:0]}
-		if cap(empty.data) > maxReusedBytes {
-			empty = records{}
+	if j.writingBatch.remainingBytes() == 0 {
+		empty := recordBatch{data: j.writingBatch.data[:0], records: j.writingBatch.records[:0]}
+		if cap(empty.data) > maxReusedBufferBytes {
+			empty = recordBatch{}
 		}
-		j.writing, j.pending = j.pending, empty
+		j.writingBatch, j.pendingBatch = j.pendingBatch, empty
 	}
 	// Prepare the header for a new segment. Its promise and incarnation number may come from a
 	// record that is not durable yet, which is safe. A promise that is stored too early only makes
 	// the node reject more, and an incarnation number comes from a configuration that is already
 	// chosen.
 	if j.replica.IsOpen() {
-		j.format = j.replica.AppendHeader(j.format[:0])
+		j.identityRecord = j.replica.AppendHeader(j.identityRecord[:0])
 	}
-	j.trailer = j.summarizer.trailer(j.trailer.Data)
-	j.startedAt = now
-	j.turn.Start(&j.job)
+	j.batchTrailer = j.summarizer.encodeBatchTrailer(j.batchTrailer.Data)
+	j.writeStartedAt = now
+	j.loopTurn.Start(&j.writeJob)
 }
 
-// runJob runs in the background, and writes and syncs the queued records. It removes old segments
-// first, because that may free space for the new records.
-func (j *Journal) runJob() {
-	r := journalResult{}
-	if j.releasing != 0 {
-		r.removedTop, r.releaseErr = j.release(j.releasing)
+// writeAndSync runs in the background, and writes and syncs the queued records. It removes old
+// segments first, because that may free space for the new records.
+func (j *Journal) writeAndSync() {
+	r := logWriteResult{}
+	if j.truncatingUpTo != 0 {
+		r.maxRemovedSlot, r.truncateErr = j.truncateUpTo(j.truncatingUpTo)
 	}
-	if j.marking != j.marked {
-		r.markErr = j.log.MarkDamaged(j.marking)
+	if j.damageMarkToWrite != j.hasDamageMark {
+		r.damageMarkErr = j.log.MarkDamaged(j.damageMarkToWrite)
 	}
 	var appendErr error
-	if j.rolling {
+	if j.startingSegment {
 		// Ignore a full disk here. It only delays the repair, and an append will report it.
 		if first, err := j.log.Roll(); !errors.Is(err, disk.ErrNoRoom) {
 			// Nothing is removed without a snapshot, which needs at least one chosen slot.
-			r.rolled, appendErr = rolledSegment{first, max(j.maxSlot, 1)}, err
+			r.repairSegment, appendErr = repairSegment{first, max(j.maxSlot, 1)}, err
 		}
 	}
-	j.log.SetTrailer(j.trailer)
+	j.log.SetTrailer(j.batchTrailer)
 	appendErr = cmp.Or(appendErr, j.append())
 	begin := j.cfg.Env.Now()
-	r.durable, r.err = j.log.Sync()
+	r.durableLSN, r.err = j.log.Sync()
 	if j.OnSync != nil {
 		j.OnSync(j.cfg.Env.Now().Sub(begin))
 	}
 	r.err = cmp.Or(r.err, appendErr)
-	r.status, r.first = j.log.Status(), j.log.First()
-	j.result = r
+	r.logStatus, r.firstLSN = j.log.Status(), j.log.First()
+	j.writeResult = r
 }
 
 // append appends records until an error occurs. After disk.ErrNoRoom it may be called again.
 func (j *Journal) append() error {
-	for w := &j.writing; w.next < len(w.list); w.next++ {
-		rec := &w.list[w.next]
-		lsn, err := j.log.Append(w.data[rec.lo:rec.hi])
+	for w := &j.writingBatch; w.nextToAppend < len(w.records); w.nextToAppend++ {
+		rec := &w.records[w.nextToAppend]
+		lsn, err := j.log.Append(w.data[rec.dataStart:rec.dataEnd])
 		if err != nil {
 			return err
 		}
@@ -265,10 +269,10 @@ func (j *Journal) append() error {
 	return nil
 }
 
-// release removes the segments that contain no slot above the given one. The header of the first
-// remaining segment preserves the replica's state, and was made durable before that segment's first
-// record (B-05). release returns the highest slot in the removed segments.
-func (j *Journal) release(to paxos.Slot) (paxos.Slot, error) {
+// truncateUpTo removes the segments that contain no slot above the given one. The header of the
+// first remaining segment preserves the replica's state, and was made durable before that segment's
+// first record (B-05). It returns the highest slot in the removed segments.
+func (j *Journal) truncateUpTo(to paxos.Slot) (paxos.Slot, error) {
 	segments := j.log.Segments()
 	// Search from the newest segment, to remove as many as possible. Skip damaged headers.
 	magic := j.cfg.Codec.Format().Magic
@@ -280,42 +284,44 @@ func (j *Journal) release(to paxos.Slot) (paxos.Slot, error) {
 	return 0, nil
 }
 
-// finishJob handles the result of a background write. A write that found the disk full is retried.
+// onWritten handles the result of a background write. A write that found the disk full is retried.
 // Any other error stops the node, because only a restart can determine what reached the disk
 // (B-08).
-func (j *Journal) finishJob() error {
-	r, now := &j.result, j.turn.Now
-	j.Durable, j.status = max(j.Durable, paxos.LSN(r.durable)), r.status
-	j.unwritten, j.first = j.writing.remainingBytes()+j.pending.remainingBytes(), r.first
+func (j *Journal) onWritten() error {
+	r, now := &j.writeResult, j.loopTurn.Now
+	j.Durable, j.logStatus = max(j.Durable, paxos.LSN(r.durableLSN)), r.logStatus
+	j.unwrittenBytes = j.writingBatch.remainingBytes() + j.pendingBatch.remainingBytes()
+	j.firstLSN = r.firstLSN
 	j.summarizer.noteDurable(j.Durable)
 	switch {
-	case r.markErr == nil:
-		j.marked = j.marking
-	case errors.Is(r.markErr, disk.ErrNoRoom):
-		j.retryAt = now + retryEvery
+	case r.damageMarkErr == nil:
+		j.hasDamageMark = j.damageMarkToWrite
+	case errors.Is(r.damageMarkErr, disk.ErrNoRoom):
+		j.retryAt = now + diskRetryInterval
 	default:
-		return r.markErr
+		return r.damageMarkErr
 	}
-	if j.releasing != 0 {
-		j.releaseFailed = errors.Is(r.releaseErr, disk.ErrNoRoom)
+	if j.truncatingUpTo != 0 {
+		j.truncateFailed = errors.Is(r.truncateErr, disk.ErrNoRoom)
 		switch {
-		case j.releaseFailed:
-			j.releaseAt = now + retryEvery
-		case r.releaseErr != nil:
-			return r.releaseErr
+		case j.truncateFailed:
+			j.truncateRetryAt = now + diskRetryInterval
+		case r.truncateErr != nil:
+			return r.truncateErr
 		default:
-			j.releasedUpTo = j.releasing
-			j.slots.release(j.releasedUpTo)
-			j.summarizer.facts.release(r.removedTop, paxos.Slot(j.cfg.Limits.Window))
+			j.truncatedUpTo = j.truncatingUpTo
+			j.slotIndex.forgetUpTo(j.truncatedUpTo)
+			j.summarizer.summary.noteSegmentsRemoved(r.maxRemovedSlot,
+				paxos.Slot(j.cfg.Limits.Window))
 		}
 	}
-	if r.rolled.first != 0 {
-		j.rollDue, j.rolled = false, r.rolled
-	} else if j.rolling {
-		j.retryAt = now + retryEvery
+	if r.repairSegment.firstLSN != 0 {
+		j.newSegmentDue, j.repairSegment = false, r.repairSegment
+	} else if j.startingSegment {
+		j.retryAt = now + diskRetryInterval
 	}
-	if j.full = errors.Is(r.err, disk.ErrNoRoom); j.full {
-		j.retryAt = now + retryEvery
+	if j.diskFull = errors.Is(r.err, disk.ErrNoRoom); j.diskFull {
+		j.retryAt = now + diskRetryInterval
 		return nil
 	}
 	return r.err

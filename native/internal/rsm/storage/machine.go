@@ -14,14 +14,14 @@ import (
 // Other checkpoints are skipped like damaged ones, so a machine that is behind catches up from the
 // older log or from its peers.
 func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
-	if s.queue.Disk == nil {
+	if s.applyQueue.Disk == nil {
 		return s.Files.Recover(most)
 	}
-	h, err := s.queue.Disk.Attach(paxos.DiskID(s.Log.ID()))
+	h, err := s.applyQueue.Disk.Attach(paxos.DiskID(s.Log.ID()))
 	if err != nil {
 		return nil, err
 	}
-	s.machineSlot, s.LostData = h.Slot, nil
+	s.machineSlotAtStart, s.LostData = h.Slot, nil
 	s.Files.UseCheckpoints(h.Slot)
 	state, err := s.Files.Recover(most)
 	if err != nil {
@@ -35,7 +35,7 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	// An interrupted Restore may leave any bookmark or none. Only the loss of its snapshot then
 	// shows that the data may be partial.
 	newest := slices.Max(append([]paxos.Slot{s.Files.Inventory().Newest}, s.Files.Skipped()...))
-	missing := s.Survey.snapshotFor(newest + 1)
+	missing := s.Survey.snapshotCovering(newest + 1)
 	if h.Restoring || (h.Empty || h.Unusable != nil) && s.Log.HasExternalState() &&
 		(s.Files.Unreadable() || missing != 0) {
 		s.LostData = &disk.CorruptError{File: disk.SnapshotName(uint64(max(newest, missing))),
@@ -43,8 +43,8 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 		return s.Files.Recover(0) // no checkpoint describes such data
 	}
 	if h.Unusable != nil {
-		return nil, mismatch(s.cfg, "%v. Use the machine's files that belong to this directory, "+
-			"or move these away. An emptied directory also needs `synod member replace`",
+		return nil, dirMismatchError(s.cfg, "%v. Use the machine's files that belong to this "+
+			"directory, or move these away. An emptied directory also needs `synod member replace`",
 			h.Unusable)
 	}
 	return state, nil
@@ -53,22 +53,22 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 // AdmitMachine lets a machine on disk use the directory after Replay, and keeps out the releases
 // that would take a checkpoint for a whole snapshot. alone is true if the node has no peers.
 func (s *Storage) AdmitMachine(alone bool) error {
-	if s.queue.Disk == nil {
+	if s.applyQueue.Disk == nil {
 		return nil
 	}
 	// A machine may be ahead of the local log, because peers can choose an entry without this node.
 	// A single node would choose new commands for those slots, and the machine would skip them.
-	if alone && s.machineSlot > max(s.Journal.MaxSlot(), s.queue.Applied) {
-		return mismatch(s.cfg, "the machine holds slot %d, but the log ends at slot %d, so the "+
-			"directory is an old copy or has lost data. Use the current directory, or run "+
-			"`synod restore` with a backup", s.machineSlot, s.Journal.MaxSlot())
+	if alone && s.machineSlotAtStart > max(s.Journal.MaxSlot(), s.applyQueue.Applied) {
+		return dirMismatchError(s.cfg, "the machine holds slot %d, but the log ends at slot %d, "+
+			"so the directory is an old copy or has lost data. Use the current directory, or run "+
+			"`synod restore` with a backup", s.machineSlotAtStart, s.Journal.MaxSlot())
 	}
 	return s.Log.MarkExternalState()
 }
 
 // Offered returns the snapshots that peers may fetch. A checkpoint would be of no use to them.
 func (s *Storage) Offered() *snapshot.Files {
-	if s.queue.Disk != nil {
+	if s.applyQueue.Disk != nil {
 		return s.Exports.Files
 	}
 	return s.Files

@@ -10,20 +10,21 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
-// repairText is the health message of a running node that has found damage.
-const repairText = "a file is damaged, and is being replaced from memory: do not restart this " +
-	"node until that is done"
+// repairingWarning is the health message of a running node that has found damage.
+const repairingWarning = "a file is damaged, and is being replaced from memory: do not restart " +
+	"this node until that is done"
 
-// lostVotesText is the health message of a node that has started without some of its votes.
-const lostVotesText = "a file is damaged, and this node has lost recent votes, which its peers " +
-	"will make up for. If this persists although all nodes are up, no node has those votes: stop " +
-	"the cluster, and run `synod restore --survivor` on the directory with the most data"
+// lostVotesWarning is the health message of a node that has started without some of its votes.
+const lostVotesWarning = "a file is damaged, and this node has lost recent votes, which its " +
+	"peers will make up for. If this persists although all nodes are up, no node has those " +
+	"votes: stop the cluster, and run `synod restore --survivor` on the directory with the " +
+	"most data"
 
-// salvageText is the health message of a node that has found damage at startup.
-const salvageText = "a file is damaged, and this node does not vote until it has fetched the " +
-	"lost data from its peers. If this persists although a majority of the other nodes is up, " +
-	"move the directory away, start the node with an empty one, and run `synod member replace`. " +
-	"If no peer has the data, stop the cluster and run `synod restore --survivor`"
+// salvagingWarning is the health message of a node that has found damage at startup.
+const salvagingWarning = "a file is damaged, and this node does not vote until it has fetched " +
+	"the lost data from its peers. If this persists although a majority of the other nodes is " +
+	"up, move the directory away, start the node with an empty one, and run `synod member " +
+	"replace`. If no peer has the data, stop the cluster and run `synod restore --survivor`"
 
 // Repair rewrites the files of a running node after one of them is found damaged. Nothing has to be
 // fetched, because memory holds everything that the files do: the state, the promise and the
@@ -39,17 +40,17 @@ type Repair struct {
 	Found  atomic.Uint64
 	Active atomic.Bool
 
-	s               *Storage
+	storage         *Storage
 	salvaging       bool       // lost data is still being fetched from peers
-	lostTo          paxos.Slot // votes up to this slot were found to be lost at startup
+	votesLostUpTo   paxos.Slot // votes up to this slot were found to be lost at startup
 	snapshotStarted bool       // the new snapshot has been started
-	nextAt          paxos.Time // the next step waits until then
+	nextStepAt      paxos.Time // the next step waits until then
 }
 
 // AfterReplay marks the directory according to the result of Replay, and begins the repair of any
 // damage that Replay was able to work around. It blocks until the mark is written.
 func (k *Repair) AfterReplay(failure error) error {
-	s, j := k.s, k.s.Journal
+	s, j := k.storage, k.storage.Journal
 	if failure != nil && !errors.As(failure, new(*disk.CorruptError)) {
 		return nil
 	}
@@ -60,14 +61,15 @@ func (k *Repair) AfterReplay(failure error) error {
 		return nil
 	}
 	damage := cmp.Or(failure, s.Damage())
-	j.damaged = damage != nil || k.Active.Load()
+	j.needsDamageMark = damage != nil || k.Active.Load()
 	// If the disk is too full for the mark, the journal tries again.
-	err := s.Log.MarkDamaged(j.damaged)
-	if j.marked = j.damaged == (err == nil); err != nil && !errors.Is(err, disk.ErrNoRoom) {
+	err := s.Log.MarkDamaged(j.needsDamageMark)
+	j.hasDamageMark = j.needsDamageMark == (err == nil)
+	if err != nil && !errors.Is(err, disk.ErrNoRoom) {
 		return err
 	}
-	if k.lostTo = 0; s.LostVotes != nil {
-		k.lostTo = j.maxSlot
+	if k.votesLostUpTo = 0; s.LostVotes != nil {
+		k.votesLostUpTo = j.maxSlot
 	}
 	if failure == nil && damage != nil && !k.Active.Load() {
 		k.begin(damage)
@@ -76,7 +78,7 @@ func (k *Repair) AfterReplay(failure error) error {
 }
 
 func (k *Repair) begin(damage error) {
-	k.report(damage)
+	k.reportDamage(damage)
 	k.EndSalvage()
 }
 
@@ -88,11 +90,12 @@ func (k *Repair) beginIfDamage(err error) {
 	}
 }
 
-// noteRecord handles the result of reading a record back. If the record is in the segment that a
-// repair has started, the repair starts over. Earlier segments are already being replaced.
-func (k *Repair) noteRecord(lsn uint64, err error) {
-	j := k.s.Journal
-	if !j.rollDue && lsn >= j.rolled.first && errors.As(err, new(*disk.CorruptError)) {
+// onRecordReadBack handles the result of reading a record back. If the record is in the segment
+// that a repair has started, the repair starts over. Earlier segments are already being replaced.
+func (k *Repair) onRecordReadBack(lsn uint64, err error) {
+	j := k.storage.Journal
+	if !j.newSegmentDue && lsn >= j.repairSegment.firstLSN &&
+		errors.As(err, new(*disk.CorruptError)) {
 		k.begin(err)
 	}
 }
@@ -100,16 +103,16 @@ func (k *Repair) noteRecord(lsn uint64, err error) {
 // safeToRestart reports whether a restart would find every chosen entry, or no snapshot can be
 // written.
 func (k *Repair) safeToRestart() bool {
-	s, j := k.s, k.s.Journal
-	return !k.Active.Load() || k.snapshotStarted && !s.Snapshots.writing && (s.Snapshots.wasFull ||
-		!s.Snapshots.failed && !j.rollDue &&
-			s.Files.Inventory().Newest >= min(j.rolled.maxSlot, s.replica.Prefix()))
+	s, j := k.storage, k.storage.Journal
+	return !k.Active.Load() || k.snapshotStarted && !s.Snapshots.writing &&
+		(s.Snapshots.diskWasFull || !s.Snapshots.lastWriteFailed && !j.newSegmentDue &&
+			s.Files.Inventory().Newest >= min(j.repairSegment.maxEarlierSlot, s.replica.Prefix()))
 }
 
 // BeginSalvage notes that the node must fetch data from its peers before the repair can begin.
 func (k *Repair) BeginSalvage(damage error) {
 	k.salvaging = true
-	k.report(damage)
+	k.reportDamage(damage)
 }
 
 // Salvaging reports whether the node is fetching lost data from its peers.
@@ -118,25 +121,26 @@ func (k *Repair) Salvaging() bool { return k.salvaging }
 // EndSalvage is called when no more data has to be fetched from peers. It begins to replace the
 // damaged files.
 func (k *Repair) EndSalvage() {
-	k.salvaging, k.snapshotStarted, k.nextAt = false, false, 0
-	k.s.Journal.rollDue, k.s.Journal.damaged = true, true
+	k.salvaging, k.snapshotStarted, k.nextStepAt = false, false, 0
+	k.storage.Journal.newSegmentDue, k.storage.Journal.needsDamageMark = true, true
 }
 
-func (k *Repair) report(damage error) {
+func (k *Repair) reportDamage(damage error) {
 	k.Found.Add(1)
 	k.Active.Store(true)
-	k.s.cfg.Logger.Error(k.Trouble(), "dir", k.s.cfg.Dir, "err", snapshot.DescribeDamage(damage))
+	k.storage.cfg.Logger.Error(k.Trouble(), "dir", k.storage.cfg.Dir,
+		"err", snapshot.DescribeDamage(damage))
 }
 
 // Trouble returns the health message for a repair in progress, or "".
 func (k *Repair) Trouble() string {
 	switch {
 	case k.salvaging:
-		return salvageText
-	case k.Active.Load() && k.s.queue.Applied < k.lostTo:
-		return lostVotesText
+		return salvagingWarning
+	case k.Active.Load() && k.storage.applyQueue.Applied < k.votesLostUpTo:
+		return lostVotesWarning
 	case k.Active.Load():
-		return repairText
+		return repairingWarning
 	}
 	return ""
 }
@@ -145,44 +149,46 @@ func (k *Repair) Trouble() string {
 // may hold a vote for a slot far beyond the last chosen one, and an idle cluster would never reach
 // that slot by itself.
 func (k *Repair) AwaitedSlot() paxos.Slot {
-	s, j := k.s, k.s.Journal
-	if !k.Active.Load() || k.salvaging || !k.snapshotStarted || j.rollDue ||
-		s.turn.Now < k.nextAt+retryEvery || s.queue.Applied >= j.rolled.maxSlot {
+	s, j := k.storage, k.storage.Journal
+	if !k.Active.Load() || k.salvaging || !k.snapshotStarted || j.newSegmentDue ||
+		s.loopTurn.Now < k.nextStepAt+diskRetryInterval ||
+		s.applyQueue.Applied >= j.repairSegment.maxEarlierSlot {
 		return 0
 	}
-	return j.rolled.maxSlot
+	return j.repairSegment.maxEarlierSlot
 }
 
 func (k *Repair) advance() {
-	s, j, snapshots := k.s, k.s.Journal, k.s.Snapshots
+	s, j, snapshots := k.storage, k.storage.Journal, k.storage.Snapshots
 	switch {
 	case !k.Active.Load():
-	case !j.damaged: // the files have been replaced, and only the mark is left
-		if !j.marked {
+	case !j.needsDamageMark: // the files have been replaced, and only the mark is left
+		if !j.hasDamageMark {
 			k.Active.Store(false)
 			s.cfg.Logger.Warn("the damaged file has been replaced", "dir", s.cfg.Dir)
 		}
-	case snapshots.writing || len(snapshots.rewrites) > 0:
-	case s.turn.Now < max(k.nextAt, snapshots.pausedUntil):
-	case !k.snapshotStarted || snapshots.failed:
+	case snapshots.writing || len(snapshots.rewriteRequests) > 0:
+	case s.loopTurn.Now < max(k.nextStepAt, snapshots.pausedUntil):
+	case !k.snapshotStarted || snapshots.lastWriteFailed:
 		// Write a snapshot even if one exists for the same slot, because that file may be the
 		// damaged one.
-		snapshots.writing = s.queue.Freeze(0, snapshots.start)
+		snapshots.writing = s.applyQueue.Freeze(0, snapshots.startWriteJob)
 		k.snapshotStarted = snapshots.writing || s.Files.Inventory().Newest == 0
-		k.nextAt = s.turn.Now + retryEvery/10
-	case j.rollDue:
-	case j.first >= j.rolled.first && s.Files.Inventory().Pruned():
-		j.damaged = false
-	case s.queue.Applied >= j.rolled.maxSlot: // until then the old segments hold undecided votes
+		k.nextStepAt = s.loopTurn.Now + diskRetryInterval/10
+	case j.newSegmentDue:
+	case j.firstLSN >= j.repairSegment.firstLSN && s.Files.Inventory().Pruned():
+		j.needsDamageMark = false
+	case s.applyQueue.Applied >= j.repairSegment.maxEarlierSlot: // no old vote is undecided
 		// Truncate the log again, because the segment that the repair has closed may be removable
 		// too. Until now, the only snapshot that covered it may have been the damaged one.
-		k.nextAt, j.releasedUpTo = s.turn.Now+retryEvery, 0
+		k.nextStepAt, j.truncatedUpTo = s.loopTurn.Now+diskRetryInterval, 0
 		snapshots.Rewrite(func(err error) {
 			// Skip the pause, so that the repair finishes at the next call of advance. It can
 			// finish only while there is a single snapshot, and the next regular snapshot would add
 			// a second one.
-			if k.snapshotStarted = err == nil; k.snapshotStarted && j.first >= j.rolled.first {
-				k.nextAt = 0
+			k.snapshotStarted = err == nil
+			if k.snapshotStarted && j.firstLSN >= j.repairSegment.firstLSN {
+				k.nextStepAt = 0
 			}
 		})
 	}

@@ -21,30 +21,30 @@ import (
 // error: Replay reports it to the replica, and sets LostVotes.
 func (s *Storage) Replay(most paxos.Slot) (err error) {
 	s.LostVotes = nil
-	if s.Survey, err = s.survey(); err != nil {
+	if s.Survey, err = s.surveyLog(); err != nil {
 		return err
 	}
 	v := s.Survey
-	s.Journal.resume(v)
-	defer func() { err = cmp.Or(s.queue.Commit(), err) }()
+	s.Journal.resumeAtLogEnd(v)
+	defer func() { err = cmp.Or(s.applyQueue.Commit(), err) }()
 	state, err := s.recoverSnapshot(most)
-	if err != nil || v.format == nil {
+	if err != nil || v.identityRecord == nil {
 		return err
 	}
-	format, err := s.openAs(v.format)
+	format, err := s.openReplicaAs(v.identityRecord)
 	if err != nil {
 		return err
 	}
-	format.LSN, format.Ballot, format.Chosen = v.known.lsn, v.known.promised, 0
-	if err := s.replay(format); err != nil {
+	format.LSN, format.Ballot, format.Chosen = v.knownLog.lastLSN, v.knownLog.promised, 0
+	if err := s.replayRecord(format); err != nil {
 		return err
 	}
 	if s.LostData != nil {
 		return s.LostData
 	}
 	if state != nil {
-		s.queue.Adopt(state)
-		if err := s.replay(&state.Record); err != nil {
+		s.applyQueue.Adopt(state)
+		if err := s.replayRecord(&state.Record); err != nil {
 			return err
 		}
 	}
@@ -53,8 +53,8 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	}
 	// Tell the replica how much of the chosen prefix is on disk. If the snapshot is ahead of the
 	// log, the replica must record that it was installed.
-	format.Chosen = v.logged
-	if err := s.replay(format); err != nil {
+	format.Chosen = v.loggedChosenUpTo
+	if err := s.replayRecord(format); err != nil {
 		return err
 	}
 	return s.replayVotes()
@@ -63,9 +63,10 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 // replayChosen executes the chosen entries that follow the snapshot.
 func (s *Storage) replayChosen() error {
 	v := s.Survey
-	for slot := s.replica.Prefix() + 1; slot <= v.known.chosen; slot = s.replica.Prefix() + 1 {
+	for s.replica.Prefix() < v.knownLog.chosenUpTo {
+		slot := s.replica.Prefix() + 1
 		// The vote of the only voter is chosen at once, so nothing can have replaced it.
-		if !v.HasChosen(slot) && (v.slots.Of(slot) == 0 || !s.isOnlyVoter()) {
+		if !v.HasChosen(slot) && (v.slotIndex.Of(slot) == 0 || !s.isOnlyVoter()) {
 			return s.lostEntryError(slot)
 		}
 		if _, err := v.Entry(slot); err != nil {
@@ -73,12 +74,12 @@ func (s *Storage) replayChosen() error {
 		}
 		// Take all entries of the record that count, so that they are executed as one batch.
 		end := slot + 1
-		for v.slots.Of(end) == v.rec.LSN && v.HasChosen(end) {
+		for v.slotIndex.Of(end) == v.lastRecord.LSN && v.HasChosen(end) {
 			end++
 		}
 		rec := paxos.Record{Kind: paxos.Chosen, Span: paxos.Span{Lo: slot, Hi: end},
-			Entries: v.rec.Entries[slot-v.rec.Span.Lo : end-v.rec.Span.Lo]}
-		if err := s.replay(&rec); err != nil {
+			Entries: v.lastRecord.Entries[slot-v.lastRecord.Span.Lo : end-v.lastRecord.Span.Lo]}
+		if err := s.replayRecord(&rec); err != nil {
 			return err
 		}
 	}
@@ -95,17 +96,17 @@ func (s *Storage) isOnlyVoter() bool {
 func (s *Storage) replayVotes() error {
 	v := s.Survey
 	var slots []paxos.Slot
-	for slot := s.replica.Prefix() + 1; slot <= v.known.maxSlot; slot++ {
-		if v.known.ballots.at(slot) != 0 {
+	for slot := s.replica.Prefix() + 1; slot <= v.knownLog.maxSlot; slot++ {
+		if v.knownLog.ballots.at(slot) != 0 {
 			slots = append(slots, slot)
 		}
 	}
 	// The replica requires ballots never to decrease.
 	slices.SortStableFunc(slots, func(a, b paxos.Slot) int {
-		return cmp.Compare(v.known.ballots.at(a), v.known.ballots.at(b))
+		return cmp.Compare(v.knownLog.ballots.at(a), v.knownLog.ballots.at(b))
 	})
 	for _, slot := range slots {
-		rec := paxos.Record{Kind: paxos.Unreadable, Ballot: v.known.ballots.at(slot),
+		rec := paxos.Record{Kind: paxos.Unreadable, Ballot: v.knownLog.ballots.at(slot),
 			Span: paxos.Span{Lo: slot, Hi: slot + 1}}
 		if v.hasLatestRecord(slot) {
 			e, err := v.Entry(slot)
@@ -116,7 +117,7 @@ func (s *Storage) replayVotes() error {
 		} else if s.LostVotes == nil {
 			s.LostVotes = s.lostEntryError(slot)
 		}
-		if err := s.replay(&rec); err != nil {
+		if err := s.replayRecord(&rec); err != nil {
 			return err
 		}
 	}
@@ -127,7 +128,7 @@ func (s *Storage) replayVotes() error {
 // had the entry or no longer has it, the error also wraps paxos.ErrSnapshotNeeded.
 func (s *Storage) lostEntryError(slot paxos.Slot) error {
 	v := s.Survey
-	snapshot := v.snapshotFor(slot)
+	snapshot := v.snapshotCovering(slot)
 	if damage := cmp.Or(v.damageAt(slot), s.Log.Skipped()); damage != nil && snapshot == 0 {
 		return damage
 	}
@@ -137,18 +138,18 @@ func (s *Storage) lostEntryError(slot paxos.Slot) error {
 			"what was chosen after slot %d", slot-1)})
 }
 
-// replay passes a record to the replica, and executes the entries that it makes chosen.
-func (s *Storage) replay(rec *paxos.Record) error {
-	if err := s.queue.Replay(rec); err != nil {
+// replayRecord passes a record to the replica, and executes the entries that it makes chosen.
+func (s *Storage) replayRecord(rec *paxos.Record) error {
+	if err := s.applyQueue.Replay(rec); err != nil {
 		return fmt.Errorf("node: replaying the %v record for slot %d of %s: %w", rec.Kind,
 			rec.Span.Lo, s.cfg.Dir, err)
 	}
 	// Count replayed entries toward the next snapshot. Otherwise a node that restarts often would
 	// never write one, and each start would be slower than the last.
 	if rec.Kind == paxos.Chosen {
-		s.Journal.sinceSnapshot += paxos.RecordHeaderBytes
+		s.Journal.bytesSinceSnapshot += paxos.RecordHeaderBytes
 		for _, e := range rec.Entries {
-			s.Journal.sinceSnapshot += int64(paxos.EntryHeaderBytes + len(e.Data))
+			s.Journal.bytesSinceSnapshot += int64(paxos.EntryHeaderBytes + len(e.Data))
 		}
 	}
 	return nil
@@ -166,35 +167,35 @@ func (s *Storage) ResetReplay() error {
 	return s.replica.Reset()
 }
 
-// openAs opens the replica as the disk that an encoded Format record describes, after checking that
-// it matches this node's settings. It returns the decoded record.
-func (s *Storage) openAs(format []byte) (*paxos.Record, error) {
-	id, err := parseIdentity(format)
+// openReplicaAs opens the replica as the disk that an encoded Format record describes, after
+// checking that it matches this node's settings. It returns the decoded record.
+func (s *Storage) openReplicaAs(format []byte) (*paxos.Record, error) {
+	id, err := parseDiskIdentity(format)
 	if err != nil {
-		return nil, mismatch(s.cfg, "%v", err)
+		return nil, dirMismatchError(s.cfg, "%v", err)
 	}
-	if id.disk != paxos.DiskID(s.Log.ID()) {
-		return nil, mismatch(s.cfg, "its log was written on another disk")
+	if id.diskID != paxos.DiskID(s.Log.ID()) {
+		return nil, dirMismatchError(s.cfg, "its log was written on another disk")
 	}
-	if err := checkLimits(s.cfg, &id.genesis); err != nil {
+	if err := checkLimitsMatchGenesis(s.cfg, &id.genesis); err != nil {
 		return nil, err
 	}
 	return &id.record, s.OpenReplica(&id.genesis)
 }
 
-// checkLimits checks that the configured limits are those with which the cluster was bootstrapped.
-// It does not check the members, which may have changed since.
-func checkLimits(c *base.Config, g *paxos.Genesis) error {
+// checkLimitsMatchGenesis checks that the configured limits are those with which the cluster was
+// bootstrapped. It does not check the members, which may have changed since.
+func checkLimitsMatchGenesis(c *base.Config, g *paxos.Genesis) error {
 	if c.AdoptLimits {
 		c.Limits = g.Limits
 	}
 	if g.Limits.Window != c.Limits.Window {
-		return mismatch(c, "the cluster was bootstrapped with a window of %d slots, but this "+
-			"node is configured with %d", g.Limits.Window, c.Limits.Window)
+		return dirMismatchError(c, "the cluster was bootstrapped with a window of %d slots, but "+
+			"this node is configured with %d", g.Limits.Window, c.Limits.Window)
 	}
 	if g.Limits != c.Limits {
-		return mismatch(c, "the cluster was bootstrapped with the limits %+v, but this node is "+
-			"configured with %+v", g.Limits, c.Limits)
+		return dirMismatchError(c, "the cluster was bootstrapped with the limits %+v, but this "+
+			"node is configured with %+v", g.Limits, c.Limits)
 	}
 	return nil
 }

@@ -10,15 +10,15 @@ import (
 // The limits on how long a node delays its shutdown: for the last check, which a stalled disk never
 // answers, and for the snapshot that damage makes necessary.
 const (
-	lastCheckLimit    = paxos.Time(time.Second)
-	lastSnapshotLimit = paxos.Time(30 * time.Second)
+	shutdownCheckTimeout    = paxos.Time(time.Second)
+	shutdownSnapshotTimeout = paxos.Time(30 * time.Second)
 )
 
-// shutdown is a request to stop that waits until the files are fit for a restart.
-type shutdown struct {
-	stop  func()
-	began paxos.Time
-	check base.Job
+// pendingShutdown is a request to stop that waits until the files are fit for a restart.
+type pendingShutdown struct {
+	stopNode       func()
+	requestedAt    paxos.Time
+	damageCheckJob base.Job
 }
 
 // BeforeStop checks the files once more, and then calls stop. If they are damaged, memory may hold
@@ -33,29 +33,30 @@ func (s *Storage) BeforeStop(stop func()) {
 	}
 	var heads, record error
 	last := s.Log.Status().Durable
-	s.shutdown = &shutdown{stop: stop, began: s.turn.Now, check: base.Job{Kind: base.DiskJob,
-		Work: func() {
-			heads = s.Log.CheckHeads()
-			s.Log.NoteDamage(heads)
-			_, record = s.Log.NewReader().Read(last)
-		},
-		Done: func() error {
-			s.Repair.beginIfDamage(heads)
-			s.Repair.noteRecord(last, record)
-			return nil
-		}}}
-	s.turn.Start(&s.shutdown.check)
+	s.shutdown = &pendingShutdown{stopNode: stop, requestedAt: s.loopTurn.Now,
+		damageCheckJob: base.Job{Kind: base.DiskJob,
+			Work: func() {
+				heads = s.Log.CheckHeads()
+				s.Log.NoteDamage(heads)
+				_, record = s.Log.NewReader().Read(last)
+			},
+			Done: func() error {
+				s.Repair.beginIfDamage(heads)
+				s.Repair.onRecordReadBack(last, record)
+				return nil
+			}}}
+	s.loopTurn.Start(&s.shutdown.damageCheckJob)
 }
 
 // stopIfReady stops the node if nothing is left to wait for.
-func (k *shutdown) stopIfReady(s *Storage) {
+func (k *pendingShutdown) stopIfReady(s *Storage) {
 	var limit paxos.Time
-	if k.check.Running() {
-		limit = lastCheckLimit
+	if k.damageCheckJob.Running() {
+		limit = shutdownCheckTimeout
 	} else if !s.Repair.safeToRestart() {
-		limit = lastSnapshotLimit
+		limit = shutdownSnapshotTimeout
 	}
-	if s.turn.Now >= k.began+limit {
-		k.stop()
+	if s.loopTurn.Now >= k.requestedAt+limit {
+		k.stopNode()
 	}
 }

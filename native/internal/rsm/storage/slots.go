@@ -6,54 +6,54 @@ import "github.com/synodlab/synod/core/paxos"
 // slot.
 type Slots struct {
 	// The pages are in a map, because the slots of a restored cluster may start anywhere.
-	pages   map[paxos.Slot]*[pageSlots]paxos.LSN
-	maxSlot paxos.Slot // the highest slot in any record
+	lsnPages map[paxos.Slot]*[slotsPerIndexPage]paxos.LSN
+	maxSlot  paxos.Slot // the highest slot in any record
 }
 
-const pageSlots = 4096
+const slotsPerIndexPage = 4096
 
 // Add adds the next log record to the index.
 func (x *Slots) Add(rec *paxos.Record) {
 	if rec.Kind != paxos.Accepted && rec.Kind != paxos.Chosen {
 		return
 	}
-	var page *[pageSlots]paxos.LSN
+	var page *[slotsPerIndexPage]paxos.LSN
 	for i := range rec.Entries {
 		s := rec.Span.Lo + paxos.Slot(i)
 		x.maxSlot = max(x.maxSlot, s)
-		if page == nil || s%pageSlots == 0 {
-			page = x.page(s)
+		if page == nil || s%slotsPerIndexPage == 0 {
+			page = x.pageForSlot(s)
 		}
-		page[s%pageSlots] = rec.LSN
+		page[s%slotsPerIndexPage] = rec.LSN
 	}
 }
 
-// page returns the page for slot s, which it creates if necessary.
-func (x *Slots) page(s paxos.Slot) *[pageSlots]paxos.LSN {
-	if x.pages == nil {
-		x.pages = map[paxos.Slot]*[pageSlots]paxos.LSN{}
+// pageForSlot returns the page for slot s, which it creates if necessary.
+func (x *Slots) pageForSlot(s paxos.Slot) *[slotsPerIndexPage]paxos.LSN {
+	if x.lsnPages == nil {
+		x.lsnPages = map[paxos.Slot]*[slotsPerIndexPage]paxos.LSN{}
 	}
-	page := x.pages[s/pageSlots]
+	page := x.lsnPages[s/slotsPerIndexPage]
 	if page == nil {
-		page = new([pageSlots]paxos.LSN)
-		x.pages[s/pageSlots] = page
+		page = new([slotsPerIndexPage]paxos.LSN)
+		x.lsnPages[s/slotsPerIndexPage] = page
 	}
 	return page
 }
 
 // Of returns the LSN of the last record with an entry for s, or 0 if there is none.
 func (x *Slots) Of(s paxos.Slot) paxos.LSN {
-	if page := x.pages[s/pageSlots]; page != nil {
-		return page[s%pageSlots]
+	if page := x.lsnPages[s/slotsPerIndexPage]; page != nil {
+		return page[s%slotsPerIndexPage]
 	}
 	return 0
 }
 
-// release forgets the pages that hold no slot above to.
-func (x *Slots) release(to paxos.Slot) {
-	for i := range x.pages {
-		if i < (to+1)/pageSlots {
-			delete(x.pages, i)
+// forgetUpTo forgets the pages that hold no slot above to.
+func (x *Slots) forgetUpTo(to paxos.Slot) {
+	for i := range x.lsnPages {
+		if i < (to+1)/slotsPerIndexPage {
+			delete(x.lsnPages, i)
 		}
 	}
 }

@@ -13,68 +13,71 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
-// pruneInterval is the pause between two attempts to remove all snapshots but the newest one
-// (Files.Prune). An attempt fails if the newest snapshot is damaged.
-const pruneInterval = paxos.Time(time.Minute)
+// snapshotPruneInterval is the pause between two attempts to remove all snapshots but the newest
+// one (Files.Prune). An attempt fails if the newest snapshot is damaged.
+const snapshotPruneInterval = paxos.Time(time.Minute)
 
-// retryFailedAfter is the pause before a failed snapshot is tried again, unless another one is due.
-const retryFailedAfter = paxos.Time(30 * time.Second)
+// snapshotRetryDelay is the pause before a failed snapshot is tried again, unless another one is
+// due.
+const snapshotRetryDelay = paxos.Time(30 * time.Second)
 
 // Snapshots decides when to write a snapshot, so that the log can be truncated.
 type Snapshots struct {
 	// Written and Failures count the snapshots of this process. Any goroutine may read them.
 	Written, Failures atomic.Uint64
 
-	s       *Storage
+	storage *Storage
 	stopped <-chan struct{}
 
-	writing         bool       // a snapshot is being frozen, written or verified
-	failure         error      // the error of the snapshot that has just ended
-	failed          bool       // the last attempt to write a snapshot failed
-	trouble         string     // the health message about that attempt
-	wasFull         bool       // the last snapshot failed for lack of space
-	pausedUntil     paxos.Time // no snapshot is started before this time
-	expectedBytes   int64      // the expected size of the next snapshot
-	mayFit          bool       // at least three quarters of that size is free
-	surelyFits      bool       // all of that size is free
-	extraSegmentFor paxos.Slot // the newest snapshot when reserve last allowed an extra segment
-	extraSegment    uint64     // that segment's number, counted from the start of the process
-	prunedFor       paxos.Slot // the newest snapshot at the last call of Files.Prune
-	pruneAt         paxos.Time // when Prune is retried for that snapshot
-	rewrites        []*rewrite
-	pins            pins
+	writing            bool       // a snapshot is being frozen, written or verified
+	unhandledErr       error      // the error of the snapshot that has just ended
+	lastWriteFailed    bool       // the last attempt to write a snapshot failed
+	healthWarning      string     // the health message about that attempt
+	diskWasFull        bool       // the last snapshot failed for lack of space
+	pausedUntil        paxos.Time // no snapshot is started before this time
+	expectedBytes      int64      // the expected size of the next snapshot
+	mayFitOnDisk       bool       // at least three quarters of that size is free
+	surelyFitsOnDisk   bool       // all of that size is free
+	slotAtExtraSegment paxos.Slot // the newest snapshot when an extra segment was last allowed
+	extraSegmentNumber uint64     // that segment's number, counted from the start of the process
+	slotAtLastPrune    paxos.Slot // the newest snapshot at the last call of Files.Prune
+	pruneAt            paxos.Time // when Prune is retried for that snapshot
+	rewriteRequests    []*logRewriteRequest
+	retention          retentionByPeer
 
-	job base.Job
+	writeJob base.Job
 	// The remaining fields belong to the background job while it runs.
-	state *snapshot.State // nil if the job only removes the older snapshot
-	err   error
+	stateToWrite *snapshot.State // nil if the job only removes the older snapshot
+	err          error
 }
 
 func newSnapshots(s *Storage, stopped <-chan struct{}) *Snapshots {
-	k := &Snapshots{s: s, stopped: stopped}
-	k.job = base.Job{Kind: base.DiskJob, Work: k.writeFile, Done: k.onWritten}
+	k := &Snapshots{storage: s, stopped: stopped}
+	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeFile, Done: k.onWritten}
 	return k
 }
 
-// reserve returns how much free space the log must leave for the next snapshot. The argument needs
-// is the estimated size of that snapshot. The argument free is the free disk space, plus the size
-// of any partly written snapshot.
-func (k *Snapshots) reserve(free, needs int64) int64 {
+// bytesToReserve returns how much free space the log must leave for the next snapshot. The argument
+// needs is the estimated size of that snapshot. The argument free is the free disk space, plus the
+// size of any partly written snapshot.
+func (k *Snapshots) bytesToReserve(free, needs int64) int64 {
 	// Try a snapshot even if only three quarters of its estimated size is free. The estimate is
 	// generous, and a failed attempt costs little.
-	k.expectedBytes, k.mayFit, k.surelyFits = needs, free >= needs-needs/4, free >= needs
-	kept := k.s.Files.Inventory()
-	if k.mayFit || !kept.Pruned() || !k.s.Space.full.Load() {
+	k.expectedBytes = needs
+	k.mayFitOnDisk = free >= needs-needs/4
+	k.surelyFitsOnDisk = free >= needs
+	kept := k.storage.Files.Inventory()
+	if k.mayFitOnDisk || !kept.Pruned() || !k.storage.Space.diskFull.Load() {
 		return needs
 	}
 	// Other programs have used up the reserved space. Allow the log one more segment, so that
 	// clients can delete data. The remaining space is for the smaller snapshot that follows.
-	begun := k.s.Journal.status.Stats.Segments
-	if kept.Newest != k.extraSegmentFor || k.extraSegment == 0 {
-		k.extraSegmentFor, k.extraSegment = kept.Newest, begun+1
+	begun := k.storage.Journal.logStatus.Stats.Segments
+	if kept.Newest != k.slotAtExtraSegment || k.extraSegmentNumber == 0 {
+		k.slotAtExtraSegment, k.extraSegmentNumber = kept.Newest, begun+1
 	}
-	if begun < k.extraSegment {
-		return k.s.cfg.SegmentBytes / 4
+	if begun < k.extraSegmentNumber {
+		return k.storage.cfg.SegmentBytes / 4
 	}
 	return needs
 }
@@ -82,7 +85,7 @@ func (k *Snapshots) reserve(free, needs int64) int64 {
 // startIfDue marks the log as removable as far as the older snapshot covers it, and begins a new
 // snapshot if one is due.
 func (k *Snapshots) startIfDue() {
-	s := k.s
+	s := k.storage
 	// After a crash, a snapshot without the log's first record would look like a damaged log.
 	if s.replica.Durable() == 0 {
 		return
@@ -94,99 +97,102 @@ func (k *Snapshots) startIfDue() {
 	}
 	k.advanceRewrites()
 	// Replace a restored snapshot at once, so that the next start need not read it.
-	if kept := s.Files.Inventory(); kept.Redundant && s.queue.Applied >= kept.Newest &&
-		!k.writing && s.turn.Now >= k.pausedUntil {
-		k.writing = s.queue.Freeze(kept.Newest-1, k.start)
+	if kept := s.Files.Inventory(); kept.Redundant && s.applyQueue.Applied >= kept.Newest &&
+		!k.writing && s.loopTurn.Now >= k.pausedUntil {
+		k.writing = s.applyQueue.Freeze(kept.Newest-1, k.startWriteJob)
 	}
-	if !k.due() || !k.write() {
+	if !k.isDue() || !k.freezeAndWrite() {
 		k.pruneIfLowOnSpace()
 	}
 }
 
-// minHeldBytes is how large the log may always grow for the sake of a peer that is catching up,
-// even if snapshots are small.
-const minHeldBytes = 1 << 30
+// minCatchUpLogBytes is how large the log may always grow for the sake of a peer that is catching
+// up, even if snapshots are small.
+const minCatchUpLogBytes = 1 << 30
 
 // keepForPeers protects the snapshots that peers are fetching from removal, and returns the slot
 // after which those peers need the log. It keeps nothing for peers if this node's disk is low on
 // space. The same applies if a peer is so slow that the log has grown to several times the size of
 // a snapshot.
 func (k *Snapshots) keepForPeers() paxos.Slot {
-	s := k.s
-	size, exported := max(s.Files.Inventory().Size, s.Exports.bytes()), s.Exports.pinnedSlot()
-	if s.Space.Tight() || len(k.rewrites) > 0 ||
-		s.Journal.Bytes() > max(4*size, 4*s.cfg.SnapshotBytes, minHeldBytes) {
-		k.pins, exported = pins{}, paxos.Forever
+	s := k.storage
+	size := max(s.Files.Inventory().Size, s.Exports.snapshotBytes())
+	exported := s.Exports.keepLogAfter()
+	if s.Space.Tight() || len(k.rewriteRequests) > 0 ||
+		s.Journal.Bytes() > max(4*size, 4*s.cfg.SnapshotBytes, minCatchUpLogBytes) {
+		k.retention, exported = retentionByPeer{}, paxos.Forever
 	}
-	snapshots, after := k.pins.held(s.turn.Now, s.Space.lowVoters)
+	snapshots, after := k.retention.slotsToKeep(s.loopTurn.Now, s.Space.votersLowOnSpace)
 	s.Files.Pin(snapshots)
 	return min(after, exported)
 }
 
-// due reports whether it is time for a snapshot. The log must have grown by Config.SnapshotBytes,
+// isDue reports whether it is time for a snapshot. The log must have grown by Config.SnapshotBytes,
 // and by half the size of the last snapshot and of the data. Each byte of the log therefore causes
 // about two bytes of snapshot writes, even while the state grows. Waiting for the full size would
 // halve that cost. However, the directory would then peak at five times the size of the data
 // instead of four, and startup would have twice as much log to read.
-func (k *Snapshots) due() bool {
-	s := k.s
-	if k.writing || s.turn.Now < k.pausedUntil {
+func (k *Snapshots) isDue() bool {
+	s := k.storage
+	if k.writing || s.loopTurn.Now < k.pausedUntil {
 		return false
 	}
-	kept, state, segment := s.Files.Inventory(), &s.queue.Summary, s.cfg.SegmentBytes
+	kept, state, segment := s.Files.Inventory(), &s.applyQueue.Summary, s.cfg.SegmentBytes
 	if !s.Space.Tight() {
 		// Try again even if the log does not grow, so that the trouble ends with its cause.
-		if k.trouble != "" && s.turn.Now >= k.pausedUntil+retryFailedAfter {
+		if k.healthWarning != "" && s.loopTurn.Now >= k.pausedUntil+snapshotRetryDelay {
 			return true
 		}
 		// Also write a snapshot if the last one is far larger than the current state, as after many
 		// deletions. It wastes space here and on any node that fetches it.
-		return s.Journal.sinceSnapshot >= max(s.cfg.SnapshotBytes, kept.Size/2, state.Bytes/2) ||
+		threshold := max(s.cfg.SnapshotBytes, kept.Size/2, state.Bytes/2)
+		return s.Journal.bytesSinceSnapshot >= threshold ||
 			kept.Size >= 2*k.expectedBytes+segment && k.expectedBytes > 0 && !state.Shrinking
 	}
 	// remove the older snapshot first, to free space
-	if !k.mayFit || !k.surelyFits && !kept.Pruned() {
+	if !k.mayFitOnDisk || !k.surelyFitsOnDisk && !kept.Pruned() {
 		return false
 	}
 	// Space is tight. A snapshot frees space, because afterwards only that snapshot and the current
 	// log segment are kept. A blocked log can then use the space that was reserved for the
 	// snapshot.
 	gain := kept.Total + s.Journal.Bytes() - segment - k.expectedBytes
-	return s.Journal.full || gain >= max(segment/4, k.expectedBytes/8) && !state.Shrinking
+	return s.Journal.diskFull || gain >= max(segment/4, k.expectedBytes/8) && !state.Shrinking
 }
 
-// write begins a snapshot. It reports false if nothing has been executed since the newest snapshot.
-func (k *Snapshots) write() bool {
-	k.writing = k.s.queue.Freeze(k.s.Files.Inventory().Newest, k.start)
+// freezeAndWrite begins a snapshot. It reports false if nothing has been executed since the newest
+// snapshot.
+func (k *Snapshots) freezeAndWrite() bool {
+	k.writing = k.storage.applyQueue.Freeze(k.storage.Files.Inventory().Newest, k.startWriteJob)
 	if k.writing {
-		k.s.Journal.sinceSnapshot = 0
+		k.storage.Journal.bytesSinceSnapshot = 0
 	}
 	return k.writing
 }
 
-func (k *Snapshots) start(state *snapshot.State) {
-	k.writing, k.state = true, state
-	k.s.turn.Start(&k.job)
+func (k *Snapshots) startWriteJob(state *snapshot.State) {
+	k.writing, k.stateToWrite = true, state
+	k.storage.loopTurn.Start(&k.writeJob)
 }
 
 // pruneIfLowOnSpace removes the older snapshot, and with it the older log, if space is short.
 func (k *Snapshots) pruneIfLowOnSpace() {
-	kept, now := k.s.Files.Inventory(), k.s.turn.Now
-	if k.s.Space.Tight() && !k.writing && !kept.Pruned() &&
-		(kept.Newest != k.prunedFor || now >= k.pruneAt) {
-		k.prunedFor, k.pruneAt = kept.Newest, now+pruneInterval
-		k.start(nil)
+	kept, now := k.storage.Files.Inventory(), k.storage.loopTurn.Now
+	if k.storage.Space.Tight() && !k.writing && !kept.Pruned() &&
+		(kept.Newest != k.slotAtLastPrune || now >= k.pruneAt) {
+		k.slotAtLastPrune, k.pruneAt = kept.Newest, now+snapshotPruneInterval
+		k.startWriteJob(nil)
 	}
 }
 
 // writeFile runs in the background. It writes a snapshot, or only removes the older one.
 func (k *Snapshots) writeFile() {
 	k.err = nil
-	if k.state != nil {
-		k.err = k.s.Files.Write(k.state, k.stopped)
+	if k.stateToWrite != nil {
+		k.err = k.storage.Files.Write(k.stateToWrite, k.stopped)
 	}
-	if k.state == nil || k.err == nil && k.s.Space.Tight() {
-		k.s.Files.Prune()
+	if k.stateToWrite == nil || k.err == nil && k.storage.Space.Tight() {
+		k.storage.Files.Prune()
 	}
 }
 
@@ -195,62 +201,63 @@ func (k *Snapshots) writeFile() {
 func (k *Snapshots) onWritten() error {
 	full := disk.Full(k.err)
 	// A full disk causes repeated attempts, so log only the first failure.
-	if k.err != nil && !base.Closed(k.stopped) && !(full && k.wasFull) {
-		k.s.cfg.Logger.Error("a snapshot could not be written", "slot", k.state.Slot(),
+	if k.err != nil && !base.Closed(k.stopped) && !(full && k.diskWasFull) {
+		k.storage.cfg.Logger.Error("a snapshot could not be written", "slot", k.stateToWrite.Slot(),
 			"err", k.err)
 	}
-	if k.state != nil {
+	if k.stateToWrite != nil {
 		k.recordOutcome(k.err)
 	}
 	if k.err != nil {
-		k.pausedUntil = k.s.turn.Now + retryEvery
+		k.pausedUntil = k.storage.loopTurn.Now + diskRetryInterval
 	}
-	k.writing, k.state, k.failure, k.wasFull = false, nil, k.err, full
-	k.s.Journal.Retry()
+	k.writing, k.stateToWrite, k.unhandledErr, k.diskWasFull = false, nil, k.err, full
+	k.storage.Journal.Retry()
 	return nil
 }
 
 // recordOutcome records the outcome of an attempt to write a snapshot.
 func (k *Snapshots) recordOutcome(err error) {
-	k.failed, k.trouble = err != nil, ""
+	k.lastWriteFailed, k.healthWarning = err != nil, ""
 	if err == nil {
 		k.Written.Add(1)
 		return
 	}
 	k.Failures.Add(1)
-	if !disk.Full(err) || !k.s.Space.Tight() { // otherwise Space reports the full disk
-		k.trouble = "a snapshot could not be written, so the log keeps growing: " + err.Error()
+	if !disk.Full(err) || !k.storage.Space.Tight() { // otherwise Space reports the full disk
+		k.healthWarning = "a snapshot could not be written, so the log keeps growing: " +
+			err.Error()
 	}
 }
 
 // Trouble returns a health message if the last snapshot failed, and otherwise "".
-func (k *Snapshots) Trouble() string { return k.trouble }
+func (k *Snapshots) Trouble() string { return k.healthWarning }
 
-// A rewrite is a request to remove all files that are older than the current state.
-type rewrite struct {
-	slot   paxos.Slot // the last slot executed in that state
-	pruned bool       // the removal of older snapshots was tried
-	done   func(error)
+// A logRewriteRequest is a request to remove all files that are older than the current state.
+type logRewriteRequest struct {
+	upToSlot       paxos.Slot // the last slot executed in that state
+	pruneAttempted bool       // the removal of older snapshots was tried
+	done           func(error)
 }
 
 // Rewrite replaces all snapshots and all closed log segments with one snapshot, and then calls
 // done.
 func (k *Snapshots) Rewrite(done func(error)) {
-	r := &rewrite{slot: k.s.Files.Inventory().Newest, done: done}
+	r := &logRewriteRequest{upToSlot: k.storage.Files.Inventory().Newest, done: done}
 	// On a disk that is nearly full, a new snapshot would take the last space.
-	if !k.s.Space.Tight() || k.mayFit {
-		r.slot = max(r.slot, k.s.queue.Applied)
+	if !k.storage.Space.Tight() || k.mayFitOnDisk {
+		r.upToSlot = max(r.upToSlot, k.storage.applyQueue.Applied)
 	}
-	k.rewrites = append(k.rewrites, r)
+	k.rewriteRequests = append(k.rewriteRequests, r)
 }
 
 func (k *Snapshots) advanceRewrites() {
-	failure := k.failure
-	k.failure = nil
-	if len(k.rewrites) == 0 || k.writing {
+	failure := k.unhandledErr
+	k.unhandledErr = nil
+	if len(k.rewriteRequests) == 0 || k.writing {
 		return
 	}
-	k.rewrites = slices.DeleteFunc(k.rewrites, func(r *rewrite) bool {
+	k.rewriteRequests = slices.DeleteFunc(k.rewriteRequests, func(r *logRewriteRequest) bool {
 		over, err := k.advanceRewrite(r, failure)
 		if over {
 			r.done(err)
@@ -261,24 +268,24 @@ func (k *Snapshots) advanceRewrites() {
 
 // advanceRewrite begins the next step of a Rewrite request, and reports whether the request is
 // finished. The argument failure is the error of the snapshot that has just ended, or nil.
-func (k *Snapshots) advanceRewrite(r *rewrite, failure error) (over bool, err error) {
-	j := k.s.Journal
+func (k *Snapshots) advanceRewrite(r *logRewriteRequest, failure error) (over bool, err error) {
+	j := k.storage.Journal
 	switch {
-	case j.releasedUpTo >= r.slot:
+	case j.truncatedUpTo >= r.upToSlot:
 		return true, nil
 	case failure != nil:
 		return true, fmt.Errorf("the snapshot could not be written: %w", failure)
 	case k.writing: // wait for the snapshot in progress
-	case k.s.Files.Inventory().Newest < r.slot:
-		k.write()
-	case j.releaseFailed:
+	case k.storage.Files.Inventory().Newest < r.upToSlot:
+		k.freezeAndWrite()
+	case j.truncateFailed:
 		return true, fmt.Errorf("the log could not be released: %w", disk.ErrNoRoom)
-	case j.obsoleteUpTo >= r.slot: // wait for the journal to truncate the log
-	case r.pruned:
+	case j.obsoleteUpTo >= r.upToSlot: // wait for the journal to truncate the log
+	case r.pruneAttempted:
 		return true, errors.New("the newest snapshot is damaged, so the older files were kept")
 	default:
-		r.pruned = true
-		k.start(nil)
+		r.pruneAttempted = true
+		k.startWriteJob(nil)
 	}
 	return false, nil
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// measureEvery is the time between two measurements of the free space. Heavy writing triggers a
-// measurement sooner.
-const measureEvery = 100 * paxos.Time(time.Millisecond)
+// spaceCheckInterval is the time between two measurements of the free space. Heavy writing triggers
+// a measurement sooner.
+const spaceCheckInterval = 100 * paxos.Time(time.Millisecond)
 
 // FullText is the health message of a node whose log is waiting for free space.
 const FullText = "the disk is full: this node cannot write its log or vote; free some space, and " +
@@ -30,42 +30,42 @@ const FullText = "the disk is full: this node cannot write its log or vote; free
 //
 // Space also detects a stalled disk.
 type Space struct {
-	s *Storage
+	storage *Storage
 
-	measureAt    paxos.Time
-	appended     int64 // Journal.appended at the last measurement
-	wasLow       bool  // the last measurement found too little space
-	missingBytes int64 // the number of bytes that are missing
-	changed      bool  // the result of Trouble has changed since the last call of Changed
+	measureAt           paxos.Time
+	appendedAtLastCheck int64 // Journal.appendedBytes at the last measurement
+	wasLow              bool  // the last measurement found too little space
+	missingBytes        int64 // the number of bytes that are missing
+	healthChanged       bool  // the result of Trouble has changed since the last call of Changed
 
-	fullSince paxos.Time // since when the log waits for space; 0 if it does not
-	stalled   bool
-	lowVoters paxos.NodeSet // the voters without space
-	prefix    paxos.Slot    // how far the log was chosen when writes last made progress
+	fullSince         paxos.Time // since when the log waits for space; 0 if it does not
+	diskStalled       bool
+	votersLowOnSpace  paxos.NodeSet // the voters without space
+	chosenAtLastWrite paxos.Slot    // how far the log was chosen when writes last made progress
 
-	low           atomic.Bool // this disk has less free space than must be reserved
-	anyVoterLow   atomic.Bool // some voter lacks space
-	refusesWrites atomic.Bool // too few voters have space, so commands that add data are refused
-	full          atomic.Bool // the log has been blocked long enough to report it
-	tight         atomic.Bool // space is low, so superseded files are removed early
+	belowReserve      atomic.Bool // this disk has less free space than must be reserved
+	anyVoterLow       atomic.Bool // some voter lacks space
+	refusesWrites     atomic.Bool // too few voters have space for commands that add data
+	diskFull          atomic.Bool // the log has been blocked long enough to report it
+	needsEarlyCleanup atomic.Bool // space is low, so superseded files are removed early
 
-	job base.Job
+	measureJob base.Job
 	// The remaining fields belong to the background job while it runs.
-	neededBytes, minBytes int64 // the bytes needed for the next snapshot, and for all files
-	measurement           measurement
+	nextSnapshotBytes, minCapacityBytes int64 // the latter is for all files together
+	measurement                         spaceMeasurement
 }
 
-type measurement struct {
-	valid        bool
-	free         int64
-	usedBytes    int64 // size of the node's files; measured only when space is short
-	partialBytes int64 // the size of the snapshot that is being written
-	hasSpare     bool
+type spaceMeasurement struct {
+	valid                bool
+	freeBytes            int64
+	usedBytes            int64 // size of the node's files; measured only when space is short
+	partialSnapshotBytes int64 // the size of the snapshot that is being written
+	hasSpareSegment      bool
 }
 
 func newSpace(s *Storage) *Space {
-	k := &Space{s: s}
-	k.job = base.Job{Kind: base.DiskJob, Work: k.measure, Done: k.onMeasured}
+	k := &Space{storage: s}
+	k.measureJob = base.Job{Kind: base.DiskJob, Work: k.measure, Done: k.onMeasured}
 	return k
 }
 
@@ -78,23 +78,23 @@ func (k *Space) AnyVoterLow() bool { return k.anyVoterLow.Load() }
 
 // Low reports whether this disk has less free space than must be reserved for snapshots and
 // deletions.
-func (k *Space) Low() bool { return k.low.Load() }
+func (k *Space) Low() bool { return k.belowReserve.Load() }
 
 // Full reports whether writes to the log have been blocked for a while by a full disk.
-func (k *Space) Full() bool { return k.full.Load() }
+func (k *Space) Full() bool { return k.diskFull.Load() }
 
 // Stalled reports whether a write of the log has been taking too long.
-func (k *Space) Stalled() bool { return k.stalled }
+func (k *Space) Stalled() bool { return k.diskStalled }
 
 // Tight reports whether the disk has no space to spare.
-func (k *Space) Tight() bool { return k.tight.Load() }
+func (k *Space) Tight() bool { return k.needsEarlyCleanup.Load() }
 
 // Metric returns 1 if the disk lacks space, 2 if the log waits for space, and otherwise 0.
 func (k *Space) Metric() float64 {
 	switch {
-	case k.full.Load():
+	case k.diskFull.Load():
 		return 2
-	case k.low.Load():
+	case k.belowReserve.Load():
 		return 1
 	}
 	return 0
@@ -102,89 +102,91 @@ func (k *Space) Metric() float64 {
 
 // Changed reports whether Trouble has changed since the last call.
 func (k *Space) Changed() (changed bool) {
-	changed, k.changed = k.changed, false
+	changed, k.healthChanged = k.healthChanged, false
 	return changed
 }
 
 // Trouble returns the health message for a disk problem, or "".
 func (k *Space) Trouble() string {
 	switch {
-	case k.stalled:
-		return k.stallText()
-	case k.full.Load():
+	case k.diskStalled:
+		return k.stallWarning()
+	case k.diskFull.Load():
 		return FullText
-	case k.refusesWrites.Load() && k.machineRefuses():
-		return k.refusal()
-	case k.low.Load():
-		return k.lowSpaceText()
+	case k.refusesWrites.Load() && k.machineLimitsWrites():
+		return k.writesRefusedWarning()
+	case k.belowReserve.Load():
+		return k.lowSpaceWarning()
 	}
 	return ""
 }
 
-// machineRefuses reports whether the state machine refuses any commands for lack of space.
-func (k *Space) machineRefuses() bool {
-	_, ok := k.s.cfg.Codec.(base.SpaceLimiter)
+// machineLimitsWrites reports whether the state machine refuses any commands for lack of space.
+func (k *Space) machineLimitsWrites() bool {
+	_, ok := k.storage.cfg.Codec.(base.SpaceLimiter)
 	return ok
 }
 
 // NoteCluster records which voters lack disk space. refuses is true if the remaining voters cannot
 // form a quorum, so that commands that add data must be refused.
 func (k *Space) NoteCluster(lacking paxos.NodeSet, refuses bool) {
-	k.lowVoters = lacking
+	k.votersLowOnSpace = lacking
 	k.anyVoterLow.Store(lacking != 0)
-	if k.refusesWrites.Swap(refuses) == refuses || !k.machineRefuses() {
+	if k.refusesWrites.Swap(refuses) == refuses || !k.machineLimitsWrites() {
 		return
 	}
 	if refuses {
-		k.s.cfg.Logger.Warn(k.refusal())
+		k.storage.cfg.Logger.Warn(k.writesRefusedWarning())
 	} else {
-		k.s.cfg.Logger.Warn("enough voters have disk space again, so writes are accepted")
+		k.storage.cfg.Logger.Warn("enough voters have disk space again, so writes are accepted")
 	}
 }
 
 // ShouldNotLead reports whether this node cannot write its log while the other voters keep choosing
 // slots. Another node should then take over as leader.
 func (k *Space) ShouldNotLead() bool {
-	return (k.full.Load() || k.stalled) && k.s.replica.Prefix() > k.prefix
+	return (k.diskFull.Load() || k.diskStalled) && k.storage.replica.Prefix() > k.chosenAtLastWrite
 }
 
 // poll checks whether log writes are stalled or blocked, and starts measuring the free space if
 // that is due.
 func (k *Space) poll() {
-	j, now := k.s.Journal, k.s.turn.Now
-	k.noteStall()
-	if j.full != (k.fullSince != 0) {
+	j, now := k.storage.Journal, k.storage.loopTurn.Now
+	k.updateDiskStalled()
+	if j.diskFull != (k.fullSince != 0) {
 		k.measureAt = 0
 	}
-	k.noteFull()
-	if k.job.Running() || now < k.measureAt && j.appended-k.appended < k.s.cfg.SegmentBytes/16 {
+	k.updateDiskFull()
+	if k.measureJob.Running() ||
+		now < k.measureAt && j.appendedBytes-k.appendedAtLastCheck < k.storage.cfg.SegmentBytes/16 {
 		return
 	}
-	k.measureAt, k.appended = now+measureEvery, j.appended
+	k.measureAt, k.appendedAtLastCheck = now+spaceCheckInterval, j.appendedBytes
 	// The disk must hold the last snapshot and the next one, plus three log segments: the current
 	// one, the next one, and one that no snapshot covers yet. It also needs space for the commands
 	// that are in flight when writes start to be refused, and for deleting all data.
-	segment, state := k.s.cfg.SegmentBytes, &k.s.queue.Summary
-	k.neededBytes = state.SnapshotBytes + state.SnapshotBytes/16 + segment/16
-	k.minBytes = 2*k.neededBytes + k.neededBytes/4 + state.DeletionBytes + 3*segment + segment/4
-	k.s.turn.Start(&k.job)
+	segment, state := k.storage.cfg.SegmentBytes, &k.storage.applyQueue.Summary
+	k.nextSnapshotBytes = state.SnapshotBytes + state.SnapshotBytes/16 + segment/16
+	k.minCapacityBytes = 2*k.nextSnapshotBytes + k.nextSnapshotBytes/4 + state.DeletionBytes +
+		3*segment + segment/4
+	k.storage.loopTurn.Start(&k.measureJob)
 }
 
 // measure runs in the background, and measures the free space.
 func (k *Space) measure() {
-	log, files := k.s.Log, k.s.Files
-	if k.tight.Load() {
+	log, files := k.storage.Log, k.storage.Files
+	if k.needsEarlyCleanup.Load() {
 		// Damaged files are kept only as a precaution, after they have been replaced.
 		_ = log.RemoveDamaged() // a file that remains still counts as used space
 	}
-	m := measurement{partialBytes: files.Written(), hasSpare: log.HasSpare()}
+	m := spaceMeasurement{partialSnapshotBytes: files.Written(), hasSpareSegment: log.HasSpare()}
 	free, known := log.Free()
 	// The measurement is inconsistent if the snapshot file grew while it was taken.
-	m.valid = files.Written() == m.partialBytes
-	if m.free = free; !known {
-		m.free = math.MaxInt64 / 4 // assume plenty; a full disk will show up as a failed write
+	m.valid = files.Written() == m.partialSnapshotBytes
+	if m.freeBytes = free; !known {
+		m.freeBytes = math.MaxInt64 / 4 // assume plenty; a full disk will show up as a failed write
 	}
-	if m.free < k.minBytes {
+	if m.freeBytes < k.minCapacityBytes {
 		m.usedBytes = log.Taken()
 	}
 	k.measurement = m
@@ -193,45 +195,46 @@ func (k *Space) measure() {
 // onMeasured acts on the latest measurement of free space. It updates the low-space flags, and
 // tells the log how much space to leave free.
 func (k *Space) onMeasured() error {
-	m, s := &k.measurement, k.s
+	m, s := &k.measurement, k.storage
 	if !m.valid {
 		k.measureAt = 0
 		return nil
 	}
-	k.missingBytes = max(k.minBytes-m.free-m.usedBytes, 0)
+	k.missingBytes = max(k.minCapacityBytes-m.freeBytes-m.usedBytes, 0)
 	// A file that was just removed may count as neither free nor used, so require two consecutive
 	// measurements that find too little space.
 	lacked := k.wasLow
 	k.wasLow = k.missingBytes > 0
-	k.noteLow(lacked && k.wasLow || k.full.Load())
+	k.setBelowReserve(lacked && k.wasLow || k.diskFull.Load())
 
-	free, segment := m.free+m.partialBytes, s.cfg.SegmentBytes
+	free, segment := m.freeBytes+m.partialSnapshotBytes, s.cfg.SegmentBytes
 	next := free
-	if m.hasSpare {
+	if m.hasSpareSegment {
 		next += segment
 	}
-	k.tight.Store(s.Journal.full || k.low.Load() || next < k.neededBytes+segment)
-	s.Log.KeepFree(s.Snapshots.reserve(free, k.neededBytes))
+	k.needsEarlyCleanup.Store(s.Journal.diskFull || k.belowReserve.Load() ||
+		next < k.nextSnapshotBytes+segment)
+	s.Log.KeepFree(s.Snapshots.bytesToReserve(free, k.nextSnapshotBytes))
 	return nil
 }
 
-// noteFull updates the flag for a full disk. The log may wait briefly without setting it, for
+// updateDiskFull updates the flag for a full disk. The log may wait briefly without setting it, for
 // example while a snapshot that will free space is being written.
-func (k *Space) noteFull() {
-	s, now := k.s, k.s.turn.Now
+func (k *Space) updateDiskFull() {
+	s, now := k.storage, k.storage.loopTurn.Now
 	switch {
-	case !s.Journal.full:
+	case !s.Journal.diskFull:
 		k.fullSince = 0
 	case k.fullSince == 0:
 		k.fullSince = now
 	}
-	long := s.Journal.full &&
-		(k.full.Load() || !s.Snapshots.writing && now >= k.fullSince+retryEvery)
-	if k.full.Load() == long {
+	long := s.Journal.diskFull &&
+		(k.diskFull.Load() || !s.Snapshots.writing && now >= k.fullSince+diskRetryInterval)
+	if k.diskFull.Load() == long {
 		return
 	}
-	k.full.Store(long)
-	k.changed, k.measureAt = true, 0
+	k.diskFull.Store(long)
+	k.healthChanged, k.measureAt = true, 0
 	if long {
 		s.cfg.Logger.Error(FullText, "dir", s.cfg.Dir)
 	} else {
@@ -239,49 +242,51 @@ func (k *Space) noteFull() {
 	}
 }
 
-// stallLimit is how long a write of the log may take before the disk counts as stalled.
-func (k *Space) stallLimit() time.Duration { return max(2*time.Second, 2*k.s.cfg.Election) }
-
-func (k *Space) stallText() string {
-	return fmt.Sprintf("the disk has stalled: a write to the log has taken more than %v, and this "+
-		"node cannot vote until it ends; check the disk", k.stallLimit())
+// writeStallTimeout is how long a write of the log may take before the disk counts as stalled.
+func (k *Space) writeStallTimeout() time.Duration {
+	return max(2*time.Second, 2*k.storage.cfg.Election)
 }
 
-func (k *Space) noteStall() {
-	s, busy := k.s, k.s.Journal.BusyFor()
-	if busy == 0 && !s.Journal.full {
-		k.prefix = s.replica.Prefix()
+func (k *Space) stallWarning() string {
+	return fmt.Sprintf("the disk has stalled: a write to the log has taken more than %v, and this "+
+		"node cannot vote until it ends; check the disk", k.writeStallTimeout())
+}
+
+func (k *Space) updateDiskStalled() {
+	s, busy := k.storage, k.storage.Journal.BusyFor()
+	if busy == 0 && !s.Journal.diskFull {
+		k.chosenAtLastWrite = s.replica.Prefix()
 	}
-	stalled := busy > k.stallLimit()
-	if stalled == k.stalled {
+	stalled := busy > k.writeStallTimeout()
+	if stalled == k.diskStalled {
 		return
 	}
-	k.stalled, k.changed = stalled, true
+	k.diskStalled, k.healthChanged = stalled, true
 	if stalled {
-		s.cfg.Logger.Error(k.stallText(), "dir", s.cfg.Dir)
+		s.cfg.Logger.Error(k.stallWarning(), "dir", s.cfg.Dir)
 	} else {
 		s.cfg.Logger.Warn("the disk is responding again", "dir", s.cfg.Dir)
 	}
 }
 
-func (k *Space) noteLow(lacks bool) {
-	if k.low.Swap(lacks) == lacks {
+func (k *Space) setBelowReserve(lacks bool) {
+	if k.belowReserve.Swap(lacks) == lacks {
 		return
 	}
-	k.changed = true
-	if c := k.s.cfg; lacks {
-		c.Logger.Warn(k.lowSpaceText(), "dir", c.Dir)
+	k.healthChanged = true
+	if c := k.storage.cfg; lacks {
+		c.Logger.Warn(k.lowSpaceWarning(), "dir", c.Dir)
 	} else {
 		c.Logger.Warn("the disk has enough free space again", "dir", c.Dir)
 	}
 }
 
-func (k *Space) lowSpaceText() string {
+func (k *Space) lowSpaceWarning() string {
 	return fmt.Sprintf("the disk is nearly full: free %d MiB, or this node will soon be unable "+
 		"to vote", k.missingBytes>>20+1)
 }
 
-func (k *Space) refusal() string {
+func (k *Space) writesRefusedWarning() string {
 	return "too few voters have disk space, so writes that add data are refused: free space on " +
-		"node " + base.NodesText(k.lowVoters) + ", or delete keys and compact"
+		"node " + base.NodesText(k.votersLowOnSpace) + ", or delete keys and compact"
 }

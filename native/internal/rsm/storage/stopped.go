@@ -22,8 +22,8 @@ import (
 // versions do not write this file.
 const IncompleteFile = "INCOMPLETE"
 
-// placeholderAddress is the address of a node that has no peers.
-const placeholderAddress = "127.0.0.1:0"
+// placeholderPeerAddress is the address of a node that has no peers.
+const placeholderPeerAddress = "127.0.0.1:0"
 
 // Stopped is the data directory of a node that is not running. Call Replay to read it.
 type Stopped struct {
@@ -48,7 +48,7 @@ func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
 		return nil, c.WithDir(err)
 	}
 	c.Node, c.Cluster, c.AdoptLimits = h.Node, h.Name, true
-	c.Peers = map[paxos.NodeID]string{c.Node: placeholderAddress}
+	c.Peers = map[paxos.NodeID]string{c.Node: placeholderPeerAddress}
 	if err := c.Fill(); err != nil {
 		return nil, err
 	}
@@ -57,15 +57,15 @@ func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
 	q := apply.NewQueue(shared, m)
 	q.OnExecuted = func(first paxos.Slot, _ []paxos.Entry, results []base.Result) {
 		for i := range results {
-			s.noteHash(first+paxos.Slot(i), results[i].Hash)
+			s.reportStateHash(first+paxos.Slot(i), results[i].Hash)
 		}
 	}
-	q.OnAdopted = func(slot paxos.Slot, state *base.Summary) { s.noteHash(slot, state.Hash) }
+	q.OnAdopted = func(slot paxos.Slot, state *base.Summary) { s.reportStateHash(slot, state.Hash) }
 	s.Storage, err = Open(shared, q, nil)
 	return s, err
 }
 
-func (s *Stopped) noteHash(slot paxos.Slot, hash uint64) {
+func (s *Stopped) reportStateHash(slot paxos.Slot, hash uint64) {
 	if s.OnHash != nil {
 		s.OnHash(slot, hash)
 	}
@@ -81,27 +81,27 @@ type TakenOver struct{ io.WriterTo }
 // The snapshot is written last, and a node refuses to start without it.
 func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.WriterTo,
 	files map[string][]byte) (err error) {
-	c.Peers = map[paxos.NodeID]string{c.Node: placeholderAddress}
+	c.Peers = map[paxos.NodeID]string{c.Node: placeholderPeerAddress}
 	if err := c.Fill(); err != nil {
 		return err
 	}
 	j := newJournal(&c, nil, nil)
 	// The first segment header already says that a snapshot is required. If Create is interrupted,
 	// the directory therefore looks damaged rather than empty.
-	j.maxSlot, j.slots.maxSlot = slot, slot
+	j.maxSlot, j.slotIndex.maxSlot = slot, slot
 	if err := j.open(); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, j.log.Close()) }()
 	if !j.log.Status().Created {
-		return mismatch(&c, "it already contains a log")
+		return dirMismatchError(&c, "it already contains a log")
 	}
 	if err := j.log.Replay(nil, nil); err != nil {
 		return err
 	}
 	genesis := c.Genesis()
 	genesis.Founders[c.Node] = paxos.DiskID(j.log.ID())
-	rec, err := j.begin(c.Core(genesis, paxos.DiskID(j.log.ID()), c.Env.Random()))
+	rec, err := j.writeFirstRecord(c.Core(genesis, paxos.DiskID(j.log.ID()), c.Env.Random()))
 	if err != nil {
 		return err
 	}
@@ -121,11 +121,11 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 	return snapshot.NewFiles(&c, j.log.Snapshots()).Write(first, ctx.Done())
 }
 
-// begin writes the first record of a new cluster's log, and returns the metadata record for the
-// initial snapshot. Both come from a temporary replica. As the only voter, that replica becomes
-// leader at once and chooses a placeholder command in slot 1. The command is never written,
+// writeFirstRecord writes the first record of a new cluster's log, and returns the metadata record
+// for the initial snapshot. Both come from a temporary replica. As the only voter, that replica
+// becomes leader at once and chooses a placeholder command in slot 1. The command is never written,
 // because the snapshot replaces it.
-func (j *Journal) begin(c *paxos.Config) (rec paxos.Record, err error) {
+func (j *Journal) writeFirstRecord(c *paxos.Config) (rec paxos.Record, err error) {
 	r, err := paxos.Open(c)
 	if err != nil {
 		return rec, err
@@ -148,11 +148,11 @@ func (j *Journal) begin(c *paxos.Config) (rec paxos.Record, err error) {
 			}
 		}
 	}
-	j.writing = j.pending
-	j.runJob()
-	if err := j.result.err; err != nil {
+	j.writingBatch = j.pendingBatch
+	j.writeAndSync()
+	if err := j.writeResult.err; err != nil {
 		return rec, err
 	}
-	j.summarizer.noteDurable(paxos.LSN(j.result.durable))
+	j.summarizer.noteDurable(paxos.LSN(j.writeResult.durableLSN))
 	return rec, j.log.WriteSummary(j.summarizer.encode(j.cfg))
 }

@@ -4,7 +4,7 @@
 //
 // # Damage
 //
-// The node records facts about its log away from the log itself (facts.go), so it never has to
+// The node records facts about its log away from the log itself (logsummary.go), so it never has to
 // guess what a gap held. At startup, a [Survey] compares them with the readable records, and finds
 // the slots whose entries are lost. There are three cases:
 //
@@ -55,13 +55,13 @@ type Storage struct {
 	// Upgraded is true if the previous process in this directory may have been an earlier release.
 	Upgraded bool
 
-	cfg         *base.Config
-	turn        *base.Turn
-	replica     *recording.Replica
-	queue       *apply.Queue
-	scrubber    *scrubber
-	machineSlot paxos.Slot // the last slot that a machine on disk held at startup
-	shutdown    *shutdown  // nil until BeforeStop is called
+	cfg                *base.Config
+	loopTurn           *base.Turn
+	replica            *recording.Replica
+	applyQueue         *apply.Queue
+	scrubber           *scrubber
+	machineSlotAtStart paxos.Slot       // the last slot that a machine on disk held at startup
+	shutdown           *pendingShutdown // nil until BeforeStop is called
 }
 
 // Open opens the data directory and checks that it belongs to this node. Closing stopped aborts any
@@ -73,19 +73,21 @@ func Open(c base.Context, q *apply.Queue, stopped <-chan struct{}) (*Storage, er
 		return nil, err
 	}
 	s := &Storage{Log: j.log, Journal: j, Files: snapshot.NewFiles(cfg, j.log.Snapshots()),
-		SideFiles: newSideFiles(cfg, turn, j.log), cfg: cfg, turn: turn, replica: r, queue: q}
-	s.Summarizer = j.summarizer.attach(s)
+		SideFiles: newSideFiles(cfg, turn, j.log), cfg: cfg, loopTurn: turn, replica: r,
+		applyQueue: q}
+	s.Summarizer = j.summarizer.attachStorage(s)
 	s.Space = newSpace(s)
 	s.Snapshots = newSnapshots(s, stopped)
 	s.Files.Stopped = stopped
-	s.Exports = &Exports{Files: snapshot.NewExports(cfg, j.log.Exports()), s: s, stopped: stopped}
-	s.Repair, s.scrubber = &Repair{s: s}, newScrubber(s)
+	s.Exports = &Exports{Files: snapshot.NewExports(cfg, j.log.Exports()), storage: s,
+		stopped: stopped}
+	s.Repair, s.scrubber = &Repair{storage: s}, newScrubber(s)
 	return s, nil
 }
 
 // OpenReplica opens the replica as a member of the cluster whose initial configuration is g.
 func (s *Storage) OpenReplica(g *paxos.Genesis) error {
-	c := s.cfg.Core(*g, paxos.DiskID(s.Log.ID()), s.turn.Random.Uint64())
+	c := s.cfg.Core(*g, paxos.DiskID(s.Log.ID()), s.loopTurn.Random.Uint64())
 	if err := s.replica.Open(c); err != nil {
 		return fmt.Errorf("node: opening the replica: %w", err)
 	}
@@ -99,7 +101,7 @@ func (s *Storage) Work() {
 	if s.replica.IsOpen() {
 		s.Space.poll()
 		s.Repair.advance()
-		s.Exports.advance()
+		s.Exports.serveAndPrune()
 		s.Snapshots.startIfDue()
 		s.scrubber.startIfDue()
 	}

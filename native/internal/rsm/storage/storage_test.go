@@ -20,17 +20,17 @@ type testCodec struct{ base.Codec }
 
 func (testCodec) Format() base.Format { return base.Format{Magic: magic} }
 
-// keptWriters returns the content of a WritersFile, which lists the processes that wrote a log.
+// savedWriters returns the content of a WritersFile, which lists the processes that wrote a log.
 func savedWriters(t testing.TB) []byte {
-	all := []writer{{Process: 71, After: 0}, {Process: 72, After: 150}}
-	b, err := json.Marshal(&writers{writersVersion, all, Checksum(all)})
+	all := []writerProcess{{Process: 71, After: 0}, {Process: 72, After: 150}}
+	b, err := json.Marshal(&writerProcessList{writersFileVersion, all, Checksum(all)})
 	require.NoError(t, err)
 	return b
 }
 
-func TestListOfProcessesThatWroteTheLogIsRejectedIfADigitChanges(t *testing.T) {
+func TestLogWriterHistoryFileIsRejectedIfADigitIsCorrupted(t *testing.T) {
 	file := savedWriters(t)
-	known, err := parseWriters(file)
+	known, err := parseWritersFile(file)
 	require.NoError(t, err)
 	require.Len(t, known, 2)
 	for i, c := range file {
@@ -46,16 +46,17 @@ func FuzzWritersAndHeadersThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
 	f.Add(savedWriters(f))
 	f.Add([]byte(magic + "\x01\x00\x00\x00\x00\x00\x00\x00\x00\x04test"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if known, err := parseWriters(b); err == nil {
-			again, err := json.Marshal(&writers{writersVersion, known, Checksum(known)})
+		if known, err := parseWritersFile(b); err == nil {
+			again, err := json.Marshal(&writerProcessList{writersFileVersion, known,
+				Checksum(known)})
 			require.NoError(t, err)
-			read, err := parseWriters(again)
+			read, err := parseWritersFile(again)
 			require.NoError(t, err)
 			require.Equal(t, known, read)
 		}
 		if h, err := ParseHeader(b, magic); err == nil {
 			c := base.Config{Node: h.Node, Cluster: h.Name, Codec: testCodec{}}
-			require.Equal(t, b, appendHeader(nil, &c, h.Top, h.Format))
+			require.Equal(t, b, appendSegmentHeader(nil, &c, h.Top, h.Format))
 		}
 	})
 }
@@ -71,7 +72,7 @@ func TestDirectoryOfAnotherVersionOrStateMachineIsRefused(t *testing.T) {
 		log, err := disk.Open(c.Dir, disk.Options{FS: memfs.New(1 << 20).Mount(),
 			SegmentBytes: 16 << 10, Header: func(b []byte) []byte { return append(b, header...) }})
 		require.NoError(t, err)
-		err = checkHeader(&c, log)
+		err = checkLogOwner(&c, log)
 		require.ErrorAs(t, err, new(*base.MismatchError))
 		require.ErrorContains(t, err, says)
 	}
@@ -80,7 +81,7 @@ func TestDirectoryOfAnotherVersionOrStateMachineIsRefused(t *testing.T) {
 func TestRecordsAreWrittenInOrderOnceSpaceIsFreed(t *testing.T) {
 	small := memfs.New(1 << 20)
 	c := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Files: small.Mount(),
-		Peers: map[paxos.NodeID]string{1: placeholderAddress}, Codec: testCodec{},
+		Peers: map[paxos.NodeID]string{1: placeholderPeerAddress}, Codec: testCodec{},
 		SegmentBytes: 256 << 10, Limits: paxos.Limits{Window: 64, EntryBytes: 4096,
 			WindowBytes: 64 << 10, BatchEntries: 16, BatchBytes: 8 << 10}}
 	require.NoError(t, c.Fill())
@@ -105,18 +106,19 @@ func TestRecordsAreWrittenInOrderOnceSpaceIsFreed(t *testing.T) {
 		j.Add(rec)
 		work()
 	}
-	require.True(t, j.full)
+	require.True(t, j.diskFull)
 	durable := j.Durable
-	require.Equal(t, durable, j.summarizer.facts.lsn, "the summary describes only durable records")
+	require.Equal(t, durable, j.summarizer.summary.lastLSN,
+		"the summary describes only durable records")
 	j.Retry()
 	work()
-	require.True(t, j.full)
+	require.True(t, j.diskFull)
 	require.Equal(t, durable, j.Durable)
 
 	small.Resize(1 << 20)
 	j.Retry()
 	work()
 	work()
-	require.False(t, j.full || j.Overloaded())
+	require.False(t, j.diskFull || j.Overloaded())
 	require.Equal(t, rec.LSN, j.Durable)
 }

@@ -15,61 +15,61 @@ const ms = paxos.Time(time.Millisecond)
 
 // fetch simulates a peer's request for the entries that start at slot lacks. It sends as much as
 // the stream allows, and returns the number of ten-slot batches sent.
-func (s *stream) fetch(now paxos.Time, lacks paxos.Slot, streams bool) (batches int) {
+func (s *catchUpStream) fetch(now paxos.Time, lacks paxos.Slot, streams bool) (batches int) {
 	s.onFetch(now, &paxos.Supply{Life: 1, Span: paxos.Span{Lo: lacks, Hi: 1 << 20}}, frame.Tag{},
 		Link{Streams: streams, ResendTimeout: 1000 * ms})
-	for ; s.due; batches++ {
-		s.noteSent(10, streamedBytes)
+	for ; s.readDue; batches++ {
+		s.noteSent(10, maxCatchUpMessageBytes)
 	}
 	return batches
 }
 
 func TestStreamWindowDoublesEachRoundTripUpToItsLimit(t *testing.T) {
-	var s stream
+	var s catchUpStream
 	var sent []int
 	for trip := range paxos.Time(8) {
-		sent = append(sent, s.fetch(trip*60*ms, max(s.next, 1), true))
+		sent = append(sent, s.fetch(trip*60*ms, max(s.nextSlot, 1), true))
 	}
 	require.Equal(t, []int{8, 16, 32, 64, 64, 64, 64, 64}, sent)
-	require.Equal(t, base.MaxInFlight, s.inFlight)
+	require.Equal(t, base.MaxInFlight, s.inFlightBytes)
 }
 
 func TestStreamResendsOnlyWhenThePeerMakesNoProgress(t *testing.T) {
-	var s stream
+	var s catchUpStream
 	require.Equal(t, 8, s.fetch(0, 1, true))
 	require.Zero(t, s.fetch(100*ms, 1, true))
 	require.Equal(t, 2, s.fetch(900*ms, 11, true))
 	require.Zero(t, s.fetch(1800*ms, 11, true))
 	require.Equal(t, 9, s.fetch(2000*ms, 11, true))
-	require.EqualValues(t, 101, s.next)
+	require.EqualValues(t, 101, s.nextSlot)
 }
 
-func TestOlderPeerGetsOneBatchForEachRequest(t *testing.T) {
-	var s stream
+func TestPeerOnAnOlderReleaseGetsOneCatchUpBatchPerRequest(t *testing.T) {
+	var s catchUpStream
 	for _, lacks := range []paxos.Slot{1, 1, 11} {
 		require.Equal(t, 1, s.fetch(0, lacks, false))
-		require.Equal(t, lacks+10, s.next)
+		require.Equal(t, lacks+10, s.nextSlot)
 	}
 }
 
 func TestSnapshotAndLogAreKeptWhileAPeerFetchesThem(t *testing.T) {
-	var all pins
+	var all retentionByPeer
 	held := func(now paxos.Time) [2]paxos.Slot {
-		snapshots, after := all.held(now, 0)
+		snapshots, after := all.slotsToKeep(now, 0)
 		return [2]paxos.Slot{snapshots[2], after}
 	}
 	lacks := func(slot paxos.Slot) *paxos.Supply {
 		return &paxos.Supply{To: 2, Span: paxos.Span{Lo: slot, Hi: 1000}}
 	}
-	all.noteSnapshot(0, 2, 500)
-	all.noteEntries(ms, lacks(7)) // it has not installed the snapshot yet
+	all.noteSnapshotFetch(0, 2, 500)
+	all.noteEntryFetch(ms, lacks(7)) // it has not installed the snapshot yet
 	require.Equal(t, [2]paxos.Slot{500, 500}, held(ms))
-	all.noteEntries(2*ms, lacks(601))
-	require.Equal(t, [2]paxos.Slot{0, 600}, held(pinTime))
-	_, after := all.held(pinTime, paxos.NodeSet(0).With(2))
+	all.noteEntryFetch(2*ms, lacks(601))
+	require.Equal(t, [2]paxos.Slot{0, 600}, held(retainForPeerTime))
+	_, after := all.slotsToKeep(retainForPeerTime, paxos.NodeSet(0).With(2))
 	require.Equal(t, paxos.Forever, after, "it lacks space")
-	for _, now := range []paxos.Time{pinTime + 2*ms, pinTime + 3*ms} {
-		all.noteEntries(now-ms, lacks(601)) // it makes no progress
+	for _, now := range []paxos.Time{retainForPeerTime + 2*ms, retainForPeerTime + 3*ms} {
+		all.noteEntryFetch(now-ms, lacks(601)) // it makes no progress
 		require.Equal(t, [2]paxos.Slot{0, paxos.Forever}, held(now))
 	}
 }

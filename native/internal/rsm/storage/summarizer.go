@@ -10,9 +10,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// summarizeEvery is the time between two writes of the summary while the log grows. It bounds the
-// loss that can go unnoticed after a crash, which the manual gives as one second.
-const summarizeEvery = paxos.Time(500 * time.Millisecond)
+// logSummaryInterval is the time between two writes of the summary while the log grows. It bounds
+// the loss that can go unnoticed after a crash, which the manual gives as one second.
+const logSummaryInterval = paxos.Time(500 * time.Millisecond)
 
 // Summarizer keeps the facts about the durable part of the log, and writes them to the log's
 // summary. It has a job of its own, so no record waits for it. Only durable records count, because
@@ -21,130 +21,132 @@ type Summarizer struct {
 	// Recorded is the last record that the summary on disk describes.
 	Recorded paxos.LSN
 
-	s           *Storage
-	facts       logFacts
-	format      []byte           // the last Format record, which identifies the disk
-	waiting     []waitingSummary // the records that are not durable yet
-	begun       bool             // this process writes to the directory
-	nextWriteAt paxos.Time       // the next write waits until then
-	failed      bool             // the last write failed, and that was logged
+	storage         *Storage
+	summary         logSummary
+	identityRecord  []byte           // the last Format record, which identifies the disk
+	unsyncedRecords []unsyncedRecord // the records that are not durable yet
+	writingEnabled  bool             // this process writes to the directory
+	nextWriteAt     paxos.Time       // the next write waits until then
+	lastWriteFailed bool             // the last write failed, and that was logged
 
-	job base.Job
+	writeJob base.Job
 	// The remaining fields belong to the background job while it runs.
-	summary     disk.Summary
-	reader      *disk.Reader
-	err, damage error
+	encodedSummary   disk.Summary
+	logReader        *disk.Reader
+	err, readBackErr error
 }
 
-type waitingSummary struct {
-	paxos.Record        // without its entries
-	format       []byte // the encoded record, if it is a Format record
+type unsyncedRecord struct {
+	paxos.Record           // without its entries
+	encodedIdentity []byte // the encoded record, if it is a Format record
 }
 
-// attach connects the journal's summarizer to the rest of an open directory, and returns it.
-func (k *Summarizer) attach(s *Storage) *Summarizer {
-	k.s, k.reader = s, s.Log.NewReader()
-	k.job = base.Job{Kind: base.DiskJob, Work: k.write, Done: k.finishJob}
+// attachStorage connects the journal's summarizer to the rest of an open directory, and returns it.
+func (k *Summarizer) attachStorage(s *Storage) *Summarizer {
+	k.storage, k.logReader = s, s.Log.NewReader()
+	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.write, Done: k.onWritten}
 	return k
 }
 
-// begin takes over the facts that the survey has established, and writes them. That adds a summary
-// to a directory of an earlier release. It blocks until the write has ended.
-func (k *Summarizer) begin(v *Survey, process uint64) {
-	k.facts, k.format, k.begun = v.known, v.format, true
-	k.facts.process = process
+// beginWriting takes over the facts that the survey has established, and writes them. That adds a
+// summary to a directory of an earlier release. It blocks until the write has ended.
+func (k *Summarizer) beginWriting(v *Survey, process uint64) {
+	k.summary, k.identityRecord, k.writingEnabled = v.knownLog, v.identityRecord, true
+	k.summary.writerProcess = process
 	k.writeNow()
 }
 
-// add queues a record that was handed to the journal. encoded is its encoding.
-func (k *Summarizer) add(rec *paxos.Record, encoded []byte) {
-	w := waitingSummary{Record: *rec}
+// addRecord queues a record that was handed to the journal. encoded is its encoding.
+func (k *Summarizer) addRecord(rec *paxos.Record, encoded []byte) {
+	w := unsyncedRecord{Record: *rec}
 	if w.Entries = nil; rec.Kind == paxos.Format {
-		w.format = bytes.Clone(encoded)
+		w.encodedIdentity = bytes.Clone(encoded)
 	}
-	k.waiting = append(k.waiting, w)
+	k.unsyncedRecords = append(k.unsyncedRecords, w)
 }
 
 // noteDurable adds the records up to lsn to the facts.
 func (k *Summarizer) noteDurable(lsn paxos.LSN) {
 	n := 0
-	for ; n < len(k.waiting) && k.waiting[n].LSN <= lsn; n++ {
-		w := &k.waiting[n]
+	for ; n < len(k.unsyncedRecords) && k.unsyncedRecords[n].LSN <= lsn; n++ {
+		w := &k.unsyncedRecords[n]
 		// The promise and the identity change rarely, and get their second copies at once.
-		if w.format != nil {
-			k.format, k.nextWriteAt = w.format, 0
-		} else if w.Ballot > k.facts.promised {
+		if w.encodedIdentity != nil {
+			k.identityRecord, k.nextWriteAt = w.encodedIdentity, 0
+		} else if w.Ballot > k.summary.promised {
 			k.nextWriteAt = 0
 		}
-		k.facts.addRecord(&w.Record)
+		k.summary.addRecord(&w.Record)
 	}
-	k.waiting = k.waiting[:copy(k.waiting, k.waiting[n:])]
+	k.unsyncedRecords = k.unsyncedRecords[:copy(k.unsyncedRecords, k.unsyncedRecords[n:])]
 }
 
-// trailer encodes the facts into buf, for the trailer of the next batch.
-func (k *Summarizer) trailer(buf []byte) disk.Summary {
-	return disk.Summary{LSN: uint64(k.facts.lsn), Data: k.facts.appendTo(buf[:0], trailerRuns)}
+// encodeBatchTrailer encodes the facts into buf, for the trailer of the next batch.
+func (k *Summarizer) encodeBatchTrailer(buf []byte) disk.Summary {
+	return disk.Summary{LSN: uint64(k.summary.lastLSN),
+		Data: k.summary.appendTo(buf[:0], maxTrailerBallotRuns)}
 }
 
 // DueAt returns when the summary must be written next.
 func (k *Summarizer) DueAt() paxos.Time {
-	if k.job.Running() || k.facts.lsn == k.Recorded && !k.failed {
+	if k.writeJob.Running() || k.summary.lastLSN == k.Recorded && !k.lastWriteFailed {
 		return paxos.Never
 	}
 	return k.nextWriteAt
 }
 
 func (k *Summarizer) startIfDue() {
-	if k.s.turn.Now >= k.DueAt() {
-		k.prepare()
-		k.s.turn.Start(&k.job)
+	if k.storage.loopTurn.Now >= k.DueAt() {
+		k.prepareWrite()
+		k.storage.loopTurn.Start(&k.writeJob)
 	}
 }
 
-func (k *Summarizer) prepare() {
-	k.nextWriteAt = k.s.turn.Now + summarizeEvery
-	k.summary = k.encode(k.s.cfg)
+func (k *Summarizer) prepareWrite() {
+	k.nextWriteAt = k.storage.loopTurn.Now + logSummaryInterval
+	k.encodedSummary = k.encode(k.storage.cfg)
 }
 
 func (k *Summarizer) encode(c *base.Config) disk.Summary {
-	return disk.Summary{LSN: uint64(k.facts.lsn),
-		Data: appendHeader(k.facts.appendTo(nil, math.MaxInt), c, 0, k.format)}
+	return disk.Summary{LSN: uint64(k.summary.lastLSN),
+		Data: appendSegmentHeader(k.summary.appendTo(nil, math.MaxInt), c, 0, k.identityRecord)}
 }
 
 // write runs in the background. It also reads the newest record back. A node whose log file was
 // removed or replaced would otherwise keep writing to a file that no restart can find.
 func (k *Summarizer) write() {
-	k.err = k.s.Log.WriteSummary(k.summary)
-	_, k.damage = k.reader.Read(k.summary.LSN)
+	k.err = k.storage.Log.WriteSummary(k.encodedSummary)
+	_, k.readBackErr = k.logReader.Read(k.encodedSummary.LSN)
 }
 
-func (k *Summarizer) finishJob() error {
-	k.s.Repair.noteRecord(k.summary.LSN, k.damage)
-	k.noteResult()
+func (k *Summarizer) onWritten() error {
+	k.storage.Repair.onRecordReadBack(k.encodedSummary.LSN, k.readBackErr)
+	k.noteWriteResult()
 	return nil
 }
 
 // writeNow writes the summary on the caller's goroutine, while the event loop is not running.
 func (k *Summarizer) writeNow() {
-	k.prepare()
-	k.err = k.s.Log.WriteSummary(k.summary)
-	k.noteResult()
+	k.prepareWrite()
+	k.err = k.storage.Log.WriteSummary(k.encodedSummary)
+	k.noteWriteResult()
 }
 
-// noteResult handles the result of a write. A failure does not stop the node, whose log is intact.
-func (k *Summarizer) noteResult() {
+// noteWriteResult handles the result of a write. A failure does not stop the node, whose log is
+// intact.
+func (k *Summarizer) noteWriteResult() {
 	if k.err == nil {
-		k.Recorded = paxos.LSN(k.summary.LSN)
-	} else if !k.failed {
-		k.s.cfg.Logger.Warn("the summary of the log cannot be written; until it is, damage to the "+
-			"newest records may go unnoticed", "dir", k.s.cfg.Dir, "err", k.err)
+		k.Recorded = paxos.LSN(k.encodedSummary.LSN)
+	} else if !k.lastWriteFailed {
+		k.storage.cfg.Logger.Warn("the summary of the log cannot be written; until it is, damage "+
+			"to the newest records may go unnoticed", "dir", k.storage.cfg.Dir, "err", k.err)
 	}
-	k.failed = k.err != nil
+	k.lastWriteFailed = k.err != nil
 }
 
 // close writes the summary once more, so that any loss is detected after a clean stop.
 func (k *Summarizer) close() {
-	if k.begun && k.DueAt() != paxos.Never {
+	if k.writingEnabled && k.DueAt() != paxos.Never {
 		k.writeNow()
 	}
 }

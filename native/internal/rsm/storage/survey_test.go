@@ -25,7 +25,7 @@ type handWritten struct {
 	*Storage
 	t     *testing.T
 	disk  *memfs.Disk
-	facts logFacts
+	facts logSummary
 }
 
 func newHandWritten(t *testing.T) *handWritten {
@@ -43,7 +43,7 @@ func newHandWritten(t *testing.T) *handWritten {
 
 func (h *handWritten) open() {
 	c := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Files: h.disk.Mount(),
-		Peers: map[paxos.NodeID]string{1: placeholderAddress}, Codec: testCodec{},
+		Peers: map[paxos.NodeID]string{1: placeholderPeerAddress}, Codec: testCodec{},
 		SegmentBytes: 64 << 10, Limits: paxos.Limits{Window: window, EntryBytes: 100,
 			WindowBytes: 1000, BatchEntries: 4, BatchBytes: 400}}
 	require.NoError(h.t, c.Fill())
@@ -53,7 +53,7 @@ func (h *handWritten) open() {
 }
 
 func (h *handWritten) add(rec paxos.Record) {
-	rec.LSN = h.facts.lsn + 1
+	rec.LSN = h.facts.lastLSN + 1
 	h.facts.addRecord(&rec)
 	_, err := h.Log.Append(paxos.AppendRecord(nil, &rec))
 	require.NoError(h.t, err)
@@ -65,16 +65,17 @@ func (h *handWritten) add(rec paxos.Record) {
 func (h *handWritten) vote(b paxos.Ballot, s, chosen paxos.Slot) {
 	h.add(paxos.Record{Kind: paxos.Accepted, Ballot: b, Span: paxos.Span{Lo: s, Hi: s + 1},
 		Chosen: chosen, Entries: []paxos.Entry{{Kind: paxos.Value, Client: 1, Seq: 1,
-			Data: fmt.Appendf(nil, "record %d.", h.facts.lsn+1)}}})
+			Data: fmt.Appendf(nil, "record %d.", h.facts.lastLSN+1)}}})
 }
 
 func (h *handWritten) summarize() {
-	require.NoError(h.t, h.Log.WriteSummary(disk.Summary{LSN: uint64(h.facts.lsn),
+	require.NoError(h.t, h.Log.WriteSummary(disk.Summary{LSN: uint64(h.facts.lastLSN),
 		Data: h.facts.appendTo(nil, math.MaxInt)}))
 }
 
-func (h *handWritten) writers(summarized bool, all ...writer) {
-	b, err := json.Marshal(logHistory{writers{writersVersion, all, Checksum(all)}, 1, summarized})
+func (h *handWritten) writers(summarized bool, all ...writerProcess) {
+	list := writerProcessList{writersFileVersion, all, Checksum(all)}
+	b, err := json.Marshal(logWriterHistory{list, 1, summarized})
 	require.NoError(h.t, err)
 	require.NoError(h.t, h.Log.WriteFile(WritersFile, b))
 }
@@ -85,10 +86,10 @@ func (h *handWritten) surveyWithout(lsn int) (*Survey, error) {
 		b[bytes.Index(b, fmt.Appendf(nil, "record %d.", lsn))]++
 	})
 	h.open()
-	return h.survey()
+	return h.surveyLog()
 }
 
-func TestLogGapWithoutMetadataIsAssumedToHideEveryPossibleVote(t *testing.T) {
+func TestLostRecordsWithoutASummaryAreAssumedToHaveHeldVotes(t *testing.T) {
 	for _, summarized := range []bool{false, true} {
 		h := newHandWritten(t)
 		h.vote(1, 1, 0)
@@ -104,21 +105,22 @@ func TestLogGapWithoutMetadataIsAssumedToHideEveryPossibleVote(t *testing.T) {
 		require.False(t, v.HasChosen(2))
 		require.Equal(t, paxos.Certain, v.ChosenVote(2), "the ballot is unknown")
 		require.True(t, v.hasLatestRecord(3), "its record follows the gap")
-		require.EqualValues(t, 2, v.known.ballots.at(2+window), "the gap may have held a vote")
-		require.Zero(t, v.known.ballots.at(3+window))
+		require.EqualValues(t, 2, v.knownLog.ballots.at(2+window), "the gap may have held a vote")
+		require.Zero(t, v.knownLog.ballots.at(3+window))
 	}
 }
 
 func TestSizeOfASingleLostRecordLimitsWhichVotesItMayHaveHeld(t *testing.T) {
 	h := newHandWritten(t)
-	h.writers(false, writer{Process: 1})
+	h.writers(false, writerProcess{Process: 1})
 	for s := range paxos.Slot(4) {
 		h.vote(1, s+1, s)
 	}
 	v, err := h.surveyWithout(3)
 	require.NoError(t, err)
 	require.EqualValues(t, 2, v.LastMissing())
-	require.EqualValues(t, 4, v.known.maxSlot, "a record with slot 2 cannot have held later votes")
+	require.EqualValues(t, 4, v.knownLog.maxSlot,
+		"a record with slot 2 cannot have held later votes")
 }
 
 func TestLostLogTailPreventsStartupUnlessTheSummaryFileIsUpToDate(t *testing.T) {
@@ -138,18 +140,18 @@ func TestLostLogTailPreventsStartupUnlessTheSummaryFileIsUpToDate(t *testing.T) 
 			h.summarize()
 		}
 		h.vote(1, 1, 0)
-		h.writers(tc.summarized, writer{Process: 1, After: tc.after})
+		h.writers(tc.summarized, writerProcess{Process: 1, After: tc.after})
 		if b := h.disk.Stored("log-00000001"); tc.truncated {
 			b = b[:bytes.Index(b, []byte("record 2."))]
 			require.NoError(t, h.Log.WriteFile("log-00000001", b))
 		}
 		h.open()
-		_, err := h.survey()
+		_, err := h.surveyLog()
 		require.Equal(t, tc.starts, err == nil, "%s: %v", name, err)
 	}
 }
 
-func TestLogGapWithoutMetadataOrALaterPromiseIsReportedAsCorrupt(t *testing.T) {
+func TestLogIsCorruptIfALostRecordMayHaveHeldTheLatestPromise(t *testing.T) {
 	h := newHandWritten(t)
 	h.vote(1, 1, 0)
 	h.add(paxos.Record{Kind: paxos.Chosen, Span: paxos.Span{Lo: 1, Hi: 1}, Chosen: 1})
@@ -157,24 +159,25 @@ func TestLogGapWithoutMetadataOrALaterPromiseIsReportedAsCorrupt(t *testing.T) {
 	require.ErrorAs(t, err, new(*disk.CorruptError))
 }
 
-func TestMetadataIsIgnoredForRecordsAnOlderReleaseRewrote(t *testing.T) {
+func TestLogSummaryDoesNotApplyToRecordsAnOlderReleaseOverwrote(t *testing.T) {
 	for _, grown := range []bool{false, true} {
 		h := newHandWritten(t)
 		h.vote(1, 1, 0)
 		// The summary describes records 3 to 5, which an earlier release has cut off.
-		lost := logFacts{promised: 7, maxSlot: 2, ballots: ballots{{1, 1}, {2, 7}, {3, 0}},
-			process: 1}
+		lost := logSummary{promised: 7, maxSlot: 2, ballots: ballotsBySlot{{1, 1}, {2, 7}, {3, 0}},
+			writerProcess: 1}
 		require.NoError(t, h.Log.WriteSummary(disk.Summary{LSN: 5,
 			Data: lost.appendTo(nil, math.MaxInt)}))
-		h.writers(false, writer{Process: 1}, writer{Process: 2, After: 2})
+		h.writers(false, writerProcess{Process: 1}, writerProcess{Process: 2, After: 2})
 		h.vote(2, 5, 0)
 		for i := paxos.Slot(0); grown && i < 3; i++ {
 			h.vote(2, 6+i, 0)
 		}
 		v, err := h.surveyWithout(3)
 		require.NoError(t, err)
-		require.EqualValues(t, 7, v.known.promised, "the highest promise is kept")
+		require.EqualValues(t, 7, v.knownLog.promised, "the highest promise is kept")
 		require.False(t, v.hasLatestRecord(2))
-		require.Equal(t, grown, v.known.ballots.at(5) != 0, "only a later batch reveals the loss")
+		require.Equal(t, grown, v.knownLog.ballots.at(5) != 0,
+			"only a later batch reveals the loss")
 	}
 }

@@ -58,7 +58,7 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 		return nil, s.Config.WithDir(err)
 	}
 	if !r.IsOpen() {
-		return nil, mismatch(s.Config, "this node has never belonged to a cluster")
+		return nil, dirMismatchError(s.Config, "this node has never belonged to a cluster")
 	}
 	_, err = s.Log.ReadFile(IncompleteFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -94,9 +94,9 @@ func (s *Stopped) executeAccepted(v *Survivor) error {
 	for ; v.Accepted < len(entries); v.Accepted++ {
 		rec := paxos.Record{Kind: paxos.Chosen, Entries: entries[v.Accepted:][:1],
 			Span: paxos.Span{Lo: v.Slot() + 1, Hi: v.Slot() + 2}}
-		if err := s.replay(&rec); err != nil {
+		if err := s.replayRecord(&rec); err != nil {
 			return err
 		}
 	}
-	return s.queue.Commit()
+	return s.applyQueue.Commit()
 }

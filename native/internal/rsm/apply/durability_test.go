@@ -18,9 +18,9 @@ func TestCommandThatRequiresDurabilityIsExecutedOnlyAfterTheSync(t *testing.T) {
 	require.NoError(t, r.Open(&paxos.Config{Genesis: g, Node: 1, Disk: g.Founders[1], Life: 1,
 		Election: 1000, Beat: 100}))
 	r.Start(0)
-	q := &Queue{cfg: new(base.Config), replica: r, holdback: holdback{replica: r}}
-	h := &q.holdback
-	h.isHeld = func([]byte) bool { return true }
+	q := &Queue{cfg: new(base.Config), replica: r, durabilityGate: durabilityGate{replica: r}}
+	h := &q.durabilityGate
+	h.commandNeedsSync = func([]byte) bool { return true }
 	learn := func(e paxos.Entry) (held bool) {
 		s := r.Prefix() + 1
 		r.Receive(0, &paxos.Message{Kind: paxos.Chosen, From: 2, To: 1, Life: 1, Echo: 1,
@@ -34,9 +34,9 @@ func TestCommandThatRequiresDurabilityIsExecutedOnlyAfterTheSync(t *testing.T) {
 	require.True(t, learn(paxos.Entry{Kind: paxos.Noop}), "later entries wait behind it")
 
 	var rec paxos.Record
-	require.True(t, h.checkpoint(&rec), "a full disk needs a snapshot to get on")
+	require.True(t, h.fillSnapshotMeta(&rec), "a full disk needs a snapshot to get on")
 	require.Equal(t, paxos.Slot(1), rec.Chosen)
 
-	require.Empty(t, h.release(nil, lsn-1))
-	require.Len(t, h.release(nil, lsn), 2)
+	require.Empty(t, h.releaseUpTo(nil, lsn-1))
+	require.Len(t, h.releaseUpTo(nil, lsn), 2)
 }

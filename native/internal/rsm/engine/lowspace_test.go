@@ -29,11 +29,11 @@ func TestWritesAreRefusedWhenNoQuorumHasSpace(t *testing.T) {
 		"two are only down":     {down: 1<<2 | 1<<3, after: 9 * second},
 	} {
 		f, space := newFixture(t), &fakeSpace{lacks: c.lacking.Has(1)}
-		d := newDiskCondition(f.Context, f.peers, space)
+		d := newLowSpaceTracker(f.Context, f.peers, space)
 		for id := paxos.NodeID(2); id <= 4; id++ {
 			f.network.peers[id].Up = !c.down.Has(id)
 			if c.lacking.Has(id) {
-				d.onReport(id, frame.LacksSpace)
+				d.onPeerReport(id, frame.LacksSpace)
 			}
 		}
 		f.Turn.Now += c.after
@@ -43,17 +43,17 @@ func TestWritesAreRefusedWhenNoQuorumHasSpace(t *testing.T) {
 }
 
 func TestRepeatedLowDiskSpaceReportIsNotTreatedAsAChange(t *testing.T) {
-	var d diskCondition
-	require.True(t, d.onReport(2, frame.LacksSpace))
-	require.False(t, d.onReport(2, frame.LacksSpace))
-	require.True(t, d.onReport(2, frame.WantsNote))
+	var d lowSpaceTracker
+	require.True(t, d.onPeerReport(2, frame.LacksSpace))
+	require.False(t, d.onPeerReport(2, frame.LacksSpace))
+	require.True(t, d.onPeerReport(2, frame.WantsNote))
 	require.Zero(t, d.lowPeers)
 }
 
 func TestLowDiskSpaceReportIsForgottenWhenThePeerIsDowngraded(t *testing.T) {
 	f := newFixture(t)
-	d := newDiskCondition(f.Context, f.peers, &fakeSpace{lacks: true})
-	d.onReport(2, frame.LacksSpace)
+	d := newLowSpaceTracker(f.Context, f.peers, &fakeSpace{lacks: true})
+	d.onPeerReport(2, frame.LacksSpace)
 	f.connect(2, diskOf(2), 0)
 	d.broadcast(f.network.Status(), frame.WantsNote)
 	require.Zero(t, d.lowPeers, "an older release would never withdraw the report")

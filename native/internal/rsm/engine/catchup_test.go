@@ -9,12 +9,13 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-func (f *fixture) backlog() *backlog {
-	return &backlog{replica: f.Replica, machine: f.queue, peers: f.peers,
-		arena: make([]paxos.Entry, 16), drain: f.drain, overloaded: func() bool { return false }}
+func (f *fixture) backlog() *catchUpBuffer {
+	return &catchUpBuffer{replica: f.Replica, applyQueue: f.queue, peers: f.peers,
+		entryBuf: make([]paxos.Entry, 16), drainReplica: f.drain,
+		nodeOverloaded: func() bool { return false }}
 }
 
-func holdSlots(b *backlog, lo, hi paxos.Slot) {
+func holdSlots(b *catchUpBuffer, lo, hi paxos.Slot) {
 	m := chosen(lo, hi)
 	b.add(m, paxos.AppendMessage(nil, m))
 }
@@ -27,7 +28,7 @@ func TestCatchUpBufferDropsDuplicatesAndMessagesAfterAGap(t *testing.T) {
 	holdSlots(b, 5, 9)
 	require.Len(t, b.messages, 1)
 	holdSlots(b, 3, 6) // overlaps, but brings new slots
-	b.feed(f.Turn.Now)
+	b.deliverToReplica(f.Turn.Now)
 	require.EqualValues(t, 5, f.Replica.Prefix())
 	require.Zero(t, b.bytes)
 }
@@ -42,36 +43,36 @@ func TestCatchUpBufferDropsMessagesWhenFull(t *testing.T) {
 func TestCatchUpBufferDeliversNothingWhileTheNodeIsTooBusy(t *testing.T) {
 	f := newFixture(t)
 	b, overloaded := f.backlog(), true
-	b.overloaded = func() bool { return overloaded }
+	b.nodeOverloaded = func() bool { return overloaded }
 	holdSlots(b, 1, 4)
-	b.feed(f.Turn.Now)
+	b.deliverToReplica(f.Turn.Now)
 	require.Zero(t, f.Replica.Prefix())
 	overloaded = false
-	b.feed(f.Turn.Now)
+	b.deliverToReplica(f.Turn.Now)
 	require.EqualValues(t, 3, f.Replica.Prefix())
 }
 
 func TestCatchUpBufferRetriesOnlyAfterProgressOrADuplicateMessage(t *testing.T) {
 	f := newFixture(t)
 	b, offers := f.backlog(), 0
-	b.drain = func() { offers++ } // the replica's window fills up
+	b.drainReplica = func() { offers++ } // the replica's window fills up
 	for lo := paxos.Slot(1); lo <= 96; lo += 16 {
 		holdSlots(b, lo, lo+16)
 	}
-	b.feed(f.Turn.Now)
+	b.deliverToReplica(f.Turn.Now)
 	require.NotEmpty(t, b.messages)
 
 	offers = 0
-	b.feed(f.Turn.Now)
+	b.deliverToReplica(f.Turn.Now)
 	require.Zero(t, offers)
 	holdSlots(b, 1, 2)
-	b.feed(f.Turn.Now)
+	b.deliverToReplica(f.Turn.Now)
 	require.Equal(t, 1, offers)
 
 	f.drain()
 	f.Replica.Persisted(f.Replica.Written())
 	f.drain()
-	b.feed(f.Turn.Now)
+	b.deliverToReplica(f.Turn.Now)
 	require.EqualValues(t, 96, f.Replica.Prefix())
 }
 
@@ -79,10 +80,10 @@ func TestCatchUpFetchesOnlyFromTheFirstPeerThatSupportsStreaming(t *testing.T) {
 	f := newFixture(t)
 	b := f.backlog()
 	f.connect(2, diskOf(2), 0)
-	_, ok := b.firstFetch(2)
+	_, ok := b.firstFetchRequest(2)
 	require.False(t, ok)
-	m, ok := b.firstFetch(3)
+	m, ok := b.firstFetchRequest(3)
 	require.True(t, ok && m.Kind == paxos.Fetch && m.To == 3)
-	_, ok = b.firstFetch(4)
+	_, ok = b.firstFetchRequest(4)
 	require.False(t, ok)
 }

@@ -11,32 +11,33 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// diskCondition tracks which nodes lack disk space, and decides whether this node refuses writes.
+// lowSpaceTracker tracks which nodes lack disk space, and decides whether this node refuses writes.
 // Nodes exchange their conditions twice a second.
-type diskCondition struct {
-	cfg     *base.Config
-	turn    *base.Turn
-	replica *recording.Replica
-	peers   *peer.Peers
-	space   spaceMonitor
+type lowSpaceTracker struct {
+	cfg        *base.Config
+	loopTurn   *base.Turn
+	replica    *recording.Replica
+	peers      *peer.Peers
+	localSpace spaceMonitor
 
 	lowPeers paxos.NodeSet // the peers whose latest report says that they lack disk space
 }
 
-// spaceMonitor has the methods of storage.Space that diskCondition uses.
+// spaceMonitor has the methods of storage.Space that lowSpaceTracker uses.
 type spaceMonitor interface {
 	Low() bool
 	NoteCluster(lacking paxos.NodeSet, refuses bool)
 }
 
-func newDiskCondition(c base.Context, p *peer.Peers, space spaceMonitor) *diskCondition {
-	return &diskCondition{cfg: c.Config, turn: c.Turn, replica: c.Replica, peers: p, space: space}
+func newLowSpaceTracker(c base.Context, p *peer.Peers, space spaceMonitor) *lowSpaceTracker {
+	return &lowSpaceTracker{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, peers: p,
+		localSpace: space}
 }
 
 // broadcast tells the peers whether this node lacks disk space, in a frame that also carries the
 // given flags. It then decides, from the reports of all nodes, whether to refuse writes.
-func (d *diskCondition) broadcast(all []wire.PeerStatus, flags frame.Flags) {
-	if d.space.Low() {
+func (d *lowSpaceTracker) broadcast(all []wire.PeerStatus, flags frame.Flags) {
+	if d.localSpace.Low() {
 		flags |= frame.LacksSpace
 	}
 	to := d.peers.Connected() & d.peers.Current()
@@ -44,11 +45,11 @@ func (d *diskCondition) broadcast(all []wire.PeerStatus, flags frame.Flags) {
 		d.peers.Send(id, wire.Urgent, frame.AppendCondition(d.peers.Buffer(), d.peers.Tag(), flags))
 	}
 	d.lowPeers &= d.peers.Current()
-	d.checkSpace(all)
+	d.checkQuorumSpace(all)
 }
 
-// onReport records a peer's condition, and reports whether it has changed.
-func (d *diskCondition) onReport(from paxos.NodeID, flags frame.Flags) (changed bool) {
+// onPeerReport records a peer's condition, and reports whether it has changed.
+func (d *lowSpaceTracker) onPeerReport(from paxos.NodeID, flags frame.Flags) (changed bool) {
 	if lacks := flags&frame.LacksSpace != 0; lacks == d.lowPeers.Has(from) {
 		return false
 	}
@@ -56,10 +57,10 @@ func (d *diskCondition) onReport(from paxos.NodeID, flags frame.Flags) (changed 
 	return true
 }
 
-// checkSpace makes this node refuse writes if no quorum can be formed without a voter that lacks
-// disk space. Voters that are down do not count toward that quorum; otherwise writes would use up
-// the reserved space of the remaining voters.
-func (d *diskCondition) checkSpace(all []wire.PeerStatus) {
+// checkQuorumSpace makes this node refuse writes if no quorum can be formed without a voter that
+// lacks disk space. Voters that are down do not count toward that quorum; otherwise writes would
+// use up the reserved space of the remaining voters.
+func (d *lowSpaceTracker) checkQuorumSpace(all []wire.PeerStatus) {
 	var lacking paxos.NodeSet
 	able, reconnect := 0, paxos.Time(d.cfg.ScaleTimeout(2*time.Second))
 	for _, m := range d.peers.Members(all) {
@@ -67,13 +68,13 @@ func (d *diskCondition) checkSpace(all []wire.PeerStatus) {
 		// after some time.
 		seenAt := d.peers.Info(m.Node).SeenAt
 		switch {
-		case m.Life == 0 || !m.Up && (seenAt == 0 || d.turn.Now-seenAt > reconnect):
-		case d.lowPeers.Has(m.Node) || m.Node == d.cfg.Node && d.space.Low():
+		case m.Life == 0 || !m.Up && (seenAt == 0 || d.loopTurn.Now-seenAt > reconnect):
+		case d.lowPeers.Has(m.Node) || m.Node == d.cfg.Node && d.localSpace.Low():
 			lacking = lacking.With(m.Node)
 		default:
 			able++
 		}
 	}
 	era := d.replica.Era()
-	d.space.NoteCluster(lacking, lacking != 0 && able < era.Members.Accept())
+	d.localSpace.NoteCluster(lacking, lacking != 0 && able < era.Members.Accept())
 }

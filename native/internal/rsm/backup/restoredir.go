@@ -1,0 +1,169 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
+)
+
+// SlotGap is how many slots a new group skips. Machines use slots as fencing tokens, and clients
+// may hold tokens from commands that the backup or the survivor lacks.
+const SlotGap = 1_000_000_000
+
+// restoreMarkerFile marks a directory until a node first opens it. It is empty, unless Recover has
+// copied all of a survivor and stored its plan there.
+const restoreMarkerFile = "RESTORING"
+
+// ErrNotEmpty reports that a restore would overwrite files.
+var ErrNotEmpty = errors.New("it is not empty; choose a new directory")
+
+// Only the files with these names are ever removed, because a machine may keep its own files in the
+// data directory.
+var (
+	snapshotFilePattern = regexp.MustCompile(`^snap-\d+$`)
+	logFilePattern      = regexp.MustCompile(
+		`^(DISK|SUMMARY-\d|log-\d+|next|ballast|snapshot)(\.new)?$`)
+	survivorFilePattern = regexp.MustCompile(`^` + survivorFilePrefix)
+)
+
+// A restoreDir is the data directory of a new group.
+type restoreDir struct{ disk.FS }
+
+func openRestoreDir(c *base.Config) (t restoreDir, err error) {
+	if t.FS = c.Files; t.FS == nil {
+		t.FS, err = disk.ReadWrite(c.Dir)
+	}
+	return t, err
+}
+
+// Lock does nothing, because this package holds the lock of t.FS for longer than the log is open.
+func (t restoreDir) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
+
+// A restoreStage says how far the bootstrap of a group has come in a directory.
+type restoreStage int
+
+const (
+	stageEmptyDir           restoreStage = iota // it is empty
+	stageRestoreInterrupted                     // a restore has begun, and can only start over
+	stageSurvivorCopied                         // it awaits the state machine
+	stageBootstrapped                           // no node has opened the new group yet
+	stageOccupiedDir                            // it has files, but no marker
+)
+
+func (t restoreDir) detectStage() (restoreStage, error) {
+	names, err := t.List()
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return name == "LOCK" || name == "lost+found"
+	})
+	switch {
+	case len(names) == 0:
+		return stageEmptyDir, err
+	case !slices.Contains(names, restoreMarkerFile):
+		return stageOccupiedDir, err
+	case slices.ContainsFunc(names, snapshotFilePattern.MatchString):
+		return stageBootstrapped, err
+	}
+	plan, readErr := t.ReadFile(restoreMarkerFile)
+	if len(plan) == 0 {
+		return stageRestoreInterrupted, errors.Join(err, readErr)
+	}
+	return stageSurvivorCopied, errors.Join(err, readErr)
+}
+
+// checkSafeToOverwrite returns an error if starting over in the directory could destroy data.
+func (t restoreDir) checkSafeToOverwrite(dir string) error {
+	s, err := t.detectStage()
+	if err == nil && s > stageRestoreInterrupted {
+		return fmt.Errorf("data directory %s: %w", dir, ErrNotEmpty)
+	}
+	return err
+}
+
+// populateRestoreDir locks and marks the directory of c, and calls write. If that fails, it empties
+// the directory again.
+func populateRestoreDir(c *base.Config, write func(restoreDir) error) error {
+	t, err := openRestoreDir(c)
+	if err != nil {
+		return err
+	}
+	// Check before locking as well as after, because locking writes a file.
+	if err := t.checkSafeToOverwrite(c.Dir); err != nil {
+		return err
+	}
+	lock, err := t.FS.Lock()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if err := t.checkSafeToOverwrite(c.Dir); err != nil {
+		return err
+	}
+	if err = t.removeMatching(logFilePattern, survivorFilePattern); err == nil {
+		err = t.writeFile(restoreMarkerFile, nil)
+	}
+	if err == nil {
+		err = write(t)
+	}
+	if err != nil {
+		return errors.Join(err, t.removeMatching(snapshotFilePattern, logFilePattern,
+			survivorFilePattern, exactNamePattern(restoreMarkerFile), exactNamePattern("LOCK")))
+	}
+	return nil
+}
+
+// bootstrap creates the new group from a state that includes the slots up to last.
+func (t restoreDir) bootstrap(ctx context.Context, c base.Config, last paxos.Slot,
+	state io.WriterTo) error {
+	c.Files, c.Join = t, false
+	if err := storage.Create(ctx, c, last+SlotGap, state, nil); err != nil {
+		return cmp.Or(ctx.Err(), err)
+	}
+	return nil
+}
+
+// removeTemporaryFiles removes everything that a founded group does not need.
+func (t restoreDir) removeTemporaryFiles() error {
+	// A killed process may have left a snapshot that is visible but not durable yet.
+	if err := t.SyncDir(); err != nil {
+		return err
+	}
+	return t.removeMatching(survivorFilePattern, exactNamePattern(restoreMarkerFile))
+}
+
+func exactNamePattern(name string) *regexp.Regexp { return regexp.MustCompile("^" + name + "$") }
+
+// removeMatching removes sets of files. The removal of each set is durable before the next one
+// begins.
+func (t restoreDir) removeMatching(sets ...*regexp.Regexp) error {
+	names, err := t.List()
+	for _, set := range sets {
+		for _, name := range names {
+			if err == nil && set.MatchString(name) {
+				err = t.Remove(name)
+			}
+		}
+		if err == nil {
+			err = t.SyncDir()
+		}
+	}
+	return err
+}
+
+// writeFile writes a small file durably, but not atomically.
+func (t restoreDir) writeFile(name string, b []byte) error {
+	f, err := t.Create(name, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(b, 0)
+	return errors.Join(err, f.Sync(), f.Close(), t.SyncDir())
+}
