@@ -8,7 +8,7 @@ type Handle struct{ node *Node }
 // Handle returns a Handle for n.
 func (n *Node) Handle() Handle { return Handle{n} }
 
-func (h Handle) unwrap() *Node { return h.node }
+func (h Handle) engineNode() *Node { return h.node }
 
 // Of returns the engine of a value that embeds a Handle.
-func Of(owner interface{ unwrap() *Node }) *Node { return owner.unwrap() }
+func Of(owner interface{ engineNode() *Node }) *Node { return owner.engineNode() }

@@ -221,7 +221,7 @@ func (k *AddressBook) Load() {
 			continue
 		}
 		k.peers.NoteAbout(n.Node, n.HTTP, n.Clients)
-		k.peers.names[n.Node] = n.Name
+		k.peers.nodeNames[n.Node] = n.Name
 		if n.Log != nil {
 			k.roster.restoreLogEnd(n.Node, n.Log.parse())
 		}

@@ -63,8 +63,8 @@ func (p *Peers) NoteAboutAbsent(f *frame.Frame) {
 // NoteName handles a Name frame. The name that a node announces for itself takes precedence over a
 // relayed one.
 func (p *Peers) NoteName(from paxos.NodeID, f *frame.Frame) {
-	if id := f.Absent; id == from || id != p.cfg.Node && p.names[id] == "" {
-		p.names[id] = string(f.Body)
+	if id := f.Absent; id == from || id != p.cfg.Node && p.nodeNames[id] == "" {
+		p.nodeNames[id] = string(f.Body)
 	}
 }
 
@@ -102,7 +102,7 @@ func (p *Peers) DiskOf(id paxos.NodeID) paxos.DiskID {
 
 func (p *Peers) describeMember(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStatus) Member {
 	a := &p.endpoints[id]
-	m := Member{Node: id, Name: p.names[id], Disk: disk.ID(p.DiskOf(id)),
+	m := Member{Node: id, Name: p.nodeNames[id], Disk: disk.ID(p.DiskOf(id)),
 		PeerAddress: p.cfg.Peers[id],
 		HTTPAddress: a.httpAddress, ClientURLs: a.clientURLs, Up: id == p.cfg.Node}
 	if life := era.Members.Life(id); life != 0 {

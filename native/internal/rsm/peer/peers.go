@@ -42,7 +42,7 @@ type Peers struct {
 
 	dialed    paxos.NodeSet // the nodes whose addresses are known
 	endpoints [paxos.MaxNodes]clientEndpoints
-	names     [paxos.MaxNodes]string
+	nodeNames [paxos.MaxNodes]string
 	linkLoads linkLoads
 	witness   *witnessConn
 
@@ -65,7 +65,7 @@ func NewPeers(c base.Context, disk paxos.DiskID) *Peers {
 		p.dialed = p.dialed.With(id)
 	}
 	p.endpoints[cfg.Node] = clientEndpoints{cfg.HTTPAddress, cfg.ClientURLs}
-	p.names[cfg.Node] = cfg.Name
+	p.nodeNames[cfg.Node] = cfg.Name
 	p.reconnectJob = base.Job{Kind: base.ExternalJob, Work: func() { p.network.Refresh() },
 		Done: func() error {
 			if p.reconnectDue {

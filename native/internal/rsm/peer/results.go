@@ -27,7 +27,7 @@ const (
 // its format (1), the first slot known to differ from the receiver or 0 (8), the slot of the first
 // digest (8), and a digest for each slot from there on (4), which is 0 if there was no result.
 type Results struct {
-	node   paxos.NodeID
+	selfID paxos.NodeID
 	logger *slog.Logger
 
 	digests             []uint32   // a ring buffer; nil until a result has a digest
@@ -51,7 +51,7 @@ func (c *digestComparison) firstMismatchSlot() paxos.Slot {
 
 // NewResults returns the Results of a node.
 func NewResults(node paxos.NodeID, logger *slog.Logger) *Results {
-	return &Results{node: node, logger: logger}
+	return &Results{selfID: node, logger: logger}
 }
 
 // Executed records the digest of a slot's result.
@@ -136,6 +136,6 @@ func (k *Results) Troubles() (out []string) {
 
 func (k *Results) mismatchWarning(id paxos.NodeID) string {
 	return fmt.Sprintf("the results of nodes %d and %d differ in slot %d: Apply is not "+
-		"deterministic, or it was changed without a new version", min(id, k.node), max(id, k.node),
-		k.peerComparisons[id].firstMismatchSlot())
+		"deterministic, or it was changed without a new version",
+		min(id, k.selfID), max(id, k.selfID), k.peerComparisons[id].firstMismatchSlot())
 }

@@ -14,8 +14,8 @@ func newTestResults(node paxos.NodeID) *Results {
 }
 
 func sendDigests(from, to *Results) {
-	from.Send(paxos.NodeSet(0).With(to.node), func(_ paxos.NodeID, note []byte) {
-		to.OnNote(from.node, note)
+	from.Send(paxos.NodeSet(0).With(to.selfID), func(_ paxos.NodeID, note []byte) {
+		to.OnNote(from.selfID, note)
 	})
 }
 

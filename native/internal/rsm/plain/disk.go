@@ -119,7 +119,7 @@ func (m *Machine) Commit() error {
 	return m.fatalErr
 }
 
-// commitBatch ends the batch with a bookmark for the given position. Like sync, it leaves its
+// commitBatch ends the batch with a bookmark for the given position. Like syncToDisk, it leaves its
 // error in m.fatalErr.
 func (m *Machine) commitBatch(at appliedPosition) {
 	if m.fatalErr != nil {
@@ -132,9 +132,9 @@ func (m *Machine) commitBatch(at appliedPosition) {
 	}
 }
 
-// sync makes the machine durable, and checks that it holds the last bookmark. The log must not be
-// trimmed on the word of a machine that has lost a commit.
-func (m *Machine) sync() {
+// syncToDisk makes the machine durable, and checks that it holds the last bookmark. The log must
+// not be trimmed on the word of a machine that has lost a commit.
+func (m *Machine) syncToDisk() {
 	if m.fatalErr != nil {
 		return
 	}
@@ -151,7 +151,7 @@ func (m *Machine) sync() {
 func (m *Machine) commitDurably(at appliedPosition) error {
 	if m.diskMachine != nil {
 		m.commitBatch(at)
-		m.sync()
+		m.syncToDisk()
 	}
 	return m.fatalErr
 }

@@ -27,7 +27,7 @@ func (m *Machine) Freeze(slot paxos.Slot) io.WriterTo {
 	if m.uncommitted.commands > 0 || m.storedBookmark == nil {
 		m.commitBatch(m.metadata.applied)
 	}
-	if m.sync(); m.fatalErr != nil {
+	if m.syncToDisk(); m.fatalErr != nil {
 		return failedSnapshot{m.fatalErr}
 	}
 	head := m.metadata

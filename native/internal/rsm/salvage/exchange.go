@@ -65,14 +65,14 @@ func (k *Salvage) requestEntries() {
 		end++
 	}
 	m := k.replayer.replica.FetchMessage(k.sourcePeer, end, ballot)
-	k.send(&m)
+	k.sendMessage(&m)
 }
 
-func (k *Salvage) send(m *paxos.Message) {
+func (k *Salvage) sendMessage(m *paxos.Message) {
 	k.node.Send(m.To, frame.AppendMessage(nil, k.clusterTag, frame.MessageNumber(m.From, 0), m))
 }
 
-func (k *Salvage) receive(p *receivedFrame) {
+func (k *Salvage) handleFrame(p *receivedFrame) {
 	switch f := &p.frame; f.Kind {
 	case frame.FetchSnapshot:
 		if f.Snapshot == snapshot.Any && k.replayer.applyQueue.Disk != nil {
@@ -123,7 +123,7 @@ func (k *Salvage) answerFetch(ask *paxos.Message) {
 	var m paxos.Message
 	want := paxos.Supply{To: ask.From, Life: ask.Life, Span: ask.Span}
 	if k.replayer.replica.Supplied(&want, entries, &m) {
-		k.send(&m)
+		k.sendMessage(&m)
 	} else if lo <= k.node.Storage.Files.Inventory().Newest {
 		k.exportSnapshot(lo)
 		_ = k.snapshotSupplier.Offer(ask.From, k.clusterTag, 0, lo) // the peer will ask elsewhere

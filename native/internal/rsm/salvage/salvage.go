@@ -135,7 +135,7 @@ func (k *Salvage) runRecoveryStep() error {
 		}
 	}
 	for i := range k.activeFrames {
-		k.receive(&k.activeFrames[i])
+		k.handleFrame(&k.activeFrames[i])
 	}
 	k.snapshotFetcher.Work(k.replayer.appliedSlot())
 	if err := k.nestedLoopTurn.RunStarted(); err != nil {

@@ -28,12 +28,12 @@ type Exports struct {
 	Files *snapshot.Files
 
 	storage        *Storage
-	stopped        <-chan struct{}
+	nodeStopped    <-chan struct{}
 	snapshots      []*exportedSnapshot // oldest first
 	requests       []exportRequest     // those that are waiting for a file
 	peerNeedsNewer bool                // a peer needs a newer file
 
-	writing        bool
+	writingFile    bool
 	minPendingSlot paxos.Slot // the file that is being written covers at least this slot
 	lastErr        error      // of the last attempt
 	backoff        paxos.Time
@@ -66,7 +66,7 @@ func (k *Exports) Acquire(done func(slot paxos.Slot, release func(), err error))
 
 // Trouble returns the health message for a recent failure, or "".
 func (k *Exports) Trouble() string {
-	if k.lastErr == nil || !k.writing && k.storage.loopTurn.Now > k.retryAt+transferIdleTime {
+	if k.lastErr == nil || !k.writingFile && k.storage.loopTurn.Now > k.retryAt+transferIdleTime {
 		return ""
 	}
 	return "a snapshot for a peer or a backup could not be written: " + k.lastErr.Error()
@@ -88,7 +88,7 @@ func (k *Exports) notePeerLacks(lacks paxos.Slot) {
 	if e != nil &&
 		(e.slot >= k.storage.Journal.obsoleteUpTo || now < e.fetchedAt+transferIdleTime) {
 		e.keepUntil = now + retainForPeerTime
-	} else if !k.writing && now >= k.retryAt && lacks <= k.storage.applyQueue.Applied {
+	} else if !k.writingFile && now >= k.retryAt && lacks <= k.storage.applyQueue.Applied {
 		k.peerNeedsNewer = true
 	}
 }
@@ -113,7 +113,7 @@ func (k *Exports) markAllDamaged() {
 
 // keepLogAfter returns the slot after which a peer that is about to fetch a file will need the log.
 func (k *Exports) keepLogAfter() paxos.Slot {
-	if k.writing {
+	if k.writingFile {
 		return k.minPendingSlot
 	}
 	if e := k.newestCovering(0); e != nil && k.storage.loopTurn.Now < e.fetchedAt+transferIdleTime {
@@ -125,7 +125,7 @@ func (k *Exports) keepLogAfter() paxos.Slot {
 func (k *Exports) snapshotBytes() int64 { return max(k.Files.Inventory().Size, k.Files.Written()) }
 
 func (k *Exports) serveAndPrune() {
-	if k.writing || k.diskJob.Running() {
+	if k.writingFile || k.diskJob.Running() {
 		return
 	}
 	k.noteNewFile()
@@ -135,8 +135,8 @@ func (k *Exports) serveAndPrune() {
 		k.removeUnlistedFiles()
 	} else if k.peerNeedsNewer || len(k.requests) > 0 {
 		k.minPendingSlot = k.storage.applyQueue.Applied
-		k.writing = k.storage.applyQueue.Export(k.Files.Inventory().Newest, k.startWrite)
-		k.peerNeedsNewer = k.peerNeedsNewer && k.writing
+		k.writingFile = k.storage.applyQueue.Export(k.Files.Inventory().Newest, k.startWrite)
+		k.peerNeedsNewer = k.peerNeedsNewer && k.writingFile
 	}
 }
 
@@ -187,13 +187,14 @@ func (k *Exports) startWrite(state *snapshot.State) {
 	var err error
 	state.Frozen = &spaceReservingWriter{source: state.Frozen, log: k.storage.Log,
 		reservedBytes: k.storage.cfg.SegmentBytes}
-	k.diskJob = base.Job{Kind: base.DiskJob, Work: func() { err = k.Files.Write(state, k.stopped) },
+	k.diskJob = base.Job{Kind: base.DiskJob,
+		Work: func() { err = k.Files.Write(state, k.nodeStopped) },
 		Done: func() error { k.onWritten(err); return nil }}
 	k.storage.loopTurn.Start(&k.diskJob)
 }
 
 func (k *Exports) onWritten(err error) {
-	if k.writing, k.lastErr = false, err; err == nil || base.Closed(k.stopped) {
+	if k.writingFile, k.lastErr = false, err; err == nil || base.Closed(k.nodeStopped) {
 		k.backoff = 0
 		return
 	}

@@ -12,7 +12,7 @@ import (
 type SideFiles struct {
 	cfg      *base.Config
 	loopTurn *base.Turn
-	log      *disk.Log
+	dataDir  *disk.Log
 	files    []*sideFile
 
 	writeJob     base.Job
@@ -35,7 +35,7 @@ type sideFileWrite struct {
 }
 
 func newSideFiles(cfg *base.Config, turn *base.Turn, log *disk.Log) *SideFiles {
-	k := &SideFiles{cfg: cfg, loopTurn: turn, log: log}
+	k := &SideFiles{cfg: cfg, loopTurn: turn, dataDir: log}
 	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeFiles, Done: k.onWritten}
 	return k
 }
@@ -90,9 +90,9 @@ func (k *SideFiles) Work() {
 func (k *SideFiles) writeFiles() {
 	for i := range k.activeWrites {
 		if w := &k.activeWrites[i]; w.content == nil {
-			w.err = k.log.RemoveFile(w.file.name)
+			w.err = k.dataDir.RemoveFile(w.file.name)
 		} else {
-			w.err = k.log.WriteFile(w.file.name, w.content)
+			w.err = k.dataDir.WriteFile(w.file.name, w.content)
 		}
 	}
 }

@@ -26,8 +26,8 @@ type Snapshots struct {
 	// Written and Failures count the snapshots of this process. Any goroutine may read them.
 	Written, Failures atomic.Uint64
 
-	storage *Storage
-	stopped <-chan struct{}
+	storage     *Storage
+	nodeStopped <-chan struct{}
 
 	writing            bool       // a snapshot is being frozen, written or verified
 	unhandledErr       error      // the error of the snapshot that has just ended
@@ -52,7 +52,7 @@ type Snapshots struct {
 }
 
 func newSnapshots(s *Storage, stopped <-chan struct{}) *Snapshots {
-	k := &Snapshots{storage: s, stopped: stopped}
+	k := &Snapshots{storage: s, nodeStopped: stopped}
 	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeFile, Done: k.onWritten}
 	return k
 }
@@ -189,7 +189,7 @@ func (k *Snapshots) pruneIfLowOnSpace() {
 func (k *Snapshots) writeFile() {
 	k.err = nil
 	if k.stateToWrite != nil {
-		k.err = k.storage.Files.Write(k.stateToWrite, k.stopped)
+		k.err = k.storage.Files.Write(k.stateToWrite, k.nodeStopped)
 	}
 	if k.stateToWrite == nil || k.err == nil && k.storage.Space.Tight() {
 		k.storage.Files.Prune()
@@ -201,7 +201,7 @@ func (k *Snapshots) writeFile() {
 func (k *Snapshots) onWritten() error {
 	full := disk.Full(k.err)
 	// A full disk causes repeated attempts, so log only the first failure.
-	if k.err != nil && !base.Closed(k.stopped) && !(full && k.diskWasFull) {
+	if k.err != nil && !base.Closed(k.nodeStopped) && !(full && k.diskWasFull) {
 		k.storage.cfg.Logger.Error("a snapshot could not be written", "slot", k.stateToWrite.Slot(),
 			"err", k.err)
 	}

@@ -148,9 +148,9 @@ func (k *Space) ShouldNotLead() bool {
 	return (k.diskFull.Load() || k.diskStalled) && k.storage.replica.Prefix() > k.chosenAtLastWrite
 }
 
-// poll checks whether log writes are stalled or blocked, and starts measuring the free space if
-// that is due.
-func (k *Space) poll() {
+// checkDisk checks whether log writes are stalled or blocked, and starts measuring the free space
+// if that is due.
+func (k *Space) checkDisk() {
 	j, now := k.storage.Journal, k.storage.loopTurn.Now
 	k.updateDiskStalled()
 	if j.diskFull != (k.fullSince != 0) {

@@ -154,5 +154,5 @@ func (j *Journal) writeFirstRecord(c *paxos.Config) (rec paxos.Record, err error
 		return rec, err
 	}
 	j.summarizer.noteDurable(paxos.LSN(j.writeResult.durableLSN))
-	return rec, j.log.WriteSummary(j.summarizer.encode(j.cfg))
+	return rec, j.log.WriteSummary(j.summarizer.encodeSummary(j.cfg))
 }

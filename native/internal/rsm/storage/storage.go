@@ -80,7 +80,7 @@ func Open(c base.Context, q *apply.Queue, stopped <-chan struct{}) (*Storage, er
 	s.Snapshots = newSnapshots(s, stopped)
 	s.Files.Stopped = stopped
 	s.Exports = &Exports{Files: snapshot.NewExports(cfg, j.log.Exports()), storage: s,
-		stopped: stopped}
+		nodeStopped: stopped}
 	s.Repair, s.scrubber = &Repair{storage: s}, newScrubber(s)
 	return s, nil
 }
@@ -99,7 +99,7 @@ func (s *Storage) OpenReplica(g *paxos.Genesis) error {
 // iteration, after it has processed the replica's output.
 func (s *Storage) Work() {
 	if s.replica.IsOpen() {
-		s.Space.poll()
+		s.Space.checkDisk()
 		s.Repair.advance()
 		s.Exports.serveAndPrune()
 		s.Snapshots.startIfDue()

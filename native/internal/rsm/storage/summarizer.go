@@ -44,7 +44,7 @@ type unsyncedRecord struct {
 // attachStorage connects the journal's summarizer to the rest of an open directory, and returns it.
 func (k *Summarizer) attachStorage(s *Storage) *Summarizer {
 	k.storage, k.logReader = s, s.Log.NewReader()
-	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.write, Done: k.onWritten}
+	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeSummaryFile, Done: k.onWritten}
 	return k
 }
 
@@ -104,17 +104,17 @@ func (k *Summarizer) startIfDue() {
 
 func (k *Summarizer) prepareWrite() {
 	k.nextWriteAt = k.storage.loopTurn.Now + logSummaryInterval
-	k.encodedSummary = k.encode(k.storage.cfg)
+	k.encodedSummary = k.encodeSummary(k.storage.cfg)
 }
 
-func (k *Summarizer) encode(c *base.Config) disk.Summary {
+func (k *Summarizer) encodeSummary(c *base.Config) disk.Summary {
 	return disk.Summary{LSN: uint64(k.summary.lastLSN),
 		Data: appendSegmentHeader(k.summary.appendTo(nil, math.MaxInt), c, 0, k.identityRecord)}
 }
 
-// write runs in the background. It also reads the newest record back. A node whose log file was
-// removed or replaced would otherwise keep writing to a file that no restart can find.
-func (k *Summarizer) write() {
+// writeSummaryFile runs in the background. It also reads the newest record back. A node whose log
+// file was removed or replaced would otherwise keep writing to a file that no restart can find.
+func (k *Summarizer) writeSummaryFile() {
 	k.err = k.storage.Log.WriteSummary(k.encodedSummary)
 	_, k.readBackErr = k.logReader.Read(k.encodedSummary.LSN)
 }
