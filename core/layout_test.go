@@ -233,7 +233,7 @@ func TestCoreImportsNoHeavyOrNondeterministicPackage(t *testing.T) {
 	}
 }
 
-func TestOnlyWireImportsTheWebSocketLibrary(t *testing.T) {
+func TestOnlyPackageWireImportsTheWebSocketLibrary(t *testing.T) {
 	for _, s := range sources(t) {
 		if s.in("native/wire") {
 			continue
@@ -271,7 +271,7 @@ func TestRepositoryRootHasOnlyAllowedEntries(t *testing.T) {
 
 // These modules are used both as libraries and as tools, so both module files must require the same
 // version.
-func TestToolsAndProductRequireTheSameModuleVersions(t *testing.T) {
+func TestToolsModAndGoModAgreeOnDependencyVersions(t *testing.T) {
 	for _, shared := range []string{
 		"github.com/evanw/esbuild", "github.com/syumai/workers", "github.com/tetratelabs/wazero",
 	} {
@@ -293,7 +293,7 @@ func pinned(t *testing.T, file, wanted string) string {
 	return ""
 }
 
-func TestLockfilesNameNoRegistry(t *testing.T) {
+func TestNpmLockfilesContainNoRegistryURLs(t *testing.T) {
 	for _, file := range []string{"playground/package-lock.json", "wasm/edge/package-lock.json",
 		".ci/etcd3/package-lock.json", "wasm/npm/deno/package-lock.json"} {
 		text := strings.Join(lines(t, file), "\n")
@@ -343,7 +343,7 @@ var rsmParts = []string{"recording", "member", "frame", "base", "snapshot", "app
 	"salvage", "peer", "request", "placement", "status", "examine", "engine", "plain", "backup",
 	"adminapi", "sim"}
 
-func TestEnginePackagesFollowTheirLayerOrder(t *testing.T) {
+func TestReplicationPackagesImportOnlyLowerLayers(t *testing.T) {
 	const parts = "native/internal/rsm/"
 	for _, s := range sources(t) {
 		from, isPart := strings.CutPrefix(s.dir, parts)

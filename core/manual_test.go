@@ -165,7 +165,7 @@ func TestEveryPageOfTheManualIsShortAndInAnIndex(t *testing.T) {
 }
 
 // This golden file makes any change to the diagram visible. SYNOD_PICTURES=1 rewrites it.
-func TestDiagramMatchesItsGoldenFile(t *testing.T) {
+func TestScenarioSVGDiagramMatchesItsGoldenFile(t *testing.T) {
 	const name = "scenario/testdata/K-15.svg"
 	e, ok := library.Find("K-15")
 	require.True(t, ok)

@@ -28,7 +28,7 @@ func TestReplicatedListGuideWorksAsWritten(t *testing.T) {
 	follow(t, "SYNOD=$ROOT\n", guide(t, "native/examples/list/README.md"))
 }
 
-func TestLockServiceSurvivesKillsASnapshotAndAReplacedDisk(t *testing.T) {
+func TestLockServiceSurvivesCrashesAndDiskReplacement(t *testing.T) {
 	follow(t, "SYNOD=$ROOT\n", guide(t, "native/examples/locks/README.md"))
 }
 
@@ -41,7 +41,7 @@ func TestEmbeddingGuideWorksAsWritten(t *testing.T) {
 	follow(t, "", guide(t, "native/docs/embedding.md"))
 }
 
-func TestWorkerGuideWorksAsWritten(t *testing.T) {
+func TestCloudflareWorkerGuideWorksAsWritten(t *testing.T) {
 	testenv.Soak(t) // npm downloads 400 MB for it.
 	follow(t, "export WRANGLER_SEND_METRICS=false WRANGLER_HIDE_BANNER=true "+
 		"CLOUDFLARE_CF_FETCH_ENABLED=false\n", guide(t, "wasm/docs/own-worker.md"))

@@ -9,32 +9,32 @@ import (
 // client is the client that most protocols use. It numbers its commands, resends those that are not
 // answered in time, and ignores duplicate answers.
 type client struct {
-	place           *sim.Place
-	servers         []sim.Node // possible targets of a retry, in order
-	initialTargets  []sim.Node // default targets of a command
-	firstTargetOnly bool       // send only to the first unsuspected initial target
-	oneAtATime      bool       // waits for an answer before it sends the next command
-	sendsNumbers    bool       // a request carries the number of the command (E-07)
-	commands        []command  // oldest first
-	firstUnanswered int        // index of the oldest unanswered command
-	answers         []receivedAnswer
-	seenAnswers     map[receivedAnswer]bool // answers as a set, for lookups
-	lastAnswer      receivedAnswer
+	runConfig            *sim.Place
+	servers              []sim.Node      // possible targets of a retry, in order
+	initialTargets       []sim.Node      // default targets of a command
+	sendsToOneServer     bool            // send only to the first unsuspected initial target
+	oneAtATime           bool            // waits for an answer before it sends the next command
+	sendsSequenceNumbers bool            // a request carries the number of the command (E-07)
+	commands             []clientCommand // oldest first
+	firstUnanswered      int             // index of the oldest unanswered command
+	replies              []receivedReply
+	seenReplies          map[receivedReply]bool // answers as a set, for lookups
+	lastReply            receivedReply
 
-	suspected uint64 // set of servers that the scenario has told this client to suspect
+	suspectedNodes uint64 // set of servers that the scenario has told this client to suspect
 }
 
-type command struct {
+type clientCommand struct {
 	value    sim.Value
 	targets  []sim.Node
 	sent     bool
 	answered bool
 }
 
-type receivedAnswer struct {
-	value sim.Value
-	state sim.History
-	text  sim.Value
+type receivedReply struct {
+	command         sim.Value
+	executedHistory sim.History
+	result          sim.Value
 }
 
 func newClient(p *sim.Place, initial []sim.Node) *client {
@@ -42,8 +42,8 @@ func newClient(p *sim.Place, initial []sim.Node) *client {
 	if len(servers) == 0 {
 		servers = initial
 	}
-	return &client{place: p, servers: servers, initialTargets: initial,
-		seenAnswers: map[receivedAnswer]bool{}}
+	return &client{runConfig: p, servers: servers, initialTargets: initial,
+		seenReplies: map[receivedReply]bool{}}
 }
 
 // Step implements sim.Process.
@@ -51,7 +51,7 @@ func (c *client) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Boot, sim.Durable:
 	case sim.Suspect, sim.Trust:
-		c.onDetector(in)
+		c.onFailureDetector(in)
 	case sim.Request:
 		c.onRequest(in, out)
 	case sim.Resend:
@@ -59,7 +59,7 @@ func (c *client) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Fired:
 		c.retry(out)
 	case sim.Deliver:
-		if in.Message.Kind == kindReply {
+		if in.Message.Kind == msgReply {
 			c.onReply(in.Message, out)
 		}
 	default:
@@ -74,7 +74,7 @@ func (c *client) onRequest(in *sim.Input, out *sim.Out) {
 		to = slices.Clone(in.Peers)
 	}
 	out.Note(sim.Proposes, in.Value)
-	c.commands = append(c.commands, command{value: in.Value, targets: to})
+	c.commands = append(c.commands, clientCommand{value: in.Value, targets: to})
 	// With oneAtATime, a command is held until the previous one is answered, so that commands are
 	// executed in the order in which the client issued them (B-27).
 	if !c.oneAtATime || c.firstUnanswered == len(c.commands)-1 {
@@ -84,38 +84,38 @@ func (c *client) onRequest(in *sim.Input, out *sim.Out) {
 
 // defaultTargets returns the servers to which a command goes if the scenario names none.
 func (c *client) defaultTargets() []sim.Node {
-	if !c.firstTargetOnly {
+	if !c.sendsToOneServer {
 		return c.initialTargets
 	}
 	for i, n := range c.initialTargets {
-		if c.suspected>>n&1 == 0 {
+		if c.suspectedNodes>>n&1 == 0 {
 			return c.initialTargets[i : i+1]
 		}
 	}
 	return c.initialTargets[:1]
 }
 
-// onDetector records which servers the scenario makes this client suspect or trust.
-func (c *client) onDetector(in *sim.Input) {
+// onFailureDetector records which servers the scenario makes this client suspect or trust.
+func (c *client) onFailureDetector(in *sim.Input) {
 	for _, n := range in.Peers {
 		if in.Kind == sim.Suspect {
-			c.suspected |= 1 << n
+			c.suspectedNodes |= 1 << n
 		} else {
-			c.suspected &^= 1 << n
+			c.suspectedNodes &^= 1 << n
 		}
 	}
 }
 
-func (c *client) send(out *sim.Out, x *command) {
-	m := sim.NewMessage(kindRequest)
+func (c *client) send(out *sim.Out, x *clientCommand) {
+	m := sim.NewMessage(msgRequest)
 	m.V = x.value
-	if c.sendsNumbers {
-		_, m.Seq = c.place.Command(x.value)
+	if c.sendsSequenceNumbers {
+		_, m.Seq = c.runConfig.Command(x.value)
 	}
 	x.sent = true
 	out.Broadcast(x.targets, m)
-	if c.place.Retry.Hi > 0 {
-		out.Set(timerRetry, c.place.Retry)
+	if c.runConfig.Retry.Hi > 0 {
+		out.Set(timerClientRetry, c.runConfig.Retry)
 	}
 }
 
@@ -134,7 +134,7 @@ func (c *client) onResend(in *sim.Input, out *sim.Out) string {
 	return ""
 }
 
-func (c *client) findCommand(v sim.Value) *command {
+func (c *client) findCommand(v sim.Value) *clientCommand {
 	if v == 0 && c.firstUnanswered < len(c.commands) {
 		return &c.commands[c.firstUnanswered]
 	}
@@ -158,7 +158,7 @@ func (c *client) retry(out *sim.Out) {
 }
 
 func (c *client) retryTargets(last []sim.Node) []sim.Node {
-	switch c.place.RetryTo {
+	switch c.runConfig.RetryTo {
 	case sim.RetryNext:
 		i := slices.Index(c.servers, last[len(last)-1])
 		i = (i + 1) % len(c.servers)
@@ -172,20 +172,20 @@ func (c *client) retryTargets(last []sim.Node) []sim.Node {
 // onReply handles a server's answer.
 func (c *client) onReply(m *sim.Message, out *sim.Out) {
 	c.markAnswered(m.V, out)
-	c.noteAnswer(receivedAnswer{value: m.V, state: m.H, text: m.VA}, out)
+	c.traceReply(receivedReply{command: m.V, executedHistory: m.H, result: m.VA}, out)
 }
 
-// noteAnswer records an answer in the trace, unless this client has already received an identical
+// traceReply records an answer in the trace, unless this client has already received an identical
 // one. Duplicates occur because several servers answer the same command, and because the network
 // duplicates messages.
-func (c *client) noteAnswer(h receivedAnswer, out *sim.Out) {
-	if c.seenAnswers[h] {
+func (c *client) traceReply(h receivedReply, out *sim.Out) {
+	if c.seenReplies[h] {
 		return
 	}
-	c.seenAnswers[h] = true
-	c.answers = append(c.answers, h)
-	c.lastAnswer = h
-	out.Hear(h.value, h.state, h.text)
+	c.seenReplies[h] = true
+	c.replies = append(c.replies, h)
+	c.lastReply = h
+	out.Hear(h.command, h.executedHistory, h.result)
 }
 
 // markAnswered marks command v as answered and, if commands go one at a time, sends the next.
@@ -201,7 +201,7 @@ func (c *client) markAnswered(v sim.Value, out *sim.Out) {
 		c.firstUnanswered++
 	}
 	if c.firstUnanswered == len(c.commands) {
-		out.Stop(timerRetry)
+		out.Stop(timerClientRetry)
 	} else if c.oneAtATime && !c.commands[c.firstUnanswered].sent {
 		c.send(out, &c.commands[c.firstUnanswered])
 	}
@@ -209,7 +209,7 @@ func (c *client) markAnswered(v sim.Value, out *sim.Out) {
 
 // AppendState implements sim.Process.
 func (c *client) AppendState(dst []byte) []byte {
-	names := &c.place.Log.Names
+	names := &c.runConfig.Log.Names
 	for _, x := range c.commands {
 		if x.answered {
 			continue
@@ -219,38 +219,39 @@ func (c *client) AppendState(dst []byte) []byte {
 			dst = append(dst, byte(n))
 		}
 	}
-	if c.suspected != 0 {
-		dst = appendUint64(append(dst, '!'), c.suspected)
+	if c.suspectedNodes != 0 {
+		dst = appendUint64(append(dst, '!'), c.suspectedNodes)
 	}
 	var seen map[sim.History]int
-	if len(c.answers) > maxFullAnswers {
+	if len(c.replies) > maxFullyEncodedReplies {
 		seen = map[sim.History]int{0: 0}
 	}
-	for _, h := range c.answers {
-		dst = append(h.append(dst, c.place.Log, seen), ';')
+	for _, h := range c.replies {
+		dst = append(h.encode(dst, c.runConfig.Log, seen), ';')
 	}
 	return dst
 }
 
-// append appends the encoding of answer h to dst. An answer includes the list of commands that the
+// encode appends the encoding of answer h to dst. An answer includes the list of commands that the
 // server had executed. If seen is not nil, that list is encoded as an extension of a list in seen.
-func (h receivedAnswer) append(dst []byte, log *sim.Log, seen map[sim.History]int) []byte {
-	dst = append(append(dst, log.Names.Bytes(h.value)...), '=')
-	dst = append(append(dst, log.Names.Bytes(h.text)...), ':')
+func (h receivedReply) encode(dst []byte, log *sim.Log, seen map[sim.History]int) []byte {
+	dst = append(append(dst, log.Names.Bytes(h.command)...), '=')
+	dst = append(append(dst, log.Names.Bytes(h.result)...), ':')
 	if seen == nil {
-		return appendHistory(dst, log, h.state)
+		return encodeCommandHistory(dst, log, h.executedHistory)
 	}
-	return appendNewHistory(dst, log, h.state, seen)
+	return encodeHistoryDelta(dst, log, h.executedHistory, seen)
 }
 
-// maxFullAnswers is the largest number of answers for which AppendState encodes each answer's list
-// of executed commands in full. With more answers, it is shorter to encode only the differences.
-const maxFullAnswers = 8
+// maxFullyEncodedReplies is the largest number of answers for which AppendState encodes each
+// answer's list of executed commands in full. With more answers, it is shorter to encode only the
+// differences.
+const maxFullyEncodedReplies = 8
 
-// appendNewHistory encodes h, a list of executed commands, as an extension of a list in seen. It
+// encodeHistoryDelta encodes h, a list of executed commands, as an extension of a list in seen. It
 // appends the additional commands, last to first, and then the ID of the list that they extend. If
 // each list extends the previous one, the total size is thus linear rather than quadratic.
-func appendNewHistory(dst []byte, log *sim.Log, h sim.History, seen map[sim.History]int) []byte {
+func encodeHistoryDelta(dst []byte, log *sim.Log, h sim.History, seen map[sim.History]int) []byte {
 	for {
 		if n, ok := seen[h]; ok {
 			return appendUint64(dst, uint64(n))

@@ -2,8 +2,8 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// In clientServer, a client sends each command to every server, resends it until all servers have
-// acknowledged it, and only then sends the next command.
+// In clientServerProtocol, a client sends each command to every server, resends it until all
+// servers have acknowledged it, and only then sends the next command.
 //
 // Without acknowledgments (ack=no), the protocol fails when a command is lost (scenario E-03).
 // Without sequence numbers (seqno=no), it fails when an acknowledgment is lost (E-06). Every
@@ -11,8 +11,8 @@ import "github.com/synodlab/synod/core/sim"
 //
 // The protocol comes from Wattenhofer's lecture notes (E-02 to E-11), where the default variant is
 // Algorithm 1.5 and ack=no is Algorithm 1.3. client.onRequest and client.markAnswered send one
-// command at a time, ackServer.deliver acknowledges it, and client.retry resends it.
-var clientServer = Protocol{
+// command at a time, ackingServer.deliver acknowledges it, and client.retry resends it.
+var clientServerProtocol = Protocol{
 	Name:  "client-server",
 	Title: "Clients and servers, with acknowledgments",
 	Seeds: []string{"A-E1", "A-E2"},
@@ -25,16 +25,16 @@ var clientServer = Protocol{
 	Kinds: []Kind{
 		{Name: "request", Words: Words{4: "command", 0: "request"}, Fields: []string{"v", "seq"}},
 		{Name: "reply", Words: Words{4: "ack", 0: "reply"}, Fields: []string{"state"}}},
-	Rows:   []Row{rowState, rowAnswer},
+	Rows:   []Row{stateDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
-	Checks: append(orderChecks, "valid", "blocked"),
+	Checks: append(commandOrderChecks, "valid", "blocked"),
 	Acts:   Executes,
 	To:     "all servers",
 	Client: true,
-	Open:   openClientServer,
+	Open:   openClientServerProtocol,
 }
 
-func openClientServer(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
+func openClientServerProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 	servers := p.With(sim.Server)
 	if len(servers) == 0 {
 		return nil, Error("client-server needs a server: servers s1")
@@ -47,62 +47,63 @@ func openClientServer(p *sim.Place, o Options) (func(sim.Node) sim.Process, erro
 	}
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server != 0 {
-			s := &ackServer{service: newService(p, n), acks: acks}
-			s.executesRepeats = !numbered
+			s := &ackingServer{commandExecutor: newCommandExecutor(p, n), sendsAcks: acks}
+			s.executesDuplicates = !numbered
 			return s
 		}
 		c := newClient(p, servers)
-		c.oneAtATime, c.sendsNumbers = acks, numbered
+		c.oneAtATime, c.sendsSequenceNumbers = acks, numbered
 		if !acks {
-			return &tableClient{c, rowClientAnswer}
+			return &replyDisplayingClient{c, clientDisplayRowReply}
 		}
-		return &ackClient{tableClient: tableClient{c, rowClientAnswer}}
+		base := replyDisplayingClient{c, clientDisplayRowReply}
+		return &ackAwaitingClient{replyDisplayingClient: base}
 	}, nil
 }
 
-// ackServer executes each command on arrival and acknowledges it. It does not execute a duplicate,
-// but acknowledges it again because the first acknowledgment may have been lost (E-07).
-type ackServer struct {
-	*service
-	acks bool
+// ackingServer executes each command on arrival and acknowledges it. It does not execute a
+// duplicate, but acknowledges it again because the first acknowledgment may have been lost (E-07).
+type ackingServer struct {
+	*commandExecutor
+	sendsAcks bool
 }
 
 // Step implements sim.Process.
-func (s *ackServer) Step(in *sim.Input, out *sim.Out) string {
-	return stepOnMessages(in, out, s.deliver, "servers in this protocol only execute commands")
+func (s *ackingServer) Step(in *sim.Input, out *sim.Out) string {
+	return handleMessagesOnly(in, out, s.deliver, "servers in this protocol only execute commands")
 }
 
-func (s *ackServer) deliver(m *sim.Message, out *sim.Out) {
-	if m.Kind != kindRequest || m.V == 0 {
+func (s *ackingServer) deliver(m *sim.Message, out *sim.Out) {
+	if m.Kind != msgRequest || m.V == 0 {
 		return
 	}
 	s.execute(out, m.V, sim.NoNumber)
-	if s.acks {
+	if s.sendsAcks {
 		s.reply(out, m.V)
 	}
 }
 
 // AppendState implements sim.Process.
-func (s *ackServer) AppendState(dst []byte) []byte { return s.appendState(dst) }
+func (s *ackingServer) AppendState(dst []byte) []byte { return s.encodeState(dst) }
 
 // Rows implements sim.Process.
-func (s *ackServer) Rows(cells []sim.Cell) {
-	cells[rowServerState] = sim.HistoryCell(s.history)
-	s.machine.fillRows(cells[rowMachine:])
+func (s *ackingServer) Rows(cells []sim.Cell) {
+	cells[serverDisplayRowHistory] = sim.HistoryCell(s.history)
+	s.machine.fillDisplayRows(cells[serverDisplayRowMachine:])
 }
 
-// ackClient is a client that considers a command complete once all of its target servers have
-// acknowledged it (E-08). It resends the command only to servers that have not yet done so.
-type ackClient struct {
-	tableClient
-	earlyAnswers []receivedAnswer // answers held until the last server acknowledges the command
+// ackAwaitingClient is a client that considers a command complete once all of its target servers
+// have acknowledged it (E-08). It resends the command only to servers that have not yet done so.
+type ackAwaitingClient struct {
+	replyDisplayingClient
+	bufferedReplies []receivedReply // answers held until the last server acknowledges the command
 }
 
 // Step implements sim.Process.
-func (c *ackClient) Step(in *sim.Input, out *sim.Out) string {
+func (c *ackAwaitingClient) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Deliver:
-		if in.Message.Kind != kindReply || !c.onAck(in.Message, out) {
+		if in.Message.Kind != msgReply || !c.onAck(in.Message, out) {
 			return ""
 		}
 	case sim.Request:
@@ -115,7 +116,7 @@ func (c *ackClient) Step(in *sim.Input, out *sim.Out) string {
 
 // resendCommand resends a command at the scenario's request, possibly to only some of the servers.
 // The client still waits for acknowledgments from the other servers.
-func (c *ackClient) resendCommand(in *sim.Input, out *sim.Out) string {
+func (c *ackAwaitingClient) resendCommand(in *sim.Input, out *sim.Out) string {
 	x := c.findCommand(in.Value)
 	if x == nil {
 		return c.client.Step(in, out)
@@ -130,7 +131,7 @@ func (c *ackClient) resendCommand(in *sim.Input, out *sim.Out) string {
 
 // onAck handles an acknowledgment. It reports whether the command is complete, which is true for
 // the last outstanding acknowledgment and for any duplicate after that.
-func (c *ackClient) onAck(m *sim.Message, out *sim.Out) bool {
+func (c *ackAwaitingClient) onAck(m *sim.Message, out *sim.Out) bool {
 	x := c.findCommand(m.V)
 	if m.V == 0 || x == nil {
 		return false
@@ -141,20 +142,20 @@ func (c *ackClient) onAck(m *sim.Message, out *sim.Out) bool {
 	unacked := withoutNode(x.targets, m.From)
 	if len(unacked) > 0 {
 		if len(unacked) < len(x.targets) {
-			c.earlyAnswers = append(c.earlyAnswers, receivedAnswer{m.V, m.H, m.VA})
+			c.bufferedReplies = append(c.bufferedReplies, receivedReply{m.V, m.H, m.VA})
 		}
 		x.targets = unacked
 		return false
 	}
-	kept := c.earlyAnswers[:0]
-	for _, h := range c.earlyAnswers {
-		if h.value == m.V {
-			c.noteAnswer(h, out)
+	kept := c.bufferedReplies[:0]
+	for _, h := range c.bufferedReplies {
+		if h.command == m.V {
+			c.traceReply(h, out)
 		} else {
 			kept = append(kept, h)
 		}
 	}
-	c.earlyAnswers = kept
+	c.bufferedReplies = kept
 	out.Note(sim.Settled, m.V)
 	return true
 }
@@ -171,10 +172,10 @@ func withoutNode(nodes []sim.Node, one sim.Node) []sim.Node {
 }
 
 // AppendState implements sim.Process.
-func (c *ackClient) AppendState(dst []byte) []byte {
+func (c *ackAwaitingClient) AppendState(dst []byte) []byte {
 	dst = c.client.AppendState(dst)
-	for _, h := range c.earlyAnswers {
-		dst = append(h.append(append(dst, '&'), c.place.Log, nil), ';')
+	for _, h := range c.bufferedReplies {
+		dst = append(h.encode(append(dst, '&'), c.runConfig.Log, nil), ';')
 	}
 	return dst
 }

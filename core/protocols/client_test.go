@@ -23,7 +23,7 @@ func clientWorld(oneByOne bool, p *sim.Place) (*sim.World, *client) {
 		Rows: []string{"answer"}}
 	w := sim.New(p, schema, sim.Settings{ByHand: true}, func(n sim.Node) sim.Process {
 		if p.Roles[n] == sim.Client {
-			return &tableClient{c, 0}
+			return &replyDisplayingClient{c, 0}
 		}
 		return silentProcess{}
 	})
@@ -36,7 +36,7 @@ func request(w *sim.World, v sim.Value) {
 }
 
 func answer1(w *sim.World, v sim.Value) {
-	m := sim.NewMessage(kindReply)
+	m := sim.NewMessage(msgReply)
 	m.From, m.To, m.V = 0, 2, v
 	w.Forge(m)
 	last := -1
@@ -53,7 +53,7 @@ func count(w *sim.World, kind trace.Kind, message uint8) (n int) {
 	return n
 }
 
-func TestIdenticalReplyIsSuppressed(t *testing.T) {
+func TestClientIgnoresADuplicateReply(t *testing.T) {
 	p := placeOf("log", nil)
 	w, _ := clientWorld(false, p)
 	v := p.Log.Names.Of("m1")
@@ -69,13 +69,13 @@ func TestSequentialClientQueuesLaterRequests(t *testing.T) {
 	a, b := p.Log.Names.Of("a"), p.Log.Names.Of("b")
 	request(w, a)
 	request(w, b)
-	require.Equal(t, 1, count(w, trace.Send, kindRequest+1))
+	require.Equal(t, 1, count(w, trace.Send, msgRequest+1))
 	answer1(w, a)
-	require.Equal(t, 2, count(w, trace.Send, kindRequest+1))
+	require.Equal(t, 2, count(w, trace.Send, msgRequest+1))
 	free, _ := clientWorld(false, placeOf("log", nil))
 	request(free, a)
 	request(free, b)
-	require.Equal(t, 2, count(free, trace.Send, kindRequest+1))
+	require.Equal(t, 2, count(free, trace.Send, msgRequest+1))
 }
 
 func TestClientRetriesOnlyUnansweredRequests(t *testing.T) {
@@ -87,11 +87,11 @@ func TestClientRetriesOnlyUnansweredRequests(t *testing.T) {
 	request(w, a)
 	request(w, b)
 	answer1(w, a)
-	require.Empty(t, w.Fire(2, timerRetry))
-	require.Equal(t, 3, count(w, trace.Send, kindRequest+1))
+	require.Empty(t, w.Fire(2, timerClientRetry))
+	require.Equal(t, 3, count(w, trace.Send, msgRequest+1))
 	require.Equal(t, []sim.Node{1}, c.commands[1].targets, "the next server")
 	answer1(w, b)
-	require.NotEmpty(t, w.Fire(2, timerRetry), "it waits no more")
+	require.NotEmpty(t, w.Fire(2, timerClientRetry), "it waits no more")
 	require.Empty(t, w.Do(2, sim.Input{Kind: sim.Resend, Value: a}), "by name, answered or not")
 	require.NotEmpty(t, w.Do(2, sim.Input{Kind: sim.Resend}), "nothing is unanswered")
 }
@@ -107,7 +107,7 @@ func TestClientsWithTheSameRepliesHaveEqualState(t *testing.T) {
 		for i := range n {
 			v := p.Log.Names.Of(string(rune('a' + i)))
 			h = p.Log.Histories.Then(h, v)
-			c.answers = append(c.answers, receivedAnswer{value: v, state: h})
+			c.replies = append(c.replies, receivedReply{command: v, executedHistory: h})
 		}
 		_ = w
 		return string(c.AppendState(nil))
@@ -118,7 +118,7 @@ func TestClientsWithTheSameRepliesHaveEqualState(t *testing.T) {
 	}
 }
 
-func TestClientsWithoutServersAskTheNodesThatTheProtocolNames(t *testing.T) {
+func TestClientRetriesAtProposersIfThereAreNoServers(t *testing.T) {
 	p := &sim.Place{Nodes: []string{"P1", "A1", "C1"}, Log: &sim.Log{}, Retry: sim.Range{Lo: 1,
 		Hi: 1},
 		Roles: []sim.Role{sim.Proposer, sim.Acceptor, sim.Client}, RetryTo: sim.RetryNext}

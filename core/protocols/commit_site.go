@@ -2,33 +2,33 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// commitSite is the coordinator or a participant of a commit protocol. It writes each step of a
-// transaction to its disk before it sends any message about that step.
-type commitSite struct {
-	*commitRun
-	self          sim.Node
-	log           []transaction // oldest first; at most one of them is undecided
-	isCoordinator bool          // this site is the coordinator, or has taken over from it
-	awaitedSites  uint64        // set of nodes that have not answered its last message
-	votesNo       bool          // the scenario has made this site vote no
-	suspected     uint64
-	balance       int64 // balance of its account, if the state machine is a bank
+// atomicCommitSite is the coordinator or a participant of a commit protocol. It writes each step of
+// a transaction to its disk before it sends any message about that step.
+type atomicCommitSite struct {
+	*atomicCommitSettings
+	self           sim.Node
+	transactions   []transaction // oldest first; at most one of them is undecided
+	isCoordinator  bool          // this site is the coordinator, or has taken over from it
+	awaitedSites   uint64        // set of nodes that have not answered its last message
+	votesNo        bool          // the scenario has made this site vote no
+	suspectedNodes uint64
+	accountBalance int64 // balance of its account, if the state machine is a bank
 }
 
 type transaction struct {
-	value sim.Value
-	phase phase
+	id    sim.Value
+	phase transactionPhase
 }
 
 // Step implements sim.Process.
-func (s *commitSite) Step(in *sim.Input, out *sim.Out) string {
+func (s *atomicCommitSite) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Boot:
 		s.boot(in.Disk, out)
 	case sim.Propose:
 		return s.onPropose(in.Value, out)
 	case sim.Refuse, sim.Agree:
-		if s.place.Roles[s.self]&sim.Participant == 0 {
+		if s.runConfig.Roles[s.self]&sim.Participant == 0 {
 			return "only participants vote"
 		}
 		s.votesNo = in.Kind == sim.Refuse
@@ -37,7 +37,7 @@ func (s *commitSite) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Fired:
 		s.onTimer(in.Timer, out)
 	case sim.Suspect, sim.Trust:
-		s.onDetector(in, out)
+		s.onFailureDetector(in, out)
 	case sim.Durable:
 	default:
 		return "nodes in a commit protocol can only propose and vote"
@@ -48,145 +48,145 @@ func (s *commitSite) Step(in *sim.Input, out *sim.Out) string {
 // boot restores the log from disk. A site with an undecided transaction resends its last message,
 // and any site that knows the decision answers. The site starts no timeout, because a decision made
 // on its own could contradict one that the others made while it was down.
-func (s *commitSite) boot(d *sim.Disk, out *sim.Out) {
-	s.balance = s.openingBalance()
+func (s *atomicCommitSite) boot(d *sim.Disk, out *sim.Out) {
+	s.accountBalance = s.openingBalance()
 	for _, record := range d.Records {
-		if len(record) > 0 && record[0] <= byte(phaseAborted) {
-			s.setPhase(s.place.Log.Names.OfBytes(record[1:]), phase(record[0]))
+		if len(record) > 0 && record[0] <= byte(txnPhaseAborted) {
+			s.setPhase(s.runConfig.Log.Names.OfBytes(record[1:]), transactionPhase(record[0]))
 		}
 	}
 	s.isCoordinator, s.awaitedSites = s.self == s.coordinator, s.otherSites()
 	t := s.undecidedTransaction()
 	if t != nil {
-		out.Note(sim.Waits, t.value)
+		out.Note(sim.Waits, t.id)
 	}
 	// The coordinator resends its last decision, which may not have reached any site before the
 	// crash (E-18).
-	if t == nil && s.isCoordinator && len(s.log) > 0 {
-		t = &s.log[len(s.log)-1]
+	if t == nil && s.isCoordinator && len(s.transactions) > 0 {
+		t = &s.transactions[len(s.transactions)-1]
 	}
 	if t != nil {
-		s.sendPhase(out, t)
+		s.sendPhaseMessage(out, t)
 	}
 }
 
 // setPhase records in memory that transaction v has reached phase p.
-func (s *commitSite) setPhase(v sim.Value, p phase) *transaction {
+func (s *atomicCommitSite) setPhase(v sim.Value, p transactionPhase) *transaction {
 	t := s.findTransaction(v)
 	if t == nil {
-		s.log = append(s.log, transaction{value: v})
-		t = &s.log[len(s.log)-1]
+		s.transactions = append(s.transactions, transaction{id: v})
+		t = &s.transactions[len(s.transactions)-1]
 	}
-	if t.phase = p; p == phaseCommitted {
-		s.balance += s.balanceChange(v)
+	if t.phase = p; p == txnPhaseCommitted {
+		s.accountBalance += s.balanceChange(v)
 	}
 	return t
 }
 
-func (s *commitSite) findTransaction(v sim.Value) *transaction {
-	for i := range s.log {
-		if s.log[i].value == v {
-			return &s.log[i]
+func (s *atomicCommitSite) findTransaction(v sim.Value) *transaction {
+	for i := range s.transactions {
+		if s.transactions[i].id == v {
+			return &s.transactions[i]
 		}
 	}
 	return nil
 }
 
 // undecidedTransaction returns this site's undecided transaction, or nil if there is none.
-func (s *commitSite) undecidedTransaction() *transaction {
-	for i := range s.log {
-		if !s.log[i].phase.decided() {
-			return &s.log[i]
+func (s *atomicCommitSite) undecidedTransaction() *transaction {
+	for i := range s.transactions {
+		if !s.transactions[i].phase.decided() {
+			return &s.transactions[i]
 		}
 	}
 	return nil
 }
 
-func (s *commitSite) otherSites() uint64 { return setOf(s.sites) &^ (1 << s.self) }
+func (s *atomicCommitSite) otherSites() uint64 { return nodeBitset(s.sites) &^ (1 << s.self) }
 
 // enterPhase moves transaction v to phase p and writes the change to disk. The simulator holds
 // later messages until the write is durable.
-func (s *commitSite) enterPhase(out *sim.Out, v sim.Value, p phase) *transaction {
-	if t := s.findTransaction(v); t == nil && p == phaseWaiting {
+func (s *atomicCommitSite) enterPhase(out *sim.Out, v sim.Value, p transactionPhase) *transaction {
+	if t := s.findTransaction(v); t == nil && p == txnPhaseWaiting {
 		out.Note(sim.Waits, v)
 	}
 	t := s.setPhase(v, p)
-	out.Write(sim.Stream, append([]byte{byte(p)}, s.place.Log.Names.Bytes(v)...))
+	out.Write(sim.Stream, append([]byte{byte(p)}, s.runConfig.Log.Names.Bytes(v)...))
 	switch p {
-	case phaseCommitted:
+	case txnPhaseCommitted:
 		out.Note(sim.Commits, v)
-	case phaseAborted:
+	case txnPhaseAborted:
 		out.Note(sim.Aborts, v)
 	}
 	if p.decided() {
 		out.Note(sim.Settled, v)
-		out.Stop(timerAskAgain)
+		out.Stop(timerCommitRetransmit)
 		if s.threePhase {
-			out.Stop(timerWait)
+			out.Stop(timerCommitPhaseTimeout)
 		}
 	}
 	return t
 }
 
 // onPropose starts a transaction.
-func (s *commitSite) onPropose(v sim.Value, out *sim.Out) string {
+func (s *atomicCommitSite) onPropose(v sim.Value, out *sim.Out) string {
 	switch t := s.undecidedTransaction(); {
 	case s.self != s.coordinator:
 		return "only the coordinator starts a transaction"
 	case v == 0:
 		return "a transaction needs a name: `TC proposes t1`"
 	case t != nil:
-		return "the coordinator has not decided " + s.place.Log.Names.Text(t.value) + " yet"
+		return "the coordinator has not decided " + s.runConfig.Log.Names.Text(t.id) + " yet"
 	case s.findTransaction(v) != nil:
-		return s.place.Log.Names.Text(v) + " is already decided"
+		return s.runConfig.Log.Names.Text(v) + " is already decided"
 	}
 	out.Note(sim.Proposes, v)
 	s.awaitedSites = s.otherSites()
-	s.sendPhase(out, s.enterPhase(out, v, phaseWaiting))
-	s.startWaitTimer(out)
+	s.sendPhaseMessage(out, s.enterPhase(out, v, txnPhaseWaiting))
+	s.startPhaseTimer(out)
 	return ""
 }
 
-// sendPhase sends this site's latest message about t to the sites that have not answered it. For
-// the coordinator, that message announces the current phase. For a participant it is the yes vote,
-// which any site that knows the decision will answer.
-func (s *commitSite) sendPhase(out *sim.Out, t *transaction) {
-	m := sim.NewMessage(kindVote)
-	m.V = t.value
+// sendPhaseMessage sends this site's latest message about t to the sites that have not answered it.
+// For the coordinator, that message announces the current phase. For a participant it is the yes
+// vote, which any site that knows the decision will answer.
+func (s *atomicCommitSite) sendPhaseMessage(out *sim.Out, t *transaction) {
+	m := sim.NewMessage(msgCommitVote)
+	m.V = t.id
 	if s.isCoordinator {
-		m.Kind = phaseMessage[t.phase]
+		m.Kind = messageKindByPhase[t.phase]
 	} else {
-		m.VA = s.place.Log.Names.Of("yes")
+		m.VA = s.runConfig.Log.Names.Of("yes")
 	}
 	for _, n := range s.sites {
 		if s.awaitedSites>>n&1 == 1 {
 			out.Send(n, m)
 		}
 	}
-	if s.isCoordinator && s.retransmit.enabled && s.awaitedSites != 0 {
-		out.Set(timerAskAgain, s.retransmit.span)
+	if s.isCoordinator && s.retransmitAfter.enabled && s.awaitedSites != 0 {
+		out.Set(timerCommitRetransmit, s.retransmitAfter.timeRange)
 	}
 }
 
-func (s *commitSite) deliver(m *sim.Message, out *sim.Out) {
+func (s *atomicCommitSite) deliver(m *sim.Message, out *sim.Out) {
 	t := s.findTransaction(m.V)
-	if s.place.Roles[s.self]&(sim.Coordinator|sim.Participant) == 0 || m.V == 0 {
+	if s.runConfig.Roles[s.self]&(sim.Coordinator|sim.Participant) == 0 || m.V == 0 {
 		return
 	}
 	switch m.Kind {
-	case kindCanCommit:
+	case msgCanCommit:
 		s.onCanCommit(m, t, out)
-	case kindVote:
+	case msgCommitVote:
 		s.onVote(m, t, out)
-	case kindAck:
+	case msgCommitPhaseAck:
 		s.onAck(m, t, out)
 	default:
-		s.onPhase(m, t, out)
+		s.onPhaseMessage(m, t, out)
 	}
 }
 
 // onCanCommit answers the coordinator's request for a vote.
-func (s *commitSite) onCanCommit(m *sim.Message, t *transaction, out *sim.Out) {
+func (s *atomicCommitSite) onCanCommit(m *sim.Message, t *transaction, out *sim.Out) {
 	vote := "yes"
 	switch {
 	case s.self == s.coordinator:
@@ -194,33 +194,33 @@ func (s *commitSite) onCanCommit(m *sim.Message, t *transaction, out *sim.Out) {
 	case t == nil && s.undecidedTransaction() != nil:
 		// This site's locks are held for another transaction.
 		vote = "no"
-	case t == nil && (s.votesNo || s.balance+min(s.balanceChange(m.V), 0) < 0):
+	case t == nil && (s.votesNo || s.accountBalance+min(s.balanceChange(m.V), 0) < 0):
 		// A site that votes no knows that the transaction aborts, so it takes no locks.
-		s.enterPhase(out, m.V, phaseAborted)
+		s.enterPhase(out, m.V, txnPhaseAborted)
 		vote = "no"
 	case t == nil:
-		s.enterPhase(out, m.V, phaseWaiting)
-		s.startWaitTimer(out)
+		s.enterPhase(out, m.V, txnPhaseWaiting)
+		s.startPhaseTimer(out)
 	case t.phase.decided():
 		// This site voted no, or another site took over from the coordinator and decided. Either
 		// way the transaction is over, and the coordinator does not know that yet.
 		s.sendOutcome(m.From, t, out)
 		return
 	}
-	s.replyWord(out, kindVote, m, vote)
+	s.sendVoteOrAck(out, msgCommitVote, m, vote)
 }
 
-// replyWord answers m with a message that carries word, which is a vote or the name of a phase.
-func (s *commitSite) replyWord(out *sim.Out, kind uint8, m *sim.Message, word string) {
+// sendVoteOrAck answers m with a message that carries word, which is a vote or the name of a phase.
+func (s *atomicCommitSite) sendVoteOrAck(out *sim.Out, kind uint8, m *sim.Message, word string) {
 	answer := sim.NewMessage(kind)
-	answer.V, answer.VA = m.V, s.place.Log.Names.Of(word)
+	answer.V, answer.VA = m.V, s.runConfig.Log.Names.Of(word)
 	out.Send(m.From, answer)
 }
 
 // sendOutcome sends the decision on t to one site.
-func (s *commitSite) sendOutcome(to sim.Node, t *transaction, out *sim.Out) {
-	m := sim.NewMessage(phaseMessage[t.phase])
-	m.V = t.value
+func (s *atomicCommitSite) sendOutcome(to sim.Node, t *transaction, out *sim.Out) {
+	m := sim.NewMessage(messageKindByPhase[t.phase])
+	m.V = t.id
 	if s.isCoordinator {
 		s.awaitedSites |= 1 << to
 	}
@@ -228,8 +228,8 @@ func (s *commitSite) sendOutcome(to sim.Node, t *transaction, out *sim.Out) {
 }
 
 // onVote counts a vote: one no is enough to abort, and a commit needs every yes.
-func (s *commitSite) onVote(m *sim.Message, t *transaction, out *sim.Out) {
-	yes := s.place.Log.Names.Text(m.VA) == "yes"
+func (s *atomicCommitSite) onVote(m *sim.Message, t *transaction, out *sim.Out) {
+	yes := s.runConfig.Log.Names.Text(m.VA) == "yes"
 	switch {
 	case t == nil:
 	case t.phase.decided():
@@ -238,10 +238,10 @@ func (s *commitSite) onVote(m *sim.Message, t *transaction, out *sim.Out) {
 		if yes {
 			s.sendOutcome(m.From, t, out)
 		}
-	case !s.isCoordinator || t.phase != phaseWaiting:
+	case !s.isCoordinator || t.phase != txnPhaseWaiting:
 	case !yes:
 		// If one site cannot commit, no site may (K-02), so the other votes do not matter.
-		s.decide(out, t, phaseAborted)
+		s.decide(out, t, txnPhaseAborted)
 	default:
 		s.awaitedSites &^= 1 << m.From
 		s.advancePhase(out, t)
@@ -249,49 +249,49 @@ func (s *commitSite) onVote(m *sim.Message, t *transaction, out *sim.Out) {
 }
 
 // advancePhase takes the coordinator's next step, once all sites have answered.
-func (s *commitSite) advancePhase(out *sim.Out, t *transaction) {
+func (s *atomicCommitSite) advancePhase(out *sim.Out, t *transaction) {
 	switch {
 	case s.awaitedSites != 0:
-	case s.threePhase && t.phase == phaseWaiting:
+	case s.threePhase && t.phase == txnPhaseWaiting:
 		s.awaitedSites = s.otherSites()
-		s.sendPhase(out, s.enterPhase(out, t.value, phasePreCommitted))
-		s.startWaitTimer(out)
+		s.sendPhaseMessage(out, s.enterPhase(out, t.id, txnPhasePreCommitted))
+		s.startPhaseTimer(out)
 	default:
-		s.decide(out, t, phaseCommitted)
+		s.decide(out, t, txnPhaseCommitted)
 	}
 }
 
 // decide commits or aborts t. A coordinator then notifies the sites that may hold locks for t: all
 // sites after a commit, and those that voted yes after an abort.
-func (s *commitSite) decide(out *sim.Out, t *transaction, p phase) {
-	s.enterPhase(out, t.value, p)
+func (s *atomicCommitSite) decide(out *sim.Out, t *transaction, p transactionPhase) {
+	s.enterPhase(out, t.id, p)
 	if !s.isCoordinator {
 		return
 	}
 	// A commit goes to every site. An abort goes only to the sites that have answered yes.
-	if p == phaseCommitted {
+	if p == txnPhaseCommitted {
 		s.awaitedSites = 0
 	}
 	s.awaitedSites = s.otherSites() &^ s.awaitedSites
-	s.sendPhase(out, t)
+	s.sendPhaseMessage(out, t)
 }
 
-// onPhase handles a preCommit, doCommit or abort from the coordinator or its replacement.
-func (s *commitSite) onPhase(m *sim.Message, t *transaction, out *sim.Out) {
-	to := phaseCommitted
+// onPhaseMessage handles a preCommit, doCommit or abort from the coordinator or its replacement.
+func (s *atomicCommitSite) onPhaseMessage(m *sim.Message, t *transaction, out *sim.Out) {
+	to := txnPhaseCommitted
 	switch m.Kind {
-	case kindPreCommit:
-		to = phasePreCommitted
-	case kindAbort:
-		to = phaseAborted
+	case msgPreCommit:
+		to = txnPhasePreCommitted
+	case msgAbort:
+		to = txnPhaseAborted
 	}
 	switch {
-	case t == nil && to != phaseAborted:
+	case t == nil && to != txnPhaseAborted:
 		// This site never voted, so the message must have been forged by the scenario.
 		return
 	case t == nil:
-		s.enterPhase(out, m.V, phaseAborted)
-	case t.phase.decided() && to == phasePreCommitted:
+		s.enterPhase(out, m.V, txnPhaseAborted)
+	case t.phase.decided() && to == txnPhasePreCommitted:
 		s.sendOutcome(m.From, t, out)
 		return
 	case t.phase.decided() && t.phase != to:
@@ -299,46 +299,46 @@ func (s *commitSite) onPhase(m *sim.Message, t *transaction, out *sim.Out) {
 		out.Note(sim.Alarm, m.V)
 		return
 	case t.phase < to:
-		s.followPhase(m, to, out)
+		s.enterAnnouncedPhase(m, to, out)
 	}
-	s.replyWord(out, kindAck, m, s.phaseName(to))
+	s.sendVoteOrAck(out, msgCommitPhaseAck, m, s.phaseName(to))
 }
 
-// followPhase moves this site to the phase that message m announces.
-func (s *commitSite) followPhase(m *sim.Message, to phase, out *sim.Out) {
+// enterAnnouncedPhase moves this site to the phase that message m announces.
+func (s *atomicCommitSite) enterAnnouncedPhase(m *sim.Message, to transactionPhase, out *sim.Out) {
 	t := s.enterPhase(out, m.V, to)
 	if !to.decided() {
-		s.startWaitTimer(out)
+		s.startPhaseTimer(out)
 	} else if s.isCoordinator {
 		s.awaitedSites = s.otherSites() &^ (1 << m.From)
-		s.sendPhase(out, t)
+		s.sendPhaseMessage(out, t)
 	}
 }
 
 // onAck handles a site's confirmation that it has reached the announced phase.
-func (s *commitSite) onAck(m *sim.Message, t *transaction, out *sim.Out) {
+func (s *atomicCommitSite) onAck(m *sim.Message, t *transaction, out *sim.Out) {
 	// Ignore acknowledgments of an earlier phase.
-	if t == nil || !s.isCoordinator || s.place.Log.Names.Text(m.VA) != s.phaseName(t.phase) {
+	if t == nil || !s.isCoordinator || s.runConfig.Log.Names.Text(m.VA) != s.phaseName(t.phase) {
 		return
 	}
 	s.awaitedSites &^= 1 << m.From
 	switch {
-	case t.phase == phasePreCommitted:
+	case t.phase == txnPhasePreCommitted:
 		s.advancePhase(out, t)
 	case t.phase.decided() && s.awaitedSites == 0:
-		out.Stop(timerAskAgain)
+		out.Stop(timerCommitRetransmit)
 	}
 }
 
 // onTimer handles a timeout while the site waits for an answer or for the next phase.
-func (s *commitSite) onTimer(timer uint8, out *sim.Out) {
-	if timer == timerWait {
+func (s *atomicCommitSite) onTimer(timer uint8, out *sim.Out) {
+	if timer == timerCommitPhaseTimeout {
 		s.onTimeout(out)
-	} else if len(s.log) > 0 && s.isCoordinator && s.awaitedSites != 0 {
+	} else if len(s.transactions) > 0 && s.isCoordinator && s.awaitedSites != 0 {
 		t := s.undecidedTransaction()
 		if t == nil {
-			t = &s.log[len(s.log)-1]
+			t = &s.transactions[len(s.transactions)-1]
 		}
-		s.sendPhase(out, t)
+		s.sendPhaseMessage(out, t)
 	}
 }

@@ -101,7 +101,7 @@ expect P.locks = held
 `)
 }
 
-func TestCommitProtocolsExplainUnsupportedSteps(t *testing.T) {
+func TestCommitProtocolsRejectUnsupportedActionsWithAReason(t *testing.T) {
 	for step, why := range map[string]string{
 		"P proposes t1":                     "only the coordinator starts a transaction",
 		"X proposes":                        "a transaction needs a name",

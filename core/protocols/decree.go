@@ -2,56 +2,60 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// decreeRun holds the state that all nodes share in one run of single-value Paxos: the roles, and
-// the options that the protocols paxos and textbook have in common.
-type decreeRun struct {
-	place          *sim.Place
-	numbers        *numbering
-	acceptors      []sim.Node
-	proposers      []sim.Node
-	learners       []sim.Node // nodes that are notified of the chosen value
-	sendsNacks     bool       // an acceptor answers a rejected request with a nack
-	acceptToAll    bool       // accepts also go to acceptors that have not promised
-	learnRule      string     // who announces the chosen value: leader, acceptors or all
-	proposesViews  bool       // by default, propose a new member list (a view)
-	electsLeader   bool       // only the distinguished proposer proposes
-	restartsRounds bool       // a round that times out is restarted
-	backoff        delay      // wait before a retry after a rejection
-	startDelay     delay      // wait before a new round after a node is suspected
+// singleDecreeSettings holds the state that all nodes share in one run of single-value Paxos: the
+// roles, and the options that the protocols paxos and textbook have in common.
+type singleDecreeSettings struct {
+	runConfig           *sim.Place
+	ballotNumbering     *ballotNumbering
+	acceptors           []sim.Node
+	proposers           []sim.Node
+	learners            []sim.Node  // nodes that are notified of the chosen value
+	sendsNacks          bool        // an acceptor answers a rejected request with a nack
+	sendsAcceptToAll    bool        // accepts also go to acceptors that have not promised
+	learnRule           string      // who announces the chosen value: leader, acceptors or all
+	proposesMemberLists bool        // by default, propose a new member list (a view)
+	electsLeader        bool        // only the distinguished proposer proposes
+	restartsOnTimeout   bool        // a round that times out is restarted
+	backoff             delayOption // wait before a retry after a rejection
+	campaignDelay       delayOption // wait before a new round after a node is suspected
 }
 
-func newDecreeRun(protocol string, p *sim.Place, o Options) (decreeRun, error) {
-	d := decreeRun{
-		place:          p,
-		acceptors:      p.With(sim.Acceptor),
-		proposers:      p.With(sim.Proposer),
-		learners:       p.With(sim.Learner | sim.Proposer),
-		sendsNacks:     o.Word("refuse") == "nack",
-		acceptToAll:    o.Word("accept-to") == "all",
-		learnRule:      o.Word("learn"),
-		proposesViews:  o.Word("value") == "view",
-		electsLeader:   o.Word("leader") == "elected",
-		restartsRounds: o.Word("restart") == "timeout",
-		backoff:        parseDelay(o.Word("backoff")),
-		startDelay:     parseDelay(o.Word("start-delay")),
+func newSingleDecreeSettings(
+	protocol string, p *sim.Place, o Options,
+) (singleDecreeSettings, error) {
+	d := singleDecreeSettings{
+		runConfig:           p,
+		acceptors:           p.With(sim.Acceptor),
+		proposers:           p.With(sim.Proposer),
+		learners:            p.With(sim.Learner | sim.Proposer),
+		sendsNacks:          o.Word("refuse") == "nack",
+		sendsAcceptToAll:    o.Word("accept-to") == "all",
+		learnRule:           o.Word("learn"),
+		proposesMemberLists: o.Word("value") == "view",
+		electsLeader:        o.Word("leader") == "elected",
+		restartsOnTimeout:   o.Word("restart") == "timeout",
+		backoff:             parseDelay(o.Word("backoff")),
+		campaignDelay:       parseDelay(o.Word("start-delay")),
 	}
 	if len(d.acceptors) == 0 || len(d.proposers) == 0 {
 		return d, Error(protocol + " needs a proposer and an acceptor: servers S1 S2 S3, " +
 			"or proposers P1 and acceptors A1 A2 A3")
 	}
 	var err error
-	d.numbers, err = newNumbering(p, o.Word("numbers"))
+	d.ballotNumbering, err = newBallotNumbering(p, o.Word("numbers"))
 	return d, err
 }
 
-// constructor returns the constructor of a run's nodes. It calls part for each node that has a
+// nodeConstructor returns the constructor of a run's nodes. It calls part for each node that has a
 // Paxos role, and makes every other node a client.
-func (d *decreeRun) constructor(part func(sim.Node) sim.Process) func(sim.Node) sim.Process {
+func (d *singleDecreeSettings) nodeConstructor(
+	part func(sim.Node) sim.Process,
+) func(sim.Node) sim.Process {
 	return func(n sim.Node) sim.Process {
-		if d.place.Roles[n]&(sim.Proposer|sim.Acceptor|sim.Learner) == 0 {
-			c := newClient(d.place, d.proposers)
-			c.firstTargetOnly = true
-			return &tableClient{c, rowPaxosAnswer}
+		if d.runConfig.Roles[n]&(sim.Proposer|sim.Acceptor|sim.Learner) == 0 {
+			c := newClient(d.runConfig, d.proposers)
+			c.sendsToOneServer = true
+			return &replyDisplayingClient{c, paxosDisplayRowReply}
 		}
 		return part(n)
 	}
@@ -60,7 +64,7 @@ func (d *decreeRun) constructor(part func(sim.Node) sim.Process) func(sim.Node) 
 // senderAllowed reports whether the sender of m is allowed to send this kind of message. Only
 // proposers may send prepares and accepts, because a proposal number is unique only if no node but
 // its owner uses it (E-38).
-func (d *decreeRun) senderAllowed(m *sim.Message) bool {
-	return m.Kind != kindPrepare && m.Kind != kindAccept ||
-		d.place.Roles[m.From]&sim.Proposer != 0
+func (d *singleDecreeSettings) senderAllowed(m *sim.Message) bool {
+	return m.Kind != msgPrepare && m.Kind != msgAccept ||
+		d.runConfig.Roles[m.From]&sim.Proposer != 0
 }

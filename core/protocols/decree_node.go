@@ -6,21 +6,21 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// decreeNode is the part that paxosNode and textbookNode share. It handles clients, timers and
-// suspicion, and so decides when a round starts. It is safe to start a round at any time, as long
-// as each number belongs to one node and is used only once (B-15).
-type decreeNode struct {
-	*decreeRun
+// singleDecreeNode is the part that paxosNode and textbookNode share. It handles clients, timers
+// and suspicion, and so decides when a round starts. It is safe to start a round at any time, as
+// long as each number belongs to one node and is used only once (B-15).
+type singleDecreeNode struct {
+	*singleDecreeSettings
 	self            sim.Node
-	rounds          roundRunner // the node that embeds this one
-	ownValue        sim.Value   // the value that it was given to propose
-	chosenValue     sim.Value   // the chosen value; 0: unknown
-	suspected       uint64
+	roundRunner     paxosRoundRunner // the node that embeds this one
+	ownValue        sim.Value        // the value that it was given to propose
+	chosenValue     sim.Value        // the chosen value; 0: unknown
+	suspectedNodes  uint64
 	waitingCommands []sim.Value // client requests that it has yet to answer
 }
 
-// A roundRunner is the implementation of Paxos whose rounds a decreeNode starts.
-type roundRunner interface {
+// A paxosRoundRunner is the implementation of Paxos whose rounds a singleDecreeNode starts.
+type paxosRoundRunner interface {
 	// canPropose reports whether the node's role and its disk allow it to propose.
 	canPropose() bool
 	// beginRound starts phase 1 with proposal number n. If n is sim.NoNumber, it uses the node's
@@ -30,23 +30,23 @@ type roundRunner interface {
 	roundInProgress() bool
 	// hasProposedOrVoted reports whether the node remembers starting a round or accepting a value.
 	hasProposedOrVoted() bool
-	// hasUsedAtLeast reports whether the node remembers using number n or a higher one.
-	hasUsedAtLeast(n int64) bool
-	// numberRefusal returns the reason why the node may not use number n, or "" if it may.
-	numberRefusal(n int64) string
+	// usedBallotAtLeast reports whether the node remembers using number n or a higher one.
+	usedBallotAtLeast(n int64) bool
+	// checkBallot returns the reason why the node may not use number n, or "" if it may.
+	checkBallot(n int64) string
 }
 
-// onLead starts a round at the scenario's request.
-func (d *decreeNode) onLead(in *sim.Input, out *sim.Out) string {
-	if !d.rounds.canPropose() {
+// onLeadRequest starts a round at the scenario's request.
+func (d *singleDecreeNode) onLeadRequest(in *sim.Input, out *sim.Out) string {
+	if !d.roundRunner.canPropose() {
 		return "the node is not a proposer"
 	}
 	if in.N != sim.NoNumber {
-		if in.N >= 0 && in.N <= maxNumber && d.rounds.hasUsedAtLeast(in.N) {
+		if in.N >= 0 && in.N <= maxBallotNumber && d.roundRunner.usedBallotAtLeast(in.N) {
 			return "the node has already used a number at least this high; every attempt needs a " +
 				"higher one"
 		}
-		if why := d.rounds.numberRefusal(in.N); why != "" {
+		if why := d.roundRunner.checkBallot(in.N); why != "" {
 			return why
 		}
 	}
@@ -58,14 +58,14 @@ func (d *decreeNode) onLead(in *sim.Input, out *sim.Out) string {
 		d.forward(d.leader(), d.ownValue, out)
 		return ""
 	}
-	d.rounds.beginRound(in.N, out)
+	d.roundRunner.beginRound(in.N, out)
 	return ""
 }
 
 // leader returns the distinguished proposer: the first that this node does not suspect (T-11).
-func (d *decreeNode) leader() sim.Node {
+func (d *singleDecreeNode) leader() sim.Node {
 	for _, n := range d.proposers {
-		if d.suspected>>n&1 == 0 {
+		if d.suspectedNodes>>n&1 == 0 {
 			return n
 		}
 	}
@@ -74,41 +74,41 @@ func (d *decreeNode) leader() sim.Node {
 
 // startRoundTimer starts the timeout for a round in which this node takes part. If the timer fires,
 // the node starts a round of its own (K-21).
-func (d *decreeNode) startRoundTimer(out *sim.Out) {
-	if d.restartsRounds && d.rounds.canPropose() && d.chosenValue == 0 {
-		out.Set(timerPhase, d.place.Timeout)
+func (d *singleDecreeNode) startRoundTimer(out *sim.Out) {
+	if d.restartsOnTimeout && d.roundRunner.canPropose() && d.chosenValue == 0 {
+		out.Set(timerPhaseTimeout, d.runConfig.Timeout)
 	}
 }
 
 // onTimer starts a new round, either because the previous one timed out or because the delay after
 // a rejection or a suspicion has passed.
-func (d *decreeNode) onTimer(timer uint8, out *sim.Out) {
-	if d.rounds.canPropose() && d.chosenValue == 0 &&
-		(timer == timerStart || d.hasReasonToStart()) {
-		d.rounds.beginRound(sim.NoNumber, out)
+func (d *singleDecreeNode) onTimer(timer uint8, out *sim.Out) {
+	if d.roundRunner.canPropose() && d.chosenValue == 0 &&
+		(timer == timerStartRound || d.mayStartRound()) {
+		d.roundRunner.beginRound(sim.NoNumber, out)
 	}
 }
 
-// hasReasonToStart reports whether this node may start a round on its own. It may if it has a value
+// mayStartRound reports whether this node may start a round on its own. It may if it has a value
 // to propose, has accepted one, has started a round before, or proposes views, and in any scenario
 // without clients. When clients supply the values, a node that has only seen a prepare has nothing
 // to propose.
-func (d *decreeNode) hasReasonToStart() bool {
-	return d.ownValue != 0 || d.proposesViews || d.rounds.hasProposedOrVoted() ||
-		len(d.place.With(sim.Client)) == 0
+func (d *singleDecreeNode) mayStartRound() bool {
+	return d.ownValue != 0 || d.proposesMemberLists || d.roundRunner.hasProposedOrVoted() ||
+		len(d.runConfig.With(sim.Client)) == 0
 }
 
-// onDetector handles a report from the failure detector.
-func (d *decreeNode) onDetector(in *sim.Input, out *sim.Out) {
+// onFailureDetector handles a report from the failure detector.
+func (d *singleDecreeNode) onFailureDetector(in *sim.Input, out *sim.Out) {
 	led := d.leader()
 	for _, p := range in.Peers {
 		if in.Kind == sim.Suspect {
-			d.suspected |= 1 << p
+			d.suspectedNodes |= 1 << p
 		} else {
-			d.suspected &^= 1 << p
+			d.suspectedNodes &^= 1 << p
 		}
 	}
-	if !d.rounds.canPropose() || d.chosenValue != 0 || in.Kind == sim.Trust {
+	if !d.roundRunner.canPropose() || d.chosenValue != 0 || in.Kind == sim.Trust {
 		return
 	}
 	takesOver := d.electsLeader && led != d.self && d.leader() == d.self
@@ -116,38 +116,38 @@ func (d *decreeNode) onDetector(in *sim.Input, out *sim.Out) {
 	case d.electsLeader && !takesOver:
 		// Start no round, because this node has not just become the leader. Two active proposers
 		// would preempt each other (L-10).
-	case d.startDelay.enabled:
-		out.Set(timerStart, d.startDelay.forNode(d.self))
-	case takesOver && d.hasReasonToStart():
-		d.rounds.beginRound(sim.NoNumber, out)
+	case d.campaignDelay.enabled:
+		out.Set(timerStartRound, d.campaignDelay.forNode(d.self))
+	case takesOver && d.mayStartRound():
+		d.roundRunner.beginRound(sim.NoNumber, out)
 	}
 }
 
-// fallbackValue returns the value to propose if no promise reported one. That is normally the value
-// that the node was given. Otherwise it is a view: a list of the nodes that seem alive.
-func (d *decreeNode) fallbackValue(out *sim.Out) sim.Value {
-	if d.ownValue != 0 && !d.proposesViews {
+// defaultProposalValue returns the value to propose if no promise reported one. That is normally
+// the value that the node was given. Otherwise it is a view: a list of the nodes that seem alive.
+func (d *singleDecreeNode) defaultProposalValue(out *sim.Out) sim.Value {
+	if d.ownValue != 0 && !d.proposesMemberLists {
 		return d.ownValue
 	}
-	v := d.place.Log.Names.Of(viewText(d.place, 1, d.unsuspectedAcceptors()))
+	v := d.runConfig.Log.Names.Of(formatView(d.runConfig, 1, d.unsuspectedAcceptors()))
 	out.Note(sim.Proposes, v)
 	return v
 }
 
 // unsuspectedAcceptors returns the acceptors that this node does not suspect (K-16).
-func (d *decreeNode) unsuspectedAcceptors() []sim.Node {
+func (d *singleDecreeNode) unsuspectedAcceptors() []sim.Node {
 	return slices.DeleteFunc(slices.Clone(d.acceptors), func(n sim.Node) bool {
-		return d.suspected>>n&1 == 1
+		return d.suspectedNodes>>n&1 == 1
 	})
 }
 
 // onRequest handles a client's command. If a value has been chosen, the node answers with it.
 // Otherwise it proposes the command or forwards it to the leader.
-func (d *decreeNode) onRequest(v sim.Value, out *sim.Out) {
+func (d *singleDecreeNode) onRequest(v sim.Value, out *sim.Out) {
 	switch leader := d.leader(); {
 	case d.chosenValue != 0:
 		d.replyChosen(v, out)
-	case d.rounds.canPropose() && (!d.electsLeader || leader == d.self):
+	case d.roundRunner.canPropose() && (!d.electsLeader || leader == d.self):
 		d.proposeCommand(v, out)
 	case leader != d.self:
 		d.forward(leader, v, out)
@@ -158,44 +158,44 @@ func (d *decreeNode) onRequest(v sim.Value, out *sim.Out) {
 
 // onForward handles a value that another node forwarded. The value is never forwarded again,
 // because two nodes that each consider the other the leader would pass it back and forth forever.
-func (d *decreeNode) onForward(v sim.Value, out *sim.Out) {
+func (d *singleDecreeNode) onForward(v sim.Value, out *sim.Out) {
 	if d.chosenValue != 0 {
 		d.replyChosen(v, out)
-	} else if d.rounds.canPropose() {
+	} else if d.roundRunner.canPropose() {
 		d.proposeCommand(v, out)
 	}
 }
 
-func (d *decreeNode) forward(to sim.Node, v sim.Value, out *sim.Out) {
-	m := sim.NewMessage(kindForward)
+func (d *singleDecreeNode) forward(to sim.Node, v sim.Value, out *sim.Out) {
+	m := sim.NewMessage(msgForward)
 	m.V = v
 	out.Send(to, m)
 }
 
 // proposeCommand proposes v, and remembers to answer its client.
-func (d *decreeNode) proposeCommand(v sim.Value, out *sim.Out) {
+func (d *singleDecreeNode) proposeCommand(v sim.Value, out *sim.Out) {
 	again := slices.Contains(d.waitingCommands, v)
-	if client, _ := d.place.Command(v); client != sim.NoNode && !again {
+	if client, _ := d.runConfig.Command(v); client != sim.NoNode && !again {
 		d.waitingCommands = append(d.waitingCommands, v)
 	}
 	// A round in progress will answer all waiting commands, and a second round would only interrupt
 	// it. But if the client resends a command, that round has probably failed.
-	inProgress := d.rounds.roundInProgress()
+	inProgress := d.roundRunner.roundInProgress()
 	if !inProgress || d.ownValue == 0 {
 		d.ownValue = v
 	}
 	if again || !inProgress {
-		d.rounds.beginRound(sim.NoNumber, out)
+		d.roundRunner.beginRound(sim.NoNumber, out)
 	}
 }
 
 // setChosen records the chosen value in memory, stops the timers, and answers the waiting clients.
-func (d *decreeNode) setChosen(v sim.Value, out *sim.Out) {
+func (d *singleDecreeNode) setChosen(v sim.Value, out *sim.Out) {
 	d.chosenValue = v
 	out.Chosen(sim.NoNumber, v)
-	out.Stop(timerPhase)
+	out.Stop(timerPhaseTimeout)
 	out.Stop(timerBackoff)
-	out.Stop(timerStart)
+	out.Stop(timerStartRound)
 	for _, w := range d.waitingCommands {
 		d.replyChosen(w, out)
 	}
@@ -203,12 +203,12 @@ func (d *decreeNode) setChosen(v sim.Value, out *sim.Out) {
 }
 
 // replyChosen answers the client of command v. The reply's history holds only the chosen value.
-func (d *decreeNode) replyChosen(v sim.Value, out *sim.Out) {
-	client, _ := d.place.Command(v)
+func (d *singleDecreeNode) replyChosen(v sim.Value, out *sim.Out) {
+	client, _ := d.runConfig.Command(v)
 	if client == sim.NoNode {
 		return
 	}
-	m := sim.NewMessage(kindReply)
-	m.V, m.H = v, d.place.Log.Histories.Then(0, d.chosenValue)
+	m := sim.NewMessage(msgReply)
+	m.V, m.H = v, d.runConfig.Log.Histories.Then(0, d.chosenValue)
 	out.Send(client, m)
 }

@@ -7,37 +7,37 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// delay is the parsed value of a delay option: "never", a time or a range of times. A time or range
-// may be multiplied by the node's index.
-type delay struct {
-	enabled bool // false for never
-	perNode bool // multiplied by the node's index
-	span    sim.Range
+// delayOption is the parsed value of a delay option: "never", a time or a range of times. A time or
+// range may be multiplied by the node's index.
+type delayOption struct {
+	enabled             bool // false for never
+	scalesWithNodeIndex bool // multiplied by the node's index
+	timeRange           sim.Range
 }
 
 // parseDelay parses the value of a delay option. The scenario parser has already validated it.
-func parseDelay(text string) delay {
+func parseDelay(text string) delayOption {
 	if text == "never" {
-		return delay{}
+		return delayOption{}
 	}
-	w := delay{enabled: true}
-	text, w.perNode = strings.CutPrefix(text, "id*")
+	w := delayOption{enabled: true}
+	text, w.scalesWithNodeIndex = strings.CutPrefix(text, "id*")
 	lo, hi, isRange := strings.Cut(text, "..")
-	w.span.Lo = parseMicros(lo)
-	w.span.Hi = w.span.Lo
+	w.timeRange.Lo = parseMicros(lo)
+	w.timeRange.Hi = w.timeRange.Lo
 	if isRange {
-		w.span.Hi = parseMicros(hi)
+		w.timeRange.Hi = parseMicros(hi)
 	}
 	return w
 }
 
 // forNode returns the delay of node n. Different delays keep nodes from starting rounds at the same
 // moment.
-func (w delay) forNode(n sim.Node) sim.Range {
-	if w.perNode {
-		return sim.Range{Lo: w.span.Lo * sim.Micros(n), Hi: w.span.Hi * sim.Micros(n)}
+func (w delayOption) forNode(n sim.Node) sim.Range {
+	if w.scalesWithNodeIndex {
+		return sim.Range{Lo: w.timeRange.Lo * sim.Micros(n), Hi: w.timeRange.Hi * sim.Micros(n)}
 	}
-	return w.span
+	return w.timeRange
 }
 
 func parseMicros(text string) sim.Micros {

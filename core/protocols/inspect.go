@@ -11,53 +11,54 @@ import (
 // lacks. It cannot be added to the trace, because shared links contain the trace's hash. None of
 // this affects a run. Package wasm/synod/internal/scene declares and documents the interfaces.
 
-// observedOutput is the part of a replica's output that is kept only for inspection.
-type observedOutput struct {
-	leaseUntil          paxos.Time // the end of its own lease, as of the last confirmed read round
-	grantedUntil        paxos.Time
-	grantedTo           sim.Node
-	configurations      []acceptedConfiguration
-	shownConfigurations []shownConfiguration
+// replicaInspection is the part of a replica's output that is kept only for inspection.
+type replicaInspection struct {
+	leaseUntil             paxos.Time // end of its own lease, as of the last confirmed read
+	leaseGrantedUntil      paxos.Time
+	leaseGrantedTo         sim.Node
+	acceptedMemberChanges  []acceptedMemberChange
+	displayedMemberChanges []displayedMemberChange
 }
 
-// shownConfiguration is a change of members that the state table shows as the nth no-op in a text.
-type shownConfiguration struct {
-	text   sim.Value
-	nth    int
-	slot   paxos.Slot
-	ballot paxos.Ballot
-	chosen bool
+// displayedMemberChange is a change of members that the state table shows as the nth no-op in a
+// text.
+type displayedMemberChange struct {
+	logText          sim.Value
+	occurrenceInText int
+	slot             paxos.Slot
+	ballot           paxos.Ballot
+	chosen           bool
 }
 
-// acceptedConfiguration is a vote for a change of members, which the trace calls a no-op.
-type acceptedConfiguration struct {
-	slot   paxos.Slot
-	ballot paxos.Ballot
-	base   uint32 // identifies the configuration that it replaces
-	voters paxos.NodeSet
+// acceptedMemberChange is a vote for a change of members, which the trace calls a no-op.
+type acceptedMemberChange struct {
+	slot             paxos.Slot
+	ballot           paxos.Ballot
+	previousConfigID uint32 // identifies the configuration that it replaces
+	voters           paxos.NodeSet
 }
 
-// noteVote remembers an accepted entry if it is a change of members.
-func (o *observedOutput) noteVote(slot paxos.Slot, b paxos.Ballot, e *paxos.Entry) {
+// noteMemberChangeVote remembers an accepted entry if it is a change of members.
+func (o *replicaInspection) noteMemberChangeVote(slot paxos.Slot, b paxos.Ballot, e *paxos.Entry) {
 	const eraBytes = 4 // the entry begins with the number of the configuration that it replaces
 	if e.Kind != paxos.Configure || len(e.Data) < eraBytes {
 		return
 	}
 	if m, err := paxos.DecodeMembers(e.Data[eraBytes:]); err == nil {
-		o.configurations = append(o.configurations,
-			acceptedConfiguration{slot, b, binary.LittleEndian.Uint32(e.Data), m.Voters()})
+		o.acceptedMemberChanges = append(o.acceptedMemberChanges,
+			acceptedMemberChange{slot, b, binary.LittleEndian.Uint32(e.Data), m.Voters()})
 	}
 }
 
 // observeLeases notes the leases that the replica's current output grants or relies on.
 func (m *replicaServer) observeLeases(now paxos.Time) {
-	if m.lease == 0 {
+	if m.leaseDuration == 0 {
 		return
 	}
-	o := &m.observed
+	o := &m.inspection
 	for i := range m.output.Send {
 		if msg := &m.output.Send[i]; msg.Kind == paxos.ReadOK {
-			o.grantedTo, o.grantedUntil = sim.Node(msg.To), now+m.lease
+			o.leaseGrantedTo, o.leaseGrantedUntil = sim.Node(msg.To), now+m.leaseDuration
 		}
 	}
 	for _, c := range m.output.Reads {
@@ -66,65 +67,68 @@ func (m *replicaServer) observeLeases(now paxos.Time) {
 		}
 	}
 	// A lease ends with the leadership and with the configuration that granted it.
-	if m.replica.Role() != paxos.Leader || m.replica.Era().Era != m.era {
+	if m.replica.Role() != paxos.Leader || m.replica.Era().Era != m.tracedConfigNumber {
 		o.leaseUntil = 0
 	}
 }
 
 func (m *replicaServer) Election() (promised int64, campaigning bool) {
-	return m.numbers.number(m.replica.Promised()), m.replica.Role() == paxos.Candidate
+	return m.ballotNumbering.toNumber(m.replica.Promised()), m.replica.Role() == paxos.Candidate
 }
 
 func (m *replicaServer) Lease() (holder sim.Node, until, length sim.Micros) {
-	holder, end := m.observed.grantedTo, m.observed.grantedUntil
-	if m.observed.leaseUntil != 0 {
-		holder, end = m.self, m.observed.leaseUntil
+	holder, end := m.inspection.leaseGrantedTo, m.inspection.leaseGrantedUntil
+	if m.inspection.leaseUntil != 0 {
+		holder, end = m.self, m.inspection.leaseUntil
 	}
-	return holder, sim.Micros(end / 1000), sim.Micros(m.lease / 1000)
+	return holder, sim.Micros(end / 1000), sim.Micros(m.leaseDuration / 1000)
 }
 
 func (m *replicaServer) Entries(yield func(slot, ballot int64, v sim.Value, chosen bool)) int64 {
 	prefix := m.replica.Prefix()
 	end := prefix
-	for _, r := range m.records {
-		if r.slotsEnd != paxos.Forever {
-			end = max(end, r.slotsEnd)
+	for _, r := range m.walRecords {
+		if r.endSlot != paxos.Forever {
+			end = max(end, r.endSlot)
 		}
 	}
 	for s := prefix + 1; s < end; s++ {
 		var e paxos.Entry
 		if b := m.replica.Accepted(s, &e); b != 0 {
-			yield(int64(s), m.numbers.number(b), m.entryValue(&e), b == paxos.Certain)
+			yield(int64(s), m.ballotNumbering.toNumber(b), m.entryValue(&e), b == paxos.Certain)
 		}
 	}
 	return int64(prefix)
 }
 
 func (m *replicaServer) RequestedMembers() uint64 {
-	if m.pendingChange.kind == 0 {
+	if m.pendingMemberChange.kind == 0 {
 		return 0
 	}
 	return uint64(m.wantedMembers())
 }
 
 func (m *replicaServer) TakeConfigurations(yield func(slot, ballot, base int64, members uint64)) {
-	for _, c := range m.observed.configurations {
-		yield(int64(c.slot), m.numbers.number(c.ballot), int64(c.base), uint64(c.voters))
+	for _, c := range m.inspection.acceptedMemberChanges {
+		yield(int64(c.slot), m.ballotNumbering.toNumber(c.ballot), int64(c.previousConfigID),
+			uint64(c.voters))
 	}
-	m.observed.configurations = nil
+	m.inspection.acceptedMemberChanges = nil
 }
 
 func (m *replicaServer) TakeMentions(
 	yield func(text sim.Value, nth int, slot, ballot int64, chosen bool),
 ) {
-	for _, x := range m.observed.shownConfigurations {
-		yield(x.text, x.nth, int64(x.slot), m.numbers.number(x.ballot), x.chosen)
+	for _, x := range m.inspection.displayedMemberChanges {
+		yield(x.logText, x.occurrenceInText, int64(x.slot), m.ballotNumbering.toNumber(x.ballot),
+			x.chosen)
 	}
-	m.observed.shownConfigurations = nil
+	m.inspection.displayedMemberChanges = nil
 }
 
 func (s *logServer) Election() (promised int64, campaigning bool) {
-	return s.promised, s.number != sim.NoNumber && s.number == s.highestSeen && !s.phase1Done
+	return s.promisedBallot,
+		s.ballot != sim.NoNumber && s.ballot == s.highestSeenBallot && !s.phase1Done
 }
 
 func (s *logServer) Lease() (holder sim.Node, until, length sim.Micros) {
@@ -132,46 +136,47 @@ func (s *logServer) Lease() (holder sim.Node, until, length sim.Micros) {
 	case !s.usesLeases():
 		return sim.NoNode, 0, 0
 	case s.leaseUntil != 0:
-		return s.self, s.leaseUntil, leaseTime
-	case s.grantedTo == s.self: // its own grant is no lease until a majority has confirmed
-		return sim.NoNode, 0, leaseTime
+		return s.self, s.leaseUntil, leaseDuration
+	case s.leaseGrantedTo == s.self: // its own grant is no lease until a majority has confirmed
+		return sim.NoNode, 0, leaseDuration
 	}
-	return s.grantedTo, s.grantedUntil, leaseTime
+	return s.leaseGrantedTo, s.leaseGrantedUntil, leaseDuration
 }
 
 func (s *logServer) Entries(yield func(slot, ballot int64, v sim.Value, chosen bool)) int64 {
 	for i, l := range s.log {
 		if l.value != 0 {
-			yield(int64(i+1), l.n, l.value, l.chosen)
+			yield(int64(i+1), l.ballot, l.value, l.chosen)
 		}
 	}
 	return 0
 }
 
 func (t *textbookNode) Stored(d *sim.Disk) (used, promised, accepted int64, v sim.Value) {
-	restarted := textbookNode{decreeNode: decreeNode{decreeRun: t.decreeRun}, rules: t.rules}
+	base := singleDecreeNode{singleDecreeSettings: t.singleDecreeSettings}
+	restarted := textbookNode{singleDecreeNode: base, paxosRules: t.paxosRules}
 	restarted.restoreAcceptor(d)
 	used = sim.NoNumber
-	if b := d.Field(fieldNumber); b != nil {
+	if b := d.Field(diskFieldUsedBallot); b != nil {
 		used = int64(getUint64(b))
 	}
 	a := &restarted.acceptor
 	// A vote implies a promise, but do not suggest that promises as such are written.
-	if !t.durableFields[diskPromised] {
-		a.promised = sim.NoNumber
+	if !t.durableFields[durableFieldPromised] {
+		a.promisedBallot = sim.NoNumber
 	}
-	return used, a.promised, a.accepted, a.value
+	return used, a.promisedBallot, a.acceptedBallot, a.acceptedValue
 }
 
 func (a *paxosNode) Stored(d *sim.Disk) (used, promised, accepted int64, v sim.Value) {
 	var last paxos.Ballot
-	if b := d.Field(fieldNumber); b != nil {
+	if b := d.Field(diskFieldUsedBallot); b != nil {
 		last = paxos.Ballot(getUint64(b))
 	}
-	promise, vote := a.storedRecord(d, fieldPromised), a.storedRecord(d, fieldAccepted)
+	promise, vote := a.readDiskRecord(d, diskFieldPromised), a.readDiskRecord(d, diskFieldAccepted)
 	if len(vote.Entries) > 0 {
-		v = a.place.Log.Names.OfBytes(vote.Entries[0].Data)
+		v = a.runConfig.Log.Names.OfBytes(vote.Entries[0].Data)
 	}
-	number := a.numbers.number
+	number := a.ballotNumbering.toNumber
 	return number(last), number(max(promise.Ballot, vote.Ballot)), number(vote.Ballot), v
 }

@@ -2,10 +2,10 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// instancesProtocol runs single-value Paxos once for each command: the k-th instance decides the
-// k-th command, and every message carries its instance number. Any client may compete for the next
-// instance as soon as it knows the previous decision. A server that has missed decisions asks the
-// other servers for them.
+// paxosPerCommandProtocol runs single-value Paxos once for each command: the k-th instance decides
+// the k-th command, and every message carries its instance number. Any client may compete for the
+// next instance as soon as it knows the previous decision. A server that has missed decisions asks
+// the other servers for them.
 //
 // The protocol is safe, but every command costs two round trips, and competing clients delay each
 // other (scenario E-32). Multi-Paxos improves on it with a leader whose promises cover all
@@ -13,20 +13,21 @@ import "github.com/synodlab/synod/core/sim"
 //
 // The code follows Algorithm 1.13 in Wattenhofer's lecture notes (E-35, E-39, E-40), which call a
 // proposal number a ticket.
-var instancesProtocol = Protocol{
+var paxosPerCommandProtocol = Protocol{
 	Name:  "instances",
 	Title: "Paxos with one instance per command",
 	Seeds: []string{"A-E8"},
 	Kinds: []Kind{
 		{Name: "catch-up", Words: Words{"catch-up"}, Fields: []string{"seq"}},
-		replyKind,
-		instanceKind(prepareKind, "n", "seq"),
-		instanceKind(promiseKind, "n", "n_a", "v_a", "seq"),
-		instanceKind(acceptKind, "n", "v", "seq"),
-		instanceKind(acceptedKind, "n", "seq"),
-		instanceKind(chosenKind, "v", "seq")},
-	Rows: []Row{plainRow("instance"), rowPromised, rowAccepted, rowAcceptedValue, rowNumber,
-		rowProposed, rowState, rowAnswer},
+		replyMsgKind,
+		messageKindWithFields(prepareMsgKind, "n", "seq"),
+		messageKindWithFields(promiseMsgKind, "n", "n_a", "v_a", "seq"),
+		messageKindWithFields(acceptMsgKind, "n", "v", "seq"),
+		messageKindWithFields(acceptedMsgKind, "n", "seq"),
+		messageKindWithFields(chosenMsgKind, "v", "seq")},
+	Rows: []Row{newDisplayRow("instance"), promisedDisplayRow, acceptedDisplayRow,
+		acceptedValueDisplayRow, proposalNumberDisplayRow, proposedValueDisplayRow, stateDisplayRow,
+		replyDisplayRow},
 	Timers: []string{"phase"},
 	Fields: []string{"n"},
 	Checks: []string{"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
@@ -38,7 +39,7 @@ var instancesProtocol = Protocol{
 	Judged: func(p *sim.Place, _ Options) Judged {
 		servers := p.With(sim.Server)
 		return Judged{Acceptors: servers, Quorum: len(servers)/2 + 1,
-			Accept: kindInstancePropose + 1}
+			Accept: msgInstanceAccept + 1}
 	},
 	Open: func(p *sim.Place, _ Options) (func(sim.Node) sim.Process, error) {
 		servers := p.With(sim.Server)
@@ -47,47 +48,48 @@ var instancesProtocol = Protocol{
 		}
 		return func(n sim.Node) sim.Process {
 			if p.Roles[n]&sim.Server != 0 {
-				return &instanceServer{service: newService(p, n),
-					others: withoutNode(servers, n)}
+				return &instanceAcceptor{commandExecutor: newCommandExecutor(p, n),
+					peers: withoutNode(servers, n)}
 			}
-			return &instanceClient{place: p, servers: servers, instance: 1,
-				seenAnswers: map[receivedAnswer]bool{}}
+			return &instanceProposer{runConfig: p, servers: servers, currentInstance: 1,
+				seenReplies: map[receivedReply]bool{}}
 		}, nil
 	},
 }
 
-// instanceKind returns message kind k with the given fields, which include the instance number.
-func instanceKind(k Kind, fields ...string) Kind {
+// messageKindWithFields returns message kind k with the given fields, which include the instance
+// number.
+func messageKindWithFields(k Kind, fields ...string) Kind {
 	return Kind{Name: k.Name, Words: k.Words, Fields: fields}
 }
 
 const (
-	kindCatchUp         uint8 = iota
-	_                         // kindReply
-	kindInstanceAsk           // phase 1
-	kindInstanceOK            //
-	kindInstancePropose       // phase 2
-	kindInstanceSuccess       //
-	kindInstanceExecute       // phase 3; also the answer to a request for a decided instance
+	msgCatchUp          uint8 = iota
+	_                         // msgReply
+	msgInstancePrepare        // phase 1
+	msgInstancePromise        //
+	msgInstanceAccept         // phase 2
+	msgInstanceAccepted       //
+	msgInstanceChosen         // phase 3; also the answer to a request for a decided instance
 )
 
-const timerAttempt = 0
+const timerInstanceRetry = 0
 
 const (
-	rowInstance = iota
-	rowInstanceMax
-	rowInstanceStore
-	rowInstanceCommand
-	rowInstanceNumber
-	rowInstanceOwn
-	rowInstanceState
-	rowInstanceAnswer
-	rowInstanceMachine
+	instanceDisplayRowNumber = iota
+	instanceDisplayRowPromised
+	instanceDisplayRowAccepted
+	instanceDisplayRowCommand
+	instanceDisplayRowBallot
+	instanceDisplayRowProposed
+	instanceDisplayRowHistory
+	instanceDisplayRowReply
+	instanceDisplayRowMachine
 )
 
-// maxInstances limits the number of instances in a run. A forged message with a higher instance
-// number is ignored.
-const maxInstances = 1 << 16
+// maxPaxosInstances limits the number of instances in a run. A forged message with a higher
+// instance number is ignored.
+const maxPaxosInstances = 1 << 16
 
 // maxCatchUpDecisions is the maximum number of decisions sent in reply to one catch-up request.
 const maxCatchUpDecisions = 64

@@ -2,38 +2,38 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// instanceClient is a client that acts as a Paxos proposer. It competes for one instance after
+// instanceProposer is a client that acts as a Paxos proposer. It competes for one instance after
 // another until its own command is decided. It stores its latest instance and ticket (proposal
 // number) on disk, because it would otherwise count answers to earlier attempts after a restart
-// (E-41). The names t and c come from Algorithm 1.13 in Wattenhofer's lecture notes.
-type instanceClient struct {
-	place    *sim.Place
-	servers  []sim.Node
-	queue    []sim.Value // the first command is in progress
-	diskLost bool        // the disk was wiped, so the tickets used so far are unknown
+// (E-41). It follows Algorithm 1.13 in Wattenhofer's lecture notes.
+type instanceProposer struct {
+	runConfig    *sim.Place
+	servers      []sim.Node
+	commandQueue []sim.Value // the first command is in progress
+	diskLost     bool        // the disk was wiped, so the tickets used so far are unknown
 
-	instance       int64
-	ticket         int64      // ticket number of this attempt
-	command        sim.Value  // command of this attempt, 0 in phase 1
-	grantedBy      responders // the servers that accepted the ticket
-	adoptedCommand sim.Value  // the reported command with the highest ticket
-	adoptedTicket  int64      // the ticket under which adoptedCommand was stored
-	proposedTo     uint64     // set of servers that were sent the proposal
-	storedBy       responders // the servers that stored the command
-	awaitsReply    bool       // its command is decided, and no server has answered it yet
+	currentInstance int64
+	ballot          int64        // ballot number of this attempt
+	proposedCommand sim.Value    // command of this attempt, 0 in phase 1
+	promisedBy      responderSet // the servers that accepted the ticket
+	adoptedCommand  sim.Value    // the reported command with the highest ticket
+	adoptedBallot   int64        // the ticket under which adoptedCommand was stored
+	proposedTo      uint64       // set of servers that were sent the proposal
+	acceptedBy      responderSet // the servers that stored the command
+	awaitsReply     bool         // its command is decided, and no server has answered it yet
 
-	answers     []receivedAnswer
-	seenAnswers map[receivedAnswer]bool // used only for lookups, never iterated
-	lastAnswer  sim.Value
+	replies     []receivedReply
+	seenReplies map[receivedReply]bool // used only for lookups, never iterated
+	lastReply   sim.Value
 }
 
 // Step implements sim.Process.
-func (c *instanceClient) Step(in *sim.Input, out *sim.Out) string {
+func (c *instanceProposer) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Boot:
 		c.diskLost = in.Disk.Wipes() > 0
 		if b := in.Disk.Field(0); b != nil {
-			c.instance, c.ticket = int64(getUint64(b)), int64(getUint64(b[8:]))
+			c.currentInstance, c.ballot = int64(getUint64(b)), int64(getUint64(b[8:]))
 		}
 	case sim.Durable, sim.Suspect, sim.Trust:
 	case sim.Request, sim.Propose:
@@ -42,11 +42,11 @@ func (c *instanceClient) Step(in *sim.Input, out *sim.Out) string {
 		c.deliver(in.Message, out)
 	case sim.Fired:
 		if !c.awaitsReply {
-			c.beginAttempt(out)
+			c.beginPhase1(out)
 			break
 		}
-		c.sendExecute(c.queue[0], out)
-		out.Set(timerAttempt, c.place.Timeout)
+		c.broadcastChosen(c.commandQueue[0], out)
+		out.Set(timerInstanceRetry, c.runConfig.Timeout)
 	default:
 		return "a client in this protocol can only propose commands"
 	}
@@ -55,7 +55,7 @@ func (c *instanceClient) Step(in *sim.Input, out *sim.Out) string {
 
 // onPropose queues a command. If the input has no command, it starts a new attempt for the current
 // one, which is safe at any time (E-29).
-func (c *instanceClient) onPropose(in *sim.Input, out *sim.Out) string {
+func (c *instanceProposer) onPropose(in *sim.Input, out *sim.Out) string {
 	switch {
 	case c.diskLost:
 		return "the client lost its disk, so it does not know which tickets it has used (E-41)"
@@ -63,171 +63,173 @@ func (c *instanceClient) onPropose(in *sim.Input, out *sim.Out) string {
 		return "the client numbers its own tickets in every instance"
 	case len(in.Peers) > 0:
 		return "a client in this protocol always asks every server; remove `to`"
-	case in.Value == 0 && len(c.queue) == 0:
+	case in.Value == 0 && len(c.commandQueue) == 0:
 		return "the client has no command in progress"
 	}
 	if in.Value != 0 {
 		out.Note(sim.Proposes, in.Value)
-		c.queue = append(c.queue, in.Value)
-		if len(c.queue) > 1 {
+		c.commandQueue = append(c.commandQueue, in.Value)
+		if len(c.commandQueue) > 1 {
 			return ""
 		}
 	}
-	c.beginAttempt(out)
+	c.beginPhase1(out)
 	return ""
 }
 
-// beginAttempt starts phase 1 of the current instance by asking all servers to grant a new ticket
+// beginPhase1 starts phase 1 of the current instance by asking all servers to grant a new ticket
 // (proposal number). These are lines 1 and 2 of Wattenhofer's pseudocode for Paxos.
-func (c *instanceClient) beginAttempt(out *sim.Out) {
-	if len(c.queue) == 0 || c.ticket >= maxNumber {
+func (c *instanceProposer) beginPhase1(out *sim.Out) {
+	if len(c.commandQueue) == 0 || c.ballot >= maxBallotNumber {
 		return
 	}
-	c.ticket++
-	c.command, c.adoptedCommand, c.adoptedTicket, c.proposedTo, c.awaitsReply = 0, 0, 0, 0, false
-	c.grantedBy, c.storedBy = responders{}, responders{}
-	out.Write(0, appendUint64(appendUint64(nil, uint64(c.instance)), uint64(c.ticket)))
-	out.Round(c.ticket)
-	m := sim.NewMessage(kindInstanceAsk)
-	m.N, m.Seq = c.ticket, c.instance
+	c.ballot++
+	c.proposedCommand, c.adoptedCommand, c.adoptedBallot = 0, 0, 0
+	c.proposedTo, c.awaitsReply = 0, false
+	c.promisedBy, c.acceptedBy = responderSet{}, responderSet{}
+	out.Write(0, appendUint64(appendUint64(nil, uint64(c.currentInstance)), uint64(c.ballot)))
+	out.Round(c.ballot)
+	m := sim.NewMessage(msgInstancePrepare)
+	m.N, m.Seq = c.ballot, c.currentInstance
 	out.Broadcast(c.servers, m)
-	out.Set(timerAttempt, c.place.Timeout)
+	out.Set(timerInstanceRetry, c.runConfig.Timeout)
 }
 
-// sendExecute asks all servers to execute the decided command v. These are lines 20 and 21 of
+// broadcastChosen asks all servers to execute the decided command v. These are lines 20 and 21 of
 // Wattenhofer's pseudocode for Paxos.
-func (c *instanceClient) sendExecute(v sim.Value, out *sim.Out) {
-	m := sim.NewMessage(kindInstanceExecute)
-	m.V, m.Seq = v, c.instance
+func (c *instanceProposer) broadcastChosen(v sim.Value, out *sim.Out) {
+	m := sim.NewMessage(msgInstanceChosen)
+	m.V, m.Seq = v, c.currentInstance
 	out.Broadcast(c.servers, m)
 }
 
-func (c *instanceClient) deliver(m *sim.Message, out *sim.Out) {
-	if c.place.Roles[m.From]&sim.Server == 0 {
+func (c *instanceProposer) deliver(m *sim.Message, out *sim.Out) {
+	if c.runConfig.Roles[m.From]&sim.Server == 0 {
 		return
 	}
 	// An answer counts only if it is for the current instance and ticket (B-16).
-	mine := m.Seq == c.instance && m.N == c.ticket && len(c.queue) > 0 && !c.awaitsReply
+	mine := m.Seq == c.currentInstance && m.N == c.ballot && len(c.commandQueue) > 0 &&
+		!c.awaitsReply
 	switch {
-	case m.Kind == kindReply:
+	case m.Kind == msgReply:
 		c.onReply(m, out)
-	case m.Kind == kindInstanceOK && mine:
-		c.onOK(m, out)
-	case m.Kind == kindInstanceSuccess && mine && c.command != 0:
-		c.onSuccess(m, out)
-	case m.Kind == kindInstanceExecute && m.Seq == c.instance && m.V != 0 && !c.awaitsReply:
+	case m.Kind == msgInstancePromise && mine:
+		c.onPromise(m, out)
+	case m.Kind == msgInstanceAccepted && mine && c.proposedCommand != 0:
+		c.onAccepted(m, out)
+	case m.Kind == msgInstanceChosen && m.Seq == c.currentInstance && m.V != 0 && !c.awaitsReply:
 		c.onDecided(m.V, out)
 	}
 }
 
-// onOK counts a server's promise, and proposes a command once a majority has promised. A server
-// that answers later is sent the proposal when its answer arrives. These are lines 7 to 13 of
-// Wattenhofer's pseudocode for Paxos.
-func (c *instanceClient) onOK(m *sim.Message, out *sim.Out) {
-	c.grantedBy.add(m.From)
-	if c.command == 0 {
-		if m.VA != 0 && m.NA > c.adoptedTicket {
-			c.adoptedCommand, c.adoptedTicket = m.VA, m.NA
+// onPromise counts a server's promise, and proposes a command once a majority has promised. A
+// server that answers later is sent the proposal when its answer arrives. These are lines 7 to 13
+// of Wattenhofer's pseudocode for Paxos.
+func (c *instanceProposer) onPromise(m *sim.Message, out *sim.Out) {
+	c.promisedBy.add(m.From)
+	if c.proposedCommand == 0 {
+		if m.VA != 0 && m.NA > c.adoptedBallot {
+			c.adoptedCommand, c.adoptedBallot = m.VA, m.NA
 		}
-		if !c.grantedBy.hasAtLeast(len(c.servers)/2 + 1) {
+		if !c.promisedBy.hasAtLeast(len(c.servers)/2 + 1) {
 			return
 		}
-		if c.command = c.queue[0]; c.adoptedCommand != 0 {
-			c.command = c.adoptedCommand
+		if c.proposedCommand = c.commandQueue[0]; c.adoptedCommand != 0 {
+			c.proposedCommand = c.adoptedCommand
 		}
 	}
-	proposal := sim.NewMessage(kindInstancePropose)
-	proposal.N, proposal.V, proposal.Seq = c.ticket, c.command, c.instance
+	proposal := sim.NewMessage(msgInstanceAccept)
+	proposal.N, proposal.V, proposal.Seq = c.ballot, c.proposedCommand, c.currentInstance
 	for _, n := range c.servers {
-		if (c.grantedBy.nodes&^c.proposedTo)>>n&1 == 1 {
+		if (c.promisedBy.nodes&^c.proposedTo)>>n&1 == 1 {
 			c.proposedTo |= 1 << n
 			out.Send(n, proposal)
 		}
 	}
 }
 
-// onSuccess counts a server that has stored the command. The command is decided once a majority has
-// stored it. This is line 19 of Wattenhofer's pseudocode for Paxos.
-func (c *instanceClient) onSuccess(m *sim.Message, out *sim.Out) {
-	c.storedBy.add(m.From)
-	if !c.storedBy.hasAtLeast(len(c.servers)/2 + 1) {
+// onAccepted counts a server that has stored the command. The command is decided once a majority
+// has stored it. This is line 19 of Wattenhofer's pseudocode for Paxos.
+func (c *instanceProposer) onAccepted(m *sim.Message, out *sim.Out) {
+	c.acceptedBy.add(m.From)
+	if !c.acceptedBy.hasAtLeast(len(c.servers)/2 + 1) {
 		return
 	}
-	c.sendExecute(c.command, out)
-	c.onDecided(c.command, out)
+	c.broadcastChosen(c.proposedCommand, out)
+	c.onDecided(c.proposedCommand, out)
 }
 
 // onDecided handles the decision of the current instance.
-func (c *instanceClient) onDecided(v sim.Value, out *sim.Out) {
-	if len(c.queue) > 0 && c.queue[0] == v {
-		if client, _ := c.place.Command(v); client != sim.NoNode {
+func (c *instanceProposer) onDecided(v sim.Value, out *sim.Out) {
+	if len(c.commandQueue) > 0 && c.commandQueue[0] == v {
+		if client, _ := c.runConfig.Command(v); client != sim.NoNode {
 			// The decision may not have reached any server yet, so the client resends it until a
 			// server replies.
 			c.awaitsReply = true
-			out.Set(timerAttempt, c.place.Timeout)
+			out.Set(timerInstanceRetry, c.runConfig.Timeout)
 			return
 		}
 		// The scenario proposed a plain value rather than a client command, so no server will
 		// reply.
 		out.Hear(v, 0, 0)
-		c.queue = c.queue[1:]
+		c.commandQueue = c.commandQueue[1:]
 	}
 	c.nextInstance(out)
 }
 
 // nextInstance moves on to the next instance. If another client's command was decided, the client
 // retries its own.
-func (c *instanceClient) nextInstance(out *sim.Out) {
-	c.instance, c.ticket, c.command, c.awaitsReply = c.instance+1, 0, 0, false
-	out.Stop(timerAttempt)
-	c.beginAttempt(out)
+func (c *instanceProposer) nextInstance(out *sim.Out) {
+	c.currentInstance, c.ballot, c.proposedCommand, c.awaitsReply = c.currentInstance+1, 0, 0, false
+	out.Stop(timerInstanceRetry)
+	c.beginPhase1(out)
 }
 
 // onReply records a server's answer unless it is a duplicate, and moves on if it answers the
 // current command.
-func (c *instanceClient) onReply(m *sim.Message, out *sim.Out) {
-	if h := (receivedAnswer{m.V, m.H, m.VA}); !c.seenAnswers[h] {
-		c.seenAnswers[h] = true
-		c.answers = append(c.answers, h)
-		c.lastAnswer = m.VA
-		out.Hear(h.value, h.state, h.text)
+func (c *instanceProposer) onReply(m *sim.Message, out *sim.Out) {
+	if h := (receivedReply{m.V, m.H, m.VA}); !c.seenReplies[h] {
+		c.seenReplies[h] = true
+		c.replies = append(c.replies, h)
+		c.lastReply = m.VA
+		out.Hear(h.command, h.executedHistory, h.result)
 	}
-	if len(c.queue) > 0 && c.queue[0] == m.V {
-		c.queue = c.queue[1:]
+	if len(c.commandQueue) > 0 && c.commandQueue[0] == m.V {
+		c.commandQueue = c.commandQueue[1:]
 		c.nextInstance(out)
 	}
 }
 
 // AppendState implements sim.Process.
-func (c *instanceClient) AppendState(dst []byte) []byte {
-	for _, x := range [...]uint64{uint64(c.instance), uint64(c.ticket), c.grantedBy.nodes,
-		uint64(c.adoptedTicket), c.proposedTo, c.storedBy.nodes} {
+func (c *instanceProposer) AppendState(dst []byte) []byte {
+	for _, x := range [...]uint64{uint64(c.currentInstance), uint64(c.ballot), c.promisedBy.nodes,
+		uint64(c.adoptedBallot), c.proposedTo, c.acceptedBy.nodes} {
 		dst = appendUint64(dst, x)
 	}
 	if c.awaitsReply {
 		dst = append(dst, '!')
 	}
-	for _, v := range append([]sim.Value{c.command, c.adoptedCommand}, c.queue...) {
-		dst = append(append(dst, c.place.Log.Names.Bytes(v)...), 0)
+	for _, v := range append([]sim.Value{c.proposedCommand, c.adoptedCommand}, c.commandQueue...) {
+		dst = append(append(dst, c.runConfig.Log.Names.Bytes(v)...), 0)
 	}
 	var seen map[sim.History]int
-	if len(c.answers) > maxFullAnswers {
+	if len(c.replies) > maxFullyEncodedReplies {
 		seen = map[sim.History]int{0: 0}
 	}
-	for _, h := range c.answers {
-		dst = append(h.append(append(dst, '&'), c.place.Log, seen), ';')
+	for _, h := range c.replies {
+		dst = append(h.encode(append(dst, '&'), c.runConfig.Log, seen), ';')
 	}
 	return dst
 }
 
 // Rows implements sim.Process.
-func (c *instanceClient) Rows(cells []sim.Cell) {
-	own := c.command
-	if own == 0 && len(c.queue) > 0 {
-		own = c.queue[0]
+func (c *instanceProposer) Rows(cells []sim.Cell) {
+	own := c.proposedCommand
+	if own == 0 && len(c.commandQueue) > 0 {
+		own = c.commandQueue[0]
 	}
-	cells[rowInstance] = sim.NumberCell(c.instance)
-	cells[rowInstanceNumber] = sim.NumberCell(c.ticket)
-	cells[rowInstanceOwn] = sim.ValueCell(own)
-	cells[rowInstanceAnswer] = sim.ValueCell(c.lastAnswer)
+	cells[instanceDisplayRowNumber] = sim.NumberCell(c.currentInstance)
+	cells[instanceDisplayRowBallot] = sim.NumberCell(c.ballot)
+	cells[instanceDisplayRowProposed] = sim.ValueCell(own)
+	cells[instanceDisplayRowReply] = sim.ValueCell(c.lastReply)
 }

@@ -8,17 +8,19 @@ import (
 // kvMachine adapts the production store, core/kv, to the text commands put(k,v), get(k) and
 // delete(k).
 type kvMachine struct {
-	place  *sim.Place
-	store  *kv.Store
-	reply  kv.Response
-	bytes  []byte
-	answer []byte
+	runConfig   *sim.Place
+	store       *kv.Store
+	response    kv.Response
+	requestBuf  []byte
+	responseBuf []byte
 }
 
-func newKV(p *sim.Place) *kvMachine { return &kvMachine{place: p, store: kv.New(kv.Limits{})} }
+func newKVMachine(p *sim.Place) *kvMachine {
+	return &kvMachine{runConfig: p, store: kv.New(kv.Limits{})}
+}
 
 func (m *kvMachine) execute(command, _ string) string {
-	var buffer arguments
+	var buffer commandArgs
 	name, args := buffer.split(command)
 	key := []byte(args[0])
 	var req kv.Request
@@ -30,39 +32,39 @@ func (m *kvMachine) execute(command, _ string) string {
 	default:
 		req.Op, req.Delete.Key = kv.OpDelete, key
 	}
-	m.bytes = kv.AppendRequest(m.bytes[:0], &req)
-	m.answer = m.store.ApplyWithoutUsers(m.bytes, m.answer[:0])
-	if err := kv.DecodeResponse(m.answer, &m.reply); err != nil {
+	m.requestBuf = kv.AppendRequest(m.requestBuf[:0], &req)
+	m.responseBuf = m.store.ApplyWithoutUsers(m.requestBuf, m.responseBuf[:0])
+	if err := kv.DecodeResponse(m.responseBuf, &m.response); err != nil {
 		panic("protocols: cannot decode a response from the kv store: " + err.Error())
 	}
-	return m.answerText(name)
+	return m.formatResponse(name)
 }
 
-// answerText formats the store's response to the command with the given name.
-func (m *kvMachine) answerText(name string) string {
+// formatResponse formats the store's response to the command with the given name.
+func (m *kvMachine) formatResponse(name string) string {
 	switch {
-	case m.reply.Code != kv.OK:
-		return m.reply.Code.String()
+	case m.response.Code != kv.OK:
+		return m.response.Code.String()
 	case name != "get":
 		return "ok"
-	case len(m.reply.KVs) == 0:
+	case len(m.response.KVs) == 0:
 		return "nothing"
 	}
-	return string(m.reply.KVs[0].Value)
+	return string(m.response.KVs[0].Value)
 }
 
-func (m *kvMachine) appendState(dst []byte) []byte { return m.store.AppendState(dst) }
+func (m *kvMachine) encodeState(dst []byte) []byte { return m.store.AppendState(dst) }
 
-// fillRows shows the value of each key that the scenario's commands use.
-func (m *kvMachine) fillRows(cells []sim.Cell) {
+// fillDisplayRows shows the value of each key that the scenario's commands use.
+func (m *kvMachine) fillDisplayRows(cells []sim.Cell) {
 	for i := range cells {
 		req := kv.Request{Op: kv.OpRange}
-		req.Range.Key = []byte(m.place.Machine.Keys[i])
-		m.bytes = kv.AppendRequest(m.bytes[:0], &req)
+		req.Range.Key = []byte(m.runConfig.Machine.Keys[i])
+		m.requestBuf = kv.AppendRequest(m.requestBuf[:0], &req)
 		cells[i] = sim.Empty
-		err := kv.DecodeResponse(m.store.ApplyWithoutUsers(m.bytes, nil), &m.reply)
-		if err == nil && m.reply.Code == kv.OK && len(m.reply.KVs) > 0 {
-			cells[i] = sim.ValueCell(m.place.Log.Names.OfBytes(m.reply.KVs[0].Value))
+		err := kv.DecodeResponse(m.store.ApplyWithoutUsers(m.requestBuf, nil), &m.response)
+		if err == nil && m.response.Code == kv.OK && len(m.response.KVs) > 0 {
+			cells[i] = sim.ValueCell(m.runConfig.Log.Names.OfBytes(m.response.KVs[0].Value))
 		}
 	}
 }

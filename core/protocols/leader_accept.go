@@ -2,15 +2,15 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// In leaderAccept, the first server is the leader. It executes requests in arrival order and sends
-// each one in an accept message to the other servers, which execute it too.
+// In leaderAcceptProtocol, the first server is the leader. It executes requests in arrival order
+// and sends each one in an accept message to the other servers, which execute it too.
 //
 // The protocol fails when accepts are reordered (scenario M-07). Sequence numbers restore the order
 // if an early accept is discarded or buffered. Neither helps after an accept is lost (M-11); only
 // retransmission does (M-10). The leader retransmits forever, because accepts are not acknowledged.
 //
 // The protocol comes from Meling's slides on Paxos (M-06 to M-11).
-var leaderAccept = Protocol{
+var leaderAcceptProtocol = Protocol{
 	Name:  "leader-accept",
 	Title: "A leader orders the requests",
 	Seeds: []string{"A-M3", "A-M4"},
@@ -21,10 +21,10 @@ var leaderAccept = Protocol{
 		{Name: "retransmit", Values: []string{"never", "TIME"},
 			Doc: "the interval at which the leader resends all its accepts, forever (M-10)"},
 	},
-	Kinds:  []Kind{requestKind, replyKind, plainAcceptKind},
-	Rows:   []Row{rowLeader, rowLog, rowState, rowAnswer},
+	Kinds:  []Kind{requestMsgKind, replyMsgKind, roundlessAcceptKind},
+	Rows:   []Row{leaderDisplayRow, logDisplayRow, stateDisplayRow, replyDisplayRow},
 	Timers: []string{"retry", "retransmit"},
-	Checks: orderChecks,
+	Checks: commandOrderChecks,
 	Acts:   Executes | Leads,
 	To:     "the first server",
 	Client: true,
@@ -36,45 +36,45 @@ var leaderAccept = Protocol{
 		again := parseDelay(o.Word("retransmit"))
 		return func(n sim.Node) sim.Process {
 			if p.Roles[n]&sim.Server == 0 {
-				return &tableClient{newClient(p, servers[:1]), rowOrderedAnswer}
+				return &replyDisplayingClient{newClient(p, servers[:1]), leaderDisplayRowReply}
 			}
-			return &acceptServer{service: newService(p, n), self: n, servers: servers,
-				orderRule: o.Word("order"), retransmitAfter: again}
+			return &fixedLeaderServer{commandExecutor: newCommandExecutor(p, n), self: n,
+				servers: servers, outOfOrderPolicy: o.Word("order"), retransmitAfter: again}
 		}, nil
 	},
 }
 
 // The message kinds of leader-accept, retrans-accept, wait-for-learn and leader-ids.
 const (
-	kindOrderedAccept uint8 = iota + kindReply + 1
-	kindOrderedLearn
-	kindOrderedClaim
+	msgLeaderAccept uint8 = iota + msgReply + 1
+	msgFollowerAck
+	msgLeadershipClaim
 )
 
-const timerRetransmit = timerRetry + 1
+const timerRetransmit = timerClientRetry + 1
 
 // The rows of the state table for leader-accept, retrans-accept, wait-for-learn and leader-ids.
 const (
-	rowOrderedLeader = iota
-	rowOrderedLog
-	rowOrderedState
-	rowOrderedAnswer
-	rowOrderedMachine
+	leaderDisplayRowLeader = iota
+	leaderDisplayRowLog
+	leaderDisplayRowHistory
+	leaderDisplayRowReply
+	leaderDisplayRowMachine
 )
 
-// acceptServer is a server of leader-accept: either the leader or a follower.
-type acceptServer struct {
-	*service
-	self            sim.Node
-	servers         []sim.Node
-	orderRule       string
-	retransmitAfter delay
-	log             []sim.Value // by sequence number, from 1; 0 if the accept has not arrived
-	executed        int         // length of the part of log that is executed
+// fixedLeaderServer is a server of leader-accept: either the leader or a follower.
+type fixedLeaderServer struct {
+	*commandExecutor
+	self             sim.Node
+	servers          []sim.Node
+	outOfOrderPolicy string
+	retransmitAfter  delayOption
+	log              []sim.Value // by sequence number, from 1; 0 if the accept has not arrived
+	executedCount    int         // length of the part of log that is executed
 }
 
 // Step implements sim.Process.
-func (s *acceptServer) Step(in *sim.Input, out *sim.Out) string {
+func (s *fixedLeaderServer) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Boot:
 		if s.isLeader() {
@@ -87,37 +87,37 @@ func (s *acceptServer) Step(in *sim.Input, out *sim.Out) string {
 		for i := range s.log {
 			s.sendAccept(int64(i+1), out)
 		}
-		out.Set(timerRetransmit, s.retransmitAfter.span)
+		out.Set(timerRetransmit, s.retransmitAfter.timeRange)
 	default:
 		return "the first server is always the leader in this protocol"
 	}
 	return ""
 }
 
-func (s *acceptServer) isLeader() bool { return s.self == s.servers[0] }
+func (s *fixedLeaderServer) isLeader() bool { return s.self == s.servers[0] }
 
-func (s *acceptServer) deliver(m *sim.Message, out *sim.Out) {
+func (s *fixedLeaderServer) deliver(m *sim.Message, out *sim.Out) {
 	switch {
-	case m.Kind == kindRequest && s.hasExecuted(m.V):
+	case m.Kind == msgRequest && s.hasExecuted(m.V):
 		// The answer was lost, and the client asks again.
 		s.reply(out, m.V)
-	case m.Kind == kindRequest && s.isLeader():
+	case m.Kind == msgRequest && s.isLeader():
 		s.log = append(s.log, m.V)
 		s.executeNext(out)
 		s.sendAccept(int64(len(s.log)), out)
 		if s.retransmitAfter.enabled && len(s.log) == 1 {
-			out.Set(timerRetransmit, s.retransmitAfter.span)
+			out.Set(timerRetransmit, s.retransmitAfter.timeRange)
 		}
-	case m.Kind == kindOrderedAccept && !s.isLeader() && m.V != 0:
+	case m.Kind == msgLeaderAccept && !s.isLeader() && m.V != 0:
 		s.onAccept(m, out)
 	}
 }
 
 // sendAccept sends the command with sequence number seq to the other servers.
-func (s *acceptServer) sendAccept(seq int64, out *sim.Out) {
-	m := sim.NewMessage(kindOrderedAccept)
+func (s *fixedLeaderServer) sendAccept(seq int64, out *sim.Out) {
+	m := sim.NewMessage(msgLeaderAccept)
 	m.V = s.log[seq-1]
-	if s.orderRule != "none" {
+	if s.outOfOrderPolicy != "none" {
 		m.Seq = seq
 	}
 	for _, to := range s.servers {
@@ -128,17 +128,17 @@ func (s *acceptServer) sendAccept(seq int64, out *sim.Out) {
 }
 
 // onAccept handles a command from the leader.
-func (s *acceptServer) onAccept(m *sim.Message, out *sim.Out) {
-	next := int64(s.executed + 1)
+func (s *fixedLeaderServer) onAccept(m *sim.Message, out *sim.Out) {
+	next := int64(s.executedCount + 1)
 	seq := m.Seq
 	// Without sequence numbers, commands are executed in arrival order, which is wrong as soon as
 	// one accept overtakes another (M-07).
-	if s.orderRule == "none" && !s.hasExecuted(m.V) {
+	if s.outOfOrderPolicy == "none" && !s.hasExecuted(m.V) {
 		seq = next
 	}
 	// Drop a command that was already executed. Drop an early one too, unless it can be buffered:
 	// executing it now would change the order (M-07).
-	if seq < next || seq > next && s.orderRule != "buffer" || seq > maxSlots {
+	if seq < next || seq > next && s.outOfOrderPolicy != "buffer" || seq > maxLogSlots {
 		return
 	}
 	for int64(len(s.log)) < seq {
@@ -149,12 +149,12 @@ func (s *acceptServer) onAccept(m *sim.Message, out *sim.Out) {
 }
 
 // executeNext executes and answers the commands that follow without a gap.
-func (s *acceptServer) executeNext(out *sim.Out) {
-	for s.executed < len(s.log) && s.log[s.executed] != 0 {
-		v := s.log[s.executed]
-		s.executed++
-		slot := int64(s.executed)
-		if s.orderRule == "none" {
+func (s *fixedLeaderServer) executeNext(out *sim.Out) {
+	for s.executedCount < len(s.log) && s.log[s.executedCount] != 0 {
+		v := s.log[s.executedCount]
+		s.executedCount++
+		slot := int64(s.executedCount)
+		if s.outOfOrderPolicy == "none" {
 			slot = sim.NoNumber
 		}
 		s.execute(out, v, slot)
@@ -163,36 +163,36 @@ func (s *acceptServer) executeNext(out *sim.Out) {
 }
 
 // AppendState implements sim.Process.
-func (s *acceptServer) AppendState(dst []byte) []byte {
-	dst = appendUint64(s.appendState(dst), uint64(s.executed))
-	return appendLog(dst, s.place, s.log[s.executed:], '+')
+func (s *fixedLeaderServer) AppendState(dst []byte) []byte {
+	dst = appendUint64(s.encodeState(dst), uint64(s.executedCount))
+	return encodeCommands(dst, s.runConfig, s.log[s.executedCount:], '+')
 }
 
 // Rows implements sim.Process.
-func (s *acceptServer) Rows(cells []sim.Cell) {
-	cells[rowOrderedLeader] = nodeCell(s.place, s.servers[0])
-	cells[rowOrderedLog] = logCell(s.place, s.log, s.executed)
-	cells[rowOrderedState] = sim.HistoryCell(s.history)
-	s.machine.fillRows(cells[rowOrderedMachine:])
+func (s *fixedLeaderServer) Rows(cells []sim.Cell) {
+	cells[leaderDisplayRowLeader] = nodeNameDisplayCell(s.runConfig, s.servers[0])
+	cells[leaderDisplayRowLog] = logDisplayCell(s.runConfig, s.log, s.executedCount)
+	cells[leaderDisplayRowHistory] = sim.HistoryCell(s.history)
+	s.machine.fillDisplayRows(cells[leaderDisplayRowMachine:])
 }
 
-// appendLog appends the text of each command in log, followed by the separator byte mark.
-func appendLog(dst []byte, p *sim.Place, log []sim.Value, mark byte) []byte {
+// encodeCommands appends the text of each command in log, followed by the separator byte mark.
+func encodeCommands(dst []byte, p *sim.Place, log []sim.Value, mark byte) []byte {
 	for _, v := range log {
 		dst = append(append(dst, p.Log.Names.Bytes(v)...), mark)
 	}
 	return dst
 }
 
-func nodeCell(p *sim.Place, n sim.Node) sim.Cell {
+func nodeNameDisplayCell(p *sim.Place, n sim.Node) sim.Cell {
 	return sim.ValueCell(p.Log.Names.Of(p.Nodes[n]))
 }
 
-// logCell returns a table cell with the newest commands of a log. Commands that have not been
-// executed are shown in brackets.
-func logCell(p *sim.Place, log []sim.Value, executed int) sim.Cell {
+// logDisplayCell returns a table cell with the newest commands of a log. Commands that have not
+// been executed are shown in brackets.
+func logDisplayCell(p *sim.Place, log []sim.Value, executed int) sim.Cell {
 	var words []byte
-	for i := max(len(log)-2*shownSlots, 0); i < len(log); i++ {
+	for i := max(len(log)-2*maxDisplayedSlots, 0); i < len(log); i++ {
 		text := p.Log.Names.Text(log[i])
 		switch {
 		case log[i] == 0:

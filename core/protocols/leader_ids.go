@@ -19,28 +19,29 @@ var leaderIDsProtocol = Protocol{
 	Name:  "leader-ids",
 	Title: "Accepts and learns identify their leader",
 	Seeds: []string{"A-M9"},
-	Kinds: []Kind{requestKind, replyKind, acceptKind, acceptedKind,
+	Kinds: []Kind{requestMsgKind, replyMsgKind, acceptMsgKind, acceptedMsgKind,
 		{Name: "claim", Words: Words{"claim"}, Fields: []string{"n"}}},
-	Rows:   leaderAccept.Rows,
-	Timers: leaderAccept.Timers,
-	Checks: orderChecks,
-	To:     retransAccept.To,
+	Rows:   leaderAcceptProtocol.Rows,
+	Timers: leaderAcceptProtocol.Timers,
+	Checks: commandOrderChecks,
+	To:     retransmitAcceptProtocol.To,
 	Acts:   Executes | Leads,
 	Client: true,
 	Open: func(p *sim.Place, _ Options) (func(sim.Node) sim.Process, error) {
 		if len(p.With(sim.Server)) != 3 {
 			return nil, Error("leader-ids needs exactly three servers: servers S1 S2 S3")
 		}
-		return openLeaderServers(&leaderRun{sendsLeaderID: true, takeover: true,
-			retransmitAfter: parseDelay(retransAccept.Options[0].Values[0]).span}, p), nil
+		retransmit := parseDelay(retransmitAcceptProtocol.Options[0].Values[0])
+		return failoverNodeConstructor(&failoverSettings{sendsLeaderID: true, allowsTakeover: true,
+			retransmitAfter: retransmit.timeRange}, p), nil
 	},
 }
 
 // serverID returns the leader ID of server n: 1 for S1, 2 for S2, and so on.
-func (s *leaderServer) serverID(n sim.Node) int64 { return int64(slices.Index(s.servers, n)) + 1 }
+func (s *failoverServer) serverID(n sim.Node) int64 { return int64(slices.Index(s.servers, n)) + 1 }
 
-// onLead makes this server the leader at the scenario's request.
-func (s *leaderServer) onLead(in *sim.Input, out *sim.Out) string {
+// onLeadRequest makes this server the leader at the scenario's request.
+func (s *failoverServer) onLeadRequest(in *sim.Input, out *sim.Out) string {
 	switch {
 	case len(s.servers) == 2:
 		return "a server in this protocol takes over when it suspects the leader: S2 suspects S1"
@@ -54,25 +55,25 @@ func (s *leaderServer) onLead(in *sim.Input, out *sim.Out) string {
 // isFromLeader reports whether an accept comes from the leader that this server follows. An accept
 // from a server that it has never followed also qualifies, because that server may be a new leader
 // whose announcement was lost.
-func (s *leaderServer) isFromLeader(m *sim.Message) bool {
+func (s *failoverServer) isFromLeader(m *sim.Message) bool {
 	// The ID does not distinguish a server's first term as leader from its second. A delayed accept
 	// from the first term therefore passes this check, as scenario M-39 shows.
 	return m.N == s.serverID(m.From) && (m.From == s.leader || s.pastLeaders>>m.From&1 == 0)
 }
 
-// sendClaim notifies another server that this server has become the leader.
-func (s *leaderServer) sendClaim(to sim.Node, out *sim.Out) {
+// announceLeadership notifies another server that this server has become the leader.
+func (s *failoverServer) announceLeadership(to sim.Node, out *sim.Out) {
 	if to != s.self {
-		m := sim.NewMessage(kindOrderedClaim)
+		m := sim.NewMessage(msgLeadershipClaim)
 		m.N = s.leaderID()
 		out.Send(to, m)
 	}
 }
 
-// onClaim handles a server's announcement that it is the new leader. This server always follows the
-// sender, so the announcement that arrives last wins.
-func (s *leaderServer) onClaim(m *sim.Message, out *sim.Out) {
+// onLeadershipClaim handles a server's announcement that it is the new leader. This server always
+// follows the sender, so the announcement that arrives last wins.
+func (s *failoverServer) onLeadershipClaim(m *sim.Message, out *sim.Out) {
 	if s.sendsLeaderID && m.N == s.serverID(m.From) {
-		s.follow(m.From, out)
+		s.followLeader(m.From, out)
 	}
 }

@@ -30,35 +30,35 @@ var locksProtocol = Protocol{
 		{Name: "granted", Words: Words{"granted"}, Fields: []string{"seq"}},
 		{Name: "refused", Words: Words{"refused"}, Fields: []string{"seq"}},
 		{Name: "unlock", Words: Words{"unlock"}, Fields: []string{"seq"}}},
-	Rows: []Row{rowState, plainRow("locked"), plainRow("attempt"), plainRow("locks"),
-		rowAnswer},
+	Rows: []Row{stateDisplayRow, newDisplayRow("locked"), newDisplayRow("attempt"),
+		newDisplayRow("locks"), replyDisplayRow},
 	Timers: []string{"retry", "phase", "wait"},
-	Checks: append(orderChecks, "valid", "one-primary", "livelock", "blocked"),
+	Checks: append(commandOrderChecks, "valid", "one-primary", "livelock", "blocked"),
 	Acts:   Executes | Leads | Rounds,
 	To:     "all servers",
 	Client: true,
-	Open:   openLocks,
+	Open:   openLocksProtocol,
 }
 
 const (
-	kindLock uint8 = iota + kindReply + 1
-	kindGranted
-	kindRefused
-	kindUnlock
+	msgLockRequest uint8 = iota + msgReply + 1
+	msgLockGranted
+	msgLockRefused
+	msgUnlock
 )
 
-const timerLockWait = timerPhase + 1
+const timerLockBackoff = timerPhaseTimeout + 1
 
 const (
-	rowLockState = iota
-	rowLockedBy
-	rowLockAttempt
-	rowLocksHeld
-	rowLockAnswer
-	rowLockMachine
+	lockDisplayRowHistory = iota
+	lockDisplayRowHolder
+	lockDisplayRowAttempt
+	lockDisplayRowHeldCount
+	lockDisplayRowReply
+	lockDisplayRowMachine
 )
 
-func openLocks(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
+func openLocksProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 	servers := p.With(sim.Server)
 	if len(servers) == 0 {
 		return nil, Error("locks needs servers, each of which has one lock: servers s1 s2 s3")
@@ -69,52 +69,53 @@ func openLocks(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 	}
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server != 0 {
-			return &lockServer{service: newService(p, n), holder: sim.NoNode}
+			return &lockServer{commandExecutor: newCommandExecutor(p, n), holder: sim.NoNode}
 		}
-		return &lockClient{place: p, servers: servers, locksNeeded: needed,
-			keepsLocks: o.Word("failed") == "keep", retryDelay: parseDelay(o.Word("wait"))}
+		return &lockClient{runConfig: p, servers: servers, locksNeeded: needed,
+			keepsLocksOnFailure: o.Word("failed") == "keep", retryDelay: parseDelay(o.Word("wait"))}
 	}, nil
 }
 
 // lockServer is a server with one lock. It executes every command that it receives, and trusts
 // clients to send commands only while they hold the locks.
 type lockServer struct {
-	*service
-	holder  sim.Node // NoNode: the lock is free
-	attempt int64    // number of the attempt in which the holder got the lock
+	*commandExecutor
+	holder              sim.Node // NoNode: the lock is free
+	holderAttemptNumber int64    // number of the attempt in which the holder got the lock
 }
 
 // Step implements sim.Process.
 func (s *lockServer) Step(in *sim.Input, out *sim.Out) string {
-	return stepOnMessages(in, out, s.deliver,
+	return handleMessagesOnly(in, out, s.deliver,
 		"servers in this protocol only grant locks and execute commands")
 }
 
 func (s *lockServer) deliver(m *sim.Message, out *sim.Out) {
-	answer := sim.NewMessage(kindGranted)
+	answer := sim.NewMessage(msgLockGranted)
 	answer.Seq = m.Seq
 	switch m.Kind {
-	case kindLock:
+	case msgLockRequest:
 		if !s.grant(m) {
 			return
 		}
 		if s.holder != m.From {
-			answer.Kind = kindRefused
-			out.Refuse(m.From, m.Seq, s.attempt)
+			answer.Kind = msgLockRefused
+			out.Refuse(m.From, m.Seq, s.holderAttemptNumber)
 		}
-	case kindUnlock:
+	case msgUnlock:
 		// A delayed unlock from an earlier attempt must not release the current lock (E-14).
-		if s.holder == m.From && m.Seq >= s.attempt {
-			s.holder, s.attempt = sim.NoNode, 0
+		if s.holder == m.From && m.Seq >= s.holderAttemptNumber {
+			s.holder, s.holderAttemptNumber = sim.NoNode, 0
 		}
-		answer.Kind = kindReply
-	case kindRequest:
+		answer.Kind = msgReply
+	case msgRequest:
 		if m.V == 0 {
 			return
 		}
 		s.execute(out, m.V, sim.NoNumber)
-		answer = sim.NewMessage(kindReply)
-		answer.V, answer.H, answer.VA = m.V, s.answered[m.V].state, s.answered[m.V].text
+		answer = sim.NewMessage(msgReply)
+		result := s.resultByCommand[m.V]
+		answer.V, answer.H, answer.VA = m.V, result.executedHistory, result.text
 	default:
 		return
 	}
@@ -125,23 +126,24 @@ func (s *lockServer) deliver(m *sim.Message, out *sim.Out) {
 // returns false if m is a delayed request from one of the holder's earlier attempts, which must not
 // be answered.
 func (s *lockServer) grant(m *sim.Message) bool {
-	if s.holder == m.From && m.Seq < s.attempt {
+	if s.holder == m.From && m.Seq < s.holderAttemptNumber {
 		return false
 	}
 	if s.holder == sim.NoNode || s.holder == m.From {
-		s.holder, s.attempt = m.From, m.Seq
+		s.holder, s.holderAttemptNumber = m.From, m.Seq
 	}
 	return true
 }
 
 // AppendState implements sim.Process.
 func (s *lockServer) AppendState(dst []byte) []byte {
-	return appendUint64(append(s.appendState(dst), '|', byte(s.holder)), uint64(s.attempt))
+	return appendUint64(append(s.encodeState(dst), '|', byte(s.holder)),
+		uint64(s.holderAttemptNumber))
 }
 
 // Rows implements sim.Process.
 func (s *lockServer) Rows(cells []sim.Cell) {
-	cells[rowLockState] = sim.HistoryCell(s.history)
-	cells[rowLockedBy] = sim.ValueCell(s.place.Log.Names.Of(s.nodeName(s.holder)))
-	s.machine.fillRows(cells[rowLockMachine:])
+	cells[lockDisplayRowHistory] = sim.HistoryCell(s.history)
+	cells[lockDisplayRowHolder] = sim.ValueCell(s.runConfig.Log.Names.Of(s.nodeName(s.holder)))
+	s.machine.fillDisplayRows(cells[lockDisplayRowMachine:])
 }

@@ -6,30 +6,30 @@ import "github.com/synodlab/synod/core/sim"
 // locks (phase 1) and then sends the command (phase 2). Line numbers in this file refer to
 // Wattenhofer's pseudocode, Algorithm 1.10 in his lecture notes.
 type lockClient struct {
-	place       *sim.Place
-	servers     []sim.Node
-	locksNeeded int // how many locks it must hold to send its command
-	keepsLocks  bool
-	retryDelay  delay
+	runConfig           *sim.Place
+	servers             []sim.Node
+	locksNeeded         int // how many locks it must hold to send its command
+	keepsLocksOnFailure bool
+	retryDelay          delayOption
 
-	queue          []sim.Value // the first command is in progress
+	commandQueue   []sim.Value // the first command is in progress
 	phase          lockPhase
-	attempt        int64      // number of this attempt at phase 1
-	heldLocks      responders // the servers whose locks it holds
-	refusedBy      responders // the servers that refused in this attempt
-	ackedBy        responders // the servers that have acknowledged the command
-	pendingUnlocks uint64     // set of servers that have not acknowledged an unlock
-	answers        []receivedAnswer
-	lastAnswer     sim.Value
+	attemptNumber  int64        // number of this attempt at phase 1
+	heldLocks      responderSet // the servers whose locks it holds
+	refusedBy      responderSet // the servers that refused in this attempt
+	ackedBy        responderSet // the servers that have acknowledged the command
+	pendingUnlocks uint64       // set of servers that have not acknowledged an unlock
+	replies        []receivedReply
+	lastReply      sim.Value
 }
 
 type lockPhase uint8
 
 const (
-	lockIdle    lockPhase = iota
-	lockAsking            // phase 1
-	lockWaiting           // between an attempt that failed and the next
-	lockSending           // phase 2
+	lockPhaseIdle        lockPhase = iota
+	lockPhaseAcquiring             // phase 1
+	lockPhaseBackoff               // between an attempt that failed and the next
+	lockPhaseSendCommand           // phase 2
 )
 
 // Step implements sim.Process.
@@ -41,8 +41,8 @@ func (c *lockClient) Step(in *sim.Input, out *sim.Out) string {
 			return "a client in this protocol always sends to every server; remove `to`"
 		}
 		out.Note(sim.Proposes, in.Value)
-		c.queue = append(c.queue, in.Value)
-		if len(c.queue) == 1 {
+		c.commandQueue = append(c.commandQueue, in.Value)
+		if len(c.commandQueue) == 1 {
 			c.beginCommand(out)
 		}
 	case sim.Deliver:
@@ -56,24 +56,24 @@ func (c *lockClient) Step(in *sim.Input, out *sim.Out) string {
 }
 
 func (c *lockClient) deliver(m *sim.Message, out *sim.Out) {
-	if c.place.Roles[m.From]&sim.Server == 0 {
+	if c.runConfig.Roles[m.From]&sim.Server == 0 {
 		return
 	}
 	switch m.Kind {
-	case kindGranted:
+	case msgLockGranted:
 		c.onGranted(m, out)
-	case kindRefused:
-		if c.phase == lockAsking && m.Seq == c.attempt {
+	case msgLockRefused:
+		if c.phase == lockPhaseAcquiring && m.Seq == c.attemptNumber {
 			c.refusedBy.add(m.From)
 			// Give up if the remaining servers cannot grant enough locks.
 			if len(c.servers)-c.refusedBy.size() < c.locksNeeded {
-				c.endAttempt(out)
+				c.abandonAttempt(out)
 			}
 		}
-	case kindReply:
+	case msgReply:
 		if m.V == 0 {
 			c.pendingUnlocks &^= 1 << m.From
-			c.stopIfIdle(out)
+			c.stopRetryTimerIfIdle(out)
 		} else {
 			c.onAck(m, out)
 		}
@@ -82,52 +82,53 @@ func (c *lockClient) deliver(m *sim.Message, out *sim.Out) {
 
 // beginCommand starts phase 1 for the next command.
 func (c *lockClient) beginCommand(out *sim.Out) {
-	out.Note(sim.Waits, c.queue[0])
+	out.Note(sim.Waits, c.commandQueue[0])
 	c.requestLocks(out)
 }
 
 // requestLocks asks every server for its lock, except for locks that the client already holds (line
 // 1 of the pseudocode).
 func (c *lockClient) requestLocks(out *sim.Out) {
-	c.attempt++
-	c.phase, c.refusedBy = lockAsking, responders{}
-	out.Round(c.attempt)
-	out.Set(timerPhase, c.place.Timeout)
+	c.attemptNumber++
+	c.phase, c.refusedBy = lockPhaseAcquiring, responderSet{}
+	out.Round(c.attemptNumber)
+	out.Set(timerPhaseTimeout, c.runConfig.Timeout)
 	c.resendUnanswered(out)
 }
 
 // resendUnanswered sends every message that has not been answered yet.
 func (c *lockClient) resendUnanswered(out *sim.Out) {
-	ask, command, unlock := sim.NewMessage(kindLock), sim.NewMessage(kindRequest),
-		sim.NewMessage(kindUnlock)
-	ask.Seq, unlock.Seq = c.attempt, c.attempt
+	ask, command, unlock := sim.NewMessage(msgLockRequest), sim.NewMessage(msgRequest),
+		sim.NewMessage(msgUnlock)
+	ask.Seq, unlock.Seq = c.attemptNumber, c.attemptNumber
 	for _, n := range c.servers {
 		switch bit := uint64(1) << n; {
-		case c.phase == lockAsking && (c.heldLocks.nodes|c.refusedBy.nodes)&bit == 0:
+		case c.phase == lockPhaseAcquiring && (c.heldLocks.nodes|c.refusedBy.nodes)&bit == 0:
 			out.Send(n, ask)
-		case c.phase == lockSending && c.ackedBy.nodes&bit == 0:
-			command.V = c.queue[0]
+		case c.phase == lockPhaseSendCommand && c.ackedBy.nodes&bit == 0:
+			command.V = c.commandQueue[0]
 			out.Send(n, command)
 		case c.pendingUnlocks&bit != 0:
 			out.Send(n, unlock)
 		}
 	}
-	if c.place.Retry.Hi > 0 {
-		out.Set(timerRetry, c.place.Retry)
+	if c.runConfig.Retry.Hi > 0 {
+		out.Set(timerClientRetry, c.runConfig.Retry)
 	}
 }
 
 // onGranted handles a server's grant of its lock.
 func (c *lockClient) onGranted(m *sim.Message, out *sim.Out) {
 	switch {
-	case m.Seq == c.attempt && c.phase == lockSending:
+	case m.Seq == c.attemptNumber && c.phase == lockPhaseSendCommand:
 		c.heldLocks.add(m.From)
-	case m.Seq == c.attempt && c.phase == lockAsking:
+	case m.Seq == c.attemptNumber && c.phase == lockPhaseAcquiring:
 		c.heldLocks.add(m.From)
 		if c.heldLocks.hasAtLeast(c.locksNeeded) {
 			c.sendCommand(out)
 		}
-	case c.phase != lockAsking && c.phase != lockSending && c.heldLocks.nodes>>m.From&1 == 0:
+	case c.phase != lockPhaseAcquiring && c.phase != lockPhaseSendCommand &&
+		c.heldLocks.nodes>>m.From&1 == 0:
 		// The grant arrived after its attempt ended, and no new attempt has begun. Release the
 		// lock, which would otherwise block other clients.
 		c.pendingUnlocks |= 1 << m.From
@@ -138,8 +139,8 @@ func (c *lockClient) onGranted(m *sim.Message, out *sim.Out) {
 // sendCommand starts phase 2 once the client holds enough locks (lines 2 and 3 of the pseudocode).
 // The command is resent to each server until that server acknowledges it.
 func (c *lockClient) sendCommand(out *sim.Out) {
-	c.phase, c.ackedBy = lockSending, responders{}
-	out.Stop(timerPhase)
+	c.phase, c.ackedBy = lockPhaseSendCommand, responderSet{}
+	out.Stop(timerPhaseTimeout)
 	out.Lead(sim.NoNumber)
 	c.resendUnanswered(out)
 }
@@ -147,96 +148,97 @@ func (c *lockClient) sendCommand(out *sim.Out) {
 // onAck records that a server has executed the command. Once all servers whose locks the client
 // holds have done so, it writes their answers to the trace and releases the locks.
 func (c *lockClient) onAck(m *sim.Message, out *sim.Out) {
-	if c.phase != lockSending || m.V != c.queue[0] || c.ackedBy.nodes>>m.From&1 == 1 {
+	if c.phase != lockPhaseSendCommand || m.V != c.commandQueue[0] ||
+		c.ackedBy.nodes>>m.From&1 == 1 {
 		return
 	}
 	c.ackedBy.add(m.From)
-	c.keepAnswer(receivedAnswer{m.V, m.H, m.VA})
+	c.storeReply(receivedReply{m.V, m.H, m.VA})
 	// Releasing a lock any earlier would let another client's command reach a server before this
 	// one (E-19).
 	if c.heldLocks.nodes&^c.ackedBy.nodes != 0 {
 		return
 	}
-	for _, h := range c.answers {
-		c.lastAnswer = h.text
-		out.Hear(h.value, h.state, h.text)
+	for _, h := range c.replies {
+		c.lastReply = h.result
+		out.Hear(h.command, h.executedHistory, h.result)
 	}
-	c.answers = c.answers[:0]
+	c.replies = c.replies[:0]
 	out.StepDown(sim.NoNumber)
-	out.Note(sim.Settled, c.queue[0])
-	c.queue, c.phase = c.queue[1:], lockIdle
+	out.Note(sim.Settled, c.commandQueue[0])
+	c.commandQueue, c.phase = c.commandQueue[1:], lockPhaseIdle
 	c.releaseLocks(out)
-	if len(c.queue) > 0 {
+	if len(c.commandQueue) > 0 {
 		c.beginCommand(out)
 	}
-	c.stopIfIdle(out)
+	c.stopRetryTimerIfIdle(out)
 }
 
-// keepAnswer stores an answer unless it is a duplicate.
-func (c *lockClient) keepAnswer(h receivedAnswer) {
-	for _, x := range c.answers {
+// storeReply stores an answer unless it is a duplicate.
+func (c *lockClient) storeReply(h receivedReply) {
+	for _, x := range c.replies {
 		if x == h {
 			return
 		}
 	}
-	c.answers = append(c.answers, h)
+	c.replies = append(c.replies, h)
 }
 
-// endAttempt abandons an attempt that got too few locks (lines 4 to 6 of the pseudocode). The
+// abandonAttempt abandons an attempt that got too few locks (lines 4 to 6 of the pseudocode). The
 // client releases its locks, unless failed=keep is set, and waits before it retries.
-func (c *lockClient) endAttempt(out *sim.Out) {
-	c.phase = lockWaiting
-	out.Stop(timerPhase)
-	if !c.keepsLocks {
+func (c *lockClient) abandonAttempt(out *sim.Out) {
+	c.phase = lockPhaseBackoff
+	out.Stop(timerPhaseTimeout)
+	if !c.keepsLocksOnFailure {
 		c.releaseLocks(out)
 	}
-	c.stopIfIdle(out)
-	out.Set(timerLockWait, c.retryDelay.span)
+	c.stopRetryTimerIfIdle(out)
+	out.Set(timerLockBackoff, c.retryDelay.timeRange)
 }
 
 // releaseLocks releases all locks that the client holds.
 func (c *lockClient) releaseLocks(out *sim.Out) {
-	c.pendingUnlocks, c.heldLocks = c.heldLocks.nodes, responders{}
+	c.pendingUnlocks, c.heldLocks = c.heldLocks.nodes, responderSet{}
 	c.resendUnanswered(out)
 }
 
-// stopIfIdle stops the retry timer if no message is waiting for an answer.
-func (c *lockClient) stopIfIdle(out *sim.Out) {
-	if c.pendingUnlocks == 0 && (c.phase == lockIdle || c.phase == lockWaiting) {
-		out.Stop(timerRetry)
+// stopRetryTimerIfIdle stops the retry timer if no message is waiting for an answer.
+func (c *lockClient) stopRetryTimerIfIdle(out *sim.Out) {
+	if c.pendingUnlocks == 0 && (c.phase == lockPhaseIdle || c.phase == lockPhaseBackoff) {
+		out.Stop(timerClientRetry)
 	}
 }
 
 func (c *lockClient) onTimer(timer uint8, out *sim.Out) {
 	switch {
-	case timer == timerRetry:
+	case timer == timerClientRetry:
 		c.resendUnanswered(out)
-	case timer == timerPhase && c.phase == lockAsking:
-		c.endAttempt(out)
-	case timer == timerLockWait && c.phase == lockWaiting:
+	case timer == timerPhaseTimeout && c.phase == lockPhaseAcquiring:
+		c.abandonAttempt(out)
+	case timer == timerLockBackoff && c.phase == lockPhaseBackoff:
 		c.requestLocks(out)
 	}
 }
 
 // AppendState implements sim.Process.
 func (c *lockClient) AppendState(dst []byte) []byte {
-	for _, x := range [...]uint64{uint64(c.attempt), c.heldLocks.nodes, c.refusedBy.nodes,
+	for _, x := range [...]uint64{uint64(c.attemptNumber), c.heldLocks.nodes, c.refusedBy.nodes,
 		c.ackedBy.nodes, c.pendingUnlocks} {
 		dst = appendUint64(dst, x)
 	}
 	dst = append(dst, byte(c.phase))
-	for _, v := range c.queue {
-		dst = append(append(dst, c.place.Log.Names.Bytes(v)...), 0)
+	for _, v := range c.commandQueue {
+		dst = append(append(dst, c.runConfig.Log.Names.Bytes(v)...), 0)
 	}
-	for _, h := range c.answers {
-		dst = append(h.append(append(dst, '&'), c.place.Log, nil), ';')
+	for _, h := range c.replies {
+		dst = append(h.encode(append(dst, '&'), c.runConfig.Log, nil), ';')
 	}
-	return append(append(dst, '='), c.place.Log.Names.Bytes(c.lastAnswer)...)
+	return append(append(dst, '='), c.runConfig.Log.Names.Bytes(c.lastReply)...)
 }
 
 // Rows implements sim.Process.
 func (c *lockClient) Rows(cells []sim.Cell) {
-	cells[rowLockAttempt] = sim.NumberCell(c.attempt)
-	cells[rowLocksHeld] = sim.NumberCell(int64(c.heldLocks.size()))
-	cells[rowLockAnswer] = sim.ValueCell(c.lastAnswer)
+	cells[lockDisplayRowAttempt] = sim.NumberCell(c.attemptNumber)
+	cells[lockDisplayRowHeldCount] = sim.NumberCell(int64(c.heldLocks.size()))
+	cells[lockDisplayRowReply] = sim.ValueCell(c.lastReply)
 }

@@ -8,74 +8,74 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// machine is the state machine that the servers replicate. Its commands are strings.
-type machine interface {
+// stateMachine is the state machine that the servers replicate. Its commands are strings.
+type stateMachine interface {
 	// execute runs a client's command and returns the answer, or "" if the state itself is the
 	// answer. The same state and command must give the same result on every server (B-32).
 	execute(command, client string) (answer string)
-	// appendState appends the canonical encoding of the machine's state.
-	appendState(dst []byte) []byte
-	// fillRows fills the machine's rows of the state table.
-	fillRows(cells []sim.Cell)
+	// encodeState appends the canonical encoding of the machine's state.
+	encodeState(dst []byte) []byte
+	// fillDisplayRows fills the machine's rows of the state table.
+	fillDisplayRows(cells []sim.Cell)
 }
 
-// machineRows returns the rows that machine m adds to the state table.
-func machineRows(m *sim.Machine) []Row {
+// stateMachineDisplayRows returns the rows that machine m adds to the state table.
+func stateMachineDisplayRows(m *sim.Machine) []Row {
 	switch m.Name {
 	case "register":
 		name := "x"
 		for _, s := range m.Start {
 			name = s.Name
 		}
-		return []Row{plainRow(name)}
+		return []Row{newDisplayRow(name)}
 	case "lock":
-		return []Row{plainRow("holder")}
+		return []Row{newDisplayRow("holder")}
 	case "bank":
 		var rows []Row
-		for _, name := range accountNames(m) {
-			rows = append(rows, plainRow(name))
+		for _, name := range bankAccountNames(m) {
+			rows = append(rows, newDisplayRow(name))
 		}
 		return rows
 	case "kv":
 		var rows []Row
 		for _, key := range m.Keys {
-			rows = append(rows, plainRow(key))
+			rows = append(rows, newDisplayRow(key))
 		}
 		return rows
 	case "dice":
-		return []Row{plainRow("dice")}
+		return []Row{newDisplayRow("dice")}
 	}
 	return nil
 }
 
-// newMachine returns the machine of a run for node self.
-func newMachine(p *sim.Place, self sim.Node) machine {
+// newStateMachine returns the machine of a run for node self.
+func newStateMachine(p *sim.Place, self sim.Node) stateMachine {
 	switch p.Machine.Name {
 	case "register":
 		r := &registerMachine{}
 		for _, s := range p.Machine.Start {
-			r.x = s.Value
+			r.value = s.Value
 		}
 		return r
 	case "lock":
-		return &lockMachine{place: p}
+		return &lockMachine{runConfig: p}
 	case "bank":
-		b := &bankMachine{shownAccounts: accountNames(&p.Machine)}
+		b := &bankMachine{displayedAccounts: bankAccountNames(&p.Machine)}
 		for _, s := range p.Machine.Start {
-			b.accounts = append(b.accounts, account{s.Name, s.Value})
+			b.accounts = append(b.accounts, bankAccount{s.Name, s.Value})
 		}
 		return b
 	case "dice":
-		return &diceMachine{place: p, self: self}
+		return &randomStateMachine{runConfig: p, self: self}
 	case "kv":
-		return newKV(p)
+		return newKVMachine(p)
 	}
-	return logMachine{}
+	return noOpStateMachine{}
 }
 
-// accountNames returns the accounts that have a table row: first those that the scenario's header
-// declares, then those that its commands use.
-func accountNames(m *sim.Machine) []string {
+// bankAccountNames returns the accounts that have a table row: first those that the scenario's
+// header declares, then those that its commands use.
+func bankAccountNames(m *sim.Machine) []string {
 	var names []string
 	for _, s := range m.Start {
 		names = append(names, s.Name)
@@ -90,7 +90,7 @@ func accountNames(m *sim.Machine) []string {
 
 // Keys returns the keys or accounts that a command of the named machine uses.
 func Keys(machine, command string) []string {
-	var buffer arguments
+	var buffer commandArgs
 	name, args := buffer.split(command)
 	switch {
 	case machine == "kv" && len(args) > 0:
@@ -105,7 +105,7 @@ func Keys(machine, command string) []string {
 
 // CheckCommand returns an error message if command is not valid for machine m, and "" otherwise.
 func CheckCommand(m *sim.Machine, command string) string {
-	var buffer arguments
+	var buffer commandArgs
 	name, args := buffer.split(command)
 	n := len(args)
 	switch m.Name {
@@ -134,13 +134,13 @@ func CheckCommand(m *sim.Machine, command string) string {
 	return ""
 }
 
-// arguments is a buffer for the arguments of one command.
-type arguments [4]string
+// commandArgs is a buffer for the arguments of one command.
+type commandArgs [4]string
 
 // split splits a command such as `transfer(A,B,5)` into its name and arguments, and stores the
 // arguments in a. Arguments that do not fit are dropped. It does not allocate, because it runs for
 // every command on every server.
-func (a *arguments) split(command string) (name string, args []string) {
+func (a *commandArgs) split(command string) (name string, args []string) {
 	name, rest, found := strings.Cut(command, "(")
 	if rest = strings.TrimSuffix(rest, ")"); !found || rest == "" {
 		return name, nil
@@ -164,44 +164,46 @@ func parseNumber(s string) int64 {
 	return n
 }
 
-// logMachine is a state machine without any state. The server already records which commands it has
-// executed, and in which order.
-type logMachine struct{}
+// noOpStateMachine is a state machine without any state. The server already records which commands
+// it has executed, and in which order.
+type noOpStateMachine struct{}
 
-func (logMachine) execute(string, string) string { return "" }
-func (logMachine) appendState(dst []byte) []byte { return dst }
-func (logMachine) fillRows([]sim.Cell)           {}
+func (noOpStateMachine) execute(string, string) string { return "" }
+func (noOpStateMachine) encodeState(dst []byte) []byte { return dst }
+func (noOpStateMachine) fillDisplayRows([]sim.Cell)    {}
 
 // registerMachine is a state machine with one integer, x. Commands such as x = x+1 and x = 2x give
 // different results in different orders (E-10).
-type registerMachine struct{ x int64 }
+type registerMachine struct{ value int64 }
 
 func (r *registerMachine) execute(command, _ string) string {
-	var buffer arguments
+	var buffer commandArgs
 	name, args := buffer.split(command)
 	switch k := parseNumber(args[0]); name {
 	case "add":
-		r.x += k
+		r.value += k
 	case "mul":
-		r.x *= k
+		r.value *= k
 	case "set":
-		r.x = k
+		r.value = k
 	}
-	return strconv.FormatInt(r.x, 10)
+	return strconv.FormatInt(r.value, 10)
 }
 
-func (r *registerMachine) appendState(dst []byte) []byte { return strconv.AppendInt(dst, r.x, 10) }
-func (r *registerMachine) fillRows(cells []sim.Cell)     { cells[0] = sim.NumberCell(r.x) }
+func (r *registerMachine) encodeState(dst []byte) []byte {
+	return strconv.AppendInt(dst, r.value, 10)
+}
+func (r *registerMachine) fillDisplayRows(cells []sim.Cell) { cells[0] = sim.NumberCell(r.value) }
 
 // lockMachine is a state machine for a lock that one client holds at a time. Servers that execute
 // commands in different orders grant it to two clients (M-21).
 type lockMachine struct {
-	place  *sim.Place
-	holder string
+	runConfig *sim.Place
+	holder    string
 }
 
 func (l *lockMachine) execute(command, client string) string {
-	var buffer arguments
+	var buffer commandArgs
 	name, args := buffer.split(command)
 	if len(args) == 1 {
 		client = args[0]
@@ -219,30 +221,30 @@ func (l *lockMachine) execute(command, client string) string {
 	return "not-holder"
 }
 
-func (l *lockMachine) appendState(dst []byte) []byte { return append(dst, l.holder...) }
-func (l *lockMachine) fillRows(cells []sim.Cell) {
-	cells[0] = sim.ValueCell(l.place.Log.Names.Of(l.holder))
+func (l *lockMachine) encodeState(dst []byte) []byte { return append(dst, l.holder...) }
+func (l *lockMachine) fillDisplayRows(cells []sim.Cell) {
+	cells[0] = sim.ValueCell(l.runConfig.Log.Names.Of(l.holder))
 }
 
 // bankMachine is a state machine that holds bank accounts. A transfer moves money between accounts
 // and preserves the total.
 type bankMachine struct {
-	accounts      []account
-	shownAccounts []string // names of the accounts that have a row
+	accounts          []bankAccount
+	displayedAccounts []string // names of the accounts that have a row
 }
 
-type account struct {
+type bankAccount struct {
 	name    string
 	balance int64
 }
 
-func (b *bankMachine) account(name string) *account {
+func (b *bankMachine) findOrAddAccount(name string) *bankAccount {
 	for i := range b.accounts {
 		if b.accounts[i].name == name {
 			return &b.accounts[i]
 		}
 	}
-	b.accounts = append(b.accounts, account{name: name})
+	b.accounts = append(b.accounts, bankAccount{name: name})
 	return &b.accounts[len(b.accounts)-1]
 }
 
@@ -256,10 +258,10 @@ func (b *bankMachine) balance(name string) int64 {
 }
 
 func (b *bankMachine) execute(command, _ string) string {
-	var buffer arguments
+	var buffer commandArgs
 	name, args := buffer.split(command)
 	if name == "deposit" {
-		to := b.account(args[0])
+		to := b.findOrAddAccount(args[0])
 		to.balance += parseNumber(args[1])
 		return strconv.FormatInt(to.balance, 10)
 	}
@@ -267,14 +269,14 @@ func (b *bankMachine) execute(command, _ string) string {
 	if b.balance(args[0]) < sum || sum < 0 {
 		return "refused"
 	}
-	b.account(args[0]).balance -= sum
-	b.account(args[1]).balance += sum
+	b.findOrAddAccount(args[0]).balance -= sum
+	b.findOrAddAccount(args[1]).balance += sum
 	return "moved"
 }
 
-func (b *bankMachine) appendState(dst []byte) []byte {
+func (b *bankMachine) encodeState(dst []byte) []byte {
 	accounts := slices.Clone(b.accounts)
-	slices.SortFunc(accounts, func(x, y account) int { return strings.Compare(x.name, y.name) })
+	slices.SortFunc(accounts, func(x, y bankAccount) int { return strings.Compare(x.name, y.name) })
 	for _, a := range accounts {
 		// Skip empty accounts, so that an empty account and a missing account give the same state.
 		if a.balance == 0 {
@@ -286,26 +288,30 @@ func (b *bankMachine) appendState(dst []byte) []byte {
 	return dst
 }
 
-func (b *bankMachine) fillRows(cells []sim.Cell) {
+func (b *bankMachine) fillDisplayRows(cells []sim.Cell) {
 	for i := range cells {
-		cells[i] = sim.NumberCell(b.balance(b.shownAccounts[i]))
+		cells[i] = sim.NumberCell(b.balance(b.displayedAccounts[i]))
 	}
 }
 
-// diceMachine is a deliberately nondeterministic machine: servers that execute the same log reach
-// different states (M-04, B-32).
-type diceMachine struct {
-	place  *sim.Place
-	self   sim.Node
-	rolled uint64
-	total  int64 // base-6 number whose digits are the rolls so far
+// randomStateMachine is a deliberately nondeterministic machine: servers that execute the same log
+// reach different states (M-04, B-32).
+type randomStateMachine struct {
+	runConfig   *sim.Place
+	self        sim.Node
+	rollCount   uint64
+	packedRolls int64 // base-6 number whose digits are the rolls so far
 }
 
-func (d *diceMachine) execute(string, string) string {
-	d.rolled++
-	d.total = d.total*6 + int64(sim.Own(d.place.Seed, d.self, 0, d.rolled)%6)
-	return strconv.FormatInt(d.total, 10)
+func (d *randomStateMachine) execute(string, string) string {
+	d.rollCount++
+	d.packedRolls = d.packedRolls*6 + int64(sim.Own(d.runConfig.Seed, d.self, 0, d.rollCount)%6)
+	return strconv.FormatInt(d.packedRolls, 10)
 }
 
-func (d *diceMachine) appendState(dst []byte) []byte { return strconv.AppendInt(dst, d.total, 10) }
-func (d *diceMachine) fillRows(cells []sim.Cell)     { cells[0] = sim.NumberCell(d.total) }
+func (d *randomStateMachine) encodeState(dst []byte) []byte {
+	return strconv.AppendInt(dst, d.packedRolls, 10)
+}
+func (d *randomStateMachine) fillDisplayRows(cells []sim.Cell) {
+	cells[0] = sim.NumberCell(d.packedRolls)
+}

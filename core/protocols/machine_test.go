@@ -14,7 +14,7 @@ func placeOf(machine string, keys []string, start ...sim.Setting) *sim.Place {
 		Machine: sim.Machine{Name: machine, Start: start, Keys: keys}}
 }
 
-func answers(p *sim.Place, m machine, client string, commands ...string) []string {
+func answers(p *sim.Place, m stateMachine, client string, commands ...string) []string {
 	var got []string
 	for _, c := range commands {
 		if CheckCommand(&p.Machine, c) != "" {
@@ -47,42 +47,42 @@ func TestStateMachinesReturnTheExpectedResults(t *testing.T) {
 		{"log", nil, []string{"anything", "at(all)"}, []string{"", ""}, ""},
 	} {
 		p := placeOf(c.machine, nil, c.start...)
-		m := newMachine(p, 0)
+		m := newStateMachine(p, 0)
 		require.Equal(t, c.want, answers(p, m, "C1", c.commands...), c.machine)
-		require.Equal(t, c.state, string(m.appendState(nil)), c.machine)
+		require.Equal(t, c.state, string(m.encodeState(nil)), c.machine)
 	}
 }
 
 func TestKVMachineReturnsReadableResults(t *testing.T) {
 	p := placeOf("kv", []string{"k", "j"})
-	m := newMachine(p, 0)
+	m := newStateMachine(p, 0)
 	require.Equal(t, []string{"nothing", "ok", "v", "ok", "nothing", "refused"},
 		answers(p, m, "C1", "get(k)", "put(k,v)", "get(k)", "delete(k)", "get(k)", "put(k)"))
 	answers(p, m, "C1", "put(j,w)")
-	before := string(m.appendState(nil))
+	before := string(m.encodeState(nil))
 	var cells [2]sim.Cell
-	m.fillRows(cells[:])
+	m.fillDisplayRows(cells[:])
 	require.Equal(t, sim.Empty, cells[0])
 	require.Equal(t, "w", p.Log.CellText(cells[1]))
-	require.Equal(t, before, string(m.appendState(nil)), "looking changes nothing")
+	require.Equal(t, before, string(m.encodeState(nil)), "looking changes nothing")
 }
 
-func TestBanksWithEqualBalancesAreEqual(t *testing.T) {
+func TestBankStateEncodingDependsOnlyOnBalances(t *testing.T) {
 	p := placeOf("bank", nil)
-	a, b := newMachine(p, 0), newMachine(p, 1)
+	a, b := newStateMachine(p, 0), newStateMachine(p, 1)
 	answers(p, a, "", "deposit(A,1)", "deposit(B,2)")
 	answers(p, b, "", "transfer(C,D,5)", "deposit(B,2)", "deposit(A,1)")
-	require.Equal(t, a.appendState(nil), b.appendState(nil))
+	require.Equal(t, a.encodeState(nil), b.encodeState(nil))
 	answers(p, b, "", "deposit(A,1)")
-	require.NotEqual(t, a.appendState(nil), b.appendState(nil))
+	require.NotEqual(t, a.encodeState(nil), b.encodeState(nil))
 }
 
 func TestRandomStateMachineDiffersBetweenNodesButIsReproducible(t *testing.T) {
 	roll := func(n sim.Node) string {
 		p := placeOf("dice", nil)
-		m := newMachine(p, n)
+		m := newStateMachine(p, n)
 		answers(p, m, "", "roll", "roll", "roll", "roll", "roll")
-		return string(m.appendState(nil))
+		return string(m.encodeState(nil))
 	}
 	require.Equal(t, roll(0), roll(0))
 	require.NotEqual(t, roll(0), roll(1))
@@ -96,12 +96,12 @@ func TestKeysExtractsTheKeysOfACommand(t *testing.T) {
 	require.Empty(t, Keys("kv", "nonsense"))
 }
 
-func TestStateMachinesHaveTheExpectedTableRows(t *testing.T) {
+func TestStateMachinesDisplayOneRowPerVariable(t *testing.T) {
 	for name, want := range map[string]int{"log": 0, "register": 1, "lock": 1, "dice": 1,
 		"kv": 2, "bank": 3} {
 		p := placeOf(name, []string{"k", "j"}, sim.Setting{Name: "x"})
-		rows := machineRows(&p.Machine)
+		rows := stateMachineDisplayRows(&p.Machine)
 		require.Len(t, rows, want, name)
-		newMachine(p, 0).fillRows(make([]sim.Cell, want))
+		newStateMachine(p, 0).fillDisplayRows(make([]sim.Cell, want))
 	}
 }

@@ -11,9 +11,10 @@ import (
 // boot opens the replica and restores its state from disk.
 func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 	config := paxos.Config{Genesis: m.genesis, Node: paxos.NodeID(m.self),
-		Disk: diskIDOf(m.self, d.Wipes()), Seed: sim.Own(m.place.Seed, m.self, 1, uint64(d.Last())),
-		Election: m.electionTimeout, Beat: m.heartbeat, Lease: m.lease, Drift: m.maxClockDrift(),
-		Contacts: m.possibleMembers &^ m.witnesses, Rules: m.rules}
+		Disk: diskIDAfterWipes(m.self, d.Wipes()),
+		Seed: sim.Own(m.runConfig.Seed, m.self, 1, uint64(d.Last())), Election: m.electionTimeout,
+		Beat: m.heartbeatInterval, Lease: m.leaseDuration, Drift: m.maxClockDrift(),
+		Contacts: m.possibleMembers &^ m.witnesses, Rules: m.progressRulesVersion}
 	if m.genesis.Founders[m.self] == config.Disk {
 		// This is an initial member with its original disk, so it may vote at once. A node with any
 		// other disk must wait until a configuration lists that disk (B-11).
@@ -32,32 +33,32 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		if err := m.replica.Replay(rec); err != nil {
 			panic("protocols: cannot replay a record that the replica wrote: " + err.Error())
 		}
-		m.invariants.Replayed(config.Disk, rec)
+		m.invariantChecker.Replayed(config.Disk, rec)
 		m.takeOutput()
 		m.executeChosen(out)
 	}
-	from := m.loadSnapshot(d.Field(fieldSnapshot), replay, out)
+	from := m.loadSnapshot(d.Field(diskFieldSnapshot), replay, out)
 	d.Records(func(lsn sim.LSN, b []byte) bool {
 		var rec paxos.Record
-		if _, err := paxos.DecodeRecord(b, &rec, m.arena[:]); err != nil {
+		if _, err := paxos.DecodeRecord(b, &rec, m.decodedEntries[:]); err != nil {
 			panic("protocols: cannot decode a record that this run wrote: " + err.Error())
 		}
 		if rec.LSN > from {
 			replay(&rec)
-			m.records = append(m.records, streamRecord{lsn, rec.LSN, rec.Span.Hi})
+			m.walRecords = append(m.walRecords, walRecordLocation{lsn, rec.LSN, rec.Span.Hi})
 		}
 		return true
 	})
 	m.replica.Start(now)
-	if m.pairedServers.Has(config.Node) {
-		m.replica.ShareVotes(m.pairedServers)
+	if m.voteSharingServers.Has(config.Node) {
+		m.replica.ShareVotes(m.voteSharingServers)
 	}
-	m.observed.grantedTo, m.observed.grantedUntil = sim.NoNode, now+m.lease
-	m.invariants.Started(config.Disk, m.replica)
+	m.inspection.leaseGrantedTo, m.inspection.leaseGrantedUntil = sim.NoNode, now+m.leaseDuration
+	m.invariantChecker.Started(config.Disk, m.replica)
 	if m.observer != nil {
 		m.observer.Started(&config, m.replica)
 	}
-	m.started, m.era = true, m.replica.Era().Era
+	m.started, m.tracedConfigNumber = true, m.replica.Era().Era
 }
 
 // Inherit implements sim.Heir. It reuses the buffers of a server from an earlier run.
@@ -67,41 +68,41 @@ func (m *replicaServer) Inherit(old sim.Process) {
 		return
 	}
 	m.replica, o.replica = o.replica, nil
-	m.records, m.unsynced = o.records[:0], o.unsynced[:0]
-	m.clientCommands, m.waitingCommands = o.clientCommands[:0], o.waitingCommands[:0]
-	m.unreportedVotes, m.chosenEntries = o.unreportedVotes[:0], o.chosenEntries[:0]
-	m.buffer = o.buffer[:0]
-	m.answered = o.answered
-	clear(m.answered)
+	m.walRecords, m.unsyncedRecords = o.walRecords[:0], o.unsyncedRecords[:0]
+	m.unansweredCommands, m.unproposedCommands = o.unansweredCommands[:0], o.unproposedCommands[:0]
+	m.unsyncedVotes, m.chosenEntries = o.unsyncedVotes[:0], o.chosenEntries[:0]
+	m.encodeBuf = o.encodeBuf[:0]
+	m.resultByCommand = o.resultByCommand
+	clear(m.resultByCommand)
 }
 
 // deliver handles one message.
 func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 	if in.Conveyed {
-		m.invariants.Isolate()
+		m.invariantChecker.Isolate()
 	}
 	switch s := in.Message; s.Kind {
-	case kindRequest:
+	case msgRequest:
 		if m.isRead(s.V) {
 			m.beginRead(s.V, m.self, now, out)
 		} else {
 			m.onRequest(s.V, out)
 		}
-	case kindLogForward:
+	case msgReplicaForward:
 		if !m.isRead(s.V) {
 			m.onForward(s.V)
-		} else if !m.answerVouched(s, out) {
+		} else if !m.answerPreconfirmedRead(s, out) {
 			m.beginRead(s.V, s.From, now, out)
 		}
-	case kindLogIndex:
-		m.onIndex(s)
-	case kindLogSnapshot:
+	case msgReplicaReadIndex:
+		m.onReadIndex(s)
+	case msgReplicaSnapshot:
 		m.onSnapshot(s.Body, out)
-	case kindLogReconfigure:
-		m.reconfigure(m.parseNodes(m.place.Log.Names.Text(s.V)))
+	case msgReplicaReconfigure:
+		m.reconfigure(m.parseNodes(m.runConfig.Log.Names.Text(s.V)))
 	default:
 		var msg paxos.Message
-		n, err := paxos.DecodeMessage(s.Body, &msg, m.arena[:])
+		n, err := paxos.DecodeMessage(s.Body, &msg, m.decodedEntries[:])
 		if err == nil && len(s.Body)-n == len(paxos.DiskID{}) {
 			// Each message ends with its sender's disk ID, because a membership change must specify
 			// each member's current disk.
@@ -112,19 +113,19 @@ func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 				}
 			}
 			if in.Conveyed || m.witnesses.Has(msg.From) {
-				m.invariants.Believe(m.diskIDs[msg.From], &msg)
+				m.invariantChecker.Believe(m.diskIDs[msg.From], &msg)
 			}
-			m.invariants.Received(m.diskIDs[msg.From], &msg)
-			m.step(now, &msg, out)
+			m.invariantChecker.Received(m.diskIDs[msg.From], &msg)
+			m.stepReplicaWithRetry(now, &msg, out)
 		}
 	}
 }
 
-// step passes a message to the replica, and once more after a drain if the replica asks for that.
-// With rules=0, only a server that batches its messages does so.
-func (m *replicaServer) step(now paxos.Time, msg *paxos.Message, out *sim.Out) {
-	if m.stepReplica(now, msg) && (m.rules > 0 || m.batchTime > 0) {
-		m.drain(now, out)
+// stepReplicaWithRetry passes a message to the replica, and once more after a drain if the replica
+// asks for that. With rules=0, only a server that batches its messages does so.
+func (m *replicaServer) stepReplicaWithRetry(now paxos.Time, msg *paxos.Message, out *sim.Out) {
+	if m.stepReplica(now, msg) && (m.progressRulesVersion > 0 || m.maxBatchDelay > 0) {
+		m.drainOutput(now, out)
 		m.stepReplica(now, msg)
 	}
 }
@@ -134,12 +135,12 @@ func (m *replicaServer) onRequest(v sim.Value, out *sim.Out) {
 	switch {
 	case m.hasExecuted(v):
 		m.reply(out, v)
-	case !slices.Contains(m.clientCommands, v):
-		m.clientCommands = append(m.clientCommands, v)
-		m.waitingCommands = append(m.waitingCommands, v)
-	case !slices.Contains(m.waitingCommands, v):
+	case !slices.Contains(m.unansweredCommands, v):
+		m.unansweredCommands = append(m.unansweredCommands, v)
+		m.unproposedCommands = append(m.unproposedCommands, v)
+	case !slices.Contains(m.unproposedCommands, v):
 		// The client asks again: the command may have been lost on its way to the leader.
-		m.waitingCommands = append(m.waitingCommands, v)
+		m.unproposedCommands = append(m.unproposedCommands, v)
 	}
 }
 
@@ -147,8 +148,9 @@ func (m *replicaServer) onRequest(v sim.Value, out *sim.Out) {
 func (m *replicaServer) onForward(v sim.Value) {
 	// If the leader cannot take the command now, it queues it. Having it forwarded again would only
 	// congest the link.
-	if !m.propose(v) && m.replica.Role() == paxos.Leader && !slices.Contains(m.waitingCommands, v) {
-		m.waitingCommands = append(m.waitingCommands, v)
+	if !m.propose(v) && m.replica.Role() == paxos.Leader &&
+		!slices.Contains(m.unproposedCommands, v) {
+		m.unproposedCommands = append(m.unproposedCommands, v)
 	}
 }
 
@@ -158,35 +160,35 @@ func (m *replicaServer) propose(v sim.Value) bool {
 	if m.hasExecuted(v) {
 		return true
 	}
-	e := m.entry(v)
+	e := m.entryForCommand(v)
 	_, r := m.replica.Propose(&e)
-	m.invariants.Proposed(m.replica, r)
+	m.invariantChecker.Proposed(m.replica, r)
 	return r == paxos.Taken || r == paxos.Duplicate
 }
 
 // proposeBatch passes the first waiting commands to the replica in one call, as a real node
 // does. It returns how many of them are now proposed or already executed.
 func (m *replicaServer) proposeBatch() int {
-	entries := m.proposals[:0]
-	for _, v := range m.waitingCommands {
+	entries := m.proposalBuf[:0]
+	for _, v := range m.unproposedCommands {
 		if len(entries) == m.genesis.Limits.BatchEntries || m.hasExecuted(v) {
 			break
 		}
-		entries = append(entries, m.entry(v))
+		entries = append(entries, m.entryForCommand(v))
 	}
 	if len(entries) == 0 {
 		return 1
 	}
 	_, taken, r := m.replica.ProposeAll(entries)
-	m.invariants.Proposed(m.replica, r)
+	m.invariantChecker.Proposed(m.replica, r)
 	if r == paxos.Duplicate {
 		taken++
 	}
 	return taken
 }
 
-func (m *replicaServer) entry(v sim.Value) paxos.Entry {
-	client, seq := m.place.Command(v)
+func (m *replicaServer) entryForCommand(v sim.Value) paxos.Entry {
+	client, seq := m.runConfig.Command(v)
 	return paxos.Entry{Kind: paxos.Value, Client: uint64(client) + 1, Seq: uint64(seq),
 		Data: m.entryData(v)}
 }
@@ -195,13 +197,13 @@ func (m *replicaServer) entry(v sim.Value) paxos.Entry {
 // leader. A command is sent to a new leader only if the client resends it, because the old leader
 // may already have had it chosen.
 func (m *replicaServer) proposeWaiting(out *sim.Out) {
-	for len(m.waitingCommands) > 0 {
-		v, leader, done := m.waitingCommands[0], m.replica.Leader(), 1
+	for len(m.unproposedCommands) > 0 {
+		v, leader, done := m.unproposedCommands[0], m.replica.Leader(), 1
 		switch {
 		case leader == paxos.NoNode:
 			return
 		case leader != paxos.NodeID(m.self):
-			if !m.forward(v, sim.Node(leader), out) {
+			if !m.forwardToLeader(v, sim.Node(leader), out) {
 				return
 			}
 		default:
@@ -209,12 +211,12 @@ func (m *replicaServer) proposeWaiting(out *sim.Out) {
 				return
 			}
 		}
-		m.waitingCommands = append(m.waitingCommands[:0], m.waitingCommands[done:]...)
+		m.unproposedCommands = append(m.unproposedCommands[:0], m.unproposedCommands[done:]...)
 	}
 }
 
-// drain processes the replica's output until there is none left.
-func (m *replicaServer) drain(now paxos.Time, out *sim.Out) {
+// drainOutput processes the replica's output until there is none left.
+func (m *replicaServer) drainOutput(now paxos.Time, out *sim.Out) {
 	for {
 		m.proposeWaiting(out)
 		m.retryMemberChange(now, out)
@@ -223,23 +225,23 @@ func (m *replicaServer) drain(now paxos.Time, out *sim.Out) {
 			m.observer.Drained(m.diskIDs[m.self], now, m.output)
 		}
 		m.observeLeases(now)
-		m.traceRole(out)
+		m.traceRoleChange(out)
 		for i := range m.output.Send {
 			m.send(out, &m.output.Send[i])
 		}
 		for i := range m.output.Write {
-			m.write(out, &m.output.Write[i])
+			m.writeRecord(out, &m.output.Write[i])
 		}
 		for i := range m.output.Fates {
-			m.onOutcome(&m.output.Fates[i])
+			m.onProposalOutcome(&m.output.Fates[i])
 		}
 		for i := range m.output.Reads {
-			m.onConfirmed(&m.output.Reads[i], now, out)
+			m.onLeadershipConfirmed(&m.output.Reads[i], now, out)
 		}
 		m.serveFetches(out)
 		chosen := len(m.output.Chosen)
 		m.executeChosen(out)
-		m.checkpoint(out)
+		m.snapshotIfDue(out)
 		// Executing slots frees space in the replica's buffer, which may let it produce more
 		// output. Stop only if this pass executed nothing.
 		if !m.output.More && chosen == 0 {
@@ -253,21 +255,21 @@ func (m *replicaServer) drain(now paxos.Time, out *sim.Out) {
 
 // reportViolation adds a note to the trace if this server has just violated an invariant.
 func (m *replicaServer) reportViolation(out *sim.Out) {
-	if text := m.invariants.Violation(); text != "" {
-		out.Note(sim.Violates, m.place.Log.Names.Of(text))
+	if text := m.invariantChecker.Violation(); text != "" {
+		out.Note(sim.Violates, m.runConfig.Log.Names.Of(text))
 	}
 }
 
 // takeOutput fetches the replica's output, and checks the invariants on it before it is used.
 func (m *replicaServer) takeOutput() {
 	m.output = m.replica.Drain()
-	m.invariants.Drained(m.diskIDs[m.self], m.replica, m.output)
+	m.invariantChecker.Drained(m.diskIDs[m.self], m.replica, m.output)
 }
 
 // executeChosen executes the chosen slots in the replica's output. A slow server adds them to its
 // backlog instead.
 func (m *replicaServer) executeChosen(out *sim.Out) {
-	late := m.isSlow()
+	late := m.appliesSlowly()
 	for i := range m.output.Chosen {
 		slot := m.output.First + paxos.Slot(i)
 		e := &m.output.Chosen[i]
@@ -280,10 +282,10 @@ func (m *replicaServer) executeChosen(out *sim.Out) {
 		}
 		out.Chosen(int64(slot), v)
 		if late {
-			m.postponeSlot(delayedSlot{slot, v, e.Kind == paxos.Value}, out)
+			m.addToApplyBacklog(unappliedSlot{slot, v, e.Kind == paxos.Value}, out)
 		} else if e.Kind == paxos.Value {
-			m.service.execute(out, v, int64(slot))
-			m.replyIfAsked(v, out)
+			m.commandExecutor.execute(out, v, int64(slot))
+			m.replyIfClientWaits(v, out)
 		}
 	}
 	if n := len(m.output.Chosen); n > 0 && !late {
@@ -291,24 +293,24 @@ func (m *replicaServer) executeChosen(out *sim.Out) {
 	}
 }
 
-// replyIfAsked answers the client of an executed command, if it asked this server.
-func (m *replicaServer) replyIfAsked(v sim.Value, out *sim.Out) {
-	if at := slices.Index(m.clientCommands, v); at >= 0 {
-		m.clientCommands = slices.Delete(m.clientCommands, at, at+1)
+// replyIfClientWaits answers the client of an executed command, if it asked this server.
+func (m *replicaServer) replyIfClientWaits(v sim.Value, out *sim.Out) {
+	if at := slices.Index(m.unansweredCommands, v); at >= 0 {
+		m.unansweredCommands = slices.Delete(m.unansweredCommands, at, at+1)
 		m.reply(out, v)
 	}
 }
 
-// onOutcome handles the outcome of a command that this server proposed. If the proposal was lost,
-// the command is proposed again.
-func (m *replicaServer) onOutcome(f *paxos.Fate) {
+// onProposalOutcome handles the outcome of a command that this server proposed. If the proposal was
+// lost, the command is proposed again.
+func (m *replicaServer) onProposalOutcome(f *paxos.Fate) {
 	if f.Outcome != paxos.Lost {
 		return
 	}
-	for _, v := range m.clientCommands {
-		client, seq := m.place.Command(v)
+	for _, v := range m.unansweredCommands {
+		client, seq := m.runConfig.Command(v)
 		if uint64(client)+1 == f.Client && uint64(seq) == f.Seq {
-			m.waitingCommands = append(m.waitingCommands, v)
+			m.unproposedCommands = append(m.unproposedCommands, v)
 		}
 	}
 }
@@ -324,7 +326,7 @@ func (m *replicaServer) serveFetches(out *sim.Out) {
 			continue
 		}
 		if m.replica.Supplied(&s, m.chosenEntriesIn(s.Span), &answer) {
-			m.invariants.Sent(m.diskIDs[m.self], &answer)
+			m.invariantChecker.Sent(m.diskIDs[m.self], &answer)
 			m.send(out, &answer)
 		}
 	}
@@ -344,28 +346,28 @@ func (m *replicaServer) chosenEntriesIn(span paxos.Span) []paxos.Entry {
 	return all
 }
 
-// traceRole records in the trace when this server starts a round, becomes the leader, steps down,
-// or learns of a new configuration.
-func (m *replicaServer) traceRole(out *sim.Out) {
+// traceRoleChange records in the trace when this server starts a round, becomes the leader, steps
+// down, or learns of a new configuration.
+func (m *replicaServer) traceRoleChange(out *sim.Out) {
 	role, ballot := m.replica.Role(), m.replica.Ballot()
 	if role == paxos.Candidate && ballot != m.ballot {
-		out.Round(m.numbers.number(ballot))
+		out.Round(m.ballotNumbering.toNumber(ballot))
 	}
 	if m.role == paxos.Leader && (role != paxos.Leader || ballot != m.ballot) {
-		out.StepDown(m.numbers.number(m.ballot))
+		out.StepDown(m.ballotNumbering.toNumber(m.ballot))
 	}
 	if role == paxos.Leader && (m.role != paxos.Leader || ballot != m.ballot) {
-		out.Lead(m.numbers.number(ballot))
+		out.Lead(m.ballotNumbering.toNumber(ballot))
 	}
 	m.role, m.ballot = role, ballot
-	if g := m.replica.Era(); g.Era != m.era {
-		m.era = g.Era
+	if g := m.replica.Era(); g.Era != m.tracedConfigNumber {
+		m.tracedConfigNumber = g.Era
 		names := m.nodeNames(g.Members.Voters())
 		quorum := sim.NoNumber
 		if m.acceptQuorum != 0 {
 			quorum = int64(g.Members.Accept())
 		}
-		out.ConfigureQuorum(int64(g.From), int64(g.Era), m.place.Log.Names.Of(names), quorum)
+		out.ConfigureQuorum(int64(g.From), int64(g.Era), m.runConfig.Log.Names.Of(names), quorum)
 	}
 }
 
@@ -385,8 +387,8 @@ func (m *replicaServer) setTimers(now paxos.Time, out *sim.Out) {
 	}
 	after := sim.Micros((max(m.output.WakeAt-now, 0) + 999) / 1000)
 	wait := sim.Range{Lo: after, Hi: after}
-	if len(m.clientCommands) == 0 && m.replica.Leader() != paxos.NoNode &&
-		m.pendingChange.kind == 0 {
+	if len(m.unansweredCommands) == 0 && m.replica.Leader() != paxos.NoNode &&
+		m.pendingMemberChange.kind == 0 {
 		out.SetIdle(timer, wait)
 	} else {
 		out.Set(timer, wait)
@@ -396,57 +398,66 @@ func (m *replicaServer) setTimers(now paxos.Time, out *sim.Out) {
 // send sends msg as a simulator message. The body holds the encoded msg, and the other fields
 // repeat parts of it for diagrams and for scenarios that select messages.
 func (m *replicaServer) send(out *sim.Out, msg *paxos.Message) {
-	s := sim.NewMessage(logKind[msg.Kind])
-	s.N = m.numbers.number(msg.Ballot)
+	s := sim.NewMessage(simKindByPaxosKind[msg.Kind])
+	s.N = m.ballotNumbering.toNumber(msg.Ballot)
 	if msg.Span.Lo > 0 && msg.Kind != paxos.Prepare {
 		s.Seq = int64(msg.Span.Lo)
 	}
 	switch msg.Kind {
 	case paxos.Nack:
-		s.Max = m.numbers.number(msg.VBallot)
+		s.Max = m.ballotNumbering.toNumber(msg.VBallot)
 		out.Refuse(sim.Node(msg.Ballot.Node()), s.N, s.Max)
 	case paxos.Voted:
 		s.Seq = int64(msg.Span.Hi - 1) // the earlier slots were usually shared before
 	case paxos.Promise:
 		if len(msg.Entries) > 0 && msg.VBallot != paxos.Certain {
-			s.NA, s.VA = m.numbers.number(msg.VBallot), m.entryValue(&msg.Entries[0])
+			s.NA, s.VA = m.ballotNumbering.toNumber(msg.VBallot), m.entryValue(&msg.Entries[0])
 		}
 	case paxos.Accept, paxos.Chosen, paxos.Accepted:
 		if len(msg.Entries) == 1 {
 			s.V = m.entryValue(&msg.Entries[0])
 		}
 	}
-	m.buffer = append(paxos.AppendMessage(m.buffer[:0], msg), m.diskIDs[m.self][:]...)
-	s.Body = m.buffer
+	m.encodeBuf = append(paxos.AppendMessage(m.encodeBuf[:0], msg), m.diskIDs[m.self][:]...)
+	s.Body = m.encodeBuf
 	out.Send(sim.Node(msg.To), s)
 }
 
-var logKind = [...]uint8{paxos.Beat: kindLogHeartbeat, paxos.Prepare: kindLogPrepare,
-	paxos.Promise: kindLogPromise, paxos.Accept: kindLogAccept, paxos.Accepted: kindLogAccepted,
-	paxos.Nack: kindLogNack, paxos.Chosen: kindLogChosen, paxos.Fetch: kindLogFetch,
-	paxos.Read: kindLogRead, paxos.ReadOK: kindLogReadOK, paxos.Voted: kindLogVoted}
+var simKindByPaxosKind = [...]uint8{
+	paxos.Beat:     msgReplicaHeartbeat,
+	paxos.Prepare:  msgReplicaPrepare,
+	paxos.Promise:  msgReplicaPromise,
+	paxos.Accept:   msgReplicaAccept,
+	paxos.Accepted: msgReplicaAccepted,
+	paxos.Nack:     msgReplicaNack,
+	paxos.Chosen:   msgReplicaChosen,
+	paxos.Fetch:    msgReplicaFetchEntries,
+	paxos.Read:     msgReplicaConfirmLeader,
+	paxos.ReadOK:   msgReplicaLeaderConfirmed,
+	paxos.Voted:    msgReplicaSharedVote,
+}
 
 // entryValue returns the value of an entry: a command, or the no-op that fills a gap (B-26).
 func (m *replicaServer) entryValue(e *paxos.Entry) sim.Value {
 	if e.Kind != paxos.Value {
-		return m.place.Log.Names.Of("no-op")
+		return m.runConfig.Log.Names.Of("no-op")
 	}
-	return m.place.Log.Names.OfBytes(m.entryText(e))
+	return m.runConfig.Log.Names.OfBytes(m.entryText(e))
 }
 
 // AppendState implements sim.Process.
 func (m *replicaServer) AppendState(dst []byte) []byte {
-	dst = m.pendingChange.appendState(m.replica.AppendState(dst))
+	dst = m.pendingMemberChange.encodeState(m.replica.AppendState(dst))
 	dst = append(dst, m.snapshot.bytes...)
-	if m.drainPending {
+	if m.outputDrainScheduled {
 		dst = append(dst, '+')
 	}
-	dst = m.appendReads(m.service.appendState(dst))
-	for _, v := range m.clientCommands {
-		dst = append(append(dst, m.place.Log.Names.Bytes(v)...), '?')
+	dst = m.encodeReadState(m.commandExecutor.encodeState(dst))
+	for _, v := range m.unansweredCommands {
+		dst = append(append(dst, m.runConfig.Log.Names.Bytes(v)...), '?')
 	}
-	for _, v := range m.waitingCommands {
-		dst = append(append(dst, m.place.Log.Names.Bytes(v)...), '!')
+	for _, v := range m.unproposedCommands {
+		dst = append(append(dst, m.runConfig.Log.Names.Bytes(v)...), '!')
 	}
 	return dst
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-func TestScenariosSupportNativeNodeFeatures(t *testing.T) {
+func TestMultiPaxosSupportsLeasesTransfersAndFlexibleQuorums(t *testing.T) {
 	const cluster = "servers S1..S4\nclients C1\nmachine kv\nnetwork delay 1ms\n" +
 		"run 200ms\ntry S1 leads\nrun 50ms\n"
 	for name, text := range map[string]string{

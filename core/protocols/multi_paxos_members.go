@@ -11,19 +11,19 @@ import (
 // resends it to the leader until the newest configuration reflects it. A single request is not
 // enough, because it may be lost, or be invalidated by another change that is chosen first (B-48).
 type memberChange struct {
-	kind       sim.InputKind // Join or Leave of this server, or Members; 0: none
-	members    paxos.NodeSet // for Members: the requested members
-	era        paxos.Era     // newest configuration at the time of the request
-	askAgainAt paxos.Time    // when to ask the leader again
+	kind             sim.InputKind // Join or Leave of this server, or Members; 0: none
+	members          paxos.NodeSet // for Members: the requested members
+	baseConfigNumber paxos.Era     // newest configuration at the time of the request
+	retryAt          paxos.Time    // when to ask the leader again
 }
 
-func (w *memberChange) appendState(dst []byte) []byte {
+func (w *memberChange) encodeState(dst []byte) []byte {
 	return append(dst, byte(w.kind), byte(w.members), byte(w.members>>8))
 }
 
-// onChange handles the scenario's request to change the membership.
-func (m *replicaServer) onChange(in *sim.Input) (refusal string) {
-	w := memberChange{kind: in.Kind, era: m.replica.Era().Era}
+// onMemberChange handles the scenario's request to change the membership.
+func (m *replicaServer) onMemberChange(in *sim.Input) (refusal string) {
+	w := memberChange{kind: in.Kind, baseConfigNumber: m.replica.Era().Era}
 	now := m.replica.Era().Members
 	self := paxos.NodeID(m.self)
 	switch member := now.Disk(self) == m.diskIDs[self]; {
@@ -45,31 +45,31 @@ func (m *replicaServer) onChange(in *sim.Input) (refusal string) {
 	if in.Kind == sim.Members && w.members == 0 {
 		return "a cluster needs at least one member"
 	}
-	m.pendingChange = w
+	m.pendingMemberChange = w
 	return ""
 }
 
 // retryMemberChange keeps asking the leader for the pending membership change until it is complete.
 func (m *replicaServer) retryMemberChange(now paxos.Time, out *sim.Out) {
-	w := &m.pendingChange
+	w := &m.pendingMemberChange
 	if w.kind == 0 {
 		return
 	}
 	set := m.wantedMembers()
-	if set == 0 || m.changeDone() {
+	if set == 0 || m.memberChangeDone() {
 		*w = memberChange{}
 		return
 	}
 	leader := m.replica.Leader()
 	switch {
-	case leader == paxos.NoNode || now < w.askAgainAt:
+	case leader == paxos.NoNode || now < w.retryAt:
 	case leader == paxos.NodeID(m.self):
 		m.reconfigure(set)
 	default:
-		ask := sim.NewMessage(kindLogReconfigure)
-		ask.V = m.place.Log.Names.Of(m.nodeNames(set))
+		ask := sim.NewMessage(msgReplicaReconfigure)
+		ask.V = m.runConfig.Log.Names.Of(m.nodeNames(set))
 		out.Send(sim.Node(leader), ask)
-		w.askAgainAt = now + paxos.Time(m.place.Timeout.Lo)*1000
+		w.retryAt = now + paxos.Time(m.runConfig.Timeout.Lo)*1000
 	}
 }
 
@@ -77,31 +77,32 @@ func (m *replicaServer) retryMemberChange(now paxos.Time, out *sim.Out) {
 // configuration.
 func (m *replicaServer) wantedMembers() paxos.NodeSet {
 	era := m.replica.Era()
-	switch m.pendingChange.kind {
+	switch m.pendingMemberChange.kind {
 	case sim.Join:
 		return era.Members.Voters().With(paxos.NodeID(m.self))
 	case sim.Leave:
 		return era.Members.Voters().Without(paxos.NodeID(m.self))
 	}
-	return m.pendingChange.members
+	return m.pendingMemberChange.members
 }
 
-// changeDone reports whether the newest configuration reflects the pending change.
-func (m *replicaServer) changeDone() bool {
+// memberChangeDone reports whether the newest configuration reflects the pending change.
+func (m *replicaServer) memberChangeDone() bool {
 	now, self := m.replica.Era().Members, paxos.NodeID(m.self)
-	switch m.pendingChange.kind {
+	switch m.pendingMemberChange.kind {
 	case sim.Join:
 		return now.Disk(self) == m.diskIDs[self]
 	case sim.Leave:
 		return !now.Voters().Has(self)
 	}
-	return now.Voters() == m.pendingChange.members && m.replica.Era().Era > m.pendingChange.era ||
-		m.isConfigured(m.pendingChange.members)
+	return now.Voters() == m.pendingMemberChange.members &&
+		m.replica.Era().Era > m.pendingMemberChange.baseConfigNumber ||
+		m.hasExactMembers(m.pendingMemberChange.members)
 }
 
-// isConfigured reports whether the newest configuration consists of exactly these nodes, with their
-// current disks.
-func (m *replicaServer) isConfigured(set paxos.NodeSet) bool {
+// hasExactMembers reports whether the newest configuration consists of exactly these nodes, with
+// their current disks.
+func (m *replicaServer) hasExactMembers(set paxos.NodeSet) bool {
 	now := m.replica.Era().Members
 	if now.Voters() != set {
 		return false
@@ -129,7 +130,7 @@ func (m *replicaServer) diskIDForConfig(n paxos.NodeID) paxos.DiskID {
 // reconfigure proposes a configuration with the given members, provided that this server is the
 // leader and knows a disk ID for each of them.
 func (m *replicaServer) reconfigure(set paxos.NodeSet) {
-	if m.replica.Role() != paxos.Leader || m.isConfigured(set) {
+	if m.replica.Role() != paxos.Leader || m.hasExactMembers(set) {
 		return
 	}
 	var voters []paxos.Member
@@ -140,7 +141,7 @@ func (m *replicaServer) reconfigure(set paxos.NodeSet) {
 		}
 		voters = append(voters, m.replica.Voter(n, disk))
 	}
-	prepare, accept := m.quorums(len(voters))
+	prepare, accept := m.quorumSizes(len(voters))
 	if members, err := paxos.NewMembers(prepare, accept, voters...); err == nil {
 		m.replica.Reconfigure(m.replica.Era().Era, &members)
 	}
@@ -160,7 +161,7 @@ func (m *replicaServer) isCaughtUp(n paxos.NodeID) bool {
 func (m *replicaServer) nodeNames(set paxos.NodeSet) string {
 	var names []string
 	for n := set.Next(0); n != paxos.NoNode; n = set.Next(n + 1) {
-		names = append(names, m.place.Nodes[n])
+		names = append(names, m.runConfig.Nodes[n])
 	}
 	return strings.Join(names, " ")
 }
@@ -169,7 +170,7 @@ func (m *replicaServer) nodeNames(set paxos.NodeSet) string {
 func (m *replicaServer) parseNodes(text string) (set paxos.NodeSet) {
 	for _, name := range strings.Fields(text) {
 		for n := m.possibleMembers.Next(0); n != paxos.NoNode; n = m.possibleMembers.Next(n + 1) {
-			if m.place.Nodes[n] == name {
+			if m.runConfig.Nodes[n] == name {
 				set = set.With(n)
 			}
 		}

@@ -7,10 +7,10 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// An observer sees the inputs and outputs of every replica and witness. The fuzzer supplies one in
-// Place.Observer, to check its runs against the proved model. Package native/internal/conform
-// documents the methods.
-type observer interface {
+// A replicaObserver sees the inputs and outputs of every replica and witness. The fuzzer supplies
+// one in Place.Observer, to check its runs against the proved model. Package
+// native/internal/conform documents the methods.
+type replicaObserver interface {
 	Started(c *paxos.Config, r *paxos.Replica)
 	Stepped(id, from paxos.DiskID, now paxos.Time, m *paxos.Message)
 	Persisted(id paxos.DiskID, now paxos.Time, lsn paxos.LSN)
@@ -21,42 +21,43 @@ type observer interface {
 	Witnessed(id paxos.DiskID, votes [][]byte, promised paxos.Ballot, replies []byte)
 }
 
-// witnessSteps holds the steps of the witness back from the observer until they are durable. It
+// witnessStepQueue holds the steps of the witness back from the observer until they are durable. It
 // looks at the disk itself, because a witness can crash between sending a reply and hearing of the
 // sync that released it.
-type witnessSteps struct {
-	disk    *sim.Disk
-	wipes   int
-	pending []witnessStep
+type witnessStepQueue struct {
+	disk          *sim.Disk
+	diskWipeCount int
+	pending       []witnessStep
 }
 
 type witnessStep struct {
-	rows     []byte  // the witness's whole storage after the step
-	lsn      sim.LSN // the write that stores those rows
-	votes    [][]byte
-	promised paxos.Ballot
-	replies  []byte
+	storageAfter   []byte  // the witness's whole storage after the step
+	lsn            sim.LSN // the write that stores those rows
+	votes          [][]byte
+	promisedBallot paxos.Ballot
+	replies        []byte
 }
 
-func (w *witnessSteps) isDurable(s *witnessStep) bool {
+func (w *witnessStepQueue) isDurable(s *witnessStep) bool {
 	switch {
-	case w.disk.Wipes() != w.wipes:
+	case w.disk.Wipes() != w.diskWipeCount:
 		return true // the old disk takes no further steps, so counting too many does no harm
 	case w.disk.Damaged():
 		return s.lsn <= w.disk.Durable() // the same holds after a crash with a damaged disk
 	}
 	// After a crash, only the contents show which writes have survived.
-	return bytes.Equal(s.rows, w.disk.Field(fieldSnapshot))
+	return bytes.Equal(s.storageAfter, w.disk.Field(diskFieldSnapshot))
 }
 
-// report passes the steps that have become durable to o.
-func (w *witnessSteps) report(o observer) {
+// reportDurableSteps passes the steps that have become durable to o.
+func (w *witnessStepQueue) reportDurableSteps(o replicaObserver) {
 	n := len(w.pending)
 	for n > 0 && !w.isDurable(&w.pending[n-1]) {
 		n--
 	}
 	for _, s := range w.pending[:n] {
-		o.Witnessed(paxos.WitnessDisk(uint64(w.wipes)), s.votes, s.promised, s.replies)
+		o.Witnessed(paxos.WitnessDisk(uint64(w.diskWipeCount)), s.votes, s.promisedBallot,
+			s.replies)
 	}
 	w.pending = w.pending[n:]
 }
@@ -65,7 +66,7 @@ func (w *witnessSteps) report(o observer) {
 func (m *replicaServer) stepReplica(now paxos.Time, msg *paxos.Message) (again bool) {
 	again = m.replica.Receive(now, msg)
 	if m.observer != nil {
-		m.witnessSteps.report(m.observer)
+		m.witnessStepQueue.reportDurableSteps(m.observer)
 		observed := *msg // without this copy, every message would escape to the heap
 		m.observer.Stepped(m.diskIDs[m.self], m.diskIDs[msg.From], now, &observed)
 	}

@@ -52,52 +52,55 @@ var multiPaxosOptions = []Option{
 }
 
 const (
-	defaultWindow = 64
-	maxLogWindow  = 1 << 12
-	maxCapacity   = 16 // how many maximum-size commands can be in flight at once
-	batchEntries  = 16 // entries in a message or a record
+	defaultWindowSlots       = 64
+	maxWindowSlots           = 1 << 12
+	maxLargeCommandsInFlight = 16 // how many maximum-size commands can be in flight at once
+	maxBatchEntries          = 16 // entries in a message or a record
 )
 
-// numberOr returns the value of a numeric option, or def if the scenario does not give a number.
-func numberOr(o Options, name string, def int) int {
+// intOptionOrDefault returns the value of a numeric option, or def if the scenario does not give a
+// number.
+func intOptionOrDefault(o Options, name string, def int) int {
 	if text := o.Word(name); text[0] >= '0' && text[0] <= '9' {
 		return int(parseNumber(text))
 	}
 	return def
 }
 
-// logLimits returns the limits of a cluster in a scenario. They are small enough for a browser tab
-// that runs many clusters.
-func logLimits(p *sim.Place, o Options) (l paxos.Limits, err error) {
-	window := numberOr(o, "window", defaultWindow)
-	capacity, entries := numberOr(o, "capacity", maxCapacity), numberOr(o, "entries", batchEntries)
+// parseReplicaLimits returns the limits of a cluster in a scenario. They are small enough for a
+// browser tab that runs many clusters.
+func parseReplicaLimits(p *sim.Place, o Options) (l paxos.Limits, err error) {
+	window := intOptionOrDefault(o, "window", defaultWindowSlots)
+	capacity := intOptionOrDefault(o, "capacity", maxLargeCommandsInFlight)
+	entries := intOptionOrDefault(o, "entries", maxBatchEntries)
 	switch {
-	case window < 1 || window > maxLogWindow || window&(window-1) != 0:
-		return l, Error("window must be a power of two, 1 to " + strconv.Itoa(maxLogWindow))
-	case capacity < 2 || capacity > maxCapacity:
-		return l, Error("capacity must be 2 to " + strconv.Itoa(maxCapacity))
-	case entries < 1 || entries > batchEntries:
-		return l, Error("entries must be 1 to " + strconv.Itoa(batchEntries))
+	case window < 1 || window > maxWindowSlots || window&(window-1) != 0:
+		return l, Error("window must be a power of two, 1 to " + strconv.Itoa(maxWindowSlots))
+	case capacity < 2 || capacity > maxLargeCommandsInFlight:
+		return l, Error("capacity must be 2 to " + strconv.Itoa(maxLargeCommandsInFlight))
+	case entries < 1 || entries > maxBatchEntries:
+		return l, Error("entries must be 1 to " + strconv.Itoa(maxBatchEntries))
 	}
 	entry := max(maxValueBytes, p.Largest)
-	batchBytes := max(maxCapacity*maxValueBytes, 4*p.Largest) * capacity / maxCapacity
+	fullBatch := max(maxLargeCommandsInFlight*maxValueBytes, 4*p.Largest)
+	batchBytes := fullBatch * capacity / maxLargeCommandsInFlight
 	return paxos.Limits{Window: window, EntryBytes: entry, WindowBytes: capacity * entry,
 		BatchEntries: min(entries, window), BatchBytes: max(entry, batchBytes)}, nil
 }
 
-// readTiming reads the heartbeat interval and the lease.
-func (e *multiPaxosRun) readTiming(p *sim.Place, o Options) error {
+// parseTimingOptions reads the heartbeat interval and the lease.
+func (e *multiPaxosCluster) parseTimingOptions(p *sim.Place, o Options) error {
 	e.electionTimeout = paxos.Time(p.Timeout.Lo) * 1000
-	e.heartbeat = e.electionTimeout / 4
+	e.heartbeatInterval = e.electionTimeout / 4
 	if text := o.Word("beat"); text != "TIME" {
-		e.heartbeat = paxos.Time(parseMicros(text)) * 1000
-		if e.heartbeat <= 0 || e.heartbeat >= e.electionTimeout {
+		e.heartbeatInterval = paxos.Time(parseMicros(text)) * 1000
+		if e.heartbeatInterval <= 0 || e.heartbeatInterval >= e.electionTimeout {
 			return Error("beat must be positive, and shorter than the shortest timeout")
 		}
 	}
 	if text := o.Word("lease"); text != "none" {
-		e.lease = paxos.Time(parseMicros(text)) * 1000
-		if e.lease-e.maxClockDrift() <= 2*e.heartbeat || e.lease > 3600e9 {
+		e.leaseDuration = paxos.Time(parseMicros(text)) * 1000
+		if e.leaseDuration-e.maxClockDrift() <= 2*e.heartbeatInterval || e.leaseDuration > 3600e9 {
 			return Error("seven eighths of the lease must be longer than two heartbeat " +
 				"intervals, and the lease at most an hour")
 		}
@@ -106,26 +109,26 @@ func (e *multiPaxosRun) readTiming(p *sim.Place, o Options) error {
 }
 
 // maxClockDrift returns the maximum amount by which two clocks may diverge during a lease.
-func (e *multiPaxosRun) maxClockDrift() paxos.Time { return e.lease / 8 }
+func (e *multiPaxosCluster) maxClockDrift() paxos.Time { return e.leaseDuration / 8 }
 
-// readQuorums reads the size of the accept quorum.
-func (e *multiPaxosRun) readQuorums(o Options) error {
+// parseQuorumOption reads the size of the accept quorum.
+func (e *multiPaxosCluster) parseQuorumOption(o Options) error {
 	if o.Word("accept-quorum") == "majority" {
 		return nil
 	}
-	e.acceptQuorum = numberOr(o, "accept-quorum", 0)
+	e.acceptQuorum = intOptionOrDefault(o, "accept-quorum", 0)
 	switch {
 	case e.witnesses != 0:
 		return Error("a cluster with a witness has quorums of two; leave out accept-quorum")
 	case e.acceptQuorum < 1 || e.acceptQuorum > len(e.servers):
 		return Error("accept-quorum must be between 1 and the number of servers")
 	}
-	e.genesis.Prepare, e.genesis.Accept = e.quorums(len(e.servers))
+	e.genesis.Prepare, e.genesis.Accept = e.quorumSizes(len(e.servers))
 	return nil
 }
 
-// quorums returns the quorum sizes for a configuration with the given number of voters.
-func (e *multiPaxosRun) quorums(voters int) (prepare, accept int) {
+// quorumSizes returns the quorum sizes for a configuration with the given number of voters.
+func (e *multiPaxosCluster) quorumSizes(voters int) (prepare, accept int) {
 	if e.acceptQuorum == 0 {
 		return voters/2 + 1, voters/2 + 1
 	}

@@ -16,17 +16,17 @@ import (
 // pendingRead is a read that is waiting for the leader's confirmation round, or for the log to be
 // executed up to its read index.
 type pendingRead struct {
-	value  sim.Value
-	origin sim.Node // the server that answers the client
-	round  uint64   // 0 once the index is known
-	index  paxos.Slot
+	command           sim.Value
+	originServer      sim.Node // the server that answers the client
+	confirmationRound uint64   // 0 once the index is known
+	readIndex         paxos.Slot
 
-	vouched paxos.Ballot // not 0 if the index came from Replica.ReadFor
+	preconfirmedBallot paxos.Ballot // not 0 if the index came from Replica.ReadFor
 }
 
 // isRead reports whether command v is answered without a slot.
 func (m *replicaServer) isRead(v sim.Value) bool {
-	return m.readsSkipLog && strings.HasPrefix(m.place.Word(v), "get(")
+	return m.readsSkipLog && strings.HasPrefix(m.runConfig.Word(v), "get(")
 }
 
 // beginRead asks the leader to confirm read v on behalf of server asker.
@@ -36,82 +36,87 @@ func (m *replicaServer) beginRead(v sim.Value, asker sim.Node, now paxos.Time, o
 		m.answerRead(v, out)
 		return
 	}
-	repeats := func(r pendingRead) bool { return r.value == v && r.origin == asker }
-	if slices.ContainsFunc(m.reads, repeats) {
+	repeats := func(r pendingRead) bool { return r.command == v && r.originServer == asker }
+	if slices.ContainsFunc(m.pendingReads, repeats) {
 		return
 	}
 	round, refusal := m.replica.Read(now)
 	switch leader := m.replica.Leader(); {
 	case refusal == paxos.Taken:
-		m.invariants.Read(m.diskIDs[m.self], m.replica, round)
+		m.invariantChecker.Read(m.diskIDs[m.self], m.replica, round)
 		if m.observer != nil {
 			m.observer.Read(m.diskIDs[m.self], round)
 		}
-		m.reads = append(m.reads, pendingRead{value: v, origin: asker, round: round})
+		m.pendingReads = append(m.pendingReads,
+			pendingRead{command: v, originServer: asker, confirmationRound: round})
 	case refusal == paxos.NotLeader && leader == paxos.NodeID(m.self):
 		// Forwarding the read to itself would never end.
 		panic("protocols: a follower reports itself as the leader")
 	case refusal == paxos.NotLeader && asker == m.self:
-		m.forward(v, sim.Node(leader), out)
+		m.forwardToLeader(v, sim.Node(leader), out)
 	}
 }
 
-// onConfirmed handles the result of a confirmation round, which applies to the reads of that round
-// and of all earlier rounds.
-func (m *replicaServer) onConfirmed(c *paxos.Confirmed, now paxos.Time, out *sim.Out) {
-	kept := m.reads[:0]
-	for _, r := range m.reads {
+// onLeadershipConfirmed handles the result of a confirmation round, which applies to the reads of
+// that round and of all earlier rounds.
+func (m *replicaServer) onLeadershipConfirmed(c *paxos.Confirmed, now paxos.Time, out *sim.Out) {
+	kept := m.pendingReads[:0]
+	for _, r := range m.pendingReads {
 		switch {
-		case r.round == 0 || r.round > c.Round:
+		case r.confirmationRound == 0 || r.confirmationRound > c.Round:
 			kept = append(kept, r)
 		case c.Refusal != paxos.Taken || now >= c.Until:
-		case r.origin == m.self:
-			kept = append(kept, pendingRead{value: r.value, origin: m.self, index: c.Index})
+		case r.originServer == m.self:
+			kept = append(kept,
+				pendingRead{command: r.command, originServer: m.self, readIndex: c.Index})
 		default:
-			s := sim.NewMessage(kindLogIndex)
-			s.V, s.Seq = r.value, int64(c.Index)
-			out.Send(r.origin, s)
+			s := sim.NewMessage(msgReplicaReadIndex)
+			s.V, s.Seq = r.command, int64(c.Index)
+			out.Send(r.originServer, s)
 		}
 	}
-	m.reads = kept
+	m.pendingReads = kept
 }
 
-// onIndex handles the leader's read index for a read that this server forwarded.
-func (m *replicaServer) onIndex(s *sim.Message) {
+// onReadIndex handles the leader's read index for a read that this server forwarded.
+func (m *replicaServer) onReadIndex(s *sim.Message) {
 	if m.isRead(s.V) && s.Seq >= 0 {
-		m.reads = append(m.reads, pendingRead{value: s.V, origin: m.self, index: paxos.Slot(s.Seq),
-			vouched: voucherBallot(s)})
+		m.pendingReads = append(m.pendingReads,
+			pendingRead{command: s.V, originServer: m.self, readIndex: paxos.Slot(s.Seq),
+				preconfirmedBallot: leaderConfirmationBallot(s)})
 	}
 }
 
 // answerReads answers the reads whose read index this server has executed.
 func (m *replicaServer) answerReads(out *sim.Out) {
-	m.reads = slices.DeleteFunc(m.reads, func(r pendingRead) bool {
-		ready := r.round == 0 && r.index <= m.replica.AppliedTo()
+	m.pendingReads = slices.DeleteFunc(m.pendingReads, func(r pendingRead) bool {
+		ready := r.confirmationRound == 0 && r.readIndex <= m.replica.AppliedTo()
 		if ready {
-			m.answerRead(r.value, out)
+			m.answerRead(r.command, out)
 		}
 		// A new leader may never fill the slot of an index that was not chosen.
 		return ready ||
-			r.vouched != 0 && r.vouched != m.replica.Ballot() && r.index > m.replica.Prefix()
+			r.preconfirmedBallot != 0 && r.preconfirmedBallot != m.replica.Ballot() &&
+				r.readIndex > m.replica.Prefix()
 	})
 }
 
 // answerRead answers read v from the state of this server.
 func (m *replicaServer) answerRead(v sim.Value, out *sim.Out) {
 	shown := m.history
-	if m.hidesState {
+	if m.readRepliesOmitState {
 		shown = 0
 	}
 	m.replyRead(v, shown, out)
 }
 
-func (m *replicaServer) appendReads(dst []byte) []byte {
-	for _, r := range m.reads {
-		dst = appendUint64(appendUint64(append(dst, '<', byte(r.origin)), r.round), uint64(r.index))
-		dst = append(dst, m.place.Log.Names.Bytes(r.value)...)
-		if r.vouched != 0 {
-			dst = appendUint64(dst, uint64(r.vouched))
+func (m *replicaServer) encodeReadState(dst []byte) []byte {
+	for _, r := range m.pendingReads {
+		dst = append(dst, '<', byte(r.originServer))
+		dst = appendUint64(appendUint64(dst, r.confirmationRound), uint64(r.readIndex))
+		dst = append(dst, m.runConfig.Log.Names.Bytes(r.command)...)
+		if r.preconfirmedBallot != 0 {
+			dst = appendUint64(dst, uint64(r.preconfirmedBallot))
 		}
 	}
 	return dst

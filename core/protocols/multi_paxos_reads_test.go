@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-func TestStaleReadOfTheEmptyStateFailsTheRun(t *testing.T) {
+func TestStaleReadFromAnEmptyStoreIsDetected(t *testing.T) {
 	const steps = "\nservers S1..S3\nclients C1\nmachine kv\nnetwork delay 1ms\nuntil 1s\n" +
 		"S1 leads\nat 20ms cut S1 <-> S2 S3\nS2 leads\n" +
 		"at 40ms C1 sends put(k,v) to S2\nat 60ms C1 sends get(k) to S1\n"

@@ -4,7 +4,7 @@ import "testing"
 
 // A node that restarts with a wiped disk may campaign while the cluster is still in its first
 // round. The displayed proposal numbers must still be in the same order as the ballots.
-func TestDisplayedBallotsStayOrderedAfterAWipeInRound1(t *testing.T) {
+func TestDisplayedBallotsStayOrderedAfterADiskWipeInRound1(t *testing.T) {
 	meets(t, `protocol multi-paxos
 servers S1..S3
 clients C1
@@ -25,7 +25,7 @@ expect leader S1
 
 // A crash may preserve a pending record but not the snapshot that was written after it. The vote in
 // that record then counts, so it must appear in the trace.
-func TestVoteThatSurvivesACrashBeforeASnapshotIsTraced(t *testing.T) {
+func TestDurableVoteIsTracedEvenIfACrashLosesTheNextSnapshot(t *testing.T) {
 	meets(t, `protocol multi-paxos snapshot=1
 servers S1..S4
 clients C3
@@ -50,7 +50,7 @@ expect learn
 
 // The accepted slots have many gaps, so a promise has many parts, which the network reorders. The
 // candidate must request the missing parts before the other servers time out.
-func TestReorderedPromisePartsCompleteBeforeTheTimeout(t *testing.T) {
+func TestElectionFinishesInTimeDespiteReorderedPromiseFragments(t *testing.T) {
 	meets(t, `protocol multi-paxos
 servers S1..S7
 clients C1
@@ -73,7 +73,7 @@ expect S2 has executed put(k2,v10)
 
 // A node that restarts with a wiped disk may campaign in a lower round than those already
 // displayed. The displayed proposal numbers must still be in the same order as the ballots.
-func TestDisplayedBallotsStayOrderedAfterALateWipe(t *testing.T) {
+func TestDisplayedBallotsStayOrderedAfterADiskWipeInALaterRound(t *testing.T) {
 	meets(t, `protocol multi-paxos window=4 snapshot=5
 servers S1..S5
 clients C1

@@ -13,25 +13,25 @@ import (
 // entryData returns the entry data for command v, including any padding. The caller must not modify
 // it.
 func (m *replicaServer) entryData(v sim.Value) []byte {
-	text, size := m.place.Log.Names.Bytes(v), m.place.Size(v)
+	text, size := m.runConfig.Log.Names.Bytes(v), m.runConfig.Size(v)
 	if size == len(text) {
 		return text
 	}
-	if m.largeData[v] == nil {
+	if m.paddedPayloads[v] == nil {
 		data := append(make([]byte, 0, size), text...)[:size]
 		// Repeat the text after the zero that ends it, so that a mix-up of two payloads shows. With
 		// rules=0, the padding is all zeros, on which the hashes of existing runs depend.
-		for n := len(text) + 1; m.rules > 0 && n < size; n *= 2 {
+		for n := len(text) + 1; m.progressRulesVersion > 0 && n < size; n *= 2 {
 			copy(data[n:], data[:n])
 		}
-		m.largeData[v] = data
+		m.paddedPayloads[v] = data
 	}
-	return m.largeData[v]
+	return m.paddedPayloads[v]
 }
 
 // entryText returns the text of the command in an entry.
 func (m *replicaServer) entryText(e *paxos.Entry) []byte {
-	if m.place.Largest > 0 {
+	if m.runConfig.Largest > 0 {
 		if end := bytes.IndexByte(e.Data, 0); end >= 0 {
 			return e.Data[:end]
 		}
@@ -40,31 +40,31 @@ func (m *replicaServer) entryText(e *paxos.Entry) []byte {
 }
 
 // linkLoad holds how many bytes may be queued on a link and how many are queued now.
-type linkLoad struct{ capacity, queued int }
+type linkLoad struct{ capacityBytes, queuedBytes int }
 
 // Carries implements sim.Sender. It records the bandwidth of the link to a peer, in bytes per
 // second, and the number of bytes queued on it.
 func (m *replicaServer) Carries(to sim.Node, rate uint64, queued int) {
-	m.links[to] = linkLoad{max(1, int(rate*uint64(m.place.Timeout.Lo)/2_000_000)), queued}
+	m.linkLoads[to] = linkLoad{max(1, int(rate*uint64(m.runConfig.Timeout.Lo)/2_000_000)), queued}
 	if m.started && m.possibleMembers.Has(paxos.NodeID(to)) {
 		m.replica.Carries(paxos.NodeID(to), rate, queued)
 	}
 }
 
-// forward sends a command to the leader. It returns false without sending if the bytes already
-// queued on the link take half an election timeout to transmit. Clients resend their requests, and
-// forwarding all of them would leave no bandwidth for the Paxos messages.
-func (m *replicaServer) forward(v sim.Value, leader sim.Node, out *sim.Out) bool {
-	w := &m.links[leader]
-	if w.capacity > 0 && w.queued >= w.capacity {
+// forwardToLeader sends a command to the leader. It returns false without sending if the bytes
+// already queued on the link take half an election timeout to transmit. Clients resend their
+// requests, and forwarding all of them would leave no bandwidth for the Paxos messages.
+func (m *replicaServer) forwardToLeader(v sim.Value, leader sim.Node, out *sim.Out) bool {
+	w := &m.linkLoads[leader]
+	if w.capacityBytes > 0 && w.queuedBytes >= w.capacityBytes {
 		return false
 	}
-	f := sim.NewMessage(kindLogForward)
+	f := sim.NewMessage(msgReplicaForward)
 	f.V = v
 	if m.isRead(v) {
-		f.Body = m.voucher()
+		f.Body = m.encodeLeaderConfirmation()
 	}
 	out.Send(leader, f)
-	w.queued += m.place.Size(v)
+	w.queuedBytes += m.runConfig.Size(v)
 	return true
 }

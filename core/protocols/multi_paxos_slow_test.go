@@ -46,7 +46,7 @@ func TestSlowServerExecutesItsBacklogAfterACrash(t *testing.T) {
 		"expect S3.executed >= 20\nexpect same-state S1 S3\nexpect order\nexpect once\n")
 }
 
-func TestSlowOptionMustNameAServer(t *testing.T) {
+func TestSlowServerOptionMustNameAnExistingServer(t *testing.T) {
 	_, err := scenario.RunFile(parsed(t, "", "protocol multi-paxos apply=5ms slow=S9\n"+
 		slowServerScenario), scenario.Choice{})
 	require.ErrorContains(t, err, "slow must name a server")

@@ -7,34 +7,35 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// fieldSnapshot is the disk field that holds a server's newest snapshot.
-const fieldSnapshot = 0
+// diskFieldSnapshot is the disk field that holds a server's newest snapshot.
+const diskFieldSnapshot = 0
 
 // storedSnapshot is the newest snapshot of a server. On disk it has three parts: a log header
 // record, the Snapshot record of core/paxos, and the state of the machine. The state is stored as
 // the list of executed commands with their slots, so that a restart also recovers the client
 // sessions (B-35). Only the header differs between servers.
 type storedSnapshot struct {
-	upTo        paxos.Slot // the last slot that it covers
-	bytes       []byte     // without the header
-	incoming    []byte     // snapshot received from a peer that is not durable yet
-	incomingLSN sim.LSN    // disk position of incoming
+	lastSlot         paxos.Slot // the last slot that it covers
+	bytes            []byte     // without the header
+	receivedBytes    []byte     // snapshot received from a peer that is not durable yet
+	receivedWriteLSN sim.LSN    // disk position of receivedBytes
 }
 
-// checkpoint writes a snapshot if it is time for one, and drops the part of the log that it covers.
-func (m *replicaServer) checkpoint(out *sim.Out) {
+// snapshotIfDue writes a snapshot if it is time for one, and drops the part of the log that it
+// covers.
+func (m *replicaServer) snapshotIfDue(out *sim.Out) {
 	at := m.replica.AppliedTo()
 	var rec paxos.Record
-	if m.snapshotEvery == 0 || at < m.snapshot.upTo+m.snapshotEvery || m.snapshot.incoming != nil ||
-		!m.replica.Checkpoint(&rec) {
+	if m.slotsPerSnapshot == 0 || at < m.snapshot.lastSlot+m.slotsPerSnapshot ||
+		m.snapshot.receivedBytes != nil || !m.replica.Checkpoint(&rec) {
 		return
 	}
-	m.snapshot.upTo = at
-	m.snapshot.bytes = m.appendCommands(paxos.AppendRecord(m.snapshot.bytes[:0], &rec))
+	m.snapshot.lastSlot = at
+	m.snapshot.bytes = m.encodeExecutedCommands(paxos.AppendRecord(m.snapshot.bytes[:0], &rec))
 	// Find the first record to keep. A record that holds any slot after the snapshot must stay,
 	// even if it also holds earlier slots, and so must all later records (B-34).
 	keep := 0
-	for keep < len(m.records)-1 && m.records[keep].slotsEnd <= at+1 {
+	for keep < len(m.walRecords)-1 && m.walRecords[keep].endSlot <= at+1 {
 		keep++
 	}
 	m.storeSnapshot(out, m.snapshot.bytes, keep)
@@ -50,37 +51,37 @@ func (m *replicaServer) checkpoint(out *sim.Out) {
 func (m *replicaServer) storeSnapshot(out *sim.Out, snapshot []byte, keep int) sim.LSN {
 	var header paxos.Record
 	m.replica.Header(&header)
-	header.LSN = m.records[keep].lsn - 1
-	m.buffer = append(paxos.AppendRecord(m.buffer[:0], &header), snapshot...)
-	lsn := out.Write(fieldSnapshot, m.buffer)
-	out.Trim(m.records[keep].position)
-	m.records = append(m.records[:0], m.records[keep:]...)
+	header.LSN = m.walRecords[keep].lsn - 1
+	m.encodeBuf = append(paxos.AppendRecord(m.encodeBuf[:0], &header), snapshot...)
+	lsn := out.Write(diskFieldSnapshot, m.encodeBuf)
+	out.Trim(m.walRecords[keep].diskPosition)
+	m.walRecords = append(m.walRecords[:0], m.walRecords[keep:]...)
 	return lsn
 }
 
-// appendCommands appends the executed commands in order: slot, length, text.
-func (m *replicaServer) appendCommands(dst []byte) []byte {
-	for _, v := range m.place.Log.Histories.Append(nil, m.history) {
-		text := m.place.Log.Names.Bytes(v)
-		dst = binary.LittleEndian.AppendUint64(dst, uint64(m.answered[v].slot))
+// encodeExecutedCommands appends the executed commands in order: slot, length, text.
+func (m *replicaServer) encodeExecutedCommands(dst []byte) []byte {
+	for _, v := range m.runConfig.Log.Histories.Append(nil, m.history) {
+		text := m.runConfig.Log.Names.Bytes(v)
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(m.resultByCommand[v].slot))
 		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(text)))
 		dst = append(dst, text...)
 	}
 	return dst
 }
 
-// executeSnapshot executes the commands of a snapshot that this server has not executed.
-func (m *replicaServer) executeSnapshot(b []byte, out *sim.Out) {
+// replaySnapshotCommands executes the commands of a snapshot that this server has not executed.
+func (m *replicaServer) replaySnapshotCommands(b []byte, out *sim.Out) {
 	for len(b) > 12 {
 		slot, size := binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint32(b[8:])
-		v := m.place.Log.Names.OfBytes(b[12 : 12+size])
+		v := m.runConfig.Log.Names.OfBytes(b[12 : 12+size])
 		b = b[12+size:]
 		if m.hasExecuted(v) {
 			continue
 		}
 		out.Chosen(int64(slot), v)
-		m.service.execute(out, v, int64(slot))
-		m.replyIfAsked(v, out)
+		m.commandExecutor.execute(out, v, int64(slot))
+		m.replyIfClientWaits(v, out)
 	}
 }
 
@@ -91,46 +92,46 @@ func (m *replicaServer) loadSnapshot(b []byte, replay func(*paxos.Record), out *
 		return 0
 	}
 	var header, rec paxos.Record
-	n := must(paxos.DecodeRecord(b, &header, m.arena[:1]))
+	n := must(paxos.DecodeRecord(b, &header, m.decodedEntries[:1]))
 	replay(&header)
-	size := must(paxos.DecodeRecord(b[n:], &rec, m.arena[:1]))
-	m.executeSnapshot(b[n+size:], out)
+	size := must(paxos.DecodeRecord(b[n:], &rec, m.decodedEntries[:1]))
+	m.replaySnapshotCommands(b[n+size:], out)
 	replay(&rec)
-	m.snapshot = storedSnapshot{upTo: rec.Chosen, bytes: append([]byte(nil), b[n:]...)}
+	m.snapshot = storedSnapshot{lastSlot: rec.Chosen, bytes: append([]byte(nil), b[n:]...)}
 	m.snapshotSlot = rec.Chosen
 	return header.LSN
 }
 
 // sendSnapshot sends the newest snapshot.
 func (m *replicaServer) sendSnapshot(to sim.Node, out *sim.Out) {
-	s := sim.NewMessage(kindLogSnapshot)
-	s.Seq, s.Body = int64(m.snapshot.upTo), m.snapshot.bytes
+	s := sim.NewMessage(msgReplicaSnapshot)
+	s.Seq, s.Body = int64(m.snapshot.lastSlot), m.snapshot.bytes
 	out.Send(to, s)
 }
 
 // onSnapshot writes the snapshot of a peer to the disk. It is installed when it is durable.
 func (m *replicaServer) onSnapshot(b []byte, out *sim.Out) {
 	var rec paxos.Record
-	if _, err := paxos.DecodeRecord(b, &rec, m.arena[:1]); err != nil ||
+	if _, err := paxos.DecodeRecord(b, &rec, m.decodedEntries[:1]); err != nil ||
 		rec.Kind != paxos.Snapshot || rec.Chosen <= m.replica.Prefix() ||
-		m.snapshot.incoming != nil || len(m.records) == 0 {
+		m.snapshot.receivedBytes != nil || len(m.walRecords) == 0 {
 		return
 	}
-	m.snapshot.incoming = append([]byte(nil), b...)
-	m.snapshot.incomingLSN = m.storeSnapshot(out, b, 0)
+	m.snapshot.receivedBytes = append([]byte(nil), b...)
+	m.snapshot.receivedWriteLSN = m.storeSnapshot(out, b, 0)
 }
 
-// installIncoming installs a peer's snapshot that has become durable.
-func (m *replicaServer) installIncoming(to sim.LSN, now paxos.Time, out *sim.Out) {
-	b := m.snapshot.incoming
-	if b == nil || to < m.snapshot.incomingLSN {
+// installReceivedSnapshot installs a peer's snapshot that has become durable.
+func (m *replicaServer) installReceivedSnapshot(to sim.LSN, now paxos.Time, out *sim.Out) {
+	b := m.snapshot.receivedBytes
+	if b == nil || to < m.snapshot.receivedWriteLSN {
 		return
 	}
-	m.drain(now, out)
+	m.drainOutput(now, out)
 	var rec paxos.Record
-	n := must(paxos.DecodeRecord(b, &rec, m.arena[:1]))
-	m.snapshot.incoming = nil
-	m.snapshot.upTo, m.snapshot.bytes = rec.Chosen, b
+	n := must(paxos.DecodeRecord(b, &rec, m.decodedEntries[:1]))
+	m.snapshot.receivedBytes = nil
+	m.snapshot.lastSlot, m.snapshot.bytes = rec.Chosen, b
 	outdated := rec.Chosen <= m.replica.Prefix()
 	if err := m.replica.Installed(&rec); err != nil {
 		panic("protocols: cannot install a snapshot that this run wrote: " + err.Error())
@@ -143,7 +144,7 @@ func (m *replicaServer) installIncoming(to sim.LSN, now paxos.Time, out *sim.Out
 	}
 	m.chosenEntries, m.snapshotSlot = m.chosenEntries[:0], rec.Chosen
 	// Drop the slots that were waiting to be executed, because the snapshot includes them.
-	m.backlog = m.backlog[:0]
-	out.Stop(timerApply)
-	m.executeSnapshot(b[n:], out)
+	m.applyBacklog = m.applyBacklog[:0]
+	out.Stop(timerSlowApply)
+	m.replaySnapshotCommands(b[n:], out)
 }

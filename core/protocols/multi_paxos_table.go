@@ -9,65 +9,68 @@ import (
 
 // Rows implements sim.Process.
 func (m *replicaServer) Rows(cells []sim.Cell) {
-	names := &m.place.Log.Names
-	cells[rowLogPromised] = sim.NumberCell(m.numbers.number(m.replica.Promised()))
-	cells[rowLogBallot] = sim.NumberCell(m.numbers.number(m.replica.Ballot()))
-	cells[rowLogLeader] = sim.Empty
+	names := &m.runConfig.Log.Names
+	promised := m.ballotNumbering.toNumber(m.replica.Promised())
+	cells[replicaDisplayRowPromised] = sim.NumberCell(promised)
+	cells[replicaDisplayRowBallot] = sim.NumberCell(m.ballotNumbering.toNumber(m.replica.Ballot()))
+	cells[replicaDisplayRowLeader] = sim.Empty
 	if l := m.replica.Leader(); l != paxos.NoNode {
-		cells[rowLogLeader] = sim.ValueCell(names.Of(m.place.Nodes[l]))
+		cells[replicaDisplayRowLeader] = sim.ValueCell(names.Of(m.runConfig.Nodes[l]))
 	}
-	cells[rowLogLog] = sim.ValueCell(m.shownLog())
-	cells[rowLogExecuted] = sim.NumberCell(int64(m.replica.AppliedTo()))
-	cells[rowLogState] = sim.HistoryCell(m.history)
-	m.machine.fillRows(cells[rowLogMachine:])
+	cells[replicaDisplayRowLog] = sim.ValueCell(m.logDisplayText())
+	cells[replicaDisplayRowExecuted] = sim.NumberCell(int64(m.replica.AppliedTo()))
+	cells[replicaDisplayRowHistory] = sim.HistoryCell(m.history)
+	m.machine.fillDisplayRows(cells[replicaDisplayRowMachine:])
 }
 
-// shownSlots is the number of chosen slots that the state table shows.
-const shownSlots = 8
+// maxDisplayedSlots is the number of chosen slots that the state table shows.
+const maxDisplayedSlots = 8
 
-// logCache holds the log as displayed in the state table, and the log positions for which that text
-// is valid.
-type logCache struct {
-	prefix, base paxos.Slot
-	written      paxos.LSN
-	text         sim.Value
+// logDisplayCache holds the log as displayed in the state table, and the log positions for which
+// that text is valid.
+type logDisplayCache struct {
+	chosenPrefix, snapshotSlot paxos.Slot
+	writtenLSN                 paxos.LSN
+	text                       sim.Value
 }
 
-// shownLog returns the newest slots of the log as text. It is called after every event, so it
+// logDisplayText returns the newest slots of the log as text. It is called after every event, so it
 // rebuilds the text only when the log has changed. Every new vote writes a record, so a change in
 // Replica.Written reveals new votes.
-func (m *replicaServer) shownLog() sim.Value {
-	now := logCache{m.replica.Prefix(), m.snapshotSlot, m.replica.Written(), m.logCache.text}
-	if now != m.logCache {
-		known := len(m.observed.shownConfigurations)
-		m.buffer = m.appendLog(m.buffer[:0], now.prefix)
-		now.text = m.place.Log.Names.OfBytes(m.buffer)
-		for i := known; i < len(m.observed.shownConfigurations); i++ {
-			m.observed.shownConfigurations[i].text = now.text
+func (m *replicaServer) logDisplayText() sim.Value {
+	now := logDisplayCache{m.replica.Prefix(), m.snapshotSlot, m.replica.Written(),
+		m.logDisplayCache.text}
+	if now != m.logDisplayCache {
+		known := len(m.inspection.displayedMemberChanges)
+		m.encodeBuf = m.appendLogText(m.encodeBuf[:0], now.chosenPrefix)
+		now.text = m.runConfig.Log.Names.OfBytes(m.encodeBuf)
+		for i := known; i < len(m.inspection.displayedMemberChanges); i++ {
+			m.inspection.displayedMemberChanges[i].logText = now.text
 		}
-		m.logCache = now
+		m.logDisplayCache = now
 	}
 	return now.text
 }
 
-// appendLog appends a text that shows the slots around prefix, the slot up to which the whole log
-// is chosen. Chosen values appear as they are, values that are only accepted in brackets, and gaps
-// as dots.
-func (m *replicaServer) appendLog(dst []byte, prefix paxos.Slot) []byte {
-	first := max(prefix, shownSlots) - shownSlots + 1
+// appendLogText appends a text that shows the slots around prefix, the slot up to which the whole
+// log is chosen. Chosen values appear as they are, values that are only accepted in brackets, and
+// gaps as dots.
+func (m *replicaServer) appendLogText(dst []byte, prefix paxos.Slot) []byte {
+	first := max(prefix, maxDisplayedSlots) - maxDisplayedSlots + 1
 	if first > 1 {
 		dst = append(dst, "… "...)
 	}
 	hole := 0
-	for s := first; s < first+2*shownSlots; s++ {
+	for s := first; s < first+2*maxDisplayedSlots; s++ {
 		var e paxos.Entry
 		text := ""
 		if b := m.replica.Accepted(s, &e); b != 0 {
-			text = m.place.Log.Names.Text(m.entryValue(&e))
+			text = m.runConfig.Log.Names.Text(m.entryValue(&e))
 			if e.Kind == paxos.Configure {
-				m.observed.shownConfigurations = append(m.observed.shownConfigurations,
-					shownConfiguration{slot: s, ballot: b, nth: bytes.Count(dst, []byte(text)),
-						chosen: s <= prefix || b == paxos.Certain})
+				m.inspection.displayedMemberChanges = append(m.inspection.displayedMemberChanges,
+					displayedMemberChange{slot: s, ballot: b,
+						occurrenceInText: bytes.Count(dst, []byte(text)),
+						chosen:           s <= prefix || b == paxos.Certain})
 			}
 		}
 		if text == "" && s > prefix {

@@ -8,8 +8,8 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// readWitness reads the options that select the witness and the size of its storage.
-func (e *multiPaxosRun) readWitness(p *sim.Place, o Options) error {
+// parseWitnessOptions reads the options that select the witness and the size of its storage.
+func (e *multiPaxosCluster) parseWitnessOptions(p *sim.Place, o Options) error {
 	name := o.Word("witness")
 	if name == "none" {
 		return nil
@@ -20,9 +20,9 @@ func (e *multiPaxosRun) readWitness(p *sim.Place, o Options) error {
 	}
 	e.witnesses = e.witnesses.With(paxos.NodeID(n))
 	e.genesis.Founders[n] = paxos.WitnessDisk(0)
-	e.witnessBytes = 4 * e.genesis.Limits.WindowBytes
+	e.witnessCapacityBytes = 4 * e.genesis.Limits.WindowBytes
 	if text := o.Word("keep"); text != "N" {
-		e.witnessBytes = int(parseNumber(text))
+		e.witnessCapacityBytes = int(parseNumber(text))
 	}
 	return nil
 }
@@ -43,20 +43,20 @@ func (m *replicaServer) witnessIncarnation(n paxos.NodeID) paxos.Life {
 // record. The simulator holds the witness's replies until that record is durable, as the runtime of
 // a Cloudflare Durable Object does.
 type witnessServer struct {
-	server   replicaServer // has no replica; used only to look up values and send messages
-	witness  *paxos.Witness
-	rows     []byte // sorted by slot; each row is preceded by its slot and length, 4 bytes each
-	written  bool
-	lsn      sim.LSN // of the last write
-	votes    []unreportedVote
-	voteRows [][]byte // the rows of those votes
+	messageSender replicaServer // has no replica; used only to look up values and send messages
+	witness       *paxos.Witness
+	storedRecords []byte // sorted by slot; each row follows its slot and length, 4 bytes each
+	storageDirty  bool
+	lastWriteLSN  sim.LSN // of the last write
+	untracedVotes []unsyncedVote
+	voteRecords   [][]byte // the rows of those votes
 }
 
-// findRow returns the byte range and the slot of the first row whose slot is at least s.
-func (w *witnessServer) findRow(s paxos.Slot) (lo, hi int, at paxos.Slot) {
-	for ; lo < len(w.rows); lo = hi {
-		hi = lo + 8 + int(binary.LittleEndian.Uint32(w.rows[lo+4:]))
-		if at = paxos.Slot(binary.LittleEndian.Uint32(w.rows[lo:])); at >= s {
+// findSlotRecord returns the byte range and the slot of the first row whose slot is at least s.
+func (w *witnessServer) findSlotRecord(s paxos.Slot) (lo, hi int, at paxos.Slot) {
+	for ; lo < len(w.storedRecords); lo = hi {
+		hi = lo + 8 + int(binary.LittleEndian.Uint32(w.storedRecords[lo+4:]))
+		if at = paxos.Slot(binary.LittleEndian.Uint32(w.storedRecords[lo:])); at >= s {
 			break
 		}
 	}
@@ -65,48 +65,51 @@ func (w *witnessServer) findRow(s paxos.Slot) (lo, hi int, at paxos.Slot) {
 
 // Next implements paxos.WitnessStorage.
 func (w *witnessServer) Next(s paxos.Slot) (paxos.Slot, []byte) {
-	lo, hi, at := w.findRow(s)
+	lo, hi, at := w.findSlotRecord(s)
 	if lo == hi {
 		return 0, nil
 	}
-	return at, w.rows[lo+8 : hi]
+	return at, w.storedRecords[lo+8 : hi]
 }
 
 // Put implements paxos.WitnessStorage.
 func (w *witnessServer) Put(s paxos.Slot, row []byte) {
-	lo, hi, at := w.findRow(s)
+	lo, hi, at := w.findSlotRecord(s)
 	if at != s {
 		hi = lo
 	}
-	rows := w.rows[:lo:lo]
+	rows := w.storedRecords[:lo:lo]
 	if row != nil {
 		rows = binary.LittleEndian.AppendUint64(rows, uint64(len(row))<<32|uint64(s))
 		rows = append(rows, row...)
 	}
-	w.rows, w.written = append(rows, w.rows[hi:]...), true
+	w.storedRecords, w.storageDirty = append(rows, w.storedRecords[hi:]...), true
 	var rec paxos.Record
 	var entry [1]paxos.Entry
 	if _, err := paxos.DecodeRecord(row, &rec, entry[:]); s != 0 && err == nil {
-		w.votes = append(w.votes, unreportedVote{0, rec.Ballot, s, w.server.entryValue(&entry[0])})
-		w.voteRows = append(w.voteRows, rows[lo+8:])
+		w.untracedVotes = append(w.untracedVotes,
+			unsyncedVote{0, rec.Ballot, s, w.messageSender.entryValue(&entry[0])})
+		w.voteRecords = append(w.voteRecords, rows[lo+8:])
 	}
 }
 
 // Step implements sim.Process.
 func (w *witnessServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
-	m := &w.server
+	m := &w.messageSender
 	switch in.Kind {
 	case sim.Boot:
-		m.witnessSteps.report(m.observer)
-		m.witnessSteps = witnessSteps{disk: in.Disk, wipes: in.Disk.Wipes()}
+		m.witnessStepQueue.reportDurableSteps(m.observer)
+		m.witnessStepQueue = witnessStepQueue{disk: in.Disk, diskWipeCount: in.Disk.Wipes()}
 		m.diskIDs[m.self] = paxos.WitnessDisk(uint64(in.Disk.Wipes()))
-		w.rows = append([]byte(nil), in.Disk.Field(fieldSnapshot)...)
+		w.storedRecords = append([]byte(nil), in.Disk.Field(diskFieldSnapshot)...)
 		var err error
-		if w.witness, err = paxos.OpenWitness(m.genesis.Limits, m.witnessBytes, w); err != nil {
+		w.witness, err = paxos.OpenWitness(m.genesis.Limits, m.witnessCapacityBytes, w)
+		if err != nil {
 			panic("protocols: cannot open the witness from its stored rows: " + err.Error())
 		}
 	case sim.Deliver:
-		if k := in.Message.Kind; k >= kindLogHeartbeat && k <= kindLogFetch || k == kindLogRead {
+		k := in.Message.Kind
+		if k >= msgReplicaHeartbeat && k <= msgReplicaFetchEntries || k == msgReplicaConfirmLeader {
 			w.deliver(in, out)
 		}
 	case sim.Durable:
@@ -117,37 +120,38 @@ func (w *witnessServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 }
 
 func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
-	m, promised := &w.server, w.witness.Promised()
+	m, promised := &w.messageSender, w.witness.Promised()
 	var msg paxos.Message
-	if _, err := paxos.DecodeMessage(in.Message.Body, &msg, m.arena[:]); err != nil {
+	if _, err := paxos.DecodeMessage(in.Message.Body, &msg, m.decodedEntries[:]); err != nil {
 		return
 	}
 	if in.Conveyed {
-		m.invariants.Isolate()
+		m.invariantChecker.Isolate()
 	}
 	var answers []byte
-	w.witness.Step(paxos.Time(in.Now)*1000, paxos.Time(m.place.Timeout.Lo)*1000, &msg,
+	w.witness.Step(paxos.Time(in.Now)*1000, paxos.Time(m.runConfig.Timeout.Lo)*1000, &msg,
 		func(answer *paxos.Message) { answers = paxos.AppendMessage(answers, answer) })
-	if w.written {
-		w.lsn = out.Write(fieldSnapshot, w.rows)
+	if w.storageDirty {
+		w.lastWriteLSN = out.Write(diskFieldSnapshot, w.storedRecords)
 	}
 	if msg.Kind == paxos.Prepare && w.witness.Promised() > promised {
-		out.Promise(m.numbers.number(msg.Ballot), sim.NoNumber)
+		out.Promise(m.ballotNumbering.toNumber(msg.Ballot), sim.NoNumber)
 	}
-	for _, v := range w.votes {
-		out.Accept(m.numbers.number(v.ballot), int64(v.slot), v.value)
+	for _, v := range w.untracedVotes {
+		out.Accept(m.ballotNumbering.toNumber(v.ballot), int64(v.slot), v.value)
 	}
 	if m.observer != nil {
-		m.witnessSteps.pending = append(m.witnessSteps.pending,
-			witnessStep{w.rows, w.lsn, w.voteRows, w.witness.Promised(), answers})
+		m.witnessStepQueue.pending = append(m.witnessStepQueue.pending,
+			witnessStep{w.storedRecords, w.lastWriteLSN, w.voteRecords, w.witness.Promised(),
+				answers})
 	}
-	w.written, w.votes, w.voteRows = false, w.votes[:0], nil
+	w.storageDirty, w.untracedVotes, w.voteRecords = false, w.untracedVotes[:0], nil
 	for len(answers) > 0 {
-		n, err := paxos.DecodeMessage(answers, &msg, m.arena[:])
+		n, err := paxos.DecodeMessage(answers, &msg, m.decodedEntries[:])
 		if err != nil {
 			panic("protocols: cannot decode a reply from the witness: " + err.Error())
 		}
-		m.invariants.SentByWitness(m.diskIDs[m.self], &msg)
+		m.invariantChecker.SentByWitness(m.diskIDs[m.self], &msg)
 		m.send(out, &msg)
 		answers = answers[n:]
 	}
@@ -156,10 +160,11 @@ func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
 
 // Rows implements sim.Process.
 func (w *witnessServer) Rows(cells []sim.Cell) {
-	cells[rowLogPromised] = sim.NumberCell(w.server.numbers.number(w.witness.Promised()))
+	promised := w.messageSender.ballotNumbering.toNumber(w.witness.Promised())
+	cells[replicaDisplayRowPromised] = sim.NumberCell(promised)
 }
 
 // AppendState implements sim.Process.
 func (w *witnessServer) AppendState(dst []byte) []byte {
-	return append(w.witness.AppendState(dst), w.rows...)
+	return append(w.witness.AppendState(dst), w.storedRecords...)
 }

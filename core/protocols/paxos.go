@@ -42,11 +42,12 @@ var paxosProtocol = Protocol{
 		{Name: "start-delay", Values: []string{"never", "RANGE", "id*RANGE"},
 			Doc: "how long a node waits after it suspects the leader before it tries to lead"},
 	},
-	Kinds: []Kind{requestKind, replyKind, prepareKind, promiseKind, acceptKind, acceptedKind,
-		chosenKind, nackKind, forwardKind},
-	Rows: []Row{rowPromised, rowAccepted, rowAcceptedValue, rowNumber, rowProposed, rowDone,
-		rowValue, rowView, rowPrimary, rowAnswer},
-	Tables: paxosTables,
+	Kinds: []Kind{requestMsgKind, replyMsgKind, prepareMsgKind, promiseMsgKind, acceptMsgKind,
+		acceptedMsgKind, chosenMsgKind, nackMsgKind, forwardMsgKind},
+	Rows: []Row{promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow,
+		proposalNumberDisplayRow, proposedValueDisplayRow, decidedDisplayRow, chosenValueDisplayRow,
+		viewDisplayRow, primaryDisplayRow, replyDisplayRow},
+	Tables: paxosVariablesByNotation,
 	Timers: []string{"retry", "phase", "backoff", "start"},
 	Fields: []string{"promised", "accepted", "n", "value"},
 	Checks: []string{"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
@@ -54,20 +55,20 @@ var paxosProtocol = Protocol{
 	Acts:     Learns | Accepts | Promises | Leads | Rounds,
 	To:       "the first proposer that is not suspected",
 	MaxNodes: paxos.MaxNodes,
-	Decree:   []uint8{kindPrepare, kindPromise, kindAccept, kindAccepted, kindChosen},
+	Decree:   []uint8{msgPrepare, msgPromise, msgAccept, msgAccepted, msgChosen},
 	Client:   true,
 	Judged: func(p *sim.Place, _ Options) Judged {
 		acceptors := p.With(sim.Acceptor)
-		return Judged{Acceptors: acceptors, Quorum: len(acceptors)/2 + 1, Accept: kindAccept + 1,
+		return Judged{Acceptors: acceptors, Quorum: len(acceptors)/2 + 1, Accept: msgAccept + 1,
 			AcceptPromises: true}
 	},
-	Open: openPaxos,
+	Open: openPaxosProtocol,
 }
 
-// paxosTables lists the state variables that the state table shows in each notation, indexed like
-// [Vocabularies]. Each notation comes from an introduction to Paxos, and shows only the variables
-// that its author uses (scenarios K-15, L-19, E-28, M-49).
-var paxosTables = [6][]string{
+// paxosVariablesByNotation lists the state variables that the state table shows in each notation,
+// indexed like [Vocabularies]. Each notation comes from an introduction to Paxos, and shows only
+// the variables that its author uses (scenarios K-15, L-19, E-28, M-49).
+var paxosVariablesByNotation = [6][]string{
 	1: {"accepted", "accepted_value", "promised", "done"},
 	2: {"promised", "accepted", "accepted_value", "value"},
 	3: {"promised", "accepted", "accepted_value", "value"},
@@ -75,36 +76,36 @@ var paxosTables = [6][]string{
 	5: {"promised", "accepted", "accepted_value", "value"},
 }
 
-var forwardKind = Kind{Name: "forward", Words: Words{"forward"}, Fields: []string{"v"}}
+var forwardMsgKind = Kind{Name: "forward", Words: Words{"forward"}, Fields: []string{"v"}}
 
 const (
-	kindPrepare uint8 = iota + kindReply + 1
-	kindPromise
-	kindAccept
-	kindAccepted
-	kindChosen
-	kindNack
-	kindForward
+	msgPrepare uint8 = iota + msgReply + 1
+	msgPromise
+	msgAccept
+	msgAccepted
+	msgChosen
+	msgNack
+	msgForward
 )
 
 const (
-	timerPhase = iota + timerRetry + 1
+	timerPhaseTimeout = iota + timerClientRetry + 1
 	timerBackoff
-	timerStart
+	timerStartRound
 )
 
 const (
-	fieldPromised = iota
-	fieldAccepted
-	fieldNumber
-	fieldValue
+	diskFieldPromised = iota
+	diskFieldAccepted
+	diskFieldUsedBallot
+	diskFieldChosenValue
 )
 
 // maxValueBytes is the maximum size of a value, which is a single word in a scenario.
 const maxValueBytes = 1024
 
-func openPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	d, err := newDecreeRun("paxos", p, o)
+func openPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
+	d, err := newSingleDecreeSettings("paxos", p, o)
 	if err != nil {
 		return nil, err
 	}
@@ -116,9 +117,9 @@ func openPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	return d.constructor(func(n sim.Node) sim.Process {
+	return d.nodeConstructor(func(n sim.Node) sim.Process {
 		a := &paxosNode{members: &members}
-		a.decreeNode = decreeNode{decreeRun: &d, self: n, rounds: a}
+		a.singleDecreeNode = singleDecreeNode{singleDecreeSettings: &d, self: n, roundRunner: a}
 		return a
 	}), nil
 }

@@ -9,28 +9,28 @@ import (
 // proposer and a learner of core/paxos, and writes their state to disk. Every acceptor reply and
 // every prepare waits in the outbox until the record that it depends on is durable (B-01).
 type paxosNode struct {
-	decreeNode
-	members   *paxos.Members
-	acceptor  *paxos.Acceptor // nil if the node is not an acceptor
-	proposer  *paxos.Proposer
-	learner   *paxos.Learner
-	outbox    *paxos.Outbox
-	answerLSN sim.LSN // record that must be durable before the acceptor answers
+	singleDecreeNode
+	members       *paxos.Members
+	acceptor      *paxos.Acceptor // nil if the node is not an acceptor
+	proposer      *paxos.Proposer
+	learner       *paxos.Learner
+	outbox        *paxos.Outbox
+	replyAfterLSN sim.LSN // record that must be durable before the acceptor answers
 
-	proposed      sim.Value // the value proposed in its current ballot
-	entry         paxos.Entry
-	askedToAccept paxos.NodeSet // acceptors that were sent an accept in this ballot
-	highestSeen   paxos.Ballot  // highest ballot of any message
-	highestUsed   paxos.Ballot  // highest ballot that it has used, even before a restart
-	leading       bool
-	arena         [1]paxos.Entry
-	buffer        []byte
-	recycled      *paxosNode // a node of an earlier run whose memory is reused, or nil
+	proposedValue     sim.Value // the value proposed in its current ballot
+	proposedEntry     paxos.Entry
+	askedToAccept     paxos.NodeSet // acceptors that were sent an accept in this ballot
+	highestSeenBallot paxos.Ballot  // highest ballot of any message
+	highestUsedBallot paxos.Ballot  // highest ballot that it has used, even before a restart
+	leading           bool
+	decodedEntries    [1]paxos.Entry
+	encodeBuf         []byte
+	nodeToReuse       *paxosNode // a node of an earlier run whose memory is reused, or nil
 }
 
-// anyClient is the client ID in every entry, so that two entries are equal whenever their values
-// are.
-const anyClient = 1
+// placeholderClientID is the client ID in every entry, so that two entries are equal whenever their
+// values are.
+const placeholderClientID = 1
 
 // createRoles creates the proposer, acceptor and learner if they do not exist yet. They are
 // created lazily because an exhaustive search builds many simulated clusters, in which most nodes
@@ -40,9 +40,9 @@ func (a *paxosNode) createRoles() {
 		return
 	}
 	limits := paxos.OneSlot(maxValueBytes)
-	self, role := paxos.NodeID(a.self), a.place.Roles[a.self]
-	old := a.recycled
-	if a.recycled = nil; old == nil {
+	self, role := paxos.NodeID(a.self), a.runConfig.Roles[a.self]
+	old := a.nodeToReuse
+	if a.nodeToReuse = nil; old == nil {
 		old = &paxosNode{}
 	}
 	if role&sim.Acceptor != 0 {
@@ -59,8 +59,8 @@ func (a *paxosNode) createRoles() {
 			mustSucceed(a.proposer.Renew(self, firstIncarnation, *a.members, limits))
 		}
 	}
-	messages := 4 * len(a.place.Nodes)
-	if a.learner, a.outbox, a.buffer = old.learner, old.outbox, old.buffer; a.learner == nil {
+	messages := 4 * len(a.runConfig.Nodes)
+	if a.learner, a.outbox, a.encodeBuf = old.learner, old.outbox, old.encodeBuf; a.learner == nil {
 		a.learner = must(paxos.NewLearner(*a.members, limits))
 		a.outbox = must(paxos.NewOutbox(messages, 1, maxValueBytes))
 		return
@@ -73,8 +73,8 @@ func (a *paxosNode) createRoles() {
 // learner. If old never created them, it reuses the memory that old had inherited.
 func (a *paxosNode) Inherit(old sim.Process) {
 	if x, ok := old.(*paxosNode); ok {
-		if a.recycled = x; x.learner == nil {
-			a.recycled = x.recycled
+		if a.nodeToReuse = x; x.learner == nil {
+			a.nodeToReuse = x.nodeToReuse
 		}
 	}
 }
@@ -109,13 +109,13 @@ func (a *paxosNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Durable:
 		a.outbox.Persisted(paxos.LSN(in.LSN))
 	case sim.Propose, sim.Lead:
-		refusal = a.onLead(in, out)
+		refusal = a.onLeadRequest(in, out)
 	case sim.Suspect, sim.Trust:
-		a.onDetector(in, out)
+		a.onFailureDetector(in, out)
 	default:
 		return "nodes in this protocol can only propose, accept and learn"
 	}
-	a.releaseMessages(out)
+	a.sendDurableMessages(out)
 	return refusal
 }
 
@@ -126,23 +126,24 @@ func (a *paxosNode) boot(d *sim.Disk) {
 		// lead again (B-11).
 		a.acceptor, a.proposer = nil, nil
 	}
-	a.answerLSN = d.Last()
-	a.outbox.Persisted(paxos.LSN(a.answerLSN))
+	a.replyAfterLSN = d.Last()
+	a.outbox.Persisted(paxos.LSN(a.replyAfterLSN))
 	if a.acceptor != nil {
 		a.restoreAcceptor(d)
-		a.highestSeen = a.acceptor.Promised()
+		a.highestSeenBallot = a.acceptor.Promised()
 	}
-	if b := d.Field(fieldNumber); b != nil {
-		a.highestUsed = paxos.Ballot(getUint64(b))
-		a.highestSeen = max(a.highestSeen, a.highestUsed)
+	if b := d.Field(diskFieldUsedBallot); b != nil {
+		a.highestUsedBallot = paxos.Ballot(getUint64(b))
+		a.highestSeenBallot = max(a.highestSeenBallot, a.highestUsedBallot)
 	}
-	a.chosenValue = a.place.Log.Names.OfBytes(d.Field(fieldValue))
+	a.chosenValue = a.runConfig.Log.Names.OfBytes(d.Field(diskFieldChosenValue))
 }
 
 // restoreAcceptor replays the acceptor's last promise and last accept in ballot order, which is the
 // order in which they were written.
 func (a *paxosNode) restoreAcceptor(d *sim.Disk) {
-	promised, accepted := a.storedRecord(d, fieldPromised), a.storedRecord(d, fieldAccepted)
+	promised := a.readDiskRecord(d, diskFieldPromised)
+	accepted := a.readDiskRecord(d, diskFieldAccepted)
 	records := [2]*paxos.Record{&promised, &accepted}
 	if accepted.Ballot < promised.Ballot {
 		records[0], records[1] = &accepted, &promised
@@ -157,10 +158,10 @@ func (a *paxosNode) restoreAcceptor(d *sim.Disk) {
 	}
 }
 
-// storedRecord returns the record in a field of the disk, or a zero record if there is none.
-func (a *paxosNode) storedRecord(d *sim.Disk, field uint8) (rec paxos.Record) {
+// readDiskRecord returns the record in a field of the disk, or a zero record if there is none.
+func (a *paxosNode) readDiskRecord(d *sim.Disk, field uint8) (rec paxos.Record) {
 	if b := d.Field(field); b != nil {
-		if _, err := paxos.DecodeRecord(b, &rec, a.arena[:]); err != nil {
+		if _, err := paxos.DecodeRecord(b, &rec, a.decodedEntries[:]); err != nil {
 			panic("protocols: cannot decode a record that this run wrote: " + err.Error())
 		}
 	}
@@ -170,15 +171,15 @@ func (a *paxosNode) storedRecord(d *sim.Disk, field uint8) (rec paxos.Record) {
 // deliver handles one message.
 func (a *paxosNode) deliver(m *sim.Message, out *sim.Out) {
 	switch m.Kind {
-	case kindRequest:
+	case msgRequest:
 		a.onRequest(m.V, out)
 		return
-	case kindForward:
+	case msgForward:
 		a.onForward(m.V, out)
 		return
 	}
 	var msg paxos.Message
-	if !a.senderAllowed(m) || !a.decode(m, &msg) {
+	if !a.senderAllowed(m) || !a.decodeMessage(m, &msg) {
 		return
 	}
 	a.noteBallot(&msg, out)
@@ -192,7 +193,7 @@ func (a *paxosNode) deliver(m *sim.Message, out *sim.Out) {
 	case paxos.Accepted:
 		a.onAccepted(&msg, out)
 	case paxos.Chosen:
-		a.onChoice(&msg, out)
+		a.passToLearner(&msg, out)
 	case paxos.Nack:
 		a.onNack(&msg, out)
 	}
@@ -200,13 +201,13 @@ func (a *paxosNode) deliver(m *sim.Message, out *sim.Out) {
 
 // noteBallot remembers the highest ballot. A leader that sees a higher one than its own steps down.
 func (a *paxosNode) noteBallot(m *paxos.Message, out *sim.Out) {
-	a.highestSeen = max(a.highestSeen, m.Ballot)
+	a.highestSeenBallot = max(a.highestSeenBallot, m.Ballot)
 	if m.VBallot != paxos.Certain {
-		a.highestSeen = max(a.highestSeen, m.VBallot)
+		a.highestSeenBallot = max(a.highestSeenBallot, m.VBallot)
 	}
-	if a.leading && a.highestSeen > a.proposer.Ballot() {
+	if a.leading && a.highestSeenBallot > a.proposer.Ballot() {
 		a.leading = false
-		out.StepDown(a.numbers.number(a.proposer.Ballot()))
+		out.StepDown(a.ballotNumbering.toNumber(a.proposer.Ballot()))
 	}
 }
 
@@ -218,13 +219,13 @@ func (a *paxosNode) onPrepare(m *paxos.Message, out *sim.Out) {
 	before := a.acceptor.Promised()
 	var answer paxos.Message
 	if !a.acceptor.Prepare(m, &answer) {
-		a.refuse(m, out)
+		a.rejectBallot(m, out)
 		return
 	}
 	if a.acceptor.Promised() != before {
-		a.writeRecord(out, fieldPromised, &paxos.Record{Kind: paxos.Promised, Ballot: m.Ballot})
+		a.writeRecord(out, diskFieldPromised, &paxos.Record{Kind: paxos.Promised, Ballot: m.Ballot})
 	}
-	a.holdAnswer(&answer, out)
+	a.replyWhenDurable(&answer, out)
 	a.startRoundTimer(out)
 }
 
@@ -238,43 +239,45 @@ func (a *paxosNode) onAccept(m *paxos.Message, out *sim.Out) {
 	before := a.acceptor.Accepted(1, &entry)
 	var answer paxos.Message
 	if !a.acceptor.Accept(m, &answer) {
-		a.refuse(m, out)
+		a.rejectBallot(m, out)
 		return
 	}
 	// A duplicate accept is already on disk. Answer it again, in case the first reply was lost.
 	if before != m.Ballot {
-		a.writeRecord(out, fieldAccepted, &paxos.Record{Kind: paxos.Accepted, Ballot: m.Ballot,
+		a.writeRecord(out, diskFieldAccepted, &paxos.Record{Kind: paxos.Accepted, Ballot: m.Ballot,
 			Span: m.Span, Entries: m.Entries})
 	}
 	answer.Entries = m.Entries
-	a.holdAnswer(&answer, out)
+	a.replyWhenDurable(&answer, out)
 	a.startRoundTimer(out)
 }
 
-func (a *paxosNode) refuse(m *paxos.Message, out *sim.Out) {
+func (a *paxosNode) rejectBallot(m *paxos.Message, out *sim.Out) {
 	promised := a.acceptor.Promised()
-	out.Refuse(sim.Node(m.Ballot.Node()), a.numbers.number(m.Ballot), a.numbers.number(promised))
+	out.Refuse(sim.Node(m.Ballot.Node()), a.ballotNumbering.toNumber(m.Ballot),
+		a.ballotNumbering.toNumber(promised))
 	if a.sendsNacks {
 		var answer paxos.Message
 		a.acceptor.Nack(m, &answer)
-		a.holdAnswer(&answer, out)
+		a.replyWhenDurable(&answer, out)
 	}
 }
 
-// holdAnswer queues an acceptor's reply until the record that it depends on is durable (B-01).
-func (a *paxosNode) holdAnswer(m *paxos.Message, out *sim.Out) {
-	if !out.Kept() || !a.isHeld(m) {
-		a.outbox.Hold(m, paxos.LSN(a.answerLSN))
+// replyWhenDurable queues an acceptor's reply until the record that it depends on is durable
+// (B-01).
+func (a *paxosNode) replyWhenDurable(m *paxos.Message, out *sim.Out) {
+	if !out.Kept() || !a.isInOutbox(m) {
+		a.outbox.Hold(m, paxos.LSN(a.replyAfterLSN))
 	}
 }
 
-// isHeld reports whether an equal message waits in the outbox.
-func (a *paxosNode) isHeld(m *paxos.Message) bool {
-	a.buffer = paxos.AppendMessage(a.buffer[:0], m)
-	n := len(a.buffer)
+// isInOutbox reports whether an equal message waits in the outbox.
+func (a *paxosNode) isInOutbox(m *paxos.Message) bool {
+	a.encodeBuf = paxos.AppendMessage(a.encodeBuf[:0], m)
+	n := len(a.encodeBuf)
 	for i := range a.outbox.Len() {
-		a.buffer = paxos.AppendMessage(a.buffer[:n], a.outbox.At(i))
-		if string(a.buffer[:n]) == string(a.buffer[n:]) {
+		a.encodeBuf = paxos.AppendMessage(a.encodeBuf[:n], a.outbox.At(i))
+		if string(a.encodeBuf[:n]) == string(a.encodeBuf[n:]) {
 			return true
 		}
 	}
@@ -282,22 +285,22 @@ func (a *paxosNode) isHeld(m *paxos.Message) bool {
 }
 
 func (a *paxosNode) writeRecord(out *sim.Out, field uint8, rec *paxos.Record) {
-	a.buffer = paxos.AppendRecord(a.buffer[:0], rec)
-	a.answerLSN = out.Write(field, a.buffer)
+	a.encodeBuf = paxos.AppendRecord(a.encodeBuf[:0], rec)
+	a.replyAfterLSN = out.Write(field, a.encodeBuf)
 }
 
-// releaseMessages sends the queued messages whose records are durable. Promises and accepts are
+// sendDurableMessages sends the queued messages whose records are durable. Promises and accepts are
 // added to the trace only now, because until now a crash could have undone them.
-func (a *paxosNode) releaseMessages(out *sim.Out) {
+func (a *paxosNode) sendDurableMessages(out *sim.Out) {
 	var m paxos.Message
 	for a.outbox.Next(&m) {
-		n := a.numbers.number(m.Ballot)
+		n := a.ballotNumbering.toNumber(m.Ballot)
 		switch m.Kind {
 		case paxos.Promise:
 			out.Promise(n, sim.NoNumber)
 			a.send(out, sim.Node(m.To), &m)
 		case paxos.Accepted:
-			out.Accept(n, sim.NoNumber, a.place.Log.Names.OfBytes(m.Entries[0].Data))
+			out.Accept(n, sim.NoNumber, a.runConfig.Log.Names.OfBytes(m.Entries[0].Data))
 			a.sendAccepted(out, &m)
 		default:
 			a.send(out, sim.Node(m.To), &m)
@@ -309,9 +312,9 @@ func (a *paxosNode) releaseMessages(out *sim.Out) {
 // learners or to every node.
 func (a *paxosNode) sendAccepted(out *sim.Out, m *paxos.Message) {
 	owner := sim.Node(m.To)
-	for i := range a.place.Nodes {
+	for i := range a.runConfig.Nodes {
 		n := sim.Node(i)
-		role := a.place.Roles[n]
+		role := a.runConfig.Roles[n]
 		hears := n == owner || a.learnRule == "acceptors" && role&sim.Learner != 0 ||
 			a.learnRule == "all" && role&(sim.Proposer|sim.Acceptor|sim.Learner) != 0
 		if hears {
@@ -324,67 +327,67 @@ func (a *paxosNode) sendAccepted(out *sim.Out, m *paxos.Message) {
 // send sends m as a simulator message. The body holds the encoded m, and the other fields repeat
 // parts of it for diagrams and for scenarios that select messages.
 func (a *paxosNode) send(out *sim.Out, to sim.Node, m *paxos.Message) {
-	s := sim.NewMessage(kindPrepare + uint8(m.Kind-paxos.Prepare))
-	s.N = a.numbers.number(m.Ballot)
-	names := &a.place.Log.Names
+	s := sim.NewMessage(msgPrepare + uint8(m.Kind-paxos.Prepare))
+	s.N = a.ballotNumbering.toNumber(m.Ballot)
+	names := &a.runConfig.Log.Names
 	switch m.Kind {
 	case paxos.Promise:
 		if len(m.Entries) > 0 {
-			s.NA, s.VA = a.numbers.number(m.VBallot), names.OfBytes(m.Entries[0].Data)
+			s.NA, s.VA = a.ballotNumbering.toNumber(m.VBallot), names.OfBytes(m.Entries[0].Data)
 		}
 	case paxos.Nack:
-		s.Kind, s.Max = kindNack, a.numbers.number(m.VBallot)
+		s.Kind, s.Max = msgNack, a.ballotNumbering.toNumber(m.VBallot)
 	case paxos.Accept, paxos.Accepted:
 		s.V = names.OfBytes(m.Entries[0].Data)
 	case paxos.Chosen:
-		s.Kind, s.V = kindChosen, names.OfBytes(m.Entries[0].Data)
+		s.Kind, s.V = msgChosen, names.OfBytes(m.Entries[0].Data)
 	}
-	a.buffer = paxos.AppendMessage(a.buffer[:0], m)
-	s.Body = a.buffer
+	a.encodeBuf = paxos.AppendMessage(a.encodeBuf[:0], m)
+	s.Body = a.encodeBuf
 	out.Send(to, s)
 }
 
-// decode extracts the core/paxos message from simulator message s. A message that a scenario forged
-// has no body, so it is built from the fields of s.
-func (a *paxosNode) decode(s *sim.Message, m *paxos.Message) bool {
+// decodeMessage extracts the core/paxos message from simulator message s. A message that a scenario
+// forged has no body, so it is built from the fields of s.
+func (a *paxosNode) decodeMessage(s *sim.Message, m *paxos.Message) bool {
 	if len(s.Body) > 0 {
-		_, err := paxos.DecodeMessage(s.Body, m, a.arena[:])
+		_, err := paxos.DecodeMessage(s.Body, m, a.decodedEntries[:])
 		return err == nil
 	}
 	owner := s.From
-	if s.Kind == kindPromise || s.Kind == kindAccepted || s.Kind == kindNack {
+	if s.Kind == msgPromise || s.Kind == msgAccepted || s.Kind == msgNack {
 		owner = s.To
 	}
 	*m = paxos.Message{From: paxos.NodeID(s.From), To: paxos.NodeID(s.To), Life: firstIncarnation,
 		Echo:   firstIncarnation,
-		Ballot: a.ballotOf(s.N, owner), Span: paxos.Span{Lo: 1, Hi: 2}}
+		Ballot: a.ballotFromNumber(s.N, owner), Span: paxos.Span{Lo: 1, Hi: 2}}
 	value := s.V
 	switch s.Kind {
-	case kindPrepare:
+	case msgPrepare:
 		m.Kind, m.Span.Hi, m.Echo = paxos.Prepare, paxos.Forever, 0
-	case kindPromise:
+	case msgPromise:
 		m.Kind, m.Span.Hi, value = paxos.Promise, paxos.Forever, s.VA
-		m.VBallot = a.ballotOf(s.NA, s.From)
-	case kindAccept:
+		m.VBallot = a.ballotFromNumber(s.NA, s.From)
+	case msgAccept:
 		m.Kind, m.Echo = paxos.Accept, 0
-	case kindAccepted:
+	case msgAccepted:
 		m.Kind = paxos.Accepted
-	case kindChosen:
+	case msgChosen:
 		m.Kind, m.Echo = paxos.Chosen, 0
-	case kindNack:
-		m.Kind, m.VBallot = paxos.Nack, a.ballotOf(s.Max, s.From)
+	case msgNack:
+		m.Kind, m.VBallot = paxos.Nack, a.ballotFromNumber(s.Max, s.From)
 	}
 	if value != 0 {
-		a.arena[0] = paxos.Entry{Kind: paxos.Value, Client: anyClient, Seq: 1,
-			Data: a.place.Log.Names.Bytes(value)}
-		m.Entries = a.arena[:1]
+		a.decodedEntries[0] = paxos.Entry{Kind: paxos.Value, Client: placeholderClientID, Seq: 1,
+			Data: a.runConfig.Log.Names.Bytes(value)}
+		m.Entries = a.decodedEntries[:1]
 	}
 	return m.Kind != 0
 }
 
-func (a *paxosNode) ballotOf(n int64, owner sim.Node) paxos.Ballot {
-	if n < 0 || n > maxNumber {
+func (a *paxosNode) ballotFromNumber(n int64, owner sim.Node) paxos.Ballot {
+	if n < 0 || n > maxBallotNumber {
 		return 0
 	}
-	return a.numbers.ballot(n, a.numbers.owner(n, owner))
+	return a.ballotNumbering.toBallot(n, a.ballotNumbering.owner(n, owner))
 }

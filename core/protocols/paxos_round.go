@@ -14,38 +14,39 @@ import (
 func (a *paxosNode) canPropose() bool { return a.proposer != nil }
 
 func (a *paxosNode) roundInProgress() bool {
-	return a.proposer.Ballot() != 0 && a.proposer.Ballot() >= a.highestSeen
+	return a.proposer.Ballot() != 0 && a.proposer.Ballot() >= a.highestSeenBallot
 }
 
 func (a *paxosNode) hasProposedOrVoted() bool {
 	var e paxos.Entry
-	return a.highestUsed != 0 || a.acceptor != nil && a.acceptor.Accepted(1, &e) != 0
+	return a.highestUsedBallot != 0 || a.acceptor != nil && a.acceptor.Accepted(1, &e) != 0
 }
 
-func (a *paxosNode) hasUsedAtLeast(n int64) bool {
-	return a.numbers.ballot(n, a.self) <= a.highestUsed
+func (a *paxosNode) usedBallotAtLeast(n int64) bool {
+	return a.ballotNumbering.toBallot(n, a.self) <= a.highestUsedBallot
 }
 
-func (a *paxosNode) numberRefusal(n int64) string { return a.numbers.refusal(n, a.self) }
+func (a *paxosNode) checkBallot(n int64) string { return a.ballotNumbering.checkNumber(n, a.self) }
 
 // beginRound starts phase 1 with proposal number n. If n is sim.NoNumber, it uses this node's next
 // number above all that it has seen.
 func (a *paxosNode) beginRound(n int64, out *sim.Out) {
 	if n == sim.NoNumber {
-		n = a.numbers.next(max(a.highestSeen, a.highestUsed), a.self)
+		n = a.ballotNumbering.nextUnclaimed(max(a.highestSeenBallot, a.highestUsedBallot), a.self)
 	}
 	if a.leading {
 		a.leading = false
 		out.StepDown(sim.NoNumber)
 	}
-	b := a.numbers.ballot(n, a.self)
+	b := a.ballotNumbering.toBallot(n, a.self)
 	if !a.proposer.Begin(b, 0) {
 		panic("protocols: a proposer's new ballot is not higher than its previous one")
 	}
-	a.highestUsed, a.highestSeen, a.proposed, a.askedToAccept = b, max(a.highestSeen, b), 0, 0
+	a.highestUsedBallot, a.highestSeenBallot = b, max(a.highestSeenBallot, b)
+	a.proposedValue, a.askedToAccept = 0, 0
 	// The prepares wait until this record is durable. Otherwise the node could crash, reuse the
 	// number, and count replies to its earlier prepares (B-15).
-	lsn := out.Write(fieldNumber, appendUint64(nil, uint64(b)))
+	lsn := out.Write(diskFieldUsedBallot, appendUint64(nil, uint64(b)))
 	out.Round(n)
 	for _, to := range a.acceptors {
 		var m paxos.Message
@@ -62,7 +63,7 @@ func (a *paxosNode) onPromise(m *paxos.Message, out *sim.Out) {
 	case a.proposer == nil:
 	case a.proposer.Promise(m):
 		a.propose(out)
-	case a.proposer.Ready() && m.Ballot == a.proposer.Ballot() && a.proposed != 0 &&
+	case a.proposer.Ready() && m.Ballot == a.proposer.Ballot() && a.proposedValue != 0 &&
 		a.chosenValue == 0:
 		// Phase 1 is already complete. With accept-to=responders, this acceptor has not been sent
 		// an accept yet, and its vote may be needed for a majority (K-20).
@@ -76,22 +77,22 @@ func (a *paxosNode) propose(out *sim.Out) {
 	// A value reported in a promise may already be chosen, so the proposer may use its own value
 	// only if none was reported (K-19).
 	if a.proposer.Adopted(1, &e) == 0 {
-		v := a.fallbackValue(out)
-		e = paxos.Entry{Kind: paxos.Value, Client: anyClient, Seq: 1,
-			Data: a.place.Log.Names.Bytes(v)}
+		v := a.defaultProposalValue(out)
+		e = paxos.Entry{Kind: paxos.Value, Client: placeholderClientID, Seq: 1,
+			Data: a.runConfig.Log.Names.Bytes(v)}
 	}
 	// A proposer that has seen a higher number does not count as the leader, but it continues
 	// because a quorum may still accept.
-	a.leading = a.highestSeen == a.proposer.Ballot()
+	a.leading = a.highestSeenBallot == a.proposer.Ballot()
 	if a.leading {
-		out.Lead(a.numbers.number(a.proposer.Ballot()))
+		out.Lead(a.ballotNumbering.toNumber(a.proposer.Ballot()))
 	}
-	a.proposed = a.place.Log.Names.OfBytes(e.Data)
-	a.entry = e
-	a.entry.Data = a.place.Log.Names.Bytes(a.proposed)
+	a.proposedValue = a.runConfig.Log.Names.OfBytes(e.Data)
+	a.proposedEntry = e
+	a.proposedEntry.Data = a.runConfig.Log.Names.Bytes(a.proposedValue)
 	promised := a.proposer.Promises()
 	for _, to := range a.acceptors {
-		if a.acceptToAll || promised.Has(paxos.NodeID(to)) {
+		if a.sendsAcceptToAll || promised.Has(paxos.NodeID(to)) {
 			a.sendAccept(to, out)
 		}
 	}
@@ -101,7 +102,7 @@ func (a *paxosNode) propose(out *sim.Out) {
 func (a *paxosNode) sendAccept(to sim.Node, out *sim.Out) {
 	var m paxos.Message
 	if a.askedToAccept.Has(paxos.NodeID(to)) ||
-		!a.proposer.Accept(paxos.NodeID(to), 1, []paxos.Entry{a.entry}, &m) {
+		!a.proposer.Accept(paxos.NodeID(to), 1, []paxos.Entry{a.proposedEntry}, &m) {
 		return
 	}
 	a.askedToAccept = a.askedToAccept.With(paxos.NodeID(to))
@@ -127,7 +128,7 @@ func (a *paxosNode) announceChosen(m *paxos.Message, out *sim.Out) {
 	chosen := paxos.Message{Kind: paxos.Chosen, From: paxos.NodeID(a.self), Life: firstIncarnation,
 		Ballot: m.Ballot, Span: m.Span, Entries: m.Entries}
 	if a.learnRule != "leader" {
-		a.learn(a.place.Log.Names.OfBytes(m.Entries[0].Data), out)
+		a.learn(a.runConfig.Log.Names.OfBytes(m.Entries[0].Data), out)
 		return
 	}
 	for _, to := range a.learners {
@@ -135,31 +136,31 @@ func (a *paxosNode) announceChosen(m *paxos.Message, out *sim.Out) {
 		a.send(out, to, &chosen)
 	}
 	if !slices.Contains(a.learners, a.self) {
-		a.learn(a.place.Log.Names.OfBytes(m.Entries[0].Data), out)
+		a.learn(a.runConfig.Log.Names.OfBytes(m.Entries[0].Data), out)
 	}
 }
 
 // countVote passes a vote to the learner, if this node has that role or learn=all is set.
 func (a *paxosNode) countVote(m *paxos.Message, out *sim.Out) {
-	if a.place.Roles[a.self]&sim.Learner != 0 || a.learnRule == "all" {
-		a.onChoice(m, out)
+	if a.runConfig.Roles[a.self]&sim.Learner != 0 || a.learnRule == "all" {
+		a.passToLearner(m, out)
 	}
 }
 
-// onChoice passes a vote or a Chosen message to the learner, and records the value once the learner
-// knows it.
-func (a *paxosNode) onChoice(m *paxos.Message, out *sim.Out) {
+// passToLearner passes a vote or a Chosen message to the learner, and records the value once the
+// learner knows it.
+func (a *paxosNode) passToLearner(m *paxos.Message, out *sim.Out) {
 	a.learner.Learn(m)
 	var e paxos.Entry
 	if a.learner.Chosen(1, &e) {
-		a.learn(a.place.Log.Names.OfBytes(e.Data), out)
+		a.learn(a.runConfig.Log.Names.OfBytes(e.Data), out)
 	}
 }
 
 // learn records the chosen value in memory and on disk (L-20), and answers the waiting clients.
 func (a *paxosNode) learn(v sim.Value, out *sim.Out) {
 	if a.chosenValue == 0 {
-		out.Write(fieldValue, a.place.Log.Names.Bytes(v))
+		out.Write(diskFieldChosenValue, a.runConfig.Log.Names.Bytes(v))
 		a.setChosen(v, out)
 	}
 }

@@ -8,16 +8,16 @@ import (
 
 // Rows of paxos, in the order of its table.
 const (
-	rowPaxosPromised = iota
-	rowPaxosAccepted
-	rowPaxosAcceptedValue
-	rowPaxosNumber
-	rowPaxosProposed
-	rowPaxosDone
-	rowPaxosValue
-	rowPaxosView
-	rowPaxosPrimary
-	rowPaxosAnswer
+	paxosDisplayRowPromised = iota
+	paxosDisplayRowAccepted
+	paxosDisplayRowAcceptedValue
+	paxosDisplayRowBallot
+	paxosDisplayRowProposed
+	paxosDisplayRowDecided
+	paxosDisplayRowChosen
+	paxosDisplayRowView
+	paxosDisplayRowPrimary
+	paxosDisplayRowReply
 )
 
 // Rows implements sim.Process. It fills this node's column of the state table. Row v shows the
@@ -25,43 +25,45 @@ const (
 // either both set or both empty (K-15).
 func (a *paxosNode) Rows(cells []sim.Cell) {
 	a.createRoles()
-	names := &a.place.Log.Names
+	names := &a.runConfig.Log.Names
 	if a.acceptor != nil {
 		var e paxos.Entry
 		b := a.acceptor.Accepted(1, &e)
-		cells[rowPaxosPromised] = sim.NumberCell(a.numbers.number(a.acceptor.Promised()))
-		cells[rowPaxosAccepted] = sim.NumberCell(a.numbers.number(b))
-		cells[rowPaxosAcceptedValue] = sim.Empty
+		promised := a.ballotNumbering.toNumber(a.acceptor.Promised())
+		cells[paxosDisplayRowPromised] = sim.NumberCell(promised)
+		cells[paxosDisplayRowAccepted] = sim.NumberCell(a.ballotNumbering.toNumber(b))
+		cells[paxosDisplayRowAcceptedValue] = sim.Empty
 		if b != 0 {
-			cells[rowPaxosAcceptedValue] = sim.ValueCell(names.OfBytes(e.Data))
+			cells[paxosDisplayRowAcceptedValue] = sim.ValueCell(names.OfBytes(e.Data))
 		}
 	}
 	if a.proposer != nil {
-		cells[rowPaxosNumber] = sim.NumberCell(a.numbers.number(a.proposer.Ballot()))
-		cells[rowPaxosProposed] = sim.ValueCell(a.proposed)
+		own := a.ballotNumbering.toNumber(a.proposer.Ballot())
+		cells[paxosDisplayRowBallot] = sim.NumberCell(own)
+		cells[paxosDisplayRowProposed] = sim.ValueCell(a.proposedValue)
 	}
-	fillLearntRows(cells, names, a.chosenValue)
+	displayChosenValue(cells, names, a.chosenValue)
 }
 
-// fillLearntRows fills the state table's rows for the learned value. If that value is a view (a
+// displayChosenValue fills the state table's rows for the learned value. If that value is a view (a
 // numbered list of members), it also fills the rows for the view's number and its primary.
-func fillLearntRows(cells []sim.Cell, names *trace.Names, learnt sim.Value) {
-	cells[rowPaxosDone] = sim.ValueCell(names.Of("F"))
+func displayChosenValue(cells []sim.Cell, names *trace.Names, learnt sim.Value) {
+	cells[paxosDisplayRowDecided] = sim.ValueCell(names.Of("F"))
 	if learnt != 0 {
-		cells[rowPaxosDone] = sim.ValueCell(names.Of("T"))
+		cells[paxosDisplayRowDecided] = sim.ValueCell(names.Of("T"))
 	}
-	cells[rowPaxosValue] = sim.ValueCell(learnt)
-	cells[rowPaxosView], cells[rowPaxosPrimary] = sim.Empty, sim.Empty
-	if view, primary, ok := parseView(names.Text(learnt)); ok {
-		cells[rowPaxosView] = sim.NumberCell(view)
-		cells[rowPaxosPrimary] = sim.ValueCell(names.Of(primary))
+	cells[paxosDisplayRowChosen] = sim.ValueCell(learnt)
+	cells[paxosDisplayRowView], cells[paxosDisplayRowPrimary] = sim.Empty, sim.Empty
+	if view, primary, ok := parseViewPrimary(names.Text(learnt)); ok {
+		cells[paxosDisplayRowView] = sim.NumberCell(view)
+		cells[paxosDisplayRowPrimary] = sim.ValueCell(names.Of(primary))
 	}
 }
 
 // AppendState implements sim.Process.
 func (a *paxosNode) AppendState(dst []byte) []byte {
 	a.createRoles()
-	names := &a.place.Log.Names
+	names := &a.runConfig.Log.Names
 	if a.acceptor != nil {
 		dst = a.acceptor.AppendState(dst)
 	}
@@ -70,11 +72,11 @@ func (a *paxosNode) AppendState(dst []byte) []byte {
 	}
 	dst = a.learner.AppendState(dst)
 	dst = a.outbox.AppendState(dst)
-	for _, x := range [...]uint64{uint64(a.highestSeen), uint64(a.highestUsed),
-		uint64(a.askedToAccept), a.suspected} {
+	for _, x := range [...]uint64{uint64(a.highestSeenBallot), uint64(a.highestUsedBallot),
+		uint64(a.askedToAccept), a.suspectedNodes} {
 		dst = appendUint64(dst, x)
 	}
-	for _, v := range append([]sim.Value{a.ownValue, a.proposed, a.chosenValue},
+	for _, v := range append([]sim.Value{a.ownValue, a.proposedValue, a.chosenValue},
 		a.waitingCommands...) {
 		dst = append(append(dst, names.Bytes(v)...), 0)
 	}

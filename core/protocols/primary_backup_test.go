@@ -39,7 +39,7 @@ expect 2 executed m1
 `)
 }
 
-func TestPingRepliesAreCountedPerRound(t *testing.T) { // K-08
+func TestPrimaryElectionIgnoresRepliesToEarlierPings(t *testing.T) { // K-08
 	passes(t, `protocol primary-backup
 servers 0..2
 timeout 50ms

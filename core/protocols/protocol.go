@@ -18,9 +18,9 @@
 // In a comment on a branch, the ID names the scenario that would go wrong without that branch. B-01
 // to B-60 are mistakes that implementers have made; core/scenario/library/pitfalls lists them.
 //
-// All protocols share four files: service.go has the code common to servers, client.go the client,
+// All protocols share four files: executor.go has the code common to servers, client.go the client,
 // machine.go the state machines, and quorum.go the counting of majorities. words.go maps the terms
-// of the documents to each other, and the comment on textbookRules compares their rules.
+// of the documents to each other, and the comment on paxosRuleOptions compares their rules.
 //
 // Meling derives Paxos from a single server. A "learn" is his name for the message that
 // acknowledges an accept:
@@ -39,7 +39,7 @@
 //	rounds_leader.go       promise must report accepted values (M-44), and with five servers two
 //	                       accepts are not enough (M-51)
 //
-// The three protocols before rounds.go run the same server, leader_server.go, with different rules.
+// The three protocols before rounds.go run the same server, failover.go, with different rules.
 //
 // Wattenhofer starts with the clients, and arrives at the same acceptor by replacing locks with
 // tickets:
@@ -65,7 +65,7 @@
 // The remaining protocols are Paxos, for a single value and for a sequence of values:
 //
 //	paxos.go               the production proposer, acceptor and learner; paxos_node.go is one
-//	                       node, paxos_round.go runs its rounds, and decree.go and numbers.go hold
+//	                       node, paxos_round.go runs its rounds, and decree.go and ballots.go hold
 //	                       the state that all nodes share; decree_node.go handles clients, timers
 //	                       and suspicion, for this protocol and the next
 //	textbook.go            a separate implementation of the same algorithm, in
@@ -223,7 +223,7 @@ func (p *Protocol) Schema(m *sim.Machine) *sim.Schema {
 
 // AllRows returns the rows of the protocol, followed by those of machine m.
 func (p *Protocol) AllRows(m *sim.Machine) []Row {
-	return append(append([]Row(nil), p.Rows...), machineRows(m)...)
+	return append(append([]Row(nil), p.Rows...), stateMachineDisplayRows(m)...)
 }
 
 // Find returns the protocol with the given name, or nil if there is none.
@@ -238,27 +238,27 @@ func Find(name string) *Protocol {
 
 // All lists the protocols in the recommended reading order.
 var All = []*Protocol{
-	&singleServer,
-	&twoServers,
-	&leaderAccept,
-	&retransAccept,
-	&waitForLearn,
+	&singleServerProtocol,
+	&twoServersProtocol,
+	&leaderAcceptProtocol,
+	&retransmitAcceptProtocol,
+	&waitForLearnProtocol,
 	&leaderIDsProtocol,
-	&roundsProtocol,
-	&clientServer,
+	&numberedRoundsProtocol,
+	&clientServerProtocol,
 	&serializerProtocol,
 	&locksProtocol,
 	&ticketsProtocol,
-	&twoPhaseCommit,
-	&threePhaseCommit,
-	&primaryBackup,
-	&voteProtocol,
+	&twoPhaseCommitProtocol,
+	&threePhaseCommitProtocol,
+	&primaryBackupProtocol,
+	&majorityVoteProtocol,
 	&paxosProtocol,
 	&textbookProtocol,
-	&viewChange,
-	&instancesProtocol,
-	&multiPaxos,
-	&textbookLog,
+	&viewChangeProtocol,
+	&paxosPerCommandProtocol,
+	&multiPaxosProtocol,
+	&textbookLogProtocol,
 }
 
 // Error explains to the author of a scenario what is wrong with its nodes or options.

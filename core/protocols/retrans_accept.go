@@ -2,15 +2,15 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// retransAccept has two servers. The leader executes a command, answers the client, and resends the
-// accept until the other server acknowledges it. Only then does it start the next command. A server
-// that suspects the other continues alone.
+// retransmitAcceptProtocol has two servers. The leader executes a command, answers the client, and
+// resends the accept until the other server acknowledges it. Only then does it start the next
+// command. A server that suspects the other continues alone.
 //
 // If the leader answers a client and crashes before an accept gets through, the command is lost
 // (scenario M-20). Two clients can then end up holding the same lock (M-21).
 //
 // The protocol comes from Meling's slides on Paxos (M-12 to M-21).
-var retransAccept = Protocol{
+var retransmitAcceptProtocol = Protocol{
 	Name:  "retrans-accept",
 	Title: "Accepts are resent until they are acknowledged",
 	Seeds: []string{"A-M5", "A-M6"},
@@ -21,10 +21,10 @@ var retransAccept = Protocol{
 			Doc: "what a server does when it suspects the other: continue alone (M-16), or " +
 				"nothing"},
 	},
-	Kinds:  []Kind{requestKind, replyKind, plainAcceptKind, plainLearnKind},
-	Rows:   leaderAccept.Rows,
-	Timers: leaderAccept.Timers,
-	Checks: orderChecks,
+	Kinds:  []Kind{requestMsgKind, replyMsgKind, roundlessAcceptKind, roundlessAcceptedKind},
+	Rows:   leaderAcceptProtocol.Rows,
+	Timers: leaderAcceptProtocol.Timers,
+	Checks: commandOrderChecks,
 	Acts:   Executes | Leads,
 	To:     "the first server that the client does not suspect",
 	Client: true,
@@ -32,29 +32,29 @@ var retransAccept = Protocol{
 		if len(p.With(sim.Server)) != 2 {
 			return nil, Error("retrans-accept needs exactly two servers: servers S1 S2")
 		}
-		return openLeaderServers(&leaderRun{executesFirst: true,
-			retransmitAfter: parseDelay(o.Word("retransmit")).span,
-			takeover:        o.Word("takeover") != "none"}, p), nil
+		return failoverNodeConstructor(&failoverSettings{executesBeforeAck: true,
+			retransmitAfter: parseDelay(o.Word("retransmit")).timeRange,
+			allowsTakeover:  o.Word("takeover") != "none"}, p), nil
 	},
 }
 
-// onDetector handles a report from the failure detector, which may be wrong (M-26).
-func (s *leaderServer) onDetector(in *sim.Input, out *sim.Out) {
+// onFailureDetector handles a report from the failure detector, which may be wrong (M-26).
+func (s *failoverServer) onFailureDetector(in *sim.Input, out *sim.Out) {
 	for _, n := range in.Peers {
 		if in.Kind == sim.Suspect {
-			s.suspected |= 1 << n
+			s.suspectedNodes |= 1 << n
 		} else {
-			s.suspected &^= 1 << n
+			s.suspectedNodes &^= 1 << n
 		}
 	}
 	// A takeover is never undone, because both servers may have executed commands while they were
 	// separated (M-28).
-	if in.Kind == sim.Trust || !s.takeover {
+	if in.Kind == sim.Trust || !s.allowsTakeover {
 		return
 	}
 	if len(s.servers) == 2 {
 		s.continueAlone(out)
-	} else if !s.isLeader() && s.suspected>>s.leader&1 == 1 && s.successor() == s.self {
+	} else if !s.isLeader() && s.suspectedNodes>>s.leader&1 == 1 && s.nextLeader() == s.self {
 		s.takeOver(out)
 	}
 }
@@ -62,9 +62,9 @@ func (s *leaderServer) onDetector(in *sim.Input, out *sim.Out) {
 // continueAlone makes this server continue without the other one. It stops sending accepts and
 // waiting for acknowledgments (M-16, M-24). That is unsafe if the other server is still alive
 // (M-27). Meling's slides on Paxos call this the Single Server Rule.
-func (s *leaderServer) continueAlone(out *sim.Out) {
+func (s *failoverServer) continueAlone(out *sim.Out) {
 	other := s.servers[0] + s.servers[1] - s.self
-	if s.runsAlone || s.suspected>>other&1 == 0 {
+	if s.runsAlone || s.suspectedNodes>>other&1 == 0 {
 		return
 	}
 	if !s.isLeader() {
@@ -73,6 +73,6 @@ func (s *leaderServer) continueAlone(out *sim.Out) {
 	}
 	s.runsAlone = true
 	out.Stop(timerRetransmit)
-	s.executeTo(len(s.log), out)
+	s.executeLogUpTo(len(s.log), out)
 	s.proposeNext(out)
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// roundsProtocol replaces leader IDs with round numbers, which are assigned to the servers in
-// rotation. A server that wants to lead a round asks the others to promise not to accept commands
-// from lower rounds. The first server leads round 1 without asking, because there is no lower
-// round.
+// numberedRoundsProtocol replaces leader IDs with round numbers, which are assigned to the servers
+// in rotation. A server that wants to lead a round asks the others to promise not to accept
+// commands from lower rounds. The first server leads round 1 without asking, because there is no
+// lower round.
 //
 // The protocol fails if promises do not report accepted values (promise=bare, scenario M-44). With
 // five servers it also fails if a server executes a command that only two servers have accepted
@@ -18,7 +18,7 @@ import (
 //
 // The protocol comes from Meling's slides, where it is the last step before Multi-Paxos (M-40 to
 // M-54).
-var roundsProtocol = Protocol{
+var numberedRoundsProtocol = Protocol{
 	Name:  "rounds",
 	Title: "Rounds, prepares and promises",
 	Seeds: []string{"A-M10", "A-M11", "A-M12", "A-M13", "A-M14"},
@@ -31,74 +31,76 @@ var roundsProtocol = Protocol{
 				"with five servers (M-51); when a majority reports accepting it (M-52); or when " +
 				"the leader says so (M-53)"},
 	},
-	Kinds: []Kind{requestKind, replyKind, prepareKind, promiseKind, acceptKind, acceptedKind,
-		{Name: "chosen", Words: chosenKind.Words, Fields: []string{"n", "v", "seq"}}},
-	Rows: []Row{rowPromised, rowAccepted, rowAcceptedValue, rowLeader, rowLog, rowState,
-		rowAnswer},
+	Kinds: []Kind{requestMsgKind, replyMsgKind, prepareMsgKind, promiseMsgKind, acceptMsgKind,
+		acceptedMsgKind,
+		{Name: "chosen", Words: chosenMsgKind.Words, Fields: []string{"n", "v", "seq"}}},
+	Rows: []Row{promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow, leaderDisplayRow,
+		logDisplayRow, stateDisplayRow, replyDisplayRow},
 	Tables: [6][]string{5: {"promised", "accepted", "accepted_value", "log", "state", "answer"}},
-	Timers: leaderAccept.Timers,
+	Timers: leaderAcceptProtocol.Timers,
 	Checks: append([]string{"chosen-once", "valid", "learn", "promise", "unique", "safe-proposal",
-		"decides", "livelock"}, orderChecks...),
+		"decides", "livelock"}, commandOrderChecks...),
 	Acts:   Executes | Learns | Accepts | Promises | Leads | Rounds,
 	To:     "the first server that the client does not suspect",
 	Client: true,
 	Judged: func(p *sim.Place, _ Options) Judged {
 		servers := p.With(sim.Server)
 		return Judged{Acceptors: servers, Quorum: len(servers)/2 + 1,
-			Accept: kindRoundAccept + 1, AcceptPromises: true}
+			Accept: msgRoundAccept + 1, AcceptPromises: true}
 	},
-	Open: openRounds,
+	Open: openRoundsProtocol,
 }
 
 // The message kinds of rounds.
 const (
-	kindRoundPrepare uint8 = iota + kindReply + 1
-	kindRoundPromise
-	kindRoundAccept
-	kindRoundLearn
-	kindRoundCommit
+	msgRoundPrepare uint8 = iota + msgReply + 1
+	msgRoundPromise
+	msgRoundAccept
+	msgRoundLearn
+	msgRoundCommit
 )
 
 // The rows of the state table for the rounds protocol.
 const (
-	rowRoundPromised = iota
-	rowRoundAccepted
-	rowRoundValue
-	rowRoundLeader
-	rowRoundLog
-	rowRoundState
-	rowRoundAnswer
-	rowRoundMachine
+	roundDisplayRowPromised = iota
+	roundDisplayRowAccepted
+	roundDisplayRowAcceptedValue
+	roundDisplayRowLeader
+	roundDisplayRowLog
+	roundDisplayRowHistory
+	roundDisplayRowReply
+	roundDisplayRowMachine
 )
 
-// roundsRun holds the state that all servers of one run share.
-type roundsRun struct {
-	servers         []sim.Node
-	numbers         *numbering
-	promiseRule     string
-	learnRule       string
-	retransmitAfter sim.Range
+// roundsSettings holds the state that all servers of one run share.
+type roundsSettings struct {
+	servers           []sim.Node
+	ballotNumbering   *ballotNumbering
+	promiseReportRule string
+	learnRule         string
+	retransmitAfter   sim.Range
 }
 
-func openRounds(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	r := &roundsRun{servers: p.With(sim.Server), promiseRule: o.Word("promise"),
+func openRoundsProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
+	r := &roundsSettings{servers: p.With(sim.Server), promiseReportRule: o.Word("promise"),
 		learnRule:       o.Word("learn"),
-		retransmitAfter: parseDelay(retransAccept.Options[0].Values[0]).span}
+		retransmitAfter: parseDelay(retransmitAcceptProtocol.Options[0].Values[0]).timeRange}
 	if len(r.servers) < 2 || len(p.With(sim.Proposer)) != len(r.servers) {
 		return nil, Error("rounds needs at least two servers: servers S1 S2 S3")
 	}
 	var err error
-	if r.numbers, err = newNumbering(p, "modular"); err != nil {
+	if r.ballotNumbering, err = newBallotNumbering(p, "modular"); err != nil {
 		return nil, err
 	}
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server == 0 {
 			c := newClient(p, r.servers)
-			c.firstTargetOnly = true
-			return &tableClient{c, rowRoundAnswer}
+			c.sendsToOneServer = true
+			return &replyDisplayingClient{c, roundDisplayRowReply}
 		}
-		return &roundsServer{service: newService(p, n), roundsRun: r, self: n, promised: 1,
-			roundLeaderState: roundLeaderState{nextSeq: make([]int64, len(p.Nodes))}}
+		return &roundsServer{commandExecutor: newCommandExecutor(p, n), roundsSettings: r, self: n,
+			promisedRound:    1,
+			roundLeaderState: roundLeaderState{followerNextSeq: make([]int64, len(p.Nodes))}}
 	}, nil
 }
 
@@ -106,33 +108,35 @@ func openRounds(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 // sequence number and, while it leads, the proposer of one round. Nothing is stored on disk, so a
 // crashed server must stay down.
 type roundsServer struct {
-	*service
-	*roundsRun
-	self      sim.Node
-	promised  int64       // highest round promised
-	log       []slotVotes // by sequence number, from 1, without a gap
-	executed  int         // length of the executed part of log
-	queue     []sim.Value // client requests that this server has not executed
-	suspected uint64      // set of nodes
+	*commandExecutor
+	*roundsSettings
+	self           sim.Node
+	promisedRound  int64       // highest round promised
+	log            []slotVotes // by sequence number, from 1, without a gap
+	executedCount  int         // length of the executed part of log
+	commandQueue   []sim.Value // client requests that this server has not executed
+	suspectedNodes uint64      // set of nodes
 	roundLeaderState
 }
 
 // slotVotes is a server's state for one sequence number. Meling's slides on Paxos call its first
 // two fields vrnd and vval.
 type slotVotes struct {
-	rnd        int64      // round in which this server last accepted a value; 0: none
-	value      sim.Value  // the value accepted in that round
-	learnRound int64      // highest round in which a server is known to have accepted
-	learnValue sim.Value  // the value accepted in that round
-	accepters  responders // the servers that accepted it, this one included
-	chosen     sim.Value  // the value that this server considers chosen; 0 if none
+	acceptedRound int64        // round in which this server last accepted a value; 0: none
+	acceptedValue sim.Value    // the value accepted in that round
+	talliedRound  int64        // highest round in which a server is known to have accepted
+	talliedValue  sim.Value    // the value accepted in that round
+	acceptedBy    responderSet // the servers that accepted it, this one included
+	chosenValue   sim.Value    // the value that this server considers chosen; 0 if none
 }
 
-// owner returns the server that may lead round n.
-func (r *roundsRun) owner(n int64) sim.Node { return r.numbers.owner(n, r.servers[0]) }
+// roundOwner returns the server that may lead round n.
+func (r *roundsSettings) roundOwner(n int64) sim.Node {
+	return r.ballotNumbering.owner(n, r.servers[0])
+}
 
 // isMajority reports whether more than half of the servers are in q.
-func (r *roundsRun) isMajority(q *responders) bool {
+func (r *roundsSettings) isMajority(q *responderSet) bool {
 	return bits.OnesCount64(q.nodes)*2 > len(r.servers)
 }
 
@@ -141,15 +145,15 @@ func (s *roundsServer) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Boot:
 		if s.self == s.servers[0] {
-			s.number, s.phase1Done = 1, true
-			s.resetProgress()
+			s.round, s.phase1Done = 1, true
+			s.resetFollowerProgress()
 			out.Lead(1)
 		}
 	case sim.Durable:
 	case sim.Suspect, sim.Trust:
-		s.onDetector(in, out)
+		s.onFailureDetector(in, out)
 	case sim.Lead:
-		return s.onLead(in.N, out)
+		return s.onLeadRequest(in.N, out)
 	case sim.Propose:
 		return s.onPropose(in, out)
 	case sim.Deliver:
@@ -163,17 +167,17 @@ func (s *roundsServer) Step(in *sim.Input, out *sim.Out) string {
 }
 
 func (s *roundsServer) deliver(m *sim.Message, out *sim.Out) {
-	if m.Kind == kindRequest {
+	if m.Kind == msgRequest {
 		s.onRequest(m.V, out)
 	}
 	if !slices.Contains(s.servers, m.From) || m.From == s.self {
 		return
 	}
-	m.N, m.NA = validNumber(m.N), validNumber(m.NA)
+	m.N, m.NA = validBallotOrNone(m.N), validBallotOrNone(m.NA)
 	switch m.Kind {
-	case kindRoundPrepare:
+	case msgRoundPrepare:
 		s.onPrepare(m, out)
-	case kindRoundPromise:
+	case msgRoundPromise:
 		s.onPromise(m, out)
 	}
 	// Discard a message that would leave a gap in the log. The leader will resend the accept.
@@ -181,21 +185,22 @@ func (s *roundsServer) deliver(m *sim.Message, out *sim.Out) {
 		return
 	}
 	switch m.Kind {
-	case kindRoundAccept:
+	case msgRoundAccept:
 		s.onAccept(m, out)
-	case kindRoundLearn:
+	case msgRoundLearn:
 		s.onLearn(m, out)
-	case kindRoundCommit:
+	case msgRoundCommit:
 		// A commit applies only to the value accepted in the leader's round. A server that accepted
 		// a different value must not execute it (B-28).
-		if l := s.slot(m.Seq); l.rnd == m.N && l.value == m.V {
+		if l := s.slotState(m.Seq); l.acceptedRound == m.N && l.acceptedValue == m.V {
 			s.learn(m.Seq, m.V, out)
 		}
 	}
 }
 
-// slot returns the state of sequence number seq, which may be at most one past the end of the log.
-func (s *roundsServer) slot(seq int64) *slotVotes {
+// slotState returns the state of sequence number seq, which may be at most one past the end of the
+// log.
+func (s *roundsServer) slotState(seq int64) *slotVotes {
 	if seq > int64(len(s.log)) {
 		s.log = append(s.log, slotVotes{})
 	}
@@ -209,35 +214,35 @@ func (s *roundsServer) onRequest(v sim.Value, out *sim.Out) {
 	case s.hasExecuted(v):
 		// The answer was lost, and the client asks again.
 		s.reply(out, v)
-	case !slices.Contains(s.queue, v):
-		s.queue = append(s.queue, v)
+	case !slices.Contains(s.commandQueue, v):
+		s.commandQueue = append(s.commandQueue, v)
 		s.proposeNext(out)
 	}
 }
 
 // onPrepare promises not to accept commands from lower rounds, and reports the accepted values.
 func (s *roundsServer) onPrepare(m *sim.Message, out *sim.Out) {
-	if m.N == sim.NoNumber || m.N < s.promised || s.owner(m.N) != m.From {
-		out.Refuse(m.From, m.N, s.promised)
+	if m.N == sim.NoNumber || m.N < s.promisedRound || s.roundOwner(m.N) != m.From {
+		out.Refuse(m.From, m.N, s.promisedRound)
 		return
 	}
 	// Ignore the prepare if this server has already accepted a command in its round, because it
 	// must be a delayed duplicate (M-45). Any other duplicate is answered again, in case the first
 	// promise was lost.
 	for i := range s.log {
-		if s.log[i].rnd == m.N {
+		if s.log[i].acceptedRound == m.N {
 			return
 		}
 	}
 	// A higher round ends this server's leadership.
-	if m.N > s.promised {
-		s.promised = m.N
+	if m.N > s.promisedRound {
+		s.promisedRound = m.N
 		s.stepDown(out)
 	}
 	out.Promise(m.N, sim.NoNumber)
-	answer := sim.NewMessage(kindRoundPromise)
+	answer := sim.NewMessage(msgRoundPromise)
 	answer.N = m.N
-	s.reportAccepted(max(m.Seq, 0), &answer)
+	s.addVotesToPromise(max(m.Seq, 0), &answer)
 	out.Send(m.From, answer)
 }
 
@@ -246,18 +251,18 @@ func (s *roundsServer) onPrepare(m *sim.Message, out *sim.Out) {
 func (s *roundsServer) onAccept(m *sim.Message, out *sim.Out) {
 	// Without this check, an old leader could get a command accepted that the new leader does not
 	// know about (M-42).
-	if m.N == sim.NoNumber || m.N < s.promised || s.owner(m.N) != m.From {
-		out.Refuse(m.From, m.N, s.promised)
+	if m.N == sim.NoNumber || m.N < s.promisedRound || s.roundOwner(m.N) != m.From {
+		out.Refuse(m.From, m.N, s.promisedRound)
 		return
 	}
-	if m.N > s.promised {
-		s.promised = m.N
+	if m.N > s.promisedRound {
+		s.promisedRound = m.N
 		s.stepDown(out)
 	}
 	s.accept(m.N, m.Seq, m.V, out)
 	// Count the leader too, because it accepts its own proposal before it sends it.
 	s.countAccept(m.Seq, m.N, m.V, m.From)
-	learn := sim.NewMessage(kindRoundLearn)
+	learn := sim.NewMessage(msgRoundLearn)
 	learn.N, learn.V, learn.Seq = m.N, m.V, m.Seq
 	if s.learnRule != "all-to-all" {
 		out.Send(m.From, learn)
@@ -272,9 +277,9 @@ func (s *roundsServer) onAccept(m *sim.Message, out *sim.Out) {
 
 // accept records that this server has accepted v for sequence number seq in round n.
 func (s *roundsServer) accept(n, seq int64, v sim.Value, out *sim.Out) {
-	l := s.slot(seq)
-	again := l.rnd == n && l.value == v
-	if l.rnd, l.value = n, v; !again {
+	l := s.slotState(seq)
+	again := l.acceptedRound == n && l.acceptedValue == v
+	if l.acceptedRound, l.acceptedValue = n, v; !again {
 		out.Accept(n, seq, v)
 	}
 	s.countAccept(seq, n, v, s.self)
@@ -283,12 +288,12 @@ func (s *roundsServer) accept(n, seq int64, v sim.Value, out *sim.Out) {
 // countAccept records that server from has accepted v in round n. Only the highest round is
 // counted, because accepts from different rounds must not be added up (B-20).
 func (s *roundsServer) countAccept(seq, n int64, v sim.Value, from sim.Node) {
-	l := s.slot(seq)
-	if n > l.learnRound {
-		l.learnRound, l.learnValue, l.accepters = n, v, responders{}
+	l := s.slotState(seq)
+	if n > l.talliedRound {
+		l.talliedRound, l.talliedValue, l.acceptedBy = n, v, responderSet{}
 	}
-	if n == l.learnRound && v == l.learnValue {
-		l.accepters.nodes |= 1 << from
+	if n == l.talliedRound && v == l.talliedValue {
+		l.acceptedBy.nodes |= 1 << from
 	}
 }
 
@@ -299,39 +304,40 @@ func (s *roundsServer) onLearn(m *sim.Message, out *sim.Out) {
 	}
 	s.countAccept(m.Seq, m.N, m.V, m.From)
 	s.learnIfChosen(m.Seq, out)
-	s.onAnswered(m, out)
+	s.onFollowerAck(m, out)
 }
 
 // learnIfChosen marks a value as chosen if a majority has accepted it in one round. Only the leader
 // does this, unless learn=all-to-all is set (M-51). A server that has accepted nothing for seq
 // first waits for the accept.
 func (s *roundsServer) learnIfChosen(seq int64, out *sim.Out) {
-	l := s.slot(seq)
-	if s.isMajority(&l.accepters) && l.rnd != 0 && (s.isLeader() || s.learnRule == "all-to-all") {
-		s.learn(seq, l.learnValue, out)
+	l := s.slotState(seq)
+	if s.isMajority(&l.acceptedBy) && l.acceptedRound != 0 &&
+		(s.isLeader() || s.learnRule == "all-to-all") {
+		s.learn(seq, l.talliedValue, out)
 	}
 }
 
 // learn treats v as chosen for seq, then executes and answers all chosen commands up to the first
 // gap.
 func (s *roundsServer) learn(seq int64, v sim.Value, out *sim.Out) {
-	l := s.slot(seq)
-	if l.chosen != 0 {
+	l := s.slotState(seq)
+	if l.chosenValue != 0 {
 		return
 	}
-	l.chosen = v
+	l.chosenValue = v
 	// With learn=on-accept, a server executes v before it knows of a majority. The trace must not
 	// record v as chosen then, because it may never be (M-51).
-	if s.isMajority(&l.accepters) || s.learnRule == "commit" {
+	if s.isMajority(&l.acceptedBy) || s.learnRule == "commit" {
 		out.Chosen(seq, v)
 	}
 	s.sendCommits(seq, out)
-	for s.executed < len(s.log) && s.log[s.executed].chosen != 0 {
-		v := s.log[s.executed].chosen
-		s.executed++
-		s.execute(out, v, int64(s.executed))
+	for s.executedCount < len(s.log) && s.log[s.executedCount].chosenValue != 0 {
+		v := s.log[s.executedCount].chosenValue
+		s.executedCount++
+		s.execute(out, v, int64(s.executedCount))
 		s.reply(out, v)
-		s.queue = slices.DeleteFunc(s.queue, func(x sim.Value) bool { return x == v })
+		s.commandQueue = slices.DeleteFunc(s.commandQueue, func(x sim.Value) bool { return x == v })
 	}
 	s.proposeNext(out)
 }
@@ -347,37 +353,38 @@ func (s *roundsServer) sendToOthers(m sim.Message, out *sim.Out) {
 
 // AppendState implements sim.Process.
 func (s *roundsServer) AppendState(dst []byte) []byte {
-	names := &s.place.Log.Names
-	dst = appendUint64(s.appendState(dst), uint64(s.promised))
-	dst = appendUint64(appendUint64(dst, uint64(s.executed)), s.suspected)
+	names := &s.runConfig.Log.Names
+	dst = appendUint64(s.encodeState(dst), uint64(s.promisedRound))
+	dst = appendUint64(appendUint64(dst, uint64(s.executedCount)), s.suspectedNodes)
 	for i := range s.log {
 		l := &s.log[i]
-		dst = appendUint64(appendUint64(append(dst, '\n'), uint64(l.rnd)), uint64(l.learnRound))
-		dst = appendUint64(dst, l.accepters.nodes)
-		for _, v := range [3]sim.Value{l.value, l.learnValue, l.chosen} {
+		dst = appendUint64(appendUint64(append(dst, '\n'), uint64(l.acceptedRound)),
+			uint64(l.talliedRound))
+		dst = appendUint64(dst, l.acceptedBy.nodes)
+		for _, v := range [3]sim.Value{l.acceptedValue, l.talliedValue, l.chosenValue} {
 			dst = append(append(dst, names.Bytes(v)...), ' ')
 		}
 	}
-	return s.appendLeaderState(appendLog(dst, s.place, s.queue, '?'))
+	return s.encodeLeaderState(encodeCommands(dst, s.runConfig, s.commandQueue, '?'))
 }
 
 // Rows implements sim.Process.
 func (s *roundsServer) Rows(cells []sim.Cell) {
 	log := make([]sim.Value, len(s.log))
-	cells[rowRoundAccepted], cells[rowRoundValue] = sim.Empty, sim.Empty
+	cells[roundDisplayRowAccepted], cells[roundDisplayRowAcceptedValue] = sim.Empty, sim.Empty
 	for i := range s.log {
 		l := &s.log[i]
-		if log[i] = l.chosen; l.chosen == 0 {
-			log[i] = l.value
+		if log[i] = l.chosenValue; l.chosenValue == 0 {
+			log[i] = l.acceptedValue
 		}
-		if l.rnd != 0 {
-			cells[rowRoundAccepted] = sim.NumberCell(l.rnd)
-			cells[rowRoundValue] = sim.ValueCell(l.value)
+		if l.acceptedRound != 0 {
+			cells[roundDisplayRowAccepted] = sim.NumberCell(l.acceptedRound)
+			cells[roundDisplayRowAcceptedValue] = sim.ValueCell(l.acceptedValue)
 		}
 	}
-	cells[rowRoundPromised] = sim.NumberCell(s.promised)
-	cells[rowRoundLeader] = nodeCell(s.place, s.owner(s.promised))
-	cells[rowRoundLog] = logCell(s.place, log, s.executed)
-	cells[rowRoundState] = sim.HistoryCell(s.history)
-	s.machine.fillRows(cells[rowRoundMachine:])
+	cells[roundDisplayRowPromised] = sim.NumberCell(s.promisedRound)
+	cells[roundDisplayRowLeader] = nodeNameDisplayCell(s.runConfig, s.roundOwner(s.promisedRound))
+	cells[roundDisplayRowLog] = logDisplayCell(s.runConfig, log, s.executedCount)
+	cells[roundDisplayRowHistory] = sim.HistoryCell(s.history)
+	s.machine.fillDisplayRows(cells[roundDisplayRowMachine:])
 }

@@ -10,34 +10,34 @@ import (
 // roundLeaderState is the state of a roundsServer that is leading a round or collecting promises
 // for it.
 type roundLeaderState struct {
-	number        int64 // the round; 0 if the server has never started one
-	phase1Done    bool  // a majority has promised
-	promises      responders
-	reportedVotes []reportedVote // by sequence number: the vote from the highest reported round
-	proposals     []sim.Value    // by sequence number
-	nextSeq       []int64        // by node: lowest sequence number not acknowledged in this round
-	committedTo   []int64        // by node: highest sequence number for which it was sent a commit
+	round           int64 // the round; 0 if the server has never started one
+	phase1Done      bool  // a majority has promised
+	promises        responderSet
+	reportedVotes   []reportedVote // by sequence number: the vote from the highest reported round
+	proposals       []sim.Value    // by sequence number
+	followerNextSeq []int64        // by node: lowest sequence number not acknowledged in this round
+	commitSentUpTo  []int64        // by node: sequence number of the last commit sent
 }
 
 // reportedVote is one item of a promise: the last value accepted for a sequence number, and its
 // round.
 type reportedVote struct {
-	rnd   int64
+	round int64
 	value sim.Value
 }
 
-func (s *roundsServer) isLeader() bool { return s.phase1Done && s.number == s.promised }
+func (s *roundsServer) isLeader() bool { return s.phase1Done && s.round == s.promisedRound }
 
-// onLead starts round n at the scenario's request, or this server's next round if n is
+// onLeadRequest starts round n at the scenario's request, or this server's next round if n is
 // sim.NoNumber. A leader may restart its current round as long as it has not proposed anything in
 // it.
-func (s *roundsServer) onLead(n int64, out *sim.Out) string {
+func (s *roundsServer) onLeadRequest(n int64, out *sim.Out) string {
 	if n == sim.NoNumber {
-		n = s.numbers.nextAbove(max(s.promised, s.number), s.self)
-	} else if why := s.numbers.refusal(n, s.self); why != "" {
+		n = s.ballotNumbering.nextAbove(max(s.promisedRound, s.round), s.self)
+	} else if why := s.ballotNumbering.checkNumber(n, s.self); why != "" {
 		return why
-	} else if again := n == s.number && s.isLeader() && len(s.proposals) == 0; !again &&
-		n <= max(s.promised, s.number) {
+	} else if again := n == s.round && s.isLeader() && len(s.proposals) == 0; !again &&
+		n <= max(s.promisedRound, s.round) {
 		// Refuse, because the other servers may have seen that round too and would not promise n.
 		return "the node has already seen a round at least this high; a new leader needs a " +
 			"higher one"
@@ -50,7 +50,7 @@ func (s *roundsServer) onLead(n int64, out *sim.Out) string {
 // starts a round for it if necessary.
 func (s *roundsServer) onPropose(in *sim.Input, out *sim.Out) string {
 	if !s.isLeader() || in.N != sim.NoNumber || in.Value == 0 {
-		if why := s.onLead(in.N, out); why != "" {
+		if why := s.onLeadRequest(in.N, out); why != "" {
 			return why
 		}
 	}
@@ -61,24 +61,24 @@ func (s *roundsServer) onPropose(in *sim.Input, out *sim.Out) string {
 	return ""
 }
 
-// onDetector handles a report from the failure detector. If the leader is suspected, the first
-// unsuspected server in the server list starts a new round.
-func (s *roundsServer) onDetector(in *sim.Input, out *sim.Out) {
+// onFailureDetector handles a report from the failure detector. If the leader is suspected, the
+// first unsuspected server in the server list starts a new round.
+func (s *roundsServer) onFailureDetector(in *sim.Input, out *sim.Out) {
 	for _, n := range in.Peers {
 		if in.Kind == sim.Suspect {
-			s.suspected |= 1 << n
+			s.suspectedNodes |= 1 << n
 		} else {
-			s.suspected &^= 1 << n
+			s.suspectedNodes &^= 1 << n
 		}
 	}
-	if in.Kind == sim.Trust || s.suspected>>s.owner(s.promised)&1 == 0 {
+	if in.Kind == sim.Trust || s.suspectedNodes>>s.roundOwner(s.promisedRound)&1 == 0 {
 		return
 	}
 	for _, n := range s.servers {
 		if n == s.self {
-			s.onLead(sim.NoNumber, out)
+			s.onLeadRequest(sim.NoNumber, out)
 		}
-		if s.suspected>>n&1 == 0 {
+		if s.suspectedNodes>>n&1 == 0 {
 			return
 		}
 	}
@@ -88,61 +88,61 @@ func (s *roundsServer) onDetector(in *sim.Input, out *sim.Out) {
 // beyond this server's executed commands.
 func (s *roundsServer) beginRound(n int64, out *sim.Out) {
 	s.stepDown(out)
-	s.roundLeaderState = roundLeaderState{number: n, nextSeq: s.nextSeq}
-	s.promised = n
-	s.resetProgress()
+	s.roundLeaderState = roundLeaderState{round: n, followerNextSeq: s.followerNextSeq}
+	s.promisedRound = n
+	s.resetFollowerProgress()
 	out.Round(n)
 	out.Promise(n, sim.NoNumber)
 	// The leader is also an acceptor, so its own promise and accepted values count.
 	s.promises.add(s.self)
-	if s.promiseRule != "bare" {
-		for i := s.executed; i < len(s.log); i++ {
-			s.noteReport(int64(i+1), s.log[i].rnd, s.log[i].value)
+	if s.promiseReportRule != "bare" {
+		for i := s.executedCount; i < len(s.log); i++ {
+			s.noteReportedVote(int64(i+1), s.log[i].acceptedRound, s.log[i].acceptedValue)
 		}
 	}
 	s.retransmit(out)
 }
 
-// resetProgress makes the leader resend its log to every follower from the beginning.
-func (s *roundsServer) resetProgress() {
-	s.committedTo = make([]int64, len(s.nextSeq))
-	for i := range s.nextSeq {
-		s.nextSeq[i] = 1
+// resetFollowerProgress makes the leader resend its log to every follower from the beginning.
+func (s *roundsServer) resetFollowerProgress() {
+	s.commitSentUpTo = make([]int64, len(s.followerNextSeq))
+	for i := range s.followerNextSeq {
+		s.followerNextSeq[i] = 1
 	}
 }
 
 // stepDown ends this server's leadership, or its attempt to lead, when a higher round starts.
 func (s *roundsServer) stepDown(out *sim.Out) {
 	if s.phase1Done {
-		out.StepDown(s.number)
+		out.StepDown(s.round)
 	}
 	s.phase1Done = false
-	s.roundLeaderState = roundLeaderState{number: s.number, nextSeq: s.nextSeq}
+	s.roundLeaderState = roundLeaderState{round: s.round, followerNextSeq: s.followerNextSeq}
 	out.Stop(timerRetransmit)
 }
 
-// reportAccepted fills promise m with the values that this server has accepted. The new leader has
-// already executed the first `above` commands, so those are omitted. m.Body holds the complete
+// addVotesToPromise fills promise m with the values that this server has accepted. The new leader
+// has already executed the first `above` commands, so those are omitted. m.Body holds the complete
 // report. The other fields are only for display. They show a single accepted value with its round,
 // or a set of (sequence number, round, value) triples (M-45, M-49).
-func (s *roundsServer) reportAccepted(above int64, m *sim.Message) {
-	names := &s.place.Log.Names
-	m.Body = appendUint64(nil, uint64(s.executed))
+func (s *roundsServer) addVotesToPromise(above int64, m *sim.Message) {
+	names := &s.runConfig.Log.Names
+	m.Body = appendUint64(nil, uint64(s.executedCount))
 	text := "{"
 	count := 0
 	for i := min(above, int64(len(s.log))); i < int64(len(s.log)); i++ {
 		l := &s.log[i]
-		own := s.promiseRule == "others" && s.owner(l.rnd) == s.self
-		if s.promiseRule == "bare" || l.rnd == 0 || own {
+		own := s.promiseReportRule == "others" && s.roundOwner(l.acceptedRound) == s.self
+		if s.promiseReportRule == "bare" || l.acceptedRound == 0 || own {
 			continue
 		}
 		count++
-		m.NA, m.VA, m.Seq = l.rnd, l.value, i+1
-		m.Body = appendUint64(appendUint64(m.Body, uint64(i+1)), uint64(l.rnd))
-		m.Body = append(appendUint64(m.Body, uint64(len(names.Bytes(l.value)))),
-			names.Bytes(l.value)...)
-		text += "(" + strconv.FormatInt(i+1, 10) + "," + strconv.FormatInt(l.rnd, 10) + "," +
-			names.Text(l.value) + ")"
+		m.NA, m.VA, m.Seq = l.acceptedRound, l.acceptedValue, i+1
+		m.Body = appendUint64(appendUint64(m.Body, uint64(i+1)), uint64(l.acceptedRound))
+		m.Body = append(appendUint64(m.Body, uint64(len(names.Bytes(l.acceptedValue)))),
+			names.Bytes(l.acceptedValue)...)
+		text += "(" + strconv.FormatInt(i+1, 10) + "," + strconv.FormatInt(l.acceptedRound, 10) +
+			"," + names.Text(l.acceptedValue) + ")"
 	}
 	if count > 1 {
 		m.VA, m.Seq = names.Of(text+"}"), sim.NoNumber
@@ -153,14 +153,15 @@ func (s *roundsServer) reportAccepted(above int64, m *sim.Message) {
 func (s *roundsServer) onPromise(m *sim.Message, out *sim.Out) {
 	// Ignore a promise for an earlier round, because its sender may have accepted other values
 	// since (B-16).
-	if m.N == sim.NoNumber || m.N != s.number || m.N != s.promised ||
+	if m.N == sim.NoNumber || m.N != s.round || m.N != s.promisedRound ||
 		s.promises.nodes>>m.From&1 == 1 {
 		return
 	}
 	s.promises.add(m.From)
 	// Do not send accepts for commands that the sender has already executed.
-	executed := s.readReports(m)
-	s.nextSeq[m.From] = max(s.nextSeq[m.From], min(executed, int64(s.executed))+1)
+	executed := s.readPromisedVotes(m)
+	s.followerNextSeq[m.From] = max(s.followerNextSeq[m.From],
+		min(executed, int64(s.executedCount))+1)
 	if s.phase1Done {
 		s.sendAccept(m.From, out)
 	} else if s.isMajority(&s.promises) {
@@ -168,33 +169,33 @@ func (s *roundsServer) onPromise(m *sim.Message, out *sim.Out) {
 	}
 }
 
-// readReports records the accepted values in a promise, and returns how many commands its sender
-// has executed.
-func (s *roundsServer) readReports(m *sim.Message) (executed int64) {
+// readPromisedVotes records the accepted values in a promise, and returns how many commands its
+// sender has executed.
+func (s *roundsServer) readPromisedVotes(m *sim.Message) (executed int64) {
 	if len(m.Body) < 8 {
 		// A promise that a scenario forged has no body, so use its visible fields.
-		s.noteReport(max(m.Seq, 1), m.NA, m.VA)
+		s.noteReportedVote(max(m.Seq, 1), m.NA, m.VA)
 		return 0
 	}
 	executed = int64(getUint64(m.Body))
 	for b := m.Body[8:]; len(b) >= 24; {
 		seq, rnd, size := int64(getUint64(b)), int64(getUint64(b[8:])), getUint64(b[16:])
-		s.noteReport(seq, rnd, s.place.Log.Names.OfBytes(b[24:24+size]))
+		s.noteReportedVote(seq, rnd, s.runConfig.Log.Names.OfBytes(b[24:24+size]))
 		b = b[24+size:]
 	}
 	return executed
 }
 
-// noteReport keeps, for each sequence number, the value that was accepted in the highest round. It
-// is the only value that may already be chosen (M-45).
-func (s *roundsServer) noteReport(seq, rnd int64, v sim.Value) {
-	if rnd < 1 || v == 0 || seq > maxSlots {
+// noteReportedVote keeps, for each sequence number, the value that was accepted in the highest
+// round. It is the only value that may already be chosen (M-45).
+func (s *roundsServer) noteReportedVote(seq, rnd int64, v sim.Value) {
+	if rnd < 1 || v == 0 || seq > maxLogSlots {
 		return
 	}
 	for int64(len(s.reportedVotes)) < seq {
 		s.reportedVotes = append(s.reportedVotes, reportedVote{})
 	}
-	if r := &s.reportedVotes[seq-1]; rnd > r.rnd {
+	if r := &s.reportedVotes[seq-1]; rnd > r.round {
 		*r = reportedVote{rnd, v}
 	}
 }
@@ -203,19 +204,19 @@ func (s *roundsServer) noteReport(seq, rnd int64, v sim.Value) {
 // old sequence numbers but in the new round, because any of them may already be chosen (M-45).
 func (s *roundsServer) becomeLeader(out *sim.Out) {
 	s.phase1Done = true
-	out.Lead(s.number)
+	out.Lead(s.round)
 	// Propose the executed commands again too, because the other servers may lack them.
-	for i := range s.executed {
-		s.proposals = append(s.proposals, s.log[i].chosen)
+	for i := range s.executedCount {
+		s.proposals = append(s.proposals, s.log[i].chosenValue)
 	}
-	for i := s.executed; i < len(s.reportedVotes) && s.reportedVotes[i].value != 0; i++ {
+	for i := s.executedCount; i < len(s.reportedVotes) && s.reportedVotes[i].value != 0; i++ {
 		s.proposals = append(s.proposals, s.reportedVotes[i].value)
-		s.accept(s.number, int64(i+1), s.proposals[i], out)
+		s.accept(s.round, int64(i+1), s.proposals[i], out)
 	}
 	for _, to := range s.servers {
 		s.sendAccept(to, out)
 	}
-	for i := s.executed; i < len(s.proposals); i++ {
+	for i := s.executedCount; i < len(s.proposals); i++ {
 		s.announceAccept(int64(i+1), out)
 	}
 	s.proposeNext(out)
@@ -225,22 +226,22 @@ func (s *roundsServer) becomeLeader(out *sim.Out) {
 // only with learn=all-to-all, where each server counts the accepts itself.
 func (s *roundsServer) announceAccept(seq int64, out *sim.Out) {
 	if s.learnRule == "all-to-all" {
-		m := sim.NewMessage(kindRoundLearn)
-		m.N, m.V, m.Seq = s.number, s.proposals[seq-1], seq
+		m := sim.NewMessage(msgRoundLearn)
+		m.N, m.V, m.Seq = s.round, s.proposals[seq-1], seq
 		s.sendToOthers(m, out)
 	}
 }
 
 // proposeNext proposes the next queued command once all earlier ones have been executed (M-46).
 func (s *roundsServer) proposeNext(out *sim.Out) {
-	if !s.isLeader() || s.executed < len(s.proposals) || len(s.queue) == 0 {
+	if !s.isLeader() || s.executedCount < len(s.proposals) || len(s.commandQueue) == 0 {
 		return
 	}
-	s.proposals = append(s.proposals, s.queue[0])
+	s.proposals = append(s.proposals, s.commandQueue[0])
 	seq := int64(len(s.proposals))
-	s.accept(s.number, seq, s.queue[0], out)
+	s.accept(s.round, seq, s.commandQueue[0], out)
 	for _, to := range s.servers {
-		if s.nextSeq[to] == seq {
+		if s.followerNextSeq[to] == seq {
 			s.sendAccept(to, out)
 		}
 	}
@@ -254,39 +255,39 @@ func (s *roundsServer) sendAccept(to sim.Node, out *sim.Out) {
 	if !s.followerLags(to) {
 		return
 	}
-	m := sim.NewMessage(kindRoundAccept)
-	m.N, m.Seq = s.number, s.nextSeq[to]
+	m := sim.NewMessage(msgRoundAccept)
+	m.N, m.Seq = s.round, s.followerNextSeq[to]
 	m.V = s.proposals[m.Seq-1]
 	out.Send(to, m)
 	out.Set(timerRetransmit, s.retransmitAfter)
 }
 
 func (s *roundsServer) followerLags(n sim.Node) bool {
-	return n != s.self && s.isLeader() && s.nextSeq[n] <= int64(len(s.proposals))
+	return n != s.self && s.isLeader() && s.followerNextSeq[n] <= int64(len(s.proposals))
 }
 
 // retransmit resends the prepare to servers that have not promised, and the pending accept to
 // servers that have not acknowledged it.
 func (s *roundsServer) retransmit(out *sim.Out) {
 	for _, to := range s.servers {
-		if s.phase1Done || s.number != s.promised || s.promises.nodes>>to&1 == 1 {
+		if s.phase1Done || s.round != s.promisedRound || s.promises.nodes>>to&1 == 1 {
 			s.sendAccept(to, out)
 			continue
 		}
-		m := sim.NewMessage(kindRoundPrepare)
-		m.N, m.Seq = s.number, int64(s.executed)
+		m := sim.NewMessage(msgRoundPrepare)
+		m.N, m.Seq = s.round, int64(s.executedCount)
 		out.Send(to, m)
 		out.Set(timerRetransmit, s.retransmitAfter)
 	}
 }
 
-// onAnswered sends the next accept to a follower that has acknowledged the previous one.
-func (s *roundsServer) onAnswered(m *sim.Message, out *sim.Out) {
-	if !s.followerLags(m.From) || m.N != s.number || m.Seq != s.nextSeq[m.From] ||
+// onFollowerAck sends the next accept to a follower that has acknowledged the previous one.
+func (s *roundsServer) onFollowerAck(m *sim.Message, out *sim.Out) {
+	if !s.followerLags(m.From) || m.N != s.round || m.Seq != s.followerNextSeq[m.From] ||
 		m.V != s.proposals[m.Seq-1] {
 		return
 	}
-	s.nextSeq[m.From]++
+	s.followerNextSeq[m.From]++
 	s.sendCommit(m.From, m.Seq, out)
 	s.sendAccept(m.From, out)
 	if !slices.ContainsFunc(s.servers, s.followerLags) {
@@ -300,7 +301,7 @@ func (s *roundsServer) sendCommits(seq int64, out *sim.Out) {
 		return
 	}
 	for _, to := range s.servers {
-		if s.nextSeq[to] >= seq {
+		if s.followerNextSeq[to] >= seq {
 			s.sendCommit(to, seq, out)
 		}
 	}
@@ -308,28 +309,29 @@ func (s *roundsServer) sendCommits(seq int64, out *sim.Out) {
 
 // sendCommit sends a follower the commit for seq, at most once.
 func (s *roundsServer) sendCommit(to sim.Node, seq int64, out *sim.Out) {
-	v := s.slot(seq).chosen
-	if s.learnRule != "commit" || to == s.self || v == 0 || s.committedTo[to] >= seq {
+	v := s.slotState(seq).chosenValue
+	if s.learnRule != "commit" || to == s.self || v == 0 || s.commitSentUpTo[to] >= seq {
 		return
 	}
-	s.committedTo[to] = seq
-	m := sim.NewMessage(kindRoundCommit)
-	m.N, m.V, m.Seq = s.number, v, seq
+	s.commitSentUpTo[to] = seq
+	m := sim.NewMessage(msgRoundCommit)
+	m.N, m.V, m.Seq = s.round, v, seq
 	out.Send(to, m)
 }
 
-// appendLeaderState appends the encoding of the server's roundLeaderState state.
-func (s *roundsServer) appendLeaderState(dst []byte) []byte {
-	dst = appendUint64(appendUint64(dst, uint64(s.number)), s.promises.nodes)
+// encodeLeaderState appends the encoding of the server's roundLeaderState state.
+func (s *roundsServer) encodeLeaderState(dst []byte) []byte {
+	dst = appendUint64(appendUint64(dst, uint64(s.round)), s.promises.nodes)
 	for _, r := range s.reportedVotes {
-		dst = append(appendUint64(dst, uint64(r.rnd)), s.place.Log.Names.Bytes(r.value)...)
+		dst = append(appendUint64(dst, uint64(r.round)), s.runConfig.Log.Names.Bytes(r.value)...)
 	}
 	if !s.phase1Done {
 		return dst
 	}
-	dst = appendLog(append(dst, 'l'), s.place, s.proposals, '+')
+	dst = encodeCommands(append(dst, 'l'), s.runConfig, s.proposals, '+')
 	for _, n := range s.servers {
-		dst = appendUint64(appendUint64(dst, uint64(s.nextSeq[n])), uint64(s.committedTo[n]))
+		dst = appendUint64(appendUint64(dst, uint64(s.followerNextSeq[n])),
+			uint64(s.commitSentUpTo[n]))
 	}
 	return dst
 }

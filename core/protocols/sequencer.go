@@ -13,23 +13,23 @@ import (
 // Backups execute operations in sequence order. The primary neither waits for the backups nor
 // retransmits, so an answered operation may be lost if the primary crashes (K-05, K-40).
 type sequencer struct {
-	*service
-	self            sim.Node
-	servers         []sim.Node
-	primary         sim.Node // sim.NoNode if unknown
-	isPrimary       bool
-	lastSeq         int64       // number of the last operation that it executed
-	earlyOperations []operation // operations that arrived out of order, sorted by number
+	*commandExecutor
+	self          sim.Node
+	servers       []sim.Node
+	primary       sim.Node // sim.NoNode if unknown
+	isPrimary     bool
+	lastSeq       int64              // number of the last operation that it executed
+	outOfOrderOps []sequencedCommand // operations that arrived out of order, sorted by number
 }
 
-// operation is a command with its sequence number.
-type operation struct {
+// sequencedCommand is a command with its sequence number.
+type sequencedCommand struct {
 	seq   int64
 	value sim.Value
 }
 
 func newSequencer(p *sim.Place, self sim.Node, servers []sim.Node) sequencer {
-	return sequencer{service: newService(p, self), self: self, servers: servers,
+	return sequencer{commandExecutor: newCommandExecutor(p, self), self: self, servers: servers,
 		primary: servers[0]}
 }
 
@@ -40,7 +40,7 @@ func (s *sequencer) setPrimary(n sim.Node, view int64, out *sim.Out) {
 		return
 	}
 	s.resign(out)
-	s.primary, s.earlyOperations = n, nil
+	s.primary, s.outOfOrderOps = n, nil
 	if s.isPrimary = n == s.self; s.isPrimary {
 		out.Lead(view)
 	}
@@ -57,14 +57,14 @@ func (s *sequencer) resign(out *sim.Out) {
 // onRequest handles a client's request. The primary executes it and sends it to the backups. A
 // backup forwards it to the primary.
 func (s *sequencer) onRequest(m *sim.Message, forward sim.Message, to []sim.Node, out *sim.Out) {
-	fromClient := s.place.Roles[m.From]&sim.Client != 0
+	fromClient := s.runConfig.Roles[m.From]&sim.Client != 0
 	switch {
 	case m.V == 0:
 	case !s.isPrimary:
 		// Forward a request only once, because two servers that each consider the other the primary
 		// would pass it back and forth forever.
 		if fromClient && s.primary != sim.NoNode && s.primary != s.self {
-			passed := sim.NewMessage(kindRequest)
+			passed := sim.NewMessage(msgRequest)
 			passed.V = m.V
 			out.Send(s.primary, passed)
 		}
@@ -82,17 +82,17 @@ func (s *sequencer) onRequest(m *sim.Message, forward sim.Message, to []sim.Node
 // onOperation executes an operation from the primary, and any buffered operations that follow it.
 // An operation that arrives early is buffered to preserve the order (K-04).
 func (s *sequencer) onOperation(m *sim.Message, out *sim.Out) {
-	bySeq := func(o operation, seq int64) int { return cmp.Compare(o.seq, seq) }
-	at, known := slices.BinarySearchFunc(s.earlyOperations, m.Seq, bySeq)
+	bySeq := func(o sequencedCommand, seq int64) int { return cmp.Compare(o.seq, seq) }
+	at, known := slices.BinarySearchFunc(s.outOfOrderOps, m.Seq, bySeq)
 	// Ignore duplicates, and operations that were sent before this server became the primary.
 	if m.Seq <= s.lastSeq || known || m.V == 0 || s.isPrimary {
 		return
 	}
-	s.earlyOperations = slices.Insert(s.earlyOperations, at, operation{m.Seq, m.V})
-	for len(s.earlyOperations) > 0 && s.earlyOperations[0].seq == s.lastSeq+1 {
+	s.outOfOrderOps = slices.Insert(s.outOfOrderOps, at, sequencedCommand{m.Seq, m.V})
+	for len(s.outOfOrderOps) > 0 && s.outOfOrderOps[0].seq == s.lastSeq+1 {
 		s.lastSeq++
-		s.execute(out, s.earlyOperations[0].value, sim.NoNumber)
-		s.earlyOperations = s.earlyOperations[1:]
+		s.execute(out, s.outOfOrderOps[0].value, sim.NoNumber)
+		s.outOfOrderOps = s.outOfOrderOps[1:]
 	}
 }
 
@@ -110,22 +110,22 @@ func (s *sequencer) sendToOthers(nodes []sim.Node, m sim.Message, out *sim.Out) 
 	}
 }
 
-func (s *sequencer) appendState(dst []byte) []byte {
-	dst = s.service.appendState(dst)
+func (s *sequencer) encodeState(dst []byte) []byte {
+	dst = s.commandExecutor.encodeState(dst)
 	dst = appendUint64(append(dst, '|', byte(s.primary)), uint64(s.lastSeq))
-	for _, o := range s.earlyOperations {
+	for _, o := range s.outOfOrderOps {
 		dst = appendUint64(dst, uint64(o.seq))
-		dst = append(append(dst, s.place.Log.Names.Bytes(o.value)...), ' ')
+		dst = append(append(dst, s.runConfig.Log.Names.Bytes(o.value)...), ' ')
 	}
 	return appendBool(dst, s.isPrimary)
 }
 
-// primaryCell returns the table cell that shows the current primary.
-func (s *sequencer) primaryCell() sim.Cell {
+// primaryDisplayCell returns the table cell that shows the current primary.
+func (s *sequencer) primaryDisplayCell() sim.Cell {
 	if s.primary == sim.NoNode {
 		return sim.Empty
 	}
-	return sim.ValueCell(s.place.Log.Names.Of(s.place.Nodes[s.primary]))
+	return sim.ValueCell(s.runConfig.Log.Names.Of(s.runConfig.Nodes[s.primary]))
 }
 
 func appendBool(dst []byte, is bool) []byte {
@@ -135,8 +135,8 @@ func appendBool(dst []byte, is bool) []byte {
 	return append(dst, 0)
 }
 
-// trueOrFalse formats a boolean for the state table.
-func trueOrFalse(is bool) string {
+// formatBool formats a boolean for the state table.
+func formatBool(is bool) string {
 	if is {
 		return "T"
 	}

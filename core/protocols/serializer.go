@@ -15,12 +15,12 @@ var serializerProtocol = Protocol{
 	Name:  "serializer",
 	Title: "State replication with a serializer",
 	Seeds: []string{"A-E3"},
-	Kinds: []Kind{requestKind, replyKind,
+	Kinds: []Kind{requestMsgKind, replyMsgKind,
 		{Name: "forward", Words: Words{"forward"}, Fields: []string{"v", "seq"}},
 		{Name: "ack", Words: Words{"ack"}, Fields: []string{"seq"}}},
-	Rows:   []Row{rowState, rowAnswer},
+	Rows:   []Row{stateDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
-	Checks: append(orderChecks, "valid", "blocked"),
+	Checks: append(commandOrderChecks, "valid", "blocked"),
 	Acts:   Executes,
 	To:     "the first server, which is the serializer",
 	Client: true,
@@ -34,63 +34,64 @@ var serializerProtocol = Protocol{
 			if p.Roles[n]&sim.Server == 0 {
 				c := newClient(p, servers[:1])
 				c.oneAtATime = true
-				return &tableClient{c, rowClientAnswer}
+				return &replyDisplayingClient{c, clientDisplayRowReply}
 			}
-			return &serialServer{service: newService(p, n), self: n, servers: servers}
+			return &serializerServer{commandExecutor: newCommandExecutor(p, n), self: n,
+				servers: servers}
 		}, nil
 	},
 }
 
 const (
-	kindSerialForward uint8 = iota + kindReply + 1
-	kindSerialAck
+	msgSerializerForward uint8 = iota + msgReply + 1
+	msgSerializerAck
 )
 
-// serialServer is a server of the serializer protocol. Only the first server, the serializer, uses
-// the queue. Nothing is stored on disk.
-type serialServer struct {
-	*service
+// serializerServer is a server of the serializer protocol. Only the first server, the serializer,
+// uses the queue. Nothing is stored on disk.
+type serializerServer struct {
+	*commandExecutor
 	self           sim.Node
 	servers        []sim.Node
-	queue          []sim.Value // the first command is being forwarded
-	seq            int64       // number of the command that is being forwarded
-	unacknowledged []sim.Node  // servers that have not acknowledged that command
+	commandQueue   []sim.Value // the first command is being forwarded
+	forwardedSeq   int64       // number of the command that is being forwarded
+	awaitedServers []sim.Node  // servers that have not acknowledged that command
 }
 
 // Step implements sim.Process.
-func (s *serialServer) Step(in *sim.Input, out *sim.Out) string {
-	return stepOnMessages(in, out, s.deliver,
+func (s *serializerServer) Step(in *sim.Input, out *sim.Out) string {
+	return handleMessagesOnly(in, out, s.deliver,
 		"in this protocol the serializer only forwards commands, and the other servers execute "+
 			"them")
 }
 
-func (s *serialServer) deliver(m *sim.Message, out *sim.Out) {
+func (s *serializerServer) deliver(m *sim.Message, out *sim.Out) {
 	switch {
-	case m.Kind == kindSerialForward && m.V != 0 && s.self != s.servers[0]:
+	case m.Kind == msgSerializerForward && m.V != 0 && s.self != s.servers[0]:
 		s.execute(out, m.V, sim.NoNumber)
-		answer := sim.NewMessage(kindSerialAck)
+		answer := sim.NewMessage(msgSerializerAck)
 		answer.Seq = m.Seq
 		out.Send(m.From, answer)
 	case s.self != s.servers[0]:
-	case m.Kind == kindRequest && m.V != 0:
+	case m.Kind == msgRequest && m.V != 0:
 		s.onRequest(m.V, out)
-	case m.Kind == kindSerialAck && m.Seq == s.seq && len(s.queue) > 0:
+	case m.Kind == msgSerializerAck && m.Seq == s.forwardedSeq && len(s.commandQueue) > 0:
 		// The sequence number matches, so this is not a delayed acknowledgment of an earlier
 		// command.
-		if s.unacknowledged = withoutNode(s.unacknowledged, m.From); len(s.unacknowledged) == 0 {
-			s.finish(out)
+		if s.awaitedServers = withoutNode(s.awaitedServers, m.From); len(s.awaitedServers) == 0 {
+			s.completeCommand(out)
 		}
 	}
 }
 
 // onRequest queues a client's command (line 1 of the pseudocode).
-func (s *serialServer) onRequest(v sim.Value, out *sim.Out) {
-	for i, waiting := range s.queue {
+func (s *serializerServer) onRequest(v sim.Value, out *sim.Out) {
+	for i, waiting := range s.commandQueue {
 		if waiting == v {
 			// The serializer has no timer. It relies on the client's retries to recover from a lost
 			// forward or acknowledgment (E-13).
 			if i == 0 {
-				s.forward(out)
+				s.forwardCommand(out)
 			}
 			return
 		}
@@ -100,57 +101,57 @@ func (s *serialServer) onRequest(v sim.Value, out *sim.Out) {
 		s.reply(out, v)
 		return
 	}
-	s.queue = append(s.queue, v)
-	if len(s.queue) == 1 {
+	s.commandQueue = append(s.commandQueue, v)
+	if len(s.commandQueue) == 1 {
 		s.forwardNext(out)
 	}
 }
 
 // forwardNext executes the first command in the queue and forwards it to the other servers (line 2
 // of the pseudocode).
-func (s *serialServer) forwardNext(out *sim.Out) {
-	s.seq++
-	s.unacknowledged = withoutNode(s.servers, s.self)
-	s.execute(out, s.queue[0], sim.NoNumber)
-	if len(s.unacknowledged) == 0 {
-		s.finish(out)
+func (s *serializerServer) forwardNext(out *sim.Out) {
+	s.forwardedSeq++
+	s.awaitedServers = withoutNode(s.servers, s.self)
+	s.execute(out, s.commandQueue[0], sim.NoNumber)
+	if len(s.awaitedServers) == 0 {
+		s.completeCommand(out)
 		return
 	}
-	out.Note(sim.Waits, s.queue[0])
-	s.forward(out)
+	out.Note(sim.Waits, s.commandQueue[0])
+	s.forwardCommand(out)
 }
 
-func (s *serialServer) forward(out *sim.Out) {
-	m := sim.NewMessage(kindSerialForward)
-	m.V, m.Seq = s.queue[0], s.seq
-	out.Broadcast(s.unacknowledged, m)
+func (s *serializerServer) forwardCommand(out *sim.Out) {
+	m := sim.NewMessage(msgSerializerForward)
+	m.V, m.Seq = s.commandQueue[0], s.forwardedSeq
+	out.Broadcast(s.awaitedServers, m)
 }
 
-// finish runs when every server has executed the command. It answers the client and starts the next
-// command (line 3 of the pseudocode).
-func (s *serialServer) finish(out *sim.Out) {
-	out.Note(sim.Settled, s.queue[0])
-	s.reply(out, s.queue[0])
-	s.queue = s.queue[1:]
-	if len(s.queue) > 0 {
+// completeCommand runs when every server has executed the command. It answers the client and starts
+// the next command (line 3 of the pseudocode).
+func (s *serializerServer) completeCommand(out *sim.Out) {
+	out.Note(sim.Settled, s.commandQueue[0])
+	s.reply(out, s.commandQueue[0])
+	s.commandQueue = s.commandQueue[1:]
+	if len(s.commandQueue) > 0 {
 		s.forwardNext(out)
 	}
 }
 
 // AppendState implements sim.Process.
-func (s *serialServer) AppendState(dst []byte) []byte {
-	dst = appendUint64(append(s.appendState(dst), '|'), uint64(s.seq))
-	for _, n := range s.unacknowledged {
+func (s *serializerServer) AppendState(dst []byte) []byte {
+	dst = appendUint64(append(s.encodeState(dst), '|'), uint64(s.forwardedSeq))
+	for _, n := range s.awaitedServers {
 		dst = append(dst, byte(n))
 	}
-	for _, v := range s.queue {
-		dst = append(append(append(dst, '|'), s.place.Log.Names.Bytes(v)...), 0)
+	for _, v := range s.commandQueue {
+		dst = append(append(append(dst, '|'), s.runConfig.Log.Names.Bytes(v)...), 0)
 	}
 	return dst
 }
 
 // Rows implements sim.Process.
-func (s *serialServer) Rows(cells []sim.Cell) {
-	cells[rowServerState] = sim.HistoryCell(s.history)
-	s.machine.fillRows(cells[rowMachine:])
+func (s *serializerServer) Rows(cells []sim.Cell) {
+	cells[serverDisplayRowHistory] = sim.HistoryCell(s.history)
+	s.machine.fillDisplayRows(cells[serverDisplayRowMachine:])
 }

@@ -87,7 +87,7 @@ var commuting = []struct{ protocol, before, one, other string }{
 		"deliver execute U -> B"},
 }
 
-func TestCommutingStepsReachTheSameState(t *testing.T) {
+func TestIndependentEventsGiveEqualStatesInEitherOrder(t *testing.T) {
 	for _, c := range commuting {
 		hash := func(steps ...string) uint64 {
 			f := parsed(t, c.protocol, "protocol "+c.protocol+"\nservers A B C\nclients U V\n"+
@@ -125,7 +125,7 @@ var refusals = []struct{ protocol, step, why string }{
 	{"instances", "wipe U\nrestart U\nU sends m1", "lost its disk"},
 }
 
-func TestTeachingProtocolsExplainUnsupportedSteps(t *testing.T) {
+func TestTeachingProtocolsRejectUnsupportedActionsWithAReason(t *testing.T) {
 	for _, c := range refusals {
 		f := parsed(t, c.protocol, "protocol "+c.protocol+"\nservers A B C\nclients U V\n"+
 			"schedule by-hand\n"+c.step+"\n")
@@ -134,7 +134,7 @@ func TestTeachingProtocolsExplainUnsupportedSteps(t *testing.T) {
 	}
 }
 
-func TestServerOfTheInstancesProtocolKeepsPromisesAndNeverVotesAfterAWipe(t *testing.T) { // B-11
+func TestAcceptorKeepsPromisesOnRestartAndStopsVotingIfWiped(t *testing.T) { // B-11
 	const steps = "servers A B C\nclients U V\nschedule by-hand\nprotocol instances\n" +
 		"U sends m1\ndeliver ask U -> A B\ndeliver ok A B -> U\ndeliver accept U -> A\n"
 	for _, text := range []string{
@@ -153,7 +153,7 @@ func TestServerOfTheInstancesProtocolKeepsPromisesAndNeverVotesAfterAWipe(t *tes
 	}
 }
 
-func TestProposerMessagesFromOtherNodesAreIgnored(t *testing.T) { // E-38
+func TestAcceptorsIgnorePreparesAndAcceptsFromNonProposers(t *testing.T) { // E-38
 	for _, protocol := range []string{"paxos", "textbook", "textbook accept=equal"} {
 		v, err := scenario.RunFile(parsed(t, "", "protocol "+protocol+" numbers=plain\n"+
 			"servers A B C\nclients U\nschedule by-hand\nA proposes m1\nrun\n"+

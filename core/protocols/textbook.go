@@ -10,8 +10,8 @@ import (
 
 // textbookProtocol is a second implementation of single-value Paxos that does not use core/paxos.
 // With its default options it produces exactly the same events as the paxos protocol. Each option
-// in textbookRules replaces one rule, either with a published variant or with a mistake that real
-// implementations have made.
+// in paxosRuleOptions replaces one rule, either with a published variant or with a mistake that
+// real implementations have made.
 //
 // The protocol fails only if such an option is set. Each option's description names the scenarios
 // that show the failure. Some of the variants come from Marshall's slides on Paxos (A-T1).
@@ -19,10 +19,10 @@ var textbookProtocol = Protocol{
 	Name:     "textbook",
 	Title:    "Textbook Paxos, with options that break its rules",
 	Seeds:    []string{"A-T1"},
-	Options:  slices.Concat(textbookBaseOptions(), textbookRules),
+	Options:  slices.Concat(textbookBaseOptions(), paxosRuleOptions),
 	Kinds:    paxosProtocol.Kinds,
 	Rows:     paxosProtocol.Rows,
-	Tables:   paxosTables,
+	Tables:   paxosVariablesByNotation,
 	Timers:   paxosProtocol.Timers,
 	Fields:   paxosProtocol.Fields,
 	Checks:   paxosProtocol.Checks,
@@ -33,11 +33,11 @@ var textbookProtocol = Protocol{
 	Client:   true,
 	Judged: func(p *sim.Place, o Options) Judged {
 		acceptors := p.With(sim.Acceptor)
-		_, quorum := quorums(o, len(acceptors))
-		return Judged{Acceptors: acceptors, Quorum: quorum, Accept: kindAccept + 1,
+		_, quorum := parseQuorumSizes(o, len(acceptors))
+		return Judged{Acceptors: acceptors, Quorum: quorum, Accept: msgAccept + 1,
 			AcceptPromises: o.Word("raises") == "yes" && o.Word("accept") != "literal"}
 	},
-	Open: openTextbook,
+	Open: openTextbookProtocol,
 }
 
 // textbookBaseOptions returns the options of the paxos protocol, and adds the value
@@ -53,35 +53,35 @@ func textbookBaseOptions() []Option {
 	return options
 }
 
-func openTextbook(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	d, err := newDecreeRun("textbook", p, o)
+func openTextbookProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
+	d, err := newSingleDecreeSettings("textbook", p, o)
 	if err != nil {
 		return nil, err
 	}
 	n := len(d.acceptors)
-	r := parseRules(o, n)
+	r := parsePaxosRules(o, n)
 	if min(r.prepareQuorum, r.acceptQuorum) < 1 || max(r.prepareQuorum, r.acceptQuorum) > n {
 		return nil, Error("a quorum must be between 1 and the " + strconv.Itoa(n) + " acceptors")
 	}
-	return d.constructor(func(n sim.Node) sim.Process {
-		t := &textbookNode{rules: &r}
-		t.decreeNode = decreeNode{decreeRun: &d, self: n, rounds: t}
+	return d.nodeConstructor(func(n sim.Node) sim.Process {
+		t := &textbookNode{paxosRules: &r}
+		t.singleDecreeNode = singleDecreeNode{singleDecreeSettings: &d, self: n, roundRunner: t}
 		return t
 	}), nil
 }
 
 // nextAbove returns the lowest number of node self that is higher than seen, or its first number if
 // seen is sim.NoNumber.
-func (s *numbering) nextAbove(seen int64, self sim.Node) int64 {
+func (s *ballotNumbering) nextAbove(seen int64, self sim.Node) int64 {
 	if seen == sim.NoNumber {
-		return s.next(0, self)
+		return s.nextUnclaimed(0, self)
 	}
-	return s.next(s.ballot(seen, s.owner(seen, self)), self)
+	return s.nextUnclaimed(s.toBallot(seen, s.owner(seen, self)), self)
 }
 
-// validNumber returns n if it is a possible proposal number, and sim.NoNumber otherwise.
-func validNumber(n int64) int64 {
-	if n < 0 || n > maxNumber {
+// validBallotOrNone returns n if it is a possible proposal number, and sim.NoNumber otherwise.
+func validBallotOrNone(n int64) int64 {
+	if n < 0 || n > maxBallotNumber {
 		return sim.NoNumber
 	}
 	return n

@@ -6,10 +6,10 @@ import "github.com/synodlab/synod/core/sim"
 // with its number. The two numbers must be separate variables, because a promise must not change
 // the number under which the value was accepted (B-19). sim.NoNumber means none.
 type acceptor struct {
-	promised   int64
-	promisedTo proposerIncarnation // the proposer that received the promise
-	accepted   int64               // number under which value was accepted
-	value      sim.Value
+	promisedBallot int64
+	promisedTo     proposerIncarnation // the proposer that received the promise
+	acceptedBallot int64               // number under which value was accepted
+	acceptedValue  sim.Value
 }
 
 // proposerIncarnation identifies one incarnation of a proposer.
@@ -19,10 +19,10 @@ type proposerIncarnation struct {
 }
 
 // mayPromise reports whether the acceptor answers prepare(n) (Phase1b).
-func (a *acceptor) mayPromise(r *rules, n int64, from proposerIncarnation) bool {
-	bound := a.promised
-	if r.comparesAccepted {
-		bound = a.accepted
+func (a *acceptor) mayPromise(r *paxosRules, n int64, from proposerIncarnation) bool {
+	bound := a.promisedBallot
+	if r.prepareComparesAccepted {
+		bound = a.acceptedBallot
 	}
 	switch {
 	case n == sim.NoNumber:
@@ -36,58 +36,58 @@ func (a *acceptor) mayPromise(r *rules, n int64, from proposerIncarnation) bool 
 		// first reply may have been lost (B-13). Do not answer if a value has since been accepted
 		// under n, because the reply would then differ. Never answer a different proposer with the
 		// same number, or both could have their values chosen (B-18).
-		return a.promisedTo == from && a.accepted < n
+		return a.promisedTo == from && a.acceptedBallot < n
 	}
 	return r.prepareRule == "at-least"
 }
 
 // mayAccept reports whether the acceptor accepts a proposal with number n (Phase2b). By default it
 // does unless it has promised a higher number.
-func (a *acceptor) mayAccept(r *rules, n int64) bool {
+func (a *acceptor) mayAccept(r *paxosRules, n int64) bool {
 	switch {
 	case n == sim.NoNumber:
 		return false
 	case r.acceptRule == "equal":
-		return n == a.promised
+		return n == a.promisedBallot
 	case r.acceptRule == "above":
 		// Deliberately wrong: the acceptor rejects even the number that it promised, so nothing is
 		// ever chosen (B-18).
-		return n > a.promised
+		return n > a.promisedBallot
 	case r.acceptRule == "any":
 		return true
 	}
-	return n >= a.promised
+	return n >= a.promisedBallot
 }
 
 // onPrepare promises a number and reports the accepted value (phase 1b).
 func (t *textbookNode) onPrepare(m *sim.Message, out *sim.Out) {
-	a, from := &t.acceptor, proposerIncarnation{m.From, incarnationOf(m)}
+	a, from := &t.acceptor, proposerIncarnation{m.From, messageIncarnation(m)}
 	if !t.isAcceptor {
 		return
 	}
-	if !a.mayPromise(t.rules, m.N, from) {
-		t.refuse(m, out)
+	if !a.mayPromise(t.paxosRules, m.N, from) {
+		t.rejectBallot(m, out)
 		return
 	}
-	answer := sim.NewMessage(kindPromise)
+	answer := sim.NewMessage(msgPromise)
 	answer.N = m.N
-	if t.promiseReports && a.accepted != sim.NoNumber {
-		answer.NA, answer.VA = a.accepted, a.value
+	if t.promiseReportsVote && a.acceptedBallot != sim.NoNumber {
+		answer.NA, answer.VA = a.acceptedBallot, a.acceptedValue
 	}
 	// With answer-against=accepted, a prepare below the promised number is answered too, but the
 	// reply is not a new promise (T-06).
-	silent := m.N < a.promised
-	if m.N > a.promised {
-		a.promised, a.promisedTo = m.N, from
+	silent := m.N < a.promisedBallot
+	if m.N > a.promisedBallot {
+		a.promisedBallot, a.promisedTo = m.N, from
 		t.writePromised(out)
 	}
 	// Deliberately wrong: with a single variable for both numbers, the accepted value now looks
 	// newer than it is (B-19).
-	if t.oneVariable && a.value != 0 && m.N > a.accepted {
-		a.accepted = m.N
+	if t.singleBallotVariable && a.acceptedValue != 0 && m.N > a.acceptedBallot {
+		a.acceptedBallot = m.N
 		t.writeAccepted(out)
 	}
-	t.holdAnswer(out, m.From, answer, from.incarnation, silent)
+	t.replyWhenDurable(out, m.From, answer, from.incarnation, silent)
 	t.startRoundTimer(out)
 }
 
@@ -98,53 +98,53 @@ func (t *textbookNode) onAccept(m *sim.Message, out *sim.Out) {
 	if !t.isAcceptor || m.V == 0 {
 		return
 	}
-	if !a.mayAccept(t.rules, m.N) {
-		t.refuse(m, out)
+	if !a.mayAccept(t.paxosRules, m.N) {
+		t.rejectBallot(m, out)
 		return
 	}
-	fresh := a.accepted != m.N || a.value != m.V
-	if fresh && !(t.keepsHighest && m.N < a.accepted) {
-		a.accepted, a.value = m.N, m.V
+	fresh := a.acceptedBallot != m.N || a.acceptedValue != m.V
+	if fresh && !(t.keepsHighestVote && m.N < a.acceptedBallot) {
+		a.acceptedBallot, a.acceptedValue = m.N, m.V
 		// Accepting a proposal also promises its number. Otherwise a delayed accept with a lower
 		// number could replace a chosen value (B-14, T-12).
-		if t.acceptRaisesPromise && m.N > a.promised {
-			a.promised, a.promisedTo = m.N, proposerIncarnation{m.From, incarnationOf(m)}
+		if t.acceptRaisesPromise && m.N > a.promisedBallot {
+			a.promisedBallot, a.promisedTo = m.N, proposerIncarnation{m.From, messageIncarnation(m)}
 		}
 		t.writeAccepted(out)
 	}
-	answer := sim.NewMessage(kindAccepted)
+	answer := sim.NewMessage(msgAccepted)
 	answer.N, answer.V = m.N, m.V
-	t.holdAnswer(out, m.From, answer, incarnationOf(m), false)
+	t.replyWhenDurable(out, m.From, answer, messageIncarnation(m), false)
 	t.startRoundTimer(out)
 }
 
-// refuse rejects m because its number is too low. With refuse=nack, it notifies the sender.
-func (t *textbookNode) refuse(m *sim.Message, out *sim.Out) {
-	out.Refuse(m.From, m.N, t.promised)
+// rejectBallot rejects m because its number is too low. With refuse=nack, it notifies the sender.
+func (t *textbookNode) rejectBallot(m *sim.Message, out *sim.Out) {
+	out.Refuse(m.From, m.N, t.promisedBallot)
 	if t.sendsNacks {
-		answer := sim.NewMessage(kindNack)
-		answer.N, answer.Max = m.N, t.promised
-		t.holdAnswer(out, m.From, answer, incarnationOf(m), false)
+		answer := sim.NewMessage(msgNack)
+		answer.N, answer.Max = m.N, t.promisedBallot
+		t.replyWhenDurable(out, m.From, answer, messageIncarnation(m), false)
 	}
 }
 
-// holdAnswer queues a reply until the records that it depends on are durable (B-01).
-func (t *textbookNode) holdAnswer(
+// replyWhenDurable queues a reply until the records that it depends on are durable (B-01).
+func (t *textbookNode) replyWhenDurable(
 	out *sim.Out, to sim.Node, m sim.Message, incarnation uint64, noNewPromise bool,
 ) {
-	lsn := t.answerLSN
-	if t.answersEarly {
+	lsn := t.replyAfterLSN
+	if t.repliesBeforeSync {
 		lsn = 0
 	}
-	h := heldMessage{lsn: lsn, to: to, message: m, incarnation: incarnation,
+	h := outboxMessage{lsn: lsn, to: to, message: m, incarnation: incarnation,
 		noNewPromise: noNewPromise}
-	if !out.Kept() || !t.isHeld(&h) {
-		t.holdMessage(h)
+	if !out.Kept() || !t.isInOutbox(&h) {
+		t.sendWhenDurable(h)
 	}
 }
 
-// isHeld reports whether an equal answer waits in the outbox.
-func (t *textbookNode) isHeld(h *heldMessage) bool {
+// isInOutbox reports whether an equal answer waits in the outbox.
+func (t *textbookNode) isInOutbox(h *outboxMessage) bool {
 	for i := range t.outbox {
 		o := &t.outbox[i]
 		a, b := &o.message, &h.message
@@ -160,10 +160,11 @@ func (t *textbookNode) isHeld(h *heldMessage) bool {
 // writePromised writes the promised number and its proposer to disk. Without this record, a
 // restarted acceptor would accept lower numbers again (B-02).
 func (t *textbookNode) writePromised(out *sim.Out) {
-	if t.durableFields[diskPromised] {
-		t.buffer = appendUint64(t.buffer[:0], uint64(t.promised))
-		t.buffer = append(appendUint64(t.buffer, t.promisedTo.incarnation), byte(t.promisedTo.node))
-		t.answerLSN = out.Write(fieldPromised, t.buffer)
+	if t.durableFields[durableFieldPromised] {
+		t.encodeBuf = appendUint64(t.encodeBuf[:0], uint64(t.promisedBallot))
+		t.encodeBuf = append(appendUint64(t.encodeBuf, t.promisedTo.incarnation),
+			byte(t.promisedTo.node))
+		t.replyAfterLSN = out.Write(diskFieldPromised, t.encodeBuf)
 	}
 }
 
@@ -171,31 +172,31 @@ func (t *textbookNode) writePromised(out *sim.Out) {
 // If the promise needed a second record, a crash between the two could keep the vote and lose the
 // promise (B-06).
 func (t *textbookNode) writeAccepted(out *sim.Out) {
-	if t.durableFields[diskAccepted] || t.durableFields[diskAcceptedValue] {
-		t.buffer = appendUint64(t.buffer[:0], uint64(t.accepted))
-		t.buffer = append(t.buffer, t.place.Log.Names.Bytes(t.value)...)
-		t.answerLSN = out.Write(fieldAccepted, t.buffer)
+	if t.durableFields[durableFieldAccepted] || t.durableFields[durableFieldAcceptedValue] {
+		t.encodeBuf = appendUint64(t.encodeBuf[:0], uint64(t.acceptedBallot))
+		t.encodeBuf = append(t.encodeBuf, t.runConfig.Log.Names.Bytes(t.acceptedValue)...)
+		t.replyAfterLSN = out.Write(diskFieldAccepted, t.encodeBuf)
 	}
 }
 
 // restoreAcceptor restores the acceptor's state from disk.
 func (t *textbookNode) restoreAcceptor(d *sim.Disk) {
 	a := &t.acceptor
-	*a = acceptor{promised: sim.NoNumber, accepted: sim.NoNumber}
-	if b := d.Field(fieldPromised); b != nil {
-		a.promised = int64(getUint64(b))
+	*a = acceptor{promisedBallot: sim.NoNumber, acceptedBallot: sim.NoNumber}
+	if b := d.Field(diskFieldPromised); b != nil {
+		a.promisedBallot = int64(getUint64(b))
 		a.promisedTo = proposerIncarnation{sim.Node(b[16]), getUint64(b[8:])}
 	}
-	if b := d.Field(fieldAccepted); b != nil {
-		if t.durableFields[diskAccepted] {
-			a.accepted = int64(getUint64(b))
+	if b := d.Field(diskFieldAccepted); b != nil {
+		if t.durableFields[durableFieldAccepted] {
+			a.acceptedBallot = int64(getUint64(b))
 		}
-		if t.durableFields[diskAcceptedValue] {
-			a.value = t.place.Log.Names.OfBytes(b[8:])
+		if t.durableFields[durableFieldAcceptedValue] {
+			a.acceptedValue = t.runConfig.Log.Names.OfBytes(b[8:])
 		}
 	}
 	// An accept also promises its number, but writes no separate promise record (B-06).
-	if t.restoresBoth && t.acceptRaisesPromise {
-		a.promised = max(a.promised, a.accepted)
+	if t.restoresPromiseFromVote && t.acceptRaisesPromise {
+		a.promisedBallot = max(a.promisedBallot, a.acceptedBallot)
 	}
 }

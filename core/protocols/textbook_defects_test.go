@@ -89,7 +89,7 @@ var defects = []struct{ id, options, steps, breaks string }{
 		"deliver accept P1 -> a2 a3\n", "chosen-once promise"},
 }
 
-func TestEachWrongRuleFailsItsCounterexample(t *testing.T) {
+func TestEachBrokenPaxosRuleFailsItsCounterexample(t *testing.T) {
 	for _, d := range defects {
 		t.Run(d.id, func(t *testing.T) {
 			v, err := scenario.RunFile(parsed(t, d.id,
@@ -110,7 +110,7 @@ func breaking(checks string) (lines string) {
 	return lines
 }
 
-func TestCorrectRulesPassEveryCounterexample(t *testing.T) {
+func TestCorrectPaxosPassesTheCounterexamplesForBrokenRules(t *testing.T) {
 	for _, d := range defects {
 		for _, right := range []string{"paxos", "textbook", "textbook accept=equal keep=highest"} {
 			text := "protocol textbook " + d.options + "\n" + d.steps + breaking(d.breaks) +
@@ -125,7 +125,7 @@ func TestCorrectRulesPassEveryCounterexample(t *testing.T) {
 	}
 }
 
-func TestPromisingALowerBallotOnlyCostsRounds(t *testing.T) { // T-06
+func TestAnsweringAPrepareBelowThePromisedBallotIsSafe(t *testing.T) { // T-06
 	text := "protocol textbook answer-against=accepted\n" + three +
 		"P1 proposes v1 with 1\ndeliver prepare P1 -> a1 a2\nP0 proposes v0 with 0\n" +
 		"deliver prepare P0 -> a1 a2\nexpect sent promise(0) = 2\nexpect a1.promised = 1\n" +

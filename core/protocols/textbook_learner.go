@@ -2,48 +2,48 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// maxTallies is the number of proposals whose votes a learner remembers. It forgets the
+// maxLearnerTallies is the number of proposals whose votes a learner remembers. It forgets the
 // lowest-numbered one first.
-const maxTallies = 4
+const maxLearnerTallies = 4
 
 // countVote counts a vote if this node is a learner, and learns the value once a quorum has voted
 // for it.
 func (t *textbookNode) countVote(m *sim.Message, out *sim.Out) {
-	isLearner := t.place.Roles[t.self]&sim.Learner != 0 || t.learnRule == "all"
+	isLearner := t.runConfig.Roles[t.self]&sim.Learner != 0 || t.learnRule == "all"
 	if !isLearner || m.N == sim.NoNumber || m.V == 0 ||
-		t.place.Roles[m.From]&sim.Acceptor == 0 {
+		t.runConfig.Roles[m.From]&sim.Acceptor == 0 {
 		return
 	}
-	if v := t.addVote(m); v != nil && v.votes.hasQuorum(t.acceptQuorum, t.countsMessages) {
+	if v := t.addVote(m); v != nil && v.votes.hasQuorum(t.acceptQuorum, t.countsDuplicateReplies) {
 		t.learn(v.value, out)
 	}
 }
 
 // addVote adds m to the tally for its value and number, and returns that tally. It returns nil if
 // the number is too low to be remembered.
-func (t *textbookNode) addVote(m *sim.Message) *tally {
-	for i := range t.tallies {
-		x := &t.tallies[i]
+func (t *textbookNode) addVote(m *sim.Message) *voteTally {
+	for i := range t.voteTallies {
+		x := &t.voteTallies[i]
 		// Votes for the same value under different numbers must not be added up (B-20).
-		if x.value == m.V && (x.n == m.N || t.countsAcrossNumbers) {
-			x.n = max(x.n, m.N)
+		if x.value == m.V && (x.ballot == m.N || t.countsAcrossBallots) {
+			x.ballot = max(x.ballot, m.N)
 			x.votes.add(m.From)
 			return x
 		}
 	}
-	if len(t.tallies) < maxTallies {
-		t.tallies = append(t.tallies, tally{n: sim.NoNumber})
+	if len(t.voteTallies) < maxLearnerTallies {
+		t.voteTallies = append(t.voteTallies, voteTally{ballot: sim.NoNumber})
 	}
-	low := &t.tallies[0]
-	for i := range t.tallies {
-		if t.tallies[i].n < low.n {
-			low = &t.tallies[i]
+	low := &t.voteTallies[0]
+	for i := range t.voteTallies {
+		if t.voteTallies[i].ballot < low.ballot {
+			low = &t.voteTallies[i]
 		}
 	}
-	if low.n > m.N {
+	if low.ballot > m.N {
 		return nil
 	}
-	*low = tally{n: m.N, value: m.V}
+	*low = voteTally{ballot: m.N, value: m.V}
 	low.votes.add(m.From)
 	return low
 }
@@ -53,8 +53,8 @@ func (t *textbookNode) learn(v sim.Value, out *sim.Out) {
 	if t.chosenValue != 0 || v == 0 {
 		return
 	}
-	if t.durableFields[diskLearnt] {
-		out.Write(fieldValue, t.place.Log.Names.Bytes(v))
+	if t.durableFields[durableFieldChosenValue] {
+		out.Write(diskFieldChosenValue, t.runConfig.Log.Names.Bytes(v))
 	}
 	t.setChosen(v, out)
 }
@@ -63,9 +63,9 @@ func (t *textbookNode) learn(v sim.Value, out *sim.Out) {
 // wrong, because the commands may still be chosen (B-22).
 func (t *textbookNode) replyFailed(out *sim.Out) {
 	for _, w := range t.waitingCommands {
-		if client, _ := t.place.Command(w); client != sim.NoNode {
-			m := sim.NewMessage(kindReply)
-			m.V, m.VA = w, t.place.Log.Names.Of("failed")
+		if client, _ := t.runConfig.Command(w); client != sim.NoNode {
+			m := sim.NewMessage(msgReply)
+			m.V, m.VA = w, t.runConfig.Log.Names.Of("failed")
 			out.Send(client, m)
 		}
 	}

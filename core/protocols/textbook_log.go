@@ -5,14 +5,14 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// textbookLog is a simple Multi-Paxos that does not use the production replica. It sends one
-// message for each slot and never retransmits. By default, a server becomes the leader only at the
-// scenario's request.
+// textbookLogProtocol is a simple Multi-Paxos that does not use the production replica. It sends
+// one message for each slot and never retransmits. By default, a server becomes the leader only at
+// the scenario's request.
 //
 // Each option breaks one of the rules that a log needs in addition to single-value Paxos. The
 // option's description names the scenarios that show the failure, from B-05 to B-55 in
 // library/pitfalls. The correct variant follows Meling's slides on Paxos (A-M15).
-var textbookLog = Protocol{
+var textbookLogProtocol = Protocol{
 	Name:  "textbook-log",
 	Title: "Textbook Multi-Paxos, with options that break its rules",
 	Seeds: []string{"A-M15"},
@@ -69,16 +69,16 @@ var textbookLog = Protocol{
 			Doc: "whether a corrupt message is dropped, or is processed with a wrong slot or " +
 				"number (B-55)"},
 	},
-	Kinds: []Kind{requestKind, replyKind, prepareKind,
-		{Name: "promise", Words: promiseKind.Words, Fields: []string{"n", "n_a", "v_a", "seq"}},
-		acceptKind, acceptedKind,
-		{Name: "chosen", Words: chosenKind.Words, Fields: []string{"n", "v", "seq"}},
+	Kinds: []Kind{requestMsgKind, replyMsgKind, prepareMsgKind,
+		{Name: "promise", Words: promiseMsgKind.Words, Fields: []string{"n", "n_a", "v_a", "seq"}},
+		acceptMsgKind, acceptedMsgKind,
+		{Name: "chosen", Words: chosenMsgKind.Words, Fields: []string{"n", "v", "seq"}},
 		{Name: "fetch", Words: Words{"fetch"}, Fields: []string{"seq"}},
 		{Name: "confirm", Words: Words{"confirm"}, Fields: []string{"n", "seq"}},
 		{Name: "confirmed", Words: Words{"confirmed"}, Fields: []string{"n", "seq", "max"}},
 		{Name: "snapshot", Words: Words{"snapshot"}, Fields: []string{"seq"}},
 		{Name: "beat", Words: Words{"beat"}, Fields: []string{"n"}, Beat: true}},
-	Rows:   multiPaxos.Rows,
+	Rows:   multiPaxosProtocol.Rows,
 	Timers: []string{"retry", "election", "beat"},
 	Checks: []string{"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
 		"safe-proposal", "order", "prefix", "once", "linearizable", "all-execute", "decides",
@@ -90,61 +90,60 @@ var textbookLog = Protocol{
 	Judged: func(p *sim.Place, _ Options) Judged {
 		servers := p.With(sim.Server)
 		return Judged{Acceptors: servers, Quorum: len(servers)/2 + 1,
-			Accept: kindTextbookAccept + 1, AcceptPromises: true}
+			Accept: msgTextbookAccept + 1, AcceptPromises: true}
 	},
-	Open: openTextbookLog,
+	Open: openTextbookLogProtocol,
 }
 
 // The message kinds of textbook-log.
 const (
-	kindTextbookPrepare uint8 = iota + kindReply + 1
-	kindTextbookPromise
-	kindTextbookAccept
-	kindTextbookAccepted
-	kindTextbookChosen
-	kindTextbookFetch
-	kindTextbookConfirm
-	kindTextbookConfirmed
-	kindTextbookSnapshot
-	kindTextbookHeartbeat
+	msgTextbookPrepare uint8 = iota + msgReply + 1
+	msgTextbookPromise
+	msgTextbookAccept
+	msgTextbookAccepted
+	msgTextbookChosen
+	msgTextbookFetch
+	msgTextbookConfirmLeader
+	msgTextbookLeaderConfirmed
+	msgTextbookSnapshot
+	msgTextbookHeartbeat
 )
 
-// maxSlots limits the length of the log. A forged message with a higher slot is ignored.
-const maxSlots = 1 << 16
+// maxLogSlots limits the length of the log. A forged message with a higher slot is ignored.
+const maxLogSlots = 1 << 16
 
-// logRun holds the state that all servers of one run share.
-type logRun struct {
-	place              *sim.Place
-	servers            []sim.Node // includes the spares
-	initialMembers     uint64     // set of the initial members
-	memberRule         string
-	campaignsOnTimeout bool // servers start elections on their own after a timeout
-	numbers            *numbering
-	promisePartRule    string
-	gapRule            string
-	commitsAnyVote     bool // a chosen message commits a value from any round (B-28)
-	executesEarly      bool // a slot is executed without waiting for earlier slots (B-29)
-	dedupRule          string
-	dropsVotes         bool // an acceptor discards its votes when it promises (B-12)
-	transferRule       string
-	snapshotLoss       string
-	readRule           string
-	skipsPromises      bool // a leader proposes without promises from a slot's members (B-46)
-	joinersLearn       bool // a new member catches up before it votes
-	startsDamaged      bool // a server boots with a damaged log, truncating it at the damage (B-07)
-	ignoresChecksum    bool // corrupt messages are processed (B-55)
+// textbookLogSettings holds the state that all servers of one run share.
+type textbookLogSettings struct {
+	servers                []sim.Node // includes the spares
+	initialMembers         uint64     // set of the initial members
+	membershipRule         string
+	campaignsOnTimeout     bool // servers start elections on their own after a timeout
+	ballotNumbering        *ballotNumbering
+	partialPromiseRule     string
+	gapFillRule            string
+	commitsStaleVotes      bool // a chosen message commits a value from any round (B-28)
+	executesOutOfOrder     bool // a slot is executed without waiting for earlier slots (B-29)
+	dedupRule              string
+	dropsVotesOnPromise    bool // an acceptor discards its votes when it promises (B-12)
+	catchUpRule            string
+	stateLostInSnapshot    string
+	readRule               string
+	skipsNewMemberPromises bool // a leader proposes without promises from a slot's members (B-46)
+	joinersCatchUpFirst    bool // a new member catches up before it votes
+	bootsWithDamagedLog    bool // a server truncates its log at the damage (B-07)
+	ignoresChecksum        bool // corrupt messages are processed (B-55)
 }
 
-func openTextbookLog(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	b := &logRun{place: p, servers: p.With(sim.Server | sim.Spare),
-		promisePartRule: o.Word("parts"),
-		memberRule:      o.Word("members"), campaignsOnTimeout: o.Word("elect") == "timeout",
-		gapRule: o.Word("gaps"), commitsAnyVote: o.Word("commit") == "any",
-		executesEarly: o.Word("execute") == "each", dedupRule: o.Word("once"),
-		dropsVotes: o.Word("join") == "drop", snapshotLoss: o.Word("snapshot"),
-		readRule: o.Word("reads"), skipsPromises: o.Word("promises") == "first",
-		joinersLearn:  o.Word("joiner") == "learns",
-		startsDamaged: o.Word("damage") == "cut", transferRule: o.Word("taken"),
+func openTextbookLogProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
+	b := &textbookLogSettings{servers: p.With(sim.Server | sim.Spare),
+		partialPromiseRule: o.Word("parts"),
+		membershipRule:     o.Word("members"), campaignsOnTimeout: o.Word("elect") == "timeout",
+		gapFillRule: o.Word("gaps"), commitsStaleVotes: o.Word("commit") == "any",
+		executesOutOfOrder: o.Word("execute") == "each", dedupRule: o.Word("once"),
+		dropsVotesOnPromise: o.Word("join") == "drop", stateLostInSnapshot: o.Word("snapshot"),
+		readRule: o.Word("reads"), skipsNewMemberPromises: o.Word("promises") == "first",
+		joinersCatchUpFirst: o.Word("joiner") == "learns",
+		bootsWithDamagedLog: o.Word("damage") == "cut", catchUpRule: o.Word("taken"),
 		ignoresChecksum: o.Word("checksum") == "no"}
 	for _, n := range p.With(sim.Server) {
 		b.initialMembers |= 1 << n
@@ -153,21 +152,22 @@ func openTextbookLog(p *sim.Place, o Options) (func(sim.Node) sim.Process, error
 		return nil, Error("textbook-log needs servers: servers S1 S2 S3")
 	}
 	var err error
-	if b.numbers, err = newNumbering(p, "modular"); err != nil {
+	if b.ballotNumbering, err = newBallotNumbering(p, "modular"); err != nil {
 		return nil, err
 	}
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&(sim.Server|sim.Spare) == 0 {
-			return &tableClient{newClient(p, p.With(sim.Server)[:1]), rowLogAnswer}
+			return &replyDisplayingClient{newClient(p, p.With(sim.Server)[:1]),
+				replicaDisplayRowReply}
 		}
-		return newLogServer(b, n)
+		return newLogServer(p, b, n)
 	}, nil
 }
 
-func newLogServer(b *logRun, self sim.Node) *logServer {
-	s := &logServer{logRun: b, service: newService(b.place, self), self: self,
-		promised: sim.NoNumber, highestSeen: sim.NoNumber}
-	s.executesRepeats = b.dedupRule == "no"
-	s.number = sim.NoNumber
+func newLogServer(p *sim.Place, b *textbookLogSettings, self sim.Node) *logServer {
+	s := &logServer{textbookLogSettings: b, commandExecutor: newCommandExecutor(p, self),
+		self: self, promisedBallot: sim.NoNumber, highestSeenBallot: sim.NoNumber}
+	s.executesDuplicates = b.dedupRule == "no"
+	s.ballot = sim.NoNumber
 	return s
 }

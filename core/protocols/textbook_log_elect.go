@@ -12,7 +12,7 @@ const heartbeatsPerTimeout = 4
 // reach anyone (B-52, B-54).
 func (s *logServer) resetElectionTimer(out *sim.Out) {
 	if s.campaignsOnTimeout {
-		out.SetIdle(timerElection, s.logRun.place.Timeout)
+		out.SetIdle(timerElection, s.runConfig.Timeout)
 	}
 }
 
@@ -23,7 +23,7 @@ func (s *logServer) onTimer(timer uint8, out *sim.Out) {
 		return
 	}
 	s.resetElectionTimer(out)
-	if member := s.membersOf(int64(s.executed)+1)>>s.self&1 == 1; member && !s.leading {
+	if member := s.membersAtSlot(int64(s.executedCount)+1)>>s.self&1 == 1; member && !s.leading {
 		s.campaign(sim.NoNumber, out)
 	}
 }
@@ -33,13 +33,13 @@ func (s *logServer) sendHeartbeat(out *sim.Out) {
 	if !s.campaignsOnTimeout || !s.leading {
 		return
 	}
-	m := sim.NewMessage(kindTextbookHeartbeat)
-	m.N = s.number
+	m := sim.NewMessage(msgTextbookHeartbeat)
+	m.N = s.ballot
 	for _, to := range s.servers {
 		if to != s.self {
 			out.Send(to, m)
 		}
 	}
-	every := max(s.logRun.place.Timeout.Lo/heartbeatsPerTimeout, 1)
+	every := max(s.runConfig.Timeout.Lo/heartbeatsPerTimeout, 1)
 	out.SetIdle(timerHeartbeat, sim.Range{Lo: every, Hi: every})
 }

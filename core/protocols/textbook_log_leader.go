@@ -9,22 +9,22 @@ import (
 
 // logLeaderState is the state of a logServer that is leading or collecting promises.
 type logLeaderState struct {
-	number     int64 // number of its last round; sim.NoNumber if it has never started one
+	ballot     int64 // ballot of its last round; sim.NoNumber if it has never started one
 	phase1Done bool  // phase 1 is complete
 	leading    bool
-	promises   responders
-	// partsReceived lists, for each node, the slots for which a part of its promise has arrived.
-	// Slot 0 stands for a promise that reports nothing.
-	partsReceived    [][]int64
-	reportedVotes    []logSlot // by slot: the report with the highest number
-	proposals        []proposal
-	waitingProposals []sim.Value // commands to propose after the reported slots
+	promises   responderSet
+	// promisePartsReceived lists, for each node, the slots for which a part of its promise has
+	// arrived. Slot 0 stands for a promise that reports nothing.
+	promisePartsReceived [][]int64
+	reportedVotes        []logSlot // by slot: the report with the highest number
+	proposals            []proposal
+	waitingProposals     []sim.Value // commands to propose after the reported slots
 }
 
 // proposal is a leader's proposal for one slot. Its value is 0 if the slot is left empty.
 type proposal struct {
 	value  sim.Value
-	votes  responders
+	votes  responderSet
 	chosen bool
 }
 
@@ -33,27 +33,27 @@ type proposal struct {
 // (B-15).
 func (s *logServer) campaign(n int64, out *sim.Out) string {
 	if n == sim.NoNumber {
-		n = s.numbers.nextAbove(s.highestSeen, s.self)
-	} else if why := s.numbers.refusal(n, s.self); why != "" {
+		n = s.ballotNumbering.nextAbove(s.highestSeenBallot, s.self)
+	} else if why := s.ballotNumbering.checkNumber(n, s.self); why != "" {
 		return why
-	} else if n <= s.highestSeen {
+	} else if n <= s.highestSeenBallot {
 		return "the node has already seen a number at least this high"
 	}
 	s.stepDown(out)
-	s.logLeaderState = logLeaderState{number: n,
-		partsReceived: make([][]int64, len(s.logRun.place.Nodes))}
-	s.highestSeen, s.promised = n, n
-	s.writeRecord(out, recordPromise, n, 0, 0)
+	s.logLeaderState = logLeaderState{ballot: n,
+		promisePartsReceived: make([][]int64, len(s.runConfig.Nodes))}
+	s.highestSeenBallot, s.promisedBallot = n, n
+	s.writeRecord(out, recordKindPromise, n, 0, 0)
 	out.Round(n)
-	m := sim.NewMessage(kindTextbookPrepare)
+	m := sim.NewMessage(msgTextbookPrepare)
 	m.N = n
 	out.Broadcast(s.servers, m)
 	return ""
 }
 
-// noteNumber remembers the highest number. A leader that sees a higher one than its own steps down.
-func (s *logServer) noteNumber(n int64, out *sim.Out) {
-	if s.highestSeen = max(s.highestSeen, n); s.highestSeen > s.number {
+// noteBallot remembers the highest number. A leader that sees a higher one than its own steps down.
+func (s *logServer) noteBallot(n int64, out *sim.Out) {
+	if s.highestSeenBallot = max(s.highestSeenBallot, n); s.highestSeenBallot > s.ballot {
 		s.stepDown(out)
 	}
 }
@@ -62,7 +62,7 @@ func (s *logServer) stepDown(out *sim.Out) {
 	if s.leading {
 		s.leading = false
 		s.leaderReads = leaderReads{}
-		out.StepDown(s.number)
+		out.StepDown(s.ballot)
 	}
 }
 
@@ -70,20 +70,20 @@ func (s *logServer) stepDown(out *sim.Out) {
 func (s *logServer) onPromise(m *sim.Message, out *sim.Out) {
 	// Ignore a promise for an earlier round, because its sender may have accepted other values
 	// since (B-16).
-	if m.N == sim.NoNumber || m.N != s.number || m.Seq > maxSlots {
+	if m.N == sim.NoNumber || m.N != s.ballot || m.Seq > maxLogSlots {
 		return
 	}
 	slot := max(m.Seq, 0)
 	if slot > 0 && m.NA != sim.NoNumber {
-		s.noteReport(slot, m)
+		s.noteReportedVote(slot, m)
 	}
-	got := &s.partsReceived[m.From]
+	got := &s.promisePartsReceived[m.From]
 	if !slices.Contains(*got, slot) {
 		*got = append(*got, slot)
 	}
 	// Wait for all parts. A missing part may report a chosen value, whose slot would otherwise look
 	// free (B-24).
-	if s.promisePartRule == "all" && uint64(len(*got)) < max(incarnationOf(m), 1) {
+	if s.partialPromiseRule == "all" && uint64(len(*got)) < max(messageIncarnation(m), 1) {
 		return
 	}
 	s.promises.add(m.From)
@@ -93,23 +93,23 @@ func (s *logServer) onPromise(m *sim.Message, out *sim.Out) {
 		// configuration. It may complete the majority that the leader needs to propose in that
 		// configuration's slots.
 		s.proposeNext(out)
-	case s.promises.hasMajorityOf(s.membersOf(int64(s.executed) + 1)):
+	case s.promises.hasMajorityOf(s.membersAtSlot(int64(s.executedCount) + 1)):
 		s.phase1Done = true
 		s.becomeLeader(out)
 	}
 }
 
-// noteReport keeps, for each slot, the reported value with the highest number. It is the only value
-// that may already be chosen.
-func (s *logServer) noteReport(slot int64, m *sim.Message) {
-	if l := s.reportedAt(slot); m.NA > l.n {
-		l.n, l.value = m.NA, m.VA
+// noteReportedVote keeps, for each slot, the reported value with the highest number. It is the only
+// value that may already be chosen.
+func (s *logServer) noteReportedVote(slot int64, m *sim.Message) {
+	if l := s.reportedVoteAt(slot); m.NA > l.ballot {
+		l.ballot, l.value = m.NA, m.VA
 	}
 }
 
-func (s *logServer) reportedAt(slot int64) *logSlot {
+func (s *logServer) reportedVoteAt(slot int64) *logSlot {
 	for int64(len(s.reportedVotes)) < slot {
-		s.reportedVotes = append(s.reportedVotes, logSlot{n: sim.NoNumber})
+		s.reportedVotes = append(s.reportedVotes, logSlot{ballot: sim.NoNumber})
 	}
 	return &s.reportedVotes[slot-1]
 }
@@ -118,25 +118,25 @@ func (s *logServer) reportedAt(slot int64) *logSlot {
 // new number, because the value may have only a single vote (B-25). It fills the gaps with no-ops,
 // because no slot after a gap can be executed (B-26). It then proposes the waiting commands.
 func (s *logServer) becomeLeader(out *sim.Out) {
-	s.leading = s.highestSeen == s.number
+	s.leading = s.highestSeenBallot == s.ballot
 	if s.leading {
-		out.Lead(s.number)
+		out.Lead(s.ballot)
 		s.sendHeartbeat(out)
 	}
 	for i := range s.log {
 		if l := &s.log[i]; l.chosen {
-			s.reportedAt(int64(i + 1)).value = l.value
+			s.reportedVoteAt(int64(i + 1)).value = l.value
 		}
 	}
 	// Deliberately wrong: closing the gaps moves reported values to other slots, where they may be
 	// chosen a second time (B-26).
-	if s.gapRule == "compact" {
+	if s.gapFillRule == "compact" {
 		s.reportedVotes = slices.DeleteFunc(s.reportedVotes, func(l logSlot) bool {
 			return l.value == 0
 		})
 	}
-	s.waitingProposals = append(s.waitingProposals, s.waitingCommands...)
-	s.waitingCommands = nil
+	s.waitingProposals = append(s.waitingProposals, s.unproposedCommands...)
+	s.unproposedCommands = nil
 	s.proposeNext(out)
 }
 
@@ -150,7 +150,7 @@ func (s *logServer) nextProposal(slot int64) (sim.Value, bool) {
 		return 0, false
 	}
 	v := s.reportedVotes[slot-1].value
-	if v == 0 && s.gapRule != "leave" {
+	if v == 0 && s.gapFillRule != "leave" {
 		v = s.noOp()
 	}
 	return v, true
@@ -163,7 +163,7 @@ func (s *logServer) proposeNext(out *sim.Out) {
 		may := s.mayPropose(slot)
 		// A slot that is known to be chosen needs no proposal. Its members may have left the
 		// cluster long ago, in which case they will never promise.
-		known := slot <= int64(len(s.log)) && s.slot(slot).chosen
+		known := slot <= int64(len(s.log)) && s.slotState(slot).chosen
 		v, any := s.nextProposal(slot)
 		if !any || v != 0 && !may && !known {
 			return
@@ -173,32 +173,32 @@ func (s *logServer) proposeNext(out *sim.Out) {
 		}
 		s.proposals = append(s.proposals, proposal{value: v, chosen: !may})
 		if v != 0 && may {
-			m := sim.NewMessage(kindTextbookAccept)
-			m.N, m.V, m.Seq = s.number, v, slot
-			to := s.membersOf(slot)
-			if named, ok := s.parseConfig(v); ok && s.memberRule == "appended" {
+			m := sim.NewMessage(msgTextbookAccept)
+			m.N, m.V, m.Seq = s.ballot, v, slot
+			to := s.membersAtSlot(slot)
+			if named, ok := s.parseMemberConfig(v); ok && s.membershipRule == "appended" {
 				to = named
 			}
-			out.Broadcast(nodesOf(to), m)
+			out.Broadcast(nodesInBitset(to), m)
 		}
 	}
 }
 
 // onAccepted counts a vote for one slot (phase 2b), and announces the slot once it is chosen.
 func (s *logServer) onAccepted(m *sim.Message, out *sim.Out) {
-	if !s.phase1Done || m.N != s.number || m.Seq > int64(len(s.proposals)) {
+	if !s.phase1Done || m.N != s.ballot || m.Seq > int64(len(s.proposals)) {
 		return
 	}
 	p := &s.proposals[m.Seq-1]
 	p.votes.add(m.From)
-	if p.chosen || p.value == 0 || !p.votes.hasMajorityOf(s.membersOf(m.Seq)) {
+	if p.chosen || p.value == 0 || !p.votes.hasMajorityOf(s.membersAtSlot(m.Seq)) {
 		return
 	}
 	p.chosen = true
 	for _, to := range s.servers {
 		if to != s.self {
-			c := sim.NewMessage(kindTextbookChosen)
-			c.N, c.Seq = s.number, m.Seq
+			c := sim.NewMessage(msgTextbookChosen)
+			c.N, c.Seq = s.ballot, m.Seq
 			out.Send(to, c)
 		}
 	}
@@ -210,33 +210,33 @@ func (s *logServer) onAccepted(m *sim.Message, out *sim.Out) {
 // becomes the leader.
 func (s *logServer) onRequest(v sim.Value, out *sim.Out) {
 	switch {
-	case s.hasExecuted(v) && !s.executesRepeats:
+	case s.hasExecuted(v) && !s.executesDuplicates:
 		// The answer was lost, and the client asks again (B-31).
 		s.reply(out, v)
-	case (s.leading || s.readsAnywhere()) && s.isRead(v):
+	case (s.leading || s.followersServeReads()) && s.isRead(v):
 		s.onRead(v, out)
-	case slices.Contains(s.clientCommands, v):
+	case slices.Contains(s.unansweredCommands, v):
 	default:
-		s.clientCommands = append(s.clientCommands, v)
+		s.unansweredCommands = append(s.unansweredCommands, v)
 		if s.leading {
 			s.waitingProposals = append(s.waitingProposals, v)
 			s.proposeNext(out)
 		} else {
-			s.waitingCommands = append(s.waitingCommands, v)
+			s.unproposedCommands = append(s.unproposedCommands, v)
 		}
 	}
 }
 
-// appendState appends the encoding of every field that can affect a later step.
-func (l *logLeaderState) appendState(dst []byte, names *trace.Names) []byte {
-	dst = appendUint64(appendUint64(dst, uint64(l.number)), l.promises.nodes)
+// encodeState appends the encoding of every field that can affect a later step.
+func (l *logLeaderState) encodeState(dst []byte, names *trace.Names) []byte {
+	dst = appendUint64(appendUint64(dst, uint64(l.ballot)), l.promises.nodes)
 	if l.phase1Done {
 		dst = append(dst, 'r')
 	}
 	if l.leading {
 		dst = append(dst, 'l')
 	}
-	for _, slots := range l.partsReceived {
+	for _, slots := range l.promisePartsReceived {
 		dst = append(dst, byte(len(slots)))
 		for _, slot := range slots {
 			dst = appendUint64(dst, uint64(slot))
@@ -244,7 +244,7 @@ func (l *logLeaderState) appendState(dst []byte, names *trace.Names) []byte {
 	}
 	for i := range l.reportedVotes {
 		dst = appendUint64(append(dst, names.Bytes(l.reportedVotes[i].value)...),
-			uint64(l.reportedVotes[i].n))
+			uint64(l.reportedVotes[i].ballot))
 	}
 	for i := range l.proposals {
 		p := &l.proposals[i]

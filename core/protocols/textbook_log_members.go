@@ -12,64 +12,64 @@ import (
 // it cannot know whose votes count (B-44). Lamport, Malkhi and Zhou describe a scheme in which a
 // configuration takes effect α slots later; this is that scheme with α = 1.
 
-const configWord = "members "
+const memberConfigPrefix = "members "
 
-// onMembers proposes a configuration with the given nodes as its members.
-func (s *logServer) onMembers(nodes []sim.Node, out *sim.Out) string {
+// onMemberChange proposes a configuration with the given nodes as its members.
+func (s *logServer) onMemberChange(nodes []sim.Node, out *sim.Out) string {
 	if !s.leading {
 		return "the node is not the leader"
 	}
-	text := configWord
+	text := memberConfigPrefix
 	for i, n := range nodes {
-		if s.logRun.place.Roles[n]&(sim.Server|sim.Spare) == 0 {
-			return s.logRun.place.Nodes[n] + " is neither a server nor a spare"
+		if s.runConfig.Roles[n]&(sim.Server|sim.Spare) == 0 {
+			return s.runConfig.Nodes[n] + " is neither a server nor a spare"
 		}
 		if i > 0 {
 			text += " "
 		}
-		text += s.logRun.place.Nodes[n]
+		text += s.runConfig.Nodes[n]
 	}
-	v := s.logRun.place.Log.Names.Of(text)
+	v := s.runConfig.Log.Names.Of(text)
 	out.Note(sim.Proposes, v)
 	s.waitingProposals = append(s.waitingProposals, v)
 	s.proposeNext(out)
 	return ""
 }
 
-// parseConfig returns the members listed in v, and whether v is a configuration.
-func (s *logServer) parseConfig(v sim.Value) (members uint64, ok bool) {
-	text, ok := strings.CutPrefix(s.logRun.place.Log.Names.Text(v), configWord)
+// parseMemberConfig returns the members listed in v, and whether v is a configuration.
+func (s *logServer) parseMemberConfig(v sim.Value) (members uint64, ok bool) {
+	text, ok := strings.CutPrefix(s.runConfig.Log.Names.Text(v), memberConfigPrefix)
 	if !ok {
 		return 0, false
 	}
 	for name := range strings.FieldsSeq(text) {
-		if n := slices.Index(s.logRun.place.Nodes, name); n >= 0 {
+		if n := slices.Index(s.runConfig.Nodes, name); n >= 0 {
 			members |= 1 << n
 		}
 	}
 	return members, members != 0
 }
 
-// noteConfig remembers that a slot holds a configuration.
-func (s *logServer) noteConfig(slot int64, v sim.Value) {
-	if _, ok := s.parseConfig(v); !ok {
+// noteMemberConfig remembers that a slot holds a configuration.
+func (s *logServer) noteMemberConfig(slot int64, v sim.Value) {
+	if _, ok := s.parseMemberConfig(v); !ok {
 		return
 	}
-	if at, found := slices.BinarySearch(s.configs, slot); !found {
-		s.configs = slices.Insert(s.configs, at, slot)
+	if at, found := slices.BinarySearch(s.memberConfigSlots, slot); !found {
+		s.memberConfigSlots = slices.Insert(s.memberConfigSlots, at, slot)
 	}
 }
 
-// membersOf returns the members whose votes count in a slot: those of the last configuration that
-// this server knows to be chosen in an earlier slot. The deliberately wrong variants use the newest
-// configuration regardless of its slot (B-47), or even one that is only accepted (B-45).
-func (s *logServer) membersOf(slot int64) uint64 {
+// membersAtSlot returns the members whose votes count in a slot: those of the last configuration
+// that this server knows to be chosen in an earlier slot. The deliberately wrong variants use the
+// newest configuration regardless of its slot (B-47), or even one that is only accepted (B-45).
+func (s *logServer) membersAtSlot(slot int64) uint64 {
 	members := s.initialMembers
-	for _, at := range s.configs {
-		l := s.slot(at)
-		named, ok := s.parseConfig(l.value)
+	for _, at := range s.memberConfigSlots {
+		l := s.slotState(at)
+		named, ok := s.parseMemberConfig(l.value)
 		counts := l.chosen
-		switch s.memberRule {
+		switch s.membershipRule {
 		case "slot":
 			counts = counts && at < slot
 		case "appended":
@@ -82,10 +82,10 @@ func (s *logServer) membersOf(slot int64) uint64 {
 	return members
 }
 
-// traceConfig records v in the trace if it is a configuration.
-func (s *logServer) traceConfig(slot int64, v sim.Value, out *sim.Out) {
-	if text, ok := strings.CutPrefix(s.logRun.place.Log.Names.Text(v), configWord); ok {
-		out.Configure(slot+1, sim.NoNumber, s.logRun.place.Log.Names.Of(text))
+// traceMemberConfig records v in the trace if it is a configuration.
+func (s *logServer) traceMemberConfig(slot int64, v sim.Value, out *sim.Out) {
+	if text, ok := strings.CutPrefix(s.runConfig.Log.Names.Text(v), memberConfigPrefix); ok {
+		out.Configure(slot+1, sim.NoNumber, s.runConfig.Log.Names.Of(text))
 	}
 }
 
@@ -93,12 +93,12 @@ func (s *logServer) traceConfig(slot int64, v sim.Value, out *sim.Out) {
 // first have executed the configuration that adds it, because until then it may not know the slots
 // that were chosen without it (B-47).
 func (s *logServer) mayVote() bool {
-	if !s.joinersLearn || s.initialMembers>>s.self&1 == 1 {
+	if !s.joinersCatchUpFirst || s.initialMembers>>s.self&1 == 1 {
 		return true
 	}
-	for _, at := range s.configs {
-		named, _ := s.parseConfig(s.slot(at).value)
-		if at <= int64(s.executed) && named>>s.self&1 == 1 {
+	for _, at := range s.memberConfigSlots {
+		named, _ := s.parseMemberConfig(s.slotState(at).value)
+		if at <= int64(s.executedCount) && named>>s.self&1 == 1 {
 			return true
 		}
 	}
@@ -107,21 +107,21 @@ func (s *logServer) mayVote() bool {
 
 // mayPropose reports whether the leader may propose in a slot.
 func (s *logServer) mayPropose(slot int64) bool {
-	if s.memberRule != "appended" {
+	if s.membershipRule != "appended" {
 		for i := range s.proposals {
 			// An earlier configuration is not chosen yet, so the slot's members are unknown (B-44).
-			if _, ok := s.parseConfig(s.proposals[i].value); ok && !s.proposals[i].chosen {
+			if _, ok := s.parseMemberConfig(s.proposals[i].value); ok && !s.proposals[i].chosen {
 				return false
 			}
 		}
 	}
 	// A majority of the slot's members must have promised, because they may have accepted another
 	// leader's value in that slot (B-46).
-	return s.skipsPromises || s.promises.hasMajorityOf(s.membersOf(slot))
+	return s.skipsNewMemberPromises || s.promises.hasMajorityOf(s.membersAtSlot(slot))
 }
 
-// nodesOf returns a set of nodes as a list, in order.
-func nodesOf(set uint64) (nodes []sim.Node) {
+// nodesInBitset returns a set of nodes as a list, in order.
+func nodesInBitset(set uint64) (nodes []sim.Node) {
 	for n := sim.Node(0); set>>n != 0; n++ {
 		if set>>n&1 == 1 {
 			nodes = append(nodes, n)

@@ -11,28 +11,28 @@ import (
 // logServer is a server of textbook-log. It is an acceptor and a learner for all slots and, while
 // it leads, the proposer of one round.
 type logServer struct {
-	*logRun
-	*service
-	self        sim.Node
-	promised    int64
-	highestSeen int64
-	log         []logSlot // by slot, from 1
-	configs     []int64   // slots that hold configurations, in order
-	executed    int       // number of executed slots, without a gap
+	*textbookLogSettings
+	*commandExecutor
+	self              sim.Node
+	promisedBallot    int64
+	highestSeenBallot int64
+	log               []logSlot // by slot, from 1
+	memberConfigSlots []int64   // slots that hold configurations, in order
+	executedCount     int       // number of executed slots, without a gap
 	logLeaderState
 	leaderReads
-	now             sim.Micros        // current time on this server's clock
-	grantedUntil    sim.Micros        // end of the lease it granted; no new promises until then
-	grantedTo       sim.Node          // holder of that lease, if known; used only for inspection
-	recentCommands  []executedCommand // with once=clock: executed commands, oldest first
-	clientCommands  []sim.Value       // client requests that this server has not executed
-	waitingCommands []sim.Value       // client requests to propose once this server leads
-	buffer          []byte
+	now                sim.Micros        // current time on this server's clock
+	leaseGrantedUntil  sim.Micros        // end of the lease it granted; no new promises until then
+	leaseGrantedTo     sim.Node          // holder of that lease, if known; used only for inspection
+	recentCommands     []executedCommand // with once=clock: executed commands, oldest first
+	unansweredCommands []sim.Value       // client requests that this server has not executed
+	unproposedCommands []sim.Value       // client requests to propose once this server leads
+	encodeBuf          []byte
 }
 
 // logSlot is one slot: the last value accepted there, and whether it is known to be chosen.
 type logSlot struct {
-	n        int64 // number under which it was accepted, sim.NoNumber if nothing is
+	ballot   int64 // number under which it was accepted, sim.NoNumber if nothing is
 	value    sim.Value
 	chosen   bool
 	executed bool
@@ -40,15 +40,15 @@ type logSlot struct {
 
 // The kinds of disk records. The kind is a record's first byte.
 const (
-	recordPromise = iota
-	recordVote
-	recordChoice
-	recordSnapshot
+	recordKindPromise = iota
+	recordKindVote
+	recordKindChosen
+	recordKindSnapshot
 )
 
 // Salvages implements sim.Salvager. It reports whether the server starts even if its log is
 // damaged.
-func (s *logServer) Salvages() bool { return s.startsDamaged }
+func (s *logServer) Salvages() bool { return s.bootsWithDamagedLog }
 
 // Believes implements sim.Believer. It reports whether the server processes corrupted messages
 // instead of dropping them.
@@ -56,8 +56,8 @@ func (s *logServer) Believes() bool { return s.ignoresChecksum }
 
 // Step implements sim.Process.
 func (s *logServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
-	s.leaseHeldBefore, s.now = s.holdsLease(), in.Now
-	s.expireExecutions()
+	s.heldLeaseAtLastEvent, s.now = s.holdsLease(), in.Now
+	s.expireDedupEntries()
 	switch in.Kind {
 	case sim.Boot:
 		s.boot(in.Disk, out)
@@ -69,7 +69,7 @@ func (s *logServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Lead:
 		return s.campaign(in.N, out)
 	case sim.Members:
-		return s.onMembers(in.Peers, out)
+		return s.onMemberChange(in.Peers, out)
 	case sim.Durable:
 	case sim.Suspect, sim.Trust:
 		return "a server in this protocol leads only when the scenario says so: S1 leads"
@@ -80,45 +80,45 @@ func (s *logServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 }
 
 func (s *logServer) deliver(m *sim.Message, out *sim.Out) {
-	m.N, m.NA = validNumber(m.N), validNumber(m.NA)
-	s.noteNumber(m.N, out)
+	m.N, m.NA = validBallotOrNone(m.N), validBallotOrNone(m.NA)
+	s.noteBallot(m.N, out)
 	switch m.Kind {
-	case kindRequest:
+	case msgRequest:
 		s.onRequest(m.V, out)
-	case kindTextbookPrepare:
+	case msgTextbookPrepare:
 		s.onPrepare(m, out)
-	case kindTextbookPromise:
+	case msgTextbookPromise:
 		s.onPromise(m, out)
-	case kindTextbookHeartbeat:
-		if m.N != sim.NoNumber && m.N >= s.promised {
+	case msgTextbookHeartbeat:
+		if m.N != sim.NoNumber && m.N >= s.promisedBallot {
 			s.resetElectionTimer(out)
 		}
 	}
-	if m.Seq < 1 || m.Seq > maxSlots {
+	if m.Seq < 1 || m.Seq > maxLogSlots {
 		return
 	}
 	switch m.Kind {
-	case kindTextbookAccept:
+	case msgTextbookAccept:
 		s.onAccept(m, out)
-	case kindTextbookAccepted:
+	case msgTextbookAccepted:
 		s.onAccepted(m, out)
-	case kindTextbookChosen:
+	case msgTextbookChosen:
 		s.onChosen(m, out)
-	case kindTextbookFetch:
+	case msgTextbookFetch:
 		s.onFetch(m, out)
-	case kindTextbookConfirm:
-		s.onConfirm(m, out)
-	case kindTextbookConfirmed:
-		s.onConfirmed(m, out)
-	case kindTextbookSnapshot:
+	case msgTextbookConfirmLeader:
+		s.onConfirmLeader(m, out)
+	case msgTextbookLeaderConfirmed:
+		s.onLeaderConfirmed(m, out)
+	case msgTextbookSnapshot:
 		s.onSnapshot(m, out)
 	}
 }
 
-// slot returns the state of a slot.
-func (s *logServer) slot(slot int64) *logSlot {
+// slotState returns the state of a slot.
+func (s *logServer) slotState(slot int64) *logSlot {
 	for int64(len(s.log)) < slot {
-		s.log = append(s.log, logSlot{n: sim.NoNumber})
+		s.log = append(s.log, logSlot{ballot: sim.NoNumber})
 	}
 	return &s.log[slot-1]
 }
@@ -130,13 +130,14 @@ func (s *logServer) onPrepare(m *sim.Message, out *sim.Out) {
 	}
 	// Reject a higher number during a granted lease, because the old leader answers reads on its
 	// own and would miss a new leader's writes (B-43).
-	if m.N == sim.NoNumber || m.N < s.promised || m.N > s.promised && s.now < s.grantedUntil {
-		out.Refuse(m.From, m.N, s.promised)
+	if m.N == sim.NoNumber || m.N < s.promisedBallot ||
+		m.N > s.promisedBallot && s.now < s.leaseGrantedUntil {
+		out.Refuse(m.From, m.N, s.promisedBallot)
 		return
 	}
-	if m.N > s.promised {
-		s.promised = m.N
-		s.writeRecord(out, recordPromise, m.N, 0, 0)
+	if m.N > s.promisedBallot {
+		s.promisedBallot = m.N
+		s.writeRecord(out, recordKindPromise, m.N, 0, 0)
 	}
 	s.resetElectionTimer(out)
 	out.Promise(m.N, sim.NoNumber)
@@ -144,8 +145,8 @@ func (s *logServer) onPrepare(m *sim.Message, out *sim.Out) {
 	// join=drop is deliberately wrong: it discards the reported votes, although the new leader may
 	// crash before it has proposed them again (B-12).
 	for i := range s.log {
-		if s.dropsVotes && !s.log[i].chosen {
-			s.log[i] = logSlot{n: sim.NoNumber}
+		if s.dropsVotesOnPromise && !s.log[i].chosen {
+			s.log[i] = logSlot{ballot: sim.NoNumber}
 		}
 	}
 }
@@ -155,20 +156,20 @@ func (s *logServer) onPrepare(m *sim.Message, out *sim.Out) {
 func (s *logServer) sendPromise(m *sim.Message, out *sim.Out) {
 	var parts []sim.Message
 	for i := range s.log {
-		if s.log[i].n == sim.NoNumber {
+		if s.log[i].ballot == sim.NoNumber {
 			continue
 		}
-		part := sim.NewMessage(kindTextbookPromise)
-		part.N, part.NA, part.VA, part.Seq = m.N, s.log[i].n, s.log[i].value, int64(i+1)
+		part := sim.NewMessage(msgTextbookPromise)
+		part.N, part.NA, part.VA, part.Seq = m.N, s.log[i].ballot, s.log[i].value, int64(i+1)
 		parts = append(parts, part)
 	}
 	if len(parts) == 0 {
-		parts = append(parts, sim.NewMessage(kindTextbookPromise))
+		parts = append(parts, sim.NewMessage(msgTextbookPromise))
 		parts[0].N = m.N
 	}
 	for i := range parts {
-		s.buffer = appendUint64(s.buffer[:0], uint64(len(parts)))
-		parts[i].Body = s.buffer
+		s.encodeBuf = appendUint64(s.encodeBuf[:0], uint64(len(parts)))
+		parts[i].Body = s.encodeBuf
 		out.Send(m.From, parts[i])
 	}
 }
@@ -180,48 +181,48 @@ func (s *logServer) onAccept(m *sim.Message, out *sim.Out) {
 	}
 	// Reject a number below the promise, because a newer leader relies on the votes that this
 	// server reported to it (B-14).
-	if m.N == sim.NoNumber || m.N < s.promised || m.V == 0 {
-		out.Refuse(m.From, m.N, s.promised)
+	if m.N == sim.NoNumber || m.N < s.promisedBallot || m.V == 0 {
+		out.Refuse(m.From, m.N, s.promisedBallot)
 		return
 	}
-	s.promised = m.N
-	l := s.slot(m.Seq)
-	l.n, l.value = m.N, m.V
-	s.noteConfig(m.Seq, m.V)
-	s.writeRecord(out, recordVote, m.N, m.Seq, m.V)
+	s.promisedBallot = m.N
+	l := s.slotState(m.Seq)
+	l.ballot, l.value = m.N, m.V
+	s.noteMemberConfig(m.Seq, m.V)
+	s.writeRecord(out, recordKindVote, m.N, m.Seq, m.V)
 	out.Accept(m.N, m.Seq, m.V)
-	answer := sim.NewMessage(kindTextbookAccepted)
+	answer := sim.NewMessage(msgTextbookAccepted)
 	answer.N, answer.V, answer.Seq = m.N, m.V, m.Seq
 	out.Send(m.From, answer)
 }
 
 // onChosen handles the announcement that a slot is chosen.
 func (s *logServer) onChosen(m *sim.Message, out *sim.Out) {
-	l := s.slot(m.Seq)
+	l := s.slotState(m.Seq)
 	switch {
 	case l.chosen:
 	case m.V != 0:
-		for i := int(m.Seq); s.transferRule == "clears" && i < len(s.log); i++ {
+		for i := int(m.Seq); s.catchUpRule == "clears" && i < len(s.log); i++ {
 			if !s.log[i].chosen {
-				s.log[i] = logSlot{n: sim.NoNumber}
+				s.log[i] = logSlot{ballot: sim.NoNumber}
 			}
 		}
 		s.learn(m.Seq, m.V, out)
-	case l.n != sim.NoNumber && (l.n == m.N || s.commitsAnyVote):
+	case l.ballot != sim.NoNumber && (l.ballot == m.N || s.commitsStaleVotes):
 		// The announcement carries a number but no value. The local value is the chosen one only if
 		// it was accepted under exactly that number (B-28).
 		s.learn(m.Seq, l.value, out)
 	case !s.sendsSnapshots():
 		s.sendFetch(m, out)
 	}
-	if s.sendsSnapshots() && int64(s.executed) < m.Seq {
+	if s.sendsSnapshots() && int64(s.executedCount) < m.Seq {
 		s.sendFetch(m, out)
 	}
 }
 
 // sendFetch asks the sender of the chosen message m for the value of m's slot.
 func (s *logServer) sendFetch(m *sim.Message, out *sim.Out) {
-	f := sim.NewMessage(kindTextbookFetch)
+	f := sim.NewMessage(msgTextbookFetch)
 	f.Seq = m.Seq
 	out.Send(m.From, f)
 }
@@ -232,9 +233,9 @@ func (s *logServer) onFetch(m *sim.Message, out *sim.Out) {
 		out.Send(m.From, s.snapshotMessage())
 		return
 	}
-	if l := s.slot(m.Seq); l.chosen {
-		answer := sim.NewMessage(kindTextbookChosen)
-		answer.N, answer.V, answer.Seq = l.n, l.value, m.Seq
+	if l := s.slotState(m.Seq); l.chosen {
+		answer := sim.NewMessage(msgTextbookChosen)
+		answer.N, answer.V, answer.Seq = l.ballot, l.value, m.Seq
 		out.Send(m.From, answer)
 	}
 }
@@ -242,28 +243,28 @@ func (s *logServer) onFetch(m *sim.Message, out *sim.Out) {
 // learn records that v is chosen in slot, and executes all chosen slots up to the first gap. Slots
 // after a gap must wait, so that commands are executed in order (B-29).
 func (s *logServer) learn(slot int64, v sim.Value, out *sim.Out) {
-	l := s.slot(slot)
+	l := s.slotState(slot)
 	if l.chosen {
 		return
 	}
 	l.value, l.chosen = v, true
-	s.noteConfig(slot, v)
-	s.writeRecord(out, recordChoice, l.n, slot, v)
-	s.traceConfig(slot, v, out)
+	s.noteMemberConfig(slot, v)
+	s.writeRecord(out, recordKindChosen, l.ballot, slot, v)
+	s.traceMemberConfig(slot, v, out)
 	out.Chosen(slot, v)
-	if s.executesEarly {
+	if s.executesOutOfOrder {
 		s.executeSlot(slot, out)
 	}
-	for s.executed < len(s.log) && s.log[s.executed].chosen {
-		s.executed++
-		s.executeSlot(int64(s.executed), out)
+	for s.executedCount < len(s.log) && s.log[s.executedCount].chosen {
+		s.executedCount++
+		s.executeSlot(int64(s.executedCount), out)
 	}
 	s.answerReads(out)
 }
 
 // executeSlot executes one slot, and answers the client if it sent its request to this server.
 func (s *logServer) executeSlot(slot int64, out *sim.Out) {
-	l := s.slot(slot)
+	l := s.slotState(slot)
 	if l.executed {
 		return
 	}
@@ -271,36 +272,36 @@ func (s *logServer) executeSlot(slot int64, out *sim.Out) {
 	v := l.value
 	if s.isCommand(v) {
 		s.execute(out, v, slot)
-		s.recordExecution(v)
-		if at := slices.Index(s.clientCommands, v); at >= 0 {
-			s.clientCommands = slices.Delete(s.clientCommands, at, at+1)
+		s.recordExecutionTime(v)
+		if at := slices.Index(s.unansweredCommands, v); at >= 0 {
+			s.unansweredCommands = slices.Delete(s.unansweredCommands, at, at+1)
 			s.reply(out, v)
 		}
 	}
-	switch s.snapshotLoss {
+	switch s.stateLostInSnapshot {
 	case "no-promise":
-		s.writeRecord(out, recordSnapshot, sim.NoNumber, slot, 0)
+		s.writeRecord(out, recordKindSnapshot, sim.NoNumber, slot, 0)
 	case "no-votes":
-		l.n = sim.NoNumber
-		s.writeRecord(out, recordSnapshot, sim.NoNumber, slot, 0)
+		l.ballot = sim.NoNumber
+		s.writeRecord(out, recordKindSnapshot, sim.NoNumber, slot, 0)
 	}
 }
 
 // noOp returns the value that fills a slot which has no command (B-26).
-func (s *logServer) noOp() sim.Value { return s.logRun.place.Log.Names.Of("no-op") }
+func (s *logServer) noOp() sim.Value { return s.runConfig.Log.Names.Of("no-op") }
 
 // isCommand reports whether v is a state machine command, rather than a no-op or a configuration.
 func (s *logServer) isCommand(v sim.Value) bool {
-	_, isConfig := s.parseConfig(v)
+	_, isConfig := s.parseMemberConfig(v)
 	return v != s.noOp() && !isConfig
 }
 
 // writeRecord writes one record. Messages that are sent after it wait until it is durable (B-01).
 func (s *logServer) writeRecord(out *sim.Out, kind byte, n, slot int64, v sim.Value) {
-	b := appendUint64(append(s.buffer[:0], kind), uint64(n))
-	b = append(appendUint64(b, uint64(slot)), s.logRun.place.Log.Names.Bytes(v)...)
+	b := appendUint64(append(s.encodeBuf[:0], kind), uint64(n))
+	b = append(appendUint64(b, uint64(slot)), s.runConfig.Log.Names.Bytes(v)...)
 	out.Write(sim.Stream, b)
-	s.buffer = b
+	s.encodeBuf = b
 }
 
 // boot restores the server's state by replaying all disk records.
@@ -314,14 +315,14 @@ func (s *logServer) boot(d *sim.Disk, out *sim.Out) {
 		// Granted leases are not stored on disk, so the server waits until any lease that it may
 		// have granted has expired (B-43).
 		if s.usesLeases() && s.readRule != "lost-lease" {
-			s.grantedTo, s.grantedUntil = sim.NoNode, s.now+leaseTime
+			s.leaseGrantedTo, s.leaseGrantedUntil = sim.NoNode, s.now+leaseDuration
 		}
 		s.replayRecord(b[0], int64(getUint64(b[1:])), int64(getUint64(b[9:])),
-			s.logRun.place.Log.Names.OfBytes(b[17:]), out)
+			s.runConfig.Log.Names.OfBytes(b[17:]), out)
 	}
-	s.highestSeen = s.promised
-	if s.snapshotLoss == "no-sessions" {
-		clear(s.answered)
+	s.highestSeenBallot = s.promisedBallot
+	if s.stateLostInSnapshot == "no-sessions" {
+		clear(s.resultByCommand)
 	}
 }
 
@@ -329,54 +330,54 @@ func (s *logServer) boot(d *sim.Disk, out *sim.Out) {
 // allow after a restart.
 func (s *logServer) replayRecord(kind byte, n, slot int64, v sim.Value, out *sim.Out) {
 	switch kind {
-	case recordPromise:
-		s.promised = n
-	case recordVote:
+	case recordKindPromise:
+		s.promisedBallot = n
+	case recordKindVote:
 		// A vote implies the promise of its number (B-06).
-		s.promised = max(s.promised, n)
-		l := s.slot(slot)
-		l.n, l.value = n, v
-		s.noteConfig(slot, v)
-	case recordChoice:
-		l := s.slot(slot)
+		s.promisedBallot = max(s.promisedBallot, n)
+		l := s.slotState(slot)
+		l.ballot, l.value = n, v
+		s.noteMemberConfig(slot, v)
+	case recordKindChosen:
+		l := s.slotState(slot)
 		l.value, l.chosen = v, true
-		s.noteConfig(slot, v)
-		for s.executed < len(s.log) && s.log[s.executed].chosen {
-			s.executed++
-			if v := s.log[s.executed-1].value; s.isCommand(v) {
-				s.execute(out, v, int64(s.executed))
+		s.noteMemberConfig(slot, v)
+		for s.executedCount < len(s.log) && s.log[s.executedCount].chosen {
+			s.executedCount++
+			if v := s.log[s.executedCount-1].value; s.isCommand(v) {
+				s.execute(out, v, int64(s.executedCount))
 			}
-			s.log[s.executed-1].executed = true
+			s.log[s.executedCount-1].executed = true
 		}
-	case recordSnapshot:
-		if s.snapshotLoss == "no-promise" {
-			s.promised = sim.NoNumber
+	case recordKindSnapshot:
+		if s.stateLostInSnapshot == "no-promise" {
+			s.promisedBallot = sim.NoNumber
 		}
-		s.slot(slot).n = sim.NoNumber
+		s.slotState(slot).ballot = sim.NoNumber
 	}
 }
 
 // Rows implements sim.Process. The rows are the same as in multi-paxos.
 func (s *logServer) Rows(cells []sim.Cell) {
-	names := &s.logRun.place.Log.Names
-	cells[rowLogPromised] = sim.NumberCell(s.promised)
-	cells[rowLogBallot] = sim.NumberCell(s.number)
-	cells[rowLogLeader] = sim.Empty
+	names := &s.runConfig.Log.Names
+	cells[replicaDisplayRowPromised] = sim.NumberCell(s.promisedBallot)
+	cells[replicaDisplayRowBallot] = sim.NumberCell(s.ballot)
+	cells[replicaDisplayRowLeader] = sim.Empty
 	if s.leading {
-		cells[rowLogLeader] = sim.ValueCell(names.Of(s.logRun.place.Nodes[s.self]))
+		cells[replicaDisplayRowLeader] = sim.ValueCell(names.Of(s.runConfig.Nodes[s.self]))
 	}
-	cells[rowLogLog] = sim.ValueCell(names.Of(s.logText()))
-	cells[rowLogExecuted] = sim.NumberCell(int64(s.executed))
-	cells[rowLogState] = sim.HistoryCell(s.history)
-	s.machine.fillRows(cells[rowLogMachine:])
+	cells[replicaDisplayRowLog] = sim.ValueCell(names.Of(s.logDisplayText()))
+	cells[replicaDisplayRowExecuted] = sim.NumberCell(int64(s.executedCount))
+	cells[replicaDisplayRowHistory] = sim.HistoryCell(s.history)
+	s.machine.fillDisplayRows(cells[replicaDisplayRowMachine:])
 }
 
-// logText returns the newest slots as a text: chosen values, accepted ones in brackets, and a dot
-// for each gap.
-func (s *logServer) logText() string {
+// logDisplayText returns the newest slots as a text: chosen values, accepted ones in brackets, and
+// a dot for each gap.
+func (s *logServer) logDisplayText() string {
 	var words []string
-	for i := max(len(s.log)-2*shownSlots, 0); i < len(s.log); i++ {
-		text := s.logRun.place.Log.Names.Text(s.log[i].value)
+	for i := max(len(s.log)-2*maxDisplayedSlots, 0); i < len(s.log); i++ {
+		text := s.runConfig.Log.Names.Text(s.log[i].value)
 		switch l := &s.log[i]; {
 		case l.value == 0:
 			text = "."
@@ -390,20 +391,20 @@ func (s *logServer) logText() string {
 
 // AppendState implements sim.Process.
 func (s *logServer) AppendState(dst []byte) []byte {
-	names := &s.logRun.place.Log.Names
-	dst = s.service.appendState(dst)
-	dst = appendUint64(appendUint64(dst, uint64(s.promised)), uint64(s.highestSeen))
+	names := &s.runConfig.Log.Names
+	dst = s.commandExecutor.encodeState(dst)
+	dst = appendUint64(appendUint64(dst, uint64(s.promisedBallot)), uint64(s.highestSeenBallot))
 	for i := range s.log {
 		l := &s.log[i]
-		dst = append(strconv.AppendInt(append(dst, '\n'), l.n, 10), ' ')
+		dst = append(strconv.AppendInt(append(dst, '\n'), l.ballot, 10), ' ')
 		dst = append(dst, names.Bytes(l.value)...)
 		dst = strconv.AppendBool(strconv.AppendBool(append(dst, ' '), l.chosen), l.executed)
 	}
-	for _, v := range s.clientCommands {
+	for _, v := range s.unansweredCommands {
 		dst = append(append(dst, names.Bytes(v)...), '?')
 	}
-	for _, v := range s.waitingCommands {
+	for _, v := range s.unproposedCommands {
 		dst = append(append(dst, names.Bytes(v)...), '!')
 	}
-	return s.logLeaderState.appendState(s.appendReads(dst), names)
+	return s.logLeaderState.encodeState(s.encodeReadState(dst), names)
 }

@@ -9,38 +9,38 @@ import (
 
 // sendsSnapshots reports whether a lagging server catches up from a snapshot rather than one slot
 // at a time.
-func (s *logServer) sendsSnapshots() bool { return strings.HasSuffix(s.transferRule, "snapshot") }
+func (s *logServer) sendsSnapshots() bool { return strings.HasSuffix(s.catchUpRule, "snapshot") }
 
 // snapshotMessage returns a message with the executed values, slot by slot.
 func (s *logServer) snapshotMessage() sim.Message {
-	m := sim.NewMessage(kindTextbookSnapshot)
-	m.Seq = int64(s.executed)
-	s.buffer = s.buffer[:0]
-	for i := range s.executed {
-		s.buffer = append(append(s.buffer, s.logRun.place.Log.Names.Bytes(s.log[i].value)...), 0)
+	m := sim.NewMessage(msgTextbookSnapshot)
+	m.Seq = int64(s.executedCount)
+	s.encodeBuf = s.encodeBuf[:0]
+	for i := range s.executedCount {
+		s.encodeBuf = append(append(s.encodeBuf, s.runConfig.Log.Names.Bytes(s.log[i].value)...), 0)
 	}
-	m.Body = s.buffer
+	m.Body = s.encodeBuf
 	return m
 }
 
 // onSnapshot applies a snapshot from another server.
 func (s *logServer) onSnapshot(m *sim.Message, out *sim.Out) {
-	ahead := m.Seq > int64(s.executed)
+	ahead := m.Seq > int64(s.executedCount)
 	// taken=any-snapshot is deliberately wrong: an older state replaces the newer one, but the
 	// server continues from its current slot, so the commands in between are lost (B-37).
-	if !ahead && s.transferRule == "any-snapshot" {
-		twice := s.executesRepeats
-		s.service = newService(s.logRun.place, s.self)
-		s.executesRepeats = twice
+	if !ahead && s.catchUpRule == "any-snapshot" {
+		twice := s.executesDuplicates
+		s.commandExecutor = newCommandExecutor(s.runConfig, s.self)
+		s.executesDuplicates = twice
 	}
 	for slot, b := int64(1), m.Body; len(b) > 0; slot++ {
 		text, rest, _ := bytes.Cut(b, []byte{0})
-		v := s.logRun.place.Log.Names.OfBytes(text)
+		v := s.runConfig.Log.Names.OfBytes(text)
 		switch b = rest; {
 		case ahead:
 			s.learn(slot, v, out)
-		case s.transferRule == "any-snapshot" && s.isCommand(v):
-			s.apply(v, slot)
+		case s.catchUpRule == "any-snapshot" && s.isCommand(v):
+			s.executeUntraced(v, slot)
 		}
 	}
 }

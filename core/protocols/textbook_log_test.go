@@ -33,7 +33,7 @@ at 600ms S2 leads
 at 900ms S3 leads
 `
 
-func TestTextbookLogAgreesUnderAnyFaults(t *testing.T) {
+func TestTextbookMultiPaxosKeepsAgreementUnderFaults(t *testing.T) {
 	for _, right := range []string{"", " elect=timeout taken=snapshot joiner=learns"} {
 		v, err := scenario.RunFile(parsed(t, "", "protocol textbook-log"+right+"\n"+leaders+
 			"expect order\nexpect agree\nexpect chosen-once\nexpect promise\nexpect unique\n"+
@@ -47,7 +47,7 @@ func TestTextbookLogAgreesUnderAnyFaults(t *testing.T) {
 	}
 }
 
-func TestEachWrongLogRuleFailsUnderSomeFaults(t *testing.T) {
+func TestEachBrokenMultiPaxosRuleFailsUnderSomeFaults(t *testing.T) {
 	for _, wrong := range []struct{ rule, breaks string }{{"parts=first", "chosen-once"},
 		{"gaps=compact", "chosen-once"}, {"commit=any", "agree"}, {"execute=each", "order"},
 		{"join=drop", "chosen-once"}, {"snapshot=no-votes", "chosen-once"},
@@ -60,7 +60,7 @@ func TestEachWrongLogRuleFailsUnderSomeFaults(t *testing.T) {
 	}
 }
 
-func TestTextbookLogElectsALeaderByTimeout(t *testing.T) { // B-52
+func TestTextbookMultiPaxosElectsALeaderByTimeout(t *testing.T) { // B-52
 	v, err := scenario.RunFile(parsed(t, "", `protocol textbook-log elect=timeout
 servers S1 S2 S3
 clients C1
@@ -112,7 +112,7 @@ at 700ms S2 leads
 at 900ms S3 leads
 `
 
-func TestReadsWithoutASlotAreLinearizableUnderAnyFaults(t *testing.T) { // B-40, B-41, B-43
+func TestReadsThatBypassTheLogAreLinearizableUnderFaults(t *testing.T) { // B-40, B-41, B-43
 	for _, reads := range []string{"round", "lease", "anywhere"} {
 		v, err := scenario.RunFile(parsed(t, "", "protocol textbook-log reads="+reads+"\n"+
 			readers+"expect linearizable\nexpect agree\nexpect chosen-once\nexpect stable\n"),

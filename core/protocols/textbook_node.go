@@ -9,28 +9,28 @@ import (
 // proposer and a learner. Its methods have the same names as those of paxosNode, so that the two
 // can be read side by side.
 type textbookNode struct {
-	decreeNode
-	*rules
+	singleDecreeNode
+	*paxosRules
 	isAcceptor bool // its role and its disk allow it to promise and accept
 	acceptor
 	isProposer bool // its role and its disk allow it to propose
 	proposer
-	tallies []tally // votes counted as a learner
+	voteTallies []voteTally // votes counted as a learner
 
-	highestSeen        int64  // highest number of any message
-	highestUsed        int64  // highest number that it remembers having used
+	highestSeenBallot  int64  // highest number of any message
+	highestUsedBallot  int64  // highest number that it remembers having used
 	incarnation        uint64 // differs after each restart
 	incarnationWritten bool   // this incarnation has been recorded on disk
 	leading            bool
 
-	outbox     []heldMessage
-	durableLSN sim.LSN
-	answerLSN  sim.LSN // record that must be durable before the acceptor answers
-	buffer     []byte
+	outbox        []outboxMessage
+	durableLSN    sim.LSN
+	replyAfterLSN sim.LSN // record that must be durable before the acceptor answers
+	encodeBuf     []byte
 }
 
-// heldMessage is an outgoing message that is waiting for a disk write to become durable.
-type heldMessage struct {
+// outboxMessage is an outgoing message that is waiting for a disk write to become durable.
+type outboxMessage struct {
 	lsn          sim.LSN
 	to           sim.Node
 	message      sim.Message
@@ -38,9 +38,9 @@ type heldMessage struct {
 	noNewPromise bool // the reply makes no new promise, so none is recorded in the trace
 }
 
-// maxHeldMessages limits the size of the outbox. A message that does not fit is dropped, as if the
-// network had lost it.
-const maxHeldMessages = 4 * paxos.MaxNodes
+// maxOutboxMessages limits the size of the outbox. A message that does not fit is dropped, as if
+// the network had lost it.
+const maxOutboxMessages = 4 * paxos.MaxNodes
 
 // Step implements sim.Process.
 func (t *textbookNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
@@ -55,97 +55,97 @@ func (t *textbookNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Durable:
 		t.durableLSN = max(t.durableLSN, in.LSN)
 	case sim.Propose, sim.Lead:
-		refusal = t.onLead(in, out)
+		refusal = t.onLeadRequest(in, out)
 	case sim.Suspect, sim.Trust:
-		t.onDetector(in, out)
+		t.onFailureDetector(in, out)
 	default:
 		return "nodes in this protocol can only propose, accept and learn"
 	}
-	t.releaseMessages(out)
+	t.sendDurableMessages(out)
 	return refusal
 }
 
 // boot restores the node's state from disk. A node whose disk was wiped has lost its promises, so
 // it may still learn but must never vote or lead again (B-11).
 func (t *textbookNode) boot(d *sim.Disk) {
-	role := t.place.Roles[t.self]
+	role := t.runConfig.Roles[t.self]
 	whole := d.Wipes() == 0 || t.votesAfterWipe
 	t.isAcceptor, t.isProposer = whole && role&sim.Acceptor != 0, whole && role&sim.Proposer != 0
-	t.answerLSN, t.durableLSN = d.Last(), d.Last()
-	t.proposer = proposer{n: sim.NoNumber, adoptedNumber: sim.NoNumber}
+	t.replyAfterLSN, t.durableLSN = d.Last(), d.Last()
+	t.proposer = proposer{ballot: sim.NoNumber, adoptedBallot: sim.NoNumber}
 	t.restoreAcceptor(d)
-	t.highestSeen, t.highestUsed = t.promised, sim.NoNumber
-	if b := d.Field(fieldNumber); b != nil {
-		t.highestUsed = int64(getUint64(b))
-		t.highestSeen = max(t.highestSeen, t.highestUsed)
+	t.highestSeenBallot, t.highestUsedBallot = t.promisedBallot, sim.NoNumber
+	if b := d.Field(diskFieldUsedBallot); b != nil {
+		t.highestUsedBallot = int64(getUint64(b))
+		t.highestSeenBallot = max(t.highestSeenBallot, t.highestUsedBallot)
 	}
 	t.incarnation = uint64(d.Wipes()) << 32
 	for range d.Records {
 		t.incarnation++
 	}
-	t.chosenValue = t.place.Log.Names.OfBytes(d.Field(fieldValue))
+	t.chosenValue = t.runConfig.Log.Names.OfBytes(d.Field(diskFieldChosenValue))
 }
 
 // deliver handles one message.
 func (t *textbookNode) deliver(m *sim.Message, out *sim.Out) {
 	switch m.Kind {
-	case kindRequest:
+	case msgRequest:
 		t.onRequest(m.V, out)
 		return
-	case kindForward:
+	case msgForward:
 		t.onForward(m.V, out)
 		return
 	}
 	if !t.senderAllowed(m) {
 		return
 	}
-	m.N, m.NA, m.Max = validNumber(m.N), validNumber(m.NA), validNumber(m.Max)
-	t.noteNumber(m, out)
+	m.N, m.NA, m.Max = validBallotOrNone(m.N), validBallotOrNone(m.NA), validBallotOrNone(m.Max)
+	t.noteBallot(m, out)
 	switch m.Kind {
-	case kindPrepare:
+	case msgPrepare:
 		t.onPrepare(m, out)
-	case kindPromise:
+	case msgPromise:
 		t.onPromise(m, out)
-	case kindAccept:
+	case msgAccept:
 		t.onAccept(m, out)
-	case kindAccepted:
+	case msgAccepted:
 		t.onAccepted(m, out)
-	case kindChosen:
+	case msgChosen:
 		t.learn(m.V, out)
-	case kindNack:
+	case msgNack:
 		t.onNack(m, out)
 	}
 }
 
-// noteNumber remembers the highest number. A leader that sees a higher one than its own steps down.
-func (t *textbookNode) noteNumber(m *sim.Message, out *sim.Out) {
-	t.highestSeen = max(t.highestSeen, m.N, m.NA, m.Max)
-	if t.leading && t.highestSeen > t.n {
+// noteBallot remembers the highest number. A leader that sees a higher one than its own steps down.
+func (t *textbookNode) noteBallot(m *sim.Message, out *sim.Out) {
+	t.highestSeenBallot = max(t.highestSeenBallot, m.N, m.NA, m.Max)
+	if t.leading && t.highestSeenBallot > t.ballot {
 		t.leading = false
-		out.StepDown(t.n)
+		out.StepDown(t.ballot)
 	}
 }
 
-// holdMessage queues a message until the record that it depends on is durable.
-func (t *textbookNode) holdMessage(h heldMessage) {
-	if len(t.outbox) < maxHeldMessages {
+// sendWhenDurable queues a message until the record that it depends on is durable.
+func (t *textbookNode) sendWhenDurable(h outboxMessage) {
+	if len(t.outbox) < maxOutboxMessages {
 		t.outbox = append(t.outbox, h)
 	}
 }
 
-// releaseMessages sends the queued messages whose records are durable, oldest first. Promises and
-// accepts are added to the trace only now, because until now a crash could have undone them.
-func (t *textbookNode) releaseMessages(out *sim.Out) {
+// sendDurableMessages sends the queued messages whose records are durable, oldest first. Promises
+// and accepts are added to the trace only now, because until now a crash could have undone them.
+func (t *textbookNode) sendDurableMessages(out *sim.Out) {
 	n := 0
 	for n < len(t.outbox) && t.outbox[n].lsn <= t.durableLSN {
 		h := &t.outbox[n]
 		switch m := &h.message; m.Kind {
-		case kindPromise:
+		case msgPromise:
 			if !h.noNewPromise {
 				out.Promise(m.N, sim.NoNumber)
 			}
 			t.send(out, h.to, *m, h.incarnation)
-		case kindAccepted:
+		case msgAccepted:
 			out.Accept(m.N, sim.NoNumber, m.V)
 			t.sendAccepted(out, h)
 		default:
@@ -158,8 +158,8 @@ func (t *textbookNode) releaseMessages(out *sim.Out) {
 
 // sendAccepted sends an accepted message to its proposer and, depending on the learn option, to the
 // learners or to every node.
-func (t *textbookNode) sendAccepted(out *sim.Out, h *heldMessage) {
-	for i, role := range t.place.Roles {
+func (t *textbookNode) sendAccepted(out *sim.Out, h *outboxMessage) {
+	for i, role := range t.runConfig.Roles {
 		n := sim.Node(i)
 		hears := n == h.to || t.learnRule == "acceptors" && role&sim.Learner != 0 ||
 			t.learnRule == "all" && role&(sim.Proposer|sim.Acceptor|sim.Learner) != 0
@@ -172,14 +172,14 @@ func (t *textbookNode) sendAccepted(out *sim.Out, h *heldMessage) {
 // send sends m, tagged with the proposer's incarnation number. A reply carries the same tag
 // as its request, so that a restarted proposer can ignore replies to its earlier requests (B-21).
 func (t *textbookNode) send(out *sim.Out, to sim.Node, m sim.Message, incarnation uint64) {
-	t.buffer = appendUint64(t.buffer[:0], incarnation)
-	m.Body = t.buffer
+	t.encodeBuf = appendUint64(t.encodeBuf[:0], incarnation)
+	m.Body = t.encodeBuf
 	out.Send(to, m)
 }
 
-// incarnationOf returns the incarnation that m is tagged with, or 0 for a forged message, which has
-// no tag.
-func incarnationOf(m *sim.Message) uint64 {
+// messageIncarnation returns the incarnation that m is tagged with, or 0 for a forged message,
+// which has no tag.
+func messageIncarnation(m *sim.Message) uint64 {
 	if len(m.Body) != 8 {
 		return 0
 	}

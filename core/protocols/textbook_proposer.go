@@ -4,12 +4,12 @@ import "github.com/synodlab/synod/core/sim"
 
 // proposer is a proposer's state for one round: its number, the replies, and the value to propose.
 type proposer struct {
-	n             int64 // its number, sim.NoNumber if it never began a round
+	ballot        int64 // its number, sim.NoNumber if it never began a round
 	phase1Done    bool  // phase 1 is complete
 	chosen        bool  // phase 2 is complete
-	promises      responders
-	accepts       responders
-	adoptedNumber int64     // highest number that a promise reported, sim.NoNumber if none
+	promises      responderSet
+	accepts       responderSet
+	adoptedBallot int64     // highest number that a promise reported, sim.NoNumber if none
 	adoptedValue  sim.Value // the value reported with it
 	askedToAccept uint64    // set of acceptors that were sent an accept
 	proposedValue sim.Value
@@ -17,64 +17,66 @@ type proposer struct {
 
 func (t *textbookNode) canPropose() bool { return t.isProposer }
 
-func (t *textbookNode) roundInProgress() bool { return t.n != sim.NoNumber && t.n >= t.highestSeen }
+func (t *textbookNode) roundInProgress() bool {
+	return t.ballot != sim.NoNumber && t.ballot >= t.highestSeenBallot
+}
 
 func (t *textbookNode) hasProposedOrVoted() bool {
-	return t.highestUsed != sim.NoNumber || t.isAcceptor && t.accepted != sim.NoNumber
+	return t.highestUsedBallot != sim.NoNumber || t.isAcceptor && t.acceptedBallot != sim.NoNumber
 }
 
-func (t *textbookNode) hasUsedAtLeast(n int64) bool { return n <= t.highestUsed }
+func (t *textbookNode) usedBallotAtLeast(n int64) bool { return n <= t.highestUsedBallot }
 
-func (t *textbookNode) numberRefusal(n int64) string {
-	if t.countsTickets && n == 0 {
+func (t *textbookNode) checkBallot(n int64) string {
+	if t.nonUniqueBallots && n == 0 {
 		return "ticket numbers start at 1"
 	}
-	return t.numbers.refusal(n, t.self)
+	return t.ballotNumbering.checkNumber(n, t.self)
 }
 
-// nextNumber returns the number for a new round: the node's lowest number that is higher than seen.
-func (t *textbookNode) nextNumber(seen int64) int64 {
+// nextBallot returns the number for a new round: the node's lowest number that is higher than seen.
+func (t *textbookNode) nextBallot(seen int64) int64 {
 	// With numbers=counter, every proposer counts 1, 2, 3, so two of them may use the same number.
 	// That is safe only because an acceptor promises each number to a single proposer (E-30).
 	// Scenario B-18 shows what happens otherwise.
-	if t.countsTickets {
+	if t.nonUniqueBallots {
 		return max(seen, 0) + 1
 	}
-	return t.numbers.nextAbove(seen, t.self)
+	return t.ballotNumbering.nextAbove(seen, t.self)
 }
 
 // beginRound starts phase 1 with proposal number n. If n is sim.NoNumber, it uses this node's next
 // number above all that it has seen.
 func (t *textbookNode) beginRound(n int64, out *sim.Out) {
 	if n == sim.NoNumber {
-		n = t.nextNumber(max(t.highestSeen, t.highestUsed))
+		n = t.nextBallot(max(t.highestSeenBallot, t.highestUsedBallot))
 	}
 	if t.leading {
 		t.leading = false
 		out.StepDown(sim.NoNumber)
 	}
-	t.proposer = proposer{n: n, adoptedNumber: sim.NoNumber}
-	t.highestUsed, t.highestSeen = n, max(t.highestSeen, n)
-	lsn := t.writeNumber(out)
+	t.proposer = proposer{ballot: n, adoptedBallot: sim.NoNumber}
+	t.highestUsedBallot, t.highestSeenBallot = n, max(t.highestSeenBallot, n)
+	lsn := t.persistUsedBallot(out)
 	out.Round(n)
 	for _, to := range t.acceptors {
-		m := sim.NewMessage(kindPrepare)
+		m := sim.NewMessage(msgPrepare)
 		m.N = n
-		t.holdMessage(heldMessage{lsn: lsn, to: to, message: m, incarnation: t.incarnation})
+		t.sendWhenDurable(outboxMessage{lsn: lsn, to: to, message: m, incarnation: t.incarnation})
 	}
 	out.Stop(timerBackoff)
 	t.startRoundTimer(out)
 }
 
-// writeNumber ensures that, after a restart, this node does not count replies to the current round
-// (B-15). It normally writes the proposal number to disk. If the disk option excludes the number,
-// it records the node's incarnation instead. That works because every reply is tagged with the
-// incarnation that sent the request.
-func (t *textbookNode) writeNumber(out *sim.Out) sim.LSN {
+// persistUsedBallot ensures that, after a restart, this node does not count replies to the current
+// round (B-15). It normally writes the proposal number to disk. If the disk option excludes the
+// number, it records the node's incarnation instead. That works because every reply is tagged with
+// the incarnation that sent the request.
+func (t *textbookNode) persistUsedBallot(out *sim.Out) sim.LSN {
 	switch {
-	case t.durableFields[diskNumber]:
-		t.buffer = appendUint64(t.buffer[:0], uint64(t.highestUsed))
-		return out.Write(fieldNumber, t.buffer)
+	case t.durableFields[durableFieldUsedBallot]:
+		t.encodeBuf = appendUint64(t.encodeBuf[:0], uint64(t.highestUsedBallot))
+		return out.Write(diskFieldUsedBallot, t.encodeBuf)
 	case t.checksIncarnation && !t.incarnationWritten:
 		t.incarnationWritten = true
 		return out.Write(sim.Stream, nil)
@@ -82,17 +84,18 @@ func (t *textbookNode) writeNumber(out *sim.Out) sim.LSN {
 	return 0
 }
 
-// answersRound reports whether m is a reply to the current round: it must come from an acceptor,
-// and match both the number (B-16) and the incarnation (B-21).
-func (t *textbookNode) answersRound(m *sim.Message, anyNumber bool) bool {
-	return t.isProposer && t.n != sim.NoNumber && (m.N == t.n || anyNumber) &&
-		(!t.checksIncarnation || len(m.Body) == 0 || incarnationOf(m) == t.incarnation) &&
-		t.place.Roles[m.From]&sim.Acceptor != 0
+// isReplyToCurrentRound reports whether m is a reply to the current round: it must come from an
+// acceptor, and match both the number (B-16) and the incarnation (B-21).
+func (t *textbookNode) isReplyToCurrentRound(m *sim.Message, anyNumber bool) bool {
+	return t.isProposer && t.ballot != sim.NoNumber && (m.N == t.ballot || anyNumber) &&
+		(!t.checksIncarnation || len(m.Body) == 0 || messageIncarnation(m) == t.incarnation) &&
+		t.runConfig.Roles[m.From]&sim.Acceptor != 0
 }
 
 // onPromise counts a promise, and sends the accepts once a quorum has promised (phase 2a).
 func (t *textbookNode) onPromise(m *sim.Message, out *sim.Out) {
-	if !t.answersRound(m, t.countsStale) || t.strictPromises && m.NA >= t.n {
+	if !t.isReplyToCurrentRound(m, t.countsStalePromises) ||
+		t.ignoresLatePromises && m.NA >= t.ballot {
 		return
 	}
 	if t.learnsFromPromises {
@@ -101,7 +104,7 @@ func (t *textbookNode) onPromise(m *sim.Message, out *sim.Out) {
 		t.learn(m.VA, out)
 	}
 	if !t.phase1Done {
-		t.adoptReport(m)
+		t.adoptReportedVote(m)
 		t.countPromise(m.From, out)
 	} else if t.proposedValue != 0 && t.chosenValue == 0 {
 		// With accept-to=responders, an acceptor that promises late has not been sent an accept
@@ -113,28 +116,28 @@ func (t *textbookNode) onPromise(m *sim.Message, out *sim.Out) {
 // countPromise counts a promise, and starts phase 2 once a quorum has promised.
 func (t *textbookNode) countPromise(from sim.Node, out *sim.Out) {
 	t.promises.add(from)
-	if t.promises.hasQuorum(t.prepareQuorum, t.countsMessages) {
+	if t.promises.hasQuorum(t.prepareQuorum, t.countsDuplicateReplies) {
 		t.phase1Done = true
 		t.propose(out)
 	}
 }
 
-// adoptReport keeps the value that was reported with the highest number, because it is the only
-// value that may already be chosen. The other settings of the adopt option are deliberately wrong
-// (E-25).
-func (t *textbookNode) adoptReport(m *sim.Message) {
-	first := t.adoptedNumber == sim.NoNumber
-	better := m.NA > t.adoptedNumber
-	switch t.adoptRule {
+// adoptReportedVote keeps the value that was reported with the highest number, because it is the
+// only value that may already be chosen. The other settings of the adopt option are deliberately
+// wrong (E-25).
+func (t *textbookNode) adoptReportedVote(m *sim.Message) {
+	first := t.adoptedBallot == sim.NoNumber
+	better := m.NA > t.adoptedBallot
+	switch t.valueAdoptionRule {
 	case "any":
 		better = first
 	case "lowest":
-		better = first || m.NA < t.adoptedNumber
+		better = first || m.NA < t.adoptedBallot
 	case "none":
 		better = false
 	}
 	if better && m.NA != sim.NoNumber {
-		t.adoptedNumber, t.adoptedValue = m.NA, m.VA
+		t.adoptedBallot, t.adoptedValue = m.NA, m.VA
 	}
 }
 
@@ -142,17 +145,17 @@ func (t *textbookNode) adoptReport(m *sim.Message) {
 func (t *textbookNode) propose(out *sim.Out) {
 	v := t.adoptedValue
 	if v == 0 {
-		v = t.fallbackValue(out)
+		v = t.defaultProposalValue(out)
 	}
 	// A proposer that has seen a higher number does not count as the leader, but it continues
 	// because a quorum may still accept.
-	t.leading = t.highestSeen == t.n
+	t.leading = t.highestSeenBallot == t.ballot
 	if t.leading {
-		out.Lead(t.n)
+		out.Lead(t.ballot)
 	}
 	t.proposedValue = v
 	for _, to := range t.acceptors {
-		if t.acceptToAll || t.promises.nodes>>to&1 == 1 {
+		if t.sendsAcceptToAll || t.promises.nodes>>to&1 == 1 {
 			t.sendAccept(to, out)
 		}
 	}
@@ -164,16 +167,16 @@ func (t *textbookNode) sendAccept(to sim.Node, out *sim.Out) {
 		return
 	}
 	t.askedToAccept |= 1 << to
-	m := sim.NewMessage(kindAccept)
-	m.N, m.V = t.n, t.proposedValue
+	m := sim.NewMessage(msgAccept)
+	m.N, m.V = t.ballot, t.proposedValue
 	t.send(out, to, m, t.incarnation)
 }
 
 // onAccepted counts an acceptor's vote (phase 2b), both as the proposer of that round and as a
 // learner.
 func (t *textbookNode) onAccepted(m *sim.Message, out *sim.Out) {
-	mine := t.isProposer && t.n != sim.NoNumber && m.N == t.n
-	if mine && t.answersRound(m, false) && t.phase1Done {
+	mine := t.isProposer && t.ballot != sim.NoNumber && m.N == t.ballot
+	if mine && t.isReplyToCurrentRound(m, false) && t.phase1Done {
 		t.countAccept(m.From, out)
 	}
 	// With learn=leader the proposer has counted the vote above, and announces the choice.
@@ -185,7 +188,7 @@ func (t *textbookNode) onAccepted(m *sim.Message, out *sim.Out) {
 // countAccept counts an acceptor's vote, and announces the value once a quorum has accepted it.
 func (t *textbookNode) countAccept(from sim.Node, out *sim.Out) {
 	t.accepts.add(from)
-	if !t.chosen && t.accepts.hasQuorum(t.acceptQuorum, t.countsMessages) {
+	if !t.chosen && t.accepts.hasQuorum(t.acceptQuorum, t.countsDuplicateReplies) {
 		t.chosen = true
 		t.announceChosen(out)
 	}
@@ -197,8 +200,8 @@ func (t *textbookNode) announceChosen(out *sim.Out) {
 	sentToSelf := false
 	for _, to := range t.learners {
 		if t.learnRule == "leader" {
-			m := sim.NewMessage(kindChosen)
-			m.N, m.V = t.n, t.proposedValue
+			m := sim.NewMessage(msgChosen)
+			m.N, m.V = t.ballot, t.proposedValue
 			t.send(out, to, m, t.incarnation)
 			sentToSelf = sentToSelf || to == t.self
 		}
@@ -210,18 +213,18 @@ func (t *textbookNode) announceChosen(out *sim.Out) {
 
 // onNack handles a rejection. The node may retry later with a higher number (L-18).
 func (t *textbookNode) onNack(m *sim.Message, out *sim.Out) {
-	if !t.isProposer || m.N != t.n || t.chosenValue != 0 {
+	if !t.isProposer || m.N != t.ballot || t.chosenValue != 0 {
 		return
 	}
 	switch {
-	case t.countsNacks && !t.phase1Done:
+	case t.countsNacksAsAcks && !t.phase1Done:
 		// Deliberately wrong: a rejection is counted as a promise, although it promises nothing and
 		// reports no accepted value (E-31).
 		t.countPromise(m.From, out)
-	case t.countsNacks:
+	case t.countsNacksAsAcks:
 		t.countAccept(m.From, out)
 	}
-	if t.reportsFailure {
+	if t.failsCommandOnNack {
 		// Deliberately wrong: the rejected value may still be chosen (B-22).
 		t.replyFailed(out)
 	}

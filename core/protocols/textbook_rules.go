@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// textbookRules are the options that replace a rule of Paxos. The first value of each is the
+// paxosRuleOptions are the options that replace a rule of Paxos. The first value of each is the
 // correct rule.
 //
 // Introductions to Paxos state slightly different rules. The table compares five of them, by author
@@ -36,7 +36,7 @@ import (
 //	Lin             answer=at-least refuse=nack disk=n_h,n_a,v_a
 //	Marshall        answer-against=accepted accept=literal
 //	Algorithm 1.13  numbers=counter answer=once accept=equal accept-to=responders
-var textbookRules = []Option{
+var paxosRuleOptions = []Option{
 	{Name: "raises", Values: []string{"yes", "no"},
 		Doc: "whether accepting a number also promises it (B-14, T-12)"},
 	{Name: "count", Values: []string{"per-number", "across"},
@@ -85,72 +85,79 @@ var textbookRules = []Option{
 		Doc: "whether an acceptor syncs its disk before it replies (B-01)"},
 }
 
-// rules holds the parsed values of the textbookRules options for one run.
-type rules struct {
-	acceptRaisesPromise bool
-	countsAcrossNumbers bool
-	promiseReports      bool
-	prepareRule         string
-	comparesAccepted    bool
-	acceptRule          string
-	keepsHighest        bool
-	oneVariable         bool
-	durableFields       [5]bool // which fields are written to disk, indexed like diskWords
-	restoresBoth        bool
-	votesAfterWipe      bool
-	adoptRule           string
-	learnsFromPromises  bool
-	prepareQuorum       int
-	acceptQuorum        int
-	countsMessages      bool
-	countsStale         bool
-	checksIncarnation   bool
-	countsNacks         bool
-	reportsFailure      bool
-	answersEarly        bool
-	countsTickets       bool
-	strictPromises      bool // ignore promises that report a vote from the current round or later
+// paxosRules holds the parsed values of the paxosRuleOptions options for one run.
+type paxosRules struct {
+	acceptRaisesPromise     bool
+	countsAcrossBallots     bool
+	promiseReportsVote      bool
+	prepareRule             string
+	prepareComparesAccepted bool
+	acceptRule              string
+	keepsHighestVote        bool
+	singleBallotVariable    bool
+	durableFields           [5]bool // written to disk or not, indexed like durableFieldNames
+	restoresPromiseFromVote bool
+	votesAfterWipe          bool
+	valueAdoptionRule       string
+	learnsFromPromises      bool
+	prepareQuorum           int
+	acceptQuorum            int
+	countsDuplicateReplies  bool
+	countsStalePromises     bool
+	checksIncarnation       bool
+	countsNacksAsAcks       bool
+	failsCommandOnNack      bool
+	repliesBeforeSync       bool
+	nonUniqueBallots        bool
+	ignoresLatePromises     bool // ignore promises that report a vote from this round or later
 }
 
-var diskWords = [5]string{"n_h", "n_a", "v_a", "n", "value"}
+var durableFieldNames = [5]string{"n_h", "n_a", "v_a", "n", "value"}
 
-// Indices of rules.durableFields.
+// Indices of paxosRules.durableFields.
 const (
-	diskPromised = iota
-	diskAccepted
-	diskAcceptedValue
-	diskNumber
-	diskLearnt
+	durableFieldPromised = iota
+	durableFieldAccepted
+	durableFieldAcceptedValue
+	durableFieldUsedBallot
+	durableFieldChosenValue
 )
 
-func parseRules(o Options, acceptors int) rules {
-	r := rules{
-		acceptRaisesPromise: o.Word("raises") == "yes" && o.Word("accept") != "literal",
-		countsAcrossNumbers: o.Word("count") == "across", promiseReports: o.Word("report") == "yes",
-		prepareRule: o.Word("answer"), comparesAccepted: o.Word("answer-against") == "accepted",
-		acceptRule: o.Word("accept"), keepsHighest: o.Word("keep") == "highest",
-		oneVariable: o.Word("ballots") == "one", restoresBoth: o.Word("recall") == "both",
-		votesAfterWipe: o.Word("wiped") == "votes", adoptRule: o.Word("adopt"),
-		learnsFromPromises: o.Word("believe") == "yes",
-		countsMessages:     o.Word("tally") == "messages",
-		countsStale:        o.Word("stale") == "counted",
-		checksIncarnation:  o.Word("echo") == "yes", countsNacks: o.Word("count-nack") == "yes",
-		reportsFailure: o.Word("refused") == "failed", answersEarly: o.Word("answers") == "early",
-		countsTickets: o.Word("numbers") == "counter",
+func parsePaxosRules(o Options, acceptors int) paxosRules {
+	r := paxosRules{
+		acceptRaisesPromise:     o.Word("raises") == "yes" && o.Word("accept") != "literal",
+		countsAcrossBallots:     o.Word("count") == "across",
+		promiseReportsVote:      o.Word("report") == "yes",
+		prepareRule:             o.Word("answer"),
+		prepareComparesAccepted: o.Word("answer-against") == "accepted",
+		acceptRule:              o.Word("accept"),
+		keepsHighestVote:        o.Word("keep") == "highest",
+		singleBallotVariable:    o.Word("ballots") == "one",
+		restoresPromiseFromVote: o.Word("recall") == "both",
+		votesAfterWipe:          o.Word("wiped") == "votes",
+		valueAdoptionRule:       o.Word("adopt"),
+		learnsFromPromises:      o.Word("believe") == "yes",
+		countsDuplicateReplies:  o.Word("tally") == "messages",
+		countsStalePromises:     o.Word("stale") == "counted",
+		checksIncarnation:       o.Word("echo") == "yes",
+		countsNacksAsAcks:       o.Word("count-nack") == "yes",
+		failsCommandOnNack:      o.Word("refused") == "failed",
+		repliesBeforeSync:       o.Word("answers") == "early",
+		nonUniqueBallots:        o.Word("numbers") == "counter",
 	}
-	r.prepareQuorum, r.acceptQuorum = quorums(o, acceptors)
-	for i, word := range diskWords {
+	r.prepareQuorum, r.acceptQuorum = parseQuorumSizes(o, acceptors)
+	for i, word := range durableFieldNames {
 		r.durableFields[i] = slices.Contains(o["disk"], word) || slices.Contains(o["disk"], "all")
 	}
-	r.strictPromises = r.acceptRaisesPromise && r.prepareRule != "at-least" &&
-		!r.comparesAccepted && !r.countsStale &&
+	r.ignoresLatePromises = r.acceptRaisesPromise && r.prepareRule != "at-least" &&
+		!r.prepareComparesAccepted && !r.countsStalePromises &&
 		r.durableFields == [5]bool{true, true, true, true, true}
 	return r
 }
 
-// quorums returns how many acceptors must promise and how many must accept. Safety requires every
-// prepare quorum to overlap every accept quorum (B-50).
-func quorums(o Options, acceptors int) (prepare, accept int) {
+// parseQuorumSizes returns how many acceptors must promise and how many must accept. Safety
+// requires every prepare quorum to overlap every accept quorum (B-50).
+func parseQuorumSizes(o Options, acceptors int) (prepare, accept int) {
 	prepare, accept = acceptors/2+1, acceptors/2+1
 	if n, err := strconv.Atoi(o.Word("quorum")); err == nil {
 		prepare, accept = n, n

@@ -5,36 +5,36 @@ import "github.com/synodlab/synod/core/sim"
 // Rows implements sim.Process. The rows are the same as in paxos.
 func (t *textbookNode) Rows(cells []sim.Cell) {
 	if t.isAcceptor {
-		cells[rowPaxosPromised] = sim.NumberCell(t.promised)
-		cells[rowPaxosAccepted] = sim.NumberCell(t.acceptor.accepted)
-		cells[rowPaxosAcceptedValue] = sim.ValueCell(t.value)
+		cells[paxosDisplayRowPromised] = sim.NumberCell(t.promisedBallot)
+		cells[paxosDisplayRowAccepted] = sim.NumberCell(t.acceptor.acceptedBallot)
+		cells[paxosDisplayRowAcceptedValue] = sim.ValueCell(t.acceptedValue)
 	}
 	if t.isProposer {
-		cells[rowPaxosNumber] = sim.NumberCell(t.n)
-		cells[rowPaxosProposed] = sim.ValueCell(t.proposedValue)
+		cells[paxosDisplayRowBallot] = sim.NumberCell(t.ballot)
+		cells[paxosDisplayRowProposed] = sim.ValueCell(t.proposedValue)
 	}
-	fillLearntRows(cells, &t.place.Log.Names, t.chosenValue)
+	displayChosenValue(cells, &t.runConfig.Log.Names, t.chosenValue)
 }
 
 // AppendState implements sim.Process.
 func (t *textbookNode) AppendState(dst []byte) []byte {
-	seen := t.highestSeen
+	seen := t.highestSeenBallot
 	if !t.isProposer {
-		// Only proposers use highestSeen. Leave it out for other nodes, so that a search treats
-		// states that differ only in this field as equal.
-		seen = t.promised
+		// Only proposers use highestSeenBallot. Leave it out for other nodes, so that a search
+		// treats states that differ only in this field as equal.
+		seen = t.promisedBallot
 	}
-	for _, x := range [...]int64{t.promised, t.accepted, t.n, t.adoptedNumber, seen,
-		t.highestUsed} {
+	for _, x := range [...]int64{t.promisedBallot, t.acceptedBallot, t.ballot, t.adoptedBallot,
+		seen, t.highestUsedBallot} {
 		dst = appendUint64(dst, uint64(x))
 	}
 	for _, x := range [...]uint64{t.promisedTo.incarnation, uint64(t.promisedTo.node),
-		t.promises.nodes, t.accepts.nodes, t.askedToAccept, t.incarnation, t.suspected,
-		t.writesUntil(t.answerLSN)} {
+		t.promises.nodes, t.accepts.nodes, t.askedToAccept, t.incarnation, t.suspectedNodes,
+		t.unsyncedWritesUpTo(t.replyAfterLSN)} {
 		dst = appendUint64(dst, x)
 	}
-	if t.countsMessages {
-		dst = append(dst, byte(t.promises.messages), byte(t.accepts.messages))
+	if t.countsDuplicateReplies {
+		dst = append(dst, byte(t.promises.replyCount), byte(t.accepts.replyCount))
 	}
 	flags := [...]bool{t.isAcceptor, t.isProposer, t.phase1Done, t.proposer.chosen,
 		t.incarnationWritten, t.leading}
@@ -45,29 +45,30 @@ func (t *textbookNode) AppendState(dst []byte) []byte {
 			dst = append(dst, 0)
 		}
 	}
-	for _, v := range append([]sim.Value{t.value, t.adoptedValue, t.proposedValue, t.chosenValue,
-		t.ownValue}, t.waitingCommands...) {
-		dst = t.appendValue(dst, v)
+	for _, v := range append([]sim.Value{t.acceptedValue, t.adoptedValue, t.proposedValue,
+		t.chosenValue, t.ownValue}, t.waitingCommands...) {
+		dst = t.encodeValue(dst, v)
 	}
-	for i := range t.tallies {
-		x := &t.tallies[i]
-		dst = t.appendValue(appendUint64(appendUint64(dst, uint64(x.n)), x.votes.nodes), x.value)
+	for i := range t.voteTallies {
+		x := &t.voteTallies[i]
+		dst = t.encodeValue(appendUint64(appendUint64(dst, uint64(x.ballot)), x.votes.nodes),
+			x.value)
 	}
 	for i := range t.outbox {
 		h := &t.outbox[i]
 		dst = append(dst, h.message.Kind, byte(h.to))
-		dst = appendUint64(appendUint64(dst, uint64(h.message.N)), t.writesUntil(h.lsn))
-		dst = t.appendValue(t.appendValue(dst, h.message.V), h.message.VA)
+		dst = appendUint64(appendUint64(dst, uint64(h.message.N)), t.unsyncedWritesUpTo(h.lsn))
+		dst = t.encodeValue(t.encodeValue(dst, h.message.V), h.message.VA)
 	}
 	return dst
 }
 
-// writesUntil returns the number of writes up to lsn that are not durable yet. AppendState encodes
-// this count, because the absolute disk position would make equivalent states differ.
-func (t *textbookNode) writesUntil(lsn sim.LSN) uint64 {
+// unsyncedWritesUpTo returns the number of writes up to lsn that are not durable yet. AppendState
+// encodes this count, because the absolute disk position would make equivalent states differ.
+func (t *textbookNode) unsyncedWritesUpTo(lsn sim.LSN) uint64 {
 	return uint64(max(lsn, t.durableLSN) - t.durableLSN)
 }
 
-func (t *textbookNode) appendValue(dst []byte, v sim.Value) []byte {
-	return append(append(dst, t.place.Log.Names.Bytes(v)...), 0)
+func (t *textbookNode) encodeValue(dst []byte, v sim.Value) []byte {
+	return append(append(dst, t.runConfig.Log.Names.Bytes(v)...), 0)
 }

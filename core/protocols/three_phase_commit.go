@@ -2,60 +2,60 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// threePhaseCommit adds a phase to two-phase commit, so that no site commits before all sites know
-// that every vote was yes. A site that times out can therefore decide on its own: it aborts if it
-// does not know the result of the vote, and commits if it does.
+// threePhaseCommitProtocol adds a phase to two-phase commit, so that no site commits before all
+// sites know that every vote was yes. A site that times out can therefore decide on its own: it
+// aborts if it does not know the result of the vote, and commits if it does.
 //
 // The protocol is correct only if every unresponsive site has really crashed. In a partition, one
 // site may commit while another aborts (scenario T-02).
 //
 // The protocol is due to Skeen. It appears in Marshall's slides (T-02) and Wattenhofer's lecture
 // notes (E-18).
-var threePhaseCommit = Protocol{
+var threePhaseCommitProtocol = Protocol{
 	Name:    "three-phase-commit",
 	Title:   "Three-phase commit",
 	Seeds:   []string{"A-3PC"},
-	Options: commitOptions,
-	Kinds:   commitKinds,
-	Rows:    commitRows,
+	Options: atomicCommitOptions,
+	Kinds:   commitMessageKinds,
+	Rows:    commitDisplayRows,
 	Timers:  []string{"retransmit", "wait"},
-	Checks:  commitChecks,
+	Checks:  atomicCommitChecks,
 	To:      "the coordinator: TC proposes t1",
 	Open: func(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-		return openCommit(p, o, true)
+		return openCommitProtocol(p, o, true)
 	},
 }
 
-// startWaitTimer starts the timeout for the next message in three-phase commit. Two-phase commit
+// startPhaseTimer starts the timeout for the next message in three-phase commit. Two-phase commit
 // has no timeout, because neither decision would be safe when it expired.
-func (s *commitSite) startWaitTimer(out *sim.Out) {
+func (s *atomicCommitSite) startPhaseTimer(out *sim.Out) {
 	if s.threePhase {
-		out.Set(timerWait, s.place.Timeout)
+		out.Set(timerCommitPhaseTimeout, s.runConfig.Timeout)
 	}
 }
 
 // onTimeout makes the site decide on its own, because the next message did not arrive in time.
-func (s *commitSite) onTimeout(out *sim.Out) {
+func (s *atomicCommitSite) onTimeout(out *sim.Out) {
 	switch t := s.undecidedTransaction(); {
 	case t == nil:
-	case t.phase == phaseWaiting:
+	case t.phase == txnPhaseWaiting:
 		// No site can have committed, because this site has not yet confirmed the preCommit.
-		s.decide(out, t, phaseAborted)
+		s.decide(out, t, txnPhaseAborted)
 	default:
 		// All voted yes, so some site may have committed.
-		s.decide(out, t, phaseCommitted)
+		s.decide(out, t, txnPhaseCommitted)
 	}
 }
 
-// onDetector handles a report from the failure detector. If the coordinator is suspected, the first
-// unsuspected participant takes over and decides according to its own phase. With a perfect failure
-// detector, this makes three-phase commit correct.
-func (s *commitSite) onDetector(in *sim.Input, out *sim.Out) {
+// onFailureDetector handles a report from the failure detector. If the coordinator is suspected,
+// the first unsuspected participant takes over and decides according to its own phase. With a
+// perfect failure detector, this makes three-phase commit correct.
+func (s *atomicCommitSite) onFailureDetector(in *sim.Input, out *sim.Out) {
 	for _, n := range in.Peers {
 		if in.Kind == sim.Trust {
-			s.suspected &^= 1 << n
+			s.suspectedNodes &^= 1 << n
 		} else {
-			s.suspected |= 1 << n
+			s.suspectedNodes |= 1 << n
 		}
 	}
 	t := s.undecidedTransaction()
@@ -63,34 +63,34 @@ func (s *commitSite) onDetector(in *sim.Input, out *sim.Out) {
 		return
 	}
 	// Stop waiting for suspected sites: a crashed site cannot acknowledge the preCommit.
-	if s.isCoordinator && t.phase == phasePreCommitted {
-		s.awaitedSites &^= s.suspected
+	if s.isCoordinator && t.phase == txnPhasePreCommitted {
+		s.awaitedSites &^= s.suspectedNodes
 		s.advancePhase(out, t)
 	}
-	if s.isCoordinator || s.suspected>>s.coordinator&1 == 0 {
+	if s.isCoordinator || s.suspectedNodes>>s.coordinator&1 == 0 {
 		return
 	}
-	s.startWaitTimer(out)
+	s.startPhaseTimer(out)
 	for _, n := range s.sites {
-		if n != s.coordinator && n < s.self && s.suspected>>n&1 == 0 {
+		if n != s.coordinator && n < s.self && s.suspectedNodes>>n&1 == 0 {
 			return
 		}
 	}
-	s.takeOver(out, t)
+	s.becomeCoordinator(out, t)
 }
 
-// takeOver makes this site the coordinator of t.
-func (s *commitSite) takeOver(out *sim.Out, t *transaction) {
-	s.isCoordinator, s.awaitedSites = true, s.otherSites()&^s.suspected
-	if t.phase == phaseWaiting {
-		// This site has not seen a preCommit, so no site has committed. Clearing pending makes
+// becomeCoordinator makes this site the coordinator of t.
+func (s *atomicCommitSite) becomeCoordinator(out *sim.Out, t *transaction) {
+	s.isCoordinator, s.awaitedSites = true, s.otherSites()&^s.suspectedNodes
+	if t.phase == txnPhaseWaiting {
+		// This site has not seen a preCommit, so no site has committed. Clearing awaitedSites makes
 		// decide send the abort to all sites.
 		s.awaitedSites = 0
-		s.decide(out, t, phaseAborted)
+		s.decide(out, t, txnPhaseAborted)
 		return
 	}
 	// Send the preCommit first, because the others may not know that every vote was yes. If this
 	// site committed and then crashed, they would abort.
-	s.sendPhase(out, t)
+	s.sendPhaseMessage(out, t)
 	s.advancePhase(out, t)
 }

@@ -32,7 +32,8 @@ var ticketsProtocol = Protocol{
 		{Name: "success", Words: Words{"success"}, Fields: []string{"n"}},
 		{Name: "execute", Words: Words{"execute"}, Fields: []string{}},
 		{Name: "no", Words: Words{"no"}, Fields: []string{"n", "max"}}},
-	Rows:   []Row{rowPromised, rowAccepted, rowAcceptedValue, rowProposed, rowState, rowAnswer},
+	Rows: []Row{promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow,
+		proposedValueDisplayRow, stateDisplayRow, replyDisplayRow},
 	Tables: [6][]string{4: {"promised", "accepted_value", "accepted", "v", "state"}},
 	Timers: []string{"wait"},
 	Checks: []string{"agree", "chosen-once", "valid", "stable", "promise", "safe-proposal", "order",
@@ -40,43 +41,43 @@ var ticketsProtocol = Protocol{
 	Acts:   Executes | Accepts | Promises | Rounds,
 	To:     "all servers",
 	Client: true,
-	Judged: ticketsCheckConfig,
-	Open:   openTickets,
+	Judged: ticketSafetyCheckConfig,
+	Open:   openTicketsProtocol,
 }
 
 const (
-	kindAsk uint8 = iota
-	kindOK
-	kindStore
-	kindSuccess
-	kindExecute
-	kindNo
+	msgTicketRequest uint8 = iota
+	msgTicketIssued
+	msgStoreCommand
+	msgCommandStored
+	msgExecuteCommand
+	msgTicketRejected
 )
 
 const (
-	rowTicketMax = iota
-	rowTicketStore
-	rowTicketCommand
-	rowTicketOwn
-	rowTicketState
-	rowTicketAnswer
-	rowTicketMachine
+	ticketDisplayRowNewest = iota
+	ticketDisplayRowStored
+	ticketDisplayRowCommand
+	ticketDisplayRowProposed
+	ticketDisplayRowHistory
+	ticketDisplayRowReply
+	ticketDisplayRowMachine
 )
 
-const timerTicketWait = 0
+const timerTicketRetry = 0
 
-// ticketsCheckConfig implements Protocol.Judged. A command counts as chosen when a majority stores
-// it under the same ticket number. With support=own, each client overwrites the stored command, so
-// no command ever counts as chosen.
-func ticketsCheckConfig(p *sim.Place, o Options) Judged {
+// ticketSafetyCheckConfig implements Protocol.Judged. A command counts as chosen when a majority
+// stores it under the same ticket number. With support=own, each client overwrites the stored
+// command, so no command ever counts as chosen.
+func ticketSafetyCheckConfig(p *sim.Place, o Options) Judged {
 	servers := p.With(sim.Server)
 	if o.Word("support") == "own" {
 		return Judged{Acceptors: servers}
 	}
-	return Judged{Acceptors: servers, Quorum: len(servers)/2 + 1, Accept: kindStore + 1}
+	return Judged{Acceptors: servers, Quorum: len(servers)/2 + 1, Accept: msgStoreCommand + 1}
 }
 
-func openTickets(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
+func openTicketsProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 	servers, tell, support := p.With(sim.Server), o.Word("tell"), o.Word("support")
 	switch {
 	case len(servers) == 0:
@@ -89,51 +90,52 @@ func openTickets(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 	}
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server != 0 {
-			return &ticketServer{service: newService(p, n), reports: tell}
+			return &ticketServer{commandExecutor: newCommandExecutor(p, n),
+				ticketReplyContents: tell}
 		}
-		return &ticketClient{place: p, servers: servers, supportRule: support,
-			tickets: make([]int64, len(p.Nodes))}
+		return &ticketClient{runConfig: p, servers: servers, commandAdoptionRule: support,
+			ticketByServer: make([]int64, len(p.Nodes))}
 	}, nil
 }
 
 // ticketServer issues numbered tickets and stores one command. T_max, T_store and C are the names
 // of its variables in Wattenhofer's lecture notes.
 type ticketServer struct {
-	*service
-	reports      string    // data sent along with a ticket, as set by the option "tell"
-	maxTicket    int64     // T_max: the newest ticket
-	storedTicket int64     // T_store: the ticket of the stored command, 0 if there is none
-	command      sim.Value // C: the stored command
+	*commandExecutor
+	ticketReplyContents string    // data sent along with a ticket, as set by the option "tell"
+	maxTicket           int64     // T_max: the newest ticket
+	storedTicket        int64     // T_store: the ticket of the stored command, 0 if there is none
+	storedCommand       sim.Value // C: the stored command
 }
 
 // Step implements sim.Process.
 func (s *ticketServer) Step(in *sim.Input, out *sim.Out) string {
-	return stepOnMessages(in, out, s.deliver,
+	return handleMessagesOnly(in, out, s.deliver,
 		"servers in this protocol only issue tickets and store commands")
 }
 
 func (s *ticketServer) deliver(m *sim.Message, out *sim.Out) {
 	switch m.Kind {
-	case kindAsk:
-		s.onAsk(m, out)
-	case kindStore:
-		s.onStore(m, out)
-	case kindExecute:
-		if s.command != 0 {
-			s.execute(out, s.command, sim.NoNumber)
+	case msgTicketRequest:
+		s.onTicketRequest(m, out)
+	case msgStoreCommand:
+		s.onStoreCommand(m, out)
+	case msgExecuteCommand:
+		if s.storedCommand != 0 {
+			s.execute(out, s.storedCommand, sim.NoNumber)
 		}
 	}
 }
 
-// onAsk issues a new ticket, whether or not the earlier ones were used. This is the reply to line 1
-// of Wattenhofer's pseudocode for the ticket protocol.
-func (s *ticketServer) onAsk(m *sim.Message, out *sim.Out) {
+// onTicketRequest issues a new ticket, whether or not the earlier ones were used. This is the reply
+// to line 1 of Wattenhofer's pseudocode for the ticket protocol.
+func (s *ticketServer) onTicketRequest(m *sim.Message, out *sim.Out) {
 	s.maxTicket++
-	answer := sim.NewMessage(kindOK)
+	answer := sim.NewMessage(msgTicketIssued)
 	answer.N, answer.Body = s.maxTicket, m.Body
-	if s.reports != "nothing" && s.command != 0 {
-		answer.VA = s.command
-		if s.reports == "number" {
+	if s.ticketReplyContents != "nothing" && s.storedCommand != 0 {
+		answer.VA = s.storedCommand
+		if s.ticketReplyContents == "number" {
 			answer.NA = s.storedTicket
 		}
 	}
@@ -141,10 +143,10 @@ func (s *ticketServer) onAsk(m *sim.Message, out *sim.Out) {
 	out.Send(m.From, answer)
 }
 
-// onStore stores a command if its ticket is the newest, and rejects it otherwise. This is line 4 of
-// Wattenhofer's pseudocode for the ticket protocol.
-func (s *ticketServer) onStore(m *sim.Message, out *sim.Out) {
-	answer := sim.NewMessage(kindSuccess)
+// onStoreCommand stores a command if its ticket is the newest, and rejects it otherwise. This is
+// line 4 of Wattenhofer's pseudocode for the ticket protocol.
+func (s *ticketServer) onStoreCommand(m *sim.Message, out *sim.Out) {
+	answer := sim.NewMessage(msgCommandStored)
 	answer.N, answer.Body = m.N, m.Body
 	switch {
 	case m.V == 0:
@@ -152,18 +154,18 @@ func (s *ticketServer) onStore(m *sim.Message, out *sim.Out) {
 	case m.N != s.maxTicket:
 		// Another client has a newer ticket, and relies on the stored command that was reported
 		// with it (E-20).
-		out.Refuse(m.From, attemptOf(m), s.maxTicket)
-		answer.Kind, answer.Max = kindNo, s.maxTicket
+		out.Refuse(m.From, messageAttemptNumber(m), s.maxTicket)
+		answer.Kind, answer.Max = msgTicketRejected, s.maxTicket
 	default:
-		s.storedTicket, s.command = m.N, m.V
+		s.storedTicket, s.storedCommand = m.N, m.V
 		out.Accept(m.N, sim.NoNumber, m.V)
 	}
 	out.Send(m.From, answer)
 }
 
-// attemptOf returns the number of the client attempt that m belongs to, or sim.NoNumber for a
-// forged message.
-func attemptOf(m *sim.Message) int64 {
+// messageAttemptNumber returns the number of the client attempt that m belongs to, or sim.NoNumber
+// for a forged message.
+func messageAttemptNumber(m *sim.Message) int64 {
 	if len(m.Body) != 8 {
 		return sim.NoNumber
 	}
@@ -172,16 +174,16 @@ func attemptOf(m *sim.Message) int64 {
 
 // AppendState implements sim.Process.
 func (s *ticketServer) AppendState(dst []byte) []byte {
-	dst = appendUint64(appendUint64(append(s.appendState(dst), '|'), uint64(s.maxTicket)),
+	dst = appendUint64(appendUint64(append(s.encodeState(dst), '|'), uint64(s.maxTicket)),
 		uint64(s.storedTicket))
-	return append(dst, s.place.Log.Names.Bytes(s.command)...)
+	return append(dst, s.runConfig.Log.Names.Bytes(s.storedCommand)...)
 }
 
 // Rows implements sim.Process.
 func (s *ticketServer) Rows(cells []sim.Cell) {
-	cells[rowTicketMax] = sim.NumberCell(s.maxTicket)
-	cells[rowTicketStore] = sim.NumberCell(s.storedTicket)
-	cells[rowTicketCommand] = sim.ValueCell(s.command)
-	cells[rowTicketState] = sim.HistoryCell(s.history)
-	s.machine.fillRows(cells[rowTicketMachine:])
+	cells[ticketDisplayRowNewest] = sim.NumberCell(s.maxTicket)
+	cells[ticketDisplayRowStored] = sim.NumberCell(s.storedTicket)
+	cells[ticketDisplayRowCommand] = sim.ValueCell(s.storedCommand)
+	cells[ticketDisplayRowHistory] = sim.HistoryCell(s.history)
+	s.machine.fillDisplayRows(cells[ticketDisplayRowMachine:])
 }

@@ -6,20 +6,20 @@ import "github.com/synodlab/synod/core/sim"
 // servers, asks them to store a command, and then asks them to execute it. Line numbers in this
 // file refer to Wattenhofer's pseudocode, Algorithm 1.12 in his lecture notes.
 type ticketClient struct {
-	place       *sim.Place
-	servers     []sim.Node
-	supportRule string
+	runConfig           *sim.Place
+	servers             []sim.Node
+	commandAdoptionRule string
 
-	ownCommand      sim.Value  // the command that it wants to have executed
-	command         sim.Value  // the command to store in this attempt; 0 in phase 1
-	attempt         int64      // number of this attempt
-	tickets         []int64    // by server: the ticket received in this attempt, or 0
-	issuedBy        responders // the servers that issued a ticket
-	reportedCommand sim.Value  // the reported command to adopt; 0 if none
-	reportedTicket  int64      // the ticket with which that command was stored
-	storedBy        responders // the servers that stored the command
-	announced       bool       // it has asked the servers to execute (phase 3)
-	lastAnswer      sim.Value
+	ownCommand         sim.Value    // the command that it wants to have executed
+	proposedCommand    sim.Value    // the command to store in this attempt; 0 in phase 1
+	attemptNumber      int64        // number of this attempt
+	ticketByServer     []int64      // by server: the ticket received in this attempt, or 0
+	ticketIssuers      responderSet // the servers that issued a ticket
+	reportedCommand    sim.Value    // the reported command to adopt; 0 if none
+	reportedTicket     int64        // the ticket with which that command was stored
+	storeAcks          responderSet // the servers that stored the command
+	requestedExecution bool         // it has asked the servers to execute (phase 3)
+	lastReply          sim.Value
 }
 
 // Step implements sim.Process.
@@ -58,29 +58,29 @@ func (c *ticketClient) onPropose(in *sim.Input, out *sim.Out) string {
 // beginAttempt discards the tickets of earlier attempts and asks every server for a new one (line 1
 // of the pseudocode). It also runs after a timeout (lines 6 and 11).
 func (c *ticketClient) beginAttempt(out *sim.Out) {
-	c.attempt++
-	clear(c.tickets)
-	c.issuedBy, c.storedBy = responders{}, responders{}
-	c.command, c.reportedCommand, c.reportedTicket = 0, 0, 0
-	c.announced = false
-	out.Round(c.attempt)
-	ask := sim.NewMessage(kindAsk)
-	ask.Body = appendUint64(nil, uint64(c.attempt))
+	c.attemptNumber++
+	clear(c.ticketByServer)
+	c.ticketIssuers, c.storeAcks = responderSet{}, responderSet{}
+	c.proposedCommand, c.reportedCommand, c.reportedTicket = 0, 0, 0
+	c.requestedExecution = false
+	out.Round(c.attemptNumber)
+	ask := sim.NewMessage(msgTicketRequest)
+	ask.Body = appendUint64(nil, uint64(c.attemptNumber))
 	out.Broadcast(c.servers, ask)
-	out.Set(timerTicketWait, c.place.Timeout)
+	out.Set(timerTicketRetry, c.runConfig.Timeout)
 }
 
 func (c *ticketClient) deliver(m *sim.Message, out *sim.Out) {
 	// Ignore replies to earlier attempts, so that old tickets are not mixed with new ones.
-	late := len(m.Body) > 0 && attemptOf(m) != c.attempt
-	if late || c.attempt == 0 || c.place.Roles[m.From]&sim.Server == 0 {
+	late := len(m.Body) > 0 && messageAttemptNumber(m) != c.attemptNumber
+	if late || c.attemptNumber == 0 || c.runConfig.Roles[m.From]&sim.Server == 0 {
 		return
 	}
 	switch m.Kind {
-	case kindOK:
+	case msgTicketIssued:
 		c.onTicket(m, out)
-	case kindSuccess:
-		c.onSuccess(m, out)
+	case msgCommandStored:
+		c.onCommandStored(m, out)
 	}
 }
 
@@ -88,83 +88,85 @@ func (c *ticketClient) deliver(m *sim.Message, out *sim.Out) {
 // the pseudocode). A server that answers later is asked to store the same command when its ticket
 // arrives (E-24).
 func (c *ticketClient) onTicket(m *sim.Message, out *sim.Out) {
-	if m.N < 1 || c.tickets[m.From] != 0 {
+	if m.N < 1 || c.ticketByServer[m.From] != 0 {
 		return
 	}
-	c.tickets[m.From] = m.N
-	c.issuedBy.add(m.From)
+	c.ticketByServer[m.From] = m.N
+	c.ticketIssuers.add(m.From)
 	switch {
-	case c.command != 0:
-		c.sendStore(m.From, out)
+	case c.proposedCommand != 0:
+		c.sendStoreCommand(m.From, out)
 		return
 	case m.VA != 0 &&
-		(c.reportedCommand == 0 || c.supportRule == "largest" && m.NA > c.reportedTicket):
+		(c.reportedCommand == 0 || c.commandAdoptionRule == "largest" && m.NA > c.reportedTicket):
 		c.reportedCommand, c.reportedTicket = m.VA, m.NA
 	}
-	if !c.issuedBy.hasAtLeast(len(c.servers)/2 + 1) {
+	if !c.ticketIssuers.hasAtLeast(len(c.servers)/2 + 1) {
 		return
 	}
-	c.command = c.ownCommand
-	if c.supportRule != "own" && c.reportedCommand != 0 {
-		c.command = c.reportedCommand
+	c.proposedCommand = c.ownCommand
+	if c.commandAdoptionRule != "own" && c.reportedCommand != 0 {
+		c.proposedCommand = c.reportedCommand
 	}
 	for _, n := range c.servers {
-		if c.tickets[n] != 0 {
-			c.sendStore(n, out)
+		if c.ticketByServer[n] != 0 {
+			c.sendStoreCommand(n, out)
 		}
 	}
 }
 
-// sendStore sends the command to a server, with the ticket of that server.
-func (c *ticketClient) sendStore(to sim.Node, out *sim.Out) {
-	m := sim.NewMessage(kindStore)
-	m.N, m.V, m.Body = c.tickets[to], c.command, appendUint64(nil, uint64(c.attempt))
+// sendStoreCommand sends the command to a server, with the ticket of that server.
+func (c *ticketClient) sendStoreCommand(to sim.Node, out *sim.Out) {
+	m := sim.NewMessage(msgStoreCommand)
+	m.N, m.V = c.ticketByServer[to], c.proposedCommand
+	m.Body = appendUint64(nil, uint64(c.attemptNumber))
 	out.Send(to, m)
 }
 
-// onSuccess counts a server that has stored this client's command. Once a majority has done so, it
-// asks all servers to execute their stored command (lines 8 and 9 of the pseudocode). By then a
-// server may have stored a different command (E-23).
-func (c *ticketClient) onSuccess(m *sim.Message, out *sim.Out) {
-	c.storedBy.add(m.From)
-	if c.announced || !c.storedBy.hasAtLeast(len(c.servers)/2+1) {
+// onCommandStored counts a server that has stored this client's command. Once a majority has done
+// so, it asks all servers to execute their stored command (lines 8 and 9 of the pseudocode). By
+// then a server may have stored a different command (E-23).
+func (c *ticketClient) onCommandStored(m *sim.Message, out *sim.Out) {
+	c.storeAcks.add(m.From)
+	if c.requestedExecution || !c.storeAcks.hasAtLeast(len(c.servers)/2+1) {
 		return
 	}
-	c.announced = true
-	out.Stop(timerTicketWait)
-	out.Broadcast(c.servers, sim.NewMessage(kindExecute))
-	c.noteOutcome(out)
+	c.requestedExecution = true
+	out.Stop(timerTicketRetry)
+	out.Broadcast(c.servers, sim.NewMessage(msgExecuteCommand))
+	c.traceOutcome(out)
 }
 
-// noteOutcome records in the trace that the client's attempt has succeeded. If clients adopt
+// traceOutcome records in the trace that the client's attempt has succeeded. If clients adopt
 // commands that servers have already stored, the record also names the command that the client
 // believes to be chosen, so that the checks can verify it.
-func (c *ticketClient) noteOutcome(out *sim.Out) {
-	if c.lastAnswer == c.command {
+func (c *ticketClient) traceOutcome(out *sim.Out) {
+	if c.lastReply == c.proposedCommand {
 		return
 	}
-	c.lastAnswer = c.command
+	c.lastReply = c.proposedCommand
 	state := sim.History(0)
-	if c.supportRule != "own" {
-		state = c.place.Log.Histories.Then(0, c.command)
+	if c.commandAdoptionRule != "own" {
+		state = c.runConfig.Log.Histories.Then(0, c.proposedCommand)
 	}
 	out.Hear(c.ownCommand, state, 0)
 }
 
 // AppendState implements sim.Process.
 func (c *ticketClient) AppendState(dst []byte) []byte {
-	names := &c.place.Log.Names
-	for _, x := range [...]uint64{uint64(c.attempt), c.issuedBy.nodes, c.storedBy.nodes,
+	names := &c.runConfig.Log.Names
+	for _, x := range [...]uint64{uint64(c.attemptNumber), c.ticketIssuers.nodes, c.storeAcks.nodes,
 		uint64(c.reportedTicket)} {
 		dst = appendUint64(dst, x)
 	}
-	for _, n := range c.tickets {
+	for _, n := range c.ticketByServer {
 		dst = appendUint64(dst, uint64(n))
 	}
-	for _, v := range [...]sim.Value{c.ownCommand, c.command, c.reportedCommand, c.lastAnswer} {
+	for _, v := range [...]sim.Value{c.ownCommand, c.proposedCommand, c.reportedCommand,
+		c.lastReply} {
 		dst = append(append(dst, names.Bytes(v)...), 0)
 	}
-	if c.announced {
+	if c.requestedExecution {
 		dst = append(dst, 1)
 	}
 	return dst
@@ -172,10 +174,10 @@ func (c *ticketClient) AppendState(dst []byte) []byte {
 
 // Rows implements sim.Process.
 func (c *ticketClient) Rows(cells []sim.Cell) {
-	own := c.command
+	own := c.proposedCommand
 	if own == 0 {
 		own = c.ownCommand
 	}
-	cells[rowTicketOwn] = sim.ValueCell(own)
-	cells[rowTicketAnswer] = sim.ValueCell(c.lastAnswer)
+	cells[ticketDisplayRowProposed] = sim.ValueCell(own)
+	cells[ticketDisplayRowReply] = sim.ValueCell(c.lastReply)
 }

@@ -2,79 +2,80 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// In twoPhaseCommit, a coordinator asks every site whether it can commit a transaction, and commits
-// only if all sites vote yes.
+// In twoPhaseCommitProtocol, a coordinator asks every site whether it can commit a transaction, and
+// commits only if all sites vote yes.
 //
 // The protocol blocks while the coordinator is down. A site that voted yes holds its locks until it
 // receives the decision, and cannot safely decide after a timeout. Scenarios K-02, T-01 and E-18
 // show the protocol.
-var twoPhaseCommit = Protocol{
+var twoPhaseCommitProtocol = Protocol{
 	Name:    "two-phase-commit",
 	Title:   "Two-phase commit",
 	Seeds:   []string{"A-2PC"},
-	Options: commitOptions,
-	Kinds:   commitKinds[:kindPreCommit],
-	Rows:    commitRows,
+	Options: atomicCommitOptions,
+	Kinds:   commitMessageKinds[:msgPreCommit],
+	Rows:    commitDisplayRows,
 	Timers:  []string{"retransmit"},
-	Checks:  commitChecks,
+	Checks:  atomicCommitChecks,
 	To:      "the coordinator: TC proposes t1",
 	Open: func(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-		return openCommit(p, o, false)
+		return openCommitProtocol(p, o, false)
 	},
 }
 
-var commitOptions = []Option{{Name: "retransmit", Values: []string{"never", "TIME"},
+var atomicCommitOptions = []Option{{Name: "retransmit", Values: []string{"never", "TIME"},
 	Doc: "the interval at which the coordinator resends unanswered messages"}}
 
-var commitKinds = []Kind{
-	transactionKind("canCommit"),
+var commitMessageKinds = []Kind{
+	transactionMessageKind("canCommit"),
 	{Name: "vote", Words: Words{"vote"}, Fields: []string{"v", "v_a"}},
-	transactionKind("doCommit"),
-	transactionKind("abort"),
+	transactionMessageKind("doCommit"),
+	transactionMessageKind("abort"),
 	{Name: "ack", Words: Words{"ack"}, Fields: []string{"v", "v_a"}},
-	transactionKind("preCommit"),
+	transactionMessageKind("preCommit"),
 }
 
-func transactionKind(name string) Kind {
+func transactionMessageKind(name string) Kind {
 	return Kind{Name: name, Words: Words{name}, Fields: []string{"v"}}
 }
 
 const (
-	kindCanCommit uint8 = iota
-	kindVote
-	kindDoCommit
-	kindAbort
-	kindAck
-	kindPreCommit
+	msgCanCommit uint8 = iota
+	msgCommitVote
+	msgDoCommit
+	msgAbort
+	msgCommitPhaseAck
+	msgPreCommit
 )
 
 const (
-	timerAskAgain = iota
-	timerWait
+	timerCommitRetransmit = iota
+	timerCommitPhaseTimeout
 )
 
-var commitRows = []Row{rowState, plainRow("locks")}
+var commitDisplayRows = []Row{stateDisplayRow, newDisplayRow("locks")}
 
 const (
-	rowCommitState = iota
-	rowCommitLocks
-	rowCommitMachine
+	commitDisplayRowPhase = iota
+	commitDisplayRowLocks
+	commitDisplayRowMachine
 )
 
-var commitChecks = []string{"atomic", "decides", "no-progress", "blocked"}
+var atomicCommitChecks = []string{"atomic", "decides", "no-progress", "blocked"}
 
-// commitRun holds the state that all sites of one run share.
-type commitRun struct {
-	place       *sim.Place
-	coordinator sim.Node
-	sites       []sim.Node // the coordinator and the participants
-	threePhase  bool       // add the preCommit phase of three-phase commit
-	retransmit  delay
+// atomicCommitSettings holds the state that all sites of one run share.
+type atomicCommitSettings struct {
+	runConfig       *sim.Place
+	coordinator     sim.Node
+	sites           []sim.Node // the coordinator and the participants
+	threePhase      bool       // add the preCommit phase of three-phase commit
+	retransmitAfter delayOption
 }
 
-func openCommit(p *sim.Place, o Options, three bool) (func(sim.Node) sim.Process, error) {
-	c := &commitRun{place: p, threePhase: three, retransmit: parseDelay(o.Word("retransmit")),
-		sites: p.With(sim.Coordinator | sim.Participant)}
+func openCommitProtocol(p *sim.Place, o Options, three bool) (func(sim.Node) sim.Process, error) {
+	c := &atomicCommitSettings{runConfig: p, threePhase: three,
+		retransmitAfter: parseDelay(o.Word("retransmit")),
+		sites:           p.With(sim.Coordinator | sim.Participant)}
 	coordinators := p.With(sim.Coordinator)
 	if len(coordinators) != 1 || len(p.With(sim.Participant)) != len(c.sites)-1 ||
 		len(c.sites) < 2 {
@@ -82,30 +83,32 @@ func openCommit(p *sim.Place, o Options, three bool) (func(sim.Node) sim.Process
 			"participant: coordinator TC, participants A B")
 	}
 	c.coordinator = coordinators[0]
-	return func(n sim.Node) sim.Process { return &commitSite{commitRun: c, self: n} }, nil
+	return func(n sim.Node) sim.Process {
+		return &atomicCommitSite{atomicCommitSettings: c, self: n}
+	}, nil
 }
 
-// phase is the progress of a transaction at one site. The order of the constants matters, because a
-// site moves only to a later phase.
-type phase uint8
+// transactionPhase is the progress of a transaction at one site. The order of the constants
+// matters, because a site moves only to a later phase.
+type transactionPhase uint8
 
 const (
-	phaseInitial      phase = iota // the site has not heard of the transaction
-	phaseWaiting                   // the coordinator asked for votes; a participant voted yes
-	phasePreCommitted              // all sites have voted yes, but this one has not committed yet
-	phaseCommitted
-	phaseAborted
+	txnPhaseInitial      transactionPhase = iota // the site has not heard of the transaction
+	txnPhaseWaiting                              // votes were requested; a participant voted yes
+	txnPhasePreCommitted                         // all voted yes; this site has yet to commit
+	txnPhaseCommitted
+	txnPhaseAborted
 )
 
-func (p phase) decided() bool { return p >= phaseCommitted }
+func (p transactionPhase) decided() bool { return p >= txnPhaseCommitted }
 
-// phaseMessage maps each phase to the kind of message that moves other sites to it.
-var phaseMessage = [...]uint8{phaseWaiting: kindCanCommit, phasePreCommitted: kindPreCommit,
-	phaseCommitted: kindDoCommit, phaseAborted: kindAbort}
+// messageKindByPhase maps each phase to the kind of message that moves other sites to it.
+var messageKindByPhase = [...]uint8{txnPhaseWaiting: msgCanCommit,
+	txnPhasePreCommitted: msgPreCommit, txnPhaseCommitted: msgDoCommit, txnPhaseAborted: msgAbort}
 
 // phaseName returns the name of phase p as the state table shows it for this site.
-func (s *commitSite) phaseName(p phase) string {
-	if p == phaseWaiting && !s.threePhase && s.self != s.coordinator {
+func (s *atomicCommitSite) phaseName(p transactionPhase) string {
+	if p == txnPhaseWaiting && !s.threePhase && s.self != s.coordinator {
 		return "prepared"
 	}
 	return [...]string{"initial", "waiting", "pre-committed", "committed", "aborted"}[p]

@@ -2,20 +2,20 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// twoServers is the first attempt to survive a crash: clients send each request to two servers, and
-// each server executes requests in arrival order.
+// twoServersProtocol is the first attempt to survive a crash: clients send each request to two
+// servers, and each server executes requests in arrival order.
 //
 // The protocol fails when the requests of two clients reach the servers in different orders, which
 // leaves the servers in different states (scenarios M-05, E-10). It comes from Meling's slides on
 // Paxos (M-03).
-var twoServers = Protocol{
+var twoServersProtocol = Protocol{
 	Name:   "two-servers",
 	Title:  "Two servers without ordering",
 	Seeds:  []string{"A-M2"},
-	Kinds:  []Kind{requestKind, replyKind},
-	Rows:   []Row{rowState, rowAnswer},
+	Kinds:  []Kind{requestMsgKind, replyMsgKind},
+	Rows:   []Row{stateDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
-	Checks: orderChecks,
+	Checks: commandOrderChecks,
 	Acts:   Executes,
 	To:     "all servers",
 	Client: true,
@@ -24,6 +24,6 @@ var twoServers = Protocol{
 		if len(servers) != 2 {
 			return nil, Error("two-servers needs exactly two servers: servers S1 S2")
 		}
-		return executeOnArrival(p, servers), nil
+		return unorderedNodeConstructor(p, servers), nil
 	},
 }

@@ -13,49 +13,49 @@ import (
 // names. Q1 is prepare, R1 promise, Q2 accept, R2 accepted and Q3 chosen. n_h is the highest
 // promised number, and n_a and v_a are the accepted number and value.
 
-// agreement is a server's acceptor state while the next view is being decided.
-type agreement struct {
-	nextView      int64     // number of that view
-	promised      int64     // highest number promised (n_h)
-	accepted      int64     // highest number accepted (n_a)
-	acceptedValue sim.Value // the value accepted under that number (v_a)
-	done          bool      // the view is decided and in use
+// viewAcceptor is a server's acceptor state while the next view is being decided.
+type viewAcceptor struct {
+	nextView       int64     // number of that view
+	promisedBallot int64     // highest number promised (n_h)
+	acceptedBallot int64     // highest number accepted (n_a)
+	acceptedValue  sim.Value // the value accepted under that number (v_a)
+	viewDecided    bool      // the view is decided and in use
 }
 
-// viewCampaign is a server's proposer state while the next view is being decided.
-type viewCampaign struct {
-	number        int64  // its proposal number
-	highestUsed   int64  // highest number it has used for this view, even before a restart
-	voters        uint64 // set of nodes of which a majority must agree
-	promises      uint64
-	accepts       uint64
-	adoptedNumber int64     // highest accepted number that a promise reported
-	adoptedValue  sim.Value // the value reported with it
-	proposed      sim.Value
-	announced     bool
+// viewProposer is a server's proposer state while the next view is being decided.
+type viewProposer struct {
+	ballot            int64  // its proposal number
+	highestUsedBallot int64  // highest number it has used for this view, even before a restart
+	voters            uint64 // set of nodes of which a majority must agree
+	promises          uint64
+	accepts           uint64
+	adoptedBallot     int64     // highest accepted number that a promise reported
+	adoptedValue      sim.Value // the value reported with it
+	proposedView      sim.Value
+	announcedChosen   bool
 }
 
-func newAgreement(view int64) agreement {
-	return agreement{nextView: view, promised: sim.NoNumber, accepted: sim.NoNumber}
+func newViewAcceptor(view int64) viewAcceptor {
+	return viewAcceptor{nextView: view, promisedBallot: sim.NoNumber, acceptedBallot: sim.NoNumber}
 }
 
-func newViewCampaign() viewCampaign {
-	return viewCampaign{number: sim.NoNumber, highestUsed: sim.NoNumber,
-		adoptedNumber: sim.NoNumber}
+func newViewProposer() viewProposer {
+	return viewProposer{ballot: sim.NoNumber, highestUsedBallot: sim.NoNumber,
+		adoptedBallot: sim.NoNumber}
 }
 
-// openNextView resets the Paxos state for the next view, unless agreement on that view has already
-// started.
-func (s *viewServer) openNextView() {
+// resetPaxosForNextView resets the Paxos state for the next view, unless agreement on that view has
+// already started.
+func (s *viewChangeServer) resetPaxosForNextView() {
 	if s.nextView <= s.view {
-		s.agreement, s.viewCampaign = newAgreement(s.view+1), newViewCampaign()
+		s.viewAcceptor, s.viewProposer = newViewAcceptor(s.view+1), newViewProposer()
 	}
 }
 
-// restoreAgreement restores the Paxos state for the next view from disk. It ignores records of
+// restorePaxosState restores the Paxos state for the next view from disk. It ignores records of
 // earlier views.
-func (s *viewServer) restoreAgreement(d *sim.Disk) {
-	s.agreement, s.viewCampaign = newAgreement(s.view+1), newViewCampaign()
+func (s *viewChangeServer) restorePaxosState(d *sim.Disk) {
+	s.viewAcceptor, s.viewProposer = newViewAcceptor(s.view+1), newViewProposer()
 	about := func(field uint8) (n int64, text []byte, ok bool) {
 		b := d.Field(field)
 		if len(b) < 16 || int64(getUint64(b)) != s.nextView {
@@ -63,36 +63,36 @@ func (s *viewServer) restoreAgreement(d *sim.Disk) {
 		}
 		return int64(getUint64(b[8:])), b[16:], true
 	}
-	if n, _, ok := about(fieldViewPromised); ok {
-		s.promised = n
+	if n, _, ok := about(diskFieldViewPromised); ok {
+		s.promisedBallot = n
 	}
-	if n, text, ok := about(fieldViewAccepted); ok {
+	if n, text, ok := about(diskFieldViewAccepted); ok {
 		// Accepting promised the number as well (B-06).
-		s.accepted, s.promised = n, max(s.promised, n)
-		s.acceptedValue = s.place.Log.Names.OfBytes(text)
+		s.acceptedBallot, s.promisedBallot = n, max(s.promisedBallot, n)
+		s.acceptedValue = s.runConfig.Log.Names.OfBytes(text)
 	}
-	if n, _, ok := about(fieldViewNumber); ok {
-		s.highestUsed = n
+	if n, _, ok := about(diskFieldViewBallot); ok {
+		s.highestUsedBallot = n
 	}
 }
 
-// write puts a number and a value on disk, marked with the view that is being decided.
-func (s *viewServer) write(field uint8, n int64, v sim.Value, out *sim.Out) {
+// writeDiskField puts a number and a value on disk, marked with the view that is being decided.
+func (s *viewChangeServer) writeDiskField(field uint8, n int64, v sim.Value, out *sim.Out) {
 	record := appendUint64(appendUint64(nil, uint64(s.nextView)), uint64(n))
-	out.Write(field, append(record, s.place.Log.Names.Bytes(v)...))
+	out.Write(field, append(record, s.runConfig.Log.Names.Bytes(v)...))
 }
 
-// onLead starts a round at the scenario's request.
-func (s *viewServer) onLead(in *sim.Input, out *sim.Out) string {
+// onLeadRequest starts a round at the scenario's request.
+func (s *viewChangeServer) onLeadRequest(in *sim.Input, out *sim.Out) string {
 	if in.Value != 0 {
 		return "the proposed value is always the next view: `0 leads`"
 	}
-	s.openNextView()
+	s.resetPaxosForNextView()
 	if in.N != sim.NoNumber {
-		if why := s.numbers.refusal(in.N, s.self); why != "" {
+		if why := s.ballotNumbering.checkNumber(in.N, s.self); why != "" {
 			return why
 		}
-		if in.N <= s.highestUsed {
+		if in.N <= s.highestUsedBallot {
 			return "the node has already used a number at least this high; every attempt needs a " +
 				"higher one"
 		}
@@ -103,56 +103,56 @@ func (s *viewServer) onLead(in *sim.Input, out *sim.Out) string {
 
 // beginRound starts phase 1 by sending a prepare (Q1) to all voters. If n is sim.NoNumber, it uses
 // a number higher than any that this server knows.
-func (s *viewServer) beginRound(n int64, out *sim.Out) {
-	s.openNextView()
-	if s.decidesAlone {
-		s.installAlone(out)
+func (s *viewChangeServer) beginRound(n int64, out *sim.Out) {
+	s.resetPaxosForNextView()
+	if s.skipsConsensus {
+		s.installViewUnilaterally(out)
 		return
 	}
 	if n == sim.NoNumber {
-		n = s.numbers.nextAbove(max(s.highestUsed, s.promised), s.self)
+		n = s.ballotNumbering.nextAbove(max(s.highestUsedBallot, s.promisedBallot), s.self)
 	}
-	s.viewCampaign = newViewCampaign()
-	s.number, s.highestUsed, s.voters = n, n, s.electorate()
-	out.Stop(timerDelay)
-	s.write(fieldViewNumber, n, 0, out)
+	s.viewProposer = newViewProposer()
+	s.ballot, s.highestUsedBallot, s.voters = n, n, s.eligibleVoters()
+	out.Stop(timerStartViewChange)
+	s.writeDiskField(diskFieldViewBallot, n, 0, out)
 	out.Round(n)
-	s.send(kindPrepare, s.voters, out)
-	out.Set(timerPhase, s.place.Timeout)
+	s.send(msgPrepare, s.voters, out)
+	out.Set(timerPhaseTimeout, s.runConfig.Timeout)
 }
 
-// installAlone switches to a new view (member list) without asking the other servers. The view
-// consists of the servers that this one does not suspect.
-func (s *viewServer) installAlone(out *sim.Out) {
-	v := s.place.Log.Names.Of(viewText(s.place, s.nextView, s.unsuspectedServers()))
+// installViewUnilaterally switches to a new view (member list) without asking the other servers.
+// The view consists of the servers that this one does not suspect.
+func (s *viewChangeServer) installViewUnilaterally(out *sim.Out) {
+	v := s.runConfig.Log.Names.Of(formatView(s.runConfig, s.nextView, s.unsuspectedServers()))
 	out.Note(sim.Proposes, v)
 	s.installView(v, out)
 }
 
-// electorate returns the set of servers of which a majority must agree on the next view. The set
-// must include unreachable servers, so that any two majorities overlap. With majority=reachable it
-// does not, and each side of a partition has its own majority (K-38).
-func (s *viewServer) electorate() uint64 {
+// eligibleVoters returns the set of servers of which a majority must agree on the next view. The
+// set must include unreachable servers, so that any two majorities overlap. With majority=reachable
+// it does not, and each side of a partition has its own majority (K-38).
+func (s *viewChangeServer) eligibleVoters() uint64 {
 	switch s.majorityRule {
 	case "view":
-		return setOf(s.members)
+		return nodeBitset(s.members)
 	case "reachable":
-		return setOf(s.unsuspectedServers())
+		return nodeBitset(s.unsuspectedServers())
 	}
-	return setOf(s.servers)
+	return nodeBitset(s.servers)
 }
 
 // isVotersMajority reports whether a set holds more than half of the voters.
-func (s *viewServer) isVotersMajority(set uint64) bool {
+func (s *viewChangeServer) isVotersMajority(set uint64) bool {
 	return 2*bits.OnesCount64(set) > bits.OnesCount64(s.voters)
 }
 
 // send sends a message of the given kind for the current round to each server in the set to.
-func (s *viewServer) send(kind uint8, to uint64, out *sim.Out) {
+func (s *viewChangeServer) send(kind uint8, to uint64, out *sim.Out) {
 	m := sim.NewMessage(kind)
-	m.N, m.Seq = s.number, s.nextView
-	if kind != kindPrepare {
-		m.V = s.proposed
+	m.N, m.Seq = s.ballot, s.nextView
+	if kind != msgPrepare {
+		m.V = s.proposedView
 	}
 	for _, n := range s.servers {
 		if to>>n&1 == 1 {
@@ -161,9 +161,9 @@ func (s *viewServer) send(kind uint8, to uint64, out *sim.Out) {
 	}
 }
 
-// onAgreement handles a Paxos message about the next view.
-func (s *viewServer) onAgreement(m *sim.Message, out *sim.Out) {
-	if m.Seq <= s.view && m.Kind != kindPrepare || validNumber(m.N) < 0 {
+// onPaxosMessage handles a Paxos message about the next view.
+func (s *viewChangeServer) onPaxosMessage(m *sim.Message, out *sim.Out) {
+	if m.Seq <= s.view && m.Kind != msgPrepare || validBallotOrNone(m.N) < 0 {
 		return
 	}
 	if m.Seq <= s.view {
@@ -177,125 +177,126 @@ func (s *viewServer) onAgreement(m *sim.Message, out *sim.Out) {
 		s.fetchView(m.From, out)
 		return
 	}
-	s.openNextView()
+	s.resetPaxosForNextView()
 	switch m.Kind {
-	case kindPrepare:
+	case msgPrepare:
 		s.onPrepare(m, out)
-	case kindPromise:
+	case msgPromise:
 		s.onPromise(m, out)
-	case kindAccept:
+	case msgAccept:
 		s.onAccept(m, out)
-	case kindAccepted:
+	case msgAccepted:
 		s.onAccepted(m, out)
 	}
 }
 
 // fetchView asks a server that is ahead to send its current view.
-func (s *viewServer) fetchView(of sim.Node, out *sim.Out) {
-	fetch := sim.NewMessage(kindViewFetch)
+func (s *viewChangeServer) fetchView(of sim.Node, out *sim.Out) {
+	fetch := sim.NewMessage(msgViewFetch)
 	fetch.Seq = s.view + 1
 	out.Send(of, fetch)
 }
 
 // sendView sends the current view to a server.
-func (s *viewServer) sendView(to sim.Node, out *sim.Out) {
-	current := sim.NewMessage(kindChosen)
+func (s *viewChangeServer) sendView(to sim.Node, out *sim.Out) {
+	current := sim.NewMessage(msgChosen)
 	current.Seq = s.view
-	current.V = s.place.Log.Names.Of(viewText(s.place, s.view, s.members))
+	current.V = s.runConfig.Log.Names.Of(formatView(s.runConfig, s.view, s.members))
 	out.Send(to, current)
 }
 
-// onFetch sends the current view to a server that missed it.
-func (s *viewServer) onFetch(m *sim.Message, out *sim.Out) {
+// onFetchView sends the current view to a server that missed it.
+func (s *viewChangeServer) onFetchView(m *sim.Message, out *sim.Out) {
 	if m.Seq > s.view {
 		return
 	}
 	s.sendView(m.From, out)
 	// Resend the prepare, because the sender could not answer it while it lacked the current view.
 	// Its vote may be needed for a majority, even if it is not a participant of that view.
-	if s.number != sim.NoNumber && s.nextView > s.view && !s.announced {
-		s.send(kindPrepare, 1<<m.From&s.voters&^s.promises, out)
+	if s.ballot != sim.NoNumber && s.nextView > s.view && !s.announcedChosen {
+		s.send(msgPrepare, 1<<m.From&s.voters&^s.promises, out)
 	}
 }
 
 // onPrepare answers a prepare (Q1) with a promise if its number is higher than the promised one.
-func (s *viewServer) onPrepare(m *sim.Message, out *sim.Out) {
-	if m.N <= s.promised {
+func (s *viewChangeServer) onPrepare(m *sim.Message, out *sim.Out) {
+	if m.N <= s.promisedBallot {
 		// A duplicate of the promised prepare is not a conflict, so it is not traced as a
 		// rejection.
-		if m.N < s.promised {
-			out.Refuse(m.From, m.N, s.promised)
+		if m.N < s.promisedBallot {
+			out.Refuse(m.From, m.N, s.promisedBallot)
 		}
 		return
 	}
-	s.promised = m.N
-	s.write(fieldViewPromised, m.N, 0, out)
+	s.promisedBallot = m.N
+	s.writeDiskField(diskFieldViewPromised, m.N, 0, out)
 	out.Promise(m.N, s.nextView)
 	s.startRoundTimer(out)
-	r := sim.NewMessage(kindPromise)
-	r.N, r.NA, r.VA, r.Seq = m.N, s.accepted, s.acceptedValue, s.nextView
+	r := sim.NewMessage(msgPromise)
+	r.N, r.NA, r.VA, r.Seq = m.N, s.acceptedBallot, s.acceptedValue, s.nextView
 	out.Send(m.From, r)
 }
 
 // startRoundTimer starts the timeout for a round that another server leads.
-func (s *viewServer) startRoundTimer(out *sim.Out) {
-	out.Stop(timerDelay)
-	out.Set(timerPhase, s.place.Timeout)
+func (s *viewChangeServer) startRoundTimer(out *sim.Out) {
+	out.Stop(timerStartViewChange)
+	out.Set(timerPhaseTimeout, s.runConfig.Timeout)
 }
 
 // onPromise counts a promise (R1). Once a majority has promised, it sends an accept (Q2) to those
 // servers. It proposes the reported value with the highest number or, if there is none, a new view
 // (K-19).
-func (s *viewServer) onPromise(m *sim.Message, out *sim.Out) {
+func (s *viewChangeServer) onPromise(m *sim.Message, out *sim.Out) {
 	from := uint64(1) << m.From & s.voters &^ s.promises
-	if m.N != s.number || from == 0 {
+	if m.N != s.ballot || from == 0 {
 		return
 	}
 	s.promises |= from
-	if s.proposed != 0 {
+	if s.proposedView != 0 {
 		// This promise arrived after the majority, but its sender's vote may still be needed.
-		s.send(kindAccept, from, out)
+		s.send(msgAccept, from, out)
 		return
 	}
-	if m.VA != 0 && m.NA > s.adoptedNumber {
-		s.adoptedNumber, s.adoptedValue = m.NA, m.VA
+	if m.VA != 0 && m.NA > s.adoptedBallot {
+		s.adoptedBallot, s.adoptedValue = m.NA, m.VA
 	}
 	if !s.isVotersMajority(s.promises) {
 		return
 	}
-	if s.proposed = s.adoptedValue; s.proposed == 0 {
-		s.proposed = s.place.Log.Names.Of(viewText(s.place, s.nextView, s.unsuspectedServers()))
-		out.Note(sim.Proposes, s.proposed)
+	if s.proposedView = s.adoptedValue; s.proposedView == 0 {
+		view := formatView(s.runConfig, s.nextView, s.unsuspectedServers())
+		s.proposedView = s.runConfig.Log.Names.Of(view)
+		out.Note(sim.Proposes, s.proposedView)
 	}
-	s.send(kindAccept, s.promises, out)
+	s.send(msgAccept, s.promises, out)
 }
 
 // onAccept accepts a proposal (Q2) unless a higher number has been promised. Accepting also
 // promises the proposal's number (K-20).
-func (s *viewServer) onAccept(m *sim.Message, out *sim.Out) {
-	if m.N < s.promised || m.V == 0 {
-		out.Refuse(m.From, m.N, s.promised)
+func (s *viewChangeServer) onAccept(m *sim.Message, out *sim.Out) {
+	if m.N < s.promisedBallot || m.V == 0 {
+		out.Refuse(m.From, m.N, s.promisedBallot)
 		return
 	}
-	s.promised, s.accepted, s.acceptedValue = m.N, m.N, m.V
-	s.write(fieldViewAccepted, m.N, m.V, out)
+	s.promisedBallot, s.acceptedBallot, s.acceptedValue = m.N, m.N, m.V
+	s.writeDiskField(diskFieldViewAccepted, m.N, m.V, out)
 	out.Accept(m.N, s.nextView, m.V)
 	s.startRoundTimer(out)
-	r := sim.NewMessage(kindAccepted)
+	r := sim.NewMessage(msgAccepted)
 	r.N, r.V, r.Seq = m.N, m.V, s.nextView
 	out.Send(m.From, r)
 }
 
 // onAccepted counts a vote (R2), and announces the view to all servers once a majority has accepted
 // it.
-func (s *viewServer) onAccepted(m *sim.Message, out *sim.Out) {
-	if m.N != s.number || s.proposed == 0 || s.announced {
+func (s *viewChangeServer) onAccepted(m *sim.Message, out *sim.Out) {
+	if m.N != s.ballot || s.proposedView == 0 || s.announcedChosen {
 		return
 	}
 	s.accepts |= 1 << m.From & s.voters
 	if s.isVotersMajority(s.accepts) {
-		s.announced = true
+		s.announcedChosen = true
 		all := ^uint64(0)
-		s.send(kindChosen, all, out)
+		s.send(msgChosen, all, out)
 	}
 }

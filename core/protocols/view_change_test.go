@@ -182,7 +182,7 @@ expect *.value = {2,{0,3,4}} _ _ {2,{0,3,4}} {2,{0,3,4}}
 `)
 }
 
-func TestViewChangeExplainsUnsupportedSteps(t *testing.T) {
+func TestViewChangeRejectsUnsupportedActionsWithAReason(t *testing.T) {
 	for step, why := range map[string]string{
 		"0 proposes v":             "the proposed value is always the next view",
 		"0 leads with 11":          "11 does not end in the digit of node 0",

@@ -11,8 +11,8 @@ import (
 // A view is a numbered list of members, written {number, set of participants} (K-13, K-16). Paxos
 // treats it as an ordinary string value.
 
-// viewText returns the text of a view.
-func viewText(p *sim.Place, number int64, members []sim.Node) string {
+// formatView returns the text of a view.
+func formatView(p *sim.Place, number int64, members []sim.Node) string {
 	var b strings.Builder
 	b.WriteString("{" + strconv.FormatInt(number, 10) + ",{")
 	for i, n := range members {
@@ -25,8 +25,8 @@ func viewText(p *sim.Place, number int64, members []sim.Node) string {
 	return b.String()
 }
 
-// parseView reads the number of a view and its primary, which is the lowest participant.
-func parseView(text string) (number int64, primary string, ok bool) {
+// parseViewPrimary reads the number of a view and its primary, which is the lowest participant.
+func parseViewPrimary(text string) (number int64, primary string, ok bool) {
 	head, rest, found := strings.Cut(strings.TrimPrefix(text, "{"), ",{")
 	number, err := strconv.ParseInt(head, 10, 64)
 	if !found || err != nil || !strings.HasPrefix(text, "{") {
@@ -36,9 +36,10 @@ func parseView(text string) (number int64, primary string, ok bool) {
 	return number, primary, primary != ""
 }
 
-// readView reads the number and the participants of a view. All must be servers of this run.
-func readView(p *sim.Place, text string) (number int64, members []sim.Node, ok bool) {
-	number, _, ok = parseView(text)
+// parseViewMembers reads the number and the participants of a view. All must be servers of this
+// run.
+func parseViewMembers(p *sim.Place, text string) (number int64, members []sim.Node, ok bool) {
+	number, _, ok = parseViewPrimary(text)
 	_, list, _ := strings.Cut(text, ",{")
 	for name := range strings.SplitSeq(strings.TrimSuffix(list, "}}"), ",") {
 		at := slices.Index(p.Nodes, name)
@@ -50,8 +51,8 @@ func readView(p *sim.Place, text string) (number int64, members []sim.Node, ok b
 	return number, members, ok
 }
 
-// setOf returns nodes as a set.
-func setOf(nodes []sim.Node) (set uint64) {
+// nodeBitset returns nodes as a set.
+func nodeBitset(nodes []sim.Node) (set uint64) {
 	for _, n := range nodes {
 		set |= 1 << n
 	}

@@ -5,7 +5,8 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// voteProtocol chooses a value by majority vote, without promises. Every one of its modes fails:
+// majorityVoteProtocol chooses a value by majority vote, without promises. Every one of its modes
+// fails:
 //
 //   - With mode=stick, acceptors keep their first vote, so the vote may stay split forever
 //     (scenario L-02).
@@ -15,15 +16,16 @@ import (
 //
 // The fix is for an acceptor to remember that it was asked, which is the promise of Paxos. The
 // modes are examples 1 to 4 in Lin's article on Paxos (L-02 to L-06).
-var voteProtocol = Protocol{
+var majorityVoteProtocol = Protocol{
 	Name:  "vote",
 	Title: "Majority voting without promises",
 	Seeds: []string{"A-L1", "A-L2", "A-L3"},
 	Options: []Option{{Name: "mode", Values: []string{"stick", "many", "adopt"},
 		Doc: "how an acceptor votes: once; for every proposal; or once, after the proposer has " +
 			"asked a majority for its votes and adopted the one with the highest number"}},
-	Kinds: []Kind{prepareKind, promiseKind, acceptKind, acceptedKind},
-	Rows:  []Row{rowAccepted, rowAcceptedValue, rowNumber, rowProposed, rowValue},
+	Kinds: []Kind{prepareMsgKind, promiseMsgKind, acceptMsgKind, acceptedMsgKind},
+	Rows: []Row{acceptedDisplayRow, acceptedValueDisplayRow, proposalNumberDisplayRow,
+		proposedValueDisplayRow, chosenValueDisplayRow},
 	Tables: [6][]string{
 		2: {"accepted", "accepted_value", "value"},
 	},
@@ -33,42 +35,44 @@ var voteProtocol = Protocol{
 	MaxNodes: paxos.MaxNodes,
 	Judged: func(p *sim.Place, _ Options) Judged {
 		acceptors := p.With(sim.Acceptor)
-		return Judged{Acceptors: acceptors, Quorum: len(acceptors)/2 + 1, Accept: voteAccept + 1}
+		return Judged{Acceptors: acceptors, Quorum: len(acceptors)/2 + 1, Accept: msgVoteAccept + 1}
 	},
 	Acts: Learns | Accepts | Rounds,
-	Open: openVote,
+	Open: openVoteProtocol,
 }
 
 const (
-	votePrepare uint8 = iota
-	votePromise
-	voteAccept
-	voteAccepted
+	msgVotePrepare uint8 = iota
+	msgVotePromise
+	msgVoteAccept
+	msgVoteAccepted
 )
 
 const (
-	voteFieldAccepted uint8 = iota
-	voteFieldNumber
-	voteFieldValue
+	voterDiskFieldAccepted uint8 = iota
+	voterDiskFieldBallot
+	voterDiskFieldChosen
 )
 
-// voteRun holds the state that all nodes of one run share.
-type voteRun struct {
-	place     *sim.Place
-	mode      string
-	numbers   *numbering
-	acceptors []sim.Node
-	listeners []sim.Node // nodes that receive every vote
+// majorityVoteSettings holds the state that all nodes of one run share.
+type majorityVoteSettings struct {
+	runConfig       *sim.Place
+	votingRule      string
+	ballotNumbering *ballotNumbering
+	acceptors       []sim.Node
+	voteRecipients  []sim.Node // nodes that receive every vote
 }
 
-func openVote(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	s := &voteRun{place: p, mode: o.Word("mode"), acceptors: p.With(sim.Acceptor),
-		listeners: p.With(sim.Learner | sim.Proposer)}
+func openVoteProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
+	s := &majorityVoteSettings{runConfig: p, votingRule: o.Word("mode"),
+		acceptors: p.With(sim.Acceptor), voteRecipients: p.With(sim.Learner | sim.Proposer)}
 	if len(s.acceptors) == 0 || len(p.With(sim.Proposer)) == 0 {
 		return nil, Error("vote needs a proposer and an acceptor: servers S1 S2 S3, " +
 			"or proposers P1 and acceptors A1 A2 A3")
 	}
 	var err error
-	s.numbers, err = newNumbering(p, "plain")
-	return func(n sim.Node) sim.Process { return &voteNode{voteRun: s, self: n} }, err
+	s.ballotNumbering, err = newBallotNumbering(p, "plain")
+	return func(n sim.Node) sim.Process {
+		return &majorityVoteNode{majorityVoteSettings: s, self: n}
+	}, err
 }

@@ -78,7 +78,7 @@ expect chosen-once
 `)
 }
 
-func TestMinorityOfAnswersIsNotEnoughToPropose(t *testing.T) { // L-15
+func TestProposerWaitsForAMajorityOfPrepareReplies(t *testing.T) { // L-15
 	passes(t, `protocol vote mode=adopt
 proposers P
 acceptors A1 A2 A3 A4
@@ -93,7 +93,7 @@ expect sent accept(red) P -> * = 4
 `)
 }
 
-func TestStateIsIndependentOfVoteOrder(t *testing.T) {
+func TestLearnerStateIsIndependentOfVoteOrder(t *testing.T) {
 	passes(t, `protocol vote mode=many
 proposers P Q
 acceptors A1 A2

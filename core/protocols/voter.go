@@ -4,38 +4,38 @@ import "github.com/synodlab/synod/core/sim"
 
 // ballot is a value with its number.
 type ballot struct {
-	n     int64
-	value sim.Value
+	number int64
+	value  sim.Value
 }
 
-var noBallot = ballot{n: sim.NoNumber}
+var noBallot = ballot{number: sim.NoNumber}
 
-// voteNode is one node. Its roles decide whether it proposes, votes and counts votes.
-type voteNode struct {
-	*voteRun
-	self       sim.Node
-	isAcceptor bool
-	accepted   ballot // its last vote
+// majorityVoteNode is one node. Its roles decide whether it proposes, votes and counts votes.
+type majorityVoteNode struct {
+	*majorityVoteSettings
+	self           sim.Node
+	isAcceptor     bool
+	acceptedBallot ballot // its last vote
 
-	ownBallot   ballot     // the value that it was given, with the number of its last attempt
-	responses   responders // the acceptors that answered that attempt
-	adopted     ballot     // the highest-numbered vote that they reported
-	proposed    ballot     // the ballot sent in its accept messages
-	highestSeen int64      // largest number that it has seen
+	ownBallot         ballot       // its own value, with the number of its last attempt
+	prepareResponders responderSet // the acceptors that answered that attempt
+	adoptedBallot     ballot       // the highest-numbered vote that they reported
+	proposedBallot    ballot       // the ballot sent in its accept messages
+	highestSeenBallot int64        // largest number that it has seen
 
-	tallies     []tally // by number and value
+	voteTallies []voteTally // by number and value
 	chosenValue sim.Value
 }
 
 // Step implements sim.Process.
-func (t *voteNode) Step(in *sim.Input, out *sim.Out) string {
+func (t *majorityVoteNode) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Boot:
 		t.boot(in.Disk)
 	case sim.Deliver:
 		t.deliver(in.Message, out)
 	case sim.Propose, sim.Lead:
-		return t.onLead(in, out)
+		return t.onLeadRequest(in, out)
 	case sim.Durable, sim.Suspect, sim.Trust:
 	default:
 		return "nodes in this protocol can only propose and vote"
@@ -45,23 +45,24 @@ func (t *voteNode) Step(in *sim.Input, out *sim.Out) string {
 
 // boot restores the node's state from disk. A node whose disk was wiped does not vote, because it
 // may have voted already (B-11).
-func (t *voteNode) boot(d *sim.Disk) {
-	t.isAcceptor = t.place.Roles[t.self]&sim.Acceptor != 0 && d.Wipes() == 0
-	t.accepted, t.ownBallot, t.adopted, t.proposed = noBallot, noBallot, noBallot, noBallot
-	if b := d.Field(voteFieldAccepted); b != nil {
-		t.accepted = ballot{int64(getUint64(b)), t.place.Log.Names.OfBytes(b[8:])}
+func (t *majorityVoteNode) boot(d *sim.Disk) {
+	t.isAcceptor = t.runConfig.Roles[t.self]&sim.Acceptor != 0 && d.Wipes() == 0
+	t.acceptedBallot, t.ownBallot = noBallot, noBallot
+	t.adoptedBallot, t.proposedBallot = noBallot, noBallot
+	if b := d.Field(voterDiskFieldAccepted); b != nil {
+		t.acceptedBallot = ballot{int64(getUint64(b)), t.runConfig.Log.Names.OfBytes(b[8:])}
 	}
-	t.highestSeen = t.accepted.n
-	if b := d.Field(voteFieldNumber); b != nil {
-		t.ownBallot.n = int64(getUint64(b))
-		t.highestSeen = max(t.highestSeen, t.ownBallot.n)
+	t.highestSeenBallot = t.acceptedBallot.number
+	if b := d.Field(voterDiskFieldBallot); b != nil {
+		t.ownBallot.number = int64(getUint64(b))
+		t.highestSeenBallot = max(t.highestSeenBallot, t.ownBallot.number)
 	}
-	t.chosenValue = t.place.Log.Names.OfBytes(d.Field(voteFieldValue))
+	t.chosenValue = t.runConfig.Log.Names.OfBytes(d.Field(voterDiskFieldChosen))
 }
 
-// onLead starts an attempt at the scenario's request.
-func (t *voteNode) onLead(in *sim.Input, out *sim.Out) string {
-	if t.place.Roles[t.self]&sim.Proposer == 0 {
+// onLeadRequest starts an attempt at the scenario's request.
+func (t *majorityVoteNode) onLeadRequest(in *sim.Input, out *sim.Out) string {
+	if t.runConfig.Roles[t.self]&sim.Proposer == 0 {
 		return "the node is not a proposer"
 	}
 	if in.Value == 0 && t.ownBallot.value == 0 {
@@ -69,11 +70,11 @@ func (t *voteNode) onLead(in *sim.Input, out *sim.Out) string {
 	}
 	n := in.N
 	if n == sim.NoNumber {
-		n = t.numbers.nextAbove(max(t.highestSeen, t.ownBallot.n), t.self)
-	} else if n <= t.ownBallot.n {
+		n = t.ballotNumbering.nextAbove(max(t.highestSeenBallot, t.ownBallot.number), t.self)
+	} else if n <= t.ownBallot.number {
 		return "the node has already used a number at least this high; every attempt needs a " +
 			"higher one"
-	} else if why := t.numbers.refusal(n, t.self); why != "" {
+	} else if why := t.ballotNumbering.checkNumber(n, t.self); why != "" {
 		return why
 	}
 	if in.Value != 0 {
@@ -86,148 +87,150 @@ func (t *voteNode) onLead(in *sim.Input, out *sim.Out) string {
 
 // beginAttempt proposes immediately or, with mode=adopt, first asks the acceptors how they have
 // voted.
-func (t *voteNode) beginAttempt(n int64, out *sim.Out) {
-	t.ownBallot.n, t.highestSeen = n, max(t.highestSeen, n)
-	t.responses, t.adopted, t.proposed = responders{}, noBallot, noBallot
-	out.Write(voteFieldNumber, appendUint64(nil, uint64(n)))
+func (t *majorityVoteNode) beginAttempt(n int64, out *sim.Out) {
+	t.ownBallot.number, t.highestSeenBallot = n, max(t.highestSeenBallot, n)
+	t.prepareResponders, t.adoptedBallot, t.proposedBallot = responderSet{}, noBallot, noBallot
+	out.Write(voterDiskFieldBallot, appendUint64(nil, uint64(n)))
 	out.Round(n)
-	if t.mode != "adopt" {
+	if t.votingRule != "adopt" {
 		t.propose(out)
 		return
 	}
-	m := sim.NewMessage(votePrepare)
+	m := sim.NewMessage(msgVotePrepare)
 	m.N = n
 	out.Broadcast(t.acceptors, m)
 }
 
 // propose asks every acceptor to accept this node's own value or, if it has adopted a vote, that
 // vote's value under its original number.
-func (t *voteNode) propose(out *sim.Out) {
-	t.proposed = t.ownBallot
-	if t.adopted.value != 0 {
-		t.proposed = t.adopted
+func (t *majorityVoteNode) propose(out *sim.Out) {
+	t.proposedBallot = t.ownBallot
+	if t.adoptedBallot.value != 0 {
+		t.proposedBallot = t.adoptedBallot
 	}
-	m := sim.NewMessage(voteAccept)
-	m.N, m.V = t.proposed.n, t.proposed.value
+	m := sim.NewMessage(msgVoteAccept)
+	m.N, m.V = t.proposedBallot.number, t.proposedBallot.value
 	out.Broadcast(t.acceptors, m)
 }
 
 // deliver handles one message.
-func (t *voteNode) deliver(m *sim.Message, out *sim.Out) {
-	m.N, m.NA = validNumber(m.N), validNumber(m.NA)
-	t.highestSeen = max(t.highestSeen, m.N, m.NA)
+func (t *majorityVoteNode) deliver(m *sim.Message, out *sim.Out) {
+	m.N, m.NA = validBallotOrNone(m.N), validBallotOrNone(m.NA)
+	t.highestSeenBallot = max(t.highestSeenBallot, m.N, m.NA)
 	known := m.N != sim.NoNumber
-	fromAcceptor := t.place.Roles[m.From]&sim.Acceptor != 0
+	fromAcceptor := t.runConfig.Roles[m.From]&sim.Acceptor != 0
 	switch {
-	case m.Kind == votePrepare && t.isAcceptor && known:
+	case m.Kind == msgVotePrepare && t.isAcceptor && known:
 		t.onPrepare(m, out)
-	case m.Kind == votePromise && fromAcceptor && known:
+	case m.Kind == msgVotePromise && fromAcceptor && known:
 		t.onPromise(m, out)
-	case m.Kind == voteAccept && t.isAcceptor && known && m.V != 0:
+	case m.Kind == msgVoteAccept && t.isAcceptor && known && m.V != 0:
 		t.onAccept(m, out)
-	case m.Kind == voteAccepted && fromAcceptor && known && m.V != 0:
+	case m.Kind == msgVoteAccepted && fromAcceptor && known && m.V != 0:
 		t.countVote(m, out)
 	}
 }
 
 // onPrepare reports this acceptor's vote. It makes no promise, so the acceptor may vote right after
 // it has answered. That is the flaw of this protocol (L-05).
-func (t *voteNode) onPrepare(m *sim.Message, out *sim.Out) {
-	answer := sim.NewMessage(votePromise)
-	answer.N, answer.NA, answer.VA = m.N, t.accepted.n, t.accepted.value
+func (t *majorityVoteNode) onPrepare(m *sim.Message, out *sim.Out) {
+	answer := sim.NewMessage(msgVotePromise)
+	answer.N, answer.NA, answer.VA = m.N, t.acceptedBallot.number, t.acceptedBallot.value
 	out.Send(m.From, answer)
 }
 
 // onPromise waits for a majority, since a minority may not know the chosen value (L-15). It adopts
 // the vote with the largest number (L-04).
-func (t *voteNode) onPromise(m *sim.Message, out *sim.Out) {
-	if m.N != t.ownBallot.n || t.mode != "adopt" || t.proposed.value != 0 ||
+func (t *majorityVoteNode) onPromise(m *sim.Message, out *sim.Out) {
+	if m.N != t.ownBallot.number || t.votingRule != "adopt" || t.proposedBallot.value != 0 ||
 		t.ownBallot.value == 0 {
 		return
 	}
 	// If proposers adopted an arbitrary vote instead of the highest-numbered one, they would rarely
 	// converge on the same value (L-06).
-	if m.NA > t.adopted.n && m.VA != 0 {
-		t.adopted = ballot{m.NA, m.VA}
+	if m.NA > t.adoptedBallot.number && m.VA != 0 {
+		t.adoptedBallot = ballot{m.NA, m.VA}
 	}
-	t.responses.add(m.From)
-	if t.responses.hasAtLeast(len(t.acceptors)/2 + 1) {
+	t.prepareResponders.add(m.From)
+	if t.prepareResponders.hasAtLeast(len(t.acceptors)/2 + 1) {
 		t.propose(out)
 	}
 }
 
 // onAccept votes for a proposal. Unless mode=many is set, an acceptor that has already voted
 // ignores any different proposal.
-func (t *voteNode) onAccept(m *sim.Message, out *sim.Out) {
+func (t *majorityVoteNode) onAccept(m *sim.Message, out *sim.Out) {
 	asked := ballot{m.N, m.V}
-	if t.mode != "many" && t.accepted.value != 0 && t.accepted != asked {
-		out.Note("sticks to", t.accepted.value)
+	if t.votingRule != "many" && t.acceptedBallot.value != 0 && t.acceptedBallot != asked {
+		out.Note("sticks to", t.acceptedBallot.value)
 		return
 	}
-	if t.accepted != asked {
-		t.accepted = asked
+	if t.acceptedBallot != asked {
+		t.acceptedBallot = asked
 		record := appendUint64(nil, uint64(m.N))
-		out.Write(voteFieldAccepted, append(record, t.place.Log.Names.Bytes(m.V)...))
+		out.Write(voterDiskFieldAccepted, append(record, t.runConfig.Log.Names.Bytes(m.V)...))
 	}
 	out.Accept(m.N, sim.NoNumber, m.V)
-	answer := sim.NewMessage(voteAccepted)
+	answer := sim.NewMessage(msgVoteAccepted)
 	answer.N, answer.V = m.N, m.V
-	out.Broadcast(t.listeners, answer)
+	out.Broadcast(t.voteRecipients, answer)
 }
 
-// maxBallots bounds the ballots whose votes a learner counts. It ignores votes for others.
-const maxBallots = 256
+// maxTalliedBallots bounds the ballots whose votes a learner counts. It ignores votes for others.
+const maxTalliedBallots = 256
 
 // countVote counts a vote. A learner keeps the first value for which it sees a majority.
-func (t *voteNode) countVote(m *sim.Message, out *sim.Out) {
-	x := t.tally(m)
+func (t *majorityVoteNode) countVote(m *sim.Message, out *sim.Out) {
+	x := t.findOrAddTally(m)
 	if x == nil {
 		return
 	}
 	x.votes.add(m.From)
 	if t.chosenValue == 0 && x.votes.hasAtLeast(len(t.acceptors)/2+1) {
 		t.chosenValue = m.V
-		out.Write(voteFieldValue, t.place.Log.Names.Bytes(m.V))
+		out.Write(voterDiskFieldChosen, t.runConfig.Log.Names.Bytes(m.V))
 		out.Chosen(sim.NoNumber, m.V)
 	}
 }
 
-// tally returns the tally for m's ballot, or nil if there are too many ballots. The tallies are
-// kept sorted, so that a learner's state does not depend on the order in which votes arrive.
-func (t *voteNode) tally(m *sim.Message) *tally {
+// findOrAddTally returns the tally for m's ballot, or nil if there are too many ballots. The
+// tallies are kept sorted, so that a learner's state does not depend on the order in which votes
+// arrive.
+func (t *majorityVoteNode) findOrAddTally(m *sim.Message) *voteTally {
 	at := 0
-	for at < len(t.tallies) && t.ballotLess(&t.tallies[at], m) {
+	for at < len(t.voteTallies) && t.ballotLess(&t.voteTallies[at], m) {
 		at++
 	}
-	if at < len(t.tallies) && t.tallies[at].n == m.N && t.tallies[at].value == m.V {
-		return &t.tallies[at]
+	if at < len(t.voteTallies) && t.voteTallies[at].ballot == m.N &&
+		t.voteTallies[at].value == m.V {
+		return &t.voteTallies[at]
 	}
-	if len(t.tallies) == maxBallots {
+	if len(t.voteTallies) == maxTalliedBallots {
 		return nil
 	}
-	t.tallies = append(t.tallies, tally{})
-	copy(t.tallies[at+1:], t.tallies[at:])
-	t.tallies[at] = tally{n: m.N, value: m.V}
-	return &t.tallies[at]
+	t.voteTallies = append(t.voteTallies, voteTally{})
+	copy(t.voteTallies[at+1:], t.voteTallies[at:])
+	t.voteTallies[at] = voteTally{ballot: m.N, value: m.V}
+	return &t.voteTallies[at]
 }
 
 // ballotLess reports whether the ballot of x comes before that of m: by number, then by value.
-func (t *voteNode) ballotLess(x *tally, m *sim.Message) bool {
-	return x.n < m.N || x.n == m.N && t.text(x.value) < t.text(m.V)
+func (t *majorityVoteNode) ballotLess(x *voteTally, m *sim.Message) bool {
+	return x.ballot < m.N || x.ballot == m.N && t.valueText(x.value) < t.valueText(m.V)
 }
 
-func (t *voteNode) text(v sim.Value) string { return t.place.Log.Names.Text(v) }
+func (t *majorityVoteNode) valueText(v sim.Value) string { return t.runConfig.Log.Names.Text(v) }
 
 // AppendState implements sim.Process.
-func (t *voteNode) AppendState(dst []byte) []byte {
-	for _, b := range [...]ballot{t.accepted, t.ownBallot, t.adopted, t.proposed,
-		{t.highestSeen, t.chosenValue}} {
-		dst = append(append(appendUint64(dst, uint64(b.n)), t.text(b.value)...), 0)
+func (t *majorityVoteNode) AppendState(dst []byte) []byte {
+	for _, b := range [...]ballot{t.acceptedBallot, t.ownBallot, t.adoptedBallot, t.proposedBallot,
+		{t.highestSeenBallot, t.chosenValue}} {
+		dst = append(append(appendUint64(dst, uint64(b.number)), t.valueText(b.value)...), 0)
 	}
-	dst = appendUint64(dst, t.responses.nodes)
-	for i := range t.tallies {
-		x := &t.tallies[i]
-		dst = append(appendUint64(dst, uint64(x.n)), t.text(x.value)...)
+	dst = appendUint64(dst, t.prepareResponders.nodes)
+	for i := range t.voteTallies {
+		x := &t.voteTallies[i]
+		dst = append(appendUint64(dst, uint64(x.ballot)), t.valueText(x.value)...)
 		dst = appendUint64(append(dst, 0), x.votes.nodes)
 	}
 	if t.isAcceptor {
@@ -238,22 +241,22 @@ func (t *voteNode) AppendState(dst []byte) []byte {
 
 // Rows of vote, in the order of its table.
 const (
-	rowVoteAccepted = iota
-	rowVoteAcceptedValue
-	rowVoteNumber
-	rowVoteProposed
-	rowVoteValue
+	voteDisplayRowAccepted = iota
+	voteDisplayRowAcceptedValue
+	voteDisplayRowBallot
+	voteDisplayRowProposed
+	voteDisplayRowChosen
 )
 
 // Rows implements sim.Process.
-func (t *voteNode) Rows(cells []sim.Cell) {
+func (t *majorityVoteNode) Rows(cells []sim.Cell) {
 	if t.isAcceptor {
-		cells[rowVoteAccepted] = sim.NumberCell(t.accepted.n)
-		cells[rowVoteAcceptedValue] = sim.ValueCell(t.accepted.value)
+		cells[voteDisplayRowAccepted] = sim.NumberCell(t.acceptedBallot.number)
+		cells[voteDisplayRowAcceptedValue] = sim.ValueCell(t.acceptedBallot.value)
 	}
-	if t.place.Roles[t.self]&sim.Proposer != 0 {
-		cells[rowVoteNumber] = sim.NumberCell(t.ownBallot.n)
-		cells[rowVoteProposed] = sim.ValueCell(t.proposed.value)
+	if t.runConfig.Roles[t.self]&sim.Proposer != 0 {
+		cells[voteDisplayRowBallot] = sim.NumberCell(t.ownBallot.number)
+		cells[voteDisplayRowProposed] = sim.ValueCell(t.proposedBallot.value)
 	}
-	cells[rowVoteValue] = sim.ValueCell(t.chosenValue)
+	cells[voteDisplayRowChosen] = sim.ValueCell(t.chosenValue)
 }

@@ -2,7 +2,7 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// In waitForLearn, the leader executes and answers a command only after another server has
+// In waitForLearnProtocol, the leader executes and answers a command only after another server has
 // acknowledged it with a learn message, so that the command survives the leader.
 //
 // With two servers the protocol fails in a partition, because each suspects the other and continues
@@ -12,31 +12,31 @@ import "github.com/synodlab/synod/core/sim"
 // M-36).
 //
 // The protocol comes from Meling's slides on Paxos (M-22 to M-36).
-var waitForLearn = Protocol{
+var waitForLearnProtocol = Protocol{
 	Name:    "wait-for-learn",
 	Title:   "The leader waits for a learn before it executes",
 	Seeds:   []string{"A-M7", "A-M8"},
-	Options: retransAccept.Options[:1],
-	Kinds:   retransAccept.Kinds,
-	Rows:    leaderAccept.Rows,
-	Timers:  leaderAccept.Timers,
-	Checks:  orderChecks,
-	To:      retransAccept.To,
+	Options: retransmitAcceptProtocol.Options[:1],
+	Kinds:   retransmitAcceptProtocol.Kinds,
+	Rows:    leaderAcceptProtocol.Rows,
+	Timers:  leaderAcceptProtocol.Timers,
+	Checks:  commandOrderChecks,
+	To:      retransmitAcceptProtocol.To,
 	Acts:    Executes | Leads,
 	Client:  true,
 	Open: func(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 		if n := len(p.With(sim.Server)); n != 2 && n != 3 {
 			return nil, Error("wait-for-learn needs two or three servers: servers S1 S2 S3")
 		}
-		return openLeaderServers(&leaderRun{takeover: true,
-			retransmitAfter: parseDelay(o.Word("retransmit")).span}, p), nil
+		return failoverNodeConstructor(&failoverSettings{allowsTakeover: true,
+			retransmitAfter: parseDelay(o.Word("retransmit")).timeRange}, p), nil
 	},
 }
 
-// successor returns the first server that this one does not suspect.
-func (s *leaderServer) successor() sim.Node {
+// nextLeader returns the first server that this one does not suspect.
+func (s *failoverServer) nextLeader() sim.Node {
 	for _, n := range s.servers {
-		if n == s.self || s.suspected>>n&1 == 0 {
+		if n == s.self || s.suspectedNodes>>n&1 == 0 {
 			return n
 		}
 	}
@@ -44,16 +44,16 @@ func (s *leaderServer) successor() sim.Node {
 }
 
 // takeOver makes this server the leader.
-func (s *leaderServer) takeOver(out *sim.Out) {
+func (s *failoverServer) takeOver(out *sim.Out) {
 	s.leader = s.self
 	// The new leader does not know which commands the others have, so it sends them its whole log.
 	// They acknowledge commands that they have already executed, too.
-	s.resetProgress()
+	s.resetFollowerProgress()
 	out.Lead(s.leaderID())
 	s.announcesTakeover = s.sendsLeaderID
 	for _, to := range s.servers {
 		if s.announcesTakeover {
-			s.sendClaim(to, out)
+			s.announceLeadership(to, out)
 		}
 		s.sendAccept(to, out)
 	}

@@ -3,78 +3,81 @@ package protocols
 // The message kinds of every protocol with clients. They have the same numbers in all protocols, so
 // that the protocols can share one client implementation.
 const (
-	kindRequest uint8 = iota
-	kindReply
+	msgRequest uint8 = iota
+	msgReply
 )
 
-// timerRetry is the client's retry timer. Like kindRequest, it has the same number in all
+// timerClientRetry is the client's retry timer. Like msgRequest, it has the same number in all
 // protocols.
-const timerRetry = 0
+const timerClientRetry = 0
 
 var (
-	requestKind = Kind{Name: "request", Words: Words{"request"}, Fields: []string{"v"}}
-	replyKind   = Kind{Name: "reply", Words: Words{"reply"}, Fields: []string{"state"}}
+	requestMsgKind = Kind{Name: "request", Words: Words{"request"}, Fields: []string{"v"}}
+	replyMsgKind   = Kind{Name: "reply", Words: Words{"reply"}, Fields: []string{"state"}}
 )
 
 // The message kinds of Paxos, each with its name in every notation of [Vocabularies]. The notations
 // come from different introductions to Paxos. Those also differ slightly in their rules, which the
-// comment on [textbookRules] compares.
+// comment on [paxosRuleOptions] compares.
 var (
-	prepareKind = Kind{Name: "prepare", Fields: []string{"n"}, Sign: true,
+	prepareMsgKind = Kind{Name: "prepare", Fields: []string{"n"}, Sign: true,
 		Words: Words{"prepare", "Q1", "prepare", "prepare", "ask", "Prep"}}
-	promiseKind = Kind{Name: "promise", Fields: []string{"n", "n_a", "v_a"},
+	promiseMsgKind = Kind{Name: "promise", Fields: []string{"n", "n_a", "v_a"},
 		Words: Words{"promise", "R1", "promise", "ready", "ok", "Prom"},
 		Shown: [6][]string{1: {"n_a", "v_a"}, 4: {"n_a", "v_a"}}}
-	acceptKind = Kind{Name: "accept", Fields: []string{"n", "v", "seq"},
+	acceptMsgKind = Kind{Name: "accept", Fields: []string{"n", "v", "seq"},
 		Words: Words{"accept", "Q2", "accept?", "accept", "propose", "Acc"},
 		Shown: [6][]string{2: {"v", "n", "seq"}}}
-	acceptedKind = Kind{Name: "accepted", Fields: []string{"n", "v", "seq"},
+	acceptedMsgKind = Kind{Name: "accepted", Fields: []string{"n", "v", "seq"},
 		Words: Words{"accepted", "R2", "accepted", "accepted", "success", "Lrn"},
 		Shown: [6][]string{1: {}, 4: {}}}
-	chosenKind = Kind{Name: "chosen", Fields: []string{"v", "seq"},
+	chosenMsgKind = Kind{Name: "chosen", Fields: []string{"v", "seq"},
 		Words: Words{"chosen", "Q3", "chosen", "chosen", "execute", "Commit"},
 		Shown: [6][]string{1: {}}}
-	nackKind = Kind{Name: "nack", Fields: []string{"n", "max"}, Sign: true,
+	nackMsgKind = Kind{Name: "nack", Fields: []string{"n", "max"}, Sign: true,
 		Words: Words{"nack", "nack", "reject", "reject", "no", "Nack"}}
 )
 
 // The accept message and its acknowledgment for the simple leader-based protocols. They have a
 // sequence number but no round number.
 var (
-	plainAcceptKind = Kind{Name: "accept", Fields: []string{"v", "seq"}, Words: acceptKind.Words}
-	plainLearnKind  = Kind{Name: "accepted", Fields: []string{"v", "seq"},
-		Words: acceptedKind.Words}
+	roundlessAcceptKind = Kind{Name: "accept", Fields: []string{"v", "seq"},
+		Words: acceptMsgKind.Words}
+	roundlessAcceptedKind = Kind{Name: "accepted", Fields: []string{"v", "seq"},
+		Words: acceptedMsgKind.Words}
 )
 
 // None returns the notation for "no value" and "no number" in the given vocabulary.
 func None(vocabulary int) (value, number string) {
-	return rowAcceptedValue.None.In(vocabulary), rowAccepted.None.In(vocabulary)
+	return acceptedValueDisplayRow.None.In(vocabulary), acceptedDisplayRow.None.In(vocabulary)
 }
 
 // The rows of the state tables. Each row is a variable, with its name in every notation of
 // [Vocabularies].
 var (
-	rowPromised = Row{Name: "promised", None: Words{"nil", "-1", "nil", "nil", "0", "nil"},
+	promisedDisplayRow = Row{Name: "promised", None: Words{"nil", "-1", "nil", "nil", "0", "nil"},
 		Words: Words{"promised", "n_h", "max_proposal_number", "promised", "T_max", "rnd"}}
-	rowAccepted = Row{Name: "accepted", None: Words{"nil", "-1", "nil", "nil", "0", "nil"},
+	acceptedDisplayRow = Row{Name: "accepted", None: Words{"nil", "-1", "nil", "nil", "0", "nil"},
 		Words: Words{"accepted", "n_a", "accepted_proposal", "accepted", "T_store", "vrnd"}}
-	rowAcceptedValue = Row{Name: "accepted_value", None: Words{"nil", "nil", "nil", "nil", "⊥",
-		"nil"},
+	acceptedValueDisplayRow = Row{Name: "accepted_value",
+		None:  Words{"nil", "nil", "nil", "nil", "⊥", "nil"},
 		Words: Words{"accepted_value", "v_a", "accepted_value", "accepted_value", "C", "vval"}}
-	rowNumber = Row{Name: "n", None: Words{"nil", "nil", "nil", "nil", "0", "nil"},
+	proposalNumberDisplayRow = Row{Name: "n", None: Words{"nil", "nil", "nil", "nil", "0", "nil"},
 		Words: Words{"n", "n", "n", "n", "t", "n"}}
-	rowProposed = Row{Name: "v", None: Words{"nil", "nil", "nil", "nil", "⊥", "nil"},
+	proposedValueDisplayRow = Row{Name: "v", None: Words{"nil", "nil", "nil", "nil", "⊥", "nil"},
 		Words: Words{"v", "v", "v", "v", "c", "v"}}
-	rowValue   = plainRow("value")
-	rowDone    = plainRow("done")
-	rowView    = plainRow("view")
-	rowPrimary = plainRow("primary")
-	rowLeader  = plainRow("leader")
-	rowBallot  = plainRow("ballot")
-	rowLog     = plainRow("log")
-	rowExec    = plainRow("executed")
-	rowState   = plainRow("state")
-	rowAnswer  = plainRow("answer")
+	chosenValueDisplayRow = newDisplayRow("value")
+	decidedDisplayRow     = newDisplayRow("done")
+	viewDisplayRow        = newDisplayRow("view")
+	primaryDisplayRow     = newDisplayRow("primary")
+	leaderDisplayRow      = newDisplayRow("leader")
+	ballotDisplayRow      = newDisplayRow("ballot")
+	logDisplayRow         = newDisplayRow("log")
+	executedDisplayRow    = newDisplayRow("executed")
+	stateDisplayRow       = newDisplayRow("state")
+	replyDisplayRow       = newDisplayRow("answer")
 )
 
-func plainRow(name string) Row { return Row{Name: name, Words: Words{name}, None: Words{"nil"}} }
+func newDisplayRow(name string) Row {
+	return Row{Name: name, Words: Words{name}, None: Words{"nil"}}
+}

@@ -9,7 +9,7 @@ import (
 // thousand returns a message of 1000 bytes, which takes 10ms to transmit at 800 kbit/s.
 func thousand(kind uint8) Message {
 	m := NewMessage(kind)
-	m.To, m.Body = 1, make([]byte, 1000-frameBytes)
+	m.To, m.Body = 1, make([]byte, 1000-frameOverheadBytes)
 	return m
 }
 
@@ -18,7 +18,7 @@ func thousand(kind uint8) Message {
 func arrivals(w *World, kind uint8) (at []Micros) {
 	w.Flights(func(_ int, f *Flight) bool {
 		if f.Message.Kind == kind && f.Message.To == 1 {
-			at = append(at, f.due)
+			at = append(at, f.arrivalTime)
 		}
 		return true
 	})
@@ -42,7 +42,7 @@ func TestMessagesQueueOnALowBandwidthLink(t *testing.T) {
 
 func TestHeartbeatsDoNotQueueBehindData(t *testing.T) {
 	w := pair(Settings{Bits: 800_000})
-	w.controlKinds |= 1 << 1
+	w.controlMessageKinds |= 1 << 1
 	w.Convey(thousand(0))
 	w.Convey(thousand(1))
 	w.Convey(thousand(1))
@@ -73,7 +73,7 @@ func (m *minder) Carries(to Node, rate uint64, queued int) {
 func TestSenderIsNotifiedOfQueuedBytes(t *testing.T) {
 	w := pair(Settings{})
 	m := &minder{player: player{ball{self: 0}}}
-	w.boot = func(Node) Process { return m }
+	w.newProcess = func(Node) Process { return m }
 	w.Restart(0, nil)
 	require.Empty(t, m.queued, "nothing limits its links")
 	w.SetBandwidth(0, 1, 800_000)
@@ -83,14 +83,14 @@ func TestSenderIsNotifiedOfQueuedBytes(t *testing.T) {
 	require.Equal(t, 1000, m.queued[0])
 }
 
-func TestLinkBacklogIsPartOfTheState(t *testing.T) {
+func TestStateEncodingIncludesBytesQueuedOnLinks(t *testing.T) {
 	a, b := pair(Settings{Bits: 800_000}), pair(Settings{Bits: 800_000})
 	for i, w := range []*World{a, b} {
 		m := thousand(0)
 		m.Body = m.Body[i:]
 		w.Convey(m)
-		for w.firstFlight >= 0 { // the link stays busy even though the message is lost
-			w.Lose(int(w.firstFlight))
+		for w.oldestInFlight >= 0 { // the link stays busy even though the message is lost
+			w.Lose(int(w.oldestInFlight))
 		}
 	}
 	require.NotEqual(t, state(a), state(b))

@@ -41,20 +41,20 @@ type Choice struct {
 //
 // Held messages, and the deliveries and timers of a paused node, are not listed.
 func (w *World) Choices(dst []Choice) []Choice {
-	for i := w.firstFlight; i >= 0; i = w.flights[i].next {
-		dst = w.choicesOfFlight(dst, int(i))
+	for i := w.oldestInFlight; i >= 0; i = w.inFlight[i].nextInFlight {
+		dst = w.appendMessageChoices(dst, int(i))
 	}
 	for i := range w.nodes {
-		dst = w.choicesOfNode(dst, Node(i))
+		dst = w.appendNodeChoices(dst, Node(i))
 	}
 	return dst
 }
 
-func (w *World) choicesOfFlight(dst []Choice, i int) []Choice {
-	f := &w.flights[i]
+func (w *World) appendMessageChoices(dst []Choice, i int) []Choice {
+	f := &w.inFlight[i]
 	m := &f.Message
 	// List only the oldest copy of a message. The others would lead to the same next state.
-	if f.held || f.copied && w.hasOlderCopy(i) {
+	if f.deliveryHeld || f.isDuplicate && w.hasOlderDuplicate(i) {
 		return dst
 	}
 	c := Choice{Node: m.To, Flight: i, ID: m.ID}
@@ -70,13 +70,13 @@ func (w *World) choicesOfFlight(dst []Choice, i int) []Choice {
 	return dst
 }
 
-func (w *World) choicesOfNode(dst []Choice, n Node) []Choice {
+func (w *World) appendNodeChoices(dst []Choice, n Node) []Choice {
 	nd := &w.nodes[n]
 	if !nd.up {
 		dst = append(dst, Choice{Kind: ChooseRestart, Node: n})
 		// Do not offer to wipe an empty disk. Each wipe gives the disk a new identity, so repeated
 		// wipes would create infinitely many states.
-		if !nd.disk.empty() {
+		if !nd.disk.isEmpty() {
 			dst = append(dst, Choice{Kind: ChooseWipe, Node: n})
 		}
 		return dst
@@ -86,7 +86,7 @@ func (w *World) choicesOfNode(dst []Choice, n Node) []Choice {
 			dst = append(dst, Choice{Kind: ChooseFire, Node: n, Timer: uint8(t)})
 		}
 	}
-	waiting := nd.disk.pendingRecords()
+	waiting := nd.disk.countPendingRecords()
 	if waiting > 0 {
 		dst = append(dst, Choice{Kind: ChooseSync, Node: n})
 	}
@@ -98,10 +98,10 @@ func (w *World) choicesOfNode(dst []Choice, n Node) []Choice {
 	return dst
 }
 
-// hasOlderCopy reports whether an older copy of the same message is in flight and not held.
-func (w *World) hasOlderCopy(i int) bool {
-	for o := w.firstFlight; o != int32(i); o = w.flights[o].next {
-		if f := &w.flights[o]; f.Message.ID == w.flights[i].Message.ID && !f.held {
+// hasOlderDuplicate reports whether an older copy of the same message is in flight and not held.
+func (w *World) hasOlderDuplicate(i int) bool {
+	for o := w.oldestInFlight; o != int32(i); o = w.inFlight[o].nextInFlight {
+		if f := &w.inFlight[o]; f.Message.ID == w.inFlight[i].Message.ID && !f.deliveryHeld {
 			return true
 		}
 	}
@@ -126,7 +126,7 @@ func (w *World) Take(c Choice) (refusal string) {
 	case ChooseSync:
 		return w.Sync(c.Node)
 	case ChooseCrash:
-		return w.crashAfter(c.Node, c.Keep)
+		return w.crashKeepingFirstWrites(c.Node, c.Keep)
 	case ChooseRestart:
 		return w.Restart(c.Node, nil)
 	case ChooseWipe:
@@ -135,12 +135,12 @@ func (w *World) Take(c Choice) (refusal string) {
 	return ""
 }
 
-// crashAfter crashes n after making the first keep of its pending writes durable.
-func (w *World) crashAfter(n Node, keep int) (refusal string) {
+// crashKeepingFirstWrites crashes n after making the first keep of its pending writes durable.
+func (w *World) crashKeepingFirstWrites(n Node, keep int) (refusal string) {
 	if keep == 0 {
 		return w.Crash(n)
 	}
-	kept := make([]bool, w.nodes[n].disk.pendingRecords())
+	kept := make([]bool, w.nodes[n].disk.countPendingRecords())
 	for i := range min(keep, len(kept)) {
 		kept[i] = true
 	}
@@ -154,12 +154,12 @@ func (w *World) AppendChoice(dst []byte, c Choice) []byte {
 	dst = append(dst, [...]string{"deliver ", "lose ", "duplicate ", "timeout ", "sync ", "crash ",
 		"restart ", "wipe "}[c.Kind]...)
 	if c.Kind <= ChooseCopy {
-		return w.appendSelector(dst, c.Flight)
+		return w.appendMessageSelector(dst, c.Flight)
 	}
 	dst = append(dst, w.Log.Nodes[c.Node]...)
 	switch {
 	case c.Kind == ChooseFire:
-		dst = append(append(dst, ' '), w.schema.Timers[c.Timer]...)
+		dst = append(append(dst, ' '), w.protocolSchema.Timers[c.Timer]...)
 	case c.Kind == ChooseCrash && c.Keep > 0:
 		dst = strconv.AppendInt(append(dst, " keeping "...), int64(c.Keep), 10)
 		dst = append(dst, " record"...)
@@ -170,13 +170,13 @@ func (w *World) AppendChoice(dst []byte, c Choice) []byte {
 	return dst
 }
 
-// appendSelector appends the scenario language selector that identifies a message in flight.
-func (w *World) appendSelector(dst []byte, flight int) []byte {
-	m := &w.flights[flight].Message
+// appendMessageSelector appends the scenario language selector that identifies a message in flight.
+func (w *World) appendMessageSelector(dst []byte, flight int) []byte {
+	m := &w.inFlight[flight].Message
 	dst = append(dst, w.Log.Kinds[m.Kind]...)
-	for i := w.firstFlight; i >= 0; i = w.flights[i].next {
+	for i := w.oldestInFlight; i >= 0; i = w.inFlight[i].nextInFlight {
 		// The oldest matching message needs no number, because a selector without one refers to it.
-		if o := &w.flights[i].Message; sameSelector(o, m) {
+		if o := &w.inFlight[i].Message; sameKindAndEndpoints(o, m) {
 			if o.ID != m.ID {
 				dst = append(dst, " #"...)
 				dst = strconv.AppendInt(dst, int64(w.messageOrdinal(m)), 10)
@@ -188,7 +188,7 @@ func (w *World) appendSelector(dst []byte, flight int) []byte {
 	return append(append(dst, " -> "...), w.Log.Nodes[m.To]...)
 }
 
-func sameSelector(a, b *Message) bool {
+func sameKindAndEndpoints(a, b *Message) bool {
 	return a.Kind == b.Kind && a.From == b.From && a.To == b.To
 }
 

@@ -6,10 +6,10 @@ import "strconv"
 // changes it. The node's timers use this clock, but the built-in failure detectors use the global
 // time.
 type clock struct {
-	localBase  Micros // local time at the last rate change or jump
-	globalBase Micros // global time of the last rate change or jump
-	rate       int32  // speed, as a percentage of normal speed
-	skewed     bool
+	localBaseTime  Micros // local time at the last rate change or jump
+	globalBaseTime Micros // global time of the last rate change or jump
+	ratePercent    int32  // speed, as a percentage of normal speed
+	skewed         bool
 }
 
 // Bounds of the rate of a clock, in percent.
@@ -23,7 +23,7 @@ func (c *clock) localTime(now Micros) Micros {
 	if !c.skewed {
 		return now
 	}
-	return c.localBase + (now-c.globalBase)*Micros(c.rate)/100
+	return c.localBaseTime + (now-c.globalBaseTime)*Micros(c.ratePercent)/100
 }
 
 // globalTime returns the earliest global simulation time at which this clock reaches the local time
@@ -32,9 +32,9 @@ func (c *clock) globalTime(shows, now Micros) Micros {
 	if !c.skewed {
 		return max(shows, now)
 	}
-	rate := Micros(c.rate)
+	rate := Micros(c.ratePercent)
 	// Round up, so that a timer never fires before its deadline on the local clock.
-	return max(c.globalBase+((shows-c.localBase)*100+rate-1)/rate, now)
+	return max(c.globalBaseTime+((shows-c.localBaseTime)*100+rate-1)/rate, now)
 }
 
 // SetRate makes the clock of node n run at the given percentage of normal speed from now on.
@@ -44,8 +44,9 @@ func (w *World) SetRate(n Node, percent int) (refusal string) {
 	}
 	c := &w.nodes[n].clock
 	// Rebase the clock at the current time. Applying the new rate to the past would make it jump.
-	*c = clock{localBase: c.localTime(w.Now), globalBase: w.Now, rate: int32(percent), skewed: true}
-	w.noteText("clock runs at "+strconv.Itoa(percent)+"%", n)
+	*c = clock{localBaseTime: c.localTime(w.Now), globalBaseTime: w.Now,
+		ratePercent: int32(percent), skewed: true}
+	w.traceTextNote("clock runs at "+strconv.Itoa(percent)+"%", n)
 	w.rescheduleTimers(n)
 	return ""
 }
@@ -53,12 +54,12 @@ func (w *World) SetRate(n Node, percent int) (refusal string) {
 // Jump moves the clock of n forward, or backward if by is negative, but never below 0.
 func (w *World) Jump(n Node, by Micros) (refusal string) {
 	c := &w.nodes[n].clock
-	c.localBase, c.globalBase, c.skewed = max(c.localTime(w.Now)+by, 0), w.Now, true
+	c.localBaseTime, c.globalBaseTime, c.skewed = max(c.localTime(w.Now)+by, 0), w.Now, true
 	word := "clock jumps "
 	if by < 0 {
 		word, by = "clock jumps back ", -by
 	}
-	w.noteText(word+strconv.Itoa(int(by))+"us", n)
+	w.traceTextNote(word+strconv.Itoa(int(by))+"us", n)
 	w.rescheduleTimers(n)
 	return ""
 }

@@ -27,12 +27,12 @@ func TestClockFollowsRateChangesAndJumps(t *testing.T) {
 }
 
 // A timer must fire at the first moment when its node's clock has reached the deadline.
-func TestTimerFiresByItsNodesClock(t *testing.T) {
+func TestTimerFollowsTheLocalClockOfItsNode(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		c := clock{localBase: Micros(rapid.IntRange(0, 10_000).Draw(t, "shows")),
-			globalBase: Micros(rapid.IntRange(0, 10_000).Draw(t, "since")),
-			rate:       int32(rapid.IntRange(MinRate, MaxRate).Draw(t, "rate")), skewed: true}
-		now := c.globalBase + Micros(rapid.IntRange(0, 10_000).Draw(t, "now"))
+		c := clock{localBaseTime: Micros(rapid.IntRange(0, 10_000).Draw(t, "shows")),
+			globalBaseTime: Micros(rapid.IntRange(0, 10_000).Draw(t, "since")),
+			ratePercent:    int32(rapid.IntRange(MinRate, MaxRate).Draw(t, "rate")), skewed: true}
+		now := c.globalBaseTime + Micros(rapid.IntRange(0, 10_000).Draw(t, "now"))
 		shows := c.localTime(now) + Micros(rapid.IntRange(0, 10_000).Draw(t, "wait"))
 		due := c.globalTime(shows, now)
 		require.GreaterOrEqual(t, c.localTime(due), shows)
@@ -56,7 +56,7 @@ func TestRepeatedlyResetTimerFiresOnce(t *testing.T) {
 				w.nodes[0].timers[0].stop()
 				due = -1
 			case 1, 2:
-				w.setTimer(0, &effect{wait: Range{Lo: wait, Hi: wait}})
+				w.setTimer(0, &processEffect{timerDuration: Range{Lo: wait, Hi: wait}})
 				due = w.Now + wait
 			default:
 				at, any := w.Due()

@@ -23,27 +23,27 @@ const (
 	TearAfter       // it is durable, but the node is not notified
 )
 
-// syncUpTo makes the writes of node n durable up to the given sequence number. It returns false if
-// Hooks.Writes crashed the node during one of those writes.
-func (w *World) syncUpTo(n Node, to LSN) (alive bool) {
+// syncDiskUpTo makes the writes of node n durable up to the given sequence number. It returns false
+// if Hooks.Writes crashed the node during one of those writes.
+func (w *World) syncDiskUpTo(n Node, to LSN) (alive bool) {
 	d := &w.nodes[n].disk
 	if w.Hooks.Writes == nil {
 		d.sync(to)
 		return true
 	}
 	size := 0
-	for i := range d.pending {
-		p := &d.pending[i]
-		record := d.bytes[size : size+p.size]
+	for i := range d.pendingWrites {
+		p := &d.pendingWrites[i]
+		record := d.pendingData[size : size+p.size]
 		size += p.size
 		if p.lsn > to {
 			break
 		}
 		// Skip requests to trim the log. They write no record, so the hook must not count them.
-		if p.trim != 0 {
+		if p.trimBeforeLSN != 0 {
 			continue
 		}
-		if tear := w.Hooks.Writes(n, p.field, record); tear != NoTear {
+		if tear := w.Hooks.Writes(n, p.diskField, record); tear != NoTear {
 			w.crashAtWrite(n, tear, i)
 			return false
 		}
@@ -58,43 +58,43 @@ func (w *World) crashAtWrite(n Node, tear Tear, i int) {
 	if tear == TearAfter {
 		i++
 	}
-	d.persistFirst(i)
-	// Trace the durable votes before calling w.crash, which drops the trace records that were
+	d.persistOldestWrites(i)
+	// Trace the durable votes before calling w.crashNode, which drops the trace records that were
 	// waiting for the disk.
-	w.traceDurable(n, d.durable)
+	w.traceDurableVotes(n, d.durableLSN)
 	if tear == TearWithin {
-		w.noteText("torn record", n)
+		w.traceTextNote("torn record", n)
 	}
-	w.crash(n)
+	w.crashNode(n)
 }
 
-// traceDurable adds to the trace the promises and votes of node n that reached the disk just before
-// a crash. They bind the node after a restart, even though it never learned that they were durable.
-// The node's other pending output is discarded.
-func (w *World) traceDurable(n Node, to LSN) {
+// traceDurableVotes adds to the trace the promises and votes of node n that reached the disk just
+// before a crash. They bind the node after a restart, even though it never learned that they were
+// durable. The node's other pending output is discarded.
+func (w *World) traceDurableVotes(n Node, to LSN) {
 	nd := &w.nodes[n]
-	if nd.disk.survivingImage != nil {
+	if nd.disk.imageAfterCrash != nil {
 		return // the disk only pretends to store writes, so the crash loses the votes
 	}
-	w.traceWithheld(n, to)
-	w.out.reset(nd.disk.lastLSN)
-	w.out.table = nil // the node is crashing, so leave its state table unchanged
-	w.input = Input{Kind: Durable, Now: nd.clock.localTime(w.Now), LSN: to}
-	nd.proc.Step(&w.input, &w.out)
-	for i := range w.out.effects {
-		if e := &w.out.effects[i]; e.kind == effectEmit {
-			w.traceVote(n, &w.out.emitted[e.index])
+	w.traceVotesAwaitingSync(n, to)
+	w.stepOutput.reset(nd.disk.lastLSN)
+	w.stepOutput.displayTracker = nil // the node is crashing, so leave its state table unchanged
+	w.stepInput = Input{Kind: Durable, Now: nd.clock.localTime(w.Now), LSN: to}
+	nd.process.Step(&w.stepInput, &w.stepOutput)
+	for i := range w.stepOutput.effects {
+		if e := &w.stepOutput.effects[i]; e.kind == effectEmitTrace {
+			w.traceVote(n, &w.stepOutput.traceRecords[e.messageOrRecordIndex])
 		}
 	}
 }
 
-// traceWithheld traces the promises and votes of a crashing node that waited for writes up to the
-// given sequence number. It traces each of them only once, however often it is called.
-func (w *World) traceWithheld(n Node, to LSN) {
+// traceVotesAwaitingSync traces the promises and votes of a crashing node that waited for writes up
+// to the given sequence number. It traces each of them only once, however often it is called.
+func (w *World) traceVotesAwaitingSync(n Node, to LSN) {
 	nd := &w.nodes[n]
-	for i := range nd.withheld {
-		if h := &nd.withheld[i]; h.isRecord && !h.traced && h.lsn <= to {
-			w.traceVote(n, &h.record)
+	for i := range nd.awaitingSync {
+		if h := &nd.awaitingSync[i]; h.isTraceRecord && !h.traced && h.lsn <= to {
+			w.traceVote(n, &h.traceRecord)
 			h.traced = true
 		}
 	}
@@ -103,7 +103,7 @@ func (w *World) traceWithheld(n Node, to LSN) {
 func (w *World) traceVote(n Node, r *Record) {
 	if r.Kind == trace.Promise || r.Kind == trace.Accept {
 		r.Node = n
-		w.record(*r)
+		w.addTraceRecord(*r)
 	}
 }
 
@@ -111,10 +111,10 @@ func (w *World) traceVote(n Node, r *Record) {
 // record of the append-only log, the result of Schema.Record.
 func (w *World) RecordKind(field uint8, record []byte) string {
 	switch {
-	case int(field) < len(w.schema.Fields):
-		return w.schema.Fields[field]
-	case field == Stream && w.schema.Record != nil:
-		return w.schema.Record(record)
+	case int(field) < len(w.protocolSchema.Fields):
+		return w.protocolSchema.Fields[field]
+	case field == Stream && w.protocolSchema.Record != nil:
+		return w.protocolSchema.Record(record)
 	}
 	return ""
 }
@@ -122,10 +122,10 @@ func (w *World) RecordKind(field uint8, record []byte) string {
 // Unsynced appends the kinds of the pending records of n, oldest first.
 func (w *World) Unsynced(dst []string, n Node) []string {
 	d := &w.nodes[n].disk
-	rest := d.bytes
-	for _, p := range d.pending {
-		if p.trim == 0 {
-			dst = append(dst, w.RecordKind(p.field, rest[:p.size]))
+	rest := d.pendingData
+	for _, p := range d.pendingWrites {
+		if p.trimBeforeLSN == 0 {
+			dst = append(dst, w.RecordKind(p.diskField, rest[:p.size]))
 		}
 		rest = rest[p.size:]
 	}
@@ -136,12 +136,12 @@ func (w *World) Unsynced(dst []string, n Node) []string {
 // written, in order, and then the records of the append-only log.
 func (w *World) Stored(dst []string, n Node) []string {
 	d := &w.nodes[n].disk
-	for f, record := range d.fields {
+	for f, record := range d.recordByField {
 		if record != nil {
 			dst = append(dst, w.RecordKind(uint8(f), record))
 		}
 	}
-	d.records(func(_ LSN, record []byte) bool {
+	d.forEachLogRecord(func(_ LSN, record []byte) bool {
 		dst = append(dst, w.RecordKind(Stream, record))
 		return true
 	})
@@ -161,14 +161,14 @@ func (w *World) CrashKeeping(n Node, kept []bool) (refusal string) {
 			count++
 		}
 	}
-	before := nd.disk.durable
+	before := nd.disk.durableLSN
 	// Trace votes only up to the first lost record. A vote is not released until all earlier writes
 	// are durable.
-	if nd.disk.persistSelected(kept); nd.disk.durable > before {
-		w.traceDurable(n, nd.disk.durable)
+	if nd.disk.persistSelectedWrites(kept); nd.disk.durableLSN > before {
+		w.traceDurableVotes(n, nd.disk.durableLSN)
 	}
-	w.noteText("disk keeps "+strconv.Itoa(count)+" of "+strconv.Itoa(len(kept))+" records", n)
-	w.crash(n)
+	w.traceTextNote("disk keeps "+strconv.Itoa(count)+" of "+strconv.Itoa(len(kept))+" records", n)
+	w.crashNode(n)
 	w.countEvent()
 	return ""
 }
@@ -178,7 +178,7 @@ func (w *World) CrashKeeping(n Node, kept []bool) (refusal string) {
 func (w *World) Damage(n Node, which []bool) (refusal string) {
 	d := &w.nodes[n].disk
 	i, count := 0, 0
-	for f, record := range d.fields {
+	for f, record := range d.recordByField {
 		if record == nil {
 			continue
 		}
@@ -188,7 +188,7 @@ func (w *World) Damage(n Node, which []bool) (refusal string) {
 		}
 		i++
 	}
-	d.records(func(lsn LSN, _ []byte) bool {
+	d.forEachLogRecord(func(lsn LSN, _ []byte) bool {
 		if i < len(which) && which[i] {
 			d.damageRecord(lsn)
 			count++
@@ -199,22 +199,22 @@ func (w *World) Damage(n Node, which []bool) (refusal string) {
 	if count == 0 {
 		return "the disk has no such record"
 	}
-	w.noteText("disk corrupts "+strconv.Itoa(count)+" of "+strconv.Itoa(i)+" records", n)
+	w.traceTextNote("disk corrupts "+strconv.Itoa(count)+" of "+strconv.Itoa(i)+" records", n)
 	w.countEvent()
 	return ""
 }
 
-func canSalvage(p Process) bool {
+func bootsFromDamagedDisk(p Process) bool {
 	s, ok := p.(Salvager)
 	return ok && s.Salvages()
 }
 
-// recordDiskAlarm records the alarm of a node that stays down because its disk is damaged.
-func (w *World) recordDiskAlarm(n Node) {
+// traceDamagedDisk records the alarm of a node that stays down because its disk is damaged.
+func (w *World) traceDamagedDisk(n Node) {
 	r := trace.New(trace.Note, n)
 	r.Note = w.Log.Names.Of(Alarm)
 	r.Value = w.Log.Names.Of("its disk holds a damaged record: it does not start")
-	w.record(r)
+	w.addTraceRecord(r)
 	w.countEvent()
 }
 
@@ -224,13 +224,13 @@ func (w *World) recordDiskAlarm(n Node) {
 func (w *World) Truncate(n Node, count int) (refusal string) {
 	nd := &w.nodes[n]
 	if nd.up {
-		w.crash(n)
+		w.crashNode(n)
 	}
-	if len(nd.disk.stream) == 0 {
+	if len(nd.disk.logBytes) == 0 {
 		return "the disk holds no record stream"
 	}
 	nd.disk.truncate(count)
-	w.noteText("disk forgets "+strconv.Itoa(count)+" records", n)
+	w.traceTextNote("disk forgets "+strconv.Itoa(count)+" records", n)
 	return ""
 }
 
@@ -238,7 +238,7 @@ func (w *World) Truncate(n Node, count int) (refusal string) {
 // from now. If sync is 0, writes complete immediately. Otherwise they complete on their own only
 // while automatic delivery is turned on (see Arm and Rest).
 func (w *World) SetSync(n Node, sync Micros) (refusal string) {
-	w.noteText("disk sync "+strconv.FormatInt(int64(sync), 10)+"us", n)
+	w.traceTextNote("disk sync "+strconv.FormatInt(int64(sync), 10)+"us", n)
 	w.setSyncDelay(n, sync, false)
 	return ""
 }
@@ -246,26 +246,26 @@ func (w *World) SetSync(n Node, sync Micros) (refusal string) {
 // Stall stalls the disk of node n until SetSync or Behave is called. In the meantime, only a call
 // to Sync completes its writes.
 func (w *World) Stall(n Node) (refusal string) {
-	if w.nodes[n].stalled {
+	if w.nodes[n].diskStalled {
 		return "the disk is already stalled"
 	}
-	w.noteText("disk stalls", n)
+	w.traceTextNote("disk stalls", n)
 	w.setSyncDelay(n, w.nodes[n].syncDelay, true)
 	return ""
 }
 
 func (w *World) setSyncDelay(n Node, sync Micros, stalled bool) {
 	nd := &w.nodes[n]
-	nd.syncDelay, nd.stalled = sync, stalled
-	nd.syncGen++
+	nd.syncDelay, nd.diskStalled = sync, stalled
+	nd.syncGeneration++
 	w.countEvent()
 	switch {
-	case stalled || len(nd.disk.pending) == 0:
+	case stalled || len(nd.disk.pendingWrites) == 0:
 	case sync == 0:
 		// The queued syncs were just invalidated, so complete the pending writes here.
-		w.completeSync(n, nd.disk.lastLSN)
-	case !w.resting:
-		w.queueSync(n, nd.disk.lastLSN)
+		w.completeDiskSync(n, nd.disk.lastLSN)
+	case !w.manualDelivery:
+		w.scheduleDiskSync(n, nd.disk.lastLSN)
 	}
 }
 
@@ -273,12 +273,12 @@ func (w *World) setSyncDelay(n Node, sync Micros, stalled bool) {
 // keeps lying after a wipe or a restore.
 func (w *World) Lie(n Node) (refusal string) {
 	d := &w.nodes[n].disk
-	if d.survivingImage != nil {
+	if d.imageAfterCrash != nil {
 		return "the disk is already lying"
 	}
-	truth := d.diskImage.copy()
-	d.survivingImage = &truth
-	w.noteText("disk lies", n)
+	truth := d.diskImage.clone()
+	d.imageAfterCrash = &truth
+	w.traceTextNote("disk lies", n)
 	w.countEvent()
 	return ""
 }
@@ -286,8 +286,8 @@ func (w *World) Lie(n Node) (refusal string) {
 // Behave undoes Lie, Stall and SetSync. Writes that the disk of n reported as durable become truly
 // durable, and its speed returns to Settings.Sync.
 func (w *World) Behave(n Node) (refusal string) {
-	w.nodes[n].disk.survivingImage = nil
-	w.noteText("disk behaves", n)
+	w.nodes[n].disk.imageAfterCrash = nil
+	w.traceTextNote("disk behaves", n)
 	w.setSyncDelay(n, w.settings.Sync, false)
 	return ""
 }
@@ -297,12 +297,12 @@ func (w *World) Backup(n Node) (refusal string) {
 	d := &w.nodes[n].disk
 	from := &d.diskImage
 	// If the disk only pretends to store writes, copy just the data that is truly durable.
-	if d.survivingImage != nil {
-		from = d.survivingImage
+	if d.imageAfterCrash != nil {
+		from = d.imageAfterCrash
 	}
-	copied := from.copy()
+	copied := from.clone()
 	d.backup = &copied
-	w.noteText(Copied, n)
+	w.traceTextNote(Copied, n)
 	w.countEvent()
 	return ""
 }
@@ -316,15 +316,15 @@ func (w *World) Restore(n Node) (refusal string) {
 		return "the disk has no backup"
 	}
 	if nd.up {
-		w.crash(n)
+		w.crashNode(n)
 	}
-	nd.disk.diskImage = nd.disk.backup.copy()
+	nd.disk.diskImage = nd.disk.backup.clone()
 	// If the disk only pretends to store writes (see Lie), reset its true contents too. Otherwise
 	// the next crash would undo the restore.
-	if nd.disk.survivingImage != nil {
-		truth := nd.disk.backup.copy()
-		nd.disk.survivingImage = &truth
+	if nd.disk.imageAfterCrash != nil {
+		truth := nd.disk.backup.clone()
+		nd.disk.imageAfterCrash = &truth
 	}
-	w.noteText("disk is the backup", n)
+	w.traceTextNote("disk is the backup", n)
 	return ""
 }

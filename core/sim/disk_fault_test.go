@@ -10,7 +10,7 @@ func records(d *Disk, kept ...bool) []string {
 	for i, r := range []string{"a", "b", "c"} {
 		d.write(LSN(i+1), Stream, []byte(r))
 	}
-	d.persistSelected(kept)
+	d.persistSelectedWrites(kept)
 	d.crash()
 	return streamed(d)
 }
@@ -27,7 +27,7 @@ func TestAnySubsetOfUnsyncedFieldsMaySurviveACrash(t *testing.T) {
 	d.write(1, 0, []byte("a"))
 	d.write(2, 1, []byte("b"))
 	d.write(3, 2, []byte("c"))
-	d.persistSelected([]bool{false, true, false})
+	d.persistSelectedWrites([]bool{false, true, false})
 	require.Zero(t, d.Durable(), "there is a hole before it")
 	d.crash()
 	require.Nil(t, d.Field(0))
@@ -36,14 +36,14 @@ func TestAnySubsetOfUnsyncedFieldsMaySurviveACrash(t *testing.T) {
 	require.Equal(t, LSN(3), d.Last(), "positions go on")
 }
 
-func TestTrimSurvivesACrashOnlyWithAllEarlierWrites(t *testing.T) {
+func TestLogTrimSurvivesACrashOnlyIfEarlierWritesDo(t *testing.T) {
 	for kept, want := range map[bool]int{true: 1, false: 1} {
 		var d Disk
 		d.write(1, Stream, []byte("a"))
 		d.sync(1)
 		d.write(2, Stream, []byte("b"))
-		d.trim(2)
-		d.persistSelected([]bool{kept})
+		d.trimLog(2)
+		d.persistSelectedWrites([]bool{kept})
 		d.crash()
 		require.Len(t, streamed(&d), want)
 		require.Equal(t, map[bool]string{true: "b", false: "a"}[kept], streamed(&d)[0])
@@ -53,16 +53,16 @@ func TestTrimSurvivesACrashOnlyWithAllEarlierWrites(t *testing.T) {
 func TestLyingDiskLosesAcknowledgedWritesInACrash(t *testing.T) {
 	w := pair(Settings{})
 	serve(w)
-	before := w.nodes[0].disk.diskImage.copy()
+	before := w.nodes[0].disk.diskImage.clone()
 	require.Equal(t, "", w.Lie(0))
 	serve(w)
 	require.EqualValues(t, 2, getUint64(w.nodes[0].disk.Field(0)))
 	require.Equal(t, "", w.Crash(0))
-	require.Equal(t, before.fields, w.nodes[0].disk.fields)
+	require.Equal(t, before.recordByField, w.nodes[0].disk.recordByField)
 	require.Equal(t, "", w.Restart(0, nil))
 	serve(w)
 	require.Equal(t, "", w.Crash(0))
-	require.Equal(t, before.fields, w.nodes[0].disk.fields, "it goes on lying")
+	require.Equal(t, before.recordByField, w.nodes[0].disk.recordByField, "it goes on lying")
 	require.Equal(t, "", w.Restart(0, nil))
 	serve(w)
 	require.Equal(t, "", w.Behave(0))
@@ -111,24 +111,24 @@ func (*salvager) Salvages() bool { return true }
 
 func TestProcessThatCanSalvageDataStartsOnADamagedDisk(t *testing.T) {
 	w := pair(Settings{})
-	w.boot = func(n Node) Process { return &salvager{player{ball{self: n}}} }
+	w.newProcess = func(n Node) Process { return &salvager{player{ball{self: n}}} }
 	serve(w)
 	w.Damage(0, []bool{true})
 	require.Equal(t, "", w.Restart(0, nil))
 	require.True(t, w.Up(0))
-	require.Zero(t, w.nodes[0].proc.(*salvager).count)
+	require.Zero(t, w.nodes[0].process.(*salvager).count)
 }
 
 func TestDamagedLogRecordReadsAsNil(t *testing.T) {
 	var d Disk
 	records(&d, true, true, true)
-	d.damage(2)
-	d.damage(2)
+	d.damageLogRecord(2)
+	d.damageLogRecord(2)
 	require.Equal(t, []string{"a", "", "c"}, streamed(&d))
 	require.True(t, d.Damaged())
 	d.trimBefore(3)
 	require.False(t, d.Damaged(), "it is gone")
-	d.damage(3)
+	d.damageLogRecord(3)
 	d.truncate(1)
 	require.False(t, d.Damaged())
 	require.Empty(t, streamed(&d))
@@ -184,16 +184,16 @@ func (h *heir) Inherit(old Process) { h.old = old }
 func TestRestartedProcessIsHandedThePreviousProcessObject(t *testing.T) {
 	w := pair(Settings{})
 	serve(w)
-	first := w.nodes[0].proc
-	w.boot = func(n Node) Process { return &heir{player: player{ball{self: n}}} }
+	first := w.nodes[0].process
+	w.newProcess = func(n Node) Process { return &heir{player: player{ball{self: n}}} }
 	w.Damage(0, []bool{true})
 	require.Equal(t, "", w.Restart(0, nil)) // on a damaged disk it does not start
-	require.Same(t, first, w.nodes[0].proc)
+	require.Same(t, first, w.nodes[0].process)
 	w.Wipe(0)
 	require.Equal(t, "", w.Restart(0, nil))
-	second := w.nodes[0].proc.(*heir)
+	second := w.nodes[0].process.(*heir)
 	require.Same(t, first, second.old)
-	w.Renew(w.place, w.schema, w.settings, w.boot)
+	w.Renew(w.runConfig, w.protocolSchema, w.settings, w.newProcess)
 	w.Start()
-	require.Same(t, second, w.nodes[0].proc.(*heir).old)
+	require.Same(t, second, w.nodes[0].process.(*heir).old)
 }

@@ -44,19 +44,19 @@ func TestCrashLosesPendingWritesWithoutReusingLSNs(t *testing.T) {
 		"a write begun before a crash never ends after it")
 }
 
-func TestTrimWaitsForEarlierWritesToSync(t *testing.T) {
+func TestLogTrimWaitsForEarlierWritesToSync(t *testing.T) {
 	var d Disk
 	d.write(1, Stream, []byte("a"))
 	d.write(2, Stream, []byte("b"))
 	d.sync(2)
 	d.write(3, Stream, []byte("c"))
-	d.trim(2)
+	d.trimLog(2)
 	require.Equal(t, []string{"a", "b"}, streamed(&d))
 	d.sync(3)
 	require.Equal(t, []string{"b", "c"}, streamed(&d))
-	d.trim(3)
+	d.trimLog(3)
 	require.Equal(t, []string{"c"}, streamed(&d), "nothing was pending")
-	require.Empty(t, d.pending)
+	require.Empty(t, d.pendingWrites)
 }
 
 func TestWipeEmptiesTheDiskAndIsCounted(t *testing.T) {
@@ -64,12 +64,12 @@ func TestWipeEmptiesTheDiskAndIsCounted(t *testing.T) {
 	d.write(1, 0, []byte("a"))
 	d.write(2, Stream, []byte("b"))
 	d.sync(2)
-	before := string(d.appendState(nil))
+	before := string(d.encodeState(nil))
 	d.wipe()
 	require.Nil(t, d.Field(0))
 	require.Empty(t, streamed(&d))
 	require.Equal(t, 1, d.Wipes())
-	require.NotEqual(t, before, string(d.appendState(nil)))
+	require.NotEqual(t, before, string(d.encodeState(nil)))
 }
 
 func TestDiskCanLoseASingleField(t *testing.T) {
@@ -90,7 +90,7 @@ func TestEquivalentDisksHaveEqualStateEncodings(t *testing.T) {
 	a.sync(1)
 	b.write(7, Stream, []byte("x"))
 	b.sync(7)
-	require.Equal(t, a.appendState(nil), b.appendState(nil))
+	require.Equal(t, a.encodeState(nil), b.encodeState(nil))
 	b.write(8, Stream, []byte("y"))
-	require.NotEqual(t, a.appendState(nil), b.appendState(nil), "a write on its way counts")
+	require.NotEqual(t, a.encodeState(nil), b.encodeState(nil), "a write on its way counts")
 }

@@ -17,34 +17,35 @@ const (
 	Violates = trace.Violates
 )
 
-func (o *Out) emit(r Record) {
-	if o.table != nil {
-		o.table.beforeEmit(len(o.emitted))
+func (o *Out) emitTraceRecord(r Record) {
+	if o.displayTracker != nil {
+		o.displayTracker.sampleBeforeRecord(len(o.traceRecords))
 	}
 	o.effects = append(o.effects,
-		effect{kind: effectEmit, index: len(o.emitted), immediate: o.skipsDiskWait})
-	o.emitted = append(o.emitted, r)
+		processEffect{kind: effectEmitTrace, messageOrRecordIndex: len(o.traceRecords),
+			immediate: o.skipsDiskWait})
+	o.traceRecords = append(o.traceRecords, r)
 }
 
 // Promise records that this node promises number n in slot, or in every slot if slot is NoNumber.
 func (o *Out) Promise(n, slot int64) {
 	r := trace.New(trace.Promise, NoNode)
 	r.Ballot, r.Slot = n, slot
-	o.emit(r)
+	o.emitTraceRecord(r)
 }
 
 // Accept records that this node accepts v with number n in slot.
 func (o *Out) Accept(n, slot int64, v Value) {
 	r := trace.New(trace.Accept, NoNode)
 	r.Ballot, r.Slot, r.Value = n, slot, v
-	o.emit(r)
+	o.emitTraceRecord(r)
 }
 
 // Chosen records that this node learns that v is chosen in slot.
 func (o *Out) Chosen(slot int64, v Value) {
 	r := trace.New(trace.Chosen, NoNode)
 	r.Slot, r.Value = slot, v
-	o.emit(r)
+	o.emitTraceRecord(r)
 }
 
 // Execute records that this node executes v in slot, with the result text. h is the sequence of all
@@ -52,7 +53,7 @@ func (o *Out) Chosen(slot int64, v Value) {
 func (o *Out) Execute(slot int64, v Value, h History, text Value) {
 	r := trace.New(trace.Execute, NoNode)
 	r.Slot, r.Value, r.State, r.VValue = slot, v, h, text
-	o.emit(r)
+	o.emitTraceRecord(r)
 }
 
 // Hear records that this client receives a reply to command v. text is the result, and h is the
@@ -60,7 +61,7 @@ func (o *Out) Execute(slot int64, v Value, h History, text Value) {
 func (o *Out) Hear(v Value, h History, text Value) {
 	r := trace.New(trace.Reply, NoNode)
 	r.Value, r.State, r.VValue = v, h, text
-	o.emit(r)
+	o.emitTraceRecord(r)
 }
 
 // Lead records that this node starts acting as leader or primary. n is its proposal number or view,
@@ -68,29 +69,29 @@ func (o *Out) Hear(v Value, h History, text Value) {
 func (o *Out) Lead(n int64) {
 	r := trace.New(trace.Lead, NoNode)
 	r.Ballot = n
-	o.emit(r)
+	o.emitTraceRecord(r)
 }
 
 // StepDown records that this node stops acting as leader or primary.
 func (o *Out) StepDown(n int64) {
 	r := trace.New(trace.StepDown, NoNode)
 	r.Ballot = n
-	o.emit(r)
+	o.emitTraceRecord(r)
 }
 
 // Round records that this node starts a round with number n.
 func (o *Out) Round(n int64) {
 	r := trace.New(trace.Note, NoNode)
-	r.Note, r.Ballot = o.names.Of(trace.Round), n
-	o.emit(r)
+	r.Note, r.Ballot = o.internedNames.Of(trace.Round), n
+	o.emitTraceRecord(r)
 }
 
 // Refuse records that this acceptor refuses or ignores proposal number n from the proposer owner.
 // The argument higher is the greater number that the acceptor has already promised.
 func (o *Out) Refuse(owner Node, n, higher int64) {
 	r := trace.New(trace.Note, NoNode)
-	r.Note, r.Ballot, r.VBallot, r.To = o.names.Of(trace.Refuses), n, higher, owner
-	o.emit(r)
+	r.Note, r.Ballot, r.VBallot, r.To = o.internedNames.Of(trace.Refuses), n, higher, owner
+	o.emitTraceRecord(r)
 }
 
 // Configure records a new configuration, which applies from the given slot on or in view number n.
@@ -103,12 +104,12 @@ func (o *Out) Configure(slot, n int64, members Value) {
 func (o *Out) ConfigureQuorum(slot, n int64, members Value, quorum int64) {
 	r := trace.New(trace.Configure, NoNode)
 	r.Slot, r.Ballot, r.Value, r.VBallot = slot, n, members, quorum
-	o.emit(r)
+	o.emitTraceRecord(r)
 }
 
 // Note records any other event, described by word. v is the value that it concerns, or 0.
 func (o *Out) Note(word string, v Value) {
 	r := trace.New(trace.Note, NoNode)
-	r.Note, r.Value = o.names.Of(word), v
-	o.emit(r)
+	r.Note, r.Value = o.internedNames.Of(word), v
+	o.emitTraceRecord(r)
 }

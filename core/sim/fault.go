@@ -3,18 +3,18 @@ package sim
 import "github.com/synodlab/synod/core/trace"
 
 // startNode boots n from its disk.
-func (w *World) startNode(n Node) { w.startNodeAs(n, w.boot(n)) }
+func (w *World) startNode(n Node) { w.startNodeWithProcess(n, w.newProcess(n)) }
 
-func (w *World) startNodeAs(n Node, p Process) {
+func (w *World) startNodeWithProcess(n Node, p Process) {
 	nd := &w.nodes[n]
-	if heir, ok := p.(Heir); ok && nd.proc != nil {
-		heir.Inherit(nd.proc)
+	if heir, ok := p.(Heir); ok && nd.process != nil {
+		heir.Inherit(nd.process)
 	}
-	nd.proc = p
+	nd.process = p
 	nd.up = true
-	nd.suspected = 0
-	w.runEvent(n, Input{Kind: Boot, Now: w.Now, Disk: &nd.disk}, w.cause)
-	w.startDetector(n)
+	nd.suspectedPeers = 0
+	w.runEvent(n, Input{Kind: Boot, Now: w.Now, Disk: &nd.disk}, w.causingEvent)
+	w.startFailureDetector(n)
 }
 
 // Up reports whether n is running. A paused node counts as running.
@@ -29,40 +29,41 @@ func (w *World) Crash(n Node) (refusal string) {
 	if !w.nodes[n].up {
 		return "the node is already down"
 	}
-	w.crash(n)
+	w.crashNode(n)
 	w.countEvent()
 	return ""
 }
 
-func (w *World) crash(n Node) {
+func (w *World) crashNode(n Node) {
 	nd := &w.nodes[n]
 	// Record in the trace any promises and votes that are durable but not yet traced. They still
 	// bind the node after a restart, and the checks need them to detect a broken promise.
-	for _, x := range nd.inbox[nd.inboxNext:] {
+	for _, x := range nd.inbox[nd.nextInboxIndex:] {
 		if x.kind == Durable {
-			w.traceDurable(n, x.lsn) // the sync completed while the node was paused
+			w.traceDurableVotes(n, x.durableLSN) // the sync completed while the node was paused
 		}
 	}
-	if nd.disk.survivingImage == nil {
-		w.traceWithheld(n, nd.disk.durable) // the node may be partway through releasing them
+	if nd.disk.imageAfterCrash == nil {
+		// The node may be partway through releasing them.
+		w.traceVotesAwaitingSync(n, nd.disk.durableLSN)
 	}
 	nd.up, nd.paused = false, false
 	nd.disk.crash()
-	nd.syncGen++
-	nd.withheld, nd.withheldBodies = nd.withheld[:0], nd.withheldBodies[:0]
-	w.selfMessages = w.selfMessages[:0]
+	nd.syncGeneration++
+	nd.awaitingSync, nd.bodiesAwaitingSync = nd.awaitingSync[:0], nd.bodiesAwaitingSync[:0]
+	w.loopbackMessages = w.loopbackMessages[:0]
 	for i := range nd.timers {
 		nd.timers[i].stop()
 	}
-	w.record(trace.New(trace.Crash, n))
-	// Start at nd.inboxNext, because a node that crashes during Resume has already handled the
+	w.addTraceRecord(trace.New(trace.Crash, n))
+	// Start at nd.nextInboxIndex, because a node that crashes during Resume has already handled the
 	// earlier inputs.
-	for _, x := range nd.inbox[nd.inboxNext:] {
+	for _, x := range nd.inbox[nd.nextInboxIndex:] {
 		if x.kind == Deliver {
-			w.drop(x.flight)
+			w.dropQueuedMessage(x.messageIndex)
 		}
 	}
-	nd.inbox, nd.inboxNext = nd.inbox[:0], 0
+	nd.inbox, nd.nextInboxIndex = nd.inbox[:0], 0
 	w.announceCrash(n)
 }
 
@@ -73,25 +74,25 @@ func (w *World) crash(n Node) {
 // process can boot from a damaged disk (see Salvager). Restart returns "" in either case.
 func (w *World) Restart(n Node, lost []uint8) (refusal string) {
 	if w.nodes[n].up {
-		w.crash(n)
+		w.crashNode(n)
 	}
 	for _, f := range lost {
 		w.nodes[n].disk.loseField(f)
 	}
-	p := w.boot(n)
-	if w.nodes[n].disk.Damaged() && !canSalvage(p) {
-		w.recordDiskAlarm(n)
+	p := w.newProcess(n)
+	if w.nodes[n].disk.Damaged() && !bootsFromDamagedDisk(p) {
+		w.traceDamagedDisk(n)
 		return ""
 	}
 	r := trace.New(trace.Restart, n)
 	text := "without"
 	for _, f := range lost {
-		text += " " + w.schema.Fields[f]
+		text += " " + w.protocolSchema.Fields[f]
 		r.Note = w.Log.Names.Of(text)
 	}
-	w.cause = uint32(w.record(r) + 1)
-	w.startNodeAs(n, p)
-	w.cause = 0
+	w.causingEvent = uint32(w.addTraceRecord(r) + 1)
+	w.startNodeWithProcess(n, p)
+	w.causingEvent = 0
 	w.announceRestart(n)
 	return ""
 }
@@ -99,12 +100,12 @@ func (w *World) Restart(n Node, lost []uint8) (refusal string) {
 // Wipe crashes n and empties its disk.
 func (w *World) Wipe(n Node) (refusal string) {
 	if w.nodes[n].up {
-		w.crash(n)
+		w.crashNode(n)
 	}
 	w.nodes[n].disk.wipe()
 	r := trace.New(trace.Note, n)
-	r.Note = w.note(noteWiped)
-	w.record(r)
+	r.Note = w.internTraceNote(traceNoteDiskWiped)
+	w.addTraceRecord(r)
 	w.countEvent()
 	return ""
 }
@@ -119,7 +120,7 @@ func (w *World) Pause(n Node) (refusal string) {
 		return "the node is already paused"
 	}
 	nd.paused = true
-	w.recordNote(notePauses, n)
+	w.traceNodeNote(traceNoteNodePaused, n)
 	w.countEvent()
 	return ""
 }
@@ -131,15 +132,15 @@ func (w *World) Resume(n Node) (refusal string) {
 		return "the node is not paused"
 	}
 	nd.paused = false
-	w.recordNote(noteResumes, n)
+	w.traceNodeNote(traceNoteNodeResumed, n)
 	w.countEvent()
 	// Do not use range here: a crash during one of these events empties the inbox and must end the
 	// loop.
-	for nd.inboxNext < len(nd.inbox) {
-		nd.inboxNext++
-		w.deliverQueuedInput(n, &nd.inbox[nd.inboxNext-1])
+	for nd.nextInboxIndex < len(nd.inbox) {
+		nd.nextInboxIndex++
+		w.deliverQueuedInput(n, &nd.inbox[nd.nextInboxIndex-1])
 	}
-	nd.inbox, nd.inboxNext = nd.inbox[:0], 0
+	nd.inbox, nd.nextInboxIndex = nd.inbox[:0], 0
 	return ""
 }
 
@@ -147,14 +148,14 @@ func (w *World) Resume(n Node) (refusal string) {
 func (w *World) deliverQueuedInput(n Node, x *queuedInput) {
 	switch x.kind {
 	case Deliver:
-		w.deliver(x.flight)
+		w.deliver(x.messageIndex)
 	case Fired:
 		// An earlier input in the inbox may have reset or stopped the timer.
-		if w.nodes[n].timers[x.timer].gen == x.gen {
+		if w.nodes[n].timers[x.timer].generation == x.timerGeneration {
 			w.runTimer(n, x.timer)
 		}
 	case Durable:
-		w.runPersisted(n, x.lsn, x.cause)
+		w.runDiskSyncedEvent(n, x.durableLSN, x.causingEvent)
 	default:
 		w.notifySuspicion(n, x.kind, x.peer)
 	}
@@ -163,15 +164,15 @@ func (w *World) deliverQueuedInput(n Node, x *queuedInput) {
 // Sync makes all pending writes of n durable now.
 func (w *World) Sync(n Node) (refusal string) {
 	nd := &w.nodes[n]
-	if len(nd.disk.pending) == 0 {
+	if len(nd.disk.pendingWrites) == 0 {
 		return "the node has no unsynced writes"
 	}
-	w.completeSync(n, nd.disk.lastLSN)
+	w.completeDiskSync(n, nd.disk.lastLSN)
 	return ""
 }
 
 // Writing reports whether n has a write that is not durable.
-func (w *World) Writing(n Node) bool { return len(w.nodes[n].disk.pending) > 0 }
+func (w *World) Writing(n Node) bool { return len(w.nodes[n].disk.pendingWrites) > 0 }
 
 // Running reports whether timer t of n is set.
 func (w *World) Running(n Node, t int) bool { return w.nodes[n].timers[t].running }
@@ -200,7 +201,8 @@ func (w *World) Fire(n Node, t int) (refusal string) {
 	}
 	if t < 0 {
 		for i := range nd.timers {
-			if nd.timers[i].running && (t < 0 || nd.timers[i].due < nd.timers[t].due) {
+			if nd.timers[i].running &&
+				(t < 0 || nd.timers[i].globalDeadline < nd.timers[t].globalDeadline) {
 				t = i
 			}
 		}
@@ -214,7 +216,7 @@ func (w *World) Fire(n Node, t int) (refusal string) {
 
 // Deliver delivers a message in flight now.
 func (w *World) Deliver(flight int) (refusal string) {
-	m := &w.flights[flight].Message
+	m := &w.inFlight[flight].Message
 	if !w.nodes[m.To].up {
 		return w.Log.Nodes[m.To] + " is down"
 	}
@@ -222,76 +224,76 @@ func (w *World) Deliver(flight int) (refusal string) {
 		return "the link is cut"
 	}
 	w.cancelArrival(flight)
-	w.arrive(flight)
+	w.onMessageArrival(flight)
 	return ""
 }
 
 // Lose drops a message in flight.
 func (w *World) Lose(flight int) (refusal string) {
-	f := &w.flights[flight]
+	f := &w.inFlight[flight]
 	if f.Message.From == f.Message.To {
 		return "a message from a node to itself cannot be lost"
 	}
 	w.cancelArrival(flight)
-	w.removeFlight(flight)
-	w.recordMessage(trace.Lose, f.Message.From, &f.Message, f.Sent+1)
-	w.freeFlight(flight)
+	w.removeInFlightMessage(flight)
+	w.traceMessage(trace.Lose, f.Message.From, &f.Message, f.Sent+1)
+	w.freeMessageIndex(flight)
 	w.countEvent()
 	return ""
 }
 
 // Copy duplicates a message in flight and returns the flight index of the duplicate.
 func (w *World) Copy(flight int) int {
-	c := w.duplicateFlight(flight)
+	c := w.duplicateMessage(flight)
 	w.countEvent()
 	return c
 }
 
 // Hold keeps a message in flight until Release is called.
 func (w *World) Hold(flight int) (refusal string) {
-	f := &w.flights[flight]
-	if f.held {
+	f := &w.inFlight[flight]
+	if f.deliveryHeld {
 		return "the message is already held"
 	}
 	w.cancelArrival(flight)
-	// Call w.countMoving before setting f.held, because w.countMoving ignores held messages.
-	// Release uses the opposite order.
-	w.countMoving(f, -1)
-	f.held = true
-	w.recordFlight(noteHolds, f)
+	// Call w.adjustInFlightCount before setting f.deliveryHeld, because w.adjustInFlightCount
+	// ignores held messages. Release uses the opposite order.
+	w.adjustInFlightCount(f, -1)
+	f.deliveryHeld = true
+	w.traceMessageNote(traceNoteMessageHeld, f)
 	return ""
 }
 
 // Release ends a Hold. The message arrives after its link's delay, counted from now.
 func (w *World) Release(flight int) (refusal string) {
-	f := &w.flights[flight]
-	if !f.held {
+	f := &w.inFlight[flight]
+	if !f.deliveryHeld {
 		return "the message is not held"
 	}
-	f.held = false
-	w.countMoving(f, 1)
-	w.recordFlight(noteReleases, f)
+	f.deliveryHeld = false
+	w.adjustInFlightCount(f, 1)
+	w.traceMessageNote(traceNoteMessageReleased, f)
 	w.scheduleArrival(flight)
 	return ""
 }
 
 // Corrupt damages a message in flight, so that its checksum fails on arrival.
 func (w *World) Corrupt(flight int) {
-	f := &w.flights[flight]
+	f := &w.inFlight[flight]
 	f.corrupt = true
-	w.recordFlight(noteCorrupts, f)
+	w.traceMessageNote(traceNoteMessageCorrupted, f)
 }
 
 // Delay postpones the arrival of a message in flight by the given time.
 func (w *World) Delay(flight int, by Micros) {
-	f := &w.flights[flight]
-	due := f.due
+	f := &w.inFlight[flight]
+	due := f.arrivalTime
 	w.cancelArrival(flight)
-	if due == never { // not scheduled yet; scheduleArrival will add the delay
+	if due == neverDue { // not scheduled yet; scheduleArrival will add the delay
 		f.extraDelay += by
 		return
 	}
-	w.arriveAt(flight, due+by)
+	w.scheduleArrivalAt(flight, due+by)
 }
 
 // Forge sends a message that its sender's code never sent.
@@ -300,6 +302,6 @@ func (w *World) Forge(m Message) { w.transmit(&m, nil) }
 // Convey injects a message, including its body, that was sent in another simulation. The model
 // checker simulates each node separately, and uses Convey to pass messages between them.
 func (w *World) Convey(m Message) {
-	w.conveyed = true
+	w.hasInjectedMessages = true
 	w.transmit(&m, m.Body)
 }

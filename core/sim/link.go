@@ -2,51 +2,51 @@ package sim
 
 import "github.com/synodlab/synod/core/trace"
 
-// link is one direction between two nodes.
-type link struct {
-	delay         Range
-	loss          Share
-	duplication   Share
-	reorder       bool
-	cut           bool
-	partitioned   bool   // cut by a partition, until Heal or the next partition
-	sent          uint64 // number of messages sent on the link
-	bitsPerSecond int64  // bandwidth in bits per second; 0 is unlimited
+// networkLink is one direction between two nodes.
+type networkLink struct {
+	delay            Range
+	lossRate         Share
+	duplicationRate  Share
+	allowsReordering bool
+	isCut            bool
+	partitioned      bool   // cut by a partition, until Heal or the next partition
+	sentCount        uint64 // number of messages sent on the link
+	bitsPerSecond    int64  // bandwidth in bits per second; 0 is unlimited
 	// busyUntil is the time at which each connection will have transmitted its queued messages.
-	busyUntil [numConnections]Micros
-	// burst is how many bytes were given to the link since it was last idle.
-	burst int
-	// tail is the last message in each connection's FIFO order, or -1 if there is none.
-	tail [numConnections]int32
+	busyUntil [numConnectionKinds]Micros
+	// bytesSinceIdle is how many bytes were given to the link since it was last idle.
+	bytesSinceIdle int
+	// lastInFlight is the last message in each connection's FIFO order, or -1 if there is none.
+	lastInFlight [numConnectionKinds]int32
 }
 
-// down reports whether the link is cut, individually or by a partition.
-func (l *link) down() bool { return l.cut || l.partitioned }
+// isDown reports whether the link is cut, individually or by a partition.
+func (l *networkLink) isDown() bool { return l.isCut || l.partitioned }
 
-func (w *World) link(from, to Node) *link { return &w.links[int(from)*len(w.nodes)+int(to)] }
+func (w *World) link(from, to Node) *networkLink { return &w.links[int(from)*len(w.nodes)+int(to)] }
 
 // SetDelay overrides the delay of the direction from -> to.
 func (w *World) SetDelay(from, to Node, delay Range) { w.link(from, to).delay = delay }
 
 // SetLoss overrides the loss of the direction from -> to.
-func (w *World) SetLoss(from, to Node, loss Share) { w.link(from, to).loss = loss }
+func (w *World) SetLoss(from, to Node, loss Share) { w.link(from, to).lossRate = loss }
 
 // SetCopies overrides the probability that a message on the link from -> to is duplicated.
-func (w *World) SetCopies(from, to Node, copies Share) { w.link(from, to).duplication = copies }
+func (w *World) SetCopies(from, to Node, copies Share) { w.link(from, to).duplicationRate = copies }
 
 // Calm turns off random loss and duplication on every link. Delays are unchanged.
 func (w *World) Calm() {
 	for i := range w.links {
-		w.links[i].loss, w.links[i].duplication = 0, 0
+		w.links[i].lossRate, w.links[i].duplicationRate = 0, 0
 	}
-	w.noteText("calm", trace.NoNode)
+	w.traceTextNote("calm", trace.NoNode)
 }
 
 // SetReorder lets messages overtake each other from -> to.
-func (w *World) SetReorder(from, to Node) { w.link(from, to).reorder = true }
+func (w *World) SetReorder(from, to Node) { w.link(from, to).allowsReordering = true }
 
 // Linked reports whether messages from node from can reach node to.
-func (w *World) Linked(from, to Node) bool { return from == to || !w.link(from, to).down() }
+func (w *World) Linked(from, to Node) bool { return from == to || !w.link(from, to).isDown() }
 
 // Cut cuts the link from -> to, in that direction only. Messages that are sent or arrive while it
 // is cut are lost.
@@ -54,21 +54,21 @@ func (w *World) Cut(from, to Node) (refusal string) {
 	if from == to {
 		return "a node has no link to itself"
 	}
-	if w.link(from, to).cut {
+	if w.link(from, to).isCut {
 		return "the link is already cut"
 	}
-	w.link(from, to).cut = true
-	w.noteLink(noteCuts, from, to)
+	w.link(from, to).isCut = true
+	w.traceLinkNote(traceNoteLinkCut, from, to)
 	return ""
 }
 
 // Mend restores a link that Cut has cut. It does not affect a partition.
 func (w *World) Mend(from, to Node) (refusal string) {
-	if from == to || !w.link(from, to).cut {
+	if from == to || !w.link(from, to).isCut {
 		return "the link is not cut"
 	}
-	w.link(from, to).cut = false
-	w.noteLink(noteHeals, from, to)
+	w.link(from, to).isCut = false
+	w.traceLinkNote(traceNoteLinkHealed, from, to)
 	return ""
 }
 
@@ -88,15 +88,15 @@ func (w *World) setPartitioned(a, b Node, wall bool) {
 	if l.partitioned == wall {
 		return
 	}
-	was := l.down()
+	was := l.isDown()
 	l.partitioned = wall
 	switch {
-	case was == l.down():
+	case was == l.isDown():
 		// The link was also cut by Cut, so its state does not change and nothing is recorded.
 	case wall:
-		w.noteLink(noteCuts, a, b)
+		w.traceLinkNote(traceNoteLinkCut, a, b)
 	default:
-		w.noteLink(noteHeals, a, b)
+		w.traceLinkNote(traceNoteLinkHealed, a, b)
 	}
 }
 
@@ -105,11 +105,11 @@ func (w *World) Heal() {
 	for a := range w.nodes {
 		for b := range w.nodes {
 			l := w.link(Node(a), Node(b))
-			if l.down() {
+			if l.isDown() {
 				// Clear both flags together, so that a link that is both cut and partitioned gets
 				// only one trace record.
-				l.cut, l.partitioned = false, false
-				w.noteLink(noteHeals, Node(a), Node(b))
+				l.isCut, l.partitioned = false, false
+				w.traceLinkNote(traceNoteLinkHealed, Node(a), Node(b))
 			}
 		}
 	}

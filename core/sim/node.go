@@ -4,79 +4,80 @@ import "github.com/synodlab/synod/core/trace"
 
 // node holds one process together with its simulated disk, clock and timers.
 type node struct {
-	proc           Process
-	up             bool
-	paused         bool
-	timers         []timer
-	clock          clock
-	disk           Disk
-	syncDelay      Micros // time until a write is durable
-	stalled        bool   // writes complete only on a call to World.Sync
-	syncGen        uint64 // incremented to invalidate queued syncs
-	withheld       []withheldOutput
-	withheldBodies []byte        // bodies of withheld messages
-	inbox          []queuedInput // inputs that arrived while the node was paused
-	inboxNext      int           // index in inbox of the next input to deliver
-	cells          []Cell        // the node's displayed state, as last recorded in the trace
-	suspected      uint64        // set of peers
-	detectorGen    []uint64      // by peer: incremented to invalidate queued detector events
-	received       Message       // the message being delivered, and its body
-	receivedBody   []byte
+	process            Process
+	up                 bool
+	paused             bool
+	timers             []timer
+	clock              clock
+	disk               Disk
+	syncDelay          Micros // time until a write is durable
+	diskStalled        bool   // writes complete only on a call to World.Sync
+	syncGeneration     uint64 // incremented to invalidate queued syncs
+	awaitingSync       []outputAwaitingSync
+	bodiesAwaitingSync []byte        // bodies of withheld messages
+	inbox              []queuedInput // inputs that arrived while the node was paused
+	nextInboxIndex     int           // index in inbox of the next input to deliver
+	displayedState     []Cell        // the node's displayed state, as last recorded in the trace
+	suspectedPeers     uint64        // set of peers
+	detectorGeneration []uint64      // by peer: incremented to invalidate queued detector events
+	receivedMessage    Message       // the message being delivered, and its body
+	receivedBody       []byte
 }
 
 type timer struct {
-	gen           uint64
-	due           Micros
-	localDeadline Micros // deadline on the node's local clock
-	order         uint64 // sequence number from when it was last set; orders timers due together
-	timesSet      uint64 // number of times that it was set
-	queuedAt      Micros // time of its entry in the event queue; may be earlier than due
-	itemGen       uint64 // generation of its entry in the event queue
-	queued        bool   // it has an entry in the event queue
-	running       bool
-	idle          bool
+	generation       uint64
+	globalDeadline   Micros
+	localDeadline    Micros // deadline on the node's local clock
+	tieBreakOrder    uint64 // sequence number from when it was last set; orders timers due together
+	timesSet         uint64 // number of times that it was set
+	queuedDeadline   Micros // time of its entry in the event queue; may be earlier than due
+	queuedGeneration uint64 // generation of its entry in the event queue
+	inEventQueue     bool   // it has an entry in the event queue
+	running          bool
+	runsWhenIdle     bool
 }
 
 // stop cancels the timer. Its entry stays in the event queue, to be reused when the timer is set
 // again.
 func (t *timer) stop() {
-	t.gen++
+	t.generation++
 	t.running = false
 }
 
-// withheldOutput is a message or a trace record that waits until the disk is durable up to lsn.
-type withheldOutput struct {
-	lsn       LSN
-	isRecord  bool // it is a trace record, not a message
-	traced    bool // the record is already in the trace
-	recordSeq int  // the record's number among all records emitted by processes
-	size      int  // size of the message's body in bytes
-	message   Message
-	record    Record
+// outputAwaitingSync is a message or a trace record that waits until the disk is durable up to lsn.
+type outputAwaitingSync struct {
+	lsn            LSN
+	isTraceRecord  bool // it is a trace record, not a message
+	traced         bool // the record is already in the trace
+	traceRecordSeq int  // the record's number among all records emitted by processes
+	bodySize       int  // size of the message's body in bytes
+	message        Message
+	traceRecord    Record
 }
 
 // queuedInput is an event that waits until its node is resumed.
 type queuedInput struct {
-	kind   InputKind
-	flight int
-	gen    uint64 // the timer's generation; differs if it has since been set or stopped
-	lsn    LSN
-	cause  uint32
-	timer  uint8
-	peer   Node
+	kind            InputKind
+	messageIndex    int
+	timerGeneration uint64 // the timer's generation; differs if it has since been set or stopped
+	durableLSN      LSN
+	causingEvent    uint32
+	timer           uint8
+	peer            Node
 }
 
 // reset resets n to a node that has not started, reusing its memory.
 func (n *node) reset(w *World) {
-	*n = node{proc: n.proc, disk: n.disk.emptied(), withheld: n.withheld[:0],
-		withheldBodies: n.withheldBodies[:0], inbox: n.inbox[:0], receivedBody: n.receivedBody,
-		syncDelay: w.settings.Sync, clock: clock{rate: 100},
-		timers:      zeroedSlice(n.timers, len(w.schema.Timers)),
-		cells:       zeroedSlice(n.cells, len(w.schema.Rows)),
-		detectorGen: zeroedSlice(n.detectorGen, len(w.place.Nodes))}
-	n.disk.fields = zeroedSlice(n.disk.fields, len(w.schema.Fields))
-	for i := range n.cells {
-		n.cells[i] = trace.Absent
+	*n = node{process: n.process, disk: n.disk.emptyReusingBuffers(),
+		awaitingSync: n.awaitingSync[:0], bodiesAwaitingSync: n.bodiesAwaitingSync[:0],
+		inbox: n.inbox[:0], receivedBody: n.receivedBody, syncDelay: w.settings.Sync,
+		clock:              clock{ratePercent: 100},
+		timers:             zeroedSlice(n.timers, len(w.protocolSchema.Timers)),
+		displayedState:     zeroedSlice(n.displayedState, len(w.protocolSchema.Rows)),
+		detectorGeneration: zeroedSlice(n.detectorGeneration, len(w.runConfig.Nodes))}
+	n.disk.recordByField = zeroedSlice(n.disk.recordByField, len(w.protocolSchema.Fields))
+	for i := range n.displayedState {
+		n.displayedState[i] = trace.Absent
 	}
 }
 
@@ -89,40 +90,40 @@ func zeroedSlice[T any](old []T, n int) []T {
 	return old[:n]
 }
 
-// busy reports whether the node has a pending write that will complete, or a running timer. Timers
-// that were set with Out.SetIdle do not count.
-func (n *node) busy() bool {
+// hasPendingWork reports whether the node has a pending write that will complete, or a running
+// timer. Timers that were set with Out.SetIdle do not count.
+func (n *node) hasPendingWork() bool {
 	// Ignore a stalled disk. Its writes never complete, so the node would count as busy forever.
-	if len(n.disk.pending) > 0 && !n.stalled {
+	if len(n.disk.pendingWrites) > 0 && !n.diskStalled {
 		return true
 	}
 	for i := range n.timers {
-		if t := &n.timers[i]; t.running && !t.idle {
+		if t := &n.timers[i]; t.running && !t.runsWhenIdle {
 			return true
 		}
 	}
 	return false
 }
 
-// copyReceived copies m, so that its flight index can be reused while the node handles it.
-func (n *node) copyReceived(m *Message) *Message {
+// copyReceivedMessage copies m, so that its flight index can be reused while the node handles it.
+func (n *node) copyReceivedMessage(m *Message) *Message {
 	n.receivedBody = append(n.receivedBody[:0], m.Body...)
-	n.received = *m
-	n.received.Body = n.receivedBody
-	return &n.received
+	n.receivedMessage = *m
+	n.receivedMessage.Body = n.receivedBody
+	return &n.receivedMessage
 }
 
 // runEvent runs one event at node n. It passes the input to the process. It then handles any writes
 // that complete immediately and any messages that the node sent to itself, until none are left.
 func (w *World) runEvent(n Node, in Input, cause uint32) (refusal string) {
-	was := w.cause
-	w.cause = cause
-	w.selfMessages, w.selfBodies = w.selfMessages[:0], w.selfBodies[:0]
-	w.watchRows(n, in.Kind == Boot)
-	if refusal = w.step(n, in); refusal == "" {
+	was := w.causingEvent
+	w.causingEvent = cause
+	w.loopbackMessages, w.loopbackBodies = w.loopbackMessages[:0], w.loopbackBodies[:0]
+	w.trackDisplayChanges(n, in.Kind == Boot)
+	if refusal = w.stepProcess(n, in); refusal == "" {
 		w.finishEvent(n)
 	}
-	w.cause = was
+	w.causingEvent = was
 	return refusal
 }
 
@@ -133,123 +134,124 @@ func (w *World) finishEvent(n Node) {
 	for next := 0; nd.up; {
 		// Complete the pending writes first. This disk has no delay, so a reply to the next message
 		// must not have to wait for them.
-		if nd.syncDelay == 0 && len(nd.disk.pending) > 0 && !nd.stalled {
-			if to := nd.disk.lastLSN; w.syncUpTo(n, to) {
+		if nd.syncDelay == 0 && len(nd.disk.pendingWrites) > 0 && !nd.diskStalled {
+			if to := nd.disk.lastLSN; w.syncDiskUpTo(n, to) {
 				w.notifyPersisted(n, to)
 			}
-		} else if next < len(w.selfMessages) {
-			got := nd.copyReceived(&w.selfMessages[next])
+		} else if next < len(w.loopbackMessages) {
+			got := nd.copyReceivedMessage(&w.loopbackMessages[next])
 			next++
-			w.step(n, Input{Kind: Deliver, Now: w.Now, Message: got})
+			w.stepProcess(n, Input{Kind: Deliver, Now: w.Now, Message: got})
 		} else {
 			break
 		}
 	}
-	w.showRemainingRows(n)
+	w.flushDisplayChanges(n)
 	if w.Hooks.Handled != nil {
-		w.Hooks.Handled(n, nd.proc, &nd.disk)
+		w.Hooks.Handled(n, nd.process, &nd.disk)
 	}
 	w.countEvent()
 }
 
 func (w *World) countEvent() { w.Events++ }
 
-// step passes an input to the process at node n and carries out the resulting effects. It reuses
-// w.input and w.out, so that an event does not allocate.
-func (w *World) step(n Node, in Input) (refusal string) {
+// stepProcess passes an input to the process at node n and carries out the resulting effects. It
+// reuses w.stepInput and w.stepOutput, so that an event does not allocate.
+func (w *World) stepProcess(n Node, in Input) (refusal string) {
 	nd := &w.nodes[n]
 	if w.limitsBandwidth {
-		w.reportLinks(n)
+		w.reportLinkLoads(n)
 	}
-	w.out.reset(nd.disk.lastLSN)
-	w.input = in
-	w.input.Now, w.input.Conveyed = nd.clock.localTime(w.Now), w.conveyed
-	if refusal = nd.proc.Step(&w.input, &w.out); refusal != "" {
+	w.stepOutput.reset(nd.disk.lastLSN)
+	w.stepInput = in
+	w.stepInput.Now, w.stepInput.Conveyed = nd.clock.localTime(w.Now), w.hasInjectedMessages
+	if refusal = nd.process.Step(&w.stepInput, &w.stepOutput); refusal != "" {
 		return refusal
 	}
 	if in.Kind == Boot { // show the state loaded from disk before any record the node emits
-		w.showRows(n, w.table.emittedBefore, w.lastEventRecord())
+		w.traceDisplayChanges(n, w.displayTracker.recordsBeforeStep, w.lastEventTraceIndex())
 	}
-	for i := range w.out.effects {
+	for i := range w.stepOutput.effects {
 		if !nd.up {
 			break // the node crashed partway through the effects
 		}
-		w.applyEffect(n, &w.out.effects[i])
+		w.applyEffect(n, &w.stepOutput.effects[i])
 	}
-	w.table.emittedBefore += len(w.out.emitted)
+	w.displayTracker.recordsBeforeStep += len(w.stepOutput.traceRecords)
 	return ""
 }
 
-func (w *World) applyEffect(n Node, e *effect) {
+func (w *World) applyEffect(n Node, e *processEffect) {
 	nd := &w.nodes[n]
 	switch e.kind {
-	case effectSet:
+	case effectSetTimer:
 		w.setTimer(n, e)
-	case effectStop:
-		nd.timers[e.timer].stop()
-	case effectWrite:
-		w.write(n, e)
-	case effectTrim:
-		nd.disk.trim(e.lsn)
+	case effectStopTimer:
+		nd.timers[e.timerID].stop()
+	case effectDiskWrite:
+		w.startDiskWrite(n, e)
+	case effectTrimLog:
+		nd.disk.trimLog(e.lsn)
 	default:
-		w.sendOrWithhold(n, e, w.out.bytes[e.from:e.to])
+		w.sendOrAwaitSync(n, e, w.stepOutput.payloadBuf[e.payloadStart:e.payloadEnd])
 	}
 }
 
-// sendOrWithhold sends a message or emits a trace record, either now or once all earlier writes are
-// durable (B-01).
-func (w *World) sendOrWithhold(n Node, e *effect, body []byte) {
+// sendOrAwaitSync sends a message or emits a trace record, either now or once all earlier writes
+// are durable (B-01).
+func (w *World) sendOrAwaitSync(n Node, e *processEffect, body []byte) {
 	nd := &w.nodes[n]
-	tells := e.kind == effectEmit
+	isRecord := e.kind == effectEmitTrace
+	seq := w.displayTracker.recordsBeforeStep + e.messageOrRecordIndex + 1
 	switch {
-	case !e.immediate && (len(nd.disk.pending) > 0 || len(nd.withheld) > 0):
+	case !e.immediate && (len(nd.disk.pendingWrites) > 0 || len(nd.awaitingSync) > 0):
 		// Writes can complete while a node is paused, so on resuming it may have no pending writes
 		// but still have withheld messages. This message must not overtake them.
-		h := withheldOutput{lsn: nd.disk.lastLSN, isRecord: tells, size: len(body)}
-		if tells {
-			h.record, h.recordSeq = w.out.emitted[e.index], w.table.emittedBefore+e.index+1
+		h := outputAwaitingSync{lsn: nd.disk.lastLSN, isTraceRecord: isRecord, bodySize: len(body)}
+		if isRecord {
+			h.traceRecord, h.traceRecordSeq = w.stepOutput.traceRecords[e.messageOrRecordIndex], seq
 		} else {
-			h.message = w.out.sent[e.index]
+			h.message = w.stepOutput.sentMessages[e.messageOrRecordIndex]
 		}
-		if w.out.kept && nd.withholds(&h, body) {
+		if w.stepOutput.dropsDuplicates && nd.isAwaitingSync(&h, body) {
 			return
 		}
-		nd.withheld = append(nd.withheld, h)
-		nd.withheldBodies = append(nd.withheldBodies, body...)
-	case tells:
-		w.traceEmitted(n, &w.out.emitted[e.index], w.table.emittedBefore+e.index+1)
+		nd.awaitingSync = append(nd.awaitingSync, h)
+		nd.bodiesAwaitingSync = append(nd.bodiesAwaitingSync, body...)
+	case isRecord:
+		w.traceProcessRecord(n, &w.stepOutput.traceRecords[e.messageOrRecordIndex], seq)
 	default:
-		w.send(n, &w.out.sent[e.index], body)
+		w.send(n, &w.stepOutput.sentMessages[e.messageOrRecordIndex], body)
 	}
 }
 
-// withholds reports whether an identical message or record is already withheld.
-func (n *node) withholds(h *withheldOutput, body []byte) bool {
+// isAwaitingSync reports whether an identical message or record is already withheld.
+func (n *node) isAwaitingSync(h *outputAwaitingSync, body []byte) bool {
 	size := 0
-	for i := range n.withheld {
-		o := &n.withheld[i]
-		if o.isRecord == h.isRecord && o.record == h.record &&
-			sameMessage(&o.message, &h.message) &&
-			string(n.withheldBodies[size:size+o.size]) == string(body) {
+	for i := range n.awaitingSync {
+		o := &n.awaitingSync[i]
+		if o.isTraceRecord == h.isTraceRecord && o.traceRecord == h.traceRecord &&
+			equalMessageFields(&o.message, &h.message) &&
+			string(n.bodiesAwaitingSync[size:size+o.bodySize]) == string(body) {
 			return true
 		}
-		size += o.size
+		size += o.bodySize
 	}
 	return false
 }
 
-// sameMessage reports whether two messages are equal, ignoring their IDs and bodies.
-func sameMessage(a, b *Message) bool {
+// equalMessageFields reports whether two messages are equal, ignoring their IDs and bodies.
+func equalMessageFields(a, b *Message) bool {
 	return a.Kind == b.Kind && a.From == b.From && a.To == b.To && a.N == b.N && a.NA == b.NA &&
 		a.Seq == b.Seq && a.Max == b.Max && a.V == b.V && a.VA == b.VA && a.H == b.H
 }
 
-// traceEmitted appends r, a record that the process at node n emitted, to the trace. seq is its
-// sequence number among all emitted records. traceEmitted also records the changes that the node
-// made to its displayed state before emitting r.
-func (w *World) traceEmitted(n Node, r *Record, seq int) {
+// traceProcessRecord appends r, a record that the process at node n emitted, to the trace. seq is
+// its sequence number among all emitted records. traceProcessRecord also records the changes that
+// the node made to its displayed state before emitting r.
+func (w *World) traceProcessRecord(n Node, r *Record, seq int) {
 	r.Node = n
-	w.showRows(n, seq, w.record(*r))
+	w.traceDisplayChanges(n, seq, w.addTraceRecord(*r))
 }
 
 // send sends m from n. If m goes over the network, Hooks.Cut may crash n just before or after.
@@ -257,147 +259,149 @@ func (w *World) send(n Node, m *Message, body []byte) {
 	m.From = n
 	asks := w.Hooks.Cut != nil && (m.To != n || w.settings.Self)
 	if asks && w.Hooks.Cut(m, false) {
-		w.crash(n)
+		w.crashNode(n)
 		return
 	}
 	w.transmit(m, body)
 	if asks && w.Hooks.Cut(m, true) {
-		w.crash(n)
+		w.crashNode(n)
 	}
 }
 
 // sendToSelf queues a node's message to itself until the effects of the current event are done.
 func (w *World) sendToSelf(m *Message) {
-	from := len(w.selfBodies)
-	w.selfBodies = append(w.selfBodies, m.Body...)
-	w.selfMessages = append(w.selfMessages, *m)
-	to := len(w.selfBodies)
-	w.selfMessages[len(w.selfMessages)-1].Body = w.selfBodies[from:to:to]
+	from := len(w.loopbackBodies)
+	w.loopbackBodies = append(w.loopbackBodies, m.Body...)
+	w.loopbackMessages = append(w.loopbackMessages, *m)
+	to := len(w.loopbackBodies)
+	w.loopbackMessages[len(w.loopbackMessages)-1].Body = w.loopbackBodies[from:to:to]
 }
 
-func (w *World) setTimer(n Node, e *effect) {
-	t := &w.nodes[n].timers[e.timer]
-	wait := e.wait.In(keyedRandom(w.place.Seed, purposeTimer, uint64(n), uint64(e.timer),
-		t.timesSet))
-	t.gen++
+func (w *World) setTimer(n Node, e *processEffect) {
+	t := &w.nodes[n].timers[e.timerID]
+	wait := e.timerDuration.In(keyedRandom(w.runConfig.Seed, randomKeyTimerDuration, uint64(n),
+		uint64(e.timerID), t.timesSet))
+	t.generation++
 	t.timesSet++
-	t.running, t.idle = true, e.immediate
+	t.running, t.runsWhenIdle = true, e.immediate
 	t.localDeadline = w.nodes[n].clock.localTime(w.Now) + wait
-	w.queueTimer(n, e.timer)
+	w.queueTimer(n, e.timerID)
 }
 
 // queueTimer schedules a running timer in the event queue. Most timers are reset before they fire,
-// so await reuses the timer's existing queue entry if that entry is not due after the new deadline.
+// so it reuses the timer's existing queue entry if that entry is not due after the new deadline.
 // When the entry reaches the head of the queue, World.postponeTimer moves it to the right time.
 func (w *World) queueTimer(n Node, i uint8) {
 	t := &w.nodes[n].timers[i]
-	t.due = w.nodes[n].clock.globalTime(t.localDeadline, w.Now)
-	t.order = w.queue.nextOrder()
-	if t.queued && t.queuedAt <= t.due {
+	t.globalDeadline = w.nodes[n].clock.globalTime(t.localDeadline, w.Now)
+	t.tieBreakOrder = w.eventQueue.nextInsertionOrder()
+	if t.inEventQueue && t.queuedDeadline <= t.globalDeadline {
 		return
 	}
-	t.itemGen++
-	t.queued, t.queuedAt = true, t.due
-	w.queue.insert(t.queueItem(n, i))
+	t.queuedGeneration++
+	t.inEventQueue, t.queuedDeadline = true, t.globalDeadline
+	w.eventQueue.insert(t.expiryEvent(n, i))
 }
 
-func (t *timer) queueItem(n Node, i uint8) queueItem {
-	return queueItem{
-		kind: itemTimer, at: t.due, order: t.order, node: n, arg: uint32(i), gen: t.itemGen,
+func (t *timer) expiryEvent(n Node, i uint8) scheduledEvent {
+	return scheduledEvent{
+		kind: eventTimerFires, dueTime: t.globalDeadline, insertionOrder: t.tieBreakOrder, node: n,
+		targetIndex: uint32(i), generation: t.queuedGeneration,
 	}
 }
 
-func (w *World) write(n Node, e *effect) {
+func (w *World) startDiskWrite(n Node, e *processEffect) {
 	nd := &w.nodes[n]
-	nd.disk.write(e.lsn, e.field, w.out.bytes[e.from:e.to])
+	nd.disk.write(e.lsn, e.diskField, w.stepOutput.payloadBuf[e.payloadStart:e.payloadEnd])
 	r := trace.New(trace.Write, n)
-	if int(e.field) < len(w.schema.Fields) {
-		r.Note = w.Log.Names.Of(w.schema.Fields[e.field])
+	if int(e.diskField) < len(w.protocolSchema.Fields) {
+		r.Note = w.Log.Names.Of(w.protocolSchema.Fields[e.diskField])
 	}
-	w.record(r)
+	w.addTraceRecord(r)
 	// If the disk has no delay, World.finishEvent completes the write at the end of this event.
-	if nd.syncDelay > 0 && !w.resting {
-		w.queueSync(n, e.lsn)
+	if nd.syncDelay > 0 && !w.manualDelivery {
+		w.scheduleDiskSync(n, e.lsn)
 	}
 }
 
-func (w *World) queueSync(n Node, to LSN) {
+func (w *World) scheduleDiskSync(n Node, to LSN) {
 	nd := &w.nodes[n]
-	if !nd.stalled {
-		w.queue.push(queueItem{kind: itemSync, at: w.Now + nd.syncDelay, node: n, lsn: to,
-			gen: nd.syncGen})
+	if !nd.diskStalled {
+		w.eventQueue.push(scheduledEvent{kind: eventDiskSync, dueTime: w.Now + nd.syncDelay,
+			node: n, syncLSN: to, generation: nd.syncGeneration})
 	}
 }
 
-// completeSync makes the writes of node n durable up to the given sequence number, and notifies the
-// process. A disk keeps working while its node is paused, and the process is then notified when it
-// resumes.
-func (w *World) completeSync(n Node, to LSN) {
+// completeDiskSync makes the writes of node n durable up to the given sequence number, and notifies
+// the process. A disk keeps working while its node is paused, and the process is then notified when
+// it resumes.
+func (w *World) completeDiskSync(n Node, to LSN) {
 	nd := &w.nodes[n]
-	if !w.syncUpTo(n, to) {
+	if !w.syncDiskUpTo(n, to) {
 		w.countEvent()
 		return
 	}
-	cause := uint32(w.record(trace.New(trace.Sync, n)) + 1)
+	cause := uint32(w.addTraceRecord(trace.New(trace.Sync, n)) + 1)
 	if nd.paused {
-		nd.inbox = append(nd.inbox, queuedInput{kind: Durable, lsn: to, cause: cause})
+		nd.inbox = append(nd.inbox, queuedInput{kind: Durable, durableLSN: to, causingEvent: cause})
 		w.countEvent()
 		return
 	}
-	w.runPersisted(n, to, cause)
+	w.runDiskSyncedEvent(n, to, cause)
 }
 
-// runPersisted runs the event that notifies node n that its writes are durable up to the given
-// sequence number.
-func (w *World) runPersisted(n Node, to LSN, cause uint32) {
-	was := w.cause
-	w.cause = cause
-	w.selfMessages, w.selfBodies = w.selfMessages[:0], w.selfBodies[:0]
-	w.watchRows(n, false)
+// runDiskSyncedEvent runs the event that notifies node n that its writes are durable up to the
+// given sequence number.
+func (w *World) runDiskSyncedEvent(n Node, to LSN, cause uint32) {
+	was := w.causingEvent
+	w.causingEvent = cause
+	w.loopbackMessages, w.loopbackBodies = w.loopbackMessages[:0], w.loopbackBodies[:0]
+	w.trackDisplayChanges(n, false)
 	w.notifyPersisted(n, to)
 	w.finishEvent(n)
-	w.cause = was
+	w.causingEvent = was
 }
 
 // notifyPersisted releases the messages and records that waited for the disk of n, and then passes
 // the process a Durable input.
 func (w *World) notifyPersisted(n Node, to LSN) {
-	w.releaseWithheld(n)
+	w.releaseSyncedOutput(n)
 	if w.nodes[n].up {
-		w.step(n, Input{Kind: Durable, Now: w.Now, LSN: to})
+		w.stepProcess(n, Input{Kind: Durable, Now: w.Now, LSN: to})
 	}
 }
 
-// releaseWithheld sends the withheld messages, and emits the withheld records, whose writes are now
-// durable.
-func (w *World) releaseWithheld(n Node) {
+// releaseSyncedOutput sends the withheld messages, and emits the withheld records, whose writes are
+// now durable.
+func (w *World) releaseSyncedOutput(n Node) {
 	nd := &w.nodes[n]
 	done, size := 0, 0
-	for done < len(nd.withheld) && nd.up && nd.withheld[done].lsn <= nd.disk.durable {
-		h := &nd.withheld[done]
-		if h.isRecord {
+	for done < len(nd.awaitingSync) && nd.up && nd.awaitingSync[done].lsn <= nd.disk.durableLSN {
+		h := &nd.awaitingSync[done]
+		if h.isTraceRecord {
 			h.traced = true
-			w.traceEmitted(n, &h.record, h.recordSeq)
+			w.traceProcessRecord(n, &h.traceRecord, h.traceRecordSeq)
 		} else {
-			w.send(n, &h.message, nd.withheldBodies[size:size+h.size])
+			w.send(n, &h.message, nd.bodiesAwaitingSync[size:size+h.bodySize])
 		}
-		if len(nd.withheld) == 0 {
+		if len(nd.awaitingSync) == 0 {
 			return // the node crashed
 		}
-		size += h.size
+		size += h.bodySize
 		done++
 	}
-	nd.withheld = append(nd.withheld[:0], nd.withheld[done:]...)
-	nd.withheldBodies = append(nd.withheldBodies[:0], nd.withheldBodies[size:]...)
+	nd.awaitingSync = append(nd.awaitingSync[:0], nd.awaitingSync[done:]...)
+	nd.bodiesAwaitingSync = append(nd.bodiesAwaitingSync[:0], nd.bodiesAwaitingSync[size:]...)
 }
 
 // fireTimer fires a timer, or queues the event if the node is paused.
 func (w *World) fireTimer(n Node, t uint8) {
 	nd := &w.nodes[n]
 	nd.timers[t].running = false
-	nd.timers[t].gen++
+	nd.timers[t].generation++
 	if nd.paused {
-		nd.inbox = append(nd.inbox, queuedInput{kind: Fired, timer: t, gen: nd.timers[t].gen})
+		nd.inbox = append(nd.inbox,
+			queuedInput{kind: Fired, timer: t, timerGeneration: nd.timers[t].generation})
 		return
 	}
 	w.runTimer(n, t)
@@ -405,7 +409,7 @@ func (w *World) fireTimer(n Node, t uint8) {
 
 func (w *World) runTimer(n Node, t uint8) {
 	r := trace.New(trace.Timer, n)
-	r.Note = w.Log.Names.Of(w.schema.Timers[t])
-	at := w.record(r)
+	r.Note = w.Log.Names.Of(w.protocolSchema.Timers[t])
+	at := w.addTraceRecord(r)
 	w.runEvent(n, Input{Kind: Fired, Now: w.Now, Timer: t}, uint32(at+1))
 }

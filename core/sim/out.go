@@ -7,55 +7,57 @@ import "github.com/synodlab/synod/core/trace"
 // node's earlier writes are durable, so that a node never reveals state that it could still lose
 // (scenario B-01).
 type Out struct {
-	effects       []effect
-	sent          []Message // messages of the send effects
-	emitted       []Record  // records of the emit effects
-	bytes         []byte
-	lastLSN       LSN // sequence number of the last write
-	names         *trace.Names
-	table         *stateTable // sampled before each emitted record; nil if changes are not recorded
-	skipsDiskWait bool
-	kept          bool
+	effects         []processEffect
+	sentMessages    []Message // messages of the send effects
+	traceRecords    []Record  // records of the emit effects
+	payloadBuf      []byte
+	lastLSN         LSN // sequence number of the last write
+	internedNames   *trace.Names
+	displayTracker  *displayStateTracker // nil if changes are not recorded
+	skipsDiskWait   bool
+	dropsDuplicates bool
 }
 
 type effectKind uint8
 
 const (
 	effectSend effectKind = iota
-	effectSet
-	effectStop
-	effectWrite
-	effectTrim
-	effectEmit
+	effectSetTimer
+	effectStopTimer
+	effectDiskWrite
+	effectTrimLog
+	effectEmitTrace
 )
 
-type effect struct {
-	kind      effectKind
-	immediate bool // skip the wait for pending writes; for a timer, it means SetIdle
-	timer     uint8
-	field     uint8
-	wait      Range
-	lsn       LSN
-	index     int // index of its message in sent, or of its record in emitted
-	from      int // bytes[from:to] is a message's body or a record
-	to        int
+type processEffect struct {
+	kind                 effectKind
+	immediate            bool // skip the wait for pending writes; for a timer, it means SetIdle
+	timerID              uint8
+	diskField            uint8
+	timerDuration        Range
+	lsn                  LSN
+	messageOrRecordIndex int // in Out.sentMessages or Out.traceRecords
+	payloadStart         int // offset in Out.payloadBuf of a message body or disk record
+	payloadEnd           int
 }
 
 // reset empties o for the next event. last is the sequence number of the node's latest write.
 func (o *Out) reset(last LSN) {
-	o.effects, o.sent, o.emitted, o.bytes = o.effects[:0], o.sent[:0], o.emitted[:0], o.bytes[:0]
+	o.effects, o.sentMessages = o.effects[:0], o.sentMessages[:0]
+	o.traceRecords, o.payloadBuf = o.traceRecords[:0], o.payloadBuf[:0]
 	o.lastLSN, o.skipsDiskWait = last, false
 }
 
 // Send sends m to the given node once all of this node's earlier writes are durable. A message to
 // oneself arrives after the effects of this event, and cannot be lost.
 func (o *Out) Send(to Node, m Message) {
-	from := len(o.bytes)
-	o.bytes = append(o.bytes, m.Body...)
+	from := len(o.payloadBuf)
+	o.payloadBuf = append(o.payloadBuf, m.Body...)
 	m.To, m.Body = to, nil
-	o.effects = append(o.effects, effect{kind: effectSend, immediate: o.skipsDiskWait,
-		index: len(o.sent), from: from, to: len(o.bytes)})
-	o.sent = append(o.sent, m)
+	o.effects = append(o.effects, processEffect{kind: effectSend, immediate: o.skipsDiskWait,
+		messageOrRecordIndex: len(o.sentMessages), payloadStart: from,
+		payloadEnd: len(o.payloadBuf)})
+	o.sentMessages = append(o.sentMessages, m)
 }
 
 // Free makes the later messages and records of this event skip the wait for pending writes. It is
@@ -65,7 +67,7 @@ func (o *Out) Free() { o.skipsDiskWait = true }
 // Kept reports whether any sent message can be delivered repeatedly, as in a state space search;
 // see World.Keep. If so, a process that holds back its own messages should drop a message if an
 // identical one is already waiting.
-func (o *Out) Kept() bool { return o.kept }
+func (o *Out) Kept() bool { return o.dropsDuplicates }
 
 // Broadcast sends m to each of nodes, in order.
 func (o *Out) Broadcast(nodes []Node, m Message) {
@@ -76,18 +78,20 @@ func (o *Out) Broadcast(nodes []Node, m Message) {
 
 // Set starts timer with a duration drawn from r. If the timer is already running, it is restarted.
 func (o *Out) Set(timer uint8, r Range) {
-	o.effects = append(o.effects, effect{kind: effectSet, timer: timer, wait: r})
+	o.effects = append(o.effects,
+		processEffect{kind: effectSetTimer, timerID: timer, timerDuration: r})
 }
 
 // SetIdle is like Set, but for a timer that runs even in an idle system, such as one that
 // heartbeats keep resetting. [World.Quiet] ignores such a timer.
 func (o *Out) SetIdle(timer uint8, r Range) {
-	o.effects = append(o.effects, effect{kind: effectSet, timer: timer, wait: r, immediate: true})
+	o.effects = append(o.effects,
+		processEffect{kind: effectSetTimer, timerID: timer, timerDuration: r, immediate: true})
 }
 
 // Stop stops timer, if it runs.
 func (o *Out) Stop(timer uint8) {
-	o.effects = append(o.effects, effect{kind: effectStop, timer: timer})
+	o.effects = append(o.effects, processEffect{kind: effectStopTimer, timerID: timer})
 }
 
 // Write starts writing record to a durable field and returns the write's sequence number. A field
@@ -96,9 +100,10 @@ func (o *Out) Stop(timer uint8) {
 // event if the disk has no delay.
 func (o *Out) Write(field uint8, record []byte) LSN {
 	o.lastLSN++
-	e := effect{kind: effectWrite, field: field, lsn: o.lastLSN, from: len(o.bytes)}
-	o.bytes = append(o.bytes, record...)
-	e.to = len(o.bytes)
+	e := processEffect{kind: effectDiskWrite, diskField: field, lsn: o.lastLSN,
+		payloadStart: len(o.payloadBuf)}
+	o.payloadBuf = append(o.payloadBuf, record...)
+	e.payloadEnd = len(o.payloadBuf)
 	o.effects = append(o.effects, e)
 	return o.lastLSN
 }
@@ -110,5 +115,5 @@ const Stream = 255
 // Trim discards the records of the append-only log whose sequence numbers are less than below. It
 // takes effect once all earlier writes are durable.
 func (o *Out) Trim(below LSN) {
-	o.effects = append(o.effects, effect{kind: effectTrim, lsn: below})
+	o.effects = append(o.effects, processEffect{kind: effectTrimLog, lsn: below})
 }

@@ -3,48 +3,48 @@ package sim
 // eventQueue is a 4-ary heap of scheduled events, ordered by time and then by insertion order.
 // Canceled items stay in the heap and are recognized by their outdated generation.
 type eventQueue struct {
-	items []queueItem
-	order uint64
+	items          []scheduledEvent
+	insertionCount uint64
 }
 
-type itemKind uint8
+type eventKind uint8
 
 const (
-	itemArrival itemKind = iota // a: index of the flight
-	itemTimer                   // node, a: timer
-	itemSync                    // node, lsn
-	itemDetect                  // node suspects peer a
-	itemTrust                   // node trusts peer a
-	itemPing                    // node pings all
+	eventMessageArrival eventKind = iota // targetIndex is the flight
+	eventTimerFires                      // targetIndex is a timer of node
+	eventDiskSync                        // node syncs up to syncLSN
+	eventSuspectPeer                     // node suspects peer targetIndex
+	eventTrustPeer                       // node trusts peer targetIndex
+	eventSendPings                       // node pings all
 )
 
-type queueItem struct {
-	at    Micros
-	order uint64
-	gen   uint64
-	lsn   LSN
-	arg   uint32
-	node  Node
-	kind  itemKind
+type scheduledEvent struct {
+	dueTime        Micros
+	insertionOrder uint64
+	generation     uint64
+	syncLSN        LSN
+	targetIndex    uint32
+	node           Node
+	kind           eventKind
 }
 
-func (x *queueItem) before(y *queueItem) bool {
-	return x.at < y.at || x.at == y.at && x.order < y.order
+func (x *scheduledEvent) before(y *scheduledEvent) bool {
+	return x.dueTime < y.dueTime || x.dueTime == y.dueTime && x.insertionOrder < y.insertionOrder
 }
 
-// nextOrder returns the next insertion order number.
-func (q *eventQueue) nextOrder() uint64 {
-	q.order++
-	return q.order
+// nextInsertionOrder returns the next insertion order number.
+func (q *eventQueue) nextInsertionOrder() uint64 {
+	q.insertionCount++
+	return q.insertionCount
 }
 
-func (q *eventQueue) push(it queueItem) {
-	it.order = q.nextOrder()
+func (q *eventQueue) push(it scheduledEvent) {
+	it.insertionOrder = q.nextInsertionOrder()
 	q.insert(it)
 }
 
 // insert is like push, for an item whose order is already set.
-func (q *eventQueue) insert(it queueItem) {
+func (q *eventQueue) insert(it scheduledEvent) {
 	q.items = append(q.items, it)
 	i := len(q.items) - 1
 	for i > 0 {
@@ -59,7 +59,7 @@ func (q *eventQueue) insert(it queueItem) {
 }
 
 // pop removes the first item. The queue must not be empty.
-func (q *eventQueue) pop() queueItem {
+func (q *eventQueue) pop() scheduledEvent {
 	first := q.items[0]
 	last := q.items[len(q.items)-1]
 	q.items = q.items[:len(q.items)-1]
@@ -69,12 +69,12 @@ func (q *eventQueue) pop() queueItem {
 	return first
 }
 
-// replace replaces the first item in the queue with the given item.
-func (q *eventQueue) replace(it queueItem) { q.siftDown(it) }
+// replaceFirst replaces the first item in the queue with the given item.
+func (q *eventQueue) replaceFirst(it scheduledEvent) { q.siftDown(it) }
 
 // siftDown overwrites the root with the given item and sifts that item down to restore the heap
 // order.
-func (q *eventQueue) siftDown(it queueItem) {
+func (q *eventQueue) siftDown(it scheduledEvent) {
 	i, n := 0, len(q.items)
 	for {
 		least := 4*i + 1

@@ -10,12 +10,12 @@ type Purpose uint64
 
 // The purposes that the scenario language defines, each with the three numbers that key its draws.
 const (
-	purposeDelay          Purpose = 1 + iota // message delay: sender, receiver, message count
-	purposeLoss                              // message loss: same key
-	purposeDuplicate                         // message duplication: same key
-	purposeDuplicateDelay                    // delay of a duplicate: same key
-	purposeTimer                             // timer duration: node, timer, times set
-	purposeProtocol                          // a protocol's own draw: node, topic, draw count
+	randomKeyMessageDelay   Purpose = 1 + iota // message delay: sender, receiver, message count
+	randomKeyMessageLoss                       // message loss: same key
+	randomKeyDuplication                       // message duplication: same key
+	randomKeyDuplicateDelay                    // delay of a duplicate: same key
+	randomKeyTimerDuration                     // timer duration: node, timer, times set
+	randomKeyProtocolUse                       // a protocol's own draw: node, topic, draw count
 )
 
 // splitMix64 is the output function of SplitMix64.
@@ -39,7 +39,7 @@ func keyedRandom(seed uint64, p Purpose, a, b, k uint64) uint64 {
 // arguments: the seed, the node, a number (what) that the protocol picks to identify the purpose,
 // and a counter k.
 func Own(seed uint64, self Node, what, k uint64) uint64 {
-	return keyedRandom(seed, purposeProtocol, uint64(self), what, k)
+	return keyedRandom(seed, randomKeyProtocolUse, uint64(self), what, k)
 }
 
 // In maps the random number h to a time within r.
@@ -54,5 +54,5 @@ func (r Range) In(h uint64) Micros {
 // Share is a probability in millionths.
 type Share uint32
 
-// hit reports whether an event of probability s occurs, given the random number h.
-func (s Share) hit(h uint64) bool { return h%1_000_000 < uint64(s) }
+// randomEventOccurs reports whether an event of probability s occurs, given the random number h.
+func (s Share) randomEventOccurs(h uint64) bool { return h%1_000_000 < uint64(s) }

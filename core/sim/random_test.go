@@ -7,15 +7,15 @@ import (
 )
 
 func TestRandomDrawMatchesTheTestVector(t *testing.T) {
-	require.Equal(t, uint64(0xd8616aaa788dc2b5), keyedRandom(7, purposeDelay, 0, 1, 0))
-	require.Equal(t, keyedRandom(7, purposeProtocol, 3, 4, 5), Own(7, 3, 4, 5))
+	require.Equal(t, uint64(0xd8616aaa788dc2b5), keyedRandom(7, randomKeyMessageDelay, 0, 1, 0))
+	require.Equal(t, keyedRandom(7, randomKeyProtocolUse, 3, 4, 5), Own(7, 3, 4, 5))
 }
 
 func TestRandomTimeCoversItsWholeRange(t *testing.T) {
 	r := Range{Lo: 5, Hi: 8}
 	seen := map[Micros]int{}
 	for k := range uint64(4000) {
-		seen[r.In(keyedRandom(1, purposeTimer, 0, 0, k))]++
+		seen[r.In(keyedRandom(1, randomKeyTimerDuration, 0, 0, k))]++
 	}
 	require.Len(t, seen, 4)
 	for at, n := range seen {
@@ -29,13 +29,13 @@ func TestRandomTimeCoversItsWholeRange(t *testing.T) {
 func TestRandomEventsOccurAtTheConfiguredRate(t *testing.T) {
 	hits := 0
 	for k := range uint64(10_000) {
-		if Share(20_000).hit(keyedRandom(1, purposeLoss, 0, 1, k)) {
+		if Share(20_000).randomEventOccurs(keyedRandom(1, randomKeyMessageLoss, 0, 1, k)) {
 			hits++
 		}
 	}
 	require.InDelta(t, 200, hits, 50)
-	require.False(t, Share(0).hit(0))
-	require.True(t, Share(1_000_000).hit(999_999))
-	require.True(t, Share(20_000).hit(1_019_999))
-	require.False(t, Share(20_000).hit(1_020_000))
+	require.False(t, Share(0).randomEventOccurs(0))
+	require.True(t, Share(1_000_000).randomEventOccurs(999_999))
+	require.True(t, Share(20_000).randomEventOccurs(1_019_999))
+	require.False(t, Share(20_000).randomEventOccurs(1_020_000))
 }

@@ -6,57 +6,57 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// noteKind identifies a kind of event that the simulator itself adds to the trace as a trace.Note
-// record, such as a cut link or a paused node. Its text is added to the log's table of texts on
-// first use.
-type noteKind uint8
+// traceNoteKind identifies a kind of event that the simulator itself adds to the trace as a
+// trace.Note record, such as a cut link or a paused node. Its text is added to the log's table of
+// texts on first use.
+type traceNoteKind uint8
 
 const (
-	noteCuts noteKind = iota
-	noteHeals
-	noteHolds
-	noteReleases
-	noteCorrupts
-	notePauses
-	noteResumes
-	noteWiped
-	noteSuspects
-	noteTrusts
-	numNotes
+	traceNoteLinkCut traceNoteKind = iota
+	traceNoteLinkHealed
+	traceNoteMessageHeld
+	traceNoteMessageReleased
+	traceNoteMessageCorrupted
+	traceNoteNodePaused
+	traceNoteNodeResumed
+	traceNoteDiskWiped
+	traceNotePeerSuspected
+	traceNotePeerTrusted
+	numTraceNoteKinds
 )
 
-var noteTexts = [numNotes]string{trace.Cuts, trace.Mends, trace.Holds, trace.Releases,
+var traceNoteTexts = [numTraceNoteKinds]string{trace.Cuts, trace.Mends, trace.Holds, trace.Releases,
 	trace.Corrupts, trace.Pauses, trace.Resumes, trace.Wiped, trace.Suspects, trace.Trusts}
 
-func (w *World) note(n noteKind) trace.Value {
-	if w.notes[n] == 0 {
-		w.notes[n] = w.Log.Names.Of(noteTexts[n])
+func (w *World) internTraceNote(n traceNoteKind) trace.Value {
+	if w.internedTraceNotes[n] == 0 {
+		w.internedTraceNotes[n] = w.Log.Names.Of(traceNoteTexts[n])
 	}
-	return w.notes[n]
+	return w.internedTraceNotes[n]
 }
 
 // Record appends r to the trace at the current time, and returns its index.
-func (w *World) Record(r Record) int { return w.record(r) }
+func (w *World) Record(r Record) int { return w.addTraceRecord(r) }
 
-func (w *World) record(r Record) int {
+func (w *World) addTraceRecord(r Record) int {
 	r.At, r.Line = int64(w.Now), w.Line
 	if r.Cause == 0 {
-		r.Cause = w.cause
+		r.Cause = w.causingEvent
 	}
-	w.growLog()
+	w.growTraceLog()
 	return w.Log.Append(r)
 }
 
-// growLog makes sure that the log has capacity for one more record. It doubles the capacity,
+// growTraceLog makes sure that the log has capacity for one more record. It doubles the capacity,
 // because append grows large slices so slowly that each record would be copied about five times.
-func (w *World) growLog() {
+func (w *World) growTraceLog() {
 	if n := len(w.Log.Records); n == cap(w.Log.Records) {
 		w.Log.Records = slices.Grow(w.Log.Records, max(n, 256))
 	}
 }
 
-func (w *World) recordMessage(kind trace.Kind, at Node, m *Message, cause uint32) int {
-	w.growLog()
+func (w *World) traceMessage(kind trace.Kind, at Node, m *Message, cause uint32) int {
+	w.growTraceLog()
 	n := len(w.Log.Records)
 	w.Log.Records = w.Log.Records[:n+1]
 	r := &w.Log.Records[n]
@@ -69,33 +69,33 @@ func (w *World) recordMessage(kind trace.Kind, at Node, m *Message, cause uint32
 		r.VBallot = m.Max
 	}
 	if r.Cause = cause; cause == 0 {
-		r.Cause = w.cause
+		r.Cause = w.causingEvent
 	}
 	return n
 }
 
-func (w *World) recordNote(n noteKind, at Node) int {
+func (w *World) traceNodeNote(n traceNoteKind, at Node) int {
 	r := trace.New(trace.Note, at)
-	r.Note = w.note(n)
-	return w.record(r)
+	r.Note = w.internTraceNote(n)
+	return w.addTraceRecord(r)
 }
 
-// noteText adds a trace record that describes an event at node n with an arbitrary text.
-func (w *World) noteText(text string, n Node) int {
+// traceTextNote adds a trace record that describes an event at node n with an arbitrary text.
+func (w *World) traceTextNote(text string, n Node) int {
 	r := trace.New(trace.Note, n)
 	r.Note = w.Log.Names.Of(text)
-	return w.record(r)
+	return w.addTraceRecord(r)
 }
 
-func (w *World) noteLink(n noteKind, from, to Node) {
+func (w *World) traceLinkNote(n traceNoteKind, from, to Node) {
 	r := trace.New(trace.Note, from)
-	r.From, r.To, r.Note = from, to, w.note(n)
-	w.record(r)
+	r.From, r.To, r.Note = from, to, w.internTraceNote(n)
+	w.addTraceRecord(r)
 }
 
-func (w *World) recordFlight(n noteKind, f *Flight) {
-	w.Log.Records[w.recordMessage(trace.Note, f.Message.From, &f.Message,
-		f.Sent+1)].Note = w.note(n)
+func (w *World) traceMessageNote(n traceNoteKind, f *Flight) {
+	w.Log.Records[w.traceMessage(trace.Note, f.Message.From, &f.Message,
+		f.Sent+1)].Note = w.internTraceNote(n)
 }
 
 // Rows fills cells with the table that shows the state of node n to users. If n is down, the table
@@ -104,7 +104,7 @@ func (w *World) Rows(n Node, cells []Cell) {
 	for i := range cells {
 		cells[i] = trace.Absent
 	}
-	w.nodes[n].proc.Rows(cells)
+	w.nodes[n].process.Rows(cells)
 }
 
 // AppendNode appends the canonical encoding of the process and the disk of n.
@@ -112,11 +112,11 @@ func (w *World) AppendNode(dst []byte, n Node) []byte {
 	nd := &w.nodes[n]
 	if nd.up {
 		dst = append(dst, 1)
-		dst = nd.proc.AppendState(dst)
+		dst = nd.process.AppendState(dst)
 	} else {
 		dst = append(dst, 0)
 	}
-	return nd.disk.appendState(dst)
+	return nd.disk.encodeState(dst)
 }
 
 // Machined is implemented by a Process that holds a state machine.
@@ -128,7 +128,7 @@ type Machined interface {
 // AppendMachine appends the canonical bytes of the state machine at n, and reports whether it has
 // one.
 func (w *World) AppendMachine(dst []byte, n Node) ([]byte, bool) {
-	if m, ok := w.nodes[n].proc.(Machined); ok {
+	if m, ok := w.nodes[n].process.(Machined); ok {
 		return m.AppendMachine(dst), true
 	}
 	return dst, false

@@ -15,8 +15,8 @@ const (
 	Mute                     // the first node can receive but not send (B-52)
 )
 
-// reaches reports whether the i-th of n nodes reaches the j-th.
-func (s Shape) reaches(i, j, n int) bool {
+// connectsNodes reports whether the i-th of n nodes reaches the j-th.
+func (s Shape) connectsNodes(i, j, n int) bool {
 	switch s {
 	case Chained:
 		return i-j == 1 || j-i == 1
@@ -47,7 +47,7 @@ func (w *World) Topology(s Shape, nodes []Node) {
 		for b := range w.nodes {
 			i, j := place[a], place[b]
 			w.setPartitioned(Node(a), Node(b),
-				a != b && i >= 0 && j >= 0 && !s.reaches(i, j, len(nodes)))
+				a != b && i >= 0 && j >= 0 && !s.connectsNodes(i, j, len(nodes)))
 		}
 	}
 }

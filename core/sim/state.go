@@ -7,13 +7,13 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// A stateWriter appends the canonical encoding of a simulation's state. The encoding must not
+// A stateEncoder appends the canonical encoding of a simulation's state. The encoding must not
 // depend on how the state was reached. It therefore holds texts instead of their IDs, and stores
 // times and write sequence numbers relative to the present.
-type stateWriter struct {
-	dst       []byte
-	names     *trace.Names
-	histories *trace.Histories
+type stateEncoder struct {
+	dst              []byte
+	internedNames    *trace.Names
+	commandHistories *trace.Histories
 }
 
 // byteRange is the byte range of one message's encoding.
@@ -28,31 +28,31 @@ type byteRange struct{ from, to int }
 // next. Otherwise the encoding includes every scheduled event with its time relative to now, and
 // the counters that determine future random numbers.
 func (w *World) AppendState(dst []byte) []byte {
-	x := stateWriter{dst: dst, names: &w.Log.Names, histories: &w.Log.Histories}
+	x := stateEncoder{dst: dst, internedNames: &w.Log.Names, commandHistories: &w.Log.Histories}
 	for i := range w.nodes {
 		x.dst = w.AppendNode(x.dst, Node(i))
-		w.writeNode(&x, Node(i))
+		w.encodeNodeState(&x, Node(i))
 	}
 	for i := range w.links {
 		l := &w.links[i]
-		x.dst = append(x.dst, boolToByte(l.cut)|boolToByte(l.partitioned)<<1)
+		x.dst = append(x.dst, boolToByte(l.isCut)|boolToByte(l.partitioned)<<1)
 		// Random delays and losses depend on this message count, so simulations that differ only in
 		// it will diverge.
-		if !w.resting {
-			x.number(int64(l.sent))
+		if !w.manualDelivery {
+			x.writeInt(int64(l.sentCount))
 		}
 		if l.bitsPerSecond > 0 { // encode the send queue as the time needed to drain it
 			for _, to := range l.busyUntil {
-				x.number(int64(max(to-w.Now, 0)))
+				x.writeInt(int64(max(to-w.Now, 0)))
 			}
 			if l.busyUntil[dataConnection] > w.Now {
-				x.number(int64(l.burst))
+				x.writeInt(int64(l.bytesSinceIdle))
 			}
 		}
 	}
-	w.writeFlights(&x)
-	if !w.resting {
-		w.writeQueue(&x)
+	w.encodeInFlightMessages(&x)
+	if !w.manualDelivery {
+		w.encodeEventQueue(&x)
 	}
 	return x.dst
 }
@@ -61,30 +61,31 @@ func (w *World) AppendState(dst []byte) []byte {
 // inputs. If automatic delivery is turned off (see Settings.ByHand), two nodes with equal encodings
 // react identically to any input.
 func (w *World) AppendLocal(dst []byte, n Node) []byte {
-	x := stateWriter{dst: w.AppendNode(dst, n), names: &w.Log.Names, histories: &w.Log.Histories}
-	w.writeNode(&x, n)
+	x := stateEncoder{dst: w.AppendNode(dst, n), internedNames: &w.Log.Names,
+		commandHistories: &w.Log.Histories}
+	w.encodeNodeState(&x, n)
 	return x.dst
 }
 
-// writeNode appends the state of a node other than its process and its disk.
-func (w *World) writeNode(x *stateWriter, n Node) {
+// encodeNodeState appends the state of a node other than its process and its disk.
+func (w *World) encodeNodeState(x *stateEncoder, n Node) {
 	nd := &w.nodes[n]
-	x.dst = append(x.dst, boolToByte(nd.paused)|boolToByte(nd.stalled)<<1)
-	x.number(int64(nd.suspected))
-	x.number(int64(nd.syncDelay))
+	x.dst = append(x.dst, boolToByte(nd.paused)|boolToByte(nd.diskStalled)<<1)
+	x.writeInt(int64(nd.suspectedPeers))
+	x.writeInt(int64(nd.syncDelay))
 	if nd.clock.skewed {
-		x.number(int64(nd.clock.rate))
-		x.number(int64(nd.clock.localTime(w.Now) - w.Now))
+		x.writeInt(int64(nd.clock.ratePercent))
+		x.writeInt(int64(nd.clock.localTime(w.Now) - w.Now))
 	}
 	for i := range nd.timers {
 		t := &nd.timers[i]
-		x.dst = append(x.dst, boolToByte(t.running)|boolToByte(t.idle)<<1)
-		if !w.resting {
-			x.number(int64(t.timesSet))
+		x.dst = append(x.dst, boolToByte(t.running)|boolToByte(t.runsWhenIdle)<<1)
+		if !w.manualDelivery {
+			x.writeInt(int64(t.timesSet))
 		}
 	}
-	w.writeWithheld(x, nd)
-	w.writeInbox(x, nd)
+	w.encodeOutputAwaitingSync(x, nd)
+	w.encodeInbox(x, nd)
 }
 
 func boolToByte(b bool) byte {
@@ -94,90 +95,90 @@ func boolToByte(b bool) byte {
 	return 0
 }
 
-// writeWithheld appends the messages and records that wait for the disk of nd.
-func (w *World) writeWithheld(x *stateWriter, nd *node) {
-	x.number(int64(len(nd.withheld)))
+// encodeOutputAwaitingSync appends the messages and records that wait for the disk of nd.
+func (w *World) encodeOutputAwaitingSync(x *stateEncoder, nd *node) {
+	x.writeInt(int64(len(nd.awaitingSync)))
 	size := 0
-	for i := range nd.withheld {
-		h := &nd.withheld[i]
-		x.number(nd.disk.pendingUpTo(h.lsn))
-		if h.isRecord {
-			x.record(&h.record)
+	for i := range nd.awaitingSync {
+		h := &nd.awaitingSync[i]
+		x.writeInt(nd.disk.countPendingUpTo(h.lsn))
+		if h.isTraceRecord {
+			x.writeTraceRecord(&h.traceRecord)
 		} else {
-			x.message(&h.message, nd.withheldBodies[size:size+h.size])
+			x.writeMessage(&h.message, nd.bodiesAwaitingSync[size:size+h.bodySize])
 		}
-		size += h.size
+		size += h.bodySize
 	}
 }
 
-// writeInbox appends the inputs that were queued while nd was paused.
-func (w *World) writeInbox(x *stateWriter, nd *node) {
-	for i := nd.inboxNext; i < len(nd.inbox); i++ {
+// encodeInbox appends the inputs that were queued while nd was paused.
+func (w *World) encodeInbox(x *stateEncoder, nd *node) {
+	for i := nd.nextInboxIndex; i < len(nd.inbox); i++ {
 		in := &nd.inbox[i]
 		// Skip a timer event that is stale because the timer was reset or stopped.
-		if in.kind == Fired && nd.timers[in.timer].gen != in.gen {
+		if in.kind == Fired && nd.timers[in.timer].generation != in.timerGeneration {
 			continue
 		}
 		x.dst = append(x.dst, 'i', byte(in.kind), in.timer, byte(in.peer))
 		switch in.kind {
 		case Deliver:
-			f := &w.flights[in.flight]
-			x.message(&f.Message, f.Message.Body)
+			f := &w.inFlight[in.messageIndex]
+			x.writeMessage(&f.Message, f.Message.Body)
 		case Durable:
-			x.number(nd.disk.pendingUpTo(in.lsn))
+			x.writeInt(nd.disk.countPendingUpTo(in.durableLSN))
 		}
 	}
 }
 
-// writeFlights appends the messages in flight in the order in which they were sent. If automatic
-// delivery is turned off, their order is irrelevant, so it sorts them instead.
-func (w *World) writeFlights(x *stateWriter) {
+// encodeInFlightMessages appends the messages in flight in the order in which they were sent. If
+// automatic delivery is turned off, their order is irrelevant, so it sorts them instead.
+func (w *World) encodeInFlightMessages(x *stateEncoder) {
 	from := len(x.dst)
-	w.byteRanges = w.byteRanges[:0]
-	for i := w.firstFlight; i >= 0; i = w.flights[i].next {
-		f := &w.flights[i]
+	w.encodedMessageRanges = w.encodedMessageRanges[:0]
+	for i := w.oldestInFlight; i >= 0; i = w.inFlight[i].nextInFlight {
+		f := &w.inFlight[i]
 		at := len(x.dst)
-		x.dst = append(x.dst, 'm', boolToByte(f.held)|boolToByte(f.corrupt)<<1)
-		x.message(&f.Message, f.Message.Body)
-		if !w.resting {
-			x.dst = append(x.dst, boolToByte(f.rescheduled)|boolToByte(f.copied)<<1)
-			x.number(int64(f.extraDelay))
-			x.number(int64(f.linkSeq))
+		x.dst = append(x.dst, 'm', boolToByte(f.deliveryHeld)|boolToByte(f.corrupt)<<1)
+		x.writeMessage(&f.Message, f.Message.Body)
+		if !w.manualDelivery {
+			x.dst = append(x.dst, boolToByte(f.arrivalOverridden)|boolToByte(f.isDuplicate)<<1)
+			x.writeInt(int64(f.extraDelay))
+			x.writeInt(int64(f.sequenceOnLink))
 		}
-		w.byteRanges = append(w.byteRanges, byteRange{at, len(x.dst)})
+		w.encodedMessageRanges = append(w.encodedMessageRanges, byteRange{at, len(x.dst)})
 	}
-	if !w.resting || len(w.byteRanges) < 2 {
+	if !w.manualDelivery || len(w.encodedMessageRanges) < 2 {
 		return
 	}
 	all := x.dst
-	slices.SortFunc(w.byteRanges, func(a, b byteRange) int {
+	slices.SortFunc(w.encodedMessageRanges, func(a, b byteRange) int {
 		return bytes.Compare(all[a.from:a.to], all[b.from:b.to])
 	})
-	w.sorted = w.sorted[:0]
-	for _, s := range w.byteRanges {
-		w.sorted = append(w.sorted, all[s.from:s.to]...)
+	w.messageSortBuf = w.messageSortBuf[:0]
+	for _, s := range w.encodedMessageRanges {
+		w.messageSortBuf = append(w.messageSortBuf, all[s.from:s.to]...)
 	}
-	copy(x.dst[from:], w.sorted)
+	copy(x.dst[from:], w.messageSortBuf)
 }
 
-// writeQueue appends the scheduled events in order, with their times relative to now.
-func (w *World) writeQueue(x *stateWriter) {
-	due := make([]queueItem, 0, len(w.queue.items))
-	for i := range w.queue.items {
+// encodeEventQueue appends the scheduled events in order, with their times relative to now.
+func (w *World) encodeEventQueue(x *stateEncoder) {
+	due := make([]scheduledEvent, 0, len(w.eventQueue.items))
+	for i := range w.eventQueue.items {
 		// Skip timers here and add them below. A timer that was reset may still have its old,
 		// earlier time in the event queue.
-		if it := &w.queue.items[i]; it.kind != itemTimer && !w.isCanceled(it) {
+		if it := &w.eventQueue.items[i]; it.kind != eventTimerFires && !w.isEventCanceled(it) {
 			due = append(due, *it)
 		}
 	}
 	for n := range w.nodes {
 		for i := range w.nodes[n].timers {
 			if t := &w.nodes[n].timers[i]; t.running {
-				due = append(due, t.queueItem(Node(n), uint8(i)))
+				due = append(due, t.expiryEvent(Node(n), uint8(i)))
 			}
 		}
 	}
-	slices.SortFunc(due, func(a, b queueItem) int {
+	slices.SortFunc(due, func(a, b scheduledEvent) int {
 		if a.before(&b) {
 			return -1
 		}
@@ -186,61 +187,63 @@ func (w *World) writeQueue(x *stateWriter) {
 	for i := range due {
 		it := &due[i]
 		x.dst = append(x.dst, 'q', byte(it.kind), byte(it.node))
-		x.number(int64(max(it.at-w.Now, 0)))
+		x.writeInt(int64(max(it.dueTime-w.Now, 0)))
 		switch it.kind {
-		case itemArrival:
-			x.number(int64(w.flightRank(int32(it.arg))))
-		case itemSync:
-			x.number(w.nodes[it.node].disk.pendingUpTo(it.lsn))
+		case eventMessageArrival:
+			x.writeInt(int64(w.countOlderInFlight(int32(it.targetIndex))))
+		case eventDiskSync:
+			x.writeInt(w.nodes[it.node].disk.countPendingUpTo(it.syncLSN))
 		default:
-			x.number(int64(it.arg))
+			x.writeInt(int64(it.targetIndex))
 		}
 	}
 }
 
-// flightRank returns the number of messages in flight that are older than the given one.
-func (w *World) flightRank(flight int32) int {
+// countOlderInFlight returns the number of messages in flight that are older than the given one.
+func (w *World) countOlderInFlight(flight int32) int {
 	n := 0
-	for i := w.firstFlight; i >= 0 && i != flight; i = w.flights[i].next {
+	for i := w.oldestInFlight; i >= 0 && i != flight; i = w.inFlight[i].nextInFlight {
 		n++
 	}
 	return n
 }
 
-func (x *stateWriter) number(n int64) { x.dst = appendUint64(x.dst, uint64(n)) }
+func (x *stateEncoder) writeInt(n int64) { x.dst = appendUint64(x.dst, uint64(n)) }
 
-func (x *stateWriter) text(v Value) { x.dst = appendBytes(x.dst, x.names.Bytes(v)) }
+func (x *stateEncoder) writeText(v Value) {
+	x.dst = appendLengthPrefixed(x.dst, x.internedNames.Bytes(v))
+}
 
-// history appends the commands of h, last to first.
-func (x *stateWriter) history(h History) {
-	x.number(int64(x.histories.Len(h)))
+// writeCommandHistory appends the commands of h, last to first.
+func (x *stateEncoder) writeCommandHistory(h History) {
+	x.writeInt(int64(x.commandHistories.Len(h)))
 	for h != 0 {
 		var v Value
-		v, h = x.histories.Last(h)
-		x.text(v)
+		v, h = x.commandHistories.Last(h)
+		x.writeText(v)
 	}
 }
 
-// message appends every field of m except its ID.
-func (x *stateWriter) message(m *Message, body []byte) {
+// writeMessage appends every field of m except its ID.
+func (x *stateEncoder) writeMessage(m *Message, body []byte) {
 	x.dst = append(x.dst, m.Kind, byte(m.From), byte(m.To))
 	for _, n := range [4]int64{m.N, m.NA, m.Seq, m.Max} {
-		x.number(n)
+		x.writeInt(n)
 	}
-	x.text(m.V)
-	x.text(m.VA)
-	x.history(m.H)
-	x.dst = appendBytes(x.dst, body)
+	x.writeText(m.V)
+	x.writeText(m.VA)
+	x.writeCommandHistory(m.H)
+	x.dst = appendLengthPrefixed(x.dst, body)
 }
 
-// record appends the fields of r that a process can set.
-func (x *stateWriter) record(r *Record) {
+// writeTraceRecord appends the fields of r that a process can set.
+func (x *stateEncoder) writeTraceRecord(r *Record) {
 	x.dst = append(x.dst, 'r', byte(r.Kind), byte(r.To))
 	for _, n := range [3]int64{r.Ballot, r.VBallot, r.Slot} {
-		x.number(n)
+		x.writeInt(n)
 	}
 	for _, v := range [3]Value{r.Value, r.VValue, r.Note} {
-		x.text(v)
+		x.writeText(v)
 	}
-	x.history(r.State)
+	x.writeCommandHistory(r.State)
 }

@@ -9,7 +9,7 @@ import (
 
 func state(w *World) string { return string(w.AppendState(nil)) }
 
-func TestStateIgnoresMessageOrderInAManualSchedule(t *testing.T) {
+func TestStateEncodingIgnoresMessageOrderUnderManualDelivery(t *testing.T) {
 	a, b := pair(Settings{ByHand: true}), pair(Settings{ByHand: true})
 	for i, w := range []*World{a, b} {
 		one, two := Message{Kind: 1, To: 1, Seq: 1}, Message{Kind: 1, To: 1, Seq: 2}
@@ -26,7 +26,7 @@ func TestStateIgnoresMessageOrderInAManualSchedule(t *testing.T) {
 	require.NotEqual(t, state(a), state(b), "a second one like it counts")
 }
 
-func TestStateIncludesOrderAndTimeInATimedSchedule(t *testing.T) {
+func TestStateEncodingIncludesTimingUnderAutomaticDelivery(t *testing.T) {
 	a, b := pair(Settings{Delay: Range{Lo: 5, Hi: 5}}), pair(Settings{Delay: Range{Lo: 5, Hi: 5}})
 	a.Forge(Message{Kind: 1, From: 0, To: 1})
 	b.Forge(Message{Kind: 1, From: 0, To: 1})
@@ -39,12 +39,12 @@ func TestStateIncludesOrderAndTimeInATimedSchedule(t *testing.T) {
 // differ.
 func TestStateEncodingReflectsEveryRelevantChange(t *testing.T) {
 	for name, do := range map[string]func(w *World){
-		"a message is held":      func(w *World) { w.Hold(int(w.firstFlight)) },
-		"a message is corrupt":   func(w *World) { w.Corrupt(int(w.firstFlight)) },
+		"a message is held":      func(w *World) { w.Hold(int(w.oldestInFlight)) },
+		"a message is corrupt":   func(w *World) { w.Corrupt(int(w.oldestInFlight)) },
 		"a link is cut":          func(w *World) { w.Cut(0, 1) },
 		"a partition":            func(w *World) { w.Partition([]int{1, 2}) },
 		"a node is paused":       func(w *World) { w.Pause(0) },
-		"a node is suspected":    func(w *World) { w.nodes[0].suspected = 2 },
+		"a node is suspected":    func(w *World) { w.nodes[0].suspectedPeers = 2 },
 		"a timer stops":          func(w *World) { w.nodes[0].timers[0].stop() },
 		"a clock jumps":          func(w *World) { w.Jump(0, 5) },
 		"a disk stalls":          func(w *World) { w.Stall(0) },
@@ -52,14 +52,14 @@ func TestStateEncodingReflectsEveryRelevantChange(t *testing.T) {
 		"there is a backup":      func(w *World) { w.Backup(0) },
 		"a write ends":           func(w *World) { w.Sync(0) },
 		"a record is damaged":    func(w *World) { w.Damage(1, []bool{true}) },
-		"a withheld one differs": func(w *World) { w.nodes[0].withheld[1].message.Seq++ },
+		"a withheld one differs": func(w *World) { w.nodes[0].awaitingSync[1].message.Seq++ },
 	} {
 		made := func() *World {
 			w := pair(Settings{ByHand: true, Sync: 10})
 			w.Do(1, Input{Kind: Propose, N: NoNumber})
 			w.Sync(1)
 			serve(w)
-			require.NotEmpty(t, w.nodes[0].withheld)
+			require.NotEmpty(t, w.nodes[0].awaitingSync)
 			return w
 		}
 		a, b := made(), made()
@@ -94,7 +94,7 @@ func TestEqualStatesOfferEqualSchedulingChoices(t *testing.T) {
 	})
 }
 
-func TestChoicesAndAppendStateAllocateNothingAfterWarmUp(t *testing.T) {
+func TestListingEventsAndEncodingStateAllocateNothing(t *testing.T) {
 	w := pair(Settings{ByHand: true, Sync: 5})
 	for range 3 {
 		serve(w)
@@ -112,7 +112,7 @@ func TestDuplicateMessageAddsNoSchedulingChoice(t *testing.T) {
 	w := pair(Settings{ByHand: true})
 	w.Forge(Message{Kind: 1, From: 0, To: 1})
 	before := w.Choices(nil)
-	w.Copy(int(w.firstFlight))
+	w.Copy(int(w.oldestInFlight))
 	require.Equal(t, before, w.Choices(nil))
 	require.Equal(t, "", w.Take(before[0]))
 	require.NotEqual(t, "", w.Take(before[0]), "the original has arrived")

@@ -77,35 +77,35 @@ type World struct {
 	Events int    // number of events so far
 	Line   uint32 // scenario line that is being executed; 0 while the clock drives events
 
-	place           *Place
-	schema          *Schema
-	settings        Settings
-	boot            func(Node) Process
-	nodes           []node
-	links           []link
-	flights         []Flight
-	freeFlights     []int32
-	firstFlight     int32 // head of the list of messages in flight, in send order; -1 if empty
-	lastFlight      int32
-	activeFlights   int // number of messages in flight, excluding held ones and heartbeats
-	lastMessageID   uint32
-	queue           eventQueue
-	out             Out
-	input           Input     // input of the current event
-	selfMessages    []Message // messages to oneself that arrive after this event
-	selfBodies      []byte    // the bodies of selfMessages
-	cause           uint32
-	resting         bool
-	conveyed        bool   // Convey was called
-	heartbeatKinds  uint64 // set of the message kinds that are heartbeats
-	controlKinds    uint64 // set of the message kinds that do not queue behind data
-	limitsBandwidth bool   // some link has limited bandwidth
-	pingKind        uint8  // kind of the detector's pings
-	pingMessage     Message
-	table           stateTable
-	notes           [numNotes]trace.Value
-	byteRanges      []byteRange // scratch space for AppendState
-	sorted          []byte
+	runConfig            *Place
+	protocolSchema       *Schema
+	settings             Settings
+	newProcess           func(Node) Process
+	nodes                []node
+	links                []networkLink
+	inFlight             []Flight
+	freeMessageIndexes   []int32
+	oldestInFlight       int32 // head of the list of messages in flight, in send order; -1 if empty
+	newestInFlight       int32
+	activeMessageCount   int // number of messages in flight, excluding held ones and heartbeats
+	lastMessageID        uint32
+	eventQueue           eventQueue
+	stepOutput           Out
+	stepInput            Input     // input of the current event
+	loopbackMessages     []Message // messages to oneself that arrive after this event
+	loopbackBodies       []byte    // the bodies of loopbackMessages
+	causingEvent         uint32
+	manualDelivery       bool
+	hasInjectedMessages  bool   // Convey was called
+	heartbeatKinds       uint64 // set of the message kinds that are heartbeats
+	controlMessageKinds  uint64 // set of the message kinds that do not queue behind data
+	limitsBandwidth      bool   // some link has limited bandwidth
+	pingMessageKind      uint8  // kind of the detector's pings
+	pingMessage          Message
+	displayTracker       displayStateTracker
+	internedTraceNotes   [numTraceNoteKinds]trace.Value
+	encodedMessageRanges []byteRange // scratch space for AppendState
+	messageSortBuf       []byte
 }
 
 // New returns a simulation. It calls boot to create each node's process, and again at each restart.
@@ -119,41 +119,46 @@ func New(p *Place, s *Schema, settings Settings, boot func(Node) Process) *World
 // Renew resets w to the state that New would return, reusing its memory. A new process that
 // implements Heir is given the process that last ran on its node.
 func (w *World) Renew(p *Place, s *Schema, settings Settings, boot func(Node) Process) {
-	*w = World{Log: p.Log, place: p, schema: s, settings: settings, boot: boot, firstFlight: -1,
-		lastFlight: -1, nodes: w.nodes, flights: w.flights, freeFlights: w.freeFlights[:0],
-		queue: eventQueue{items: w.queue.items[:0]}, out: w.out, selfMessages: w.selfMessages[:0],
-		selfBodies: w.selfBodies[:0], byteRanges: w.byteRanges, sorted: w.sorted, links: w.links,
-		table: stateTable{current: w.table.current, changes: w.table.changes[:0]}}
-	w.resting = settings.ByHand
-	w.out.names, w.out.table, w.out.kept = &p.Log.Names, nil, false
+	*w = World{Log: p.Log, runConfig: p, protocolSchema: s, settings: settings, newProcess: boot,
+		oldestInFlight: -1, newestInFlight: -1, nodes: w.nodes, inFlight: w.inFlight,
+		freeMessageIndexes: w.freeMessageIndexes[:0],
+		eventQueue:         eventQueue{items: w.eventQueue.items[:0]}, stepOutput: w.stepOutput,
+		loopbackMessages: w.loopbackMessages[:0], loopbackBodies: w.loopbackBodies[:0],
+		encodedMessageRanges: w.encodedMessageRanges, messageSortBuf: w.messageSortBuf,
+		links: w.links,
+		displayTracker: displayStateTracker{currentCells: w.displayTracker.currentCells,
+			pendingChanges: w.displayTracker.pendingChanges[:0]}}
+	w.manualDelivery = settings.ByHand
+	w.stepOutput.internedNames, w.stepOutput.displayTracker = &p.Log.Names, nil
+	w.stepOutput.dropsDuplicates = false
 	for len(w.nodes) < len(p.Nodes) {
 		w.nodes = append(w.nodes, node{})
 	}
 	w.nodes = w.nodes[:len(p.Nodes)]
 	w.links = zeroedSlice(w.links, len(p.Nodes)*len(p.Nodes))
-	w.table.current = zeroedSlice(w.table.current, len(s.Rows))
+	w.displayTracker.currentCells = zeroedSlice(w.displayTracker.currentCells, len(s.Rows))
 	// Iterate backwards so that flight indexes are handed out from 0, as they are after New. A
 	// Choice holds such an index, and must refer to the same message in a new and a reused World.
-	for i := len(w.flights) - 1; i >= 0; i-- {
-		w.flights[i] = Flight{body: w.flights[i].body}
-		w.freeFlights = append(w.freeFlights, int32(i))
+	for i := len(w.inFlight) - 1; i >= 0; i-- {
+		w.inFlight[i] = Flight{messageBody: w.inFlight[i].messageBody}
+		w.freeMessageIndexes = append(w.freeMessageIndexes, int32(i))
 	}
 	w.Log.Nodes = p.Nodes
 	w.Log.Kinds = append(append(w.Log.Kinds[:0], s.Kinds...), Ping)
-	w.pingKind = uint8(len(s.Kinds))
-	w.heartbeatKinds = 1 << w.pingKind
+	w.pingMessageKind = uint8(len(s.Kinds))
+	w.heartbeatKinds = 1 << w.pingMessageKind
 	for _, k := range s.Beats {
 		w.heartbeatKinds |= 1 << k
 	}
-	w.controlKinds = w.heartbeatKinds
+	w.controlMessageKinds = w.heartbeatKinds
 	for _, k := range s.Signs {
-		w.controlKinds |= 1 << k
+		w.controlMessageKinds |= 1 << k
 	}
 	w.limitsBandwidth = settings.Bits > 0
 	for i := range w.links {
-		w.links[i] = link{delay: settings.Delay, loss: settings.Loss, duplication: settings.Copies,
-			reorder: settings.Reorder, bitsPerSecond: settings.Bits,
-			tail: [numConnections]int32{-1, -1}}
+		w.links[i] = networkLink{delay: settings.Delay, lossRate: settings.Loss,
+			duplicationRate: settings.Copies, allowsReordering: settings.Reorder,
+			bitsPerSecond: settings.Bits, lastInFlight: [numConnectionKinds]int32{-1, -1}}
 	}
 	for i := range w.nodes {
 		w.nodes[i].reset(w)
@@ -167,7 +172,7 @@ func (w *World) Renew(p *Place, s *Schema, settings Settings, boot func(Node) Pr
 // Dropping the second copy loses nothing, because the set would hold only one copy anyway. The
 // first copy is released no later than the second, and survives every crash that the second
 // survives.
-func (w *World) Keep() { w.out.kept = true }
+func (w *World) Keep() { w.stepOutput.dropsDuplicates = true }
 
 // Start boots every node, in order.
 func (w *World) Start() {
@@ -178,98 +183,99 @@ func (w *World) Start() {
 
 // Next runs the earliest scheduled event, and reports whether there was one.
 func (w *World) Next() bool {
-	if !w.hasEvent() {
+	if !w.hasScheduledEvent() {
 		return false
 	}
-	it := w.queue.pop()
+	it := w.eventQueue.pop()
 	// The caller may have advanced w.Now past the event's due time.
-	w.Now = max(w.Now, it.at)
-	w.dispatch(&it)
+	w.Now = max(w.Now, it.dueTime)
+	w.dispatchEvent(&it)
 	return true
 }
 
 // Due returns the time of the earliest scheduled event, and reports whether there is one.
 func (w *World) Due() (Micros, bool) {
-	if !w.hasEvent() {
+	if !w.hasScheduledEvent() {
 		return 0, false
 	}
-	return max(w.queue.items[0].at, w.Now), true
+	return max(w.eventQueue.items[0].dueTime, w.Now), true
 }
 
-// hasEvent reports whether an event is scheduled. It discards stale items, so that the earliest
-// valid event is at the head of the queue.
-func (w *World) hasEvent() bool {
-	for len(w.queue.items) > 0 {
-		it := &w.queue.items[0]
-		if it.kind == itemTimer && w.postponeTimer(it) {
+// hasScheduledEvent reports whether an event is scheduled. It discards stale items, so that the
+// earliest valid event is at the head of the queue.
+func (w *World) hasScheduledEvent() bool {
+	for len(w.eventQueue.items) > 0 {
+		it := &w.eventQueue.items[0]
+		if it.kind == eventTimerFires && w.postponeTimer(it) {
 			continue
 		}
-		if !w.isCanceled(it) {
+		if !w.isEventCanceled(it) {
 			return true
 		}
-		w.queue.pop()
+		w.eventQueue.pop()
 	}
 	return false
 }
 
 // postponeTimer handles a timer's entry at the head of the event queue. If the timer was reset
-// after the entry was queued, later moves the entry to the timer's new due time and returns true.
-func (w *World) postponeTimer(it *queueItem) bool {
-	t := &w.nodes[it.node].timers[it.arg]
-	if t.itemGen != it.gen {
+// after the entry was queued, it moves the entry to the timer's new due time and returns true.
+func (w *World) postponeTimer(it *scheduledEvent) bool {
+	t := &w.nodes[it.node].timers[it.targetIndex]
+	if t.queuedGeneration != it.generation {
 		return false
 	}
 	if !t.running {
-		t.queued = false
+		t.inEventQueue = false
 		return false
 	}
 	// The timer was not reset after it was queued, so the item's time is correct.
-	if t.order == it.order {
+	if t.tieBreakOrder == it.insertionOrder {
 		return false
 	}
-	t.queuedAt = t.due
-	w.queue.replace(t.queueItem(it.node, uint8(it.arg)))
+	t.queuedDeadline = t.globalDeadline
+	w.eventQueue.replaceFirst(t.expiryEvent(it.node, uint8(it.targetIndex)))
 	return true
 }
 
-// isCanceled reports whether the item was canceled after it was queued.
-func (w *World) isCanceled(it *queueItem) bool {
+// isEventCanceled reports whether the item was canceled after it was queued.
+func (w *World) isEventCanceled(it *scheduledEvent) bool {
 	n := &w.nodes[it.node]
 	switch it.kind {
-	case itemArrival:
-		return w.flights[it.arg].gen != it.gen
-	case itemTimer:
-		return n.timers[it.arg].itemGen != it.gen || !n.timers[it.arg].running
-	case itemSync:
+	case eventMessageArrival:
+		return w.inFlight[it.targetIndex].arrivalGeneration != it.generation
+	case eventTimerFires:
+		return n.timers[it.targetIndex].queuedGeneration != it.generation ||
+			!n.timers[it.targetIndex].running
+	case eventDiskSync:
 		// A manual sync of a later write also completes the earlier writes.
-		return n.syncGen != it.gen || n.disk.durable >= it.lsn
+		return n.syncGeneration != it.generation || n.disk.durableLSN >= it.syncLSN
 	default:
-		return w.staleDetection(it)
+		return w.isStaleDetectorEvent(it)
 	}
 }
 
-func (w *World) dispatch(it *queueItem) {
+func (w *World) dispatchEvent(it *scheduledEvent) {
 	switch it.kind {
-	case itemArrival:
-		w.arrive(int(it.arg))
-	case itemTimer:
-		w.nodes[it.node].timers[it.arg].queued = false
-		w.fireTimer(it.node, uint8(it.arg))
-	case itemSync:
-		w.completeSync(it.node, it.lsn)
+	case eventMessageArrival:
+		w.onMessageArrival(int(it.targetIndex))
+	case eventTimerFires:
+		w.nodes[it.node].timers[it.targetIndex].inEventQueue = false
+		w.fireTimer(it.node, uint8(it.targetIndex))
+	case eventDiskSync:
+		w.completeDiskSync(it.node, it.syncLSN)
 	default:
-		w.runDetection(it)
+		w.runDetectorEvent(it)
 	}
 }
 
 // Quiet reports whether the run has come to rest: no messages are in flight except held ones and
 // heartbeats, no writes are pending, and no timers are running except those set with Out.SetIdle.
 func (w *World) Quiet() bool {
-	if w.activeFlights > 0 {
+	if w.activeMessageCount > 0 {
 		return false
 	}
 	for i := range w.nodes {
-		if w.nodes[i].busy() {
+		if w.nodes[i].hasPendingWork() {
 			return false
 		}
 	}
@@ -280,15 +286,15 @@ func (w *World) Quiet() bool {
 // passes. It schedules the messages in flight and the pending writes, with delays that count from
 // now. Rest reverses it.
 func (w *World) Arm() {
-	w.resting = false
+	w.manualDelivery = false
 	// Schedule the oldest first, because on a FIFO link a message's arrival time depends on that of
 	// the message before it.
-	for i := w.firstFlight; i >= 0; i = w.flights[i].next {
+	for i := w.oldestInFlight; i >= 0; i = w.inFlight[i].nextInFlight {
 		w.scheduleArrival(int(i))
 	}
 	for i := range w.nodes {
-		if n := &w.nodes[i]; len(n.disk.pending) > 0 {
-			w.queueSync(Node(i), n.disk.lastLSN)
+		if n := &w.nodes[i]; len(n.disk.pendingWrites) > 0 {
+			w.scheduleDiskSync(Node(i), n.disk.lastLSN)
 		}
 	}
 }
@@ -296,17 +302,17 @@ func (w *World) Arm() {
 // Rest turns off automatic delivery, so that messages arrive and writes complete only on explicit
 // calls. It reverses Arm.
 func (w *World) Rest() {
-	w.resting = true
-	for i := w.firstFlight; i >= 0; i = w.flights[i].next {
-		w.flights[i].gen++
-		w.flights[i].due = never
+	w.manualDelivery = true
+	for i := w.oldestInFlight; i >= 0; i = w.inFlight[i].nextInFlight {
+		w.inFlight[i].arrivalGeneration++
+		w.inFlight[i].arrivalTime = neverDue
 	}
 	for i := range w.nodes {
-		w.nodes[i].syncGen++
+		w.nodes[i].syncGeneration++
 	}
 	for i := range w.links {
 		// Reset the link's send queue. Arm will transmit the messages in flight again, and their
 		// transmission time must not count twice.
-		w.links[i].busyUntil = [numConnections]Micros{}
+		w.links[i].busyUntil = [numConnectionKinds]Micros{}
 	}
 }

@@ -94,7 +94,7 @@ func TestSimulatorAllocatesNothingAfterWarmUp(t *testing.T) {
 				w.SetSync(1, 5000)
 			}
 			w.Log.Records = make([]Record, 0, 100_000)
-			w.queue.items = make([]queueItem, 0, 100_000)
+			w.eventQueue.items = make([]scheduledEvent, 0, 100_000)
 			for range 50 {
 				serve(w)
 			}
@@ -133,24 +133,24 @@ func TestManualScheduleRunsNothingAutomatically(t *testing.T) {
 	require.True(t, due, "its timer can be overdue later")
 	require.True(t, w.Writing(0))
 	require.Equal(t, "", w.Sync(0))
-	require.Zero(t, w.flights[w.firstFlight].Message.Seq-1)
+	require.Zero(t, w.inFlight[w.oldestInFlight].Message.Seq-1)
 	w.Arm()
 	require.True(t, w.Next())
 	w.Rest()
-	for i := w.firstFlight; i >= 0; i = w.flights[i].next {
-		require.Equal(t, never, w.flights[i].due)
+	for i := w.oldestInFlight; i >= 0; i = w.inFlight[i].nextInFlight {
+		require.Equal(t, neverDue, w.inFlight[i].arrivalTime)
 	}
 }
 
 func TestMessageIDStaysUniqueWhenItsStorageIsReused(t *testing.T) {
 	w := pair(Settings{ByHand: true})
 	serve(w)
-	at, id := int(w.firstFlight), w.flights[w.firstFlight].Message.ID
+	at, id := int(w.oldestInFlight), w.inFlight[w.oldestInFlight].Message.ID
 	require.True(t, w.InFlight(at, id))
 	require.Equal(t, "", w.Lose(at))
 	require.False(t, w.InFlight(at, id))
 	serve(w)
-	require.Equal(t, at, int(w.firstFlight), "the place is used again")
+	require.Equal(t, at, int(w.oldestInFlight), "the place is used again")
 	require.False(t, w.InFlight(at, id))
 }
 
@@ -173,23 +173,23 @@ func (f *fool) Step(in *Input, out *Out) string {
 func TestCorruptMessageIsDroppedUnlessTheReceiverOptsIn(t *testing.T) { // B-55
 	w := pair(Settings{Delay: Range{Lo: 10, Hi: 10}, ByHand: true})
 	serve(w)
-	w.Corrupt(int(w.firstFlight))
-	w.Deliver(int(w.firstFlight))
+	w.Corrupt(int(w.oldestInFlight))
+	w.Deliver(int(w.oldestInFlight))
 	require.Equal(t, trace.Lose, w.Log.Records[len(w.Log.Records)-1].Kind)
 
 	f := &fool{player: player{ball{self: 1}}}
-	w.nodes[1].proc = f
+	w.nodes[1].process = f
 	serve(w)
-	w.Corrupt(int(w.firstFlight))
+	w.Corrupt(int(w.oldestInFlight))
 	require.Equal(t, "", w.Pause(1))
-	w.Deliver(int(w.firstFlight))
+	w.Deliver(int(w.oldestInFlight))
 	require.Empty(t, f.got)
 	require.Equal(t, "", w.Resume(1))
 	require.Len(t, f.got, 1)
 	require.Equal(t, int64(2^1), f.got[0].Seq, "the second ball, in another slot")
 }
 
-func TestSecondRestartDoesNotDoubleThePings(t *testing.T) {
+func TestRestartsDoNotIncreaseTheFailureDetectorPingRate(t *testing.T) {
 	w := pair(Settings{Delay: Range{Lo: 1000, Hi: 1000}, Detector: DetectPings, Every: 10_000})
 	for range 5 {
 		w.Restart(0, nil)
@@ -206,7 +206,7 @@ func TestSecondRestartDoesNotDoubleThePings(t *testing.T) {
 	require.InDelta(t, 51, sent, 6)
 }
 
-func TestCrashBetweenEffectsDiscardsTheRemainingOnes(t *testing.T) {
+func TestCrashDuringAStepDiscardsItsRemainingOutput(t *testing.T) {
 	w := pair(Settings{Sync: 100})
 	w.Hooks.Cut = func(m *Message, sent bool) bool { return sent }
 	serve(w)
@@ -219,7 +219,7 @@ func TestCrashBetweenEffectsDiscardsTheRemainingOnes(t *testing.T) {
 	require.False(t, w.Writing(0))
 	require.Equal(t, uint64(1), getUint64(w.nodes[0].disk.Field(0)), "what was durable stays")
 	require.Equal(t, "", w.Restart(0, nil))
-	require.Equal(t, uint64(1), w.nodes[0].proc.(*player).count)
+	require.Equal(t, uint64(1), w.nodes[0].process.(*player).count)
 }
 
 func TestTimerSetAgainWhileItsNodeWasPausedFiresOnce(t *testing.T) {
@@ -253,24 +253,24 @@ func TestSimulatorIsQuietOnlyWithoutPendingWork(t *testing.T) {
 	require.True(t, w.Quiet())
 	serve(w)
 	require.False(t, w.Quiet(), "a write is on its way")
-	for w.firstFlight < 0 {
+	for w.oldestInFlight < 0 {
 		w.Next()
 	}
-	require.Equal(t, 1, w.activeFlights)
-	f := int(w.firstFlight)
+	require.Equal(t, 1, w.activeMessageCount)
+	f := int(w.oldestInFlight)
 	require.Equal(t, "", w.Hold(f))
-	require.Zero(t, w.activeFlights)
+	require.Zero(t, w.activeMessageCount)
 	require.False(t, w.Quiet(), "a timer runs")
 	w.Crash(0)
 	require.True(t, w.Quiet(), "what is held moves nothing")
 	require.Equal(t, "", w.Release(f))
 	require.False(t, w.Quiet())
 	w.Copy(f)
-	require.Equal(t, 2, w.activeFlights)
+	require.Equal(t, 2, w.activeMessageCount)
 	w.Crash(1)
 	for w.Next() {
 	}
-	require.Zero(t, w.activeFlights)
+	require.Zero(t, w.activeMessageCount)
 	require.True(t, w.Quiet())
 }
 
@@ -283,7 +283,7 @@ func TestPingsDoNotPreventQuiescence(t *testing.T) {
 }
 
 // This test checks that the linked lists are consistent with the messages in flight.
-func TestMessageListsMatchTheMessagesInFlight(t *testing.T) {
+func TestInFlightMessageListsStayConsistentUnderRandomFaults(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := pair(Settings{Delay: Range{Lo: 10, Hi: 5000}})
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
@@ -318,18 +318,18 @@ func TestMessageListsMatchTheMessagesInFlight(t *testing.T) {
 func requireOrder(t *rapid.T, w *World) {
 	moving, tail, due := 0, int32(-1), Micros(0)
 	w.Flights(func(i int, f *Flight) bool {
-		if !f.held {
+		if !f.deliveryHeld {
 			moving++
 		}
-		if !f.rescheduled {
-			require.Equal(t, tail, f.fifoPrev)
-			require.GreaterOrEqual(t, f.due, due, "FIFO unless a step touched it")
-			tail, due = int32(i), f.due
+		if !f.arrivalOverridden {
+			require.Equal(t, tail, f.prevOnConnection)
+			require.GreaterOrEqual(t, f.arrivalTime, due, "FIFO unless a step touched it")
+			tail, due = int32(i), f.arrivalTime
 		}
 		return true
 	})
-	require.Equal(t, moving, w.activeFlights)
-	require.Equal(t, tail, w.link(0, 1).tail[dataConnection])
+	require.Equal(t, moving, w.activeMessageCount)
+	require.Equal(t, tail, w.link(0, 1).lastInFlight[dataConnection])
 }
 
 // chatter writes once and then sends the same message repeatedly.
@@ -348,10 +348,10 @@ func (c *chatter) Step(in *Input, out *Out) string {
 	return ""
 }
 
-func TestEqualMessagesAwaitingSyncAreMergedInKeepMode(t *testing.T) {
+func TestModelCheckingDropsDuplicateMessagesAwaitingDiskSync(t *testing.T) {
 	for _, kept := range []bool{false, true} {
 		w := pair(Settings{Sync: 1000, ByHand: true})
-		w.boot = func(n Node) Process { return &chatter{player{ball{self: n}}} }
+		w.newProcess = func(n Node) Process { return &chatter{player{ball{self: n}}} }
 		w.Restart(0, nil)
 		if kept {
 			w.Keep()
@@ -389,7 +389,7 @@ func (e *echo) Step(in *Input, out *Out) string {
 
 func TestMessagesAwaitingSyncAreSentFirstAfterAPause(t *testing.T) {
 	w := pair(Settings{ByHand: true, Sync: 1000})
-	w.boot = func(n Node) Process { return &echo{ball{self: n}} }
+	w.newProcess = func(n Node) Process { return &echo{ball{self: n}} }
 	w.Restart(0, nil)
 	w.Restart(1, nil)
 	serve(w)
@@ -397,7 +397,7 @@ func TestMessagesAwaitingSyncAreSentFirstAfterAPause(t *testing.T) {
 	hello := NewMessage(0)
 	hello.From, hello.To = 1, 0
 	w.Forge(hello)
-	require.Equal(t, "", w.Deliver(int(w.lastFlight)))
+	require.Equal(t, "", w.Deliver(int(w.newestInFlight)))
 	require.Equal(t, "", w.Sync(0))
 	require.Equal(t, "", w.Resume(0))
 	var sent []int64
@@ -444,13 +444,13 @@ func TestCrashTracesEachDurablePromiseOnce(t *testing.T) {
 		},
 	} {
 		w := pair(Settings{Sync: 1000})
-		w.boot = func(n Node) Process { return &promiser{ball: ball{self: n}} }
+		w.newProcess = func(n Node) Process { return &promiser{ball: ball{self: n}} }
 		w.Restart(0, nil)
 		for range 2 {
 			hello := NewMessage(0)
 			hello.From, hello.To = 1, 0
 			w.Forge(hello)
-			require.Equal(t, "", w.Deliver(int(w.lastFlight)))
+			require.Equal(t, "", w.Deliver(int(w.newestInFlight)))
 		}
 		crash(w)
 		require.False(t, w.Up(0), name)

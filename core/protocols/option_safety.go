@@ -2,11 +2,11 @@ package protocols
 
 import "slices"
 
-// nonstandardOptions lists the options that make proposers or learners deviate from standard
+// nonstandardPaxosOptions lists the options that make proposers or learners deviate from standard
 // Paxos. A standard proposer only sends prepares, counts each acceptor's promise once, and sends
 // accepts. An exhaustive search can represent such a proposer by the messages that it has sent.
 // With any of these options, the search must track the proposer's full state.
-var nonstandardOptions = [...]struct{ option, word string }{
+var nonstandardPaxosOptions = [...]struct{ option, word string }{
 	{"leader", "elected"}, // the proposer may forward its value to another proposer
 	{"believe", "yes"},    // it treats a value in a promise as chosen
 	{"tally", "messages"}, // it counts duplicate promises and votes
@@ -17,7 +17,7 @@ var nonstandardOptions = [...]struct{ option, word string }{
 // AsSpecified reports whether the options leave proposers and learners as they are in standard
 // Paxos. It ignores the options that affect acceptors.
 func (o Options) AsSpecified() bool {
-	for _, x := range nonstandardOptions {
+	for _, x := range nonstandardPaxosOptions {
 		if slices.Contains(o[x.option], x.word) {
 			return false
 		}
@@ -31,7 +31,7 @@ var safeOptionValues = []string{"equal", "above", "once"}
 // Sound reports whether the options select only correct rules of Paxos, so that no order of events
 // can violate a safety property.
 func (o Options) Sound() bool {
-	for _, x := range textbookRules {
+	for _, x := range paxosRuleOptions {
 		word := x.Values[0]
 		given, ok := o[x.Name]
 		if ok && given[0] != word && !slices.Contains(safeOptionValues, given[0]) {
