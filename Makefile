@@ -355,7 +355,7 @@ unit: build
 ## race: run the tests of the node and its parts with the race detector
 race: concurrent = $(filter-out $(simulated),$(shell go list ./native/... | grep -v /native/synod))
 # These tests only scan the bytes of files, which takes minutes under the race detector.
-race: bytewise = TornAtAnyByte|AnyChangedByte|AmongFalseFrames|OfAReleasedNode
+race: bytewise = TornAtAnyByte|AnyChangedByte|AmongFalseFrames|OfAnOlderDataDirectory
 race:
 	CGO_ENABLED=1 go test -race -timeout 10m -skip '$(bytewise)' $(concurrent)
 	go test -timeout 10m -run '$(bytewise)' ./native/disk ./native/node

@@ -232,7 +232,7 @@ func TestLastWriteWithAnyMissingSectorsIsTruncated(t *testing.T) {
 // at a block boundary here, so that writing it again does not overwrite record 3.
 func TestStaleRecordAfterATornWriteIsNotReplayed(t *testing.T) {
 	var m model
-	const length = blockBytes - 320 - frameBytes
+	const length = blockBytes - 320 - frameHeaderBytes
 	before, w := lastBatch(t, &m, length, 30)
 	view := before.names[segmentName(1)].view
 	copy(view[w.off:], w.data)
@@ -259,8 +259,8 @@ func TestStaleRecordAfterATornWriteIsNotReplayed(t *testing.T) {
 
 // A client's value may imitate a record with the right length and LSN, but it fails the salted CRC.
 func TestRecordForgedInsideAClientValueIsNotReplayed(t *testing.T) {
-	forged := make([]byte, frameBytes+4)
-	putFrame(forged, 0, 3, 0, []byte("evil"))
+	forged := make([]byte, frameHeaderBytes+4)
+	encodeFrame(forged, 0, 3, 0, []byte("evil"))
 	require.Equal(t, uint64(3), binary.LittleEndian.Uint64(forged[8:]))
 	var m model
 	before, w := lastBatch(t, &m, 700)

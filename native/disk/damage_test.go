@@ -33,7 +33,7 @@ func load(fs FS) (int, error) {
 
 // B-07: acknowledged records are never mistaken for a torn tail.
 func TestDamageInsideTheLogIsReportedWithFileAndOffset(t *testing.T) {
-	const first, each = blockBytes, frameBytes + 4000
+	const first, each = blockBytes, frameHeaderBytes + 4000
 	for name, offset := range map[string]int64{
 		segmentName(1): first + 50,          // in a sealed segment
 		segmentName(2): first + 2*each + 50, // its last record
@@ -58,7 +58,7 @@ func TestZeroedBlockInsideTheLogIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "record 7 cannot be read, but record 9")
 }
 
-func TestMissingFileIsRefused(t *testing.T) {
+func TestLogWithAMissingFileIsRefused(t *testing.T) {
 	for name, want := range map[string]string{
 		segmentName(1): "log-00000001, byte 0: missing, but DISK lists segments 1 to 3",
 		segmentName(2): "log-00000002, byte 0: missing",
@@ -128,11 +128,11 @@ func TestTruncatedSegmentIsRefused(t *testing.T) {
 
 // A misdirected write can put a record with a valid checksum at the wrong offset of its own
 // segment. Replay must ignore that record.
-func TestValidRecordInTheWrongPlaceIsNotRead(t *testing.T) {
+func TestValidRecordAtTheWrongOffsetIsNotRead(t *testing.T) {
 	fs := newCrashFS(true)
 	l, _ := start(t, "mem", crashOptions(fs, 1))
 	put(t, l, "one", "two")
-	const each = frameBytes + 3
+	const each = frameHeaderBytes + 3
 	view := fs.names[segmentName(1)].view[blockBytes:]
 	copy(view[2*each:3*each], view[:each])
 	n, err := load(fs)
@@ -144,7 +144,7 @@ func TestBlockPaddingIsZero(t *testing.T) {
 	fs := newCrashFS(true)
 	l, _ := start(t, "mem", crashOptions(fs, 1))
 	put(t, l, long(1)[0], long(1)[0][:200], "three")
-	end := blockBytes + 4000 + 200 + 5 + 3*frameBytes
+	end := blockBytes + 4000 + 200 + 5 + 3*frameHeaderBytes
 	for _, b := range fs.names[segmentName(1)].view[end:roundUpToBlock(end)] {
 		require.Zero(t, b)
 	}
@@ -198,12 +198,12 @@ func FuzzADamagedDirectoryIsReadOrRefused(f *testing.F) {
 }
 
 func FuzzADescriptionIsExactOrRefused(f *testing.F) {
-	f.Add(manifest{id: ID{1}, oldest: 1, newest: 2}.text())
+	f.Add(manifest{id: ID{1}, oldestSegment: 1, newestSegment: 2}.encode())
 	f.Add([]byte("synod disk 1\nid 00\noldest 1\nnewest 1\ncrc 0\n"))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if m, err := parseManifest(b, true); err == nil && string(m.text()) != string(b) {
-			t.Fatalf("%q reads as %q", b, m.text())
+		if m, err := parseManifest(b, true); err == nil && string(m.encode()) != string(b) {
+			t.Fatalf("%q reads as %q", b, m.encode())
 		}
 	})
 }

@@ -15,9 +15,9 @@ func isMediumError(err error) bool {
 	return slices.ContainsFunc(mediumErrors, func(e error) bool { return errors.Is(err, e) })
 }
 
-// asDamage turns an error for an unreadable block into a *CorruptError, and returns any other error
-// unchanged.
-func asDamage(name string, offset int64, err error) error {
+// wrapMediumError turns an error for an unreadable block into a *CorruptError, and returns any
+// other error unchanged.
+func wrapMediumError(name string, offset int64, err error) error {
 	if isMediumError(err) {
 		return newCorruptError(name, offset, "the device cannot read it: %v", err)
 	}
@@ -38,7 +38,7 @@ func readSmallFile(dir FS, name string) ([]byte, error) {
 		f.Close()
 	}
 	b, err := dir.ReadFile(name)
-	return b, asDamage(name, 0, err)
+	return b, wrapMediumError(name, 0, err)
 }
 
 // reopeningReader reads a segment from the device, and opens its file anew for each read. A missing
@@ -62,7 +62,7 @@ func (n reopeningReader) ReadAt(b []byte, at int64) (int, error) {
 }
 
 // missingFile stands in for the file of a segment that cannot be opened.
-type missingFile struct{ discardFile }
+type missingFile struct{ writeDiscardingFile }
 
 func (missingFile) ReadAt([]byte, int64) (int, error) { return 0, io.EOF }
 

@@ -5,38 +5,40 @@ import (
 	"sync/atomic"
 )
 
-const exportPrefix = "export-"
+const exportFilePrefix = "export-"
 
 // Exports gives access to a second, temporary set of snapshots. The next Open removes them.
 func (l *Log) Exports() *Snapshots {
-	return &Snapshots{fs: exportFS{l.fs}, writtenBytes: new(atomic.Int64)}
+	return &Snapshots{fs: exportPrefixFS{l.fs}, writtenBytes: new(atomic.Int64)}
 }
 
-// exportFS adds exportPrefix to the names in the operations that Snapshots uses.
-type exportFS struct{ FS }
+// exportPrefixFS adds exportFilePrefix to the names in the operations that Snapshots uses.
+type exportPrefixFS struct{ FS }
 
-func (d exportFS) List() (names []string, err error) {
+func (d exportPrefixFS) List() (names []string, err error) {
 	all, err := d.FS.List()
 	for _, name := range all {
-		if rest, found := strings.CutPrefix(name, exportPrefix); found {
+		if rest, found := strings.CutPrefix(name, exportFilePrefix); found {
 			names = append(names, rest)
 		}
 	}
 	return names, err
 }
 
-func (d exportFS) Open(name string) (File, error) { return d.FS.Open(exportPrefix + name) }
-
-func (d exportFS) OpenBuffered(name string) (File, error) {
-	return d.FS.OpenBuffered(exportPrefix + name)
+func (d exportPrefixFS) Open(name string) (File, error) {
+	return d.FS.Open(exportFilePrefix + name)
 }
 
-func (d exportFS) Create(name string, bytes int64) (File, error) {
-	return d.FS.Create(exportPrefix+name, bytes)
+func (d exportPrefixFS) OpenBuffered(name string) (File, error) {
+	return d.FS.OpenBuffered(exportFilePrefix + name)
 }
 
-func (d exportFS) Rename(old, new string) error {
-	return d.FS.Rename(exportPrefix+old, exportPrefix+new)
+func (d exportPrefixFS) Create(name string, bytes int64) (File, error) {
+	return d.FS.Create(exportFilePrefix+name, bytes)
 }
 
-func (d exportFS) Remove(name string) error { return d.FS.Remove(exportPrefix + name) }
+func (d exportPrefixFS) Rename(old, new string) error {
+	return d.FS.Rename(exportFilePrefix+old, exportFilePrefix+new)
+}
+
+func (d exportPrefixFS) Remove(name string) error { return d.FS.Remove(exportFilePrefix + name) }

@@ -10,13 +10,14 @@ import (
 // The files must never be written again.
 func TestStoredManifestsWithExternalStateStayReadable(t *testing.T) {
 	for name, damaged := range map[string]bool{"testdata/DISK-3": false, "testdata/DISK-4": true} {
-		want := manifest{id: ID{1, 2, 3}, oldest: 4, newest: 5, damaged: damaged, external: true}
+		want := manifest{id: ID{1, 2, 3}, oldestSegment: 4, newestSegment: 5,
+			logDamaged: damaged, hasExternalState: true}
 		stored, err := os.ReadFile(name)
 		require.NoError(t, err)
 		got, err := parseManifest(stored, true)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
-		require.Equal(t, stored, want.text())
+		require.Equal(t, stored, want.encode())
 		_, err = parseManifest(stored, false)
 		require.Equal(t, damaged, err != nil, "a damaged log must be read with its summary")
 	}

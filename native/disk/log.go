@@ -61,21 +61,21 @@ type Options struct {
 // methods. One goroutine may append and release while another syncs. Each goroutine that reads
 // needs its own Reader.
 type Log struct {
-	dir           string
-	fs            FS
-	lock          io.Closer
-	opt           Options
-	syncMode      string // human-readable description of how writes are made durable
-	created       bool
-	maxHead       int64
-	skippedDamage error // damage that Open skipped
-	gaps          error // damage that the last replay skipped
-	ignoredDamage error // the damage in a newest segment that Open took to be empty
-	id            ID
+	dir             string
+	fs              FS
+	dirLock         io.Closer
+	opt             Options
+	syncMode        string // human-readable description of how writes are made durable
+	newlyCreated    bool
+	maxHeaderBytes  int64
+	openDamageErr   error // damage that Open skipped
+	replayGapsErr   error // damage that the last replay skipped
+	emptySegmentErr error // the damage in a newest segment that Open took to be empty
+	id              ID
 
-	summaries    summaries
-	foundTrailer Summary       // the newest trailer that the last replay found
-	damaged      *damagedFiles // nil unless Options.KeepSummary is set
+	summaryFiles    summaryFilePair
+	replayedTrailer Summary       // the newest trailer that the last replay found
+	damagedFiles    *damagedFiles // nil unless Options.KeepSummary is set
 
 	// ioMu is held while a file is written and while the set of segments changes. The lock order is
 	// ioMu, then filesMu, then mu.
@@ -85,29 +85,29 @@ type Log struct {
 
 	// manifestStale is set if the disk was too full to add the newest segment to the manifest file,
 	// DISK.
-	manifestStale bool
-	trailer       Summary // follows each batch, if it has any data
-	hasBallast    bool    // the small file that reserves space for a full disk exists
+	manifestStale  bool
+	batchTrailer   Summary // follows each batch, if it has any data
+	hasBallastFile bool    // the small file that reserves space for a full disk exists
 
-	minFreeBytes  atomic.Int64 // bytes that must remain free after a new segment is created
-	snapshotBytes atomic.Int64 // written so far of a new snapshot; they count toward minFreeBytes
+	minFreeBytes         atomic.Int64 // bytes that must remain free after a new segment is created
+	snapshotBytesWritten atomic.Int64 // of the snapshot in progress; counts toward minFreeBytes
 
 	// filesMu is read-locked while a Reader reads, and write-locked while segments are added or
 	// removed.
-	filesMu sync.RWMutex
-	segs    []*segment // ascending; changed with ioMu, filesMu and mu held
+	filesMu  sync.RWMutex
+	segments []*segment // ascending; changed with ioMu, filesMu and mu held
 
-	mu           sync.Mutex
-	replayed     bool
-	active       *batch // receives appended records
-	flushing     *batch // is being written, or is waiting to replace active
-	nextLSN      uint64 // LSN of the next record
-	durableLSN   uint64
-	retryPending bool // a full disk rejected the batch in flushing; it must be written first
-	hasSpare     bool // a discarded segment's file can be reused; changed with ioMu and mu held
-	stats        Stats
-	cut          Cut
-	lostEnd      error
+	mu              sync.Mutex
+	replayed        bool
+	activeBatch     *recordBatch // receives appended records
+	flushingBatch   *recordBatch // is being written, or is waiting to replace activeBatch
+	nextLSN         uint64       // LSN of the next record
+	durableLSN      uint64
+	mustRetryFlush  bool // a full disk rejected flushingBatch; it must be written first
+	hasSpareSegment bool // a discarded segment's file can be reused; changed with ioMu and mu held
+	stats           Stats
+	tornTail        Cut
+	lostTailErr     error
 }
 
 // Open opens the log in dir, or creates the directory and an empty log. It returns a *LockedError
@@ -118,12 +118,12 @@ func Open(dir string, opt Options) (*Log, error) {
 		return nil, err
 	}
 	l := &Log{dir: dir, fs: opt.FS, opt: opt, syncMode: "the caller's file layer", nextLSN: 1}
-	l.maxHead = min(roundDownToBlock(opt.SegmentBytes/4), maxHeaderBytes)
+	l.maxHeaderBytes = min(roundDownToBlock(opt.SegmentBytes/4), maxHeaderBytes)
 	if opt.KeepSummary {
-		l.damaged = &damagedFiles{names: map[string]bool{}}
+		l.damagedFiles = &damagedFiles{names: map[string]bool{}}
 	}
 	if l.fs == nil {
-		if err := l.openOS(); err != nil {
+		if err := l.openOSDirectory(); err != nil {
 			return nil, fmt.Errorf("disk: opening %s: %w", dir, err)
 		}
 	}
@@ -131,13 +131,14 @@ func Open(dir string, opt Options) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.lock = lock
+	l.dirLock = lock
 	if err := l.openFiles(); err != nil {
 		l.Close()
 		return nil, err
 	}
 	direct := l.Status().Direct
-	l.active, l.flushing = newBatch(opt.BatchBytes, direct), newBatch(opt.BatchBytes, direct)
+	l.activeBatch = newRecordBatch(opt.BatchBytes, direct)
+	l.flushingBatch = newRecordBatch(opt.BatchBytes, direct)
 	return l, nil
 }
 
@@ -162,13 +163,13 @@ func (o *Options) setDefaults() error {
 		return fmt.Errorf("disk: segment size %d must be a multiple of %d and at least %d",
 			o.SegmentBytes, blockBytes, minSegmentBytes)
 	}
-	if o.BatchBytes <= frameBytes {
+	if o.BatchBytes <= frameHeaderBytes {
 		return fmt.Errorf("disk: batch size %d is too small for one record", o.BatchBytes)
 	}
 	return nil
 }
 
-func (l *Log) openOS() error {
+func (l *Log) openOSDirectory() error {
 	dir, refused, err := openDir(l.dir, l.opt.Buffered)
 	if err != nil {
 		return err
@@ -183,8 +184,8 @@ func (l *Log) openOS() error {
 
 // MaxRecordBytes returns the size of the largest record that Append accepts.
 func (l *Log) MaxRecordBytes() int {
-	room := min(int64(l.opt.BatchBytes), l.opt.SegmentBytes-l.maxHead-l.trailerBytes())
-	return int(room) - frameBytes
+	room := min(int64(l.opt.BatchBytes), l.opt.SegmentBytes-l.maxHeaderBytes-l.trailerBytes())
+	return int(room) - frameHeaderBytes
 }
 
 // trailerBytes returns the space that must remain in a segment after each batch.
@@ -209,8 +210,8 @@ func (l *Log) Append(record []byte) (lsn uint64, err error) {
 	if err := l.checkWritable(); err != nil {
 		return 0, err
 	}
-	need := frameBytes + len(record)
-	if !l.fits(need) {
+	need := frameHeaderBytes + len(record)
+	if !l.recordFits(need) {
 		l.mu.Unlock() // flushAndRoll locks ioMu, which must be taken before mu
 		err := l.flushAndRoll(need)
 		l.mu.Lock()
@@ -218,21 +219,21 @@ func (l *Log) Append(record []byte) (lsn uint64, err error) {
 			return 0, err
 		}
 	}
-	seg := l.segs[len(l.segs)-1]
+	seg := l.segments[len(l.segments)-1]
 	lsn = l.nextLSN
 	l.nextLSN++
-	seg.addToIndex(lsn, l.active.end())
-	l.active.add(seg.salt, lsn, record)
+	seg.addToIndex(lsn, l.activeBatch.endOffset())
+	l.activeBatch.add(seg.crcSalt, lsn, record)
 	l.stats.Records++
 	return lsn, nil
 }
 
-// fits reports whether both the batch and the last segment have space for another need bytes. The
-// caller holds io or mu.
-func (l *Log) fits(need int) bool {
-	b, seg := l.active, l.segs[len(l.segs)-1]
-	return b.used+need+blockBytes <= len(b.buf) && !seg.damaged &&
-		b.end()+int64(need)+l.trailerBytes() <= seg.size
+// recordFits reports whether both the batch and the last segment have space for another need bytes.
+// The caller holds ioMu or mu.
+func (l *Log) recordFits(need int) bool {
+	b, seg := l.activeBatch, l.segments[len(l.segments)-1]
+	return b.usedBytes+need+blockBytes <= len(b.buf) && !seg.damaged &&
+		b.endOffset()+int64(need)+l.trailerBytes() <= seg.size
 }
 
 // flushAndRoll writes the current batch. It then starts a new segment if the current one has fewer
@@ -243,14 +244,14 @@ func (l *Log) flushAndRoll(need int) error {
 	if err := l.flush(); err != nil {
 		return err
 	}
-	if l.fits(need) {
+	if l.recordFits(need) {
 		return nil
 	}
-	err := l.roll()
+	err := l.rollSegment()
 	if errors.Is(err, ErrNoRoom) {
 		return err
 	}
-	return l.fail(err)
+	return l.markFailed(err)
 }
 
 // Sync makes all records appended before the call durable with one write, and returns the highest
@@ -270,16 +271,16 @@ func (l *Log) Sync() (to uint64, err error) {
 func (l *Log) flush() error {
 	for {
 		l.mu.Lock()
-		if err := l.checkWritable(); err != nil || l.active.empty() && !l.retryPending {
+		if err := l.checkWritable(); err != nil || l.activeBatch.empty() && !l.mustRetryFlush {
 			l.mu.Unlock()
 			return err
 		}
-		if !l.retryPending {
+		if !l.mustRetryFlush {
 			// Swap the batches, so that Append can fill one while the other is written.
-			l.flushing.resetAfter(l.active)
-			l.active, l.flushing = l.flushing, l.active
+			l.flushingBatch.resetToEndOf(l.activeBatch)
+			l.activeBatch, l.flushingBatch = l.flushingBatch, l.activeBatch
 		}
-		b, seg, late := l.flushing, l.segs[len(l.segs)-1], l.retryPending
+		b, seg, late := l.flushingBatch, l.segments[len(l.segments)-1], l.mustRetryFlush
 		l.mu.Unlock()
 		if err := l.writeBatch(b, seg); err != nil || !late {
 			return err
@@ -289,26 +290,26 @@ func (l *Log) flush() error {
 
 // writeBatch makes a batch durable. A copy-on-write file system may run out of space even within a
 // preallocated file, in which case the next flush writes the batch again.
-func (l *Log) writeBatch(b *batch, seg *segment) error {
+func (l *Log) writeBatch(b *recordBatch, seg *segment) error {
 	trailer := int(l.trailerBytes())
-	blocks := b.blocks(trailer + seg.zeroFillBytes(b, trailer))
-	if trailer > 0 && l.trailer.Data != nil {
-		putTrailer(blocks[roundUpToBlock(b.used):], seg.salt, l.trailer)
+	blocks := b.paddedBlocks(trailer + seg.zeroFillBytes(b, trailer))
+	if trailer > 0 && l.batchTrailer.Data != nil {
+		encodeBatchTrailer(blocks[roundUpToBlock(b.usedBytes):], seg.crcSalt, l.batchTrailer)
 	}
-	_, err := seg.file.WriteAt(blocks, b.start)
+	_, err := seg.file.WriteAt(blocks, b.fileOffset)
 	full := Full(err)
 	if err == nil && !seg.file.Durable() {
 		err = seg.file.Sync() // never retried; see writeDurable
 	}
 	if err != nil && !full {
-		return l.fail(err)
+		return l.markFailed(err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.retryPending = full; full {
+	if l.mustRetryFlush = full; full {
 		return wrapDiskFull(err)
 	}
-	l.durableLSN, seg.writtenEnd = b.last, max(seg.writtenEnd, b.start+int64(len(blocks)))
+	l.durableLSN, seg.writtenEnd = b.lastLSN, max(seg.writtenEnd, b.fileOffset+int64(len(blocks)))
 	l.stats.Writes++
 	l.stats.Bytes += uint64(len(blocks))
 	return nil
@@ -326,9 +327,9 @@ func writeDurable(f File, b []byte, off int64) error {
 	return f.Sync()
 }
 
-// fail marks the log as permanently failed with err. It does nothing if err is nil. The caller
-// holds ioMu.
-func (l *Log) fail(err error) error {
+// markFailed marks the log as permanently failed with err. It does nothing if err is nil. The
+// caller holds ioMu.
+func (l *Log) markFailed(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -366,8 +367,8 @@ func (l *Log) Close() error {
 	}
 	l.fatalErr = ErrClosed
 	var err error
-	for _, s := range l.segs {
+	for _, s := range l.segments {
 		err = errors.Join(err, s.file.Close())
 	}
-	return errors.Join(err, l.lock.Close())
+	return errors.Join(err, l.dirLock.Close())
 }

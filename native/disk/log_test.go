@@ -93,7 +93,7 @@ func TestUnsyncedRecordsAreLostAtClose(t *testing.T) {
 	require.Equal(t, []string{"one"}, got)
 }
 
-func TestEachSegmentRepeatsTheHeader(t *testing.T) {
+func TestEachSegmentStartsWithTheCallersHeaderRecord(t *testing.T) {
 	fs := newCrashFS(true)
 	promise := 0
 	opt := Options{SegmentBytes: minSegmentBytes, FS: fs, Header: func(dst []byte) []byte {
@@ -198,9 +198,9 @@ func TestLogTrimmingRemovesOldSegmentsAndReusesOne(t *testing.T) {
 	require.Equal(t, 3, l.Status().Files)
 	require.NoError(t, l.Release(6))
 	require.Equal(t, uint64(4), l.First(), "records 4 to 6 share a segment")
-	require.FileExists(t, filepath.Join(dir, spareName))
+	require.FileExists(t, filepath.Join(dir, spareSegmentName))
 	put(t, l, all[9:]...)
-	require.NoFileExists(t, filepath.Join(dir, spareName))
+	require.NoFileExists(t, filepath.Join(dir, spareSegmentName))
 	require.NoError(t, l.Release(1<<40))
 	require.Equal(t, 1, l.Status().Files)
 	require.Equal(t, uint64(16), l.First())
@@ -253,7 +253,7 @@ func TestReaderFindsEveryDurableRecord(t *testing.T) {
 	for i := range uint64(n) {
 		check(r, i*7919%n+1)
 	}
-	first := l.segs[1].first
+	first := l.segments[1].firstLSN
 	require.NoError(t, l.Release(first))
 	_, err = r.Read(first - 1)
 	require.ErrorIs(t, err, ErrReleased)
@@ -367,9 +367,9 @@ func TestFailedPreallocationLeavesNoFile(t *testing.T) {
 	dir := t.TempDir()
 	fs, _, err := openDir(dir, true)
 	require.NoError(t, err)
-	_, err = fs.Create(nextName, 1<<61)
+	_, err = fs.Create(nextSegmentName, 1<<61)
 	require.ErrorContains(t, err, "reserving")
-	require.NoFileExists(t, filepath.Join(dir, nextName))
+	require.NoFileExists(t, filepath.Join(dir, nextSegmentName))
 }
 
 func TestOptionsOutOfBoundsAreRefused(t *testing.T) {

@@ -15,12 +15,12 @@ const (
 	// one of them changes. The manifest is read before any other file, so an older program can
 	// report the version it found.
 	manifestFormat = "synod disk 1"
-	// damagedFormat replaces manifestFormat while the log is damaged, and differs in nothing else.
-	// It keeps out the releases that ignore the summary, which would take lost records for a torn
-	// write.
-	damagedFormat = "synod disk 2"
+	// manifestFormatDamaged replaces manifestFormat while the log is damaged, and differs in
+	// nothing else. It keeps out the releases that ignore the summary, which would take lost
+	// records for a torn write.
+	manifestFormatDamaged = "synod disk 2"
 	// These two take the place of the formats above after Log.MarkExternalState.
-	externalFormat, damagedExternalFormat = "synod disk 3", "synod disk 4"
+	manifestFormatExternalState, manifestFormatDamagedExternal = "synod disk 3", "synod disk 4"
 )
 
 // ID is the identity of one data directory: 128 random bits.
@@ -33,34 +33,35 @@ func (id ID) String() string { return hex.EncodeToString(id[:]) }
 // before old segments are removed and after a new segment is durable, so a listed segment can only
 // be missing because of damage.
 type manifest struct {
-	id             ID
-	oldest, newest uint64 // segment numbers
-	damaged        bool
-	external       bool
+	id                           ID
+	oldestSegment, newestSegment uint64 // segment numbers
+	logDamaged                   bool
+	hasExternalState             bool
 }
 
-func (m manifest) format() string {
+func (m manifest) formatVersion() string {
 	switch {
-	case m.external && m.damaged:
-		return damagedExternalFormat
-	case m.external:
-		return externalFormat
-	case m.damaged:
-		return damagedFormat
+	case m.hasExternalState && m.logDamaged:
+		return manifestFormatDamagedExternal
+	case m.hasExternalState:
+		return manifestFormatExternalState
+	case m.logDamaged:
+		return manifestFormatDamaged
 	}
 	return manifestFormat
 }
 
-// text returns the contents of the file, with a CRC-32C in the last line.
-func (m manifest) text() []byte {
-	b := fmt.Appendf(nil, "%s\nid %s\noldest %d\nnewest %d\n", m.format(), m.id, m.oldest, m.newest)
+// encode returns the contents of the file, with a CRC-32C in the last line.
+func (m manifest) encode() []byte {
+	b := fmt.Appendf(nil, "%s\nid %s\noldest %d\nnewest %d\n",
+		m.formatVersion(), m.id, m.oldestSegment, m.newestSegment)
 	return appendCRCLine(b)
 }
 
 // appendCRCLine appends a line with the CRC-32C of b. Every version of the manifest ends with this
 // line.
 func appendCRCLine(b []byte) []byte {
-	return fmt.Appendf(b, "crc %08x\n", crc32.Checksum(b, castagnoli))
+	return fmt.Appendf(b, "crc %08x\n", crc32.Checksum(b, crc32cTable))
 }
 
 // hasValidCRCLine reports whether the CRC in the last line of b matches the preceding bytes.
@@ -69,23 +70,28 @@ func hasValidCRCLine(b []byte) bool {
 	return last > 0 && bytes.Equal(b, appendCRCLine(bytes.Clone(b[:last])))
 }
 
-// parseManifest parses the output of manifest.text, and rejects anything else. It accepts the
+// parseManifest parses the output of manifest.encode, and rejects anything else. It accepts the
 // manifest of a damaged log only for a caller that reads the summary.
 func parseManifest(b []byte, readsSummary bool) (manifest, error) {
 	is := func(format string) bool { return bytes.HasPrefix(b, []byte(format+"\n")) }
-	m := manifest{damaged: readsSummary && (is(damagedFormat) || is(damagedExternalFormat)),
-		external: is(externalFormat) || is(damagedExternalFormat)}
-	if err := CheckVersion(manifestName, string(b), m.format()); err != nil && hasValidCRCLine(b) {
+	damaged := is(manifestFormatDamaged) || is(manifestFormatDamagedExternal)
+	m := manifest{
+		logDamaged:       readsSummary && damaged,
+		hasExternalState: is(manifestFormatExternalState) || is(manifestFormatDamagedExternal),
+	}
+	err := CheckVersion(manifestName, string(b), m.formatVersion())
+	if err != nil && hasValidCRCLine(b) {
 		return manifest{}, err
 	}
 	var id []byte
 	var crc uint32
-	_, err := fmt.Sscanf(string(b), m.format()+"\nid %x\noldest %d\nnewest %d\ncrc %08x\n",
-		&id, &m.oldest, &m.newest, &crc)
+	_, err = fmt.Sscanf(string(b), m.formatVersion()+"\nid %x\noldest %d\nnewest %d\ncrc %08x\n",
+		&id, &m.oldestSegment, &m.newestSegment, &crc)
 	if err == nil && len(id) == len(m.id) {
 		m.id = ID(id)
 	}
-	if err != nil || !bytes.Equal(b, m.text()) || m.oldest == 0 || m.newest < m.oldest {
+	if err != nil || !bytes.Equal(b, m.encode()) ||
+		m.oldestSegment == 0 || m.newestSegment < m.oldestSegment {
 		return manifest{}, newCorruptError(manifestName, 0, "not a valid disk manifest")
 	}
 	return m, nil
@@ -105,7 +111,7 @@ func readManifest(dir FS, readsSummary bool) (m manifest, found bool, err error)
 }
 
 // write replaces the manifest durably.
-func (m manifest) write(dir FS) error { return replaceFile(dir, manifestName, m.text()) }
+func (m manifest) write(dir FS) error { return replaceFile(dir, manifestName, m.encode()) }
 
 // MarkExternalState records for good that the snapshots depend on data outside the directory. Every
 // release up to 0.3 then refuses the directory with a *VersionError.
@@ -113,10 +119,10 @@ func (l *Log) MarkExternalState() error {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
 	m := l.manifest
-	if m.external {
+	if m.hasExternalState {
 		return nil
 	}
-	m.external = true
+	m.hasExternalState = true
 	return l.writeManifest(m)
 }
 
@@ -124,5 +130,5 @@ func (l *Log) MarkExternalState() error {
 func (l *Log) HasExternalState() bool {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
-	return l.manifest.external
+	return l.manifest.hasExternalState
 }

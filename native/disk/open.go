@@ -25,37 +25,37 @@ func (l *Log) openFiles() error {
 		return err
 	}
 	if isNew {
-		return l.create(present)
+		return l.createFirstSegment(present)
 	}
 	l.id = l.manifest.id
 	// Power may have failed after a new segment was renamed but before the manifest listed it.
-	if l.manifestStale = slices.Contains(present, l.manifest.newest+1); l.manifestStale {
-		l.manifest.newest++
+	if l.manifestStale = slices.Contains(present, l.manifest.newestSegment+1); l.manifestStale {
+		l.manifest.newestSegment++
 	}
 	if err := l.openSegments(summary); err != nil {
 		return err
 	}
-	if err := l.removeReleased(present); err != nil {
+	if err := l.removeObsoleteSegments(present); err != nil {
 		return err
 	}
-	l.findSpare()
-	if l.manifestStale && l.skippedDamage == nil {
+	l.scanAuxiliaryFiles()
+	if l.manifestStale && l.openDamageErr == nil {
 		if err := l.writeManifest(l.manifest); err != nil && !errors.Is(err, ErrNoRoom) {
 			return err
 		}
 	}
-	l.ensureBallast()
+	l.ensureBallastFile()
 	return nil
 }
 
-// skipDamage records damage that does not prevent Open from succeeding.
-func (l *Log) skipDamage(damage error) {
-	l.skippedDamage = errors.Join(l.skippedDamage, l.damaged.addFromError(damage))
+// recordSkippedDamage records damage that does not prevent Open from succeeding.
+func (l *Log) recordSkippedDamage(damage error) {
+	l.openDamageErr = errors.Join(l.openDamageErr, l.damagedFiles.addFromError(damage))
 }
 
 // findSegments sets l.manifest to the range of segments that must exist, and returns the summary if
 // there is one. It reports isNew if the directory holds no log yet.
-func (l *Log) findSegments(present []uint64) (summary *summaryFile, isNew bool, err error) {
+func (l *Log) findSegments(present []uint64) (summary *logSummaryFile, isNew bool, err error) {
 	m, found, damage := readManifest(l.fs, l.opt.KeepSummary)
 	if damage != nil && !errors.As(damage, new(*CorruptError)) {
 		return nil, false, damage
@@ -64,13 +64,13 @@ func (l *Log) findSegments(present []uint64) (summary *summaryFile, isNew bool, 
 		m.id, _ = HeaderIn(l.fs) // each segment's header repeats the disk ID
 	}
 	if l.opt.KeepSummary {
-		if summary, err = l.readSummary(m.id); err != nil {
+		if summary, err = l.readSummaryFiles(m.id); err != nil {
 			return nil, false, err
 		}
 	}
 	if damage == nil && !found {
 		if isNew, err = l.isUninitialized(present); err != nil || isNew && summary == nil {
-			return nil, isNew, cmp.Or(err, l.skippedDamage)
+			return nil, isNew, cmp.Or(err, l.openDamageErr)
 		}
 		damage = newCorruptError(manifestName, 0, "missing, but the directory has %d segments",
 			len(present))
@@ -78,79 +78,81 @@ func (l *Log) findSegments(present []uint64) (summary *summaryFile, isNew bool, 
 	switch {
 	case damage == nil:
 	case summary != nil:
-		m = manifest{id: summary.id, oldest: summary.oldest, newest: summary.newest()}
+		m = manifest{id: summary.diskID, oldestSegment: summary.oldestSegment,
+			newestSegment: summary.newestSegment()}
 	case len(present) > 0 && (l.opt.KeepSummary || l.opt.SkipDamagedHeads && found):
 		// If the newest segment was lost too, only the node's peers can detect that.
-		m.oldest, m.newest = present[0], present[len(present)-1]
+		m.oldestSegment, m.newestSegment = present[0], present[len(present)-1]
 	default:
 		return nil, false, damage
 	}
 	if l.manifest = m; l.opt.KeepSummary {
 		damage = cmp.Or(damage, l.updateSegmentRange(present, summary))
 	}
-	l.skipDamage(damage)
+	l.recordSkippedDamage(damage)
 	return summary, false, nil
 }
 
 // updateSegmentRange moves the range in l.manifest forward if the other files show that it is out
 // of date. It returns that finding as a *CorruptError.
-func (l *Log) updateSegmentRange(present []uint64, summary *summaryFile) error {
+func (l *Log) updateSegmentRange(present []uint64, summary *logSummaryFile) error {
 	m := l.manifest
-	if n := len(present); n > 0 && present[n-1] > m.newest+1 {
-		l.manifest.newest = present[n-1]
+	if n := len(present); n > 0 && present[n-1] > m.newestSegment+1 {
+		l.manifest.newestSegment = present[n-1]
 	}
 	if summary != nil {
-		l.manifest.oldest = max(m.oldest, summary.oldest)
+		l.manifest.oldestSegment = max(m.oldestSegment, summary.oldestSegment)
 		// The summary lists a new segment before the manifest does, which is not damage.
-		if seq := summary.newest(); seq > m.newest+1 || !slices.Contains(present, seq) {
-			l.manifest.newest = max(l.manifest.newest, seq)
+		seq := summary.newestSegment()
+		if seq > m.newestSegment+1 || !slices.Contains(present, seq) {
+			l.manifest.newestSegment = max(l.manifest.newestSegment, seq)
 		}
 	}
 	if l.manifest == m {
 		return nil
 	}
 	return newCorruptError(manifestName, 0, "it lists segments %d to %d instead of %d to %d",
-		m.oldest, m.newest, l.manifest.oldest, l.manifest.newest)
+		m.oldestSegment, m.newestSegment, l.manifest.oldestSegment, l.manifest.newestSegment)
 }
 
 // openSegments opens the segments that l.manifest lists. summary may be nil.
-func (l *Log) openSegments(summary *summaryFile) error {
-	for seq := l.manifest.oldest; seq <= l.manifest.newest; seq++ {
+func (l *Log) openSegments(summary *logSummaryFile) error {
+	for seq := l.manifest.oldestSegment; seq <= l.manifest.newestSegment; seq++ {
 		s, damage := l.openSegment(seq)
-		l.segs = append(l.segs, s)
+		l.segments = append(l.segments, s)
 		if damage == nil {
 			continue
 		}
 		if !errors.As(damage, new(*CorruptError)) {
 			return damage
 		}
-		p, placed := summary.infoOf(seq)
-		switch newest := seq == l.manifest.newest; {
-		case l.opt.KeepSummary && s.head != nil: // only the size of the file is wrong
+		p, placed := summary.lookupSegment(seq)
+		switch newest := seq == l.manifest.newestSegment; {
+		case l.opt.KeepSummary && s.headerRecord != nil: // only the size of the file is wrong
 		case placed:
-			s.first, s.size, s.dataOffset, s.salt = p.First, p.Size, p.Data, p.Salt
+			s.firstLSN, s.size, s.dataOffset, s.crcSalt = p.First, p.Size, p.Data, p.Salt
 		case newest && l.manifestStale && summary != nil:
 			// The summary lists a segment before its first record, so this one was most likely
 			// empty. The next segment will take its name.
-			l.manifest.newest, l.manifestStale, l.ignoredDamage = seq-1, false, damage
-			l.segs = l.segs[:len(l.segs)-1]
+			l.manifest.newestSegment, l.manifestStale, l.emptySegmentErr = seq-1, false, damage
+			l.segments = l.segments[:len(l.segments)-1]
 			_ = s.file.Close() // nothing was written to it
 		case newest || !l.opt.KeepSummary && !l.opt.SkipDamagedHeads:
 			return damage // for the newest segment, nothing shows where the log ended
 		case !l.opt.KeepSummary:
-			for _, s := range l.segs {
+			for _, s := range l.segments {
 				_ = s.file.Close() // nothing was written to it
 			}
-			l.segs = nil
+			l.segments = nil
 		}
 		s.damaged = true
-		l.skipDamage(damage)
+		l.recordSkippedDamage(damage)
 	}
-	for i, s := range slices.Backward(l.segs) {
+	for i, s := range slices.Backward(l.segments) {
 		// A segment about which nothing is known counts as empty. Its records then look like the
 		// lost end of the previous segment.
-		if s.first == 0 {
-			s.first = l.segs[i+1].first
+		if s.firstLSN == 0 {
+			s.firstLSN = l.segments[i+1].firstLSN
 		}
 		s.allocateIndex()
 	}
@@ -164,43 +166,43 @@ func (l *Log) openSegment(seq uint64) (*segment, error) {
 	file, err := l.fs.Open(s.name)
 	if Missing(err) {
 		return s, newCorruptError(s.name, 0, "missing, but DISK lists segments %d to %d",
-			l.manifest.oldest, l.manifest.newest)
+			l.manifest.oldestSegment, l.manifest.newestSegment)
 	}
 	if err != nil {
-		return s, asDamage(s.name, 0, err)
+		return s, wrapMediumError(s.name, 0, err)
 	}
 	evictPages(file)
 	s.file = file
-	id, err := s.readHead()
-	if s.head != nil && l.id != (ID{}) && id != l.id {
+	id, err := s.readHeader()
+	if s.headerRecord != nil && l.id != (ID{}) && id != l.id {
 		*s = segment{name: s.name, seq: seq, file: file}
 		err = newCorruptError(s.name, 8, "belongs to disk %s, but this is disk %s", id, l.id)
 	}
 	return s, err
 }
 
-// findSpare looks for two files that let the log continue on a full disk: the spare, a discarded
-// segment that can be reused, and the ballast, which reserves a few blocks. It also removes
-// unfinished files left by the previous process, which only waste space.
-func (l *Log) findSpare() {
+// scanAuxiliaryFiles looks for two files that let the log continue on a full disk: the spare, a
+// discarded segment that can be reused, and the ballast, which reserves a few blocks. It also
+// removes unfinished files left by the previous process, which only waste space.
+func (l *Log) scanAuxiliaryFiles() {
 	names, _ := l.fs.List()
 	for _, name := range names {
 		switch name {
-		case nextName, snapshotNew, snapshotPart:
+		case nextSegmentName, tempSnapshotName, incomingSnapshotName:
 			_ = l.fs.Remove(name) // if this fails, the file is overwritten later
-		case ballastName:
-			l.hasBallast = true
+		case ballastFileName:
+			l.hasBallastFile = true
 		}
-		if strings.HasPrefix(name, exportPrefix) {
+		if strings.HasPrefix(name, exportFilePrefix) {
 			_ = l.fs.Remove(name) // if this fails, the next Open tries again
 		}
 	}
-	if f, err := l.fs.Open(spareName); err == nil {
+	if f, err := l.fs.Open(spareSegmentName); err == nil {
 		size, err := f.Size()
-		l.hasSpare = err == nil && size == l.opt.SegmentBytes
+		l.hasSpareSegment = err == nil && size == l.opt.SegmentBytes
 		f.Close()
-		if !l.hasSpare {
-			_ = l.fs.Remove(spareName) // it was made for a different segment size
+		if !l.hasSpareSegment {
+			_ = l.fs.Remove(spareSegmentName) // it was made for a different segment size
 		}
 	}
 }
@@ -223,9 +225,9 @@ func (l *Log) segmentNumbers() ([]uint64, error) {
 	return out, nil
 }
 
-// create creates the first segment and the manifest. It replaces the remains of an interrupted
-// creation.
-func (l *Log) create(present []uint64) error {
+// createFirstSegment creates the first segment and the manifest. It replaces the remains of an
+// interrupted creation.
+func (l *Log) createFirstSegment(present []uint64) error {
 	if len(present) > 0 {
 		if err := l.fs.Remove(segmentName(1)); err != nil { // the disk may only fit one segment
 			return err
@@ -234,17 +236,17 @@ func (l *Log) create(present []uint64) error {
 	if _, err := io.ReadFull(l.opt.Rand, l.manifest.id[:]); err != nil {
 		return fmt.Errorf("disk: generating an ID for %s: %w", l.dir, err)
 	}
-	l.id, l.manifest.oldest, l.manifest.newest = l.manifest.id, 1, 1
+	l.id, l.manifest.oldestSegment, l.manifest.newestSegment = l.manifest.id, 1, 1
 	seg, err := l.newSegment(1, 1)
 	if err != nil {
 		return err
 	}
-	l.segs = []*segment{seg}
-	l.created = true
+	l.segments = []*segment{seg}
+	l.newlyCreated = true
 	if err := l.manifest.write(l.fs); err != nil {
 		return err
 	}
-	l.ensureBallast()
+	l.ensureBallastFile()
 	return nil
 }
 
@@ -264,10 +266,10 @@ func (l *Log) isUninitialized(present []uint64) (bool, error) {
 	}
 	defer s.file.Close()
 	// The file was created with zeros, so any other byte belongs to a record.
-	w := readWindow{file: s.file, size: s.size}
+	w := readWindow{file: s.file, fileSize: s.size}
 	for at := s.dataOffset; at < s.size; at += blockBytes {
 		b, err := w.bytesAt(at, blockBytes)
-		if err != nil || len(w.unreadable) > 0 || slices.Max(b) != 0 {
+		if err != nil || len(w.unreadableRanges) > 0 || slices.Max(b) != 0 {
 			return false, err
 		}
 	}

@@ -15,11 +15,11 @@ import (
 
 // osFS implements FS with a directory in the operating system's file system.
 type osFS struct {
-	dir    string
-	direct bool // segments bypass the page cache, and each write is durable when it returns
+	dir      string
+	directIO bool // segments bypass the page cache, and each write is durable when it returns
 
-	shrinkMu     sync.Mutex   // held while the blocks of a removed file are freed
-	freeingBytes atomic.Int64 // total size of the removed files whose blocks are still being freed
+	gradualFreeMu   sync.Mutex   // held while the blocks of a removed file are freed
+	bytesBeingFreed atomic.Int64 // total size of the removed files that still hold blocks
 }
 
 // openDir durably creates the directory if it is missing, and checks whether its file system
@@ -34,7 +34,7 @@ func openDir(dir string, buffered bool) (*osFS, string, error) {
 	}
 	err := f.probeDirectIO()
 	if Full(err) {
-		err = f.probeSegment()
+		err = f.probeDirectRead()
 	}
 	for _, hopeless := range [...]error{syscall.ENOTDIR, syscall.EROFS, syscall.EACCES} {
 		if errors.Is(err, hopeless) {
@@ -44,7 +44,7 @@ func openDir(dir string, buffered bool) (*osFS, string, error) {
 	if err != nil {
 		return f, "direct writes refused: " + err.Error(), nil
 	}
-	f.direct = true
+	f.directIO = true
 	return f, "", nil
 }
 
@@ -91,9 +91,9 @@ func (f *osFS) probeDirectIO() error {
 	return errors.Join(err, os.Remove(path))
 }
 
-// probeSegment tests direct I/O by reading an existing segment. It replaces probe when the disk is
-// too full for a new file.
-func (f *osFS) probeSegment() error {
+// probeDirectRead tests direct I/O by reading an existing segment. It replaces probeDirectIO when
+// the disk is too full for a new file.
+func (f *osFS) probeDirectRead() error {
 	names, err := filepath.Glob(filepath.Join(f.dir, "log-*"))
 	if err != nil || len(names) == 0 {
 		return errors.Join(err, errors.New("the disk is full"))
@@ -107,7 +107,7 @@ func (f *osFS) probeSegment() error {
 	return err
 }
 
-func (f *osFS) writesDirectly() bool { return f.direct }
+func (f *osFS) writesDirectly() bool { return f.directIO }
 
 func (f *osFS) List() ([]string, error) {
 	entries, err := os.ReadDir(f.dir)
@@ -124,32 +124,32 @@ func (f *osFS) ReadFile(name string) ([]byte, error) {
 
 func (f *osFS) Open(name string) (File, error) {
 	path := filepath.Join(f.dir, name)
-	if !f.direct {
+	if !f.directIO {
 		file, err := openFile(path, os.O_RDWR)
-		return wrapFile(file, false, err)
+		return newOSFile(file, false, err)
 	}
 	file, err := openDirect(path, 0)
-	return wrapFile(file, true, err)
+	return newOSFile(file, true, err)
 }
 
 func (f *osFS) OpenBuffered(name string) (File, error) {
 	file, err := openFile(filepath.Join(f.dir, name), os.O_RDONLY)
-	return wrapFile(file, false, err)
+	return newOSFile(file, false, err)
 }
 
 func (f *osFS) Create(name string, bytes int64) (File, error) {
 	path := filepath.Join(f.dir, name)
 	file, err := openFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil || bytes == 0 {
-		return wrapFile(file, false, err)
+		return newOSFile(file, false, err)
 	}
 	if err := errors.Join(preallocate(file, bytes), file.Sync()); err != nil {
 		// Remove the partly allocated file, because other files may need its space.
 		err = errors.Join(err, file.Close(), os.Remove(path))
 		return nil, fmt.Errorf("reserving %d bytes for %s: %w", bytes, path, err)
 	}
-	if !f.direct {
-		return wrapFile(file, false, nil)
+	if !f.directIO {
+		return newOSFile(file, false, nil)
 	}
 	file.Close() // reopen the file, because direct I/O can only be requested on open
 	return f.Open(name)
@@ -163,24 +163,25 @@ func (f *osFS) Remove(name string) error { return f.remove(filepath.Join(f.dir, 
 
 func (f *osFS) SyncDir() error { return syncPath(f.dir) }
 
-const lockName = "LOCK"
+const lockFileName = "LOCK"
 
-// lockedBy returns a *LockedError with the process ID that the lock holder wrote to the lock file.
-func lockedBy(dir string, lock io.Reader) error {
+// newLockedError returns a *LockedError with the process ID that the lock holder wrote to the lock
+// file.
+func newLockedError(dir string, lock io.Reader) error {
 	holder, _ := io.ReadAll(io.LimitReader(lock, 32))
 	pid, _ := strconv.Atoi(strings.TrimSpace(string(holder)))
 	return &LockedError{Dir: dir, PID: pid}
 }
 
 func (f *osFS) Lock() (io.Closer, error) {
-	path := filepath.Join(f.dir, lockName)
+	path := filepath.Join(f.dir, lockFileName)
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	err = lockFile(file)
 	if errors.Is(err, errLockHeld) {
-		err = lockedBy(f.dir, file)
+		err = newLockedError(f.dir, file)
 		file.Close()
 		return nil, err
 	}
@@ -207,22 +208,22 @@ func writeText(file *os.File, text string) error {
 // osFile implements File with an operating system file.
 type osFile struct {
 	*os.File
-	durable bool
+	syncsOnWrite bool
 }
 
-func wrapFile(f *os.File, durable bool, err error) (File, error) {
+func newOSFile(f *os.File, durable bool, err error) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &osFile{File: f, durable: durable}, nil
+	return &osFile{File: f, syncsOnWrite: durable}, nil
 }
 
-func (f *osFile) Durable() bool { return f.durable }
+func (f *osFile) Durable() bool { return f.syncsOnWrite }
 
 func (f *osFile) Sync() error { return syncData(f.File) }
 
 func (f *osFile) Evict() {
-	if !f.durable { // direct reads already bypass the page cache
+	if !f.syncsOnWrite { // direct reads already bypass the page cache
 		dropCache(f.File)
 	}
 }

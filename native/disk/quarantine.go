@@ -30,7 +30,7 @@ func (d *damagedFiles) addFromError(err error) error {
 	return err
 }
 
-func (d *damagedFiles) any() bool {
+func (d *damagedFiles) hasAny() bool {
 	if d == nil {
 		return false
 	}
@@ -39,7 +39,7 @@ func (d *damagedFiles) any() bool {
 	return len(d.names) > 0
 }
 
-func (d *damagedFiles) forget() {
+func (d *damagedFiles) reset() {
 	if d != nil {
 		d.mu.Lock()
 		defer d.mu.Unlock()
@@ -67,9 +67,9 @@ func (d *damagedFiles) quarantine(dir FS, name string) (gone bool, err error) {
 	return true, nil
 }
 
-// discard removes a file that is no longer needed, or sets it aside if it is damaged. The file may
-// be missing.
-func (d *damagedFiles) discard(dir FS, name string) error {
+// removeOrQuarantine removes a file that is no longer needed, or sets it aside if it is damaged.
+// The file may be missing.
+func (d *damagedFiles) removeOrQuarantine(dir FS, name string) error {
 	gone, err := d.quarantine(dir, name)
 	if err == nil && !gone {
 		err = dir.Remove(name)
@@ -83,7 +83,7 @@ func (d *damagedFiles) discard(dir FS, name string) error {
 // NoteDamage tells a log that keeps a summary about a *CorruptError that the caller has found. The
 // file is then set aside instead of being deleted, and new snapshots are verified before they
 // replace anything. NoteDamage may wait for a rename.
-func (l *Log) NoteDamage(err error) { _ = l.damaged.addFromError(err) }
+func (l *Log) NoteDamage(err error) { _ = l.damagedFiles.addFromError(err) }
 
 // RemoveDamaged deletes the damaged files that were set aside after they had been replaced. Call it
 // when space is short.

@@ -12,10 +12,10 @@ import (
 //
 // A Reader opens the files by name and bypasses the page cache, so it reads what a restart would.
 type Reader struct {
-	log  *Log
-	w    readWindow
-	seg  *segment   // the segment that w reads from
-	next indexEntry // position of the record after the one that was read last
+	log        *Log
+	window     readWindow
+	segment    *segment   // the segment that w reads from
+	nextRecord indexEntry // position of the record after the one that was read last
 }
 
 // NewReader returns a Reader. Its buffer holds 256 KiB, and grows to fit larger records.
@@ -25,7 +25,7 @@ func (l *Log) NewReader() *Reader { return &Reader{log: l} }
 func (l *Log) First() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.segs[0].first
+	return l.segments[0].firstLSN
 }
 
 // Read returns the record with the given LSN. The result is valid only until the next call. The
@@ -34,59 +34,59 @@ func (l *Log) First() uint64 {
 func (r *Reader) Read(lsn uint64) ([]byte, error) {
 	r.log.filesMu.RLock()
 	defer r.log.filesMu.RUnlock()
-	seg, at, err := r.find(lsn)
+	seg, at, err := r.locateRecord(lsn)
 	if err != nil {
 		return nil, err
 	}
-	if seg != r.seg {
-		r.w.open(reopeningReader{r.log.fs, seg.name}, seg.size)
-		r.seg = seg
+	if seg != r.segment {
+		r.window.reset(reopeningReader{r.log.fs, seg.name}, seg.size)
+		r.segment = seg
 	}
 	for fresh := false; ; {
-		f, b, ok, err := r.w.readRecord(seg, at.offset, at.lsn)
+		f, b, ok, err := r.window.readRecord(seg, at.offset, at.lsn)
 		if err != nil {
 			return nil, fmt.Errorf("disk: reading %s at %d: %w", seg.name, at.offset, err)
 		}
 		if !ok && !fresh {
 			// The read buffer may have been filled before this record was written, so discard it
 			// and read again.
-			r.w.n, fresh = 0, true
+			r.window.validBytes, fresh = 0, true
 			continue
 		}
 		if !ok {
-			return nil, r.log.damaged.addFromError(newCorruptError(seg.name, at.offset,
+			return nil, r.log.damagedFiles.addFromError(newCorruptError(seg.name, at.offset,
 				"record %d cannot be read", at.lsn))
 		}
 		at = indexEntry{at.lsn + 1, at.offset + int64(len(b))}
 		if f.lsn == lsn {
-			r.next = at
-			return b[frameBytes:], nil
+			r.nextRecord = at
+			return b[frameHeaderBytes:], nil
 		}
 	}
 }
 
-// find returns the segment that holds a record, and a position at or before the record from which
-// to scan.
-func (r *Reader) find(lsn uint64) (*segment, indexEntry, error) {
+// locateRecord returns the segment that holds a record, and a position at or before the record from
+// which to scan.
+func (r *Reader) locateRecord(lsn uint64) (*segment, indexEntry, error) {
 	l := r.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fatalErr == ErrClosed {
 		return nil, indexEntry{}, ErrClosed
 	}
-	if lsn < l.segs[0].first {
+	if lsn < l.segments[0].firstLSN {
 		return nil, indexEntry{}, fmt.Errorf("%w: %d, the oldest is %d", ErrReleased, lsn,
-			l.segs[0].first)
+			l.segments[0].firstLSN)
 	}
 	if lsn > l.durableLSN {
 		return nil, indexEntry{},
 			fmt.Errorf("%w: %d, the newest is %d", ErrNotDurable, lsn, l.durableLSN)
 	}
-	i := sort.Search(len(l.segs), func(i int) bool { return l.segs[i].first > lsn }) - 1
-	seg := l.segs[i]
+	i := sort.Search(len(l.segments), func(i int) bool { return l.segments[i].firstLSN > lsn }) - 1
+	seg := l.segments[i]
 	at := seg.indexEntryBefore(lsn)
-	if seg == r.seg && r.next.lsn <= lsn && r.next.lsn > at.lsn {
-		at = r.next
+	if seg == r.segment && r.nextRecord.lsn <= lsn && r.nextRecord.lsn > at.lsn {
+		at = r.nextRecord
 	}
 	return seg, at, nil
 }

@@ -24,7 +24,7 @@ func ReadOnly(dir string) (FS, error) {
 	// A log can be opened without its manifest, if a segment or a summary is left.
 	names, _ := files.List() // the error is as good as that of Stat
 	if err != nil && !slices.ContainsFunc(names, func(name string) bool {
-		return strings.HasPrefix(name, "log-") || slices.Contains(summaryNames[:], name)
+		return strings.HasPrefix(name, "log-") || slices.Contains(summaryFileNames[:], name)
 	}) {
 		return nil, fmt.Errorf("disk: %s is not a node's data directory: %w", dir, err)
 	}
@@ -46,10 +46,10 @@ func HeaderIn(dir FS) (ID, []byte) {
 		if s.file, err = dir.Open(s.name); err != nil {
 			continue
 		}
-		id, _ := s.readHead() // a truncated file is an error, but its header is still usable
+		id, _ := s.readHeader() // a truncated file is an error, but its header is still usable
 		s.file.Close()
-		if s.head != nil {
-			return id, s.head
+		if s.headerRecord != nil {
+			return id, s.headerRecord
 		}
 	}
 	return ID{}, nil
@@ -62,10 +62,10 @@ func (f *readOnlyFS) Open(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return discardFile{file}, nil
+	return writeDiscardingFile{file}, nil
 }
 
-func (f *readOnlyFS) Create(string, int64) (File, error) { return discardFile{}, nil }
+func (f *readOnlyFS) Create(string, int64) (File, error) { return writeDiscardingFile{}, nil }
 
 func (f *readOnlyFS) Rename(_, _ string) error { return nil }
 
@@ -76,7 +76,7 @@ func (f *readOnlyFS) SyncDir() error { return nil }
 // Lock locks the existing lock file. It succeeds without locking if the file is missing, as it may
 // be in a copy of a data directory.
 func (f *readOnlyFS) Lock() (io.Closer, error) {
-	file, err := os.Open(filepath.Join(f.dir, lockName))
+	file, err := os.Open(filepath.Join(f.dir, lockFileName))
 	if errors.Is(err, os.ErrNotExist) {
 		return io.NopCloser(nil), nil
 	}
@@ -85,7 +85,7 @@ func (f *readOnlyFS) Lock() (io.Closer, error) {
 	}
 	err = lockFile(file)
 	if errors.Is(err, errLockHeld) {
-		return nil, errors.Join(lockedBy(f.dir, file), file.Close())
+		return nil, errors.Join(newLockedError(f.dir, file), file.Close())
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("locking %s: %w", file.Name(), err), file.Close())
@@ -93,18 +93,19 @@ func (f *readOnlyFS) Lock() (io.Closer, error) {
 	return file, nil
 }
 
-// discardFile is a file that discards all writes. Its File is nil when it comes from Create.
-type discardFile struct{ File }
+// writeDiscardingFile is a file that discards all writes. Its File is nil when it comes from
+// Create.
+type writeDiscardingFile struct{ File }
 
-func (u discardFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
+func (u writeDiscardingFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
 
-func (u discardFile) Sync() error { return nil }
+func (u writeDiscardingFile) Sync() error { return nil }
 
-func (u discardFile) Durable() bool { return true }
+func (u writeDiscardingFile) Durable() bool { return true }
 
-func (u discardFile) Evict() { evictPages(u.File) }
+func (u writeDiscardingFile) Evict() { evictPages(u.File) }
 
-func (u discardFile) Close() error {
+func (u writeDiscardingFile) Close() error {
 	if u.File == nil {
 		return nil
 	}

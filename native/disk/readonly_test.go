@@ -47,7 +47,7 @@ func TestReadOnlyLogDoesNotModifyItsDirectory(t *testing.T) {
 	name := filepath.Join(dir, segmentName(1))
 	b, err := os.ReadFile(name)
 	require.NoError(t, err)
-	b[blockBytes+2*(frameBytes+6)-1]++
+	b[blockBytes+2*(frameHeaderBytes+6)-1]++
 	require.NoError(t, os.WriteFile(name, b, 0o400))
 	before := contents(t, dir)
 	r, err := Open(dir, readOnly)

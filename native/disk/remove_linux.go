@@ -7,12 +7,12 @@ import (
 )
 
 const (
-	// shrinkBytes is how much of a removed file is freed in one step.
-	shrinkBytes = 4 << 20
-	// ampleFreeBytes decides whether the blocks of removed files are freed gradually or at once.
-	// They are freed gradually only if the free space is at least ampleFreeBytes plus four times
-	// the size of those files.
-	ampleFreeBytes = 1 << 30
+	// truncateStepBytes is how much of a removed file is freed in one step.
+	truncateStepBytes = 4 << 20
+	// gradualDeleteMinFreeBytes decides whether the blocks of removed files are freed gradually or
+	// at once. They are freed gradually only if the free space is at least
+	// gradualDeleteMinFreeBytes plus four times the size of those files.
+	gradualDeleteMinFreeBytes = 1 << 30
 )
 
 // remove unlinks a file at once, but frees the blocks of a large file in the background. On a file
@@ -20,11 +20,12 @@ const (
 // caller and all syncs of the log for about 50 ms.
 func (f *osFS) remove(path string) error {
 	info, err := os.Lstat(path)
-	if err != nil || info.Size() <= shrinkBytes {
+	if err != nil || info.Size() <= truncateStepBytes {
 		return os.Remove(path)
 	}
 	size := info.Size()
-	if free, err := f.Free(); err != nil || free < ampleFreeBytes+4*(size+f.freeingBytes.Load()) {
+	free, err := f.Free()
+	if err != nil || free < gradualDeleteMinFreeBytes+4*(size+f.bytesBeingFreed.Load()) {
 		return os.Remove(path)
 	}
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
@@ -35,24 +36,24 @@ func (f *osFS) remove(path string) error {
 		file.Close()
 		return err
 	}
-	f.freeingBytes.Add(size)
+	f.bytesBeingFreed.Add(size)
 	go func() {
-		defer f.freeingBytes.Add(-size)
-		f.shrinkMu.Lock()
-		defer f.shrinkMu.Unlock()
-		freeGradually(file, size)
+		defer f.bytesBeingFreed.Add(-size)
+		f.gradualFreeMu.Lock()
+		defer f.gradualFreeMu.Unlock()
+		truncateGradually(file, size)
 	}()
 	return nil
 }
 
-// freeGradually gradually frees the blocks of an unlinked file, and closes it. If a step fails,
+// truncateGradually gradually frees the blocks of an unlinked file, and closes it. If a step fails,
 // closing the file frees the rest.
-func freeGradually(file *os.File, size int64) {
+func truncateGradually(file *os.File, size int64) {
 	defer file.Close()
-	if !isUnshared(file) {
+	if !fileHasNoOtherUsers(file) {
 		return
 	}
-	for size -= shrinkBytes; size > 0; size -= shrinkBytes {
+	for size -= truncateStepBytes; size > 0; size -= truncateStepBytes {
 		began := time.Now()
 		// Sync after each step. Otherwise the file system's journal would collect the steps, and
 		// the log's next sync would wait for all of them.
@@ -63,9 +64,10 @@ func freeGradually(file *os.File, size int64) {
 	}
 }
 
-// isUnshared reports whether no other process can read the file. A backup may have a hard link to
-// it or be copying it. The kernel grants a write lease only if no other process has the file open.
-func isUnshared(file *os.File) bool {
+// fileHasNoOtherUsers reports whether no other process can read the file. A backup may have a hard
+// link to it or be copying it. The kernel grants a write lease only if no other process has the
+// file open.
+func fileHasNoOtherUsers(file *os.File) bool {
 	lease := func(kind uintptr) bool {
 		_, _, errno := syscall.Syscall(syscall.SYS_FCNTL, file.Fd(), syscall.F_SETLEASE, kind)
 		return errno == 0

@@ -10,7 +10,7 @@ import (
 )
 
 func TestRemovedFileStaysIntactWhileStillReferenced(t *testing.T) {
-	const size = 3 * shrinkBytes
+	const size = 3 * truncateStepBytes
 	f := &osFS{dir: t.TempDir()}
 	path := func(name string) string { return filepath.Join(f.dir, name) }
 	names := []string{"alone", "linked", "read"}
@@ -26,7 +26,7 @@ func TestRemovedFileStaysIntactWhileStillReferenced(t *testing.T) {
 		require.NoError(t, f.Remove(name))
 		require.NoFileExists(t, path(name))
 	}
-	require.Eventually(t, func() bool { return f.freeingBytes.Load() == 0 }, time.Minute,
+	require.Eventually(t, func() bool { return f.bytesBeingFreed.Load() == 0 }, time.Minute,
 		time.Millisecond)
 	info, err := reader.Stat()
 	require.NoError(t, err)

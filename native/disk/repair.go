@@ -23,17 +23,18 @@ func (l *Log) CheckHeads() error {
 		return newCorruptError(manifestName, 0,
 			"the file is missing, or has changed since it was written")
 	}
-	for _, s := range l.segs {
+	for _, s := range l.segments {
 		again, err := l.openSegment(s.seq)
 		again.file.Close()
-		if err == nil && (again.salt != s.salt || !bytes.Equal(again.head, s.head)) {
+		if err == nil &&
+			(again.crcSalt != s.crcSalt || !bytes.Equal(again.headerRecord, s.headerRecord)) {
 			err = newCorruptError(s.name, 0, "the header has changed since it was written")
 		}
 		if err != nil {
-			return l.damaged.addFromError(err)
+			return l.damagedFiles.addFromError(err)
 		}
 	}
-	return l.checkSummaries()
+	return l.checkSummaryFiles()
 }
 
 // MarkDamaged records in the manifest whether the directory has damage that is not repaired yet.
@@ -43,13 +44,13 @@ func (l *Log) MarkDamaged(damaged bool) error {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
 	if !damaged {
-		l.damaged.forget()
+		l.damagedFiles.reset()
 	}
 	m := l.manifest
-	if m.damaged == damaged {
+	if m.logDamaged == damaged {
 		return nil
 	}
-	m.damaged = damaged
+	m.logDamaged = damaged
 	return l.writeManifest(m)
 }
 
@@ -63,10 +64,10 @@ func (l *Log) Roll() (first uint64, err error) {
 	if err := l.flush(); err != nil {
 		return 0, err
 	}
-	if err := l.roll(); errors.Is(err, ErrNoRoom) {
+	if err := l.rollSegment(); errors.Is(err, ErrNoRoom) {
 		return 0, err
 	} else if err != nil {
-		return 0, l.fail(err)
+		return 0, l.markFailed(err)
 	}
-	return l.segs[len(l.segs)-1].first, nil
+	return l.segments[len(l.segments)-1].firstLSN, nil
 }

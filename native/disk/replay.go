@@ -15,7 +15,7 @@ import (
 // Replay cuts off a torn tail, and reports damage as a *CorruptError with the file and offset. If a
 // callback fails, Replay stops and returns its error. Replay may be called only once.
 func (l *Log) Replay(header func([]byte) error, record func(lsn uint64, rec []byte) error) error {
-	r := replay{onRecord: record}
+	r := logReplayer{onRecord: record}
 	if header != nil {
 		r.onHeader = func(s Segment) error { return header(s.Head) }
 	}
@@ -35,14 +35,14 @@ type Gap struct {
 // are damaged. It may be called repeatedly until the first Append.
 func (l *Log) ReplayWithGaps(header func(Segment) error, gap func(Gap) error,
 	record func(lsn uint64, rec []byte) error) error {
-	return l.replay(replay{onHeader: header, onGap: gap, onRecord: record})
+	return l.replay(logReplayer{onHeader: header, onGap: gap, onRecord: record})
 }
 
 // Skipped returns the damage that Open or ReplayWithGaps has skipped, or nil. The damage stays on
 // the disk until the affected segments are released.
-func (l *Log) Skipped() error { return errors.Join(l.skippedDamage, l.gaps) }
+func (l *Log) Skipped() error { return errors.Join(l.openDamageErr, l.replayGapsErr) }
 
-func (l *Log) replay(r replay) error {
+func (l *Log) replay(r logReplayer) error {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
 	if l.fatalErr != nil {
@@ -51,58 +51,61 @@ func (l *Log) replay(r replay) error {
 	if l.replayed && (r.onGap == nil || l.stats.Records > 0) {
 		return errors.New("disk: Replay was called twice")
 	}
-	r.log, r.nextLSN, l.gaps = l, l.segs[0].first, nil
-	for i := range l.segs {
+	r.log, r.nextLSN, l.replayGapsErr = l, l.segments[0].firstLSN, nil
+	for i := range l.segments {
 		if err := r.readSegment(i); err != nil {
 			return err
 		}
 	}
-	if err := l.fail(r.finish()); err != nil {
+	if err := l.markFailed(r.syncLastBatch()); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.nextLSN, l.durableLSN = r.nextLSN, r.nextLSN-1
-	l.replayed, l.foundTrailer, l.lostEnd = true, r.trailer, cmp.Or(l.ignoredDamage, r.lostEnd)
+	l.replayed, l.replayedTrailer = true, r.newestTrailer
+	l.lostTailErr = cmp.Or(l.emptySegmentErr, r.lostTailErr)
 	return nil
 }
 
-// replay holds the state of one pass over the whole log.
-type replay struct {
-	log           *Log
-	onHeader      func(Segment) error
-	onRecord      func(uint64, []byte) error
-	onGap         func(Gap) error // nil if no gap is tolerated
-	w             readWindow
-	nextLSN       uint64     // LSN of the next record
-	off           int64      // segment offset of the next record
-	batchStart    int64      // segment offset at which the previous record's batch started
-	laterRecords  []leftover // the intact records after the segment's first unreadable one, by LSN
-	searchedLater bool       // laterRecords has been computed for this segment
-	trailer       Summary    // the newest trailer found so far
-	lostEnd       error      // unreadable bytes may hide records after the last one
+// logReplayer holds the state of one pass over the whole log.
+type logReplayer struct {
+	log             *Log
+	onHeader        func(Segment) error
+	onRecord        func(uint64, []byte) error
+	onGap           func(Gap) error // nil if no gap is tolerated
+	window          readWindow
+	nextLSN         uint64            // LSN of the next record
+	offset          int64             // segment offset of the next record
+	batchOffset     int64             // segment offset at which the previous record's batch started
+	recordsAfterGap []recordCandidate // intact records after the segment's first bad one, by LSN
+	scannedAfterGap bool              // recordsAfterGap has been computed for this segment
+	newestTrailer   Summary           // the newest trailer found so far
+	lostTailErr     error             // unreadable bytes may hide records after the last one
 }
 
 // readSegment reads the records of the i-th segment.
-func (r *replay) readSegment(i int) error {
-	s := r.log.segs[i]
-	if s.first != r.nextLSN {
-		return newCorruptError(s.name, 32, "begins with record %d instead of %d", s.first,
+func (r *logReplayer) readSegment(i int) error {
+	s := r.log.segments[i]
+	if s.firstLSN != r.nextLSN {
+		return newCorruptError(s.name, 32, "begins with record %d instead of %d", s.firstLSN,
 			r.nextLSN)
 	}
-	if r.onHeader != nil && s.head != nil {
-		if err := r.onHeader(Segment{First: s.first, Head: s.head, Name: s.name}); err != nil {
+	if r.onHeader != nil && s.headerRecord != nil {
+		err := r.onHeader(Segment{First: s.firstLSN, Head: s.headerRecord, Name: s.name})
+		if err != nil {
 			return err
 		}
 	}
-	r.w.open(s.file, s.size)
-	r.off, r.batchStart, r.searchedLater, s.index = s.dataOffset, s.dataOffset, false, s.index[:0]
+	r.window.reset(s.file, s.size)
+	r.offset, r.batchOffset = s.dataOffset, s.dataOffset
+	r.scannedAfterGap, s.index = false, s.index[:0]
 	// Stop where the next segment begins. A damaged segment can have the remains of a torn write
 	// after that point, because it was not erased.
-	for i+1 == len(r.log.segs) || r.nextLSN < r.log.segs[i+1].first {
-		f, b, ok, err := r.w.readRecord(s, r.off, r.nextLSN)
+	for i+1 == len(r.log.segments) || r.nextLSN < r.log.segments[i+1].firstLSN {
+		f, b, ok, err := r.window.readRecord(s, r.offset, r.nextLSN)
 		if err != nil {
-			return fmt.Errorf("disk: reading %s at %d: %w", s.name, r.off, err)
+			return fmt.Errorf("disk: reading %s at %d: %w", s.name, r.offset, err)
 		}
 		if !ok {
 			resumed, err := r.handleUnreadable(i)
@@ -114,60 +117,62 @@ func (r *replay) readSegment(i int) error {
 			}
 			continue
 		}
-		if f.index == 0 {
-			r.batchStart = r.off
+		if f.indexInBatch == 0 {
+			r.batchOffset = r.offset
 		}
-		s.addToIndex(f.lsn, r.off)
-		if err := r.onRecord(f.lsn, b[frameBytes:]); err != nil {
+		s.addToIndex(f.lsn, r.offset)
+		if err := r.onRecord(f.lsn, b[frameHeaderBytes:]); err != nil {
 			return err
 		}
-		r.off += int64(len(b))
+		r.offset += int64(len(b))
 		r.nextLSN++
 	}
 	return nil
 }
 
 // tolerateDamage records damage in a segment, or returns it if the caller accepts no gaps.
-func (r *replay) tolerateDamage(s *segment, damage error) error {
+func (r *logReplayer) tolerateDamage(s *segment, damage error) error {
 	if damage == nil || r.onGap == nil {
 		return damage
 	}
-	s.damaged, r.log.gaps = true, errors.Join(r.log.gaps, r.log.damaged.addFromError(damage))
+	s.damaged = true
+	r.log.replayGapsErr = errors.Join(r.log.replayGapsErr, r.log.damagedFiles.addFromError(damage))
 	return nil
 }
 
 // handleUnreadable handles the point in the i-th segment where the next record cannot be read. It
 // decides whether the segment is complete, torn or damaged, and reports whether reading resumes
 // after a gap.
-func (r *replay) handleUnreadable(i int) (resumed bool, err error) {
-	s := r.log.segs[i]
-	if err := r.findLaterRecords(s); err != nil {
+func (r *logReplayer) handleUnreadable(i int) (resumed bool, err error) {
+	s := r.log.segments[i]
+	if err := r.findRecordsAfterGap(s); err != nil {
 		return false, err
 	}
 	// After a gap, replay may have followed a misdirected copy of a block. The original block can
 	// hold further records, which must not be mistaken for a torn write.
-	if s.damaged && len(r.laterRecords) > 0 && r.laterRecords[0].lsn == r.nextLSN {
-		r.resume(s)
+	if s.damaged && len(r.recordsAfterGap) > 0 && r.recordsAfterGap[0].lsn == r.nextLSN {
+		r.resumeAfterGap(s)
 		return true, nil
 	}
-	end, proof := r.durableEnd(i)
+	end, proof := r.durableEndLSN(i)
 	if end <= r.nextLSN {
-		return false, r.cutTail(s)
+		return false, r.truncateTornTail(s)
 	}
 	g := Gap{First: r.nextLSN, Next: end, Bytes: -1,
-		Err: newCorruptError(s.name, r.off, "record %d cannot be read, but %s", r.nextLSN, proof)}
+		Err: newCorruptError(s.name, r.offset, "record %d cannot be read, but %s",
+			r.nextLSN, proof)}
 	if err := r.tolerateDamage(s, g.Err); err != nil {
 		return false, err
 	}
 	// Reading resumes only where no record can be missing for another reason. After a break in a
 	// batch that may be incomplete, the rest of that batch is a torn write.
-	if resumed = len(r.laterRecords) > 0 && r.laterRecords[0].lsn <= end; resumed {
-		f := r.laterRecords[0]
-		g.Next, g.Bytes = f.lsn, max(f.off-r.off-int64(f.lsn-r.nextLSN)*frameBytes, -1)
-		r.resume(s)
+	if resumed = len(r.recordsAfterGap) > 0 && r.recordsAfterGap[0].lsn <= end; resumed {
+		f := r.recordsAfterGap[0]
+		g.Next, g.Bytes = f.lsn, max(f.offset-r.offset-int64(f.lsn-r.nextLSN)*frameHeaderBytes, -1)
+		r.resumeAfterGap(s)
 	}
-	if !resumed && i+1 == len(r.log.segs) {
-		r.lostEnd = r.w.checkReadable(s.name, r.off, s.size)
+	if !resumed && i+1 == len(r.log.segments) {
+		r.lostTailErr = r.window.checkReadable(s.name, r.offset, s.size)
 	}
 	if r.nextLSN = g.Next; g.Next == g.First { // a misdirected write only moved the record
 		return true, nil
@@ -175,99 +180,102 @@ func (r *replay) handleUnreadable(i int) (resumed bool, err error) {
 	return resumed, r.onGap(g)
 }
 
-// resume continues reading a segment at the next intact record. It tries each record only once,
-// because a failing disk may not return it a second time.
-func (r *replay) resume(s *segment) {
-	f := r.laterRecords[0]
-	r.laterRecords = r.laterRecords[1:]
-	r.off, r.batchStart, s.index = f.off, f.off, append(s.index, indexEntry{f.lsn, f.off})
+// resumeAfterGap continues reading a segment at the next intact record. It tries each record only
+// once, because a failing disk may not return it a second time.
+func (r *logReplayer) resumeAfterGap(s *segment) {
+	f := r.recordsAfterGap[0]
+	r.recordsAfterGap = r.recordsAfterGap[1:]
+	r.offset, r.batchOffset = f.offset, f.offset
+	s.index = append(s.index, indexEntry{f.lsn, f.offset})
 }
 
-// durableEnd returns the LSN after the last record of the i-th segment that is known to have been
-// durable, and describes the proof.
-func (r *replay) durableEnd(i int) (end uint64, proof string) {
-	if l := r.log; i+1 < len(l.segs) {
-		next := l.segs[i+1]
-		return next.first, fmt.Sprintf("%s begins with record %d", next.name, next.first)
+// durableEndLSN returns the LSN after the last record of the i-th segment that is known to have
+// been durable, and describes the proof.
+func (r *logReplayer) durableEndLSN(i int) (end uint64, proof string) {
+	if l := r.log; i+1 < len(l.segments) {
+		next := l.segments[i+1]
+		return next.firstLSN, fmt.Sprintf("%s begins with record %d", next.name, next.firstLSN)
 	}
 	file, _ := r.log.Summaries()
-	end = max(file.LSN, r.trailer.LSN) + 1
+	end = max(file.LSN, r.newestTrailer.LSN) + 1
 	proof = fmt.Sprintf("the log was durable up to record %d", end-1)
-	for _, f := range slices.Backward(r.laterRecords) {
+	for _, f := range slices.Backward(r.recordsAfterGap) {
 		// A batch is written only after all earlier batches are durable.
-		if f.firstOfBatch() > end {
-			return f.firstOfBatch(), fmt.Sprintf("record %d at byte %d was written after it was "+
-				"acknowledged", f.lsn, f.off)
+		if f.firstLSNOfBatch() > end {
+			return f.firstLSNOfBatch(), fmt.Sprintf(
+				"record %d at byte %d was written after it was "+
+					"acknowledged", f.lsn, f.offset)
 		}
 	}
 	return end, proof
 }
 
-// cutTail ends the log at r.off, and erases the remains of a torn write if there are any.
-func (r *replay) cutTail(s *segment) error {
-	b, err := r.w.bytesAt(r.off, frameBytes)
+// truncateTornTail ends the log at r.offset, and erases the remains of a torn write if there are
+// any.
+func (r *logReplayer) truncateTornTail(s *segment) error {
+	b, err := r.window.bytesAt(r.offset, frameHeaderBytes)
 	if err != nil {
 		return err
 	}
 	var end int64
-	for _, f := range r.laterRecords {
-		end = max(end, f.end())
+	for _, f := range r.recordsAfterGap {
+		end = max(end, f.endOffset())
 	}
 	// After the last record come zeros, a trailer, or stale data from an earlier use of the file. A
 	// frame with the expected LSN therefore indicates a torn write.
-	torn := end != 0 || len(b) == frameBytes && getFrame(b).lsn == r.nextLSN
+	torn := end != 0 || len(b) == frameHeaderBytes && decodeFrameHeader(b).lsn == r.nextLSN
 	// Unreadable bytes matter only if they may hide a record. A read error can be temporary, so the
 	// file is then kept.
-	to := r.off + frameBytes
+	to := r.offset + frameHeaderBytes
 	if torn {
 		to = s.size
 	}
-	r.lostEnd = r.w.checkReadable(s.name, r.off, to)
-	if err := r.tolerateDamage(s, r.lostEnd); err != nil {
+	r.lostTailErr = r.window.checkReadable(s.name, r.offset, to)
+	if err := r.tolerateDamage(s, r.lostTailErr); err != nil {
 		return err
 	}
 	if !torn {
 		return nil
 	}
-	r.log.cut = Cut{File: s.name, Offset: r.off, Bytes: max(end-r.off, 0)}
+	r.log.tornTail = Cut{File: s.name, Offset: r.offset, Bytes: max(end-r.offset, 0)}
 	r.log.opt.Logger.Warn("truncated a torn write at the end of the log", "dir", r.log.dir,
-		"file", s.name, "offset", r.off, "next", r.nextLSN)
+		"file", s.name, "offset", r.offset, "next", r.nextLSN)
 	if s.damaged {
 		return nil // a damaged file is kept as it is, and the next record starts a new segment
 	}
-	return r.log.fail(r.eraseTornBatch(s, end))
+	return r.log.markFailed(r.eraseTornBatch(s, end))
 }
 
-// findLaterRecords sets r.laterRecords to the intact records that follow the unreadable record at
-// r.off. It reads the rest of a segment only once, however many gaps there are.
-func (r *replay) findLaterRecords(s *segment) (err error) {
-	if !r.searchedLater {
-		if r.laterRecords, err = r.leftovers(s); err != nil {
-			return fmt.Errorf("disk: reading %s after offset %d: %w", s.name, r.off, err)
+// findRecordsAfterGap sets r.recordsAfterGap to the intact records that follow the unreadable
+// record at r.offset. It reads the rest of a segment only once, however many gaps there are.
+func (r *logReplayer) findRecordsAfterGap(s *segment) (err error) {
+	if !r.scannedAfterGap {
+		if r.recordsAfterGap, err = r.intactRecordsAfterGap(s); err != nil {
+			return fmt.Errorf("disk: reading %s after offset %d: %w", s.name, r.offset, err)
 		}
 		// A misdirected write can put later records before earlier ones.
-		slices.SortStableFunc(r.laterRecords, func(a, b leftover) int {
+		slices.SortStableFunc(r.recordsAfterGap, func(a, b recordCandidate) int {
 			return cmp.Compare(a.lsn, b.lsn)
 		})
-		r.searchedLater = true
+		r.scannedAfterGap = true
 	}
-	for len(r.laterRecords) > 0 && r.laterRecords[0].lsn < r.nextLSN {
-		r.laterRecords = r.laterRecords[1:]
+	for len(r.recordsAfterGap) > 0 && r.recordsAfterGap[0].lsn < r.nextLSN {
+		r.recordsAfterGap = r.recordsAfterGap[1:]
 	}
 	return nil
 }
 
 // eraseTornBatch zeroes the remains of a torn batch, from the tear up to end. Otherwise an old
 // record could end up directly after a newly appended one, and be mistaken for its successor.
-func (r *replay) eraseTornBatch(s *segment, end int64) error {
-	start := roundDownToBlock(r.off)
+func (r *logReplayer) eraseTornBatch(s *segment, end int64) error {
+	start := roundDownToBlock(r.offset)
 	for start < end {
-		n := min(roundUpToBlock(end)-start, windowBytes)
-		b, err := r.w.bytesAt(start, int(n))
+		n := min(roundUpToBlock(end)-start, readWindowBytes)
+		b, err := r.window.bytesAt(start, int(n))
 		if err != nil {
 			return err
 		}
-		clear(b[max(r.off-start, 0):])
+		clear(b[max(r.offset-start, 0):])
 		if err := writeDurable(s.file, b, start); err != nil {
 			return err
 		}
@@ -276,17 +284,17 @@ func (r *replay) eraseTornBatch(s *segment, end int64) error {
 	return nil
 }
 
-// finish rewrites the last batch, and positions the batch buffer at the end of the log. The process
-// that wrote the batch may have died before syncing it, in which case replay read it from the page
-// cache and it is not durable yet.
-func (r *replay) finish() error {
-	s := r.log.segs[len(r.log.segs)-1]
+// syncLastBatch rewrites the last batch, and positions the batch buffer at the end of the log. The
+// process that wrote the batch may have died before syncing it, in which case replay read it from
+// the page cache and it is not durable yet.
+func (r *logReplayer) syncLastBatch() error {
+	s := r.log.segments[len(r.log.segments)-1]
 	if s.damaged {
 		return s.file.Sync()
 	}
-	for start := roundDownToBlock(r.batchStart); start < r.off; {
-		n := min(roundUpToBlock(r.off)-start, windowBytes)
-		b, err := r.w.bytesAt(start, int(n))
+	for start := roundDownToBlock(r.batchOffset); start < r.offset; {
+		n := min(roundUpToBlock(r.offset)-start, readWindowBytes)
+		b, err := r.window.bytesAt(start, int(n))
 		if err != nil {
 			return err
 		}
@@ -295,10 +303,11 @@ func (r *replay) finish() error {
 		}
 		start += n
 	}
-	durable, err := r.w.bytesAt(roundDownToBlock(r.off), int(r.off-roundDownToBlock(r.off)))
+	lastBlock := roundDownToBlock(r.offset)
+	durable, err := r.window.bytesAt(lastBlock, int(r.offset-lastBlock))
 	if err != nil {
 		return err
 	}
-	r.log.active.reset(r.off, durable)
+	r.log.activeBatch.reset(r.offset, durable)
 	return nil
 }

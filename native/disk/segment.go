@@ -9,47 +9,47 @@ import (
 )
 
 const (
-	segmentMagic   = "synodlg1"
-	headFixedBytes = 56 // bytes before the header record
-	headCRCBytes   = 4  // bytes of the CRC after the header record
+	segmentMagic            = "synodlg1"
+	segmentHeaderFixedBytes = 56 // bytes before the header record
+	headerCRCBytes          = 4  // bytes of the CRC after the header record
 
-	// indexStride is the minimum distance between two entries in a segment's index.
-	indexStride = 32 << 10
+	// indexStrideBytes is the minimum distance between two entries in a segment's index.
+	indexStrideBytes = 32 << 10
 
-	nextName  = "next"
-	spareName = "spare"
+	nextSegmentName  = "next"
+	spareSegmentName = "spare"
 )
 
 // segment is one file of the log.
 type segment struct {
-	file       File
-	name       string
-	seq        uint64
-	first      uint64 // LSN of its first record
-	size       int64
-	salt       uint32
-	dataOffset int64        // offset of the first record
-	head       []byte       // the caller's header record
-	index      []indexEntry // some of the records, in ascending order and about indexStride apart
+	file         File
+	name         string
+	seq          uint64
+	firstLSN     uint64 // LSN of its first record
+	size         int64
+	crcSalt      uint32
+	dataOffset   int64        // offset of the first record
+	headerRecord []byte       // the caller's header record
+	index        []indexEntry // some of the records, ascending and about indexStrideBytes apart
 
 	damaged bool // Open or a replay found damage, so the file is never written again
 
-	writtenEnd    int64 // all blocks below it were written at least once; guarded by Log.ioMu
-	largeBatchEnd int64 // offset at which the last large batch ended; guarded by Log.ioMu
+	writtenEnd        int64 // all blocks below it were written at least once; guarded by Log.ioMu
+	lastLargeBatchEnd int64 // offset at which the last large batch ended; guarded by Log.ioMu
 }
 
 // zeroFillBytes returns how many zero bytes to write after a batch. The first write to a
 // preallocated block takes about 50% longer, because the file system must also update its metadata.
 // A small batch that pays this cost therefore also initializes the blocks for the batches that
 // follow. trailer is the size of the trailer, which precedes the zeros.
-func (s *segment) zeroFillBytes(b *batch, trailer int) int {
+func (s *segment) zeroFillBytes(b *recordBatch, trailer int) int {
 	const small, ahead = 32 << 10, 256 << 10
-	end := b.start + int64(roundUpToBlock(b.used)+trailer)
-	if b.used > small {
-		s.largeBatchEnd = end
+	end := b.fileOffset + int64(roundUpToBlock(b.usedBytes)+trailer)
+	if b.usedBytes > small {
+		s.lastLargeBatchEnd = end
 	}
 	// Shortly after a large batch, write no zeros: more large batches would overwrite them at once.
-	if end <= s.writtenEnd || s.largeBatchEnd > 0 && end < s.largeBatchEnd+ahead {
+	if end <= s.writtenEnd || s.lastLargeBatchEnd > 0 && end < s.lastLargeBatchEnd+ahead {
 		return 0
 	}
 	return int(min(ahead, s.size-end))
@@ -63,9 +63,9 @@ type indexEntry struct {
 
 func segmentName(seq uint64) string { return fmt.Sprintf("log-%08d", seq) }
 
-// addToIndex adds a record to the index if it is at least indexStride past the previous entry.
+// addToIndex adds a record to the index if it is at least indexStrideBytes past the previous entry.
 func (s *segment) addToIndex(lsn uint64, at int64) {
-	if n := len(s.index); n == 0 || at-s.index[n-1].offset >= indexStride {
+	if n := len(s.index); n == 0 || at-s.index[n-1].offset >= indexStrideBytes {
 		s.index = append(s.index, indexEntry{lsn, at})
 	}
 }
@@ -85,52 +85,52 @@ func (s *segment) indexEntryBefore(lsn uint64) indexEntry {
 		return s.index[i]
 	}
 	if i == 0 {
-		return indexEntry{s.first, s.dataOffset}
+		return indexEntry{s.firstLSN, s.dataOffset}
 	}
 	return s.index[i-1]
 }
 
 // allocateIndex allocates the segment's whole index, so that addToIndex never has to allocate.
-func (s *segment) allocateIndex() { s.index = make([]indexEntry, 0, s.size/indexStride+1) }
+func (s *segment) allocateIndex() { s.index = make([]indexEntry, 0, s.size/indexStrideBytes+1) }
 
-// headBytes returns the size of a segment header whose header record has the given length, rounded
-// up to whole blocks.
-func headBytes(record int) int64 {
-	return roundUpToBlock(int64(headFixedBytes + record + headCRCBytes))
+// segmentHeaderBytes returns the size of a segment header whose header record has the given length,
+// rounded up to whole blocks.
+func segmentHeaderBytes(record int) int64 {
+	return roundUpToBlock(int64(segmentHeaderFixedBytes + record + headerCRCBytes))
 }
 
-// appendHead encodes the header of s into a new aligned buffer of whole blocks.
-func (s *segment) appendHead(id ID) []byte {
+// encodeHeader encodes the header of s into a new aligned buffer of whole blocks.
+func (s *segment) encodeHeader(id ID) []byte {
 	b := alignedBuffer(int(s.dataOffset))
 	le := binary.LittleEndian
 	copy(b, segmentMagic)
 	copy(b[8:], id[:])
 	le.PutUint64(b[24:], s.seq)
-	le.PutUint64(b[32:], s.first)
+	le.PutUint64(b[32:], s.firstLSN)
 	le.PutUint64(b[40:], uint64(s.size))
-	le.PutUint32(b[48:], s.salt)
-	le.PutUint32(b[52:], uint32(len(s.head)))
-	n := headFixedBytes + copy(b[headFixedBytes:], s.head)
-	le.PutUint32(b[n:], crc32.Checksum(b[:n], castagnoli))
+	le.PutUint32(b[48:], s.crcSalt)
+	le.PutUint32(b[52:], uint32(len(s.headerRecord)))
+	n := segmentHeaderFixedBytes + copy(b[segmentHeaderFixedBytes:], s.headerRecord)
+	le.PutUint32(b[n:], crc32.Checksum(b[:n], crc32cTable))
 	return b
 }
 
-// readHead fills in s from its file's header, and returns the disk ID stored there. A header is
+// readHeader fills in s from its file's header, and returns the disk ID stored there. A header is
 // durable before the file gets its final name, so a bad header is always damage and never a torn
-// write. If the header is intact but the file has the wrong size, readHead fills in s and returns
+// write. If the header is intact but the file has the wrong size, readHeader fills in s and returns
 // an error too.
-func (s *segment) readHead() (ID, error) {
+func (s *segment) readHeader() (ID, error) {
 	size, err := s.file.Size()
 	if err != nil {
-		return ID{}, asDamage(s.name, 0, err)
+		return ID{}, wrapMediumError(s.name, 0, err)
 	}
-	w := readWindow{file: s.file, size: roundUpToBlock(size), buf: alignedBuffer(blockBytes)}
-	b, err := w.bytesAt(0, headFixedBytes)
+	w := readWindow{file: s.file, fileSize: roundUpToBlock(size), buf: alignedBuffer(blockBytes)}
+	b, err := w.bytesAt(0, segmentHeaderFixedBytes)
 	if err != nil {
 		return ID{}, err
 	}
-	if len(b) < headFixedBytes || string(b[:8]) != segmentMagic {
-		return ID{}, cmp.Or(w.checkReadable(s.name, 0, headFixedBytes),
+	if len(b) < segmentHeaderFixedBytes || string(b[:8]) != segmentMagic {
+		return ID{}, cmp.Or(w.checkReadable(s.name, 0, segmentHeaderFixedBytes),
 			newCorruptError(s.name, 0, "no valid segment header (the file has %d bytes)", size))
 	}
 	le := binary.LittleEndian
@@ -140,11 +140,11 @@ func (s *segment) readHead() (ID, error) {
 			newCorruptError(s.name, 52, "the header record has %d bytes, but the limit is %d", n,
 				maxHeaderBytes)
 	}
-	end := headFixedBytes + int(n)
-	if b, err = w.bytesAt(0, end+headCRCBytes); err != nil {
+	end := segmentHeaderFixedBytes + int(n)
+	if b, err = w.bytesAt(0, end+headerCRCBytes); err != nil {
 		return ID{}, err
 	}
-	if len(b) < end+headCRCBytes || le.Uint32(b[end:]) != crc32.Checksum(b[:end], castagnoli) {
+	if len(b) < end+headerCRCBytes || le.Uint32(b[end:]) != crc32.Checksum(b[:end], crc32cTable) {
 		return ID{}, newCorruptError(s.name, 0, "CRC-32C mismatch in the header")
 	}
 	if seq := le.Uint64(b[24:]); seq != s.seq {
@@ -153,8 +153,9 @@ func (s *segment) readHead() (ID, error) {
 	if le.Uint64(b[32:]) == 0 {
 		return ID{}, newCorruptError(s.name, 32, "the first record has number 0")
 	}
-	s.first, s.size, s.salt = le.Uint64(b[32:]), int64(le.Uint64(b[40:])), le.Uint32(b[48:])
-	s.head, s.dataOffset = append([]byte{}, b[headFixedBytes:end]...), headBytes(int(n))
+	s.firstLSN, s.size, s.crcSalt = le.Uint64(b[32:]), int64(le.Uint64(b[40:])), le.Uint32(b[48:])
+	s.headerRecord = append([]byte{}, b[segmentHeaderFixedBytes:end]...)
+	s.dataOffset = segmentHeaderBytes(int(n))
 	if s.size != size || s.dataOffset > size {
 		err = newCorruptError(s.name, 40, "the file has %d bytes, but its header says %d", size,
 			s.size)

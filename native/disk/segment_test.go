@@ -7,14 +7,14 @@ import (
 )
 
 func TestSegmentIsZeroedAheadOnlyForSmallBatchesAndNotPastItsEnd(t *testing.T) {
-	s, b := &segment{size: 1 << 20}, &batch{start: blockBytes, used: 100}
+	s, b := &segment{size: 1 << 20}, &recordBatch{fileOffset: blockBytes, usedBytes: 100}
 	require.Equal(t, 256<<10, s.zeroFillBytes(b, 0))
 	s.writtenEnd = 2 * blockBytes
 	require.Zero(t, s.zeroFillBytes(b, 0))
-	b.used = 100 << 10
+	b.usedBytes = 100 << 10
 	require.Zero(t, s.zeroFillBytes(b, 0))
-	b.start, b.used = 26*blockBytes, 100
+	b.fileOffset, b.usedBytes = 26*blockBytes, 100
 	require.Zero(t, s.zeroFillBytes(b, 0), "it follows a large one")
-	b.start, b.used = s.size-3*blockBytes, 100
+	b.fileOffset, b.usedBytes = s.size-3*blockBytes, 100
 	require.Equal(t, 2*blockBytes, s.zeroFillBytes(b, 0))
 }

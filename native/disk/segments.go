@@ -8,22 +8,22 @@ import (
 	"slices"
 )
 
-// removeReleased deletes the segments that are older than any that the manifest lists. A power
-// failure during Release can leave them behind. A segment that is newer than any listed one is
-// reported as damage. If the log keeps a summary and is damaged, the old segments are set aside.
-func (l *Log) removeReleased(present []uint64) error {
+// removeObsoleteSegments deletes the segments that are older than any that the manifest lists. A
+// power failure during Release can leave them behind. A segment that is newer than any listed one
+// is reported as damage. If the log keeps a summary and is damaged, the old segments are set aside.
+func (l *Log) removeObsoleteSegments(present []uint64) error {
 	for _, seq := range present {
-		if seq > l.manifest.newest && !l.opt.KeepSummary {
+		if seq > l.manifest.newestSegment && !l.opt.KeepSummary {
 			return newCorruptError(segmentName(seq), 0,
 				"unexpected file: DISK lists segments %d to %d",
-				l.manifest.oldest, l.manifest.newest)
+				l.manifest.oldestSegment, l.manifest.newestSegment)
 		}
-		if seq < l.manifest.oldest {
+		if seq < l.manifest.oldestSegment {
 			// In a damaged directory, the file may hold the only data that is left.
-			if l.skippedDamage != nil || l.manifest.damaged {
+			if l.openDamageErr != nil || l.manifest.logDamaged {
 				l.NoteDamage(newCorruptError(segmentName(seq), 0, "it was released"))
 			}
-			if err := l.damaged.discard(l.fs, segmentName(seq)); err != nil {
+			if err := l.damagedFiles.removeOrQuarantine(l.fs, segmentName(seq)); err != nil {
 				return err
 			}
 		}
@@ -35,30 +35,30 @@ func (l *Log) removeReleased(present []uint64) error {
 // It reuses the spare file if there is one of the right size. If the disk is full, the error wraps
 // ErrNoRoom and the log is unchanged.
 func (l *Log) newSegment(seq, first uint64) (*segment, error) {
-	s := &segment{name: segmentName(seq), seq: seq, first: first, size: l.opt.SegmentBytes}
-	s.head = l.opt.Header(nil)
-	s.dataOffset = headBytes(len(s.head))
-	if s.dataOffset > l.maxHead {
+	s := &segment{name: segmentName(seq), seq: seq, firstLSN: first, size: l.opt.SegmentBytes}
+	s.headerRecord = l.opt.Header(nil)
+	s.dataOffset = segmentHeaderBytes(len(s.headerRecord))
+	if s.dataOffset > l.maxHeaderBytes {
 		return nil, fmt.Errorf("disk: the header record has %d bytes, but the limit is %d",
-			len(s.head), l.maxHead)
+			len(s.headerRecord), l.maxHeaderBytes)
 	}
 	var salt [4]byte
 	if _, err := io.ReadFull(l.opt.Rand, salt[:]); err != nil {
 		return nil, fmt.Errorf("disk: generating a salt: %w", err)
 	}
-	s.salt = binary.LittleEndian.Uint32(salt[:])
-	name, err := l.openBlank(s)
+	s.crcSalt = binary.LittleEndian.Uint32(salt[:])
+	name, err := l.openBlankSegment(s)
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.file.WriteAt(s.appendHead(l.id), 0)
+	_, err = s.file.WriteAt(s.encodeHeader(l.id), 0)
 	// Sync before renaming. A file with a segment's name then always has a complete header, so a
 	// bad header is proof of damage.
 	if err == nil {
 		err = s.file.Sync()
 	}
 	if err == nil {
-		_, err = l.damaged.quarantine(l.fs, s.name)
+		_, err = l.damagedFiles.quarantine(l.fs, s.name)
 	}
 	if err == nil {
 		err = l.fs.Rename(name, s.name)
@@ -80,26 +80,27 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 	return s, nil
 }
 
-// openBlank opens a file for a new segment, and returns its name. It reuses the file of a discarded
-// segment if there is one.
-func (l *Log) openBlank(s *segment) (name string, err error) {
-	if s.file, err = l.fs.Open(spareName); err == nil {
-		if size, err := s.file.Size(); err == nil && size == s.size && s.eraseAbandoned() == nil {
+// openBlankSegment opens a file for a new segment, and returns its name. It reuses the file of a
+// discarded segment if there is one.
+func (l *Log) openBlankSegment(s *segment) (name string, err error) {
+	if s.file, err = l.fs.Open(spareSegmentName); err == nil {
+		if size, err := s.file.Size(); err == nil && size == s.size && s.eraseStaleHeader() == nil {
 			s.writtenEnd = size
-			return spareName, nil
+			return spareSegmentName, nil
 		}
 		s.file.Close()
 	}
 	s.file, err = l.createSegment()
-	return nextName, err
+	return nextSegmentName, err
 }
 
-// eraseAbandoned durably erases a header with this segment's number, which a crash in newSegment
+// eraseStaleHeader durably erases a header with this segment's number, which a crash in newSegment
 // may have left in the file. If the device lost the write of the new header, the old one would pass
 // for it, and its salt would hide every record.
-func (s *segment) eraseAbandoned() error {
+func (s *segment) eraseStaleHeader() error {
 	old := segment{seq: s.seq, file: s.file}
-	if _, _ = old.readHead(); old.head == nil { // the error only says why there is no such header
+	_, _ = old.readHeader() // the error only says why there is no such header
+	if old.headerRecord == nil {
 		return nil
 	}
 	if _, err := s.file.WriteAt(alignedBuffer(blockBytes), 0); err != nil {
@@ -108,30 +109,30 @@ func (s *segment) eraseAbandoned() error {
 	return s.file.Sync()
 }
 
-// roll starts the next segment. The batch must be empty, and the caller holds ioMu. If the error
-// wraps ErrNoRoom, the call may be retried.
-func (l *Log) roll() error {
+// rollSegment starts the next segment. The batch must be empty, and the caller holds ioMu. If the
+// error wraps ErrNoRoom, the call may be retried.
+func (l *Log) rollSegment() error {
 	if l.manifestStale { // Open tolerates only one segment that the manifest does not list
 		if err := l.writeManifest(l.manifest); err != nil {
 			return err
 		}
 	}
-	last := l.segs[len(l.segs)-1]
+	last := l.segments[len(l.segments)-1]
 	s, err := l.newSegment(last.seq+1, l.nextLSN)
 	if err != nil {
 		return err
 	}
 	l.filesMu.Lock()
 	l.mu.Lock()
-	l.segs = append(l.segs, s)
-	l.hasSpare = false
-	l.active.reset(s.dataOffset, nil)
+	l.segments = append(l.segments, s)
+	l.hasSpareSegment = false
+	l.activeBatch.reset(s.dataOffset, nil)
 	l.stats.Segments++
 	l.mu.Unlock()
 	l.filesMu.Unlock()
 
-	l.refreshSummary()
-	l.manifest.newest, l.manifestStale = s.seq, true
+	l.refreshSummaryFiles()
+	l.manifest.newestSegment, l.manifestStale = s.seq, true
 	if err := l.writeManifest(l.manifest); !errors.Is(err, ErrNoRoom) {
 		return err
 	}
@@ -150,9 +151,9 @@ type Segment struct {
 func (l *Log) Segments() []Segment {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	out := make([]Segment, len(l.segs))
-	for i, s := range l.segs {
-		out[i] = Segment{First: s.first, Head: s.head, Name: s.name}
+	out := make([]Segment, len(l.segments))
+	for i, s := range l.segments {
+		out[i] = Segment{First: s.firstLSN, Head: s.headerRecord, Name: s.name}
 	}
 	return out
 }
@@ -170,7 +171,7 @@ func (l *Log) Release(below uint64) error {
 	err := l.checkWritable()
 	l.mu.Unlock()
 	n := 0
-	for err == nil && n+1 < len(l.segs) && l.segs[n+1].first <= below {
+	for err == nil && n+1 < len(l.segments) && l.segments[n+1].firstLSN <= below {
 		n++
 	}
 	if err != nil || n == 0 {
@@ -179,44 +180,44 @@ func (l *Log) Release(below uint64) error {
 	// Update the manifest first, so that a crash can leave unused files behind, but never a missing
 	// segment.
 	named := l.manifest
-	named.oldest = l.segs[n].seq
+	named.oldestSegment = l.segments[n].seq
 	if err := l.writeManifest(named); errors.Is(err, ErrNoRoom) {
 		return err
 	} else if err != nil {
-		return l.fail(err)
+		return l.markFailed(err)
 	}
-	if err := l.dropSegments(n); err != nil || l.skippedDamage == nil {
-		return l.fail(err)
+	if err := l.dropSegments(n); err != nil || l.openDamageErr == nil {
+		return l.markFailed(err)
 	}
-	present, err := l.segmentNumbers() // segments that Open skipped are not in l.segs
+	present, err := l.segmentNumbers() // segments that Open skipped are not in l.segments
 	if err == nil {
-		err = l.removeReleased(present)
+		err = l.removeObsoleteSegments(present)
 	}
-	return l.fail(err)
+	return l.markFailed(err)
 }
 
-// dropSegments removes the first n segments from l.segs and from the directory. The caller holds
-// ioMu.
+// dropSegments removes the first n segments from l.segments and from the directory. The caller
+// holds ioMu.
 func (l *Log) dropSegments(n int) error {
 	l.filesMu.Lock()
 	defer l.filesMu.Unlock()
 	l.mu.Lock()
-	gone := slices.Clone(l.segs[:n])
-	l.segs = slices.Delete(l.segs, 0, n)
+	gone := slices.Clone(l.segments[:n])
+	l.segments = slices.Delete(l.segments, 0, n)
 	l.mu.Unlock()
 	for _, s := range gone {
 		if err := s.file.Close(); err != nil {
 			return err
 		}
-		aside, err := l.damaged.quarantine(l.fs, s.name)
+		aside, err := l.damagedFiles.quarantine(l.fs, s.name)
 		switch {
 		case aside || err != nil:
 		// Never rename over an existing spare file: the rename would block until that file's blocks
 		// are freed.
-		case !l.hasSpare && s.size == l.opt.SegmentBytes:
-			err = l.fs.Rename(s.name, spareName)
+		case !l.hasSpareSegment && s.size == l.opt.SegmentBytes:
+			err = l.fs.Rename(s.name, spareSegmentName)
 			l.mu.Lock()
-			l.hasSpare = err == nil
+			l.hasSpareSegment = err == nil
 			l.mu.Unlock()
 		default:
 			err = l.fs.Remove(s.name)

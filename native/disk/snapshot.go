@@ -28,14 +28,14 @@ import (
 // taken from another snapshot. A file gets its final name only when it is complete and durable, so
 // an unreadable snapshot is always damage and never a torn write.
 const (
-	snapshotMagic  = "synodsn1"
-	snapshotHead   = 20
-	chunkHead      = 8
-	chunkBytes     = 64 << 10
-	maxChunkBytes  = 1 << 20
-	snapshotPrefix = "snap-"
-	snapshotNew    = "snapshot.new"
-	snapshotPart   = "snapshot.part"
+	snapshotMagic         = "synodsn1"
+	snapshotHeaderBytes   = 20
+	chunkHeaderBytes      = 8
+	snapshotChunkBytes    = 64 << 10
+	maxSnapshotChunkBytes = 1 << 20
+	snapshotFilePrefix    = "snap-"
+	tempSnapshotName      = "snapshot.new"
+	incomingSnapshotName  = "snapshot.part"
 )
 
 // Snapshots manages the snapshots in a log's directory. It may be used concurrently with the log.
@@ -43,14 +43,18 @@ const (
 type Snapshots struct {
 	fs           FS
 	writtenBytes *atomic.Int64 // bytes written so far of the snapshot in progress
-	damaged      *damagedFiles
+	damagedFiles *damagedFiles
 }
 
 // Snapshots gives access to the snapshots in the directory of the log.
-func (l *Log) Snapshots() *Snapshots { return &Snapshots{l.fs, &l.snapshotBytes, l.damaged} }
+func (l *Log) Snapshots() *Snapshots {
+	return &Snapshots{l.fs, &l.snapshotBytesWritten, l.damagedFiles}
+}
 
 // SnapshotName returns the file name of the snapshot with the given number.
-func SnapshotName(number uint64) string { return fmt.Sprintf("%s%020d", snapshotPrefix, number) }
+func SnapshotName(number uint64) string {
+	return fmt.Sprintf("%s%020d", snapshotFilePrefix, number)
+}
 
 // List returns the numbers of all snapshots, newest first.
 func (s *Snapshots) List() ([]uint64, error) {
@@ -60,7 +64,7 @@ func (s *Snapshots) List() ([]uint64, error) {
 	}
 	var out []uint64
 	for _, name := range names {
-		digits, ok := strings.CutPrefix(name, snapshotPrefix)
+		digits, ok := strings.CutPrefix(name, snapshotFilePrefix)
 		n, err := strconv.ParseUint(digits, 10, 64)
 		if ok && err == nil && name == SnapshotName(n) {
 			out = append(out, n)
@@ -95,7 +99,7 @@ func (s *Snapshots) Keep(numbers ...uint64) error {
 		if slices.Contains(numbers, n) {
 			continue
 		}
-		if err := s.damaged.discard(s.fs, SnapshotName(n)); err != nil {
+		if err := s.damagedFiles.removeOrQuarantine(s.fs, SnapshotName(n)); err != nil {
 			return err
 		}
 	}
@@ -104,33 +108,33 @@ func (s *Snapshots) Keep(numbers ...uint64) error {
 
 // SnapshotWriter writes a snapshot. It holds less than 1 MiB of it in memory.
 type SnapshotWriter struct {
-	s      *Snapshots
-	file   *appender
-	number uint64
-	buf    []byte // the current chunk, starting with space for its header
-	crc    uint32
-	total  uint64
-	err    error
+	snapshots    *Snapshots
+	file         *fileAppender
+	number       uint64
+	buf          []byte // the current chunk, starting with space for its header
+	crc          uint32
+	payloadBytes uint64
+	err          error
 }
 
 // Create starts a new snapshot, replacing any that was started but not committed.
 func (s *Snapshots) Create(number uint64) (*SnapshotWriter, error) {
-	file, err := newAppender(s.fs, snapshotNew)
+	file, err := newFileAppender(s.fs, tempSnapshotName)
 	if err != nil {
 		return nil, err
 	}
-	w := &SnapshotWriter{s: s, file: file, number: number,
-		buf: make([]byte, chunkHead, chunkHead+chunkBytes)}
+	w := &SnapshotWriter{snapshots: s, file: file, number: number,
+		buf: make([]byte, chunkHeaderBytes, chunkHeaderBytes+snapshotChunkBytes)}
 	b := binary.LittleEndian.AppendUint64([]byte(snapshotMagic), number)
-	w.crc = crc32.Checksum(b, castagnoli)
-	w.put(binary.LittleEndian.AppendUint32(b, w.crc))
+	w.crc = crc32.Checksum(b, crc32cTable)
+	w.writeRaw(binary.LittleEndian.AppendUint32(b, w.crc))
 	return w, nil
 }
 
-func (w *SnapshotWriter) put(b []byte) {
+func (w *SnapshotWriter) writeRaw(b []byte) {
 	if w.err == nil {
-		w.err = w.file.add(b)
-		w.s.writtenBytes.Store(w.file.offset)
+		w.err = w.file.append(b)
+		w.snapshots.writtenBytes.Store(w.file.offset)
 	}
 }
 
@@ -149,25 +153,25 @@ func (w *SnapshotWriter) Write(b []byte) (int, error) {
 
 // writeChunk writes the buffered bytes as one chunk.
 func (w *SnapshotWriter) writeChunk() {
-	n := len(w.buf) - chunkHead
-	w.crc = crc32.Update(w.crc, castagnoli, w.buf[chunkHead:])
+	n := len(w.buf) - chunkHeaderBytes
+	w.crc = crc32.Update(w.crc, crc32cTable, w.buf[chunkHeaderBytes:])
 	binary.LittleEndian.PutUint32(w.buf, uint32(n))
 	binary.LittleEndian.PutUint32(w.buf[4:], w.crc)
-	w.put(w.buf)
-	w.total += uint64(n)
-	w.buf = w.buf[:chunkHead]
+	w.writeRaw(w.buf)
+	w.payloadBytes += uint64(n)
+	w.buf = w.buf[:chunkHeaderBytes]
 }
 
 // Commit makes the snapshot durable under its final name.
 func (w *SnapshotWriter) Commit() error {
-	if len(w.buf) > chunkHead {
+	if len(w.buf) > chunkHeaderBytes {
 		w.writeChunk()
 	}
-	total := binary.LittleEndian.AppendUint64(nil, w.total)
-	b := binary.LittleEndian.AppendUint32(make([]byte, 4), crc32.Update(w.crc, castagnoli, total))
-	w.put(append(b, total...))
-	defer w.s.writtenBytes.Store(0)
-	return w.s.commit(w.file, snapshotNew, w.number, w.err)
+	total := binary.LittleEndian.AppendUint64(nil, w.payloadBytes)
+	b := binary.LittleEndian.AppendUint32(make([]byte, 4), crc32.Update(w.crc, crc32cTable, total))
+	w.writeRaw(append(b, total...))
+	defer w.snapshots.writtenBytes.Store(0)
+	return w.snapshots.commit(w.file, tempSnapshotName, w.number, w.err)
 }
 
 // commit syncs and closes a finished file, and renames it to the snapshot's final name. If err is
@@ -178,9 +182,9 @@ func (s *Snapshots) commit(file File, name string, number uint64, err error) err
 	}
 	// A disk that has damaged one file may damage its replacement too. Find that out while the old
 	// files are still in place.
-	if err = errors.Join(err, file.Close()); err == nil && s.damaged.any() {
+	if err = errors.Join(err, file.Close()); err == nil && s.damagedFiles.hasAny() {
 		if err = s.verify(name, number); err == nil {
-			_, err = s.damaged.quarantine(s.fs, SnapshotName(number))
+			_, err = s.damagedFiles.quarantine(s.fs, SnapshotName(number))
 		}
 	}
 	if err != nil {
@@ -191,7 +195,7 @@ func (s *Snapshots) commit(file File, name string, number uint64, err error) err
 	if err := s.fs.Rename(name, SnapshotName(number)); err != nil {
 		return err
 	}
-	if err := s.fs.SyncDir(); err != nil || !s.damaged.any() {
+	if err := s.fs.SyncDir(); err != nil || !s.damagedFiles.hasAny() {
 		return err
 	}
 	// Set older damaged snapshots aside at once, or a peer that has begun to fetch one would keep
@@ -199,7 +203,7 @@ func (s *Snapshots) commit(file File, name string, number uint64, err error) err
 	all, err := s.List()
 	for _, n := range all {
 		if n < number && err == nil {
-			_, err = s.damaged.quarantine(s.fs, SnapshotName(n))
+			_, err = s.damagedFiles.quarantine(s.fs, SnapshotName(n))
 		}
 	}
 	return err
@@ -207,41 +211,43 @@ func (s *Snapshots) commit(file File, name string, number uint64, err error) err
 
 // Abort discards the unfinished snapshot.
 func (w *SnapshotWriter) Abort() error {
-	defer w.s.writtenBytes.Store(0)
-	return errors.Join(w.file.Close(), w.s.fs.Remove(snapshotNew))
+	defer w.snapshots.writtenBytes.Store(0)
+	return errors.Join(w.file.Close(), w.snapshots.fs.Remove(tempSnapshotName))
 }
 
 // SnapshotPart is a snapshot file that is being received piece by piece, usually from another node.
 type SnapshotPart struct {
-	s      *Snapshots
-	file   File
-	number uint64
+	snapshots *Snapshots
+	file      File
+	number    uint64
 }
 
 // Receive starts receiving a snapshot, replacing any whose transfer was started but not committed.
 func (s *Snapshots) Receive(number uint64) (*SnapshotPart, error) {
-	file, err := s.fs.Create(snapshotPart, 0)
+	file, err := s.fs.Create(incomingSnapshotName, 0)
 	if err != nil {
 		return nil, err
 	}
-	return &SnapshotPart{s, &pacedFile{File: file}, number}, nil
+	return &SnapshotPart{s, &periodicSyncFile{File: file}, number}, nil
 }
 
 // WriteAt writes a received piece at the given offset in the file.
 func (p *SnapshotPart) WriteAt(b []byte, at int64) (int, error) { return p.file.WriteAt(b, at) }
 
 // Open opens the received data for reading, like Snapshots.Open.
-func (p *SnapshotPart) Open() (*SnapshotReader, error) { return p.s.open(snapshotPart, p.number) }
+func (p *SnapshotPart) Open() (*SnapshotReader, error) {
+	return p.snapshots.open(incomingSnapshotName, p.number)
+}
 
 // Commit makes the snapshot durable under its final name. It does not check the contents, so the
 // caller must first read the snapshot to its end.
 func (p *SnapshotPart) Commit() error {
-	return p.s.commit(p.file, snapshotPart, p.number, nil)
+	return p.snapshots.commit(p.file, incomingSnapshotName, p.number, nil)
 }
 
 // Abort discards the data received so far.
 func (p *SnapshotPart) Abort() error {
-	return errors.Join(p.file.Close(), p.s.fs.Remove(snapshotPart))
+	return errors.Join(p.file.Close(), p.snapshots.fs.Remove(incomingSnapshotName))
 }
 
 // Missing reports whether err means that the snapshot does not exist.

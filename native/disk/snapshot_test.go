@@ -15,7 +15,7 @@ import (
 
 // body returns the contents of the snapshot with the given number, which span more than one chunk.
 func body(number uint64) []byte {
-	b := make([]byte, chunkBytes+int(number%7)*1000+1)
+	b := make([]byte, snapshotChunkBytes+int(number%7)*1000+1)
 	rng := rand.New(rand.NewPCG(number, 3))
 	for i := range b {
 		b[i] = byte(rng.Uint32())

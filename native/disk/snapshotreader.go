@@ -9,16 +9,16 @@ import (
 
 // SnapshotReader reads a snapshot and checks it as it goes. It holds one chunk in memory.
 type SnapshotReader struct {
-	file   File
-	name   string
-	offset int64
-	crc    uint32
-	total  uint64
-	chunk  []byte // unread part of the current chunk
-	buf    []byte
-	ended  bool
+	file         File
+	name         string
+	offset       int64
+	crc          uint32
+	payloadBytes uint64
+	chunk        []byte // unread part of the current chunk
+	buf          []byte
+	atEOF        bool
 
-	damaged *damagedFiles
+	damagedFiles *damagedFiles
 }
 
 // Open opens a snapshot for reading from the device, bypassing the page cache. Every error is
@@ -30,12 +30,12 @@ func (s *Snapshots) Open(number uint64) (*SnapshotReader, error) {
 func (s *Snapshots) open(name string, number uint64) (*SnapshotReader, error) {
 	file, err := s.fs.OpenBuffered(name)
 	if err != nil {
-		return nil, s.damaged.addFromError(asDamage(name, 0, err))
+		return nil, s.damagedFiles.addFromError(wrapMediumError(name, 0, err))
 	}
 	evictPages(file)
-	r := &SnapshotReader{file: file, name: name, damaged: s.damaged}
-	if err := r.readHead(number); err != nil {
-		return nil, errors.Join(s.damaged.addFromError(err), file.Close())
+	r := &SnapshotReader{file: file, name: name, damagedFiles: s.damagedFiles}
+	if err := r.readHeader(number); err != nil {
+		return nil, errors.Join(s.damagedFiles.addFromError(err), file.Close())
 	}
 	return r, nil
 }
@@ -50,13 +50,13 @@ func (s *Snapshots) verify(name string, number uint64) error {
 	return errors.Join(err, r.Close())
 }
 
-// readHead checks the file's header, and positions r at the first chunk.
-func (r *SnapshotReader) readHead(number uint64) error {
-	b, err := r.fetch(0, snapshotHead)
+// readHeader checks the file's header, and positions r at the first chunk.
+func (r *SnapshotReader) readHeader(number uint64) error {
+	b, err := r.readBytesAt(0, snapshotHeaderBytes)
 	if err != nil {
 		return err
 	}
-	r.offset, r.crc = snapshotHead, crc32.Checksum(b[:snapshotHead-4], castagnoli)
+	r.offset, r.crc = snapshotHeaderBytes, crc32.Checksum(b[:snapshotHeaderBytes-4], crc32cTable)
 	if string(b[:8]) != snapshotMagic || binary.LittleEndian.Uint32(b[16:]) != r.crc {
 		return newCorruptError(r.name, 0, "no valid snapshot header")
 	}
@@ -66,10 +66,10 @@ func (r *SnapshotReader) readHead(number uint64) error {
 	return nil
 }
 
-// fetch reads n bytes at an offset into the buffer.
-func (r *SnapshotReader) fetch(at int64, n int) ([]byte, error) {
+// readBytesAt reads n bytes at an offset into the buffer.
+func (r *SnapshotReader) readBytesAt(at int64, n int) ([]byte, error) {
 	if n > len(r.buf) {
-		r.buf = make([]byte, max(n, chunkHead+chunkBytes))
+		r.buf = make([]byte, max(n, chunkHeaderBytes+snapshotChunkBytes))
 	}
 	got, err := r.file.ReadAt(r.buf[:n], at)
 	if got == n {
@@ -79,17 +79,17 @@ func (r *SnapshotReader) fetch(at int64, n int) ([]byte, error) {
 		err = newCorruptError(r.name, at+int64(got), "the file ends at least %d bytes too early",
 			n-got)
 	}
-	return nil, asDamage(r.name, at, err)
+	return nil, wrapMediumError(r.name, at, err)
 }
 
 // Read implements io.Reader. It returns io.EOF only after the whole snapshot has passed its checks.
 func (r *SnapshotReader) Read(b []byte) (int, error) {
 	for len(r.chunk) == 0 {
-		if r.ended {
+		if r.atEOF {
 			return 0, io.EOF
 		}
-		if err := r.next(); err != nil {
-			return 0, r.damaged.addFromError(err)
+		if err := r.readNextChunk(); err != nil {
+			return 0, r.damagedFiles.addFromError(err)
 		}
 	}
 	n := copy(b, r.chunk)
@@ -97,9 +97,9 @@ func (r *SnapshotReader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// next reads and checks the next chunk, or the trailer that ends the file.
-func (r *SnapshotReader) next() error {
-	head, err := r.fetch(r.offset, chunkHead)
+// readNextChunk reads and checks the next chunk, or the trailer that ends the file.
+func (r *SnapshotReader) readNextChunk() error {
+	head, err := r.readBytesAt(r.offset, chunkHeaderBytes)
 	if err != nil {
 		return err
 	}
@@ -108,26 +108,26 @@ func (r *SnapshotReader) next() error {
 	if n == 0 {
 		size = 8
 	}
-	if n > maxChunkBytes {
+	if n > maxSnapshotChunkBytes {
 		return newCorruptError(r.name, r.offset, "a chunk has %d bytes, but the limit is %d", n,
-			maxChunkBytes)
+			maxSnapshotChunkBytes)
 	}
-	b, err := r.fetch(r.offset+chunkHead, size)
+	b, err := r.readBytesAt(r.offset+chunkHeaderBytes, size)
 	if err != nil {
 		return err
 	}
-	if r.crc = crc32.Update(r.crc, castagnoli, b); r.crc != want {
+	if r.crc = crc32.Update(r.crc, crc32cTable, b); r.crc != want {
 		return newCorruptError(r.name, r.offset, "CRC-32C mismatch in a chunk")
 	}
-	r.offset += int64(chunkHead + size)
+	r.offset += int64(chunkHeaderBytes + size)
 	if n > 0 {
-		r.chunk, r.total = b, r.total+uint64(n)
+		r.chunk, r.payloadBytes = b, r.payloadBytes+uint64(n)
 		return nil
 	}
-	r.ended = true
-	if total := binary.LittleEndian.Uint64(b); total != r.total {
-		return newCorruptError(r.name, r.offset, "the chunks hold %d bytes instead of %d", r.total,
-			total)
+	r.atEOF = true
+	if total := binary.LittleEndian.Uint64(b); total != r.payloadBytes {
+		return newCorruptError(r.name, r.offset, "the chunks hold %d bytes instead of %d",
+			r.payloadBytes, total)
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func (r *SnapshotReader) Close() error { return r.file.Close() }
 // exist, and is a *CorruptError if a chunk that overlaps the piece is damaged.
 func (s *Snapshots) Piece(number uint64, at int64, b []byte) (n int, size int64, err error) {
 	r := SnapshotReader{name: SnapshotName(number)}
-	defer func() { err = s.damaged.addFromError(asDamage(r.name, at, err)) }()
+	defer func() { err = s.damagedFiles.addFromError(wrapMediumError(r.name, at, err)) }()
 	if r.file, err = s.fs.OpenBuffered(r.name); err != nil {
 		return 0, 0, err
 	}
@@ -149,7 +149,7 @@ func (s *Snapshots) Piece(number uint64, at int64, b []byte) (n int, size int64,
 		return 0, size, err
 	}
 	// Check the end of the file even for a piece beyond it, because the file may be truncated.
-	if err := r.checkRange(number, at, at+int64(len(b)), size); err != nil || at >= size {
+	if err := r.verifyByteRange(number, at, at+int64(len(b)), size); err != nil || at >= size {
 		return 0, size, err
 	}
 	n, err = r.file.ReadAt(b, at)
@@ -159,21 +159,23 @@ func (s *Snapshots) Piece(number uint64, at int64, b []byte) (n int, size int64,
 	return n, size, err
 }
 
-// checkRange checks the chunks that overlap the bytes from lo to hi of a file of the given size.
-// All chunks but the last have the same length, so it can start at any of them.
-func (r *SnapshotReader) checkRange(number uint64, lo, hi, size int64) error {
-	const stride, ending = chunkHead + chunkBytes, chunkHead + 8
-	err := r.readHead(number)
-	if skipped := (min(lo, size-ending-1) - snapshotHead) / stride; err == nil && skipped > 0 {
+// verifyByteRange checks the chunks that overlap the bytes from lo to hi of a file of the given
+// size. All chunks but the last have the same length, so it can start at any of them.
+func (r *SnapshotReader) verifyByteRange(number uint64, lo, hi, size int64) error {
+	const stride, ending = chunkHeaderBytes + snapshotChunkBytes, chunkHeaderBytes + 8
+	err := r.readHeader(number)
+	skipped := (min(lo, size-ending-1) - snapshotHeaderBytes) / stride
+	if err == nil && skipped > 0 {
 		var previous []byte
-		if previous, err = r.fetch(r.offset+(skipped-1)*stride, chunkHead); err != nil {
+		previous, err = r.readBytesAt(r.offset+(skipped-1)*stride, chunkHeaderBytes)
+		if err != nil {
 			return err
 		}
-		r.offset, r.total = r.offset+skipped*stride, uint64(skipped*chunkBytes)
+		r.offset, r.payloadBytes = r.offset+skipped*stride, uint64(skipped*snapshotChunkBytes)
 		r.crc = binary.LittleEndian.Uint32(previous[4:])
 	}
-	for err == nil && !r.ended && (r.offset < hi || hi >= size) {
-		err = r.next()
+	for err == nil && !r.atEOF && (r.offset < hi || hi >= size) {
+		err = r.readNextChunk()
 	}
 	return err
 }

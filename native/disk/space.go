@@ -10,9 +10,9 @@ import (
 // and the operation may be retried.
 var ErrNoRoom = errors.New("disk: not enough free space")
 
-// ballastName is the name of a small file that reserves space. It is deleted when the disk is too
-// full to write the manifest or another small file.
-const ballastName = "ballast"
+// ballastFileName is the name of a small file that reserves space. It is deleted when the disk is
+// too full to write the manifest or another small file.
+const ballastFileName = "ballast"
 
 // Full reports whether err means that the disk is full or a quota is exhausted.
 func Full(err error) bool {
@@ -73,14 +73,14 @@ func (l *Log) KeepFree(bytes int64) { l.minFreeBytes.Store(bytes) }
 func (l *Log) HasSpare() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.hasSpare
+	return l.hasSpareSegment
 }
 
 // SegmentBytesFor returns a suitable segment size for a log in dir. This is the default size,
 // except on a small disk, which a few empty segments of the default size would fill.
-func SegmentBytesFor(dir string) int64 { return segmentBytesFor(diskSize(dir)) }
+func SegmentBytesFor(dir string) int64 { return segmentBytesForDiskSize(diskSize(dir)) }
 
-func segmentBytesFor(all int64) int64 {
+func segmentBytesForDiskSize(all int64) int64 {
 	if all == 0 {
 		return DefaultSegmentBytes
 	}
@@ -89,7 +89,7 @@ func segmentBytesFor(all int64) int64 {
 
 // createSegment creates and preallocates the file for a new segment.
 func (l *Log) createSegment() (File, error) {
-	floor := max(l.minFreeBytes.Load()-l.snapshotBytes.Load(), 0)
+	floor := max(l.minFreeBytes.Load()-l.snapshotBytesWritten.Load(), 0)
 	need := l.opt.SegmentBytes + floor
 	free, known := l.Free()
 	tooFew := known && free < need
@@ -98,7 +98,7 @@ func (l *Log) createSegment() (File, error) {
 	// If no space is reserved for a snapshot, try even if the disk seems too full, because the file
 	// system may report its free space wrongly.
 	if !tooFew || floor == 0 {
-		f, err = l.fs.Create(nextName, l.opt.SegmentBytes)
+		f, err = l.fs.Create(nextSegmentName, l.opt.SegmentBytes)
 		if !Full(err) {
 			return f, err
 		}
@@ -114,19 +114,19 @@ func (l *Log) createSegment() (File, error) {
 // exists to reserve space for this. If the disk is still too full, the old manifest stays in place.
 // The caller holds ioMu.
 func (l *Log) writeManifest(m manifest) error {
-	err := l.replaceSmall(manifestName, m.text())
+	err := l.replaceSmallFile(manifestName, m.encode())
 	if err == nil {
 		l.manifest, l.manifestStale = m, false
 	}
 	return err
 }
 
-// replaceSmall replaces a small file. If the disk is full, it deletes the ballast file to free some
-// space, and tries again. The caller holds ioMu.
-func (l *Log) replaceSmall(name string, b []byte) error {
+// replaceSmallFile replaces a small file. If the disk is full, it deletes the ballast file to free
+// some space, and tries again. The caller holds ioMu.
+func (l *Log) replaceSmallFile(name string, b []byte) error {
 	err := replaceFile(l.fs, name, b)
-	if Full(err) && l.fs.Remove(ballastName) == nil {
-		l.hasBallast = false
+	if Full(err) && l.fs.Remove(ballastFileName) == nil {
+		l.hasBallastFile = false
 		// Some file systems free the blocks only once the removal is durable.
 		if err = l.fs.SyncDir(); err == nil {
 			err = replaceFile(l.fs, name, b)
@@ -135,18 +135,18 @@ func (l *Log) replaceSmall(name string, b []byte) error {
 	if err != nil {
 		return wrapDiskFull(err)
 	}
-	l.ensureBallast()
+	l.ensureBallastFile()
 	return nil
 }
 
-// ensureBallast creates the ballast file, which reserves a few blocks for a full disk, if it is
+// ensureBallastFile creates the ballast file, which reserves a few blocks for a full disk, if it is
 // missing. If the disk is too full for that, a later call tries again.
-func (l *Log) ensureBallast() {
-	if l.hasBallast {
+func (l *Log) ensureBallastFile() {
+	if l.hasBallastFile {
 		return
 	}
 	size := max(4*blockBytes, roundDownToBlock(l.opt.SegmentBytes/256))
-	if f, err := l.fs.Create(ballastName, size); err == nil {
-		l.hasBallast = f.Close() == nil
+	if f, err := l.fs.Create(ballastFileName, size); err == nil {
+		l.hasBallastFile = f.Close() == nil
 	}
 }

@@ -45,12 +45,12 @@ func TestLogWaitsForFreeSpaceAndResumes(t *testing.T) {
 	fs.fill(true)
 	fs.room = opt.SegmentBytes
 	put(t, l, string(record))
-	require.True(t, l.manifestStale || l.manifest.newest == 2)
+	require.True(t, l.manifestStale || l.manifest.newestSegment == 2)
 	require.NoError(t, l.Close())
 	l, got = start(t, "mem", opt)
 	require.Len(t, got, n+1)
 
-	require.NoError(t, l.Release(l.segs[1].first), "DISK has room")
+	require.NoError(t, l.Release(l.segments[1].firstLSN), "DISK has room")
 	require.True(t, l.HasSpare())
 	_, _ = fillLastSegment(t, l, fs)
 	require.False(t, l.HasSpare())
@@ -128,7 +128,7 @@ func TestSmallDiskHasSmallSegments(t *testing.T) {
 		{0, 64 << 20}, {64 << 20, 8 << 20}, {300 << 20, 9 << 20}, {1 << 30, 32 << 20},
 		{2 << 30, 64 << 20}, {1 << 40, 64 << 20},
 	} {
-		require.Equal(t, c.segment, segmentBytesFor(c.disk), "%d", c.disk)
+		require.Equal(t, c.segment, segmentBytesForDiskSize(c.disk), "%d", c.disk)
 	}
 	require.NotZero(t, SegmentBytesFor(filepath.Join(t.TempDir(), "not", "there", "yet")))
 }

@@ -40,9 +40,10 @@ func (l *Log) Status() Status {
 	defer l.mu.Unlock()
 	os, _ := l.fs.(*osFS)
 	return Status{
-		Dir: l.dir, Mode: l.syncMode, Direct: os != nil && os.direct, Created: l.created,
-		Files: len(l.segs), First: l.segs[0].first, Durable: l.durableLSN, Next: l.nextLSN,
-		Cut: l.cut, Stats: l.stats, Err: l.fatalErr, LostEnd: l.lostEnd,
+		Dir: l.dir, Mode: l.syncMode, Direct: os != nil && os.directIO, Created: l.newlyCreated,
+		Files: len(l.segments), First: l.segments[0].firstLSN,
+		Durable: l.durableLSN, Next: l.nextLSN,
+		Cut: l.tornTail, Stats: l.stats, Err: l.fatalErr, LostEnd: l.lostTailErr,
 	}
 }
 
@@ -55,5 +56,5 @@ func (l *Log) ID() ID { return l.id }
 func (l *Log) Header() []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.segs[0].head
+	return l.segments[0].headerRecord
 }

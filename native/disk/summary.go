@@ -19,20 +19,20 @@ type Summary struct {
 
 // The package comment shows the formats of a summary file and of a trailer.
 const (
-	summaryMagic = "synodsu1"
-	trailerMagic = "synodtr1"
-	trailerFixed = 24 // bytes before a trailer's data
+	summaryFileMagic   = "synodsu1"
+	batchTrailerMagic  = "synodtr1"
+	trailerHeaderBytes = 24 // bytes before a trailer's data
 )
 
-var summaryNames = [2]string{"SUMMARY-1", "SUMMARY-2"}
+var summaryFileNames = [2]string{"SUMMARY-1", "SUMMARY-2"}
 
-// summaryFile is the content of one copy of the summary.
-type summaryFile struct {
+// logSummaryFile is the content of one copy of the summary.
+type logSummaryFile struct {
 	Summary
-	id         ID
-	generation uint64 // counts the versions of the file, so that the newer copy is known
-	oldest     uint64 // the number of the segment that segments[0] describes
-	segments   []segmentInfo
+	diskID        ID
+	generation    uint64 // counts the versions of the file, so that the newer copy is known
+	oldestSegment uint64 // the number of the segment that segments[0] describes
+	segments      []segmentInfo
 }
 
 // segmentInfo repeats the fields of a segment's header that are needed to read its records.
@@ -42,70 +42,75 @@ type segmentInfo struct {
 	Salt       uint32
 }
 
-// summaryHead holds the fixed fields of a summary file, in the order in which they are stored.
-type summaryHead struct {
+// summaryFileHeader holds the fixed fields of a summary file, in the order in which they are
+// stored.
+type summaryFileHeader struct {
 	ID                  ID
 	Writes, LSN, Oldest uint64
 	Places, DataBytes   uint32
 }
 
-// summaries is the state of a log's summary files.
-type summaries struct {
-	mu        sync.Mutex // held while they are read or written; taken after Log.ioMu, before Log.mu
-	latest    summaryFile
-	firstCopy int  // the copy to write first, because the other is known to be intact
-	intact    bool // both copies were written, so a bad one is damage and not a torn write
+// summaryFilePair is the state of a log's summary files.
+type summaryFilePair struct {
+	mu               sync.Mutex // held during their I/O; taken after Log.ioMu, before Log.mu
+	latest           logSummaryFile
+	copyToWriteFirst int  // the copy to write first, because the other is known to be intact
+	bothWritten      bool // both copies were written, so a bad one is damage and not a torn write
 }
 
-func (f *summaryFile) newest() uint64 { return f.oldest + uint64(len(f.segments)) - 1 }
+func (f *logSummaryFile) newestSegment() uint64 {
+	return f.oldestSegment + uint64(len(f.segments)) - 1
+}
 
-// infoOf returns the description of a segment. f may be nil.
-func (f *summaryFile) infoOf(seq uint64) (p segmentInfo, known bool) {
-	if f == nil || seq < f.oldest || seq > f.newest() {
+// lookupSegment returns the description of a segment. f may be nil.
+func (f *logSummaryFile) lookupSegment(seq uint64) (p segmentInfo, known bool) {
+	if f == nil || seq < f.oldestSegment || seq > f.newestSegment() {
 		return p, false
 	}
-	return f.segments[seq-f.oldest], true
+	return f.segments[seq-f.oldestSegment], true
 }
 
 // encode returns the file's contents in an aligned buffer of whole blocks.
-func (f *summaryFile) encode() []byte {
+func (f *logSummaryFile) encode() []byte {
 	le := binary.LittleEndian
 	// Append cannot fail, because both types have a fixed size.
-	b, _ := binary.Append([]byte(summaryMagic), le, summaryHead{f.id, f.generation, f.LSN, f.oldest,
+	b, _ := binary.Append([]byte(summaryFileMagic), le, summaryFileHeader{
+		f.diskID, f.generation, f.LSN, f.oldestSegment,
 		uint32(len(f.segments)), uint32(len(f.Data))})
 	b, _ = binary.Append(b, le, f.segments)
 	b = append(b, f.Data...)
-	b = le.AppendUint32(b, crc32.Checksum(b, castagnoli))
+	b = le.AppendUint32(b, crc32.Checksum(b, crc32cTable))
 	blocks := alignedBuffer(roundUpToBlock(len(b)))
 	copy(blocks, b)
 	return blocks
 }
 
-// parseSummary decodes a summary file. It returns nil if b is not intact or has another version.
-func parseSummary(b []byte) *summaryFile {
+// parseSummaryFile decodes a summary file. It returns nil if b is not intact or has another
+// version.
+func parseSummaryFile(b []byte) *logSummaryFile {
 	le := binary.LittleEndian
-	var h summaryHead
-	rest, known := bytes.CutPrefix(b, []byte(summaryMagic))
+	var h summaryFileHeader
+	rest, known := bytes.CutPrefix(b, []byte(summaryFileMagic))
 	n, err := binary.Decode(rest, le, &h)
 	if !known || err != nil || h.Oldest == 0 || h.Places == 0 {
 		return nil
 	}
-	data := int64(len(summaryMagic)+n) + int64(h.Places)*int64(binary.Size(segmentInfo{}))
+	data := int64(len(summaryFileMagic)+n) + int64(h.Places)*int64(binary.Size(segmentInfo{}))
 	end := data + int64(h.DataBytes)
-	if end+4 > int64(len(b)) || le.Uint32(b[end:]) != crc32.Checksum(b[:end], castagnoli) {
+	if end+4 > int64(len(b)) || le.Uint32(b[end:]) != crc32.Checksum(b[:end], crc32cTable) {
 		return nil
 	}
-	f := &summaryFile{Summary{h.LSN, b[data:end:end]}, h.ID, h.Writes, h.Oldest,
+	f := &logSummaryFile{Summary{h.LSN, b[data:end:end]}, h.ID, h.Writes, h.Oldest,
 		make([]segmentInfo, h.Places)}
 	_, _ = binary.Decode(rest[n:], le, f.segments) // the length was checked above
 	return f
 }
 
-// readSummary returns the newer intact copy of the summary, or nil if there is none. Unless id is
-// zero, it ignores the summaries of other disks.
-func (l *Log) readSummary(id ID) (newer *summaryFile, err error) {
+// readSummaryFiles returns the newer intact copy of the summary, or nil if there is none. Unless id
+// is zero, it ignores the summaries of other disks.
+func (l *Log) readSummaryFiles(id ID) (newer *logSummaryFile, err error) {
 	var unreadable []error
-	for i, name := range summaryNames {
+	for i, name := range summaryFileNames {
 		b, err := readSmallFile(l.fs, name)
 		if Missing(err) {
 			continue
@@ -113,17 +118,17 @@ func (l *Log) readSummary(id ID) (newer *summaryFile, err error) {
 		if err != nil && !errors.As(err, new(*CorruptError)) {
 			return nil, err
 		}
-		switch f := parseSummary(b); {
+		switch f := parseSummaryFile(b); {
 		case f == nil:
 			unreadable = append(unreadable,
 				newCorruptError(name, 0, "not a valid summary of the log"))
-		case (id == ID{} || f.id == id) && (newer == nil || f.generation > newer.generation):
-			newer, l.summaries.latest, l.summaries.firstCopy = f, *f, 1-i
+		case (id == ID{} || f.diskID == id) && (newer == nil || f.generation > newer.generation):
+			newer, l.summaryFiles.latest, l.summaryFiles.copyToWriteFirst = f, *f, 1-i
 		}
 	}
 	// A power failure can tear one copy, but the other is then intact.
 	if newer == nil {
-		l.skipDamage(errors.Join(unreadable...))
+		l.recordSkippedDamage(errors.Join(unreadable...))
 	}
 	return newer, nil
 }
@@ -131,51 +136,52 @@ func (l *Log) readSummary(id ID) (newer *summaryFile, err error) {
 // Summaries returns the summary that Open found in its own files, and the newest one that the last
 // replay found in a trailer. Each has no Data if there was none.
 func (l *Log) Summaries() (file, trailer Summary) {
-	l.summaries.mu.Lock()
-	defer l.summaries.mu.Unlock()
+	l.summaryFiles.mu.Lock()
+	defer l.summaryFiles.mu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.summaries.latest.Summary, l.foundTrailer
+	return l.summaryFiles.latest.Summary, l.replayedTrailer
 }
 
 // WriteSummary durably replaces the summary. From then on, a log that ends before s.LSN is damaged.
 // It may run concurrently with any method except Close, and does not delay Sync. It retains s.Data.
 func (l *Log) WriteSummary(s Summary) error {
-	l.summaries.mu.Lock()
-	defer l.summaries.mu.Unlock()
-	l.summaries.latest.Summary = s
-	return l.writeSummaries()
+	l.summaryFiles.mu.Lock()
+	defer l.summaryFiles.mu.Unlock()
+	l.summaryFiles.latest.Summary = s
+	return l.writeSummaryFiles()
 }
 
-// writeSummaries writes both copies of the latest summary, together with the current list of
-// segments. The caller holds summaries.mu.
-func (l *Log) writeSummaries() error {
-	k := &l.summaries
+// writeSummaryFiles writes both copies of the latest summary, together with the current list of
+// segments. The caller holds summaryFilePair.mu.
+func (l *Log) writeSummaryFiles() error {
+	k := &l.summaryFiles
 	f := &k.latest
 	l.mu.Lock()
-	f.id, f.generation, f.oldest, f.segments = l.id, f.generation+1, l.segs[0].seq, nil
-	for _, s := range l.segs {
-		f.segments = append(f.segments, segmentInfo{s.first, s.size, s.dataOffset, s.salt})
+	f.diskID, f.generation = l.id, f.generation+1
+	f.oldestSegment, f.segments = l.segments[0].seq, nil
+	for _, s := range l.segments {
+		f.segments = append(f.segments, segmentInfo{s.firstLSN, s.size, s.dataOffset, s.crcSalt})
 	}
 	l.mu.Unlock()
 	b := f.encode()
-	k.intact = false
-	for _, i := range [...]int{k.firstCopy, 1 - k.firstCopy} {
+	k.bothWritten = false
+	for _, i := range [...]int{k.copyToWriteFirst, 1 - k.copyToWriteFirst} {
 		// Overwriting needs no free space and changes no metadata. It fails if the file is missing
 		// or lies on bad blocks, and a new file solves both problems.
-		if overwrite(l.fs, summaryNames[i], b) == nil {
+		if overwriteFile(l.fs, summaryFileNames[i], b) == nil {
 			continue
 		}
-		if err := replaceFile(l.fs, summaryNames[i], b); err != nil {
-			k.firstCopy = i
+		if err := replaceFile(l.fs, summaryFileNames[i], b); err != nil {
+			k.copyToWriteFirst = i
 			return wrapDiskFull(err)
 		}
 	}
-	k.intact = true
+	k.bothWritten = true
 	return nil
 }
 
-func overwrite(dir FS, name string, b []byte) error {
+func overwriteFile(dir FS, name string, b []byte) error {
 	f, err := dir.Open(name)
 	if err != nil {
 		return err
@@ -183,30 +189,31 @@ func overwrite(dir FS, name string, b []byte) error {
 	return errors.Join(writeDurable(f, b, 0), f.Close())
 }
 
-// refreshSummary rewrites the summary after a new segment was started. Without that, damage to the
-// segment's header would hide all of its records.
-func (l *Log) refreshSummary() {
-	l.summaries.mu.Lock()
-	defer l.summaries.mu.Unlock()
-	if l.summaries.latest.Data != nil {
-		_ = l.writeSummaries() // the next WriteSummary tries again, and reports the error
+// refreshSummaryFiles rewrites the summary after a new segment was started. Without that, damage to
+// the segment's header would hide all of its records.
+func (l *Log) refreshSummaryFiles() {
+	l.summaryFiles.mu.Lock()
+	defer l.summaryFiles.mu.Unlock()
+	if l.summaryFiles.latest.Data != nil {
+		_ = l.writeSummaryFiles() // the next WriteSummary tries again, and reports the error
 	}
 }
 
-// checkSummaries returns a *CorruptError if a copy of the summary is not as it was written.
-func (l *Log) checkSummaries() error {
-	k := &l.summaries
+// checkSummaryFiles returns a *CorruptError if a copy of the summary is not as it was written.
+func (l *Log) checkSummaryFiles() error {
+	k := &l.summaryFiles
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if !k.intact {
+	if !k.bothWritten {
 		return nil
 	}
-	for _, name := range summaryNames {
+	for _, name := range summaryFileNames {
 		b, err := readSmallFile(l.fs, name)
 		if err != nil && !Missing(err) {
 			return err
 		}
-		if f := parseSummary(b); f == nil || f.id != l.id || f.generation != k.latest.generation {
+		f := parseSummaryFile(b)
+		if f == nil || f.diskID != l.id || f.generation != k.latest.generation {
 			return newCorruptError(name, 0, "the file has changed since it was written")
 		}
 	}
@@ -219,29 +226,30 @@ func (l *Log) SetTrailer(s Summary) {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
 	if len(s.Data) <= 4000 {
-		l.trailer = Summary{s.LSN, append(l.trailer.Data[:0], s.Data...)}
+		l.batchTrailer = Summary{s.LSN, append(l.batchTrailer.Data[:0], s.Data...)}
 	}
 }
 
-// putTrailer encodes s at the start of a block of zeros.
-func putTrailer(block []byte, salt uint32, s Summary) {
+// encodeBatchTrailer encodes s at the start of a block of zeros.
+func encodeBatchTrailer(block []byte, salt uint32, s Summary) {
 	le := binary.LittleEndian
-	copy(block, trailerMagic)
+	copy(block, batchTrailerMagic)
 	le.PutUint32(block[12:], uint32(len(s.Data)))
 	le.PutUint64(block[16:], s.LSN)
-	end := trailerFixed + copy(block[trailerFixed:], s.Data)
-	le.PutUint32(block[8:], crc32.Update(salt, castagnoli, block[12:end]))
+	end := trailerHeaderBytes + copy(block[trailerHeaderBytes:], s.Data)
+	le.PutUint32(block[8:], crc32.Update(salt, crc32cTable, block[12:end]))
 }
 
-// getTrailer decodes the trailer at the start of b. It returns the zero Summary if there is none.
-func getTrailer(b []byte, salt uint32) Summary {
+// decodeBatchTrailer decodes the trailer at the start of b. It returns the zero Summary if there is
+// none.
+func decodeBatchTrailer(b []byte, salt uint32) Summary {
 	le := binary.LittleEndian
-	if len(b) < blockBytes || string(b[:8]) != trailerMagic {
+	if len(b) < blockBytes || string(b[:8]) != batchTrailerMagic {
 		return Summary{}
 	}
-	end := trailerFixed + int64(le.Uint32(b[12:]))
-	if end > blockBytes || le.Uint32(b[8:]) != crc32.Update(salt, castagnoli, b[12:end]) {
+	end := trailerHeaderBytes + int64(le.Uint32(b[12:]))
+	if end > blockBytes || le.Uint32(b[8:]) != crc32.Update(salt, crc32cTable, b[12:end]) {
 		return Summary{}
 	}
-	return Summary{le.Uint64(b[16:]), slices.Clone(b[trailerFixed:end])}
+	return Summary{le.Uint64(b[16:]), slices.Clone(b[trailerHeaderBytes:end])}
 }

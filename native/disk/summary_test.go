@@ -32,7 +32,7 @@ func survey(t testing.TB, fs FS) (l *Log, records []uint64, gaps [][2]uint64) {
 }
 
 // tenPerBlock is the size of a record of which ten almost fill a block.
-const tenPerBlock = 409 - frameBytes
+const tenPerBlock = 409 - frameHeaderBytes
 
 // write syncs n records one by one, as a caller that keeps its trailer up to date.
 func write(t testing.TB, l *Log, n int) {
@@ -103,7 +103,7 @@ func TestStaleCopyOfTheLastBlockHidesNoRecord(t *testing.T) {
 }
 
 func TestLogUsesTheNewestIntactCopyOfItsSummaryFile(t *testing.T) {
-	for _, name := range summaryNames {
+	for _, name := range summaryFileNames {
 		fs := summarized(t, 1, 2)
 		outdated := slices.Clone(fs.names[name].view)
 		l, _, _ := survey(t, fs)
@@ -133,7 +133,7 @@ func TestDirectoryWithOnlyLogSummaryFilesReportsItsRecordsAsLost(t *testing.T) {
 
 func TestBatchTrailerForgedWithoutTheSaltIsIgnored(t *testing.T) {
 	fs := summarized(t, 0, 1)
-	putTrailer(fs.block(1, 4), 12345, Summary{99, []byte("forged without the salt")})
+	encodeBatchTrailer(fs.block(1, 4), 12345, Summary{99, []byte("forged without the salt")})
 	_, _, gaps := survey(t, fs)
 	require.Empty(t, gaps)
 }
@@ -149,7 +149,7 @@ func TestNewSegmentWithALostHeaderIsReadUsingTheLogSummaryFile(t *testing.T) {
 
 func TestOpenFailsIfTheNewestSegmentAndLogSummaryFilesAreMissing(t *testing.T) {
 	fs := summarized(t, 65, 65)
-	for _, name := range []string{segmentName(2), summaryNames[0], summaryNames[1]} {
+	for _, name := range []string{segmentName(2), summaryFileNames[0], summaryFileNames[1]} {
 		delete(fs.names, name)
 	}
 	_, err := Open("mem", summaryOptions(fs))
@@ -193,7 +193,7 @@ func (f badFile) ReadAt(b []byte, at int64) (int, error) {
 	return f.File.ReadAt(b, at)
 }
 
-func TestZeroedUnreadableOrOverwrittenBlockLosesTheSameRecords(t *testing.T) {
+func TestLostRecordsDoNotDependOnHowABlockWasDamaged(t *testing.T) {
 	for name, damage := range map[string]func(*crashFS) FS{
 		"zeros":        func(fs *crashFS) FS { clear(fs.block(1, 2)); return fs },
 		"a read error": func(fs *crashFS) FS { return badBlock{fs, 2 * blockBytes} },
@@ -213,7 +213,7 @@ func TestZeroedUnreadableOrOverwrittenBlockLosesTheSameRecords(t *testing.T) {
 	require.NoError(t, l.Skipped(), "an unused block holds nothing")
 }
 
-func TestPowerFailureNeverLooksLikeDamage(t *testing.T) {
+func TestPowerFailureIsNeverReportedAsCorruption(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	tear := func(rng *rand.Rand, old, new []byte) {
 		copy(old, new[:rng.IntN(min(len(new), 200)+1)])
@@ -261,7 +261,8 @@ func TestLogMarkedAsDamagedOpensOnlyWithSummaryFilesEnabled(t *testing.T) {
 }
 
 func TestHeaderCheckDetectsFilesDeletedWhileTheLogIsOpen(t *testing.T) {
-	for _, name := range []string{segmentName(1), manifestName, summaryNames[0], summaryNames[1]} {
+	for _, name := range []string{segmentName(1), manifestName,
+		summaryFileNames[0], summaryFileNames[1]} {
 		fs := summarized(t, 1, 1)
 		l, _, _ := survey(t, fs)
 		require.NoError(t, l.WriteSummary(Summary{1, []byte("summary")}))
@@ -307,14 +308,14 @@ func TestDamagedSnapshotIsKeptUntilItsReplacementIsVerified(t *testing.T) {
 
 	w, err := s.Create(7)
 	require.NoError(t, err)
-	fs.names[snapshotNew].view[0]++
+	fs.names[tempSnapshotName].view[0]++
 	require.ErrorAs(t, w.Commit(), new(*CorruptError))
 	require.Same(t, old, fs.names[SnapshotName(7)])
 }
 
-func TestPieceOfADamagedSnapshotIsRefused(t *testing.T) {
+func TestReadingADamagedPartOfASnapshotFails(t *testing.T) {
 	// The sizes put the end of the file on either side of the start of a chunk.
-	const three = 3 * chunkBytes
+	const three = 3 * snapshotChunkBytes
 	for _, size := range []int{10, three - 9, three - 1, three, three + 1} {
 		fs := newCrashFS(true)
 		s := SnapshotsIn(fs)
@@ -335,7 +336,7 @@ func TestPieceOfADamagedSnapshotIsRefused(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, whole, sent)
 			end := len(whole)
-			for _, at := range []int{0, snapshotHead, end / 2, end - 17, end - 1} {
+			for _, at := range []int{0, snapshotHeaderBytes, end / 2, end - 17, end - 1} {
 				file.view[at] ^= 1
 				sent, err := send(piece)
 				require.ErrorAs(t, err, new(*CorruptError))
@@ -351,18 +352,18 @@ func TestPieceOfADamagedSnapshotIsRefused(t *testing.T) {
 
 func FuzzSummaryAndTrailerAreExactOrRefused(f *testing.F) {
 	fs := summarized(f, 1, 2)
-	f.Add(fs.names[summaryNames[0]].view)
+	f.Add(fs.names[summaryFileNames[0]].view)
 	trailer := make([]byte, blockBytes)
-	putTrailer(trailer, 1, Summary{2, []byte("data")})
+	encodeBatchTrailer(trailer, 1, Summary{2, []byte("data")})
 	f.Add(trailer)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if s := parseSummary(b); s != nil {
-			require.Equal(t, s, parseSummary(s.encode()))
+		if s := parseSummaryFile(b); s != nil {
+			require.Equal(t, s, parseSummaryFile(s.encode()))
 		}
-		if s := getTrailer(b, 1); s.LSN != 0 {
+		if s := decodeBatchTrailer(b, 1); s.LSN != 0 {
 			again := make([]byte, blockBytes)
-			putTrailer(again, 1, s)
-			require.Equal(t, s, getTrailer(again, 1))
+			encodeBatchTrailer(again, 1, s)
+			require.Equal(t, s, decodeBatchTrailer(again, 1))
 		}
 	})
 }
@@ -394,13 +395,13 @@ func TestSpareSegmentLosesItsStaleHeaderBeforeReuse(t *testing.T) {
 	l, _, _ := survey(t, fs)
 	abandoned, err := l.newSegment(2, 2)
 	require.NoError(t, err)
-	require.NoError(t, fs.Rename(abandoned.name, spareName)) // as if a crash had come first
+	require.NoError(t, fs.Rename(abandoned.name, spareSegmentName)) // as if a crash had come first
 
 	l, _, _ = survey(t, fs.kill())
 	s := &segment{seq: 2, size: abandoned.size}
-	name, err := l.openBlank(s)
+	name, err := l.openBlankSegment(s)
 	require.NoError(t, err)
-	require.Equal(t, spareName, name)
-	_, err = s.readHead()
+	require.Equal(t, spareSegmentName, name)
+	_, err = s.readHeader()
 	require.Error(t, err, "if the new header is lost, the old one must not pass for it")
 }

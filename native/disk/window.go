@@ -5,20 +5,20 @@ import (
 	"io"
 )
 
-// windowBytes is the minimum number of bytes that one read of a segment fetches.
-const windowBytes = 256 << 10
+// readWindowBytes is the minimum number of bytes that one read of a segment fetches.
+const readWindowBytes = 256 << 10
 
 // readWindow reads a file through one reused buffer, in whole blocks. A block that the device
 // cannot read, or that a truncated file lacks, reads as zeros. The outcome therefore depends only
 // on which bytes are lost, and not on how they were lost.
 type readWindow struct {
-	file io.ReaderAt
-	size int64
-	buf  []byte // aligned buffer
-	off  int64  // file offset of buf[0]
-	n    int    // number of valid bytes in buf
+	file       io.ReaderAt
+	fileSize   int64
+	buf        []byte // aligned buffer
+	bufOffset  int64  // file offset of buf[0]
+	validBytes int    // number of valid bytes in buf
 
-	unreadable []unreadableRange // the parts of the file that were replaced with zeros
+	unreadableRanges []unreadableRange // the parts of the file that were replaced with zeros
 }
 
 // unreadableRange is a range of a file that cannot be read.
@@ -27,15 +27,15 @@ type unreadableRange struct {
 	err      error
 }
 
-// open makes w read from another file, and discards the buffered data.
-func (w *readWindow) open(f io.ReaderAt, size int64) {
-	*w = readWindow{file: f, size: size, buf: w.buf}
+// reset makes w read from another file, and discards the buffered data.
+func (w *readWindow) reset(f io.ReaderAt, size int64) {
+	*w = readWindow{file: f, fileSize: size, buf: w.buf}
 }
 
 // checkReadable returns a *CorruptError if any byte of the named file between the offsets from and
 // to could not be read.
 func (w *readWindow) checkReadable(name string, from, to int64) error {
-	for _, l := range w.unreadable {
+	for _, l := range w.unreadableRanges {
 		if l.from < to && from < l.to {
 			return newCorruptError(name, l.from, "it cannot be read: %v", l.err)
 		}
@@ -46,36 +46,37 @@ func (w *readWindow) checkReadable(name string, from, to int64) error {
 // bytesAt returns n bytes of the file starting at off, or fewer at the end of the file. The result
 // is valid only until the next call.
 func (w *readWindow) bytesAt(off int64, n int) ([]byte, error) {
-	if off >= w.size {
+	if off >= w.fileSize {
 		return nil, nil
 	}
-	end := min(off+int64(n), w.size)
-	if off < w.off || end > w.off+int64(w.n) {
-		if err := w.load(off, end); err != nil {
+	end := min(off+int64(n), w.fileSize)
+	if off < w.bufOffset || end > w.bufOffset+int64(w.validBytes) {
+		if err := w.loadRange(off, end); err != nil {
 			return nil, err
 		}
 	}
-	return w.buf[off-w.off : end-w.off], nil
+	return w.buf[off-w.bufOffset : end-w.bufOffset], nil
 }
 
-// load reads the blocks that cover [off, end), and as many following blocks as fit in the buffer.
-func (w *readWindow) load(off, end int64) error {
+// loadRange reads the blocks that cover [off, end), and as many following blocks as fit in the
+// buffer.
+func (w *readWindow) loadRange(off, end int64) error {
 	start := roundDownToBlock(off)
 	need := int(roundUpToBlock(end) - start)
 	if need > len(w.buf) {
-		w.buf = alignedBuffer(max(need, int(min(windowBytes, roundUpToBlock(w.size)))))
+		w.buf = alignedBuffer(max(need, int(min(readWindowBytes, roundUpToBlock(w.fileSize)))))
 	}
-	w.off, w.n = start, 0
-	b := w.buf[:min(int64(len(w.buf)), roundUpToBlock(w.size)-start)]
-	if err := w.fill(b, start); err != nil {
+	w.bufOffset, w.validBytes = start, 0
+	b := w.buf[:min(int64(len(w.buf)), roundUpToBlock(w.fileSize)-start)]
+	if err := w.readBlocks(b, start); err != nil {
 		return err
 	}
-	w.n = len(b)
+	w.validBytes = len(b)
 	return nil
 }
 
-// fill reads whole blocks into b, and zeroes those that are lost.
-func (w *readWindow) fill(b []byte, off int64) error {
+// readBlocks reads whole blocks into b, and zeroes those that are lost.
+func (w *readWindow) readBlocks(b []byte, off int64) error {
 	n, err := w.file.ReadAt(b, off)
 	switch {
 	case n == len(b):
@@ -84,18 +85,18 @@ func (w *readWindow) fill(b []byte, off int64) error {
 	// that end.
 	case errors.Is(err, io.EOF) || n%blockBytes != 0 && !isMediumError(err):
 		clear(b[n:])
-		w.unreadable = append(w.unreadable,
-			unreadableRange{off + int64(n), w.size, io.ErrUnexpectedEOF})
+		w.unreadableRanges = append(w.unreadableRanges,
+			unreadableRange{off + int64(n), w.fileSize, io.ErrUnexpectedEOF})
 		return nil
 	case !isMediumError(err):
 		return err
 	case len(b) == blockBytes:
 		clear(b)
-		w.unreadable = append(w.unreadable, unreadableRange{off, off + blockBytes, err})
+		w.unreadableRanges = append(w.unreadableRanges, unreadableRange{off, off + blockBytes, err})
 		return nil
 	}
 	for at := 0; at < len(b); at += blockBytes { // find out which blocks are bad
-		if err := w.fill(b[at:at+blockBytes], off+int64(at)); err != nil {
+		if err := w.readBlocks(b[at:at+blockBytes], off+int64(at)); err != nil {
 			return err
 		}
 	}
@@ -104,25 +105,26 @@ func (w *readWindow) fill(b []byte, off int64) error {
 
 // readRecord reads the record at offset off of a segment, and reports whether it is intact and has
 // the given LSN. The returned bytes include the frame, and are valid only until the next call.
-func (w *readWindow) readRecord(s *segment, off int64, lsn uint64) (frame, []byte, bool, error) {
-	b, err := w.bytesAt(off, frameBytes)
-	if err != nil || len(b) < frameBytes {
-		return frame{}, nil, false, err
+func (w *readWindow) readRecord(s *segment, off int64, lsn uint64) (
+	frameHeader, []byte, bool, error) {
+	b, err := w.bytesAt(off, frameHeaderBytes)
+	if err != nil || len(b) < frameHeaderBytes {
+		return frameHeader{}, nil, false, err
 	}
-	f := getFrame(b)
-	if f.lsn != lsn || !f.plausible(s, off) {
+	f := decodeFrameHeader(b)
+	if f.lsn != lsn || !f.isPlausible(s, off) {
 		return f, nil, false, nil
 	}
-	b, err = w.bytesAt(off, frameBytes+f.length)
-	if err != nil || len(b) < frameBytes+f.length || !frameCRCValid(b, s.salt) {
+	b, err = w.bytesAt(off, frameHeaderBytes+f.length)
+	if err != nil || len(b) < frameHeaderBytes+f.length || !frameCRCValid(b, s.crcSalt) {
 		return f, nil, false, err
 	}
 	return f, b, true, nil
 }
 
-// plausible reports whether f could be a valid frame at offset off of s: its record must end within
-// the file, and its batch must start in this segment.
-func (f frame) plausible(s *segment, off int64) bool {
-	return f.length > 0 && int64(f.length) <= s.size-off-frameBytes &&
-		uint64(f.index) <= f.lsn-s.first && f.lsn >= s.first
+// isPlausible reports whether f could be a valid frame at offset off of s: its record must end
+// within the file, and its batch must start in this segment.
+func (f frameHeader) isPlausible(s *segment, off int64) bool {
+	return f.length > 0 && int64(f.length) <= s.size-off-frameHeaderBytes &&
+		uint64(f.indexInBatch) <= f.lsn-s.firstLSN && f.lsn >= s.firstLSN
 }

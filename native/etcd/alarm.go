@@ -11,21 +11,21 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-// maxAlarmMember is the highest member ID that can have an alarm.
-const maxAlarmMember = 63
+// maxAlarmMemberID is the highest member ID that can have an alarm.
+const maxAlarmMemberID = 63
 
 // Alarm lists, raises or clears alarms. The response contains the listed or affected alarms.
 func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (
 	*pb.AlarmResponse, error) {
 	list := kv.Request{Op: kv.OpAlarm}
-	response, err := s.do(ctx, &list, false)
+	response, err := s.executeAsCaller(ctx, &list, false)
 	if err != nil {
 		return nil, err
 	}
-	answer := &pb.AlarmResponse{Header: s.header(response.Revision)}
+	answer := &pb.AlarmResponse{Header: s.responseHeader(response.Revision)}
 	if r.Action == pb.AlarmRequest_GET {
 		response.Alarms.Corrupt |= s.node.Status().Astray
-		for _, a := range alarmMembers(response.Alarms) {
+		for _, a := range alarmsToProto(response.Alarms) {
 			if r.Alarm == pb.AlarmType_NONE || r.Alarm == a.Alarm {
 				answer.Alarms = append(answer.Alarms, a)
 			}
@@ -36,7 +36,7 @@ func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (
 	switch {
 	case r.Alarm == pb.AlarmType_NONE:
 		return answer, nil
-	case r.MemberID == 0 || r.MemberID > maxAlarmMember:
+	case r.MemberID == 0 || r.MemberID > maxAlarmMemberID:
 		return nil, rpctypes.ErrGRPCMemberNotFound
 	case r.Alarm == pb.AlarmType_NOSPACE:
 		named.NoSpace = 1 << r.MemberID
@@ -62,20 +62,20 @@ func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (
 	// Submit a command only if it changes something. Once the log holds any alarm command, the
 	// cluster cannot be downgraded to a release without alarms.
 	if on == (r.Action == pb.AlarmRequest_DEACTIVATE) {
-		if response, err = s.do(ctx, &change, false); err != nil {
+		if response, err = s.executeAsCaller(ctx, &change, false); err != nil {
 			return nil, err
 		}
-		answer.Header = s.header(response.Revision)
+		answer.Header = s.responseHeader(response.Revision)
 	}
 	if on || r.Action == pb.AlarmRequest_ACTIVATE {
-		answer.Alarms = alarmMembers(named)
+		answer.Alarms = alarmsToProto(named)
 	}
 	return answer, nil
 }
 
-// alarmMembers converts a set of alarms to etcd's list, ordered by member ID.
-func alarmMembers(on kv.Alarms) (all []*pb.AlarmMember) {
-	for id := range uint64(maxAlarmMember + 1) {
+// alarmsToProto converts a set of alarms to etcd's list, ordered by member ID.
+func alarmsToProto(on kv.Alarms) (all []*pb.AlarmMember) {
+	for id := range uint64(maxAlarmMemberID + 1) {
 		if on.NoSpace>>id&1 != 0 {
 			all = append(all, &pb.AlarmMember{MemberID: id, Alarm: pb.AlarmType_NOSPACE})
 		}

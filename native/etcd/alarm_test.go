@@ -17,7 +17,7 @@ import (
 func TestAlarmsAreRaisedListedAndCleared(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
-	server := &maintenanceServer{endpoint{node: newBackend(node)}}
+	server := &maintenanceServer{serviceBase{node: newBackend(node)}}
 	ask := func(action pb.AlarmRequest_AlarmAction, member uint64, alarm pb.AlarmType) (
 		[]*pb.AlarmMember, error) {
 		out, err := server.Alarm(t.Context(), &pb.AlarmRequest{
@@ -98,7 +98,7 @@ func TestCorruptMemberIsListedWhileTheOthersKeepServing(t *testing.T) {
 	require.Equal(t, []string{"memberID:3 alarm:CORRUPT "}, out.Errors)
 	_, err = client.Put(t.Context(), "a", "1")
 	require.NoError(t, err)
-	require.ErrorContains(t, nodeError(ErrAstray), "ask another node")
+	require.ErrorContains(t, nodeErrorToGRPC(ErrAstray), "ask another node")
 }
 
 func TestPhysicalCompactionAndClearingAnAlarmWaitUntilSpaceIsFreed(t *testing.T) {
@@ -124,7 +124,7 @@ func TestPhysicalCompactionAndClearingAnAlarmWaitUntilSpaceIsFreed(t *testing.T)
 			&pb.CompactionRequest{Revision: deleted.Header.Revision, Physical: physical})
 		require.NoError(t, err)
 		sweeping := func() bool {
-			store, _, err := n.(replica).State()
+			store, _, err := n.(nodeAdapter).State()
 			require.NoError(t, err)
 			return store.Sweeping()
 		}

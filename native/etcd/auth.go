@@ -12,19 +12,19 @@ import (
 
 // authServer serves the Auth service. If the Node does not implement [Authority], the server
 // behaves like an etcd without users and roles, and refuses to create any.
-type authServer struct{ endpoint }
+type authServer struct{ serviceBase }
 
 func (s *authServer) currentHeader() *pb.ResponseHeader {
-	return s.header(s.node.briefStatus().Revision)
+	return s.responseHeader(s.node.briefStatus().Revision)
 }
 
-// read returns the users and roles, including every acknowledged change. The caller must be root
-// or, if own is not nil, a user for whom own returns true.
-func (s *authServer) read(ctx context.Context, own func(*kv.User) bool) (*kv.Auth, error) {
+// readAccounts returns the users and roles, including every acknowledged change. The caller must be
+// root or, if own is not nil, a user for whom own returns true.
+func (s *authServer) readAccounts(ctx context.Context, own func(*kv.User) bool) (*kv.Auth, error) {
 	if err := s.readBarrier(ctx); err != nil {
 		return nil, err
 	}
-	a := s.auth()
+	a := s.authState()
 	_, err := s.authorize(ctx, func(a *kv.Auth, c kv.Caller) kv.Code {
 		if u := a.User(c.User); own != nil && u != nil && own(u) {
 			return kv.OK
@@ -34,9 +34,10 @@ func (s *authServer) read(ctx context.Context, own func(*kv.User) bool) (*kv.Aut
 	return a, err
 }
 
-// change executes a change to users or roles, and returns the header for the response.
-func (s *authServer) change(ctx context.Context, c kv.AuthChange) (*pb.ResponseHeader, error) {
-	a, err := s.read(ctx, nil)
+// changeAccounts executes a change to users or roles, and returns the header for the response.
+func (s *authServer) changeAccounts(ctx context.Context, c kv.AuthChange) (
+	*pb.ResponseHeader, error) {
+	a, err := s.readAccounts(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -44,17 +45,17 @@ func (s *authServer) change(ctx context.Context, c kv.AuthChange) (*pb.ResponseH
 	// cluster cannot be downgraded to a release without users.
 	switch next, code := a.With(&c); {
 	case code != kv.OK:
-		return nil, refusalError(code)
+		return nil, storeCodeToGRPC(code)
 	case next == a:
 		return s.currentHeader(), nil
 	case s.logins == nil:
 		return nil, errAuthUnsupported
 	}
-	response, err := s.do(ctx, &kv.Request{Op: kv.OpAuth, Auth: &c}, false)
+	response, err := s.executeAsCaller(ctx, &kv.Request{Op: kv.OpAuth, Auth: &c}, false)
 	if err != nil {
 		return nil, err
 	}
-	return s.header(response.Revision), nil
+	return s.responseHeader(response.Revision), nil
 }
 
 func (s *authServer) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (
@@ -62,20 +63,20 @@ func (s *authServer) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (
 	if err := s.readBarrier(ctx); err != nil {
 		return nil, err
 	}
-	all := s.auth().Accounts()
+	all := s.authState().Accounts()
 	return &pb.AuthStatusResponse{Header: s.currentHeader(), Enabled: all.Enabled,
 		AuthRevision: all.Revision}, nil
 }
 
 func (s *authServer) AuthEnable(ctx context.Context, _ *pb.AuthEnableRequest) (
 	*pb.AuthEnableResponse, error) {
-	header, err := s.change(ctx, kv.AuthChange{Action: kv.EnableAuth})
+	header, err := s.changeAccounts(ctx, kv.AuthChange{Action: kv.EnableAuth})
 	return &pb.AuthEnableResponse{Header: header}, err
 }
 
 func (s *authServer) AuthDisable(ctx context.Context, _ *pb.AuthDisableRequest) (
 	*pb.AuthDisableResponse, error) {
-	header, err := s.change(ctx, kv.AuthChange{Action: kv.DisableAuth})
+	header, err := s.changeAccounts(ctx, kv.AuthChange{Action: kv.DisableAuth})
 	return &pb.AuthDisableResponse{Header: header}, err
 }
 
@@ -88,7 +89,7 @@ func (s *authServer) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (
 			return nil, err
 		}
 	}
-	header, err := s.change(ctx, c)
+	header, err := s.changeAccounts(ctx, c)
 	return &pb.AuthUserAddResponse{Header: header}, err
 }
 
@@ -100,13 +101,13 @@ func (s *authServer) UserChangePassword(ctx context.Context, r *pb.AuthUserChang
 			return nil, err
 		}
 	}
-	header, err := s.change(ctx, c)
+	header, err := s.changeAccounts(ctx, c)
 	return &pb.AuthUserChangePasswordResponse{Header: header}, err
 }
 
 func (s *authServer) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (
 	*pb.AuthUserGetResponse, error) {
-	a, err := s.read(ctx, func(u *kv.User) bool { return u.Name == r.Name })
+	a, err := s.readAccounts(ctx, func(u *kv.User) bool { return u.Name == r.Name })
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +120,7 @@ func (s *authServer) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (
 
 func (s *authServer) UserList(ctx context.Context, _ *pb.AuthUserListRequest) (
 	*pb.AuthUserListResponse, error) {
-	a, err := s.read(ctx, nil)
+	a, err := s.readAccounts(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -132,31 +133,33 @@ func (s *authServer) UserList(ctx context.Context, _ *pb.AuthUserListRequest) (
 
 func (s *authServer) UserDelete(ctx context.Context, r *pb.AuthUserDeleteRequest) (
 	*pb.AuthUserDeleteResponse, error) {
-	header, err := s.change(ctx, kv.AuthChange{Action: kv.DeleteUser, User: r.Name})
+	header, err := s.changeAccounts(ctx, kv.AuthChange{Action: kv.DeleteUser, User: r.Name})
 	return &pb.AuthUserDeleteResponse{Header: header}, err
 }
 
 func (s *authServer) UserGrantRole(ctx context.Context, r *pb.AuthUserGrantRoleRequest) (
 	*pb.AuthUserGrantRoleResponse, error) {
-	header, err := s.change(ctx, kv.AuthChange{Action: kv.GrantRole, User: r.User, Role: r.Role})
+	header, err := s.changeAccounts(ctx,
+		kv.AuthChange{Action: kv.GrantRole, User: r.User, Role: r.Role})
 	return &pb.AuthUserGrantRoleResponse{Header: header}, err
 }
 
 func (s *authServer) UserRevokeRole(ctx context.Context, r *pb.AuthUserRevokeRoleRequest) (
 	*pb.AuthUserRevokeRoleResponse, error) {
-	header, err := s.change(ctx, kv.AuthChange{Action: kv.RevokeRole, User: r.Name, Role: r.Role})
+	header, err := s.changeAccounts(ctx,
+		kv.AuthChange{Action: kv.RevokeRole, User: r.Name, Role: r.Role})
 	return &pb.AuthUserRevokeRoleResponse{Header: header}, err
 }
 
 func (s *authServer) RoleAdd(ctx context.Context, r *pb.AuthRoleAddRequest) (
 	*pb.AuthRoleAddResponse, error) {
-	header, err := s.change(ctx, kv.AuthChange{Action: kv.AddRole, Role: r.Name})
+	header, err := s.changeAccounts(ctx, kv.AuthChange{Action: kv.AddRole, Role: r.Name})
 	return &pb.AuthRoleAddResponse{Header: header}, err
 }
 
 func (s *authServer) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (
 	*pb.AuthRoleGetResponse, error) {
-	a, err := s.read(ctx, func(u *kv.User) bool { return u.Has(r.Role) })
+	a, err := s.readAccounts(ctx, func(u *kv.User) bool { return u.Has(r.Role) })
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +181,7 @@ func (s *authServer) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (
 
 func (s *authServer) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (
 	*pb.AuthRoleListResponse, error) {
-	a, err := s.read(ctx, nil)
+	a, err := s.readAccounts(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +194,7 @@ func (s *authServer) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (
 
 func (s *authServer) RoleDelete(ctx context.Context, r *pb.AuthRoleDeleteRequest) (
 	*pb.AuthRoleDeleteResponse, error) {
-	header, err := s.change(ctx, kv.AuthChange{Action: kv.DeleteRole, Role: r.Role})
+	header, err := s.changeAccounts(ctx, kv.AuthChange{Action: kv.DeleteRole, Role: r.Role})
 	return &pb.AuthRoleDeleteResponse{Header: header}, err
 }
 
@@ -204,14 +207,14 @@ func (s *authServer) RoleGrantPermission(ctx context.Context,
 	case p.PermType < authpb.READ || p.PermType > authpb.READWRITE:
 		return nil, rpctypes.ErrGRPCInvalidAuthMgmt
 	}
-	header, err := s.change(ctx, kv.AuthChange{Action: kv.GrantPermission, Role: r.Name,
+	header, err := s.changeAccounts(ctx, kv.AuthChange{Action: kv.GrantPermission, Role: r.Name,
 		Permission: kv.Permission{Access: kv.Access(p.PermType), Key: p.Key, End: p.RangeEnd}})
 	return &pb.AuthRoleGrantPermissionResponse{Header: header}, err
 }
 
 func (s *authServer) RoleRevokePermission(ctx context.Context,
 	r *pb.AuthRoleRevokePermissionRequest) (*pb.AuthRoleRevokePermissionResponse, error) {
-	header, err := s.change(ctx, kv.AuthChange{Action: kv.RevokePermission, Role: r.Role,
+	header, err := s.changeAccounts(ctx, kv.AuthChange{Action: kv.RevokePermission, Role: r.Role,
 		Permission: kv.Permission{Key: r.Key, End: r.RangeEnd}})
 	return &pb.AuthRoleRevokePermissionResponse{Header: header}, err
 }

@@ -30,16 +30,16 @@ var (
 	trustedCaller   = kv.Caller{Trusted: true}
 )
 
-// auth returns this node's users and roles, or nil if the node does not support them.
-func (e endpoint) auth() *kv.Auth {
+// authState returns this node's users and roles, or nil if the node does not support them.
+func (e serviceBase) authState() *kv.Auth {
 	if e.logins == nil {
 		return nil
 	}
-	return e.logins.node.Auth()
+	return e.logins.authority.Auth()
 }
 
-// callerKey is the key under which a context holds a kv.Caller.
-type callerKey struct{}
+// callerContextKey is the key under which a context holds a kv.Caller.
+type callerContextKey struct{}
 
 // withCaller pins the caller's identity for the lifetime of ctx, so that a stream or a wait for a
 // lock can outlive the token that it started with. A password change still invalidates the
@@ -48,31 +48,31 @@ func withCaller(ctx context.Context, c kv.Caller) context.Context {
 	if c == anonymousCaller {
 		return ctx
 	}
-	return context.WithValue(ctx, callerKey{}, c)
+	return context.WithValue(ctx, callerContextKey{}, c)
 }
 
-// headersOf returns a function that looks up the call's metadata by name, like unaryCall.Header.
-func headersOf(ctx context.Context) func(name string) string {
+// headerLookup returns a function that looks up the call's metadata by name, like unaryCall.Header.
+func headerLookup(ctx context.Context) func(name string) string {
 	return func(name string) string {
 		return cmp.Or(metadata.ValueFromIncomingContext(ctx, name)...)
 	}
 }
 
-// callerOf identifies the caller from the users and tokens in a, without blocking. While
+// identifyCaller identifies the caller from the users and tokens in a, without blocking. While
 // authentication is disabled it returns the zero Caller, anonymousCaller. Commands then carry no
 // caller, so older nodes can execute them too.
-func (e endpoint) callerOf(ctx context.Context, a *kv.Auth, header func(string) string) (
+func (e serviceBase) identifyCaller(ctx context.Context, a *kv.Auth, header func(string) string) (
 	c kv.Caller, code kv.Code) {
 	if !a.Enabled() {
 		return anonymousCaller, kv.OK
 	}
 	token := cmp.Or(header(rpctypes.TokenFieldNameGRPC), header(rpctypes.TokenFieldNameSwagger))
 	if token != "" {
-		c = e.useToken(a, strings.TrimPrefix(token, "Bearer "))
+		c = e.resolveToken(a, strings.TrimPrefix(token, "Bearer "))
 	} else {
 		c.User = certCommonName(ctx)
 	}
-	if fixed, ok := ctx.Value(callerKey{}).(kv.Caller); ok {
+	if fixed, ok := ctx.Value(callerContextKey{}).(kv.Caller); ok {
 		c = fixed
 	}
 	if c == anonymousCaller && token != "" {
@@ -95,21 +95,21 @@ func certCommonName(ctx context.Context) string {
 // authorize identifies the caller and checks it against rule. A nil rule allows any known user.
 // This node may lag behind the node that issued a token or granted a role, so authorize catches up
 // and checks again before it refuses.
-func (e endpoint) authorize(ctx context.Context, rule func(*kv.Auth, kv.Caller) kv.Code) (
+func (e serviceBase) authorize(ctx context.Context, rule func(*kv.Auth, kv.Caller) kv.Code) (
 	kv.Caller, error) {
-	return e.authorizeCall(ctx, headersOf(ctx), rule, endpoint.readBarrier)
+	return e.authorizeCall(ctx, headerLookup(ctx), rule, serviceBase.readBarrier)
 }
 
 // A catchUpFunc brings the node up to date with its cluster, or returns an error if it cannot.
-type catchUpFunc func(endpoint, context.Context) error
+type catchUpFunc func(serviceBase, context.Context) error
 
 // authorizeCall is like authorize, but takes the call's headers and the catch-up function as
 // arguments.
-func (e endpoint) authorizeCall(ctx context.Context, header func(string) string,
+func (e serviceBase) authorizeCall(ctx context.Context, header func(string) string,
 	rule func(*kv.Auth, kv.Caller) kv.Code, catchUp catchUpFunc) (kv.Caller, error) {
 	for caughtUp := false; ; caughtUp = true {
-		a := e.auth()
-		c, code := e.callerOf(ctx, a, header)
+		a := e.authState()
+		c, code := e.identifyCaller(ctx, a, header)
 		if code == kv.OK && rule != nil && a.Enabled() {
 			code = rule(a, c)
 		}
@@ -119,7 +119,7 @@ func (e endpoint) authorizeCall(ctx context.Context, header func(string) string,
 		// If no leader is known, refuse without trying to catch up. The exception is an unknown
 		// token: waiting for an election is better then, because some clients cannot log in again.
 		if caughtUp || code != kv.InvalidToken && e.node.briefStatus().LeaderID == 0 {
-			return anonymousCaller, refusalError(code)
+			return anonymousCaller, storeCodeToGRPC(code)
 		}
 		if err := catchUp(e, ctx); err != nil {
 			return anonymousCaller, err
@@ -130,22 +130,22 @@ func (e endpoint) authorizeCall(ctx context.Context, header func(string) string,
 // checkPermission checks the caller's permission for r against this node's state, and sets
 // r.Caller. The store checks every command from a client, so checkPermission is needed only for
 // operations that do not become such a command, like watches and lease renewals.
-func (e endpoint) checkPermission(ctx context.Context, r *kv.Request) error {
+func (e serviceBase) checkPermission(ctx context.Context, r *kv.Request) error {
 	_, err := e.authorize(ctx, func(_ *kv.Auth, c kv.Caller) kv.Code {
 		r.Caller = c
-		return e.logins.node.Permits(r)
+		return e.logins.authority.Permits(r)
 	})
 	return err
 }
 
-// equivalentRead returns the read request that a caller must be allowed to make in order to watch a
-// range.
-func equivalentRead(key, end []byte) *kv.Request {
+// readRequestForWatch returns the read request that a caller must be allowed to make in order to
+// watch a range.
+func readRequestForWatch(key, end []byte) *kv.Request {
 	return &kv.Request{Op: kv.OpRange, Range: kv.Range{Key: key, End: end}}
 }
 
-func (e endpoint) permitKeepAlive(ctx context.Context, id int64) error {
-	if !e.auth().Enabled() {
+func (e serviceBase) authorizeKeepAlive(ctx context.Context, id int64) error {
+	if !e.authState().Enabled() {
 		return nil
 	}
 	return e.checkPermission(ctx,
@@ -155,11 +155,11 @@ func (e endpoint) permitKeepAlive(ctx context.Context, id int64) error {
 // authenticate authenticates a client's request and sets r.Caller. Every request of the KV service
 // passes through authenticate, including those on the fast path. local means that the client
 // accepts a stale result.
-func (e endpoint) authenticate(ctx context.Context, header func(string) string, r *kv.Request,
+func (e serviceBase) authenticate(ctx context.Context, header func(string) string, r *kv.Request,
 	local bool, catchUp catchUpFunc) (err error) {
 	// The store checks the user of a command, but not the token. The token may have been revoked
 	// while this node was down, so catch up before checking it here.
-	if !local && e.auth().Enabled() && !e.caughtUp() {
+	if !local && e.authState().Enabled() && !e.hasCaughtUpOnce() {
 		if err := catchUp(e, ctx); err != nil {
 			return err
 		}
@@ -170,10 +170,11 @@ func (e endpoint) authenticate(ctx context.Context, header func(string) string, 
 
 // runAsCaller admits r and calls run. It retries once if authentication was enabled in the
 // meantime.
-func (e endpoint) runAsCaller(ctx context.Context, r *kv.Request, local bool,
+func (e serviceBase) runAsCaller(ctx context.Context, r *kv.Request, local bool,
 	run func() error) (err error) {
 	for range 2 {
-		if err = e.authenticate(ctx, headersOf(ctx), r, local, endpoint.readBarrier); err != nil {
+		err = e.authenticate(ctx, headerLookup(ctx), r, local, serviceBase.readBarrier)
+		if err != nil {
 			return err
 		}
 		if err = run(); !e.authJustEnabled(r.Caller != anonymousCaller, err) {
@@ -186,12 +187,12 @@ func (e endpoint) runAsCaller(ctx context.Context, r *kv.Request, local bool,
 // authJustEnabled reports whether err refused a command that was built before this node learned
 // that authentication is enabled. Such a command names no caller, and should be retried. named says
 // whether the command named one.
-func (e endpoint) authJustEnabled(named bool, err error) bool {
-	return !named && errors.Is(err, rpctypes.ErrGRPCUserEmpty) && e.auth().Enabled()
+func (e serviceBase) authJustEnabled(named bool, err error) bool {
+	return !named && errors.Is(err, rpctypes.ErrGRPCUserEmpty) && e.authState().Enabled()
 }
 
 // retryOnSlowPath retries a fast-path call through the regular, blocking path.
-func (w *fastCall) retryOnSlowPath() {
+func (w *fastPathCall) retryOnSlowPath() {
 	md := metadata.MD{}
 	for _, name := range [...]string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
 		md.Set(name, w.call.Header(name))
@@ -200,11 +201,11 @@ func (w *fastCall) retryOnSlowPath() {
 	var r kv.Request
 	var message any
 	_ = kv.DecodeRequest(w.command, &r) // cannot fail, because this process encoded the command
-	response, err := w.do(ctx, &r, false)
+	response, err := w.executeAsCaller(ctx, &r, false)
 	if err == nil {
-		message = kvResponse(response, w.header(response.Revision))
+		message = responseToProto(response, w.responseHeader(response.Revision))
 	}
-	w.counts.endUnary(w.began, err)
+	w.metrics.endUnary(w.startedAt, err)
 	w.call.Answer(message, err)
 	w.Flush()
 }

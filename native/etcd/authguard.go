@@ -26,78 +26,78 @@ const (
 	// allowRoot allows only root, and works without a leader. It is the default for unlisted
 	// methods.
 	allowRoot accessRule = iota
-	// allowRootCaughtUp allows only root, after the node has caught up with all acknowledged
+	// allowRootAfterCatchUp allows only root, after the node has caught up with all acknowledged
 	// writes. It is for changes whose permission check cannot be left to the store. Without
 	// catching up, a node with a new disk would know no users and allow anyone.
-	allowRootCaughtUp
-	allowUsers      // any known user; the method may check further permissions
-	allowLockUsers  // like allowUsers, but a node that has just started first catches up
-	allowAnyone     // anyone who can reach the port
-	checkPerCommand // the store checks the command that the method submits
-	checkPerMessage // the method checks each message on its stream
+	allowRootAfterCatchUp
+	allowAnyUser           // any known user; the method may check further permissions
+	allowUsersAfterStartup // like allowAnyUser, but a node that has just started first catches up
+	allowAnyone            // anyone who can reach the port
+	authorizePerCommand    // the store checks the command that the method submits
+	authorizePerMessage    // the method checks each message on its stream
 )
 
-// membersMethod is the gRPC method that `synod member` uses to list and change members.
-const membersMethod = "/synod.Members/Ask"
+// membersRPCPath is the gRPC method that `synod member` uses to list and change members.
+const membersRPCPath = "/synod.Members/Ask"
 
 // accessRules maps each method to its access rule, matching etcd 3.6.12 and 3.7.
 var accessRules = map[string]accessRule{
-	"/etcdserverpb.KV/Range":       checkPerCommand,
-	"/etcdserverpb.KV/RangeStream": checkPerCommand,
-	"/etcdserverpb.KV/Put":         checkPerCommand,
-	"/etcdserverpb.KV/DeleteRange": checkPerCommand,
-	"/etcdserverpb.KV/Txn":         checkPerCommand,
-	"/etcdserverpb.KV/Compact":     allowRootCaughtUp,
-	"/etcdserverpb.Watch/Watch":    checkPerMessage,
+	"/etcdserverpb.KV/Range":       authorizePerCommand,
+	"/etcdserverpb.KV/RangeStream": authorizePerCommand,
+	"/etcdserverpb.KV/Put":         authorizePerCommand,
+	"/etcdserverpb.KV/DeleteRange": authorizePerCommand,
+	"/etcdserverpb.KV/Txn":         authorizePerCommand,
+	"/etcdserverpb.KV/Compact":     allowRootAfterCatchUp,
+	"/etcdserverpb.Watch/Watch":    authorizePerMessage,
 
-	"/etcdserverpb.Lease/LeaseGrant":      checkPerCommand,
-	"/etcdserverpb.Lease/LeaseRevoke":     checkPerCommand,
-	"/etcdserverpb.Lease/LeaseTimeToLive": checkPerCommand,
-	"/etcdserverpb.Lease/LeaseLeases":     checkPerCommand,
-	"/etcdserverpb.Lease/LeaseKeepAlive":  checkPerMessage,
+	"/etcdserverpb.Lease/LeaseGrant":      authorizePerCommand,
+	"/etcdserverpb.Lease/LeaseRevoke":     authorizePerCommand,
+	"/etcdserverpb.Lease/LeaseTimeToLive": authorizePerCommand,
+	"/etcdserverpb.Lease/LeaseLeases":     authorizePerCommand,
+	"/etcdserverpb.Lease/LeaseKeepAlive":  authorizePerMessage,
 
-	"/v3lockpb.Lock/Lock":             allowLockUsers,
-	"/v3lockpb.Lock/Unlock":           allowLockUsers,
-	"/v3electionpb.Election/Campaign": allowLockUsers,
-	"/v3electionpb.Election/Proclaim": allowLockUsers,
-	"/v3electionpb.Election/Leader":   allowLockUsers,
-	"/v3electionpb.Election/Resign":   allowLockUsers,
-	"/v3electionpb.Election/Observe":  allowLockUsers,
+	"/v3lockpb.Lock/Lock":             allowUsersAfterStartup,
+	"/v3lockpb.Lock/Unlock":           allowUsersAfterStartup,
+	"/v3electionpb.Election/Campaign": allowUsersAfterStartup,
+	"/v3electionpb.Election/Proclaim": allowUsersAfterStartup,
+	"/v3electionpb.Election/Leader":   allowUsersAfterStartup,
+	"/v3electionpb.Election/Resign":   allowUsersAfterStartup,
+	"/v3electionpb.Election/Observe":  allowUsersAfterStartup,
 
-	"/etcdserverpb.Cluster/MemberList":     allowUsers,
-	"/etcdserverpb.Cluster/MemberAdd":      allowRootCaughtUp,
-	"/etcdserverpb.Cluster/MemberRemove":   allowRootCaughtUp,
-	"/etcdserverpb.Cluster/MemberUpdate":   allowRootCaughtUp,
-	"/etcdserverpb.Cluster/MemberPromote":  allowRootCaughtUp,
-	"/etcdserverpb.Maintenance/Status":     allowUsers,
-	"/etcdserverpb.Maintenance/Alarm":      allowRootCaughtUp,
-	"/etcdserverpb.Maintenance/MoveLeader": allowRootCaughtUp,
-	membersMethod:                          allowRootCaughtUp,
+	"/etcdserverpb.Cluster/MemberList":     allowAnyUser,
+	"/etcdserverpb.Cluster/MemberAdd":      allowRootAfterCatchUp,
+	"/etcdserverpb.Cluster/MemberRemove":   allowRootAfterCatchUp,
+	"/etcdserverpb.Cluster/MemberUpdate":   allowRootAfterCatchUp,
+	"/etcdserverpb.Cluster/MemberPromote":  allowRootAfterCatchUp,
+	"/etcdserverpb.Maintenance/Status":     allowAnyUser,
+	"/etcdserverpb.Maintenance/Alarm":      allowRootAfterCatchUp,
+	"/etcdserverpb.Maintenance/MoveLeader": allowRootAfterCatchUp,
+	membersRPCPath:                         allowRootAfterCatchUp,
 
 	"/etcdserverpb.Auth/Authenticate": allowAnyone,
 	"/etcdserverpb.Auth/AuthStatus":   allowAnyone,
-	"/etcdserverpb.Auth/UserGet":      allowUsers,
-	"/etcdserverpb.Auth/RoleGet":      allowUsers,
+	"/etcdserverpb.Auth/UserGet":      allowAnyUser,
+	"/etcdserverpb.Auth/RoleGet":      allowAnyUser,
 	"/grpc.health.v1.Health/Check":    allowAnyone,
 	"/grpc.health.v1.Health/Watch":    allowAnyone,
 }
 
-// ruleOf returns the access rule for a call, and how long its client is willing to wait for a
-// leader. Alarm and membersMethod serve both queries and changes, so their rule depends on the
+// accessRuleFor returns the access rule for a call, and how long its client is willing to wait for
+// a leader. Alarm and membersRPCPath serve both queries and changes, so their rule depends on the
 // request.
-func ruleOf(method string, request any) (_ accessRule, wait time.Duration) {
+func accessRuleFor(method string, request any) (_ accessRule, wait time.Duration) {
 	switch r := request.(type) {
 	case *pb.AlarmRequest:
-		if accessRules[method] == allowRootCaughtUp && r.Action == pb.AlarmRequest_GET {
-			return allowUsers, 0
+		if accessRules[method] == allowRootAfterCatchUp && r.Action == pb.AlarmRequest_GET {
+			return allowAnyUser, 0
 		}
 	case *wrapperspb.BytesValue:
 		var ask struct {
 			Op     string `json:"op"`
 			WaitMS int64  `json:"wait_ms"`
 		}
-		if method == membersMethod && json.Unmarshal(r.Value, &ask) == nil && ask.Op == "list" {
-			return allowUsers, 0
+		if method == membersRPCPath && json.Unmarshal(r.Value, &ask) == nil && ask.Op == "list" {
+			return allowAnyUser, 0
 		}
 		wait = time.Duration(ask.WaitMS) * time.Millisecond
 	}
@@ -109,54 +109,55 @@ func ruleOf(method string, request any) (_ accessRule, wait time.Duration) {
 
 // checkAccess applies the method's access rule. If the call is allowed, it returns the call's
 // context, with the caller attached if the rule required identifying one.
-func (e endpoint) checkAccess(ctx context.Context, method string,
+func (e serviceBase) checkAccess(ctx context.Context, method string,
 	request any) (context.Context, error) {
-	rule, wait := ruleOf(method, request)
+	rule, wait := accessRuleFor(method, request)
 	needs := (*kv.Auth).IsRoot
 	switch {
-	case rule == allowAnyone || rule == checkPerCommand:
+	case rule == allowAnyone || rule == authorizePerCommand:
 		return ctx, nil
 	case e.logins == nil:
 		return ctx, e.refuseIfAuthEnabled(ctx)
-	case rule == allowUsers && e.logins.openLists &&
+	case rule == allowAnyUser && e.logins.publicMembersAndAlarms &&
 		(method == "/etcdserverpb.Cluster/MemberList" ||
 			method == "/etcdserverpb.Maintenance/Alarm"):
 		return ctx, nil
-	case rule == allowUsers:
+	case rule == allowAnyUser:
 		needs = nil
-	case rule == allowLockUsers || rule == checkPerMessage:
+	case rule == allowUsersAfterStartup || rule == authorizePerMessage:
 		// These calls are long-lived, and keep the caller's identity from this check until they
 		// end. A node that has just started may have loaded outdated users and tokens from its
 		// disk, so catch up first.
 		if err := e.initialReadBarrier(ctx); err != nil {
-			return ctx, catchUpError(err)
+			return ctx, retryableCatchUpError(err)
 		}
 		needs = nil
-	case rule == allowRootCaughtUp:
+	case rule == allowRootAfterCatchUp:
 		if err := e.readBarrierWithin(ctx, wait); err != nil {
 			return ctx, err
 		}
 	// Synod's own gRPC methods expose data that has passed through the node. Refuse them until the
 	// node is ready, because it does not know before then whether authentication is enabled.
 	case strings.HasPrefix(method, "/synod.") && e.node.briefStatus().NotReady && !e.hasDiverged():
-		return ctx, nodeError(ErrNotReady)
-	case e.auth() != nil || !e.caughtUp(): // users may have been added while the node was down
+		return ctx, nodeErrorToGRPC(ErrNotReady)
+	// Users may have been added while the node was down.
+	case e.authState() != nil || !e.hasCaughtUpOnce():
 		e.tryCatchUp(ctx)
 	}
 	c, err := e.authorize(ctx, needs)
-	if rule == checkPerMessage {
+	if rule == authorizePerMessage {
 		err = nil // clients expect each message to be refused, not the whole stream
 	}
 	return withCaller(ctx, c), err
 }
 
-// catchUpError converts the error of a failed attempt to catch up with the leader into one that
-// makes clients retry at any member. ErrGRPCNoLeader would make etcd's client abandon its watches
-// permanently.
-func catchUpError(err error) error {
+// retryableCatchUpError converts the error of a failed attempt to catch up with the leader into one
+// that makes clients retry at any member. ErrGRPCNoLeader would make etcd's client abandon its
+// watches permanently.
+func retryableCatchUpError(err error) error {
 	if errors.Is(err, rpctypes.ErrGRPCNoLeader) ||
 		errors.Is(err, rpctypes.ErrGRPCRequestTooManyRequests) {
-		return nodeError(ErrNotReady)
+		return nodeErrorToGRPC(ErrNotReady)
 	}
 	return err
 }
@@ -166,8 +167,8 @@ var errAuthUnsupported = unsupportedError("users and roles here",
 
 // refuseIfAuthEnabled returns an error if the store has authentication enabled. Otherwise a client
 // could bypass authentication by connecting to a server that cannot identify callers.
-func (e endpoint) refuseIfAuthEnabled(ctx context.Context) error {
-	_, err := e.run(ctx, readNothing(anonymousCaller), true)
+func (e serviceBase) refuseIfAuthEnabled(ctx context.Context) error {
+	_, err := e.executeRequest(ctx, noopReadRequest(anonymousCaller), true)
 	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) {
 		return errAuthUnsupported
 	}
@@ -176,14 +177,14 @@ func (e endpoint) refuseIfAuthEnabled(ctx context.Context) error {
 
 // hasDiverged reports whether this node's store has diverged from the others. Such a node follows
 // the log but serves no reads.
-func (e endpoint) hasDiverged() bool {
+func (e serviceBase) hasDiverged() bool {
 	s := e.node.briefStatus()
 	return s.Astray>>s.MemberID&1 != 0
 }
 
 // readBarrierWithin waits until the node has applied all acknowledged writes, like readBarrier. If
 // wait is not 0, it keeps retrying for that long while no leader is available.
-func (e endpoint) readBarrierWithin(ctx context.Context, wait time.Duration) error {
+func (e serviceBase) readBarrierWithin(ctx context.Context, wait time.Duration) error {
 	const pause = 50 * time.Millisecond
 	// Allow at least a second, so that an existing leader has time to answer.
 	limit := max(cmp.Or(wait, e.node.scaleTimeout(requestTimeout)),
@@ -207,7 +208,7 @@ func (e endpoint) readBarrierWithin(ctx context.Context, wait time.Duration) err
 
 // tryCatchUp tries to apply all acknowledged writes, and ignores failure. It is for calls that must
 // also work without a leader.
-func (e endpoint) tryCatchUp(ctx context.Context) {
+func (e serviceBase) tryCatchUp(ctx context.Context) {
 	if e.node.briefStatus().LeaderID != 0 {
 		ctx, cancel := context.WithTimeout(ctx, e.node.scaleTimeout(time.Second))
 		defer cancel()
@@ -215,7 +216,7 @@ func (e endpoint) tryCatchUp(ctx context.Context) {
 	}
 }
 
-func (e endpoint) guardUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
+func (e serviceBase) checkUnaryAccess(ctx context.Context, r any, info *grpc.UnaryServerInfo,
 	next grpc.UnaryHandler) (any, error) {
 	ctx, err := e.checkAccess(ctx, info.FullMethod, r)
 	if err != nil {
@@ -224,30 +225,30 @@ func (e endpoint) guardUnary(ctx context.Context, r any, info *grpc.UnaryServerI
 	return next(ctx, r)
 }
 
-func (e endpoint) guardStream(server any, s grpc.ServerStream, info *grpc.StreamServerInfo,
+func (e serviceBase) checkStreamAccess(server any, s grpc.ServerStream, info *grpc.StreamServerInfo,
 	next grpc.StreamHandler) error {
 	ctx, err := e.checkAccess(s.Context(), info.FullMethod, nil)
 	if err != nil {
 		return err
 	}
-	return next(server, contextStream{s, ctx})
+	return next(server, streamWithContext{s, ctx})
 }
 
-// guardedRegistrar is a grpc.ServiceRegistrar that adds the access check to each method. It is for
-// servers whose interceptors this package does not control.
-type guardedRegistrar struct {
-	endpoint
+// accessCheckRegistrar is a grpc.ServiceRegistrar that adds the access check to each method. It is
+// for servers whose interceptors this package does not control.
+type accessCheckRegistrar struct {
+	serviceBase
 	server grpc.ServiceRegistrar
 }
 
 // RegisterService implements grpc.ServiceRegistrar.
-func (g guardedRegistrar) RegisterService(desc *grpc.ServiceDesc, service any) {
+func (g accessCheckRegistrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 	d := *desc
 	d.Methods, d.Streams = slices.Clone(d.Methods), slices.Clone(d.Streams)
 	for i, m := range d.Methods {
 		d.Methods[i].Handler = func(service any, ctx context.Context, decode func(any) error,
 			theirs grpc.UnaryServerInterceptor) (any, error) {
-			all := []grpc.UnaryServerInterceptor{theirs, g.guardUnary}
+			all := []grpc.UnaryServerInterceptor{theirs, g.checkUnaryAccess}
 			if theirs == nil {
 				all = all[1:]
 			}
@@ -257,7 +258,7 @@ func (g guardedRegistrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 	for i, m := range d.Streams {
 		info := &grpc.StreamServerInfo{FullMethod: "/" + d.ServiceName + "/" + m.StreamName}
 		d.Streams[i].Handler = func(service any, s grpc.ServerStream) error {
-			return g.guardStream(service, s, info, m.Handler)
+			return g.checkStreamAccess(service, s, info, m.Handler)
 		}
 	}
 	g.server.RegisterService(&d, service)

@@ -196,7 +196,7 @@ func TestFeatureLevelIsRaisedOnlyAsFarAsNeeded(t *testing.T) {
 	n, ctx := newReplica(t, nil), metadata.AppendToOutgoingContext(t.Context(), "token", "old")
 	u := &withUsers{serve(t, n), t, n}
 	level := func() uint16 {
-		store, _, err := n.(stateNode).State()
+		store, _, err := n.(storeCopier).State()
 		require.NoError(t, err)
 		return store.Level()
 	}
@@ -242,16 +242,17 @@ func TestTokenStaysValidWhileItIsUsed(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	used, idle := u.as("ann"), u.as("ann")
-	e, minutes := newEndpoint(u.node, Logins{}), new(atomic.Int64)
+	e, minutes := newServiceBase(u.node, Logins{}), new(atomic.Int64)
 	e.logins.now = func() time.Time {
 		return time.Now().Add(time.Duration(minutes.Load()) * time.Minute)
 	}
 	stream, err := e.checkAccess(idle, "/etcdserverpb.Watch/Watch", nil)
 	require.NoError(t, err)
-	before := e.auth()
+	before := e.authState()
 	minutes.Store(4)
 	u.ok(e.authorize(used, nil))
-	require.Eventually(t, func() bool { return e.auth() != before }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return e.authState() != before },
+		time.Minute, time.Millisecond)
 	minutes.Store(8)
 	u.ok(e.authorize(used, nil))
 	u.ok(e.authorize(stream, nil))
@@ -276,13 +277,13 @@ func (l *lagging) Auth() *kv.Auth {
 	return l.Authority.Auth()
 }
 
-func TestLaggingNodeMakesTheSameAuthDecisions(t *testing.T) {
+func TestLaggingNodeStillMakesCorrectAuthDecisions(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	put := func(ctx context.Context, old *kv.Auth, times int64) error {
 		f, node := NewFrontend(u.node), &lagging{Authority: u.node.(Authority), old: old}
 		node.times.Store(times)
-		f.fastPath.methods["/etcdserverpb.KV/Put"].logins.node = node
+		f.fastPath.methods["/etcdserverpb.KV/Put"].logins.authority = node
 		_, err := pb.NewKVClient(dialServer(t, f)).Put(ctx, &pb.PutRequest{Key: []byte("ann")})
 		return err
 	}

@@ -49,28 +49,29 @@ type Logins struct {
 	OpenLists bool
 }
 
-// logins holds one server's settings and state for passwords and tokens. The tokens themselves are
-// in the store, with expiry times in Unix milliseconds, so every node knows them, even after a
-// restart.
-type logins struct {
-	node          Authority
-	ttl           time.Duration
-	bcryptCost    int
-	openLists     bool
-	now           func() time.Time
-	hashSemaphore chan struct{} // semaphore that limits concurrent password hashing
-	renewing      sync.Map      // IDs of the tokens that are being renewed
-	localTokens   sync.Map      // maps a token ID to its *kv.Token, for LocalLogin
+// loginManager holds one server's settings and state for passwords and tokens. The tokens
+// themselves are in the store, with expiry times in Unix milliseconds, so every node knows them,
+// even after a restart.
+type loginManager struct {
+	authority              Authority
+	tokenTTL               time.Duration
+	bcryptCost             int
+	publicMembersAndAlarms bool
+	now                    func() time.Time
+	hashSemaphore          chan struct{} // semaphore that limits concurrent password hashing
+	renewingTokens         sync.Map      // IDs of the tokens that are being renewed
+	localTokens            sync.Map      // maps a token ID to its *kv.Token, for LocalLogin
 }
 
-func newEndpoint(node Node, o Logins) endpoint {
-	e := endpoint{node: newBackend(node)}
+func newServiceBase(node Node, o Logins) serviceBase {
+	e := serviceBase{node: newBackend(node)}
 	if a := e.node.authority; a != nil {
 		// Anyone may attempt to log in, so hashing may use only half of the processors.
-		e.logins = &logins{node: a, ttl: cmp.Or(o.TokenTTL, 5*time.Minute), now: time.Now,
-			openLists:     o.OpenLists,
-			bcryptCost:    min(cmp.Or(o.BcryptCost, bcrypt.DefaultCost), MaxBcryptCost),
-			hashSemaphore: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+		e.logins = &loginManager{authority: a, tokenTTL: cmp.Or(o.TokenTTL, 5*time.Minute),
+			now:                    time.Now,
+			publicMembersAndAlarms: o.OpenLists,
+			bcryptCost:             min(cmp.Or(o.BcryptCost, bcrypt.DefaultCost), MaxBcryptCost),
+			hashSemaphore:          make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 	}
 	return e
 }
@@ -80,9 +81,9 @@ func tokenID(token string) string {
 	return string(sum[:])
 }
 
-// useToken returns the token's owner, or anonymousCaller if the token is unknown or has expired. It
-// renews the token in the background if less than a full TTL remains.
-func (e endpoint) useToken(a *kv.Auth, token string) kv.Caller {
+// resolveToken returns the token's owner, or anonymousCaller if the token is unknown or has
+// expired. It renews the token in the background if less than a full TTL remains.
+func (e serviceBase) resolveToken(a *kv.Auth, token string) kv.Caller {
 	l, id := e.logins, tokenID(token)
 	t, now := a.Token(id), l.now().UnixMilli()
 	local := t == nil
@@ -94,28 +95,28 @@ func (e endpoint) useToken(a *kv.Auth, token string) kv.Caller {
 		return anonymousCaller
 	}
 	c := kv.Caller{User: t.User, Epoch: t.Epoch}
-	if t.Expires < now+l.ttl.Milliseconds() && a.Knows(c) == kv.OK {
-		if _, busy := l.renewing.LoadOrStore(t.ID, nil); !busy {
+	if t.Expires < now+l.tokenTTL.Milliseconds() && a.Knows(c) == kv.OK {
+		if _, busy := l.renewingTokens.LoadOrStore(t.ID, nil); !busy {
 			go e.renewToken(t, local)
 		}
 	}
 	return c
 }
 
-func (e endpoint) renewToken(t *kv.Token, local bool) {
-	defer e.logins.renewing.Delete(t.ID)
+func (e serviceBase) renewToken(t *kv.Token, local bool) {
+	defer e.logins.renewingTokens.Delete(t.ID)
 	_ = e.storeToken(context.Background(), kv.RenewToken, *t, local) // the next use tries again
 }
 
 // storeToken stores a token with an expiry of 1.25 times the TTL from now. The extra quarter means
 // that a busy client causes only four renewal commands per TTL.
-func (e endpoint) storeToken(ctx context.Context, action kv.AuthAction, t kv.Token,
+func (e serviceBase) storeToken(ctx context.Context, action kv.AuthAction, t kv.Token,
 	local bool) error {
 	l := e.logins
 	now := l.now().UnixMilli()
-	t.Expires = now + l.ttl.Milliseconds()*5/4
+	t.Expires = now + l.tokenTTL.Milliseconds()*5/4
 	if !local {
-		_, err := e.run(ctx, &kv.Request{Op: kv.OpAuth, Caller: trustedCaller,
+		_, err := e.executeRequest(ctx, &kv.Request{Op: kv.OpAuth, Caller: trustedCaller,
 			Auth: &kv.AuthChange{Action: action, Token: t, Now: now}}, false)
 		return err
 	}
@@ -132,13 +133,13 @@ func (e endpoint) storeToken(ctx context.Context, action kv.AuthAction, t kv.Tok
 // log; the password and the token itself do not.
 func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (
 	*pb.AuthenticateResponse, error) {
-	local := headersOf(ctx)(LocalLogin) != ""
+	local := headerLookup(ctx)(LocalLogin) != ""
 	if local {
 		s.tryCatchUp(ctx)
 	} else if err := s.readBarrier(ctx); err != nil {
 		return nil, err
 	}
-	a := s.auth()
+	a := s.authState()
 	u := a.User(r.Name)
 	switch {
 	case !a.Enabled():
@@ -160,7 +161,7 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 	return &pb.AuthenticateResponse{Header: s.currentHeader(), Token: token}, err
 }
 
-func (l *logins) checkPassword(ctx context.Context, u *kv.User, password string) error {
+func (l *loginManager) checkPassword(ctx context.Context, u *kv.User, password string) error {
 	select {
 	case l.hashSemaphore <- struct{}{}:
 		defer func() { <-l.hashSemaphore }()
@@ -175,7 +176,7 @@ func (l *logins) checkPassword(ctx context.Context, u *kv.User, password string)
 
 // passwordHash returns the bcrypt hash to store for a password. If the client sent a precomputed
 // hash instead, passwordHash validates and returns that.
-func (e endpoint) passwordHash(password, hashed string) ([]byte, error) {
+func (e serviceBase) passwordHash(password, hashed string) ([]byte, error) {
 	if e.logins == nil {
 		return nil, errAuthUnsupported
 	}

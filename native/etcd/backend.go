@@ -9,16 +9,16 @@ import (
 // implement that interface.
 type backend struct {
 	Node
-	own *replica // a node of this module, which offers cheaper ways to do some things
+	builtinNode *nodeAdapter // a node of this module, which offers cheaper ways to do some things
 
-	authority    Authority
-	follower     Follower
-	lessor       Lessor
-	planner      memberPlanner
-	state        stateNode
-	compactor    compactor
-	defragmenter defragmenter
-	startup      startupReporter
+	authority       Authority
+	watchSource     Follower
+	lessor          Lessor
+	memberPlanner   memberPlanner
+	storeCopier     storeCopier
+	compactor       compactor
+	defragmenter    defragmenter
+	catchUpReporter catchUpReporter
 }
 
 // compactor is a Node that frees compacted history in the background.
@@ -31,41 +31,41 @@ type defragmenter interface {
 	Defragment(context.Context) error
 }
 
-// startupReporter is a Node that knows whether it has caught up since it started.
-type startupReporter interface {
+// catchUpReporter is a Node that knows whether it has caught up since it started.
+type catchUpReporter interface {
 	CaughtUp() bool
 }
 
 func newBackend(n Node) *backend {
 	b := &backend{Node: n}
-	if r, ok := n.(replica); ok {
-		b.own = &r
+	if r, ok := n.(nodeAdapter); ok {
+		b.builtinNode = &r
 	}
 	b.authority, _ = n.(Authority)
-	b.follower, _ = n.(Follower)
+	b.watchSource, _ = n.(Follower)
 	b.lessor, _ = n.(Lessor)
-	b.planner, _ = n.(memberPlanner)
-	b.state, _ = n.(stateNode)
+	b.memberPlanner, _ = n.(memberPlanner)
+	b.storeCopier, _ = n.(storeCopier)
 	b.compactor, _ = n.(compactor)
 	b.defragmenter, _ = n.(defragmenter)
-	b.startup, _ = n.(startupReporter)
+	b.catchUpReporter, _ = n.(catchUpReporter)
 	return b
 }
 
 // briefStatus returns the node's status, but may omit Members. It is cheap enough to call for the
 // header of every response.
 func (b *backend) briefStatus() Status {
-	if b.own == nil {
+	if b.builtinNode == nil {
 		return b.Status()
 	}
-	s := b.own.Node.Status()
-	return withoutMembers(&s)
+	s := b.builtinNode.Node.Status()
+	return statusWithoutMembers(&s)
 }
 
 // scaleTimeout adapts a wait for other members to the node's election timeout; see base.Stretch.
 func (b *backend) scaleTimeout(wait time.Duration) time.Duration {
-	if b.own == nil {
+	if b.builtinNode == nil {
 		return wait
 	}
-	return b.own.scaleTimeout(wait)
+	return b.builtinNode.scaleTimeout(wait)
 }

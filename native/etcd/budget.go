@@ -13,14 +13,14 @@ import (
 const (
 	// largeResponseBytes is the size from which a response must reserve memory from the budget.
 	largeResponseBytes = 256 << 10
-	// budgetBytes is the memory budget for all large responses together, not counting memory that
-	// they share with the store. A response larger than the budget reserves the whole budget.
-	// Reservations are made in units of budgetUnitBytes.
-	budgetBytes     = 256 << 20
-	budgetUnitBytes = 4 << 20
-	// maxReservationTime is the longest time for which a response keeps its reservation while it is
+	// responseBudgetBytes is the memory budget for all large responses together, not counting
+	// memory that they share with the store. A response larger than the budget reserves the whole
+	// budget. Reservations are made in units of responseBudgetUnitBytes.
+	responseBudgetBytes     = 256 << 20
+	responseBudgetUnitBytes = 4 << 20
+	// maxBudgetHoldTime is the longest time for which a response keeps its reservation while it is
 	// being sent, so that a client that stops reading cannot block the others.
-	maxReservationTime = 5 * time.Second
+	maxBudgetHoldTime = 5 * time.Second
 )
 
 // responseBudget limits the memory that large read responses use between being built and being
@@ -35,7 +35,7 @@ type responseBudget struct {
 
 func newResponseBudget() *responseBudget {
 	return &responseBudget{reserveLock: make(chan struct{}, 1),
-		semaphore: make(chan struct{}, budgetBytes/budgetUnitBytes)}
+		semaphore: make(chan struct{}, responseBudgetBytes/responseBudgetUnitBytes)}
 }
 
 // reserve waits until it can reserve memory for a response of the given size. The release function
@@ -53,7 +53,7 @@ func (a *responseBudget) reserve(ctx context.Context, bytes int) (release func()
 			<-a.semaphore
 		}
 	})
-	for limit := min(bytes/budgetUnitBytes+1, cap(a.semaphore)); n < limit; n++ {
+	for limit := min(bytes/responseBudgetUnitBytes+1, cap(a.semaphore)); n < limit; n++ {
 		select {
 		case a.semaphore <- struct{}{}:
 		case <-ctx.Done():
@@ -64,10 +64,10 @@ func (a *responseBudget) reserve(ctx context.Context, bytes int) (release func()
 	return release, nil
 }
 
-// storeRelease registers the function that releases the memory reserved for the response r, so that
-// the codec can retrieve it with take. If the codec never sees r, for example because an
-// interceptor replaced it, the reservation is released when r is garbage collected.
-func storeRelease[Answer any](a *responseBudget, r *Answer, release func()) {
+// attachReservation registers the function that releases the memory reserved for the response r, so
+// that the codec can retrieve it with detachReservation. If the codec never sees r, for example
+// because an interceptor replaced it, the reservation is released when r is garbage collected.
+func attachReservation[Answer any](a *responseBudget, r *Answer, release func()) {
 	key := weak.Make(r)
 	a.releaseFuncs.Store(key, release)
 	runtime.AddCleanup(r, func(key weak.Pointer[Answer]) {
@@ -77,8 +77,9 @@ func storeRelease[Answer any](a *responseBudget, r *Answer, release func()) {
 	}, key)
 }
 
-// takeRelease removes and returns the release function that storeRelease registered for r, if any.
-func takeRelease[Answer any](a *responseBudget, r *Answer) (release func(), given bool) {
+// detachReservation removes and returns the release function that attachReservation registered for
+// r, if any.
+func detachReservation[Answer any](a *responseBudget, r *Answer) (release func(), given bool) {
 	made, given := a.releaseFuncs.LoadAndDelete(weak.Make(r))
 	if !given {
 		return nil, false
@@ -86,26 +87,26 @@ func takeRelease[Answer any](a *responseBudget, r *Answer) (release func(), give
 	return made.(func()), true
 }
 
-// releaseWhenSent wraps b in a buffer that calls release once it has been sent or discarded. If
-// that takes too long (see the constant slowest), release is called anyway. The pieces that precede
+// bufferWithRelease wraps b in a buffer that calls release once it has been sent or discarded. If
+// that takes too long (see maxBudgetHoldTime), release is called anyway. The pieces that precede
 // b in the response are reused, but never before it has been sent or discarded.
-func releaseWhenSent(b *[]byte, release func(), pieces ...*piece) mem.Buffer {
-	late := time.AfterFunc(maxReservationTime, release)
-	return mem.NewBuffer(b, releaseFunc(func() {
+func bufferWithRelease(b *[]byte, release func(), pieces ...*encodeBuffer) mem.Buffer {
+	late := time.AfterFunc(maxBudgetHoldTime, release)
+	return mem.NewBuffer(b, bufferReleaseFunc(func() {
 		late.Stop()
 		release()
 		for _, p := range pieces {
-			piecePool.Put(p)
+			encodeBufferPool.Put(p)
 		}
 	}))
 }
 
-// releaseFunc is a function that acts as a mem.BufferPool. It is called when gRPC returns a buffer
-// to it.
-type releaseFunc func()
+// bufferReleaseFunc is a function that acts as a mem.BufferPool. It is called when gRPC returns a
+// buffer to it.
+type bufferReleaseFunc func()
 
 // Get implements mem.BufferPool.
-func (releaseFunc) Get(length int) *[]byte { b := make([]byte, length); return &b }
+func (bufferReleaseFunc) Get(length int) *[]byte { b := make([]byte, length); return &b }
 
 // Put implements mem.BufferPool.
-func (f releaseFunc) Put(*[]byte) { f() }
+func (f bufferReleaseFunc) Put(*[]byte) { f() }

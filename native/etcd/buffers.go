@@ -10,7 +10,7 @@ import (
 // so the user must overwrite the whole buffer. The transport returns it once the message is sent.
 type bufferPool [23]sync.Pool
 
-var messageBuffers bufferPool
+var messageBufferPool bufferPool
 
 // Get implements mem.BufferPool.
 func (p *bufferPool) Get(length int) *[]byte {

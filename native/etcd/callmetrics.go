@@ -17,16 +17,16 @@ import (
 // library cannot be used here, because it counts only in interceptors, which fast-path calls
 // bypass.
 type callMetrics struct {
-	started, handled, received, sent *prometheus.CounterVec
-	seconds                          *prometheus.HistogramVec
-	methods                          sync.Map // path → *methodMetrics
+	started, handled, msgsReceived, msgsSent *prometheus.CounterVec
+	latency                                  *prometheus.HistogramVec
+	byMethod                                 sync.Map // path → *methodMetrics
 }
 
 // methodMetrics caches the counters of one method, to avoid a label lookup on every call.
 type methodMetrics struct {
-	started, ok, received, sent prometheus.Counter
-	handled                     *prometheus.CounterVec // by code
-	seconds                     prometheus.Observer
+	started, handledOK, msgsReceived, msgsSent prometheus.Counter
+	handled                                    *prometheus.CounterVec // by code
+	latency                                    prometheus.Observer
 }
 
 func newCallMetrics() *callMetrics {
@@ -39,11 +39,11 @@ func newCallMetrics() *callMetrics {
 		started: counter("started", "Number of gRPC requests and streams started, by grpc_method."),
 		handled: counter("handled", "Number of gRPC requests and streams completed, by "+
 			"grpc_method, with their outcome in grpc_code.", "grpc_code"),
-		received: counter("msg_received",
+		msgsReceived: counter("msg_received",
 			"Number of messages received from clients in gRPC requests and streams."),
-		sent: counter("msg_sent",
+		msgsSent: counter("msg_sent",
 			"Number of messages sent to clients in gRPC responses and streams."),
-		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "grpc_server_handling_seconds",
 			Help: "Time in seconds that gRPC requests and streams took, by grpc_method.",
 			// The buckets range from reads, which take a fraction of a millisecond, to writes,
@@ -67,26 +67,27 @@ func (m *callMetrics) Collect(ch chan<- prometheus.Metric) {
 }
 
 func (m *callMetrics) collectors() []prometheus.Collector {
-	return []prometheus.Collector{m.started, m.handled, m.received, m.sent, m.seconds}
+	return []prometheus.Collector{m.started, m.handled, m.msgsReceived, m.msgsSent, m.latency}
 }
 
 func (m *callMetrics) forMethod(kind, path string) *methodMetrics {
-	if known, ok := m.methods.Load(path); ok {
+	if known, ok := m.byMethod.Load(path); ok {
 		return known.(*methodMetrics)
 	}
 	service, name, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	l := prometheus.Labels{"grpc_type": kind, "grpc_service": service, "grpc_method": name}
-	c := &methodMetrics{started: m.started.With(l), received: m.received.With(l),
-		sent: m.sent.With(l), handled: m.handled.MustCurryWith(l), seconds: m.seconds.With(l)}
-	c.ok = c.handled.WithLabelValues(codes.OK.String())
-	m.methods.Store(path, c)
+	c := &methodMetrics{started: m.started.With(l), msgsReceived: m.msgsReceived.With(l),
+		msgsSent: m.msgsSent.With(l), handled: m.handled.MustCurryWith(l),
+		latency: m.latency.With(l)}
+	c.handledOK = c.handled.WithLabelValues(codes.OK.String())
+	m.byMethod.Store(path, c)
 	return c
 }
 
-func (c *methodMetrics) end(began time.Time, err error) {
-	c.seconds.Observe(time.Since(began).Seconds())
+func (c *methodMetrics) recordCompletion(began time.Time, err error) {
+	c.latency.Observe(time.Since(began).Seconds())
 	if err == nil {
-		c.ok.Inc()
+		c.handledOK.Inc()
 	} else {
 		c.handled.WithLabelValues(rpc.Status(err).Code().String()).Inc()
 	}
@@ -94,17 +95,17 @@ func (c *methodMetrics) end(began time.Time, err error) {
 
 func (c *methodMetrics) beginUnary() {
 	c.started.Inc()
-	c.received.Inc()
+	c.msgsReceived.Inc()
 }
 
 func (c *methodMetrics) endUnary(began time.Time, err error) {
 	if err == nil {
-		c.sent.Inc()
+		c.msgsSent.Inc()
 	}
-	c.end(began, err)
+	c.recordCompletion(began, err)
 }
 
-func (m *callMetrics) unary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
+func (m *callMetrics) interceptUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
 	next grpc.UnaryHandler) (any, error) {
 	c, began := m.forMethod("unary", info.FullMethod), time.Now()
 	c.beginUnary()
@@ -113,7 +114,7 @@ func (m *callMetrics) unary(ctx context.Context, r any, info *grpc.UnaryServerIn
 	return answer, err
 }
 
-func (m *callMetrics) stream(server any, s grpc.ServerStream, info *grpc.StreamServerInfo,
+func (m *callMetrics) interceptStream(server any, s grpc.ServerStream, info *grpc.StreamServerInfo,
 	next grpc.StreamHandler) error {
 	if server == nil { // do not count unknown methods, whose names are arbitrary client input
 		return next(server, s)
@@ -124,30 +125,30 @@ func (m *callMetrics) stream(server any, s grpc.ServerStream, info *grpc.StreamS
 	}
 	c, began := m.forMethod(kind, info.FullMethod), time.Now()
 	c.started.Inc()
-	err := next(server, countedStream{s, c})
-	c.end(began, err)
+	err := next(server, meteredStream{s, c})
+	c.recordCompletion(began, err)
 	return err
 }
 
-type countedStream struct {
+type meteredStream struct {
 	grpc.ServerStream
-	counts *methodMetrics
+	metrics *methodMetrics
 }
 
 // SendMsg implements grpc.ServerStream.
-func (s countedStream) SendMsg(m any) error {
+func (s meteredStream) SendMsg(m any) error {
 	err := s.ServerStream.SendMsg(m)
 	if err == nil {
-		s.counts.sent.Inc()
+		s.metrics.msgsSent.Inc()
 	}
 	return err
 }
 
 // RecvMsg implements grpc.ServerStream.
-func (s countedStream) RecvMsg(m any) error {
+func (s meteredStream) RecvMsg(m any) error {
 	err := s.ServerStream.RecvMsg(m)
 	if err == nil {
-		s.counts.received.Inc()
+		s.metrics.msgsReceived.Inc()
 	}
 	return err
 }

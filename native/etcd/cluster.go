@@ -12,7 +12,7 @@ import (
 )
 
 // clusterServer lists the members, and changes them where etcd's requests can express the change.
-type clusterServer struct{ endpoint }
+type clusterServer struct{ serviceBase }
 
 // MemberList lists the members of the newest configuration that this member knows. For a
 // linearizable request, the member first applies all chosen commands, because a client may replace
@@ -25,24 +25,24 @@ func (s *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest)
 		}
 	}
 	status := s.node.Status()
-	return &pb.MemberListResponse{Header: statusHeader(&status, 0), Members: s.members()}, nil
+	return &pb.MemberListResponse{Header: headerFromStatus(&status, 0), Members: s.members()}, nil
 }
 
 // MemberAdd announces a new member, which is listed as unstarted. The returned ID is the node
 // number with which the new node must be started.
 func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 	*pb.MemberAddResponse, error) {
-	p := s.node.planner
+	p := s.node.memberPlanner
 	if p == nil {
 		return nil,
 			unsupportedError("Cluster.MemberAdd", "start the node with `synod serve --join`, "+
 				"then make it a voter with `synod member add`")
 	}
-	m, err := p.planAdd(ctx, r.PeerURLs, r.IsLearner)
+	m, err := p.announceMember(ctx, r.PeerURLs, r.IsLearner)
 	if err != nil {
 		return nil, err
 	}
-	return &pb.MemberAddResponse{Header: s.header(0), Member: m.toProto(),
+	return &pb.MemberAddResponse{Header: s.responseHeader(0), Member: m.toProto(),
 		Members: s.members()}, nil
 }
 
@@ -50,25 +50,25 @@ func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 func (s *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequest) (
 	*pb.MemberRemoveResponse, error) {
 	if err := s.node.Remove(ctx, r.ID); err != nil {
-		return nil, nodeError(err)
+		return nil, nodeErrorToGRPC(err)
 	}
 	s.tryCatchUp(ctx) // the leader's response may arrive before this node has applied the change
-	return &pb.MemberRemoveResponse{Header: s.header(0), Members: s.members()}, nil
+	return &pb.MemberRemoveResponse{Header: s.responseHeader(0), Members: s.members()}, nil
 }
 
 // MemberUpdate announces the peer URLs at which a member will be restarted.
 func (s *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequest) (
 	*pb.MemberUpdateResponse, error) {
-	p := s.node.planner
+	p := s.node.memberPlanner
 	if p == nil {
 		return nil,
 			unsupportedError("Cluster.MemberUpdate", "a member advertises its own address: "+
 				"restart it with the new address in `synod serve --peers`")
 	}
-	if err := p.planUpdate(ctx, r.ID, r.PeerURLs); err != nil {
+	if err := p.announcePeerURLs(ctx, r.ID, r.PeerURLs); err != nil {
 		return nil, err
 	}
-	return &pb.MemberUpdateResponse{Header: s.header(0), Members: s.members()}, nil
+	return &pb.MemberUpdateResponse{Header: s.responseHeader(0), Members: s.members()}, nil
 }
 
 // MemberPromote turns a learner that has caught up into a voter.
@@ -86,17 +86,17 @@ func (s *clusterServer) MemberPromote(ctx context.Context, r *pb.MemberPromoteRe
 		}
 	}
 	if err != nil {
-		return nil, nodeError(err)
+		return nil, nodeErrorToGRPC(err)
 	}
 	s.tryCatchUp(ctx)
-	return &pb.MemberPromoteResponse{Header: s.header(0), Members: s.members()}, nil
+	return &pb.MemberPromoteResponse{Header: s.responseHeader(0), Members: s.members()}, nil
 }
 
 // members returns the voters of the newest configuration that this member knows, the learners, and
 // the members that were added but have not started.
 func (s *clusterServer) members() (out []*pb.Member) {
 	all := s.node.Status().Members
-	if p := s.node.planner; p != nil {
+	if p := s.node.memberPlanner; p != nil {
 		all = p.members()
 	}
 	for i := range all {

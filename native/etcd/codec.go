@@ -7,34 +7,38 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// codec encodes etcd's messages once, directly into the buffer that is sent. gRPC's default codec
-// cannot ask these older message types for their size, so it encodes them twice and copies the
-// result. That would triple the memory of a large range response, and double the work for watches.
-type codec struct {
+// protoCodec encodes etcd's messages once, directly into the buffer that is sent. gRPC's default
+// codec cannot ask these older message types for their size, so it encodes them twice and copies
+// the result. That would triple the memory of a large range response, and double the work for
+// watches.
+type protoCodec struct {
 	encoding.CodecV2
 	budget *responseBudget
 }
 
-func newCodec(a *responseBudget) codec { return codec{encoding.GetCodecV2(proto.Name), a} }
+func newProtoCodec(a *responseBudget) protoCodec {
+	return protoCodec{encoding.GetCodecV2(proto.Name), a}
+}
 
-// isLarge reports whether a response of the given encoded size may share memory with the store or
-// hold part of the memory budget for large responses. Such a response must be encoded with Marshal.
-func isLarge(answer any, bytes int) bool {
+// isLargeResponse reports whether a response of the given encoded size may share memory with the
+// store or hold part of the memory budget for large responses. Such a response must be encoded with
+// Marshal.
+func isLargeResponse(answer any, bytes int) bool {
 	switch r := answer.(type) {
-	case sharedRange, sharedWrite:
+	case zeroCopyRangeResponse, zeroCopyWriteResponse:
 		return true
 	case *pb.RangeResponse:
-		return bytes+pairOverheadBytes*len(r.Kvs) >= minSharingResponse
+		return bytes+pairOverheadBytes*len(r.Kvs) >= minZeroCopyResponseBytes
 	}
 	return bytes >= largeResponseBytes
 }
 
-// sharedRange is the response to a single-key read whose value is sent directly from the store's
-// memory.
-type sharedRange struct{ *pb.RangeResponse }
+// zeroCopyRangeResponse is the response to a single-key read whose value is sent directly from the
+// store's memory.
+type zeroCopyRangeResponse struct{ *pb.RangeResponse }
 
 // Marshal implements encoding.CodecV2.
-func (c codec) Marshal(v any) (mem.BufferSlice, error) {
+func (c protoCodec) Marshal(v any) (mem.BufferSlice, error) {
 	m, ok := v.(interface {
 		Size() int
 		MarshalToSizedBuffer(exact []byte) (int, error)
@@ -42,25 +46,25 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	if !ok {
 		return c.CodecV2.Marshal(v)
 	}
-	if r, ok := v.(sharedRange); ok {
-		return encodeRange(r.RangeResponse, func() {})
+	if r, ok := v.(zeroCopyRangeResponse); ok {
+		return encodeRangeResponse(r.RangeResponse, func() {})
 	}
-	if r, ok := v.(sharedWrite); ok {
+	if r, ok := v.(zeroCopyWriteResponse); ok {
 		return r.encode()
 	}
 	size := m.Size()
-	if r, ok := v.(*pb.RangeResponse); ok && isLarge(v, size) {
-		if release, large := takeRelease(c.budget, r); large {
-			return encodeRange(r, release)
+	if r, ok := v.(*pb.RangeResponse); ok && isLargeResponse(v, size) {
+		if release, large := detachReservation(c.budget, r); large {
+			return encodeRangeResponse(r, release)
 		}
 	}
-	if r, ok := v.(*pb.TxnResponse); ok && isLarge(v, size) {
-		if release, given := takeRelease(c.budget, r); given {
+	if r, ok := v.(*pb.TxnResponse); ok && isLargeResponse(v, size) {
+		if release, given := detachReservation(c.budget, r); given {
 			// Do not use the pool, which would retain a buffer this large even if it is never
 			// needed again.
 			b := make([]byte, size)
 			_, err := m.MarshalToSizedBuffer(b)
-			return mem.BufferSlice{releaseWhenSent(&b, release)}, err
+			return mem.BufferSlice{bufferWithRelease(&b, release)}, err
 		}
 	}
 	if mem.IsBelowBufferPoolingThreshold(size) {
@@ -68,7 +72,7 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		_, err := m.MarshalToSizedBuffer(b)
 		return mem.BufferSlice{mem.SliceBuffer(b)}, err
 	}
-	pool := &messageBuffers
+	pool := &messageBufferPool
 	b := pool.Get(size)
 	if _, err := m.MarshalToSizedBuffer(*b); err != nil {
 		pool.Put(b)

@@ -11,73 +11,73 @@ import (
 
 // The conversions in this file do not copy keys or values: the result shares them with the input.
 
-// narrowEnum converts a protobuf enum value to the corresponding 8-bit type of package kv. An
+// enumToUint8 converts a protobuf enum value to the corresponding 8-bit type of package kv. An
 // out-of-range value becomes 255, which Check refuses as unknown. Plain truncation would turn 257
 // into the valid value 1.
-func narrowEnum[T ~uint8](n int32) T {
+func enumToUint8[T ~uint8](n int32) T {
 	if n < 0 || n > math.MaxUint8 {
 		return math.MaxUint8
 	}
 	return T(n)
 }
 
-func rangeRequest(r *pb.RangeRequest) kv.Request {
+func rangeFromProto(r *pb.RangeRequest) kv.Request {
 	return kv.Request{Op: kv.OpRange, Range: kv.Range{
 		Key: r.Key, End: r.RangeEnd,
 		Limit: r.Limit, Revision: r.Revision,
 		MinMod: r.MinModRevision, MaxMod: r.MaxModRevision,
 		MinCreate: r.MinCreateRevision, MaxCreate: r.MaxCreateRevision,
-		Order:    narrowEnum[kv.SortOrder](int32(r.SortOrder)),
-		Target:   narrowEnum[kv.SortTarget](int32(r.SortTarget)),
+		Order:    enumToUint8[kv.SortOrder](int32(r.SortOrder)),
+		Target:   enumToUint8[kv.SortTarget](int32(r.SortTarget)),
 		KeysOnly: r.KeysOnly, CountOnly: r.CountOnly,
 	}}
 }
 
-func putRequest(r *pb.PutRequest) kv.Request {
+func putFromProto(r *pb.PutRequest) kv.Request {
 	return kv.Request{Op: kv.OpPut, Put: kv.Put{
 		Key: r.Key, Value: r.Value, Lease: r.Lease,
 		PrevKV: r.PrevKv, IgnoreValue: r.IgnoreValue, IgnoreLease: r.IgnoreLease,
 	}}
 }
 
-func deleteRequest(r *pb.DeleteRangeRequest) kv.Request {
+func deleteFromProto(r *pb.DeleteRangeRequest) kv.Request {
 	return kv.Request{Op: kv.OpDelete, Delete: kv.Delete{
 		Key: r.Key, End: r.RangeEnd, PrevKV: r.PrevKv,
 	}}
 }
 
-func txnRequest(r *pb.TxnRequest) kv.Request {
-	t := &kv.Txn{Success: convertOps(r.Success), Failure: convertOps(r.Failure)}
+func txnFromProto(r *pb.TxnRequest) kv.Request {
+	t := &kv.Txn{Success: opsFromProto(r.Success), Failure: opsFromProto(r.Failure)}
 	for _, c := range r.Compare {
-		t.Compare = append(t.Compare, convertCompare(c))
+		t.Compare = append(t.Compare, compareFromProto(c))
 	}
 	return kv.Request{Op: kv.OpTxn, Txn: t}
 }
 
-func convertOps(ops []*pb.RequestOp) []kv.Request {
+func opsFromProto(ops []*pb.RequestOp) []kv.Request {
 	requests := make([]kv.Request, len(ops))
 	for i, op := range ops {
 		switch u := op.Request.(type) {
 		case *pb.RequestOp_RequestRange:
-			requests[i] = rangeRequest(u.RequestRange)
+			requests[i] = rangeFromProto(u.RequestRange)
 		case *pb.RequestOp_RequestPut:
-			requests[i] = putRequest(u.RequestPut)
+			requests[i] = putFromProto(u.RequestPut)
 		case *pb.RequestOp_RequestDeleteRange:
-			requests[i] = deleteRequest(u.RequestDeleteRange)
+			requests[i] = deleteFromProto(u.RequestDeleteRange)
 		case *pb.RequestOp_RequestTxn:
-			requests[i] = txnRequest(u.RequestTxn)
+			requests[i] = txnFromProto(u.RequestTxn)
 		}
 	}
 	return requests
 }
 
-// convertCompare converts a comparison. It uses the operand that matches the target. If the message
-// holds an operand of another kind, the operand is zero, as in etcd.
-func convertCompare(c *pb.Compare) kv.Compare {
+// compareFromProto converts a comparison. It uses the operand that matches the target. If the
+// message holds an operand of another kind, the operand is zero, as in etcd.
+func compareFromProto(c *pb.Compare) kv.Compare {
 	k := kv.Compare{
 		Key: c.Key, End: c.RangeEnd,
-		Target: narrowEnum[kv.CompareTarget](int32(c.Target)),
-		Result: narrowEnum[kv.CompareResult](int32(c.Result)),
+		Target: enumToUint8[kv.CompareTarget](int32(c.Target)),
+		Result: enumToUint8[kv.CompareResult](int32(c.Result)),
 	}
 	switch c.Target {
 	case pb.Compare_VERSION:
@@ -94,11 +94,11 @@ func convertCompare(c *pb.Compare) kv.Compare {
 	return k
 }
 
-func rangeResponse(r *kv.Response) *pb.RangeResponse {
+func toRangeResponse(r *kv.Response) *pb.RangeResponse {
 	return &pb.RangeResponse{Kvs: pairsToProto(r.KVs), More: r.More, Count: r.Count}
 }
 
-func putResponse(r *kv.Response) *pb.PutResponse {
+func toPutResponse(r *kv.Response) *pb.PutResponse {
 	answer := new(pb.PutResponse)
 	if len(r.KVs) > 0 {
 		answer.PrevKv = pairsToProto(r.KVs)[0]
@@ -106,39 +106,39 @@ func putResponse(r *kv.Response) *pb.PutResponse {
 	return answer
 }
 
-func deleteResponse(r *kv.Response) *pb.DeleteRangeResponse {
+func toDeleteResponse(r *kv.Response) *pb.DeleteRangeResponse {
 	return &pb.DeleteRangeResponse{Deleted: r.Count, PrevKvs: pairsToProto(r.KVs)}
 }
 
-func txnResponse(r *kv.Response) *pb.TxnResponse {
+func toTxnResponse(r *kv.Response) *pb.TxnResponse {
 	answer := &pb.TxnResponse{Succeeded: r.Succeeded}
 	for i := range r.Responses {
-		answer.Responses = append(answer.Responses, responseOp(&r.Responses[i]))
+		answer.Responses = append(answer.Responses, toResponseOp(&r.Responses[i]))
 	}
 	return answer
 }
 
-// responseOp converts the response to one operation of a transaction. As in etcd, its header holds
-// only the revision, and the header of a nested transaction is empty.
-func responseOp(r *kv.Response) *pb.ResponseOp {
+// toResponseOp converts the response to one operation of a transaction. As in etcd, its header
+// holds only the revision, and the header of a nested transaction is empty.
+func toResponseOp(r *kv.Response) *pb.ResponseOp {
 	header := &pb.ResponseHeader{Revision: r.Revision}
 	switch r.Op {
 	case kv.OpRange:
-		a := rangeResponse(r)
+		a := toRangeResponse(r)
 		a.Header = header
 		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseRange{ResponseRange: a}}
 	case kv.OpPut:
-		a := putResponse(r)
+		a := toPutResponse(r)
 		a.Header = header
 		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponsePut{ResponsePut: a}}
 	case kv.OpDelete:
-		a := deleteResponse(r)
+		a := toDeleteResponse(r)
 		a.Header = header
 		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseDeleteRange{
 			ResponseDeleteRange: a,
 		}}
 	}
-	a := txnResponse(r)
+	a := toTxnResponse(r)
 	a.Header = &pb.ResponseHeader{}
 	return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseTxn{ResponseTxn: a}}
 }

@@ -49,7 +49,7 @@ func usualRequests() map[kv.Op][]marshaler {
 }
 
 func TestDecoderParsesCommonRequestsWithoutAllocating(t *testing.T) {
-	var d decoder
+	var d requestDecoder
 	var r kv.Request
 	for op, requests := range usualRequests() {
 		for _, request := range requests {
@@ -69,7 +69,7 @@ func FuzzDecoderAgreesWithGeneratedCode(f *testing.F) {
 			f.Add(message[:len(message)-1])
 		}
 	}
-	var d decoder // shared, to show that nothing is left of an earlier message
+	var d requestDecoder // shared, to show that nothing is left of an earlier message
 	f.Fuzz(func(t *testing.T, message []byte) {
 		for op := kv.OpRange; op <= kv.OpTxn; op++ {
 			var got, want kv.Request

@@ -27,55 +27,57 @@ type unaryCall interface {
 // It takes a call only if the call can be submitted immediately, and leaves all other calls,
 // including those to be refused, to the method's regular handler.
 type fastPath struct {
-	afterBatch func()                 // must be called after a batch of calls has been started
-	methods    map[string]*fastMethod // by method path; empty unless the Node comes from FromNode
+	processStartedCalls func() // must be called after a batch of calls has been started
+
+	methods map[string]*fastPathMethod // by method path; empty unless the Node comes from FromNode
 }
 
-// fastMethod submits the calls of one gRPC method on the fast path, without a goroutine per call.
-type fastMethod struct {
-	endpoint
-	replica replica
+// fastPathMethod submits the calls of one gRPC method on the fast path, without a goroutine per
+// call.
+type fastPathMethod struct {
+	serviceBase
+	replica nodeAdapter
 	op      kv.Op
-	counts  *methodMetrics
+	metrics *methodMetrics
 }
 
-func newFastPath(e endpoint, counts *callMetrics) fastPath {
-	r := e.node.own
+func newFastPath(e serviceBase, counts *callMetrics) fastPath {
+	r := e.node.builtinNode
 	if r == nil {
-		return fastPath{afterBatch: func() {}}
+		return fastPath{processStartedCalls: func() {}}
 	}
-	s := fastPath{afterBatch: r.Work, methods: map[string]*fastMethod{}}
+	s := fastPath{processStartedCalls: r.Work, methods: map[string]*fastPathMethod{}}
 	for name, op := range map[string]kv.Op{"Range": kv.OpRange, "Put": kv.OpPut,
 		"DeleteRange": kv.OpDelete, "Txn": kv.OpTxn} {
 		path := "/etcdserverpb.KV/" + name
-		s.methods[path] = &fastMethod{e, *r, op, counts.forMethod("unary", path)}
+		s.methods[path] = &fastPathMethod{e, *r, op, counts.forMethod("unary", path)}
 	}
 	return s
 }
 
 // decode decodes a request, and reports whether it qualifies for the fast path. Range reads and
 // read-only transactions do not, because they may take long or have to wait for memory.
-func (w *fastCall) decode(message []byte, r *kv.Request) (local, ok bool) {
+func (w *fastPathCall) decode(message []byte, r *kv.Request) (local, ok bool) {
 	if local, ok = w.decoder.decode(w.op, message, r); !ok {
 		local, ok = unmarshalRequest(w.op, message, &w.limits, r)
 	} else if t := r.Txn; t != nil {
-		ok = max(len(t.Compare), len(t.Success), len(t.Failure)) <= w.limits.txnOps()
+		ok = max(len(t.Compare), len(t.Success), len(t.Failure)) <= w.limits.maxTxnOps()
 	}
 	return local, ok && len(r.Range.End) == 0 && (w.op != kv.OpTxn || !r.ReadOnly())
 }
 
 // refuseCatchUp replaces the function that catches up with the leader, for the fast path, which
 // must not block. It always fails, which leaves the call to the method's regular handler.
-func refuseCatchUp(endpoint, context.Context) error { return ErrBehind }
+func refuseCatchUp(serviceBase, context.Context) error { return ErrBehind }
 
-// start tries to serve a call on the fast path, and reports whether it took the call. See
+// tryStartCall tries to serve a call on the fast path, and reports whether it took the call. See
 // rpc.Starter.
-func (s *fastMethod) start(c unaryCall, message []byte) bool {
+func (s *fastPathMethod) tryStartCall(c unaryCall, message []byte) bool {
 	var r kv.Request
-	w := fastCallPool.Get().(*fastCall)
-	w.fastMethod, w.call, w.began = s, c, time.Now()
+	w := fastPathCallPool.Get().(*fastPathCall)
+	w.fastPathMethod, w.call, w.startedAt = s, c, time.Now()
 	local, ok := w.decode(message, &r)
-	if !ok || lacksLeader(s.node, c.Header) ||
+	if !ok || lacksRequiredLeader(s.node, c.Header) ||
 		s.authenticate(c.Connection(), c.Header, &r, local, refuseCatchUp) != nil {
 		return false
 	}
@@ -94,43 +96,43 @@ func (s *fastMethod) start(c unaryCall, message []byte) bool {
 		ok = s.replica.Start(command, w)
 	}
 	if ok {
-		s.counts.beginUnary()
+		s.metrics.beginUnary()
 	}
 	return ok
 }
 
-// fastCall is a fast-path call that is waiting for the node.
-type fastCall struct {
-	*fastMethod
-	call      unaryCall
-	command   []byte
-	began     time.Time
-	hasCaller bool // the command names its caller
-	handedOff bool // a separate goroutine will answer the call
+// fastPathCall is a fast-path call that is waiting for the node.
+type fastPathCall struct {
+	*fastPathMethod
+	call            unaryCall
+	command         []byte
+	startedAt       time.Time
+	hasCaller       bool // the command names its caller
+	hasOwnGoroutine bool // a separate goroutine will answer the call
 
-	decoder decoder
-	// answer can be reused, because a response is encoded before unaryCall.Answer returns.
-	answer reusableResponses
+	decoder requestDecoder
+	// responses can be reused, because a response is encoded before unaryCall.Answer returns.
+	responses reusableResponses
 }
 
-// fastCallPool pools finished *fastCall values, which would otherwise make up most of a busy node's
-// garbage.
-var fastCallPool = sync.Pool{New: func() any { return new(fastCall) }}
+// fastPathCallPool pools finished *fastPathCall values, which would otherwise make up most of a
+// busy node's garbage.
+var fastPathCallPool = sync.Pool{New: func() any { return new(fastPathCall) }}
 
-// maxPooledBytes is the size of the largest command buffer that is returned to the pool.
-const maxPooledBytes = 16 << 10
+// maxPooledCommandBytes is the size of the largest command buffer that is returned to the pool.
+const maxPooledCommandBytes = 16 << 10
 
-var _ node.Waiter = (*fastCall)(nil)
+var _ node.Waiter = (*fastPathCall)(nil)
 
 // Gone implements node.Waiter.
-func (w *fastCall) Gone() bool {
-	return w.call.Err() != nil || time.Since(w.began) > w.node.scaleTimeout(requestTimeout)
+func (w *fastPathCall) Gone() bool {
+	return w.call.Err() != nil || time.Since(w.startedAt) > w.node.scaleTimeout(requestTimeout)
 }
 
 // Deadline returns the time after which the node may drop the command from whichever queue it is
 // in.
-func (w *fastCall) Deadline() (time.Time, bool) {
-	latest := w.began.Add(w.node.scaleTimeout(requestTimeout))
+func (w *fastPathCall) Deadline() (time.Time, bool) {
+	latest := w.startedAt.Add(w.node.scaleTimeout(requestTimeout))
 	if call, ok := w.call.(*rpc.Call); ok {
 		if at, known := call.Deadline(); known && at.Before(latest) {
 			return at, true
@@ -140,48 +142,48 @@ func (w *fastCall) Deadline() (time.Time, bool) {
 }
 
 // Flush implements node.Waiter. It is the node's last call on w, so w can then be reused.
-func (w *fastCall) Flush() {
+func (w *fastPathCall) Flush() {
 	w.call.Flush()
-	if !w.handedOff && cap(w.command) <= maxPooledBytes {
-		w.fastMethod, w.call = nil, nil
-		w.answer.release()
-		fastCallPool.Put(w)
+	if !w.hasOwnGoroutine && cap(w.command) <= maxPooledCommandBytes {
+		w.fastPathMethod, w.call = nil, nil
+		w.responses.release()
+		fastPathCallPool.Put(w)
 	}
 }
 
 // Answer implements node.Waiter.
-func (w *fastCall) Answer(answer []byte, err error) {
+func (w *fastPathCall) Answer(answer []byte, err error) {
 	if err == nil && w.op == kv.OpRange {
-		w.read()
+		w.serveRead()
 		return
 	}
 	if len(answer) < largeResponseBytes {
 		w.finish(answer, err)
 		return
 	}
-	w.finishLarge(answer)
+	w.finishLargeWrite(answer)
 }
 
-func (w *fastCall) finish(answer []byte, err error) {
+func (w *fastPathCall) finish(answer []byte, err error) {
 	var message any
 	var response kv.Response
 	if err != nil {
-		err = callError(err, w.call.Err(), w.op == kv.OpRange)
+		err = callErrorToGRPC(err, w.call.Err(), w.op == kv.OpRange)
 	} else if err = decodeResponse(answer, w.op, &response); err == nil {
 		message = w.toProto(&response)
 	}
 	w.reply(message, err)
 }
 
-// read answers a single-key read from the store's current state.
-func (w *fastCall) read() {
+// serveRead answers a single-key read from the store's current state.
+func (w *fastPathCall) serveRead() {
 	if response, ok := w.replica.TryQuery(w.command); ok {
 		w.replyToRead(response)
 		return
 	}
 	// The store is busy, possibly with a slow command. Wait on a new goroutine, because other calls
 	// need this one.
-	w.handedOff = true
+	w.hasOwnGoroutine = true
 	go func() {
 		response, err := w.replica.Query(w.command)
 		if err != nil {
@@ -193,54 +195,55 @@ func (w *fastCall) read() {
 	}()
 }
 
-func (w *fastCall) replyToRead(r kv.Response) {
+func (w *fastPathCall) replyToRead(r kv.Response) {
 	if r.Code != kv.OK {
-		w.reply(nil, refusalError(r.Code))
+		w.reply(nil, storeCodeToGRPC(r.Code))
 		return
 	}
 	answer := w.toProto(&r)
-	if len(r.KVs) > 0 && len(r.KVs[0].Value) >= minSharingResponse {
-		w.reply(sharedRange{answer.(*pb.RangeResponse)}, nil)
+	if len(r.KVs) > 0 && len(r.KVs[0].Value) >= minZeroCopyResponseBytes {
+		w.reply(zeroCopyRangeResponse{answer.(*pb.RangeResponse)}, nil)
 	} else {
 		w.reply(answer, nil)
 	}
 }
 
-func (w *fastCall) reply(message any, err error) {
+func (w *fastPathCall) reply(message any, err error) {
 	if err != nil && w.authJustEnabled(w.hasCaller, err) {
-		w.handedOff = true
+		w.hasOwnGoroutine = true
 		go w.retryOnSlowPath()
 		return
 	}
-	w.counts.endUnary(w.began, err)
+	w.metrics.endUnary(w.startedAt, err)
 	if call, ok := w.call.(*rpc.Call); !ok || err != nil || !call.TryAnswer(message.(rpc.Sized)) {
 		w.call.Answer(message, err)
 	}
 }
 
 // toProto converts a response to etcd's message, which is valid until Flush.
-func (w *fastCall) toProto(r *kv.Response) any {
+func (w *fastPathCall) toProto(r *kv.Response) any {
 	status := w.node.briefStatus()
-	return w.answer.convert(r, statusHeader(&status, r.Revision))
+	return w.responses.toProto(r, headerFromStatus(&status, r.Revision))
 }
 
-// kvResponse converts the result of a range, put, delete or transaction to etcd's response message.
-func kvResponse(r *kv.Response, header *pb.ResponseHeader) any {
+// responseToProto converts the result of a range, put, delete or transaction to etcd's response
+// message.
+func responseToProto(r *kv.Response, header *pb.ResponseHeader) any {
 	switch r.Op {
 	case kv.OpRange:
-		a := rangeResponse(r)
+		a := toRangeResponse(r)
 		a.Header = header
 		return a
 	case kv.OpPut:
-		a := putResponse(r)
+		a := toPutResponse(r)
 		a.Header = header
 		return a
 	case kv.OpDelete:
-		a := deleteResponse(r)
+		a := toDeleteResponse(r)
 		a.Header = header
 		return a
 	}
-	a := txnResponse(r)
+	a := toTxnResponse(r)
 	a.Header = header
 	return a
 }

@@ -17,60 +17,65 @@ import (
 // costs a fraction of a grpc.Server but accepts none of its options. Use [NewServer] if you need
 // them.
 type Frontend struct {
-	rpc      *rpc.Server
-	codec    codec
-	limits   Limits
-	fastPath fastPath
-	methods  map[string]registeredMethod // by path: /etcdserverpb.KV/Put
-	unary    grpc.UnaryServerInterceptor
-	stream   grpc.StreamServerInterceptor
-	stopped  context.Context // done once the frontend stops accepting requests
-	stop     context.CancelFunc
+	rpcServer         *rpc.Server
+	codec             protoCodec
+	limits            Limits
+	fastPath          fastPath
+	methods           map[string]registeredMethod // by path: /etcdserverpb.KV/Put
+	unaryInterceptor  grpc.UnaryServerInterceptor
+	streamInterceptor grpc.StreamServerInterceptor
+	stopped           context.Context // done once the frontend stops accepting requests
+	stop              context.CancelFunc
 }
 
 // registeredMethod is a registered method, which is either unary or streaming.
 type registeredMethod struct {
-	server any
-	unary  grpc.MethodHandler
-	stream *grpc.StreamDesc
+	server       any
+	unaryHandler grpc.MethodHandler
+	streamDesc   *grpc.StreamDesc
 }
 
 // NewFrontend returns a frontend for node. It ignores all options except those defined in this
 // package. Stopping the frontend does not stop the node.
 func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
-	set, answers := settingsOf(node, opts), newResponseBudget()
+	set, answers := parseServerOptions(node, opts), newResponseBudget()
 	f := &Frontend{methods: map[string]registeredMethod{},
-		fastPath: newFastPath(set.endpoint, set.counts.calls),
-		unary:    chainUnary(set.unary), stream: chainStream(set.stream), codec: newCodec(answers),
-		limits: set.endpoint.limits}
+		fastPath:          newFastPath(set.serviceBase, set.metrics.calls),
+		unaryInterceptor:  chainUnary(set.unaryInterceptors),
+		streamInterceptor: chainStream(set.streamInterceptors),
+		codec:             newProtoCodec(answers),
+		limits:            set.serviceBase.limits}
 	f.stopped, f.stop = context.WithCancel(context.Background())
-	f.rpc = rpc.NewServer(rpc.Options{Codec: f.codec, Unary: f.unary, Stream: f.stream,
-		MaxMessageBytes: f.limits.messageBytes(), Unknown: unknownMethod,
-		Started: f.fastPath.afterBatch})
-	set.counts.watches = register(f, set.endpoint, set.progressInterval, answers)
-	set.counts.traffic = f.rpc.Traffic
+	f.rpcServer = rpc.NewServer(rpc.Options{Codec: f.codec,
+		Unary: f.unaryInterceptor, Stream: f.streamInterceptor,
+		MaxMessageBytes: f.limits.maxMessageBytes(), Unknown: unknownMethodError,
+		Started: f.fastPath.processStartedCalls})
+	set.metrics.watches = registerServices(f, set.serviceBase, set.watchProgressInterval, answers)
+	set.metrics.trafficBytes = f.rpcServer.Traffic
 	for path, m := range f.fastPath.methods {
-		f.rpc.RegisterStarter(path, func(c *rpc.Call, r []byte) bool { return m.start(c, r) })
+		f.rpcServer.RegisterStarter(path, func(c *rpc.Call, r []byte) bool {
+			return m.tryStartCall(c, r)
+		})
 	}
 	return f
 }
 
 // RegisterService implements grpc.ServiceRegistrar. It must be called before serving starts.
 func (f *Frontend) RegisterService(desc *grpc.ServiceDesc, server any) {
-	f.rpc.RegisterService(desc, server)
+	f.rpcServer.RegisterService(desc, server)
 	for _, m := range desc.Methods {
 		f.methods["/"+desc.ServiceName+"/"+m.MethodName] = registeredMethod{server: server,
-			unary: m.Handler}
+			unaryHandler: m.Handler}
 	}
 	for _, m := range desc.Streams {
 		f.methods["/"+desc.ServiceName+"/"+m.StreamName] = registeredMethod{server: server,
-			stream: &m}
+			streamDesc: &m}
 	}
 }
 
 // HandleHTTP sets the handler for HTTP/2 requests that are not gRPC. It must be called before
 // serving starts.
-func (f *Frontend) HandleHTTP(h http.Handler) { f.rpc.HandleHTTP(h) }
+func (f *Frontend) HandleHTTP(h http.Handler) { f.rpcServer.HandleHTTP(h) }
 
 // Serve serves gRPC on the connections that l accepts. l may be a TLS listener that offers "h2".
 // When the frontend stops, Serve closes l and returns nil.
@@ -96,24 +101,24 @@ func (f *Frontend) Serve(l net.Listener) error {
 // ServeConn serves gRPC on one connection until it ends. first holds any bytes that the caller has
 // already read from the connection.
 func (f *Frontend) ServeConn(conn net.Conn, first []byte) {
-	f.rpc.ServeConn(socket.Wrap(conn), first)
+	f.rpcServer.ServeConn(socket.Wrap(conn), first)
 }
 
 // Drain tells the connected gRPC clients to start no more calls on their connections. It does not
 // wait, and new connections are still served.
-func (f *Frontend) Drain() { f.rpc.Drain() }
+func (f *Frontend) Drain() { f.rpcServer.Drain() }
 
 // GracefulStop tells gRPC clients to start no more calls, and returns when their last call has
 // finished.
 func (f *Frontend) GracefulStop() {
 	f.stop()
-	f.rpc.GracefulStop()
+	f.rpcServer.GracefulStop()
 }
 
 // Stop closes all connections.
 func (f *Frontend) Stop() {
 	f.stop()
-	f.rpc.Stop()
+	f.rpcServer.Stop()
 }
 
 func chainUnary(all []grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {

@@ -20,11 +20,12 @@ import (
 // Request.TLS. Calls that wait are exempt from the http.Server's timeouts, and streams end when the
 // frontend stops. Requests from web pages are refused.
 func (f *Frontend) Gateway() http.Handler {
-	mux := gateway.NewServeMux(gateway.WithMarshalerOption(gateway.MIMEWildcard, gatewayJSON))
+	mux := gateway.NewServeMux(gateway.WithMarshalerOption(gateway.MIMEWildcard, gatewayMarshaler))
 	for route, method := range gatewayRoutes {
 		handle := func(w http.ResponseWriter, r *http.Request, _ map[string]string) {
-			c := &jsonCall{w: w, control: http.NewResponseController(w), budget: f.codec.budget,
-				maxBytes: int64(max(maxJSONBytes, 2*f.limits.requestBytes()))}
+			c := &gatewayCall{writer: w, controller: http.NewResponseController(w),
+				budget:          f.codec.budget,
+				maxRequestBytes: int64(max(maxJSONRequestBytes, 2*f.limits.maxRequestBytes()))}
 			c.finish(f.serveJSON(c, mux, r, method))
 		}
 		for _, prefix := range [...]string{"/v3/", "/v3beta/"} {
@@ -36,7 +37,7 @@ func (f *Frontend) Gateway() http.Handler {
 	return mux
 }
 
-func (f *Frontend) serveJSON(c *jsonCall, mux *gateway.ServeMux, r *http.Request,
+func (f *Frontend) serveJSON(c *gatewayCall, mux *gateway.ServeMux, r *http.Request,
 	method string) error {
 	m, known := f.methods[method]
 	switch {
@@ -44,29 +45,29 @@ func (f *Frontend) serveJSON(c *jsonCall, mux *gateway.ServeMux, r *http.Request
 		return status.Error(codes.PermissionDenied, "synod: web pages may not use the gateway: "+
 			"this request has an Origin or Sec-Fetch-Site header")
 	case !known:
-		return unknownMethod(method)
+		return unknownMethodError(method)
 	case f.stopped.Err() != nil:
 		return rpctypes.ErrGRPCStopped
 	}
-	ctx, cancel := context.WithCancel(peer.NewContext(r.Context(), httpPeer(r)))
+	ctx, cancel := context.WithCancel(peer.NewContext(r.Context(), grpcPeerFromHTTP(r)))
 	defer cancel()
 	var err error
 	if c.ctx, err = gateway.AnnotateIncomingContext(ctx, mux, r, method); err != nil {
 		return err
 	}
-	if err := c.begin(r, m.stream); err != nil {
+	if err := c.prepareBody(r, m.streamDesc); err != nil {
 		return err
 	}
-	if m.stream == nil {
-		answer, err := m.unary(m.server, c.ctx, c.RecvMsg, f.unary)
+	if m.streamDesc == nil {
+		answer, err := m.unaryHandler(m.server, c.ctx, c.RecvMsg, f.unaryInterceptor)
 		if err != nil {
 			return err
 		}
 		return c.SendMsg(answer)
 	}
 	defer context.AfterFunc(f.stopped, cancel)()
-	err = f.stream(m.server, c, &grpc.StreamServerInfo{FullMethod: method,
-		IsClientStream: m.stream.ClientStreams, IsServerStream: true}, m.stream.Handler)
+	err = f.streamInterceptor(m.server, c, &grpc.StreamServerInfo{FullMethod: method,
+		IsClientStream: m.streamDesc.ClientStreams, IsServerStream: true}, m.streamDesc.Handler)
 	if err != nil && f.stopped.Err() != nil {
 		return rpctypes.ErrGRPCStopped
 	}
@@ -81,8 +82,8 @@ func isFromBrowser(r *http.Request) bool {
 	return r.Header["Origin"] != nil || r.Header["Sec-Fetch-Site"] != nil
 }
 
-// httpPeer describes the client of an HTTP request as a gRPC peer.
-func httpPeer(r *http.Request) *peer.Peer {
+// grpcPeerFromHTTP describes the client of an HTTP request as a gRPC peer.
+func grpcPeerFromHTTP(r *http.Request) *peer.Peer {
 	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // zero if it is not a TCP address
 	p := &peer.Peer{Addr: net.TCPAddrFromAddrPort(remote)}
 	p.LocalAddr, _ = r.Context().Value(http.LocalAddrContextKey).(net.Addr)

@@ -79,7 +79,7 @@ func TestGatewayReturnsTheSameJSONAsEtcd(t *testing.T) {
 		{"/v3/maintenance/snapshot", ``, 200, `"blob":`},
 		{"/v3/kv/put", ``, 400, `{"code":3,"message":"etcdserver: key is not provided"}`},
 		{"/v3/kv/put", `{"key"`, 400, `{"code":3,"message":"unexpected EOF"}`},
-		{"/v3/kv/put", strings.Repeat(" ", maxJSONBytes+1), 429, `too large`},
+		{"/v3/kv/put", strings.Repeat(" ", maxJSONRequestBytes+1), 429, `too large`},
 		{"/v3/watch", `[]`, 400, `{"error":{"code":3,`},
 		{"/v3/nothing", ``, 404, `"Not Found"`},
 	} {

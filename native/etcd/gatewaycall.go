@@ -23,92 +23,92 @@ import (
 )
 
 const (
-	// maxJSONBytes is the size limit of a JSON request, unless twice Limits.MaxRequestBytes is
-	// larger.
-	maxJSONBytes = 4 << 20
-	// jsonGrowth estimates the memory needed to convert a response to JSON, as a multiple of its
-	// protobuf size.
-	jsonGrowth = 4
+	// maxJSONRequestBytes is the size limit of a JSON request, unless twice Limits.MaxRequestBytes
+	// is larger.
+	maxJSONRequestBytes = 4 << 20
+	// jsonMemoryFactor estimates the memory needed to convert a response to JSON, as a multiple of
+	// its protobuf size.
+	jsonMemoryFactor = 4
 	// jsonWriteTimeout is how long a client may take to read one response.
 	jsonWriteTimeout = 2 * time.Minute
 )
 
 var (
-	// gatewayJSON encodes and decodes JSON with the same settings as etcd.
-	gatewayJSON = &gateway.JSONPb{
+	// gatewayMarshaler encodes and decodes JSON with the same settings as etcd.
+	gatewayMarshaler = &gateway.JSONPb{
 		MarshalOptions:   protojson.MarshalOptions{UseProtoNames: true},
 		UnmarshalOptions: protojson.UnmarshalOptions{DiscardUnknown: true},
 	}
 )
 
-func (c *jsonCall) tooLarge() error {
+func (c *gatewayCall) tooLargeError() error {
 	return status.Errorf(codes.ResourceExhausted,
-		"synod: request is too large: the limit is %d bytes of JSON", c.maxBytes)
+		"synod: request is too large: the limit is %d bytes of JSON", c.maxRequestBytes)
 }
 
-// jsonCall adapts one HTTP request of the JSON gateway to grpc.ServerStream. Errors from the
+// gatewayCall adapts one HTTP request of the JSON gateway to grpc.ServerStream. Errors from the
 // http.ResponseController are ignored. They only mean that the ResponseWriter does not support the
 // setting, or that the next write will fail anyway.
-type jsonCall struct {
-	ctx           context.Context
-	w             http.ResponseWriter
-	control       *http.ResponseController
-	budget        *responseBudget
-	maxBytes      int64 // size limit of one request in bytes
-	serverStreams bool  // responses are streamed, one per line, wrapped in "result" or "error"
-	clientStreams bool  // the client sends a stream of requests
-	duplex        bool  // requests are read while responses are written
+type gatewayCall struct {
+	ctx             context.Context
+	writer          http.ResponseWriter
+	controller      *http.ResponseController
+	budget          *responseBudget
+	maxRequestBytes int64 // size limit of one request in bytes
+	serverStreams   bool  // responses are streamed, one per line, wrapped in "result" or "error"
+	clientStreams   bool  // the client sends a stream of requests
+	fullDuplex      bool  // requests are read while responses are written
 
 	writeMu    sync.Mutex
 	headerSent bool // the HTTP status has been written
 	finished   bool // the call has finished, and nothing more may be written
 
-	readMu   sync.Mutex
-	body     io.LimitedReader
-	requests *json.Decoder // decodes body; nil once the call has finished
+	readMu      sync.Mutex
+	body        io.LimitedReader
+	bodyDecoder *json.Decoder // decodes body; nil once the call has finished
 }
 
-// begin prepares to read requests from the body of r. stream is nil for a unary method.
-func (c *jsonCall) begin(r *http.Request, stream *grpc.StreamDesc) error {
+// prepareBody prepares to read requests from the body of r. stream is nil for a unary method.
+func (c *gatewayCall) prepareBody(r *http.Request, stream *grpc.StreamDesc) error {
 	c.clientStreams = stream != nil && stream.ClientStreams
-	c.duplex = c.clientStreams && (r.ContentLength < 0 || r.ContentLength > c.maxBytes)
-	if c.duplex {
-		_ = c.control.EnableFullDuplex()
-		c.w.Header().Set("Connection", "close") // the call may end in the middle of the body
+	c.fullDuplex = c.clientStreams && (r.ContentLength < 0 || r.ContentLength > c.maxRequestBytes)
+	if c.fullDuplex {
+		_ = c.controller.EnableFullDuplex()
+		c.writer.Header().Set("Connection", "close") // the call may end in the middle of the body
 		c.body.R = r.Body
 	} else {
 		// Read the whole body now, because net/http only detects a disconnected client once the
 		// body has been consumed.
-		all, err := io.ReadAll(io.LimitReader(r.Body, c.maxBytes+1))
+		all, err := io.ReadAll(io.LimitReader(r.Body, c.maxRequestBytes+1))
 		if err != nil {
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
-		if int64(len(all)) > c.maxBytes {
-			return c.tooLarge()
+		if int64(len(all)) > c.maxRequestBytes {
+			return c.tooLargeError()
 		}
 		c.body.R = bytes.NewReader(all)
 	}
-	c.requests, c.serverStreams = json.NewDecoder(&c.body), stream != nil
-	_ = c.control.SetReadDeadline(time.Time{})
-	_ = c.control.SetWriteDeadline(time.Time{})
+	c.bodyDecoder, c.serverStreams = json.NewDecoder(&c.body), stream != nil
+	_ = c.controller.SetReadDeadline(time.Time{})
+	_ = c.controller.SetWriteDeadline(time.Time{})
 	return nil
 }
 
 // RecvMsg implements grpc.ServerStream.
-func (c *jsonCall) RecvMsg(v any) error {
+func (c *gatewayCall) RecvMsg(v any) error {
 	c.readMu.Lock()
 	defer c.readMu.Unlock()
-	if c.requests == nil {
+	if c.bodyDecoder == nil {
 		return io.EOF
 	}
-	c.body.N = c.maxBytes + 1
+	c.body.N = c.maxRequestBytes + 1
 	var text json.RawMessage
-	err := c.requests.Decode(&text)
+	err := c.bodyDecoder.Decode(&text)
 	switch {
 	case err == nil:
-		err = gatewayJSON.UnmarshalOptions.Unmarshal(text, messageOf(v))
+		err = gatewayMarshaler.UnmarshalOptions.Unmarshal(text, toProtoV2(v))
 	case c.body.N == 0:
-		return c.tooLarge()
+		return c.tooLargeError()
 	case err == io.EOF && c.clientStreams:
 		return io.EOF
 	case err == io.EOF: // an empty body is a request with no fields set
@@ -120,37 +120,37 @@ func (c *jsonCall) RecvMsg(v any) error {
 	return nil
 }
 
-// messageOf adapts one of etcd's messages, which use the older protobuf API, for protojson.
-func messageOf(v any) protoadapt.MessageV2 {
+// toProtoV2 adapts one of etcd's messages, which use the older protobuf API, for protojson.
+func toProtoV2(v any) protoadapt.MessageV2 {
 	return protoadapt.MessageV2Of(v.(protoadapt.MessageV1))
 }
 
 // SendMsg implements grpc.ServerStream.
-func (c *jsonCall) SendMsg(v any) error {
+func (c *gatewayCall) SendMsg(v any) error {
 	if err := c.ctx.Err(); err != nil && c.serverStreams {
 		return err
 	}
 	if size := c.releaseReservation(v); size > 0 {
-		release, err := c.budget.reserve(c.ctx, jsonGrowth*size)
+		release, err := c.budget.reserve(c.ctx, jsonMemoryFactor*size)
 		if err != nil {
 			return err
 		}
 		defer release()
-		defer time.AfterFunc(maxReservationTime, release).Stop()
+		defer time.AfterFunc(maxBudgetHoldTime, release).Stop()
 	}
-	return c.write(http.StatusOK, "result", messageOf(v))
+	return c.write(http.StatusOK, "result", toProtoV2(v))
 }
 
 // releaseReservation releases a large response's memory reservation and returns the response's
 // size, or 0 if it has no reservation. The caller must then make a larger reservation, because the
 // JSON encoding cannot share values with the store.
-func (c *jsonCall) releaseReservation(v any) (size int) {
+func (c *gatewayCall) releaseReservation(v any) (size int) {
 	var release func()
 	switch r := v.(type) {
 	case *pb.RangeResponse:
-		release, _ = takeRelease(c.budget, r)
+		release, _ = detachReservation(c.budget, r)
 	case *pb.TxnResponse:
-		release, _ = takeRelease(c.budget, r)
+		release, _ = detachReservation(c.budget, r)
 	}
 	if release == nil {
 		return 0
@@ -161,8 +161,8 @@ func (c *jsonCall) releaseReservation(v any) (size int) {
 
 // write sends a message as JSON. In a stream, it wraps the message in an object with the given
 // field name. code is the HTTP status, and only applies to the first message.
-func (c *jsonCall) write(code int, field string, m protoadapt.MessageV2) error {
-	text, err := gatewayJSON.MarshalOptions.Marshal(m)
+func (c *gatewayCall) write(code int, field string, m protoadapt.MessageV2) error {
+	text, err := gatewayMarshaler.MarshalOptions.Marshal(m)
 	if err != nil {
 		return badResponseError(err.Error())
 	}
@@ -189,50 +189,51 @@ func (c *jsonCall) write(code int, field string, m protoadapt.MessageV2) error {
 	if c.finished {
 		return context.Canceled
 	}
-	_ = c.control.SetWriteDeadline(time.Now().Add(jsonWriteTimeout))
+	_ = c.controller.SetWriteDeadline(time.Now().Add(jsonWriteTimeout))
 	if !c.headerSent {
 		c.headerSent = true
-		c.w.Header().Set("Content-Type", "application/json")
-		c.w.WriteHeader(code)
+		c.writer.Header().Set("Content-Type", "application/json")
+		c.writer.WriteHeader(code)
 	}
-	if _, err := c.w.Write(b.Bytes()); err != nil || !c.serverStreams {
+	if _, err := c.writer.Write(b.Bytes()); err != nil || !c.serverStreams {
 		return err
 	}
-	err = c.control.Flush()
-	_ = c.control.SetWriteDeadline(time.Time{})
+	err = c.controller.Flush()
+	_ = c.controller.SetWriteDeadline(time.Time{})
 	return err
 }
 
 // finish sends err, if any, to the client. It then blocks further reads and writes by goroutines
 // that the method left running, because an HTTP request must not be used after its handler returns.
-func (c *jsonCall) finish(err error) {
+func (c *gatewayCall) finish(err error) {
 	if err != nil {
 		s := rpc.Status(err)
 		if s.Code() == codes.Unauthenticated {
-			c.w.Header().Set("WWW-Authenticate", s.Message())
+			c.writer.Header().Set("WWW-Authenticate", s.Message())
 		}
 		// The write fails only if the client has gone.
 		_ = c.write(gateway.HTTPStatusFromCode(s.Code()), "error", s.Proto())
 	}
-	if c.duplex {
-		_ = c.control.SetReadDeadline(time.Now()) // interrupt a blocked RecvMsg
+	if c.fullDuplex {
+		_ = c.controller.SetReadDeadline(time.Now()) // interrupt a blocked RecvMsg
 	}
 	c.readMu.Lock()
 	defer c.readMu.Unlock()
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()
-	c.requests, c.finished = nil, true
-	_ = c.control.SetWriteDeadline(time.Now().Add(jsonWriteTimeout)) // for net/http's final write
+	c.bodyDecoder, c.finished = nil, true
+	// This deadline is for net/http's final write.
+	_ = c.controller.SetWriteDeadline(time.Now().Add(jsonWriteTimeout))
 }
 
 // Context implements grpc.ServerStream.
-func (c *jsonCall) Context() context.Context { return c.ctx }
+func (c *gatewayCall) Context() context.Context { return c.ctx }
 
 // SetHeader implements grpc.ServerStream. It does nothing, since no gateway method sends metadata.
-func (c *jsonCall) SetHeader(metadata.MD) error { return nil }
+func (c *gatewayCall) SetHeader(metadata.MD) error { return nil }
 
 // SendHeader implements grpc.ServerStream.
-func (c *jsonCall) SendHeader(metadata.MD) error { return nil }
+func (c *gatewayCall) SendHeader(metadata.MD) error { return nil }
 
 // SetTrailer implements grpc.ServerStream.
-func (c *jsonCall) SetTrailer(metadata.MD) {}
+func (c *gatewayCall) SetTrailer(metadata.MD) {}

@@ -45,7 +45,7 @@ func TestIdleWatchesAndShortReadsDoNotMakePutsCopyTheStore(t *testing.T) {
 	watched := bytesPerPut(t, n, func() {})
 
 	read := bytesPerPut(t, n, func() {
-		_, err := newBackend(n).query(equivalentRead([]byte("a"), []byte("z")))
+		_, err := newBackend(n).query(readRequestForWatch([]byte("a"), []byte("z")))
 		require.NoError(t, err)
 	})
 	t.Logf("%d bytes alone, %d with idle watches, %d with a read", alone, watched, read)
@@ -68,7 +68,7 @@ func TestWatchIndexFindsExactlyTheRangesThatContainAKey(t *testing.T) {
 	for ; len(all) > 0; all = all[1:] {
 		for _, key := range keys {
 			found, e := map[*watchGroup]bool{}, kv.Event{KV: &kv.KeyValue{Key: []byte(key)}}
-			x.visit(e.KV.Key, func(g *watchGroup) { found[g] = true })
+			x.visitGroupsForKey(e.KV.Key, func(g *watchGroup) { found[g] = true })
 			for _, w := range all {
 				require.Equal(t, w.Wants(&e), found[w.group], "%q in %q-%q", key, w.Key, w.End)
 			}
@@ -88,7 +88,7 @@ func BenchmarkGrowthOfWatchers(b *testing.B) {
 
 func benchmarkWatchers(b *testing.B, kind string, n int) {
 	h := newWatchHub(func() {})
-	h.advance(kv.New(kv.Limits{}))
+	h.advanceToStore(kv.New(kv.Limits{}))
 	request := func(i int) *pb.WatchCreateRequest {
 		r := &pb.WatchCreateRequest{WatchId: 1, Key: fmt.Appendf(nil, "/%06d/", i)}
 		if kind != "key" {
@@ -97,7 +97,7 @@ func benchmarkWatchers(b *testing.B, kind string, n int) {
 		return r
 	}
 	for i := range n {
-		h.openStream().create(request(2*i+1), h.dispatchedRev)
+		h.openStream().createWatch(request(2*i+1), h.dispatchedRev)
 	}
 	s, r := h.openStream(), request(n)
 	events := []kv.Event{{KV: &kv.KeyValue{Key: r.Key}}}
@@ -105,10 +105,10 @@ func benchmarkWatchers(b *testing.B, kind string, n int) {
 		r.Key, r.RangeEnd = []byte("/"), []byte("0")
 	}
 	for b.Loop() {
-		s.create(r, h.dispatchedRev)
+		s.createWatch(r, h.dispatchedRev)
 		events[0].KV.Mod = h.dispatchedRev + 1
-		h.advanceBy(events)
-		s.cancel(r.WatchId, "", h.dispatchedRev)
+		h.advanceWithEvents(events)
+		s.cancelWatch(r.WatchId, "", h.dispatchedRev)
 		messages, _ := s.takeQueued()
 		require.Len(b, messages, 3)
 	}

@@ -17,7 +17,7 @@ const healthPollInterval = 500 * time.Millisecond
 // knows a leader, has caught up at least once, and is not a learner.
 type healthServer struct {
 	healthpb.UnimplementedHealthServer
-	endpoint
+	serviceBase
 }
 
 // Check reports the health of the whole member, which is the service with the empty name. As the
@@ -27,10 +27,10 @@ func (s *healthServer) Check(_ context.Context, r *healthpb.HealthCheckRequest) 
 	if r.Service != "" {
 		return nil, status.Error(codes.NotFound, "unknown service")
 	}
-	return &healthpb.HealthCheckResponse{Status: s.state()}, nil
+	return &healthpb.HealthCheckResponse{Status: s.servingStatus()}, nil
 }
 
-func (s *healthServer) state() healthpb.HealthCheckResponse_ServingStatus {
+func (s *healthServer) servingStatus() healthpb.HealthCheckResponse_ServingStatus {
 	if now := s.node.Status(); now.LeaderID == 0 || now.Learner || now.NotReady {
 		return healthpb.HealthCheckResponse_NOT_SERVING
 	}
@@ -51,7 +51,7 @@ func (s *healthServer) Watch(r *healthpb.HealthCheckRequest,
 	for reported := healthpb.HealthCheckResponse_UNKNOWN; ; {
 		now := healthpb.HealthCheckResponse_SERVICE_UNKNOWN
 		if r.Service == "" {
-			now = s.state()
+			now = s.servingStatus()
 		}
 		if now != reported {
 			if err := stream.Send(&healthpb.HealthCheckResponse{Status: now}); err != nil {
@@ -63,7 +63,7 @@ func (s *healthServer) Watch(r *healthpb.HealthCheckRequest,
 		case <-stream.Context().Done():
 			return status.FromContextError(stream.Context().Err()).Err()
 		case <-stopped: // end the stream, because a graceful stop waits for it
-			return nodeError(ErrStopped)
+			return nodeErrorToGRPC(ErrStopped)
 		case <-tick.C:
 		}
 	}

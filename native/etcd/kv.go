@@ -13,27 +13,27 @@ import (
 
 // kvServer serves the KV service: each request is one command.
 type kvServer struct {
-	endpoint
+	serviceBase
 	budget *responseBudget // budget for large responses; nil if the server does not use our codec
 }
 
 func (s *kvServer) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
-	request := rangeRequest(r)
-	if s.node.state != nil && !r.CountOnly {
-		return s.rangeOf(ctx, &request, r.Serializable)
+	request := rangeFromProto(r)
+	if s.node.storeCopier != nil && !r.CountOnly {
+		return s.serveRange(ctx, &request, r.Serializable)
 	}
-	return execute[pb.RangeResponse](ctx, s, &request, r.Serializable)
+	return serveKVRequest[pb.RangeResponse](ctx, s, &request, r.Serializable)
 }
 
 func (s *kvServer) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
-	request := putRequest(r)
-	return execute[pb.PutResponse](ctx, s, &request, false)
+	request := putFromProto(r)
+	return serveKVRequest[pb.PutResponse](ctx, s, &request, false)
 }
 
 func (s *kvServer) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (
 	*pb.DeleteRangeResponse, error) {
-	request := deleteRequest(r)
-	return execute[pb.DeleteRangeResponse](ctx, s, &request, false)
+	request := deleteFromProto(r)
+	return serveKVRequest[pb.DeleteRangeResponse](ctx, s, &request, false)
 }
 
 // Txn executes a transaction. A read-only transaction bypasses the log, and needs no leader if all
@@ -42,18 +42,18 @@ func (s *kvServer) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, 
 	if err := s.limits.checkTxn(r); err != nil {
 		return nil, err
 	}
-	request := txnRequest(r)
-	local := serializable(r.Success) && serializable(r.Failure)
-	if s.node.state != nil && request.ReadOnly() {
-		return s.readTxn(ctx, &request, local)
+	request := txnFromProto(r)
+	local := allSerializableReads(r.Success) && allSerializableReads(r.Failure)
+	if s.node.storeCopier != nil && request.ReadOnly() {
+		return s.serveReadOnlyTxn(ctx, &request, local)
 	}
-	return execute[pb.TxnResponse](ctx, s, &request, local)
+	return serveKVRequest[pb.TxnResponse](ctx, s, &request, local)
 }
 
-// execute executes a request, and returns the result as a response of type Message.
-func execute[Message any](ctx context.Context, s *kvServer, r *kv.Request, local bool) (
+// serveKVRequest executes a request, and returns the result as a response of type Message.
+func serveKVRequest[Message any](ctx context.Context, s *kvServer, r *kv.Request, local bool) (
 	*Message, error) {
-	response, err := s.do(ctx, r, local)
+	response, err := s.executeAsCaller(ctx, r, local)
 	// As in etcd, an invalid request is reported first, because logging in would not help.
 	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) ||
 		errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) {
@@ -62,7 +62,7 @@ func execute[Message any](ctx context.Context, s *kvServer, r *kv.Request, local
 	if err != nil {
 		return nil, err
 	}
-	return kvResponse(response, s.header(response.Revision)).(*Message), nil
+	return responseToProto(response, s.responseHeader(response.Revision)).(*Message), nil
 }
 
 // Compact takes effect for readers immediately, on every replica, but the memory is freed
@@ -70,7 +70,7 @@ func execute[Message any](ctx context.Context, s *kvServer, r *kv.Request, local
 func (s *kvServer) Compact(ctx context.Context, r *pb.CompactionRequest) (
 	*pb.CompactionResponse, error) {
 	request := kv.Request{Op: kv.OpCompact, Revision: r.Revision}
-	response, err := s.do(ctx, &request, false)
+	response, err := s.executeAsCaller(ctx, &request, false)
 	if err != nil {
 		return nil, err
 	}
@@ -79,22 +79,22 @@ func (s *kvServer) Compact(ctx context.Context, r *pb.CompactionRequest) (
 			return nil, err
 		}
 	}
-	return &pb.CompactionResponse{Header: s.header(response.Revision)}, nil
+	return &pb.CompactionResponse{Header: s.responseHeader(response.Revision)}, nil
 }
 
 // awaitCompaction waits until this member has freed the compacted history. It returns gRPC errors.
-func (e endpoint) awaitCompaction(ctx context.Context) error {
+func (e serviceBase) awaitCompaction(ctx context.Context) error {
 	if e.node.compactor == nil {
 		return nil
 	}
 	if err := e.node.compactor.AwaitCompaction(ctx); err != nil {
-		return callError(err, ctx.Err(), true)
+		return callErrorToGRPC(err, ctx.Err(), true)
 	}
 	return nil
 }
 
-// serializable reports whether every operation is a read that accepts stale data.
-func serializable(ops []*pb.RequestOp) bool {
+// allSerializableReads reports whether every operation is a read that accepts stale data.
+func allSerializableReads(ops []*pb.RequestOp) bool {
 	for _, op := range ops {
 		if r := op.GetRequestRange(); r == nil || !r.Serializable {
 			return false

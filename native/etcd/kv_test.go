@@ -111,7 +111,7 @@ func TestRangeHonorsClientOptions(t *testing.T) {
 	require.Empty(t, out.Kvs[0].Value)
 }
 
-func TestReadsBypassTheLogAndAreConfirmedUnlessSerializable(t *testing.T) {
+func TestReadsBypassTheLogAndAreLinearizableByDefault(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	fill(t, client)

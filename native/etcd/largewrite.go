@@ -13,40 +13,41 @@ import (
 // This file limits the memory of large responses to writes. Unlike a read, a write cannot wait
 // until there is memory for its response, because every replica executes it in log order.
 
-// finishLarge answers a write whose encoded response is large. The response counts toward the
+// finishLargeWrite answers a write whose encoded response is large. The response counts toward the
 // connection's limit at once, but is converted on a new goroutine, so as not to block the node.
-func (w *fastCall) finishLarge(answer []byte) {
+func (w *fastPathCall) finishLargeWrite(answer []byte) {
 	if err := w.call.Reserve(len(answer)); err != nil {
 		w.reply(nil, err)
 		return
 	}
-	w.handedOff = true
+	w.hasOwnGoroutine = true
 	go func() {
-		w.reply(w.largeMessage(answer))
+		w.reply(w.buildLargeResponse(answer))
 		w.Flush()
 	}()
 }
 
-func (w *fastCall) largeMessage(answer []byte) (any, error) {
+func (w *fastPathCall) buildLargeResponse(answer []byte) (any, error) {
 	var response kv.Response
 	if err := decodeResponse(answer, w.op, &response); err != nil {
 		return nil, err
 	}
 	store, _, err := w.replica.State()
-	shares := err == nil && shareValues(store, &response)
-	message := kvResponse(&response, w.header(response.Revision))
+	shares := err == nil && aliasStoreValues(store, &response)
+	message := responseToProto(&response, w.responseHeader(response.Revision))
 	if shares {
-		return sharedWrite{message.(pipeline.Message)}, nil
+		return zeroCopyWriteResponse{message.(pipeline.Message)}, nil
 	}
 	return message, nil
 }
 
-// shareValues replaces the large values in r with the store's own, so that r needs no memory for
-// them while it waits for the client. It reports false if a compaction has discarded one of them.
-func shareValues(store *kv.Store, r *kv.Response) bool {
+// aliasStoreValues replaces the large values in r with the store's own, so that r needs no memory
+// for them while it waits for the client. It reports false if a compaction has discarded one of
+// them.
+func aliasStoreValues(store *kv.Store, r *kv.Response) bool {
 	for i := range r.KVs {
 		p := &r.KVs[i]
-		if len(p.Value) < minSharedValue {
+		if len(p.Value) < minZeroCopyValueBytes {
 			continue
 		}
 		q, found := kv.Range{Key: p.Key, Revision: max(p.Mod, store.Stats().CompactRevision)}, false
@@ -60,95 +61,95 @@ func shareValues(store *kv.Store, r *kv.Response) bool {
 		}
 	}
 	for i := range r.Responses {
-		if !shareValues(store, &r.Responses[i]) {
+		if !aliasStoreValues(store, &r.Responses[i]) {
 			return false
 		}
 	}
 	return true
 }
 
-// sharedWrite is the response to a put, delete or transaction whose large values are sent directly
-// from the store's memory.
-type sharedWrite struct{ pipeline.Message }
+// zeroCopyWriteResponse is the response to a put, delete or transaction whose large values are sent
+// directly from the store's memory.
+type zeroCopyWriteResponse struct{ pipeline.Message }
 
 // These are protobuf field numbers from etcd's rpc.proto.
 const (
-	putPrevKv     = 2
-	deletePrevKvs = 3
-	txnResponses  = 3
+	putPrevKvField     = 2
+	deletePrevKvsField = 3
+	txnResponsesField  = 3
 
-	opRange  = 1
-	opPut    = 2
-	opDelete = 3
-	opTxn    = 4
+	responseOpRangeField  = 1
+	responseOpPutField    = 2
+	responseOpDeleteField = 3
+	responseOpTxnField    = 4
 )
 
-func (r sharedWrite) encode() (mem.BufferSlice, error) {
-	e := encoder{minPieceBytes: 4 << 10} // small, because no limit counts the unused space
-	err := e.response(r.Message)
+func (r zeroCopyWriteResponse) encode() (mem.BufferSlice, error) {
+	e := responseEncoder{minBufferBytes: 4 << 10} // small, because no limit counts the unused space
+	err := e.encodeResponse(r.Message)
 	e.flush()
 	return e.out, err
 }
 
-// response encodes the response to an operation. The pairs come last, which protobuf allows.
-func (e *encoder) response(m pipeline.Message) error {
+// encodeResponse encodes the response to an operation. The pairs come last, which protobuf allows.
+func (e *responseEncoder) encodeResponse(m pipeline.Message) error {
 	switch r := m.(type) {
 	case *pb.RangeResponse:
 		rest := &pb.RangeResponse{Header: r.Header, More: r.More, Count: r.Count}
-		return e.withPairs(rest, rangeKvs, r.Kvs...)
+		return e.encodeWithPairs(rest, rangeKvsField, r.Kvs...)
 	case *pb.DeleteRangeResponse:
 		rest := &pb.DeleteRangeResponse{Header: r.Header, Deleted: r.Deleted}
-		return e.withPairs(rest, deletePrevKvs, r.PrevKvs...)
+		return e.encodeWithPairs(rest, deletePrevKvsField, r.PrevKvs...)
 	case *pb.PutResponse:
 		if r.PrevKv != nil {
-			return e.withPairs(&pb.PutResponse{Header: r.Header}, putPrevKv, r.PrevKv)
+			return e.encodeWithPairs(&pb.PutResponse{Header: r.Header}, putPrevKvField, r.PrevKv)
 		}
 	case *pb.TxnResponse:
 		err := e.encodeCopy(&pb.TxnResponse{Header: r.Header, Succeeded: r.Succeeded})
 		for i := 0; i < len(r.Responses) && err == nil; i++ {
-			field, inner := responseIn(r.Responses[i])
-			e.beginField(txnResponses, r.Responses[i].Size())
+			field, inner := unwrapResponseOp(r.Responses[i])
+			e.beginField(txnResponsesField, r.Responses[i].Size())
 			e.beginField(field, inner.Size())
-			err = e.response(inner)
+			err = e.encodeResponse(inner)
 		}
 		return err
 	}
 	return e.encodeCopy(m)
 }
 
-func responseIn(op *pb.ResponseOp) (protowire.Number, pipeline.Message) {
+func unwrapResponseOp(op *pb.ResponseOp) (protowire.Number, pipeline.Message) {
 	switch r := op.Response.(type) {
 	case *pb.ResponseOp_ResponseRange:
-		return opRange, r.ResponseRange
+		return responseOpRangeField, r.ResponseRange
 	case *pb.ResponseOp_ResponsePut:
-		return opPut, r.ResponsePut
+		return responseOpPutField, r.ResponsePut
 	case *pb.ResponseOp_ResponseDeleteRange:
-		return opDelete, r.ResponseDeleteRange
+		return responseOpDeleteField, r.ResponseDeleteRange
 	}
-	return opTxn, op.GetResponseTxn()
+	return responseOpTxnField, op.GetResponseTxn()
 }
 
-func (e *encoder) withPairs(rest pipeline.Message, field protowire.Number,
+func (e *responseEncoder) encodeWithPairs(rest pipeline.Message, field protowire.Number,
 	pairs ...*mvccpb.KeyValue) error {
 	err := e.encodeCopy(rest)
 	for _, p := range pairs {
-		e.pair(field, p)
+		e.encodePair(field, p)
 	}
 	return err
 }
 
 // encodeCopy encodes m without sharing any of its memory.
-func (e *encoder) encodeCopy(m pipeline.Message) error {
+func (e *responseEncoder) encodeCopy(m pipeline.Message) error {
 	size := m.Size()
 	b := e.grow(size)
-	e.piece = b[:len(b)+size]
-	_, err := m.MarshalToSizedBuffer(e.piece[len(b):])
+	e.buf = b[:len(b)+size]
+	_, err := m.MarshalToSizedBuffer(e.buf[len(b):])
 	return err
 }
 
 // beginField encodes the tag and the size of an embedded message.
-func (e *encoder) beginField(field protowire.Number, size int) {
+func (e *responseEncoder) beginField(field protowire.Number, size int) {
 	b := e.grow(protowire.SizeTag(field) + protowire.SizeVarint(uint64(size)))
 	b = protowire.AppendTag(b, field, protowire.BytesType)
-	e.piece = protowire.AppendVarint(b, uint64(size))
+	e.buf = protowire.AppendVarint(b, uint64(size))
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/synodlab/synod/native/pipeline"
 )
 
-func TestLargeWriteResponsesAreTheSameOnTheFastAndRegularPaths(t *testing.T) {
+func TestFastAndRegularPathsReturnEqualLargeWriteResponses(t *testing.T) {
 	t.Parallel()
 	large, prev := strings.Repeat("v", largeResponseBytes), clientv3.WithPrevKV()
 	txn := func(ops ...clientv3.Op) clientv3.Op { return clientv3.OpTxn(nil, ops, nil) }
@@ -46,28 +46,28 @@ func TestWriteResponseAvoidsCopyingValuesUnlessTheyWereCompacted(t *testing.T) {
 	put := kv.Request{Op: kv.OpPut,
 		Put: kv.Put{Key: []byte("k"), Value: make([]byte, largeResponseBytes), PrevKV: true}}
 	do(put)
-	own := store.Query(equivalentRead(put.Put.Key, nil)).KVs[0].Value
+	own := store.Query(readRequestForWatch(put.Put.Key, nil)).KVs[0].Value
 	replaced := do(put)
-	require.True(t, shareValues(store, &replaced))
+	require.True(t, aliasStoreValues(store, &replaced))
 	require.Same(t, &own[0], &replaced.KVs[0].Value[0])
-	parts, err := sharedWrite{putResponse(&replaced)}.encode()
+	parts, err := zeroCopyWriteResponse{toPutResponse(&replaced)}.encode()
 	require.NoError(t, err)
 	require.Less(t, rpc.OwnBytes(parts), 100)
 
 	do(kv.Request{Op: kv.OpCompact, Revision: replaced.Revision})
-	require.False(t, shareValues(store, &replaced))
+	require.False(t, aliasStoreValues(store, &replaced))
 }
 
-func TestPipelineDropsAnswersBeyondItsMemoryLimit(t *testing.T) {
+func TestPipelineDropsResponsesBeyondItsMemoryLimit(t *testing.T) {
 	t.Parallel()
-	p := new(pipe)
-	first, second := &pipeCall{pipe: p}, &pipeCall{pipe: p}
+	p := new(pipelineConn)
+	first, second := &pipelineCall{pipelineConn: p}, &pipelineCall{pipelineConn: p}
 	require.NoError(t, first.Reserve(1<<30), "a single response may have any size")
 	require.Equal(t, codes.ResourceExhausted, status.Code(second.Reserve(largeResponseBytes)))
 	second.Answer(&pb.AuthenticateResponse{Token: strings.Repeat("t", 1<<16)}, nil)
-	r, _, err := pipeline.Cut(p.unsent.small)
+	r, _, err := pipeline.Cut(p.unsentResponses.smallRecords)
 	require.NoError(t, err)
 	require.EqualValues(t, codes.ResourceExhausted, r.Kind)
 	first.Answer(new(pb.PutResponse), nil)
-	require.Zero(t, p.memory)
+	require.Zero(t, p.responseMemory)
 }

@@ -24,39 +24,39 @@ func requiresLeader(header func(string) string) bool {
 	return header(rpctypes.MetadataRequireLeaderKey) == rpctypes.MetadataHasLeader
 }
 
-// lacksLeader reports whether a call requires a leader, and none is known or expected soon.
-func lacksLeader(node *backend, header func(string) string) bool {
+// lacksRequiredLeader reports whether a call requires a leader, and none is known or expected soon.
+func lacksRequiredLeader(node *backend, header func(string) string) bool {
 	if !requiresLeader(header) {
 		return false
 	}
 	// A hand-over must not fail any request, so the call then waits for the next leader.
-	if node.own != nil {
-		s := node.own.Node.Status()
+	if node.builtinNode != nil {
+		s := node.builtinNode.Node.Status()
 		return s.Leader == paxos.NoNode && !s.Electing
 	}
 	return node.Status().LeaderID == 0
 }
 
-// unaryWithLeader refuses requests that require a leader while none is known.
-func unaryWithLeader(node *backend) grpc.UnaryServerInterceptor {
+// requireLeaderUnary refuses requests that require a leader while none is known.
+func requireLeaderUnary(node *backend) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any,
 		error) {
-		if lacksLeader(node, headersOf(ctx)) {
+		if lacksRequiredLeader(node, headerLookup(ctx)) {
 			return nil, rpctypes.ErrGRPCNoLeader
 		}
 		return next(ctx, r)
 	}
 }
 
-// streamWithLeader ends streams that require a leader when none is known. Unlike unaryWithLeader,
-// it allows time for an election, even before the stream starts. This matters because
-// ErrGRPCNoLeader ends a client's watch permanently, and clients reconnect immediately to a member
-// that has just started. If there is still no leader after that time, the handler's context is
-// canceled, and the client receives the error regardless of the handler's result.
-func streamWithLeader(node *backend) grpc.StreamServerInterceptor {
+// requireLeaderStream ends streams that require a leader when none is known. Unlike
+// requireLeaderUnary, it allows time for an election, even before the stream starts. This matters
+// because ErrGRPCNoLeader ends a client's watch permanently, and clients reconnect immediately to a
+// member that has just started. If there is still no leader after that time, the handler's context
+// is canceled, and the client receives the error regardless of the handler's result.
+func requireLeaderStream(node *backend) grpc.StreamServerInterceptor {
 	return func(service any, s grpc.ServerStream, _ *grpc.StreamServerInfo,
 		next grpc.StreamHandler) error {
-		if !requiresLeader(headersOf(s.Context())) {
+		if !requiresLeader(headerLookup(s.Context())) {
 			return next(service, s)
 		}
 		if err := awaitLeader(s.Context(), node); err != nil {
@@ -64,8 +64,8 @@ func streamWithLeader(node *backend) grpc.StreamServerInterceptor {
 		}
 		ctx, end := context.WithCancelCause(s.Context())
 		defer end(nil)
-		go watchLeader(ctx, node, end)
-		err := next(service, contextStream{s, ctx})
+		go cancelOnLeaderLoss(ctx, node, end)
+		err := next(service, streamWithContext{s, ctx})
 		if context.Cause(ctx) == rpctypes.ErrGRPCNoLeader {
 			return rpctypes.ErrGRPCNoLeader
 		}
@@ -73,17 +73,17 @@ func streamWithLeader(node *backend) grpc.StreamServerInterceptor {
 	}
 }
 
-// contextStream is a stream with a replaced context.
-type contextStream struct {
+// streamWithContext is a stream with a replaced context.
+type streamWithContext struct {
 	grpc.ServerStream
 	ctx context.Context
 }
 
 // Context implements grpc.ServerStream.
-func (s contextStream) Context() context.Context { return s.ctx }
+func (s streamWithContext) Context() context.Context { return s.ctx }
 
 // awaitLeader waits until a leader is known. It returns ErrGRPCNoLeader if that takes more than a
-// few seconds (see the constant leaderless).
+// few seconds (see maxLeaderlessTime).
 func awaitLeader(ctx context.Context, node *backend) error {
 	for began := time.Now(); node.Status().LeaderID == 0; {
 		if time.Since(began) > node.scaleTimeout(maxLeaderlessTime) {
@@ -98,7 +98,7 @@ func awaitLeader(ctx context.Context, node *backend) error {
 	return nil
 }
 
-func watchLeader(ctx context.Context, node *backend, end context.CancelCauseFunc) {
+func cancelOnLeaderLoss(ctx context.Context, node *backend, end context.CancelCauseFunc) {
 	tick := time.NewTicker(leaderCheckInterval)
 	defer tick.Stop()
 	seen := time.Now()

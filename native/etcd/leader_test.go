@@ -60,18 +60,18 @@ func TestStreamThatRequiresALeaderWaitsBrieflyThenFailsWithoutOne(t *testing.T) 
 			return s.Context().Err()
 		}
 		node.setLeader(0)
-		err := streamWithLeader(newBackend(node))(nil, quietStream{ctx: ctx}, nil, serve)
+		err := requireLeaderStream(newBackend(node))(nil, quietStream{ctx: ctx}, nil, serve)
 		require.Equal(t, rpctypes.ErrGRPCNoLeader, err)
 		require.False(t, began)
 		time.AfterFunc(time.Second, func() { node.setLeader(1) })
-		err = streamWithLeader(newBackend(node))(nil, quietStream{ctx: ctx}, nil, serve)
+		err = requireLeaderStream(newBackend(node))(nil, quietStream{ctx: ctx}, nil, serve)
 		require.Equal(t, rpctypes.ErrGRPCNoLeader, err, "the leader was lost later")
 		require.True(t, began, "a leader was elected in time")
 	})
 }
 
 func TestMemberThatIsNotReadyIsUnavailable(t *testing.T) {
-	err := nodeError(ErrNotReady)
+	err := nodeErrorToGRPC(ErrNotReady)
 	require.Equal(t, codes.Unavailable, status.Code(err))
 	require.ErrorContains(t, err, "not ready")
 }

@@ -26,43 +26,45 @@ type Lessor interface {
 }
 
 // leaseServer serves the Lease service.
-type leaseServer struct{ endpoint }
+type leaseServer struct{ serviceBase }
 
 func (s *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (
 	*pb.LeaseGrantResponse, error) {
 	ttl := max(r.TTL, s.node.lessor.MinLeaseTTL())
-	response, err := s.do(ctx, &kv.Request{
+	response, err := s.executeAsCaller(ctx, &kv.Request{
 		Op: kv.OpLeaseGrant, Lease: kv.Lease{ID: r.ID, TTL: ttl},
 	}, false)
 	if err != nil {
 		return nil, err
 	}
 	l := &response.Leases[0]
-	return &pb.LeaseGrantResponse{Header: s.header(response.Revision), ID: l.ID, TTL: l.TTL}, nil
+	return &pb.LeaseGrantResponse{Header: s.responseHeader(response.Revision),
+		ID: l.ID, TTL: l.TTL}, nil
 }
 
 func (s *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (
 	*pb.LeaseRevokeResponse, error) {
-	response, err := s.do(ctx, &kv.Request{
+	response, err := s.executeAsCaller(ctx, &kv.Request{
 		Op: kv.OpLeaseRevoke, Lease: kv.Lease{ID: r.ID},
 	}, false)
 	if err != nil {
 		return nil, err
 	}
-	return &pb.LeaseRevokeResponse{Header: s.header(response.Revision)}, nil
+	return &pb.LeaseRevokeResponse{Header: s.responseHeader(response.Revision)}, nil
 }
 
 // LeaseTimeToLive returns a lease's remaining time. For an unknown or expired lease it returns a
 // TTL of -1 instead of an error.
 func (s *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (
 	*pb.LeaseTimeToLiveResponse, error) {
-	response, err := s.do(ctx, &kv.Request{
+	response, err := s.executeAsCaller(ctx, &kv.Request{
 		Op: kv.OpLeaseTimeToLive, Lease: kv.Lease{ID: r.ID}, Keys: r.Keys,
 	}, false)
 	if err != nil {
 		return nil, err
 	}
-	answer := &pb.LeaseTimeToLiveResponse{Header: s.header(response.Revision), ID: r.ID, TTL: -1}
+	answer := &pb.LeaseTimeToLiveResponse{Header: s.responseHeader(response.Revision),
+		ID: r.ID, TTL: -1}
 	if l := response.Leases[0]; l.TTL > 0 {
 		answer.TTL = int64(s.node.lessor.LeaseTimeLeft(l) / time.Second)
 		answer.GrantedTTL, answer.Keys = l.TTL, response.Keys
@@ -72,33 +74,33 @@ func (s *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLive
 
 func (s *leaseServer) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (
 	*pb.LeaseLeasesResponse, error) {
-	response, err := s.do(ctx, &kv.Request{Op: kv.OpLeases}, false)
+	response, err := s.executeAsCaller(ctx, &kv.Request{Op: kv.OpLeases}, false)
 	if err != nil {
 		return nil, err
 	}
-	answer := &pb.LeaseLeasesResponse{Header: s.header(response.Revision)}
+	answer := &pb.LeaseLeasesResponse{Header: s.responseHeader(response.Revision)}
 	for i := range response.Leases {
 		answer.Leases = append(answer.Leases, &pb.LeaseStatus{ID: response.Leases[i].ID})
 	}
 	return answer, nil
 }
 
-// keepAliveQueue is how many renewal requests a stream reads ahead of its responses. It is large
-// because a client library uses one stream for all its leases.
-const keepAliveQueue = kv.MaxLeaseBatch
+// maxQueuedKeepAlives is how many renewal requests a stream reads ahead of its responses. It is
+// large because a client library uses one stream for all its leases.
+const maxQueuedKeepAlives = kv.MaxLeaseBatch
 
 // LeaseKeepAlive renews leases in batches, each made of the requests that arrived during the
 // previous renewal, and responds in request order. A client that closes its side of the stream
 // still receives all responses.
 func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	ctx := stream.Context()
-	asked, ended := make(chan int64, keepAliveQueue), make(chan error, 1)
+	asked, ended := make(chan int64, maxQueuedKeepAlives), make(chan error, 1)
 	go func() {
 		defer close(asked)
 		for {
 			r, err := stream.Recv()
 			if err == nil {
-				err = s.permitKeepAlive(ctx, r.ID)
+				err = s.authorizeKeepAlive(ctx, r.ID)
 			}
 			if err != nil {
 				ended <- err
@@ -121,21 +123,21 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 				}
 				return nil
 			}
-			if err := s.keepAlive(stream, withQueuedIDs(id, asked)); err != nil {
+			if err := s.keepAlive(stream, drainLeaseIDs(id, asked)); err != nil {
 				return err
 			}
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-s.node.lessor.Done(): // let the client move to another member, and this server stop
-			return nodeError(ErrStopped)
+			return nodeErrorToGRPC(ErrStopped)
 		}
 	}
 }
 
-// withQueuedIDs returns id followed by the IDs that are already waiting in the queue.
-func withQueuedIDs(id int64, queue <-chan int64) []int64 {
+// drainLeaseIDs returns id followed by the IDs that are already waiting in the queue.
+func drainLeaseIDs(id int64, queue <-chan int64) []int64 {
 	ids := []int64{id}
-	for len(ids) < keepAliveQueue {
+	for len(ids) < maxQueuedKeepAlives {
 		select {
 		case id, open := <-queue:
 			if !open {
@@ -153,13 +155,13 @@ func withQueuedIDs(id int64, queue <-chan int64) []int64 {
 // renewing, so that a client never sees a lease as alive at a revision at which its keys are
 // already deleted.
 func (s *leaseServer) keepAlive(stream pb.Lease_LeaseKeepAliveServer, ids []int64) error {
-	header := s.header(s.node.Status().Revision)
+	header := s.responseHeader(s.node.Status().Revision)
 	leases, err := s.node.lessor.KeepAlive(stream.Context(), ids)
 	switch {
 	case stream.Context().Err() != nil:
 		return stream.Context().Err()
 	case err != nil:
-		return nodeError(err)
+		return nodeErrorToGRPC(err)
 	}
 	for i := range leases {
 		answer := &pb.LeaseKeepAliveResponse{Header: header, ID: leases[i].ID, TTL: leases[i].TTL}

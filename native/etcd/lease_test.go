@@ -18,7 +18,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-func TestLeasesAnswerAsEtcdDoes(t *testing.T) {
+func TestLeaseResponsesMatchEtcd(t *testing.T) {
 	t.Parallel()
 	client := serve(t, newReplica(t, nil))
 	ctx := t.Context()
@@ -78,7 +78,7 @@ func TestLeasesAnswerAsEtcdDoes(t *testing.T) {
 	require.Empty(t, got.Kvs)
 }
 
-func TestLeaseLimitHasItsOwnError(t *testing.T) {
+func TestExceedingTheLeaseLimitReturnsADistinctError(t *testing.T) {
 	t.Parallel()
 	few := newMemoryNode()
 	few.store = kv.New(kv.Limits{Leases: 1})
@@ -139,7 +139,7 @@ func TestKeepAliveStreamAnswersAllRequestsAfterCloseSend(t *testing.T) {
 
 func TestOpenStreamsEndWhenTheNodeStops(t *testing.T) {
 	t.Parallel()
-	node := newReplica(t, nil).(replica)
+	node := newReplica(t, nil).(nodeAdapter)
 	client := serve(t, node)
 	lease, err := client.Grant(t.Context(), 100)
 	require.NoError(t, err)

@@ -30,34 +30,35 @@ type Limits struct {
 	MaxRequestBytes int
 }
 
-// overheadBytes is how far a message may exceed MaxRequestBytes and still be read, so that the
+// grpcOverheadBytes is how far a message may exceed MaxRequestBytes and still be read, so that the
 // client receives etcd's "request is too large" error instead of gRPC's.
-const overheadBytes = 512 << 10
+const grpcOverheadBytes = 512 << 10
 
-func (l *Limits) txnOps() int { return cmp.Or(l.MaxTxnOps, kv.MaxTxnOps) }
+func (l *Limits) maxTxnOps() int { return cmp.Or(l.MaxTxnOps, kv.MaxTxnOps) }
 
-func (l *Limits) requestBytes() int {
+func (l *Limits) maxRequestBytes() int {
 	return min(cmp.Or(l.MaxRequestBytes, kv.MaxCommandBytes), kv.MaxLargeBytes)
 }
 
-func (l *Limits) messageBytes() int { return l.requestBytes() + overheadBytes }
+func (l *Limits) maxMessageBytes() int { return l.maxRequestBytes() + grpcOverheadBytes }
 
 // checkTxn checks the number of operations in a transaction. It runs before the conversion, which
 // would use a lot of memory for an oversized transaction.
 func (l *Limits) checkTxn(r *pb.TxnRequest) error {
 	total := 0
-	if !fitsOps(r, l.txnOps(), &total) || total > kv.MaxLargeOps {
+	if !txnFitsOpLimit(r, l.maxTxnOps(), &total) || total > kv.MaxLargeOps {
 		return rpctypes.ErrGRPCTooManyOps
 	}
 	return nil
 }
 
-func fitsOps(r *pb.TxnRequest, remaining int, total *int) bool {
+func txnFitsOpLimit(r *pb.TxnRequest, remaining int, total *int) bool {
 	ops := max(len(r.Compare), len(r.Success), len(r.Failure))
 	*total += len(r.Compare) + len(r.Success) + len(r.Failure)
 	for _, branch := range [...][]*pb.RequestOp{r.Success, r.Failure} {
 		for _, op := range branch {
-			if inner := op.GetRequestTxn(); inner != nil && !fitsOps(inner, remaining-ops, total) {
+			inner := op.GetRequestTxn()
+			if inner != nil && !txnFitsOpLimit(inner, remaining-ops, total) {
 				return false
 			}
 		}
@@ -68,48 +69,49 @@ func fitsOps(r *pb.TxnRequest, remaining int, total *int) bool {
 // validateRequest returns a gRPC error for a request that the store would refuse as invalid. If the
 // request exceeds the store's usual size limits, it sets r.Large, which selects higher limits,
 // and checks it again.
-func (e endpoint) validateRequest(r *kv.Request) error {
+func (e serviceBase) validateRequest(r *kv.Request) error {
 	code := r.Check()
-	if (code == kv.TooLarge || code == kv.TooManyOps) && e.markLarge(r) {
+	if (code == kv.TooLarge || code == kv.TooManyOps) && e.allowLargeRequest(r) {
 		code = r.Check()
 	}
 	// etcd does not limit key sizes, so it has no error for this case.
 	if code == kv.TooLarge && !r.Large && r.LongestKey() > kv.MaxKeyBytes {
-		return status.Error(codes.InvalidArgument, longKey(r.LongestKey()))
+		return status.Error(codes.InvalidArgument, keyTooLargeMessage(r.LongestKey()))
 	}
 	if code != kv.OK {
-		return refusalError(code)
+		return storeCodeToGRPC(code)
 	}
 	return nil
 }
 
-// markLarge sets r.Large, which makes the store apply higher size limits to r. It reports false if
-// the flag is already set, or if the node or the operation does not support large requests.
-func (e endpoint) markLarge(r *kv.Request) bool {
-	if e.node.own == nil || r.Large || r.Op > kv.OpTxn {
+// allowLargeRequest sets r.Large, which makes the store apply higher size limits to r. It reports
+// false if the flag is already set, or if the node or the operation does not support large
+// requests.
+func (e serviceBase) allowLargeRequest(r *kv.Request) bool {
+	if e.node.builtinNode == nil || r.Large || r.Op > kv.OpTxn {
 		return false
 	}
 	r.Large = true
 	return true
 }
 
-func longKey(bytes int) string {
+func keyTooLargeMessage(bytes int) string {
 	return fmt.Sprintf("synod: a key of %d bytes is too large: the limit is %d", bytes,
 		kv.MaxKeyBytes)
 }
 
 // encodeCommand checks r and appends its encoding to buf. It returns gRPC errors.
-func (e endpoint) encodeCommand(buf []byte, r *kv.Request) ([]byte, error) {
+func (e serviceBase) encodeCommand(buf []byte, r *kv.Request) ([]byte, error) {
 	if err := e.validateRequest(r); err != nil {
 		return nil, err
 	}
 	command := kv.AppendRequest(buf, r)
 	switch {
-	case len(command) > e.limits.requestBytes():
+	case len(command) > e.limits.maxRequestBytes():
 	case len(command) <= kv.MaxCommandBytes || r.Large:
 		return command, nil
-	case e.markLarge(r):
+	case e.allowLargeRequest(r):
 		return kv.AppendRequest(command[:0], r), nil
 	}
-	return nil, nodeError(ErrTooLarge)
+	return nil, nodeErrorToGRPC(ErrTooLarge)
 }

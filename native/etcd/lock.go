@@ -18,10 +18,10 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// registerLocks registers etcd's own implementations of the Lock and Election services. They need
-// an etcd client, so they get one that calls the other services in-process. It passes on each
-// call's context, and therefore acts as the calling user.
-func registerLocks(s grpc.ServiceRegistrar, kv pb.KVServer, leases *leaseServer,
+// registerLockAndElection registers etcd's own implementations of the Lock and Election services.
+// They need an etcd client, so they get one that calls the other services in-process. It passes on
+// each call's context, and therefore acts as the calling user.
+func registerLockAndElection(s grpc.ServiceRegistrar, kv pb.KVServer, leases *leaseServer,
 	watches pb.WatchServer) {
 	// The services use the client's own context only to delete the key of a caller that has stopped
 	// waiting. That context may therefore bypass the permission checks.
@@ -30,11 +30,11 @@ func registerLocks(s grpc.ServiceRegistrar, kv pb.KVServer, leases *leaseServer,
 	c.KV = clientv3.NewKVFromKVClient(adapter.KvServerToKvClient(kv), c)
 	c.Lease = noKeepAliveLease{clientv3.NewLeaseFromLeaseClient(
 		adapter.LeaseServerToLeaseClient(leases), c, time.Second)}
-	c.Watcher = trustedWatcher{
+	c.Watcher = authBypassWatcher{
 		clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c)}
 	lessor := leases.node.lessor
 	lockServer{v3lock.NewLockServer(c), c, lessor}.register(s)
-	electionServer{v3election.NewElectionServer(c), c, lessor, leases.endpoint}.register(s)
+	electionServer{v3election.NewElectionServer(c), c, lessor, leases.serviceBase}.register(s)
 }
 
 // lockServer and electionServer wrap etcd's services to cancel waiting calls when the node stops.
@@ -43,20 +43,20 @@ func registerLocks(s grpc.ServiceRegistrar, kv pb.KVServer, leases *leaseServer,
 type (
 	lockServer struct {
 		v3lockpb.LockServer
-		keys   clientv3.KV
-		lessor Lessor
+		kvClient clientv3.KV
+		lessor   Lessor
 	}
 	electionServer struct {
 		v3electionpb.ElectionServer
-		keys   clientv3.KV
-		lessor Lessor
-		endpoint
+		kvClient clientv3.KV
+		lessor   Lessor
+		serviceBase
 	}
 )
 
 func (s lockServer) Lock(ctx context.Context, r *v3lockpb.LockRequest) (
 	answer *v3lockpb.LockResponse, err error) {
-	err = untilNodeStops(ctx, s.lessor, func(ctx context.Context) error {
+	err = runUntilNodeStops(ctx, s.lessor, func(ctx context.Context) error {
 		answer, err = s.LockServer.Lock(ctx, r)
 		return err
 	})
@@ -65,7 +65,7 @@ func (s lockServer) Lock(ctx context.Context, r *v3lockpb.LockRequest) (
 	}
 	// etcd's service checks only that the key exists. It may have been deleted and created again,
 	// at the end of the queue.
-	if _, err := checkHolder(ctx, s.keys, r.Name, answer.Key); err != nil {
+	if _, err := checkLockHolder(ctx, s.kvClient, r.Name, answer.Key); err != nil {
 		return nil, err
 	}
 	return answer, nil
@@ -73,7 +73,7 @@ func (s lockServer) Lock(ctx context.Context, r *v3lockpb.LockRequest) (
 
 func (s electionServer) Campaign(ctx context.Context, r *v3electionpb.CampaignRequest) (
 	answer *v3electionpb.CampaignResponse, err error) {
-	err = untilNodeStops(ctx, s.lessor, func(ctx context.Context) error {
+	err = runUntilNodeStops(ctx, s.lessor, func(ctx context.Context) error {
 		answer, err = s.ElectionServer.Campaign(ctx, r)
 		return err
 	})
@@ -82,7 +82,7 @@ func (s electionServer) Campaign(ctx context.Context, r *v3electionpb.CampaignRe
 	}
 	// etcd's service waits for the earlier candidates to leave, but never rechecks its own key,
 	// which may have been deleted.
-	created, err := checkHolder(ctx, s.keys, r.Name, answer.Leader.Key)
+	created, err := checkLockHolder(ctx, s.kvClient, r.Name, answer.Leader.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -92,10 +92,10 @@ func (s electionServer) Campaign(ctx context.Context, r *v3electionpb.CampaignRe
 	return answer, nil
 }
 
-// checkHolder checks that key is first in the queue of the lock or election called name, and
+// checkLockHolder checks that key is first in the queue of the lock or election called name, and
 // returns the revision at which it was created. A local read is enough: the service has just
 // finished a write or a linearizable read at this node.
-func checkHolder(ctx context.Context, keys clientv3.KV,
+func checkLockHolder(ctx context.Context, keys clientv3.KV,
 	name, key []byte) (created int64, err error) {
 	first, err := keys.Get(ctx, string(name)+"/",
 		append(clientv3.WithFirstCreate(), clientv3.WithSerializable())...)
@@ -112,39 +112,40 @@ func (s electionServer) Observe(r *v3electionpb.LeaderRequest,
 	stream v3electionpb.Election_ObserveServer) error {
 	prefix := string(r.Name) + "/"
 	end := clientv3.GetPrefixRangeEnd(prefix)
-	return untilNodeStops(stream.Context(), s.lessor, func(ctx context.Context) error {
+	return runUntilNodeStops(stream.Context(), s.lessor, func(ctx context.Context) error {
 		permit := func() error {
-			return s.checkPermission(ctx, equivalentRead([]byte(prefix), []byte(end)))
+			return s.checkPermission(ctx, readRequestForWatch([]byte(prefix), []byte(end)))
 		}
-		if err := s.ElectionServer.Observe(r, observeStream{stream, ctx, permit}); err != nil {
+		err := s.ElectionServer.Observe(r, electionObserveStream{stream, ctx, permit})
+		if err != nil {
 			return err
 		}
 		return permit() // etcd's service ends the stream without an error when a read is refused
 	})
 }
 
-// observeStream wraps an Observe stream with a permission check, and with a context that is also
-// canceled when the node stops.
-type observeStream struct {
+// electionObserveStream wraps an Observe stream with a permission check, and with a context that is
+// also canceled when the node stops.
+type electionObserveStream struct {
 	v3electionpb.Election_ObserveServer
-	ctx    context.Context
-	permit func() error
+	ctx             context.Context
+	checkPermission func() error
 }
 
 // Send checks the caller's permission for each message. The watch that feeds the stream bypasses
 // permission checks, so it would keep running after the permission is revoked.
-func (s observeStream) Send(r *v3electionpb.LeaderResponse) error {
-	if err := s.permit(); err != nil {
+func (s electionObserveStream) Send(r *v3electionpb.LeaderResponse) error {
+	if err := s.checkPermission(); err != nil {
 		return err
 	}
 	return s.Election_ObserveServer.Send(r)
 }
 
 // Context implements grpc.ServerStream.
-func (s observeStream) Context() context.Context { return s.ctx }
+func (s electionObserveStream) Context() context.Context { return s.ctx }
 
-// untilNodeStops calls wait with a context that is also canceled when the node stops.
-func untilNodeStops(ctx context.Context, node Lessor, wait func(context.Context) error) error {
+// runUntilNodeStops calls wait with a context that is also canceled when the node stops.
+func runUntilNodeStops(ctx context.Context, node Lessor, wait func(context.Context) error) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	go func() {
@@ -156,18 +157,18 @@ func untilNodeStops(ctx context.Context, node Lessor, wait func(context.Context)
 	}()
 	err := wait(ctx)
 	if err != nil && context.Cause(ctx) == ErrStopped {
-		return nodeError(ErrStopped)
+		return nodeErrorToGRPC(ErrStopped)
 	}
 	return err
 }
 
-// trustedWatcher creates watches without permission checks, because the watches of all callers
+// authBypassWatcher creates watches without permission checks, because the watches of all callers
 // share one stream. This is safe because the Lock and Election services only watch keys that they
 // have just read with the caller's permissions.
-type trustedWatcher struct{ clientv3.Watcher }
+type authBypassWatcher struct{ clientv3.Watcher }
 
 // Watch implements clientv3.Watcher.
-func (w trustedWatcher) Watch(ctx context.Context, key string,
+func (w authBypassWatcher) Watch(ctx context.Context, key string,
 	opts ...clientv3.OpOption) clientv3.WatchChan {
 	// Drop the metadata. Otherwise later callers' watches on the shared stream would keep renewing
 	// the first caller's token.

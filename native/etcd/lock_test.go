@@ -133,7 +133,7 @@ func lockTranscript(t *testing.T, client *clientv3.Client) string {
 	return all.String()
 }
 
-func TestLocksAndElectionsAnswerAsEtcdDoes(t *testing.T) {
+func TestLockAndElectionResponsesMatchEtcd(t *testing.T) {
 	t.Parallel()
 	answersAsEtcd(t, "testdata/lock.txt", newReplica(t, nil), lockTranscript)
 }

@@ -13,13 +13,13 @@ import (
 )
 
 // maintenanceServer serves the Maintenance service for the member that it runs on.
-type maintenanceServer struct{ endpoint }
+type maintenanceServer struct{ serviceBase }
 
 func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (
 	*pb.StatusResponse, error) {
 	status := s.node.Status()
 	answer := &pb.StatusResponse{
-		Header:  statusHeader(&status, status.Revision),
+		Header:  headerFromStatus(&status, status.Revision),
 		Version: ServerVersion,
 		Leader:  status.LeaderID, RaftTerm: status.Ballot,
 		RaftIndex: status.Chosen, RaftAppliedIndex: status.Applied,
@@ -34,7 +34,7 @@ func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (
 		answer.Errors = append(answer.Errors, "synod: no leader is known")
 	}
 	status.Alarms.Corrupt |= status.Astray
-	for _, a := range alarmMembers(status.Alarms) {
+	for _, a := range alarmsToProto(status.Alarms) {
 		answer.Errors = append(answer.Errors, a.String())
 	}
 	return answer, nil
@@ -55,7 +55,7 @@ func (s *maintenanceServer) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.Ha
 func (s *maintenanceServer) HashKV(ctx context.Context, r *pb.HashKVRequest) (
 	*pb.HashKVResponse, error) {
 	request := kv.Request{Op: kv.OpHash, Revision: r.Revision}
-	response, err := s.do(ctx, &request, true)
+	response, err := s.executeAsCaller(ctx, &request, true)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func (s *maintenanceServer) HashKV(ctx context.Context, r *pb.HashKVRequest) (
 		hashed = response.Revision
 	}
 	return &pb.HashKVResponse{
-		Header:          s.header(response.Revision),
+		Header:          s.responseHeader(response.Revision),
 		Hash:            uint32(response.Hash) ^ uint32(response.Hash>>32),
 		CompactRevision: response.CompactRevision,
 		HashRevision:    hashed,
@@ -81,10 +81,10 @@ func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequ
 	}
 	switch {
 	case err == nil:
-		return &pb.DefragmentResponse{Header: s.header(0)}, nil
+		return &pb.DefragmentResponse{Header: s.responseHeader(0)}, nil
 	case ctx.Err() != nil, errors.Is(err, ErrNoLeader), errors.Is(err, ErrStopped),
 		errors.Is(err, ErrAstray):
-		return nil, callError(err, ctx.Err(), true)
+		return nil, callErrorToGRPC(err, ctx.Err(), true)
 	}
 	return nil, status.Error(codes.Internal, "synod: "+err.Error())
 }
@@ -95,9 +95,9 @@ func (s *maintenanceServer) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequ
 	if err := s.node.Lead(ctx, r.TargetID); errors.Is(err, ErrNoMember) {
 		return nil, rpctypes.ErrGRPCBadLeaderTransferee
 	} else if err != nil {
-		return nil, nodeError(err)
+		return nil, nodeErrorToGRPC(err)
 	}
-	return &pb.MoveLeaderResponse{Header: s.header(0)}, nil
+	return &pb.MoveLeaderResponse{Header: s.responseHeader(0)}, nil
 }
 
 // Downgrade is not served.

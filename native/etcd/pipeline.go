@@ -21,8 +21,8 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// pipePaths maps the method numbers of /kv to gRPC method paths.
-var pipePaths = [256]string{
+// pipelineMethodPaths maps the method numbers of /kv to gRPC method paths.
+var pipelineMethodPaths = [256]string{
 	pipeline.Range:        "/etcdserverpb.KV/Range",
 	pipeline.Put:          "/etcdserverpb.KV/Put",
 	pipeline.DeleteRange:  "/etcdserverpb.KV/DeleteRange",
@@ -31,8 +31,8 @@ var pipePaths = [256]string{
 	pipeline.Authenticate: "/etcdserverpb.Auth/Authenticate",
 }
 
-// pipeWriteTimeout is how long a client may take to read one message.
-const pipeWriteTimeout = time.Minute
+// pipelineWriteTimeout is how long a client may take to read one message.
+const pipelineWriteTimeout = time.Minute
 
 // Pipeline returns the handler for /kv, whose protocol package pipeline describes. It refuses web
 // pages from other origins. When the frontend stops, each connection closes as soon as its requests
@@ -40,48 +40,49 @@ const pipeWriteTimeout = time.Minute
 func (f *Frontend) Pipeline() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn, err := wire.Accept(w, r, wire.AcceptOptions{
-			ReadLimit: max(pipeline.MaxMessageBytes, f.limits.messageBytes()),
+			ReadLimit: max(pipeline.MaxMessageBytes, f.limits.maxMessageBytes()),
 			Protocols: []string{pipeline.Protocol}})
 		if err != nil {
 			return // Accept has already sent an error response
 		}
-		ctx, cancel := context.WithCancel(peer.NewContext(context.Background(), httpPeer(r)))
-		p := &pipe{frontend: f, conn: conn, ctx: ctx, wake: make(chan struct{}, 1),
+		ctx := peer.NewContext(context.Background(), grpcPeerFromHTTP(r))
+		ctx, cancel := context.WithCancel(ctx)
+		p := &pipelineConn{frontend: f, conn: conn, ctx: ctx, wakeWriter: make(chan struct{}, 1),
 			inFlight: make(chan struct{}, pipeline.MaxOutstanding)}
-		p.token.Store(new(string))
+		p.latestAuthToken.Store(new(string))
 		go func() {
 			defer cancel()
-			p.read()
+			p.readLoop()
 		}()
-		p.write()
+		p.writeLoop()
 		cancel()
 		conn.Cut()
 	})
 }
 
-// pipe is one connection to /kv. One goroutine reads from it, and another writes.
-type pipe struct {
-	frontend *Frontend
-	conn     *wire.Conn
-	ctx      context.Context // carries the peer, and is canceled when the connection ends
-	token    atomic.Pointer[string]
-	inFlight chan struct{} // semaphore with one entry per request whose response is unsent
-	wake     chan struct{} // signaled when responses are waiting
+// pipelineConn is one connection to /kv. One goroutine reads from it, and another writes.
+type pipelineConn struct {
+	frontend        *Frontend
+	conn            *wire.Conn
+	ctx             context.Context // carries the peer, and is canceled when the connection ends
+	latestAuthToken atomic.Pointer[string]
+	inFlight        chan struct{} // semaphore with one entry per request whose response is unsent
+	wakeWriter      chan struct{} // signaled when responses are waiting
 
-	mu     sync.Mutex
-	unsent pipeAnswers
-	memory rpc.Unsent // of the responses that are being prepared, waiting or being sent
+	mu              sync.Mutex
+	unsentResponses pipelineResponses
+	responseMemory  rpc.Unsent // of the responses that are being prepared, waiting or being sent
 }
 
-// pipeAnswers holds the responses that are waiting for the writing goroutine.
-type pipeAnswers struct {
-	count int
-	bytes int               // their share of pipe.memory
-	small []byte            // encoded records, concatenated
-	large []mem.BufferSlice // one record each; these may share memory with the store
+// pipelineResponses holds the responses that are waiting for the writing goroutine.
+type pipelineResponses struct {
+	count        int
+	bytes        int               // their share of pipelineConn.responseMemory
+	smallRecords []byte            // encoded records, concatenated
+	largeRecords []mem.BufferSlice // one record each; these may share memory with the store
 }
 
-func (p *pipe) read() {
+func (p *pipelineConn) readLoop() {
 	var message []byte
 	for {
 		var text bool
@@ -89,16 +90,16 @@ func (p *pipe) read() {
 		if message, text, err = p.conn.Read(message); err != nil {
 			return
 		}
-		if text || p.beginAll(message) != nil {
+		if text || p.startRequests(message) != nil {
 			p.conn.Close(wire.CodeGarbage, "messages must be binary and hold whole records")
 			return
 		}
 	}
 }
 
-// beginAll starts all requests in a WebSocket message.
-func (p *pipe) beginAll(message []byte) (err error) {
-	work := p.frontend.fastPath.afterBatch
+// startRequests starts all requests in a WebSocket message.
+func (p *pipelineConn) startRequests(message []byte) (err error) {
+	work := p.frontend.fastPath.processStartedCalls
 	defer p.Flush()
 	defer work()
 	for len(message) > 0 {
@@ -117,41 +118,43 @@ func (p *pipe) beginAll(message []byte) (err error) {
 				return nil
 			}
 		}
-		p.begin(&r)
+		p.startRequest(&r)
 	}
 	return nil
 }
 
-func (p *pipe) begin(r *pipeline.Record) {
-	call, path := &pipeCall{pipe: p, id: r.ID, authToken: p.token.Load()}, pipePaths[r.Kind]
+func (p *pipelineConn) startRequest(r *pipeline.Record) {
+	call := &pipelineCall{pipelineConn: p, id: r.ID, authToken: p.latestAuthToken.Load()}
+	path := pipelineMethodPaths[r.Kind]
 	switch s := p.frontend.fastPath.methods[path]; {
 	case path == "":
 		call.Answer(nil, status.Errorf(codes.Unimplemented, "synod: /kv has no method %d", r.Kind))
 	case p.frontend.stopped.Err() != nil:
-		call.Answer(nil, nodeError(ErrStopped))
-	case s == nil || !s.start(call, r.Body):
+		call.Answer(nil, nodeErrorToGRPC(ErrStopped))
+	case s == nil || !s.tryStartCall(call, r.Body):
 		go call.serve(p.frontend.methods[path], bytes.Clone(r.Body))
 	}
 }
 
-func (p *pipe) write() {
-	var a pipeAnswers
+func (p *pipelineConn) writeLoop() {
+	var a pipelineResponses
 	for stopped := p.frontend.stopped.Done(); stopped != nil || len(p.inFlight) > 0; {
 		select {
 		case <-p.ctx.Done():
 			return
 		case <-stopped:
 			stopped = nil
-		case <-p.wake:
+		case <-p.wakeWriter:
 		}
-		if cap(a.small) > largeResponseBytes {
-			a.small = nil
+		if cap(a.smallRecords) > largeResponseBytes {
+			a.smallRecords = nil
 		}
 		p.mu.Lock()
-		a, p.unsent = p.unsent, pipeAnswers{small: a.small[:0]}
+		emptied := pipelineResponses{smallRecords: a.smallRecords[:0]}
+		a, p.unsentResponses = p.unsentResponses, emptied
 		p.mu.Unlock()
-		sent := len(a.small) == 0 || p.send(a.small)
-		for _, record := range a.large {
+		sent := len(a.smallRecords) == 0 || p.send(a.smallRecords)
+		for _, record := range a.largeRecords {
 			sent = sent && p.send(record.Materialize())
 			record.Free()
 		}
@@ -159,7 +162,7 @@ func (p *pipe) write() {
 			return
 		}
 		p.mu.Lock()
-		p.memory.Release(a.bytes)
+		p.responseMemory.Release(a.bytes)
 		p.mu.Unlock()
 		for range a.count {
 			<-p.inFlight
@@ -168,46 +171,46 @@ func (p *pipe) write() {
 	p.conn.Close(wire.CodeAway, "the node is stopping")
 }
 
-func (p *pipe) send(message []byte) bool {
-	defer time.AfterFunc(pipeWriteTimeout, p.conn.Cut).Stop()
+func (p *pipelineConn) send(message []byte) bool {
+	defer time.AfterFunc(pipelineWriteTimeout, p.conn.Cut).Stop()
 	return p.conn.Write(message, false) == nil
 }
 
-// Connection implements caller.
-func (p *pipe) Connection() context.Context { return p.ctx }
+// Connection implements unaryCall.
+func (p *pipelineConn) Connection() context.Context { return p.ctx }
 
-// Err implements caller.
-func (p *pipe) Err() error { return p.ctx.Err() }
+// Err implements unaryCall.
+func (p *pipelineConn) Err() error { return p.ctx.Err() }
 
-// Flush implements caller.
-func (p *pipe) Flush() {
+// Flush implements unaryCall.
+func (p *pipelineConn) Flush() {
 	select {
-	case p.wake <- struct{}{}:
+	case p.wakeWriter <- struct{}{}:
 	default:
 	}
 }
 
-// pipeCall is one request on a pipe.
-type pipeCall struct {
-	*pipe
-	id        uint32
-	authToken *string // the connection's token at the time that the request arrived
-	reserved  int     // see Reserve
+// pipelineCall is one request on a pipelineConn.
+type pipelineCall struct {
+	*pipelineConn
+	id            uint32
+	authToken     *string // the connection's token at the time that the request arrived
+	reservedBytes int     // see Reserve
 }
 
-// Reserve implements caller.
-func (c *pipeCall) Reserve(bytes int) error {
+// Reserve implements unaryCall.
+func (c *pipelineCall) Reserve(bytes int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	err := c.memory.Hold(bytes)
+	err := c.responseMemory.Hold(bytes)
 	if err == nil {
-		c.reserved = bytes
+		c.reservedBytes = bytes
 	}
 	return err
 }
 
-// Header implements caller.
-func (c *pipeCall) Header(name string) string {
+// Header implements unaryCall.
+func (c *pipelineCall) Header(name string) string {
 	if name == rpctypes.TokenFieldNameGRPC {
 		return *c.authToken
 	}
@@ -215,7 +218,7 @@ func (c *pipeCall) Header(name string) string {
 }
 
 // serve runs the method's regular handler and sends its response.
-func (c *pipeCall) serve(m registeredMethod, request []byte) {
+func (c *pipelineCall) serve(m registeredMethod, request []byte) {
 	md := metadata.MD{}
 	if *c.authToken != "" {
 		md.Set(rpctypes.TokenFieldNameGRPC, *c.authToken)
@@ -228,30 +231,30 @@ func (c *pipeCall) serve(m registeredMethod, request []byte) {
 		return nil
 	}
 	ctx := metadata.NewIncomingContext(c.ctx, md)
-	answer, err := m.unary(m.server, ctx, decode, c.frontend.unary)
+	answer, err := m.unaryHandler(m.server, ctx, decode, c.frontend.unaryInterceptor)
 	if a, ok := answer.(*pb.AuthenticateResponse); ok && err == nil {
-		c.token.Store(&a.Token)
+		c.latestAuthToken.Store(&a.Token)
 	}
 	c.Answer(answer, err)
 	c.Flush()
 }
 
-// Answer implements caller.
-func (c *pipeCall) Answer(message any, err error) {
+// Answer implements unaryCall.
+func (c *pipelineCall) Answer(message any, err error) {
 	var large mem.BufferSlice
 	size := 0
 	if err == nil {
-		if size = message.(pipeline.Message).Size(); isLarge(message, size) {
+		if size = message.(pipeline.Message).Size(); isLargeResponse(message, size) {
 			large, err = c.frontend.codec.Marshal(message)
 			size = rpc.OwnBytes(large)
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	a := &c.unsent
+	a := &c.unsentResponses
 	a.count++
-	c.memory.Release(c.reserved)
-	if full := c.memory.Hold(size); full != nil {
+	c.responseMemory.Release(c.reservedBytes)
+	if full := c.responseMemory.Hold(size); full != nil {
 		large.Free()
 		err = full
 	} else {
@@ -260,12 +263,13 @@ func (c *pipeCall) Answer(message any, err error) {
 	switch {
 	case err != nil:
 		s := rpc.Status(err)
-		a.small = pipeline.AppendHeader(a.small, c.id, uint8(s.Code()), len(s.Message()))
-		a.small = append(a.small, s.Message()...)
+		a.smallRecords = pipeline.AppendHeader(a.smallRecords, c.id, uint8(s.Code()),
+			len(s.Message()))
+		a.smallRecords = append(a.smallRecords, s.Message()...)
 	case large != nil:
 		header := mem.SliceBuffer(pipeline.AppendHeader(nil, c.id, 0, large.Len()))
-		a.large = append(a.large, append(mem.BufferSlice{header}, large...))
+		a.largeRecords = append(a.largeRecords, append(mem.BufferSlice{header}, large...))
 	default:
-		a.small = pipeline.Append(a.small, c.id, 0, message.(pipeline.Message))
+		a.smallRecords = pipeline.Append(a.smallRecords, c.id, 0, message.(pipeline.Message))
 	}
 }

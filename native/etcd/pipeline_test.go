@@ -33,7 +33,7 @@ func askPipeline(t *testing.T, c *pipeline.Client, m pipeline.Method,
 	return &answer
 }
 
-func TestPipelineAnswersAsGRPCDoes(t *testing.T) {
+func TestWebSocketPipelineResponsesMatchGRPCResponses(t *testing.T) {
 	t.Parallel()
 	for _, n := range []Node{newReplica(t, nil), newMemoryNode()} {
 		_, c, _ := servePipeline(t, n)

@@ -18,30 +18,31 @@ import (
 // memberPlanner is a Node that can record plans. A plan announces a new member, or a member's new
 // address, before the node is started there. The methods return gRPC errors.
 type memberPlanner interface {
-	planAdd(ctx context.Context, urls []string, learner bool) (Member, error)
-	planUpdate(ctx context.Context, id uint64, urls []string) error
+	announceMember(ctx context.Context, urls []string, learner bool) (Member, error)
+	announcePeerURLs(ctx context.Context, id uint64, urls []string) error
 	// members returns the members from Status, updated with the new members and addresses that have
 	// been announced.
 	members() []Member
 }
 
-func (r replica) planAdd(ctx context.Context, urls []string, learner bool) (Member, error) {
+func (r nodeAdapter) announceMember(ctx context.Context, urls []string, learner bool) (
+	Member, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.scaleTimeout(requestTimeout))
 	defer cancel()
 	p, err := r.PlanMember(ctx, peerAddresses(urls), learner)
-	return r.plannedMember(&p), planError(err)
+	return r.plannedMember(&p), memberChangeError(err)
 }
 
-func (r replica) planUpdate(ctx context.Context, id uint64, urls []string) error {
+func (r nodeAdapter) announcePeerURLs(ctx context.Context, id uint64, urls []string) error {
 	if id >= paxos.MaxNodes {
 		return rpctypes.ErrGRPCMemberNotFound
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.scaleTimeout(requestTimeout))
 	defer cancel()
-	return planError(r.PlanAddress(ctx, paxos.NodeID(id), peerAddresses(urls)))
+	return memberChangeError(r.PlanAddress(ctx, paxos.NodeID(id), peerAddresses(urls)))
 }
 
-func (r replica) members() []Member {
+func (r nodeAdapter) members() []Member {
 	plans := r.Plans() // read before Status, so that a member that starts meanwhile is not missed
 	all := r.Status().Members
 	for _, p := range plans {
@@ -65,7 +66,7 @@ func (r replica) members() []Member {
 
 // plannedMember returns the member that an announcement describes. Until the node has started, the
 // member has no name, which makes etcd's tools show it as unstarted.
-func (r replica) plannedMember(p *node.Plan) Member {
+func (r nodeAdapter) plannedMember(p *node.Plan) Member {
 	s := r.Node.Status()
 	m := Member{ID: uint64(p.Node), Learner: p.Kind == node.NewLearner}
 	if p.Started {
@@ -92,7 +93,7 @@ func peerAddresses(urls []string) (addresses []string) {
 	return addresses
 }
 
-func planError(err error) error {
+func memberChangeError(err error) error {
 	var refused *node.ChangeError
 	switch {
 	case err == nil:
@@ -106,5 +107,5 @@ func planError(err error) error {
 	case errors.As(err, &refused):
 		err = fmt.Errorf("%w: %w", ErrRefused, refused)
 	}
-	return nodeError(err)
+	return nodeErrorToGRPC(err)
 }

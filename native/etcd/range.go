@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// minSharedValue is the size from which a value is sent directly from the store's memory. For a
-	// smaller value, keeping a reference costs as much as copying it.
-	minSharedValue = 512
-	// minSharingResponse is the response size from which it pays to send values directly from the
-	// store's memory instead of copying them.
-	minSharingResponse = 16 << 10
-	// pieceBytes is the size of the buffers that hold the unshared parts of a response.
-	pieceBytes = 64 << 10
+	// minZeroCopyValueBytes is the size from which a value is sent directly from the store's
+	// memory. For a smaller value, keeping a reference costs as much as copying it.
+	minZeroCopyValueBytes = 512
+	// minZeroCopyResponseBytes is the response size from which it pays to send values directly from
+	// the store's memory instead of copying them.
+	minZeroCopyResponseBytes = 16 << 10
+	// encodeBufferBytes is the size of the buffers that hold the unshared parts of a response.
+	encodeBufferBytes = 64 << 10
 	// pairOverheadBytes estimates the memory overhead of each key-value pair while a response is
 	// built.
 	pairOverheadBytes = 160
@@ -43,15 +43,16 @@ func (s *kvServer) readAsCaller(ctx context.Context, request *kv.Request, local 
 	return s.runAsCaller(ctx, request, local, read)
 }
 
-// storeFor returns a copy of the node's store from which to answer a request, if it is permitted.
-func (s *kvServer) storeFor(ctx context.Context, request *kv.Request, local bool) (
+// copyStoreForRead returns a copy of the node's store from which to answer a request, if it is
+// permitted.
+func (s *kvServer) copyStoreForRead(ctx context.Context, request *kv.Request, local bool) (
 	store *kv.Store, err error) {
 	err = s.readAsCaller(ctx, request, local, func() (err error) {
-		if store, _, err = s.node.state.State(); err != nil {
-			return nodeError(err)
+		if store, _, err = s.node.storeCopier.State(); err != nil {
+			return nodeErrorToGRPC(err)
 		}
 		if code := store.Permits(request); code != kv.OK {
-			return refusalError(code)
+			return storeCodeToGRPC(code)
 		}
 		return nil
 	})
@@ -63,10 +64,10 @@ func (s *kvServer) query(ctx context.Context, request *kv.Request, local bool) (
 	response kv.Response, err error) {
 	err = s.readAsCaller(ctx, request, local, func() (err error) {
 		if response, err = s.node.query(request); err != nil {
-			return nodeError(err)
+			return nodeErrorToGRPC(err)
 		}
 		if response.Code != kv.OK {
-			return refusalError(response.Code)
+			return storeCodeToGRPC(response.Code)
 		}
 		return nil
 	})
@@ -75,18 +76,18 @@ func (s *kvServer) query(ctx context.Context, request *kv.Request, local bool) (
 
 func (b *backend) query(request *kv.Request) (kv.Response, error) {
 	// A node of this module copies its store only for a long read.
-	if b.own != nil && !request.Large {
-		return b.own.Query(kv.AppendRequest(nil, request))
+	if b.builtinNode != nil && !request.Large {
+		return b.builtinNode.Query(kv.AppendRequest(nil, request))
 	}
-	store, _, err := b.state.State()
+	store, _, err := b.storeCopier.State()
 	if err != nil {
 		return kv.Response{}, err
 	}
 	return store.Query(request), nil
 }
 
-// rangeOf answers a range request. The response shares its keys and values with the store.
-func (s *kvServer) rangeOf(ctx context.Context, request *kv.Request, local bool) (
+// serveRange answers a range request. The response shares its keys and values with the store.
+func (s *kvServer) serveRange(ctx context.Context, request *kv.Request, local bool) (
 	*pb.RangeResponse, error) {
 	response, err := s.query(ctx, request, local)
 	if err != nil {
@@ -96,16 +97,16 @@ func (s *kvServer) rangeOf(ctx context.Context, request *kv.Request, local bool)
 	for i := range found {
 		p := &found[i]
 		bytes += pairOverheadBytes + len(p.Key)
-		if len(p.Value) < minSharedValue {
+		if len(p.Value) < minZeroCopyValueBytes {
 			bytes += len(p.Value)
 		} else {
 			shared += len(p.Value)
 		}
 	}
-	answer := &pb.RangeResponse{Header: s.header(response.Revision), More: response.More,
+	answer := &pb.RangeResponse{Header: s.responseHeader(response.Revision), More: response.More,
 		Count: response.Count}
 	// A moderate answer with nothing to share is cheaper to encode into one pooled buffer.
-	if s.budget != nil && (shared > 0 && bytes+shared >= minSharingResponse ||
+	if s.budget != nil && (shared > 0 && bytes+shared >= minZeroCopyResponseBytes ||
 		bytes >= largeResponseBytes) {
 		release := func() {}
 		if bytes+shared >= largeResponseBytes {
@@ -113,7 +114,7 @@ func (s *kvServer) rangeOf(ctx context.Context, request *kv.Request, local bool)
 				return nil, status.FromContextError(err).Err()
 			}
 		}
-		storeRelease(s.budget, answer, release)
+		attachReservation(s.budget, answer, release)
 	}
 	if len(found) > 0 {
 		block := make([]mvccpb.KeyValue, len(found))
@@ -126,32 +127,32 @@ func (s *kvServer) rangeOf(ctx context.Context, request *kv.Request, local bool)
 	return answer, nil
 }
 
-// readTxn answers a read-only transaction. Keys and values are copied only once, when the
+// serveReadOnlyTxn answers a read-only transaction. Keys and values are copied only once, when the
 // response is encoded.
-func (s *kvServer) readTxn(ctx context.Context, request *kv.Request, local bool) (
+func (s *kvServer) serveReadOnlyTxn(ctx context.Context, request *kv.Request, local bool) (
 	*pb.TxnResponse, error) {
 	response, err := s.query(ctx, request, local)
 	if err != nil {
 		return nil, err
 	}
-	answer := txnResponse(&response)
-	answer.Header = s.header(response.Revision)
+	answer := toTxnResponse(&response)
+	answer.Header = s.responseHeader(response.Revision)
 	if bytes := answer.Size(); s.budget != nil && bytes >= largeResponseBytes {
 		release, err := s.budget.reserve(ctx, bytes)
 		if err != nil {
 			return nil, status.FromContextError(err).Err()
 		}
-		storeRelease(s.budget, answer, release)
+		attachReservation(s.budget, answer, release)
 	}
 	return answer, nil
 }
 
-// encodeRange encodes a range response without copying its large values. It calls release once the
-// response has been sent or discarded, or after a timeout.
-func encodeRange(r *pb.RangeResponse, release func()) (mem.BufferSlice, error) {
-	e := encoder{minPieceBytes: pieceBytes}
+// encodeRangeResponse encodes a range response without copying its large values. It calls release
+// once the response has been sent or discarded, or after a timeout.
+func encodeRangeResponse(r *pb.RangeResponse, release func()) (mem.BufferSlice, error) {
+	e := responseEncoder{minBufferBytes: encodeBufferBytes}
 	if len(r.Kvs) == 1 {
-		e.minPieceBytes = 0 // allocate only as much as each piece needs
+		e.minBufferBytes = 0 // allocate only as much as each piece needs
 	}
 	rest := *r
 	rest.Kvs, rest.More, rest.Count = nil, false, 0
@@ -160,9 +161,9 @@ func encodeRange(r *pb.RangeResponse, release func()) (mem.BufferSlice, error) {
 		release()
 		return nil, err
 	}
-	e.piece = append(e.grow(len(head)), head...)
+	e.buf = append(e.grow(len(head)), head...)
 	for _, p := range r.Kvs {
-		e.pair(rangeKvs, p)
+		e.encodePair(rangeKvsField, p)
 	}
 	e.flush()
 	rest = pb.RangeResponse{More: r.More, Count: r.Count}
@@ -173,91 +174,92 @@ func encodeRange(r *pb.RangeResponse, release func()) (mem.BufferSlice, error) {
 		return nil, err
 	}
 	last = append(last[:0], last[len(last)-n:]...)
-	return append(e.out, releaseWhenSent(&last, release, e.pooled...)), nil
+	return append(e.out, bufferWithRelease(&last, release, e.pooledBuffers...)), nil
 }
 
-// encoder builds a response as a list of buffers, in which encoded pieces alternate with values
-// that are shared with the store.
-type encoder struct {
-	out           mem.BufferSlice
-	minPieceBytes int // minimum size of a new piece
-	piece         []byte
-	flushed       int      // piece[:from] has already been added to out
-	pooled        []*piece // the pieces that came from piecePool
+// responseEncoder builds a response as a list of buffers, in which encoded pieces alternate with
+// values that are shared with the store.
+type responseEncoder struct {
+	out            mem.BufferSlice
+	minBufferBytes int // minimum size of a new piece
+	buf            []byte
+	flushedBytes   int             // buf[:flushedBytes] has already been added to out
+	pooledBuffers  []*encodeBuffer // the pieces that came from encodeBufferPool
 }
 
-// piece is the memory for a part of an encoded response.
-type piece [pieceBytes]byte
+// encodeBuffer is the memory for a part of an encoded response.
+type encodeBuffer [encodeBufferBytes]byte
 
-// piecePool pools the pieces of sent responses, which would be most of the garbage of a list.
-var piecePool = sync.Pool{New: func() any { return new(piece) }}
+// encodeBufferPool pools the pieces of sent responses, which would be most of the garbage of a
+// list.
+var encodeBufferPool = sync.Pool{New: func() any { return new(encodeBuffer) }}
 
 // grow returns the current piece, after starting a new one if fewer than the given number of bytes
 // are free.
-func (e *encoder) grow(bytes int) []byte {
-	if cap(e.piece)-len(e.piece) < bytes {
+func (e *responseEncoder) grow(bytes int) []byte {
+	if cap(e.buf)-len(e.buf) < bytes {
 		e.flush()
-		if size := max(bytes, e.minPieceBytes); size == pieceBytes {
-			p := piecePool.Get().(*piece)
-			e.piece, e.pooled = p[:0], append(e.pooled, p)
+		if size := max(bytes, e.minBufferBytes); size == encodeBufferBytes {
+			p := encodeBufferPool.Get().(*encodeBuffer)
+			e.buf, e.pooledBuffers = p[:0], append(e.pooledBuffers, p)
 		} else {
-			e.piece = make([]byte, 0, size)
+			e.buf = make([]byte, 0, size)
 		}
-		e.flushed = 0
+		e.flushedBytes = 0
 	}
-	return e.piece
+	return e.buf
 }
 
 // flush adds the bytes written since the previous flush to out.
-func (e *encoder) flush() {
-	if to := len(e.piece); to > e.flushed {
-		e.out = append(e.out, mem.SliceBuffer(e.piece[e.flushed:to:to]))
-		e.flushed = to
+func (e *responseEncoder) flush() {
+	if to := len(e.buf); to > e.flushedBytes {
+		e.out = append(e.out, mem.SliceBuffer(e.buf[e.flushedBytes:to:to]))
+		e.flushedBytes = to
 	}
 }
 
 // These are protobuf field numbers from etcd's rpc.proto and kv.proto.
 const (
-	rangeKvs = 2
+	rangeKvsField = 2
 
-	pairKey     = 1
-	pairCreate  = 2
-	pairMod     = 3
-	pairVersion = 4
-	pairValue   = 5
-	pairLease   = 6
+	kvKeyField            = 1
+	kvCreateRevisionField = 2
+	kvModRevisionField    = 3
+	kvVersionField        = 4
+	kvValueField          = 5
+	kvLeaseField          = 6
 )
 
-func (e *encoder) pair(field protowire.Number, p *mvccpb.KeyValue) {
+func (e *responseEncoder) encodePair(field protowire.Number, p *mvccpb.KeyValue) {
 	const numbers = 100 // upper bound on the encoded size of everything but key and value
 	copied := p.Value
-	if len(copied) >= minSharedValue {
+	if len(copied) >= minZeroCopyValueBytes {
 		copied = nil
 	}
 	b := e.grow(numbers + len(p.Key) + len(copied))
 	b = protowire.AppendTag(b, field, protowire.BytesType)
 	b = protowire.AppendVarint(b, uint64(p.Size()))
 	if len(p.Key) > 0 {
-		b = protowire.AppendTag(b, pairKey, protowire.BytesType)
+		b = protowire.AppendTag(b, kvKeyField, protowire.BytesType)
 		b = protowire.AppendBytes(b, p.Key)
 	}
-	b = appendNumber(b, pairCreate, p.CreateRevision)
-	b = appendNumber(b, pairMod, p.ModRevision)
-	b = appendNumber(b, pairVersion, p.Version)
+	b = appendVarintField(b, kvCreateRevisionField, p.CreateRevision)
+	b = appendVarintField(b, kvModRevisionField, p.ModRevision)
+	b = appendVarintField(b, kvVersionField, p.Version)
 	if len(p.Value) > 0 {
-		b = protowire.AppendTag(b, pairValue, protowire.BytesType)
+		b = protowire.AppendTag(b, kvValueField, protowire.BytesType)
 		b = protowire.AppendVarint(b, uint64(len(p.Value)))
 		b = append(b, copied...)
 	}
-	e.piece = b
+	e.buf = b
 	if len(copied) < len(p.Value) {
 		e.flush()
 		e.out = append(e.out, rpc.Shared{SliceBuffer: p.Value})
 	}
-	e.piece = appendNumber(e.piece, pairLease, p.Lease)
+	e.buf = appendVarintField(e.buf, kvLeaseField, p.Lease)
 }
 
-func appendNumber(b []byte, field protowire.Number, n int64) []byte {
+func appendVarintField(b []byte, field protowire.Number, n int64) []byte {
 	if n == 0 {
 		return b
 	}

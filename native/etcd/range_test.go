@@ -25,7 +25,7 @@ type openNode struct {
 	store *kv.Store
 }
 
-// State implements stateNode.
+// State implements storeCopier.
 func (n openNode) State() (*kv.Store, <-chan struct{}, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -43,7 +43,7 @@ func filledNode(pairs, bytes int) openNode {
 	return n
 }
 
-func TestLargeResponseIsEncodedAsGRPCDoes(t *testing.T) {
+func TestLargeResponseEncodingMatchesTheDefaultGRPCCodec(t *testing.T) {
 	rng := rand.New(rand.NewSource(1))
 	bytes := func(limit int) []byte {
 		b := make([]byte, max(rng.Intn(2*limit)-limit, 0))
@@ -55,14 +55,15 @@ func TestLargeResponseIsEncodedAsGRPCDoes(t *testing.T) {
 		r := &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: number(), RaftTerm: 1},
 			More: rng.Intn(2) == 0, Count: 1 + number()}
 		for range 1 + rng.Intn(100) {
-			r.Kvs = append(r.Kvs, &mvccpb.KeyValue{Key: bytes(2 * pieceBytes / 100),
-				Value: bytes(4 * minSharedValue), CreateRevision: number(), ModRevision: number(),
+			r.Kvs = append(r.Kvs, &mvccpb.KeyValue{Key: bytes(2 * encodeBufferBytes / 100),
+				Value:          bytes(4 * minZeroCopyValueBytes),
+				CreateRevision: number(), ModRevision: number(),
 				Version: number(), Lease: number()})
 		}
 		want, err := r.Marshal()
 		require.NoError(t, err)
 		released := 0
-		got, err := encodeRange(r, func() { released++ })
+		got, err := encodeRangeResponse(r, func() { released++ })
 		require.NoError(t, err)
 		require.Equal(t, want, got.Materialize())
 		require.Zero(t, released)
@@ -80,7 +81,7 @@ func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 	}{{1000, 8000, 0.1}, {4000, 1000, 0.5}, {20_000, 100, 4}} {
 		a := newResponseBudget()
 		node := newBackend(filledNode(c.pairs, c.bytes))
-		server, codec := &kvServer{endpoint{node: node}, a}, newCodec(a)
+		server, codec := &kvServer{serviceBase{node: node}, a}, newProtoCodec(a)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		answer, err := server.Range(t.Context(),
@@ -103,7 +104,7 @@ func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
 	node := filledNode(1000, 8000)
 	a := newResponseBudget()
-	server, codec := &kvServer{endpoint{node: newBackend(node)}, a}, newCodec(a)
+	server, codec := &kvServer{serviceBase{node: newBackend(node)}, a}, newProtoCodec(a)
 	read := func() *pb.RequestOp {
 		return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{
 			Key: []byte("f/"), RangeEnd: []byte("f0")}}}
@@ -124,7 +125,7 @@ func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
 
 	write := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{
 		Key: []byte("k")}}}
-	request := txnRequest(&pb.TxnRequest{Success: []*pb.RequestOp{write, read()}})
+	request := txnFromProto(&pb.TxnRequest{Success: []*pb.RequestOp{write, read()}})
 	command := kv.AppendRequest(nil, &request)
 	runtime.ReadMemStats(&before)
 	response := node.store.Apply(command, nil)
@@ -144,7 +145,7 @@ func detectsRaces() bool {
 
 func TestLargeResponseWaitsWhileOthersUseUpTheMemoryLimit(t *testing.T) {
 	a := newResponseBudget()
-	release, err := a.reserve(t.Context(), 10*budgetBytes)
+	release, err := a.reserve(t.Context(), 10*responseBudgetBytes)
 	require.NoError(t, err, "the largest comes alone")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
@@ -152,7 +153,7 @@ func TestLargeResponseWaitsWhileOthersUseUpTheMemoryLimit(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	next := make(chan func())
 	go func() {
-		release, _ := a.reserve(context.Background(), budgetBytes/2)
+		release, _ := a.reserve(context.Background(), responseBudgetBytes/2)
 		next <- release
 	}()
 	release()
@@ -162,7 +163,7 @@ func TestLargeResponseWaitsWhileOthersUseUpTheMemoryLimit(t *testing.T) {
 
 	release, err = a.reserve(t.Context(), 1)
 	require.NoError(t, err)
-	storeRelease(a, new(pb.RangeResponse), release) // the response is never encoded
+	attachReservation(a, new(pb.RangeResponse), release) // the response is never encoded
 	require.Eventually(t, func() bool { runtime.GC(); return len(a.semaphore) == 0 },
 		10*time.Second, time.Millisecond)
 }

@@ -13,51 +13,52 @@ import (
 )
 
 const (
-	// firstChunkPairs is the number of pairs in the first chunk. As in etcd, it is small so that
-	// the client can start at once. Each later chunk may be twice as long as the previous one.
-	firstChunkPairs = 10
-	// chunkBytes is the size at which a chunk ends. Even with the largest pair added, a chunk stays
-	// below the 4 MiB that gRPC clients accept by default.
-	chunkBytes = 512 << 10
+	// firstRangeChunkPairs is the number of pairs in the first chunk. As in etcd, it is small so
+	// that the client can start at once. Each later chunk may be twice as long as the previous one.
+	firstRangeChunkPairs = 10
+	// rangeChunkBytes is the size at which a chunk ends. Even with the largest pair added, a chunk
+	// stays below the 4 MiB that gRPC clients accept by default.
+	rangeChunkBytes = 512 << 10
 )
 
-// rangeChunk stands in for etcd 3.7's RangeStreamResponse, which the 3.6 modules lack. That message
-// has a RangeResponse as its only field, number 1, so it has the same wire format as a BytesValue
-// that holds an encoded RangeResponse.
-type rangeChunk = wrapperspb.BytesValue
+// rangeStreamChunk stands in for etcd 3.7's RangeStreamResponse, which the 3.6 modules lack. That
+// message has a RangeResponse as its only field, number 1, so it has the same wire format as a
+// BytesValue that holds an encoded RangeResponse.
+type rangeStreamChunk = wrapperspb.BytesValue
 
 // RangeStream sends the result of a Range in chunks. Only the last chunk has Header, Count and
 // More. All chunks come from one copy of the store, so neither writes nor a compaction affect a
 // running stream. Chunks are built no faster than the client reads them.
 func (s *kvServer) RangeStream(r *pb.RangeRequest,
-	stream grpc.ServerStreamingServer[rangeChunk]) error {
-	request := rangeRequest(r)
+	stream grpc.ServerStreamingServer[rangeStreamChunk]) error {
+	request := rangeFromProto(r)
 	if err := s.validateRequest(&request); err != nil {
 		return err
 	}
-	store, err := s.storeToStream(stream.Context(), &request, r.Serializable)
+	store, err := s.copyStoreForStream(stream.Context(), &request, r.Serializable)
 	if err != nil {
 		return err
 	}
-	w := chunkWriter{stream: stream, keysOnly: r.KeysOnly, maxPairs: firstChunkPairs}
-	// For a keys-only request, let chunkWriter drop the values. The store would collect all pairs
-	// in memory before dropping them.
+	w := rangeChunkWriter{stream: stream, keysOnly: r.KeysOnly, maxPairs: firstRangeChunkPairs}
+	// For a keys-only request, let rangeChunkWriter drop the values. The store would collect all
+	// pairs in memory before dropping them.
 	request.Range.KeysOnly = false
 	response := store.Range(&request.Range, w.add)
 	if response.Code != kv.OK {
-		return refusalError(response.Code)
+		return storeCodeToGRPC(response.Code)
 	}
-	w.chunk.Header = s.header(response.Revision)
+	w.chunk.Header = s.responseHeader(response.Revision)
 	w.chunk.More, w.chunk.Count = response.More, response.Count
 	w.flush()
 	return w.err
 }
 
-// storeToStream is like storeFor, but first refuses requests that cannot be answered in chunks.
-func (s *kvServer) storeToStream(ctx context.Context, r *kv.Request, local bool) (*kv.Store,
+// copyStoreForStream is like copyStoreForRead, but first refuses requests that cannot be answered
+// in chunks.
+func (s *kvServer) copyStoreForStream(ctx context.Context, r *kv.Request, local bool) (*kv.Store,
 	error) {
 	switch q := &r.Range; {
-	case s.node.state == nil:
+	case s.node.storeCopier == nil:
 		return nil, unsupportedError("KV.RangeStream", "use Range with a limit to read in pages")
 	// etcd accepts any sort target without an order. The store then sorts as it does for Range.
 	case q.Order == kv.SortDescend || q.Order == kv.SortAscend && q.Target != kv.SortByKey:
@@ -67,26 +68,26 @@ func (s *kvServer) storeToStream(ctx context.Context, r *kv.Request, local bool)
 		return nil, status.Error(codes.Unimplemented,
 			"RangeStream does not support revision filters")
 	}
-	return s.storeFor(ctx, r, local)
+	return s.copyStoreForRead(ctx, r, local)
 }
 
-// chunkWriter collects pairs into chunks and sends them. It stops after the first error.
-type chunkWriter struct {
-	stream   grpc.ServerStreamingServer[rangeChunk]
-	keysOnly bool
-	chunk    pb.RangeResponse
-	bytes    int // estimated size of chunk
-	maxPairs int // maximum number of pairs in chunk
-	err      error
+// rangeChunkWriter collects pairs into chunks and sends them. It stops after the first error.
+type rangeChunkWriter struct {
+	stream     grpc.ServerStreamingServer[rangeStreamChunk]
+	keysOnly   bool
+	chunk      pb.RangeResponse
+	chunkBytes int // estimated size of chunk
+	maxPairs   int // maximum number of pairs in chunk
+	err        error
 }
 
-func (w *chunkWriter) add(p *kv.KeyValue) {
+func (w *rangeChunkWriter) add(p *kv.KeyValue) {
 	if w.err != nil {
 		return
 	}
 	// Send a full chunk only when another pair arrives, because the last chunk must carry the
 	// header.
-	if len(w.chunk.Kvs) == w.maxPairs || w.bytes >= chunkBytes {
+	if len(w.chunk.Kvs) == w.maxPairs || w.chunkBytes >= rangeChunkBytes {
 		w.flush()
 	}
 	out := pairToProto(p)
@@ -94,16 +95,16 @@ func (w *chunkWriter) add(p *kv.KeyValue) {
 		out.Value = nil
 	}
 	w.chunk.Kvs = append(w.chunk.Kvs, &out)
-	w.bytes += pairOverheadBytes + len(out.Key) + len(out.Value)
+	w.chunkBytes += pairOverheadBytes + len(out.Key) + len(out.Value)
 }
 
-func (w *chunkWriter) flush() {
+func (w *rangeChunkWriter) flush() {
 	if w.err != nil {
 		return
 	}
 	var b []byte
 	if b, w.err = w.chunk.Marshal(); w.err == nil {
-		w.err = w.stream.Send(&rangeChunk{Value: b})
+		w.err = w.stream.Send(&rangeStreamChunk{Value: b})
 	}
-	w.maxPairs, w.bytes, w.chunk.Kvs = 2*len(w.chunk.Kvs), 0, w.chunk.Kvs[:0]
+	w.maxPairs, w.chunkBytes, w.chunk.Kvs = 2*len(w.chunk.Kvs), 0, w.chunk.Kvs[:0]
 }

@@ -21,7 +21,7 @@ func streamRange(t *testing.T, c *clientv3.Client, r *pb.RangeRequest, begun fun
 	require.NoError(t, err)
 	require.NoError(t, stream.SendMsg(r))
 	for merged = new(pb.RangeResponse); ; {
-		var chunk rangeChunk
+		var chunk rangeStreamChunk
 		if err := stream.RecvMsg(&chunk); err == io.EOF {
 			return merged, sizes, nil
 		} else if err != nil {
@@ -99,7 +99,7 @@ func TestRangeStreamKeepsItsRevisionAndBoundsItsChunks(t *testing.T) {
 	require.Equal(t, pairs, len(got.Kvs))
 	require.EqualValues(t, pairs+1, got.Header.Revision)
 	for _, size := range sizes {
-		require.Less(t, size, chunkBytes+valueBytes)
+		require.Less(t, size, rangeChunkBytes+valueBytes)
 	}
 	all.Revision = got.Header.Revision
 	_, _, err = streamRange(t, client, all, nil)

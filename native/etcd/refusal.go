@@ -13,9 +13,9 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// errorsByCode maps the store's result codes to gRPC errors. etcd's clients recognize the rpctypes
-// errors by their exact text.
-var errorsByCode = map[kv.Code]error{
+// grpcErrorsByCode maps the store's result codes to gRPC errors. etcd's clients recognize the
+// rpctypes errors by their exact text.
+var grpcErrorsByCode = map[kv.Code]error{
 	kv.EmptyKey:       rpctypes.ErrGRPCEmptyKey,
 	kv.KeyNotFound:    rpctypes.ErrGRPCKeyNotFound,
 	kv.ValueProvided:  rpctypes.ErrGRPCValueProvided,
@@ -61,17 +61,18 @@ var errorsByCode = map[kv.Code]error{
 	kv.InvalidAuthChange:    rpctypes.ErrGRPCInvalidAuthMgmt,
 }
 
-// refusalError returns the gRPC error for a command that the state machine did not execute.
-func refusalError(code kv.Code) error {
-	if err, ok := errorsByCode[code]; ok {
+// storeCodeToGRPC returns the gRPC error for a command that the state machine did not execute.
+func storeCodeToGRPC(code kv.Code) error {
+	if err, ok := grpcErrorsByCode[code]; ok {
 		return err
 	}
 	return status.Error(codes.Internal, "synod: "+code.String())
 }
 
-// nodeError converts an error from a Node to a gRPC error. The command may still take effect only
-// after ErrUnknownOutcome, the caller's deadline or cancellation, or an unrecognized error (B-22).
-func nodeError(err error) error {
+// nodeErrorToGRPC converts an error from a Node to a gRPC error. The command may still take effect
+// only after ErrUnknownOutcome, the caller's deadline or cancellation, or an unrecognized error
+// (B-22).
+func nodeErrorToGRPC(err error) error {
 	switch {
 	// Check this first. An unknown outcome may wrap its cause, such as ErrNoLeader, and the client
 	// must not mistake that for a definite refusal.
@@ -104,16 +105,16 @@ func nodeError(err error) error {
 	return status.Error(codes.Unavailable, "synod: "+ErrUnknownOutcome.Error()+": "+err.Error())
 }
 
-// callError is like nodeError, for a call whose client may have given up. gone is the client's
-// context error, or nil if it is still waiting.
-func callError(err, gone error, read bool) error {
+// callErrorToGRPC is like nodeErrorToGRPC, for a call whose client may have given up. gone is the
+// client's context error, or nil if it is still waiting.
+func callErrorToGRPC(err, gone error, read bool) error {
 	switch {
 	case gone == nil:
-		return nodeError(err)
+		return nodeErrorToGRPC(err)
 	case read: // a read changes nothing, so there is no unknown outcome to report
 		return status.FromContextError(gone).Err()
 	}
-	return nodeError(gone)
+	return nodeErrorToGRPC(gone)
 }
 
 // badResponseError returns the error for a response that cannot be decoded or does not match its
@@ -126,10 +127,10 @@ func badResponseError(why string) error {
 // handleUnknownService handles calls to services that are not registered.
 func handleUnknownService(_ any, stream grpc.ServerStream) error {
 	method, _ := grpc.MethodFromServerStream(stream)
-	return unknownMethod(method)
+	return unknownMethodError(method)
 }
 
-func unknownMethod(method string) error {
+func unknownMethodError(method string) error {
 	return status.Error(codes.Unimplemented, "synod does not serve "+method)
 }
 

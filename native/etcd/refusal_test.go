@@ -73,7 +73,7 @@ func TestCallerTimeoutIsReportedAsDeadlineExceeded(t *testing.T) {
 func TestServerSideTimeoutIsAnUnknownOutcome(t *testing.T) {
 	node := newMemoryNode()
 	node.failWith(func(context.Context, []byte) error { return context.DeadlineExceeded })
-	_, err := endpoint{node: newBackend(node)}.submit(t.Context(), nil, false, false)
+	_, err := serviceBase{node: newBackend(node)}.submitCommand(t.Context(), nil, false, false)
 	require.ErrorIs(t, err, ErrUnknownOutcome)
 }
 
@@ -83,11 +83,11 @@ func TestCanceledReadIsNotAnUnknownOutcome(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	read := kv.Request{Op: kv.OpRange, Range: kv.Range{Key: []byte("a")}}
-	_, err := endpoint{node: newBackend(node)}.do(ctx, &read, false)
+	_, err := serviceBase{node: newBackend(node)}.executeAsCaller(ctx, &read, false)
 	require.Equal(t, codes.Canceled, status.Code(err))
 	require.NotContains(t, err.Error(), "unknown outcome")
 	write := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a")}}
-	_, err = endpoint{node: newBackend(node)}.do(ctx, &write, false)
+	_, err = serviceBase{node: newBackend(node)}.executeAsCaller(ctx, &write, false)
 	require.ErrorContains(t, err, "unknown outcome")
 }
 
@@ -112,9 +112,9 @@ func TestMalformedResponseIsAnInternalError(t *testing.T) {
 
 func TestEveryStateMachineCodeMapsToAnError(t *testing.T) {
 	for code := kv.OK + 1; code.String() != "unknown code"; code++ {
-		require.NotEqual(t, codes.Internal, status.Code(refusalError(code)), "%v", code)
+		require.NotEqual(t, codes.Internal, status.Code(storeCodeToGRPC(code)), "%v", code)
 	}
-	require.Equal(t, codes.Internal, status.Code(refusalError(200)))
-	require.ErrorContains(t, refusalError(kv.SessionExpired), "unknown outcome")
-	require.ErrorContains(t, refusalError(kv.ReplyGone), "took effect, once")
+	require.Equal(t, codes.Internal, status.Code(storeCodeToGRPC(200)))
+	require.ErrorContains(t, storeCodeToGRPC(kv.SessionExpired), "unknown outcome")
+	require.ErrorContains(t, storeCodeToGRPC(kv.ReplyGone), "took effect, once")
 }

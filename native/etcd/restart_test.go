@@ -142,11 +142,11 @@ func (starting) CaughtUp() bool { return false }
 
 func TestWatchIsRetryableIfItsNodeCannotCatchUp(t *testing.T) {
 	t.Parallel()
-	n := newReplica(t, nil).(replica)
+	n := newReplica(t, nil).(nodeAdapter)
 	_, err := serve(t, n).Put(t.Context(), "a", "1")
 	require.NoError(t, err)
 	conn := dialServer(t, NewFrontend(starting{unconfirmed{n, ErrNoLeader}}))
-	require.Equal(t, nodeError(ErrNotReady).Error(),
+	require.Equal(t, nodeErrorToGRPC(ErrNotReady).Error(),
 		firstAnswer(t.Context(), conn, "/etcdserverpb.Watch/Watch", watchFrom(0)),
 		"clients give up after ErrGRPCNoLeader")
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-func TestReusedResponsesEqualFreshOnes(t *testing.T) {
+func TestPooledResponsesEqualNewlyBuiltResponses(t *testing.T) {
 	found := []kv.KeyValue{{Key: []byte("a"), Value: []byte("b"), Create: 1, Mod: 2, Version: 3}}
 	all := []kv.Response{{Op: kv.OpPut, Revision: 7}, {Op: kv.OpPut, KVs: found},
 		{Op: kv.OpRange}, {Op: kv.OpRange, KVs: found, Count: 2, More: true}, {Op: kv.OpDelete}}
@@ -22,8 +22,8 @@ func TestReusedResponsesEqualFreshOnes(t *testing.T) {
 	for _, earlier := range all {
 		for _, r := range all {
 			header := &pb.ResponseHeader{MemberId: 1, Revision: 9}
-			u.convert(&earlier, new(pb.ResponseHeader))
-			require.Equal(t, kvResponse(&r, header), u.convert(&r, header))
+			u.toProto(&earlier, new(pb.ResponseHeader))
+			require.Equal(t, responseToProto(&r, header), u.toProto(&r, header))
 		}
 	}
 }
@@ -49,7 +49,7 @@ func TestFastPathAllocatesLittle(t *testing.T) {
 	n, key := newReplica(t, nil), []byte("a")
 	f, _, _ := servePipeline(t, n)
 	put := &pb.PutRequest{Key: key, Value: make([]byte, 2<<10)}
-	_, err := n.Do(t.Context(), kv.AppendRequest(nil, new(putRequest(put))))
+	_, err := n.Do(t.Context(), kv.AppendRequest(nil, new(putFromProto(put))))
 	require.NoError(t, err)
 	ops := []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: put}}}
 	for _, c := range []struct {
@@ -64,8 +64,8 @@ func TestFastPathAllocatesLittle(t *testing.T) {
 		s, message := f.fastPath.methods["/etcdserverpb.KV/"+c.method], marshaled(t, c.request)
 		call := &countedCall{done: make(chan error, 1)}
 		allocs := testing.AllocsPerRun(200, func() {
-			require.True(t, s.start(call, message))
-			f.fastPath.afterBatch()
+			require.True(t, s.tryStartCall(call, message))
+			f.fastPath.processStartedCalls()
 			require.NoError(t, <-call.done)
 		})
 		require.LessOrEqual(t, allocs, c.most, c.method)

@@ -12,99 +12,99 @@ import (
 // grpc.Server, whereas these also work with a Frontend, and thus with its gateway and /kv.
 
 func (s *kvServer) register(r grpc.ServiceRegistrar) {
-	service(r, "etcdserverpb.KV", s,
-		unary("Range", s.Range),
-		unary("Put", s.Put),
-		unary("DeleteRange", s.DeleteRange),
-		unary("Txn", s.Txn),
-		unary("Compact", s.Compact),
-		serverStreaming[rangeChunk]("RangeStream", s.RangeStream),
+	registerService(r, "etcdserverpb.KV", s,
+		unaryMethod("Range", s.Range),
+		unaryMethod("Put", s.Put),
+		unaryMethod("DeleteRange", s.DeleteRange),
+		unaryMethod("Txn", s.Txn),
+		unaryMethod("Compact", s.Compact),
+		serverStreamMethod[rangeStreamChunk]("RangeStream", s.RangeStream),
 	)
 }
 
 func (s *watchServer) register(r grpc.ServiceRegistrar) {
-	service(r, "etcdserverpb.Watch", s,
-		bidiStreaming[pb.WatchRequest, pb.WatchResponse]("Watch", s.Watch),
+	registerService(r, "etcdserverpb.Watch", s,
+		bidiStreamMethod[pb.WatchRequest, pb.WatchResponse]("Watch", s.Watch),
 	)
 }
 
 func (s *leaseServer) register(r grpc.ServiceRegistrar) {
-	service(r, "etcdserverpb.Lease", s,
-		unary("LeaseGrant", s.LeaseGrant),
-		unary("LeaseRevoke", s.LeaseRevoke),
-		unary("LeaseTimeToLive", s.LeaseTimeToLive),
-		unary("LeaseLeases", s.LeaseLeases),
-		bidiStreaming[pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse]("LeaseKeepAlive",
+	registerService(r, "etcdserverpb.Lease", s,
+		unaryMethod("LeaseGrant", s.LeaseGrant),
+		unaryMethod("LeaseRevoke", s.LeaseRevoke),
+		unaryMethod("LeaseTimeToLive", s.LeaseTimeToLive),
+		unaryMethod("LeaseLeases", s.LeaseLeases),
+		bidiStreamMethod[pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse]("LeaseKeepAlive",
 			s.LeaseKeepAlive),
 	)
 }
 
 func (s *clusterServer) register(r grpc.ServiceRegistrar) {
-	service(r, "etcdserverpb.Cluster", s,
-		unary("MemberAdd", s.MemberAdd),
-		unary("MemberRemove", s.MemberRemove),
-		unary("MemberUpdate", s.MemberUpdate),
-		unary("MemberList", s.MemberList),
-		unary("MemberPromote", s.MemberPromote),
+	registerService(r, "etcdserverpb.Cluster", s,
+		unaryMethod("MemberAdd", s.MemberAdd),
+		unaryMethod("MemberRemove", s.MemberRemove),
+		unaryMethod("MemberUpdate", s.MemberUpdate),
+		unaryMethod("MemberList", s.MemberList),
+		unaryMethod("MemberPromote", s.MemberPromote),
 	)
 }
 
 func (s *maintenanceServer) register(r grpc.ServiceRegistrar) {
-	service(r, "etcdserverpb.Maintenance", s,
-		unary("Alarm", s.Alarm),
-		unary("Status", s.Status),
-		unary("Defragment", s.Defragment),
-		unary("Hash", s.Hash),
-		unary("HashKV", s.HashKV),
-		unary("MoveLeader", s.MoveLeader),
-		unary("Downgrade", s.Downgrade),
-		serverStreaming[pb.SnapshotResponse]("Snapshot", s.Snapshot),
+	registerService(r, "etcdserverpb.Maintenance", s,
+		unaryMethod("Alarm", s.Alarm),
+		unaryMethod("Status", s.Status),
+		unaryMethod("Defragment", s.Defragment),
+		unaryMethod("Hash", s.Hash),
+		unaryMethod("HashKV", s.HashKV),
+		unaryMethod("MoveLeader", s.MoveLeader),
+		unaryMethod("Downgrade", s.Downgrade),
+		serverStreamMethod[pb.SnapshotResponse]("Snapshot", s.Snapshot),
 	)
 }
 
 func (s *authServer) register(r grpc.ServiceRegistrar) {
-	service(r, "etcdserverpb.Auth", s,
-		unary("AuthEnable", s.AuthEnable),
-		unary("AuthDisable", s.AuthDisable),
-		unary("AuthStatus", s.AuthStatus),
-		unary("Authenticate", s.Authenticate),
-		unary("UserAdd", s.UserAdd),
-		unary("UserGet", s.UserGet),
-		unary("UserList", s.UserList),
-		unary("UserDelete", s.UserDelete),
-		unary("UserChangePassword", s.UserChangePassword),
-		unary("UserGrantRole", s.UserGrantRole),
-		unary("UserRevokeRole", s.UserRevokeRole),
-		unary("RoleAdd", s.RoleAdd),
-		unary("RoleGet", s.RoleGet),
-		unary("RoleList", s.RoleList),
-		unary("RoleDelete", s.RoleDelete),
-		unary("RoleGrantPermission", s.RoleGrantPermission),
-		unary("RoleRevokePermission", s.RoleRevokePermission),
+	registerService(r, "etcdserverpb.Auth", s,
+		unaryMethod("AuthEnable", s.AuthEnable),
+		unaryMethod("AuthDisable", s.AuthDisable),
+		unaryMethod("AuthStatus", s.AuthStatus),
+		unaryMethod("Authenticate", s.Authenticate),
+		unaryMethod("UserAdd", s.UserAdd),
+		unaryMethod("UserGet", s.UserGet),
+		unaryMethod("UserList", s.UserList),
+		unaryMethod("UserDelete", s.UserDelete),
+		unaryMethod("UserChangePassword", s.UserChangePassword),
+		unaryMethod("UserGrantRole", s.UserGrantRole),
+		unaryMethod("UserRevokeRole", s.UserRevokeRole),
+		unaryMethod("RoleAdd", s.RoleAdd),
+		unaryMethod("RoleGet", s.RoleGet),
+		unaryMethod("RoleList", s.RoleList),
+		unaryMethod("RoleDelete", s.RoleDelete),
+		unaryMethod("RoleGrantPermission", s.RoleGrantPermission),
+		unaryMethod("RoleRevokePermission", s.RoleRevokePermission),
 	)
 }
 
 func (s lockServer) register(r grpc.ServiceRegistrar) {
-	service(r, "v3lockpb.Lock", s,
-		unary("Lock", s.Lock),
-		unary("Unlock", s.Unlock),
+	registerService(r, "v3lockpb.Lock", s,
+		unaryMethod("Lock", s.Lock),
+		unaryMethod("Unlock", s.Unlock),
 	)
 }
 
 func (s electionServer) register(r grpc.ServiceRegistrar) {
-	service(r, "v3electionpb.Election", s,
-		unary("Campaign", s.Campaign),
-		unary("Proclaim", s.Proclaim),
-		unary("Leader", s.Leader),
-		unary("Resign", s.Resign),
-		serverStreaming[v3electionpb.LeaderResponse]("Observe", s.Observe),
+	registerService(r, "v3electionpb.Election", s,
+		unaryMethod("Campaign", s.Campaign),
+		unaryMethod("Proclaim", s.Proclaim),
+		unaryMethod("Leader", s.Leader),
+		unaryMethod("Resign", s.Resign),
+		serverStreamMethod[v3electionpb.LeaderResponse]("Observe", s.Observe),
 	)
 }
 
-// method is a function that adds one method to a service description.
-type method func(*grpc.ServiceDesc)
+// addMethodFunc is a function that adds one method to a service description.
+type addMethodFunc func(*grpc.ServiceDesc)
 
-func service(r grpc.ServiceRegistrar, name string, server any, methods ...method) {
+func registerService(r grpc.ServiceRegistrar, name string, server any, methods ...addMethodFunc) {
 	desc := &grpc.ServiceDesc{ServiceName: name, HandlerType: (*any)(nil)}
 	for _, add := range methods {
 		add(desc)
@@ -112,8 +112,9 @@ func service(r grpc.ServiceRegistrar, name string, server any, methods ...method
 	r.RegisterService(desc, server)
 }
 
-// unary describes a method with one request and one response.
-func unary[In, Out any](name string, serve func(context.Context, *In) (*Out, error)) method {
+// unaryMethod describes a method with one request and one response.
+func unaryMethod[In, Out any](name string,
+	serve func(context.Context, *In) (*Out, error)) addMethodFunc {
 	next := func(ctx context.Context, in any) (any, error) { return serve(ctx, in.(*In)) }
 	return func(d *grpc.ServiceDesc) {
 		path := "/" + d.ServiceName + "/" + name
@@ -132,9 +133,10 @@ func unary[In, Out any](name string, serve func(context.Context, *In) (*Out, err
 	}
 }
 
-// serverStreaming describes a server-streaming method.
-func serverStreaming[Out, In, Stream any](name string, serve func(*In, Stream) error) method {
-	return streaming(name, false, func(_ any, s grpc.ServerStream) error {
+// serverStreamMethod describes a server-streaming method.
+func serverStreamMethod[Out, In, Stream any](name string,
+	serve func(*In, Stream) error) addMethodFunc {
+	return streamMethod(name, false, func(_ any, s grpc.ServerStream) error {
 		in := new(In)
 		if err := s.RecvMsg(in); err != nil {
 			return err
@@ -143,14 +145,14 @@ func serverStreaming[Out, In, Stream any](name string, serve func(*In, Stream) e
 	})
 }
 
-// bidiStreaming describes a bidirectional streaming method.
-func bidiStreaming[In, Out, Stream any](name string, serve func(Stream) error) method {
-	return streaming(name, true, func(_ any, s grpc.ServerStream) error {
+// bidiStreamMethod describes a bidirectional streaming method.
+func bidiStreamMethod[In, Out, Stream any](name string, serve func(Stream) error) addMethodFunc {
+	return streamMethod(name, true, func(_ any, s grpc.ServerStream) error {
 		return serve(any(&grpc.GenericServerStream[In, Out]{ServerStream: s}).(Stream))
 	})
 }
 
-func streaming(name string, requests bool, handle grpc.StreamHandler) method {
+func streamMethod(name string, requests bool, handle grpc.StreamHandler) addMethodFunc {
 	return func(d *grpc.ServiceDesc) {
 		d.Streams = append(d.Streams, grpc.StreamDesc{StreamName: name, Handler: handle,
 			ServerStreams: true, ClientStreams: requests})

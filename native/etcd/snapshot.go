@@ -15,34 +15,34 @@ import (
 // snapshotBlobBytes is the approximate size of each message in a snapshot stream.
 const snapshotBlobBytes = 64 << 10
 
-// stateNode is a Node that can provide a copy of its store.
-type stateNode interface {
+// storeCopier is a Node that can provide a copy of its store.
+type storeCopier interface {
 	State() (store *kv.Store, changed <-chan struct{}, err error)
 }
 
 // readBarrier waits until the node has applied every write that any member acknowledged before the
 // call.
-func (e endpoint) readBarrier(ctx context.Context) error {
-	_, err := e.run(ctx, readNothing(trustedCaller), false)
+func (e serviceBase) readBarrier(ctx context.Context) error {
+	_, err := e.executeRequest(ctx, noopReadRequest(trustedCaller), false)
 	return err
 }
 
-// caughtUp reports whether the node has caught up at least once since it started. A Node without a
-// CaughtUp method is assumed to have done so.
-func (e endpoint) caughtUp() bool {
-	return e.node.startup == nil || e.node.startup.CaughtUp()
+// hasCaughtUpOnce reports whether the node has caught up at least once since it started. A Node
+// without a CaughtUp method is assumed to have done so.
+func (e serviceBase) hasCaughtUpOnce() bool {
+	return e.node.catchUpReporter == nil || e.node.catchUpReporter.CaughtUp()
 }
 
 // initialReadBarrier calls readBarrier if the node has not caught up since it started, and
 // otherwise returns at once.
-func (e endpoint) initialReadBarrier(ctx context.Context) error {
-	if e.caughtUp() {
+func (e serviceBase) initialReadBarrier(ctx context.Context) error {
+	if e.hasCaughtUpOnce() {
 		return nil
 	}
 	return e.readBarrier(ctx)
 }
 
-func readNothing(c kv.Caller) *kv.Request {
+func noopReadRequest(c kv.Caller) *kv.Request {
 	return &kv.Request{Op: kv.OpRange, Range: kv.Range{Key: []byte{0}, CountOnly: true}, Caller: c}
 }
 
@@ -54,7 +54,7 @@ func readNothing(c kv.Caller) *kv.Request {
 // confirm that, it contains whatever this member has, which may be the only copy left.
 func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	stream pb.Maintenance_SnapshotServer) error {
-	node := s.node.state
+	node := s.node.storeCopier
 	if node == nil {
 		return unsupportedError("Maintenance.Snapshot", "`etcdctl make-mirror` copies all keys")
 	}
@@ -65,7 +65,7 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	}
 	store, _, err := node.State()
 	if err != nil {
-		return nodeError(err)
+		return nodeErrorToGRPC(err)
 	}
 	// Check the caller again. The check before this method ran may have used an older state, in
 	// which there were no users yet.
@@ -76,21 +76,21 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	if err != nil {
 		return badResponseError(err.Error())
 	}
-	w := blobWriter{stream: stream, left: file.Bytes()}
+	w := snapshotStreamWriter{stream: stream, remainingBytes: file.Bytes()}
 	if _, err := file.WriteTo(&w); err != nil {
 		return err
 	}
 	return w.flush()
 }
 
-// blobWriter is an io.Writer that sends its input as messages of a snapshot stream.
-type blobWriter struct {
-	stream pb.Maintenance_SnapshotServer
-	buf    bytes.Buffer
-	left   int64 // bytes of the file that were not sent
+// snapshotStreamWriter is an io.Writer that sends its input as messages of a snapshot stream.
+type snapshotStreamWriter struct {
+	stream         pb.Maintenance_SnapshotServer
+	buf            bytes.Buffer
+	remainingBytes int64 // bytes of the file that were not sent
 }
 
-func (w *blobWriter) Write(b []byte) (int, error) {
+func (w *snapshotStreamWriter) Write(b []byte) (int, error) {
 	w.buf.Write(b)
 	if w.buf.Len() < snapshotBlobBytes {
 		return len(b), nil
@@ -98,14 +98,14 @@ func (w *blobWriter) Write(b []byte) (int, error) {
 	return len(b), w.flush()
 }
 
-func (w *blobWriter) flush() error {
+func (w *snapshotStreamWriter) flush() error {
 	if w.buf.Len() == 0 {
 		return nil
 	}
-	w.left -= int64(w.buf.Len())
+	w.remainingBytes -= int64(w.buf.Len())
 	// Copy the buffer, because gRPC may still read a message after Send returns.
 	blob := bytes.Clone(w.buf.Bytes())
 	w.buf.Reset()
-	return w.stream.Send(&pb.SnapshotResponse{RemainingBytes: uint64(w.left), Blob: blob,
+	return w.stream.Send(&pb.SnapshotResponse{RemainingBytes: uint64(w.remainingBytes), Blob: blob,
 		Version: snapfile.Version})
 }

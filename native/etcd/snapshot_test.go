@@ -37,7 +37,7 @@ func TestSnapshotContainsAcknowledgedWrites(t *testing.T) {
 
 // unconfirmed is a node whose linearizable reads fail with err.
 type unconfirmed struct {
-	replica
+	nodeAdapter
 	err error
 }
 
@@ -45,7 +45,7 @@ func (n unconfirmed) Read(context.Context, []byte) ([]byte, error) { return nil,
 
 func TestSnapshotIsServedByALeaderlessNodeButNotByALaggingOne(t *testing.T) {
 	t.Parallel()
-	n := newReplica(t, nil).(replica)
+	n := newReplica(t, nil).(nodeAdapter)
 	_, err := serve(t, n).Put(t.Context(), "a", "1")
 	require.NoError(t, err)
 	first := func(why error) error {

@@ -29,17 +29,17 @@ type Follower interface {
 	Stats() kv.Stats
 }
 
-// progressInterval is the default interval of progress notifications on an idle watch. Kubernetes
-// expects one at least every 5 seconds.
-const progressInterval = 5 * time.Second
+// defaultWatchProgressInterval is the default interval of progress notifications on an idle watch.
+// Kubernetes expects one at least every 5 seconds.
+const defaultWatchProgressInterval = 5 * time.Second
 
 // WatchProgress returns an option for NewServer that sets the interval of progress notifications,
 // for watches that request them and have no events. The default is 5 seconds.
 func WatchProgress(interval time.Duration) grpc.ServerOption {
-	return watchProgress{interval: interval}
+	return watchProgressOption{interval: interval}
 }
 
-type watchProgress struct {
+type watchProgressOption struct {
 	grpc.EmptyServerOption
 	interval time.Duration
 }
@@ -47,7 +47,7 @@ type watchProgress struct {
 // watchServer serves the Watch service. Its streams share one hub, which reads new events from the
 // store and distributes them. The hub exists only while at least one stream is open.
 type watchServer struct {
-	endpoint
+	serviceBase
 	progressInterval time.Duration
 
 	mu  sync.Mutex
@@ -63,7 +63,7 @@ func (s *watchServer) addStream() *watchStream {
 		ctx, cancel := context.WithCancel(context.Background())
 		h = newWatchHub(cancel)
 		if s.logins != nil {
-			h.authority = s.logins.node
+			h.authority = s.logins.authority
 		}
 		s.hub = h
 		go h.run(ctx, s.node)
@@ -90,21 +90,22 @@ func (s *watchServer) Watch(stream pb.Watch_WatchServer) error {
 	defer s.removeStream(w)
 	failed := make(chan error, 1)
 	go func() {
-		if err := w.receive(stream, s); !errors.Is(err, io.EOF) {
+		if err := w.receiveLoop(stream, s); !errors.Is(err, io.EOF) {
 			failed <- err
 		}
 		// After io.EOF the stream stays open: the client has finished sending, but may still
 		// receive events.
 	}()
-	err := s.send(stream, w, failed)
+	err := s.sendLoop(stream, w, failed)
 	if errors.Is(err, context.Canceled) {
 		return rpctypes.ErrGRPCWatchCanceled
 	}
 	return err
 }
 
-// send sends the stream's queued messages until the stream ends or the node stops.
-func (s *watchServer) send(stream pb.Watch_WatchServer, w *watchStream, failed <-chan error) error {
+// sendLoop sends the stream's queued messages until the stream ends or the node stops.
+func (s *watchServer) sendLoop(stream pb.Watch_WatchServer, w *watchStream,
+	failed <-chan error) error {
 	ctx := stream.Context()
 	var due <-chan time.Time
 	for {
@@ -114,15 +115,15 @@ func (s *watchServer) send(stream pb.Watch_WatchServer, w *watchStream, failed <
 		case err := <-failed:
 			return err
 		case <-w.callerRevoked:
-			return errCallerGone
+			return errCallerRevoked
 		case <-w.hub.done:
-			return nodeError(w.hub.err)
+			return nodeErrorToGRPC(w.hub.err)
 		case <-due:
 			w.notifyProgress()
 		case <-w.wake:
 		}
-		if err := w.catchUp(); err != nil {
-			return nodeError(err)
+		if err := w.catchUpWatchers(); err != nil {
+			return nodeErrorToGRPC(err)
 		}
 		messages, notify := w.takeQueued()
 		if notify && due == nil {
@@ -134,7 +135,7 @@ func (s *watchServer) send(stream pb.Watch_WatchServer, w *watchStream, failed <
 		if len(messages) == 0 {
 			continue
 		}
-		header := s.header(0)
+		header := s.responseHeader(0)
 		for _, m := range messages {
 			m.Header.ClusterId, m.Header.MemberId = header.ClusterId, header.MemberId
 			m.Header.RaftTerm = header.RaftTerm

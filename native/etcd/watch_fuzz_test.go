@@ -38,7 +38,7 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 	h := newWatchHub(func() {})
 	s := h.openStream()
 	put("a")
-	h.advance(store.Clone())
+	h.advanceToStore(store.Clone())
 	heard := map[*watcher][]int64{} // revisions that each watcher has received
 	from := map[*watcher]int64{}
 	for _, ask := range [][]byte{first, second} {
@@ -47,7 +47,7 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 			return // gRPC would reject such a message
 		}
 		before := maps.Clone(s.watchers)
-		s.handle(r, store.Stats())
+		s.handleRequest(r, store.Stats())
 		for id, w := range s.watchers {
 			if before[id] != w {
 				from[w] = w.nextRev.Revision
@@ -55,9 +55,9 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 		}
 		put("a")
 		put("b")
-		h.advance(store.Clone())
+		h.advanceToStore(store.Clone())
 		for range 4 {
-			require.NoError(t, s.catchUp())
+			require.NoError(t, s.catchUpWatchers())
 			messages, _ := s.takeQueued()
 			for _, m := range messages {
 				w := s.watchers[m.WatchId]
@@ -77,6 +77,6 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 	}
 	require.Zero(t, h.closeStream(s))
 	require.Zero(t, h.queuedBytes)
-	require.Empty(t, h.index.keys)
-	require.Zero(t, h.index.ranges.Len())
+	require.Empty(t, h.index.groupsByKey)
+	require.Zero(t, h.index.rangeTree.Len())
 }

@@ -162,7 +162,7 @@ type history struct {
 func (w watchClient) listen(watches map[int64]*history) {
 	for {
 		r, err := w.Recv()
-		if !assert.NoError(w.t, err) || r.WatchId == anyWatch {
+		if !assert.NoError(w.t, err) || r.WatchId == noWatchID {
 			return
 		}
 		h := watches[r.WatchId]
@@ -220,12 +220,12 @@ func TestWatchReceivesMatchingEventsOnceAndInOrder(t *testing.T) {
 	}
 	listeners.Wait()
 	for _, h := range all {
-		w := watchOf(h.ask)
+		w := watchFromProto(h.ask)
 		events, _, code := node.store.Watch(&w, kv.Position{Revision: h.from}, 1<<30, nil)
 		require.Equal(t, kv.OK, code)
 		var want []string
 		for i := range events {
-			want = append(want, eventText(watchEvent(&events[i], w.PrevKV)))
+			want = append(want, eventText(eventToProto(&events[i], w.PrevKV)))
 		}
 		require.Equal(t, want, h.told, "%+v", h.ask)
 	}
@@ -336,18 +336,18 @@ func TestWatchContinuesAfterCloseSend(t *testing.T) {
 	require.Contains(t, w.next(1), `PUT a="1"`)
 }
 
-// TestHistoryGapCancelsTheAffectedWatches makes a node install another node's state, which is
-// compacted beyond this node's revision.
-func TestHistoryGapCancelsTheAffectedWatches(t *testing.T) {
+// TestGapInTheEventHistoryCancelsTheAffectedWatches makes a node install another node's state,
+// which is compacted beyond this node's revision.
+func TestGapInTheEventHistoryCancelsTheAffectedWatches(t *testing.T) {
 	store := kv.New(kv.Limits{})
 	apply := func(r kv.Request) { store.Apply(kv.AppendRequest(nil, &r), nil) }
 	put := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a"), Value: []byte("1")}}
 	h := newWatchHub(func() {})
-	h.advance(store.Clone())
+	h.advanceToStore(store.Clone())
 	s := h.openStream()
 	for id, from := range map[int64]int64{1: 0, 2: 4, 3: 5, 4: 9} {
 		r := &pb.WatchCreateRequest{Key: []byte("a"), WatchId: id, StartRevision: from}
-		s.handle(&pb.WatchRequest{
+		s.handleRequest(&pb.WatchRequest{
 			RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r},
 		}, store.Stats())
 	}
@@ -356,10 +356,10 @@ func TestHistoryGapCancelsTheAffectedWatches(t *testing.T) {
 		apply(put)
 	}
 	apply(kv.Request{Op: kv.OpCompact, Revision: 5})
-	h.advance(store.Clone())
+	h.advanceToStore(store.Clone())
 	heard := map[int64]string{}
 	for range 4 {
-		require.NoError(t, s.catchUp())
+		require.NoError(t, s.catchUpWatchers())
 		messages, _ := s.takeQueued()
 		for _, m := range messages {
 			heard[m.WatchId] += responseText(m)
@@ -375,7 +375,7 @@ func TestHistoryGapCancelsTheAffectedWatches(t *testing.T) {
 	for range 3 {
 		apply(put)
 	}
-	h.advance(store.Clone())
+	h.advanceToStore(store.Clone())
 	messages, _ := s.takeQueued()
 	events := map[int64]int{}
 	for _, m := range messages {
@@ -391,18 +391,18 @@ func TestWatchFromAJustCompactedRevisionIsCanceledWithoutEvents(t *testing.T) {
 		apply(kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a")}})
 	}
 	h := newWatchHub(func() {})
-	h.advance(store.Clone())
+	h.advanceToStore(store.Clone())
 	s := h.openStream()
 	apply(kv.Request{Op: kv.OpCompact, Revision: 4})
 	r := &pb.WatchCreateRequest{Key: []byte("a"), StartRevision: 2}
-	s.handle(&pb.WatchRequest{
+	s.handleRequest(&pb.WatchRequest{
 		RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r},
 	}, store.Stats())
-	require.NoError(t, s.catchUp())
+	require.NoError(t, s.catchUpWatchers())
 	messages, _ := s.takeQueued()
 	require.Len(t, messages, 1, "the hub has not heard of it yet")
-	h.advance(store.Clone())
-	require.NoError(t, s.catchUp())
+	h.advanceToStore(store.Clone())
+	require.NoError(t, s.catchUpWatchers())
 	messages, _ = s.takeQueued()
 	require.Equal(t, "  watch 0 revision 0 canceled compacted 4\n", responseText(messages[0]))
 }

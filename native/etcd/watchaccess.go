@@ -13,28 +13,29 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-// barrierReuseTime is how long a stream skips asking the leader whether this node is up to date,
-// after the last answer. A client that creates thousands of watches thus does not wait each time,
-// however far away the leader is. Sharing a check only among requests that have already arrived
-// would not do, because etcd's client sends each request after the response to the previous one.
-const barrierReuseTime = 500 * time.Millisecond
+// readBarrierReuseTime is how long a stream skips asking the leader whether this node is up to
+// date, after the last answer. A client that creates thousands of watches thus does not wait each
+// time, however far away the leader is. Sharing a check only among requests that have already
+// arrived would not do, because etcd's client sends each request after the response to the previous
+// one.
+const readBarrierReuseTime = 500 * time.Millisecond
 
-// errCallerGone ends a stream whose caller is no longer a valid user. Its status code makes etcd's
-// client log in again and resume its watches where they stopped.
-var errCallerGone = status.Error(codes.Unavailable, "synod: authentication was enabled or the "+
+// errCallerRevoked ends a stream whose caller is no longer a valid user. Its status code makes
+// etcd's client log in again and resume its watches where they stopped.
+var errCallerRevoked = status.Error(codes.Unavailable, "synod: authentication was enabled or the "+
 	"user's credentials changed: log in and watch again")
 
 // authorizeWatch returns nil if the watch r may start. It checks that the caller may read the keys
 // and, for a watch that starts at the current revision, first brings the node up to date.
-func (s *watchStream) authorizeWatch(ctx context.Context, e endpoint,
+func (s *watchStream) authorizeWatch(ctx context.Context, e serviceBase,
 	r *pb.WatchCreateRequest) error {
 	if r.StartRevision == 0 {
 		if err := s.catchUpNode(ctx, e); err != nil {
 			return err
 		}
 	}
-	w := watchOf(r)
-	read := equivalentRead(w.Key, w.End)
+	w := watchFromProto(r)
+	read := readRequestForWatch(w.Key, w.End)
 	if err := e.checkPermission(ctx, read); err != nil {
 		return err
 	}
@@ -42,7 +43,8 @@ func (s *watchStream) authorizeWatch(ctx context.Context, e endpoint,
 	// package's own services and of clients with a certificate anyway. They need no login, so their
 	// watches can continue when authentication is enabled.
 	if read.Caller == anonymousCaller {
-		if read.Caller, _ = ctx.Value(callerKey{}).(kv.Caller); read.Caller == anonymousCaller {
+		read.Caller, _ = ctx.Value(callerContextKey{}).(kv.Caller)
+		if read.Caller == anonymousCaller {
 			read.Caller.User = certCommonName(ctx)
 		}
 	}
@@ -54,9 +56,9 @@ func (s *watchStream) authorizeWatch(ctx context.Context, e endpoint,
 
 // catchUpNode brings the node up to date before a watch begins at its current revision. A node that
 // returns from a pause or a partition would otherwise report old writes as new.
-func (s *watchStream) catchUpNode(ctx context.Context, e endpoint) error {
+func (s *watchStream) catchUpNode(ctx context.Context, e serviceBase) error {
 	// A stream waits for an election once, not once for each of its watches.
-	if time.Since(s.lastBarrier) < barrierReuseTime ||
+	if time.Since(s.lastReadBarrierAt) < readBarrierReuseTime ||
 		s.noLeader && e.node.briefStatus().LeaderID == 0 {
 		return nil
 	}
@@ -68,15 +70,15 @@ func (s *watchStream) catchUpNode(ctx context.Context, e endpoint) error {
 		return nil
 	}
 	if err != nil {
-		return catchUpError(err)
+		return retryableCatchUpError(err)
 	}
-	s.lastBarrier = time.Now()
+	s.lastReadBarrierAt = time.Now()
 	return nil
 }
 
-// accessChanged reports whether users, roles or permissions differ between two states of a store.
-// Tokens do not count: a stream outlasts its token.
-func accessChanged(before, after *kv.Auth) bool {
+// permissionsChanged reports whether users, roles or permissions differ between two states of a
+// store. Tokens do not count: a stream outlasts its token.
+func permissionsChanged(before, after *kv.Auth) bool {
 	return before.Enabled() != after.Enabled() ||
 		before.Accounts().Revision != after.Accounts().Revision
 }
@@ -90,12 +92,12 @@ func (s *watchStream) recheckAccess(w *watcher, now int64) {
 	if a == nil || !a.Auth().Enabled() {
 		return
 	}
-	read := equivalentRead(w.Key, w.End)
+	read := readRequestForWatch(w.Key, w.End)
 	read.Caller = s.caller
 	switch code := a.Permits(read); code {
 	case kv.OK:
 	case kv.PermissionDenied:
-		s.cancel(w.id, refusalError(code).Error(), now)
+		s.cancelWatch(w.id, storeCodeToGRPC(code).Error(), now)
 	default:
 		// Logging in again may help, so end the whole stream. Do not send a cancellation, because
 		// the client would then not resume the watch.

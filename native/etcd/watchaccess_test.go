@@ -136,12 +136,12 @@ func TestWatchesCreatedInQuickSuccessionShareOneReadBarrier(t *testing.T) {
 			return nil
 		})
 		for range 30 {
-			require.NoError(t, stream.catchUpNode(t.Context(), endpoint{node: newBackend(node)}))
+			require.NoError(t, stream.catchUpNode(t.Context(), serviceBase{node: newBackend(node)}))
 			time.Sleep(time.Millisecond)
 		}
 		require.Equal(t, 1, node.confirmations())
-		time.Sleep(barrierReuseTime)
-		require.NoError(t, stream.catchUpNode(t.Context(), endpoint{node: newBackend(node)}))
+		time.Sleep(readBarrierReuseTime)
+		require.NoError(t, stream.catchUpNode(t.Context(), serviceBase{node: newBackend(node)}))
 		require.Equal(t, 2, node.confirmations())
 	})
 }

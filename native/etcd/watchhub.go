@@ -11,19 +11,20 @@ import (
 )
 
 const (
-	// dispatchBytes is roughly how many bytes of events are distributed to the watchers at a time.
-	dispatchBytes = 1 << 20
-	// maxStreamBytes limits the bytes queued for one client. Beyond it, the client's watchers start
-	// to lag: they keep only their position in the history, and read the events later.
-	maxStreamBytes = 4 << 20
-	// maxHubBytes limits the bytes queued for all clients together. Beyond it, only streams with an
-	// empty queue receive more events.
-	maxHubBytes = 64 << 20
-	// messageBytes is the estimated size of a message without its events.
-	messageBytes = 256
-	// fragmentBytes is the maximum size of a message for a watch that allows fragmentation. It
+	// watchDispatchBytes is roughly how many bytes of events are distributed to the watchers at a
+	// time.
+	watchDispatchBytes = 1 << 20
+	// maxStreamQueueBytes limits the bytes queued for one client. Beyond it, the client's watchers
+	// start to lag: they keep only their position in the history, and read the events later.
+	maxStreamQueueBytes = 4 << 20
+	// maxTotalQueueBytes limits the bytes queued for all clients together. Beyond it, only streams
+	// with an empty queue receive more events.
+	maxTotalQueueBytes = 64 << 20
+	// watchResponseOverhead is the estimated size of a message without its events.
+	watchResponseOverhead = 256
+	// watchFragmentBytes is the maximum size of a message for a watch that allows fragmentation. It
 	// matches etcd's limit, and is half of the default receive limit of gRPC clients.
-	fragmentBytes = 2 << 20
+	watchFragmentBytes = 2 << 20
 )
 
 // watchHub reads a node's new events once for all watchers that are up to date. It runs as long as
@@ -40,15 +41,15 @@ type watchHub struct {
 	err    error
 	// authority checks the permissions of running watches; nil if the node does not support users.
 	authority Authority
-	// source provides copies of the store to lagging watchers. It is nil if the node passes a copy
-	// to the hub with every change.
-	source stateNode
+	// storeCopier provides copies of the store to lagging watchers. It is nil if the node passes a
+	// copy to the hub with every change.
+	storeCopier storeCopier
 
 	mu               sync.Mutex
-	store            *kv.Store     // newest copy of the store, if there is no source
-	stats            kv.Stats      // only the revisions are current; zero before the first copy
-	auth             *kv.Auth      // the permissions against which all watches have been checked
-	touchedGroups    []*watchGroup // reused by dispatch
+	store            *kv.Store     // newest copy of the store, if there is no storeCopier
+	storeStats       kv.Stats      // only the revisions are current; zero before the first copy
+	lastCheckedAuth  *kv.Auth      // the permissions against which all watches have been checked
+	groupsWithEvents []*watchGroup // reused by dispatch
 	dispatchedRev    int64         // revision up to which events have been distributed
 	index            *watchIndex
 	streams          map[*watchStream]struct{}
@@ -60,15 +61,15 @@ type watchHub struct {
 // watcher is one watch of a stream. The hub's mu guards it.
 type watcher struct {
 	kv.Watch
-	fragment      bool // messages may be split within a revision
-	stream        *watchStream
-	id            int64
-	nextRev       kv.Position // all earlier events have been delivered or are not wanted
-	wantsProgress bool        // the client wants progress notifications while the watch is idle
-	idle          bool        // nothing has been sent since the last progress interval ended
+	allowsFragments bool // messages may be split within a revision
+	stream          *watchStream
+	id              int64
+	nextRev         kv.Position // all earlier events have been delivered or are not wanted
+	wantsProgress   bool        // the client wants progress notifications while the watch is idle
+	idle            bool        // nothing has been sent since the last progress interval ended
 
-	group      *watchGroup // the watcher's group in the index; nil while it lags
-	groupIndex int         // index in group.watchers
+	group        *watchGroup // the watcher's group in the index; nil while it lags
+	indexInGroup int         // index in group.watchers
 }
 
 // newWatchHub returns a hub. cancel is the function that stops it.
@@ -90,24 +91,24 @@ func (h *watchHub) isStopped() bool {
 // run subscribes to the node's store, and distributes its events until ctx is done.
 func (h *watchHub) run(ctx context.Context, node *backend) {
 	defer close(h.done)
-	if r := node.own; r != nil {
-		h.source = r // no watcher reads this before the first call of advance
-		h.err = r.FollowEvents(ctx, h.advance, h.advanceBy)
+	if r := node.builtinNode; r != nil {
+		h.storeCopier = r // no watcher reads this before the first call of advanceToStore
+		h.err = r.FollowEvents(ctx, h.advanceToStore, h.advanceWithEvents)
 	} else {
-		h.err = node.follower.Follow(ctx, h.advance)
+		h.err = node.watchSource.Follow(ctx, h.advanceToStore)
 	}
 }
 
-// started reports whether the hub has learned the state of the store.
-func (h *watchHub) started() bool { return h.stats.Revision > 0 }
+// hasStoreState reports whether the hub has learned the state of the store.
+func (h *watchHub) hasStoreState() bool { return h.storeStats.Revision > 0 }
 
-// advanceBy distributes the events of the revisions that directly follow h.dispatchedRev.
-func (h *watchHub) advanceBy(events []kv.Event) {
+// advanceWithEvents distributes the events of the revisions that directly follow h.dispatchedRev.
+func (h *watchHub) advanceWithEvents(events []kv.Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.dispatch(events)
 	h.dispatchedRev = events[len(events)-1].KV.Mod
-	h.stats.Revision = h.dispatchedRev
+	h.storeStats.Revision = h.dispatchedRev
 	h.wakeStreamsAhead()
 	for s := range h.awaitingProgress {
 		s.answerProgress()
@@ -121,25 +122,25 @@ func (h *watchHub) wakeStreamsAhead() {
 	clear(h.streamsAhead)
 }
 
-// advance distributes the new events in store to the watchers that are up to date.
-func (h *watchHub) advance(store *kv.Store) {
+// advanceToStore distributes the new events in store to the watchers that are up to date.
+func (h *watchHub) advanceToStore(store *kv.Store) {
 	newest := store.Stats().Revision
 	h.mu.Lock()
-	first, next := !h.started(), kv.Position{Revision: h.dispatchedRev + 1}
+	first, next := !h.hasStoreState(), kv.Position{Revision: h.dispatchedRev + 1}
 	if first {
 		h.dispatchedRev = newest
 	}
 	// Recheck permissions before publishing the new copy, so that no event written after a
 	// revocation reaches a watch that has lost its permission.
-	if first || accessChanged(h.auth, store.Auth()) {
+	if first || permissionsChanged(h.lastCheckedAuth, store.Auth()) {
 		for s := range h.streams {
 			for _, w := range s.watchers {
 				s.recheckAccess(w, newest)
 			}
 		}
 	}
-	h.stats, h.auth = store.Stats(), store.Auth()
-	if h.source == nil {
+	h.storeStats, h.lastCheckedAuth = store.Stats(), store.Auth()
+	if h.storeCopier == nil {
 		h.store = store
 	}
 	h.wakeStreamsAhead()
@@ -151,10 +152,10 @@ func (h *watchHub) advance(store *kv.Store) {
 	var events []kv.Event
 	for next.Revision <= newest {
 		var code kv.Code
-		events, next, code = store.Watch(&all, next, dispatchBytes, events[:0])
+		events, next, code = store.Watch(&all, next, watchDispatchBytes, events[:0])
 		h.mu.Lock()
 		if code != kv.OK {
-			h.skipGap(newest)
+			h.skipHistoryGap(newest)
 			next.Revision = newest + 1
 		} else {
 			h.dispatch(events)
@@ -167,10 +168,10 @@ func (h *watchHub) advance(store *kv.Store) {
 	}
 }
 
-// skipGap moves the hub past a gap in the history. A gap occurs when this node installs another
-// node's snapshot in which some events are already compacted. Every watcher then has to read the
-// history itself, and so finds out whether it missed any events.
-func (h *watchHub) skipGap(newest int64) {
+// skipHistoryGap moves the hub past a gap in the history. A gap occurs when this node installs
+// another node's snapshot in which some events are already compacted. Every watcher then has to
+// read the history itself, and so finds out whether it missed any events.
+func (h *watchHub) skipHistoryGap(newest int64) {
 	for s := range h.streams {
 		for _, w := range s.watchers {
 			if w.group != nil {
@@ -184,11 +185,11 @@ func (h *watchHub) skipGap(newest int64) {
 // dispatch queues events for the watchers that want them. The events must directly follow
 // h.dispatchedRev, the last revision that has been distributed.
 func (h *watchHub) dispatch(events []kv.Event) {
-	touched := h.touchedGroups[:0]
+	touched := h.groupsWithEvents[:0]
 	for i := range events {
 		e := &events[i]
 		var plain, full *mvccpb.Event // shared by all watchers; full includes the previous pair
-		h.index.visit(e.KV.Key, func(g *watchGroup) {
+		h.index.visitGroupsForKey(e.KV.Key, func(g *watchGroup) {
 			if !g.Wants(e) {
 				return
 			}
@@ -200,22 +201,22 @@ func (h *watchHub) dispatch(events []kv.Event) {
 				made = &full
 			}
 			if *made == nil {
-				*made = watchEvent(e, g.PrevKV)
+				*made = eventToProto(e, g.PrevKV)
 			}
 			g.events = append(g.events, *made)
-			g.bytes += e.Bytes()
+			g.eventBytes += e.Bytes()
 		})
 	}
 	for _, g := range touched {
 		// Iterate backward. A watcher that falls behind is removed from the slice, and the last
 		// element takes its place.
 		for i := len(g.watchers) - 1; i >= 0; i-- {
-			h.enqueue(g.watchers[i], g.events, g.bytes)
+			h.enqueue(g.watchers[i], g.events, g.eventBytes)
 		}
-		g.events, g.bytes = nil, 0 // the queued messages still use the slice, so do not reuse it
+		g.events, g.eventBytes = nil, 0 // not reused, because the queued messages refer to it
 	}
 	clear(touched)
-	h.touchedGroups = touched
+	h.groupsWithEvents = touched
 }
 
 // enqueue delivers new events to a watcher. If too many bytes are already queued, it marks the
@@ -230,12 +231,12 @@ func (h *watchHub) enqueue(w *watcher, events []*mvccpb.Event, bytes int) {
 		}
 	}
 	s := w.stream
-	if s.queuedBytes > 0 && (s.queuedBytes+bytes > maxStreamBytes ||
-		h.queuedBytes+bytes > maxHubBytes) {
+	if s.queuedBytes > 0 && (s.queuedBytes+bytes > maxStreamQueueBytes ||
+		h.queuedBytes+bytes > maxTotalQueueBytes) {
 		h.markLagging(w)
 		return
 	}
-	s.deliver(w, events, events[len(events)-1].Kv.ModRevision, bytes)
+	s.queueEvents(w, events, events[len(events)-1].Kv.ModRevision, bytes)
 }
 
 // markLagging moves an up-to-date watcher from the index to its stream's lagging list. From there
@@ -243,30 +244,30 @@ func (h *watchHub) enqueue(w *watcher, events []*mvccpb.Event, bytes int) {
 func (h *watchHub) markLagging(w *watcher) {
 	h.index.remove(w)
 	w.nextRev.Revision = max(w.nextRev.Revision, h.dispatchedRev+1)
-	w.stream.lagging = append(w.stream.lagging, w)
+	w.stream.laggingWatchers = append(w.stream.laggingWatchers, w)
 	w.stream.wakeUp()
 }
 
 // addWatcher adds w to the index of up-to-date watchers, or to its stream's list of lagging
 // watchers if it still needs earlier events. It reports whether w is up to date.
 func (h *watchHub) addWatcher(w *watcher) bool {
-	if h.started() && w.nextRev.Revision > h.dispatchedRev {
+	if h.hasStoreState() && w.nextRev.Revision > h.dispatchedRev {
 		h.index.add(w)
 		return true
 	}
-	w.stream.lagging = append(w.stream.lagging, w)
+	w.stream.laggingWatchers = append(w.stream.laggingWatchers, w)
 	w.stream.wakeUp()
 	return false
 }
 
-// hasReached reports whether the hub's view of the store is at least as recent as stats.
-func (h *watchHub) hasReached(stats *kv.Stats) bool {
-	return h.started() && h.stats.Revision >= stats.Revision &&
-		h.stats.CompactRevision >= stats.CompactRevision
+// hasReachedRevisions reports whether the hub's view of the store is at least as recent as stats.
+func (h *watchHub) hasReachedRevisions(stats *kv.Stats) bool {
+	return h.hasStoreState() && h.storeStats.Revision >= stats.Revision &&
+		h.storeStats.CompactRevision >= stats.CompactRevision
 }
 
-// watchEvent converts e to etcd's event type. It allocates the event and its pairs together.
-func watchEvent(e *kv.Event, withPrev bool) *mvccpb.Event {
+// eventToProto converts e to etcd's event type. It allocates the event and its pairs together.
+func eventToProto(e *kv.Event, withPrev bool) *mvccpb.Event {
 	type plain struct {
 		event mvccpb.Event
 		kv    mvccpb.KeyValue

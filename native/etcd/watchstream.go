@@ -15,45 +15,45 @@ import (
 )
 
 const (
-	// catchUpBytes is roughly how many bytes of events a lagging watcher reads at a time.
-	catchUpBytes = 64 << 10
-	// maxWatchers is the maximum number of watches on one stream.
-	maxWatchers = 100_000
-	// anyWatch is the watch ID in responses that concern no watch, or all watches of a stream.
-	anyWatch = -1
+	// watchCatchUpBytes is roughly how many bytes of events a lagging watcher reads at a time.
+	watchCatchUpBytes = 64 << 10
+	// maxWatchersPerStream is the maximum number of watches on one stream.
+	maxWatchersPerStream = 100_000
+	// noWatchID is the watch ID in responses that concern no watch, or all watches of a stream.
+	noWatchID = -1
 )
 
 // watchStream holds one client's watches and the messages waiting to be sent to it.
 type watchStream struct {
-	hub        *watchHub
-	wake       chan struct{} // signaled when the sending goroutine has work
-	spaceFreed chan struct{} // signaled when sent messages have freed space in the queue
+	hub             *watchHub
+	wake            chan struct{} // signaled when the sending goroutine has work
+	queueSpaceFreed chan struct{} // signaled when sent messages have freed space in the queue
 
 	callerRevoked chan struct{} // signaled when the caller is no longer a valid user
 
 	// Only the receiving goroutine uses these two fields.
-	lastBarrier time.Time // when the last successful check with the leader ended
-	noLeader    bool      // the last such check found no leader
+	lastReadBarrierAt time.Time // when the last successful check with the leader ended
+	noLeader          bool      // the last such check found no leader
 
 	// The hub's mu guards the rest.
-	caller        kv.Caller // the user whose permissions apply to the watches
-	watchers      map[int64]*watcher
-	lastID        int64 // the last watch ID that the server assigned
-	lagging       []*watcher
-	queue         []*pb.WatchResponse
-	queuedBytes   int   // bytes that are queued or being sent
-	sendingBytes  int   // bytes that are being sent
-	progressRev   int64 // minimum revision for the pending progress response; 0 if none is pending
-	wantsProgress bool  // some watcher wants progress notifications
-	// statsAtCreate is the state of the store when the client created its latest watch. Watchers
-	// that read the history wait until the hub's view of the store is at least as recent. Otherwise
-	// they could overlook a write or a compaction that the client has already seen.
-	statsAtCreate kv.Stats
+	caller          kv.Caller // the user whose permissions apply to the watches
+	watchers        map[int64]*watcher
+	lastWatchID     int64 // the last watch ID that the server assigned
+	laggingWatchers []*watcher
+	queue           []*pb.WatchResponse
+	queuedBytes     int   // bytes that are queued or being sent
+	sendingBytes    int   // bytes that are being sent
+	progressRev     int64 // minimum revision for the pending progress response, or 0
+	wantsProgress   bool  // some watcher wants progress notifications
+	// storeStatsAtCreate is the state of the store when the client created its latest watch.
+	// Watchers that read the history wait until the hub's view of the store is at least as recent.
+	// Otherwise they could overlook a write or a compaction that the client has already seen.
+	storeStatsAtCreate kv.Stats
 }
 
 func (h *watchHub) openStream() *watchStream {
-	s := &watchStream{hub: h, wake: make(chan struct{}, 1), spaceFreed: make(chan struct{}, 1),
-		callerRevoked: make(chan struct{}, 1), watchers: map[int64]*watcher{}, lastID: -1}
+	s := &watchStream{hub: h, wake: make(chan struct{}, 1), queueSpaceFreed: make(chan struct{}, 1),
+		callerRevoked: make(chan struct{}, 1), watchers: map[int64]*watcher{}, lastWatchID: -1}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.streams[s] = struct{}{}
@@ -70,7 +70,7 @@ func (h *watchHub) closeStream(s *watchStream) int {
 		}
 	}
 	h.queuedBytes -= s.queuedBytes
-	s.watchers, s.lagging, s.queue, s.queuedBytes = nil, nil, nil, 0
+	s.watchers, s.laggingWatchers, s.queue, s.queuedBytes = nil, nil, nil, 0
 	delete(h.streams, s)
 	delete(h.awaitingProgress, s)
 	delete(h.streamsAhead, s)
@@ -84,8 +84,8 @@ func (s *watchStream) wakeUp() {
 	}
 }
 
-// receive handles the client's requests until the client stops sending or an error occurs.
-func (s *watchStream) receive(stream pb.Watch_WatchServer, server *watchServer) error {
+// receiveLoop handles the client's requests until the client stops sending or an error occurs.
+func (s *watchStream) receiveLoop(stream pb.Watch_WatchServer, server *watchServer) error {
 	done := stream.Context().Done()
 	for {
 		r, err := stream.Recv()
@@ -95,54 +95,54 @@ func (s *watchStream) receive(stream pb.Watch_WatchServer, server *watchServer) 
 		// Stop handling requests from a client that does not read its responses. Queued events
 		// alone never reach this limit. The margin is needed because a client may send many
 		// requests before it resumes reading.
-		for s.hasQueued(2 * maxStreamBytes) {
+		for s.hasQueuedBytes(2 * maxStreamQueueBytes) {
 			select {
-			case <-s.spaceFreed:
+			case <-s.queueSpaceFreed:
 			case <-done:
 				return stream.Context().Err()
 			}
 		}
 		// A negative start revision is refused regardless of the caller, as in etcd.
 		if create := r.GetCreateRequest(); create != nil && create.StartRevision >= 0 {
-			err = s.authorizeWatch(stream.Context(), server.endpoint, create)
+			err = s.authorizeWatch(stream.Context(), server.serviceBase, create)
 		}
-		switch now := server.node.follower.Stats(); {
+		switch now := server.node.watchSource.Stats(); {
 		case err == nil:
-			s.handle(r, now)
+			s.handleRequest(r, now)
 		// End the stream, so that the client tries another member.
 		case status.Code(err) == codes.Unavailable:
-			return catchUpError(err)
+			return retryableCatchUpError(err)
 		default:
-			s.deny(err, now.Revision)
+			s.refuseWatch(err, now.Revision)
 		}
 	}
 }
 
-// deny tells the client that its request to create a watch was refused, and why.
-func (s *watchStream) deny(why error, now int64) {
+// refuseWatch tells the client that its request to create a watch was refused, and why.
+func (s *watchStream) refuseWatch(why error, now int64) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	if s.watchers != nil {
-		s.refuse(why.Error(), now)
+		s.refuseWatchLocked(why.Error(), now)
 	}
 }
 
-func (s *watchStream) refuse(why string, now int64) {
-	s.push(&pb.WatchResponse{WatchId: anyWatch, Created: true, Canceled: true, CancelReason: why},
-		now, 0)
+func (s *watchStream) refuseWatchLocked(why string, now int64) {
+	s.queueResponse(&pb.WatchResponse{WatchId: noWatchID, Created: true, Canceled: true,
+		CancelReason: why}, now, 0)
 }
 
-// hasQueued reports whether at least the given number of bytes are waiting to be sent to the
+// hasQueuedBytes reports whether at least the given number of bytes are waiting to be sent to the
 // client.
-func (s *watchStream) hasQueued(bytes int) bool {
+func (s *watchStream) hasQueuedBytes(bytes int) bool {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	return s.queuedBytes >= bytes
 }
 
-// handle executes a client's request. now is the store's current state. As in etcd, unknown
+// handleRequest executes a client's request. now is the store's current state. As in etcd, unknown
 // requests are ignored.
-func (s *watchStream) handle(r *pb.WatchRequest, now kv.Stats) {
+func (s *watchStream) handleRequest(r *pb.WatchRequest, now kv.Stats) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	if s.watchers == nil { // the stream has been closed in the meantime
@@ -150,10 +150,10 @@ func (s *watchStream) handle(r *pb.WatchRequest, now kv.Stats) {
 	}
 	switch {
 	case r.GetCreateRequest() != nil:
-		s.statsAtCreate = now
-		s.create(r.GetCreateRequest(), now.Revision)
+		s.storeStatsAtCreate = now
+		s.createWatch(r.GetCreateRequest(), now.Revision)
 	case r.GetCancelRequest() != nil:
-		s.cancel(r.GetCancelRequest().WatchId, "", now.Revision)
+		s.cancelWatch(r.GetCancelRequest().WatchId, "", now.Revision)
 	case r.GetProgressRequest() != nil:
 		s.progressRev = now.Revision
 		s.hub.awaitingProgress[s] = struct{}{}
@@ -161,32 +161,32 @@ func (s *watchStream) handle(r *pb.WatchRequest, now kv.Stats) {
 	}
 }
 
-func (s *watchStream) create(r *pb.WatchCreateRequest, now int64) {
-	w := &watcher{Watch: watchOf(r), fragment: r.Fragment, stream: s, id: r.WatchId,
+func (s *watchStream) createWatch(r *pb.WatchCreateRequest, now int64) {
+	w := &watcher{Watch: watchFromProto(r), allowsFragments: r.Fragment, stream: s, id: r.WatchId,
 		nextRev: kv.Position{Revision: r.StartRevision}, wantsProgress: r.ProgressNotify,
 		idle: true}
 	if why := s.refusalReason(w); why != "" {
-		s.refuse(why, now)
+		s.refuseWatchLocked(why, now)
 		return
 	}
 	if w.id == 0 {
-		for s.lastID++; s.watchers[s.lastID] != nil; {
-			s.lastID++
+		for s.lastWatchID++; s.watchers[s.lastWatchID] != nil; {
+			s.lastWatchID++
 		}
-		w.id = s.lastID
+		w.id = s.lastWatchID
 	}
 	if w.nextRev.Revision == 0 {
 		w.nextRev.Revision = now + 1
 	}
 	s.watchers[w.id] = w
 	s.wantsProgress = s.wantsProgress || w.wantsProgress
-	s.push(&pb.WatchResponse{WatchId: w.id, Created: true}, now, 0)
+	s.queueResponse(&pb.WatchResponse{WatchId: w.id, Created: true}, now, 0)
 	s.hub.addWatcher(w)
 	s.recheckAccess(w, now) // the permission may have been revoked since authorizeWatch
 }
 
-// watchOf converts a create request to the keys and filters that it watches.
-func watchOf(r *pb.WatchCreateRequest) kv.Watch {
+// watchFromProto converts a create request to the keys and filters that it watches.
+func watchFromProto(r *pb.WatchCreateRequest) kv.Watch {
 	w := kv.Watch{Key: r.Key, End: r.RangeEnd, PrevKV: r.PrevKv}
 	if len(w.Key) == 0 {
 		w.Key = []byte{0} // the smallest possible key
@@ -210,22 +210,22 @@ func (s *watchStream) refusalReason(w *watcher) string {
 	case w.id != 0 && s.watchers[w.id] != nil:
 		return "mvcc: duplicate watch ID provided on the WatchStream"
 	case w.Check() != kv.OK:
-		return longKey(max(len(w.Key), len(w.End)))
-	case len(s.watchers) >= maxWatchers:
-		return fmt.Sprintf("synod: at most %d watches on one stream", maxWatchers)
+		return keyTooLargeMessage(max(len(w.Key), len(w.End)))
+	case len(s.watchers) >= maxWatchersPerStream:
+		return fmt.Sprintf("synod: at most %d watches on one stream", maxWatchersPerStream)
 	}
 	return ""
 }
 
-// cancel ends a watch and notifies the client. why is empty if the client requested the
+// cancelWatch ends a watch and notifies the client. why is empty if the client requested the
 // cancellation.
-func (s *watchStream) cancel(id int64, why string, now int64) {
+func (s *watchStream) cancelWatch(id int64, why string, now int64) {
 	w := s.watchers[id]
 	if w == nil {
 		return
 	}
 	s.removeWatch(w)
-	s.push(&pb.WatchResponse{WatchId: id, Canceled: true, CancelReason: why}, now, 0)
+	s.queueResponse(&pb.WatchResponse{WatchId: id, Canceled: true, CancelReason: why}, now, 0)
 	s.answerProgress()
 }
 
@@ -237,32 +237,33 @@ func (s *watchStream) removeWatch(w *watcher) {
 	}
 }
 
-// push queues a message. eventBytes is the size of its events, which counts toward the queue
-// limits.
-func (s *watchStream) push(r *pb.WatchResponse, revision int64, eventBytes int) {
+// queueResponse queues a message. eventBytes is the size of its events, which counts toward the
+// queue limits.
+func (s *watchStream) queueResponse(r *pb.WatchResponse, revision int64, eventBytes int) {
 	r.Header = &pb.ResponseHeader{Revision: revision}
 	s.queue = append(s.queue, r)
-	s.queuedBytes += eventBytes + messageBytes
-	s.hub.queuedBytes += eventBytes + messageBytes
+	s.queuedBytes += eventBytes + watchResponseOverhead
+	s.hub.queuedBytes += eventBytes + watchResponseOverhead
 	s.wakeUp()
 }
 
-// deliver queues events for a watcher. They must include all its remaining events up to revision.
-func (s *watchStream) deliver(w *watcher, events []*mvccpb.Event, revision int64, bytes int) {
+// queueEvents queues events for a watcher. They must include all its remaining events up to
+// revision.
+func (s *watchStream) queueEvents(w *watcher, events []*mvccpb.Event, revision int64, bytes int) {
 	w.idle = false
-	if w.fragment && bytes > fragmentBytes {
-		for n := fragmentLen(events); n < len(events); n = fragmentLen(events) {
+	if w.allowsFragments && bytes > watchFragmentBytes {
+		for n := eventsInNextFragment(events); n < len(events); n = eventsInNextFragment(events) {
 			part := &pb.WatchResponse{WatchId: w.id, Events: events[:n], Fragment: true}
-			s.push(part, revision, 0)
+			s.queueResponse(part, revision, 0)
 			events = events[n:]
 		}
 	}
-	s.push(&pb.WatchResponse{WatchId: w.id, Events: events}, revision, bytes)
+	s.queueResponse(&pb.WatchResponse{WatchId: w.id, Events: events}, revision, bytes)
 }
 
-// fragmentLen returns how many events fit into one message, at least one.
-func fragmentLen(events []*mvccpb.Event) int {
-	remaining := fragmentBytes - messageBytes
+// eventsInNextFragment returns how many events fit into one message, at least one.
+func eventsInNextFragment(events []*mvccpb.Event) int {
+	remaining := watchFragmentBytes - watchResponseOverhead
 	for i, e := range events {
 		const tagBytes = 6 // upper bound on the protobuf tag and length before each event
 		if remaining -= e.Size() + tagBytes; remaining < 0 && i > 0 {
@@ -282,7 +283,7 @@ func (s *watchStream) takeQueued() (messages []*pb.WatchResponse, notify bool) {
 	s.sendingBytes = s.queuedBytes
 	messages, s.queue = s.queue, nil
 	select {
-	case s.spaceFreed <- struct{}{}:
+	case s.queueSpaceFreed <- struct{}{}:
 	default:
 	}
 	return messages, s.wantsProgress
@@ -293,7 +294,7 @@ func (s *watchStream) takeQueued() (messages []*pb.WatchResponse, notify bool) {
 // revision. The revision must be at least the store's revision at the time of the request. No watch
 // may be ahead of it either, which happens if the client resumed from a more up-to-date node.
 func (s *watchStream) answerProgress() {
-	if s.progressRev == 0 || len(s.lagging) > 0 || !s.hub.started() ||
+	if s.progressRev == 0 || len(s.laggingWatchers) > 0 || !s.hub.hasStoreState() ||
 		s.hub.dispatchedRev < s.progressRev {
 		return
 	}
@@ -306,7 +307,7 @@ func (s *watchStream) answerProgress() {
 	s.progressRev = 0
 	delete(s.hub.awaitingProgress, s)
 	if len(s.watchers) > 0 { // as in etcd, a stream without watches gets no response
-		s.push(&pb.WatchResponse{WatchId: anyWatch}, s.hub.dispatchedRev, 0)
+		s.queueResponse(&pb.WatchResponse{WatchId: noWatchID}, s.hub.dispatchedRev, 0)
 	}
 }
 
@@ -318,24 +319,24 @@ func (s *watchStream) notifyProgress() {
 	for _, w := range s.watchers {
 		if w.wantsProgress && w.idle && w.group != nil &&
 			w.nextRev.Revision <= s.hub.dispatchedRev+1 {
-			s.push(&pb.WatchResponse{WatchId: w.id}, s.hub.dispatchedRev, 0)
+			s.queueResponse(&pb.WatchResponse{WatchId: w.id}, s.hub.dispatchedRev, 0)
 		}
 		w.idle = true
 	}
 }
 
-// catchUp reads history for the lagging watchers until one of them has queued a message. It fails
-// if the node no longer serves reads.
-func (s *watchStream) catchUp() error {
+// catchUpWatchers reads history for the lagging watchers until one of them has queued a message. It
+// fails if the node no longer serves reads.
+func (s *watchStream) catchUpWatchers() error {
 	h := s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(s.lagging) > 0 && !h.hasReached(&s.statsAtCreate) {
+	if len(s.laggingWatchers) > 0 && !h.hasReachedRevisions(&s.storeStatsAtCreate) {
 		h.streamsAhead[s] = struct{}{}
 		return nil
 	}
-	for len(s.lagging) > 0 && s.queuedBytes == s.sendingBytes {
-		w := s.lagging[0]
+	for len(s.laggingWatchers) > 0 && s.queuedBytes == s.sendingBytes {
+		w := s.laggingWatchers[0]
 		if s.watchers[w.id] == w { // otherwise the watch has been canceled
 			if err := s.readHistory(w); err != nil {
 				return err
@@ -343,10 +344,10 @@ func (s *watchStream) catchUp() error {
 		}
 		// Remove w from the list only after the read. The read releases the lock, and an empty list
 		// would let answerProgress report that all watches are up to date.
-		s.lagging[0] = nil
-		s.lagging = s.lagging[1:]
+		s.laggingWatchers[0] = nil
+		s.laggingWatchers = s.laggingWatchers[1:]
 	}
-	if len(s.lagging) > 0 {
+	if len(s.laggingWatchers) > 0 {
 		s.wakeUp()
 	}
 	s.answerProgress()
@@ -365,20 +366,20 @@ func (s *watchStream) readHistory(w *watcher) (err error) {
 	store := h.store
 	h.mu.Unlock()
 	if store == nil {
-		if store, _, err = h.source.State(); err != nil {
+		if store, _, err = h.storeCopier.State(); err != nil {
 			h.mu.Lock()
 			return err
 		}
 	}
-	events, next, code := store.Watch(&w.Watch, w.nextRev, catchUpBytes, nil)
+	events, next, code := store.Watch(&w.Watch, w.nextRev, watchCatchUpBytes, nil)
 	reported, bytes := make([]*mvccpb.Event, len(events)), 0
 	for i := range events {
-		reported[i] = watchEvent(&events[i], w.PrevKV)
+		reported[i] = eventToProto(&events[i], w.PrevKV)
 		bytes += events[i].Bytes()
 	}
 	h.mu.Lock()
 	// The copy may be ahead of the hub, and hold events from after a revocation.
-	if s.watchers[w.id] == w && accessChanged(h.auth, store.Auth()) {
+	if s.watchers[w.id] == w && permissionsChanged(h.lastCheckedAuth, store.Auth()) {
 		s.recheckAccess(w, store.Stats().Revision)
 	}
 	if s.watchers[w.id] != w {
@@ -386,13 +387,13 @@ func (s *watchStream) readHistory(w *watcher) (err error) {
 	}
 	if code != kv.OK {
 		// The watch ID stays in use until the client also cancels the watch.
-		s.push(&pb.WatchResponse{
+		s.queueResponse(&pb.WatchResponse{
 			WatchId: w.id, Canceled: true, CompactRevision: store.Stats().CompactRevision,
 		}, 0, 0)
 		return nil
 	}
 	if len(events) > 0 {
-		s.deliver(w, reported, next.Revision-1, bytes)
+		s.queueEvents(w, reported, next.Revision-1, bytes)
 	}
 	w.nextRev = next
 	h.addWatcher(w)

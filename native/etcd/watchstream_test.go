@@ -20,7 +20,7 @@ func TestWatchProgressNeverOvertakesEvents(t *testing.T) {
 			Key: fmt.Append(nil, i)}}), nil)
 	}
 	h := newWatchHub(func() {})
-	h.advance(store)
+	h.advanceToStore(store)
 	last := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: fmt.Append(nil, writes-1), RangeEnd: []byte{0},
 			StartRevision: 1}}}
@@ -32,12 +32,12 @@ func TestWatchProgressNeverOvertakesEvents(t *testing.T) {
 // progressWhileItReads makes a stream read the history for a watch with one event, while
 // continually requesting its progress.
 func progressWhileItReads(t *testing.T, s *watchStream, watch *pb.WatchRequest, now kv.Stats) {
-	s.handle(watch, now)
+	s.handleRequest(watch, now)
 	s.takeQueued()
 	caughtUp := make(chan struct{})
 	go func() {
 		defer close(caughtUp)
-		assert.NoError(t, s.catchUp())
+		assert.NoError(t, s.catchUpWatchers())
 	}()
 	ask := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
 		ProgressRequest: &pb.WatchProgressRequest{}}}
@@ -47,7 +47,7 @@ func progressWhileItReads(t *testing.T, s *watchStream, watch *pb.WatchRequest, 
 			asking = false
 		default:
 		}
-		s.handle(ask, now)
+		s.handleRequest(ask, now)
 	}
 	messages, _ := s.takeQueued()
 	require.Greater(t, len(messages), 1)
@@ -58,22 +58,22 @@ func TestWatchProgressDoesNotGoBackOnALaggingNode(t *testing.T) {
 	t.Parallel()
 	store := kv.New(kv.Limits{})
 	h := newWatchHub(func() {})
-	h.advance(store.Clone())
+	h.advanceToStore(store.Clone())
 	s := h.openStream()
 	const heard = 4
-	s.handle(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+	s.handleRequest(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("a"), StartRevision: heard + 1,
 			ProgressNotify: true}}}, store.Stats())
 	s.takeQueued()
 	for store.Stats().Revision < heard {
-		s.handle(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
+		s.handleRequest(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
 			ProgressRequest: &pb.WatchProgressRequest{}}}, store.Stats())
 		s.notifyProgress()
 		messages, _ := s.takeQueued()
 		require.Empty(t, messages, "at revision %d", store.Stats().Revision)
 		store.Apply(kv.AppendRequest(nil, &kv.Request{Op: kv.OpPut,
 			Put: kv.Put{Key: []byte("b")}}), nil)
-		h.advance(store.Clone())
+		h.advanceToStore(store.Clone())
 	}
 	s.notifyProgress()
 	messages, _ := s.takeQueued()
@@ -86,19 +86,19 @@ func TestWatchProgressDoesNotGoBackOnALaggingNode(t *testing.T) {
 func TestLaggingWatchIsCanceledIfItsPermissionWasJustRevoked(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
-	r, root := u.node.(replica), u.as("root")
+	r, root := u.node.(nodeAdapter), u.as("root")
 	store, _, err := r.State()
 	require.NoError(t, err)
 	h := newWatchHub(func() {})
-	h.source, h.authority = r, r
-	h.advance(store)
+	h.storeCopier, h.authority = r, r
+	h.advanceToStore(store)
 	s := h.openStream()
-	s.caller, s.statsAtCreate = kv.Caller{User: "bob"}, store.Stats()
-	s.create(&pb.WatchCreateRequest{Key: []byte("bob"), StartRevision: 1}, h.dispatchedRev)
+	s.caller, s.storeStatsAtCreate = kv.Caller{User: "bob"}, store.Stats()
+	s.createWatch(&pb.WatchCreateRequest{Key: []byte("bob"), StartRevision: 1}, h.dispatchedRev)
 	s.takeQueued()
 	u.ok(u.RoleRevokePermission(root, "bob", "bob", "c"))
 	u.ok(u.Put(root, "bob", "secret"))
-	require.NoError(t, s.catchUp())
+	require.NoError(t, s.catchUpWatchers())
 	messages, _ := s.takeQueued()
 	require.Len(t, messages, 1)
 	require.True(t, messages[0].Canceled)

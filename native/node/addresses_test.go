@@ -97,7 +97,7 @@ func TestNodesReconnectWithoutConfiguredAddresses(t *testing.T) {
 	do(t, c.nodes[c.leader()], put("a", "1"))
 }
 
-func TestNodeWithoutPeerAddressesReportsItAndIsFound(t *testing.T) {
+func TestNodeReportsMissingPeerAddressesAndIsFoundByPeers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

@@ -98,7 +98,7 @@ func TestJoiningNodeIsALearnerUntilItIsAdded(t *testing.T) {
 	require.True(t, c.nodes[4].Status().Votes, "its log says who it is")
 }
 
-func TestWipedInitialMemberRejoinsThroughReplace(t *testing.T) {
+func TestWipedInitialMemberRejoinsThroughMemberReplacement(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

@@ -18,13 +18,13 @@ var storeLimits = kv.Limits{Sessions: 64, Window: 2 * base.PendingCommands, Repl
 // The feature levels to which a node raises its cluster automatically, when it first needs the
 // feature. Package kv lists the features of each level.
 const (
-	levelOfAlarms    = 1 // also removes the store's own limit on its size
-	levelOfPlans     = 2
-	levelOfWitnesses = 3
+	alarmFeatureLevel      = 1 // also removes the store's own limit on its size
+	memberPlanFeatureLevel = 2
+	witnessFeatureLevel    = 3
 )
 
-// codec implements base.Codec for the store's commands and files.
-type codec struct{}
+// storeCodec implements base.Codec for the store's commands and files.
+type storeCodec struct{}
 
 var storeFormat = base.Format{
 	Magic: "synodnd2",
@@ -32,7 +32,7 @@ var storeFormat = base.Format{
 	Digest: fmt.Sprintf("{Sessions:%d Window:%d ReplyBytes:%d Leases:%d Bytes:%d}",
 		storeLimits.Sessions, storeLimits.Window, storeLimits.ReplyBytes, storeLimits.Leases,
 		storeLimits.Bytes),
-	Level: kv.Level, PlanLevel: levelOfPlans, WitnessLevel: levelOfWitnesses,
+	Level: kv.Level, PlanLevel: memberPlanFeatureLevel, WitnessLevel: witnessFeatureLevel,
 	RemovalLevel: kv.LargeLevel,
 }
 
@@ -40,27 +40,27 @@ var noopCommand = kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
 	Range: kv.Range{Key: []byte{0}, CountOnly: true}})
 
 // Format implements base.Codec.
-func (codec) Format() base.Format { return storeFormat }
+func (storeCodec) Format() base.Format { return storeFormat }
 
 // Load implements base.Codec.
-func (codec) Load(r io.Reader) (base.Image, error) { return loadStore(r) }
+func (storeCodec) Load(r io.Reader) (base.Image, error) { return loadStore(r) }
 
 // NoopCommand implements base.Codec.
-func (codec) NoopCommand() []byte { return noopCommand }
+func (storeCodec) NoopCommand() []byte { return noopCommand }
 
 // LevelCommand implements base.Codec.
-func (codec) LevelCommand(level uint16) []byte {
+func (storeCodec) LevelCommand(level uint16) []byte {
 	return kv.AppendRequest(nil, &kv.Request{Op: kv.OpLevel, Level: level})
 }
 
 // MemoCommand implements base.Codec.
-func (codec) MemoCommand(old, new []byte) []byte {
+func (storeCodec) MemoCommand(old, new []byte) []byte {
 	return kv.AppendRequest(nil, &kv.Request{Op: kv.OpMemo,
 		Memo: &kv.MemoChange{Old: old, New: new}})
 }
 
 // MemoWasSet implements base.Codec.
-func (codec) MemoWasSet(response []byte) (bool, error) {
+func (storeCodec) MemoWasSet(response []byte) (bool, error) {
 	var r kv.Response
 	if err := kv.DecodeResponse(response, &r); err != nil {
 		return false, err
@@ -72,18 +72,18 @@ func (codec) MemoWasSet(response []byte) (bool, error) {
 }
 
 // IsQuick implements base.QuickMachine.
-func (codec) IsQuick(command []byte) bool { return kv.Quick(command) }
+func (storeCodec) IsQuick(command []byte) bool { return kv.Quick(command) }
 
 // IsUrgent implements base.Codec. Renewals go first, so that a lease does not expire because its
 // renewal waits behind writes. The other urgent commands are the steps of a membership change.
-func (codec) IsUrgent(command []byte) bool {
+func (storeCodec) IsUrgent(command []byte) bool {
 	op := kv.OpOf(command)
 	return op == kv.OpLeaseKeepAlive || op == kv.OpMemo || op == kv.OpLevel ||
 		bytes.Equal(command, noopCommand)
 }
 
 // MustHold reports whether a command may change users, roles or announced membership changes.
-func (codec) MustHold(command []byte) bool {
+func (storeCodec) MustHold(command []byte) bool {
 	switch kv.OpOf(command) {
 	case kv.OpMemo:
 		return true
@@ -97,22 +97,22 @@ func (codec) MustHold(command []byte) bool {
 	return false
 }
 
-// shownValueBytes is how much of a key or a value a trace shows.
-const shownValueBytes = 64
+// maxTracedValueBytes is how much of a key or a value a trace shows.
+const maxTracedValueBytes = 64
 
 // Describe returns a short description of a store command, for traces.
-func (codec) Describe(command []byte) string {
+func (storeCodec) Describe(command []byte) string {
 	var r kv.Request
 	if kv.DecodeRequest(command, &r) != nil {
 		return "malformed"
 	}
 	switch r.Op {
 	case kv.OpPut:
-		return "put " + truncateText(r.Put.Key) + "=" + truncateText(r.Put.Value)
+		return "put " + truncateForTrace(r.Put.Key) + "=" + truncateForTrace(r.Put.Value)
 	case kv.OpRange:
-		return "get " + truncateText(r.Range.Key)
+		return "get " + truncateForTrace(r.Range.Key)
 	case kv.OpDelete:
-		return "delete " + truncateText(r.Delete.Key)
+		return "delete " + truncateForTrace(r.Delete.Key)
 	case kv.OpTxn:
 		return "txn of " + strconv.Itoa(len(r.Txn.Compare)) + " compares"
 	case kv.OpCompact:
@@ -120,11 +120,11 @@ func (codec) Describe(command []byte) string {
 	case kv.OpLeaseGrant:
 		return "grant a lease of " + strconv.FormatInt(r.Lease.TTL, 10) + " s"
 	case kv.OpLeaseRevoke:
-		return "revoke lease " + leaseText(r.Lease.ID)
+		return "revoke lease " + formatLeaseID(r.Lease.ID)
 	case kv.OpLeaseKeepAlive:
-		return "renew " + leasesText(r.Leases)
+		return "renew " + formatLeases(r.Leases)
 	case kv.OpLeaseExpire:
-		return "end " + leasesText(r.Leases)
+		return "end " + formatLeases(r.Leases)
 	case kv.OpAuth: // traces may be public, so omit user and role names
 		return "change users, roles or tokens"
 	case kv.OpPart:
@@ -135,21 +135,21 @@ func (codec) Describe(command []byte) string {
 		return "raise the feature level to " + strconv.Itoa(int(r.Level))
 	case kv.OpAlarm:
 		if r.Clear != (kv.Alarms{}) {
-			return "clear " + alarmText(r.Clear)
+			return "clear " + formatAlarms(r.Clear)
 		}
-		return "raise " + alarmText(r.Raise)
+		return "raise " + formatAlarms(r.Raise)
 	}
 	return "hash"
 }
 
-// leaseText formats a lease ID in hexadecimal, as etcd's tools do.
-func leaseText(id int64) string { return strconv.FormatUint(uint64(id), 16) }
+// formatLeaseID formats a lease ID in hexadecimal, as etcd's tools do.
+func formatLeaseID(id int64) string { return strconv.FormatUint(uint64(id), 16) }
 
-func leasesText(all []kv.Lease) string {
+func formatLeases(all []kv.Lease) string {
 	if len(all) == 1 {
-		return "lease " + leaseText(all[0].ID)
+		return "lease " + formatLeaseID(all[0].ID)
 	}
 	return strconv.Itoa(len(all)) + " leases"
 }
 
-func truncateText(b []byte) string { return string(b[:min(len(b), shownValueBytes)]) }
+func truncateForTrace(b []byte) string { return string(b[:min(len(b), maxTracedValueBytes)]) }

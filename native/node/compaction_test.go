@@ -18,7 +18,7 @@ func compactedAt(s compactionSchedule, hours, leads int) map[int]int64 {
 	asked := map[int]int64{}
 	for minute := range hours * 60 {
 		now := paxos.Time(minute) * paxos.Time(time.Minute)
-		if rev := s.due(now, int64(minute)+1, minute >= leads); rev > 0 {
+		if rev := s.dueRevision(now, int64(minute)+1, minute >= leads); rev > 0 {
 			asked[minute] = rev
 		}
 	}
@@ -26,20 +26,20 @@ func compactedAt(s compactionSchedule, hours, leads int) map[int]int64 {
 }
 
 func TestPeriodicCompactionKeepsHistoryAsEtcdDoes(t *testing.T) {
-	s := newSchedule(&Config{KeepFor: time.Hour}, 0)
+	s := newCompactionSchedule(&Config{KeepFor: time.Hour}, 0)
 	require.Equal(t, map[int]int64{60: 1, 120: 61, 180: 121}, compactedAt(s, 4, 0),
 		"each hour, what was an hour ago")
-	s = newSchedule(&Config{KeepFor: 3 * time.Hour}, 0)
+	s = newCompactionSchedule(&Config{KeepFor: 3 * time.Hour}, 0)
 	require.Equal(t, map[int]int64{180: 1, 240: 61, 300: 121}, compactedAt(s, 6, 0),
 		"a longer time moves on hour by hour")
-	s = newSchedule(&Config{KeepFor: 20 * time.Minute}, 0)
+	s = newCompactionSchedule(&Config{KeepFor: 20 * time.Minute}, 0)
 	require.Equal(t, map[int]int64{46: 27, 66: 47, 86: 67, 106: 87},
 		compactedAt(s, 2, 45), "a new leader knows what was before it led")
-	require.Empty(t, compactedAt(newSchedule(&Config{}, 0), 9, 0))
+	require.Empty(t, compactedAt(newCompactionSchedule(&Config{}, 0), 9, 0))
 }
 
 func TestRevisionCompactionKeepsTheConfiguredCount(t *testing.T) {
-	s := newSchedule(&Config{KeepRevisions: 52}, 0)
+	s := newCompactionSchedule(&Config{KeepRevisions: 52}, 0)
 	require.Equal(t, map[int]int64{55: 4}, compactedAt(s, 1, 0))
 }
 
@@ -60,7 +60,7 @@ func TestCompactionFreesOldVersionsWithoutClientWrites(t *testing.T) {
 		}
 		do(t, n, encode(kv.Request{Op: kv.OpTxn, Txn: &txn}))
 	}
-	do(t, n, compactAt(n.Status().Store.Revision))
+	do(t, n, compactCommand(n.Status().Store.Revision))
 	c.eventually("all nodes to have freed what is old", func() bool {
 		for _, n := range c.nodes {
 			if n.Status().Store.Versions > 2*ops {
@@ -69,6 +69,6 @@ func TestCompactionFreesOldVersionsWithoutClientWrites(t *testing.T) {
 		}
 		return true
 	})
-	require.Less(t, n.Status().Chosen-before, paxos.Slot(50+50*ops/64+2*sweepsPerBatch),
+	require.Less(t, n.Status().Chosen-before, paxos.Slot(50+50*ops/64+2*compactionSweepsPerBatch),
 		"no more commands than it takes")
 }

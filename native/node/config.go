@@ -120,12 +120,12 @@ type Config struct {
 	// read each time the witness is dialed.
 	WitnessSecretFile string
 
-	largeBytes int64  // replaces largeStoreBytes in tests
-	level      uint16 // replaces kv.Level in tests
-	override          // changes the engine's settings in tests and in the simulator
+	largeStoreBytes int64  // replaces largeStoreBytes in tests
+	maxFeatureLevel uint16 // replaces kv.Level in tests
+	engineOverride         // changes the engine's settings in tests and in the simulator
 }
 
-type override = base.Override
+type engineOverride = base.Override
 
 const (
 	// DefaultSnapshotBytes is the default for Config.SnapshotBytes.
@@ -159,21 +159,21 @@ func (c *Config) withDefaults() (*base.Config, error) {
 		return nil, errors.New("node: history can be kept for a time or for a number of " +
 			"revisions, but not both")
 	}
-	cfg := c.settings()
+	cfg := c.engineConfig()
 	return &cfg, cfg.Fill()
 }
 
-// settings returns the fields of c that the replication engine uses.
-func (c *Config) settings() base.Config {
+// engineConfig returns the fields of c that the replication engine uses.
+func (c *Config) engineConfig() base.Config {
 	cfg := base.Config{
 		Dir: c.Dir, Cluster: c.Cluster, Node: c.Node, Peers: c.Peers, Join: c.Join,
 		PeerTLS: c.PeerTLS, PlainPeers: c.PlainPeers, WitnessSecretFile: c.WitnessSecretFile,
 		Election: c.Election, Beat: c.Beat, Limits: c.Limits, Buffered: c.Buffered,
 		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
 		HTTPAddress: c.HTTPAddress, Feed: c.Feed, TraceValues: c.TraceValues,
-		FlightBytes: c.FlightBytes, Record: c.Record, Logger: c.Logger, Codec: codec{},
+		FlightBytes: c.FlightBytes, Record: c.Record, Logger: c.Logger, Codec: storeCodec{},
 		MemoryBytes: c.MemoryBytes, Name: c.Name, Priority: c.Priority, OlderVoters: true,
 	}
-	cfg.Apply(c.override)
+	cfg.Apply(c.engineOverride)
 	return cfg
 }

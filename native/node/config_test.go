@@ -12,16 +12,16 @@ import (
 // Nodes of all versions compare this digest. If it changed for the same limits, old and new nodes
 // would refuse each other.
 func TestLimitsDigestIsStableAcrossVersions(t *testing.T) {
-	c := base.Config{Limits: DefaultLimits(), Codec: codec{}}
+	c := base.Config{Limits: DefaultLimits(), Codec: storeCodec{}}
 	require.Equal(t, uint64(0x6672c58b7dce0ec9), c.Digest())
 	c.Limits = testLimits()
 	require.Equal(t, uint64(0x1f471de9686d006c), c.Digest())
 }
 
-func TestEngineAndTheStoreAgreeOnTheirLimitsAndLevels(t *testing.T) {
+func TestEngineAndStoreAgreeOnLimitsAndFeatureLevels(t *testing.T) {
 	require.Equal(t, kv.MaxCommandBytes, DefaultLimits().EntryBytes)
 	require.Equal(t, kv.MaxMemoBytes, base.MaxMemoBytes)
-	require.Equal(t, storeFormat.PlanLevel, kv.LevelNeeded(codec{}.MemoCommand(nil, nil)))
-	require.EqualValues(t, levelOfAlarms, kv.LevelNeeded(encode(kv.Request{Op: kv.OpAlarm,
+	require.Equal(t, storeFormat.PlanLevel, kv.LevelNeeded(storeCodec{}.MemoCommand(nil, nil)))
+	require.EqualValues(t, alarmFeatureLevel, kv.LevelNeeded(encode(kv.Request{Op: kv.OpAlarm,
 		Raise: kv.Alarms{NoSpace: 1}})))
 }

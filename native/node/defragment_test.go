@@ -20,7 +20,7 @@ func TestDefragmentReturnsWhenHistoryAndOldFilesAreGone(t *testing.T) {
 	}
 	revision := do(t, n, put("a", "last")).Revision
 	require.Greater(t, n.engine.LogStatus().Files, 2)
-	do(t, n, compactAt(revision))
+	do(t, n, compactCommand(revision))
 	var callers sync.WaitGroup
 	for range 3 {
 		callers.Go(func() { assert.NoError(t, n.Defragment(t.Context())) })

@@ -73,7 +73,7 @@ func (c *cluster) freeSpace(id paxos.NodeID) {
 	c.t.Helper()
 	deleted := c.answer(id, deleteFill())
 	require.Equal(c.t, kv.OK, deleted.Code)
-	c.answer(id, compactAt(deleted.Revision))
+	c.answer(id, compactCommand(deleted.Revision))
 	c.eventually("space on all disks", func() bool {
 		for _, n := range c.nodes {
 			if n.engine.Space().Metric() != 0 {
@@ -88,13 +88,14 @@ func (c *cluster) freeSpace(id paxos.NodeID) {
 }
 
 func TestCommandNeedsDiskSpaceIfItOrAnyTransactionBranchAddsData(t *testing.T) {
-	require.True(t, addsData(put("k", "v")))
-	require.True(t, addsData(encode(kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{TTL: 60}})))
+	require.True(t, commandAddsData(put("k", "v")))
+	require.True(t,
+		commandAddsData(encode(kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{TTL: 60}})))
 	within := &kv.Txn{Failure: []kv.Request{{Op: kv.OpPut, Put: kv.Put{Key: []byte("k")}}}}
-	require.True(t, addsData(encode(kv.Request{Op: kv.OpTxn, Txn: within})))
-	require.False(t, addsData(encode(kv.Request{Op: kv.OpTxn, Txn: new(kv.Txn)})))
-	require.False(t, addsData(deleteFill()))
-	require.False(t, addsData(get("k")))
+	require.True(t, commandAddsData(encode(kv.Request{Op: kv.OpTxn, Txn: within})))
+	require.False(t, commandAddsData(encode(kv.Request{Op: kv.OpTxn, Txn: new(kv.Txn)})))
+	require.False(t, commandAddsData(deleteFill()))
+	require.False(t, commandAddsData(get("k")))
 }
 
 func TestFullDiskRefusesWritesUntilDeletionsFreeSpace(t *testing.T) {

@@ -21,13 +21,13 @@
 //	submitting a command asynchronously               waiter.go      Start
 //	executing a command in the store                  store.go       Apply
 //	describing the store's commands to the engine     codec.go       Format
-//	enforcing the quota and raising alarms            space.go       refuseForSpace
+//	enforcing the quota and raising alarms            space.go       refuseIfNoSpace
 //	compacting history and freeing its memory         compaction.go  tick
-//	sending a large command in parts                  parts.go       doInParts
-//	choosing the ID of a new lease                    grant.go       grant
-//	batching lease renewals                           keepalive.go   renew
+//	sending a large command in parts                  parts.go       proposeInParts
+//	choosing the ID of a new lease                    grant.go       grantWithRandomID
+//	batching lease renewals                           keepalive.go   runRenewalBatch
 //	expiring leases                                   lease.go       tick
-//	preserving events for watches across compactions  follow.go      saveForSubscribers
+//	preserving events for watches across compactions  follow.go      copyStoreForSubscribers
 //	creating a cluster with an initial state          restore.go     Restore
 //	reading the last surviving disk                   survivor.go    ReadSurvivor
 //	inspecting and verifying a data directory         examine.go     Examine

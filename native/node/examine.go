@@ -31,10 +31,10 @@ type DirectoryState = examine.State
 // *disk.LockedError. If progress is not nil, it is called with the completed fraction, from 0 to 1.
 func Examine(dir string, verify bool, progress func(share float64)) (*Directory, error) {
 	return examine.Kind{
-		Codec:    codec{},
+		Codec:    storeCodec{},
 		Snapshot: describeSnapshot,
 		NewMachine: func() (base.Machine, func(*DirectoryState)) {
-			m := newSilentMachine()
+			m := newReplayStateMachine()
 			return m, func(s *DirectoryState) { describeStore(m.store, s) }
 		},
 	}.Examine(dir, verify, progress)

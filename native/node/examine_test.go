@@ -45,9 +45,9 @@ func examined(t *testing.T, dir string, verify bool) *Directory {
 	return d
 }
 
-// TestExamineReportsTheContentsOfAReleasedNode compares Examine's results with the values that
-// release 0.1 reported when it was started on the same directories.
-func TestExamineReportsTheContentsOfAReleasedNode(t *testing.T) {
+// TestExamineReportsTheContentsOfAnOlderDataDirectory compares Examine's results with the values
+// that release 0.1 reported when it was started on the same directories.
+func TestExamineReportsTheContentsOfAnOlderDataDirectory(t *testing.T) {
 	t.Parallel()
 	c := newReleased(t)
 	for id, want := range map[paxos.NodeID]held{
@@ -177,7 +177,7 @@ func TestExamineReportsMissingOrForeignDataAsDamage(t *testing.T) {
 	require.NoError(t, err)
 	store := state.Image.State.(*loadedStore).store
 	store.ApplyOnce(99, 1, put("0", "wrong"), nil)
-	state.Frozen = frozenStore{store, func(int64) {}}
+	state.Frozen = storeSnapshotWriter{store, func(int64) {}}
 	require.NoError(t, all.Write(state, nil))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, snaps[0]), []byte(files[snaps[0]]), 0o600))
 	require.NoError(t, log.Close())

@@ -7,78 +7,83 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// maxGroupLeases is the maximum number of leases in a leaseGroup.
-const maxGroupLeases = 16
+// maxLeasesPerGroup is the maximum number of leases in a leaseGroup.
+const maxLeasesPerGroup = 16
 
-// leaseGroup stands for the leases whose renewal numbers are in (after, last]. A lease that is
-// renewed or revoked thereby leaves its group, so neither has to update anything here.
+// leaseGroup stands for the leases whose renewal numbers are in (afterRenewal, lastRenewal]. A
+// lease that is renewed or revoked thereby leaves its group, so neither has to update anything
+// here.
 type leaseGroup struct {
-	after, last uint64
-	earliest    paxos.Time // none of the leases expires before this time
+	afterRenewal, lastRenewal uint64
+	earliestExpiry            paxos.Time // none of the leases expires before this time
 }
 
-// expiryQueue finds the expired leases of a store without scanning the others. It is filled only
-// when it is asked, so it costs followers nothing. The zero value is ready to use, and must be
+// leaseExpiryQueue finds the expired leases of a store without scanning the others. It is filled
+// only when it is asked, so it costs followers nothing. The zero value is ready to use, and must be
 // restored whenever an expiry time may have become earlier.
-type expiryQueue struct {
-	groups  *btree.BTreeG[leaseGroup] // ordered by expiresFirst
-	grouped uint64                    // the highest renewal number that is in a group
+type leaseExpiryQueue struct {
+	groups             *btree.BTreeG[leaseGroup] // ordered by groupExpiresBefore
+	lastGroupedRenewal uint64                    // the highest renewal number that is in a group
 }
 
-func expiresFirst(a, b leaseGroup) bool {
-	return a.earliest < b.earliest || a.earliest == b.earliest && a.last < b.last
+func groupExpiresBefore(a, b leaseGroup) bool {
+	return a.earliestExpiry < b.earliestExpiry ||
+		a.earliestExpiry == b.earliestExpiry && a.lastRenewal < b.lastRenewal
 }
 
-// due returns up to most leases that have expired by now, according to end. No lease expires before
-// next. A lease is returned again until it has left the store, because its expiry may be refused.
-func (x *expiryQueue) due(now paxos.Time, store *kv.Store, most int,
+// expiredLeases returns up to most leases that have expired by now, according to end. No lease
+// expires before next. A lease is returned again until it has left the store, because its expiry
+// may be refused.
+func (x *leaseExpiryQueue) expiredLeases(now paxos.Time, store *kv.Store, most int,
 	end func(kv.Lease) paxos.Time) (due []kv.Lease, next paxos.Time) {
 	x.addRenewals(store, end)
 	var examined []leaseGroup
-	for len(due) < most && x.earliest() <= now {
+	for len(due) < most && x.earliestExpiry() <= now {
 		g, _ := x.groups.PopMin()
-		g.earliest = paxos.Never
-		for l := range store.LeasesRenewedAfter(g.after) {
-			if l.Renewal > g.last {
+		g.earliestExpiry = paxos.Never
+		for l := range store.LeasesRenewedAfter(g.afterRenewal) {
+			if l.Renewal > g.lastRenewal {
 				break
 			}
 			at := end(l)
-			if g.earliest = min(g.earliest, at); at <= now && len(due) < most {
+			if g.earliestExpiry = min(g.earliestExpiry, at); at <= now && len(due) < most {
 				due = append(due, l)
 			}
 		}
-		if g.earliest != paxos.Never {
+		if g.earliestExpiry != paxos.Never {
 			examined = append(examined, g)
 		}
 	}
 	for _, g := range examined {
 		x.groups.Set(g)
 	}
-	return due, x.earliest()
+	return due, x.earliestExpiry()
 }
 
-func (x *expiryQueue) earliest() paxos.Time {
+func (x *leaseExpiryQueue) earliestExpiry() paxos.Time {
 	if g, ok := x.groups.Min(); ok {
-		return g.earliest
+		return g.earliestExpiry
 	}
 	return paxos.Never
 }
 
 // addRenewals puts the leases that were granted or renewed since the last call into groups.
-func (x *expiryQueue) addRenewals(store *kv.Store, end func(kv.Lease) paxos.Time) {
+func (x *leaseExpiryQueue) addRenewals(store *kv.Store, end func(kv.Lease) paxos.Time) {
 	// Long leases that are renewed often leave empty groups behind. Start again when there are more
 	// groups than leases, which costs less than it did to create those groups.
 	if x.groups == nil || x.groups.Len() > store.Stats().Leases {
-		*x = expiryQueue{groups: btree.NewBTreeGOptions(expiresFirst, btree.Options{NoLocks: true})}
+		groups := btree.NewBTreeGOptions(groupExpiresBefore, btree.Options{NoLocks: true})
+		*x = leaseExpiryQueue{groups: groups}
 	}
 	var g leaseGroup
 	size := 0
-	for l := range store.LeasesRenewedAfter(x.grouped) {
+	for l := range store.LeasesRenewedAfter(x.lastGroupedRenewal) {
 		if size == 0 {
-			g = leaseGroup{after: x.grouped, earliest: paxos.Never}
+			g = leaseGroup{afterRenewal: x.lastGroupedRenewal, earliestExpiry: paxos.Never}
 		}
-		g.last, g.earliest, x.grouped = l.Renewal, min(g.earliest, end(l)), l.Renewal
-		if size = (size + 1) % maxGroupLeases; size == 0 {
+		g.lastRenewal, x.lastGroupedRenewal = l.Renewal, l.Renewal
+		g.earliestExpiry = min(g.earliestExpiry, end(l))
+		if size = (size + 1) % maxLeasesPerGroup; size == 0 {
 			x.groups.Set(g)
 		}
 	}

@@ -32,13 +32,14 @@ func TestExpiryQueueFindsTheSameExpiredLeasesAsAFullScan(t *testing.T) {
 		case 0:
 			all.extendForOutage(now, second)
 		case 1: // a peer reports that the renewals happened earlier
-			all.peerMarks.Store(&[]renewalMark{{all.lastRenewal, now - 5*second}})
-			all.expiriesMoved()
+			all.timesFromPeer.Store(&[]renewalTime{{all.lastRenewal, now - 5*second}})
+			all.expiriesMovedEarlier()
 		}
-		due, next := all.dueLeases(now, store, 1000)
+		due, next := all.expiredLeases(now, store, 1000)
 		for l := range store.LeasesRenewedAfter(0) {
-			end := all.expiry(now, &l) + ttlMargin
-			if slices.Contains(due, l) != (end <= now) || next > max(end, now+minExpiryInterval) {
+			end := all.expiry(now, &l) + leaseTTLMargin
+			if slices.Contains(due, l) != (end <= now) ||
+				next > max(end, now+minExpiryCheckInterval) {
 				t.Fatalf("at %d, %v ends at %d, but got %v and %d", now, l, end, due, next)
 			}
 		}
@@ -49,31 +50,33 @@ func TestExpiryQueueFindsTheSameExpiredLeasesAsAFullScan(t *testing.T) {
 func TestExpiringOneLeaseDoesNotScanAllLeases(t *testing.T) {
 	t.Parallel()
 	store := leasesOf(append(slices.Repeat([]int64{3600}, 5000), 10)...)
-	examined, x := 0, new(expiryQueue)
+	examined, x := 0, new(leaseExpiryQueue)
 	end := func(l kv.Lease) paxos.Time { examined++; return leaseDuration(&l) }
-	_, next := x.due(0, store, maxExpiryBatch, end)
+	_, next := x.expiredLeases(0, store, maxLeaseExpiryBatch, end)
 	examined = 0
-	due, _ := x.due(next, store, maxExpiryBatch, end)
+	due, _ := x.expiredLeases(next, store, maxLeaseExpiryBatch, end)
 	require.Len(t, due, 1)
-	require.LessOrEqual(t, examined, maxGroupLeases)
+	require.LessOrEqual(t, examined, maxLeasesPerGroup)
 }
 
 func TestLeaseRenewalsDoNotGrowTheExpiryQueue(t *testing.T) {
 	t.Parallel()
-	store, x := leasesOf(3600), new(expiryQueue)
+	store, x := leasesOf(3600), new(leaseExpiryQueue)
 	for range 100 {
 		store.Apply(renew(1), nil)
-		x.due(0, store, maxExpiryBatch, func(l kv.Lease) paxos.Time { return leaseDuration(&l) })
+		x.expiredLeases(0, store, maxLeaseExpiryBatch, func(l kv.Lease) paxos.Time {
+			return leaseDuration(&l)
+		})
 	}
 	require.LessOrEqual(t, x.groups.Len(), 2)
 }
 
 func TestLeaseExpiryMarginGrowsWithTheElectionTimeout(t *testing.T) {
 	t.Parallel()
-	store, all := leasesOf(60), &leaseClock{election: 10 * time.Second}
+	store, all := leasesOf(60), &leaseClock{electionTimeout: 10 * time.Second}
 	all.recordRenewals(0, store)
-	_, next := all.dueLeases(0, store, 1)
-	require.Equal(t, markStep+60*second+10*ttlMargin, next)
+	_, next := all.expiredLeases(0, store, 1)
+	require.Equal(t, renewalTimeResolution+60*second+10*leaseTTLMargin, next)
 }
 
 // BenchmarkGrowthOfLeases grants, renews and expires one lease among many that stay.
@@ -88,7 +91,7 @@ func BenchmarkGrowthOfLeases(b *testing.B) {
 				store.Apply(renew(-1), nil)
 				all.recordRenewals(now, store)
 				now += 5 * second
-				due, _ := all.dueLeases(now, store, maxExpiryBatch)
+				due, _ := all.expiredLeases(now, store, maxLeaseExpiryBatch)
 				require.Len(b, due, 1)
 				expireAll(store, due)
 			}

@@ -10,37 +10,38 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// subscriber is the state of one subscriber, that is, of one call of Follow. It is guarded by
+// storeSubscriber is the state of one subscriber, that is, of one call of Follow. It is guarded by
 // stateMachine.mu.
-type subscriber struct {
-	revision int64         // the newest revision that was copied or read for this subscriber
-	saved    []*kv.Store   // undelivered copies of the store, made before each compaction
-	changed  chan struct{} // signaled after each batch
+type storeSubscriber struct {
+	revision          int64         // the newest revision copied or read for this subscriber
+	undeliveredCopies []*kv.Store   // undelivered copies of the store, made before each compaction
+	changed           chan struct{} // signaled after each batch
 }
 
-// maxSavedStores is the maximum number of store copies kept for one subscriber. Each copy retains
-// memory that a compaction would otherwise free.
-const maxSavedStores = 16
+// maxStoreCopiesPerSubscriber is the maximum number of store copies kept for one subscriber. Each
+// copy retains memory that a compaction would otherwise free.
+const maxStoreCopiesPerSubscriber = 16
 
-// saveForSubscribers saves a copy of the store for each subscriber that has not seen all revisions
-// up to the given one. It is called before a compaction or a snapshot discards that history. The
-// caller must hold mu.
-func (m *stateMachine) saveForSubscribers(to int64) {
+// copyStoreForSubscribers saves a copy of the store for each subscriber that has not seen all
+// revisions up to the given one. It is called before a compaction or a snapshot discards that
+// history. The caller must hold mu.
+func (m *stateMachine) copyStoreForSubscribers(to int64) {
 	revision, copied := m.store.Stats().Revision, (*kv.Store)(nil)
 	for _, f := range m.subscribers {
-		if f.revision >= min(to, revision) || len(f.saved) == maxSavedStores {
+		if f.revision >= min(to, revision) ||
+			len(f.undeliveredCopies) == maxStoreCopiesPerSubscriber {
 			continue
 		}
 		if copied == nil {
 			copied = m.store.Clone()
 		}
-		f.saved, f.revision = append(f.saved, copied.Clone()), revision
+		f.undeliveredCopies, f.revision = append(f.undeliveredCopies, copied.Clone()), revision
 	}
 }
 
-// compactedBy returns the revision at which a command compacts the store, or 0 if the command is
-// not a compaction.
-func compactedBy(command []byte) int64 {
+// compactionRevision returns the revision at which a command compacts the store, or 0 if the
+// command is not a compaction.
+func compactionRevision(command []byte) int64 {
 	var r kv.Request
 	if kv.OpOf(command) != kv.OpCompact || kv.DecodeRequest(command, &r) != nil {
 		return 0
@@ -76,7 +77,7 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 	if err := n.awaitCatchUp(ctx); err != nil {
 		return err
 	}
-	m, f := n.machine, &subscriber{changed: make(chan struct{}, 1)}
+	m, f := n.machine, &storeSubscriber{changed: make(chan struct{}, 1)}
 	m.mu.Lock()
 	f.revision = m.store.Stats().Revision
 	m.subscribers = append(m.subscribers, f)
@@ -84,7 +85,9 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 	defer func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.subscribers = slices.DeleteFunc(m.subscribers, func(o *subscriber) bool { return o == f })
+		m.subscribers = slices.DeleteFunc(m.subscribers, func(o *storeSubscriber) bool {
+			return o == f
+		})
 	}()
 	var buffer eventBuffer
 	var delivered *storeSummary
@@ -93,13 +96,13 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 		if err := n.lockStore(); err != nil {
 			return err
 		}
-		stores, now := f.saved, m.published.Load()
-		if onEvents == nil || len(stores) > 0 || !now.continues(delivered) ||
-			!buffer.read(m.store, f.revision) {
+		stores, now := f.undeliveredCopies, m.latestSummary.Load()
+		if onEvents == nil || len(stores) > 0 || !now.reachableByEventsFrom(delivered) ||
+			!buffer.fillFromStore(m.store, f.revision) {
 			buffer.reset()
 			stores = append(stores, m.store.Clone())
 		}
-		f.saved, f.revision, delivered = nil, now.stats.Revision, now
+		f.undeliveredCopies, f.revision, delivered = nil, now.stats.Revision, now
 		base.Closed(f.changed) // discard the signal of a batch that has just been read
 		m.mu.Unlock()
 		for _, store := range stores {
@@ -117,9 +120,9 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 	}
 }
 
-// continues reports whether events alone bring a subscriber from an earlier state, which may be
-// nil, to p.
-func (p *storeSummary) continues(earlier *storeSummary) bool {
+// reachableByEventsFrom reports whether events alone bring a subscriber from an earlier state,
+// which may be nil, to p.
+func (p *storeSummary) reachableByEventsFrom(earlier *storeSummary) bool {
 	return earlier != nil && p.auth == earlier.auth &&
 		p.stats.CompactRevision == earlier.stats.CompactRevision &&
 		p.stats.Revision >= earlier.stats.Revision

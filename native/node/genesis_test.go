@@ -99,7 +99,7 @@ func (c *cluster) impostor(id paxos.NodeID, disk byte, dials ...paxos.NodeID) (s
 	}
 }
 
-func TestMemberWipedDuringBootstrapGivesNeitherDiskAQuorum(t *testing.T) {
+func TestWipeDuringBootstrapGivesNeitherOldNorNewDiskAQuorum(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	// Nodes 1 and 2 bootstrap the cluster with a disk of node 3 that then stays silent.

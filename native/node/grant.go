@@ -8,17 +8,17 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-// doGrant implements Do for a lease grant. If the store has reached its built-in limit on the
-// number of leases, doGrant removes that limit by raising the feature level. After that, only the
-// quota limits leases.
-func (n *Node) doGrant(ctx context.Context, command []byte) (response []byte, err error) {
+// grantLease implements Do for a lease grant. If the store has reached its built-in limit on the
+// number of leases, grantLease removes that limit by raising the feature level. After that, only
+// the quota limits leases.
+func (n *Node) grantLease(ctx context.Context, command []byte) (response []byte, err error) {
 	for range 2 {
-		if r := grantWithoutID(command); r != nil {
-			response, err = n.grant(ctx, r, n.cfg.Env.Random)
+		if r := decodeGrantWithoutID(command); r != nil {
+			response, err = n.grantWithRandomID(ctx, r, n.cfg.Env.Random)
 		} else {
 			response, err = n.engine.Do(ctx, bytes.Clone(command))
 		}
-		if err != nil || codeOf(response) != kv.TooManyLeases {
+		if err != nil || responseCode(response) != kv.TooManyLeases {
 			break
 		}
 		if err := n.engine.UseLevel(ctx, kv.LargeLevel); err != nil {
@@ -28,9 +28,9 @@ func (n *Node) doGrant(ctx context.Context, command []byte) (response []byte, er
 	return response, err
 }
 
-// grantWithoutID returns the decoded request if command grants a lease without specifying its ID.
-// It returns nil for every other command.
-func grantWithoutID(command []byte) *kv.Request {
+// decodeGrantWithoutID returns the decoded request if command grants a lease without specifying its
+// ID. It returns nil for every other command.
+func decodeGrantWithoutID(command []byte) *kv.Request {
 	if kv.OpOf(command) != kv.OpLeaseGrant {
 		return nil
 	}
@@ -41,12 +41,13 @@ func grantWithoutID(command []byte) *kv.Request {
 	return r
 }
 
-// grant executes the lease grant r with a random 63-bit ID taken from draw.
+// grantWithRandomID executes the lease grant r with a random 63-bit ID taken from draw.
 //
 // The store can choose an ID too, but it derives the ID from its own state, so every new or
 // restored cluster would hand out the same ones. A client that outlived its cluster would then
 // renew and revoke another client's lease. Random IDs need neither a clock nor a stored counter.
-func (n *Node) grant(ctx context.Context, r *kv.Request, draw func() uint64) ([]byte, error) {
+func (n *Node) grantWithRandomID(ctx context.Context, r *kv.Request, draw func() uint64) (
+	[]byte, error) {
 	for {
 		if r.Lease.ID = int64(draw() >> 1); r.Lease.ID == 0 {
 			continue // zero would leave the choice to the store

@@ -41,7 +41,8 @@ func TestLeaseIDCollisionIsRetriedOnlyForGeneratedIDs(t *testing.T) {
 	require.Equal(t, kv.LeaseExists, ask(t, n, taken).Code)
 
 	ids := []uint64{7, 0, 9}
-	answer, err := n.grant(t.Context(), grantWithoutID(grant(0, 30)), func() (bits uint64) {
+	request := decodeGrantWithoutID(grant(0, 30))
+	answer, err := n.grantWithRandomID(t.Context(), request, func() (bits uint64) {
 		bits, ids = ids[0]<<1, ids[1:]
 		return bits
 	})

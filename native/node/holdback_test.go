@@ -93,12 +93,12 @@ func TestAccessRulesAreEnforcedOnlyOnceDurable(t *testing.T) {
 func TestAuthChangesWaitForSyncButLoginsAndWritesDoNot(t *testing.T) {
 	for action := kv.EnableAuth; action <= kv.RenewToken; action++ {
 		command := authChange(kv.AuthChange{Action: action})
-		require.Equal(t, action < kv.AddToken, codec{}.MustHold(command), action)
+		require.Equal(t, action < kv.AddToken, storeCodec{}.MustHold(command), action)
 	}
-	require.False(t, codec{}.MustHold(put("a", "1")))
+	require.False(t, storeCodec{}.MustHold(put("a", "1")))
 }
 
-func TestAcknowledgedRemovalSurvivesAPowerCut(t *testing.T) {
+func TestAcknowledgedMemberRemovalSurvivesAPowerCut(t *testing.T) {
 	t.Parallel()
 	for name, removesLeader := range map[string]bool{"follower": false, "leader": true} {
 		t.Run(name, func(t *testing.T) {

@@ -89,7 +89,7 @@ func vote(b paxos.Ballot, s, chosen paxos.Slot) paxos.Record {
 // The callback records creates them from the log's last chosen slot and its promised ballot.
 func appendRecords(t *testing.T, dir string,
 	records func(paxos.Slot, paxos.Ballot) []paxos.Record) uint64 {
-	d, err := storage.OpenStopped(base.Config{Dir: dir}, newSilentMachine())
+	d, err := storage.OpenStopped(base.Config{Dir: dir}, newReplayStateMachine())
 	require.NoError(t, err)
 	require.NoError(t, d.Replay(paxos.Forever))
 	log := d.Log

@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	// renewalPause is how long a renewal waits for others to join its batch.
-	renewalPause = 10 * time.Millisecond
+	// renewalBatchDelay is how long a renewal waits for others to join its batch.
+	renewalBatchDelay = 10 * time.Millisecond
 	// leaseIDBytes is the maximum encoded size of one lease in a renewal command.
 	leaseIDBytes = 10
 )
 
 // renewalBatcher batches the concurrent lease renewals of this node's clients.
 type renewalBatcher struct {
-	mu   sync.Mutex
-	next *renewalBatch // the batch that is still open, or nil
+	mu        sync.Mutex
+	openBatch *renewalBatch // the batch that is still open, or nil
 }
 
 // renewalBatch is a batch of leases that are renewed together.
@@ -37,7 +37,7 @@ type renewalBatch struct {
 // one command, so renewing many leases is cheap. The errors are those of Do, except that KeepAlive
 // retries after ErrUnknownOutcome and ErrBusy, because renewing twice is harmless.
 func (n *Node) KeepAlive(ctx context.Context, ids []int64) ([]kv.Lease, error) {
-	r, first := n.joinRenewal(ids)
+	r, first := n.joinRenewalBatch(ids)
 	if err := n.cfg.Env.Wait(ctx, r.done, nil, 0); err != nil {
 		return nil, err
 	}
@@ -47,15 +47,15 @@ func (n *Node) KeepAlive(ctx context.Context, ids []int64) ([]kv.Lease, error) {
 	return slices.Clone(r.leases[first : first+len(ids)]), nil
 }
 
-// joinRenewal adds ids to the open batch, and returns the batch and the index of ids[0] in it.
-func (n *Node) joinRenewal(ids []int64) (r *renewalBatch, first int) {
-	g := &n.renewals
+// joinRenewalBatch adds ids to the open batch, and returns the batch and the index of ids[0] in it.
+func (n *Node) joinRenewalBatch(ids []int64) (r *renewalBatch, first int) {
+	g := &n.renewalBatcher
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if r = g.next; r == nil {
+	if r = g.openBatch; r == nil {
 		r = &renewalBatch{done: make(chan struct{})}
-		g.next = r
-		n.cfg.Env.Go(func() { n.renew(r) })
+		g.openBatch = r
+		n.cfg.Env.Go(func() { n.runRenewalBatch(r) })
 	}
 	first = len(r.leases)
 	for _, id := range ids {
@@ -64,42 +64,43 @@ func (n *Node) joinRenewal(ids []int64) (r *renewalBatch, first int) {
 	return r, first
 }
 
-// renew waits briefly for more leases to join the batch, and then renews them all.
-func (n *Node) renew(r *renewalBatch) {
+// runRenewalBatch waits briefly for more leases to join the batch, and then renews them all.
+func (n *Node) runRenewalBatch(r *renewalBatch) {
 	defer close(r.done)
-	n.pauseRenewal()
-	n.renewals.mu.Lock()
-	n.renewals.next = nil
-	n.renewals.mu.Unlock()
+	n.sleepRenewalDelay()
+	n.renewalBatcher.mu.Lock()
+	n.renewalBatcher.openBatch = nil
+	n.renewalBatcher.mu.Unlock()
 	most := min(kv.MaxLeaseBatch, n.cfg.Limits.EntryBytes/leaseIDBytes-1)
 	for some := range slices.Chunk(r.leases, max(most, 1)) {
-		if r.err = n.renewSome(some); r.err != nil {
+		if r.err = n.renewLeases(some); r.err != nil {
 			return
 		}
 	}
 }
 
-func (n *Node) pauseRenewal() {
-	_ = n.cfg.Env.Wait(context.Background(), nil, nil, renewalPause) // it always times out
+func (n *Node) sleepRenewalDelay() {
+	_ = n.cfg.Env.Wait(context.Background(), nil, nil, renewalBatchDelay) // it always times out
 }
 
-// repeatRenewal resends a renewal periodically until ctx is done. A node that is behind learns late
-// that its renewal was executed, and the client sends no new renewal while it waits, so the lease
-// could otherwise expire.
-func (n *Node) repeatRenewal(ctx context.Context, command []byte) {
+// resendRenewalLoop resends a renewal periodically until ctx is done. A node that is behind learns
+// late that its renewal was executed, and the client sends no new renewal while it waits, so the
+// lease could otherwise expire.
+func (n *Node) resendRenewalLoop(ctx context.Context, command []byte) {
 	for n.cfg.Env.Wait(ctx, nil, nil, base.ResendAfter) == base.ErrTimeout {
 		// The result is ignored. The client gets the answer to the original command.
 		n.cfg.Env.Go(func() { _, _ = n.engine.Do(ctx, command) })
 	}
 }
 
-// renewSome renews leases with one command, and overwrites them with the result. It gives up after
-// a few seconds, so that the client still has time to try another node that can reach the leader.
-func (n *Node) renewSome(leases []kv.Lease) error {
+// renewLeases renews leases with one command, and overwrites them with the result. It gives up
+// after a few seconds, so that the client still has time to try another node that can reach the
+// leader.
+func (n *Node) renewLeases(leases []kv.Lease) error {
 	ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), n.cfg.LeaderWait())
 	defer cancel()
 	command := kv.AppendRequest(nil, &kv.Request{Op: kv.OpLeaseKeepAlive, Leases: leases})
-	n.cfg.Env.Go(func() { n.repeatRenewal(ctx, command) })
+	n.cfg.Env.Go(func() { n.resendRenewalLoop(ctx, command) })
 	for {
 		answer, err := n.engine.Do(ctx, command)
 		switch {
@@ -112,7 +113,7 @@ func (n *Node) renewSome(leases []kv.Lease) error {
 		case errors.Is(err, ErrUnknownOutcome):
 			continue
 		case errors.Is(err, ErrBusy):
-			n.pauseRenewal()
+			n.sleepRenewalDelay()
 			continue
 		default:
 			return err

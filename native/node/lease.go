@@ -9,23 +9,25 @@ import (
 )
 
 const (
-	// maxExpiryBatch is the maximum number of leases that are expired in one batch. It is large
-	// enough to expire many leases quickly, and small enough to leave most of the leader's capacity
-	// to clients.
-	maxExpiryBatch = 128
-	// minExpiryInterval is the minimum time between two searches for expired leases. It delays an
-	// expiry by at most that much, and limits the cost when many leases expire one after another.
-	minExpiryInterval = 250 * paxos.Time(time.Millisecond)
-	// ttlMargin is how long a lease outlives its TTL. A client starts counting only when it
+	// maxLeaseExpiryBatch is the maximum number of leases that are expired in one batch. It is
+	// large enough to expire many leases quickly, and small enough to leave most of the leader's
+	// capacity to clients.
+	maxLeaseExpiryBatch = 128
+	// minExpiryCheckInterval is the minimum time between two searches for expired leases. It delays
+	// an expiry by at most that much, and limits the cost when many leases expire one after
+	// another.
+	minExpiryCheckInterval = 250 * paxos.Time(time.Millisecond)
+	// leaseTTLMargin is how long a lease outlives its TTL. A client starts counting only when it
 	// receives the answer, and may check its clock only twice a second, as etcd's client does. It
 	// must notice the expiry before another client can acquire its lock.
-	ttlMargin = 500 * paxos.Time(time.Millisecond)
-	// outageGrace is the minimum time that every lease stays alive after an outage, so that its
-	// client can reconnect.
-	outageGrace = 3 * paxos.Time(time.Second)
-	// minOutage is the shortest pause between two lease checks that counts as an outage. Such a
-	// pause means that the process was frozen, or that the store spent a long time on one batch.
-	minOutage = 2 * base.StatusPeriod
+	leaseTTLMargin = 500 * paxos.Time(time.Millisecond)
+	// leaseGraceAfterOutage is the minimum time that every lease stays alive after an outage, so
+	// that its client can reconnect.
+	leaseGraceAfterOutage = 3 * paxos.Time(time.Second)
+	// minOutageDuration is the shortest pause between two lease checks that counts as an outage.
+	// Such a pause means that the process was frozen, or that the store spent a long time on one
+	// batch.
+	minOutageDuration = 2 * base.StatusPeriod
 )
 
 // MinLeaseTTL returns the minimum TTL for a lease, in seconds. As in etcd, it is long enough for
@@ -57,10 +59,10 @@ func leaseDuration(l *kv.Lease) paxos.Time { return paxos.Time(l.TTL) * paxos.Ti
 // because there was no leader or this node was frozen, all leases are extended by the length of the
 // outage.
 type leaseExpirer struct {
-	clock    *leaseClock
-	downtime paxos.Time // View.Downtime at the last call of tick
-	tickedAt paxos.Time // when tick was called last
-	checkAt  paxos.Time // no lease ends before this time
+	clock              *leaseClock
+	downtimeAtLastTick paxos.Time // View.Downtime at the last call of tick
+	lastTickAt         paxos.Time // when tick was called last
+	nextCheckAt        paxos.Time // no lease ends before this time
 }
 
 // tick returns the commands that expire leases, and the time at which to call it again. It
@@ -69,16 +71,16 @@ type leaseExpirer struct {
 func (k *leaseExpirer) tick(v *base.View, store *kv.Store,
 	clock func() paxos.Time) (commands [][]byte, next paxos.Time) {
 	now, stats := clock(), store.Stats()
-	if outage := k.outage(v); outage > 0 {
+	if outage := k.outageSinceLastTick(v); outage > 0 {
 		k.clock.extendForOutage(now, outage)
 	}
 	if stats.Leases > 0 {
-		k.checkAt = min(k.checkAt, k.clock.recordRenewals(now, store))
+		k.nextCheckAt = min(k.nextCheckAt, k.clock.recordRenewals(now, store))
 	}
-	if k.clock.expiriesMoved() {
-		k.checkAt = 0
+	if k.clock.expiriesMovedEarlier() {
+		k.nextCheckAt = 0
 	}
-	if k.clock.publishMarks(now, v.Downtime); stats.Leases == 0 {
+	if k.clock.publishRenewalTimes(now, v.Downtime); stats.Leases == 0 {
 		return nil, paxos.Never
 	}
 	// While the CORRUPT alarm is active, every expiry would be refused, so propose none.
@@ -87,21 +89,21 @@ func (k *leaseExpirer) tick(v *base.View, store *kv.Store,
 	}
 	// Use v.Now, not the clock. The process may have been frozen since v.Now, and the leases have
 	// not been extended for that outage yet.
-	if v.Now >= k.checkAt {
+	if v.Now >= k.nextCheckAt {
 		commands = k.expireDue(v.Now, store)
 	}
-	return commands, k.checkAt
+	return commands, k.nextCheckAt
 }
 
-// outage returns how long clients may have been unable to renew since the last call. A frozen
-// process shows up both in v.Downtime and in the gap between calls, so outage takes the larger of
-// the two and not their sum.
-func (k *leaseExpirer) outage(v *base.View) paxos.Time {
-	outage := v.Downtime - k.downtime
-	if pause := v.Now - k.tickedAt; pause >= minOutage {
+// outageSinceLastTick returns how long clients may have been unable to renew since the last call. A
+// frozen process shows up both in v.Downtime and in the gap between calls, so outage takes the
+// larger of the two and not their sum.
+func (k *leaseExpirer) outageSinceLastTick(v *base.View) paxos.Time {
+	outage := v.Downtime - k.downtimeAtLastTick
+	if pause := v.Now - k.lastTickAt; pause >= minOutageDuration {
 		outage = max(outage, pause)
 	}
-	k.downtime, k.tickedAt = v.Downtime, v.Now
+	k.downtimeAtLastTick, k.lastTickAt = v.Downtime, v.Now
 	return outage
 }
 
@@ -110,7 +112,7 @@ func (k *leaseExpirer) outage(v *base.View) paxos.Time {
 // in between.
 func (k *leaseExpirer) expireDue(now paxos.Time, store *kv.Store) (commands [][]byte) {
 	var due []kv.Lease
-	due, k.checkAt = k.clock.dueLeases(now, store, maxExpiryBatch)
+	due, k.nextCheckAt = k.clock.expiredLeases(now, store, maxLeaseExpiryBatch)
 	for i := range due {
 		r := kv.Request{Op: kv.OpLeaseExpire, Leases: due[i : i+1]}
 		commands = append(commands, kv.AppendRequest(nil, &r))

@@ -54,23 +54,24 @@ func TestLeaseMayExpireLateButNeverEarly(t *testing.T) { // B-36, B-43
 		l, _ := store.Lease(id)
 		end, exact := all.expiry(now, &l), renewed[id]+leaseDuration(&l)
 		require.GreaterOrEqual(t, end, exact)
-		require.LessOrEqual(t, end-exact, markStep+(now-renewed[id])/markPrecision)
+		require.LessOrEqual(t, end-exact,
+			renewalTimeResolution+(now-renewed[id])/renewalAgeErrorDivisor)
 	}
-	require.LessOrEqual(t, len(all.marks), maxMarks)
+	require.LessOrEqual(t, len(all.renewalTimes), maxRenewalTimes)
 
-	due, next := all.dueLeases(now, store, 1000)
+	due, next := all.expiredLeases(now, store, 1000)
 	for _, l := range due {
-		require.LessOrEqual(t, renewed[l.ID]+leaseDuration(&l)+ttlMargin, now)
+		require.LessOrEqual(t, renewed[l.ID]+leaseDuration(&l)+leaseTTLMargin, now)
 		delete(renewed, l.ID)
 	}
 	require.NotEmpty(t, due)
 	for id := range renewed {
 		l, _ := store.Lease(id)
-		end := all.expiry(now, &l) + ttlMargin
+		end := all.expiry(now, &l) + leaseTTLMargin
 		require.Greater(t, end, now)
-		require.LessOrEqual(t, next, max(end, now+minExpiryInterval))
+		require.LessOrEqual(t, next, max(end, now+minExpiryCheckInterval))
 	}
-	some, next := all.dueLeases(now, store, 1)
+	some, next := all.expiredLeases(now, store, 1)
 	require.Equal(t, due[:1], some)
 	require.Equal(t, now, next, "there are more")
 }
@@ -101,12 +102,15 @@ func TestOutageExtendsLeasesAndLeavesAGracePeriod(t *testing.T) {
 	require.EqualValues(t, kv.MaxLeaseTTL+10, endOf(all, store, 4))
 }
 
-func TestFrozenProcessCountsAsOneOutage(t *testing.T) {
+func TestProcessPauseExtendsLeasesOnlyOnce(t *testing.T) {
 	k := &leaseExpirer{}
-	require.Zero(t, k.outage(&base.View{Now: second / 2}))
-	require.Equal(t, 5*second, k.outage(&base.View{Now: 5*second + second/2, Downtime: 5 * second}))
-	require.Equal(t, 2*second, k.outage(&base.View{Now: 6 * second, Downtime: 7 * second}))
-	require.Equal(t, 3*second, k.outage(&base.View{Now: 9 * second, Downtime: 7 * second}))
+	require.Zero(t, k.outageSinceLastTick(&base.View{Now: second / 2}))
+	require.Equal(t, 5*second,
+		k.outageSinceLastTick(&base.View{Now: 5*second + second/2, Downtime: 5 * second}))
+	require.Equal(t, 2*second,
+		k.outageSinceLastTick(&base.View{Now: 6 * second, Downtime: 7 * second}))
+	require.Equal(t, 3*second,
+		k.outageSinceLastTick(&base.View{Now: 9 * second, Downtime: 7 * second}))
 }
 
 func TestRestartedNodeLearnsFromAPeerWhenLeasesWereRenewed(t *testing.T) {
@@ -114,12 +118,13 @@ func TestRestartedNodeLearnsFromAPeerWhenLeasesWereRenewed(t *testing.T) {
 	peer.recordRenewals(1000*second, store)
 	store.Apply(renew(2), nil)
 	peer.recordRenewals(1100*second, store)
-	peer.publishMarks(1200*second, 0)
-	require.Nil(t, peer.encodeAges(1200*second, second), "it has not taken the last outage in")
+	peer.publishRenewalTimes(1200*second, 0)
+	require.Nil(t, peer.encodeRenewalAges(1200*second, second),
+		"it has not taken the last outage in")
 
 	store.Apply(grant(3, 300), nil) // the peer has not seen this lease yet
 	restarted.recordRenewals(5*second, store)
-	restarted.receiveAges(6*second, peer.encodeAges(1200*second, 0))
+	restarted.receiveRenewalAges(6*second, peer.encodeRenewalAges(1200*second, 0))
 	require.EqualValues(t, 106, endOf(restarted, store, 1))
 	require.EqualValues(t, 206, endOf(restarted, store, 2))
 	require.EqualValues(t, 305, endOf(restarted, store, 3))
@@ -130,12 +135,12 @@ func FuzzANoteLeavesTheMarksInOrder(f *testing.F) {
 	f.Fuzz(func(t *testing.T, note []byte) {
 		store, all := leasesOf(10, 10, 10), new(leaseClock)
 		all.recordRenewals(second, store)
-		all.receiveAges(second, note)
-		all.expiriesMoved()
-		require.Equal(t, all.lastRenewal, all.marks[len(all.marks)-1].renewal)
-		for i, m := range all.marks[1:] {
-			require.Greater(t, m.renewal, all.marks[i].renewal)
-			require.Greater(t, m.at, all.marks[i].at)
+		all.receiveRenewalAges(second, note)
+		all.expiriesMovedEarlier()
+		require.Equal(t, all.lastRenewal, all.renewalTimes[len(all.renewalTimes)-1].sequence)
+		for i, m := range all.renewalTimes[1:] {
+			require.Greater(t, m.sequence, all.renewalTimes[i].sequence)
+			require.Greater(t, m.appliedAt, all.renewalTimes[i].appliedAt)
 		}
 	})
 }
@@ -166,7 +171,7 @@ func TestLeasesSurviveLossOfLeaderAndQuorum(t *testing.T) {
 	n := c.nodes[1+leader%3]
 
 	// Many leases expire at once, while one is kept alive through a follower.
-	const kept, first, many = 7, 100, 3 * maxExpiryBatch
+	const kept, first, many = 7, 100, 3 * maxLeaseExpiryBatch
 	do(t, n, grant(kept, 2))
 	keeping, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -210,7 +215,7 @@ func TestLeasesSurviveLossOfLeaderAndQuorum(t *testing.T) {
 	require.Empty(t, response(t, must(n.ReadLocal(get("kept")))).KVs)
 }
 
-func TestLeaseOutlivesAFrozenLeader(t *testing.T) {
+func TestLeaseSurvivesAPauseOfTheLeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.startAll()
@@ -223,7 +228,7 @@ func TestLeaseOutlivesAFrozenLeader(t *testing.T) {
 	for started := 0; started < cap(results) && n.Start(put("k", "v"), &testWaiter{to: results}); {
 		started++ // fill the queue, so that the renewal meets an overloaded node
 	}
-	time.AfterFunc(5*renewalPause, n.Work)
+	time.AfterFunc(5*renewalBatchDelay, n.Work)
 	renewed, err := n.KeepAlive(t.Context(), []int64{1})
 	require.NoError(t, err)
 	require.EqualValues(t, 2, renewed[0].TTL)

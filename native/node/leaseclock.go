@@ -15,41 +15,41 @@ import (
 // never early, so all times are rounded up.
 //
 // It keeps no state per lease. Renewals are numbered in log order, so a short list of (renewal
-// number, time) pairs, called marks, is enough to tell when each renewal was executed here.
+// number, time) pairs is enough to tell when each renewal was executed here.
 type leaseClock struct {
-	election time.Duration // the node's election timeout
+	electionTimeout time.Duration // the node's election timeout
 
-	mu          sync.Mutex    // clients read while commands are being applied
-	marks       []renewalMark // sorted by renewal number, and therefore by time
-	lastRenewal uint64        // the highest renewal number seen
-	// resumedAt is when the last outage ended. No lease expires during the grace period that
+	mu           sync.Mutex    // clients read while commands are being applied
+	renewalTimes []renewalTime // sorted by renewal number, and therefore by time
+	lastRenewal  uint64        // the highest renewal number seen
+	// outageEndedAt is when the last outage ended. No lease expires during the grace period that
 	// follows.
-	resumedAt paxos.Time
-	expiries  expiryQueue
+	outageEndedAt paxos.Time
+	expiries      leaseExpiryQueue
 
 	// The event loop uses these fields to exchange renewal times with peers, because it must not
 	// block on mu.
-	shared    atomic.Pointer[sharedMarks]
-	sharedAt  paxos.Time // when the copy is refreshed next
-	peerMarks atomic.Pointer[[]renewalMark]
-	merged    bool // a peer's renewal times were merged in, so leases may expire sooner
+	timesForPeers   atomic.Pointer[publishedRenewals]
+	nextPublishAt   paxos.Time // when the copy is refreshed next
+	timesFromPeer   atomic.Pointer[[]renewalTime]
+	mergedPeerTimes bool // a peer's renewal times were merged in, so leases may expire sooner
 }
 
-// A renewalMark records that all lease renewals up to a given renewal number were executed no later
+// A renewalTime records that all lease renewals up to a given renewal number were executed no later
 // than a given time.
-type renewalMark struct {
-	renewal uint64
-	at      paxos.Time
+type renewalTime struct {
+	sequence  uint64
+	appliedAt paxos.Time
 }
 
 const (
-	markStep = 100 * paxos.Time(time.Millisecond)
-	// markPrecision limits the error from merging nearby renewal times. A renewal's recorded time
-	// may be too late by at most 1/exactness of its age.
-	markPrecision = 100
-	// maxMarks is the number of recorded renewal times at which close ones are merged. Merging
-	// leaves fewer than this, even if they span several years.
-	maxMarks = 4096
+	renewalTimeResolution = 100 * paxos.Time(time.Millisecond)
+	// renewalAgeErrorDivisor limits the error from merging nearby renewal times. A renewal's
+	// recorded time may be too late by at most 1/renewalAgeErrorDivisor of its age.
+	renewalAgeErrorDivisor = 100
+	// maxRenewalTimes is the number of recorded renewal times at which close ones are merged.
+	// Merging leaves fewer than this, even if they span several years.
+	maxRenewalTimes = 4096
 )
 
 // recordRenewals records the time of the renewals executed since the last call, and returns the
@@ -62,30 +62,30 @@ func (t *leaseClock) recordRenewals(now paxos.Time, store *kv.Store) (first paxo
 		first, t.lastRenewal = min(first, now+leaseDuration(&l)), l.Renewal
 	}
 	if t.lastRenewal != before {
-		t.addMark(renewalMark{t.lastRenewal, roundUp(now)})
+		t.addRenewalTime(renewalTime{t.lastRenewal, roundUpRenewalTime(now)})
 	}
 	return first
 }
 
-func (t *leaseClock) addMark(m renewalMark) {
-	n := len(t.marks)
-	if n > 0 && t.marks[n-1].at == m.at {
-		t.marks[n-1].renewal = m.renewal
+func (t *leaseClock) addRenewalTime(m renewalTime) {
+	n := len(t.renewalTimes)
+	if n > 0 && t.renewalTimes[n-1].appliedAt == m.appliedAt {
+		t.renewalTimes[n-1].sequence = m.sequence
 		return
 	}
-	if n >= maxMarks {
+	if n >= maxRenewalTimes {
 		// Shorten the list: drop a recorded time if the next one is not much later and can replace
 		// it. The older a renewal is, the less precise its time needs to be.
-		kept := t.marks[:1]
+		kept := t.renewalTimes[:1]
 		for i := 1; i < n-1; i++ {
-			gap := t.marks[i+1].at - kept[len(kept)-1].at
-			if gap > (m.at-t.marks[i].at)/markPrecision {
-				kept = append(kept, t.marks[i])
+			gap := t.renewalTimes[i+1].appliedAt - kept[len(kept)-1].appliedAt
+			if gap > (m.appliedAt-t.renewalTimes[i].appliedAt)/renewalAgeErrorDivisor {
+				kept = append(kept, t.renewalTimes[i])
 			}
 		}
-		t.marks = append(kept, t.marks[n-1])
+		t.renewalTimes = append(kept, t.renewalTimes[n-1])
 	}
-	t.marks = append(t.marks, m)
+	t.renewalTimes = append(t.renewalTimes, m)
 }
 
 // extendForOutage extends all leases by an outage that has just ended, because no client could
@@ -93,49 +93,54 @@ func (t *leaseClock) addMark(m renewalMark) {
 func (t *leaseClock) extendForOutage(now, outage paxos.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.resumedAt, t.sharedAt, t.expiries = now, 0, expiryQueue{}
-	for i := range t.marks {
-		t.marks[i].at = min(t.marks[i].at+outage, roundUp(now))
+	t.outageEndedAt, t.nextPublishAt, t.expiries = now, 0, leaseExpiryQueue{}
+	for i := range t.renewalTimes {
+		r := &t.renewalTimes[i]
+		r.appliedAt = min(r.appliedAt+outage, roundUpRenewalTime(now))
 	}
 }
 
 // scaleTimeout lengthens a wait for clients if the election timeout indicates a slow network.
 func (t *leaseClock) scaleTimeout(wait paxos.Time) paxos.Time {
-	return paxos.Time(base.ScaleTimeout(time.Duration(wait), t.election))
+	return paxos.Time(base.ScaleTimeout(time.Duration(wait), t.electionTimeout))
 }
 
-func roundUp(at paxos.Time) paxos.Time { return at - at%markStep + markStep }
+func roundUpRenewalTime(at paxos.Time) paxos.Time {
+	return at - at%renewalTimeResolution + renewalTimeResolution
+}
 
 // expiry returns the time at which a lease expires.
 func (t *leaseClock) expiry(now paxos.Time, l *kv.Lease) paxos.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mergePeerMarks()
+	t.mergePeerTimes()
 	return t.expiryLocked(now, l)
 }
 
 func (t *leaseClock) expiryLocked(now paxos.Time, l *kv.Lease) paxos.Time {
-	i := sort.Search(len(t.marks), func(i int) bool { return t.marks[i].renewal >= l.Renewal })
-	renewed := now // a renewal without a mark has only just been executed
-	if i < len(t.marks) {
-		renewed = t.marks[i].at
+	i := sort.Search(len(t.renewalTimes), func(i int) bool {
+		return t.renewalTimes[i].sequence >= l.Renewal
+	})
+	renewed := now // a renewal without a recorded time has only just been executed
+	if i < len(t.renewalTimes) {
+		renewed = t.renewalTimes[i].appliedAt
 	}
 	return max(renewed+leaseDuration(l),
-		t.resumedAt+min(leaseDuration(l), t.scaleTimeout(outageGrace)))
+		t.outageEndedAt+min(leaseDuration(l), t.scaleTimeout(leaseGraceAfterOutage)))
 }
 
-// dueLeases returns the leases that have expired, and the time at which to check again. The
+// expiredLeases returns the leases that have expired, and the time at which to check again. The
 // argument most limits their number.
-func (t *leaseClock) dueLeases(
+func (t *leaseClock) expiredLeases(
 	now paxos.Time, store *kv.Store, most int,
 ) (due []kv.Lease, next paxos.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	due, next = t.expiries.due(now, store, most, func(l kv.Lease) paxos.Time {
-		return t.expiryLocked(now, &l) + t.scaleTimeout(ttlMargin)
+	due, next = t.expiries.expiredLeases(now, store, most, func(l kv.Lease) paxos.Time {
+		return t.expiryLocked(now, &l) + t.scaleTimeout(leaseTTLMargin)
 	})
 	if len(due) == most {
 		return due, now
 	}
-	return due, max(next, now+minExpiryInterval)
+	return due, max(next, now+minExpiryCheckInterval)
 }

@@ -136,7 +136,7 @@ func TestUpToDateNodeDetectsThatAMajorityWasRolledBack(t *testing.T) {
 	})
 }
 
-func TestDamagedWritersFileCausesNoFalseRollbackReport(t *testing.T) {
+func TestDamagedIncarnationHistoryCausesNoFalseRollbackReport(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
 	c.startAll()

@@ -15,21 +15,22 @@ import (
 
 // The metrics of the store. Their names are fixed, because dashboards use them.
 var (
-	revisionDesc = status.Describe("store_revision", "The current revision of the key-value store.")
-	keysDesc     = status.Describe("store_keys", "The number of keys in the store.")
-	bytesDesc    = status.Describe("store_bytes",
+	storeRevisionMetric = status.Describe("store_revision",
+		"The current revision of the key-value store.")
+	storeKeysMetric  = status.Describe("store_keys", "The number of keys in the store.")
+	storeBytesMetric = status.Describe("store_bytes",
 		"The total size of all keys and values in the store, including their history, in bytes.")
-	versionsDesc = status.Describe("store_versions",
+	storeVersionsMetric = status.Describe("store_versions",
 		"The number of key versions in the store, including history. Compaction reduces it.")
-	quotaUsedDesc = status.Describe("quota_used_bytes",
+	quotaUsedMetric = status.Describe("quota_used_bytes",
 		"The size of the store that counts toward the quota, in bytes. It includes keys, values "+
 			"and their overhead.")
-	oldQuotaDesc = status.Describe("quota_old_accounting",
+	oldQuotaAccountingMetric = status.Describe("quota_old_accounting",
 		"The value is 1 while the quota ignores overhead, because a store filled by an earlier "+
 			"release would otherwise exceed it.")
-	leasesDesc = status.Describe("store_leases",
+	storeLeasesMetric = status.Describe("store_leases",
 		"The number of leases that have not expired or been revoked.")
-	alarmDesc = status.Describe("alarms",
+	alarmsMetric = status.Describe("alarms",
 		"The number of members with an active alarm, by alarm (NOSPACE or CORRUPT). All nodes "+
 			"refuse writes until the alarm is cleared.", "alarm")
 )
@@ -41,87 +42,87 @@ func (n *Node) Describe(ch chan<- *prometheus.Desc) { prometheus.DescribeByColle
 func (n *Node) Collect(ch chan<- prometheus.Metric) {
 	out, s := prom.Sink(ch), n.Status()
 	n.engine.Collect(out)
-	out.Gauge(revisionDesc, float64(s.Store.Revision))
-	out.Gauge(keysDesc, float64(s.Store.Keys))
-	out.Gauge(bytesDesc, float64(s.Store.Bytes))
-	out.Gauge(quotaUsedDesc, float64(quotaSize(&s.Store)))
-	out.Flag(oldQuotaDesc, n.quota.usesOldAccounting(&s.Store))
-	out.Gauge(versionsDesc, float64(s.Store.Versions))
-	out.Gauge(leasesDesc, float64(s.Store.Leases))
-	out.Gauge(alarmDesc, float64(bits.OnesCount64(s.Store.Alarms.NoSpace)), "NOSPACE")
-	out.Gauge(alarmDesc, float64(bits.OnesCount64(s.Store.Alarms.Corrupt)), "CORRUPT")
-	n.collectEtcd(&s, out)
-	n.metrics.batches.Collect(ch)
-	n.metrics.pings.Collect(ch)
+	out.Gauge(storeRevisionMetric, float64(s.Store.Revision))
+	out.Gauge(storeKeysMetric, float64(s.Store.Keys))
+	out.Gauge(storeBytesMetric, float64(s.Store.Bytes))
+	out.Gauge(quotaUsedMetric, float64(quotaUsedBytes(&s.Store)))
+	out.Flag(oldQuotaAccountingMetric, n.quota.usesOldAccounting(&s.Store))
+	out.Gauge(storeVersionsMetric, float64(s.Store.Versions))
+	out.Gauge(storeLeasesMetric, float64(s.Store.Leases))
+	out.Gauge(alarmsMetric, float64(bits.OnesCount64(s.Store.Alarms.NoSpace)), "NOSPACE")
+	out.Gauge(alarmsMetric, float64(bits.OnesCount64(s.Store.Alarms.Corrupt)), "CORRUPT")
+	n.collectEtcdMetrics(&s, out)
+	n.metrics.applyLatency.Collect(ch)
+	n.metrics.peerRoundTrip.Collect(ch)
 }
 
 // The metrics below have etcd's names and meanings, so that dashboards and alerts written for etcd
 // keep working. Metrics without an equivalent in Synod are omitted rather than faked.
 
-func describeEtcd(name, help string, labels ...string) *metric.Desc {
+func newEtcdMetric(name, help string, labels ...string) *metric.Desc {
 	return &metric.Desc{Name: "etcd_" + name, Help: help, Labels: labels}
 }
 
 var (
-	hasLeaderDesc = describeEtcd("server_has_leader",
+	hasLeaderMetric = newEtcdMetric("server_has_leader",
 		"The value is 1 if this node knows a leader, and 0 otherwise.")
-	isLeaderDesc = describeEtcd("server_is_leader",
+	isLeaderMetric = newEtcdMetric("server_is_leader",
 		"The value is 1 if this node is the leader, and 0 otherwise.")
-	isLearnerDesc = describeEtcd("server_is_learner",
+	isLearnerMetric = newEtcdMetric("server_is_learner",
 		"The value is 1 if this node belongs to a cluster but does not vote, and 0 otherwise.")
-	leadersDesc = describeEtcd("server_leader_changes_seen_total",
+	leaderChangesMetric = newEtcdMetric("server_leader_changes_seen_total",
 		"The number of leader changes that this node has seen.")
-	committedDesc = describeEtcd("server_proposals_committed_total",
+	proposalsCommittedMetric = newEtcdMetric("server_proposals_committed_total",
 		"The number of log slots known to be chosen. It equals synod_chosen_slots.")
-	executedDesc = describeEtcd("server_proposals_applied_total",
+	proposalsAppliedMetric = newEtcdMetric("server_proposals_applied_total",
 		"The number of log slots that this node has executed. It equals synod_applied_slots.")
-	waitingDesc = describeEtcd("server_proposals_pending",
+	proposalsPendingMetric = newEtcdMetric("server_proposals_pending",
 		"The number of unanswered commands from this node's clients. It equals "+
 			"synod_commands_pending.")
-	failedDesc = describeEtcd("server_proposals_failed_total",
+	proposalsFailedMetric = newEtcdMetric("server_proposals_failed_total",
 		"The number of commands from this node's clients that failed without a response from "+
 			"the store, for example because of a timeout.")
-	sizeDesc = describeEtcd("mvcc_db_total_size_in_bytes",
+	dbSizeMetric = newEtcdMetric("mvcc_db_total_size_in_bytes",
 		"The total size of all keys and values, including their history, in bytes. It equals "+
 			"synod_store_bytes.")
-	inUseDesc = describeEtcd("mvcc_db_total_size_in_use_in_bytes",
+	dbSizeInUseMetric = newEtcdMetric("mvcc_db_total_size_in_use_in_bytes",
 		"The size of the data in use, in bytes. It equals synod_store_bytes, because Synod has "+
 			"no database file with unused pages.")
-	quotaDesc = describeEtcd("server_quota_backend_bytes",
+	quotaBytesMetric = newEtcdMetric("server_quota_backend_bytes",
 		"The value of synod_quota_used_bytes at which this node refuses puts, or 0 if there is "+
 			"no limit.")
-	allKeysDesc = describeEtcd("debugging_mvcc_keys_total",
+	totalKeysMetric = newEtcdMetric("debugging_mvcc_keys_total",
 		"The number of keys in the store. It equals synod_store_keys.")
-	currentDesc = describeEtcd("debugging_mvcc_current_revision",
+	currentRevisionMetric = newEtcdMetric("debugging_mvcc_current_revision",
 		"The current revision of the store. It equals synod_store_revision.")
-	compactedDesc = describeEtcd("debugging_mvcc_compact_revision",
+	compactRevisionMetric = newEtcdMetric("debugging_mvcc_compact_revision",
 		"The revision of the last compaction, or -1 if there has been none.")
-	sentDesc = describeEtcd("network_peer_sent_bytes_total",
+	peerSentBytesMetric = newEtcdMetric("network_peer_sent_bytes_total",
 		"The number of bytes sent to each peer. The label \"To\" is the peer's node number.", "To")
-	receivedDesc = describeEtcd("network_peer_received_bytes_total",
+	peerReceivedBytesMetric = newEtcdMetric("network_peer_received_bytes_total",
 		"The number of bytes received from all peers.")
-	unsentDesc = describeEtcd("network_peer_sent_failures_total",
+	peerSendFailuresMetric = newEtcdMetric("network_peer_sent_failures_total",
 		"The number of messages to each peer that were discarded, as in synod_peer_lost_total. "+
 			"The label \"To\" is the peer's node number.", "To")
 )
 
 // etcdMetrics are the histograms that have etcd's names.
 type etcdMetrics struct {
-	syncs   *metric.Histogram
-	batches prometheus.Histogram
-	pings   *prometheus.HistogramVec
+	fsyncLatency  *metric.Histogram
+	applyLatency  prometheus.Histogram
+	peerRoundTrip *prometheus.HistogramVec
 }
 
 func newEtcdMetrics() etcdMetrics {
 	return etcdMetrics{
-		syncs: status.SyncHistogram("etcd_disk_wal_fsync_duration_seconds"),
-		batches: prometheus.NewHistogram(prometheus.HistogramOpts{
+		fsyncLatency: status.SyncHistogram("etcd_disk_wal_fsync_duration_seconds"),
+		applyLatency: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "etcd_disk_backend_commit_duration_seconds",
 			Help: "The time that the in-memory store takes to execute a batch of commands, in " +
 				"seconds.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 14),
 		}),
-		pings: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		peerRoundTrip: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "etcd_network_peer_round_trip_time_seconds",
 			Help: "The round-trip time of pings to each peer, in seconds. The label \"To\" is " +
 				"the peer's node number.",
@@ -130,36 +131,36 @@ func newEtcdMetrics() etcdMetrics {
 	}
 }
 
-func (m *etcdMetrics) onSync(took time.Duration) { m.syncs.Observe(took.Seconds()) }
+func (m *etcdMetrics) observeFsync(took time.Duration) { m.fsyncLatency.Observe(took.Seconds()) }
 
-func (m *etcdMetrics) onBatch(took time.Duration) { m.batches.Observe(took.Seconds()) }
+func (m *etcdMetrics) observeApply(took time.Duration) { m.applyLatency.Observe(took.Seconds()) }
 
-func (m *etcdMetrics) onRoundTrip(node uint8, took time.Duration) {
-	m.pings.WithLabelValues(strconv.Itoa(int(node))).Observe(took.Seconds())
+func (m *etcdMetrics) observeRoundTrip(node uint8, took time.Duration) {
+	m.peerRoundTrip.WithLabelValues(strconv.Itoa(int(node))).Observe(took.Seconds())
 }
 
-func (n *Node) collectEtcd(s *Status, out metric.Sink) {
+func (n *Node) collectEtcdMetrics(s *Status, out metric.Sink) {
 	pending, _ := n.engine.Pending()
-	out.Flag(hasLeaderDesc, s.Leader != paxos.NoNode)
-	out.Flag(isLeaderDesc, s.Role == paxos.Leader)
-	out.Flag(isLearnerDesc, s.Founded() && !s.Votes)
-	out.Count(leadersDesc, n.engine.LeaderChanges())
-	out.Count(committedDesc, uint64(s.Chosen))
-	out.Count(executedDesc, uint64(s.Applied))
-	out.Gauge(waitingDesc, float64(pending))
-	out.Count(failedDesc, n.engine.Counters().Failed.Load())
-	out.Gauge(sizeDesc, float64(s.Store.Bytes))
-	out.Gauge(inUseDesc, float64(s.Store.Bytes))
-	out.Gauge(quotaDesc, float64(max(s.Quota, 0)))
-	out.Gauge(allKeysDesc, float64(s.Store.Keys))
-	out.Gauge(currentDesc, float64(s.Store.Revision))
-	out.Gauge(compactedDesc, float64(s.Store.CompactRevision))
+	out.Flag(hasLeaderMetric, s.Leader != paxos.NoNode)
+	out.Flag(isLeaderMetric, s.Role == paxos.Leader)
+	out.Flag(isLearnerMetric, s.Founded() && !s.Votes)
+	out.Count(leaderChangesMetric, n.engine.LeaderChanges())
+	out.Count(proposalsCommittedMetric, uint64(s.Chosen))
+	out.Count(proposalsAppliedMetric, uint64(s.Applied))
+	out.Gauge(proposalsPendingMetric, float64(pending))
+	out.Count(proposalsFailedMetric, n.engine.Counters().Failed.Load())
+	out.Gauge(dbSizeMetric, float64(s.Store.Bytes))
+	out.Gauge(dbSizeInUseMetric, float64(s.Store.Bytes))
+	out.Gauge(quotaBytesMetric, float64(max(s.Quota, 0)))
+	out.Gauge(totalKeysMetric, float64(s.Store.Keys))
+	out.Gauge(currentRevisionMetric, float64(s.Store.Revision))
+	out.Gauge(compactRevisionMetric, float64(s.Store.CompactRevision))
 	network := n.engine.Network()
 	for _, p := range network.Status() {
 		to := strconv.Itoa(int(p.Node))
-		out.Count(sentDesc, p.Stats.Bytes, to)
-		out.Count(unsentDesc, p.Stats.LostDown+p.Stats.LostFull, to)
+		out.Count(peerSentBytesMetric, p.Stats.Bytes, to)
+		out.Count(peerSendFailuresMetric, p.Stats.LostDown+p.Stats.LostFull, to)
 	}
-	out.Count(receivedDesc, network.Stats().Bytes)
-	n.metrics.syncs.Collect(out)
+	out.Count(peerReceivedBytesMetric, network.Stats().Bytes)
+	n.metrics.fsyncLatency.Collect(out)
 }

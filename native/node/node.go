@@ -13,21 +13,21 @@ import (
 
 // Node is one running member of a cluster. Its methods may be called from many goroutines.
 type Node struct {
-	handle // gives the simulator access to the engine
+	engineHandle // gives the simulator access to the engine
 
 	cfg     *base.Config
-	quota   quota
+	quota   storeQuota
 	engine  *engine.Node
 	machine *stateMachine
 	metrics etcdMetrics
 
-	renewals       renewalBatcher // batches lease renewals
-	raisingAlarm   atomic.Bool    // onDiverged is raising the alarm
+	renewalBatcher renewalBatcher // batches lease renewals
+	raisingAlarm   atomic.Bool    // onStoresDiverged is raising the alarm
 	noSpaceWarning warningLimiter // rate-limits the warning that the NOSPACE alarm failed
 	corruptWarning warningLimiter // rate-limits the warning that the CORRUPT alarm failed
 }
 
-type handle = engine.Handle
+type engineHandle = engine.Handle
 
 // Open starts a node: it replays the log and begins to dial the peers. The caller must serve
 // [Node.Peers] at the node's peer address. Open fails with a configuration error, a *MismatchError,
@@ -38,17 +38,18 @@ func Open(c Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{cfg: cfg, machine: newStateMachine(cfg), metrics: newEtcdMetrics()}
-	n.machine.largeBytes = cmp.Or(c.largeBytes, largeStoreBytes)
-	n.quota.set(cmp.Or(c.QuotaBytes, DefaultQuotaBytes), c.MemoryBytes)
-	n.machine.compaction.auto = newSchedule(&c, 0)
-	n.machine.onBatch = n.metrics.onBatch
-	cfg.OnSync, cfg.OnPing = n.metrics.onSync, n.metrics.onRoundTrip
-	m := &liveMachine{stateMachine: n.machine, node: n, level: cmp.Or(c.level, storeFormat.Level)}
+	n.machine.largeStoreBytes = cmp.Or(c.largeStoreBytes, largeStoreBytes)
+	n.quota.setLimits(cmp.Or(c.QuotaBytes, DefaultQuotaBytes), c.MemoryBytes)
+	n.machine.compactor.schedule = newCompactionSchedule(&c, 0)
+	n.machine.onBatchApplied = n.metrics.observeApply
+	cfg.OnSync, cfg.OnPing = n.metrics.observeFsync, n.metrics.observeRoundTrip
+	m := &runningStateMachine{stateMachine: n.machine, node: n,
+		maxFeatureLevel: cmp.Or(c.maxFeatureLevel, storeFormat.Level)}
 	if n.engine, err = engine.Open(cfg, m); err != nil {
 		return nil, err
 	}
-	n.handle = n.engine.Handle()
-	n.quota.countsOverhead.Store(n.engine.HasSideFile(quotaFile))
+	n.engineHandle = n.engine.Handle()
+	n.quota.countsOverhead.Store(n.engine.HasSideFile(quotaMarkerFile))
 	n.engine.Run()
 	return n, nil
 }

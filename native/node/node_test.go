@@ -202,7 +202,7 @@ func TestCloseAnswersPendingRequests(t *testing.T) {
 	require.ErrorIs(t, err, ErrStopped)
 }
 
-func TestCommandAboveTheLimitIsRefused(t *testing.T) {
+func TestOversizedCommandIsRefused(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	_, err := c.nodes[1].Do(t.Context(), make([]byte, testLimits().EntryBytes+1))

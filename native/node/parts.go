@@ -14,29 +14,30 @@ import (
 )
 
 const (
-	// A command that is too large for one log entry is split into parts. partBytes is the size of
-	// one part, and maxPartsInFlight is the number of parts in flight. Together they limit how long
-	// a large write can delay a small one.
-	partBytes        = 256 << 10
-	maxPartsInFlight = 4
-	// partOverhead is an upper bound for the bytes that encoding adds to a part.
-	partOverhead = 32
-	// abandonAfter is how long the leader waits for the next part of a command before it discards
-	// the earlier parts. The sending node times out sooner than that.
-	abandonAfter = paxos.Time(30 * time.Second)
+	// A command that is too large for one log entry is split into parts. commandPartBytes is the
+	// size of one part, and maxCommandPartsInFlight is the number of parts in flight. Together they
+	// limit how long a large write can delay a small one.
+	commandPartBytes        = 256 << 10
+	maxCommandPartsInFlight = 4
+	// commandPartOverhead is an upper bound for the bytes that encoding adds to a part.
+	commandPartOverhead = 32
+	// partialCommandTimeout is how long the leader waits for the next part of a command before it
+	// discards the earlier parts. The sending node times out sooner than that.
+	partialCommandTimeout = paxos.Time(30 * time.Second)
 )
 
-// doInParts implements Do for a command that does not fit into one log entry. Only the last part
-// changes any keys, so a failure before it means that the command definitely had no effect.
-func (n *Node) doInParts(ctx context.Context, command []byte) ([]byte, error) {
-	size, id := min(partBytes, n.cfg.Limits.EntryBytes-partOverhead), n.cfg.Env.Random()
+// proposeInParts implements Do for a command that does not fit into one log entry. Only the last
+// part changes any keys, so a failure before it means that the command definitely had no effect.
+func (n *Node) proposeInParts(ctx context.Context, command []byte) ([]byte, error) {
+	size := min(commandPartBytes, n.cfg.Limits.EntryBytes-commandPartOverhead)
+	id := n.cfg.Env.Random()
 	send := func(offset int) ([]byte, error) {
 		end := min(offset+size, len(command))
 		return n.engine.Do(ctx, kv.AppendRequest(nil, &kv.Request{Op: kv.OpPart, Part: &kv.Part{
 			Command: id, Offset: offset, Data: command[offset:end], Last: end == len(command)}}))
 	}
 	last := (len(command) - 1) / size * size
-	var senders [maxPartsInFlight]struct {
+	var senders [maxCommandPartsInFlight]struct {
 		refusal []byte
 		err     error
 		done    chan struct{}
@@ -49,7 +50,7 @@ func (n *Node) doInParts(ctx context.Context, command []byte) ([]byte, error) {
 			for at := i * size; at < last && s.err == nil &&
 				s.refusal == nil; at += len(senders) * size {
 				var response []byte
-				if response, s.err = send(at); s.err == nil && codeOf(response) != kv.OK {
+				if response, s.err = send(at); s.err == nil && responseCode(response) != kv.OK {
 					s.refusal = response
 				}
 			}
@@ -68,7 +69,7 @@ func (n *Node) doInParts(ctx context.Context, command []byte) ([]byte, error) {
 	switch {
 	case err == nil && refusal == nil:
 		return send(last)
-	case err == nil && codeOf(refusal) == kv.NoSpace:
+	case err == nil && responseCode(refusal) == kv.NoSpace:
 		return refusal, nil
 	case err != nil && !errors.Is(err, ErrUnknownOutcome):
 		return nil, err
@@ -77,7 +78,7 @@ func (n *Node) doInParts(ctx context.Context, command []byte) ([]byte, error) {
 		nil
 }
 
-func codeOf(response []byte) kv.Code {
+func responseCode(response []byte) kv.Code {
 	var r kv.Response
 	if kv.DecodeResponse(response, &r) != nil {
 		return kv.Malformed
@@ -87,16 +88,16 @@ func codeOf(response []byte) kv.Code {
 
 // partialCommands tracks the large commands whose parts have not all arrived, by command ID, so
 // that the leader can discard abandoned ones.
-type partialCommands map[uint64]partProgress
+type partialCommands map[uint64]partialCommandProgress
 
-type partProgress struct {
-	bytes     int
-	changedAt paxos.Time // when bytes last changed
+type partialCommandProgress struct {
+	receivedBytes int
+	changedAt     paxos.Time // when receivedBytes last changed
 }
 
-// tick returns commands that discard the parts of each large command that has made no progress for
-// abandonAfter.
-func (u *partialCommands) tick(v *base.View, store *kv.Store) (commands [][]byte) {
+// discardAbandoned returns commands that discard the parts of each large command that has made no
+// progress for partialCommandTimeout.
+func (u *partialCommands) discardAbandoned(v *base.View, store *kv.Store) (commands [][]byte) {
 	held := store.Unfinished()
 	if held == nil {
 		*u = nil
@@ -106,10 +107,10 @@ func (u *partialCommands) tick(v *base.View, store *kv.Store) (commands [][]byte
 	*u = partialCommands{}
 	for _, id := range slices.Sorted(maps.Keys(held)) {
 		p := known[id]
-		if p.bytes != held[id] {
-			p = partProgress{held[id], v.Now}
+		if p.receivedBytes != held[id] {
+			p = partialCommandProgress{held[id], v.Now}
 		}
-		if (*u)[id] = p; v.Leads && v.Idle && v.Now-p.changedAt >= abandonAfter {
+		if (*u)[id] = p; v.Leads && v.Idle && v.Now-p.changedAt >= partialCommandTimeout {
 			commands = append(commands, kv.AppendRequest(nil, &kv.Request{Op: kv.OpPart,
 				Part: &kv.Part{Command: id}}))
 		}
@@ -117,10 +118,11 @@ func (u *partialCommands) tick(v *base.View, store *kv.Store) (commands [][]byte
 	return commands
 }
 
-// bytes returns the total size of the incomplete large commands, as of the last call of tick.
-func (u partialCommands) bytes() (sum int64) {
+// totalBytes returns the total size of the incomplete large commands, as of the last call of
+// discardAbandoned.
+func (u partialCommands) totalBytes() (sum int64) {
 	for _, p := range u {
-		sum += int64(p.bytes)
+		sum += int64(p.receivedBytes)
 	}
 	return sum
 }

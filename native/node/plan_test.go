@@ -30,7 +30,7 @@ func (c *cluster) awaitPlans(count int) {
 	}
 }
 
-func TestVoterAddedInAdvanceSurvivesRestartsAndVotesWithOnlyOneDisk(t *testing.T) {
+func TestAnnouncedVoterSurvivesRestartsAndOnlyOneOfItsDisksVotes(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
 	c.startAll()
@@ -57,7 +57,7 @@ func TestVoterAddedInAdvanceSurvivesRestartsAndVotesWithOnlyOneDisk(t *testing.T
 	require.ErrorIs(t, err, ErrAddressInUse)
 }
 
-func TestJoiningNodeIsAutoPromotedOnlyIfAddedInAdvanceAsAVoter(t *testing.T) {
+func TestJoiningNodeIsAutoPromotedOnlyIfAnnouncedAsAVoter(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.startAll()

@@ -68,10 +68,11 @@ func TestLeaderCrashCausesNoUnknownOutcomeOnOtherNodes(t *testing.T) {
 func TestLargeResponseBufferIsNotRetained(t *testing.T) {
 	t.Parallel()
 	m, execute := newStore()
-	large := kv.Put{Key: []byte("a"), Value: make([]byte, maxReusedBytes), PrevKV: true}
+	large := kv.Put{Key: []byte("a"), Value: make([]byte, maxReusedResponseBytes), PrevKV: true}
 	execute(encode(kv.Request{Op: kv.OpPut, Put: large}))
-	require.Greater(t, len(execute(encode(kv.Request{Op: kv.OpPut, Put: large}))), maxReusedBytes)
-	require.LessOrEqual(t, cap(m.buf), maxReusedBytes)
+	require.Greater(t, len(execute(encode(kv.Request{Op: kv.OpPut, Put: large}))),
+		maxReusedResponseBytes)
+	require.LessOrEqual(t, cap(m.buf), maxReusedResponseBytes)
 }
 
 func TestStoreKeepsResponsesForAllCommandsInFlight(t *testing.T) {

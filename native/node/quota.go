@@ -8,54 +8,56 @@ import (
 
 // The memory that the store uses per version and per key, in addition to the keys and values.
 const (
-	versionOverhead = 80
-	keyOverhead     = 70
+	versionOverheadBytes = 80
+	keyOverheadBytes     = 70
 )
 
-// quotaFile marks a data directory whose quota counts the per-key and per-version overhead. Earlier
-// releases counted only keys and values. A store that they filled is counted in the old way until
-// it also fits with the overhead, because otherwise the upgrade alone could stop all writes.
+// quotaMarkerFile marks a data directory whose quota counts the per-key and per-version overhead.
+// Earlier releases counted only keys and values. A store that they filled is counted in the old way
+// until it also fits with the overhead, because otherwise the upgrade alone could stop all writes.
 const (
-	quotaFile = "QUOTA"
-	quotaText = "synod quota 1\nThe quota of this directory counts the overhead of each version.\n"
+	quotaMarkerFile = "QUOTA"
+	quotaMarkerText = "synod quota 1\n" +
+		"The quota of this directory counts the overhead of each version.\n"
 )
 
-// quota decides whether this node's store has space for a command. It is checked only before a
+// storeQuota decides whether this node's store has space for a command. It is checked only before a
 // command is proposed, never when one is applied, so nodes may have different quotas.
-type quota struct {
-	configured int64 // negative for no bound
-	bytes      int64 // the effective quota, which a memory limit may lower
+type storeQuota struct {
+	configuredBytes int64 // negative for no bound
+	effectiveBytes  int64 // the effective quota, which a memory limit may lower
 	// countsOverhead is false while the old accounting is in use, which compares only the size of
 	// keys and values with the configured quota.
 	countsOverhead atomic.Bool
-	warned         warningLimiter
+	warningLimiter warningLimiter
 }
 
-// baseMemory is the memory that a node needs regardless of the size of its store.
-const baseMemory = 128 << 20
+// baselineMemoryBytes is the memory that a node needs regardless of the size of its store.
+const baselineMemoryBytes = 128 << 20
 
-func (q *quota) set(configured, memory int64) {
-	q.configured, q.bytes = configured, configured
+func (q *storeQuota) setLimits(configured, memory int64) {
+	q.configuredBytes, q.effectiveBytes = configured, configured
 	// A node may hold two stores while it installs a snapshot, and the garbage collector needs
 	// headroom too.
-	if fits := max(memory-baseMemory, memory/4) * 2 / 5; memory > 0 && (configured < 0 ||
+	if fits := max(memory-baselineMemoryBytes, memory/4) * 2 / 5; memory > 0 && (configured < 0 ||
 		fits < configured) {
-		q.bytes = fits
+		q.effectiveBytes = fits
 	}
 }
 
-// quotaSize returns the size of a store for the quota, including overhead.
-func quotaSize(s *kv.Stats) int64 {
-	return s.Bytes + versionOverhead*s.Versions + keyOverhead*s.Keys + leaseBytes*int64(s.Leases)
+// quotaUsedBytes returns the size of a store for the quota, including overhead.
+func quotaUsedBytes(s *kv.Stats) int64 {
+	return s.Bytes + versionOverheadBytes*s.Versions + keyOverheadBytes*s.Keys +
+		quotaBytesPerLease*int64(s.Leases)
 }
 
 // QuotaNeeded returns the smallest Config.QuotaBytes that fits a store with these statistics.
-func QuotaNeeded(s kv.Stats) int64 { return quotaSize(&s) }
+func QuotaNeeded(s kv.Stats) int64 { return quotaUsedBytes(&s) }
 
 // fits reports whether the store, including overhead, stays within the quota if it grows by added
 // bytes.
-func (q *quota) fits(s *kv.Stats, added int64) bool {
-	return q.bytes < 0 || quotaSize(s)+added < q.bytes
+func (q *storeQuota) fits(s *kv.Stats, added int64) bool {
+	return q.effectiveBytes < 0 || quotaUsedBytes(s)+added < q.effectiveBytes
 }
 
 // quotaAllows reports whether the quota allows the store to grow by added bytes.
@@ -68,21 +70,21 @@ func (n *Node) quotaAllows(s *kv.Stats, added int64) bool {
 		// Count the overhead from now on, but only if the node has caught up. A new node's store
 		// may fit only because most of its data has not arrived yet.
 		if n.engine.CaughtUp() && !q.countsOverhead.Swap(true) {
-			n.engine.SaveSideFile(quotaFile, []byte(quotaText))
+			n.engine.SaveSideFile(quotaMarkerFile, []byte(quotaMarkerText))
 		}
 		return q.fits(s, added)
 	}
-	if q.warned.isDue(n.cfg.Now()) {
+	if q.warningLimiter.allow(n.cfg.Now()) {
 		n.cfg.Logger.Warn("the store takes more memory than its quota allows; until it fits, only "+
 			"keys and values are counted, as in earlier versions: compact, or raise the quota",
-			"bytes", quotaSize(s), "quota", q.bytes)
+			"bytes", quotaUsedBytes(s), "quota", q.effectiveBytes)
 	}
-	return q.configured < 0 || s.Bytes+added < q.configured
+	return q.configuredBytes < 0 || s.Bytes+added < q.configuredBytes
 }
 
 // usesOldAccounting reports whether the quota still counts only keys and values, as earlier
 // releases did. That is the case if such a release filled the store, and the store would exceed the
 // quota with overhead included.
-func (q *quota) usesOldAccounting(s *kv.Stats) bool {
+func (q *storeQuota) usesOldAccounting(s *kv.Stats) bool {
 	return !q.countsOverhead.Load() && !q.fits(s, 0)
 }

@@ -18,9 +18,9 @@ func TestMemoryLimitLowersTheQuota(t *testing.T) {
 		{2 << 30, 1408 << 20, 512 << 20}, {-1, 1408 << 20, 512 << 20}, {2 << 30, 100 << 20,
 			10 << 20},
 	} {
-		var q quota
-		q.set(c.configured, c.memory)
-		require.Equal(t, c.want, q.bytes, c)
+		var q storeQuota
+		q.setLimits(c.configured, c.memory)
+		require.Equal(t, c.want, q.effectiveBytes, c)
 	}
 }
 
@@ -45,7 +45,7 @@ func TestQuotaCountsOverheadExceptForDataOfOlderReleases(t *testing.T) {
 	}
 	c.start(1)
 	c.eventually("the node to catch up", c.nodes[1].engine.CaughtUp)
-	require.InDelta(t, quota/versionOverhead, fill(), 15)
+	require.InDelta(t, quota/versionOverheadBytes, fill(), 15)
 	restart(quota / 2)
 	require.Zero(t, fill(), "a restart does not bring the old accounting back")
 
@@ -58,7 +58,7 @@ func TestQuotaCountsOverheadExceptForDataOfOlderReleases(t *testing.T) {
 	require.True(t, n.quota.usesOldAccounting(&stats))
 	c.logged(1, "only keys and values are counted")
 
-	c.answer(1, compactAt(stats.Revision))
+	c.answer(1, compactCommand(stats.Revision))
 	require.NoError(t, n.AwaitCompaction(t.Context()))
-	require.InDelta(t, quota/2/versionOverhead, fill(), 15)
+	require.InDelta(t, quota/2/versionOverheadBytes, fill(), 15)
 }

@@ -36,7 +36,7 @@ func TestNodeIsNotReadyBeforeMeetingTheInitialMembers(t *testing.T) {
 	c.eventually("the disk to count as complete", func() bool { return !c.incomplete(c.dir(1)) })
 }
 
-func TestWipedDiskIsNotReadyBeforeItHasCaughtUp(t *testing.T) {
+func TestWipedNodeIsNotReadyBeforeItHasCaughtUp(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

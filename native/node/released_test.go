@@ -71,9 +71,9 @@ func holds(t *testing.T, n *Node) held {
 		n.Status().Store.Keys}
 }
 
-// TestDataOfAReleasedNodeIsReadCompletely compares the state with the values that release 0.1
-// reported when it was started on the same directories.
-func TestDataOfAReleasedNodeIsReadCompletely(t *testing.T) {
+// TestContentsOfAnOlderDataDirectoryAreReadCompletely compares the state with the values that
+// release 0.1 reported when it was started on the same directories.
+func TestContentsOfAnOlderDataDirectoryAreReadCompletely(t *testing.T) {
 	t.Parallel()
 	c := newReleased(t)
 	both := paxos.Slot(1485) // the first slot in which node 4 votes

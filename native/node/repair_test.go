@@ -209,7 +209,7 @@ func TestSnapshotIsCheckedWhileItIsSent(t *testing.T) {
 	require.Contains(t, c.logs[1].String(), "a snapshot cannot be read")
 }
 
-func TestNodesWhoseStatesDifferSupplyNoSnapshot(t *testing.T) {
+func TestDivergedNodesSupplyNoSnapshot(t *testing.T) {
 	t.Parallel()
 	c := behindASnapshot(t)
 	c.diverged = true

@@ -24,21 +24,21 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 	if n.canProposeDirectly(command) {
 		return n.engine.Do(ctx, bytes.Clone(command))
 	}
-	if isReserved(command) {
+	if isInternalCommand(command) {
 		return nil, ErrReserved
 	}
 	if err := n.engine.UseLevel(ctx, kv.LevelNeeded(command)); err != nil {
 		return nil, err
 	}
-	if refusal, err := n.refuseForSpace(ctx, command); refusal != nil || err != nil {
+	if refusal, err := n.refuseIfNoSpace(ctx, command); refusal != nil || err != nil {
 		return refusal, err
 	}
 	switch size := len(command); {
 	case kv.OpOf(command) == kv.OpLeaseGrant:
-		return n.doGrant(ctx, command)
+		return n.grantLease(ctx, command)
 	case size > n.cfg.Limits.EntryBytes && size <= kv.MaxLargeBytes &&
 		kv.LevelNeeded(command) == kv.LargeLevel:
-		return n.doInParts(ctx, command)
+		return n.proposeInParts(ctx, command)
 	}
 	return n.engine.Do(ctx, bytes.Clone(command))
 }
@@ -46,14 +46,14 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 // canProposeDirectly reports whether a command can be proposed without special handling, as nearly
 // all commands can.
 func (n *Node) canProposeDirectly(command []byte) bool {
-	state := n.machine.published.Load()
-	return !isReserved(command) && kv.LevelNeeded(command) <= state.level &&
+	state := n.machine.latestSummary.Load()
+	return !isInternalCommand(command) && kv.LevelNeeded(command) <= state.featureLevel &&
 		n.hasSpace(&state.stats, len(command)) && kv.OpOf(command) != kv.OpLeaseGrant &&
 		len(command) <= n.cfg.Limits.EntryBytes
 }
 
-// isReserved reports whether only the node itself may propose a command.
-func isReserved(command []byte) bool {
+// isInternalCommand reports whether only the node itself may propose a command.
+func isInternalCommand(command []byte) bool {
 	return kv.RaisesLevel(command) || kv.OpOf(command) == kv.OpPart
 }
 
@@ -78,7 +78,7 @@ func (n *Node) Read(ctx context.Context, command []byte) ([]byte, error) {
 	if err := n.engine.CheckServing(); err != nil {
 		return nil, err
 	}
-	return r.encoded(command), nil
+	return r.encodedResponse(command), nil
 }
 
 // ReadLocal executes a read-only command on this node's possibly stale state, without contacting
@@ -93,7 +93,7 @@ func (n *Node) ReadLocal(command []byte) ([]byte, error) {
 	}
 	r := n.machine.beginRead(command)
 	n.machine.mu.Unlock()
-	return r.encoded(command), nil
+	return r.encodedResponse(command), nil
 }
 
 // lockStore locks the store. If the node must not serve clients from the store, it returns an error
@@ -102,7 +102,7 @@ func (n *Node) lockStore() error {
 	if err := n.engine.CheckServing(); err != nil {
 		return err
 	}
-	if n.machine.mu.Lock(); n.machine.dropped {
+	if n.machine.mu.Lock(); n.machine.storeDropped {
 		n.machine.mu.Unlock()
 		return ErrNotReady
 	}
@@ -120,25 +120,25 @@ func (n *Node) State() (store *kv.Store, changed <-chan struct{}, err error) {
 	}
 	m := n.machine
 	defer m.mu.Unlock()
-	return m.store.Clone(), m.nextChange(), nil
+	return m.store.Clone(), m.changeSignal(), nil
 }
 
 // Stats returns the statistics of this node's store. It never blocks, and reflects every command
 // that the node has answered.
-func (n *Node) Stats() kv.Stats { return n.machine.published.Load().stats }
+func (n *Node) Stats() kv.Stats { return n.machine.latestSummary.Load().stats }
 
 // Auth returns the users, roles and tokens of this node's store. It never blocks, and reflects
 // every command that the node has answered.
-func (n *Node) Auth() *kv.Auth { return n.machine.published.Load().auth }
+func (n *Node) Auth() *kv.Auth { return n.machine.latestSummary.Load().auth }
 
 // Permits calls kv.Store.Permits on this node's possibly stale store.
 func (n *Node) Permits(r *kv.Request) kv.Code {
 	m := n.machine
-	m.reloading.Lock() // wait while a snapshot is loading: the empty store permits everything
-	defer m.reloading.Unlock()
+	m.reloadMu.Lock() // wait while a snapshot is loading: the empty store permits everything
+	defer m.reloadMu.Unlock()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.dropped { // the node is stopping, because the snapshot could not be loaded
+	if m.storeDropped { // the node is stopping, because the snapshot could not be loaded
 		return kv.PermissionDenied
 	}
 	return m.store.Permits(r)

@@ -30,5 +30,6 @@ func Restore(ctx context.Context, c Config, s *kv.Store) error {
 	if len(c.Peers) > 0 {
 		files[peer.AddressesFile] = peer.AddressesOf(c.Peers)
 	}
-	return storage.Create(ctx, c.settings(), 1, frozenStore{s.Clone(), func(int64) {}}, files)
+	snapshot := storeSnapshotWriter{s.Clone(), func(int64) {}}
+	return storage.Create(ctx, c.engineConfig(), 1, snapshot, files)
 }

@@ -131,7 +131,7 @@ func TestNodeRefusesToStartIfNoCopyOfItsPromiseIsLeft(t *testing.T) {
 	require.ErrorAs(t, err, new(*disk.CorruptError))
 }
 
-func TestNodeWithoutItsSnapshotsFetchesOne(t *testing.T) {
+func TestNodeThatLostItsSnapshotsFetchesOneFromAPeer(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, tight)
 	c.startAll()
@@ -157,7 +157,7 @@ func TestDamagedSegmentListIsRewrittenAtStartup(t *testing.T) {
 
 func TestLargeStoreIsDroppedBeforeASnapshotIsLoaded(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, func(c *Config) { tight(c); c.largeBytes = 1 })
+	c := newCluster(t, 3, func(c *Config) { tight(c); c.largeStoreBytes = 1 })
 	c.startAll()
 	c.fill(1, 0, 10)
 	c.sameState()

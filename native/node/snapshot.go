@@ -13,43 +13,46 @@ import (
 )
 
 const (
-	// versionBytes is the estimated size of a version in a snapshot, not counting its key and
-	// value. replyBytes is the same for a reply that the session table remembers.
-	versionBytes = 32
-	replyBytes   = 48
-	// minVersionBytes is the least space that a version takes in a snapshot, not counting its key
-	// and value.
-	minVersionBytes = 12
-	// repliesChunk is the first byte of each snapshot chunk in which package kv stores cached
+	// snapshotBytesPerVersion is the estimated size of a version in a snapshot, not counting its
+	// key and value. snapshotBytesPerReply is the same for a reply that the session table
+	// remembers.
+	snapshotBytesPerVersion = 32
+	snapshotBytesPerReply   = 48
+	// minSnapshotBytesPerVersion is the least space that a version takes in a snapshot, not
+	// counting its key and value.
+	minSnapshotBytesPerVersion = 12
+	// replyCacheChunkTag is the first byte of each snapshot chunk in which package kv stores cached
 	// replies.
-	repliesChunk = 5
+	replyCacheChunkTag = 5
 )
 
-// measuredReplies is the size of the session table's cached replies in the snapshot of a given
+// replyCacheSize is the size of the session table's cached replies in the snapshot of a given
 // slot. The store's statistics do not include those replies.
-type measuredReplies struct {
-	bytes int64
-	slot  paxos.Slot
+type replyCacheSize struct {
+	bytes          int64
+	measuredAtSlot paxos.Slot
 }
 
-// snapshotBytes estimates the size of a snapshot of the present store.
-func (m *stateMachine) snapshotBytes(t *kv.Stats) int64 {
-	last := m.replies.Load()
-	executed := int64(m.applied - min(last.slot, m.applied))
-	most := replyBytes * int64(storeLimits.Window) * int64(t.Sessions)
-	replies := max(last.bytes, min(last.bytes+replyBytes*executed, most))
-	return t.Bytes + versionBytes*t.Versions + leaseBytes*int64(t.Leases) + replies
+// estimateSnapshotBytes estimates the size of a snapshot of the present store.
+func (m *stateMachine) estimateSnapshotBytes(t *kv.Stats) int64 {
+	last := m.replyCacheSize.Load()
+	executed := int64(m.appliedSlot - min(last.measuredAtSlot, m.appliedSlot))
+	most := snapshotBytesPerReply * int64(storeLimits.Window) * int64(t.Sessions)
+	replies := max(last.bytes, min(last.bytes+snapshotBytesPerReply*executed, most))
+	return t.Bytes + snapshotBytesPerVersion*t.Versions +
+		quotaBytesPerLease*int64(t.Leases) + replies
 }
 
-// frozenStore writes a copy of the store to a snapshot, and can be used only once. Afterwards it
-// calls written with the size of the session table's cached replies in that snapshot.
-type frozenStore struct {
-	store   *kv.Store
-	written func(replies int64)
+// storeSnapshotWriter writes a copy of the store to a snapshot, and can be used only once.
+// Afterwards it calls onWritten with the size of the session table's cached replies in that
+// snapshot.
+type storeSnapshotWriter struct {
+	store     *kv.Store
+	onWritten func(replies int64)
 }
 
 // WriteTo implements io.WriterTo.
-func (f frozenStore) WriteTo(w io.Writer) (size int64, err error) {
+func (f storeSnapshotWriter) WriteTo(w io.Writer) (size int64, err error) {
 	var chunk []byte
 	chunks, replies := f.store.IntoSnapshot(), int64(0)
 	for more := true; more; {
@@ -58,18 +61,18 @@ func (f frozenStore) WriteTo(w io.Writer) (size int64, err error) {
 		if size += int64(n); err != nil {
 			return size, err
 		}
-		if n > 0 && chunk[0] == repliesChunk {
+		if n > 0 && chunk[0] == replyCacheChunkTag {
 			replies += int64(n)
 		}
 	}
-	f.written(replies)
+	f.onWritten(replies)
 	return size, nil
 }
 
 // loadedStore is a store that was read from a snapshot. It is passed to Adopt in base.Image.State.
 type loadedStore struct {
-	store   *kv.Store // nil if the snapshot was only verified
-	replies int64     // upper bound for the size of the cached replies in the snapshot
+	store           *kv.Store // nil if the snapshot was only verified
+	replyCacheBytes int64     // upper bound for the size of the cached replies in the snapshot
 }
 
 // loadStore reads the store in a snapshot.
@@ -81,8 +84,8 @@ const largeStoreBytes = 128 << 20
 
 // Load implements base.Codec for a running node. If the current store is large, Load only
 // verifies the snapshot, and Adopt reads it again after freeing the old store.
-func (m *liveMachine) Load(r io.Reader) (base.Image, error) {
-	if quotaSize(&m.published.Load().stats) < m.largeBytes {
+func (m *runningStateMachine) Load(r io.Reader) (base.Image, error) {
+	if quotaUsedBytes(&m.latestSummary.Load().stats) < m.largeStoreBytes {
 		return loadStore(r)
 	}
 	image, err := readStore(r, kv.NewVerifier())
@@ -95,8 +98,8 @@ func (m *liveMachine) Load(r io.Reader) (base.Image, error) {
 // Adopt implements base.Machine.
 func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
 	if image.State.(*loadedStore).store == nil {
-		m.reloading.Lock()
-		defer m.reloading.Unlock()
+		m.reloadMu.Lock()
+		defer m.reloadMu.Unlock()
 		m.dropStore()
 		r, err := image.Open()
 		if err != nil {
@@ -110,11 +113,11 @@ func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
 	loaded := image.State.(*loadedStore)
 	m.BeginBatch()
 	defer m.EndBatch()
-	if !m.dropped {
-		m.saveForSubscribers(math.MaxInt64)
+	if !m.storeDropped {
+		m.copyStoreForSubscribers(math.MaxInt64)
 	}
-	m.store, m.applied, m.dropped = loaded.store, slot, false
-	m.replies.Store(&measuredReplies{loaded.replies, slot})
+	m.store, m.appliedSlot, m.storeDropped = loaded.store, slot, false
+	m.replyCacheSize.Store(&replyCacheSize{loaded.replyCacheBytes, slot})
 	return nil
 }
 
@@ -122,7 +125,7 @@ func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
 // ended, because their copies would keep the old store in memory.
 func (m *stateMachine) dropStore() {
 	m.mu.Lock()
-	m.store, m.dropped = kv.New(storeLimits), true
+	m.store, m.storeDropped = kv.New(storeLimits), true
 	m.wakeWaiters()
 	m.mu.Unlock()
 	// Collect garbage twice. The first collection gives the watches time to end and release their
@@ -145,6 +148,6 @@ func readStore(r io.Reader, l *kv.Loader) (base.Image, error) {
 		return image, errors.New("its store has different limits")
 	}
 	t := store.Stats()
-	image.State = &loadedStore{store, max(size-t.Bytes-minVersionBytes*t.Versions, 0)}
+	image.State = &loadedStore{store, max(size-t.Bytes-minSnapshotBytesPerVersion*t.Versions, 0)}
 	return image, nil
 }

@@ -32,7 +32,7 @@ func someSnapshot(t testing.TB) []byte {
 	var b bytes.Buffer
 	var replies int64
 	s := &snapshot.State{Record: rec, MaxClientID: 5,
-		Frozen: frozenStore{store, func(bytes int64) { replies = bytes }}}
+		Frozen: storeSnapshotWriter{store, func(bytes int64) { replies = bytes }}}
 	require.NoError(t, s.Encode(&b, nil))
 	require.Positive(t, replies)
 	require.Less(t, replies, int64(64))

@@ -16,19 +16,19 @@ import (
 const (
 	// DefaultQuotaBytes is the default for Config.QuotaBytes.
 	DefaultQuotaBytes = 2 << 30
-	// leaseBytes is the size of a lease for the quota, as in etcd.
-	leaseBytes = 64
+	// quotaBytesPerLease is the size of a lease for the quota, as in etcd.
+	quotaBytesPerLease = 64
 	// alarmWarningInterval is the minimum time between two warnings that an alarm cannot be raised.
 	// The node retries constantly for as long as the problem lasts.
 	alarmWarningInterval = paxos.Time(time.Minute)
 )
 
-// refuseForSpace returns an error response if a command adds data and there is no space for it, and
-// otherwise nil. There is no space if this node's quota is exhausted, the NOSPACE alarm is active,
-// or too few voters have free disk space. The check runs before the command uses a slot or disk
-// space. Nodes may have different quotas, so one node's quota affects the others only through an
-// alarm in the log.
-func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, error) {
+// refuseIfNoSpace returns an error response if a command adds data and there is no space for it,
+// and otherwise nil. There is no space if this node's quota is exhausted, the NOSPACE alarm is
+// active, or too few voters have free disk space. The check runs before the command uses a slot or
+// disk space. Nodes may have different quotas, so one node's quota affects the others only through
+// an alarm in the log.
+func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte) ([]byte, error) {
 	s := n.Stats()
 	if n.hasSpace(&s, len(command)) {
 		return nil, nil
@@ -41,11 +41,11 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 	// revision, because no write can create a later one. That requires a higher feature level, so
 	// try to raise it. If an older node prevents that, compact anyway.
 	if r.Op == kv.OpCompact && r.Revision == s.Revision && n.engine.Space().AnyVoterLow() {
-		_ = n.engine.UseLevel(ctx, levelOfAlarms)
+		_ = n.engine.UseLevel(ctx, alarmFeatureLevel)
 	}
 	added := r.PutBytes()
 	if r.Op == kv.OpLeaseGrant {
-		added = leaseBytes
+		added = quotaBytesPerLease
 	}
 	if added == 0 {
 		return nil, nil
@@ -57,7 +57,7 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 	if s.Alarms.NoSpace != 0 {
 		// Check with a linearizable read, because the alarm may have been cleared through another
 		// node.
-		on, err := n.alarms(ctx)
+		on, err := n.readAlarms(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -70,28 +70,28 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 		s = n.Stats() // refresh, because the read may have waited for a compaction
 	}
 	if !n.quotaAllows(&s, added) {
-		n.raiseNoSpace(ctx, quotaSize(&s))
+		n.raiseNoSpaceAlarm(ctx, quotaUsedBytes(&s))
 		return kv.AppendResponse(nil, &refusal), nil
 	}
-	if s.Bytes+added > n.levelRaiseSize() {
+	if s.Bytes+added > n.sizeNeedingFeatureLevel() {
 		// Lift the store's built-in size limit by raising the feature level. If an older node
 		// prevents that, the limit stays in force.
-		_ = n.engine.UseLevel(ctx, levelOfAlarms)
+		_ = n.engine.UseLevel(ctx, alarmFeatureLevel)
 	}
 	return nil, nil
 }
 
-// refuseQueued returns a NoSpace response if the command may add data, and nil otherwise.
-func (n *Node) refuseQueued(command []byte) []byte {
-	if !addsData(command) {
+// refuseIfAddsData returns a NoSpace response if the command may add data, and nil otherwise.
+func (n *Node) refuseIfAddsData(command []byte) []byte {
+	if !commandAddsData(command) {
 		return nil
 	}
 	return kv.AppendResponse(nil, &kv.Response{Code: kv.NoSpace, Revision: n.Stats().Revision})
 }
 
-// addsData reports whether a command may add to the store. As in etcd, a transaction does if any of
-// its branches may.
-func addsData(command []byte) bool {
+// commandAddsData reports whether a command may add to the store. As in etcd, a transaction does if
+// any of its branches may.
+func commandAddsData(command []byte) bool {
 	var r kv.Request
 	return kv.DecodeRequest(command, &r) == nil && (r.Op == kv.OpLeaseGrant || r.PutBytes() > 0 ||
 		r.Op == kv.OpPart && len(r.Part.Data) > 0)
@@ -101,18 +101,18 @@ func addsData(command []byte) bool {
 // space.
 func (n *Node) hasSpace(s *kv.Stats, commandBytes int) bool {
 	// A command cannot add more data than its own length.
-	most := int64(commandBytes) + leaseBytes
-	return s.Alarms.NoSpace == 0 && n.quotaAllows(s, most) && s.Bytes+most <= n.levelRaiseSize() &&
-		!n.engine.Space().AnyVoterLow()
+	most := int64(commandBytes) + quotaBytesPerLease
+	return s.Alarms.NoSpace == 0 && n.quotaAllows(s, most) &&
+		s.Bytes+most <= n.sizeNeedingFeatureLevel() && !n.engine.Space().AnyVoterLow()
 }
 
-// levelRaiseSize returns the store size at which the node must raise the feature level to remove
-// the store's built-in size limit. If the quota exceeds that limit, the result leaves a margin for
-// the commands in flight.
-func (n *Node) levelRaiseSize() int64 {
-	limit := n.machine.limit
-	switch q := n.quota.configured; {
-	case n.machine.published.Load().level >= levelOfAlarms:
+// sizeNeedingFeatureLevel returns the store size at which the node must raise the feature level to
+// remove the store's built-in size limit. If the quota exceeds that limit, the result leaves a
+// margin for the commands in flight.
+func (n *Node) sizeNeedingFeatureLevel() int64 {
+	limit := n.machine.builtinSizeLimit
+	switch q := n.quota.configuredBytes; {
+	case n.machine.latestSummary.Load().featureLevel >= alarmFeatureLevel:
 		return math.MaxInt64
 	case q < 0 || q > limit:
 		return limit - limit/8
@@ -120,31 +120,31 @@ func (n *Node) levelRaiseSize() int64 {
 	return limit
 }
 
-// raiseNoSpace raises the NOSPACE alarm, which makes all nodes refuse commands that add data.
-func (n *Node) raiseNoSpace(ctx context.Context, bytes int64) {
+// raiseNoSpaceAlarm raises the NOSPACE alarm, which makes all nodes refuse commands that add data.
+func (n *Node) raiseNoSpaceAlarm(ctx context.Context, bytes int64) {
 	err := n.raiseAlarm(ctx, kv.Alarms{NoSpace: 1 << n.cfg.Node})
 	if err == nil {
 		return
 	}
-	if n.noSpaceWarning.isDue(n.cfg.Now()) {
+	if n.noSpaceWarning.allow(n.cfg.Now()) {
 		n.cfg.Logger.Warn("the quota is exhausted, but the alarm could not be raised, so only "+
-			"this node refuses writes", "bytes", bytes, "quota", n.quota.bytes, "err", err)
+			"this node refuses writes", "bytes", bytes, "quota", n.quota.effectiveBytes, "err", err)
 	}
 }
 
 // warningLimiter rate-limits a warning. It holds the time at which the warning was last logged, or
 // 0.
-type warningLimiter struct{ at atomic.Int64 }
+type warningLimiter struct{ lastWarnedAt atomic.Int64 }
 
-// isDue reports whether the warning may be logged again, and if so, records the time.
-func (w *warningLimiter) isDue(now paxos.Time) bool {
-	last := w.at.Load()
+// allow reports whether the warning may be logged again, and if so, records the time.
+func (w *warningLimiter) allow(now paxos.Time) bool {
+	last := w.lastWarnedAt.Load()
 	return (last == 0 || int64(now)-last > int64(alarmWarningInterval)) &&
-		w.at.CompareAndSwap(last, int64(now))
+		w.lastWarnedAt.CompareAndSwap(last, int64(now))
 }
 
-// alarms returns the active alarms, using a linearizable read.
-func (n *Node) alarms(ctx context.Context) (kv.Alarms, error) {
+// readAlarms returns the active alarms, using a linearizable read.
+func (n *Node) readAlarms(ctx context.Context) (kv.Alarms, error) {
 	var r kv.Response
 	b, err := n.Read(ctx, kv.AppendRequest(nil, &kv.Request{Op: kv.OpAlarm}))
 	if err == nil {
@@ -161,9 +161,9 @@ func (n *Node) raiseAlarm(ctx context.Context, on kv.Alarms) error {
 	return err
 }
 
-// onDiverged raises the CORRUPT alarm in the background. It does not retry, because the event
+// onStoresDiverged raises the CORRUPT alarm in the background. It does not retry, because the event
 // loop calls it again for as long as the stores differ.
-func (n *Node) onDiverged(nodes paxos.NodeSet) {
+func (n *Node) onStoresDiverged(nodes paxos.NodeSet) {
 	on := kv.Alarms{Corrupt: uint64(nodes)}
 	if on.Corrupt&^n.Stats().Alarms.Corrupt == 0 || !n.raisingAlarm.CompareAndSwap(false, true) {
 		return
@@ -172,8 +172,8 @@ func (n *Node) onDiverged(nodes paxos.NodeSet) {
 		defer n.raisingAlarm.Store(false)
 		ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), n.cfg.LeaderWait())
 		defer cancel()
-		if err := n.raiseAlarm(ctx, on); err != nil && n.corruptWarning.isDue(n.cfg.Now()) {
-			n.cfg.Logger.Warn("an alarm could not be raised", "alarm", alarmText(on), "err", err)
+		if err := n.raiseAlarm(ctx, on); err != nil && n.corruptWarning.allow(n.cfg.Now()) {
+			n.cfg.Logger.Warn("an alarm could not be raised", "alarm", formatAlarms(on), "err", err)
 		}
 	})
 }
@@ -185,11 +185,11 @@ func logAlarms(log *slog.Logger, on kv.Alarms) {
 		return
 	}
 	log.Warn("an alarm is active: all nodes refuse writes until you run `etcdctl alarm disarm`",
-		"alarm", alarmText(on))
+		"alarm", formatAlarms(on))
 }
 
-// alarmText formats alarms for operators, as in "NOSPACE of node 1, CORRUPT of node 3".
-func alarmText(a kv.Alarms) (text string) {
+// formatAlarms formats alarms for operators, as in "NOSPACE of node 1, CORRUPT of node 3".
+func formatAlarms(a kv.Alarms) (text string) {
 	for _, kind := range [...]struct {
 		name    string
 		members uint64

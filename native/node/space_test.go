@@ -41,7 +41,7 @@ func TestExhaustedQuotaStopsWritesOnAllNodes(t *testing.T) {
 	on := kv.Alarms{NoSpace: 1 << 1}
 	c.eventually("the alarm, which waits for all nodes to have met", func() bool {
 		require.Equal(t, kv.NoSpace, ask(t, c.nodes[1], putOf("more", 1000)).Code)
-		alarms, err := c.nodes[3].alarms(t.Context())
+		alarms, err := c.nodes[3].readAlarms(t.Context())
 		require.NoError(t, err)
 		return alarms == on
 	})
@@ -84,7 +84,7 @@ func TestRepeatedDivergenceRaisesOneAlarm(t *testing.T) {
 	n := c.nodes[1]
 	do(t, n, grant(1, 2))
 	on := kv.Alarms{Corrupt: 1 << 1}
-	n.onDiverged(1 << 1)
+	n.onStoresDiverged(1 << 1)
 	// The store shows the alarm before the status counts its slot. It is the third, after those of
 	// the lease and of the feature level.
 	c.eventually("the alarm", func() bool {
@@ -92,7 +92,7 @@ func TestRepeatedDivergenceRaisesOneAlarm(t *testing.T) {
 		return s.Store.Alarms == on && s.Applied >= 3 && s.Applied == s.Chosen
 	})
 	applied := n.Status().Applied
-	n.onDiverged(1 << 1)
+	n.onStoresDiverged(1 << 1)
 	require.Equal(t, kv.Corrupt, ask(t, n, putOf("k", 1)).Code)
 	c.eventually("the status to follow", func() bool { return n.Status().Applied > applied })
 	require.Equal(t, applied+1, n.Status().Applied)
@@ -114,7 +114,7 @@ func TestQuotaAboveTheBuiltInLimitNeedsAFeatureLevel(t *testing.T) {
 	c.startAll()
 	c.leader()
 	n := c.nodes[1]
-	n.machine.limit = 2000
+	n.machine.builtinSizeLimit = 2000
 	require.Equal(t, kv.OK, ask(t, n, putOf("a", 1000)).Code)
 	require.Zero(t, n.level())
 	require.Equal(t, kv.OK, ask(t, n, putOf("b", 1000)).Code)
@@ -125,15 +125,15 @@ func TestTraceDescribesAlarmCommandsByAlarmTypeAndNode(t *testing.T) {
 	some := kv.Alarms{NoSpace: 0b110, Corrupt: 1 << 9}
 	const text = "NOSPACE of node 1, NOSPACE of node 2, CORRUPT of node 9"
 	require.Equal(t, "raise "+text,
-		codec{}.Describe(encode(kv.Request{Op: kv.OpAlarm, Raise: some})))
+		storeCodec{}.Describe(encode(kv.Request{Op: kv.OpAlarm, Raise: some})))
 	require.Equal(t, "clear "+text,
-		codec{}.Describe(encode(kv.Request{Op: kv.OpAlarm, Clear: some})))
+		storeCodec{}.Describe(encode(kv.Request{Op: kv.OpAlarm, Clear: some})))
 }
 
 func TestRepeatedWarningIsLoggedOnceAMinute(t *testing.T) {
 	var w warningLimiter
-	require.True(t, w.isDue(1))
-	require.False(t, w.isDue(1+alarmWarningInterval))
-	require.True(t, w.isDue(2+alarmWarningInterval))
-	require.False(t, w.isDue(3+alarmWarningInterval))
+	require.True(t, w.allow(1))
+	require.False(t, w.allow(1+alarmWarningInterval))
+	require.True(t, w.allow(2+alarmWarningInterval))
+	require.False(t, w.allow(3+alarmWarningInterval))
 }

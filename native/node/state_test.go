@@ -70,30 +70,31 @@ func TestSubscriberSeesEventsDespiteImmediateCompaction(t *testing.T) {
 
 func TestSubscriberSeesWritesFromBeforeASnapshotInstall(t *testing.T) {
 	m, _ := newStore()
-	late := &subscriber{revision: m.store.Stats().Revision}
-	current := &subscriber{}
-	m.subscribers = []*subscriber{late, current}
+	late := &storeSubscriber{revision: m.store.Stats().Revision}
+	current := &storeSubscriber{}
+	m.subscribers = []*storeSubscriber{late, current}
 	m.store.Apply(put("k", "1"), nil)
 	current.revision = m.store.Stats().Revision
 	require.NoError(t, m.Adopt(9, &base.Image{State: &loadedStore{store: kv.New(kv.Limits{})}}))
-	require.Len(t, late.saved, 1)
-	require.EqualValues(t, 2, late.saved[0].Stats().Revision)
-	require.Empty(t, current.saved, "it has seen all that there was")
+	require.Len(t, late.undeliveredCopies, 1)
+	require.EqualValues(t, 2, late.undeliveredCopies[0].Stats().Revision)
+	require.Empty(t, current.undeliveredCopies, "it has seen all that there was")
 }
 
 func TestCompactionCopiesTheStoreOnlyIfASubscriberNeedsTheHistory(t *testing.T) {
 	m, execute := newStore()
-	f := &subscriber{revision: m.store.Stats().Revision}
-	m.subscribers = []*subscriber{f}
-	for range 2 * maxSavedStores { // the leader repeats a compaction like this to free memory
+	f := &storeSubscriber{revision: m.store.Stats().Revision}
+	m.subscribers = []*storeSubscriber{f}
+	// The leader repeats a compaction like this to free memory.
+	for range 2 * maxStoreCopiesPerSubscriber {
 		execute(put("k", "v"))
-		execute(compactAt(f.revision))
+		execute(compactCommand(f.revision))
 	}
-	require.Empty(t, f.saved)
-	execute(compactAt(m.store.Stats().Revision))
-	require.Len(t, f.saved, 1)
-	_, next, code := f.saved[0].Watch(&kv.Watch{Key: []byte("k")}, kv.Position{Revision: 2}, 1<<20,
-		nil)
+	require.Empty(t, f.undeliveredCopies)
+	execute(compactCommand(m.store.Stats().Revision))
+	require.Len(t, f.undeliveredCopies, 1)
+	_, next, code := f.undeliveredCopies[0].Watch(&kv.Watch{Key: []byte("k")},
+		kv.Position{Revision: 2}, 1<<20, nil)
 	require.Equal(t, kv.OK, code)
-	require.EqualValues(t, 2*maxSavedStores+2, next.Revision)
+	require.EqualValues(t, 2*maxStoreCopiesPerSubscriber+2, next.Revision)
 }

@@ -86,7 +86,8 @@ func (n *Node) Status() Status {
 	return Status{
 		Node: s.Node, Cluster: s.Cluster, Disk: s.Disk, Role: s.Role, Leader: s.Leader,
 		Ballot: s.Ballot, Promised: s.Promised, Chosen: s.Chosen, Applied: s.Applied,
-		Store: n.Stats(), Quota: n.quota.bytes, LogBytes: s.LogBytes, Life: s.Life, Votes: s.Votes,
+		Store: n.Stats(), Quota: n.quota.effectiveBytes, LogBytes: s.LogBytes,
+		Life: s.Life, Votes: s.Votes,
 		Ready: s.Ready, Era: s.Era, From: s.From, Prepare: s.Prepare, Accept: s.Accept,
 		Members: s.Members, OtherStores: s.OtherStores, WrongStores: s.WrongStores,
 		Troubles: s.Troubles, PeerTLS: n.cfg.PeerTLS != nil,

@@ -15,71 +15,71 @@ import (
 // stateMachine implements base.Machine for the key-value store. Only one goroutine at a time
 // applies commands and changes the store. Long reads get a copy-on-write clone.
 type stateMachine struct {
-	codec
+	storeCodec
 
-	cfg     *base.Config
-	onBatch func(took time.Duration) // may be nil
-	limit   int64                    // the store's built-in size limit at feature level 0
+	cfg              *base.Config
+	onBatchApplied   func(took time.Duration) // may be nil
+	builtinSizeLimit int64                    // the store's built-in size limit at feature level 0
 
-	mu          sync.Mutex
-	store       *kv.Store
-	changed     chan struct{} // closed at the next change; nil if there are no waiters
-	subscribers []*subscriber
-	request     kv.Request // reused to decode read-only commands
-	dropped     bool       // store is a placeholder, while a large snapshot is loaded
+	mu             sync.Mutex
+	store          *kv.Store
+	changed        chan struct{} // closed at the next change; nil if there are no waiters
+	subscribers    []*storeSubscriber
+	scratchRequest kv.Request // reused to decode read-only commands
+	storeDropped   bool       // store is a placeholder, while a large snapshot is loaded
 
-	reloading  sync.Mutex // held while dropped is true
-	largeBytes int64
+	reloadMu        sync.Mutex // held while storeDropped is true
+	largeStoreBytes int64
 
-	published  atomic.Pointer[storeSummary]
-	replies    atomic.Pointer[measuredReplies]
-	leaseClock leaseClock
+	latestSummary  atomic.Pointer[storeSummary]
+	replyCacheSize atomic.Pointer[replyCacheSize]
+	leaseClock     leaseClock
 
 	// The remaining fields belong to the goroutine that applies commands.
-	buf        []byte // reused for encoding responses
-	spare      []byte // memory for the next short responses
-	applied    paxos.Slot
-	leases     leaseExpirer
-	compaction compaction
-	partial    partialCommands
-	batchBegan paxos.Time
+	buf             []byte // reused for encoding responses
+	responseArena   []byte // memory for the next short responses
+	appliedSlot     paxos.Slot
+	leaseExpirer    leaseExpirer
+	compactor       compactor
+	partialCommands partialCommands
+	batchStartedAt  paxos.Time
 }
 
 // storeSummary is an immutable summary of the store, which requests can read without taking its
 // lock.
 type storeSummary struct {
-	stats    kv.Stats
-	level    uint16
-	auth     *kv.Auth
-	sweeping bool
+	stats            kv.Stats
+	featureLevel     uint16
+	auth             *kv.Auth
+	freeingCompacted bool
 }
 
 func newStateMachine(cfg *base.Config) *stateMachine {
 	s := kv.New(storeLimits)
-	m := &stateMachine{cfg: cfg, store: s, limit: s.Limits().Bytes}
-	m.leases.clock, m.leaseClock.election = &m.leaseClock, cfg.Election
-	m.compaction.auto.next = paxos.Never
-	m.replies.Store(new(measuredReplies))
-	m.published.Store(&storeSummary{stats: s.Stats(), auth: s.Auth()})
+	m := &stateMachine{cfg: cfg, store: s, builtinSizeLimit: s.Limits().Bytes}
+	m.leaseExpirer.clock, m.leaseClock.electionTimeout = &m.leaseClock, cfg.Election
+	m.compactor.schedule.nextCheckAt = paxos.Never
+	m.replyCacheSize.Store(new(replyCacheSize))
+	m.latestSummary.Store(&storeSummary{stats: s.Stats(), auth: s.Auth()})
 	return m
 }
 
 // BeginBatch implements base.Machine.
 func (m *stateMachine) BeginBatch() {
-	if m.mu.Lock(); m.onBatch != nil {
-		m.batchBegan = m.cfg.Now()
+	if m.mu.Lock(); m.onBatchApplied != nil {
+		m.batchStartedAt = m.cfg.Now()
 	}
 }
 
 // EndBatch implements base.Machine. It publishes the new state and wakes the waiters.
 func (m *stateMachine) EndBatch() {
 	defer m.mu.Unlock()
-	if m.onBatch != nil {
-		m.onBatch(time.Duration(m.cfg.Now() - m.batchBegan))
+	if m.onBatchApplied != nil {
+		m.onBatchApplied(time.Duration(m.cfg.Now() - m.batchStartedAt))
 	}
 	s := m.store
 	now := &storeSummary{s.Stats(), s.Level(), s.Auth(), s.Sweeping()}
-	if was := m.published.Swap(now); was.stats.Alarms != now.stats.Alarms {
+	if was := m.latestSummary.Swap(now); was.stats.Alarms != now.stats.Alarms {
 		logAlarms(m.cfg.Logger, now.stats.Alarms)
 	}
 	m.wakeWaiters()
@@ -99,18 +99,18 @@ func (m *stateMachine) wakeWaiters() {
 	}
 }
 
-// maxReusedBytes is the size of the largest response buffer that is reused.
-const maxReusedBytes = 1 << 20
+// maxReusedResponseBytes is the size of the largest response buffer that is reused.
+const maxReusedResponseBytes = 1 << 20
 
 // Apply implements base.Machine.
 func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Result) {
-	m.applied = slot
+	m.appliedSlot = slot
 	if e.Kind == paxos.Value {
 		if len(m.subscribers) > 0 {
-			m.saveForSubscribers(compactedBy(e.Data))
+			m.copyStoreForSubscribers(compactionRevision(e.Data))
 		}
 		response := m.store.ApplyOnce(e.Client, e.Seq, e.Data, m.buf[:0])
-		reused := cap(response) <= maxReusedBytes
+		reused := cap(response) <= maxReusedResponseBytes
 		if reused {
 			m.buf = response
 		}
@@ -134,26 +134,26 @@ func (m *stateMachine) copyResponse(response []byte) []byte {
 	if n > short {
 		return bytes.Clone(response)
 	}
-	if n > len(m.spare) {
-		m.spare = make([]byte, block)
+	if n > len(m.responseArena) {
+		m.responseArena = make([]byte, block)
 	}
-	own := append(m.spare[:0:n], response...)
-	m.spare = m.spare[n:]
+	own := append(m.responseArena[:0:n], response...)
+	m.responseArena = m.responseArena[n:]
 	return own
 }
 
-// expiredPrefix is the format version and the code with which a refusal for an evicted session
-// begins.
-var expiredPrefix = kv.AppendResponse(nil, &kv.Response{Code: kv.SessionExpired})[:2]
+// sessionExpiredPrefix is the format version and the code with which a refusal for an evicted
+// session begins.
+var sessionExpiredPrefix = kv.AppendResponse(nil, &kv.Response{Code: kv.SessionExpired})[:2]
 
 // sessionExpired reports whether a response says that the client's session has been evicted from
 // the session table.
-func sessionExpired(response []byte) bool { return bytes.HasPrefix(response, expiredPrefix) }
+func sessionExpired(response []byte) bool { return bytes.HasPrefix(response, sessionExpiredPrefix) }
 
 // Freeze implements base.Machine.
 func (m *stateMachine) Freeze(slot paxos.Slot) io.WriterTo {
-	return frozenStore{m.clone(), func(replies int64) {
-		m.replies.Store(&measuredReplies{replies, slot})
+	return storeSnapshotWriter{m.cloneStore(), func(replies int64) {
+		m.replyCacheSize.Store(&replyCacheSize{replies, slot})
 	}}
 }
 
@@ -162,12 +162,12 @@ func (m *stateMachine) Freeze(slot paxos.Slot) io.WriterTo {
 func (m *stateMachine) Tick(v base.View) (commands [][]byte, next paxos.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	ends, endAt := m.leases.tick(&v, m.store, m.cfg.Now)
-	ends = append(ends, m.partial.tick(&v, m.store)...)
+	ends, endAt := m.leaseExpirer.tick(&v, m.store, m.cfg.Now)
+	ends = append(ends, m.partialCommands.discardAbandoned(&v, m.store)...)
 	// Freeing compacted versions has the lowest priority, so do it only if no other maintenance
 	// commands are pending.
 	v.Idle = v.Idle && len(ends) == 0
-	compactions, compactAt := m.compaction.tick(&v, m.published.Load())
+	compactions, compactAt := m.compactor.tick(&v, m.latestSummary.Load())
 	return append(ends, compactions...), min(endAt, compactAt)
 }
 
@@ -178,27 +178,27 @@ const typicalKeyBytes = 128
 func (m *stateMachine) Summary() base.Summary {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	state := m.published.Load()
+	state := m.latestSummary.Load()
 	t := &state.stats
 	return base.Summary{
-		Hash: m.store.Hash(), Level: state.level, Memo: m.store.Memo(), Revision: t.Revision,
-		Bytes: t.Bytes, SnapshotBytes: m.snapshotBytes(t) + m.partial.bytes(),
-		Shrinking:     state.sweeping,
-		DeletionBytes: min(t.Bytes, typicalKeyBytes*t.Keys) + versionBytes*t.Keys,
+		Hash: m.store.Hash(), Level: state.featureLevel, Memo: m.store.Memo(), Revision: t.Revision,
+		Bytes: t.Bytes, SnapshotBytes: m.estimateSnapshotBytes(t) + m.partialCommands.totalBytes(),
+		Shrinking:     state.freeingCompacted,
+		DeletionBytes: min(t.Bytes, typicalKeyBytes*t.Keys) + snapshotBytesPerVersion*t.Keys,
 	}
 }
 
 // Trim implements base.Machine.
 func (m *stateMachine) Trim() { m.buf = nil }
 
-func (m *stateMachine) clone() *kv.Store {
+func (m *stateMachine) cloneStore() *kv.Store {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.store.Clone()
 }
 
-// nextChange returns a channel that is closed by the next change. The caller holds mu.
-func (m *stateMachine) nextChange() <-chan struct{} {
+// changeSignal returns a channel that is closed by the next change. The caller holds mu.
+func (m *stateMachine) changeSignal() <-chan struct{} {
 	if m.changed == nil {
 		m.changed = make(chan struct{})
 	}

@@ -43,7 +43,7 @@ func ReadSurvivor(dir string, logger *slog.Logger) (*Survivor, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := newSilentMachine()
+	m := newReplayStateMachine()
 	s, err := storage.ReadSurvivor(base.Config{Dir: dir, Files: files, Logger: logger}, m)
 	if err != nil {
 		return nil, err
@@ -53,8 +53,8 @@ func ReadSurvivor(dir string, logger *slog.Logger) (*Survivor, error) {
 		Partial: s.Partial, Damage: s.Damage, Store: m.store}, nil
 }
 
-// newSilentMachine returns a machine for replaying the directory of a stopped node. It discards its
-// log output, which would only repeat old alarms.
-func newSilentMachine() *stateMachine {
+// newReplayStateMachine returns a machine for replaying the directory of a stopped node. It
+// discards its log output, which would only repeat old alarms.
+func newReplayStateMachine() *stateMachine {
 	return newStateMachine(&base.Config{Logger: slog.New(slog.DiscardHandler)})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-func TestLeaderKeepsServingAfterHandOver(t *testing.T) {
+func TestFormerLeaderKeepsServingAfterLeadershipTransfer(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

@@ -52,7 +52,7 @@ func (n *Node) Query(command []byte) (kv.Response, error) {
 	}
 	r := n.machine.beginRead(command)
 	n.machine.mu.Unlock()
-	return r.decoded(command), nil
+	return r.decodedResponse(command), nil
 }
 
 // TryQuery is like Query, but never blocks. It reports false if the store is locked, or if Query
@@ -63,8 +63,8 @@ func (n *Node) TryQuery(command []byte) (response kv.Response, ok bool) {
 		return response, false
 	}
 	defer m.mu.Unlock()
-	if m.dropped {
+	if m.storeDropped {
 		return response, false
 	}
-	return query(m.store, command, &m.request), true
+	return queryStore(m.store, command, &m.scratchRequest), true
 }

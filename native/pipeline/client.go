@@ -12,14 +12,14 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// flushBytes is how many bytes of requests a client buffers before it sends them.
-const flushBytes = 24 << 10
+// flushThresholdBytes is how many bytes of requests a client buffers before it sends them.
+const flushThresholdBytes = 24 << 10
 
 // Client is one connection to /kv. A single goroutine must do both the sending and the receiving,
 // with at most MaxOutstanding requests in flight. Any goroutine may call Close.
 type Client struct {
-	conn            *wire.Conn
-	out, in, unread []byte
+	conn                            *wire.Conn
+	sendBuf, recvBuf, unreadRecords []byte
 }
 
 // Dial connects to a node at HOST:PORT, with TLS unless config is nil.
@@ -44,16 +44,17 @@ func Dial(ctx context.Context, address string, config *tls.Config) (*Client, err
 // Send buffers a request. The buffer is sent when it is full, or before Receive waits for a
 // response.
 func (c *Client) Send(id uint32, method Method, request Message) error {
-	if c.out = Append(c.out, id, uint8(method), request); len(c.out) < flushBytes {
+	c.sendBuf = Append(c.sendBuf, id, uint8(method), request)
+	if len(c.sendBuf) < flushThresholdBytes {
 		return nil
 	}
 	return c.flush()
 }
 
 func (c *Client) flush() (err error) {
-	if len(c.out) > 0 {
-		err = c.conn.Write(c.out, false)
-		c.out = c.out[:0]
+	if len(c.sendBuf) > 0 {
+		err = c.conn.Write(c.sendBuf, false)
+		c.sendBuf = c.sendBuf[:0]
 	}
 	return err
 }
@@ -61,16 +62,16 @@ func (c *Client) flush() (err error) {
 // Receive returns the next response, which is valid only until the next call. The error reports a
 // failure of the connection; the request's own error is returned by the response's Err method.
 func (c *Client) Receive() (answer Record, err error) {
-	if len(c.unread) == 0 {
+	if len(c.unreadRecords) == 0 {
 		if err = c.flush(); err == nil {
-			c.in, _, err = c.conn.Read(c.in)
+			c.recvBuf, _, err = c.conn.Read(c.recvBuf)
 		}
 		if err != nil {
 			return answer, err
 		}
-		c.unread = c.in
+		c.unreadRecords = c.recvBuf
 	}
-	answer, c.unread, err = Cut(c.unread)
+	answer, c.unreadRecords, err = Cut(c.unreadRecords)
 	return answer, err
 }
 

@@ -36,7 +36,7 @@ const (
 	// MaxOutstanding is how many requests of one connection are served at a time.
 	MaxOutstanding = 4096
 
-	headerBytes = 9
+	recordHeaderBytes = 9
 )
 
 // Method identifies the operation of a request.
@@ -66,10 +66,10 @@ var ErrRecord = errors.New("pipeline: the message ends in the middle of a record
 // Cut returns the first record of a message and the remaining bytes. Both share memory with
 // message.
 func Cut(message []byte) (r Record, rest []byte, err error) {
-	if len(message) < headerBytes {
+	if len(message) < recordHeaderBytes {
 		return r, nil, ErrRecord
 	}
-	n, rest := binary.LittleEndian.Uint32(message[5:]), message[headerBytes:]
+	n, rest := binary.LittleEndian.Uint32(message[5:]), message[recordHeaderBytes:]
 	if uint64(n) > uint64(len(rest)) {
 		return r, nil, ErrRecord
 	}

@@ -14,14 +14,14 @@ import (
 
 // These are the keys in the auth bucket, in ascending order.
 const (
-	authEnabled  = "authEnabled"
-	authRevision = "authRevision"
+	authEnabledKey  = "authEnabled"
+	authRevisionKey = "authRevision"
 )
 
-// accounts converts users and roles to and from the buckets auth, authUsers and authRoles.
-type accounts kv.Accounts
+// authBuckets converts users and roles to and from the buckets auth, authUsers and authRoles.
+type authBuckets kv.Accounts
 
-func (a *accounts) putSettings(put func(key, value []byte) error) error {
+func (a *authBuckets) putSettings(put func(key, value []byte) error) error {
 	if len(a.Users)+len(a.Roles) == 0 {
 		return nil
 	}
@@ -29,13 +29,13 @@ func (a *accounts) putSettings(put func(key, value []byte) error) error {
 	if a.Enabled {
 		enabled[0] = 1
 	}
-	if err := put([]byte(authEnabled), enabled); err != nil {
+	if err := put([]byte(authEnabledKey), enabled); err != nil {
 		return err
 	}
-	return put([]byte(authRevision), binary.BigEndian.AppendUint64(nil, a.Revision))
+	return put([]byte(authRevisionKey), binary.BigEndian.AppendUint64(nil, a.Revision))
 }
 
-func (a *accounts) putUsers(put func(key, value []byte) error) error {
+func (a *authBuckets) putUsers(put func(key, value []byte) error) error {
 	for _, u := range a.Users {
 		user := authpb.User{Name: []byte(u.Name), Password: u.Password, Roles: u.Roles,
 			Options: &authpb.UserAddOptions{NoPassword: u.NoPassword}}
@@ -50,7 +50,7 @@ func (a *accounts) putUsers(put func(key, value []byte) error) error {
 	return nil
 }
 
-func (a *accounts) putRoles(put func(key, value []byte) error) error {
+func (a *authBuckets) putRoles(put func(key, value []byte) error) error {
 	for _, r := range a.Roles {
 		role := authpb.Role{Name: []byte(r.Name)}
 		for _, p := range r.Permissions {
@@ -68,11 +68,11 @@ func (a *accounts) putRoles(put func(key, value []byte) error) error {
 	return nil
 }
 
-func (a *accounts) readSetting(key, value []byte) error {
+func (a *authBuckets) readSetting(key, value []byte) error {
 	switch string(key) {
-	case authEnabled:
+	case authEnabledKey:
 		a.Enabled = bytes.Equal(value, []byte{1})
-	case authRevision:
+	case authRevisionKey:
 		if len(value) != 8 {
 			return errors.New("the auth revision is not an 8-byte number")
 		}
@@ -81,7 +81,7 @@ func (a *accounts) readSetting(key, value []byte) error {
 	return nil
 }
 
-func (a *accounts) readUser(name, value []byte) error {
+func (a *authBuckets) readUser(name, value []byte) error {
 	var u authpb.User
 	if err := u.Unmarshal(value); err != nil {
 		return err
@@ -94,7 +94,7 @@ func (a *accounts) readUser(name, value []byte) error {
 	return nil
 }
 
-func (a *accounts) readRole(name, value []byte) error {
+func (a *authBuckets) readRole(name, value []byte) error {
 	var r authpb.Role
 	if err := r.Unmarshal(value); err != nil {
 		return err
@@ -112,13 +112,13 @@ func (a *accounts) readRole(name, value []byte) error {
 }
 
 // loadAccounts loads the users and roles into the store.
-func (l *loader) loadAccounts() error {
-	a := accounts{Revision: 1}
+func (l *storeLoader) loadAccounts() error {
+	a := authBuckets{Revision: 1}
 	if err := errors.Join(l.db.Pairs(authBucket, a.readSetting),
 		l.db.Pairs(usersBucket, a.readUser), l.db.Pairs(rolesBucket, a.readRole)); err != nil {
 		return fmt.Errorf("users and roles: %w", err)
 	}
-	switch l.b.Accounts(kv.Accounts(a)) {
+	switch l.builder.Accounts(kv.Accounts(a)) {
 	case kv.OK:
 		return nil
 	case kv.TooLarge:

@@ -11,8 +11,8 @@
 //	       every version since the last compaction, keyed by its big-endian revision
 //	lease  id (8, big-endian)  →  leasepb.Lease
 //	meta   finishedCompactRev, scheduledCompactRev  →  main (8) '_' sub (8)
-//	       storageVersion  →  text
-//	auth   authEnabled  →  0 or 1 (1);  authRevision  →  number (8, big-endian)
+//	       storageVersionKey  →  text
+//	auth   authEnabledKey  →  0 or 1 (1);  authRevisionKey  →  number (8, big-endian)
 //	authUsers, authRoles  name  →  authpb.User, authpb.Role
 //
 // The other buckets exist but are empty, because members, versions and alarms describe a cluster

@@ -61,9 +61,9 @@ func Read(r io.ReaderAt, size int64, o Options, b *kv.Builder) (*kv.Store, *Cont
 	if !summed && !o.SkipHashCheck {
 		return nil, nil, ErrNoSum
 	}
-	c := &progressReader{r: r, total: size, report: o.Progress}
+	c := &progressReader{source: r, totalBytes: size, onProgress: o.Progress}
 	if !o.SkipHashCheck {
-		c.total *= 2
+		c.totalBytes *= 2
 		if err := verifyChecksum(c, size); err != nil {
 			return nil, nil, err
 		}
@@ -72,9 +72,9 @@ func Read(r io.ReaderAt, size int64, o Options, b *kv.Builder) (*kv.Store, *Cont
 	if err != nil {
 		return nil, nil, err
 	}
-	l := &loader{db: db, b: b, contents: new(Contents)}
+	l := &storeLoader{db: db, builder: b, summary: new(Contents)}
 	s, err := l.load(&o)
-	return s, l.contents, err
+	return s, l.summary, err
 }
 
 func verifyChecksum(r io.ReaderAt, size int64) error {
@@ -94,31 +94,31 @@ func verifyChecksum(r io.ReaderAt, size int64) error {
 
 // progressReader is an io.ReaderAt that reports progress as it reads.
 type progressReader struct {
-	r           io.ReaderAt
-	done, total int64
-	report      func(float64)
+	source                io.ReaderAt
+	bytesRead, totalBytes int64
+	onProgress            func(float64)
 }
 
 func (c *progressReader) ReadAt(b []byte, at int64) (int, error) {
-	n, err := c.r.ReadAt(b, at)
+	n, err := c.source.ReadAt(b, at)
 	const step = 4 << 20
-	before := c.done
-	if c.done += int64(n); c.report != nil && before/step != c.done/step {
-		c.report(min(1, float64(c.done)/float64(c.total)))
+	before := c.bytesRead
+	if c.bytesRead += int64(n); c.onProgress != nil && before/step != c.bytesRead/step {
+		c.onProgress(min(1, float64(c.bytesRead)/float64(c.totalBytes)))
 	}
 	return n, err
 }
 
-// loader loads a bbolt database into a store.
-type loader struct {
-	db       *bolt.DB
-	b        *kv.Builder
-	contents *Contents
-	last     int64 // the latest revision read from the file
-	puts     int   // number of puts in that revision
+// storeLoader loads a bbolt database into a store.
+type storeLoader struct {
+	db             *bolt.DB
+	builder        *kv.Builder
+	summary        *Contents
+	lastRevision   int64 // the latest revision read from the file
+	putsInRevision int   // number of puts in that revision
 }
 
-func (l *loader) load(o *Options) (*kv.Store, error) {
+func (l *storeLoader) load(o *Options) (*kv.Store, error) {
 	if is, err := l.db.Has(keyBucket); err != nil || !is {
 		return nil, errors.Join(err, ErrNotEtcd)
 	}
@@ -127,58 +127,58 @@ func (l *loader) load(o *Options) (*kv.Store, error) {
 	for _, b := range [...]struct {
 		name  string
 		visit func(key, value []byte) error
-	}{{metaBucket, l.loadMeta}, {leaseBucket, l.loadLease}, {keyBucket, l.loadVersion}} {
+	}{{metaBucket, l.loadMeta}, {leaseBucket, l.loadLease}, {keyBucket, l.loadKeyVersion}} {
 		if err := l.db.Pairs(b.name, b.visit); err != nil {
 			return nil, err
 		}
 	}
-	revision := max(l.last, l.b.Revision()) + o.BumpRevision
+	revision := max(l.lastRevision, l.builder.Revision()) + o.BumpRevision
 	if o.MarkCompacted {
-		l.b.Compact(revision)
+		l.builder.Compact(revision)
 	}
 	if err := l.loadAccounts(); err != nil {
 		return nil, err
 	}
-	s, unleased := l.b.Store(revision)
-	l.contents.Store = s.Stats()
+	s, unleased := l.builder.Store(revision)
+	l.summary.Store = s.Stats()
 	if unleased > 0 {
-		l.noteOmitted("%d pairs referred to an expired lease, and are kept without a lease",
+		l.noteOmittedData("%d pairs referred to an expired lease, and are kept without a lease",
 			unleased)
 	}
 	return s, nil
 }
 
-func (l *loader) noteOmitted(format string, args ...any) {
-	l.contents.LeftOut = append(l.contents.LeftOut, fmt.Sprintf(format, args...))
+func (l *storeLoader) noteOmittedData(format string, args ...any) {
+	l.summary.LeftOut = append(l.summary.LeftOut, fmt.Sprintf(format, args...))
 }
 
-func (l *loader) loadMeta(key, value []byte) error {
+func (l *storeLoader) loadMeta(key, value []byte) error {
 	switch string(key) {
-	case storageVersion:
-		l.contents.Version = string(value)
-	case finishedCompact, scheduledCompact:
+	case storageVersionKey:
+		l.summary.Version = string(value)
+	case finishedCompactRevKey, scheduledCompactRevKey:
 		// A scheduled compaction already applies to readers, even if etcd had not finished it.
 		at, _, err := parseRevisionKey(value)
 		if err != nil {
 			return fmt.Errorf("%s: %w", key, err)
 		}
-		l.b.Compact(at.Revision)
+		l.builder.Compact(at.Revision)
 	}
 	return nil
 }
 
-func (l *loader) loadLease(_, value []byte) error {
+func (l *storeLoader) loadLease(_, value []byte) error {
 	lease, err := parseLease(value)
 	if err != nil {
 		return fmt.Errorf("a lease: %w", err)
 	}
-	if code := l.b.Lease(lease); code != kv.OK {
+	if code := l.builder.Lease(lease); code != kv.OK {
 		return fmt.Errorf("lease %x: %v", uint64(lease.ID), code)
 	}
 	return nil
 }
 
-func (l *loader) loadVersion(place, value []byte) error {
+func (l *storeLoader) loadKeyVersion(place, value []byte) error {
 	at, deleted, err := parseRevisionKey(place)
 	if err != nil {
 		return err
@@ -187,20 +187,20 @@ func (l *loader) loadVersion(place, value []byte) error {
 	if err := pair.Unmarshal(value); err != nil {
 		return fmt.Errorf("revision %d: %w", at.Revision, err)
 	}
-	if at.Revision != l.last {
-		l.last, l.puts = at.Revision, 0
+	if at.Revision != l.lastRevision {
+		l.lastRevision, l.putsInRevision = at.Revision, 0
 	}
-	if c := l.contents; !deleted {
-		l.puts++
-		c.MostPuts = max(c.MostPuts, l.puts)
+	if c := l.summary; !deleted {
+		l.putsInRevision++
+		c.MostPuts = max(c.MostPuts, l.putsInRevision)
 		c.LargestPair = max(c.LargestPair, len(pair.Key)+len(pair.Value))
 	}
-	l.contents.Versions++
+	l.summary.Versions++
 	// When etcdutl raises the revision during a restore, it stores a pair without a key.
 	if len(pair.Key) == 0 {
 		return nil
 	}
-	code := l.b.Change(at, kv.Event{Delete: deleted, KV: &kv.KeyValue{
+	code := l.builder.Change(at, kv.Event{Delete: deleted, KV: &kv.KeyValue{
 		Key: pair.Key, Value: pair.Value, Create: pair.CreateRevision, Mod: pair.ModRevision,
 		Version: pair.Version, Lease: pair.Lease,
 	}})

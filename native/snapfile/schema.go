@@ -12,23 +12,23 @@ import (
 
 // These are the bucket names, in ascending order.
 const (
-	alarmBucket   = "alarm"
-	authBucket    = "auth"
-	rolesBucket   = "authRoles"
-	usersBucket   = "authUsers"
-	clusterBucket = "cluster"
-	keyBucket     = "key"
-	leaseBucket   = "lease"
-	membersBucket = "members"
-	removedBucket = "members_removed"
-	metaBucket    = "meta"
+	alarmBucket          = "alarm"
+	authBucket           = "auth"
+	rolesBucket          = "authRoles"
+	usersBucket          = "authUsers"
+	clusterBucket        = "cluster"
+	keyBucket            = "key"
+	leaseBucket          = "lease"
+	membersBucket        = "members"
+	removedMembersBucket = "members_removed"
+	metaBucket           = "meta"
 )
 
 // These are the keys in the meta bucket, in ascending order.
 const (
-	finishedCompact  = "finishedCompactRev"
-	scheduledCompact = "scheduledCompactRev"
-	storageVersion   = "storageVersion"
+	finishedCompactRevKey  = "finishedCompactRev"
+	scheduledCompactRevKey = "scheduledCompactRev"
+	storageVersionKey      = "storageVersion"
 )
 
 // Version is the etcd storage version of the files that this package writes.
@@ -51,8 +51,9 @@ func appendRevisionKey(dst []byte, at kv.Position, deleted bool) []byte {
 	return dst
 }
 
-// errRevisionKey deliberately omits the invalid bytes, because they might be a user's private data.
-var errRevisionKey = errors.New("the file is damaged: it contains an invalid revision")
+// errInvalidRevisionKey deliberately omits the invalid bytes, because they might be a user's
+// private data.
+var errInvalidRevisionKey = errors.New("the file is damaged: it contains an invalid revision")
 
 // maxRevision is the highest revision accepted. It leaves space to bump the revision and keep
 // counting without overflow. No real history comes close to it.
@@ -62,11 +63,11 @@ const maxRevision = 1 << 61
 func parseRevisionKey(b []byte) (at kv.Position, deleted bool, err error) {
 	deleted = len(b) == revisionKeyBytes+1 && b[revisionKeyBytes] == tombstoneMark
 	if len(b) != revisionKeyBytes && !deleted || b[8] != '_' {
-		return at, false, errRevisionKey
+		return at, false, errInvalidRevisionKey
 	}
 	main, sub := binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[9:])
 	if main > maxRevision || sub > math.MaxInt64 {
-		return at, false, errRevisionKey
+		return at, false, errInvalidRevisionKey
 	}
 	return kv.Position{Revision: int64(main), Sub: int64(sub)}, deleted, nil
 }

@@ -187,14 +187,14 @@ func TestInvalidSnapshotFileIsRefused(t *testing.T) {
 	last := appendRevisionKey(nil, kv.Position{Revision: math.MaxInt64}, false)
 	damaged := bytes.Clone(sound)
 	damaged[len(damaged)/2]++
-	keys, compact := with(keyBucket, place, nil), []byte(finishedCompact)
+	keys, compact := with(keyBucket, place, nil), []byte(finishedCompactRevKey)
 	for want, file := range map[string][]byte{
 		ErrWrongSum.Error():           damaged,
 		ErrNoSum.Error():              sound[:len(sound)/2/512*512],
 		"does not end with a SHA-256": nil,
 		bolt.ErrNotBolt.Error():       make([]byte, 512+32),
 		ErrNotEtcd.Error():            sealed(with("other", place, place)),
-		errRevisionKey.Error():        sealed(with(keyBucket, []byte("x"), nil)),
+		errInvalidRevisionKey.Error(): sealed(with(keyBucket, []byte("x"), nil)),
 		"invalid revision":            sealed(with(keyBucket, last, nil)),
 		"CompactRev: the file is dam": sealed(keys, with(metaBucket, compact, last)),
 		"revision 5":                  sealed(with(keyBucket, place, []byte("\xff"))),

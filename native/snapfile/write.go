@@ -20,14 +20,14 @@ type File struct{ db *bolt.File }
 // returned, so pass a copy, which is cheap to make. Stores with the same revision, compaction,
 // leases and users produce identical files.
 func New(s *kv.Store) (*File, error) {
-	c := content{history: s.History(), compacted: s.Stats().CompactRevision}
+	c := storeBuckets{history: s.History(), compactRevision: s.Stats().CompactRevision}
 	for l := range s.LeasesRenewedAfter(0) {
 		c.leases = append(c.leases, l)
 	}
 	slices.SortFunc(c.leases, func(a, b kv.Lease) int {
 		return cmp.Compare(uint64(a.ID), uint64(b.ID))
 	})
-	a := accounts(s.Auth().Accounts())
+	a := authBuckets(s.Auth().Accounts())
 	none := func(func(key, value []byte) error) error { return nil }
 	db, err := bolt.NewFile([]bolt.Bucket{
 		{Name: alarmBucket, Pairs: none},
@@ -35,10 +35,10 @@ func New(s *kv.Store) (*File, error) {
 		{Name: rolesBucket, Pairs: a.putRoles},
 		{Name: usersBucket, Pairs: a.putUsers},
 		{Name: clusterBucket, Pairs: none},
-		{Name: keyBucket, Pairs: c.putVersions},
+		{Name: keyBucket, Pairs: c.putKeyVersions},
 		{Name: leaseBucket, Pairs: c.putLeases},
 		{Name: membersBucket, Pairs: none},
-		{Name: removedBucket, Pairs: none},
+		{Name: removedMembersBucket, Pairs: none},
 		{Name: metaBucket, Pairs: c.putMeta},
 	})
 	return &File{db}, err
@@ -58,14 +58,14 @@ func (f *File) WriteTo(w io.Writer) (int64, error) {
 	return n + int64(more), err
 }
 
-// content holds the data for the key, lease and meta buckets.
-type content struct {
-	history   func(func(kv.Position, kv.Event) bool)
-	leases    []kv.Lease
-	compacted int64
+// storeBuckets holds the data for the key, lease and meta buckets.
+type storeBuckets struct {
+	history         func(func(kv.Position, kv.Event) bool)
+	leases          []kv.Lease
+	compactRevision int64
 }
 
-func (c *content) putVersions(put func(key, value []byte) error) (err error) {
+func (c *storeBuckets) putKeyVersions(put func(key, value []byte) error) (err error) {
 	var place, value []byte
 	for at, e := range c.history {
 		pair := mvccpb.KeyValue{Key: e.KV.Key}
@@ -85,7 +85,7 @@ func (c *content) putVersions(put func(key, value []byte) error) (err error) {
 	return nil
 }
 
-func (c *content) putLeases(put func(key, value []byte) error) error {
+func (c *storeBuckets) putLeases(put func(key, value []byte) error) error {
 	for i := range c.leases {
 		l := &c.leases[i]
 		id := binary.BigEndian.AppendUint64(nil, uint64(l.ID))
@@ -96,14 +96,14 @@ func (c *content) putLeases(put func(key, value []byte) error) error {
 	return nil
 }
 
-func (c *content) putMeta(put func(key, value []byte) error) error {
-	if c.compacted >= 0 {
-		rev := appendRevisionKey(nil, kv.Position{Revision: c.compacted}, false)
-		for _, key := range [...]string{finishedCompact, scheduledCompact} {
+func (c *storeBuckets) putMeta(put func(key, value []byte) error) error {
+	if c.compactRevision >= 0 {
+		rev := appendRevisionKey(nil, kv.Position{Revision: c.compactRevision}, false)
+		for _, key := range [...]string{finishedCompactRevKey, scheduledCompactRevKey} {
 			if err := put([]byte(key), rev); err != nil {
 				return err
 			}
 		}
 	}
-	return put([]byte(storageVersion), []byte(Version))
+	return put([]byte(storageVersionKey), []byte(Version))
 }

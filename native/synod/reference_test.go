@@ -140,7 +140,7 @@ var route = regexp.MustCompile(
 
 func TestReferenceListsEveryEndpoint(t *testing.T) {
 	portsOf := map[string]string{"registerProbes": "HTTP, client, metrics", "Handler": "HTTP",
-		"ProbeServer": "client", "registerPipeline": "HTTP, client"}
+		"ProbeServer": "client", "registerKVWebSocket": "HTTP, client"}
 	rows := []string{tableRow("`"+wire.PeerPath+"`", "peer",
 		"Carries the traffic between nodes over WebSockets.")}
 	source := document(t, "../web/probes.go") + document(t, "../web/web.go") +

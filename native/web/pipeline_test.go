@@ -14,7 +14,7 @@ func TestCrossOriginPageCannotAccessKeys(t *testing.T) {
 	o := Options{AnyHost: true, Hosts: []string{"node1.example"},
 		Pipeline: etcd.NewFrontend(nil).Pipeline()}
 	mux := http.NewServeMux()
-	o.registerPipeline(mux)
+	o.registerKVWebSocket(mux)
 	code := func(host, origin string) int {
 		r := httptest.NewRequest(http.MethodGet, "http://"+host+"/kv", nil)
 		r.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"},

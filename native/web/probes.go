@@ -23,8 +23,8 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// probeTimeout is the timeout of a health check's read, as in etcd.
-const probeTimeout = 7 * time.Second
+// healthProbeTimeout is the timeout of a health check's read, as in etcd.
+const healthProbeTimeout = 7 * time.Second
 
 // ProbeServer returns an http.Server for the client port. It serves the monitoring endpoints that
 // etcd has on that port, the JSON gateway and /kv, but not the page.
@@ -37,7 +37,7 @@ func ProbeServer(o Options) *http.Server {
 		// Serves the same API under the prefix that older etcd clients use.
 		mux.Handle("/v3beta/", o.Gateway)
 	}
-	o.registerPipeline(mux)
+	o.registerKVWebSocket(mux)
 	return newServer(mux)
 }
 
@@ -53,37 +53,37 @@ func (o *Options) registerProbes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /health", o.serveHealth)
 	// Returns 200 unless the disk has stalled or the node has stopped working. Use it as a liveness
 	// probe. It does not fail while the node is catching up or its disk is full.
-	mux.HandleFunc("GET /livez", o.checksHandler("/livez", o.livenessChecks()))
+	mux.HandleFunc("GET /livez", o.healthChecksHandler("/livez", o.livenessChecks()))
 	// Runs one of the liveness checks.
-	mux.HandleFunc("GET /livez/{check}", o.checksHandler("/livez", o.livenessChecks()))
+	mux.HandleFunc("GET /livez/{check}", o.healthChecksHandler("/livez", o.livenessChecks()))
 	// Returns 200 if clients can be sent to this node. `?verbose` lists the checks, and
 	// `?exclude=non_learner` skips the named check.
-	mux.HandleFunc("GET /readyz", o.checksHandler("/readyz", o.readinessChecks()))
+	mux.HandleFunc("GET /readyz", o.healthChecksHandler("/readyz", o.readinessChecks()))
 	// Runs one of the readiness checks.
-	mux.HandleFunc("GET /readyz/{check}", o.checksHandler("/readyz", o.readinessChecks()))
+	mux.HandleFunc("GET /readyz/{check}", o.healthChecksHandler("/readyz", o.readinessChecks()))
 	// Returns the version of the etcd API and the release of Synod, as JSON.
 	mux.HandleFunc("GET /version", o.serveVersion)
 	// Returns the metrics in the Prometheus format.
-	mux.Handle("GET /metrics", o.serveMetrics())
+	mux.Handle("GET /metrics", o.metricsHandler())
 }
 
 // serveHealthz reports whether this node can serve clients.
 func (o *Options) serveHealthz(w http.ResponseWriter, r *http.Request) {
-	s := o.serveStatus()
-	if err := o.checkSpace(r.Context()); err != nil {
+	s := o.healthStatus()
+	if err := o.checkFreeConnections(r.Context()); err != nil {
 		s.Crowded, s.Troubles = true, append(slices.Clip(s.Troubles), err.Error())
 	}
 	s.WriteHealth(w, time.Now())
 }
 
-func (o *Options) checkSpace(context.Context) error {
+func (o *Options) checkFreeConnections(context.Context) error {
 	if o.Crowded == nil {
 		return nil
 	}
 	return o.Crowded()
 }
 
-func (o *Options) serveStatus() *status.Status {
+func (o *Options) healthStatus() *status.Status {
 	s := o.Node.Status()
 	return &status.Status{Node: s.Node, Leader: s.Leader, Ready: s.Ready, Behind: s.Behind,
 		Stalled: s.Stalled, Full: s.Full, Updated: s.Updated, WrongStores: s.WrongStores,
@@ -105,9 +105,9 @@ func (o *Options) serveHealth(w http.ResponseWriter, r *http.Request) {
 		answer.Health, answer.Reason = "false", "ALARM "+alarm
 	} else if !local && s.Leader == paxos.NoNode {
 		answer.Health, answer.Reason = "false", "RAFT NO LEADER"
-	} else if err := o.checkSpace(r.Context()); err != nil && !local {
+	} else if err := o.checkFreeConnections(r.Context()); err != nil && !local {
 		answer.Health, answer.Reason = "false", err.Error()
-	} else if err := o.testRead(r.Context(), local); err != nil {
+	} else if err := o.probeRead(r.Context(), local); err != nil {
 		answer.Health, answer.Reason = "false", "RANGE ERROR:"+err.Error()
 	}
 	code := http.StatusOK
@@ -135,10 +135,10 @@ func writeJSON(w http.ResponseWriter, code int, v any) {
 	_ = json.NewEncoder(w).Encode(v) // it fails only if the client has gone
 }
 
-// testRead performs a test read, whose result is ignored. It fails immediately if the node's status
-// shows that the read cannot succeed, because a health check that times out gives its caller no
-// reason.
-func (o *Options) testRead(ctx context.Context, local bool) error {
+// probeRead performs a test read, whose result is ignored. It fails immediately if the node's
+// status shows that the read cannot succeed, because a health check that times out gives its caller
+// no reason.
+func (o *Options) probeRead(ctx context.Context, local bool) error {
 	command := kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
 		Range: kv.Range{Key: []byte("health"), Limit: 1, CountOnly: true}})
 	if local {
@@ -154,7 +154,7 @@ func (o *Options) testRead(ctx context.Context, local bool) error {
 		return node.ErrNoLeader
 	}
 	ctx, cancel := context.WithTimeout(ctx,
-		base.ScaleTimeout(probeTimeout, o.Node.ElectionTimeout()))
+		base.ScaleTimeout(healthProbeTimeout, o.Node.ElectionTimeout()))
 	defer cancel()
 	_, err := o.Node.Read(ctx, command)
 	return err
@@ -172,7 +172,7 @@ type healthCheck struct {
 // would only make it start over.
 func (o *Options) livenessChecks() []healthCheck {
 	return []healthCheck{{"serializable_read", func(ctx context.Context) error {
-		err := o.testRead(ctx, true)
+		err := o.probeRead(ctx, true)
 		if errors.Is(err, node.ErrNotReady) || errors.Is(err, node.ErrAstray) ||
 			errors.Is(err, node.ErrRemoved) {
 			return nil
@@ -182,7 +182,7 @@ func (o *Options) livenessChecks() []healthCheck {
 }
 
 func (o *Options) checkNotStalled(context.Context) error {
-	switch s := o.serveStatus(); {
+	switch s := o.healthStatus(); {
 	case s.Stalled:
 		return errors.New("the disk has stalled")
 	case s.LoopStalled(time.Now()):
@@ -203,8 +203,8 @@ func (o *Options) readinessChecks() []healthCheck {
 			}
 			return nil
 		}},
-		{"serializable_read", func(ctx context.Context) error { return o.testRead(ctx, true) }},
-		{"linearizable_read", func(ctx context.Context) error { return o.testRead(ctx, false) }},
+		{"serializable_read", func(ctx context.Context) error { return o.probeRead(ctx, true) }},
+		{"linearizable_read", func(ctx context.Context) error { return o.probeRead(ctx, false) }},
 		{"non_learner", func(context.Context) error {
 			if s := o.Node.Status(); !s.Votes {
 				return errors.New("this node does not vote")
@@ -212,9 +212,9 @@ func (o *Options) readinessChecks() []healthCheck {
 			return nil
 		}},
 		{"not_stalled", o.checkNotStalled},
-		{"connections", o.checkSpace},
+		{"connections", o.checkFreeConnections},
 		{"caught_up", func(context.Context) error {
-			switch s := o.serveStatus(); {
+			switch s := o.healthStatus(); {
 			case s.Full:
 				return errors.New("the disk is full")
 			case s.Behind:
@@ -225,10 +225,10 @@ func (o *Options) readinessChecks() []healthCheck {
 	}
 }
 
-// checksHandler returns a handler that runs the checks. It responds with "ok" or, if any check
-// fails, with the result of each. ?verbose always lists the results, ?exclude=NAME skips a check,
-// and the path may name a single check.
-func (o *Options) checksHandler(path string, all []healthCheck) http.HandlerFunc {
+// healthChecksHandler returns a handler that runs the checks. It responds with "ok" or, if any
+// check fails, with the result of each. ?verbose always lists the results, ?exclude=NAME skips a
+// check, and the path may name a single check.
+func (o *Options) healthChecksHandler(path string, all []healthCheck) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		only, excluded := r.PathValue("check"), r.URL.Query()["exclude"]
 		var text strings.Builder
@@ -271,7 +271,7 @@ func (o *Options) serveVersion(w http.ResponseWriter, _ *http.Request) {
 	}{etcd.ServerVersion, etcd.APIVersion, etcd.APIVersion, version.Get().Version})
 }
 
-func (o *Options) serveMetrics() http.Handler {
+func (o *Options) metricsHandler() http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(o.Node, prom.Collector(version.Get().Collect),
 		collectors.NewGoCollector(),

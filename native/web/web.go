@@ -41,14 +41,14 @@ import (
 )
 
 const (
-	headerTimeout = 10 * time.Second
+	readHeaderTimeout = 10 * time.Second
 	// readTimeout limits the time to receive a request, and writeTimeout the time for the client to
 	// read the response. They do not apply to /trace, which takes over its connection from the HTTP
 	// server.
-	readTimeout  = 30 * time.Second
-	writeTimeout = 2 * time.Minute
-	idleTimeout  = 2 * time.Minute
-	headerBytes  = 16 << 10
+	readTimeout    = 30 * time.Second
+	writeTimeout   = 2 * time.Minute
+	idleTimeout    = 2 * time.Minute
+	maxHeaderBytes = 16 << 10
 )
 
 // Options configure an HTTP listener.
@@ -88,9 +88,9 @@ type Options struct {
 func Server(o Options) *http.Server { return newServer(Handler(o)) }
 
 func newServer(h http.Handler) *http.Server {
-	return &http.Server{Handler: h, ReadHeaderTimeout: headerTimeout,
+	return &http.Server{Handler: h, ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
-		MaxHeaderBytes: headerBytes}
+		MaxHeaderBytes: maxHeaderBytes}
 }
 
 // Handler returns the handler for all of the listener's paths.
@@ -100,14 +100,14 @@ func Handler(o Options) http.Handler {
 	mux.Handle("/", playground.Handler(playground.Options{Connect: o.peerOrigins(),
 		PublicURL: o.PublicURL}))
 	// Returns the list of nodes, and the status and build of this node, as JSON.
-	mux.HandleFunc("GET /cluster.json", o.serveCluster)
+	mux.HandleFunc("GET /cluster.json", o.serveClusterJSON)
 	o.registerProbes(mux)
-	o.registerPipeline(mux)
+	o.registerKVWebSocket(mux)
 	if o.Trace != nil {
 		// Streams this node's protocol events over a WebSocket, as one JSON object per line.
 		mux.Handle("GET /trace", o.Trace)
 	}
-	return o.guard(mux)
+	return o.withAccessChecks(mux)
 }
 
 // Names returns the Host header values with which clients on this machine may reach a listener at
@@ -132,16 +132,16 @@ func Names(address string) []string {
 	return slices.Compact(names)
 }
 
-const unknownHostText = "this server does not accept that host name; allow it with " +
+const unknownHostMessage = "this server does not accept that host name; allow it with " +
 	"`synod serve --http-host NAME`"
 
-// guard refuses requests for unknown host names or without a required certificate. It also sets
-// headers that prevent other sites from embedding or reading the responses.
-func (o *Options) guard(next http.Handler) http.Handler {
+// withAccessChecks refuses requests for unknown host names or without a required certificate. It
+// also sets headers that prevent other sites from embedding or reading the responses.
+func (o *Options) withAccessChecks(next http.Handler) http.Handler {
 	known := o.allowedHosts()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !o.AnyHost && !isPublicPath(r.URL.Path) && !known.has(r.Host) {
-			http.Error(w, unknownHostText, http.StatusMisdirectedRequest)
+			http.Error(w, unknownHostMessage, http.StatusMisdirectedRequest)
 			return
 		}
 		if o.Certificates && !isPublicPath(r.URL.Path) && r.TLS != nil &&
@@ -178,12 +178,12 @@ func (o *Options) webSocketOrigin(address string) string {
 	return "ws://" + address
 }
 
-// clusterView is the content of /cluster.json.
-type clusterView struct {
-	Nodes []viewNode `json:"nodes"`
+// clusterResponse is the content of /cluster.json.
+type clusterResponse struct {
+	Nodes []clusterResponseNode `json:"nodes"`
 }
 
-type viewNode struct {
+type clusterResponseNode struct {
 	Name   string          `json:"name"`
 	Trace  string          `json:"trace"`        // relative to the page, or a WebSocket's URL
 	KV     string          `json:"kv,omitempty"` // relative to the page, if keys are served there
@@ -191,12 +191,12 @@ type viewNode struct {
 	Build  *version.Info   `json:"build,omitempty"`
 }
 
-// serveCluster serves /cluster.json, which lists the nodes and the URL of each one's trace. It
+// serveClusterJSON serves /cluster.json, which lists the nodes and the URL of each one's trace. It
 // lists only the nodes that were configured at startup, because the page's content security policy
 // allows no others.
-func (o *Options) serveCluster(w http.ResponseWriter, _ *http.Request) {
+func (o *Options) serveClusterJSON(w http.ResponseWriter, _ *http.Request) {
 	s, build := o.Node.Status(), version.Get()
-	v := clusterView{Nodes: []viewNode{{
+	v := clusterResponse{Nodes: []clusterResponseNode{{
 		Name: strconv.Itoa(int(s.Node)), Trace: "trace", Status: s.AppendJSON(nil), Build: &build,
 	}}}
 	if o.Pipeline != nil {
@@ -204,12 +204,14 @@ func (o *Options) serveCluster(w http.ResponseWriter, _ *http.Request) {
 	}
 	for id, address := range o.Peers {
 		if id != s.Node {
-			v.Nodes = append(v.Nodes, viewNode{
+			v.Nodes = append(v.Nodes, clusterResponseNode{
 				Name: strconv.Itoa(int(id)), Trace: o.webSocketOrigin(address) + "/trace",
 			})
 		}
 	}
-	slices.SortFunc(v.Nodes, func(a, b viewNode) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(v.Nodes, func(a, b clusterResponseNode) int {
+		return strings.Compare(a.Name, b.Name)
+	})
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	_ = json.NewEncoder(w).Encode(v) // it fails only if the client has gone

@@ -136,7 +136,7 @@ func handshake(t *testing.T, address, host, origin string) int {
 	return res.StatusCode
 }
 
-func TestOnlyTheServersOwnOriginsMayWatch(t *testing.T) {
+func TestTraceStreamRefusesCrossOriginPages(t *testing.T) {
 	address := served(t, nil)
 	for _, host := range []string{address, "localhost:8080", "[::1]:8080", "node1.example"} {
 		require.Equal(t, http.StatusSwitchingProtocols, handshake(t, address, host, "http://"+host))
@@ -148,7 +148,7 @@ func TestOnlyTheServersOwnOriginsMayWatch(t *testing.T) {
 		"http://evil.example"))
 }
 
-func TestDefaultPortMayBeLeftOut(t *testing.T) {
+func TestHostHeaderMayOmitADefaultPort(t *testing.T) {
 	require.Contains(t, Names("node1.example:80"), "node1.example")
 	require.Contains(t, Names("127.0.0.1:80"), "[::1]")
 	require.NotContains(t, Names("127.0.0.1:8080"), "127.0.0.1")
@@ -210,7 +210,7 @@ func TestAlarmFailsTheHealthCheckUnlessExcluded(t *testing.T) {
 	require.Equal(t, "CORRUPT", activeAlarm(&s, []string{"NOSPACE"}))
 }
 
-func TestHealthProbesAnswerAsEtcdDoes(t *testing.T) {
+func TestHealthProbeResponsesMatchEtcd(t *testing.T) {
 	address := served(t, nil)
 	for path, want := range map[string]string{
 		"/health":                   `{"health":"true","reason":""}`,
@@ -315,7 +315,7 @@ func TestOnlyHealthAndMetricsAreServedWithoutAClientCertificate(t *testing.T) {
 	t.Parallel()
 	o := Options{Certificates: true, TLS: true, AnyHost: true,
 		Peers: map[paxos.NodeID]string{2: "node2:2381"}}
-	h := o.guard(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	h := o.withAccessChecks(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	shown := [][]*x509.Certificate{{{}}}
 	for _, s := range []struct {
 		path string

@@ -11,29 +11,30 @@ import (
 
 // ServeHTTP accepts a connection from another node, and returns when the connection ends.
 func (t *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !t.acquireInbound() {
-		t.counters.full.Add(1)
+	if !t.acquireInboundSlot() {
+		t.counters.overConnLimit.Add(1)
 		http.Error(w, "too many connections, or the node is stopping",
 			http.StatusServiceUnavailable)
 		return
 	}
-	defer t.releaseInbound()
-	c, err := Accept(w, r, AcceptOptions{ReadLimit: maxHelloBytes, Protocols: t.protocols})
+	defer t.releaseInboundSlot()
+	c, err := Accept(w, r, AcceptOptions{ReadLimit: maxHelloBytes, Protocols: t.subprotocols})
 	if err != nil {
 		t.cfg.Logger.Info("cannot accept a peer connection", "remote", r.RemoteAddr, "why", err)
 		return
 	}
-	if !t.track(c) {
+	if !t.trackConn(c) {
 		c.Cut()
 		return
 	}
-	defer t.untrack(c)
-	for i := range t.peers {
-		if p := t.peers[i].Load(); p != nil && versionOf(c.protocol()) > firstVersion {
+	defer t.untrackConn(c)
+	for i := range t.byNodeID {
+		p := t.byNodeID[i].Load()
+		if p != nil && subprotocolVersion(c.subprotocol()) > minHelloVersion {
 			p.dialEagerly()
 		}
 	}
-	hello, ok := t.handshake(c, r.RemoteAddr)
+	hello, ok := t.acceptHandshake(c, r.RemoteAddr)
 	if !ok {
 		return
 	}
@@ -44,17 +45,17 @@ func (t *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.cancel()
 	beside.Wait()
 	if closeErr := (*ClosedError)(nil); errors.As(err, &closeErr) && closeErr.Code == CodeRefused {
-		t.counters.rejected.Add(1)
+		t.counters.refusedByPeer.Add(1)
 	}
 	t.cfg.Logger.Info("peer disconnected", "peer", hello.Node, "remote", r.RemoteAddr, "why", err)
 }
 
-// acquireInbound registers an inbound connection. It reports false if the limit is reached or this
-// node no longer accepts connections.
-func (t *Peers) acquireInbound() bool {
+// acquireInboundSlot registers an inbound connection. It reports false if the limit is reached or
+// this node no longer accepts connections.
+func (t *Peers) acquireInboundSlot() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closing || t.withdrawReason != "" || t.inboundCount == maxInbound {
+	if t.closing || t.withdrawReason != "" || t.inboundCount == maxInboundConns {
 		return false
 	}
 	t.inboundCount++
@@ -62,16 +63,16 @@ func (t *Peers) acquireInbound() bool {
 	return true
 }
 
-// releaseInbound unregisters an inbound connection that acquireInbound registered.
-func (t *Peers) releaseInbound() {
+// releaseInboundSlot unregisters an inbound connection that acquireInboundSlot registered.
+func (t *Peers) releaseInboundSlot() {
 	t.mu.Lock()
 	t.inboundCount--
 	t.mu.Unlock()
 	t.goroutines.Done()
 }
 
-// handshake performs the accepting side of the handshake.
-func (t *Peers) handshake(c *Conn, remote string) (Hello, bool) {
+// acceptHandshake performs the accepting side of the handshake.
+func (t *Peers) acceptHandshake(c *Conn, remote string) (Hello, bool) {
 	late := time.AfterFunc(t.cfg.Timeout, c.Cut)
 	defer late.Stop()
 	b, _, err := c.Read(nil)
@@ -82,7 +83,7 @@ func (t *Peers) handshake(c *Conn, remote string) (Hello, bool) {
 	mine := t.cfg.Hello()
 	hello, err := DecodeHello(b)
 	mine.Version, mine.Purpose = hello.Version, hello.Purpose
-	hello.Certificate = c.certificate
+	hello.Certificate = c.peerCertificate
 	if err == nil {
 		err = t.checkHello(&mine, &hello)
 	}
@@ -90,17 +91,17 @@ func (t *Peers) handshake(c *Conn, remote string) (Hello, bool) {
 		err = t.registerInbound(c, hello)
 	}
 	if err != nil {
-		t.refuse(c, remote, hello, err)
+		t.refuseHandshake(c, remote, hello, err)
 		return Hello{}, false
 	}
-	c.setReadLimit(t.maxFrame)
+	c.setReadLimit(t.maxFrameBytes)
 	if err := c.Write(mine.AppendTo(nil), false); err != nil {
 		t.unregisterInbound(&hello, c)
 		return Hello{}, false
 	}
 	t.counters.accepted.Add(1)
-	if p := t.peers[hello.Node].Load(); p != nil {
-		p.noteInbound()
+	if p := t.byNodeID[hello.Node].Load(); p != nil {
+		p.skipDialBackoff()
 	}
 	if t.cfg.OnHello != nil && hello.Purpose != ForBulk {
 		t.cfg.OnHello(hello)
@@ -119,13 +120,13 @@ func (t *Peers) checkHello(mine, theirs *Hello) error {
 	return t.cfg.Judge(*theirs)
 }
 
-// refuse counts and logs a refused handshake, and closes the connection with the reason. A refused
-// node keeps redialing, so only a new reason is logged as a warning. Data that is not a Hello at
-// all, as from a port scan, never causes a warning.
-func (t *Peers) refuse(c *Conn, remote string, hello Hello, why error) {
-	t.counters.refused.Add(1)
+// refuseHandshake counts and logs a refused handshake, and closes the connection with the reason. A
+// refused node keeps redialing, so only a new reason is logged as a warning. Data that is not a
+// Hello at all, as from a port scan, never causes a warning.
+func (t *Peers) refuseHandshake(c *Conn, remote string, hello Hello, why error) {
+	t.counters.refusedLocally.Add(1)
 	level := slog.LevelDebug
-	if errors.Is(why, errHello) {
+	if errors.Is(why, errInvalidHello) {
 		level = slog.LevelInfo
 	} else if t.isNewRefusal(hello.Node, why.Error()) {
 		level = slog.LevelWarn
@@ -135,7 +136,8 @@ func (t *Peers) refuse(c *Conn, remote string, hello Hello, why error) {
 	// A peer with handshake version 2 does not know CodeDuplicate, and would treat it as an
 	// ordinary failure and redial.
 	code := CodeRefused
-	if twice := (*duplicateError)(nil); errors.As(why, &twice) && hello.Version > firstVersion {
+	twice := (*duplicateNodeError)(nil)
+	if errors.As(why, &twice) && hello.Version > minHelloVersion {
 		code = CodeDuplicate
 	}
 	c.Close(code, why.Error())
@@ -146,10 +148,10 @@ func (t *Peers) refuse(c *Conn, remote string, hello Hello, why error) {
 func (t *Peers) isNewRefusal(node uint8, why string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.refusals[node] == why {
+	if t.refusalReasons[node] == why {
 		return false
 	}
-	t.refusals[node] = why
+	t.refusalReasons[node] = why
 	return true
 }
 
@@ -157,30 +159,30 @@ func (t *Peers) isNewRefusal(node uint8, why string) bool {
 // its own old connection. It cannot replace a connection from another disk or process, because two
 // nodes would then share one number.
 func (t *Peers) registerInbound(c *Conn, hello Hello) error {
-	if err := t.claimNode(c, &hello, false); err != nil {
+	if err := t.claimNodeID(c, &hello, false); err != nil {
 		return err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	name := inboundKey{hello.Node, hello.Purpose}
+	name := inboundConnKey{hello.Node, hello.Purpose}
 	// The peer redialed because it abandoned the old connection, which this end may not have
 	// noticed yet.
-	if old, found := t.inbound[name]; found {
+	if old, found := t.inboundConns[name]; found {
 		old.cancel()
 	}
-	t.inbound[name] = c
-	delete(t.refusals, hello.Node)
+	t.inboundConns[name] = c
+	delete(t.refusalReasons, hello.Node)
 	return nil
 }
 
 // unregisterInbound undoes registerInbound, but keeps any newer connection that the node has made
 // since.
 func (t *Peers) unregisterInbound(hello *Hello, c *Conn) {
-	t.releaseClaim(hello.Node, c)
+	t.releaseNodeID(hello.Node, c)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if name := (inboundKey{hello.Node, hello.Purpose}); t.inbound[name] == c {
-		delete(t.inbound, name)
+	if name := (inboundConnKey{hello.Node, hello.Purpose}); t.inboundConns[name] == c {
+		delete(t.inboundConns, name)
 	}
 }
 
@@ -195,24 +197,24 @@ func (t *Peers) readLoop(c *Conn, hello Hello) error {
 		var err error
 		if buf, text, err = c.Read(buf); err != nil {
 			if closeErr := (*ClosedError)(nil); errors.As(err, &closeErr) {
-				t.onClosed(closeErr)
+				t.withdrawIfDuplicate(closeErr)
 			}
 			return err
 		}
 		count, err := checkFrame(buf)
 		if err == nil && text {
-			err = fmt.Errorf("%w: text message instead of binary", errFrame)
+			err = fmt.Errorf("%w: text message instead of binary", errInvalidFrame)
 		}
 		if err != nil {
-			t.counters.garbage.Add(1)
+			t.counters.invalidFrames.Add(1)
 			t.cfg.Logger.Warn("invalid frame from peer", "peer", hello.Node, "why", err)
 			c.Close(CodeGarbage, err.Error())
 			return err
 		}
-		t.counters.frames.Add(1)
-		t.counters.messages.Add(uint64(count))
-		t.counters.bytes.Add(uint64(len(buf)))
-		eachMessage(buf, deliver)
+		t.counters.framesReceived.Add(1)
+		t.counters.messagesReceived.Add(uint64(count))
+		t.counters.bytesReceived.Add(uint64(len(buf)))
+		forEachFrameMessage(buf, deliver)
 		if t.cfg.OnFrame != nil {
 			t.cfg.OnFrame(hello.Purpose)
 		}
@@ -231,14 +233,14 @@ func (t *Peers) pingLoop(c *Conn, purpose Purpose, measured func(time.Duration))
 			return nil
 		case <-every.C:
 		}
-		begin, moved := time.Now(), c.activity.Load()
-		err := c.roundTrip(t.cfg.Timeout)
+		begin, moved := time.Now(), c.activityCount.Load()
+		err := c.pingAndWait(t.cfg.Timeout)
 		switch {
 		case err == nil:
 			measured(time.Since(begin))
 		case c.ctx.Err() != nil:
 			return nil // the connection was closed during the ping
-		case purpose != ForBulk || c.activity.Load() == moved:
+		case purpose != ForBulk || c.activityCount.Load() == moved:
 			c.cancel()
 			return fmt.Errorf("wire: the peer did not answer a ping: %w", err)
 		}

@@ -8,73 +8,75 @@ import (
 	"github.com/synodlab/synod/native/internal/socket"
 )
 
-// coalescer is a network connection that combines all writes between startBuffering and flush into
-// one. The WebSocket library masks a client's data through a 4 KiB buffer and writes it whenever it
-// fills, so a large frame would otherwise take many system calls.
-type coalescer struct {
+// coalescingConn is a network connection that combines all writes between startBuffering and flush
+// into one. The WebSocket library masks a client's data through a 4 KiB buffer and writes it
+// whenever it fills, so a large frame would otherwise take many system calls.
+type coalescingConn struct {
 	net.Conn
-	throughput *throughput // measures the writes; nil if they are not measured
+	throughput *throughputMeter // measures the writes; nil if they are not measured
 	mu         sync.Mutex
 	buffering  bool
 	buf        []byte
 }
 
-func (g *coalescer) Write(b []byte) (int, error) {
+func (g *coalescingConn) Write(b []byte) (int, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.buffering && len(g.buf) == 0 {
 		return g.Conn.Write(b)
 	}
 	g.buf = append(g.buf, b...)
-	// If tryDirect wrote only part of a frame, buf starts with the rest, which must be sent first.
+	// If tryWriteRawFrame wrote only part of a frame, buf starts with the rest, which must be sent
+	// first.
 	if !g.buffering {
-		return len(b), g.write()
+		return len(b), g.writeBuffered()
 	}
 	return len(b), nil
 }
 
 // startBuffering starts buffering writes until the next flush. Pings and pongs are buffered too.
-func (g *coalescer) startBuffering() {
+func (g *coalescingConn) startBuffering() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.buffering = true
 }
 
 // flush writes the buffered data and stops buffering.
-func (g *coalescer) flush() error {
+func (g *coalescingConn) flush() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.buffering = false
-	return g.write()
+	return g.writeBuffered()
 }
 
-// measure records the throughput of all later writes in t.
-func (g *coalescer) measure(t *throughput) {
+// setThroughputMeter records the throughput of all later writes in t.
+func (g *coalescingConn) setThroughputMeter(t *throughputMeter) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.throughput = t
 }
 
-// maxUnfragmented returns the size of the largest message that is written without being fragmented.
-func (g *coalescer) maxUnfragmented() int {
-	if g.throughput != nil && g.throughput.perSecond() >= fastLinkRate {
-		return directBytes
+// maxUnfragmentedBytes returns the size of the largest message that is written without being
+// fragmented.
+func (g *coalescingConn) maxUnfragmentedBytes() int {
+	if g.throughput != nil && g.throughput.bytesPerSecond() >= fastLinkBytesPerSecond {
+		return maxRawFrameBytes
 	}
 	return fragmentBytes
 }
 
-// writeDirect writes a binary message, bypassing the WebSocket library.
-func (g *coalescer) writeDirect(msg []byte) error {
+// writeRawFrame writes a binary message, bypassing the WebSocket library.
+func (g *coalescingConn) writeRawFrame(msg []byte) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.buf = appendDirect(g.buf, msg)
-	return g.write()
+	g.buf = appendWebSocketFrame(g.buf, msg)
+	return g.writeBuffered()
 }
 
-// tryDirect is a non-blocking writeDirect. If the connection is free, it calls next to get a
-// message and writes as much as the kernel accepts. It reports whether a whole message was written;
-// if not, the caller must arrange for a flush.
-func (g *coalescer) tryDirect(next func() []byte) bool {
+// tryWriteRawFrame is a non-blocking writeRawFrame. If the connection is free, it calls next to get
+// a message and writes as much as the kernel accepts. It reports whether a whole message was
+// written; if not, the caller must arrange for a flush.
+func (g *coalescingConn) tryWriteRawFrame(next func() []byte) bool {
 	w, can := g.Conn.(socket.TryWriter)
 	if !can || !g.mu.TryLock() {
 		return false
@@ -87,7 +89,7 @@ func (g *coalescer) tryDirect(next func() []byte) bool {
 	if msg == nil {
 		return false
 	}
-	g.buf = appendDirect(g.buf, msg)
+	g.buf = appendWebSocketFrame(g.buf, msg)
 	begin := time.Now()
 	n := w.TryWrite(g.buf)
 	g.throughput.record(n, time.Since(begin))
@@ -95,8 +97,8 @@ func (g *coalescer) tryDirect(next func() []byte) bool {
 	return len(g.buf) == 0
 }
 
-// write writes all of buf. The caller holds mu.
-func (g *coalescer) write() error {
+// writeBuffered writes all of buf. The caller holds mu.
+func (g *coalescingConn) writeBuffered() error {
 	if len(g.buf) == 0 {
 		return nil
 	}

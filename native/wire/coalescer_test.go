@@ -29,7 +29,7 @@ func (c *counted) Write(b []byte) (int, error) {
 
 func TestFrameIsSentInOneWrite(t *testing.T) {
 	under := &counted{}
-	g := &coalescer{Conn: under}
+	g := &coalescingConn{Conn: under}
 	g.Write([]byte("a"))
 	g.startBuffering()
 	g.Write([]byte("b"))
@@ -43,8 +43,8 @@ func TestFrameIsSentInOneWrite(t *testing.T) {
 	c, err := Dial(context.Background(), newNode(t, 1, nil).url(), DialOptions{})
 	require.NoError(t, err)
 	defer c.Cut()
-	under = &counted{Conn: c.out.Conn}
-	c.out.Conn = under
+	under = &counted{Conn: c.coalescer.Conn}
+	c.coalescer.Conn = under
 	require.NoError(t, c.Write(make([]byte, fragmentBytes), false))
 	require.Greater(t, under.got.Len(), fragmentBytes)
 	require.Equal(t, 1, under.writes)
@@ -52,7 +52,7 @@ func TestFrameIsSentInOneWrite(t *testing.T) {
 	require.Equal(t, 1+3, under.writes, "pings go in between")
 }
 
-func TestPeersSpeakTLS(t *testing.T) {
+func TestPeersConnectOverTLS(t *testing.T) {
 	b := newNode(t, 1, nil)
 	srv := httptest.NewUnstartedServer(b.Peers)
 	srv.Config.ErrorLog = log.New(io.Discard, "", 0)

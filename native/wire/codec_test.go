@@ -12,9 +12,9 @@ func TestHelloEncodingRoundTrips(t *testing.T) {
 	h := helloOf(3)
 	h.Incarnation, h.Level, h.Purpose = 5, 6, ForBulk
 	h.Writers = [MaxWriters]Writer{{4, 0}, {5, 77}}
-	for h.Version = firstVersion; h.Version <= Version; h.Version++ {
+	for h.Version = minHelloVersion; h.Version <= Version; h.Version++ {
 		want := h
-		if h.Version == firstVersion {
+		if h.Version == minHelloVersion {
 			want.Incarnation, want.Level, want.Purpose = 0, 0, ForAll
 			want.Writers = [MaxWriters]Writer{}
 		}
@@ -23,7 +23,7 @@ func TestHelloEncodingRoundTrips(t *testing.T) {
 		require.Equal(t, want, got)
 	}
 	h.Version, h.Messages = Version, 1
-	later := append(appendField(h.AppendTo(nil), 99, 3), "new"...)
+	later := append(appendHelloFieldHeader(h.AppendTo(nil), 99, 3), "new"...)
 	got, err := DecodeHello(later)
 	require.NoError(t, err, "a field of a later version is passed over")
 	require.Equal(t, h, got)
@@ -50,7 +50,7 @@ func FuzzAHelloIsExactOrRefused(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if h.Version == firstVersion && !bytes.Equal(h.AppendTo(nil), b) {
+		if h.Version == minHelloVersion && !bytes.Equal(h.AppendTo(nil), b) {
 			t.Fatalf("%x reads as %+v", b, h)
 		}
 		if again, err := DecodeHello(h.AppendTo(nil)); err != nil || again != h {
@@ -60,9 +60,9 @@ func FuzzAHelloIsExactOrRefused(f *testing.F) {
 }
 
 func FuzzAFrameIsExactOrRefused(f *testing.F) {
-	q := newQueue(100, 1000, &PeerStats{})
-	q.open(Urgent)
-	q.open(Bulk)
+	q := newSendQueue(100, 1000, &PeerStats{})
+	q.openLane(Urgent)
+	q.openLane(Bulk)
 	q.add(Bulk, []byte("one"))
 	q.add(Urgent, []byte("two"))
 	frame, _ := q.takeFrame(nil, 1000, ForAll)
@@ -81,7 +81,7 @@ func FuzzAFrameIsExactOrRefused(f *testing.F) {
 					continue
 				}
 				seen := 0
-				eachMessage(frame, func(msg []byte) {
+				forEachFrameMessage(frame, func(msg []byte) {
 					if len(msg) == 0 {
 						t.Fatal("an empty message")
 					}
@@ -96,20 +96,20 @@ func FuzzAFrameIsExactOrRefused(f *testing.F) {
 }
 
 func TestRingBufferDropsTheOldestMessagesAndKeepsTheRestIntact(t *testing.T) {
-	r := ring{buf: make([]byte, 50)}
+	r := messageRing{buf: make([]byte, 50)}
 	var kept []string
 	for i := range 1000 {
 		msg := strings.Repeat(string(rune('a'+i%26)), 1+i*7%40)
 		gone := r.put([]byte(msg))
 		kept = append(kept[gone:], msg)
 		if i%5 == 0 {
-			frame, count := r.take(beginFrame(nil), 30)
+			frame, count := r.drainIntoFrame(beginFrame(nil), 30)
 			require.Positive(t, count)
 			sealFrame(frame, count)
 			n, err := checkFrame(frame)
 			require.NoError(t, err)
 			require.Equal(t, count, n)
-			eachMessage(frame, func(msg []byte) {
+			forEachFrameMessage(frame, func(msg []byte) {
 				require.Equal(t, kept[0], string(msg))
 				kept = kept[1:]
 			})
@@ -118,9 +118,9 @@ func TestRingBufferDropsTheOldestMessagesAndKeepsTheRestIntact(t *testing.T) {
 }
 
 func TestQueueingAndFramingAllocateNothing(t *testing.T) {
-	q := newQueue(1000, 100000, &PeerStats{})
-	q.open(Urgent)
-	q.open(Bulk)
+	q := newSendQueue(1000, 100000, &PeerStats{})
+	q.openLane(Urgent)
+	q.openLane(Bulk)
 	msg := make([]byte, 100)
 	var frame []byte
 	round := func() {
@@ -132,7 +132,7 @@ func TestQueueingAndFramingAllocateNothing(t *testing.T) {
 		if _, err := checkFrame(frame); err != nil {
 			t.Fatal(err)
 		}
-		eachMessage(frame, func([]byte) {})
+		forEachFrameMessage(frame, func([]byte) {})
 	}
 	round()
 	require.Zero(t, testing.AllocsPerRun(100, round))

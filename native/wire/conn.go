@@ -23,11 +23,11 @@ import (
 )
 
 const (
-	// closeGrace is how long Close waits for the peer's close frame.
-	closeGrace = 500 * time.Millisecond
+	// closeGracePeriod is how long Close waits for the peer's close frame.
+	closeGracePeriod = 500 * time.Millisecond
 
-	maxReasonBytes = 123 // RFC 6455: 125 bytes in a control frame, minus 2 for the code
-	smallestBuffer = 4 << 10
+	maxCloseReasonBytes = 123 // RFC 6455: 125 bytes in a control frame, minus 2 for the code
+	minReadBufferBytes  = 4 << 10
 	// fragmentBytes is how much of a large message is written at a time. Pings can be sent between
 	// fragments, so both ends see that the other is alive while a large message crosses a slow
 	// link.
@@ -64,17 +64,17 @@ func (e *ClosedError) Error() string {
 // Conn is a WebSocket connection. One goroutine may read, and any goroutine may write. Pings from
 // the other end are only answered during a Read, so some goroutine must always be reading.
 type Conn struct {
-	ws        *websocket.Conn
-	out       *coalescer    // set only on the dialing end
-	in        *directReader // set only on the accepting end, and may be nil even there
-	readLimit int           // maximum size of an incoming message
-	sendMu    sync.Mutex    // held while a message is written; pings may go between its fragments
-	activity  atomic.Uint64 // incremented for each part of a message that is read or written
-	ctx       context.Context
-	cancel    context.CancelFunc
-	// certificate is the other end's certificate. It is nil without TLS, or if a client presented
-	// none.
-	certificate *x509.Certificate
+	webSocket     *websocket.Conn
+	coalescer     *coalescingConn // set only on the dialing end
+	rawReader     *rawFrameReader // set only on the accepting end, and may be nil even there
+	readLimit     int             // maximum size of an incoming message
+	sendMu        sync.Mutex      // held while a message is written; pings may interleave
+	activityCount atomic.Uint64   // incremented for each part of a message that is read or written
+	ctx           context.Context
+	cancel        context.CancelFunc
+	// peerCertificate is the other end's certificate. It is nil without TLS, or if a client
+	// presented none.
+	peerCertificate *x509.Certificate
 }
 
 // DialOptions configure Dial. The zero value is valid.
@@ -114,13 +114,13 @@ func dial(ctx context.Context, url string, opt DialOptions, protocols []string) 
 	if err != nil && resp != nil && resp.Body != nil {
 		body, _ := io.ReadAll(io.LimitReader(resp.Body, 200))
 		if resp.StatusCode == http.StatusUpgradeRequired {
-			return nil, &refusedError{refuser: resp.Request.URL.Host,
+			return nil, &refusedError{refusedBy: resp.Request.URL.Host,
 				reason: strings.TrimSpace(string(body))}
 		}
 		return nil, fmt.Errorf("wire: dialing %s: %w: %q", url, err, body)
 	}
-	if d.certificate != nil && err != nil {
-		err = refusedByTLS(d.out.RemoteAddr().String(), err)
+	if d.peerCertificate != nil && err != nil {
+		err = wrapCertificateError(d.conn.RemoteAddr().String(), err)
 	}
 	if refused := (*refusedError)(nil); errors.As(err, &refused) {
 		return nil, refused
@@ -132,10 +132,10 @@ func dial(ctx context.Context, url string, opt DialOptions, protocols []string) 
 		return nil, fmt.Errorf("wire: dialing %s: %w", url, err)
 	}
 	c := newConn(ws, opt.ReadLimit)
-	c.out, c.certificate = d.out, d.certificate
+	c.coalescer, c.peerCertificate = d.conn, d.peerCertificate
 	// Cancellation only interrupts the library's own writes, so close the socket to interrupt
 	// direct writes too.
-	context.AfterFunc(c.ctx, func() { _ = c.out.Close() })
+	context.AfterFunc(c.ctx, func() { _ = c.coalescer.Close() })
 	return c, nil
 }
 
@@ -163,9 +163,9 @@ func Accept(w http.ResponseWriter, r *http.Request, opt AcceptOptions) (*Conn, e
 	}
 	origins := make([]string, len(opt.Origins))
 	for i, host := range opt.Origins {
-		origins[i] = escapeBrackets(host)
+		origins[i] = escapeIPv6Brackets(host)
 	}
-	upgrade := &directUpgrade{ResponseWriter: w}
+	upgrade := &rawFrameHijacker{ResponseWriter: w}
 	ws, err := websocket.Accept(upgrade, r, &websocket.AcceptOptions{
 		OriginPatterns: origins, Subprotocols: opt.Protocols,
 	})
@@ -173,21 +173,21 @@ func Accept(w http.ResponseWriter, r *http.Request, opt AcceptOptions) (*Conn, e
 		return nil, fmt.Errorf("wire: accepting %s: %w", r.RemoteAddr, err)
 	}
 	c := newConn(ws, opt.ReadLimit)
-	if c.in = upgrade.reader; c.in != nil {
+	if c.rawReader = upgrade.reader; c.rawReader != nil {
 		// Cancellation only interrupts the library's own reads, so close the socket to interrupt
 		// direct reads too.
-		context.AfterFunc(c.ctx, func() { _ = c.in.Close() })
+		context.AfterFunc(c.ctx, func() { _ = c.rawReader.Close() })
 	}
 	// Use only a verified certificate: a listener may request certificates without verifying them.
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
-		c.certificate = r.TLS.VerifiedChains[0][0]
+		c.peerCertificate = r.TLS.VerifiedChains[0][0]
 	}
 	return c, nil
 }
 
-// escapeBrackets escapes the brackets of an IPv6 address, which path.Match would read as a
+// escapeIPv6Brackets escapes the brackets of an IPv6 address, which path.Match would read as a
 // character class.
-func escapeBrackets(host string) string {
+func escapeIPv6Brackets(host string) string {
 	address, port, found := strings.Cut(strings.TrimPrefix(host, "["), "]")
 	if !found || net.ParseIP(address) == nil {
 		return host
@@ -196,7 +196,7 @@ func escapeBrackets(host string) string {
 }
 
 func newConn(ws *websocket.Conn, limit int) *Conn {
-	c := &Conn{ws: ws}
+	c := &Conn{webSocket: ws}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	if limit > 0 {
 		c.setReadLimit(limit)
@@ -204,31 +204,31 @@ func newConn(ws *websocket.Conn, limit int) *Conn {
 	return c
 }
 
-// protocol returns the negotiated subprotocol, or "" if there is none.
-func (c *Conn) protocol() string { return c.ws.Subprotocol() }
+// subprotocol returns the negotiated subprotocol, or "" if there is none.
+func (c *Conn) subprotocol() string { return c.webSocket.Subprotocol() }
 
 // setReadLimit sets the maximum size of later incoming messages.
 func (c *Conn) setReadLimit(bytes int) {
 	c.readLimit = bytes
-	c.ws.SetReadLimit(int64(bytes))
+	c.webSocket.SetReadLimit(int64(bytes))
 }
 
 // Read waits for a message and returns it in buf, or in a larger buffer if it does not fit. Pass
 // the result to the next Read to reuse the memory. The error is a *ClosedError if the other end
 // sent a close frame.
 func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
-	if c.in != nil {
-		if msg, taken, err := c.in.readMessage(buf, c.readLimit); taken {
-			c.activity.Add(1)
+	if c.rawReader != nil {
+		if msg, taken, err := c.rawReader.readMessage(buf, c.readLimit); taken {
+			c.activityCount.Add(1)
 			return msg, false, wrapCloseError(err)
 		}
 	}
-	typ, r, err := c.ws.Reader(c.ctx)
+	typ, r, err := c.webSocket.Reader(c.ctx)
 	if err != nil {
 		return buf[:0], false, wrapCloseError(err)
 	}
-	if cap(buf) < smallestBuffer {
-		buf = make([]byte, smallestBuffer)
+	if cap(buf) < minReadBufferBytes {
+		buf = make([]byte, minReadBufferBytes)
 	}
 	buf = buf[:0]
 	for {
@@ -237,7 +237,7 @@ func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
 		}
 		n, err := r.Read(buf[len(buf):cap(buf)])
 		buf = buf[:len(buf)+n]
-		c.activity.Add(1)
+		c.activityCount.Add(1)
 		if errors.Is(err, io.EOF) {
 			return buf, typ == websocket.MessageText, nil
 		}
@@ -253,85 +253,85 @@ func (c *Conn) Write(msg []byte, text bool) error {
 	if text {
 		typ = websocket.MessageText
 	}
-	if c.out == nil {
-		return wrapCloseError(c.ws.Write(c.ctx, typ, msg))
+	if c.coalescer == nil {
+		return wrapCloseError(c.webSocket.Write(c.ctx, typ, msg))
 	}
 	c.sendMu.Lock()
 	defer c.sendMu.Unlock()
-	if len(msg) > c.out.maxUnfragmented() {
+	if len(msg) > c.coalescer.maxUnfragmentedBytes() {
 		return wrapCloseError(c.writeFragments(typ, msg))
 	}
 	if !text {
-		c.activity.Add(1)
-		return wrapCloseError(c.out.writeDirect(msg))
+		c.activityCount.Add(1)
+		return wrapCloseError(c.coalescer.writeRawFrame(msg))
 	}
-	c.out.startBuffering()
-	err := c.ws.Write(c.ctx, typ, msg)
-	err = errors.Join(err, c.out.flush())
-	c.activity.Add(1)
+	c.coalescer.startBuffering()
+	err := c.webSocket.Write(c.ctx, typ, msg)
+	err = errors.Join(err, c.coalescer.flush())
+	c.activityCount.Add(1)
 	return wrapCloseError(err)
 }
 
 // writeFragments writes a message as several WebSocket fragments.
 func (c *Conn) writeFragments(typ websocket.MessageType, msg []byte) error {
-	w, err := c.ws.Writer(c.ctx, typ)
+	w, err := c.webSocket.Writer(c.ctx, typ)
 	for err == nil && len(msg) > 0 {
 		n := min(len(msg), fragmentBytes)
-		c.out.startBuffering()
+		c.coalescer.startBuffering()
 		_, err = w.Write(msg[:n])
 		if msg = msg[n:]; err == nil && len(msg) == 0 {
 			err = w.Close()
 		}
-		err = errors.Join(err, c.out.flush())
-		c.activity.Add(1)
+		err = errors.Join(err, c.coalescer.flush())
+		c.activityCount.Add(1)
 	}
 	return err
 }
 
 // Ping sends a ping and waits up to wait for the answer. If there is none, it cuts the connection.
 func (c *Conn) Ping(wait time.Duration) error {
-	err := c.roundTrip(wait)
+	err := c.pingAndWait(wait)
 	if err != nil {
 		c.cancel()
 	}
 	return err
 }
 
-// roundTrip is like Ping, but leaves the connection open on failure.
-func (c *Conn) roundTrip(wait time.Duration) error {
+// pingAndWait is like Ping, but leaves the connection open on failure.
+func (c *Conn) pingAndWait(wait time.Duration) error {
 	ctx, cancel := context.WithTimeout(c.ctx, wait)
 	defer cancel()
-	return wrapCloseError(c.ws.Ping(ctx))
+	return wrapCloseError(c.webSocket.Ping(ctx))
 }
 
 // Close sends a close frame with the code and reason, and closes the connection. It returns within
 // half a second if another goroutine is reading, and within a few seconds otherwise. The reason is
 // truncated to 123 bytes.
 func (c *Conn) Close(code Code, reason string) {
-	timer := time.AfterFunc(closeGrace, c.cancel)
+	timer := time.AfterFunc(closeGracePeriod, c.cancel)
 	defer timer.Stop()
-	c.ws.Close(websocket.StatusCode(code), truncateUTF8(reason, maxReasonBytes))
+	c.webSocket.Close(websocket.StatusCode(code), truncateUTF8(reason, maxCloseReasonBytes))
 	c.cancel()
 }
 
 // Cut closes the connection at once, without a close frame. Pending reads and writes fail.
 func (c *Conn) Cut() {
 	c.cancel()
-	c.ws.CloseNow()
+	c.webSocket.CloseNow()
 }
 
-// errHungUp reports that the connection ended without a close frame, as when the other process
+// errPeerHungUp reports that the connection ended without a close frame, as when the other process
 // dies.
-var errHungUp = errors.New("wire: the other end hung up")
+var errPeerHungUp = errors.New("wire: the other end hung up")
 
 // wrapCloseError converts the library's close error to a *ClosedError, and an abrupt disconnect to
-// errHungUp. It returns other errors unchanged.
+// errPeerHungUp. It returns other errors unchanged.
 func wrapCloseError(err error) error {
 	if ce, ok := errors.AsType[websocket.CloseError](err); ok {
 		return &ClosedError{Code(ce.Code), ce.Reason}
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-		return errHungUp
+		return errPeerHungUp
 	}
 	return err
 }

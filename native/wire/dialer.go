@@ -14,9 +14,9 @@ import (
 // dialer opens the network connection for one WebSocket connection. It remembers that connection
 // and the server's certificate, which the HTTP client would otherwise hide.
 type dialer struct {
-	opt         DialOptions
-	out         *coalescer
-	certificate *x509.Certificate // the other end's certificate; nil without TLS
+	opt             DialOptions
+	conn            *coalescingConn
+	peerCertificate *x509.Certificate // the other end's certificate; nil without TLS
 }
 
 // dialPlain dials without TLS.
@@ -29,8 +29,8 @@ func (d *dialer) dialPlain(ctx context.Context, network, addr string) (net.Conn,
 		return nil, err
 	}
 	limitSendBuffer(c)
-	d.out = &coalescer{Conn: socket.Wrap(c)}
-	return d.out, nil
+	d.conn = &coalescingConn{Conn: socket.Wrap(c)}
+	return d.conn, nil
 }
 
 // dialTLS dials with TLS. Small writes are combined above the TLS layer, so that they are also
@@ -47,25 +47,25 @@ func (d *dialer) dialTLS(ctx context.Context, network, addr string) (net.Conn, e
 	if cfg.ServerName == "" {
 		cfg.ServerName, _, _ = net.SplitHostPort(addr)
 	}
-	secure := tls.Client(d.out.Conn, cfg)
+	secure := tls.Client(d.conn.Conn, cfg)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = c.Close()
 		if isPlain := (tls.RecordHeaderError{}); !errors.As(err, &isPlain) {
-			return nil, refusedByTLS(addr, err)
+			return nil, wrapCertificateError(addr, err)
 		}
 		if d.opt.PlainToo {
 			return d.dialPlain(ctx, network, addr)
 		}
 		return nil, &refusedError{reason: addr + ": it does not use TLS"}
 	}
-	d.certificate = secure.ConnectionState().PeerCertificates[0]
-	d.out = &coalescer{Conn: secure}
-	return d.out, nil
+	d.peerCertificate = secure.ConnectionState().PeerCertificates[0]
+	d.conn = &coalescingConn{Conn: secure}
+	return d.conn, nil
 }
 
-// refusedByTLS converts a certificate error to a refusedError, because unlike other errors it will
-// not go away on retry. It returns other errors unchanged.
-func refusedByTLS(addr string, err error) error {
+// wrapCertificateError converts a certificate error to a refusedError, because unlike other errors
+// it will not go away on retry. It returns other errors unchanged.
+func wrapCertificateError(addr string, err error) error {
 	if why := certs.ExplainError(err); why != "" {
 		return &refusedError{reason: addr + ": " + why}
 	}

@@ -106,5 +106,5 @@
 // favor of a successor with another import path, so replacing it will change just that file.
 // Messages are read with the library's Reader into a reused buffer, because its Read allocates
 // every time. Most messages are small and binary, and bypass the library on the same connection;
-// direct.go explains why.
+// rawframe.go explains why.
 package wire

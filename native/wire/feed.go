@@ -16,10 +16,10 @@ const (
 	// MaxEventBytes is the maximum size of an event in a Feed.
 	MaxEventBytes = 16 << 10
 
-	feedMessageBytes = 64 << 10
-	feedPingEvery    = 10 * time.Second
-	feedTimeout      = 10 * time.Second
-	maxSubscribers   = 64
+	maxEventBatchBytes     = 64 << 10
+	subscriberPingInterval = 10 * time.Second
+	subscriberTimeout      = 10 * time.Second
+	maxSubscribers         = 64
 )
 
 // ErrEventSize is returned by Publish for an event that is empty or larger than MaxEventBytes.
@@ -41,22 +41,22 @@ type FeedOptions struct {
 // overwritten, it is disconnected, with a reason that includes the number of missed events. A
 // subscriber therefore never sees a gap.
 type Feed struct {
-	opt        FeedOptions
-	dropped    atomic.Uint64
-	goroutines sync.WaitGroup
+	opt                FeedOptions
+	droppedSubscribers atomic.Uint64
+	goroutines         sync.WaitGroup
 
-	mu     sync.Mutex
-	ring   [][]byte
-	next   uint64 // number of the next event, from 0
-	closed bool
-	subs   map[*subscriber]struct{}
+	mu           sync.Mutex
+	recentEvents [][]byte
+	nextEventSeq uint64 // number of the next event, from 0
+	closed       bool
+	subscribers  map[*subscriber]struct{}
 }
 
 // subscriber is one connection that events are sent to.
 type subscriber struct {
-	conn *Conn
-	pos  uint64        // number of the next event to send
-	wake chan struct{} // signaled when new events may be available
+	conn         *Conn
+	nextEventSeq uint64        // number of the next event to send
+	wake         chan struct{} // signaled when new events may be available
 }
 
 // NewFeed returns an empty Feed.
@@ -67,7 +67,8 @@ func NewFeed(opt FeedOptions) *Feed {
 	if opt.Logger == nil {
 		opt.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Feed{opt: opt, ring: make([][]byte, opt.Backlog), subs: map[*subscriber]struct{}{}}
+	return &Feed{opt: opt, recentEvents: make([][]byte, opt.Backlog),
+		subscribers: map[*subscriber]struct{}{}}
 }
 
 // Publish sends a copy of event to all subscribers. It never waits for a subscriber.
@@ -78,10 +79,10 @@ func (f *Feed) Publish(event []byte) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	slot := &f.ring[f.next%uint64(len(f.ring))]
+	slot := &f.recentEvents[f.nextEventSeq%uint64(len(f.recentEvents))]
 	*slot = append((*slot)[:0], event...)
-	f.next++
-	for s := range f.subs {
+	f.nextEventSeq++
+	for s := range f.subscribers {
 		select {
 		case s.wake <- struct{}{}:
 		default:
@@ -94,18 +95,18 @@ func (f *Feed) Publish(event []byte) error {
 func (f *Feed) Subscribers() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.subs)
+	return len(f.subscribers)
 }
 
 // Dropped returns how many subscribers were dropped since the start because they were too slow.
-func (f *Feed) Dropped() uint64 { return f.dropped.Load() }
+func (f *Feed) Dropped() uint64 { return f.droppedSubscribers.Load() }
 
 // Close disconnects all subscribers and waits for their handlers to return.
 func (f *Feed) Close() {
 	f.mu.Lock()
 	f.closed = true
 	var done sync.WaitGroup
-	for s := range f.subs {
+	for s := range f.subscribers {
 		done.Go(func() { s.conn.Close(CodeAway, "the node is stopping") })
 	}
 	f.mu.Unlock()
@@ -128,8 +129,8 @@ func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	defer f.unsubscribe(s)
 	go s.awaitDisconnect()
-	go s.ping()
-	if err := f.serve(s); err != nil {
+	go s.pingLoop()
+	if err := f.serveSubscriber(s); err != nil {
 		f.opt.Logger.Info("subscriber disconnected", "remote", r.RemoteAddr, "why", err)
 	}
 }
@@ -137,28 +138,28 @@ func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (f *Feed) subscribe(c *Conn) (*subscriber, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.closed || len(f.subs) == maxSubscribers {
+	if f.closed || len(f.subscribers) == maxSubscribers {
 		return nil, false
 	}
 	s := &subscriber{conn: c, wake: make(chan struct{}, 1)}
 	s.wake <- struct{}{}
-	if n := uint64(len(f.ring)); f.next > n {
-		s.pos = f.next - n
+	if n := uint64(len(f.recentEvents)); f.nextEventSeq > n {
+		s.nextEventSeq = f.nextEventSeq - n
 	}
-	f.subs[s] = struct{}{}
+	f.subscribers[s] = struct{}{}
 	f.goroutines.Add(1)
 	return s, true
 }
 
 func (f *Feed) unsubscribe(s *subscriber) {
 	f.mu.Lock()
-	delete(f.subs, s)
+	delete(f.subscribers, s)
 	f.mu.Unlock()
 	f.goroutines.Done()
 }
 
-// serve sends events to a subscriber until it disconnects or falls too far behind.
-func (f *Feed) serve(s *subscriber) error {
+// serveSubscriber sends events to a subscriber until it disconnects or falls too far behind.
+func (f *Feed) serveSubscriber(s *subscriber) error {
 	var buf []byte
 	for {
 		select {
@@ -169,7 +170,7 @@ func (f *Feed) serve(s *subscriber) error {
 		for {
 			var missed uint64
 			if buf, missed = f.nextMessage(s, buf[:0]); missed > 0 {
-				f.dropped.Add(1)
+				f.droppedSubscribers.Add(1)
 				reason := fmt.Sprintf("too slow: %d events were missed", missed)
 				s.conn.Close(CodeTryLater, reason)
 				return errors.New(reason)
@@ -186,7 +187,7 @@ func (f *Feed) serve(s *subscriber) error {
 
 // send writes one message, and cuts the connection if that takes too long.
 func (s *subscriber) send(msg []byte, text bool) error {
-	late := time.AfterFunc(feedTimeout, s.conn.cancel)
+	late := time.AfterFunc(subscriberTimeout, s.conn.cancel)
 	defer late.Stop()
 	return s.conn.Write(msg, text)
 }
@@ -196,20 +197,20 @@ func (s *subscriber) send(msg []byte, text bool) error {
 func (f *Feed) nextMessage(s *subscriber, buf []byte) (_ []byte, missed uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	n := uint64(len(f.ring))
-	if f.next > n && s.pos < f.next-n {
-		return buf, f.next - n - s.pos
+	n := uint64(len(f.recentEvents))
+	if f.nextEventSeq > n && s.nextEventSeq < f.nextEventSeq-n {
+		return buf, f.nextEventSeq - n - s.nextEventSeq
 	}
-	for s.pos < f.next {
-		event := f.ring[s.pos%n]
-		if len(buf) > 0 && (f.opt.Binary || len(buf)+len(event) >= feedMessageBytes) {
+	for s.nextEventSeq < f.nextEventSeq {
+		event := f.recentEvents[s.nextEventSeq%n]
+		if len(buf) > 0 && (f.opt.Binary || len(buf)+len(event) >= maxEventBatchBytes) {
 			break
 		}
 		buf = append(buf, event...)
 		if !f.opt.Binary {
 			buf = append(buf, '\n')
 		}
-		s.pos++
+		s.nextEventSeq++
 	}
 	return buf, 0
 }
@@ -223,16 +224,16 @@ func (s *subscriber) awaitDisconnect() {
 	s.conn.cancel()
 }
 
-// ping keeps the connection open and notices when the other end is gone.
-func (s *subscriber) ping() {
-	every := time.NewTicker(feedPingEvery)
+// pingLoop keeps the connection open and notices when the other end is gone.
+func (s *subscriber) pingLoop() {
+	every := time.NewTicker(subscriberPingInterval)
 	defer every.Stop()
 	for {
 		select {
 		case <-s.conn.ctx.Done():
 			return
 		case <-every.C:
-			if s.conn.Ping(feedTimeout) != nil {
+			if s.conn.Ping(subscriberTimeout) != nil {
 				return
 			}
 		}

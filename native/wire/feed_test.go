@@ -78,8 +78,9 @@ func TestBinaryEventsAreSentAsSeparateMessages(t *testing.T) {
 func (f *Feed) overtakesSome() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for s := range f.subs {
-		if n := uint64(len(f.ring)); f.next > n && s.pos < f.next-n {
+	for s := range f.subscribers {
+		n := uint64(len(f.recentEvents))
+		if f.nextEventSeq > n && s.nextEventSeq < f.nextEventSeq-n {
 			return true
 		}
 	}
@@ -95,8 +96,8 @@ func TestSlowSubscriberIsDroppedWithAReason(t *testing.T) {
 		event[i] = 'e'
 	}
 	// The kernel buffers several megabytes for the subscriber that does not read. Resume reading as
-	// soon as it has missed events, because after feedTimeout it would be cut off without a close
-	// frame.
+	// soon as it has missed events, because after subscriberTimeout it would be cut off without a
+	// close frame.
 	for i := 0; !f.overtakesSome(); i++ {
 		require.Less(t, i, 20000)
 		require.NoError(t, f.Publish(event))
@@ -110,7 +111,7 @@ func TestSlowSubscriberIsDroppedWithAReason(t *testing.T) {
 	require.Equal(t, []string{"still here"}, lines(t, quick, 1))
 }
 
-func TestPageOfAnotherOriginIsRefused(t *testing.T) {
+func TestCrossOriginWebPageIsRefused(t *testing.T) {
 	get := func(url, origin, host string) int {
 		req, err := http.NewRequest("GET", strings.Replace(url, "ws", "http", 1), nil)
 		require.NoError(t, err)
@@ -153,7 +154,7 @@ func TestSubscriberThatSendsDataIsDisconnected(t *testing.T) {
 	require.Equal(t, CodeRefused, reason(t, c).Code)
 }
 
-func TestClosingAFeedNotifiesSubscribers(t *testing.T) {
+func TestClosingAnEventFeedNotifiesSubscribers(t *testing.T) {
 	soon(t, 3*time.Second, func() time.Duration {
 		f, url := newFeed(t, FeedOptions{})
 		c := watch(t, url)

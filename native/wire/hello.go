@@ -11,28 +11,28 @@ import (
 const (
 	// Version is the newest handshake version that this package supports.
 	Version = 3
-	// firstVersion is the oldest handshake version, which every node supports.
-	firstVersion = 2
+	// minHelloVersion is the oldest handshake version, which every node supports.
+	minHelloVersion = 2
 
 	helloMagic      = "SYNH"
 	helloFixedBytes = 72
-	// maxNameBytes is the maximum length of the cluster name and of the address.
-	maxNameBytes = 255
+	// maxHelloStringBytes is the maximum length of the cluster name and of the address.
+	maxHelloStringBytes = 255
 	// maxHelloBytes is the size limit of a Hello. It leaves space for fields of future versions.
 	maxHelloBytes = 8 << 10
 )
 
-// protocols lists the WebSocket subprotocols that represent handshake versions, newest first. A
-// node that only supports firstVersion neither offers nor accepts a subprotocol, so both ends know
-// which version to use before either sends its Hello.
-var protocols = []string{"synod.3"}
+// subprotocols lists the WebSocket subprotocols that represent handshake versions, newest first. A
+// node that only supports minHelloVersion neither offers nor accepts a subprotocol, so both ends
+// know which version to use before either sends its Hello.
+var subprotocols = []string{"synod.3"}
 
-// versionOf returns the handshake version that a subprotocol represents.
-func versionOf(protocol string) uint16 {
-	if protocol == protocols[0] {
+// subprotocolVersion returns the handshake version that a subprotocol represents.
+func subprotocolVersion(protocol string) uint16 {
+	if protocol == subprotocols[0] {
 		return Version
 	}
-	return firstVersion
+	return minHelloVersion
 }
 
 // Purpose says which messages a connection carries: urgent ones, bulk data, or both.
@@ -45,8 +45,9 @@ const (
 	ForBulk                  // all other messages
 )
 
-// carries reports whether the messages in the send queue l go over a connection of this purpose.
-func (p Purpose) carries(l Lane) bool {
+// carriesLane reports whether the messages in the send queue l go over a connection of this
+// purpose.
+func (p Purpose) carriesLane(l Lane) bool {
 	return p == ForAll || p == ForUrgent && l == Urgent || p == ForBulk && l == Bulk
 }
 
@@ -95,25 +96,26 @@ type Writer struct {
 // These are the keys of the optional fields in version 3. A node must work with peers that omit or
 // ignore them.
 const (
-	fieldIncarnation = 1 // 8 bytes
-	fieldLevel       = 2 // 2 bytes
-	fieldPurpose     = 3 // 1 byte
-	fieldWriters     = 4 // 16 bytes each
-	fieldMessages    = 5 // 1 byte
+	helloKeyIncarnation   = 1 // 8 bytes
+	helloKeyFeatureLevel  = 2 // 2 bytes
+	helloKeyConnPurpose   = 3 // 1 byte
+	helloKeyLogWriters    = 4 // 16 bytes each
+	helloKeyMessageFormat = 5 // 1 byte
 
-	fieldHead   = 4
-	writerBytes = 16
+	helloFieldHeaderBytes = 4
+	logWriterEntryBytes   = 16
 )
 
-// errHello is wrapped by every error that DecodeHello returns.
-var errHello = errors.New("wire: invalid handshake")
+// errInvalidHello is wrapped by every error that DecodeHello returns.
+var errInvalidHello = errors.New("wire: invalid handshake")
 
 // AppendTo appends the encoding of h, which is less than 1 KiB, to dst. Cluster and Address are
 // truncated to 255 bytes.
 func (h *Hello) AppendTo(dst []byte) []byte {
 	le := binary.LittleEndian
-	name, address := truncateUTF8(h.Cluster, maxNameBytes), truncateUTF8(h.Address, maxNameBytes)
-	version := max(h.Version, firstVersion)
+	name := truncateUTF8(h.Cluster, maxHelloStringBytes)
+	address := truncateUTF8(h.Address, maxHelloStringBytes)
+	version := max(h.Version, minHelloVersion)
 	dst = append(dst, helloMagic...)
 	dst = le.AppendUint16(dst, version)
 	dst = le.AppendUint16(dst, h.Life)
@@ -123,14 +125,14 @@ func (h *Hello) AppendTo(dst []byte) []byte {
 	dst = append(dst, h.Disk[:]...)
 	dst = append(dst, h.ClusterID[:]...)
 	dst = append(append(dst, name...), address...)
-	if version == firstVersion {
+	if version == minHelloVersion {
 		return dst // version 2 decoders reject anything after the address
 	}
-	dst = le.AppendUint64(appendField(dst, fieldIncarnation, 8), h.Incarnation)
-	dst = le.AppendUint16(appendField(dst, fieldLevel, 2), h.Level)
-	dst = append(appendField(dst, fieldPurpose, 1), byte(h.Purpose))
+	dst = le.AppendUint64(appendHelloFieldHeader(dst, helloKeyIncarnation, 8), h.Incarnation)
+	dst = le.AppendUint16(appendHelloFieldHeader(dst, helloKeyFeatureLevel, 2), h.Level)
+	dst = append(appendHelloFieldHeader(dst, helloKeyConnPurpose, 1), byte(h.Purpose))
 	if h.Messages != 0 {
-		dst = append(appendField(dst, fieldMessages, 1), h.Messages)
+		dst = append(appendHelloFieldHeader(dst, helloKeyMessageFormat, 1), h.Messages)
 	}
 	count := 0
 	for count < MaxWriters && h.Writers[count].Incarnation != 0 {
@@ -139,31 +141,31 @@ func (h *Hello) AppendTo(dst []byte) []byte {
 	if count == 0 {
 		return dst
 	}
-	dst = appendField(dst, fieldWriters, uint16(count*writerBytes))
+	dst = appendHelloFieldHeader(dst, helloKeyLogWriters, uint16(count*logWriterEntryBytes))
 	for _, w := range h.Writers[:count] {
 		dst = le.AppendUint64(le.AppendUint64(dst, w.Incarnation), w.After)
 	}
 	return dst
 }
 
-func appendField(dst []byte, key, size uint16) []byte {
+func appendHelloFieldHeader(dst []byte, key, size uint16) []byte {
 	return binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint16(dst, key), size)
 }
 
 // DecodeHello decodes the output of AppendTo, and skips unknown fields. It does not retain b.
 func DecodeHello(b []byte) (Hello, error) {
 	if len(b) < 6 || string(b[:4]) != helloMagic {
-		return Hello{}, fmt.Errorf("%w: %d bytes that begin with %q", errHello, len(b),
+		return Hello{}, fmt.Errorf("%w: %d bytes that begin with %q", errInvalidHello, len(b),
 			b[:min(len(b), 4)])
 	}
 	le := binary.LittleEndian
 	version := le.Uint16(b[4:])
-	if version < firstVersion || version > Version {
+	if version < minHelloVersion || version > Version {
 		return Hello{}, fmt.Errorf("%w: protocol version %d, but this node supports %d to %d",
-			errHello, version, firstVersion, Version)
+			errInvalidHello, version, minHelloVersion, Version)
 	}
 	if len(b) < helloFixedBytes || len(b) < helloFixedBytes+int(b[9])+int(b[10]) || b[11] != 0 {
-		return Hello{}, fmt.Errorf("%w: wrong length %d", errHello, len(b))
+		return Hello{}, fmt.Errorf("%w: wrong length %d", errInvalidHello, len(b))
 	}
 	texts := helloFixedBytes + int(b[9])
 	fields := texts + int(b[10])
@@ -178,8 +180,8 @@ func DecodeHello(b []byte) (Hello, error) {
 		Cluster:   string(b[helloFixedBytes:texts]),
 		Address:   string(b[texts:fields]),
 	}
-	if version == firstVersion && len(b) > fields || !h.decodeFields(b[fields:]) {
-		return Hello{}, fmt.Errorf("%w: wrong length %d", errHello, len(b))
+	if version == minHelloVersion && len(b) > fields || !h.decodeFields(b[fields:]) {
+		return Hello{}, fmt.Errorf("%w: wrong length %d", errInvalidHello, len(b))
 	}
 	return h, nil
 }
@@ -188,39 +190,40 @@ func DecodeHello(b []byte) (Hello, error) {
 func (h *Hello) decodeFields(b []byte) bool {
 	le := binary.LittleEndian
 	for len(b) > 0 {
-		if len(b) < fieldHead || len(b) < fieldHead+int(le.Uint16(b[2:])) {
+		if len(b) < helloFieldHeaderBytes || len(b) < helloFieldHeaderBytes+int(le.Uint16(b[2:])) {
 			return false
 		}
-		key, value := le.Uint16(b), b[fieldHead:fieldHead+int(le.Uint16(b[2:]))]
+		key := le.Uint16(b)
+		value := b[helloFieldHeaderBytes : helloFieldHeaderBytes+int(le.Uint16(b[2:]))]
 		switch {
-		case key == fieldIncarnation && len(value) == 8:
+		case key == helloKeyIncarnation && len(value) == 8:
 			h.Incarnation = le.Uint64(value)
-		case key == fieldLevel && len(value) == 2:
+		case key == helloKeyFeatureLevel && len(value) == 2:
 			h.Level = le.Uint16(value)
-		case key == fieldPurpose && len(value) == 1 && Purpose(value[0]) <= ForBulk:
+		case key == helloKeyConnPurpose && len(value) == 1 && Purpose(value[0]) <= ForBulk:
 			h.Purpose = Purpose(value[0])
-		case key == fieldWriters && h.decodeWriters(value):
-		case key == fieldMessages && len(value) == 1:
+		case key == helloKeyLogWriters && h.decodeLogWriters(value):
+		case key == helloKeyMessageFormat && len(value) == 1:
 			h.Messages = value[0]
-		case key <= fieldMessages:
+		case key <= helloKeyMessageFormat:
 			return false
 		}
-		b = b[fieldHead+len(value):]
+		b = b[helloFieldHeaderBytes+len(value):]
 	}
 	return true
 }
 
-// decodeWriters decodes a list of writers into h.Writers, and reports whether the list is valid.
+// decodeLogWriters decodes a list of writers into h.Writers, and reports whether the list is valid.
 // Their starting positions must not decrease.
-func (h *Hello) decodeWriters(b []byte) bool {
-	if len(b) == 0 || len(b)%writerBytes != 0 || len(b) > MaxWriters*writerBytes {
+func (h *Hello) decodeLogWriters(b []byte) bool {
+	if len(b) == 0 || len(b)%logWriterEntryBytes != 0 || len(b) > MaxWriters*logWriterEntryBytes {
 		return false
 	}
 	h.Writers = [MaxWriters]Writer{}
 	after := uint64(0)
-	for i := range len(b) / writerBytes {
-		w := Writer{binary.LittleEndian.Uint64(b[i*writerBytes:]),
-			binary.LittleEndian.Uint64(b[i*writerBytes+8:])}
+	for i := range len(b) / logWriterEntryBytes {
+		w := Writer{binary.LittleEndian.Uint64(b[i*logWriterEntryBytes:]),
+			binary.LittleEndian.Uint64(b[i*logWriterEntryBytes+8:])}
 		if w.Incarnation == 0 || w.After < after {
 			return false
 		}
@@ -239,8 +242,8 @@ func (mine *Hello) Check(theirs *Hello) error {
 		return fmt.Errorf("cluster name %q, expected %q", theirs.Cluster, mine.Cluster)
 	case theirs.ClusterID != mine.ClusterID && theirs.ClusterID != none && mine.ClusterID != none:
 		return fmt.Errorf("cluster id %s, expected %s: another cluster of that name was "+
-			"bootstrapped or restored separately", shortID(theirs.ClusterID),
-			shortID(mine.ClusterID))
+			"bootstrapped or restored separately", shortClusterID(theirs.ClusterID),
+			shortClusterID(mine.ClusterID))
 	case theirs.Alpha != mine.Alpha:
 		return fmt.Errorf("window (alpha) %d, expected %d", theirs.Alpha, mine.Alpha)
 	case theirs.Limits != mine.Limits:
@@ -251,4 +254,4 @@ func (mine *Hello) Check(theirs *Hello) error {
 	return nil
 }
 
-func shortID(id [32]byte) string { return hex.EncodeToString(id[:8]) }
+func shortClusterID(id [32]byte) string { return hex.EncodeToString(id[:8]) }

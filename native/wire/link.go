@@ -10,68 +10,68 @@ import (
 	"time"
 )
 
-// link maintains one outgoing connection to a peer, and redials it whenever it breaks.
-type link struct {
-	peer   *peer
-	isData bool // this is the peer's second connection, which carries data
-	outage outage
+// outboundLink maintains one outgoing connection to a peer, and redials it whenever it breaks.
+type outboundLink struct {
+	peer       *peer
+	isDataConn bool // this is the peer's second connection, which carries data
+	outage     peerOutage
 }
 
-// run keeps dialing while wanted returns true, and backs off after each failure. It also backs off
-// after a short-lived connection. Otherwise two processes that displace each other's connections
-// would do so forever without a pause.
-func (l *link) run(wanted func() bool) {
+// redialLoop keeps dialing while wanted returns true, and backs off after each failure. It also
+// backs off after a short-lived connection. Otherwise two processes that displace each other's
+// connections would do so forever without a pause.
+func (l *outboundLink) redialLoop(wanted func() bool) {
 	p := l.peer
-	wait, afterBrief := minBackoff, minBackoff
+	wait, afterBrief := minDialBackoff, minDialBackoff
 	for p.ctx.Err() == nil && wanted() {
 		began := time.Now()
-		connected, err := l.session()
+		connected, err := l.dialAndServe()
 		var lasted time.Duration
 		if connected {
 			lasted = time.Since(began)
-			wait, afterBrief = afterBrief, min(2*afterBrief, maxBackoff)
+			wait, afterBrief = afterBrief, min(2*afterBrief, maxDialBackoff)
 		}
-		if lasted >= steadyTime {
-			wait, afterBrief = minBackoff, minBackoff
+		if lasted >= minStableConnTime {
+			wait, afterBrief = minDialBackoff, minDialBackoff
 		}
 		l.markDown(err, lasted)
-		if !connected && !l.isData {
+		if !connected && !l.isDataConn {
 			p.rotateAddress()
 		}
 		// If the dial failed, an incoming connection from the peer ends the pause early. If a
 		// connection was established and then broke, wait for the whole pause, to prevent a
 		// reconnect loop.
 		var called <-chan struct{}
-		if !connected && l.isData {
-			called = p.inboundSeen[1]
+		if !connected && l.isDataConn {
+			called = p.inboundConnSeen[1]
 		} else if !connected {
-			called = p.inboundSeen[0]
+			called = p.inboundConnSeen[0]
 		}
 		select {
 		case <-p.ctx.Done():
 		case <-called:
 		case <-time.After(wait/2 + rand.N(wait/2)):
 		}
-		wait = min(2*wait, maxBackoff)
+		wait = min(2*wait, maxDialBackoff)
 	}
 }
 
 // markDown records and logs why the connection is down. lasted is how long it was up, or 0 if it
 // was never established.
-func (l *link) markDown(err error, lasted time.Duration) {
+func (l *outboundLink) markDown(err error, lasted time.Duration) {
 	p := l.peer
 	url := p.address()
-	same := p.onDisconnected(l.isData, err)
+	same := p.onDisconnected(l.isDataConn, err)
 	if p.ctx.Err() != nil {
 		return
 	}
 	text, level := "peer is down", slog.LevelInfo
-	if l.isData {
+	if l.isDataConn {
 		// When the peer dies, both connections break. Leave the warning to the heartbeat
 		// connection.
 		text = "data connection is down"
-		if lasted >= steadyTime {
-			l.outage = outage{since: time.Now()}
+		if lasted >= minStableConnTime {
+			l.outage = peerOutage{startedAt: time.Now()}
 		}
 		lasted = 0
 	}
@@ -80,73 +80,74 @@ func (l *link) markDown(err error, lasted time.Duration) {
 	} else if same {
 		level = slog.LevelDebug
 	}
-	p.peers.cfg.Logger.Log(p.ctx, level, text, "peer", p.node, "url", url, "why", err)
+	p.manager.cfg.Logger.Log(p.ctx, level, text, "peer", p.node, "url", url, "why", err)
 }
 
 // markUp logs that the connection is established, and returns a function to call when it ends. If
 // the outage was logged as a warning, the recovery is logged as a warning too, but only once the
-// connection has lasted for steadyTime.
-func (l *link) markUp(hello Hello, url string) (ended func()) {
+// connection has lasted for minStableConnTime.
+func (l *outboundLink) markUp(hello Hello, url string) (ended func()) {
 	text := "peer is up"
-	if l.isData {
+	if l.isDataConn {
 		text = "data connection is up"
 	}
 	log := func(level slog.Level) {
-		l.peer.peers.cfg.Logger.Log(l.peer.ctx, level, text, "peer", hello.Node, "url", url, "life",
-			hello.Life)
+		l.peer.manager.cfg.Logger.Log(l.peer.ctx, level, text,
+			"peer", hello.Node, "url", url, "life", hello.Life)
 	}
 	if !l.outage.wasLogged() {
 		log(slog.LevelInfo)
 		return func() {}
 	}
-	steady := time.AfterFunc(steadyTime, func() { log(slog.LevelWarn) })
+	steady := time.AfterFunc(minStableConnTime, func() { log(slog.LevelWarn) })
 	return func() { steady.Stop() }
 }
 
-// session dials one connection and serves it until it ends. It returns whether the handshake
+// dialAndServe dials one connection and serves it until it ends. It returns whether the handshake
 // succeeded, and why the connection ended.
-func (l *link) session() (connected bool, err error) {
-	p, t := l.peer, l.peer.peers
+func (l *outboundLink) dialAndServe() (connected bool, err error) {
+	p, t := l.peer, l.peer.manager
 	ctx, cancel := context.WithTimeout(p.ctx, t.cfg.Timeout)
 	url := p.address()
 	c, err := dial(ctx, url, DialOptions{TLS: t.cfg.TLS, PlainToo: t.cfg.PlainToo,
-		ReadLimit: maxHelloBytes}, t.protocols)
+		ReadLimit: maxHelloBytes}, t.subprotocols)
 	cancel()
 	if err != nil {
 		return false, err
 	}
-	if !t.track(c) {
+	if !t.trackConn(c) {
 		c.Cut()
 		return false, ErrClosed
 	}
-	defer t.untrack(c)
+	defer t.untrackConn(c)
 	unhook := context.AfterFunc(p.ctx, func() { c.Close(CodeAway, "no longer dialing this peer") })
 	defer unhook()
 	hello, err := l.handshake(c, url)
 	if err != nil {
 		return false, err
 	}
-	defer t.releaseClaim(hello.Node, c)
+	defer t.releaseNodeID(hello.Node, c)
 	p.onConnected(hello)
 	defer l.markUp(hello, url)()
 	return true, l.serve(c, hello)
 }
 
-// errOneConnection ends a data connection to a peer that does not support one, which happens when
-// the peer has been restarted with an older version.
-var errOneConnection = errors.New("wire: the peer does not support a separate data connection")
+// errDataConnUnsupported ends a data connection to a peer that does not support one, which happens
+// when the peer has been restarted with an older version.
+var errDataConnUnsupported = errors.New(
+	"wire: the peer does not support a separate data connection")
 
 // handshake performs the dialing side of the handshake.
-func (l *link) handshake(c *Conn, url string) (Hello, error) {
-	p, t := l.peer, l.peer.peers
+func (l *outboundLink) handshake(c *Conn, url string) (Hello, error) {
+	p, t := l.peer, l.peer.manager
 	mine := t.cfg.Hello()
-	mine.Version = versionOf(c.protocol())
+	mine.Version = subprotocolVersion(c.subprotocol())
 	switch {
-	case mine.Version == firstVersion && l.isData:
-		return Hello{}, errOneConnection
-	case mine.Version == firstVersion:
+	case mine.Version == minHelloVersion && l.isDataConn:
+		return Hello{}, errDataConnUnsupported
+	case mine.Version == minHelloVersion:
 		mine.Purpose = ForAll
-	case l.isData:
+	case l.isDataConn:
 		mine.Purpose = ForBulk
 	default:
 		mine.Purpose = ForUrgent
@@ -160,10 +161,10 @@ func (l *link) handshake(c *Conn, url string) (Hello, error) {
 	closeErr := (*ClosedError)(nil)
 	if errors.As(err, &closeErr) &&
 		(closeErr.Code == CodeRefused || closeErr.Code == CodeDuplicate) {
-		t.counters.rejected.Add(1)
-		t.onClosed(closeErr)
+		t.counters.refusedByPeer.Add(1)
+		t.withdrawIfDuplicate(closeErr)
 		return Hello{},
-			&refusedError{refuser: fmt.Sprintf("node %d", p.node), reason: closeErr.Reason}
+			&refusedError{refusedBy: fmt.Sprintf("node %d", p.node), reason: closeErr.Reason}
 	}
 	if err != nil {
 		return Hello{}, fmt.Errorf("wire: waiting for hello: %w", err)
@@ -173,35 +174,35 @@ func (l *link) handshake(c *Conn, url string) (Hello, error) {
 		err = fmt.Errorf("node %d answered instead of node %d", hello.Node, p.node)
 	}
 	if err == nil {
-		hello.Purpose, hello.Certificate = mine.Purpose, c.certificate
+		hello.Purpose, hello.Certificate = mine.Purpose, c.peerCertificate
 		err = t.checkHello(&mine, &hello)
 	}
 	if err == nil {
-		err = t.claimNode(c, &hello, true)
+		err = t.claimNodeID(c, &hello, true)
 	}
 	if err != nil {
-		t.refuse(c, url, hello, err)
+		t.refuseHandshake(c, url, hello, err)
 		return Hello{}, &refusedError{reason: err.Error(), logged: true}
 	}
-	c.setReadLimit(t.maxFrame)
+	c.setReadLimit(t.maxFrameBytes)
 	return hello, nil
 }
 
 // serve sends queued messages until the connection ends. Two more goroutines read from the
 // connection and ping the peer.
-func (l *link) serve(c *Conn, hello Hello) error {
-	t := l.peer.peers
+func (l *outboundLink) serve(c *Conn, hello Hello) error {
+	t := l.peer.manager
 	var beside sync.WaitGroup
 	var readErr, pingErr error
 	beside.Go(func() { readErr = t.readLoop(c, hello) })
 	beside.Go(func() { pingErr = t.pingLoop(c, hello.Purpose, l.recordRTT) })
-	writeErr := (&writer{peer: l.peer, conn: c, purpose: hello.Purpose}).run()
+	writeErr := (&frameWriter{peer: l.peer, conn: c, connPurpose: hello.Purpose}).run()
 	c.cancel()
 	beside.Wait()
 	// Prefer the peer's close reason or a frame error, which explain more than a failed write to a
 	// closed connection.
 	if closeErr := (*ClosedError)(nil); errors.As(readErr, &closeErr) ||
-		errors.Is(readErr, errFrame) {
+		errors.Is(readErr, errInvalidFrame) {
 		return readErr
 	}
 	// The first goroutine to fail canceled the others, so return the error that is not a
@@ -216,12 +217,12 @@ func (l *link) serve(c *Conn, hello Hello) error {
 
 // recordRTT records a ping's round-trip time. It ignores the data connection, where a ping may have
 // waited behind large messages.
-func (l *link) recordRTT(rtt time.Duration) {
-	if l.isData {
+func (l *outboundLink) recordRTT(rtt time.Duration) {
+	if l.isDataConn {
 		return
 	}
-	if l.peer.peers.cfg.OnPing != nil {
-		l.peer.peers.cfg.OnPing(l.peer.node, rtt)
+	if l.peer.manager.cfg.OnPing != nil {
+		l.peer.manager.cfg.OnPing(l.peer.node, rtt)
 	}
 	l.peer.mu.Lock()
 	defer l.peer.mu.Unlock()

@@ -53,7 +53,7 @@ func TestBrokenConnectionIsRedialedIndependently(t *testing.T) {
 	cut := func(purpose Purpose) {
 		b.Peers.mu.Lock()
 		defer b.Peers.mu.Unlock()
-		b.inbound[inboundKey{0, purpose}].cancel()
+		b.inboundConns[inboundConnKey{0, purpose}].cancel()
 	}
 	settled(2, 1)
 	cut(ForBulk)
@@ -66,12 +66,12 @@ func TestBrokenConnectionIsRedialedIndependently(t *testing.T) {
 
 func TestVersion2PeersAreServedWithProtocolVersion2(t *testing.T) {
 	a, b := newNode(t, 0, nil), newNode(t, 1, nil)
-	a.protocols = nil
+	a.subprotocols = nil
 	connect(t, a, 1, b)
 	connect(t, b, 0, a)
 	for i, n := range []*node{a, b} {
 		s := n.Status()[0]
-		require.Equal(t, uint16(firstVersion), s.Hello.Version)
+		require.Equal(t, uint16(minHelloVersion), s.Hello.Version)
 		require.True(t, s.Data)
 		require.NoError(t, n.Send(uint8(1-i), Bulk, []byte("data")))
 		require.NoError(t, n.Send(uint8(1-i), Urgent, []byte("beat")))
@@ -90,11 +90,11 @@ func TestVersion2PeersAreServedWithProtocolVersion2(t *testing.T) {
 	waitUntil(t, "message", func() bool { return len(again.received()) == 1 })
 }
 
-func TestLinkRateCountsOnlyTimeSpentWriting(t *testing.T) {
-	var p throughput
-	require.Zero(t, p.perSecond())
+func TestThroughputEstimateCountsOnlyTimeSpentWriting(t *testing.T) {
+	var p throughputMeter
+	require.Zero(t, p.bytesPerSecond())
 	for range 5 {
 		p.record(1000, 10*time.Millisecond)
 	}
-	require.InDelta(t, 100_000, p.perSecond(), 1000)
+	require.InDelta(t, 100_000, p.bytesPerSecond(), 1000)
 }

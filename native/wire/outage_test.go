@@ -15,7 +15,7 @@ import (
 func TestOnlyUnexpectedOutagesAreLogged(t *testing.T) {
 	dial := errors.New("connection refused")
 	away := &ClosedError{CodeAway, "repeating the handshake"}
-	refusal := func(why string) error { return &refusedError{refuser: "node 2", reason: why} }
+	refusal := func(why string) error { return &refusedError{refusedBy: "node 2", reason: why} }
 	type step struct {
 		at, lasted time.Duration
 		why        error
@@ -36,13 +36,14 @@ func TestOnlyUnexpectedOutagesAreLogged(t *testing.T) {
 			{time.Hour + 11*time.Second, 0, dial, true},
 		},
 		"a peer that dies, twice": {
-			{time.Hour, time.Hour, errHungUp, true}, {time.Hour + time.Minute, 0, dial, false},
-			{2 * time.Hour, time.Hour, errHungUp, true},
+			{time.Hour, time.Hour, errPeerHungUp, true}, {time.Hour + time.Minute, 0, dial, false},
+			{2 * time.Hour, time.Hour, errPeerHungUp, true},
 		},
 		"connections that never last": {
-			{0, time.Second, errHungUp, false}, {6 * time.Second, time.Second, errHungUp, false},
-			{12 * time.Second, time.Second, errHungUp, true},
-			{18 * time.Second, time.Second, errHungUp, false},
+			{0, time.Second, errPeerHungUp, false},
+			{6 * time.Second, time.Second, errPeerHungUp, false},
+			{12 * time.Second, time.Second, errPeerHungUp, true},
+			{18 * time.Second, time.Second, errPeerHungUp, false},
 		},
 		"refusals": {
 			{0, 0, refusal("x"), true}, {1, 0, refusal("x"), false}, {2, 0, refusal("y"), true},
@@ -52,7 +53,7 @@ func TestOnlyUnexpectedOutagesAreLogged(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var o outage
+			var o peerOutage
 			for i, s := range steps {
 				require.Equal(t, s.news, o.shouldWarn(time.Unix(1e9, 0).Add(s.at), s.lasted, s.why),
 					i)
@@ -89,7 +90,7 @@ func TestShortLivedConnectionsAreRedialedWithBackoff(t *testing.T) {
 	most := 20 + 2*time.Since(begin)/time.Second
 	require.Less(t, b.Stats().Accepted, uint64(most))
 	waitUntil(t, "the first to be displaced", func() bool {
-		return strings.Contains(one.log.String(), errHungUp.Error())
+		return strings.Contains(one.log.String(), errPeerHungUp.Error())
 	})
 	require.NotContains(t, one.log.String()+two.log.String(), "WARN")
 }
@@ -107,19 +108,22 @@ func TestDialFailureIsReportedInOneLine(t *testing.T) {
 
 func TestOutageAndRecoveryAreLoggedAtTheSameLevel(t *testing.T) {
 	for name, c := range map[string]struct {
-		outage outage
+		outage peerOutage
 		lasts  time.Duration
 		told   string
 	}{
-		"a peer that nobody missed": {outage{}, 0, "INFO msg=\"peer is up\""},
-		"a peer that was missed":    {outage{logged: true}, time.Hour, "WARN msg=\"peer is up\""},
-		"one that was refused":      {outage{refusal: "x"}, time.Hour, "WARN msg=\"peer is up\""},
-		"one that goes at once":     {outage{logged: true}, time.Second, ""},
+		"a peer that nobody missed": {peerOutage{}, 0, "INFO msg=\"peer is up\""},
+		"a peer that was missed": {peerOutage{warningLogged: true}, time.Hour,
+			"WARN msg=\"peer is up\""},
+		"one that was refused": {peerOutage{lastRefusalReason: "x"}, time.Hour,
+			"WARN msg=\"peer is up\""},
+		"one that goes at once": {peerOutage{warningLogged: true}, time.Second, ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
-			l := link{outage: c.outage, peer: &peer{ctx: t.Context(), peers: &Peers{cfg: Config{
-				Logger: slog.New(slog.NewTextHandler(&log, nil))}}}}
+			l := outboundLink{outage: c.outage, peer: &peer{ctx: t.Context(),
+				manager: &Peers{cfg: Config{
+					Logger: slog.New(slog.NewTextHandler(&log, nil))}}}}
 			ended := l.markUp(Hello{Node: 2}, "ws://there")
 			time.Sleep(c.lasts)
 			synctest.Wait()

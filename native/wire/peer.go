@@ -11,46 +11,46 @@ import (
 
 // peer is another node that this node dials and sends messages to.
 type peer struct {
-	peers        *Peers
-	node         uint8
-	ctx          context.Context
-	stop         context.CancelFunc
-	queue        *queue
-	throughput   throughput    // measures the connection that carries data
-	sendingBytes atomic.Int64  // bytes of data that have left the queue and are being written
-	dataWanted   chan struct{} // signaled when the data connection should be dialed
-	// inboundSeen is signaled when the peer connects to this node, which shows that it is up, so
-	// the backoff can be skipped. There is one channel for the heartbeat link and one for the data
-	// link.
-	inboundSeen [2]chan struct{}
+	manager        *Peers
+	node           uint8
+	ctx            context.Context
+	stop           context.CancelFunc
+	queue          *sendQueue
+	throughput     throughputMeter // measures the connection that carries data
+	sendingBytes   atomic.Int64    // bytes of data that have left the queue and are being written
+	dataConnWanted chan struct{}   // signaled when the data connection should be dialed
+	// inboundConnSeen is signaled when the peer connects to this node, which shows that it is up,
+	// so the backoff can be skipped. There is one channel for the heartbeat link and one for the
+	// data link.
+	inboundConnSeen [2]chan struct{}
 
-	writer atomic.Pointer[writer] // writer of the separate data connection, if there is one
+	dataWriter atomic.Pointer[frameWriter] // nil without a separate data connection
 
-	mu             sync.Mutex
-	urls           []string // candidate addresses; the first is in use or will be dialed next
-	up             bool
-	dataUp         bool // the separate data connection is up
-	hello          Hello
-	rtt            time.Duration
-	downReason     string
-	dataDownReason string
-	eagerDialAt    time.Time // when dialEagerly last triggered a dial
-	eagerDial      bool      // the data connection may be dialed before the heartbeat one is up
-	refused        bool      // the last failure, in downReason, was a refusal
-	stats          PeerStats // guarded by queue.mu
+	mu               sync.Mutex
+	urls             []string // candidate addresses; the first is in use or will be dialed next
+	connected        bool
+	dataConnected    bool // the separate data connection is up
+	hello            Hello
+	rtt              time.Duration
+	downReason       string
+	dataDownReason   string
+	lastEagerDialAt  time.Time // when dialEagerly last triggered a dial
+	mayDialDataEarly bool      // the data connection may be dialed before the heartbeat one is up
+	lastDialRefused  bool      // the last failure, in downReason, was a refusal
+	stats            PeerStats // guarded by sendQueue.mu
 }
 
 func newPeer(t *Peers, node uint8, url string) *peer {
-	p := &peer{peers: t, node: node, urls: []string{url}, downReason: "not dialed yet",
-		dataWanted:  make(chan struct{}, 1),
-		inboundSeen: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
+	p := &peer{manager: t, node: node, urls: []string{url}, downReason: "not dialed yet",
+		dataConnWanted:  make(chan struct{}, 1),
+		inboundConnSeen: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
 	p.ctx, p.stop = context.WithCancel(t.ctx)
-	p.queue = newQueue(t.cfg.UrgentBytes, t.cfg.BulkBytes, &p.stats)
+	p.queue = newSendQueue(t.cfg.UrgentBytes, t.cfg.BulkBytes, &p.stats)
 	return p
 }
 
-func (p *peer) noteInbound() {
-	for _, c := range p.inboundSeen {
+func (p *peer) skipDialBackoff() {
+	for _, c := range p.inboundConnSeen {
 		select {
 		case c <- struct{}{}:
 		default:
@@ -60,24 +60,24 @@ func (p *peer) noteInbound() {
 
 // dialEagerly dials both connections to the peer immediately. It is called when an unidentified
 // node connects, because that node may be this peer coming back. Dialing before its handshake then
-// saves three round trips. It acts at most once per maxBackoff, since two nodes that refuse
+// saves three round trips. It acts at most once per maxDialBackoff, since two nodes that refuse
 // each other would otherwise trigger each other's dials forever.
 func (p *peer) dialEagerly() {
 	p.mu.Lock()
-	due := !p.up && !p.refused && time.Since(p.eagerDialAt) > maxBackoff
+	due := !p.connected && !p.lastDialRefused && time.Since(p.lastEagerDialAt) > maxDialBackoff
 	if due {
-		p.eagerDial, p.eagerDialAt = true, time.Now()
+		p.mayDialDataEarly, p.lastEagerDialAt = true, time.Now()
 	}
 	p.mu.Unlock()
 	if due {
-		p.noteInbound()
-		p.wantData()
+		p.skipDialBackoff()
+		p.requestDataConn()
 	}
 }
 
-func (p *peer) wantData() {
+func (p *peer) requestDataConn() {
 	select {
-	case p.dataWanted <- struct{}{}:
+	case p.dataConnWanted <- struct{}{}:
 	default:
 	}
 }
@@ -88,17 +88,17 @@ func (p *peer) status() PeerStatus {
 	p.queue.mu.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := PeerStatus{Node: p.node, URL: p.urls[0], Up: p.up, Hello: p.hello, RTT: p.rtt,
-		Why: p.downReason, Refused: !p.up && p.refused, Stats: stats,
-		Data: p.up && (p.dataUp || p.hello.Purpose == ForAll)}
+	s := PeerStatus{Node: p.node, URL: p.urls[0], Up: p.connected, Hello: p.hello, RTT: p.rtt,
+		Why: p.downReason, Refused: !p.connected && p.lastDialRefused, Stats: stats,
+		Data: p.connected && (p.dataConnected || p.hello.Purpose == ForAll)}
 	if s.Up && !s.Data {
 		s.Why = p.dataDownReason
 	}
 	return s
 }
 
-// maxURLs is the maximum number of candidate addresses for one peer.
-const maxURLs = 4
+// maxURLsPerPeer is the maximum number of candidate addresses for one peer.
+const maxURLsPerPeer = 4
 
 // addAddress adds a candidate address, to be tried after the current one. If the list is full, the
 // last address is dropped.
@@ -108,8 +108,8 @@ func (p *peer) addAddress(url string) {
 	if slices.Contains(p.urls, url) {
 		return
 	}
-	if len(p.urls) == maxURLs {
-		p.urls = p.urls[:maxURLs-1]
+	if len(p.urls) == maxURLsPerPeer {
+		p.urls = p.urls[:maxURLsPerPeer-1]
 	}
 	p.urls = slices.Insert(p.urls, min(1, len(p.urls)), url)
 }
@@ -132,20 +132,20 @@ func (p *peer) rotateAddress() {
 // if the peer supports it, a second connection for data.
 func (p *peer) run() {
 	var beside sync.WaitGroup
-	beside.Go(p.runData)
-	first := link{peer: p}
-	first.run(func() bool { return true })
+	beside.Go(p.runDataLink)
+	first := outboundLink{peer: p}
+	first.redialLoop(func() bool { return true })
 	beside.Wait()
 }
 
-func (p *peer) runData() {
-	l := link{peer: p, isData: true}
+func (p *peer) runDataLink() {
+	l := outboundLink{peer: p, isDataConn: true}
 	for {
 		select {
 		case <-p.ctx.Done():
 			return
-		case <-p.dataWanted:
-			l.run(p.shouldDialData)
+		case <-p.dataConnWanted:
+			l.redialLoop(p.shouldDialData)
 		}
 	}
 }
@@ -155,9 +155,9 @@ func (p *peer) runData() {
 func (p *peer) shouldDialData() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	expected := p.eagerDial
-	p.eagerDial = false
-	return expected || p.up && p.hello.Purpose == ForUrgent
+	expected := p.mayDialDataEarly
+	p.mayDialDataEarly = false
+	return expected || p.connected && p.hello.Purpose == ForUrgent
 }
 
 // onConnected records a successful handshake. The queue for data messages opens as soon as the
@@ -166,24 +166,24 @@ func (p *peer) shouldDialData() bool {
 func (p *peer) onConnected(hello Hello) {
 	p.mu.Lock()
 	if hello.Purpose == ForBulk {
-		p.dataUp = true
+		p.dataConnected = true
 	} else {
-		p.up, p.hello = true, hello
+		p.connected, p.hello = true, hello
 	}
 	p.mu.Unlock()
-	p.queue.open(Bulk)
+	p.queue.openLane(Bulk)
 	if hello.Purpose == ForBulk {
 		return
 	}
-	p.queue.open(Urgent)
+	p.queue.openLane(Urgent)
 	p.queue.mu.Lock()
 	p.stats.Connects++
 	p.queue.mu.Unlock()
 	if hello.Purpose == ForUrgent {
-		p.wantData()
+		p.requestDataConn()
 	}
-	if p.peers.cfg.OnHello != nil {
-		p.peers.cfg.OnHello(hello)
+	if p.manager.cfg.OnHello != nil {
+		p.manager.cfg.OnHello(hello)
 	}
 }
 
@@ -193,21 +193,21 @@ func (p *peer) onConnected(hello Hello) {
 func (p *peer) onDisconnected(data bool, why error) (known bool) {
 	p.mu.Lock()
 	if data {
-		known = !p.dataUp && p.dataDownReason == why.Error()
-		p.dataUp, p.dataDownReason = false, why.Error()
+		known = !p.dataConnected && p.dataDownReason == why.Error()
+		p.dataConnected, p.dataDownReason = false, why.Error()
 	} else {
-		known = !p.up && p.downReason == why.Error()
-		p.up, p.hello, p.downReason = false, Hello{}, why.Error()
+		known = !p.connected && p.downReason == why.Error()
+		p.connected, p.hello, p.downReason = false, Hello{}, why.Error()
 		var refused *refusedError
-		p.refused = errors.As(why, &refused)
+		p.lastDialRefused = errors.As(why, &refused)
 	}
-	closeBulk := !p.dataUp && !(p.up && p.hello.Purpose == ForAll)
+	closeBulk := !p.dataConnected && !(p.connected && p.hello.Purpose == ForAll)
 	p.mu.Unlock()
 	if !data {
-		p.queue.close(Urgent)
+		p.queue.closeLane(Urgent)
 	}
 	if closeBulk {
-		p.queue.close(Bulk)
+		p.queue.closeLane(Bulk)
 	}
 	return known
 }

@@ -28,11 +28,11 @@ const (
 	// DefaultTimeout is the default for Config.Timeout.
 	DefaultTimeout = 5 * time.Second
 
-	minBackoff = 50 * time.Millisecond
-	maxBackoff = 2 * time.Second
+	minDialBackoff = 50 * time.Millisecond
+	maxDialBackoff = 2 * time.Second
 
-	// maxInbound is the maximum number of simultaneous inbound connections.
-	maxInbound = 64
+	// maxInboundConns is the maximum number of simultaneous inbound connections.
+	maxInboundConns = 64
 )
 
 var (
@@ -100,29 +100,29 @@ type Config struct {
 // Peers manages a node's connections to all its peers. It dials the nodes passed to Connect. It is
 // also an http.Handler, which must be served at PeerPath to accept connections from other nodes.
 type Peers struct {
-	cfg        Config
-	maxFrame   int
-	ctx        context.Context
-	cancel     context.CancelFunc
-	goroutines sync.WaitGroup
-	counters   counters
-	peers      [256]atomic.Pointer[peer] // indexed by node number, so that Send needs no lock
-	// protocols is normally the package's list. Tests replace it to imitate an older node.
-	protocols []string
+	cfg           Config
+	maxFrameBytes int
+	ctx           context.Context
+	cancel        context.CancelFunc
+	goroutines    sync.WaitGroup
+	counters      connCounters
+	byNodeID      [256]atomic.Pointer[peer] // indexed by node number, so that Send needs no lock
+	// subprotocols is normally the package's list. Tests replace it to imitate an older node.
+	subprotocols []string
 
 	mu           sync.Mutex
 	closing      bool
 	conns        map[*Conn]struct{}
-	inbound      map[inboundKey]*Conn
-	claims       map[uint8]nodeClaim
+	inboundConns map[inboundConnKey]*Conn
+	nodeIDOwners map[uint8]nodeIDOwner
 	inboundCount int // inbound connections, including those still in the handshake
 
-	refusals       map[uint8]string // each node's latest refusal reason, until it is admitted
+	refusalReasons map[uint8]string // each node's latest refusal reason, until it is admitted
 	withdrawReason string           // why this process has withdrawn from the cluster, or ""
 }
 
-// inboundKey identifies a connection that a peer has made to this node.
-type inboundKey struct {
+// inboundConnKey identifies a connection that a peer has made to this node.
+type inboundConnKey struct {
 	node    uint8
 	purpose Purpose
 }
@@ -133,13 +133,14 @@ func NewPeers(cfg Config) (*Peers, error) {
 		return nil, errors.New("wire: Config.Hello and Config.Receive are required")
 	}
 	cfg.setDefaults()
-	if cfg.BulkBytes < cfg.MaxMessageBytes+lengthBytes {
+	if cfg.BulkBytes < cfg.MaxMessageBytes+lengthPrefixBytes {
 		return nil, fmt.Errorf("wire: a bulk lane of %d bytes cannot hold a message of %d bytes",
 			cfg.BulkBytes, cfg.MaxMessageBytes)
 	}
-	t := &Peers{cfg: cfg, conns: map[*Conn]struct{}{}, inbound: map[inboundKey]*Conn{},
-		claims: map[uint8]nodeClaim{}, refusals: map[uint8]string{}, protocols: protocols}
-	t.maxFrame = max(cfg.FrameBytes, frameHeaderBytes+lengthBytes+cfg.MaxMessageBytes)
+	t := &Peers{cfg: cfg, conns: map[*Conn]struct{}{}, inboundConns: map[inboundConnKey]*Conn{},
+		nodeIDOwners: map[uint8]nodeIDOwner{}, refusalReasons: map[uint8]string{},
+		subprotocols: subprotocols}
+	t.maxFrameBytes = max(cfg.FrameBytes, frameHeaderBytes+lengthPrefixBytes+cfg.MaxMessageBytes)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t, nil
 }
@@ -175,7 +176,7 @@ func (t *Peers) Connect(node uint8, url string) error {
 		return ErrClosed
 	}
 	p := newPeer(t, node, url)
-	old := t.peers[node].Swap(p)
+	old := t.byNodeID[node].Swap(p)
 	t.goroutines.Go(p.run)
 	t.mu.Unlock()
 	if old != nil {
@@ -187,7 +188,7 @@ func (t *Peers) Connect(node uint8, url string) error {
 // Offer is like Connect, except that for a node that is already being dialed, it adds url as
 // another candidate address. The addresses are tried in turn whenever the connection is down.
 func (t *Peers) Offer(node uint8, url string) error {
-	if p := t.peers[node].Load(); p != nil {
+	if p := t.byNodeID[node].Load(); p != nil {
 		p.addAddress(url)
 		return nil
 	}
@@ -196,7 +197,7 @@ func (t *Peers) Offer(node uint8, url string) error {
 
 // Disconnect stops dialing a node, and drops the messages queued for it.
 func (t *Peers) Disconnect(node uint8) {
-	if p := t.peers[node].Swap(nil); p != nil {
+	if p := t.byNodeID[node].Swap(nil); p != nil {
 		p.stop()
 	}
 }
@@ -204,10 +205,10 @@ func (t *Peers) Disconnect(node uint8) {
 // Send queues a copy of a message for a node. It never blocks. A nil result does not mean that the
 // message will arrive; the only errors are ErrNoPeer and ErrMessageSize.
 func (t *Peers) Send(to uint8, lane Lane, msg []byte) error {
-	p := t.peers[to].Load()
-	err := t.add(p, to, lane, msg)
+	p := t.byNodeID[to].Load()
+	err := t.enqueue(p, to, lane, msg)
 	if err == nil {
-		p.queue.wake(lane)
+		p.queue.wakeWriter(lane)
 	}
 	return err
 }
@@ -215,26 +216,26 @@ func (t *Peers) Send(to uint8, lane Lane, msg []byte) error {
 // Queue is like Send for a data message (Bulk), except that the message may wait until the next
 // Flush.
 func (t *Peers) Queue(to uint8, msg []byte) error {
-	return t.add(t.peers[to].Load(), to, Bulk, msg)
+	return t.enqueue(t.byNodeID[to].Load(), to, Bulk, msg)
 }
 
 // Flush sends the messages queued for a node. It never blocks: it writes as much as the kernel
 // accepts immediately on the calling goroutine, and leaves the rest to the background writer.
 func (t *Peers) Flush(to uint8) {
-	p := t.peers[to].Load()
+	p := t.byNodeID[to].Load()
 	if p == nil {
 		return
 	}
-	if w := p.writer.Load(); w == nil || !w.trySend() {
-		p.queue.wake(Bulk)
+	if w := p.dataWriter.Load(); w == nil || !w.trySend() {
+		p.queue.wakeWriter(Bulk)
 	}
 }
 
-func (t *Peers) add(p *peer, to uint8, lane Lane, msg []byte) error {
+func (t *Peers) enqueue(p *peer, to uint8, lane Lane, msg []byte) error {
 	if p == nil {
 		return fmt.Errorf("%w: node %d", ErrNoPeer, to)
 	}
-	room := min(len(p.queue.lanes[lane].buf)-lengthBytes, t.cfg.MaxMessageBytes)
+	room := min(len(p.queue.lanes[lane].buf)-lengthPrefixBytes, t.cfg.MaxMessageBytes)
 	if len(msg) == 0 || len(msg) > room {
 		return fmt.Errorf("%w: %d bytes, must be between 1 and %d", ErrMessageSize, len(msg), room)
 	}
@@ -272,8 +273,8 @@ func (t *Peers) Status() []PeerStatus {
 	withdrawn := t.withdrawReason
 	t.mu.Unlock()
 	var out []PeerStatus
-	for i := range t.peers {
-		if p := t.peers[i].Load(); p != nil {
+	for i := range t.byNodeID {
+		if p := t.byNodeID[i].Load(); p != nil {
 			s := p.status()
 			if withdrawn != "" {
 				s.Up, s.Data, s.Refused, s.Why = false, false, false, withdrawn
@@ -287,11 +288,12 @@ func (t *Peers) Status() []PeerStatus {
 // Backlog returns how many bytes are waiting to be sent to a node, and the link's recent
 // throughput. It is cheap to call.
 func (t *Peers) Backlog(to uint8) Backlog {
-	p := t.peers[to].Load()
+	p := t.byNodeID[to].Load()
 	if p == nil {
 		return Backlog{}
 	}
-	return Backlog{p.queue.bytes() + int(p.sendingBytes.Load()), p.throughput.perSecond()}
+	waiting := p.queue.queuedBytes() + int(p.sendingBytes.Load())
+	return Backlog{waiting, p.throughput.bytesPerSecond()}
 }
 
 // Stats returns counters that cover all connections.
@@ -308,9 +310,9 @@ func (t *Peers) openConns() []*Conn {
 	return out
 }
 
-// track registers a connection so that Close can close it. It reports false if Peers has already
-// been closed or has withdrawn from the cluster.
-func (t *Peers) track(c *Conn) bool {
+// trackConn registers a connection so that Close can close it. It reports false if Peers has
+// already been closed or has withdrawn from the cluster.
+func (t *Peers) trackConn(c *Conn) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closing || t.withdrawReason != "" {
@@ -320,8 +322,8 @@ func (t *Peers) track(c *Conn) bool {
 	return true
 }
 
-// untrack cuts a connection and unregisters it.
-func (t *Peers) untrack(c *Conn) {
+// untrackConn cuts a connection and unregisters it.
+func (t *Peers) untrackConn(c *Conn) {
 	c.Cut()
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -167,10 +167,10 @@ func (n *node) up(id uint8) bool {
 // takesBulk reports whether data messages for a peer are being queued rather than dropped. The data
 // connection may break later than the heartbeat connection.
 func (n *node) takesBulk(id uint8) bool {
-	q := n.peers[id].Load().queue
+	q := n.byNodeID[id].Load().queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.lanes[Bulk].open
+	return q.lanes[Bulk].acceptsMessages
 }
 
 func (n *node) why(id uint8) string {
@@ -222,9 +222,9 @@ func TestThreeNodesExchangeMessages(t *testing.T) {
 // B-54: heartbeats never wait for data.
 func TestSingleConnectionBatchesMessagesUrgentFirst(t *testing.T) {
 	a, b := newNode(t, 0, nil), newNode(t, 1, nil)
-	a.protocols = nil // imitate a node with handshake version 2
+	a.subprotocols = nil // imitate a node with handshake version 2
 	connect(t, a, 1, b)
-	q := a.peers[1].Load().queue
+	q := a.byNodeID[1].Load().queue
 	q.mu.Lock() // block the sender while the messages are queued
 	var want []string
 	for i := range 100 {
@@ -381,14 +381,14 @@ func TestDialerTriesEachAddressInTurn(t *testing.T) {
 	waitUntil(t, "connection", func() bool { return a.up(1) })
 	require.NoError(t, a.Offer(2, c.url()))
 	waitUntil(t, "connection to one that was not dialed yet", func() bool { return a.up(2) })
-	for range 2 * maxURLs {
+	for range 2 * maxURLsPerPeer {
 		require.NoError(t, a.Offer(1, fmt.Sprint("ws://127.0.0.1:1/", time.Now().UnixNano())))
 	}
 	require.True(t, a.up(1))
-	p := a.peers[1].Load()
+	p := a.byNodeID[1].Load()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	require.Len(t, p.urls, maxURLs)
+	require.Len(t, p.urls, maxURLsPerPeer)
 	require.Contains(t, p.urls, b.url(), "the one in use stays")
 }
 
@@ -414,7 +414,7 @@ func reason(t *testing.T, c *Conn) *ClosedError {
 	}
 }
 
-func TestGarbageClosesTheConnectionWithAReason(t *testing.T) {
+func TestInvalidFrameClosesTheConnectionWithAReason(t *testing.T) {
 	b := newNode(t, 1, nil)
 	h := helloOf(0)
 	good := beginFrame(nil)
@@ -439,7 +439,7 @@ func TestGarbageClosesTheConnectionWithAReason(t *testing.T) {
 	require.Equal(t, uint64(4), b.Stats().Garbage)
 
 	c = raw(t, b, h.AppendTo(nil))
-	require.NoError(t, c.Write(make([]byte, b.maxFrame+2), false))
+	require.NoError(t, c.Write(make([]byte, b.maxFrameBytes+2), false))
 	require.Equal(t, CodeTooBig, reason(t, c).Code)
 
 	c = raw(t, b, h.AppendTo(nil))
@@ -508,7 +508,7 @@ func TestSlowPeerQueueIsBoundedAndDropsTheOldest(t *testing.T) {
 	})
 	// Use a single connection, as version 2 does, so that the order of arrival shows which message
 	// was sent first.
-	a.protocols = nil
+	a.subprotocols = nil
 	b := newNode(t, 1, func(_ *Hello, c *Config) { c.MaxMessageBytes = 32 << 10 })
 	hold := make(chan struct{})
 	b.hold = hold
@@ -520,7 +520,7 @@ func TestSlowPeerQueueIsBoundedAndDropsTheOldest(t *testing.T) {
 		require.Less(t, sent, 200000)
 		require.NoError(t, a.Send(1, Bulk, msg(sent)))
 	}
-	q := a.peers[1].Load().queue
+	q := a.byNodeID[1].Load().queue
 	q.mu.Lock() // block the sender, so that the heartbeat is added when the data queue is full
 	for range 100 {
 		q.stats.LostFull += uint64(q.lanes[Bulk].put(msg(sent)))
@@ -574,14 +574,14 @@ func TestSendRefusesUnknownPeersAndEmptyOrOversizedMessages(t *testing.T) {
 
 func TestExcessConnectionsAreRefused(t *testing.T) {
 	b := newNode(t, 1, nil)
-	for range maxInbound {
-		require.True(t, b.acquireInbound())
+	for range maxInboundConns {
+		require.True(t, b.acquireInboundSlot())
 	}
 	_, err := Dial(context.Background(), b.url(), DialOptions{})
 	require.ErrorContains(t, err, "503")
 	require.Equal(t, uint64(1), b.Stats().Full)
-	for range maxInbound {
-		b.releaseInbound()
+	for range maxInboundConns {
+		b.releaseInboundSlot()
 	}
 }
 

@@ -12,20 +12,20 @@ type Lane uint8
 const (
 	Urgent Lane = iota // heartbeats and elections, which are small and are sent first
 	Bulk               // everything else
-	laneCount
+	sendLaneCount
 )
 
-// ring is a fixed-size ring buffer of length-prefixed messages.
-type ring struct {
+// messageRing is a fixed-size ring buffer of length-prefixed messages.
+type messageRing struct {
 	buf        []byte
 	head, tail uint64 // total bytes removed and added since the buffer was last empty
 }
 
-func (r *ring) free() int   { return len(r.buf) - int(r.tail-r.head) }
-func (r *ring) empty() bool { return r.head == r.tail }
+func (r *messageRing) freeBytes() int { return len(r.buf) - int(r.tail-r.head) }
+func (r *messageRing) empty() bool    { return r.head == r.tail }
 
 // write appends b to the ring buffer. The caller must have made enough space.
-func (r *ring) write(b []byte) {
+func (r *messageRing) write(b []byte) {
 	at := int(r.tail % uint64(len(r.buf)))
 	n := copy(r.buf[at:], b)
 	copy(r.buf, b[n:])
@@ -33,37 +33,37 @@ func (r *ring) write(b []byte) {
 }
 
 // appendTo appends the n oldest bytes to dst.
-func (r *ring) appendTo(dst []byte, n int) []byte {
+func (r *messageRing) appendTo(dst []byte, n int) []byte {
 	at := int(r.head % uint64(len(r.buf)))
 	first := min(n, len(r.buf)-at)
 	dst = append(dst, r.buf[at:at+first]...)
 	return append(dst, r.buf[:n-first]...)
 }
 
-// oldestSize returns the size of the oldest message, including its length prefix.
-func (r *ring) oldestSize() int {
-	var b [lengthBytes]byte
-	return lengthBytes + int(binary.LittleEndian.Uint32(r.appendTo(b[:0], lengthBytes)))
+// oldestMessageBytes returns the size of the oldest message, including its length prefix.
+func (r *messageRing) oldestMessageBytes() int {
+	var b [lengthPrefixBytes]byte
+	return lengthPrefixBytes + int(binary.LittleEndian.Uint32(r.appendTo(b[:0], lengthPrefixBytes)))
 }
 
 // put adds a message, dropping the oldest messages if necessary, and returns how many it dropped.
-func (r *ring) put(msg []byte) (forgotten int) {
-	for r.free() < lengthBytes+len(msg) {
-		r.head += uint64(r.oldestSize())
+func (r *messageRing) put(msg []byte) (forgotten int) {
+	for r.freeBytes() < lengthPrefixBytes+len(msg) {
+		r.head += uint64(r.oldestMessageBytes())
 		forgotten++
 	}
-	var b [lengthBytes]byte
+	var b [lengthPrefixBytes]byte
 	binary.LittleEndian.PutUint32(b[:], uint32(len(msg)))
 	r.write(b[:])
 	r.write(msg)
 	return forgotten
 }
 
-// take moves messages into the frame dst while it stays within limit bytes. An empty frame always
-// receives one message, whatever its size.
-func (r *ring) take(dst []byte, limit int) (_ []byte, count int) {
+// drainIntoFrame moves messages into the frame dst while it stays within limit bytes. An empty
+// frame always receives one message, whatever its size.
+func (r *messageRing) drainIntoFrame(dst []byte, limit int) (_ []byte, count int) {
 	for !r.empty() {
-		n := r.oldestSize()
+		n := r.oldestMessageBytes()
 		if len(dst) > frameHeaderBytes && len(dst)+n > limit {
 			break
 		}
@@ -79,23 +79,23 @@ func (r *ring) take(dst []byte, limit int) (_ []byte, count int) {
 	return dst, count
 }
 
-// laneQueue is one of a peer's two send queues, for urgent messages or for data.
-type laneQueue struct {
-	ring
-	open bool          // a connection sends this queue's messages, or soon will
-	wake chan struct{} // signaled when messages may be waiting
+// sendLane is one of a peer's two send queues, for urgent messages or for data.
+type sendLane struct {
+	messageRing
+	acceptsMessages bool          // a connection sends this queue's messages, or soon will
+	wake            chan struct{} // signaled when messages may be waiting
 }
 
-// queue holds the messages waiting for one peer, in two lanes: one for urgent messages and one for
-// data. Any goroutine may add messages, but only one at a time may take from each lane.
-type queue struct {
+// sendQueue holds the messages waiting for one peer, in two lanes: one for urgent messages and one
+// for data. Any goroutine may add messages, but only one at a time may take from each lane.
+type sendQueue struct {
 	mu    sync.Mutex
-	lanes [laneCount]laneQueue
+	lanes [sendLaneCount]sendLane
 	stats *PeerStats // guarded by mu
 }
 
-func newQueue(urgentBytes, bulkBytes int, stats *PeerStats) *queue {
-	q := &queue{stats: stats}
+func newSendQueue(urgentBytes, bulkBytes int, stats *PeerStats) *sendQueue {
+	q := &sendQueue{stats: stats}
 	for i := range q.lanes {
 		q.lanes[i].wake = make(chan struct{}, 1)
 	}
@@ -106,35 +106,35 @@ func newQueue(urgentBytes, bulkBytes int, stats *PeerStats) *queue {
 
 // add appends a copy of msg to the urgent or the data queue. If that queue is closed, it counts the
 // message as lost instead.
-func (q *queue) add(to Lane, msg []byte) {
+func (q *sendQueue) add(to Lane, msg []byte) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	lane := &q.lanes[to]
-	if !lane.open {
+	if !lane.acceptsMessages {
 		q.stats.LostDown++
 		return
 	}
 	q.stats.LostFull += uint64(lane.put(msg))
 }
 
-// wake wakes the goroutine that sends the messages in queue l.
-func (q *queue) wake(l Lane) {
+// wakeWriter wakes the goroutine that sends the messages in queue l.
+func (q *sendQueue) wakeWriter(l Lane) {
 	select {
 	case q.lanes[l].wake <- struct{}{}:
 	default:
 	}
 }
 
-// takeSmall moves all queued data messages into one frame. It returns nil if there are none or the
-// frame would exceed limit.
-func (q *queue) takeSmall(b []byte, limit int) []byte {
+// takeSmallFrame moves all queued data messages into one frame. It returns nil if there are none or
+// the frame would exceed limit.
+func (q *sendQueue) takeSmallFrame(b []byte, limit int) []byte {
 	q.mu.Lock()
 	lane := &q.lanes[Bulk]
-	if lane.empty() || frameHeaderBytes+len(lane.buf)-lane.free() > limit {
+	if lane.empty() || frameHeaderBytes+len(lane.buf)-lane.freeBytes() > limit {
 		q.mu.Unlock()
 		return nil
 	}
-	b, count := lane.take(beginFrame(b), limit)
+	b, count := lane.drainIntoFrame(beginFrame(b), limit)
 	q.countFrame(b, count)
 	q.mu.Unlock()
 	sealFrame(b, count)
@@ -142,7 +142,7 @@ func (q *queue) takeSmall(b []byte, limit int) []byte {
 }
 
 // countFrame adds a frame with the given number of messages to the statistics. The caller holds mu.
-func (q *queue) countFrame(frame []byte, messages int) {
+func (q *sendQueue) countFrame(frame []byte, messages int) {
 	q.stats.Frames++
 	q.stats.Messages += uint64(messages)
 	q.stats.Bytes += uint64(len(frame))
@@ -150,13 +150,13 @@ func (q *queue) countFrame(frame []byte, messages int) {
 
 // takeFrame builds one frame from the queued messages that a connection of the given purpose may
 // carry, urgent messages first. count is 0 if no message is waiting.
-func (q *queue) takeFrame(b []byte, limit int, of Purpose) (frame []byte, count int) {
+func (q *sendQueue) takeFrame(b []byte, limit int, of Purpose) (frame []byte, count int) {
 	b = beginFrame(b)
 	q.mu.Lock()
 	for i := range q.lanes {
-		if of.carries(Lane(i)) {
+		if of.carriesLane(Lane(i)) {
 			var n int
-			b, n = q.lanes[i].take(b, limit)
+			b, n = q.lanes[i].drainIntoFrame(b, limit)
 			count += n
 		}
 	}
@@ -172,39 +172,39 @@ func (q *queue) takeFrame(b []byte, limit int, of Purpose) (frame []byte, count 
 
 // wakeChannels returns one channel for each send queue, which signals that messages are waiting.
 // The channel is nil if a connection of the given purpose does not serve that queue.
-func (q *queue) wakeChannels(of Purpose) (wakes [laneCount]chan struct{}) {
+func (q *sendQueue) wakeChannels(of Purpose) (wakes [sendLaneCount]chan struct{}) {
 	for i := range q.lanes {
-		if of.carries(Lane(i)) {
+		if of.carriesLane(Lane(i)) {
 			wakes[i] = q.lanes[i].wake
 		}
 	}
 	return wakes
 }
 
-// open makes the send queue l accept messages. Messages that are already queued are kept.
-func (q *queue) open(l Lane) {
+// openLane makes the send queue l accept messages. Messages that are already queued are kept.
+func (q *sendQueue) openLane(l Lane) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.lanes[l].open = true
+	q.lanes[l].acceptsMessages = true
 }
 
-// close makes the send queue l reject new messages, and drops the queued ones.
-func (q *queue) close(l Lane) {
+// closeLane makes the send queue l reject new messages, and drops the queued ones.
+func (q *sendQueue) closeLane(l Lane) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	lane := &q.lanes[l]
-	lane.open = false
+	lane.acceptsMessages = false
 	for ; !lane.empty(); q.stats.LostDown++ {
-		lane.head += uint64(lane.oldestSize())
+		lane.head += uint64(lane.oldestMessageBytes())
 	}
 }
 
-// bytes returns the number of bytes in both send queues together.
-func (q *queue) bytes() (n int) {
+// queuedBytes returns the number of bytes in both send queues together.
+func (q *sendQueue) queuedBytes() (n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for i := range q.lanes {
-		n += len(q.lanes[i].buf) - q.lanes[i].free()
+		n += len(q.lanes[i].buf) - q.lanes[i].freeBytes()
 	}
 	return n
 }

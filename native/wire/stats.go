@@ -48,15 +48,22 @@ type Stats struct {
 	Bytes    uint64 // total size of those frames
 }
 
-// counters holds the live, atomically updated values of Stats.
-type counters struct {
-	accepted, refused, rejected, garbage, full, frames, messages, bytes atomic.Uint64
+// connCounters holds the live, atomically updated values of Stats.
+type connCounters struct {
+	accepted, refusedLocally, refusedByPeer         atomic.Uint64
+	invalidFrames, overConnLimit                    atomic.Uint64
+	framesReceived, messagesReceived, bytesReceived atomic.Uint64
 }
 
-func (c *counters) stats() Stats {
+func (c *connCounters) stats() Stats {
 	return Stats{
-		Accepted: c.accepted.Load(), Refused: c.refused.Load(), Rejected: c.rejected.Load(),
-		Garbage: c.garbage.Load(), Full: c.full.Load(), Frames: c.frames.Load(),
-		Messages: c.messages.Load(), Bytes: c.bytes.Load(),
+		Accepted: c.accepted.Load(),
+		Refused:  c.refusedLocally.Load(),
+		Rejected: c.refusedByPeer.Load(),
+		Garbage:  c.invalidFrames.Load(),
+		Full:     c.overConnLimit.Load(),
+		Frames:   c.framesReceived.Load(),
+		Messages: c.messagesReceived.Load(),
+		Bytes:    c.bytesReceived.Load(),
 	}
 }

@@ -11,23 +11,23 @@ import (
 )
 
 const (
-	// witnessVersion is the first byte of each request and response. Package core/witness documents
-	// both formats.
-	witnessVersion = 1
+	// witnessProtocolVersion is the first byte of each request and response. Package core/witness
+	// documents both formats.
+	witnessProtocolVersion = 1
 	// witnessQueueBytes limits the bytes queued for one connection to a witness. It is slightly
 	// more than the size of all the commands that a leader may have in flight.
 	witnessQueueBytes = 20 << 20
-	// witnessPingEvery is the ping interval and the least timeout for an answer. It is long because
-	// a witness is usually far away. Cloudflare's runtime answers pings without waking a sleeping
-	// witness.
-	witnessPingEvery = 10 * time.Second
-	// witnessProbeEvery is how often a node sends an empty request to check that the witness can
+	// witnessPingInterval is the ping interval and the least timeout for an answer. It is long
+	// because a witness is usually far away. Cloudflare's runtime answers pings without waking a
+	// sleeping witness.
+	witnessPingInterval = 10 * time.Second
+	// witnessProbeInterval is how often a node sends an empty request to check that the witness can
 	// still write to its storage. Each check costs one request and one row written, so two nodes
 	// use less than 3% of Cloudflare's free plan.
-	witnessProbeEvery = 2 * time.Minute
-	// witnessRefusedPause is the maximum backoff after a refusal. It is long because each attempt
-	// is a billed request.
-	witnessRefusedPause = 30 * time.Second
+	witnessProbeInterval = 2 * time.Minute
+	// maxWitnessRefusalBackoff is the maximum backoff after a refusal. It is long because each
+	// attempt is a billed request.
+	maxWitnessRefusalBackoff = 30 * time.Second
 )
 
 // WitnessConfig describes how to connect to a witness.
@@ -50,26 +50,26 @@ type WitnessConfig struct {
 // connections, and may lose any message.
 type Witness struct {
 	cfg        WitnessConfig
-	throughput throughput // measures the data connection
+	throughput throughputMeter // measures the data connection
 	receiveMu  sync.Mutex
 
-	mu    sync.Mutex // guards both queues and their state
-	lanes [2]witnessLane
+	mu        sync.Mutex // guards both queues and their state
+	sendLanes [2]witnessSendLane
 }
 
-type witnessLane struct {
-	wake     chan struct{}
-	requests [][]byte
-	bytes    int      // size of the queued requests and of the one being written
-	disk     [16]byte // the witness's storage ID; zero while disconnected
-	err      error    // why this queue's connection is down
+type witnessSendLane struct {
+	wake        chan struct{}
+	requests    [][]byte
+	queuedBytes int      // size of the queued requests and of the one being written
+	storageID   [16]byte // the witness's storage ID; zero while disconnected
+	err         error    // why this queue's connection is down
 }
 
 // NewWitness returns a Witness. It dials nothing until Probe or Run is called.
 func NewWitness(cfg WitnessConfig) *Witness {
 	w := &Witness{cfg: cfg}
-	for i := range w.lanes {
-		w.lanes[i].wake = make(chan struct{}, 1)
+	for i := range w.sendLanes {
+		w.sendLanes[i].wake = make(chan struct{}, 1)
 	}
 	return w
 }
@@ -79,9 +79,9 @@ func NewWitness(cfg WitnessConfig) *Witness {
 func (w *Witness) Status() (disk [16]byte, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	urgent, bulk := &w.lanes[Urgent], &w.lanes[Bulk]
-	if urgent.disk == bulk.disk {
-		disk = urgent.disk
+	urgent, bulk := &w.sendLanes[Urgent], &w.sendLanes[Bulk]
+	if urgent.storageID == bulk.storageID {
+		disk = urgent.storageID
 	}
 	return disk, cmp.Or(urgent.err, bulk.err)
 }
@@ -91,14 +91,14 @@ func (w *Witness) Status() (disk [16]byte, err error) {
 func (w *Witness) Backlog() Backlog {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return Backlog{w.lanes[Bulk].bytes, w.throughput.perSecond()}
+	return Backlog{w.sendLanes[Bulk].queuedBytes, w.throughput.bytesPerSecond()}
 }
 
 func (w *Witness) setStatus(lane Lane, disk [16]byte, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l := &w.lanes[lane]
-	l.disk, l.err, l.requests, l.bytes = disk, err, nil, 0
+	l := &w.sendLanes[lane]
+	l.storageID, l.err, l.requests, l.queuedBytes = disk, err, nil, 0
 }
 
 // Send queues a copy of a message for the data connection. It never blocks.
@@ -114,23 +114,25 @@ func (w *Witness) SendUrgent(msg []byte) { w.enqueue(Urgent, msg) }
 func (w *Witness) enqueue(lane Lane, msg []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l := &w.lanes[lane]
-	if l.disk == [16]byte{} || l.bytes+len(msg) > witnessQueueBytes {
+	l := &w.sendLanes[lane]
+	if l.storageID == [16]byte{} || l.queuedBytes+len(msg) > witnessQueueBytes {
 		return
 	}
 	if n := len(l.requests); n == 0 || len(l.requests[n-1])+len(msg) > DefaultFrameBytes {
-		l.requests = append(l.requests, w.request())
-		l.bytes += 1 + len(w.cfg.Head)
+		l.requests = append(l.requests, w.newRequest())
+		l.queuedBytes += 1 + len(w.cfg.Head)
 	}
 	last := &l.requests[len(l.requests)-1]
-	*last, l.bytes = append(*last, msg...), l.bytes+len(msg)
+	*last, l.queuedBytes = append(*last, msg...), l.queuedBytes+len(msg)
 	select {
 	case l.wake <- struct{}{}:
 	default:
 	}
 }
 
-func (w *Witness) request() []byte { return append([]byte{witnessVersion}, w.cfg.Head...) }
+func (w *Witness) newRequest() []byte {
+	return append([]byte{witnessProtocolVersion}, w.cfg.Head...)
+}
 
 // Probe connects once, and returns the ID of the witness's storage.
 func (w *Witness) Probe(ctx context.Context) (disk [16]byte, err error) {
@@ -145,17 +147,17 @@ func (w *Witness) Probe(ctx context.Context) (disk [16]byte, err error) {
 func (w *Witness) Run(ctx context.Context) {
 	var lanes sync.WaitGroup
 	defer lanes.Wait()
-	lanes.Go(func() { w.run(ctx, Urgent) })
-	w.run(ctx, Bulk)
+	lanes.Go(func() { w.redialLoop(ctx, Urgent) })
+	w.redialLoop(ctx, Bulk)
 }
 
-func (w *Witness) run(ctx context.Context, lane Lane) {
-	for pause := minBackoff; ; {
+func (w *Witness) redialLoop(ctx context.Context, lane Lane) {
+	for pause := minDialBackoff; ; {
 		c, disk, err := w.connect(ctx)
 		if began := time.Now(); err == nil {
 			w.setStatus(lane, disk, nil)
-			if err = w.serve(ctx, lane, c); time.Since(began) > maxBackoff {
-				pause = minBackoff
+			if err = w.serveConn(ctx, lane, c); time.Since(began) > maxDialBackoff {
+				pause = minDialBackoff
 			}
 		}
 		w.setStatus(lane, [16]byte{}, err)
@@ -165,9 +167,9 @@ func (w *Witness) run(ctx context.Context, lane Lane) {
 		case <-time.After(pause):
 		}
 		if pause *= 2; WitnessRefused(err) {
-			pause = min(pause, witnessRefusedPause)
+			pause = min(pause, maxWitnessRefusalBackoff)
 		} else {
-			pause = min(pause, maxBackoff)
+			pause = min(pause, maxDialBackoff)
 		}
 	}
 }
@@ -193,8 +195,8 @@ func (w *Witness) connect(ctx context.Context) (c *Conn, disk [16]byte, err erro
 		return nil, disk, err
 	}
 	defer context.AfterFunc(ctx, c.Cut)()
-	if err = c.Write(w.request(), false); err == nil {
-		disk, _, err = readWitness(c)
+	if err = c.Write(w.newRequest(), false); err == nil {
+		disk, _, err = readWitnessResponse(c)
 	}
 	if err != nil {
 		c.Cut()
@@ -202,38 +204,38 @@ func (w *Witness) connect(ctx context.Context) (c *Conn, disk [16]byte, err erro
 	return c, disk, err
 }
 
-func readWitness(c *Conn) (disk [16]byte, messages []byte, err error) {
+func readWitnessResponse(c *Conn) (disk [16]byte, messages []byte, err error) {
 	b, _, err := c.Read(nil)
 	if err != nil {
 		return disk, nil, err
 	}
-	if len(b) < 1+len(disk) || b[0] != witnessVersion {
+	if len(b) < 1+len(disk) || b[0] != witnessProtocolVersion {
 		return disk, nil, fmt.Errorf("wire: the response is not from a version %d witness",
-			witnessVersion)
+			witnessProtocolVersion)
 	}
 	return [16]byte(b[1:]), b[1+len(disk):], nil
 }
 
-// serve runs a connection's reader, writer and health check until one of them fails.
-func (w *Witness) serve(ctx context.Context, lane Lane, c *Conn) error {
+// serveConn runs a connection's reader, writer and health check until one of them fails.
+func (w *Witness) serveConn(ctx context.Context, lane Lane, c *Conn) error {
 	ctx, end := context.WithCancelCause(ctx)
 	var work sync.WaitGroup
 	defer work.Wait()
 	defer c.Cut()
 	if lane == Bulk {
-		c.out.measure(&w.throughput)
+		c.coalescer.setThroughputMeter(&w.throughput)
 	}
 	answered := make(chan struct{}, 1)
-	work.Go(func() { end(w.write(ctx, lane, c)) })
+	work.Go(func() { end(w.writeLoop(ctx, lane, c)) })
 	work.Go(func() { end(w.healthLoop(ctx, lane, c, answered)) })
-	work.Go(func() { end(w.read(c, answered)) })
+	work.Go(func() { end(w.readLoop(c, answered)) })
 	<-ctx.Done()
 	return context.Cause(ctx)
 }
 
-func (w *Witness) read(c *Conn, answered chan<- struct{}) error {
+func (w *Witness) readLoop(c *Conn, answered chan<- struct{}) error {
 	for {
-		disk, messages, err := readWitness(c)
+		disk, messages, err := readWitnessResponse(c)
 		if err != nil {
 			return err
 		}
@@ -252,19 +254,19 @@ func (w *Witness) read(c *Conn, answered chan<- struct{}) error {
 // vote.
 func (w *Witness) healthLoop(ctx context.Context, lane Lane, c *Conn,
 	answered <-chan struct{}) error {
-	patience := max(witnessPingEvery, w.cfg.Timeout)
+	patience := max(witnessPingInterval, w.cfg.Timeout)
 	for probed := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(witnessPingEvery):
+		case <-time.After(witnessPingInterval):
 		}
 		// A ping may wait behind data, whose progress then shows that the connection works.
-		moved := c.activity.Load()
-		if c.roundTrip(patience) != nil && (lane != Bulk || c.activity.Load() == moved) {
+		moved := c.activityCount.Load()
+		if c.pingAndWait(patience) != nil && (lane != Bulk || c.activityCount.Load() == moved) {
 			return errors.New("wire: a ping was not answered")
 		}
-		if lane == Bulk || time.Since(probed) < witnessProbeEvery {
+		if lane == Bulk || time.Since(probed) < witnessProbeInterval {
 			continue
 		}
 		select {
@@ -282,8 +284,8 @@ func (w *Witness) healthLoop(ctx context.Context, lane Lane, c *Conn,
 	}
 }
 
-func (w *Witness) write(ctx context.Context, lane Lane, c *Conn) error {
-	l := &w.lanes[lane]
+func (w *Witness) writeLoop(ctx context.Context, lane Lane, c *Conn) error {
+	l := &w.sendLanes[lane]
 	for {
 		select {
 		case <-ctx.Done():
@@ -299,7 +301,7 @@ func (w *Witness) write(ctx context.Context, lane Lane, c *Conn) error {
 				return err
 			}
 			w.mu.Lock()
-			l.bytes -= len(b)
+			l.queuedBytes -= len(b)
 			w.mu.Unlock()
 		}
 	}

@@ -21,7 +21,7 @@ func fakeWitness(t *testing.T, serve func(*Conn)) *Witness {
 		}
 		defer c.Cut()
 		if _, _, err := c.Read(nil); err == nil {
-			_ = c.Write(bytes.Repeat([]byte{witnessVersion}, 17), false)
+			_ = c.Write(bytes.Repeat([]byte{witnessProtocolVersion}, 17), false)
 			serve(c)
 		}
 	}))

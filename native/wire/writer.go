@@ -5,27 +5,27 @@ import (
 	"sync"
 )
 
-// writer sends a peer's queued messages over one connection.
-type writer struct {
-	peer    *peer
-	conn    *Conn
-	purpose Purpose
+// frameWriter sends a peer's queued messages over one connection.
+type frameWriter struct {
+	peer        *peer
+	conn        *Conn
+	connPurpose Purpose
 
 	mu    sync.Mutex // held from building a frame until it is written, to keep frames in order
 	frame []byte
 }
 
 // run sends messages whenever some are queued, until the connection ends.
-func (w *writer) run() error {
+func (w *frameWriter) run() error {
 	p := w.peer
-	if w.purpose.carries(Bulk) {
-		w.conn.out.measure(&p.throughput)
+	if w.connPurpose.carriesLane(Bulk) {
+		w.conn.coalescer.setThroughputMeter(&p.throughput)
 	}
-	if w.purpose == ForBulk {
-		p.writer.Store(w)
-		defer p.writer.Store(nil)
+	if w.connPurpose == ForBulk {
+		p.dataWriter.Store(w)
+		defer p.dataWriter.Store(nil)
 	}
-	wakes := p.queue.wakeChannels(w.purpose)
+	wakes := p.queue.wakeChannels(w.connPurpose)
 	for {
 		select {
 		case <-w.conn.ctx.Done():
@@ -39,12 +39,14 @@ func (w *writer) run() error {
 	}
 }
 
-func (w *writer) sendAll() error {
+func (w *frameWriter) sendAll() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	err := wrapCloseError(w.conn.out.flush()) // finish any frame that trySend wrote only in part
+	// Finish any frame that trySend wrote only in part.
+	err := wrapCloseError(w.conn.coalescer.flush())
 	for count := 0; err == nil; err = w.send() {
-		w.frame, count = w.peer.queue.takeFrame(w.frame, w.peer.peers.cfg.FrameBytes, w.purpose)
+		limit := w.peer.manager.cfg.FrameBytes
+		w.frame, count = w.peer.queue.takeFrame(w.frame, limit, w.connPurpose)
 		if count == 0 {
 			break
 		}
@@ -54,8 +56,8 @@ func (w *writer) sendAll() error {
 
 // send writes the frame. Until the write returns, the frame's bytes count toward the peer's
 // backlog.
-func (w *writer) send() error {
-	if w.purpose.carries(Bulk) {
+func (w *frameWriter) send() error {
+	if w.connPurpose.carriesLane(Bulk) {
 		w.peer.sendingBytes.Store(int64(len(w.frame)))
 		defer w.peer.sendingBytes.Store(0)
 	}
@@ -64,17 +66,17 @@ func (w *writer) send() error {
 
 // trySend sends the queued data without blocking, and reports whether it sent everything. If not,
 // the caller must wake the goroutine that executes the run method.
-func (w *writer) trySend() bool {
+func (w *frameWriter) trySend() bool {
 	if !w.mu.TryLock() {
 		return false
 	}
 	defer w.mu.Unlock()
-	return w.conn.out.tryDirect(func() []byte {
-		limit := min(w.conn.out.maxUnfragmented(), w.peer.peers.cfg.FrameBytes)
-		frame := w.peer.queue.takeSmall(w.frame, limit)
+	return w.conn.coalescer.tryWriteRawFrame(func() []byte {
+		limit := min(w.conn.coalescer.maxUnfragmentedBytes(), w.peer.manager.cfg.FrameBytes)
+		frame := w.peer.queue.takeSmallFrame(w.frame, limit)
 		if frame != nil {
 			w.frame = frame
-			w.conn.activity.Add(1)
+			w.conn.activityCount.Add(1)
 		}
 		return frame
 	})

@@ -21,11 +21,11 @@ func (s *sized) MarshalToSizedBuffer(b []byte) (int, error) { return copy(b, *s)
 func TestConnectionReaderReturnsItsBufferToThePoolAtEOF(t *testing.T) {
 	data := make([]byte, 3*largeBufferBytes)
 	rand.Read(data)
-	in := &input{unread: data[:5], source: bytes.NewReader(data[5:]),
+	in := &connReader{unread: data[:5], source: bytes.NewReader(data[5:]),
 		ownBuf: make([]byte, readBufferBytes)}
 	require.NoError(t, iotest.TestReader(in, data))
 	require.Equal(t, io.EOF, in.err)
-	require.Nil(t, in.borrowed)
+	require.Nil(t, in.pooledBuf)
 }
 
 // sink is a socket that accepts everything at once.
@@ -33,17 +33,17 @@ type sink struct{ net.Conn }
 
 func (sink) TryWrite(b []byte) int { return len(b) }
 
-func TestAnswersAreSentWithoutAllocating(t *testing.T) {
+func TestResponsesAreSentWithoutAllocating(t *testing.T) {
 	c, call := newConn(newEchoes().Server, sink{}, nil), new(Call)
 	short := make(sized, 100)
-	long := mem.BufferSlice{mem.SliceBuffer(make([]byte, 3*frameBytes))}
+	long := mem.BufferSlice{mem.SliceBuffer(make([]byte, 3*maxFrameBytes))}
 	require.Zero(t, testing.AllocsPerRun(200, func() {
-		c.window = initialWindow
-		*call = Call{conn: c, id: 1, window: initialWindow, requestDone: true}
-		call.message.set(long)
-		c.send(call)
+		c.sendWindow = initialWindow
+		*call = Call{conn: c, streamID: 1, sendWindow: initialWindow, requestDone: true}
+		call.outgoing.setParts(long)
+		c.sendMessage(call)
 		require.True(t, call.TryAnswer(&short))
 		call.Flush()
 	}))
-	require.LessOrEqual(t, cap(c.buf)+cap(c.spare)+cap(c.ownBuf), maxKeptBytes)
+	require.LessOrEqual(t, cap(c.buf)+cap(c.spareBuf)+cap(c.ownBuf), maxIdleBufferBytes)
 }

@@ -15,44 +15,44 @@ import (
 
 // Call is one gRPC call, carried by one HTTP/2 stream. None of its methods waits for the client.
 type Call struct {
-	conn     *conn
-	id       uint32
-	method   *method
-	fields   []hpack.HeaderField
-	deadline time.Time
-	gzip     bool        // the request's messages may be gzip-compressed
-	removed  atomic.Bool // the call has ended and was removed from the connection
+	conn            *conn
+	streamID        uint32
+	method          *registeredMethod
+	metadata        []hpack.HeaderField
+	deadline        time.Time
+	usesGzip        bool        // the request's messages may be gzip-compressed
+	removedFromConn atomic.Bool // the call has ended and was removed from the connection
 
 	// The rest is guarded by the connection's mu.
-	stream       *stream        // nil unless a handler goroutine serves the call
-	body         []byte         // request bytes that have arrived but were not consumed yet
-	windowCredit int            // consumed bytes not yet added back to the flow-control window
-	requestDone  bool           // the client has sent its whole request
-	contentLeft  int64          // bytes still due according to content-length, or -1
-	plain        *plainResponse // nil for gRPC
+	stream        *serverStream       // nil unless a handler goroutine serves the call
+	unreadBody    []byte              // request bytes that have arrived but were not consumed yet
+	windowCredit  int                 // consumed bytes not yet returned to the receive window
+	requestDone   bool                // the client has sent its whole request
+	bodyBytesLeft int64               // bytes still due according to content-length, or -1
+	httpResponse  *httpResponseWriter // nil for gRPC
 
-	requestBytes, answerBytes int // this call's share of the connection's memory usage
-	reserved                  int // see Reserve
+	requestBytes, responseBytes int // this call's share of the connection's memory usage
+	reservedBytes               int // see Reserve
 
 	headersSent bool // the response headers have been queued
-	scheduled   bool // the call is in the connection's ready list
+	inSendQueue bool // the call is in the connection's ready list
 	finished    bool // err holds the final status
-	message     outgoingMessage
-	window      int64 // the stream's flow-control window for sending
+	outgoing    outgoingMessage
+	sendWindow  int64 // the stream's flow-control window for sending
 	httpStatus  int   // 0 means 200
 	err         error
 }
 
-// start begins to serve a unary call. It first tries the method's Starter, a fast path that needs
-// no new goroutine. If there is no Starter or it declines, start runs the regular handler on a new
-// goroutine.
-func (call *Call) start(m message) {
+// startUnary begins to serve a unary call. It first tries the method's Starter, a fast path that
+// needs no new goroutine. If there is no Starter or it declines, startUnary runs the regular
+// handler on a new goroutine.
+func (call *Call) startUnary(m grpcMessage) {
 	c := call.conn
 	request, err := call.decompress(m)
 	if m.compressed {
 		c.mu.Lock()
-		if err == nil && !call.removed.Load() && !c.holdRequest(call, len(request)) {
-			err = errManyRequests
+		if err == nil && !call.removedFromConn.Load() && !c.chargeRequestBytes(call, len(request)) {
+			err = errRequestMemoryLimit
 		}
 		c.mu.Unlock()
 	}
@@ -60,22 +60,22 @@ func (call *Call) start(m message) {
 		call.Answer(nil, err)
 		return
 	}
-	if start := call.method.start; start != nil && start(call, request) {
-		c.starterUsed = true
+	if start := call.method.inlineStarter; start != nil && start(call, request) {
+		c.startedInlineCalls = true
 		return
 	}
 	request = bytes.Clone(request)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !call.removed.Load() {
-		go newStream(call).serveUnary(request)
+	if !call.removedFromConn.Load() {
+		go newServerStream(call).serveUnary(request)
 	}
 }
 
 // Header returns the first value of the named request metadata, or "" if there is none.
 func (call *Call) Header(name string) string {
-	for i := range call.fields {
-		if f := &call.fields[i]; f.Name == name {
+	for i := range call.metadata {
+		if f := &call.metadata[i]; f.Name == name {
 			return f.Value
 		}
 	}
@@ -94,7 +94,7 @@ func (call *Call) Err() error {
 	switch {
 	case !call.deadline.IsZero() && time.Until(call.deadline) <= 0:
 		return context.DeadlineExceeded
-	case call.removed.Load():
+	case call.removedFromConn.Load():
 		return context.Canceled
 	}
 	return nil
@@ -107,23 +107,23 @@ func (call *Call) Answer(message any, err error) {
 	c := call.conn
 	var parts mem.BufferSlice
 	if err == nil {
-		parts, err = c.server.encode(message)
+		parts, err = c.server.encodeMessage(message)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.answers.Release(call.reserved)
-	call.reserved = 0
-	if call.removed.Load() {
+	c.unsentResponses.Release(call.reservedBytes)
+	call.reservedBytes = 0
+	if call.removedFromConn.Load() {
 		parts.Free()
 		return
 	}
-	if err == nil && !c.holdAnswer(call, parts) {
+	if err == nil && !c.chargeResponseBytes(call, parts) {
 		parts.Free()
-		err = errManyAnswers
+		err = errResponseMemoryLimit
 	}
 	if err == nil {
-		call.message.set(parts)
-		c.send(call)
+		call.outgoing.setParts(parts)
+		c.sendMessage(call)
 	}
 	c.finishCall(call, err)
 }
@@ -139,23 +139,23 @@ type Sized interface {
 // must then use Answer.
 func (call *Call) TryAnswer(m Sized) bool {
 	c, size := call.conn, m.Size()
-	n := prefixBytes + size
+	n := messagePrefixBytes + size
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if call.removed.Load() || call.reserved > 0 || len(c.ready) > 0 || !c.hasSpace() ||
-		int64(n) > min(call.window, c.window, frameBytes) {
+	if call.removedFromConn.Load() || call.reservedBytes > 0 || len(c.readyCalls) > 0 ||
+		!c.hasSpace() || int64(n) > min(call.sendWindow, c.sendWindow, maxFrameBytes) {
 		return false
 	}
 	c.queueHeaders(call)
 	before := len(c.buf)
-	c.frameHeader(http2.FrameData, 0, call.id, n)
+	c.queueFrameHeader(http2.FrameData, 0, call.streamID, n)
 	b := slices.Grow(binary.BigEndian.AppendUint32(append(c.buf, 0), uint32(size)), size)
 	c.buf = b[:len(b)+size]
 	if _, err := m.MarshalToSizedBuffer(c.buf[len(b):]); err != nil {
 		c.buf = c.buf[:before]
 		return false
 	}
-	c.accountForData(call, n)
+	c.chargeSendWindows(call, n)
 	c.finishCall(call, nil)
 	return true
 }

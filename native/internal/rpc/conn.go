@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	// frameBytes and initialWindow are HTTP/2's default frame size and initial window size.
-	frameBytes    = 16 << 10
+	// maxFrameBytes and initialWindow are HTTP/2's default frame size and initial window size.
+	maxFrameBytes = 16 << 10
 	initialWindow = 65535
-	// connWindow is the connection's flow-control window for receiving. It is replenished as data
-	// arrives rather than as it is consumed, so that one stream cannot block another.
-	connWindow = 16 << 20
+	// connRecvWindow is the connection's flow-control window for receiving. It is replenished as
+	// data arrives rather than as it is consumed, so that one stream cannot block another.
+	connRecvWindow = 16 << 20
 	// maxStreams limits the concurrent calls on one connection. Clients queue any further calls.
 	maxStreams = 1 << 17
 	// prefaceTimeout is how long a client may take to send the HTTP/2 preface.
@@ -39,21 +39,21 @@ type conn struct {
 	ctx    context.Context // carries the peer
 
 	// Only the reading goroutine uses these fields.
-	in           *input
-	headers      headerReader
-	windowCredit int  // received bytes not yet added back to the flow-control window
-	starterUsed  bool // a Starter has accepted a call since the last read from the socket
+	reader             *connReader
+	headers            headerReader
+	windowCredit       int  // received bytes not yet added back to the flow-control window
+	startedInlineCalls bool // a Starter has accepted a call since the last read from the socket
 
-	mu              sync.Mutex
-	calls           map[uint32]*Call
-	highestOpened   uint32 // highestOpened stream ID that the client has opened
-	highestReset    uint32 // highest stream ID that the server has reset
-	lastCanceled    uint32 // ID of the stream that the client reset most recently
-	highestAccepted uint32 // highest stream ID that the server has accepted
-	state           connState
-	output
-	probe heldProbe
-	usage
+	mu                sync.Mutex
+	calls             map[uint32]*Call
+	highestOpenedID   uint32 // highest stream ID that the client has opened
+	highestResetID    uint32 // highest stream ID that the server has reset
+	lastCanceledID    uint32 // ID of the stream that the client reset most recently
+	highestAcceptedID uint32 // highest stream ID that the server has accepted
+	state             connState
+	frameWriter
+	bdpPing delayedBDPPing
+	connResources
 }
 
 type connState uint8
@@ -68,27 +68,27 @@ const (
 
 func newConn(s *Server, socket net.Conn, first []byte) *conn {
 	c := &conn{server: s, socket: socket, calls: map[uint32]*Call{}}
-	c.in = &input{source: c, unread: first, ownBuf: make([]byte, readBufferBytes)}
+	c.reader = &connReader{source: c, unread: first, ownBuf: make([]byte, readBufferBytes)}
 	c.headers.init()
-	c.output.init(&c.mu)
+	c.frameWriter.init(&c.mu)
 	return c
 }
 
-// streamWindow returns each stream's flow-control window for receiving. It holds two messages of
-// the maximum size, so that a whole message can arrive even while half of the window has not been
-// replenished yet.
-func (c *conn) streamWindow() int {
-	return max(2*(c.server.opt.MaxMessageBytes+prefixBytes), initialWindow)
+// streamRecvWindow returns each stream's flow-control window for receiving. It holds two messages
+// of the maximum size, so that a whole message can arrive even while half of the window has not
+// been replenished yet.
+func (c *conn) streamRecvWindow() int {
+	return max(2*(c.server.opt.MaxMessageBytes+messagePrefixBytes), initialWindow)
 }
 
 // Read reads from the socket. It is called only after all buffered frames have been processed, and
 // may block. It therefore first submits the calls that those frames started, as one batch, and
 // sends any pending output.
 func (c *conn) Read(b []byte) (int, error) {
-	c.notifyStarted()
+	c.notifyCallsStarted()
 	c.mu.Lock()
 	c.flush()
-	for len(c.buf) > backlogBytes && c.state != stateClosed {
+	for len(c.buf) > maxWriteBacklogBytes && c.state != stateClosed {
 		c.spaceFreed.Wait()
 	}
 	c.mu.Unlock()
@@ -97,9 +97,9 @@ func (c *conn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (c *conn) notifyStarted() {
-	if c.starterUsed {
-		c.starterUsed = false
+func (c *conn) notifyCallsStarted() {
+	if c.startedInlineCalls {
+		c.startedInlineCalls = false
 		c.server.opt.Started()
 	}
 }
@@ -109,9 +109,9 @@ func (c *conn) serve() {
 	if !c.exchangePrefaces() {
 		return
 	}
-	frames := http2.NewFramer(nil, c.in)
+	frames := http2.NewFramer(nil, c.reader)
 	frames.SetReuseFrames()
-	frames.SetMaxReadFrameSize(frameBytes)
+	frames.SetMaxReadFrameSize(maxFrameBytes)
 	for first := true; ; first = false {
 		f, err := frames.ReadFrame()
 		if _, settings := f.(*http2.SettingsFrame); err == nil && first && !settings {
@@ -129,33 +129,34 @@ func (c *conn) serve() {
 func (c *conn) exchangePrefaces() bool {
 	var settings []byte
 	for _, s := range [...]http2.Setting{
-		{ID: http2.SettingInitialWindowSize, Val: uint32(c.streamWindow())},
+		{ID: http2.SettingInitialWindowSize, Val: uint32(c.streamRecvWindow())},
 		{ID: http2.SettingMaxConcurrentStreams, Val: maxStreams},
 	} {
 		settings = binary.BigEndian.AppendUint16(settings, uint16(s.ID))
 		settings = binary.BigEndian.AppendUint32(settings, s.Val)
 	}
 	c.mu.Lock()
-	c.frame(http2.FrameSettings, 0, 0, settings)
-	c.uint32Frame(http2.FrameWindowUpdate, 0, connWindow-initialWindow)
+	c.queueFrame(http2.FrameSettings, 0, 0, settings)
+	c.queueUint32Frame(http2.FrameWindowUpdate, 0, connRecvWindow-initialWindow)
 	c.mu.Unlock()
 
 	_ = c.socket.SetReadDeadline(time.Now().Add(prefaceTimeout)) // the read reports a broken socket
 	preface := make([]byte, len(http2.ClientPreface))
-	if _, err := io.ReadFull(c.in, preface); err != nil || string(preface) != http2.ClientPreface {
+	_, err := io.ReadFull(c.reader, preface)
+	if err != nil || string(preface) != http2.ClientPreface {
 		return false
 	}
 	_ = c.socket.SetReadDeadline(time.Time{})
-	c.ctx = peer.NewContext(context.Background(), peerOf(c.socket))
+	c.ctx = peer.NewContext(context.Background(), grpcPeerFromConn(c.socket))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.state = max(c.state, stateOpen)
 	return true
 }
 
-// peerOf describes the client for gRPC. Call it only after the first read, when the TLS handshake
-// is complete.
-func peerOf(socket net.Conn) *peer.Peer {
+// grpcPeerFromConn describes the client for gRPC. Call it only after the first read, when the TLS
+// handshake is complete.
+func grpcPeerFromConn(socket net.Conn) *peer.Peer {
 	p := &peer.Peer{Addr: socket.RemoteAddr(), LocalAddr: socket.LocalAddr()}
 	if secure, ok := socket.(*tls.Conn); ok {
 		info := credentials.TLSInfo{State: secure.ConnectionState()}
@@ -167,7 +168,7 @@ func peerOf(socket net.Conn) *peer.Peer {
 
 // handleError reports err to the client, and returns true if the connection can still be used.
 func (c *conn) handleError(err error) bool {
-	c.notifyStarted()
+	c.notifyCallsStarted()
 	if one, ok := errors.AsType[http2.StreamError](err); ok {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -179,17 +180,17 @@ func (c *conn) handleError(err error) bool {
 	}
 	if code, ok := errors.AsType[http2.ConnectionError](err); ok {
 		c.mu.Lock()
-		c.uint32Frame(http2.FrameGoAway, 0, c.highestAccepted, uint32(code))
+		c.queueUint32Frame(http2.FrameGoAway, 0, c.highestAcceptedID, uint32(code))
 		c.mu.Unlock()
 		_ = c.socket.SetDeadline(time.Now().Add(closeTimeout))
-		_, _ = io.Copy(io.Discard, c.in) // drain the input; each read also flushes the output
+		_, _ = io.Copy(io.Discard, c.reader) // drain the input; each read also flushes the output
 	}
 	return false
 }
 
-// drainPing is the payload of the ping that follows the first GOAWAY. The client's acknowledgment
-// arrives after the last call that it started.
-var drainPing = [8]byte{'d', 'r', 'a', 'i', 'n'}
+// drainPingPayload is the payload of the ping that follows the first GOAWAY. The client's
+// acknowledgment arrives after the last call that it started.
+var drainPingPayload = [8]byte{'d', 'r', 'a', 'i', 'n'}
 
 // drain tells the client to start no more calls. Calls already in flight are still served (RFC
 // 9113, 6.8).
@@ -198,8 +199,8 @@ func (c *conn) drain() {
 	was := c.state
 	if was == stateOpen {
 		c.state = stateGoAwaySent
-		c.uint32Frame(http2.FrameGoAway, 0, math.MaxInt32, uint32(http2.ErrCodeNo))
-		c.frame(http2.FramePing, 0, 0, drainPing[:])
+		c.queueUint32Frame(http2.FrameGoAway, 0, math.MaxInt32, uint32(http2.ErrCodeNo))
+		c.queueFrame(http2.FramePing, 0, 0, drainPingPayload[:])
 		c.flush()
 		time.AfterFunc(closeTimeout, func() { // in case the client is frozen and never acknowledges
 			c.mu.Lock()
@@ -217,7 +218,7 @@ func (c *conn) drain() {
 func (c *conn) sendFinalGoAway() {
 	if c.state == stateGoAwaySent {
 		c.state = stateDraining
-		c.uint32Frame(http2.FrameGoAway, 0, c.highestAccepted, uint32(http2.ErrCodeNo))
+		c.queueUint32Frame(http2.FrameGoAway, 0, c.highestAcceptedID, uint32(http2.ErrCodeNo))
 		c.flush()
 	}
 }
@@ -237,8 +238,8 @@ func (c *conn) close() {
 	for _, call := range c.calls {
 		c.removeCall(call)
 	}
-	if c.expiry != nil {
-		c.expiry.Stop()
+	if c.deadlineTimer != nil {
+		c.deadlineTimer.Stop()
 	}
 	c.spaceFreed.Broadcast()
 	c.mu.Unlock()

@@ -17,9 +17,9 @@
 // # Limits
 //
 // Only a handler that is sending ever waits for a client. A connection's output buffer is filled up
-// to bufferBytes, as far as the client's flow-control windows allow, and the rest of a response
-// stays in the codec's buffers. A stream buffers at most two maximum-size messages that its handler
-// has not consumed.
+// to writeBufferBytes, as far as the client's flow-control windows allow, and the rest of a
+// response stays in the codec's buffers. A stream buffers at most two maximum-size messages that
+// its handler has not consumed.
 //
 // The requests of one connection may use up to maxConnMemory, and so may its unsent responses, not
 // counting [Shared] memory. A call that exceeds the limit fails with ResourceExhausted. Every call

@@ -30,7 +30,7 @@ func dialRaw(t *testing.T, e *echoes) (*http2.Framer, net.Conn) {
 
 func callFields(method, timeout string) [][2]string {
 	return [][2]string{{":method", "POST"}, {":scheme", "http"}, {":path", "/t/" + method},
-		{"content-type", contentType}, {"grpc-timeout", timeout}}
+		{"content-type", grpcContentType}, {"grpc-timeout", timeout}}
 }
 
 func beginCall(f *http2.Framer, id uint32, method string) error {
@@ -98,13 +98,13 @@ func TestLastGoAwayCoversEveryCallThatWasServed(t *testing.T) {
 func TestFlowControlPingIsAcknowledgedAfterOrdinaryPings(t *testing.T) {
 	f, c := dialRaw(t, newEchoes())
 	var both bytes.Buffer
-	for _, ping := range [][8]byte{probePing, {}} {
+	for _, ping := range [][8]byte{bdpPingPayload, {}} {
 		require.NoError(t, http2.NewFramer(&both, nil).WritePing(false, ping))
 	}
 	_, err := both.WriteTo(c)
 	require.NoError(t, err)
 	require.Zero(t, next[*http2.PingFrame](t, f).Data)
-	require.Equal(t, probePing, next[*http2.PingFrame](t, f).Data)
+	require.Equal(t, bdpPingPayload, next[*http2.PingFrame](t, f).Data)
 }
 
 func TestProtocolViolationsGetTheMatchingErrorCode(t *testing.T) {
@@ -112,7 +112,7 @@ func TestProtocolViolationsGetTheMatchingErrorCode(t *testing.T) {
 		http2.ErrCodeProtocol:    func(f *http2.Framer) { _ = beginCall(f, 2, "Echo") },
 		http2.ErrCodeFlowControl: func(f *http2.Framer) { _ = f.WriteWindowUpdate(0, 1<<31-1) },
 		http2.ErrCodeFrameSize: func(f *http2.Framer) {
-			_ = f.WriteData(1, true, make([]byte, frameBytes+1))
+			_ = f.WriteData(1, true, make([]byte, maxFrameBytes+1))
 		},
 		http2.ErrCodeCompression: func(f *http2.Framer) {
 			_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: []byte{0xfe}})
@@ -120,7 +120,7 @@ func TestProtocolViolationsGetTheMatchingErrorCode(t *testing.T) {
 		http2.ErrCodeEnhanceYourCalm: func(f *http2.Framer) {
 			_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1})
 			for range 2 {
-				_ = f.WriteContinuation(1, false, bytes.Repeat([]byte{0x90}, frameBytes))
+				_ = f.WriteContinuation(1, false, bytes.Repeat([]byte{0x90}, maxFrameBytes))
 			}
 		},
 	} {
@@ -136,7 +136,7 @@ func TestServerStopsReadingFromAClientThatNeverReads(t *testing.T) {
 	go newEchoes().ServeConn(server, []byte(http2.ClientPreface))
 	var pings bytes.Buffer
 	require.NoError(t, http2.NewFramer(&pings, nil).WriteSettings())
-	for f := http2.NewFramer(&pings, nil); pings.Len() < 4*backlogBytes; {
+	for f := http2.NewFramer(&pings, nil); pings.Len() < 4*maxWriteBacklogBytes; {
 		require.NoError(t, f.WritePing(false, [8]byte{}))
 	}
 	require.NoError(t, client.SetDeadline(time.Now().Add(time.Second)))
@@ -171,7 +171,7 @@ func FuzzConnection(f *testing.F) {
 		defer c.mu.Unlock()
 		require.Empty(t, c.calls)
 		require.Zero(t, c.requestBytes)
-		require.Zero(t, c.answers)
+		require.Zero(t, c.unsentResponses)
 		answers := http2.NewFramer(nil, bytes.NewReader(c.buf))
 		var err error
 		for err == nil {

@@ -23,25 +23,25 @@ const (
 	// maxHeaderBytes limits the size of a request's headers, both before and after decompression.
 	maxHeaderBytes  = 1 << 20
 	hpackTableBytes = 4096 // HTTP/2's initial size of the HPACK table
-	contentType     = "application/grpc"
+	grpcContentType = "application/grpc"
 )
 
 // headerReader decodes the headers of a connection's requests, one request at a time.
 type headerReader struct {
-	decoder    *hpack.Decoder
-	lastFields []hpack.HeaderField // the previous request's metadata, which calls share
-	lastValid  bool
-	request
+	decoder         *hpack.Decoder
+	lastFields      []hpack.HeaderField // the previous request's metadata, which calls share
+	lastFieldsValid bool
+	requestHeaders
 }
 
-// request holds the decoded headers of a request.
-type request struct {
-	verb, scheme, authority, path, contentType, encoding, timeout string
-	contentLength                                                 int64 // -1 if it is absent
+// requestHeaders holds the decoded headers of a request.
+type requestHeaders struct {
+	httpMethod, scheme, authority, path, contentType, encoding, timeout string
+	contentLength                                                       int64 // -1 if it is absent
 
-	trailers   bool // the headers are trailers of an existing stream
-	sawRegular bool // a field other than a pseudo-header has been seen
-	malformed  bool // as defined in RFC 9113, 8.1.1
+	isTrailers      bool // the headers are trailers of an existing stream
+	sawRegularField bool // a field other than a pseudo-header has been seen
+	malformed       bool // as defined in RFC 9113, 8.1.1
 
 	fields                     []hpack.HeaderField // the metadata
 	deadline                   time.Time           // zero if there is none
@@ -52,14 +52,15 @@ type request struct {
 func (h *headerReader) init() {
 	h.decoder = hpack.NewDecoder(hpackTableBytes, h.onField)
 	h.decoder.SetMaxStringLength(maxHeaderBytes)
-	h.lastValid = true
+	h.lastFieldsValid = true
 }
 
-func (h *headerReader) begin(endsStream bool) {
-	h.request = request{fields: h.fields[:0], endsStream: endsStream, contentLength: -1}
+func (h *headerReader) beginBlock(endsStream bool) {
+	h.requestHeaders = requestHeaders{fields: h.fields[:0], endsStream: endsStream,
+		contentLength: -1}
 }
 
-func (h *headerReader) read(fragment []byte, last bool) error {
+func (h *headerReader) decodeFragment(fragment []byte, last bool) error {
 	_, err := h.decoder.Write(fragment)
 	if err == nil && last {
 		err = h.decoder.Close()
@@ -80,7 +81,7 @@ func (h *headerReader) onField(f hpack.HeaderField) {
 		h.onPseudoField(f)
 		return
 	}
-	switch h.sawRegular = true; f.Name {
+	switch h.sawRegularField = true; f.Name {
 	case "te":
 		h.malformed = h.malformed || f.Value != "trailers"
 	case "content-length":
@@ -106,7 +107,7 @@ func (h *headerReader) onPseudoField(f hpack.HeaderField) {
 	var value *string
 	switch f.Name {
 	case ":method":
-		value = &h.verb
+		value = &h.httpMethod
 	case ":scheme":
 		value = &h.scheme
 	case ":authority":
@@ -114,7 +115,7 @@ func (h *headerReader) onPseudoField(f hpack.HeaderField) {
 	case ":path":
 		value = &h.path
 	}
-	if value == nil || *value != "" || h.sawRegular || h.trailers ||
+	if value == nil || *value != "" || h.sawRegularField || h.isTrailers ||
 		f.Value == "" && value != &h.authority {
 		h.malformed = true
 		return
@@ -129,48 +130,49 @@ func (h *headerReader) sharedMetadata() (fields []hpack.HeaderField, bytes int) 
 	if slices.Equal(h.fields, h.lastFields) {
 		return h.lastFields, 0
 	}
-	h.lastFields, h.lastValid = slices.Clone(h.fields), validFields(h.fields)
+	h.lastFields, h.lastFieldsValid = slices.Clone(h.fields), validHeaderFields(h.fields)
 	return h.lastFields, h.decodedBytes
 }
 
 // wellFormed reports whether the headers form a valid HTTP/2 request. Call sharedMetadata first.
 func (h *headerReader) wellFormed() bool {
-	return !h.malformed && h.lastValid && h.verb != "" && h.scheme != "" && h.path != "" &&
-		(!h.endsStream || h.contentLength <= 0) && validValue(h.authority) &&
-		validValue(h.contentType)
+	return !h.malformed && h.lastFieldsValid &&
+		h.httpMethod != "" && h.scheme != "" && h.path != "" &&
+		(!h.endsStream || h.contentLength <= 0) && validHeaderValue(h.authority) &&
+		validHeaderValue(h.contentType)
 }
 
-// validFields reports whether header fields are valid according to RFC 9113, 8.2.1 and 8.2.2.
-func validFields(fields []hpack.HeaderField) bool {
+// validHeaderFields reports whether header fields are valid according to RFC 9113, 8.2.1 and 8.2.2.
+func validHeaderFields(fields []hpack.HeaderField) bool {
 	for _, f := range fields {
 		switch f.Name {
 		case "connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade":
 			return false
 		}
 		if !httpguts.ValidHeaderFieldName(f.Name) || f.Name != strings.ToLower(f.Name) ||
-			!validValue(f.Value) {
+			!validHeaderValue(f.Value) {
 			return false
 		}
 	}
 	return true
 }
 
-func validValue(v string) bool {
+func validHeaderValue(v string) bool {
 	return httpguts.ValidHeaderFieldValue(v) && len(strings.Trim(v, " \t")) == len(v)
 }
 
 // validate checks that the request is a gRPC request that the server supports. If not, it returns
 // the HTTP status and the gRPC error to respond with.
-func (r *request) validate() (httpStatus int, err error) {
-	subtype, isRPC := strings.CutPrefix(r.contentType, contentType)
+func (r *requestHeaders) validate() (httpStatus int, err error) {
+	subtype, isRPC := strings.CutPrefix(r.contentType, grpcContentType)
 	switch {
 	case !isRPC || subtype != "" && subtype[0] != '+' && subtype[0] != ';':
 		return http.StatusUnsupportedMediaType, status.Errorf(codes.InvalidArgument,
 			"grpc: the content-type is %q: only gRPC is served here",
 			r.contentType)
-	case r.verb != http.MethodPost:
+	case r.httpMethod != http.MethodPost:
 		return http.StatusMethodNotAllowed, status.Errorf(codes.Internal,
-			"grpc: the method is %q, expected POST", r.verb)
+			"grpc: the method is %q, expected POST", r.httpMethod)
 	case r.timeout != "" && r.deadline.IsZero():
 		return http.StatusBadRequest, status.Errorf(codes.Internal,
 			"grpc: malformed grpc-timeout %q", r.timeout)
@@ -196,13 +198,13 @@ func parseTimeout(text string) (d time.Duration, ok bool) {
 	return min(time.Duration(n), math.MaxInt64/unit) * unit, true
 }
 
-// binarySuffix marks metadata whose values are base64-encoded on the wire.
-const binarySuffix = "-bin"
+// binaryHeaderSuffix marks metadata whose values are base64-encoded on the wire.
+const binaryHeaderSuffix = "-bin"
 
 func toMetadata(fields []hpack.HeaderField) metadata.MD {
 	md := make(metadata.MD, len(fields))
 	for _, f := range fields {
-		if strings.HasSuffix(f.Name, binarySuffix) {
+		if strings.HasSuffix(f.Name, binaryHeaderSuffix) {
 			b, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(f.Value, "="))
 			if err != nil {
 				continue
@@ -214,58 +216,58 @@ func toMetadata(fields []hpack.HeaderField) metadata.MD {
 	return md
 }
 
-// field adds a field to the current header block.
-func (o *output) field(name, value string) {
-	if strings.HasSuffix(name, binarySuffix) {
+// addHeaderField adds a field to the current header block.
+func (o *frameWriter) addHeaderField(name, value string) {
+	if strings.HasSuffix(name, binaryHeaderSuffix) {
 		value = base64.RawStdEncoding.EncodeToString([]byte(value))
 	}
 	// The encoder writes to memory, and cannot fail.
-	_ = o.encoder.WriteField(hpack.HeaderField{Name: name, Value: value})
+	_ = o.hpackEncoder.WriteField(hpack.HeaderField{Name: name, Value: value})
 }
 
-func (o *output) metadataFields(md metadata.MD) {
+func (o *frameWriter) addMetadataFields(md metadata.MD) {
 	for name, values := range md {
 		for _, v := range values {
-			o.field(name, v)
+			o.addHeaderField(name, v)
 		}
 	}
 }
 
-// headerFields adds the response headers to the current header block.
-func (o *output) headerFields(call *Call) {
-	if call.headersSent = true; call.plain != nil {
-		o.plainFields(call.plain)
+// addResponseHeaders adds the response headers to the current header block.
+func (o *frameWriter) addResponseHeaders(call *Call) {
+	if call.headersSent = true; call.httpResponse != nil {
+		o.addHTTPHeaders(call.httpResponse)
 		return
 	}
 	if call.httpStatus == 0 {
-		o.field(":status", "200")
+		o.addHeaderField(":status", "200")
 	} else {
-		o.field(":status", strconv.Itoa(call.httpStatus))
+		o.addHeaderField(":status", strconv.Itoa(call.httpStatus))
 	}
-	o.field("content-type", contentType)
+	o.addHeaderField("content-type", grpcContentType)
 	if call.err != nil && Status(call.err).Code() == codes.Unimplemented {
-		o.field("grpc-accept-encoding", "gzip")
+		o.addHeaderField("grpc-accept-encoding", "gzip")
 	}
 	if call.stream != nil {
-		o.metadataFields(call.stream.header)
+		o.addMetadataFields(call.stream.header)
 	}
 }
 
-// trailerFields adds the response trailers, which carry the call's status, to the current header
-// block.
-func (o *output) trailerFields(call *Call) {
+// addResponseTrailers adds the response trailers, which carry the call's status, to the current
+// header block.
+func (o *frameWriter) addResponseTrailers(call *Call) {
 	s := Status(call.err)
-	o.field("grpc-status", strconv.Itoa(int(s.Code())))
+	o.addHeaderField("grpc-status", strconv.Itoa(int(s.Code())))
 	if call.err != nil {
-		o.field("grpc-message", escape(s.Message()))
+		o.addHeaderField("grpc-message", percentEncode(s.Message()))
 		if p := s.Proto(); len(p.GetDetails()) > 0 {
 			if b, err := proto.Marshal(p); err == nil {
-				o.field("grpc-status-details-bin", string(b))
+				o.addHeaderField("grpc-status-details-bin", string(b))
 			}
 		}
 	}
 	if call.stream != nil {
-		o.metadataFields(call.stream.trailer)
+		o.addMetadataFields(call.stream.trailer)
 	}
 }
 
@@ -277,9 +279,9 @@ func Status(err error) *status.Status {
 	return status.FromContextError(err)
 }
 
-// escape applies gRPC's percent-encoding. It also escapes a leading or trailing space, which HTTP/2
-// forbids in a header value.
-func escape(text string) string {
+// percentEncode applies gRPC's percent-encoding. It also escapes a leading or trailing space, which
+// HTTP/2 forbids in a header value.
+func percentEncode(text string) string {
 	var b []byte
 	for i, c := range []byte(text) {
 		if c < ' ' || c > '~' || c == '%' || c == ' ' && (i == 0 || i == len(text)-1) {

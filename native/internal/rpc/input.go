@@ -18,10 +18,10 @@ const (
 func (c *conn) onFrame(f http2.Frame) error {
 	switch f := f.(type) {
 	case *http2.HeadersFrame:
-		c.headers.begin(f.StreamEnded())
+		c.headers.beginBlock(f.StreamEnded())
 		c.headers.malformed = f.HasPriority() && f.Priority.StreamDep == f.StreamID
-		// Reading c.highestOpened needs no lock, because only this goroutine sets it.
-		c.headers.trailers = f.StreamID <= c.highestOpened
+		// Reading c.highestOpenedID needs no lock, because only this goroutine sets it.
+		c.headers.isTrailers = f.StreamID <= c.highestOpenedID
 		return c.onHeaders(f.StreamID, f.HeaderBlockFragment(), f.HeadersEnded())
 	case *http2.ContinuationFrame:
 		return c.onHeaders(f.StreamID, f.HeaderBlockFragment(), f.HeadersEnded())
@@ -38,10 +38,10 @@ func (c *conn) onFrame(f http2.Frame) error {
 	case *http2.SettingsFrame:
 		return c.onSettings(f)
 	case *http2.RSTStreamFrame:
-		if f.StreamID > c.highestOpened {
+		if f.StreamID > c.highestOpenedID {
 			return errProtocol
 		}
-		c.lastCanceled = f.StreamID
+		c.lastCanceledID = f.StreamID
 		if call := c.calls[f.StreamID]; call != nil {
 			c.removeCall(call)
 		}
@@ -58,18 +58,18 @@ func (c *conn) onFrame(f http2.Frame) error {
 // onHeaders decodes a fragment of a header block, and starts the call after the last fragment.
 func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 	h := &c.headers
-	if err := h.read(fragment, last); err != nil || !last {
+	if err := h.decodeFragment(fragment, last); err != nil || !last {
 		return err
 	}
 	if id%2 == 0 {
 		return errProtocol
 	}
-	if h.trailers {
+	if h.isTrailers {
 		return c.onTrailers(id)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.highestOpened = id
+	c.highestOpenedID = id
 	if c.state >= stateDraining || len(c.calls) == maxStreams {
 		return http2.StreamError{StreamID: id, Code: http2.ErrCodeRefusedStream}
 	}
@@ -77,24 +77,24 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 	if !h.wellFormed() {
 		return http2.StreamError{StreamID: id, Code: http2.ErrCodeProtocol}
 	}
-	call := &Call{conn: c, id: id, method: c.server.methods[h.path], fields: fields,
-		deadline: h.deadline, gzip: h.encoding == "gzip", window: c.peerWindow,
-		requestDone: h.endsStream, contentLeft: h.contentLength}
-	c.calls[id], c.highestAccepted = call, id
-	c.watchDeadline(call.deadline)
+	call := &Call{conn: c, streamID: id, method: c.server.methods[h.path], metadata: fields,
+		deadline: h.deadline, usesGzip: h.encoding == "gzip", sendWindow: c.initialStreamWindow,
+		requestDone: h.endsStream, bodyBytesLeft: h.contentLength}
+	c.calls[id], c.highestAcceptedID = call, id
+	c.armDeadlineTimer(call.deadline)
 	httpStatus, err := h.validate()
 	switch {
-	case !c.holdRequest(call, fieldBytes):
-		c.finishCall(call, errManyRequests)
-	case httpStatus == http.StatusUnsupportedMediaType && c.server.http != nil:
-		return c.beginPlain(call, &h.request)
+	case !c.chargeRequestBytes(call, fieldBytes):
+		c.finishCall(call, errRequestMemoryLimit)
+	case httpStatus == http.StatusUnsupportedMediaType && c.server.httpHandler != nil:
+		return c.startHTTPHandler(call, &h.requestHeaders)
 	case err != nil:
 		call.httpStatus = httpStatus
 		c.finishCall(call, err)
 	case call.method == nil:
 		c.finishCall(call, c.server.opt.Unknown(h.path))
-	case call.method.stream != nil:
-		go newStream(call).serveStream()
+	case call.method.streamDesc != nil:
+		go newServerStream(call).serveStream()
 	case call.requestDone:
 		c.finishCall(call, errNoMessage)
 	}
@@ -106,13 +106,13 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 func (c *conn) onTrailers(id uint32) error {
 	c.mu.Lock()
 	call, h := c.calls[id], &c.headers
-	wasReset := c.wasReset(id)
+	wasReset := c.streamWasReset(id)
 	c.mu.Unlock()
 	switch {
 	case call == nil && !wasReset:
 		return http2.ConnectionError(http2.ErrCodeStreamClosed)
 	case call != nil && !call.requestDone &&
-		(!h.endsStream || h.malformed || !validFields(h.fields)):
+		(!h.endsStream || h.malformed || !validHeaderFields(h.fields)):
 		return http2.StreamError{StreamID: id, Code: http2.ErrCodeProtocol}
 	}
 	return c.onData(id, nil, 0, true)
@@ -123,89 +123,94 @@ var errNoMessage = status.Error(codes.Internal,
 
 // onData handles part of a request body. length includes any padding.
 func (c *conn) onData(id uint32, data []byte, length int, last bool) error {
-	call, m, err := c.takeData(id, data, length, last)
+	call, m, err := c.bufferRequestData(id, data, length, last)
 	if call != nil {
-		call.start(m) // mu must not be held, because start may answer the call at once
+		call.startUnary(m) // mu must not be held, because startUnary may answer the call at once
 	}
 	return err
 }
 
-// takeData adds data to a call's request. If that completes a unary request, it returns the call
-// and its message, which is valid only until the next frame is read.
-func (c *conn) takeData(id uint32, body []byte, length int, last bool) (*Call, message, error) {
+// bufferRequestData adds data to a call's request. If that completes a unary request, it returns
+// the call and its message, which is valid only until the next frame is read.
+func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) (
+	*Call, grpcMessage, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.windowCredit += length; c.windowCredit >= connWindow/4 {
-		c.uint32Frame(http2.FrameWindowUpdate, 0, uint32(c.windowCredit))
+	if c.windowCredit += length; c.windowCredit >= connRecvWindow/4 {
+		c.queueUint32Frame(http2.FrameWindowUpdate, 0, uint32(c.windowCredit))
 		c.windowCredit = 0
 	}
 	call, size := c.calls[id], int64(len(body))
-	fail := func(code http2.ErrCode) (*Call, message, error) {
-		return nil, message{}, http2.StreamError{StreamID: id, Code: code}
+	fail := func(code http2.ErrCode) (*Call, grpcMessage, error) {
+		return nil, grpcMessage{}, http2.StreamError{StreamID: id, Code: code}
 	}
 	switch {
-	case id > c.highestOpened:
-		return nil, message{}, errProtocol
-	case call == nil && !c.wasReset(id), call != nil && call.requestDone:
+	case id > c.highestOpenedID:
+		return nil, grpcMessage{}, errProtocol
+	case call == nil && !c.streamWasReset(id), call != nil && call.requestDone:
 		return fail(http2.ErrCodeStreamClosed)
 	case call == nil || call.finished:
-		return nil, message{}, nil // the frame was in flight when the call ended
-	case len(call.body)+call.windowCredit+length > c.streamWindow():
+		return nil, grpcMessage{}, nil // the frame was in flight when the call ended
+	case len(call.unreadBody)+call.windowCredit+length > c.streamRecvWindow():
 		return fail(http2.ErrCodeFlowControl)
-	case call.contentLeft >= 0 && (size > call.contentLeft || last && size < call.contentLeft):
+	case call.bodyBytesLeft >= 0 &&
+		(size > call.bodyBytesLeft || last && size < call.bodyBytesLeft):
 		return fail(http2.ErrCodeProtocol)
-	case call.contentLeft >= 0:
-		call.contentLeft -= size
+	case call.bodyBytesLeft >= 0:
+		call.bodyBytesLeft -= size
 	}
 	call.requestDone = last
-	if !c.holdRequest(call, len(body)) {
-		if call.plain != nil || call.message.left > 0 {
+	if !c.chargeRequestBytes(call, len(body)) {
+		if call.httpResponse != nil || call.outgoing.unsentBytes > 0 {
 			return fail(http2.ErrCodeEnhanceYourCalm)
 		}
-		c.finishCall(call, errManyRequests)
-		return nil, message{}, nil
+		c.finishCall(call, errRequestMemoryLimit)
+		return nil, grpcMessage{}, nil
 	}
 	c.replenishWindow(call, length-len(body)) // padding counts as consumed immediately
 	// Most requests fit into one frame and need no copy. Buffer the others.
-	if len(call.body) > 0 || !last || call.stream != nil {
-		call.body = append(call.body, body...)
-		body = call.body
+	if len(call.unreadBody) > 0 || !last || call.stream != nil {
+		call.unreadBody = append(call.unreadBody, body...)
+		body = call.unreadBody
 	}
 	if call.stream != nil {
-		signal(call.stream.readable)
-		return nil, message{}, nil
+		signalNonBlocking(call.stream.readable)
+		return nil, grpcMessage{}, nil
 	}
-	m, rest, err := cutMessage(body, c.server.opt.MaxMessageBytes)
+	m, rest, err := splitFirstMessage(body, c.server.opt.MaxMessageBytes)
 	if err == nil && (len(rest) > 0 || m.data == nil && last) {
 		err = errNoMessage
 	}
 	if err != nil {
 		c.finishCall(call, err)
 	} else if last {
-		call.body = nil
+		call.unreadBody = nil
 		return call, m, nil
 	}
-	return nil, message{}, nil
+	return nil, grpcMessage{}, nil
 }
 
-// wasReset reports whether the server may have reset a stream while the client was still sending.
-// Late frames for such a stream are ignored (RFC 9113, 5.1). The caller holds mu.
-func (c *conn) wasReset(id uint32) bool { return id <= c.highestReset && id != c.lastCanceled }
+// streamWasReset reports whether the server may have reset a stream while the client was still
+// sending. Late frames for such a stream are ignored (RFC 9113, 5.1). The caller holds mu.
+func (c *conn) streamWasReset(id uint32) bool {
+	return id <= c.highestResetID && id != c.lastCanceledID
+}
 
-// consume discards request bytes that the handler has read. The caller holds mu.
-func (c *conn) consume(call *Call, bytes int) {
-	if call.body = call.body[bytes:]; len(call.body) == 0 {
-		call.body = nil // an idle stream holds no memory
+// consumeBody discards request bytes that the handler has read. The caller holds mu.
+func (c *conn) consumeBody(call *Call, bytes int) {
+	if call.unreadBody = call.unreadBody[bytes:]; len(call.unreadBody) == 0 {
+		call.unreadBody = nil // an idle stream holds no memory
 	}
-	c.holdRequest(call, -bytes)
+	c.chargeRequestBytes(call, -bytes)
 	c.replenishWindow(call, bytes)
 }
 
 // replenishWindow returns consumed bytes to a stream's flow-control window, so that the client can
 // send more. The caller holds mu.
 func (c *conn) replenishWindow(call *Call, bytes int) {
-	if call.windowCredit += bytes; call.windowCredit >= c.streamWindow()/4 && !call.requestDone {
-		c.uint32Frame(http2.FrameWindowUpdate, call.id, uint32(call.windowCredit))
+	call.windowCredit += bytes
+	if call.windowCredit >= c.streamRecvWindow()/4 && !call.requestDone {
+		c.queueUint32Frame(http2.FrameWindowUpdate, call.streamID, uint32(call.windowCredit))
 		call.windowCredit = 0
 		c.flushSoon()
 	}
@@ -213,19 +218,19 @@ func (c *conn) replenishWindow(call *Call, bytes int) {
 
 func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 	switch call := c.calls[f.StreamID]; {
-	case f.StreamID > c.highestOpened:
+	case f.StreamID > c.highestOpenedID:
 		return errProtocol
 	case f.StreamID == 0:
-		if c.window += int64(f.Increment); c.window > math.MaxInt32 {
+		if c.sendWindow += int64(f.Increment); c.sendWindow > math.MaxInt32 {
 			return errFlowControl
 		}
 	case call != nil:
-		if call.window += int64(f.Increment); call.window > math.MaxInt32 {
-			return http2.StreamError{StreamID: call.id, Code: http2.ErrCodeFlowControl}
+		if call.sendWindow += int64(f.Increment); call.sendWindow > math.MaxInt32 {
+			return http2.StreamError{StreamID: call.streamID, Code: http2.ErrCodeFlowControl}
 		}
-		c.schedule(call)
+		c.scheduleCall(call)
 	}
-	c.fillOutput()
+	c.fillWriteBuffer()
 	return nil
 }
 
@@ -233,28 +238,28 @@ func (c *conn) onSettings(f *http2.SettingsFrame) error {
 	if f.IsAck() {
 		return nil
 	}
-	was := c.peerWindow
+	was := c.initialStreamWindow
 	err := f.ForeachSetting(func(s http2.Setting) error {
 		switch s.ID {
 		case http2.SettingInitialWindowSize:
-			c.peerWindow = int64(s.Val)
+			c.initialStreamWindow = int64(s.Val)
 		case http2.SettingHeaderTableSize:
-			c.encoder.SetMaxDynamicTableSize(s.Val)
+			c.hpackEncoder.SetMaxDynamicTableSize(s.Val)
 		}
 		return s.Valid()
 	})
 	if err != nil {
 		return err
 	}
-	c.frame(http2.FrameSettings, http2.FlagSettingsAck, 0, nil)
-	if c.peerWindow != was {
+	c.queueFrame(http2.FrameSettings, http2.FlagSettingsAck, 0, nil)
+	if c.initialStreamWindow != was {
 		for _, call := range c.calls {
-			if call.window += c.peerWindow - was; call.window > math.MaxInt32 {
+			if call.sendWindow += c.initialStreamWindow - was; call.sendWindow > math.MaxInt32 {
 				return errFlowControl
 			}
-			c.schedule(call)
+			c.scheduleCall(call)
 		}
-		c.fillOutput()
+		c.fillWriteBuffer()
 	}
 	return nil
 }

@@ -13,23 +13,24 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// prefixBytes is the size of the prefix of each gRPC message: a compression flag and the length.
-const prefixBytes = 5
+// messagePrefixBytes is the size of the prefix of each gRPC message: a compression flag and the
+// length.
+const messagePrefixBytes = 5
 
-// message is one message of a request. The zero value means that there is no message.
-type message struct {
+// grpcMessage is one message of a request. The zero value means that there is no message.
+type grpcMessage struct {
 	data       []byte
 	compressed bool
 }
 
-// cutMessage returns the first message in b and the remaining bytes, or zero values if the message
-// is incomplete. most is the size limit. The error is a status to send to the client.
-func cutMessage(b []byte, most int) (m message, rest []byte, err error) {
-	if len(b) < prefixBytes {
+// splitFirstMessage returns the first message in b and the remaining bytes, or zero values if the
+// message is incomplete. most is the size limit. The error is a status to send to the client.
+func splitFirstMessage(b []byte, most int) (m grpcMessage, rest []byte, err error) {
+	if len(b) < messagePrefixBytes {
 		return m, nil, nil
 	}
 	format, n := b[0], binary.BigEndian.Uint32(b[1:])
-	switch b = b[prefixBytes:]; {
+	switch b = b[messagePrefixBytes:]; {
 	case format > 1:
 		return m, nil, status.Errorf(codes.Internal, "grpc: unexpected payload format %d", format)
 	case n > uint32(most):
@@ -39,24 +40,24 @@ func cutMessage(b []byte, most int) (m message, rest []byte, err error) {
 	case int(n) > len(b):
 		return m, nil, nil
 	}
-	return message{b[:n:n], format == 1}, b[n:], nil
+	return grpcMessage{b[:n:n], format == 1}, b[n:], nil
 }
 
-// gzipReaders pools *gzip.Reader values, which take 40 KiB each.
-var gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
+// gzipReaderPool pools *gzip.Reader values, which take 40 KiB each.
+var gzipReaderPool = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
 // decompress returns a message's content, decompressed if necessary. The error is a status to send
 // to the client.
-func (call *Call) decompress(m message) ([]byte, error) {
+func (call *Call) decompress(m grpcMessage) ([]byte, error) {
 	if !m.compressed {
 		return m.data, nil
 	}
-	if !call.gzip {
+	if !call.usesGzip {
 		return nil, status.Error(codes.Internal,
 			"grpc: compressed flag set with identity or empty encoding")
 	}
-	z, most := gzipReaders.Get().(*gzip.Reader), call.conn.server.opt.MaxMessageBytes
-	defer gzipReaders.Put(z)
+	z, most := gzipReaderPool.Get().(*gzip.Reader), call.conn.server.opt.MaxMessageBytes
+	defer gzipReaderPool.Put(z)
 	var content []byte
 	err := z.Reset(bytes.NewReader(m.data))
 	if err == nil {
@@ -74,31 +75,33 @@ func (call *Call) decompress(m message) ([]byte, error) {
 
 // outgoingMessage is a message that is being sent. The zero value means that there is no message.
 type outgoingMessage struct {
-	prefix [prefixBytes]byte
-	parts  mem.BufferSlice
-	part   []byte // unsent bytes of the prefix or of parts[next-1]
-	next   int
-	left   int // total number of unsent bytes
+	prefix      [messagePrefixBytes]byte
+	parts       mem.BufferSlice
+	currentPart []byte // unsent bytes of the prefix or of parts[nextPart-1]
+	nextPart    int
+	unsentBytes int // total number of unsent bytes
 }
 
-func (m *outgoingMessage) set(parts mem.BufferSlice) {
+func (m *outgoingMessage) setParts(parts mem.BufferSlice) {
 	n := parts.Len()
-	*m = outgoingMessage{parts: parts, left: prefixBytes + n}
+	*m = outgoingMessage{parts: parts, unsentBytes: messagePrefixBytes + n}
 	binary.BigEndian.PutUint32(m.prefix[1:], uint32(n))
-	m.part = m.prefix[:]
+	m.currentPart = m.prefix[:]
 }
 
-// setPlain is like set, for raw HTTP body bytes that have no gRPC prefix.
-func (m *outgoingMessage) setPlain(b []byte) { *m = outgoingMessage{part: b, left: len(b)} }
+// setHTTPBody is like setParts, for raw HTTP body bytes that have no gRPC prefix.
+func (m *outgoingMessage) setHTTPBody(b []byte) {
+	*m = outgoingMessage{currentPart: b, unsentBytes: len(b)}
+}
 
-// take appends the next n bytes to dst.
-func (m *outgoingMessage) take(dst []byte, n int) []byte {
-	for m.left -= n; n > len(m.part); m.next++ {
-		dst, n = append(dst, m.part...), n-len(m.part)
-		m.part = m.parts[m.next].ReadOnlyData()
+// appendNextBytes appends the next n bytes to dst.
+func (m *outgoingMessage) appendNextBytes(dst []byte, n int) []byte {
+	for m.unsentBytes -= n; n > len(m.currentPart); m.nextPart++ {
+		dst, n = append(dst, m.currentPart...), n-len(m.currentPart)
+		m.currentPart = m.parts[m.nextPart].ReadOnlyData()
 	}
-	dst, m.part = append(dst, m.part[:n]...), m.part[n:]
-	if m.left == 0 {
+	dst, m.currentPart = append(dst, m.currentPart[:n]...), m.currentPart[n:]
+	if m.unsentBytes == 0 {
 		m.free()
 	}
 	return dst
@@ -109,7 +112,7 @@ func (m *outgoingMessage) free() {
 	*m = outgoingMessage{}
 }
 
-func (s *Server) encode(v any) (mem.BufferSlice, error) {
+func (s *Server) encodeMessage(v any) (mem.BufferSlice, error) {
 	parts, err := s.opt.Codec.Marshal(v)
 	if err != nil {
 		return nil, status.Errorf(codes.Internal, "grpc: error while marshaling: %v", err)
@@ -122,7 +125,7 @@ func (s *Server) encode(v any) (mem.BufferSlice, error) {
 	return parts, nil
 }
 
-func (s *Server) decode(message []byte, v any) error {
+func (s *Server) decodeMessage(message []byte, v any) error {
 	if err := s.opt.Codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer(message)}, v); err != nil {
 		return status.Errorf(codes.Internal, "grpc: error unmarshalling request: %v", err)
 	}

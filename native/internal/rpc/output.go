@@ -15,171 +15,177 @@ import (
 
 const (
 	frameHeaderBytes = 9
-	// bufferBytes is the size up to which response data may fill a connection's output buffer.
-	bufferBytes = 64 << 10
-	// backlogBytes is the size of the output buffer at which the server stops reading from the
-	// client. Only frames other than data can fill it that far.
-	backlogBytes = 1 << 20
+	// writeBufferBytes is the size up to which response data may fill a connection's output buffer.
+	writeBufferBytes = 64 << 10
+	// maxWriteBacklogBytes is the size of the output buffer at which the server stops reading from
+	// the client. Only frames other than data can fill it that far.
+	maxWriteBacklogBytes = 1 << 20
 )
 
-// output holds the data that a connection has to send. Unless noted otherwise, the functions in
-// this file require the connection's mu.
-type output struct {
-	buf, spare []byte // buf collects frames; spare replaces it while it is being written
-	ownBuf     []byte // the buffer that a borrowed one has replaced
-	writing    bool   // a goroutine is writing, and will continue until buf is empty
-	spaceFreed sync.Cond
+// frameWriter holds the data that a connection has to send. Unless noted otherwise, the functions
+// in this file require the connection's mu.
+type frameWriter struct {
+	buf, spareBuf []byte // buf collects frames; spareBuf replaces it while it is being written
+	ownBuf        []byte // the buffer that a borrowed one has replaced
+	writing       bool   // a goroutine is writing, and will continue until buf is empty
+	spaceFreed    sync.Cond
 
-	ready      []*Call // calls that flow control allows to send, served round-robin
-	window     int64   // the connection's flow-control window for sending
-	peerWindow int64   // the initial sending window of each new stream
+	readyCalls          []*Call // calls that flow control allows to send, served round-robin
+	sendWindow          int64   // the connection's flow-control window for sending
+	initialStreamWindow int64   // the initial sending window of each new stream
 
-	encoder     *hpack.Encoder
-	headerBlock bytes.Buffer // receives the encoder's output
+	hpackEncoder *hpack.Encoder
+	headerBlock  bytes.Buffer // receives the encoder's output
 }
 
-func (o *output) init(mu *sync.Mutex) {
-	o.spaceFreed.L, o.window, o.peerWindow = mu, initialWindow, initialWindow
-	o.encoder = hpack.NewEncoder(&o.headerBlock)
+func (o *frameWriter) init(mu *sync.Mutex) {
+	o.spaceFreed.L, o.sendWindow, o.initialStreamWindow = mu, initialWindow, initialWindow
+	o.hpackEncoder = hpack.NewEncoder(&o.headerBlock)
 }
 
-func (o *output) frameHeader(kind http2.FrameType, flags http2.Flags, id uint32, length int) {
-	o.reserve(frameHeaderBytes + length)
+func (o *frameWriter) queueFrameHeader(kind http2.FrameType, flags http2.Flags, id uint32,
+	length int) {
+	o.growBuffer(frameHeaderBytes + length)
 	o.buf = append(o.buf, byte(length>>16), byte(length>>8), byte(length), byte(kind), byte(flags))
 	o.buf = binary.BigEndian.AppendUint32(o.buf, id)
 }
 
-func (o *output) frame(kind http2.FrameType, flags http2.Flags, id uint32, payload []byte) {
-	o.frameHeader(kind, flags, id, len(payload))
+func (o *frameWriter) queueFrame(kind http2.FrameType, flags http2.Flags, id uint32,
+	payload []byte) {
+	o.queueFrameHeader(kind, flags, id, len(payload))
 	o.buf = append(o.buf, payload...)
 }
 
-// uint32Frame queues a frame whose payload is a list of 32-bit numbers.
-func (o *output) uint32Frame(kind http2.FrameType, id uint32, numbers ...uint32) {
-	o.frameHeader(kind, 0, id, 4*len(numbers))
+// queueUint32Frame queues a frame whose payload is a list of 32-bit numbers.
+func (o *frameWriter) queueUint32Frame(kind http2.FrameType, id uint32, numbers ...uint32) {
+	o.queueFrameHeader(kind, 0, id, 4*len(numbers))
 	for _, n := range numbers {
 		o.buf = binary.BigEndian.AppendUint32(o.buf, n)
 	}
 }
 
-// headerFrames queues the current header block as one or more frames.
-func (o *output) headerFrames(id uint32, flags http2.Flags) {
+// queueHeaderBlock queues the current header block as one or more frames.
+func (o *frameWriter) queueHeaderBlock(id uint32, flags http2.Flags) {
 	kind := http2.FrameHeaders
-	for o.headerBlock.Len() > frameBytes {
-		o.frame(kind, flags, id, o.headerBlock.Next(frameBytes))
+	for o.headerBlock.Len() > maxFrameBytes {
+		o.queueFrame(kind, flags, id, o.headerBlock.Next(maxFrameBytes))
 		kind, flags = http2.FrameContinuation, 0
 	}
-	o.frame(kind, flags|http2.FlagHeadersEndHeaders, id, o.headerBlock.Bytes())
+	o.queueFrame(kind, flags|http2.FlagHeadersEndHeaders, id, o.headerBlock.Bytes())
 	o.headerBlock.Reset()
 }
 
 // queueHeaders queues the response headers, unless they have already been queued.
-func (o *output) queueHeaders(call *Call) {
+func (o *frameWriter) queueHeaders(call *Call) {
 	if !call.headersSent {
-		o.headerFields(call)
-		o.headerFrames(call.id, 0)
+		o.addResponseHeaders(call)
+		o.queueHeaderBlock(call.streamID, 0)
 	}
 }
 
-// send starts sending call.message, as far as the output buffer and flow control allow.
-func (c *conn) send(call *Call) {
+// sendMessage starts sending call.outgoing, as far as the output buffer and flow control allow.
+func (c *conn) sendMessage(call *Call) {
 	c.queueHeaders(call)
-	if len(c.ready) == 0 && c.hasSpace() {
-		c.sendFrame(call)
+	if len(c.readyCalls) == 0 && c.hasSpace() {
+		c.queueDataFrame(call)
 	}
-	c.schedule(call)
-	c.fillOutput()
+	c.scheduleCall(call)
+	c.fillWriteBuffer()
 }
 
-func (o *output) hasSpace() bool { return o.window > 0 && len(o.buf) < bufferBytes }
+func (o *frameWriter) hasSpace() bool { return o.sendWindow > 0 && len(o.buf) < writeBufferBytes }
 
-// schedule adds a call to the ready list if it has data to send and flow control allows sending.
-func (o *output) schedule(call *Call) {
-	if call.message.left > 0 && call.window > 0 && !call.scheduled {
-		call.scheduled = true
-		o.ready = append(o.ready, call)
+// scheduleCall adds a call to the ready list if it has data to send and flow control allows
+// sending.
+func (o *frameWriter) scheduleCall(call *Call) {
+	if call.outgoing.unsentBytes > 0 && call.sendWindow > 0 && !call.inSendQueue {
+		call.inSendQueue = true
+		o.readyCalls = append(o.readyCalls, call)
 	}
-	if len(o.ready) > 2*maxStreams { // ended calls pile up if a client cancels but never reads
-		o.ready = slices.DeleteFunc(o.ready, func(call *Call) bool { return call.removed.Load() })
+	if len(o.readyCalls) > 2*maxStreams { // ended calls pile up if a client cancels but never reads
+		o.readyCalls = slices.DeleteFunc(o.readyCalls, func(call *Call) bool {
+			return call.removedFromConn.Load()
+		})
 	}
 }
 
-// fillOutput fills the buffer with one frame from each ready call in turn, so that a large response
-// does not delay the others.
-func (c *conn) fillOutput() {
-	for len(c.ready) > 0 && c.hasSpace() {
-		call := c.ready[0]
-		c.ready[0] = nil
-		if len(c.ready) == 1 {
-			c.ready = c.ready[:0] // keep the capacity, since the call is often scheduled again
+// fillWriteBuffer fills the buffer with one frame from each ready call in turn, so that a large
+// response does not delay the others.
+func (c *conn) fillWriteBuffer() {
+	for len(c.readyCalls) > 0 && c.hasSpace() {
+		call := c.readyCalls[0]
+		c.readyCalls[0] = nil
+		if len(c.readyCalls) == 1 {
+			// Keep the capacity, since the call is often scheduled again.
+			c.readyCalls = c.readyCalls[:0]
 		} else {
-			c.ready = c.ready[1:]
+			c.readyCalls = c.readyCalls[1:]
 		}
-		call.scheduled = false
-		c.sendFrame(call)
-		c.schedule(call)
+		call.inSendQueue = false
+		c.queueDataFrame(call)
+		c.scheduleCall(call)
 	}
 }
 
-// sendFrame queues the next data frame of a call's message.
-func (c *conn) sendFrame(call *Call) {
-	n := min(int64(call.message.left), call.window, c.window, frameBytes)
+// queueDataFrame queues the next data frame of a call's message.
+func (c *conn) queueDataFrame(call *Call) {
+	n := min(int64(call.outgoing.unsentBytes), call.sendWindow, c.sendWindow, maxFrameBytes)
 	if n <= 0 { // the call has ended since it was scheduled, or its window was made smaller
 		return
 	}
-	c.frameHeader(http2.FrameData, 0, call.id, int(n))
-	c.buf = call.message.take(c.buf, int(n))
-	c.accountForData(call, int(n))
-	if call.message.left > 0 {
+	c.queueFrameHeader(http2.FrameData, 0, call.streamID, int(n))
+	c.buf = call.outgoing.appendNextBytes(c.buf, int(n))
+	c.chargeSendWindows(call, int(n))
+	if call.outgoing.unsentBytes > 0 {
 		return
 	}
-	if c.releaseAnswer(call); call.finished {
+	if c.releaseResponseBytes(call); call.finished {
 		c.sendTrailers(call)
 	} else if call.stream != nil {
-		signal(call.stream.writable)
+		signalNonBlocking(call.stream.writable)
 	}
 }
 
-// accountForData accounts for a data frame that has been queued.
-func (c *conn) accountForData(call *Call, bytes int) {
-	call.window -= int64(bytes)
-	c.window -= int64(bytes)
-	c.countForProbe(bytes)
+// chargeSendWindows accounts for a data frame that has been queued.
+func (c *conn) chargeSendWindows(call *Call, bytes int) {
+	call.sendWindow -= int64(bytes)
+	c.sendWindow -= int64(bytes)
+	c.countBDPBytes(bytes)
 }
 
 // finishCall ends a call with a status, which is sent after any message in progress.
 func (c *conn) finishCall(call *Call, err error) {
-	if call.removed.Load() {
+	if call.removedFromConn.Load() {
 		return
 	}
 	call.finished, call.err = true, err
-	if call.message.left == 0 {
+	if call.outgoing.unsentBytes == 0 {
 		c.sendTrailers(call)
 	}
 }
 
 func (c *conn) sendTrailers(call *Call) {
-	if call.plain != nil {
+	if call.httpResponse != nil {
 		c.queueHeaders(call)
-		c.frame(http2.FrameData, http2.FlagDataEndStream, call.id, nil)
+		c.queueFrame(http2.FrameData, http2.FlagDataEndStream, call.streamID, nil)
 	} else {
 		if !call.headersSent {
-			c.headerFields(call)
+			c.addResponseHeaders(call)
 		}
-		c.trailerFields(call)
-		c.headerFrames(call.id, http2.FlagHeadersEndStream)
+		c.addResponseTrailers(call)
+		c.queueHeaderBlock(call.streamID, http2.FlagHeadersEndStream)
 	}
 	if !call.requestDone { // the client may stop sending (RFC 9113, 8.1)
-		c.uint32Frame(http2.FrameRSTStream, call.id, uint32(http2.ErrCodeNo))
-		c.highestReset = max(c.highestReset, call.id)
+		c.queueUint32Frame(http2.FrameRSTStream, call.streamID, uint32(http2.ErrCodeNo))
+		c.highestResetID = max(c.highestResetID, call.streamID)
 	}
 	c.removeCall(call)
 }
 
 // resetStream ends a stream without a status.
 func (c *conn) resetStream(id uint32, code http2.ErrCode) {
-	c.uint32Frame(http2.FrameRSTStream, id, uint32(code))
-	c.highestReset = max(c.highestReset, min(id, c.highestOpened))
+	c.queueUint32Frame(http2.FrameRSTStream, id, uint32(code))
+	c.highestResetID = max(c.highestResetID, min(id, c.highestOpenedID))
 	if call := c.calls[id]; call != nil {
 		c.removeCall(call)
 	}
@@ -187,12 +193,12 @@ func (c *conn) resetStream(id uint32, code http2.ErrCode) {
 
 // removeCall removes a call from the connection and frees its resources. Every call ends here.
 func (c *conn) removeCall(call *Call) {
-	delete(c.calls, call.id)
-	call.removed.Store(true)
-	call.message.free()
-	c.releaseAnswer(call)
-	c.holdRequest(call, -call.requestBytes)
-	call.body = nil
+	delete(c.calls, call.streamID)
+	call.removedFromConn.Store(true)
+	call.outgoing.free()
+	c.releaseResponseBytes(call)
+	c.chargeRequestBytes(call, -call.requestBytes)
+	call.unreadBody = nil
 	if call.stream != nil {
 		call.stream.cancel()
 	}
@@ -207,7 +213,7 @@ func (c *conn) flush() {
 		n := w.TryWrite(c.buf)
 		c.server.bytesSent.Add(uint64(n))
 		c.buf = c.buf[:copy(c.buf, c.buf[n:])]
-		c.fillOutput()
+		c.fillWriteBuffer()
 	}
 	c.flushSoon()
 }
@@ -219,7 +225,7 @@ func (c *conn) flushSoon() {
 	case c.writing || c.state == stateClosed:
 	case len(c.buf) > 0:
 		c.writing = true
-		go c.write()
+		go c.writeLoop()
 	default:
 		c.onOutputEmpty()
 	}
@@ -228,20 +234,20 @@ func (c *conn) flushSoon() {
 // onOutputEmpty runs when the output buffer is empty. It frees large buffers. If the connection is
 // shutting down and has no calls left, it is also allowed to close.
 func (c *conn) onOutputEmpty() {
-	if len(c.ready) == 0 {
-		c.buf, c.spare = c.shrink(c.buf), c.shrink(c.spare)
+	if len(c.readyCalls) == 0 {
+		c.buf, c.spareBuf = c.releaseLargeBuffer(c.buf), c.releaseLargeBuffer(c.spareBuf)
 	}
 	c.closeIfDrained()
 }
 
-// write writes the buffer until it is empty. It runs on its own goroutine because it may block on
-// the socket, and is called without mu.
-func (c *conn) write() {
+// writeLoop writes the buffer until it is empty. It runs on its own goroutine because it may block
+// on the socket, and is called without mu.
+func (c *conn) writeLoop() {
 	runtime.Gosched() // let runnable handlers add their messages first
 	c.mu.Lock()
 	for len(c.buf) > 0 {
 		b := c.buf
-		c.buf = c.spare[:0]
+		c.buf = c.spareBuf[:0]
 		c.spaceFreed.Broadcast()
 		c.mu.Unlock()
 		n, err := c.socket.Write(b)
@@ -251,8 +257,8 @@ func (c *conn) write() {
 			return
 		}
 		c.mu.Lock()
-		c.spare = b
-		c.fillOutput()
+		c.spareBuf = b
+		c.fillWriteBuffer()
 	}
 	c.writing = false
 	c.onOutputEmpty()

@@ -33,49 +33,51 @@ type Starter func(call *Call, request []byte) bool
 // connection.
 type Server struct {
 	opt                      Options
-	methods                  map[string]*method // by path: /package.Service/Method
-	http                     http.Handler       // nil if only gRPC is served
+	methods                  map[string]*registeredMethod // by path: /package.Service/Method
+	httpHandler              http.Handler                 // nil if only gRPC is served
 	bytesReceived, bytesSent atomic.Uint64
 
-	mu      sync.Mutex
-	conns   map[*conn]struct{}
-	stopped bool
-	serving sync.WaitGroup
+	mu             sync.Mutex
+	conns          map[*conn]struct{}
+	stopped        bool
+	connGoroutines sync.WaitGroup
 }
 
-// method is a registered method, with either a unary or a streaming handler.
-type method struct {
-	path    string
-	service any
-	unary   grpc.MethodHandler
-	stream  *grpc.StreamDesc
-	start   Starter
+// registeredMethod is a registered method, with either a unary or a streaming handler.
+type registeredMethod struct {
+	path          string
+	service       any
+	unaryHandler  grpc.MethodHandler
+	streamDesc    *grpc.StreamDesc
+	inlineStarter Starter
 }
 
 // NewServer returns a server without services.
 func NewServer(opt Options) *Server {
-	return &Server{opt: opt, methods: map[string]*method{}, conns: map[*conn]struct{}{}}
+	return &Server{opt: opt, methods: map[string]*registeredMethod{}, conns: map[*conn]struct{}{}}
 }
 
 // RegisterService implements grpc.ServiceRegistrar.
 func (s *Server) RegisterService(desc *grpc.ServiceDesc, service any) {
-	add := func(name string, m *method) {
+	add := func(name string, m *registeredMethod) {
 		m.path, m.service = "/"+desc.ServiceName+"/"+name, service
 		s.methods[m.path] = m
 	}
 	for _, m := range desc.Methods {
-		add(m.MethodName, &method{unary: m.Handler})
+		add(m.MethodName, &registeredMethod{unaryHandler: m.Handler})
 	}
 	for _, m := range desc.Streams {
-		add(m.StreamName, &method{stream: &m})
+		add(m.StreamName, &registeredMethod{streamDesc: &m})
 	}
 }
 
 // RegisterStarter sets the Starter of a unary method, which must already be registered.
-func (s *Server) RegisterStarter(path string, start Starter) { s.methods[path].start = start }
+func (s *Server) RegisterStarter(path string, start Starter) {
+	s.methods[path].inlineStarter = start
+}
 
 // HandleHTTP sets the handler for all requests that are not gRPC.
-func (s *Server) HandleHTTP(h http.Handler) { s.http = h }
+func (s *Server) HandleHTTP(h http.Handler) { s.httpHandler = h }
 
 // Traffic returns the total number of bytes received and sent on all connections.
 func (s *Server) Traffic() (received, sent uint64) {
@@ -93,9 +95,9 @@ func (s *Server) ServeConn(socket net.Conn, first []byte) {
 		return
 	}
 	s.conns[c] = struct{}{}
-	s.serving.Add(1)
+	s.connGoroutines.Add(1)
 	s.mu.Unlock()
-	defer s.serving.Done()
+	defer s.connGoroutines.Done()
 
 	c.serve()
 
@@ -127,5 +129,5 @@ func (s *Server) stop(end func(*conn)) {
 		go end(c) // closing a TLS connection can block on the client
 	}
 	s.mu.Unlock()
-	s.serving.Wait()
+	s.connGoroutines.Wait()
 }

@@ -163,7 +163,7 @@ func TestCallsOfAllSizesShareAConnection(t *testing.T) {
 
 func TestErrorsAndMetadataArriveUnchanged(t *testing.T) {
 	c := newEchoes().dial(t)
-	for _, text := range []string{" 100% größer\n ", strings.Repeat("ü", 2*frameBytes)} {
+	for _, text := range []string{" 100% größer\n ", strings.Repeat("ü", 2*maxFrameBytes)} {
 		_, err := ask(t.Context(), c, "Fail", []byte(text))
 		require.ErrorIs(t, err, status.Error(codes.NotFound, text))
 		var header, trailer metadata.MD

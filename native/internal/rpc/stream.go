@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// stream implements grpc.ServerStream for a call that a handler serves.
-type stream struct {
+// serverStream implements grpc.ServerStream for a call that a handler serves.
+type serverStream struct {
 	call   *Call
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -22,13 +22,13 @@ type stream struct {
 	header, trailer metadata.MD // guarded by the connection's mu
 }
 
-// newStream creates the stream for a call. The caller holds the connection's mu.
-func newStream(call *Call) *stream {
-	s := &stream{call: call}
-	if call.plain != nil || call.method.stream != nil {
+// newServerStream creates the stream for a call. The caller holds the connection's mu.
+func newServerStream(call *Call) *serverStream {
+	s := &serverStream{call: call}
+	if call.httpResponse != nil || call.method.streamDesc != nil {
 		s.readable, s.writable = make(chan struct{}, 1), make(chan struct{}, 1)
 	}
-	ctx := metadata.NewIncomingContext(call.conn.ctx, toMetadata(call.fields))
+	ctx := metadata.NewIncomingContext(call.conn.ctx, toMetadata(call.metadata))
 	ctx = grpc.NewContextWithServerTransportStream(ctx, transportStream{s})
 	if call.deadline.IsZero() {
 		s.ctx, s.cancel = context.WithCancel(ctx)
@@ -39,25 +39,25 @@ func newStream(call *Call) *stream {
 	return s
 }
 
-func signal(token chan struct{}) {
+func signalNonBlocking(token chan struct{}) {
 	select {
 	case token <- struct{}{}:
 	default:
 	}
 }
 
-func (s *stream) serveUnary(request []byte) {
+func (s *serverStream) serveUnary(request []byte) {
 	server, m := s.call.conn.server, s.call.method
-	decode := func(v any) error { return server.decode(request, v) }
-	s.call.Answer(m.unary(m.service, s.ctx, decode, server.opt.Unary))
+	decode := func(v any) error { return server.decodeMessage(request, v) }
+	s.call.Answer(m.unaryHandler(m.service, s.ctx, decode, server.opt.Unary))
 	s.call.Flush()
 }
 
-func (s *stream) serveStream() {
+func (s *serverStream) serveStream() {
 	c, m := s.call.conn, s.call.method
 	err := c.server.opt.Stream(m.service, s, &grpc.StreamServerInfo{FullMethod: m.path,
-		IsClientStream: m.stream.ClientStreams, IsServerStream: m.stream.ServerStreams,
-	}, m.stream.Handler)
+		IsClientStream: m.streamDesc.ClientStreams, IsServerStream: m.streamDesc.ServerStreams,
+	}, m.streamDesc.Handler)
 	s.cancel() // stop any goroutines that the handler left running
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,11 +66,11 @@ func (s *stream) serveStream() {
 }
 
 // Context implements grpc.ServerStream.
-func (s *stream) Context() context.Context { return s.ctx }
+func (s *serverStream) Context() context.Context { return s.ctx }
 
-// await releases the connection's mu, waits for a signal on token or for the call to end, and locks
-// mu again.
-func (s *stream) await(token chan struct{}) {
+// awaitSignal releases the connection's mu, waits for a signal on token or for the call to end, and
+// locks mu again.
+func (s *serverStream) awaitSignal(token chan struct{}) {
 	s.call.conn.mu.Unlock()
 	defer s.call.conn.mu.Lock()
 	select {
@@ -80,24 +80,24 @@ func (s *stream) await(token chan struct{}) {
 }
 
 // SendMsg implements grpc.ServerStream. It first waits until the previous message has been sent.
-func (s *stream) SendMsg(v any) error {
+func (s *serverStream) SendMsg(v any) error {
 	call, c := s.call, s.call.conn
-	parts, err := c.server.encode(v)
+	parts, err := c.server.encodeMessage(v)
 	if err != nil {
 		return err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for ; s.ctx.Err() == nil; s.await(s.writable) {
-		if call.message.left == 0 {
-			if !c.holdAnswer(call, parts) {
+	for ; s.ctx.Err() == nil; s.awaitSignal(s.writable) {
+		if call.outgoing.unsentBytes == 0 {
+			if !c.chargeResponseBytes(call, parts) {
 				parts.Free()
-				return errManyAnswers
+				return errResponseMemoryLimit
 			}
-			call.message.set(parts)
-			c.send(call)
+			call.outgoing.setParts(parts)
+			c.sendMessage(call)
 			// Waiting for more messages pays only while the write would be short.
-			if len(c.buf) >= frameBytes {
+			if len(c.buf) >= maxFrameBytes {
 				c.flush()
 			} else {
 				c.flushSoon()
@@ -110,7 +110,7 @@ func (s *stream) SendMsg(v any) error {
 }
 
 // RecvMsg implements grpc.ServerStream.
-func (s *stream) RecvMsg(v any) error {
+func (s *serverStream) RecvMsg(v any) error {
 	m, err := s.receive()
 	if err != nil {
 		return err
@@ -119,41 +119,41 @@ func (s *stream) RecvMsg(v any) error {
 	if err != nil {
 		return err
 	}
-	return s.call.conn.server.decode(content, v)
+	return s.call.conn.server.decodeMessage(content, v)
 }
 
-func (s *stream) receive() (message, error) {
+func (s *serverStream) receive() (grpcMessage, error) {
 	call, c := s.call, s.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for ; s.ctx.Err() == nil; s.await(s.readable) {
-		m, rest, err := cutMessage(call.body, c.server.opt.MaxMessageBytes)
+	for ; s.ctx.Err() == nil; s.awaitSignal(s.readable) {
+		m, rest, err := splitFirstMessage(call.unreadBody, c.server.opt.MaxMessageBytes)
 		switch {
 		case err != nil:
 			return m, err
 		case m.data != nil:
-			c.consume(call, len(call.body)-len(rest))
+			c.consumeBody(call, len(call.unreadBody)-len(rest))
 			return m, nil
-		case call.requestDone && len(call.body) > 0:
+		case call.requestDone && len(call.unreadBody) > 0:
 			return m, status.Error(codes.Internal, "grpc: the stream ends with a partial message")
 		case call.requestDone:
 			return m, io.EOF
 		}
 	}
-	return message{}, Status(s.ctx.Err()).Err()
+	return grpcMessage{}, Status(s.ctx.Err()).Err()
 }
 
 // SetHeader implements grpc.ServerStream.
-func (s *stream) SetHeader(md metadata.MD) error { return s.addHeader(md, false) }
+func (s *serverStream) SetHeader(md metadata.MD) error { return s.addHeader(md, false) }
 
 // SendHeader implements grpc.ServerStream.
-func (s *stream) SendHeader(md metadata.MD) error { return s.addHeader(md, true) }
+func (s *serverStream) SendHeader(md metadata.MD) error { return s.addHeader(md, true) }
 
-func (s *stream) addHeader(md metadata.MD, send bool) error {
+func (s *serverStream) addHeader(md metadata.MD, send bool) error {
 	c := s.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s.call.headersSent || s.call.removed.Load() {
+	if s.call.headersSent || s.call.removedFromConn.Load() {
 		return status.Error(codes.Internal, "grpc: headers were already sent or the call has ended")
 	}
 	if s.header = metadata.Join(s.header, md); send {
@@ -164,7 +164,7 @@ func (s *stream) addHeader(md metadata.MD, send bool) error {
 }
 
 // SetTrailer implements grpc.ServerStream.
-func (s *stream) SetTrailer(md metadata.MD) {
+func (s *serverStream) SetTrailer(md metadata.MD) {
 	s.call.conn.mu.Lock()
 	defer s.call.conn.mu.Unlock()
 	s.trailer = metadata.Join(s.trailer, md)
@@ -172,13 +172,13 @@ func (s *stream) SetTrailer(md metadata.MD) {
 
 // transportStream implements grpc.ServerTransportStream, which grpc.Method and grpc.SetHeader look
 // up in the context.
-type transportStream struct{ *stream }
+type transportStream struct{ *serverStream }
 
 // Method implements grpc.ServerTransportStream.
 func (s transportStream) Method() string { return s.call.method.path }
 
 // SetTrailer implements grpc.ServerTransportStream.
 func (s transportStream) SetTrailer(md metadata.MD) error {
-	s.stream.SetTrailer(md)
+	s.serverStream.SetTrailer(md)
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 
 // The receiver stalls, so that some frames are only partly written. Pings and large messages, which
 // go through the WebSocket library, must not corrupt or overtake those frames.
-func TestDirectWritesStayInOrderWithWebSocketWrites(t *testing.T) {
+func TestRawFrameWritesStayInOrderWithWebSocketLibraryWrites(t *testing.T) {
 	often := func(_ *Hello, c *Config) { c.PingEvery = time.Millisecond }
 	a, b := newNode(t, 1, often), newNode(t, 2, often)
 	require.NoError(t, a.Connect(2, b.url()))
@@ -36,7 +36,7 @@ func TestDirectWritesStayInOrderWithWebSocketWrites(t *testing.T) {
 		waitUntil(t, "all so far", func() bool { return len(b.received()) == len(want) })
 		send(fragmentBytes<<(i%4) - i)
 	}
-	send(5 * directBytes)
+	send(5 * maxRawFrameBytes)
 	waitUntil(t, "all", func() bool { return len(b.received()) == len(want) })
 	for i, got := range b.received() {
 		require.True(t, got == want[i], "message %d", i)

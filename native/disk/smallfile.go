@@ -16,7 +16,7 @@ func (l *Log) WriteFile(name string, b []byte) error {
 	}
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
-	return l.replaceSmall(name, b)
+	return l.replaceSmallFile(name, b)
 }
 
 // RemoveFile durably removes a small file from the log's directory.

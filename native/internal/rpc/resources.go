@@ -17,15 +17,15 @@ const (
 	// maxConnMemory limits the memory of a connection's requests and, separately, of its unsent
 	// responses. A single message is always allowed, whatever its size.
 	maxConnMemory = 256 << 20
-	// expiryGrace is the grace period after a call's deadline. It gives the handler time to report
-	// a more precise outcome, and limits how often the calls are scanned for expiry.
-	expiryGrace = 100 * time.Millisecond
+	// deadlineGracePeriod is the grace period after a call's deadline. It gives the handler time to
+	// report a more precise outcome, and limits how often the calls are scanned for expiry.
+	deadlineGracePeriod = 100 * time.Millisecond
 )
 
 var (
-	errManyRequests = status.Error(codes.ResourceExhausted,
+	errRequestMemoryLimit = status.Error(codes.ResourceExhausted,
 		"synod: the requests on this connection use too much memory; this one was not executed")
-	errManyAnswers = status.Error(codes.ResourceExhausted,
+	errResponseMemoryLimit = status.Error(codes.ResourceExhausted,
 		"synod: the response was dropped because too many others on this connection are unread; "+
 			"a write may have taken effect")
 )
@@ -34,18 +34,18 @@ var (
 // store. It does not count toward the connection's memory limit.
 type Shared struct{ mem.SliceBuffer }
 
-// usage tracks the memory and the deadlines of a connection's calls.
-type usage struct {
-	requestBytes int
-	answers      Unsent
+// connResources tracks the memory and the deadlines of a connection's calls.
+type connResources struct {
+	requestBytes    int
+	unsentResponses Unsent
 
-	expiry    *time.Timer
-	expiresAt time.Time // zero if the timer is not set
+	deadlineTimer *time.Timer
+	nextDeadline  time.Time // zero if the timer is not set
 }
 
-// holdRequest adds bytes, which may be negative, to the memory of a call's request. It reports
-// whether the connection is still within its limit.
-func (u *usage) holdRequest(call *Call, bytes int) bool {
+// chargeRequestBytes adds bytes, which may be negative, to the memory of a call's request. It
+// reports whether the connection is still within its limit.
+func (u *connResources) chargeRequestBytes(call *Call, bytes int) bool {
 	call.requestBytes += bytes
 	u.requestBytes += bytes
 	return u.requestBytes <= maxConnMemory || u.requestBytes == call.requestBytes
@@ -59,8 +59,8 @@ type Unsent struct{ bytes int }
 func (u *Unsent) Hold(bytes int) error {
 	// Always allow small responses. They use less memory than the call itself, and must not fail
 	// because of another call's large response.
-	if bytes > frameBytes/16 && u.bytes > 0 && u.bytes+bytes > maxConnMemory {
-		return errManyAnswers
+	if bytes > maxFrameBytes/16 && u.bytes > 0 && u.bytes+bytes > maxConnMemory {
+		return errResponseMemoryLimit
 	}
 	u.bytes += bytes
 	return nil
@@ -85,40 +85,40 @@ func (call *Call) Reserve(bytes int) error {
 	c := call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	err := c.answers.Hold(bytes)
+	err := c.unsentResponses.Hold(bytes)
 	if err == nil {
-		call.reserved = bytes
+		call.reservedBytes = bytes
 	}
 	return err
 }
 
-// holdAnswer accounts for the message that a call is about to send. It reports false, and counts
-// nothing, if the message would exceed the connection's limit.
-func (u *usage) holdAnswer(call *Call, parts mem.BufferSlice) bool {
+// chargeResponseBytes accounts for the message that a call is about to send. It reports false, and
+// counts nothing, if the message would exceed the connection's limit.
+func (u *connResources) chargeResponseBytes(call *Call, parts mem.BufferSlice) bool {
 	bytes := OwnBytes(parts)
-	if u.answers.Hold(bytes) != nil {
+	if u.unsentResponses.Hold(bytes) != nil {
 		return false
 	}
-	call.answerBytes = bytes
+	call.responseBytes = bytes
 	return true
 }
 
-func (u *usage) releaseAnswer(call *Call) {
-	u.answers.Release(call.answerBytes)
-	call.answerBytes = 0
+func (u *connResources) releaseResponseBytes(call *Call) {
+	u.unsentResponses.Release(call.responseBytes)
+	call.responseBytes = 0
 }
 
-// watchDeadline arranges for expire to run shortly after deadline. All calls on the connection
-// share one timer.
-func (c *conn) watchDeadline(deadline time.Time) {
-	if deadline.IsZero() || !c.expiresAt.IsZero() && !deadline.Before(c.expiresAt) {
+// armDeadlineTimer arranges for expireCalls to run shortly after deadline. All calls on the
+// connection share one timer.
+func (c *conn) armDeadlineTimer(deadline time.Time) {
+	if deadline.IsZero() || !c.nextDeadline.IsZero() && !deadline.Before(c.nextDeadline) {
 		return
 	}
-	c.expiresAt = deadline
-	if wait := min(time.Until(deadline), time.Hour) + expiryGrace; c.expiry == nil {
-		c.expiry = time.AfterFunc(wait, c.expireCalls)
+	c.nextDeadline = deadline
+	if wait := min(time.Until(deadline), time.Hour) + deadlineGracePeriod; c.deadlineTimer == nil {
+		c.deadlineTimer = time.AfterFunc(wait, c.expireCalls)
 	} else {
-		c.expiry.Reset(wait)
+		c.deadlineTimer.Reset(wait)
 	}
 }
 
@@ -127,7 +127,7 @@ func (c *conn) expireCalls() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var next time.Time
-	overdue := time.Now().Add(-expiryGrace / 2)
+	overdue := time.Now().Add(-deadlineGracePeriod / 2)
 	for _, call := range c.calls {
 		switch at := call.deadline; {
 		case at.IsZero():
@@ -135,13 +135,14 @@ func (c *conn) expireCalls() {
 			if next.IsZero() || at.Before(next) {
 				next = at
 			}
-		case call.message.left > 0 || call.plain != nil: // a status cannot follow a partial message
-			c.resetStream(call.id, http2.ErrCodeCancel)
+		// A status cannot follow a partial message.
+		case call.outgoing.unsentBytes > 0 || call.httpResponse != nil:
+			c.resetStream(call.streamID, http2.ErrCodeCancel)
 		default:
 			c.finishCall(call, Status(context.DeadlineExceeded).Err())
 		}
 	}
-	c.expiresAt = time.Time{}
-	c.watchDeadline(next)
+	c.nextDeadline = time.Time{}
+	c.armDeadlineTimer(next)
 	c.flush()
 }

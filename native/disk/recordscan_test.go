@@ -21,28 +21,29 @@ func (f *countedFile) ReadAt(b []byte, at int64) (int, error) {
 }
 
 func TestScanFindsAnIntactRecordAmongFalseFramesInLinearTime(t *testing.T) {
-	const size, tail = 8 * windowBytes, 100
+	const size, tail = 8 * readWindowBytes, 100
 	le := binary.LittleEndian
 	// Place the intact record before, across and after the end of the first read.
-	for at := tail + windowBytes - frameBytes - 2; at < tail+windowBytes+2; at++ {
-		file, s := &countedFile{data: make([]byte, size)}, &segment{first: 1, size: size, salt: 7}
+	for at := tail + readWindowBytes - frameHeaderBytes - 2; at < tail+readWindowBytes+2; at++ {
+		file := &countedFile{data: make([]byte, size)}
+		s := &segment{firstLSN: 1, size: size, crcSalt: 7}
 		frame := func(off, length int) []byte {
 			le.PutUint32(file.data[off+4:], uint32(length))
 			le.PutUint64(file.data[off+8:], 1000)
-			return file.data[off : off+frameBytes+length]
+			return file.data[off : off+frameHeaderBytes+length]
 		}
 		for off := blockBytes; off < size/2; off += blockBytes {
 			frame(off, size/2)
 		}
 		b := frame(at, at)
-		le.PutUint32(b, crc32.Update(s.salt, castagnoli, b[4:]))
-		require.True(t, frameCRCValid(b, s.salt))
+		le.PutUint32(b, crc32.Update(s.crcSalt, crc32cTable, b[4:]))
+		require.True(t, frameCRCValid(b, s.crcSalt))
 
-		r := replay{nextLSN: 999, off: tail, w: readWindow{file: file, size: size}}
-		found, err := r.leftovers(s)
+		r := logReplayer{nextLSN: 999, offset: tail, window: readWindow{file: file, fileSize: size}}
+		found, err := r.intactRecordsAfterGap(s)
 		require.NoError(t, err)
 		require.Len(t, found, 1)
-		require.EqualValues(t, at, found[0].off)
+		require.EqualValues(t, at, found[0].offset)
 		require.Less(t, file.read, 3*size)
 	}
 }

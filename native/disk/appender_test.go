@@ -12,17 +12,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestBufferedAndDirectIOWriteTheSameFile(t *testing.T) {
-	data := make([]byte, 2*paceBytes+5)
+func TestBufferedAndDirectIOProduceIdenticalFiles(t *testing.T) {
+	data := make([]byte, 2*snapshotWriteBytes+5)
 	rand.Read(data)
 	for _, buffered := range []bool{false, true} {
 		dir, _, err := openDir(t.TempDir(), buffered)
 		require.NoError(t, err)
-		for _, size := range []int{len(data), paceBytes, 1} {
-			a, err := newAppender(dir, "file")
+		for _, size := range []int{len(data), snapshotWriteBytes, 1} {
+			a, err := newFileAppender(dir, "file")
 			require.NoError(t, err)
 			for piece := range slices.Chunk(data[:size], 70_001) {
-				require.NoError(t, a.add(piece))
+				require.NoError(t, a.append(piece))
 			}
 			require.NoError(t, a.Sync())
 			require.NoError(t, a.Close())
@@ -49,8 +49,8 @@ func (f *failsOnce) Sync() error {
 }
 
 func TestSyncErrorDuringAWriteAlsoFailsTheNextSync(t *testing.T) {
-	f := pacedFile{File: &failsOnce{}}
-	_, err := f.WriteAt(make([]byte, syncBytes), 0)
+	f := periodicSyncFile{File: &failsOnce{}}
+	_, err := f.WriteAt(make([]byte, snapshotSyncBytes), 0)
 	require.ErrorIs(t, err, syscall.EIO)
 	require.ErrorIs(t, f.Sync(), syscall.EIO)
 }

@@ -76,7 +76,7 @@ func TestNodeIsNotReadyBeforeItJoinsACluster(t *testing.T) {
 	_, err = n.Do(t.Context(), nil)
 	require.ErrorIs(t, err, ErrNotReady)
 	require.ErrorIs(t, err, node.ErrNoLeader)
-	require.Equal(t, codes.Unavailable, status.Code(nodeError(err)))
-	require.ErrorContains(t, nodeError(err), "not ready: this node has not caught up")
-	require.NotContains(t, nodeError(err).Error(), "no leader")
+	require.Equal(t, codes.Unavailable, status.Code(nodeErrorToGRPC(err)))
+	require.ErrorContains(t, nodeErrorToGRPC(err), "not ready: this node has not caught up")
+	require.NotContains(t, nodeErrorToGRPC(err).Error(), "no leader")
 }

@@ -104,7 +104,7 @@ func TestMalformedHeadersEndOnlyTheirStream(t *testing.T) {
 	require.EqualValues(t, abc, next[*http2.DataFrame](t, f).Data())
 }
 
-func TestGzipIsAcceptedUpToTheLargestMessage(t *testing.T) {
+func TestGzipRequestsAreAcceptedUpToTheMessageSizeLimit(t *testing.T) {
 	//lint:ignore SA1019 Registering gzip for the whole process would hide a missing decoder.
 	c := newEchoes().dial(t, grpc.WithCompressor(grpc.NewGZIPCompressor()))
 	for _, size := range []int{0, 3, largest} {

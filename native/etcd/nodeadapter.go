@@ -16,28 +16,28 @@ import (
 )
 
 // FromNode adapts n for use with NewServer and Register. Each member's ID is its node number.
-func FromNode(n *node.Node) Node { return replica{n} }
+func FromNode(n *node.Node) Node { return nodeAdapter{n} }
 
-// replica implements Node by translating a node's status and membership changes into etcd's terms.
-// Commands and reads go directly to the embedded node.
-type replica struct{ *node.Node }
+// nodeAdapter implements Node by translating a node's status and membership changes into etcd's
+// terms. Commands and reads go directly to the embedded node.
+type nodeAdapter struct{ *node.Node }
 
 // Promote implements Node.
-func (r replica) Promote(ctx context.Context, id uint64) error {
+func (r nodeAdapter) Promote(ctx context.Context, id uint64) error {
 	return r.changeMembers(ctx, node.Promote, id)
 }
 
 // Remove implements Node.
-func (r replica) Remove(ctx context.Context, id uint64) error {
+func (r nodeAdapter) Remove(ctx context.Context, id uint64) error {
 	return r.changeMembers(ctx, node.Remove, id)
 }
 
 // Lead implements Node.
-func (r replica) Lead(ctx context.Context, id uint64) error {
+func (r nodeAdapter) Lead(ctx context.Context, id uint64) error {
 	return r.changeMembers(ctx, node.Lead, id)
 }
 
-func (r replica) changeMembers(ctx context.Context, op node.Op, id uint64) error {
+func (r nodeAdapter) changeMembers(ctx context.Context, op node.Op, id uint64) error {
 	// Clients may send any 64-bit ID. Truncated to a node number, 257 would remove node 1.
 	if id == 0 || id >= paxos.MaxNodes {
 		return ErrNoMember
@@ -52,11 +52,11 @@ func (r replica) changeMembers(ctx context.Context, op node.Op, id uint64) error
 	return err
 }
 
-func (r replica) scaleTimeout(wait time.Duration) time.Duration {
+func (r nodeAdapter) scaleTimeout(wait time.Duration) time.Duration {
 	return base.ScaleTimeout(wait, r.ElectionTimeout())
 }
 
-func withoutMembers(s *node.Status) Status {
+func statusWithoutMembers(s *node.Status) Status {
 	out := Status{
 		ClusterID: binary.BigEndian.Uint64(s.Cluster[:]),
 		MemberID:  uint64(s.Node), Ballot: s.Term,
@@ -72,9 +72,9 @@ func withoutMembers(s *node.Status) Status {
 }
 
 // Status implements Node.
-func (r replica) Status() Status {
+func (r nodeAdapter) Status() Status {
 	s := r.Node.Status()
-	out := withoutMembers(&s)
+	out := statusWithoutMembers(&s)
 	for _, m := range s.Members {
 		if m.Witness || m.Node == s.Node && s.Removed {
 			continue // tools expect every listed member to serve a store

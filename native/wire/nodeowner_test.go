@@ -49,12 +49,12 @@ func TestSecondProcessWithTheSameDiskIsExcludedWhenAPeerDialsIt(t *testing.T) {
 }
 
 // When a machine dies, the connections of its process still look alive to the other end.
-func TestRestartIsNotTakenForASecondProcess(t *testing.T) {
-	soon(t, 2*claimPingTimeout, func() time.Duration {
+func TestRestartedPeerIsNotMistakenForADuplicateProcess(t *testing.T) {
+	soon(t, 2*duplicateCheckTimeout, func() time.Duration {
 		b := newNode(t, 1, nil)
 		h := helloOf(0)
 		h.Version, h.Incarnation = Version, 1
-		dead, err := dial(context.Background(), b.url(), DialOptions{}, protocols)
+		dead, err := dial(context.Background(), b.url(), DialOptions{}, subprotocols)
 		require.NoError(t, err)
 		defer dead.Cut()
 		require.NoError(t, dead.Write(h.AppendTo(nil), false))
@@ -74,7 +74,7 @@ func TestRestartIsNotTakenForASecondProcess(t *testing.T) {
 func TestDuplicateProcessOnProtocol2IsRefusedWhileTheFirstIsConnected(t *testing.T) {
 	b := newNode(t, 1, nil)
 	first, second := newNode(t, 0, nil), newNode(t, 0, nil)
-	first.protocols, second.protocols = nil, nil
+	first.subprotocols, second.subprotocols = nil, nil
 	connect(t, first, 1, b)
 	connect(t, b, 0, first)
 	require.NoError(t, second.Connect(1, b.url()))

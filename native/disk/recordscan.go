@@ -1,0 +1,125 @@
+package disk
+
+import (
+	"cmp"
+	"encoding/binary"
+	"hash/crc32"
+	"slices"
+)
+
+// A recordCandidate is a record, or a byte sequence that looks like one, that lies after the point
+// where replay could not read the next record of a segment. That point is called the break.
+type recordCandidate struct {
+	frameHeader
+	offset int64
+	// If this record is intact, this is the CRC of all bytes from the first unreadable record to
+	// the end of this one.
+	expectedCRC uint32
+}
+
+func (l recordCandidate) endOffset() int64 { return l.offset + frameHeaderBytes + int64(l.length) }
+
+// intactRecordsAfterGap returns the intact records of s that come after the first unreadable
+// record, in file order.
+//
+// A reused segment file contains thousands of places that look like the header of a record many
+// megabytes long, and reading each candidate would take minutes. However, the CRC of a byte range
+// can be derived from the running CRCs at its start and at its end, so two passes check all
+// candidates.
+func (r *logReplayer) intactRecordsAfterGap(s *segment) ([]recordCandidate, error) {
+	found, err := r.scanRecordCandidates(s)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(found, func(a, b recordCandidate) int {
+		return cmp.Compare(a.endOffset(), b.endOffset())
+	})
+	whole, sum, off := found[:0], uint32(0), r.offset
+	for _, l := range found {
+		for off < l.endOffset() {
+			n := min(l.endOffset(), roundDownToBlock(off)+blockBytes) - off
+			b, err := r.window.bytesAt(off, int(n))
+			if err != nil {
+				return nil, err
+			}
+			sum, off = crc32.Update(sum, crc32cTable, b), off+n
+		}
+		if sum == l.expectedCRC {
+			whole = append(whole, l)
+		}
+	}
+	slices.SortFunc(whole, func(a, b recordCandidate) int {
+		return cmp.Compare(a.offset, b.offset)
+	})
+	return whole, nil
+}
+
+// scanRecordCandidates returns everything that looks like a record header from r.offset on, where
+// replay could not read the next record. It also notes the newest trailer that it passes.
+func (r *logReplayer) scanRecordCandidates(s *segment) (found []recordCandidate, err error) {
+	const crcBytes = 4 // size of a frame's CRC field, which the CRC does not cover
+	sum := uint32(0)   // running CRC of the bytes from r.offset up to off
+	for off := r.offset; off+frameHeaderBytes < s.size; {
+		toBlockEnd := int(roundDownToBlock(off) + readWindowBytes - off)
+		b, err := r.window.bytesAt(off, toBlockEnd)
+		if err != nil || len(b) < frameHeaderBytes {
+			return found, err
+		}
+		for at := int(roundUpToBlock(off) - off); at < len(b); at += blockBytes {
+			if t := decodeBatchTrailer(b[at:], s.crcSalt); t.LSN > r.newestTrailer.LSN {
+				r.newestTrailer = t
+			}
+		}
+		for len(b) >= frameHeaderBytes {
+			at, ok := findFrameOffset(b, r.nextLSN, uint64(s.size))
+			if !ok {
+				at = len(b) - frameHeaderBytes
+			} else if f := decodeFrameHeader(b[at:]); f.isPlausible(s, off+int64(at)) {
+				before := crc32.Update(sum, crc32cTable, b[:at+crcBytes])
+				own := binary.LittleEndian.Uint32(b[at:])
+				found = append(found, recordCandidate{frameHeader: f, offset: off + int64(at),
+					expectedCRC: own ^ shiftCRC(before^s.crcSalt,
+						frameHeaderBytes-crcBytes+f.length)})
+			}
+			sum = crc32.Update(sum, crc32cTable, b[:at+1])
+			b, off = b[at+1:], off+int64(at+1)
+		}
+	}
+	return found, nil
+}
+
+// findFrameOffset returns the first offset in b that could hold a frame with an LSN in [from,
+// from+n). from must not be 0.
+func findFrameOffset(b []byte, from, n uint64) (at int, found bool) {
+	for i := 0; i+frameHeaderBytes <= len(b); i++ {
+		lsn := binary.LittleEndian.Uint64(b[i+8:])
+		if lsn-from < n {
+			return i, true
+		}
+		if lsn == 0 && i+24 <= len(b) && binary.LittleEndian.Uint64(b[i+16:]) == 0 {
+			i += 8 // skip quickly over zeros, which fill a new file
+		}
+	}
+	return 0, false
+}
+
+// shiftCRC returns the XOR of two CRCs of the same n bytes, given the XOR d of their initial
+// values. The result is d times x^(8n), modulo the CRC polynomial.
+func shiftCRC(d uint32, n int) uint32 {
+	for power := uint32(1) << (31 - 8); n > 0; n, power = n/2, multiplyModCRCPoly(power, power) {
+		if n%2 == 1 {
+			d = multiplyModCRCPoly(d, power)
+		}
+	}
+	return d
+}
+
+// multiplyModCRCPoly multiplies two polynomials modulo the CRC-32C polynomial. The highest bit
+// represents x^0.
+func multiplyModCRCPoly(a, b uint32) (product uint32) {
+	for ; a != 0; a <<= 1 {
+		product ^= b * (a >> 31)
+		b = b>>1 ^ crc32.Castagnoli*(b&1)
+	}
+	return product
+}

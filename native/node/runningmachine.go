@@ -1,0 +1,46 @@
+package node
+
+import (
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// runningStateMachine is the state machine of a running node. It adds the methods that the replay
+// of a stopped node's directory does not need.
+type runningStateMachine struct {
+	*stateMachine
+	node            *Node
+	maxFeatureLevel uint16 // the highest supported feature level
+}
+
+var _ interface {
+	base.QuickMachine
+	base.NoteSharer
+	base.SpaceLimiter
+	base.DivergenceHandler
+} = (*runningStateMachine)(nil)
+
+// Format implements base.Codec.
+func (m *runningStateMachine) Format() base.Format {
+	f := storeFormat
+	f.Level = m.maxFeatureLevel
+	return f
+}
+
+// Note implements base.NoteSharer.
+func (m *runningStateMachine) Note(downtime paxos.Time) []byte {
+	return m.leaseClock.encodeRenewalAges(m.cfg.Now(), downtime)
+}
+
+// OnNote implements base.NoteSharer.
+func (m *runningStateMachine) OnNote(note []byte) {
+	m.leaseClock.receiveRenewalAges(m.cfg.Now(), note)
+}
+
+// RefuseForSpace implements base.SpaceLimiter.
+func (m *runningStateMachine) RefuseForSpace(command []byte) []byte {
+	return m.node.refuseIfAddsData(command)
+}
+
+// OnDiverged implements base.DivergenceHandler.
+func (m *runningStateMachine) OnDiverged(nodes paxos.NodeSet) { m.node.onStoresDiverged(nodes) }

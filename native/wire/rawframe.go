@@ -1,0 +1,156 @@
+package wire
+
+import (
+	"bufio"
+	"crypto/subtle"
+	"encoding/binary"
+	"io"
+	"math"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+)
+
+// The WebSocket library notifies its own goroutine of every read and write, six times per message,
+// which costs more than all the other work that a node does for a command. The most common kind of
+// frame therefore bypasses the library: an unfragmented binary message of at most maxRawFrameBytes,
+// sent by the dialing end. Its layout is:
+//
+//	0x82 | 0x80 + length, or + 126 and two bytes, or + 127 and eight | key (4) | message ^ key
+
+const (
+	maxRawFrameBytes = DefaultFrameBytes
+	// fastLinkBytesPerSecond is the link speed, in bytes per second, above which a message of
+	// maxRawFrameBytes does not delay pings noticeably.
+	fastLinkBytesPerSecond = 32 << 20
+
+	finalBinaryFrame   = 0x82
+	frameMaskBit       = 0x80
+	payloadLen16Marker = 126
+	payloadLen64Marker = 127
+	maskKeyBytes       = 4
+)
+
+// appendWebSocketFrame appends the WebSocket frame of a message.
+func appendWebSocketFrame(dst, msg []byte) []byte {
+	switch n := len(msg); {
+	case n < payloadLen16Marker:
+		dst = append(dst, finalBinaryFrame, frameMaskBit|byte(n))
+	case n <= math.MaxUint16:
+		dst = append(dst, finalBinaryFrame, frameMaskBit|payloadLen16Marker, byte(n>>8), byte(n))
+	default:
+		dst = append(dst, finalBinaryFrame, frameMaskBit|payloadLen64Marker)
+		dst = binary.BigEndian.AppendUint64(dst, uint64(n))
+	}
+	key := rand.Uint32() // Go's global generator is ChaCha8, seeded by the operating system
+	dst = append(binary.LittleEndian.AppendUint32(dst, key), msg...)
+	applyWebSocketMask(dst[len(dst)-len(msg):], key)
+	return dst
+}
+
+// applyWebSocketMask applies the WebSocket XOR mask to b in place. Applying it twice restores the
+// original.
+func applyWebSocketMask(b []byte, key uint32) {
+	var keys [512]byte
+	for i := 0; i < min(len(keys), len(b)); i += maskKeyBytes {
+		binary.LittleEndian.PutUint32(keys[i:], key)
+	}
+	for len(b) > 0 {
+		b = b[subtle.XORBytes(b, b, keys[:]):]
+	}
+}
+
+// rawFrameReader is the network connection under the WebSocket library on the accepting end. It
+// never lets the library read past the end of the current frame, so that readMessage can read the
+// next frame directly.
+type rawFrameReader struct {
+	net.Conn
+	mu             sync.Mutex // the library also reads while it closes the connection
+	buffered       *bufio.Reader
+	frameBytesLeft uint64 // unread bytes of the frame that the library is reading
+}
+
+// peekHeader waits for the next frame's header, and returns the header and the payload length
+// without consuming them.
+func (d *rawFrameReader) peekHeader() (header []byte, length uint64, err error) {
+	if header, err = d.buffered.Peek(2); err != nil {
+		return nil, 0, err
+	}
+	length, more, key := uint64(header[1]&^frameMaskBit), 0, 0
+	switch length {
+	case payloadLen16Marker:
+		length, more = 0, 2
+	case payloadLen64Marker:
+		length, more = 0, 8
+	}
+	if header[1]&frameMaskBit != 0 {
+		key = maskKeyBytes
+	}
+	if header, err = d.buffered.Peek(2 + more + key); err != nil {
+		return nil, 0, err
+	}
+	for _, b := range header[2 : 2+more] {
+		length = length<<8 | uint64(b)
+	}
+	return header, min(length, 1<<63), nil
+}
+
+// Read implements net.Conn.
+func (d *rawFrameReader) Read(b []byte) (int, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.frameBytesLeft == 0 {
+		header, length, err := d.peekHeader()
+		if err != nil {
+			return 0, err
+		}
+		d.frameBytesLeft = uint64(len(header)) + length
+	}
+	n, err := d.buffered.Read(b[:min(uint64(len(b)), d.frameBytesLeft)])
+	d.frameBytesLeft -= uint64(n)
+	return n, err
+}
+
+// readMessage waits for the next frame. If it is an unfragmented binary message within limit, it
+// consumes it and returns the message in buf or a larger buffer. It leaves all other frames to the
+// library.
+func (d *rawFrameReader) readMessage(buf []byte, limit int) (msg []byte, taken bool, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.frameBytesLeft > 0 {
+		return nil, false, nil
+	}
+	header, length, err := d.peekHeader()
+	if err != nil || header[0] != finalBinaryFrame || header[1]&frameMaskBit == 0 ||
+		length > uint64(min(limit, maxRawFrameBytes)) {
+		return nil, false, nil // on an error, the library will hit and report the same one
+	}
+	key := binary.LittleEndian.Uint32(header[len(header)-maskKeyBytes:])
+	_, _ = d.buffered.Discard(len(header)) // cannot fail, because the header is already buffered
+	msg = slices.Grow(buf[:0], int(length))[:length]
+	if _, err := io.ReadFull(d.buffered, msg); err != nil {
+		return msg[:0], true, err
+	}
+	applyWebSocketMask(msg, key)
+	return msg, true, nil
+}
+
+// rawFrameHijacker wraps a ResponseWriter so that the connection that the library hijacks is a
+// rawFrameReader.
+type rawFrameHijacker struct {
+	http.ResponseWriter
+	reader *rawFrameReader // nil if the connection could not be wrapped
+}
+
+// Hijack implements http.Hijacker.
+func (u *rawFrameHijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	c, rw, err := http.NewResponseController(u.ResponseWriter).Hijack()
+	// Do not wrap the connection if the client has already sent frames, which are buffered in rw.
+	if err != nil || rw.Reader.Buffered() > 0 {
+		return c, rw, err
+	}
+	u.reader = &rawFrameReader{Conn: c, buffered: bufio.NewReaderSize(c, fragmentBytes)}
+	return u.reader, rw, nil
+}
