@@ -28,7 +28,8 @@ const slowTest = 100 * time.Millisecond
 
 // skippedTests matches the tests that are always skipped. They compare the hash of a run, which any
 // mutation changes, so they would kill every mutant without showing that its rule is tested.
-const skippedTests = "TestRunHashIsPlatformIndependent|TestHashAndSnapshotArePlatformIndependent"
+const skippedTests = "TestReplicaOutputHashIsPlatformIndependent|" +
+	"TestHashAndSnapshotArePlatformIndependent"
 
 var errSurvived = errors.New(
 	"a mutant survived; add a test that kills it, or mark it as equivalent in table.txt")

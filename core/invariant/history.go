@@ -8,15 +8,15 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// history records every proposal and durable vote in the cluster, and the entries that those votes
-// have chosen.
-type history struct {
-	window  paxos.Slot
-	disks   []*disk
-	ballots map[paxos.Ballot]*ballot
-	slots   [][]proposal // the proposals for slot s are at index s-1
-	chosen  []proposal   // the chosen entries, in slot order
-	eras    []era
+// voteHistory records every proposal and durable vote in the cluster, and the entries that those
+// votes have chosen.
+type voteHistory struct {
+	configDelaySlots paxos.Slot
+	replicas         []*replicaState
+	ballots          map[paxos.Ballot]*ballotState
+	proposalsBySlot  [][]proposal // the proposals for slot s are at index s-1
+	chosen           []proposal   // the chosen entries, in slot order
+	memberships      []membershipEpoch
 }
 
 // A diskSet has one bit for each disk.
@@ -28,41 +28,41 @@ const maxDisks = 64
 
 func countDisks(s diskSet) int { return bits.OnesCount64(uint64(s)) }
 
-type disk struct {
-	id       paxos.DiskID
-	bit      diskSet
-	promised paxos.Ballot // the highest ballot in a durable record
-	writes   []write      // records that are not durable yet
-	reads    []read       // reads that are not confirmed yet
+type replicaState struct {
+	diskID          paxos.DiskID
+	diskSetBit      diskSet
+	promised        paxos.Ballot       // the highest ballot in a durable record
+	unsyncedRecords []pendingLogRecord // records that are not durable yet
+	pendingReads    []pendingRead      // reads that are not confirmed yet
 
-	replaying      bool
-	lostVotes      bool       // the replica was told that its disk has lost votes
-	lastDelivered  paxos.Slot // the last chosen slot that the replica has returned for execution
-	lastSkipped    paxos.Slot // the last slot that the replica skipped by installing a snapshot
-	loggedSnapshot paxos.Slot // slot of the last snapshot that the log records as installed
+	replaying         bool
+	hasLostVotes      bool       // the replica was told that its disk has lost votes
+	deliveredSlot     paxos.Slot // the last chosen slot that the replica has returned for execution
+	installedSnapshot paxos.Slot // the last slot that the replica skipped by installing a snapshot
+	loggedSnapshot    paxos.Slot // slot of the last snapshot that the log records as installed
 }
 
-// A write describes a log record, leaving out its entries.
-type write struct {
+// A pendingLogRecord describes a log record, leaving out its entries.
+type pendingLogRecord struct {
 	kind   paxos.Kind
 	lsn    paxos.LSN
 	ballot paxos.Ballot
 	span   paxos.Span
 }
 
-type read struct {
+type pendingRead struct {
 	ballot   paxos.Ballot
 	round    uint64
 	minIndex paxos.Slot // the highest slot that any replica had executed when the read began
 }
 
-type ballot struct {
-	promised       diskSet    // disks with a durable record at exactly this ballot
-	firstUnchecked paxos.Slot // first proposed slot that checkCertificate has not checked, or 0
+type ballotState struct {
+	promisedBy         diskSet    // disks with a durable record at exactly this ballot
+	firstUncheckedSlot paxos.Slot // first proposed slot that checkCommitIndex has not checked, or 0
 
 	// The replies that have reached the ballot's owner.
-	parts  []promisePart
-	rounds map[diskSet]uint64 // the highest read round that each disk has confirmed
+	promises        []receivedPromise
+	ackedReadRounds map[diskSet]uint64 // the highest read round that each disk has confirmed
 }
 
 type proposal struct {
@@ -72,8 +72,8 @@ type proposal struct {
 	voters diskSet // disks on which the vote is durable
 }
 
-// digestOf returns a hash of the whole entry. Unlike Entry.Digest, it covers the payload.
-func digestOf(e *paxos.Entry) uint64 {
+// entryDigest returns a hash of the whole entry. Unlike Entry.Digest, it covers the payload.
+func entryDigest(e *paxos.Entry) uint64 {
 	const odd = 0x9e3779b97f4a7c15
 	h, data := e.Digest(), e.Data
 	for ; len(data) >= 8; data = data[8:] {
@@ -86,144 +86,148 @@ func digestOf(e *paxos.Entry) uint64 {
 }
 
 func newProposal(b paxos.Ballot, e *paxos.Entry) proposal {
-	p := proposal{ballot: b, entry: *e, digest: digestOf(e)}
+	p := proposal{ballot: b, entry: *e, digest: entryDigest(e)}
 	if p.entry.Data = nil; e.Kind == paxos.Configure {
 		p.entry.Data = bytes.Clone(e.Data)
 	}
 	return p
 }
 
-// An era is one cluster configuration, with the first slot to which it applies. Configurations are
-// numbered from 1 by their position in history.eras.
-type era struct {
-	from    paxos.Slot
-	members paxos.Members
-	voters  diskSet
+// A membershipEpoch is one cluster configuration, with the first slot to which it applies.
+// Configurations are numbered from 1 by their position in voteHistory.memberships.
+type membershipEpoch struct {
+	firstSlot paxos.Slot
+	members   paxos.Members
+	voters    diskSet
 }
 
-func (h *history) init(g *paxos.Genesis) {
-	h.window, h.ballots = paxos.Slot(g.Limits.Window), map[paxos.Ballot]*ballot{}
+func (h *voteHistory) init(g *paxos.Genesis) {
+	h.configDelaySlots, h.ballots = paxos.Slot(g.Limits.Window), map[paxos.Ballot]*ballotState{}
 	founders, _ := g.Members()
-	h.addEra(1, &founders)
+	h.addMembership(1, &founders)
 }
 
-func (h *history) prefix() paxos.Slot { return paxos.Slot(len(h.chosen)) }
+func (h *voteHistory) chosenPrefix() paxos.Slot { return paxos.Slot(len(h.chosen)) }
 
-func (h *history) findDisk(id paxos.DiskID) *disk {
-	for _, d := range h.disks {
-		if d.id == id {
+func (h *voteHistory) replicaByDiskID(id paxos.DiskID) *replicaState {
+	for _, d := range h.replicas {
+		if d.diskID == id {
 			return d
 		}
 	}
-	h.disks = append(h.disks, &disk{id: id, bit: 1 << len(h.disks)})
-	return h.disks[len(h.disks)-1]
+	h.replicas = append(h.replicas, &replicaState{diskID: id, diskSetBit: 1 << len(h.replicas)})
+	return h.replicas[len(h.replicas)-1]
 }
 
-func (h *history) ballot(b paxos.Ballot) *ballot {
+func (h *voteHistory) stateOfBallot(b paxos.Ballot) *ballotState {
 	known := h.ballots[b]
 	if known == nil {
-		known = &ballot{}
+		known = &ballotState{}
 		h.ballots[b] = known
 	}
 	return known
 }
 
-// proposal returns the proposal for slot s at ballot b, or nil if there is none.
-func (h *history) proposal(s paxos.Slot, b paxos.Ballot) *proposal {
-	if s == 0 || s > paxos.Slot(len(h.slots)) {
+// findProposal returns the proposal for slot s at ballot b, or nil if there is none.
+func (h *voteHistory) findProposal(s paxos.Slot, b paxos.Ballot) *proposal {
+	if s == 0 || s > paxos.Slot(len(h.proposalsBySlot)) {
 		return nil
 	}
-	for i := range h.slots[s-1] {
-		if p := &h.slots[s-1][i]; p.ballot == b {
+	for i := range h.proposalsBySlot[s-1] {
+		if p := &h.proposalsBySlot[s-1][i]; p.ballot == b {
 			return p
 		}
 	}
 	return nil
 }
 
-func (h *history) addEra(from paxos.Slot, m *paxos.Members) {
-	e := era{from: from, members: *m}
+func (h *voteHistory) addMembership(from paxos.Slot, m *paxos.Members) {
+	e := membershipEpoch{firstSlot: from, members: *m}
 	for n := m.Voters().Next(0); n != paxos.NoNode; n = m.Voters().Next(n + 1) {
-		e.voters |= h.findDisk(m.Disk(n)).bit
+		e.voters |= h.replicaByDiskID(m.Disk(n)).diskSetBit
 	}
-	h.eras = append(h.eras, e)
+	h.memberships = append(h.memberships, e)
 }
 
-// eraOf returns the cluster configuration that applies to slot s. s must be at most h.window slots
-// above the last chosen slot, because the configurations of later slots are not known yet.
-func (h *history) eraOf(s paxos.Slot) *era {
-	i := len(h.eras) - 1
-	for i > 0 && h.eras[i].from > s {
+// membershipAt returns the cluster configuration that applies to slot s. s must be at most
+// h.configDelaySlots slots above the last chosen slot, because the configurations of later slots
+// are not known yet.
+func (h *voteHistory) membershipAt(s paxos.Slot) *membershipEpoch {
+	i := len(h.memberships) - 1
+	for i > 0 && h.memberships[i].firstSlot > s {
 		i--
 	}
-	return &h.eras[i]
+	return &h.memberships[i]
 }
 
-// maxPendingEras is the protocol's limit on configurations that are chosen but not yet in effect.
-const maxPendingEras = 6
+// maxPendingConfigs is the protocol's limit on configurations that are chosen but not yet in
+// effect.
+const maxPendingConfigs = 6
 
-// choose appends p to the chosen entries. If p is a membership change chosen in slot s, it takes
-// effect at slot s + h.window. The change is ignored if it was made for an outdated configuration,
-// or if maxPendingEras changes are already waiting to take effect.
-func (h *history) choose(p proposal) {
+// markChosen appends p to the chosen entries. If p is a membership change chosen in slot s, it
+// takes effect at slot s + h.configDelaySlots. The change is ignored if it was made for an outdated
+// configuration, or if maxPendingConfigs changes are already waiting to take effect.
+func (h *voteHistory) markChosen(p proposal) {
 	h.chosen = append(h.chosen, p)
-	data, s, n := p.entry.Data, h.prefix(), len(h.eras)
+	data, s, n := p.entry.Data, h.chosenPrefix(), len(h.memberships)
 	if len(data) < 4 || int(binary.LittleEndian.Uint32(data)) != n ||
-		n > maxPendingEras && h.eras[n-maxPendingEras].from > s {
+		n > maxPendingConfigs && h.memberships[n-maxPendingConfigs].firstSlot > s {
 		return
 	}
 	if m, err := paxos.DecodeMembers(data[4:]); err == nil {
-		h.addEra(s+h.window, &m)
+		h.addMembership(s+h.configDelaySlots, &m)
 	}
 }
 
-func (h *history) hasQuorum(s paxos.Slot, p *proposal) bool {
-	e := h.eraOf(s)
+func (h *voteHistory) hasQuorum(s paxos.Slot, p *proposal) bool {
+	e := h.membershipAt(s)
 	return countDisks(p.voters&e.voters) >= e.members.Accept()
 }
 
 // noteProposals records that ballot b proposed entries for the slots starting at first, and checks
 // that they do not conflict with earlier proposals.
 func (c *Checker) noteProposals(b paxos.Ballot, first paxos.Slot, entries []paxos.Entry) {
-	if known := c.ballot(b); known.firstUnchecked == 0 || first < known.firstUnchecked {
-		known.firstUnchecked = first
+	known := c.stateOfBallot(b)
+	if known.firstUncheckedSlot == 0 || first < known.firstUncheckedSlot {
+		known.firstUncheckedSlot = first
 	}
 	for i := range entries {
-		s, digest := first+paxos.Slot(i), digestOf(&entries[i])
-		if p := c.proposal(s, b); p != nil {
+		s, digest := first+paxos.Slot(i), entryDigest(&entries[i])
+		if p := c.findProposal(s, b); p != nil {
 			if p.digest != digest {
 				c.fail("proposal", s, "has a second value at one ballot")
 			}
 			continue
 		}
-		if s <= c.prefix() && c.chosen[s-1].ballot < b && c.chosen[s-1].digest != digest {
+		if s <= c.chosenPrefix() && c.chosen[s-1].ballot < b && c.chosen[s-1].digest != digest {
 			c.fail("proposal", s, "proposes another value than the chosen one")
 		}
-		for paxos.Slot(len(c.slots)) < s {
-			c.slots = append(c.slots, nil)
+		for paxos.Slot(len(c.proposalsBySlot)) < s {
+			c.proposalsBySlot = append(c.proposalsBySlot, nil)
 		}
-		c.slots[s-1] = append(c.slots[s-1], newProposal(b, &entries[i]))
+		c.proposalsBySlot[s-1] = append(c.proposalsBySlot[s-1], newProposal(b, &entries[i]))
 	}
 }
 
-// makeDurable records that the log record w is durable on disk d. If the votes in w complete a
-// quorum, it marks their slots as chosen.
-func (c *Checker) makeDurable(d *disk, w *write) {
+// noteRecordDurable records that the log record w is durable on disk d. If the votes in w complete
+// a quorum, it marks their slots as chosen.
+func (c *Checker) noteRecordDurable(d *replicaState, w *pendingLogRecord) {
 	if w.ballot == 0 {
 		return
 	}
 	d.promised = max(d.promised, w.ballot)
-	c.ballot(w.ballot).promised |= d.bit
+	c.stateOfBallot(w.ballot).promisedBy |= d.diskSetBit
 	if w.kind != paxos.Accepted {
 		return
 	}
 	for s := w.span.Lo; s < w.span.Hi; s++ {
-		if p := c.proposal(s, w.ballot); p != nil {
-			p.voters |= d.bit
+		if p := c.findProposal(s, w.ballot); p != nil {
+			p.voters |= d.diskSetBit
 			c.checkQuorums(s)
 		}
 	}
-	for s := c.prefix() + 1; s == c.prefix()+1 && s <= paxos.Slot(len(c.slots)); s++ {
+	last := paxos.Slot(len(c.proposalsBySlot))
+	for s := c.chosenPrefix() + 1; s == c.chosenPrefix()+1 && s <= last; s++ {
 		c.checkQuorums(s)
 	}
 }
@@ -231,11 +235,11 @@ func (c *Checker) makeDurable(d *disk, w *write) {
 // checkQuorums marks slot s as chosen if a proposal has an accept quorum, and fails if a second
 // value has one. It skips a slot whose configuration may still be unknown.
 func (c *Checker) checkQuorums(s paxos.Slot) {
-	for i := range c.slots[s-1] {
-		switch p := &c.slots[s-1][i]; {
-		case c.isolated || s > c.prefix()+1 || !c.hasQuorum(s, p):
-		case s > c.prefix():
-			c.choose(*p)
+	for i := range c.proposalsBySlot[s-1] {
+		switch p := &c.proposalsBySlot[s-1][i]; {
+		case c.singleReplica || s > c.chosenPrefix()+1 || !c.hasQuorum(s, p):
+		case s > c.chosenPrefix():
+			c.markChosen(*p)
 		case p.digest != c.chosen[s-1].digest:
 			c.fail("chosen", s, "completes a quorum for a second value")
 		}

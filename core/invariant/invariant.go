@@ -39,17 +39,17 @@ import (
 // A Checker watches all replicas of one cluster. The code that runs the replicas reports each event
 // to the Checker, and identifies each replica by its disk ID. The zero value checks nothing.
 type Checker struct {
-	history
-	enabled   bool
-	isolated  bool       // only one replica is observed; see Isolate
-	executed  paxos.Slot // the highest slot that any replica has returned for execution
-	violation string
+	voteHistory
+	enabled         bool
+	singleReplica   bool       // only one replica is observed; see Isolate
+	maxExecutedSlot paxos.Slot // the highest slot that any replica has returned for execution
+	violation       string
 }
 
 // New returns a Checker for a cluster that has not started. g must be valid.
 func New(g *paxos.Genesis) *Checker {
 	c := &Checker{enabled: true}
-	c.history.init(g)
+	c.voteHistory.init(g)
 	return c
 }
 
@@ -73,38 +73,40 @@ func (c *Checker) fail(name string, s paxos.Slot, problem string) {
 	c.enabled, c.violation = false, problem+` (invariant "`+name+`")`
 }
 
-// disk returns the Checker's state for a disk, or nil if the Checker has stopped.
-func (c *Checker) disk(id paxos.DiskID) *disk {
+// replicaIfEnabled returns the Checker's state for a disk, or nil if the Checker has stopped.
+func (c *Checker) replicaIfEnabled(id paxos.DiskID) *replicaState {
 	if !c.enabled {
 		return nil
 	}
-	d := c.findDisk(id)
-	c.enabled = len(c.disks) <= maxDisks
+	d := c.replicaByDiskID(id)
+	c.enabled = len(c.replicas) <= maxDisks
 	return d
 }
 
 // Replayed reports a record that a restarting replica found on its disk.
 func (c *Checker) Replayed(id paxos.DiskID, rec *paxos.Record) {
-	c.enabled = c.enabled && !c.isolated
-	if d := c.disk(id); d != nil {
+	c.enabled = c.enabled && !c.singleReplica
+	if d := c.replicaIfEnabled(id); d != nil {
 		// After a restart, a replica executes the chosen slots above its snapshot a second time,
 		// which is not a violation.
 		d.replaying = true
-		d.lostVotes = d.lostVotes || rec.Kind == paxos.Unreadable
+		d.hasLostVotes = d.hasLostVotes || rec.Kind == paxos.Unreadable
 		c.noteVotes(rec)
-		c.makeDurable(d, &write{rec.Kind, rec.LSN, rec.Ballot, rec.Span})
+		c.noteRecordDurable(d, &pendingLogRecord{rec.Kind, rec.LSN, rec.Ballot, rec.Span})
 	}
 }
 
 // Started reports that r has replayed its log and started.
 func (c *Checker) Started(id paxos.DiskID, r *paxos.Replica) {
-	c.enabled = c.enabled && !c.isolated
-	d := c.disk(id)
+	c.enabled = c.enabled && !c.singleReplica
+	d := c.replicaIfEnabled(id)
 	if d == nil {
 		return
 	}
-	d.writes, d.reads, d.replaying = d.writes[:0], d.reads[:0], false
-	d.lastDelivered, d.lastSkipped = r.Prefix(), 0
+	d.unsyncedRecords = d.unsyncedRecords[:0]
+	d.pendingReads = d.pendingReads[:0]
+	d.replaying = false
+	d.deliveredSlot, d.installedSnapshot = r.Prefix(), 0
 	if r.Promised() < d.promised {
 		c.fail("durable", 0, "has forgotten a promise after a restart")
 	}
@@ -112,14 +114,14 @@ func (c *Checker) Started(id paxos.DiskID, r *paxos.Replica) {
 
 // Persisted reports that the records up to lsn are durable.
 func (c *Checker) Persisted(id paxos.DiskID, lsn paxos.LSN) {
-	d, n := c.disk(id), 0
+	d, n := c.replicaIfEnabled(id), 0
 	if d == nil {
 		return
 	}
-	for ; n < len(d.writes) && d.writes[n].lsn <= lsn; n++ {
-		c.makeDurable(d, &d.writes[n])
+	for ; n < len(d.unsyncedRecords) && d.unsyncedRecords[n].lsn <= lsn; n++ {
+		c.noteRecordDurable(d, &d.unsyncedRecords[n])
 	}
-	d.writes = append(d.writes[:0], d.writes[n:]...)
+	d.unsyncedRecords = append(d.unsyncedRecords[:0], d.unsyncedRecords[n:]...)
 }
 
 // Believe treats the reply m as proof that the promise or votes in it are durable. Use it for
@@ -128,8 +130,8 @@ func (c *Checker) Persisted(id paxos.DiskID, lsn paxos.LSN) {
 func (c *Checker) Believe(id paxos.DiskID, m *paxos.Message) {
 	// An Accepted reply without slots stands for no vote, and so for no promise either.
 	binds := m.Kind == paxos.Promise || m.Kind == paxos.Accepted && m.Span.Len() > 0
-	if d := c.disk(id); d != nil && binds {
-		c.makeDurable(d, &write{kind: m.Kind, ballot: m.Ballot, span: m.Span})
+	if d := c.replicaIfEnabled(id); d != nil && binds {
+		c.noteRecordDurable(d, &pendingLogRecord{kind: m.Kind, ballot: m.Ballot, span: m.Span})
 	}
 }
 
@@ -139,13 +141,13 @@ func (c *Checker) Believe(id paxos.DiskID, m *paxos.Message) {
 //
 // An isolated Checker assumes that the entries in the replica's Output.Chosen really are chosen,
 // and checks all other output against those entries. It stops checking when the replica restarts.
-func (c *Checker) Isolate() { c.isolated = true }
+func (c *Checker) Isolate() { c.singleReplica = true }
 
 // Read tells the Checker that r.Read has started a linearizable read. round is the number that
 // r.Read returned.
 func (c *Checker) Read(id paxos.DiskID, r *paxos.Replica, round uint64) {
-	if d := c.disk(id); d != nil {
-		d.reads = append(d.reads, read{r.Ballot(), round, c.executed})
+	if d := c.replicaIfEnabled(id); d != nil {
+		d.pendingReads = append(d.pendingReads, pendingRead{r.Ballot(), round, c.maxExecutedSlot})
 	}
 }
 
@@ -162,7 +164,7 @@ func (c *Checker) Proposed(r *paxos.Replica, refusal paxos.Refusal) {
 
 // Drained checks the output of r.Drain.
 func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
-	d := c.disk(id)
+	d := c.replicaIfEnabled(id)
 	if d == nil {
 		return
 	}
@@ -171,14 +173,14 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 		c.checkMembers(r)
 	}
 	if !d.replaying {
-		c.checkDelivered(d, o)
+		c.checkDeliveredOnce(d, o)
 	}
 	for i := range o.Write {
-		c.checkRecord(d, &o.Write[i])
-		c.checkVotes(d, r, &o.Write[i])
+		c.checkLogRecord(d, &o.Write[i])
+		c.checkMayVote(d, r, &o.Write[i])
 	}
 	for _, s := range o.Supply {
-		if !s.Snapshot && s.Span.Lo <= d.lastSkipped {
+		if !s.Snapshot && s.Span.Lo <= d.installedSnapshot {
 			c.fail("snapshot", s.Span.Lo, "asks its log for an entry that came with a snapshot")
 		}
 	}
@@ -186,7 +188,7 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 		c.Sent(id, &o.Send[i])
 	}
 	for i := range o.Fates {
-		c.checkOutcome(&o.Fates[i])
+		c.checkProposalOutcome(&o.Fates[i])
 	}
 	for i := range o.Reads {
 		c.checkReads(d, &o.Reads[i])
@@ -197,33 +199,33 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 }
 
 func (c *Checker) checkExecuted(first paxos.Slot, entries []paxos.Entry) {
-	if c.isolated {
+	if c.singleReplica {
 		// Stop checking if a snapshot skipped slots, because they may have held configurations that
 		// this Checker has not seen.
-		c.enabled = c.enabled && first <= c.prefix()+1
-		for s := c.prefix() + 1; c.enabled && s < first+paxos.Slot(len(entries)); s++ {
-			c.choose(newProposal(paxos.Certain, &entries[s-first]))
+		c.enabled = c.enabled && first <= c.chosenPrefix()+1
+		for s := c.chosenPrefix() + 1; c.enabled && s < first+paxos.Slot(len(entries)); s++ {
+			c.markChosen(newProposal(paxos.Certain, &entries[s-first]))
 		}
 	}
 	c.checkChosen(first, entries, "executes a value that is not chosen")
-	c.executed = max(c.executed, first+paxos.Slot(len(entries))-1)
+	c.maxExecutedSlot = max(c.maxExecutedSlot, first+paxos.Slot(len(entries))-1)
 }
 
-// checkDelivered checks that the replica returns each chosen slot for execution only once. It also
-// notes any slots that the replica skipped by installing a snapshot.
-func (c *Checker) checkDelivered(d *disk, o *paxos.Output) {
+// checkDeliveredOnce checks that the replica returns each chosen slot for execution only once. It
+// also notes any slots that the replica skipped by installing a snapshot.
+func (c *Checker) checkDeliveredOnce(d *replicaState, o *paxos.Output) {
 	switch {
-	case o.First <= d.lastDelivered:
+	case o.First <= d.deliveredSlot:
 		c.fail("chosen", o.First, "goes back to execute a command again")
-	case o.First > d.lastDelivered+1:
-		d.lastSkipped = o.First - 1
+	case o.First > d.deliveredSlot+1:
+		d.installedSnapshot = o.First - 1
 	}
-	d.lastDelivered = o.First + paxos.Slot(len(o.Chosen)) - 1
+	d.deliveredSlot = o.First + paxos.Slot(len(o.Chosen)) - 1
 }
 
 // checkMembers checks that r has the right configuration for its first undecided slot.
 func (c *Checker) checkMembers(r *paxos.Replica) {
-	if s := r.Prefix() + 1; r.Members() != c.eraOf(s).members {
+	if s := r.Prefix() + 1; r.Members() != c.membershipAt(s).members {
 		c.fail("members", s, "has the wrong configuration")
 	}
 }
@@ -232,41 +234,43 @@ func (c *Checker) checkMembers(r *paxos.Replica) {
 func (c *Checker) checkChosen(first paxos.Slot, entries []paxos.Entry, problem string) {
 	for i := range entries {
 		s := first + paxos.Slot(i)
-		if s > c.prefix() || c.chosen[s-1].digest != digestOf(&entries[i]) {
+		if s > c.chosenPrefix() || c.chosen[s-1].digest != entryDigest(&entries[i]) {
 			c.fail("chosen", s, problem)
 		}
 	}
 }
 
-func (c *Checker) checkRecord(d *disk, rec *paxos.Record) {
+func (c *Checker) checkLogRecord(d *replicaState, rec *paxos.Record) {
 	if snapshot, ok := rec.Mark(); ok {
 		d.loggedSnapshot = max(d.loggedSnapshot, snapshot)
 	}
 	switch {
-	case rec.Chosen >= d.lastSkipped && d.loggedSnapshot < d.lastSkipped:
-		c.fail("snapshot", d.lastSkipped, "records a chosen prefix, but not the snapshot that ends")
-	case rec.Chosen > c.prefix():
-		c.fail("chosen", c.prefix()+1, "records a chosen prefix, though nothing is chosen")
+	case rec.Chosen >= d.installedSnapshot && d.loggedSnapshot < d.installedSnapshot:
+		c.fail("snapshot", d.installedSnapshot,
+			"records a chosen prefix, but not the snapshot that ends")
+	case rec.Chosen > c.chosenPrefix():
+		c.fail("chosen", c.chosenPrefix()+1, "records a chosen prefix, though nothing is chosen")
 	case rec.Kind == paxos.Chosen:
 		c.checkChosen(rec.Span.Lo, rec.Entries, "records as chosen a value that is not")
 	case rec.Kind != paxos.Format && rec.Ballot < d.promised:
 		c.fail("durable", rec.Span.Lo, "goes back on a promise")
 	}
 	c.noteVotes(rec)
-	d.writes = append(d.writes, write{rec.Kind, rec.LSN, rec.Ballot, rec.Span})
+	d.unsyncedRecords = append(d.unsyncedRecords,
+		pendingLogRecord{rec.Kind, rec.LSN, rec.Ballot, rec.Span})
 }
 
-// checkVotes checks that r is allowed to make the promise or cast the votes in rec.
-func (c *Checker) checkVotes(d *disk, r *paxos.Replica, rec *paxos.Record) {
+// checkMayVote checks that r is allowed to make the promise or cast the votes in rec.
+func (c *Checker) checkMayVote(d *replicaState, r *paxos.Replica, rec *paxos.Record) {
 	own := rec.Ballot.Node() == r.Node()
 	if own && rec.Kind == paxos.Promised {
-		c.ballot(rec.Ballot).addPromisePart(d, paxos.Span{Lo: 1, Hi: paxos.Forever})
+		c.stateOfBallot(rec.Ballot).addPromise(d, paxos.Span{Lo: 1, Hi: paxos.Forever})
 	}
 	for s := rec.Span.Lo; rec.Kind == paxos.Accepted && s < rec.Span.Hi; s++ {
 		// A leader records each proposal as its own vote, even in slots where it is not a voter.
 		if own {
-			c.checkPrepared(d, s, c.proposal(s, rec.Ballot))
-		} else if c.eraOf(s).voters&d.bit == 0 {
+			c.checkObeysPhase1(d, s, c.findProposal(s, rec.Ballot))
+		} else if c.membershipAt(s).voters&d.diskSetBit == 0 {
 			c.fail("members", s, "votes without being a member")
 		}
 	}
@@ -279,11 +283,11 @@ func (c *Checker) noteVotes(rec *paxos.Record) {
 	}
 }
 
-func (c *Checker) checkOutcome(f *paxos.Fate) {
+func (c *Checker) checkProposalOutcome(f *paxos.Fate) {
 	if f.Outcome == paxos.Unknown {
 		return
 	}
-	if f.Slot > c.prefix() || f.Outcome != c.expectedOutcome(f) {
+	if f.Slot > c.chosenPrefix() || f.Outcome != c.expectedOutcome(f) {
 		c.fail("outcome", f.Slot, "reports the wrong outcome of the command")
 	}
 }
@@ -291,25 +295,25 @@ func (c *Checker) checkOutcome(f *paxos.Fate) {
 // expectedOutcome works out from the chosen entries which outcome the replica should have reported
 // in f. The slot f.Slot must be chosen.
 func (c *Checker) expectedOutcome(f *paxos.Fate) paxos.Outcome {
-	switch e, from := &c.chosen[f.Slot-1].entry, f.Slot+c.window; {
+	switch e, from := &c.chosen[f.Slot-1].entry, f.Slot+c.configDelaySlots; {
 	case e.Kind != f.Kind || e.Client != f.Client || e.Seq != f.Seq:
 		return paxos.Lost
-	case e.Kind == paxos.Configure && c.eraOf(from).from != from:
+	case e.Kind == paxos.Configure && c.membershipAt(from).firstSlot != from:
 		return paxos.Superseded
 	}
 	return paxos.Decided
 }
 
-func (c *Checker) checkReads(d *disk, done *paxos.Confirmed) {
+func (c *Checker) checkReads(d *replicaState, done *paxos.Confirmed) {
 	n := 0
-	for ; n < len(d.reads) && d.reads[n].round <= done.Round; n++ {
+	for ; n < len(d.pendingReads) && d.pendingReads[n].round <= done.Round; n++ {
 		if done.Refusal != paxos.Taken {
 			continue
 		}
-		if done.Index < d.reads[n].minIndex {
+		if done.Index < d.pendingReads[n].minIndex {
 			c.fail("read", done.Index+1, "confirms a read that misses what was executed earlier")
 		}
-		c.checkConfirmed(d, &d.reads[n], done.Index, done.Until != paxos.Never)
+		c.checkReadQuorums(d, &d.pendingReads[n], done.Index, done.Until != paxos.Never)
 	}
-	d.reads = append(d.reads[:0], d.reads[n:]...)
+	d.pendingReads = append(d.pendingReads[:0], d.pendingReads[n:]...)
 }

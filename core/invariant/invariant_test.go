@@ -86,7 +86,7 @@ func TestEmptyAcceptedMessageImpliesNoPromise(t *testing.T) {
 	require.Empty(t, c.Violation())
 }
 
-func TestEachFaultyStepIsReportedUnderItsInvariant(t *testing.T) {
+func TestCheckerNamesTheInvariantThatEachFaultViolates(t *testing.T) {
 	send := func(c *cluster, n paxos.NodeID, m paxos.Message) { c.Sent(disk(n), &m) }
 	for name, test := range map[string]struct {
 		invariant string

@@ -32,12 +32,12 @@ func (r *Request) PutBytes() int64 {
 	case r.Op == OpPut:
 		return int64(len(r.Put.Key) + len(r.Put.Value))
 	case r.Op == OpTxn && r.Txn != nil:
-		return max(putBytes(r.Txn.Success), putBytes(r.Txn.Failure))
+		return max(totalPutBytes(r.Txn.Success), totalPutBytes(r.Txn.Failure))
 	}
 	return 0
 }
 
-func putBytes(ops []Request) (sum int64) {
+func totalPutBytes(ops []Request) (sum int64) {
 	for i := range ops {
 		sum += ops[i].PutBytes()
 	}

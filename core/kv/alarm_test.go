@@ -21,7 +21,7 @@ func alarmedStore(t *testing.T, on Alarms) *Store {
 	return s
 }
 
-func TestAlarmsRefuseTheSameRequestsAsEtcd(t *testing.T) {
+func TestActiveAlarmsRefuseRequestsAsEtcdDoes(t *testing.T) {
 	mayPut := txn(Txn{
 		Compare: []Compare{{Key: raw("k"), Target: CompareMod}},
 		Success: []Request{txn(Txn{Success: []Request{put("a", "1")}})},
@@ -76,7 +76,7 @@ func TestAlarmInsideATransactionIsMalformed(t *testing.T) {
 	require.Equal(t, Malformed, do(t, New(Limits{}), r).Code)
 }
 
-func TestPutBytesCountsTheLargerTransactionBranch(t *testing.T) {
+func TestTransactionWriteSizeIsThatOfItsLargerBranch(t *testing.T) {
 	r := txn(Txn{
 		Success: []Request{
 			put("ab", "c"), get("x", "y"), txn(Txn{Failure: []Request{put("a", "b")}}),

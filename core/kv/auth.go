@@ -17,7 +17,7 @@ type Auth struct {
 	accounts Accounts
 	tokens   []*Token // ascending by ID
 
-	accountsDigest, tokensSum uint64 // for Store.Hash
+	accountsDigest, tokensDigest uint64 // for Store.Hash
 }
 
 // Accounts is the part of an Auth that a backup holds: everything except the tokens.
@@ -47,7 +47,7 @@ type Role struct {
 	Name        string
 	Permissions []Permission // ascending by key
 
-	ranges [2][]keyRange // merged key ranges of Permissions, indexed by MayRead and MayWrite
+	permittedRanges [2][]keyRange // Permissions merged, indexed by MayRead and MayWrite
 }
 
 // Access is the kind of access that a permission grants. The values match etcd's protocol.
@@ -119,25 +119,25 @@ func (b *Builder) Accounts(all Accounts) Code {
 		return Malformed
 	}
 	b.store.auth = a
-	b.store.raiseLevel(authLevel)
+	b.store.raiseFeatureLevel(authFeatureLevel)
 	return OK
 }
 
-// named is an element of one of the sorted lists in an Auth. The lists are read by every command
-// but rarely change, so each change simply copies the list.
-type named interface{ name() string }
+// namedAuthEntry is an element of one of the sorted lists in an Auth. The lists are read by every
+// command but rarely change, so each change simply copies the list.
+type namedAuthEntry interface{ name() string }
 
 func (u *User) name() string  { return u.Name }
 func (r *Role) name() string  { return r.Name }
 func (t *Token) name() string { return t.ID }
 
-func searchByName[T named](list []T, name string) (int, bool) {
+func searchByName[T namedAuthEntry](list []T, name string) (int, bool) {
 	return slices.BinarySearchFunc(list, name, func(e T, name string) int {
 		return strings.Compare(e.name(), name)
 	})
 }
 
-func findByName[T named](list []T, name string) (found T) {
+func findByName[T namedAuthEntry](list []T, name string) (found T) {
 	if i, ok := searchByName(list, name); ok {
 		return list[i]
 	}
@@ -146,7 +146,7 @@ func findByName[T named](list []T, name string) (found T) {
 
 // replaceByName returns a copy of list in which the element called name is set to e, or removed if
 // e is omitted.
-func replaceByName[T named](list []T, name string, e ...T) []T {
+func replaceByName[T namedAuthEntry](list []T, name string, e ...T) []T {
 	i, found := searchByName(list, name)
 	rest := list[i:]
 	if found {
@@ -170,14 +170,14 @@ func newRole(name string, permissions []Permission) *Role {
 		switch {
 		case len(p.End) == 0:
 			next.to = append(slices.Clip(p.Key), 0)
-		case isOpenEnd(p.End):
+		case isUnboundedRangeEnd(p.End):
 			next.to = nil
 		case bytes.Compare(p.Key, p.End) >= 0: // old versions of etcd accepted empty ranges
 			continue
 		}
 		for access := range MayReadWrite {
 			if p.Access == access || p.Access == MayReadWrite {
-				r.ranges[access] = mergeRange(r.ranges[access], next)
+				r.permittedRanges[access] = mergeRange(r.permittedRanges[access], next)
 			}
 		}
 	}
@@ -187,17 +187,19 @@ func newRole(name string, permissions []Permission) *Role {
 // mergeRange adds the key range next to the sorted list all. It merges next into the last range if
 // the two overlap or are adjacent. next must not start before any range in the list.
 func mergeRange(all []keyRange, next keyRange) []keyRange {
-	if len(all) == 0 || !all[len(all)-1].reaches(next.from) {
+	if len(all) == 0 || !all[len(all)-1].endsAtOrAfter(next.from) {
 		return append(all, next)
 	}
-	if last := &all[len(all)-1]; next.to == nil || !last.reaches(next.to) {
+	if last := &all[len(all)-1]; next.to == nil || !last.endsAtOrAfter(next.to) {
 		last.to = next.to
 	}
 	return all
 }
 
-// reaches reports whether s ends at key or later.
-func (s *keyRange) reaches(key []byte) bool { return s.to == nil || bytes.Compare(s.to, key) >= 0 }
+// endsAtOrAfter reports whether s ends at key or later.
+func (s *keyRange) endsAtOrAfter(key []byte) bool {
+	return s.to == nil || bytes.Compare(s.to, key) >= 0
+}
 
 // rangeContaining returns the key range that contains key and to which r has the given access, or
 // nil if there is none. r may be nil.
@@ -205,7 +207,7 @@ func (r *Role) rangeContaining(access Access, key []byte) *keyRange {
 	if r == nil {
 		return nil
 	}
-	all := r.ranges[access]
+	all := r.permittedRanges[access]
 	i, found := slices.BinarySearchFunc(all, key, func(s keyRange, key []byte) int {
 		return bytes.Compare(s.from, key)
 	})

@@ -98,7 +98,7 @@ func (a *Auth) With(c *AuthChange) (*Auth, Code) {
 func (a *Auth) toggleEnabled() Code {
 	switch root := a.User(Root); {
 	case a.Enabled():
-		a.tokens, a.tokensSum = nil, 0
+		a.tokens, a.tokensDigest = nil, 0
 	case root == nil:
 		return NoRootUser
 	case !root.Has(Root):
@@ -223,7 +223,7 @@ func (a *Auth) storeToken(c *AuthChange) Code {
 		return InvalidToken
 	case old != nil:
 		t.Expires = max(t.Expires, old.Expires)
-		a.tokensSum -= old.digest()
+		a.tokensDigest -= old.digest()
 	}
 	var evicted *Token
 	if old == nil && len(a.tokens) == MaxTokens {
@@ -231,11 +231,11 @@ func (a *Auth) storeToken(c *AuthChange) Code {
 			return cmp.Compare(a.Expires, b.Expires)
 		})
 	}
-	a.tokensSum += t.digest()
+	a.tokensDigest += t.digest()
 	a.tokens = slices.DeleteFunc(replaceByName(a.tokens, t.ID, &t), func(t *Token) bool {
 		ends := t == evicted || t.Expires < c.Now
 		if ends {
-			a.tokensSum -= t.digest()
+			a.tokensDigest -= t.digest()
 		}
 		return ends
 	})

@@ -16,21 +16,21 @@ import (
 //	permission  access(1)  key bytes  end bytes
 //	token       id bytes  user bytes  epoch  expires                   numbers
 
-// callerVersion is the format version (the first byte) of an encoded request that includes the
+// formatWithCaller is the format version (the first byte) of an encoded request that includes the
 // identity of its caller. The identity comes last.
-const callerVersion = 2
+const formatWithCaller = 2
 
-func appendText(dst []byte, text string) []byte {
+func appendString(dst []byte, text string) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
 }
 
-func (c *decoder) text(want string) string { return string(c.bytes(want)) }
+func (c *decoder) string(want string) string { return string(c.bytes(want)) }
 
 func appendCaller(dst []byte, c *Caller) []byte {
-	return binary.AppendUvarint(appendText(appendBool(dst, c.Trusted), c.User), c.Epoch)
+	return binary.AppendUvarint(appendString(appendBool(dst, c.Trusted), c.User), c.Epoch)
 }
 
-func (c *decoder) caller(r *Request) {
+func (c *decoder) callerIdentity(r *Request) {
 	trusted, user := c.bool("trusted, 0 or 1"), c.bytes("a user")
 	// The name points into the command, as keys do. Copying it would cost an allocation per
 	// command.
@@ -46,7 +46,7 @@ func appendAuthChange(dst []byte, c *AuthChange) []byte {
 	if c == nil {
 		return dst
 	}
-	dst = appendText(appendText(append(dst, byte(c.Action)), c.User), c.Role)
+	dst = appendString(appendString(append(dst, byte(c.Action)), c.User), c.Role)
 	dst = appendBool(appendBytes(dst, c.Password), c.NoPassword)
 	return appendInt64(appendToken(appendPermission(dst, &c.Permission), &c.Token), c.Now)
 }
@@ -54,7 +54,7 @@ func appendAuthChange(dst []byte, c *AuthChange) []byte {
 func (c *decoder) authChange() *AuthChange {
 	return &AuthChange{
 		Action: AuthAction(c.byte(byte(numAuthActions-1), "an action")),
-		User:   c.text("a user"), Role: c.text("a role"),
+		User:   c.string("a user"), Role: c.string("a role"),
 		Password: c.bytes("a password"), NoPassword: c.bool("no password, 0 or 1"),
 		Permission: c.permission(), Token: c.token(), Now: c.int64("a time"),
 	}
@@ -70,12 +70,12 @@ func (c *decoder) permission() Permission {
 }
 
 func appendToken(dst []byte, t *Token) []byte {
-	dst = appendText(appendText(dst, t.ID), t.User)
+	dst = appendString(appendString(dst, t.ID), t.User)
 	return appendInt64(binary.AppendUvarint(dst, t.Epoch), t.Expires)
 }
 
 func (c *decoder) token() Token {
-	return Token{ID: c.text("a token"), User: c.text("a user"), Epoch: c.uvarint("an epoch"),
+	return Token{ID: c.string("a token"), User: c.string("a user"), Epoch: c.uvarint("an epoch"),
 		Expires: c.int64("a time")}
 }
 
@@ -83,15 +83,15 @@ func appendAccounts(dst []byte, a *Accounts) []byte {
 	dst = binary.AppendUvarint(appendBool(dst, a.Enabled), a.Revision)
 	dst = appendInt64(dst, int64(len(a.Users)))
 	for _, u := range a.Users {
-		dst = appendBool(appendBytes(appendText(dst, u.Name), u.Password), u.NoPassword)
+		dst = appendBool(appendBytes(appendString(dst, u.Name), u.Password), u.NoPassword)
 		dst = appendInt64(binary.AppendUvarint(dst, u.Epoch), int64(len(u.Roles)))
 		for _, role := range u.Roles {
-			dst = appendText(dst, role)
+			dst = appendString(dst, role)
 		}
 	}
 	dst = appendInt64(dst, int64(len(a.Roles)))
 	for _, r := range a.Roles {
-		dst = appendInt64(appendText(dst, r.Name), int64(len(r.Permissions)))
+		dst = appendInt64(appendString(dst, r.Name), int64(len(r.Permissions)))
 		for i := range r.Permissions {
 			dst = appendPermission(dst, &r.Permissions[i])
 		}
@@ -122,7 +122,7 @@ func (c *decoder) auth() *Auth {
 		return u.Name
 	})
 	c.sortedList(MaxAccountsBytes, func() string {
-		name := c.text("a role")
+		name := c.string("a role")
 		permissions := make([]Permission, c.listLen(MaxAccountsBytes, 3, "permissions"))
 		for i := range permissions {
 			permissions[i] = c.permission()
@@ -132,7 +132,7 @@ func (c *decoder) auth() *Auth {
 	})
 	c.sortedList(MaxTokens, func() string {
 		t := c.token()
-		a.tokens, a.tokensSum = append(a.tokens, &t), a.tokensSum+t.digest()
+		a.tokens, a.tokensDigest = append(a.tokens, &t), a.tokensDigest+t.digest()
 		return t.ID
 	})
 	if all.Revision > maxRevision || all.Enabled && !a.User(Root).Has(Root) {
@@ -143,13 +143,13 @@ func (c *decoder) auth() *Auth {
 }
 
 func (c *decoder) user(revision uint64) *User {
-	u := &User{Name: c.text("a user"), Password: c.bytes("a password"),
+	u := &User{Name: c.string("a user"), Password: c.bytes("a password"),
 		NoPassword: c.bool("no password, 0 or 1"), Epoch: c.uvarint("an epoch")}
 	if u.Epoch == 0 || u.Epoch > revision {
 		c.fail("a password epoch from 1 to the auth revision")
 	}
 	c.sortedList(MaxAccountsBytes, func() string {
-		u.Roles = append(u.Roles, c.text("a role"))
+		u.Roles = append(u.Roles, c.string("a role"))
 		return u.Roles[len(u.Roles)-1]
 	})
 	return u
@@ -171,11 +171,11 @@ func (c *decoder) sortedList(most int, read func() string) {
 // readAuth decodes the users and roles after all their chunks have arrived. It reports errors on
 // end, the decoder of the snapshot's last chunk.
 func (l *Loader) readAuth(end *decoder) {
-	if l.auth == nil {
+	if l.encodedAuth == nil {
 		return
 	}
-	c := decoder{data: l.auth}
-	if l.store.level < authLevel {
+	c := decoder{data: l.encodedAuth}
+	if l.store.featureLevel < authFeatureLevel {
 		c.fail("feature level 2 or higher")
 	}
 	if l.store.auth = c.auth(); c.finish() != nil {
@@ -183,6 +183,8 @@ func (l *Loader) readAuth(end *decoder) {
 	}
 }
 
-func authDigest(encoded []byte) uint64 { return mix(uint64(digest(kindAuth).bytes(encoded))) }
+func authDigest(encoded []byte) uint64 {
+	return mixHashBits(uint64(digest(chunkKindAuth).addBytes(encoded)))
+}
 
 func (t *Token) digest() uint64 { return authDigest(appendToken(nil, t)) }

@@ -11,13 +11,13 @@ type Caller struct {
 // Knows returns OK if c is authenticated or authentication is disabled. As in etcd, a name from a
 // certificate counts as authenticated even if no such user exists.
 func (a *Auth) Knows(c Caller) Code {
-	_, _, code := a.userOf(c)
+	_, _, code := a.resolveCaller(c)
 	return code
 }
 
 // IsRoot returns OK if c has every permission, and otherwise the code that explains why not.
 func (a *Auth) IsRoot(c Caller) Code {
-	u, root, code := a.userOf(c)
+	u, root, code := a.resolveCaller(c)
 	switch {
 	case root || code != OK:
 		return code
@@ -27,7 +27,7 @@ func (a *Auth) IsRoot(c Caller) Code {
 	return PermissionDenied
 }
 
-func (a *Auth) userOf(c Caller) (u *User, root bool, code Code) {
+func (a *Auth) resolveCaller(c Caller) (u *User, root bool, code Code) {
 	switch {
 	case !a.Enabled() || c.Trusted:
 		return nil, true, OK
@@ -55,48 +55,49 @@ func (s *Store) Permits(r *Request) Code {
 			return OK
 		}
 	}
-	u, root, code := s.auth.userOf(r.Caller)
-	if root || code != OK || s.allows(u, r) {
+	u, root, code := s.auth.resolveCaller(r.Caller)
+	if root || code != OK || s.userMayExecute(u, r) {
 		return code
 	}
 	return PermissionDenied
 }
 
-// allows reports whether u, who is not root, may execute r. Operations that are not listed here are
-// reserved for root.
-func (s *Store) allows(u *User, r *Request) (all bool) {
+// userMayExecute reports whether u, who is not root, may execute r. Operations that are not listed
+// here are reserved for root.
+func (s *Store) userMayExecute(u *User, r *Request) (all bool) {
 	a := s.auth
 	switch r.Op {
 	case OpRange:
-		return a.covers(u, MayRead, r.Range.Key, r.Range.End)
+		return a.permitsRange(u, MayRead, r.Range.Key, r.Range.End)
 	case OpPut:
 		// Attaching a key to a lease requires write access to all of the lease's keys. Otherwise u
 		// could attach a key that the lease's owner may not delete, and the owner could then no
 		// longer revoke the lease.
 		p := &r.Put
-		return a.covers(u, MayWrite, p.Key, nil) && s.coversLease(u, MayWrite, p.Lease) &&
-			(!p.PrevKV || a.covers(u, MayRead, p.Key, nil))
+		return a.permitsRange(u, MayWrite, p.Key, nil) &&
+			s.permitsLeasedKeys(u, MayWrite, p.Lease) &&
+			(!p.PrevKV || a.permitsRange(u, MayRead, p.Key, nil))
 	case OpDelete:
 		d := &r.Delete
-		return a.covers(u, MayWrite, d.Key, d.End) &&
-			(!d.PrevKV || a.covers(u, MayRead, d.Key, d.End))
+		return a.permitsRange(u, MayWrite, d.Key, d.End) &&
+			(!d.PrevKV || a.permitsRange(u, MayRead, d.Key, d.End))
 	case OpTxn:
-		return r.Txn == nil || s.allowsTxn(u, r.Txn)
+		return r.Txn == nil || s.userMayExecuteTxn(u, r.Txn)
 	case OpLeaseGrant:
 		return true
 	case OpLeaseRevoke:
-		return s.coversLease(u, MayWrite, r.Lease.ID)
+		return s.permitsLeasedKeys(u, MayWrite, r.Lease.ID)
 	case OpLeaseTimeToLive:
-		return !r.Keys || s.coversLease(u, MayRead, r.Lease.ID)
+		return !r.Keys || s.permitsLeasedKeys(u, MayRead, r.Lease.ID)
 	case OpLeaseKeepAlive:
 		all = true
 		for _, l := range r.Leases {
-			all = all && s.coversLease(u, MayWrite, l.ID)
+			all = all && s.permitsLeasedKeys(u, MayWrite, l.ID)
 		}
 	case OpLeases:
 		all = true
 		for l := range s.LeasesRenewedAfter(0) {
-			all = all && s.coversLease(u, MayRead, l.ID)
+			all = all && s.permitsLeasedKeys(u, MayRead, l.ID)
 		}
 	case OpAlarm:
 		return r.ReadOnly()
@@ -104,16 +105,17 @@ func (s *Store) allows(u *User, r *Request) (all bool) {
 	return all
 }
 
-// allowsTxn reports whether u may execute t. It checks both branches, regardless of which will run.
-func (s *Store) allowsTxn(u *User, t *Txn) bool {
+// userMayExecuteTxn reports whether u may execute t. It checks both branches, regardless of which
+// will run.
+func (s *Store) userMayExecuteTxn(u *User, t *Txn) bool {
 	for i := range t.Compare {
-		if c := &t.Compare[i]; !s.auth.covers(u, MayRead, c.Key, c.End) {
+		if c := &t.Compare[i]; !s.auth.permitsRange(u, MayRead, c.Key, c.End) {
 			return false
 		}
 	}
 	for _, branch := range [2][]Request{t.Success, t.Failure} {
 		for i := range branch {
-			if !s.allows(u, &branch[i]) {
+			if !s.userMayExecute(u, &branch[i]) {
 				return false
 			}
 		}
@@ -121,19 +123,19 @@ func (s *Store) allowsTxn(u *User, t *Txn) bool {
 	return true
 }
 
-// coversLease reports whether u has the given access to every key attached to a lease.
-func (s *Store) coversLease(u *User, access Access, id int64) bool {
+// permitsLeasedKeys reports whether u has the given access to every key attached to a lease.
+func (s *Store) permitsLeasedKeys(u *User, access Access, id int64) bool {
 	all := true
 	if id != 0 {
-		s.eachLeasedKey(id, func(v *version) {
-			all = all && s.auth.covers(u, access, v.key(), nil)
+		s.eachLeasedKey(id, func(v *keyVersion) {
+			all = all && s.auth.permitsRange(u, access, v.key(), nil)
 		})
 	}
 	return all
 }
 
-// covers reports whether the roles of a user, together, give access to a whole range.
-func (a *Auth) covers(u *User, access Access, key, end []byte) bool {
+// permitsRange reports whether the roles of a user, together, give access to a whole range.
+func (a *Auth) permitsRange(u *User, access Access, key, end []byte) bool {
 	for moved := u != nil; moved; {
 		moved = false
 		for _, name := range u.Roles {
@@ -141,7 +143,7 @@ func (a *Auth) covers(u *User, access Access, key, end []byte) bool {
 			if s == nil {
 				continue
 			}
-			if s.to == nil || !isOpenEnd(end) && s.reaches(end) {
+			if s.to == nil || !isUnboundedRangeEnd(end) && s.endsAtOrAfter(end) {
 				return true
 			}
 			key, moved = s.to, true // another role may cover the rest of the range
@@ -150,18 +152,18 @@ func (a *Auth) covers(u *User, access Access, key, end []byte) bool {
 	return false
 }
 
-// executePermitted checks the caller's permissions and then executes s.request. Unlike execute, it
-// also handles OpAuth, OpMemo and OpPart.
-func (s *Store) executePermitted(dst []byte) []byte {
-	r := &s.request
+// authorizeAndExecute checks the caller's permissions and then executes s.scratchRequest. Unlike
+// execute, it also handles OpAuth, OpMemo and OpPart.
+func (s *Store) authorizeAndExecute(dst []byte) []byte {
+	r := &s.scratchRequest
 	if code := s.Permits(r); code != OK {
-		return s.appendRefusal(dst, code)
+		return s.appendErrorResponse(dst, code)
 	}
 	if r.Op == OpMemo {
-		return s.executeMemo(r.Memo, dst)
+		return s.swapClusterMetadata(r.Memo, dst)
 	}
 	if r.Op == OpPart {
-		return s.executePart(r.Part, dst)
+		return s.executeCommandPart(r.Part, dst)
 	}
 	if r.Op != OpAuth {
 		return s.execute(dst)

@@ -27,7 +27,7 @@ func allow(role string, access Access, key, end string) AuthChange {
 // guardedStore returns a store with authentication enabled and a user ann with the roles x and y.
 func guardedStore(t require.TestingT, more ...AuthChange) *Store {
 	s := New(Limits{})
-	do(t, s, level(authLevel))
+	do(t, s, level(authFeatureLevel))
 	administer(t, s, []AuthChange{
 		{Action: AddUser, User: Root}, {Action: GrantRole, User: Root, Role: Root},
 		{Action: AddUser, User: "ann", Password: raw("hash")}, {Action: EnableAuth},
@@ -146,11 +146,11 @@ func TestAuthTokenIsInvalidatedByExpiryEvictionOrDisablingAuth(t *testing.T) {
 	require.Nil(t, s.Auth().Token("e"))
 }
 
-func TestUsersAreInSnapshotAndHash(t *testing.T) {
+func TestSnapshotAndStateHashIncludeUsers(t *testing.T) {
 	s := guardedStore(t, allow("x", MayWrite, "a", "b"))
 	for _, c := range []AuthChange{login(s, "a", 0, 5), login(s, "b", 6, 8), login(s, "b", 7, 9),
 		{Action: DeleteRole, Role: "y"},
-		{Action: AddUser, User: "large", Password: make([]byte, 2*chunkBytes)}} {
+		{Action: AddUser, User: "large", Password: make([]byte, 2*snapshotChunkBytes)}} {
 		hash := s.Hash()
 		administer(t, s, c)
 		require.NotEqual(t, hash, s.Hash())

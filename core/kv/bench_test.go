@@ -110,7 +110,7 @@ func BenchmarkHash(b *testing.B) {
 // BenchmarkWatchOf10000 measures a watch that catches up with all the puts of newPutter.
 func BenchmarkWatchOf10000(b *testing.B) {
 	p, events := newPutter(), make([]Event, 0, 10_000)
-	from := Position{Revision: p.s.compacted}
+	from := Position{Revision: p.s.compactRevision}
 	b.ReportAllocs()
 	for b.Loop() {
 		for at := from; at.Revision <= p.s.revision; {

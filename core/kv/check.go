@@ -39,7 +39,7 @@ func (r *Request) Check() Code {
 		hasDistinctPuts(r.Txn.Success) && hasDistinctPuts(r.Txn.Failure) {
 		return OK
 	}
-	if _, ok := r.Txn.writes(nil); !ok {
+	if _, ok := r.Txn.appendWrites(nil); !ok {
 		return DuplicateKey
 	}
 	return OK
@@ -121,7 +121,7 @@ func (p *Put) check(b *commandLimits) Code {
 func (t *Txn) check(b *commandLimits, opsLeft, depth int, total *int) Code {
 	ops := max(len(t.Compare), len(t.Success), len(t.Failure))
 	*total += len(t.Compare) + len(t.Success) + len(t.Failure)
-	if ops > opsLeft || depth > b.depth || *total > b.totalOps {
+	if ops > opsLeft || depth > b.txnDepth || *total > b.totalOps {
 		return TooManyOps
 	}
 	for i := range t.Compare {
@@ -166,7 +166,7 @@ func hasDistinctPuts(branch []Request) bool {
 			return false
 		}
 		key := branch[i].Put.Key
-		at := int(mix(uint64(digest(0).bytes(key))) % uint64(len(table)))
+		at := int(mixHashBits(uint64(digest(0).addBytes(key))) % uint64(len(table)))
 		for ; table[at] != 0; at = (at + 1) % len(table) {
 			if bytes.Equal(branch[table[at]-1].Put.Key, key) {
 				return false
@@ -183,12 +183,12 @@ func keyInRange(k, key, end []byte) bool {
 	switch {
 	case len(end) == 0:
 		return bytes.Equal(k, key)
-	case isOpenEnd(end):
+	case isUnboundedRangeEnd(end):
 		return bytes.Compare(k, key) >= 0
 	}
 	return bytes.Compare(k, key) >= 0 && bytes.Compare(k, end) < 0
 }
 
-// isOpenEnd reports whether end is a single zero byte, which etcd uses for a range without an upper
-// bound. Taken literally, that end would always give an empty range.
-func isOpenEnd(end []byte) bool { return len(end) == 1 && end[0] == 0 }
+// isUnboundedRangeEnd reports whether end is a single zero byte, which etcd uses for a range
+// without an upper bound. Taken literally, that end would always give an empty range.
+func isUnboundedRangeEnd(end []byte) bool { return len(end) == 1 && end[0] == 0 }

@@ -44,7 +44,7 @@ func churn(s *Store, round int, seed uint64) string {
 
 var churnLimits = Limits{Sessions: 4, Window: 4000, ReplyBytes: 300}
 
-func TestResponsesHashesAndSnapshotsMatchEarlierVersions(t *testing.T) {
+func TestResponsesHashesAndSnapshotsMatchOlderReleases(t *testing.T) {
 	s := New(churnLimits)
 	var got []string
 	for round := range 4 {

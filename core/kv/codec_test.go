@@ -56,7 +56,7 @@ func TestRequestEncodingRoundTrips(t *testing.T) {
 	})
 }
 
-func TestEveryTruncationAndEveryExtraByteIsRefused(t *testing.T) {
+func TestDecoderRefusesTruncatedInputAndTrailingBytes(t *testing.T) {
 	for _, r := range sampleRequests() {
 		command := AppendRequest(nil, &r)
 		var back Request
@@ -67,7 +67,7 @@ func TestEveryTruncationAndEveryExtraByteIsRefused(t *testing.T) {
 	}
 }
 
-func TestDecodeErrorGivesOffsetAndExpectation(t *testing.T) {
+func TestDecodeErrorReportsOffsetAndExpectedField(t *testing.T) {
 	deep := strings.Repeat("\x04\x00\x01", MaxTxnDepth+1)
 	for command, want := range map[string]string{
 		"":                          "kv: request: byte 0: want a format version from 1 to 4",
@@ -104,7 +104,7 @@ func FuzzDecodeRequest(f *testing.F) {
 		require.Equal(t, command, AppendRequest(nil, &r), "one command has one encoding")
 		for _, level := range []uint16{0, Level} {
 			s := New(Limits{})
-			s.raiseLevel(level)
+			s.raiseFeatureLevel(level)
 			var out Response
 			require.NoError(t, DecodeResponse(s.Apply(command, nil), &out))
 			if LevelNeeded(command) > level {
@@ -168,8 +168,8 @@ func FuzzDecodeResponse(f *testing.F) {
 }
 
 func TestEveryResultCodeHasAMessage(t *testing.T) {
-	for c := OK; c < numCodes; c++ {
+	for c := OK; c < numResultCodes; c++ {
 		require.NotEmpty(t, c.String())
 	}
-	require.Equal(t, "unknown code", numCodes.String())
+	require.Equal(t, "unknown code", numResultCodes.String())
 }

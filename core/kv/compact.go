@@ -1,13 +1,13 @@
 package kv
 
-// changesPerSweep is the number of compacted changes that the store cleans up ("sweeps") after each
-// command. A put adds only one change, so the cleanup outpaces writing, yet no command is delayed
-// for long.
-const changesPerSweep = 64
+// compactionBatchSize is the number of compacted changes that the store cleans up ("sweeps") after
+// each command. A put adds only one change, so the cleanup outpaces writing, yet no command is
+// delayed for long.
+const compactionBatchSize = 64
 
-func (s *Store) admitCompact(rev int64) Code {
+func (s *Store) checkCompactRevision(rev int64) Code {
 	switch {
-	case rev <= s.compacted:
+	case rev <= s.compactRevision:
 		return Compacted
 	case rev > s.revision:
 		return FutureRevision
@@ -18,98 +18,100 @@ func (s *Store) admitCompact(rev int64) Code {
 // Sweeping reports whether a compaction has left old versions that are not freed yet. The store
 // frees some of them after each later command, even a refused one. The exceptions are commands that
 // cannot be decoded or that need a higher feature level.
-func (s *Store) Sweeping() bool { return s.nextToSweep() != nil }
+func (s *Store) Sweeping() bool { return s.nextCompactedChange() != nil }
 
-// sweep frees some of the versions that compaction has made unreadable. It runs as part of applying
-// a command, so all replicas free the same versions at the same point and their states stay equal.
+// sweepCompacted frees some of the versions that compaction has made unreadable. It runs as part of
+// applying a command, so all replicas free the same versions at the same point and their states
+// stay equal.
 //
 // The changes made at the compacted revision itself are kept, including deletions, because a watch
 // may start at that revision.
-func (s *Store) sweep() {
-	for range changesPerSweep {
-		v := s.nextToSweep()
+func (s *Store) sweepCompacted() {
+	for range compactionBatchSize {
+		v := s.nextCompactedChange()
 		switch {
 		case v == nil:
 			return
-		case v.mod < s.compacted:
-			s.changes.PopMin()
-			s.sweepChange(v)
+		case v.modRevision < s.compactRevision:
+			s.changeLog.PopMin()
+			s.sweepCompactedChange(v)
 		default:
-			s.sweptChanges = int64(v.sub) + 1
-			s.dropPredecessor(v, s.keys.findMutable(s.owner, v.key(), 0))
+			s.compactionCursor = int64(v.subRevision) + 1
+			s.freePreviousVersion(v, s.keys.findMutable(s.cowOwner, v.key(), 0))
 		}
 	}
 }
 
-// nextToSweep returns the next change that still needs cleaning up after a compaction, or nil if
-// there is none.
+// nextCompactedChange returns the next change that still needs cleaning up after a compaction, or
+// nil if there is none.
 //
 // The changes made at the compacted revision itself come last. The cleanup keeps these changes, but
 // frees the versions that they replaced, so that deleting keys and then compacting at that revision
 // frees their space. At feature level 0, this step is skipped, and the replaced versions stay until
 // the next compaction.
-func (s *Store) nextToSweep() *version {
-	if s.compacted == neverCompacted || s.compacted == s.sweptAt {
+func (s *Store) nextCompactedChange() *keyVersion {
+	if s.compactRevision == neverCompacted || s.compactRevision == s.finishedCompaction {
 		return nil
 	}
-	v, ok := s.changes.Min()
+	v, ok := s.changeLog.Min()
 	switch {
-	case !ok || v.mod > s.compacted:
+	case !ok || v.modRevision > s.compactRevision:
 		return nil
-	case v.mod < s.compacted:
+	case v.modRevision < s.compactRevision:
 		return v
-	case s.level == 0:
+	case s.featureLevel == 0:
 		return nil
 	}
-	s.versionProbe.mod, s.versionProbe.sub = s.compacted, clampSubRevision(s.sweptChanges)
+	s.versionSearchKey.modRevision = s.compactRevision
+	s.versionSearchKey.subRevision = clampSubRevision(s.compactionCursor)
 	v = nil
-	s.changes.Ascend(&s.versionProbe, func(next *version) bool {
-		if next.mod == s.compacted {
+	s.changeLog.Ascend(&s.versionSearchKey, func(next *keyVersion) bool {
+		if next.modRevision == s.compactRevision {
 			v = next
 		}
 		return false
 	})
 	if v == nil {
-		s.sweptAt = s.compacted
+		s.finishedCompaction = s.compactRevision
 	}
 	return v
 }
 
-// sweepChange cleans up after v, a change made before the compacted revision. It frees the version
-// that v replaced, and also v itself if v is a deletion. Earlier calls have freed any older
+// sweepCompactedChange cleans up after v, a change made before the compacted revision. It frees the
+// version that v replaced, and also v itself if v is a deletion. Earlier calls have freed any older
 // versions.
-func (s *Store) sweepChange(v *version) {
-	c := s.keys.findMutable(s.owner, v.key(), 0)
-	s.dropPredecessor(v, c)
+func (s *Store) sweepCompactedChange(v *keyVersion) {
+	c := s.keys.findMutable(s.cowOwner, v.key(), 0)
+	s.freePreviousVersion(v, c)
 	// If v holds a value, keep it, because reads at later revisions may still see it.
 	if !v.tombstone {
 		return
 	}
 	// If the key was put again after the deletion, remove only the deletion and keep the key.
 	if c.head != v {
-		c.remove(c.countUpTo(v.mod - 1))
+		c.remove(c.countUpToRevision(v.modRevision - 1))
 	} else {
 		// c.older is empty here, unless the store was loaded from a snapshot with versions that
 		// should already have been freed.
 		for _, left := range c.older {
-			s.noteFreed(left)
+			s.noteVersionFreed(left)
 		}
-		s.keys.delete(s.owner, v.key())
+		s.keys.delete(s.cowOwner, v.key())
 	}
-	s.noteFreed(v)
+	s.noteVersionFreed(v)
 }
 
-// dropPredecessor frees the version that precedes v in its chain, unless it was already freed.
-func (s *Store) dropPredecessor(v *version, c *versionChain) {
-	if i := c.countUpTo(v.mod-1) - 1; i >= 0 {
-		s.noteFreed(c.older[i])
+// freePreviousVersion frees the version that precedes v in its chain, unless it was already freed.
+func (s *Store) freePreviousVersion(v *keyVersion, c *versionChain) {
+	if i := c.countUpToRevision(v.modRevision-1) - 1; i >= 0 {
+		s.noteVersionFreed(c.older[i])
 		c.remove(i)
 	}
 }
 
-// noteFreed updates the counters and the hash for a version that was removed from the index.
-func (s *Store) noteFreed(v *version) {
-	s.versions--
-	s.bytes -= v.size()
-	s.digestSum -= v.digest()
+// noteVersionFreed updates the counters and the hash for a version that was removed from the index.
+func (s *Store) noteVersionFreed(v *keyVersion) {
+	s.numVersions--
+	s.keyValueBytes -= v.size()
+	s.contentDigest -= v.digest()
 }

@@ -44,7 +44,7 @@ func TestCompactionFreesUnreachableVersions(t *testing.T) {
 	do(t, s, put("other", "1"))
 	do(t, s, Request{Op: OpCompact, Revision: s.Stats().Revision})
 	again := Request{Op: OpCompact, Revision: s.Stats().CompactRevision}
-	for range 1003 / changesPerSweep {
+	for range 1003 / compactionBatchSize {
 		require.True(t, s.Sweeping())
 		require.Equal(t, Compacted, do(t, s, again).Code)
 	}
@@ -52,18 +52,18 @@ func TestCompactionFreesUnreachableVersions(t *testing.T) {
 	require.Equal(t, Stats{
 		Revision: 1004, CompactRevision: 1004, Keys: 2, Versions: 2, Bytes: 19,
 	}, s.Stats())
-	require.Equal(t, 1, s.changes.Len(), "that of the compacted revision")
+	require.Equal(t, 1, s.changeLog.Len(), "that of the compacted revision")
 	require.Len(t, versionsIn(&s.keys, nil), 2)
 }
 
 func TestCompactionCleanupIsSpreadOverLaterCommands(t *testing.T) {
 	s := New(Limits{})
-	for range 10 * changesPerSweep {
+	for range 10 * compactionBatchSize {
 		do(t, s, put("hot", "1"))
 	}
 	do(t, s, put("other", "1"))
 	do(t, s, Request{Op: OpCompact, Revision: s.Stats().Revision})
-	require.Equal(t, 9*changesPerSweep+1, s.changes.Len())
+	require.Equal(t, 9*compactionBatchSize+1, s.changeLog.Len())
 }
 
 func TestCompactionCleanupChangesNoResponse(t *testing.T) {
@@ -83,8 +83,8 @@ func TestCompactionCleanupChangesNoResponse(t *testing.T) {
 	past := with(get("\x00", "\x00"), func(r *Request) { r.Range.Revision = rev })
 	compacted, pairs := do(t, s, Request{Op: OpHash}), do(t, s, past)
 	require.NotEqual(t, before.Hash, compacted.Hash)
-	for s.changes.Len() > 0 {
-		if oldest, _ := s.changes.Min(); oldest.mod >= rev {
+	for s.changeLog.Len() > 0 {
+		if oldest, _ := s.changeLog.Min(); oldest.modRevision >= rev {
 			return
 		}
 		require.Equal(t, compacted, do(t, s, Request{Op: OpHash}))

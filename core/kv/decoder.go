@@ -23,11 +23,11 @@ func (e *FormatError) Error() string {
 // decoder decodes fields from the front of data. After the first error, every further field decodes
 // as zero, so a decoder needs to check for errors only at the end and before it allocates.
 type decoder struct {
-	subject string
-	data    []byte
-	base    int // offset of data within the whole input, for error messages
-	offset  int
-	err     *FormatError
+	inputName  string
+	data       []byte
+	baseOffset int // offset of data within the whole input, for error messages
+	offset     int
+	err        *FormatError
 
 	// These fields are used only for requests.
 	scratchTxn *Txn // reusable space for the outermost transaction; see decodeRequest
@@ -36,7 +36,7 @@ type decoder struct {
 
 func (c *decoder) fail(want string) {
 	if c.err == nil {
-		c.err = &FormatError{What: c.subject, Offset: c.base + c.offset, Want: want}
+		c.err = &FormatError{What: c.inputName, Offset: c.baseOffset + c.offset, Want: want}
 	}
 }
 
@@ -45,11 +45,11 @@ func (c *decoder) finish() error {
 	if c.offset != len(c.data) {
 		c.fail("the end")
 	}
-	return c.failure()
+	return c.firstError()
 }
 
-// failure returns the first decoding error, or nil.
-func (c *decoder) failure() error {
+// firstError returns the first decoding error, or nil.
+func (c *decoder) firstError() error {
 	if c.err != nil {
 		return c.err
 	}

@@ -120,7 +120,7 @@
 // meaning of one:
 //
 //   - increment the constant [Level], which nodes exchange in their handshakes;
-//   - enter the new level in levelNeeded, so that the operation is Malformed below it;
+//   - enter the new level in featureLevelByOp, so that the operation is Malformed below it;
 //   - write any new state to the snapshot only if the store is at that level or above.
 //
 // Once the level has been raised, older releases cannot join the cluster, and nodes cannot be

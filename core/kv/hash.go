@@ -10,32 +10,32 @@ type digest uint64
 // kinds with equal fields hash differently. The same numbers identify the chunks of a snapshot,
 // which appear in this order except where noted.
 const (
-	kindHead = 1 + iota
-	kindLease
-	kindVersion
-	kindSession
-	kindReply
-	kindEnd
-	kindAuth // precedes kindEnd in a snapshot; added later, so it has a higher number
-	kindPart // also precedes kindEnd in a snapshot
+	chunkKindHeader = 1 + iota
+	chunkKindLease
+	chunkKindKeyVersion
+	chunkKindSession
+	chunkKindReply
+	chunkKindEnd
+	chunkKindAuth        // precedes chunkKindEnd in a snapshot, but was added later
+	chunkKindCommandPart // also precedes chunkKindEnd in a snapshot
 )
 
-const goldenRatio = 0x9E3779B97F4A7C15 // 2^64 divided by the golden ratio
+const hashMultiplier = 0x9E3779B97F4A7C15 // 2^64 divided by the golden ratio
 
-// word adds w to the hash: it XORs w in, multiplies by an odd constant, and folds the upper half
-// onto the lower half.
-func (h digest) word(w uint64) digest {
-	h = (h ^ digest(w)) * goldenRatio
+// addUint64 adds w to the hash: it XORs w in, multiplies by an odd constant, and folds the upper
+// half onto the lower half.
+func (h digest) addUint64(w uint64) digest {
+	h = (h ^ digest(w)) * hashMultiplier
 	return h ^ h>>32
 }
 
-// bytes adds the length of b and then its contents, as little-endian 8-byte words. The last word is
-// padded with zeros.
-func (h digest) bytes(b []byte) digest {
+// addBytes adds the length of b and then its contents, as little-endian 8-byte words. The last word
+// is padded with zeros.
+func (h digest) addBytes(b []byte) digest {
 	// Without the length, trailing zero bytes would not change the hash.
-	h = h.word(uint64(len(b)))
+	h = h.addUint64(uint64(len(b)))
 	for len(b) >= 8 {
-		h = h.word(binary.LittleEndian.Uint64(b))
+		h = h.addUint64(binary.LittleEndian.Uint64(b))
 		b = b[8:]
 	}
 	if len(b) == 0 {
@@ -45,40 +45,45 @@ func (h digest) bytes(b []byte) digest {
 	for i, c := range b {
 		last |= uint64(c) << (8 * i)
 	}
-	return h.word(last)
+	return h.addUint64(last)
 }
 
-// mix is a bijection that spreads each bit of u over all 64 bits of the result.
-func mix(u uint64) uint64 {
+// mixHashBits is a bijection that spreads each bit of u over all 64 bits of the result.
+func mixHashBits(u uint64) uint64 {
 	u = (u ^ u>>30) * 0xBF58476D1CE4E5B9
 	u = (u ^ u>>27) * 0x94D049BB133111EB
 	return u ^ u>>31
 }
 
-func (v *version) digest() uint64 {
-	h := digest(kindVersion).bytes(v.key()).word(uint64(v.mod)).word(uint64(v.sub))
+func (v *keyVersion) digest() uint64 {
+	h := digest(chunkKindKeyVersion).addBytes(v.key()).addUint64(uint64(v.modRevision)).
+		addUint64(uint64(v.subRevision))
 	if !v.tombstone {
-		h = h.bytes(v.value()).word(uint64(v.create)).word(uint64(v.count)).word(uint64(v.lease))
+		h = h.addBytes(v.value()).addUint64(uint64(v.createRevision)).addUint64(uint64(v.putCount)).
+			addUint64(uint64(v.lease))
 	}
-	return mix(uint64(h))
+	return mixHashBits(uint64(h))
 }
 
 func (l *Lease) digest() uint64 {
-	return mix(uint64(digest(kindLease).word(uint64(l.ID)).word(uint64(l.TTL)).word(l.Renewal)))
+	h := digest(chunkKindLease).addUint64(uint64(l.ID)).addUint64(uint64(l.TTL))
+	return mixHashBits(uint64(h.addUint64(l.Renewal)))
 }
 
-func (k *session) digest() uint64 {
-	return mix(uint64(digest(kindSession).word(k.client).word(k.highestSeq).word(k.lastUsed)))
+func (k *clientSession) digest() uint64 {
+	h := digest(chunkKindSession).addUint64(k.client).addUint64(k.highestSeq).addUint64(k.lastUsed)
+	return mixHashBits(uint64(h))
 }
 
-// sum returns the digest of a reply. It reuses the digest of the response, which is computed once
-// when the reply is stored.
-func (r *reply) sum(client uint64) uint64 {
-	return mix(uint64(digest(kindReply).word(client).word(r.seq).word(r.digest)))
+// digestWithClient returns the digest of a reply. It reuses the digest of the response, which is
+// computed once when the reply is stored.
+func (r *cachedReply) digestWithClient(client uint64) uint64 {
+	h := digest(chunkKindReply).addUint64(client).addUint64(r.seq).addUint64(r.responseDigest)
+	return mixHashBits(uint64(h))
 }
 
 func responseDigest(response []byte) uint64 {
-	return mix(uint64(digest(kindReply).bytes(response)))
+	return mixHashBits(uint64(digest(chunkKindReply).addBytes(response)))
 }
 
 // Hash returns a hash of the whole state. Replicas that applied the same commands have the same
@@ -90,25 +95,25 @@ func responseDigest(response []byte) uint64 {
 // replies. The sum does not depend on the order of the elements, and removing an element subtracts
 // its digest.
 func (s *Store) Hash() uint64 {
-	h := digest(kindHead)
-	for _, n := range s.headerFields() {
-		h = h.word(n)
+	h := digest(chunkKindHeader)
+	for _, n := range s.snapshotHeader() {
+		h = h.addUint64(n)
 	}
 	// Releases without feature levels do not hash these fields. At level 0, leave them out, so that
 	// the hash matches on replicas that run such a release.
-	if s.level != 0 {
-		for _, n := range s.levelHeaderFields() {
-			h = h.word(n)
+	if s.featureLevel != 0 {
+		for _, n := range s.extraSnapshotHeader() {
+			h = h.addUint64(n)
 		}
 	}
-	if s.memo != "" {
-		h = h.word(s.memoSum)
+	if s.clusterMetadata != "" {
+		h = h.addUint64(s.metadataDigest)
 	}
-	if len(s.parts) > 0 {
-		h = h.word(s.partsSum)
+	if len(s.commandParts) > 0 {
+		h = h.addUint64(s.commandPartsDigest)
 	}
 	if s.auth != nil {
-		h = h.word(s.auth.accountsDigest).word(s.auth.tokensSum)
+		h = h.addUint64(s.auth.accountsDigest).addUint64(s.auth.tokensDigest)
 	}
-	return mix(uint64(h.word(s.digestSum)))
+	return mixHashBits(uint64(h.addUint64(s.contentDigest)))
 }

@@ -11,7 +11,7 @@ import (
 func longHistory(t require.TestingT) *Store {
 	s := New(Limits{Sessions: 5, Window: 8, ReplyBytes: 100})
 	for i := range int64(2000) {
-		n := mix(uint64(i + 1))
+		n := mixHashBits(uint64(i + 1))
 		key, client := strconv.Itoa(int(n%50)), 1+n>>8%7+uint64(i)/500*10
 		r := under(int64(n>>16%4), put(key, strconv.Itoa(int(i))))
 		switch n >> 24 % 16 {
@@ -32,7 +32,8 @@ func longHistory(t require.TestingT) *Store {
 		case 5:
 			r = keepAlive(1, 2)
 		case 6:
-			r = expire(Lease{ID: 1, Renewal: s.lastRenewal}, Lease{ID: 2, Renewal: s.lastRenewal})
+			r = expire(Lease{ID: 1, Renewal: s.lastLeaseRenewal},
+				Lease{ID: 2, Renewal: s.lastLeaseRenewal})
 		case 7:
 			r = revoke(3)
 		}
@@ -103,10 +104,10 @@ func TestDigestDistinguishesContentAndLength(t *testing.T) {
 		"", "\x00", "\x00\x00", "a", "a\x00", "\x00\x00\x00\x00\x00\x00\x00\x00",
 		"12345678", "12345678\x00", "123456789", "\x0012345678",
 	} {
-		h := digest(1).bytes([]byte(b))
+		h := digest(1).addBytes([]byte(b))
 		require.False(t, seen[h], "%q", b)
 		seen[h] = true
 	}
-	require.NotEqual(t, digest(0).bytes(raw("a")).bytes(raw("bc")),
-		digest(0).bytes(raw("ab")).bytes(raw("c")))
+	require.NotEqual(t, digest(0).addBytes(raw("a")).addBytes(raw("bc")),
+		digest(0).addBytes(raw("ab")).addBytes(raw("c")))
 }

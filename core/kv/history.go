@@ -8,39 +8,39 @@ import "slices"
 // so replicas with the same current and compacted revisions return the same history. The store must
 // not be modified during the iteration.
 func (s *Store) History() func(yield func(at Position, e Event) bool) {
-	versions := s.history()
+	versions := s.visibleVersions()
 	return func(yield func(Position, Event) bool) {
-		var pairs pairSlab
-		versions(func(v *version) bool {
-			return yield(v.position(), Event{Delete: v.tombstone, KV: pairs.newPair(v)})
+		var pairs keyValueSlab
+		versions(func(v *keyVersion) bool {
+			return yield(v.historyPosition(), Event{Delete: v.tombstone, KV: pairs.alloc(v)})
 		})
 	}
 }
 
-func (s *Store) history() func(yield func(*version) bool) {
-	old := s.compactedPairs()
-	return func(yield func(*version) bool) {
+func (s *Store) visibleVersions() func(yield func(*keyVersion) bool) {
+	old := s.compactionSurvivors()
+	return func(yield func(*keyVersion) bool) {
 		for _, v := range old {
 			if !yield(v) {
 				return
 			}
 		}
-		s.changes.Ascend(&version{mod: s.compacted}, yield)
+		s.changeLog.Ascend(&keyVersion{modRevision: s.compactRevision}, yield)
 	}
 }
 
-// compactedPairs returns the versions that were written before the compacted revision and are still
-// current at that revision, oldest first. It has to scan all keys, because compaction removes these
-// versions from s.changes.
-func (s *Store) compactedPairs() []*version {
-	var out []*version
+// compactionSurvivors returns the versions that were written before the compacted revision and are
+// still current at that revision, oldest first. It has to scan all keys, because compaction removes
+// these versions from s.changeLog.
+func (s *Store) compactionSurvivors() []*keyVersion {
+	var out []*keyVersion
 	s.keys.ascend(nil, func(c *versionChain) bool {
-		if v := c.atRevision(s.compacted); v != nil && v.mod < s.compacted {
+		if v := c.atRevision(s.compactRevision); v != nil && v.modRevision < s.compactRevision {
 			out = append(out, v)
 		}
 		return true
 	})
-	slices.SortFunc(out, compareChanges)
+	slices.SortFunc(out, compareByRevision)
 	return out
 }
 
@@ -49,9 +49,9 @@ func (s *Store) compactedPairs() []*version {
 // input and validates it as strictly as a Loader validates a snapshot. Once a method has returned a
 // code other than OK, the store must not be used.
 type Builder struct {
-	store      *Store
-	next       Position // the earliest position that the next change may have
-	allowLarge bool
+	store             *Store
+	minChangePosition Position // the earliest position that the next change may have
+	allowLargeLimits  bool
 }
 
 // NewBuilder returns a builder of a store with these limits.
@@ -60,24 +60,24 @@ func NewBuilder(limits Limits) *Builder { return &Builder{store: New(limits)} }
 // AllowLarge lets the builder accept more leases than Limits.Leases, and keys and values that
 // exceed MaxKeyBytes and MaxValueBytes. If the input needs this, the builder raises the store to
 // feature level 4.
-func (b *Builder) AllowLarge() { b.allowLarge = true }
+func (b *Builder) AllowLarge() { b.allowLargeLimits = true }
 
-// needLarge raises the store to LargeLevel if needed is true and AllowLarge was called.
-func (b *Builder) needLarge(needed bool) {
-	if needed && b.allowLarge {
-		b.store.raiseLevel(LargeLevel)
+// raiseLimitsIf raises the store to LargeLevel if needed is true and AllowLarge was called.
+func (b *Builder) raiseLimitsIf(needed bool) {
+	if needed && b.allowLargeLimits {
+		b.store.raiseFeatureLevel(LargeLevel)
 	}
 }
 
 // Compact records that the history is compacted at revision, which may be later than its last
 // change. Call it before adding the changes, so that compacted versions are freed as they arrive.
 func (b *Builder) Compact(revision int64) {
-	b.store.compacted = max(b.store.compacted, revision)
-	b.sweep()
+	b.store.compactRevision = max(b.store.compactRevision, revision)
+	b.sweepCompacted()
 }
 
 // Revision returns the latest revision of the history added so far.
-func (b *Builder) Revision() int64 { return max(b.store.revision, b.store.compacted) }
+func (b *Builder) Revision() int64 { return max(b.store.revision, b.store.compactRevision) }
 
 // Add adds the leases, keys, history, compacted revision, users and roles of s. It leaves out the
 // state that belongs to the original cluster: sessions, tokens, alarms and the feature level. The
@@ -85,14 +85,14 @@ func (b *Builder) Revision() int64 { return max(b.store.revision, b.store.compac
 //
 // It returns OK, or the code for the first item that exceeds the builder's limits.
 func (b *Builder) Add(s *Store) (code Code) {
-	b.Compact(s.compacted)
+	b.Compact(s.compactRevision)
 	for l := range s.LeasesRenewedAfter(0) {
 		if code = b.Lease(l); code != OK {
 			return code
 		}
 	}
-	for v := range s.history() {
-		if code = b.add(v); code != OK {
+	for v := range s.visibleVersions() {
+		if code = b.addKeyVersion(v); code != OK {
 			return code
 		}
 	}
@@ -106,8 +106,8 @@ func (b *Builder) Lease(l Lease) Code {
 		code = LeaseNotFound
 	}
 	if code == OK {
-		b.needLarge(b.store.leases.Len() >= b.store.limits.Leases)
-		code = b.store.admitGrant(&l)
+		b.raiseLimitsIf(b.store.leases.Len() >= b.store.limits.Leases)
+		code = b.store.checkLeaseGrant(&l)
 	}
 	if code == OK {
 		l.TTL = max(l.TTL, MinLeaseTTL)
@@ -133,47 +133,49 @@ func (b *Builder) Change(at Position, e Event) Code {
 	case p.Mod != at.Revision:
 		return Malformed
 	}
-	v := newVersion(p.Key, p.Value)
-	v.mod, v.sub, v.tombstone = at.Revision, int32(at.Sub), e.Delete
-	v.create, v.count, v.lease = p.Create, p.Version, p.Lease
-	return b.add(v)
+	v := newKeyVersion(p.Key, p.Value)
+	v.modRevision, v.subRevision, v.tombstone = at.Revision, int32(at.Sub), e.Delete
+	v.createRevision, v.putCount, v.lease = p.Create, p.Version, p.Lease
+	return b.addKeyVersion(v)
 }
 
-// add adds a version, which may be shared with another store.
-func (b *Builder) add(v *version) Code {
-	s, at := b.store, v.position()
+// addKeyVersion adds a version, which may be shared with another store.
+func (b *Builder) addKeyVersion(v *keyVersion) Code {
+	s, at := b.store, v.historyPosition()
 	large := v.keyBytes > MaxKeyBytes || v.valueBytes > MaxValueBytes
-	b.needLarge(large)
+	b.raiseLimitsIf(large)
 	switch {
-	case large && !b.allowLarge:
+	case large && !b.allowLargeLimits:
 		return TooLarge
-	case at.Revision <= 0 || at.Revision > maxRevision || at.Sub < 0 || at.Before(b.next):
+	case at.Revision <= 0 || at.Revision > maxRevision || at.Sub < 0 ||
+		at.Before(b.minChangePosition):
 		return Malformed
-	case !v.tombstone && (v.create <= 0 || v.create > v.mod || v.count <= 0):
+	case !v.tombstone && (v.createRevision <= 0 || v.createRevision > v.modRevision ||
+		v.putCount <= 0):
 		return Malformed
 	}
-	c := s.keys.findMutable(s.owner, v.key(), v.mod)
-	if c != nil && c.head.mod == at.Revision {
+	c := s.keys.findMutable(s.cowOwner, v.key(), v.modRevision)
+	if c != nil && c.head.modRevision == at.Revision {
 		return DuplicateKey
 	}
 	s.pushVersion(v, c)
 	s.revision = at.Revision
-	b.next = Position{Revision: at.Revision, Sub: at.Sub + 1}
-	b.sweep()
+	b.minChangePosition = Position{Revision: at.Revision, Sub: at.Sub + 1}
+	b.sweepCompacted()
 	return OK
 }
 
-// sweep frees every version that the compaction made invisible. It need not work incrementally,
-// because no client is waiting.
-func (b *Builder) sweep() {
+// sweepCompacted frees every version that the compaction made invisible. It need not work
+// incrementally, because no client is waiting.
+func (b *Builder) sweepCompacted() {
 	s := b.store
 	for {
-		v, ok := s.changes.Min()
-		if !ok || v.mod >= s.compacted {
+		v, ok := s.changeLog.Min()
+		if !ok || v.modRevision >= s.compactRevision {
 			return
 		}
-		s.changes.PopMin()
-		s.sweepChange(v)
+		s.changeLog.PopMin()
+		s.sweepCompactedChange(v)
 	}
 }
 
@@ -183,8 +185,8 @@ func (b *Builder) sweep() {
 func (b *Builder) Store(revision int64) (s *Store, unleased int) {
 	s = b.store
 	s.revision = max(b.Revision(), revision)
-	var orphans []*version
-	s.leasedKeys.Scan(func(v *version) bool {
+	var orphans []*keyVersion
+	s.leasedKeys.Scan(func(v *keyVersion) bool {
 		if s.lease(v.lease) == nil {
 			orphans = append(orphans, v)
 		}
@@ -192,9 +194,9 @@ func (b *Builder) Store(revision int64) (s *Store, unleased int) {
 	})
 	for _, v := range orphans {
 		s.leasedKeys.Delete(v)
-		s.digestSum -= v.digest()
+		s.contentDigest -= v.digest()
 		v.lease = 0 // v is not shared: versions shared by Add always come with their lease
-		s.digestSum += v.digest()
+		s.contentDigest += v.digest()
 	}
 	return s, len(orphans)
 }

@@ -21,11 +21,11 @@ func rebuilt(t require.TestingT, s *Store) *Store {
 // visible returns everything that clients can observe about a store's keys and values, through
 // current reads, historical reads and watches.
 func visible(t require.TestingT, s *Store) (out [][]byte) {
-	for rev := max(s.compacted, 1); rev <= s.revision; rev++ {
+	for rev := max(s.compactRevision, 1); rev <= s.revision; rev++ {
 		r := with(get("\x00", "\x00"), func(r *Request) { r.Range.Revision = rev })
 		out = append(out, s.Read(AppendRequest(nil, &r), nil))
 	}
-	events, next, code := s.Watch(&everything, Position{Revision: s.compacted}, 1<<30, nil)
+	events, next, code := s.Watch(&everything, Position{Revision: s.compactRevision}, 1<<30, nil)
 	require.Equal(t, OK, code)
 	require.Equal(t, s.revision+1, next.Revision)
 	for _, e := range events {
@@ -97,7 +97,7 @@ func TestHistoryIsIndependentOfCompactionCleanup(t *testing.T) {
 	}))
 }
 
-func TestBuilderRefusesAnInvalidHistory(t *testing.T) {
+func TestStoreCannotBeRebuiltFromAnInvalidHistory(t *testing.T) {
 	change := func(mod int64) (Position, Event) {
 		return Position{Revision: mod}, Event{KV: &KeyValue{Key: []byte("a"), Mod: mod, Create: 2,
 			Version: 1}}

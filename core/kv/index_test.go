@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func versionsIn(x *index, from []byte) (all []*version) {
+func versionsIn(x *keyIndex, from []byte) (all []*keyVersion) {
 	x.ascend(from, func(c *versionChain) bool {
 		all = append(append(all, c.older...), c.head)
 		return true
@@ -26,25 +26,25 @@ func awkwardKey(r *rand.Rand, n int) string {
 		strconv.Itoa(i/20) + []string{"", "\x00", "/a long way/1", "/a long way/2"}[i/5%4]
 }
 
-func TestIndexAndItsCopiesBehaveLikeAMap(t *testing.T) {
-	r, o := rand.New(rand.NewPCG(1, 2)), newOwner()
-	x, want := index{}, map[string]*version{}
-	check := func(x index, want map[string]*version) {
+func TestKeyIndexAndItsClonesBehaveLikeAMap(t *testing.T) {
+	r, o := rand.New(rand.NewPCG(1, 2)), newCopyOnWriteOwner()
+	x, want := keyIndex{}, map[string]*keyVersion{}
+	check := func(x keyIndex, want map[string]*keyVersion) {
 		keys := slices.Sorted(maps.Keys(want))
 		for _, from := range []string{"", awkwardKey(r, 8000), awkwardKey(r, 8000)} {
 			i, _ := slices.BinarySearch(keys, from)
 			require.True(t, slices.EqualFunc(keys[i:], versionsIn(&x, raw(from)),
-				func(key string, v *version) bool { return want[key] == v }), from)
+				func(key string, v *keyVersion) bool { return want[key] == v }), from)
 		}
 	}
 	for _, inserts := range []int{100, 90, 50, 0, 0, 0, 5, 100, 30} { // percentage of inserts
 		before, wanted := x, maps.Clone(want)
-		o.clones++
+		o.cloneCount++
 		for range 8000 {
 			key := awkwardKey(r, 8000)
 			c := x.find(raw(key))
 			require.True(t, c == nil && want[key] == nil || c != nil && c.head == want[key], key)
-			switch v, insert := newVersion(raw(key), nil), r.IntN(100) < inserts; {
+			switch v, insert := newKeyVersion(raw(key), nil), r.IntN(100) < inserts; {
 			case insert && c == nil:
 				x.insert(o, versionChain{head: v})
 				want[key] = v

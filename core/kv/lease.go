@@ -29,13 +29,13 @@ func (l *Lease) check() Code {
 	return OK
 }
 
-func lessByID(a, b *Lease) bool      { return a.ID < b.ID }
-func renewedBefore(a, b *Lease) bool { return a.Renewal < b.Renewal }
+func leaseLessByID(a, b *Lease) bool      { return a.ID < b.ID }
+func leaseLessByRenewal(a, b *Lease) bool { return a.Renewal < b.Renewal }
 
 // lease returns the lease of that id, nil if there is none.
 func (s *Store) lease(id int64) *Lease {
-	s.leaseProbe.ID = id
-	l, _ := s.leases.Get(&s.leaseProbe)
+	s.leaseSearchKey.ID = id
+	l, _ := s.leases.Get(&s.leaseSearchKey)
 	return l
 }
 
@@ -56,7 +56,9 @@ func (s *Store) LeasesRenewedAfter(renewal uint64) func(yield func(Lease) bool) 
 		if renewal == ^uint64(0) {
 			return
 		}
-		s.renewals.Ascend(&Lease{Renewal: renewal + 1}, func(l *Lease) bool { return yield(*l) })
+		s.leasesByRenewal.Ascend(&Lease{Renewal: renewal + 1}, func(l *Lease) bool {
+			return yield(*l)
+		})
 	}
 }
 
@@ -64,45 +66,45 @@ func (s *Store) LeasesRenewedAfter(renewal uint64) func(yield func(Lease) bool) 
 func (s *Store) runLeaseOp(r *Request, out *Response) {
 	switch r.Op {
 	case OpLeaseGrant:
-		s.runGrant(r.Lease, out)
+		s.runLeaseGrant(r.Lease, out)
 	case OpLeaseRevoke:
-		s.runRevoke(r.Lease.ID, out)
+		s.runLeaseRevoke(r.Lease.ID, out)
 	case OpLeaseKeepAlive:
 		s.runKeepAlive(r.Leases, out)
 	case OpLeaseExpire:
-		s.runExpire(r.Leases, out)
+		s.runLeaseExpire(r.Leases, out)
 	case OpLeaseTimeToLive:
 		s.runTimeToLive(r.Lease.ID, r.Keys, out)
 	case OpLeases:
-		s.runLeases(out)
+		s.runLeaseList(out)
 	}
 }
 
-func (s *Store) admitGrant(l *Lease) Code {
+func (s *Store) checkLeaseGrant(l *Lease) Code {
 	switch {
 	case l.ID != 0 && s.lease(l.ID) != nil:
 		return LeaseExists
-	case s.leases.Len() >= s.limits.Leases && s.level < LargeLevel:
+	case s.leases.Len() >= s.limits.Leases && s.featureLevel < LargeLevel:
 		return TooManyLeases
 	}
 	return OK
 }
 
-func (s *Store) runGrant(l Lease, out *Response) {
+func (s *Store) runLeaseGrant(l Lease, out *Response) {
 	// The id depends on the state alone, so that every replica chooses the same one (B-32).
 	if l.ID == 0 {
-		l.ID = s.freeLeaseID()
+		l.ID = s.unusedLeaseID()
 	}
 	l.TTL = max(l.TTL, MinLeaseTTL)
 	out.Leases = []Lease{s.renewLease(l)}
 }
 
-// freeLeaseID returns an unused lease id. The ids are pseudo-random, so they are very unlikely to
+// unusedLeaseID returns an unused lease id. The ids are pseudo-random, so they are very unlikely to
 // collide with the id of an ended lease or with the sequential ids that a client might choose.
-func (s *Store) freeLeaseID() int64 {
+func (s *Store) unusedLeaseID() int64 {
 	for {
 		s.leaseIDCounter++
-		if id := int64(mix(s.leaseIDCounter) >> 1); id != 0 && s.lease(id) == nil {
+		if id := int64(mixHashBits(s.leaseIDCounter) >> 1); id != 0 && s.lease(id) == nil {
 			return id
 		}
 	}
@@ -113,19 +115,19 @@ func (s *Store) renewLease(l Lease) Lease {
 	if old := s.lease(l.ID); old != nil {
 		s.removeLease(old)
 	}
-	s.lastRenewal++
-	l.Renewal = s.lastRenewal
+	s.lastLeaseRenewal++
+	l.Renewal = s.lastLeaseRenewal
 	s.leases.Set(&l)
-	s.renewals.Load(&l)
-	s.digestSum += l.digest()
+	s.leasesByRenewal.Load(&l)
+	s.contentDigest += l.digest()
 	return l
 }
 
 // removeLease removes a lease but does not delete the keys attached to it.
 func (s *Store) removeLease(l *Lease) {
 	s.leases.Delete(l)
-	s.renewals.Delete(l)
-	s.digestSum -= l.digest()
+	s.leasesByRenewal.Delete(l)
+	s.contentDigest -= l.digest()
 }
 
 // runKeepAlive renews those of the requested leases that exist.
@@ -139,32 +141,34 @@ func (s *Store) runKeepAlive(asked []Lease, out *Response) {
 	}
 }
 
-// runExpire ends each lease in due that has not been renewed since the expiry was proposed. It
+// runLeaseExpire ends each lease in due that has not been renewed since the expiry was proposed. It
 // deletes the keys of all these leases in one revision.
-func (s *Store) runExpire(due []Lease, out *Response) {
+func (s *Store) runLeaseExpire(due []Lease, out *Response) {
 	for i := range due {
 		// A lease survives if a renewal precedes this command in the log, even if the leader had
 		// not seen the renewal when it proposed the expiry (B-36).
 		if l := s.lease(due[i].ID); l != nil && l.Renewal == due[i].Renewal {
 			out.Leases = append(out.Leases, *l)
-			s.eachLeasedKey(l.ID, func(v *version) { s.toDelete = append(s.toDelete, v) })
+			s.eachLeasedKey(l.ID, func(v *keyVersion) {
+				s.pendingDeletes = append(s.pendingDeletes, v)
+			})
 			s.removeLease(l)
 		}
 	}
-	out.Count = s.removeMatched()
+	out.Count = s.applyPendingDeletes()
 }
 
-func (s *Store) runRevoke(id int64, out *Response) {
-	s.eachLeasedKey(id, func(v *version) { s.toDelete = append(s.toDelete, v) })
+func (s *Store) runLeaseRevoke(id int64, out *Response) {
+	s.eachLeasedKey(id, func(v *keyVersion) { s.pendingDeletes = append(s.pendingDeletes, v) })
 	s.removeLease(s.lease(id))
-	out.Count = s.removeMatched()
+	out.Count = s.applyPendingDeletes()
 }
 
 // eachLeasedKey calls visit with the current version of each key attached to a lease, in key order.
-func (s *Store) eachLeasedKey(id int64, visit func(*version)) {
+func (s *Store) eachLeasedKey(id int64, visit func(*keyVersion)) {
 	// The search value has an empty key, so the search begins at the lease's first key.
-	s.versionProbe.lease = id
-	s.leasedKeys.Ascend(&s.versionProbe, func(v *version) bool {
+	s.versionSearchKey.lease = id
+	s.leasedKeys.Ascend(&s.versionSearchKey, func(v *keyVersion) bool {
 		if v.lease != id {
 			return false
 		}
@@ -181,11 +185,11 @@ func (s *Store) runTimeToLive(id int64, keys bool, out *Response) {
 	}
 	out.Leases = []Lease{*l}
 	if keys {
-		s.eachLeasedKey(id, func(v *version) { out.Keys = append(out.Keys, v.key()) })
+		s.eachLeasedKey(id, func(v *keyVersion) { out.Keys = append(out.Keys, v.key()) })
 	}
 }
 
-func (s *Store) runLeases(out *Response) {
+func (s *Store) runLeaseList(out *Response) {
 	s.leases.Scan(func(l *Lease) bool {
 		out.Leases = append(out.Leases, *l)
 		return true

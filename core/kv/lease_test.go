@@ -44,7 +44,7 @@ func text(keys [][]byte) (out []string) {
 	return out
 }
 
-func TestLeaseIsGrantedOnce(t *testing.T) {
+func TestLeaseIDCannotBeGrantedTwice(t *testing.T) {
 	s := New(Limits{})
 	out := do(t, s, grant(7, 60))
 	require.Equal(t, []Lease{{ID: 7, TTL: 60, Renewal: 1}}, out.Leases)
@@ -59,7 +59,7 @@ func TestGeneratedLeaseIDsAreUnused(t *testing.T) {
 	first := do(t, s, grant(0, 60)).Leases[0]
 	require.Equal(t, first, do(t, twin, grant(0, 60)).Leases[0], "replicas choose the same")
 	do(t, s, revoke(first.ID))
-	next := int64(mix(2) >> 1)
+	next := int64(mixHashBits(2) >> 1)
 	do(t, s, grant(next, 60))
 	third := do(t, s, grant(0, 60)).Leases[0]
 	require.Positive(t, third.ID)
@@ -77,7 +77,7 @@ func TestLeaseTTLOutOfBoundsIsRaisedOrRefused(t *testing.T) {
 	require.Equal(t, LeaseTTLTooLarge, do(t, s, grant(6, MaxLeaseTTL+1)).Code)
 }
 
-func TestLeasesAreBounded(t *testing.T) {
+func TestNumberOfLeasesIsLimited(t *testing.T) {
 	s := New(Limits{Leases: 2})
 	do(t, s, grant(1, 60))
 	do(t, s, grant(2, 60))
@@ -225,7 +225,7 @@ func TestTimeToLiveAndLeaseListReportCurrentLeases(t *testing.T) {
 	require.False(t, found)
 }
 
-func TestListingRenewedLeasesOmitsThoseRenewedBeforeTheCursor(t *testing.T) {
+func TestLeaseRenewalsCanBeListedIncrementally(t *testing.T) {
 	s := New(Limits{})
 	since := func(renewal uint64) (ids []int64) {
 		for l := range s.LeasesRenewedAfter(renewal) {
@@ -249,7 +249,7 @@ func TestListingRenewedLeasesOmitsThoseRenewedBeforeTheCursor(t *testing.T) {
 }
 
 func TestLeaseOperationsAreRefusedInATransaction(t *testing.T) {
-	for op := OpLeaseGrant; op < numOps; op++ {
+	for op := OpLeaseGrant; op < numOpKinds; op++ {
 		r := txn(Txn{Success: []Request{{Op: op}}})
 		require.Equal(t, Malformed, r.Check())
 		require.Equal(t, Malformed, do(t, New(Limits{}), r).Code)

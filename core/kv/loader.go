@@ -12,24 +12,24 @@ import (
 // a peer. Invalid input results in an error, and memory use is proportional to the size of the
 // versions received, counted with their keys as in Stats.Bytes.
 type Loader struct {
-	store         *Store
-	buf           []byte // the start of an incomplete chunk
-	consumed      int    // bytes of the snapshot before buf
-	kind          byte   // kind of the previous chunk; 0 before the first
-	hasLevel      bool   // the snapshot's header includes a feature level
-	lastChunkFull bool   // the previous chunk was full, so another of the same kind may follow
-	auth          []byte // concatenated bodies of the kindAuth chunks
-	ended         bool
-	verifyOnly    bool // versions are verified but not kept; see NewVerifier
-	err           error
+	store           *Store
+	buf             []byte // the start of an incomplete chunk
+	bytesConsumed   int    // bytes of the snapshot before buf
+	lastChunkKind   byte   // 0 before the first chunk
+	hasFeatureLevel bool   // the snapshot's header includes a feature level
+	lastChunkFull   bool   // the previous chunk was full, so another of the same kind may follow
+	encodedAuth     []byte // concatenated bodies of the chunkKindAuth chunks
+	sawEndChunk     bool
+	verifyOnly      bool // versions are verified but not kept; see NewVerifier
+	err             error
 
 	// The last element read of each kind.
-	lastLease    Lease
-	chain        versionChain // not in the index yet
-	lastClient   uint64
-	lastReply    commandID
-	firstUnswept Position // the oldest change that compaction has not cleaned up; {0, 0} if none
-	changes      []change // the changes at or after first, in the order read
+	lastLease          Lease
+	currentKeyVersions versionChain // not in the index yet
+	lastClientID       uint64
+	lastReplyID        commandID
+	changeLogStart     Position         // the oldest change not yet cleaned up; {0, 0} if none
+	unsortedChanges    []changeLogEntry // the changes at or after changeLogStart, as read
 }
 
 // NewLoader returns a Loader that is ready to read a snapshot from its first byte.
@@ -56,19 +56,19 @@ func (l *Loader) Write(p []byte) (n int, err error) {
 		l.buf = append(l.buf, p...)
 		data = l.buf
 	}
-	start := l.consumed
+	start := l.bytesConsumed
 	for len(data) > 0 && l.err == nil {
 		used := l.readChunk(data)
 		if used == 0 {
 			break
 		}
-		l.consumed += used
+		l.bytesConsumed += used
 		data = data[used:]
 	}
 	if l.err != nil {
 		return 0, l.err
 	}
-	if !joined || l.consumed > start {
+	if !joined || l.bytesConsumed > start {
 		l.buf = append(l.buf[:0], data...)
 	}
 	return len(p), nil
@@ -77,8 +77,9 @@ func (l *Loader) Write(p []byte) (n int, err error) {
 // Store returns the restored store. Call it after writing the last byte of the snapshot. An error
 // is a *FormatError.
 func (l *Loader) Store() (*Store, error) {
-	if l.err == nil && (!l.ended || len(l.buf) > 0) {
-		l.err = &FormatError{What: "state", Offset: l.consumed + len(l.buf), Want: "more bytes"}
+	if l.err == nil && (!l.sawEndChunk || len(l.buf) > 0) {
+		l.err = &FormatError{What: "state", Offset: l.bytesConsumed + len(l.buf),
+			Want: "more bytes"}
 	}
 	if l.err != nil {
 		return nil, l.err
@@ -89,75 +90,75 @@ func (l *Loader) Store() (*Store, error) {
 // readChunk reads the chunk at the start of data and returns its size. It returns 0 if the chunk is
 // incomplete or its header is invalid.
 func (l *Loader) readChunk(data []byte) int {
-	c := decoder{subject: "state", data: data, base: l.consumed}
-	if l.kind == 0 && l.store == nil && l.consumed == 0 {
-		if c.byte(levelVersion, "format version 2 or 3") < stateVersion {
+	c := decoder{inputName: "state", data: data, baseOffset: l.bytesConsumed}
+	if l.lastChunkKind == 0 && l.store == nil && l.bytesConsumed == 0 {
+		if c.byte(snapshotFormatV3, "format version 2 or 3") < snapshotFormatV2 {
 			c.offset = 0
 			c.fail("format version 2 or 3")
 		}
-		l.hasLevel = data[0] == levelVersion
-		l.err = c.failure()
+		l.hasFeatureLevel = data[0] == snapshotFormatV3
+		l.err = c.firstError()
 		return c.offset
 	}
-	kind := c.byte(kindPart, "a chunk kind")
+	kind := c.byte(chunkKindCommandPart, "a chunk kind")
 	size, n := binary.Uvarint(data[1:])
 	switch {
 	case c.err != nil:
-	case l.ended || kind < max(l.kind, kindHead) && kind != kindEnd ||
-		kind > kindHead && l.store == nil || kind == l.kind && !l.lastChunkFull:
+	case l.sawEndChunk || kind < max(l.lastChunkKind, chunkKindHeader) && kind != chunkKindEnd ||
+		kind > chunkKindHeader && l.store == nil || kind == l.lastChunkKind && !l.lastChunkFull:
 		c.offset--
 		c.fail("chunks in the correct order")
-	case n < 0 || size > uint64(chunkBytes+l.commandLimits().commandBytes) ||
+	case n < 0 || size > uint64(snapshotChunkBytes+l.commandLimits().commandBytes) ||
 		size == 0 && n > 0 || n > 1 && data[n] == 0:
 		c.fail("a valid chunk length")
 	case n == 0 || size > uint64(len(data)-1-n):
 		return 0
 	default:
-		l.kind = kind
-		l.readBody(data[1+n:1+n+int(size)], l.consumed+1+n)
+		l.lastChunkKind = kind
+		l.readChunkBody(data[1+n:1+n+int(size)], l.bytesConsumed+1+n)
 		return 1 + n + int(size)
 	}
-	l.err = c.failure()
+	l.err = c.firstError()
 	return 0
 }
 
 func (l *Loader) commandLimits() *commandLimits { return commandLimitsFor(l.Level() >= LargeLevel) }
 
-// readBody reads the body of a chunk, which begins at byte base of the snapshot.
-func (l *Loader) readBody(data []byte, base int) {
-	c := decoder{subject: "state", data: data, base: base}
-	switch l.kind {
-	case kindHead:
-		l.readHead(&c)
-	case kindAuth:
-		l.auth = append(l.auth, data...)
-	case kindPart:
-		l.readPart(&c)
-	case kindEnd:
+// readChunkBody reads the body of a chunk, which begins at byte base of the snapshot.
+func (l *Loader) readChunkBody(data []byte, base int) {
+	c := decoder{inputName: "state", data: data, baseOffset: base}
+	switch l.lastChunkKind {
+	case chunkKindHeader:
+		l.readSnapshotHeader(&c)
+	case chunkKindAuth:
+		l.encodedAuth = append(l.encodedAuth, data...)
+	case chunkKindCommandPart:
+		l.readCommandPart(&c)
+	case chunkKindEnd:
 		l.readAuth(&c)
-		l.readEnd(&c)
+		l.readEndChunk(&c)
 	default:
-		l.readElements(&c)
+		l.readChunkElements(&c)
 	}
-	l.lastChunkFull = len(data) >= chunkBytes || l.kind == kindPart
-	l.err = c.failure()
+	l.lastChunkFull = len(data) >= snapshotChunkBytes || l.lastChunkKind == chunkKindCommandPart
+	l.err = c.firstError()
 }
 
-func (l *Loader) readElements(c *decoder) {
+func (l *Loader) readChunkElements(c *decoder) {
 	for start := true; c.offset < len(c.data) && c.err == nil; start = false {
-		if c.offset >= chunkBytes {
+		if c.offset >= snapshotChunkBytes {
 			c.fail("the end of a full chunk")
 			return
 		}
-		switch l.kind {
-		case kindLease:
+		switch l.lastChunkKind {
+		case chunkKindLease:
 			l.readLease(c)
-		case kindVersion:
-			l.readVersion(c, start)
-		case kindSession:
+		case chunkKindKeyVersion:
+			l.readKeyVersion(c, start)
+		case chunkKindSession:
 			l.readSession(c)
-		case kindReply:
-			l.readReply(c)
+		case chunkKindReply:
+			l.readCachedReply(c)
 		}
 	}
 }
@@ -166,7 +167,7 @@ func (l *Loader) readElements(c *decoder) {
 // headroom against overflow, and no real store comes near it because revisions increase by one.
 const maxRevision = 1 << 62
 
-func (l *Loader) readHead(c *decoder) {
+func (l *Loader) readSnapshotHeader(c *decoder) {
 	limits := Limits{
 		Sessions: c.positiveInt("the session limit"), Window: c.positiveInt("the session window"),
 		ReplyBytes: c.positiveInt("the reply size limit"), Leases: c.positiveInt("the lease limit"),
@@ -176,30 +177,32 @@ func (l *Loader) readHead(c *decoder) {
 	if s.limits != limits {
 		c.fail("limits within their bounds")
 	}
-	s.revision, s.compacted = c.int64("a revision"), c.int64("a revision")
+	s.revision, s.compactRevision = c.int64("a revision"), c.int64("a revision")
 	if s.revision < firstRevision || s.revision > maxRevision ||
-		s.compacted < neverCompacted || s.compacted > s.revision {
+		s.compactRevision < neverCompacted || s.compactRevision > s.revision {
 		c.fail("a revision from 1 to 2^62, and a compaction revision no later than it")
 	}
-	l.firstUnswept = Position{Revision: c.int64("a revision"), Sub: c.int64("a sub-revision")}
-	s.lastRenewal, s.leaseIDCounter = c.uvarint("a renewal number"), c.uvarint("a number of leases")
+	l.changeLogStart = Position{Revision: c.int64("a revision"), Sub: c.int64("a sub-revision")}
+	s.lastLeaseRenewal = c.uvarint("a renewal number")
+	s.leaseIDCounter = c.uvarint("a number of leases")
 	s.maxEvictedClient, s.sessionClock = c.uvarint("a client"), c.uvarint("a command count")
-	if l.hasLevel {
+	if l.hasFeatureLevel {
 		level := c.uvarint("a feature level")
-		if s.level = uint16(level & math.MaxUint16); level != uint64(s.level) || level == 0 {
+		s.featureLevel = uint16(level & math.MaxUint16)
+		if level != uint64(s.featureLevel) || level == 0 {
 			c.fail("a feature level from 1 to 65535")
 		}
-		s.alarms, s.sweptChanges = c.alarms(), c.int64("a sub-revision")
+		s.alarms, s.compactionCursor = c.alarms(), c.int64("a sub-revision")
 	}
-	if s.level >= memoLevel && c.offset < len(c.data) {
-		if s.setMemo(c.memo()); s.memo == "" {
+	if s.featureLevel >= metadataFeatureLevel && c.offset < len(c.data) {
+		if s.setClusterMetadata(c.clusterMetadata()); s.clusterMetadata == "" {
 			c.fail("a memo that is not empty")
 		}
 	}
 	if c.offset != len(c.data) {
 		c.fail("the end of the header")
 	}
-	l.store, l.chain.head = s, &version{}
+	l.store, l.currentKeyVersions.head = s, &keyVersion{}
 	l.lastLease.ID = math.MinInt64
 }
 
@@ -212,72 +215,72 @@ func (l *Loader) readLease(c *decoder) {
 		c.fail("nonzero lease ids in ascending order")
 	case next.TTL < MinLeaseTTL || next.TTL > MaxLeaseTTL:
 		c.fail("a lease TTL within its bounds")
-	case next.Renewal == 0 || next.Renewal > l.store.lastRenewal:
+	case next.Renewal == 0 || next.Renewal > l.store.lastLeaseRenewal:
 		c.fail("a renewal number from 1 to the latest renewal")
-	case l.store.leases.Len() >= l.store.limits.Leases && l.store.level < LargeLevel:
+	case l.store.leases.Len() >= l.store.limits.Leases && l.store.featureLevel < LargeLevel:
 		c.fail("no more leases than the limit")
 	default:
 		kept := next
-		if _, twice := l.store.renewals.Set(&kept); twice {
+		if _, twice := l.store.leasesByRenewal.Set(&kept); twice {
 			c.fail("a unique renewal number")
 		}
 		l.store.leases.Load(&kept)
-		l.store.digestSum += kept.digest()
+		l.store.contentDigest += kept.digest()
 		l.lastLease = next
 	}
 }
 
 func (l *Loader) readSession(c *decoder) {
 	client := c.uvarint("a client")
-	known := &session{
+	known := &clientSession{
 		highestSeq: c.uvarint("a sequence number"), lastUsed: c.uvarint("a command count"),
 	}
 	switch {
 	case c.err != nil:
 		return
-	case client <= l.lastClient || known.highestSeq == 0 || known.lastUsed == 0 ||
+	case client <= l.lastClientID || known.highestSeq == 0 || known.lastUsed == 0 ||
 		known.lastUsed > l.store.sessionClock:
 		c.fail("sessions in ascending order, each with a valid sequence number and last use")
 	case l.store.sessions.Len() >= l.store.limits.Sessions:
 		c.fail("no more sessions than the limit")
 	default:
-		known.owner, known.client = l.store.owner, client
+		known.cowOwner, known.client = l.store.cowOwner, client
 		l.store.sessions.Load(known)
-		l.store.digestSum += known.digest()
-		l.lastClient = client
+		l.store.contentDigest += known.digest()
+		l.lastClientID = client
 	}
 }
 
-func (l *Loader) readReply(c *decoder) {
+func (l *Loader) readCachedReply(c *decoder) {
 	client := c.uvarint("a client")
-	next := reply{seq: c.uvarint("a sequence number")}
+	next := cachedReply{seq: c.uvarint("a sequence number")}
 	if c.bool("kept, 0 or 1") {
 		next.response = append([]byte{}, c.bytes("a response")...)
-		next.digest = responseDigest(next.response)
+		next.responseDigest = responseDigest(next.response)
 	} else {
-		next.digest = c.uvarint("a digest")
+		next.responseDigest = c.uvarint("a digest")
 	}
-	known, before := l.store.session(client), l.lastReply
+	known, before := l.store.session(client), l.lastReplyID
 	switch {
 	case c.err != nil:
 		return
 	case known == nil || next.seq > known.highestSeq ||
-		next.seq <= l.store.lastForgottenSeq(known.highestSeq) ||
+		next.seq <= l.store.lastExpiredSeq(known.highestSeq) ||
 		len(next.response) > l.store.limits.ReplyBytes || client < before.client ||
 		client == before.client && next.seq <= before.seq:
 		c.fail("replies in ascending order, each within the limits of a known session")
 	default:
-		known.add(next)
-		l.store.digestSum += next.sum(client)
-		l.lastReply = commandID{client, next.seq}
+		known.addReply(next)
+		l.store.contentDigest += next.digestWithClient(client)
+		l.lastReplyID = commandID{client, next.seq}
 	}
 }
 
-// readVersion reads one version. start is true for the first version of a chunk, which always
+// readKeyVersion reads one version. start is true for the first version of a chunk, which always
 // includes its key.
-func (l *Loader) readVersion(c *decoder, start bool) {
+func (l *Loader) readKeyVersion(c *decoder, start bool) {
 	flags := c.byte(1|2, "version flags")
-	key, order := l.chain.head.key(), 0
+	key, order := l.currentKeyVersions.head.key(), 0
 	if flags&1 == 0 || start {
 		next := c.bytes("a key")
 		key, order = next, bytes.Compare(next, key)
@@ -295,51 +298,54 @@ func (l *Loader) readVersion(c *decoder, start bool) {
 		c.fail("a key, value and sub-revision within their bounds")
 		return
 	}
-	v := newVersion(key, value)
-	if v.mod, v.sub, v.tombstone = mod, int32(sub), dead; !dead {
-		v.create, v.count, v.lease = c.int64("a revision"), c.int64("a version"), c.int64("a lease")
+	v := newKeyVersion(key, value)
+	if v.modRevision, v.subRevision, v.tombstone = mod, int32(sub), dead; !dead {
+		v.createRevision = c.int64("a revision")
+		v.putCount = c.int64("a version")
+		v.lease = c.int64("a lease")
 	}
 	if c.err == nil {
-		l.addVersion(c, v, order == 0)
+		l.addKeyVersion(c, v, order == 0)
 	}
 }
 
-// addVersion appends v to the current chain if sameKey is set, and otherwise starts a new chain.
-func (l *Loader) addVersion(c *decoder, v *version, sameKey bool) {
+// addKeyVersion appends v to the current chain if sameKey is set, and otherwise starts a new chain.
+func (l *Loader) addKeyVersion(c *decoder, v *keyVersion, sameKey bool) {
 	if sameKey {
-		if v.mod <= l.chain.head.mod {
+		if v.modRevision <= l.currentKeyVersions.head.modRevision {
 			c.fail("the revisions of a key in ascending order")
 		}
-		if l.chain.push(v); l.verifyOnly {
-			l.chain = versionChain{head: v}
+		if l.currentKeyVersions.push(v); l.verifyOnly {
+			l.currentKeyVersions = versionChain{head: v}
 		}
 	} else {
-		l.finishKey(c)
-		l.chain = versionChain{head: v}
+		l.indexCurrentKey(c)
+		l.currentKeyVersions = versionChain{head: v}
 	}
-	swept := l.firstUnswept == Position{} || v.position().Before(l.firstUnswept)
+	swept := l.changeLogStart == Position{} || v.historyPosition().Before(l.changeLogStart)
 	switch {
-	case v.mod <= 0 || v.mod > l.store.revision || v.sub < 0:
+	case v.modRevision <= 0 || v.modRevision > l.store.revision || v.subRevision < 0:
 		c.fail("a revision from 1 to the store's revision")
-	case swept && v.mod >= l.store.compacted:
+	case swept && v.modRevision >= l.store.compactRevision:
 		c.fail("a change that is compacted, or no earlier than the first unswept change")
-	case !swept && (!l.verifyOnly || v.position() == l.firstUnswept):
-		if len(l.changes) == cap(l.changes) { // doubling leaves less garbage than append's growth
-			l.changes = append(make([]change, 0, 2*len(l.changes)+8), l.changes...)
+	case !swept && (!l.verifyOnly || v.historyPosition() == l.changeLogStart):
+		if len(l.unsortedChanges) == cap(l.unsortedChanges) { // doubling leaves less garbage
+			l.unsortedChanges = append(make([]changeLogEntry, 0, 2*len(l.unsortedChanges)+8),
+				l.unsortedChanges...)
 		}
-		l.changes = append(l.changes, change{v.position(), v})
+		l.unsortedChanges = append(l.unsortedChanges, changeLogEntry{v.historyPosition(), v})
 	}
-	l.store.noteAdded(v)
+	l.store.noteVersionAdded(v)
 }
 
-// finishKey adds the most recently read key, with all its versions, to the index.
-func (l *Loader) finishKey(c *decoder) {
-	v := l.chain.head
+// indexCurrentKey adds the most recently read key, with all its versions, to the index.
+func (l *Loader) indexCurrentKey(c *decoder) {
+	v := l.currentKeyVersions.head
 	if v.keyBytes == 0 {
 		return
 	}
 	if !l.verifyOnly {
-		l.store.keys.insert(l.store.owner, l.chain)
+		l.store.keys.insert(l.store.cowOwner, l.currentKeyVersions)
 	}
 	if v.tombstone {
 		return
@@ -355,41 +361,42 @@ func (l *Loader) finishKey(c *decoder) {
 	}
 }
 
-// change is a version with a copy of its position, so that sorting need not follow pointers.
-type change struct {
+// changeLogEntry is a version with a copy of its position, so that sorting need not follow
+// pointers.
+type changeLogEntry struct {
 	position Position
-	version  *version
+	version  *keyVersion
 }
 
-// finishChanges builds the tree that orders the changes by revision. The changes arrived in key
+// buildChangeLog builds the tree that orders the changes by revision. The changes arrived in key
 // order, and sorting them first is several times faster than inserting each at a random position.
-func (l *Loader) finishChanges(c *decoder) {
-	slices.SortFunc(l.changes, func(a, b change) int {
+func (l *Loader) buildChangeLog(c *decoder) {
+	slices.SortFunc(l.unsortedChanges, func(a, b changeLogEntry) int {
 		if a.position.Revision != b.position.Revision {
 			return cmp.Compare(a.position.Revision, b.position.Revision)
 		}
 		return cmp.Compare(a.position.Sub, b.position.Sub)
 	})
-	for _, next := range l.changes {
-		if _, twice := l.store.changes.Load(next.version); twice {
+	for _, next := range l.unsortedChanges {
+		if _, twice := l.store.changeLog.Load(next.version); twice {
 			c.fail("a distinct sub-revision for each change of a revision")
 		}
 	}
-	l.changes = nil
+	l.unsortedChanges = nil
 }
 
-// readEnd reads the last chunk, and compares the hash of the snapshot with that of the store.
-func (l *Loader) readEnd(c *decoder) {
-	l.finishKey(c)
-	l.finishChanges(c)
-	if v, _ := l.store.changes.Min(); v != nil && v.position() != l.firstUnswept ||
-		v == nil && l.firstUnswept != (Position{}) {
+// readEndChunk reads the last chunk, and compares the hash of the snapshot with that of the store.
+func (l *Loader) readEndChunk(c *decoder) {
+	l.indexCurrentKey(c)
+	l.buildChangeLog(c)
+	if v, _ := l.store.changeLog.Min(); v != nil && v.historyPosition() != l.changeLogStart ||
+		v == nil && l.changeLogStart != (Position{}) {
 		c.fail("a first unswept change that matches the header")
 	}
 	if c.uvarint("a hash") != l.store.Hash() || c.offset != len(c.data) {
 		c.fail("a hash that matches the snapshot's contents")
 	}
-	l.ended = true
+	l.sawEndChunk = true
 }
 
 func (c *decoder) positiveInt(want string) int {

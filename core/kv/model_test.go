@@ -101,8 +101,9 @@ func (m *model) validate(r *Request, now map[string]KeyValue, inTxn bool) Code {
 
 // overlaps reports whether one of the two writes puts a key that the other also writes. It is a
 // simple reference implementation of the check in overlap.go.
-func (w *write) overlaps(x *write) bool {
-	return w.isPut && keyInRange(w.key, x.key, x.end) || x.isPut && keyInRange(x.key, w.key, w.end)
+func (w *txnWrite) overlaps(x *txnWrite) bool {
+	return w.isPut && keyInRange(w.key, x.key, x.rangeEnd) ||
+		x.isPut && keyInRange(x.key, w.key, w.rangeEnd)
 }
 
 // overlapping says whether r could put a key that it also writes elsewhere.
@@ -178,18 +179,18 @@ func (m *model) validateBranch(t *Txn, now map[string]KeyValue) Code {
 }
 
 // ways lists the writes of r for each possible outcome of its transactions.
-func ways(r *Request) [][]write {
+func ways(r *Request) [][]txnWrite {
 	switch r.Op {
 	case OpPut:
-		return [][]write{{{key: r.Put.Key, isPut: true}}}
+		return [][]txnWrite{{{key: r.Put.Key, isPut: true}}}
 	case OpDelete:
-		return [][]write{{{key: r.Delete.Key, end: r.Delete.End}}}
+		return [][]txnWrite{{{key: r.Delete.Key, rangeEnd: r.Delete.End}}}
 	case OpTxn:
-		var all [][]write
+		var all [][]txnWrite
 		for _, branch := range [][]Request{r.Txn.Success, r.Txn.Failure} {
-			some := [][]write{nil}
+			some := [][]txnWrite{nil}
 			for i := range branch {
-				var longer [][]write
+				var longer [][]txnWrite
 				for _, before := range some {
 					for _, next := range ways(&branch[i]) {
 						longer = append(longer, slices.Concat(before, next))
@@ -201,7 +202,7 @@ func ways(r *Request) [][]write {
 		}
 		return all
 	}
-	return [][]write{nil}
+	return [][]txnWrite{nil}
 }
 
 func (m *model) holds(t *Txn, now map[string]KeyValue) bool {
@@ -332,7 +333,7 @@ func (m *model) runLeaseOp(
 		l := r.Lease
 		if l.ID == 0 {
 			m.granted++
-			l.ID = int64(mix(m.granted) >> 1)
+			l.ID = int64(mixHashBits(m.granted) >> 1)
 		}
 		l.TTL = max(l.TTL, 2)
 		out.Leases = []Lease{m.renew(l)}

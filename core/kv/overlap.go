@@ -6,23 +6,23 @@ import (
 	"slices"
 )
 
-// write describes one write of a transaction: a key to put, or a range of keys to delete.
-type write struct {
-	key, end []byte
-	isPut    bool
-	opIndex  int // index of its operation in the branch being checked
+// txnWrite describes one write of a transaction: a key to put, or a range of keys to delete.
+type txnWrite struct {
+	key, rangeEnd []byte
+	isPut         bool
+	opIndex       int // index of its operation in the branch being checked
 }
 
-// writes appends every write that t may perform to ws. It returns false if two writes overlap and
-// could both run. The two branches of a transaction are mutually exclusive, so they are not checked
-// against each other, only against the transaction's sibling operations.
-func (t *Txn) writes(ws []write) ([]write, bool) {
+// appendWrites appends every write that t may perform to ws. It returns false if two writes overlap
+// and could both run. The two branches of a transaction are mutually exclusive, so they are not
+// checked against each other, only against the transaction's sibling operations.
+func (t *Txn) appendWrites(ws []txnWrite) ([]txnWrite, bool) {
 	for _, branch := range [2][]Request{t.Success, t.Failure} {
 		start := len(ws)
 		for i := range branch {
 			var ok bool
 			before := len(ws)
-			if ws, ok = branch[i].writes(ws); !ok {
+			if ws, ok = branch[i].appendWrites(ws); !ok {
 				return ws, false
 			}
 			for j := before; j < len(ws); j++ {
@@ -36,68 +36,68 @@ func (t *Txn) writes(ws []write) ([]write, bool) {
 	return ws, true
 }
 
-func (r *Request) writes(ws []write) ([]write, bool) {
+func (r *Request) appendWrites(ws []txnWrite) ([]txnWrite, bool) {
 	switch r.Op {
 	case OpPut:
-		return append(ws, write{key: r.Put.Key, isPut: true}), true
+		return append(ws, txnWrite{key: r.Put.Key, isPut: true}), true
 	case OpDelete:
-		return append(ws, write{key: r.Delete.Key, end: r.Delete.End}), true
+		return append(ws, txnWrite{key: r.Delete.Key, rangeEnd: r.Delete.End}), true
 	case OpTxn:
-		return r.Txn.writes(ws)
+		return r.Txn.appendWrites(ws)
 	}
 	return ws, true
 }
 
 // writesOverlap reports whether a key is put by one operation, and put or deleted by another.
 // Deleting a key twice is harmless. It sorts ws.
-func writesOverlap(ws []write) bool {
-	slices.SortFunc(ws, func(a, b write) int {
+func writesOverlap(ws []txnWrite) bool {
+	slices.SortFunc(ws, func(a, b txnWrite) int {
 		return cmp.Or(bytes.Compare(a.key, b.key), int(flagIf(a.isPut, 1))-int(flagIf(b.isPut, 1)))
 	})
 	// Of the range deletions seen so far, first has the highest end, and second has the highest end
 	// among those from other operations. Two are needed because a deletion does not conflict with a
 	// put from the same operation (a nested transaction).
-	var first, second *write
+	var first, second *txnWrite
 	for i := range ws {
 		w := &ws[i]
 		switch {
 		case w.isPut:
 			if i > 0 && ws[i-1].isPut && ws[i-1].opIndex != w.opIndex &&
 				bytes.Equal(ws[i-1].key, w.key) ||
-				first.deletes(w) || second.deletes(w) {
+				first.deletesKeyOf(w) || second.deletesKeyOf(w) {
 				return true
 			}
-		case w.reachesBeyond(first):
+		case w.endsAfter(first):
 			if first != nil && first.opIndex != w.opIndex {
 				second = first
 			}
 			first = w
-		case w.opIndex != first.opIndex && w.reachesBeyond(second):
+		case w.opIndex != first.opIndex && w.endsAfter(second):
 			second = w
 		}
 	}
 	return false
 }
 
-// deletes reports whether the deletion w covers the key of put and comes from a different
+// deletesKeyOf reports whether the deletion w covers the key of put and comes from a different
 // operation. It returns false if w is nil.
-func (w *write) deletes(put *write) bool {
-	return w != nil && w.opIndex != put.opIndex && keyInRange(put.key, w.key, w.end)
+func (w *txnWrite) deletesKeyOf(put *txnWrite) bool {
+	return w != nil && w.opIndex != put.opIndex && keyInRange(put.key, w.key, w.rangeEnd)
 }
 
-// reachesBeyond reports whether a deletion ends after another one, which may be nil.
-func (w *write) reachesBeyond(other *write) bool {
-	if other == nil || isOpenEnd(w.end) || isOpenEnd(other.end) {
-		return other == nil || !isOpenEnd(other.end)
+// endsAfter reports whether a deletion ends after another one, which may be nil.
+func (w *txnWrite) endsAfter(other *txnWrite) bool {
+	if other == nil || isUnboundedRangeEnd(w.rangeEnd) || isUnboundedRangeEnd(other.rangeEnd) {
+		return other == nil || !isUnboundedRangeEnd(other.rangeEnd)
 	}
-	order := bytes.Compare(w.last(), other.last())
+	order := bytes.Compare(w.upperBound(), other.upperBound())
 	// a single key is inclusive, a range end is not
-	return order > 0 || order == 0 && len(w.end) == 0
+	return order > 0 || order == 0 && len(w.rangeEnd) == 0
 }
 
-func (w *write) last() []byte {
-	if len(w.end) == 0 {
+func (w *txnWrite) upperBound() []byte {
+	if len(w.rangeEnd) == 0 {
 		return w.key
 	}
-	return w.end
+	return w.rangeEnd
 }

@@ -13,24 +13,24 @@ func (s *Store) checkRevision(rev int64) Code {
 	switch {
 	case rev > s.revision:
 		return FutureRevision
-	case rev > 0 && rev < s.compacted:
+	case rev > 0 && rev < s.compactRevision:
 		return Compacted
 	}
 	return OK
 }
 
-// revisionOf returns the revision at which q reads.
-func (s *Store) revisionOf(q *Range) int64 {
+// readRevisionFor returns the revision at which q reads.
+func (s *Store) readRevisionFor(q *Range) int64 {
 	if q.Revision > 0 {
 		return q.Revision
 	}
 	return s.visibleRevision()
 }
 
-// scan calls visit with the version at revision rev of each key in the range of q, until visit
+// scanRange calls visit with the version at revision rev of each key in the range of q, until visit
 // returns false. It goes by ascending key, unless q asks for descending keys, and may leave out
 // versions before q.MinMod. visit must not modify the store.
-func (s *Store) scan(q *Range, rev int64, visit func(*version) bool) {
+func (s *Store) scanRange(q *Range, rev int64, visit func(*keyVersion) bool) {
 	if len(q.End) == 0 {
 		if v := s.keys.find(q.Key).atRevision(rev); v != nil {
 			visit(v)
@@ -40,9 +40,9 @@ func (s *Store) scan(q *Range, rev int64, visit func(*version) bool) {
 	descending := q.Target == SortByKey && q.Order == SortDescend
 	s.keys.walk(q.Key, q.End, &rangeWalk{
 		descending: descending,
-		skip: func(t *subtreeStats, _ bool) bool {
-			live, known := t.liveAt(rev)
-			return known && live == 0 || t.lastWrite < q.MinMod
+		skipSubtree: func(t *subtreeStats, _ bool) bool {
+			live, known := t.liveKeysAt(rev)
+			return known && live == 0 || t.maxModRevision < q.MinMod
 		},
 		visit: func(chains []versionChain) bool {
 			for i := range chains {
@@ -60,10 +60,10 @@ func (s *Store) scan(q *Range, rev int64, visit func(*version) bool) {
 
 // runRange executes q.
 func (s *Store) runRange(q *Range, out *Response) {
-	s.eachPair(q, out, func(v *version) {
+	s.eachRangeResult(q, out, func(v *keyVersion) {
 		// Without filters, the size of the answer is known, so one allocation is enough.
-		if len(out.KVs) == 0 && !q.hasFilters() && q.limitCount(out.Count) > int64(cap(out.KVs)) {
-			out.KVs = make([]KeyValue, 0, q.limitCount(out.Count))
+		if len(out.KVs) == 0 && !q.hasFilters() && q.clampToLimit(out.Count) > int64(cap(out.KVs)) {
+			out.KVs = make([]KeyValue, 0, q.clampToLimit(out.Count))
 		}
 		out.KVs = append(out.KVs, v.keyValue())
 		// A query that is not in key order sees all pairs, but needs to keep only the best.
@@ -79,15 +79,15 @@ func (s *Store) runRange(q *Range, out *Response) {
 	}
 }
 
-// eachPair sets out.Count, and calls visit for each pair that q selects, in the order of scan. If q
-// is ordered by key, it stops at q.Limit and sets out.More. As in etcd, Count covers the whole
-// range regardless of the limit and the filters.
-func (s *Store) eachPair(q *Range, out *Response, visit func(*version)) {
-	rev, visited := s.revisionOf(q), int64(0)
+// eachRangeResult sets out.Count, and calls visit for each pair that q selects, in the order of
+// scanRange. If q is ordered by key, it stops at q.Limit and sets out.More. As in etcd, Count
+// covers the whole range regardless of the limit and the filters.
+func (s *Store) eachRangeResult(q *Range, out *Response, visit func(*keyVersion)) {
+	rev, visited := s.readRevisionFor(q), int64(0)
 	if len(q.End) > 0 {
-		out.Count, _ = s.keys.count(q.Key, q.End, rev, math.MaxInt)
+		out.Count, _ = s.keys.countLiveKeys(q.Key, q.End, rev, math.MaxInt)
 	}
-	s.scan(q, rev, func(v *version) bool {
+	s.scanRange(q, rev, func(v *keyVersion) bool {
 		if len(q.End) == 0 {
 			out.Count = 1
 		}
@@ -128,9 +128,9 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 		out.KVs = nil
 		return out
 	}
-	var pairs pairSlab
-	s.eachPair(q, &out, func(v *version) {
-		pair := pairs.newPair(v)
+	var pairs keyValueSlab
+	s.eachRangeResult(q, &out, func(v *keyVersion) {
+		pair := pairs.alloc(v)
 		if q.KeysOnly {
 			pair.Value = nil
 		}
@@ -140,41 +140,42 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 }
 
 // passesFilters reports whether v passes q's filters on the create and mod revisions.
-func (q *Range) passesFilters(v *version) bool {
-	return (q.MinMod == 0 || v.mod >= q.MinMod) && (q.MaxMod == 0 || v.mod <= q.MaxMod) &&
-		(q.MinCreate == 0 || v.create >= q.MinCreate) &&
-		(q.MaxCreate == 0 || v.create <= q.MaxCreate)
+func (q *Range) passesFilters(v *keyVersion) bool {
+	return (q.MinMod == 0 || v.modRevision >= q.MinMod) &&
+		(q.MaxMod == 0 || v.modRevision <= q.MaxMod) &&
+		(q.MinCreate == 0 || v.createRevision >= q.MinCreate) &&
+		(q.MaxCreate == 0 || v.createRevision <= q.MaxCreate)
 }
 
 // hasFilters reports whether q has a filter on the create or mod revision.
 func (q *Range) hasFilters() bool { return q.MinMod|q.MaxMod|q.MinCreate|q.MaxCreate != 0 }
 
-// limitCount returns how many of n pairs fit within the limit of q.
-func (q *Range) limitCount(n int64) int64 {
+// clampToLimit returns how many of n pairs fit within the limit of q.
+func (q *Range) clampToLimit(n int64) int64 {
 	if q.Limit > 0 {
 		return min(n, q.Limit)
 	}
 	return n
 }
 
-// sortAndLimit puts the pairs from eachPair in the order that q asks for, and drops those beyond
-// its limit. The sort is stable. etcd does not specify the order of pairs that compare equal, but
-// all replicas must return the same order.
+// sortAndLimit puts the pairs from eachRangeResult in the order that q asks for, and drops those
+// beyond its limit. The sort is stable. etcd does not specify the order of pairs that compare
+// equal, but all replicas must return the same order.
 func (q *Range) sortAndLimit(out *Response) {
 	kvs := out.KVs
 	switch {
 	case q.Target == SortByKey:
 	case q.Order == SortDescend:
-		slices.SortStableFunc(kvs, func(a, b KeyValue) int { return q.compare(&b, &a) })
+		slices.SortStableFunc(kvs, func(a, b KeyValue) int { return q.compareBySortTarget(&b, &a) })
 	default:
-		slices.SortStableFunc(kvs, func(a, b KeyValue) int { return q.compare(&a, &b) })
+		slices.SortStableFunc(kvs, func(a, b KeyValue) int { return q.compareBySortTarget(&a, &b) })
 	}
 	if q.Limit > 0 && int64(len(kvs)) > q.Limit {
 		out.KVs, out.More = kvs[:q.Limit], true
 	}
 }
 
-func (q *Range) compare(a, b *KeyValue) int {
+func (q *Range) compareBySortTarget(a, b *KeyValue) int {
 	switch q.Target {
 	case SortByVersion:
 		return cmp.Compare(a.Version, b.Version)
@@ -196,8 +197,8 @@ func (s *Store) runHash(rev int64, out *Response) {
 		rev = s.visibleRevision()
 	}
 	s.keys.ascend(nil, func(c *versionChain) bool {
-		i := c.countUpTo(rev) - 1
-		for ; i >= 0 && c.version(i).mod > s.compacted; i-- {
+		i := c.countUpToRevision(rev) - 1
+		for ; i >= 0 && c.version(i).modRevision > s.compactRevision; i-- {
 			out.Hash += c.version(i).digest()
 		}
 		if v := c.version(i).liveOrNil(); v != nil {
@@ -205,5 +206,5 @@ func (s *Store) runHash(rev int64, out *Response) {
 		}
 		return true
 	})
-	out.CompactRevision = s.compacted
+	out.CompactRevision = s.compactRevision
 }

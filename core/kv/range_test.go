@@ -165,7 +165,7 @@ func TestInvalidSortOptionsAreRefused(t *testing.T) {
 
 // Store.Range must return the same result as the equivalent command, for every combination of
 // options.
-func TestRangeMethodMatchesTheRangeCommand(t *testing.T) {
+func TestDirectRangeReadMatchesTheEncodedRangeCommand(t *testing.T) {
 	s := shelf(t)
 	do(t, s, Request{Op: OpCompact, Revision: 6})
 	rng := rand.New(rand.NewSource(1))

@@ -31,7 +31,7 @@ func TestSnapshotsOfEarlierReleasesAreReadAndWrittenUnchanged(t *testing.T) {
 			s, err := Restore(b)
 			require.NoError(t, err)
 			require.Equal(t, want, snapshotReport{s.Level(), s.Hash(), s.Stats()})
-			if want.Level >= authLevel {
+			if want.Level >= authFeatureLevel {
 				require.True(t, s.Auth().Enabled())
 				require.Equal(t, "ann", s.Auth().Token("token").User)
 				require.Equal(t, "memo", s.Memo())
@@ -53,7 +53,7 @@ func TestPinSnapshots(t *testing.T) {
 			requests = append(requests, large(put(strings.Repeat("k", MaxKeyBytes+1), "5")),
 				partsOf(7, large(put("unfinished", "6")), 12)[0])
 		}
-		if n >= authLevel {
+		if n >= authFeatureLevel {
 			requests = append(requests, Request{Op: OpMemo, Memo: &MemoChange{New: raw("memo")}})
 		}
 		require.Equal(t, OK, do(t, s, requests[0]).Code)
@@ -61,7 +61,7 @@ func TestPinSnapshots(t *testing.T) {
 		for _, r := range append(requests[1:], alarm(Alarms{NoSpace: 1 << 2}, Alarms{})) {
 			require.Equal(t, OK, do(t, s, r).Code, r.Op)
 		}
-		if n >= authLevel {
+		if n >= authFeatureLevel {
 			administer(t, s, []AuthChange{
 				{Action: AddUser, User: Root}, {Action: GrantRole, User: Root, Role: Root},
 				{Action: AddUser, User: "ann", Password: raw("hash")}, {Action: AddRole, Role: "x"},

@@ -1,30 +1,30 @@
 package kv
 
-// reply is the stored response to one command of a session.
-type reply struct {
-	seq      uint64
-	digest   uint64 // of the response
-	response []byte // encoded, and never changed; nil if it was longer than Limits.ReplyBytes
+// cachedReply is the stored response to one command of a session.
+type cachedReply struct {
+	seq            uint64
+	responseDigest uint64 // of the response
+	response       []byte // encoded, and never changed; nil if it was longer than Limits.ReplyBytes
 }
 
 // repliesPerPage is the number of consecutive sequence numbers that share a page.
 const repliesPerPage = 32
 
-// replyPage holds the replies of a session that have the same value of seq/repliesPerPage, in
+// replyCachePage holds the replies of a session that have the same value of seq/repliesPerPage, in
 // ascending order. It is never empty. A page is the unit of copy-on-write between clones.
-type replyPage struct {
-	owner   owner
-	replies []reply
+type replyCachePage struct {
+	cowOwner copyOnWriteOwner
+	replies  []cachedReply
 }
 
-func (p *replyPage) number() uint64 { return p.replies[0].seq / repliesPerPage }
+func (p *replyCachePage) number() uint64 { return p.replies[0].seq / repliesPerPage }
 
-// pageOf returns the index of the page for seq and whether that page exists. If it does not, the
-// index is the position at which it would be inserted.
-func (k *session) pageOf(seq uint64) (i int, found bool) {
-	number, lo, hi := seq/repliesPerPage, 0, len(k.pages)
+// findReplyPage returns the index of the page for seq and whether that page exists. If it does not,
+// the index is the position at which it would be inserted.
+func (k *clientSession) findReplyPage(seq uint64) (i int, found bool) {
+	number, lo, hi := seq/repliesPerPage, 0, len(k.replyPages)
 	for mid := hi - 1; lo < hi; mid = (lo + hi) / 2 { // try the last page first
-		switch at := k.pages[mid].number(); {
+		switch at := k.replyPages[mid].number(); {
 		case at == number:
 			return mid, true
 		case at < number:
@@ -36,10 +36,11 @@ func (k *session) pageOf(seq uint64) (i int, found bool) {
 	return lo, false
 }
 
-// replyFrom returns the first reply whose sequence number is seq or higher, nil if there is none.
-func (k *session) replyFrom(seq uint64) *reply {
-	i, _ := k.pageOf(seq)
-	for _, p := range k.pages[i:] {
+// replyAtOrAfter returns the first reply whose sequence number is seq or higher, nil if there is
+// none.
+func (k *clientSession) replyAtOrAfter(seq uint64) *cachedReply {
+	i, _ := k.findReplyPage(seq)
+	for _, p := range k.replyPages[i:] {
 		for j := range p.replies {
 			if p.replies[j].seq >= seq {
 				return &p.replies[j]
@@ -49,29 +50,30 @@ func (k *session) replyFrom(seq uint64) *reply {
 	return nil
 }
 
-// mutablePage returns page i of the session's replies for writing. It first copies the page if it
-// may be shared with a clone of the store.
-func (k *session) mutablePage(i int) *replyPage {
-	if p := k.pages[i]; p.owner != k.owner {
-		replies := append(make([]reply, 0, len(p.replies)+1), p.replies...)
-		k.pages[i] = &replyPage{owner: k.owner, replies: replies}
+// mutableReplyPage returns page i of the session's replies for writing. It first copies the page if
+// it may be shared with a clone of the store.
+func (k *clientSession) mutableReplyPage(i int) *replyCachePage {
+	if p := k.replyPages[i]; p.cowOwner != k.cowOwner {
+		replies := append(make([]cachedReply, 0, len(p.replies)+1), p.replies...)
+		k.replyPages[i] = &replyCachePage{cowOwner: k.cowOwner, replies: replies}
 	}
-	return k.pages[i]
+	return k.replyPages[i]
 }
 
-// add stores r. The session must not already have a reply with its sequence number.
-func (k *session) add(r reply) {
-	i, found := k.pageOf(r.seq)
+// addReply stores r. The session must not already have a reply with its sequence number.
+func (k *clientSession) addReply(r cachedReply) {
+	i, found := k.findReplyPage(r.seq)
 	if !found {
 		capacity := 1 // size the page like the previous one, since a client may skip numbers
 		if i > 0 {
-			capacity = len(k.pages[i-1].replies)
+			capacity = len(k.replyPages[i-1].replies)
 		}
-		k.pages = append(k.pages, nil)
-		copy(k.pages[i+1:], k.pages[i:])
-		k.pages[i] = &replyPage{owner: k.owner, replies: make([]reply, 0, capacity)}
+		k.replyPages = append(k.replyPages, nil)
+		copy(k.replyPages[i+1:], k.replyPages[i:])
+		k.replyPages[i] = &replyCachePage{cowOwner: k.cowOwner,
+			replies: make([]cachedReply, 0, capacity)}
 	}
-	p := k.mutablePage(i)
+	p := k.mutableReplyPage(i)
 	p.replies = append(p.replies, r)
 	for j := len(p.replies) - 1; j > 0 && p.replies[j-1].seq > r.seq; j-- {
 		p.replies[j-1], p.replies[j] = r, p.replies[j-1]
@@ -79,27 +81,27 @@ func (k *session) add(r reply) {
 }
 
 // dropReplies drops the replies up to sequence number last, and returns the sum of their digests.
-func (k *session) dropReplies(last uint64) (sum uint64) {
-	for len(k.pages) > 0 && k.pages[0].replies[0].seq <= last {
-		p := k.mutablePage(0)
-		sum += p.replies[0].sum(k.client)
+func (k *clientSession) dropReplies(last uint64) (sum uint64) {
+	for len(k.replyPages) > 0 && k.replyPages[0].replies[0].seq <= last {
+		p := k.mutableReplyPage(0)
+		sum += p.replies[0].digestWithClient(k.client)
 		p.replies[0].response = nil
 		if p.replies = p.replies[1:]; len(p.replies) == 0 {
-			k.pages[0] = nil
-			k.pages = k.pages[1:]
+			k.replyPages[0] = nil
+			k.replyPages = k.replyPages[1:]
 		}
 	}
 	return sum
 }
 
-// shortReplyBytes is the size up to which replies share an allocation. It covers those of most
+// maxSlabReplyBytes is the size up to which replies share an allocation. It covers those of most
 // writes.
-const shortReplyBytes = 32
+const maxSlabReplyBytes = 32
 
-// allocate returns memory for a reply. Replies are forgotten in roughly the order of their arrival,
-// so those that share an allocation do not keep it alive for long.
-func (k *session) allocate(bytes int) []byte {
-	if bytes > shortReplyBytes {
+// allocReply returns memory for a reply. Replies are forgotten in roughly the order of their
+// arrival, so those that share an allocation do not keep it alive for long.
+func (k *clientSession) allocReply(bytes int) []byte {
+	if bytes > maxSlabReplyBytes {
 		return make([]byte, bytes)
 	}
 	if bytes > len(k.replyBuffer) {

@@ -34,7 +34,7 @@ const (
 )
 
 // commandLimits are the limits that apply to one command.
-type commandLimits struct{ commandBytes, keyBytes, txnOps, totalOps, depth int }
+type commandLimits struct{ commandBytes, keyBytes, txnOps, totalOps, txnDepth int }
 
 var (
 	defaultCommandLimits = commandLimits{
@@ -75,7 +75,7 @@ const (
 	OpMemo
 	OpPart
 
-	numOps // one more than the last
+	numOpKinds // one more than the last
 )
 
 // SortOrder is the direction in which a range is sorted. Its numbers are those of etcd's protocol.

@@ -34,21 +34,21 @@ import "encoding/binary"
 // passes Check decodes to an equal request, except that empty slices become nil. A request that
 // fails Check may not decode.
 func AppendRequest(dst []byte, r *Request) []byte {
-	large := flagIf(r.Large, largeVersionOffset)
+	large := flagIf(r.Large, largeCommandFormatOffset)
 	if r.Caller != (Caller{}) {
-		return appendCaller(appendOp(append(dst, callerVersion+large), r), &r.Caller)
+		return appendCaller(appendOp(append(dst, formatWithCaller+large), r), &r.Caller)
 	}
 	return appendOp(append(dst, formatVersion+large), r)
 }
 
-// largeVersionOffset is added to the format version, the first encoded byte, if Request.Large is
-// set.
-const largeVersionOffset = 2
+// largeCommandFormatOffset is added to the format version, the first encoded byte, if Request.Large
+// is set.
+const largeCommandFormatOffset = 2
 
-func isLarge(command []byte) bool {
+func isLargeCommand(command []byte) bool {
 	return len(command) > 0 &&
-		(command[0] == formatVersion+largeVersionOffset ||
-			command[0] == callerVersion+largeVersionOffset)
+		(command[0] == formatVersion+largeCommandFormatOffset ||
+			command[0] == formatWithCaller+largeCommandFormatOffset)
 }
 
 func appendOp(dst []byte, r *Request) []byte {
@@ -81,7 +81,7 @@ func appendOp(dst []byte, r *Request) []byte {
 	case OpAuth:
 		return appendAuthChange(dst, r.Auth)
 	case OpPart:
-		return appendPart(dst, r.Part)
+		return appendCommandPart(dst, r.Part)
 	}
 	return appendLeaseOp(dst, r)
 }
@@ -156,16 +156,16 @@ func DecodeRequest(command []byte, r *Request) error { return decodeRequest(comm
 // decodeRequest is like DecodeRequest, but decodes a transaction into scratch, unless that is nil.
 // The lists of scratch must be empty, and their spare capacity must be zero values.
 func decodeRequest(command []byte, r *Request, scratch *Txn) error {
-	*r = Request{Large: isLarge(command)}
+	*r = Request{Large: isLargeCommand(command)}
 	c := decoder{
-		subject: "request", data: command, scratchTxn: scratch, limits: commandLimitsFor(r.Large),
+		inputName: "request", data: command, scratchTxn: scratch, limits: commandLimitsFor(r.Large),
 	}
 	if len(command) > c.limits.commandBytes {
 		c.fail("at most 1572864 bytes, or 128 MiB of a large command")
 		return c.err
 	}
-	large := flagIf(r.Large, largeVersionOffset)
-	hasCaller := len(command) > 0 && command[0] == callerVersion+large
+	large := flagIf(r.Large, largeCommandFormatOffset)
+	hasCaller := len(command) > 0 && command[0] == formatWithCaller+large
 	if hasCaller {
 		c.offset++
 	} else {
@@ -174,22 +174,22 @@ func decodeRequest(command []byte, r *Request, scratch *Txn) error {
 	total := 0
 	c.operation(r, 0, &total)
 	if hasCaller {
-		c.caller(r)
+		c.callerIdentity(r)
 	}
 	return c.finish()
 }
 
 func (c *decoder) operation(r *Request, depth int, total *int) {
-	r.Op = Op(c.byte(byte(numOps-1), "an operation from 1 to 17"))
+	r.Op = Op(c.byte(byte(numOpKinds-1), "an operation from 1 to 17"))
 	switch r.Op {
 	case OpRange:
 		c.rangeOp(&r.Range)
 	case OpPut:
-		c.put(&r.Put)
+		c.putOp(&r.Put)
 	case OpDelete:
 		c.deleteOp(&r.Delete)
 	case OpTxn:
-		if depth == c.limits.depth {
+		if depth == c.limits.txnDepth {
 			c.fail("fewer nested transactions")
 			return
 		}
@@ -212,9 +212,9 @@ func (c *decoder) operation(r *Request, depth int, total *int) {
 		case OpAuth:
 			r.Auth = c.authChange()
 		case OpPart:
-			r.Part = c.part()
+			r.Part = c.commandPart()
 		case OpMemo:
-			r.Memo = &MemoChange{Old: c.memo(), New: c.memo()}
+			r.Memo = &MemoChange{Old: c.clusterMetadata(), New: c.clusterMetadata()}
 		default:
 			r.Raise, r.Clear = c.alarms(), c.alarms()
 		}
@@ -240,7 +240,7 @@ func (c *decoder) rangeOp(q *Range) {
 	q.MaxCreate = c.int64("a revision")
 }
 
-func (c *decoder) put(p *Put) {
+func (c *decoder) putOp(p *Put) {
 	flags := c.byte(1|2|4, "put flags")
 	p.PrevKV, p.IgnoreValue, p.IgnoreLease = flags&1 != 0, flags&2 != 0, flags&4 != 0
 	p.Lease = c.int64("a lease")
@@ -267,7 +267,7 @@ func (c *decoder) txn(t *Txn, depth int, total *int) {
 	}
 	t.Compare = t.Compare[:n]
 	for i := range t.Compare {
-		c.compare(&t.Compare[i])
+		c.txnCompare(&t.Compare[i])
 	}
 	t.Success = c.operations(t.Success, depth, total)
 	t.Failure = c.operations(t.Failure, depth, total)
@@ -304,7 +304,7 @@ func (c *decoder) txnListLen(size int, total *int, want string) int {
 	return n
 }
 
-func (c *decoder) compare(p *Compare) {
+func (c *decoder) txnCompare(p *Compare) {
 	p.Target = CompareTarget(c.byte(byte(CompareLease), "a compare target"))
 	p.Result = CompareResult(c.byte(byte(NotEqual), "a compare result"))
 	p.Key = c.bytes("a key")

@@ -94,10 +94,10 @@ const (
 	// PartsLost: some parts of a large command were discarded before its last part arrived.
 	PartsLost
 
-	numCodes // how many there are
+	numResultCodes // how many there are
 )
 
-var codeText = [numCodes]string{
+var resultCodeText = [numResultCodes]string{
 	OK:             "ok",
 	Malformed:      "malformed command",
 	EmptyKey:       "key is not provided",
@@ -143,10 +143,10 @@ var codeText = [numCodes]string{
 
 // String describes the code in a few words.
 func (c Code) String() string {
-	if c >= numCodes {
+	if c >= numResultCodes {
 		return "unknown code"
 	}
-	return codeText[c]
+	return resultCodeText[c]
 }
 
 // KeyValue is one pair. Create and Mod are the revisions at which the key was created and last

@@ -32,27 +32,27 @@ func AppendResponse(dst []byte, r *Response) []byte {
 	if r.Code != OK {
 		return dst
 	}
-	return appendResult(dst, r)
+	return appendOpResult(dst, r)
 }
 
-func appendResult(dst []byte, r *Response) []byte {
+func appendOpResult(dst []byte, r *Response) []byte {
 	dst = append(dst, byte(r.Op))
 	switch r.Op {
 	case OpRange:
 		dst = appendBool(dst, r.More)
 		dst = appendInt64(dst, r.Count)
-		return appendPairs(dst, r.KVs)
+		return appendKeyValues(dst, r.KVs)
 	case OpPut:
-		return appendPairs(dst, r.KVs)
+		return appendKeyValues(dst, r.KVs)
 	case OpDelete:
 		dst = appendInt64(dst, r.Count)
-		return appendPairs(dst, r.KVs)
+		return appendKeyValues(dst, r.KVs)
 	case OpTxn:
 		dst = appendBool(dst, r.Succeeded)
 		dst = binary.AppendUvarint(dst, uint64(len(r.Responses)))
 		for i := range r.Responses {
 			dst = appendInt64(dst, r.Responses[i].Revision)
-			dst = appendResult(dst, &r.Responses[i])
+			dst = appendOpResult(dst, &r.Responses[i])
 		}
 		return dst
 	case OpHash:
@@ -66,23 +66,23 @@ func appendResult(dst []byte, r *Response) []byte {
 	return appendLeaseResult(dst, r)
 }
 
-// maxPairOverhead is the maximum encoded size of a pair, excluding its key and value.
-const maxPairOverhead = 50
+// maxKeyValueOverhead is the maximum encoded size of a pair, excluding its key and value.
+const maxKeyValueOverhead = 50
 
-func appendPairs(dst []byte, kvs []KeyValue) []byte {
+func appendKeyValues(dst []byte, kvs []KeyValue) []byte {
 	bytes := binary.MaxVarintLen64
 	for i := range kvs {
-		bytes += len(kvs[i].Key) + len(kvs[i].Value) + maxPairOverhead
+		bytes += len(kvs[i].Key) + len(kvs[i].Value) + maxKeyValueOverhead
 	}
 	dst = slices.Grow(dst, bytes) // grow once; repeated growth wastes memory on a large range
 	dst = binary.AppendUvarint(dst, uint64(len(kvs)))
 	for i := range kvs {
-		dst = appendPair(dst, &kvs[i])
+		dst = appendKeyValue(dst, &kvs[i])
 	}
 	return dst
 }
 
-func appendPair(dst []byte, kv *KeyValue) []byte {
+func appendKeyValue(dst []byte, kv *KeyValue) []byte {
 	dst = appendBytes(dst, kv.Key)
 	dst = appendBytes(dst, kv.Value)
 	dst = appendInt64(dst, kv.Create)
@@ -96,34 +96,34 @@ func appendPair(dst []byte, kv *KeyValue) []byte {
 // used after one.
 func DecodeResponse(response []byte, r *Response) error {
 	*r = Response{}
-	c := decoder{subject: "response", data: response}
+	c := decoder{inputName: "response", data: response}
 	c.expectByte(formatVersion, "format version 1")
-	r.Code = Code(c.byte(byte(numCodes-1), "a code"))
+	r.Code = Code(c.byte(byte(numResultCodes-1), "a code"))
 	r.Revision = c.int64("a revision")
 	if r.Code == OK && c.err == nil {
-		c.result(r, 0)
+		c.opResult(r, 0)
 	}
 	return c.finish()
 }
 
 // The minimum encoded sizes of a pair and of one result within a transaction.
 const (
-	minPairBytes   = 6
-	minResultBytes = 2
+	minKeyValueBytes = 6
+	minResultBytes   = 2
 )
 
-func (c *decoder) result(r *Response, depth int) {
-	r.Op = Op(c.byte(byte(numOps-1), "an operation from 1 to 17"))
+func (c *decoder) opResult(r *Response, depth int) {
+	r.Op = Op(c.byte(byte(numOpKinds-1), "an operation from 1 to 17"))
 	switch r.Op {
 	case OpRange:
 		r.More = c.bool("more, 0 or 1")
 		r.Count = c.int64("a count")
-		r.KVs = c.pairs(math.MaxInt32)
+		r.KVs = c.keyValues(math.MaxInt32)
 	case OpPut:
-		r.KVs = c.pairs(1)
+		r.KVs = c.keyValues(1)
 	case OpDelete:
 		r.Count = c.int64("a count")
-		r.KVs = c.pairs(math.MaxInt32)
+		r.KVs = c.keyValues(math.MaxInt32)
 	case OpTxn:
 		c.txnResult(r, depth+1)
 	case OpCompact:
@@ -154,23 +154,23 @@ func (c *decoder) txnResult(r *Response, depth int) {
 	r.Responses = make([]Response, n)
 	for i := range r.Responses {
 		r.Responses[i].Revision = c.int64("a revision")
-		c.result(&r.Responses[i], depth)
+		c.opResult(&r.Responses[i], depth)
 	}
 }
 
-func (c *decoder) pairs(most int) []KeyValue {
-	n := c.listLen(most, minPairBytes, "a number of pairs")
+func (c *decoder) keyValues(most int) []KeyValue {
+	n := c.listLen(most, minKeyValueBytes, "a number of pairs")
 	if n == 0 {
 		return nil
 	}
 	kvs := make([]KeyValue, n)
 	for i := range kvs {
-		c.pair(&kvs[i])
+		c.keyValue(&kvs[i])
 	}
 	return kvs
 }
 
-func (c *decoder) pair(kv *KeyValue) {
+func (c *decoder) keyValue(kv *KeyValue) {
 	kv.Key = c.bytes("a key")
 	kv.Value = c.bytes("a value")
 	kv.Create = c.int64("a revision")

@@ -1,16 +1,16 @@
 package kv
 
-// session is the state that the store keeps for one client in order to detect retries.
-type session struct {
-	owner       owner
+// clientSession is the state that the store keeps for one client in order to detect retries.
+type clientSession struct {
+	cowOwner    copyOnWriteOwner
 	client      uint64
-	highestSeq  uint64       // the highest sequence number executed
-	lastUsed    uint64       // logical time of the client's last command (Store.sessionClock)
-	pages       []*replyPage // of its replies, ascending
-	replyBuffer []byte       // memory for the next short replies, which only the owner may use
+	highestSeq  uint64            // the highest sequence number executed
+	lastUsed    uint64            // logical time of the client's last command (Store.sessionClock)
+	replyPages  []*replyCachePage // of its replies, ascending
+	replyBuffer []byte            // memory for the next short replies, which only the owner may use
 }
 
-func lessByClient(a, b *session) bool { return a.client < b.client }
+func sessionLessByClient(a, b *clientSession) bool { return a.client < b.client }
 
 // ApplyOnce executes the command identified by (client, seq) like Apply. If the command was already
 // executed, it appends the original response instead (B-31). A client may have several commands in
@@ -27,7 +27,7 @@ func lessByClient(a, b *session) bool { return a.client < b.client }
 // response was too large to store, a retried write gets ReplyGone and a retried read is executed
 // again. Client 0 and sequence number 0 are Malformed.
 func (s *Store) ApplyOnce(client, seq uint64, command, dst []byte) []byte {
-	return s.apply(client, seq, false, command, dst)
+	return s.applyInSession(client, seq, false, command, dst)
 }
 
 // ApplyNext is like ApplyOnce, but executes a client's commands in sequence number order even if
@@ -35,10 +35,10 @@ func (s *Store) ApplyOnce(client, seq uint64, command, dst []byte) []byte {
 // executed number can run next. A higher number is refused with OutOfOrder. That refusal is not
 // stored, so the client can retry once the earlier commands have been answered.
 func (s *Store) ApplyNext(client, seq uint64, command, dst []byte) []byte {
-	return s.apply(client, seq, true, command, dst)
+	return s.applyInSession(client, seq, true, command, dst)
 }
 
-func (s *Store) apply(client, seq uint64, inOrder bool, command, dst []byte) []byte {
+func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []byte) []byte {
 	k, high := s.session(client), uint64(0)
 	if k != nil {
 		high = k.highestSeq
@@ -47,25 +47,25 @@ func (s *Store) apply(client, seq uint64, inOrder bool, command, dst []byte) []b
 	// sequence number, so that client would otherwise get OutOfOrder forever.
 	switch {
 	case client == 0 || seq == 0:
-		return s.appendRefusal(dst, Malformed)
-	case k == nil && client <= s.maxEvictedClient || seq <= s.lastForgottenSeq(high):
-		return s.appendRefusal(dst, SessionExpired)
+		return s.appendErrorResponse(dst, Malformed)
+	case k == nil && client <= s.maxEvictedClient || seq <= s.lastExpiredSeq(high):
+		return s.appendErrorResponse(dst, SessionExpired)
 	case inOrder && seq-1 > high:
-		return s.appendRefusal(dst, OutOfOrder)
+		return s.appendErrorResponse(dst, OutOfOrder)
 	}
 	// From here on, the command marks its session as recently used, even if it is then refused.
 	s.sessionClock++
 	if k == nil {
 		s.evictSessionIfFull()
-		k = &session{client: client}
+		k = &clientSession{client: client}
 	} else {
-		s.digestSum -= k.digest()
+		s.contentDigest -= k.digest()
 	}
 	k = s.mutableSession(k)
 	k.highestSeq, k.lastUsed = max(high, seq), s.sessionClock
-	s.digestSum += k.digest()
+	s.contentDigest += k.digest()
 	if seq <= high {
-		if old := k.replyFrom(seq); old != nil && old.seq == seq {
+		if old := k.replyAtOrAfter(seq); old != nil && old.seq == seq {
 			return s.appendStoredReply(old, command, dst)
 		}
 	}
@@ -76,28 +76,28 @@ func (s *Store) apply(client, seq uint64, inOrder bool, command, dst []byte) []b
 }
 
 // session returns the session of a client, nil if it has none.
-func (s *Store) session(client uint64) *session {
-	s.sessionProbe.client = client
-	k, _ := s.sessions.Get(&s.sessionProbe)
+func (s *Store) session(client uint64) *clientSession {
+	s.sessionSearchKey.client = client
+	k, _ := s.sessions.Get(&s.sessionSearchKey)
 	return k
 }
 
 // mutableSession returns the session k for writing. If k may be shared with a clone of the store,
 // it first replaces k with a copy.
-func (s *Store) mutableSession(k *session) *session {
-	if k.owner == s.owner {
+func (s *Store) mutableSession(k *clientSession) *clientSession {
+	if k.cowOwner == s.cowOwner {
 		return k
 	}
 	c := *k
-	c.owner, c.pages = s.owner, append([]*replyPage(nil), k.pages...)
+	c.cowOwner, c.replyPages = s.cowOwner, append([]*replyCachePage(nil), k.replyPages...)
 	c.replyBuffer = nil
 	s.sessions.Set(&c)
 	return &c
 }
 
-// lastForgottenSeq returns the highest sequence number that is too old to be remembered, given the
+// lastExpiredSeq returns the highest sequence number that is too old to be remembered, given the
 // highest number that the session has executed. It returns 0 if no number is too old.
-func (s *Store) lastForgottenSeq(high uint64) uint64 {
+func (s *Store) lastExpiredSeq(high uint64) uint64 {
 	if window := uint64(s.limits.Window); high > window {
 		return high - window
 	}
@@ -105,27 +105,28 @@ func (s *Store) lastForgottenSeq(high uint64) uint64 {
 }
 
 // appendStoredReply appends the response to a retry of a command that was already executed.
-func (s *Store) appendStoredReply(old *reply, command, dst []byte) []byte {
+func (s *Store) appendStoredReply(old *cachedReply, command, dst []byte) []byte {
 	if old.response != nil {
 		return append(dst, old.response...)
 	}
 	// Running a read again changes nothing, and gives an answer that is at least as new.
-	if DecodeRequest(command, &s.request) == nil && s.request.ReadOnly() {
-		return s.executePermitted(dst)
+	if DecodeRequest(command, &s.scratchRequest) == nil && s.scratchRequest.ReadOnly() {
+		return s.authorizeAndExecute(dst)
 	}
-	return s.appendRefusal(dst, ReplyGone)
+	return s.appendErrorResponse(dst, ReplyGone)
 }
 
 // storeReply stores a copy of the response to command seq, for retries. It drops the stored
 // responses that are no longer among the client's last Limits.Window sequence numbers.
-func (s *Store) storeReply(k *session, seq uint64, response []byte) {
-	given := reply{seq: seq, digest: responseDigest(response)}
+func (s *Store) storeReply(k *clientSession, seq uint64, response []byte) {
+	given := cachedReply{seq: seq, responseDigest: responseDigest(response)}
 	if len(response) <= s.limits.ReplyBytes {
-		given.response = k.allocate(len(response))
+		given.response = k.allocReply(len(response))
 		copy(given.response, response)
 	}
-	k.add(given)
-	s.digestSum += given.sum(k.client) - k.dropReplies(s.lastForgottenSeq(k.highestSeq))
+	k.addReply(given)
+	s.contentDigest += given.digestWithClient(k.client) -
+		k.dropReplies(s.lastExpiredSeq(k.highestSeq))
 }
 
 // evictSessionIfFull evicts the least recently used session if the table is full. It raises
@@ -135,14 +136,14 @@ func (s *Store) evictSessionIfFull() {
 	if s.sessions.Len() < s.limits.Sessions {
 		return
 	}
-	var oldest *session
-	s.sessions.Scan(func(k *session) bool {
+	var oldest *clientSession
+	s.sessions.Scan(func(k *clientSession) bool {
 		if oldest == nil || k.lastUsed < oldest.lastUsed {
 			oldest = k
 		}
 		return true
 	})
-	s.digestSum -= oldest.digest() + s.mutableSession(oldest).dropReplies(oldest.highestSeq)
+	s.contentDigest -= oldest.digest() + s.mutableSession(oldest).dropReplies(oldest.highestSeq)
 	s.sessions.Delete(oldest)
 	s.maxEvictedClient = max(s.maxEvictedClient, oldest.client)
 }

@@ -50,7 +50,7 @@ func TestOutstandingCommandsExecuteInAnyOrderEachOnce(t *testing.T) { // B-27
 	require.Equal(t, "3", string(do(t, s, get("k", "")).KVs[0].Value))
 }
 
-func TestSequenceNumberThatLeftTheWindowIsNeverExecuted(t *testing.T) {
+func TestCommandTooOldToDeduplicateIsNeverExecuted(t *testing.T) {
 	s := New(Limits{Window: 4})
 	once(t, s, 7, 1, put("a", "1"))
 	once(t, s, 7, 5, put("a", "5"))
@@ -201,8 +201,8 @@ func TestNoCommandIsEverExecutedTwice(t *testing.T) { // B-31, B-36
 }
 
 func countReplies(s *Store) (n int) {
-	s.sessions.Scan(func(k *session) bool {
-		for _, p := range k.pages {
+	s.sessions.Scan(func(k *clientSession) bool {
+		for _, p := range k.replyPages {
 			n += len(p.replies)
 		}
 		return true

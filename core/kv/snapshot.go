@@ -13,8 +13,8 @@ import (
 //
 //	snapshot  version(1)=2, or 3 if the feature level is not 0  chunks
 //	chunk     kind(1)  body bytes
-//	kind 1    the head: numbers, as Store.headerFields lists them, and in version 3 those of
-//	          Store.levelHeaderFields; the first chunk
+//	kind 1    the head: numbers, as Store.snapshotHeader lists them, and in version 3 those of
+//	          Store.extraSnapshotHeader; the first chunk
 //	          from level 2 on, unless it is empty: memo bytes
 //	kind 2    leases    id  ttl  renewal                   numbers, until the body ends
 //	kind 3    versions  flags(1: 1 key of the one before, 2 deleted)  key bytes unless flag 1
@@ -26,45 +26,45 @@ import (
 //	kind 8    from level 4 on: one part of an unfinished command, as in a request
 //	kind 6    the end: the state's Hash, number; the last chunk
 
-// The first byte of a snapshot is stateVersion at feature level 0, and levelVersion above it. The
-// newer format is thus written only when every node can read it.
+// The first byte of a snapshot is snapshotFormatV2 at feature level 0, and snapshotFormatV3 above
+// it. The newer format is thus written only when every node can read it.
 const (
-	stateVersion = 2
-	levelVersion = 3
+	snapshotFormatV2 = 2
+	snapshotFormatV3 = 3
 )
 
 const (
-	// chunkBytes is the body size at which a chunk is full. The element that reaches this size is
-	// the chunk's last.
-	chunkBytes = 64 << 10
+	// snapshotChunkBytes is the body size at which a chunk is full. The element that reaches this
+	// size is the chunk's last.
+	snapshotChunkBytes = 64 << 10
 	// MaxChunkBytes is the maximum size of a snapshot chunk: an almost full body plus one more
 	// element. From feature level 4 on, a chunk can be larger, because one element may have up to
 	// MaxLargeBytes.
-	MaxChunkBytes = chunkBytes + MaxCommandBytes
+	MaxChunkBytes = snapshotChunkBytes + MaxCommandBytes
 )
 
 // Snapshot encodes the state of a store chunk by chunk. The store must not be modified meanwhile,
 // so take the snapshot of a Clone while the original keeps applying commands.
 type Snapshot struct {
-	store *Store
-	kind  byte            // of the next chunk; 0 at the start
-	body  []byte          // of the chunk being built
-	auth  []byte          // encoded users and roles that are not yet written
-	parts []*bufferedPart // parts of unfinished commands that are not yet written
+	store         *Store
+	nextChunkKind byte                   // of the next chunk; 0 at the start
+	chunkBody     []byte                 // of the chunk being built
+	unwrittenAuth []byte                 // encoded users and roles that are not yet written
+	commandParts  []*bufferedCommandPart // of unfinished commands; not yet written
 
-	consumesStore bool // versions are dropped from the store once written; see IntoSnapshot
-	hash          uint64
-	head          [13]uint64
+	freesWrittenKeys bool // versions are dropped from the store once written; see IntoSnapshot
+	hash             uint64
+	headerFields     [13]uint64
 
-	upcoming       []*version // the versions to write next; points into the array below
-	upcomingBuffer [128]*version
-	prefetchSink   byte // result of the prefetch in readAhead, so that it is not optimized away
+	readAheadVersions []*keyVersion // the versions to write next; points into the array below
+	readAheadBuffer   [128]*keyVersion
+	prefetchSink      byte // result of the prefetch in readAhead, so that it is not optimized away
 
 	// The last element written of each kind. The search for the next element starts there.
-	lastLease   *Lease
-	lastVersion *version
-	lastClient  uint64
-	lastReply   commandID
+	lastWrittenLease   *Lease
+	lastWrittenVersion *keyVersion
+	lastWrittenClient  uint64
+	lastWrittenReply   commandID
 }
 
 // commandID names the command that a reply belongs to.
@@ -73,8 +73,8 @@ type commandID struct{ client, seq uint64 }
 // Snapshot returns an encoder for the current state of s.
 func (s *Store) Snapshot() *Snapshot {
 	return &Snapshot{
-		store: s, lastLease: &Lease{ID: math.MinInt64}, lastVersion: &version{}, hash: s.Hash(),
-		head: s.headerFields(),
+		store: s, lastWrittenLease: &Lease{ID: math.MinInt64}, lastWrittenVersion: &keyVersion{},
+		hash: s.Hash(), headerFields: s.snapshotHeader(),
 	}
 }
 
@@ -83,7 +83,7 @@ func (s *Store) Snapshot() *Snapshot {
 // clone would otherwise keep alive the versions that the original store compacts in the meantime.
 func (s *Store) IntoSnapshot() *Snapshot {
 	p := s.Snapshot()
-	p.consumesStore, s.changes, s.leasedKeys = true, nil, nil
+	p.freesWrittenKeys, s.changeLog, s.leasedKeys = true, nil, nil
 	return p
 }
 
@@ -100,90 +100,95 @@ func (s *Store) AppendState(dst []byte) []byte {
 // Append appends the next chunk to dst, and reports whether another chunk follows. A chunk is
 // usually about 64 KiB; see MaxChunkBytes for the limit.
 func (p *Snapshot) Append(dst []byte) (chunk []byte, more bool) {
-	if p.kind == 0 {
-		version := byte(stateVersion)
-		if p.store.level != 0 {
-			version = levelVersion
+	if p.nextChunkKind == 0 {
+		version := byte(snapshotFormatV2)
+		if p.store.featureLevel != 0 {
+			version = snapshotFormatV3
 		}
 		dst = append(dst, version)
-		p.kind, p.auth, p.parts = kindHead, appendAuth(nil, p.store.auth), p.store.parts
+		p.nextChunkKind = chunkKindHeader
+		p.unwrittenAuth = appendAuth(nil, p.store.auth)
+		p.commandParts = p.store.commandParts
 	}
-	p.body = p.body[:0]
-	kind := p.kind
-	for len(p.body) == 0 {
-		if n := min(len(p.auth), chunkBytes); n > 0 && p.kind == kindEnd {
-			dst, p.auth = appendBytes(append(dst, kindAuth), p.auth[:n]), p.auth[n:]
+	p.chunkBody = p.chunkBody[:0]
+	kind := p.nextChunkKind
+	for len(p.chunkBody) == 0 {
+		n := min(len(p.unwrittenAuth), snapshotChunkBytes)
+		if n > 0 && p.nextChunkKind == chunkKindEnd {
+			dst = appendBytes(append(dst, chunkKindAuth), p.unwrittenAuth[:n])
+			p.unwrittenAuth = p.unwrittenAuth[n:]
 			return dst, true
 		}
-		if len(p.parts) > 0 && p.kind == kindEnd {
-			p.body, p.parts = appendPart(p.body, &p.parts[0].Part), p.parts[1:]
-			return appendBytes(append(dst, kindPart), p.body), true
+		if len(p.commandParts) > 0 && p.nextChunkKind == chunkKindEnd {
+			p.chunkBody = appendCommandPart(p.chunkBody, &p.commandParts[0].Part)
+			p.commandParts = p.commandParts[1:]
+			return appendBytes(append(dst, chunkKindCommandPart), p.chunkBody), true
 		}
-		if kind = p.kind; p.fillChunk() {
-			p.kind++
+		if kind = p.nextChunkKind; p.fillChunk() {
+			p.nextChunkKind++
 		}
 	}
-	return appendBytes(append(dst, kind), p.body), p.kind <= kindEnd
+	return appendBytes(append(dst, kind), p.chunkBody), p.nextChunkKind <= chunkKindEnd
 }
 
 // fillChunk appends elements of the current kind to the body until it is full, and reports whether
 // all elements of that kind have been written.
 func (p *Snapshot) fillChunk() (last bool) {
-	switch p.kind {
-	case kindHead:
-		for _, n := range p.head {
-			p.body = binary.AppendUvarint(p.body, n)
+	switch p.nextChunkKind {
+	case chunkKindHeader:
+		for _, n := range p.headerFields {
+			p.chunkBody = binary.AppendUvarint(p.chunkBody, n)
 		}
-		if p.store.level != 0 {
-			for _, n := range p.store.levelHeaderFields() {
-				p.body = binary.AppendUvarint(p.body, n)
+		if p.store.featureLevel != 0 {
+			for _, n := range p.store.extraSnapshotHeader() {
+				p.chunkBody = binary.AppendUvarint(p.chunkBody, n)
 			}
 		}
-		if p.store.memo != "" {
-			p.body = appendBytes(p.body, []byte(p.store.memo))
+		if p.store.clusterMetadata != "" {
+			p.chunkBody = appendBytes(p.chunkBody, []byte(p.store.clusterMetadata))
 		}
-	case kindLease:
+	case chunkKindLease:
 		return p.appendLeases()
-	case kindVersion:
+	case chunkKindKeyVersion:
 		return p.appendVersions()
-	case kindSession:
+	case chunkKindSession:
 		return p.appendSessions()
-	case kindReply:
+	case chunkKindReply:
 		return p.appendReplies()
-	case kindEnd:
-		p.body = binary.AppendUvarint(p.body, p.hash)
+	case chunkKindEnd:
+		p.chunkBody = binary.AppendUvarint(p.chunkBody, p.hash)
 	}
 	return true
 }
 
-func (p *Snapshot) chunkFull() bool { return len(p.body) >= chunkBytes }
+func (p *Snapshot) chunkFull() bool { return len(p.chunkBody) >= snapshotChunkBytes }
 
-// headerFields returns the limits and counters that form a snapshot's header. They include the
+// snapshotHeader returns the limits and counters that form a snapshot's header. They include the
 // position of the oldest change that compaction has not cleaned up, or {0, 0} if there is none. A
 // Loader uses that position to decide which versions belong in the changes tree.
-func (s *Store) headerFields() [13]uint64 {
+func (s *Store) snapshotHeader() [13]uint64 {
 	var first Position
-	if v, ok := s.changes.Min(); ok {
-		first = v.position()
+	if v, ok := s.changeLog.Min(); ok {
+		first = v.historyPosition()
 	}
 	l := &s.limits
 	return [...]uint64{
 		uint64(l.Sessions), uint64(l.Window), uint64(l.ReplyBytes), uint64(l.Leases),
 		uint64(l.Bytes),
-		uint64(s.revision), uint64(s.compacted), uint64(first.Revision), uint64(first.Sub),
-		s.lastRenewal, s.leaseIDCounter, s.maxEvictedClient, s.sessionClock,
+		uint64(s.revision), uint64(s.compactRevision), uint64(first.Revision), uint64(first.Sub),
+		s.lastLeaseRenewal, s.leaseIDCounter, s.maxEvictedClient, s.sessionClock,
 	}
 }
 
-// levelHeaderFields returns the additional header fields of a store above feature level 0.
-func (s *Store) levelHeaderFields() [4]uint64 {
+// extraSnapshotHeader returns the additional header fields of a store above feature level 0.
+func (s *Store) extraSnapshotHeader() [4]uint64 {
 	return [...]uint64{
-		uint64(s.level), s.alarms.NoSpace, s.alarms.Corrupt, uint64(s.sweptChanges),
+		uint64(s.featureLevel), s.alarms.NoSpace, s.alarms.Corrupt, uint64(s.compactionCursor),
 	}
 }
 
 func (p *Snapshot) appendLeases() (last bool) {
-	written := p.lastLease
+	written := p.lastWrittenLease
 	last = true
 	p.store.leases.Ascend(written, func(l *Lease) bool {
 		// The search begins at the last element written, which is not written again.
@@ -191,8 +196,8 @@ func (p *Snapshot) appendLeases() (last bool) {
 			return true
 		}
 		if last = !p.chunkFull(); last {
-			p.body = appendLease(p.body, l)
-			p.lastLease = l
+			p.chunkBody = appendLease(p.chunkBody, l)
+			p.lastWrittenLease = l
 		}
 		return last
 	})
@@ -201,27 +206,27 @@ func (p *Snapshot) appendLeases() (last bool) {
 
 func (p *Snapshot) appendVersions() (last bool) {
 	for {
-		if len(p.upcoming) == 0 {
+		if len(p.readAheadVersions) == 0 {
 			p.readAhead()
 		}
-		if len(p.upcoming) == 0 || p.chunkFull() {
-			return len(p.upcoming) == 0
+		if len(p.readAheadVersions) == 0 || p.chunkFull() {
+			return len(p.readAheadVersions) == 0
 		}
-		p.appendVersion(p.upcoming[0])
-		p.upcoming = p.upcoming[1:]
+		p.appendVersion(p.readAheadVersions[0])
+		p.readAheadVersions = p.readAheadVersions[1:]
 	}
 }
 
 // readAhead finds the versions that follow the last one written.
 func (p *Snapshot) readAhead() {
-	written, ahead := p.lastVersion, p.upcomingBuffer[:0]
-	if p.consumesStore {
-		p.store.keys.dropBefore(p.store.owner, written.key())
+	written, ahead := p.lastWrittenVersion, p.readAheadBuffer[:0]
+	if p.freesWrittenKeys {
+		p.store.keys.dropLeavesBefore(p.store.cowOwner, written.key())
 	}
 	p.store.keys.ascend(written.key(), func(c *versionChain) bool {
 		i := 0
 		if len(ahead) == 0 && bytes.Equal(c.head.key(), written.key()) {
-			i = c.countUpTo(written.mod)
+			i = c.countUpToRevision(written.modRevision)
 		}
 		for ; i < c.len() && len(ahead) < cap(ahead); i++ {
 			ahead = append(ahead, c.version(i))
@@ -241,37 +246,37 @@ func (p *Snapshot) readAhead() {
 			sum += value[i]
 		}
 	}
-	p.upcoming, p.prefetchSink = ahead, sum
+	p.readAheadVersions, p.prefetchSink = ahead, sum
 }
 
-func (p *Snapshot) appendVersion(v *version) {
-	same := len(p.body) > 0 && bytes.Equal(p.lastVersion.key(), v.key())
-	p.body = append(p.body, flagIf(same, 1)|flagIf(v.tombstone, 2))
+func (p *Snapshot) appendVersion(v *keyVersion) {
+	same := len(p.chunkBody) > 0 && bytes.Equal(p.lastWrittenVersion.key(), v.key())
+	p.chunkBody = append(p.chunkBody, flagIf(same, 1)|flagIf(v.tombstone, 2))
 	if !same {
-		p.body = appendBytes(p.body, v.key())
+		p.chunkBody = appendBytes(p.chunkBody, v.key())
 	}
-	p.body = appendInt64(appendInt64(p.body, v.mod), int64(v.sub))
+	p.chunkBody = appendInt64(appendInt64(p.chunkBody, v.modRevision), int64(v.subRevision))
 	if !v.tombstone {
-		p.body = appendBytes(p.body, v.value())
-		p.body = appendInt64(p.body, v.create)
-		p.body = appendInt64(p.body, v.count)
-		p.body = appendInt64(p.body, v.lease)
+		p.chunkBody = appendBytes(p.chunkBody, v.value())
+		p.chunkBody = appendInt64(p.chunkBody, v.createRevision)
+		p.chunkBody = appendInt64(p.chunkBody, v.putCount)
+		p.chunkBody = appendInt64(p.chunkBody, v.lease)
 	}
-	p.lastVersion = v
+	p.lastWrittenVersion = v
 }
 
 func (p *Snapshot) appendSessions() (last bool) {
-	written := p.lastClient
+	written := p.lastWrittenClient
 	last = true
-	p.store.sessions.Ascend(&session{client: written}, func(known *session) bool {
+	p.store.sessions.Ascend(&clientSession{client: written}, func(known *clientSession) bool {
 		if known.client == written { // no client is 0
 			return true
 		}
 		if last = !p.chunkFull(); last {
-			p.body = binary.AppendUvarint(p.body, known.client)
-			p.body = binary.AppendUvarint(p.body, known.highestSeq)
-			p.body = binary.AppendUvarint(p.body, known.lastUsed)
-			p.lastClient = known.client
+			p.chunkBody = binary.AppendUvarint(p.chunkBody, known.client)
+			p.chunkBody = binary.AppendUvarint(p.chunkBody, known.highestSeq)
+			p.chunkBody = binary.AppendUvarint(p.chunkBody, known.lastUsed)
+			p.lastWrittenClient = known.client
 		}
 		return last
 	})
@@ -279,14 +284,14 @@ func (p *Snapshot) appendSessions() (last bool) {
 }
 
 func (p *Snapshot) appendReplies() (last bool) {
-	written := p.lastReply
+	written := p.lastWrittenReply
 	last = true
-	p.store.sessions.Ascend(&session{client: written.client}, func(k *session) bool {
+	p.store.sessions.Ascend(&clientSession{client: written.client}, func(k *clientSession) bool {
 		if k.client != written.client {
 			written.seq = 0
 		}
-		first, _ := k.pageOf(written.seq)
-		for _, page := range k.pages[first:] {
+		first, _ := k.findReplyPage(written.seq)
+		for _, page := range k.replyPages[first:] {
 			for i := range page.replies {
 				if page.replies[i].seq <= written.seq {
 					continue
@@ -302,14 +307,14 @@ func (p *Snapshot) appendReplies() (last bool) {
 	return last
 }
 
-func (p *Snapshot) appendReply(client uint64, r *reply) {
-	p.body = binary.AppendUvarint(p.body, client)
-	p.body = binary.AppendUvarint(p.body, r.seq)
-	p.body = appendBool(p.body, r.response != nil)
+func (p *Snapshot) appendReply(client uint64, r *cachedReply) {
+	p.chunkBody = binary.AppendUvarint(p.chunkBody, client)
+	p.chunkBody = binary.AppendUvarint(p.chunkBody, r.seq)
+	p.chunkBody = appendBool(p.chunkBody, r.response != nil)
 	if r.response != nil {
-		p.body = appendBytes(p.body, r.response)
+		p.chunkBody = appendBytes(p.chunkBody, r.response)
 	} else {
-		p.body = binary.AppendUvarint(p.body, r.digest)
+		p.chunkBody = binary.AppendUvarint(p.chunkBody, r.responseDigest)
 	}
-	p.lastReply = commandID{client, r.seq}
+	p.lastWrittenReply = commandID{client, r.seq}
 }

@@ -59,7 +59,7 @@ func TestSnapshotIsWrittenAndReadInPieces(t *testing.T) {
 		}
 		require.Equal(t, whole, pieces)
 		require.GreaterOrEqual(t, chunks, len(whole)/MaxChunkBytes)
-		for _, size := range []int{1 + len(whole)/20_000, 4096, chunkBytes, len(whole)} {
+		for _, size := range []int{1 + len(whole)/20_000, 4096, snapshotChunkBytes, len(whole)} {
 			l := NewLoader()
 			for rest := whole; len(rest) > 0; rest = rest[min(size, len(rest)):] {
 				n, err := l.Write(rest[:min(size, len(rest))])
@@ -87,11 +87,12 @@ func TestLargeSnapshotSplitsEachSectionIntoChunks(t *testing.T) {
 		}
 		kinds[chunk[0]]++
 	}
-	require.Equal(t, 1, kinds[kindHead])
-	for _, kind := range []byte{kindLease, kindVersion, kindSession, kindReply} {
+	require.Equal(t, 1, kinds[chunkKindHeader])
+	for _, kind := range []byte{chunkKindLease, chunkKindKeyVersion, chunkKindSession,
+		chunkKindReply} {
 		require.Greater(t, kinds[kind], 1, "kind %d", kind)
 	}
-	require.Equal(t, 1, kinds[kindEnd])
+	require.Equal(t, 1, kinds[chunkKindEnd])
 }
 
 func TestSnapshotOfACloneIgnoresWritesToTheOriginal(t *testing.T) {
@@ -124,7 +125,7 @@ func TestDamagedSnapshotIsRefused(t *testing.T) {
 	}
 }
 
-func TestLoaderErrorIsSticky(t *testing.T) {
+func TestSnapshotLoaderKeepsReturningItsFirstError(t *testing.T) {
 	l := NewLoader()
 	_, err := l.Write([]byte{9})
 	require.EqualError(t, err, "kv: state: byte 0: want format version 2 or 3")
@@ -134,7 +135,7 @@ func TestLoaderErrorIsSticky(t *testing.T) {
 	require.Equal(t, err, again)
 
 	l = NewLoader()
-	_, err = l.Write([]byte{2, kindHead, 200})
+	_, err = l.Write([]byte{2, chunkKindHeader, 200})
 	require.NoError(t, err)
 	_, err = l.Store()
 	require.EqualError(t, err, "kv: state: byte 3: want more bytes")
@@ -168,46 +169,46 @@ func TestOversizedSnapshotChunkIsRefused(t *testing.T) {
 	size, n := binary.Uvarint(state[head+1:])
 	first := state[head+1+n:][:size]
 	second := state[head+1+n+int(size):]
-	require.Equal(t, byte(kindLease), second[0])
+	require.Equal(t, byte(chunkKindLease), second[0])
 	_, n = binary.Uvarint(second[1:])
 	body := append(first[:size:size], second[1+n:]...)
-	joined := appendBytes(append(state[:head:head], kindLease), body)
+	joined := appendBytes(append(state[:head:head], chunkKindLease), body)
 	_, err := NewLoader().Write(joined)
 	require.ErrorContains(t, err, "want the end of a full chunk")
 }
 
 func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 	for name, bend := range map[string]func(*Store){
-		"compacted in the future":   func(s *Store) { s.compacted = s.revision + 1 },
-		"compacted but not swept":   func(s *Store) { s.changes.PopMin() },
+		"compacted in the future":   func(s *Store) { s.compactRevision = s.revision + 1 },
+		"compacted but not swept":   func(s *Store) { s.changeLog.PopMin() },
 		"revision out of bounds":    func(s *Store) { s.revision = math.MaxInt64 },
 		"version in the future":     func(s *Store) { s.revision -= 2 },
 		"session used in future":    func(s *Store) { s.sessionClock-- },
 		"more sessions than fit":    func(s *Store) { s.limits.Sessions = 1 },
-		"reply above the highest":   func(s *Store) { s.session(5).add(reply{seq: 10}) },
+		"reply above the highest":   func(s *Store) { s.session(5).addReply(cachedReply{seq: 10}) },
 		"reply below the window":    func(s *Store) { s.limits.Window = 1 },
 		"reply longer than allowed": func(s *Store) { s.limits.ReplyBytes = 1 },
 		"no window":                 func(s *Store) { s.limits.Window = 0 },
 		"bytes beyond measure":      func(s *Store) { s.limits.Bytes = -1 },
 		"pair of an ended lease":    func(s *Store) { s.removeLease(s.lease(7)) },
-		"renewal in the future":     func(s *Store) { s.lastRenewal-- },
+		"renewal in the future":     func(s *Store) { s.lastLeaseRenewal-- },
 		"more leases than fit":      func(s *Store) { s.limits.Leases = 1 },
 		"lease for too long": func(s *Store) {
 			s.renewLease(Lease{ID: 1, TTL: MaxLeaseTTL + 1})
 		},
 		"lease of no id": func(s *Store) { s.renewLease(Lease{TTL: 60}) },
 		"two of one renewal": func(s *Store) {
-			s.leases.Set(&Lease{ID: 1, TTL: 60, Renewal: s.lastRenewal})
+			s.leases.Set(&Lease{ID: 1, TTL: 60, Renewal: s.lastLeaseRenewal})
 		},
 		"key too long": func(s *Store) {
-			s.write(newVersion(make([]byte, MaxKeyBytes+1), nil), nil)
+			s.writeVersion(newKeyVersion(make([]byte, MaxKeyBytes+1), nil), nil)
 			s.revision++
 		},
 		"two changes at one place": func(s *Store) {
-			v, _ := s.changes.Max()
-			twin := newVersion(raw("z"), nil)
-			twin.mod, twin.sub = v.mod, v.sub
-			s.keys.insert(s.owner, versionChain{head: twin})
+			v, _ := s.changeLog.Max()
+			twin := newKeyVersion(raw("z"), nil)
+			twin.modRevision, twin.subRevision = v.modRevision, v.subRevision
+			s.keys.insert(s.cowOwner, versionChain{head: twin})
 		},
 	} {
 		s := sampleState(t)
@@ -223,7 +224,7 @@ func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 
 func TestSnapshotWithACachedReplyForAnUnknownSessionIsRefused(t *testing.T) {
 	head, _ := New(Limits{}).Snapshot().Append(nil)
-	_, err := Restore(appendBytes(append(head, kindReply), []byte{99, 1, 0, 0}))
+	_, err := Restore(appendBytes(append(head, chunkKindReply), []byte{99, 1, 0, 0}))
 	require.ErrorContains(t, err, "of a known session")
 }
 
@@ -243,10 +244,11 @@ func FuzzRestore(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, chunks []byte) {
 		l := NewLoader()
-		if _, err := l.Write(chunks); err != nil || l.store == nil || len(l.buf) > 0 || l.ended {
+		_, err := l.Write(chunks)
+		if err != nil || l.store == nil || len(l.buf) > 0 || l.sawEndChunk {
 			return
 		}
-		state := appendBytes(append(bytes.Clone(chunks), kindEnd), encodedHash(l.store))
+		state := appendBytes(append(bytes.Clone(chunks), chunkKindEnd), encodedHash(l.store))
 		s, err := Restore(state)
 		if err != nil {
 			return
@@ -261,7 +263,7 @@ func FuzzRestore(f *testing.F) {
 				once(t, twin, math.MaxUint64, uint64(i+1), r))
 			require.Equal(t, s.Hash(), twin.Hash())
 		}
-		_, _, code := s.Watch(&everything, Position{Revision: s.compacted}, 100, nil)
+		_, _, code := s.Watch(&everything, Position{Revision: s.compactRevision}, 100, nil)
 		require.Equal(t, OK, code)
 		again, err := Restore(s.AppendState(nil))
 		require.NoError(t, err)

@@ -53,75 +53,75 @@ const (
 
 // Store is the replicated state. It is not safe for concurrent use; see [Store.Clone].
 type Store struct {
-	limits       Limits
-	level        uint16 // feature level of the cluster
-	alarms       Alarms // none at level 0
-	auth         *Auth  // none below level 2
-	memo         string // empty below level 2
-	memoSum      uint64 // its digest
-	revision     int64
-	compacted    int64 // reads before this revision are refused, and older versions are freed
-	sweptChanges int64 // how many changes at the compacted revision have been cleaned up
+	limits           Limits
+	featureLevel     uint16 // feature level of the cluster
+	alarms           Alarms // none at level 0
+	auth             *Auth  // none below level 2
+	clusterMetadata  string // empty below level 2
+	metadataDigest   uint64 // its digest
+	revision         int64
+	compactRevision  int64 // reads before this revision are refused, and older versions are freed
+	compactionCursor int64 // how many changes at the compacted revision have been cleaned up
 
-	owner owner // marks the state that this store may modify in place
+	cowOwner copyOnWriteOwner // marks the state that this store may modify in place
 
-	keys     index                   // the versions of each key
-	versions int64                   // number of versions in keys
-	changes  *btree.BTreeG[*version] // changes in write order, until compaction frees them
-	bytes    int64                   // total size of the keys and values of all versions
-	liveKeys int64                   // number of keys that currently have a value
+	keys          keyIndex                   // the versions of each key
+	numVersions   int64                      // number of versions in keys
+	changeLog     *btree.BTreeG[*keyVersion] // in write order, until compaction frees them
+	keyValueBytes int64                      // total size of the keys and values of all versions
+	liveKeys      int64                      // number of keys that currently have a value
 
-	leases         *btree.BTreeG[*Lease]   // ordered by lessByID
-	renewals       *btree.BTreeG[*Lease]   // the same leases, ordered by renewedBefore
-	leasedKeys     *btree.BTreeG[*version] // pairs that have a lease, ordered by lessByLease
-	lastRenewal    uint64                  // the number of the latest grant or renewal
-	leaseIDCounter uint64                  // counts the lease ids that the store has generated
+	leases           *btree.BTreeG[*Lease]      // ordered by leaseLessByID
+	leasesByRenewal  *btree.BTreeG[*Lease]      // the same leases, ordered by leaseLessByRenewal
+	leasedKeys       *btree.BTreeG[*keyVersion] // leased pairs, ordered by versionLessByLease
+	lastLeaseRenewal uint64                     // the number of the latest grant or renewal
+	leaseIDCounter   uint64                     // counts the lease ids that the store has generated
 
-	sessions         *btree.BTreeG[*session] // ordered by lessByClient
-	maxEvictedClient uint64                  // the highest client id that was ever evicted
-	sessionClock     uint64                  // logical clock for session eviction; counts commands
+	sessions         *btree.BTreeG[*clientSession] // ordered by sessionLessByClient
+	maxEvictedClient uint64                        // the highest client id that was ever evicted
+	sessionClock     uint64                        // counts commands, for session eviction
 
-	parts     []*bufferedPart // of unfinished commands, in the order of their arrival
-	partBytes int
-	partsSum  uint64
+	commandParts       []*bufferedCommandPart // of unfinished commands, in order of arrival
+	commandPartBytes   int
+	commandPartsDigest uint64
 
-	digestSum uint64 // of the digests of all versions, leases, sessions and replies; see Hash
+	contentDigest uint64 // of the digests of all versions, leases, sessions and replies; see Hash
 
-	sweptAt int64 // the last compaction whose cleanup is complete; saves a search per command
+	finishedCompaction int64 // the last fully swept compaction; saves a search per command
 
 	// The remaining fields are scratch space for one command, and not part of the replicated state.
-	request        Request
-	txn            Txn // reused for request.Txn
-	response       Response
-	writeCount     int64      // number of writes that the command has made so far
-	incomingBytes  int64      // bytes that the puts will add
-	compareResults []bool     // whether the compares held, for each transaction that runs
-	nextCompare    int        // index in compareResults
-	txnResponses   []Response // zeroed space for the responses of a transaction
-	toDelete       []*version // pairs that the command deletes
-	versionProbe   version    // key of a search in a tree of versions
-	leaseProbe     Lease      // key of a search in a tree of leases
-	sessionProbe   session    // key of a search in the tree of sessions
+	scratchRequest     Request
+	scratchTxn         Txn // reused for scratchRequest.Txn
+	scratchResponse    Response
+	nextSubRevision    int64         // number of writes that the command has made so far
+	pendingPutBytes    int64         // bytes that the puts will add
+	compareResults     []bool        // whether the compares held, for each transaction that runs
+	compareResultIndex int           // index in compareResults
+	txnResponses       []Response    // zeroed space for the responses of a transaction
+	pendingDeletes     []*keyVersion // pairs that the command deletes
+	versionSearchKey   keyVersion    // key of a search in a tree of versions
+	leaseSearchKey     Lease         // key of a search in a tree of leases
+	sessionSearchKey   clientSession // key of a search in the tree of sessions
 }
 
 // New returns an empty store at revision 1.
 func New(limits Limits) *Store {
 	return &Store{
-		limits:     limits.withDefaults(),
-		revision:   firstRevision,
-		compacted:  neverCompacted,
-		owner:      newOwner(),
-		changes:    newTree(changedBefore),
-		leases:     newTree(lessByID),
-		renewals:   newTree(renewedBefore),
-		leasedKeys: newTree(lessByLease),
-		sessions:   newTree(lessByClient),
+		limits:          limits.withDefaults(),
+		revision:        firstRevision,
+		compactRevision: neverCompacted,
+		cowOwner:        newCopyOnWriteOwner(),
+		changeLog:       newBTree(versionLessByRevision),
+		leases:          newBTree(leaseLessByID),
+		leasesByRenewal: newBTree(leaseLessByRenewal),
+		leasedKeys:      newBTree(versionLessByLease),
+		sessions:        newBTree(sessionLessByClient),
 	}
 }
 
-// newTree returns an empty tree. All trees hold pointers so that they share one instantiation of
+// newBTree returns an empty tree. All trees hold pointers so that they share one instantiation of
 // the generic code, which keeps the WebAssembly download small.
-func newTree[T any](before func(a, b *T) bool) *btree.BTreeG[*T] {
+func newBTree[T any](before func(a, b *T) bool) *btree.BTreeG[*T] {
 	return btree.NewBTreeGOptions(before, btree.Options{NoLocks: true})
 }
 
@@ -130,12 +130,14 @@ func newTree[T any](before func(a, b *T) bool) *btree.BTreeG[*T] {
 // copies that node.
 func (s *Store) Clone() *Store {
 	c := *s
-	s.owner.clones++
-	c.owner = newOwner()
-	c.changes, c.sessions = s.changes.Copy(), s.sessions.Copy()
-	c.leases, c.renewals, c.leasedKeys = s.leases.Copy(), s.renewals.Copy(), s.leasedKeys.Copy()
-	c.request, c.txn, c.response = Request{}, Txn{}, Response{}
-	c.compareResults, c.toDelete, c.txnResponses = nil, nil, nil
+	s.cowOwner.cloneCount++
+	c.cowOwner = newCopyOnWriteOwner()
+	c.changeLog, c.sessions = s.changeLog.Copy(), s.sessions.Copy()
+	c.leases = s.leases.Copy()
+	c.leasesByRenewal = s.leasesByRenewal.Copy()
+	c.leasedKeys = s.leasedKeys.Copy()
+	c.scratchRequest, c.scratchTxn, c.scratchResponse = Request{}, Txn{}, Response{}
+	c.compareResults, c.pendingDeletes, c.txnResponses = nil, nil, nil
 	return &c
 }
 
@@ -157,8 +159,8 @@ type Stats struct {
 // Stats returns the store's counters. It takes constant time.
 func (s *Store) Stats() Stats {
 	return Stats{
-		Revision: s.revision, CompactRevision: s.compacted,
-		Keys: s.liveKeys, Versions: s.versions, Bytes: s.bytes,
+		Revision: s.revision, CompactRevision: s.compactRevision,
+		Keys: s.liveKeys, Versions: s.numVersions, Bytes: s.keyValueBytes,
 		Sessions: s.sessions.Len(), Leases: s.leases.Len(), Alarms: s.alarms,
 	}
 }
@@ -169,32 +171,32 @@ func (s *Store) Stats() Stats {
 //
 // Unlike ApplyOnce and ApplyNext, Apply executes a repeated command again.
 func (s *Store) Apply(command, dst []byte) []byte {
-	return s.applyWith((*Store).executePermitted, command, dst)
+	return s.applyWithExecutor((*Store).authorizeAndExecute, command, dst)
 }
 
 // ApplyWithoutUsers is like Apply, for size-sensitive programs whose stores never have users. If a
 // program applies commands only through this method, the linker omits the authentication code.
 // Commands that need feature level 2 or higher are Malformed.
 func (s *Store) ApplyWithoutUsers(command, dst []byte) []byte {
-	if s.auth != nil || LevelNeeded(command) >= authLevel {
-		return s.appendRefusal(dst, Malformed)
+	if s.auth != nil || LevelNeeded(command) >= authFeatureLevel {
+		return s.appendErrorResponse(dst, Malformed)
 	}
-	return s.applyWith((*Store).execute, command, dst)
+	return s.applyWithExecutor((*Store).execute, command, dst)
 }
 
-func (s *Store) applyWith(execute func(*Store, []byte) []byte, command, dst []byte) []byte {
-	code := s.decode(command)
-	if code == OK && LevelNeeded(command) > s.level {
+func (s *Store) applyWithExecutor(execute func(*Store, []byte) []byte, command, dst []byte) []byte {
+	code := s.decodeCommand(command)
+	if code == OK && LevelNeeded(command) > s.featureLevel {
 		code = Malformed
 	}
 	if code != OK {
-		return s.appendRefusal(dst, code)
+		return s.appendErrorResponse(dst, code)
 	}
 	dst = execute(s, dst)
-	if s.request.Large { // release the large buffers instead of reusing them
-		s.request, s.txnResponses, s.compareResults = Request{}, nil, nil
+	if s.scratchRequest.Large { // release the large buffers instead of reusing them
+		s.scratchRequest, s.txnResponses, s.compareResults = Request{}, nil, nil
 	}
-	s.sweep()
+	s.sweepCompacted()
 	return dst
 }
 
@@ -202,13 +204,13 @@ func (s *Store) applyWith(execute func(*Store, []byte) []byte, command, dst []by
 // encoded response to dst. A command that writes is refused with NotReadOnly. The response reflects
 // only the commands applied to this store so far, so it may be stale.
 func (s *Store) Read(command, dst []byte) []byte {
-	if code := s.decode(command); code != OK {
-		return s.appendRefusal(dst, code)
+	if code := s.decodeCommand(command); code != OK {
+		return s.appendErrorResponse(dst, code)
 	}
-	if !s.request.ReadOnly() {
-		return s.appendRefusal(dst, NotReadOnly)
+	if !s.scratchRequest.ReadOnly() {
+		return s.appendErrorResponse(dst, NotReadOnly)
 	}
-	return s.executePermitted(dst)
+	return s.authorizeAndExecute(dst)
 }
 
 // Query is like Read, but takes and returns decoded values. The pairs in the response share memory
@@ -220,119 +222,119 @@ func (s *Store) Query(r *Request) Response {
 	if code := s.Permits(r); code != OK {
 		return Response{Code: code, Revision: s.revision}
 	}
-	s.request = *r
-	out := Response{Code: s.checkAndRun(), Revision: s.revision}
+	s.scratchRequest = *r
+	out := Response{Code: s.checkAndRunRequest(), Revision: s.revision}
 	if out.Code == OK {
-		out = s.response
+		out = s.scratchResponse
 	}
-	s.request, s.response = Request{}, Response{}
+	s.scratchRequest, s.scratchResponse = Request{}, Response{}
 	return out
 }
 
-// decode reads command into s.request.
-func (s *Store) decode(command []byte) Code {
-	if len(command) > commandLimitsFor(isLarge(command)).commandBytes {
+// decodeCommand reads command into s.scratchRequest.
+func (s *Store) decodeCommand(command []byte) Code {
+	if len(command) > commandLimitsFor(isLargeCommand(command)).commandBytes {
 		return TooLarge
 	}
 	// Reuse the memory of the previous transaction's operations. This is worthwhile because a
 	// decoded operation takes several times as much memory as a typical key and value.
-	scratch := &s.txn
+	scratch := &s.scratchTxn
 	scratch.reset()
-	if isLarge(command) { // its lists may be too long to keep
+	if isLargeCommand(command) { // its lists may be too long to keep
 		scratch = nil
 	}
-	if decodeRequest(command, &s.request, scratch) != nil {
+	if decodeRequest(command, &s.scratchRequest, scratch) != nil {
 		return Malformed
 	}
 	return OK
 }
 
-func (s *Store) appendRefusal(dst []byte, code Code) []byte {
+func (s *Store) appendErrorResponse(dst []byte, code Code) []byte {
 	return AppendResponse(dst, &Response{Code: code, Revision: s.revision})
 }
 
-// execute runs s.request, and appends the encoded response to dst.
+// execute runs s.scratchRequest, and appends the encoded response to dst.
 func (s *Store) execute(dst []byte) []byte {
-	if code := s.checkAndRun(); code != OK {
-		return s.appendRefusal(dst, code)
+	if code := s.checkAndRunRequest(); code != OK {
+		return s.appendErrorResponse(dst, code)
 	}
-	dst = AppendResponse(dst, &s.response)
-	s.dropScratch()
+	dst = AppendResponse(dst, &s.scratchResponse)
+	s.clearScratchBuffers()
 	return dst
 }
 
-// checkAndRun runs s.request in four steps: it validates the request, evaluates all its compares,
-// checks it against the state, and then writes. A refused command has therefore written nothing. If
-// the result is OK, the response is in s.response.
-func (s *Store) checkAndRun() Code {
-	r, out := &s.request, &s.response
+// checkAndRunRequest runs s.scratchRequest in four steps: it validates the request, evaluates all
+// its compares, checks it against the state, and then writes. A refused command has therefore
+// written nothing. If the result is OK, the response is in s.scratchResponse.
+func (s *Store) checkAndRunRequest() Code {
+	r, out := &s.scratchRequest, &s.scratchResponse
 	code := r.Check()
 	if code == OK {
 		code = s.checkAlarms(r)
 	}
 	if code == OK {
 		s.compareResults = s.evalCompares(r, s.compareResults[:0])
-		s.nextCompare, s.incomingBytes = 0, 0
-		code = s.admit(r)
+		s.compareResultIndex, s.pendingPutBytes = 0, 0
+		code = s.checkPreconditions(r)
 	}
 	if code != OK {
 		return code
 	}
 	*out = Response{KVs: out.KVs[:0]}
-	s.nextCompare = 0
-	s.run(r, out)
+	s.compareResultIndex = 0
+	s.runOp(r, out)
 	// As in etcd, all writes of a command share one revision, and a command without writes creates
 	// none.
-	if s.writeCount > 0 {
+	if s.nextSubRevision > 0 {
 		s.revision++
-		s.writeCount = 0
+		s.nextSubRevision = 0
 	}
 	return OK
 }
 
-// maxScratchPairs is the maximum number of key-value pairs in a scratch buffer that is kept for the
-// next command. Without this limit, one large range would hold on to its memory forever.
-const maxScratchPairs = 64
+// maxScratchKeyValues is the maximum number of key-value pairs in a scratch buffer that is kept for
+// the next command. Without this limit, one large range would hold on to its memory forever.
+const maxScratchKeyValues = 64
 
-// dropScratch clears the scratch buffers' references to the keys and values of the last command.
-// Otherwise they could not be garbage collected after a later compaction.
-func (s *Store) dropScratch() {
-	kvs, found := s.response.KVs, s.toDelete
-	if cap(kvs) > maxScratchPairs {
-		s.response.KVs = nil
+// clearScratchBuffers clears the scratch buffers' references to the keys and values of the last
+// command. Otherwise they could not be garbage collected after a later compaction.
+func (s *Store) clearScratchBuffers() {
+	kvs, found := s.scratchResponse.KVs, s.pendingDeletes
+	if cap(kvs) > maxScratchKeyValues {
+		s.scratchResponse.KVs = nil
 	} else if len(kvs) > 0 {
 		clear(kvs[:cap(kvs)])
 	}
-	if answers := s.response.Responses; answers != nil {
+	if answers := s.scratchResponse.Responses; answers != nil {
 		clear(answers)
-		s.txnResponses, s.response.Responses = answers, nil
+		s.txnResponses, s.scratchResponse.Responses = answers, nil
 	}
-	if cap(found) > maxScratchPairs {
-		s.toDelete = nil
+	if cap(found) > maxScratchKeyValues {
+		s.pendingDeletes = nil
 	}
 }
 
-// admit checks r against the state before the command. It returns OK if the revisions, pairs and
-// leases that r depends on exist and the limits allow it.
-func (s *Store) admit(r *Request) Code {
+// checkPreconditions checks r against the state before the command. It returns OK if the revisions,
+// pairs and leases that r depends on exist and the limits allow it.
+func (s *Store) checkPreconditions(r *Request) Code {
 	switch r.Op {
 	case OpRange:
 		return s.checkRevision(r.Range.Revision)
 	case OpPut:
-		return s.admitPut(&r.Put)
+		return s.checkPutPreconditions(&r.Put)
 	case OpTxn:
 		ops := r.Txn.branch(s.nextCompareResult())
 		for i := range ops {
-			if code := s.admit(&ops[i]); code != OK {
+			if code := s.checkPreconditions(&ops[i]); code != OK {
 				return code
 			}
 		}
 	case OpCompact:
-		return s.admitCompact(r.Revision)
+		return s.checkCompactRevision(r.Revision)
 	case OpHash:
 		return s.checkRevision(r.Revision)
 	case OpLeaseGrant:
-		return s.admitGrant(&r.Lease)
+		return s.checkLeaseGrant(&r.Lease)
 	case OpLeaseRevoke:
 		if s.lease(r.Lease.ID) == nil {
 			return LeaseNotFound
@@ -341,8 +343,8 @@ func (s *Store) admit(r *Request) Code {
 	return OK
 }
 
-// run executes r, which was admitted, so it cannot fail.
-func (s *Store) run(r *Request, out *Response) {
+// runOp executes r, which was admitted, so it cannot fail.
+func (s *Store) runOp(r *Request, out *Response) {
 	out.Op = r.Op
 	switch r.Op {
 	case OpRange:
@@ -354,11 +356,11 @@ func (s *Store) run(r *Request, out *Response) {
 	case OpTxn:
 		s.runTxn(r.Txn, out)
 	case OpCompact:
-		s.compacted, s.sweptChanges = r.Revision, 0
+		s.compactRevision, s.compactionCursor = r.Revision, 0
 	case OpHash:
 		s.runHash(r.Revision, out)
 	case OpLevel:
-		s.raiseLevel(r.Level)
+		s.raiseFeatureLevel(r.Level)
 	case OpAlarm:
 		s.runAlarm(r, out)
 	default:
@@ -370,7 +372,7 @@ func (s *Store) run(r *Request, out *Response) {
 // visibleRevision returns the revision that an operation sees. Once the current command has written
 // something, that is the revision being created.
 func (s *Store) visibleRevision() int64 {
-	if s.writeCount > 0 {
+	if s.nextSubRevision > 0 {
 		return s.revision + 1
 	}
 	return s.revision

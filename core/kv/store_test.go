@@ -179,7 +179,7 @@ func TestFullStoreRefusesPutsUntilSpaceIsFreed(t *testing.T) {
 	require.Equal(t, OK, do(t, s, put("e", ten)).Code)
 }
 
-func TestLimitsHaveDefaultsAndMaximums(t *testing.T) {
+func TestStoreLimitsHaveDefaultsAndMaximums(t *testing.T) {
 	require.Equal(t, Limits{64, 1024, 1024, 65536, 2 << 30}, New(Limits{}).Limits())
 	huge := Limits{1 << 40, 1 << 40, 1 << 40, 1 << 40, 1 << 40}
 	require.Equal(t, Limits{1 << 16, 1 << 20, 1 << 20, 1 << 24, 1 << 40}, New(huge).Limits())

@@ -21,7 +21,7 @@ func randomBounds(r *rand.Rand) (key, end string) {
 }
 
 func randomRange(r *rand.Rand, s *Store) Range {
-	oldest := max(s.compacted, 1)
+	oldest := max(s.compactRevision, 1)
 	revision := func(oneIn int) int64 {
 		if r.IntN(oneIn) > 0 {
 			return 0
@@ -44,7 +44,7 @@ func randomRange(r *rand.Rand, s *Store) Range {
 func naiveRange(s *Store, q *Range) Response {
 	out := Response{Op: OpRange, Revision: s.revision}
 	s.keys.ascend(nil, func(c *versionChain) bool {
-		if v := c.atRevision(s.revisionOf(q)); v != nil && keyInRange(v.key(), q.Key, q.End) {
+		if v := c.atRevision(s.readRevisionFor(q)); v != nil && keyInRange(v.key(), q.Key, q.End) {
 			if out.Count++; q.passesFilters(v) && !q.CountOnly {
 				out.KVs = append(out.KVs, v.keyValue())
 			}
@@ -83,7 +83,7 @@ func checkRandomRange(t *testing.T, r *rand.Rand, s *Store) {
 func checkRandomWatch(t *testing.T, r *rand.Rand, s *Store) {
 	q := randomRange(r, s)
 	w := Watch{Key: q.Key, End: q.End, PrevKV: true, NoPut: q.KeysOnly, Fragment: r.IntN(2) == 0}
-	at := Position{Revision: max(q.Revision, s.compacted)}
+	at := Position{Revision: max(q.Revision, s.compactRevision)}
 	var want, got []Event
 	s.Changes(at.Revision-1, func(deleted bool, pair, prev KeyValue) bool {
 		if w.matches(pair.Key, deleted) {
@@ -164,13 +164,13 @@ func TestCountAtAPastRevisionScansFewKeysEvenIfAllWereUpdated(t *testing.T) {
 	listed := s.revision
 	putNumbered(t, s, keys, keys)
 	do(t, s, del("k002500", ""))
-	n, rest := s.keys.count(raw("k"), raw("l"), listed, math.MaxInt)
+	n, rest := s.keys.countLiveKeys(raw("k"), raw("l"), listed, math.MaxInt)
 	require.EqualValues(t, keys, n)
-	require.LessOrEqual(t, math.MaxInt-rest, 5*fanout)
+	require.LessOrEqual(t, math.MaxInt-rest, 5*btreeFanout)
 }
 
 func TestOnlyReadsThatScanFewKeysAreClassifiedAsCheap(t *testing.T) {
-	s, all := numbered(t, 2*maxBriefKeys), get("k", "l")
+	s, all := numbered(t, 2*maxCheapReadKeys), get("k", "l")
 	page := with(all, func(r *Request) { r.Range.Limit = 500 })
 	for i, r := range []Request{
 		get("k", ""), get("k0001", "k0002"), page, txn(Txn{Success: []Request{page}}),

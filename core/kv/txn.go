@@ -37,8 +37,8 @@ func (s *Store) evalCompares(r *Request, path []bool) []bool {
 // nextCompareResult reports whether the compares of the next transaction hold. The results were
 // computed in advance by Store.evalCompares, and each call consumes one.
 func (s *Store) nextCompareResult() bool {
-	holds := s.compareResults[s.nextCompare]
-	s.nextCompare++
+	holds := s.compareResults[s.compareResultIndex]
+	s.compareResultIndex++
 	return holds
 }
 
@@ -54,7 +54,7 @@ func (s *Store) runTxn(t *Txn, out *Response) {
 		out.Responses = make([]Response, len(ops))
 	}
 	for i := range ops {
-		s.run(&ops[i], &out.Responses[i])
+		s.runOp(&ops[i], &out.Responses[i])
 	}
 }
 
@@ -62,7 +62,7 @@ func (s *Store) runTxn(t *Txn, out *Response) {
 // one pair whose fields are all zero, except that a comparison of values is always false.
 func (s *Store) compareHolds(c *Compare) bool {
 	all, some := true, false
-	s.scan(&Range{Key: c.Key, End: c.End}, s.revision, func(v *version) bool {
+	s.scanRange(&Range{Key: c.Key, End: c.End}, s.revision, func(v *keyVersion) bool {
 		some = true
 		pair := v.keyValue()
 		all = c.holds(&pair)

@@ -172,7 +172,7 @@ func TestKeyMayBeWrittenOnceInATransaction(t *testing.T) {
 	}
 }
 
-func TestTransactionsAreBounded(t *testing.T) {
+func TestTransactionSizeAndDepthAreLimited(t *testing.T) {
 	reads := func(n int) []Request {
 		ops := make([]Request, n)
 		for i := range ops {

@@ -6,8 +6,9 @@ import "slices"
 // that a watch that matches few of them does not block its caller for long.
 const maxChangesPerWatch = 1 << 14
 
-// eventBytes is the overhead that Event.Bytes adds to the size of an event's keys and values.
-const eventBytes = 64
+// watchEventOverheadBytes is the overhead that Event.Bytes adds to the size of an event's keys and
+// values.
+const watchEventOverheadBytes = 64
 
 // Watch selects events: the changes of Key, or of the keys in [Key, End), with End as in Range.
 type Watch struct {
@@ -36,7 +37,7 @@ type Event struct {
 
 // Bytes returns the size that e contributes to a batch: its keys and values plus a fixed overhead.
 func (e *Event) Bytes() int {
-	n := eventBytes + len(e.KV.Key) + len(e.KV.Value)
+	n := watchEventOverheadBytes + len(e.KV.Key) + len(e.KV.Value)
 	if e.Prev != nil {
 		n += len(e.Prev.Key) + len(e.Prev.Value)
 	}
@@ -80,56 +81,56 @@ func (s *Store) Watch(w *Watch, from Position, most int, dst []Event) ([]Event, 
 	if code := w.Check(); code != OK {
 		return dst, from, code
 	}
-	if from.Revision < s.compacted {
+	if from.Revision < s.compactRevision {
 		return dst, from, Compacted
 	}
 	if from.Revision > s.revision {
 		return dst, from, OK
 	}
-	b := eventBatch{events: dst, start: len(dst), bytesLeft: most}
-	b.next = Position{Revision: s.revision + 1}
-	visit := func(v *version) bool { return b.visit(s, w, v) }
+	b := watchBatch{events: dst, firstNewEvent: len(dst), bytesLeft: most}
+	b.resumeAt = Position{Revision: s.revision + 1}
+	visit := func(v *keyVersion) bool { return b.addChange(s, w, v) }
 	if len(w.End) == 0 {
-		s.changesOf(w.Key, from, visit)
+		s.eachKeyChange(w.Key, from, visit)
 	} else {
-		s.changesIn(w, from, visit)
+		s.eachRangeChange(w, from, visit)
 	}
-	return b.events, b.next, OK
+	return b.events, b.resumeAt, OK
 }
 
-// changesOf calls visit for each version of key at or after from, which must not be compacted,
+// eachKeyChange calls visit for each version of key at or after from, which must not be compacted,
 // until visit returns false. It is a fast path for watches on a single key, which avoids scanning
 // the changes of all other keys.
-func (s *Store) changesOf(key []byte, from Position, visit func(*version) bool) {
+func (s *Store) eachKeyChange(key []byte, from Position, visit func(*keyVersion) bool) {
 	c := s.keys.find(key)
 	if c == nil {
 		return
 	}
-	for i := c.countUpTo(from.Revision - 1); i < c.len(); i++ {
-		if v := c.version(i); !v.position().Before(from) && !visit(v) {
+	for i := c.countUpToRevision(from.Revision - 1); i < c.len(); i++ {
+		if v := c.version(i); !v.historyPosition().Before(from) && !visit(v) {
 			return
 		}
 	}
 }
 
-// changesIn is like changesOf for the range of w.
+// eachRangeChange is like eachKeyChange for the range of w.
 //
 // The list of all changes is the best source if many of them are in the range, and the index is
-// best if few are. That is not known in advance, so changesIn reads the list, and now and then
-// tries the index with a budget in proportion to the effort wasted so far. It also passes the
+// best if few are. That is not known in advance, so eachRangeChange reads the list, and now and
+// then tries the index with a budget in proportion to the effort wasted so far. It also passes the
 // changes of other keys that it reads to visit, which limits that effort.
-func (s *Store) changesIn(w *Watch, from Position, visit func(*version) bool) {
+func (s *Store) eachRangeChange(w *Watch, from Position, visit func(*keyVersion) bool) {
 	const firstTry, growth, budgetPerMiss = 32, 4, 3
-	var rest []*version
+	var rest []*keyVersion
 	missed, tryAt, found := 0, firstTry, false
-	pivot := &version{mod: from.Revision, sub: clampSubRevision(from.Sub)}
-	s.changes.Ascend(pivot, func(v *version) bool {
+	pivot := &keyVersion{modRevision: from.Revision, subRevision: clampSubRevision(from.Sub)}
+	s.changeLog.Ascend(pivot, func(v *keyVersion) bool {
 		if !keyInRange(v.key(), w.Key, w.End) {
 			missed++
 		}
 		if missed == tryAt {
 			tryAt *= growth
-			rest, found = s.indexedChanges(w, v.position(), budgetPerMiss*missed)
+			rest, found = s.changesFromKeyIndex(w, v.historyPosition(), budgetPerMiss*missed)
 		}
 		return !found && visit(v)
 	})
@@ -140,24 +141,26 @@ func (s *Store) changesIn(w *Watch, from Position, visit func(*version) bool) {
 	}
 }
 
-// indexedChanges finds the changes in the range of w at or after from in the index, and returns
-// them in order. It reports false if that takes more than budget steps.
-func (s *Store) indexedChanges(w *Watch, from Position, budget int) (found []*version, ok bool) {
+// changesFromKeyIndex finds the changes in the range of w at or after from in the index, and
+// returns them in order. It reports false if that takes more than budget steps.
+func (s *Store) changesFromKeyIndex(
+	w *Watch, from Position, budget int,
+) (found []*keyVersion, ok bool) {
 	const stepsPerChange = 4 // a change must also be sorted
 	ok = s.keys.walk(w.Key, w.End, &rangeWalk{
-		skip: func(t *subtreeStats, _ bool) bool {
+		skipSubtree: func(t *subtreeStats, _ bool) bool {
 			budget--
-			return t.lastWrite < from.Revision
+			return t.maxModRevision < from.Revision
 		},
 		visit: func(chains []versionChain) bool {
 			for i := range chains {
 				c := &chains[i]
-				first := c.countUpTo(from.Revision - 1)
+				first := c.countUpToRevision(from.Revision - 1)
 				if budget -= 1 + stepsPerChange*(c.len()-first); budget < 0 {
 					return false
 				}
 				for j := first; j < c.len(); j++ {
-					if v := c.version(j); !v.position().Before(from) {
+					if v := c.version(j); !v.historyPosition().Before(from) {
 						found = append(found, v)
 					}
 				}
@@ -168,7 +171,7 @@ func (s *Store) indexedChanges(w *Watch, from Position, budget int) (found []*ve
 	if !ok {
 		return nil, false
 	}
-	slices.SortFunc(found, compareChanges)
+	slices.SortFunc(found, compareByRevision)
 	return found, true
 }
 
@@ -177,44 +180,46 @@ func (s *Store) indexedChanges(w *Watch, from Position, budget int) (found []*ve
 // prev is zero where Event.Prev would be nil. Unlike Watch, Changes does not allocate, and must not
 // run concurrently with other calls on s.
 func (s *Store) Changes(after int64, visit func(deleted bool, pair, prev KeyValue) bool) {
-	s.versionProbe.mod, s.versionProbe.sub = max(min(after, s.revision)+1, s.compacted), 0
-	s.changes.Ascend(&s.versionProbe, func(v *version) bool {
+	s.versionSearchKey.modRevision = max(min(after, s.revision)+1, s.compactRevision)
+	s.versionSearchKey.subRevision = 0
+	s.changeLog.Ascend(&s.versionSearchKey, func(v *keyVersion) bool {
 		var prev KeyValue
-		if old := s.replacedBy(v); old != nil {
+		if old := s.previousVersion(v); old != nil {
 			prev = old.keyValue()
 		}
 		return visit(v.tombstone, v.keyValue(), prev)
 	})
 }
 
-// replacedBy returns the pair that v replaced or deleted, or nil if there is none that can be read.
-func (s *Store) replacedBy(v *version) *version {
-	if v.count == 1 || v.mod <= s.compacted {
+// previousVersion returns the pair that v replaced or deleted, or nil if there is none that can be
+// read.
+func (s *Store) previousVersion(v *keyVersion) *keyVersion {
+	if v.putCount == 1 || v.modRevision <= s.compactRevision {
 		return nil
 	}
-	return s.keys.find(v.key()).atRevision(v.mod - 1)
+	return s.keys.find(v.key()).atRevision(v.modRevision - 1)
 }
 
-// eventBatch collects the events of one call of Watch.
-type eventBatch struct {
-	events      []Event
-	pairs       pairSlab
-	start       int // length of events before the call
-	bytesLeft   int // bytes left
-	changesSeen int // changes looked at
-	revision    int64
-	first       int      // index in events of the first event of revision
-	next        Position // position at which to resume
+// watchBatch collects the events of one call of Watch.
+type watchBatch struct {
+	events             []Event
+	keyValues          keyValueSlab
+	firstNewEvent      int // length of events before the call
+	bytesLeft          int // bytes left
+	changesSeen        int // changes looked at
+	revision           int64
+	revisionStartIndex int      // index in events of the first event of revision
+	resumeAt           Position // position at which to resume
 }
 
-// visit examines one change and reports whether to continue.
-func (b *eventBatch) visit(s *Store, w *Watch, v *version) bool {
-	if v.mod != b.revision {
-		b.revision, b.first = v.mod, len(b.events)
+// addChange examines one change and reports whether to continue.
+func (b *watchBatch) addChange(s *Store, w *Watch, v *keyVersion) bool {
+	if v.modRevision != b.revision {
+		b.revision, b.revisionStartIndex = v.modRevision, len(b.events)
 		// Check the limit only at the start of a revision, so that the events of one revision stay
 		// in one batch.
 		if b.changesSeen >= maxChangesPerWatch {
-			b.next = v.position()
+			b.resumeAt = v.historyPosition()
 			return false
 		}
 	}
@@ -222,21 +227,21 @@ func (b *eventBatch) visit(s *Store, w *Watch, v *version) bool {
 	if !w.matches(v.key(), v.tombstone) {
 		return true
 	}
-	e := Event{Delete: v.tombstone, KV: b.pairs.newPair(v)}
+	e := Event{Delete: v.tombstone, KV: b.keyValues.alloc(v)}
 	if w.PrevKV {
-		if prev := s.replacedBy(v); prev != nil {
-			e.Prev = b.pairs.newPair(prev)
+		if prev := s.previousVersion(v); prev != nil {
+			e.Prev = b.keyValues.alloc(prev)
 		}
 	}
 	b.bytesLeft -= e.Bytes()
 	switch {
 	// The first event is taken whatever its size: otherwise the watch would never get past it.
-	case b.bytesLeft >= 0 || len(b.events) == b.start:
+	case b.bytesLeft >= 0 || len(b.events) == b.firstNewEvent:
 	case w.Fragment:
-		b.next = v.position()
+		b.resumeAt = v.historyPosition()
 		return false
-	case b.first > b.start:
-		b.events, b.next = b.events[:b.first], Position{Revision: v.mod}
+	case b.revisionStartIndex > b.firstNewEvent:
+		b.events, b.resumeAt = b.events[:b.revisionStartIndex], Position{Revision: v.modRevision}
 		return false
 	}
 	b.events = append(b.events, e)

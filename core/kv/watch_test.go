@@ -144,9 +144,9 @@ func batches(t require.TestingT, s *Store, w Watch, from int64, most int) string
 	return strings.Join(all, " | ")
 }
 
-func TestWatchBatchSplitsARevisionOnlyIfAllowed(t *testing.T) {
+func TestWatchSplitsARevisionOnlyIfFragmentsAreAllowed(t *testing.T) {
 	s, w := history(t), Watch{Key: raw("\x00"), End: raw("\x00")}
-	const one = eventBytes + 2 // an event of a key and a value of one byte each
+	const one = watchEventOverheadBytes + 2 // an event of a key and a value of one byte each
 	for most, want := range map[int]string{
 		0:       "+a | +b | -a +c +b | +a | -a -b -c",
 		one:     "+a | +b | -a +c +b | +a | -a -b -c",

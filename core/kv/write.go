@@ -1,6 +1,6 @@
 package kv
 
-func (s *Store) admitPut(p *Put) Code {
+func (s *Store) checkPutPreconditions(p *Put) Code {
 	// Match etcd's error precedence: a missing lease is reported before a missing key in a plain
 	// put, but after it within a transaction.
 	unknown := p.Lease != 0 && s.lease(p.Lease) == nil
@@ -22,7 +22,8 @@ func (s *Store) admitPut(p *Put) Code {
 	}
 	// Limits.Bytes applies only at feature level 0. At higher levels, each node checks its own
 	// quota, and the store refuses puts only while the NoSpace alarm is active.
-	if s.incomingBytes += grown; s.level == 0 && s.incomingBytes > s.limits.Bytes-s.bytes {
+	s.pendingPutBytes += grown
+	if s.featureLevel == 0 && s.pendingPutBytes > s.limits.Bytes-s.keyValueBytes {
 		return NoSpace
 	}
 	return OK
@@ -30,7 +31,7 @@ func (s *Store) admitPut(p *Put) Code {
 
 // runPut executes a put. It copies the key and the value.
 func (s *Store) runPut(p *Put, out *Response) {
-	c := s.keys.findMutable(s.owner, p.Key, s.revision+1)
+	c := s.keys.findMutable(s.cowOwner, p.Key, s.revision+1)
 	old, value := c.atRevision(s.revision), p.Value
 	if p.PrevKV && old != nil {
 		out.KVs = append(out.KVs, old.keyValue())
@@ -38,62 +39,62 @@ func (s *Store) runPut(p *Put, out *Response) {
 	if p.IgnoreValue {
 		value = old.value()
 	}
-	v := newVersion(p.Key, value)
-	v.create, v.count, v.lease = s.revision+1, 1, p.Lease
+	v := newKeyVersion(p.Key, value)
+	v.createRevision, v.putCount, v.lease = s.revision+1, 1, p.Lease
 	if old != nil {
-		v.create, v.count = old.create, old.count+1
+		v.createRevision, v.putCount = old.createRevision, old.putCount+1
 	}
 	if p.IgnoreLease {
 		v.lease = old.lease
 	}
-	s.write(v, c)
+	s.writeVersion(v, c)
 }
 
 // runDelete deletes a range of keys. It collects them first, because a tree must not be modified
 // during an iteration.
 func (s *Store) runDelete(d *Delete, out *Response) {
-	s.toDelete = s.toDelete[:0]
-	s.scan(&Range{Key: d.Key, End: d.End}, s.visibleRevision(), func(v *version) bool {
-		s.toDelete = append(s.toDelete, v)
+	s.pendingDeletes = s.pendingDeletes[:0]
+	s.scanRange(&Range{Key: d.Key, End: d.End}, s.visibleRevision(), func(v *keyVersion) bool {
+		s.pendingDeletes = append(s.pendingDeletes, v)
 		return true
 	})
 	if d.PrevKV {
-		for _, v := range s.toDelete {
+		for _, v := range s.pendingDeletes {
 			out.KVs = append(out.KVs, v.keyValue())
 		}
 	}
-	out.Count = s.removeMatched()
+	out.Count = s.applyPendingDeletes()
 }
 
-// removeMatched deletes the keys whose current versions are in s.toDelete, and returns their
-// number.
-func (s *Store) removeMatched() int64 {
-	n := int64(len(s.toDelete))
-	for _, v := range s.toDelete {
-		gone := newVersion(v.key(), nil)
+// applyPendingDeletes deletes the keys whose current versions are in s.pendingDeletes, and returns
+// their number.
+func (s *Store) applyPendingDeletes() int64 {
+	n := int64(len(s.pendingDeletes))
+	for _, v := range s.pendingDeletes {
+		gone := newKeyVersion(v.key(), nil)
 		gone.tombstone = true
-		s.write(gone, s.keys.findMutable(s.owner, v.key(), s.revision+1))
+		s.writeVersion(gone, s.keys.findMutable(s.cowOwner, v.key(), s.revision+1))
 	}
-	clear(s.toDelete)
-	s.toDelete = s.toDelete[:0]
+	clear(s.pendingDeletes)
+	s.pendingDeletes = s.pendingDeletes[:0]
 	return n
 }
 
-// write gives v the revision that the current command is creating and the next index within that
-// revision. It then makes v the newest version of its key.
-func (s *Store) write(v *version, c *versionChain) {
-	v.mod, v.sub = s.revision+1, int32(s.writeCount)
-	s.writeCount++
+// writeVersion gives v the revision that the current command is creating and the next index within
+// that revision. It then makes v the newest version of its key.
+func (s *Store) writeVersion(v *keyVersion, c *versionChain) {
+	v.modRevision, v.subRevision = s.revision+1, int32(s.nextSubRevision)
+	s.nextSubRevision++
 	s.pushVersion(v, c)
 }
 
 // pushVersion makes v the newest version of its key. c holds the key's existing versions and must
-// come from index.findMutable. It is nil for a new key.
-func (s *Store) pushVersion(v *version, c *versionChain) {
+// come from keyIndex.findMutable. It is nil for a new key.
+func (s *Store) pushVersion(v *keyVersion, c *versionChain) {
 	if c == nil {
-		s.keys.insert(s.owner, versionChain{head: v})
+		s.keys.insert(s.cowOwner, versionChain{head: v})
 	} else {
-		if c.head.mod >= v.mod {
+		if c.head.modRevision >= v.modRevision {
 			// Check refuses transactions that write a key twice, and revisions only rise.
 			panic("kv: a key was written twice in one revision")
 		}
@@ -103,21 +104,21 @@ func (s *Store) pushVersion(v *version, c *versionChain) {
 		if c.head.leased() {
 			s.leasedKeys.Delete(c.head)
 		}
-		s.keys.push(c, v)
+		s.keys.pushVersion(c, v)
 	}
-	s.changes.Load(v)
+	s.changeLog.Load(v)
 	if !v.tombstone {
 		s.liveKeys++
 	}
 	if v.leased() {
 		s.leasedKeys.Set(v)
 	}
-	s.noteAdded(v)
+	s.noteVersionAdded(v)
 }
 
-// noteAdded updates the counters and the hash for a version that was added to the index.
-func (s *Store) noteAdded(v *version) {
-	s.versions++
-	s.bytes += v.size()
-	s.digestSum += v.digest()
+// noteVersionAdded updates the counters and the hash for a version that was added to the index.
+func (s *Store) noteVersionAdded(v *keyVersion) {
+	s.numVersions++
+	s.keyValueBytes += v.size()
+	s.contentDigest += v.digest()
 }

@@ -4,31 +4,31 @@ package paxos
 // and a Replica share this code. A Replica also records its votes in the journal, and makes further
 // checks in onAccept.
 
-// A checkResult is the result of checking a Prepare or Accept message.
-type checkResult uint8
+// An acceptorVerdict is the result of checking a Prepare or Accept message.
+type acceptorVerdict uint8
 
 const (
-	acceptable       checkResult = iota
-	belowPromise                 // a higher ballot has been promised
-	alreadyVoted                 // repeated Prepare, but an entry was since accepted at its ballot
-	malformed                    // the message is inconsistent or exceeds the limits
-	otherValueChosen             // a different value is already chosen in one of the slots
-	conflictingVote              // a different value was accepted at the same ballot
+	verdictOK               acceptorVerdict = iota
+	verdictBelowPromise                     // a higher ballot has been promised
+	verdictAlreadyVoted                     // repeated Prepare after a vote at its ballot
+	verdictMalformed                        // the message is inconsistent or exceeds the limits
+	verdictOtherValueChosen                 // a different value is chosen in one of the slots
+	verdictConflictingVote                  // a different value was accepted at the same ballot
 )
 
 // checkAccept decides whether the acceptor may accept the entries of an Accept message (phase 2a).
 // It checks the ballot first, so that a deposed leader learns about the higher ballot even if its
 // message is also malformed.
-func (a *Acceptor) checkAccept(m *Message) checkResult {
+func (a *Acceptor) checkAccept(m *Message) acceptorVerdict {
 	switch {
 	// The owner of the promised ballot relies on this acceptor's report being final. A vote at a
 	// lower ballot could get a value chosen that the new leader does not know about.
 	case m.Ballot < a.promised:
-		return belowPromise // B-14
-	case m.Kind != Accept || m.Ballot == 0 || !a.log.limits.fillsSpan(m):
-		return malformed
+		return verdictBelowPromise // B-14
+	case m.Kind != Accept || m.Ballot == 0 || !a.log.limits.validEntriesForSpan(m):
+		return verdictMalformed
 	}
-	return acceptable
+	return verdictOK
 }
 
 // Accept handles an Accept message (phase 2a), and reports whether the acceptor accepted it. If it
@@ -40,9 +40,9 @@ func (a *Acceptor) checkAccept(m *Message) checkResult {
 // Accept returns false and changes nothing if a higher ballot was promised, or if m conflicts with
 // a stored value, is malformed, or is outside the window. Accept does not retain m.
 func (a *Acceptor) Accept(m, out *Message) bool {
-	// The order matters: checkValues indexes the entries by slot, which is safe only after
+	// The order matters: checkValueConflicts indexes the entries by slot, which is safe only after
 	// checkAccept has verified that there is one entry for each slot in m.Span.
-	if a.checkAccept(m) != acceptable || a.checkValues(m) != acceptable {
+	if a.checkAccept(m) != verdictOK || a.checkValueConflicts(m) != verdictOK {
 		return false
 	}
 	if to, _ := a.accept(m); to == m.Span.Lo {
@@ -50,10 +50,10 @@ func (a *Acceptor) Accept(m, out *Message) bool {
 	}
 	m.initReply(Accepted, a.incarnation, out)
 	out.From = a.node
-	out.Chosen = a.log.prefix
+	out.Chosen = a.log.chosenPrefix
 	// If the ballots differ, all of m's slots were already chosen and no vote was cast.
-	if a.highestVoted == m.Ballot {
-		out.Span = a.voteRun
+	if a.votedBallot == m.Ballot {
+		out.Span = a.votedSpan
 	}
 	return true
 }
@@ -65,7 +65,7 @@ func (a *Acceptor) Accept(m, out *Message) bool {
 func (a *Acceptor) accept(m *Message) (to Slot, again bool) {
 	for i := 0; i < len(m.Entries); i++ {
 		s := m.Span.Lo + Slot(i)
-		if s <= a.log.highestSlot && a.skipAccepted(s, m.Ballot) {
+		if s <= a.log.highestSlot && a.skipIfAccepted(s, m.Ballot) {
 			again = true
 			continue
 		}
@@ -73,47 +73,48 @@ func (a *Acceptor) accept(m *Message) (to Slot, again bool) {
 			return s, again
 		}
 		if i+1 < len(m.Entries) {
-			i += a.extendRecord(m.Ballot, s+1, m.Entries[i+1:])
+			i += a.acceptIntoLastRecord(m.Ballot, s+1, m.Entries[i+1:])
 		}
 	}
 	return m.Span.Hi, again
 }
 
-// skipAccepted reports whether slot s needs no new vote at ballot b, because the slot is known to
+// skipIfAccepted reports whether slot s needs no new vote at ballot b, because the slot is known to
 // be chosen or was already accepted at b or higher. b must be at least the promised ballot.
 //
 // A leader repeats an Accept when it has missed the acknowledgment. The acceptor acknowledges only
-// one range of slots, a.voteRun, and after a restart that range may start above s. In that case
-// skipAccepted extends the range down to s, or the leader would retransmit forever.
-func (a *Acceptor) skipAccepted(s Slot, b Ballot) bool {
-	if s <= a.log.prefix {
+// one range of slots, a.votedSpan, and after a restart that range may start above s. In that case
+// skipIfAccepted extends the range down to s, or the leader would retransmit forever.
+func (a *Acceptor) skipIfAccepted(s Slot, b Ballot) bool {
+	if s <= a.log.chosenPrefix {
 		return true
 	}
-	c := a.log.cell(s)
+	c := a.log.header(s)
 	if c == nil || c.ballot < b {
 		return false
 	}
-	if c.ballot == b && s < a.voteRun.Lo {
-		a.extendRun(b, s)
+	if c.ballot == b && s < a.votedSpan.Lo {
+		a.addToVotedSpan(b, s)
 	}
 	return true
 }
 
-// checkValues checks that the entries of m do not conflict with stored entries that can no longer
-// change: those that are chosen, and those accepted at the same ballot.
-func (a *Acceptor) checkValues(m *Message) checkResult {
+// checkValueConflicts checks that the entries of m do not conflict with stored entries that can no
+// longer change: those that are chosen, and those accepted at the same ballot.
+func (a *Acceptor) checkValueConflicts(m *Message) acceptorVerdict {
 	for s := m.Span.Lo; s < m.Span.Hi && s <= a.log.highestSlot; s++ {
-		c := a.log.cell(s)
-		final := c != nil && (c.ballot == m.Ballot || c.ballot == Certain || s <= a.log.prefix)
+		c := a.log.header(s)
+		final := c != nil && (c.ballot == m.Ballot || c.ballot == Certain ||
+			s <= a.log.chosenPrefix)
 		switch {
 		case !final || a.log.entryEquals(s, &m.Entries[s-m.Span.Lo]):
 		case c.ballot == m.Ballot:
-			return conflictingVote
+			return verdictConflictingVote
 		default:
-			return otherValueChosen
+			return verdictOtherValueChosen
 		}
 	}
-	return acceptable
+	return verdictOK
 }
 
 // vote accepts e in slot s at ballot b, and adds the vote to the write-ahead log. b must be at
@@ -123,36 +124,36 @@ func (a *Acceptor) vote(b Ballot, s Slot, e *Entry) bool {
 	if a.journal == nil {
 		return a.storeVote(b, s, e, 0)
 	}
-	lsn := a.journal.nextLSN(b, s, len(e.Data))
+	lsn := a.journal.lsnForVote(b, s, len(e.Data))
 	if lsn == 0 || !a.storeVote(b, s, e, lsn) {
 		return false
 	}
-	a.journal.put(Accepted, b, s, len(e.Data), lsn)
+	a.journal.addSlot(Accepted, b, s, len(e.Data), lsn)
 	return true
 }
 
 // storeVote saves e in slot s as accepted at ballot b, in the record with the given LSN. It returns
 // false if the entry does not fit.
 func (a *Acceptor) storeVote(b Ballot, s Slot, e *Entry, lsn LSN) bool {
-	if s <= a.log.base || !a.log.put(s, b, lsn, e) {
+	if s <= a.log.lastReleased || !a.log.put(s, b, lsn, e) {
 		return false
 	}
-	if a.appendsToRun(b, s) {
-		a.voteRun.Hi++
+	if a.continuesVotedSpan(b, s) {
+		a.votedSpan.Hi++
 	} else {
 		// Accepting also raises the promise. Otherwise a delayed Accept at a lower ballot could
 		// overwrite this vote, which may be part of the quorum that chose the value (B-14).
 		a.promise(b, lsn)
-		a.extendRun(b, s)
+		a.addToVotedSpan(b, s)
 	}
 	return true
 }
 
-// appendsToRun reports whether slot s, just accepted at ballot b, is the highest slot in use and
-// directly follows a.voteRun, the consecutive slots accepted at b. In this common case, a.voteRun
-// simply grows by one.
-func (a *Acceptor) appendsToRun(b Ballot, s Slot) bool {
-	return b == a.highestVoted && s == a.voteRun.Hi && s == a.log.highestSlot
+// continuesVotedSpan reports whether slot s, just accepted at ballot b, is the highest slot in use
+// and directly follows a.votedSpan, the consecutive slots accepted at b. In this common case,
+// a.votedSpan simply grows by one.
+func (a *Acceptor) continuesVotedSpan(b Ballot, s Slot) bool {
+	return b == a.votedBallot && s == a.votedSpan.Hi && s == a.log.highestSlot
 }
 
 // acceptAll accepts entries in the slots starting at s, which must all belong to one configuration.
@@ -165,26 +166,26 @@ func (a *Acceptor) acceptAll(b Ballot, s Slot, entries []Entry) int {
 	case len(entries) == 1:
 		return 1
 	}
-	return 1 + a.extendRecord(b, s+1, entries[1:])
+	return 1 + a.acceptIntoLastRecord(b, s+1, entries[1:])
 }
 
-// extendRecord accepts the entries that follow the one just accepted, and adds them to the same log
-// record. Like acceptAll, it returns how many it accepted.
-func (a *Acceptor) extendRecord(b Ballot, s Slot, entries []Entry) int {
+// acceptIntoLastRecord accepts the entries that follow the one just accepted, and adds them to the
+// same log record. Like acceptAll, it returns how many it accepted.
+func (a *Acceptor) acceptIntoLastRecord(b Ballot, s Slot, entries []Entry) int {
 	more, bytes, lsn := entries, 0, LSN(0)
 	if a.journal != nil {
 		more, bytes = a.journal.entriesThatFit(s, entries)
 		lsn = a.journal.lsn
 	} else {
-		bytes = dataBytes(entries)
+		bytes = totalPayloadBytes(entries)
 	}
 	n := a.log.putAll(s, b, lsn, more, bytes)
-	if a.voteRun.Hi == s {
-		a.voteRun.Hi += Slot(n)
-		a.joinRun(b)
+	if a.votedSpan.Hi == s {
+		a.votedSpan.Hi += Slot(n)
+		a.growVotedSpan(b)
 	}
 	if a.journal != nil {
-		a.journal.extend(n, bytes-dataBytes(more[n:]))
+		a.journal.extendLastRecord(n, bytes-totalPayloadBytes(more[n:]))
 	}
 	return n
 }
@@ -194,18 +195,18 @@ func (a *Acceptor) extendRecord(b Ballot, s Slot, entries []Entry) int {
 // the entries do not conflict with stored ones. It then accepts the entries, and acknowledges them
 // once they are durable.
 func (r *Replica) onAccept(m *Message) {
-	if !r.voter {
-		r.counts[DropLearner]++
+	if !r.isVoter {
+		r.counters[DropLearner]++
 		// A learner does not vote, but it fetches the entries that the leader reports as chosen.
 		r.scheduleFetch(m.From, m.Chosen, r.config.Beat/4)
 		return
 	}
 	switch r.acceptor.checkAccept(m) {
-	case belowPromise:
+	case verdictBelowPromise:
 		r.nack(m)
 		return
-	case malformed:
-		r.counts[DropMalformed]++
+	case verdictMalformed:
+		r.counters[DropMalformed]++
 		return
 	}
 	// Follow the leader even if this node does not know the leader's configuration yet. An unknown
@@ -213,37 +214,38 @@ func (r *Replica) onAccept(m *Message) {
 	if r.elector.heardLeader(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
-	if e := &r.eras; (e.n > 1 || e.list[0].Era != m.Era) && !r.mayVoteOn(m) {
+	if e := &r.memberships; (e.count > 1 || e.list[0].Era != m.Era) && !r.mayVoteOn(m) {
 		// Do not vote under an unknown configuration, because this node cannot tell whether it is a
 		// member (B-46). It can still learn from m which slots are chosen.
-		r.followPrefix(m)
+		r.followChosenPrefix(m)
 		return
 	}
-	if m.Span.Lo <= r.log.highestSlot && r.refusesValues(m) {
+	if m.Span.Lo <= r.log.highestSlot && r.hasValueConflict(m) {
 		return
 	}
-	prev := r.acceptor.voteRun.Hi
+	prev := r.acceptor.votedSpan.Hi
 	to, again := r.acceptor.accept(m)
 	if to < m.Span.Hi {
-		r.counts[DropWindow]++
+		r.counters[DropWindow]++
 	}
-	if again || r.acceptor.voteRun.Hi <= prev {
+	if again || r.acceptor.votedSpan.Hi <= prev {
 		r.ackPending = true // there is no new write to wait for, so acknowledge immediately
 	}
 	r.scheduleAck(m)
-	r.followPrefix(m)
+	r.followChosenPrefix(m)
 }
 
-// refusesValues reports whether m conflicts with the stored entries, and if so counts the reason.
-func (r *Replica) refusesValues(m *Message) bool {
-	switch r.acceptor.checkValues(m) {
-	case conflictingVote:
+// hasValueConflict reports whether m conflicts with the stored entries, and if so counts the
+// reason.
+func (r *Replica) hasValueConflict(m *Message) bool {
+	switch r.acceptor.checkValueConflicts(m) {
+	case verdictConflictingVote:
 		// A ballot proposes only one value per slot, so some disk must have lost durable data. A
 		// second vote could get two different values chosen.
-		r.counts[Contradictions]++
-	case otherValueChosen:
+		r.counters[Contradictions]++
+	case verdictOtherValueChosen:
 		// This is a delayed message from an old leader whose proposal lost. No disk is at fault.
-		r.counts[DropStale]++
+		r.counters[DropStale]++
 	default:
 		return false
 	}
@@ -254,21 +256,21 @@ func (r *Replica) refusesValues(m *Message) bool {
 // the configuration that m names, and this node must be a member of it. The caller skips this check
 // if m names the only known configuration.
 func (r *Replica) mayVoteOn(m *Message) bool {
-	open := max(m.Span.Lo, r.log.prefix+1)
+	open := max(m.Span.Lo, r.log.chosenPrefix+1)
 	if open >= m.Span.Hi {
 		return true
 	}
-	i := r.eras.index(open)
-	e := &r.eras.list[i]
+	i := r.memberships.indexForSlot(open)
+	e := &r.memberships.list[i]
 	switch {
-	case e.Era != m.Era || m.Span.Hi > r.eras.end(i):
+	case e.Era != m.Era || m.Span.Hi > r.memberships.endSlot(i):
 		// The sender and this node disagree about the voters of these slots, so the vote could be
 		// counted toward the wrong quorum (B-44).
-		r.counts[DropEra]++
+		r.counters[DropEra]++
 		return false
 	// A node that is not a member for these slots must not help to choose them (B-47).
 	case !e.Members.Names(r.config.Node, r.incarnation):
-		r.counts[DropLearner]++
+		r.counters[DropLearner]++
 		return false
 	}
 	return true
@@ -277,9 +279,9 @@ func (r *Replica) mayVoteOn(m *Message) bool {
 // scheduleAck arranges for m's sender to get an Accepted reply for m's ballot.
 func (r *Replica) scheduleAck(m *Message) {
 	from := m.From % MaxNodes
-	if a := &r.acks[from]; a.ballot != m.Ballot || a.echo != m.Life {
-		*a = ackState{ballot: m.Ballot, echo: m.Life}
+	if a := &r.sentAcks[from]; a.ballot != m.Ballot || a.peerIncarnation != m.Life {
+		*a = sentAck{ballot: m.Ballot, peerIncarnation: m.Life}
 		r.ackPending = true
 	}
-	r.ackTo = r.ackTo.With(from)
+	r.peersToAck = r.peersToAck.With(from)
 }

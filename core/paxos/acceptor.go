@@ -13,19 +13,19 @@ package paxos
 // that it depends on are durable (B-01). An Acceptor can be used on its own, and every Replica
 // contains one.
 type Acceptor struct {
-	node           NodeID
-	incarnation    Life
-	promised       Ballot
-	promiseLSN     LSN    // the record that stores the promise
-	firstAvailable Slot   // oldest slot whose entry this node can still send to a peer
-	highestVoted   Ballot // highest ballot of any accepted entry; never above promised
-	voteRun        Span   // consecutive slots accepted at the highest ballot (a.highestVoted)
-	durableEnd     Slot   // the votes in a.voteRun are durable below this slot
-	log            *ring
-	reportBuffer   []Entry  // backs the entries that Report returns
-	journal        *journal // records the votes; nil for a standalone acceptor
+	node              NodeID
+	incarnation       Life
+	promised          Ballot
+	promiseLSN        LSN    // the record that stores the promise
+	firstRetainedSlot Slot   // oldest slot whose entry this node can still send to a peer
+	votedBallot       Ballot // highest ballot of any accepted entry; never above promised
+	votedSpan         Span   // consecutive slots accepted at the highest ballot (a.votedBallot)
+	durableVotesEnd   Slot   // the votes in a.votedSpan are durable below this slot
+	log               *logRing
+	promiseEntries    []Entry    // backs the entries that Report returns
+	journal           *walBuffer // records the votes; nil for a standalone acceptor
 
-	lostVotes *lostVotes // nil unless the disk has lost votes
+	unreadableVotes *unreadableVotes // nil unless the disk has lost votes
 }
 
 // NewAcceptor returns an acceptor that has made no promise and accepted no entry. It allocates the
@@ -44,16 +44,16 @@ func (a *Acceptor) Renew(node NodeID, life Life, limits Limits) error {
 	if err := limits.check(); err != nil {
 		return err
 	}
-	a.init(node, life, reuseRing(a.log, &limits))
+	a.init(node, life, reuseLogRing(a.log, &limits))
 	return nil
 }
 
 // init resets the acceptor, so that it has promised nothing. It will store its entries in log,
 // which must be empty.
-func (a *Acceptor) init(node NodeID, life Life, log *ring) {
+func (a *Acceptor) init(node NodeID, life Life, log *logRing) {
 	*a = Acceptor{
-		node: node, incarnation: life, log: log, firstAvailable: 1,
-		reportBuffer: reuseSlice(a.reportBuffer, log.limits.BatchEntries),
+		node: node, incarnation: life, log: log, firstRetainedSlot: 1,
+		promiseEntries: reuseSlice(a.promiseEntries, log.limits.BatchEntries),
 	}
 }
 
@@ -62,12 +62,12 @@ func (a *Acceptor) init(node NodeID, life Life, log *ring) {
 func (a *Acceptor) Promised() Ballot { return a.promised }
 
 // Voted returns the highest ballot at which an entry was accepted, or 0 if there is none.
-func (a *Acceptor) Voted() Ballot { return a.highestVoted }
+func (a *Acceptor) Voted() Ballot { return a.votedBallot }
 
 // Accepted returns the ballot at which slot s was accepted, or 0 if the slot is empty. It stores
 // the entry in e, whose Data is valid until the next call on the acceptor.
 func (a *Acceptor) Accepted(s Slot, e *Entry) Ballot {
-	c := a.log.cell(s)
+	c := a.log.header(s)
 	if c == nil {
 		return 0
 	}
@@ -85,7 +85,7 @@ func (a *Acceptor) Accepted(s Slot, e *Entry) Ballot {
 // ballot's owner sends that Prepare (B-18). Prepare does not retain m, and out.Entries is valid
 // until the next call on the acceptor.
 func (a *Acceptor) Prepare(m, out *Message) bool {
-	if a.checkPrepare(m) != acceptable {
+	if a.checkPrepare(m) != verdictOK {
 		return false
 	}
 	a.promise(m.Ballot, 0)
@@ -96,20 +96,20 @@ func (a *Acceptor) Prepare(m, out *Message) bool {
 // checkPrepare decides whether the acceptor may promise the ballot of a Prepare (phase 1a). It
 // checks the ballot first, so that an outdated candidate learns about the higher ballot even if its
 // message is also malformed.
-func (a *Acceptor) checkPrepare(m *Message) checkResult {
+func (a *Acceptor) checkPrepare(m *Message) acceptorVerdict {
 	switch {
 	case m.Ballot < a.promised:
 		// A higher ballot has this acceptor's promise, and its owner relies on the acceptor taking
 		// no part in lower ballots.
-		return belowPromise
+		return verdictBelowPromise
 	case m.Kind != Prepare || m.Ballot == 0 || m.Span.Lo == 0 || m.Span.Lo >= m.Span.Hi:
-		return malformed
-	case m.Ballot == a.promised && a.highestVoted == a.promised:
+		return verdictMalformed
+	case m.Ballot == a.promised && a.votedBallot == a.promised:
 		// The acceptor has accepted entries at this ballot since it promised, so a second promise
 		// would report different entries than the first one did (B-18).
-		return alreadyVoted
+		return verdictAlreadyVoted
 	}
-	return acceptable
+	return verdictOK
 }
 
 // promise raises the promised ballot to b, which is stored in the record with the given LSN. No
@@ -127,21 +127,21 @@ func (a *Acceptor) promise(b Ballot, lsn LSN) {
 func (a *Acceptor) Report(m *Message, from Slot, out *Message) {
 	m.initReply(Promise, a.incarnation, out)
 	out.From = a.node
-	out.Chosen, out.Round = a.log.prefix, uint64(a.firstAvailable)
+	out.Chosen, out.Round = a.log.chosenPrefix, uint64(a.firstRetainedSlot)
 	// The entries of chosen slots may have been discarded. Reporting such a slot as empty would let
 	// the candidate propose a different value in it (B-33).
-	if from <= a.log.prefix {
+	if from <= a.log.chosenPrefix {
 		out.Span = Span{from, from}
 		return
 	}
 	// No message covers a slot whose vote the disk has lost, because that would report it as empty.
-	for a.lostBallot(from) != 0 {
+	for a.lostVoteBallot(from) != 0 {
 		from++
 	}
-	out.Entries, out.VBallot = a.report(from, m.Span.Hi)
+	out.Entries, out.VBallot = a.entriesForPromise(from, m.Span.Hi)
 	end := min(a.log.windowEnd(), m.Span.Hi)
 	hi := from + Slot(len(out.Entries))
-	for hi < end && a.log.cell(hi) == nil && a.lostBallot(hi) == 0 {
+	for hi < end && a.log.header(hi) == nil && a.lostVoteBallot(hi) == 0 {
 		hi++
 	}
 	if hi >= end {
@@ -150,13 +150,13 @@ func (a *Acceptor) Report(m *Message, from Slot, out *Message) {
 	out.Span = Span{from, hi}
 }
 
-// report returns the consecutive entries from slot s on that were accepted at the same ballot,
-// together with that ballot. It returns at most as many as fit in one message.
-func (a *Acceptor) report(s, end Slot) ([]Entry, Ballot) {
+// entriesForPromise returns the consecutive entries from slot s on that were accepted at the same
+// ballot, together with that ballot. It returns at most as many as fit in one message.
+func (a *Acceptor) entriesForPromise(s, end Slot) ([]Entry, Ballot) {
 	n, bytes := 0, 0
 	var b Ballot
-	for ; s < end && n < len(a.reportBuffer); s++ {
-		c := a.log.cell(s)
+	for ; s < end && n < len(a.promiseEntries); s++ {
+		c := a.log.header(s)
 		if c == nil || n > 0 && c.ballot != b {
 			break
 		}
@@ -164,40 +164,42 @@ func (a *Acceptor) report(s, end Slot) ([]Entry, Ballot) {
 			break
 		}
 		b = c.ballot
-		a.reportBuffer[n] = *a.log.entry(s)
+		a.promiseEntries[n] = *a.log.entry(s)
 		n++
 	}
-	return a.reportBuffer[:n:n], b
+	return a.promiseEntries[:n:n], b
 }
 
-// extendRun adds slot s, accepted at ballot b, to a.voteRun, the range of consecutive slots that
-// the acceptor acknowledges to the leader. It starts a new range at s in three cases: b is a new
-// ballot, s is below the range, or the whole range is already chosen and s does not directly follow
-// it.
-func (a *Acceptor) extendRun(b Ballot, s Slot) {
-	if b != a.highestVoted || s < a.voteRun.Lo || a.voteRun.Hi < s && a.voteRun.Hi <= a.log.prefix {
-		a.highestVoted = b
-		a.voteRun = Span{s, s}
-		a.durableEnd = s
+// addToVotedSpan adds slot s, accepted at ballot b, to a.votedSpan, the range of consecutive slots
+// that the acceptor acknowledges to the leader. It starts a new range at s in three cases: b is a
+// new ballot, s is below the range, or the whole range is already chosen and s does not directly
+// follow it.
+func (a *Acceptor) addToVotedSpan(b Ballot, s Slot) {
+	if b != a.votedBallot || s < a.votedSpan.Lo ||
+		a.votedSpan.Hi < s && a.votedSpan.Hi <= a.log.chosenPrefix {
+		a.votedBallot = b
+		a.votedSpan = Span{s, s}
+		a.durableVotesEnd = s
 	}
-	if a.voteRun.Hi == s {
-		a.voteRun.Hi++
+	if a.votedSpan.Hi == s {
+		a.votedSpan.Hi++
 	}
-	a.joinRun(b)
+	a.growVotedSpan(b)
 }
 
-// joinRun extends a.voteRun, the range of slots to acknowledge, over the directly following slots
-// that are already accepted at ballot b. Such slots exist if Accept messages arrived out of order.
-func (a *Acceptor) joinRun(b Ballot) {
-	for a.voteRun.Hi <= a.log.highestSlot && a.acceptedAt(a.voteRun.Hi, b) {
-		a.voteRun.Hi++
+// growVotedSpan extends a.votedSpan, the range of slots to acknowledge, over the directly following
+// slots that are already accepted at ballot b. Such slots exist if Accept messages arrived out of
+// order.
+func (a *Acceptor) growVotedSpan(b Ballot) {
+	for a.votedSpan.Hi <= a.log.highestSlot && a.acceptedAt(a.votedSpan.Hi, b) {
+		a.votedSpan.Hi++
 	}
 }
 
 // acceptedAt reports whether slot s was accepted at exactly ballot b. An entry accepted at another
 // ballot may be a different value, so it must not count as a vote for b's proposal (B-19).
 func (a *Acceptor) acceptedAt(s Slot, b Ballot) bool {
-	c := a.log.cell(s)
+	c := a.log.header(s)
 	return c != nil && c.ballot == b
 }
 
@@ -215,32 +217,33 @@ func (a *Acceptor) acceptedThrough(s, to Slot, b Ballot) Slot {
 func (a *Acceptor) Nack(m, out *Message) {
 	m.initReply(Nack, a.incarnation, out)
 	out.From = a.node
-	out.VBallot, out.Chosen = a.promised, a.log.prefix
+	out.VBallot, out.Chosen = a.promised, a.log.chosenPrefix
 }
 
-// ackSpan returns the slots that the acceptor may acknowledge, given that its log is durable
-// up to lsn. All of them were accepted at a.highestVoted, the highest ballot at which it has voted.
-func (a *Acceptor) ackSpan(lsn LSN) Span {
-	// Chosen slots need no more votes. If the whole range to acknowledge (a.voteRun) is chosen,
+// durableVotedSpan returns the slots that the acceptor may acknowledge, given that its log is
+// durable up to lsn. All of them were accepted at a.votedBallot, the highest ballot at which it has
+// voted.
+func (a *Acceptor) durableVotedSpan(lsn LSN) Span {
+	// Chosen slots need no more votes. If the whole range to acknowledge (a.votedSpan) is chosen,
 	// start a new range at the first undecided slot.
-	if a.voteRun.Hi <= a.log.prefix {
-		a.voteRun = Span{a.log.prefix + 1, a.log.prefix + 1}
-		a.durableEnd = a.voteRun.Lo
-		a.joinRun(a.highestVoted)
+	if a.votedSpan.Hi <= a.log.chosenPrefix {
+		a.votedSpan = Span{a.log.chosenPrefix + 1, a.log.chosenPrefix + 1}
+		a.durableVotesEnd = a.votedSpan.Lo
+		a.growVotedSpan(a.votedBallot)
 	}
 	if lsn >= a.log.lastLSN {
-		a.durableEnd = max(a.durableEnd, a.voteRun.Hi)
+		a.durableVotesEnd = max(a.durableVotesEnd, a.votedSpan.Hi)
 	}
-	for a.durableEnd < a.voteRun.Hi {
-		c := a.log.cell(a.durableEnd)
+	for a.durableVotesEnd < a.votedSpan.Hi {
+		c := a.log.header(a.durableVotesEnd)
 		// Stop at the first vote that is not durable. If the leader counted it and this node then
 		// crashed, a chosen value could be lost (B-01).
 		if c != nil && c.lsn > lsn {
 			break
 		}
-		a.durableEnd++
+		a.durableVotesEnd++
 	}
-	return Span{a.voteRun.Lo, a.durableEnd}
+	return Span{a.votedSpan.Lo, a.durableVotesEnd}
 }
 
 // Restore replays one Promised or Accepted record after a restart. Pass the records in the order in
@@ -249,21 +252,21 @@ func (a *Acceptor) ackSpan(lsn LSN) Span {
 func (a *Acceptor) Restore(rec *Record) error {
 	switch {
 	case rec.Ballot == 0 || rec.Ballot < a.promised:
-		return errRecordOrder
+		return errRecordBallotOrder
 	case rec.Kind == Promised:
 		a.promise(rec.Ballot, rec.LSN)
 		return nil
 	case rec.Kind != Accepted:
 		return errRecordKind
 	case rec.Span.Lo == 0 || rec.Span.Len() != uint64(len(rec.Entries)):
-		return errRecordSpan
+		return errRecordSpanMismatch
 	}
-	a.log.sealedLSN = max(a.log.sealedLSN, rec.LSN)
+	a.log.submittedLSN = max(a.log.submittedLSN, rec.LSN)
 	for i := range rec.Entries {
 		e := &rec.Entries[i]
 		if !a.log.limits.validEntry(e) ||
 			!a.storeVote(rec.Ballot, rec.Span.Lo+Slot(i), e, rec.LSN) {
-			return errRecordSlot
+			return errRecordExceedsLimits
 		}
 	}
 	return nil

@@ -11,7 +11,7 @@ package paxos
 // that this node granted.
 func (r *Replica) Campaign() Refusal {
 	switch {
-	case !r.started || !r.voter:
+	case !r.started || !r.isVoter:
 		return NotLeader
 	case r.leasedToOther(NewBallot(0, r.incarnation, r.config.Node)):
 		return Electing
@@ -26,8 +26,8 @@ func (r *Replica) Campaign() Refusal {
 // and use it again with different values (B-15).
 func (r *Replica) campaign() {
 	e := &r.elector
-	round := max(e.round, r.acceptor.promised.Round(), r.proposer.ballot.Round()) + 1
-	round += r.extraRounds()
+	round := max(e.highestRound, r.acceptor.promised.Round(), r.proposer.ballot.Round()) + 1
+	round += r.ballotRoundsToSkip()
 	b := NewBallot(round, r.incarnation, r.config.Node)
 	// A candidate counts its own promise, which a lease forbids like any other (B-43).
 	if r.leasedToOther(b) {
@@ -39,25 +39,25 @@ func (r *Replica) campaign() {
 	// The candidate's own promise needs space in the journal (B-02) and in the outbox, or the
 	// Prepare messages would never be sent. If either is full, try again at the next election
 	// timeout.
-	busy := r.journal.full() || r.outbox.Len() == outboxMessages
-	if round > MaxRound || busy || !r.proposer.Begin(b, r.log.prefix) {
-		r.counts[DropBusy]++
+	busy := r.journal.full() || r.outbox.Len() == outboxCapacity
+	if round > MaxRound || busy || !r.proposer.Begin(b, r.log.chosenPrefix) {
+		r.counters[DropBusy]++
 		return
 	}
-	r.counts[Campaigns]++
-	e.round = round
+	r.counters[Campaigns]++
+	e.highestRound = round
 	e.leaderBallot, e.leader = b, NoNode
-	e.promiseDurable, e.lostParts, e.partialPromises = false, 0, 0
-	e.coveredAtPrepare = [MaxNodes]Slot{}
+	e.promiseDurable, e.peersWithPromiseGap, e.partialPromises = false, 0, 0
+	e.promisedEndAtRetry = [MaxNodes]Slot{}
 	e.prepareRetryAt, e.quorumSeenAt = r.now+r.config.Beat, r.now
-	e.campaignStart, e.progressAt, e.retries = r.now, r.now, [MaxNodes]retryTimer{}
+	e.campaignStart, e.lastProgressAt, e.retryTimers = r.now, r.now, [MaxNodes]retryTimer{}
 	// Send a heartbeat soon, so that the peers wait for this candidate while it writes its promise.
-	e.heartbeatAt = min(e.heartbeatAt, r.now+r.config.Beat)
+	e.nextHeartbeatAt = min(e.nextHeartbeatAt, r.now+r.config.Beat)
 	r.role = Candidate
-	r.acceptor.forgetReporters()
+	r.acceptor.clearPerSlotPromises()
 	r.promise(b)
 	own := Message{Kind: Prepare, From: r.config.Node, To: r.config.Node, Ballot: b}
-	r.holdReply(&own)
+	r.replyWhenDurable(&own)
 }
 
 // onOwnPromise runs when the candidate's own promise of ballot b has become durable. It counts that
@@ -67,8 +67,8 @@ func (r *Replica) onOwnPromise(b Ballot) {
 		return // the node stopped campaigning during the write, but its promise still holds
 	}
 	e := &r.elector
-	e.promiseDurable, e.prepareTo, e.progressAt = true, r.peers, r.now
-	e.writeTime = r.now - e.campaignStart
+	e.promiseDurable, e.prepareTargets, e.lastProgressAt = true, r.peers, r.now
+	e.promiseWriteTime = r.now - e.campaignStart
 	var ask, part Message
 	r.proposer.Prepare(r.config.Node, &ask)
 	for s := ask.Span.Lo; s != Forever; s = part.Span.Hi {
@@ -94,80 +94,83 @@ func (r *Replica) repeatPrepare() {
 	e.prepareRetryAt = r.now + r.config.Beat
 	for n := r.peers.Next(0); e.promiseDurable && n != NoNode; n = r.peers.Next(n + 1) {
 		// Skip a peer if the previous Prepare may still be in flight.
-		due := r.now >= e.retries[n].notBefore
+		due := r.now >= e.retryTimers[n].notBefore
 		// A witness answers each Prepare with a batch, so its pauses double. Otherwise repeated
 		// replies could fill a slow link, and delay the votes that the new leader needs.
-		if r.standby.witnesses.Has(n) {
-			due = r.retryDue(&e.retries[n], n, 2*r.config.Beat)
+		if r.witnessStandby.witnesses.Has(n) {
+			due = r.retryDue(&e.retryTimers[n], n, 2*r.config.Beat)
 		}
 		if due {
-			e.prepareTo = e.prepareTo.With(n)
+			e.prepareTargets = e.prepareTargets.With(n)
 		}
 	}
 }
 
-// makesProgress reports whether this candidate has recently made progress in phase 1, in which case
-// other nodes postpone their elections. The slower the candidate's disk is, the longer "recently"
-// lasts. A candidate that must first fetch chosen entries does not count as making progress.
-func (r *Replica) makesProgress() bool {
+// campaignIsAdvancing reports whether this candidate has recently made progress in phase 1, in
+// which case other nodes postpone their elections. The slower the candidate's disk is, the longer
+// "recently" lasts. A candidate that must first fetch chosen entries does not count as making
+// progress.
+func (r *Replica) campaignIsAdvancing() bool {
 	e := &r.elector
-	return r.role == Candidate && r.proposer.peerPrefix == 0 &&
-		r.now-e.progressAt <= 2*r.config.Election+4*e.writeTime
+	return r.role == Candidate && r.proposer.peerChosenPrefix == 0 &&
+		r.now-e.lastProgressAt <= 2*r.config.Election+4*e.promiseWriteTime
 }
 
 // onPromise handles one Promise message; a large promise is split into several. A leader keeps
 // counting promises, because a new configuration may need promises from nodes that were not voters
 // before.
 func (r *Replica) onPromise(m *Message) {
-	if m.Ballot == 0 && r.standby.witnesses.Has(m.From) {
+	if m.Ballot == 0 && r.witnessStandby.witnesses.Has(m.From) {
 		r.onWitnessVotes(m)
 		return
 	}
 	if r.role == Follower || m.Ballot != r.proposer.ballot {
-		r.counts[DropStale]++
+		r.counters[DropStale]++
 		return
 	}
-	covered := r.proposer.covered[m.From]
+	covered := r.proposer.promisedEnd[m.From]
 	ready := r.proposer.Promise(m)
-	if !ready && r.role == Candidate && r.acceptor.lostVotes != nil {
-		ready = r.countBySlot(m)
+	if !ready && r.role == Candidate && r.acceptor.unreadableVotes != nil {
+		ready = r.countPromisesPerSlot(m)
 	}
-	if r.proposer.covered[m.From] > covered {
-		r.elector.progressAt = r.now
-		if r.config.Rules > 0 && r.role == Candidate && r.standby.witnesses.Has(m.From) {
+	if r.proposer.promisedEnd[m.From] > covered {
+		r.elector.lastProgressAt = r.now
+		if r.config.Rules > 0 && r.role == Candidate && r.witnessStandby.witnesses.Has(m.From) {
 			// A witness reports only one batch for each Prepare, so do not back off from it while
 			// its replies bring new votes.
-			r.elector.retries[m.From] = retryTimer{}
+			r.elector.retryTimers[m.From] = retryTimer{}
 		}
 	}
 	if ready && r.role == Candidate {
 		r.becomeLeader()
 	} else if r.role == Leader {
-		r.reproposeTo = max(r.reproposeTo, r.proposer.lastReported)
+		r.lastSlotToRepropose = max(r.lastSlotToRepropose, r.proposer.lastReportedSlot)
 	}
-	if m.Chosen > r.log.prefix {
+	if m.Chosen > r.log.chosenPrefix {
 		r.scheduleFetch(m.From, m.Chosen, 0)
 	} else {
-		r.requestMissingParts(m)
+		r.requestPromiseGap(m)
 	}
 }
 
-// requestMissingParts handles a promise that was split into several messages (parts), of which the
+// requestPromiseGap handles a promise that was split into several messages (parts), of which the
 // last has arrived but an earlier one has not. It immediately asks the sender for everything from
 // the gap on, because parts after a gap do not count. Waiting a heartbeat interval for each retry
 // could outlast the election timeouts of other nodes. To avoid an endless exchange, it asks again
 // only if the promise covers more slots than at the previous request.
-func (r *Replica) requestMissingParts(m *Message) {
+func (r *Replica) requestPromiseGap(m *Message) {
 	e, n := &r.elector, m.From
 	if m.Span.Hi == Forever {
 		e.partialPromises = e.partialPromises.With(n)
 	}
-	switch covered := r.proposer.covered[n]; {
+	switch covered := r.proposer.promisedEnd[n]; {
 	case covered == Forever:
-		e.partialPromises, e.coveredAtPrepare[n] = e.partialPromises.Without(n), 0
-	case e.partialPromises.Has(n) && covered > e.coveredAtPrepare[n]:
-		e.partialPromises, e.coveredAtPrepare[n] = e.partialPromises.Without(n), covered
-		e.prepareTo, e.lostParts, r.workPending = e.prepareTo.With(n), e.lostParts.With(n), true
+		e.partialPromises, e.promisedEndAtRetry[n] = e.partialPromises.Without(n), 0
+	case e.partialPromises.Has(n) && covered > e.promisedEndAtRetry[n]:
+		e.partialPromises, e.promisedEndAtRetry[n] = e.partialPromises.Without(n), covered
+		e.prepareTargets = e.prepareTargets.With(n)
+		e.peersWithPromiseGap = e.peersWithPromiseGap.With(n)
+		r.slowPathPending = true
 	}
 }
 
@@ -175,7 +178,7 @@ func (r *Replica) requestMissingParts(m *Message) {
 // attempt waits for an election timeout, which gives the node with the higher ballot time to win.
 func (r *Replica) onNack(m *Message) {
 	if r.role == Follower || m.Ballot != r.proposer.ballot || m.VBallot <= m.Ballot {
-		r.counts[DropStale]++
+		r.counters[DropStale]++
 		return
 	}
 	r.stepDown()
@@ -185,38 +188,40 @@ func (r *Replica) onNack(m *Message) {
 // already be chosen, so the leader first proposes them again at its own ballot, and fills the gaps
 // between them with no-ops (B-25, B-26).
 func (r *Replica) becomeLeader() {
-	r.counts[Leads]++
-	r.role, r.workPending = Leader, true
+	r.counters[Leads]++
+	r.role, r.slowPathPending = Leader, true
 	e := &r.elector
 	e.leader = r.config.Node
-	e.prepareTo, e.heartbeatPending = 0, true
-	e.heartbeatAt = r.now + r.config.Beat
-	e.quorumSeenAt, e.lastChosenAt, e.eraPrepareAt = r.now, r.now, r.now
+	e.prepareTargets, e.heartbeatPending = 0, true
+	e.nextHeartbeatAt = r.now + r.config.Beat
+	e.quorumSeenAt, e.lastChosenAt, e.newConfigPrepareAt = r.now, r.now, r.now
 	// Expect phase 2 to take as long as phase 1.
-	e.choiceTime = max(e.choiceTime, r.now-e.campaignStart)
-	e.matchAtHeartbeat, e.nextAtHeartbeat, e.retries = r.proposer.match, 0, [MaxNodes]retryTimer{}
-	r.updateBudget()
-	r.announcedPrefix, r.sharing.lastShared = 0, 0
-	r.reproposeTo = r.proposer.lastReported
+	e.commitLatency = max(e.commitLatency, r.now-e.campaignStart)
+	e.ackedEndAtHeartbeat = r.proposer.ackedEnd
+	e.nextSlotAtHeartbeat = 0
+	e.retryTimers = [MaxNodes]retryTimer{}
+	r.updateInflightLimit()
+	r.sentChosenPrefix, r.leaderVotes.lastSentSlot = 0, 0
+	r.lastSlotToRepropose = r.proposer.lastReportedSlot
 	r.repropose()
 }
 
 // reproposing reports whether the leader must still fill slots with reported entries or no-ops
 // before it may take new commands.
-func (r *Replica) reproposing() bool { return r.proposer.next <= r.reproposeTo }
+func (r *Replica) reproposing() bool { return r.proposer.nextSlot <= r.lastSlotToRepropose }
 
 // repropose proposes the entries reported in phase 1 again, and no-ops in the empty slots. It stops
 // when it runs out of space, or at a slot for which phase 1 is not complete.
 func (r *Replica) repropose() {
 	p := &r.proposer
-	// Stop at p.firstDropped, the first slot whose entries from phase 1 did not fit in memory. The
-	// slots from there on look empty, but a no-op there could replace a chosen value (B-59).
-	for r.reproposing() && p.next < min(p.preparedEnd, p.firstDropped) {
+	// Stop at p.firstOverflowSlot, the first slot whose entries from phase 1 did not fit in memory.
+	// The slots from there on look empty, but a no-op there could replace a chosen value (B-59).
+	for r.reproposing() && p.nextSlot < min(p.phase1End, p.firstOverflowSlot) {
 		var entry Entry
-		p.Adopted(p.next, &entry)
-		if !r.acceptor.vote(p.ballot, p.next, &entry) {
+		p.Adopted(p.nextSlot, &entry)
+		if !r.acceptor.vote(p.ballot, p.nextSlot, &entry) {
 			break
 		}
-		p.next++
+		p.nextSlot++
 	}
 }

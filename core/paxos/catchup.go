@@ -1,31 +1,32 @@
 package paxos
 
-// catchup holds the state for fetching chosen entries from peers, and for serving their fetches.
-// Chosen entries never change, so they may be fetched from any node.
-type catchup struct {
-	peer              NodeID                 // a peer with a longer chosen prefix, or NoNode
-	peerPrefix        Slot                   // the chosen prefix of that peer
-	fetchAt           Time                   // when the next fetch is due
-	unansweredFetches int                    // fetches sent since entries last arrived
-	requesters        NodeSet                // peers whose fetch has not been served yet
-	requests          [MaxNodes]fetchRequest // the last fetch of each peer
-	snapshotSlot      Slot                   // slots up to here came from a snapshot, not the log
-	hintTo            NodeSet                // non-voters that should be told that they are behind
-	hintIncarnations  [MaxNodes]Life         // the incarnation of each node in hintTo
-	source            fetchSource
+// catchupState holds the state for fetching chosen entries from peers, and for serving their
+// fetches. Chosen entries never change, so they may be fetched from any node.
+type catchupState struct {
+	peerAhead            NodeID                 // a peer with a longer chosen prefix, or NoNode
+	peerChosenPrefix     Slot                   // the chosen prefix of that peer
+	fetchAt              Time                   // when the next fetch is due
+	unansweredFetches    int                    // fetches sent since entries last arrived
+	requesters           NodeSet                // peers whose fetch has not been served yet
+	requests             [MaxNodes]fetchRequest // the last fetch of each peer
+	snapshotSlot         Slot                   // slots up to here came from a snapshot
+	laggingNonVoters     NodeSet                // non-voters to be told that they are behind
+	nonVoterIncarnations [MaxNodes]Life         // the incarnation of each node in laggingNonVoters
+	source               fetchSource
 }
 
 // A fetchSource is the peer that is sending chosen entries to this node. A peer may stream many
 // batches in reply to one Fetch, so asking a second peer would transfer the same entries twice.
 type fetchSource struct {
-	node    NodeID
-	prefix  Slot // its chosen prefix
-	heardAt Time // when its last entries arrived
+	node         NodeID
+	chosenPrefix Slot // its chosen prefix
+	heardAt      Time // when its last entries arrived
 }
 
-// fetchSourceOr returns the source while it responds and has more to send, and otherwise n.
-func (r *Replica) fetchSourceOr(n NodeID) NodeID {
-	if s := &r.catchup.source; s.prefix > r.log.prefix && r.now-s.heardAt < r.config.Election {
+// preferredFetchSource returns the source while it responds and has more to send, and otherwise n.
+func (r *Replica) preferredFetchSource(n NodeID) NodeID {
+	s := &r.catchup.source
+	if s.chosenPrefix > r.log.chosenPrefix && r.now-s.heardAt < r.config.Election {
 		return s.node
 	}
 	return n
@@ -33,10 +34,10 @@ func (r *Replica) fetchSourceOr(n NodeID) NodeID {
 
 // A fetchRequest is a peer's most recent Fetch, and the state of the reply.
 type fetchRequest struct {
-	incarnation Life
-	span        Span
-	sentFrom    Slot // first slot of the entries that were last sent
-	retry       retryTimer
+	incarnation   Life
+	span          Span
+	firstSentSlot Slot // first slot of the entries that were last sent
+	retry         retryTimer
 }
 
 // A Supply asks the driver (the program that does the replica's I/O) to send a peer the chosen
@@ -54,22 +55,23 @@ type Supply struct {
 	Snapshot bool
 }
 
-// onNonMember handles a message from a node that is not a voter for any undecided slot. Either this
-// node or the sender may have an outdated configuration. The node with the shorter chosen prefix
-// must fetch entries, and learns the current membership from them. The message has no other effect.
-func (r *Replica) onNonMember(m *Message) {
-	r.workPending = true
+// onNonMemberMessage handles a message from a node that is not a voter for any undecided slot.
+// Either this node or the sender may have an outdated configuration. The node with the shorter
+// chosen prefix must fetch entries, and learns the current membership from them. The message has no
+// other effect.
+func (r *Replica) onNonMemberMessage(m *Message) {
+	r.slowPathPending = true
 	if m.Kind == Beat {
-		r.noteHeard(m)
+		r.notePeerContact(m)
 	}
 	switch {
 	case m.Kind != Beat && m.Kind != Prepare && m.Kind != Accept:
 		return
-	case m.Chosen > r.log.prefix:
+	case m.Chosen > r.log.chosenPrefix:
 		r.scheduleFetch(m.From, m.Chosen, r.config.Beat/4)
-	case m.Chosen < r.log.prefix:
-		r.catchup.hintTo = r.catchup.hintTo.With(m.From)
-		r.catchup.hintIncarnations[m.From] = m.Life
+	case m.Chosen < r.log.chosenPrefix:
+		r.catchup.laggingNonVoters = r.catchup.laggingNonVoters.With(m.From)
+		r.catchup.nonVoterIncarnations[m.From] = m.Life
 	}
 }
 
@@ -77,15 +79,15 @@ func (r *Replica) onNonMember(m *Message) {
 // start fetching the missing entries.
 func (r *Replica) sendCatchupHints() {
 	c := &r.catchup
-	for n := c.hintTo.Next(0); n != NoNode; n = c.hintTo.Next(n + 1) {
-		if r.links[n].queued > 0 {
+	for n := c.laggingNonVoters.Next(0); n != NoNode; n = c.laggingNonVoters.Next(n + 1) {
+		if r.links[n].queuedBytes > 0 {
 			continue // the link is busy, and heartbeats carry the same information
 		}
-		*r.out.message() = Message{Kind: Chosen, To: n, Echo: c.hintIncarnations[n],
-			Chosen: r.log.prefix}
+		*r.out.nextMessage() = Message{Kind: Chosen, To: n, Echo: c.nonVoterIncarnations[n],
+			Chosen: r.log.chosenPrefix}
 		r.send()
 	}
-	c.hintTo = 0
+	c.laggingNonVoters = 0
 }
 
 // scheduleFetch schedules a request to node n for the chosen entries up to slot to, unless this
@@ -94,38 +96,40 @@ func (r *Replica) sendCatchupHints() {
 func (r *Replica) scheduleFetch(n NodeID, to Slot, wait Time) {
 	c := &r.catchup
 	switch {
-	case to <= r.log.prefix:
+	case to <= r.log.chosenPrefix:
 		return
-	case c.peer == NoNode || c.peerPrefix <= r.log.prefix:
+	case c.peerAhead == NoNode || c.peerChosenPrefix <= r.log.chosenPrefix:
 		c.fetchAt, c.unansweredFetches = r.now+wait, 0
-	case to < c.peerPrefix && c.unansweredFetches == 0:
+	case to < c.peerChosenPrefix && c.unansweredFetches == 0:
 		return // the current source has more entries and is still responding
 	}
-	c.peer, c.peerPrefix = n, to
-	r.workPending = true
+	c.peerAhead, c.peerChosenPrefix = n, to
+	r.slowPathPending = true
 }
 
 // sendFetch requests the missing entries from a peer that is ahead. It repeats an unanswered
 // request at most once per heartbeat interval.
 func (r *Replica) sendFetch() {
 	c := &r.catchup
-	if c.peer == NoNode {
+	if c.peerAhead == NoNode {
 		return
 	}
-	if c.peerPrefix <= r.log.prefix {
-		c.peer = NoNode
+	if c.peerChosenPrefix <= r.log.chosenPrefix {
+		c.peerAhead = NoNode
 		return
 	}
 	if r.now < c.fetchAt {
 		return
 	}
 	if c.unansweredFetches >= maxUnansweredFetches {
-		r.rotateSource()
+		r.rotateFetchPeer()
 	}
-	c.fetchAt = r.now + r.config.Beat + r.links[c.peer].transferTime(r.links[c.peer].queued)
+	link := &r.links[c.peerAhead]
+	c.fetchAt = r.now + r.config.Beat + link.transferTime(link.queuedBytes)
 	c.unansweredFetches++
-	r.counts[Fetches]++
-	*r.out.message() = r.FetchMessage(r.fetchSourceOr(c.peer), c.peerPrefix+1, 0)
+	r.counters[Fetches]++
+	source := r.preferredFetchSource(c.peerAhead)
+	*r.out.nextMessage() = r.FetchMessage(source, c.peerChosenPrefix+1, 0)
 	r.queueMessage()
 }
 
@@ -139,21 +143,21 @@ func (r *Replica) sendFetch() {
 // chosen.
 func (r *Replica) FetchMessage(to NodeID, end Slot, accepted Ballot) Message {
 	return Message{Kind: Fetch, From: r.config.Node, To: to, Life: r.incarnation,
-		Era: r.eras.newest().Era, VBallot: accepted, Span: Span{r.log.prefix + 1, end}}
+		Era: r.memberships.newest().Era, VBallot: accepted, Span: Span{r.log.chosenPrefix + 1, end}}
 }
 
 // maxUnansweredFetches is the number of unanswered fetches after which a node starts asking its
 // peers in turn.
 const maxUnansweredFetches = 4
 
-// rotateSource switches fetching to the next reachable peer that is ahead. Normally a node fetches
-// from the peer that it heard from last, but that could be the same unhelpful peer every time. For
-// example, the peer may not receive this node's messages. Or it may be a witness, which stores only
-// its own votes, and those are not enough for a new member to catch up.
-func (r *Replica) rotateSource() {
+// rotateFetchPeer switches fetching to the next reachable peer that is ahead. Normally a node
+// fetches from the peer that it heard from last, but that could be the same unhelpful peer every
+// time. For example, the peer may not receive this node's messages. Or it may be a witness, which
+// stores only its own votes, and those are not enough for a new member to catch up.
+func (r *Replica) rotateFetchPeer() {
 	var ahead NodeSet
-	for all := r.heardNodes(); all != 0; all = all.rest() {
-		if n := all.first(); r.elector.peers[n].prefix > r.log.prefix {
+	for all := r.recentlyHeardNodes(); all != 0; all = all.withoutFirst() {
+		if n := all.first(); r.elector.peers[n].chosenPrefix > r.log.chosenPrefix {
 			ahead = ahead.With(n)
 		}
 	}
@@ -161,30 +165,30 @@ func (r *Replica) rotateSource() {
 		return
 	}
 	for range r.catchup.unansweredFetches % ahead.Len() {
-		ahead = ahead.rest()
+		ahead = ahead.withoutFirst()
 	}
-	r.catchup.peer = ahead.first()
+	r.catchup.peerAhead = ahead.first()
 }
 
 // onFetch records a peer's request for chosen entries. The next Drain serves it.
 func (r *Replica) onFetch(m *Message) {
 	if m.Span.Lo == 0 || m.Span.Lo >= m.Span.Hi {
-		r.counts[DropMalformed]++
+		r.counters[DropMalformed]++
 		return
 	}
 	if m.VBallot != 0 {
-		r.onLostEntries(m)
+		r.onLostEntriesFetch(m)
 	}
 	w := &r.catchup.requests[m.From]
-	if w.incarnation == m.Life && r.links[m.From].queued > 0 && r.now < w.retry.notBefore &&
-		r.log.cell(m.Span.Lo) != nil {
+	if w.incarnation == m.Life && r.links[m.From].queuedBytes > 0 && r.now < w.retry.notBefore &&
+		r.log.header(m.Span.Lo) != nil {
 		// The previous reply may still be queued behind Accept messages. The peer asks for a later
 		// slot after each of those, and every answer would put the same entries on the slow link
 		// again. Entries that are not in memory are exempt, because the driver paces them itself.
 		return
 	}
-	if w.incarnation != m.Life || w.sentFrom != m.Span.Lo {
-		*w = fetchRequest{incarnation: m.Life, sentFrom: m.Span.Lo}
+	if w.incarnation != m.Life || w.firstSentSlot != m.Span.Lo {
+		*w = fetchRequest{incarnation: m.Life, firstSentSlot: m.Span.Lo}
 	}
 	w.span = m.Span
 	// Ignore a repeated request while the previous reply may still be in flight.
@@ -203,7 +207,7 @@ func (r *Replica) answerFetches() {
 	c := &r.catchup
 	for n := c.requesters.Next(0); n != NoNode; n = c.requesters.Next(n + 1) {
 		span := c.requests[n].span
-		span.Hi = min(span.Hi, r.log.prefix+1)
+		span.Hi = min(span.Hi, r.log.chosenPrefix+1)
 		if span.Lo >= span.Hi {
 			continue
 		}
@@ -213,18 +217,18 @@ func (r *Replica) answerFetches() {
 			// that were never chosen (B-34).
 			s := Supply{n, c.requests[n].incarnation, span, span.Lo <= c.snapshotSlot}
 			r.out.Supply = append(r.out.Supply, s)
-			r.counts[Supplies]++
+			r.counters[Supplies]++
 			continue
 		}
 		for range batchesPerFetch {
-			*r.out.message() = Message{
-				Kind: Chosen, To: n, Echo: c.requests[n].incarnation, Chosen: r.log.prefix,
+			*r.out.nextMessage() = Message{
+				Kind: Chosen, To: n, Echo: c.requests[n].incarnation, Chosen: r.log.chosenPrefix,
 				Span: Span{span.Lo, span.Lo + Slot(len(entries))}, Entries: entries,
 			}
 			r.send()
-			c.requests[n].retry.schedule(r, n, dataBytes(entries))
+			c.requests[n].retry.schedule(r, n, totalPayloadBytes(entries))
 			span.Lo += Slot(len(entries))
-			if r.byteBudget != 0 || span.Lo >= span.Hi { // send only one batch over a slow link
+			if r.maxInflightBytes != 0 || span.Lo >= span.Hi { // a slow link gets only one batch
 				break
 			}
 			if entries = r.cachedEntries(span); entries == nil {
@@ -240,7 +244,7 @@ func (r *Replica) answerFetches() {
 func (r *Replica) cachedEntries(span Span) []Entry {
 	hi, bytes := span.Lo, 0
 	for hi < span.Hi && hi-span.Lo < Slot(r.log.limits.BatchEntries) {
-		if r.log.cell(hi) == nil {
+		if r.log.header(hi) == nil {
 			break
 		}
 		if bytes += r.log.payloadSize(hi); hi > span.Lo && bytes > r.log.limits.BatchBytes {
@@ -263,58 +267,59 @@ func (r *Replica) Supplied(s *Supply, entries []Entry, out *Message) bool {
 	}
 	*out = Message{
 		Kind: Chosen, From: r.config.Node, To: s.To, Life: r.incarnation, Echo: s.Life,
-		Era:  r.eras.newest().Era,
-		Span: Span{s.Span.Lo, hi}, Chosen: r.log.prefix, Entries: entries,
+		Era:  r.memberships.newest().Era,
+		Span: Span{s.Span.Lo, hi}, Chosen: r.log.chosenPrefix, Entries: entries,
 	}
 	return true
 }
 
 // onChosen handles a leader's announcement of its chosen prefix.
 func (r *Replica) onChosen(m *Message) {
-	if !r.voter {
+	if !r.isVoter {
 		r.scheduleFetch(m.From, m.Chosen, r.config.Beat/4)
 		return
 	}
 	if m.Ballot >= r.acceptor.promised && r.elector.heardLeader(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
-	r.followPrefix(m)
+	r.followChosenPrefix(m)
 }
 
-// followPrefix advances this node's chosen prefix (its commit index) toward m.Chosen, the leader's.
-// A local entry is known to be chosen only if it was accepted at exactly that leader's ballot. An
-// entry from another ballot may be a value that lost (B-28), so such slots are fetched instead.
-func (r *Replica) followPrefix(m *Message) {
-	if m.Chosen > r.log.prefix {
-		r.learnAnnounced(m)
+// followChosenPrefix advances this node's chosen prefix (its commit index) toward m.Chosen, the
+// leader's. A local entry is known to be chosen only if it was accepted at exactly that leader's
+// ballot. An entry from another ballot may be a value that lost (B-28), so such slots are fetched
+// instead.
+func (r *Replica) followChosenPrefix(m *Message) {
+	if m.Chosen > r.log.chosenPrefix {
+		r.learnAnnouncedPrefix(m)
 	}
 }
 
-// learnAnnounced does the work of followPrefix when the leader has announced newly chosen slots. It
-// is a separate function so that followPrefix, which runs for every message from a leader, can be
-// inlined.
-func (r *Replica) learnAnnounced(m *Message) {
-	a, p := &r.acceptor, r.log.prefix
-	if m.Ballot == a.highestVoted && a.voteRun.Has(p+1) {
-		p = min(m.Chosen, a.voteRun.Hi-1)
+// learnAnnouncedPrefix does the work of followChosenPrefix when the leader has announced newly
+// chosen slots. It is a separate function so that followChosenPrefix, which runs for every message
+// from a leader, can be inlined.
+func (r *Replica) learnAnnouncedPrefix(m *Message) {
+	a, p := &r.acceptor, r.log.chosenPrefix
+	if m.Ballot == a.votedBallot && a.votedSpan.Has(p+1) {
+		p = min(m.Chosen, a.votedSpan.Hi-1)
 	}
 	if p < m.Chosen {
 		p = a.acceptedThrough(p, m.Chosen, m.Ballot)
 	}
-	if p > r.log.prefix {
-		r.advancePrefix(p)
+	if p > r.log.chosenPrefix {
+		r.advanceChosenPrefix(p)
 	}
 	if p < m.Chosen {
 		r.scheduleFetch(m.From, m.Chosen, r.config.Beat/4)
 	}
 }
 
-// onEntries handles a Chosen message that is used for catching up, which any node may send. The
-// message either carries chosen entries, or tells this node that there are entries to fetch.
-func (r *Replica) onEntries(m *Message) {
+// onFetchedEntries handles a Chosen message that is used for catching up, which any node may send.
+// The message either carries chosen entries, or tells this node that there are entries to fetch.
+func (r *Replica) onFetchedEntries(m *Message) {
 	switch {
 	case m.Echo != r.incarnation:
-		r.counts[DropLife]++
+		r.counters[DropLife]++
 	case len(m.Entries) > 0:
 		r.learnEntries(m)
 	default:
@@ -326,23 +331,23 @@ func (r *Replica) onEntries(m *Message) {
 // any entries that this node accepted in those slots. The replacement survives a restart, because
 // its record comes later in the log (B-12).
 func (r *Replica) learnEntries(m *Message) {
-	if !r.log.limits.fillsSpan(m) {
-		r.counts[DropMalformed]++
+	if !r.log.limits.validEntriesForSpan(m) {
+		r.counters[DropMalformed]++
 		return
 	}
-	prev := r.log.prefix
-	r.workPending = true
+	prev := r.log.chosenPrefix
+	r.slowPathPending = true
 	for i := range m.Entries {
 		// Take chosen entries only in slot order, so that the chosen prefix has no gaps (B-29).
-		if s := m.Span.Lo + Slot(i); s == r.log.prefix+1 && !r.storeChosen(s, &m.Entries[i]) {
-			r.counts[DropWindow]++
+		if s := m.Span.Lo + Slot(i); s == r.log.chosenPrefix+1 && !r.storeChosen(s, &m.Entries[i]) {
+			r.counters[DropWindow]++
 			break
 		}
 	}
-	if r.config.Rules > 0 && r.fetchSourceOr(m.From) == m.From {
+	if r.config.Rules > 0 && r.preferredFetchSource(m.From) == m.From {
 		r.catchup.source = fetchSource{m.From, m.Chosen, r.now}
 	}
-	r.fetchMore(m, prev)
+	r.continueCatchup(m, prev)
 }
 
 // onWitnessVotes handles a witness's reply to a Fetch. A witness is only an acceptor, and does not
@@ -355,12 +360,12 @@ func (r *Replica) learnEntries(m *Message) {
 // higher ballot is therefore the chosen entry.
 func (r *Replica) onWitnessVotes(m *Message) {
 	if !r.log.limits.validBatch(m.Entries) {
-		r.counts[DropMalformed]++
+		r.counters[DropMalformed]++
 		return
 	}
-	prev := r.log.prefix
+	prev := r.log.chosenPrefix
 	for s := prev + 1; m.Span.Has(s) && s <= m.Chosen; s++ {
-		members := &r.eras.governing(s).Members
+		members := &r.memberships.forSlot(s).Members
 		others := members.voters
 		if members.Names(r.config.Node, r.incarnation) {
 			others = others.Without(r.config.Node)
@@ -373,7 +378,7 @@ func (r *Replica) onWitnessVotes(m *Message) {
 		if i := s - m.Span.Lo; i < Slot(len(m.Entries)) && m.VBallot > b {
 			b, e = m.VBallot, m.Entries[i]
 		}
-		if b < r.acceptor.lostBallot(s) {
+		if b < r.acceptor.lostVoteBallot(s) {
 			break // this node's disk has lost the vote with the higher ballot
 		}
 		// If the other voters form a quorum on their own, they may have chosen a value that neither
@@ -382,21 +387,21 @@ func (r *Replica) onWitnessVotes(m *Message) {
 			break
 		}
 	}
-	if r.log.prefix > prev { // if the witness could not help, keep fetching from a replica
-		r.fetchMore(m, prev)
+	if r.log.chosenPrefix > prev { // if the witness could not help, keep fetching from a replica
+		r.continueCatchup(m, prev)
 	}
 }
 
-// fetchMore continues catching up after m, a reply to a Fetch, has been processed. prev is the
-// chosen prefix before that reply.
-func (r *Replica) fetchMore(m *Message, prev Slot) {
-	if r.log.prefix > prev {
+// continueCatchup continues catching up after m, a reply to a Fetch, has been processed. prev is
+// the chosen prefix before that reply.
+func (r *Replica) continueCatchup(m *Message, prev Slot) {
+	if r.log.chosenPrefix > prev {
 		r.catchup.fetchAt, r.catchup.unansweredFetches = r.now, 0
-		if r.role == Candidate && r.elector.promiseDurable && r.proposer.peerPrefix == 0 {
-			r.elector.prepareTo = r.peers
+		if r.role == Candidate && r.elector.promiseDurable && r.proposer.peerChosenPrefix == 0 {
+			r.elector.prepareTargets = r.peers
 		}
 	}
-	if m.Chosen > r.log.prefix {
+	if m.Chosen > r.log.chosenPrefix {
 		r.scheduleFetch(m.From, m.Chosen, 0)
 	}
 }
@@ -408,16 +413,16 @@ func (r *Replica) storeChosen(s Slot, e *Entry) bool {
 	// would tell followers that a proposal which lost was chosen (B-28).
 	proposed := r.role == Leader && r.acceptor.acceptedAt(s, r.proposer.ballot) &&
 		r.log.entryEquals(s, e)
-	lsn := r.journal.recordFor(Chosen, 0, s, len(e.Data))
+	lsn := r.journal.lsnForSlot(Chosen, 0, s, len(e.Data))
 	if lsn == 0 || !r.log.inWindow(s) || !r.log.put(s, Certain, lsn, e) {
 		return false
 	}
-	r.journal.put(Chosen, 0, s, len(e.Data), lsn)
+	r.journal.addSlot(Chosen, 0, s, len(e.Data), lsn)
 	if proposed {
 		// A new leader often learns from a peer that an entry which it is proposing again was
 		// already chosen. That is as good as a quorum of votes, so the leader need not step down.
-		r.proposer.chosen = s + 1
+		r.proposer.firstUnchosen = s + 1
 	}
-	r.advancePrefix(s)
+	r.advanceChosenPrefix(s)
 	return true
 }

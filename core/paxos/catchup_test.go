@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestFullReplicaAsksForRedeliveryIfDrainingOutputMayFreeSpace(t *testing.T) {
+func TestFullReplicaAsksForAMessageAgainIfSpaceCanBeFreed(t *testing.T) {
 	s := withRules(t, 1)
 	again := func(lo, chosen Slot) bool {
 		m := s.accept(1, NewBallot(1, 1, 1), lo, chosen, "a", "b", "c", "d")

@@ -2,5 +2,6 @@
 
 package paxos
 
-// chunkBytes is the size of a chunk, unless the whole buffer is smaller or one payload is larger.
-const chunkBytes = 1 << 20
+// payloadChunkBytes is the size of a chunk, unless the whole buffer is smaller or one payload
+// is larger.
+const payloadChunkBytes = 1 << 20

@@ -13,13 +13,14 @@ const (
 )
 
 var (
-	errShort     = errors.New("paxos: decode: input is truncated")
-	errKind      = errors.New("paxos: decode: unknown or unexpected kind")
-	errNode      = errors.New("paxos: decode: sender and recipient must be less than MaxNodes (16)")
-	errSpan      = errors.New("paxos: decode: span ends before it begins")
-	errCount     = errors.New("paxos: decode: more entries than fit in the caller's buffer")
-	errNoop      = errors.New("paxos: decode: a noop must not have an identity or data")
-	errMoreSlots = errors.New("paxos: decode: more entries than the span has slots")
+	errTruncated      = errors.New("paxos: decode: input is truncated")
+	errUnexpectedKind = errors.New("paxos: decode: unknown or unexpected kind")
+	errMessageNodeID  = errors.New(
+		"paxos: decode: sender and recipient must be less than MaxNodes (16)")
+	errReversedSpan      = errors.New("paxos: decode: span ends before it begins")
+	errTooManyEntries    = errors.New("paxos: decode: more entries than fit in the caller's buffer")
+	errNoopWithData      = errors.New("paxos: decode: a noop must not have an identity or data")
+	errEntriesExceedSpan = errors.New("paxos: decode: more entries than the span has slots")
 )
 
 var byteOrder = binary.LittleEndian
@@ -45,7 +46,7 @@ func AppendMessage(dst []byte, m *Message) []byte {
 // allocate.
 func DecodeMessage(b []byte, m *Message, arena []Entry) (n int, err error) {
 	if len(b) < MessageHeaderBytes {
-		return 0, errShort
+		return 0, errTruncated
 	}
 	*m = Message{
 		Kind: Kind(b[0]), From: NodeID(b[1]), To: NodeID(b[2]),
@@ -57,15 +58,15 @@ func DecodeMessage(b []byte, m *Message, arena []Entry) (n int, err error) {
 	}
 	switch {
 	case !m.Kind.isMessage():
-		return 0, errKind
+		return 0, errUnexpectedKind
 	case m.From >= MaxNodes || m.To >= MaxNodes:
-		return 0, errNode
+		return 0, errMessageNodeID
 	case m.Span.Hi < m.Span.Lo:
-		return 0, errSpan
+		return 0, errReversedSpan
 	}
 	m.Entries, n, err = decodeEntries(b[MessageHeaderBytes-4:], arena)
 	if err == nil && uint64(len(m.Entries)) > m.Span.Len() {
-		err = errMoreSlots
+		err = errEntriesExceedSpan
 	}
 	if err != nil {
 		return 0, err
@@ -88,7 +89,7 @@ func AppendRecord(dst []byte, rec *Record) []byte {
 // DecodeMessage.
 func DecodeRecord(b []byte, rec *Record, arena []Entry) (n int, err error) {
 	if len(b) < RecordHeaderBytes {
-		return 0, errShort
+		return 0, errTruncated
 	}
 	*rec = Record{
 		Kind: Kind(b[0]), LSN: LSN(byteOrder.Uint64(b[1:])),
@@ -98,13 +99,13 @@ func DecodeRecord(b []byte, rec *Record, arena []Entry) (n int, err error) {
 	}
 	switch {
 	case !rec.Kind.isRecord():
-		return 0, errKind
+		return 0, errUnexpectedKind
 	case rec.Span.Hi < rec.Span.Lo:
-		return 0, errSpan
+		return 0, errReversedSpan
 	}
 	rec.Entries, n, err = decodeEntries(b[RecordHeaderBytes-4:], arena)
 	if err == nil && rec.Kind != Format && uint64(len(rec.Entries)) > rec.Span.Len() {
-		err = errMoreSlots
+		err = errEntriesExceedSpan
 	}
 	if err != nil {
 		return 0, err
@@ -130,32 +131,32 @@ func appendEntries(dst []byte, entries []Entry) []byte {
 // input before using it.
 func decodeEntries(b []byte, arena []Entry) ([]Entry, int, error) {
 	if len(b) < 4 {
-		return nil, 0, errShort
+		return nil, 0, errTruncated
 	}
 	count := byteOrder.Uint32(b)
 	at := 4
 	if uint64(count) > uint64(len(arena)) {
-		return nil, 0, errCount
+		return nil, 0, errTooManyEntries
 	}
 	for i := range arena[:count] {
 		if len(b)-at < EntryHeaderBytes {
-			return nil, 0, errShort
+			return nil, 0, errTruncated
 		}
 		e, size := &arena[i], byteOrder.Uint32(b[at+17:])
 		e.Kind = Kind(b[at])
 		e.Client, e.Seq = byteOrder.Uint64(b[at+1:]), byteOrder.Uint64(b[at+9:])
 		at += EntryHeaderBytes
 		if uint64(size) > uint64(len(b)-at) {
-			return nil, 0, errShort
+			return nil, 0, errTruncated
 		}
 		end := at + int(size)
 		e.Data = b[at:end:end]
 		at = end
 		if !e.Kind.isEntry() {
-			return nil, 0, errKind
+			return nil, 0, errUnexpectedKind
 		}
 		if e.Kind == Noop && (e.Client != 0 || e.Seq != 0 || size != 0) {
-			return nil, 0, errNoop
+			return nil, 0, errNoopWithData
 		}
 	}
 	if count == 0 {

@@ -51,10 +51,10 @@ func TestMessageEncodingRoundTrips(t *testing.T) {
 		require.Equal(t, m, got)
 		_, err = DecodeMessage(b[:rapid.IntRange(0, len(b)-1).Draw(t, "cut")], &got, make([]Entry,
 			4))
-		require.ErrorIs(t, err, errShort)
+		require.ErrorIs(t, err, errTruncated)
 		if len(entries) > 0 {
 			_, err = DecodeMessage(b, &got, make([]Entry, len(entries)-1))
-			require.ErrorIs(t, err, errCount)
+			require.ErrorIs(t, err, errTooManyEntries)
 		}
 	})
 }
@@ -85,15 +85,16 @@ func TestNonCanonicalEncodingsAreRejected(t *testing.T) {
 		corrupt func(b []byte)
 		err     error
 	}{
-		"kind 0":            {func(b []byte) { b[0] = 0 }, errKind},
-		"a record's kind":   {func(b []byte) { b[0] = byte(Format) }, errKind},
-		"from 16":           {func(b []byte) { b[1] = 16 }, errNode},
-		"span backwards":    {func(b []byte) { b[27] = 9 }, errSpan},
-		"entries > span":    {func(b []byte) { b[27] = 2 }, errMoreSlots},
-		"entry kind":        {func(b []byte) { b[63] = byte(Accept) }, errKind},
-		"noop with seq":     {func(b []byte) { b[63] = byte(Noop) }, errNoop},
-		"length 4 GiB":      {func(b []byte) { copy(b[80:], "\xff\xff\xff\xff") }, errShort},
-		"4 billion entries": {func(b []byte) { copy(b[59:], "\xff\xff\xff\xff") }, errCount},
+		"kind 0":          {func(b []byte) { b[0] = 0 }, errUnexpectedKind},
+		"a record's kind": {func(b []byte) { b[0] = byte(Format) }, errUnexpectedKind},
+		"from 16":         {func(b []byte) { b[1] = 16 }, errMessageNodeID},
+		"span backwards":  {func(b []byte) { b[27] = 9 }, errReversedSpan},
+		"entries > span":  {func(b []byte) { b[27] = 2 }, errEntriesExceedSpan},
+		"entry kind":      {func(b []byte) { b[63] = byte(Accept) }, errUnexpectedKind},
+		"noop with seq":   {func(b []byte) { b[63] = byte(Noop) }, errNoopWithData},
+		"length 4 GiB":    {func(b []byte) { copy(b[80:], "\xff\xff\xff\xff") }, errTruncated},
+		"4 billion entries": {func(b []byte) { copy(b[59:], "\xff\xff\xff\xff") },
+			errTooManyEntries},
 	} {
 		b := AppendMessage(nil, &good)
 		c.corrupt(b)

@@ -40,26 +40,27 @@ type Config struct {
 	Rules uint8
 }
 
-// newestRules is the highest valid value of Config.Rules.
-const newestRules = 1
+// newestRulesVersion is the highest valid value of Config.Rules.
+const newestRulesVersion = 1
 
 const (
-	defaultElection Time = 1_000_000_000
-	oneHour              = 3600 * defaultElection
-	oneMicrosecond  Time = 1000
+	defaultElectionTimeout Time = 1_000_000_000
+	oneHour                     = 3600 * defaultElectionTimeout
+	oneMicrosecond         Time = 1000
 )
 
 var (
-	errConfigNode = errors.New("paxos: config: Node must be less than MaxNodes (16)")
-	errConfigDisk = errors.New("paxos: config: this is not the node's original disk; " +
+	errConfigNodeID    = errors.New("paxos: config: Node must be less than MaxNodes (16)")
+	errNotOriginalDisk = errors.New("paxos: config: this is not the node's original disk; " +
 		"a disk that was wiped or replaced must rejoin as a new incarnation")
-	errConfigTime = errors.New("paxos: config: Beat must be positive and less than Election, " +
-		"Election must be at most an hour, and Delay must be between 0 and an hour")
-	errConfigUnit = errors.New("paxos: config: Election must be at least a microsecond; " +
+	errInvalidTimeouts = errors.New("paxos: config: Beat must be positive and less than " +
+		"Election, Election must be at most an hour, and Delay must be between 0 and an hour")
+	errElectionTimeoutUnit = errors.New("paxos: config: Election must be at least a microsecond; " +
 		"its unit is nanoseconds")
-	errConfigRules = errors.New("paxos: config: Rules must be 0 or 1")
-	errConfigLease = errors.New("paxos: config: Lease must be greater than 2 x Beat + Drift and " +
-		"at most an hour, and Drift must not be negative; set both to 0 to disable leases")
+	errUnknownRulesVersion  = errors.New("paxos: config: Rules must be 0 or 1")
+	errInvalidLeaseDuration = errors.New("paxos: config: Lease must be greater than 2 x Beat " +
+		"+ Drift and at most an hour, and Drift must not be negative; " +
+		"set both to 0 to disable leases")
 )
 
 // Check returns the error that Open would return for c, without allocating a replica.
@@ -71,25 +72,25 @@ func (c *Config) Check() error {
 // check validates c and fills in the defaults.
 func (c *Config) check() error {
 	if c.Election == 0 {
-		c.Election = defaultElection
+		c.Election = defaultElectionTimeout
 	}
 	if c.Beat == 0 {
 		c.Beat = c.Election / 10
 	}
 	switch {
 	case c.Node >= MaxNodes:
-		return errConfigNode
-	case c.Rules > newestRules:
-		return errConfigRules
+		return errConfigNodeID
+	case c.Rules > newestRulesVersion:
+		return errUnknownRulesVersion
 	case c.Election > 0 && c.Election < oneMicrosecond:
-		return errConfigUnit
+		return errElectionTimeoutUnit
 	case c.Beat <= 0 || c.Beat >= c.Election || c.Election > oneHour:
-		return errConfigTime
+		return errInvalidTimeouts
 	case c.Delay < 0 || c.Delay > oneHour:
-		return errConfigTime
+		return errInvalidTimeouts
 	case (c.Lease != 0 || c.Drift != 0) &&
 		(c.Drift < 0 || c.Lease > oneHour || c.Lease <= 2*c.Beat+c.Drift):
-		return errConfigLease
+		return errInvalidLeaseDuration
 	}
 	if err := c.Genesis.check(); err != nil {
 		return err
@@ -98,7 +99,7 @@ func (c *Config) check() error {
 	// A wiped disk has lost its promises and votes. If it voted under the old incarnation, it could
 	// break those promises and let a second value be chosen (B-11).
 	if c.Life == 1 && founder != (DiskID{}) && founder != c.Disk {
-		return errConfigDisk
+		return errNotOriginalDisk
 	}
 	return nil
 }
@@ -111,13 +112,13 @@ func (c *Config) Bytes() int {
 	// output, and a pending command with its hash table entries and its outcome.
 	perSlot := 64 + 64 + 48*2 + 24 + 8 + 24
 	fixed := 64 << 10
-	return fixed + l.Window*perSlot + ringBytes(l) + ringBytes(adoptedLimits(l)) +
-		maxWaitingRecords(l)*(2*72+MaxNodes*88) + extraBatchesPerDrain*l.BatchEntries*48
+	return fixed + l.Window*perSlot + logRingBytes(l) + logRingBytes(adoptedEntryLimits(l)) +
+		maxPendingRecords(l)*(2*72+MaxNodes*88) + extraBatchesPerOutput*l.BatchEntries*48
 }
 
-// appendFormat appends the payload of a Format record, which identifies the owner of a log. It
-// holds the node ID, the incarnation, the disk ID and the cluster's initial configuration.
-func (c *Config) appendFormat(dst []byte) []byte {
+// appendNodeIdentity appends the payload of a Format record, which identifies the owner of a log.
+// It holds the node ID, the incarnation, the disk ID and the cluster's initial configuration.
+func (c *Config) appendNodeIdentity(dst []byte) []byte {
 	dst = append(dst, byte(c.Node))
 	dst = byteOrder.AppendUint16(dst, uint16(c.Life))
 	dst = append(dst, c.Disk[:]...)

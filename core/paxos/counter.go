@@ -68,5 +68,5 @@ func (r *Replica) Counter(c Counter) uint64 {
 	if c >= numCounters {
 		return 0
 	}
-	return r.counts[c]
+	return r.counters[c]
 }

@@ -7,35 +7,35 @@ package paxos
 // have no leader either, and it can reach the quorums that a leader needs. A partitioned node
 // therefore does not raise its ballot, and does not disrupt the cluster when it returns (B-23).
 type elector struct {
-	leader           NodeID         // the current leader; NoNode if unknown
-	leaderBallot     Ballot         // ballot of the newest known leader or candidate
-	round            uint64         // highest round seen from a voter
-	leaderHeardAt    Time           // when the leader was last heard directly
-	lastContact      Time           // when the election timeout was last reset
-	electionTimeout  Time           // time after lastContact at which to campaign
-	heartbeatAt      Time           // when the next heartbeat is due
-	prepareRetryAt   Time           // when a candidate repeats its Prepare messages
-	quorumSeenAt     Time           // when a leader or candidate last reached its quorums
-	lastChosenAt     Time           // when a slot was last chosen, or the leader was last idle
-	choiceTime       Time           // recent duration of phase 1 or of choosing a slot
-	campaignStart    Time           // when the current ballot began
-	writeTime        Time           // how long the candidate's own promise took to write
-	progressAt       Time           // when new promises or votes last arrived
-	eraPrepareAt     Time           // when the leader began phase 1 for a new configuration
-	promiseDurable   bool           // the candidate's own promise is durable
-	heartbeatPending bool           // the next Drain sends heartbeats
-	transferTo       NodeID         // target of a leadership transfer; NoNode if none
-	prepareTo        NodeSet        // peers to which the next Drain sends a Prepare
-	lostParts        NodeSet        // peers in prepareTo whose promise was partly lost
-	partialPromises  NodeSet        // peers whose promise has ended but lacks a message
-	coveredAtPrepare [MaxNodes]Slot // end of each peer's promised slots when it was last asked
-	resendTo         NodeSet        // peers to which the next Drain retransmits Accepts
-	fullPeers        NodeSet        // peers with space for the first undecided slot only
-	matchAtHeartbeat [MaxNodes]Slot // each peer's acknowledged slots at the last heartbeat
-	retries          [MaxNodes]retryTimer
-	nextAtHeartbeat  Slot // first slot without a proposal at the last heartbeat
-	random           splitMix
-	peers            [MaxNodes]peer
+	leader              NodeID         // the current leader; NoNode if unknown
+	leaderBallot        Ballot         // ballot of the newest known leader or candidate
+	highestRound        uint64         // highest round seen from a voter
+	leaderHeardAt       Time           // when the leader was last heard directly
+	timerResetAt        Time           // when the election timeout was last reset
+	electionTimeout     Time           // time after timerResetAt at which to campaign
+	nextHeartbeatAt     Time           // when the next heartbeat is due
+	prepareRetryAt      Time           // when a candidate repeats its Prepare messages
+	quorumSeenAt        Time           // when a leader or candidate last reached its quorums
+	lastChosenAt        Time           // when a slot was last chosen, or the leader was last idle
+	commitLatency       Time           // recent duration of phase 1 or of choosing a slot
+	campaignStart       Time           // when the current ballot began
+	promiseWriteTime    Time           // how long the candidate's own promise took to write
+	lastProgressAt      Time           // when new promises or votes last arrived
+	newConfigPrepareAt  Time           // when the leader began phase 1 for a new configuration
+	promiseDurable      bool           // the candidate's own promise is durable
+	heartbeatPending    bool           // the next Drain sends heartbeats
+	transferTo          NodeID         // target of a leadership transfer; NoNode if none
+	prepareTargets      NodeSet        // peers to which the next Drain sends a Prepare
+	peersWithPromiseGap NodeSet        // peers in prepareTargets whose promise was partly lost
+	partialPromises     NodeSet        // peers whose promise has ended but lacks a message
+	promisedEndAtRetry  [MaxNodes]Slot // end of each peer's promised slots when it was last asked
+	resendTargets       NodeSet        // peers to which the next Drain retransmits Accepts
+	windowFullPeers     NodeSet        // peers with space for the first undecided slot only
+	ackedEndAtHeartbeat [MaxNodes]Slot // each peer's acknowledged slots at the last heartbeat
+	retryTimers         [MaxNodes]retryTimer
+	nextSlotAtHeartbeat Slot // first slot without a proposal at the last heartbeat
+	random              splitMix64
+	peers               [MaxNodes]peerState
 }
 
 // resetElectionTimer restarts the election timer. The timeout is a quarter of Config.Election, plus
@@ -45,7 +45,7 @@ type elector struct {
 // a new candidate.
 func (r *Replica) resetElectionTimer() {
 	e := &r.elector
-	e.lastContact = r.now
+	e.timerResetAt = r.now
 	jitter := uint64(min(r.config.Election, 5*r.config.Beat))
 	e.electionTimeout = r.config.Election/4 + Time(e.random.next()%jitter) + r.config.Delay
 }
@@ -54,7 +54,7 @@ func (r *Replica) resetElectionTimer() {
 // whether b is higher than that ballot, in which case the caller must follow the new leader.
 func (e *elector) heardLeader(b Ballot, now Time) (newer bool) {
 	if b == e.leaderBallot {
-		e.leader, e.leaderHeardAt, e.lastContact = b.Node(), now, now
+		e.leader, e.leaderHeardAt, e.timerResetAt = b.Node(), now, now
 	}
 	return b > e.leaderBallot
 }
@@ -77,9 +77,9 @@ func (r *Replica) stepDown() {
 	}
 	r.role = Follower
 	r.elector.leader = NoNode
-	r.elector.prepareTo = 0
-	r.elector.resendTo, r.elector.fullPeers = 0, 0
-	r.workPending = true
+	r.elector.prepareTargets = 0
+	r.elector.resendTargets, r.elector.windowFullPeers = 0, 0
+	r.slowPathPending = true
 	r.resetElectionTimer()
 }
 
@@ -93,9 +93,9 @@ func (r *Replica) Transfer(to NodeID) Refusal {
 		return ref
 	case to == r.config.Node:
 		return Taken
-	case r.standby.witnesses.Has(to):
+	case r.witnessStandby.witnesses.Has(to):
 		return Malformed
-	case to >= MaxNodes || !r.heardWithin(r.config.Election).Has(to):
+	case to >= MaxNodes || !r.peersHeardWithin(r.config.Election).Has(to):
 		// If the target is down, the cluster would have no leader until an election timeout passed.
 		return Malformed
 	}
@@ -107,7 +107,7 @@ func (r *Replica) Transfer(to NodeID) Refusal {
 // immediately. The other nodes wait for their election timeouts.
 func (r *Replica) resignLeadership(to NodeID) {
 	e := &r.elector
-	r.counts[Abdications]++
+	r.counters[Abdications]++
 	r.stepDown()
 	e.transferTo = to
 	e.heartbeatPending = true
@@ -118,29 +118,29 @@ func (r *Replica) resignLeadership(to NodeID) {
 // tick runs the timers that are due.
 func (r *Replica) tick() {
 	e := &r.elector
-	if r.now >= e.heartbeatAt {
+	if r.now >= e.nextHeartbeatAt {
 		e.heartbeatPending = true
-		e.heartbeatAt = r.now + r.config.Beat
-		r.writePrefixIfIdle()
+		e.nextHeartbeatAt = r.now + r.config.Beat
+		r.logChosenPrefixIfIdle()
 		if r.role == Leader {
 			r.checkLeadership()
 		} else if r.config.Beat <= r.config.Election/8 {
 			// A follower sends heartbeats half as often as a leader. It also sends one as soon as
 			// its leader's last heartbeat expires, because its peers will not start an election
 			// while it still reports a leader.
-			e.heartbeatAt += r.config.Beat
+			e.nextHeartbeatAt += r.config.Beat
 			if silence := e.leaderHeardAt + r.heartbeatTTL(); silence > r.now {
-				e.heartbeatAt = min(e.heartbeatAt, silence)
+				e.nextHeartbeatAt = min(e.nextHeartbeatAt, silence)
 			}
 		}
 	}
-	if r.standby.witnesses != 0 {
+	if r.witnessStandby.witnesses != 0 {
 		r.wakeWitnesses()
 	}
 	if r.role == Candidate && r.now >= e.prepareRetryAt {
 		r.repeatPrepare()
 	}
-	if r.role != Leader && r.voter {
+	if r.role != Leader && r.isVoter {
 		r.campaignIfDue()
 	}
 	if r.incarnation < r.assignedIncarnation() {
@@ -159,12 +159,12 @@ func (r *Replica) campaignIfDue() {
 	// Keep resetting the election timer while a peer has a leader, or while this node's promise to
 	// a candidate is in flight. Otherwise this node would campaign just as that candidate wins, and
 	// the two would keep deposing each other.
-	if r.anyPeerReports(followsLeader) || r.promiseInFlight() {
-		e.lastContact = r.now
+	if r.anyPeerHasStatus(statusHasLeader) || r.promiseInFlight() {
+		e.timerResetAt = r.now
 	}
 	// A timeout alone is not enough to campaign. No peer may report a leader or an ongoing
 	// election, and this node must reach the quorums that it needs to win.
-	if r.now-e.lastContact >= e.electionTimeout && !r.anyPeerReports(leaderExpected) &&
+	if r.now-e.timerResetAt >= e.electionTimeout && !r.anyPeerHasStatus(statusLeaderExpected) &&
 		r.reachesQuorums() {
 		r.campaign()
 	}
@@ -179,29 +179,29 @@ func (r *Replica) checkLeadership() {
 	if r.reachesQuorums() {
 		e.quorumSeenAt = r.now
 	}
-	if p.next <= r.log.prefix+1 {
+	if p.nextSlot <= r.log.chosenPrefix+1 {
 		e.lastChosenAt = r.now
 	}
-	r.updateBudget()
+	r.updateInflightLimit()
 	timeout := r.config.Election
-	choiceTimeout := timeout + r.expectedChoiceTime()
-	if r.journal.durable < r.journal.sealedLSN || r.anyPeerReports(diskBusy) {
-		choiceTimeout = max(choiceTimeout, diskTimeouts*timeout)
+	choiceTimeout := timeout + r.expectedCommitLatency()
+	if r.journal.durableLSN < r.journal.submittedLSN || r.anyPeerHasStatus(statusDiskBusy) {
+		choiceTimeout = max(choiceTimeout, slowDiskTimeoutFactor*timeout)
 	}
 	r.findStalledPeers()
 	if r.now-e.quorumSeenAt > timeout {
 		r.resignLeadership(NoNode)
 		return
 	}
-	if waited := r.now - max(e.lastChosenAt, e.progressAt); waited > choiceTimeout {
+	if waited := r.now - max(e.lastChosenAt, e.lastProgressAt); waited > choiceTimeout {
 		// Step down, because nothing was chosen in time. The cause may be a backlog of Accept
 		// messages from earlier leaders, which each new leader would make worse. So also raise the
 		// estimate of how long a slot takes, to make this node more patient if it leads again.
-		e.choiceTime = min(waited, diskTimeouts/2*timeout)
+		e.commitLatency = min(waited, slowDiskTimeoutFactor/2*timeout)
 		r.resignLeadership(NoNode)
 		return
 	}
-	if r.log.prefix+1 >= p.firstDropped {
+	if r.log.chosenPrefix+1 >= p.firstOverflowSlot {
 		// The entries reported in phase 1 did not all fit in memory. Those that did fit are now
 		// chosen, so phase 1 must run again for the rest. That needs a higher ballot, because an
 		// acceptor that has voted at a ballot no longer replies to a Prepare at that ballot (B-18).
@@ -209,7 +209,7 @@ func (r *Replica) checkLeadership() {
 		return
 	}
 	r.renewLease()
-	r.prepareNextEra()
+	r.prepareNextConfig()
 }
 
 // findStalledPeers schedules a retransmission to each peer that had unacknowledged slots at the
@@ -219,39 +219,39 @@ func (r *Replica) findStalledPeers() {
 	p, e := &r.proposer, &r.elector
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
 		switch {
-		case p.match[n] != e.matchAtHeartbeat[n]:
-			e.retries[n] = retryTimer{}
-			if e.matchAtHeartbeat[n] <= p.chosen && p.match[n] > p.chosen {
+		case p.ackedEnd[n] != e.ackedEndAtHeartbeat[n]:
+			e.retryTimers[n] = retryTimer{}
+			if e.ackedEndAtHeartbeat[n] <= p.firstUnchosen && p.ackedEnd[n] > p.firstUnchosen {
 				// Another peer has accepted the first undecided slot. That counts as progress,
 				// since the rest of the quorum may just be slower.
-				e.progressAt = r.now
+				e.lastProgressAt = r.now
 			}
-		case p.match[n] < e.nextAtHeartbeat:
+		case p.ackedEnd[n] < e.nextSlotAtHeartbeat:
 			// When a peer first stalls on a busy link, the original Accept may still be queued. In
 			// that case only start the retry timer, which allows for the queue.
-			queued := e.retries[n].backoff == 0 && r.links[n].queued > 0
-			if r.retryDue(&e.retries[n], n, 0) && !queued {
-				e.resendTo = e.resendTo.With(n)
+			queued := e.retryTimers[n].backoff == 0 && r.links[n].queuedBytes > 0
+			if r.retryDue(&e.retryTimers[n], n, 0) && !queued {
+				e.resendTargets = e.resendTargets.With(n)
 			}
 		}
-		e.matchAtHeartbeat[n] = p.match[n]
+		e.ackedEndAtHeartbeat[n] = p.ackedEnd[n]
 	}
-	e.nextAtHeartbeat = p.next
+	e.nextSlotAtHeartbeat = p.nextSlot
 }
 
-// expectedChoiceTime returns how long a healthy cluster may take to choose the next slot. It allows
-// twice the recently measured time, plus twice the time that the links need to transfer the
+// expectedCommitLatency returns how long a healthy cluster may take to choose the next slot. It
+// allows twice the recently measured time, plus twice the time that the links need to transfer the
 // undecided entries.
-func (r *Replica) expectedChoiceTime() Time {
-	t := 2 * r.elector.choiceTime
-	if r.bottleneck != NoNode {
-		t += 2 * r.links[r.bottleneck].transferTime(r.log.openBytes)
+func (r *Replica) expectedCommitLatency() Time {
+	t := 2 * r.elector.commitLatency
+	if r.bottleneckPeer != NoNode {
+		t += 2 * r.links[r.bottleneckPeer].transferTime(r.log.unreleasedBytes)
 	}
 	return t
 }
 
 // noteChosen records that a slot was chosen, and updates the estimate of how long that takes.
 func (e *elector) noteChosen(now Time) {
-	e.choiceTime = max(e.choiceTime/4*3, now-e.lastChosenAt)
+	e.commitLatency = max(e.commitLatency/4*3, now-e.lastChosenAt)
 	e.lastChosenAt = now
 }

@@ -27,28 +27,28 @@ import (
 // Excerpts may be concatenated. Each resume event starts a new replica.
 type Excerpt struct {
 	Transcript
-	last Entry // the most recently proposed entry
+	lastProposed Entry // the most recently proposed entry
 	// The position of the last propose event's body. Further entries are appended to that event
 	// until another event follows it.
-	proposeFrom, proposeTo int
+	proposeEventStart, proposeEventEnd int
 }
 
 // Take returns the bytes recorded since the previous call. They are valid until the next event is
 // recorded.
 func (x *Excerpt) Take() []byte {
 	b := x.Transcript
-	x.Transcript, x.proposeTo = b[:0], 0
+	x.Transcript, x.proposeEventEnd = b[:0], 0
 	return b
 }
 
 // Resume records the current state of r, which must have been started. Call it before recording any
 // input. epoch is the wall-clock time of the replica's time 0, in microseconds since 1970.
 func (x *Excerpt) Resume(r *Replica, epoch int64) {
-	at := x.beginEvent(eventResume)
-	x.Transcript = appendWords(x.Transcript, 0, uint64(epoch))
+	at := x.beginEvent(eventStateDump)
+	x.Transcript = appendUint64s(x.Transcript, 0, uint64(epoch))
 	x.Open(&r.config)
 	m := stateCodec{buf: x.Transcript}
-	m.replica(r)
+	m.codeReplica(r)
 	x.Transcript = m.buf
 	byteOrder.PutUint64(m.buf[at:], digestBytes(m.buf[at+8:]))
 	x.endEvent(at)
@@ -56,7 +56,7 @@ func (x *Excerpt) Resume(r *Replica, epoch int64) {
 
 // Step records a received message.
 func (x *Excerpt) Step(now Time, m *Message) {
-	at, head := x.beginEvent(eventBareStep), *m
+	at, head := x.beginEvent(eventStepNoPayload), *m
 	head.Entries = nil
 	b := AppendMessage(byteOrder.AppendUint64(x.Transcript, uint64(now)), &head)
 	x.Transcript = appendEntryHeaders(b, m.Entries)
@@ -65,18 +65,18 @@ func (x *Excerpt) Step(now Time, m *Message) {
 
 // Propose records a call to Propose, whether or not the command was taken.
 func (x *Excerpt) Propose(e *Entry) {
-	if x.proposeTo == 0 || x.proposeTo != len(x.Transcript) {
-		x.proposeFrom, x.last = x.beginEvent(eventBarePropose), Entry{}
+	if x.proposeEventEnd == 0 || x.proposeEventEnd != len(x.Transcript) {
+		x.proposeEventStart, x.lastProposed = x.beginEvent(eventProposeNoPayload), Entry{}
 	}
-	x.Transcript = appendEntryHeader(x.Transcript, e, &x.last)
-	x.proposeTo = len(x.Transcript)
-	x.endEvent(x.proposeFrom)
+	x.Transcript = appendEntryHeader(x.Transcript, e, &x.lastProposed)
+	x.proposeEventEnd = len(x.Transcript)
+	x.endEvent(x.proposeEventStart)
 }
 
 // Supplied records a call to [Replica.Supplied]: the entries that were read from disk for a peer,
 // and the message that the replica built from them. made is nil if it built no message.
 func (x *Excerpt) Supplied(s *Supply, entries []Entry, made *Message) {
-	at, digest := x.beginEvent(eventBareSupplied), uint64(0)
+	at, digest := x.beginEvent(eventCatchupNoPayload), uint64(0)
 	if made != nil {
 		digest = made.digest(0)
 	}
@@ -86,7 +86,7 @@ func (x *Excerpt) Supplied(s *Supply, entries []Entry, made *Message) {
 }
 
 // Drain records a digest of the output of a Drain.
-func (x *Excerpt) Drain(o *Output) { x.appendNumberEvent(eventCheckedDrain, o.digest()) }
+func (x *Excerpt) Drain(o *Output) { x.appendUint64Event(eventOutputDigest, o.digest()) }
 
 func appendEntryHeaders(dst []byte, entries []Entry) []byte {
 	var last Entry
@@ -111,19 +111,19 @@ func appendEntryHeader(dst []byte, e, last *Entry) []byte {
 	return dst
 }
 
-// entryHeader decodes an entry that appendEntryHeader encoded without its payload. It gives a
+// decodeEntryHeader decodes an entry that appendEntryHeader encoded without its payload. It gives a
 // command a payload of the original length, filled with zeros.
-func (m *stateCodec) entryHeader(e *Entry) {
-	p, head := m.player, m.word(0)
+func (m *stateCodec) decodeEntryHeader(e *Entry) {
+	p, head := m.decodingPlayer, m.codeUvarint(0)
 	*e = Entry{Kind: Value, Client: m.lastEntry.Client, Seq: m.lastEntry.Seq + 1}
 	if head&1 != 0 {
-		codeInts(m, &e.Kind)
-		codeInts(m, &e.Client, &e.Seq)
+		codeVarints(m, &e.Kind)
+		codeVarints(m, &e.Client, &e.Seq)
 	}
 	m.lastEntry = *e
 	switch size := head >> 1; {
 	case e.Kind != Configure:
-		e.Data = p.zeros[:min(size, uint64(len(p.zeros)))] // an oversized command stays oversized
+		e.Data = p.zeroPayload[:min(size, uint64(len(p.zeroPayload)))] // oversized stays oversized
 	case size <= uint64(len(m.buf)):
 		e.Data, m.buf = m.buf[:size], m.buf[size:]
 	default:
@@ -142,29 +142,29 @@ type Comparison struct {
 }
 
 // Comparison returns the result of comparing the decisions replayed so far.
-func (p *Player) Comparison() Comparison { return p.comparison }
+func (p *Player) Comparison() Comparison { return p.outputComparison }
 
-var errImage = errors.New("paxos: transcript: the image of the replica is damaged")
+var errCorruptStateDump = errors.New("paxos: transcript: the image of the replica is damaged")
 
-func (p *Player) playResume(b []byte) error {
+func (p *Player) resumeFromStateDump(b []byte) error {
 	const fixed = 8 + 8 + eventHeaderBytes
 	if len(b) < fixed || byteOrder.Uint64(b) != digestBytes(b[8:]) {
-		return errImage
+		return errCorruptStateDump
 	}
 	end := fixed + uint64(byteOrder.Uint32(b[fixed-4:]))
 	if end > uint64(len(b)) {
-		return errImage
+		return errCorruptStateDump
 	}
 	kind := b[fixed-eventHeaderBytes]
 	if err := p.playOpen(kind, b[fixed:end]); err != nil {
 		return err
 	}
-	p.comparison.Images++
-	p.comparison.Epoch = int64(byteOrder.Uint64(b[8:]))
-	p.zeros = reuseSlice(p.zeros, p.replica.log.limits.maxPayload()+1)
-	m := stateCodec{buf: b[end:], player: p, oldFormat: kind != eventOpen6}
-	if m.replica(p.replica); m.invalid || len(m.buf) > 0 {
-		return errImage
+	p.outputComparison.Images++
+	p.outputComparison.Epoch = int64(byteOrder.Uint64(b[8:]))
+	p.zeroPayload = reuseSlice(p.zeroPayload, p.replica.log.limits.maxPayload()+1)
+	m := stateCodec{buf: b[end:], decodingPlayer: p, beforeVersion6: kind != eventOpenV6}
+	if m.codeReplica(p.replica); m.invalid || len(m.buf) > 0 {
+		return errCorruptStateDump
 	}
 	p.now = p.replica.now
 	return nil
@@ -173,54 +173,54 @@ func (p *Player) playResume(b []byte) error {
 // decodeEntryHeaders decodes all of b as the entries of one message, recorded without their
 // payloads.
 func (p *Player) decodeEntryHeaders(b []byte) ([]Entry, error) {
-	m, n := stateCodec{buf: b, player: p}, 0
-	for ; len(m.buf) > 0 && n < len(p.arena); n++ {
-		m.entryHeader(&p.arena[n])
+	m, n := stateCodec{buf: b, decodingPlayer: p}, 0
+	for ; len(m.buf) > 0 && n < len(p.entryBuffer); n++ {
+		m.decodeEntryHeader(&p.entryBuffer[n])
 	}
 	if m.invalid || len(m.buf) > 0 {
-		return nil, errEventBody
+		return nil, errMalformedEvent
 	}
-	return p.arena[:n], nil
+	return p.entryBuffer[:n], nil
 }
 
-func (p *Player) playBarePropose(b []byte) error {
-	for m := (stateCodec{buf: b, player: p}); len(m.buf) > 0; {
-		if m.entryHeader(&p.arena[0]); m.invalid {
-			return errEventBody
+func (p *Player) playProposeHeaders(b []byte) error {
+	for m := (stateCodec{buf: b, decodingPlayer: p}); len(m.buf) > 0; {
+		if m.decodeEntryHeader(&p.entryBuffer[0]); m.invalid {
+			return errMalformedEvent
 		}
-		p.replica.Propose(&p.arena[0])
+		p.replica.Propose(&p.entryBuffer[0])
 	}
 	return nil
 }
 
-func (p *Player) playBareSupplied(b []byte) error {
-	if len(b) < 8+supplyBytes {
-		return errEventBody
+func (p *Player) playCatchupHeaders(b []byte) error {
+	if len(b) < 8+catchupRequestBytes {
+		return errMalformedEvent
 	}
-	entries, err := p.decodeEntryHeaders(b[8+supplyBytes:])
+	entries, err := p.decodeEntryHeaders(b[8+catchupRequestBytes:])
 	if err != nil {
 		return err
 	}
 	var m Message
-	s, digest := decodeSupply(b[8:]), uint64(0)
+	s, digest := decodeCatchupRequest(b[8:]), uint64(0)
 	if p.replica.Supplied(&s, entries, &m) {
 		digest = m.digest(0)
 	}
-	p.compareDigests(digest, byteOrder.Uint64(b))
+	p.compareOutputDigests(digest, byteOrder.Uint64(b))
 	return nil
 }
 
-func (p *Player) compareDigests(played, recorded uint64) {
-	c := &p.comparison
+func (p *Player) compareOutputDigests(played, recorded uint64) {
+	c := &p.outputComparison
 	c.Decisions++
 	if played != recorded {
 		if c.Different++; c.First == 0 {
-			c.First = p.events + 1
+			c.First = p.eventsPlayed + 1
 		}
-		if p.isForeign {
-			p.foreign.Different++
+		if p.fromOtherVersion {
+			p.otherVersionStats.Different++
 		}
 	}
 	p.buf = byteOrder.AppendUint64(p.buf[:0], played)
-	p.updateHash()
+	p.updateOutputHash()
 }

@@ -11,7 +11,7 @@ import (
 
 func imageOf(r *Replica) []byte {
 	var m stateCodec
-	m.replica(r)
+	m.codeReplica(r)
 	return m.buf
 }
 
@@ -34,12 +34,12 @@ func excerpts(t *testing.T, script []byte, events int, each func([]byte, *Replic
 		_, err := p.Play(event)
 		require.NoError(t, err)
 		switch body := event[eventHeaderBytes:]; event[0] {
-		case eventStep, eventDrain:
+		case eventStep, eventDrainOutput:
 		case eventPropose:
-			x.Propose(&p.arena[0])
-		case eventSupplied:
-			s, made := decodeSupply(body), new(Message)
-			entries, _, _ := decodeEntries(body[supplyBytes:], p.arena)
+			x.Propose(&p.entryBuffer[0])
+		case eventCatchupEntries:
+			s, made := decodeCatchupRequest(body), new(Message)
+			entries, _, _ := decodeEntries(body[catchupRequestBytes:], p.entryBuffer)
 			if !p.replica.Supplied(&s, entries, made) {
 				made = nil
 			}
@@ -113,14 +113,14 @@ func TestReplicaRecordingsInEarlierFormatsStillReplay(t *testing.T) {
 		require.Positive(t, p.Comparison().Decisions)
 		require.Zero(t, p.Comparison().Different)
 		require.Zero(t, p.Foreign().Abandoned)
-		require.Equal(t, version == "5", p.Replica().acceptor.lostVotes != nil)
+		require.Equal(t, version == "5", p.Replica().acceptor.unreadableVotes != nil)
 	}
 }
 
 func TestStateDumpCoversEveryReplicaField(t *testing.T) {
 	eachFieldChanges(t, imageOf,
-		".memory.pending.count", ".memory.log.mask", // derived from other fields
-		".memory.log.arena", ".memory.log.entries.Data", ".memory.proposer.adopted.entries.Data")
+		".proposals.count", ".log.slotMask", // derived from other fields
+		".log.payloadChunk", ".log.entries.Data", ".proposer.adoptedEntries.entries.Data")
 }
 
 func TestReplicaRecordingOmitsPayloadsAndReplayDetectsMissingInput(t *testing.T) {
@@ -146,7 +146,7 @@ func TestReplicaRecordingOmitsPayloadsAndReplayDetectsMissingInput(t *testing.T)
 
 	b[200]++
 	_, err = NewPlayer(1 << 20).Play(b)
-	require.ErrorIs(t, err, errImage)
+	require.ErrorIs(t, err, errCorruptStateDump)
 
 	require.Zero(t, testing.AllocsPerRun(10, func() {
 		x.Resume(s.r, 7)
@@ -179,7 +179,7 @@ func TestReplayOfACorruptStateDumpNeitherCrashesNorHangs(t *testing.T) {
 			byteOrder.PutUint32(wrong[1:], uint32(len(wrong)-eventHeaderBytes))
 			byteOrder.PutUint64(wrong[eventHeaderBytes:], digestBytes(wrong[eventHeaderBytes+8:]))
 			if _, err := NewPlayer(1 << 20).Play(append(wrong, b[end:]...)); err != nil {
-				require.ErrorIs(t, err, errImage)
+				require.ErrorIs(t, err, errCorruptStateDump)
 				refused++
 			}
 			at += size

@@ -26,17 +26,17 @@ type Genesis struct {
 }
 
 const (
-	maxNameBytes    = 64
-	maxGenesisBytes = 1 + maxNameBytes + MaxNodes*16 + 2 + 5*8
-	maxFormatBytes  = 1 + 2 + 16 + maxGenesisBytes
+	maxClusterNameBytes  = 64
+	maxGenesisBytes      = 1 + maxClusterNameBytes + MaxNodes*16 + 2 + 5*8
+	maxNodeIdentityBytes = 1 + 2 + 16 + maxGenesisBytes
 )
 
 var (
-	errName            = errors.New("paxos: genesis: Name is longer than 64 bytes")
-	errGenesisEncoding = errors.New("paxos: genesis: truncated encoding or oversized field")
-	errWitnesses       = errors.New("paxos: genesis: at most one witness is allowed, " +
+	errClusterNameTooLong   = errors.New("paxos: genesis: Name is longer than 64 bytes")
+	errGenesisEncoding      = errors.New("paxos: genesis: truncated encoding or oversized field")
+	errInvalidWitnessConfig = errors.New("paxos: genesis: at most one witness is allowed, " +
 		"and with a witness both quorum sizes must be 2")
-	errSharedDisk = errors.New("paxos: genesis: two founders have the same disk ID")
+	errDuplicateDiskID = errors.New("paxos: genesis: two founders have the same disk ID")
 )
 
 // Members returns the cluster's initial voters and quorum sizes. Each voter has incarnation 1.
@@ -49,7 +49,7 @@ func (g *Genesis) Members() (Members, error) {
 		}
 		for j := range i {
 			if g.Founders[j] == g.Founders[i] {
-				return Members{}, errSharedDisk
+				return Members{}, errDuplicateDiskID
 			}
 		}
 		all[n] = Member{Node: NodeID(i), Life: 1, Disk: g.Founders[i]}
@@ -70,15 +70,15 @@ func (g *Genesis) ID() ClusterID {
 }
 
 func (g *Genesis) check() error {
-	if len(g.Name) > maxNameBytes {
-		return errName
+	if len(g.Name) > maxClusterNameBytes {
+		return errClusterNameTooLong
 	}
 	if err := g.Limits.check(); err != nil {
 		return err
 	}
 	m, err := g.Members()
 	if err == nil && !m.validWitnesses() {
-		return errWitnesses
+		return errInvalidWitnessConfig
 	}
 	return err
 }
@@ -110,7 +110,7 @@ func DecodeGenesis(b []byte, g *Genesis) (int, error) {
 	}
 	name := int(b[0])
 	n := 1 + name + MaxNodes*16 + 2 + 5*8
-	if name > maxNameBytes || len(b) < n {
+	if name > maxClusterNameBytes || len(b) < n {
 		return 0, errGenesisEncoding
 	}
 	*g = Genesis{Name: string(b[1 : 1+name])}

@@ -151,9 +151,9 @@ func (w *network) describe() string {
 		s += fmt.Sprintf("\n  node %d %v ballot %x promised %x prefix %d executed %d "+
 			"next %d refill %d match %v "+
 			"catchup %d..%d unanswered %d lsn %d/%d",
-			nd.id, r.Role(), r.Ballot(), r.Promised(), r.Prefix(), nd.executed, r.proposer.next,
-			r.reproposeTo, r.proposer.match[:len(w.nodes)], r.catchup.peer,
-			r.catchup.peerPrefix, r.catchup.unansweredFetches, r.Durable(), r.Written())
+			nd.id, r.Role(), r.Ballot(), r.Promised(), r.Prefix(), nd.executed, r.proposer.nextSlot,
+			r.lastSlotToRepropose, r.proposer.ackedEnd[:len(w.nodes)], r.catchup.peerAhead,
+			r.catchup.peerChosenPrefix, r.catchup.unansweredFetches, r.Durable(), r.Written())
 	}
 	return s
 }

@@ -118,7 +118,7 @@ func (w *network) supply(nd *node, s *Supply) {
 	if w.record {
 		nd.script.Supplied(s, entries)
 		nd.hash.buf = AppendMessage(nd.hash.buf[:0], &m)
-		nd.hash.updateHash()
+		nd.hash.updateOutputHash()
 	}
 	w.post(&m)
 }

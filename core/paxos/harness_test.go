@@ -204,15 +204,15 @@ func (w *network) replay(nd *node, rec *Record) {
 // drain calls Drain on a node and carries out the output, as a real server would.
 func (w *network) drain(nd *node) {
 	for {
-		w.must(nd.r.workPending || !nd.r.hasWork(),
-			"node %d has work, but workPending is not set", nd.id)
+		w.must(nd.r.slowPathPending || !nd.r.hasSlowPathWork(),
+			"node %d has work, but slowPathPending is not set", nd.id)
 		w.reportLinks(nd)
 		nd.out = nd.r.Drain()
 		o := nd.out
 		if w.record {
 			nd.script.Drain()
 			nd.hash.buf = o.AppendTo(nd.hash.buf[:0])
-			nd.hash.updateHash()
+			nd.hash.updateOutputHash()
 		}
 		for i := range o.Send {
 			w.post(&o.Send[i])
@@ -287,7 +287,7 @@ func (w *network) post(m *Message) {
 		if w.rng.Intn(100) >= w.loss {
 			at := w.crossed(m, len(b)) + w.after(w.spread)
 			if w.fifo {
-				last := &w.last[m.From][m.To][boolToWord(m.isControl())]
+				last := &w.last[m.From][m.To][boolToUint64(m.isControl())]
 				at = max(at, *last+1)
 				*last = at
 			}

@@ -8,47 +8,47 @@ package paxos
 
 // A peerStatus is the sender's view of the cluster, which a heartbeat carries in Message.Round:
 //
-//	bit  0       followsLeader: the sender is the leader, or hears the leader directly
-//	bit  1       leaderExpected: the sender or a peer that it hears has a leader, or the sender
+//	bit  0       statusHasLeader: the sender is the leader, or hears the leader directly
+//	bit  1       statusLeaderExpected: the sender or a peer that it hears has a leader, or it
 //	             is a candidate that is making progress, or its promise is in flight
-//	bit  2       takeOver: the sender has stepped down, and the recipient should campaign
-//	bit  3       diskBusy: the sender has records that are not durable yet
+//	bit  2       statusCampaignNow: the sender has stepped down, and the recipient should campaign
+//	bit  3       statusDiskBusy: the sender has records that are not durable yet
 //	bits 16..31  the nodes that the sender hears
 type peerStatus uint64
 
 const (
-	followsLeader peerStatus = 1 << iota
-	leaderExpected
-	takeOver
-	diskBusy
+	statusHasLeader peerStatus = 1 << iota
+	statusLeaderExpected
+	statusCampaignNow
+	statusDiskBusy
 )
 
-const hearsShift = 16
+const heardNodesBitOffset = 16
 
-func (p peerStatus) hears() NodeSet { return NodeSet(p >> hearsShift) }
+func (p peerStatus) heardNodes() NodeSet { return NodeSet(p >> heardNodesBitOffset) }
 
-// A peer holds the information gathered from another node's messages.
-type peer struct {
-	heardAt     Time // when its last message arrived
-	incarnation Life
-	known       bool       // it has been heard since Start
-	status      peerStatus // the status in its last heartbeat
-	prefix      Slot       // the highest chosen prefix that it has sent
-	claim       roundClaim
+// A peerState holds the information gathered from another node's messages.
+type peerState struct {
+	heardAt      Time // when its last message arrived
+	incarnation  Life
+	everHeard    bool       // it has been heard since Start
+	status       peerStatus // the status in its last heartbeat
+	chosenPrefix Slot       // the highest chosen prefix that it has sent
+	ballotJump   ballotJump
 
-	heartbeatPrefix Slot // the highest chosen prefix in its heartbeats; see eraTransition
+	chosenInHeartbeat Slot // the highest chosen prefix in its heartbeats; see configTransition
 }
 
-// noteHeard records that a message has arrived from m's sender. If the sender has a new
+// notePeerContact records that a message has arrived from m's sender. If the sender has a new
 // incarnation, the information about the old one is discarded.
-func (r *Replica) noteHeard(m *Message) {
+func (r *Replica) notePeerContact(m *Message) {
 	p := &r.elector.peers[m.From]
 	if p.incarnation != m.Life {
-		*p = peer{incarnation: m.Life}
+		*p = peerState{incarnation: m.Life}
 	}
-	p.heardAt, p.known = r.now, true
-	if m.Chosen > p.prefix {
-		p.prefix = m.Chosen
+	p.heardAt, p.everHeard = r.now, true
+	if m.Chosen > p.chosenPrefix {
+		p.chosenPrefix = m.Chosen
 		if r.role == Leader {
 			// A peer that is catching up counts as progress, because the undecided slots may be
 			// waiting for its vote.
@@ -60,10 +60,10 @@ func (r *Replica) noteHeard(m *Message) {
 // heartbeatTTL is how long a heartbeat counts as proof that its sender is reachable.
 func (r *Replica) heartbeatTTL() Time { return r.config.Election / 4 * 3 }
 
-// heardWithin returns the voting peers from which a message arrived within the given time.
-func (r *Replica) heardWithin(within Time) (set NodeSet) {
+// peersHeardWithin returns the voting peers from which a message arrived within the given time.
+func (r *Replica) peersHeardWithin(within Time) (set NodeSet) {
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
-		if p := &r.elector.peers[n]; p.known && r.now-p.heardAt < within {
+		if p := &r.elector.peers[n]; p.everHeard && r.now-p.heardAt < within {
 			set = set.With(n)
 		}
 	}
@@ -74,23 +74,25 @@ func (r *Replica) heardWithin(within Time) (set NodeSet) {
 // accept quorum, in the configuration of every undecided slot. With fewer peers, it might win an
 // election but be unable to get anything chosen.
 //
-// It must use the same time limit as anyPeerReports. When a node is partitioned, its peers' last
+// It must use the same time limit as anyPeerHasStatus. When a node is partitioned, its peers' last
 // heartbeats, which report a leader, expire after that time. If the peers counted as reachable for
 // any longer, the node could start a needless election in between (B-23).
-func (r *Replica) reachesQuorums() bool { return r.formsQuorums(r.heardWithin(r.heartbeatTTL())) }
+func (r *Replica) reachesQuorums() bool {
+	return r.formsQuorums(r.peersHeardWithin(r.heartbeatTTL()))
+}
 
 // formsQuorums reports whether this node and the nodes in hears form a prepare quorum and an accept
 // quorum in the configuration of every undecided slot. A peer counts only if it also hears this
 // node.
 func (r *Replica) formsQuorums(hears NodeSet) bool {
-	list := r.eras.governingFrom(r.log.prefix + 1)
+	list := r.memberships.fromSlot(r.log.chosenPrefix + 1)
 	for i := range list {
 		m := &list[i].Members
 		n := 0
 		for v := m.voters.Next(0); v != NoNode; v = m.voters.Next(v + 1) {
 			p := &r.elector.peers[v]
 			mutual := hears.Has(v) && m.Names(v, p.incarnation) &&
-				p.status.hears().Has(r.config.Node)
+				p.status.heardNodes().Has(r.config.Node)
 			if mutual || v == r.config.Node && m.Names(v, r.incarnation) {
 				n++
 			}
@@ -102,25 +104,25 @@ func (r *Replica) formsQuorums(hears NodeSet) bool {
 	return true
 }
 
-// status returns the status to send in this node's heartbeats.
-func (r *Replica) status() peerStatus {
+// heartbeatStatus returns the status to send in this node's heartbeats.
+func (r *Replica) heartbeatStatus() peerStatus {
 	e := &r.elector
-	p := peerStatus(r.heardWithin(r.config.Election)) << hearsShift
-	if r.journal.durable < r.journal.sealedLSN {
-		p |= diskBusy
+	p := peerStatus(r.peersHeardWithin(r.config.Election)) << heardNodesBitOffset
+	if r.journal.durableLSN < r.journal.submittedLSN {
+		p |= statusDiskBusy
 	}
 	if r.role == Leader || e.leader != NoNode && r.now-e.leaderHeardAt < r.heartbeatTTL() {
-		return p | followsLeader | leaderExpected
+		return p | statusHasLeader | statusLeaderExpected
 	}
-	if r.anyPeerReports(followsLeader) || r.makesProgress() || r.promiseInFlight() {
-		p |= leaderExpected
+	if r.anyPeerHasStatus(statusHasLeader) || r.campaignIsAdvancing() || r.promiseInFlight() {
+		p |= statusLeaderExpected
 	}
 	return p
 }
 
-// anyPeerReports reports whether the last heartbeat of any reachable peer has one of these flags.
-func (r *Replica) anyPeerReports(flags peerStatus) bool {
-	hears := r.heardWithin(r.heartbeatTTL())
+// anyPeerHasStatus reports whether the last heartbeat of any reachable peer has one of these flags.
+func (r *Replica) anyPeerHasStatus(flags peerStatus) bool {
+	hears := r.peersHeardWithin(r.heartbeatTTL())
 	for n := hears.Next(0); n != NoNode; n = hears.Next(n + 1) {
 		if r.elector.peers[n].status&flags != 0 {
 			return true
@@ -136,8 +138,8 @@ func (r *Replica) onHeartbeat(m *Message) {
 	e := &r.elector
 	flags := peerStatus(m.Round)
 	from := &e.peers[m.From]
-	from.status, from.heartbeatPrefix = flags, max(from.heartbeatPrefix, m.Chosen)
-	if m.From == e.leader && flags&followsLeader == 0 {
+	from.status, from.chosenInHeartbeat = flags, max(from.chosenInHeartbeat, m.Chosen)
+	if m.From == e.leader && flags&statusHasLeader == 0 {
 		e.leader = NoNode // the leader has stepped down
 		e.heartbeatPending = true
 	}
@@ -145,14 +147,14 @@ func (r *Replica) onHeartbeat(m *Message) {
 	// chosen up to m.Chosen. A follower's heartbeat just shows that there may be entries to fetch
 	// (B-28).
 	if m.Ballot.Node() != m.From || m.Ballot.Life() != m.Life || m.Ballot == 0 {
-		if m.Chosen > r.log.prefix {
+		if m.Chosen > r.log.chosenPrefix {
 			r.scheduleFetch(m.From, m.Chosen, r.config.Beat)
 		}
 		return
 	}
-	if !r.voter { // a learner follows any leader, since its old promises no longer matter
-		e.leader, e.leaderBallot, e.leaderHeardAt, e.lastContact = m.From, m.Ballot, r.now, r.now
-		r.followPrefix(m)
+	if !r.isVoter { // a learner follows any leader, since its old promises no longer matter
+		e.leader, e.leaderBallot, e.leaderHeardAt, e.timerResetAt = m.From, m.Ballot, r.now, r.now
+		r.followChosenPrefix(m)
 		return
 	}
 	if r.acceptor.promised <= m.Ballot && m.Ballot < e.leaderBallot && !r.journal.full() {
@@ -169,11 +171,11 @@ func (r *Replica) onHeartbeat(m *Message) {
 	if r.elector.heardLeader(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
-	if r.acceptor.highestVoted == m.Ballot && r.acceptor.voteRun.Hi > m.Chosen+1 {
+	if r.acceptor.votedBallot == m.Ballot && r.acceptor.votedSpan.Hi > m.Chosen+1 {
 		r.scheduleAck(m)
 	}
-	r.followPrefix(m)
-	if flags&takeOver != 0 && r.voter {
+	r.followChosenPrefix(m)
+	if flags&statusCampaignNow != 0 && r.isVoter {
 		r.releaseLease(m.Ballot)
 		// This node has just released the old leader's lease. Campaign still refuses if the node
 		// has granted a lease to a third node. That can happen if the sender was elected by an
@@ -182,11 +184,11 @@ func (r *Replica) onHeartbeat(m *Message) {
 	}
 }
 
-// heardNodes returns all nodes heard within an election timeout, including learners. Learners need
-// this node's heartbeats to find out who the leader is.
-func (r *Replica) heardNodes() (set NodeSet) {
+// recentlyHeardNodes returns all nodes heard within an election timeout, including learners.
+// Learners need this node's heartbeats to find out who the leader is.
+func (r *Replica) recentlyHeardNodes() (set NodeSet) {
 	for n := range r.elector.peers {
-		if p := &r.elector.peers[n]; p.known && r.now-p.heardAt < r.config.Election {
+		if p := &r.elector.peers[n]; p.everHeard && r.now-p.heardAt < r.config.Election {
 			set = set.With(NodeID(n))
 		}
 	}
@@ -198,17 +200,17 @@ func (r *Replica) heardNodes() (set NodeSet) {
 func (r *Replica) sendHeartbeats() {
 	e := &r.elector
 	e.heartbeatPending = false
-	m := Message{Kind: Beat, Chosen: r.heartbeatPrefix(), Round: uint64(r.status())}
+	m := Message{Kind: Beat, Chosen: r.chosenPrefixToReport(), Round: uint64(r.heartbeatStatus())}
 	if r.role == Leader {
 		m.Ballot = r.proposer.ballot
-		r.announcedPrefix = max(r.announcedPrefix, m.Chosen)
+		r.sentChosenPrefix = max(r.sentChosenPrefix, m.Chosen)
 	} else if e.leader != NoNode {
 		m.Ballot = e.leaderBallot
 	}
-	all := (r.peers | r.config.Contacts | r.heardNodes()).Without(r.config.Node)
+	all := (r.peers | r.config.Contacts | r.recentlyHeardNodes()).Without(r.config.Node)
 	for n := all.Next(0); n != NoNode; n = all.Next(n + 1) {
 		m.To = n
-		*r.out.message() = m
+		*r.out.nextMessage() = m
 		r.send()
 	}
 	if e.transferTo != NoNode {
@@ -216,9 +218,9 @@ func (r *Replica) sendHeartbeats() {
 		// down, which the proposer still holds. The current prefix may include slots where another
 		// leader's value was chosen, and the successor would wrongly treat its votes at the old
 		// ballot as chosen there (B-56).
-		m.Ballot, m.Chosen = r.proposer.ballot, min(m.Chosen, r.proposer.prefix)
-		m.To, m.Round = e.transferTo, m.Round|uint64(takeOver)
-		*r.out.message() = m
+		m.Ballot, m.Chosen = r.proposer.ballot, min(m.Chosen, r.proposer.chosenPrefix)
+		m.To, m.Round = e.transferTo, m.Round|uint64(statusCampaignNow)
+		*r.out.nextMessage() = m
 		r.send()
 		e.transferTo = NoNode
 	}

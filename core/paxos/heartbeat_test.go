@@ -101,7 +101,7 @@ func TestSoleNodeThatReachesAQuorumTakesOver(t *testing.T) {
 	}
 }
 
-func TestNodeHasALeaderOnlyWhileItHearsOfOneDirectlyOrViaAPeer(t *testing.T) {
+func TestNodeReportsALeaderOnlyWhileItOrAPeerHearsOne(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 1)
 	lead := w.lead()
 	ends := w.others(lead)
@@ -306,7 +306,7 @@ func TestLeaderWithAStalledDiskDoesNotStopTheCluster(t *testing.T) {
 	idle := w.nodes[w.others(lead)[0]]
 	w.crash(idle) // the quorum now needs the leader's own vote
 	w.propose(lead)
-	w.run(diskTimeouts * 110 * millisecond)
+	w.run(slowDiskTimeoutFactor * 110 * millisecond)
 	require.NotEqual(t, Leader, lead.r.Role(), "a leader that makes no progress steps down")
 	w.start(idle)
 	w.progress(2000 * millisecond)
@@ -344,19 +344,19 @@ func TestOnlyTheSuccessorCampaignsAfterATransfer(t *testing.T) {
 
 // A takeover request is valid only from the owner of the current ballot. A delayed request, or one
 // from another node, is ignored.
-func TestLateTakeoverRequestIsIgnored(t *testing.T) {
+func TestLateLeadershipTransferIsIgnored(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(1, NewBallot(5, 1, 1), 1, 0, "x"))
 	s.persist()
 	for _, b := range []Ballot{NewBallot(4, 1, 2), NewBallot(9, 1, 1), 0} {
-		m := s.heartbeat(2, takeOver)
+		m := s.heartbeat(2, statusCampaignNow)
 		m.Ballot = b
 		s.step(m)
 		s.persist()
 		require.Equal(t, Follower, s.r.Role())
 		require.Zero(t, s.kinds(Prepare))
 	}
-	m := s.heartbeat(1, takeOver)
+	m := s.heartbeat(1, statusCampaignNow)
 	m.Ballot = NewBallot(5, 1, 1)
 	s.step(m)
 	s.persist()

@@ -8,7 +8,7 @@ import (
 
 // A record holds only consecutive slots. If it spanned a gap, it would claim a vote for the missing
 // slot.
-func TestRecordHoldsOnlyConsecutiveSlots(t *testing.T) {
+func TestLogRecordHoldsOnlyConsecutiveSlots(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	b := NewBallot(1, 1, 1)
 	for _, slot := range []Slot{1, 2, 4} {

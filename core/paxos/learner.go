@@ -9,16 +9,16 @@ package paxos
 // That can delay learning, but cannot lead to a wrong result.
 type Learner struct {
 	members     Members
-	log         *ring
-	tallies     []tally
+	log         *logRing
+	tallies     []voteTally
 	chosenSlots []Slot // a ring buffer that holds s if slot s is chosen and its entry is in log
 }
 
-// A tally is the set of acceptors that voted in one slot at one ballot.
-type tally struct {
+// A voteTally is the set of acceptors that voted in one slot at one ballot.
+type voteTally struct {
 	slot   Slot
 	ballot Ballot
-	from   NodeSet
+	voters NodeSet
 }
 
 const talliesPerSlot = 4
@@ -44,7 +44,7 @@ func (l *Learner) Renew(members Members, limits Limits) error {
 	}
 	*l = Learner{
 		members:     members,
-		log:         reuseRing(l.log, &limits),
+		log:         reuseLogRing(l.log, &limits),
 		tallies:     reuseSlice(l.tallies, limits.Window*talliesPerSlot),
 		chosenSlots: reuseSlice(l.chosenSlots, limits.Window),
 	}
@@ -54,14 +54,14 @@ func (l *Learner) Renew(members Members, limits Limits) error {
 }
 
 // Prefix returns the highest slot up to which every slot is known to be chosen (B-29).
-func (l *Learner) Prefix() Slot { return l.log.prefix }
+func (l *Learner) Prefix() Slot { return l.log.chosenPrefix }
 
 // Chosen reports whether the learner knows the entry chosen in slot s, and if so stores it in e.
 // The entry's Data is valid until the next call to Learn. The learner forgets slots that are far
 // below the prefix.
 func (l *Learner) Chosen(s Slot, e *Entry) bool {
-	c := l.log.cell(s)
-	if c == nil || s > l.log.prefix && l.chosenSlots[s&l.log.mask] != s {
+	c := l.log.header(s)
+	if c == nil || s > l.log.chosenPrefix && l.chosenSlots[s&l.log.slotMask] != s {
 		return false
 	}
 	*e = *l.log.entry(s)
@@ -74,58 +74,58 @@ func (l *Learner) Chosen(s Slot, e *Entry) bool {
 func (l *Learner) Learn(m *Message) (prefix Slot) {
 	carries := len(m.Entries) > 0
 	switch {
-	case carries && !l.log.limits.fillsSpan(m), m.Span.Lo == 0, m.Span.Hi < m.Span.Lo:
-		return l.log.prefix
+	case carries && !l.log.limits.validEntriesForSpan(m), m.Span.Lo == 0, m.Span.Hi < m.Span.Lo:
+		return l.log.chosenPrefix
 	case m.Kind == Accepted && m.Ballot != 0 && l.members.Names(m.From, m.Life):
 		l.onAccepted(m, carries)
 	case m.Kind == Chosen && carries:
 		for i := range m.Entries {
-			l.store(m.Span.Lo+Slot(i), Certain, &m.Entries[i])
+			l.storeEntry(m.Span.Lo+Slot(i), Certain, &m.Entries[i])
 		}
 	case m.Kind == Chosen:
 		l.markChosen(m)
 	}
-	l.advancePrefix()
-	return l.log.prefix
+	l.advanceChosenPrefix()
+	return l.log.chosenPrefix
 }
 
 // onAccepted counts the votes in one Accepted message.
 func (l *Learner) onAccepted(m *Message, carries bool) {
 	end := min(m.Span.Hi, l.log.windowEnd())
-	for s := max(m.Span.Lo, l.log.base+1); s < end; s++ {
+	for s := max(m.Span.Lo, l.log.lastReleased+1); s < end; s++ {
 		if carries {
-			l.store(s, m.Ballot, &m.Entries[s-m.Span.Lo])
+			l.storeEntry(s, m.Ballot, &m.Entries[s-m.Span.Lo])
 		}
 		if l.countVote(s, m.Ballot, m.From) < l.members.Accept() {
 			continue
 		}
 		// A quorum has voted at this ballot. Any entry accepted at this ballot or a higher one is
 		// the chosen value, but an entry from a lower ballot may not be.
-		if c := l.log.cell(s); c != nil && c.ballot >= m.Ballot {
-			l.chosenSlots[s&l.log.mask] = s
+		if c := l.log.header(s); c != nil && c.ballot >= m.Ballot {
+			l.chosenSlots[s&l.log.slotMask] = s
 		}
 	}
 }
 
-// store saves e for slot s unless the slot has an entry with an equal or higher ballot. If b is
-// Certain, it also marks the slot as chosen.
-func (l *Learner) store(s Slot, b Ballot, e *Entry) {
+// storeEntry saves e for slot s unless the slot has an entry with an equal or higher ballot. If b
+// is Certain, it also marks the slot as chosen.
+func (l *Learner) storeEntry(s Slot, b Ballot, e *Entry) {
 	if !l.log.inWindow(s) {
 		return
 	}
-	if c := l.log.cell(s); c == nil || c.ballot < b {
+	if c := l.log.header(s); c == nil || c.ballot < b {
 		if !l.log.put(s, b, 0, e) {
 			return
 		}
 	}
 	if b == Certain {
-		l.chosenSlots[s&l.log.mask] = s
+		l.chosenSlots[s&l.log.slotMask] = s
 	}
 }
 
 // countVote adds a vote and returns how many acceptors have voted in slot s at ballot b.
 func (l *Learner) countVote(s Slot, b Ballot, from NodeID) int {
-	i := int(s&l.log.mask) * talliesPerSlot
+	i := int(s&l.log.slotMask) * talliesPerSlot
 	row := l.tallies[i : i+talliesPerSlot]
 	low := &row[0]
 	for j := range row {
@@ -133,11 +133,11 @@ func (l *Learner) countVote(s Slot, b Ballot, from NodeID) int {
 		// Votes at different ballots must not be added together, because a value is chosen only
 		// when a quorum accepts it at one ballot (B-20).
 		if t.slot == s && t.ballot == b {
-			t.from = t.from.With(from)
-			return t.from.Len()
+			t.voters = t.voters.With(from)
+			return t.voters.Len()
 		}
 		if t.slot != s {
-			*t = tally{}
+			*t = voteTally{}
 		}
 		if t.ballot < low.ballot {
 			low = t
@@ -146,7 +146,7 @@ func (l *Learner) countVote(s Slot, b Ballot, from NodeID) int {
 	if low.ballot > b {
 		return 0
 	}
-	*low = tally{slot: s, ballot: b, from: NodeSet(0).With(from)}
+	*low = voteTally{slot: s, ballot: b, voters: NodeSet(0).With(from)}
 	return 1
 }
 
@@ -154,17 +154,17 @@ func (l *Learner) countVote(s Slot, b Ballot, from NodeID) int {
 // An entry from another ballot may differ from the chosen one (B-28).
 func (l *Learner) markChosen(m *Message) {
 	end := min(m.Span.Hi, l.log.windowEnd())
-	for s := max(m.Span.Lo, l.log.base+1); s < end; s++ {
-		if c := l.log.cell(s); c != nil && c.ballot == m.Ballot {
-			l.chosenSlots[s&l.log.mask] = s
+	for s := max(m.Span.Lo, l.log.lastReleased+1); s < end; s++ {
+		if c := l.log.header(s); c != nil && c.ballot == m.Ballot {
+			l.chosenSlots[s&l.log.slotMask] = s
 		}
 	}
 }
 
-// advancePrefix moves the chosen prefix over the consecutive slots that are marked as chosen.
-func (l *Learner) advancePrefix() {
-	for s := l.log.prefix + 1; l.chosenSlots[s&l.log.mask] == s; s++ {
-		l.log.prefix = s
+// advanceChosenPrefix moves the chosen prefix over the consecutive slots that are marked as chosen.
+func (l *Learner) advanceChosenPrefix() {
+	for s := l.log.chosenPrefix + 1; l.chosenSlots[s&l.log.slotMask] == s; s++ {
+		l.log.chosenPrefix = s
 	}
-	l.log.release(l.log.prefix)
+	l.log.releaseThrough(l.log.chosenPrefix)
 }

@@ -1,6 +1,6 @@
 package paxos
 
-// A lease lets a leader answer reads without a round trip to the acceptors. An acceptor that
+// A leaderLease lets a leader answer reads without a round trip to the acceptors. An acceptor that
 // confirms a read round refuses promises to other nodes for a while, so no other node can become
 // leader during that time.
 //
@@ -19,9 +19,9 @@ package paxos
 //
 // An acceptor forgets its grants when it restarts, so it starts with a grant to an unknown node. A
 // new configuration ends the leader's lease, because its members have not granted it.
-type lease struct {
-	expiresAt      Time   // when this leader's lease expires; 0 if it has none
-	confirmedRound uint64 // the last read round that this leader confirmed under its lease
+type leaderLease struct {
+	expiresAt     Time   // when this leader's lease expires; 0 if it has none
+	lastReadRound uint64 // the last read round that this leader confirmed under its lease
 
 	holder         Ballot // the ballot to which this acceptor last granted a lease; 0 if unknown
 	grantedUntil   Time   // this acceptor promises only to the holder's node until this time
@@ -29,7 +29,7 @@ type lease struct {
 }
 
 // blocksBallot reports whether the latest grant is unexpired, and is not to the owner of b.
-func (l *lease) blocksBallot(b Ballot, now Time) bool {
+func (l *leaderLease) blocksBallot(b Ballot, now Time) bool {
 	return now < l.grantedUntil && (l.holder.Node() != b.Node() || l.holder.Life() != b.Life())
 }
 
@@ -61,13 +61,13 @@ func (r *Replica) releaseLease(b Ballot) {
 
 // usesLeases reports whether this node may hold a lease as the leader. A witness does not honor
 // leases, and would promise to the other replica immediately, so a cluster with a witness has none.
-func (r *Replica) usesLeases() bool { return r.config.Lease > 0 && r.standby.witnesses == 0 }
+func (r *Replica) usesLeases() bool { return r.config.Lease > 0 && r.witnessStandby.witnesses == 0 }
 
 // renewLease starts a read round at every heartbeat, so that a healthy leader's lease never
 // expires. The round asks the acceptors even though the lease is still running.
 func (r *Replica) renewLease() {
-	if r.usesLeases() && r.reader.n == 0 && r.knowsAllChosen() {
-		r.reader.readsWaiting, r.reader.sendPending = true, true
+	if r.usesLeases() && r.readRounds.numPending == 0 && r.knowsAllChosen() {
+		r.readRounds.readsWaiting, r.readRounds.sendPending = true, true
 	}
 }
 

@@ -61,7 +61,7 @@ func TestLeaseGrantDoesNotEndAnEarlierGrant(t *testing.T) {
 			s.grant(b)
 			require.False(t, s.ask(2))
 
-			handOver := s.heartbeat(2, takeOver)
+			handOver := s.heartbeat(2, statusCampaignNow)
 			handOver.Ballot = b
 			s.step(handOver)
 			require.Equal(t, Follower, s.r.Role())
@@ -125,7 +125,7 @@ func (s *solo) elected() {
 	require.Equal(s.t, 2, s.kinds(Read))
 	require.Empty(s.t, s.out.Reads)
 	s.step(Message{Kind: ReadOK, From: 1, To: 0, Life: 1, Echo: 1, Ballot: s.r.Ballot(),
-		VBallot: s.r.Ballot(), Round: s.r.reader.round})
+		VBallot: s.r.Ballot(), Round: s.r.readRounds.lastRound})
 	s.drain()
 	require.Len(s.t, s.out.Reads, 1)
 	require.Equal(s.t, Never, s.out.Reads[0].Until, "this read was confirmed by a round")
@@ -180,12 +180,13 @@ func TestLeaseMustOutlastTwoHeartbeats(t *testing.T) {
 	c := configOf(3, 0, smallLimits(), 1)
 	c.Lease = 2 * c.Beat
 	_, err := Open(&c)
-	require.ErrorIs(t, err, errConfigLease)
+	require.ErrorIs(t, err, errInvalidLeaseDuration)
 }
 
 func TestElectionTimeoutInTheWrongUnitIsRefused(t *testing.T) {
-	for election, want := range map[Time]error{150: errConfigUnit, 999: errConfigUnit, 1000: nil,
-		-150: errConfigTime} {
+	for election, want := range map[Time]error{150: errElectionTimeoutUnit,
+		999: errElectionTimeoutUnit, 1000: nil,
+		-150: errInvalidTimeouts} {
 		c := configOf(3, 0, smallLimits(), 1)
 		c.Election, c.Beat = election, 0
 		_, err := Open(&c)

@@ -26,17 +26,18 @@ func OneSlot(entryBytes int) Limits {
 }
 
 const (
-	maxWindow      = 1 << 20
+	maxWindowSlots = 1 << 20
 	maxWindowBytes = 1 << 30
 )
 
 var (
-	errWindow      = errors.New("paxos: limits: Window must be a power of two between 1 and 2^20")
-	errEntryBytes  = errors.New("paxos: limits: EntryBytes must be at least 1")
-	errWindowBytes = errors.New("paxos: limits: WindowBytes must be between " +
+	errInvalidWindowSize = errors.New(
+		"paxos: limits: Window must be a power of two between 1 and 2^20")
+	errInvalidEntryLimit  = errors.New("paxos: limits: EntryBytes must be at least 1")
+	errInvalidWindowBytes = errors.New("paxos: limits: WindowBytes must be between " +
 		"2 x EntryBytes and 2^30")
-	errBatch = errors.New("paxos: limits: BatchEntries must be between 1 and Window, " +
-		"and BatchBytes must be between EntryBytes and WindowBytes")
+	errInvalidBatchLimits = errors.New("paxos: limits: BatchEntries must be between 1 and " +
+		"Window, and BatchBytes must be between EntryBytes and WindowBytes")
 )
 
 // MessageBytes returns the maximum size of an encoded message.
@@ -48,21 +49,22 @@ func (l *Limits) MessageBytes() int {
 // RecordBytes returns the maximum size of an encoded record.
 func (l *Limits) RecordBytes() int {
 	n := l.BatchEntries*EntryHeaderBytes + l.BatchBytes
-	return RecordHeaderBytes + max(n, EntryHeaderBytes+max(maxFormatBytes, maxErasBytes))
+	metadata := max(maxNodeIdentityBytes, maxConfigHistoryBytes)
+	return RecordHeaderBytes + max(n, EntryHeaderBytes+metadata)
 }
 
 func (l *Limits) check() error {
 	switch {
-	case l.Window < 1 || l.Window > maxWindow || l.Window&(l.Window-1) != 0:
-		return errWindow
+	case l.Window < 1 || l.Window > maxWindowSlots || l.Window&(l.Window-1) != 0:
+		return errInvalidWindowSize
 	case l.EntryBytes < 1:
-		return errEntryBytes
+		return errInvalidEntryLimit
 	case l.WindowBytes < 2*l.EntryBytes || l.WindowBytes > maxWindowBytes:
-		return errWindowBytes
+		return errInvalidWindowBytes
 	case l.BatchEntries < 1 || l.BatchEntries > l.Window:
-		return errBatch
+		return errInvalidBatchLimits
 	case l.BatchBytes < l.EntryBytes || l.BatchBytes > l.WindowBytes:
-		return errBatch
+		return errInvalidBatchLimits
 	}
 	return nil
 }
@@ -84,9 +86,9 @@ func (l *Limits) validEntry(e *Entry) bool {
 	return e.Kind.isEntry() && len(e.Data) <= l.EntryBytes
 }
 
-// fillsSpan reports whether m has exactly one entry for each slot in m.Span, and the entries are
-// within the limits.
-func (l *Limits) fillsSpan(m *Message) bool {
+// validEntriesForSpan reports whether m has exactly one entry for each slot in m.Span, and the
+// entries are within the limits.
+func (l *Limits) validEntriesForSpan(m *Message) bool {
 	return m.Span.Lo != 0 && m.Span.Hi >= m.Span.Lo && m.Span.Len() == uint64(len(m.Entries)) &&
 		l.validBatch(m.Entries)
 }
@@ -107,8 +109,8 @@ func (l *Limits) validBatch(entries []Entry) bool {
 	return bytes <= l.BatchBytes || len(entries) == 1
 }
 
-// dataBytes returns the total payload size of entries.
-func dataBytes(entries []Entry) (bytes int) {
+// totalPayloadBytes returns the total payload size of entries.
+func totalPayloadBytes(entries []Entry) (bytes int) {
 	for i := range entries {
 		bytes += len(entries[i].Data)
 	}

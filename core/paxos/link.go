@@ -1,6 +1,6 @@
 package paxos
 
-// A link holds the measurements of the connection to one peer, as reported to Replica.Carries.
+// A peerLink holds the measurements of the connection to one peer, as reported to Replica.Carries.
 // Safety does not depend on them. They help a cluster keep its leader when the links are too slow
 // to transfer the maximum amount of undecided data within an election timeout:
 //
@@ -8,15 +8,16 @@ package paxos
 //     election timeout, but always allows one command. If the leader fails, those commands must
 //     cross a link once during phase 1, and again before they are chosen.
 //   - Data that is still queued or in flight is not retransmitted.
-type link struct {
-	rate   uint64 // throughput in bytes per second while busy; 0 if no limit has been observed
-	queued int    // bytes waiting to be sent
+type peerLink struct {
+	bytesPerSecond uint64 // throughput while busy; 0 if no limit has been observed
+	queuedBytes    int    // bytes waiting to be sent
 }
 
-// unlimitedRate is the throughput, in bytes per second, at which a link is treated as unlimited.
-const unlimitedRate = 1 << 30
+// unlimitedLinkRate is the throughput, in bytes per second, at which a link is treated as
+// unlimited.
+const unlimitedLinkRate = 1 << 30
 
-const unlimited = int(^uint(0) >> 1)
+const unlimitedBytes = int(^uint(0) >> 1)
 
 // Carries tells the replica about the network link to a peer. rate is the link's throughput in
 // bytes per second while it is busy, or 0 if unknown. queued is the number of bytes waiting to be
@@ -30,52 +31,53 @@ func (r *Replica) Carries(to NodeID, rate uint64, queued int) {
 		return
 	}
 	l := &r.links[to]
-	if queued < l.queued {
-		r.workPending = true // resume any work that was waiting for the queue to shrink
+	if queued < l.queuedBytes {
+		r.slowPathPending = true // resume any work that was waiting for the queue to shrink
 	}
-	*l = link{rate, max(queued, 0)}
-	r.congested = r.congested.Without(to)
-	if l.queued > max(l.capacity(r.config.Election/2), r.log.limits.BatchBytes) {
-		r.congested = r.congested.With(to)
+	*l = peerLink{rate, max(queued, 0)}
+	r.congestedPeers = r.congestedPeers.Without(to)
+	if l.queuedBytes > max(l.bytesSendableIn(r.config.Election/2), r.log.limits.BatchBytes) {
+		r.congestedPeers = r.congestedPeers.With(to)
 	}
-	r.updateBudget()
+	r.updateInflightLimit()
 }
 
-// capacity returns how many bytes the link can transfer in the given time.
-func (l *link) capacity(within Time) int {
-	if l.rate == 0 || l.rate >= unlimitedRate {
-		return unlimited
+// bytesSendableIn returns how many bytes the link can transfer in the given time.
+func (l *peerLink) bytesSendableIn(within Time) int {
+	if l.bytesPerSecond == 0 || l.bytesPerSecond >= unlimitedLinkRate {
+		return unlimitedBytes
 	}
-	return int(min(l.rate*uint64(within/1000)/1_000_000, uint64(unlimited)))
+	return int(min(l.bytesPerSecond*uint64(within/1000)/1_000_000, uint64(unlimitedBytes)))
 }
 
 // transferTime returns how long the link needs to transfer the given number of bytes.
-func (l *link) transferTime(bytes int) Time {
-	if l.rate == 0 || l.rate >= unlimitedRate {
+func (l *peerLink) transferTime(bytes int) Time {
+	if l.bytesPerSecond == 0 || l.bytesPerSecond >= unlimitedLinkRate {
 		return 0
 	}
-	return Time(uint64(bytes) * 1000 / l.rate * 1_000_000)
+	return Time(uint64(bytes) * 1000 / l.bytesPerSecond * 1_000_000)
 }
 
 // mayStillBeQueued reports whether a message may still be in the link's send queue. bytes is the
 // queue length just after the message was added, and ago is the time since then. A non-empty queue
 // alone proves nothing, because forwarded commands can keep it busy indefinitely. The estimate
 // assumes that heartbeats may use up to half of the bandwidth.
-func (l *link) mayStillBeQueued(bytes int, ago Time) bool {
-	return bytes > 0 && l.queued > 0 && (l.rate == 0 || ago < 2*l.transferTime(bytes))
+func (l *peerLink) mayStillBeQueued(bytes int, ago Time) bool {
+	return bytes > 0 && l.queuedBytes > 0 &&
+		(l.bytesPerSecond == 0 || ago < 2*l.transferTime(bytes))
 }
 
-// updateBudget limits the total size of the leader's undecided commands to the amount that the
-// bottleneck link can transfer in half an election timeout. The bottleneck is the slowest link that
-// the leader needs if it forms an accept quorum from its fastest peers.
-func (r *Replica) updateBudget() {
-	m := &r.eras.newest().Members
+// updateInflightLimit limits the total size of the leader's undecided commands to the amount that
+// the bottleneck link can transfer in half an election timeout. The bottleneck is the slowest link
+// that the leader needs if it forms an accept quorum from its fastest peers.
+func (r *Replica) updateInflightLimit() {
+	m := &r.memberships.newest().Members
 	need := m.Accept()
 	if m.Names(r.config.Node, r.incarnation) {
 		need--
 	}
-	left := r.heardWithin(r.config.Election) & m.voters
-	r.bottleneck, r.byteBudget = NoNode, 0
+	left := r.peersHeardWithin(r.config.Election) & m.voters
+	r.bottleneckPeer, r.maxInflightBytes = NoNode, 0
 	if left.Len() < need {
 		return // no quorum is reachable, so link speed is irrelevant
 	}
@@ -83,24 +85,25 @@ func (r *Replica) updateBudget() {
 		best := left.first()
 		for n := best; n != NoNode; n = left.Next(n + 1) {
 			half := r.config.Election / 2
-			if r.links[n].capacity(half) > r.links[best].capacity(half) {
+			if r.links[n].bytesSendableIn(half) > r.links[best].bytesSendableIn(half) {
 				best = n
 			}
 		}
-		left, r.bottleneck = left.Without(best), best
+		left, r.bottleneckPeer = left.Without(best), best
 	}
-	if r.bottleneck == NoNode {
+	if r.bottleneckPeer == NoNode {
 		return
 	}
-	if b := r.links[r.bottleneck].capacity(r.config.Election / 2); b != unlimited {
-		r.byteBudget = max(b, 1)
+	if b := r.links[r.bottleneckPeer].bytesSendableIn(r.config.Election / 2); b != unlimitedBytes {
+		r.maxInflightBytes = max(b, 1)
 	}
 }
 
-// exceedsBudget reports whether proposing this many more bytes would exceed the limit set by the
-// bottleneck link. One command is always allowed, whatever its size.
-func (r *Replica) exceedsBudget(bytes int) bool {
-	return r.byteBudget != 0 && r.log.openBytes > 0 && r.log.openBytes+bytes > r.byteBudget
+// exceedsInflightLimit reports whether proposing this many more bytes would exceed the limit set by
+// the bottleneck link. One command is always allowed, whatever its size.
+func (r *Replica) exceedsInflightLimit(bytes int) bool {
+	return r.maxInflightBytes != 0 && r.log.unreleasedBytes > 0 &&
+		r.log.unreleasedBytes+bytes > r.maxInflightBytes
 }
 
 // A retryTimer schedules the retransmission of an unanswered message. It waits until the link has
@@ -123,5 +126,5 @@ func (r *Replica) retryDue(t *retryTimer, n NodeID, minPause Time) bool {
 // schedule sets the time of the next attempt, after the given number of bytes has been added to the
 // send queue for node n.
 func (t *retryTimer) schedule(r *Replica, n NodeID, bytes int) {
-	t.notBefore = r.now + t.backoff + r.links[n].transferTime(r.links[n].queued+bytes)
+	t.notBefore = r.now + t.backoff + r.links[n].transferTime(r.links[n].queuedBytes+bytes)
 }

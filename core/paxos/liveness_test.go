@@ -14,7 +14,7 @@ import (
 func (w *network) recovery() Time {
 	open, queued := 0, Time(0)
 	for _, nd := range w.nodes {
-		open = max(open, nd.r.log.openBytes)
+		open = max(open, nd.r.log.unreleasedBytes)
 		for n := range w.nodes {
 			queued = max(queued, w.busy[nd.id][n]-w.now)
 		}
@@ -140,7 +140,7 @@ func TestPromisedEntriesAreSentOnceOverASlowLink(t *testing.T) {
 		w.run(10 * millisecond)
 		w.crash(lead)
 		w.cut, w.rate = nil, 20<<10 // the whole window takes more than thirty timeouts
-		open := lead.r.log.openBytes
+		open := lead.r.log.unreleasedBytes
 		type part struct {
 			from NodeID
 			b    Ballot
@@ -180,8 +180,8 @@ func TestLeaderLimitsProposalsToLinkBandwidth(t *testing.T) {
 	}
 	choose := func() {
 		s.persist()
-		s.step(s.accepted(1, 1, s.r.proposer.next))
-		s.step(s.accepted(2, 1, s.r.proposer.next))
+		s.step(s.accepted(1, 1, s.r.proposer.nextSlot))
+		s.step(s.accepted(2, 1, s.r.proposer.nextSlot))
 		s.drain()
 		s.execute()
 	}
@@ -216,11 +216,11 @@ func TestLeaderStillSendsItsProposalAfterALatePromise(t *testing.T) {
 // B-23: a node accepts an implausibly high ballot if a quorum uses it, or if one peer keeps sending
 // it while there is no leader. A single message is not enough, and neither is a single peer while
 // there is a leader.
-func TestVeryHighBallotIsAcceptedIfItIsInUse(t *testing.T) {
-	far := NewBallot(5*maxRoundJump, 1, 1)
+func TestVeryHighBallotIsAcceptedIfPeersAreUsingIt(t *testing.T) {
+	far := NewBallot(5*maxBallotRoundJump, 1, 1)
 	s := newSolo(t, 3, 0)
 	heartbeat := func(from NodeID, b Ballot) {
-		m := s.heartbeat(from, followsLeader|leaderExpected)
+		m := s.heartbeat(from, statusHasLeader|statusLeaderExpected)
 		m.Ballot = b
 		s.step(m)
 	}
@@ -294,7 +294,7 @@ func (s *solo) wait(long Time, flags peerStatus, each func()) (campaigned Time) 
 
 // After promising to a candidate, a node postpones its own election only for as long as the promise
 // needs to cross the link. It does not wait for the link to become idle, which may never happen.
-func TestDeliveredPromiseNoLongerDelaysElections(t *testing.T) {
+func TestPromiseDelaysElectionsOnlyWhileInFlight(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(1, NewBallot(1, 1, 1), 1, 0, "a", "b"))
 	s.persist()
@@ -367,7 +367,7 @@ func TestRequestInFlightIsNotRepeated(t *testing.T) {
 	require.Greater(t, quick, 10)
 
 	s = newSolo(t, 3, 0)
-	ahead := s.heartbeat(1, leaderExpected)
+	ahead := s.heartbeat(1, statusLeaderExpected)
 	ahead.Chosen = 9
 	s.step(ahead)
 	slow, _ = count(Fetch)
@@ -376,7 +376,7 @@ func TestRequestInFlightIsNotRepeated(t *testing.T) {
 
 // A learner is not reminded that it is behind while its link is busy, because the entries that it
 // has fetched need the bandwidth.
-func TestLearnerOnABusyLinkGetsNoCatchUpReminder(t *testing.T) {
+func TestLaggingLearnerIsNotToldToCatchUpOverABusyLink(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.chosen(1, value(9, 1, "a"))
 	for queued, sent := range []int{1, 0} {

@@ -12,22 +12,22 @@ import (
 // pointers, and configurations can be compared with ==.
 type Members struct {
 	incarnations  [MaxNodes]Life   // each voter's incarnation; 0 for other nodes
-	disks         [MaxNodes]DiskID // each voter's disk
+	diskIDs       [MaxNodes]DiskID // each voter's disk
 	voters        NodeSet
 	prepareQuorum uint8
 	acceptQuorum  uint8
 }
 
 var (
-	errNoVoters       = errors.New("paxos: members: no voters; at least one is required")
-	errBadNode        = errors.New("paxos: members: node IDs must be less than MaxNodes (16)")
-	errBadIncarnation = errors.New(
+	errNoVoters         = errors.New("paxos: members: no voters; at least one is required")
+	errNodeIDOutOfRange = errors.New("paxos: members: node IDs must be less than MaxNodes (16)")
+	errBadIncarnation   = errors.New(
 		"paxos: members: a voter's incarnation (Life) must be at least 1")
-	errDuplicateNode = errors.New("paxos: members: a node is listed twice")
-	errQuorum        = errors.New("paxos: members: each quorum size must be between 1 and " +
+	errDuplicateNode     = errors.New("paxos: members: a node is listed twice")
+	errInvalidQuorumSize = errors.New("paxos: members: each quorum size must be between 1 and " +
 		"the number of voters")
-	errDisjoint = errors.New("paxos: members: the prepare and accept quorum sizes must add up to " +
-		"more than the number of voters")
+	errDisjointQuorums = errors.New("paxos: members: the prepare and accept quorum sizes must " +
+		"add up to more than the number of voters")
 	errMembersEncoding = errors.New("paxos: members: invalid encoding")
 )
 
@@ -42,23 +42,23 @@ func NewMembers(prepare, accept int, voters ...Member) (Members, error) {
 	for _, v := range voters {
 		switch {
 		case v.Node >= MaxNodes:
-			return Members{}, errBadNode
+			return Members{}, errNodeIDOutOfRange
 		case v.Life == 0:
 			return Members{}, errBadIncarnation
 		case m.voters.Has(v.Node):
 			return Members{}, errDuplicateNode
 		}
 		m.voters = m.voters.With(v.Node)
-		m.incarnations[v.Node], m.disks[v.Node] = v.Life, v.Disk
+		m.incarnations[v.Node], m.diskIDs[v.Node] = v.Life, v.Disk
 	}
 	n := len(voters)
 	if prepare < 1 || accept < 1 || prepare > n || accept > n {
-		return Members{}, errQuorum
+		return Members{}, errInvalidQuorumSize
 	}
 	// If the quorums need not overlap, a new leader could miss a chosen value and get a different
 	// one chosen (B-50).
 	if prepare+accept <= n {
-		return Members{}, errDisjoint
+		return Members{}, errDisjointQuorums
 	}
 	m.prepareQuorum, m.acceptQuorum = uint8(prepare), uint8(accept)
 	return m, nil
@@ -74,7 +74,7 @@ func Majority(voters ...Member) (Members, error) {
 // with incarnation 1 and majority quorums.
 func Founders(n int) (Members, error) {
 	if n > MaxNodes {
-		return Members{}, errBadNode
+		return Members{}, errNodeIDOutOfRange
 	}
 	var all [MaxNodes]Member
 	for i := 0; i < n; i++ {
@@ -102,7 +102,7 @@ func (m *Members) Disk(n NodeID) DiskID {
 	if n >= MaxNodes {
 		return DiskID{}
 	}
-	return m.disks[n]
+	return m.diskIDs[n]
 }
 
 // Member returns voter n. The result has Life 0 if n is not a voter.
@@ -114,31 +114,31 @@ func (m *Members) Prepare() int { return int(m.prepareQuorum) }
 // Accept returns the size of a phase 2 quorum.
 func (m *Members) Accept() int { return int(m.acceptQuorum) }
 
-// highestReached returns the highest x in (floor, top] such that an accept quorum of voters has
+// quorumMatchIndex returns the highest x in (floor, top] such that an accept quorum of voters has
 // values[n] >= x, or floor if there is none. This is the computation by which Raft derives the
 // commit index from the match indexes. lives[n] is the incarnation of node n that reported
 // values[n].
-func (m *Members) highestReached(values *[MaxNodes]Slot, lives *[MaxNodes]Life,
+func (m *Members) quorumMatchIndex(values *[MaxNodes]Slot, lives *[MaxNodes]Life,
 	floor, top Slot) Slot {
 	switch {
-	case m.quorumReaches(values, lives, top):
+	case m.quorumReachesSlot(values, lives, top):
 		return top
-	case top <= floor+1 || !m.quorumReaches(values, lives, floor+1):
+	case top <= floor+1 || !m.quorumReachesSlot(values, lives, floor+1):
 		return floor
 	}
-	for all := m.voters; all != 0; all = all.rest() {
+	for all := m.voters; all != 0; all = all.withoutFirst() {
 		v := all.first()
-		if at := values[v]; at > floor && at < top && m.quorumReaches(values, lives, at) {
+		if at := values[v]; at > floor && at < top && m.quorumReachesSlot(values, lives, at) {
 			floor = at
 		}
 	}
 	return floor
 }
 
-// quorumReaches reports whether the voters v with values[v] >= to form an accept quorum.
-func (m *Members) quorumReaches(values *[MaxNodes]Slot, lives *[MaxNodes]Life, to Slot) bool {
+// quorumReachesSlot reports whether the voters v with values[v] >= to form an accept quorum.
+func (m *Members) quorumReachesSlot(values *[MaxNodes]Slot, lives *[MaxNodes]Life, to Slot) bool {
 	n := 0
-	for all := m.voters; all != 0; all = all.rest() {
+	for all := m.voters; all != 0; all = all.withoutFirst() {
 		v := all.first()
 		// A value from another incarnation does not count, because that disk will not be part of
 		// this configuration's prepare quorums (B-11).
@@ -150,8 +150,8 @@ func (m *Members) quorumReaches(values *[MaxNodes]Slot, lives *[MaxNodes]Life, t
 }
 
 const (
-	membersBytes    = MaxNodes*2 + 2 + 2
-	maxMembersBytes = membersBytes + MaxNodes*16
+	membersHeaderBytes = MaxNodes*2 + 2 + 2
+	maxMembersBytes    = membersHeaderBytes + MaxNodes*16
 )
 
 // AppendTo appends the canonical little-endian encoding of m to dst: the sixteen incarnations, the
@@ -163,7 +163,7 @@ func (m *Members) AppendTo(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint16(dst, uint16(m.voters))
 	dst = append(dst, m.prepareQuorum, m.acceptQuorum)
 	for n := m.voters.Next(0); n != NoNode; n = m.voters.Next(n + 1) {
-		dst = append(dst, m.disks[n][:]...)
+		dst = append(dst, m.diskIDs[n][:]...)
 	}
 	return dst
 }
@@ -185,7 +185,7 @@ func DecodeMembers(b []byte) (Members, error) {
 // read.
 func decodeMembers(b []byte) (Members, int, error) {
 	var m Members
-	if len(b) < membersBytes {
+	if len(b) < membersHeaderBytes {
 		return m, 0, errMembersEncoding
 	}
 	for i := range m.incarnations {
@@ -194,22 +194,22 @@ func decodeMembers(b []byte) (Members, int, error) {
 			m.voters = m.voters.With(NodeID(i))
 		}
 	}
-	m.prepareQuorum, m.acceptQuorum = b[membersBytes-2], b[membersBytes-1]
+	m.prepareQuorum, m.acceptQuorum = b[membersHeaderBytes-2], b[membersHeaderBytes-1]
 	n := m.voters.Len()
 	switch {
 	case NodeSet(binary.LittleEndian.Uint16(b[2*MaxNodes:])) != m.voters || n == 0:
 		return m, 0, errMembersEncoding
 	case m.prepareQuorum < 1 || m.acceptQuorum < 1 || int(m.prepareQuorum) > n ||
 		int(m.acceptQuorum) > n:
-		return m, 0, errQuorum
+		return m, 0, errInvalidQuorumSize
 	case int(m.prepareQuorum)+int(m.acceptQuorum) <= n:
-		return m, 0, errDisjoint
-	case len(b) < membersBytes+16*n:
+		return m, 0, errDisjointQuorums
+	case len(b) < membersHeaderBytes+16*n:
 		return m, 0, errMembersEncoding
 	}
-	at := membersBytes
+	at := membersHeaderBytes
 	for v := m.voters.Next(0); v != NoNode; v = m.voters.Next(v + 1) {
-		at += copy(m.disks[v][:], b[at:])
+		at += copy(m.diskIDs[v][:], b[at:])
 	}
 	return m, at, nil
 }

@@ -9,7 +9,7 @@ import (
 
 // B-50: for up to seven voters, NewMembers and DecodeMembers accept exactly those quorum sizes that
 // always overlap.
-func TestExactlyTheOverlappingQuorumsAreAllowed(t *testing.T) {
+func TestQuorumSizesAreValidExactlyWhenTheyOverlap(t *testing.T) {
 	for n := 1; n <= 7; n++ {
 		var voters []Member
 		for i := range n {
@@ -58,7 +58,7 @@ func overlap(n, prepare, accept int) bool {
 
 // For every valid pair of quorum sizes with up to seven voters, replicas agree under faults and
 // make progress afterwards.
-func TestReplicasAgreeWithEveryPairOfQuorums(t *testing.T) {
+func TestReplicasAgreeWithAllValidQuorumSizes(t *testing.T) {
 	for n := 1; n <= 7; n++ {
 		for prepare := 1; prepare <= n; prepare++ {
 			for accept := n + 1 - prepare; accept <= n; accept++ {
@@ -119,7 +119,7 @@ func TestMembershipChangeSucceedsDespiteASmallCommandSizeLimit(t *testing.T) {
 	}
 }
 
-func TestUnannouncedLearnerFindsTheLeader(t *testing.T) {
+func TestLearnerUnknownToTheClusterFindsTheLeader(t *testing.T) {
 	w := newNetwork(t, 3, largeLimits(), 3).joinedBy(4)
 	lead, learner := w.lead(), w.nodes[3]
 	w.commit(3)
@@ -215,7 +215,7 @@ func TestNonMemberGetsOnlyTheChosenPrefix(t *testing.T) {
 		{Kind: Prepare, Ballot: b, Span: Span{1, Forever}},
 		{Kind: Accept, Ballot: b, Span: Span{2, 3}, Entries: []Entry{value(9, 2, "x")}},
 		{Kind: Read, Ballot: b, Round: 1},
-		{Kind: Beat, Ballot: b, Round: uint64(followsLeader | takeOver)},
+		{Kind: Beat, Ballot: b, Round: uint64(statusHasLeader | statusCampaignNow)},
 	} {
 		m.From, m.To, m.Life, m.Era = 9, 0, 1, 1
 		s.step(m)
@@ -280,7 +280,7 @@ func TestNewMemberFollowsANewLeaderWithALowerBallot(t *testing.T) {
 	require.Equal(t, old, w.n[3].r.Ballot())
 
 	w.allow = func(m *Message) bool {
-		takesOver := m.Kind == Beat && peerStatus(m.Round)&takeOver != 0
+		takesOver := m.Kind == Beat && peerStatus(m.Round)&statusCampaignNow != 0
 		return m.From != 0 && m.To != 0 &&
 			(m.To != 3 || m.Kind != Prepare && m.Kind != Accept && !takesOver)
 	}

@@ -48,7 +48,7 @@ func (l *syncCluster) reconfigure(m *Members) {
 	l.stepped[0] = true
 	l.runUntilIdle()
 	for range 20 {
-		if l.tick(); l.nodes[0].log.prefix >= l.nodes[0].Era().From {
+		if l.tick(); l.nodes[0].log.chosenPrefix >= l.nodes[0].Era().From {
 			break
 		}
 		l.commit(16)
@@ -118,12 +118,14 @@ func TestReopenedReplicaEqualsANewOne(t *testing.T) {
 		fresh, err := Open(&c)
 		require.NoError(t, err)
 		require.Equal(t, fresh.AppendState(nil), r.AppendState(nil))
-		require.Equal(t, cap(fresh.journal.waiting), cap(r.journal.waiting))
+		require.Equal(t, cap(fresh.journal.pending), cap(r.journal.pending))
 		require.Equal(t, cap(fresh.out.Send), cap(r.out.Send))
 		require.Equal(t, cap(fresh.out.entryBuffer), cap(r.out.entryBuffer))
-		require.Equal(t, cap(fresh.log.arena), cap(r.log.arena))
-		require.Equal(t, fresh.proposer.adopted.capacity, r.proposer.adopted.capacity)
-		require.Equal(t, fresh.proposer.adopted.spareBuffer, r.proposer.adopted.spareBuffer)
+		require.Equal(t, cap(fresh.log.payloadChunk), cap(r.log.payloadChunk))
+		require.Equal(t, fresh.proposer.adoptedEntries.bufferCapacity,
+			r.proposer.adoptedEntries.bufferCapacity)
+		require.Equal(t, fresh.proposer.adoptedEntries.spareBuffer,
+			r.proposer.adoptedEntries.spareBuffer)
 	}
 	c := configOf(3, 0, smallLimits(), 1)
 	require.Zero(t, testing.AllocsPerRun(10, func() {
@@ -135,7 +137,7 @@ func TestReopenedReplicaEqualsANewOne(t *testing.T) {
 	state := r.AppendState(nil)
 	wrong := c
 	wrong.Node = MaxNodes
-	require.ErrorIs(t, r.Reopen(&wrong), errConfigNode)
+	require.ErrorIs(t, r.Reopen(&wrong), errConfigNodeID)
 	require.Equal(t, state, r.AppendState(nil))
 }
 
@@ -156,7 +158,7 @@ func TestCatchingUpAllocatesNothing(t *testing.T) {
 		s.r.Step(s.now, &m)
 		s.out = s.r.Drain()
 		s.r.Persisted(s.r.Written())
-		s.r.Applied(s.r.delivered)
+		s.r.Applied(s.r.deliveredSlot)
 	}
 	require.Zero(t, testing.AllocsPerRun(100, func() {
 		bring(s)
@@ -176,7 +178,7 @@ func TestCatchingUpAllocatesNothing(t *testing.T) {
 
 // A renewed acceptor, proposer, learner or outbox has the same state and capacities as a new one.
 // Renew allocates only if the new limits need more memory.
-func TestRenewResetsAcceptorProposerLearnerAndOutbox(t *testing.T) {
+func TestPaxosRolesAndOutboxCanBeResetForReuse(t *testing.T) {
 	w := newSingleDecree(t, 3)
 	p, a := w.proposer(0), w.acceptors[0]
 	require.True(t, w.prepare(p, 1, 0, 1))
@@ -211,7 +213,7 @@ func TestRenewResetsAcceptorProposerLearnerAndOutbox(t *testing.T) {
 		require.Equal(t, newP.AppendState(nil), p.AppendState(nil))
 		require.Equal(t, newL.AppendState(nil), l.AppendState(nil))
 		require.Equal(t, newB.AppendState(nil), b.AppendState(nil))
-		require.Equal(t, cap(newA.log.arena), cap(a.log.arena))
+		require.Equal(t, cap(newA.log.payloadChunk), cap(a.log.payloadChunk))
 		full := Message{Entries: []Entry{{Kind: Value, Data: make([]byte, size)}}}
 		for range 3 {
 			require.True(t, b.Hold(&full, 1))
@@ -223,12 +225,12 @@ func TestRenewResetsAcceptorProposerLearnerAndOutbox(t *testing.T) {
 	}
 
 	states := [][]byte{a.AppendState(nil), p.AppendState(nil), l.AppendState(nil)}
-	require.ErrorIs(t, a.Renew(0, 1, Limits{}), errWindow)
-	require.ErrorIs(t, p.Renew(0, 1, w.members, Limits{}), errWindow)
+	require.ErrorIs(t, a.Renew(0, 1, Limits{}), errInvalidWindowSize)
+	require.ErrorIs(t, p.Renew(0, 1, w.members, Limits{}), errInvalidWindowSize)
 	require.ErrorIs(t, p.Renew(0, 1, Members{}, OneSlot(4)), errNoVoters)
-	require.ErrorIs(t, l.Renew(w.members, Limits{}), errWindow)
+	require.ErrorIs(t, l.Renew(w.members, Limits{}), errInvalidWindowSize)
 	require.ErrorIs(t, l.Renew(Members{}, OneSlot(4)), errNoVoters)
-	require.ErrorIs(t, b.Renew(0, 1, 1), errOutbox)
+	require.ErrorIs(t, b.Renew(0, 1, 1), errInvalidOutboxSize)
 	require.Equal(t, states, [][]byte{a.AppendState(nil), p.AppendState(nil), l.AppendState(nil)})
 }
 

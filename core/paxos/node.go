@@ -39,12 +39,14 @@ func (s NodeSet) Without(n NodeID) NodeSet { return s &^ (1 << n) }
 // Len returns the number of nodes in the set.
 func (s NodeSet) Len() int { return bits.OnesCount16(uint16(s)) }
 
-// first returns the lowest node of a non-empty set, and rest returns the set without that node.
-// Together they are the fastest way to iterate over a set:
+// first returns the lowest node of a non-empty set, and withoutFirst returns the set without that
+// node. Together they are the fastest way to iterate over a set:
 //
-//	for ; s != 0; s = s.rest() { n := s.first() }
-func (s NodeSet) first() NodeID { return NodeID(bits.TrailingZeros16(uint16(s))) % MaxNodes }
-func (s NodeSet) rest() NodeSet { return s & (s - 1) }
+//	for ; s != 0; s = s.withoutFirst() { n := s.first() }
+func (s NodeSet) first() NodeID {
+	return NodeID(bits.TrailingZeros16(uint16(s))) % MaxNodes
+}
+func (s NodeSet) withoutFirst() NodeSet { return s & (s - 1) }
 
 // Next returns the lowest node in the set that is at least n, or NoNode. To iterate over a set,
 // write:

@@ -38,8 +38,7 @@ func TestReplicaAndModelCheckerShareAcceptorRules(t *testing.T) {
 					}
 				case *ast.AssignStmt:
 					for _, to := range n.Lhs {
-						if s, ok := to.(*ast.SelectorExpr); ok && s.Sel.Name == "promised" &&
-							name != "proposer.go" { // in Proposer, promised is a set of nodes
+						if s, ok := to.(*ast.SelectorExpr); ok && s.Sel.Name == "promised" {
 							raises = append(raises, f.Name.Name)
 						}
 					}
@@ -50,10 +49,10 @@ func TestReplicaAndModelCheckerShareAcceptorRules(t *testing.T) {
 	}
 	require.Equal(t, []string{"promise"}, raises)
 	for callee, by := range map[string][]string{
-		"checkPrepare": {"Prepare", "onPrepare"},
-		"checkAccept":  {"Accept", "onAccept"},
-		"checkValues":  {"Accept", "refusesValues"},
-		"accept":       {"Accept", "onAccept"},
+		"checkPrepare":        {"Prepare", "onPrepare"},
+		"checkAccept":         {"Accept", "onAccept"},
+		"checkValueConflicts": {"Accept", "hasValueConflict"},
+		"accept":              {"Accept", "onAccept"},
 	} {
 		for _, caller := range by {
 			require.True(t, slices.Contains(calls[callee], caller), "%s calls %s", caller, callee)

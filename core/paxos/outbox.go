@@ -10,22 +10,22 @@ import "errors"
 // Replies are released in the order in which they were added. A crash loses the held replies, which
 // is safe because no other node has seen them.
 type Outbox struct {
-	held       []heldMessage
-	first      int // position of the oldest message in held
-	n          int // number of messages in held
-	durable    LSN
+	queue      []outboxMessage
+	head       int // position of the oldest message in queue
+	count      int // number of messages in queue
+	durableLSN LSN
 	maxEntries int // capacity of each message, in entries
 	maxBytes   int
 }
 
-type heldMessage struct {
+type outboxMessage struct {
 	lsn     LSN
 	message Message
 	entries []Entry
 	data    []byte
 }
 
-var errOutbox = errors.New("paxos: outbox: messages must be at least 1, " +
+var errInvalidOutboxSize = errors.New("paxos: outbox: messages must be at least 1, " +
 	"and entries and bytes must not be negative")
 
 // NewOutbox returns an outbox for the given number of messages, each with at most the given number
@@ -42,7 +42,7 @@ func NewOutbox(messages, entries, bytes int) (*Outbox, error) {
 // error, b is unchanged.
 func (b *Outbox) Renew(messages, entries, bytes int) error {
 	if messages < 1 || entries < 0 || bytes < 0 {
-		return errOutbox
+		return errInvalidOutboxSize
 	}
 	b.init(messages, entries, bytes)
 	return nil
@@ -50,15 +50,15 @@ func (b *Outbox) Renew(messages, entries, bytes int) error {
 
 // init empties the outbox and sets its capacity.
 func (b *Outbox) init(messages, entries, bytes int) {
-	same := len(b.held) == messages && b.maxEntries == entries && b.maxBytes == bytes
-	*b = Outbox{held: reuseSlice(b.held, messages), maxEntries: entries, maxBytes: bytes}
+	same := len(b.queue) == messages && b.maxEntries == entries && b.maxBytes == bytes
+	*b = Outbox{queue: reuseSlice(b.queue, messages), maxEntries: entries, maxBytes: bytes}
 	if same || entries == 0 && bytes == 0 {
 		return
 	}
 	all, data := make([]Entry, messages*entries), make([]byte, messages*bytes)
-	for i := range b.held {
-		b.held[i].entries = all[i*entries : (i+1)*entries : (i+1)*entries]
-		b.held[i].data = data[i*bytes : (i+1)*bytes : (i+1)*bytes]
+	for i := range b.queue {
+		b.queue[i].entries = all[i*entries : (i+1)*entries : (i+1)*entries]
+		b.queue[i].data = data[i*bytes : (i+1)*bytes : (i+1)*bytes]
 	}
 }
 
@@ -66,7 +66,7 @@ func (b *Outbox) init(messages, entries, bytes int) {
 // is durable. The LSN may be durable already. Hold returns false and stores nothing if there is no
 // space, which is harmless because the peer repeats its request.
 func (b *Outbox) Hold(m *Message, lsn LSN) bool {
-	if b.n == len(b.held) || len(m.Entries) > b.maxEntries {
+	if b.count == len(b.queue) || len(m.Entries) > b.maxEntries {
 		return false
 	}
 	bytes := 0
@@ -76,7 +76,7 @@ func (b *Outbox) Hold(m *Message, lsn LSN) bool {
 	if bytes > b.maxBytes {
 		return false
 	}
-	h := &b.held[(b.first+b.n)%len(b.held)]
+	h := &b.queue[(b.head+b.count)%len(b.queue)]
 	h.lsn, h.message = lsn, *m
 	if len(m.Entries) > 0 {
 		h.message.Entries = h.entries[:copy(h.entries, m.Entries)]
@@ -88,29 +88,29 @@ func (b *Outbox) Hold(m *Message, lsn LSN) bool {
 		e.Data = h.data[at:end:end]
 		at = end
 	}
-	b.n++
+	b.count++
 	return true
 }
 
 // Persisted tells the outbox that all records up to and including lsn are durable. A lower LSN than
 // before has no effect.
-func (b *Outbox) Persisted(lsn LSN) { b.durable = max(b.durable, lsn) }
+func (b *Outbox) Persisted(lsn LSN) { b.durableLSN = max(b.durableLSN, lsn) }
 
 // Next removes the oldest held message and stores it in out, provided that its record is durable.
 // It reports whether it did. The message's entries are valid until the next call to Hold.
 func (b *Outbox) Next(out *Message) bool {
-	if b.n == 0 || b.held[b.first].lsn > b.durable {
+	if b.count == 0 || b.queue[b.head].lsn > b.durableLSN {
 		return false
 	}
-	*out = b.held[b.first].message
-	b.first = (b.first + 1) % len(b.held)
-	b.n--
+	*out = b.queue[b.head].message
+	b.head = (b.head + 1) % len(b.queue)
+	b.count--
 	return true
 }
 
 // At returns the i-th held message, where 0 is the oldest. The message is valid until the next call
 // to Hold, and must not be modified.
-func (b *Outbox) At(i int) *Message { return &b.held[(b.first+i)%len(b.held)].message }
+func (b *Outbox) At(i int) *Message { return &b.queue[(b.head+i)%len(b.queue)].message }
 
 // Len returns the number of held messages.
-func (b *Outbox) Len() int { return b.n }
+func (b *Outbox) Len() int { return b.count }

@@ -52,45 +52,46 @@ type Fate struct {
 
 // pendingCommands tracks this node's commands in flight, indexed by slot and by identity.
 type pendingCommands struct {
-	bySlot   []pendingCommand
-	mask     Slot
-	index    []uint32 // hash table by identity, with linear probing; holds 1 + position in bySlot
-	count    int      // number of commands in flight
-	outcomes []Fate   // outcomes found since the last Drain
-	drained  []Fate   // outcomes that the last Drain returned
+	bySlot           []pendingCommand
+	slotMask         Slot
+	hashTable        []uint32 // by identity, with linear probing; holds 1 + position in bySlot
+	count            int      // number of commands in flight
+	outcomes         []Fate   // outcomes found since the last Drain
+	returnedOutcomes []Fate   // outcomes that the last Drain returned
 }
 
 type pendingCommand struct {
 	slot        Slot // 0 if unused
 	client, seq uint64
-	bucket      uint32 // position in the hash table where probing starts
+	hashBucket  uint32 // position in the hash table where probing starts
 	kind        Kind
 }
 
 // init empties f and sizes it for the given maximum number of commands in flight.
 func (f *pendingCommands) init(window int) {
 	*f = pendingCommands{
-		bySlot: reuseSlice(f.bySlot, window), mask: Slot(window - 1),
-		index:    reuseSlice(f.index, 2*window),
-		outcomes: reuseSlice(f.outcomes, window)[:0], drained: reuseSlice(f.drained, window)[:0],
+		bySlot: reuseSlice(f.bySlot, window), slotMask: Slot(window - 1),
+		hashTable:        reuseSlice(f.hashTable, 2*window),
+		outcomes:         reuseSlice(f.outcomes, window)[:0],
+		returnedOutcomes: reuseSlice(f.returnedOutcomes, window)[:0],
 	}
 	clear(f.bySlot)
-	clear(f.index)
+	clear(f.hashTable)
 }
 
-// bucket returns the position in the hash table where probing starts for a command.
-func (f *pendingCommands) bucket(client, seq uint64) uint32 {
+// hashBucket returns the position in the hash table where probing starts for a command.
+func (f *pendingCommands) hashBucket(client, seq uint64) uint32 {
 	h := (client*0x9e3779b97f4a7c15 ^ seq) * 0xbf58476d1ce4e5b9
-	return uint32(h^h>>32) & f.indexMask()
+	return uint32(h^h>>32) & f.hashMask()
 }
 
-// indexMask returns the bit mask that wraps a position in the hash table.
-func (f *pendingCommands) indexMask() uint32 { return uint32(len(f.index) - 1) }
+// hashMask returns the bit mask that wraps a position in the hash table.
+func (f *pendingCommands) hashMask() uint32 { return uint32(len(f.hashTable) - 1) }
 
 // has reports whether a command with the same identity as e is in flight.
 func (f *pendingCommands) has(e *Entry) bool {
-	for i := f.bucket(e.Client, e.Seq); f.index[i] != 0; i = (i + 1) & f.indexMask() {
-		m := &f.bySlot[f.index[i]-1]
+	for i := f.hashBucket(e.Client, e.Seq); f.hashTable[i] != 0; i = (i + 1) & f.hashMask() {
+		m := &f.bySlot[f.hashTable[i]-1]
 		if m.client == e.Client && m.seq == e.Seq && m.kind == e.Kind {
 			return true
 		}
@@ -99,17 +100,17 @@ func (f *pendingCommands) has(e *Entry) bool {
 }
 
 // slotIsFree reports whether there is space to track a command in slot s.
-func (f *pendingCommands) slotIsFree(s Slot) bool { return f.bySlot[s&f.mask].slot == 0 }
+func (f *pendingCommands) slotIsFree(s Slot) bool { return f.bySlot[s&f.slotMask].slot == 0 }
 
 // track starts tracking e, which was assigned the free slot s.
 func (f *pendingCommands) track(s Slot, e *Entry) {
-	m := &f.bySlot[s&f.mask]
-	i := f.bucket(e.Client, e.Seq)
-	m.slot, m.client, m.seq, m.bucket, m.kind = s, e.Client, e.Seq, i, e.Kind
-	for f.index[i] != 0 {
-		i = (i + 1) & f.indexMask()
+	m := &f.bySlot[s&f.slotMask]
+	i := f.hashBucket(e.Client, e.Seq)
+	m.slot, m.client, m.seq, m.hashBucket, m.kind = s, e.Client, e.Seq, i, e.Kind
+	for f.hashTable[i] != 0 {
+		i = (i + 1) & f.hashMask()
 	}
-	f.index[i] = 1 + uint32(s&f.mask)
+	f.hashTable[i] = 1 + uint32(s&f.slotMask)
 	f.count++
 }
 
@@ -117,7 +118,7 @@ func (f *pendingCommands) track(s Slot, e *Entry) {
 // is chosen there. If e is a membership change, took says whether it was valid and will take
 // effect.
 func (f *pendingCommands) resolve(s Slot, e *Entry, took bool) {
-	m := &f.bySlot[s&f.mask]
+	m := &f.bySlot[s&f.slotMask]
 	if m.slot != s {
 		return
 	}
@@ -125,27 +126,27 @@ func (f *pendingCommands) resolve(s Slot, e *Entry, took bool) {
 	// Another leader may have filled the slot with its own entry. Without this comparison, the
 	// client would be told that a lost command had succeeded (B-22).
 	case e.Kind != m.kind || e.Client != m.client || e.Seq != m.seq:
-		f.end(m, Lost)
+		f.finish(m, Lost)
 	case m.kind == Configure && !took:
-		f.end(m, Superseded)
+		f.finish(m, Superseded)
 	default:
-		f.end(m, Decided)
+		f.finish(m, Decided)
 	}
 }
 
-// endUnknown gives the outcome Unknown to the commands in slots up to s, because a snapshot has
-// replaced those slots.
-func (f *pendingCommands) endUnknown(s Slot) {
+// finishAsUnknown gives the outcome Unknown to the commands in slots up to s, because a snapshot
+// has replaced those slots.
+func (f *pendingCommands) finishAsUnknown(s Slot) {
 	for i := range f.bySlot {
 		if m := &f.bySlot[i]; m.slot != 0 && m.slot <= s {
-			f.end(m, Unknown)
+			f.finish(m, Unknown)
 		}
 	}
 }
 
-// end records the outcome of m and stops tracking it. f.outcomes cannot overflow, because at most
-// Limits.Window commands can end between two calls to Drain, and each ends only once.
-func (f *pendingCommands) end(m *pendingCommand, o Outcome) {
+// finish records the outcome of m and stops tracking it. f.outcomes cannot overflow, because at
+// most Limits.Window commands can end between two calls to Drain, and each ends only once.
+func (f *pendingCommands) finish(m *pendingCommand, o Outcome) {
 	n := len(f.outcomes)
 	f.outcomes = f.outcomes[:n+1]
 	fate := &f.outcomes[n]
@@ -156,14 +157,14 @@ func (f *pendingCommands) end(m *pendingCommand, o Outcome) {
 
 // cancel stops tracking the command in slot s without reporting an outcome. It is used when a
 // reserved slot could not be filled.
-func (f *pendingCommands) cancel(s Slot) { f.untrack(&f.bySlot[s&f.mask]) }
+func (f *pendingCommands) cancel(s Slot) { f.untrack(&f.bySlot[s&f.slotMask]) }
 
 // untrack stops tracking m.
 func (f *pendingCommands) untrack(m *pendingCommand) {
 	s := m.slot
 	m.slot = 0
 	f.count--
-	f.removeFromIndex(s, m.bucket)
+	f.removeFromHashTable(s, m.hashBucket)
 }
 
 // takeOutcomes returns the outcomes recorded since the previous call. The result is valid until the
@@ -172,21 +173,21 @@ func (f *pendingCommands) takeOutcomes() []Fate {
 	if len(f.outcomes) == 0 {
 		return nil // no buffer is returned, so there is no need to swap them
 	}
-	f.outcomes, f.drained = f.drained[:0], f.outcomes
-	return f.drained
+	f.outcomes, f.returnedOutcomes = f.returnedOutcomes[:0], f.outcomes
+	return f.returnedOutcomes
 }
 
-// removeFromIndex deletes slot s from the hash table, starting the search at bucket. It shifts
+// removeFromHashTable deletes slot s from the hash table, starting the search at bucket. It shifts
 // later elements back so that the probe sequence has no gap.
-func (f *pendingCommands) removeFromIndex(s Slot, bucket uint32) {
-	index, mask := f.index, f.indexMask()
-	p, gap := 1+uint32(s&f.mask), bucket
+func (f *pendingCommands) removeFromHashTable(s Slot, bucket uint32) {
+	index, mask := f.hashTable, f.hashMask()
+	p, gap := 1+uint32(s&f.slotMask), bucket
 	for index[gap] != p {
 		gap = (gap + 1) & mask
 	}
 	for i := (gap + 1) & mask; index[i] != 0; i = (i + 1) & mask {
 		o := &f.bySlot[index[i]-1]
-		if (i-o.bucket)&mask >= (i-gap)&mask {
+		if (i-o.hashBucket)&mask >= (i-gap)&mask {
 			index[gap] = index[i]
 			gap = i
 		}

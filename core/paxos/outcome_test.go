@@ -20,7 +20,7 @@ func displaced(t *testing.T) *solo {
 
 // A command's outcome depends only on its own slot. A command with the same identity that is chosen
 // in another slot does not count as success.
-func TestOutcomeDependsOnlyOnTheCommandsOwnSlot(t *testing.T) {
+func TestProposalOutcomeDependsOnlyOnItsAssignedSlot(t *testing.T) {
 	s := displaced(t)
 	s.chosen(2, value(8, 1, "other"), value(1, 1, "elsewhere"))
 	require.Equal(t, []Fate{{Value, 1, 1, 1, Lost}, {Value, 1, 2, 2, Lost}}, s.drain().Fates)
@@ -29,7 +29,7 @@ func TestOutcomeDependsOnlyOnTheCommandsOwnSlot(t *testing.T) {
 }
 
 // B-26: a command is also lost if a no-op is chosen in its slot.
-func TestCommandWhoseSlotGotANoopIsLost(t *testing.T) {
+func TestCommandReplacedByANoOpIsReportedAsLost(t *testing.T) {
 	s := displaced(t)
 	s.chosen(2, Entry{Kind: Noop})
 	require.Equal(t, []Fate{{Value, 1, 1, 1, Lost}}, s.drain().Fates)

@@ -22,13 +22,13 @@ type Output struct {
 	Settled Era
 }
 
-// extraBatchesPerDrain is the number of extra batches of entries that one Output can hold, in
+// extraBatchesPerOutput is the number of extra batches of entries that one Output can hold, in
 // addition to the entries of its log records.
-const extraBatchesPerDrain = 8
+const extraBatchesPerOutput = 8
 
-// partsPerDrain is the maximum number of messages that one Drain sends for a promise that is too
-// large for a single message.
-const partsPerDrain = 2
+// promiseMessagesPerOutput is the maximum number of messages that one Drain sends for a promise
+// that is too large for a single message.
+const promiseMessagesPerOutput = 2
 
 // outputBuffers holds the Output and its buffers. Messages and records are built directly in these
 // buffers, because copying them would cost as much as all the rest of their processing.
@@ -41,12 +41,12 @@ type outputBuffers struct {
 func (o *outputBuffers) init(l *Limits) {
 	*o = outputBuffers{
 		Output: Output{
-			Send:   reuseSlice(o.Send, MaxNodes*(maxWaitingRecords(l)+8)+1)[:0],
-			Write:  reuseSlice(o.Write, maxWaitingRecords(l))[:0],
+			Send:   reuseSlice(o.Send, MaxNodes*(maxPendingRecords(l)+8)+1)[:0],
+			Write:  reuseSlice(o.Write, maxPendingRecords(l))[:0],
 			Chosen: reuseSlice(o.Chosen, l.Window)[:0],
 			Supply: reuseSlice(o.Supply, MaxNodes)[:0],
 		},
-		entryBuffer: reuseSlice(o.entryBuffer, l.Window+extraBatchesPerDrain*l.BatchEntries)[:0],
+		entryBuffer: reuseSlice(o.entryBuffer, l.Window+extraBatchesPerOutput*l.BatchEntries)[:0],
 	}
 }
 
@@ -58,55 +58,56 @@ func (o *outputBuffers) reset() {
 	o.More = false
 }
 
-// message returns the buffer in which to build the next message before calling send. The buffer
+// nextMessage returns the buffer in which to build the next message before calling send. The buffer
 // exists even if Send is full.
-func (o *outputBuffers) message() *Message { return &o.Send[:len(o.Send)+1][len(o.Send)] }
+func (o *outputBuffers) nextMessage() *Message { return &o.Send[:len(o.Send)+1][len(o.Send)] }
 
 // Drain returns the work that has accumulated since the previous call, and invalidates the previous
 // Output. A leader sends a separate Chosen message only if it has no proposals in flight. Otherwise
 // the next Accept or heartbeat carries the chosen prefix.
 func (r *Replica) Drain() *Output {
 	o := &r.out
-	r.log.unlock()
+	r.log.unlockPayloads()
 	o.reset()
-	if r.workPending {
+	if r.slowPathPending {
 		r.resumeBlockedWork()
 	}
-	if len(r.journal.waiting) > 0 && r.started {
+	if len(r.journal.pending) > 0 && r.started {
 		r.writeRecords()
 	}
-	if r.workPending {
-		r.sendSlowPath()
+	if r.slowPathPending {
+		r.sendSlowPathMessages()
 	}
-	if r.role == Leader && r.announcedPrefix < r.log.prefix && r.log.prefix+1 == r.proposer.next {
+	if r.role == Leader && r.sentChosenPrefix < r.log.chosenPrefix &&
+		r.log.chosenPrefix+1 == r.proposer.nextSlot {
 		r.sendChosen()
 	}
-	if r.ackTo != 0 && (r.ackPending || r.workPending) {
+	if r.peersToAck != 0 && (r.ackPending || r.slowPathPending) {
 		r.sendAccepted()
 	}
-	if r.sharing.peers != 0 && r.role == Leader {
-		r.sendVoted()
+	if r.leaderVotes.peers != 0 && r.role == Leader {
+		r.sendLeaderVotes()
 	}
-	if r.sharing.votes.Hi > r.log.prefix+1 {
-		r.countPair()
+	if r.leaderVotes.votedSpan.Hi > r.log.chosenPrefix+1 {
+		r.learnFromLeaderVotes()
 	}
-	if r.delivered < r.log.prefix {
+	if r.deliveredSlot < r.log.chosenPrefix {
 		r.deliverChosen()
 	}
-	if len(r.pending.outcomes) > 0 {
-		o.Fates = r.pending.takeOutcomes()
+	if len(r.proposals.outcomes) > 0 {
+		o.Fates = r.proposals.takeOutcomes()
 	}
 	o.Sync = len(o.Write) > 0
-	o.First = r.delivered + 1 - Slot(len(o.Chosen))
-	o.WakeAt, o.Settled = r.wakeAt(), r.transition.settled
-	if r.workPending {
+	o.First = r.deliveredSlot + 1 - Slot(len(o.Chosen))
+	o.WakeAt, o.Settled = r.wakeAt(), r.configTransition.lastDurableConfig
+	if r.slowPathPending {
 		r.sendFetch()
 		r.answerFetches()
-		o.Reads = r.reader.takeFinished()
+		o.Reads = r.readRounds.takeFinished()
 		o.WakeAt = r.nextRetryAt(o.WakeAt)
-		r.workPending = r.hasWork()
+		r.slowPathPending = r.hasSlowPathWork()
 	}
-	if r.standby.witnesses != 0 && r.now >= r.standby.activeUntil {
+	if r.witnessStandby.witnesses != 0 && r.now >= r.witnessStandby.activeUntil {
 		r.dropWitnessMessages()
 	}
 	return &o.Output
@@ -114,28 +115,30 @@ func (r *Replica) Drain() *Output {
 
 // resumeBlockedWork continues the work that was waiting for the disk or for free space.
 func (r *Replica) resumeBlockedWork() {
-	r.releaseReplies()
+	r.sendDurableReplies()
 	if r.role == Leader && r.reproposing() {
 		r.repropose()
 		// Proposing the entries from phase 1 again may have stopped for lack of space. If this
 		// Drain frees some by returning records or chosen entries, ask the caller to call Drain
 		// again.
-		r.out.More = r.reproposing() && (len(r.journal.waiting) > 0 || r.delivered < r.log.prefix)
+		r.out.More = r.reproposing() &&
+			(len(r.journal.pending) > 0 || r.deliveredSlot < r.log.chosenPrefix)
 	}
 	if r.config.Rules > 0 {
-		r.advanceTransition()
+		r.advanceConfigTransition()
 	}
 }
 
-// hasWork reports whether the next Drain must do anything besides phase 2. If not, Drain takes its
-// fast path. Every event that can create such work sets workPending.
-func (r *Replica) hasWork() bool {
-	e, c, d := &r.elector, &r.catchup, &r.reader
+// hasSlowPathWork reports whether the next Drain must do anything besides phase 2. If not, Drain
+// takes its fast path. Every event that can create such work sets slowPathPending.
+func (r *Replica) hasSlowPathWork() bool {
+	e, c, d := &r.elector, &r.catchup, &r.readRounds
 	switch {
-	case !r.started, r.role == Candidate, r.out.More, r.outbox.n > 0, !r.eraEndIsDurable():
+	case !r.started, r.role == Candidate, r.out.More, r.outbox.count > 0, !r.configEndIsDurable():
 	case r.role == Leader && r.reproposing():
-	case r.sendingPromise|e.prepareTo|e.resendTo|c.hintTo|c.requesters != 0, c.peer != NoNode:
-	case e.heartbeatPending, d.readsWaiting, d.sendPending, d.n > 0, d.numResults > 0:
+	case r.peersAwaitingPromise|e.prepareTargets|e.resendTargets != 0,
+		c.laggingNonVoters|c.requesters != 0, c.peerAhead != NoNode:
+	case e.heartbeatPending, d.readsWaiting, d.sendPending, d.numPending > 0, d.numResults > 0:
 	default:
 		return false
 	}
@@ -146,44 +149,44 @@ func (r *Replica) hasWork() bool {
 // the Accept messages, so that the entries go to the disk and to the peers in parallel.
 func (r *Replica) writeRecords() {
 	j := &r.journal
-	r.out.Write, j.waiting = j.waiting, r.out.Write
+	r.out.Write, j.pending = j.pending, r.out.Write
 	write := r.out.Write
 	for i := range write {
 		rec := &write[i]
-		rec.Chosen = r.delivered
+		rec.Chosen = r.deliveredSlot
 		if rec.Kind == Format {
-			rec.Entries = j.formatEntries()
+			rec.Entries = j.identityEntries()
 		} else {
 			rec.Entries = r.viewEntries(rec.Span)
 		}
 		if rec.Kind == Accepted && r.role == Leader && rec.Ballot == r.proposer.ballot {
-			e := r.eras.governing(rec.Span.Lo)
-			r.proposeTo((e.Members.voters &^ r.congested).Without(r.config.Node), e.Era,
+			e := r.memberships.forSlot(rec.Span.Lo)
+			r.sendAcceptsTo((e.Members.voters &^ r.congestedPeers).Without(r.config.Node), e.Era,
 				rec.Span.Lo, rec.Entries)
-			r.announcedPrefix = r.log.prefix
+			r.sentChosenPrefix = r.log.chosenPrefix
 		}
 	}
-	j.loggedPrefix = r.log.prefix // this record or an earlier one holds each chosen slot
-	write[len(write)-1].Chosen = j.loggedPrefix
-	r.formatPending, j.idle = false, false
-	j.sealedLSN, r.log.sealedLSN = j.lsn, j.lsn
+	j.loggedChosenPrefix = r.log.chosenPrefix // the records so far hold every chosen slot
+	write[len(write)-1].Chosen = j.loggedChosenPrefix
+	r.identityRecordPending, j.idleSinceHeartbeat = false, false
+	j.submittedLSN, r.log.submittedLSN = j.lsn, j.lsn
 }
 
-// proposeTo sends each of the nodes an Accept message for the slots starting at lo. era is the
+// sendAcceptsTo sends each of the nodes an Accept message for the slots starting at lo. era is the
 // number of the cluster configuration that governs those slots.
-func (r *Replica) proposeTo(nodes NodeSet, era Era, lo Slot, entries []Entry) {
-	if m := r.out.message(); r.proposer.Accept(NoNode, lo, entries, m) {
+func (r *Replica) sendAcceptsTo(nodes NodeSet, era Era, lo Slot, entries []Entry) {
+	if m := r.out.nextMessage(); r.proposer.Accept(NoNode, lo, entries, m) {
 		m.Era = era
 		r.broadcast(nodes, m)
 	}
 }
 
-// sendSlowPath adds the remaining messages to the output: phase 1, retransmissions, reads and
-// heartbeats.
-func (r *Replica) sendSlowPath() {
+// sendSlowPathMessages adds the remaining messages to the output: phase 1, retransmissions, reads
+// and heartbeats.
+func (r *Replica) sendSlowPathMessages() {
 	r.sendPromises()
-	e, d := &r.elector, &r.reader
-	if e.prepareTo != 0 {
+	e, d := &r.elector, &r.readRounds
+	if e.prepareTargets != 0 {
 		r.sendPrepare()
 	}
 	if r.role == Leader {
@@ -191,12 +194,12 @@ func (r *Replica) sendSlowPath() {
 		if d.readsWaiting {
 			r.beginReadRound()
 		}
-		if e.heartbeatPending || r.sharing.lastShared != 0 {
+		if e.heartbeatPending || r.leaderVotes.lastSentSlot != 0 {
 			// A membership change may have changed the quorums that pending reads need, or their
 			// index may have been chosen, so check them even though no new reply has arrived.
 			r.confirmReads()
 		}
-		if d.sendPending || d.n > 0 && e.heartbeatPending {
+		if d.sendPending || d.numPending > 0 && e.heartbeatPending {
 			r.sendReadRound()
 		}
 	}
@@ -211,42 +214,42 @@ func (r *Replica) sendSlowPath() {
 // the promised one.
 func (r *Replica) sendPromises() {
 	var waits NodeSet
-	for n := r.sendingPromise.Next(0); n != NoNode; n = r.sendingPromise.Next(n + 1) {
-		p := &r.promises[n]
+	for n := r.peersAwaitingPromise.Next(0); n != NoNode; n = r.peersAwaitingPromise.Next(n + 1) {
+		p := &r.sentPromises[n]
 		ask := Message{
-			Kind: Prepare, From: n, To: r.config.Node, Life: p.echo, Ballot: p.ballot,
+			Kind: Prepare, From: n, To: r.config.Node, Life: p.peerIncarnation, Ballot: p.ballot,
 			Span: Span{p.nextSlot, Forever},
 		}
 		bytes := 0
-		for range partsPerDrain {
-			if r.links[n].queued > r.log.limits.BatchBytes {
+		for range promiseMessagesPerOutput {
+			if r.links[n].queuedBytes > r.log.limits.BatchBytes {
 				// Send the rest later, because the link drops messages when its queue is full.
 				waits = waits.With(n)
 				break
 			}
-			if p.ballot != r.acceptor.promised || r.acceptor.checkPrepare(&ask) != acceptable {
-				r.sendingPromise = r.sendingPromise.Without(n)
+			if p.ballot != r.acceptor.promised || r.acceptor.checkPrepare(&ask) != verdictOK {
+				r.peersAwaitingPromise = r.peersAwaitingPromise.Without(n)
 				break
 			}
-			part := r.out.message()
+			part := r.out.nextMessage()
 			r.acceptor.Report(&ask, p.nextSlot, part)
-			if !r.copyToOutput(part) {
+			if !r.copyEntriesToOutput(part) {
 				break
 			}
 			r.send()
-			bytes += dataBytes(part.Entries)
+			bytes += totalPayloadBytes(part.Entries)
 			if p.noteSent(r, part.Span.Hi, bytes) {
-				r.sendingPromise = r.sendingPromise.Without(n)
+				r.peersAwaitingPromise = r.peersAwaitingPromise.Without(n)
 				break
 			}
 		}
 	}
-	r.out.More = r.out.More || r.sendingPromise&^waits != 0
+	r.out.More = r.out.More || r.peersAwaitingPromise&^waits != 0
 }
 
-// copyToOutput copies m's entries into the output buffer, where they stay valid until the next
-// Drain. It returns false if they do not fit.
-func (r *Replica) copyToOutput(m *Message) bool {
+// copyEntriesToOutput copies m's entries into the output buffer, where they stay valid until the
+// next Drain. It returns false if they do not fit.
+func (r *Replica) copyEntriesToOutput(m *Message) bool {
 	at := len(r.out.entryBuffer)
 	if at+len(m.Entries) > cap(r.out.entryBuffer) {
 		return false
@@ -260,92 +263,94 @@ func (r *Replica) copyToOutput(m *Message) bool {
 
 // sendPrepare sends a Prepare to each scheduled peer whose promise is not complete yet.
 func (r *Replica) sendPrepare() {
-	to := r.elector.prepareTo & r.peers
-	r.elector.prepareTo = 0
+	to := r.elector.prepareTargets & r.peers
+	r.elector.prepareTargets = 0
 	for n := to.Next(0); n != NoNode; n = to.Next(n + 1) {
-		if r.proposer.promised.Has(n) && r.proposer.incarnations[n] == r.eras.incarnationOf(n) {
+		if r.proposer.promisedBy.Has(n) &&
+			r.proposer.incarnations[n] == r.memberships.incarnationOf(n) {
 			continue
 		}
-		m := r.out.message()
+		m := r.out.nextMessage()
 		r.proposer.Prepare(n, m)
-		if r.elector.lostParts.Has(n) {
-			m.Round = lostPartFlag
+		if r.elector.peersWithPromiseGap.Has(n) {
+			m.Round = promiseGapFlag
 		}
 		r.send()
-		if r.links[n].queued > 0 {
-			r.elector.retries[n].schedule(r, n, MessageHeaderBytes)
+		if r.links[n].queuedBytes > 0 {
+			r.elector.retryTimers[n].schedule(r, n, MessageHeaderBytes)
 		}
 	}
-	r.elector.lostParts = 0
+	r.elector.peersWithPromiseGap = 0
 }
 
 // sendChosen announces the chosen prefix to the peers.
 func (r *Replica) sendChosen() {
-	r.announcedPrefix = r.log.prefix
-	m := r.out.message()
+	r.sentChosenPrefix = r.log.chosenPrefix
+	m := r.out.nextMessage()
 	*m = Message{}
-	m.Kind, m.Era = Chosen, r.eras.newest().Era
-	m.Ballot, m.Chosen = r.proposer.ballot, r.log.prefix
+	m.Kind, m.Era = Chosen, r.memberships.newest().Era
+	m.Ballot, m.Chosen = r.proposer.ballot, r.log.chosenPrefix
 	r.broadcast(r.peers, m)
 }
 
-// resendAccepts retransmits the first unacknowledged batch to each peer in resendTo. It skips
+// resendAccepts retransmits the first unacknowledged batch to each peer in resendTargets. It skips
 // chosen slots, because the peer can fetch those.
 func (r *Replica) resendAccepts() {
 	e := &r.elector
-	for n := e.resendTo.Next(0); n != NoNode; n = e.resendTo.Next(n + 1) {
-		lo := max(r.proposer.match[n], r.log.prefix+1)
-		lo = max(lo, r.eras.firstVotingSlot(n, r.eras.incarnationOf(n), lo))
-		if lo >= r.proposer.next {
+	for n := e.resendTargets.Next(0); n != NoNode; n = e.resendTargets.Next(n + 1) {
+		lo := max(r.proposer.ackedEnd[n], r.log.chosenPrefix+1)
+		lo = max(lo, r.memberships.firstVotingSlot(n, r.memberships.incarnationOf(n), lo))
+		if lo >= r.proposer.nextSlot {
 			continue
 		}
-		i := r.eras.index(lo)
-		end := min(r.proposer.next, r.eras.end(i))
-		if e.fullPeers.Has(n) {
+		i := r.memberships.indexForSlot(lo)
+		end := min(r.proposer.nextSlot, r.memberships.endSlot(i))
+		if e.windowFullPeers.Has(n) {
 			end = lo + 1
 		}
 		if entries := r.cachedEntries(Span{lo, end}); entries != nil {
-			r.counts[Resent]++
-			r.proposeTo(NodeSet(0).With(n), r.eras.list[i].Era, lo, entries)
-			e.retries[n].schedule(r, n, dataBytes(entries))
+			r.counters[Resent]++
+			r.sendAcceptsTo(NodeSet(0).With(n), r.memberships.list[i].Era, lo, entries)
+			e.retryTimers[n].schedule(r, n, totalPayloadBytes(entries))
 		}
 	}
-	e.fullPeers &^= e.resendTo // a peer whose window is still full says so in its next reply
-	e.resendTo = 0
+	e.windowFullPeers &^= e.resendTargets // a peer that is still full says so in its next reply
+	e.resendTargets = 0
 }
 
 // sendAccepted sends Accepted replies for the votes that have become durable. A leader stays in
-// ackTo until all votes at its ballot have been acknowledged.
+// peersToAck until all votes at its ballot have been acknowledged.
 func (r *Replica) sendAccepted() {
 	a := &r.acceptor
 	r.ackPending = false
-	for set := r.ackTo; set != 0; set = set.rest() {
+	for set := r.peersToAck; set != 0; set = set.withoutFirst() {
 		n := set.first()
-		ack := &r.acks[n]
+		ack := &r.sentAcks[n]
 		var held Span
 		waits := false
-		if ack.ballot == a.highestVoted {
+		if ack.ballot == a.votedBallot {
 			// Acknowledge only durable votes. A vote that a crash can erase must not count toward a
 			// quorum (B-01).
-			held = a.ackSpan(r.journal.durable)
-			waits = held.Hi < a.voteRun.Hi
+			held = a.durableVotedSpan(r.journal.durableLSN)
+			waits = held.Hi < a.votedSpan.Hi
 		}
 		if held.Lo == held.Hi {
 			held = Span{}
 		}
 		if !waits {
-			r.ackTo = r.ackTo.Without(n)
-		} else if held.Hi <= ack.from {
+			r.peersToAck = r.peersToAck.Without(n)
+		} else if held.Hi <= ack.firstUnacked {
 			continue
 		}
-		ack.from = held.Hi
+		ack.firstUnacked = held.Hi
 		if ack.ballot >= a.promised {
-			m := r.out.message()
+			m := r.out.nextMessage()
 			*m = Message{}
-			m.Kind, m.To, m.Echo, m.Ballot = Accepted, n, ack.echo, ack.ballot
-			m.Era, m.Span, m.Chosen = r.eras.newest().Era, held, r.log.prefix
-			if !waits && max(held.Hi, r.log.prefix+1) <= r.log.highestSlot && r.log.nearlyFull() {
-				m.Round = windowFull
+			m.Kind, m.To, m.Echo, m.Ballot = Accepted, n, ack.peerIncarnation, ack.ballot
+			m.Era, m.Span, m.Chosen = r.memberships.newest().Era, held, r.log.chosenPrefix
+			if !waits && max(held.Hi, r.log.chosenPrefix+1) <= r.log.highestSlot &&
+				r.log.nearlyFull() {
+				m.Round = ackWindowFull
 			}
 			r.setSender(m)
 			r.queueMessage()
@@ -354,11 +359,11 @@ func (r *Replica) sendAccepted() {
 }
 
 // send fills in the sender and the newest configuration number in the message built in
-// out.message(), and queues it. If the output is full, the message is dropped as if the network had
-// lost it.
+// out.nextMessage(), and queues it. If the output is full, the message is dropped as if the network
+// had lost it.
 func (r *Replica) send() {
-	m := r.out.message()
-	m.Era = r.eras.newest().Era
+	m := r.out.nextMessage()
+	m.Era = r.memberships.newest().Era
 	r.setSender(m)
 	r.queueMessage()
 }
@@ -366,27 +371,27 @@ func (r *Replica) send() {
 // setSender fills in the sender of m.
 func (r *Replica) setSender(m *Message) { m.From, m.Life = r.config.Node, r.incarnation }
 
-// queueMessage appends the message built in out.message() to the output. It drops the message if
-// that would leave no spare element for building the next one.
+// queueMessage appends the message built in out.nextMessage() to the output. It drops the message
+// if that would leave no spare element for building the next one.
 func (r *Replica) queueMessage() {
 	o := &r.out
 	if n := len(o.Send) + 1; n < cap(o.Send) {
 		o.Send = o.Send[:n]
 	} else {
-		r.counts[DropBusy]++
+		r.counters[DropBusy]++
 	}
 }
 
-// broadcast sends m, which must have been built in out.message(), to each of the nodes.
+// broadcast sends m, which must have been built in out.nextMessage(), to each of the nodes.
 func (r *Replica) broadcast(nodes NodeSet, m *Message) {
 	r.setSender(m)
 	for nodes != 0 {
 		m.To = nodes.first()
 		r.queueMessage()
-		if nodes = nodes.rest(); nodes == 0 {
+		if nodes = nodes.withoutFirst(); nodes == 0 {
 			return
 		}
-		if next := r.out.message(); next != m { // next == m if the output is full
+		if next := r.out.nextMessage(); next != m { // next == m if the output is full
 			*next = *m
 			m = next
 		}
@@ -410,22 +415,22 @@ func (r *Replica) viewEntries(span Span) []Entry {
 // deliverChosen adds the newly chosen entries to the output, in order and without gaps (B-29).
 // Their memory may then be reused for later slots.
 func (r *Replica) deliverChosen() {
-	o, to := &r.out, r.log.prefix
-	o.Chosen = o.Chosen[:to-r.delivered]
-	r.log.viewEntries(r.delivered+1, o.Chosen)
+	o, to := &r.out, r.log.chosenPrefix
+	o.Chosen = o.Chosen[:to-r.deliveredSlot]
+	r.log.viewEntries(r.deliveredSlot+1, o.Chosen)
 	r.log.releaseEntries(to, o.Chosen)
-	r.delivered, r.journal.delivered = to, to
-	if r.eras.n > 1 {
-		r.eras.release(to)
+	r.deliveredSlot, r.journal.deliveredSlot = to, to
+	if r.memberships.count > 1 {
+		r.memberships.discardThrough(to)
 	}
 }
 
 // wakeAt returns the time of the next heartbeat or election timeout, whichever comes first.
 func (r *Replica) wakeAt() Time {
 	e := &r.elector
-	at := e.heartbeatAt
-	if r.role != Leader && r.voter {
-		if due := e.lastContact + e.electionTimeout; due < at && due > r.now {
+	at := e.nextHeartbeatAt
+	if r.role != Leader && r.isVoter {
+		if due := e.timerResetAt + e.electionTimeout; due < at && due > r.now {
 			at = due
 		}
 	}
@@ -440,7 +445,7 @@ func (r *Replica) nextRetryAt(at Time) Time {
 	if r.role == Candidate {
 		at = min(at, r.elector.prepareRetryAt)
 	}
-	if r.catchup.peer != NoNode {
+	if r.catchup.peerAhead != NoNode {
 		at = min(at, r.catchup.fetchAt)
 	}
 	return at

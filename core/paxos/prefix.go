@@ -15,40 +15,40 @@ package paxos
 // heartbeats.
 func (r *Replica) WritePrefix() LSN {
 	j := &r.journal
-	if r.started && j.loggedPrefix < r.log.prefix && len(j.waiting) == 0 {
-		j.writePrefixRecord(0)
+	if r.started && j.loggedChosenPrefix < r.log.chosenPrefix && len(j.pending) == 0 {
+		j.writeChosenPrefix(0)
 	}
 	return j.lsn
 }
 
-// writePrefixIfIdle runs at each heartbeat, and logs the chosen prefix if no record was written
+// logChosenPrefixIfIdle runs at each heartbeat, and logs the chosen prefix if no record was written
 // since the previous heartbeat. Under load it does nothing, because the next record carries the
 // prefix without an extra sync.
-func (r *Replica) writePrefixIfIdle() {
-	if r.journal.idle {
+func (r *Replica) logChosenPrefixIfIdle() {
+	if r.journal.idleSinceHeartbeat {
 		r.WritePrefix()
 	}
-	r.journal.idle = true
+	r.journal.idleSinceHeartbeat = true
 }
 
-// writeInstall logs that a snapshot was installed, so that the log cannot be replayed without that
-// snapshot. Below the snapshot, the log may hold votes for values that were never chosen. Later
-// records declare those slots chosen, so a replay without the snapshot would execute the wrong
-// values. No record is needed if the logged prefix has already reached the snapshot's slot.
+// logSnapshotInstall logs that a snapshot was installed, so that the log cannot be replayed without
+// that snapshot. Below the snapshot, the log may hold votes for values that were never chosen.
+// Later records declare those slots chosen, so a replay without the snapshot would execute the
+// wrong values. No record is needed if the logged prefix has already reached the snapshot's slot.
 //
-// Start also calls writeInstall, because a node can crash after it has stored a snapshot but before
-// this record is durable.
-func (r *Replica) writeInstall() {
-	if j, at := &r.journal, r.catchup.snapshotSlot; r.started && j.loggedPrefix < at {
-		j.writePrefixRecord(at)
-		j.loggedPrefix = at
+// Start also calls logSnapshotInstall, because a node can crash after it has stored a snapshot but
+// before this record is durable.
+func (r *Replica) logSnapshotInstall() {
+	if j, at := &r.journal, r.catchup.snapshotSlot; r.started && j.loggedChosenPrefix < at {
+		j.writeChosenPrefix(at)
+		j.loggedChosenPrefix = at
 	}
 }
 
-// writePrefixRecord adds a Chosen record without entries. If snapshot is not 0, the record says
+// writeChosenPrefix adds a Chosen record without entries. If snapshot is not 0, the record says
 // that the log can be replayed further only with a snapshot that covers that slot. The caller has
 // checked that there is space.
-func (j *journal) writePrefixRecord(snapshot Slot) {
+func (j *walBuffer) writeChosenPrefix(snapshot Slot) {
 	j.lsn++
-	j.add(Chosen, j.lsn).Span = Span{snapshot + 1, snapshot + 1}
+	j.addRecord(Chosen, j.lsn).Span = Span{snapshot + 1, snapshot + 1}
 }

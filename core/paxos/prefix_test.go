@@ -63,12 +63,12 @@ func (l *logged) choose(s Slot) {
 // heartbeat advances the time to the next heartbeat, and returns how many records the replica
 // writes.
 func (l *logged) heartbeat() int {
-	l.now = l.r.elector.heartbeatAt
+	l.now = l.r.elector.nextHeartbeatAt
 	l.r.Tick(l.now)
 	return l.sync()
 }
 
-func TestChosenPrefixRecordIsWrittenOnceAndOnlyWhenIdle(t *testing.T) {
+func TestCommitIndexRecordIsWrittenOnceAndOnlyWhenIdle(t *testing.T) {
 	l := newLogged(t)
 	for s := Slot(1); s <= 5; s++ {
 		l.choose(s)
@@ -80,7 +80,7 @@ func TestChosenPrefixRecordIsWrittenOnceAndOnlyWhenIdle(t *testing.T) {
 	require.EqualValues(t, 5, l.r.Prefix())
 }
 
-func TestWritePrefixAddsARecordOnlyIfNoOtherCarriesThePrefix(t *testing.T) {
+func TestCommitIndexGetsItsOwnLogRecordOnlyIfNeeded(t *testing.T) {
 	l := newLogged(t)
 	l.choose(1)
 	lsn := l.r.WritePrefix()

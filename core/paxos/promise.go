@@ -7,42 +7,42 @@ package paxos
 // onPrepare handles a Prepare message. It replies even while this node follows a leader, because
 // the candidate has already checked that an election is warranted.
 func (r *Replica) onPrepare(m *Message) {
-	if !r.voter {
+	if !r.isVoter {
 		// A learner is in no quorum. Its disk may also be new, in which case its promise would omit
 		// the votes of the previous disk.
-		r.counts[DropLearner]++
+		r.counters[DropLearner]++
 		return
 	}
 	switch r.acceptor.checkPrepare(m) {
-	case belowPromise:
+	case verdictBelowPromise:
 		r.nack(m)
 		// The Nack is necessary because a candidate keeps retrying its ballot until it learns of a
 		// higher one.
 		return
-	case malformed:
-		r.counts[DropMalformed]++
+	case verdictMalformed:
+		r.counters[DropMalformed]++
 		return
-	case alreadyVoted:
-		r.counts[DropRepeated]++
+	case verdictAlreadyVoted:
+		r.counters[DropRepeated]++
 		return
 	}
 	// The Paxos rules allow this promise, but one of the temporary conditions below may delay it.
 	// In that case the message is dropped, and the candidate retries.
 	switch {
-	case !r.promises[m.From].needsReply(r, m):
+	case !r.sentPromises[m.From].needsReply(r, m):
 		// The promise is already in flight. A second copy would only slow down the first one on the
 		// same link.
-		r.counts[DropRepeated]++
+		r.counters[DropRepeated]++
 		return
 	case r.leasedToOther(m.Ballot):
 		// This node has granted a lease, under which the leader answers reads without asking the
 		// others. If a new leader were elected now, those reads could be stale (B-43).
-		r.counts[DropLeased]++
+		r.counters[DropLeased]++
 		return
 	case m.Ballot > r.acceptor.promised && r.journal.full():
 		// The journal has no space to record the promise, and an unrecorded promise would be
 		// forgotten in a crash (B-02).
-		r.counts[DropBusy]++
+		r.counters[DropBusy]++
 		return
 	}
 	if m.Ballot > r.acceptor.promised {
@@ -53,13 +53,13 @@ func (r *Replica) onPrepare(m *Message) {
 			r.stepDown()
 			r.elector.leaderBallot = m.Ballot
 		}
-		r.elector.lastContact = r.now
+		r.elector.timerResetAt = r.now
 	}
 	answer := *m
 	m.initReply(Promise, r.incarnation, &answer)
 	answer.Span = m.Span
-	if r.holdReply(&answer) {
-		r.promises[m.From].notePrepare(r.now, m)
+	if r.replyWhenDurable(&answer) {
+		r.sentPromises[m.From].notePrepare(r.now, m)
 	}
 }
 
@@ -74,27 +74,27 @@ func (r *Replica) promise(b Ballot) {
 func (r *Replica) nack(m *Message) {
 	var out Message
 	r.acceptor.Nack(m, &out)
-	r.counts[Nacked]++
-	r.holdReply(&out)
+	r.counters[Nacked]++
+	r.replyWhenDurable(&out)
 }
 
-// holdReply holds a reply back until all records created so far are durable. If it were sent
+// replyWhenDurable holds a reply back until all records created so far are durable. If it were sent
 // earlier, a crash could make this node break a promise that another node relies on (B-01). It
 // returns false if the outbox is full.
-func (r *Replica) holdReply(m *Message) bool {
-	r.workPending = true
+func (r *Replica) replyWhenDurable(m *Message) bool {
+	r.slowPathPending = true
 	held := r.outbox.Hold(m, r.journal.lsn)
 	if !held {
-		r.counts[DropBusy]++
+		r.counters[DropBusy]++
 	}
 	return held
 }
 
-// releaseReplies sends the held replies whose records have become durable. A promise may need
+// sendDurableReplies sends the held replies whose records have become durable. A promise may need
 // several messages, so it is only scheduled here, and sendPromises sends it.
-func (r *Replica) releaseReplies() {
+func (r *Replica) sendDurableReplies() {
 	for {
-		m := r.out.message()
+		m := r.out.nextMessage()
 		if !r.outbox.Next(m) {
 			return
 		}
@@ -104,11 +104,11 @@ func (r *Replica) releaseReplies() {
 		case m.To == r.config.Node:
 			r.onOwnPromise(m.Ballot)
 		default:
-			g := &r.promises[m.To]
+			g := &r.sentPromises[m.To]
 			// Skip the promise if a newer Prepare from this candidate has replaced it.
-			if g.ballot == m.Ballot && g.echo == m.Echo {
+			if g.ballot == m.Ballot && g.peerIncarnation == m.Echo {
 				g.nextSlot, g.waitsForDisk = m.Span.Lo, false
-				r.sendingPromise = r.sendingPromise.With(m.To)
+				r.peersAwaitingPromise = r.peersAwaitingPromise.With(m.To)
 			}
 		}
 	}
@@ -119,31 +119,31 @@ func (r *Replica) releaseReplies() {
 // it has them all. Parts that are still in flight are not sent again, or the duplicates could fill
 // a slow link and keep the election from ever finishing.
 type sentPromise struct {
-	ballot       Ballot
-	echo         Life
-	nextSlot     Slot // first slot that has not been sent yet
-	updatedAt    Time // when the Prepare arrived or the latest part was sent
-	linkBytes    int  // length of the send queue at that time, including the part
-	waitsForDisk bool // the promise is not durable yet
-	retry        retryTimer
+	ballot          Ballot
+	peerIncarnation Life
+	nextSlot        Slot // first slot that has not been sent yet
+	updatedAt       Time // when the Prepare arrived or the latest part was sent
+	sendQueueBytes  int  // length of the send queue at that time, including the part
+	waitsForDisk    bool // the promise is not durable yet
+	retry           retryTimer
 }
 
-// lostPartFlag is a flag in the Round field of a Prepare. It says that the candidate has received
+// promiseGapFlag is a flag in the Round field of a Prepare. It says that the candidate has received
 // the last message of a promise that was split into several, but not an earlier one.
-const lostPartFlag = 1
+const promiseGapFlag = 1
 
 // needsReply reports whether the valid Prepare m should get a reply. It should if it is a new
 // request, if it asks about slots that have not been reported yet, or if the earlier replies appear
 // to be lost.
 func (g *sentPromise) needsReply(r *Replica, m *Message) bool {
 	switch {
-	case g.ballot != m.Ballot || g.echo != m.Life:
+	case g.ballot != m.Ballot || g.peerIncarnation != m.Life:
 		return true
 	case g.waitsForDisk:
 		return false
-	case m.Round == lostPartFlag:
+	case m.Round == promiseGapFlag:
 		return true
-	case r.sendingPromise.Has(m.From):
+	case r.peersAwaitingPromise.Has(m.From):
 		return false
 	}
 	return m.Span.Lo > g.nextSlot || r.retryDue(&g.retry, m.From, 0)
@@ -151,8 +151,8 @@ func (g *sentPromise) needsReply(r *Replica, m *Message) bool {
 
 // notePrepare records that m will get a reply as soon as the promise is durable.
 func (g *sentPromise) notePrepare(now Time, m *Message) {
-	if g.ballot != m.Ballot || g.echo != m.Life {
-		*g = sentPromise{ballot: m.Ballot, echo: m.Life, updatedAt: now}
+	if g.ballot != m.Ballot || g.peerIncarnation != m.Life {
+		*g = sentPromise{ballot: m.Ballot, peerIncarnation: m.Life, updatedAt: now}
 	}
 	g.waitsForDisk = true
 }
@@ -164,7 +164,7 @@ func (g *sentPromise) noteSent(r *Replica, to Slot, bytes int) bool {
 	all := to == Forever || to == g.nextSlot
 	if to != g.nextSlot {
 		g.nextSlot, g.updatedAt = to, r.now
-		g.linkBytes = r.links[g.ballot.Node()%MaxNodes].queued + bytes
+		g.sendQueueBytes = r.links[g.ballot.Node()%MaxNodes].queuedBytes + bytes
 	}
 	if all {
 		g.retry.backoff = max(g.retry.backoff, r.config.Election/2)
@@ -179,14 +179,14 @@ func (g *sentPromise) noteSent(r *Replica, to Slot, bytes int) bool {
 func (r *Replica) promiseInFlight() bool {
 	b := r.acceptor.promised
 	n := b.Node() % MaxNodes
-	g := &r.promises[n]
-	if b == 0 || g.ballot != b || r.now-g.updatedAt > diskTimeouts*r.config.Election {
+	g := &r.sentPromises[n]
+	if b == 0 || g.ballot != b || r.now-g.updatedAt > slowDiskTimeoutFactor*r.config.Election {
 		return false
 	}
-	return g.waitsForDisk || r.sendingPromise.Has(n) ||
-		r.links[n].mayStillBeQueued(g.linkBytes, r.now-g.updatedAt)
+	return g.waitsForDisk || r.peersAwaitingPromise.Has(n) ||
+		r.links[n].mayStillBeQueued(g.sendQueueBytes, r.now-g.updatedAt)
 }
 
-// diskTimeouts is the number of election timeouts for which nodes wait for a slow disk write. Real
-// disks can take several election timeouts for a single write.
-const diskTimeouts = 16
+// slowDiskTimeoutFactor is the number of election timeouts for which nodes wait for a slow disk
+// write. Real disks can take several election timeouts for a single write.
+const slowDiskTimeoutFactor = 16

@@ -135,7 +135,7 @@ func TestPromiseForAnotherPrepareDoesNotCount(t *testing.T) {
 // B-18, B-13: a repeated Prepare gets an identical reply until an entry is accepted at its ballot,
 // and no reply afterwards. It also gets no reply while the first one may still be in flight, unless
 // the candidate reports a lost part.
-func TestRepeatedPrepareGetsTheSameReplyOrNone(t *testing.T) {
+func TestRepeatedPrepareNeverGetsADifferentPromise(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(1, NewBallot(1, 1, 1), 1, 0, "a", "b"))
 	s.persist()
@@ -160,7 +160,7 @@ func TestRepeatedPrepareGetsTheSameReplyOrNone(t *testing.T) {
 	s.step(ask)
 	require.Empty(t, promised(), "the first reply may be in flight")
 	lost := ask
-	lost.Round = lostPartFlag
+	lost.Round = promiseGapFlag
 	s.step(lost)
 	require.Equal(t, first, promised())
 	s.now += s.r.config.Election
@@ -182,7 +182,7 @@ func TestRestartedLeaderDoesNotResumeItsBallot(t *testing.T) {
 	c := configOf(3, 0, smallLimits(), 2)
 	r, err := Open(&c)
 	require.NoError(t, err)
-	format := Record{Kind: Format, LSN: 1, Entries: s.r.journal.formatEntries()}
+	format := Record{Kind: Format, LSN: 1, Entries: s.r.journal.identityEntries()}
 	require.NoError(t, r.Replay(&format))
 	require.NoError(t, r.Replay(&Record{Kind: Promised, LSN: 2, Ballot: old}))
 	r.Start(0)

@@ -11,7 +11,7 @@ package paxos
 // later one may be chosen (B-27). Propose does not retain e or its data.
 func (r *Replica) Propose(e *Entry) (Slot, Refusal) {
 	if ref, counter := r.checkCommand(e); ref != Taken {
-		r.counts[counter]++
+		r.counters[counter]++
 		return 0, ref
 	}
 	return r.assignSlot(e)
@@ -22,7 +22,7 @@ func (r *Replica) Propose(e *Entry) (Slot, Refusal) {
 // took, and the reason for refusing the next one, or Taken if it took all of them. It is faster
 // than calling Propose for each command.
 func (r *Replica) ProposeAll(entries []Entry) (first Slot, taken int, ref Refusal) {
-	first = r.proposer.next
+	first = r.proposer.nextSlot
 	for taken < len(entries) && ref == Taken {
 		var n int
 		n, ref = r.assignSlots(entries[taken:])
@@ -35,20 +35,20 @@ func (r *Replica) ProposeAll(entries []Entry) (first Slot, taken int, ref Refusa
 // returns their number. If it cannot assign even the first entry, it returns the reason. entries
 // must not be empty.
 func (r *Replica) assignSlots(entries []Entry) (took int, ref Refusal) {
-	s := r.proposer.next
+	s := r.proposer.nextSlot
 	began, ref, counter := r.reserveSlots(entries)
 	if began > 0 {
 		took = r.acceptor.acceptAll(r.proposer.ballot, s, entries[:began])
 		ref, counter = Full, RefusedFull
 	}
-	for at := s + Slot(took); at < r.proposer.next; at++ {
-		r.pending.cancel(at)
+	for at := s + Slot(took); at < r.proposer.nextSlot; at++ {
+		r.proposals.cancel(at)
 	}
-	r.proposer.next = s + Slot(took)
+	r.proposer.nextSlot = s + Slot(took)
 	if took > 0 {
 		return took, Taken
 	}
-	r.counts[counter]++
+	r.counters[counter]++
 	return 0, ref
 }
 
@@ -60,8 +60,8 @@ func (r *Replica) reserveSlots(entries []Entry) (n int, ref Refusal, counter Cou
 	// Slot s may be used only after slot s - Limits.Window has been applied, because only then are
 	// its voters known. An Accept message names one configuration, so a batch also ends where the
 	// next configuration begins.
-	top := r.applied + r.log.mask + 2
-	end := min(top, r.eras.end(r.eras.index(r.proposer.next)))
+	top := r.appliedSlot + r.log.slotMask + 2
+	end := min(top, r.memberships.endSlot(r.memberships.indexForSlot(r.proposer.nextSlot)))
 	bytes := 0
 	for n < len(entries) {
 		e := &entries[n]
@@ -70,13 +70,14 @@ func (r *Replica) reserveSlots(entries []Entry) (n int, ref Refusal, counter Cou
 		}
 		bytes += len(e.Data)
 		// The entries reserved in this loop are not stored yet, so pass their total size to
-		// exceedsBudget.
-		if r.proposer.next >= end || !r.pending.slotIsFree(r.proposer.next) ||
-			r.byteBudget != 0 && n > 0 && bytes > r.byteBudget || r.exceedsBudget(bytes) {
+		// exceedsInflightLimit.
+		if r.proposer.nextSlot >= end || !r.proposals.slotIsFree(r.proposer.nextSlot) ||
+			r.maxInflightBytes != 0 && n > 0 && bytes > r.maxInflightBytes ||
+			r.exceedsInflightLimit(bytes) {
 			return n, Full, RefusedFull
 		}
-		r.pending.track(r.proposer.next, e)
-		r.proposer.next++
+		r.proposals.track(r.proposer.nextSlot, e)
+		r.proposer.nextSlot++
 		n++
 	}
 	return n, ref, counter
@@ -84,15 +85,15 @@ func (r *Replica) reserveSlots(entries []Entry) (n int, ref Refusal, counter Cou
 
 // assignSlot proposes the already validated entry e in the next free slot.
 func (r *Replica) assignSlot(e *Entry) (Slot, Refusal) {
-	s := r.proposer.next
+	s := r.proposer.nextSlot
 	// The voters of slot s are known only once slot s - Limits.Window has been applied (B-44).
-	if s > r.applied+r.log.mask+1 || r.exceedsBudget(len(e.Data)) || !r.pending.slotIsFree(s) ||
-		!r.acceptor.vote(r.proposer.ballot, s, e) {
-		r.counts[RefusedFull]++
+	if s > r.appliedSlot+r.log.slotMask+1 || r.exceedsInflightLimit(len(e.Data)) ||
+		!r.proposals.slotIsFree(s) || !r.acceptor.vote(r.proposer.ballot, s, e) {
+		r.counters[RefusedFull]++
 		return 0, Full
 	}
-	r.proposer.next = s + 1
-	r.pending.track(s, e)
+	r.proposer.nextSlot = s + 1
+	r.proposals.track(s, e)
 	return s, Taken
 }
 
@@ -105,7 +106,7 @@ func (r *Replica) checkCommand(e *Entry) (Refusal, Counter) {
 		return Malformed, RefusedMalformed
 	case len(e.Data) > r.config.Genesis.Limits.EntryBytes:
 		return TooLarge, RefusedTooLarge
-	case r.role == Leader && r.pending.count > 0 && r.pending.has(e):
+	case r.role == Leader && r.proposals.count > 0 && r.proposals.has(e):
 		return Duplicate, RefusedDuplicate
 	}
 	return r.mayPropose()
@@ -117,7 +118,7 @@ func (r *Replica) checkCommand(e *Entry) (Refusal, Counter) {
 // new command could take the slot of a value that is already chosen.
 func (r *Replica) mayPropose() (Refusal, Counter) {
 	switch {
-	case r.role == Leader && !r.reproposing() && r.proposer.next < r.proposer.preparedEnd:
+	case r.role == Leader && !r.reproposing() && r.proposer.nextSlot < r.proposer.phase1End:
 		return Taken, 0
 	case r.role == Follower && r.elector.leader != NoNode:
 		return NotLeader, RefusedNotLeader
@@ -129,75 +130,75 @@ func (r *Replica) mayPropose() (Refusal, Counter) {
 func (r *Replica) onAccepted(m *Message) {
 	// A vote at another ballot may be for a different value, so it must not count (B-16).
 	if r.role != Leader || m.Ballot != r.proposer.ballot {
-		r.counts[DropStale]++
+		r.counters[DropStale]++
 		return
 	}
-	if m.Span.Hi > r.proposer.next {
+	if m.Span.Hi > r.proposer.nextSlot {
 		// The message acknowledges slots that this leader never proposed.
-		r.counts[DropMalformed]++
+		r.counters[DropMalformed]++
 		return
 	}
-	if m.Round == windowFull {
+	if m.Round == ackWindowFull {
 		// Record that the peer is short of memory before counting its votes. If the votes get a
-		// slot chosen, advancePrefix then sends the peer the next slot.
-		r.onWindowFull(m, m.Chosen)
-	} else if m.Round == witnessFull && r.config.Rules > 0 {
-		r.onWindowFull(m, m.Span.Lo-1)
+		// slot chosen, advanceChosenPrefix then sends the peer the next slot.
+		r.onPeerWindowFull(m, m.Chosen)
+	} else if m.Round == ackWitnessWindowFull && r.config.Rules > 0 {
+		r.onPeerWindowFull(m, m.Span.Lo-1)
 	}
 	if chosen := r.proposer.countVotes(m.From, m.Life, m.Span); chosen.Hi > chosen.Lo {
-		r.advancePrefix(chosen.Hi - 1)
+		r.advanceChosenPrefix(chosen.Hi - 1)
 	}
-	if m.Chosen > r.log.prefix {
+	if m.Chosen > r.log.chosenPrefix {
 		r.scheduleFetch(m.From, m.Chosen, 0)
 	}
 }
 
-// windowFull is the value of Message.Round in an Accepted reply from a peer whose memory for
+// ackWindowFull is the value of Message.Round in an Accepted reply from a peer whose memory for
 // undecided entries is nearly used up by later slots. Such a peer is guaranteed to have space only
 // for the first undecided slot.
-const windowFull = 1
+const ackWindowFull = 1
 
-// witnessFull is like windowFull, but comes from a witness, whose Accepted replies give its chosen
-// prefix only as the start of their span. Releases up to 0.3 ignore it.
-const witnessFull = 2
+// ackWitnessWindowFull is like ackWindowFull, but comes from a witness, whose Accepted replies give
+// its chosen prefix only as the start of their span. Releases up to 0.3 ignore it.
+const ackWitnessWindowFull = 2
 
-// onWindowFull handles a reply from a peer that has space only for the first undecided slot. The
-// leader sends such a peer one slot at a time, each in response to the previous reply. Otherwise
-// each slot would wait for a heartbeat, and a new leader could take minutes to get all undecided
-// slots chosen. prefix is the peer's chosen prefix.
-func (r *Replica) onWindowFull(m *Message, prefix Slot) {
+// onPeerWindowFull handles a reply from a peer that has space only for the first undecided slot.
+// The leader sends such a peer one slot at a time, each in response to the previous reply.
+// Otherwise each slot would wait for a heartbeat, and a new leader could take minutes to get all
+// undecided slots chosen. prefix is the peer's chosen prefix.
+func (r *Replica) onPeerWindowFull(m *Message, prefix Slot) {
 	e := &r.elector
-	e.fullPeers = e.fullPeers.With(m.From)
+	e.windowFullPeers = e.windowFullPeers.With(m.From)
 	// The peer is guaranteed to have space for the leader's first undecided slot only once it knows
 	// all earlier slots to be chosen. Resending before that would start an endless exchange of
 	// messages. So would resending to a peer that votes only in later slots.
-	first := r.log.prefix + 1
-	if prefix == r.log.prefix && r.proposer.match[m.From] <= first &&
-		r.eras.governing(first).Members.Names(m.From, m.Life) {
-		r.resendToFullPeers(NodeSet(0).With(m.From))
+	first := r.log.chosenPrefix + 1
+	if prefix == r.log.chosenPrefix && r.proposer.ackedEnd[m.From] <= first &&
+		r.memberships.forSlot(first).Members.Names(m.From, m.Life) {
+		r.scheduleAcceptResend(NodeSet(0).With(m.From))
 	}
 }
 
-// resendToFullPeers makes the next Drain send each of these peers the first slot that it lacks.
-func (r *Replica) resendToFullPeers(peers NodeSet) {
-	r.elector.resendTo |= peers
-	r.workPending = true
+// scheduleAcceptResend makes the next Drain send each of these peers the first slot that it lacks.
+func (r *Replica) scheduleAcceptResend(peers NodeSet) {
+	r.elector.resendTargets |= peers
+	r.slowPathPending = true
 }
 
 // Persisted tells the replica that all records up to and including LSN to are durable. The next
 // Drain sends the replies that were waiting for these records. A leader counts its own votes only
 // at this point, because a crash could still have erased them before (B-01).
 func (r *Replica) Persisted(to LSN) {
-	if to <= r.journal.durable || to > r.journal.sealedLSN {
+	if to <= r.journal.durableLSN || to > r.journal.submittedLSN {
 		return // the LSN is already durable, or Drain has not returned it yet
 	}
-	r.journal.durable, r.ackPending = to, r.ackTo != 0
+	r.journal.durableLSN, r.ackPending = to, r.peersToAck != 0
 	r.outbox.Persisted(to)
-	if r.role == Leader && r.acceptor.highestVoted == r.proposer.ballot {
-		run := r.acceptor.ackSpan(to)
+	if r.role == Leader && r.acceptor.votedBallot == r.proposer.ballot {
+		run := r.acceptor.durableVotedSpan(to)
 		chosen := r.proposer.countVotes(r.config.Node, r.incarnation, run)
 		if chosen.Hi > chosen.Lo {
-			r.advancePrefix(chosen.Hi - 1)
+			r.advanceChosenPrefix(chosen.Hi - 1)
 		}
 	}
 }

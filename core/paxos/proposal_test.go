@@ -39,7 +39,7 @@ func proposeEach(r *Replica, all []Entry) (taken int, ref Refusal) {
 // Two leaders get the same commands, one through ProposeAll and one through Propose. Their results,
 // states and outputs must be identical, even with full windows, full records and membership
 // changes.
-func TestProposeAllMatchesRepeatedPropose(t *testing.T) {
+func TestBatchProposalEqualsProposingOneByOne(t *testing.T) {
 	refused, eras := map[Refusal]int{}, 0
 	for seed := range int64(150) {
 		rng := rand.New(rand.NewSource(seed))
@@ -54,7 +54,7 @@ func TestProposeAllMatchesRepeatedPropose(t *testing.T) {
 				}
 			}
 			all := commandsAt(rng, &seq)
-			first := together.r.proposer.next
+			first := together.r.proposer.nextSlot
 			slot, n, ref := together.r.ProposeAll(all)
 			taken, why := proposeEach(each.r, all)
 			require.Equal(t, taken, n, "seed %d", seed)
@@ -65,7 +65,7 @@ func TestProposeAllMatchesRepeatedPropose(t *testing.T) {
 			chosen, execute := together.r.Prefix()+1+Slot(rng.Intn(9)), rng.Intn(4) > 0
 			for _, s := range both {
 				s.persist()
-				s.step(s.accepted(1, s.r.Prefix()+1, min(chosen, s.r.proposer.next)))
+				s.step(s.accepted(1, s.r.Prefix()+1, min(chosen, s.r.proposer.nextSlot)))
 				s.promise(1, s.emptyPromise())
 				s.drain()
 				if execute {
@@ -73,7 +73,7 @@ func TestProposeAllMatchesRepeatedPropose(t *testing.T) {
 				}
 			}
 			require.Equal(t, each.out.AppendTo(nil), together.out.AppendTo(nil), "seed %d", seed)
-			require.Equal(t, each.r.counts, together.r.counts, "seed %d", seed)
+			require.Equal(t, each.r.counters, together.r.counters, "seed %d", seed)
 		}
 		eras = max(eras, int(together.r.Era().Era))
 	}
@@ -83,7 +83,7 @@ func TestProposeAllMatchesRepeatedPropose(t *testing.T) {
 	require.Greater(t, eras, 2)
 }
 
-func TestFollowerRefusesProposeAll(t *testing.T) {
+func TestFollowerRefusesABatchOfProposals(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	_, n, ref := s.r.ProposeAll([]Entry{value(1, 1, "x")})
 	require.Zero(t, n)

@@ -19,25 +19,25 @@ package paxos
 type Proposer struct {
 	node        NodeID
 	incarnation Life
-	eras        *eras // configurations of the undecided slots; shared with the replica
+	memberships *membershipHistory // configurations of the undecided slots; shared with the replica
 
-	ballot       Ballot
-	ready        bool
-	preparedEnd  Slot           // phase 1 is complete for the slots below this one
-	phase1From   Slot           // first slot that phase 1 covers
-	prefix       Slot           // every slot up to this one is known to be chosen
-	peerPrefix   Slot           // a longer chosen prefix that a promise revealed, or 0
-	incarnations [MaxNodes]Life // incarnation of each node that the other arrays refer to
-	covered      [MaxNodes]Slot // end of the slots that each node's promise covers so far
-	promised     NodeSet
-	lastReported Slot // highest slot that any promise reported
-	firstDropped Slot // first slot whose reports were dropped for lack of space, or Forever
-	adopted      *ring
+	ballot            Ballot
+	phase1Done        bool
+	phase1End         Slot           // phase 1 is complete for the slots below this one
+	phase1From        Slot           // first slot that phase 1 covers
+	chosenPrefix      Slot           // every slot up to this one is known to be chosen
+	peerChosenPrefix  Slot           // a longer chosen prefix that a promise revealed, or 0
+	incarnations      [MaxNodes]Life // incarnation of each node that the other arrays refer to
+	promisedEnd       [MaxNodes]Slot // end of the slots that each node's promise covers so far
+	promisedBy        NodeSet
+	lastReportedSlot  Slot // highest slot that any promise reported
+	firstOverflowSlot Slot // first slot whose reports were dropped for lack of space, or Forever
+	adoptedEntries    *logRing
 
-	next        Slot // first slot without a proposal
-	chosen      Slot // every slot below this one is chosen
-	match       [MaxNodes]Slot
-	aboveChosen NodeSet // a superset of the nodes n with match[n] > chosen
+	nextSlot         Slot // first slot without a proposal
+	firstUnchosen    Slot // every slot below this one is chosen
+	ackedEnd         [MaxNodes]Slot
+	ackedAboveChosen NodeSet // a superset of the nodes n with ackedEnd[n] > firstUnchosen
 }
 
 // NewProposer returns a proposer that has not begun a ballot. It allocates the proposer's memory up
@@ -59,24 +59,25 @@ func (p *Proposer) Renew(node NodeID, life Life, members Members, limits Limits)
 	if members.voters == 0 {
 		return errNoVoters
 	}
-	all := p.eras
+	all := p.memberships
 	if all == nil {
-		all = &eras{}
+		all = &membershipHistory{}
 	}
-	*all = firstEra(&members, Slot(limits.Window))
+	*all = newMembershipHistory(&members, Slot(limits.Window))
 	p.init(node, life, all, &limits)
 	return nil
 }
 
 // init resets the proposer to have no ballot.
-func (p *Proposer) init(node NodeID, life Life, all *eras, limits *Limits) {
-	*p = Proposer{node: node, incarnation: life, eras: all, firstDropped: Forever,
-		adopted: reuseRing(p.adopted, adoptedLimits(limits))}
+func (p *Proposer) init(node NodeID, life Life, all *membershipHistory, limits *Limits) {
+	*p = Proposer{node: node, incarnation: life, memberships: all, firstOverflowSlot: Forever,
+		adoptedEntries: reuseLogRing(p.adoptedEntries, adoptedEntryLimits(limits))}
 }
 
-// adoptedLimits returns the limits of the buffer that holds the entries reported in phase 1. That
-// buffer is larger than an acceptor's, so that the reports of several acceptors almost always fit.
-func adoptedLimits(l *Limits) *Limits {
+// adoptedEntryLimits returns the limits of the buffer that holds the entries reported in phase 1.
+// That buffer is larger than an acceptor's, so that the reports of several acceptors almost always
+// fit.
+func adoptedEntryLimits(l *Limits) *Limits {
 	wide := *l
 	wide.WindowBytes += max(wide.WindowBytes/2, wide.maxPayload())
 	return &wide
@@ -89,14 +90,14 @@ func (p *Proposer) Begin(b Ballot, prefix Slot) bool {
 	if b.Node() != p.node || b.Life() != p.incarnation || b <= p.ballot {
 		return false
 	}
-	p.ballot, p.ready, p.preparedEnd = b, false, 0
-	p.phase1From, p.prefix, p.peerPrefix = prefix+1, prefix, 0
-	p.promised, p.lastReported, p.firstDropped = 0, 0, Forever
-	p.next, p.chosen = 0, 0
-	for i := range p.covered {
-		p.covered[i] = p.phase1From
+	p.ballot, p.phase1Done, p.phase1End = b, false, 0
+	p.phase1From, p.chosenPrefix, p.peerChosenPrefix = prefix+1, prefix, 0
+	p.promisedBy, p.lastReportedSlot, p.firstOverflowSlot = 0, 0, Forever
+	p.nextSlot, p.firstUnchosen = 0, 0
+	for i := range p.promisedEnd {
+		p.promisedEnd[i] = p.phase1From
 	}
-	p.adopted.reset(prefix)
+	p.adoptedEntries.reset(prefix)
 	return true
 }
 
@@ -105,51 +106,52 @@ func (p *Proposer) Ballot() Ballot { return p.ballot }
 
 // Ready reports whether phase 1 has completed. If a new configuration has been chosen since then,
 // its slots may need more promises before the proposer can use them.
-func (p *Proposer) Ready() bool { return p.ready }
+func (p *Proposer) Ready() bool { return p.phase1Done }
 
 // Promises returns the acceptors whose promises are complete.
-func (p *Proposer) Promises() NodeSet { return p.promised }
+func (p *Proposer) Promises() NodeSet { return p.promisedBy }
 
 // Reported returns the highest slot for which any promise reported an entry, or 0 if none did.
-func (p *Proposer) Reported() Slot { return p.lastReported }
+func (p *Proposer) Reported() Slot { return p.lastReportedSlot }
 
 // Horizon returns the first slot whose reported entries did not fit in memory, or Forever if all of
 // them fit. At this ballot, the proposer cannot propose in that slot or any later one.
-func (p *Proposer) Horizon() Slot { return p.firstDropped }
+func (p *Proposer) Horizon() Slot { return p.firstOverflowSlot }
 
 // Behind returns the chosen prefix of an acceptor that is ahead of this proposer, or 0 if no
 // promise has revealed one. That acceptor's promise does not count until the caller has fetched the
 // missing entries and called Learned.
-func (p *Proposer) Behind() Slot { return p.peerPrefix }
+func (p *Proposer) Behind() Slot { return p.peerChosenPrefix }
 
 // Prepare stores in out the Prepare message (phase 1a) for node to. The message requests a promise
 // for the slots that the node's earlier replies have not covered.
 func (p *Proposer) Prepare(to NodeID, out *Message) {
 	*out = Message{
 		Kind: Prepare, From: p.node, To: to, Life: p.incarnation, Ballot: p.ballot,
-		Span: Span{max(p.covered[to&(MaxNodes-1)], p.prefix+1), Forever}, Chosen: p.prefix,
+		Span:   Span{max(p.promisedEnd[to&(MaxNodes-1)], p.chosenPrefix+1), Forever},
+		Chosen: p.chosenPrefix,
 	}
 	if out.Span.Lo == Forever { // the promise is already complete, so request all slots again
-		out.Span.Lo = p.prefix + 1
+		out.Span.Lo = p.chosenPrefix + 1
 	}
 }
 
 // Learned tells the proposer that every slot up to prefix is chosen and known to this node.
 func (p *Proposer) Learned(prefix Slot) {
-	if prefix <= p.prefix {
+	if prefix <= p.chosenPrefix {
 		return
 	}
-	p.prefix = prefix
-	p.adopted.release(prefix)
-	if p.ready {
-		p.chosen = max(p.chosen, prefix+1)
-		p.next = max(p.next, prefix+1)
+	p.chosenPrefix = prefix
+	p.adoptedEntries.releaseThrough(prefix)
+	if p.phase1Done {
+		p.firstUnchosen = max(p.firstUnchosen, prefix+1)
+		p.nextSlot = max(p.nextSlot, prefix+1)
 	}
-	if p.peerPrefix <= prefix {
-		p.peerPrefix = 0
+	if p.peerChosenPrefix <= prefix {
+		p.peerChosenPrefix = 0
 	}
-	if p.preparedEnd != Forever || p.eras.n > 1 {
-		p.updatePreparedEnd()
+	if p.phase1End != Forever || p.memberships.count > 1 {
+		p.updatePhase1End()
 	}
 }
 
@@ -162,69 +164,69 @@ func (p *Proposer) Learned(prefix Slot) {
 // configurations that become known later.
 func (p *Proposer) Promise(m *Message) (ready bool) {
 	if m.Kind != Promise || !p.isCurrentReply(m) || !p.checkIncarnation(m.From, m.Life) ||
-		p.promised.Has(m.From) {
+		p.promisedBy.Has(m.From) {
 		return false
 	}
 	// An acceptor does not report entries for slots that it knows to be chosen. The proposer must
 	// fetch those first, or it would mistake the slots for empty ones (B-33).
-	if m.Chosen > p.prefix {
-		p.peerPrefix = max(p.peerPrefix, m.Chosen)
+	if m.Chosen > p.chosenPrefix {
+		p.peerChosenPrefix = max(p.peerChosenPrefix, m.Chosen)
 		return false
 	}
 	if !p.validPromise(m) {
 		return false
 	}
-	p.adoptReported(m)
+	p.adoptReportedVotes(m)
 	// The message counts only if it continues where the sender's earlier messages ended. The slots
 	// in a gap may hold a chosen value that the proposer has not seen (B-24).
-	if m.Span.Lo <= max(p.covered[m.From], p.prefix+1) {
-		p.covered[m.From] = max(p.covered[m.From], m.Span.Hi)
+	if m.Span.Lo <= max(p.promisedEnd[m.From], p.chosenPrefix+1) {
+		p.promisedEnd[m.From] = max(p.promisedEnd[m.From], m.Span.Hi)
 	}
 	// The promise counts only once it covers every slot, because any missing slot may hold a chosen
 	// value.
-	if p.covered[m.From] != Forever {
+	if p.promisedEnd[m.From] != Forever {
 		return false
 	}
-	return p.completePromises(NodeSet(0).With(m.From))
+	return p.markPromisesComplete(NodeSet(0).With(m.From))
 }
 
-// completePromises counts the promises of the given nodes as complete, and reports whether that has
-// completed phase 1.
-func (p *Proposer) completePromises(nodes NodeSet) bool {
-	p.promised |= nodes
-	return p.updatePreparedEnd()
+// markPromisesComplete counts the promises of the given nodes as complete, and reports whether that
+// has completed phase 1.
+func (p *Proposer) markPromisesComplete(nodes NodeSet) bool {
+	p.promisedBy |= nodes
+	return p.updatePhase1End()
 }
 
-// updatePreparedEnd recomputes limit, the first slot whose configuration still lacks a prepare
+// updatePhase1End recomputes phase1End, the first slot whose configuration still lacks a prepare
 // quorum. It returns true if this call completed phase 1 for all slots.
-func (p *Proposer) updatePreparedEnd() bool {
-	prev := p.preparedEnd
-	p.preparedEnd = Forever
+func (p *Proposer) updatePhase1End() bool {
+	prev := p.phase1End
+	p.phase1End = Forever
 	// Each configuration of an undecided slot needs its own prepare quorum. A quorum of one
 	// configuration need not overlap the quorum that chose a value in another (B-44).
-	for i := p.eras.index(p.prefix + 1); i < p.eras.n; i++ {
-		if p.promisedIn(&p.eras.list[i].Members).Len() < p.eras.list[i].Members.Prepare() {
-			p.preparedEnd = p.eras.list[i].From
+	for i := p.memberships.indexForSlot(p.chosenPrefix + 1); i < p.memberships.count; i++ {
+		if m := &p.memberships.list[i].Members; p.promisersAmong(m).Len() < m.Prepare() {
+			p.phase1End = p.memberships.list[i].From
 			break
 		}
 	}
 	switch {
-	case p.preparedEnd != Forever && !p.ready:
-		p.preparedEnd = 0 // a new ballot proposes nothing until phase 1 is complete for all slots
-	case p.preparedEnd == Forever && !p.ready && p.ballot != 0:
-		p.ready = true
-		p.chosen, p.next = p.prefix+1, p.prefix+1
-		for i := range p.match {
-			p.match[i] = p.chosen
+	case p.phase1End != Forever && !p.phase1Done:
+		p.phase1End = 0 // a new ballot proposes nothing until phase 1 is complete for all slots
+	case p.phase1End == Forever && !p.phase1Done && p.ballot != 0:
+		p.phase1Done = true
+		p.firstUnchosen, p.nextSlot = p.chosenPrefix+1, p.chosenPrefix+1
+		for i := range p.ackedEnd {
+			p.ackedEnd[i] = p.firstUnchosen
 		}
 	}
-	return p.preparedEnd == Forever && prev != Forever
+	return p.phase1End == Forever && prev != Forever
 }
 
-// promisedIn returns the members of m that have made a complete promise. A promise from another
+// promisersAmong returns the members of m that have made a complete promise. A promise from another
 // incarnation does not count, because that disk does not have the member's votes (B-11).
-func (p *Proposer) promisedIn(m *Members) (set NodeSet) {
-	for v := p.promised.Next(0); v != NoNode; v = p.promised.Next(v + 1) {
+func (p *Proposer) promisersAmong(m *Members) (set NodeSet) {
+	for v := p.promisedBy.Next(0); v != NoNode; v = p.promisedBy.Next(v + 1) {
 		if m.Names(v, p.incarnations[v]) {
 			set = set.With(v)
 		}
@@ -236,7 +238,7 @@ func (p *Proposer) promisedIn(m *Members) (set NodeSet) {
 // incarnation. A reply to an older ballot promises nothing about the current one (B-16).
 func (p *Proposer) isCurrentReply(m *Message) bool {
 	return m.Ballot == p.ballot && p.ballot != 0 && m.To == p.node && m.Echo == p.incarnation &&
-		m.From < MaxNodes && p.eras.hasVoter(m.From, m.Life, p.prefix+1)
+		m.From < MaxNodes && p.memberships.hasVoter(m.From, m.Life, p.chosenPrefix+1)
 }
 
 // checkIncarnation reports whether life is the newest known incarnation of node n. A new
@@ -245,8 +247,8 @@ func (p *Proposer) isCurrentReply(m *Message) bool {
 func (p *Proposer) checkIncarnation(n NodeID, life Life) bool {
 	if life > p.incarnations[n] {
 		p.incarnations[n] = life
-		p.covered[n], p.match[n] = p.phase1From, 0
-		p.promised = p.promised.Without(n)
+		p.promisedEnd[n], p.ackedEnd[n] = p.phase1From, 0
+		p.promisedBy = p.promisedBy.Without(n)
 	}
 	return life == p.incarnations[n]
 }
@@ -264,35 +266,37 @@ func (p *Proposer) validPromise(m *Message) bool {
 	if m.VBallot == 0 || m.VBallot >= p.ballot && m.VBallot != Certain {
 		return false
 	}
-	return m.Span.Lo+n <= p.adopted.windowEnd() && p.adopted.limits.validBatch(m.Entries)
+	return m.Span.Lo+n <= p.adoptedEntries.windowEnd() &&
+		p.adoptedEntries.limits.validBatch(m.Entries)
 }
 
-// adoptReported stores the entries that the promise m reports, which the proposer must propose
+// adoptReportedVotes stores the entries that the promise m reports, which the proposer must propose
 // again. For each slot, it keeps the entry with the highest ballot, as far as memory allows.
-func (p *Proposer) adoptReported(m *Message) {
+func (p *Proposer) adoptReportedVotes(m *Message) {
 	for i := range m.Entries {
 		s := m.Span.Lo + Slot(i)
 		// Skip slots that are chosen or already have a proposal at this ballot. That proposal was
 		// based on a full quorum of promises, and a ballot must not propose two values in one slot.
-		if s <= p.prefix || p.ready && s < p.next {
+		if s <= p.chosenPrefix || p.phase1Done && s < p.nextSlot {
 			continue
 		}
-		p.lastReported = max(p.lastReported, s)
+		p.lastReportedSlot = max(p.lastReportedSlot, s)
 		// If a value was chosen in this slot, it is the one reported with the highest ballot.
 		// Keeping any other could replace the chosen value (B-25).
-		if c := p.adopted.cell(s); c == nil || c.ballot < m.VBallot {
-			p.storeReport(s, m.VBallot, &m.Entries[i])
+		if c := p.adoptedEntries.header(s); c == nil || c.ballot < m.VBallot {
+			p.storeAdoptedEntry(s, m.VBallot, &m.Entries[i])
 		}
 	}
 }
 
-// storeReport stores an entry that a promise reported for slot s. If there is not enough space, it
-// drops the highest slots until the entry fits, and sets p.firstDropped to the first dropped slot.
-// The first undecided slot always fits, so every ballot can get at least one entry chosen.
-func (p *Proposer) storeReport(s Slot, b Ballot, e *Entry) {
-	for s < p.firstDropped && !p.adopted.put(s, b, 0, e) {
-		p.firstDropped = min(p.firstDropped-1, p.lastReported)
-		p.adopted.remove(p.firstDropped)
+// storeAdoptedEntry stores an entry that a promise reported for slot s. If there is not enough
+// space, it drops the highest slots until the entry fits, and sets p.firstOverflowSlot to the first
+// dropped slot. The first undecided slot always fits, so every ballot can get at least one entry
+// chosen.
+func (p *Proposer) storeAdoptedEntry(s Slot, b Ballot, e *Entry) {
+	for s < p.firstOverflowSlot && !p.adoptedEntries.put(s, b, 0, e) {
+		p.firstOverflowSlot = min(p.firstOverflowSlot-1, p.lastReportedSlot)
+		p.adoptedEntries.remove(p.firstOverflowSlot)
 	}
 }
 
@@ -301,12 +305,12 @@ func (p *Proposer) storeReport(s Slot, b Ballot, e *Entry) {
 // was reported, Adopted returns 0 and sets e to a Noop. The proposer may then propose any value in
 // s, provided that s is below the [Proposer.Horizon].
 func (p *Proposer) Adopted(s Slot, e *Entry) Ballot {
-	c := p.adopted.cell(s)
-	if c == nil || s <= p.prefix {
+	c := p.adoptedEntries.header(s)
+	if c == nil || s <= p.chosenPrefix {
 		*e = Entry{Kind: Noop}
 		return 0
 	}
-	*e = *p.adopted.entry(s)
+	*e = *p.adoptedEntries.entry(s)
 	return c.ballot
 }
 
@@ -316,26 +320,26 @@ func (p *Proposer) Adopted(s Slot, e *Entry) Ballot {
 // slots. A slot that was already proposed at this ballot must get the same entry again. out refers
 // to entries without copying them.
 func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) bool {
-	if !p.ready || lo == 0 || lo > p.next || len(entries) == 0 ||
-		lo+Slot(len(entries)) > min(p.preparedEnd, p.firstDropped) {
+	if !p.phase1Done || lo == 0 || lo > p.nextSlot || len(entries) == 0 ||
+		lo+Slot(len(entries)) > min(p.phase1End, p.firstOverflowSlot) {
 		return false
 	}
 	for i := range entries {
 		s := lo + Slot(i)
-		if s > p.lastReported {
+		if s > p.lastReportedSlot {
 			break
 		}
 		// The adopted entry may already be chosen, so no other entry may be proposed here.
-		c := p.adopted.cell(s)
-		if c != nil && s > p.prefix && !p.adopted.entryEquals(s, &entries[i]) {
+		c := p.adoptedEntries.header(s)
+		if c != nil && s > p.chosenPrefix && !p.adoptedEntries.entryEquals(s, &entries[i]) {
 			return false
 		}
 	}
 	hi := lo + Slot(len(entries))
-	p.next = max(p.next, hi)
+	p.nextSlot = max(p.nextSlot, hi)
 	*out = Message{}
 	out.Kind, out.From, out.To, out.Life = Accept, p.node, to, p.incarnation
-	out.Ballot, out.Span, out.Chosen, out.Entries = p.ballot, Span{lo, hi}, p.prefix, entries
+	out.Ballot, out.Span, out.Chosen, out.Entries = p.ballot, Span{lo, hi}, p.chosenPrefix, entries
 	return true
 }
 
@@ -344,8 +348,8 @@ func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) boo
 // accepted it and all earlier slots are chosen. Votes that follow a gap, or that cover slots which
 // were never proposed, are ignored. Accepted does not retain m.
 func (p *Proposer) Accepted(m *Message) (chosen Span) {
-	if m.Kind != Accepted || !p.isCurrentReply(m) || !p.ready || m.Span.Hi > p.next {
-		return Span{p.chosen, p.chosen}
+	if m.Kind != Accepted || !p.isCurrentReply(m) || !p.phase1Done || m.Span.Hi > p.nextSlot {
+		return Span{p.firstUnchosen, p.firstUnchosen}
 	}
 	return p.countVotes(m.From, m.Life, m.Span)
 }
@@ -353,41 +357,42 @@ func (p *Proposer) Accepted(m *Message) (chosen Span) {
 // countVotes records that the given incarnation of node n has accepted the slots in run, and
 // returns the newly chosen slots. The caller has already validated the reply.
 func (p *Proposer) countVotes(n NodeID, life Life, run Span) (chosen Span) {
-	prev := p.chosen
+	prev := p.firstUnchosen
 	n %= MaxNodes
 	if run.Lo == 0 || life != p.incarnations[n] && !p.checkIncarnation(n, life) ||
-		run.Hi <= p.match[n] {
+		run.Hi <= p.ackedEnd[n] {
 		return Span{prev, prev}
 	}
-	// p.match[n] claims that node n has voted in every undecided slot below it. Advancing it across
-	// a gap would therefore count votes that the node never cast (B-19). A gap is harmless only if
-	// its slots are chosen, or belong to configurations in which the node does not vote.
-	if run.Lo > max(p.match[n], prev) && run.Lo > p.eras.firstVotingSlot(n, life, prev) {
+	// p.ackedEnd[n] claims that node n has voted in every undecided slot below it. Advancing it
+	// across a gap would therefore count votes that the node never cast (B-19). A gap is harmless
+	// only if its slots are chosen, or belong to configurations in which the node does not vote.
+	if run.Lo > max(p.ackedEnd[n], prev) && run.Lo > p.memberships.firstVotingSlot(n, life, prev) {
 		return Span{prev, prev}
 	}
-	p.match[n] = run.Hi
+	p.ackedEnd[n] = run.Hi
 	if run.Hi > prev {
-		p.aboveChosen = p.aboveChosen.With(n)
+		p.ackedAboveChosen = p.ackedAboveChosen.With(n)
 		p.advanceChosen()
 	}
-	return Span{prev, p.chosen}
+	return Span{prev, p.firstUnchosen}
 }
 
-// advanceChosen advances p.chosen over the slots that an accept quorum has accepted. Each slot
-// needs a quorum of its own configuration, because only that quorum is sure to overlap the prepare
-// quorum of a later leader (B-44).
+// advanceChosen advances p.firstUnchosen over the slots that an accept quorum has accepted. Each
+// slot needs a quorum of its own configuration, because only that quorum is sure to overlap the
+// prepare quorum of a later leader (B-44).
 func (p *Proposer) advanceChosen() {
-	for i := p.eras.index(p.chosen); i < p.eras.n; i++ {
-		end := p.eras.end(i)
-		m := &p.eras.list[i].Members
-		if p.aboveChosen.Len() < m.Accept() {
+	for i := p.memberships.indexForSlot(p.firstUnchosen); i < p.memberships.count; i++ {
+		end := p.memberships.endSlot(i)
+		m := &p.memberships.list[i].Members
+		if p.ackedAboveChosen.Len() < m.Accept() {
 			return
 		}
-		p.chosen = m.highestReached(&p.match, &p.incarnations, p.chosen, min(end, p.next))
-		if p.chosen == p.next {
-			p.aboveChosen = 0
+		p.firstUnchosen = m.quorumMatchIndex(&p.ackedEnd, &p.incarnations, p.firstUnchosen,
+			min(end, p.nextSlot))
+		if p.firstUnchosen == p.nextSlot {
+			p.ackedAboveChosen = 0
 		}
-		if p.chosen < end {
+		if p.firstUnchosen < end {
 			return
 		}
 	}

@@ -16,25 +16,25 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 	ref, counter := r.mayPropose()
 	switch {
 	case ref != Taken:
-	case base != r.eras.newest().Era:
+	case base != r.memberships.newest().Era:
 		// The caller based m on an outdated configuration, so m's quorums need not overlap those of
 		// the newest one (B-48). Check this first, because validSuccessor compares m with the
 		// newest configuration.
 		ref, counter = Stale, RefusedStale
-	case !r.eras.validSuccessor(m):
+	case !r.memberships.validSuccessor(m):
 		ref, counter = Malformed, RefusedMalformed
 	case !m.validWitnesses():
 		ref, counter = Malformed, RefusedMalformed
-	case r.eras.full(r.proposer.next):
+	case r.memberships.tooManyPending(r.proposer.nextSlot):
 		// Too many configurations are pending, so this one would be a no-op if it were chosen.
 		ref, counter = Full, RefusedFull
 	}
 	if ref != Taken {
-		r.counts[counter]++
+		r.counters[counter]++
 		return 0, ref
 	}
 	r.configBuffer = m.AppendTo(byteOrder.AppendUint32(r.configBuffer[:0], uint32(base)))
-	e := Entry{Kind: Configure, Client: uint64(r.proposer.ballot), Seq: uint64(r.proposer.next),
+	e := Entry{Kind: Configure, Client: uint64(r.proposer.ballot), Seq: uint64(r.proposer.nextSlot),
 		Data: r.configBuffer}
 	return r.assignSlot(&e)
 }
@@ -42,8 +42,8 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 // applyConfiguration processes the configuration entry e, which has been chosen in slot s. It
 // reports whether the configuration takes effect.
 func (r *Replica) applyConfiguration(s Slot, e *Entry) bool {
-	if !r.eras.apply(s, e.Data) {
-		r.counts[Superseding]++
+	if !r.memberships.applyChange(s, e.Data) {
+		r.counters[Superseding]++
 		return false
 	}
 	return true
@@ -52,53 +52,53 @@ func (r *Replica) applyConfiguration(s Slot, e *Entry) bool {
 // updateMembership recomputes this node's incarnation and voting status after the configurations of
 // the undecided slots have changed. A leader that is no longer a voter steps down.
 func (r *Replica) updateMembership() {
-	r.workPending = true
-	r.findVoters()
+	r.slowPathPending = true
+	r.updateVoters()
 	if !r.started {
 		return
 	}
 	if life := r.assignedIncarnation(); life > r.incarnation && !r.journal.full() &&
-		!r.formatPending {
+		!r.identityRecordPending {
 		r.setIncarnation(life)
-		r.formatPending = true
-		r.journal.writeFormat()
-		r.findVoters()
+		r.identityRecordPending = true
+		r.journal.writeIdentityRecord()
+		r.updateVoters()
 	}
 	switch {
-	case r.role == Leader && !r.voter:
+	case r.role == Leader && !r.isVoter:
 		r.resignLeadership(r.bestSuccessor())
-	case r.role == Candidate && !r.voter:
+	case r.role == Candidate && !r.isVoter:
 		r.stepDown()
-	case r.role == Leader && r.proposer.preparedEnd != Forever && r.elector.prepareTo == 0:
-		r.elector.prepareTo = r.peers
-		r.elector.eraPrepareAt = r.now
+	case r.role == Leader && r.proposer.phase1End != Forever && r.elector.prepareTargets == 0:
+		r.elector.prepareTargets = r.peers
+		r.elector.newConfigPrepareAt = r.now
 	}
 }
 
-// findVoters recomputes the voters of the undecided slots, and whether this node is one of them.
-func (r *Replica) findVoters() {
-	open := r.log.prefix + 1
-	r.peers = r.eras.voters(open).Without(r.config.Node)
-	r.incarnations = r.eras.newest().Members.incarnations
-	r.voter, r.standby.witnesses = false, 0
-	list := r.eras.governingFrom(open)
+// updateVoters recomputes the voters of the undecided slots, and whether this node is one of them.
+func (r *Replica) updateVoters() {
+	open := r.log.chosenPrefix + 1
+	r.peers = r.memberships.voters(open).Without(r.config.Node)
+	r.incarnations = r.memberships.newest().Members.incarnations
+	r.isVoter, r.witnessStandby.witnesses = false, 0
+	list := r.memberships.fromSlot(open)
 	for i := range list {
 		m := &list[i].Members
-		r.standby.witnesses |= m.Witnesses()
+		r.witnessStandby.witnesses |= m.Witnesses()
 		// The disk ID must match too. Otherwise a new disk that was started with an old incarnation
 		// number could vote in place of the disk that it replaced (B-11).
-		r.voter = r.voter || m.Names(r.config.Node, r.incarnation) &&
+		r.isVoter = r.isVoter || m.Names(r.config.Node, r.incarnation) &&
 			m.Disk(r.config.Node) == r.config.Disk
 	}
-	if r.standby.witnesses == 0 {
-		r.standby = witnessStandby{}
+	if r.witnessStandby.witnesses == 0 {
+		r.witnessStandby = witnessStandby{}
 	}
 }
 
 // assignedIncarnation returns the highest incarnation that the configurations of the undecided
 // slots assign to this node's disk, or 0 if none of them lists the disk.
 func (r *Replica) assignedIncarnation() (life Life) {
-	list := r.eras.governingFrom(r.log.prefix + 1)
+	list := r.memberships.fromSlot(r.log.chosenPrefix + 1)
 	for i := range list {
 		if m := &list[i].Members; m.Disk(r.config.Node) == r.config.Disk {
 			life = max(life, m.Life(r.config.Node))
@@ -116,39 +116,39 @@ func (r *Replica) setIncarnation(life Life) {
 // bestSuccessor returns the reachable peer that has acknowledged the most slots, excluding
 // witnesses.
 func (r *Replica) bestSuccessor() NodeID {
-	hears := r.heardWithin(r.config.Election) &^ r.standby.witnesses
+	hears := r.peersHeardWithin(r.config.Election) &^ r.witnessStandby.witnesses
 	best := NoNode
 	for n := hears.Next(0); n != NoNode; n = hears.Next(n + 1) {
-		if best == NoNode || r.proposer.match[n] > r.proposer.match[best] {
+		if best == NoNode || r.proposer.ackedEnd[n] > r.proposer.ackedEnd[best] {
 			best = n
 		}
 	}
 	return best
 }
 
-// prepareNextEra runs on the leader at every heartbeat. If a configuration is chosen but not yet in
-// effect, it requests promises from the new members. It also fills the slots before that
+// prepareNextConfig runs on the leader at every heartbeat. If a configuration is chosen but not yet
+// in effect, it requests promises from the new members. It also fills the slots before that
 // configuration with no-ops, so that the change takes effect even in an idle cluster (B-44).
-func (r *Replica) prepareNextEra() {
+func (r *Replica) prepareNextConfig() {
 	e, p := &r.elector, &r.proposer
-	if p.preparedEnd != Forever {
-		if r.now-e.eraPrepareAt > r.config.Election/2+r.expectedChoiceTime() {
+	if p.phase1End != Forever {
+		if r.now-e.newConfigPrepareAt > r.config.Election/2+r.expectedCommitLatency() {
 			// An acceptor that has voted at this ballot no longer replies to a Prepare for it
 			// (B-18). If the new quorum needs such acceptors, only a higher ballot can get their
 			// promises.
 			r.campaign()
 			return
 		}
-		e.prepareTo = r.peers
+		e.prepareTargets = r.peers
 	}
-	if last := r.eras.newest().From; last > p.next && !r.reproposing() {
-		r.reproposeTo = last - 1
+	if last := r.memberships.newest().From; last > p.nextSlot && !r.reproposing() {
+		r.lastSlotToRepropose = last - 1
 	}
 }
 
 // Governing appends the configurations of the undecided slots to dst, oldest first.
 func (r *Replica) Governing(dst []Governed) []Governed {
-	list := r.eras.governingFrom(r.log.prefix + 1)
+	list := r.memberships.fromSlot(r.log.chosenPrefix + 1)
 	for i := range list {
 		dst = append(dst, list[i].Governed)
 	}
@@ -159,11 +159,11 @@ func (r *Replica) Governing(dst []Governed) []Governed {
 // node's current incarnation if the disk is unchanged, and the next incarnation otherwise. Calling
 // Voter does not change the membership.
 func (r *Replica) Voter(n NodeID, disk DiskID) Member {
-	last := r.eras.newest()
+	last := r.memberships.newest()
 	if n >= MaxNodes {
 		return Member{Node: n}
 	}
-	if last.disks[n] == disk {
+	if last.diskIDs[n] == disk {
 		return Member{n, last.incarnations[n], disk}
 	}
 	return Member{n, last.incarnations[n] + 1, disk}
@@ -176,5 +176,5 @@ func (r *Replica) Heard(n NodeID) (prefix Slot, reachable bool) {
 		return 0, false
 	}
 	p := &r.elector.peers[n]
-	return p.prefix, p.known && r.now-p.heardAt < r.config.Election
+	return p.chosenPrefix, p.everHeard && r.now-p.heardAt < r.config.Election
 }

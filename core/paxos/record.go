@@ -8,10 +8,13 @@ var ErrSnapshotNeeded = errors.New("paxos: Replay: the log lacks chosen entries;
 	"replay the newest snapshot before it")
 
 var (
-	errRecordOrder = errors.New("paxos: record: ballot is 0 or lower than in an earlier record")
-	errRecordKind  = errors.New("paxos: record: unexpected record kind")
-	errRecordSpan  = errors.New("paxos: record: entries do not match the span or exceed the limits")
-	errRecordSlot  = errors.New("paxos: record: entry exceeds the limits or is outside the window")
+	errRecordBallotOrder = errors.New(
+		"paxos: record: ballot is 0 or lower than in an earlier record")
+	errRecordKind         = errors.New("paxos: record: unexpected record kind")
+	errRecordSpanMismatch = errors.New(
+		"paxos: record: entries do not match the span or exceed the limits")
+	errRecordExceedsLimits = errors.New(
+		"paxos: record: entry exceeds the limits or is outside the window")
 )
 
 // A Record is one item in a node's append-only log. Records hold everything that a node must

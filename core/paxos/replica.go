@@ -51,59 +51,61 @@ func (r Role) String() string {
 // use. It is deterministic: the same inputs produce the same output bytes on every machine.
 type Replica struct {
 	// The fields that every event uses come first, so that they share cache lines.
-	now             Time
-	started         bool
-	workPending     bool // Drain must also handle elections, reads and catch-up
-	ackPending      bool // Drain may have new votes to acknowledge
-	voter           bool // this incarnation is a voter for some undecided slot
-	role            Role
-	incarnation     Life    // of this node's disk; a configuration may assign it
-	ackTo           NodeSet // nodes that are waiting for an Accepted reply
-	peers           NodeSet // the other voters of the undecided slots
-	reproposeTo     Slot    // a leader must fill the slots up to here before it takes commands
-	announcedPrefix Slot    // the chosen prefix that the leader last sent to its peers
-	delivered       Slot    // the last slot returned in Output.Chosen
-	applied         Slot
-	sharing         voteSharing
-	memory
+	now                 Time
+	started             bool
+	slowPathPending     bool // Drain must also handle elections, reads and catch-up
+	ackPending          bool // Drain may have new votes to acknowledge
+	isVoter             bool // this incarnation is a voter for some undecided slot
+	role                Role
+	incarnation         Life    // of this node's disk; a configuration may assign it
+	peersToAck          NodeSet // nodes that are waiting for an Accepted reply
+	peers               NodeSet // the other voters of the undecided slots
+	lastSlotToRepropose Slot    // a leader must fill the slots up to here before it takes commands
+	sentChosenPrefix    Slot    // the chosen prefix that the leader last sent to its peers
+	deliveredSlot       Slot    // the last slot returned in Output.Chosen
+	appliedSlot         Slot
+	leaderVotes         sharedLeaderVotes
+	replicaBuffers
 
 	config       Config
-	cluster      ClusterID
-	incarnations [MaxNodes]Life // each node's incarnation in the newest configuration
-	eras         eras           // configurations of the slots that are not delivered yet
+	clusterID    ClusterID
+	incarnations [MaxNodes]Life    // each node's incarnation in the newest configuration
+	memberships  membershipHistory // configurations of the slots that are not delivered yet
 	elector      elector
-	reader       reader
-	lease        lease
+	readRounds   readIndexRounds
+	lease        leaderLease
 
-	acks           [MaxNodes]ackState    // the last acknowledgment to each node
-	promises       [MaxNodes]sentPromise // the last promise to each candidate
-	sendingPromise NodeSet               // candidates to which a durable promise is being sent
-	links          [MaxNodes]link
-	congested      NodeSet // peers that get no Accepts until their send queue shrinks
-	bottleneck     NodeID  // peer whose link limits the commit rate; NoNode if unknown
-	byteBudget     int     // limit on undecided bytes, set by that link; 0 means no limit
-	catchup        catchup
-	formatPending  bool // a Format record with a new incarnation awaits the next Drain
-	counts         [numCounters]uint64
-	standby        witnessStandby
-	transition     eraTransition
+	sentAcks              [MaxNodes]sentAck     // the last acknowledgment to each node
+	sentPromises          [MaxNodes]sentPromise // the last promise to each candidate
+	peersAwaitingPromise  NodeSet               // candidates being sent a durable promise
+	links                 [MaxNodes]peerLink
+	congestedPeers        NodeSet // peers that get no Accepts until their send queue shrinks
+	bottleneckPeer        NodeID  // peer whose link limits the commit rate; NoNode if unknown
+	maxInflightBytes      int     // limit on undecided bytes, set by that link; 0 means no limit
+	catchup               catchupState
+	identityRecordPending bool // a Format record with a new incarnation awaits the next Drain
+	counters              [numCounters]uint64
+	witnessStandby        witnessStandby
+	configTransition      configTransition
 }
 
-// An ackState identifies the leader that an Accepted reply is for, and records how many slots have
+// A sentAck identifies the leader that an Accepted reply is for, and records how many slots have
 // been acknowledged to it.
-type ackState struct {
-	ballot Ballot
-	echo   Life
-	from   Slot // the slots below this one have been acknowledged
+type sentAck struct {
+	ballot          Ballot
+	peerIncarnation Life
+	firstUnacked    Slot // the slots below this one have been acknowledged
 }
 
 var (
-	errStarted  = errors.New("paxos: Replay: called after Start")
-	errLSN      = errors.New("paxos: Replay: LSN is not greater than that of the previous record")
-	errNoFormat = errors.New("paxos: Replay: the log does not begin with a Format record")
-	errFormat   = errors.New("paxos: Replay: the log was written with a different node ID, " +
-		"incarnation, disk ID, cluster or limits")
-	errDrain = errors.New("paxos: Replay: no space for the record; " +
+	errReplayAfterStart = errors.New("paxos: Replay: called after Start")
+	errLSNOutOfOrder    = errors.New(
+		"paxos: Replay: LSN is not greater than that of the previous record")
+	errNoIdentityRecord = errors.New(
+		"paxos: Replay: the log does not begin with a Format record")
+	errLogIdentityMismatch = errors.New("paxos: Replay: the log was written with a different " +
+		"node ID, incarnation, disk ID, cluster or limits")
+	errOutputNotDrained = errors.New("paxos: Replay: no space for the record; " +
 		"call Drain and Applied after each record")
 )
 
@@ -131,14 +133,15 @@ func (r *Replica) Reopen(c *Config) error {
 	if err != nil {
 		return err
 	}
-	*r = Replica{config: config, incarnation: c.Life, cluster: g.ID(), memory: r.memory}
-	r.eras = firstEra(&founders, Slot(g.Limits.Window))
-	r.memory.init(&r.config, &r.eras)
+	*r = Replica{config: config, incarnation: c.Life, clusterID: g.ID(),
+		replicaBuffers: r.replicaBuffers}
+	r.memberships = newMembershipHistory(&founders, Slot(g.Limits.Window))
+	r.replicaBuffers.init(&r.config, &r.memberships)
 	r.log.replaying = true
-	r.elector = elector{leader: NoNode, transferTo: NoNode, random: splitMix(c.Seed)}
-	r.catchup.peer, r.bottleneck = NoNode, NoNode
-	r.workPending = true
-	r.findVoters()
+	r.elector = elector{leader: NoNode, transferTo: NoNode, random: splitMix64(c.Seed)}
+	r.catchup.peerAhead, r.bottleneckPeer = NoNode, NoNode
+	r.slowPathPending = true
+	r.updateVoters()
 	return nil
 }
 
@@ -149,16 +152,16 @@ func (r *Replica) Start(now Time) {
 		return
 	}
 	r.started = true
-	r.log.replaying, r.log.locked = false, true
+	r.log.replaying, r.log.payloadsLocked = false, true
 	r.now = now
 	// Restore the promise from the segment header. The record that first stored the promise may
 	// have been deleted with an older segment (B-05).
-	r.acceptor.promise(r.journal.headerPromise, 0)
-	r.elector.round = max(r.elector.round, r.acceptor.promised.Round())
-	if !r.journal.formatted {
-		r.journal.writeFormat()
+	r.acceptor.promise(r.journal.segmentHeaderPromise, 0)
+	r.elector.highestRound = max(r.elector.highestRound, r.acceptor.promised.Round())
+	if !r.journal.hasIdentityRecord {
+		r.journal.writeIdentityRecord()
 	}
-	r.writeInstall()
+	r.logSnapshotInstall()
 	// This node may have granted a lease just before it restarted. To honor that lease, it promises
 	// nothing for one full lease period (B-43).
 	r.lease.grantedUntil = now + r.config.Lease
@@ -174,7 +177,7 @@ func (r *Replica) Start(now Time) {
 func (r *Replica) Tick(now Time) {
 	r.now = max(r.now, now)
 	if r.started {
-		r.workPending = true
+		r.slowPathPending = true
 		r.tick()
 	}
 }
@@ -193,10 +196,10 @@ func (r *Replica) Step(now Time, m *Message) {
 // through m itself. In that case call Drain, carry out the output, and deliver m once more.
 // Ignoring the result is safe, but the sender repeats m only after a heartbeat interval.
 func (r *Replica) Receive(now Time, m *Message) (again bool) {
-	dropped := r.counts[DropWindow]
+	dropped := r.counters[DropWindow]
 	r.Step(now, m)
-	return r.counts[DropWindow] != dropped &&
-		(r.config.Rules == 0 || m.Span.Lo <= r.log.prefix+1+Slot(r.log.limits.Window))
+	return r.counters[DropWindow] != dropped &&
+		(r.config.Rules == 0 || m.Span.Lo <= r.log.chosenPrefix+1+Slot(r.log.limits.Window))
 }
 
 // step makes the checks that apply to all messages, and then dispatches m by kind. It checks the
@@ -205,33 +208,33 @@ func (r *Replica) step(m *Message) {
 	switch {
 	case !r.started:
 		// The log has not been fully replayed. It may hold a promise that a reply would break.
-		r.counts[DropEarly]++
+		r.counters[DropEarly]++
 	case m.To != r.config.Node || m.From == r.config.Node || m.From >= MaxNodes:
-		r.counts[DropAddress]++
+		r.counters[DropAddress]++
 	case m.Kind == Fetch:
 		r.stepSlowPath(m) // any node may fetch chosen entries, including a learner
 	case m.Kind == Chosen && (len(m.Entries) > 0 || m.Ballot == 0):
 		// Chosen entries never change, so they are accepted from any node, whatever its
 		// incarnation.
-		r.onEntries(m)
+		r.onFetchedEntries(m)
 	case (m.Life == 0 || m.Life != r.incarnations[m.From]) &&
-		!r.eras.hasVoter(m.From, m.Life, r.log.prefix+1):
+		!r.memberships.hasVoter(m.From, m.Life, r.log.chosenPrefix+1):
 		// The sender's disk is not a voter. It may be a wiped disk that has forgotten its promises,
 		// so it must not count toward a quorum (B-11). It may still learn.
-		r.counts[DropLife]++
-		r.onNonMember(m)
+		r.counters[DropLife]++
+		r.onNonMemberMessage(m)
 	case m.Kind.isReply() && m.Echo != r.incarnation:
 		// The reply is for another incarnation of this node. The request came from a different
 		// disk, so the reply does not answer anything that this replica asked (B-21).
-		r.counts[DropLife]++
-	case !m.Kind.isReply() && !m.atOwnBallot():
+		r.counters[DropLife]++
+	case !m.Kind.isReply() && !m.senderOwnsBallot():
 		// Only the owner of a ballot may use it. Otherwise two nodes could propose different values
 		// at the same ballot.
-		r.counts[DropOwner]++
+		r.counters[DropOwner]++
 	default:
-		r.noteHeard(m)
+		r.notePeerContact(m)
 		switch {
-		case m.Ballot.Round() > r.elector.round && r.roundTooHigh(m.From, m.Ballot):
+		case m.Ballot.Round() > r.elector.highestRound && r.ballotJumpsTooFar(m.From, m.Ballot):
 		case m.Kind == Accept:
 			r.onAccept(m)
 		case m.Kind == Accepted:
@@ -239,23 +242,23 @@ func (r *Replica) step(m *Message) {
 		case m.Kind == Chosen:
 			r.onChosen(m)
 		case m.Kind == Voted:
-			r.onVoted(m)
+			r.onLeaderVotes(m)
 		default:
 			r.stepSlowPath(m)
 		}
 	}
 }
 
-// atOwnBallot reports whether the request m uses a ballot that its sender owns. Heartbeats are
+// senderOwnsBallot reports whether the request m uses a ballot that its sender owns. Heartbeats are
 // exempt, because a follower's heartbeat carries the ballot of its leader.
-func (m *Message) atOwnBallot() bool {
+func (m *Message) senderOwnsBallot() bool {
 	return m.Echo == 0 &&
 		(m.Kind == Beat || m.Ballot.Node() == m.From && m.Ballot.Life() == m.Life)
 }
 
 // stepSlowPath dispatches the messages that are not part of phase 2.
 func (r *Replica) stepSlowPath(m *Message) {
-	r.workPending = true
+	r.slowPathPending = true
 	switch m.Kind {
 	case Beat:
 		r.onHeartbeat(m)
@@ -264,7 +267,7 @@ func (r *Replica) stepSlowPath(m *Message) {
 	case Promise:
 		r.onPromise(m)
 	case Nack:
-		if m.VBallot.Round() <= r.elector.round || !r.roundTooHigh(m.From, m.VBallot) {
+		if m.VBallot.Round() <= r.elector.highestRound || !r.ballotJumpsTooFar(m.From, m.VBallot) {
 			r.onNack(m)
 		}
 	case Fetch:
@@ -274,18 +277,18 @@ func (r *Replica) stepSlowPath(m *Message) {
 	case ReadOK:
 		r.onReadOK(m)
 	default:
-		r.counts[DropKind]++
+		r.counters[DropKind]++
 	}
 }
 
 // Applied tells the replica that the state machine has executed every slot up to and including to.
 // This lets a leader propose more commands, because it proposes at most Limits.Window slots beyond
 // the last applied one.
-func (r *Replica) Applied(to Slot) { r.applied = max(r.applied, min(to, r.delivered)) }
+func (r *Replica) Applied(to Slot) { r.appliedSlot = max(r.appliedSlot, min(to, r.deliveredSlot)) }
 
-// advancePrefix moves the chosen prefix (the commit index) to p. Every slot up to p must be chosen,
-// and stored in the log or in a snapshot. A running replica learns about chosen slots only through
-// this function, so it is the one place that enforces this rule:
+// advanceChosenPrefix moves the chosen prefix (the commit index) to p. Every slot up to p must be
+// chosen, and stored in the log or in a snapshot. A running replica learns about chosen slots only
+// through this function, so it is the one place that enforces this rule:
 //
 //	A leader's prefix advances only over slots in which its own proposal was chosen. Before the
 //	prefix advances over any other slot, the leader steps down.
@@ -297,12 +300,13 @@ func (r *Replica) Applied(to Slot) { r.applied = max(r.applied, min(to, r.delive
 //   - The leader has collected promises only in the configurations that it saw take effect, and
 //     other slots may hold further configurations (B-57).
 //   - The leader's next free slot must stay above the prefix.
-func (r *Replica) advancePrefix(p Slot) {
-	if r.role == Leader && p >= r.proposer.chosen {
+func (r *Replica) advanceChosenPrefix(p Slot) {
+	if r.role == Leader && p >= r.proposer.firstUnchosen {
 		r.stepDown()
 	}
-	configured := (r.pending.count > 0 || r.log.lastConfig > r.log.prefix) && r.resolveSlots(p)
-	r.log.prefix = max(r.log.prefix, p)
+	configured := (r.proposals.count > 0 || r.log.lastConfigSlot > r.log.chosenPrefix) &&
+		r.processChosenSlots(p)
+	r.log.chosenPrefix = max(r.log.chosenPrefix, p)
 	switch r.role {
 	case Leader:
 		r.proposer.Learned(p)
@@ -311,35 +315,36 @@ func (r *Replica) advancePrefix(p Slot) {
 		// A candidate has fetched these slots, which says nothing about how long a choice takes.
 		r.proposer.Learned(p)
 	default:
-		r.elector.choiceTime = 0 // the cluster is making progress, so forget earlier delays
+		r.elector.commitLatency = 0 // the cluster is making progress, so forget earlier delays
 	}
-	if r.elector.fullPeers != 0 {
-		r.resendToFullPeers(r.elector.fullPeers) // they have space for the next slot
+	if r.elector.windowFullPeers != 0 {
+		r.scheduleAcceptResend(r.elector.windowFullPeers) // they have space for the next slot
 	}
 	// The members of a new configuration have not granted the lease, and could elect another leader
 	// while this one still serves reads (B-43).
 	if configured {
 		r.lease.expiresAt = 0
 	}
-	if configured || r.eras.n > 1 {
+	if configured || r.memberships.count > 1 {
 		r.updateMembership()
 	}
-	if r.role == Candidate && r.proposer.ready {
+	if r.role == Candidate && r.proposer.phase1Done {
 		// The candidate lacked a quorum only in a configuration whose slots are now all chosen, so
 		// phase 1 is complete.
 		r.becomeLeader()
 	}
 }
 
-// resolveSlots processes the newly chosen slots up to p. It applies the configurations in them, and
-// records the outcomes of this node's commands. It reports whether any configuration took effect.
-func (r *Replica) resolveSlots(p Slot) (configured bool) {
-	for s := r.log.prefix + 1; s <= p; s++ {
+// processChosenSlots processes the newly chosen slots up to p. It applies the configurations in
+// them, and records the outcomes of this node's commands. It reports whether any configuration took
+// effect.
+func (r *Replica) processChosenSlots(p Slot) (configured bool) {
+	for s := r.log.chosenPrefix + 1; s <= p; s++ {
 		e := r.log.entry(s)
 		took := e.Kind == Configure && r.applyConfiguration(s, e)
 		configured = configured || took
-		if r.pending.count > 0 {
-			r.pending.resolve(s, e, took)
+		if r.proposals.count > 0 {
+			r.proposals.resolve(s, e, took)
 		}
 	}
 	return configured
@@ -352,18 +357,18 @@ func (r *Replica) Node() NodeID { return r.config.Node }
 func (r *Replica) Life() Life { return r.incarnation }
 
 // Cluster returns the ID of the cluster. Nodes should compare it in every connection handshake.
-func (r *Replica) Cluster() ClusterID { return r.cluster }
+func (r *Replica) Cluster() ClusterID { return r.clusterID }
 
 // Members returns the configuration that governs the first undecided slot.
-func (r *Replica) Members() Members { return r.eras.governing(r.log.prefix + 1).Members }
+func (r *Replica) Members() Members { return r.memberships.forSlot(r.log.chosenPrefix + 1).Members }
 
 // Era returns the newest chosen configuration, which may not be in effect yet.
-func (r *Replica) Era() Governed { return r.eras.newest().Governed }
+func (r *Replica) Era() Governed { return r.memberships.newest().Governed }
 
 // Votes reports whether this incarnation of the node is a voter in the configuration of any
 // undecided slot. If not, the node is a learner: it receives chosen entries, but never promises,
 // accepts or leads.
-func (r *Replica) Votes() bool { return r.voter }
+func (r *Replica) Votes() bool { return r.isVoter }
 
 // Role returns the replica's current role.
 func (r *Replica) Role() Role { return r.role }
@@ -378,7 +383,7 @@ func (r *Replica) Leader() NodeID { return r.elector.leader }
 func (r *Replica) Led() bool {
 	e := &r.elector
 	return r.role == Leader || e.leader != NoNode &&
-		(r.now-e.leaderHeardAt <= r.config.Election || r.anyPeerReports(followsLeader))
+		(r.now-e.leaderHeardAt <= r.config.Election || r.anyPeerHasStatus(statusHasLeader))
 }
 
 // Ballot returns the ballot of the most recent leader or candidate that this node knows of, which
@@ -387,20 +392,22 @@ func (r *Replica) Ballot() Ballot { return r.elector.leaderBallot }
 
 // Promised returns the highest ballot that this node has promised. The promise may not be durable
 // yet.
-func (r *Replica) Promised() Ballot { return max(r.acceptor.promised, r.journal.headerPromise) }
+func (r *Replica) Promised() Ballot {
+	return max(r.acceptor.promised, r.journal.segmentHeaderPromise)
+}
 
 // Prefix returns the chosen prefix, which corresponds to Raft's commit index. Every slot up to it
 // is chosen and known to this node.
-func (r *Replica) Prefix() Slot { return r.log.prefix }
+func (r *Replica) Prefix() Slot { return r.log.chosenPrefix }
 
 // AppliedTo returns the last slot that was reported as executed with Applied.
-func (r *Replica) AppliedTo() Slot { return r.applied }
+func (r *Replica) AppliedTo() Slot { return r.appliedSlot }
 
 // Written returns the LSN of the newest record, which may not be durable yet.
 func (r *Replica) Written() LSN { return r.journal.lsn }
 
 // Durable returns the LSN up to which all records are durable.
-func (r *Replica) Durable() LSN { return r.journal.durable }
+func (r *Replica) Durable() LSN { return r.journal.durableLSN }
 
 // Accepted returns the ballot at which this node accepted slot s, and stores the entry in e. The
 // entry's Data is valid until the next call. The ballot is Certain if the node received the entry

@@ -9,7 +9,8 @@ import (
 // Two of three nodes use ballots far above any that the third node has seen. The third node must
 // accept those ballots, because it is needed for a quorum once the leader crashes.
 func TestNewNodeAcceptsBallotsFarAboveItsOwn(t *testing.T) {
-	for _, round := range []uint64{100, maxRoundJump - 10, maxRoundJump + 1000, 5 * maxRoundJump} {
+	for _, round := range []uint64{100, maxBallotRoundJump - 10, maxBallotRoundJump + 1000,
+		5 * maxBallotRoundJump} {
 		w := newNetwork(t, 3, smallLimits(), 1)
 		w.run(100 * millisecond)
 		for _, nd := range w.nodes[:2] {

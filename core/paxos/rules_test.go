@@ -119,7 +119,7 @@ func TestLostAcknowledgmentIsRepeatedAtTheNextHeartbeat(t *testing.T) {
 	s.step(s.accept(1, b, 1, 0, "a", "b"))
 	s.persist()
 	require.Len(t, s.sent(Accepted, 1), 1)
-	m := s.heartbeat(1, followsLeader|leaderExpected)
+	m := s.heartbeat(1, statusHasLeader|statusLeaderExpected)
 	for chosen, again := range []int{1, 1, 0} {
 		m.Ballot, m.Chosen = b, Slot(chosen)
 		s.step(m)
@@ -183,7 +183,7 @@ func TestNodeWithAWipedDiskLearnsButNeverVotes(t *testing.T) {
 	c := configOf(3, 2, smallLimits(), 1)
 	c.Disk = DiskID{77}
 	_, err := Open(&c)
-	require.ErrorIs(t, err, errConfigDisk)
+	require.ErrorIs(t, err, errNotOriginalDisk)
 	c.Life = 2
 	r, err := Open(&c)
 	require.NoError(t, err)
@@ -272,16 +272,16 @@ func TestChosenEntriesOutOfOrderAreIgnored(t *testing.T) {
 	require.EqualValues(t, 3, s.r.Prefix())
 }
 
-// B-23: a round more than maxRoundJump above all rounds seen is dropped and counted. A round within
-// that limit is accepted.
+// B-23: a round more than maxBallotRoundJump above all rounds seen is dropped and counted. A round
+// within that limit is accepted.
 func TestImplausiblyHighBallotIsDropped(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	ask := Message{Kind: Prepare, From: 1, To: 0, Life: 1, Span: Span{1, Forever}}
-	ask.Ballot = NewBallot(maxRoundJump+1, 1, 1)
+	ask.Ballot = NewBallot(maxBallotRoundJump+1, 1, 1)
 	s.step(ask)
 	require.Zero(t, s.r.Promised())
 	require.EqualValues(t, 1, s.r.Counter(DropJump))
-	ask.Ballot = NewBallot(maxRoundJump, 1, 1)
+	ask.Ballot = NewBallot(maxBallotRoundJump, 1, 1)
 	s.step(ask)
 	require.Equal(t, ask.Ballot, s.r.Promised())
 }
@@ -409,7 +409,7 @@ func TestClusterProgressesDespiteCrashesBeforeReplies(t *testing.T) {
 	w.heal()
 }
 
-func TestLogOfAnotherDiskIsRefused(t *testing.T) {
+func TestReplayRefusesALogWithAnotherDiskID(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 1)
 	w.run(1000 * millisecond)
 	w.propose(w.leader())
@@ -425,7 +425,7 @@ func TestLogOfAnotherDiskIsRefused(t *testing.T) {
 	}
 	same := func(*Config) {}
 	require.NoError(t, open(same).Replay(&log[0]))
-	require.ErrorIs(t, open(same).Replay(&log[1]), errNoFormat)
+	require.ErrorIs(t, open(same).Replay(&log[1]), errNoIdentityRecord)
 	for name, change := range map[string]func(c *Config){
 		"node":    func(c *Config) { c.Node, c.Disk = 1, DiskID{2} },
 		"life":    func(c *Config) { c.Life = 2 },
@@ -433,19 +433,19 @@ func TestLogOfAnotherDiskIsRefused(t *testing.T) {
 		"alpha":   func(c *Config) { c.Genesis.Limits.Window = 32 },
 		"quorums": func(c *Config) { c.Genesis.Prepare, c.Genesis.Accept = 3, 1 },
 	} {
-		require.ErrorIs(t, open(change).Replay(&log[0]), errFormat, name)
+		require.ErrorIs(t, open(change).Replay(&log[0]), errLogIdentityMismatch, name)
 	}
 	r := open(same)
 	require.NoError(t, r.Replay(&log[0]))
-	require.ErrorIs(t, r.Replay(&Record{Kind: Promised, LSN: 1, Ballot: 1 << 24}), errLSN)
+	require.ErrorIs(t, r.Replay(&Record{Kind: Promised, LSN: 1, Ballot: 1 << 24}), errLSNOutOfOrder)
 	gap := Record{Kind: Promised, LSN: 2, Ballot: 1 << 24, Chosen: 5}
 	require.ErrorIs(t, r.Replay(&gap), ErrSnapshotNeeded)
 	r.Start(0)
-	require.ErrorIs(t, r.Replay(&log[1]), errStarted)
+	require.ErrorIs(t, r.Replay(&log[1]), errReplayAfterStart)
 }
 
 // An Output does not change before the next Drain, whatever messages arrive.
-func TestOutputStaysValidUntilTheNextDrain(t *testing.T) {
+func TestReplicaOutputStaysValidUntilTheNextIsRequested(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	b := NewBallot(1, 1, 1)
 	next := Slot(1)
@@ -551,7 +551,7 @@ func TestMemoryEstimateIsCloseToWhatANewReplicaAllocates(t *testing.T) {
 	}
 }
 
-func TestClusterIDIsTheHashOfTheGenesis(t *testing.T) {
+func TestClusterIDIsTheHashOfTheInitialConfiguration(t *testing.T) {
 	g := genesisOf(3, smallLimits())
 	h := fnv.New128a()
 	h.Write(g.AppendTo(nil))
@@ -563,5 +563,5 @@ func TestClusterIDIsTheHashOfTheGenesis(t *testing.T) {
 	require.Equal(t, g, again)
 	require.Len(t, g.AppendTo(nil), n)
 	again.Founders[1] = again.Founders[0]
-	require.ErrorIs(t, again.check(), errSharedDisk)
+	require.ErrorIs(t, again.check(), errDuplicateDiskID)
 }

@@ -162,7 +162,7 @@ func TestNodeWithAFullOutboxLeadsOnceItsDiskRecovers(t *testing.T) {
 // When the leader fails, each of its two followers holds the maximum amount of undecided data, in
 // different slots. The new leader cannot hold both at once, and must still get all the entries
 // chosen within ten heartbeats.
-func TestNewLeaderRecoversFullWindowsAtNetworkSpeed(t *testing.T) {
+func TestNewLeaderCommitsAFullBacklogAtNetworkSpeed(t *testing.T) {
 	const each = 60
 	l := Limits{Window: 128, EntryBytes: 1000, WindowBytes: 61_000, BatchEntries: 8,
 		BatchBytes: 8000}
@@ -186,7 +186,7 @@ func TestNewLeaderRecoversFullWindowsAtNetworkSpeed(t *testing.T) {
 	require.Equal(t, Taken, w.put(1, 1))
 }
 
-func TestLateAcceptOfADeposedLeaderRaisesNoAlarm(t *testing.T) {
+func TestLateAcceptOfADeposedLeaderIsNotReportedAsDataLoss(t *testing.T) {
 	s := newSolo(t, 5, 1)
 	s.chosen(3, value(2, 1, "chosen"))
 	s.drain()

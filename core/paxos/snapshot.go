@@ -13,8 +13,8 @@ import "errors"
 // The record's LSN is that of the last record that Drain returned. If older segments have been
 // deleted, pass this record to Replay first. rec.Entries is valid until the next call.
 func (r *Replica) Header(rec *Record) {
-	*rec = Record{Kind: Format, LSN: r.journal.sealedLSN, Ballot: r.acceptor.promised,
-		Entries: r.journal.formatEntries()}
+	*rec = Record{Kind: Format, LSN: r.journal.submittedLSN, Ballot: r.acceptor.promised,
+		Entries: r.journal.identityEntries()}
 }
 
 // Checkpoint stores in rec the metadata for a snapshot of the state machine's current state. The
@@ -22,13 +22,13 @@ func (r *Replica) Header(rec *Record) {
 // slots, and can be installed on any node. Checkpoint returns false if no slot has been returned
 // yet, or if you have not called Applied for all of them. rec.Entries is valid until the next call.
 func (r *Replica) Checkpoint(rec *Record) bool {
-	at := r.delivered
+	at := r.deliveredSlot
 	// If a delivered slot has not been applied, the record would claim a slot that the state
 	// machine's data does not include.
-	if at == 0 || r.applied != at {
+	if at == 0 || r.appliedSlot != at {
 		return false
 	}
-	r.snapshotEntry[0].Data = r.eras.appendTo(r.snapshotEntry[0].Data[:0], at)
+	r.snapshotEntry[0].Data = r.memberships.appendTo(r.snapshotEntry[0].Data[:0], at)
 	*rec = Record{Kind: Snapshot, Span: Span{1, at + 1}, Chosen: at, Entries: r.snapshotEntry[:]}
 	return true
 }
@@ -37,10 +37,11 @@ func (r *Replica) Checkpoint(rec *Record) bool {
 // You may then delete the log records that mention no later slot. From then on, the replica's
 // Promise messages tell candidates that it can send those slots only as a snapshot.
 func (r *Replica) Snapshotted(to Slot) {
-	r.acceptor.firstAvailable = max(r.acceptor.firstAvailable, min(to, r.delivered)+1)
+	r.acceptor.firstRetainedSlot = max(r.acceptor.firstRetainedSlot, min(to, r.deliveredSlot)+1)
 }
 
-var errSnapshot = errors.New("paxos: snapshot: not a Snapshot record, or an inconsistent one")
+var errBadSnapshotRecord = errors.New(
+	"paxos: snapshot: not a Snapshot record, or an inconsistent one")
 
 // Installed tells the replica that the state machine has durably loaded the snapshot described by
 // rec, which comes from Checkpoint on this or another node. The replica drops all entries up to the
@@ -55,29 +56,29 @@ var errSnapshot = errors.New("paxos: snapshot: not a Snapshot record, or an inco
 func (r *Replica) Installed(rec *Record) error {
 	at := rec.Chosen
 	if rec.Kind != Snapshot || at == 0 || rec.Span != (Span{1, at + 1}) || len(rec.Entries) != 1 {
-		return errSnapshot
+		return errBadSnapshotRecord
 	}
-	next := eras{alpha: r.eras.alpha}
+	next := membershipHistory{activationDelay: r.memberships.activationDelay}
 	if err := next.decode(rec.Entries[0].Data, at); err != nil {
 		return err
 	}
 	// An older snapshot must not move the replica backward, or it would execute slots again under
 	// outdated configurations (B-37).
-	if at <= r.log.prefix {
+	if at <= r.log.chosenPrefix {
 		return nil
 	}
-	if len(r.journal.waiting) > 0 {
-		return errDrain
+	if len(r.journal.pending) > 0 {
+		return errOutputNotDrained
 	}
-	r.pending.endUnknown(at)
-	r.eras = next
+	r.proposals.finishAsUnknown(at)
+	r.memberships = next
 	r.log.forgetUpTo(at)
-	r.delivered, r.applied = at, at
-	r.journal.delivered = at
-	r.acceptor.firstAvailable = max(r.acceptor.firstAvailable, at+1)
+	r.deliveredSlot, r.appliedSlot = at, at
+	r.journal.deliveredSlot = at
+	r.acceptor.firstRetainedSlot = max(r.acceptor.firstRetainedSlot, at+1)
 	r.catchup.snapshotSlot = at
-	r.writeInstall()
+	r.logSnapshotInstall()
 	r.updateMembership()
-	r.advancePrefix(at)
+	r.advanceChosenPrefix(at)
 	return nil
 }

@@ -185,7 +185,7 @@ func TestOutdatedOrInconsistentSnapshotIsIgnored(t *testing.T) {
 }
 
 // A snapshot covers only executed slots, so Checkpoint fails until all delivered slots are applied.
-func TestCheckpointWaitsUntilAllIsApplied(t *testing.T) {
+func TestSnapshotWaitsUntilDeliveredEntriesAreApplied(t *testing.T) {
 	s := newFollower(t, 0)
 	var rec Record
 	require.False(t, s.r.Checkpoint(&rec), "nothing is delivered yet")
@@ -251,7 +251,7 @@ func TestAcceptorNeverReportsDiscardedSlotsAsEmpty(t *testing.T) {
 	require.EqualValues(t, 3, got[0].Chosen)
 	require.EqualValues(t, 3, got[0].Round)
 	s.r.Snapshotted(99)
-	require.EqualValues(t, 4, s.r.acceptor.firstAvailable,
+	require.EqualValues(t, 4, s.r.acceptor.firstRetainedSlot,
 		"a snapshot cannot cover undelivered slots")
 }
 

@@ -98,7 +98,7 @@ func (s *solo) heartbeats(flags peerStatus) {
 // heartbeat returns a heartbeat with the given flags from a node that hears all other nodes.
 func (s *solo) heartbeat(from NodeID, flags peerStatus) Message {
 	return Message{Kind: Beat, From: from, To: s.r.Node(), Life: 1, Era: 1,
-		Round: uint64(flags | peerStatus(1<<MaxNodes-1)<<hearsShift)}
+		Round: uint64(flags | peerStatus(1<<MaxNodes-1)<<heardNodesBitOffset)}
 }
 
 func (s *solo) accept(from NodeID, b Ballot, lo Slot, chosen Slot, vs ...string) Message {
@@ -137,7 +137,7 @@ func (s *solo) offer(n int) {
 }
 
 // execute reports all delivered slots as applied.
-func (s *solo) execute() { s.r.Applied(s.r.delivered) }
+func (s *solo) execute() { s.r.Applied(s.r.deliveredSlot) }
 
 // sent returns the messages of kind k to the given node in the last output.
 func (s *solo) sent(k Kind, to NodeID) (all []Message) {

@@ -30,7 +30,7 @@ func (p *heartbeatPeers) heartbeat() {
 	p.clock += p.config.Beat
 	for n := NodeID(1); n <= 2; n++ {
 		p.Step(p.clock, &Message{Kind: Beat, From: n, Life: 1, Chosen: p.prefix,
-			Round: 1 << hearsShift})
+			Round: 1 << heardNodesBitOffset})
 	}
 	p.Tick(p.clock)
 	for _, m := range p.Drain().Send {
@@ -65,11 +65,11 @@ func TestLeaderWaitsLongerForVotesAfterATimeout(t *testing.T) {
 	first := term()
 	require.Greater(t, term(), 2*first)
 	for range 10 {
-		require.LessOrEqual(t, term(), 2*diskTimeouts*first, "the timeout is capped")
+		require.LessOrEqual(t, term(), 2*slowDiskTimeoutFactor*first, "the timeout is capped")
 	}
 }
 
-func TestNodeWaitsATimeoutAfterItsSlowPromiseHasArrived(t *testing.T) {
+func TestElectionTimerStartsOnlyOnceASlowPromiseIsDelivered(t *testing.T) {
 	p := newHeartbeatPeers(t)
 	p.Step(0, &Message{Kind: Prepare, From: 1, Life: 1, Ballot: NewBallot(1, 1, 1),
 		Span: Span{1, Forever}})

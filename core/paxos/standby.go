@@ -4,42 +4,42 @@ package paxos
 // only while another replica does not respond. This affects only liveness, because a withheld
 // message is the same as one that the network lost.
 type witnessStandby struct {
-	witnesses   NodeSet // the witnesses among the voters of the undecided slots
-	activeUntil Time    // witnesses receive messages until this time
-	targetSlot  Slot    // the leader expects all replicas to store the slots below this one
-	targetSetAt Time    // when mark was set
+	witnesses         NodeSet // the witnesses among the voters of the undecided slots
+	activeUntil       Time    // witnesses receive messages until this time
+	replicationTarget Slot    // the leader expects all replicas to store the slots below this one
+	targetSetAt       Time    // when replicationTarget was set
 }
 
 // wakeWitnesses runs at every tick, and starts using the witnesses if they are needed. They stay in
 // use for one more election timeout afterwards, so that an unreliable replica does not stall the
 // cluster every time that it drops out.
 func (r *Replica) wakeWitnesses() {
-	s, e := &r.standby, &r.elector
-	if r.role != Leader || r.replicasReached(s.targetSlot) {
-		s.targetSlot, s.targetSetAt = r.proposer.next, r.now
+	s, e := &r.witnessStandby, &r.elector
+	if r.role != Leader || r.replicasStoredBelow(s.replicationTarget) {
+		s.replicationTarget, s.targetSetAt = r.proposer.nextSlot, r.now
 	}
 	asleep := r.now >= s.activeUntil
 	if asleep {
-		e.resendTo &^= s.witnesses
+		e.resendTargets &^= s.witnesses
 	}
-	if !r.voter || !r.needsWitnesses() {
+	if !r.isVoter || !r.needsWitnesses() {
 		return
 	}
 	s.activeUntil = r.now + r.config.Election
 	if asleep && r.role == Leader {
 		// The witnesses have none of the undecided entries. Send those now, and reset the
 		// retransmission backoff, which grew while the witnesses were not being contacted.
-		e.resendTo |= s.witnesses
-		e.retries, e.progressAt = [MaxNodes]retryTimer{}, r.now
+		e.resendTargets |= s.witnesses
+		e.retryTimers, e.lastProgressAt = [MaxNodes]retryTimer{}, r.now
 	}
 }
 
-// replicasReached reports whether every other replica has durably stored the slots below s.
-func (r *Replica) replicasReached(s Slot) bool {
-	for set := r.peers &^ r.standby.witnesses; set != 0; set = set.rest() {
+// replicasStoredBelow reports whether every other replica has durably stored the slots below s.
+func (r *Replica) replicasStoredBelow(s Slot) bool {
+	for set := r.peers &^ r.witnessStandby.witnesses; set != 0; set = set.withoutFirst() {
 		n := set.first()
 		p := &r.elector.peers[n]
-		if r.proposer.match[n] < s && (p.prefix+1 < s || p.status&diskBusy != 0) {
+		if r.proposer.ackedEnd[n] < s && (p.chosenPrefix+1 < s || p.status&statusDiskBusy != 0) {
 			return false
 		}
 	}
@@ -50,17 +50,18 @@ func (r *Replica) replicasReached(s Slot) bool {
 // the case if a replica is unreachable, or if it sends heartbeats but does not reply to requests.
 func (r *Replica) needsWitnesses() bool {
 	patience := max(r.config.Election/2, r.config.Beat/2*3)
-	late, d := r.now-patience, &r.reader
-	return r.standby.targetSetAt < late || d.n > 0 && d.startedAt[d.first] < late ||
+	late, d := r.now-patience, &r.readRounds
+	return r.witnessStandby.targetSetAt < late ||
+		d.numPending > 0 && d.startedAt[d.pendingHead] < late ||
 		r.role == Candidate && r.elector.campaignStart < late ||
-		!r.formsQuorums(r.heardWithin(patience)&^r.standby.witnesses)
+		!r.formsQuorums(r.peersHeardWithin(patience)&^r.witnessStandby.witnesses)
 }
 
 // dropWitnessMessages removes the messages addressed to witnesses from the output.
 func (r *Replica) dropWitnessMessages() {
 	kept := r.out.Send[:0]
 	for i := range r.out.Send {
-		if m := &r.out.Send[i]; !r.standby.witnesses.Has(m.To) {
+		if m := &r.out.Send[i]; !r.witnessStandby.witnesses.Has(m.To) {
 			kept = append(kept, *m)
 		}
 	}

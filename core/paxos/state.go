@@ -16,11 +16,11 @@ func (o *Output) AppendTo(dst []byte) []byte {
 	dst = appendEntries(dst, o.Chosen)
 	dst = byteOrder.AppendUint32(dst, uint32(len(o.Fates)))
 	for _, f := range o.Fates {
-		dst = appendWords(dst, uint64(f.Kind), f.Client, f.Seq, uint64(f.Slot), uint64(f.Outcome))
+		dst = appendUint64s(dst, uint64(f.Kind), f.Client, f.Seq, uint64(f.Slot), uint64(f.Outcome))
 	}
 	dst = byteOrder.AppendUint32(dst, uint32(len(o.Reads)))
 	for _, c := range o.Reads {
-		dst = appendWords(dst, c.Round, uint64(c.Index), uint64(c.Until), uint64(c.Refusal))
+		dst = appendUint64s(dst, c.Round, uint64(c.Index), uint64(c.Until), uint64(c.Refusal))
 	}
 	dst = byteOrder.AppendUint32(dst, uint32(len(o.Supply)))
 	for i := range o.Supply {
@@ -37,7 +37,7 @@ func (o *Output) AppendTo(dst []byte) []byte {
 func (s *Supply) appendTo(dst []byte) []byte {
 	dst = append(dst, byte(s.To))
 	dst = byteOrder.AppendUint16(dst, uint16(s.Life))
-	return appendBool(appendWords(dst, uint64(s.Span.Lo), uint64(s.Span.Hi)), s.Snapshot)
+	return appendBool(appendUint64s(dst, uint64(s.Span.Lo), uint64(s.Span.Hi)), s.Snapshot)
 }
 
 func appendBool(dst []byte, b bool) []byte {
@@ -53,155 +53,159 @@ func appendBool(dst []byte, b bool) []byte {
 // replicas, and does not modify r.
 func (r *Replica) AppendState(dst []byte) []byte {
 	e, c, j := &r.elector, &r.catchup, &r.journal
-	dst = append(dst, byte(r.config.Node), byte(r.role), byte(e.leader), byte(c.peer))
-	dst = appendBool(appendBool(appendBool(dst, r.started), r.workPending), r.ackPending)
-	dst = appendWords(dst, uint64(r.now), uint64(r.reproposeTo), uint64(r.announcedPrefix),
-		uint64(r.delivered), uint64(r.applied))
+	dst = append(dst, byte(r.config.Node), byte(r.role), byte(e.leader), byte(c.peerAhead))
+	dst = appendBool(appendBool(appendBool(dst, r.started), r.slowPathPending), r.ackPending)
+	dst = appendUint64s(dst, uint64(r.now), uint64(r.lastSlotToRepropose),
+		uint64(r.sentChosenPrefix), uint64(r.deliveredSlot), uint64(r.appliedSlot))
 	dst = r.acceptor.AppendState(dst)
 	dst = r.proposer.AppendState(dst)
 	dst = append(byteOrder.AppendUint16(dst, uint16(r.incarnation)), byte(e.transferTo))
-	dst = r.eras.appendTo(dst, r.delivered)
-	dst = appendWords(dst, uint64(e.leaderBallot), e.round, uint64(e.leaderHeardAt),
-		uint64(e.lastContact), uint64(e.electionTimeout), uint64(e.heartbeatAt),
+	dst = r.memberships.appendTo(dst, r.deliveredSlot)
+	dst = appendUint64s(dst, uint64(e.leaderBallot), e.highestRound, uint64(e.leaderHeardAt),
+		uint64(e.timerResetAt), uint64(e.electionTimeout), uint64(e.nextHeartbeatAt),
 		uint64(e.prepareRetryAt), uint64(e.quorumSeenAt), uint64(e.lastChosenAt),
-		uint64(e.eraPrepareAt), uint64(e.fullPeers), uint64(e.prepareTo), uint64(e.partialPromises),
-		uint64(e.resendTo), uint64(e.nextAtHeartbeat), uint64(e.random),
-		uint64(r.acceptor.promiseLSN), uint64(r.acceptor.firstAvailable))
+		uint64(e.newConfigPrepareAt), uint64(e.windowFullPeers), uint64(e.prepareTargets),
+		uint64(e.partialPromises), uint64(e.resendTargets), uint64(e.nextSlotAtHeartbeat),
+		uint64(e.random), uint64(r.acceptor.promiseLSN), uint64(r.acceptor.firstRetainedSlot))
 	dst = appendBool(appendBool(dst, e.promiseDurable), e.heartbeatPending)
-	dst = appendBool(dst, r.formatPending)
-	for _, s := range e.coveredAtPrepare {
-		dst = appendWords(dst, uint64(s))
+	dst = appendBool(dst, r.identityRecordPending)
+	for _, s := range e.promisedEndAtRetry {
+		dst = appendUint64s(dst, uint64(s))
 	}
-	dst = appendWords(dst, uint64(e.choiceTime), uint64(e.campaignStart), uint64(e.writeTime),
-		uint64(e.progressAt), uint64(e.lostParts), uint64(r.congested), uint64(r.bottleneck),
-		uint64(r.byteBudget))
+	dst = appendUint64s(dst, uint64(e.commitLatency), uint64(e.campaignStart),
+		uint64(e.promiseWriteTime), uint64(e.lastProgressAt), uint64(e.peersWithPromiseGap),
+		uint64(r.congestedPeers), uint64(r.bottleneckPeer), uint64(r.maxInflightBytes))
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
-		dst = appendWords(dst, uint64(e.retries[n].notBefore), uint64(e.retries[n].backoff),
-			r.links[n].rate, uint64(r.links[n].queued))
+		dst = appendUint64s(dst, uint64(e.retryTimers[n].notBefore),
+			uint64(e.retryTimers[n].backoff), r.links[n].bytesPerSecond,
+			uint64(r.links[n].queuedBytes))
 	}
 	for i := range e.peers {
-		if p := &e.peers[i]; p.known {
+		if p := &e.peers[i]; p.everHeard {
 			dst = append(dst, byte(i))
-			dst = appendWords(dst, uint64(p.heardAt), uint64(p.incarnation), uint64(p.status),
-				uint64(p.prefix), p.claim.round, uint64(p.claim.since), uint64(p.claim.last))
+			dst = appendUint64s(dst, uint64(p.heardAt), uint64(p.incarnation), uint64(p.status),
+				uint64(p.chosenPrefix), p.ballotJump.round, uint64(p.ballotJump.firstSeenAt),
+				uint64(p.ballotJump.lastSeenAt))
 		}
 	}
-	dst = appendWords(append(dst, 255), uint64(r.lease.expiresAt), uint64(r.lease.holder),
+	dst = appendUint64s(append(dst, 255), uint64(r.lease.expiresAt), uint64(r.lease.holder),
 		uint64(r.lease.grantedUntil))
 	if r.config.Lease > 0 {
-		dst = appendWords(dst, uint64(r.lease.oldGrantsUntil), r.lease.confirmedRound)
+		dst = appendUint64s(dst, uint64(r.lease.oldGrantsUntil), r.lease.lastReadRound)
 	}
-	dst = r.reader.appendState(dst)
-	dst = appendWords(dst, uint64(j.lsn), uint64(j.sealedLSN), uint64(j.durable),
-		uint64(j.loggedPrefix), uint64(j.delivered))
-	dst = byteOrder.AppendUint32(appendBool(dst, j.idle), uint32(len(j.waiting)))
-	for _, p := range j.waiting {
+	dst = r.readRounds.appendEncodedState(dst)
+	dst = appendUint64s(dst, uint64(j.lsn), uint64(j.submittedLSN), uint64(j.durableLSN),
+		uint64(j.loggedChosenPrefix), uint64(j.deliveredSlot))
+	dst = byteOrder.AppendUint32(appendBool(dst, j.idleSinceHeartbeat), uint32(len(j.pending)))
+	for _, p := range j.pending {
 		dst = append(dst, byte(p.Kind))
-		dst = appendWords(dst, uint64(p.LSN), uint64(p.Ballot), uint64(p.Span.Lo),
+		dst = appendUint64s(dst, uint64(p.LSN), uint64(p.Ballot), uint64(p.Span.Lo),
 			uint64(p.Span.Hi))
 	}
 	dst = r.outbox.AppendState(dst)
-	for s := r.log.base + 1; s < r.log.windowEnd(); s++ {
-		if c := r.log.cell(s); c != nil && c.lsn > j.durable {
-			dst = appendWords(dst, uint64(s), uint64(c.lsn))
+	for s := r.log.lastReleased + 1; s < r.log.windowEnd(); s++ {
+		if c := r.log.header(s); c != nil && c.lsn > j.durableLSN {
+			dst = appendUint64s(dst, uint64(s), uint64(c.lsn))
 		}
 	}
-	dst = appendAcks(dst, r.ackTo, &r.acks)
-	dst = byteOrder.AppendUint16(dst, uint16(r.sendingPromise))
-	for i := range r.promises {
-		if g := &r.promises[i]; g.ballot != 0 && g.ballot == r.acceptor.promised {
+	dst = appendAcks(dst, r.peersToAck, &r.sentAcks)
+	dst = byteOrder.AppendUint16(dst, uint16(r.peersAwaitingPromise))
+	for i := range r.sentPromises {
+		if g := &r.sentPromises[i]; g.ballot != 0 && g.ballot == r.acceptor.promised {
 			dst = appendBool(append(dst, byte(i)), g.waitsForDisk)
-			dst = appendWords(dst, uint64(g.ballot), uint64(g.echo), uint64(g.nextSlot),
-				uint64(g.updatedAt), uint64(g.linkBytes), uint64(g.retry.notBefore),
-				uint64(g.retry.backoff))
+			dst = appendUint64s(dst, uint64(g.ballot), uint64(g.peerIncarnation),
+				uint64(g.nextSlot), uint64(g.updatedAt), uint64(g.sendQueueBytes),
+				uint64(g.retry.notBefore), uint64(g.retry.backoff))
 		}
 	}
-	dst = appendWords(dst, uint64(c.peerPrefix), uint64(c.fetchAt), uint64(c.unansweredFetches),
-		uint64(c.requesters), uint64(c.snapshotSlot))
+	dst = appendUint64s(dst, uint64(c.peerChosenPrefix), uint64(c.fetchAt),
+		uint64(c.unansweredFetches), uint64(c.requesters), uint64(c.snapshotSlot))
 	for i := range c.requests {
 		if w := &c.requests[i]; c.requesters.Has(NodeID(i)) ||
-			w.sentFrom > r.elector.peers[i].prefix {
+			w.firstSentSlot > r.elector.peers[i].chosenPrefix {
 			s := Supply{To: NodeID(i), Life: w.incarnation, Span: w.span}
-			dst = appendWords(s.appendTo(dst), uint64(w.sentFrom), uint64(w.retry.notBefore),
+			dst = appendUint64s(s.appendTo(dst), uint64(w.firstSentSlot), uint64(w.retry.notBefore),
 				uint64(w.retry.backoff))
 		}
 	}
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
-		dst = appendWords(dst, uint64(e.matchAtHeartbeat[n]))
+		dst = appendUint64s(dst, uint64(e.ackedEndAtHeartbeat[n]))
 	}
-	dst = byteOrder.AppendUint16(dst, uint16(c.hintTo))
-	for n := c.hintTo.Next(0); n != NoNode; n = c.hintTo.Next(n + 1) {
-		dst = byteOrder.AppendUint16(dst, uint16(c.hintIncarnations[n]))
+	dst = byteOrder.AppendUint16(dst, uint16(c.laggingNonVoters))
+	for n := c.laggingNonVoters.Next(0); n != NoNode; n = c.laggingNonVoters.Next(n + 1) {
+		dst = byteOrder.AppendUint16(dst, uint16(c.nonVoterIncarnations[n]))
 	}
-	if s := &r.standby; s.witnesses != 0 {
-		dst = appendWords(dst, uint64(s.witnesses), uint64(s.activeUntil), uint64(s.targetSlot),
-			uint64(s.targetSetAt))
+	if s := &r.witnessStandby; s.witnesses != 0 {
+		dst = appendUint64s(dst, uint64(s.witnesses), uint64(s.activeUntil),
+			uint64(s.replicationTarget), uint64(s.targetSetAt))
 	}
-	if t := &r.transition; r.config.Rules > 0 {
-		dst = appendWords(dst, uint64(t.lsn), uint64(t.previousPrefix), uint64(t.settled),
-			uint64(c.source.node), uint64(c.source.prefix), uint64(c.source.heardAt))
+	if t := &r.configTransition; r.config.Rules > 0 {
+		dst = appendUint64s(dst, uint64(t.lsn), uint64(t.previousChosenPrefix),
+			uint64(t.lastDurableConfig), uint64(c.source.node), uint64(c.source.chosenPrefix),
+			uint64(c.source.heardAt))
 		for i := range e.peers {
-			if p := &e.peers[i]; p.known {
-				dst = appendWords(dst, uint64(p.heartbeatPrefix))
+			if p := &e.peers[i]; p.everHeard {
+				dst = appendUint64s(dst, uint64(p.chosenInHeartbeat))
 			}
 		}
 	}
-	if p := &r.sharing; *p != (voteSharing{}) {
-		dst = appendWords(dst, uint64(p.peers), uint64(p.sentTo), uint64(p.lastShared),
-			uint64(p.ballot), uint64(p.votes.Lo), uint64(p.votes.Hi))
+	if p := &r.leaderVotes; *p != (sharedLeaderVotes{}) {
+		dst = appendUint64s(dst, uint64(p.peers), uint64(p.sentTo), uint64(p.lastSentSlot),
+			uint64(p.ballot), uint64(p.votedSpan.Lo), uint64(p.votedSpan.Hi))
 	}
-	if l := r.acceptor.lostVotes; l != nil {
-		dst = appendWords(dst, uint64(l.highestSlot))
+	if l := r.acceptor.unreadableVotes; l != nil {
+		dst = appendUint64s(dst, uint64(l.highestSlot))
 		for _, c := range l.slots {
-			dst = appendWords(dst, uint64(c.slot), uint64(c.ballot), uint64(c.reporters))
+			dst = appendUint64s(dst, uint64(c.slot), uint64(c.ballot), uint64(c.promisedBy))
 		}
 	}
-	return r.pending.appendState(dst)
+	return r.proposals.appendEncodedState(dst)
 }
 
 // appendAcks appends set and the last acknowledgment sent to each node. An acknowledgment affects
 // later replies, so it is included even if no reply to that node is pending.
-func appendAcks(dst []byte, set NodeSet, acks *[MaxNodes]ackState) []byte {
+func appendAcks(dst []byte, set NodeSet, acks *[MaxNodes]sentAck) []byte {
 	dst = byteOrder.AppendUint16(dst, uint16(set))
 	for i := range acks {
-		if p := &acks[i]; *p != (ackState{}) {
+		if p := &acks[i]; *p != (sentAck{}) {
 			dst = append(dst, byte(i))
-			dst = appendWords(dst, uint64(p.ballot), uint64(p.echo), uint64(p.from))
+			dst = appendUint64s(dst, uint64(p.ballot), uint64(p.peerIncarnation),
+				uint64(p.firstUnacked))
 		}
 	}
 	return append(dst, 255)
 }
 
-func (f *pendingCommands) appendState(dst []byte) []byte {
-	dst = appendWords(dst, uint64(f.count), uint64(len(f.outcomes)))
+func (f *pendingCommands) appendEncodedState(dst []byte) []byte {
+	dst = appendUint64s(dst, uint64(f.count), uint64(len(f.outcomes)))
 	for i := range f.bySlot {
 		if m := &f.bySlot[i]; m.slot != 0 {
-			dst = appendWords(dst, uint64(m.slot), m.client, m.seq, uint64(m.kind))
+			dst = appendUint64s(dst, uint64(m.slot), m.client, m.seq, uint64(m.kind))
 		}
 	}
 	for _, e := range f.outcomes {
-		dst = appendWords(dst, uint64(e.Kind), e.Client, e.Seq, uint64(e.Slot), uint64(e.Outcome))
+		dst = appendUint64s(dst, uint64(e.Kind), e.Client, e.Seq, uint64(e.Slot), uint64(e.Outcome))
 	}
 	return dst
 }
 
-func (d *reader) appendState(dst []byte) []byte {
+func (d *readIndexRounds) appendEncodedState(dst []byte) []byte {
 	dst = appendBool(appendBool(dst, d.readsWaiting), d.sendPending)
-	dst = appendWords(dst, d.round, uint64(d.n))
-	for i := range d.n {
-		c := &d.waiting[(d.first+i)%maxReadRounds]
-		dst = appendWords(dst, c.Round, uint64(c.Index),
-			uint64(d.startedAt[(d.first+i)%maxReadRounds]))
+	dst = appendUint64s(dst, d.lastRound, uint64(d.numPending))
+	for i := range d.numPending {
+		c := &d.pending[(d.pendingHead+i)%maxReadRounds]
+		dst = appendUint64s(dst, c.Round, uint64(c.Index),
+			uint64(d.startedAt[(d.pendingHead+i)%maxReadRounds]))
 	}
 	for i := range d.ackedRounds {
 		if d.ackedRounds[i] != 0 {
-			dst = appendWords(append(dst, byte(i)), uint64(d.ackedRounds[i]),
+			dst = appendUint64s(append(dst, byte(i)), uint64(d.ackedRounds[i]),
 				uint64(d.incarnations[i]))
 		}
 	}
 	dst = append(dst, 255, byte(d.numResults))
-	for _, c := range d.results[d.resultsIndex][:d.numResults] {
-		dst = appendWords(dst, c.Round, uint64(c.Index), uint64(c.Until), uint64(c.Refusal))
+	for _, c := range d.results[d.activeResultBuffer][:d.numResults] {
+		dst = appendUint64s(dst, c.Round, uint64(c.Index), uint64(c.Until), uint64(c.Refusal))
 	}
 	return dst
 }

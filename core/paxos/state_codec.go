@@ -8,322 +8,332 @@ import "encoding/binary"
 // decoding, so the two cannot disagree. The order of the fields is a stored format. A change that
 // makes older images unreadable needs a new kind of open event, which precedes the image.
 type stateCodec struct {
-	buf       []byte  // the output so far, or the remaining input
-	player    *Player // the player that is decoding; nil when encoding
-	lastEntry Entry   // the previous entry, relative to which the next one is encoded
-	oldFormat bool    // the input is from a recording of version 5 or earlier
-	invalid   bool    // the input is not a valid image
+	buf            []byte  // the output so far, or the remaining input
+	decodingPlayer *Player // the player that is decoding; nil when encoding
+	lastEntry      Entry   // the previous entry, relative to which the next one is encoded
+	beforeVersion6 bool    // the input is from a recording of version 5 or earlier
+	invalid        bool    // the input is not a valid image
 }
 
-func (m *stateCodec) word(n uint64) uint64 {
-	if m.player == nil {
+func (m *stateCodec) codeUvarint(n uint64) uint64 {
+	if m.decodingPlayer == nil {
 		m.buf = binary.AppendUvarint(m.buf, n)
 		return n
 	}
 	n, size := binary.Uvarint(m.buf)
-	m.expect(size > 0)
+	m.failUnless(size > 0)
 	m.buf = m.buf[max(size, 0):]
 	return n
 }
 
-// skipWords encodes or skips words that the format contains but the replica does not need.
-func (m *stateCodec) skipWords(words ...uint64) {
+// codeUnusedFields encodes or skips words that the format contains but the replica does not need.
+func (m *stateCodec) codeUnusedFields(words ...uint64) {
 	for _, n := range words {
-		m.word(n)
+		m.codeUvarint(n)
 	}
 }
 
-func (m *stateCodec) expect(holds bool) { m.invalid = m.invalid || !holds }
+func (m *stateCodec) failUnless(holds bool) { m.invalid = m.invalid || !holds }
 
-// count encodes or decodes a length or index, and checks that it does not exceed limit.
-func (m *stateCodec) count(n, limit int) int {
-	read := m.word(uint64(n))
-	m.expect(read <= uint64(limit))
+// codeLength encodes or decodes a length or index, and checks that it does not exceed limit.
+func (m *stateCodec) codeLength(n, limit int) int {
+	read := m.codeUvarint(uint64(n))
+	m.failUnless(read <= uint64(limit))
 	return int(min(read, uint64(limit)))
 }
 
-// codeInts encodes or decodes the given integer fields. Inlining it at every call would add several
-// kilobytes to the WebAssembly build.
+// codeVarints encodes or decodes the given integer fields. Inlining it at every call would add
+// several kilobytes to the WebAssembly build.
 //
 //go:noinline
-func codeInts[T ~uint8 | ~uint16 | ~uint32 | ~uint64 | ~int64 | ~int](m *stateCodec, fields ...*T) {
+func codeVarints[T ~uint8 | ~uint16 | ~uint32 | ~uint64 | ~int64 | ~int](
+	m *stateCodec, fields ...*T,
+) {
 	for _, f := range fields {
-		*f = T(m.word(uint64(*f)))
+		*f = T(m.codeUvarint(uint64(*f)))
 	}
 }
 
-func (m *stateCodec) flags(fields ...*bool) {
+func (m *stateCodec) codeBools(fields ...*bool) {
 	for _, f := range fields {
-		*f = m.word(boolToWord(*f)) != 0
+		*f = m.codeUvarint(boolToUint64(*f)) != 0
 	}
 }
 
-func (m *stateCodec) replica(r *Replica) {
+func (m *stateCodec) codeReplica(r *Replica) {
 	a, c := &r.acceptor, &r.catchup
-	m.flags(&r.started, &r.workPending, &r.ackPending, &r.voter, &r.formatPending)
-	codeInts(m, &r.now, &r.lease.expiresAt, &r.lease.grantedUntil, &c.fetchAt)
-	codeInts(m, &r.role)
-	codeInts(m, &r.incarnation, &a.incarnation)
-	codeInts(m, &r.ackTo, &r.peers, &r.sendingPromise, &r.congested, &c.requesters, &c.hintTo)
-	m.skipWords(uint64(r.proposer.next), uint64(r.proposer.next))
-	codeInts(m, &r.reproposeTo, &r.announcedPrefix, &r.delivered, &r.applied,
-		&a.firstAvailable, &a.voteRun.Lo, &a.voteRun.Hi, &a.durableEnd, &c.peerPrefix,
-		&c.snapshotSlot)
-	codeInts(m, &r.bottleneck, &c.peer)
-	codeInts(m, &r.byteBudget, &c.unansweredFetches)
-	codeInts(m, &r.lease.holder, &a.promised, &a.highestVoted)
-	codeInts(m, &a.promiseLSN)
+	m.codeBools(&r.started, &r.slowPathPending, &r.ackPending, &r.isVoter, &r.identityRecordPending)
+	codeVarints(m, &r.now, &r.lease.expiresAt, &r.lease.grantedUntil, &c.fetchAt)
+	codeVarints(m, &r.role)
+	codeVarints(m, &r.incarnation, &a.incarnation)
+	codeVarints(m, &r.peersToAck, &r.peers, &r.peersAwaitingPromise, &r.congestedPeers,
+		&c.requesters, &c.laggingNonVoters)
+	m.codeUnusedFields(uint64(r.proposer.nextSlot), uint64(r.proposer.nextSlot))
+	codeVarints(m, &r.lastSlotToRepropose, &r.sentChosenPrefix, &r.deliveredSlot, &r.appliedSlot,
+		&a.firstRetainedSlot, &a.votedSpan.Lo, &a.votedSpan.Hi, &a.durableVotesEnd,
+		&c.peerChosenPrefix, &c.snapshotSlot)
+	codeVarints(m, &r.bottleneckPeer, &c.peerAhead)
+	codeVarints(m, &r.maxInflightBytes, &c.unansweredFetches)
+	codeVarints(m, &r.lease.holder, &a.promised, &a.votedBallot)
+	codeVarints(m, &a.promiseLSN)
 	for n := range NodeID(MaxNodes) {
-		m.peer(r, n)
+		m.codePeer(r, n)
 	}
-	m.ring(&r.log)
-	m.proposer(&r.proposer)
-	m.elector(&r.elector)
-	m.eras(&r.eras)
-	m.reader(&r.reader)
-	m.journal(&r.journal)
-	m.outbox(&r.outbox)
-	m.pendingCommands(&r.pending)
-	if !m.oldFormat {
-		m.sinceVersion6(r)
+	m.codeLogRing(&r.log)
+	m.codeProposer(&r.proposer)
+	m.codeElector(&r.elector)
+	m.codeMemberships(&r.memberships)
+	m.codeReadRounds(&r.readRounds)
+	m.codeWALBuffer(&r.journal)
+	m.codeOutbox(&r.outbox)
+	m.codePendingCommands(&r.proposals)
+	if !m.beforeVersion6 {
+		m.codeVersion6Fields(r)
 	}
-	m.standby(&r.standby, &r.eras)
-	m.fullWindows(r)
-	m.lostVotes(&r.acceptor)
+	m.codeWitnessStandby(&r.witnessStandby, &r.memberships)
+	m.codeWindowOverflow(r)
+	m.codeUnreadableVotes(&r.acceptor)
 
 	// The replica loops over the slots between these values, and assumes that none of them is
 	// beyond the end of its ring buffer. Reject a decoded state that breaks this assumption.
 	g, p := &r.log, &r.proposer
-	m.expect(g.base <= g.prefix && g.prefix < g.windowEnd() && r.delivered == g.base &&
-		max(r.applied, a.voteRun.Hi, a.durableEnd, p.next, p.chosen, p.prefix) <= g.windowEnd())
+	m.failUnless(g.lastReleased <= g.chosenPrefix && g.chosenPrefix < g.windowEnd() &&
+		r.deliveredSlot == g.lastReleased &&
+		max(r.appliedSlot, a.votedSpan.Hi, a.durableVotesEnd, p.nextSlot, p.firstUnchosen,
+			p.chosenPrefix) <= g.windowEnd())
 }
 
-// sinceVersion6 encodes or decodes the fields that earlier recordings lack.
-func (m *stateCodec) sinceVersion6(r *Replica) {
-	t, s := &r.transition, &r.catchup.source
-	codeInts(m, &r.lease.oldGrantsUntil, &s.heardAt)
-	codeInts(m, &r.lease.confirmedRound)
-	codeInts(m, &t.lsn)
-	codeInts(m, &t.previousPrefix, &s.prefix)
-	codeInts(m, &t.settled)
-	codeInts(m, &s.node)
-	p := &r.sharing
-	codeInts(m, &p.peers, &p.sentTo)
-	codeInts(m, &p.lastShared, &p.votes.Lo, &p.votes.Hi)
-	codeInts(m, &p.ballot)
+// codeVersion6Fields encodes or decodes the fields that earlier recordings lack.
+func (m *stateCodec) codeVersion6Fields(r *Replica) {
+	t, s := &r.configTransition, &r.catchup.source
+	codeVarints(m, &r.lease.oldGrantsUntil, &s.heardAt)
+	codeVarints(m, &r.lease.lastReadRound)
+	codeVarints(m, &t.lsn)
+	codeVarints(m, &t.previousChosenPrefix, &s.chosenPrefix)
+	codeVarints(m, &t.lastDurableConfig)
+	codeVarints(m, &s.node)
+	p := &r.leaderVotes
+	codeVarints(m, &p.peers, &p.sentTo)
+	codeVarints(m, &p.lastSentSlot, &p.votedSpan.Lo, &p.votedSpan.Hi)
+	codeVarints(m, &p.ballot)
 	for n := range r.elector.peers {
-		codeInts(m, &r.elector.peers[n].heartbeatPrefix)
+		codeVarints(m, &r.elector.peers[n].chosenInHeartbeat)
 	}
 }
 
-// peer encodes or decodes all of the replica's state about node n.
-func (m *stateCodec) peer(r *Replica, n NodeID) {
-	e, p, d := &r.elector, &r.proposer, &r.reader
-	heard, reply, promise, fetch := &e.peers[n], &r.acks[n], &r.promises[n],
+// codePeer encodes or decodes all of the replica's state about node n.
+func (m *stateCodec) codePeer(r *Replica, n NodeID) {
+	e, p, d := &r.elector, &r.proposer, &r.readRounds
+	heard, reply, promise, fetch := &e.peers[n], &r.sentAcks[n], &r.sentPromises[n],
 		&r.catchup.requests[n]
-	m.flags(&heard.known, &promise.waitsForDisk)
-	codeInts(m, &r.incarnations[n], &p.incarnations[n], &d.incarnations[n],
-		&r.catchup.hintIncarnations[n], &heard.incarnation, &reply.echo, &promise.echo,
-		&fetch.incarnation)
-	codeInts(m, &p.covered[n], &p.match[n], &e.coveredAtPrepare[n], &e.matchAtHeartbeat[n],
-		&d.ackedRounds[n], &heard.prefix, &reply.from, &promise.nextSlot, &fetch.span.Lo,
-		&fetch.span.Hi, &fetch.sentFrom)
-	codeInts(m, &e.retries[n].notBefore, &e.retries[n].backoff, &heard.heardAt, &heard.claim.since,
-		&heard.claim.last, &promise.updatedAt, &promise.retry.notBefore, &promise.retry.backoff,
-		&fetch.retry.notBefore, &fetch.retry.backoff)
-	codeInts(m, &reply.ballot, &promise.ballot)
-	codeInts(m, &heard.claim.round, (*uint64)(&heard.status), &r.links[n].rate)
-	codeInts(m, &promise.linkBytes, &r.links[n].queued)
+	m.codeBools(&heard.everHeard, &promise.waitsForDisk)
+	codeVarints(m, &r.incarnations[n], &p.incarnations[n], &d.incarnations[n],
+		&r.catchup.nonVoterIncarnations[n], &heard.incarnation, &reply.peerIncarnation,
+		&promise.peerIncarnation, &fetch.incarnation)
+	codeVarints(m, &p.promisedEnd[n], &p.ackedEnd[n], &e.promisedEndAtRetry[n],
+		&e.ackedEndAtHeartbeat[n], &d.ackedRounds[n], &heard.chosenPrefix, &reply.firstUnacked,
+		&promise.nextSlot, &fetch.span.Lo, &fetch.span.Hi, &fetch.firstSentSlot)
+	codeVarints(m, &e.retryTimers[n].notBefore, &e.retryTimers[n].backoff, &heard.heardAt,
+		&heard.ballotJump.firstSeenAt, &heard.ballotJump.lastSeenAt, &promise.updatedAt,
+		&promise.retry.notBefore, &promise.retry.backoff, &fetch.retry.notBefore,
+		&fetch.retry.backoff)
+	codeVarints(m, &reply.ballot, &promise.ballot)
+	codeVarints(m, &heard.ballotJump.round, (*uint64)(&heard.status), &r.links[n].bytesPerSecond)
+	codeVarints(m, &promise.sendQueueBytes, &r.links[n].queuedBytes)
 }
 
-// ring encodes or decodes the in-memory log, including the old slots that it caches and how full
-// its payload buffer is. A replay needs both, because they determine whether a peer's request for
-// entries is served from memory or from disk.
-func (m *stateCodec) ring(g *ring) {
-	m.flags(&g.replaying, &g.locked, &g.swapped)
-	codeInts(m, &g.base, &g.prefix, &g.lastConfig, &g.highestSlot)
-	codeInts(m, &g.sealedLSN, &g.lastLSN)
-	var before cell // XOR with the previous cell, which usually differs in only a few bits
-	for i := range g.cells {
-		c, e := &g.cells[i], &g.entries[i]
-		c.slot = before.slot ^ Slot(m.word(uint64(c.slot^before.slot)))
-		c.ballot = before.ballot ^ Ballot(m.word(uint64(c.ballot^before.ballot)))
-		c.lsn = before.lsn ^ LSN(m.word(uint64(c.lsn^before.lsn)))
+// codeLogRing encodes or decodes the in-memory log, including the old slots that it caches and how
+// full its payload buffer is. A replay needs both, because they determine whether a peer's request
+// for entries is served from memory or from disk.
+func (m *stateCodec) codeLogRing(g *logRing) {
+	m.codeBools(&g.replaying, &g.payloadsLocked, &g.buffersSwapped)
+	codeVarints(m, &g.lastReleased, &g.chosenPrefix, &g.lastConfigSlot, &g.highestSlot)
+	codeVarints(m, &g.submittedLSN, &g.lastLSN)
+	var before slotHeader // XOR with the previous cell, which usually differs in only a few bits
+	for i := range g.headers {
+		c, e := &g.headers[i], &g.entries[i]
+		c.slot = before.slot ^ Slot(m.codeUvarint(uint64(c.slot^before.slot)))
+		c.ballot = before.ballot ^ Ballot(m.codeUvarint(uint64(c.ballot^before.ballot)))
+		c.lsn = before.lsn ^ LSN(m.codeUvarint(uint64(c.lsn^before.lsn)))
 		if before = *c; c.slot == 0 {
 			continue
 		}
-		if m.player == nil {
+		if m.decodingPlayer == nil {
 			m.buf = appendEntryHeader(m.buf, e, &m.lastEntry)
 			continue
 		}
-		m.entryHeader(e)
-		if m.expect(c.slot&g.mask == Slot(i) && g.hasSpace(len(e.Data))); m.invalid {
+		m.decodeEntryHeader(e)
+		if m.failUnless(c.slot&g.slotMask == Slot(i) && g.hasSpace(len(e.Data))); m.invalid {
 			return
 		}
-		g.copyData(e, e.Data)
+		g.copyPayload(e, e.Data)
 	}
-	g.usedBytes, g.openBytes = m.count(g.usedBytes, g.capacity), m.count(g.openBytes, g.capacity)
+	g.usedBytes = m.codeLength(g.usedBytes, g.bufferCapacity)
+	g.unreleasedBytes = m.codeLength(g.unreleasedBytes, g.bufferCapacity)
 }
 
-func (m *stateCodec) proposer(p *Proposer) {
-	m.flags(&p.ready)
-	codeInts(m, &p.incarnation)
-	codeInts(m, &p.ballot)
-	codeInts(m, &p.preparedEnd, &p.phase1From, &p.prefix, &p.peerPrefix, &p.lastReported, &p.next,
-		&p.chosen)
-	codeInts(m, &p.promised, &p.aboveChosen)
-	m.ring(p.adopted)
+func (m *stateCodec) codeProposer(p *Proposer) {
+	m.codeBools(&p.phase1Done)
+	codeVarints(m, &p.incarnation)
+	codeVarints(m, &p.ballot)
+	codeVarints(m, &p.phase1End, &p.phase1From, &p.chosenPrefix, &p.peerChosenPrefix,
+		&p.lastReportedSlot, &p.nextSlot, &p.firstUnchosen)
+	codeVarints(m, &p.promisedBy, &p.ackedAboveChosen)
+	m.codeLogRing(p.adoptedEntries)
 }
 
-func (m *stateCodec) elector(e *elector) {
-	m.flags(&e.promiseDurable, &e.heartbeatPending)
-	codeInts(m, &e.leader, &e.transferTo)
-	codeInts(m, &e.leaderBallot)
-	m.skipWords(0)
-	codeInts(m, &e.round, (*uint64)(&e.random), (*uint64)(&e.nextAtHeartbeat))
-	codeInts(m, &e.leaderHeardAt, &e.lastContact, &e.electionTimeout, &e.heartbeatAt,
-		&e.prepareRetryAt, &e.quorumSeenAt, &e.lastChosenAt, &e.choiceTime, &e.campaignStart,
-		&e.writeTime, &e.progressAt, &e.eraPrepareAt)
-	codeInts(m, &e.prepareTo, &e.lostParts, &e.partialPromises, &e.resendTo)
+func (m *stateCodec) codeElector(e *elector) {
+	m.codeBools(&e.promiseDurable, &e.heartbeatPending)
+	codeVarints(m, &e.leader, &e.transferTo)
+	codeVarints(m, &e.leaderBallot)
+	m.codeUnusedFields(0)
+	codeVarints(m, &e.highestRound, (*uint64)(&e.random), (*uint64)(&e.nextSlotAtHeartbeat))
+	codeVarints(m, &e.leaderHeardAt, &e.timerResetAt, &e.electionTimeout, &e.nextHeartbeatAt,
+		&e.prepareRetryAt, &e.quorumSeenAt, &e.lastChosenAt, &e.commitLatency, &e.campaignStart,
+		&e.promiseWriteTime, &e.lastProgressAt, &e.newConfigPrepareAt)
+	codeVarints(m, &e.prepareTargets, &e.peersWithPromiseGap, &e.partialPromises, &e.resendTargets)
 }
 
-func (m *stateCodec) eras(all *eras) {
-	all.n = 1 + m.count(all.n-1, maxEras-1)
-	for i := range all.n {
+func (m *stateCodec) codeMemberships(all *membershipHistory) {
+	all.count = 1 + m.codeLength(all.count-1, maxRetainedConfigs-1)
+	for i := range all.count {
 		e := &all.list[i]
-		codeInts(m, &e.From)
-		codeInts(m, &e.Era)
-		codeInts(m, &e.Members.voters)
-		codeInts(m, &e.Members.prepareQuorum, &e.Members.acceptQuorum)
+		codeVarints(m, &e.From)
+		codeVarints(m, &e.Era)
+		codeVarints(m, &e.Members.voters)
+		codeVarints(m, &e.Members.prepareQuorum, &e.Members.acceptQuorum)
 		for n := range MaxNodes {
-			codeInts(m, &e.incarnations[n], &e.Members.incarnations[n])
-			for k := range e.disks[n] {
-				codeInts(m, &e.disks[n][k], &e.Members.disks[n][k])
+			codeVarints(m, &e.incarnations[n], &e.Members.incarnations[n])
+			for k := range e.diskIDs[n] {
+				codeVarints(m, &e.diskIDs[n][k], &e.Members.diskIDs[n][k])
 			}
 		}
 	}
 }
 
-// standby encodes or decodes the state that decides when to contact a witness. This state is
-// present only if a configuration has a witness, so that state dumps from releases without
+// codeWitnessStandby encodes or decodes the state that decides when to contact a witness. This
+// state is present only if a configuration has a witness, so that state dumps from releases without
 // witnesses stay readable.
-func (m *stateCodec) standby(s *witnessStandby, all *eras) {
-	for i := range all.n {
+func (m *stateCodec) codeWitnessStandby(s *witnessStandby, all *membershipHistory) {
+	for i := range all.count {
 		if all.list[i].Members.Witnesses() != 0 {
-			codeInts(m, &s.witnesses)
-			codeInts(m, &s.activeUntil, &s.targetSetAt)
-			codeInts(m, &s.targetSlot)
+			codeVarints(m, &s.witnesses)
+			codeVarints(m, &s.activeUntil, &s.targetSetAt)
+			codeVarints(m, &s.replicationTarget)
 			return
 		}
 	}
 }
 
-// fullWindows encodes or decodes two optional fields at the end of a state dump: the first slot
-// whose phase 1 entries did not fit in memory, and the peers that are out of memory for undecided
-// entries. They are present only while a new leader is recovering more data than it or a peer can
-// hold, or if lost votes follow. Dumps from older releases never have them.
-func (m *stateCodec) fullWindows(r *Replica) {
-	horizon, fullPeers := &r.proposer.firstDropped, &r.elector.fullPeers
-	if m.player == nil && (*horizon != Forever || *fullPeers != 0 || r.acceptor.lostVotes != nil) ||
-		m.player != nil && len(m.buf) > 0 {
-		codeInts(m, horizon)
-		codeInts(m, fullPeers)
+// codeWindowOverflow encodes or decodes two optional fields at the end of a state dump: the first
+// slot whose phase 1 entries did not fit in memory, and the peers that are out of memory for
+// undecided entries. They are present only while a new leader is recovering more data than it or a
+// peer can hold, or if lost votes follow. Dumps from older releases never have them.
+func (m *stateCodec) codeWindowOverflow(r *Replica) {
+	horizon, fullPeers := &r.proposer.firstOverflowSlot, &r.elector.windowFullPeers
+	if m.decodingPlayer == nil &&
+		(*horizon != Forever || *fullPeers != 0 || r.acceptor.unreadableVotes != nil) ||
+		m.decodingPlayer != nil && len(m.buf) > 0 {
+		codeVarints(m, horizon)
+		codeVarints(m, fullPeers)
 	}
 }
 
-// lostVotes encodes or decodes the last part of a state dump, which is present only if the disk has
-// lost votes.
-func (m *stateCodec) lostVotes(a *Acceptor) {
-	if m.player != nil && len(m.buf) > 0 {
-		a.lostVotes = &lostVotes{slots: make([]lostSlot, a.log.limits.Window)}
+// codeUnreadableVotes encodes or decodes the last part of a state dump, which is present only if
+// the disk has lost votes.
+func (m *stateCodec) codeUnreadableVotes(a *Acceptor) {
+	if m.decodingPlayer != nil && len(m.buf) > 0 {
+		a.unreadableVotes = &unreadableVotes{slots: make([]unreadableVote, a.log.limits.Window)}
 	}
-	if a.lostVotes == nil {
+	if a.unreadableVotes == nil {
 		return
 	}
-	codeInts(m, &a.lostVotes.highestSlot)
-	for i := range a.lostVotes.slots {
-		c := &a.lostVotes.slots[i]
-		codeInts(m, &c.slot)
-		codeInts(m, &c.ballot)
-		codeInts(m, &c.reporters)
+	codeVarints(m, &a.unreadableVotes.highestSlot)
+	for i := range a.unreadableVotes.slots {
+		c := &a.unreadableVotes.slots[i]
+		codeVarints(m, &c.slot)
+		codeVarints(m, &c.ballot)
+		codeVarints(m, &c.promisedBy)
 	}
 }
 
-func (m *stateCodec) reader(d *reader) {
-	m.flags(&d.readsWaiting, &d.sendPending)
-	codeInts(m, &d.round)
-	d.first, d.n = m.count(d.first, maxReadRounds-1), m.count(d.n, maxReadRounds)
-	for i := range d.waiting {
-		m.readResult(&d.waiting[i])
-		codeInts(m, &d.startedAt[i])
+func (m *stateCodec) codeReadRounds(d *readIndexRounds) {
+	m.codeBools(&d.readsWaiting, &d.sendPending)
+	codeVarints(m, &d.lastRound)
+	d.pendingHead = m.codeLength(d.pendingHead, maxReadRounds-1)
+	d.numPending = m.codeLength(d.numPending, maxReadRounds)
+	for i := range d.pending {
+		m.codeReadResult(&d.pending[i])
+		codeVarints(m, &d.startedAt[i])
 	}
-	d.numResults = m.count(d.numResults, maxReadResults)
+	d.numResults = m.codeLength(d.numResults, maxReadResults)
 	for i := range d.numResults {
-		m.readResult(&d.results[d.resultsIndex][i])
+		m.codeReadResult(&d.results[d.activeResultBuffer][i])
 	}
 }
 
-func (m *stateCodec) readResult(c *Confirmed) {
-	codeInts(m, &c.Round, (*uint64)(&c.Index))
-	codeInts(m, &c.Until)
-	codeInts(m, &c.Refusal)
+func (m *stateCodec) codeReadResult(c *Confirmed) {
+	codeVarints(m, &c.Round, (*uint64)(&c.Index))
+	codeVarints(m, &c.Until)
+	codeVarints(m, &c.Refusal)
 }
 
-func (m *stateCodec) journal(j *journal) {
+func (m *stateCodec) codeWALBuffer(j *walBuffer) {
 	// Both flags share one word, so that state dumps from older releases, which lack the idle flag,
 	// have the same layout.
-	flags := m.word(boolToWord(j.formatted) | boolToWord(j.idle)<<1)
-	j.formatted, j.idle = flags&1 != 0, flags&2 != 0
-	codeInts(m, &j.lsn, &j.sealedLSN, &j.durable)
-	codeInts(m, &j.loggedPrefix, &j.delivered)
-	codeInts(m, &j.headerPromise)
-	codeInts(m, &j.bytes)
-	format := j.formatEntries()[0].Data
-	codeInts(m, &format[incarnationOffset], &format[incarnationOffset+1])
-	j.waiting = j.waiting[:m.count(len(j.waiting), cap(j.waiting))]
-	for i := range j.waiting {
-		rec := &j.waiting[i]
-		codeInts(m, &rec.Kind)
-		codeInts(m, &rec.LSN)
-		codeInts(m, &rec.Ballot)
-		codeInts(m, &rec.Span.Lo, &rec.Span.Hi)
+	flags := m.codeUvarint(boolToUint64(j.hasIdentityRecord) |
+		boolToUint64(j.idleSinceHeartbeat)<<1)
+	j.hasIdentityRecord, j.idleSinceHeartbeat = flags&1 != 0, flags&2 != 0
+	codeVarints(m, &j.lsn, &j.submittedLSN, &j.durableLSN)
+	codeVarints(m, &j.loggedChosenPrefix, &j.deliveredSlot)
+	codeVarints(m, &j.segmentHeaderPromise)
+	codeVarints(m, &j.lastRecordBytes)
+	format := j.identityEntries()[0].Data
+	codeVarints(m, &format[incarnationOffset], &format[incarnationOffset+1])
+	j.pending = j.pending[:m.codeLength(len(j.pending), cap(j.pending))]
+	for i := range j.pending {
+		rec := &j.pending[i]
+		codeVarints(m, &rec.Kind)
+		codeVarints(m, &rec.LSN)
+		codeVarints(m, &rec.Ballot)
+		codeVarints(m, &rec.Span.Lo, &rec.Span.Hi)
 	}
 }
 
-func (m *stateCodec) outbox(b *Outbox) {
-	codeInts(m, &b.durable)
-	b.n = m.count(b.n, len(b.held))
-	for i := range b.n {
-		h := &b.held[(b.first+i)%len(b.held)]
-		codeInts(m, &h.lsn)
-		codeInts(m, &h.message.Kind) // a replica's held replies have no entries
-		codeInts(m, &h.message.From, &h.message.To)
-		codeInts(m, &h.message.Life, &h.message.Echo)
-		codeInts(m, &h.message.Era)
-		codeInts(m, &h.message.Ballot, &h.message.VBallot)
-		codeInts(m, &h.message.Span.Lo, &h.message.Span.Hi, &h.message.Chosen,
+func (m *stateCodec) codeOutbox(b *Outbox) {
+	codeVarints(m, &b.durableLSN)
+	b.count = m.codeLength(b.count, len(b.queue))
+	for i := range b.count {
+		h := &b.queue[(b.head+i)%len(b.queue)]
+		codeVarints(m, &h.lsn)
+		codeVarints(m, &h.message.Kind) // a replica's held replies have no entries
+		codeVarints(m, &h.message.From, &h.message.To)
+		codeVarints(m, &h.message.Life, &h.message.Echo)
+		codeVarints(m, &h.message.Era)
+		codeVarints(m, &h.message.Ballot, &h.message.VBallot)
+		codeVarints(m, &h.message.Span.Lo, &h.message.Span.Hi, &h.message.Chosen,
 			(*Slot)(&h.message.Round))
 	}
 }
 
-func (m *stateCodec) pendingCommands(f *pendingCommands) {
+func (m *stateCodec) codePendingCommands(f *pendingCommands) {
 	for i, c := range f.bySlot {
-		if codeInts(m, &c.slot); c.slot == 0 {
+		if codeVarints(m, &c.slot); c.slot == 0 {
 			continue
 		}
-		codeInts(m, &c.client, &c.seq)
-		codeInts(m, &c.kind)
+		codeVarints(m, &c.client, &c.seq)
+		codeVarints(m, &c.kind)
 		// Rebuild the hash table instead of decoding it, because a lookup in a corrupt table might
 		// never terminate.
-		if m.expect(c.slot&f.mask == Slot(i)); m.player != nil && !m.invalid {
+		if m.failUnless(c.slot&f.slotMask == Slot(i)); m.decodingPlayer != nil && !m.invalid {
 			f.track(c.slot, &Entry{Kind: c.kind, Client: c.client, Seq: c.seq})
 		}
 	}
-	f.outcomes = f.outcomes[:m.count(len(f.outcomes), cap(f.outcomes))]
+	f.outcomes = f.outcomes[:m.codeLength(len(f.outcomes), cap(f.outcomes))]
 	for i := range f.outcomes {
 		e := &f.outcomes[i]
-		codeInts(m, &e.Kind)
-		codeInts(m, &e.Client, &e.Seq, (*uint64)(&e.Slot))
-		codeInts(m, &e.Outcome)
+		codeVarints(m, &e.Kind)
+		codeVarints(m, &e.Client, &e.Seq, (*uint64)(&e.Slot))
+		codeVarints(m, &e.Outcome)
 	}
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAppendStateCoversEveryReplicaField modifies each field of a busy replica in turn, and
+// TestCanonicalEncodingCoversEveryReplicaField modifies each field of a busy replica in turn, and
 // requires that the output of AppendState changes too. Otherwise a search could treat two replicas
 // as equal although they behave differently.
-func TestAppendStateCoversEveryReplicaField(t *testing.T) {
+func TestCanonicalEncodingCoversEveryReplicaField(t *testing.T) {
 	eachFieldChanges(t, func(r *Replica) []byte { return r.AppendState(nil) })
 }
 
@@ -67,71 +67,71 @@ func eachFieldChanges(t *testing.T, bytesOf func(*Replica) []byte, but ...string
 // excludedFields lists the fields that the encoding may omit, each with the reason. Excluding a
 // field also excludes everything inside it.
 var excludedFields = map[string]string{
-	".config":                               "never changes",
-	".cluster":                              "derived from .config",
-	".counts":                               "never affects behavior",
-	".memory.acceptor.log":                  "points to .memory.log",
-	".memory.acceptor.journal":              "points to .memory.journal",
-	".memory.proposer.eras":                 "points to .eras",
-	".memory.journal.eras":                  "points to .eras",
-	".memory.journal.format":                "derived from the disk and its incarnation",
-	".incarnations":                         "derived from .eras",
-	".voter":                                "derived from .eras",
-	".eras.alpha":                           "equal to the window size",
-	".reader.resultsIndex":                  "selects one of two equivalent buffers",
-	".memory.journal.waiting.Chosen":        "filled in by Drain",
-	".reader.waiting.Refusal":               "set when the round ends",
-	".reader.waiting.Until":                 "set when the round ends",
-	".memory.snapshotEntry":                 "rewritten for each Snapshot record",
-	".memory.acceptor.reportBuffer":         "rewritten for each report",
-	".memory.acceptor.node":                 "copied from .config",
-	".memory.acceptor.incarnation":          "equal to .incarnation",
-	".memory.proposer.node":                 "copied from .config",
-	".memory.proposer.incarnation":          "equal to .incarnation",
-	".memory.proposer.aboveChosen":          "derived from match and chosen",
-	".memory.pending.drained":               "already returned to the driver",
-	".memory.pending.index":                 "derived from .memory.pending.bySlot",
-	".memory.pending.mask":                  "derived from the window size",
-	".memory.pending.bySlot.bucket":         "derived from the command's identity",
-	".memory.outbox.durable":                "the held LSNs are encoded relative to it",
-	".memory.outbox.first":                  "only a position in a ring buffer",
-	".memory.outbox.maxBytes":               "a fixed capacity",
-	".memory.outbox.maxEntries":             "a fixed capacity",
-	".memory.journal.limits":                "copied from .config",
-	".memory.journal.currentFormat":         "selects one of two equivalent buffers",
-	".memory.journal.formatted":             "always true after Start",
-	".memory.journal.headerPromise":         "merged into the promise by Start",
-	".memory.journal.bytes":                 "derived from the entries of the last record",
-	".memory.log.limits":                    "copied from .config",
-	".memory.log.replaying":                 "always false after Start",
-	".memory.log.locked":                    "always true after Start",
-	".memory.log.swapped":                   "affects only where payloads are stored",
-	".memory.log.activeBuffer":              "affects only where payloads are stored",
-	".memory.log.spareBuffer":               "affects only where payloads are stored",
-	".memory.log.usedBytes":                 "affects only where payloads are stored",
-	".memory.log.capacity":                  "derived from the limits",
-	".memory.log.openBytes":                 "derived from the entries",
-	".memory.log.highestSlot":               "derived from the entries",
-	".memory.log.lastConfig":                "derived from the entries",
-	".memory.log.lastLSN":                   "derived from the cells",
-	".memory.log.sealedLSN":                 "copied from the journal",
-	".memory.proposer.adopted.arena":        "affects only where payloads are stored",
-	".memory.proposer.adopted.activeBuffer": "see .memory.log",
-	".memory.proposer.adopted.spareBuffer":  "see .memory.log",
-	".memory.proposer.adopted.usedBytes":    "see .memory.log",
-	".memory.proposer.adopted.capacity":     "see .memory.log",
-	".memory.proposer.adopted.limits":       "see .memory.log",
-	".memory.proposer.adopted.replaying":    "see .memory.log",
-	".memory.proposer.adopted.locked":       "see .memory.log",
-	".memory.proposer.adopted.swapped":      "see .memory.log",
-	".memory.proposer.adopted.openBytes":    "see .memory.log",
-	".memory.proposer.adopted.highestSlot":  "see .memory.log",
-	".memory.proposer.adopted.lastConfig":   "see .memory.log",
-	".memory.proposer.adopted.lastLSN":      "see .memory.log",
-	".memory.proposer.adopted.sealedLSN":    "see .memory.log",
-	".memory.proposer.adopted.cells.lsn":    "always 0, because a proposer writes no records",
-	".memory.proposer.adopted.mask":         "see .memory.log",
-	".memory.out":                           "rewritten by each Drain",
+	".config":                                  "never changes",
+	".clusterID":                               "derived from .config",
+	".counters":                                "never affects behavior",
+	".acceptor.log":                            "points to .log",
+	".acceptor.journal":                        "points to .journal",
+	".proposer.memberships":                    "points to .memberships",
+	".journal.memberships":                     "points to .memberships",
+	".journal.identityBuffers":                 "derived from the disk and its incarnation",
+	".incarnations":                            "derived from .memberships",
+	".isVoter":                                 "derived from .memberships",
+	".memberships.activationDelay":             "equal to the window size",
+	".readRounds.activeResultBuffer":           "selects one of two equivalent buffers",
+	".journal.pending.Chosen":                  "filled in by Drain",
+	".readRounds.pending.Refusal":              "set when the round ends",
+	".readRounds.pending.Until":                "set when the round ends",
+	".snapshotEntry":                           "rewritten for each Snapshot record",
+	".acceptor.promiseEntries":                 "rewritten for each report",
+	".acceptor.node":                           "copied from .config",
+	".acceptor.incarnation":                    "equal to .incarnation",
+	".proposer.node":                           "copied from .config",
+	".proposer.incarnation":                    "equal to .incarnation",
+	".proposer.ackedAboveChosen":               "derived from ackedEnd and firstUnchosen",
+	".proposals.returnedOutcomes":              "already returned to the driver",
+	".proposals.hashTable":                     "derived from .proposals.bySlot",
+	".proposals.slotMask":                      "derived from the window size",
+	".proposals.bySlot.hashBucket":             "derived from the command's identity",
+	".outbox.durableLSN":                       "the held LSNs are encoded relative to it",
+	".outbox.head":                             "only a position in a ring buffer",
+	".outbox.maxBytes":                         "a fixed capacity",
+	".outbox.maxEntries":                       "a fixed capacity",
+	".journal.limits":                          "copied from .config",
+	".journal.activeIdentityBuffer":            "selects one of two equivalent buffers",
+	".journal.hasIdentityRecord":               "always true after Start",
+	".journal.segmentHeaderPromise":            "merged into the promise by Start",
+	".journal.lastRecordBytes":                 "derived from the entries of the last record",
+	".log.limits":                              "copied from .config",
+	".log.replaying":                           "always false after Start",
+	".log.payloadsLocked":                      "always true after Start",
+	".log.buffersSwapped":                      "affects only where payloads are stored",
+	".log.activeBuffer":                        "affects only where payloads are stored",
+	".log.spareBuffer":                         "affects only where payloads are stored",
+	".log.usedBytes":                           "affects only where payloads are stored",
+	".log.bufferCapacity":                      "derived from the limits",
+	".log.unreleasedBytes":                     "derived from the entries",
+	".log.highestSlot":                         "derived from the entries",
+	".log.lastConfigSlot":                      "derived from the entries",
+	".log.lastLSN":                             "derived from the headers",
+	".log.submittedLSN":                        "copied from the journal",
+	".proposer.adoptedEntries.payloadChunk":    "affects only where payloads are stored",
+	".proposer.adoptedEntries.activeBuffer":    "see .log",
+	".proposer.adoptedEntries.spareBuffer":     "see .log",
+	".proposer.adoptedEntries.usedBytes":       "see .log",
+	".proposer.adoptedEntries.bufferCapacity":  "see .log",
+	".proposer.adoptedEntries.limits":          "see .log",
+	".proposer.adoptedEntries.replaying":       "see .log",
+	".proposer.adoptedEntries.payloadsLocked":  "see .log",
+	".proposer.adoptedEntries.buffersSwapped":  "see .log",
+	".proposer.adoptedEntries.unreleasedBytes": "see .log",
+	".proposer.adoptedEntries.highestSlot":     "see .log",
+	".proposer.adoptedEntries.lastConfigSlot":  "see .log",
+	".proposer.adoptedEntries.lastLSN":         "see .log",
+	".proposer.adoptedEntries.submittedLSN":    "see .log",
+	".proposer.adoptedEntries.headers.lsn":     "always 0: a proposer writes no records",
+	".proposer.adoptedEntries.slotMask":        "see .log",
+	".out":                                     "rewritten by each Drain",
 }
 
 func isExcluded(path string) bool {
@@ -158,7 +158,11 @@ func fields(v reflect.Value, path string, visit func(string, reflect.Value)) {
 		for i := range v.NumField() {
 			f := v.Field(i)
 			f = reflect.NewAt(f.Type(), unsafe.Pointer(f.UnsafeAddr())).Elem() // unexported too
-			fields(f, path+"."+v.Type().Field(i).Name, visit)
+			if field := v.Type().Field(i); field.Anonymous {
+				fields(f, path, visit)
+			} else {
+				fields(f, path+"."+field.Name, visit)
+			}
 		}
 	case reflect.Pointer:
 		if !v.IsNil() {
@@ -232,7 +236,7 @@ func betweenDrains(t *testing.T) []*Replica {
 	candidate.campaign()
 	candidate.promise(2, Message{Span: Span{1, 2}, VBallot: NewBallot(1, 1, 0),
 		Entries: []Entry{value(9, 1, "adopted")}})
-	require.NotZero(t, candidate.r.proposer.lastReported)
+	require.NotZero(t, candidate.r.proposer.lastReportedSlot)
 	leader := newSolo(t, 3, 1)
 	leader.elect(2)
 	leader.offer(1)

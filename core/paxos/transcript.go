@@ -41,39 +41,39 @@ import "errors"
 type Transcript []byte
 
 const (
-	eventOpen byte = 1 + iota
-	eventReplay
+	eventOpenV1 byte = 1 + iota
+	eventReplayRecord
 	eventStart
 	eventTick
 	eventStep
 	eventPersisted
 	eventPropose
 	eventApplied
-	eventSupplied
-	eventDrain
+	eventCatchupEntries
+	eventDrainOutput
 	eventCampaign
 	eventRead
-	eventTransfer
+	eventTransferLeader
 	eventReconfigure
 	eventSnapshotted
-	eventInstalled
+	eventSnapshotInstalled
 	eventLinkSpeed
-	eventOpen2
-	eventResume
-	eventBareStep
-	eventBarePropose
-	eventBareSupplied
-	eventCheckedDrain
-	eventWritePrefix
-	eventOrigin
-	eventOpen6
+	eventOpenV2
+	eventStateDump
+	eventStepNoPayload
+	eventProposeNoPayload
+	eventCatchupNoPayload
+	eventOutputDigest
+	eventWriteChosenPrefix
+	eventProgramVersion
+	eventOpenV6
 	eventShareVotes
 )
 
 // behaviorFingerprint is a fingerprint of how this version of the replica responds to its inputs,
 // and each recording stores it. A program that does not know its own version, such as the browser
 // build, uses it to recognize a recording made by another version. It must equal the hash in
-// TestRunHashIsPlatformIndependent.
+// TestReplicaOutputHashIsPlatformIndependent.
 const behaviorFingerprint uint64 = 0x7f655022ad1dc0a2
 
 const eventHeaderBytes = 5
@@ -87,7 +87,7 @@ func (t *Transcript) beginEvent(kind byte) int {
 // endEvent fills in the length of the event whose body starts at the given offset.
 func (t *Transcript) endEvent(at int) { byteOrder.PutUint32((*t)[at-4:], uint32(len(*t)-at)) }
 
-func (t *Transcript) appendNumberEvent(kind byte, n uint64) {
+func (t *Transcript) appendUint64Event(kind byte, n uint64) {
 	at := t.beginEvent(kind)
 	*t = byteOrder.AppendUint64(*t, n)
 	t.endEvent(at)
@@ -96,18 +96,18 @@ func (t *Transcript) appendNumberEvent(kind byte, n uint64) {
 // Origin records the version of the program that makes the recording. Call it right before Open,
 // and before each [Excerpt.Resume].
 func (t *Transcript) Origin(program string) {
-	at := t.beginEvent(eventOrigin)
+	at := t.beginEvent(eventProgramVersion)
 	*t = append(byteOrder.AppendUint64(*t, behaviorFingerprint), program...)
 	t.endEvent(at)
 }
 
 // Open records the replica's Config. Call it before recording any input.
 func (t *Transcript) Open(c *Config) {
-	at := t.beginEvent(eventOpen6)
+	at := t.beginEvent(eventOpenV6)
 	*t = append(*t, byte(c.Node))
 	*t = byteOrder.AppendUint16(*t, uint16(c.Life))
 	*t = append(*t, c.Disk[:]...)
-	*t = appendWords(*t, c.Seed, uint64(c.Election), uint64(c.Beat), uint64(c.Delay),
+	*t = appendUint64s(*t, c.Seed, uint64(c.Election), uint64(c.Beat), uint64(c.Delay),
 		uint64(c.Lease), uint64(c.Drift))
 	*t = byteOrder.AppendUint16(*t, uint16(c.Contacts))
 	*t = append(c.Genesis.AppendTo(*t), c.Rules)
@@ -116,16 +116,16 @@ func (t *Transcript) Open(c *Config) {
 
 // Replay records a call to [Replica.Replay].
 func (t *Transcript) Replay(rec *Record) {
-	at := t.beginEvent(eventReplay)
+	at := t.beginEvent(eventReplayRecord)
 	*t = AppendRecord(*t, rec)
 	t.endEvent(at)
 }
 
 // Start records a call to [Replica.Start].
-func (t *Transcript) Start(now Time) { t.appendNumberEvent(eventStart, uint64(now)) }
+func (t *Transcript) Start(now Time) { t.appendUint64Event(eventStart, uint64(now)) }
 
 // Tick records a call to [Replica.Tick].
-func (t *Transcript) Tick(now Time) { t.appendNumberEvent(eventTick, uint64(now)) }
+func (t *Transcript) Tick(now Time) { t.appendUint64Event(eventTick, uint64(now)) }
 
 // Step records a call to [Replica.Step] or [Replica.Receive].
 func (t *Transcript) Step(now Time, m *Message) {
@@ -135,7 +135,7 @@ func (t *Transcript) Step(now Time, m *Message) {
 }
 
 // Persisted records a call to [Replica.Persisted].
-func (t *Transcript) Persisted(to LSN) { t.appendNumberEvent(eventPersisted, uint64(to)) }
+func (t *Transcript) Persisted(to LSN) { t.appendUint64Event(eventPersisted, uint64(to)) }
 
 // Propose records a call to [Replica.Propose], whether or not the command is taken.
 func (t *Transcript) Propose(e *Entry) {
@@ -145,38 +145,38 @@ func (t *Transcript) Propose(e *Entry) {
 }
 
 // Applied records a call to [Replica.Applied].
-func (t *Transcript) Applied(to Slot) { t.appendNumberEvent(eventApplied, uint64(to)) }
+func (t *Transcript) Applied(to Slot) { t.appendUint64Event(eventApplied, uint64(to)) }
 
 // Supplied records a call to [Replica.Supplied].
 func (t *Transcript) Supplied(s *Supply, entries []Entry) {
-	at := t.beginEvent(eventSupplied)
+	at := t.beginEvent(eventCatchupEntries)
 	*t = appendEntries(s.appendTo(*t), entries)
 	t.endEvent(at)
 }
 
 // Drain records a call to [Replica.Drain].
-func (t *Transcript) Drain() { t.endEvent(t.beginEvent(eventDrain)) }
+func (t *Transcript) Drain() { t.endEvent(t.beginEvent(eventDrainOutput)) }
 
 // Campaign records a call to [Replica.Campaign].
 func (t *Transcript) Campaign() { t.endEvent(t.beginEvent(eventCampaign)) }
 
 // WritePrefix records a call to [Replica.WritePrefix].
-func (t *Transcript) WritePrefix() { t.endEvent(t.beginEvent(eventWritePrefix)) }
+func (t *Transcript) WritePrefix() { t.endEvent(t.beginEvent(eventWriteChosenPrefix)) }
 
 // Read records a call to [Replica.Read].
-func (t *Transcript) Read(now Time) { t.appendNumberEvent(eventRead, uint64(now)) }
+func (t *Transcript) Read(now Time) { t.appendUint64Event(eventRead, uint64(now)) }
 
 // ShareVotes records a call to [Replica.ShareVotes].
 func (t *Transcript) ShareVotes(peers NodeSet) {
-	t.appendNumberEvent(eventShareVotes, uint64(peers))
+	t.appendUint64Event(eventShareVotes, uint64(peers))
 }
 
 // Snapshotted records a call to [Replica.Snapshotted].
-func (t *Transcript) Snapshotted(to Slot) { t.appendNumberEvent(eventSnapshotted, uint64(to)) }
+func (t *Transcript) Snapshotted(to Slot) { t.appendUint64Event(eventSnapshotted, uint64(to)) }
 
 // Transfer records a call to [Replica.Transfer].
 func (t *Transcript) Transfer(to NodeID) {
-	at := t.beginEvent(eventTransfer)
+	at := t.beginEvent(eventTransferLeader)
 	*t = append(*t, byte(to))
 	t.endEvent(at)
 }
@@ -190,7 +190,7 @@ func (t *Transcript) Reconfigure(base Era, m *Members) {
 
 // Installed records a call to [Replica.Installed].
 func (t *Transcript) Installed(rec *Record) {
-	at := t.beginEvent(eventInstalled)
+	at := t.beginEvent(eventSnapshotInstalled)
 	*t = AppendRecord(*t, rec)
 	t.endEvent(at)
 }
@@ -198,14 +198,15 @@ func (t *Transcript) Installed(rec *Record) {
 // Carries records a call to [Replica.Carries].
 func (t *Transcript) Carries(to NodeID, rate uint64, queued int) {
 	at := t.beginEvent(eventLinkSpeed)
-	*t = appendWords(append(*t, byte(to)), rate, uint64(queued))
+	*t = appendUint64s(append(*t, byte(to)), rate, uint64(queued))
 	t.endEvent(at)
 }
 
 var (
-	errEventKind = errors.New("paxos: transcript: unknown event kind")
-	errEventBody = errors.New("paxos: transcript: an event's length does not match its content")
-	errNotOpen   = errors.New("paxos: transcript: there must be exactly one open event, " +
+	errUnknownEventKind = errors.New("paxos: transcript: unknown event kind")
+	errMalformedEvent   = errors.New(
+		"paxos: transcript: an event's length does not match its content")
+	errMisplacedOpenEvent = errors.New("paxos: transcript: there must be exactly one open event, " +
 		"and it must come first")
 	errMemoryLimit = errors.New("paxos: transcript: the replica would exceed the memory limit")
 )
@@ -221,23 +222,23 @@ type Player struct {
 	// fingerprints of the replica's behavior are compared.
 	Program string
 
-	now        Time
-	maxBytes   int
-	replica    *Replica
-	arena      []Entry
-	buf        []byte
-	hash       uint64
-	events     uint64
-	drains     uint64
-	comparison Comparison
-	zeros      []byte // substitutes for the payloads that a recording omits
+	now              Time
+	maxReplicaBytes  int
+	replica          *Replica
+	entryBuffer      []Entry
+	buf              []byte
+	outputHash       uint64
+	eventsPlayed     uint64
+	outputsDrained   uint64
+	outputComparison Comparison
+	zeroPayload      []byte // substitutes for the payloads that a recording omits
 
 	// A node may be upgraded during a recording, so each run of the replica may come from a
 	// different version.
-	sawOrigin   bool // an origin event precedes the next open or resume event
-	isForeign   bool // the current run was recorded by another version
-	skippingRun bool // the rest of the current run is skipped
-	foreign     Foreign
+	sawVersionEvent   bool // an origin event precedes the next open or resume event
+	fromOtherVersion  bool // the current run was recorded by another version
+	skipUntilReopen   bool // the rest of the current run is skipped
+	otherVersionStats Foreign
 }
 
 // Foreign describes the parts of a recording that were made by another version of the program. A
@@ -251,7 +252,7 @@ type Foreign struct {
 }
 
 // Foreign reports which of the events played so far were recorded by another version.
-func (p *Player) Foreign() Foreign { return p.foreign }
+func (p *Player) Foreign() Foreign { return p.otherVersionStats }
 
 const (
 	fnvOffset = 0xcbf29ce484222325
@@ -260,18 +261,20 @@ const (
 
 // NewPlayer returns a player that refuses to open a replica which needs more than maxBytes of
 // memory.
-func NewPlayer(maxBytes int) *Player { return &Player{maxBytes: maxBytes, hash: fnvOffset} }
+func NewPlayer(maxBytes int) *Player {
+	return &Player{maxReplicaBytes: maxBytes, outputHash: fnvOffset}
+}
 
 // Hash returns the 64-bit FNV-1a hash of all outputs so far. It covers, in order, the canonical
 // encoding of every Output and of every message built by Supplied. For an excerpt, it covers their
 // digests instead.
-func (p *Player) Hash() uint64 { return p.hash }
+func (p *Player) Hash() uint64 { return p.outputHash }
 
 // Events returns the number of events replayed so far.
-func (p *Player) Events() uint64 { return p.events }
+func (p *Player) Events() uint64 { return p.eventsPlayed }
 
 // Drains returns the number of drain events replayed so far.
-func (p *Player) Drains() uint64 { return p.drains }
+func (p *Player) Drains() uint64 { return p.outputsDrained }
 
 // Replica returns the replayed replica, or nil before the open event. The caller must not modify
 // it.
@@ -287,135 +290,135 @@ func (p *Player) Play(b []byte) (n int, err error) {
 			break
 		}
 		body := b[n+eventHeaderBytes : n+eventHeaderBytes+int(size)]
-		if err := p.play(b[n], body); err != nil {
+		if err := p.playEvent(b[n], body); err != nil {
 			return n, err
 		}
-		p.events++
+		p.eventsPlayed++
 		n += eventHeaderBytes + int(size)
 	}
 	return n, nil
 }
 
-// play replays one event. It skips the event if the current replica run was recorded by another
-// version and has already failed to replay.
-func (p *Player) play(kind byte, b []byte) (err error) {
+// playEvent replays one event. It skips the event if the current replica run was recorded by
+// another version and has already failed to replay.
+func (p *Player) playEvent(kind byte, b []byte) (err error) {
 	switch kind {
-	case eventOrigin:
-		if len(b) < 8 || len(b) > maxOriginBytes {
-			return errEventBody
+	case eventProgramVersion:
+		if len(b) < 8 || len(b) > maxVersionEventBytes {
+			return errMalformedEvent
 		}
 		program := string(b[8:])
-		p.beginRun(program,
+		p.noteRecorderVersion(program,
 			byteOrder.Uint64(b) != behaviorFingerprint || p.Program != "" && p.Program != program)
-		p.sawOrigin = true
+		p.sawVersionEvent = true
 		return nil
-	case eventOpen, eventOpen2, eventOpen6, eventResume:
-		if !p.sawOrigin {
-			p.beginRun("", true)
+	case eventOpenV1, eventOpenV2, eventOpenV6, eventStateDump:
+		if !p.sawVersionEvent {
+			p.noteRecorderVersion("", true)
 		}
-		p.sawOrigin = false
+		p.sawVersionEvent = false
 	}
-	if p.skippingRun {
+	if p.skipUntilReopen {
 		return nil
 	}
 	// A replica validates its inputs but trusts its own state. An excerpt loads that state from a
 	// file, so a damaged file or one from another version may cause an out-of-range panic. Turn the
 	// panic into an error.
 	defer func() {
-		if p.comparison.Images > 0 && recover() != nil {
-			if err = errImage; kind != eventResume {
-				err = p.handleError(err)
+		if p.outputComparison.Images > 0 && recover() != nil {
+			if err = errCorruptStateDump; kind != eventStateDump {
+				err = p.tolerateIfOtherVersion(err)
 			}
 		}
 	}()
 	return p.dispatchEvent(kind, b)
 }
 
-const maxOriginBytes = 8 + 255
+const maxVersionEventBytes = 8 + 255
 
-// beginRun notes which version recorded the replica run that starts here.
-func (p *Player) beginRun(program string, isForeign bool) {
-	p.isForeign, p.skippingRun = isForeign, false
+// noteRecorderVersion notes which version recorded the replica run that starts here.
+func (p *Player) noteRecorderVersion(program string, isForeign bool) {
+	p.fromOtherVersion, p.skipUntilReopen = isForeign, false
 	if isForeign {
-		p.foreign.Parts++
-		p.foreign.Program = program
+		p.otherVersionStats.Parts++
+		p.otherVersionStats.Program = program
 	}
 }
 
-// handleError handles the error err from replaying an event. If this version made the recording, it
-// returns err. If another version did, the error only means that the replay has diverged, so
-// it returns nil and the player skips to the next open or resume event.
-func (p *Player) handleError(err error) error {
-	if err == nil || !p.isForeign {
+// tolerateIfOtherVersion handles the error err from replaying an event. If this version made the
+// recording, it returns err. If another version did, the error only means that the replay has
+// diverged, so it returns nil and the player skips to the next open or resume event.
+func (p *Player) tolerateIfOtherVersion(err error) error {
+	if err == nil || !p.fromOtherVersion {
 		return err
 	}
-	if p.skippingRun = true; p.foreign.Abandoned == 0 {
-		p.foreign.Abandoned = p.events + 1
+	if p.skipUntilReopen = true; p.otherVersionStats.Abandoned == 0 {
+		p.otherVersionStats.Abandoned = p.eventsPlayed + 1
 	}
 	return nil
 }
 
 func (p *Player) dispatchEvent(kind byte, b []byte) error {
-	if kind == eventResume {
-		return p.playResume(b)
+	if kind == eventStateDump {
+		return p.resumeFromStateDump(b)
 	}
-	if (kind == eventOpen || kind == eventOpen2 || kind == eventOpen6) != (p.replica == nil) {
-		return errNotOpen
+	if (kind == eventOpenV1 || kind == eventOpenV2 || kind == eventOpenV6) != (p.replica == nil) {
+		return errMisplacedOpenEvent
 	}
 	switch kind {
-	case eventOpen, eventOpen2, eventOpen6:
+	case eventOpenV1, eventOpenV2, eventOpenV6:
 		return p.playOpen(kind, b)
 	case eventLinkSpeed:
 		if len(b) != 17 {
-			return errEventBody
+			return errMalformedEvent
 		}
 		p.replica.Carries(NodeID(b[0]), byteOrder.Uint64(b[1:]), int(byteOrder.Uint64(b[9:])))
-	case eventReplay, eventInstalled:
-		return p.playRecord(kind, b)
-	case eventStep, eventBareStep:
+	case eventReplayRecord, eventSnapshotInstalled:
+		return p.playLogRecord(kind, b)
+	case eventStep, eventStepNoPayload:
 		return p.playStep(kind, b)
-	case eventBarePropose:
-		return p.playBarePropose(b)
-	case eventBareSupplied:
-		return p.playBareSupplied(b)
+	case eventProposeNoPayload:
+		return p.playProposeHeaders(b)
+	case eventCatchupNoPayload:
+		return p.playCatchupHeaders(b)
 	case eventPropose:
-		entries, n, err := decodeEntries(b, p.arena[:1])
-		if err = checkConsumed(n, b, err); err != nil || len(entries) != 1 {
-			return errEventBody
+		entries, n, err := decodeEntries(b, p.entryBuffer[:1])
+		if err = checkNoTrailingBytes(n, b, err); err != nil || len(entries) != 1 {
+			return errMalformedEvent
 		}
 		p.replica.Propose(&entries[0])
-	case eventSupplied:
-		return p.playSupplied(b)
-	case eventTransfer:
+	case eventCatchupEntries:
+		return p.playCatchupEntries(b)
+	case eventTransferLeader:
 		if len(b) != 1 {
-			return errEventBody
+			return errMalformedEvent
 		}
 		p.replica.Transfer(NodeID(b[0]))
 	case eventReconfigure:
 		return p.playReconfigure(b)
-	case eventWritePrefix:
+	case eventWriteChosenPrefix:
 		if len(b) != 0 {
-			return errEventBody
+			return errMalformedEvent
 		}
 		p.replica.WritePrefix()
-	case eventDrain, eventCampaign:
+	case eventDrainOutput, eventCampaign:
 		if len(b) != 0 {
-			return errEventBody
+			return errMalformedEvent
 		}
 		if kind == eventCampaign {
 			p.replica.Campaign()
 			return nil
 		}
-		p.buf = p.playDrain().AppendTo(p.buf[:0])
-		p.updateHash()
+		p.buf = p.drainReplica().AppendTo(p.buf[:0])
+		p.updateOutputHash()
 	default:
-		return p.playNumberEvent(kind, b)
+		return p.playUint64Event(kind, b)
 	}
 	return nil
 }
 
-func (p *Player) playDrain() *Output {
-	p.drains++
+func (p *Player) drainReplica() *Output {
+	p.outputsDrained++
 	out := p.replica.Drain()
 	if p.Watch != nil {
 		p.Watch(p.now, nil, out)
@@ -423,22 +426,22 @@ func (p *Player) playDrain() *Output {
 	return out
 }
 
-// playRecord replays a replay or installed event, whose body is one record.
-func (p *Player) playRecord(kind byte, b []byte) error {
+// playLogRecord replays a replay or installed event, whose body is one record.
+func (p *Player) playLogRecord(kind byte, b []byte) error {
 	var rec Record
-	n, err := DecodeRecord(b, &rec, p.arena)
-	if err = checkConsumed(n, b, err); err != nil {
+	n, err := DecodeRecord(b, &rec, p.entryBuffer)
+	if err = checkNoTrailingBytes(n, b, err); err != nil {
 		return err
 	}
-	if kind == eventReplay {
-		return p.handleError(p.replica.Replay(&rec))
+	if kind == eventReplayRecord {
+		return p.tolerateIfOtherVersion(p.replica.Replay(&rec))
 	}
-	return p.handleError(p.replica.Installed(&rec))
+	return p.tolerateIfOtherVersion(p.replica.Installed(&rec))
 }
 
 func (p *Player) playReconfigure(b []byte) error {
 	if len(b) < 4 {
-		return errEventBody
+		return errMalformedEvent
 	}
 	m, err := DecodeMembers(b[4:])
 	if err != nil {
@@ -448,13 +451,13 @@ func (p *Player) playReconfigure(b []byte) error {
 	return nil
 }
 
-// playNumberEvent replays an event whose body is a single 64-bit number.
-func (p *Player) playNumberEvent(kind byte, b []byte) error {
+// playUint64Event replays an event whose body is a single 64-bit number.
+func (p *Player) playUint64Event(kind byte, b []byte) error {
 	if len(b) != 8 {
 		if kind > eventShareVotes {
-			return errEventKind
+			return errUnknownEventKind
 		}
-		return errEventBody
+		return errMalformedEvent
 	}
 	n := byteOrder.Uint64(b)
 	switch kind {
@@ -470,14 +473,14 @@ func (p *Player) playNumberEvent(kind byte, b []byte) error {
 		p.replica.Applied(Slot(n))
 	case eventRead:
 		p.replica.Read(Time(n))
-	case eventCheckedDrain:
-		p.compareDigests(p.playDrain().digest(), n)
+	case eventOutputDigest:
+		p.compareOutputDigests(p.drainReplica().digest(), n)
 	case eventShareVotes:
 		p.replica.ShareVotes(NodeSet(n))
 	case eventSnapshotted:
 		p.replica.Snapshotted(Slot(n))
 	default:
-		return errEventKind
+		return errUnknownEventKind
 	}
 	return nil
 }
@@ -485,7 +488,7 @@ func (p *Player) playNumberEvent(kind byte, b []byte) error {
 func (p *Player) playOpen(kind byte, b []byte) error {
 	const fixed = 1 + 2 + 16 + 6*8 + 2
 	if len(b) <= fixed {
-		return errEventBody
+		return errMalformedEvent
 	}
 	c := Config{
 		Node: NodeID(b[0]), Life: Life(byteOrder.Uint16(b[1:])), Disk: DiskID(b[3:19]),
@@ -494,34 +497,34 @@ func (p *Player) playOpen(kind byte, b []byte) error {
 		Lease: Time(byteOrder.Uint64(b[51:])), Drift: Time(byteOrder.Uint64(b[59:])),
 		Contacts: NodeSet(byteOrder.Uint16(b[67:])),
 	}
-	if kind == eventOpen6 {
+	if kind == eventOpenV6 {
 		c.Rules, b = b[len(b)-1], b[:len(b)-1]
 	}
 	n, err := DecodeGenesis(b[fixed:], &c.Genesis)
-	if err = checkConsumed(n, b[fixed:], err); err != nil {
+	if err = checkNoTrailingBytes(n, b[fixed:], err); err != nil {
 		return err
 	}
-	if c.Bytes() > p.maxBytes {
+	if c.Bytes() > p.maxReplicaBytes {
 		return errMemoryLimit
 	}
 	if p.replica, err = Open(&c); err != nil {
 		return err
 	}
-	p.arena = make([]Entry, c.Genesis.Limits.BatchEntries)
+	p.entryBuffer = make([]Entry, c.Genesis.Limits.BatchEntries)
 	return nil
 }
 
 func (p *Player) playStep(kind byte, b []byte) error {
 	if len(b) < 8 {
-		return errEventBody
+		return errMalformedEvent
 	}
 	var m Message
-	n, err := DecodeMessage(b[8:], &m, p.arena)
-	if err == nil && kind == eventBareStep {
+	n, err := DecodeMessage(b[8:], &m, p.entryBuffer)
+	if err == nil && kind == eventStepNoPayload {
 		m.Entries, err = p.decodeEntryHeaders(b[8+n:])
 		n = len(b) - 8
 	}
-	if err = checkConsumed(n, b[8:], err); err != nil {
+	if err = checkNoTrailingBytes(n, b[8:], err); err != nil {
 		return err
 	}
 	p.now = Time(byteOrder.Uint64(b))
@@ -532,9 +535,9 @@ func (p *Player) playStep(kind byte, b []byte) error {
 	return nil
 }
 
-const supplyBytes = 1 + 2 + 16 + 1
+const catchupRequestBytes = 1 + 2 + 16 + 1
 
-func decodeSupply(b []byte) Supply {
+func decodeCatchupRequest(b []byte) Supply {
 	return Supply{
 		To: NodeID(b[0]), Life: Life(byteOrder.Uint16(b[1:])),
 		Span:     Span{Slot(byteOrder.Uint64(b[3:])), Slot(byteOrder.Uint64(b[11:]))},
@@ -542,36 +545,36 @@ func decodeSupply(b []byte) Supply {
 	}
 }
 
-func (p *Player) playSupplied(b []byte) error {
-	if len(b) < supplyBytes {
-		return errEventBody
+func (p *Player) playCatchupEntries(b []byte) error {
+	if len(b) < catchupRequestBytes {
+		return errMalformedEvent
 	}
-	s := decodeSupply(b)
-	entries, n, err := decodeEntries(b[supplyBytes:], p.arena)
-	if err = checkConsumed(n, b[supplyBytes:], err); err != nil {
+	s := decodeCatchupRequest(b)
+	entries, n, err := decodeEntries(b[catchupRequestBytes:], p.entryBuffer)
+	if err = checkNoTrailingBytes(n, b[catchupRequestBytes:], err); err != nil {
 		return err
 	}
 	var m Message
 	if p.replica.Supplied(&s, entries, &m) {
 		p.buf = AppendMessage(p.buf[:0], &m)
-		p.updateHash()
+		p.updateOutputHash()
 	}
 	return nil
 }
 
-// updateHash adds the contents of p.buf to the hash.
-func (p *Player) updateHash() {
-	h := p.hash
+// updateOutputHash adds the contents of p.buf to the hash.
+func (p *Player) updateOutputHash() {
+	h := p.outputHash
 	for _, c := range p.buf {
 		h = (h ^ uint64(c)) * fnvPrime
 	}
-	p.hash = h
+	p.outputHash = h
 }
 
-// checkConsumed returns err, or an error if decoding consumed only n bytes of a longer b.
-func checkConsumed(n int, b []byte, err error) error {
+// checkNoTrailingBytes returns err, or an error if decoding consumed only n bytes of a longer b.
+func checkNoTrailingBytes(n int, b []byte, err error) error {
 	if err == nil && n != len(b) {
-		return errEventBody
+		return errMalformedEvent
 	}
 	return err
 }

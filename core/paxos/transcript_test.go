@@ -30,7 +30,7 @@ func TestTranscriptReplayProducesIdenticalOutput(t *testing.T) {
 			n, err := p.Play(nd.script)
 			require.NoError(t, err)
 			require.Len(t, nd.script, n)
-			require.Equal(t, nd.hash.hash, p.Hash(), "seed %d node %d", seed, nd.id)
+			require.Equal(t, nd.hash.outputHash, p.Hash(), "seed %d node %d", seed, nd.id)
 			require.Equal(t, nd.r.AppendState(nil), p.Replica().AppendState(nil))
 			require.Positive(t, p.Drains())
 			chunks := NewPlayer(1 << 20)
@@ -45,7 +45,7 @@ func TestTranscriptReplayProducesIdenticalOutput(t *testing.T) {
 	}
 }
 
-func TestBadTranscriptIsRefused(t *testing.T) {
+func TestMalformedReplicaRecordingIsRefused(t *testing.T) {
 	c := configOf(3, 0, smallLimits(), 1)
 	var good Transcript
 	good.Open(&c)
@@ -54,13 +54,14 @@ func TestBadTranscriptIsRefused(t *testing.T) {
 		return err
 	}
 	require.NoError(t, play(good))
-	require.ErrorIs(t, play(append(good[:len(good):len(good)], good...)), errNotOpen)
+	require.ErrorIs(t, play(append(good[:len(good):len(good)], good...)), errMisplacedOpenEvent)
 	var tick Transcript
 	tick.Tick(1)
-	require.ErrorIs(t, play(tick), errNotOpen)
-	require.ErrorIs(t, play(append(good[:len(good):len(good)], 99, 0, 0, 0, 0)), errEventKind)
+	require.ErrorIs(t, play(tick), errMisplacedOpenEvent)
+	require.ErrorIs(t, play(append(good[:len(good):len(good)], 99, 0, 0, 0, 0)),
+		errUnknownEventKind)
 	require.ErrorIs(t, play(append(good[:len(good):len(good)], eventTick, 1, 0, 0, 0, 7)),
-		errEventBody)
+		errMalformedEvent)
 	_, err := NewPlayer(1000).Play(good)
 	require.ErrorIs(t, err, errMemoryLimit)
 }
@@ -91,7 +92,7 @@ func FuzzPlay(f *testing.F) {
 
 // The same run must produce the same bytes on amd64, arm64 and wasm. Any change to the replica's
 // outputs changes this hash, so it cannot happen unnoticed.
-func TestRunHashIsPlatformIndependent(t *testing.T) {
+func TestReplicaOutputHashIsPlatformIndependent(t *testing.T) {
 	require.Equal(t, uint64(0xec6c790da1af4076), hashOfRun(newNetwork(t, 3, smallLimits(), 1)),
 		"with rules 0 and no leases, the replica must behave as in release 0.3")
 	w := newNetwork(t, 3, smallLimits(), 7) // all nodes have rules 1
@@ -110,8 +111,8 @@ func hashOfRun(w *network) uint64 {
 	chaosIn(w)
 	all := NewPlayer(0)
 	for _, nd := range w.nodes {
-		all.buf = appendWords(all.buf, nd.hash.Hash())
+		all.buf = appendUint64s(all.buf, nd.hash.Hash())
 	}
-	all.updateHash()
+	all.updateOutputHash()
 	return all.Hash()
 }

@@ -1,46 +1,50 @@
 package paxos
 
-// An eraTransition tracks when the voters of earlier configurations stop being needed.
+// A configTransition tracks when the voters of earlier configurations stop being needed.
 //
 // A node learns that a slot is chosen before its log says so. If the new voters forgot in a power
 // failure that the last slots of the old configuration are chosen, they would need a quorum of the
 // old voters to choose them again. Those may be gone for good. So a node logs the end of a
 // configuration at once, and its heartbeats report that slot only when the record is durable. The
 // new configuration is settled when enough of its voters have reported the slot.
-type eraTransition struct {
-	lsn            LSN  // the record that logs the end of the last configuration
-	previousPrefix Slot // the chosen prefix that heartbeats report until that record is durable
-	settled        Era  // see Output.Settled
+type configTransition struct {
+	lsn                  LSN  // the record that logs the end of the last configuration
+	previousChosenPrefix Slot // heartbeats report this prefix until that record is durable
+	lastDurableConfig    Era  // see Output.Settled
 }
 
-// eraEndIsDurable reports whether a restart would recover the end of every finished configuration.
-func (r *Replica) eraEndIsDurable() bool { return r.journal.durable >= r.transition.lsn }
+// configEndIsDurable reports whether a restart would recover the end of every finished
+// configuration.
+func (r *Replica) configEndIsDurable() bool {
+	return r.journal.durableLSN >= r.configTransition.lsn
+}
 
-// advanceTransition logs the end of a configuration if this Drain delivers its last slot, and
+// advanceConfigTransition logs the end of a configuration if this Drain delivers its last slot, and
 // checks whether the configuration that is in effect has become settled.
-func (r *Replica) advanceTransition() {
-	t, g := &r.transition, &r.eras.governing(r.log.prefix+1).Governed
-	if g.From-1 > r.delivered {
-		if r.eraEndIsDurable() {
-			t.previousPrefix = r.delivered
+func (r *Replica) advanceConfigTransition() {
+	t, g := &r.configTransition, &r.memberships.forSlot(r.log.chosenPrefix+1).Governed
+	if g.From-1 > r.deliveredSlot {
+		if r.configEndIsDurable() {
+			t.previousChosenPrefix = r.deliveredSlot
 		}
 		t.lsn = r.WritePrefix()
 	}
-	if t.settled < g.Era && r.eraEndIsDurable() && (g.Era == 1 || r.quorumReached(g)) {
-		t.settled = g.Era
+	if t.lastDurableConfig < g.Era && r.configEndIsDurable() &&
+		(g.Era == 1 || r.quorumReachedConfig(g)) {
+		t.lastDurableConfig = g.Era
 	}
 }
 
-// quorumReached reports whether an accept quorum of g knows all slots before g to be chosen, so
-// that every prepare quorum includes such a voter. A witness stores no log, so it neither counts
+// quorumReachedConfig reports whether an accept quorum of g knows all slots before g to be chosen,
+// so that every prepare quorum includes such a voter. A witness stores no log, so it neither counts
 // nor is waited for.
-func (r *Replica) quorumReached(g *Governed) bool {
+func (r *Replica) quorumReachedConfig(g *Governed) bool {
 	replicas, reached := g.Members.voters&^g.Members.Witnesses(), 0
-	for set := replicas; set != 0; set = set.rest() {
+	for set := replicas; set != 0; set = set.withoutFirst() {
 		n := set.first()
-		life, prefix := r.elector.peers[n].incarnation, r.elector.peers[n].heartbeatPrefix
+		life, prefix := r.elector.peers[n].incarnation, r.elector.peers[n].chosenInHeartbeat
 		if n == r.config.Node {
-			life, prefix = r.incarnation, r.log.prefix
+			life, prefix = r.incarnation, r.log.chosenPrefix
 		}
 		if g.Members.Names(n, life) && prefix >= g.From-1 {
 			reached++
@@ -49,12 +53,12 @@ func (r *Replica) quorumReached(g *Governed) bool {
 	return reached >= min(g.Members.Accept(), replicas.Len())
 }
 
-// heartbeatPrefix returns the chosen prefix that this node's heartbeats may report. A removed node
-// reports all of it. Its report is not counted, and if it was the leader, its successor must learn
-// of every slot that it knows to be chosen.
-func (r *Replica) heartbeatPrefix() Slot {
-	if r.voter && !r.eraEndIsDurable() {
-		return r.transition.previousPrefix
+// chosenPrefixToReport returns the chosen prefix that this node's heartbeats may report. A removed
+// node reports all of it. Its report is not counted, and if it was the leader, its successor must
+// learn of every slot that it knows to be chosen.
+func (r *Replica) chosenPrefixToReport() Slot {
+	if r.isVoter && !r.configEndIsDurable() {
+		return r.configTransition.previousChosenPrefix
 	}
-	return r.log.prefix
+	return r.log.chosenPrefix
 }

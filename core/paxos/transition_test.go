@@ -32,7 +32,7 @@ func (s *solo) endConfiguration(m Members) (last Slot) {
 
 // reportedPrefix returns the chosen prefix in the replica's next heartbeat.
 func (s *solo) reportedPrefix() Slot {
-	s.now = s.r.elector.heartbeatAt
+	s.now = s.r.elector.nextHeartbeatAt
 	s.r.Tick(s.now)
 	s.drain()
 	return s.sent(Beat, 1)[0].Chosen
@@ -105,8 +105,8 @@ func TestProtocolVersion0ReportsAConfigurationsLastSlotWithoutASync(t *testing.T
 	require.Zero(t, s.settledAfter(1, last))
 }
 
-func TestUnknownRulesVersionIsRefused(t *testing.T) {
+func TestUnknownProtocolVersionIsRefused(t *testing.T) {
 	c := configOf(3, 0, smallLimits(), 1)
-	c.Rules = newestRules + 1
-	require.ErrorIs(t, c.Check(), errConfigRules)
+	c.Rules = newestRulesVersion + 1
+	require.ErrorIs(t, c.Check(), errUnknownRulesVersion)
 }

@@ -96,15 +96,15 @@ func TestWipedInitialMemberNeverVotesAfterRestart(t *testing.T) {
 	require.False(t, r.Votes())
 
 	_, err = Open(&wiped) // the initial configuration already lists the old disk
-	require.ErrorIs(t, err, errConfigDisk)
+	require.ErrorIs(t, err, errNotOriginalDisk)
 
 	log := &soloOf(t, 3, whole).r.journal // the new disk also rejects a copy of the old log
-	rec := Record{Kind: Format, LSN: 1, Entries: cloneEntries(log.formatEntries())}
+	rec := Record{Kind: Format, LSN: 1, Entries: cloneEntries(log.identityEntries())}
 	for life := Life(0); life < 3; life += 2 {
 		wiped.Life = life
 		r, err = Open(&wiped)
 		require.NoError(t, err)
-		require.ErrorIs(t, r.Replay(&rec), errFormat)
+		require.ErrorIs(t, r.Replay(&rec), errLogIdentityMismatch)
 	}
 
 	wiped.Life = 0 // it may rejoin as a learner without an incarnation

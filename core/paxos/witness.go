@@ -19,8 +19,8 @@ func (d DiskID) IsWitness() bool { return string(d[8:]) == witnessDiskSuffix }
 
 // Witnesses returns the voters that are witnesses rather than full replicas.
 func (m *Members) Witnesses() (set NodeSet) {
-	for all := m.voters; all != 0; all = all.rest() {
-		if n := all.first(); m.disks[n].IsWitness() {
+	for all := m.voters; all != 0; all = all.withoutFirst() {
+		if n := all.first(); m.diskIDs[n].IsWitness() {
 			set = set.With(n)
 		}
 	}
@@ -62,41 +62,41 @@ type WitnessStorage interface {
 // program must fill in the incarnation that a configuration assigns to the witness's disk, and drop
 // the reply if no configuration lists that disk.
 type Witness struct {
-	acceptor  Acceptor
-	storage   WitnessStorage
-	keepBytes int
-	bytes     int // total size of the votes in storage
+	acceptor       Acceptor
+	storage        WitnessStorage
+	maxStoredBytes int
+	storedBytes    int // total size of the votes in storage
 
 	// The following fields affect only liveness, and are not stored. With them, the witness tells
 	// one replica that the other is leading or campaigning. Two replicas that cannot reach each
 	// other would otherwise keep deposing each other.
-	activeReplica NodeID     // the replica that most recently led or campaigned
-	status        peerStatus // whether that replica is a leader or a candidate
-	activeAt      Time
+	lastLeader    NodeID     // the replica that most recently led or campaigned
+	leaderStatus  peerStatus // whether that replica is a leader or a candidate
+	leaderHeardAt Time
 
 	// Each replica has its own entry, or one replica's requests could suppress every answer to the
 	// other's.
-	reports [MaxNodes]sentReport
+	replyThrottles [MaxNodes]replyThrottle
 
-	row, data []byte
-	entry     [1]Entry
+	encodeBuffer, fetchPayloads []byte
+	decodedEntry                [1]Entry
 }
 
-// sentReport describes the last Prepare or Fetch that the witness answered with entries. Replicas
-// repeat their requests at every heartbeat, and answering each one would fill a slow link with
-// duplicates.
-type sentReport struct {
+// replyThrottle describes the last Prepare or Fetch that the witness answered with entries.
+// Replicas repeat their requests at every heartbeat, and answering each one would fill a slow link
+// with duplicates.
+type replyThrottle struct {
 	ballot          Ballot
-	from            Slot
+	firstSlot       Slot
 	sentAt, backoff Time
 }
 
-// due reports whether the entries that m requests should be sent now. If so, it schedules the
+// allow reports whether the entries that m requests should be sent now. If so, it schedules the
 // earliest time at which they may be sent again.
-func (r *sentReport) due(now, election Time, m *Message) bool {
+func (r *replyThrottle) allow(now, election Time, m *Message) bool {
 	switch {
-	case r.ballot != m.Ballot || r.from != m.Span.Lo || now < r.sentAt:
-		*r = sentReport{m.Ballot, m.Span.Lo, now, election / 2}
+	case r.ballot != m.Ballot || r.firstSlot != m.Span.Lo || now < r.sentAt:
+		*r = replyThrottle{m.Ballot, m.Span.Lo, now, election / 2}
 	case now-r.sentAt < r.backoff:
 		return false
 	default:
@@ -105,18 +105,18 @@ func (r *sentReport) due(now, election Time, m *Message) bool {
 	return true
 }
 
-const witnessHeadBytes = 5 * 8
+const witnessHeaderBytes = 5 * 8
 
-var errWitnessRow = errors.New("paxos: witness: a row in storage is damaged")
+var errCorruptWitnessStorage = errors.New("paxos: witness: a row in storage is damaged")
 
 // OpenWitness loads a witness from storage, or creates a new one if storage is empty. The witness
 // keeps at most keepBytes of votes, but never deletes a vote in an undecided slot.
 //
-// keepBytes should be at least 4 × Limits.WindowBytes. With less, a replica that restarts may need
-// votes that the witness has deleted, even if the replica was up to date. It must then wait for the
-// other replica.
+// keepBytes should be at least 4 × Limits.WindowBytes. With less, a replica that restarts may
+// need votes that the witness has deleted, even if the replica was up to date. It must then wait
+// for the other replica.
 func OpenWitness(limits Limits, keepBytes int, storage WitnessStorage) (*Witness, error) {
-	w := &Witness{storage: storage, keepBytes: keepBytes}
+	w := &Witness{storage: storage, maxStoredBytes: keepBytes}
 	a := &w.acceptor
 	if err := a.Renew(0, 0, limits); err != nil {
 		return nil, err
@@ -125,32 +125,34 @@ func OpenWitness(limits Limits, keepBytes int, storage WitnessStorage) (*Witness
 	if head == nil {
 		return w, nil
 	}
-	if at != 0 || len(head) != witnessHeadBytes {
-		return nil, errWitnessRow
+	if at != 0 || len(head) != witnessHeaderBytes {
+		return nil, errCorruptWitnessStorage
 	}
 	a.promise(Ballot(byteOrder.Uint64(head)), 0)
-	a.highestVoted = Ballot(byteOrder.Uint64(head[8:]))
+	a.votedBallot = Ballot(byteOrder.Uint64(head[8:]))
 	a.log.forgetUpTo(Slot(byteOrder.Uint64(head[16:])))
-	a.firstAvailable, w.bytes = Slot(byteOrder.Uint64(head[24:])), int(byteOrder.Uint64(head[32:]))
+	a.firstRetainedSlot = Slot(byteOrder.Uint64(head[24:]))
+	w.storedBytes = int(byteOrder.Uint64(head[32:]))
 	a.log.replaying = true
-	for s, b := w.nextVote(a.log.prefix + 1); s != Forever; s, b = w.nextVote(s + 1) {
-		if b == 0 || !a.log.put(s, b, 0, &w.entry[0]) {
-			return nil, errWitnessRow
+	for s, b := w.loadNextVote(a.log.chosenPrefix + 1); s != Forever; s, b = w.loadNextVote(s + 1) {
+		if b == 0 || !a.log.put(s, b, 0, &w.decodedEntry[0]) {
+			return nil, errCorruptWitnessStorage
 		}
 	}
 	a.log.replaying = false
 	return w, nil
 }
 
-// nextVote reads the first stored vote at or after slot from into w.entry, and returns its slot and
-// ballot. The slot is Forever if there is no such vote, and the ballot is 0 if the row is damaged.
-func (w *Witness) nextVote(from Slot) (s Slot, b Ballot) {
+// loadNextVote reads the first stored vote at or after slot from into w.decodedEntry, and returns
+// its slot and ballot. The slot is Forever if there is no such vote, and the ballot is 0 if the row
+// is damaged.
+func (w *Witness) loadNextVote(from Slot) (s Slot, b Ballot) {
 	s, row := w.storage.Next(from)
 	if row == nil {
 		return Forever, 0
 	}
 	var rec Record
-	if _, err := DecodeRecord(row, &rec, w.entry[:]); err != nil || len(rec.Entries) != 1 {
+	if _, err := DecodeRecord(row, &rec, w.decodedEntry[:]); err != nil || len(rec.Entries) != 1 {
 		return s, 0
 	}
 	return s, rec.Ballot
@@ -161,11 +163,11 @@ func (w *Witness) Promised() Ballot { return w.acceptor.promised }
 
 // AppendState appends a canonical encoding of the witness's state that is not kept in storage.
 func (w *Witness) AppendState(dst []byte) []byte {
-	dst = appendWords(dst, uint64(w.activeReplica), uint64(w.status), uint64(w.activeAt))
-	for n, r := range w.reports {
-		if r != (sentReport{}) {
-			dst = appendWords(dst, uint64(n), uint64(r.ballot), uint64(r.from), uint64(r.sentAt),
-				uint64(r.backoff))
+	dst = appendUint64s(dst, uint64(w.lastLeader), uint64(w.leaderStatus), uint64(w.leaderHeardAt))
+	for n, r := range w.replyThrottles {
+		if r != (replyThrottle{}) {
+			dst = appendUint64s(dst, uint64(n), uint64(r.ballot), uint64(r.firstSlot),
+				uint64(r.sentAt), uint64(r.backoff))
 		}
 	}
 	return append(dst, MaxNodes) // ends the list
@@ -179,8 +181,8 @@ func (w *Witness) Step(now, election Time, m *Message, send func(*Message)) {
 		return
 	}
 	a.node = m.To
-	if m.Chosen > a.log.prefix {
-		w.advancePrefix(m.Chosen)
+	if m.Chosen > a.log.chosenPrefix {
+		w.advanceChosenPrefix(m.Chosen)
 	}
 	if m.Kind == Beat {
 		w.onHeartbeat(now, election, m, send)
@@ -188,7 +190,7 @@ func (w *Witness) Step(now, election Time, m *Message, send func(*Message)) {
 	var out Message
 	switch {
 	case m.Kind == Fetch:
-		if w.reports[m.From].due(now, election, m) {
+		if w.replyThrottles[m.From].allow(now, election, m) {
 			w.onFetch(m, send)
 		}
 	case m.Kind == Chosen || m.Ballot == 0 || m.Ballot.Node() != m.From ||
@@ -201,20 +203,22 @@ func (w *Witness) Step(now, election Time, m *Message, send func(*Message)) {
 	case m.Kind == Prepare:
 		w.onPrepare(now, election, m, send)
 	default:
-		w.activeReplica, w.status, w.activeAt = m.From, followsLeader|leaderExpected, now
-		w.onLeader(m, send)
+		w.lastLeader = m.From
+		w.leaderStatus = statusHasLeader | statusLeaderExpected
+		w.leaderHeardAt = now
+		w.onLeaderMessage(m, send)
 	}
 }
 
-// advancePrefix records that all slots up to prefix are chosen, and drops their votes from memory.
-// prefix may be any distance ahead.
-func (w *Witness) advancePrefix(prefix Slot) {
+// advanceChosenPrefix records that all slots up to prefix are chosen, and drops their votes from
+// memory. prefix may be any distance ahead.
+func (w *Witness) advanceChosenPrefix(prefix Slot) {
 	g := w.acceptor.log
 	g.forgetUpTo(prefix)
 	// Release the memory of the deleted slots. Both payload buffers would otherwise grow to their
 	// full size, and a witness has little memory.
-	for i := range g.cells {
-		if g.cells[i].slot == 0 {
+	for i := range g.headers {
+		if g.headers[i].slot == 0 {
 			g.entries[i] = Entry{}
 		}
 	}
@@ -229,17 +233,17 @@ func (w *Witness) advancePrefix(prefix Slot) {
 // newer instance has replaced it only when it uses its storage.
 func (w *Witness) save() {
 	a := &w.acceptor
-	for w.bytes > w.keepBytes {
-		s, row := w.storage.Next(a.firstAvailable)
-		if row == nil || s > a.log.prefix {
+	for w.storedBytes > w.maxStoredBytes {
+		s, row := w.storage.Next(a.firstRetainedSlot)
+		if row == nil || s > a.log.chosenPrefix {
 			break
 		}
-		w.bytes, a.firstAvailable = w.bytes-len(row), s+1
+		w.storedBytes, a.firstRetainedSlot = w.storedBytes-len(row), s+1
 		w.storage.Put(s, nil)
 	}
-	w.row = appendWords(w.row[:0], uint64(a.promised), uint64(a.highestVoted), uint64(a.log.prefix),
-		uint64(a.firstAvailable), uint64(w.bytes))
-	w.storage.Put(0, w.row)
+	w.encodeBuffer = appendUint64s(w.encodeBuffer[:0], uint64(a.promised), uint64(a.votedBallot),
+		uint64(a.log.chosenPrefix), uint64(a.firstRetainedSlot), uint64(w.storedBytes))
+	w.storage.Put(0, w.encodeBuffer)
 }
 
 // onHeartbeat replies to a heartbeat. The reply's Span.Lo is the first slot whose vote has not been
@@ -249,13 +253,13 @@ func (w *Witness) save() {
 func (w *Witness) onHeartbeat(now, election Time, m *Message, send func(*Message)) {
 	a := &w.acceptor
 	out := Message{
-		Kind: Beat, From: m.To, To: m.From, Span: Span{a.firstAvailable, a.firstAvailable},
+		Kind: Beat, From: m.To, To: m.From, Span: Span{a.firstRetainedSlot, a.firstRetainedSlot},
 	}
-	if m.Chosen+1 >= a.firstAvailable {
-		out.Chosen, out.Round = a.log.prefix, 1<<(hearsShift+m.From)
+	if m.Chosen+1 >= a.firstRetainedSlot {
+		out.Chosen, out.Round = a.log.chosenPrefix, 1<<(heardNodesBitOffset+m.From)
 	}
-	if ago := now - w.activeAt; m.From != w.activeReplica && ago >= 0 && ago < election/4*3 {
-		out.Round |= uint64(w.status)
+	if ago := now - w.leaderHeardAt; m.From != w.lastLeader && ago >= 0 && ago < election/4*3 {
+		out.Round |= uint64(w.leaderStatus)
 	}
 	send(&out)
 }
@@ -267,28 +271,29 @@ func (w *Witness) onPrepare(now, election Time, m *Message, send func(*Message))
 	var out Message
 	// Ignore a candidate that is too far behind to catch up from this witness. It could not lead,
 	// and would only depose the replica that can.
-	if m.Chosen+1 < a.firstAvailable || !a.Prepare(m, &out) {
+	if m.Chosen+1 < a.firstRetainedSlot || !a.Prepare(m, &out) {
 		return
 	}
-	if m.Chosen == a.log.prefix {
-		w.activeReplica, w.status, w.activeAt = m.From, leaderExpected, now
+	if m.Chosen == a.log.chosenPrefix {
+		w.lastLeader, w.leaderStatus, w.leaderHeardAt = m.From, statusLeaderExpected, now
 	}
 	w.save()
 	if out.Span.Len() > 0 && a.log.highestSlot >= m.Span.Lo &&
-		!w.reports[m.From].due(now, election, m) {
+		!w.replyThrottles[m.From].allow(now, election, m) {
 		return
 	}
 	for bytes := 0; ; a.Report(m, out.Span.Hi, &out) {
 		send(&out)
-		bytes += dataBytes(out.Entries)
+		bytes += totalPayloadBytes(out.Entries)
 		if out.Span.Len() == 0 || out.Span.Hi == m.Span.Hi || bytes >= a.log.limits.BatchBytes {
 			return
 		}
 	}
 }
 
-// onLeader replies to an Accept, Read or heartbeat whose ballot is at least the promised one.
-func (w *Witness) onLeader(m *Message, send func(*Message)) {
+// onLeaderMessage replies to an Accept, Read or heartbeat whose ballot is at least the promised
+// one.
+func (w *Witness) onLeaderMessage(m *Message, send func(*Message)) {
 	a := &w.acceptor
 	var out Message
 	switch m.Kind {
@@ -301,12 +306,13 @@ func (w *Witness) onLeader(m *Message, send func(*Message)) {
 			w.storeVotes(m)
 		}
 		m.initReply(Accepted, 0, &out)
-		out.Span = Span{a.log.prefix + 1, a.acceptedThrough(a.log.prefix, Forever, m.Ballot) + 1}
+		out.Span = Span{a.log.chosenPrefix + 1,
+			a.acceptedThrough(a.log.chosenPrefix, Forever, m.Ballot) + 1}
 		if m.Kind == Beat && out.Span.Len() == 0 {
 			return
 		}
 		if out.Span.Hi <= a.log.highestSlot && a.log.nearlyFull() {
-			out.Round = witnessFull
+			out.Round = ackWitnessWindowFull
 		}
 	default:
 		return
@@ -322,15 +328,15 @@ func (w *Witness) storeVotes(m *Message) {
 		if !w.acceptor.acceptedAt(s, m.Ballot) {
 			continue
 		}
-		w.row = AppendRecord(w.row[:0], &Record{Kind: Accepted, Ballot: m.Ballot,
+		w.encodeBuffer = AppendRecord(w.encodeBuffer[:0], &Record{Kind: Accepted, Ballot: m.Ballot,
 			Span: Span{s, s + 1}, Entries: m.Entries[i : i+1]})
 		at, old := w.storage.Next(s)
 		if at != s {
 			old = nil
 		}
-		if string(old) != string(w.row) {
-			w.bytes += len(w.row) - len(old)
-			w.storage.Put(s, w.row)
+		if string(old) != string(w.encodeBuffer) {
+			w.storedBytes += len(w.encodeBuffer) - len(old)
+			w.storage.Put(s, w.encodeBuffer)
 		}
 	}
 }
@@ -339,25 +345,25 @@ func (w *Witness) storeVotes(m *Message) {
 // Replica.onWitnessVotes derives the chosen entries from them.
 func (w *Witness) onFetch(m *Message, send func(*Message)) {
 	a := &w.acceptor
-	lo, end := m.Span.Lo, min(m.Span.Hi, a.log.prefix+1)
+	lo, end := m.Span.Lo, min(m.Span.Hi, a.log.chosenPrefix+1)
 	// Do not reply about deleted votes. The replica would conclude that the witness never voted
 	// there, and could treat its own outdated vote as chosen.
-	if lo < a.firstAvailable || lo >= end {
+	if lo < a.firstRetainedSlot || lo >= end {
 		return
 	}
-	out := Message{Kind: Promise, From: m.To, To: m.From, Echo: m.Life, Chosen: a.log.prefix,
-		Entries: a.reportBuffer[:0]}
-	w.data = w.data[:0]
-	s, b := w.nextVote(lo)
-	for n := 0; s < end && s == lo+Slot(n) && b != 0 && n < len(a.reportBuffer); n++ {
-		e, at := w.entry[0], len(w.data)
+	out := Message{Kind: Promise, From: m.To, To: m.From, Echo: m.Life, Chosen: a.log.chosenPrefix,
+		Entries: a.promiseEntries[:0]}
+	w.fetchPayloads = w.fetchPayloads[:0]
+	s, b := w.loadNextVote(lo)
+	for n := 0; s < end && s == lo+Slot(n) && b != 0 && n < len(a.promiseEntries); n++ {
+		e, at := w.decodedEntry[0], len(w.fetchPayloads)
 		if n > 0 && (b != out.VBallot || at+len(e.Data) > a.log.limits.BatchBytes) {
 			break
 		}
-		w.data = append(w.data, e.Data...)
-		e.Data = w.data[at:]
+		w.fetchPayloads = append(w.fetchPayloads, e.Data...)
+		e.Data = w.fetchPayloads[at:]
 		out.VBallot, out.Entries = b, append(out.Entries, e)
-		s, b = w.nextVote(s + 1)
+		s, b = w.loadNextVote(s + 1)
 	}
 	out.Span = Span{lo, min(s, end)}
 	send(&out)

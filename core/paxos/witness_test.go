@@ -38,7 +38,7 @@ func (w *witnessTable) ask(m Message) (answers []Message) {
 	witness, err := OpenWitness(smallLimits(), threeVotes, w)
 	require.NoError(w.t, err)
 	m.From, m.To, m.Life = m.Ballot.Node(), 2, 1
-	witness.Step(0, defaultElection, &m, func(m *Message) { answers = append(answers, *m) })
+	witness.Step(0, defaultElectionTimeout, &m, func(m *Message) { answers = append(answers, *m) })
 	return answers
 }
 
@@ -81,7 +81,7 @@ func TestWitnessLimitsItsStorageAndNeverReportsDeletedVotes(t *testing.T) {
 
 	w.rows[39] = w.rows[39][:9]
 	_, err := OpenWitness(smallLimits(), threeVotes, w)
-	require.ErrorIs(t, err, errWitnessRow)
+	require.ErrorIs(t, err, errCorruptWitnessStorage)
 }
 
 func TestHigherOfReplicaAndWitnessVotesIsChosen(t *testing.T) {
@@ -98,7 +98,7 @@ func TestHigherOfReplicaAndWitnessVotesIsChosen(t *testing.T) {
 	}
 }
 
-func TestNewDiskLearnsNothingFromTheVotesOfAWitness(t *testing.T) {
+func TestWipedNodeCannotCatchUpFromWitnessVotes(t *testing.T) {
 	c := withWitness(t, 0).r.config
 	c.Disk, c.Life = DiskID{99}, 0
 	s := soloOf(t, 3, c)
@@ -132,7 +132,7 @@ func TestWitnessIsUsedWhenALiveReplicaStopsVoting(t *testing.T) {
 	began := s.now
 	for len(s.sent(Accept, 2)) == 0 {
 		s.now += s.r.config.Beat
-		s.step(s.heartbeat(1, diskBusy))
+		s.step(s.heartbeat(1, statusDiskBusy))
 		s.r.Tick(s.now)
 		s.drain()
 		require.Less(t, s.now-began, s.r.config.Election)
@@ -150,7 +150,7 @@ func TestLeaderWithAWitnessStartsNoReadRoundsOfItsOwn(t *testing.T) {
 	require.True(t, s.r.knowsAllChosen())
 	s.wait(s.r.config.Election, 0, func() {})
 	require.Equal(t, Leader, s.r.Role())
-	require.Zero(t, s.r.reader.round)
+	require.Zero(t, s.r.readRounds.lastRound)
 }
 
 // A witness answers each Prepare with all of its votes, which could fill a slow link.
@@ -173,7 +173,7 @@ func TestCandidateBacksOffPreparesToAWitness(t *testing.T) {
 
 // A replica with a new disk cannot use the witness's votes, and so repeats its Fetch forever. That
 // must not keep the other replica from catching up.
-func TestWitnessPacesItsAnswersForEachReplicaSeparately(t *testing.T) {
+func TestWitnessThrottlesRepliesPerReplica(t *testing.T) {
 	table := &witnessTable{t: t}
 	table.ask(oneAccept(NewBallot(1, 1, 0), 1))
 	table.ask(oneAccept(NewBallot(1, 1, 0), 2))
@@ -181,7 +181,8 @@ func TestWitnessPacesItsAnswersForEachReplicaSeparately(t *testing.T) {
 	require.NoError(t, err)
 	var answered []NodeID
 	for _, from := range []NodeID{1, 0, 1, 0} {
-		w.Step(0, defaultElection, &Message{Kind: Fetch, From: from, To: 2, Span: Span{1, 2}},
+		w.Step(0, defaultElectionTimeout,
+			&Message{Kind: Fetch, From: from, To: 2, Span: Span{1, 2}},
 			func(m *Message) { answered = append(answered, m.To) })
 	}
 	require.Equal(t, []NodeID{1, 0}, answered)
@@ -232,7 +233,7 @@ func TestCandidateDoesNotBackOffFromAWitnessThatReportsNewVotes(t *testing.T) {
 	require.LessOrEqual(t, fast, 140*millisecond, "a heartbeat interval for each batch")
 }
 
-func TestWitnessWithAFullWindowGetsEachSlotWithoutAPause(t *testing.T) {
+func TestLeaderSendsSlotsToAFullWitnessWithoutPausing(t *testing.T) {
 	_, slow := witnessRecovery(t, 0, 14)
 	_, fast := witnessRecovery(t, 1, 14)
 	t.Logf("%d ms with rules 0, %d ms with rules 1", slow/millisecond, fast/millisecond)

@@ -20,118 +20,121 @@ import (
 )
 
 const (
-	version = 1
-	// maxVoteBytes limits the total size of the votes in storage.
-	maxVoteBytes = 64 << 20
+	formatVersion = 1
+	// maxStoredVoteBytes limits the total size of the votes in storage.
+	maxStoredVoteBytes = 64 << 20
 	// maxEntryBytes ensures that an entry fits in one storage row of a Cloudflare Durable Object.
-	// maxWindow limits the number of undecided log slots, so that they fit in the object's memory.
-	maxEntryBytes = 1_900_000
-	maxWindow     = 1 << 16
+	// maxUndecidedSlots limits the number of undecided log slots, so that they fit in the object's
+	// memory.
+	maxEntryBytes     = 1_900_000
+	maxUndecidedSlots = 1 << 16
 	// maxSlot keeps row keys within the range of integers that JavaScript represents exactly.
 	maxSlot = 1 << 52
 
-	answerHeadBytes = 1 + 16
+	replyHeaderBytes = 1 + 16
 )
 
 var (
-	errRequest = errors.New("the request is malformed or does not use protocol version 1")
-	errLimits  = errors.New("the limits of this cluster are too large for a witness")
-	errCluster = errors.New("this witness belongs to another cluster: use another name")
-	errStorage = errors.New("the witness's storage is damaged or was written by a newer version")
+	errMalformedRequest  = errors.New("the request is malformed or does not use protocol version 1")
+	errLimitsTooLarge    = errors.New("the limits of this cluster are too large for a witness")
+	errWrongCluster      = errors.New("this witness belongs to another cluster: use another name")
+	errUnreadableStorage = errors.New(
+		"the witness's storage is damaged or was written by a newer version")
 )
 
 // An Object is a witness for one cluster. It belongs to the first cluster that sends it a request.
 type Object struct {
-	table    paxos.WitnessStorage
-	send     func(answer []byte)
-	random   func() uint64
-	identity []byte // row 0
-	witness  *paxos.Witness
-	arena    []paxos.Entry
-	answer   []byte
+	storage        paxos.WitnessStorage
+	sendReply      func(answer []byte)
+	randomUint64   func() uint64
+	identityRecord []byte // row 0
+	witness        *paxos.Witness
+	entryBuffer    []paxos.Entry
+	replyBuffer    []byte
 }
 
 // New returns the Object whose state is stored in table. The Object passes each reply to send,
 // which must copy it and hold it back until all writes of the same Step are durable.
 func New(table paxos.WitnessStorage, random func() uint64, send func(answer []byte)) *Object {
-	return &Object{table: table, random: random, send: send}
+	return &Object{storage: table, randomUint64: random, sendReply: send}
 }
 
 // Step handles one request. If it returns an error, the caller must discard the Object, roll back
 // the writes of this call, and drop its replies.
 func (o *Object) Step(now paxos.Time, b []byte) error {
-	if len(b) < 9 || b[0] != version {
-		return errRequest
+	if len(b) < 9 || b[0] != formatVersion {
+		return errMalformedRequest
 	}
 	election := paxos.Time(binary.LittleEndian.Uint64(b[1:]))
 	var g paxos.Genesis
 	n, err := paxos.DecodeGenesis(b[9:], &g)
 	if err != nil {
-		return errRequest
+		return errMalformedRequest
 	}
-	if err := o.open(&g); err != nil {
+	if err := o.openWitness(&g); err != nil {
 		return err
 	}
-	head := o.identity[:answerHeadBytes]
+	head := o.identityRecord[:replyHeaderBytes]
 	if b = b[9+n:]; len(b) == 0 {
 		// A request without messages is a health probe. It writes a row, because a witness that
 		// cannot write cannot vote either.
-		o.table.Put(0, o.identity)
-		o.send(head)
+		o.storage.Put(0, o.identityRecord)
+		o.sendReply(head)
 	}
 	for ; len(b) > 0; b = b[n:] {
 		var m paxos.Message
-		if n, err = paxos.DecodeMessage(b, &m, o.arena); err != nil || m.Chosen > maxSlot {
-			return errRequest
+		if n, err = paxos.DecodeMessage(b, &m, o.entryBuffer); err != nil || m.Chosen > maxSlot {
+			return errMalformedRequest
 		}
 		o.witness.Step(now, election, &m, func(answer *paxos.Message) {
-			o.answer = paxos.AppendMessage(append(o.answer[:0], head...), answer)
-			o.send(o.answer)
+			o.replyBuffer = paxos.AppendMessage(append(o.replyBuffer[:0], head...), answer)
+			o.sendReply(o.replyBuffer)
 		})
 	}
 	return nil
 }
 
-// open checks that the storage belongs to the cluster whose initial configuration is g. It then
-// loads the witness, unless it is already loaded.
-func (o *Object) open(g *paxos.Genesis) (err error) {
+// openWitness checks that the storage belongs to the cluster whose initial configuration is g. It
+// then loads the witness, unless it is already loaded.
+func (o *Object) openWitness(g *paxos.Genesis) (err error) {
 	l, id := g.Limits, g.ID()
-	if 4*l.WindowBytes > maxVoteBytes || l.EntryBytes > maxEntryBytes || l.Window > maxWindow {
-		return errLimits
+	if 4*l.WindowBytes > maxStoredVoteBytes || l.EntryBytes > maxEntryBytes ||
+		l.Window > maxUndecidedSlots {
+		return errLimitsTooLarge
 	}
-	if o.identity == nil {
-		at, row := o.table.Next(0)
+	if o.identityRecord == nil {
+		at, row := o.storage.Next(0)
 		if row == nil {
 			// The storage is empty, so it may have been wiped and lost earlier promises. Take a new
 			// disk ID, so that this witness does not count as a voter until a membership change
 			// adds it (B-11).
-			disk := paxos.WitnessDisk(o.random())
-			row = append(append([]byte{version}, disk[:]...), id[:]...)
-			o.table.Put(0, row)
-		} else if at != 0 || len(row) != answerHeadBytes+len(id) || row[0] != version {
-			return errStorage
+			disk := paxos.WitnessDisk(o.randomUint64())
+			row = append(append([]byte{formatVersion}, disk[:]...), id[:]...)
+			o.storage.Put(0, row)
+		} else if at != 0 || len(row) != replyHeaderBytes+len(id) || row[0] != formatVersion {
+			return errUnreadableStorage
 		}
-		o.identity = append(o.identity, row...)
+		o.identityRecord = append(o.identityRecord, row...)
 	}
-	if paxos.ClusterID(o.identity[answerHeadBytes:]) != id {
-		return errCluster
+	if paxos.ClusterID(o.identityRecord[replyHeaderBytes:]) != id {
+		return errWrongCluster
 	}
 	if o.witness == nil {
-		o.arena = make([]paxos.Entry, l.BatchEntries)
-		o.witness, err = paxos.OpenWitness(l, maxVoteBytes, voteStorage{o.table})
+		o.entryBuffer = make([]paxos.Entry, l.BatchEntries)
+		o.witness, err = paxos.OpenWitness(l, maxStoredVoteBytes, voteStorage{o.storage})
 	}
 	return err
 }
 
 // voteStorage is the storage that the paxos.Witness sees. It shifts every key by one, because row 0
 // of the underlying table holds the Object's identity.
-type voteStorage struct{ table paxos.WitnessStorage }
+type voteStorage struct{ underlying paxos.WitnessStorage }
 
 // Next implements paxos.WitnessStorage.
 func (o voteStorage) Next(s paxos.Slot) (paxos.Slot, []byte) {
-	at, row := o.table.Next(s + 1)
+	at, row := o.underlying.Next(s + 1)
 	return at - 1, row
 }
 
 // Put implements paxos.WitnessStorage.
-func (o voteStorage) Put(s paxos.Slot, row []byte) { o.table.Put(s+1, row) }
+func (o voteStorage) Put(s paxos.Slot, row []byte) { o.underlying.Put(s+1, row) }

@@ -24,8 +24,8 @@ func (t table) Put(s paxos.Slot, row []byte) { t[s] = slices.Clone(row) }
 
 // ask sends a request to a newly created Object, as happens after the object was suspended.
 func (t table) ask(random uint64, b []byte) (answer []byte, err error) {
-	o := Object{table: t, random: func() uint64 { return random },
-		send: func(b []byte) { answer = b }}
+	o := Object{storage: t, randomUint64: func() uint64 { return random },
+		sendReply: func(b []byte) { answer = b }}
 	err = o.Step(0, b)
 	return answer, err
 }
@@ -33,7 +33,7 @@ func (t table) ask(random uint64, b []byte) (answer []byte, err error) {
 func requestOf(cluster string, entryBytes int) []byte {
 	g := paxos.Genesis{Name: cluster, Limits: paxos.OneSlot(entryBytes)}
 	g.Founders[1][0] = 1
-	return g.AppendTo([]byte{0: version, 8: 0})
+	return g.AppendTo([]byte{0: formatVersion, 8: 0})
 }
 
 func TestWitnessStorageKeepsItsDiskIDAndCluster(t *testing.T) {
@@ -43,14 +43,15 @@ func TestWitnessStorageKeepsItsDiskIDAndCluster(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, paxos.WitnessDisk(0), paxos.DiskID(answer[1:]))
 	}
-	for want, b := range map[error][]byte{errCluster: requestOf("b", 8),
-		errLimits: requestOf("a", 2<<20), errRequest: append(requestOf("a", 8), 1)} {
+	for want, b := range map[error][]byte{errWrongCluster: requestOf("b", 8),
+		errLimitsTooLarge:   requestOf("a", 2<<20),
+		errMalformedRequest: append(requestOf("a", 8), 1)} {
 		_, err := rows.ask(0, b)
 		require.ErrorIs(t, err, want)
 	}
 	rows[0][0]++
 	_, err := rows.ask(0, requestOf("a", 8))
-	require.ErrorIs(t, err, errStorage)
+	require.ErrorIs(t, err, errUnreadableStorage)
 }
 
 func FuzzStorageOpensAfterAnyMessages(f *testing.F) {
@@ -64,7 +65,7 @@ func FuzzStorageOpensAfterAnyMessages(f *testing.F) {
 	f.Fuzz(func(t *testing.T, messages []byte) {
 		rows := table{}
 		if _, err := rows.ask(0, append(requestOf("a", 8), messages...)); err != nil {
-			require.ErrorIs(t, err, errRequest)
+			require.ErrorIs(t, err, errMalformedRequest)
 		}
 		_, err := rows.ask(0, requestOf("a", 8))
 		require.NoError(t, err)
@@ -81,7 +82,7 @@ func (c *counted) Put(s paxos.Slot, row []byte) {
 	c.table.Put(s, row)
 }
 
-func TestRepeatedProbeRequestWritesExactlyOneStorageRow(t *testing.T) {
+func TestRepeatedHealthProbeMakesExactlyOneStorageWrite(t *testing.T) {
 	rows := &counted{table: table{}}
 	o := New(rows, func() uint64 { return 1 }, func([]byte) {})
 	require.NoError(t, o.Step(0, requestOf("a", 8)))

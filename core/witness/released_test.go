@@ -28,7 +28,7 @@ func askReleased(t *testing.T, rows table, m paxos.Message) (kind paxos.Kind, vo
 	o := New(rows, func() uint64 { return 77 }, func(b []byte) {
 		require.Equal(t, paxos.WitnessDisk(77), paxos.DiskID(b[1:]))
 		var answer paxos.Message
-		_, err := paxos.DecodeMessage(b[answerHeadBytes:], &answer, make([]paxos.Entry, 8))
+		_, err := paxos.DecodeMessage(b[replyHeaderBytes:], &answer, make([]paxos.Entry, 8))
 		require.NoError(t, err)
 		if kind = answer.Kind; kind != paxos.Promise {
 			return
@@ -39,7 +39,8 @@ func askReleased(t *testing.T, rows table, m paxos.Message) (kind paxos.Kind, vo
 		}
 	})
 	m.To, m.Life = 3, 1
-	require.NoError(t, o.Step(0, paxos.AppendMessage(g.AppendTo([]byte{0: version, 8: 0}), &m)))
+	require.NoError(t, o.Step(0, paxos.AppendMessage(g.AppendTo([]byte{0: formatVersion, 8: 0}),
+		&m)))
 	return kind, votes
 }
 

@@ -139,7 +139,7 @@ func TestCandidateWithAnUnreadableVoteIgnoresVotesItDidNotAdopt(t *testing.T) {
 	require.Equal(t, Candidate, s.r.Role(), "it would propose a no-op in slot 2")
 }
 
-func TestVoteOfAWitnessDoesNotReplaceAHigherLostVote(t *testing.T) {
+func TestWitnessVoteDoesNotReplaceAHigherUnreadableVote(t *testing.T) {
 	for b, prefix := range map[Ballot]Slot{lowBallot: 1, lostBallot: 2} {
 		s := withLostVote(t, 3, withWitness(t, 0).r.config)
 		s.step(Message{Kind: Promise, From: 2, Life: 1, Echo: 1, VBallot: b, Span: Span{1, 3},
@@ -148,7 +148,7 @@ func TestVoteOfAWitnessDoesNotReplaceAHigherLostVote(t *testing.T) {
 	}
 }
 
-func TestFetchOfLostEntriesMarksOnlyVotesAtItsBallotAsChosen(t *testing.T) {
+func TestRepairRequestCommitsOnlyVotesAtItsBallot(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(2, lowBallot, 3, 0, "outdated"))
 	s.persist()
@@ -204,9 +204,10 @@ func (w *network) loseVotes(nd *node) (lost int) {
 	return lost
 }
 
-// TestNodesThatLoseVotesAgree lets one node lose votes in half of the runs, and any node in the
-// others. Only the former must recover, because the latter can lose every copy of a vote.
-func TestNodesThatLoseVotesAgree(t *testing.T) {
+// TestNodesAgreeDespiteVotesLostToDiskDamage lets one node lose votes in half of the runs, and any
+// node in the others. Only the former must recover, because the latter can lose every copy of a
+// vote.
+func TestNodesAgreeDespiteVotesLostToDiskDamage(t *testing.T) {
 	lost := 0
 	for seed := range int64(300) {
 		w := newNetwork(t, 2+int(seed/2%4), smallLimits(), seed)
@@ -248,5 +249,5 @@ func TestReplicaRecordingPreservesWhichVotesAreUnreadable(t *testing.T) {
 	p := NewPlayer(1 << 20)
 	_, err := p.Play(x.Take())
 	require.NoError(t, err)
-	require.Equal(t, s.r.acceptor.lostVotes, p.Replica().acceptor.lostVotes)
+	require.Equal(t, s.r.acceptor.unreadableVotes, p.Replica().acceptor.unreadableVotes)
 }

@@ -1,19 +1,19 @@
 package kv
 
-// maxBriefKeys is roughly the number of keys that a brief request may examine.
-const maxBriefKeys = 2048
+// maxCheapReadKeys is roughly the number of keys that a brief request may examine.
+const maxCheapReadKeys = 2048
 
 // Brief reports whether r is a read that examines at most a few thousand keys, and takes no longer
 // than such a read to find out. A driver can pass a brief request to [Store.Query] between two
 // commands. That is cheaper than a [Store.Clone], after which writes have to copy tree nodes.
-func (s *Store) Brief(r *Request) bool { return s.budgetAfter(r, maxBriefKeys) >= 0 }
+func (s *Store) Brief(r *Request) bool { return s.deductReadCost(r, maxCheapReadKeys) >= 0 }
 
-// budgetAfter subtracts the number of keys that r examines from budget. The result is negative if
-// the budget is too small, or if r is not a read whose cost is known.
-func (s *Store) budgetAfter(r *Request, budget int) int {
+// deductReadCost subtracts the number of keys that r examines from budget. The result is negative
+// if the budget is too small, or if r is not a read whose cost is known.
+func (s *Store) deductReadCost(r *Request, budget int) int {
 	switch {
 	case r.Op == OpRange:
-		return s.budgetAfterRange(&r.Range, budget)
+		return s.deductRangeCost(&r.Range, budget)
 	case r.Op == OpLeaseTimeToLive && !r.Keys:
 		return budget - 1
 	case r.Op != OpTxn || r.Txn == nil || budget < 0:
@@ -21,26 +21,26 @@ func (s *Store) budgetAfter(r *Request, budget int) int {
 	}
 	for i := range r.Txn.Compare {
 		c := &r.Txn.Compare[i]
-		budget = s.budgetAfterRange(&Range{Key: c.Key, End: c.End}, budget)
+		budget = s.deductRangeCost(&Range{Key: c.Key, End: c.End}, budget)
 	}
 	for _, ops := range [][]Request{r.Txn.Success, r.Txn.Failure} {
 		for i := range ops {
-			budget = s.budgetAfter(&ops[i], budget-1)
+			budget = s.deductReadCost(&ops[i], budget-1)
 		}
 	}
 	return budget
 }
 
-func (s *Store) budgetAfterRange(q *Range, budget int) int {
+func (s *Store) deductRangeCost(q *Range, budget int) int {
 	if len(q.End) == 0 || budget < 0 {
 		return budget - 1
 	}
-	n, left := s.keys.count(q.Key, q.End, s.revisionOf(q), budget)
+	n, left := s.keys.countLiveKeys(q.Key, q.End, s.readRevisionFor(q), budget)
 	switch {
 	case q.CountOnly:
 		n = 0
 	case q.Target == SortByKey && !q.hasFilters():
-		n = q.limitCount(n)
+		n = q.clampToLimit(n)
 	}
 	return left - int(n)
 }

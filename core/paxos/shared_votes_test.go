@@ -33,7 +33,7 @@ func (s *solo) readRound() []Confirmed {
 	return s.drain().Reads
 }
 
-func TestLeaderSharesEachDurableVoteOnce(t *testing.T) {
+func TestLeaderTellsFollowersOfEachDurableVoteOnce(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	s.offer(1)
@@ -55,7 +55,7 @@ func TestLeaderSharesEachDurableVoteOnce(t *testing.T) {
 	require.Equal(t, Span{1, 3}, s.sent(Voted, 1)[0].Span)
 }
 
-func TestLeaderSharesNoVoteForTheLastSlotOfItsWindow(t *testing.T) {
+func TestLeaderDoesNotAnnounceItsVoteInTheLastPipelineSlot(t *testing.T) {
 	s := sharing(newSolo(t, 3, 0))
 	window := s.r.log.limits.Window
 	for range window - 1 {
@@ -65,15 +65,15 @@ func TestLeaderSharesNoVoteForTheLastSlotOfItsWindow(t *testing.T) {
 	require.EqualValues(t, window-1, index)
 }
 
-func TestLeaderSharesNoVotesWithAWitness(t *testing.T) {
+func TestLeaderDoesNotAnnounceItsVotesToAWitness(t *testing.T) {
 	s := withWitness(t, 0)
-	s.r.standby.activeUntil = Never
+	s.r.witnessStandby.activeUntil = Never
 	sharing(s)
 	require.Len(t, s.sent(Voted, 1), 1)
 	require.Empty(t, s.sent(Voted, 2))
 }
 
-func TestFollowerLearnsFromTwoDurableVotes(t *testing.T) {
+func TestFollowerCommitsOnItsOwnAndTheLeadersDurableVotes(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.voted(pairBallot, 1, 3)
 	s.voted(pairBallot, 1, 2) // an older message that was overtaken
@@ -96,7 +96,7 @@ func TestFollowerCountsOnlyVotesOfOneBallot(t *testing.T) {
 	}
 }
 
-func TestFollowerStopsCountingAfterAHigherPromise(t *testing.T) {
+func TestFollowerIgnoresLeaderVotesAfterAHigherPromise(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(1, pairBallot, 1, 0, "a"))
 	require.True(t, s.ask(6))
@@ -104,7 +104,7 @@ func TestFollowerStopsCountingAfterAHigherPromise(t *testing.T) {
 	require.Empty(t, s.drain().Chosen)
 }
 
-func TestFollowerUsesSharedVotesOnlyInAStableQuorumOfTwo(t *testing.T) {
+func TestFollowerCommitsEarlyOnlyInAStableQuorumOfTwo(t *testing.T) {
 	roomy := func() *solo { return soloOf(t, 3, configOf(3, 0, largeLimits(), 1)) }
 	change := configuration(1, members(t, 0, 1, 2, 3, 4))
 	pending, proposed := roomy(), roomy()
@@ -135,7 +135,7 @@ func TestFollowerUsesSharedVotesOnlyInAStableQuorumOfTwo(t *testing.T) {
 	}
 }
 
-func TestLeaderDelaysReadsUntilSlotsWhoseVotesItSharedAreChosen(t *testing.T) {
+func TestReadWaitsForSlotsThatAFollowerMayHaveCommitted(t *testing.T) {
 	for _, s := range []*solo{newSolo(t, 3, 0), newLeased(t, 0)} {
 		s.now = testLease
 		s.r.ShareVotes(allNodes)
@@ -148,7 +148,7 @@ func TestLeaderDelaysReadsUntilSlotsWhoseVotesItSharedAreChosen(t *testing.T) {
 	}
 }
 
-func TestLeadershipTransferFailsAReadWaitingOnASharedVote(t *testing.T) {
+func TestLeadershipTransferFailsAReadWaitingForACommit(t *testing.T) {
 	s := sharing(newSolo(t, 3, 0))
 	require.Empty(t, s.readRound())
 	require.Equal(t, Taken, s.r.Transfer(1))

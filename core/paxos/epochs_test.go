@@ -19,7 +19,7 @@ func (s *solo) reconfigure(m Members) {
 	slot, ref := s.r.Reconfigure(s.r.Era().Era, &m)
 	require.Equal(s.t, Taken, ref)
 	s.persist()
-	s.step(s.accepted(2, s.r.proposer.chosen, slot+1))
+	s.step(s.accepted(2, s.r.proposer.firstUnchosen, slot+1))
 	require.Equal(s.t, slot, s.r.Prefix())
 	s.drain()
 	s.execute()
@@ -120,7 +120,7 @@ func TestAcceptsAndRecordsNeverSpanTwoConfigurations(t *testing.T) {
 		m := acceptor.accept(0, NewBallot(5, 1, 0), 8, 1, "x", "y")
 		corrupt(&m)
 		acceptor.step(m)
-		require.Zero(t, acceptor.r.acceptor.highestVoted, name)
+		require.Zero(t, acceptor.r.acceptor.votedBallot, name)
 	}
 	require.EqualValues(t, 3, acceptor.r.Counter(DropEra))
 	removed := soloOf(t, 3, configOf(3, 2, largeLimits(), 1))
@@ -129,12 +129,12 @@ func TestAcceptsAndRecordsNeverSpanTwoConfigurations(t *testing.T) {
 	m := removed.accept(0, NewBallot(5, 1, 0), 9, 1, "x")
 	m.Era = 2
 	removed.step(m)
-	require.Zero(t, removed.r.acceptor.highestVoted, "a non-member must not vote")
+	require.Zero(t, removed.r.acceptor.votedBallot, "a non-member must not vote")
 }
 
 // B-44a: a configuration chosen in slot i takes effect at slot i+α, where α is Limits.Window. A
 // leader therefore does not propose in slot i+α until it has applied slot i.
-func TestLeaderProposesAtMostOneWindowAheadOfApply(t *testing.T) {
+func TestLeaderLimitsProposalsAheadOfTheAppliedSlot(t *testing.T) {
 	for _, alpha := range []int{1, 2, 4} {
 		limits := largeLimits()
 		limits.Window, limits.BatchEntries = alpha, 1
@@ -228,7 +228,7 @@ func TestEntryReportedByANewMemberIsProposedAgain(t *testing.T) {
 func TestAtMostSixConfigurationsArePending(t *testing.T) {
 	s := newLargeSolo(t)
 	sets := []Members{members(t, 0, 1, 2), members(t, 0, 1, 2, 3)}
-	for i := range maxPendingEras {
+	for i := range maxPendingConfigs {
 		s.reconfigure(sets[i%2])
 	}
 	require.EqualValues(t, 7, s.r.Era().Era)
@@ -245,7 +245,7 @@ func TestAtMostSixConfigurationsArePending(t *testing.T) {
 
 // B-11, B-47: an incarnation belongs to one disk forever, even if the node was removed in between.
 // A wiped disk is therefore never mistaken for the disk that cast the earlier votes.
-func TestIncarnationBelongsToOneDiskForever(t *testing.T) {
+func TestIncarnationNumberIsNeverReusedForAnotherDisk(t *testing.T) {
 	disk := func(b ...byte) (d DiskID) { copy(d[:], b); return d }
 	old, fresh := disk(3), disk(3, 1)
 	rest := []Member{{0, 1, disk(1)}, {1, 1, disk(2)}}
@@ -258,7 +258,8 @@ func TestIncarnationBelongsToOneDiskForever(t *testing.T) {
 	check := func(when string, want map[Member]Refusal) {
 		for member, ref := range want {
 			m := with(member)
-			require.Equal(t, ref == Taken, s.r.eras.validSuccessor(&m), "%s: %v", when, member)
+			require.Equal(t, ref == Taken, s.r.memberships.validSuccessor(&m), "%s: %v", when,
+				member)
 			_, got := s.r.Reconfigure(s.r.Era().Era, &m)
 			require.Equal(t, ref, got, "%s: %v", when, member)
 		}
@@ -306,24 +307,24 @@ func TestDifferentLimitsOrQuorumsGiveDifferentClusterIDs(t *testing.T) {
 		require.NotEqual(t, id, other, name)
 		r, err := Open(&c)
 		require.NoError(t, err)
-		require.ErrorIs(t, r.Replay(&rec), errFormat, name)
+		require.ErrorIs(t, r.Replay(&rec), errLogIdentityMismatch, name)
 	}
 	c := configOf(3, 0, smallLimits(), 1)
 	c.Genesis.Limits.Window = 12
 	_, err := Open(&c)
-	require.ErrorIs(t, err, errWindow)
+	require.ErrorIs(t, err, errInvalidWindowSize)
 }
 
 // A new member that is short of memory cannot vote in the slots before its configuration. Sending
 // it a later slot after each reply would only get the same reply again.
-func TestNewMemberWithAFullWindowGetsNoResendBeforeItCanVote(t *testing.T) {
+func TestLeaderResendsNothingToAFullNodeThatCannotVoteYet(t *testing.T) {
 	s := newLargeSolo(t)
 	s.reconfigure(members(t, 0, 3, 4))
 	s.promise(3, s.emptyPromise())
 	s.offer(8) // slots 2 to 9; the new configuration begins with 9
 	s.persist()
 	full := s.accepted(3, 0, 0)
-	full.Chosen, full.Round = s.r.Prefix(), windowFull
+	full.Chosen, full.Round = s.r.Prefix(), ackWindowFull
 	s.step(full)
 	s.drain()
 	require.Empty(t, s.sent(Accept, 3))

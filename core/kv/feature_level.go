@@ -8,34 +8,36 @@ const Level = 4
 // Limits.Leases.
 const LargeLevel = 4
 
-// authLevel is the feature level that introduces OpAuth and commands that name their caller.
-const authLevel = 2
+// authFeatureLevel is the feature level that introduces OpAuth and commands that name their caller.
+const authFeatureLevel = 2
 
-// levelNeeded holds the feature level that each operation requires. Below that level the operation
-// is Malformed, just as it is for older releases that do not know it, so all replicas give the same
-// response whichever release they run.
-var levelNeeded = [numOps]uint16{OpAlarm: 1, OpAuth: authLevel, OpMemo: memoLevel}
+// featureLevelByOp holds the feature level that each operation requires. Below that level the
+// operation is Malformed, just as it is for older releases that do not know it, so all replicas
+// give the same response whichever release they run.
+var featureLevelByOp = [numOpKinds]uint16{
+	OpAlarm: 1, OpAuth: authFeatureLevel, OpMemo: metadataFeatureLevel,
+}
 
 // Level returns the feature level set by the commands applied so far. If it exceeds the constant
 // Level, the caller must stop applying commands, because this package cannot execute everything
 // that the other replicas can.
-func (s *Store) Level() uint16 { return s.level }
+func (s *Store) Level() uint16 { return s.featureLevel }
 
-// raiseLevel executes OpLevel. The level never decreases, because the log may already hold commands
-// that need it.
-func (s *Store) raiseLevel(to uint16) { s.level = max(s.level, to) }
+// raiseFeatureLevel executes OpLevel. The level never decreases, because the log may already hold
+// commands that need it.
+func (s *Store) raiseFeatureLevel(to uint16) { s.featureLevel = max(s.featureLevel, to) }
 
 // LevelNeeded returns the feature level that a command requires. A server must make sure that the
 // cluster is at that level before it proposes the command.
 func LevelNeeded(command []byte) uint16 {
-	if isLarge(command) || OpOf(command) == OpPart {
+	if isLargeCommand(command) || OpOf(command) == OpPart {
 		return LargeLevel
 	}
-	if len(command) > 0 && command[0] == callerVersion {
-		return authLevel
+	if len(command) > 0 && command[0] == formatWithCaller {
+		return authFeatureLevel
 	}
-	if len(command) > 1 && command[0] == formatVersion && command[1] < byte(numOps) {
-		return levelNeeded[command[1]]
+	if len(command) > 1 && command[0] == formatVersion && command[1] < byte(numOpKinds) {
+		return featureLevelByOp[command[1]]
 	}
 	return 0
 }
@@ -44,7 +46,7 @@ func LevelNeeded(command []byte) uint16 {
 // client, because raising the feature level too early locks out every node that does not support
 // it.
 func RaisesLevel(command []byte) bool {
-	return OpOf(command) == OpLevel && (command[0] == formatVersion || isLarge(command))
+	return OpOf(command) == OpLevel && (command[0] == formatVersion || isLargeCommand(command))
 }
 
 // Level returns the feature level of the snapshot, or 0 until its first chunk has been read. If the
@@ -54,5 +56,5 @@ func (l *Loader) Level() uint16 {
 	if l.store == nil {
 		return 0
 	}
-	return l.store.level
+	return l.store.featureLevel
 }

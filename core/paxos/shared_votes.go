@@ -13,14 +13,15 @@ package paxos
 // of that leader covers the votes that it has shared. Later leaders need not know of these rules,
 // because an ordinary quorum has voted in such a slot, and phase 1 finds its entry.
 
-// voteSharing holds the votes that this node has shared as a leader, or received as a follower.
-type voteSharing struct {
-	peers      NodeSet // see ShareVotes
-	sentTo     NodeSet // the peers that were sent the votes up to shared
-	lastShared Slot    // the last slot whose vote this leader has shared at its current ballot
+// sharedLeaderVotes holds the votes that this node has shared as a leader, or received as a
+// follower.
+type sharedLeaderVotes struct {
+	peers        NodeSet // see ShareVotes
+	sentTo       NodeSet // the peers that were sent the votes up to lastSentSlot
+	lastSentSlot Slot    // the last slot whose vote this leader has shared at its current ballot
 
-	ballot Ballot // the ballot of the newest Voted message
-	votes  Span   // the slots in which the owner of that ballot has durable votes
+	ballot    Ballot // the ballot of the newest Voted message
+	votedSpan Span   // the slots in which the owner of that ballot has durable votes
 }
 
 // ShareVotes sets the peers to which this node sends Voted messages while it leads. The set is
@@ -29,79 +30,83 @@ type voteSharing struct {
 // A peer that forms an accept quorum with the leader then learns that a slot is chosen one round
 // trip sooner. In return, a read at the leader waits until the shared slots are chosen, even under
 // a lease. Nothing is shared during a membership change, or while this node has lost votes.
-func (r *Replica) ShareVotes(peers NodeSet) { r.sharing.peers = peers }
+func (r *Replica) ShareVotes(peers NodeSet) { r.leaderVotes.peers = peers }
 
-// pairsWith reports whether this node and the given incarnation of node n may act as a pair.
-func (r *Replica) pairsWith(n NodeID, life Life) bool {
+// formsQuorumWith reports whether this node and the given incarnation of node n may act as a pair.
+func (r *Replica) formsQuorumWith(n NodeID, life Life) bool {
 	// Two nodes that are a quorum now need not be one in the next configuration.
-	changing := r.eras.n > 1 || r.log.lastConfig > r.log.prefix
-	repairing := r.acceptor.lostVotes != nil && r.acceptor.lostVotes.highestSlot > r.log.prefix
-	m := &r.eras.list[0].Members
+	changing := r.memberships.count > 1 || r.log.lastConfigSlot > r.log.chosenPrefix
+	repairing := r.acceptor.unreadableVotes != nil &&
+		r.acceptor.unreadableVotes.highestSlot > r.log.chosenPrefix
+	m := &r.memberships.list[0].Members
 	return !changing && !repairing && m.Accept() <= 2 &&
-		r.voter && n != r.config.Node && m.Names(n, life)
+		r.isVoter && n != r.config.Node && m.Names(n, life)
 }
 
-// sendVoted tells the peers in ShareVotes about this leader's durable votes in undecided slots.
-func (r *Replica) sendVoted() {
-	p := &r.sharing
+// sendLeaderVotes tells the peers in ShareVotes about this leader's durable votes in undecided
+// slots.
+func (r *Replica) sendLeaderVotes() {
+	p := &r.leaderVotes
 	// Leave out the last slot of the window. A read needs a quorum for the slot after its index,
 	// and the voters of that slot would not be known yet.
-	end := min(r.proposer.match[r.config.Node], r.log.prefix+Slot(r.log.limits.Window))
-	if end <= r.log.prefix+1 {
+	end := min(r.proposer.ackedEnd[r.config.Node], r.log.chosenPrefix+Slot(r.log.limits.Window))
+	if end <= r.log.chosenPrefix+1 {
 		return
 	}
-	if end-1 > p.lastShared {
+	if end-1 > p.lastSentSlot {
 		p.sentTo = 0
 	}
-	for set := p.peers & r.peers &^ (p.sentTo | r.standby.witnesses); set != 0; set = set.rest() {
-		if n := set.first(); r.pairsWith(n, r.incarnations[n]) {
-			p.lastShared, p.sentTo = end-1, p.sentTo.With(n)
-			*r.out.message() = Message{Kind: Voted, To: n, Ballot: r.proposer.ballot,
-				Span: Span{r.log.prefix + 1, end}, Chosen: r.log.prefix}
+	recipients := p.peers & r.peers &^ (p.sentTo | r.witnessStandby.witnesses)
+	for set := recipients; set != 0; set = set.withoutFirst() {
+		if n := set.first(); r.formsQuorumWith(n, r.incarnations[n]) {
+			p.lastSentSlot, p.sentTo = end-1, p.sentTo.With(n)
+			*r.out.nextMessage() = Message{Kind: Voted, To: n, Ballot: r.proposer.ballot,
+				Span: Span{r.log.chosenPrefix + 1, end}, Chosen: r.log.chosenPrefix}
 			r.send()
 		}
 	}
 }
 
-// onVoted notes a leader's durable votes. They may arrive before this node's own votes are durable.
-// A lost message is not repeated, because the leader still announces every chosen slot.
-func (r *Replica) onVoted(m *Message) {
+// onLeaderVotes notes a leader's durable votes. They may arrive before this node's own votes are
+// durable. A lost message is not repeated, because the leader still announces every chosen slot.
+func (r *Replica) onLeaderVotes(m *Message) {
 	r.onChosen(m)
-	if p := &r.sharing; m.Ballot > p.ballot || m.Ballot == p.ballot && m.Span.Hi > p.votes.Hi {
-		p.ballot, p.votes = m.Ballot, m.Span
+	p := &r.leaderVotes
+	if m.Ballot > p.ballot || m.Ballot == p.ballot && m.Span.Hi > p.votedSpan.Hi {
+		p.ballot, p.votedSpan = m.Ballot, m.Span
 	}
 }
 
-// countPair advances the chosen prefix over the slots in which both this follower and the leader
-// have a durable vote. It must run after those votes have been acknowledged, because an acceptor
-// does not acknowledge chosen slots, and the leader would have to fetch them.
-func (r *Replica) countPair() {
-	p, s := &r.sharing, r.log.prefix+1
+// learnFromLeaderVotes advances the chosen prefix over the slots in which both this follower and
+// the leader have a durable vote. It must run after those votes have been acknowledged, because an
+// acceptor does not acknowledge chosen slots, and the leader would have to fetch them.
+func (r *Replica) learnFromLeaderVotes() {
+	p, s := &r.leaderVotes, r.log.chosenPrefix+1
 	// Counting would still be safe after a higher promise. But a candidate cannot use the promise
 	// of a node that is ahead of it, so it would delay the election.
-	if p.ballot != r.acceptor.promised || !r.pairsWith(p.ballot.Node(), p.ballot.Life()) {
+	if p.ballot != r.acceptor.promised || !r.formsQuorumWith(p.ballot.Node(), p.ballot.Life()) {
 		return
 	}
 	// A vote at another ballot may be for another value (B-16), and one that a crash can erase does
 	// not count yet (B-01).
-	for p.votes.Has(s) && r.acceptor.acceptedAt(s, p.ballot) &&
-		r.log.cell(s).lsn <= r.journal.durable {
+	for p.votedSpan.Has(s) && r.acceptor.acceptedAt(s, p.ballot) &&
+		r.log.header(s).lsn <= r.journal.durableLSN {
 		s++
 	}
-	if s-1 > r.log.prefix {
-		r.advancePrefix(s - 1)
+	if s-1 > r.log.chosenPrefix {
+		r.advanceChosenPrefix(s - 1)
 	}
 }
 
 // readIndex returns the last slot that any node can know to be chosen at this leader's ballot.
-func (r *Replica) readIndex() Slot { return max(r.log.prefix, r.sharing.lastShared) }
+func (r *Replica) readIndex() Slot { return max(r.log.chosenPrefix, r.leaderVotes.lastSentSlot) }
 
 // Vouch returns the highest ballot that this node has promised, if this node and the owner of that
 // ballot form an accept quorum. Otherwise it returns 0. Send the result to the leader with a
 // request for a read index, for use in [Replica.ReadFor]. It is valid only for the reads that
 // arrived before the call. Vouch does not change the replica.
 func (r *Replica) Vouch() Ballot {
-	if b := r.acceptor.promised; r.started && r.pairsWith(b.Node(), b.Life()) {
+	if b := r.acceptor.promised; r.started && r.formsQuorumWith(b.Node(), b.Life()) {
 		return b
 	}
 	return 0
@@ -117,7 +122,7 @@ func (r *Replica) Vouch() Ballot {
 func (r *Replica) ReadFor(n NodeID, life Life, vouched Ballot) (index Slot, ok bool) {
 	// A leader steps down when it promises a higher ballot, so its role vouches for its promise.
 	if r.role != Leader || vouched != r.proposer.ballot || !r.knowsAllChosen() ||
-		!r.pairsWith(n, life) {
+		!r.formsQuorumWith(n, life) {
 		return 0, false
 	}
 	return r.readIndex(), true

@@ -41,7 +41,7 @@ func manyPuts(n int) Request {
 	return txn(all)
 }
 
-func TestLargeCommandsWaitForTheirFeatureLevel(t *testing.T) {
+func TestLargeCommandsAreRefusedBelowTheirFeatureLevel(t *testing.T) {
 	for _, r := range []Request{manyPuts(16384), put(strings.Repeat("k", 40_000), "v")} {
 		require.NotEqual(t, OK, r.Check())
 		r = large(r)
@@ -79,7 +79,7 @@ func TestMultipartCommandAppliesAtomically(t *testing.T) {
 	require.Equal(t, map[uint64]int{7: last * 300_000}, before.Unfinished())
 }
 
-func TestCommandThatLacksAPartHasNoEffect(t *testing.T) {
+func TestIncompleteMultipartCommandHasNoEffect(t *testing.T) {
 	parts := partsOf(7, large(put("key", "some value")), 5)
 	discard := Request{Op: OpPart, Part: &Part{Command: 7}}
 	last := len(parts) - 1
@@ -101,8 +101,8 @@ func TestCommandThatLacksAPartHasNoEffect(t *testing.T) {
 }
 
 func TestUnfinishedMultipartCommandsAreEvictedOldestFirst(t *testing.T) {
-	for _, c := range []struct{ bytes, fit int }{{1, maxBufferedParts},
-		{MaxPartBytes, maxBufferedBytes / MaxPartBytes}} {
+	for _, c := range []struct{ bytes, fit int }{{1, maxBufferedCommandParts},
+		{MaxPartBytes, maxMultipartBufferBytes / MaxPartBytes}} {
 		s, data := atLargeLevel(t), make([]byte, c.bytes)
 		for command := range uint64(c.fit + 1) {
 			do(t, s, Request{Op: OpPart, Part: &Part{Command: command, Data: data}})

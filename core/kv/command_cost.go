@@ -1,7 +1,7 @@
 package kv
 
-// maxQuickOps is the length of the longest list in a quick transaction.
-const maxQuickOps = 4
+// maxCheapTxnOps is the length of the longest list in a quick transaction.
+const maxCheapTxnOps = 4
 
 // Quick reports whether a command touches only a few keys, whatever the store holds. That is so for
 // an operation on a single key, and for a short transaction of such operations. Quick does not
@@ -10,37 +10,37 @@ func Quick(command []byte) bool {
 	const header = 2 // the format version and the operation
 	c, op := decoder{data: command, offset: header}, OpOf(command)
 	if op != OpTxn {
-		return op == OpPut || c.singleKey(op)
+		return op == OpPut || c.skipSingleKeyOp(op)
 	}
 	compares := c.uvarint("")
-	if compares > maxQuickOps {
+	if compares > maxCheapTxnOps {
 		return false
 	}
 	for range compares {
 		var p Compare
-		if c.compare(&p); len(p.End) > 0 {
+		if c.txnCompare(&p); len(p.End) > 0 {
 			return false
 		}
 	}
-	success := c.quickBranch()
-	return success && c.quickBranch()
+	success := c.skipCheapTxnBranch()
+	return success && c.skipCheapTxnBranch()
 }
 
-func (c *decoder) quickBranch() bool {
+func (c *decoder) skipCheapTxnBranch() bool {
 	n := c.uvarint("")
-	for range min(n, maxQuickOps) {
-		if !c.singleKey(Op(c.byte(byte(numOps), ""))) {
+	for range min(n, maxCheapTxnOps) {
+		if !c.skipSingleKeyOp(Op(c.byte(byte(numOpKinds), ""))) {
 			return false
 		}
 	}
-	return n <= maxQuickOps
+	return n <= maxCheapTxnOps
 }
 
-// singleKey reads the arguments of an operation, and reports whether it touches only one key.
-func (c *decoder) singleKey(op Op) bool {
+// skipSingleKeyOp reads the arguments of an operation, and reports whether it touches only one key.
+func (c *decoder) skipSingleKeyOp(op Op) bool {
 	switch op {
 	case OpPut:
-		c.put(new(Put))
+		c.putOp(new(Put))
 		return true
 	case OpRange:
 		var q Range

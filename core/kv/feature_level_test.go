@@ -8,10 +8,10 @@ import (
 
 func level(n uint16) Request { return Request{Op: OpLevel, Level: n} }
 
-// This test must not run in parallel with others, because it modifies levelNeeded.
+// This test must not run in parallel with others, because it modifies featureLevelByOp.
 func TestOperationRequiresItsFeatureLevel(t *testing.T) {
-	levelNeeded[OpAlarm] = 2
-	defer func() { levelNeeded[OpAlarm] = 1 }()
+	featureLevelByOp[OpAlarm] = 2
+	defer func() { featureLevelByOp[OpAlarm] = 1 }()
 	s := New(Limits{})
 	list := Request{Op: OpAlarm}
 	require.Equal(t, Malformed, do(t, s, list).Code, "what a program says that does not know it")
@@ -58,7 +58,7 @@ func TestLoaderReportsTheFeatureLevelOfANewerSnapshot(t *testing.T) {
 	require.Equal(t, uint16(9), l.Level())
 }
 
-func TestOnlyTheLevelCommandRaisesTheFeatureLevel(t *testing.T) {
+func TestFeatureLevelIsRaisedOnlyByItsDedicatedCommand(t *testing.T) {
 	r := level(0x1234)
 	b := AppendRequest(nil, &r)
 	require.True(t, RaisesLevel(b))
@@ -72,6 +72,6 @@ func TestOnlyTheLevelCommandRaisesTheFeatureLevel(t *testing.T) {
 	require.Zero(t, LevelNeeded(AppendRequest(nil, &p)))
 	p = Request{Op: OpAlarm}
 	require.EqualValues(t, 1, LevelNeeded(AppendRequest(nil, &p)))
-	require.Zero(t, LevelNeeded([]byte{formatVersion, byte(numOps)}))
+	require.Zero(t, LevelNeeded([]byte{formatVersion, byte(numOpKinds)}))
 	require.Equal(t, Malformed, do(t, New(Limits{}), txn(Txn{Success: []Request{r}})).Code)
 }

@@ -88,7 +88,7 @@ func TestValueIsChosenByAnAcceptQuorum(t *testing.T) {
 
 // B-25: of the values that the promises report, a proposer must propose the one with the highest
 // ballot.
-func TestReportedValueOfTheHighestBallotIsAdopted(t *testing.T) {
+func TestProposerAdoptsTheValueWithTheHighestBallot(t *testing.T) {
 	w := newSingleDecree(t, 3)
 	p0, p1, p2 := w.proposer(0), w.proposer(1), w.proposer(2)
 	require.True(t, w.prepare(p0, 1, 0, 1))
@@ -171,7 +171,7 @@ func TestPromiseOfAnotherBallotOrIncarnationDoesNotCount(t *testing.T) {
 }
 
 // B-17: a quorum counts distinct acceptors, not messages.
-func TestDuplicateAnswerIsCountedOnce(t *testing.T) {
+func TestDuplicateAcceptorReplyIsCountedOnce(t *testing.T) {
 	w := newSingleDecree(t, 5)
 	p := w.proposer(0)
 	require.True(t, p.Begin(NewBallot(1, 1, 0), 0))
@@ -265,7 +265,7 @@ func TestMalformedAcceptIsRefused(t *testing.T) {
 func TestPrepareAndAcceptQuorumsMustOverlap(t *testing.T) {
 	four := []Member{{Life: 1}, {Node: 1, Life: 1}, {Node: 2, Life: 1}, {Node: 3, Life: 1}}
 	_, err := NewMembers(2, 2, four...)
-	require.ErrorIs(t, err, errDisjoint)
+	require.ErrorIs(t, err, errDisjointQuorums)
 	m, err := NewMembers(3, 2, four...)
 	require.NoError(t, err)
 	require.Equal(t, 3, m.Prepare())
@@ -401,7 +401,7 @@ func TestCandidateThatIsBehindGetsOnlyTheChosenPrefix(t *testing.T) {
 	require.NoError(t, err)
 	a, err := NewAcceptor(0, 1, limits)
 	require.NoError(t, err)
-	a.log.prefix, a.log.base = 3, 3
+	a.log.chosenPrefix, a.log.lastReleased = 3, 3
 	p, err := NewProposer(0, 1, members, limits)
 	require.NoError(t, err)
 	require.True(t, p.Begin(NewBallot(1, 1, 0), 0))

@@ -12,37 +12,37 @@ import (
 // This test compares the ring buffer with a plain map while slots are stored, replaced and released
 // in random order. No unreleased slot may be lost or changed, and there must always be space for
 // the first unreleased slot.
-func TestRingKeepsEverySlotInItsWindow(t *testing.T) {
+func TestLogRingBufferKeepsEveryUnreleasedSlot(t *testing.T) {
 	for seed := int64(0); seed < 60; seed++ {
 		rng := rand.New(rand.NewSource(seed))
 		l := Limits{Window: 16, EntryBytes: 50, WindowBytes: 200, BatchEntries: 4, BatchBytes: 60}
-		g := reuseRing(nil, &l)
-		g.sealedLSN = 1
+		g := reuseLogRing(nil, &l)
+		g.submittedLSN = 1
 		model := map[Slot][]byte{}
 		for range 400 {
-			s := g.base + 1 + Slot(rng.Intn(18))
+			s := g.lastReleased + 1 + Slot(rng.Intn(18))
 			if rng.Intn(3) == 0 {
-				s = g.base + 1
+				s = g.lastReleased + 1
 			}
 			data := bytes.Repeat([]byte{byte(rng.Int())}, rng.Intn(51))
 			ok := g.put(s, 1, 1, &Entry{Kind: Value, Data: data})
-			if s == g.base+1 {
+			if s == g.lastReleased+1 {
 				require.True(t, ok, "seed %d: the next slot must fit", seed)
 			}
-			if s > g.base+16 {
+			if s > g.lastReleased+16 {
 				require.False(t, ok)
 			}
 			if ok {
 				model[s] = data
 			}
-			if _, have := model[g.base+1]; have && rng.Intn(3) == 0 {
-				delete(model, g.base+1)
-				g.release(g.base + 1)
+			if _, have := model[g.lastReleased+1]; have && rng.Intn(3) == 0 {
+				delete(model, g.lastReleased+1)
+				g.releaseThrough(g.lastReleased + 1)
 			}
 			live := 0
-			for s := g.base + 1; s < g.windowEnd(); s++ {
+			for s := g.lastReleased + 1; s < g.windowEnd(); s++ {
 				want, have := model[s]
-				c := g.cell(s)
+				c := g.header(s)
 				if have != (c != nil) {
 					t.Fatalf("seed %d: slot %d is there: %v", seed, s, c != nil)
 				}
@@ -55,19 +55,19 @@ func TestRingKeepsEverySlotInItsWindow(t *testing.T) {
 				}
 				live += len(want)
 			}
-			require.Equal(t, live, g.openBytes)
+			require.Equal(t, live, g.unreleasedBytes)
 		}
 	}
 }
 
 // This test checks that putAll has the same effect as calling put for each entry.
-func TestRingPutAllMatchesRepeatedPut(t *testing.T) {
+func TestLogBatchInsertEqualsInsertingOneByOne(t *testing.T) {
 	l := Limits{Window: 8, EntryBytes: 9, WindowBytes: 30, BatchEntries: 8, BatchBytes: 30}
 	partial := 0
 	for seed := int64(0); seed < 3000; seed++ {
 		rng := rand.New(rand.NewSource(seed))
-		together, apart := reuseRing(nil, &l), reuseRing(nil, &l)
-		together.locked, apart.locked = true, true
+		together, apart := reuseLogRing(nil, &l), reuseLogRing(nil, &l)
+		together.payloadsLocked, apart.payloadsLocked = true, true
 		entry := func() Entry {
 			return Entry{Kind: Value, Seq: rng.Uint64(), Data: make([]byte, rng.Intn(7))}
 		}
@@ -75,27 +75,28 @@ func TestRingPutAllMatchesRepeatedPut(t *testing.T) {
 			s, b, lsn, e := Slot(rng.Intn(20)), Ballot(1+rng.Intn(4)), LSN(rng.Intn(6)), entry()
 			require.Equal(t, together.put(s, b, lsn, &e), apart.put(s, b, lsn, &e))
 			if rng.Intn(6) == 0 {
-				together.release(s)
-				apart.release(s)
+				together.releaseThrough(s)
+				apart.releaseThrough(s)
 			}
 		}
 		sealed := LSN(rng.Intn(6))
-		together.sealedLSN, apart.sealedLSN = sealed, sealed
-		s, b, run := together.base+1+Slot(rng.Intn(4)), Ballot(1+rng.Intn(4)), []Entry{}
+		together.submittedLSN, apart.submittedLSN = sealed, sealed
+		s, b, run := together.lastReleased+1+Slot(rng.Intn(4)), Ballot(1+rng.Intn(4)), []Entry{}
 		for range rng.Intn(9) {
 			run = append(run, entry())
 		}
 		n := 0
 		for n < len(run) {
 			at := s + Slot(n)
-			if c := apart.cell(at); c != nil && c.ballot >= b || !apart.put(at, b, 7, &run[n]) {
+			if c := apart.header(at); c != nil && c.ballot >= b || !apart.put(at, b, 7, &run[n]) {
 				break
 			}
 			n++
 		}
-		require.Equal(t, n, together.putAll(s, b, 7, run, dataBytes(run)), "seed %d", seed)
-		require.Equal(t, apart.appendState(nil), together.appendState(nil), "seed %d", seed)
-		require.Equal(t, apart.openBytes, together.openBytes, "seed %d", seed)
+		require.Equal(t, n, together.putAll(s, b, 7, run, totalPayloadBytes(run)), "seed %d", seed)
+		require.Equal(t, apart.appendEncodedState(nil), together.appendEncodedState(nil), "seed %d",
+			seed)
+		require.Equal(t, apart.unreleasedBytes, together.unreleasedBytes, "seed %d", seed)
 		require.Equal(t, apart.lastLSN, together.lastLSN, "seed %d", seed)
 		if n > 0 && n < len(run) {
 			partial++
@@ -106,25 +107,25 @@ func TestRingPutAllMatchesRepeatedPut(t *testing.T) {
 
 // This test compares two ring buffers, which must behave alike. One allocates its payload memory in
 // small chunks and sometimes releases them. The other allocates it all up front.
-func TestChunkedArenaBehavesLikeAContiguousOne(t *testing.T) {
+func TestChunkedPayloadBufferBehavesLikeAContiguousOne(t *testing.T) {
 	l := Limits{Window: 16, EntryBytes: 50, WindowBytes: 200, BatchEntries: 8, BatchBytes: 60}
 	most := 0
 	for seed := int64(0); seed < 100; seed++ {
 		rng := rand.New(rand.NewSource(seed))
-		whole, chunks := reuseRing(nil, &l), reuseRing(nil, &l)
+		whole, chunks := reuseLogRing(nil, &l), reuseLogRing(nil, &l)
 		chunks.activeBuffer, chunks.spareBuffer = payloadBuffer{}, payloadBuffer{}
 		chunks.activeBuffer.init(40)
 		chunks.spareBuffer.init(40)
-		chunks.resetArena()
-		whole.locked, chunks.locked = true, true
+		chunks.resetActiveBuffer()
+		whole.payloadsLocked, chunks.payloadsLocked = true, true
 		for range 300 {
-			s, run := whole.base+1+Slot(rng.Intn(6)), make([]Entry, rng.Intn(5))
+			s, run := whole.lastReleased+1+Slot(rng.Intn(6)), make([]Entry, rng.Intn(5))
 			for i := range run {
 				data := make([]byte, rng.Intn(51))
 				rng.Read(data)
 				run[i] = Entry{Kind: Value, Data: data}
 			}
-			b, bytes := Ballot(rng.Intn(9)), dataBytes(run)
+			b, bytes := Ballot(rng.Intn(9)), totalPayloadBytes(run)
 			require.Equal(t, whole.putAll(s, b, 0, run, bytes), chunks.putAll(s, b, 0, run, bytes))
 			lent := *chunks.entry(s)
 			was := string(lent.Data)
@@ -133,19 +134,20 @@ func TestChunkedArenaBehavesLikeAContiguousOne(t *testing.T) {
 				chunks.shrinkBuffers()
 				require.Len(t, chunks.activeBuffer.chunks, 1)
 			case 1:
-				whole.unlock()
-				chunks.unlock()
+				whole.unlockPayloads()
+				chunks.unlockPayloads()
 			case 2, 3, 4:
-				if whole.cell(whole.base+1) != nil {
-					whole.release(whole.base + 1)
-					chunks.release(chunks.base + 1)
+				if whole.header(whole.lastReleased+1) != nil {
+					whole.releaseThrough(whole.lastReleased + 1)
+					chunks.releaseThrough(chunks.lastReleased + 1)
 				}
 			case 5:
-				whole.reset(whole.base)
-				chunks.reset(chunks.base)
+				whole.reset(whole.lastReleased)
+				chunks.reset(chunks.lastReleased)
 			}
 			require.Equal(t, was, string(lent.Data))
-			require.Equal(t, whole.appendState(nil), chunks.appendState(nil), "seed %d", seed)
+			require.Equal(t, whole.appendEncodedState(nil), chunks.appendEncodedState(nil),
+				"seed %d", seed)
 			require.Equal(t, whole.usedBytes, chunks.usedBytes)
 			most = max(most, len(chunks.activeBuffer.chunks))
 		}
@@ -153,10 +155,10 @@ func TestChunkedArenaBehavesLikeAContiguousOne(t *testing.T) {
 	require.Greater(t, most, 5)
 }
 
-func TestEntriesOfALockedRingStayValidUntilUnlock(t *testing.T) {
+func TestLogEntriesStayValidWhileTheirPayloadsAreLocked(t *testing.T) {
 	l := Limits{Window: 4, EntryBytes: 10, WindowBytes: 20, BatchEntries: 1, BatchBytes: 10}
-	g := reuseRing(nil, &l)
-	g.locked = true
+	g := reuseLogRing(nil, &l)
+	g.payloadsLocked = true
 	fill := func(b Ballot) bool {
 		return g.put(1, b, 0, &Entry{Kind: Value, Data: bytes.Repeat([]byte{byte(b)}, 10)})
 	}
@@ -166,19 +168,19 @@ func TestEntriesOfALockedRingStayValidUntilUnlock(t *testing.T) {
 	b := Ballot(2)
 	for ; fill(b); b++ {
 		require.Equal(t, bytes.Repeat([]byte{1}, 10), lent.Data)
-		require.Less(t, int(b), g.capacity, "the ring never refuses an entry")
+		require.Less(t, int(b), g.bufferCapacity, "the ring never refuses an entry")
 	}
-	require.Greater(t, int(b)*10, g.capacity, "the ring has not used its second half")
-	g.unlock()
+	require.Greater(t, int(b)*10, g.bufferCapacity, "the ring has not used its second half")
+	g.unlockPayloads()
 	require.True(t, fill(b))
 }
 
 func TestRingBufferKeepsAnEntryWhileItsLogRecordIsBeingBuilt(t *testing.T) {
 	l := Limits{Window: 4, EntryBytes: 10, WindowBytes: 20, BatchEntries: 1, BatchBytes: 10}
-	g := reuseRing(nil, &l)
+	g := reuseLogRing(nil, &l)
 	require.True(t, g.put(1, 1, 1, &Entry{Kind: Noop}))
 	require.False(t, g.put(1, 2, 2, &Entry{Kind: Noop}))
-	g.sealedLSN = 1
+	g.submittedLSN = 1
 	require.True(t, g.put(1, 2, 2, &Entry{Kind: Noop}))
 }
 
@@ -187,16 +189,16 @@ func TestStructSizesMatchTheMemoryEstimate(t *testing.T) {
 	require.EqualValues(t, 88, unsafe.Sizeof(Message{}))
 	require.EqualValues(t, 48, unsafe.Sizeof(Entry{}))
 	require.EqualValues(t, 72, unsafe.Sizeof(Record{}))
-	require.EqualValues(t, 24, unsafe.Sizeof(cell{}))
+	require.EqualValues(t, 24, unsafe.Sizeof(slotHeader{}))
 }
 
 // Slots that are far apart can share a position in the ring buffer. The older one must not evict
 // the newer one if it arrives late.
-func TestOlderSlotDoesNotDisplaceANewerOne(t *testing.T) {
+func TestLogRingBufferNeverEvictsASlotForAnOlderOne(t *testing.T) {
 	l := Limits{Window: 4, EntryBytes: 10, WindowBytes: 20, BatchEntries: 1, BatchBytes: 10}
-	g := reuseRing(nil, &l)
-	g.release(1)
+	g := reuseLogRing(nil, &l)
+	g.releaseThrough(1)
 	require.True(t, g.put(5, 1, 0, &Entry{Kind: Noop}))
 	require.False(t, g.put(1, 2, 0, &Entry{Kind: Noop}))
-	require.NotNil(t, g.cell(5))
+	require.NotNil(t, g.header(5))
 }

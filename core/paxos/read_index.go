@@ -1,26 +1,26 @@
 package paxos
 
-// A reader confirms that this node is still the leader, so that reads can be answered without using
-// a log slot, as with Raft's ReadIndex. After reads arrive, the leader starts a round of Read
-// messages. The round succeeds when an accept quorum of every relevant configuration replies that
-// it has promised no higher ballot (B-38 to B-41).
+// A readIndexRounds confirms that this node is still the leader, so that reads can be answered
+// without using a log slot, as with Raft's ReadIndex. After reads arrive, the leader starts a round
+// of Read messages. The round succeeds when an accept quorum of every relevant configuration
+// replies that it has promised no higher ballot (B-38 to B-41).
 //
 // The replies prove that no higher ballot had completed phase 1, and so none had chosen anything,
 // when the reads arrived. The read index also covers everything chosen at lower ballots, because
 // phase 1 found those entries and they have been chosen again.
-type reader struct {
-	readsWaiting bool // reads have arrived since the last round began
-	sendPending  bool // the next Drain sends Read messages
-	round        uint64
-	first        int                      // position of the oldest round in waiting
-	n            int                      // number of rounds in waiting
-	waiting      [maxReadRounds]Confirmed // rounds that have no quorum yet
-	startedAt    [maxReadRounds]Time
-	ackedRounds  [MaxNodes]Slot               // highest round that each node has confirmed
-	incarnations [MaxNodes]Life               // incarnation of each node when it confirmed
-	results      [2][maxReadResults]Confirmed // finished rounds; the last Output may use one buffer
-	resultsIndex int                          // the buffer in done that is being filled
-	numResults   int                          // number of rounds in that buffer
+type readIndexRounds struct {
+	readsWaiting       bool // reads have arrived since the last round began
+	sendPending        bool // the next Drain sends Read messages
+	lastRound          uint64
+	pendingHead        int                      // position of the oldest round in pending
+	numPending         int                      // number of rounds in pending
+	pending            [maxReadRounds]Confirmed // rounds that have no quorum yet
+	startedAt          [maxReadRounds]Time
+	ackedRounds        [MaxNodes]Slot               // highest round that each node has confirmed
+	incarnations       [MaxNodes]Life               // incarnation of each node when it confirmed
+	results            [2][maxReadResults]Confirmed // the last Output may use one buffer
+	activeResultBuffer int                          // the buffer in results that is being filled
+	numResults         int                          // number of rounds in that buffer
 }
 
 // maxReadRounds is the maximum number of read rounds in flight. Further reads wait and share the
@@ -53,60 +53,60 @@ func (r *Replica) Read(now Time) (round uint64, ref Refusal) {
 	// chosen entries.
 	switch ref, counter := r.mayPropose(); {
 	case r.role != Leader:
-		r.counts[counter]++
+		r.counters[counter]++
 		return 0, ref
 	case !r.knowsAllChosen():
 		// An earlier leader may have chosen entries that this leader has not executed, so the read
 		// could be stale (B-39).
-		r.counts[RefusedElecting]++
+		r.counters[RefusedElecting]++
 		return 0, Electing
 	}
-	r.reader.readsWaiting, r.workPending = true, true
-	return r.reader.round + 1, Taken
+	r.readRounds.readsWaiting, r.slowPathPending = true, true
+	return r.readRounds.lastRound + 1, Taken
 }
 
 // knowsAllChosen reports whether this leader knows every entry that may have been chosen at a lower
 // ballot. That is the case once phase 1 is complete in every configuration, and all reported
 // entries have been chosen again.
 func (r *Replica) knowsAllChosen() bool {
-	return r.proposer.preparedEnd == Forever && r.log.prefix >= r.proposer.lastReported
+	return r.proposer.phase1End == Forever && r.log.chosenPrefix >= r.proposer.lastReportedSlot
 }
 
 // beginReadRound starts a round of leadership checks for the waiting reads. If the leader holds a
 // lease and the read index is chosen, the reads are confirmed immediately, and the acceptors are
 // asked only for a renewal.
 func (r *Replica) beginReadRound() {
-	d := &r.reader
-	if d.n == maxReadRounds {
+	d := &r.readRounds
+	if d.numPending == maxReadRounds {
 		return
 	}
 	d.readsWaiting = false
-	d.round++
+	d.lastRound++
 	// Take the read index before contacting the acceptors. Their replies then prove that no other
 	// leader had taken over when the index was taken (B-40).
-	c := Confirmed{Round: d.round, Index: r.readIndex(), Until: Never}
-	if r.holdsLease() && c.Index == r.log.prefix {
+	c := Confirmed{Round: d.lastRound, Index: r.readIndex(), Until: Never}
+	if r.holdsLease() && c.Index == r.log.chosenPrefix {
 		d.finish(Confirmed{Round: c.Round, Index: c.Index, Until: r.lease.expiresAt})
-		r.lease.confirmedRound = d.round
+		r.lease.lastReadRound = d.lastRound
 		if !d.sendPending {
 			return
 		}
 	}
 	d.sendPending = true
-	at := (d.first + d.n) % maxReadRounds
-	d.waiting[at], d.startedAt[at] = c, r.now
-	d.n++
+	at := (d.pendingHead + d.numPending) % maxReadRounds
+	d.pending[at], d.startedAt[at] = c, r.now
+	d.numPending++
 	r.confirmReads()
 }
 
 // sendReadRound asks every voting peer to confirm that this node is still the leader.
 func (r *Replica) sendReadRound() {
-	r.reader.sendPending = false
-	m := Message{Kind: Read, Ballot: r.proposer.ballot, Chosen: r.log.prefix,
-		Round: r.reader.round}
+	r.readRounds.sendPending = false
+	m := Message{Kind: Read, Ballot: r.proposer.ballot, Chosen: r.log.chosenPrefix,
+		Round: r.readRounds.lastRound}
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
 		m.To = n
-		*r.out.message() = m
+		*r.out.nextMessage() = m
 		r.send()
 	}
 }
@@ -117,15 +117,15 @@ func (r *Replica) sendReadRound() {
 // could never confirm reads in an idle cluster.
 func (r *Replica) onRead(m *Message) {
 	switch {
-	case !r.voter:
-		r.counts[DropLearner]++
+	case !r.isVoter:
+		r.counters[DropLearner]++
 		return
 	// A newer leader may already have chosen entries, so the sender's reads could be stale (B-38).
 	case m.Ballot < r.acceptor.promised:
 		r.nack(m)
 		return
 	case m.Ballot > r.acceptor.promised && r.journal.full():
-		r.counts[DropBusy]++
+		r.counters[DropBusy]++
 		return
 	case m.Ballot > r.acceptor.promised:
 		r.promise(m.Ballot)
@@ -136,19 +136,19 @@ func (r *Replica) onRead(m *Message) {
 	r.grantLease(m.Ballot)
 	var out Message
 	m.initReply(ReadOK, r.incarnation, &out)
-	out.VBallot, out.Chosen, out.Round = r.acceptor.promised, r.log.prefix, m.Round
+	out.VBallot, out.Chosen, out.Round = r.acceptor.promised, r.log.chosenPrefix, m.Round
 	if !r.outbox.Hold(&out, r.acceptor.promiseLSN) {
-		r.counts[DropBusy]++
+		r.counters[DropBusy]++
 	}
 }
 
 // onReadOK counts a reply to a Read message. The reply must be for the current ballot, from a node
 // that has promised exactly that ballot, and for a round that has begun.
 func (r *Replica) onReadOK(m *Message) {
-	d := &r.reader
+	d := &r.readRounds
 	if r.role != Leader || m.Ballot != r.proposer.ballot || m.VBallot != m.Ballot ||
-		m.Round > d.round {
-		r.counts[DropStale]++
+		m.Round > d.lastRound {
+		r.counters[DropStale]++
 		return
 	}
 	if d.incarnations[m.From] != m.Life {
@@ -164,44 +164,46 @@ func (r *Replica) onReadOK(m *Message) {
 // in the configuration of every undecided slot, including configurations that were chosen while the
 // round was waiting, because any of them could have elected another leader.
 func (r *Replica) confirmReads() {
-	d := &r.reader
-	if d.n == 0 || !r.knowsAllChosen() {
+	d := &r.readRounds
+	if d.numPending == 0 || !r.knowsAllChosen() {
 		return
 	}
 	if r.acceptor.promised == r.proposer.ballot {
-		d.ackedRounds[r.config.Node], d.incarnations[r.config.Node] = Slot(d.round), r.incarnation
+		d.ackedRounds[r.config.Node] = Slot(d.lastRound)
+		d.incarnations[r.config.Node] = r.incarnation
 		r.grantLease(r.proposer.ballot)
 	}
-	list := r.eras.governingFrom(r.log.prefix + 1)
-	to := Slot(d.round)
+	list := r.memberships.fromSlot(r.log.chosenPrefix + 1)
+	to := Slot(d.lastRound)
 	for i := range list {
-		to = list[i].Members.highestReached(&d.ackedRounds, &d.incarnations, 0, to)
+		to = list[i].Members.quorumMatchIndex(&d.ackedRounds, &d.incarnations, 0, to)
 	}
 	// Raise the read index to cover two kinds of slots that the confirmations say nothing about
 	// (B-58). The first kind belongs to a configuration that ended while the reads were waiting.
 	// The second kind was reported by a promise that arrived after the round began. Another leader
 	// may have chosen entries in either.
-	r.endReadRounds(to, max(list[0].From-1, r.proposer.lastReported))
+	r.endReadRounds(to, max(list[0].From-1, r.proposer.lastReportedSlot))
 }
 
 // endReadRounds confirms the rounds up to and including to, with a read index of at least floor. It
 // reports only the last of these rounds, whose index is also valid for the earlier ones. Rounds
 // that were already confirmed under the lease only extend the lease.
 func (r *Replica) endReadRounds(to, floor Slot) {
-	d := &r.reader
+	d := &r.readRounds
 	var last Confirmed
-	for d.n > 0 && Slot(d.waiting[d.first].Round) <= to && d.numResults < maxReadResults {
-		if d.waiting[d.first].Index > r.log.prefix {
+	for d.numPending > 0 && Slot(d.pending[d.pendingHead].Round) <= to &&
+		d.numResults < maxReadResults {
+		if d.pending[d.pendingHead].Index > r.log.chosenPrefix {
 			// The index covers a shared vote. If this leader failed now, the slot could stay empty,
 			// and a confirmed read would wait forever. A pending one fails and is retried.
 			break
 		}
-		last = d.waiting[d.first]
-		r.extendLease(d.startedAt[d.first])
-		d.first = (d.first + 1) % maxReadRounds
-		d.n--
+		last = d.pending[d.pendingHead]
+		r.extendLease(d.startedAt[d.pendingHead])
+		d.pendingHead = (d.pendingHead + 1) % maxReadRounds
+		d.numPending--
 	}
-	if last.Round > r.lease.confirmedRound {
+	if last.Round > r.lease.lastReadRound {
 		last.Index = max(last.Index, floor)
 		d.finish(last)
 	}
@@ -210,37 +212,37 @@ func (r *Replica) endReadRounds(to, floor Slot) {
 // failReads fails all pending reads and gives up the lease. It must be the first step whenever
 // leadership ends.
 func (r *Replica) failReads() {
-	d := &r.reader
+	d := &r.readRounds
 	if d.readsWaiting {
 		d.readsWaiting = false
-		d.round++
-		d.n++
+		d.lastRound++
+		d.numPending++
 	}
-	if d.n > 0 && d.round > r.lease.confirmedRound {
-		d.finish(Confirmed{Round: d.round, Refusal: NotLeader})
+	if d.numPending > 0 && d.lastRound > r.lease.lastReadRound {
+		d.finish(Confirmed{Round: d.lastRound, Refusal: NotLeader})
 	}
-	d.n, d.sendPending = 0, false
+	d.numPending, d.sendPending = 0, false
 	r.lease.expiresAt = 0
 	clear(d.ackedRounds[:])
 }
 
 // finish records the result of a round, which also applies to all earlier rounds.
-func (d *reader) finish(c Confirmed) {
+func (d *readIndexRounds) finish(c Confirmed) {
 	if d.numResults == maxReadResults { // the buffer is full, and failing reads is always safe
 		d.numResults--
 		c.Refusal = NotLeader
 	}
-	d.results[d.resultsIndex][d.numResults] = c
+	d.results[d.activeResultBuffer][d.numResults] = c
 	d.numResults++
 }
 
 // takeFinished returns the results recorded since the previous call. They are valid until the next
 // call.
-func (d *reader) takeFinished() []Confirmed {
+func (d *readIndexRounds) takeFinished() []Confirmed {
 	if d.numResults == 0 {
 		return nil
 	}
-	ended := d.results[d.resultsIndex][:d.numResults]
-	d.resultsIndex, d.numResults = 1-d.resultsIndex, 0
+	ended := d.results[d.activeResultBuffer][:d.numResults]
+	d.activeResultBuffer, d.numResults = 1-d.activeResultBuffer, 0
 	return ended
 }

@@ -22,7 +22,7 @@ func FuzzQuickAgreesWithDecodedRequest(f *testing.F) {
 		{Op: OpDelete, Delete: Delete{Key: a}}, {Op: OpDelete, Delete: Delete{Key: a, End: z}},
 		{Op: OpRange, Range: Range{Key: a, End: z}},
 		{Op: OpTxn, Txn: &Txn{Compare: []Compare{{Key: a, End: z}}}},
-		{Op: OpTxn, Txn: &Txn{Success: slices.Repeat([]Request{put("a", "1")}, maxQuickOps+1)}},
+		{Op: OpTxn, Txn: &Txn{Success: slices.Repeat([]Request{put("a", "1")}, maxCheapTxnOps+1)}},
 	} {
 		f.Add(AppendRequest(nil, &r))
 		f.Add(AppendRequest(nil, &Request{Op: OpTxn, Txn: &Txn{Failure: []Request{r}}}))
@@ -36,7 +36,7 @@ func FuzzQuickAgreesWithDecodedRequest(f *testing.F) {
 		}
 		want := !wide(r)
 		if x := r.Txn; x != nil {
-			want = max(len(x.Compare), len(x.Success), len(x.Failure)) <= maxQuickOps &&
+			want = max(len(x.Compare), len(x.Success), len(x.Failure)) <= maxCheapTxnOps &&
 				!slices.ContainsFunc(slices.Concat(x.Success, x.Failure), wide) &&
 				!slices.ContainsFunc(x.Compare, func(c Compare) bool { return len(c.End) > 0 })
 		}

@@ -1,0 +1,142 @@
+package paxos
+
+// This file handles votes that a damaged disk has lost. The driver reports them to Replay in
+// Unreadable records, so the replica knows their slots and ballots but not their entries.
+//
+// Such a replica still accepts entries and confirms reads, which need only its promise. The danger
+// is in phase 1: a lost vote may be one of those that chose a value, so a promise must never report
+// its slot as empty. The parts of a promise therefore skip those slots. A candidate of any release
+// takes the gap for a lost message, and does not count the promise (B-24).
+//
+// A vote stops being lost when the replica learns that its slot is chosen, or votes there again. A
+// new vote is at the promised ballot or higher, and would have replaced the lost one anyway.
+
+// unreadableVotes holds the state of a replica whose disk has lost votes.
+type unreadableVotes struct {
+	slots       []unreadableVote // one for each undecided slot, indexed like the ring buffer
+	highestSlot Slot             // the highest slot with a lost vote
+}
+
+type unreadableVote struct {
+	slot       Slot
+	ballot     Ballot  // the ballot of the lost vote is at most this one; 0 if none was lost
+	promisedBy NodeSet // the peers whose promises have covered the slot in the current campaign
+}
+
+// forSlot returns the state of the undecided slot s.
+func (l *unreadableVotes) forSlot(s Slot) *unreadableVote {
+	c := &l.slots[s%Slot(len(l.slots))]
+	if c.slot != s {
+		*c = unreadableVote{slot: s}
+	}
+	return c
+}
+
+// replayUnreadableVotes notes the lost votes that rec describes. It allocates memory, which a
+// replica with an intact disk never needs.
+func (r *Replica) replayUnreadableVotes(rec *Record) error {
+	a, window := &r.acceptor, r.log.limits.Window
+	if rec.Ballot == 0 || rec.Ballot == Certain {
+		return errRecordBallotOrder
+	}
+	if len(rec.Entries) > 0 || rec.Span.Hi > r.log.chosenPrefix+1+Slot(window) {
+		return errRecordExceedsLimits
+	}
+	if a.unreadableVotes == nil {
+		a.unreadableVotes = &unreadableVotes{slots: make([]unreadableVote, window)}
+	}
+	// A vote implies a promise, even if the vote itself is lost (B-06).
+	r.journal.segmentHeaderPromise = max(r.journal.segmentHeaderPromise, rec.Ballot)
+	for s := max(rec.Span.Lo, r.log.chosenPrefix+1); s < rec.Span.Hi; s++ {
+		r.log.remove(s) // an earlier vote must not pass for the latest one
+		a.unreadableVotes.forSlot(s).ballot = rec.Ballot
+		a.unreadableVotes.highestSlot = max(a.unreadableVotes.highestSlot, s)
+	}
+	return nil
+}
+
+// lostVoteBallot returns the highest ballot that the lost vote in slot s may have had, or 0 if no
+// vote is lost there.
+func (a *Acceptor) lostVoteBallot(s Slot) Ballot {
+	if a.unreadableVotes == nil || s <= a.log.chosenPrefix || a.log.header(s) != nil {
+		return 0
+	}
+	if c := &a.unreadableVotes.slots[s%Slot(len(a.unreadableVotes.slots))]; c.slot == s {
+		return c.ballot
+	}
+	return 0
+}
+
+// clearPerSlotPromises prepares for a new campaign, in which the promises for earlier ballots do
+// not count (B-16).
+func (a *Acceptor) clearPerSlotPromises() {
+	if a.unreadableVotes == nil || a.unreadableVotes.highestSlot <= a.log.chosenPrefix {
+		a.unreadableVotes = nil
+		return
+	}
+	for i := range a.unreadableVotes.slots {
+		a.unreadableVotes.slots[i].promisedBy = 0
+	}
+}
+
+// ballotRoundsToSkip returns how many rounds this node skips when it campaigns. A node with lost
+// votes may be the only one that can win, because its promise counts for no intact candidate. After
+// a failed election, several nodes campaign at once, and the lowest ID would lose every time. The
+// number is random, so that it also breaks ties between damaged nodes.
+func (r *Replica) ballotRoundsToSkip() uint64 {
+	if l := r.acceptor.unreadableVotes; l == nil || l.highestSlot <= r.log.chosenPrefix {
+		return 0
+	}
+	return 1 + r.elector.random.next()%4
+}
+
+// countPromisesPerSlot lets a candidate with lost votes complete phase 1, although its own promise
+// has gaps and those of its peers may have gaps too. Paxos needs a prepare quorum for each slot,
+// but not the same quorum for all slots. The proposer has just processed m, a part of a peer's
+// promise. countPromisesPerSlot reports whether m completed phase 1.
+func (r *Replica) countPromisesPerSlot(m *Message) (ready bool) {
+	p := &r.proposer
+	if m.Life != p.incarnations[m.From] || m.Chosen > p.chosenPrefix || !p.validPromise(m) {
+		return false // the proposer has not adopted the entries of m
+	}
+	// No acceptor has a vote more than a window beyond its chosen prefix. The later slots are
+	// therefore empty, unless an acceptor is ahead of this candidate.
+	complete, all := p.peerChosenPrefix == 0, NodeSet(0).With(r.config.Node)
+	for s := p.chosenPrefix + 1; s <= p.chosenPrefix+Slot(r.log.limits.Window); s++ {
+		members, c := &r.memberships.forSlot(s).Members, r.acceptor.unreadableVotes.forSlot(s)
+		if m.Span.Has(s) && members.Names(m.From, m.Life) {
+			c.promisedBy = c.promisedBy.With(m.From)
+		}
+		quorum := c.promisedBy | p.promisersAmong(members)
+		if members.Names(r.config.Node, r.incarnation) && r.ownPromiseCountsFor(s) {
+			quorum = quorum.With(r.config.Node)
+		}
+		// If every accept quorum includes one of these nodes, they have reported any chosen entry.
+		// With an even number of voters, that takes one node fewer than a prepare quorum.
+		complete, all = complete && (members.voters&^quorum).Len() < members.Accept(), all|quorum
+	}
+	return complete && p.markPromisesComplete(all)
+}
+
+// ownPromiseCountsFor reports whether this candidate may count its own report of slot s. It may
+// unless it has lost a vote there that could change which entry it must propose.
+func (r *Replica) ownPromiseCountsFor(s Slot) bool {
+	var e Entry
+	// Only the vote with the highest ballot matters, and a ballot has one entry per slot.
+	return r.proposer.Adopted(s, &e) >= r.acceptor.lostVoteBallot(s)
+}
+
+// onLostEntriesFetch handles a Fetch from a node that has lost the entries of chosen slots, but
+// still knows the ballot at which it accepted them. This node may hold the only other copies, and
+// it cannot learn from a leader that they are chosen while an election needs the sender's vote.
+func (r *Replica) onLostEntriesFetch(m *Message) {
+	if !m.Span.Has(r.log.chosenPrefix + 1) {
+		r.scheduleFetch(m.From, m.Span.Lo-1, 0)
+		return
+	}
+	// An entry from another ballot may be a value that lost (B-28).
+	p := r.acceptor.acceptedThrough(r.log.chosenPrefix, m.Span.Hi-1, m.VBallot)
+	if p > r.log.chosenPrefix {
+		r.advanceChosenPrefix(p)
+	}
+}

@@ -1,0 +1,86 @@
+package paxos
+
+import "encoding/binary"
+
+// AppendState appends a canonical encoding of the acceptor's state. Acceptors with equal encodings
+// respond identically to the same inputs.
+func (a *Acceptor) AppendState(dst []byte) []byte {
+	dst = appendUint64s(dst, uint64(a.promised), uint64(a.votedBallot), uint64(a.votedSpan.Lo),
+		uint64(a.votedSpan.Hi), uint64(a.durableVotesEnd))
+	return a.log.appendEncodedState(dst)
+}
+
+// AppendState appends a canonical encoding of the proposer's state.
+func (p *Proposer) AppendState(dst []byte) []byte {
+	dst = appendUint64s(dst, uint64(p.ballot), boolToUint64(p.phase1Done), uint64(p.phase1From),
+		uint64(p.chosenPrefix), uint64(p.peerChosenPrefix), uint64(p.promisedBy),
+		uint64(p.lastReportedSlot), uint64(p.nextSlot), uint64(p.firstUnchosen),
+		uint64(p.phase1End))
+	if p.firstOverflowSlot != Forever {
+		dst = appendUint64s(dst, uint64(p.firstOverflowSlot))
+	}
+	for i := range p.promisedEnd {
+		if p.memberships.voters(0).Has(NodeID(i)) {
+			dst = appendUint64s(dst, uint64(p.incarnations[i]), uint64(p.promisedEnd[i]),
+				uint64(p.ackedEnd[i]))
+		}
+	}
+	return p.adoptedEntries.appendEncodedState(dst)
+}
+
+// AppendState appends a canonical encoding of the learner's state.
+func (l *Learner) AppendState(dst []byte) []byte {
+	for i := range l.tallies {
+		if t := &l.tallies[i]; t.voters != 0 {
+			dst = appendUint64s(dst, uint64(i), uint64(t.slot), uint64(t.ballot), uint64(t.voters))
+		}
+	}
+	for i, s := range l.chosenSlots {
+		if s != 0 {
+			dst = appendUint64s(dst, uint64(i), uint64(s))
+		}
+	}
+	return l.log.appendEncodedState(dst)
+}
+
+// AppendState appends a canonical encoding of the held messages. Each is encoded with the LSN that
+// it waits for, relative to the durable LSN.
+func (b *Outbox) AppendState(dst []byte) []byte {
+	for i := range b.count {
+		h := &b.queue[(b.head+i)%len(b.queue)]
+		dst = appendUint64s(dst, uint64(h.lsn-min(h.lsn, b.durableLSN)))
+		dst = AppendMessage(dst, &h.message)
+	}
+	return dst
+}
+
+// appendEncodedState appends the chosen prefix (the commit index) and the entries that the ring
+// buffer must keep. It leaves out the older entries, which are only cached.
+func (g *logRing) appendEncodedState(dst []byte) []byte {
+	dst = appendUint64s(dst, uint64(g.lastReleased), uint64(g.chosenPrefix))
+	for s := g.lastReleased + 1; s < g.windowEnd(); s++ {
+		c := g.header(s)
+		if c == nil {
+			continue
+		}
+		e := g.entry(s)
+		dst = appendUint64s(dst, uint64(s), uint64(c.ballot), uint64(e.Kind), e.Client, e.Seq,
+			uint64(len(e.Data)))
+		dst = append(dst, e.Data...)
+	}
+	return dst
+}
+
+func appendUint64s(dst []byte, words ...uint64) []byte {
+	for _, w := range words {
+		dst = binary.LittleEndian.AppendUint64(dst, w)
+	}
+	return dst
+}
+
+func boolToUint64(b bool) uint64 {
+	if b {
+		return 1
+	}
+	return 0
+}
