@@ -74,7 +74,7 @@ page:
 ## picture: record the README's clip of a leader being replaced
 picture: bin/page.zip
 	SYNOD_SOAK=1 SYNOD_PICTURE='$(CURDIR)/playground/page.gif' $(built) \
-	  go test -count=1 -run TestClipShowsALeaderBeingReplaced ./playground/tests
+	  go test -count=1 -run TestExportedGIFShowsALeaderBeingReplaced ./playground/tests
 
 ## reference: regenerate the manual's lists of flags, metrics and endpoints
 reference:

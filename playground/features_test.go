@@ -18,7 +18,7 @@ var quickTests = map[string]string{
 	"rewinding Play":    "TestActionAfterRewindingForksTheRunAndTheBackButtonUndoesIt",
 
 	"lessons":         "TestEveryLessonPageWorksByClickingWhatItHighlights",
-	"ballot exercise": "TestBallotExerciseIsFinishedOnlyWithoutMistakes",
+	"ballot exercise": "TestBallotExerciseCountsAsPassedOnlyWithoutMistakes",
 	"lesson editor":   "TestTeacherWritesALessonAndSendsItAsALink",
 	"presenting":      "TestPresentationRemoteStepsForwardAndBackThroughALesson",
 	"embedding":       "TestIframeOpensInPresentationMode",
@@ -26,20 +26,20 @@ var quickTests = map[string]string{
 	"library search":  "TestEnterKeyOpensTheBestMatchOfALibrarySearch",
 
 	"playback":            "TestPlayingReachesTheEndAndStops",
-	"state table":         "TestStateTablesMatchTheLecture",
+	"state table":         "TestStateTablesShowPaxosVariablesBeforeAndAfterARun",
 	"ballot table":        "TestBallotTableShowsBothValuesOfAReusedBallot",
 	"event list":          "TestEventTableListsEveryEvent",
 	"overview strip":      "TestOverviewStripShowsTheWholeRun",
-	"notations":           "TestWorkbenchDefaultsToTheCourseNotation",
+	"notations":           "TestWorkbenchDefaultsToThePaxosNotationOfTheLessons",
 	"message faults":      "TestDroppingAMessageUpdatesTheScenarioAndItsLink",
-	"partitions and undo": "TestNetworkActionsAreRecordedAsStatements",
+	"partitions and undo": "TestInjectedNetworkFaultsAreAddedToTheScenarioText",
 	"adding nodes":        "TestNodesAreAddedAndHiddenWithTheMouse",
 	"scenario editor":     "TestEditorRerunsOnEditAndMarksErrorLines",
 	"completion":          "TestEditorOffersOnlyValidCompletions",
 	"templates":           "TestReferencePanelFindsAndInsertsStatements",
-	"comparison":          "TestComparedRunFollowsEditsToTheFirst",
-	"exhaustive search":   "TestSearchResultIsShownWithItsBounds",
-	"counterexamples":     "TestCounterexampleOpensAsARunAndBackReturns",
+	"comparison":          "TestComparisonViewAppliesScenarioEditsToBothRuns",
+	"exhaustive search":   "TestModelCheckResultIsShownWithItsBounds",
+	"counterexamples":     "TestCounterexampleOpensForPlaybackAndTheBackButtonLeavesIt",
 	"Can this go wrong?":  "TestCanThisGoWrongButtonReportsAViolationOfTheCurrentRun",
 	"Why?":                "TestViolationExplanationListsAnEarlierVoteAndTheWholeQuorum",
 
@@ -49,7 +49,7 @@ var quickTests = map[string]string{
 	"damaged links":   "TestDamagedLinkIsRefusedWithItsReason",
 	"opening files":   "TestDroppedFilesAreRecognizedByContent",
 	"export":          "TestRunIsExportedInEachFormat",
-	"clips":           "TestPhoneSavesAClipWithCaptions",
+	"clips":           "TestAnimationExportOnAPhoneIncludesCaptions",
 	"offline use":     "TestPlayScreenWorksOfflineAfterTheFirstVisit",
 	"phones":          "TestPlayScreenKeepsClusterCaptionAndActionsVisibleOnAPhone",
 	"keyboard":        "TestPlayScreenWorksByKeyboardAndWithReducedMotion",
@@ -58,7 +58,7 @@ var quickTests = map[string]string{
 	"key form":     "TestPageReadsAndWritesKeysOfItsCluster",
 }
 
-func TestEveryFeatureHasABrowserTestOutsideTheSoak(t *testing.T) {
+func TestEveryFeatureHasABrowserTestThatRunsByDefault(t *testing.T) {
 	files, err := filepath.Glob("tests/*_test.go")
 	require.NoError(t, err)
 	var source strings.Builder

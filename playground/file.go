@@ -15,8 +15,8 @@ import (
 	"github.com/andybalholm/brotli"
 )
 
-// encodedBodies holds a file's contents by encoding: "" for uncompressed, "br" or "gzip".
-type encodedBodies map[string][]byte
+// bodiesByEncoding holds a file's contents by encoding: "" for uncompressed, "br" or "gzip".
+type bodiesByEncoding map[string][]byte
 
 // encodingByExt maps the extensions of compressed files to their content encodings.
 var encodingByExt = map[string]string{".br": "br", ".gz": "gzip"}
@@ -30,22 +30,22 @@ var contentTypes = map[string]string{
 	".wasm": "application/wasm",
 }
 
-// file is one file of the page. The embedded archive holds large files only in Brotli form, which
-// browsers accept on loopback and over TLS. The other encodings are computed on first use.
-type file struct {
+// staticFile is one file of the page. The embedded archive holds large files only in Brotli form,
+// which browsers accept on loopback and over TLS. The other encodings are computed on first use.
+type staticFile struct {
 	contentType, etag string
-	stored            encodedBodies
-	plain             func() ([]byte, error)
-	gzip              func() ([]byte, error)
+	storedEncodings   bodiesByEncoding
+	uncompressed      func() ([]byte, error)
+	gzipped           func() ([]byte, error)
 }
 
 // readEncodedFiles reads all files in folder, and groups the encodings of each file under its name.
-func readEncodedFiles(folder fs.FS) map[string]*file {
+func readEncodedFiles(folder fs.FS) map[string]*staticFile {
 	entries, err := fs.ReadDir(folder, ".")
 	if err != nil {
 		return nil // every request then gets 404 Not Found
 	}
-	found := map[string]encodedBodies{}
+	found := map[string]bodiesByEncoding{}
 	for _, e := range entries {
 		data, err := fs.ReadFile(folder, e.Name())
 		if err != nil || e.IsDir() {
@@ -57,64 +57,65 @@ func readEncodedFiles(folder fs.FS) map[string]*file {
 			name = strings.TrimSuffix(name, path.Ext(name))
 		}
 		if found[name] == nil {
-			found[name] = encodedBodies{}
+			found[name] = bodiesByEncoding{}
 		}
 		found[name][encoding] = data
 	}
-	files := map[string]*file{}
+	files := map[string]*staticFile{}
 	for name, f := range found {
-		files[name] = newFile(name, f)
+		files[name] = newStaticFile(name, f)
 	}
 	return files
 }
 
-func newFile(name string, found encodedBodies) *file {
+func newStaticFile(name string, found bodiesByEncoding) *staticFile {
 	hash := sha256.New()
 	for _, encoding := range []string{"", "br", "gzip"} {
 		hash.Write(found[encoding])
 	}
-	f := &file{stored: found, contentType: contentTypes[path.Ext(name)],
+	f := &staticFile{storedEncodings: found, contentType: contentTypes[path.Ext(name)],
 		etag: `"` + hex.EncodeToString(hash.Sum(nil)[:12]) + `"`}
 	if f.contentType == "" {
 		f.contentType = mime.TypeByExtension(path.Ext(name))
 	}
-	f.plain = sync.OnceValues(f.decompress)
-	f.gzip = sync.OnceValues(f.compressGzip)
+	f.uncompressed = sync.OnceValues(f.decompress)
+	f.gzipped = sync.OnceValues(f.compressGzip)
 	return f
 }
 
 // bestEncoding returns the best encoding of f that an Accept-Encoding header allows, and its body.
-func (f *file) bestEncoding(accepts string) (encoding string, body []byte, err error) {
-	if packed := f.stored["br"]; packed != nil && acceptsEncoding(accepts, "br") {
+func (f *staticFile) bestEncoding(accepts string) (encoding string, body []byte, err error) {
+	if packed := f.storedEncodings["br"]; packed != nil && acceptsEncoding(accepts, "br") {
 		return "br", packed, nil
 	}
-	if (f.stored["br"] != nil || f.stored["gzip"] != nil) && acceptsEncoding(accepts, "gzip") {
-		body, err = f.gzip()
+	if (f.storedEncodings["br"] != nil || f.storedEncodings["gzip"] != nil) &&
+		acceptsEncoding(accepts, "gzip") {
+		body, err = f.gzipped()
 		return "gzip", body, err
 	}
-	body, err = f.plain()
+	body, err = f.uncompressed()
 	return "", body, err
 }
 
-func (f *file) decompress() ([]byte, error) {
-	if plain, found := f.stored[""]; found {
+func (f *staticFile) decompress() ([]byte, error) {
+	if plain, found := f.storedEncodings[""]; found {
 		return plain, nil
 	}
-	if packed, found := f.stored["br"]; found {
+	if packed, found := f.storedEncodings["br"]; found {
 		return io.ReadAll(brotli.NewReader(bytes.NewReader(packed)))
 	}
-	r, err := gzip.NewReader(bytes.NewReader(f.stored["gzip"]))
+	r, err := gzip.NewReader(bytes.NewReader(f.storedEncodings["gzip"]))
 	if err != nil {
 		return nil, err
 	}
 	return io.ReadAll(r)
 }
 
-func (f *file) compressGzip() ([]byte, error) {
-	if packed, found := f.stored["gzip"]; found {
+func (f *staticFile) compressGzip() ([]byte, error) {
+	if packed, found := f.storedEncodings["gzip"]; found {
 		return packed, nil
 	}
-	plain, err := f.plain()
+	plain, err := f.uncompressed()
 	if err != nil {
 		return nil, err
 	}

@@ -1,8 +1,8 @@
 // Package playground serves the playground page, a set of static files embedded in the binary.
 //
 // The page needs nothing from its server except these files. The repository holds a prebuilt copy
-// in released/page.zip, so the command can be compiled without Node. A build by `make` embeds a
-// page built from the current sources instead.
+// in released/page.zip, so the command can be compiled without Node. A build by `make`
+// embeds a page built from the current sources instead.
 //
 // A Content Security Policy restricts the page to its own scripts, styles and connections. Other
 // sites may embed it in a frame, because on its own it holds no secret and can change nothing
@@ -22,10 +22,10 @@ import (
 	"strings"
 )
 
-// releasedArchive is the archive that playground/bundle writes. `go build -overlay` can replace it.
+// embeddedSiteZip is the archive that playground/bundle writes. `go build -overlay` can replace it.
 //
 //go:embed released/page.zip
-var releasedArchive []byte
+var embeddedSiteZip []byte
 
 const indexFile = "index.html"
 
@@ -48,11 +48,11 @@ func Built() bool { return true }
 // from requests. To show a real cluster, serve your own cluster.json instead of passing that
 // request to the handler.
 func Handler(o Options) http.Handler {
-	return New(archive(), o)
+	return New(openEmbeddedSite(), o)
 }
 
-func archive() *zip.Reader {
-	files, err := zip.NewReader(bytes.NewReader(releasedArchive), int64(len(releasedArchive)))
+func openEmbeddedSite() *zip.Reader {
+	files, err := zip.NewReader(bytes.NewReader(embeddedSiteZip), int64(len(embeddedSiteZip)))
 	if err != nil {
 		panic("playground/released/page.zip was damaged before this was compiled: " + err.Error())
 	}
@@ -61,35 +61,36 @@ func archive() *zip.Reader {
 
 // Licenses returns the licenses of the npm packages that are bundled in the embedded page.
 func Licenses() (string, error) {
-	text, err := readEncodedFiles(archive())["licenses.txt"].plain()
+	text, err := readEncodedFiles(openEmbeddedSite())["licenses.txt"].uncompressed()
 	return string(text), err
 }
 
 // New is like Handler, but serves the page from files. Each file may be present uncompressed, as
 // NAME.br, as NAME.gz, or in several of these forms. New reads all files before it returns.
 func New(files fs.FS, o Options) http.Handler {
-	p := &page{files: readEncodedFiles(files), policy: securityPolicy(o)}
+	p := &siteHandler{files: readEncodedFiles(files), securityPolicy: contentSecurityPolicy(o)}
 	if index := p.files[indexFile]; index != nil {
-		if text, err := index.plain(); err == nil {
-			p.files[indexFile] = newFile(indexFile, encodedBodies{"": indexWithOptions(text, o)})
+		if text, err := index.uncompressed(); err == nil {
+			p.files[indexFile] = newStaticFile(indexFile,
+				bodiesByEncoding{"": indexHTMLWithOptions(text, o)})
 		}
 	}
 	return p
 }
 
-// page is an http.Handler that serves the site from memory.
-type page struct {
-	files  map[string]*file
-	policy string
+// siteHandler is an http.Handler that serves the site from memory.
+type siteHandler struct {
+	files          map[string]*staticFile
+	securityPolicy string
 }
 
-// indexWithOptions returns index.html with the options applied: the extra origins in its Content
-// Security Policy, and the public URL in a meta element.
-func indexWithOptions(index []byte, o Options) []byte {
+// indexHTMLWithOptions returns index.html with the options applied: the extra origins in its
+// Content Security Policy, and the public URL in a meta element.
+func indexHTMLWithOptions(index []byte, o Options) []byte {
 	text := string(index)
 	if len(o.Connect) > 0 {
 		own := "connect-src 'self'"
-		text = strings.Replace(text, own, own+" "+html.EscapeString(connectSources(o)), 1)
+		text = strings.Replace(text, own, own+" "+html.EscapeString(cspConnectSources(o)), 1)
 	}
 	if o.PublicURL != "" {
 		meta := `<meta name="public-url" content="` + html.EscapeString(o.PublicURL) + `">`
@@ -100,7 +101,7 @@ func indexWithOptions(index []byte, o Options) []byte {
 
 // ServeHTTP serves one file. Clients must revalidate cached files, because file names stay the same
 // across versions.
-func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (p *siteHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
 		http.Error(w, "only GET and HEAD are allowed", http.StatusMethodNotAllowed)
@@ -116,12 +117,12 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p.setHeaders(w.Header(), f)
-	f.send(w, r)
+	f.serve(w, r)
 }
 
-func (p *page) setHeaders(h http.Header, f *file) {
+func (p *siteHandler) setHeaders(h http.Header, f *staticFile) {
 	h.Set("Content-Type", f.contentType)
-	h.Set("Content-Security-Policy", p.policy)
+	h.Set("Content-Security-Policy", p.securityPolicy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
@@ -129,9 +130,9 @@ func (p *page) setHeaders(h http.Header, f *file) {
 	h.Set("Vary", "Accept-Encoding")
 }
 
-// send writes f in the smallest encoding that the client accepts, or 304 Not Modified if the client
-// already has it.
-func (f *file) send(w http.ResponseWriter, r *http.Request) {
+// serve writes f in the smallest encoding that the client accepts, or 304 Not Modified if the
+// client already has it.
+func (f *staticFile) serve(w http.ResponseWriter, r *http.Request) {
 	encoding, body, err := f.bestEncoding(r.Header.Get("Accept-Encoding"))
 	if err != nil {
 		http.Error(w, "this file is damaged: "+err.Error(), http.StatusInternalServerError)
@@ -167,19 +168,19 @@ func acceptsEncoding(accepts, encoding string) bool {
 	return false
 }
 
-func securityPolicy(o Options) string {
+func contentSecurityPolicy(o Options) string {
 	return strings.Join([]string{
 		"default-src 'self'", "script-src 'self' 'wasm-unsafe-eval'", "style-src 'self'",
-		"img-src 'self' data: blob:", "connect-src 'self' " + connectSources(o),
+		"img-src 'self' data: blob:", "connect-src 'self' " + cspConnectSources(o),
 		"worker-src 'self'", "object-src 'none'", "base-uri 'none'", "form-action 'none'",
 		"require-trusted-types-for 'script'", "trusted-types lit-html synod",
 	}, "; ")
 }
 
-// connectSources formats o.Connect for a Content Security Policy. It drops origins that contain
+// cspConnectSources formats o.Connect for a Content Security Policy. It drops origins that contain
 // white space, quotes, semicolons or commas. A policy cannot name an IPv6 address, so such an
 // origin is replaced by its scheme.
-func connectSources(o Options) string {
+func cspConnectSources(o Options) string {
 	var fit []string
 	for _, origin := range o.Connect {
 		if scheme, host, _ := strings.Cut(origin, "//"); strings.HasPrefix(host, "[") {

@@ -84,7 +84,7 @@ func TestContentSecurityPolicyAllowsOnlyListedOrigins(t *testing.T) {
 	require.Contains(t, policy, "connect-src 'self' wss: wss://n4:2381;")
 }
 
-func TestPublicAddressIsEscaped(t *testing.T) {
+func TestPublicURLIsEscapedInIndexHTML(t *testing.T) {
 	r := get(New(site(), Options{PublicURL: `https://x/"><script>`}), "/")
 	require.Contains(t, body(t, r), `content="https://x/&#34;&gt;&lt;script&gt;"`)
 }

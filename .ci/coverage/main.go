@@ -25,25 +25,25 @@ import (
 	"strings"
 )
 
-// minPercent is the percentage of the statements that must be reached.
-const minPercent = 97
+// minCoveragePercent is the percentage of the statements that must be reached.
+const minCoveragePercent = 97
 
-const measuredDir = "core/paxos"
+const coveredPackageDir = "core/paxos"
 
 //go:embed exempt.txt
-var exemptions string
+var exemptionRules string
 
 func main() {
 	verbose := flag.Bool("v", false, "list the missed statements, and count each situation")
 	flag.Parse()
-	if err := run(*verbose); err != nil {
+	if err := checkCoverage(*verbose); err != nil {
 		fmt.Fprintln(os.Stderr, "coverage:", err)
 		os.Exit(1)
 	}
 }
 
-func run(verbose bool) error {
-	situations, err := parseSituations(situationList)
+func checkCoverage(verbose bool) error {
+	situations, err := parseRareStates(rareStateList)
 	if err != nil {
 		return err
 	}
@@ -52,19 +52,19 @@ func run(verbose bool) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	blocks, err := simulate(dir, situations)
+	blocks, err := simulateWithCoverage(dir, situations)
 	if err != nil {
 		return err
 	}
-	hits, err := os.ReadFile(filepath.Join(dir, hitsFile))
+	hits, err := os.ReadFile(filepath.Join(dir, probeHitsFile))
 	if err != nil {
 		return err
 	}
-	return errors.Join(checkStatements(blocks, verbose),
-		checkSituations(situations, string(hits), verbose))
+	return errors.Join(checkStatementCoverage(blocks, verbose),
+		checkRareStatesReached(situations, string(hits), verbose))
 }
 
-func checkStatements(blocks []block, verbose bool) error {
+func checkStatementCoverage(blocks []coverageBlock, verbose bool) error {
 	all, reached, exempt := 0, 0, 0
 	var missed []string
 	for _, b := range blocks {
@@ -76,35 +76,35 @@ func checkStatements(blocks []block, verbose bool) error {
 			reached += b.statements
 		default:
 			missed = append(missed,
-				fmt.Sprintf("%s/%s:%d: %s", measuredDir, b.file, b.line, b.function))
+				fmt.Sprintf("%s/%s:%d: %s", coveredPackageDir, b.file, b.line, b.function))
 		}
 		all += b.statements
 	}
-	enough := all > 0 && reached*100 >= all*minPercent
+	enough := all > 0 && reached*100 >= all*minCoveragePercent
 	if verbose || !enough {
 		fmt.Println(strings.Join(missed, "\n"))
 	}
 	fmt.Printf("the simulators reach %d of %d statements in %s (%.1f%%); %d more are exempt\n",
-		reached, all, measuredDir, 100*float64(reached)/float64(all), exempt)
+		reached, all, coveredPackageDir, 100*float64(reached)/float64(all), exempt)
 	if !enough {
 		return fmt.Errorf("coverage is below %d%%; extend native/fuzz to reach the lines above",
-			minPercent)
+			minCoveragePercent)
 	}
 	return nil
 }
 
-// A block is a run of statements without a branch, as Go's coverage tool counts them.
-type block struct {
+// A coverageBlock is a run of statements without a branch, as Go's coverage tool counts them.
+type coverageBlock struct {
 	file, function string
 	line           int
-	text           string // the source lines, starting with the condition that guards the block
+	sourceText     string // the source lines, starting with the condition that guards the block
 	statements     int
 	reached        bool
 }
 
 // isExempt reports whether a rule in exempt.txt matches the block.
-func (b *block) isExempt() bool {
-	for line := range strings.Lines(exemptions) {
+func (b *coverageBlock) isExempt() bool {
+	for line := range strings.Lines(exemptionRules) {
 		switch kind, name, _ := strings.Cut(strings.TrimSpace(line), " "); kind {
 		case "file":
 			if b.file == name {
@@ -116,7 +116,7 @@ func (b *block) isExempt() bool {
 			}
 		case "branch":
 			// Exempt only short branches, since a longer one does more than reject an argument.
-			if b.statements <= 2 && regexp.MustCompile(name).MatchString(b.text) {
+			if b.statements <= 2 && regexp.MustCompile(name).MatchString(b.sourceText) {
 				return true
 			}
 		}
@@ -124,19 +124,19 @@ func (b *block) isExempt() bool {
 	return false
 }
 
-// simulate runs the simulators in dir, and returns the blocks of the measured package.
-func simulate(dir string, situations []situation) ([]block, error) {
+// simulateWithCoverage runs the simulators in dir, and returns the blocks of the measured package.
+func simulateWithCoverage(dir string, situations []rareReplicaState) ([]coverageBlock, error) {
 	if err := mirrorRepository(dir); err != nil {
 		return nil, err
 	}
-	if err := addProbes(filepath.Join(dir, measuredDir), situations); err != nil {
+	if err := addRareStateProbes(filepath.Join(dir, coveredPackageDir), situations); err != nil {
 		return nil, err
 	}
 	profile := filepath.Join(dir, "profile")
 	for _, args := range [][]string{
 		// The main package must be instrumented too, or the program writes no counters.
 		// With -trimpath, the build cache works although dir changes.
-		{"run", "-trimpath", "-cover", "-coverpkg=./" + measuredDir + ",./.ci/simulate",
+		{"run", "-trimpath", "-cover", "-coverpkg=./" + coveredPackageDir + ",./.ci/simulate",
 			"./.ci/simulate"},
 		{"run", "cmd/covdata", "textfmt", "-i", dir, "-o", profile},
 	} {
@@ -154,14 +154,15 @@ func simulate(dir string, situations []situation) ([]block, error) {
 	return parseProfile(dir, string(text))
 }
 
-func parseProfile(dir, text string) (blocks []block, err error) {
-	sources := map[string]*source{}
+func parseProfile(dir, text string) (blocks []coverageBlock, err error) {
+	sources := map[string]*sourceFile{}
 	for line := range strings.Lines(text) {
 		name, numbers, _ := strings.Cut(line, ":")
-		if !strings.HasSuffix(path.Dir(name), measuredDir) || path.Base(name) == probeFile {
+		if !strings.HasSuffix(path.Dir(name), coveredPackageDir) ||
+			path.Base(name) == probeFileName {
 			continue
 		}
-		b := block{file: path.Base(name)}
+		b := coverageBlock{file: path.Base(name)}
 		var column, last, count int
 		_, err := fmt.Sscanf(numbers, "%d.%d,%d.%d %d %d", &b.line, &column, &last, &column,
 			&b.statements, &count)
@@ -175,31 +176,31 @@ func parseProfile(dir, text string) (blocks []block, err error) {
 		}
 		s := sources[b.file]
 		b.function, b.reached = s.functionAt(b.line), count > 0
-		b.text = strings.Join(s.lines[b.line-1:last], "\n")
-		b.statements -= strings.Count(s.lines[b.line-1], probeCall)
+		b.sourceText = strings.Join(s.lines[b.line-1:last], "\n")
+		b.statements -= strings.Count(s.lines[b.line-1], probeCallPrefix)
 		blocks = append(blocks, b)
 	}
 	return blocks, nil
 }
 
-type source struct {
-	lines     []string
-	file      *ast.File
-	positions *token.FileSet
+type sourceFile struct {
+	lines   []string
+	syntax  *ast.File
+	fileSet *token.FileSet
 }
 
-func readSource(dir, name string) (*source, error) {
-	text, unread := os.ReadFile(filepath.Join(dir, measuredDir, name))
-	s := &source{lines: strings.Split(string(text), "\n"), positions: token.NewFileSet()}
+func readSource(dir, name string) (*sourceFile, error) {
+	text, unread := os.ReadFile(filepath.Join(dir, coveredPackageDir, name))
+	s := &sourceFile{lines: strings.Split(string(text), "\n"), fileSet: token.NewFileSet()}
 	var err error
-	s.file, err = parser.ParseFile(s.positions, name, text, 0)
+	s.syntax, err = parser.ParseFile(s.fileSet, name, text, 0)
 	return s, errors.Join(unread, err)
 }
 
 // functionAt returns the name of the function that contains a line, without its receiver.
-func (s *source) functionAt(line int) (name string) {
-	for _, decl := range s.file.Decls {
-		if f, ok := decl.(*ast.FuncDecl); ok && s.positions.Position(f.Pos()).Line <= line {
+func (s *sourceFile) functionAt(line int) (name string) {
+	for _, decl := range s.syntax.Decls {
+		if f, ok := decl.(*ast.FuncDecl); ok && s.fileSet.Position(f.Pos()).Line <= line {
 			name = f.Name.Name
 		}
 	}

@@ -12,18 +12,18 @@ import (
 // Situations are detected by probes, which are added to a temporary copy of the measured package.
 // An overlay would be simpler, but Go's coverage tool ignores overlays.
 const (
-	probeCall = "probeSituation("
-	probeFile = "probe_situation.go"
-	hitsFile  = "situations.log"
+	probeCallPrefix = "probeSituation("
+	probeFileName   = "probe_situation.go"
+	probeHitsFile   = "situations.log"
 )
 
 const probeSource = `package paxos
 
 import "os"
 
-var situationLog, _ = os.Create("` + hitsFile + `")
+var situationLog, _ = os.Create("` + probeHitsFile + `")
 
-func ` + probeCall + `line string, reached bool) {
+func ` + probeCallPrefix + `line string, reached bool) {
 	if reached {
 		situationLog.WriteString(line)
 	}
@@ -37,10 +37,11 @@ func mirrorRepository(dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.CopyFS(filepath.Join(dir, measuredDir), os.DirFS(measuredDir)); err != nil {
+	err = os.CopyFS(filepath.Join(dir, coveredPackageDir), os.DirFS(coveredPackageDir))
+	if err != nil {
 		return err
 	}
-	for _, parent := range []string{".", filepath.Dir(measuredDir)} {
+	for _, parent := range []string{".", filepath.Dir(coveredPackageDir)} {
 		entries, err := os.ReadDir(parent)
 		if err != nil {
 			return err
@@ -56,23 +57,24 @@ func mirrorRepository(dir string) error {
 	return nil
 }
 
-// addProbes adds a probe for each situation to the package in dir.
-func addProbes(dir string, all []situation) error {
+// addRareStateProbes adds a probe for each situation to the package in dir.
+func addRareStateProbes(dir string, all []rareReplicaState) error {
 	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	if err != nil {
 		return err
 	}
 	for _, s := range all {
-		if err := addProbe(files, s); err != nil {
+		if err := addRareStateProbe(files, s); err != nil {
 			return err
 		}
 	}
-	return os.WriteFile(filepath.Join(dir, probeFile), []byte(probeSource), 0o600)
+	return os.WriteFile(filepath.Join(dir, probeFileName), []byte(probeSource), 0o600)
 }
 
-// addProbe puts the probe on the line of the method's opening brace, to preserve line numbers.
-func addProbe(files []string, s situation) error {
-	receiver, method, _ := strings.Cut(s.method, ".")
+// addRareStateProbe puts the probe on the line of the method's opening brace, to preserve line
+// numbers.
+func addRareStateProbe(files []string, s rareReplicaState) error {
+	receiver, method, _ := strings.Cut(s.probedMethod, ".")
 	header := regexp.MustCompile(`\nfunc \(\w+ \*?` + regexp.QuoteMeta(receiver+") "+method+"(") +
 		`[^{]*{`)
 	for _, name := range files {
@@ -82,8 +84,8 @@ func addProbe(files []string, s situation) error {
 		}
 		if at := header.FindIndex(text); at != nil {
 			return os.WriteFile(name, fmt.Appendf(nil, "%s %s%q, %s);%s",
-				text[:at[1]], probeCall, s.name+"\n", s.condition, text[at[1]:]), 0o600)
+				text[:at[1]], probeCallPrefix, s.name+"\n", s.condition, text[at[1]:]), 0o600)
 		}
 	}
-	return fmt.Errorf("situations.txt: %s has no method %s", measuredDir, s.method)
+	return fmt.Errorf("situations.txt: %s has no method %s", coveredPackageDir, s.probedMethod)
 }

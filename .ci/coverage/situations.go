@@ -8,16 +8,16 @@ import (
 )
 
 //go:embed situations.txt
-var situationList string
+var rareStateList string
 
-// A situation is a rare state of a replica that the simulators must reach.
-type situation struct {
-	name      string
-	method    string // such as Replica.onRead
-	condition string // a Go expression, which is evaluated on entry to the method
+// A rareReplicaState is a rare state of a replica that the simulators must reach.
+type rareReplicaState struct {
+	name         string
+	probedMethod string // such as Replica.onRead
+	condition    string // a Go expression, which is evaluated on entry to the method
 }
 
-func parseSituations(text string) (all []situation, err error) {
+func parseRareStates(text string) (all []rareReplicaState, err error) {
 	for _, entry := range strings.Split(text, "\n== ")[1:] {
 		entry, _, _ = strings.Cut(entry, "\n\n")
 		name, rest, _ := strings.Cut(entry, "\n")
@@ -25,14 +25,15 @@ func parseSituations(text string) (all []situation, err error) {
 		if !ok {
 			return nil, fmt.Errorf("situations.txt: %q needs a line `Type.method: condition`", name)
 		}
-		all = append(all, situation{name, method, strings.Join(strings.Fields(condition), " ")})
+		all = append(all, rareReplicaState{name, method,
+			strings.Join(strings.Fields(condition), " ")})
 	}
 	return all, nil
 }
 
-// checkSituations returns an error that names each situation that was not reached. hits has a line
-// with a situation's name for each time that it occurred.
-func checkSituations(all []situation, hits string, verbose bool) error {
+// checkRareStatesReached returns an error that names each situation that was not reached. hits has
+// a line with a situation's name for each time that it occurred.
+func checkRareStatesReached(all []rareReplicaState, hits string, verbose bool) error {
 	counts := map[string]int{}
 	for name := range strings.SplitSeq(hits, "\n") {
 		counts[name]++

@@ -26,7 +26,7 @@ func NewTestConfig(testing.TB) *embed.Config { return embed.NewConfig() }
 // ends.
 func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
 	t.Helper()
-	at := addresses(t)
+	at := freeLoopbackAddresses(t)
 	flags := []string{"serve", "--data-dir", t.TempDir(), "--client-listen", at[0],
 		"--peer-listen", at[1], "--http-listen", at[2], "--election", "50ms", "--segment-mib", "8"}
 	if cfg != nil && cfg.WatchProgressNotifyInterval > 0 {
@@ -68,8 +68,8 @@ func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
 	return client
 }
 
-// addresses returns three unused loopback addresses.
-func addresses(t testing.TB) (all []string) {
+// freeLoopbackAddresses returns three unused loopback addresses.
+func freeLoopbackAddresses(t testing.TB) (all []string) {
 	t.Helper()
 	for range 3 {
 		l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -14,23 +14,25 @@ import (
 
 // Building a program takes longer than killing most mutants, so it is built only once, with
 // all mutants included. Each mutated function is added as a copy next to the original. The original
-// calls the copy when the environment variable selectorEnv holds the mutant's number.
-const selectorEnv = "SYNOD_MUTANT"
+// calls the copy when the environment variable selectedMutantEnv holds the mutant's number.
+const selectedMutantEnv = "SYNOD_MUTANT"
 
-const selectorFile = `package %s
+const mutantSelectorSource = `package %s
 
 import ("os"; "strconv")
 
-var selectedMutant, _ = strconv.Atoi(os.Getenv("` + selectorEnv + `"))
+var selectedMutant, _ = strconv.Atoi(os.Getenv("` + selectedMutantEnv + `"))
 `
 
-// buildBundle builds a package with all the given mutants included, numbered from 1. It runs the go
-// command with the arguments verb, and writes the binary to program, in a temporary directory.
-func buildBundle(program string, mutants []mutant, of string, verb ...string) error {
+// buildWithMutants builds a package with all the given mutants included, numbered from 1. It runs
+// the go command with the arguments verb, and writes the binary to program, in a temporary
+// directory.
+func buildWithMutants(program string, mutants []mutant, of string, verb ...string) error {
 	files := map[string]string{}
 	for i, m := range mutants {
 		dir := filepath.Dir(m.file)
-		files[filepath.Join(dir, "mutant.go")] = fmt.Sprintf(selectorFile, filepath.Base(dir))
+		files[filepath.Join(dir, "mutant.go")] = fmt.Sprintf(mutantSelectorSource,
+			filepath.Base(dir))
 		if files[m.file] == "" {
 			original, err := os.ReadFile(m.file)
 			if err != nil {
@@ -38,14 +40,14 @@ func buildBundle(program string, mutants []mutant, of string, verb ...string) er
 			}
 			files[m.file] = string(original)
 		}
-		header, call, broken, err := m.brokenFunction(fmt.Sprint("Mutant", i+1))
+		header, call, broken, err := m.mutatedFunction(fmt.Sprint("Mutant", i+1))
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.name, err)
 		}
 		branch := fmt.Sprintf("\nif selectedMutant == %d { %s }\n", i+1, call)
 		files[m.file] = strings.Replace(files[m.file], header, header+branch, 1) + "\n" + broken
 	}
-	overlay, err := writeOverlay(filepath.Dir(program), files)
+	overlay, err := writeBuildOverlay(filepath.Dir(program), files)
 	if err != nil {
 		return err
 	}
@@ -56,15 +58,15 @@ func buildBundle(program string, mutants []mutant, of string, verb ...string) er
 	return nil
 }
 
-// brokenFunction finds the function that m changes. It returns the function's source up to the
+// mutatedFunction finds the function that m changes. It returns the function's source up to the
 // opening brace, the statements that call the mutated copy instead, and the source of that copy,
 // whose name ends in suffix.
-func (m *mutant) brokenFunction(suffix string) (header, call, broken string, err error) {
+func (m *mutant) mutatedFunction(suffix string) (header, call, broken string, err error) {
 	original, err := os.ReadFile(m.file)
 	if err != nil {
 		return "", "", "", err
 	}
-	text, err := m.apply()
+	text, err := m.mutatedSource()
 	if err != nil {
 		return "", "", "", err
 	}
@@ -112,9 +114,9 @@ func callMutatedCopy(f *ast.FuncDecl, suffix string) string {
 	return "return " + call
 }
 
-// writeOverlay writes the files into dir, and returns the path of a JSON file to pass to the go
-// command's -overlay flag.
-func writeOverlay(dir string, files map[string]string) (string, error) {
+// writeBuildOverlay writes the files into dir, and returns the path of a JSON file to pass to the
+// go command's -overlay flag.
+func writeBuildOverlay(dir string, files map[string]string) (string, error) {
 	replace := map[string]string{}
 	for name, text := range files {
 		path, err := filepath.Abs(name)

@@ -15,34 +15,34 @@ import (
 // This file runs the mutants that the whole-node simulation must kill.
 
 //go:embed nodes.txt
-var nodesTable string
+var nodeMutantTable string
 
-// storesim is the package whose tests run the whole-node simulation.
-const storesim = "native/internal/storesim"
+// nodeSimPackage is the package whose tests run the whole-node simulation.
+const nodeSimPackage = "native/internal/storesim"
 
-// minFindingSeeds is how many of the fixed seeds must find a mutant. One find may be luck, which
+// minKillingSeeds is how many of the fixed seeds must find a mutant. One find may be luck, which
 // the next change to the node would take away.
-const minFindingSeeds = 3
+const minKillingSeeds = 3
 
 var (
-	passedScript = regexp.MustCompile(`--- PASS: (TestRegressions/\S+)`)
-	failedCheck  = regexp.MustCompile(`the check "(.+?)" fails`)
-	failedSeed   = regexp.MustCompile(`synod fuzz --whole-node --seed \d+: [^:]+`)
+	passedScriptPattern = regexp.MustCompile(`--- PASS: (TestRegressions/\S+)`)
+	failedCheckPattern  = regexp.MustCompile(`the check "(.+?)" fails`)
+	failedSeedPattern   = regexp.MustCompile(`synod fuzz --whole-node --seed \d+: [^:]+`)
 )
 
-// runScripts requires each mutant's regression script to fail with every seed.
-func runScripts(all []mutant, wanted *regexp.Regexp) error {
+// runRegressionScripts requires each mutant's regression script to fail with every seed.
+func runRegressionScripts(all []mutant, wanted *regexp.Regexp) error {
 	all = slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
-		return m.script == "" || !wanted.MatchString(m.name)
+		return m.regressionScript == "" || !wanted.MatchString(m.name)
 	})
-	return killInNodes(all, checkScriptOutput, func(m mutant) []string {
-		return []string{"-test.v", "-test.run=^TestRegressions$/^" + m.script + "$"}
+	return killInNodeSimulation(all, checkKilledByScript, func(m mutant) []string {
+		return []string{"-test.v", "-test.run=^TestRegressions$/^" + m.regressionScript + "$"}
 	})
 }
 
-func checkScriptOutput(out string) (found string, err error) {
-	check := failedCheck.FindString(out)
-	if name := passedScript.FindStringSubmatch(out); name != nil {
+func checkKilledByScript(out string) (found string, err error) {
+	check := failedCheckPattern.FindString(out)
+	if name := passedScriptPattern.FindStringSubmatch(out); name != nil {
 		return "", fmt.Errorf("%s passes", name[1])
 	}
 	if check == "" || strings.Contains(out, `the check "setup" fails`) {
@@ -51,27 +51,29 @@ func checkScriptOutput(out string) (found string, err error) {
 	return check, nil
 }
 
-// simulateNodes requires the random runs to find the mutants that are marked as wholeNode.
-func simulateNodes(all []mutant, wanted *regexp.Regexp) error {
+// simulateNodeMutants requires the random runs to find the mutants that are marked as
+// nodeSimMustKill.
+func simulateNodeMutants(all []mutant, wanted *regexp.Regexp) error {
 	all = slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
-		return m.simulators != wholeNode || !wanted.MatchString(m.name)
+		return m.expectedSimResult != nodeSimMustKill || !wanted.MatchString(m.name)
 	})
-	return killInNodes(all, checkSeedOutput, func(mutant) []string {
+	return killInNodeSimulation(all, checkKilledBySeeds, func(mutant) []string {
 		return []string{"-test.run=^TestSeedsWithMembershipChangesPass$"}
 	})
 }
 
-func checkSeedOutput(out string) (found string, err error) {
-	finds := failedSeed.FindAllString(out, -1)
-	if len(finds) < minFindingSeeds {
-		return "", fmt.Errorf("%d seeds find it, want at least %d", len(finds), minFindingSeeds)
+func checkKilledBySeeds(out string) (found string, err error) {
+	finds := failedSeedPattern.FindAllString(out, -1)
+	if len(finds) < minKillingSeeds {
+		return "", fmt.Errorf("%d seeds find it, want at least %d", len(finds), minKillingSeeds)
 	}
 	return fmt.Sprintf("%s, and %d more seeds", finds[0], len(finds)-1), nil
 }
 
-// killInNodes runs the tests of storesim with the flags of each mutant. They must pass without the
-// mutant. Their output with the mutant goes to check, which returns an error if it has survived.
-func killInNodes(all []mutant, check func(out string) (string, error),
+// killInNodeSimulation runs the tests of storesim with the flags of each mutant. They must pass
+// without the mutant. Their output with the mutant goes to check, which returns an error if it has
+// survived.
+func killInNodeSimulation(all []mutant, check func(out string) (string, error),
 	flags func(mutant) []string) error {
 	if len(all) == 0 {
 		return nil
@@ -82,13 +84,14 @@ func killInNodes(all []mutant, check func(out string) (string, error),
 	}
 	defer os.RemoveAll(dir)
 	tests := filepath.Join(dir, "tests")
-	if err := buildBundle(tests, all, "./"+storesim, "test", "-c", "-vet=off"); err != nil {
+	err = buildWithMutants(tests, all, "./"+nodeSimPackage, "test", "-c", "-vet=off")
+	if err != nil {
 		return err
 	}
 	run := func(m mutant, number int) ([]byte, error) {
-		cmd := exec.Command(tests, append(flags(m), "-test.timeout", simulationLimit.String())...)
-		cmd.Dir = storesim
-		cmd.Env = append(os.Environ(), "SYNOD_SOAK=1", fmt.Sprint(selectorEnv, "=", number))
+		cmd := exec.Command(tests, append(flags(m), "-test.timeout", simulationTimeout.String())...)
+		cmd.Dir = nodeSimPackage
+		cmd.Env = append(os.Environ(), "SYNOD_SOAK=1", fmt.Sprint(selectedMutantEnv, "=", number))
 		return cmd.CombinedOutput()
 	}
 	var faults []error

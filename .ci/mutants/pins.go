@@ -20,11 +20,11 @@ import (
 // test may therefore pin a seed only if a mutant's `tests:` line names that test, and it may pin
 // only one, or a seed that still works would hide those that do not.
 
-// clockSeed matches the seeds that `synod fuzz` derives from the time of day.
-var clockSeed = regexp.MustCompile(`(^"|^|seed[ =])(1[7-9]|2\d)\d{14}\b`)
+// timestampSeedPattern matches the seeds that `synod fuzz` derives from the time of day.
+var timestampSeedPattern = regexp.MustCompile(`(^"|^|seed[ =])(1[7-9]|2\d)\d{14}\b`)
 
-// checkPins returns an error for each pinned seed in the Go tests that has no mutant.
-func checkPins(root fs.FS, all []mutant) error {
+// checkPinnedSeeds returns an error for each pinned seed in the Go tests that has no mutant.
+func checkPinnedSeeds(root fs.FS, all []mutant) error {
 	var faults []error
 	err := fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() && (d.Name() == "node_modules" || d.Name() == ".git") {
@@ -44,8 +44,8 @@ func checkPins(root fs.FS, all []mutant) error {
 		for _, decl := range file.Decls {
 			f, _ := decl.(*ast.FuncDecl)
 			tied := f != nil && slices.ContainsFunc(all, func(m mutant) bool {
-				return m.tests == path.Dir(name) && m.testPattern == f.Name.Name &&
-					m.equivalent == ""
+				return m.killingPackage == path.Dir(name) && m.testPattern == f.Name.Name &&
+					m.whyEquivalent == ""
 			})
 			if seeds := pinnedSeeds(decl); len(seeds) > 1 || len(seeds) == 1 && !tied {
 				faults = append(faults, fmt.Errorf("%s pins the seeds %v; store a scenario or a "+
@@ -59,7 +59,8 @@ func checkPins(root fs.FS, all []mutant) error {
 }
 
 // pinnedSeeds returns the literals in a declaration that look like pinned seeds: those that match
-// clockSeed, and numbers above 1 that are passed to a simulator or listed in a loop over seeds.
+// timestampSeedPattern, and numbers above 1 that are passed to a simulator or listed in a loop over
+// seeds.
 func pinnedSeeds(decl ast.Decl) (seeds []string) {
 	addNumber := func(e ast.Expr) {
 		if pair, ok := e.(*ast.KeyValueExpr); ok {
@@ -72,7 +73,7 @@ func pinnedSeeds(decl ast.Decl) (seeds []string) {
 	ast.Inspect(decl, func(node ast.Node) bool {
 		switch n := node.(type) {
 		case *ast.BasicLit:
-			if clockSeed.MatchString(n.Value) {
+			if timestampSeedPattern.MatchString(n.Value) {
 				seeds = append(seeds, n.Value)
 			}
 		case *ast.CallExpr:

@@ -7,8 +7,9 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestPinnedSeedNeedsItsOwnMutant(t *testing.T) {
-	all := []mutant{{tests: "a", testPattern: "TestTied"}, {tests: "b", testPattern: "TestFree"}}
+func TestPinnedSeedIsRejectedUnlessAMutantNamesItsTest(t *testing.T) {
+	all := []mutant{{killingPackage: "a", testPattern: "TestTied"},
+		{killingPackage: "b", testPattern: "TestFree"}}
 	for source, allowed := range map[string]bool{
 		`func TestFree() { Run(1, o) }`:                              true,
 		`func TestFree() { for seed := range 200 { Run(seed, o) } }`: true,
@@ -19,7 +20,8 @@ func TestPinnedSeedNeedsItsOwnMutant(t *testing.T) {
 		`func TestFree() { for _, seed := range []int{149} {} }`:     false,
 		`var pins = map[string]uint64{"a bug": 1798293418000676}`:    false,
 	} {
-		err := checkPins(fstest.MapFS{"a/a_test.go": {Data: []byte("package a\n" + source)}}, all)
+		err := checkPinnedSeeds(
+			fstest.MapFS{"a/a_test.go": {Data: []byte("package a\n" + source)}}, all)
 		assert.Equal(t, allowed, err == nil, "%s: %v", source, err)
 	}
 }

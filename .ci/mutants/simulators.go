@@ -16,27 +16,28 @@ import (
 // These are the possible first words after `simulators:` in the table. A mutant of core/paxos
 // without such a line is assumed to break safety, and the simulators must kill it.
 const (
-	required = "required" // the mutant reproduces a real bug, so the simulators must kill it
-	harmless = "safe:"    // the mutant does not break safety; the reason follows
-	missed   = "missed:"  // the mutant breaks safety but goes undetected; the reason follows
+	simulatorsMustKill = "required" // it reproduces a real bug, so the simulators must kill it
+	harmlessToSafety   = "safe:"    // it does not break safety; the reason follows
+	missedBySimulators = "missed:"  // it breaks safety but goes undetected; the reason follows
 
-	wholeNode = "whole-node" // the random simulation of whole nodes must kill it; see nodes.go
+	nodeSimMustKill = "whole-node" // the random whole-node simulation must kill it; see nodes.go
 )
 
 // minKillPercent is the minimum percentage of safety-breaking mutants that the simulators must
 // kill.
 const minKillPercent = 90
 
-// simulationLimit is far longer than a normal simulation. A simulation that exceeds it is stuck in
-// an endless loop.
-const simulationLimit = 10 * time.Minute
+// simulationTimeout is far longer than a normal simulation. A simulation that exceeds it is stuck
+// in an endless loop.
+const simulationTimeout = 10 * time.Minute
 
-// simulateAll runs the swarm, the adversary and the search, and nothing else, against the mutants
-// that break safety.
-func simulateAll(all []mutant, wanted *regexp.Regexp) error {
+// simulateCoreMutants runs the swarm, the adversary and the search, and nothing else, against the
+// mutants that break safety.
+func simulateCoreMutants(all []mutant, wanted *regexp.Regexp) error {
 	all = slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
-		return filepath.Dir(m.file) != "core/paxos" || strings.HasPrefix(m.simulators, harmless) ||
-			m.tests != "" || !wanted.MatchString(m.name)
+		return filepath.Dir(m.file) != "core/paxos" ||
+			strings.HasPrefix(m.expectedSimResult, harmlessToSafety) ||
+			m.killingPackage != "" || !wanted.MatchString(m.name)
 	})
 	if len(all) == 0 {
 		return nil
@@ -47,29 +48,29 @@ func simulateAll(all []mutant, wanted *regexp.Regexp) error {
 	}
 	defer os.RemoveAll(dir)
 	program := filepath.Join(dir, "simulate")
-	if err := buildBundle(program, all, "./.ci/simulate", "build"); err != nil {
+	if err := buildWithMutants(program, all, "./.ci/simulate", "build"); err != nil {
 		return err
 	}
-	if found, err := simulate(program, 0); err != nil || found != "" {
+	if found, err := simulateMutant(program, 0); err != nil || found != "" {
 		return errors.Join(err, fmt.Errorf("the simulators fail without a mutant: %s", found))
 	}
 	var faults []error
 	killed, counted := 0, 0
 	for i, m := range all {
-		class, reason, _ := strings.Cut(m.simulators, " ")
-		found, err := simulate(program, i+1)
+		class, reason, _ := strings.Cut(m.expectedSimResult, " ")
+		found, err := simulateMutant(program, i+1)
 		switch {
 		case err != nil:
 			return err
 		case found != "":
 			fmt.Printf("killed     %-64s %s\n", m.name, found)
-		case class == missed:
+		case class == missedBySimulators:
 			fmt.Printf("missed     %-64s %s\n", m.name, reason)
 		default:
 			fmt.Printf("SURVIVED   %s\n", m.name)
 			faults = append(faults, fmt.Errorf("%s: the simulators did not kill it", m.name))
 		}
-		if class != required {
+		if class != simulatorsMustKill {
 			if counted++; found != "" {
 				killed++
 			}
@@ -83,13 +84,13 @@ func simulateAll(all []mutant, wanted *regexp.Regexp) error {
 	return errors.Join(faults...)
 }
 
-// simulate returns the failure that the simulators find in a mutant, or "" if they find none.
+// simulateMutant returns the failure that the simulators find in a mutant, or "" if they find none.
 // Mutant 0 is the unmodified core.
-func simulate(program string, mutant int) (found string, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), simulationLimit)
+func simulateMutant(program string, mutant int) (found string, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), simulationTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, "-adversary=10000", "-search")
-	cmd.Env = append(os.Environ(), fmt.Sprint(selectorEnv, "=", mutant))
+	cmd.Env = append(os.Environ(), fmt.Sprint(selectedMutantEnv, "=", mutant))
 	out, err := cmd.CombinedOutput()
 	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) {
 		return "", err

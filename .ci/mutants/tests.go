@@ -18,13 +18,13 @@ import (
 // These are the timeouts for the first and second group of tests. A timeout counts as killing the
 // mutant. The first group normally takes seconds.
 const (
-	firstGroupTimeout  = time.Minute
-	secondGroupTimeout = 5 * time.Minute
+	fastTestsTimeout = time.Minute
+	slowTestsTimeout = 5 * time.Minute
 )
 
-// slowTest is the duration above which a test runs in the second group. Quick tests kill most
-// mutants, so they run first.
-const slowTest = 100 * time.Millisecond
+// slowTestThreshold is the duration above which a test runs in the second group. Quick tests kill
+// most mutants, so they run first.
+const slowTestThreshold = 100 * time.Millisecond
 
 // skippedTests matches the tests that are always skipped. They compare the hash of a run, which any
 // mutation changes, so they would kill every mutant without showing that its rule is tested.
@@ -34,10 +34,10 @@ const skippedTests = "TestReplicaOutputHashIsPlatformIndependent|" +
 var errSurvived = errors.New(
 	"a mutant survived; add a test that kills it, or mark it as equivalent in table.txt")
 
-// testAll runs the tests against each wanted mutant that has no regression script.
-func testAll(all []mutant, wanted *regexp.Regexp) error {
+// testAllMutants runs the tests against each wanted mutant that has no regression script.
+func testAllMutants(all []mutant, wanted *regexp.Regexp) error {
 	all = slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
-		return m.script != "" || !wanted.MatchString(m.name)
+		return m.regressionScript != "" || !wanted.MatchString(m.name)
 	})
 	if len(all) == 0 {
 		return nil
@@ -47,23 +47,23 @@ func testAll(all []mutant, wanted *regexp.Regexp) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	b := &builder{dir: dir, mutants: all, bundled: map[string][]mutant{}}
+	b := &testBinaryBuilder{tempDir: dir, mutants: all, mutantsByPackage: map[string][]mutant{}}
 	slow := map[string]string{}
 	begin, killed, equivalent, survived := time.Now(), 0, 0, 0
 	var faults []error
 	for _, m := range all {
 		pkg := m.testPackage()
-		if slow[pkg] == "" && m.testPattern == "" && m.cases == "" {
-			if slow[pkg], err = secondGroup(b, pkg); err != nil {
+		if slow[pkg] == "" && m.testPattern == "" && m.diskDamageCases == "" {
+			if slow[pkg], err = slowTestsPattern(b, pkg); err != nil {
 				return err
 			}
 		}
-		switch lives, err := m.test(b, slow[pkg]); {
+		switch lives, err := m.survivesTests(b, slow[pkg]); {
 		case err != nil:
 			faults = append(faults, err)
 		case !lives:
 			killed++
-		case m.equivalent != "":
+		case m.whyEquivalent != "":
 			equivalent++
 		default:
 			survived++
@@ -77,82 +77,82 @@ func testAll(all []mutant, wanted *regexp.Regexp) error {
 	return errors.Join(faults...)
 }
 
-// secondGroup returns a pattern for the slow tests of a package. It measures them without a mutant,
-// and requires them to pass, because a broken test would seem to kill every mutant.
-func secondGroup(b *builder, pkg string) (string, error) {
-	tests, err := b.bundle(pkg)
+// slowTestsPattern returns a pattern for the slow tests of a package. It measures them without a
+// mutant, and requires them to pass, because a broken test would seem to kill every mutant.
+func slowTestsPattern(b *testBinaryBuilder, pkg string) (string, error) {
+	tests, err := b.buildAllMutants(pkg)
 	if err != nil {
 		return "", err
 	}
 	out, err := tests.command("-test.v", "-test.skip="+skippedTests,
-		"-test.timeout", secondGroupTimeout.String()).CombinedOutput()
+		"-test.timeout", slowTestsTimeout.String()).CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("the tests of %s fail without a mutant: %w:\n%s", pkg, err, out)
 	}
 	// Subtests are added to their parent, whose own time excludes those that run in parallel.
 	total := map[string]time.Duration{}
-	for _, match := range passedTest.FindAllStringSubmatch(string(out), -1) {
+	for _, match := range passedTestPattern.FindAllStringSubmatch(string(out), -1) {
 		took, _ := time.ParseDuration(match[2]) // the pattern matches only durations
 		total[match[1]] += took
 	}
 	// Examples can hang forever on a mutant, and they run even after an earlier test has failed.
 	patterns := []string{"^Example"}
 	for name, took := range total {
-		if took > slowTest {
+		if took > slowTestThreshold {
 			patterns = append(patterns, "^"+name+"$")
 		}
 	}
 	return strings.Join(patterns, "|"), nil
 }
 
-// test runs the tests against the mutant, and reports whether it survives.
-func (m *mutant) test(b *builder, slowTests string) (lives bool, err error) {
-	if err := m.checkSearch(b); err != nil {
+// survivesTests runs the tests against the mutant, and reports whether it survives.
+func (m *mutant) survivesTests(b *testBinaryBuilder, slowTests string) (lives bool, err error) {
+	if err := m.checkKilledBySearch(b); err != nil {
 		return false, err
 	}
-	tests, err := b.build(*m, m.testPackage())
+	tests, err := b.buildForMutant(*m, m.testPackage())
 	if err != nil {
 		return false, err
 	}
 	begin := time.Now()
-	by, err := m.firstFailure(tests, slowTests)
+	by, err := m.firstFailingTest(tests, slowTests)
 	if err != nil {
 		return false, err
 	}
 	took := time.Since(begin).Round(100 * time.Millisecond)
 	switch {
-	case by != "" && m.equivalent != "":
+	case by != "" && m.whyEquivalent != "":
 		return false, fmt.Errorf("%s is marked as equivalent, but was killed by %s", m.name, by)
 	case by != "":
 		fmt.Printf("killed     %-64s %-6v %s\n", m.name, took, by)
-	case m.equivalent != "":
-		fmt.Printf("equivalent %-64s %-6v %s\n", m.name, took, m.equivalent)
+	case m.whyEquivalent != "":
+		fmt.Printf("equivalent %-64s %-6v %s\n", m.name, took, m.whyEquivalent)
 	default:
 		fmt.Printf("SURVIVED   %-64s %v\n", m.name, took)
 	}
 	return by == "", nil
 }
 
-// failedCase matches the report of a damage case that has failed.
-var failedCase = regexp.MustCompile(`-case (\S+: [^:]+)`)
+// failedDamageCasePattern matches the report of a damage case that has failed.
+var failedDamageCasePattern = regexp.MustCompile(`-case (\S+: [^:]+)`)
 
-// firstFailure runs the tests, and returns the name of one that fails, or "" if all pass.
-func (m *mutant) firstFailure(tests testBinary, slowTests string) (string, error) {
+// firstFailingTest runs the tests, and returns the name of one that fails, or "" if all pass.
+func (m *mutant) firstFailingTest(tests testBinary, slowTests string) (string, error) {
 	if m.testPattern != "" {
-		return findKillingTest(tests, "-test.run="+m.testPattern, secondGroupTimeout)
+		return findKillingTest(tests, "-test.run="+m.testPattern, slowTestsTimeout)
 	}
-	if m.cases == "" {
+	if m.diskDamageCases == "" {
 		by, err := findKillingTest(tests, "-test.skip="+slowTests+"|"+skippedTests,
-			firstGroupTimeout)
+			fastTestsTimeout)
 		if err != nil || by != "" {
 			return by, err
 		}
-		return findKillingTest(tests, "-test.run="+slowTests, secondGroupTimeout)
+		return findKillingTest(tests, "-test.run="+slowTests, slowTestsTimeout)
 	}
-	cmd := tests.command("-test.run=TestAllDamage", "-cases", m.cases)
+	cmd := tests.command("-test.run=TestAllDamage", "-cases", m.diskDamageCases)
 	cmd.Env = append(cmd.Env, "SYNOD_SOAK=1")
 	out, err := cmd.CombinedOutput()
-	if name := failedCase.FindSubmatch(out); name != nil {
+	if name := failedDamageCasePattern.FindSubmatch(out); name != nil {
 		return string(name[1]), nil
 	}
 	// Any other failure, such as a pattern that matches no case, does not count as a kill.
@@ -162,35 +162,36 @@ func (m *mutant) firstFailure(tests testBinary, slowTests string) (string, error
 	return "", nil
 }
 
-func (m *mutant) testPackage() string { return cmp.Or(m.tests, filepath.Dir(m.file)) }
+func (m *mutant) testPackage() string { return cmp.Or(m.killingPackage, filepath.Dir(m.file)) }
 
 // scenarioPackage is the package whose tests run the scenarios.
 const scenarioPackage = "core/scenario/library"
 
-// checkSearch runs the mutant's search scenario, if it has one, and returns an error unless a
-// search finds a violation. The scenario could also fail because of its other expectations, so
+// checkKilledBySearch runs the mutant's search scenario, if it has one, and returns an error unless
+// a search finds a violation. The scenario could also fail because of its other expectations, so
 // it looks for the search's message in the output instead of using the exit status.
-func (m *mutant) checkSearch(b *builder) error {
-	if m.search == "" {
+func (m *mutant) checkKilledBySearch(b *testBinaryBuilder) error {
+	if m.searchScenario == "" {
 		return nil
 	}
-	tests, err := b.build(*m, scenarioPackage)
+	tests, err := b.buildForMutant(*m, scenarioPackage)
 	if err != nil {
 		return err
 	}
-	cmd := tests.command("-test.run=^TestEveryScenarioPasses$/^"+m.search+"$",
-		"-test.timeout", secondGroupTimeout.String())
+	cmd := tests.command("-test.run=^TestEveryScenarioPasses$/^"+m.searchScenario+"$",
+		"-test.timeout", slowTestsTimeout.String())
 	if out, _ := cmd.CombinedOutput(); !strings.Contains(string(out), " is violated after ") {
-		return fmt.Errorf("%s: the searches of %s found no violation:\n%s", m.name, m.search, out)
+		return fmt.Errorf("%s: the searches of %s found no violation:\n%s", m.name,
+			m.searchScenario, out)
 	}
-	fmt.Printf("found      %-64s by the searches of %s\n", m.name, m.search)
+	fmt.Printf("found      %-64s by the searches of %s\n", m.name, m.searchScenario)
 	return nil
 }
 
 var (
-	passedTest = regexp.MustCompile(`--- PASS: (\w+)\S* \((\d+\.\d+s)\)`)
-	failedTest = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)`)
-	hungTest   = regexp.MustCompile(`(?m)^\s*running tests:\s*(\S+)`)
+	passedTestPattern = regexp.MustCompile(`--- PASS: (\w+)\S* \((\d+\.\d+s)\)`)
+	failedTestPattern = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)`)
+	hungTestPattern   = regexp.MustCompile(`(?m)^\s*running tests:\s*(\S+)`)
 )
 
 // findKillingTest runs the tests selected by the flag which. It returns the name of the first test
@@ -205,10 +206,10 @@ func findKillingTest(tests testBinary, which string, limit time.Duration) (strin
 	if !errors.As(err, &exit) {
 		return "", err
 	}
-	if name := failedTest.FindSubmatch(out); name != nil {
+	if name := failedTestPattern.FindSubmatch(out); name != nil {
 		return string(name[1]), nil
 	}
-	if name := hungTest.FindSubmatch(out); name != nil {
+	if name := hungTestPattern.FindSubmatch(out); name != nil {
 		return string(name[1]) + " (timed out)", nil
 	}
 	return "a panic", nil

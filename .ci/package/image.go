@@ -10,44 +10,44 @@ import (
 
 // These are the OCI media types that a single-layer image needs.
 const (
-	indexType    = "application/vnd.oci.image.index.v1+json"
-	manifestType = "application/vnd.oci.image.manifest.v1+json"
-	configType   = "application/vnd.oci.image.config.v1+json"
-	layerType    = "application/vnd.oci.image.layer.v1.tar+gzip"
+	indexMediaType    = "application/vnd.oci.image.index.v1+json"
+	manifestMediaType = "application/vnd.oci.image.manifest.v1+json"
+	configMediaType   = "application/vnd.oci.image.config.v1+json"
+	layerMediaType    = "application/vnd.oci.image.layer.v1.tar+gzip"
 )
 
 // containerUID is the ID of the user that the container runs as. The user has no name, because the
 // image has no /etc/passwd.
 const containerUID = 65532
 
-type platform struct {
+type ociPlatform struct {
 	Architecture string `json:"architecture"`
 	OS           string `json:"os"`
 }
 
-type descriptor struct {
+type ociDescriptor struct {
 	MediaType   string            `json:"mediaType"`
 	Digest      string            `json:"digest"`
 	Size        int               `json:"size"`
-	Platform    *platform         `json:"platform,omitempty"`
+	Platform    *ociPlatform      `json:"platform,omitempty"`
 	Annotations map[string]string `json:"annotations,omitempty"`
 }
 
-type index struct {
-	SchemaVersion int          `json:"schemaVersion"`
-	MediaType     string       `json:"mediaType"`
-	Manifests     []descriptor `json:"manifests"`
+type ociIndex struct {
+	SchemaVersion int             `json:"schemaVersion"`
+	MediaType     string          `json:"mediaType"`
+	Manifests     []ociDescriptor `json:"manifests"`
 }
 
-type manifest struct {
-	SchemaVersion int          `json:"schemaVersion"`
-	MediaType     string       `json:"mediaType"`
-	Config        descriptor   `json:"config"`
-	Layers        []descriptor `json:"layers"`
+type ociManifest struct {
+	SchemaVersion int             `json:"schemaVersion"`
+	MediaType     string          `json:"mediaType"`
+	Config        ociDescriptor   `json:"config"`
+	Layers        []ociDescriptor `json:"layers"`
 }
 
-type config struct {
-	platform
+type ociImageConfig struct {
+	ociPlatform
 	Created time.Time `json:"created"`
 	Config  struct {
 		User         string
@@ -63,40 +63,40 @@ type config struct {
 	} `json:"rootfs"`
 }
 
-// legacyManifest is an entry of Docker's legacy manifest.json. Podman, skopeo and Docker with the
-// containerd image store read the OCI index. Other Docker engines read manifest.json, which cannot
-// describe platforms, so it gives the image for each architecture a separate tag.
-type legacyManifest struct {
+// dockerManifest is an entry of Docker's legacy manifest.json. Podman, skopeo and Docker with
+// the containerd image store read the OCI index. Other Docker engines read manifest.json, which
+// cannot describe platforms, so it gives the image for each architecture a separate tag.
+type dockerManifest struct {
 	Config   string
 	RepoTags []string
 	Layers   []string
 }
 
-// image builds an OCI layout that holds one image for each architecture, and an index of those
+// ociLayout builds an OCI layout that holds one image for each architecture, and an index of those
 // images.
-type image struct {
-	files  tarball
-	images []descriptor
-	legacy []legacyManifest
+type ociLayout struct {
+	files           tarball
+	manifests       []ociDescriptor
+	dockerManifests []dockerManifest
 }
 
 // addBlob adds data to the layout as a file named after its digest, and returns its descriptor.
-func (i *image) addBlob(kind string, data []byte) descriptor {
-	d := descriptor{MediaType: kind, Digest: digest(data), Size: len(data)}
+func (i *ociLayout) addBlob(kind string, data []byte) ociDescriptor {
+	d := ociDescriptor{MediaType: kind, Digest: sha256Digest(data), Size: len(data)}
 	i.files.addFile(blobPath(d), 0o644, data)
 	return d
 }
 
-func blobPath(d descriptor) string { return "blobs/" + strings.Replace(d.Digest, ":", "/", 1) }
+func blobPath(d ociDescriptor) string { return "blobs/" + strings.Replace(d.Digest, ":", "/", 1) }
 
-func (i *image) addJSON(kind string, v any) (descriptor, error) {
+func (i *ociLayout) addJSONBlob(kind string, v any) (ociDescriptor, error) {
 	data, err := json.Marshal(v)
 	return i.addBlob(kind, data), err
 }
 
-// add adds the image for one architecture. It contains the synod binary, /data for the node's data,
-// and /tmp for the temporary files of `synod play`.
-func (i *image) add(r *release, processor string, synod []byte) error {
+// addImage adds the image for one architecture. It contains the synod binary, /data for the node's
+// data, and /tmp for the temporary files of `synod play`.
+func (i *ociLayout) addImage(r *release, processor string, synod []byte) error {
 	var files tarball
 	files.addFile("synod", 0o755, synod)
 	files.addDir("data", 0o700, containerUID)
@@ -109,56 +109,57 @@ func (i *image) add(r *release, processor string, synod []byte) error {
 	if err != nil {
 		return err
 	}
-	layer := i.addBlob(layerType, packed)
-	c := config{platform: platform{processor, "linux"}, Created: r.commitTime}
+	layer := i.addBlob(layerMediaType, packed)
+	c := ociImageConfig{ociPlatform: ociPlatform{processor, "linux"}, Created: r.commitTime}
 	c.Config.User = "65532:65532"
 	c.Config.ExposedPorts = map[string]struct{}{"2379/tcp": {}, "2380/tcp": {}, "2381/tcp": {}}
 	c.Config.Entrypoint = []string{"/synod"}
 	c.Config.Cmd = []string{"serve", "--data-dir", "/data"}
 	c.Config.Volumes = map[string]struct{}{"/data": {}}
-	c.Config.Labels = r.labels()
-	c.RootFS.Type, c.RootFS.DiffIDs = "layers", []string{digest(plain)}
-	about, err := i.addJSON(configType, c)
+	c.Config.Labels = r.imageLabels()
+	c.RootFS.Type, c.RootFS.DiffIDs = "layers", []string{sha256Digest(plain)}
+	about, err := i.addJSONBlob(configMediaType, c)
 	if err != nil {
 		return err
 	}
-	m, err := i.addJSON(manifestType, manifest{2, manifestType, about, []descriptor{layer}})
+	m, err := i.addJSONBlob(manifestMediaType,
+		ociManifest{2, manifestMediaType, about, []ociDescriptor{layer}})
 	if err != nil {
 		return err
 	}
-	m.Platform = &c.platform
-	i.images = append(i.images, m)
-	i.legacy = append(i.legacy, legacyManifest{blobPath(about),
-		[]string{"synod:" + r.tag() + "-" + processor},
+	m.Platform = &c.ociPlatform
+	i.manifests = append(i.manifests, m)
+	i.dockerManifests = append(i.dockerManifests, dockerManifest{blobPath(about),
+		[]string{"synod:" + r.imageTag() + "-" + processor},
 		[]string{blobPath(layer)}})
 	return nil
 }
 
-func (r *release) labels() map[string]string {
+func (r *release) imageLabels() map[string]string {
 	const key = "org.opencontainers.image."
 	return map[string]string{key + "title": "Synod", key + "version": r.version,
 		key + "revision": r.commit, key + "source": "https://github.com/synodlab/synod",
 		key + "licenses": "Apache-2.0"}
 }
 
-// tag returns the version as an image tag, which must not contain "+".
-func (r *release) tag() string { return strings.ReplaceAll(r.version, "+", "-") }
+// imageTag returns the version as an image tag, which must not contain "+".
+func (r *release) imageTag() string { return strings.ReplaceAll(r.version, "+", "-") }
 
-// write writes the images for all architectures as one tar archive.
-func (i *image) write(r *release) error {
-	all, err := i.addJSON(indexType, index{2, indexType, i.images})
+// writeArchive writes the images for all architectures as one tar archive.
+func (i *ociLayout) writeArchive(r *release) error {
+	all, err := i.addJSONBlob(indexMediaType, ociIndex{2, indexMediaType, i.manifests})
 	if err != nil {
 		return err
 	}
-	all.Annotations = map[string]string{"org.opencontainers.image.ref.name": r.tag(),
-		"io.containerd.image.name": "docker.io/library/synod:" + r.tag()}
+	all.Annotations = map[string]string{"org.opencontainers.image.ref.name": r.imageTag(),
+		"io.containerd.image.name": "docker.io/library/synod:" + r.imageTag()}
 	for _, file := range []struct {
 		name string
 		v    any
 	}{
 		{"oci-layout", map[string]string{"imageLayoutVersion": "1.0.0"}},
-		{"index.json", index{2, indexType, []descriptor{all}}},
-		{"manifest.json", i.legacy},
+		{"index.json", ociIndex{2, indexMediaType, []ociDescriptor{all}}},
+		{"manifest.json", i.dockerManifests},
 	} {
 		data, err := json.Marshal(file.v)
 		if err != nil {

@@ -18,11 +18,11 @@ func built(t *testing.T) map[string][]byte {
 	t.Helper()
 	r := &release{outDir: t.TempDir(), version: "1.2.3+dirty", commit: "c0ffee",
 		commitTime: time.Unix(9, 0)}
-	var i image
+	var i ociLayout
 	for _, processor := range architectures {
-		require.NoError(t, i.add(r, processor, []byte("the command for "+processor)))
+		require.NoError(t, i.addImage(r, processor, []byte("the command for "+processor)))
 	}
-	require.NoError(t, i.write(r))
+	require.NoError(t, i.writeArchive(r))
 	f, err := os.Open(filepath.Join(r.outDir, "synod_1.2.3+dirty_image.tar"))
 	require.NoError(t, err)
 	defer f.Close()
@@ -40,10 +40,10 @@ func built(t *testing.T) map[string][]byte {
 
 // follow checks the digest and size of the blob that d refers to, and decodes the blob unless into
 // is nil.
-func follow(t *testing.T, files map[string][]byte, d descriptor, into any) {
+func follow(t *testing.T, files map[string][]byte, d ociDescriptor, into any) {
 	t.Helper()
 	data := files[blobPath(d)]
-	require.Equal(t, d.Digest, digest(data))
+	require.Equal(t, d.Digest, sha256Digest(data))
 	require.Len(t, data, d.Size)
 	if into != nil {
 		require.NoError(t, json.Unmarshal(data, into))
@@ -52,7 +52,7 @@ func follow(t *testing.T, files map[string][]byte, d descriptor, into any) {
 
 func TestImageHasABinaryForEachArchitecture(t *testing.T) {
 	files := built(t)
-	var top, all index
+	var top, all ociIndex
 	require.NoError(t, json.Unmarshal(files["index.json"], &top))
 	require.Equal(t, "1.2.3-dirty",
 		top.Manifests[0].Annotations["org.opencontainers.image.ref.name"])
@@ -60,10 +60,10 @@ func TestImageHasABinaryForEachArchitecture(t *testing.T) {
 	require.Len(t, all.Manifests, len(architectures))
 	for i, d := range all.Manifests {
 		require.Equal(t, architectures[i], d.Platform.Architecture)
-		var m manifest
+		var m ociManifest
 		follow(t, files, d, &m)
 		follow(t, files, m.Layers[0], nil)
-		var c config
+		var c ociImageConfig
 		follow(t, files, m.Config, &c)
 		require.Equal(t, architectures[i], c.Architecture)
 		require.Equal(t, "65532:65532", c.Config.User)

@@ -28,7 +28,7 @@ var architectures = []string{"amd64", "arm64"}
 // release holds the information that all packages built from one commit share.
 type release struct {
 	outDir     string // the output directory
-	command    string // a synod binary for this machine, used to generate the man pages
+	hostBinary string // a synod binary for this machine, used to generate the man pages
 	version    string // without the leading "v"
 	commit     string
 	commitTime time.Time // when the commit was made
@@ -37,20 +37,20 @@ type release struct {
 func main() {
 	command := flag.String("command", "bin/synod", "path of a synod binary for this machine")
 	flag.Parse()
-	r := &release{outDir: flag.Arg(0), command: *command, version: synod.Version}
-	if err := r.write(); err != nil {
+	r := &release{outDir: flag.Arg(0), hostBinary: *command, version: synod.Version}
+	if err := r.writeArtifacts(); err != nil {
 		fmt.Fprintln(os.Stderr, "package:", err)
 		os.Exit(1)
 	}
 }
 
-func (r *release) write() error {
+func (r *release) writeArtifacts() error {
 	if err := r.readCommit(); err != nil {
 		return err
 	}
-	var image image
+	var image ociLayout
 	for _, processor := range architectures {
-		dir := r.name(processor)
+		dir := r.artifactName(processor)
 		err := os.Rename(filepath.Join(r.outDir, processor), filepath.Join(r.outDir, dir))
 		if err != nil {
 			return err
@@ -58,27 +58,27 @@ func (r *release) write() error {
 		if err := r.addSupportFiles(filepath.Join(r.outDir, dir)); err != nil {
 			return err
 		}
-		if err := r.tarball(dir); err != nil {
+		if err := r.writeTarball(dir); err != nil {
 			return err
 		}
-		if err := r.deb(dir, processor); err != nil {
+		if err := r.writeDeb(dir, processor); err != nil {
 			return err
 		}
 		synod, err := os.ReadFile(filepath.Join(r.outDir, dir, "synod"))
 		if err != nil {
 			return err
 		}
-		if err := image.add(r, processor, synod); err != nil {
+		if err := image.addImage(r, processor, synod); err != nil {
 			return err
 		}
 		if err := os.RemoveAll(filepath.Join(r.outDir, dir)); err != nil {
 			return err
 		}
 	}
-	return image.write(r)
+	return image.writeArchive(r)
 }
 
-func (r *release) name(processor string) string {
+func (r *release) artifactName(processor string) string {
 	return "synod_" + r.version + "_linux_" + processor
 }
 
@@ -123,7 +123,7 @@ func (r *release) addSupportFiles(dir string) error {
 		"LICENSES": "licenses", "completion/synod.bash": "completion bash",
 		"completion/synod.zsh": "completion zsh", "completion/synod.fish": "completion fish",
 	} {
-		text, err := exec.Command(r.command, strings.Fields(arguments)...).Output()
+		text, err := exec.Command(r.hostBinary, strings.Fields(arguments)...).Output()
 		if err != nil {
 			return fmt.Errorf("synod %s: %w", arguments, err)
 		}
@@ -131,10 +131,10 @@ func (r *release) addSupportFiles(dir string) error {
 			return err
 		}
 	}
-	return run(exec.Command(r.command, "man", filepath.Join(dir, "man", "man1")))
+	return runCommand(exec.Command(r.hostBinary, "man", filepath.Join(dir, "man", "man1")))
 }
 
-func (r *release) tarball(dir string) error {
+func (r *release) writeTarball(dir string) error {
 	var t tarball
 	err := filepath.WalkDir(filepath.Join(r.outDir, dir), func(path string, d os.DirEntry,
 		err error) error {
@@ -170,9 +170,9 @@ func (r *release) tarball(dir string) error {
 	return os.WriteFile(filepath.Join(r.outDir, dir+".tar.gz"), packed, 0o644)
 }
 
-// deb builds the Debian package with nfpm. It runs nfpm in dir, because the paths in nfpm.yaml are
-// relative to that directory.
-func (r *release) deb(dir, processor string) error {
+// writeDeb builds the Debian package with nfpm. It runs nfpm in dir, because the paths in nfpm.yaml
+// are relative to that directory.
+func (r *release) writeDeb(dir, processor string) error {
 	tools, err := filepath.Abs(".ci/package")
 	if err != nil {
 		return err
@@ -183,11 +183,11 @@ func (r *release) deb(dir, processor string) error {
 	c.Dir = filepath.Join(r.outDir, dir)
 	c.Env = append(os.Environ(), "ARCH="+processor, "VERSION="+r.version,
 		"SOURCE_DATE_EPOCH="+strconv.FormatInt(r.commitTime.Unix(), 10))
-	return run(c)
+	return runCommand(c)
 }
 
-// run runs a command. If the command fails, the error includes its output.
-func run(c *exec.Cmd) error {
+// runCommand runs a command. If the command fails, the error includes its output.
+func runCommand(c *exec.Cmd) error {
 	if said, err := c.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", strings.Join(c.Args, " "), err, said)
 	}

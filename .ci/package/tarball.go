@@ -56,4 +56,4 @@ func gzipped(data []byte) ([]byte, error) {
 	return small.Bytes(), err
 }
 
-func digest(data []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(data)) }
+func sha256Digest(data []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(data)) }

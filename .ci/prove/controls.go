@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// A control is a deliberate mistake in one action or lemma. z3 must find a counterexample to the
-// named invariant, or to the lemma. That shows that the proof depends on the rule.
-type control struct {
-	mistake  string
-	action   string
-	old, new string
-	breaks   string // empty for a lemma
+// A modelMutation is a deliberate mistake in one action or lemma. z3 must find a counterexample to
+// the named invariant, or to the lemma. That shows that the proof depends on the rule.
+type modelMutation struct {
+	description      string
+	actionName       string
+	oldText, newText string
+	brokenInvariant  string // empty for a lemma
 }
 
-var controls = []control{
+var modelMutations = []modelMutation{
 	{"phase 1 in another configuration", "propose", "prepared(b, s, c, p, a)",
 		`governs(c, s) and exists d Config, t Slot: t < s and governs(d, t) and
 		prepareQuorum(p, d) and forall n Node: member(n, p) implies reportedEmpty(n, b, s)`,
@@ -85,30 +85,31 @@ var controls = []control{
 		"freshReads"},
 }
 
-// goal makes the mistake in the text of the model, and asks for a counterexample.
-func (c control) goal(text string) (goal, error) {
-	head := "\naction " + c.action + "("
-	if c.breaks == "" {
-		head = "\nlemma " + c.action + "("
+// counterexampleGoal makes the mistake in the text of the model, and asks for a counterexample.
+func (c modelMutation) counterexampleGoal(text string) (proofGoal, error) {
+	head := "\naction " + c.actionName + "("
+	if c.brokenInvariant == "" {
+		head = "\nlemma " + c.actionName + "("
 	}
 	before, rest, _ := strings.Cut(text, head)
-	if body, _, _ := strings.Cut(rest, "}"); strings.Count(body, c.old) != 1 {
-		return goal{}, fmt.Errorf("%q must occur exactly once in %s", c.old, c.action)
+	if body, _, _ := strings.Cut(rest, "}"); strings.Count(body, c.oldText) != 1 {
+		return proofGoal{}, fmt.Errorf("%q must occur exactly once in %s", c.oldText, c.actionName)
 	}
-	m, err := parse(before + head + strings.Replace(rest, c.old, c.new, 1))
+	m, err := parseModel(before + head + strings.Replace(rest, c.oldText, c.newText, 1))
 	if err != nil {
-		return goal{}, err
+		return proofGoal{}, err
 	}
 	all := slices.Concat(m.actions, m.lemmas)
-	a := all[slices.IndexFunc(all, func(a *action) bool { return a.name == c.action })]
-	broken := a.conclusion
+	a := all[slices.IndexFunc(all, func(a *modelAction) bool { return a.name == c.actionName })]
+	broken := a.lemmaConclusion
 	for _, invariant := range m.invariants {
-		if invariant.name == c.breaks {
+		if invariant.name == c.brokenInvariant {
 			broken = invariant.formula
 		}
 	}
 	if broken == nil {
-		return goal{}, fmt.Errorf("the model has no invariant %s", c.breaks)
+		return proofGoal{}, fmt.Errorf("the model has no invariant %s", c.brokenInvariant)
 	}
-	return goal{c.mistake + " breaks the proof", negate(step(m, a, small), broken), "sat"}, nil
+	return proofGoal{c.description + " breaks the proof",
+		assertNegation(actionStepScript(m, a, fourElementSorts), broken), "sat"}, nil
 }

@@ -5,21 +5,24 @@ import "cmp"
 // These are the precedence levels of the binary operators, from the loosest to the tightest. A
 // quantifier extends as far to the right as possible.
 const (
-	implication = iota + 1
-	disjunction
-	conjunction
-	comparison
-	sum
-	product
+	precedenceImplies = iota + 1
+	precedenceOr
+	precedenceAnd
+	precedenceCompare
+	precedenceSum
+	precedenceProduct
 )
 
-var precedence = map[string]int{
-	"implies": implication, "or": disjunction, "and": conjunction, "==": comparison,
-	"!=": comparison, "<": comparison, "<=": comparison, "+": sum, "-": sum, "*": product,
+var operatorPrecedence = map[string]int{
+	"implies": precedenceImplies, "or": precedenceOr, "and": precedenceAnd, "==": precedenceCompare,
+	"!=": precedenceCompare, "<": precedenceCompare, "<=": precedenceCompare,
+	"+": precedenceSum, "-": precedenceSum, "*": precedenceProduct,
 }
 
-// exprOfSort reads an expression of the given sort.
-func (p *parser) exprOfSort(want string) *expr { return p.checkSort(want, p.binary(implication)) }
+// parseExprOfSort reads an expression of the given sort.
+func (p *parser) parseExprOfSort(want string) *expr {
+	return p.checkSort(want, p.parseBinaryExpr(precedenceImplies))
+}
 
 // checkSort checks that e has the given sort. The literal none gets its sort here.
 func (p *parser) checkSort(want string, e *expr) *expr {
@@ -32,36 +35,36 @@ func (p *parser) checkSort(want string, e *expr) *expr {
 	return e
 }
 
-// binary reads an expression whose operators have at least the given precedence.
-func (p *parser) binary(least int) *expr {
-	left := p.operand()
-	for precedence[p.peek()] >= least {
+// parseBinaryExpr reads an expression whose operators have at least the given precedence.
+func (p *parser) parseBinaryExpr(least int) *expr {
+	left := p.parseOperand()
+	for operatorPrecedence[p.peek()] >= least {
 		op := p.nextToken()
-		level := precedence[op]
+		level := operatorPrecedence[op]
 		tighter := level + 1
-		if level == implication {
+		if level == precedenceImplies {
 			tighter = level // implications group to the right
 		}
-		right := p.binary(tighter)
+		right := p.parseBinaryExpr(tighter)
 		operands, result := boolSort, boolSort
-		if level == comparison {
+		if level == precedenceCompare {
 			operands = cmp.Or(left.sort, right.sort)
-		} else if level > comparison {
+		} else if level > precedenceCompare {
 			operands, result = timeSort, timeSort
 		}
 		left = &expr{op: op, sort: result,
 			args: []*expr{p.checkSort(operands, left), p.checkSort(operands, right)}}
-		if op[0] == '<' && !p.isOrdered(operands) {
+		if op[0] == '<' && !p.isOrderedSort(operands) {
 			p.fail("the sort %s is not ordered", operands)
 		}
 	}
 	return left
 }
 
-func (p *parser) operand() *expr {
+func (p *parser) parseOperand() *expr {
 	switch word := p.nextToken(); word {
 	case "(":
-		e := p.binary(implication)
+		e := p.parseBinaryExpr(precedenceImplies)
 		p.expect(")")
 		return e
 	case "true", "false":
@@ -71,29 +74,30 @@ func (p *parser) operand() *expr {
 	case "none":
 		return &expr{op: word}
 	case "not":
-		return &expr{op: word, sort: boolSort, args: []*expr{p.checkSort(boolSort, p.operand())}}
+		return &expr{op: word, sort: boolSort,
+			args: []*expr{p.checkSort(boolSort, p.parseOperand())}}
 	case "forall", "exists":
-		bound := p.variables(":")
-		body := p.exprOfSort(boolSort)
+		bound := p.parseVariables(":")
+		body := p.parseExprOfSort(boolSort)
 		p.scope = p.scope[:len(p.scope)-len(bound)]
-		return &expr{op: word, sort: boolSort, bound: bound, args: []*expr{body}}
+		return &expr{op: word, sort: boolSort, boundVars: bound, args: []*expr{body}}
 	default:
-		if i := indexOf(p.scope, word); i >= 0 {
-			return &expr{op: "variable", name: word, sort: p.scope[i].sort}
+		if i := variableIndex(p.scope, word); i >= 0 {
+			return &expr{op: "variable", varName: word, sort: p.scope[i].sort}
 		}
-		return p.call(word)
+		return p.parseCall(word)
 	}
 }
 
-func (p *parser) call(name string) *expr {
+func (p *parser) parseCall(name string) *expr {
 	s := p.findSymbol(name)
 	if s == nil {
 		p.fail("%q is not declared", name)
 	}
-	e, separator := &expr{op: "call", symbol: s, sort: s.result}, "("
+	e, separator := &expr{op: "call", symbol: s, sort: s.resultSort}, "("
 	for _, param := range s.params {
 		p.expect(separator)
-		e.args, separator = append(e.args, p.exprOfSort(param.sort)), ","
+		e.args, separator = append(e.args, p.parseExprOfSort(param.sort)), ","
 	}
 	if len(s.params) > 0 {
 		p.expect(")")

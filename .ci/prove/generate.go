@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// A generator translates the state, the definitions and the actions of a model to Go. It leaves out
-// ghost variables. Package conform supplies the sorts and the given symbols.
-type generator struct{ strings.Builder }
+// A goGenerator translates the state, the definitions and the actions of a model to Go. It leaves
+// out ghost variables. Package conform supplies the sorts and the given symbols.
+type goGenerator struct{ strings.Builder }
 
-func (g *generator) printf(format string, args ...any) { fmt.Fprintf(g, format+"\n", args...) }
+func (g *goGenerator) printf(format string, args ...any) { fmt.Fprintf(g, format+"\n", args...) }
 
-func generate(m *model) ([]byte, error) {
-	var g generator
+func generateGo(m *model) ([]byte, error) {
+	var g goGenerator
 	g.printf("// Code generated from %s by `make model`. DO NOT EDIT.\n", modelFile)
 	g.printf("package conform\n\nvar actionNames = [...]string{")
 	for _, a := range m.actions {
@@ -27,19 +27,20 @@ func generate(m *model) ([]byte, error) {
 	}
 	g.printf("}")
 	for _, f := range m.symbols {
-		if f.body != nil {
+		if f.definition != nil {
 			g.printf("\nfunc (m *model) %s(%s) bool {\nreturn %s\n}", f.name, goParams(f.params),
-				goExpr(f.body))
+				goExpr(f.definition))
 		}
 	}
 	for i, a := range m.actions {
-		g.action(i, a)
+		g.writeActionMethod(i, a)
 	}
 	return format.Source([]byte(g.String()))
 }
 
-// action writes a method that performs a, or returns the first requirement that does not hold.
-func (g *generator) action(index int, a *action) {
+// writeActionMethod writes a method that performs a, or returns the first requirement that does not
+// hold.
+func (g *goGenerator) writeActionMethod(index int, a *modelAction) {
 	g.printf("\nfunc (m *model) %s(%s) error {", a.name, goParams(a.params))
 	args := mapSlice(a.params, func(v variable) string { return v.name })
 	for _, c := range a.requirements {
@@ -63,7 +64,7 @@ func goAssignment(a assignment) string {
 	if a.condition != nil {
 		text = fmt.Sprintf("if %s {\n%s\n}", goExpr(a.condition), text)
 	}
-	for _, v := range a.bound {
+	for _, v := range a.boundVars {
 		text = fmt.Sprintf("for _, %s := range m.every%s {\n%s\n}", v.name, v.sort, text)
 	}
 	return text
@@ -74,10 +75,10 @@ func goType(sort string) string { return strings.ToLower(sort) }
 
 func goStateType(f *symbol) string {
 	if len(f.params) == 0 {
-		return goType(f.result)
+		return goType(f.resultSort)
 	}
 	keys := mapSlice(f.params, func(v variable) string { return goType(v.sort) })
-	return fmt.Sprintf("table%d[%s, %s]", len(keys), strings.Join(keys, ", "), goType(f.result))
+	return fmt.Sprintf("table%d[%s, %s]", len(keys), strings.Join(keys, ", "), goType(f.resultSort))
 }
 
 func goParams(all []variable) string {
@@ -89,7 +90,7 @@ func goExpr(e *expr) string {
 	args := mapSlice(e.args, goExpr)
 	switch e.op {
 	case "variable":
-		return e.name
+		return e.varName
 	case "none", "0":
 		return "0"
 	case "true", "false":
@@ -98,7 +99,7 @@ func goExpr(e *expr) string {
 		return goCall(e.symbol, args)
 	case "forall", "exists":
 		text := args[0]
-		for _, v := range e.bound {
+		for _, v := range e.boundVars {
 			text = fmt.Sprintf("%s(m.every%s, func(%s %s) bool {\nreturn %s\n})", e.op, v.sort,
 				v.name, goType(v.sort), text)
 		}
@@ -117,9 +118,9 @@ func goExpr(e *expr) string {
 
 func goCall(f *symbol, args []string) string {
 	switch {
-	case len(args) == 0 && f.body == nil:
+	case len(args) == 0 && f.definition == nil:
 		return "m." + f.name
-	case f.mutable():
+	case f.isMutable():
 		return "m." + f.name + ".get(" + strings.Join(args, ", ") + ")"
 	}
 	return "m." + f.name + "(" + strings.Join(args, ", ") + ")"

@@ -25,73 +25,77 @@ const (
 )
 
 var (
-	only      = flag.String("run", "", "check only the goals that match this regular expression")
-	verbose   = flag.Bool("v", false, "list each goal with its duration")
-	printOnly = flag.Bool("print", false, "print the goals as SMT-LIB instead of checking them")
-	write     = flag.Bool("generate", false, "write "+generatedFile)
-	solver    = flag.String("z3", "z3", "the `path` of z3")
-	timeout   = flag.Duration("timeout", 5*time.Minute, "the time limit for each goal")
+	goalFilter = flag.String("run", "",
+		"check only the goals that match this regular expression")
+	verbose        = flag.Bool("v", false, "list each goal with its duration")
+	printGoalsOnly = flag.Bool("print", false,
+		"print the goals as SMT-LIB instead of checking them")
+	generateGoFlag = flag.Bool("generate", false, "write "+generatedFile)
+	solverPath     = flag.String("z3", "z3", "the `path` of z3")
+	solverTimeout  = flag.Duration("timeout", 5*time.Minute, "the time limit for each goal")
 )
 
 func main() {
 	flag.Parse()
-	if err := run(); err != nil {
+	if err := proveOrGenerate(); err != nil {
 		fmt.Fprintln(os.Stderr, "prove:", err)
 		os.Exit(1)
 	}
 }
 
-func run() error {
+func proveOrGenerate() error {
 	text, err := os.ReadFile(modelFile)
 	if err != nil {
 		return err
 	}
-	m, err := parse(string(text))
+	m, err := parseModel(string(text))
 	if err != nil {
 		return fmt.Errorf("%s: %w", modelFile, err)
 	}
-	if *write {
-		code, err := generate(m)
+	if *generateGoFlag {
+		code, err := generateGo(m)
 		if err != nil {
 			return err
 		}
 		return os.WriteFile(generatedFile, code, 0o644)
 	}
-	all := goals(m)
-	for _, c := range controls {
-		g, err := c.goal(string(text))
+	all := proofGoals(m)
+	for _, c := range modelMutations {
+		g, err := c.counterexampleGoal(string(text))
 		if err != nil {
-			return fmt.Errorf("the control %q: %w", c.mistake, err)
+			return fmt.Errorf("the control %q: %w", c.description, err)
 		}
 		all = append(all, g)
 	}
-	return checkAll(all)
+	return checkGoals(all)
 }
 
-func checkAll(all []goal) error {
-	wanted, err := regexp.Compile(*only)
+func checkGoals(all []proofGoal) error {
+	wanted, err := regexp.Compile(*goalFilter)
 	if err != nil {
 		return err
 	}
-	all = slices.DeleteFunc(all, func(g goal) bool { return !wanted.MatchString(g.claim) })
+	all = slices.DeleteFunc(all, func(g proofGoal) bool {
+		return !wanted.MatchString(g.description)
+	})
 	if len(all) == 0 {
-		return fmt.Errorf("no goal matches %q", *only)
+		return fmt.Errorf("no goal matches %q", *goalFilter)
 	}
 	var failures []error
 	answers := map[string]int{}
 	for _, g := range all {
-		if *printOnly {
-			fmt.Printf("; %s\n(reset)\n%s(check-sat)\n", g.claim, g.script)
+		if *printGoalsOnly {
+			fmt.Printf("; %s\n(reset)\n%s(check-sat)\n", g.description, g.smtText)
 			continue
 		}
 		began := time.Now()
-		failures = append(failures, g.check(*solver, *timeout))
-		answers[g.want]++
+		failures = append(failures, g.check(*solverPath, *solverTimeout))
+		answers[g.expectedAnswer]++
 		if *verbose {
-			fmt.Printf("%6.2f s  %s\n", time.Since(began).Seconds(), g.claim)
+			fmt.Printf("%6.2f s  %s\n", time.Since(began).Seconds(), g.description)
 		}
 	}
-	if err := errors.Join(failures...); err != nil || *printOnly {
+	if err := errors.Join(failures...); err != nil || *printGoalsOnly {
 		return err
 	}
 	fmt.Printf("z3 proved %d goals, and found %d examples of possible steps and of broken rules\n",

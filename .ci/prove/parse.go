@@ -11,22 +11,22 @@ import (
 // declared before it is used.
 type parser struct {
 	model
-	text   string
-	tokens [][]int // the start and end of each remaining token
-	end    int     // the end of the previous token
-	scope  []variable
+	text         string
+	tokens       [][]int // the start and end of each remaining token
+	prevTokenEnd int     // the end of the previous token
+	scope        []variable
 }
 
 var (
-	token      = regexp.MustCompile(`[A-Za-z]\w*|[:=!<]=|\S`)
-	identifier = regexp.MustCompile(`^[A-Za-z]\w*$`)
-	comment    = regexp.MustCompile(`#.*`)
+	tokenPattern      = regexp.MustCompile(`[A-Za-z]\w*|[:=!<]=|\S`)
+	identifierPattern = regexp.MustCompile(`^[A-Za-z]\w*$`)
+	commentPattern    = regexp.MustCompile(`#.*`)
 )
 
 // A syntaxError is the panic with which the parser gives up.
 type syntaxError struct{ error }
 
-func parse(text string) (m *model, err error) {
+func parseModel(text string) (m *model, err error) {
 	defer func() {
 		switch failure := recover().(type) {
 		case nil:
@@ -36,23 +36,23 @@ func parse(text string) (m *model, err error) {
 			panic(failure)
 		}
 	}()
-	p := &parser{text: comment.ReplaceAllString(text, "")}
-	p.tokens = token.FindAllStringIndex(p.text, -1)
+	p := &parser{text: commentPattern.ReplaceAllString(text, "")}
+	p.tokens = tokenPattern.FindAllStringIndex(p.text, -1)
 	for len(p.tokens) > 0 {
-		p.declaration()
+		p.parseDeclaration()
 	}
 	for _, c := range p.invariants {
-		if len(claimsNamed(p.invariants, c.using...)) != len(c.using) {
+		if len(formulasNamed(p.invariants, c.assumedInvariants...)) != len(c.assumedInvariants) {
 			return nil, fmt.Errorf("%s uses an invariant that is not declared", c.name)
 		}
 	}
 	return &p.model, nil
 }
 
-func (p *parser) line() int { return 1 + strings.Count(p.text[:p.end], "\n") }
+func (p *parser) lineNumber() int { return 1 + strings.Count(p.text[:p.prevTokenEnd], "\n") }
 
 func (p *parser) fail(format string, args ...any) {
-	panic(syntaxError{fmt.Errorf("line %d: %s", p.line(), fmt.Sprintf(format, args...))})
+	panic(syntaxError{fmt.Errorf("line %d: %s", p.lineNumber(), fmt.Sprintf(format, args...))})
 }
 
 func (p *parser) peek() string {
@@ -67,12 +67,12 @@ func (p *parser) nextToken() string {
 	if word == "" {
 		p.fail("the file ends too early")
 	}
-	p.end, p.tokens = p.tokens[0][1], p.tokens[1:]
+	p.prevTokenEnd, p.tokens = p.tokens[0][1], p.tokens[1:]
 	return word
 }
 
-// skip takes the next token if it is the given word, and reports whether it did.
-func (p *parser) skip(word string) bool { return p.peek() == word && p.nextToken() == word }
+// acceptToken takes the next token if it is the given word, and reports whether it did.
+func (p *parser) acceptToken(word string) bool { return p.peek() == word && p.nextToken() == word }
 
 func (p *parser) expect(word string) {
 	if found := p.nextToken(); found != word {
@@ -80,19 +80,19 @@ func (p *parser) expect(word string) {
 	}
 }
 
-// newName reads a name that is not in use, so that no name can hide another.
-func (p *parser) newName() string {
+// parseUnusedName reads a name that is not in use, so that no name can hide another.
+func (p *parser) parseUnusedName() string {
 	name := p.nextToken()
-	if !identifier.MatchString(name) {
+	if !identifierPattern.MatchString(name) {
 		p.fail("expected a name, but found %q", name)
 	}
-	if p.isSort(name) || p.findSymbol(name) != nil || indexOf(p.scope, name) >= 0 {
+	if p.isSort(name) || p.findSymbol(name) != nil || variableIndex(p.scope, name) >= 0 {
 		p.fail("%s is already declared", name)
 	}
 	return name
 }
 
-func indexOf(all []variable, name string) int {
+func variableIndex(all []variable, name string) int {
 	return slices.IndexFunc(all, func(v variable) bool { return v.name == name })
 }
 
@@ -104,44 +104,45 @@ func (p *parser) findSymbol(name string) *symbol {
 }
 
 func (p *parser) isSort(name string) bool {
-	return p.isOrdered(name) || slices.Contains(p.sorts, sort{name, false})
+	return p.isOrderedSort(name) || slices.Contains(p.sorts, modelSort{name, false})
 }
 
-func (p *parser) isOrdered(name string) bool {
-	return name == timeSort || slices.Contains(p.sorts, sort{name, true})
+func (p *parser) isOrderedSort(name string) bool {
+	return name == timeSort || slices.Contains(p.sorts, modelSort{name, true})
 }
 
-func (p *parser) declaration() {
+func (p *parser) parseDeclaration() {
 	p.scope = nil
 	switch keyword := p.nextToken(); keyword {
 	case "ordered":
 		p.expect("sort")
-		p.sorts = append(p.sorts, sort{p.newName(), true})
+		p.sorts = append(p.sorts, modelSort{p.parseUnusedName(), true})
 	case "sort":
-		p.sorts = append(p.sorts, sort{p.newName(), false})
+		p.sorts = append(p.sorts, modelSort{p.parseUnusedName(), false})
 	case "given", "state", "ghost", "define":
-		s := &symbol{kind: keyword, name: p.newName(), params: p.parameters(), result: boolSort}
+		s := &symbol{kind: keyword, name: p.parseUnusedName(), params: p.parseParameters(),
+			resultSort: boolSort}
 		if keyword == "define" {
 			p.expect("=")
-			s.body = p.exprOfSort(boolSort)
+			s.definition = p.parseExprOfSort(boolSort)
 		} else if p.isSort(p.peek()) {
-			s.result = p.nextToken()
+			s.resultSort = p.nextToken()
 		}
 		p.symbols = append(p.symbols, s)
 	case "assume":
-		p.assumptions = append(p.assumptions, p.assumption())
+		p.assumptions = append(p.assumptions, p.parseAssumption())
 	case "invariant", "theorem":
-		p.invariants = append(p.invariants, p.claim())
+		p.invariants = append(p.invariants, p.parseNamedFormula())
 	case "action":
-		a := p.actionHeader()
-		for !p.skip("}") {
-			a.assignments = append(a.assignments, p.assignment())
+		a := p.parseActionHeader()
+		for !p.acceptToken("}") {
+			a.assignments = append(a.assignments, p.parseAssignment())
 		}
 		p.actions = append(p.actions, a)
 	case "lemma":
-		a := p.actionHeader()
+		a := p.parseActionHeader()
 		p.expect("show")
-		a.conclusion = p.exprOfSort(boolSort)
+		a.lemmaConclusion = p.parseExprOfSort(boolSort)
 		p.expect("}")
 		p.lemmas = append(p.lemmas, a)
 	default:
@@ -149,38 +150,38 @@ func (p *parser) declaration() {
 	}
 }
 
-func (p *parser) claim() claim {
-	name := p.newName()
+func (p *parser) parseNamedFormula() namedFormula {
+	name := p.parseUnusedName()
 	p.expect(":")
-	c := claim{name: name, formula: p.exprOfSort(boolSort)}
-	for more := p.skip("using"); more; more = p.skip(",") {
-		c.using = append(c.using, p.nextToken())
+	c := namedFormula{name: name, formula: p.parseExprOfSort(boolSort)}
+	for more := p.acceptToken("using"); more; more = p.acceptToken(",") {
+		c.assumedInvariants = append(c.assumedInvariants, p.nextToken())
 	}
 	return c
 }
 
-func (p *parser) assumption() claim {
-	c := p.claim()
+func (p *parser) parseAssumption() namedFormula {
+	c := p.parseNamedFormula()
 	// An assumption about the state would be an invariant that nothing proves.
-	if c.formula.uses((*symbol).mutable) {
+	if c.formula.usesSymbol((*symbol).isMutable) {
 		p.fail("an assumption can use only given symbols")
 	}
 	return c
 }
 
-func (p *parser) parameters() (all []variable) {
-	if p.skip("(") {
-		all = p.variables(")")
+func (p *parser) parseParameters() (all []variable) {
+	if p.acceptToken("(") {
+		all = p.parseVariables(")")
 	}
 	return all
 }
 
-// variables reads a list such as "a, b Ballot, s Slot" and the token that closes it. It adds the
-// variables to the scope.
-func (p *parser) variables(closing string) []variable {
+// parseVariables reads a list such as "a, b Ballot, s Slot" and the token that closes it. It adds
+// the variables to the scope.
+func (p *parser) parseVariables(closing string) []variable {
 	first := len(p.scope)
 	for untyped := first; ; p.expect(",") {
-		p.scope = append(p.scope, variable{name: p.newName()})
+		p.scope = append(p.scope, variable{name: p.parseUnusedName()})
 		if p.peek() == "," {
 			continue
 		}
@@ -191,42 +192,42 @@ func (p *parser) variables(closing string) []variable {
 		for ; untyped < len(p.scope); untyped++ {
 			p.scope[untyped].sort = name
 		}
-		if p.skip(closing) {
+		if p.acceptToken(closing) {
 			return slices.Clone(p.scope[first:])
 		}
 	}
 }
 
-// actionHeader reads an action or a lemma up to the end of its requirements.
-func (p *parser) actionHeader() *action {
-	a := &action{name: p.newName(), params: p.parameters()}
+// parseActionHeader reads an action or a lemma up to the end of its requirements.
+func (p *parser) parseActionHeader() *modelAction {
+	a := &modelAction{name: p.parseUnusedName(), params: p.parseParameters()}
 	p.expect("{")
-	for p.skip("require") {
-		start := p.end
-		formula := p.exprOfSort(boolSort)
-		if formula.uses((*symbol).ghost) {
+	for p.acceptToken("require") {
+		start := p.prevTokenEnd
+		formula := p.parseExprOfSort(boolSort)
+		if formula.usesSymbol((*symbol).isGhost) {
 			p.fail("a requirement cannot read a ghost variable")
 		}
-		text := strings.Join(strings.Fields(p.text[start:p.end]), " ")
-		a.requirements = append(a.requirements, claim{name: text, formula: formula})
+		text := strings.Join(strings.Fields(p.text[start:p.prevTokenEnd]), " ")
+		a.requirements = append(a.requirements, namedFormula{name: text, formula: formula})
 	}
 	return a
 }
 
-func (p *parser) assignment() (a assignment) {
-	if p.skip("for") {
-		a.bound = p.variables(":")
+func (p *parser) parseAssignment() (a assignment) {
+	if p.acceptToken("for") {
+		a.boundVars = p.parseVariables(":")
 	}
-	if p.skip("if") {
-		a.condition = p.exprOfSort(boolSort)
+	if p.acceptToken("if") {
+		a.condition = p.parseExprOfSort(boolSort)
 		p.expect(":")
 	}
-	if a.target = p.operand(); a.target.symbol == nil || !a.target.symbol.mutable() {
+	if a.target = p.parseOperand(); a.target.symbol == nil || !a.target.symbol.isMutable() {
 		p.fail("only a state or ghost variable can be assigned")
 	}
 	p.expect(":=")
-	a.value = p.exprOfSort(a.target.sort)
-	p.scope = p.scope[:len(p.scope)-len(a.bound)]
+	a.value = p.parseExprOfSort(a.target.sort)
+	p.scope = p.scope[:len(p.scope)-len(a.boundVars)]
 	p.checkAssignment(a)
 	return a
 }
@@ -237,15 +238,15 @@ func (p *parser) checkAssignment(a assignment) {
 	if a.condition != nil {
 		inputs.args = append(inputs.args, a.condition)
 	}
-	if !target.ghost() && inputs.uses((*symbol).ghost) {
+	if !target.isGhost() && inputs.usesSymbol((*symbol).isGhost) {
 		p.fail("a state variable cannot depend on a ghost variable")
 	}
-	for _, v := range a.bound {
-		isOther := func(arg *expr) bool { return arg.name != v.name }
+	for _, v := range a.boundVars {
+		isOther := func(arg *expr) bool { return arg.varName != v.name }
 		if len(slices.DeleteFunc(slices.Clone(a.target.args), isOther)) != 1 {
 			p.fail("%s must be exactly one of the arguments of %s", v.name, target.name)
 		}
-		if inputs.uses(func(s *symbol) bool { return s == target }) {
+		if inputs.usesSymbol(func(s *symbol) bool { return s == target }) {
 			p.fail("a loop cannot read the variable that it assigns")
 		}
 	}

@@ -20,15 +20,15 @@ func readFile(t testing.TB, name string) string {
 	return string(text)
 }
 
-func TestGeneratedActionsAreCurrent(t *testing.T) {
-	m, err := parse(readFile(t, modelFile))
+func TestGoCodeGeneratedFromTheModelIsUpToDate(t *testing.T) {
+	m, err := parseModel(readFile(t, modelFile))
 	require.NoError(t, err)
-	code, err := generate(m)
+	code, err := generateGo(m)
 	require.NoError(t, err)
 	require.True(t, string(code) == readFile(t, generatedFile), "run `make model`")
 }
 
-func TestCommentsNameFunctionsThatExist(t *testing.T) {
+func TestModelCommentsReferToExistingGoFunctions(t *testing.T) {
 	rule := regexp.MustCompile(`(?m)^(action|lemma|invariant|theorem) `)
 	reference := regexp.MustCompile(`(\w+\.go):(\w+)`)
 	for paragraph := range strings.SplitSeq(readFile(t, modelFile), "\n\n") {
@@ -63,12 +63,12 @@ func TestProofFailsExactlyWhereTheModelIsWrong(t *testing.T) {
 		"invariant x: free using y invariant y: free using x": "take preserves x",
 		"lemma grows(t Time) { show t < t + t }":              "grows holds",
 	} {
-		m, err := parse(lock + addition)
+		m, err := parseModel(lock + addition)
 		require.NoError(t, err)
 		var failed []string
-		for _, g := range goals(m) {
+		for _, g := range proofGoals(m) {
 			if g.check("z3", time.Minute) != nil {
-				failed = append(failed, g.claim)
+				failed = append(failed, g.description)
 			}
 		}
 		require.Equal(t, want, strings.Join(failed, ", "), addition)
@@ -80,7 +80,8 @@ func TestProofPassesOnlyOnTheExpectedSolverAnswer(t *testing.T) {
 		"echo timeout": false, "echo '(error)'; echo unsat": false, "echo unsat; exit 1": false} {
 		fake := filepath.Join(t.TempDir(), "z3")
 		require.NoError(t, os.WriteFile(fake, []byte("#!/bin/sh\n"+commands), 0o755))
-		require.Equal(t, passes, goal{want: "unsat"}.check(fake, time.Minute) == nil, commands)
+		require.Equal(t, passes, proofGoal{expectedAnswer: "unsat"}.check(fake, time.Minute) == nil,
+			commands)
 	}
 }
 
@@ -99,7 +100,7 @@ func TestInvalidModelsAreRefused(t *testing.T) {
 		"invariant x: true using missing":          "not declared",
 		"action open(n Node) { holds(n) := false ": "ends too early",
 	} {
-		_, err := parse(lock + addition)
+		_, err := parseModel(lock + addition)
 		require.ErrorContains(t, err, want, addition)
 	}
 }
@@ -108,12 +109,12 @@ func FuzzParse(f *testing.F) {
 	f.Add(lock)
 	f.Add("ordered sort S state x S lemma l(t Time) { require x <= none show 0 < t * t }")
 	f.Fuzz(func(t *testing.T, text string) {
-		m, err := parse(text)
+		m, err := parseModel(text)
 		if err != nil {
 			return
 		}
-		for _, g := range goals(m) {
-			require.Equal(t, strings.Count(g.script, "("), strings.Count(g.script, ")"))
+		for _, g := range proofGoals(m) {
+			require.Equal(t, strings.Count(g.smtText, "("), strings.Count(g.smtText, ")"))
 		}
 	})
 }

@@ -27,22 +27,22 @@ func main() {
 	search := flag.Bool("search", false, "also run the searches of X-19 and X-20")
 	flag.Parse()
 	debug.SetGCPercent(400)
-	campaign("--adversary", *adversary, fuzz.Shape{Adversary: true})
-	campaign("", *swarm, fuzz.Shape{})
-	campaign("--witness", *swarm/4, fuzz.Shape{Witness: true})
+	runFuzzCampaign("--adversary", *adversary, fuzz.Shape{Adversary: true})
+	runFuzzCampaign("", *swarm, fuzz.Shape{})
+	runFuzzCampaign("--witness", *swarm/4, fuzz.Shape{Witness: true})
 	if *search {
-		searchFile("core/scenario/library/cross/X-19.synod")
-		searchFile("core/scenario/library/cross/X-20.synod")
+		modelCheckScenario("core/scenario/library/cross/X-19.synod")
+		modelCheckScenario("core/scenario/library/cross/X-20.synod")
 	}
 }
 
-func fail(format string, args ...any) {
+func fatalf(format string, args ...any) {
 	line, _, _ := strings.Cut(fmt.Sprintf(format, args...), "\n")
 	fmt.Println(line)
 	os.Exit(1)
 }
 
-func campaign(flags string, seeds uint64, shape fuzz.Shape) {
+func runFuzzCampaign(flags string, seeds uint64, shape fuzz.Shape) {
 	if seeds == 0 {
 		return
 	}
@@ -50,17 +50,17 @@ func campaign(flags string, seeds uint64, shape fuzz.Shape) {
 	r := fuzz.NewCampaign(fuzz.Config{First: 1, Count: seeds, Shape: shape}).
 		Run(context.Background())
 	if len(r.Found) > 0 {
-		fail("%s --seed %d: %s", command, r.Found[0].Seed, r.Found[0].Failure.Detail)
+		fatalf("%s --seed %d: %s", command, r.Found[0].Seed, r.Found[0].Failure.Detail)
 	}
 	if r.Slow() {
-		fail("%s --seeds %d: only %d of %d runs recover quickly",
+		fatalf("%s --seeds %d: only %d of %d runs recover quickly",
 			command, seeds, r.Soon, r.Measured)
 	}
 }
 
-// searchFile runs a scenario and fails if one of its searches finds a violation. It ignores the
-// scenario's other expectations.
-func searchFile(name string) {
+// modelCheckScenario runs a scenario and fails if one of its searches finds a violation. It ignores
+// the scenario's other expectations.
+func modelCheckScenario(name string) {
 	text, err := os.ReadFile(name)
 	if err != nil {
 		panic(err)
@@ -76,7 +76,7 @@ func searchFile(name string) {
 	for _, c := range verdict.Cases {
 		for _, s := range c.Searches {
 			if len(s.Breaks) > 0 {
-				fail("synod run %s: the search of case %s finds a violation", name, c.Name)
+				fatalf("synod run %s: the search of case %s finds a violation", name, c.Name)
 			}
 		}
 	}

@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// releases has one line for each pinned release, oldest first. `make pin` appends to it.
+// pinnedReleaseList has one line for each pinned release, oldest first. `make pin` appends to it.
 //
 //go:embed releases.txt
-var releases string
+var pinnedReleaseList string
 
 // A Release is an earlier release that the current code must stay compatible with.
 type Release struct {
@@ -28,7 +28,7 @@ type Release struct {
 // Releases returns the pinned releases from version since on, oldest first.
 func Releases(t testing.TB, since string) (all []Release) {
 	t.Helper()
-	for line := range strings.Lines(releases) {
+	for line := range strings.Lines(pinnedReleaseList) {
 		version, commit, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if version == since || len(all) > 0 {
 			all = append(all, Release{version, commit})
@@ -70,10 +70,10 @@ type List struct {
 // Lines returns the lines of all releases, each with the version that added it.
 func (l List) Lines(t testing.TB) map[string]string {
 	t.Helper()
-	return l.read(t, Releases(t, l.Since))
+	return l.readReleaseFiles(t, Releases(t, l.Since))
 }
 
-func (l List) read(t testing.TB, from []Release) map[string]string {
+func (l List) readReleaseFiles(t testing.TB, from []Release) map[string]string {
 	t.Helper()
 	lines := map[string]string{}
 	for _, r := range slices.Backward(from) {
@@ -88,7 +88,7 @@ func (l List) read(t testing.TB, from []Release) map[string]string {
 func (l List) Pin(t testing.TB, commit string, lines []string) {
 	t.Helper()
 	all := Releases(t, l.Since)
-	earlier := l.read(t, all[:len(all)-1])
+	earlier := l.readReleaseFiles(t, all[:len(all)-1])
 	var added []byte
 	for _, line := range slices.Compact(slices.Sorted(slices.Values(lines))) {
 		if earlier[line] == "" {

@@ -8,7 +8,7 @@ import (
 )
 
 func TestGeneratedBindingsAreUpToDate(t *testing.T) {
-	want, err := generate("../..")
+	want, err := generateTypeScript("../..")
 	require.NoError(t, err)
 	have, err := os.ReadFile("../src/engine/core.gen.ts")
 	require.NoError(t, err)

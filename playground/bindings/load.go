@@ -12,60 +12,61 @@ import (
 	"strings"
 )
 
-// module is the import path prefix of this repository's packages.
-const module = "github.com/synodlab/synod/"
+// modulePrefix is the import path prefix of this repository's packages.
+const modulePrefix = "github.com/synodlab/synod/"
 
-// loader type-checks packages as they are compiled for WebAssembly. It skips function bodies.
-type loader struct {
-	root           string
-	target         build.Context
-	files          *token.FileSet
-	external       types.Importer // imports other modules, as compiled for this machine
-	modulePackages map[string]*types.Package
-	docs           map[token.Pos]string // doc comments, by the position of the declared name
-	lists          map[string][]string  // variables declared as lists of strings, by name
+// packageLoader type-checks packages as they are compiled for WebAssembly. It skips function
+// bodies.
+type packageLoader struct {
+	repoRoot         string
+	buildContext     build.Context
+	fileSet          *token.FileSet
+	externalImporter types.Importer // imports other modules, as compiled for this machine
+	modulePackages   map[string]*types.Package
+	docComments      map[token.Pos]string // doc comments, by the position of the declared name
+	stringListVars   map[string][]string  // variables declared as lists of strings, by name
 }
 
-func newLoader(root string) *loader {
+func newPackageLoader(root string) *packageLoader {
 	target := build.Default
 	target.GOOS, target.GOARCH = "wasip1", "wasm"
 	files := token.NewFileSet()
-	return &loader{root: root, target: target, files: files,
-		external:       importer.ForCompiler(files, "source", nil),
-		modulePackages: map[string]*types.Package{},
-		docs:           map[token.Pos]string{}, lists: map[string][]string{}}
+	return &packageLoader{repoRoot: root, buildContext: target, fileSet: files,
+		externalImporter: importer.ForCompiler(files, "source", nil),
+		modulePackages:   map[string]*types.Package{},
+		docComments:      map[token.Pos]string{}, stringListVars: map[string][]string{}}
 }
 
 // Import implements types.Importer.
-func (l *loader) Import(path string) (*types.Package, error) {
-	if dir, found := strings.CutPrefix(path, module); found {
+func (l *packageLoader) Import(path string) (*types.Package, error) {
+	if dir, found := strings.CutPrefix(path, modulePrefix); found {
 		return l.load(dir)
 	}
-	return l.external.Import(path)
+	return l.externalImporter.Import(path)
 }
 
 // load returns the package in dir, which is relative to the repository root.
-func (l *loader) load(dir string) (*types.Package, error) {
+func (l *packageLoader) load(dir string) (*types.Package, error) {
 	if p, found := l.modulePackages[dir]; found {
 		return p, nil
 	}
-	found, err := l.target.ImportDir(filepath.Join(l.root, dir), 0)
+	found, err := l.buildContext.ImportDir(filepath.Join(l.repoRoot, dir), 0)
 	if err != nil {
 		return nil, err
 	}
 	var parsed []*ast.File
 	for _, name := range found.GoFiles {
-		f, err := parser.ParseFile(l.files, filepath.Join(found.Dir, name), nil,
+		f, err := parser.ParseFile(l.fileSet, filepath.Join(found.Dir, name), nil,
 			parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return nil, err
 		}
 		parsed = append(parsed, f)
-		ast.Inspect(f, l.scanFile)
+		ast.Inspect(f, l.visitASTNode)
 	}
 	how := types.Config{Importer: l, IgnoreFuncBodies: true,
-		Sizes: types.SizesFor("gc", l.target.GOARCH)}
-	p, err := how.Check(module+dir, l.files, parsed, nil)
+		Sizes: types.SizesFor("gc", l.buildContext.GOARCH)}
+	p, err := how.Check(modulePrefix+dir, l.fileSet, parsed, nil)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
@@ -73,8 +74,8 @@ func (l *loader) load(dir string) (*types.Package, error) {
 	return p, nil
 }
 
-// scanFile records the comments of types, fields and constants, and the lists of strings.
-func (l *loader) scanFile(n ast.Node) bool {
+// visitASTNode records the comments of types, fields and constants, and the lists of strings.
+func (l *packageLoader) visitASTNode(n ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.GenDecl:
 		if len(n.Specs) == 1 && n.Tok == token.TYPE {
@@ -86,7 +87,7 @@ func (l *loader) scanFile(n ast.Node) bool {
 		for _, name := range n.Names {
 			l.recordDoc(name, n.Doc, n.Comment)
 		}
-		l.recordList(n)
+		l.recordStringList(n)
 	case *ast.Field:
 		for _, name := range n.Names {
 			l.recordDoc(name, n.Doc, n.Comment)
@@ -97,16 +98,16 @@ func (l *loader) scanFile(n ast.Node) bool {
 	return true
 }
 
-func (l *loader) recordDoc(name *ast.Ident, comments ...*ast.CommentGroup) {
+func (l *packageLoader) recordDoc(name *ast.Ident, comments ...*ast.CommentGroup) {
 	for _, c := range comments {
 		if text := strings.Join(strings.Fields(c.Text()), " "); text != "" {
-			l.docs[name.Pos()] = text
+			l.docComments[name.Pos()] = text
 		}
 	}
 }
 
-// recordList records a variable if it is declared as a list of string literals.
-func (l *loader) recordList(n *ast.ValueSpec) {
+// recordStringList records a variable if it is declared as a list of string literals.
+func (l *packageLoader) recordStringList(n *ast.ValueSpec) {
 	if len(n.Names) != 1 || len(n.Values) != 1 {
 		return
 	}
@@ -122,5 +123,5 @@ func (l *loader) recordList(n *ast.ValueSpec) {
 		}
 		texts = append(texts, text.Value)
 	}
-	l.lists[n.Names[0].Name] = texts
+	l.stringListVars[n.Names[0].Name] = texts
 }

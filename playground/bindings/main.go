@@ -20,7 +20,7 @@ func main() {
 	root := flag.String("root", ".", "root directory of the repository")
 	out := flag.String("out", "playground/src/engine/core.gen.ts", "the file to write")
 	flag.Parse()
-	text, err := generate(*root)
+	text, err := generateTypeScript(*root)
 	if err == nil {
 		err = os.WriteFile(*out, text, 0o644)
 	}

@@ -36,7 +36,7 @@ func writeArchive(to, site, sources string, earlier fs.FS) error {
 		}
 		if len(data) >= minCompressBytes {
 			name += ".br"
-			if packed := previousCompressed(earlier, name, data); packed != nil {
+			if packed := reuseCompressedFile(earlier, name, data); packed != nil {
 				data = packed
 			} else if data, err = compressBrotli(data); err != nil {
 				return err
@@ -56,14 +56,14 @@ func writeArchive(to, site, sources string, earlier fs.FS) error {
 	return os.WriteFile(to, all.Bytes(), 0o644)
 }
 
-// previousCompressed returns the compressed copy of the named file from an earlier archive. It
+// reuseCompressedFile returns the compressed copy of the named file from an earlier archive. It
 // returns nil unless that copy decompresses to data.
-func previousCompressed(archive fs.FS, name string, data []byte) []byte {
+func reuseCompressedFile(archive fs.FS, name string, data []byte) []byte {
 	packed, err := fs.ReadFile(archive, name)
 	if err != nil {
 		return nil
 	}
-	if plain, err := unbrotli(packed); err != nil || !bytes.Equal(plain, data) {
+	if plain, err := decompressBrotli(packed); err != nil || !bytes.Equal(plain, data) {
 		return nil
 	}
 	return packed
@@ -74,9 +74,9 @@ func previousCompressed(archive fs.FS, name string, data []byte) []byte {
 var errStaleArchive = errors.New("the released page is older than its sources; " +
 	"run `make page` to rebuild it before you publish your commits")
 
-// checkArchive returns errStaleArchive if the archive was built from different sources than the
-// current ones.
-func checkArchive(archive string) error {
+// checkArchiveUpToDate returns errStaleArchive if the archive was built from different sources than
+// the current ones.
+func checkArchiveUpToDate(archive string) error {
 	r, err := zip.OpenReader(archive)
 	if err != nil {
 		return err

@@ -72,7 +72,7 @@ func TestArchiveReusesOnlyUnchangedFiles(t *testing.T) {
 		packed, err := fs.ReadFile(archive, name+".br")
 		require.NoError(t, err)
 		require.Equal(t, name == "same.js", bytes.Equal(packed, loose.Bytes()), name)
-		plain, err := unbrotli(packed)
+		plain, err := decompressBrotli(packed)
 		require.NoError(t, err)
 		require.Equal(t, data, plain, name)
 	}

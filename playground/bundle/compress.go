@@ -33,7 +33,7 @@ func compressAll(out string) error {
 			continue
 		}
 		if _, missing := os.Stat(path + ".br"); missing != nil {
-			err = compress(path, data)
+			err = writeCompressedCopies(path, data)
 		} else {
 			err = writeCompressed(path+".gz", data, compressGzip)
 		}
@@ -44,8 +44,8 @@ func compressAll(out string) error {
 	return nil
 }
 
-// compress writes the Brotli and gzip copies of a file, unless the file is too small.
-func compress(path string, data []byte) error {
+// writeCompressedCopies writes the Brotli and gzip copies of a file, unless the file is too small.
+func writeCompressedCopies(path string, data []byte) error {
 	if len(data) < minCompressBytes {
 		return nil
 	}
@@ -63,17 +63,17 @@ func writeCompressed(path string, data []byte, pack func([]byte) ([]byte, error)
 	return os.WriteFile(path, packed, 0o644)
 }
 
-// cacheDir is the directory that caches compressed files by the hash of their content, or "" for no
-// cache. Compressing the core takes over a minute, and the core seldom changes.
-var cacheDir string
+// compressionCacheDir is the directory that caches compressed files by the hash of their content,
+// or "" for no cache. Compressing the core takes over a minute, and the core seldom changes.
+var compressionCacheDir string
 
-// compressCached returns pack(data), using the cache in cacheDir for large files.
+// compressCached returns pack(data), using the cache in compressionCacheDir for large files.
 func compressCached(data []byte, ending string, pack func([]byte) ([]byte, error)) ([]byte, error) {
-	if cacheDir == "" || len(data) < 1<<16 {
+	if compressionCacheDir == "" || len(data) < 1<<16 {
 		return pack(data)
 	}
 	sum := sha256.Sum256(data)
-	path := filepath.Join(cacheDir, hex.EncodeToString(sum[:16])+ending)
+	path := filepath.Join(compressionCacheDir, hex.EncodeToString(sum[:16])+ending)
 	if packed, err := os.ReadFile(path); err == nil {
 		return packed, nil
 	}
@@ -81,11 +81,11 @@ func compressCached(data []byte, ending string, pack func([]byte) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(cacheDir, 0o755); err != nil {
+	if err := os.MkdirAll(compressionCacheDir, 0o755); err != nil {
 		return nil, err
 	}
 	// Other builds may read the cache concurrently, so create the file atomically.
-	whole, err := os.CreateTemp(cacheDir, "new")
+	whole, err := os.CreateTemp(compressionCacheDir, "new")
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +111,7 @@ func brotliBest(data []byte) ([]byte, error) {
 	return packed.Bytes(), err
 }
 
-func unbrotli(packed []byte) ([]byte, error) {
+func decompressBrotli(packed []byte) ([]byte, error) {
 	return io.ReadAll(brotli.NewReader(bytes.NewReader(packed)))
 }
 

@@ -8,8 +8,9 @@ import (
 	"path/filepath"
 )
 
-// card is the metadata of a library scenario, which the page shows before the scenario is opened.
-type card struct {
+// scenarioMetadata is the metadata of a library scenario, which the page shows before the scenario
+// is opened.
+type scenarioMetadata struct {
 	ID       string   `json:"id"`
 	Title    string   `json:"title"`
 	Topic    string   `json:"topic"`
@@ -23,24 +24,24 @@ type card struct {
 	Sum string `json:"sum"`
 }
 
-// splitLibrary splits library.json into titles.json, which the page fetches at startup, and
+// splitScenarioLibrary splits library.json into titles.json, which the page fetches at startup, and
 // texts.json, which it fetches when a scenario is opened or the page is idle. The page does not use
 // library.json itself, which is published for other programs.
-func splitLibrary(library, out string) error {
+func splitScenarioLibrary(library, out string) error {
 	data, err := os.ReadFile(library)
 	if err != nil {
 		return err
 	}
 	var entries []struct {
-		card
+		scenarioMetadata
 		Text string `json:"text"`
 	}
 	if err := json.Unmarshal(data, &entries); err != nil {
 		return err
 	}
-	cards, texts := make([]card, len(entries)), map[string]string{}
+	cards, texts := make([]scenarioMetadata, len(entries)), map[string]string{}
 	for i, e := range entries {
-		cards[i], texts[e.ID] = e.card, e.Text
+		cards[i], texts[e.ID] = e.scenarioMetadata, e.Text
 		cards[i].Sum = fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(e.Text)))
 	}
 	if err := writeJSON(filepath.Join(out, "titles.json"), cards); err != nil {

@@ -26,7 +26,7 @@ func bundledPackages(metafiles []string) ([]string, error) {
 		}
 		for _, output := range account.Outputs {
 			for file, part := range output.Inputs {
-				if dir := packageOf(file); dir != "" && part.BytesInOutput > 0 {
+				if dir := npmPackageDir(file); dir != "" && part.BytesInOutput > 0 {
 					found[dir] = true
 				}
 			}
@@ -35,8 +35,9 @@ func bundledPackages(metafiles []string) ([]string, error) {
 	return slices.Sorted(maps.Keys(found)), nil
 }
 
-// packageOf returns the directory of the npm package that contains file, or "" for our own files.
-func packageOf(file string) string {
+// npmPackageDir returns the directory of the npm package that contains file, or "" for our own
+// files.
+func npmPackageDir(file string) string {
 	const modules = "node_modules/"
 	at := strings.LastIndex(file, modules)
 	if at < 0 {

@@ -33,22 +33,23 @@ func main() {
 	released := flag.String("check", "", "only check that this archive matches the current sources")
 	public := flag.String("public-url", "", "base URL of shared links (default: the page's URL)")
 	edge := flag.String("edge-url", "", "URL of the edge Worker that renders previews of links")
-	flag.StringVar(&cacheDir, "packed", "", "directory that caches compressed files between builds")
+	flag.StringVar(&compressionCacheDir, "packed", "",
+		"directory that caches compressed files between builds")
 	tests := flag.String("tests", "", "only bundle the unit tests in this directory, for Node")
 	flag.Parse()
 	switch {
 	case *tests != "":
 		exitOnError(bundleTests(*tests, *out))
 	case *released != "":
-		exitOnError(checkArchive(*released))
+		exitOnError(checkArchiveUpToDate(*released))
 	case *archive != "":
 		exitOnError(buildArchive(*archive, *source, *wasm, *library))
 	case *page != "":
 		exitOnError(unpackArchive(*page, *out))
-		exitOnError(finishSite(*out, *public, *edge))
+		exitOnError(prepareStaticHosting(*out, *public, *edge))
 	default:
-		exitOnError(build(*source, *wasm, *library, *out))
-		exitOnError(finishSite(*out, *public, *edge))
+		exitOnError(buildSite(*source, *wasm, *library, *out))
+		exitOnError(prepareStaticHosting(*out, *public, *edge))
 	}
 }
 
@@ -72,7 +73,7 @@ func buildArchive(to, source, wasm, library string) error {
 		return err
 	}
 	defer os.RemoveAll(site)
-	if err := build(source, wasm, library, site); err != nil {
+	if err := buildSite(source, wasm, library, site); err != nil {
 		return err
 	}
 	// Reuse the released page's compressed files, which match the sources in a fresh clone. If that
@@ -85,12 +86,12 @@ func buildArchive(to, source, wasm, library string) error {
 	return writeArchive(to, site, sources, earlier)
 }
 
-// build fills out with the files of the page as a node serves them.
-func build(source, wasm, library, out string) error {
-	if err := emptyDir(out); err != nil {
+// buildSite fills out with the files of the page as a node serves them.
+func buildSite(source, wasm, library, out string) error {
+	if err := makeEmptyDir(out); err != nil {
 		return err
 	}
-	bundled, err := bundle(source, out)
+	bundled, err := bundleScripts(source, out)
 	if err != nil {
 		return err
 	}
@@ -106,16 +107,18 @@ func build(source, wasm, library, out string) error {
 			return err
 		}
 	}
-	if err := joinSheets(filepath.Join(out, "style.css"), source, sheets); err != nil {
+	err = joinStyleSheets(filepath.Join(out, "style.css"), source, criticalStyleSheets)
+	if err != nil {
 		return err
 	}
-	if err := joinSheets(filepath.Join(out, "deferred.css"), source, deferredSheets); err != nil {
+	err = joinStyleSheets(filepath.Join(out, "deferred.css"), source, deferredStyleSheets)
+	if err != nil {
 		return err
 	}
 	if err := writeLessons(source, out); err != nil {
 		return err
 	}
-	if err := splitLibrary(library, out); err != nil {
+	if err := splitScenarioLibrary(library, out); err != nil {
 		return err
 	}
 	if err := writeLicenses(bundled, out); err != nil {
@@ -130,20 +133,22 @@ func build(source, wasm, library, out string) error {
 	if err != nil {
 		return err
 	}
-	_, err = stampIndex(out, head)
+	_, err = addVersionToIndexHTML(out, head)
 	return err
 }
 
-// sheets are the style sheets that the first render needs, in the order of their cascade.
-var sheets = []string{"style.css", "panels.css", "src/shell/stage.css", "src/ui/navigation.css"}
+// criticalStyleSheets are the style sheets that the first render needs, in the order of their
+// cascade.
+var criticalStyleSheets = []string{"style.css", "panels.css", "src/shell/stage.css",
+	"src/ui/navigation.css"}
 
-// deferredSheets are fetched together with the code of the views that they style.
-var deferredSheets = []string{"src/shell/deferred.css", "src/cluster/cluster.css",
+// deferredStyleSheets are fetched together with the code of the views that they style.
+var deferredStyleSheets = []string{"src/shell/deferred.css", "src/cluster/cluster.css",
 	"src/learn/lesson.css", "src/play/play.css", "src/play/overlays.css", "src/live/live.css",
 	"src/learn/ballot-exercise.css", "src/learn/lesson-slide.css"}
 
-// joinSheets concatenates and minifies the named style sheets in dir, and writes the result.
-func joinSheets(to, dir string, names []string) error {
+// joinStyleSheets concatenates and minifies the named style sheets in dir, and writes the result.
+func joinStyleSheets(to, dir string, names []string) error {
 	var all []byte
 	for _, name := range names {
 		part, err := os.ReadFile(filepath.Join(dir, name))
@@ -162,43 +167,44 @@ func joinSheets(to, dir string, names []string) error {
 	return os.WriteFile(to, sheet.Code, 0o644)
 }
 
-// emptyDir makes out an empty directory.
-func emptyDir(out string) error {
+// makeEmptyDir makes out an empty directory.
+func makeEmptyDir(out string) error {
 	if err := os.RemoveAll(out); err != nil {
 		return err
 	}
 	return os.MkdirAll(out, 0o755)
 }
 
-// bundle builds main.js and its lazily loaded chunks as ES modules, and the two workers as classic
-// scripts, which every browser supports. It returns the directories of the bundled npm packages.
-func bundle(source, out string) ([]string, error) {
-	page := options(source, out, "main.ts")
+// bundleScripts builds main.js and its lazily loaded chunks as ES modules, and the two workers as
+// classic scripts, which every browser supports. It returns the directories of the bundled npm
+// packages.
+func bundleScripts(source, out string) ([]string, error) {
+	page := esbuildOptions(source, out, "main.ts")
 	page.Format, page.Splitting = api.FormatESModule, true
 	page.ChunkNames = "chunk-[name]-[hash]"
-	page.Plugins = []api.Plugin{{Name: "unindent", Setup: unindent}}
-	workers := options(source, out, "engine/worker.ts", "offline.ts")
+	page.Plugins = []api.Plugin{{Name: "unindent", Setup: unindentPlugin}}
+	workers := esbuildOptions(source, out, "engine/worker.ts", "offline.ts")
 	workers.Format = api.FormatIIFE
-	metafiles, err := runBuilds(page, workers)
+	metafiles, err := runEsbuild(page, workers)
 	if err != nil {
 		return nil, err
 	}
 	return bundledPackages(metafiles)
 }
 
-// textLoaders lists the kinds of file that a script can import as a string.
-var textLoaders = map[string]api.Loader{".synod": api.LoaderText, ".css": api.LoaderText,
+// esbuildTextLoaders lists the kinds of file that a script can import as a string.
+var esbuildTextLoaders = map[string]api.Loader{".synod": api.LoaderText, ".css": api.LoaderText,
 	".md": api.LoaderText}
 
-var indent = regexp.MustCompile(`\n[ \t]+`)
+var indentPattern = regexp.MustCompile(`\n[ \t]+`)
 
-// unindent is an esbuild plugin that strips the indentation from the page's sources. This shrinks
-// the HTML templates, in which leading white space is never significant.
-func unindent(b api.PluginBuild) {
+// unindentPlugin is an esbuild plugin that strips the indentation from the page's sources. This
+// shrinks the HTML templates, in which leading white space is never significant.
+func unindentPlugin(b api.PluginBuild) {
 	ours := api.OnLoadOptions{Filter: `[/\\]src[/\\]([\w-]+[/\\])?[\w.-]+\.ts$`}
 	b.OnLoad(ours, func(file api.OnLoadArgs) (api.OnLoadResult, error) {
 		text, err := os.ReadFile(file.Path)
-		short := indent.ReplaceAllString(string(text), "\n")
+		short := indentPattern.ReplaceAllString(string(text), "\n")
 		return api.OnLoadResult{Contents: &short, Loader: api.LoaderTS}, err
 	})
 }
@@ -209,21 +215,21 @@ func bundleTests(dir, out string) error {
 	if err != nil {
 		return err
 	}
-	if err := emptyDir(out); err != nil {
+	if err := makeEmptyDir(out); err != nil {
 		return err
 	}
-	_, err = runBuilds(api.BuildOptions{
+	_, err = runEsbuild(api.BuildOptions{
 		EntryPoints: tests, Outdir: out, Bundle: true, Write: true, Format: api.FormatESModule,
-		Loader:   textLoaders,
+		Loader:   esbuildTextLoaders,
 		Platform: api.PlatformNode, OutExtension: map[string]string{".js": ".mjs"},
 		Sourcemap: api.SourceMapInline, LogLevel: api.LogLevelSilent,
 	})
 	return err
 }
 
-// runBuilds builds each bundle and returns esbuild's errors, if any. Otherwise it returns each
+// runEsbuild builds each bundle and returns esbuild's errors, if any. Otherwise it returns each
 // bundle's metafile, which lists its inputs if the options request that.
-func runBuilds(bundles ...api.BuildOptions) (metafiles []string, err error) {
+func runEsbuild(bundles ...api.BuildOptions) (metafiles []string, err error) {
 	for _, o := range bundles {
 		result := api.Build(o)
 		if len(result.Errors) > 0 {
@@ -235,7 +241,7 @@ func runBuilds(bundles ...api.BuildOptions) (metafiles []string, err error) {
 	return metafiles, nil
 }
 
-func options(source, out string, scripts ...string) api.BuildOptions {
+func esbuildOptions(source, out string, scripts ...string) api.BuildOptions {
 	var entries []string
 	for _, name := range scripts {
 		entries = append(entries, filepath.Join(source, "src", name))
@@ -252,7 +258,7 @@ func options(source, out string, scripts ...string) api.BuildOptions {
 		MinifyIdentifiers: true,
 		Target:            api.ES2022,
 		LegalComments:     api.LegalCommentsNone,
-		Loader:            textLoaders,
+		Loader:            esbuildTextLoaders,
 		LogLevel:          api.LogLevelSilent,
 	}
 }

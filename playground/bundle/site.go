@@ -17,14 +17,14 @@ import (
 
 const (
 	indexFile = "index.html"
-	// offlineScript is the service worker. It caches a site only if listFiles has added the list of
-	// files to it.
-	offlineScript = "offline.js"
-	manifestFile  = "manifest.json"
+	// serviceWorkerFile is the service worker. It caches a site only if writePrecacheList has added
+	// the list of files to it.
+	serviceWorkerFile = "offline.js"
+	manifestFile      = "manifest.json"
 )
 
-// manifest is the web app manifest, which lets a browser install the page.
-var manifest = map[string]any{
+// webAppManifest is the web app manifest, which lets a browser install the page.
+var webAppManifest = map[string]any{
 	"name": "Synod", "short_name": "Synod", "start_url": "./", "scope": "./",
 	"description": "Paxos that you can see, share and run.",
 	"display":     "standalone", "background_color": "#f7f5f1", "theme_color": "#f7f5f1",
@@ -42,7 +42,7 @@ func unpackArchive(archive, out string) error {
 		return err
 	}
 	defer files.Close()
-	if err := emptyDir(out); err != nil {
+	if err := makeEmptyDir(out); err != nil {
 		return err
 	}
 	for _, f := range files.File {
@@ -62,7 +62,7 @@ func unpackArchive(archive, out string) error {
 		if !packed {
 			continue
 		}
-		if data, err = unbrotli(data); err != nil {
+		if data, err = decompressBrotli(data); err != nil {
 			return err
 		}
 		if err := os.WriteFile(plain, data, 0o644); err != nil {
@@ -72,10 +72,10 @@ func unpackArchive(archive, out string) error {
 	return nil
 }
 
-// finishSite turns the files in out into a static site, by adding the manifest, the file list for
-// offline use, and compressed copies. public is the base URL of shared links, and edge is the URL
-// of the Worker that renders their previews. Both may be empty.
-func finishSite(out, public, edge string) error {
+// prepareStaticHosting turns the files in out into a static site, by adding the manifest, the file
+// list for offline use, and compressed copies. public is the base URL of shared links, and edge is
+// the URL of the Worker that renders their previews. Both may be empty.
+func prepareStaticHosting(out, public, edge string) error {
 	head := "<link rel=\"manifest\" href=\"" + manifestFile + "\">\n"
 	if public != "" {
 		head += "<meta name=\"public-url\" content=\"" + html.EscapeString(public) + "\">\n"
@@ -83,39 +83,40 @@ func finishSite(out, public, edge string) error {
 	if edge != "" {
 		head += "<meta name=\"edge-url\" content=\"" + html.EscapeString(edge) + "\">\n"
 	}
-	if err := writeJSON(filepath.Join(out, manifestFile), manifest); err != nil {
+	if err := writeJSON(filepath.Join(out, manifestFile), webAppManifest); err != nil {
 		return err
 	}
-	version, err := stampIndex(out, head)
+	version, err := addVersionToIndexHTML(out, head)
 	if err != nil {
 		return err
 	}
 	if err := compressAll(out); err != nil {
 		return err
 	}
-	return listFiles(out, version)
+	return writePrecacheList(out, version)
 }
 
-// versionedURLs matches the URLs in index.html to which the page's version is appended, as in
+// versionedURLPattern matches the URLs in index.html to which the page's version is appended, as in
 // ?v=1a2b.
-var versionedURLs = regexp.MustCompile(`"(main\.js|style\.css)(\?v=[0-9a-f]+)?"`)
+var versionedURLPattern = regexp.MustCompile(`"(main\.js|style\.css)(\?v=[0-9a-f]+)?"`)
 
-// staticImports matches the chunks that main.js imports statically.
-var staticImports = regexp.MustCompile(`from"\./(chunk-[\w-]+\.js)"`)
+// staticImportPattern matches the chunks that main.js imports statically.
+var staticImportPattern = regexp.MustCompile(`from"\./(chunk-[\w-]+\.js)"`)
 
 // preloadLinks returns the link elements that make the browser fetch main.js's imports in parallel.
 func preloadLinks(out string) (head string, err error) {
 	script, err := os.ReadFile(filepath.Join(out, "main.js"))
-	for _, found := range staticImports.FindAllSubmatch(script, -1) {
+	for _, found := range staticImportPattern.FindAllSubmatch(script, -1) {
 		head += fmt.Sprintf("<link rel=\"modulepreload\" href=\"%s\">\n", found[1])
 	}
 	return head, err
 }
 
-// stampIndex appends head to the head element of index.html. It also adds the page's version, a
-// hash of all its files, to the URLs of the script and the style sheet. The page requests its other
-// files with the same version, so a browser never uses a cached file of another version.
-func stampIndex(out, head string) (version string, err error) {
+// addVersionToIndexHTML appends head to the head element of index.html. It also adds the page's
+// version, a hash of all its files, to the URLs of the script and the style sheet. The page
+// requests its other files with the same version, so a browser never uses a cached file of another
+// version.
+func addVersionToIndexHTML(out, head string) (version string, err error) {
 	path := filepath.Join(out, indexFile)
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -126,7 +127,7 @@ func stampIndex(out, head string) (version string, err error) {
 		return "", err
 	}
 	text = bytes.Replace(text, []byte("</head>"), []byte(head+"</head>"), 1)
-	unversioned := versionedURLs.ReplaceAll(text, []byte(`"$1"`))
+	unversioned := versionedURLPattern.ReplaceAll(text, []byte(`"$1"`))
 	if err := os.WriteFile(path, unversioned, 0o644); err != nil {
 		return "", err
 	}
@@ -139,12 +140,12 @@ func stampIndex(out, head string) (version string, err error) {
 		return "", err
 	}
 	version = fmt.Sprintf("%x", sha256.Sum256(all))[:12]
-	text = versionedURLs.ReplaceAll(text, []byte(`"$1?v=`+version+`"`))
+	text = versionedURLPattern.ReplaceAll(text, []byte(`"$1?v=`+version+`"`))
 	return version, os.WriteFile(path, text, 0o644)
 }
 
-// listFiles prepends the site's version and list of files to the service worker's script.
-func listFiles(out, version string) error {
+// writePrecacheList prepends the site's version and list of files to the service worker's script.
+func writePrecacheList(out, version string) error {
 	sums, err := hashFiles(out)
 	if err != nil {
 		return err
@@ -158,13 +159,13 @@ func listFiles(out, version string) error {
 		_, err := os.Stat(filepath.Join(out, name+".gz"))
 		files[name] = file{sum, err == nil}
 	}
-	delete(files, offlineScript)  // the browser caches the service worker itself
-	delete(files, "library.json") // the page uses titles.json and texts.json instead
+	delete(files, serviceWorkerFile) // the browser caches the service worker itself
+	delete(files, "library.json")    // the page uses titles.json and texts.json instead
 	list, err := json.Marshal(map[string]any{"version": version, "files": files})
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(out, offlineScript)
+	path := filepath.Join(out, serviceWorkerFile)
 	script, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -173,7 +174,7 @@ func listFiles(out, version string) error {
 	if err := os.WriteFile(path, script, 0o644); err != nil {
 		return err
 	}
-	return compress(path, script)
+	return writeCompressedCopies(path, script)
 }
 
 // hashFiles returns the SHA-256 of each file in out, by name. It skips the compressed copies.

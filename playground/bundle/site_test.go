@@ -12,7 +12,8 @@ import (
 func TestSiteUsesOneVersionForAllItsFiles(t *testing.T) {
 	files := map[string]string{
 		indexFile: `<head><link href="style.css"></head><script src="main.js"></script>`,
-		"main.js": `import{a}from"./chunk-a-B1.js"`, "style.css": "a{}", offlineScript: "keep()",
+		"main.js": `import{a}from"./chunk-a-B1.js"`, "style.css": "a{}",
+		serviceWorkerFile: "keep()",
 	}
 	versions := map[string]bool{}
 	make := func(public, changed string) (index, script string) {
@@ -25,12 +26,12 @@ func TestSiteUsesOneVersionForAllItsFiles(t *testing.T) {
 		}
 		head, err := preloadLinks(dir)
 		require.NoError(t, err)
-		_, err = stampIndex(dir, head)
+		_, err = addVersionToIndexHTML(dir, head)
 		require.NoError(t, err)
-		require.NoError(t, finishSite(dir, public, ""))
+		require.NoError(t, prepareStaticHosting(dir, public, ""))
 		text, err := os.ReadFile(filepath.Join(dir, indexFile))
 		require.NoError(t, err)
-		list, err := os.ReadFile(filepath.Join(dir, offlineScript))
+		list, err := os.ReadFile(filepath.Join(dir, serviceWorkerFile))
 		require.NoError(t, err)
 		named := regexp.MustCompile(`\?v=(\w+)`).FindAllSubmatch(text, -1)
 		require.Len(t, named, 2)
@@ -59,7 +60,7 @@ func TestLibraryIndexIsBundledSeparatelyFromScenarioTexts(t *testing.T) {
 		"document": "lin", "place": "Livelock", "next": ["L-09"], "previous": [],
 		"topic": "Liveness", "rank": 7, "source": "An article",
 		"link": "#s=1.AA", "text": "123456789"}]`), 0o644))
-	require.NoError(t, splitLibrary(library, dir))
+	require.NoError(t, splitScenarioLibrary(library, dir))
 	titles, err := os.ReadFile(filepath.Join(dir, "titles.json"))
 	require.NoError(t, err)
 	require.JSONEq(t, `[{"id": "L-08", "title": "A duel", "document": "lin", "place": "Livelock",

@@ -29,10 +29,10 @@ func report(t *testing.T, text string) (r checked) {
 
 // eachFile runs a test for every file of the course, and for the template.
 func eachFile(t *testing.T, test func(t *testing.T, text string)) {
-	names, err := fs.Glob(files, "*.md")
+	names, err := fs.Glob(courseFiles, "*.md")
 	require.NoError(t, err)
 	for _, name := range names {
-		text, err := files.ReadFile(name)
+		text, err := courseFiles.ReadFile(name)
 		require.NoError(t, err)
 		t.Run(name, func(t *testing.T) { test(t, string(text)) })
 	}
@@ -52,37 +52,37 @@ func TestBuiltInLessonsCauseNoErrorOrWarningInTheLessonEditor(t *testing.T) {
 }
 
 // drawsConclusion reports whether the diagram of a run has a written note after the opening one.
-func drawsConclusion(r *playthrough) bool {
+func drawsConclusion(r *finishedRun) bool {
 	var d diagram.Diagram
 	d.Layout(r.Log, &diagram.Options{Words: r.Words("")})
 	return slices.ContainsFunc(d.Marks, func(m diagram.Mark) bool {
-		return int(m.Event) > r.openingEvent && isWrittenNote(r.Log.Records[m.Event])
+		return int(m.Event) > r.firstShownEvent && isAuthorNote(r.Log.Records[m.Event])
 	})
 }
 
 func TestLessonShowsItsConclusionOnlyWhenItsExpectationsHold(t *testing.T) {
 	eachFile(t, func(t *testing.T, text string) {
-		d := parseDocument(text, true)
+		d := parseLesson(text, true)
 		require.Empty(t, d.errors)
 		for _, p := range d.pages {
 			if p.isExercise() {
 				continue
 			}
-			plain, err := d.play(p.run)
+			plain, err := d.simulate(p.mainScript)
 			require.NoError(t, err)
 			require.Equal(t, p.Deed == "", drawsConclusion(plain), "%s without a move", p.Name)
 			if p.Deed != "" {
-				moved, err := d.playMove(plain, p.Deed)
+				moved, err := d.simulateMove(plain, p.Deed)
 				require.NoError(t, err)
 				require.True(t, drawsConclusion(moved), "%s with its move", p.Name)
 			}
 			misses := 0
-			for _, move := range plain.possibleMoves() {
-				other, err := d.playMove(plain, move)
-				if err == nil && (len(other.unmet()) > 0 || p.Deed == "") {
+			for _, move := range plain.possibleLearnerMoves() {
+				other, err := d.simulateMove(plain, move)
+				if err == nil && (len(other.unmetExpectations()) > 0 || p.Deed == "") {
 					misses++
 					require.False(t, drawsConclusion(other), "%s after `%s`", p.Name, move)
-					require.NotContains(t, other.Words("").Withheld, plain.openingEvent, p.Name)
+					require.NotContains(t, other.Words("").Withheld, plain.firstShownEvent, p.Name)
 				}
 			}
 			require.Positive(t, misses, p.Name)
@@ -98,7 +98,7 @@ func TestLessonErrorIsReportedAtItsLine(t *testing.T) {
 		problem     string
 	}{
 		{"## ", "", 1, "has no page"},
-		{"Ben has", strings.Repeat("x", maxBytes), 1, "longer than 64 KiB"},
+		{"Ben has", strings.Repeat("x", maxLessonBytes), 1, "longer than 64 KiB"},
 		{"## ", strings.Repeat("## x\n", maxPages) + "## ", 41, "at most 40 pages"},
 		{"## ", example(t) + "## ", 36, "same title"},
 		{"Ben has", "\xff", 3, "UTF-8"},

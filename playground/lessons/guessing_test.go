@@ -62,7 +62,7 @@ func guessingScore(paths []Path, rate cue, best func([]int) int) float64 {
 	return 100 * score / questions
 }
 
-func TestQuizAnswersCannotBeGuessedFromTheirForm(t *testing.T) {
+func TestQuizAnswersCannotBeGuessedFromLengthPositionOrWording(t *testing.T) {
 	paths, err := All()
 	require.NoError(t, err)
 	chance := guessingScore(paths, func(Page, string) int { return 0 }, slices.Min)

@@ -12,31 +12,31 @@ import (
 // The path is absent if the text cannot be parsed. If check is true, AppendJSON also runs every
 // page, and applies the checks that the course has to pass.
 func AppendJSON(dst []byte, text string, check bool) []byte {
-	d := parseDocument(text, false)
+	d := parseLesson(text, false)
 	w := &trace.JSONWriter{Buf: dst}
 	w.Open("", '{')
-	if path, err := d.path(""); err == nil {
+	if path, err := d.toLearningPath(""); err == nil {
 		w.Open("path", '{')
 		w.String("name", path.Name)
 		w.String("title", path.Title)
 		w.String("about", path.About)
 		w.Open("pages", '[')
 		for i := range path.Pages {
-			writePage(w, &path.Pages[i])
+			writePageJSON(w, &path.Pages[i])
 		}
 		w.Close(']')
 		w.Close('}')
 	}
 	if check {
-		d.check()
+		d.checkPages()
 	}
-	writeProblems(w, "errors", d.errors)
-	writeProblems(w, "warnings", d.warnings)
+	writeDiagnosticsJSON(w, "errors", d.errors)
+	writeDiagnosticsJSON(w, "warnings", d.warnings)
 	w.Close('}')
 	return w.Buf
 }
 
-func writeProblems(w *trace.JSONWriter, name string, problems []*scenario.Error) {
+func writeDiagnosticsJSON(w *trace.JSONWriter, name string, problems []*scenario.Error) {
 	w.Open(name, '[')
 	for _, e := range problems {
 		w.Open("", '{')
@@ -48,7 +48,7 @@ func writeProblems(w *trace.JSONWriter, name string, problems []*scenario.Error)
 	w.Close(']')
 }
 
-func writePage(w *trace.JSONWriter, p *Page) {
+func writePageJSON(w *trace.JSONWriter, p *Page) {
 	w.Open("", '{')
 	w.String("name", p.Name)
 	w.String("title", p.Title)
@@ -65,9 +65,9 @@ func writePage(w *trace.JSONWriter, p *Page) {
 		}
 		w.Close(']')
 	}
-	writeUnlessEmpty(w, "rows", p.Rows)
-	writeUnlessEmpty(w, "show", p.Show)
-	writeUnlessEmpty(w, "hidden", p.Hidden)
+	writeListUnlessEmpty(w, "rows", p.Rows)
+	writeListUnlessEmpty(w, "show", p.Show)
+	writeListUnlessEmpty(w, "hidden", p.Hidden)
 	if len(p.Rules) > 0 {
 		w.Open("rules", '[')
 		for _, r := range p.Rules {
@@ -80,12 +80,12 @@ func writePage(w *trace.JSONWriter, p *Page) {
 		w.Close(']')
 	}
 	if p.Question != nil {
-		writeQuestion(w, p.Question)
+		writeQuestionJSON(w, p.Question)
 	}
 	w.Close('}')
 }
 
-func writeQuestion(w *trace.JSONWriter, q *Question) {
+func writeQuestionJSON(w *trace.JSONWriter, q *Question) {
 	w.Open("question", '{')
 	w.String("text", q.Text)
 	w.Bool("prediction", q.Prediction)
@@ -102,7 +102,7 @@ func writeQuestion(w *trace.JSONWriter, q *Question) {
 	w.Close('}')
 }
 
-func writeUnlessEmpty(w *trace.JSONWriter, name string, list []string) {
+func writeListUnlessEmpty(w *trace.JSONWriter, name string, list []string) {
 	if len(list) > 0 {
 		w.Strings(name, list)
 	}

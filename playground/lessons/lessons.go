@@ -83,7 +83,7 @@ type Rule struct {
 
 // Parse reads a lesson that is not part of the course, such as one from a link. The path has no
 // name. The error is of type scenario.Errors, with the line of each mistake.
-func Parse(text string) (Path, error) { return parseDocument(text, false).path("") }
+func Parse(text string) (Path, error) { return parseLesson(text, false).toLearningPath("") }
 
 func (p Page) isExercise() bool { return slices.Contains(p.Show, "exercise") }
 

@@ -40,29 +40,30 @@ func TestPageNumbersOfEarlierReleasesStillResolveToOnePageEach(t *testing.T) {
 }
 
 func TestLessonInTheFormatOfAnEarlierReleaseStillParses(t *testing.T) {
-	path, err := parse("7-x.md", "# X\n\n## 1. A page!\n\nText.\n\nDo: Crash it.\n\n"+
+	path, err := parseCourseFile("7-x.md", "# X\n\n## 1. A page!\n\nText.\n\nDo: Crash it.\n\n"+
 		"```run\nprotocol single-server\nservers S1\n```\n\n```deed\ncrash S1\n```\n")
 	require.NoError(t, err)
 	page, _ := path.Find("1")
 	require.Equal(t, []string{"a-page", "crash S1"}, []string{page.Name, page.Deed})
 }
 
-func TestFileSavedOnWindowsReadsTheSame(t *testing.T) {
-	clean, err := parse("1-x.md", example(t))
+func TestLessonParsesWithWindowsLineEndings(t *testing.T) {
+	clean, err := parseCourseFile("1-x.md", example(t))
 	require.NoError(t, err)
-	saved, err := parse("1-x.md", "\uFEFF"+strings.ReplaceAll(example(t), "\n", "\r\n"))
+	saved, err := parseCourseFile("1-x.md", "\uFEFF"+strings.ReplaceAll(example(t), "\n", "\r\n"))
 	require.NoError(t, err)
 	require.Equal(t, clean, saved)
 }
 
 func TestLessonErrorsNameTheFile(t *testing.T) {
-	_, err := parse("1-x.md", example(t)+strings.Replace(example(t), "server\n", "server!\n", 1))
+	_, err := parseCourseFile("1-x.md",
+		example(t)+strings.Replace(example(t), "server\n", "server!\n", 1))
 	require.ErrorContains(t, err, "1-x.md:36:1: an earlier page is also named")
-	_, err = parse("x.md", "# X\n")
+	_, err = parseCourseFile("x.md", "# X\n")
 	require.ErrorContains(t, err, "needs a name like 1-paxos.md")
 }
 
-func TestTitleCanBeAnyText(t *testing.T) {
+func TestLessonPageTitleCanBeAnyText(t *testing.T) {
 	_, body, _ := strings.Cut(example(t), "\n")
 	for _, title := range []string{"共识", "42", "# 1: $5 {a} \"b", "<img src=x>"} {
 		r := report(t, "## "+title+"\n"+body)
@@ -71,7 +72,7 @@ func TestTitleCanBeAnyText(t *testing.T) {
 	}
 }
 
-func TestEachItemOfAListIsAParagraph(t *testing.T) {
+func TestMarkdownListItemsParseAsSeparateParagraphs(t *testing.T) {
 	for written, want := range map[string]string{
 		"Recall:\n- one\n  more\n* two": "Recall:\n\n- one more\n\n* two",
 		"Steps:\n1. one\n2. two":        "Steps:\n\n1. one\n\n2. two",
@@ -83,7 +84,7 @@ func TestEachItemOfAListIsAParagraph(t *testing.T) {
 	}
 }
 
-func TestListInAnExplanationStaysOutOfTheIntroduction(t *testing.T) {
+func TestListInAQuizAnswerDoesNotLeakIntoThePageIntroduction(t *testing.T) {
 	path, err := Parse(strings.Replace(example(t), "Because:", "Because:\n- secret\n-", 1))
 	require.NoError(t, err)
 	require.NotContains(t, path.Pages[0].Say, "secret")
@@ -102,7 +103,7 @@ func FuzzParse(f *testing.F) {
 		}
 		require.Equal(t, path, r.Path)
 		for _, page := range path.Pages {
-			require.Regexp(t, "^title .*\nabout "+customLessonAbout+"\n", page.Run)
+			require.Regexp(t, "^title .*\nabout "+customLessonNotice+"\n", page.Run)
 		}
 	})
 }

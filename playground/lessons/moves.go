@@ -9,60 +9,62 @@ import (
 
 // The actions that the menus of a lesson's picture offer.
 var (
-	messageActions = []scenario.Deed{scenario.DeedLose, scenario.DeedDuplicate, scenario.DeedHold,
-		scenario.DeedDeliver}
-	nodeActions = []scenario.Deed{scenario.DeedCrash, scenario.DeedRestart, scenario.DeedWipe,
+	messageMenuActions = []scenario.Deed{scenario.DeedLose, scenario.DeedDuplicate,
+		scenario.DeedHold, scenario.DeedDeliver}
+	nodeMenuActions = []scenario.Deed{scenario.DeedCrash, scenario.DeedRestart, scenario.DeedWipe,
 		scenario.DeedPause, scenario.DeedResume, scenario.DeedLead}
 )
 
-// checkOtherMoves tries every move that a learner can make in place of the page's own. Any move
-// that meets the expectations shows the conclusion, so it should end in the same picture.
-func (d *document) checkOtherMoves(p *pageSource, plain, intended *playthrough) {
+// checkUnintendedMoves tries every move that a learner can make in place of the page's own. Any
+// move that meets the expectations shows the conclusion, so it should end in the same picture.
+func (d *parsedLesson) checkUnintendedMoves(p *pageSource, plain, intended *finishedRun) {
 	wanted := intended.finalState(p.Page)
-	for _, move := range plain.possibleMoves() {
+	for _, move := range plain.possibleLearnerMoves() {
 		// Leave enough steps for the checks that every page has to pass.
-		if d.steps > maxLessonSteps/2 {
-			d.warn(p.lines["move"], "the lesson is too long to try every other move on this page")
+		if d.simStepsUsed > maxSimStepsPerLesson/2 {
+			d.addWarning(p.lineByField["move"],
+				"the lesson is too long to try every other move on this page")
 			return
 		}
-		other, err := d.playMove(plain, move)
-		if err != nil || len(other.unmet()) > 0 {
+		other, err := d.simulateMove(plain, move)
+		if err != nil || len(other.unmetExpectations()) > 0 {
 			continue
 		}
 		found := other.finalState(p.Page)
 		for _, fact := range wanted {
 			if !slices.Contains(found, fact) {
-				d.warn(p.lines["move"], "`"+move+"` also shows the conclusion, although it does "+
-					"not end with `"+fact+"`; add an `expect` line to rule it out")
+				d.addWarning(p.lineByField["move"],
+					"`"+move+"` also shows the conclusion, although it does "+
+						"not end with `"+fact+"`; add an `expect` line to rule it out")
 				return
 			}
 		}
 	}
 }
 
-func (d *document) playMove(plain *playthrough, move string) (*playthrough, error) {
-	s, err := plain.script.withMove(line{text: move}, plain.openingEvent)
+func (d *parsedLesson) simulateMove(plain *finishedRun, move string) (*finishedRun, error) {
+	s, err := plain.script.withLearnerMove(sourceLine{text: move}, plain.firstShownEvent)
 	if err != nil {
 		return nil, err
 	}
-	return d.play(s)
+	return d.simulate(s)
 }
 
-// possibleMoves returns the statement for each action that is possible when the page opens.
-func (r *playthrough) possibleMoves() (all []string) {
+// possibleLearnerMoves returns the statement for each action that is possible when the page opens.
+func (r *finishedRun) possibleLearnerMoves() (all []string) {
 	add := func(actions []scenario.Deed, subject uint32) {
 		for _, action := range actions {
-			if move := r.Statement(action, r.openingEvent, subject); move != "" {
+			if move := r.Statement(action, r.firstShownEvent, subject); move != "" {
 				all = append(all, move)
 			}
 		}
 	}
 	for node := range r.Nodes() {
-		add(nodeActions, uint32(node))
+		add(nodeMenuActions, uint32(node))
 	}
-	for _, e := range r.Log.Records[:r.openingEvent+1] {
+	for _, e := range r.Log.Records[:r.firstShownEvent+1] {
 		if e.Kind == trace.Send {
-			add(messageActions, e.Message)
+			add(messageMenuActions, e.Message)
 		}
 	}
 	return all
@@ -70,15 +72,15 @@ func (r *playthrough) possibleMoves() (all []string) {
 
 // finalState describes the end of the run as the page draws it: which nodes are up, and the
 // variables beside those nodes.
-func (r *playthrough) finalState(p Page) (all []string) {
+func (r *finishedRun) finalState(p Page) (all []string) {
 	for node, name := range r.Log.Nodes {
 		if !r.World.Up(trace.Node(node)) {
 			all = append(all, name+" is down")
 			continue
 		}
 		all = append(all, name+" is up")
-		for _, variable := range p.variables() {
-			if value := r.lastValue(trace.Node(node), variable); value != "" {
+		for _, variable := range p.shownVariables() {
+			if value := r.finalValueOf(trace.Node(node), variable); value != "" {
 				all = append(all, name+"."+variable+" = "+value)
 			}
 		}
@@ -86,7 +88,7 @@ func (r *playthrough) finalState(p Page) (all []string) {
 	return all
 }
 
-func (r *playthrough) lastValue(node trace.Node, variable string) string {
+func (r *finishedRun) finalValueOf(node trace.Node, variable string) string {
 	row := slices.Index(r.Variables(), variable)
 	for _, change := range slices.Backward(r.Log.Changes) {
 		if change.Node == node && int(change.Row) == row {

@@ -14,147 +14,149 @@ import (
 
 // Limits on one path, which may come from a link.
 const (
-	maxBytes    = 64 << 10
-	maxPages    = 40
-	maxAnswers  = 8
-	maxProblems = 20
+	maxLessonBytes = 64 << 10
+	maxPages       = 40
+	maxAnswers     = 8
+	maxDiagnostics = 20
 )
 
-const fence = "```"
+const codeFence = "```"
 
-// line is a line of a lesson's text. Numbers count from 1.
-type line struct {
+// sourceLine is a line of a lesson's text. Numbers count from 1.
+type sourceLine struct {
 	number int
 	text   string
 }
 
-// A document is a parsed path, together with its mistakes.
-type document struct {
-	title, about string
-	inCourse     bool
-	pages        []*pageSource
-	errors       scenario.Errors
+// A parsedLesson is a parsed path, together with its mistakes.
+type parsedLesson struct {
+	title, description string
+	isBuiltIn          bool
+	pages              []*pageSource
+	errors             scenario.Errors
 	// warnings do not keep a teacher from sending a lesson. The course must have none.
 	warnings scenario.Errors
-	// steps counts the simulation steps that the checks have used.
-	steps int
+	// simStepsUsed counts the simulation steps that the checks have used.
+	simStepsUsed int
 }
 
 // A pageSource is a page, together with the places in the text that its parts come from.
 type pageSource struct {
 	Page
-	heading int
-	lines   map[string]int // by label or kind of block
-	run     script
-	watches [maxAnswers]script // by answer
+	headingLine   int
+	lineByField   map[string]int // by label or kind of block
+	mainScript    scenarioScript
+	answerScripts [maxAnswers]scenarioScript // by answer
 }
 
-func (d *document) fail(number int, problem string) {
-	d.errors = addProblem(d.errors, number, problem)
+func (d *parsedLesson) addError(number int, problem string) {
+	d.errors = addDiagnostic(d.errors, number, problem)
 }
 
-func (d *document) warn(number int, problem string) {
-	d.warnings = addProblem(d.warnings, number, problem)
+func (d *parsedLesson) addWarning(number int, problem string) {
+	d.warnings = addDiagnostic(d.warnings, number, problem)
 }
 
-func addProblem(all scenario.Errors, number int, problem string) scenario.Errors {
-	if len(all) == maxProblems {
+func addDiagnostic(all scenario.Errors, number int, problem string) scenario.Errors {
+	if len(all) == maxDiagnostics {
 		return all
 	}
 	return append(all, &scenario.Error{Pos: scenario.Pos{Line: number, Col: 1}, Problem: problem})
 }
 
-// parseDocument reads the Markdown text of a path: an optional heading and description, and a
+// parseLesson reads the Markdown text of a path: an optional heading and description, and a
 // second-level heading for each page.
-func parseDocument(text string, inCourse bool) *document {
-	d := &document{inCourse: inCourse}
-	if len(text) > maxBytes {
-		d.fail(1, "the lesson is longer than 64 KiB; split it into several lessons")
+func parseLesson(text string, inCourse bool) *parsedLesson {
+	d := &parsedLesson{isBuiltIn: inCourse}
+	if len(text) > maxLessonBytes {
+		d.addError(1, "the lesson is longer than 64 KiB; split it into several lessons")
 		return d
 	}
 	text, err := scenario.Decode(text)
 	if err != nil {
-		d.errors = listErrors(err)
+		d.errors = asScenarioErrors(err)
 		return d
 	}
-	sections := splitSections(text)
+	sections := splitAtPageHeadings(text)
 	if len(sections) == 1 {
-		d.fail(1, "the lesson has no page; begin one with a heading such as `## Its title`")
+		d.addError(1, "the lesson has no page; begin one with a heading such as `## Its title`")
 	}
 	if len(sections) > maxPages+1 {
-		d.fail(sections[maxPages+1][0].number, "a lesson can have at most 40 pages")
+		d.addError(sections[maxPages+1][0].number, "a lesson can have at most 40 pages")
 		return d
 	}
-	title, about, _ := strings.Cut(strings.TrimSpace(script(sections[0]).text()), "\n")
-	d.title, d.about = strings.TrimPrefix(title, "# "), joinLines(about)
+	title, about, _ := strings.Cut(strings.TrimSpace(scenarioScript(sections[0]).text()), "\n")
+	d.title, d.description = strings.TrimPrefix(title, "# "), joinLines(about)
 	for _, section := range sections[1:] {
 		d.parsePage(section)
 	}
 	return d
 }
 
-// splitSections returns the lines before the first page, and then the lines of each page.
-func splitSections(text string) [][]line {
-	sections := [][]line{nil}
+// splitAtPageHeadings returns the lines before the first page, and then the lines of each page.
+func splitAtPageHeadings(text string) [][]sourceLine {
+	sections := [][]sourceLine{nil}
 	for i, text := range strings.Split(text, "\n") {
 		text = strings.TrimRight(text, " \t")
 		if strings.HasPrefix(text, "## ") {
 			sections = append(sections, nil)
 		}
 		last := &sections[len(sections)-1]
-		*last = append(*last, line{i + 1, text})
+		*last = append(*last, sourceLine{i + 1, text})
 	}
 	return sections
 }
 
-func (d *document) parsePage(lines []line) {
-	p := &pageSource{heading: lines[0].number, lines: map[string]int{}}
+func (d *parsedLesson) parsePage(lines []sourceLine) {
+	p := &pageSource{headingLine: lines[0].number, lineByField: map[string]int{}}
 	p.Title = joinLines(strings.TrimPrefix(lines[0].text, "## "))
-	p.Name = cmp.Or(nameOf(p.Title), "page-"+strconv.Itoa(len(d.pages)+1))
+	p.Name = cmp.Or(slugFromTitle(p.Title), "page-"+strconv.Itoa(len(d.pages)+1))
 	earlier := len(d.errors)
 	for rest := lines[1:]; len(rest) > 0; {
 		switch {
 		case rest[0].text == "":
 			rest = rest[1:]
-		case isFence(rest[0]):
-			end := 1 + indexOrEnd(rest[1:], isFence)
-			if end == len(rest) || strings.TrimSpace(rest[end].text) != fence {
-				d.fail(rest[0].number, "this block must end with a line of three backticks")
+		case isCodeFence(rest[0]):
+			end := 1 + indexOrEnd(rest[1:], isCodeFence)
+			if end == len(rest) || strings.TrimSpace(rest[end].text) != codeFence {
+				d.addError(rest[0].number, "this block must end with a line of three backticks")
 				return
 			}
-			d.readBlock(p, rest[0], rest[1:end])
+			d.readFencedBlock(p, rest[0], rest[1:end])
 			rest = rest[end+1:]
 		default:
 			end := paragraphLength(rest)
-			d.readParagraph(p, rest[0].number, joinLines(script(rest[:end]).text()))
+			d.readParagraph(p, rest[0].number, joinLines(scenarioScript(rest[:end]).text()))
 			rest = rest[end:]
 		}
 	}
 	// A part that could not be read would be reported again as missing.
 	if len(d.errors) == earlier {
-		d.validate(p)
+		d.validatePage(p)
 	}
 	if len(d.errors) == earlier {
-		d.completeRuns(p)
+		d.assemblePageScenarios(p)
 	}
 	d.pages = append(d.pages, p)
 }
 
-func indexOrEnd(lines []line, is func(line) bool) int {
+func indexOrEnd(lines []sourceLine, is func(sourceLine) bool) int {
 	if i := slices.IndexFunc(lines, is); i >= 0 {
 		return i
 	}
 	return len(lines)
 }
 
-func isFence(l line) bool { return strings.HasPrefix(strings.TrimSpace(l.text), fence) }
+func isCodeFence(l sourceLine) bool {
+	return strings.HasPrefix(strings.TrimSpace(l.text), codeFence)
+}
 
 // paragraphLength counts the lines of the first paragraph. Each item of a list is a paragraph.
-func paragraphLength(lines []line) int {
+func paragraphLength(lines []sourceLine) int {
 	first := lines[0]
 	// Only the introduction and the conclusion can have several paragraphs.
 	isProse := !endsParagraph(first) || strings.HasPrefix(first.text, "So:")
-	return 1 + indexOrEnd(lines[1:], func(l line) bool {
+	return 1 + indexOrEnd(lines[1:], func(l sourceLine) bool {
 		marker := listMarker(l)
 		// A wrapped sentence can end with a number, so only the number 1 begins a list.
 		isItem := marker == "-" || marker == "1." || marker != "" && listMarker(first) != ""
@@ -164,7 +166,7 @@ func paragraphLength(lines []line) int {
 
 // listMarker returns "-" for a line with a bullet, the number and its dot for a numbered line, and
 // otherwise "".
-func listMarker(l line) string {
+func listMarker(l sourceLine) string {
 	word, _, found := strings.Cut(strings.TrimSpace(l.text), " ")
 	switch {
 	case found && (word == "-" || word == "*"):
@@ -175,46 +177,47 @@ func listMarker(l line) string {
 	return ""
 }
 
-func endsParagraph(l line) bool {
+func endsParagraph(l sourceLine) bool {
 	label, _, found := strings.Cut(l.text, ":")
-	return l.text == "" || isFence(l) || found && slices.Contains(labels, label)
+	return l.text == "" || isCodeFence(l) || found && slices.Contains(paragraphLabels, label)
 }
 
-// validate reports the parts that a page lacks.
-func (d *document) validate(p *pageSource) {
-	if p.Name == "" || p.Name[0] < 'a' || strings.ContainsFunc(p.Name, isNotInName) {
-		d.fail(p.lines["Name"], "a name begins with a letter, and has only small letters, "+
-			"digits and hyphens")
+// validatePage reports the parts that a page lacks.
+func (d *parsedLesson) validatePage(p *pageSource) {
+	if p.Name == "" || p.Name[0] < 'a' || strings.ContainsFunc(p.Name, isInvalidSlugRune) {
+		d.addError(p.lineByField["Name"],
+			"a name begins with a letter, and has only small letters, "+
+				"digits and hyphens")
 	}
-	if len(p.run) == 0 {
-		d.fail(p.heading, "the page needs a `run` block")
+	if len(p.mainScript) == 0 {
+		d.addError(p.headingLine, "the page needs a `run` block")
 	}
 	if (p.Do == "") != (p.Deed == "") {
-		d.fail(cmp.Or(p.lines["Do"], p.lines["move"]),
+		d.addError(cmp.Or(p.lineByField["Do"], p.lineByField["move"]),
 			"`Do:` and the `move` block must be used together")
 	} else if p.Question == nil && p.Deed == "" && !p.isExercise() {
-		d.fail(p.heading, "the page needs a question or a move")
+		d.addError(p.headingLine, "the page needs a question or a move")
 	}
 	isRight := func(a Answer) bool { return a.Right }
 	if p.Question != nil && !slices.ContainsFunc(p.Question.Answers, isRight) {
-		d.fail(p.lines["question"], "the question has no `Right:` answer")
+		d.addError(p.lineByField["question"], "the question has no `Right:` answer")
 	}
 	for _, earlier := range d.pages {
 		if earlier.Title == p.Title {
-			d.fail(p.heading, "an earlier page has the same title")
-		} else if earlier.Name == p.Name && d.inCourse {
+			d.addError(p.headingLine, "an earlier page has the same title")
+		} else if earlier.Name == p.Name && d.isBuiltIn {
 			// Only the course uses names in its addresses.
-			d.fail(p.heading, "an earlier page is also named `"+p.Name+"`")
+			d.addError(p.headingLine, "an earlier page is also named `"+p.Name+"`")
 		}
 	}
 }
 
-// path returns the parsed path, or the document's errors.
-func (d *document) path(name string) (Path, error) {
+// toLearningPath returns the parsed path, or the document's errors.
+func (d *parsedLesson) toLearningPath(name string) (Path, error) {
 	if len(d.errors) > 0 {
 		return Path{}, d.errors
 	}
-	path := Path{Name: name, Title: d.title, About: d.about}
+	path := Path{Name: name, Title: d.title, About: d.description}
 	numbered := slices.ContainsFunc(d.pages, func(p *pageSource) bool { return p.Numbers != nil })
 	for i, p := range d.pages {
 		path.Pages = append(path.Pages, p.Page)
@@ -226,12 +229,14 @@ func (d *document) path(name string) (Path, error) {
 	return path, nil
 }
 
-func isNotInName(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' }
+func isInvalidSlugRune(c rune) bool {
+	return (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-'
+}
 
-// nameOf derives a page's name from its title. It is empty if the title has no Latin letter.
-func nameOf(title string) string {
+// slugFromTitle derives a page's name from its title. It is empty if the title has no Latin letter.
+func slugFromTitle(title string) string {
 	words := strings.FieldsFunc(strings.ToLower(title), func(c rune) bool {
-		return c == '-' || isNotInName(c)
+		return c == '-' || isInvalidSlugRune(c)
 	})
 	return strings.TrimLeft(strings.Join(words, "-"), "0123456789-")
 }

@@ -6,90 +6,90 @@ import (
 	"strings"
 )
 
-// labels are the words that give a paragraph its meaning, when a colon follows them.
-var labels = []string{"Name", "Numbers", "Predict", "Choose", "Right", "Wrong", "Do", "Goal", "So",
-	"Rows", "Show", "Hidden"}
+// paragraphLabels are the words that give a paragraph its meaning, when a colon follows them.
+var paragraphLabels = []string{"Name", "Numbers", "Predict", "Choose", "Right", "Wrong", "Do",
+	"Goal", "So", "Rows", "Show", "Hidden"}
 
-// recordUniquePart records the line of a part that a page can have only once.
-func (d *document) recordUniquePart(p *pageSource, part string, number int) {
-	if first, taken := p.lines[part]; taken {
-		d.fail(number, "the page already has its `"+part+"` in line "+strconv.Itoa(first))
+// recordUniqueField records the line of a part that a page can have only once.
+func (d *parsedLesson) recordUniqueField(p *pageSource, part string, number int) {
+	if first, taken := p.lineByField[part]; taken {
+		d.addError(number, "the page already has its `"+part+"` in line "+strconv.Itoa(first))
 	}
-	p.lines[part] = number
+	p.lineByField[part] = number
 }
 
-func (d *document) readBlock(p *pageSource, opening line, body script) {
+func (d *parsedLesson) readFencedBlock(p *pageSource, opening sourceLine, body scenarioScript) {
 	switch kind := strings.Trim(opening.text, "` \t"); kind {
 	case "run":
-		d.recordUniquePart(p, "run", opening.number)
-		p.run = body
+		d.recordUniqueField(p, "run", opening.number)
+		p.mainScript = body
 	case "move", "deed":
-		d.recordUniquePart(p, "move", opening.number+1)
+		d.recordUniqueField(p, "move", opening.number+1)
 		p.Deed = strings.TrimSpace(body.text())
 		if p.Deed == "" || strings.Contains(p.Deed, "\n") {
-			d.fail(opening.number, "a `move` block holds one statement, such as `crash Oslo`")
+			d.addError(opening.number, "a `move` block holds one statement, such as `crash Oslo`")
 		}
 	case "watch":
 		if p.Question == nil || len(p.Question.Answers) == 0 {
-			d.fail(opening.number, "a `watch` block must follow an answer")
+			d.addError(opening.number, "a `watch` block must follow an answer")
 			return
 		}
-		watch := &p.watches[len(p.Question.Answers)-1]
+		watch := &p.answerScripts[len(p.Question.Answers)-1]
 		if len(*watch) > 0 {
-			d.fail(opening.number, "the answer above already has a `watch` block")
+			d.addError(opening.number, "the answer above already has a `watch` block")
 		}
 		*watch = body
 	case "algorithm":
 		for _, l := range body {
-			d.readRule(p, l)
+			d.readAlgorithmRule(p, l)
 		}
 	case "":
-		d.fail(opening.number, "write run, move, watch or algorithm after the three backticks")
+		d.addError(opening.number, "write run, move, watch or algorithm after the three backticks")
 	default:
-		d.fail(opening.number, "unknown block `"+kind+"`; use run, move, watch or algorithm")
+		d.addError(opening.number, "unknown block `"+kind+"`; use run, move, watch or algorithm")
 	}
 }
 
-func (d *document) readRule(p *pageSource, l line) {
+func (d *parsedLesson) readAlgorithmRule(p *pageSource, l sourceLine) {
 	digits, rest, _ := strings.Cut(strings.TrimSpace(l.text), ". ")
 	number, err := strconv.ParseUint(digits, 10, 16)
 	rest, closed := strings.CutSuffix(rest, "]")
 	bracket := strings.LastIndex(rest, " [")
 	if err != nil || !closed || bracket < 1 {
-		d.fail(l.number, "a rule must look like `1. Text [send prepare]`")
+		d.addError(l.number, "a rule must look like `1. Text [send prepare]`")
 		return
 	}
-	p.Rules = append(p.Rules, Rule{int(number), rest[:bracket], splitList(rest[bracket+2:])})
+	p.Rules = append(p.Rules, Rule{int(number), rest[:bracket], splitCommaList(rest[bracket+2:])})
 }
 
-func (d *document) readParagraph(p *pageSource, number int, paragraph string) {
+func (d *parsedLesson) readParagraph(p *pageSource, number int, paragraph string) {
 	label, text, found := strings.Cut(paragraph, ":")
 	text = strings.TrimSpace(text)
 	switch {
-	case !found || !slices.Contains(labels, label):
+	case !found || !slices.Contains(paragraphLabels, label):
 		d.readProse(p, number, paragraph)
 	case text == "":
-		d.fail(number, "`"+label+":` must be followed by text")
+		d.addError(number, "`"+label+":` must be followed by text")
 	case label == "Right" || label == "Wrong":
-		d.readAnswer(p, number, text, label == "Right")
+		d.readQuizAnswer(p, number, text, label == "Right")
 	case label == "Predict" || label == "Choose":
-		d.recordUniquePart(p, "question", number)
+		d.recordUniqueField(p, "question", number)
 		p.Question = &Question{Text: text, Prediction: label == "Predict"}
 	default:
-		d.recordUniquePart(p, label, number)
-		d.readField(p, label, text)
+		d.recordUniqueField(p, label, number)
+		d.readPageField(p, label, text)
 	}
 }
 
-func (d *document) readField(p *pageSource, label, text string) {
+func (d *parsedLesson) readPageField(p *pageSource, label, text string) {
 	switch label {
 	case "Name":
 		p.Name = text
 	case "Numbers":
-		for _, item := range splitList(text) {
+		for _, item := range splitCommaList(text) {
 			number, err := strconv.Atoi(item)
 			if err != nil || number < 1 {
-				d.fail(p.lines[label], "`"+item+"` is not a page number")
+				d.addError(p.lineByField[label], "`"+item+"` is not a page number")
 			}
 			p.Numbers = append(p.Numbers, number)
 		}
@@ -100,28 +100,29 @@ func (d *document) readField(p *pageSource, label, text string) {
 	case "So":
 		p.So = text
 	case "Rows":
-		p.Rows = splitList(text)
+		p.Rows = splitCommaList(text)
 	case "Hidden":
-		p.Hidden = splitList(text)
+		p.Hidden = splitCommaList(text)
 	case "Show":
-		p.Show = splitList(text)
+		p.Show = splitCommaList(text)
 		for _, panel := range p.Show {
 			if panel != "ballots" && panel != "algorithm" && panel != "exercise" {
-				d.fail(p.lines[label], "unknown panel `"+panel+"`; use ballots or algorithm")
+				d.addError(p.lineByField[label],
+					"unknown panel `"+panel+"`; use ballots or algorithm")
 			}
 		}
 	}
 }
 
-func (d *document) readAnswer(p *pageSource, number int, text string, right bool) {
+func (d *parsedLesson) readQuizAnswer(p *pageSource, number int, text string, right bool) {
 	answer, because, explained := strings.Cut(text, " Because: ")
 	switch {
 	case p.Question == nil:
-		d.fail(number, "an answer must follow `Predict:` or `Choose:`")
+		d.addError(number, "an answer must follow `Predict:` or `Choose:`")
 	case !explained:
-		d.fail(number, "an answer must have a `Because:` in the same paragraph")
+		d.addError(number, "an answer must have a `Because:` in the same paragraph")
 	case len(p.Question.Answers) == maxAnswers:
-		d.fail(number, "a question can have at most 8 answers")
+		d.addError(number, "a question can have at most 8 answers")
 	default:
 		p.Question.Answers = append(p.Question.Answers,
 			Answer{Text: answer, Right: right, Because: because})
@@ -130,19 +131,20 @@ func (d *document) readAnswer(p *pageSource, number int, text string, right bool
 
 // readProse adds a paragraph without a label to the conclusion if that has begun, and otherwise to
 // the introduction.
-func (d *document) readProse(p *pageSource, number int, paragraph string) {
+func (d *parsedLesson) readProse(p *pageSource, number int, paragraph string) {
 	word, _, found := strings.Cut(paragraph, ":")
-	meant := slices.IndexFunc(labels, func(label string) bool {
+	meant := slices.IndexFunc(paragraphLabels, func(label string) bool {
 		return isMisspelling(strings.Trim(word, "* "), label)
 	})
 	switch {
 	case found && meant >= 0:
-		d.warn(number, "this is shown as plain text; did you mean `"+labels[meant]+":`?")
+		d.addWarning(number,
+			"this is shown as plain text; did you mean `"+paragraphLabels[meant]+":`?")
 	case p.Question != nil && p.So == "":
 		// The second paragraph of an explanation would give the answer away.
-		d.warn(number, "this paragraph has no label, so it is shown above the question")
+		d.addWarning(number, "this paragraph has no label, so it is shown above the question")
 	case strings.HasPrefix(paragraph, "#") || strings.Contains(paragraph, "]("):
-		d.warn(number, "subheadings, links and images are shown as plain text")
+		d.addWarning(number, "subheadings, links and images are shown as plain text")
 	}
 	if p.So != "" {
 		p.So += "\n\n" + paragraph
@@ -158,5 +160,7 @@ func isMisspelling(word, label string) bool {
 		!strings.Contains(word, " ")
 }
 
-// splitList splits a comma-separated list.
-func splitList(text string) []string { return strings.Split(strings.TrimSuffix(text, "."), ", ") }
+// splitCommaList splits a comma-separated list.
+func splitCommaList(text string) []string {
+	return strings.Split(strings.TrimSuffix(text, "."), ", ")
+}

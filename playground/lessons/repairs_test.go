@@ -167,7 +167,7 @@ func (r repair) search(t *testing.T, protocol string) (*scenario.Search, bool) {
 	return v.First.Searches[0], v.Passed
 }
 
-func TestRepairedProtocolsPassTheExhaustiveSearch(t *testing.T) {
+func TestProtocolFixesTaughtInLessonsPassModelChecking(t *testing.T) {
 	pages := pagesByAddress(t)
 	protocolLine := regexp.MustCompile(`(?m)^protocol (.*)`)
 	for _, r := range repairs {

@@ -7,15 +7,15 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// customLessonAbout is the `about` line of every run that a teacher has written. It appears in
+// customLessonNotice is the `about` line of every run that a teacher has written. It appears in
 // exported pictures, and tells a copy of a course page from the original.
-const customLessonAbout = "This lesson is not part of the Synod course."
+const customLessonNotice = "This lesson is not part of the Synod course."
 
-// A script is a scenario that is assembled from lines of a lesson. It keeps their numbers, so that
-// errors can point into the lesson.
-type script []line
+// A scenarioScript is a scenario that is assembled from lines of a lesson. It keeps their numbers,
+// so that errors can point into the lesson.
+type scenarioScript []sourceLine
 
-func (s script) text() string {
+func (s scenarioScript) text() string {
 	var b strings.Builder
 	for _, l := range s {
 		b.WriteString(l.text + "\n")
@@ -23,11 +23,13 @@ func (s script) text() string {
 	return b.String()
 }
 
-// origin returns the lesson's line for a position in the script's text.
-func (s script) origin(at scenario.Pos) int { return s[min(max(at.Line, 1), len(s))-1].number }
+// lessonLineOf returns the lesson's line for a position in the script's text.
+func (s scenarioScript) lessonLineOf(at scenario.Pos) int {
+	return s[min(max(at.Line, 1), len(s))-1].number
+}
 
-// withMove returns the script as it is after the learner has made a move at the given event.
-func (s script) withMove(move line, event int) (script, error) {
+// withLearnerMove returns the script as it is after the learner has made a move at the given event.
+func (s scenarioScript) withLearnerMove(move sourceLine, event int) (scenarioScript, error) {
 	text, err := scenario.Record(s.text(), 0, move.text, event)
 	if err != nil {
 		return nil, err
@@ -36,57 +38,57 @@ func (s script) withMove(move line, event int) (script, error) {
 	for i < len(s) && lines[i] == s[i].text {
 		i++
 	}
-	return slices.Concat(s[:i], script{{move.number, lines[i]}}, s[i:]), nil
+	return slices.Concat(s[:i], scenarioScript{{move.number, lines[i]}}, s[i:]), nil
 }
 
-// completeRuns turns the page's blocks into complete scenarios. Each one begins with a `title` and
-// an `about` line, from which the playground can tell which page it belongs to.
-func (d *document) completeRuns(p *pageSource) {
-	about := customLessonAbout
-	if d.inCourse {
+// assemblePageScenarios turns the page's blocks into complete scenarios. Each one begins with a
+// `title` and an `about` line, from which the playground can tell which page it belongs to.
+func (d *parsedLesson) assemblePageScenarios(p *pageSource) {
+	about := customLessonNotice
+	if d.isBuiltIn {
 		about, _, _ = strings.Cut(p.Say, "\n")
 		about = strings.ReplaceAll(strings.ReplaceAll(about, "*", ""), "`", "")
 	}
 	// In a scenario, a number sign would begin a comment.
 	title := strings.ReplaceAll(p.Title, "#", "♯")
-	head := script{{p.heading, "title " + title}, {p.heading, "about " + about}}
+	head := scenarioScript{{p.headingLine, "title " + title}, {p.headingLine, "about " + about}}
 	// The scenario for a wrong answer starts with the page's scenario up to `open here`.
-	past := p.run[:1+slices.IndexFunc(p.run, opensRun)]
-	if p.run, p.Run = d.completeScript(head, p.run); p.Run == "" {
+	past := p.mainScript[:1+slices.IndexFunc(p.mainScript, marksPlaybackStart)]
+	if p.mainScript, p.Run = d.assembleScenario(head, p.mainScript); p.Run == "" {
 		return
 	}
-	for i, watch := range p.watches {
+	for i, watch := range p.answerScripts {
 		if len(watch) == 0 {
 			continue
 		}
 		if len(past) == 0 {
-			d.fail(p.lines["run"], needsOpeningText)
+			d.addError(p.lineByField["run"], missingStartMarkerText)
 			return
 		}
 		start := slices.Concat(head, past)
-		if slices.ContainsFunc(watch, opensRun) { // the answer needs a different past
+		if slices.ContainsFunc(watch, marksPlaybackStart) { // the answer needs a different past
 			start = head
 		}
-		p.watches[i], p.Question.Answers[i].Run = d.completeScript(start, watch)
+		p.answerScripts[i], p.Question.Answers[i].Run = d.assembleScenario(start, watch)
 	}
 }
 
-func opensRun(l line) bool {
+func marksPlaybackStart(l sourceLine) bool {
 	statement, _, _ := strings.Cut(l.text, "# ")
 	return strings.HasSuffix(joinLines(statement), "open here")
 }
 
-// completeScript appends a block to the start of a scenario. It also returns the canonical text of
-// the result, which is empty if the block has errors.
-func (d *document) completeScript(start, block script) (script, string) {
+// assembleScenario appends a block to the start of a scenario. It also returns the canonical text
+// of the result, which is empty if the block has errors.
+func (d *parsedLesson) assembleScenario(start, block scenarioScript) (scenarioScript, string) {
 	s := slices.Concat(start, block)
 	for _, l := range block {
 		switch word, _, _ := strings.Cut(strings.ToLower(joinLines(l.text)), " "); word {
 		case "title", "about", "synod":
-			d.fail(l.number, "leave out the `"+word+"` line, which the page supplies")
+			d.addError(l.number, "leave out the `"+word+"` line, which the page supplies")
 			return s, ""
 		case "case", "each", "control", "explore":
-			d.fail(l.number, "a page shows a single run, so it cannot use `"+word+"`")
+			d.addError(l.number, "a page shows a single run, so it cannot use `"+word+"`")
 			return s, ""
 		}
 	}
@@ -99,13 +101,13 @@ func (d *document) completeScript(start, block script) (script, string) {
 }
 
 // reportScriptErrors reports the errors of a script at their lines in the lesson.
-func (d *document) reportScriptErrors(s script, err error) {
-	for _, e := range listErrors(err) {
-		d.fail(s.origin(e.Pos), e.Message())
+func (d *parsedLesson) reportScriptErrors(s scenarioScript, err error) {
+	for _, e := range asScenarioErrors(err) {
+		d.addError(s.lessonLineOf(e.Pos), e.Message())
 	}
 }
 
-func listErrors(err error) scenario.Errors {
+func asScenarioErrors(err error) scenario.Errors {
 	switch e := err.(type) {
 	case scenario.Errors:
 		return e

@@ -32,11 +32,11 @@ var (
 	// ErrUnknown is wrapped by the error for a library scenario or lesson that does not exist.
 	ErrUnknown = errors.New("link: this release has no")
 
-	edgePath       = regexp.MustCompile(`(^|://[^\s()]*)/[rd]/`)
-	picturePattern = regexp.MustCompile(`\.(svg|png)\b`)
-	kindMarker     = regexp.MustCompile(`(^\s*|#|%23)([tl])((=|%3[Dd]|=3D)\d+\.)`)
-	libraryID      = regexp.MustCompile(`^([A-Za-z]{1,2})-?([0-9]{1,4})(&.*)?$`)
-	lessonPage     = regexp.MustCompile(`^([a-z]+)(?:\.([a-z0-9-]{1,80}))?$`)
+	edgeWorkerPathPattern = regexp.MustCompile(`(^|://[^\s()]*)/[rd]/`)
+	imageExtensionPattern = regexp.MustCompile(`\.(svg|png)\b`)
+	linkKindPattern       = regexp.MustCompile(`(^\s*|#|%23)([tl])((=|%3[Dd]|=3D)\d+\.)`)
+	scenarioIDPattern     = regexp.MustCompile(`^([A-Za-z]{1,2})-?([0-9]{1,4})(&.*)?$`)
+	lessonPagePattern     = regexp.MustCompile(`^([a-z]+)(?:\.([a-z0-9-]{1,80}))?$`)
 )
 
 // A Target is the scenario or trace that a link contains or refers to.
@@ -58,8 +58,8 @@ func (t Target) String() string {
 // Holds reports whether text is a link, as opposed to a scenario or a file name. A bare name such
 // as L-08 does not count, although Read accepts it.
 func Holds(text string) bool {
-	plain, _ := normalize(text)
-	return address.Holds(plain) || strings.Contains(plain, "#") && nameIn(plain) != ""
+	plain, _ := normalizeLink(text)
+	return address.Holds(plain) || strings.Contains(plain, "#") && scenarioOrLessonID(plain) != ""
 }
 
 // IsTrace reports whether a text is the content of a trace file.
@@ -75,55 +75,56 @@ func IsTrace(text string) bool {
 
 // Read returns the target of a link. It also accepts links that mail or chat software has altered.
 func Read(text string) (Target, error) {
-	plain, kind := normalize(text)
-	name := nameIn(plain)
-	if m := libraryID.FindStringSubmatch(name); m != nil {
-		return fromLibrary(m[1]+"-"+m[2], m[3])
+	plain, kind := normalizeLink(text)
+	name := scenarioOrLessonID(plain)
+	if m := scenarioIDPattern.FindStringSubmatch(name); m != nil {
+		return resolveLibraryScenario(m[1]+"-"+m[2], m[3])
 	}
-	if m := lessonPage.FindStringSubmatch(name); m != nil {
-		return fromLesson(m[1], m[2])
+	if m := lessonPagePattern.FindStringSubmatch(name); m != nil {
+		return resolveBuiltInLesson(m[1], m[2])
 	}
 	l, err := link.Parse(plain)
 	if errors.Is(err, link.ErrNoScenario) {
 		err = ErrNoLink
 	}
 	if err == nil && kind == "l" {
-		return fromMarkdown(l)
+		return resolveCustomLesson(l)
 	}
 	return Target{Link: l, Events: kind == "t"}, err
 }
 
-// normalize rewrites an edge Worker URL, a trace link or a lesson link in the form of a scenario
-// link. The kind is "t" for a trace, "l" for a lesson, and otherwise empty.
-func normalize(text string) (plain, kind string) {
+// normalizeLink rewrites an edge Worker URL, a trace link or a lesson link in the form of a
+// scenario link. The kind is "t" for a trace, "l" for a lesson, and otherwise empty.
+func normalizeLink(text string) (plain, kind string) {
 	if len(text) > address.MaxBytes {
 		return text, ""
 	}
-	if !strings.Contains(text, "#") && edgePath.MatchString(text) {
-		text = picturePattern.ReplaceAllString(edgePath.ReplaceAllString(text, "$1#"), "")
+	if !strings.Contains(text, "#") && edgeWorkerPathPattern.MatchString(text) {
+		text = edgeWorkerPathPattern.ReplaceAllString(text, "$1#")
+		text = imageExtensionPattern.ReplaceAllString(text, "")
 	}
-	if m := kindMarker.FindStringSubmatch(text); m != nil {
+	if m := linkKindPattern.FindStringSubmatch(text); m != nil {
 		kind = m[2]
 	}
-	return kindMarker.ReplaceAllString(text, "${1}s$3"), kind
+	return linkKindPattern.ReplaceAllString(text, "${1}s$3"), kind
 }
 
-// nameIn returns the library ID or lesson address at the end of text. It returns "" if there is
-// none, or if text has more than one word.
-func nameIn(text string) string {
+// scenarioOrLessonID returns the library ID or lesson address at the end of text. It returns "" if
+// there is none, or if text has more than one word.
+func scenarioOrLessonID(text string) string {
 	text = strings.TrimSpace(text)
 	if len(text) > 2<<10 || strings.ContainsAny(text, " \t\n") {
 		return ""
 	}
 	name := strings.TrimRight(text[strings.LastIndexByte(text, '#')+1:], ".,;:!?)>]")
 	name = strings.NewReplacer("%3D", "=", "%3d", "=", "%26", "&").Replace(name)
-	if !libraryID.MatchString(name) && !lessonPage.MatchString(name) {
+	if !scenarioIDPattern.MatchString(name) && !lessonPagePattern.MatchString(name) {
 		return ""
 	}
 	return name
 }
 
-func fromLibrary(id, fields string) (Target, error) {
+func resolveLibraryScenario(id, fields string) (Target, error) {
 	entry, found := library.Find(id)
 	if !found {
 		return Target{}, fmt.Errorf("%w scenario %s", ErrUnknown, id)
@@ -134,8 +135,8 @@ func fromLibrary(id, fields string) (Target, error) {
 	return Target{Link: link.Link{Text: entry.Text, View: a.View}, ID: entry.ID}, err
 }
 
-// fromMarkdown returns the run of the page that the link's `case` option selects.
-func fromMarkdown(l link.Link) (Target, error) {
+// resolveCustomLesson returns the run of the page that the link's `case` option selects.
+func resolveCustomLesson(l link.Link) (Target, error) {
 	path, err := lessons.Parse(l.Text)
 	if err != nil {
 		return Target{}, fmt.Errorf("link: the lesson has errors: %w", err)
@@ -146,7 +147,7 @@ func fromMarkdown(l link.Link) (Target, error) {
 	return Target{Link: link.Link{Text: path.Pages[l.View.Case].Run}}, nil
 }
 
-func fromLesson(name, which string) (Target, error) {
+func resolveBuiltInLesson(name, which string) (Target, error) {
 	paths, err := lessons.All()
 	if err != nil {
 		return Target{}, err

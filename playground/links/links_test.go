@@ -8,7 +8,7 @@ import (
 	"github.com/synodlab/synod/core/scenario/link"
 )
 
-func TestEveryKindOfLinkIsReadInEveryForm(t *testing.T) {
+func TestEveryKindOfLinkParsesAsAFragmentOrFullURL(t *testing.T) {
 	packed := link.Link{Text: "protocol paxos\n"}
 	events := Target{Link: link.Link{Text: `{"kind":"send"}` + "\n"}, Events: true}
 	for _, fragment := range []string{packed.String()[1:], events.String()[1:], "L-08&at=12",
@@ -30,7 +30,7 @@ func TestEveryKindOfLinkIsReadInEveryForm(t *testing.T) {
 	}
 }
 
-func TestLessonLinkHoldsTheRunOfItsPage(t *testing.T) {
+func TestLessonLinkResolvesToTheScenarioOfItsPage(t *testing.T) {
 	lesson := link.Link{Text: "## Mine\nDo: Crash it.\n```move\ncrash S1\n```\n" +
 		"```run\nprotocol single-server\nservers S1\n```\n"}
 	read := func() (Target, error) { return Read("https://page.test/#l" + lesson.String()[2:]) }

@@ -63,7 +63,7 @@ func (p *tab) runBallot(v view) {
 	p.shows("#nodes .decision", value)
 }
 
-func TestBallotExerciseIsFinishedOnlyWithoutMistakes(t *testing.T) {
+func TestBallotExerciseCountsAsPassedOnlyWithoutMistakes(t *testing.T) {
 	t.Parallel()
 	v := desk
 	p := open(t, v, "#paxos.your-ballot")

@@ -101,7 +101,7 @@ func (p *tab) fillOf(selector string) color.Color {
 	return color.RGBA{c[0], c[1], c[2], 255}
 }
 
-func TestPhoneSavesAClipWithCaptions(t *testing.T) {
+func TestAnimationExportOnAPhoneIncludesCaptions(t *testing.T) {
 	t.Parallel()
 	v := view{shortPhone.width, shortPhone.height, true}
 	text := "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nP1 proposes \"<b>&</svg>\" with 1\n"
@@ -119,7 +119,7 @@ func TestPhoneSavesAClipWithCaptions(t *testing.T) {
 	p.wait(`!document.querySelector("dialog")`)
 }
 
-func TestClipReportsProgressAndFailure(t *testing.T) {
+func TestAnimationExportReportsProgressAndFailure(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#learn")

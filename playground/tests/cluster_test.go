@@ -120,7 +120,7 @@ func TestDroppedFilesAreRecognizedByContent(t *testing.T) {
 	p.shows("#story", "Half of four")
 }
 
-func TestStaticSiteShowsNoCluster(t *testing.T) {
+func TestStaticSiteHidesTheLiveClusterTab(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.wait(`performance.getEntriesByName(new URL("cluster.json", location.href).href).length === 1`)

@@ -49,7 +49,7 @@ func TestTwoRunsAreComparedAndOnePlayheadMovesBoth(t *testing.T) {
 	p.shows(".parting", "crashes")
 }
 
-func TestComparedRunFollowsEditsToTheFirst(t *testing.T) {
+func TestComparisonViewAppliesScenarioEditsToBothRuns(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#M-20")
 	p.press("#story", "Compare")

@@ -12,7 +12,7 @@ import (
 // pressed is an expression for the detail level that is selected above the diagram.
 const pressed = `document.querySelector("#detail [aria-pressed=true]").textContent.trim()`
 
-func TestKeyEventsViewSkipsHeartbeats(t *testing.T) {
+func TestImportantEventsViewHidesHeartbeats(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#M-55")

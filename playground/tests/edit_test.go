@@ -225,7 +225,7 @@ func TestInvalidScenarioShowsItsErrorsAndHasALink(t *testing.T) {
 	}
 }
 
-func TestFormattingMakesTheTextCanonical(t *testing.T) {
+func TestEditorFormatsAScenarioCanonically(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")

@@ -52,7 +52,7 @@ func (p *tab) find(cursor string) (x, y float64) {
 	return place[0], place[1]
 }
 
-func TestNetworkActionsAreRecordedAsStatements(t *testing.T) {
+func TestInjectedNetworkFaultsAreAddedToTheScenarioText(t *testing.T) {
 	t.Parallel()
 	text := "protocol paxos\nproposers P1 P2\nacceptors A1 A2 A3\nlearners L1\n" +
 		"P1 proposes red with 1\nuntil 100ms\n"
@@ -81,7 +81,7 @@ func TestNetworkActionsAreRecordedAsStatements(t *testing.T) {
 	p.states(`^at event \d+ P1 proposes blue$`)
 }
 
-func TestLeaderThatCrashesAtTheEndIsReplaced(t *testing.T) {
+func TestCrashingTheLeaderAtTheEndExtendsTheRunToShowFailover(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := "protocol multi-paxos\nservers S1 S2 S3\nclients C1\nS1 leads\nuntil 1s\n"
@@ -96,7 +96,7 @@ func TestLeaderThatCrashesAtTheEndIsReplaced(t *testing.T) {
 	require.Regexp(t, `^S[23]$`, p.row("leader")[1])
 }
 
-func TestActionThatChangesNothingIsNotWritten(t *testing.T) {
+func TestRedundantUserActionIsNotAddedToTheScenario(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(twoProposers))+"&at=3")

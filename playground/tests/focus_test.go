@@ -29,7 +29,7 @@ func (p *tab) focuses(text string) {
 	p.wait(focused + ".startsWith(`" + text + "`)")
 }
 
-func TestFocusMovesToTheReplacementOfAButton(t *testing.T) {
+func TestKeyboardFocusSurvivesWhenTheFocusedButtonIsReplaced(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
@@ -59,7 +59,7 @@ func TestFocusMovesToTheReplacementOfAButton(t *testing.T) {
 	p.wait(`document.activeElement.matches(".editor")`)
 }
 
-func TestSkipLinkKeepsTheCurrentRun(t *testing.T) {
+func TestSkipToContentLinkKeepsTheCurrentRunOpen(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -99,7 +99,7 @@ func TestLibraryOverlayTakesTheFocus(t *testing.T) {
 	p.focuses("Library")
 }
 
-func TestKeyboardReachesTheNodesOfALesson(t *testing.T) {
+func TestNodesInALessonAreKeyboardAccessible(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#paxos.2")
 	p.calmly()
@@ -110,7 +110,7 @@ func TestKeyboardReachesTheNodesOfALesson(t *testing.T) {
 	p.wait(`document.querySelector(".lesson.met")`)
 }
 
-func TestKeyboardReachesTheArrowsOfALesson(t *testing.T) {
+func TestMessageArrowsInALessonAreKeyboardAccessible(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, byKey := range []bool{true, false} {

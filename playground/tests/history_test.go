@@ -62,7 +62,7 @@ func TestQuickBackAndForwardKeepsTheCurrentRun(t *testing.T) {
 	require.Equal(t, link, eval[string](p, `location.hash`))
 }
 
-func TestLinkToAMissingCaseWarnsAndShowsTheFirst(t *testing.T) {
+func TestLinkToAMissingScenarioCaseWarnsAndOpensTheFirstCase(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := "title whole\nprotocol two-servers\nservers S1 S2\nclients C1\nC1 sends m1\n"
@@ -74,7 +74,7 @@ func TestLinkToAMissingCaseWarnsAndShowsTheFirst(t *testing.T) {
 	}
 }
 
-func TestExpectationOverAllRunsIsNotCheckedOnOneRun(t *testing.T) {
+func TestMultiRunAssertionIsSkippedWhenASingleRunIsShown(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")

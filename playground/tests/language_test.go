@@ -102,7 +102,7 @@ func TestScenarioCanBeWrittenWithCompletionAlone(t *testing.T) {
 	require.Zero(t, eval[int](p, `document.querySelectorAll(".expectations .violated").length`))
 }
 
-func TestEachTemplateRunsAndIsCanonical(t *testing.T) {
+func TestEveryScenarioTemplateRunsAndIsCanonicallyFormatted(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")

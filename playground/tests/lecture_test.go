@@ -45,7 +45,7 @@ func (p *tab) reaches(step string) {
 		`((s) => s.scrollHeight - s.clientHeight)(document.querySelector(".slide"))`))
 }
 
-func TestConclusionAppearsOnlyAfterTheRightMove(t *testing.T) {
+func TestLessonConclusionAppearsOnlyAfterTheCorrectUserAction(t *testing.T) {
 	t.Parallel()
 	page := firstLesson(t)
 	note := decisiveNote(page)

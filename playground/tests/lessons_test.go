@@ -66,7 +66,7 @@ func TestFirstLessonCanBeCompletedOnAFirstVisit(t *testing.T) {
 	}
 }
 
-func TestPlaybackStopsAtTheDecisiveEvent(t *testing.T) {
+func TestLessonPlaybackStopsAtTheEventThatItExplains(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#paxos.chosen")

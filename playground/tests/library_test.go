@@ -16,7 +16,7 @@ func (p *tab) listed() []string {
 		.map((b) => b.textContent)`)
 }
 
-func TestLibraryIsGroupedByTopicAndFilteredByDocument(t *testing.T) {
+func TestScenarioLibraryGroupsByTopicAndFiltersBySourceDocument(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	cards, err := library.Index()

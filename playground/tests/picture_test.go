@@ -9,9 +9,9 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// TestClipShowsALeaderBeingReplaced records the README's clip with Play's Share menu. If
+// TestExportedGIFShowsALeaderBeingReplaced records the README's clip with Play's Share menu. If
 // SYNOD_PICTURE is set, it saves the clip to that file.
-func TestClipShowsALeaderBeingReplaced(t *testing.T) {
+func TestExportedGIFShowsALeaderBeingReplaced(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := openPlay(t, desk, playLink(t, playText(t, "at 20500ms crash S1\n", midWrite+12_000)))

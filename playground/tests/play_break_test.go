@@ -141,7 +141,7 @@ func TestServerRemovalIsShownAsPendingUntilANewLeaderCommitsIt(t *testing.T) {
 		".log-table .members.chosen")].map((cell) => cell.getBoundingClientRect().x)).size`))
 }
 
-func TestImpossibleActionsSayWhy(t *testing.T) {
+func TestUnavailableUserActionsShowTheReason(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := openPlay(t, desk, playLink(t, playText(t, "at 9000ms try members S1 S2 S3\n", 30_000)))

@@ -20,7 +20,7 @@ func TestCanThisGoWrongButtonReportsAViolationOfTheCurrentRun(t *testing.T) {
 	p.shows(answerLine, "Yes: this run has already violated promise")
 }
 
-func TestOnlyAFinishedSearchGetsACheckMark(t *testing.T) {
+func TestOnlyAFinishedModelCheckIsShownAsPassed(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#K-02&at=0")
@@ -45,7 +45,7 @@ func TestOnlyAFinishedSearchGetsACheckMark(t *testing.T) {
 	p.shows(answerLine+" .idle", "Unknown: you stopped the search")
 }
 
-func TestViolationInTheScenariosOwnSearchIsNotIgnored(t *testing.T) {
+func TestSafetyCheckReportsViolationsFromTheScenariosModelCheck(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte("protocol paxos\nproposers P1\nacceptors A1\n"+

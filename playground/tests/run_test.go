@@ -30,7 +30,7 @@ func TestWorkbenchOpensTheDefaultScenarioPaused(t *testing.T) {
 	p.shows(".happening", "Everybody has promised 11, and nobody has accepted anything yet.")
 }
 
-func TestStateTablesMatchTheLecture(t *testing.T) {
+func TestStateTablesShowPaxosVariablesBeforeAndAfterARun(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.key("Home")

@@ -42,7 +42,7 @@ func TestLessonAndWorkbenchShowClusterCaptionAndActionsOnAPhone(t *testing.T) {
 	}
 }
 
-func TestWorkbenchDefaultsToTheCourseNotation(t *testing.T) {
+func TestWorkbenchDefaultsToThePaxosNotationOfTheLessons(t *testing.T) {
 	t.Parallel()
 	const notation = `document.querySelector("[aria-label=Notation]").value`
 	p := open(t, desk, "#workbench")

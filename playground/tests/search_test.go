@@ -24,7 +24,7 @@ const half = "title Half of four\nprotocol textbook quorum=2\nacceptors A1..A4\n
 // events, and appear in the inspector otherwise.
 const searchSection = ".searches"
 
-func TestSearchShowsProgressAndCanBeStopped(t *testing.T) {
+func TestModelCheckShowsProgressAndCanBeStopped(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
@@ -49,7 +49,7 @@ const statesFound = `Number([...document.querySelectorAll(".searches dt")]
 	.find((d) => d.textContent === "states")?.nextElementSibling.textContent
 	.match(/[\d,]+/)[0].replaceAll(",", ""))`
 
-func TestOpeningAnotherRunCancelsTheSearch(t *testing.T) {
+func TestOpeningAnotherRunCancelsTheModelCheck(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
@@ -59,7 +59,7 @@ func TestOpeningAnotherRunCancelsTheSearch(t *testing.T) {
 	require.Positive(t, p.count())
 }
 
-func TestSearchResultIsShownWithItsBounds(t *testing.T) {
+func TestModelCheckResultIsShownWithItsBounds(t *testing.T) {
 	t.Parallel()
 	text := "protocol paxos\n" + three + "explore numbers 0..1 values red blue\nexpect safe\n"
 	p := open(t, desk, linkOf(t, []byte(text)))
@@ -71,7 +71,7 @@ func TestSearchResultIsShownWithItsBounds(t *testing.T) {
 	require.Equal(t, "1 of 1 expectations met", p.text(".expectations summary"))
 }
 
-func TestCounterexampleOpensAsARunAndBackReturns(t *testing.T) {
+func TestCounterexampleOpensForPlaybackAndTheBackButtonLeavesIt(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(half)))
 	p.shows(searchSection, "chosen-once is violated after 12 actions, and no sooner")
@@ -97,7 +97,7 @@ func TestCounterexampleOpensAsARunAndBackReturns(t *testing.T) {
 }
 
 // Like a violation, a state found by `expect reachable` opens as the shortest run that leads to it.
-func TestReachableStateOpensAsItsShortestRun(t *testing.T) {
+func TestStateFoundByTheModelCheckerOpensAsAShortestTrace(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte("protocol paxos\n"+three+
@@ -112,7 +112,7 @@ func TestReachableStateOpensAsItsShortestRun(t *testing.T) {
 	require.Equal(t, "2 of 2 expectations met", p.text(".expectations summary"))
 }
 
-func TestSearchAnalysisShowsProgressAndCanBeStopped(t *testing.T) {
+func TestModelCheckOfEndStatesShowsProgressAndCanBeStopped(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := openHeldSearch(t, desk)
@@ -128,7 +128,7 @@ func TestSearchAnalysisShowsProgressAndCanBeStopped(t *testing.T) {
 	require.Equal(t, "1 of 2 expectations met", p.text(".expectations summary"))
 }
 
-func TestSearchWithoutARunReplacesTheDiagram(t *testing.T) {
+func TestModelCheckResultsReplaceTheDiagramIfThereAreNoEvents(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, phone} {
@@ -156,7 +156,7 @@ func TestSearchWithoutARunReplacesTheDiagram(t *testing.T) {
 	}
 }
 
-func TestSearchAfterARunKeepsTheDiagram(t *testing.T) {
+func TestModelCheckAfterASimulationKeepsTheDiagramVisible(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\nrun\n" +
@@ -167,7 +167,7 @@ func TestSearchAfterARunKeepsTheDiagram(t *testing.T) {
 	p.shows("#story", "safe within")
 }
 
-func TestReturningToASearchShowsItsCachedResult(t *testing.T) {
+func TestReturningToAModelCheckShowsItsCachedResult(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))

@@ -8,7 +8,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func TestPropertyChipExplainsThePropertyAndItsViolation(t *testing.T) {
+func TestInvariantBadgeExplainsTheInvariantAndItsViolation(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#M-20")
@@ -41,7 +41,7 @@ func TestViolationExplanationListsAnEarlierVoteAndTheWholeQuorum(t *testing.T) {
 	}
 }
 
-func TestWhyPanelPaginatesALongHistory(t *testing.T) {
+func TestExplanationPanelPaginatesALongHistory(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#B-08")

@@ -67,7 +67,7 @@ func TestNodesAreAddedAndHiddenWithTheMouse(t *testing.T) {
 	p.wait(columns + ` === "P1 P2 A1 A2 A3"`)
 }
 
-func TestNodeThatTheProtocolDoesNotAllowIsRefused(t *testing.T) {
+func TestAddingANodeIsRefusedIfTheProtocolDoesNotAllowIt(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte("protocol two-servers\nservers S1 S2\n")))

@@ -77,7 +77,7 @@ func TestLessonTextKeepsItsListsAndMultiplicationSigns(t *testing.T) {
 	p.shows(".prose ol li + li", "second")
 }
 
-func TestLessonFromALinkWorksInAFrame(t *testing.T) {
+func TestSharedLessonWorksInAnIframe(t *testing.T) {
 	t.Parallel()
 	text := lessonTemplate(t)
 	p := open(t, projector, "")
@@ -97,7 +97,7 @@ func TestLessonFromALinkWorksInAFrame(t *testing.T) {
 		/#l=1.*&case=1&c=/.test(` + inFrame + `(".outward").href)`)
 }
 
-func TestCopyOfACoursePageLeavesTheCourseAndOtherDraftsAlone(t *testing.T) {
+func TestCopyingABuiltInLessonKeepsTheOriginalAndOtherDrafts(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, {phone.width, phone.height, true}} {

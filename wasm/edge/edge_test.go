@@ -45,7 +45,7 @@ func TestWorkerInWorkerdMatchesTheNativeHandler(t *testing.T) {
 	t.Parallel()
 	requireWorkerd(t)
 	origin, _ := serve(t, build(t), "config.capnp")
-	native := handler(runScenario, playground)
+	native := newHTTPHandler(runScenario, playground)
 
 	for _, entry := range shownCards(t) {
 		t.Run(entry.ID, func(t *testing.T) {
@@ -211,7 +211,7 @@ func fetch(client *http.Client, origin, method, path, kind, body string) (httpRe
 	return httpResult{response.StatusCode, response.Header.Get("Content-Type"), string(text)}, err
 }
 
-func TestWorkerLoaderMatchesGoLoaderExceptForContext(t *testing.T) {
+func TestWasmExecJSDiffersFromUpstreamOnlyInPassingAContext(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs the assets generator")
 	}
@@ -274,7 +274,7 @@ func sameLink(t *testing.T, origin string, native http.Handler, text, verdict st
 	}
 	body, err := json.Marshal(map[string]string{"link": run.Link})
 	require.NoError(t, err)
-	again := requireSameResponse(t, origin, native, "POST", "/run", jsonType, string(body))
+	again := requireSameResponse(t, origin, native, "POST", "/run", jsonContentType, string(body))
 	require.Equal(t, verdict, again.body)
 }
 

@@ -16,7 +16,7 @@ import (
 // body may be twice as long, plus a byte order mark.
 const maxBodyBytes = 64 << 10
 
-const jsonType = "application/json"
+const jsonContentType = "application/json"
 
 // welcomeResponse is the response to GET /. It is kept in a file because src/front.ts serves it
 // too.
@@ -32,40 +32,40 @@ type requestError struct {
 	Text string `json:"text"`
 }
 
-// handler returns the handler for all of the Worker's routes. The run function runs a scenario
-// and returns its verdict as JSON, or its errors as JSON if it could not be run. If playground is
-// not empty, diagrams and preview pages link to that URL.
-func handler(run func(text string) (out []byte, ran bool), playground string) http.Handler {
+// newHTTPHandler returns the handler for all of the Worker's routes. The run function runs a
+// scenario and returns its verdict as JSON, or its errors as JSON if it could not be run. If
+// playground is not empty, diagrams and preview pages link to that URL.
+func newHTTPHandler(run func(text string) (out []byte, ran bool), playground string) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		writeResponse(w, http.StatusOK, "text/plain; charset=utf-8", []byte(welcomeResponse))
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		writeResponse(w, http.StatusOK, jsonType, []byte("{\"ok\":true}\n"))
+		writeResponse(w, http.StatusOK, jsonContentType, []byte("{\"ok\":true}\n"))
 	})
 	mux.HandleFunc("POST /run", func(w http.ResponseWriter, r *http.Request) {
-		text, status, wrong := scenarioOf(r)
+		text, status, wrong := scenarioFromRequest(r)
 		if wrong != "" {
 			writeError(w, status, wrong)
 			return
 		}
 		out, ran := run(text)
 		if !ran {
-			writeResponse(w, http.StatusBadRequest, jsonType, out)
+			writeResponse(w, http.StatusBadRequest, jsonContentType, out)
 			return
 		}
-		writeResponse(w, http.StatusOK, jsonType, out)
+		writeResponse(w, http.StatusOK, jsonContentType, out)
 	})
-	mux.HandleFunc("POST /draw", serveUpload)
+	mux.HandleFunc("POST /draw", serveDiagramOfUpload)
 	v := previewServer{playground}
-	mux.HandleFunc("GET /d/{link...}", v.withLink(v.serveDiagram))
-	mux.HandleFunc("GET /r/{link...}", v.withLink(v.servePage))
-	return withRecovery(mux)
+	mux.HandleFunc("GET /d/{link...}", v.withLinkFromPath(v.serveDiagram))
+	mux.HandleFunc("GET /r/{link...}", v.withLinkFromPath(v.servePage))
+	return withPanicRecovery(mux)
 }
 
-// withRecovery wraps next so that a panic produces a 500 response. Otherwise the panic would end
-// the Go program, and the platform would report only an unresolved promise.
-func withRecovery(next http.Handler) http.Handler {
+// withPanicRecovery wraps next so that a panic produces a 500 response. Otherwise the panic would
+// end the Go program, and the platform would report only an unresolved promise.
+func withPanicRecovery(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
 			if recover() != nil {
@@ -76,9 +76,9 @@ func withRecovery(next http.Handler) http.Handler {
 	})
 }
 
-// scenarioOf extracts the scenario's text from a request to /run. If the request is invalid, it
-// returns the HTTP status and the error message to respond with.
-func scenarioOf(r *http.Request) (text string, status int, wrong string) {
+// scenarioFromRequest extracts the scenario's text from a request to /run. If the request is
+// invalid, it returns the HTTP status and the error message to respond with.
+func scenarioFromRequest(r *http.Request) (text string, status int, wrong string) {
 	body, err := io.ReadAll(io.LimitReader(r.Body, 2*maxBodyBytes+3))
 	if err != nil {
 		return "", http.StatusBadRequest, "cannot read the request body: " + err.Error()
@@ -88,7 +88,7 @@ func scenarioOf(r *http.Request) (text string, status int, wrong string) {
 			"the body is longer than " + strconv.Itoa(maxBodyBytes) + " bytes"
 	}
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	if kind == jsonType {
+	if kind == jsonContentType {
 		return scenarioFromJSON([]byte(text))
 	}
 	if links.Holds(text) || links.IsTrace(text) {
@@ -105,7 +105,7 @@ func writeError(w http.ResponseWriter, status int, wrong string) {
 	if err != nil { // strings and integers always encode
 		panic(err)
 	}
-	writeResponse(w, status, jsonType, append(body, '\n'))
+	writeResponse(w, status, jsonContentType, append(body, '\n'))
 }
 
 // writeResponse sends a response in a single write, because each write in a Worker is a call into

@@ -15,7 +15,7 @@ import (
 // serveRequest sends one request to a handler that runs scenarios with the given run function.
 func serveRequest(run func(string) ([]byte, bool), r *http.Request) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
-	handler(run, playground).ServeHTTP(w, r)
+	newHTTPHandler(run, playground).ServeHTTP(w, r)
 	return w
 }
 
@@ -43,7 +43,7 @@ func TestInvalidScenarioIsRefusedWithItsPosition(t *testing.T) {
 	require.JSONEq(t, `{"errors":[{"line":3,"col":7,"text":"no"}]}`, w.Body.String())
 }
 
-func TestOtherMethodsAndPathsAreRefused(t *testing.T) {
+func TestHandlerRejectsUnsupportedMethodsAndPaths(t *testing.T) {
 	for _, c := range []struct {
 		method, path string
 		status       int

@@ -16,10 +16,10 @@ const (
 	heapLimitBytes = 56 << 20
 	// maxIdleHeapBytes is the heap size above which garbage is collected at the end of a request.
 	maxIdleHeapBytes = 16 << 20
-	// A search pauses every statesPerSlice states, and collects garbage if the heap has grown by
-	// more than garbageBytes since the last collection.
-	statesPerSlice = 1024
-	garbageBytes   = 6 << 20
+	// A search pauses every statesPerHeapCheck states, and collects garbage if the heap has grown
+	// by more than gcTriggerBytes since the last collection.
+	statesPerHeapCheck = 1024
+	gcTriggerBytes     = 6 << 20
 )
 
 // withHeapLimit wraps next so that the heap stays small: it sets the memory limit, and collects
@@ -34,12 +34,12 @@ func withHeapLimit(next http.Handler) http.Handler {
 	})
 }
 
-// runSearch runs a search to its end, and collects garbage along the way. Goroutines are not
+// modelCheckWithGC runs a search to its end, and collects garbage along the way. Goroutines are not
 // preempted in WebAssembly, so the background collector would fall behind and leave less memory for
 // the search.
-func runSearch(_ *scenario.Search, graph *explore.Search) (done bool) {
-	for live := uint64(0); !graph.Run(statesPerSlice); {
-		if allocatedBytes() > live+garbageBytes {
+func modelCheckWithGC(_ *scenario.Search, graph *explore.Search) (done bool) {
+	for live := uint64(0); !graph.Run(statesPerHeapCheck); {
+		if allocatedBytes() > live+gcTriggerBytes {
 			runtime.GC()
 			live = allocatedBytes()
 		}

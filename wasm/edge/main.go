@@ -36,7 +36,7 @@ import (
 )
 
 func main() {
-	h := handler(runScenario, os.Getenv("PLAYGROUND_URL"))
+	h := newHTTPHandler(runScenario, os.Getenv("PLAYGROUND_URL"))
 	if runtime.GOOS != "js" {
 		workers.Serve(h)
 		return

@@ -7,12 +7,12 @@ import (
 	"unicode"
 )
 
-// markup is trusted HTML. A plain string is untrusted text, and becomes markup only when fill
-// escapes it. Package html/template is not used because it would force the linker to keep every
-// method in the program.
-type markup string
+// trustedHTML is trusted HTML. A plain string is untrusted text, and becomes markup only when
+// formatHTML escapes it. Package html/template is not used because it would force the linker to
+// keep every method in the program.
+type trustedHTML string
 
-const pageFrame markup = `<!doctype html>
+const pageTemplate trustedHTML = `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
@@ -39,7 +39,7 @@ img { display: block }
 </html>
 `
 
-const openGraph markup = `<meta name="description" content="%[2]s">
+const openGraphTemplate trustedHTML = `<meta name="description" content="%[2]s">
 <meta property="og:type" content="website">
 <meta property="og:site_name" content="Synod">
 <meta property="og:title" content="%[1]s">
@@ -55,13 +55,13 @@ const openGraph markup = `<meta name="description" content="%[2]s">
 
 // formatHTML is like Sprintf, but escapes each string argument so that it is safe inside an element
 // or a quoted attribute.
-func formatHTML(frame markup, values ...any) markup {
+func formatHTML(frame trustedHTML, values ...any) trustedHTML {
 	for i, v := range values {
 		if text, ok := v.(string); ok {
 			values[i] = html.EscapeString(strings.Map(replaceControlChars, text))
 		}
 	}
-	return markup(fmt.Sprintf(string(frame), values...))
+	return trustedHTML(fmt.Sprintf(string(frame), values...))
 }
 
 // replaceControlChars replaces control characters with spaces. This includes bidirectional
@@ -73,28 +73,29 @@ func replaceControlChars(r rune) rune {
 	return r
 }
 
-// page returns the preview page of a link. The path argument is the link, escaped for use in a URL
-// path.
-func (p *picture) page(origin, path string) markup {
-	title, about := p.sheet.Title, p.sheet.About
-	tags := formatHTML(openGraph, truncateForPreview(title), truncateForPreview(about), origin,
-		path, cardWidth, cardHeight)
+// previewPage returns the preview page of a link. The path argument is the link, escaped for use in
+// a URL path.
+func (p *traceDiagram) previewPage(origin, path string) trustedHTML {
+	title, about := p.svgOptions.Title, p.svgOptions.About
+	tags := formatHTML(openGraphTemplate, truncateForPreview(title), truncateForPreview(about),
+		origin, path, previewWidthPx, previewHeightPx)
 	figure := formatHTML(
 		`<figure tabindex="0"><img src="/d/%s.svg" alt="Space-time diagram"></figure>`,
 		path)
-	return formatHTML(pageFrame, title, about, tags, playgroundLink(p.sheet.Link, path)+figure)
+	return formatHTML(pageTemplate, title, about, tags,
+		playgroundLink(p.svgOptions.Link, path)+figure)
 }
 
 // errorPage returns a page that explains why a link cannot be drawn. The page still links to the
 // playground, which may be able to open the link.
-func errorPage(why error, target, path string) markup {
-	return formatHTML(pageFrame, "This link cannot be drawn", why.Error(), "",
+func errorPage(why error, target, path string) trustedHTML {
+	return formatHTML(pageTemplate, "This link cannot be drawn", why.Error(), "",
 		playgroundLink(target, path))
 }
 
 // playgroundLink returns the paragraph that links to the playground. The page does not redirect
 // there, because some chat apps would follow the redirect and miss the Open Graph tags.
-func playgroundLink(target, path string) markup {
+func playgroundLink(target, path string) trustedHTML {
 	if target == "" {
 		return formatHTML("<p>To step through this run, append <code>#%s</code> to the URL of a "+
 			"playground. You can start one with <code>synod play</code>.</p>\n", path)

@@ -21,17 +21,17 @@ const contentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'; im
 
 // previewServer serves the diagrams and preview pages of links.
 type previewServer struct {
-	playground string // the playground's URL, or "" if none is configured
+	playgroundBase string // the playground's URL, or "" if none is configured
 }
 
-// withLink returns a handler that calls serve with the link in the request's path. If the
+// withLinkFromPath returns a handler that calls serve with the link in the request's path. If the
 // configured playground URL is invalid, the handler responds with status 500 instead.
-func (v previewServer) withLink(
+func (v previewServer) withLinkFromPath(
 	serve func(http.ResponseWriter, *http.Request, string),
 ) http.HandlerFunc {
-	u, err := url.Parse(v.playground)
-	valid := v.playground == "" || err == nil && u.Host != "" &&
-		(u.Scheme == "https" || u.Scheme == "http") && !strings.Contains(v.playground, "#")
+	u, err := url.Parse(v.playgroundBase)
+	valid := v.playgroundBase == "" || err == nil && u.Host != "" &&
+		(u.Scheme == "https" || u.Scheme == "http") && !strings.Contains(v.playgroundBase, "#")
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !valid {
 			writeError(w, http.StatusInternalServerError,
@@ -47,10 +47,10 @@ func (v previewServer) withLink(
 // playgroundURL returns the URL that opens a link in the playground, or "" if no playground is
 // configured.
 func (v previewServer) playgroundURL(fragment string) string {
-	if v.playground == "" {
+	if v.playgroundBase == "" {
 		return ""
 	}
-	return v.playground + "#" + url.PathEscape(fragment)
+	return v.playgroundBase + "#" + url.PathEscape(fragment)
 }
 
 func (v previewServer) serveDiagram(w http.ResponseWriter, r *http.Request, name string) {
@@ -61,42 +61,42 @@ func (v previewServer) serveDiagram(w http.ResponseWriter, r *http.Request, name
 		return
 	}
 	var svg []byte
-	p, err := pictureOf(fragment, v.playgroundURL(fragment))
+	p, err := diagramFromFragment(fragment, v.playgroundURL(fragment))
 	switch {
 	case err != nil:
 	case r.URL.RawQuery == "card": // sent only by src/front.ts, which drops the client's query
-		svg, err = p.cardSVG()
+		svg, err = p.previewSVG()
 	default:
-		svg = p.svg()
+		svg = p.renderSVG()
 	}
 	if err != nil {
-		writeResponse(w, statusOf(err), jsonType, scenario.AppendErrors(nil, err))
+		writeResponse(w, httpStatusOf(err), jsonContentType, scenario.AppendErrors(nil, err))
 		return
 	}
 	writeResponse(w, http.StatusOK, "image/svg+xml", svg)
 }
 
-// serveUpload draws the request body, which may be a trace file, a scenario, or a link that is too
-// long for a URL.
-func serveUpload(w http.ResponseWriter, r *http.Request) {
+// serveDiagramOfUpload draws the request body, which may be a trace file, a scenario, or a link
+// that is too long for a URL.
+func serveDiagramOfUpload(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(io.LimitReader(r.Body, 2*maxBodyBytes+1))
 	text := decodeBody(body)
 	l := links.Target{Link: link.Link{Text: text}, Events: links.IsTrace(text)}
 	if err == nil && len(body) > 2*maxBodyBytes {
-		err = fmt.Errorf("%w: the body has more than %d bytes", errTooLarge, 2*maxBodyBytes)
+		err = fmt.Errorf("%w: the body has more than %d bytes", errTooLargeToDraw, 2*maxBodyBytes)
 	} else if err == nil && !l.Events && links.Holds(text) {
 		l, err = links.Read(text)
 	}
-	var p *picture
+	var p *traceDiagram
 	if err == nil {
-		p, err = pictureFromLink(l, "")
+		p, err = diagramFromLink(l, "")
 	}
 	if err != nil {
-		writeResponse(w, statusOf(err), jsonType, scenario.AppendErrors(nil, err))
+		writeResponse(w, httpStatusOf(err), jsonContentType, scenario.AppendErrors(nil, err))
 		return
 	}
 	w.Header().Set("Content-Security-Policy", contentSecurityPolicy)
-	writeResponse(w, http.StatusOK, "image/svg+xml", p.svg())
+	writeResponse(w, http.StatusOK, "image/svg+xml", p.renderSVG())
 }
 
 func (v previewServer) servePage(w http.ResponseWriter, r *http.Request, fragment string) {
@@ -104,21 +104,21 @@ func (v previewServer) servePage(w http.ResponseWriter, r *http.Request, fragmen
 	// Drop trailing punctuation, which chat apps often mistake for part of the link.
 	fragment = strings.TrimRight(fragment, ".,;:!)>]")
 	target, path := v.playgroundURL(fragment), url.PathEscape(fragment)
-	p, err := pictureOf(fragment, target)
+	p, err := diagramFromFragment(fragment, target)
 	if err != nil {
-		writeResponse(w, statusOf(err), htmlType, []byte(errorPage(err, target, path)))
+		writeResponse(w, httpStatusOf(err), htmlType, []byte(errorPage(err, target, path)))
 		return
 	}
 	// In a Worker the request's URL is absolute, whereas a native server gets only the path.
 	origin := cmp.Or(r.URL.Scheme, "http") + "://" + cmp.Or(r.URL.Host, r.Host)
-	writeResponse(w, http.StatusOK, htmlType, []byte(p.page(origin, path)))
+	writeResponse(w, http.StatusOK, htmlType, []byte(p.previewPage(origin, path)))
 }
 
-func statusOf(err error) int {
+func httpStatusOf(err error) int {
 	switch {
 	case errors.Is(err, links.ErrUnknown):
 		return http.StatusNotFound
-	case errors.Is(err, errTooLarge):
+	case errors.Is(err, errTooLargeToDraw):
 		return http.StatusUnprocessableEntity
 	}
 	return http.StatusBadRequest

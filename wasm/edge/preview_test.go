@@ -160,7 +160,7 @@ func TestLinkThatCannotBePreviewedIsRefusedWithTheReason(t *testing.T) {
 // reasonOf returns the text of an error response, with its JSON or HTML escaping removed.
 func reasonOf(t *testing.T, w *httptest.ResponseRecorder) string {
 	t.Helper()
-	if w.Header().Get("Content-Type") != jsonType {
+	if w.Header().Get("Content-Type") != jsonContentType {
 		return html.UnescapeString(w.Body.String())
 	}
 	var response struct{ Errors []requestError }
@@ -185,7 +185,8 @@ func TestPreviewPageLinksToItsImageAndThePlayground(t *testing.T) {
 		"javascript:alert(1)": "PLAYGROUND_URL is invalid",
 		"example.org":         "PLAYGROUND_URL is invalid"} {
 		w := httptest.NewRecorder()
-		handler(runScenario, address).ServeHTTP(w, httptest.NewRequest("GET", "/r/K-15", nil))
+		newHTTPHandler(runScenario, address).ServeHTTP(w,
+			httptest.NewRequest("GET", "/r/K-15", nil))
 		require.Contains(t, w.Body.String(), want)
 	}
 }
@@ -206,7 +207,7 @@ func TestPreviewEscapesUntrustedText(t *testing.T) {
 	}
 }
 
-func TestPostedBodyIsDrawnLikeItsLink(t *testing.T) {
+func TestPostingAScenarioOrItsLinkGivesIdenticalDiagrams(t *testing.T) {
 	post := func(body string) *httptest.ResponseRecorder {
 		return serveRequest(runScenario,
 			httptest.NewRequest("POST", "/draw", strings.NewReader(body)))

@@ -9,10 +9,10 @@ import (
 	"github.com/synodlab/synod/playground/links"
 )
 
-// searchLimits limits the searches of one request, because an isolate has only 128 MB of memory and
-// a few seconds of CPU time. A search that reaches these limits is reported as incomplete. The
+// modelCheckLimits limits the searches of one request, because an isolate has only 128 MB of memory
+// and a few seconds of CPU time. A search that reaches these limits is reported as incomplete. The
 // command and the playground have higher limits.
-var searchLimits = scenario.Bounds{States: 250_000, Bytes: 40 << 20, Drive: runSearch}
+var modelCheckLimits = scenario.Bounds{States: 250_000, Bytes: 40 << 20, Drive: modelCheckWithGC}
 
 // runScenario runs a scenario like `synod run --json`, but with lower limits for searches. It
 // returns the verdict, including the scenario's link, or the errors if the scenario could not be
@@ -22,7 +22,7 @@ func runScenario(text string) (out []byte, ran bool) {
 	if err != nil {
 		return scenario.AppendErrors(nil, err), false
 	}
-	verdict, err := scenario.RunFile(file, scenario.Choice{Search: searchLimits})
+	verdict, err := scenario.RunFile(file, scenario.Choice{Search: modelCheckLimits})
 	if err != nil {
 		return scenario.AppendErrors(nil, err), false
 	}

@@ -9,7 +9,7 @@ import (
 const largeSearch = "protocol paxos\nproposers P1\nacceptors A1 A2 A3 A4\n" +
 	"explore numbers 0..3 values red blue\nexpect safe\n"
 
-func TestEdgeSearchStopsAtItsLimitAndReportsIt(t *testing.T) {
+func TestModelCheckInTheWorkerStopsAtItsLimitAndReportsIt(t *testing.T) {
 	for text, limit := range map[string]string{
 		"protocol textbook accept=literal accept-to=all\nproposers P0 P1 P2\nacceptors a1 a2 a3\n" +
 			"explore numbers 0..2 values red blue\nexpect violation chosen-once\n": "states",

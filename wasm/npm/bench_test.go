@@ -39,7 +39,7 @@ func newContenders(b *testing.B) (all contenders) {
 	installReleased(b, dir)
 	for _, c := range []struct{ from, version string }{{"synod-0.3", "undefined"},
 		{packageName + "/replicated", "undefined"}, {packageName + "/replicated", "1"}} {
-		require.NoError(b, bundle(api.BuildOptions{Outdir: dir, External: []string{c.from},
+		require.NoError(b, runEsbuild(api.BuildOptions{Outdir: dir, External: []string{c.from},
 			EntryPoints: []string{"tests/measure-durable.ts"},
 			Alias:       map[string]string{packageName: c.from},
 			Define:      map[string]string{"VERSION": c.version}}))

@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func TestReplicatedGroupsWorkOnTheSimulatedPlatform(t *testing.T) {
+func TestReplicationWorksOnSimulatedDurableObjects(t *testing.T) {
 	t.Parallel()
 	testdata, err := filepath.Abs("testdata")
 	require.NoError(t, err)

@@ -31,7 +31,7 @@ const packageName = "@synodlab/synod"
 func main() {
 	out := flag.String("o", "bin/package", "output directory for the tarball")
 	flag.Parse()
-	tarball, err := build(".", *out)
+	tarball, err := buildPackage(".", *out)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "npm:", err)
 		os.Exit(1)
@@ -39,27 +39,27 @@ func main() {
 	fmt.Println(tarball)
 }
 
-// build builds the package from the repository at root, and writes the tarball to the directory
-// out.
-func build(root, out string) (tarball string, err error) {
+// buildPackage builds the package from the repository at root, and writes the tarball to the
+// directory out.
+func buildPackage(root, out string) (tarball string, err error) {
 	stage, err := os.MkdirTemp("", "synod-npm")
 	if err != nil {
 		return "", err
 	}
 	defer os.RemoveAll(stage)
-	pages, err := addProgram(root, "wasm/synod", filepath.Join(stage, "synod.wasm"))
+	pages, err := compileWasm(root, "wasm/synod", filepath.Join(stage, "synod.wasm"))
 	if err != nil {
 		return "", err
 	}
-	replicaPages, err := addProgram(root, "wasm/npm/replica", filepath.Join(stage, "replica.wasm"))
+	replicaPages, err := compileWasm(root, "wasm/npm/replica", filepath.Join(stage, "replica.wasm"))
 	if err != nil {
 		return "", err
 	}
 	constants := map[string]string{"INITIAL_PAGES": fmt.Sprint(pages),
 		"REPLICA_PAGES": fmt.Sprint(replicaPages)}
-	if err := errors.Join(addScripts(filepath.Join(root, "wasm/npm/src"), stage, constants),
-		copyFiles(root, stage), writeNotice(root, stage),
-		addWitness(root, filepath.Join(stage, "witness")),
+	if err := errors.Join(bundleEntryPoints(filepath.Join(root, "wasm/npm/src"), stage, constants),
+		copyStaticFiles(root, stage), writeLicenseNotice(root, stage),
+		buildWitnessWorker(root, filepath.Join(stage, "witness")),
 		os.MkdirAll(out, 0o755)); err != nil {
 		return "", err
 	}
@@ -67,8 +67,8 @@ func build(root, out string) (tarball string, err error) {
 	return filepath.Join(out, name), err
 }
 
-// addScripts bundles the entry points in the directory src.
-func addScripts(src, stage string, constants map[string]string) error {
+// bundleEntryPoints bundles the entry points in the directory src.
+func bundleEntryPoints(src, stage string, constants map[string]string) error {
 	// Only in workerd does Replicated extend Cloudflare's own class.
 	baseClass := api.Plugin{Name: "base class", Setup: func(build api.PluginBuild) {
 		build.OnResolve(api.OnResolveOptions{Filter: `^\./base$`},
@@ -77,18 +77,18 @@ func addScripts(src, stage string, constants map[string]string) error {
 			})
 	}}
 	return errors.Join(
-		bundle(api.BuildOptions{EntryPoints: []string{src + "/synod.ts", src + "/testing.ts"},
+		runEsbuild(api.BuildOptions{EntryPoints: []string{src + "/synod.ts", src + "/testing.ts"},
 			Outdir: stage, Define: constants, External: []string{packageName, "node:*"}}),
 		// These two share a chunk, so that a Worker that imports both has each class only once.
-		bundle(api.BuildOptions{
+		runEsbuild(api.BuildOptions{
 			EntryPoints: []string{src + "/workerd.ts", src + "/workerd-replicated.ts"},
 			Outdir:      stage, Define: constants, External: []string{"*.wasm"},
 			Splitting: true, ChunkNames: "workerd-shared", Plugins: []api.Plugin{baseClass}}))
 }
 
-// addProgram compiles the program in dir to file, and rewrites it to import its memory. It returns
+// compileWasm compiles the program in dir to file, and rewrites it to import its memory. It returns
 // the memory's minimum size in pages.
-func addProgram(root, dir, file string) (pages uint64, err error) {
+func compileWasm(root, dir, file string) (pages uint64, err error) {
 	if _, err := commandOutput(root, "go", "run", "./wasm/synod/pack", "-tags", "npm", "-program",
 		dir, "-o", file); err != nil {
 		return 0, err
@@ -103,9 +103,9 @@ func addProgram(root, dir, file string) (pages uint64, err error) {
 	return pages, os.WriteFile(file, program, 0o644)
 }
 
-// addWitness writes the witness Worker to dir, including a wrangler.toml that users copy into their
-// projects.
-func addWitness(root, dir string) error {
+// buildWitnessWorker writes the witness Worker to dir, including a wrangler.toml that users copy
+// into their projects.
+func buildWitnessWorker(root, dir string) error {
 	build := exec.Command("go", "build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false",
 		"-ldflags=-s -w", "-o", filepath.Join(dir, "build/witness.wasm"), "./wasm/witness")
 	build.Dir, build.Env = root, append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
@@ -126,9 +126,9 @@ func addWitness(root, dir string) error {
 	return nil
 }
 
-// bundle bundles each entry point into one module. It does not minify, so that users can step
+// runEsbuild bundles each entry point into one module. It does not minify, so that users can step
 // through the code in a debugger.
-func bundle(options api.BuildOptions) error {
+func runEsbuild(options api.BuildOptions) error {
 	options.Bundle, options.Write = true, true
 	options.External = append(options.External, "cloudflare:*")
 	options.Format, options.Target = api.FormatESModule, api.ES2022
@@ -138,7 +138,7 @@ func bundle(options api.BuildOptions) error {
 	return nil
 }
 
-func copyFiles(root, stage string) error {
+func copyStaticFiles(root, stage string) error {
 	dir := filepath.Join(root, "wasm/npm")
 	manuals, _ := fs.Glob(os.DirFS(dir), "*.md") // fails only for a malformed pattern
 	types, _ := fs.Glob(os.DirFS(dir), "*.d.ts")
@@ -157,9 +157,9 @@ func copyFiles(root, stage string) error {
 	return nil
 }
 
-// writeNotice writes the NOTICE file, with the licenses of the libraries in synod.wasm. It copies
-// them from the synod command's list of licenses.
-func writeNotice(root, stage string) error {
+// writeLicenseNotice writes the NOTICE file, with the licenses of the libraries in synod.wasm. It
+// copies them from the synod command's list of licenses.
+func writeLicenseNotice(root, stage string) error {
 	all, err := os.ReadFile(filepath.Join(root, "native/synod/licenses.txt"))
 	if err != nil {
 		return err

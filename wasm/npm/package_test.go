@@ -104,7 +104,7 @@ const config :Workerd.Config = (
 func worker(t *testing.T, dir, name string) (post func(body string) string) {
 	workerd := testenv.Program(t, "../edge/node_modules/@cloudflare/workerd-linux-64/bin/workerd")
 	out := t.TempDir()
-	require.NoError(t, bundle(api.BuildOptions{EntryPoints: []string{filepath.Join(dir, name)},
+	require.NoError(t, runEsbuild(api.BuildOptions{EntryPoints: []string{filepath.Join(dir, name)},
 		Outfile: filepath.Join(out, "main.js"), Conditions: []string{"workerd"},
 		Loader: map[string]api.Loader{".wasm": api.LoaderCopy}, AssetNames: "[name]"}))
 	write(t, out, "config.capnp", workerdConfig)
@@ -127,7 +127,7 @@ func worker(t *testing.T, dir, name string) (post func(body string) string) {
 	}
 }
 
-func TestPackageAndItsElementWorkInAPage(t *testing.T) {
+func TestPackageAndItsCustomHTMLElementWorkInABrowser(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	dir := project(t)

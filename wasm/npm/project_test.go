@@ -28,7 +28,7 @@ const (
 var (
 	soak    = os.Getenv("SYNOD_SOAK") != ""
 	scratch string // a temporary directory for files that the tests share
-	tarball = sync.OnceValues(func() (string, error) { return build(root, scratch) })
+	tarball = sync.OnceValues(func() (string, error) { return buildPackage(root, scratch) })
 	theTask = sync.OnceValues(askCommand)
 )
 
@@ -76,7 +76,7 @@ func write(t testing.TB, dir, name, text string) {
 // path from.
 func script(t testing.TB, dir, name, from string) {
 	t.Helper()
-	require.NoError(t, bundle(api.BuildOptions{EntryPoints: []string{"tests/" + name + ".ts"},
+	require.NoError(t, runEsbuild(api.BuildOptions{EntryPoints: []string{"tests/" + name + ".ts"},
 		Outdir: dir, Alias: map[string]string{packageName: from},
 		External: []string{from, "node:*", "synod-0.3"}}))
 }

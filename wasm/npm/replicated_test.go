@@ -54,7 +54,7 @@ func newDurable(t testing.TB, script, binding string) *durable {
 
 // deploy starts workerd with a script, on the existing storage.
 func (d *durable) deploy(script string) {
-	require.NoError(d.t, bundle(api.BuildOptions{EntryPoints: []string{script},
+	require.NoError(d.t, runEsbuild(api.BuildOptions{EntryPoints: []string{script},
 		Outfile: filepath.Join(d.dir, "main.js"), Conditions: []string{"workerd"},
 		Loader: map[string]api.Loader{".wasm": api.LoaderCopy}, AssetNames: "program"}))
 	write(d.t, d.dir, "config.capnp", fmt.Sprintf(durableConfig, d.binding))
@@ -233,7 +233,7 @@ func TestNoAcknowledgedCommandIsLostOrAppliedTwice(t *testing.T) {
 	require.Len(t, counts, must[int](d, "/read/total"), "a command was applied twice")
 }
 
-func TestIdleGroupIsSilentAndWakesWithoutItsLeader(t *testing.T) {
+func TestIdleClusterSendsNothingAndResumesWithoutItsOldLeader(t *testing.T) {
 	t.Parallel()
 	d := newCounters(t)
 	must[int](d, "/read/total")

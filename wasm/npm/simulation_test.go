@@ -69,12 +69,12 @@ func runScript(t testing.TB, dir, name string, args ...string) string {
 	return run(t, dir, "node", append([]string{name + ".js"}, args...)...)
 }
 
-func TestSimulatedPlatformBehavesLikeTheRealOne(t *testing.T) {
+func TestDurableObjectSimulatorFollowsCloudflareSemantics(t *testing.T) {
 	t.Parallel()
 	runScript(t, project(t), "platform")
 }
 
-func TestSimulatedGroupsLoseNothing(t *testing.T) {
+func TestSimulatedGroupsLoseNoAcknowledgedCommand(t *testing.T) {
 	t.Parallel()
 	dir := project(t)
 	installReleased(t, dir)

@@ -12,20 +12,20 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// insertStatement inserts a statement into a scenario, so that it takes effect after the given
-// event, or at the end if event is -1. If the scenario has `case` sections, c is the index of the
-// section to change. The input is the statement, a newline, and the scenario's text. The result is
-// the new text, as JSON. An action near the end of the run also extends the run.
+// insertScenarioStatement inserts a statement into a scenario, so that it takes effect after the
+// given event, or at the end if event is -1. If the scenario has `case` sections, c is the index of
+// the section to change. The input is the statement, a newline, and the scenario's text. The result
+// is the new text, as JSON. An action near the end of the run also extends the run.
 //
 //go:wasmexport record
-func insertStatement(n uint32, c, event int32) uint32 {
+func insertScenarioStatement(n uint32, c, event int32) uint32 {
 	line, rest, _ := strings.Cut(inputText(n), "\n")
 	longer, err := scenario.Record(rest, int(c), line, int(event))
 	if err == nil {
-		longer, err = extendScenario(longer, int(c), int(event))
+		longer, err = postponeScenarioEnd(longer, int(c), int(event))
 	}
 	if err != nil {
-		return setError(err)
+		return setErrorResult(err)
 	}
 	w := trace.JSONWriter{Buf: session.out[:0]}
 	w.Open("", '{')
@@ -35,32 +35,32 @@ func insertStatement(n uint32, c, event int32) uint32 {
 	return 1
 }
 
-// listNextSteps lists every step that can happen next in the open run. The result has one scenario
-// statement per line.
+// listPossibleSteps lists every step that can happen next in the open run. The result has one
+// scenario statement per line.
 //
 //go:wasmexport choices
-func listNextSteps() uint32 {
+func listPossibleSteps() uint32 {
 	session.out = session.out[:0]
-	if session.run != nil {
-		session.out = append(session.out, strings.Join(session.run.Choices(), "\n")...)
+	if session.simulation != nil {
+		session.out = append(session.out, strings.Join(session.simulation.Choices(), "\n")...)
 	}
 	return resultSize()
 }
 
-// completeWord lists the words that are valid at a cursor position in a scenario. The input is the
-// text before the cursor, a zero byte, and the text after the cursor. The result has one word per
-// line.
+// listCompletions lists the words that are valid at a cursor position in a scenario. The input is
+// the text before the cursor, a zero byte, and the text after the cursor. The result has one word
+// per line.
 //
 //go:wasmexport complete
-func completeWord(n uint32) uint32 {
+func listCompletions(n uint32) uint32 {
 	begun, rest, _ := strings.Cut(inputText(n), "\x00")
 	words := scenario.Complete(begun, rest, scenario.Known())
 	session.out = append(session.out[:0], strings.Join(words, "\n")...)
 	return resultSize()
 }
 
-// explainCompletions is like completeWord, but also explains each word and gives examples of other
-// valid input. The result is the JSON written by scenario.AppendOffers.
+// explainCompletions is like listCompletions, but also explains each word and gives examples of
+// other valid input. The result is the JSON written by scenario.AppendOffers.
 //
 //go:wasmexport offers
 func explainCompletions(n uint32) uint32 {
@@ -69,11 +69,11 @@ func explainCompletions(n uint32) uint32 {
 	return resultSize()
 }
 
-// languageReference returns the scenario language's reference, as the JSON written by
+// scenarioLanguageReference returns the scenario language's reference, as the JSON written by
 // scenario.AppendReference.
 //
 //go:wasmexport reference
-func languageReference() uint32 {
+func scenarioLanguageReference() uint32 {
 	session.out = scenario.AppendReference(session.out[:0])
 	return resultSize()
 }
@@ -94,103 +94,104 @@ const (
 // author's names the labels use.
 const vocabularyShift = 8
 
-// updateLayout adds the records that are new since the last call to the diagram. If the vocabulary
-// has changed, it lays out the whole diagram again, because the widths of the labels affect all
-// positions.
+// updateDiagramLayout adds the records that are new since the last call to the diagram. If the
+// vocabulary has changed, it lays out the whole diagram again, because the widths of the labels
+// affect all positions.
 //
 //go:wasmexport layout
-func updateLayout(rowHeight, flags uint32) {
-	if session.run == nil && (session.feed == nil || len(session.feed.Log.Records) == 0) {
+func updateDiagramLayout(rowHeight, flags uint32) {
+	if session.simulation == nil &&
+		(session.externalTrace == nil || len(session.externalTrace.Log.Records) == 0) {
 		return // an external trace's labels depend on its source, which its first event reveals
 	}
 	words := flags >> vocabularyShift & 255
-	if words != session.vocabulary || session.options.Words == nil {
-		session.vocabulary = words
+	if words != session.notationIndex || session.diagramOptions.Words == nil {
+		session.notationIndex = words
 		vocabulary := ""
 		if words > 0 && int(words) <= len(protocols.Vocabularies) {
 			vocabulary = protocols.Vocabularies[words-1]
 		}
-		session.options.Words = messageLabels(vocabulary)
+		session.diagramOptions.Words = messageLabels(vocabulary)
 		session.diagram.Reset()
 	}
-	session.options.RowHeight = int32(rowHeight)
-	session.options.Vertical = layoutFlags(flags)&layoutVertical != 0
-	session.options.NoLabels = layoutFlags(flags)&layoutNoLabels != 0
-	session.options.Beats, session.options.Detail = heartbeatKinds(), diagram.All
+	session.diagramOptions.RowHeight = int32(rowHeight)
+	session.diagramOptions.Vertical = layoutFlags(flags)&layoutVertical != 0
+	session.diagramOptions.NoLabels = layoutFlags(flags)&layoutNoLabels != 0
+	session.diagramOptions.Beats, session.diagramOptions.Detail = heartbeatKinds(), diagram.All
 	switch {
 	case layoutFlags(flags)&layoutStory != 0:
-		session.options.Detail = diagram.Story
+		session.diagramOptions.Detail = diagram.Story
 	case layoutFlags(flags)&layoutMessages != 0:
-		session.options.Detail = diagram.Messages
+		session.diagramOptions.Detail = diagram.Messages
 	}
-	session.diagram.Layout(shownLog(), &session.options)
+	session.diagram.Layout(displayedTrace(), &session.diagramOptions)
 }
 
 // layoutArray identifies one of the diagram's arrays in calls from the page.
 type layoutArray uint32
 
 const (
-	arrayX layoutArray = iota
-	arrayHead
-	arrayArrows
-	arrayMarks
-	arrayGaps
-	arrayFolds
-	arrayTicks
-	arrayLabels         // the labels of all arrows and marks, concatenated
-	arrayLabelEnds      // the end offset of each label
-	arrayOmitted        // 1 for each record that is not drawn; empty if all are drawn
-	arrayFoldHeartbeats // the number of heartbeats in each idle period that is skipped
+	layoutArrayX layoutArray = iota
+	layoutArrayHead
+	layoutArrayArrows
+	layoutArrayMarks
+	layoutArrayGaps
+	layoutArrayFolds
+	layoutArrayTicks
+	layoutArrayLabels         // the labels of all arrows and marks, concatenated
+	layoutArrayLabelEnds      // the end offset of each label
+	layoutArrayOmitted        // 1 for each record that is not drawn; empty if all are drawn
+	layoutArrayFoldHeartbeats // the number of heartbeats in each idle period that is skipped
 )
 
-// diagramArray returns the address and the size in bytes of one of the diagram's arrays.
-func diagramArray(i layoutArray) (unsafe.Pointer, int) {
+// layoutArrayMemory returns the address and the size in bytes of one of the diagram's arrays.
+func layoutArrayMemory(i layoutArray) (unsafe.Pointer, int) {
 	d := &session.diagram
 	switch i {
-	case arrayX:
-		return sliceMemory(d.X)
-	case arrayHead:
-		return sliceMemory(d.Head)
-	case arrayArrows:
-		return sliceMemory(d.Arrows)
-	case arrayMarks:
-		return sliceMemory(d.Marks)
-	case arrayGaps:
-		return sliceMemory(d.Gaps)
-	case arrayFolds:
-		return sliceMemory(d.Folds)
-	case arrayTicks:
-		return sliceMemory(d.Ticks)
-	case arrayOmitted:
-		return sliceMemory(d.Left)
-	case arrayFoldHeartbeats:
-		return sliceMemory(d.FoldBeats)
+	case layoutArrayX:
+		return sliceAddressAndSize(d.X)
+	case layoutArrayHead:
+		return sliceAddressAndSize(d.Head)
+	case layoutArrayArrows:
+		return sliceAddressAndSize(d.Arrows)
+	case layoutArrayMarks:
+		return sliceAddressAndSize(d.Marks)
+	case layoutArrayGaps:
+		return sliceAddressAndSize(d.Gaps)
+	case layoutArrayFolds:
+		return sliceAddressAndSize(d.Folds)
+	case layoutArrayTicks:
+		return sliceAddressAndSize(d.Ticks)
+	case layoutArrayOmitted:
+		return sliceAddressAndSize(d.Left)
+	case layoutArrayFoldHeartbeats:
+		return sliceAddressAndSize(d.FoldBeats)
 	}
 	texts, ends := d.Labels.Table()
 	switch i {
-	case arrayLabels:
-		return sliceMemory(texts)
-	case arrayLabelEnds:
-		return sliceMemory(ends)
+	case layoutArrayLabels:
+		return sliceAddressAndSize(texts)
+	case layoutArrayLabelEnds:
+		return sliceAddressAndSize(ends)
 	}
 	return nil, 0
 }
 
-// sliceMemory returns the address and the size in bytes of a slice's elements.
-func sliceMemory[T any](items []T) (unsafe.Pointer, int) {
+// sliceAddressAndSize returns the address and the size in bytes of a slice's elements.
+func sliceAddressAndSize[T any](items []T) (unsafe.Pointer, int) {
 	var item T
 	return unsafe.Pointer(unsafe.SliceData(items)), len(items) * int(unsafe.Sizeof(item))
 }
 
 //go:wasmexport layoutarray
 func layoutArrayAddress(i uint32) unsafe.Pointer {
-	p, _ := diagramArray(layoutArray(i))
+	p, _ := layoutArrayMemory(layoutArray(i))
 	return p
 }
 
 //go:wasmexport layoutbytes
 func layoutArrayBytes(i uint32) uint32 {
-	_, n := diagramArray(layoutArray(i))
+	_, n := layoutArrayMemory(layoutArray(i))
 	return uint32(n)
 }
 
@@ -198,36 +199,36 @@ func layoutArrayBytes(i uint32) uint32 {
 type layoutDimension uint32
 
 const (
-	dimensionWidth layoutDimension = iota // the length of the time axis, in pixels
-	dimensionLanes                        // the number of lines of text above the lifelines
+	diagramWidth layoutDimension = iota // the length of the time axis, in pixels
+	diagramLanes                        // the number of lines of text above the lifelines
 )
 
 //go:wasmexport layoutfigure
 func diagramDimension(i uint32) uint32 {
-	if layoutDimension(i) == dimensionWidth {
+	if layoutDimension(i) == diagramWidth {
 		return uint32(session.diagram.Width)
 	}
 	return uint32(session.diagram.Lanes)
 }
 
-// svg draws the open run or external trace as SVG, with the labels and the level of detail of the
-// current layout. The input is the link to embed in the image.
+// exportDiagramSVG draws the open run or external trace as SVG, with the labels and the level of
+// detail of the current layout. The input is the link to embed in the image.
 //
 //go:wasmexport svg
-func svg(n uint32) uint32 {
-	if session.run == nil && session.feed == nil {
-		return setError(notFoundError("no run is open"))
+func exportDiagramSVG(n uint32) uint32 {
+	if session.simulation == nil && session.externalTrace == nil {
+		return setErrorResult(notFoundError("no run is open"))
 	}
 	var d diagram.Diagram
-	options := diagram.Options{Words: session.options.Words, Detail: session.options.Detail,
-		Beats: session.options.Beats}
+	options := diagram.Options{Words: session.diagramOptions.Words,
+		Detail: session.diagramOptions.Detail, Beats: session.diagramOptions.Beats}
 	if options.Words == nil {
 		options.Words = messageLabels("")
 	}
 	picture := &diagram.SVG{Link: inputText(n)}
-	if session.run != nil {
-		picture = session.run.Picture(inputText(n))
+	if session.simulation != nil {
+		picture = session.simulation.Picture(inputText(n))
 	}
-	session.out = diagram.AppendSVG(session.out[:0], &d, shownLog(), &options, picture)
+	session.out = diagram.AppendSVG(session.out[:0], &d, displayedTrace(), &options, picture)
 	return 1
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// extensionFactor is how long an extended run continues after the user's action, in multiples of
-// reactionTime. The nodes need that time once to notice a leader's crash, and again if two
+// runExtensionFactor is how long an extended run continues after the user's action, in multiples of
+// faultReactionTime. The nodes need that time once to notice a leader's crash, and again if two
 // elections collide.
-const extensionFactor = 3
+const runExtensionFactor = 3
 
-// extendScenario postpones the end of a scenario, so that the user can see the consequences of an
-// action. The action happens after the given event of the open run. If the nodes already have
+// postponeScenarioEnd postpones the end of a scenario, so that the user can see the consequences of
+// an action. The action happens after the given event of the open run. If the nodes already have
 // enough time to react, the text is returned unchanged. If the scenario has `case` sections, c is
 // the index of the section to change.
-func extendScenario(text string, c, event int) (string, error) {
-	r := session.run
+func postponeScenarioEnd(text string, c, event int) (string, error) {
+	r := session.simulation
 	if r == nil || r.Scenario.Header.ByHand || event < 0 || event >= len(r.Log.Records) {
 		return text, nil
 	}
@@ -34,16 +34,16 @@ func extendScenario(text string, c, event int) (string, error) {
 		}
 		end = scenario.Micros(events[len(events)-1].At)
 	}
-	now, reaction := scenario.Micros(events[event].At), reactionTime(header)
+	now, reaction := scenario.Micros(events[event].At), faultReactionTime(header)
 	if end-now >= reaction {
 		return text, nil
 	}
-	return setUntil(text, c, formatRoundedTime(now+extensionFactor*reaction))
+	return setScenarioEndTime(text, c, formatRoundedTime(now+runExtensionFactor*reaction))
 }
 
-// reactionTime estimates how long the nodes take to react to a fault: their timers expire, and two
-// round trips with a write to disk follow.
-func reactionTime(h *scenario.Header) scenario.Micros {
+// faultReactionTime estimates how long the nodes take to react to a fault: their timers expire, and
+// two round trips with a write to disk follow.
+func faultReactionTime(h *scenario.Header) scenario.Micros {
 	delay := h.Network.Delay.Hi
 	for _, link := range h.Links {
 		if link.Delay != nil {
@@ -62,9 +62,9 @@ func formatRoundedTime(t scenario.Micros) string {
 	return strconv.FormatInt(tenths*100, 10) + "ms"
 }
 
-// setUntil sets the time at which a scenario ends. If the scenario has `case` sections, it changes
-// only the section with index c.
-func setUntil(text string, c int, until string) (string, error) {
+// setScenarioEndTime sets the time at which a scenario ends. If the scenario has `case` sections,
+// it changes only the section with index c.
+func setScenarioEndTime(text string, c int, until string) (string, error) {
 	f, err := scenario.Parse("", text, nil)
 	if err != nil {
 		return "", err

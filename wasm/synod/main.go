@@ -39,15 +39,15 @@ var session struct {
 // viewState holds the open run and its diagram. In place of a run it may hold a feed, which is a
 // trace from a file or a real cluster. It is reset whenever another run or feed is opened.
 type viewState struct {
-	run          *scenario.Run
-	feed         *trace.Reader
-	converter    recordingConverter
-	liveTimeline *scene.Timeline // set only for a live run
-	stepTimeline *scene.Timeline // set for any other run, and for a feed once it is drawn
-	displayLog   *trace.Log      // the trace to display, if it differs from that of the run
-	diagram      diagram.Diagram
-	options      diagram.Options
-	vocabulary   uint32 // selects the labels' names: a vocabulary's index plus 1, or 0
+	simulation         *scenario.Run
+	externalTrace      *trace.Reader
+	recordingConverter recordingConverter
+	liveTimeline       *scene.Timeline // set only for a live run
+	stepByStepTimeline *scene.Timeline // set for any other run, and for a feed once it is drawn
+	displayedTrace     *trace.Log      // the trace to display, if it differs from that of the run
+	diagram            diagram.Diagram
+	diagramOptions     diagram.Options
+	notationIndex      uint32 // selects the labels' names: a vocabulary's index plus 1, or 0
 }
 
 // maxInput is the maximum size of the input in bytes. It is more than the longest valid link.
@@ -75,8 +75,8 @@ func resultAddress() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(ses
 //go:wasmexport outlen
 func resultSize() uint32 { return uint32(len(session.out)) }
 
-// setError stores err as the result, in JSON, and returns 0.
-func setError(err error) uint32 {
+// setErrorResult stores err as the result, in JSON, and returns 0.
+func setErrorResult(err error) uint32 {
 	session.out = scenario.AppendErrors(session.out[:0], err)
 	return 0
 }
@@ -87,7 +87,7 @@ func setError(err error) uint32 {
 func parseScenario(n uint32) uint32 {
 	f, err := scenario.Parse("", inputText(n), scenario.Known())
 	if err != nil {
-		return setError(err)
+		return setErrorResult(err)
 	}
 	session.out = f.AppendJSON(session.out[:0])
 	return 1
@@ -100,61 +100,61 @@ func parseScenario(n uint32) uint32 {
 func formatScenario(n uint32) uint32 {
 	f, err := scenario.Parse("", inputText(n), nil)
 	if err != nil {
-		return setError(err)
+		return setErrorResult(err)
 	}
 	session.out = append(session.out[:0], scenario.Format(f)...)
 	return 1
 }
 
-// openRun starts a run of the input scenario. c is the index of one of its `case` sections. If that
-// section has several runs, run selects one, counting from 0.
+// openScenarioRun starts a run of the input scenario. c is the index of one of its `case` sections.
+// If that section has several runs, run selects one, counting from 0.
 //
 //go:wasmexport open
-func openRun(n uint32, c, run int32) uint32 { return beginRun(n, c, run, 0, 0) }
+func openScenarioRun(n uint32, c, run int32) uint32 { return startSimulation(n, c, run, 0, 0) }
 
-// openControl is like openRun, but starts the run of a `control` line, which repeats the same steps
-// under another protocol. control is that line's index, counting from 0.
+// openComparisonRun is like openScenarioRun, but starts the run of a `control` line, which repeats
+// the same steps under another protocol. control is that line's index, counting from 0.
 //
 //go:wasmexport openControl
-func openControl(n uint32, c, run, control int32) uint32 {
-	return beginRun(n, c, run, control+1, 0)
+func openComparisonRun(n uint32, c, run, control int32) uint32 {
+	return startSimulation(n, c, run, control+1, 0)
 }
 
-func beginRun(n uint32, c, run, control, states int32) uint32 {
-	spare := session.run // the new run and diagram reuse the memory of the old ones
+func startSimulation(n uint32, c, run, control, states int32) uint32 {
+	spare := session.simulation // the new run and diagram reuse the memory of the old ones
 	session.diagram.Reset()
 	session.viewState = viewState{diagram: session.diagram}
 	f, err := scenario.Parse("", inputText(n), scenario.Known())
 	if err != nil {
-		return setError(err)
+		return setErrorResult(err)
 	}
 	if c < 0 || int(c) >= f.CaseCount() || run < 0 || int(run) >= f.RunsOf(int(c)) {
-		return setError(notFoundError("the scenario has no such case or run"))
+		return setErrorResult(notFoundError("the scenario has no such case or run"))
 	}
 	s, err := f.Expand(int(c), int(run))
 	if err != nil {
-		return setError(err)
+		return setErrorResult(err)
 	}
 	if control < 0 || int(control) > len(s.Controls) {
-		return setError(notFoundError("the scenario has no such control"))
+		return setErrorResult(notFoundError("the scenario has no such control"))
 	}
-	finals, err := earlierCaseStates(f, int(c))
+	finals, err := finalStatesOfEarlierCases(f, int(c))
 	if err != nil {
-		return setError(err)
+		return setErrorResult(err)
 	}
 	setup := scenario.Setup{Control: int(control), Rows: true, Finals: finals, Spare: spare,
 		Search: scenario.Bounds{States: int(states)}}
-	if session.run, err = scenario.Begin(s, setup); err != nil {
-		return setError(err)
+	if session.simulation, err = scenario.Begin(s, setup); err != nil {
+		return setErrorResult(err)
 	}
-	session.stepTimeline = scene.OfSteps(session.run)
+	session.stepByStepTimeline = scene.OfSteps(session.simulation)
 	return 1
 }
 
-// earlierCaseStates returns the final states of the `case` sections before section c, if section c
-// compares its own final state with any of them. It computes them by executing the first run of
-// each section.
-func earlierCaseStates(f *scenario.File, c int) (*scenario.Finals, error) {
+// finalStatesOfEarlierCases returns the final states of the `case` sections before section c, if
+// section c compares its own final state with any of them. It computes them by executing the first
+// run of each section.
+func finalStatesOfEarlierCases(f *scenario.File, c int) (*scenario.Finals, error) {
 	finals := &scenario.Finals{}
 	if !f.Compares(c) {
 		return finals, nil
@@ -180,7 +180,7 @@ type notFoundError string
 
 func (m notFoundError) Error() string { return string(m) }
 
-// runStatus is the status of a run after a call to advanceRun.
+// runStatus is the status of a run after a call to advanceSimulation.
 type runStatus uint32
 
 const (
@@ -189,78 +189,83 @@ const (
 	statusFailed
 )
 
-// advanceRun executes up to k events or steps of the open run, and returns the run's progress.
+// advanceSimulation executes up to k events or steps of the open run, and returns the run's
+// progress.
 //
 //go:wasmexport advance
-func advanceRun(k uint32) uint32 {
-	if session.run == nil {
-		setError(notFoundError("no run is open"))
+func advanceSimulation(k uint32) uint32 {
+	if session.simulation == nil {
+		setErrorResult(notFoundError("no run is open"))
 		return uint32(statusFailed)
 	}
-	over := session.run.Advance(int(k))
-	if err := session.run.Err(); err != nil {
-		setError(err)
+	over := session.simulation.Advance(int(k))
+	if err := session.simulation.Err(); err != nil {
+		setErrorResult(err)
 		return uint32(statusFailed)
 	}
 	if over {
 		// Only now is it known which notes are true, so the diagram may have to drop some.
-		if len(session.run.Words("").Withheld) > 0 {
-			session.options.Words = nil
+		if len(session.simulation.Words("").Withheld) > 0 {
+			session.diagramOptions.Words = nil
 		}
 		return uint32(statusEnded)
 	}
 	return uint32(statusRunning)
 }
 
-func currentLog() *trace.Log {
+func currentTrace() *trace.Log {
 	switch {
-	case session.run != nil:
-		return session.run.Log
-	case session.feed != nil:
-		return session.feed.Log
+	case session.simulation != nil:
+		return session.simulation.Log
+	case session.externalTrace != nil:
+		return session.externalTrace.Log
 	}
 	return &trace.Log{}
 }
 
 //go:wasmexport records
-func recordsAddress() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(shownLog().Records)) }
+func traceRecordsAddress() unsafe.Pointer {
+	return unsafe.Pointer(unsafe.SliceData(displayedTrace().Records))
+}
 
 //go:wasmexport recordcount
-func recordCount() uint32 { return uint32(len(currentLog().Records)) }
+func traceRecordCount() uint32 { return uint32(len(currentTrace().Records)) }
 
 //go:wasmexport changes
-func changesAddress() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(shownLog().Changes)) }
+func stateChangesAddress() unsafe.Pointer {
+	return unsafe.Pointer(unsafe.SliceData(displayedTrace().Changes))
+}
 
 //go:wasmexport changecount
-func changeCount() uint32 { return uint32(len(currentLog().Changes)) }
+func stateChangeCount() uint32 { return uint32(len(currentTrace().Changes)) }
 
 //go:wasmexport names
-func namesAddress() unsafe.Pointer {
-	texts, _ := currentLog().Names.Table()
+func stringTableAddress() unsafe.Pointer {
+	texts, _ := currentTrace().Names.Table()
 	return unsafe.Pointer(unsafe.SliceData(texts))
 }
 
 //go:wasmexport namesize
-func namesSize() uint32 {
-	texts, _ := currentLog().Names.Table()
+func stringTableBytes() uint32 {
+	texts, _ := currentTrace().Names.Table()
 	return uint32(len(texts))
 }
 
 //go:wasmexport nameends
-func nameEndsAddress() unsafe.Pointer {
-	_, ends := currentLog().Names.Table()
+func stringEndOffsetsAddress() unsafe.Pointer {
+	_, ends := currentTrace().Names.Table()
 	return unsafe.Pointer(unsafe.SliceData(ends))
 }
 
 //go:wasmexport namecount
-func nameCount() uint32 { return uint32(currentLog().Names.Len()) }
+func internedStringCount() uint32 { return uint32(currentTrace().Names.Len()) }
 
-// stateText formats a state of the replicated state machine as text. h is the number by which trace
-// records refer to that state.
+// formatMachineState formats a state of the replicated state machine as text. h is the number by
+// which trace records refer to that state.
 //
 //go:wasmexport statetext
-func stateText(h uint32) uint32 {
-	session.out = append(session.out[:0], currentLog().StateText(trace.History(h))...)
+func formatMachineState(h uint32) uint32 {
+	session.out = append(session.out[:0], currentTrace().StateText(trace.History(h))...)
 	return resultSize()
 }
 
@@ -270,25 +275,25 @@ func stateText(h uint32) uint32 {
 //
 //go:wasmexport describe
 func describeRun() uint32 {
-	if session.feed != nil {
-		session.out = describeFeed(session.out[:0], session.feed)
+	if session.externalTrace != nil {
+		session.out = describeExternalTrace(session.out[:0], session.externalTrace)
 		return 1
 	}
-	if session.run == nil {
-		return setError(notFoundError("no run is open"))
+	if session.simulation == nil {
+		return setErrorResult(notFoundError("no run is open"))
 	}
-	session.out = session.run.AppendDescription(session.out[:0])
+	session.out = session.simulation.AppendDescription(session.out[:0])
 	return 1
 }
 
-// verdict computes the verdict of the open run alone, in the JSON format of `synod run --json`. For
-// a trace from a file or a real cluster, the verdict has a trace hash but no checks.
+// runVerdictJSON computes the verdict of the open run alone, in the JSON format of `synod run
+// --json`. For a trace from a file or a real cluster, the verdict has a trace hash but no checks.
 //
 //go:wasmexport verdict
-func verdict() uint32 {
-	if session.feed != nil {
+func runVerdictJSON() uint32 {
+	if session.externalTrace != nil {
 		v := scenario.Verdict{}
-		l := session.feed.Log
+		l := session.externalTrace.Log
 		if v.First.Events = len(l.Records); v.First.Events > 0 {
 			v.First.Virtual = scenario.Micros(l.Records[v.First.Events-1].At)
 		}
@@ -296,22 +301,22 @@ func verdict() uint32 {
 		session.out = v.AppendJSON(session.out[:0])
 		return 1
 	}
-	if session.run == nil {
-		return setError(notFoundError("no run is open"))
+	if session.simulation == nil {
+		return setErrorResult(notFoundError("no run is open"))
 	}
-	first := session.run.Verdict()
-	title := session.run.Scenario.Header.Title
+	first := session.simulation.Verdict()
+	title := session.simulation.Scenario.Header.Title
 	v := scenario.Verdict{Title: title, First: first, Passed: first.Passed,
-		Warnings: session.run.Warnings()}
+		Warnings: session.simulation.Warnings()}
 	session.out = v.AppendJSON(session.out[:0])
 	return 1
 }
 
-// runFile runs the input scenario with all of its `case` sections and `control` lines. The result
-// is the verdict, in the JSON format of `synod run --json`.
+// runScenarioFile runs the input scenario with all of its `case` sections and `control` lines. The
+// result is the verdict, in the JSON format of `synod run --json`.
 //
 //go:wasmexport runfile
-func runFile(n uint32) uint32 {
+func runScenarioFile(n uint32) uint32 {
 	var ran bool
 	if session.out, ran = scenario.RunJSON(session.out[:0], "", inputText(n)); ran {
 		return 1
@@ -319,15 +324,15 @@ func runFile(n uint32) uint32 {
 	return 0
 }
 
-// buildStatement builds the scenario line that performs an action (a scenario.Deed) on a message or
-// node after the given event. The page cannot write the line itself, because it knows nothing about
-// protocols.
+// actionToScenarioLine builds the scenario line that performs an action (a scenario.Deed) on a
+// message or node after the given event. The page cannot write the line itself, because it knows
+// nothing about protocols.
 //
 //go:wasmexport statement
-func buildStatement(action, event, subject int32) uint32 {
+func actionToScenarioLine(action, event, subject int32) uint32 {
 	session.out = session.out[:0]
-	if session.run != nil {
-		s := session.run.Statement(scenario.Deed(action), int(event), uint32(subject))
+	if session.simulation != nil {
+		s := session.simulation.Statement(scenario.Deed(action), int(event), uint32(subject))
 		session.out = append(session.out, s...)
 	}
 	return resultSize()

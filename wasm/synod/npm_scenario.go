@@ -14,28 +14,28 @@ import (
 	"github.com/synodlab/synod/wasm/internal/heap"
 )
 
-// isLink reports whether the input is a link rather than a scenario. It also recognizes links that
-// an email or chat client has wrapped or escaped.
+// isShareLink reports whether the input is a link rather than a scenario. It also recognizes links
+// that an email or chat client has wrapped or escaped.
 //
 //go:wasmexport islink
-func isLink(n uint32) bool { return links.Holds(inputText(n)) }
+func isShareLink(n uint32) bool { return links.Holds(inputText(n)) }
 
-// openLink decodes the link in the input. The result's first line is "t" for a trace or "s" for a
-// scenario, followed by the link's view fields. The remaining lines are the text of the trace or
-// scenario.
+// decodeShareLink decodes the link in the input. The result's first line is "t" for a trace or "s"
+// for a scenario, followed by the link's view fields. The remaining lines are the text of the trace
+// or scenario.
 //
 // Links are decompressed here rather than with JavaScript's DecompressionStream, because Deno's
 // implementation silently accepts a truncated stream, and not every link has a checksum.
 //
 //go:wasmexport openLink
-func openLink(n uint32) uint32 {
+func decodeShareLink(n uint32) uint32 {
 	target, err := links.Read(inputText(n))
 	if errors.Is(err, links.ErrUnknown) {
 		what := strings.TrimPrefix(err.Error(), links.ErrUnknown.Error())
 		err = notFoundError("the library has no" + what)
 	}
 	if err != nil {
-		return setError(err)
+		return setErrorResult(err)
 	}
 	kind := "s"
 	if target.Events {
@@ -45,23 +45,24 @@ func openLink(n uint32) uint32 {
 	return 1
 }
 
-// eventsPerSlice is the number of events that one call to advanceFile executes. During a search,
-// the call explores as many states as take about the same time.
-const eventsPerSlice = 32
+// eventsPerYield is the number of events that one call to advanceScenarioFile executes. During a
+// search, the call explores as many states as take about the same time.
+const eventsPerYield = 32
 
-// nextSlice resumes the coroutine that openFile started, and lets it do a small amount of work.
-var nextSlice func() (runStatus, bool)
+// resumeScenarioCoroutine resumes the coroutine that openScenarioFile started, and lets it do a
+// small amount of work.
+var resumeScenarioCoroutine func() (runStatus, bool)
 
-// openFile prepares to execute all runs of a scenario. The input is the optional name of one `case`
-// section to run, a zero byte, and the scenario's text. If the caller stops calling advanceFile
-// before the end, the instance never frees that scenario's memory.
+// openScenarioFile prepares to execute all runs of a scenario. The input is the optional name of
+// one `case` section to run, a zero byte, and the scenario's text. If the caller stops calling
+// advanceScenarioFile before the end, the instance never frees that scenario's memory.
 //
 //go:wasmexport openFile
-func openFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
+func openScenarioFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
 	name, rest, _ := strings.Cut(inputText(n), "\x00")
 	f, err := scenario.Parse("", rest, scenario.Known())
 	if err != nil {
-		return setError(err)
+		return setErrorResult(err)
 	}
 	bounds := scenario.Bounds{States: int(states), Bytes: int(bytes), Actors: actors}
 	if symmetry {
@@ -71,16 +72,16 @@ func openFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
 	}
 	// RunFile blocks until all runs have ended. Run it as a coroutine, so that control can return
 	// to JavaScript between slices.
-	nextSlice, _ = iter.Pull(func(yield func(runStatus) bool) {
+	resumeScenarioCoroutine, _ = iter.Pull(func(yield func(runStatus) bool) {
 		advance := func(r *scenario.Run) {
-			session.run = r // lets the exported function searches report progress
-			for yield(statusRunning) && !r.Advance(eventsPerSlice) {
+			session.simulation = r // lets the exported function searches report progress
+			for yield(statusRunning) && !r.Advance(eventsPerYield) {
 			}
 		}
 		v, err := scenario.RunFile(f, scenario.Choice{Case: name, Search: bounds, Advance: advance})
-		session.run = nil
+		session.simulation = nil
 		if err != nil {
-			setError(err)
+			setErrorResult(err)
 			yield(statusFailed)
 			return
 		}
@@ -90,48 +91,51 @@ func openFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
 	return 1
 }
 
-// advanceFile executes a small part of the scenario and returns its progress, like advanceRun. Once
-// the scenario has ended, the result is the verdict.
+// advanceScenarioFile executes a small part of the scenario and returns its progress, like
+// advanceSimulation. Once the scenario has ended, the result is the verdict.
 //
 //go:wasmexport advanceFile
-func advanceFile() uint32 {
+func advanceScenarioFile() uint32 {
 	if hasMemoryLimit {
 		heap.Poll()
 	}
-	p, _ := nextSlice()
+	p, _ := resumeScenarioCoroutine()
 	if p != statusRunning {
-		nextSlice() // lets the coroutine return
+		resumeScenarioCoroutine() // lets the coroutine return
 	}
 	return uint32(p)
 }
 
-// renderSVG renders the open run or external trace as SVG. It first executes a run to its end,
-// skipping any searches. The input is an optional vocabulary (the author whose names the labels
-// use), a zero byte, and the link to embed in the image.
+// runAndRenderSVG renders the open run or external trace as SVG. It first executes a run to its
+// end, skipping any searches. The input is an optional vocabulary (the author whose names the
+// labels use), a zero byte, and the link to embed in the image.
 //
 //go:wasmexport draw
-func renderSVG(n, theme, detail uint32, spacing, from, to int32, vertical, heading bool) uint32 {
+func runAndRenderSVG(
+	n, theme, detail uint32, spacing, from, to int32, vertical, heading bool,
+) uint32 {
 	words, url, _ := strings.Cut(inputText(n), "\x00")
 	options := diagram.Options{RowHeight: spacing, Vertical: vertical,
 		Detail: [...]diagram.Detail{diagram.All, diagram.Messages, diagram.Story}[detail]}
 	picture := &diagram.SVG{Title: "A recorded run", Link: url}
-	if r := session.run; r == nil {
-		options.Words = scenario.WordsOfTrace(session.feed, words)
-		options.Beats = scenario.BeatsOfTrace(session.feed)
+	if r := session.simulation; r == nil {
+		options.Words = scenario.WordsOfTrace(session.externalTrace, words)
+		options.Beats = scenario.BeatsOfTrace(session.externalTrace)
 	} else {
 		for !r.Searching() && !r.Advance(1) {
 		}
 		r.StopSearches()
 		if err := r.Finish(); err != nil {
-			return setError(err)
+			return setErrorResult(err)
 		}
 		options.Words, options.Beats, picture = r.Words(words), r.Beats(), r.Picture(url)
 	}
-	if len(currentLog().Records) == 0 && session.run == nil {
-		return setError(notFoundError("the trace has no events; each line must be a JSON object"))
+	if len(currentTrace().Records) == 0 && session.simulation == nil {
+		return setErrorResult(
+			notFoundError("the trace has no events; each line must be a JSON object"))
 	}
-	if from > 0 && int(from) >= len(currentLog().Records) {
-		return setError(notFoundError("the option `from` is past the last event of the run"))
+	if from > 0 && int(from) >= len(currentTrace().Records) {
+		return setErrorResult(notFoundError("the option `from` is past the last event of the run"))
 	}
 	if options.Detail == diagram.All {
 		options.Beats = 0
@@ -140,7 +144,7 @@ func renderSVG(n, theme, detail uint32, spacing, from, to int32, vertical, headi
 		picture = &diagram.SVG{}
 	}
 	picture.Theme, picture.From, picture.To = diagram.Theme(theme), int(from), int(to)
-	session.out = diagram.AppendSVG(session.out[:0], &diagram.Diagram{}, currentLog(), &options,
+	session.out = diagram.AppendSVG(session.out[:0], &diagram.Diagram{}, currentTrace(), &options,
 		picture)
 	return 1
 }

@@ -10,18 +10,18 @@ import (
 	"github.com/synodlab/synod/wasm/synod/internal/scene"
 )
 
-// clusterPicture describes the cluster after `position` events of the open run or feed, as JSON.
+// clusterStateJSON describes the cluster after `position` events of the open run or feed, as JSON.
 // For the present of a real cluster, the input has one word for each node, such as "leader:12". It
 // gives the node's condition (leader, up or down) and its last chosen slot. Otherwise the input is
 // empty.
 //
 //go:wasmexport picture
-func clusterPicture(n, position uint32) uint32 {
-	if session.feed != nil {
-		session.stepTimeline = scene.OfFeed(session.feed, session.stepTimeline)
+func clusterStateJSON(n, position uint32) uint32 {
+	if session.externalTrace != nil {
+		session.stepByStepTimeline = scene.OfFeed(session.externalTrace, session.stepByStepTimeline)
 	}
-	if session.stepTimeline == nil {
-		return setError(notFoundError("no run is open"))
+	if session.stepByStepTimeline == nil {
+		return setErrorResult(notFoundError("no run is open"))
 	}
 	var reports []scene.Report
 	for _, word := range strings.Fields(inputText(n)) {
@@ -30,7 +30,7 @@ func clusterPicture(n, position uint32) uint32 {
 		reports = append(reports,
 			scene.Report{Down: condition == "down", Leads: condition == "leader", Chosen: chosen})
 	}
-	session.out = session.stepTimeline.AppendPicture(session.out[:0], int(position), reports)
+	session.out = session.stepByStepTimeline.AppendPicture(session.out[:0], int(position), reports)
 	return 1
 }
 
@@ -40,20 +40,21 @@ func clusterPicture(n, position uint32) uint32 {
 //
 //go:wasmexport rename
 func labelMemberChanges() uint32 {
-	if session.stepTimeline == nil {
+	if session.stepByStepTimeline == nil {
 		return 0
 	}
-	if session.displayLog = session.stepTimeline.Renamed(); session.displayLog == nil {
+	session.displayedTrace = session.stepByStepTimeline.Renamed()
+	if session.displayedTrace == nil {
 		return 0
 	}
 	session.diagram.Reset()
 	return 1
 }
 
-// shownLog returns the trace as the page displays it.
-func shownLog() *trace.Log {
-	if session.displayLog != nil {
-		return session.displayLog
+// displayedTrace returns the trace as the page displays it.
+func displayedTrace() *trace.Log {
+	if session.displayedTrace != nil {
+		return session.displayedTrace
 	}
-	return currentLog()
+	return currentTrace()
 }

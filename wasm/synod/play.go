@@ -13,41 +13,41 @@ import (
 // The exports in this file drive a live run, which advances with the page's clock and applies the
 // user's actions as they happen. All times are in milliseconds.
 
-// liveLogCapacity is the capacity of a live run's log. It has a margin, because the last step may
+// liveTraceCapacity is the capacity of a live run's log. It has a margin, because the last step may
 // exceed the limit on the number of events.
-const liveLogCapacity = scenario.MaxEvents + scenario.MaxEvents/16
+const liveTraceCapacity = scenario.MaxEvents + scenario.MaxEvents/16
 
 // framesPerGC is the number of frames between two garbage collections.
 const framesPerGC = 2000
 
 var framesDrawn int
 
-// openLive begins a live run of a scenario.
+// openLiveSimulation begins a live run of a scenario.
 //
 //go:wasmexport openlive
-func openLive(n uint32) uint32 {
-	spare := session.run
+func openLiveSimulation(n uint32) uint32 {
+	spare := session.simulation
 	session.viewState = viewState{}
-	s, err := firstScenario(n)
+	s, err := parseFirstScenario(n)
 	if err != nil {
-		return setError(err)
+		return setErrorResult(err)
 	}
-	if session.run, err = scenario.Begin(s, scenario.Setup{Spare: spare}); err != nil {
-		return setError(err)
+	if session.simulation, err = scenario.Begin(s, scenario.Setup{Spare: spare}); err != nil {
+		return setErrorResult(err)
 	}
 	// Reserve the log's full capacity now. WebAssembly memory never shrinks, so growing the log by
 	// doubling would waste the space of all earlier copies. Reserved memory costs nothing until it
 	// is written.
-	if l := session.run.Log; cap(l.Records) < liveLogCapacity {
-		l.Records = append(make([]trace.Record, 0, liveLogCapacity), l.Records...)
+	if l := session.simulation.Log; cap(l.Records) < liveTraceCapacity {
+		l.Records = append(make([]trace.Record, 0, liveTraceCapacity), l.Records...)
 	}
-	session.liveTimeline = scene.OfRun(session.run)
+	session.liveTimeline = scene.OfRun(session.simulation)
 	runtime.GC()
 	return 1
 }
 
-// firstScenario parses the input, and returns its first run.
-func firstScenario(n uint32) (*scenario.Scenario, error) {
+// parseFirstScenario parses the input, and returns its first run.
+func parseFirstScenario(n uint32) (*scenario.Scenario, error) {
 	f, err := scenario.Parse("", inputText(n), scenario.Known())
 	if err != nil {
 		return nil, err
@@ -55,63 +55,64 @@ func firstScenario(n uint32) (*scenario.Scenario, error) {
 	return f.Expand(0, 0)
 }
 
-// appendLive adds steps to the live run. The input is the scenario's whole text, in which the last
-// count statements are new.
+// addLiveSimulationSteps adds steps to the live run. The input is the scenario's whole text, in
+// which the last count statements are new.
 //
 //go:wasmexport appendlive
-func appendLive(n, count uint32) uint32 {
-	s, err := firstScenario(n)
+func addLiveSimulationSteps(n, count uint32) uint32 {
+	s, err := parseFirstScenario(n)
 	if err != nil {
-		return setError(err)
+		return setErrorResult(err)
 	}
 	if session.liveTimeline == nil || int(count) > len(s.Body) {
-		return setError(notFoundError("no live run is open"))
+		return setErrorResult(notFoundError("no live run is open"))
 	}
 	for _, statement := range s.Body[len(s.Body)-int(count):] {
 		step, ok := statement.(*scenario.Step)
 		if !ok {
-			return setError(notFoundError("only steps can be added to a live run"))
+			return setErrorResult(notFoundError("only steps can be added to a live run"))
 		}
-		if err := session.run.Append(step); err != nil {
-			return setError(err)
+		if err := session.simulation.Append(step); err != nil {
+			return setErrorResult(err)
 		}
 	}
 	return 1
 }
 
-// advanceLive executes all events that are due before the time `to`, and returns the run's
-// progress.
+// advanceLiveSimulation executes all events that are due before the time `to`, and returns the
+// run's progress.
 //
 //go:wasmexport advancelive
-func advanceLive(to uint32) uint32 {
+func advanceLiveSimulation(to uint32) uint32 {
 	if session.liveTimeline == nil {
-		setError(notFoundError("no live run is open"))
+		setErrorResult(notFoundError("no live run is open"))
 		return uint32(statusFailed)
 	}
-	if session.run.AdvanceTo(scenario.Micros(to) * scenario.Millisecond) {
+	if session.simulation.AdvanceTo(scenario.Micros(to) * scenario.Millisecond) {
 		return uint32(statusEnded)
 	}
 	return uint32(statusRunning)
 }
 
-// eventTime returns the earliest time at which the result of liveFrame includes the given event.
+// eventTimeMillis returns the earliest time at which the result of animationFrameJSON includes the
+// given event.
 //
 //go:wasmexport eventtime
-func eventTime(event uint32) uint32 {
-	records := currentLog().Records
+func eventTimeMillis(event uint32) uint32 {
+	records := currentTrace().Records
 	if len(records) == 0 {
 		return 0
 	}
 	return uint32(records[min(event, uint32(len(records)-1))].At/1000) + 1
 }
 
-// liveFrame describes the cluster at the time `at`, and its history between the times `from` and
-// `to`. The result is JSON.
+// animationFrameJSON describes the cluster at the time `at`, and its history between the times
+// `from` and `to`. The result is JSON.
 //
 //go:wasmexport frame
-func liveFrame(at, from, to uint32) uint32 {
+func animationFrameJSON(at, from, to uint32) uint32 {
 	if session.liveTimeline == nil {
-		return setError(notFoundError("no live run is open"))
+		return setErrorResult(notFoundError("no live run is open"))
 	}
 	session.out = session.liveTimeline.AppendFrame(session.out[:0], int64(at)*1000,
 		int64(from)*1000, int64(to)*1000)
@@ -123,15 +124,15 @@ func liveFrame(at, from, to uint32) uint32 {
 	return 1
 }
 
-// describeConflict describes the two facts that made a check of the live run fail. The input is the
-// name of the check, and the result is JSON.
+// describeViolation describes the two facts that made a check of the live run fail. The input is
+// the name of the check, and the result is JSON.
 //
 //go:wasmexport conflict
-func describeConflict(n uint32) uint32 {
-	if session.liveTimeline == nil || session.run == nil {
-		return setError(notFoundError("no live run is open"))
+func describeViolation(n uint32) uint32 {
+	if session.liveTimeline == nil || session.simulation == nil {
+		return setErrorResult(notFoundError("no live run is open"))
 	}
-	failed := session.run.Judge.Result(inputText(n))
+	failed := session.simulation.Judge.Result(inputText(n))
 	session.out = session.liveTimeline.AppendConflict(session.out[:0], failed)
 	return 1
 }

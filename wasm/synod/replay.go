@@ -8,33 +8,33 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// maxReplicaBytes limits the memory, in bytes, of the replica that replays a recording in the
+// maxReplayMemoryBytes limits the memory, in bytes, of the replica that replays a recording in the
 // browser.
-const maxReplicaBytes = 256 << 20
+const maxReplayMemoryBytes = 256 << 20
 
-// recording is the state of the replay export. The field rest holds the start of an event whose
+// replayState is the state of the replay export. The field rest holds the start of an event whose
 // remaining bytes have not arrived yet.
-var recording struct {
+var replayState struct {
 	player *paxos.Player
 	rest   []byte
 }
 
-// replay replays the input, which is the next n bytes of a node's recording. If n is 0, it starts a
-// new recording. The result is the hexadecimal hash of all replica output so far, followed by the
-// number of events replayed and the number of calls to Drain. If the recording is invalid, replay
-// returns 0 and the result is the error.
+// replayRecordingChunk replays the input, which is the next n bytes of a node's recording. If n is
+// 0, it starts a new recording. The result is the hexadecimal hash of all replica output so far,
+// followed by the number of events replayed and the number of calls to Drain. If the recording is
+// invalid, replay returns 0 and the result is the error.
 //
 //go:wasmexport replay
-func replay(n uint32) uint32 {
-	r := &recording
+func replayRecordingChunk(n uint32) uint32 {
+	r := &replayState
 	if n == 0 || r.player == nil {
-		r.player, r.rest = paxos.NewPlayer(maxReplicaBytes), nil
+		r.player, r.rest = paxos.NewPlayer(maxReplayMemoryBytes), nil
 	}
 	r.rest = append(r.rest, inputText(n)...)
 	played, err := r.player.Play(r.rest)
 	if err != nil {
 		r.player = nil
-		return setError(err)
+		return setErrorResult(err)
 	}
 	r.rest = r.rest[:copy(r.rest, r.rest[played:])]
 	b := session.out[:0]

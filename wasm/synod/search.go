@@ -7,55 +7,55 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// isSearching reports whether the open run has executed all its events and is still running its
+// isModelChecking reports whether the open run has executed all its events and is still running its
 // searches.
 //
 //go:wasmexport searching
-func isSearching() uint32 {
-	if session.run != nil && session.run.Searching() {
+func isModelChecking() uint32 {
+	if session.simulation != nil && session.simulation.Searching() {
 		return 1
 	}
 	return 0
 }
 
-// searchProgress reports the progress of the open run's searches. The result is a JSON array.
+// modelCheckProgress reports the progress of the open run's searches. The result is a JSON array.
 //
 //go:wasmexport searches
-func searchProgress() uint32 {
+func modelCheckProgress() uint32 {
 	session.out = session.out[:0]
-	if session.run != nil {
-		session.out = session.run.AppendSearches(session.out)
+	if session.simulation != nil {
+		session.out = session.simulation.AppendSearches(session.out)
 	}
 	return resultSize()
 }
 
-// stopSearches stops the open run's searches. The verdict then uses the findings so far.
+// stopModelChecks stops the open run's searches. The verdict then uses the findings so far.
 //
 //go:wasmexport stopsearches
-func stopSearches() {
-	if session.run != nil {
-		session.run.StopSearches()
+func stopModelChecks() {
+	if session.simulation != nil {
+		session.simulation.StopSearches()
 	}
 }
 
-// openSearch opens a scenario that was built by buildSearchScenario. The scenario's
+// openModelCheck opens a scenario that was built by buildModelCheckScenario. The scenario's
 // search stops after the given number of states.
 //
 //go:wasmexport openQuestion
-func openSearch(n uint32, states int32) uint32 { return beginRun(n, 0, 0, 0, states) }
+func openModelCheck(n uint32, states int32) uint32 { return startSimulation(n, 0, 0, 0, states) }
 
-// buildSearchScenario builds a scenario that searches for a violation, starting after an event of
-// the open run. The result is JSON with the scenario (text), a description of the search's bounds
-// (words), and whether a higher effort level exists (more).
+// buildModelCheckScenario builds a scenario that searches for a violation, starting after an event
+// of the open run. The result is JSON with the scenario (text), a description of the search's
+// bounds (words), and whether a higher effort level exists (more).
 //
 //go:wasmexport question
-func buildSearchScenario(event int32, effort uint32) uint32 {
-	if session.run == nil || effort >= scenario.Efforts {
-		return setError(notFoundError("no run is open, or the effort level is out of range"))
+func buildModelCheckScenario(event int32, effort uint32) uint32 {
+	if session.simulation == nil || effort >= scenario.Efforts {
+		return setErrorResult(notFoundError("no run is open, or the effort level is out of range"))
 	}
-	asked, words, err := session.run.Question(int(event), int(effort))
+	asked, words, err := session.simulation.Question(int(event), int(effort))
 	if err != nil {
-		return setError(err)
+		return setErrorResult(err)
 	}
 	w := trace.JSONWriter{Buf: session.out[:0]}
 	w.Open("", '{')

@@ -36,7 +36,7 @@ func listedTopics(t *testing.T) (topics []string) {
 	return topics
 }
 
-func TestAllowancesMatchThePageOfDifferences(t *testing.T) {
+func TestToleratedEtcdDifferencesMatchTheDocumentedList(t *testing.T) {
 	var topics []string
 	for _, a := range allowances {
 		topics = append(topics, a.topic)

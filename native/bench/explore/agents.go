@@ -8,10 +8,10 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// agentModel returns a search model that runs the single-decree proposers and acceptors of
+// singleDecreeModel returns a search model that runs the single-decree proposers and acceptors of
 // core/paxos. The model has two proposers, three acceptors and one value. numbers is how many
 // different proposal numbers the proposers may use. Each node has its own state.
-func agentModel(numbers int) explore.Real {
+func singleDecreeModel(numbers int) explore.Real {
 	paxos := protocols.Find("paxos")
 	options := paxos.Given(func(string) []string { return nil })
 	place := &sim.Place{
@@ -25,16 +25,16 @@ func agentModel(numbers int) explore.Real {
 	judged := paxos.Judged(place, options)
 	goals := []string{"chosen-once"}
 	return explore.NewActors(&explore.Scene{
-		Place: place, Goals: goals, Begin: worldFactory(paxos, place, options),
+		Place: place, Goals: goals, Begin: simWorldFactory(paxos, place, options),
 		Judge: check.Config{Log: place.Log, Checks: goals, Quorum: judged.Quorum,
 			Acceptors:  check.SetOf(judged.Acceptors...),
 			AcceptKind: judged.Accept, AcceptPromises: judged.AcceptPromises},
-		Bounds: explore.Bounds{Numbers: upTo(numbers),
+		Bounds: explore.Bounds{Numbers: integersBelow(numbers),
 			Values: []sim.Value{place.Log.Names.Of("red")}},
 	})
 }
 
-func worldFactory(
+func simWorldFactory(
 	paxos *protocols.Protocol, place *sim.Place, options protocols.Options,
 ) func(*sim.World) *sim.World {
 	return func(w *sim.World) *sim.World {
@@ -50,7 +50,7 @@ func worldFactory(
 	}
 }
 
-func upTo(numbers int) (all []int64) {
+func integersBelow(numbers int) (all []int64) {
 	for n := range numbers {
 		all = append(all, int64(n))
 	}

@@ -1,7 +1,8 @@
 // Command explore compares the exhaustive search of core/explore with the Spin model checker. Both
 // search the same state graph: all possible behaviors of the agents of core/paxos with a given
-// count of proposal numbers. Spin checks a hand-written model of the agents (agentModel.pml), while
-// Synod runs the agents themselves. The command fails unless both find the same number of states.
+// count of proposal numbers. Spin checks a hand-written model of the agents
+// (agents.pml), while Synod runs the agents themselves. The command fails unless both
+// find the same number of states.
 //
 // Each run is a separate process. The rounds are interleaved, and each ratio is the median of the
 // per-round ratios. Rates are based on CPU time, which other load on the machine barely affects.
@@ -40,52 +41,54 @@ func main() {
 	dir, err := os.MkdirTemp("", "bench-explore")
 	must(err)
 	defer os.RemoveAll(dir)
-	compare(buildSpinVerifier(dir, *numbers), *numbers, *rounds)
+	compareWithSpin(buildSpinVerifier(dir, *numbers), *numbers, *rounds)
 }
 
-// spinTableFlags maps the count of proposal numbers to the flag that sizes Spin's hash table. The
-// flag -wN gives 2^N slots, the smallest power of two above the number of states.
-var spinTableFlags = map[int]string{2: "-w17", 3: "-w23"}
+// spinHashSizeFlags maps the count of proposal numbers to the flag that sizes Spin's hash table.
+// The flag -wN gives 2^N slots, the smallest power of two above the number of states.
+var spinHashSizeFlags = map[int]string{2: "-w17", 3: "-w23"}
 
-func compare(pan string, numbers, rounds int) {
+func compareWithSpin(pan string, numbers, rounds int) {
 	self, err := os.Executable()
 	must(err)
 	n := "-numbers=" + strconv.Itoa(numbers)
-	var spin, one, two []run
+	var spin, one, two []searchStats
 	for range rounds {
-		spin = append(spin, measureSearch(pan, "-m10000", spinTableFlags[numbers]))
+		spin = append(spin, measureSearch(pan, "-m10000", spinHashSizeFlags[numbers]))
 		one = append(one, measureSearch(self, n, "-alone=1"))
 		two = append(two, measureSearch(self, n, "-alone=2"))
 	}
 	for i := range rounds {
-		if spin[i].states != one[i].states || two[i].states != one[i].states {
+		if spin[i].stateCount != one[i].stateCount || two[i].stateCount != one[i].stateCount {
 			panic(fmt.Sprintf("the state counts differ: Spin found %d, Synod %d and %d",
-				spin[i].states, one[i].states, two[i].states))
+				spin[i].stateCount, one[i].stateCount, two[i].stateCount))
 		}
 	}
-	fmt.Printf("%d states\n\n", one[0].states)
+	fmt.Printf("%d states\n\n", one[0].stateCount)
 	fmt.Println("|                   | states/s of CPU | bytes/state | wall s |")
 	fmt.Println("|-------------------|-----------------|-------------|--------|")
-	show("Spin, exact", spin)
-	show("Synod, one thread", one)
-	show("Synod, two threads", two)
+	printResultRow("Spin, exact", spin)
+	printResultRow("Synod, one thread", one)
+	printResultRow("Synod, two threads", two)
 	fmt.Printf("\nSynod is %.2f times as fast as Spin, and uses %.2f times as much memory\n",
-		median(rounds, func(i int) float64 { return one[i].rate() / spin[i].rate() }),
+		median(rounds, func(i int) float64 {
+			return one[i].statesPerCPUSecond() / spin[i].statesPerCPUSecond()
+		}),
 		median(rounds, func(i int) float64 {
 			return one[i].bytesPerState() / spin[i].bytesPerState()
 		}))
 	fmt.Printf("two threads are %.2f times as fast as one\n",
 		median(rounds, func(i int) float64 {
-			return one[i].wall.Seconds() / two[i].wall.Seconds()
+			return one[i].wallTime.Seconds() / two[i].wallTime.Seconds()
 		}))
 }
 
-func show(name string, runs []run) {
+func printResultRow(name string, runs []searchStats) {
 	n := len(runs)
 	fmt.Printf("| %-18s| %15.0f | %11.1f | %6.2f |\n", name,
-		median(n, func(i int) float64 { return runs[i].rate() }),
+		median(n, func(i int) float64 { return runs[i].statesPerCPUSecond() }),
 		median(n, func(i int) float64 { return runs[i].bytesPerState() }),
-		median(n, func(i int) float64 { return runs[i].wall.Seconds() }))
+		median(n, func(i int) float64 { return runs[i].wallTime.Seconds() }))
 }
 
 func median(n int, of func(i int) float64) float64 {

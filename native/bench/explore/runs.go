@@ -19,24 +19,26 @@ import (
 )
 
 //go:embed agents.pml
-var promela []byte
+var promelaModel []byte
 
-// A run holds the state count and resource usage of one search process.
-type run struct {
-	states    int
-	wall, cpu time.Duration
-	bytes     int // peak resident memory
+// A searchStats holds the state count and resource usage of one search process.
+type searchStats struct {
+	stateCount        int
+	wallTime, cpuTime time.Duration
+	peakRSS           int // peak resident memory
 }
 
-// rate returns the number of states per second of CPU time.
-func (r run) rate() float64 { return float64(r.states) / r.cpu.Seconds() }
+// statesPerCPUSecond returns the number of states per second of CPU time.
+func (r searchStats) statesPerCPUSecond() float64 {
+	return float64(r.stateCount) / r.cpuTime.Seconds()
+}
 
-func (r run) bytesPerState() float64 { return float64(r.bytes) / float64(r.states) }
+func (r searchStats) bytesPerState() float64 { return float64(r.peakRSS) / float64(r.stateCount) }
 
 // searchInProcess runs Synod's search in this process. It prints the state count in Spin's format,
-// so that the function measured can parse the output of both programs.
+// so that measureSearch can parse the output of both programs.
 func searchInProcess(numbers, workers int) {
-	model := agentModel(numbers)
+	model := singleDecreeModel(numbers)
 	s := explore.New(model, explore.Limits{})
 	must(search.Run(context.Background(), s, workers, nil))
 	if model.Full() != "" {
@@ -46,18 +48,18 @@ func searchInProcess(numbers, workers int) {
 	fmt.Printf("%d bytes used by the search itself\n", s.Bytes())
 }
 
-var storedStates = regexp.MustCompile(`(\d+) states, stored`)
+var stateCountPattern = regexp.MustCompile(`(\d+) states, stored`)
 
 // measureSearch runs a search program, and returns the state count from its output together with
 // its resource usage.
-func measureSearch(program string, arguments ...string) run {
+func measureSearch(program string, arguments ...string) searchStats {
 	command := exec.Command(program, arguments...)
 	var said bytes.Buffer
 	command.Stdout, command.Stderr = &said, os.Stderr
 	began := time.Now()
 	must(command.Run())
 	wall := time.Since(began)
-	found := storedStates.FindSubmatch(said.Bytes())
+	found := stateCountPattern.FindSubmatch(said.Bytes())
 	if found == nil {
 		panic("no state count in the output: " + said.String())
 	}
@@ -65,13 +67,13 @@ func measureSearch(program string, arguments ...string) run {
 	must(err)
 	ended := command.ProcessState
 	used := ended.SysUsage().(*syscall.Rusage)
-	return run{states, wall, ended.UserTime() + ended.SystemTime(), int(used.Maxrss) << 10}
+	return searchStats{states, wall, ended.UserTime() + ended.SystemTime(), int(used.Maxrss) << 10}
 }
 
 // buildSpinVerifier generates Spin's verifier for the model, compiles it with optimization, and
 // returns its path. The verifier stores exact states and uses no partial-order reduction.
 func buildSpinVerifier(dir string, numbers int) string {
-	must(os.WriteFile(filepath.Join(dir, "agents.pml"), promela, 0o600))
+	must(os.WriteFile(filepath.Join(dir, "agents.pml"), promelaModel, 0o600))
 	for _, words := range [][]string{
 		{"spin", "-DBALLOTS=" + strconv.Itoa(numbers), "-a", "agents.pml"},
 		{"gcc", "-O2", "-DSAFETY", "-DNOREDUCE", "-w", "-o", "pan", "pan.c"},

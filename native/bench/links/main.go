@@ -22,13 +22,13 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// A scenario describes the links and the write load.
-type scenario struct {
-	mbit    int           // Mbit/s of each peer connection, in each direction
-	delay   time.Duration // one-way delay
-	writers int
-	bytes   int           // the size of each value
-	load    time.Duration // how long the writers run before the leader is killed
+// An outageScenario describes the links and the write load.
+type outageScenario struct {
+	linkMbit     int           // Mbit/s of each peer connection, in each direction
+	linkDelay    time.Duration // one-way delay
+	writers      int
+	valueBytes   int           // the size of each value
+	loadDuration time.Duration // how long the writers run before the leader is killed
 }
 
 func main() {
@@ -44,18 +44,20 @@ func main() {
 	keep := flag.String("logs", "",
 		"directory in which to keep the logs of the nodes (default: delete them)")
 	flag.Parse()
-	s := scenario{*rate, *delay, *writers, *size << 10, *load}
+	s := outageScenario{*rate, *delay, *writers, *size << 10, *load}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := compare(ctx, &s, *rounds, *port, *keep, *synod, *etcd); err != nil {
+	if err := compareOutages(ctx, &s, *rounds, *port, *keep, *synod, *etcd); err != nil {
 		fmt.Fprintln(os.Stderr, "links:", err)
 		os.Exit(1)
 	}
 }
 
-// compare runs the rounds, and prints the result of each round and the medians.
-func compare(ctx context.Context, s *scenario, rounds, port int, keep, synod, etcd string) error {
-	if rounds < 1 || s.mbit < 1 || s.writers < 1 || s.bytes < 1 {
+// compareOutages runs the rounds, and prints the result of each round and the medians.
+func compareOutages(
+	ctx context.Context, s *outageScenario, rounds, port int, keep, synod, etcd string,
+) error {
+	if rounds < 1 || s.linkMbit < 1 || s.writers < 1 || s.valueBytes < 1 {
 		return fmt.Errorf("rounds, rate, writers and size must be positive")
 	}
 	dir, err := os.MkdirTemp("", "links")
@@ -66,12 +68,12 @@ func compare(ctx context.Context, s *scenario, rounds, port int, keep, synod, et
 	contenders := []servers.Contender{{Name: "etcd", Program: etcd},
 		{Name: "synod", Program: synod}}
 	for i := range contenders {
-		if err := build(ctx, &contenders[i], dir); err != nil {
+		if err := buildServerBinary(ctx, &contenders[i], dir); err != nil {
 			return err
 		}
 	}
 	fmt.Printf("%d Mbit/s, %v, %d writers of %d KiB; time unavailable after killing the leader:\n",
-		s.mbit, s.delay, s.writers, s.bytes>>10)
+		s.linkMbit, s.linkDelay, s.writers, s.valueBytes>>10)
 	outages := make([][]time.Duration, len(contenders))
 	for round := range rounds {
 		for k := range contenders {
@@ -96,8 +98,8 @@ func compare(ctx context.Context, s *scenario, rounds, port int, keep, synod, et
 	return nil
 }
 
-// build builds the contender's binary unless its path was given by a flag.
-func build(ctx context.Context, c *servers.Contender, dir string) error {
+// buildServerBinary builds the contender's binary unless its path was given by a flag.
+func buildServerBinary(ctx context.Context, c *servers.Contender, dir string) error {
 	if c.Program != "" {
 		return nil
 	}

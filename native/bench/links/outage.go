@@ -13,23 +13,24 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// maxOutage is the longest time to wait for an outage to end.
-const maxOutage = 2 * time.Minute
+// outageTimeout is the longest time to wait for an outage to end.
+const outageTimeout = 2 * time.Minute
 
 // measureOutage puts a cluster under load and kills its leader. It returns the time from the kill
 // until a newly started write succeeds.
-func measureOutage(ctx context.Context, c *servers.Contender, s *scenario, port int, dir string,
+func measureOutage(ctx context.Context, c *servers.Contender, s *outageScenario, port int,
+	dir string,
 ) (time.Duration, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var work sync.WaitGroup
 	defer work.Wait()
 	defer cancel()
-	x, err := start(ctx, c, s, port, dir)
+	x, err := startCluster(ctx, c, s, port, dir)
 	defer x.Stop()
 	if err != nil {
 		return 0, err
 	}
-	value := make([]byte, s.bytes)
+	value := make([]byte, s.valueBytes)
 	random := rand.New(rand.NewPCG(1, 2))
 	for i := range value {
 		value[i] = byte(' ' + random.IntN(90))
@@ -47,7 +48,7 @@ func measureOutage(ctx context.Context, c *servers.Contender, s *scenario, port 
 	select {
 	case <-ctx.Done():
 		return 0, ctx.Err()
-	case <-time.After(s.load):
+	case <-time.After(s.loadDuration):
 	}
 	leader, err := x.Leader(ctx)
 	if err != nil {
@@ -56,12 +57,12 @@ func measureOutage(ctx context.Context, c *servers.Contender, s *scenario, port 
 	if err := x.Processes[leader].Process.Kill(); err != nil {
 		return 0, err
 	}
-	return timeUntilServed(ctx, x, &work, leader)
+	return timeUntilWriteSucceeds(ctx, x, &work, leader)
 }
 
-// timeUntilServed starts a small write on each surviving node every 100 ms, and returns the time
-// until the first of those writes succeeds.
-func timeUntilServed(ctx context.Context, x *servers.Cluster, work *sync.WaitGroup, dead int,
+// timeUntilWriteSucceeds starts a small write on each surviving node every 100 ms, and returns the
+// time until the first of those writes succeeds.
+func timeUntilWriteSucceeds(ctx context.Context, x *servers.Cluster, work *sync.WaitGroup, dead int,
 ) (time.Duration, error) {
 	begin, done := time.Now(), make(chan time.Duration, 1)
 	tick := time.NewTicker(100 * time.Millisecond)
@@ -86,24 +87,25 @@ func timeUntilServed(ctx context.Context, x *servers.Cluster, work *sync.WaitGro
 		case <-ctx.Done():
 			return 0, ctx.Err()
 		case <-tick.C:
-			if time.Since(begin) > maxOutage {
-				return maxOutage, nil
+			if time.Since(begin) > outageTimeout {
+				return outageTimeout, nil
 			}
 		}
 	}
 }
 
-// start starts a cluster whose nodes communicate over slow links, and waits until it accepts
+// startCluster starts a cluster whose nodes communicate over slow links, and waits until it accepts
 // writes.
-func start(ctx context.Context, c *servers.Contender, s *scenario, port int, dir string) (
+func startCluster(ctx context.Context, c *servers.Contender, s *outageScenario, port int,
+	dir string) (
 	*servers.Cluster, error) {
 	x := &servers.Cluster{Contender: *c, Dir: dir, Port: port + servers.Nodes}
 	// Limit the rate of each connection separately, because the two programs differ in which node
 	// dials.
 	route := func(net.Conn) (in, out *forward.Wire) {
 		in, out = new(forward.Wire), new(forward.Wire)
-		in.Set(s.mbit, s.delay)
-		out.Set(s.mbit, s.delay)
+		in.Set(s.linkMbit, s.linkDelay)
+		out.Set(s.linkMbit, s.linkDelay)
 		return in, out
 	}
 	for i := range servers.Nodes {

@@ -18,44 +18,46 @@ import (
 )
 
 // These constants index every list that has one cluster or one sample for each program.
-const synod, etcd, baseline = 0, 1, 2
+const synodIndex, etcdIndex, baselineIndex = 0, 1, 2
 
-var contenderNames = [...]string{synod: "Synod", etcd: "etcd", baseline: "the baseline"}
+var contenderNames = [...]string{synodIndex: "Synod", etcdIndex: "etcd",
+	baselineIndex: "the baseline"}
 
 // contenders returns the programs to measure.
 func (b *bench) contenders() []servers.Contender {
 	all := []servers.Contender{
-		synod:    {Name: "synod", Program: b.synod},
-		etcd:     {Name: "etcd", Program: filepath.Join(b.etcd, "server")},
-		baseline: {Name: "synod", Program: b.baseline},
+		synodIndex:    {Name: "synod", Program: b.synodBinary},
+		etcdIndex:     {Name: "etcd", Program: filepath.Join(b.etcdBinDir, "server")},
+		baselineIndex: {Name: "synod", Program: b.baselineBinary},
 	}
 	switch {
-	case b.profile.enabled():
-		return all[:etcd]
-	case b.baseline == "":
-		return all[:baseline]
+	case b.profiler.enabled():
+		return all[:etcdIndex]
+	case b.baselineBinary == "":
+		return all[:baselineIndex]
 	}
 	return all
 }
 
-// A network describes the connections of a cluster. The zero value is plain loopback TCP.
-type network struct {
+// A networkConfig describes the connections of a cluster. The zero value is plain loopback TCP.
+type networkConfig struct {
 	tls       bool
 	roundTrip time.Duration // between any two nodes
 }
 
-// cluster returns a cluster of one contender, which has not been started yet.
-func (b *bench) cluster(which int) *servers.Cluster {
+// newCluster returns a cluster of one contender, which has not been started yet.
+func (b *bench) newCluster(which int) *servers.Cluster {
 	x := &servers.Cluster{Contender: b.contenders()[which],
-		Dir: filepath.Join(b.dir, strconv.Itoa(which)), Port: b.port + 4*servers.Nodes*which}
-	if b.profile.enabled() {
+		Dir:  filepath.Join(b.dataDir, strconv.Itoa(which)),
+		Port: b.basePort + 4*servers.Nodes*which}
+	if b.profiler.enabled() {
 		x.Flags = []string{"--enable-pprof"}
 	}
 	return x
 }
 
 // withClusters starts clusters, calls use, and then stops them and deletes their data.
-func (b *bench) withClusters(ctx context.Context, n network, all []*servers.Cluster,
+func (b *bench) withClusters(ctx context.Context, n networkConfig, all []*servers.Cluster,
 	use func() error) error {
 	for _, x := range all {
 		defer os.RemoveAll(x.Dir)
@@ -63,8 +65,8 @@ func (b *bench) withClusters(ctx context.Context, n network, all []*servers.Clus
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	err := parallel(ctx, len(all), func(_ context.Context, i int) error {
-		if err := b.start(ctx, n, all[i]); err != nil {
+	err := runParallel(ctx, len(all), func(_ context.Context, i int) error {
+		if err := b.startCluster(ctx, n, all[i]); err != nil {
 			return fmt.Errorf("starting %s: %w", all[i].Program, err)
 		}
 		return nil
@@ -75,11 +77,11 @@ func (b *bench) withClusters(ctx context.Context, n network, all []*servers.Clus
 	return use()
 }
 
-func (b *bench) start(ctx context.Context, n network, x *servers.Cluster) error {
+func (b *bench) startCluster(ctx context.Context, n networkConfig, x *servers.Cluster) error {
 	if n.tls {
 		x.Certs = filepath.Join(x.Dir, "certs")
-		if _, err := output(ctx, b.synod, "cert", "cluster", "--dir", x.Certs, "--peers",
-			"1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3"); err != nil {
+		if _, err := commandOutput(ctx, b.synodBinary, "cert", "cluster", "--dir", x.Certs,
+			"--peers", "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3"); err != nil {
 			return err
 		}
 	}
@@ -98,13 +100,13 @@ func (b *bench) start(ctx context.Context, n network, x *servers.Cluster) error 
 		return err
 	}
 	// Start waits only for a quorum.
-	return parallel(ctx, servers.Nodes, func(ctx context.Context, i int) error {
-		return x.Write(ctx, i, readKey, smallValue, time.Minute)
+	return runParallel(ctx, servers.Nodes, func(ctx context.Context, i int) error {
+		return x.Write(ctx, i, keyForReads, smallValue, time.Minute)
 	})
 }
 
-// parallel runs n calls of f at once and waits for them. The first error cancels the others.
-func parallel(ctx context.Context, n int, f func(ctx context.Context, i int) error) error {
+// runParallel runs n calls of f at once and waits for them. The first error cancels the others.
+func runParallel(ctx context.Context, n int, f func(ctx context.Context, i int) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var all sync.WaitGroup
@@ -119,8 +121,8 @@ func parallel(ctx context.Context, n int, f func(ctx context.Context, i int) err
 	return context.Cause(ctx)
 }
 
-// get fetches a path from the client port of node i.
-func get(ctx context.Context, x *servers.Cluster, i int, path string) ([]byte, error) {
+// httpGet fetches a path from the client port of node i.
+func httpGet(ctx context.Context, x *servers.Cluster, i int, path string) ([]byte, error) {
 	secure, err := x.ClientTLS()
 	if err != nil {
 		return nil, err
@@ -146,16 +148,16 @@ func get(ctx context.Context, x *servers.Cluster, i int, path string) ([]byte, e
 	return io.ReadAll(response.Body)
 }
 
-var mallocs = regexp.MustCompile(`\ngo_memstats_mallocs_total (\S+)`)
+var mallocsMetricPattern = regexp.MustCompile(`\ngo_memstats_mallocs_total (\S+)`)
 
 // totalAllocations returns the number of objects that all nodes together have allocated.
 func totalAllocations(ctx context.Context, x *servers.Cluster) (sum float64, err error) {
 	for i := range servers.Nodes {
-		metrics, err := get(ctx, x, i, "/metrics")
+		metrics, err := httpGet(ctx, x, i, "/metrics")
 		if err != nil {
 			return 0, err
 		}
-		found := mallocs.FindSubmatch(metrics)
+		found := mallocsMetricPattern.FindSubmatch(metrics)
 		if found == nil {
 			return 0, fmt.Errorf("node %d does not report go_memstats_mallocs_total", i+1)
 		}

@@ -15,23 +15,23 @@ import (
 )
 
 const (
-	objects     = 5000
-	objectBytes = 2 << 10
-	pageObjects = 500 // the default of kubectl and client-go
-	// updatesPerPage ties lists to updates instead of time, so that a slower system does not have
-	// to serve more lists.
-	updatesPerPage = 500
-	podsBegin      = "/registry/pods/"
-	podsEnd        = "/registry/pods0"
+	podCount        = 5000
+	podBytes        = 2 << 10
+	podsPerListPage = 500 // the default of kubectl and client-go
+	// updatesPerListPage ties lists to updates instead of time, so that a slower system does not
+	// have to serve more lists.
+	updatesPerListPage = 500
+	podKeyPrefix       = "/registry/pods/"
+	podKeyRangeEnd     = "/registry/pods0"
 )
 
-// kubernetes imitates three API servers, each of which has one connection to one node.
-type kubernetes struct {
-	*load
-	conns [servers.Nodes]*grpc.ClientConn
-	pages [servers.Nodes]chan struct{} // holds a token for each page that a node is due to list
-	value []byte
-	pods  [objects]pod // pod i belongs to client i%clients, so updates never conflict
+// apiServerLoad imitates three API servers, each of which has one connection to one node.
+type apiServerLoad struct {
+	*workload
+	conns        [servers.Nodes]*grpc.ClientConn
+	listPagesDue [servers.Nodes]chan struct{} // a token for each page that a node is due to list
+	podValue     []byte
+	pods         [podCount]pod // pod i belongs to client i%clients, so updates never conflict
 }
 
 type pod struct {
@@ -39,21 +39,25 @@ type pod struct {
 	revision int64
 }
 
-// prepareKubernetes prepares a load of conditional updates. Its connections last until ctx is done.
-func (*bench) prepareKubernetes(ctx context.Context, x *servers.Cluster, l *load) (sender, error) {
-	k := &kubernetes{load: l, value: make([]byte, objectBytes)}
-	rand.Read(k.value)
+// prepareKubernetesLoad prepares a load of conditional updates. Its connections last until ctx is
+// done.
+func (*bench) prepareKubernetesLoad(
+	ctx context.Context, x *servers.Cluster, l *workload,
+) (loadSender, error) {
+	k := &apiServerLoad{workload: l, podValue: make([]byte, podBytes)}
+	rand.Read(k.podValue)
 	for i := range k.conns {
 		conn, err := grpc.NewClient(x.Endpoint(i),
 			grpc.WithTransportCredentials(insecure.NewCredentials()),
-			grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec{}), grpc.MaxCallRecvMsgSize(1<<30)))
+			grpc.WithDefaultCallOptions(grpc.ForceCodecV2(grpcCodec{}),
+				grpc.MaxCallRecvMsgSize(1<<30)))
 		if err != nil {
 			return nil, err
 		}
 		context.AfterFunc(ctx, func() { conn.Close() })
-		k.conns[i], k.pages[i] = conn, make(chan struct{}, l.total)
+		k.conns[i], k.listPagesDue[i] = conn, make(chan struct{}, l.requests)
 	}
-	if err := k.findPods(ctx, x.Clients[0]); err != nil {
+	if err := k.findOrCreatePods(ctx, x.Clients[0]); err != nil {
 		return nil, err
 	}
 	var readers []func(context.Context) error
@@ -63,41 +67,46 @@ func (*bench) prepareKubernetes(ctx context.Context, x *servers.Cluster, l *load
 		if err != nil {
 			return nil, err
 		}
-		if l.kind != update {
-			receive, err := k.watch(ctx, node)
+		if l.kind != updateLoad {
+			receive, err := k.watchPods(ctx, node)
 			if err != nil {
 				return nil, err
 			}
 			readers = append(readers, receive)
 		}
-		if l.kind == listed {
-			readers = append(readers, func(ctx context.Context) error { return k.list(ctx, node) })
+		if l.kind == updateWatchListLoad {
+			readers = append(readers, func(ctx context.Context) error {
+				return k.listPods(ctx, node)
+			})
 		}
 	}
 	time.Sleep(settleTime)
-	return func(ctx context.Context) (sample, error) { return k.send(ctx, readers) }, nil
+	return func(ctx context.Context) (metricSample, error) {
+		return k.sendUpdates(ctx, readers)
+	}, nil
 }
 
-// findPods reads the keys and revisions of the pods. In a new cluster, it first creates them.
-func (k *kubernetes) findPods(ctx context.Context, c *clientv3.Client) error {
-	r, err := c.Get(ctx, podsBegin, clientv3.WithPrefix(), clientv3.WithKeysOnly())
+// findOrCreatePods reads the keys and revisions of the pods. In a new cluster, it first creates
+// them.
+func (k *apiServerLoad) findOrCreatePods(ctx context.Context, c *clientv3.Client) error {
+	r, err := c.Get(ctx, podKeyPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	if err != nil {
 		return err
 	}
-	if len(r.Kvs) == objects {
+	if len(r.Kvs) == podCount {
 		for i, pair := range r.Kvs {
 			k.pods[i] = pod{pair.Key, pair.ModRevision}
 		}
 		return nil
 	}
 	const perNamespace = 100
-	for namespace := range objects / perNamespace {
+	for namespace := range podCount / perNamespace {
 		pods := k.pods[namespace*perNamespace:][:perNamespace]
 		var puts []clientv3.Op
 		for i := range pods {
-			pods[i].key = fmt.Appendf(nil, "%steam-%02d/web-7d9c6b5f4-%05d", podsBegin,
+			pods[i].key = fmt.Appendf(nil, "%steam-%02d/web-7d9c6b5f4-%05d", podKeyPrefix,
 				namespace, i)
-			puts = append(puts, clientv3.OpPut(string(pods[i].key), string(k.value)))
+			puts = append(puts, clientv3.OpPut(string(pods[i].key), string(k.podValue)))
 		}
 		r, err := c.Txn(ctx).Then(puts...).Commit()
 		if err != nil {
@@ -110,35 +119,36 @@ func (k *kubernetes) findPods(ctx context.Context, c *clientv3.Client) error {
 	return nil
 }
 
-// send sends the updates. The time runs until the readers have received every event and page.
-func (k *kubernetes) send(ctx context.Context, readers []func(context.Context) error) (
-	s sample, err error) {
+// sendUpdates sends the updates. The time runs until the readers have received every event and
+// page.
+func (k *apiServerLoad) sendUpdates(ctx context.Context, readers []func(context.Context) error) (
+	s metricSample, err error) {
 	began := time.Now()
-	err = parallel(ctx, len(readers)+1, func(ctx context.Context, i int) (err error) {
+	err = runParallel(ctx, len(readers)+1, func(ctx context.Context, i int) (err error) {
 		if i < len(readers) {
 			return readers[i](ctx)
 		}
-		s, err = timeRequests(ctx, k.load, k.update)
-		for _, due := range k.pages {
+		s, err = timeRequests(ctx, k.workload, k.updatePod)
+		for _, due := range k.listPagesDue {
 			close(due)
 		}
 		return err
 	})
-	s[rate] = float64(k.total) / time.Since(began).Seconds()
+	s[metricThroughput] = float64(k.requests) / time.Since(began).Seconds()
 	return s, err
 }
 
-// update replaces a pod if it is unchanged, and otherwise reads it, as an API server does.
-func (k *kubernetes) update(ctx context.Context, client, number int) error {
-	if number%updatesPerPage == 0 {
-		k.pages[number/updatesPerPage%servers.Nodes] <- struct{}{}
+// updatePod replaces a pod if it is unchanged, and otherwise reads it, as an API server does.
+func (k *apiServerLoad) updatePod(ctx context.Context, client, number int) error {
+	if number%updatesPerListPage == 0 {
+		k.listPagesDue[number/updatesPerListPage%servers.Nodes] <- struct{}{}
 	}
-	p := &k.pods[number%(objects/k.clients)*k.clients+client]
+	p := &k.pods[number%(podCount/k.clients)*k.clients+client]
 	r, err := pb.NewKVClient(k.conns[client%servers.Nodes]).Txn(ctx, &pb.TxnRequest{
 		Compare: []*pb.Compare{{Key: p.key, Target: pb.Compare_MOD,
 			TargetUnion: &pb.Compare_ModRevision{ModRevision: p.revision}}},
 		Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{
-			RequestPut: &pb.PutRequest{Key: p.key, Value: k.value}}}},
+			RequestPut: &pb.PutRequest{Key: p.key, Value: k.podValue}}}},
 		Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{
 			RequestRange: &pb.RangeRequest{Key: p.key}}}},
 	})
@@ -152,23 +162,25 @@ func (k *kubernetes) update(ctx context.Context, client, number int) error {
 	return nil
 }
 
-// watch watches all pods at one node, and returns a function that receives and checks one event
+// watchPods watches all pods at one node, and returns a function that receives and checks one event
 // for each update.
-func (k *kubernetes) watch(ctx context.Context, node int) (func(context.Context) error, error) {
+func (k *apiServerLoad) watchPods(
+	ctx context.Context, node int,
+) (func(context.Context) error, error) {
 	stream, err := pb.NewWatchClient(k.conns[node]).Watch(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if err := stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
-		CreateRequest: &pb.WatchCreateRequest{Key: []byte(podsBegin), RangeEnd: []byte(podsEnd),
-			PrevKv: true}}}); err != nil {
+		CreateRequest: &pb.WatchCreateRequest{Key: []byte(podKeyPrefix),
+			RangeEnd: []byte(podKeyRangeEnd), PrevKv: true}}}); err != nil {
 		return nil, err
 	}
 	created, err := stream.Recv()
 	return func(ctx context.Context) error {
 		defer context.AfterFunc(ctx, func() { k.conns[node].Close() })()
 		revision := created.Header.Revision
-		for last := revision + int64(k.total); revision < last; {
+		for last := revision + int64(k.requests); revision < last; {
 			r, err := stream.Recv()
 			if err != nil {
 				return err
@@ -183,26 +195,27 @@ func (k *kubernetes) watch(ctx context.Context, node int) (func(context.Context)
 	}, err
 }
 
-// list lists all pods at one node again and again, one page for each token. As in Kubernetes, all
-// pages of a list are read at the revision of the first.
-func (k *kubernetes) list(ctx context.Context, node int) error {
-	first := pb.RangeRequest{Key: []byte(podsBegin), RangeEnd: []byte(podsEnd), Limit: pageObjects}
-	next, left := first, int64(objects)
-	for range k.pages[node] {
+// listPods lists all pods at one node again and again, one page for each token. As in Kubernetes,
+// all pages of a list are read at the revision of the first.
+func (k *apiServerLoad) listPods(ctx context.Context, node int) error {
+	first := pb.RangeRequest{Key: []byte(podKeyPrefix), RangeEnd: []byte(podKeyRangeEnd),
+		Limit: podsPerListPage}
+	next, left := first, int64(podCount)
+	for range k.listPagesDue[node] {
 		r, err := pb.NewKVClient(k.conns[node]).Range(ctx, &next)
 		if err != nil {
 			return err
 		}
-		if len(r.Kvs) != pageObjects || r.Count != left {
+		if len(r.Kvs) != podsPerListPage || r.Count != left {
 			return fmt.Errorf("node %d listed %d of %d pods, expected %d of %d", node+1,
-				len(r.Kvs), r.Count, pageObjects, left)
+				len(r.Kvs), r.Count, podsPerListPage, left)
 		}
 		if next.Revision == 0 {
 			next.Revision = r.Header.Revision
 		}
-		next.Key, left = append(r.Kvs[pageObjects-1].Key, 0), left-pageObjects
+		next.Key, left = append(r.Kvs[podsPerListPage-1].Key, 0), left-podsPerListPage
 		if !r.More {
-			next, left = first, objects
+			next, left = first, podCount
 		}
 	}
 	return nil

@@ -17,70 +17,73 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// largeResult holds the measurements for a store with many keys.
-type largeResult struct {
-	filledRSS, idleRSS int // resident bytes of the largest process, after filling and when idle
-	start, pause       time.Duration
+// largeStoreResult holds the measurements for a store with many keys.
+type largeStoreResult struct {
+	rssAfterFill, idleRSS   int // resident bytes of the largest process
+	restartTime, slowestPut time.Duration
 }
 
-func (b *bench) compareLarge(ctx context.Context) error {
+func (b *bench) compareLargeStores(ctx context.Context) error {
 	rows := [][]string{{"Measurement"},
 		{"Memory of the largest node, right after filling"},
 		{"The same, ten seconds later"},
 		{"Time from a restart after SIGKILL to the first read"},
 		{"Slowest put while snapshots are being written"}}
-	all := make([]largeResult, len(b.contenders()))
+	all := make([]largeStoreResult, len(b.contenders()))
 	for which := range all {
-		fmt.Fprintf(os.Stderr, "%d keys in %s\n", b.keys, contenderNames[which])
-		x, l := b.cluster(which), &all[which]
-		measure := func() error { return l.measure(ctx, x, b.keys) }
-		if err := b.withClusters(ctx, network{}, []*servers.Cluster{x}, measure); err != nil {
+		fmt.Fprintf(os.Stderr, "%d keys in %s\n", b.largeStoreKeys, contenderNames[which])
+		x, l := b.newCluster(which), &all[which]
+		measure := func() error { return l.measure(ctx, x, b.largeStoreKeys) }
+		if err := b.withClusters(ctx, networkConfig{}, []*servers.Cluster{x}, measure); err != nil {
 			return err
 		}
 		for i, cell := range []string{contenderNames[which],
-			fmt.Sprint(l.filledRSS>>20, " MiB"), fmt.Sprint(l.idleRSS>>20, " MiB"),
-			fmt.Sprintf("%.1f s", l.start.Seconds()), fmt.Sprint(l.pause.Milliseconds(), " ms"),
+			fmt.Sprint(l.rssAfterFill>>20, " MiB"), fmt.Sprint(l.idleRSS>>20, " MiB"),
+			fmt.Sprintf("%.1f s", l.restartTime.Seconds()),
+			fmt.Sprint(l.slowestPut.Milliseconds(), " ms"),
 		} {
 			rows[i] = append(rows[i], cell)
 		}
 	}
-	printTable(fmt.Sprintf("large: %d keys of 100 bytes", b.keys), rows)
-	ours, theirs := &all[synod], &all[etcd]
-	less := goal{max: 1}
-	less.check("relative memory after filling", float64(ours.filledRSS)/float64(theirs.filledRSS))
-	less.check("relative memory at rest", float64(ours.idleRSS)/float64(theirs.idleRSS))
-	goal{max: 3}.check("restart (s)", ours.start.Seconds())
-	goal{max: 50}.check("slowest put (ms)", 1000*ours.pause.Seconds())
+	printTable(fmt.Sprintf("large: %d keys of 100 bytes", b.largeStoreKeys), rows)
+	ours, theirs := &all[synodIndex], &all[etcdIndex]
+	less := metricTarget{max: 1}
+	less.reportIfMissed("relative memory after filling",
+		float64(ours.rssAfterFill)/float64(theirs.rssAfterFill))
+	less.reportIfMissed("relative memory at rest", float64(ours.idleRSS)/float64(theirs.idleRSS))
+	metricTarget{max: 3}.reportIfMissed("restart (s)", ours.restartTime.Seconds())
+	metricTarget{max: 50}.reportIfMissed("slowest put (ms)", 1000*ours.slowestPut.Seconds())
 	return nil
 }
 
-func (l *largeResult) measure(ctx context.Context, x *servers.Cluster, keys int) error {
+func (l *largeStoreResult) measure(ctx context.Context, x *servers.Cluster, keys int) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	leader, err := x.Leader(ctx)
 	if err != nil {
 		return err
 	}
-	if err := fill(ctx, x.Clients[leader], keys); err != nil {
+	if err := fillStore(ctx, x.Clients[leader], keys); err != nil {
 		return err
 	}
-	if _, l.filledRSS, err = x.Usage(); err != nil {
+	if _, l.rssAfterFill, err = x.Usage(); err != nil {
 		return err
 	}
 	time.Sleep(10 * time.Second)
 	if _, l.idleRSS, err = x.Usage(); err != nil {
 		return err
 	}
-	if l.start, err = restart(ctx, x, (leader+1)%servers.Nodes, key(keys-1)); err != nil {
+	l.restartTime, err = measureRestart(ctx, x, (leader+1)%servers.Nodes, numberedKey(keys-1))
+	if err != nil {
 		return err
 	}
-	l.pause, err = longestPut(ctx, x, leader, keys)
+	l.slowestPut, err = slowestPutDuringSnapshots(ctx, x, leader, keys)
 	return err
 }
 
-func key(i int) string { return fmt.Sprintf("key/%08d", i) }
+func numberedKey(i int) string { return fmt.Sprintf("key/%08d", i) }
 
-func fill(ctx context.Context, c *clientv3.Client, keys int) error {
+func fillStore(ctx context.Context, c *clientv3.Client, keys int) error {
 	const writers, together = 8, 100
 	var all sync.WaitGroup
 	var errs [writers]error
@@ -90,7 +93,7 @@ func fill(ctx context.Context, c *clientv3.Client, keys int) error {
 			for first := w * together; first < keys && errs[w] == nil; first += writers * together {
 				var puts []clientv3.Op
 				for i := first; i < min(first+together, keys); i++ {
-					puts = append(puts, clientv3.OpPut(key(i), value))
+					puts = append(puts, clientv3.OpPut(numberedKey(i), value))
 				}
 				_, errs[w] = c.Txn(ctx).Then(puts...).Commit()
 			}
@@ -100,8 +103,11 @@ func fill(ctx context.Context, c *clientv3.Client, keys int) error {
 	return errors.Join(errs[:]...)
 }
 
-// restart kills and restarts node i, and returns the time until it answers a linearizable read.
-func restart(ctx context.Context, x *servers.Cluster, i int, key string) (time.Duration, error) {
+// measureRestart kills and restarts node i, and returns the time until it answers a linearizable
+// read.
+func measureRestart(
+	ctx context.Context, x *servers.Cluster, i int, key string,
+) (time.Duration, error) {
 	x.Kill(i)
 	began, conn := time.Now(), x.Clients[i].ActiveConnection()
 	if err := x.StartNode(ctx, i); err != nil {
@@ -120,10 +126,12 @@ func restart(ctx context.Context, x *servers.Cluster, i int, key string) (time.D
 	return 0, ctx.Err()
 }
 
-// longestPut writes values one at a time until every node has taken a new snapshot, and returns the
-// highest latency. etcd takes a snapshot after 10,000 entries. Synod takes one after 64 MiB of log
-// or half the size of its last snapshot.
-func longestPut(ctx context.Context, x *servers.Cluster, leader, keys int) (time.Duration, error) {
+// slowestPutDuringSnapshots writes values one at a time until every node has taken a new snapshot,
+// and returns the highest latency. etcd takes a snapshot after 10,000 entries. Synod takes one
+// after 64 MiB of log or half the size of its last snapshot.
+func slowestPutDuringSnapshots(
+	ctx context.Context, x *servers.Cluster, leader, keys int,
+) (time.Duration, error) {
 	value, longest := strings.Repeat("v", 8<<10), time.Duration(0)
 	before := newestSnapshots(x)
 	isOld := func(name string) bool { return slices.Contains(before, name) }
@@ -133,7 +141,7 @@ func longestPut(ctx context.Context, x *servers.Cluster, leader, keys int) (time
 		more = slices.ContainsFunc(newestSnapshots(x), isOld)
 		for end := i + 1000; i < end; i++ {
 			began := time.Now()
-			if _, err := x.Clients[leader].Put(ctx, key(i*7919%keys), value); err != nil {
+			if _, err := x.Clients[leader].Put(ctx, numberedKey(i*7919%keys), value); err != nil {
 				return 0, err
 			}
 			longest = max(longest, time.Since(began))

@@ -34,36 +34,39 @@ import (
 
 // bench holds the flag values.
 type bench struct {
-	groups, tls           string
-	rows                  regexp.Regexp
-	rounds, keys, port    int
-	scale                 float64
-	dir                   string
-	synod, baseline, etcd string
-	profile               profiler
+	selectedGroups, tlsMode                 string
+	workloadFilter                          regexp.Regexp
+	rounds, largeStoreKeys, basePort        int
+	requestMultiplier                       float64
+	dataDir                                 string
+	synodBinary, baselineBinary, etcdBinDir string
+	profiler                                profiler
 }
 
-const allGroups = "plain,tls,kubernetes,regions,large"
+const workloadGroupNames = "plain,tls,kubernetes,regions,large"
 
 func main() {
 	var b bench
-	flag.StringVar(&b.groups, "groups", allGroups, "groups of rows to measure")
-	flag.TextVar(&b.rows, "rows", regexp.MustCompile(""),
+	flag.StringVar(&b.selectedGroups, "groups", workloadGroupNames, "groups of rows to measure")
+	flag.TextVar(&b.workloadFilter, "rows", regexp.MustCompile(""),
 		"measure only the rows whose LOAD/CLIENTS matches `regexp`, such as ^put/100$")
 	flag.IntVar(&b.rounds, "rounds", 5, "number of rounds for each load; 0 skips the loads")
-	flag.Float64Var(&b.scale, "scale", 1,
+	flag.Float64Var(&b.requestMultiplier, "scale", 1,
 		"factor for the number of requests in each load, and so for its duration")
-	flag.IntVar(&b.keys, "keys", 1_000_000, "number of keys in the large store; 0 skips that test")
-	flag.IntVar(&b.port, "port", 25900, "first of 36 loopback ports")
-	flag.StringVar(&b.dir, "dir", "../../bin", "parent directory of the data directories")
-	flag.StringVar(&b.synod, "synod", "../../bin/synod", "path of the synod binary")
-	flag.StringVar(&b.baseline, "baseline", "", "path of a second synod binary to compare with")
-	flag.StringVar(&b.etcd, "etcd", "",
+	flag.IntVar(&b.largeStoreKeys, "keys", 1_000_000,
+		"number of keys in the large store; 0 skips that test")
+	flag.IntVar(&b.basePort, "port", 25900, "first of 36 loopback ports")
+	flag.StringVar(&b.dataDir, "dir", "../../bin", "parent directory of the data directories")
+	flag.StringVar(&b.synodBinary, "synod", "../../bin/synod", "path of the synod binary")
+	flag.StringVar(&b.baselineBinary, "baseline", "",
+		"path of a second synod binary to compare with")
+	flag.StringVar(&b.etcdBinDir, "etcd", "",
 		"`directory` with etcd's programs server and benchmark (default: build them)")
-	flag.StringVar(&b.tls, "tls", "both", "off skips the group tls, and on skips the group plain")
-	flag.StringVar(&b.profile.output, "profile", "",
+	flag.StringVar(&b.tlsMode, "tls", "both",
+		"off skips the group tls, and on skips the group plain")
+	flag.StringVar(&b.profiler.outputFile, "profile", "",
 		"run the loads on Synod alone, and write a profile of its nodes to `file`")
-	flag.BoolVar(&b.profile.allocations, "allocations", false,
+	flag.BoolVar(&b.profiler.recordsAllocs, "allocations", false,
 		"make -profile record allocations instead of CPU time")
 	flag.Parse()
 	debug.SetGCPercent(800) // leave as much CPU time as possible to the servers
@@ -75,57 +78,58 @@ func main() {
 	}
 }
 
-func (b *bench) check() error {
-	for name := range strings.SplitSeq(b.groups, ",") {
-		if !slices.Contains(strings.Split(allGroups, ","), name) {
-			return fmt.Errorf("unknown group %q: choose from %s", name, allGroups)
+func (b *bench) validateFlags() error {
+	for name := range strings.SplitSeq(b.selectedGroups, ",") {
+		if !slices.Contains(strings.Split(workloadGroupNames, ","), name) {
+			return fmt.Errorf("unknown group %q: choose from %s", name, workloadGroupNames)
 		}
 	}
-	if !(b.scale > 0) {
-		return fmt.Errorf("-scale is %v, but must be positive", b.scale)
+	if !(b.requestMultiplier > 0) {
+		return fmt.Errorf("-scale is %v, but must be positive", b.requestMultiplier)
 	}
 	return nil
 }
 
-func (b *bench) wants(group string) bool {
-	skipped := map[string]string{"off": "tls", "on": "plain"}[b.tls]
-	return group != skipped && slices.Contains(strings.Split(b.groups, ","), group)
+func (b *bench) isGroupSelected(group string) bool {
+	skipped := map[string]string{"off": "tls", "on": "plain"}[b.tlsMode]
+	return group != skipped && slices.Contains(strings.Split(b.selectedGroups, ","), group)
 }
 
 func (b *bench) run(ctx context.Context) (err error) {
-	if err := errors.Join(b.check(), os.MkdirAll(b.dir, 0o755)); err != nil {
+	if err := errors.Join(b.validateFlags(), os.MkdirAll(b.dataDir, 0o755)); err != nil {
 		return err
 	}
-	if b.etcd == "" {
+	if b.etcdBinDir == "" {
 		// etcd 3.7 and its benchmark tool have their own module file, because the rest of this
 		// module uses etcd 3.6. They are kept, so that the next run need not link them again.
-		b.etcd = filepath.Join(b.dir, "etcd-3.7")
-		_, err := output(ctx, "go", "build", "-modfile=node/etcd.mod", "-o", b.etcd+"/", "tool")
+		b.etcdBinDir = filepath.Join(b.dataDir, "etcd-3.7")
+		_, err := commandOutput(ctx, "go", "build", "-modfile=node/etcd.mod", "-o",
+			b.etcdBinDir+"/", "tool")
 		if err != nil {
 			return err
 		}
 	}
-	if b.dir, err = os.MkdirTemp(b.dir, "bench-node"); err != nil {
+	if b.dataDir, err = os.MkdirTemp(b.dataDir, "bench-node"); err != nil {
 		return err
 	}
-	defer os.RemoveAll(b.dir)
-	b.profile.dir = b.dir
-	for _, g := range groups {
+	defer os.RemoveAll(b.dataDir)
+	b.profiler.dir = b.dataDir
+	for _, g := range workloadGroups {
 		// A failed group does not stop the others, which take long to repeat.
-		if b.wants(g.name) && b.rounds > 0 && ctx.Err() == nil {
-			err = errors.Join(err, b.compare(ctx, g))
+		if b.isGroupSelected(g.name) && b.rounds > 0 && ctx.Err() == nil {
+			err = errors.Join(err, b.runWorkloadGroup(ctx, g))
 		}
 	}
 	switch {
-	case b.profile.enabled() && err == nil:
-		return b.profile.merge(ctx)
-	case !b.profile.enabled() && b.wants("large") && b.keys > 0:
-		return errors.Join(err, b.compareLarge(ctx))
+	case b.profiler.enabled() && err == nil:
+		return b.profiler.merge(ctx)
+	case !b.profiler.enabled() && b.isGroupSelected("large") && b.largeStoreKeys > 0:
+		return errors.Join(err, b.compareLargeStores(ctx))
 	}
 	return err
 }
 
-func output(ctx context.Context, program string, args ...string) ([]byte, error) {
+func commandOutput(ctx context.Context, program string, args ...string) ([]byte, error) {
 	out, err := exec.CommandContext(ctx, program, args...).Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = fmt.Errorf("%s: %w: %s", program, err, exit.Stderr)

@@ -7,19 +7,21 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// prepareAtFollower prepares a load whose clients are all in the region of one follower.
-func (*bench) prepareAtFollower(ctx context.Context, x *servers.Cluster, l *load) (sender, error) {
+// prepareFollowerLoad prepares a load whose clients are all in the region of one follower.
+func (*bench) prepareFollowerLoad(
+	ctx context.Context, x *servers.Cluster, l *workload,
+) (loadSender, error) {
 	leader, err := x.Leader(ctx)
 	follower := x.Clients[(leader+1)%servers.Nodes]
 	request := func(ctx context.Context, _, number int) (err error) {
-		if l.kind == read {
-			_, err = follower.Get(ctx, readKey)
+		if l.kind == readLoad {
+			_, err = follower.Get(ctx, keyForReads)
 		} else {
-			_, err = follower.Put(ctx, key(number), smallValue)
+			_, err = follower.Put(ctx, numberedKey(number), smallValue)
 		}
 		return err
 	}
-	return func(ctx context.Context) (sample, error) {
+	return func(ctx context.Context) (metricSample, error) {
 		s, err := timeRequests(ctx, l, request)
 		if err != nil {
 			return s, err

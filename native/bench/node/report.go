@@ -7,29 +7,31 @@ import (
 	"strings"
 )
 
-var headings = [numFigures]string{rate: "Requests per second", p50: "Median latency (ms)",
-	p99: "p99 latency (ms)", cpu: "CPU time (µs)", allocations: "Allocations"}
+var metricHeadings = [numMetrics]string{metricThroughput: "Requests per second",
+	metricP50: "Median latency (ms)",
+	metricP99: "p99 latency (ms)", metricCPU: "CPU time (µs)", metricAllocs: "Allocations"}
 
-// printGroup prints one table for each contender beside Synod, and the goals that were missed.
-func printGroup(g group, rows []*row) {
-	contenders := len(rows[0].rounds[0])
+// printGroupResults prints one table for each contender beside Synod, and the goals that were
+// missed.
+func printGroupResults(g workloadGroup, rows []*workloadResult) {
+	contenders := len(rows[0].samplesByRound[0])
 	if contenders == 1 {
-		printTable(g.name+", while profiling", table(g, rows, synod))
+		printTable(g.name+", while profiling", comparisonTable(g, rows, synodIndex))
 		return
 	}
-	for other := etcd; other < contenders; other++ {
-		printTable(g.name+", beside "+contenderNames[other], table(g, rows, other))
+	for other := etcdIndex; other < contenders; other++ {
+		printTable(g.name+", beside "+contenderNames[other], comparisonTable(g, rows, other))
 	}
 	for _, r := range rows {
-		for _, f := range g.columns {
-			name := fmt.Sprintf("%v, %s, relative to etcd", r.load, headings[f])
-			r.goals[f].check(name, r.ratio(f, etcd))
+		for _, f := range g.metrics {
+			name := fmt.Sprintf("%v, %s, relative to etcd", r.workload, metricHeadings[f])
+			r.targets[f].reportIfMissed(name, r.synodRatioTo(f, etcdIndex))
 		}
 	}
 }
 
-// table returns Synod's figures and their ratios to those of another contender.
-func table(g group, rows []*row, other int) [][]string {
+// comparisonTable returns Synod's figures and their ratios to those of another contender.
+func comparisonTable(g workloadGroup, rows []*workloadResult, other int) [][]string {
 	cells := [][]string{{"Load", "Clients"}}
 	for _, r := range rows {
 		name := r.kind
@@ -38,38 +40,38 @@ func table(g group, rows []*row, other int) [][]string {
 		}
 		cells = append(cells, []string{name, strconv.Itoa(r.clients)})
 	}
-	column := func(heading string, value func(*row) float64) {
+	column := func(heading string, value func(*workloadResult) float64) {
 		cells[0] = append(cells[0], heading)
 		for i, r := range rows {
-			cells[i+1] = append(cells[i+1], formatFigure(value(r)))
+			cells[i+1] = append(cells[i+1], formatMetric(value(r)))
 		}
 	}
-	for _, f := range g.columns {
-		column(headings[f], func(r *row) float64 {
-			return r.median(func(s []sample) float64 { return s[synod][f] })
+	for _, f := range g.metrics {
+		column(metricHeadings[f], func(r *workloadResult) float64 {
+			return r.median(func(s []metricSample) float64 { return s[synodIndex][f] })
 		})
-		if other != synod {
+		if other != synodIndex {
 			column("Relative to "+contenderNames[other],
-				func(r *row) float64 { return r.ratio(f, other) })
+				func(r *workloadResult) float64 { return r.synodRatioTo(f, other) })
 		}
 	}
 	return cells
 }
 
-func (r *row) ratio(f figure, other int) float64 {
-	return r.median(func(s []sample) float64 { return s[synod][f] / s[other][f] })
+func (r *workloadResult) synodRatioTo(f metricIndex, other int) float64 {
+	return r.median(func(s []metricSample) float64 { return s[synodIndex][f] / s[other][f] })
 }
 
-func (r *row) median(value func(round []sample) float64) float64 {
+func (r *workloadResult) median(value func(round []metricSample) float64) float64 {
 	var all []float64
-	for _, round := range r.rounds {
+	for _, round := range r.samplesByRound {
 		all = append(all, value(round))
 	}
 	return median(all)
 }
 
-// formatFigure formats a figure with about as many digits as a measurement can justify.
-func formatFigure(x float64) string {
+// formatMetric formats a figure with about as many digits as a measurement can justify.
+func formatMetric(x float64) string {
 	switch {
 	case x < 1.5:
 		return fmt.Sprintf("%.2f", x)
@@ -94,11 +96,11 @@ func printTable(title string, rows [][]string) {
 	fmt.Println()
 }
 
-// goal is a lower or upper bound for a figure. The zero value sets no bound.
-type goal struct{ min, max float64 }
+// metricTarget is a lower or upper bound for a figure. The zero value sets no bound.
+type metricTarget struct{ min, max float64 }
 
-// check prints a line if a value misses the goal.
-func (g goal) check(name string, value float64) {
+// reportIfMissed prints a line if a value misses the goal.
+func (g metricTarget) reportIfMissed(name string, value float64) {
 	switch {
 	case g.min > 0 && value < g.min:
 		fmt.Printf("MISSED: %s is %.3g, and the goal is at least %g\n", name, value, g.min)

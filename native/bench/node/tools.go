@@ -13,48 +13,51 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// pipelinedFactor multiplies the number of requests sent through /kv, so that the faster load runs
-// about as long as the others.
-const pipelinedFactor = 10
+// pipelinedRequestFactor multiplies the number of requests sent through /kv, so that the faster
+// load runs about as long as the others.
+const pipelinedRequestFactor = 10
 
-// prepareAtLeader prepares a load that a command-line tool sends to the leader.
-func (b *bench) prepareAtLeader(ctx context.Context, x *servers.Cluster, l *load) (sender, error) {
+// prepareLeaderLoad prepares a load that a command-line tool sends to the leader.
+func (b *bench) prepareLeaderLoad(
+	ctx context.Context, x *servers.Cluster, l *workload,
+) (loadSender, error) {
 	leader, err := x.Leader(ctx)
-	send := b.sendGRPC
-	if l.kind == pipelined && x.Name == "synod" {
-		send, l.total = b.sendKV, l.total*pipelinedFactor
+	send := b.runEtcdBenchmark
+	if l.kind == pipelinedPutLoad && x.Name == "synod" {
+		send, l.requests = b.runSynodBench, l.requests*pipelinedRequestFactor
 	}
-	return func(ctx context.Context) (sample, error) { return send(ctx, x, leader, *l) }, err
+	return func(ctx context.Context) (metricSample, error) { return send(ctx, x, leader, *l) }, err
 }
 
-var report = regexp.MustCompile(`(?s)Requests/sec:\s+(\S+).* 99% in (\S+) secs`)
+var etcdBenchOutputPattern = regexp.MustCompile(`(?s)Requests/sec:\s+(\S+).* 99% in (\S+) secs`)
 
-func (b *bench) sendGRPC(ctx context.Context, x *servers.Cluster, leader int,
-	l load) (s sample, err error) {
+func (b *bench) runEtcdBenchmark(ctx context.Context, x *servers.Cluster, leader int,
+	l workload) (s metricSample, err error) {
 	what := "put --key-size 8 --sequential-keys --key-space-size 100000 --val-size 256"
-	if l.kind == read {
-		what = "range " + readKey
+	if l.kind == readLoad {
+		what = "range " + keyForReads
 	}
 	args := append(strings.Fields(what), x.ClientFlags()...)
-	out, err := output(ctx, filepath.Join(b.etcd, "benchmark"), append(args, "--precise",
-		"--endpoints", x.Endpoint(leader), "--total", strconv.Itoa(l.total),
-		"--clients", strconv.Itoa(l.clients), "--conns", strconv.Itoa(min(l.clients, 100)))...)
+	out, err := commandOutput(ctx, filepath.Join(b.etcdBinDir, "benchmark"),
+		append(args, "--precise",
+			"--endpoints", x.Endpoint(leader), "--total", strconv.Itoa(l.requests),
+			"--clients", strconv.Itoa(l.clients), "--conns", strconv.Itoa(min(l.clients, 100)))...)
 	if err != nil {
 		return s, err
 	}
-	found := report.FindSubmatch(out)
+	found := etcdBenchOutputPattern.FindSubmatch(out)
 	if found == nil || bytes.Contains(out, []byte("Error distribution")) {
 		return s, fmt.Errorf("requests failed:\n%s", out)
 	}
-	_, err = fmt.Sscan(string(found[1])+" "+string(found[2]), &s[rate], &s[p99])
-	s[p99] *= 1000
+	_, err = fmt.Sscan(string(found[1])+" "+string(found[2]), &s[metricThroughput], &s[metricP99])
+	s[metricP99] *= 1000
 	return s, err
 }
 
-func (b *bench) sendKV(ctx context.Context, x *servers.Cluster, leader int,
-	l load) (s sample, err error) {
-	out, err := output(ctx, b.synod, append([]string{"bench", "--json", "--keep",
-		"--keys", "100000", "--endpoint", x.Endpoint(leader), "--total", strconv.Itoa(l.total),
+func (b *bench) runSynodBench(ctx context.Context, x *servers.Cluster, leader int,
+	l workload) (s metricSample, err error) {
+	out, err := commandOutput(ctx, b.synodBinary, append([]string{"bench", "--json", "--keep",
+		"--keys", "100000", "--endpoint", x.Endpoint(leader), "--total", strconv.Itoa(l.requests),
 		"--outstanding", strconv.Itoa(l.clients)}, x.ClientFlags()...)...)
 	if err != nil {
 		return s, err
@@ -64,5 +67,5 @@ func (b *bench) sendKV(ctx context.Context, x *servers.Cluster, leader int,
 		Latency   struct{ P99 float64 } `json:"latency_ms"`
 	}
 	err = json.Unmarshal(out, &r)
-	return sample{rate: r.PerSecond, p99: r.Latency.P99}, err
+	return metricSample{metricThroughput: r.PerSecond, metricP99: r.Latency.P99}, err
 }

@@ -11,11 +11,11 @@ import (
 // threads, so each contender pays for its own allocations.
 type stopwatch struct{ began time.Duration }
 
-func start() stopwatch { return stopwatch{processorTime()} }
+func startStopwatch() stopwatch { return stopwatch{processCPUTime()} }
 
-func (s stopwatch) elapsed() time.Duration { return processorTime() - s.began }
+func (s stopwatch) elapsed() time.Duration { return processCPUTime() - s.began }
 
-func processorTime() time.Duration {
+func processCPUTime() time.Duration {
 	var now unix.Timespec
 	must(unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &now))
 	return time.Duration(now.Nano())

@@ -8,6 +8,6 @@ import "time"
 // on other systems, run the benchmark on an idle machine.
 type stopwatch struct{ began time.Time }
 
-func start() stopwatch { return stopwatch{time.Now()} }
+func startStopwatch() stopwatch { return stopwatch{time.Now()} }
 
 func (s stopwatch) elapsed() time.Duration { return time.Since(s.began) }

@@ -7,15 +7,15 @@ type cluster interface {
 	proposeBatch(commands int) // makes one proposal with all the commands at the leader
 	step()                     // lets each node process its pending input once
 	leaderApplied() uint64     // returns the number of commands that the leader has applied
-	allApplied() uint64        // returns the number of commands that every node has applied
-	sent() uint64              // returns the number of messages sent between nodes
+	appliedByAll() uint64      // returns the number of commands that every node has applied
+	messagesSent() uint64      // returns the number of messages sent between nodes
 }
 
 // payloadBytes is the size of every command.
 const payloadBytes = 16
 
-// outstanding is the number of commands that the pipelined and batched loads keep in flight.
-const outstanding = 64
+// commandsInFlight is the number of commands that the pipelined and batched loads keep in flight.
+const commandsInFlight = 64
 
 // maxIdleSteps is how often cluster.step may be called without progress before the run is aborted.
 // Every load needs less than a tenth of this.
@@ -24,43 +24,43 @@ const maxIdleSteps = 1000
 // A workload is a load pattern, together with its performance goals.
 type workload struct {
 	name string
-	// commit proposes the given number of commands and runs the cluster until all nodes have
-	// applied them.
-	commit        func(c cluster, commands int)
-	minSpeedup    float64 // goal: the minimum speedup over etcd raft
-	maxFloorRatio float64 // goal: the maximum time, as a multiple of floorCluster's time
+	// commitCommands proposes the given number of commands and runs the cluster until all nodes
+	// have applied them.
+	commitCommands     func(c cluster, commands int)
+	minSpeedupOverEtcd float64 // goal: the minimum speedup over etcd raft
+	maxCopyOnlyRatio   float64 // goal: the maximum time, as a multiple of copyOnlyCluster's time
 }
 
 var workloads = []workload{
-	{"one at a time", serially, 15, 3.5},
-	{"64 outstanding", pipelined, 30, 2},
-	{"batches of 64", inBatches, 8, 2},
+	{"one at a time", commitSerially, 15, 3.5},
+	{"64 outstanding", commitPipelined, 30, 2},
+	{"batches of 64", commitInBatches, 8, 2},
 }
 
-func serially(c cluster, commands int) {
+func commitSerially(c cluster, commands int) {
 	for range commands {
-		before := c.allApplied()
+		before := c.appliedByAll()
 		c.propose(1)
-		drain(c, before+1)
+		stepUntilApplied(c, before+1)
 	}
 }
 
-func inBatches(c cluster, commands int) {
+func commitInBatches(c cluster, commands int) {
 	for commands > 0 {
-		n := min(commands, outstanding)
-		before := c.allApplied()
+		n := min(commands, commandsInFlight)
+		before := c.appliedByAll()
 		c.proposeBatch(n)
-		drain(c, before+uint64(n))
+		stepUntilApplied(c, before+uint64(n))
 		commands -= n
 	}
 }
 
-func pipelined(c cluster, commands int) {
-	start := c.allApplied()
+func commitPipelined(c cluster, commands int) {
+	start := c.appliedByAll()
 	end := start + uint64(commands)
 	proposed := start
 	for idle := 0; proposed < end; idle++ {
-		room := outstanding - (proposed - c.leaderApplied())
+		room := commandsInFlight - (proposed - c.leaderApplied())
 		if n := min(room, end-proposed); n > 0 {
 			c.propose(int(n))
 			proposed += n
@@ -71,12 +71,12 @@ func pipelined(c cluster, commands int) {
 			panic("a pipelined cluster makes no progress")
 		}
 	}
-	drain(c, end)
+	stepUntilApplied(c, end)
 }
 
-// drain runs the cluster until every node has applied a total of until commands.
-func drain(c cluster, until uint64) {
-	for turns := 0; c.allApplied() < until; turns++ {
+// stepUntilApplied runs the cluster until every node has applied a total of until commands.
+func stepUntilApplied(c cluster, until uint64) {
+	for turns := 0; c.appliedByAll() < until; turns++ {
 		if turns > maxIdleSteps {
 			panic("a cluster makes no progress")
 		}

@@ -8,34 +8,34 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// compactEvery is the number of applied entries after which a log is compacted.
-const compactEvery = 4096
+// entriesPerCompaction is the number of applied entries after which a log is compacted.
+const entriesPerCompaction = 4096
 
 // etcdCluster drives go.etcd.io/raft as efficiently as its API allows. It uses a RawNode with
 // MemoryStorage, and calls Ready and Advance in one goroutine. Messages are passed by value without
 // encoding and are stepped immediately. All commands share one payload that is never copied. In
-// each call of the turn method, a node handles a single Ready, after all its messages have been
+// each call of step, a node handles a single Ready, after all its messages have been
 // stepped.
 type etcdCluster struct {
-	nodes    []etcdNode
-	payload  []byte
-	batch    []pb.Entry
-	messages uint64
+	nodes         []etcdNode
+	payload       []byte
+	proposalBatch []pb.Entry
+	messageCount  uint64
 }
 
 type etcdNode struct {
-	raft      *raft.RawNode
-	log       *raft.MemoryStorage
-	applied   uint64 // the number of commands applied
-	index     uint64 // the index of the last applied entry
-	compacted uint64 // index up to which the log was compacted
+	raft            *raft.RawNode
+	log             *raft.MemoryStorage
+	appliedCommands uint64 // the number of commands applied
+	appliedIndex    uint64 // the index of the last applied entry
+	compactedIndex  uint64 // index up to which the log was compacted
 }
 
-func newEtcd(size int) *etcdCluster {
+func newEtcdCluster(size int) *etcdCluster {
 	c := &etcdCluster{
-		nodes:   make([]etcdNode, size),
-		payload: make([]byte, payloadBytes),
-		batch:   make([]pb.Entry, outstanding),
+		nodes:         make([]etcdNode, size),
+		payload:       make([]byte, payloadBytes),
+		proposalBatch: make([]pb.Entry, commandsInFlight),
 	}
 	var voters []uint64
 	for i := range c.nodes {
@@ -54,7 +54,7 @@ func newEtcd(size int) *etcdCluster {
 	for range 4 { // replicate the new leader's empty entry to all nodes
 		c.step()
 	}
-	c.messages = 0
+	c.messageCount = 0
 	return c
 }
 
@@ -74,7 +74,7 @@ func newEtcdNode(id uint64, voters []uint64) etcdNode {
 		Logger:          &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
 	})
 	must(err)
-	return etcdNode{raft: node, log: storage, index: 1, compacted: 1}
+	return etcdNode{raft: node, log: storage, appliedIndex: 1, compactedIndex: 1}
 }
 
 func (c *etcdCluster) propose(commands int) {
@@ -84,7 +84,7 @@ func (c *etcdCluster) propose(commands int) {
 }
 
 func (c *etcdCluster) proposeBatch(commands int) {
-	batch := c.batch[:commands]
+	batch := c.proposalBatch[:commands]
 	for i := range batch {
 		batch[i] = pb.Entry{Data: c.payload}
 	}
@@ -111,11 +111,11 @@ func (c *etcdCluster) handleReady(n *etcdNode) {
 		m := &ready.Messages[i]
 		must(c.nodes[m.To-1].raft.Step(*m))
 	}
-	c.messages += uint64(len(ready.Messages))
+	c.messageCount += uint64(len(ready.Messages))
 	for _, e := range ready.CommittedEntries {
-		n.index = e.Index
+		n.appliedIndex = e.Index
 		if len(e.Data) > 0 {
-			n.applied++
+			n.appliedCommands++
 		}
 	}
 	n.raft.Advance(ready)
@@ -123,29 +123,29 @@ func (c *etcdCluster) handleReady(n *etcdNode) {
 
 // compact compacts the logs up to the last index that every node has applied.
 func (c *etcdCluster) compact() {
-	low := c.nodes[0].index
+	low := c.nodes[0].appliedIndex
 	for i := range c.nodes {
-		low = min(low, c.nodes[i].index)
+		low = min(low, c.nodes[i].appliedIndex)
 	}
 	for i := range c.nodes {
-		if n := &c.nodes[i]; low-n.compacted >= compactEvery {
+		if n := &c.nodes[i]; low-n.compactedIndex >= entriesPerCompaction {
 			must(n.log.Compact(low))
-			n.compacted = low
+			n.compactedIndex = low
 		}
 	}
 }
 
-func (c *etcdCluster) leaderApplied() uint64 { return c.nodes[0].applied }
+func (c *etcdCluster) leaderApplied() uint64 { return c.nodes[0].appliedCommands }
 
-func (c *etcdCluster) allApplied() uint64 {
-	low := c.nodes[0].applied
+func (c *etcdCluster) appliedByAll() uint64 {
+	low := c.nodes[0].appliedCommands
 	for i := range c.nodes {
-		low = min(low, c.nodes[i].applied)
+		low = min(low, c.nodes[i].appliedCommands)
 	}
 	return low
 }
 
-func (c *etcdCluster) sent() uint64 { return c.messages }
+func (c *etcdCluster) messagesSent() uint64 { return c.messageCount }
 
 func must(err error) {
 	if err != nil {

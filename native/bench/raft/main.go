@@ -36,67 +36,69 @@ func main() {
 	if *file != "" {
 		defer profile.Into(*file)()
 	}
-	report(os.Stdout, *rounds, *atLeast)
+	measureAndReport(os.Stdout, *rounds, *atLeast)
 }
 
 // The contenders, in the order of the columns.
 const (
-	etcdIndex  = iota // etcd raft
-	paxosIndex        // core/paxos
-	floorIndex        // the baseline, which copies commands without a consensus protocol
-	contenders
+	etcdColumn     = iota // etcd raft
+	paxosColumn           // core/paxos
+	copyOnlyColumn        // the baseline, which copies commands without a consensus protocol
+	numContenders
 )
 
-func clusters(size int) [contenders]cluster {
-	return [contenders]cluster{etcdIndex: newEtcd(size), paxosIndex: newPaxos(size),
-		floorIndex: newFloor(size)}
+func newClusters(size int) [numContenders]cluster {
+	return [numContenders]cluster{etcdColumn: newEtcdCluster(size),
+		paxosColumn: newPaxosCluster(size), copyOnlyColumn: newCopyOnlyCluster(size)}
 }
 
-func report(w io.Writer, rounds int, atLeast time.Duration) {
+func measureAndReport(w io.Writer, rounds int, atLeast time.Duration) {
 	fmt.Fprintf(w, "cost per chosen command of %d bytes, medians of %d rounds: "+
 		"etcd raft | core/paxos | floor (copying only)\n", payloadBytes, rounds)
 	fmt.Fprintf(w, "%-5s %-15s %23s %22s %22s %18s %18s\n", "nodes", "shape", "ns",
 		"allocations", "messages", "faster (goal)", "floors (goal)")
 	for _, size := range []int{3, 5} {
-		all := clusters(size)
+		all := newClusters(size)
 		for _, s := range workloads {
 			costs := measureInterleaved(all, s, rounds, atLeast)
-			fmt.Fprintf(w, "%-5d %-15s %s\n", size, s.name, row(costs, s))
+			fmt.Fprintf(w, "%-5d %-15s %s\n", size, s.name, formatResultRow(costs, s))
 		}
 	}
 }
 
 // measureInterleaved measures the clusters in turn, starting with a different one in each round.
-func measureInterleaved(all [contenders]cluster, s workload, rounds int, atLeast time.Duration,
-) (costs [contenders][]cost) {
+func measureInterleaved(all [numContenders]cluster, s workload, rounds int, atLeast time.Duration,
+) (costs [numContenders][]commandCost) {
 	for round := range rounds {
 		for k := range all {
-			which := (k + round) % contenders
-			costs[which] = append(costs[which], measure(all[which], s, atLeast))
+			which := (k + round) % numContenders
+			costs[which] = append(costs[which], measureCommandCost(all[which], s, atLeast))
 		}
 	}
 	return costs
 }
 
-func row(costs [contenders][]cost, s workload) string {
+func formatResultRow(costs [numContenders][]commandCost, s workload) string {
 	return fmt.Sprintf("%s %s %s %8.1fx (>=%.0fx) %8.1fx (<=%.1fx)",
-		columns(costs, "%7.0f", func(c cost) float64 { return c.nanos }),
-		columns(costs, "%6.2f", func(c cost) float64 { return c.allocs }),
-		columns(costs, "%6.2f", func(c cost) float64 { return c.messages }),
-		ratio(costs[etcdIndex], costs[paxosIndex]), s.minSpeedup,
-		ratio(costs[paxosIndex], costs[floorIndex]), s.maxFloorRatio)
+		formatMedians(costs, "%7.0f", func(c commandCost) float64 { return c.nanos }),
+		formatMedians(costs, "%6.2f", func(c commandCost) float64 { return c.allocs }),
+		formatMedians(costs, "%6.2f", func(c commandCost) float64 { return c.messages }),
+		medianTimeRatio(costs[etcdColumn], costs[paxosColumn]), s.minSpeedupOverEtcd,
+		medianTimeRatio(costs[paxosColumn], costs[copyOnlyColumn]), s.maxCopyOnlyRatio)
 }
 
-func columns(costs [contenders][]cost, format string, what func(cost) float64) string {
+func formatMedians(
+	costs [numContenders][]commandCost, format string, what func(commandCost) float64,
+) string {
 	var medians []string
 	for _, of := range costs {
-		medians = append(medians, fmt.Sprintf(format, median(pick(of, what))))
+		medians = append(medians, fmt.Sprintf(format, median(extractMetric(of, what))))
 	}
 	return strings.Join(medians, " |")
 }
 
-// ratio returns the median over the rounds of a's time divided by b's.
-func ratio(a, b []cost) float64 {
+// medianTimeRatio returns the median over the rounds of a's time divided by b's.
+func medianTimeRatio(a, b []commandCost) float64 {
 	ratios := make([]float64, len(a))
 	for i := range ratios {
 		ratios[i] = a[i].nanos / b[i].nanos

@@ -7,35 +7,35 @@ import (
 )
 
 // commandsPerSample is the number of commands committed between two readings of the clock.
-const commandsPerSample = 16 * outstanding
+const commandsPerSample = 16 * commandsInFlight
 
-// A cost is the average cost of one chosen command.
-type cost struct {
+// A commandCost is the average cost of one chosen command.
+type commandCost struct {
 	nanos    float64
 	allocs   float64
 	messages float64
 }
 
-// measure runs a load on a cluster until the stopwatch shows atLeast, and returns the cost per
-// command.
-func measure(c cluster, s workload, atLeast time.Duration) cost {
-	s.commit(c, commandsPerSample) // warm up caches, buffers and branch predictors
+// measureCommandCost runs a load on a cluster until the stopwatch shows atLeast, and returns the
+// cost per command.
+func measureCommandCost(c cluster, s workload, atLeast time.Duration) commandCost {
+	s.commitCommands(c, commandsPerSample) // warm up caches, buffers and branch predictors
 	runtime.GC()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	sent, clock := c.sent(), start()
+	sent, clock := c.messagesSent(), startStopwatch()
 	commands, elapsed := 0, time.Duration(0)
 	for elapsed < atLeast {
-		s.commit(c, commandsPerSample)
+		s.commitCommands(c, commandsPerSample)
 		commands += commandsPerSample
 		elapsed = clock.elapsed()
 	}
 	runtime.ReadMemStats(&after)
 	per := 1 / float64(commands)
-	return cost{
+	return commandCost{
 		nanos:    float64(elapsed.Nanoseconds()) * per,
 		allocs:   float64(after.Mallocs-before.Mallocs) * per,
-		messages: float64(c.sent()-sent) * per,
+		messages: float64(c.messagesSent()-sent) * per,
 	}
 }
 
@@ -46,7 +46,7 @@ func median(of []float64) float64 {
 	return sorted[len(sorted)/2]
 }
 
-func pick(costs []cost, what func(cost) float64) []float64 {
+func extractMetric(costs []commandCost, what func(commandCost) float64) []float64 {
 	picked := make([]float64, len(costs))
 	for i, c := range costs {
 		picked[i] = what(c)

@@ -6,50 +6,53 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// stepTime is how far the virtual clock advances each time the nodes process their pending input.
-// It is large enough that a measurement includes some heartbeats, as it would on a real node.
-const stepTime paxos.Time = 1000
+// virtualTimePerStep is how far the virtual clock advances each time the nodes process their
+// pending input. It is large enough that a measurement includes some heartbeats, as it would on a
+// real node.
+const virtualTimePerStep paxos.Time = 1000
 
-// window is the maximum number of slots in flight. It is large enough that no load ever fills it.
-const window = 4 * outstanding
+// maxSlotsInFlight is the maximum number of slots in flight. It is large enough that no load ever
+// fills it.
+const maxSlotsInFlight = 4 * commandsInFlight
 
 // paxosCluster drives core/paxos with the same loop and shortcuts as etcdCluster: it uses one
 // goroutine, passes messages without encoding, and treats writes as immediately durable.
 type paxosCluster struct {
-	nodes    []paxosNode
-	now      paxos.Time
-	payload  []byte
-	batch    []paxos.Entry
-	seq      uint64
-	messages uint64
+	nodes         []paxosNode
+	now           paxos.Time
+	payload       []byte
+	proposalBatch []paxos.Entry
+	commandSeq    uint64
+	messageCount  uint64
 }
 
 type paxosNode struct {
-	replica *paxos.Replica
-	wakeAt  paxos.Time
-	pending bool   // the replica has new input or unfinished work
-	applied uint64 // the number of commands applied
+	replica         *paxos.Replica
+	wakeAt          paxos.Time
+	hasPendingWork  bool   // the replica has new input or unfinished work
+	appliedCommands uint64 // the number of commands applied
 }
 
-func newPaxos(size int) *paxosCluster {
+func newPaxosCluster(size int) *paxosCluster {
 	genesis := paxos.Genesis{Name: "bench", Limits: paxos.Limits{
-		Window: window, EntryBytes: payloadBytes, WindowBytes: 2 * window * payloadBytes,
-		BatchEntries: outstanding, BatchBytes: outstanding * payloadBytes,
+		Window: maxSlotsInFlight, EntryBytes: payloadBytes,
+		WindowBytes:  2 * maxSlotsInFlight * payloadBytes,
+		BatchEntries: commandsInFlight, BatchBytes: commandsInFlight * payloadBytes,
 	}}
 	for i := range size {
 		genesis.Founders[i] = paxos.DiskID{byte(i + 1)}
 	}
 	c := &paxosCluster{
-		nodes:   make([]paxosNode, size),
-		payload: make([]byte, payloadBytes),
-		batch:   make([]paxos.Entry, outstanding),
+		nodes:         make([]paxosNode, size),
+		payload:       make([]byte, payloadBytes),
+		proposalBatch: make([]paxos.Entry, commandsInFlight),
 	}
 	for i := range c.nodes {
 		replica, err := paxos.Open(&paxos.Config{Genesis: genesis, Node: paxos.NodeID(i), Life: 1,
 			Disk: genesis.Founders[i], Seed: uint64(i)})
 		must(err)
 		replica.Start(c.now)
-		c.nodes[i] = paxosNode{replica: replica, pending: true}
+		c.nodes[i] = paxosNode{replica: replica, hasPendingWork: true}
 	}
 	c.elect()
 	return c
@@ -61,17 +64,17 @@ func (c *paxosCluster) elect() {
 	for range 100 * maxIdleSteps {
 		c.now += 1e6
 		c.step()
-		if c.elected() {
-			c.messages = 0
+		if c.isLeaderElected() {
+			c.messageCount = 0
 			return
 		}
 		c.nodes[0].replica.Campaign()
-		c.nodes[0].pending = true
+		c.nodes[0].hasPendingWork = true
 	}
 	panic("core/paxos does not elect node 0")
 }
 
-func (c *paxosCluster) elected() bool {
+func (c *paxosCluster) isLeaderElected() bool {
 	for i := range c.nodes {
 		if c.nodes[i].replica.Leader() != 0 {
 			return false
@@ -84,38 +87,38 @@ func (c *paxosCluster) propose(commands int) {
 	leader := &c.nodes[0]
 	entry := paxos.Entry{Kind: paxos.Value, Client: 1, Data: c.payload}
 	for range commands {
-		c.seq++
-		entry.Seq = c.seq
+		c.commandSeq++
+		entry.Seq = c.commandSeq
 		if _, refused := leader.replica.Propose(&entry); refused != paxos.Taken {
-			panic(fmt.Sprintf("command %d refused: %v", c.seq, refused))
+			panic(fmt.Sprintf("command %d refused: %v", c.commandSeq, refused))
 		}
 	}
-	leader.pending = true
+	leader.hasPendingWork = true
 }
 
 func (c *paxosCluster) proposeBatch(commands int) {
-	batch := c.batch[:commands]
+	batch := c.proposalBatch[:commands]
 	for i := range batch {
-		c.seq++
-		batch[i] = paxos.Entry{Kind: paxos.Value, Client: 1, Seq: c.seq, Data: c.payload}
+		c.commandSeq++
+		batch[i] = paxos.Entry{Kind: paxos.Value, Client: 1, Seq: c.commandSeq, Data: c.payload}
 	}
 	leader := &c.nodes[0]
 	if _, n, refused := leader.replica.ProposeAll(batch); n < commands {
 		panic(fmt.Sprintf("command %d of a batch refused: %v", n, refused))
 	}
-	leader.pending = true
+	leader.hasPendingWork = true
 }
 
 func (c *paxosCluster) step() {
-	c.now += stepTime
+	c.now += virtualTimePerStep
 	nodes := c.nodes
 	for i := range nodes {
 		n := &nodes[i]
 		if c.now >= n.wakeAt {
 			n.replica.Tick(c.now)
-			n.pending = true
+			n.hasPendingWork = true
 		}
-		if n.pending {
+		if n.hasPendingWork {
 			c.handleOutput(n)
 		}
 	}
@@ -123,7 +126,7 @@ func (c *paxosCluster) step() {
 
 // handleOutput fetches a node's output with Drain (the counterpart of Raft's Ready) and handles it,
 // until the node has sent a message or has no work left. Each message is passed to the receiver's
-// Step immediately, but the replies are sent only when act is called for the receiver.
+// Step immediately, but the replies are sent only when this is called for the receiver.
 func (c *paxosCluster) handleOutput(n *paxosNode) {
 	for {
 		out := n.replica.Drain()
@@ -131,17 +134,17 @@ func (c *paxosCluster) handleOutput(n *paxosNode) {
 		send := out.Send
 		for i := range send {
 			to := &c.nodes[send[i].To]
-			to.pending = true
+			to.hasPendingWork = true
 			to.replica.Step(c.now, &send[i])
 		}
-		c.messages += uint64(len(send))
+		c.messageCount += uint64(len(send))
 		if len(out.Chosen) > 0 {
 			n.apply(out)
 		}
 		if out.Sync {
 			n.replica.Persisted(n.replica.Written())
 		} else if !out.More {
-			n.pending = false
+			n.hasPendingWork = false
 			return
 		}
 		if len(send) > 0 {
@@ -154,20 +157,20 @@ func (n *paxosNode) apply(out *paxos.Output) {
 	chosen := out.Chosen
 	for i := range chosen {
 		if chosen[i].Kind == paxos.Value {
-			n.applied++
+			n.appliedCommands++
 		}
 	}
 	n.replica.Applied(out.First + paxos.Slot(len(chosen)) - 1)
 }
 
-func (c *paxosCluster) leaderApplied() uint64 { return c.nodes[0].applied }
+func (c *paxosCluster) leaderApplied() uint64 { return c.nodes[0].appliedCommands }
 
-func (c *paxosCluster) allApplied() uint64 {
-	low := c.nodes[0].applied
+func (c *paxosCluster) appliedByAll() uint64 {
+	low := c.nodes[0].appliedCommands
 	for i := range c.nodes {
-		low = min(low, c.nodes[i].applied)
+		low = min(low, c.nodes[i].appliedCommands)
 	}
 	return low
 }
 
-func (c *paxosCluster) sent() uint64 { return c.messages }
+func (c *paxosCluster) messagesSent() uint64 { return c.messageCount }

@@ -15,39 +15,41 @@ const commands = 20 * commandsPerSample
 
 // messagesPer returns the number of messages per command after a warm-up.
 func messagesPer(c cluster, s workload) float64 {
-	s.commit(c, commandsPerSample)
-	sent := c.sent()
-	s.commit(c, commands)
-	return float64(c.sent()-sent) / commands
+	s.commitCommands(c, commandsPerSample)
+	sent := c.messagesSent()
+	s.commitCommands(c, commands)
+	return float64(c.messagesSent()-sent) / commands
 }
 
 func TestEtcdRaftSendsEightMessagesPerCommandOnThreeNodes(t *testing.T) {
-	require.InDelta(t, 8, messagesPer(newEtcd(3), workloads[0]), 0.01)
-	require.InDelta(t, 8, messagesPer(newEtcd(3), workloads[1]), 0.01)
+	require.InDelta(t, 8, messagesPer(newEtcdCluster(3), workloads[0]), 0.01)
+	require.InDelta(t, 8, messagesPer(newEtcdCluster(3), workloads[1]), 0.01)
 }
 
 func TestCoreSendsSixMessagesPerCommandOrTwoWhenPipelined(t *testing.T) {
-	require.InDelta(t, 6, messagesPer(newPaxos(3), workloads[0]), 0.05)
-	require.LessOrEqual(t, messagesPer(newPaxos(3), workloads[1]), 2.0)
+	require.InDelta(t, 6, messagesPer(newPaxosCluster(3), workloads[0]), 0.05)
+	require.LessOrEqual(t, messagesPer(newPaxosCluster(3), workloads[1]), 2.0)
 }
 
 func TestCoreAllocatesNothingPerCommand(t *testing.T) {
 	for _, size := range []int{3, 5} {
-		c := newPaxos(size)
+		c := newPaxosCluster(size)
 		for _, s := range workloads {
-			s.commit(c, commandsPerSample)
-			require.Zero(t, testing.AllocsPerRun(10, func() { s.commit(c, commandsPerSample) }),
+			s.commitCommands(c, commandsPerSample)
+			require.Zero(t, testing.AllocsPerRun(10, func() {
+				s.commitCommands(c, commandsPerSample)
+			}),
 				"%d nodes, %s", size, s.name)
 		}
 	}
 }
 
 func TestEveryClusterAppliesEveryCommandOnce(t *testing.T) {
-	for _, c := range clusters(5) {
+	for _, c := range newClusters(5) {
 		for _, s := range workloads {
-			before := c.allApplied()
-			s.commit(c, 1000)
-			require.Equal(t, before+1000, c.allApplied(), s.name)
+			before := c.appliedByAll()
+			s.commitCommands(c, 1000)
+			require.Equal(t, before+1000, c.appliedByAll(), s.name)
 			require.Equal(t, before+1000, c.leaderApplied(), s.name)
 		}
 	}
@@ -55,6 +57,6 @@ func TestEveryClusterAppliesEveryCommandOnce(t *testing.T) {
 
 func TestReportHasALineForEachWorkloadAndClusterSize(t *testing.T) {
 	var out bytes.Buffer
-	report(&out, 1, time.Millisecond)
+	measureAndReport(&out, 1, time.Millisecond)
 	require.Equal(t, 2+2*len(workloads), strings.Count(out.String(), "\n"))
 }

@@ -13,97 +13,101 @@ import (
 )
 
 const (
-	catchUpMbit = 100
-	valueBytes  = 4 << 10
-	// catchUpCap is the time limit for a follower to catch up. It is 2.5 times as long as sending
-	// the snapshot over the link takes.
-	catchUpCap = 20 * time.Second
+	catchUpLinkMbit = 100
+	valueBytes      = 4 << 10
+	// catchUpTimeout is the time limit for a follower to catch up. It is 2.5 times as long as
+	// sending the snapshot over the link takes.
+	catchUpTimeout = 20 * time.Second
 )
 
-// A catchUp measures how long a follower takes to fetch the writes that it missed while stopped.
-type catchUp struct {
-	mib       int
-	roundTrip time.Duration
-	snapshot  bool // whether the follower is expected to receive a snapshot
+// A catchUpScenario measures how long a follower takes to fetch the writes that it missed while
+// stopped.
+type catchUpScenario struct {
+	missedMiB       int
+	roundTrip       time.Duration
+	expectsSnapshot bool // whether the follower is expected to receive a snapshot
 }
 
-func fromLog(roundTrip time.Duration) measurement {
+func logCatchUpBenchmark(roundTrip time.Duration) benchmark {
 	// By default, etcd would discard some of these 12,288 entries and send a snapshot.
-	return catchUp{48, roundTrip, false}.measurement("log", map[string][]string{
+	return catchUpScenario{48, roundTrip, false}.asBenchmark("log", map[string][]string{
 		"etcd": {"--snapshot-count", "100000", "--snapshot-catchup-entries", "100000"}})
 }
 
-func fromSnapshot(roundTrip time.Duration) measurement {
-	return catchUp{96, roundTrip, true}.measurement("snapshot", map[string][]string{
+func snapshotCatchUpBenchmark(roundTrip time.Duration) benchmark {
+	return catchUpScenario{96, roundTrip, true}.asBenchmark("snapshot", map[string][]string{
 		"etcd":  {"--snapshot-count", "2000", "--snapshot-catchup-entries", "2000"},
 		"synod": {"--snapshot-mib", "8", "--segment-mib", "8"}})
 }
 
-func (c catchUp) measurement(name string, flags map[string][]string) measurement {
-	return measurement{name: name, flags: flags, measure: c.measure, title: fmt.Sprintf(
-		"Catch-up, %s, %d MiB, %d Mbit/s, round trip %v", name, c.mib, catchUpMbit, c.roundTrip)}
+func (c catchUpScenario) asBenchmark(name string, flags map[string][]string) benchmark {
+	return benchmark{name: name, serverFlags: flags, measure: c.measure, title: fmt.Sprintf(
+		"Catch-up, %s, %d MiB, %d Mbit/s, round trip %v", name, c.missedMiB, catchUpLinkMbit,
+		c.roundTrip)}
 }
 
-func (c catchUp) measure(ctx context.Context, x *cluster) ([]figure, error) {
+func (c catchUpScenario) measure(ctx context.Context, x *cluster) ([]metric, error) {
 	leader, err := x.Leader(ctx)
 	if err != nil {
 		return nil, err
 	}
 	follower := followers(leader)[0]
-	if err := x.terminate(follower); err != nil {
+	if err := x.terminateNode(follower); err != nil {
 		return nil, err
 	}
-	var written ledger
-	if err := fill(ctx, x, &written, leader, c.mib<<20/valueBytes); err != nil {
+	var written ackedWrites
+	if err := writeKeys(ctx, x, &written, leader, c.missedMiB<<20/valueBytes); err != nil {
 		return nil, fmt.Errorf("writing the values: %w", err)
 	}
-	target, err := x.revision(ctx, leader)
+	target, err := x.nodeRevision(ctx, leader)
 	if err != nil {
 		return nil, err
 	}
-	x.setLinks(catchUpMbit, c.roundTrip)
-	before, started := x.inbound[follower].Carried(), time.Now()
+	x.throttleLinks(catchUpLinkMbit, c.roundTrip)
+	before, started := x.inboundLinks[follower].Carried(), time.Now()
 	if err := x.StartNode(ctx, follower); err != nil {
 		return nil, err
 	}
-	err = await(ctx, "the follower to answer", func() bool { return x.responds(ctx, follower) })
+	err = pollUntil(ctx, "the follower to answer", func() bool {
+		return x.nodeResponds(ctx, follower)
+	})
 	if err != nil {
 		return nil, err
 	}
 	answered := time.Now()
-	capped, cancel := context.WithTimeout(ctx, catchUpCap)
+	capped, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	late := await(capped, "the follower to catch up", func() bool {
-		revision, err := x.revision(capped, follower)
+	late := pollUntil(capped, "the follower to catch up", func() bool {
+		revision, err := x.nodeRevision(capped, follower)
 		return err == nil && revision >= target
 	}) != nil
 	seconds, total := time.Since(answered).Seconds(), time.Since(started).Seconds()
-	received := float64(x.inbound[follower].Carried()-before) / (1 << 20)
-	b := exact
+	received := float64(x.inboundLinks[follower].Carried()-before) / (1 << 20)
+	b := exactValue
 	if late {
-		b, err = above, ctx.Err()
-	} else if got := x.receivedSnapshot(ctx, follower); got != c.snapshot {
-		err = fmt.Errorf("snapshot received: %t, expected %t", got, c.snapshot)
+		b, err = lowerBoundOnly, ctx.Err()
+	} else if got := x.receivedSnapshot(ctx, follower); got != c.expectsSnapshot {
+		err = fmt.Errorf("snapshot received: %t, expected %t", got, c.expectsSnapshot)
 	} else {
-		err = written.verify(ctx, x, follower, false)
+		err = written.verifyStored(ctx, x, follower, false)
 	}
-	ideal := float64(c.mib<<20) * 8 / (catchUpMbit * 1e6)
-	return []figure{
-		{name: "seconds from the first answer", value: seconds, digits: 2, bound: b},
-		{name: "percent of the link's rate", value: 100 * ideal / seconds, bound: -b},
-		{name: "seconds from the start of the process", value: total, digits: 2, bound: b},
-		{name: "MiB sent to the follower", value: received, digits: 1, bound: b},
+	ideal := float64(c.missedMiB<<20) * 8 / (catchUpLinkMbit * 1e6)
+	return []metric{
+		{name: "seconds from the first answer", value: seconds, decimals: 2, exactness: b},
+		{name: "percent of the link's rate", value: 100 * ideal / seconds, exactness: -b},
+		{name: "seconds from the start of the process", value: total, decimals: 2, exactness: b},
+		{name: "MiB sent to the follower", value: received, decimals: 1, exactness: b},
 	}, err
 }
 
-// fill writes a number of keys through one node.
-func fill(ctx context.Context, x *cluster, written *ledger, node, keys int) error {
+// writeKeys writes a number of keys through one node.
+func writeKeys(ctx context.Context, x *cluster, written *ackedWrites, node, keys int) error {
 	var errs [128]error // one for each writer
 	var writers sync.WaitGroup
 	for w := range errs {
 		writers.Go(func() {
 			for n := w; n < keys && errs[w] == nil; n += len(errs) {
-				errs[w] = written.put(ctx, x, node, n, valueBytes, nodeTimeout)
+				errs[w] = written.putAndRecord(ctx, x, node, n, valueBytes, nodeTimeout)
 			}
 		})
 	}
@@ -111,19 +115,19 @@ func fill(ctx context.Context, x *cluster, written *ledger, node, keys int) erro
 	return cmp.Or(errs[:]...)
 }
 
-// responds reports whether a node responds to HTTP, with any status. It uses the peer port for
+// nodeResponds reports whether a node responds to HTTP, with any status. It uses the peer port for
 // etcd, because etcd serves no clients until it has caught up.
-func (x *cluster) responds(ctx context.Context, i int) bool {
+func (x *cluster) nodeResponds(ctx context.Context, i int) bool {
 	address, path := x.HTTP(i), "/healthz"
 	if x.Name == "etcd" {
 		address, path = x.Peer(i), "/version"
 	}
-	status, _ := get(ctx, address, path)
+	status, _ := httpGet(ctx, address, path)
 	return status != 0
 }
 
-// revision returns the revision of a node's own copy of the data.
-func (x *cluster) revision(ctx context.Context, i int) (int64, error) {
+// nodeRevision returns the revision of a node's own copy of the data.
+func (x *cluster) nodeRevision(ctx context.Context, i int) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	status, err := pb.NewMaintenanceClient(x.conns[i]).Status(ctx, &pb.StatusRequest{})
@@ -133,7 +137,7 @@ func (x *cluster) revision(ctx context.Context, i int) (int64, error) {
 // receivedSnapshot reports whether a peer has sent a snapshot to a node.
 func (x *cluster) receivedSnapshot(ctx context.Context, i int) bool {
 	if x.Name == "etcd" {
-		_, metrics := get(ctx, x.Endpoint(i), "/metrics")
+		_, metrics := httpGet(ctx, x.Endpoint(i), "/metrics")
 		return strings.Contains(metrics, "etcd_network_snapshot_receive_success{")
 	}
 	log, _ := os.ReadFile(x.logFile(i))

@@ -25,7 +25,7 @@ const nodeTimeout = 90 * time.Second
 // A cluster is three nodes whose links can be slowed down while they run.
 type cluster struct {
 	servers.Cluster
-	inbound [servers.Nodes]forward.Wire // carries all peer traffic into a node
+	inboundLinks [servers.Nodes]forward.Wire // carries all peer traffic into a node
 	// conns reconnect quickly and never retry a request, so that the client adds no pauses.
 	conns [servers.Nodes]*grpc.ClientConn
 }
@@ -40,7 +40,7 @@ func (x *cluster) start(ctx context.Context) error {
 		// limit the reverse direction, as part of the traffic into the node that dialed.
 		route := func(c net.Conn) (in, out *forward.Wire) {
 			if dialer, ok := x.Dialer(c); ok {
-				return &x.inbound[i], &x.inbound[dialer]
+				return &x.inboundLinks[i], &x.inboundLinks[dialer]
 			}
 			return nil, nil
 		}
@@ -75,10 +75,10 @@ func (x *cluster) stop() {
 	x.Stop()
 }
 
-// setLinks sets the rate into each node, in Mbit/s or 0 for no limit, and the round-trip time.
-func (x *cluster) setLinks(mbit int, roundTrip time.Duration) {
-	for i := range x.inbound {
-		x.inbound[i].Set(mbit, roundTrip/2)
+// throttleLinks sets the rate into each node, in Mbit/s or 0 for no limit, and the round-trip time.
+func (x *cluster) throttleLinks(mbit int, roundTrip time.Duration) {
+	for i := range x.inboundLinks {
+		x.inboundLinks[i].Set(mbit, roundTrip/2)
 	}
 }
 
@@ -87,8 +87,8 @@ func followers(leader int) [2]int {
 	return [2]int{(leader + 1) % servers.Nodes, (leader + 2) % servers.Nodes}
 }
 
-// terminate sends SIGTERM to a node and waits until it has exited.
-func (x *cluster) terminate(i int) error {
+// terminateNode sends SIGTERM to a node and waits until it has exited.
+func (x *cluster) terminateNode(i int) error {
 	p := x.Processes[i]
 	if err := p.Process.Signal(syscall.SIGTERM); err != nil {
 		return err
@@ -106,8 +106,8 @@ func (x *cluster) awaitHealthy(ctx context.Context, i int) error {
 	if x.Name == "etcd" {
 		address, path = x.Endpoint(i), "/health"
 	}
-	return await(ctx, fmt.Sprintf("node %d to become healthy", i+1), func() bool {
-		status, _ := get(ctx, address, path)
+	return pollUntil(ctx, fmt.Sprintf("node %d to become healthy", i+1), func() bool {
+		status, _ := httpGet(ctx, address, path)
 		return status == http.StatusOK
 	})
 }
@@ -128,8 +128,8 @@ func (x *cluster) saveLogs(prefix string) {
 	}
 }
 
-// get returns the status and the body of an HTTP response. The status is 0 if there was none.
-func get(ctx context.Context, address, path string) (int, string) {
+// httpGet returns the status and the body of an HTTP response. The status is 0 if there was none.
+func httpGet(ctx context.Context, address, path string) (int, string) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
@@ -145,8 +145,8 @@ func get(ctx context.Context, address, path string) (int, string) {
 	return response.StatusCode, string(body)
 }
 
-// await polls until done reports true.
-func await(ctx context.Context, event string, done func() bool) error {
+// pollUntil polls until done reports true.
+func pollUntil(ctx context.Context, event string, done func() bool) error {
 	for begin := time.Now(); !done(); time.Sleep(20 * time.Millisecond) {
 		if err := ctx.Err(); err != nil {
 			return err

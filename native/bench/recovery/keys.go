@@ -10,35 +10,38 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// A ledger records the writes that a cluster has acknowledged.
-type ledger struct {
-	mu    sync.Mutex
-	keys  []string
-	times []time.Time // in ascending order
+// ackedWrites records the writes that a cluster has acknowledged.
+type ackedWrites struct {
+	mu       sync.Mutex
+	keys     []string
+	ackTimes []time.Time // in ascending order
 }
 
-func key(n int) []byte { return fmt.Appendf(nil, "key/%06d", n) }
+func numberedKey(n int) []byte { return fmt.Appendf(nil, "key/%06d", n) }
 
-// put writes key number n through one node, and records it if the write succeeds. The value is
-// random, so that it cannot be compressed.
-func (l *ledger) put(ctx context.Context, x *cluster, node, n, size int, timeout time.Duration,
+// putAndRecord writes key number n through one node, and records it if the write succeeds. The
+// value is random, so that it cannot be compressed.
+func (l *ackedWrites) putAndRecord(ctx context.Context, x *cluster, node, n, size int,
+	timeout time.Duration,
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	request := &pb.PutRequest{Key: key(n), Value: make([]byte, size)}
+	request := &pb.PutRequest{Key: numberedKey(n), Value: make([]byte, size)}
 	rand.Read(request.Value)
 	if _, err := pb.NewKVClient(x.conns[node]).Put(ctx, request); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.keys, l.times = append(l.keys, string(request.Key)), append(l.times, time.Now())
+	l.keys, l.ackTimes = append(l.keys, string(request.Key)), append(l.ackTimes, time.Now())
 	return nil
 }
 
-// verify checks that a node has every acknowledged key. Unless linearizable is set, it reads the
-// node's local copy, so the node must already have caught up.
-func (l *ledger) verify(ctx context.Context, x *cluster, node int, linearizable bool) error {
+// verifyStored checks that a node has every acknowledged key. Unless linearizable is set, it reads
+// the node's local copy, so the node must already have caught up.
+func (l *ackedWrites) verifyStored(
+	ctx context.Context, x *cluster, node int, linearizable bool,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
 	response, err := pb.NewKVClient(x.conns[node]).Range(ctx, &pb.RangeRequest{

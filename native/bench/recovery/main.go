@@ -30,29 +30,29 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// A measurement is run on a new cluster of each program, and yields some rows of the table.
-type measurement struct {
-	name    string // the name that -only uses for it
-	title   string
-	flags   map[string][]string // by the name of the program
-	measure func(context.Context, *cluster) ([]figure, error)
+// A benchmark is run on a new cluster of each program, and yields some rows of the table.
+type benchmark struct {
+	name        string // the name that -only uses for it
+	title       string
+	serverFlags map[string][]string // by the name of the program
+	measure     func(context.Context, *cluster) ([]metric, error)
 }
 
-// bench holds the values of the flags.
-type bench struct {
-	port                         int
-	dir, logs, only, synod, etcd string
+// benchRunner holds the values of the flags.
+type benchRunner struct {
+	basePort                                                     int
+	dataDir, logDir, selectedBenchmarks, synodBinary, etcdBinary string
 }
 
 func main() {
-	var b bench
-	flag.StringVar(&b.only, "only", "log,snapshot,restart,overload,sustained",
+	var b benchRunner
+	flag.StringVar(&b.selectedBenchmarks, "only", "log,snapshot,restart,overload,sustained",
 		"measurements to run, separated by commas")
-	flag.IntVar(&b.port, "port", 32000, "first of 24 loopback ports")
-	flag.StringVar(&b.dir, "dir", "../../bin", "parent directory of the data directories")
-	flag.StringVar(&b.logs, "logs", "", "directory in which to keep the logs of the nodes")
-	flag.StringVar(&b.synod, "synod", "../../bin/synod", "the synod program")
-	flag.StringVar(&b.etcd, "etcd", "", "the etcd program; by default, etcd 3.7 is built")
+	flag.IntVar(&b.basePort, "port", 32000, "first of 24 loopback ports")
+	flag.StringVar(&b.dataDir, "dir", "../../bin", "parent directory of the data directories")
+	flag.StringVar(&b.logDir, "logs", "", "directory in which to keep the logs of the nodes")
+	flag.StringVar(&b.synodBinary, "synod", "../../bin/synod", "the synod program")
+	flag.StringVar(&b.etcdBinary, "etcd", "", "the etcd program; by default, etcd 3.7 is built")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -62,14 +62,16 @@ func main() {
 	}
 }
 
-// selectMeasurements returns the measurements that are named in a comma-separated list.
-func selectMeasurements(names string) ([]measurement, error) {
+// selectBenchmarks returns the measurements that are named in a comma-separated list.
+func selectBenchmarks(names string) ([]benchmark, error) {
 	const near, far = 60 * time.Millisecond, 160 * time.Millisecond
-	all := []measurement{fromLog(near), fromLog(far), fromSnapshot(near), fromSnapshot(far),
-		rollingRestart(), overload(), sustained(1.3), sustained(4), sustained(10), peakMemory()}
-	var chosen []measurement
+	all := []benchmark{logCatchUpBenchmark(near), logCatchUpBenchmark(far),
+		snapshotCatchUpBenchmark(near), snapshotCatchUpBenchmark(far),
+		rollingRestartBenchmark(), overloadBenchmark(), sustainedOverloadBenchmark(1.3),
+		sustainedOverloadBenchmark(4), sustainedOverloadBenchmark(10), peakMemoryBenchmark()}
+	var chosen []benchmark
 	for name := range strings.SplitSeq(names, ",") {
-		named := slices.DeleteFunc(slices.Clone(all), func(m measurement) bool {
+		named := slices.DeleteFunc(slices.Clone(all), func(m benchmark) bool {
 			return m.name != name
 		})
 		if len(named) == 0 {
@@ -81,37 +83,37 @@ func selectMeasurements(names string) ([]measurement, error) {
 	return chosen, nil
 }
 
-func (b *bench) run(ctx context.Context) error {
-	chosen, err := selectMeasurements(b.only)
+func (b *benchRunner) run(ctx context.Context) error {
+	chosen, err := selectBenchmarks(b.selectedBenchmarks)
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(b.dir, 0o755); err != nil {
+	if err := os.MkdirAll(b.dataDir, 0o755); err != nil {
 		return err
 	}
-	if b.dir, err = os.MkdirTemp(b.dir, "bench-recovery"); err != nil {
+	if b.dataDir, err = os.MkdirTemp(b.dataDir, "bench-recovery"); err != nil {
 		return err
 	}
-	defer os.RemoveAll(b.dir)
-	if b.etcd == "" {
+	defer os.RemoveAll(b.dataDir)
+	if b.etcdBinary == "" {
 		// etcd 3.7 has a module file of its own, because the rest of this module uses etcd 3.6.
-		b.etcd = filepath.Join(b.dir, "etcd")
-		build := exec.CommandContext(ctx, "go", "build", "-modfile=node/etcd.mod", "-o", b.etcd,
-			"go.etcd.io/etcd/server/v3")
+		b.etcdBinary = filepath.Join(b.dataDir, "etcd")
+		build := exec.CommandContext(ctx, "go", "build", "-modfile=node/etcd.mod", "-o",
+			b.etcdBinary, "go.etcd.io/etcd/server/v3")
 		if out, err := build.CombinedOutput(); err != nil {
 			return fmt.Errorf("building etcd: %w: %s", err, out)
 		}
 	}
 	// The finished measurements are printed even if a later one fails.
-	var results []result
-	defer func() { report(os.Stdout, results) }()
+	var results []benchmarkResult
+	defer func() { printResults(os.Stdout, results) }()
 	for n, m := range chosen {
 		fmt.Fprintf(os.Stderr, "%d of %d: %s\n", n+1, len(chosen), m.title)
-		r := result{title: m.title}
-		if r.etcd, err = b.runMeasurement(ctx, n, m, "etcd", b.etcd); err != nil {
+		r := benchmarkResult{title: m.title}
+		if r.etcdMetrics, err = b.runBenchmark(ctx, n, m, "etcd", b.etcdBinary); err != nil {
 			return fmt.Errorf("etcd: %w", err)
 		}
-		if r.synod, err = b.runMeasurement(ctx, n, m, "synod", b.synod); err != nil {
+		if r.synodMetrics, err = b.runBenchmark(ctx, n, m, "synod", b.synodBinary); err != nil {
 			return fmt.Errorf("synod: %w", err)
 		}
 		results = append(results, r)
@@ -119,23 +121,23 @@ func (b *bench) run(ctx context.Context) error {
 	return nil
 }
 
-// runMeasurement runs measurement number n on a new cluster of one program.
-func (b *bench) runMeasurement(ctx context.Context, n int, m measurement, name, program string,
-) ([]figure, error) {
+// runBenchmark runs measurement number n on a new cluster of one program.
+func (b *benchRunner) runBenchmark(ctx context.Context, n int, m benchmark, name, program string,
+) ([]metric, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	// The programs use different ports, because the forwarders close in the background.
-	port := b.port
+	port := b.basePort
 	if name == "synod" {
 		port += 4 * servers.Nodes
 	}
 	label := fmt.Sprintf("%d-%s-%s", n+1, m.name, name)
 	x := &cluster{Cluster: servers.Cluster{
 		Contender: servers.Contender{Name: name, Program: program},
-		Dir:       filepath.Join(b.dir, label), Port: port, Flags: m.flags[name]}}
+		Dir:       filepath.Join(b.dataDir, label), Port: port, Flags: m.serverFlags[name]}}
 	defer os.RemoveAll(x.Dir)
-	if b.logs != "" {
-		defer x.saveLogs(filepath.Join(b.logs, label))
+	if b.logDir != "" {
+		defer x.saveLogs(filepath.Join(b.logDir, label))
 	}
 	defer x.stop()
 	if err := x.start(ctx); err != nil {

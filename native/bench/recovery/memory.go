@@ -15,42 +15,43 @@ import (
 
 const (
 	storeBytes = 2 << 30
-	// compactions is how often the history is compacted while all keys are rewritten once.
-	compactions = 32
+	// compactionsPerRewrite is how often the history is compacted while all keys are rewritten
+	// once.
+	compactionsPerRewrite = 32
 )
 
-// peakMemory measures the nodes' peak memory while the store is filled and then rewritten three
-// times. One follower misses the last two rewrites, and has to install a snapshot in place of its
-// own full store.
-func peakMemory() measurement {
+// peakMemoryBenchmark measures the nodes' peak memory while the store is filled and then rewritten
+// three times. One follower misses the last two rewrites, and has to install a snapshot in place of
+// its own full store.
+func peakMemoryBenchmark() benchmark {
 	quota := []string{"--quota-backend-bytes", strconv.Itoa(4 * storeBytes)}
-	return measurement{name: "memory", title: "Peak resident memory with 2 GiB of values",
-		flags: map[string][]string{"etcd": quota, "synod": quota}, measure: measureMemory}
+	return benchmark{name: "memory", title: "Peak resident memory with 2 GiB of values",
+		serverFlags: map[string][]string{"etcd": quota, "synod": quota}, measure: measureMemory}
 }
 
-func measureMemory(ctx context.Context, x *cluster) ([]figure, error) {
+func measureMemory(ctx context.Context, x *cluster) ([]metric, error) {
 	leader, err := x.Leader(ctx)
 	if err != nil {
 		return nil, err
 	}
 	follower := followers(leader)[0]
-	if err := cmp.Or(rewrite(ctx, x, leader), rewrite(ctx, x, leader)); err != nil {
+	if err := cmp.Or(rewriteAllKeys(ctx, x, leader), rewriteAllKeys(ctx, x, leader)); err != nil {
 		return nil, err
 	}
 	rewriting := max(x.peakRSS(0), x.peakRSS(1), x.peakRSS(2))
-	if err := x.terminate(follower); err != nil {
+	if err := x.terminateNode(follower); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(rewrite(ctx, x, leader), rewrite(ctx, x, leader)); err != nil {
+	if err := cmp.Or(rewriteAllKeys(ctx, x, leader), rewriteAllKeys(ctx, x, leader)); err != nil {
 		return nil, err
 	}
 	rewriting = max(rewriting, x.peakRSS(leader))
-	target, err := x.revision(ctx, leader)
+	target, err := x.nodeRevision(ctx, leader)
 	if err = cmp.Or(err, x.StartNode(ctx, follower)); err != nil {
 		return nil, err
 	}
 	for until := time.Now().Add(10 * time.Minute); ; time.Sleep(time.Second) {
-		if revision, _ := x.revision(ctx, follower); revision >= target {
+		if revision, _ := x.nodeRevision(ctx, follower); revision >= target {
 			break
 		}
 		if ctx.Err() != nil || time.Now().After(until) {
@@ -60,13 +61,13 @@ func measureMemory(ctx context.Context, x *cluster) ([]figure, error) {
 	if !x.receivedSnapshot(ctx, follower) {
 		return nil, fmt.Errorf("node %d has caught up without a snapshot", follower+1)
 	}
-	return []figure{{name: "GiB while it is rewritten", value: rewriting, digits: 2},
-		{name: "GiB while it is installed", value: x.peakRSS(follower), digits: 2}}, nil
+	return []metric{{name: "GiB while it is rewritten", value: rewriting, decimals: 2},
+		{name: "GiB while it is installed", value: x.peakRSS(follower), decimals: 2}}, nil
 }
 
-// rewrite writes every key once, and compacts the history as it goes.
-func rewrite(ctx context.Context, x *cluster, node int) error {
-	const keys, part = storeBytes / valueBytes, storeBytes / valueBytes / compactions
+// rewriteAllKeys writes every key once, and compacts the history as it goes.
+func rewriteAllKeys(ctx context.Context, x *cluster, node int) error {
+	const keys, part = storeBytes / valueBytes, storeBytes / valueBytes / compactionsPerRewrite
 	client, value := pb.NewKVClient(x.conns[node]), make([]byte, valueBytes)
 	for first := 0; first < keys; first += part {
 		var errs [128]error // one for each writer
@@ -80,7 +81,7 @@ func rewrite(ctx context.Context, x *cluster, node int) error {
 			})
 		}
 		writers.Wait()
-		revision, err := x.revision(ctx, node)
+		revision, err := x.nodeRevision(ctx, node)
 		if err = cmp.Or(err, cmp.Or(errs[:]...)); err != nil {
 			return err
 		}

@@ -9,33 +9,33 @@ import (
 )
 
 const (
-	overloadMbit      = 20
-	overloadRoundTrip = 40 * time.Millisecond
-	overloadFactor    = 10
-	overloadBytes     = 64 << 10 // of each value
-	overloadTime      = 10 * time.Second
-	overloadDeadline  = 2 * time.Second
-	recoveryCap       = 30 * time.Second
-	// recoveryStreak is how many consecutive puts must be fast for the cluster to count as
+	overloadLinkMbit   = 20
+	overloadRoundTrip  = 40 * time.Millisecond
+	overloadFactor     = 10
+	overloadValueBytes = 64 << 10 // of each value
+	overloadDuration   = 10 * time.Second
+	overloadPutTimeout = 2 * time.Second
+	recoveryTimeout    = 30 * time.Second
+	// fastPutsForRecovery is how many consecutive puts must be fast for the cluster to count as
 	// recovered.
-	recoveryStreak = 6
+	fastPutsForRecovery = 6
 )
 
-func overload() measurement {
-	return measurement{name: "overload", measure: measureOverload, title: fmt.Sprintf(
-		"Overload, %d times %d Mbit/s, round trip %v", overloadFactor, overloadMbit,
+func overloadBenchmark() benchmark {
+	return benchmark{name: "overload", measure: measureOverload, title: fmt.Sprintf(
+		"Overload, %d times %d Mbit/s, round trip %v", overloadFactor, overloadLinkMbit,
 		overloadRoundTrip)}
 }
 
 // measureOverload sends writes to the followers faster than the links can carry them. It then
 // measures how long small puts take to become fast again, counting from the last request of that
 // load.
-func measureOverload(ctx context.Context, x *cluster) ([]figure, error) {
+func measureOverload(ctx context.Context, x *cluster) ([]metric, error) {
 	leader, err := x.Leader(ctx)
 	if err != nil {
 		return nil, err
 	}
-	x.setLinks(overloadMbit, overloadRoundTrip)
+	x.throttleLinks(overloadLinkMbit, overloadRoundTrip)
 	nodes := followers(leader)
 	// A probe is a small put that tests the latency. Probes alternate between the followers, and do
 	// not share a connection with the large writes.
@@ -46,25 +46,25 @@ func measureOverload(ctx context.Context, x *cluster) ([]figure, error) {
 	if err != nil {
 		return nil, fmt.Errorf("measuring the idle latency: %w", err)
 	}
-	var written ledger
+	var written ackedWrites
 	var requests sync.WaitGroup
-	load, stop := context.WithTimeout(ctx, overloadTime)
+	load, stop := context.WithTimeout(ctx, overloadDuration)
 	defer stop()
-	const interval = 8 * overloadBytes * time.Microsecond / (overloadFactor * overloadMbit)
+	const interval = 8 * overloadValueBytes * time.Microsecond / (overloadFactor * overloadLinkMbit)
 	sendOpenLoop(load, &requests, interval, func(n int) {
 		// Most of these writes are expected to fail.
-		_ = written.put(ctx, x, nodes[n%2], n, overloadBytes, overloadDeadline)
+		_ = written.putAndRecord(ctx, x, nodes[n%2], n, overloadValueBytes, overloadPutTimeout)
 	})
-	recovery := recoveryTime(ctx, probe, 2*idle)
+	recovery := measureRecoveryTime(ctx, probe, 2*idle)
 	requests.Wait()
 	// A cluster that is still overloaded might not answer a linearizable read.
-	if recovery.bound == exact {
-		err = written.verify(ctx, x, nodes[0], true)
+	if recovery.exactness == exactValue {
+		err = written.verifyStored(ctx, x, nodes[0], true)
 	}
 	if ctx.Err() != nil {
 		err = ctx.Err()
 	}
-	return []figure{recovery,
+	return []metric{recovery,
 		{name: "idle latency of a small put, ms", value: 1000 * idle.Seconds()},
 		{name: "large writes acknowledged in time", value: float64(len(written.keys))},
 	}, err
@@ -84,22 +84,23 @@ func idleLatency(probe func(int, time.Duration) error) (time.Duration, error) {
 	return latencies[len(latencies)/2], nil
 }
 
-// recoveryTime repeats a small put until several in a row finish within limit. It returns the time
-// until the first of those puts.
-func recoveryTime(ctx context.Context, probe func(int, time.Duration) error, limit time.Duration,
-) figure {
+// measureRecoveryTime repeats a small put until several in a row finish within limit. It returns
+// the time until the first of those puts.
+func measureRecoveryTime(ctx context.Context, probe func(int, time.Duration) error,
+	limit time.Duration,
+) metric {
 	const name = "seconds until a small put is fast again"
 	begin := time.Now()
 	var lastFailure time.Duration
-	for n, fast := 0, 0; fast < recoveryStreak; n++ {
+	for n, fast := 0, 0; fast < fastPutsForRecovery; n++ {
 		fast++
 		if probe(n, limit) != nil {
 			time.Sleep(20 * time.Millisecond)
 			fast, lastFailure = 0, time.Since(begin)
 		}
-		if lastFailure > recoveryCap || ctx.Err() != nil {
-			return figure{name: name, value: recoveryCap.Seconds(), bound: above}
+		if lastFailure > recoveryTimeout || ctx.Err() != nil {
+			return metric{name: name, value: recoveryTimeout.Seconds(), exactness: lowerBoundOnly}
 		}
 	}
-	return figure{name: name, value: lastFailure.Seconds(), digits: 1}
+	return metric{name: name, value: lastFailure.Seconds(), decimals: 1}
 }

@@ -6,48 +6,50 @@ import (
 	"text/tabwriter"
 )
 
-// A figure is one measured number.
-type figure struct {
-	name   string
-	value  float64
-	digits int // after the decimal point
-	bound  bound
+// A metric is one measured number.
+type metric struct {
+	name      string
+	value     float64
+	decimals  int // after the decimal point
+	exactness metricExactness
 }
 
-// A bound says whether a figure is exact, or whether the true value is below or above it. A figure
-// is inexact if its measurement timed out.
-type bound int
+// A metricExactness says whether a metric is exact, or whether the true value is below or above it.
+// A figure is inexact if its measurement timed out.
+type metricExactness int
 
 const (
-	below bound = iota - 1
-	exact
-	above
+	upperBoundOnly metricExactness = iota - 1
+	exactValue
+	lowerBoundOnly
 )
 
-func (b bound) String() string { return map[bound]string{below: "< ", above: "> "}[b] }
+func (b metricExactness) String() string {
+	return map[metricExactness]string{upperBoundOnly: "< ", lowerBoundOnly: "> "}[b]
+}
 
-func (f figure) String() string {
-	if f.bound != exact {
-		return fmt.Sprintf("%v%.0f", f.bound, f.value)
+func (f metric) String() string {
+	if f.exactness != exactValue {
+		return fmt.Sprintf("%v%.0f", f.exactness, f.value)
 	}
-	return fmt.Sprintf("%.*f", f.digits, f.value)
+	return fmt.Sprintf("%.*f", f.decimals, f.value)
 }
 
-// A result holds the figures of one measurement, in the same order for both programs.
-type result struct {
-	title       string
-	etcd, synod []figure
+// A benchmarkResult holds the figures of one measurement, in the same order for both programs.
+type benchmarkResult struct {
+	title                     string
+	etcdMetrics, synodMetrics []metric
 }
 
-// ratio formats ours divided by theirs, as a bound if one of them is a bound.
-func ratio(ours, theirs figure) string {
-	if theirs.value == 0 || ours.bound != exact && theirs.bound != exact {
+// formatRatio formats ours divided by theirs, as a bound if one of them is a bound.
+func formatRatio(ours, theirs metric) string {
+	if theirs.value == 0 || ours.exactness != exactValue && theirs.exactness != exactValue {
 		return "-"
 	}
-	return fmt.Sprintf("%v%.2f", ours.bound-theirs.bound, ours.value/theirs.value)
+	return fmt.Sprintf("%v%.2f", ours.exactness-theirs.exactness, ours.value/theirs.value)
 }
 
-func report(w io.Writer, results []result) {
+func printResults(w io.Writer, results []benchmarkResult) {
 	if len(results) == 0 {
 		return
 	}
@@ -55,9 +57,10 @@ func report(w io.Writer, results []result) {
 	fmt.Fprintln(table, "\tetcd\tsynod\tsynod/etcd")
 	for _, r := range results {
 		fmt.Fprintf(table, "%s\t\t\t\n", r.title)
-		for i, ours := range r.synod {
-			theirs := r.etcd[i]
-			fmt.Fprintf(table, "  %s\t%v\t%v\t%s\n", ours.name, theirs, ours, ratio(ours, theirs))
+		for i, ours := range r.synodMetrics {
+			theirs := r.etcdMetrics[i]
+			fmt.Fprintf(table, "  %s\t%v\t%v\t%s\n", ours.name, theirs, ours,
+				formatRatio(ours, theirs))
 		}
 	}
 	table.Flush()

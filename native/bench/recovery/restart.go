@@ -12,37 +12,38 @@ import (
 const (
 	restartRoundTrip = 80 * time.Millisecond
 	writeInterval    = 10 * time.Millisecond
-	// loadMargin is how long the load runs before the first restart and after the last one.
-	loadMargin = 2 * time.Second
+	// loadTimeAroundRestarts is how long the load runs before the first restart and after the last
+	// one.
+	loadTimeAroundRestarts = 2 * time.Second
 )
 
-func rollingRestart() measurement {
-	return measurement{name: "restart", measure: measureRestart,
+func rollingRestartBenchmark() benchmark {
+	return benchmark{name: "restart", measure: measureRestart,
 		title: fmt.Sprintf("Rolling restart, round trip %v", restartRoundTrip)}
 }
 
 // measureRestart restarts each node while small writes go to all three nodes in turn. A pause is
 // the time between two consecutive acknowledgements, from any nodes.
-func measureRestart(ctx context.Context, x *cluster) ([]figure, error) {
+func measureRestart(ctx context.Context, x *cluster) ([]metric, error) {
 	leader, err := x.Leader(ctx)
 	if err != nil {
 		return nil, err
 	}
-	x.setLinks(0, restartRoundTrip)
-	var written ledger
+	x.throttleLinks(0, restartRoundTrip)
+	var written ackedWrites
 	var requests sync.WaitGroup
 	load, stop := context.WithCancel(ctx)
 	requests.Go(func() {
 		sendOpenLoop(load, &requests, writeInterval, func(n int) {
 			// Writes to a stopped node are expected to fail.
-			_ = written.put(ctx, x, n%servers.Nodes, n, 64, 2*time.Second)
+			_ = written.putAndRecord(ctx, x, n%servers.Nodes, n, 64, 2*time.Second)
 		})
 	})
-	time.Sleep(loadMargin)
+	time.Sleep(loadTimeAroundRestarts)
 	begin := time.Now()
 	err = restartAll(ctx, x, leader)
 	took := time.Since(begin)
-	time.Sleep(loadMargin)
+	time.Sleep(loadTimeAroundRestarts)
 	end := time.Now()
 	stop()
 	requests.Wait()
@@ -50,20 +51,20 @@ func measureRestart(ctx context.Context, x *cluster) ([]figure, error) {
 		return nil, err
 	}
 	for i := range servers.Nodes {
-		if err := written.verify(ctx, x, i, true); err != nil {
+		if err := written.verifyStored(ctx, x, i, true); err != nil {
 			return nil, err
 		}
 	}
 	var pause time.Duration
 	last := begin
-	for _, t := range append(written.times, end) {
+	for _, t := range append(written.ackTimes, end) {
 		if t.After(last) {
 			pause, last = max(pause, t.Sub(last)), t
 		}
 	}
-	return []figure{
-		{name: "longest pause of writes, seconds", value: pause.Seconds(), digits: 2},
-		{name: "seconds to restart all nodes", value: took.Seconds(), digits: 2},
+	return []metric{
+		{name: "longest pause of writes, seconds", value: pause.Seconds(), decimals: 2},
+		{name: "seconds to restart all nodes", value: took.Seconds(), decimals: 2},
 	}, nil
 }
 
@@ -72,7 +73,7 @@ func measureRestart(ctx context.Context, x *cluster) ([]figure, error) {
 func restartAll(ctx context.Context, x *cluster, leader int) error {
 	others := followers(leader)
 	for _, i := range []int{others[0], others[1], leader} {
-		if err := x.terminate(i); err != nil {
+		if err := x.terminateNode(i); err != nil {
 			return err
 		}
 		if err := x.StartNode(ctx, i); err != nil {

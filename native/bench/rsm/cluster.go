@@ -22,10 +22,10 @@ const (
 	waitTimeout = 20 * time.Second
 )
 
-// A library is one implementation of state machine replication.
-type library struct {
-	name string
-	open func(NodeConfig, *machine) (node, error)
+// A consensusLibrary is one implementation of state machine replication.
+type consensusLibrary struct {
+	name     string
+	openNode func(NodeConfig, *checksumMachine) (node, error)
 }
 
 // A NodeConfig describes one node of a new cluster.
@@ -47,13 +47,15 @@ type node interface {
 
 // A cluster is the running nodes of one library and their state machines.
 type cluster struct {
-	dir          string
-	hosts        [clusterSize]*hostClient
-	acknowledged uint64 // the number of commands acknowledged since the cluster started
+	dir           string
+	hosts         [clusterSize]*hostRPCClient
+	ackedCommands uint64 // the number of commands acknowledged since the cluster started
 }
 
 // startCluster starts the nodes with their data under dir, which stop removes.
-func startCluster(ctx context.Context, l library, dir string, processes int) (*cluster, error) {
+func startCluster(
+	ctx context.Context, l consensusLibrary, dir string, processes int,
+) (*cluster, error) {
 	peers, err := freeAddresses()
 	if err != nil {
 		return nil, err
@@ -71,7 +73,7 @@ func startCluster(ctx context.Context, l library, dir string, processes int) (*c
 	}
 	wg.Wait()
 	if err = errors.Join(errs[:]...); err == nil {
-		_, err = c.leader(ctx)
+		_, err = c.awaitLeader(ctx)
 	}
 	if err != nil {
 		return nil, errors.Join(err, c.stop())
@@ -103,8 +105,8 @@ func (c *cluster) stop() error {
 	return errors.Join(append(errs, os.RemoveAll(c.dir))...)
 }
 
-// leader waits until a node is the leader and has proved it by committing a command.
-func (c *cluster) leader(ctx context.Context) (leader *hostClient, err error) {
+// awaitLeader waits until a node is the leader and has proved it by committing a command.
+func (c *cluster) awaitLeader(ctx context.Context) (leader *hostRPCClient, err error) {
 	err = retry(ctx, func(context.Context) (failures error) {
 		for _, leader = range c.hosts {
 			err := leader.Call("Host.Lead", None{}, nil)
@@ -118,13 +120,14 @@ func (c *cluster) leader(ctx context.Context) (leader *hostClient, err error) {
 	if err != nil {
 		return nil, err
 	}
-	c.acknowledged++
+	c.ackedCommands++
 	return leader, nil
 }
 
-// verify waits until every node has applied at least as many commands as were acknowledged, and
-// all the nodes have the same state. A command that failed may have been applied nonetheless.
-func (c *cluster) verify(ctx context.Context) error {
+// verifyReplicasAgree waits until every node has applied at least as many commands as were
+// acknowledged, and all the nodes have the same state. A command that failed may have been applied
+// nonetheless.
+func (c *cluster) verifyReplicasAgree(ctx context.Context) error {
 	return retry(ctx, func(context.Context) error {
 		var first State
 		for i, h := range c.hosts {
@@ -135,9 +138,9 @@ func (c *cluster) verify(ctx context.Context) error {
 			if i == 0 {
 				first = s
 			}
-			if s.Applied < c.acknowledged {
+			if s.Applied < c.ackedCommands {
 				return fmt.Errorf("node %d applied %d commands, but %d were acknowledged",
-					i+1, s.Applied, c.acknowledged)
+					i+1, s.Applied, c.ackedCommands)
 			}
 			if s != first {
 				return fmt.Errorf("node %d has the state %+v, but node 1 has %+v", i+1, s, first)

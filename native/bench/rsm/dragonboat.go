@@ -13,8 +13,8 @@ import (
 	"github.com/lni/dragonboat/v4/statemachine"
 )
 
-// shardID identifies the only Raft group.
-const shardID = 1
+// dragonboatShardID identifies the only Raft group.
+const dragonboatShardID = 1
 
 func init() {
 	logger.SetLoggerFactory(func(string) logger.ILogger { return dragonboatLogger{} })
@@ -23,7 +23,7 @@ func init() {
 // openDragonboat starts a node of dragonboat. All settings that are not set here keep their
 // defaults, so the node takes no snapshots. A single Raft group can use only one worker per stage
 // of the engine, but reducing the workers to one was no faster.
-func openDragonboat(c NodeConfig, m *machine) (node, error) {
+func openDragonboat(c NodeConfig, m *checksumMachine) (node, error) {
 	// Tan, dragonboat's log store, allocates 16 buffers of KVWriteBufferSize, which is 2 GiB per
 	// node by default. The largest batch fits into 1 MiB, and the default was no faster.
 	logDB := config.GetDefaultLogDBConfig()
@@ -48,7 +48,7 @@ func openDragonboat(c NodeConfig, m *machine) (node, error) {
 	}
 	create := func(_, _ uint64) statemachine.IStateMachine { return dragonboatMachine{m} }
 	err = host.StartReplica(members, false, create, config.Config{
-		ShardID:     shardID,
+		ShardID:     dragonboatShardID,
 		ReplicaID:   uint64(c.ID),
 		CheckQuorum: true,
 		// These match the defaults of hashicorp/raft, 100 ms and 1 s. The documentation of Config
@@ -62,7 +62,7 @@ func openDragonboat(c NodeConfig, m *machine) (node, error) {
 	}
 	// The no-op session skips the detection of duplicates, which hashicorp/raft does not offer
 	// either. The documentation of GetNoOPSession allows all goroutines to share it.
-	return &dragonboatNode{uint64(c.ID), host, host.GetNoOPSession(shardID)}, nil
+	return &dragonboatNode{uint64(c.ID), host, host.GetNoOPSession(dragonboatShardID)}, nil
 }
 
 type dragonboatNode struct {
@@ -79,7 +79,7 @@ func (n *dragonboatNode) submit(ctx context.Context, command []byte) error {
 }
 
 func (n *dragonboatNode) isLeader() bool {
-	leader, _, known, err := n.host.GetLeaderID(shardID)
+	leader, _, known, err := n.host.GetLeaderID(dragonboatShardID)
 	return err == nil && known && leader == n.id
 }
 
@@ -90,7 +90,7 @@ func (n *dragonboatNode) close() error {
 
 // dragonboatMachine implements statemachine.IStateMachine. The documentation recommends it over
 // IConcurrentStateMachine, which receives batches but was not consistently faster.
-type dragonboatMachine struct{ *machine }
+type dragonboatMachine struct{ *checksumMachine }
 
 func (m dragonboatMachine) Update(entry statemachine.Entry) (statemachine.Result, error) {
 	m.apply(entry.Cmd)
@@ -110,7 +110,7 @@ func (m dragonboatMachine) RecoverFromSnapshot(r io.Reader, _ []statemachine.Sna
 	return m.restore(r)
 }
 
-func (m dragonboatMachine) Lookup(any) (any, error) { return m.current(), nil }
+func (m dragonboatMachine) Lookup(any) (any, error) { return m.currentState(), nil }
 func (dragonboatMachine) Close() error              { return nil }
 
 // dragonboatLogger implements logger.ILogger. It discards every message except a panic.

@@ -14,7 +14,7 @@ import (
 
 // openHashicorp starts a node of hashicorp/raft. Settings that it does not mention keep their
 // defaults, including the timeouts and the snapshot interval of two minutes.
-func openHashicorp(c NodeConfig, m *machine) (_ node, err error) {
+func openHashicorp(c NodeConfig, m *checksumMachine) (_ node, err error) {
 	logger := hclog.NewNullLogger()
 
 	// According to its README, raft-wal syncs once per append where raft-boltdb syncs twice. It was
@@ -102,7 +102,7 @@ func (n *hashicorpNode) close() error {
 }
 
 // hashicorpMachine implements raft.BatchingFSM, which receives committed entries in batches.
-type hashicorpMachine struct{ *machine }
+type hashicorpMachine struct{ *checksumMachine }
 
 var _ raft.BatchingFSM = hashicorpMachine{}
 

@@ -13,18 +13,18 @@ import (
 	"time"
 )
 
-// hostVariable is set in the environment of a child process that runs one node.
-const hostVariable = "SYNOD_BENCH_HOST"
+// childProcessEnv is set in the environment of a child process that runs one node.
+const childProcessEnv = "SYNOD_BENCH_HOST"
 
 // A Host runs one node, and the clients while that node leads. It is controlled through net/rpc,
 // whether it runs in this process or in a child. The measured commands never cross that connection.
 type Host struct {
-	ctx     context.Context
-	node    node
-	machine machine
+	ctx          context.Context
+	node         node
+	stateMachine checksumMachine
 
-	clients []client // of the last load
-	elapsed time.Duration
+	clientResults []clientResult // of the last load
+	loadDuration  time.Duration
 }
 
 // None is the argument or result of a call that has none.
@@ -32,9 +32,11 @@ type None = struct{}
 
 // Open starts the node.
 func (h *Host) Open(c NodeConfig, _ *None) (err error) {
-	i := slices.IndexFunc(libraries, func(l library) bool { return l.name == c.Library })
+	i := slices.IndexFunc(comparedLibraries, func(l consensusLibrary) bool {
+		return l.name == c.Library
+	})
 	if err = os.MkdirAll(c.Dir, 0o700); err == nil {
-		h.node, err = libraries[i].open(c, &h.machine)
+		h.node, err = comparedLibraries[i].openNode(c, &h.stateMachine)
 	}
 	return err
 }
@@ -51,12 +53,12 @@ func (h *Host) Lead(None, *None) error {
 
 // State returns the state of the machine.
 func (h *Host) State(_ None, s *State) error {
-	*s = h.machine.current()
+	*s = h.stateMachine.currentState()
 	return nil
 }
 
-// serve answers calls until the connection is closed, and then stops the node.
-func serve(ctx context.Context, conn io.ReadWriteCloser) error {
+// serveHostRPC answers calls until the connection is closed, and then stops the node.
+func serveHostRPC(ctx context.Context, conn io.ReadWriteCloser) error {
 	h, server := &Host{ctx: ctx}, rpc.NewServer()
 	if err := server.Register(h); err != nil {
 		return err
@@ -67,43 +69,43 @@ func serve(ctx context.Context, conn io.ReadWriteCloser) error {
 	return h.node.close()
 }
 
-type pipes struct {
+type pipeConn struct {
 	io.Reader
 	io.WriteCloser
 }
 
-// serveIfChild runs a host and exits, if startHost has started this process.
-func serveIfChild() {
-	if os.Getenv(hostVariable) == "" {
+// serveIfChildProcess runs a host and exits, if startHost has started this process.
+func serveIfChildProcess() {
+	if os.Getenv(childProcessEnv) == "" {
 		return
 	}
-	if err := serve(context.Background(), pipes{os.Stdin, os.Stdout}); err != nil {
+	if err := serveHostRPC(context.Background(), pipeConn{os.Stdin, os.Stdout}); err != nil {
 		fmt.Fprintln(os.Stderr, "rsm:", err)
 		os.Exit(1)
 	}
 	os.Exit(0)
 }
 
-// A hostClient controls a Host.
-type hostClient struct {
+// A hostRPCClient controls a Host.
+type hostRPCClient struct {
 	*rpc.Client
-	pid  int
-	wait func() error
+	pid         int
+	waitForExit func() error
 }
 
-func startHost(ctx context.Context, ownProcess bool) (*hostClient, error) {
+func startHost(ctx context.Context, ownProcess bool) (*hostRPCClient, error) {
 	if !ownProcess {
 		ours, theirs := net.Pipe()
 		done := make(chan error, 1)
-		go func() { done <- serve(ctx, theirs) }()
-		return &hostClient{rpc.NewClient(ours), os.Getpid(), func() error { return <-done }}, nil
+		go func() { done <- serveHostRPC(ctx, theirs) }()
+		return &hostRPCClient{rpc.NewClient(ours), os.Getpid(), func() error { return <-done }}, nil
 	}
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	child := exec.CommandContext(ctx, program)
-	child.Env, child.Stderr = append(os.Environ(), hostVariable+"=1"), os.Stderr
+	child.Env, child.Stderr = append(os.Environ(), childProcessEnv+"=1"), os.Stderr
 	in, inErr := child.StdinPipe()
 	out, outErr := child.StdoutPipe()
 	if err := errors.Join(inErr, outErr); err != nil {
@@ -112,7 +114,7 @@ func startHost(ctx context.Context, ownProcess bool) (*hostClient, error) {
 	if err := child.Start(); err != nil {
 		return nil, err
 	}
-	return &hostClient{rpc.NewClient(pipes{out, in}), child.Process.Pid, child.Wait}, nil
+	return &hostRPCClient{rpc.NewClient(pipeConn{out, in}), child.Process.Pid, child.Wait}, nil
 }
 
-func (h *hostClient) stop() error { return errors.Join(h.Close(), h.wait()) }
+func (h *hostRPCClient) stop() error { return errors.Join(h.Close(), h.waitForExit()) }

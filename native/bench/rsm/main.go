@@ -33,31 +33,31 @@ import (
 	"time"
 )
 
-// libraries lists the libraries to compare, in the order of the table's rows.
-var libraries = []library{
-	{subject, openSynod},
+// comparedLibraries lists the libraries to compare, in the order of the table's rows.
+var comparedLibraries = []consensusLibrary{
+	{synodLibraryName, openSynod},
 	{"hashicorp", openHashicorp},
 	{"dragonboat", openDragonboat},
 }
 
-// subject is the name of the library that the table compares with each of the others.
-const subject = "synod"
+// synodLibraryName is the name of the library that the table compares with each of the others.
+const synodLibraryName = "synod"
 
-// processCounts lists the numbers of processes in which a cluster can run.
-var processCounts = [...]int{1, clusterSize}
+// clusterProcessCounts lists the numbers of processes in which a cluster can run.
+var clusterProcessCounts = [...]int{1, clusterSize}
 
 // options holds the validated flags.
 type options struct {
-	libraries []library
-	setups    []setup
-	rounds    int
-	duration  time.Duration
-	dir       string
-	profile   string
+	libraries   []consensusLibrary
+	loadConfigs []loadConfig
+	rounds      int
+	duration    time.Duration
+	dataDir     string
+	profileFile string
 }
 
 func main() {
-	serveIfChild()
+	serveIfChildProcess()
 	o, err := parseFlags()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "rsm:", err)
@@ -72,7 +72,7 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := compare(ctx, os.Stdout, &o); err != nil {
+	if err := compareLibraries(ctx, os.Stdout, &o); err != nil {
 		fmt.Fprintln(os.Stderr, "rsm:", err)
 		os.Exit(1)
 	}
@@ -80,14 +80,14 @@ func main() {
 
 func parseFlags() (o options, err error) {
 	var names []string
-	for _, l := range libraries {
+	for _, l := range comparedLibraries {
 		names = append(names, l.name)
 	}
 	all := strings.Join(names, ",")
 	flag.IntVar(&o.rounds, "rounds", 9, "number of rounds")
 	flag.DurationVar(&o.duration, "time", 3*time.Second, "duration of each measurement")
-	flag.StringVar(&o.dir, "dir", os.TempDir(), "parent `directory` of the data directories")
-	flag.StringVar(&o.profile, "profile", "",
+	flag.StringVar(&o.dataDir, "dir", os.TempDir(), "parent `directory` of the data directories")
+	flag.StringVar(&o.profileFile, "profile", "",
 		"write this process's CPU profile to `file`, and its allocations to file.allocs")
 	only := flag.String("only", all, "comma-separated `libraries` to measure")
 	outstanding := flag.String("outstanding", "1,64,1024",
@@ -105,7 +105,7 @@ func parseFlags() (o options, err error) {
 		if i < 0 {
 			return o, fmt.Errorf("-only: unknown library %q; choose from %s", name, all)
 		}
-		o.libraries = append(o.libraries, libraries[i])
+		o.libraries = append(o.libraries, comparedLibraries[i])
 	}
 	for i, list := range []string{*outstanding, *separate} {
 		for _, field := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
@@ -113,64 +113,65 @@ func parseFlags() (o options, err error) {
 			if err != nil || n < 1 {
 				return o, fmt.Errorf("%q is not a positive number of commands", field)
 			}
-			o.setups = append(o.setups, setup{processCounts[i], n})
+			o.loadConfigs = append(o.loadConfigs, loadConfig{clusterProcessCounts[i], n})
 		}
 	}
-	if len(o.setups) == 0 {
+	if len(o.loadConfigs) == 0 {
 		return o, errors.New("-outstanding and -separate are both empty")
 	}
 	return o, nil
 }
 
-// compare runs all the rounds and prints the table.
-func compare(ctx context.Context, w io.Writer, o *options) error {
-	dir, err := os.MkdirTemp(o.dir, "rsm")
+// compareLibraries runs all the rounds and prints the table.
+func compareLibraries(ctx context.Context, w io.Writer, o *options) error {
+	dir, err := os.MkdirTemp(o.dataDir, "rsm")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
 	fmt.Fprintf(w, "%d durable nodes in %s, %d CPUs, commands of %d bytes, "+
 		"%d rounds of %v\n",
-		clusterSize, o.dir, runtime.NumCPU(), commandBytes, o.rounds, o.duration)
-	o.dir = dir
-	p := &profiler{output: o.profile, dir: dir}
-	all := results{}
+		clusterSize, o.dataDir, runtime.NumCPU(), commandBytes, o.rounds, o.duration)
+	o.dataDir = dir
+	p := &profiler{outputFile: o.profileFile, dir: dir}
+	all := sampleTable{}
 	for round := range o.rounds {
 		fmt.Fprintln(os.Stderr, "round", round+1)
 		for k := range o.libraries {
 			l := o.libraries[(k+round)%len(o.libraries)]
-			for _, processes := range processCounts {
+			for _, processes := range clusterProcessCounts {
 				if err := runLoads(ctx, l, processes, o, p, all); err != nil {
 					return fmt.Errorf("%s, round %d: %w", l.name, round+1, err)
 				}
 			}
 		}
 	}
-	report(w, o, all)
+	printResults(w, o, all)
 	return p.merge(ctx)
 }
 
 // runLoads starts a cluster, adds one sample of each load to the results, and stops the cluster.
-func runLoads(ctx context.Context, l library, processes int, o *options, p *profiler, all results,
+func runLoads(ctx context.Context, l consensusLibrary, processes int, o *options, p *profiler,
+	all sampleTable,
 ) (err error) {
-	setups := slices.DeleteFunc(slices.Clone(o.setups), func(s setup) bool {
+	setups := slices.DeleteFunc(slices.Clone(o.loadConfigs), func(s loadConfig) bool {
 		return s.processes != processes
 	})
 	if len(setups) == 0 {
 		return nil
 	}
 	debug.FreeOSMemory() // Do not make this library collect the garbage of the previous one.
-	c, err := startCluster(ctx, l, filepath.Join(o.dir, l.name), processes)
+	c, err := startCluster(ctx, l, filepath.Join(o.dataDir, l.name), processes)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.stop()) }()
 	for _, setup := range setups {
-		s, err := measure(ctx, c, Load{setup.outstanding, o.duration}, p)
+		s, err := measureLoad(ctx, c, Load{setup.outstanding, o.duration}, p)
 		if err != nil {
 			return fmt.Errorf("%d outstanding: %w", setup.outstanding, err)
 		}
-		r := row{l.name, setup}
+		r := resultKey{l.name, setup}
 		all[r] = append(all[r], s)
 	}
 	return nil

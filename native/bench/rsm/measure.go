@@ -39,8 +39,8 @@ func (f *Failures) add(other Failures) {
 	f.Example = cmp.Or(f.Example, other.Example)
 }
 
-// A client is the record of one goroutine that submits commands.
-type client struct {
+// A clientResult is the record of one goroutine that submits commands.
+type clientResult struct {
 	latencies []time.Duration // of the acknowledged commands
 	failures  Failures
 }
@@ -51,9 +51,9 @@ func newCommand() []byte {
 	return command
 }
 
-// measure warms the cluster up, loads it, and verifies the state machines.
-func measure(ctx context.Context, c *cluster, l Load, p *profiler) (s Sample, err error) {
-	leader, err := c.leader(ctx)
+// measureLoad warms the cluster up, loads it, and verifies the state machines.
+func measureLoad(ctx context.Context, c *cluster, l Load, p *profiler) (s Sample, err error) {
+	leader, err := c.awaitLeader(ctx)
 	if err != nil {
 		return s, err
 	}
@@ -76,20 +76,20 @@ func measure(ctx context.Context, c *cluster, l Load, p *profiler) (s Sample, er
 	}
 	s.CPU = used
 	s.Failures.add(warmup.Failures)
-	c.acknowledged += uint64(warmup.Commands + s.Commands)
-	return s, c.verify(ctx)
+	c.ackedCommands += uint64(warmup.Commands + s.Commands)
+	return s, c.verifyReplicasAgree(ctx)
 }
 
 // Run runs a load. Its elapsed time includes the wait for the last commands.
 func (h *Host) Run(l Load, _ *None) error {
-	h.clients = make([]client, l.Outstanding)
+	h.clientResults = make([]clientResult, l.Outstanding)
 	start := time.Now()
 	var wg sync.WaitGroup
-	for i := range h.clients {
-		wg.Go(func() { h.clients[i] = runClient(h.ctx, h.node, start, l.Duration) })
+	for i := range h.clientResults {
+		wg.Go(func() { h.clientResults[i] = runClient(h.ctx, h.node, start, l.Duration) })
 	}
 	wg.Wait()
-	h.elapsed = time.Since(start)
+	h.loadDuration = time.Since(start)
 	return nil
 }
 
@@ -97,7 +97,7 @@ func (h *Host) Run(l Load, _ *None) error {
 // does not include sorting the latencies.
 func (h *Host) Summarize(_ None, s *Sample) error {
 	var latencies []time.Duration
-	for _, c := range h.clients {
+	for _, c := range h.clientResults {
 		latencies = append(latencies, c.latencies...)
 		s.Failures.add(c.failures)
 	}
@@ -105,18 +105,20 @@ func (h *Host) Summarize(_ None, s *Sample) error {
 		return fmt.Errorf("all %d commands failed: %s", s.Failures.Count, s.Failures.Example)
 	}
 	slices.Sort(latencies)
-	s.Rate = float64(s.Commands) / h.elapsed.Seconds()
+	s.Rate = float64(s.Commands) / h.loadDuration.Seconds()
 	s.P50, s.P99 = latencies[s.Commands/2], latencies[s.Commands*99/100]
 	return nil
 }
 
 // runClient submits at least one command, and then more until the duration has passed since start.
-func runClient(ctx context.Context, leader node, start time.Time, duration time.Duration) client {
+func runClient(
+	ctx context.Context, leader node, start time.Time, duration time.Duration,
+) clientResult {
 	// Each client has one context for all its commands. A context per command would add the cost
 	// of a timer, and a shared context would make the clients contend for its channel.
 	ctx, cancel := context.WithDeadline(ctx, start.Add(duration+waitTimeout))
 	defer cancel()
-	var c client
+	var c clientResult
 	command := newCommand()
 	for sent := time.Since(start); ; {
 		err := leader.submit(ctx, command)

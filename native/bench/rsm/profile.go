@@ -12,14 +12,14 @@ import (
 // A profiler records a CPU profile that covers only the measured intervals. Go cannot pause a
 // profile, so the profiler writes one for each measurement and merges them at the end.
 type profiler struct {
-	output string // the merged profile; if it is empty, the profiler does nothing
-	dir    string // a temporary directory for the parts
-	parts  []string
+	outputFile   string // the merged profile; if it is empty, the profiler does nothing
+	dir          string // a temporary directory for the parts
+	filesToMerge []string
 }
 
 // start begins the profile of one measurement.
 func (p *profiler) start() (stop func() error, err error) {
-	if p.output == "" {
+	if p.outputFile == "" {
 		return func() error { return nil }, nil
 	}
 	f, err := os.CreateTemp(p.dir, "*.pprof")
@@ -29,7 +29,7 @@ func (p *profiler) start() (stop func() error, err error) {
 	if err := pprof.StartCPUProfile(f); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	p.parts = append(p.parts, f.Name())
+	p.filesToMerge = append(p.filesToMerge, f.Name())
 	return func() error {
 		pprof.StopCPUProfile()
 		return f.Close()
@@ -38,14 +38,14 @@ func (p *profiler) start() (stop func() error, err error) {
 
 // merge writes the sum of the parts to the output file, and the allocations beside it.
 func (p *profiler) merge(ctx context.Context) error {
-	if p.output == "" {
+	if p.outputFile == "" {
 		return nil
 	}
-	args := append([]string{"tool", "pprof", "-proto", "-output", p.output}, p.parts...)
+	args := append([]string{"tool", "pprof", "-proto", "-output", p.outputFile}, p.filesToMerge...)
 	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("merging the profiles into %s: %w\n%s", p.output, err, out)
+		return fmt.Errorf("merging the profiles into %s: %w\n%s", p.outputFile, err, out)
 	}
-	f, err := os.Create(p.output + ".allocs")
+	f, err := os.Create(p.outputFile + ".allocs")
 	if err != nil {
 		return err
 	}

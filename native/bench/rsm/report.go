@@ -8,43 +8,44 @@ import (
 	"strings"
 )
 
-// A setup is a load, and the number of processes in which the nodes run.
-type setup struct{ processes, outstanding int }
+// A loadConfig is a load, and the number of processes in which the nodes run.
+type loadConfig struct{ processes, outstanding int }
 
-// A row identifies one line of a table.
-type row struct {
+// A resultKey identifies one line of a table.
+type resultKey struct {
 	library string
-	setup
+	loadConfig
 }
 
-// results holds the samples of each row, in the order of the rounds.
-type results map[row][]Sample
+// sampleTable holds the samples of each row, in the order of the rounds.
+type sampleTable map[resultKey][]Sample
 
-func rate(s Sample) float64 { return s.Rate / 1000 }
-func p50(s Sample) float64  { return s.P50.Seconds() * 1000 }
-func p99(s Sample) float64  { return s.P99.Seconds() * 1000 }
-func cpu(s Sample) float64  { return s.CPU.Seconds() * 1e6 / float64(s.Commands) }
+func kiloCommandsPerSecond(s Sample) float64 { return s.Rate / 1000 }
+func p50Millis(s Sample) float64             { return s.P50.Seconds() * 1000 }
+func p99Millis(s Sample) float64             { return s.P99.Seconds() * 1000 }
+func cpuMicrosPerCommand(s Sample) float64   { return s.CPU.Seconds() * 1e6 / float64(s.Commands) }
 
-// report prints two tables in Markdown: the figures of each library, and Synod's figures divided by
-// those of each other library.
-func report(w io.Writer, o *options, all results) {
-	var rows []row
-	for _, s := range o.setups {
+// printResults prints two tables in Markdown: the figures of each library, and Synod's figures
+// divided by those of each other library.
+func printResults(w io.Writer, o *options, all sampleTable) {
+	var rows []resultKey
+	for _, s := range o.loadConfigs {
 		for _, l := range o.libraries {
-			rows = append(rows, row{l.name, s})
+			rows = append(rows, resultKey{l.name, s})
 		}
 	}
-	printHead(w, "Library", "1,000 commands per second", "Median latency (ms)", "p99 (ms)",
+	printTableHeader(w, "Library", "1,000 commands per second", "Median latency (ms)", "p99 (ms)",
 		"CPU per command (µs)")
 	for _, r := range rows {
 		printRow(w, r, all[r], nil)
 	}
-	if len(o.libraries) > 1 && all[row{subject, o.setups[0]}] != nil {
-		printHead(w, "Synod relative to", "Commands per second", "Median latency", "p99",
+	if len(o.libraries) > 1 && all[resultKey{synodLibraryName, o.loadConfigs[0]}] != nil {
+		printTableHeader(w, "Synod relative to", "Commands per second", "Median latency", "p99",
 			"CPU per command")
 	}
 	for _, r := range rows {
-		if ours := all[row{subject, r.setup}]; ours != nil && r.library != subject {
+		ours := all[resultKey{synodLibraryName, r.loadConfig}]
+		if ours != nil && r.library != synodLibraryName {
 			printRow(w, r, ours, all[r])
 		}
 	}
@@ -55,36 +56,39 @@ func report(w io.Writer, o *options, all results) {
 			failed.add(s.Failures)
 		}
 		if failed.Count > 0 {
-			fmt.Fprintf(w, "%s, %+v: %d commands failed, for example: %s\n", r.library, r.setup,
-				failed.Count, failed.Example)
+			fmt.Fprintf(w, "%s, %+v: %d commands failed, for example: %s\n", r.library,
+				r.loadConfig, failed.Count, failed.Example)
 		}
 	}
-	printVersions(w)
+	printLibraryVersions(w)
 }
 
-func printHead(w io.Writer, columns ...string) {
+func printTableHeader(w io.Writer, columns ...string) {
 	fmt.Fprintf(w, "\n| Processes | Outstanding | %s |\n|%s\n", strings.Join(columns, " | "),
 		strings.Repeat("---|", 2+len(columns)))
 }
 
 // printRow prints the figures of samples. Unless divisors is nil, it first divides each figure by
 // that of the same round in divisors.
-func printRow(w io.Writer, r row, samples, divisors []Sample) {
+func printRow(w io.Writer, r resultKey, samples, divisors []Sample) {
 	fmt.Fprintf(w, "| %d | %d | %s |", r.processes, r.outstanding, r.library)
-	for _, figure := range []func(Sample) float64{rate, p50, p99, cpu} {
+	figures := []func(Sample) float64{
+		kiloCommandsPerSecond, p50Millis, p99Millis, cpuMicrosPerCommand,
+	}
+	for _, figure := range figures {
 		values := make([]float64, len(samples))
 		for i, s := range samples {
 			if values[i] = figure(s); divisors != nil {
 				values[i] /= figure(divisors[i])
 			}
 		}
-		fmt.Fprintf(w, " %s |", formatSpread(values))
+		fmt.Fprintf(w, " %s |", formatMedianAndRange(values))
 	}
 	fmt.Fprintln(w)
 }
 
-// formatSpread sorts the values in place, and formats their median and their range.
-func formatSpread(values []float64) string {
+// formatMedianAndRange sorts the values in place, and formats their median and their range.
+func formatMedianAndRange(values []float64) string {
 	slices.Sort(values)
 	n := len(values)
 	median, decimals := (values[(n-1)/2]+values[n/2])/2, 0
@@ -100,7 +104,7 @@ func formatSpread(values []float64) string {
 		values[n-1])
 }
 
-func printVersions(w io.Writer) {
+func printLibraryVersions(w io.Writer) {
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
 		return

@@ -10,12 +10,12 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	serveIfChild()
+	serveIfChildProcess()
 	m.Run()
 }
 
 func TestEveryLibraryCommitsCommandsOnAllThreeNodes(t *testing.T) {
-	for _, l := range libraries {
+	for _, l := range comparedLibraries {
 		for _, processes := range []int{1, clusterSize} {
 			t.Run(fmt.Sprint(l.name, processes), func(t *testing.T) {
 				t.Parallel()
@@ -23,7 +23,7 @@ func TestEveryLibraryCommitsCommandsOnAllThreeNodes(t *testing.T) {
 				require.NoError(t, err)
 				defer func() { require.NoError(t, c.stop()) }()
 
-				s, err := measure(t.Context(), c, Load{8, 100 * time.Millisecond}, &profiler{})
+				s, err := measureLoad(t.Context(), c, Load{8, 100 * time.Millisecond}, &profiler{})
 				require.NoError(t, err)
 				require.GreaterOrEqual(t, s.Commands, 8)
 				for _, h := range c.hosts {
@@ -38,7 +38,7 @@ func TestEveryLibraryCommitsCommandsOnAllThreeNodes(t *testing.T) {
 
 func TestThroughputRatiosCompareSamplesFromTheSameRound(t *testing.T) {
 	var b strings.Builder
-	printRow(&b, row{"peer", setup{3, 64}}, []Sample{{Rate: 10}, {Rate: 40}, {Rate: 90}},
+	printRow(&b, resultKey{"peer", loadConfig{3, 64}}, []Sample{{Rate: 10}, {Rate: 40}, {Rate: 90}},
 		[]Sample{{Rate: 10}, {Rate: 5}, {Rate: 30}})
 	require.Contains(t, b.String(), "| 3 | 64 | peer | 3.0 (1.0–8.0) |")
 }

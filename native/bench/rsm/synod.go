@@ -9,7 +9,7 @@ import (
 )
 
 // openSynod starts a node of native/rsm with its default settings.
-func openSynod(c NodeConfig, m *machine) (node, error) {
+func openSynod(c NodeConfig, m *checksumMachine) (node, error) {
 	group, err := rsm.Open(rsm.Config{Dir: c.Dir, Node: c.ID, Peers: c.Peers}, synodMachine{m})
 	if err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func (n *synodNode) isLeader() bool { return n.group.Status().Leader == n.id }
 func (n *synodNode) close() error   { return n.group.Close() }
 
 // synodMachine implements rsm.Machine.
-type synodMachine struct{ *machine }
+type synodMachine struct{ *checksumMachine }
 
 func (m synodMachine) Apply(_ uint64, command []byte) []byte {
 	m.apply(command)

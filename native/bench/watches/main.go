@@ -21,22 +21,22 @@ import (
 	"time"
 )
 
-// A load describes the watchers and the rate of writes.
-type load struct {
-	name     string
-	watchers int
-	streams  int
-	shared   bool // all watchers watch the same range, instead of one key each
-	rate     int  // writes per second
-	span     time.Duration
+// A watchLoad describes the watchers and the rate of writes.
+type watchLoad struct {
+	name            string
+	watchers        int
+	streams         int
+	sameKeyRange    bool // all watchers watch the same range, instead of one key each
+	writesPerSecond int  // writes per second
+	duration        time.Duration
 }
 
-// A cost holds the measurements of one server under one load.
-type cost struct {
-	p50, p99        time.Duration // median and p99 time from the start of a write to its event
-	cpu             time.Duration // server CPU time per second of writing
-	bytesPerWatcher int           // bytes of memory per watcher
-	events          int           // events received per second
+// A watchCost holds the measurements of one server under one load.
+type watchCost struct {
+	p50Latency, p99Latency time.Duration // from the start of a write to its event
+	cpuPerSecond           time.Duration // server CPU time per second of writing
+	bytesPerWatcher        int           // bytes of memory per watcher
+	eventsPerSecond        int
 }
 
 func main() {
@@ -55,13 +55,13 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	loads := []load{
+	loads := []watchLoad{
 		{"one key each, 10 streams", *watchers, 10, false, *rate, *span},
 		{"one key and one stream each", *watchers, *watchers, false, *rate, *span},
 		{"all on the same range, 10 streams", *watchers, 10, true, max(1, *rate/100), *span},
 	}
-	b := bench{rounds: *rounds, port: *port, only: *only}
-	if err := b.compare(ctx, loads, *synod, *etcd); err != nil {
+	b := bench{rounds: *rounds, basePort: *port, workloadFilter: *only}
+	if err := b.compareServers(ctx, loads, *synod, *etcd); err != nil {
 		fmt.Fprintln(os.Stderr, "watches:", err)
 		os.Exit(1)
 	}
@@ -69,13 +69,13 @@ func main() {
 
 // bench holds the settings that all loads share.
 type bench struct {
-	rounds, port int
-	only, dir    string
-	programs     map[string]string // the path of each server's binary
+	rounds, basePort        int
+	workloadFilter, tempDir string
+	serverBinaries          map[string]string // the path of each server's binary
 }
 
-// compare runs all loads on both servers and prints the medians.
-func (b *bench) compare(ctx context.Context, loads []load, synod, etcd string) error {
+// compareServers runs all loads on both servers and prints the medians.
+func (b *bench) compareServers(ctx context.Context, loads []watchLoad, synod, etcd string) error {
 	dir, err := os.MkdirTemp("", "watches")
 	if err != nil {
 		return err
@@ -83,35 +83,38 @@ func (b *bench) compare(ctx context.Context, loads []load, synod, etcd string) e
 	defer os.RemoveAll(dir)
 	if synod == "" {
 		synod = dir + "/synod"
-		_, err = output(ctx, "build", "-C", "../..", "-o", synod, "./native/synod")
+		_, err = goCommandOutput(ctx, "build", "-C", "../..", "-o", synod, "./native/synod")
 		if err != nil {
 			return err
 		}
 	}
 	if etcd == "" {
-		etcd, err = output(ctx, "tool", "-modfile=node/etcd.mod", "-n", "go.etcd.io/etcd/server/v3")
+		etcd, err = goCommandOutput(ctx, "tool", "-modfile=node/etcd.mod", "-n",
+			"go.etcd.io/etcd/server/v3")
 		if err != nil {
 			return err
 		}
 	}
-	b.dir, b.programs = dir, map[string]string{"etcd": etcd, "synod": synod}
-	if b.only != "store" {
-		err = b.compareLive(ctx, loads)
+	b.tempDir, b.serverBinaries = dir, map[string]string{"etcd": etcd, "synod": synod}
+	if b.workloadFilter != "store" {
+		err = b.compareLiveWatches(ctx, loads)
 	}
-	if b.only != "live" && err == nil {
-		err = b.compareStores(ctx)
+	if b.workloadFilter != "live" && err == nil {
+		err = b.compareLargeStores(ctx)
 	}
 	return err
 }
 
-// eachRound calls use with a new server of each kind, once for every round.
-func (b *bench) eachRound(ctx context.Context, use func(name string, server process) error) error {
+// forEachRound calls use with a new server of each kind, once for every round.
+func (b *bench) forEachRound(
+	ctx context.Context, use func(name string, server serverProcess) error,
+) error {
 	for round := range 2 * b.rounds {
 		name := "etcd"
 		if (round+round/2)%2 == 1 { // alternate which server goes first
 			name = "synod"
 		}
-		err := b.withServer(ctx, name, func(s process) error { return use(name, s) })
+		err := b.withServer(ctx, name, func(s serverProcess) error { return use(name, s) })
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -119,14 +122,15 @@ func (b *bench) eachRound(ctx context.Context, use func(name string, server proc
 	return nil
 }
 
-// compareLive measures watchers that are up to date.
-func (b *bench) compareLive(ctx context.Context, loads []load) error {
+// compareLiveWatches measures watchers that are up to date.
+func (b *bench) compareLiveWatches(ctx context.Context, loads []watchLoad) error {
 	for i := range loads {
 		l := &loads[i]
-		fmt.Printf("%d watchers, %s, %d writes per second:\n", l.watchers, l.name, l.rate)
-		costs := map[string][]cost{}
-		err := b.eachRound(ctx, func(name string, server process) error {
-			c, err := measure(ctx, server, l)
+		fmt.Printf("%d watchers, %s, %d writes per second:\n", l.watchers, l.name,
+			l.writesPerSecond)
+		costs := map[string][]watchCost{}
+		err := b.forEachRound(ctx, func(name string, server serverProcess) error {
+			c, err := measureWatchCost(ctx, server, l)
 			if err == nil {
 				costs[name] = append(costs[name], *c)
 			}
@@ -137,16 +141,16 @@ func (b *bench) compareLive(ctx context.Context, loads []load) error {
 		}
 		for _, name := range []string{"etcd", "synod"} {
 			all := costs[name]
-			span := func(of func(*cost) time.Duration) time.Duration {
+			span := func(of func(*watchCost) time.Duration) time.Duration {
 				return median(all, of).Round(100 * time.Microsecond)
 			}
 			fmt.Printf("  %-5s median latency %v, p99 %v; %v of CPU per second; "+
 				"%d bytes per watcher; %d events per second\n", name,
-				span(func(c *cost) time.Duration { return c.p50 }),
-				span(func(c *cost) time.Duration { return c.p99 }),
-				span(func(c *cost) time.Duration { return c.cpu }),
-				median(all, func(c *cost) int { return c.bytesPerWatcher }),
-				median(all, func(c *cost) int { return c.events }))
+				span(func(c *watchCost) time.Duration { return c.p50Latency }),
+				span(func(c *watchCost) time.Duration { return c.p99Latency }),
+				span(func(c *watchCost) time.Duration { return c.cpuPerSecond }),
+				median(all, func(c *watchCost) int { return c.bytesPerWatcher }),
+				median(all, func(c *watchCost) int { return c.eventsPerSecond }))
 		}
 	}
 	return nil
@@ -161,8 +165,8 @@ func median[T any, N int | time.Duration](all []T, of func(*T) N) N {
 	return numbers[len(numbers)/2]
 }
 
-// output runs the go command and returns what it prints.
-func output(ctx context.Context, arguments ...string) (string, error) {
+// goCommandOutput runs the go command and returns what it prints.
+func goCommandOutput(ctx context.Context, arguments ...string) (string, error) {
 	c := exec.CommandContext(ctx, "go", arguments...)
 	c.Stderr = os.Stderr
 	out, err := c.Output()

@@ -21,7 +21,7 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-func arguments(name, dir string, port int) []string {
+func serverArgs(name, dir string, port int) []string {
 	at := func(i int) string { return "127.0.0.1:" + strconv.Itoa(port+i) }
 	if name == "synod" {
 		return []string{"serve", "--data-dir", dir, "--client-listen", at(0),
@@ -33,48 +33,48 @@ func arguments(name, dir string, port int) []string {
 		"--initial-cluster", "default=http://" + at(1), "--log-level", "error"}
 }
 
-// process is a server that accepts writes.
-type process struct {
+// serverProcess is a server that accepts writes.
+type serverProcess struct {
 	*clientv3.Client
 	pid int
 }
 
 // withServer starts the named server in a new directory, calls use, and stops the server.
-func (b *bench) withServer(ctx context.Context, name string, use func(process) error) error {
-	dir, err := os.MkdirTemp(b.dir, name)
+func (b *bench) withServer(ctx context.Context, name string, use func(serverProcess) error) error {
+	dir, err := os.MkdirTemp(b.tempDir, name)
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	server := exec.CommandContext(ctx, b.programs[name], arguments(name, dir, b.port)...)
+	server := exec.CommandContext(ctx, b.serverBinaries[name], serverArgs(name, dir, b.basePort)...)
 	if err := server.Start(); err != nil {
 		return err
 	}
 	defer server.Wait()
 	defer server.Process.Kill()
 	client, err := clientv3.New(clientv3.Config{Logger: zap.NewNop(),
-		Endpoints: []string{servers.Address(b.port)}})
+		Endpoints: []string{servers.Address(b.basePort)}})
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	if err := ready(ctx, client); err != nil {
+	if err := awaitWritable(ctx, client); err != nil {
 		return err
 	}
-	return use(process{client, server.Process.Pid})
+	return use(serverProcess{client, server.Process.Pid})
 }
 
-// measure opens the watches, runs the writes, and returns their cost.
-func measure(ctx context.Context, server process, l *load) (*cost, error) {
+// measureWatchCost opens the watches, runs the writes, and returns their cost.
+func measureWatchCost(ctx context.Context, server serverProcess, l *watchLoad) (*watchCost, error) {
 	client, pid := server.Client, server.pid
 	_, before, err := servers.Usage(pid)
 	if err != nil {
 		return nil, err
 	}
-	o := &observer{sent: map[int64]time.Time{}}
+	o := &latencyRecorder{writeStartTimes: map[int64]time.Time{}}
 	watching, end := context.WithCancel(ctx)
 	defer end()
-	if err := o.watch(watching, client.Endpoints()[0], l); err != nil {
+	if err := o.openWatches(watching, client.Endpoints()[0], l); err != nil {
 		return nil, err
 	}
 	time.Sleep(time.Second) // give the server time to collect garbage
@@ -82,21 +82,21 @@ func measure(ctx context.Context, server process, l *load) (*cost, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := o.write(ctx, client, l); err != nil {
+	if err := o.sendWrites(ctx, client, l); err != nil {
 		return nil, err
 	}
 	used, _, err := servers.Usage(pid)
 	if err != nil {
 		return nil, err
 	}
-	c := o.cost()
-	c.cpu = time.Duration(float64(used-cpu) / l.span.Seconds())
+	c := o.percentiles()
+	c.cpuPerSecond = time.Duration(float64(used-cpu) / l.duration.Seconds())
 	c.bytesPerWatcher = (after - before) / l.watchers
-	c.events = int(float64(len(o.latencies)) / l.span.Seconds())
+	c.eventsPerSecond = int(float64(len(o.latencies)) / l.duration.Seconds())
 	return c, nil
 }
 
-func ready(ctx context.Context, client *clientv3.Client) error {
+func awaitWritable(ctx context.Context, client *clientv3.Client) error {
 	for range 100 {
 		within, cancel := context.WithTimeout(ctx, time.Second)
 		_, err := client.Put(within, "ready", "")
@@ -109,17 +109,17 @@ func ready(ctx context.Context, client *clientv3.Client) error {
 	return errors.New("the server accepts no writes")
 }
 
-// observer records when writes begin and when their events arrive.
-type observer struct {
-	mu        sync.Mutex
-	sent      map[int64]time.Time // the start time of each write, keyed by the value written
-	latencies []time.Duration
+// latencyRecorder records when writes begin and when their events arrive.
+type latencyRecorder struct {
+	mu              sync.Mutex
+	writeStartTimes map[int64]time.Time // the start time of each write, keyed by the value written
+	latencies       []time.Duration
 }
 
-func key(i int) []byte { return fmt.Appendf(nil, "watched/%06d", i) }
+func watchedKey(i int) []byte { return fmt.Appendf(nil, "watched/%06d", i) }
 
-// watch opens all watches, and returns once the server has confirmed them.
-func (o *observer) watch(ctx context.Context, at string, l *load) error {
+// openWatches opens all watches, and returns once the server has confirmed them.
+func (o *latencyRecorder) openWatches(ctx context.Context, at string, l *watchLoad) error {
 	connection, err := grpc.NewClient(at,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
@@ -132,7 +132,7 @@ func (o *observer) watch(ctx context.Context, at string, l *load) error {
 	for s := range l.streams {
 		room <- struct{}{}
 		go func() {
-			failed <- o.open(ctx, connection, s, l)
+			failed <- o.openWatchStream(ctx, connection, s, l)
 			<-room
 		}()
 	}
@@ -142,8 +142,10 @@ func (o *observer) watch(ctx context.Context, at string, l *load) error {
 	return err
 }
 
-// open opens stream s with its share of the watches.
-func (o *observer) open(ctx context.Context, at *grpc.ClientConn, s int, l *load) error {
+// openWatchStream opens stream s with its share of the watches.
+func (o *latencyRecorder) openWatchStream(
+	ctx context.Context, at *grpc.ClientConn, s int, l *watchLoad,
+) error {
 	stream, err := pb.NewWatchClient(at).Watch(ctx)
 	if err != nil {
 		return err
@@ -151,8 +153,8 @@ func (o *observer) open(ctx context.Context, at *grpc.ClientConn, s int, l *load
 	each := l.watchers / l.streams
 	go func() {
 		for i := range each {
-			r := &pb.WatchCreateRequest{Key: key(s*each + i)}
-			if l.shared {
+			r := &pb.WatchCreateRequest{Key: watchedKey(s*each + i)}
+			if l.sameKeyRange {
 				r.Key, r.RangeEnd = []byte("watched/"), []byte("watched0")
 			}
 			_ = stream.Send(&pb.WatchRequest{
@@ -165,11 +167,11 @@ func (o *observer) open(ctx context.Context, at *grpc.ClientConn, s int, l *load
 			return err
 		}
 	}
-	go o.listen(stream)
+	go o.receiveEvents(stream)
 	return nil
 }
 
-func (o *observer) listen(stream pb.Watch_WatchClient) {
+func (o *latencyRecorder) receiveEvents(stream pb.Watch_WatchClient) {
 	for {
 		r, err := stream.Recv()
 		if err != nil {
@@ -179,26 +181,29 @@ func (o *observer) listen(stream pb.Watch_WatchClient) {
 		o.mu.Lock()
 		for _, e := range r.Events {
 			written, _ := strconv.ParseInt(string(e.Kv.Value), 10, 64)
-			o.latencies = append(o.latencies, now.Sub(o.sent[written]))
+			o.latencies = append(o.latencies, now.Sub(o.writeStartTimes[written]))
 		}
 		o.mu.Unlock()
 	}
 }
 
-// write issues writes at the rate of l without waiting for responses, and then waits until all
+// sendWrites issues writes at the rate of l without waiting for responses, and then waits until all
 // events have arrived.
-func (o *observer) write(ctx context.Context, client *clientv3.Client, l *load) error {
+func (o *latencyRecorder) sendWrites(
+	ctx context.Context, client *clientv3.Client, l *watchLoad,
+) error {
 	var writes sync.WaitGroup
 	failed := make(chan error, 1)
-	begin, count := time.Now(), int(float64(l.rate)*l.span.Seconds())
+	begin, count := time.Now(), int(float64(l.writesPerSecond)*l.duration.Seconds())
 	for i := range count {
-		time.Sleep(time.Until(begin.Add(time.Duration(i) * time.Second / time.Duration(l.rate))))
+		due := begin.Add(time.Duration(i) * time.Second / time.Duration(l.writesPerSecond))
+		time.Sleep(time.Until(due))
 		o.mu.Lock()
-		o.sent[int64(i)] = time.Now()
+		o.writeStartTimes[int64(i)] = time.Now()
 		o.mu.Unlock()
 		writes.Go(func() {
 			const stride = 7919 // a prime, to spread the writes over all streams
-			_, err := client.Put(ctx, string(key(i*stride%l.watchers)), strconv.Itoa(i))
+			_, err := client.Put(ctx, string(watchedKey(i*stride%l.watchers)), strconv.Itoa(i))
 			if err != nil {
 				select {
 				case failed <- err:
@@ -209,7 +214,7 @@ func (o *observer) write(ctx context.Context, client *clientv3.Client, l *load) 
 	}
 	writes.Wait()
 	want := count
-	if l.shared {
+	if l.sameKeyRange {
 		want *= l.watchers
 	}
 	for until := time.Now().Add(time.Minute); time.Now().Before(until); {
@@ -228,7 +233,8 @@ func (o *observer) write(ctx context.Context, client *clientv3.Client, l *load) 
 	return fmt.Errorf("%d of %d events arrived", len(o.latencies), want)
 }
 
-func (o *observer) cost() *cost {
+func (o *latencyRecorder) percentiles() *watchCost {
 	slices.Sort(o.latencies)
-	return &cost{p50: o.latencies[len(o.latencies)/2], p99: o.latencies[len(o.latencies)*99/100]}
+	return &watchCost{p50Latency: o.latencies[len(o.latencies)/2],
+		p99Latency: o.latencies[len(o.latencies)*99/100]}
 }

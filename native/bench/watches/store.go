@@ -14,52 +14,53 @@ import (
 )
 
 const (
-	storedKeys     = 200_000
-	pageKeys       = 500
-	resumedWatches = 2000
-	// jobTime is how long a job is repeated. It spans many ticks of the kernel's CPU accounting.
-	jobTime = 1500 * time.Millisecond
+	largeStoreKeys    = 200_000
+	keysPerPage       = 500
+	resumedWatchCount = 2000
+	// queryBenchDuration is how long a job is repeated. It spans many ticks of the kernel's CPU
+	// accounting.
+	queryBenchDuration = 1500 * time.Millisecond
 )
 
 // largeStore is a server with many keys and a long history.
 type largeStore struct {
-	process
-	halfway int64 // the revision at which half of the keys existed
-	filled  int64 // the revision at which all of them existed
+	serverProcess
+	halfFullRevision int64 // the revision at which half of the keys existed
+	filledRevision   int64 // the revision at which all of them existed
 }
 
-// storeJobs have small answers, so their cost should not depend on the size of the store.
-var storeJobs = []struct {
+// largeStoreQueries have small answers, so their cost should not depend on the size of the store.
+var largeStoreQueries = []struct {
 	name string
 	run  func(context.Context, *largeStore) error
 }{
 	{"A page of 500 among 200,000 keys", func(ctx context.Context, s *largeStore) error {
-		return s.page(ctx, 0)
+		return s.readFirstPage(ctx, 0)
 	}},
 	{"The same, at a revision 3,000 changes ago", func(ctx context.Context, s *largeStore) error {
-		return s.page(ctx, s.filled)
+		return s.readFirstPage(ctx, s.filledRevision)
 	}},
 	{"Resuming 2,000 watches on one stream", func(ctx context.Context, s *largeStore) error {
-		return s.resume(ctx, 1)
+		return s.resumeWatches(ctx, 1)
 	}},
 	{"The same, on 200 streams", func(ctx context.Context, s *largeStore) error {
-		return s.resume(ctx, 200)
+		return s.resumeWatches(ctx, 200)
 	}},
 }
 
-// A jobCost holds the server's CPU time for one job, and the time that the client waited.
-type jobCost struct{ cpu, elapsed time.Duration }
+// A queryCost holds the server's CPU time for one job, and the time that the client waited.
+type queryCost struct{ cpu, elapsed time.Duration }
 
-// compareStores runs storeJobs on both servers, and prints a table of the medians.
-func (b *bench) compareStores(ctx context.Context) error {
-	costs := map[[2]string][]jobCost{}
-	err := b.eachRound(ctx, func(name string, server process) error {
-		s := &largeStore{process: server}
+// compareLargeStores runs largeStoreQueries on both servers, and prints a table of the medians.
+func (b *bench) compareLargeStores(ctx context.Context) error {
+	costs := map[[2]string][]queryCost{}
+	err := b.forEachRound(ctx, func(name string, server serverProcess) error {
+		s := &largeStore{serverProcess: server}
 		if err := s.fill(ctx); err != nil {
 			return err
 		}
-		for _, job := range storeJobs {
-			c, err := s.repeat(func() error { return job.run(ctx, s) })
+		for _, job := range largeStoreQueries {
+			c, err := s.meanQueryCost(func() error { return job.run(ctx, s) })
 			if err != nil {
 				return fmt.Errorf("%s: %w", job.name, err)
 			}
@@ -73,11 +74,11 @@ func (b *bench) compareStores(ctx context.Context) error {
 	}
 	fmt.Println("| Job | CPU time, etcd | Synod | Elapsed time, etcd | Synod |")
 	fmt.Println("|---|---|---|---|---|")
-	for _, job := range storeJobs {
+	for _, job := range largeStoreQueries {
 		fmt.Printf("| %s |", job.name)
-		for _, of := range []func(*jobCost) time.Duration{
-			func(c *jobCost) time.Duration { return c.cpu },
-			func(c *jobCost) time.Duration { return c.elapsed },
+		for _, of := range []func(*queryCost) time.Duration{
+			func(c *queryCost) time.Duration { return c.cpu },
+			func(c *queryCost) time.Duration { return c.elapsed },
 		} {
 			for _, name := range []string{"etcd", "synod"} {
 				fmt.Printf(" %.2f ms |", 1e3*median(costs[[2]string{job.name, name}], of).Seconds())
@@ -88,26 +89,26 @@ func (b *bench) compareStores(ctx context.Context) error {
 	return nil
 }
 
-// repeat runs a job for jobTime, and returns its mean cost.
-func (s *largeStore) repeat(job func() error) (jobCost, error) {
+// meanQueryCost runs a job for queryBenchDuration, and returns its mean cost.
+func (s *largeStore) meanQueryCost(job func() error) (queryCost, error) {
 	before, _, err := servers.Usage(s.pid)
 	began, runs := time.Now(), time.Duration(0)
-	for ; err == nil && time.Since(began) < jobTime; runs++ {
+	for ; err == nil && time.Since(began) < queryBenchDuration; runs++ {
 		err = job()
 	}
 	if err != nil {
-		return jobCost{}, err
+		return queryCost{}, err
 	}
 	after, _, err := servers.Usage(s.pid)
-	return jobCost{(after - before) / runs, time.Since(began) / runs}, err
+	return queryCost{(after - before) / runs, time.Since(began) / runs}, err
 }
 
-func pod(i int) string {
+func podKey(i int) string {
 	const scatter = 2654435761
 	return fmt.Sprintf("/registry/pods/ns-%d/pod-%08x", i%100, uint32(i)*scatter)
 }
 
-func service(i int) string { return fmt.Sprintf("/services/%05d/", i) }
+func serviceKeyPrefix(i int) string { return fmt.Sprintf("/services/%05d/", i) }
 
 // fill writes the keys, then updates, deletes and creates 1,000 each, and finally writes one key
 // for each watch.
@@ -127,13 +128,15 @@ func (s *largeStore) fill(ctx context.Context) (err error) {
 		return revision
 	}
 	value := strings.Repeat("v", 256)
-	put := func(i int) clientv3.Op { return clientv3.OpPut(pod(i), value) }
-	s.halfway = write(0, storedKeys/2, put)
-	s.filled = write(storedKeys/2, storedKeys/2, put)
+	put := func(i int) clientv3.Op { return clientv3.OpPut(podKey(i), value) }
+	s.halfFullRevision = write(0, largeStoreKeys/2, put)
+	s.filledRevision = write(largeStoreKeys/2, largeStoreKeys/2, put)
 	write(0, changed, put)
-	write(changed, changed, func(i int) clientv3.Op { return clientv3.OpDelete(pod(i)) })
-	write(storedKeys, changed, put)
-	write(0, resumedWatches, func(i int) clientv3.Op { return clientv3.OpPut(service(i), value) })
+	write(changed, changed, func(i int) clientv3.Op { return clientv3.OpDelete(podKey(i)) })
+	write(largeStoreKeys, changed, put)
+	write(0, resumedWatchCount, func(i int) clientv3.Op {
+		return clientv3.OpPut(serviceKeyPrefix(i), value)
+	})
 	if err != nil {
 		return err
 	}
@@ -154,23 +157,23 @@ func (s *largeStore) awaitIdle() error {
 	return errors.New("the server is still busy a minute after the last write")
 }
 
-// page reads the first page of the list of all pods.
-func (s *largeStore) page(ctx context.Context, revision int64) error {
-	r, err := s.Get(ctx, "/registry/pods/", clientv3.WithPrefix(), clientv3.WithLimit(pageKeys),
+// readFirstPage reads the first page of the list of all pods.
+func (s *largeStore) readFirstPage(ctx context.Context, revision int64) error {
+	r, err := s.Get(ctx, "/registry/pods/", clientv3.WithPrefix(), clientv3.WithLimit(keysPerPage),
 		clientv3.WithRev(revision))
-	if err == nil && (len(r.Kvs) != pageKeys || r.Count != storedKeys) {
+	if err == nil && (len(r.Kvs) != keysPerPage || r.Count != largeStoreKeys) {
 		return fmt.Errorf("the page has %d of %d keys", len(r.Kvs), r.Count)
 	}
 	return err
 }
 
-// resume starts a prefix watch for each service in the past, and waits for its event.
-func (s *largeStore) resume(ctx context.Context, streams int) (err error) {
+// resumeWatches starts a prefix watch for each service in the past, and waits for its event.
+func (s *largeStore) resumeWatches(ctx context.Context, streams int) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	each, done := resumedWatches/streams, make(chan error)
+	each, done := resumedWatchCount/streams, make(chan error)
 	for i := range streams {
-		go func() { done <- s.resumeStream(ctx, i*each, each) }()
+		go func() { done <- s.resumeWatchStream(ctx, i*each, each) }()
 	}
 	for range streams {
 		err = errors.Join(err, <-done)
@@ -178,15 +181,15 @@ func (s *largeStore) resume(ctx context.Context, streams int) (err error) {
 	return err
 }
 
-func (s *largeStore) resumeStream(ctx context.Context, first, watches int) error {
+func (s *largeStore) resumeWatchStream(ctx context.Context, first, watches int) error {
 	stream, err := pb.NewWatchClient(s.ActiveConnection()).Watch(ctx)
 	if err != nil {
 		return err
 	}
 	go func() {
 		for i := range watches {
-			prefix := service(first + i)
-			r := &pb.WatchCreateRequest{Key: []byte(prefix), StartRevision: s.halfway + 1,
+			prefix := serviceKeyPrefix(first + i)
+			r := &pb.WatchCreateRequest{Key: []byte(prefix), StartRevision: s.halfFullRevision + 1,
 				RangeEnd: []byte(clientv3.GetPrefixRangeEnd(prefix))}
 			_ = stream.Send(&pb.WatchRequest{
 				RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r},

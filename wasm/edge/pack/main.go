@@ -22,14 +22,14 @@ import (
 func main() {
 	out := flag.String("o", "build", "output directory")
 	flag.Parse()
-	if err := build(*out); err != nil {
+	if err := buildWorker(*out); err != nil {
 		fmt.Fprintln(os.Stderr, "pack:", err)
 		os.Exit(1)
 	}
 }
 
-func build(out string) error {
-	err := goCommand(nil, "run", "-modfile=../../.ci/tools.mod",
+func buildWorker(out string) error {
+	err := runGoCommand(nil, "run", "-modfile=../../.ci/tools.mod",
 		"github.com/syumai/workers/cmd/workers-assets-gen", "-mode=go", "-o", out)
 	if err != nil {
 		return err
@@ -40,11 +40,11 @@ func build(out string) error {
 			return err
 		}
 	}
-	program, pages, err := compile(filepath.Join(out, "app.wasm"))
+	program, pages, err := compileWasm(filepath.Join(out, "app.wasm"))
 	if err != nil {
 		return err
 	}
-	front := bundle(out, pages)
+	front := bundleJavaScript(out, pages)
 	if len(front.Errors) > 0 {
 		return fmt.Errorf("%s (run `.ci/setup npm wasm/edge` to install the dependencies)",
 			front.Errors[0].Text)
@@ -58,11 +58,11 @@ func build(out string) error {
 		fmt.Appendf(nil, "%x", version.Sum(nil)), 0o644)
 }
 
-// compile builds the Go program into file, and returns it with its initial memory size in pages. It
-// omits the commit hash, so that unchanged sources give the same build and cached responses stay
-// valid.
-func compile(file string) (program []byte, pages uint64, err error) {
-	err = goCommand([]string{"GOOS=js", "GOARCH=wasm"}, "build", "-trimpath", "-buildvcs=false",
+// compileWasm builds the Go program into file, and returns it with its initial memory size in
+// pages. It omits the commit hash, so that unchanged sources give the same build and cached
+// responses stay valid.
+func compileWasm(file string) (program []byte, pages uint64, err error) {
+	err = runGoCommand([]string{"GOOS=js", "GOARCH=wasm"}, "build", "-trimpath", "-buildvcs=false",
 		"-ldflags=-s -w", "-o", file, ".")
 	if err != nil {
 		return nil, 0, err
@@ -76,8 +76,9 @@ func compile(file string) (program []byte, pages uint64, err error) {
 	return program, pages, os.WriteFile(file, program, 0o644)
 }
 
-// bundle writes front.mjs to out, along with the files that the runtime loads as separate modules.
-func bundle(out string, pages uint64) api.BuildResult {
+// bundleJavaScript writes front.mjs to out, along with the files that the runtime loads as separate
+// modules.
+func bundleJavaScript(out string, pages uint64) api.BuildResult {
 	return api.Build(api.BuildOptions{
 		EntryPoints: []string{"src/front.ts"},
 		Outfile:     filepath.Join(out, "front.mjs"),
@@ -92,7 +93,7 @@ func bundle(out string, pages uint64) api.BuildResult {
 	})
 }
 
-func goCommand(env []string, args ...string) error {
+func runGoCommand(env []string, args ...string) error {
 	c := exec.Command("go", args...)
 	c.Env, c.Stdout, c.Stderr = append(os.Environ(), env...), os.Stderr, os.Stderr
 	return c.Run()

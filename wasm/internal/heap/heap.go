@@ -8,27 +8,27 @@ package heap
 import "runtime"
 
 const (
-	// garbageBytes is the heap growth that triggers a collection. For a large heap, the threshold
+	// gcTriggerBytes is the heap growth that triggers a collection. For a large heap, the threshold
 	// is a quarter of the live size instead.
-	garbageBytes = 2 << 20
-	// checkEvery is the number of calls to Poll between two checks of the heap size.
-	checkEvery = 16
+	gcTriggerBytes = 2 << 20
+	// pollsPerSizeCheck is the number of calls to Poll between two checks of the heap size.
+	pollsPerSizeCheck = 16
 )
 
 var (
-	polls     int
+	pollCount int
 	liveBytes uint64 // the heap size after the last collection
-	stats     runtime.MemStats
+	memStats  runtime.MemStats
 )
 
-func size() uint64 {
-	runtime.ReadMemStats(&stats)
-	return stats.HeapAlloc
+func allocatedBytes() uint64 {
+	runtime.ReadMemStats(&memStats)
+	return memStats.HeapAlloc
 }
 
 // Poll occasionally checks the heap's size, and collects garbage if it has grown enough.
 func Poll() {
-	if polls++; polls%checkEvery == 0 {
+	if pollCount++; pollCount%pollsPerSizeCheck == 0 {
 		Exceeds(1 << 32)
 	}
 }
@@ -36,9 +36,9 @@ func Poll() {
 // Exceeds reports whether more than limit bytes are in use. It collects garbage if that could
 // change the answer, or if the heap has grown enough since the last collection.
 func Exceeds(limit uint64) bool {
-	if size() > min(limit, liveBytes+max(garbageBytes, liveBytes/4)) {
+	if allocatedBytes() > min(limit, liveBytes+max(gcTriggerBytes, liveBytes/4)) {
 		runtime.GC()
-		liveBytes = size()
+		liveBytes = allocatedBytes()
 	}
-	return stats.HeapAlloc > limit
+	return memStats.HeapAlloc > limit
 }

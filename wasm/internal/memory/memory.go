@@ -10,19 +10,19 @@ import (
 
 // A module is a header and sections: id, size, content.
 const (
-	header        = "\x00asm\x01\x00\x00\x00"
-	importSection = 2
-	memorySection = 5
+	wasmHeader      = "\x00asm\x01\x00\x00\x00"
+	importSectionID = 2
+	memorySectionID = 5
 
 	// These are the encodings of a memory declaration and a memory import. Each is followed by the
 	// minimum number of pages.
-	ownMemory      = "\x01\x00"                   // one memory, no maximum
-	importedMemory = "\x04edge\x06memory\x02\x00" // edge.memory, a memory, no maximum
+	memoryDeclPrefix   = "\x01\x00"                   // one memory, no maximum
+	memoryImportPrefix = "\x04edge\x06memory\x02\x00" // edge.memory, a memory, no maximum
 )
 
 var errBadModule = errors.New("not a WebAssembly module produced by the Go linker")
 
-type section struct {
+type wasmSection struct {
 	id      byte
 	content []byte
 }
@@ -31,21 +31,21 @@ type section struct {
 // JavaScript can then limit the memory's size and reuse it. Go's linker has no flag for this. The
 // result pages is the initial size that the memory must have.
 func Import(program []byte) (changed []byte, pages uint64, err error) {
-	sections, err := sectionsOf(program)
+	sections, err := parseSections(program)
 	if err != nil {
 		return nil, 0, err
 	}
-	own := slices.IndexFunc(sections, func(s section) bool { return s.id == memorySection })
-	if own < 0 || !bytes.HasPrefix(sections[own].content, []byte(ownMemory)) {
+	own := slices.IndexFunc(sections, func(s wasmSection) bool { return s.id == memorySectionID })
+	if own < 0 || !bytes.HasPrefix(sections[own].content, []byte(memoryDeclPrefix)) {
 		return nil, 0, errBadModule
 	}
-	pages, _ = binary.Uvarint(sections[own].content[len(ownMemory):])
-	changed = []byte(header)
+	pages, _ = binary.Uvarint(sections[own].content[len(memoryDeclPrefix):])
+	changed = []byte(wasmHeader)
 	for _, s := range slices.Delete(sections, own, own+1) {
-		if s.id == importSection {
+		if s.id == importSectionID {
 			count, n := binary.Uvarint(s.content)
 			s.content = slices.Concat(binary.AppendUvarint(nil, count+1), s.content[n:],
-				binary.AppendUvarint([]byte(importedMemory), pages))
+				binary.AppendUvarint([]byte(memoryImportPrefix), pages))
 		}
 		changed = binary.AppendUvarint(append(changed, s.id), uint64(len(s.content)))
 		changed = append(changed, s.content...)
@@ -53,8 +53,8 @@ func Import(program []byte) (changed []byte, pages uint64, err error) {
 	return changed, pages, nil
 }
 
-func sectionsOf(program []byte) (sections []section, err error) {
-	rest, found := bytes.CutPrefix(program, []byte(header))
+func parseSections(program []byte) (sections []wasmSection, err error) {
+	rest, found := bytes.CutPrefix(program, []byte(wasmHeader))
 	if !found {
 		return nil, errBadModule
 	}
@@ -63,7 +63,7 @@ func sectionsOf(program []byte) (sections []section, err error) {
 		if n <= 0 || size > uint64(len(rest)-1-n) {
 			return nil, errBadModule
 		}
-		sections = append(sections, section{rest[0], rest[1+n:][:size]})
+		sections = append(sections, wasmSection{rest[0], rest[1+n:][:size]})
 		rest = rest[1+n:][size:]
 	}
 	return sections, nil

@@ -10,9 +10,9 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-const millisecond = 1_000_000
+const nanosPerMilli = 1_000_000
 
-func nanoseconds(ms float64) paxos.Time { return paxos.Time(ms * millisecond) }
+func millisToNanos(ms float64) paxos.Time { return paxos.Time(ms * nanosPerMilli) }
 
 // decodeDiskIDs decodes one disk ID per node from b, and returns the IDs and the remaining bytes.
 func decodeDiskIDs(b []byte) (disks [paxos.MaxNodes]paxos.DiskID, rest []byte) {
@@ -35,25 +35,26 @@ func replicaOpen(id, n, node, contacts, window, entryBytes, seed uint32,
 		limits := paxos.Limits{Window: int(window), EntryBytes: int(entryBytes),
 			WindowBytes: 8 * batch, BatchEntries: min(int(window), 64), BatchBytes: batch}
 		c := paxos.Config{Node: paxos.NodeID(node), Contacts: paxos.NodeSet(contacts),
-			Seed: uint64(seed), Election: nanoseconds(election), Rules: 1}
-		founders, rest := decodeDiskIDs(input[:n])
+			Seed: uint64(seed), Election: millisToNanos(election), Rules: 1}
+		founders, rest := decodeDiskIDs(inputBuffer[:n])
 		name := rest[copy(c.Disk[:], rest):]
 		c.Genesis = paxos.Genesis{Name: string(name), Founders: founders, Limits: limits}
 		if founders[node] == c.Disk {
 			// Only an initial voter's disk votes from the start. Others are learners (B-11).
 			c.Life = 1
 		}
-		r := &replica{arena: make([]paxos.Entry, limits.BatchEntries), window: paxos.Slot(window)}
-		replicas[id] = r
+		r := &replica{decodedEntries: make([]paxos.Entry, limits.BatchEntries),
+			windowSlots: paxos.Slot(window)}
+		replicasByID[id] = r
 		return r.Reopen(&c)
 	})
 }
 
 var errTrailingBytes = errors.New("the message or record has trailing bytes")
 
-// inputRecord decodes the input, which must be exactly one record.
-func (r *replica) inputRecord(n uint32) (rec paxos.Record, err error) {
-	used, err := paxos.DecodeRecord(input[:n], &rec, r.arena)
+// decodeInputRecord decodes the input, which must be exactly one record.
+func (r *replica) decodeInputRecord(n uint32) (rec paxos.Record, err error) {
+	used, err := paxos.DecodeRecord(inputBuffer[:n], &rec, r.decodedEntries)
 	if err == nil && used != int(n) {
 		err = errTrailingBytes
 	}
@@ -65,14 +66,14 @@ func (r *replica) inputRecord(n uint32) (rec paxos.Record, err error) {
 //go:wasmexport replicaReplay
 func replicaReplay(id, n uint32) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
-		rec, err := r.inputRecord(n)
+		rec, err := r.decodeInputRecord(n)
 		if err == nil {
 			err = r.Replay(&rec)
 		}
 		if err != nil {
 			return err
 		}
-		addAnswer(nil, lastSlot(&rec))
+		addReturnValue(nil, lastSlotInRecord(&rec))
 		return nil
 	})
 }
@@ -88,7 +89,7 @@ func replicaStart(id uint32) unsafe.Pointer {
 //go:wasmexport replicaTick
 func replicaTick(id uint32, now float64) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
-		r.Tick(nanoseconds(now))
+		r.Tick(millisToNanos(now))
 		return nil
 	})
 }
@@ -100,13 +101,13 @@ func replicaTick(id uint32, now float64) unsafe.Pointer {
 func replicaStep(id, n uint32, now float64) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
 		cluster := r.Cluster()
-		b, ours := bytes.CutPrefix(input[:n], cluster[:])
+		b, ours := bytes.CutPrefix(inputBuffer[:n], cluster[:])
 		if !ours {
 			return errors.New("the message is not from this cluster; " +
 				"name, founders, window and entryBytes must be the same on all nodes")
 		}
 		var m paxos.Message
-		switch used, err := paxos.DecodeMessage(b, &m, r.arena); {
+		switch used, err := paxos.DecodeMessage(b, &m, r.decodedEntries); {
 		case err != nil:
 			return err
 		case used != len(b):
@@ -114,36 +115,36 @@ func replicaStep(id, n uint32, now float64) unsafe.Pointer {
 		case m.To != r.Node():
 			return errors.New("the message is for another node")
 		}
-		if r.Receive(nanoseconds(now), &m) {
-			addAnswer(nil)
+		if r.Receive(millisToNanos(now), &m) {
+			addReturnValue(nil)
 		}
 		return nil
 	})
 }
 
 //go:wasmexport replicaPersisted
-func replicaPersisted(id uint32, lsn float64) unsafe.Pointer {
+func replicaMarkDurable(id uint32, lsn float64) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
 		r.Persisted(paxos.LSN(lsn))
 		return nil
 	})
 }
 
-// answerIfAccepted sets the result to number, which is a slot or a read round, if the replica
+// returnNumberOrRefusal sets the result to number, which is a slot or a read round, if the replica
 // accepted the request. Otherwise the result is the reason for the refusal, as text.
-func answerIfAccepted[N ~uint64](number N, refusal paxos.Refusal) {
+func returnNumberOrRefusal[N ~uint64](number N, refusal paxos.Refusal) {
 	if refusal == paxos.Taken {
-		addAnswer(nil, uint64(number))
+		addReturnValue(nil, uint64(number))
 	} else {
-		addAnswer([]byte(refusal.String()))
+		addReturnValue([]byte(refusal.String()))
 	}
 }
 
 //go:wasmexport replicaPropose
 func replicaPropose(id, n uint32, client, seq float64) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
-		answerIfAccepted(r.Propose(&paxos.Entry{Kind: paxos.Value, Client: uint64(client),
-			Seq: uint64(seq), Data: input[:n]}))
+		returnNumberOrRefusal(r.Propose(&paxos.Entry{Kind: paxos.Value, Client: uint64(client),
+			Seq: uint64(seq), Data: inputBuffer[:n]}))
 		return nil
 	})
 }
@@ -151,7 +152,7 @@ func replicaPropose(id, n uint32, client, seq float64) unsafe.Pointer {
 //go:wasmexport replicaRead
 func replicaRead(id uint32, now float64) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
-		answerIfAccepted(r.Read(nanoseconds(now)))
+		returnNumberOrRefusal(r.Read(millisToNanos(now)))
 		return nil
 	})
 }
@@ -161,7 +162,7 @@ func replicaRead(id uint32, now float64) unsafe.Pointer {
 //go:wasmexport replicaReconfigure
 func replicaReconfigure(id, n, era uint32) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
-		disks, _ := decodeDiskIDs(input[:n])
+		disks, _ := decodeDiskIDs(inputBuffer[:n])
 		var voters []paxos.Member
 		for node, disk := range disks {
 			if disk != (paxos.DiskID{}) {
@@ -172,7 +173,7 @@ func replicaReconfigure(id, n, era uint32) unsafe.Pointer {
 		if err != nil {
 			return err
 		}
-		answerIfAccepted(r.Reconfigure(paxos.Era(era), &members))
+		returnNumberOrRefusal(r.Reconfigure(paxos.Era(era), &members))
 		return nil
 	})
 }
@@ -185,31 +186,31 @@ func replicaReconfigure(id, n, era uint32) unsafe.Pointer {
 func replicaStatus(id uint32) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
 		newest := r.Era()
-		itemBuffer = itemBuffer[:0]
+		scratchBuffer = scratchBuffer[:0]
 		for node := range paxos.NodeID(paxos.MaxNodes) {
 			disk := newest.Members.Disk(node)
-			itemBuffer = append(itemBuffer, disk[:]...)
+			scratchBuffer = append(scratchBuffer, disk[:]...)
 		}
-		addAnswer(itemBuffer, uint64(r.Role()), uint64(r.Leader()),
+		addReturnValue(scratchBuffer, uint64(r.Role()), uint64(r.Leader()),
 			uint64(r.Prefix()), uint64(newest.Era), boolToNumber(r.Votes()))
 		return nil
 	})
 }
 
-// replicaSupply builds a catch-up message for a peer. The input is consecutive chosen entries,
-// encoded as in itemChosen and concatenated. The result is one message with as many of them as fit
-// in a batch.
+// replicaBuildCatchUp builds a catch-up message for a peer. The input is consecutive chosen
+// entries, encoded as in resultChosenEntry and concatenated. The result is one message with as many
+// of them as fit in a batch.
 //
 //go:wasmexport replicaSupply
-func replicaSupply(id, n, to, incarnation uint32, first float64) unsafe.Pointer {
+func replicaBuildCatchUp(id, n, to, incarnation uint32, first float64) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
 		s := paxos.Supply{To: paxos.NodeID(to), Life: paxos.Life(incarnation),
 			Span: paxos.Span{Lo: paxos.Slot(first), Hi: r.Prefix() + 1}}
 		var entries []paxos.Entry
 		var m paxos.Message
-		for b := input[:n]; len(b) > 0; {
+		for b := inputBuffer[:n]; len(b) > 0; {
 			var rec paxos.Record
-			used, err := paxos.DecodeRecord(b, &rec, r.arena)
+			used, err := paxos.DecodeRecord(b, &rec, r.decodedEntries)
 			// The peer trusts these entries, so an entry from the wrong slot would make the logs
 			// diverge.
 			if err != nil || rec.Kind != paxos.Chosen || len(rec.Entries) != 1 ||
@@ -222,7 +223,7 @@ func replicaSupply(id, n, to, incarnation uint32, first float64) unsafe.Pointer 
 			}
 		}
 		if len(m.Entries) > 0 {
-			r.addMessage(&m)
+			r.addMessageToResult(&m)
 		}
 		return nil
 	})
@@ -237,46 +238,46 @@ func replicaCheckpoint(id uint32) unsafe.Pointer {
 		if !r.Checkpoint(&rec) {
 			return errors.New("nothing is chosen yet")
 		}
-		addAnswer(paxos.AppendRecord(nil, &rec), uint64(rec.Chosen))
+		addReturnValue(paxos.AppendRecord(nil, &rec), uint64(rec.Chosen))
 		return nil
 	})
 }
 
-// replicaHeader stores a header record in the result. A header restates the node's promised ballot,
-// so that a truncated log may start there.
+// replicaLogHeader stores a header record in the result. A header restates the node's promised
+// ballot, so that a truncated log may start there.
 //
 //go:wasmexport replicaHeader
-func replicaHeader(id uint32) unsafe.Pointer {
+func replicaLogHeader(id uint32) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
 		var rec paxos.Record
 		r.Header(&rec)
-		addRecord(&rec)
+		addRecordToResult(&rec)
 		return nil
 	})
 }
 
 //go:wasmexport replicaSnapshotted
-func replicaSnapshotted(id uint32, slot float64) unsafe.Pointer {
+func replicaSnapshotSaved(id uint32, slot float64) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
 		r.Snapshotted(paxos.Slot(slot))
 		return nil
 	})
 }
 
-// replicaInstall reports to the replica that the snapshot whose checkpoint is in the input has been
-// installed. The result is the checkpoint's slot.
+// replicaSnapshotInstalled reports to the replica that the snapshot whose checkpoint is in the
+// input has been installed. The result is the checkpoint's slot.
 //
 //go:wasmexport replicaInstall
-func replicaInstall(id, n uint32) unsafe.Pointer {
+func replicaSnapshotInstalled(id, n uint32) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
-		rec, err := r.inputRecord(n)
+		rec, err := r.decodeInputRecord(n)
 		if err == nil {
 			err = r.Installed(&rec)
 		}
 		if err != nil {
 			return err
 		}
-		addAnswer(nil, uint64(rec.Chosen))
+		addReturnValue(nil, uint64(rec.Chosen))
 		return nil
 	})
 }

@@ -12,9 +12,9 @@ import (
 )
 
 // A result starts with its own length, in this many bytes, and continues with items.
-const lengthBytes = 4
+const lengthPrefixBytes = 4
 
-// An item is one entry in the result of a replica call. The constants below are the kinds of item.
+// A resultItemKind is the kind of an item, which is one entry in the result of a replica call.
 // wasm/npm/src/item.ts decodes items, which have this little-endian layout:
 //
 //	offset  field    size
@@ -22,43 +22,46 @@ const lengthBytes = 4
 //	     4  length   4
 //	     8  numbers  5 × float64
 //	    48  data     length
-type item uint32
+type resultItemKind uint32
 
 // The comment on each kind lists its numbers and then, after a semicolon, its data.
 const (
-	itemAnswer  item = iota // the return value of a call, as documented at that call
-	itemSend                // destination; the cluster ID followed by the message
-	itemWrite               // LSN, last slot; the record
-	itemChosen              // slot, is a command, client, seq, data length; a Chosen record
-	itemOutcome             // slot, outcome, client, seq
-	itemRead                // round, is confirmed
-	itemSupply              // destination, incarnation, first slot, last slot
-	itemWake                // the time of the next tick in milliseconds, the settled era
-	itemError               // ; why the call was refused
-	itemPanic               // ; why the replica has stopped
+	resultReturnValue resultItemKind = iota // as documented at each call
+	resultSendMessage                       // destination; the cluster ID, then the message
+	resultWriteRecord                       // LSN, last slot; the record
+
+	resultChosenEntry     // slot, is a command, client, seq, data length; a Chosen record
+	resultProposalOutcome // slot, outcome, client, seq
+	resultReadOutcome     // round, is confirmed
+	resultCatchUpRequest  // destination, incarnation, first slot, last slot
+	resultNextTickTime    // the time of the next tick in milliseconds, the settled era
+	resultError           // ; why the call was refused
+	resultPanic           // ; why the replica has stopped
 )
 
-// itemBuffer is a scratch buffer for the data of the item being built.
-var itemBuffer []byte
+// scratchBuffer is a scratch buffer for the data of the item being built.
+var scratchBuffer []byte
 
-func addItem(kind item, data []byte, numbers ...uint64) {
+func addResultItem(kind resultItemKind, data []byte, numbers ...uint64) {
 	order := binary.LittleEndian
-	b := order.AppendUint32(order.AppendUint32(result, uint32(kind)), uint32(len(data)))
+	b := order.AppendUint32(order.AppendUint32(resultBuffer, uint32(kind)), uint32(len(data)))
 	var all [5]uint64
 	copy(all[:], numbers)
 	for _, n := range all {
 		b = order.AppendUint64(b, math.Float64bits(float64(n)))
 	}
-	result = append(b, data...)
+	resultBuffer = append(b, data...)
 }
 
-// addAnswer adds an itemAnswer to the result.
-func addAnswer(data []byte, numbers ...uint64) { addItem(itemAnswer, data, numbers...) }
+// addReturnValue adds an resultReturnValue to the result.
+func addReturnValue(data []byte, numbers ...uint64) {
+	addResultItem(resultReturnValue, data, numbers...)
+}
 
-// setFailure replaces all items of the result with one that reports a failure.
-func setFailure(kind item, text string) {
-	result = result[:lengthBytes]
-	addItem(kind, []byte(text))
+// setErrorResult replaces all items of the result with one that reports a failure.
+func setErrorResult(kind resultItemKind, text string) {
+	resultBuffer = resultBuffer[:lengthPrefixBytes]
+	addResultItem(kind, []byte(text))
 }
 
 func boolToNumber(set bool) uint64 {
@@ -68,71 +71,72 @@ func boolToNumber(set bool) uint64 {
 	return 0
 }
 
-func lastSlot(rec *paxos.Record) uint64 { return uint64(max(rec.Span.Hi, 1) - 1) }
+func lastSlotInRecord(rec *paxos.Record) uint64 { return uint64(max(rec.Span.Hi, 1) - 1) }
 
-// addMessage adds an outgoing message to the result. It prefixes the message with the cluster ID,
-// because the user's transport has no handshake that would check it.
-func (r *replica) addMessage(m *paxos.Message) {
+// addMessageToResult adds an outgoing message to the result. It prefixes the message with the
+// cluster ID, because the user's transport has no handshake that would check it.
+func (r *replica) addMessageToResult(m *paxos.Message) {
 	cluster := r.Cluster()
-	itemBuffer = paxos.AppendMessage(append(itemBuffer[:0], cluster[:]...), m)
-	addItem(itemSend, itemBuffer, uint64(m.To))
+	scratchBuffer = paxos.AppendMessage(append(scratchBuffer[:0], cluster[:]...), m)
+	addResultItem(resultSendMessage, scratchBuffer, uint64(m.To))
 }
 
-func addRecord(rec *paxos.Record) {
-	itemBuffer = paxos.AppendRecord(itemBuffer[:0], rec)
-	addItem(itemWrite, itemBuffer, uint64(rec.LSN), lastSlot(rec))
+func addRecordToResult(rec *paxos.Record) {
+	scratchBuffer = paxos.AppendRecord(scratchBuffer[:0], rec)
+	addResultItem(resultWriteRecord, scratchBuffer, uint64(rec.LSN), lastSlotInRecord(rec))
 }
 
-// replicaDrain stores all of the replica's pending output in the result. It marks chosen entries as
-// applied immediately, which is safe because the result holds copies of them.
+// replicaDrainOutput stores all of the replica's pending output in the result. It marks chosen
+// entries as applied immediately, which is safe because the result holds copies of them.
 //
 //go:wasmexport replicaDrain
-func replicaDrain(id uint32) unsafe.Pointer {
+func replicaDrainOutput(id uint32) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
 		heap.Poll()
 		r.trimBuffers()
 		for {
 			out := r.Drain()
-			r.addOutput(out)
+			r.addOutputToResult(out)
 			r.Applied(out.First + paxos.Slot(len(out.Chosen)) - 1)
 			if !out.More {
 				// Round up, because an early tick would do nothing and be due again immediately.
-				wakeAt := (uint64(out.WakeAt) + millisecond - 1) / millisecond
-				addItem(itemWake, nil, wakeAt, uint64(out.Settled))
+				wakeAt := (uint64(out.WakeAt) + nanosPerMilli - 1) / nanosPerMilli
+				addResultItem(resultNextTickTime, nil, wakeAt, uint64(out.Settled))
 				return nil
 			}
 		}
 	})
 }
 
-func (r *replica) addOutput(out *paxos.Output) {
+func (r *replica) addOutputToResult(out *paxos.Output) {
 	for i := range out.Send {
-		r.addMessage(&out.Send[i])
+		r.addMessageToResult(&out.Send[i])
 	}
 	for i := range out.Write {
-		addRecord(&out.Write[i])
+		addRecordToResult(&out.Write[i])
 	}
 	for i, e := range out.Chosen {
 		slot := out.First + paxos.Slot(i)
-		itemBuffer = paxos.AppendRecord(itemBuffer[:0], &paxos.Record{Kind: paxos.Chosen,
+		scratchBuffer = paxos.AppendRecord(scratchBuffer[:0], &paxos.Record{Kind: paxos.Chosen,
 			Span: paxos.Span{Lo: slot, Hi: slot + 1}, Entries: out.Chosen[i : i+1]})
-		addItem(itemChosen, itemBuffer, uint64(slot), boolToNumber(e.Kind == paxos.Value), e.Client,
-			e.Seq, uint64(len(e.Data)))
+		addResultItem(resultChosenEntry, scratchBuffer, uint64(slot),
+			boolToNumber(e.Kind == paxos.Value), e.Client, e.Seq, uint64(len(e.Data)))
 	}
 	for _, f := range out.Fates {
 		if f.Kind != paxos.Value {
 			// Clear these fields, so that a reconfiguration is not mistaken for a client's command.
 			f.Client, f.Seq = 0, 0
 		}
-		addItem(itemOutcome, nil, uint64(f.Slot), uint64(f.Outcome), f.Client, f.Seq)
+		addResultItem(resultProposalOutcome, nil, uint64(f.Slot), uint64(f.Outcome), f.Client,
+			f.Seq)
 	}
 	for _, r := range out.Reads {
-		addItem(itemRead, nil, r.Round, boolToNumber(r.Refusal == paxos.Taken))
+		addResultItem(resultReadOutcome, nil, r.Round, boolToNumber(r.Refusal == paxos.Taken))
 	}
 	// Supply.Snapshot can be ignored. It warns that the stored log may hold entries that were not
 	// chosen (scenario B-34), but the npm package sends a lagging peer only chosen entries.
 	for _, s := range out.Supply {
-		addItem(itemSupply, nil, uint64(s.To), uint64(s.Life), uint64(s.Span.Lo),
+		addResultItem(resultCatchUpRequest, nil, uint64(s.To), uint64(s.Life), uint64(s.Span.Lo),
 			uint64(s.Span.Hi-1))
 	}
 }

@@ -5,8 +5,8 @@
 //
 // The caller is wasm/npm/src/replica.ts, which validates numeric arguments. Numbers wider than 32
 // bits are passed as float64, and times are in milliseconds. The caller writes bytes to the buffer
-// that replicaInput returns, which the comments call "the input", and passes their length as n. An
-// export returns the address of "the result" (see item.go), which is valid until the next call.
+// that allocInputBuffer returns, which the comments call "the input", and passes their length as n.
+// An export returns the address of "the result" (see item.go), which is valid until the next call.
 package replica
 
 import (
@@ -19,56 +19,56 @@ import (
 
 type replica struct {
 	paxos.Replica
-	arena  []paxos.Entry // holds the entries of the message or record being decoded
-	window paxos.Slot
-	trimAt paxos.Slot // the chosen prefix at which the next trim is due
+	decodedEntries []paxos.Entry // holds the entries of the message or record being decoded
+	windowSlots    paxos.Slot
+	nextTrimSlot   paxos.Slot // the chosen prefix at which the next trim is due
 }
 
 // trimBuffers releases payload buffers, which even small commands would in time grow to 2 MiB. It
 // does so only once per window of slots, because a slot keeps its released buffer alive until it is
 // reused.
 func (r *replica) trimBuffers() {
-	if r.Prefix() >= r.trimAt {
+	if r.Prefix() >= r.nextTrimSlot {
 		r.Trim()
-		r.trimAt = r.Prefix() + r.window
+		r.nextTrimSlot = r.Prefix() + r.windowSlots
 	}
 }
 
 var (
-	replicas      = map[uint32]*replica{}
-	input, result []byte
+	replicasByID              = map[uint32]*replica{}
+	inputBuffer, resultBuffer []byte
 )
 
-// replicaInput replaces the input buffer with one of n bytes, and returns its address.
+// allocInputBuffer replaces the input buffer with one of n bytes, and returns its address.
 //
 //go:wasmexport replicaInput
-func replicaInput(n uint32) unsafe.Pointer {
-	input = make([]byte, n)
-	return unsafe.Pointer(unsafe.SliceData(input))
+func allocInputBuffer(n uint32) unsafe.Pointer {
+	inputBuffer = make([]byte, n)
+	return unsafe.Pointer(unsafe.SliceData(inputBuffer))
 }
 
 //go:wasmexport replicaClose
-func replicaClose(id uint32) { delete(replicas, id) }
+func replicaClose(id uint32) { delete(replicasByID, id) }
 
-// replicasExceed reports whether the open replicas use more than the given number of bytes.
+// heapExceeds reports whether the open replicas use more than the given number of bytes.
 //
 //go:wasmexport replicasExceed
-func replicasExceed(bytes uint32) bool { return heap.Exceeds(uint64(bytes)) }
+func heapExceeds(bytes uint32) bool { return heap.Exceeds(uint64(bytes)) }
 
 // withReplica runs work on a replica, and returns the result that work has built. Replicas share no
 // state, so a panic ends only the replica that caused it.
 func withReplica(id uint32, work func(r *replica) error) (address unsafe.Pointer) {
-	result = append(result[:0], make([]byte, lengthBytes)...)
+	resultBuffer = append(resultBuffer[:0], make([]byte, lengthPrefixBytes)...)
 	defer func() {
 		if cause := recover(); cause != nil {
 			replicaClose(id)
-			setFailure(itemPanic, panicText(cause))
+			setErrorResult(resultPanic, panicText(cause))
 		}
-		binary.LittleEndian.PutUint32(result, uint32(len(result)))
-		address = unsafe.Pointer(&result[0])
+		binary.LittleEndian.PutUint32(resultBuffer, uint32(len(resultBuffer)))
+		address = unsafe.Pointer(&resultBuffer[0])
 	}()
-	if err := work(replicas[id]); err != nil {
-		setFailure(itemError, err.Error())
+	if err := work(replicasByID[id]); err != nil {
+		setErrorResult(resultError, err.Error())
 	}
 	return
 }

@@ -4,10 +4,10 @@ package main
 // smaller. Paxos, the simulator, the search, the trace and the Go runtime keep inlining, because
 // they run for every event.
 var noInlinePackages = []string{
-	synodPath + "core/scenario", synodPath + "core/scenario/internal/syntax",
-	synodPath + "core/diagram", synodPath + "core/check", synodPath + "core/protocols",
-	synodPath + "core/kv", synodPath + "wasm/synod", synodPath + "playground/lessons",
-	synodPath + "wasm/synod/internal/scene",
+	modulePrefix + "core/scenario", modulePrefix + "core/scenario/internal/syntax",
+	modulePrefix + "core/diagram", modulePrefix + "core/check", modulePrefix + "core/protocols",
+	modulePrefix + "core/kv", modulePrefix + "wasm/synod", modulePrefix + "playground/lessons",
+	modulePrefix + "wasm/synod/internal/scene",
 	"github.com/tidwall/btree", "slices", "strconv", "strings",
 }
 

@@ -13,16 +13,16 @@ import "bytes"
 // Branching directly to the end of the target's block is equivalent, whichever Go release produced
 // the code, and browsers compile such a branch to a plain jump. Backward jumps still go through the
 // table.
-func rewriteJumps(m *module) error {
-	for i, body := range m.bodies {
+func rewriteJumps(m *wasmModule) error {
+	for i, body := range m.funcBodies {
 		variables, code, ok := decodeFunction(body)
 		if !ok {
 			continue
 		}
 		if code = withDirectBranches(code); code != nil {
-			m.bodies[i] = bytes.Clone(variables)
+			m.funcBodies[i] = bytes.Clone(variables)
 			for _, in := range code {
-				m.bodies[i] = append(m.bodies[i], in.raw...)
+				m.funcBodies[i] = append(m.funcBodies[i], in.encoded...)
 			}
 		}
 	}
@@ -47,11 +47,11 @@ func withDirectBranches(code []instruction) []instruction {
 			}
 			out = foldConditionalBranch(out)
 		case opLocalGet:
-			if in.operand == 0 && !isIgnorableRead(code, i) {
+			if in.operand == 0 && !isIgnorablePCRead(code, i) {
 				return nil
 			}
 		case opBranchTable:
-			if d.blockStarts != nil || !d.read(code, i, open) {
+			if d.blockStarts != nil || !d.decodeBranchTable(code, i, open) {
 				return nil
 			}
 		case opBranch:
@@ -64,37 +64,38 @@ func withDirectBranches(code []instruction) []instruction {
 	return out
 }
 
-// isIgnorableRead reports whether this pass can ignore code[i], which reads local variable 0. It
+// isIgnorablePCRead reports whether this pass can ignore code[i], which reads local variable 0. It
 // can ignore the read that supplies the index for the dispatch table. It can also ignore a read of
 // the variable as a temporary, in the sequence local.set 0, i32.const, local.get 0.
-func isIgnorableRead(code []instruction, i int) bool {
+func isIgnorablePCRead(code []instruction, i int) bool {
 	return i+1 < len(code) && code[i+1].op == opBranchTable ||
-		i > 1 && code[i-2].is(opLocalSet, 0) && code[i-1].op == opConst32
+		i > 1 && code[i-2].hasOpAndOperand(opLocalSet, 0) && code[i-1].op == opI32Const
 }
 
 // dispatchTable describes a function's table of jump targets, and the loop that starts with that
 // table.
 type dispatchTable struct {
-	loop        int   // the index of the loop instruction
+	loopStart   int   // the index of the loop instruction
 	blockStarts []int // for each jump target, the index of the instruction that opens its block
 }
 
-// read decodes the br_table at code[offsets], and reports whether it is at the start of a dispatch
-// loop.
-func (d *dispatchTable) read(code []instruction, at int, open []int) bool {
-	r := reader{b: code[at].raw[1:]}
-	for range r.number() + 1 {
-		depth := r.number()
+// decodeBranchTable decodes the br_table at code[at], and reports whether it is at the start
+// of a dispatch loop.
+func (d *dispatchTable) decodeBranchTable(code []instruction, at int, open []int) bool {
+	r := wasmReader{unread: code[at].encoded[1:]}
+	for range r.readLEB128() + 1 {
+		depth := r.readLEB128()
 		if depth >= len(open) {
 			return false
 		}
 		d.blockStarts = append(d.blockStarts, open[len(open)-1-depth])
 	}
-	d.loop = at - 2
-	for d.loop > 0 && code[d.loop].op == opBlock {
-		d.loop--
+	d.loopStart = at - 2
+	for d.loopStart > 0 && code[d.loopStart].op == opBlock {
+		d.loopStart--
 	}
-	return d.loop >= 0 && code[d.loop].op == opLoop && code[at-1].is(opLocalGet, 0)
+	return d.loopStart >= 0 && code[d.loopStart].op == opLoop &&
+		code[at-1].hasOpAndOperand(opLocalGet, 0)
 }
 
 // replaceJump replaces the jump at the end of out with a direct branch, if the target's block is
@@ -102,8 +103,9 @@ func (d *dispatchTable) read(code []instruction, at int, open []int) bool {
 func (d *dispatchTable) replaceJump(out []instruction, open []int) []instruction {
 	n := len(out)
 	if d.blockStarts == nil || n < 3 || out[n-1].operand >= len(open) ||
-		open[len(open)-1-out[n-1].operand] != d.loop || !out[n-2].is(opLocalSet, 0) ||
-		out[n-3].op != opConst32 || out[n-3].operand >= len(d.blockStarts) {
+		open[len(open)-1-out[n-1].operand] != d.loopStart ||
+		!out[n-2].hasOpAndOperand(opLocalSet, 0) ||
+		out[n-3].op != opI32Const || out[n-3].operand >= len(d.blockStarts) {
 		return out
 	}
 	for depth := range open {

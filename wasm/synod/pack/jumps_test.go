@@ -164,13 +164,14 @@ func TestForwardJumpsAreRewrittenAsBranches(t *testing.T) {
 }
 
 // rounds returns the number of jumps in a program that go through a dispatch table.
-func rounds(t *testing.T, m *module) (n int) {
+func rounds(t *testing.T, m *wasmModule) (n int) {
 	t.Helper()
-	for _, body := range m.bodies {
+	for _, body := range m.funcBodies {
 		_, code, ok := decodeFunction(body)
 		require.True(t, ok)
 		for i := 2; i < len(code); i++ {
-			if code[i].op == opBranch && code[i-1].is(opLocalSet, 0) && code[i-2].op == opConst32 {
+			if code[i].op == opBranch && code[i-1].hasOpAndOperand(opLocalSet, 0) &&
+				code[i-2].op == opI32Const {
 				n++
 			}
 		}
@@ -181,7 +182,7 @@ func rounds(t *testing.T, m *module) (n int) {
 func TestCodeWithOtherProgramCounterUsesIsNotRewritten(t *testing.T) {
 	frame := func(place ...byte) []instruction {
 		b := []byte{0, opLoop, 0x40, opBlock, 0x40, opBlock, 0x40, opLocalGet, 0,
-			opBranchTable, 1, 0, 1, opEnd, opConst32, 1, opLocalSet, 0, opBranch, 1, opEnd}
+			opBranchTable, 1, 0, 1, opEnd, opI32Const, 1, opLocalSet, 0, opBranch, 1, opEnd}
 		_, code, ok := decodeFunction(append(append(b, place...), opEnd, opEnd))
 		require.True(t, ok)
 		return code
@@ -193,7 +194,9 @@ func TestCodeWithOtherProgramCounterUsesIsNotRewritten(t *testing.T) {
 func FuzzNoCodeBreaksPack(f *testing.F) {
 	f.Add([]byte{0, opEnd})
 	f.Add([]byte{1, 1, 0x7f, opLoop, 0x40, opBlock, 0x40, opBlock, 0x40, opLocalGet, 0,
-		opBranchTable, 1, 0, 1, opEnd, opConst32, 1, opLocalSet, 0, opBranch, 1, opEnd, opEnd,
+		opBranchTable, 1, 0, 1, opEnd, opI32Const, 1, opLocalSet, 0, opBranch, 1, opEnd, opEnd,
 		opEnd})
-	f.Fuzz(func(t *testing.T, body []byte) { _ = rewriteJumps(&module{bodies: [][]byte{body}}) })
+	f.Fuzz(func(t *testing.T, body []byte) {
+		_ = rewriteJumps(&wasmModule{funcBodies: [][]byte{body}})
+	})
 }

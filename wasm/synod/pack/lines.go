@@ -10,43 +10,44 @@ import (
 // unsafe preemption points, inlining and argument liveness. The dropped FUNCDATA entries describe
 // inlining and arguments. The garbage collector needs all the others.
 var (
-	droppedTables = []int{0, 2, 3}
-	droppedData   = []int{3, 5}
+	droppedPCDataTables = []int{0, 2, 3}
+	droppedFuncData     = []int{3, 5}
 )
 
-// absentOffset is the offset that marks a FUNCDATA entry as absent.
-const absentOffset = 1<<32 - 1
+// absentFuncDataOffset is the offset that marks a FUNCDATA entry as absent.
+const absentFuncDataOffset = 1<<32 - 1
 
 // stripLineTables removes file names, line numbers and inlining information from the function
 // table, so that a panic in the browser shows only function names. Without inlining information,
 // the runtime cannot distinguish a recover in a deferred function from a recover in a function
 // inlined into it. That is harmless as long as synod.wasm calls recover only directly in deferred
 // functions.
-func stripLineTables(m *module) error {
+func stripLineTables(m *wasmModule) error {
 	table, err := m.findFuncTable()
 	if err != nil {
 		return err
 	}
-	tables, functions := table.data[table.headerWord(7):], table.functions()
+	tables, functions := table.data[table.headerWord(7):], table.funcRecords()
 	var newNames, newTables stringPool
 	newTables.add([]byte{0}) // offset 0 stands for no table
-	for i := range table.count {
+	for i := range table.funcCount {
 		f := functions[getUint32(functions, 8*i+4):]
-		putUint32(f, nameOffset, newNames.add(storedFuncName(table.name(f))))
+		putUint32(f, funcNameOffset, newNames.add(shortenFuncName(table.funcName(f))))
 		for _, at := range []int{pcfileOffset, pclineOffset, compileUnitOffset, startLineOffset} {
 			putUint32(f, at, 0)
 		}
 		kept := []int{pcspOffset}
 		for t := range getUint32(f, pcdataCountOffset) {
-			if slices.Contains(droppedTables, t) {
-				putUint32(f, tablesOffset+4*t, 0)
+			if slices.Contains(droppedPCDataTables, t) {
+				putUint32(f, pcdataTablesOffset+4*t, 0)
 			} else {
-				kept = append(kept, tablesOffset+4*t)
+				kept = append(kept, pcdataTablesOffset+4*t)
 			}
 		}
 		for d := range int(f[funcdataCountOffset]) {
-			if slices.Contains(droppedData, d) {
-				putUint32(f, tablesOffset+4*getUint32(f, pcdataCountOffset)+4*d, absentOffset)
+			if slices.Contains(droppedFuncData, d) {
+				putUint32(f, pcdataTablesOffset+4*getUint32(f, pcdataCountOffset)+4*d,
+					absentFuncDataOffset)
 			}
 		}
 		for _, at := range kept {
@@ -64,24 +65,25 @@ func stripLineTables(m *module) error {
 // pcValueTable returns the PC-value table at the start of b. The table is a sequence of pairs of
 // numbers. It ends where a pair would begin with 0, although the very first pair may begin with 0.
 func pcValueTable(b []byte) []byte {
-	r := reader{b: b}
-	for first := true; r.number() != 0 || first; first = false {
-		r.number()
+	r := wasmReader{unread: b}
+	for first := true; r.readLEB128() != 0 || first; first = false {
+		r.readLEB128()
 	}
-	return b[:len(b)-len(r.b)]
+	return b[:len(b)-len(r.unread)]
 }
 
-// typeArguments matches the part of a function's name that stack traces abbreviate.
-var typeArguments = regexp.MustCompile(`\[.*\]`)
+// typeArgumentsPattern matches the part of a function's name that stack traces abbreviate.
+var typeArgumentsPattern = regexp.MustCompile(`\[.*\]`)
 
-// storedFuncName returns the name to store for a function. Unexported functions of the runtime all
+// shortenFuncName returns the name to store for a function. Unexported functions of the runtime all
 // get the same name, because stack traces omit them anyway. The exception is gopanic, which the
 // runtime looks up by name. Other names lose the module's path and their type arguments.
-func storedFuncName(name []byte) []byte {
+func shortenFuncName(name []byte) []byte {
 	own, found := bytes.CutPrefix(name, []byte("runtime."))
 	own = bytes.TrimPrefix(own, []byte("(*"))
 	if !found || own[0] >= 'A' && own[0] <= 'Z' || string(own) == "gopanic\x00" {
-		return typeArguments.ReplaceAll(bytes.TrimPrefix(name, []byte(synodPath)), []byte("[...]"))
+		return typeArgumentsPattern.ReplaceAll(bytes.TrimPrefix(name, []byte(modulePrefix)),
+			[]byte("[...]"))
 	}
 	return []byte("runtime.?\x00")
 }

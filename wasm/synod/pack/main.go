@@ -15,9 +15,9 @@
 // The results are in native/docs/benchmarks-wasm.md.
 //
 // The passes calls, jumps and segment work with any Go release. The pass lines depends on the
-// layout of Go's function table, so it runs only for knownReleases. With any other release, pack
-// skips it, prints a warning and writes a larger file. To support a new release, check that its
-// layout is unchanged and add it to that list.
+// layout of Go's function table, so it runs only for supportedGoReleases. With any other release,
+// pack skips it, prints a warning and writes a larger file. To support a new release, check that
+// its layout is unchanged and add it to that list.
 package main
 
 import (
@@ -31,14 +31,14 @@ import (
 	"strings"
 )
 
-const synodPath = "github.com/synodlab/synod/"
+const modulePrefix = "github.com/synodlab/synod/"
 
-// passes lists the transformations of the compiled program, in the order in which they run.
-var passes = []struct {
+// shrinkPasses lists the transformations of the compiled program, in the order in which they run.
+var shrinkPasses = []struct {
 	name string
-	do   func(*module) error
+	do   func(*wasmModule) error
 }{
-	{"jumps", rewriteJumps}, {"lines", stripLineTables}, {"segment", mergeSegments},
+	{"jumps", rewriteJumps}, {"lines", stripLineTables}, {"segment", mergeDataSegments},
 }
 
 func main() {
@@ -49,20 +49,20 @@ func main() {
 		"and npm adds the exports of the npm package")
 	program := flag.String("program", "wasm/synod", "directory of the program in the repository")
 	flag.Parse()
-	if err := build(*program, *out, *tags, strings.Split(*without, ",")); err != nil {
+	if err := compileAndShrink(*program, *out, *tags, strings.Split(*without, ",")); err != nil {
 		fmt.Fprintln(os.Stderr, "pack:", err)
 		os.Exit(1)
 	}
 }
 
-// build compiles the program in dir to the file out, and then packs that file in place.
-func build(dir, out, tags string, without []string) error {
+// compileAndShrink compiles the program in dir to the file out, and then packs that file in place.
+func compileAndShrink(dir, out, tags string, without []string) error {
 	args := []string{"build", "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w", "-o", out,
 		"-tags=" + tags}
 	if !slices.Contains(without, "calls") {
 		args = append(args, noInlineFlags()...)
 	}
-	c := exec.Command("go", append(args, synodPath+dir)...)
+	c := exec.Command("go", append(args, modulePrefix+dir)...)
 	c.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 	c.Stdout, c.Stderr = os.Stderr, os.Stderr
 	if err := c.Run(); err != nil {
@@ -76,26 +76,28 @@ func build(dir, out, tags string, without []string) error {
 	if err != nil {
 		return err
 	}
-	if program, err = pack(program, string(release), without, os.Stderr); err != nil {
+	if program, err = shrinkModule(program, string(release), without, os.Stderr); err != nil {
 		return fmt.Errorf("%s: %w", out, err)
 	}
 	return os.WriteFile(out, program, 0o644)
 }
 
-// pack applies the passes to a program that was built by the given Go release. If a pass does not
-// support that release, pack skips the pass and writes a warning to user.
-func pack(program []byte, release string, without []string, user io.Writer) ([]byte, error) {
+// shrinkModule applies the passes to a program that was built by the given Go release. If a pass
+// does not support that release, it skips the pass and writes a warning to user.
+func shrinkModule(
+	program []byte, release string, without []string, user io.Writer,
+) ([]byte, error) {
 	m, err := decodeModule(program)
 	if err != nil {
 		return nil, err
 	}
 	m.goRelease = strings.TrimSpace(release)
-	for _, pass := range passes {
+	for _, pass := range shrinkPasses {
 		if slices.Contains(without, pass.name) {
 			continue
 		}
 		switch err := pass.do(m); {
-		case errors.Is(err, errUnknownLayout):
+		case errors.Is(err, errUnknownFuncTableLayout):
 			fmt.Fprintf(user, "pack: the program is larger than it could be: "+
 				"the pass %q does not support %s yet\n", pass.name, m.goRelease)
 		case err != nil:

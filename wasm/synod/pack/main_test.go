@@ -54,13 +54,13 @@ func fall(n uint32) {
 }
 `
 
-func TestPackedProgramBehavesTheSameWithEachPassDisabled(t *testing.T) {
+func TestShrinkingWasmPreservesBehaviorWithAnyOnePassDisabled(t *testing.T) {
 	testenv.Soak(t)
 	program := built(t, crooked)
 	want, fell, err := call(t, program, "work", 200)
 	require.NoError(t, err, fell)
 	for _, without := range []string{"", "jumps", "lines", "segment"} {
-		packed, err := pack(program, runtime.Version(), []string{without}, io.Discard)
+		packed, err := shrinkModule(program, runtime.Version(), []string{without}, io.Discard)
 		require.NoError(t, err)
 		got, fell, err := call(t, packed, "work", 200)
 		require.NoError(t, err, fell)
@@ -76,7 +76,7 @@ func TestPackedProgramSupportsGCAndStackTraces(t *testing.T) {
 	require.Error(t, err)
 	require.Contains(t, stack, "main.go:")
 	var output bytes.Buffer
-	packed, err := pack(program, runtime.Version(), nil, &output)
+	packed, err := shrinkModule(program, runtime.Version(), nil, &output)
 	require.NoError(t, err)
 	_, stack, err = call(t, packed, "fall", 3)
 	require.Error(t, err)
@@ -91,17 +91,17 @@ func TestPackedProgramSupportsGCAndStackTraces(t *testing.T) {
 // number.
 func TestLineTablePassIsSkippedWithAWarningOnAnUnknownGoVersion(t *testing.T) {
 	program := built(t, small)
-	strange := bytes.Replace(program, magic, []byte{0xef, 0xff, 0xff, 0xff, 0, 0, 1, 8}, 1)
+	strange := bytes.Replace(program, pclntabMagic, []byte{0xef, 0xff, 0xff, 0xff, 0, 0, 1, 8}, 1)
 	for _, c := range []struct {
 		program []byte
 		release string
 	}{{program, "go1.99.1"}, {program, "devel go1.99-abc"}, {strange, "go1.26.1 X:simd"}} {
 		var output bytes.Buffer
-		packed, err := pack(c.program, c.release, nil, &output)
+		packed, err := shrinkModule(c.program, c.release, nil, &output)
 		require.NoError(t, err)
 		require.Equal(t, "pack: the program is larger than it could be: "+
 			`the pass "lines" does not support `+c.release+" yet\n", output.String())
-		want, err := pack(c.program, c.release, []string{"lines"}, &output)
+		want, err := shrinkModule(c.program, c.release, []string{"lines"}, &output)
 		require.NoError(t, err)
 		require.Equal(t, want, packed)
 	}
@@ -135,19 +135,20 @@ func TestInvalidWasmModuleIsRefused(t *testing.T) {
 		// a segment without its size and data
 		"\x00asm\x01\x00\x00\x00\x0b\x05\x01\x00\x41\x10\x0b",
 	} {
-		_, err := pack([]byte(b), knownReleases[0], nil, io.Discard)
+		_, err := shrinkModule([]byte(b), supportedGoReleases[0], nil, io.Discard)
 		require.Error(t, err, "%q", b)
 	}
 }
 
 func TestSparseDataStaysWithinTheLimitOnSegments(t *testing.T) {
-	const stride = 2 * linkerGap
-	m := &module{segmentGap: linkerGap, memory: make([]byte, stride*(maxSegments+10))}
-	for at := 0; at < len(m.memory); at += stride {
-		m.memory[at] = 1
+	const stride = 2 * linkerSegmentGapBytes
+	m := &wasmModule{segmentGapBytes: linkerSegmentGapBytes,
+		initialMemory: make([]byte, stride*(maxDataSegments+10))}
+	for at := 0; at < len(m.initialMemory); at += stride {
+		m.initialMemory[at] = 1
 	}
-	section := reader{b: m.encodeData()}
-	require.EqualValues(t, maxSegments, section.number())
-	require.Equal(t, m.memory[len(m.memory)-10*stride:][:9*stride+1],
-		section.b[len(section.b)-9*stride-1:])
+	section := wasmReader{unread: m.encodeDataSection()}
+	require.EqualValues(t, maxDataSegments, section.readLEB128())
+	require.Equal(t, m.initialMemory[len(m.initialMemory)-10*stride:][:9*stride+1],
+		section.unread[len(section.unread)-9*stride-1:])
 }

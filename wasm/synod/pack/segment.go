@@ -1,9 +1,9 @@
 package main
 
-// mergeSegments merges the thousands of data segments that the linker writes into one. This shrinks
-// the download, because the zeros between segments compress to almost nothing, whereas segment
-// headers do not.
-func mergeSegments(m *module) error {
-	m.segmentGap = len(m.memory)
+// mergeDataSegments merges the thousands of data segments that the linker writes into one. This
+// shrinks the download, because the zeros between segments compress to almost nothing, whereas
+// segment headers do not.
+func mergeDataSegments(m *wasmModule) error {
+	m.segmentGapBytes = len(m.initialMemory)
 	return nil
 }

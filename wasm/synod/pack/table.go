@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-// knownReleases lists the Go releases whose function table has the layout that this file assumes.
-// To check a release, see runtime.pclntab in cmd/link/internal/ld, funcData in internal/abi, and
-// _func in runtime.
-var knownReleases = []string{"go1.26", "go1.27"}
+// supportedGoReleases lists the Go releases whose function table has the layout that this file
+// assumes. To check a release, see runtime.pclntab in cmd/link/internal/ld, funcData in
+// internal/abi, and _func in runtime.
+var supportedGoReleases = []string{"go1.26", "go1.27"}
 
-var errUnknownLayout = errors.New("unsupported Go release")
+var errUnknownFuncTableLayout = errors.New("unsupported Go release")
 
 // These constants are the offsets of fields in a function's record in the function table.
 //
@@ -28,7 +28,7 @@ var errUnknownLayout = errors.New("unsupported Go release")
 //	1 byte each:  id, flag, 0, FUNCDATA count
 //	4 bytes each: the offsets of the PCDATA tables, and then of the FUNCDATA entries
 const (
-	nameOffset          = 4
+	funcNameOffset      = 4
 	pcspOffset          = 16
 	pcfileOffset        = 20
 	pclineOffset        = 24
@@ -36,28 +36,28 @@ const (
 	compileUnitOffset   = 32
 	startLineOffset     = 36
 	funcdataCountOffset = 43
-	tablesOffset        = 44
+	pcdataTablesOffset  = 44
 )
 
-var magic = []byte{0xf1, 0xff, 0xff, 0xff, 0, 0, 1, 8}
+var pclntabMagic = []byte{0xf1, 0xff, 0xff, 0xff, 0, 0, 1, 8}
 
 // funcTable is the function table of a program.
 type funcTable struct {
-	data  []byte // the memory from the start of the table
-	count int    // the number of functions
+	data      []byte // the memory from the start of the table
+	funcCount int    // the number of functions
 }
 
-// findFuncTable locates the function table. It returns errUnknownLayout if the table's layout is
-// not known for the module's Go release.
-func (m *module) findFuncTable() (funcTable, error) {
+// findFuncTable locates the function table. It returns errUnknownFuncTableLayout if the table's
+// layout is not known for the module's Go release.
+func (m *wasmModule) findFuncTable() (funcTable, error) {
 	release, _, _ := strings.Cut(m.goRelease, " ")
-	at := bytes.Index(m.memory, magic)
-	if !slices.Contains(knownReleases, version.Lang(release)) || at < 0 {
-		return funcTable{}, errUnknownLayout
+	at := bytes.Index(m.initialMemory, pclntabMagic)
+	if !slices.Contains(supportedGoReleases, version.Lang(release)) || at < 0 {
+		return funcTable{}, errUnknownFuncTableLayout
 	}
-	t := funcTable{data: m.memory[at:]}
-	if t.count = t.headerWord(1); t.count != len(m.bodies) {
-		return t, errUnknownLayout
+	t := funcTable{data: m.initialMemory[at:]}
+	if t.funcCount = t.headerWord(1); t.funcCount != len(m.funcBodies) {
+		return t, errUnknownFuncTableLayout
 	}
 	return t, nil
 }
@@ -65,12 +65,12 @@ func (m *module) findFuncTable() (funcTable, error) {
 // headerWord returns word i of the table's header.
 func (t funcTable) headerWord(i int) int { return int(binary.LittleEndian.Uint64(t.data[8*i:])) }
 
-// functions returns the part of the table that holds the function index and records.
-func (t funcTable) functions() []byte { return t.data[t.headerWord(8):] }
+// funcRecords returns the part of the table that holds the function index and records.
+func (t funcTable) funcRecords() []byte { return t.data[t.headerWord(8):] }
 
-// name returns the name in the function record f, including its terminating zero byte.
-func (t funcTable) name(f []byte) []byte {
-	name := t.data[t.headerWord(4)+getUint32(f, nameOffset):]
+// funcName returns the name in the function record f, including its terminating zero byte.
+func (t funcTable) funcName(f []byte) []byte {
+	name := t.data[t.headerWord(4)+getUint32(f, funcNameOffset):]
 	return name[:bytes.IndexByte(name, 0)+1]
 }
 

@@ -11,53 +11,55 @@ import (
 )
 
 const (
-	// pieceBytes is the maximum size of one read from a sender.
-	pieceBytes = 8 << 10
-	// maxPieces bounds the data in flight in one direction of a connection to 8 MiB. A link of
-	// 100 Mbit/s with a delay of 80 ms holds 1 MB.
-	maxPieces = 1024
-	// readAhead is how long before the simulated link becomes free the relay reads more data from a
-	// sender. Without this head start, the link would be idle whenever a sleep ends late, and would
-	// not reach its rate.
-	readAhead = 10 * time.Millisecond
+	// maxChunkBytes is the maximum size of one read from a sender.
+	maxChunkBytes = 8 << 10
+	// maxChunksInFlight bounds the data in flight in one direction of a connection to 8 MiB. A link
+	// of 100 Mbit/s with a delay of 80 ms holds 1 MB.
+	maxChunksInFlight = 1024
+	// readAheadTime is how long before the simulated link becomes free the relay reads more data
+	// from a sender. Without this head start, the link would be idle whenever a sleep ends late,
+	// and would not reach its rate.
+	readAheadTime = 10 * time.Millisecond
 )
 
 // A Wire carries data in one direction. All connections that use it share its rate. The zero value
 // has no rate limit and no delay.
 type Wire struct {
-	mu      sync.Mutex
-	mbit    int
-	delay   time.Duration
-	idleAt  time.Time // when all accepted data will have been sent
-	carried int
+	mu            sync.Mutex
+	mbitPerSecond int
+	delay         time.Duration
+	busyUntil     time.Time // when all accepted data will have been sent
+	bytesCarried  int
 }
 
 // Set changes the rate, in Mbit/s, and the one-way delay. A rate of 0 means no limit.
 func (w *Wire) Set(mbit int, delay time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.mbit, w.delay = mbit, delay
+	w.mbitPerSecond, w.delay = mbit, delay
 }
 
 // Carried returns the number of bytes that the wire has accepted.
 func (w *Wire) Carried() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.carried
+	return w.bytesCarried
 }
 
-// reserve accepts n bytes, and returns when they will have been sent and when they will arrive.
-func (w *Wire) reserve(n int) (sent, arrival time.Time) {
+// reserveBandwidth accepts n bytes, and returns when they will have been sent and when they will
+// arrive.
+func (w *Wire) reserveBandwidth(n int) (sent, arrival time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if now := time.Now(); w.idleAt.Before(now) {
-		w.idleAt = now
+	if now := time.Now(); w.busyUntil.Before(now) {
+		w.busyUntil = now
 	}
-	if w.mbit > 0 {
-		w.idleAt = w.idleAt.Add(time.Duration(8*n) * time.Microsecond / time.Duration(w.mbit))
+	if w.mbitPerSecond > 0 {
+		transfer := time.Duration(8*n) * time.Microsecond / time.Duration(w.mbitPerSecond)
+		w.busyUntil = w.busyUntil.Add(transfer)
 	}
-	w.carried += n
-	return w.idleAt, w.idleAt.Add(w.delay)
+	w.bytesCarried += n
+	return w.busyUntil, w.busyUntil.Add(w.delay)
 }
 
 // A Route chooses the wires for an accepted connection: in carries data from the dialer, and out
@@ -105,9 +107,9 @@ func relayConnection(ctx context.Context, a net.Conn, to string, route Route) {
 	both.Wait()
 }
 
-type piece struct {
-	data    []byte
-	arrival time.Time
+type delayedChunk struct {
+	data        []byte
+	arrivalTime time.Time
 }
 
 // relay relays data from one connection to the other. It shrinks the socket's receive buffer, so
@@ -116,13 +118,13 @@ func (w *Wire) relay(from, to net.Conn) {
 	if tcp, ok := from.(*net.TCPConn); ok {
 		_ = tcp.SetReadBuffer(32 << 10)
 	}
-	way := make(chan piece, maxPieces)
+	way := make(chan delayedChunk, maxChunksInFlight)
 	var arriving sync.WaitGroup
 	arriving.Go(func() {
 		defer from.Close()
 		defer to.Close()
 		for p := range way {
-			time.Sleep(time.Until(p.arrival))
+			time.Sleep(time.Until(p.arrivalTime))
 			if _, err := to.Write(p.data); err != nil {
 				break
 			}
@@ -130,13 +132,13 @@ func (w *Wire) relay(from, to net.Conn) {
 		for range way { // drain the channel so that the reading loop does not block
 		}
 	})
-	buffer := make([]byte, pieceBytes)
+	buffer := make([]byte, maxChunkBytes)
 	for {
 		n, err := from.Read(buffer)
 		if n > 0 {
-			sent, arrival := w.reserve(n)
-			way <- piece{bytes.Clone(buffer[:n]), arrival}
-			time.Sleep(time.Until(sent) - readAhead)
+			sent, arrival := w.reserveBandwidth(n)
+			way <- delayedChunk{bytes.Clone(buffer[:n]), arrival}
+			time.Sleep(time.Until(sent) - readAheadTime)
 		}
 		if err != nil {
 			break

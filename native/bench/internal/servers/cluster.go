@@ -49,7 +49,7 @@ type Cluster struct {
 	Processes [Nodes]*exec.Cmd
 	Clients   [Nodes]*clientv3.Client
 
-	starting sync.Mutex // guards Processes between StartNode and Dialer
+	processesMu sync.Mutex // guards Processes between StartNode and Dialer
 }
 
 // Address returns the loopback address with the given port.
@@ -64,7 +64,7 @@ func (x *Cluster) Endpoint(i int) string { return Address(x.Port + Nodes + i) }
 // HTTP returns the address on which Synod node i serves its web page and /healthz.
 func (x *Cluster) HTTP(i int) string { return Address(x.Port + 2*Nodes + i) }
 
-func (x *Cluster) arguments(i int, dir string) []string {
+func (x *Cluster) serverArgs(i int, dir string) []string {
 	link, number := x.Peer, strconv.Itoa(i+1)
 	if x.Links != nil {
 		link = func(i int) string { return x.Links[i] }
@@ -169,10 +169,10 @@ func (x *Cluster) StartNode(ctx context.Context, i int) error {
 	}
 	defer log.Close()
 	p := exec.CommandContext(ctx, x.Program,
-		slices.Concat(x.arguments(i, data), x.tlsFlags(i), x.Flags)...)
+		slices.Concat(x.serverArgs(i, data), x.tlsFlags(i), x.Flags)...)
 	p.Stdout, p.Stderr = log, log
-	x.starting.Lock()
-	defer x.starting.Unlock()
+	x.processesMu.Lock()
+	defer x.processesMu.Unlock()
 	if err = p.Start(); err == nil {
 		x.Processes[i] = p
 	}

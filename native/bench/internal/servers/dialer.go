@@ -11,13 +11,13 @@ import (
 // Dialer returns the index of the node that opened an accepted loopback connection. It reports
 // false if no running node has the other end. It needs Linux.
 func (x *Cluster) Dialer(c net.Conn) (int, bool) {
-	socket := remoteSocket(c)
+	socket := remoteSocketName(c)
 	if socket == "" {
 		return 0, false
 	}
-	x.starting.Lock()
+	x.processesMu.Lock()
 	processes := x.Processes
-	x.starting.Unlock()
+	x.processesMu.Unlock()
 	for i, p := range processes {
 		if p == nil {
 			continue
@@ -32,8 +32,9 @@ func (x *Cluster) Dialer(c net.Conn) (int, bool) {
 	return 0, false
 }
 
-// remoteSocket returns the name that the other end of c has in /proc/PID/fd, or "" if it is gone.
-func remoteSocket(c net.Conn) string {
+// remoteSocketName returns the name that the other end of c has in /proc/PID/fd, or "" if it is
+// gone.
+func remoteSocketName(c net.Conn) string {
 	port := func(a net.Addr) string { return fmt.Sprintf(":%04X", a.(*net.TCPAddr).Port) }
 	from, to := port(c.RemoteAddr()), port(c.LocalAddr())
 	// A read of the kernel's socket table can miss a line while other sockets are opened or closed,

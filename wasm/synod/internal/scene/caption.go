@@ -11,21 +11,22 @@ import (
 // captionDuration is how long the sentence about an event stays on the screen, in microseconds.
 const captionDuration = 2_500_000
 
-// describe returns a caption that says what is happening, and a second sentence with details. The
+// captionAt returns a caption that says what is happening, and a second sentence with details. The
 // caption changes rarely enough to be announced by a screen reader. The conditions below are tested
 // in order of importance.
-func (t *Timeline) describe(s *state, at int64) (sentence, detail string) {
-	if n := len(s.violations); n > 0 && at-t.log.Records[s.violations[n-1]].At < captionDuration {
-		r := &t.log.Records[s.violations[n-1]]
-		return "The check “" + t.log.Names.Text(r.Note) + "” has failed.", t.log.Names.Text(r.Value)
+func (t *Timeline) captionAt(s *clusterState, at int64) (sentence, detail string) {
+	if n := len(s.violations); n > 0 && at-t.trace.Records[s.violations[n-1]].At < captionDuration {
+		r := &t.trace.Records[s.violations[n-1]]
+		return "The check “" + t.trace.Names.Text(r.Note) + "” has failed.",
+			t.trace.Names.Text(r.Value)
 	}
 	if !s.hasQuorum() {
-		return t.describeStall(s)
+		return t.describeQuorumLoss(s)
 	}
-	if i := s.caption.record; i != none && at-t.log.Records[i].At < captionDuration {
-		return t.describeEvent(s, &t.log.Records[i])
+	if i := s.caption.recordIndex; i != none && at-t.trace.Records[i].At < captionDuration {
+		return t.describeEvent(s, &t.trace.Records[i])
 	}
-	if candidates := t.withRole(s, "candidate"); candidates != 0 {
+	if candidates := t.nodesWithRole(s, "candidate"); candidates != 0 {
 		return t.describeElection(s, candidates)
 	}
 	id := s.leader()
@@ -33,66 +34,67 @@ func (t *Timeline) describe(s *state, at int64) (sentence, detail string) {
 		return "There is no leader, so nothing can be written.",
 			"When a server's election timer runs out, it waits a random time and starts a ballot."
 	}
-	if s.reachableMembers(id).Len() < s.quorum() {
+	if s.reachableMembers(id).Len() < s.quorumSize() {
 		detail = "It cannot complete any writes, and steps down when its own timer runs out."
-		if holder, left := t.leaseLeft(s, id); holder == id && left > 0 {
+		if holder, left := t.leaseTimeLeft(s, id); holder == id && left > 0 {
 			detail = "By its own clock its lease has not expired, so it still answers reads."
 		}
-		return t.name(id) + " still acts as the leader, but it cannot reach a majority.", detail
+		return t.nodeName(id) + " still acts as the leader, but it cannot reach a majority.", detail
 	}
 	if c := s.nodes[id].firstUnchosen(); c != nil {
-		return t.name(id) + " asks the others to accept " + t.entryText(*c) + ".",
-			progressText(c.votes&s.members, s.quorum(), "votes")
+		return t.nodeName(id) + " asks the others to accept " + t.entryNameWithSlot(*c) + ".",
+			quorumProgressText(c.votes&s.members, s.quorumSize(), "votes")
 	}
-	if asked, wanted := t.pendingChange(s); wanted != 0 {
-		return t.describePending(s, asked, wanted)
+	if asked, wanted := t.pendingReconfig(s); wanted != 0 {
+		return t.describePendingReconfig(s, asked, wanted)
 	}
-	return t.describeIdle(s, id)
+	return t.describeIdleCluster(s, id)
 }
 
-// describePending says why a change of members has not been chosen yet.
-func (t *Timeline) describePending(
-	s *state, asked trace.Node, wanted check.Set,
+// describePendingReconfig says why a change of members has not been chosen yet.
+func (t *Timeline) describePendingReconfig(
+	s *clusterState, asked trace.Node, wanted check.Set,
 ) (sentence, detail string) {
-	sentence = "The membership change " + t.changeLabel(s.members, wanted) + " is waiting."
+	sentence = "The membership change " + t.reconfigLabel(s.members, wanted) + " is waiting."
 	switch joining := wanted &^ s.members; {
 	case s.nodes[asked].cutLinks.Has(s.leader()) || s.nodes[s.leader()].cutLinks.Has(asked):
-		return sentence, t.name(asked) + " has the request, but is cut off from the leader."
+		return sentence, t.nodeName(asked) + " has the request, but is cut off from the leader."
 	case joining != 0:
-		return sentence, t.names(joining) + " must reach the leader and catch up first."
+		return sentence, t.joinNodeNames(joining) + " must reach the leader and catch up first."
 	}
 	return sentence, "The leader has yet to propose it."
 }
 
-func (t *Timeline) describeStall(s *state) (sentence, detail string) {
-	up, need := s.runningMembers().Len(), strconv.Itoa(s.quorum())
+func (t *Timeline) describeQuorumLoss(s *clusterState) (sentence, detail string) {
+	up, need := s.runningMembers().Len(), strconv.Itoa(s.quorumSize())
 	of := " of " + strconv.Itoa(s.members.Len()) + " servers "
 	detail = "The cluster waits rather than risk two different logs."
 	switch {
 	case up == 0:
 		detail = "Their logs are safe on their disks."
-		if slices.ContainsFunc(s.nodes, func(n node) bool { return n.lostWrites || n.diskBlank }) {
+		if slices.ContainsFunc(s.nodes,
+			func(n nodeState) bool { return n.lostWrites || n.diskBlank }) {
 			detail = "Some of their disks cannot be trusted to hold the log."
 		}
 		return "All servers are stopped.", detail
-	case up == 1 && s.quorum() > 1:
+	case up == 1 && s.quorumSize() > 1:
 		return "Only 1" + of + "is up. A write needs " + need + ".", detail
-	case up < s.quorum():
+	case up < s.quorumSize():
 		return "Only " + strconv.Itoa(up) + of + "are up. A write needs " + need + ".", detail
 	}
 	return "No server can reach a majority. A write needs " + need + of[:len(of)-1] + ".", detail
 }
 
-func (t *Timeline) describeEvent(s *state, r *trace.Record) (sentence, detail string) {
-	name := t.name(r.Node)
+func (t *Timeline) describeEvent(s *clusterState, r *trace.Record) (sentence, detail string) {
+	name := t.nodeName(r.Node)
 	switch s.caption.topic {
-	case topicInherited:
+	case captionReproposedEntry:
 		return name + " found " + t.entryName(s.caption.entry) +
 				" in a promise and must finish it.",
 			"It is now the leader, and for all it knows, slot " +
 				strconv.FormatInt(s.caption.entry.slot, 10) + " is already chosen."
-	case topicReplaced:
-		return t.describeReplacement(s, name)
+	case captionReplacedEntry:
+		return t.describeReplacedEntry(s, name)
 	}
 	switch r.Kind {
 	case trace.Crash:
@@ -100,7 +102,7 @@ func (t *Timeline) describeEvent(s *state, r *trace.Record) (sentence, detail st
 			return name + " has stopped, and the cluster has no leader.",
 				"Without heartbeats, the election timers of the other servers run down."
 		}
-		return name + " has stopped.", t.majorityText(s)
+		return name + " has stopped.", t.majorityStillUpText(s)
 	case trace.Restart:
 		if !s.members.Has(r.Node) {
 			return name + " has started.", "It must catch up with the log before it can join."
@@ -118,29 +120,29 @@ func (t *Timeline) describeEvent(s *state, r *trace.Record) (sentence, detail st
 		return name + " is no longer the leader.",
 			"A leader steps down when it loses its majority or hears of a higher ballot."
 	case trace.Configure:
-		return "The members are now " + t.names(s.members) + ".",
+		return "The members are now " + t.joinNodeNames(s.members) + ".",
 			"The change was chosen like any other entry. A write now needs " +
-				strconv.Itoa(s.quorum()) + " of " + strconv.Itoa(s.members.Len()) + "."
+				strconv.Itoa(s.quorumSize()) + " of " + strconv.Itoa(s.members.Len()) + "."
 	case trace.Reply:
-		if r.Cause > 0 && t.log.Records[r.Cause-1].Kind == trace.Deliver {
-			detail = t.name(t.log.Records[r.Cause-1].From) + " answered it."
+		if r.Cause > 0 && t.trace.Records[r.Cause-1].Kind == trace.Deliver {
+			detail = t.nodeName(t.trace.Records[r.Cause-1].From) + " answered it."
 		}
-		return "The read has returned: " + t.answerText(r) + ".", detail
+		return "The read has returned: " + t.replyText(r) + ".", detail
 	case trace.Lose:
 		return t.messageText(s, r) + " is lost.", "Paxos tolerates this, and retries if it has to."
 	}
-	if t.isNote(r, trace.Holds) {
+	if t.isAnnotation(r, trace.Holds) {
 		return t.messageText(s, r) + " is delayed.", "A late message cannot change a chosen value."
 	}
-	return t.describeLinks(s, r)
+	return t.describeNetworkChange(s, r)
 }
 
-// describeReplacement describes an accepted entry that has given way to another.
-func (t *Timeline) describeReplacement(s *state, name string) (sentence, detail string) {
-	old := s.caption.old
-	replaced := " is replaced by " + t.entryText(s.caption.entry) + "."
+// describeReplacedEntry describes an accepted entry that has given way to another.
+func (t *Timeline) describeReplacedEntry(s *clusterState, name string) (sentence, detail string) {
+	old := s.caption.replacedEntry
+	replaced := " is replaced by " + t.entryNameWithSlot(s.caption.entry) + "."
 	// With a safeguard removed, even a chosen entry can be replaced.
-	if t.decisionFor(old.slot, old.value, s.nextRecord) != nil &&
+	if t.decisionForValue(old.slot, old.value, s.nextRecord) != nil &&
 		old.value != s.caption.entry.value {
 		return name + "'s entry" + replaced,
 			"A majority had already chosen " + t.entryName(old) + "."
@@ -149,15 +151,18 @@ func (t *Timeline) describeReplacement(s *state, name string) (sentence, detail 
 		"No majority had accepted " + t.entryName(old) + " in that slot, so this is safe."
 }
 
-// describeLinks describes the network after a link was cut or repaired.
-func (t *Timeline) describeLinks(s *state, r *trace.Record) (sentence, detail string) {
+// describeNetworkChange describes the network after a link was cut or repaired.
+func (t *Timeline) describeNetworkChange(
+	s *clusterState, r *trace.Record,
+) (sentence, detail string) {
 	near, cuts := s.partitionOf(r.From), check.Set(0)
 	for id := range s.nodes {
-		if s.isVisible(trace.Node(id)) {
+		if s.isNodeVisible(trace.Node(id)) {
 			cuts |= s.nodes[id].cutLinks & s.members
 		}
 	}
-	link := "The link between " + t.name(min(r.From, r.To)) + " and " + t.name(max(r.From, r.To))
+	link := "The link between " + t.nodeName(min(r.From, r.To)) + " and " +
+		t.nodeName(max(r.From, r.To))
 	switch far := s.members &^ near; {
 	case cuts == 0:
 		return "All links work again.", "Servers that fell behind will catch up."
@@ -165,15 +170,17 @@ func (t *Timeline) describeLinks(s *state, r *trace.Record) (sentence, detail st
 		if near.Len() > far.Len() {
 			near, far = far, near
 		}
-		return "The network is split, with " + t.names(near) + " cut off from the rest.",
-			"Only a side with " + strconv.Itoa(s.quorum()) + " servers can accept new writes."
-	case t.isNote(r, trace.Mends):
+		return "The network is split, with " + t.joinNodeNames(near) + " cut off from the rest.",
+			"Only a side with " + strconv.Itoa(s.quorumSize()) + " servers can accept new writes."
+	case t.isAnnotation(r, trace.Mends):
 		return link + " works again.", ""
 	}
 	return link + " is cut.", "Messages between them are lost."
 }
 
-func (t *Timeline) describeElection(s *state, candidates check.Set) (sentence, detail string) {
+func (t *Timeline) describeElection(
+	s *clusterState, candidates check.Set,
+) (sentence, detail string) {
 	best := trace.NoNode
 	for id := range s.nodes {
 		if n := trace.Node(id); candidates.Has(n) &&
@@ -183,53 +190,55 @@ func (t *Timeline) describeElection(s *state, candidates check.Set) (sentence, d
 	}
 	n := &s.nodes[best]
 	if candidates.Len() > 1 {
-		return t.names(candidates) + " are competing to become the leader.",
-			"The highest ballot wins: " + t.name(best) + " has ballot " + ballotText(n.ballot) + "."
+		return t.joinNodeNames(candidates) + " are competing to become the leader.",
+			"The highest ballot wins: " + t.nodeName(best) + " has ballot " +
+				ballotText(n.ballot) + "."
 	}
 	starts := " has not heard from a leader, so it starts ballot "
-	if n.scriptedBallot || s.leader() != trace.NoNode {
+	if n.ballotForcedByScenario || s.leader() != trace.NoNode {
 		starts = " times out and starts ballot "
 	}
-	return t.name(best) + starts + ballotText(n.ballot) + ".",
-		progressText(n.promises&s.members, s.quorum(), "promises")
+	return t.nodeName(best) + starts + ballotText(n.ballot) + ".",
+		quorumProgressText(n.promises&s.members, s.quorumSize(), "promises")
 }
 
-// describeIdle describes a cluster whose leader has nothing to propose.
-func (t *Timeline) describeIdle(s *state, id trace.Node) (sentence, detail string) {
-	detail = t.name(id) + " leads, and sends heartbeats while it waits for the next write."
+// describeIdleCluster describes a cluster whose leader has nothing to propose.
+func (t *Timeline) describeIdleCluster(s *clusterState, id trace.Node) (sentence, detail string) {
+	detail = t.nodeName(id) + " leads, and sends heartbeats while it waits for the next write."
 	if apart := s.runningMembers() &^ s.reachableMembers(id); apart != 0 {
-		detail = t.names(apart) + " cannot hear the leader, but a majority can."
+		detail = t.joinNodeNames(apart) + " cannot hear the leader, but a majority can."
 	} else if s.runningMembers() != s.members {
-		detail = t.majorityText(s)
+		detail = t.majorityStillUpText(s)
 	}
 	if s.lastChosenRecord == none {
-		return t.name(id) + " is the leader.", detail
+		return t.nodeName(id) + " is the leader.", detail
 	}
-	r := &t.log.Records[s.lastChosenRecord]
-	entry := t.entryText(t.withChosenBallot(s, cellOf(r)))
+	r := &t.trace.Records[s.lastChosenRecord]
+	entry := t.entryNameWithSlot(t.withChosenBallot(s, entryOfRecord(r)))
 	return "A majority has accepted " + entry + ", so it is chosen.", detail
 }
 
-func (t *Timeline) majorityText(s *state) string {
+func (t *Timeline) majorityStillUpText(s *clusterState) string {
 	return strconv.Itoa(s.runningMembers().Len()) + " of " + strconv.Itoa(s.members.Len()) +
 		" servers are up, which is still a majority."
 }
 
-func (t *Timeline) messageText(s *state, r *trace.Record) string {
-	return "The message “" + t.label(s, r) + "” from " + t.name(r.From) + " to " + t.name(r.To)
+func (t *Timeline) messageText(s *clusterState, r *trace.Record) string {
+	return "The message “" + t.messageLabel(s, r) + "” from " + t.nodeName(r.From) + " to " +
+		t.nodeName(r.To)
 }
 
-func progressText(have check.Set, need int, of string) string {
+func quorumProgressText(have check.Set, need int, of string) string {
 	return "It has " + strconv.Itoa(min(have.Len(), need)) + " of the " + strconv.Itoa(need) + " " +
 		of + " it needs."
 }
 
-func (t *Timeline) name(n trace.Node) string { return t.log.Nodes[n] }
+func (t *Timeline) nodeName(n trace.Node) string { return t.trace.Nodes[n] }
 
-// names lists nodes in a sentence: "S1, S2 and S3".
-func (t *Timeline) names(set check.Set) (text string) {
-	left := (set & (1<<len(t.log.Nodes) - 1)).Len()
-	for n, name := range t.log.Nodes {
+// joinNodeNames lists nodes in a sentence: "S1, S2 and S3".
+func (t *Timeline) joinNodeNames(set check.Set) (text string) {
+	left := (set & (1<<len(t.trace.Nodes) - 1)).Len()
+	for n, name := range t.trace.Nodes {
 		if !set.Has(trace.Node(n)) {
 			continue
 		}
@@ -243,8 +252,8 @@ func (t *Timeline) names(set check.Set) (text string) {
 	return text
 }
 
-// withRole returns the nodes that have a role.
-func (t *Timeline) withRole(s *state, role string) (set check.Set) {
+// nodesWithRole returns the nodes that have a role.
+func (t *Timeline) nodesWithRole(s *clusterState, role string) (set check.Set) {
 	for id := range s.nodes {
 		if t.roleOf(s, trace.Node(id)) == role {
 			set = set.With(trace.Node(id))

@@ -10,15 +10,15 @@ import (
 // AppendConflict appends, as JSON, the two facts that made a check fail, the earlier one first. The
 // page declares the same fields as its type Fact.
 func (t *Timeline) AppendConflict(dst []byte, failed check.Result) []byte {
-	w := newWriter(dst)
+	w := newJSONWriter(dst)
 	w.Open("", '[')
 	for _, i := range [2]int{failed.Other, failed.Event} {
 		if i < 0 {
 			continue
 		}
-		headline, text := t.factAt(i)
+		headline, text := t.describeRecord(i)
 		w.Open("", '{')
-		w.time("at", t.log.Records[i].At)
+		w.millis("at", t.trace.Records[i].At)
 		w.String("headline", headline)
 		w.String("text", text)
 		w.Close('}')
@@ -27,35 +27,36 @@ func (t *Timeline) AppendConflict(dst []byte, failed check.Result) []byte {
 	return w.Buf
 }
 
-// factAt describes record i in a few words, and in a sentence.
-func (t *Timeline) factAt(i int) (headline, text string) {
-	r := &t.log.Records[i]
+// describeRecord describes record i in a few words, and in a sentence.
+func (t *Timeline) describeRecord(i int) (headline, text string) {
+	r := &t.trace.Records[i]
 	switch r.Kind {
 	case trace.Configure:
-		return t.log.Names.Text(r.Value), t.name(r.Node) + " learned that these are the members."
+		return t.trace.Names.Text(r.Value),
+			t.nodeName(r.Node) + " learned that these are the members."
 	case trace.Reply:
 		server := "The cluster"
-		if r.Cause > 0 && t.log.Records[r.Cause-1].From != trace.NoNode {
-			server = t.name(t.log.Records[r.Cause-1].From)
+		if r.Cause > 0 && t.trace.Records[r.Cause-1].From != trace.NoNode {
+			server = t.nodeName(t.trace.Records[r.Cause-1].From)
 		}
-		if _, reads := t.readKey(r.Value); reads {
-			return t.answerText(r), server + " gave this answer to " + t.requestText(r.Value) + "."
+		if _, reads := t.keyReadByCommand(r.Value); reads {
+			return t.replyText(r), server + " gave this answer to " + t.requestText(r.Value) + "."
 		}
-		return t.shortValue(r.Value), server + " confirmed " + t.requestText(r.Value) + "."
+		return t.shortValueText(r.Value), server + " confirmed " + t.requestText(r.Value) + "."
 	}
-	headline = "slot " + strconv.FormatInt(slotOf(r), 10) + ": " + t.shortValue(r.Value)
+	headline = "slot " + strconv.FormatInt(slotOf(r), 10) + ": " + t.shortValueText(r.Value)
 	if r.Kind == trace.Accept {
-		return headline, t.names(t.votersAt(i)) + " chose " + t.requestText(r.Value) +
-			", in ballot " + ballotText(r.Ballot) + "."
+		return headline, t.joinNodeNames(t.votersAsOfAccept(i)) + " chose " +
+			t.requestText(r.Value) + ", in ballot " + ballotText(r.Ballot) + "."
 	}
-	return headline, t.name(r.Node) + " learned that " + t.requestText(r.Value) + " was chosen."
+	return headline, t.nodeName(r.Node) + " learned that " + t.requestText(r.Value) + " was chosen."
 }
 
-// votersAt returns the nodes that had cast the same vote as the Accept record i by then.
-func (t *Timeline) votersAt(i int) (voters check.Set) {
-	vote := &t.log.Records[i]
+// votersAsOfAccept returns the nodes that had cast the same vote as the Accept record i by then.
+func (t *Timeline) votersAsOfAccept(i int) (voters check.Set) {
+	vote := &t.trace.Records[i]
 	for k := range i + 1 {
-		if r := &t.log.Records[k]; r.Kind == trace.Accept && r.Slot == vote.Slot &&
+		if r := &t.trace.Records[k]; r.Kind == trace.Accept && r.Slot == vote.Slot &&
 			r.Ballot == vote.Ballot && r.Value == vote.Value {
 			voters = voters.With(r.Node)
 		}
@@ -67,19 +68,20 @@ func (t *Timeline) votersAt(i int) (voters check.Set) {
 // have the same text.
 func (t *Timeline) requestText(v trace.Value) string {
 	kind := "write"
-	if _, reads := t.readKey(v); reads {
+	if _, reads := t.keyReadByCommand(v); reads {
 		kind = "read"
 	}
-	for i := range t.log.Records {
-		if r := &t.log.Records[i]; r.Value == v && t.isNote(r, trace.Proposes) {
-			return "the " + kind + " sent by " + t.name(r.Node) + " at " + playTime(r.At)
+	for i := range t.trace.Records {
+		if r := &t.trace.Records[i]; r.Value == v && t.isAnnotation(r, trace.Proposes) {
+			return "the " + kind + " sent by " + t.nodeName(r.Node) + " at " +
+				formatPlaybackTime(r.At)
 		}
 	}
 	return "an entry without a write"
 }
 
-// playTime formats microseconds as Play's clock does: 1:05, or 1:02:05.
-func playTime(micros int64) string {
+// formatPlaybackTime formats microseconds as Play's clock does: 1:05, or 1:02:05.
+func formatPlaybackTime(micros int64) string {
 	twoDigits := func(n int64) string { return ":" + strconv.FormatInt(100+n%60, 10)[1:] }
 	seconds := micros / 1e6
 	if seconds < 3600 {

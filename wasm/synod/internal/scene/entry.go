@@ -12,60 +12,62 @@ import (
 
 // The kinds of log entries that are not commands, by the names that the page uses.
 const (
-	noOpEntry    = "noop"
-	membersEntry = "members"
+	entryKindNoOp     = "noop"
+	entryKindReconfig = "members"
 )
 
-// membersIn returns the members that an entry names, or 0 if it is not known to change them.
-func (t *Timeline) membersIn(c cell) check.Set {
-	if p := (proposal{c.slot, c.ballot}); t.changes[p].members != 0 && !t.isSuperseded(p) {
-		return t.changes[p].members
+// membersInEntry returns the members that an entry names, or 0 if it is not known to change them.
+func (t *Timeline) membersInEntry(c logEntry) check.Set {
+	if p := (proposal{c.slot, c.ballot}); t.proposedReconfigs[p].members != 0 &&
+		!t.isReconfigSuperseded(p) {
+		return t.proposedReconfigs[p].members
 	}
-	if t.realCluster || t.replicas != 0 {
+	if t.realCluster || t.paxosReplicas != 0 {
 		return 0 // only the textbook's log spells out the members
 	}
-	if list, ok := strings.CutPrefix(t.log.Names.Text(c.value), "members "); ok {
-		return t.nodesIn(list)
+	if list, ok := strings.CutPrefix(t.trace.Names.Text(c.value), "members "); ok {
+		return t.parseNodeList(list)
 	}
 	return 0
 }
 
-// isSuperseded reports whether a change of members acts as a no-op, because an earlier slot
+// isReconfigSuperseded reports whether a change of members acts as a no-op, because an earlier slot
 // replaces the same configuration. That is common: a leader repeats a change until it is chosen.
-func (t *Timeline) isSuperseded(p proposal) bool {
+func (t *Timeline) isReconfigSuperseded(p proposal) bool {
 	won := func(p proposal) bool {
-		all := t.decisions[p.slot]
+		all := t.decisionsBySlot[p.slot]
 		return len(all) > 0 && all[0].ballot == p.ballot
 	}
-	return slices.ContainsFunc(t.successors[t.changes[p].base], func(earlier proposal) bool {
-		switch {
-		case earlier.slot >= p.slot:
-			return false
-		case won(p) && len(t.decisions[earlier.slot]) > 0:
-			return won(earlier)
-		}
-		// An unchosen entry means what its leader meant, whatever later ballots have chosen.
-		return earlier.ballot == p.ballot || earlier.ballot < p.ballot && won(earlier)
-	})
+	return slices.ContainsFunc(t.reconfigsByBaseConfig[t.proposedReconfigs[p].baseConfig],
+		func(earlier proposal) bool {
+			switch {
+			case earlier.slot >= p.slot:
+				return false
+			case won(p) && len(t.decisionsBySlot[earlier.slot]) > 0:
+				return won(earlier)
+			}
+			// An unchosen entry means what its leader meant, whatever later ballots have chosen.
+			return earlier.ballot == p.ballot || earlier.ballot < p.ballot && won(earlier)
+		})
 }
 
-// kindOfEntry returns noOpEntry, membersEntry, or "" for a command.
-func (t *Timeline) kindOfEntry(c cell) string {
-	switch text := string(t.log.Names.Bytes(c.value)); {
-	case c.slot == 0 || t.clientOf(c.value) != trace.NoNode: // a command may have any name
+// kindOfEntry returns entryKindNoOp, entryKindReconfig, or "" for a command.
+func (t *Timeline) kindOfEntry(c logEntry) string {
+	switch text := string(t.trace.Names.Bytes(c.value)); {
+	case c.slot == 0 || t.clientOfCommand(c.value) != trace.NoNode: // a command may have any name
 		return ""
-	case t.membersIn(c) != 0, t.realCluster && text == "configure":
-		return membersEntry
+	case t.membersInEntry(c) != 0, t.realCluster && text == "configure":
+		return entryKindReconfig
 	case text == noOpText, t.realCluster && text == "noop":
-		return noOpEntry
+		return entryKindNoOp
 	}
 	return ""
 }
 
-// changeLabel returns the short form of a change of members, such as "+S6 −S5".
-func (t *Timeline) changeLabel(before, after check.Set) string {
+// reconfigLabel returns the short form of a change of members, such as "+S6 −S5".
+func (t *Timeline) reconfigLabel(before, after check.Set) string {
 	var joining, leaving string
-	for n, name := range t.log.Nodes {
+	for n, name := range t.trace.Nodes {
 		if (after &^ before).Has(trace.Node(n)) {
 			joining += " +" + name
 		} else if (before &^ after).Has(trace.Node(n)) {
@@ -75,55 +77,55 @@ func (t *Timeline) changeLabel(before, after check.Set) string {
 	return strings.TrimSpace(joining + leaving)
 }
 
-// cellText returns the text that is drawn in a slot of a node's log.
-func (t *Timeline) cellText(c cell) string {
+// entryLabel returns the text that is drawn in a slot of a node's log.
+func (t *Timeline) entryLabel(c logEntry) string {
 	switch kind := t.kindOfEntry(c); {
-	case kind == noOpEntry:
+	case kind == entryKindNoOp:
 		return "–"
-	case kind == membersEntry:
+	case kind == entryKindReconfig:
 		// There is no label if only a member's disk changes, or if the trace names no members.
-		return cmp.Or(t.labels[memberChange{c.slot, t.membersIn(c)}], "members")
+		return cmp.Or(t.reconfigLabels[reconfigEntry{c.slot, t.membersInEntry(c)}], "members")
 	case c.value == 0 && c.chosen:
 		return "earlier entry"
 	}
-	return t.shortValue(c.value)
+	return t.shortValueText(c.value)
 }
 
 // entryName returns an entry as a sentence names it.
-func (t *Timeline) entryName(c cell) string {
+func (t *Timeline) entryName(c logEntry) string {
 	switch t.kindOfEntry(c) {
-	case noOpEntry:
+	case entryKindNoOp:
 		return "an empty entry"
-	case membersEntry:
-		label := t.labels[memberChange{c.slot, t.membersIn(c)}]
+	case entryKindReconfig:
+		label := t.reconfigLabels[reconfigEntry{c.slot, t.membersInEntry(c)}]
 		return strings.TrimSpace("the membership change " + label)
 	}
-	return t.shortValue(c.value)
+	return t.shortValueText(c.value)
 }
 
-func (t *Timeline) entryText(c cell) string {
+func (t *Timeline) entryNameWithSlot(c logEntry) string {
 	return t.entryName(c) + " in slot " + strconv.FormatInt(c.slot, 10)
 }
 
-// firstEntryIn returns the first entry in a message, or an empty cell.
-func (t *Timeline) firstEntryIn(s *state, r *trace.Record) cell {
-	c := cellOf(r)
-	switch kind := t.kindOf(r); {
+// firstEntryInMessage returns the first entry in a message, or an empty cell.
+func (t *Timeline) firstEntryInMessage(s *clusterState, r *trace.Record) logEntry {
+	c := entryOfRecord(r)
+	switch kind := t.messageKind(r); {
 	case kind == "accept": // the trace omits the values of a batch, but not its ballot and slot
 	case r.Value == 0:
-		return cell{}
+		return logEntry{}
 	case kind == "chosen":
 		c.chosen = true
 	}
 	return t.withChosenBallot(s, c)
 }
 
-// pendingChange returns a running node that is pursuing a change of members, and the members that
+// pendingReconfig returns a running node that is pursuing a change of members, and the members that
 // it wants. If there is none, the set is empty.
-func (t *Timeline) pendingChange(s *state) (asked trace.Node, wanted check.Set) {
+func (t *Timeline) pendingReconfig(s *clusterState) (asked trace.Node, wanted check.Set) {
 	for i := range s.nodes {
 		id := trace.Node(i)
-		set := t.reportedStatus(s, id).requestedMembers
+		set := t.nodeStatusAt(s, id).requestedMembers
 		// If several servers were asked, the leader is the one that can act.
 		if set != 0 && set != s.members && !s.nodes[i].down && (wanted == 0 || id == s.leader()) {
 			asked, wanted = id, set

@@ -6,11 +6,12 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// command returns a command as its client wrote it, such as put(x,1). It strips the client's name
-// and the number that the trace adds to make a repeated command unique, as in C1:put(x,1)#7.
-func (t *Timeline) command(v trace.Value) string {
-	text := t.log.Names.Text(v)
-	for _, name := range t.log.Nodes {
+// originalCommandText returns a command as its client wrote it, such as put(x,1). It strips the
+// client's name and the number that the trace adds to make a repeated command unique, as in
+// C1:put(x,1)#7.
+func (t *Timeline) originalCommandText(v trace.Value) string {
+	text := t.trace.Names.Text(v)
+	for _, name := range t.trace.Nodes {
 		if rest, ok := strings.CutPrefix(text, name+":"); ok {
 			text, _, _ = strings.Cut(rest, "#")
 			break
@@ -19,41 +20,43 @@ func (t *Timeline) command(v trace.Value) string {
 	return text
 }
 
-// arguments returns the arguments of a command, if it has that name.
-func (t *Timeline) arguments(v trace.Value, name string) (string, bool) {
-	rest, ok := strings.CutPrefix(t.command(v), name+"(")
+// commandArguments returns the arguments of a command, if it has that name.
+func (t *Timeline) commandArguments(v trace.Value, name string) (string, bool) {
+	rest, ok := strings.CutPrefix(t.originalCommandText(v), name+"(")
 	return strings.TrimSuffix(rest, ")"), ok
 }
 
-// readKey returns the key that a command reads, if it is a read.
-func (t *Timeline) readKey(v trace.Value) (string, bool) { return t.arguments(v, "get") }
+// keyReadByCommand returns the key that a command reads, if it is a read.
+func (t *Timeline) keyReadByCommand(v trace.Value) (string, bool) {
+	return t.commandArguments(v, "get")
+}
 
-// shortValue returns the short form of a value, such as x=1 for put(x,1).
-func (t *Timeline) shortValue(v trace.Value) string {
+// shortValueText returns the short form of a value, such as x=1 for put(x,1).
+func (t *Timeline) shortValueText(v trace.Value) string {
 	if t.realCluster {
-		return strings.TrimPrefix(t.log.Names.Text(v), "put ")
+		return strings.TrimPrefix(t.trace.Names.Text(v), "put ")
 	}
-	if args, ok := t.arguments(v, "put"); ok {
+	if args, ok := t.commandArguments(v, "put"); ok {
 		return strings.Replace(args, ",", "=", 1)
 	}
-	return t.command(v)
+	return t.originalCommandText(v)
 }
 
 // commandText returns a command as a request: "write x=1" or "read x".
 func (t *Timeline) commandText(v trace.Value) string {
-	if key, ok := t.readKey(v); ok {
+	if key, ok := t.keyReadByCommand(v); ok {
 		return "read " + key
 	}
-	if _, ok := t.arguments(v, "put"); ok {
-		return "write " + t.shortValue(v)
+	if _, ok := t.commandArguments(v, "put"); ok {
+		return "write " + t.shortValueText(v)
 	}
-	return t.command(v)
+	return t.originalCommandText(v)
 }
 
-// answerText returns the answer that a record carries.
-func (t *Timeline) answerText(r *trace.Record) string {
-	answer := t.log.Names.Text(r.VValue)
-	key, reads := t.readKey(r.Value)
+// replyText returns the answer that a record carries.
+func (t *Timeline) replyText(r *trace.Record) string {
+	answer := t.trace.Names.Text(r.VValue)
+	key, reads := t.keyReadByCommand(r.Value)
 	switch {
 	case !reads:
 		return answer
@@ -63,29 +66,29 @@ func (t *Timeline) answerText(r *trace.Record) string {
 	return key + " is " + answer
 }
 
-// longestLabel is the number of bytes above which a message's label leaves out its value.
-const longestLabel = 24
+// maxMessageLabelBytes is the number of bytes above which a message's label leaves out its value.
+const maxMessageLabelBytes = 24
 
-// label returns the text on a message.
-func (t *Timeline) label(s *state, r *trace.Record) string {
-	kind, rest, entry := t.kindOf(r), t.shortValue(r.Value), t.firstEntryIn(s, r)
+// messageLabel returns the text on a message.
+func (t *Timeline) messageLabel(s *clusterState, r *trace.Record) string {
+	kind, rest, entry := t.messageKind(r), t.shortValueText(r.Value), t.firstEntryInMessage(s, r)
 	switch {
 	case t.isHeartbeat(r):
 		return "heartbeat"
-	case t.kindOfEntry(entry) == membersEntry:
-		return kind + " " + t.cellText(entry)
-	case t.kindOfEntry(entry) == noOpEntry:
+	case t.kindOfEntry(entry) == entryKindReconfig:
+		return kind + " " + t.entryLabel(entry)
+	case t.kindOfEntry(entry) == entryKindNoOp:
 		return kind + " no-op"
 	case t.realCluster: // the page shortens long keys and values
 		return strings.TrimSpace(kind + " " + rest)
 	case kind == "request":
 		return t.commandText(r.Value)
 	case kind == "reply" && r.VValue != 0:
-		return t.answerText(r)
+		return t.replyText(r)
 	case kind == "prepare":
 		rest = ballotText(r.Ballot)
 	}
-	if rest == "" || len(kind)+len(rest) >= longestLabel {
+	if rest == "" || len(kind)+len(rest) >= maxMessageLabelBytes {
 		return kind
 	}
 	return kind + " " + rest

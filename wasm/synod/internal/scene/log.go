@@ -5,46 +5,46 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// keptSlots is the number of each node's newest log slots that are tracked and shown.
-const keptSlots = 16
+// shownLogSlots is the number of each node's newest log slots that are tracked and shown.
+const shownLogSlots = 16
 
-// cell is a slot of a node's log.
-type cell struct {
-	slot   int64
-	ballot int64       // the ballot in which the node accepted the value, or NoNumber
-	votes  check.Set   // on the proposer, the nodes that are known to have accepted the value
-	value  trace.Value // 0 if the cell is empty, or if it is chosen and the value is unknown
-	owner  trace.Node  // the node that started the ballot
-	chosen bool
+// logEntry is a slot of a node's log.
+type logEntry struct {
+	slot     int64
+	ballot   int64       // the ballot in which the node accepted the value, or NoNumber
+	votes    check.Set   // on the proposer, the nodes that are known to have accepted the value
+	value    trace.Value // 0 if the cell is empty, or if it is chosen and the value is unknown
+	proposer trace.Node  // the node that started the ballot
+	chosen   bool
 }
 
-// cellOf returns the entry that a record is about.
-func cellOf(r *trace.Record) cell {
-	return cell{slot: slotOf(r), ballot: r.Ballot, value: r.Value, owner: trace.NoNode,
+// entryOfRecord returns the entry that a record is about.
+func entryOfRecord(r *trace.Record) logEntry {
+	return logEntry{slot: slotOf(r), ballot: r.Ballot, value: r.Value, proposer: trace.NoNode,
 		chosen: r.Kind == trace.Chosen || r.Kind == trace.Execute}
 }
 
-// cell returns the node's entry for a log slot, or nil if the slot is not kept.
-func (n *node) cell(slot int64) *cell {
-	if slot < n.firstKeptSlot() {
+// entryAt returns the node's entry for a log slot, or nil if the slot is not kept.
+func (n *nodeState) entryAt(slot int64) *logEntry {
+	if slot < n.firstShownSlot() {
 		return nil
 	}
 	n.logEnd = max(n.logEnd, slot+1)
-	c := &n.cells[slot%keptSlots]
+	c := &n.recentEntries[slot%shownLogSlots]
 	if c.slot != slot {
-		*c = cell{slot: slot}
+		*c = logEntry{slot: slot}
 	}
 	return c
 }
 
-// firstKeptSlot returns the lowest slot that is kept. Logs begin at slot 1.
-func (n *node) firstKeptSlot() int64 { return max(n.logEnd-keptSlots, 1) }
+// firstShownSlot returns the lowest slot that is kept. Logs begin at slot 1.
+func (n *nodeState) firstShownSlot() int64 { return max(n.logEnd-shownLogSlots, 1) }
 
 // firstUnchosen returns the node's lowest log slot whose value is not yet known to be chosen, or
 // nil if there is none.
-func (n *node) firstUnchosen() *cell {
-	for slot := n.firstKeptSlot(); slot < n.logEnd; slot++ {
-		if c := n.cell(slot); c.value != 0 && !c.chosen {
+func (n *nodeState) firstUnchosen() *logEntry {
+	for slot := n.firstShownSlot(); slot < n.logEnd; slot++ {
+		if c := n.entryAt(slot); c.value != 0 && !c.chosen {
 			return c
 		}
 	}
@@ -53,35 +53,36 @@ func (n *node) firstUnchosen() *cell {
 
 // withChosenBallot returns c with the ballot that chose it, if it is chosen. The node's own vote
 // does not show that ballot, because a ballot that failed may have proposed the same value.
-func (t *Timeline) withChosenBallot(s *state, c cell) cell {
+func (t *Timeline) withChosenBallot(s *clusterState, c logEntry) logEntry {
 	if !c.chosen {
 		return c
 	}
-	c.ballot, c.owner = trace.NoNumber, trace.NoNode
-	if d := t.decisionFor(c.slot, c.value, s.nextRecord); d != nil {
-		c.ballot, c.owner = d.ballot, d.owner
+	c.ballot, c.proposer = trace.NoNumber, trace.NoNode
+	if d := t.decisionForValue(c.slot, c.value, s.nextRecord); d != nil {
+		c.ballot, c.proposer = d.ballot, d.proposer
 	}
 	return c
 }
 
 // applyAccept applies an Accept record.
-func (t *Timeline) applyAccept(s *state, r *trace.Record) {
-	n, c := &s.nodes[r.Node], cellOf(r)
-	c.owner, c.votes = t.ballotOwnerIn(r), check.SetOf(r.Node)
-	n.followBallot(r.Ballot, c.owner, r.At)
+func (t *Timeline) applyAccept(s *clusterState, r *trace.Record) {
+	n, c := &s.nodes[r.Node], entryOfRecord(r)
+	c.proposer, c.votes = t.ballotOwnerOfRecord(r), check.SetOf(r.Node)
+	n.followBallot(r.Ballot, c.proposer, r.At)
 	t.storeEntry(s, n, c)
 	// Below the highest slot that a promise reported, a leader proposes only reported values and
 	// no-ops. Announce the first such value.
-	if n.role == leader && r.Ballot == n.ballot && c.slot < n.inheritedEnd &&
-		t.kindOfEntry(c) != noOpEntry {
-		n.inheritedEnd = 0
-		s.caption = captionEvent{record: s.nextRecord - 1, topic: topicInherited, entry: c}
+	if n.role == roleLeader && r.Ballot == n.ballot && c.slot < n.logEndInPromises &&
+		t.kindOfEntry(c) != entryKindNoOp {
+		n.logEndInPromises = 0
+		s.caption = captionEvent{recordIndex: s.nextRecord - 1, topic: captionReproposedEntry,
+			entry: c}
 	}
 }
 
 // storeEntry puts an entry into a node's log.
-func (t *Timeline) storeEntry(s *state, n *node, c cell) {
-	old := n.cell(c.slot)
+func (t *Timeline) storeEntry(s *clusterState, n *nodeState, c logEntry) {
+	old := n.entryAt(c.slot)
 	if old == nil {
 		return
 	}
@@ -91,22 +92,22 @@ func (t *Timeline) storeEntry(s *state, n *node, c cell) {
 	}
 	// The trace has one name for no-ops and changes of members, so compare the members too.
 	if now := t.withChosenBallot(s, c); old.value != 0 && !old.chosen && c.value != 0 &&
-		(old.value != c.value || t.membersIn(*old) != t.membersIn(now)) {
-		s.caption = captionEvent{record: s.nextRecord - 1, topic: topicReplaced, entry: now,
-			old: *old}
+		(old.value != c.value || t.membersInEntry(*old) != t.membersInEntry(now)) {
+		s.caption = captionEvent{recordIndex: s.nextRecord - 1, topic: captionReplacedEntry,
+			entry: now, replacedEntry: *old}
 	}
 	*old = c
 }
 
-// chooseUpTo marks all slots of a node's log up to last as chosen.
-func (t *Timeline) chooseUpTo(s *state, n *node, last int64) {
+// markChosenUpTo marks all slots of a node's log up to last as chosen.
+func (t *Timeline) markChosenUpTo(s *clusterState, n *nodeState, last int64) {
 	n.logEnd = max(n.logEnd, last+1)
-	for slot := n.firstKeptSlot(); slot <= last; slot++ {
-		if n.cell(slot).chosen {
+	for slot := n.firstShownSlot(); slot <= last; slot++ {
+		if n.entryAt(slot).chosen {
 			continue
 		}
-		c := cell{slot: slot, chosen: true}
-		if all := t.decisionsIn(slot, s.nextRecord); len(all) > 0 {
+		c := logEntry{slot: slot, chosen: true}
+		if all := t.decisionsInSlot(slot, s.nextRecord); len(all) > 0 {
 			c.value = all[len(all)-1].value
 		}
 		t.storeEntry(s, n, c)
@@ -114,60 +115,62 @@ func (t *Timeline) chooseUpTo(s *state, n *node, last int64) {
 }
 
 // recoverLog replaces the log of a node that has just restarted with the log on its disk.
-func (t *Timeline) recoverLog(s *state, n *node) {
-	found, known := t.recoveries[s.nextRecord-1]
+func (t *Timeline) recoverLog(s *clusterState, n *nodeState) {
+	found, known := t.recoveredLogs[s.nextRecord-1]
 	if !known {
 		return
 	}
-	n.cells, n.logEnd = [keptSlots]cell{}, 0
-	t.chooseUpTo(s, n, found.prefix)
-	for _, c := range found.cells {
-		c.owner = t.ballotOwner(c.ballot)
+	n.recentEntries, n.logEnd = [shownLogSlots]logEntry{}, 0
+	t.markChosenUpTo(s, n, found.chosenPrefix)
+	for _, c := range found.entries {
+		c.proposer = t.ballotOwner(c.ballot)
 		t.storeEntry(s, n, c)
 	}
 }
 
-func (t *Timeline) appendLog(w *writer, s *state, n *node) {
+func (t *Timeline) writeNodeLogJSON(w *jsonWriter, s *clusterState, n *nodeState) {
 	w.Open("log", '[')
-	for slot := n.firstKeptSlot(); slot < n.logEnd; slot++ {
-		if c := n.cell(slot); c.value != 0 || c.chosen {
-			t.appendCell(w, s, t.withChosenBallot(s, *c))
+	for slot := n.firstShownSlot(); slot < n.logEnd; slot++ {
+		if c := n.entryAt(slot); c.value != 0 || c.chosen {
+			t.writeLogEntryJSON(w, s, t.withChosenBallot(s, *c))
 		}
 	}
 	// Without slots, the order in which a server executed the commands takes the place of a log.
-	if !t.hasSlots && !t.hasVotes {
-		t.appendExecuted(w, s, n.executed, keptSlots)
+	if !t.hasLogSlots && !t.hasVotes {
+		t.writeExecutedCommands(w, s, n.executedCommands, shownLogSlots)
 	}
 	w.Close(']')
 }
 
-// appendExecuted writes the last `count` commands of h, each in the color of its client.
-func (t *Timeline) appendExecuted(w *writer, s *state, h trace.History, count int) {
+// writeExecutedCommands writes the last `count` commands of h, each in the color of its client.
+func (t *Timeline) writeExecutedCommands(
+	w *jsonWriter, s *clusterState, h trace.History, count int,
+) {
 	if h == 0 || count == 0 {
 		return
 	}
-	v, before := t.log.Histories.Last(h)
-	t.appendExecuted(w, s, before, count-1)
-	t.appendCell(w, s, cell{slot: int64(t.log.Histories.Len(h)), ballot: trace.NoNumber, value: v,
-		owner: t.clientOf(v), chosen: true})
+	v, before := t.trace.Histories.Last(h)
+	t.writeExecutedCommands(w, s, before, count-1)
+	t.writeLogEntryJSON(w, s, logEntry{slot: int64(t.trace.Histories.Len(h)),
+		ballot: trace.NoNumber, value: v, proposer: t.clientOfCommand(v), chosen: true})
 }
 
-// clientOf returns the client that issued a command, or NoNode.
-func (t *Timeline) clientOf(v trace.Value) trace.Node {
-	if c, known := t.commands[v]; known {
+// clientOfCommand returns the client that issued a command, or NoNode.
+func (t *Timeline) clientOfCommand(v trace.Value) trace.Node {
+	if c, known := t.clientRequests[v]; known {
 		return c.client
 	}
 	return trace.NoNode
 }
 
-func (t *Timeline) appendCell(w *writer, s *state, c cell) {
+func (t *Timeline) writeLogEntryJSON(w *jsonWriter, s *clusterState, c logEntry) {
 	w.Open("", '{')
 	w.Int("slot", c.slot)
-	w.String("label", t.cellText(c))
-	w.optional("kind", t.kindOfEntry(c))
-	w.optional("ballot", ballotText(c.ballot))
-	w.node("owner", c.owner)
-	w.flag("chosen", c.chosen)
-	w.flag("disputed", c.chosen && len(t.decisionsIn(c.slot, s.nextRecord)) > 1)
+	w.String("label", t.entryLabel(c))
+	w.stringIfNotEmpty("kind", t.kindOfEntry(c))
+	w.stringIfNotEmpty("ballot", ballotText(c.ballot))
+	w.nodeIfPresent("owner", c.proposer)
+	w.boolIfTrue("chosen", c.chosen)
+	w.boolIfTrue("disputed", c.chosen && len(t.decisionsInSlot(c.slot, s.nextRecord)) > 1)
 	w.Close('}')
 }

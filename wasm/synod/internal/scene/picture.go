@@ -7,108 +7,111 @@ import (
 
 // The most quorums and configurations that a picture lists.
 const (
-	maxQuorums = 3
-	maxEras    = 3
+	maxShownQuorums     = 3
+	maxShownMemberships = 3
 )
 
 // AppendPicture appends, as JSON, the state of the cluster after `position` records. For the
 // present of a real cluster, reports has one element for each node. The page declares the same
 // fields as its type Snapshot.
 func (t *Timeline) AppendPicture(dst []byte, position int, reports []Report) []byte {
-	reports = reports[:min(len(reports), len(t.log.Nodes))]
-	t.assumeLeader(reports)
-	s, w := t.withReports(t.seekRecord(position), reports), newWriter(dst)
+	reports = reports[:min(len(reports), len(t.trace.Nodes))]
+	t.startWithReportedLeader(reports)
+	s, w := t.withStatusReports(t.seekRecord(position), reports), newJSONWriter(dst)
 	w.Open("", '{')
-	t.appendCluster(w, s)
-	longest := t.longestCell
-	if t.hasSlots || t.logServers != 0 {
+	t.writeClusterJSON(w, s)
+	longest := t.longestEntryLabel
+	if t.hasLogSlots || t.logServers != 0 {
 		longest = max(longest, 1)
 	}
 	w.Int("longestCell", int64(longest))
-	t.appendQuorums(w, s)
-	t.appendEras(w, s)
-	t.appendActivity(w, s)
+	t.writeQuorumsJSON(w, s)
+	t.writeMembershipsJSON(w, s)
+	t.writeNotableEventJSON(w, s)
 	w.Close('}')
 	return w.Buf
 }
 
-// appendQuorums writes the chosen values with their voters. Of a log, it writes only the first slot
-// that has more than one.
-func (t *Timeline) appendQuorums(w *writer, s *state) {
-	slot := max(t.conflictSlot, 0)
-	all := t.decisionsIn(slot, s.nextRecord)
+// writeQuorumsJSON writes the chosen values with their voters. Of a log, it writes only the first
+// slot that has more than one.
+func (t *Timeline) writeQuorumsJSON(w *jsonWriter, s *clusterState) {
+	slot := max(t.firstConflictingSlot, 0)
+	all := t.decisionsInSlot(slot, s.nextRecord)
 	if slot > 0 && len(all) < 2 {
 		return
 	}
 	w.Open("quorums", '[')
-	for _, d := range all[:min(len(all), maxQuorums)] {
+	for _, d := range all[:min(len(all), maxShownQuorums)] {
 		w.Open("", '{')
 		w.Int("slot", slot)
-		c := cell{slot: slot, ballot: d.ballot, value: d.value}
-		if t.kindOfEntry(c) == noOpEntry {
+		c := logEntry{slot: slot, ballot: d.ballot, value: d.value}
+		if t.kindOfEntry(c) == entryKindNoOp {
 			w.String("value", "no-op")
 		} else {
-			w.String("value", t.cellText(c))
+			w.String("value", t.entryLabel(c))
 		}
-		w.optional("ballot", ballotText(d.ballot))
-		w.node("owner", d.owner)
-		w.set("voters", d.voters)
+		w.stringIfNotEmpty("ballot", ballotText(d.ballot))
+		w.nodeIfPresent("owner", d.proposer)
+		w.nodeSet("voters", d.voters)
 		w.Close('}')
 	}
 	w.Close(']')
 }
 
-// appendEras writes the newest sets of members, if the run changes them or could replace one.
-func (t *Timeline) appendEras(w *writer, s *state) {
+// writeMembershipsJSON writes the newest sets of members, if the run changes them or could replace
+// one.
+func (t *Timeline) writeMembershipsJSON(w *jsonWriter, s *clusterState) {
 	if t.realCluster ||
-		len(t.eras) == 0 && (t.logServers == 0 || t.spares|t.crashed&t.Members == 0) {
+		len(t.memberships) == 0 &&
+			(t.logServers == 0 || t.spareServers|t.crashedNodes&t.Members == 0) {
 		return
 	}
 	w.Open("eras", '[')
-	for i := max(s.eras+1-maxEras, 0); i <= s.eras; i++ {
+	for i := max(s.reconfigCount+1-maxShownMemberships, 0); i <= s.reconfigCount; i++ {
 		members, from := t.Members, int64(1)
 		if i > 0 {
-			members, from = t.eras[i-1].members, t.log.Records[t.eras[i-1].record].Slot
+			members, from = t.memberships[i-1].members,
+				t.trace.Records[t.memberships[i-1].recordIndex].Slot
 		}
 		w.Open("", '{')
 		if t.logServers != 0 {
 			w.Int("from", from)
 		}
-		w.set("members", members)
+		w.nodeSet("members", members)
 		w.Close('}')
 	}
 	w.Close(']')
 }
 
-// shownDisks returns the nodes whose disks matter in this run: those that restart, and all
+// nodesWithDiskShown returns the nodes whose disks matter in this run: those that restart, and all
 // acceptors if one of them stops.
-func (t *Timeline) shownDisks() check.Set {
+func (t *Timeline) nodesWithDiskShown() check.Set {
 	switch {
-	case t.decreeNodes == 0:
+	case t.singleDecreeNodes == 0:
 		return 0
-	case t.crashed&t.Members != 0:
-		return t.restarted | t.Members
+	case t.crashedNodes&t.Members != 0:
+		return t.restartedNodes | t.Members
 	}
-	return t.restarted
+	return t.restartedNodes
 }
 
-// appendDisk writes the condition of a node's disk and, if they matter, its contents.
-func (t *Timeline) appendDisk(w *writer, s *state, id trace.Node) {
-	n, status := &s.nodes[id], t.reportedStatus(s, id)
+// writeDiskJSON writes the condition of a node's disk and, if they matter, its contents.
+func (t *Timeline) writeDiskJSON(w *jsonWriter, s *clusterState, id trace.Node) {
+	n, status := &s.nodes[id], t.nodeStatusAt(s, id)
 	switch {
-	case status.unsynced && !n.down:
+	case status.hasUnsyncedWrites && !n.down:
 		w.String("disk", "unsynced")
-	case n.wiped:
+	case n.diskWiped:
 		w.String("disk", "wiped")
 	}
 	// An unreliable disk does not hold what its node reads from it.
-	if !t.shownDisks().Has(id) || n.lostWrites {
+	if !t.nodesWithDiskShown().Has(id) || n.lostWrites {
 		return
 	}
 	w.Open("stored", '{')
-	w.optional("used", ballotText(status.disk.lastStarted))
-	w.optional("promised", ballotText(status.disk.promised))
-	w.optional("accepted", ballotText(status.disk.accepted))
-	w.optional("value", t.shortValue(status.disk.value))
+	w.stringIfNotEmpty("used", ballotText(status.disk.lastStartedBallot))
+	w.stringIfNotEmpty("promised", ballotText(status.disk.promisedBallot))
+	w.stringIfNotEmpty("accepted", ballotText(status.disk.acceptedBallot))
+	w.stringIfNotEmpty("value", t.shortValueText(status.disk.acceptedValue))
 	w.Close('}')
 }

@@ -53,7 +53,7 @@ func TestMembershipChangeIsNamedInLogsAndCaptions(t *testing.T) {
 	require.Contains(t, w.captions(30_000), "accept the membership change +S6 −S5 in slot 1")
 	for _, n := range w.at(35_000).Nodes[:4] {
 		require.Equal(t, "+S6 −S5", n.Log[0].Label)
-		require.Equal(t, noOpEntry, n.Log[1].Kind)
+		require.Equal(t, entryKindNoOp, n.Log[1].Kind)
 	}
 	f := ending(t, "protocol textbook-log\nservers A B C\nspares D\nA leads\n"+
 		"at 50ms members A B D\n")
@@ -61,7 +61,7 @@ func TestMembershipChangeIsNamedInLogsAndCaptions(t *testing.T) {
 	require.Equal(t, "not a member", f.Nodes[2].Status)
 }
 
-func TestMembershipChangeInAMinorityWaitsAndIsReplaced(t *testing.T) {
+func TestReconfigurationInAMinorityIsShownPendingThenOverwritten(t *testing.T) {
 	w := watch(t, splitCluster+"members S1..S4\nat 30s App sends put(b,1) to S3\nat 40s heal\n")
 	require.Equal(t, "The membership change −S5 is waiting.", w.at(29_000).Sentence)
 	require.Contains(t, w.captions(50_000), "unchosen entry is replaced by b=1 in slot 1.")

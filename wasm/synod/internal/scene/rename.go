@@ -10,17 +10,18 @@ import (
 // noOpText is the trace's name for a no-op. A replica gives a change of members the same name.
 const noOpText = "no-op"
 
-// mention identifies the nth noOpText in an element of the trace's Changes.
-type mention struct{ change, nth int }
+// reconfigMention identifies the nth noOpText in an element of the trace's Changes.
+type reconfigMention struct{ stateChangeIndex, occurrence int }
 
-// noteMentions finds the changes of members in the table cells that a replica has just changed.
-// Those cells begin at index `first` of the trace's Changes.
-func (t *Timeline) noteMentions(server replica, first int) {
+// recordReconfigMentions finds the changes of members in the table cells that a replica has just
+// changed. Those cells begin at index `first` of the trace's Changes.
+func (t *Timeline) recordReconfigMentions(server reconfigurableReplica, first int) {
 	server.TakeMentions(func(text trace.Value, nth int, slot, ballot int64, chosen bool) {
-		for i := first; i < len(t.log.Changes); i++ {
-			if t.log.Changes[i].Cell == trace.ValueCell(text) {
-				t.mentions[mention{i, nth}] = cell{slot: slot, ballot: ballot, chosen: chosen}
-				t.mentionTexts[i] = text
+		for i := first; i < len(t.trace.Changes); i++ {
+			if t.trace.Changes[i].Cell == trace.ValueCell(text) {
+				t.reconfigMentions[reconfigMention{i, nth}] = logEntry{slot: slot, ballot: ballot,
+					chosen: chosen}
+				t.textsWithReconfigs[i] = text
 			}
 		}
 	})
@@ -32,18 +33,18 @@ func (t *Timeline) noteMentions(server replica, first int) {
 //
 // Call it after the run has ended, because later events decide whether a change takes effect.
 func (t *Timeline) Renamed() *trace.Log {
-	if len(t.changes) == 0 {
+	if len(t.proposedReconfigs) == 0 {
 		return nil
 	}
 	t.readNewRecords()
-	names, shown := &t.log.Names, *t.log
+	names, shown := &t.trace.Names, *t.trace
 	noOp := names.Of(noOpText)
-	nameOf := func(c cell) string {
+	nameOf := func(c logEntry) string {
 		c.value = noOp
-		if c = t.withChosenBallot(&t.newestState, c); t.membersIn(c) == 0 {
+		if c = t.withChosenBallot(&t.newestState, c); t.membersInEntry(c) == 0 {
 			return noOpText
 		}
-		if label := t.labels[memberChange{c.slot, t.membersIn(c)}]; label != "" {
+		if label := t.reconfigLabels[reconfigEntry{c.slot, t.membersInEntry(c)}]; label != "" {
 			return "members(" + label + ")"
 		}
 		return "members" // only a member's disk changes
@@ -52,19 +53,19 @@ func (t *Timeline) Renamed() *trace.Log {
 	for i := range shown.Records {
 		r := &shown.Records[i]
 		if r.Value == noOp {
-			r.Value = names.Of(nameOf(t.firstEntryIn(&t.newestState, r)))
+			r.Value = names.Of(nameOf(t.firstEntryInMessage(&t.newestState, r)))
 		}
 		if r.VValue == noOp { // a promise reports a vote
-			r.VValue = names.Of(nameOf(cell{slot: r.Slot, ballot: r.VBallot}))
+			r.VValue = names.Of(nameOf(logEntry{slot: r.Slot, ballot: r.VBallot}))
 		}
 	}
 	for i := range shown.Changes {
-		if t.mentionTexts[i] == 0 {
+		if t.textsWithReconfigs[i] == 0 {
 			continue
 		}
-		parts := strings.Split(names.Text(t.mentionTexts[i]), noOpText)
+		parts := strings.Split(names.Text(t.textsWithReconfigs[i]), noOpText)
 		for nth := range len(parts) - 1 {
-			parts[nth] += nameOf(t.mentions[mention{i, nth}])
+			parts[nth] += nameOf(t.reconfigMentions[reconfigMention{i, nth}])
 		}
 		shown.Changes[i].Cell = trace.ValueCell(names.Of(strings.Join(parts, "")))
 	}

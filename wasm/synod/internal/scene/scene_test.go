@@ -135,7 +135,7 @@ func TestSpareServerIsShownOnceStartedAndEnlargesTheQuorumOnJoining(t *testing.T
 	require.True(t, w.at(30_001).Stalled)
 }
 
-func TestServerThatCatchesUpFromASnapshotShowsTheSameLog(t *testing.T) {
+func TestServerShowsAnUpToDateLogAfterSnapshotCatchUp(t *testing.T) {
 	f := watch(t, cluster+"at 2s App sends put(a,1) to S1\nat 3s crash S5\n"+
 		"at 5s restart S6\njoin S6\nat 20s leave S6\nat 35s join S6\nat 50s leave S6\n"+
 		"at 65s App sends put(b,2) to S1\nat 70s restart S5\n"+
@@ -165,7 +165,7 @@ func TestRewindingShowsTheFramesThatWereShownLive(t *testing.T) {
 	}
 }
 
-func TestEveryScenarioOfTheLibraryHasFrames(t *testing.T) {
+func TestEveryBuiltInScenarioRendersValidJSONFrames(t *testing.T) {
 	for _, entry := range library.All() {
 		w := watch(t, entry.Text)
 		for ms := int64(1); ms < 2000; ms *= 3 {

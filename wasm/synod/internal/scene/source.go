@@ -13,11 +13,11 @@ import (
 func OfRun(r *scenario.Run) *Timeline {
 	h, w := &r.Scenario.Header, r.World
 	t := OfSteps(r)
-	t.clockDriven, t.Timeout, t.Travel = true, int64(h.Timeout.Lo), int64(h.Network.Delay.Hi)
+	t.playsInRealTime, t.Timeout, t.Travel = true, int64(h.Timeout.Lo), int64(h.Network.Delay.Hi)
 	applyRules := w.Hooks.Sent
 	w.Hooks.Sent = func(flight int) {
 		if due, moves := w.Arrival(flight); moves {
-			t.setTravelTime(w.Message(flight).ID, int64(due-w.Now))
+			t.setMessageDelay(w.Message(flight).ID, int64(due-w.Now))
 		}
 		applyRules(flight)
 	}
@@ -35,7 +35,7 @@ func OfSteps(r *scenario.Run) *Timeline {
 		}
 	}
 	t := newTimeline(r.Log, c)
-	t.inspect(r.World)
+	t.installStatusHook(r.World)
 	return t
 }
 
@@ -46,7 +46,7 @@ func (c *Config) assignRole(n trace.Node, role string) {
 		c.Clients = c.Clients.With(n)
 		return
 	case "spares":
-		c.spares = c.spares.With(n)
+		c.spareServers = c.spareServers.With(n)
 		return
 	case "servers":
 		c.Members = c.Members.With(n)
@@ -69,11 +69,13 @@ func OfFeed(r *trace.Reader, old *Timeline) *Timeline {
 	for n := range r.Log.Nodes {
 		c.Members = c.Members.With(trace.Node(n))
 	}
-	if old != nil && old.log == r.Log && old.Config == c {
+	if old != nil && old.trace == r.Log && old.Config == c {
 		return old
 	}
 	return newTimeline(r.Log, c)
 }
 
 // isNonVoter reports whether a node only proposes, coordinates or learns.
-func (c *Config) isNonVoter(n trace.Node) bool { return !(c.Members | c.spares | c.Clients).Has(n) }
+func (c *Config) isNonVoter(n trace.Node) bool {
+	return !(c.Members | c.spareServers | c.Clients).Has(n)
+}

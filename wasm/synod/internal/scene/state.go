@@ -11,104 +11,106 @@ import (
 // none marks a record index, a slot or a time as absent.
 const none = -1
 
-// state is the state of the cluster after some number of trace records have been applied.
-type state struct {
-	nextRecord       int   // the first record that is not applied
-	now              int64 // the time that is being shown
-	nodes            []node
-	flights          []flight
-	members          check.Set
-	eras             int   // the number of changes of members so far
-	chosen           int64 // the highest slot that any node knows to be chosen, plus 1
-	lastChosenRecord int   // the first Chosen record for the highest slot that is not a no-op
-	caption          captionEvent
-	activity         int   // in a real cluster, the last record that is worth describing
-	violations       []int // the Violation records
+// clusterState is the state of the cluster after some number of trace records have been applied.
+type clusterState struct {
+	nextRecord        int   // the first record that is not applied
+	now               int64 // the time that is being shown
+	nodes             []nodeState
+	inFlight          []inFlightMessage
+	members           check.Set
+	reconfigCount     int   // the number of changes of members so far
+	chosenSlotEnd     int64 // the highest slot that any node knows to be chosen, plus 1
+	lastChosenRecord  int   // the first Chosen record for the highest slot that is not a no-op
+	caption           captionEvent
+	lastNotableRecord int   // in a real cluster, the last record that is worth describing
+	violations        []int // the Violation records
 }
 
 // captionEvent is the last event that is important enough to be described in the caption.
 type captionEvent struct {
-	record     int
-	topic      captionTopic
-	entry, old cell
+	recordIndex          int
+	topic                captionTopic
+	entry, replacedEntry logEntry
 }
 
 type captionTopic uint8
 
 const (
-	topicEvent     captionTopic = iota // the record speaks for itself
-	topicInherited                     // a new leader proposes the entry, which a promise reported
-	topicReplaced                      // the entry replaces old, which the node had accepted
+	captionPlainEvent      captionTopic = iota // the record speaks for itself
+	captionReproposedEntry                     // a new leader proposes an entry from a promise
+	captionReplacedEntry                       // the entry replaces one that the node had accepted
 )
 
-type role uint8
+type nodeRole uint8
 
 const (
-	follower role = iota
-	candidate
-	leader
+	roleFollower nodeRole = iota
+	roleCandidate
+	roleLeader
 )
 
-type node struct {
-	down, paused   bool
-	role           role
-	ballot         int64      // the highest ballot that it has promised, accepted or started
-	ballotOwner    trace.Node // the node that started that ballot
-	promises       check.Set  // for a candidate, the nodes that have promised its ballot
-	inheritedEnd   int64      // the highest slot that those promises reported, plus 1
-	scriptedBallot bool       // whether the scenario, and not a timer, started its last ballot
-	timerStart     int64      // when its election timer last started, on its own clock
-	cutLinks       check.Set  // the nodes that its messages cannot reach
-	clock          clock
+type nodeState struct {
+	down, paused           bool
+	role                   nodeRole
+	ballot                 int64      // the highest that it has promised, accepted or started
+	ballotOwner            trace.Node // the node that started that ballot
+	promises               check.Set  // for a candidate, the nodes that have promised its ballot
+	logEndInPromises       int64      // the highest slot that those promises reported, plus 1
+	ballotForcedByScenario bool       // the scenario, and not a timer, started its last ballot
+	electionTimerStart     int64      // when its election timer last started, on its own clock
+	cutLinks               check.Set  // the nodes that its messages cannot reach
+	clock                  nodeClock
 
-	wiped      bool // its disk has been replaced
+	diskWiped  bool // its disk has been replaced
 	diskBlank  bool // it has made no promise or vote since then
 	lostWrites bool // its disk may have lost writes that it reported as durable
 
-	cells    [keptSlots]cell
-	logEnd   int64 // the highest slot in cells, plus 1
-	executed trace.History
+	recentEntries    [shownLogSlots]logEntry
+	logEnd           int64 // the highest slot in recentEntries, plus 1
+	executedCommands trace.History
 
-	request         int // for a client, the record of its last command
-	reply           int // for a client, the record of the last reply
-	pendingCommands int // for a client, the number of commands without a reply
+	lastRequestRecord int // for a client, the record of its last command
+	lastReplyRecord   int // for a client, the record of the last reply
+	pendingCommands   int // for a client, the number of commands without a reply
 }
 
-func newState(nodes int, members check.Set) state {
-	s := state{nodes: make([]node, nodes), members: members, lastChosenRecord: none, activity: none,
-		caption: captionEvent{record: none}}
+func newClusterState(nodes int, members check.Set) clusterState {
+	s := clusterState{nodes: make([]nodeState, nodes), members: members, lastChosenRecord: none,
+		lastNotableRecord: none, caption: captionEvent{recordIndex: none}}
 	for i := range s.nodes {
-		s.nodes[i] = node{ballot: trace.NoNumber, ballotOwner: trace.NoNode, request: none,
-			reply: none}
+		s.nodes[i] = nodeState{ballot: trace.NoNumber, ballotOwner: trace.NoNode,
+			lastRequestRecord: none, lastReplyRecord: none}
 	}
 	return s
 }
 
-func (s *state) clone() state {
+func (s *clusterState) clone() clusterState {
 	c := *s
-	c.nodes, c.flights = slices.Clone(s.nodes), slices.Clone(s.flights)
+	c.nodes, c.inFlight = slices.Clone(s.nodes), slices.Clone(s.inFlight)
 	c.violations = slices.Clone(s.violations)
 	return c
 }
 
-// quorum returns the size of a majority of the members.
-func (s *state) quorum() int { return s.members.Len()/2 + 1 }
+// quorumSize returns the size of a majority of the members.
+func (s *clusterState) quorumSize() int { return s.members.Len()/2 + 1 }
 
-// isVisible reports whether Play draws a node. A spare server is hidden until it is started.
-func (s *state) isVisible(n trace.Node) bool { return s.members.Has(n) || !s.nodes[n].down }
+// isNodeVisible reports whether Play draws a node. A spare server is hidden until it is started.
+func (s *clusterState) isNodeVisible(n trace.Node) bool {
+	return s.members.Has(n) || !s.nodes[n].down
+}
 
 // setCaption makes the record that is being applied the subject of the caption.
-func (s *state) setCaption() { s.caption = captionEvent{record: s.nextRecord - 1} }
+func (s *clusterState) setCaption() { s.caption = captionEvent{recordIndex: s.nextRecord - 1} }
 
-// apply applies the next record of the log to s.
-func (t *Timeline) apply(s *state) {
+// applyNextRecord applies the next record of the log to s.
+func (t *Timeline) applyNextRecord(s *clusterState) {
 	i := s.nextRecord
-	r := &t.log.Records[i]
+	r := &t.trace.Records[i]
 	s.nextRecord++
 	if r.Kind == trace.Violation {
 		s.violations = append(s.violations, i)
 	}
-	if !t.isValid(r) {
+	if !t.isValidRecord(r) {
 		return
 	}
 	switch n := &s.nodes[r.Node]; r.Kind {
@@ -117,71 +119,72 @@ func (t *Timeline) apply(s *state) {
 	case trace.Deliver:
 		t.applyDeliver(s, r)
 	case trace.Lose:
-		t.applyLoss(s, r)
+		t.applyMessageLoss(s, r)
 	case trace.Note:
-		t.applyNote(s, r)
+		t.applyAnnotation(s, r)
 	case trace.Crash, trace.Restart:
 		t.applyCrashOrRestart(s, r)
 	case trace.Promise:
 		n.diskBlank = false
-		n.followBallot(r.Ballot, t.ballotOwnerIn(r), r.At)
+		n.followBallot(r.Ballot, t.ballotOwnerOfRecord(r), r.At)
 	case trace.Accept:
 		n.diskBlank = false
 		t.applyAccept(s, r)
 	case trace.Chosen:
-		if slotOf(r) >= s.chosen {
-			s.chosen = slotOf(r) + 1
-			if t.kindOfEntry(t.withChosenBallot(s, cellOf(r))) != noOpEntry {
+		if slotOf(r) >= s.chosenSlotEnd {
+			s.chosenSlotEnd = slotOf(r) + 1
+			if t.kindOfEntry(t.withChosenBallot(s, entryOfRecord(r))) != entryKindNoOp {
 				s.lastChosenRecord = i
 			}
 		}
-		t.storeEntry(s, n, cellOf(r))
+		t.storeEntry(s, n, entryOfRecord(r))
 	case trace.Execute:
-		n.executed = r.State
-		t.storeEntry(s, n, cellOf(r))
+		n.executedCommands = r.State
+		t.storeEntry(s, n, entryOfRecord(r))
 		// A replica executes slots in order, so all earlier slots are chosen. The trace omits those
 		// that arrived as no-ops in a snapshot, and those that a busy node left out.
-		if t.realCluster || t.replicas.Has(r.Node) {
-			t.chooseUpTo(s, n, slotOf(r))
+		if t.realCluster || t.paxosReplicas.Has(r.Node) {
+			t.markChosenUpTo(s, n, slotOf(r))
 		}
 	case trace.Lead:
-		n.role, n.ballot, n.ballotOwner = leader, r.Ballot, r.Node
-		n.inheritedEnd = max(n.inheritedEnd, n.logEnd) // its own promise counts too
+		n.role, n.ballot, n.ballotOwner = roleLeader, r.Ballot, r.Node
+		n.logEndInPromises = max(n.logEndInPromises, n.logEnd) // its own promise counts too
 		s.setCaption()
 	case trace.StepDown:
 		// A leader that starts a higher ballot has already become a candidate.
-		if n.role == leader {
-			n.role, n.timerStart = follower, n.clock.localTime(r.At)
+		if n.role == roleLeader {
+			n.role, n.electionTimerStart = roleFollower, n.clock.localTime(r.At)
 			s.setCaption()
 		}
 	case trace.Configure:
-		if s.eras < len(t.eras) && t.eras[s.eras].record == i {
-			s.members = t.eras[s.eras].members
-			s.eras++
+		if s.reconfigCount < len(t.memberships) && t.memberships[s.reconfigCount].recordIndex == i {
+			s.members = t.memberships[s.reconfigCount].members
+			s.reconfigCount++
 			s.setCaption()
 		}
 	case trace.Reply:
-		n.reply = i
-		if c, known := t.commands[r.Value]; known && c.reply == i { // several servers may reply
+		n.lastReplyRecord = i
+		// Several servers may reply.
+		if c, known := t.clientRequests[r.Value]; known && c.firstReplyRecord == i {
 			n.pendingCommands--
 		}
-		if _, reads := t.readKey(r.Value); reads {
+		if _, reads := t.keyReadByCommand(r.Value); reads {
 			s.setCaption()
 		}
 	}
 	if t.realCluster {
-		t.applyRealRecord(s, r)
+		t.applyRealClusterRecord(s, r)
 	}
 }
 
 // applyCrashOrRestart applies a Crash or Restart record.
-func (t *Timeline) applyCrashOrRestart(s *state, r *trace.Record) {
+func (t *Timeline) applyCrashOrRestart(s *clusterState, r *trace.Record) {
 	n := &s.nodes[r.Node]
-	n.down, n.paused, n.role, n.timerStart = r.Kind == trace.Crash, false, follower,
+	n.down, n.paused, n.role, n.electionTimerStart = r.Kind == trace.Crash, false, roleFollower,
 		n.clock.localTime(r.At)
 	if r.Kind == trace.Restart {
 		// Its next promise, vote or heartbeat shows which ballot it follows now.
-		n.ballot, n.ballotOwner, n.executed = trace.NoNumber, trace.NoNode, 0
+		n.ballot, n.ballotOwner, n.executedCommands = trace.NoNumber, trace.NoNode, 0
 		t.recoverLog(s, n)
 	}
 	if r.At > 0 { // a crash at time 0 is part of the setup, not news
@@ -191,18 +194,19 @@ func (t *Timeline) applyCrashOrRestart(s *state, r *trace.Record) {
 
 // followBallot records that a node takes part in a ballot. If the node is a candidate with a lower
 // ballot, it becomes a follower, although the trace does not report that.
-func (n *node) followBallot(ballot int64, owner trace.Node, at int64) {
-	if ballotRank(ballot) > ballotRank(n.ballot) && n.role == candidate {
-		n.role = follower
+func (n *nodeState) followBallot(ballot int64, owner trace.Node, at int64) {
+	if ballotSortKey(ballot) > ballotSortKey(n.ballot) && n.role == roleCandidate {
+		n.role = roleFollower
 	}
-	if ballotRank(ballot) >= ballotRank(n.ballot) {
+	if ballotSortKey(ballot) >= ballotSortKey(n.ballot) {
 		n.ballot, n.ballotOwner = ballot, owner
 	}
-	n.timerStart = n.clock.localTime(at)
+	n.electionTimerStart = n.clock.localTime(at)
 }
 
-// ballotRank returns a number by which ballots are ordered. The trace negates those of real nodes.
-func ballotRank(ballot int64) int64 {
+// ballotSortKey returns a number by which ballots are ordered. The trace negates those of real
+// nodes.
+func ballotSortKey(ballot int64) int64 {
 	if _, negated := trace.OwnerOf(ballot); negated {
 		return -ballot
 	}
@@ -210,26 +214,26 @@ func ballotRank(ballot int64) int64 {
 }
 
 // campaign records that the node of r starts the ballot of r.
-func (n *node) campaign(r *trace.Record) {
-	n.role, n.ballot, n.ballotOwner, n.timerStart = candidate, r.Ballot, r.Node,
+func (n *nodeState) campaign(r *trace.Record) {
+	n.role, n.ballot, n.ballotOwner, n.electionTimerStart = roleCandidate, r.Ballot, r.Node,
 		n.clock.localTime(r.At)
-	n.promises, n.inheritedEnd, n.scriptedBallot = check.SetOf(r.Node), 0, r.Line != 0
+	n.promises, n.logEndInPromises, n.ballotForcedByScenario = check.SetOf(r.Node), 0, r.Line != 0
 }
 
-func (t *Timeline) applyNote(s *state, r *trace.Record) {
-	switch n, text := &s.nodes[r.Node], t.log.Names.Text(r.Note); text {
+func (t *Timeline) applyAnnotation(s *clusterState, r *trace.Record) {
+	switch n, text := &s.nodes[r.Node], t.trace.Names.Text(r.Note); text {
 	case trace.Round:
 		n.campaign(r)
 	case trace.Proposes:
 		if t.Clients.Has(r.Node) {
-			n.request = s.nextRecord - 1
+			n.lastRequestRecord = s.nextRecord - 1
 			n.pendingCommands++
 		}
 	case trace.Pauses, trace.Resumes:
 		n.paused = text == trace.Pauses
 	case trace.Wiped:
-		n.cells, n.logEnd, n.executed = [keptSlots]cell{}, 0, 0
-		n.wiped, n.diskBlank, n.ballot, n.ballotOwner = true, true, trace.NoNumber, trace.NoNode
+		n.recentEntries, n.logEnd, n.executedCommands = [shownLogSlots]logEntry{}, 0, 0
+		n.diskWiped, n.diskBlank, n.ballot, n.ballotOwner = true, true, trace.NoNumber, trace.NoNode
 	case "disk lies", "disk is the backup":
 		n.lostWrites = true
 	case trace.Cuts, trace.Mends:
@@ -237,19 +241,19 @@ func (t *Timeline) applyNote(s *state, r *trace.Record) {
 		if text == trace.Mends {
 			n.cutLinks = n.cutLinks.Without(r.To)
 		}
-		if t.clockDriven && s.isVisible(r.From) && s.isVisible(r.To) {
+		if t.playsInRealTime && s.isNodeVisible(r.From) && s.isNodeVisible(r.To) {
 			s.setCaption()
 		}
 	case trace.Holds, trace.Releases:
-		if f := s.flightOf(r); f != nil {
-			f.startPosition, f.startTime, f.held = t.flightPosition(f, r.At), r.At,
+		if f := s.findInFlightMessage(r); f != nil {
+			f.startPosition, f.startTime, f.isHeldBack = t.messagePosition(f, r.At), r.At,
 				text == trace.Holds
-			if f.held {
+			if f.isHeldBack {
 				s.setCaption()
 			}
 		}
 	default:
 		n.lostWrites = n.lostWrites || strings.HasPrefix(text, "disk forgets ")
-		n.clock.adjust(text, r.At)
+		n.clock.applyDriftOrJump(text, r.At)
 	}
 }

@@ -5,20 +5,20 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// writer is a JSON writer with methods for the values that a scene contains.
-type writer struct{ trace.JSONWriter }
+// jsonWriter is a JSON writer with methods for the values that a scene contains.
+type jsonWriter struct{ trace.JSONWriter }
 
-func newWriter(dst []byte) *writer { return &writer{trace.JSONWriter{Buf: dst}} }
+func newJSONWriter(dst []byte) *jsonWriter { return &jsonWriter{trace.JSONWriter{Buf: dst}} }
 
-// optional writes a member unless its text is empty.
-func (w *writer) optional(name, text string) {
+// stringIfNotEmpty writes a member unless its text is empty.
+func (w *jsonWriter) stringIfNotEmpty(name, text string) {
 	if text != "" {
 		w.String(name, text)
 	}
 }
 
-// set writes nodes as an array of their indexes.
-func (w *writer) set(name string, nodes check.Set) {
+// nodeSet writes nodes as an array of their indexes.
+func (w *jsonWriter) nodeSet(name string, nodes check.Set) {
 	w.Open(name, '[')
 	for n := trace.Node(0); nodes>>n != 0; n++ {
 		if nodes.Has(n) {
@@ -28,18 +28,18 @@ func (w *writer) set(name string, nodes check.Set) {
 	w.Close(']')
 }
 
-// time writes microseconds as whole milliseconds.
-func (w *writer) time(name string, micros int64) { w.Int(name, micros/1000) }
+// millis writes microseconds as whole milliseconds.
+func (w *jsonWriter) millis(name string, micros int64) { w.Int(name, micros/1000) }
 
-// flag writes a member only if it is true.
-func (w *writer) flag(name string, on bool) {
+// boolIfTrue writes a member only if it is true.
+func (w *jsonWriter) boolIfTrue(name string, on bool) {
 	if on {
 		w.Bool(name, true)
 	}
 }
 
-// node writes a member unless it is NoNode.
-func (w *writer) node(name string, n trace.Node) {
+// nodeIfPresent writes a member unless it is NoNode.
+func (w *jsonWriter) nodeIfPresent(name string, n trace.Node) {
 	if n != trace.NoNode {
 		w.Int(name, int64(n))
 	}

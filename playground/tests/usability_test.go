@@ -74,7 +74,7 @@ func TestArrowLabelsFollowTheProtocolVariant(t *testing.T) {
 	require.NotContains(t, changed, "nil, 1")
 }
 
-func TestPropertyChipJumpsToTheViolationInTheTable(t *testing.T) {
+func TestClickingAViolatedInvariantJumpsToItsEventInTheTable(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -178,7 +178,7 @@ func TestSwipePastTheEndOfTheDiagramScrollsThePage(t *testing.T) {
 	require.Positive(t, eval[float64](p, `scrollY`))
 }
 
-func TestMenuHeadingNamesItsTarget(t *testing.T) {
+func TestContextMenuHeadingNamesTheClickedItem(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := "protocol two-servers\nservers S1 S2\nclients C1\nC1 sends m1\n"

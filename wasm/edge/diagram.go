@@ -20,51 +20,52 @@ const (
 	maxDrawnEvents = 2000    // the most events that one diagram shows
 )
 
-var errTooLarge = errors.New("too large to draw")
+var errTooLargeToDraw = errors.New("too large to draw")
 
-// A picture holds the events of a run and the options needed to draw them.
-type picture struct {
-	log     *trace.Log
-	options diagram.Options
-	sheet   diagram.SVG // sheet.To is the link's position plus 1, or 0 if it has none
-	openAt  int         // the index of the event at the scenario's `open here` line, or -1
+// A traceDiagram holds the events of a run and the options needed to draw them.
+type traceDiagram struct {
+	events          *trace.Log
+	layoutOptions   diagram.Options
+	svgOptions      diagram.SVG // svgOptions.To is the link's position plus 1, or 0 if it has none
+	firstShownEvent int         // the index of the event at the scenario's `open here` line, or -1
 }
 
-// pictureOf returns the picture for a link's fragment. The picture's title links to target.
-func pictureOf(fragment, target string) (*picture, error) {
+// diagramFromFragment returns the picture for a link's fragment. The picture's title links to
+// target.
+func diagramFromFragment(fragment, target string) (*traceDiagram, error) {
 	l, err := links.Read(fragment)
 	if err != nil {
 		return nil, err
 	}
-	return pictureFromLink(l, target)
+	return diagramFromLink(l, target)
 }
 
-// pictureFromLink returns the picture for l, by running its scenario or reading its trace.
-func pictureFromLink(l links.Target, target string) (*picture, error) {
-	from := pictureFromScenario
+// diagramFromLink returns the picture for l, by running its scenario or reading its trace.
+func diagramFromLink(l links.Target, target string) (*traceDiagram, error) {
+	from := diagramFromScenario
 	if l.Events {
-		from = pictureFromTrace
+		from = diagramFromTrace
 	}
-	words, detail := parseView(l.View.Name)
+	words, detail := parseViewOptions(l.View.Name)
 	p, err := from(l.Link, words)
 	if err != nil {
 		return nil, err
 	}
-	p.options.Detail = detail
-	p.sheet.Link, p.sheet.Max, p.sheet.Uncut = target, maxDrawnEvents, true
+	p.layoutOptions.Detail = detail
+	p.svgOptions.Link, p.svgOptions.Max, p.svgOptions.Uncut = target, maxDrawnEvents, true
 	// Position -1 is before the first event, where there is nothing to draw, so at=-1 is treated
 	// like a link without a position.
 	if l.View.HasAt {
-		p.sheet.To = int(min(l.View.At, int64(len(p.log.Records)-1))) + 1
-		p.sheet.From = max(0, p.sheet.To-maxDrawnEvents)
+		p.svgOptions.To = int(min(l.View.At, int64(len(p.events.Records)-1))) + 1
+		p.svgOptions.From = max(0, p.svgOptions.To-maxDrawnEvents)
 	}
 	return p, nil
 }
 
-// parseView parses the view field of a link. The field holds a tab's name and a hyphen, followed by
-// a vocabulary (one author's names for messages), a level of detail, or both. An unknown vocabulary
-// may come from a newer playground, and is replaced by the scenario's default.
-func parseView(view string) (words string, detail diagram.Detail) {
+// parseViewOptions parses the view field of a link. The field holds a tab's name and a hyphen,
+// followed by a vocabulary (one author's names for messages), a level of detail, or both. An
+// unknown vocabulary may come from a newer playground, and is replaced by the scenario's default.
+func parseViewOptions(view string) (words string, detail diagram.Detail) {
 	_, words, _ = strings.Cut(view, "-")
 	detail = diagram.Story
 	if before, found := strings.CutSuffix(words, "messages"); found {
@@ -78,7 +79,7 @@ func parseView(view string) (words string, detail diagram.Detail) {
 	return words, detail
 }
 
-func pictureFromScenario(l link.Link, words string) (*picture, error) {
+func diagramFromScenario(l link.Link, words string) (*traceDiagram, error) {
 	r, err := startScenario(l)
 	if err != nil {
 		return nil, err
@@ -87,21 +88,23 @@ func pictureFromScenario(l link.Link, words string) (*picture, error) {
 	for !r.Ended() && !r.Searching() {
 		r.Advance(256)
 		if len(r.Log.Records) > maxRunEvents {
-			return nil, fmt.Errorf("%w: the run has more than %d events", errTooLarge, maxRunEvents)
+			return nil, fmt.Errorf("%w: the run has more than %d events", errTooLargeToDraw,
+				maxRunEvents)
 		}
 	}
 	if err := r.Err(); err != nil {
 		return nil, err
 	}
-	p := &picture{log: r.Log, sheet: *r.Picture(""), openAt: r.OpenAt,
-		options: diagram.Options{Words: r.Words(words), Beats: r.Beats()}}
-	p.sheet.Title = cmp.Or(p.sheet.Title, "A run of "+r.Protocol.Name)
-	p.sheet.About = cmp.Or(p.sheet.About, p.summary())
+	p := &traceDiagram{events: r.Log, svgOptions: *r.Picture(""), firstShownEvent: r.OpenAt,
+		layoutOptions: diagram.Options{Words: r.Words(words), Beats: r.Beats()}}
+	p.svgOptions.Title = cmp.Or(p.svgOptions.Title, "A run of "+r.Protocol.Name)
+	p.svgOptions.About = cmp.Or(p.svgOptions.About, p.summary())
 	if r.Searching() {
-		p.sheet.About += " Open the playground to run its search."
+		p.svgOptions.About += " Open the playground to run its search."
 	}
 	if l.View.Hash != "" && !r.IsOf(l.View.Hash) {
-		p.sheet.About = "This scenario ran differently when the link was made. " + p.sheet.About
+		p.svgOptions.About = "This scenario ran differently when the link was made. " +
+			p.svgOptions.About
 	}
 	return p, nil
 }
@@ -129,25 +132,26 @@ func startScenario(l link.Link) (*scenario.Run, error) {
 	return scenario.Begin(s, setup)
 }
 
-func pictureFromTrace(l link.Link, words string) (*picture, error) {
+func diagramFromTrace(l link.Link, words string) (*traceDiagram, error) {
 	r := trace.NewReader()
 	r.Take([]byte(l.Text))
 	r.Finish()
 	if len(r.Log.Records) == 0 {
 		return nil, errors.New("link: the trace has no events; each line must be a JSON object")
 	}
-	p := &picture{log: r.Log, openAt: -1, options: diagram.Options{
+	p := &traceDiagram{events: r.Log, firstShownEvent: -1, layoutOptions: diagram.Options{
 		Words: scenario.WordsOfTrace(r, words), Beats: scenario.BeatsOfTrace(r)}}
-	p.sheet.Title, p.sheet.About = "A recorded run", p.summary()
+	p.svgOptions.Title, p.svgOptions.About = "A recorded run", p.summary()
 	return p, nil
 }
 
 // summary returns a one-sentence description for a run that has no `about` line.
-func (p *picture) summary() string {
-	text := pluralize(len(p.log.Records), "event") + " at " + pluralize(len(p.log.Nodes), "node")
+func (p *traceDiagram) summary() string {
+	text := pluralize(len(p.events.Records), "event") + " at " +
+		pluralize(len(p.events.Nodes), "node")
 	if i := p.firstViolation(); i >= 0 {
 		text += fmt.Sprintf("; %s is violated at event %d",
-			p.log.Names.Text(p.log.Records[i].Note), i)
+			p.events.Names.Text(p.events.Records[i].Note), i)
 	}
 	return text + "."
 }
@@ -161,11 +165,11 @@ func pluralize(n int, thing string) string {
 
 // firstViolation returns the index of the first event that violates a check, or -1 if there is
 // none.
-func (p *picture) firstViolation() int {
-	return slices.IndexFunc(p.log.Records,
+func (p *traceDiagram) firstViolation() int {
+	return slices.IndexFunc(p.events.Records,
 		func(r trace.Record) bool { return r.Kind == trace.Violation })
 }
 
-func (p *picture) svg() []byte {
-	return diagram.AppendSVG(nil, &diagram.Diagram{}, p.log, &p.options, &p.sheet)
+func (p *traceDiagram) renderSVG() []byte {
+	return diagram.AppendSVG(nil, &diagram.Diagram{}, p.events, &p.layoutOptions, &p.svgOptions)
 }

@@ -55,7 +55,7 @@ func offer(name string) string {
 
 const copyButton = `document.querySelector("#top .solid")`
 
-func TestLinkIsCopiedAndSaysWhoCanOpenIt(t *testing.T) {
+func TestCopyingAShareLinkTellsTheUserWhoCanOpenIt(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	useClipboard(t)

@@ -37,7 +37,7 @@ func (p *tab) solve(v view, page lessons.Page) {
 	p.settle()
 }
 
-func TestWipedDiskLeadsToTwoQuorumsInDifferentColours(t *testing.T) {
+func TestConflictingQuorumsAfterADiskWipeGetDifferentColours(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#disks.new-disk")
 	p.calmly()
@@ -52,7 +52,7 @@ func TestWipedDiskLeadsToTwoQuorumsInDifferentColours(t *testing.T) {
 	require.Empty(t, p.axe())
 }
 
-func TestLessonsDrawLeasesAndMembers(t *testing.T) {
+func TestLessonsDisplayLeasesAndClusterMembership(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#reads.lease")
 	p.calmly()

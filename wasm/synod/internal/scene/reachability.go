@@ -6,12 +6,13 @@ import (
 )
 
 // leader returns the node that leads with the highest ballot, or NoNode.
-func (s *state) leader() trace.Node {
+func (s *clusterState) leader() trace.Node {
 	best := trace.NoNode
 	for id := range s.nodes {
 		n := &s.nodes[id]
-		if n.role == leader &&
-			(best == trace.NoNode || ballotRank(n.ballot) > ballotRank(s.nodes[best].ballot)) {
+		if n.role == roleLeader &&
+			(best == trace.NoNode ||
+				ballotSortKey(n.ballot) > ballotSortKey(s.nodes[best].ballot)) {
 			best = trace.Node(id)
 		}
 	}
@@ -19,7 +20,7 @@ func (s *state) leader() trace.Node {
 }
 
 // runningMembers returns the members that are up.
-func (s *state) runningMembers() (set check.Set) {
+func (s *clusterState) runningMembers() (set check.Set) {
 	for id := range s.nodes {
 		if !s.nodes[id].down {
 			set = set.With(trace.Node(id))
@@ -28,9 +29,9 @@ func (s *state) runningMembers() (set check.Set) {
 	return set & s.members
 }
 
-// linkedMembers returns the members that have a working link with a node in both directions. A
-// member is linked with itself.
-func (s *state) linkedMembers(from trace.Node) (set check.Set) {
+// directlyLinkedMembers returns the members that have a working link with a node in both
+// directions. A member is linked with itself.
+func (s *clusterState) directlyLinkedMembers(from trace.Node) (set check.Set) {
 	for id := range s.nodes {
 		if to := trace.Node(id); !s.nodes[from].cutLinks.Has(to) &&
 			!s.nodes[to].cutLinks.Has(from) {
@@ -41,18 +42,18 @@ func (s *state) linkedMembers(from trace.Node) (set check.Set) {
 }
 
 // reachableMembers returns the members that can answer a node.
-func (s *state) reachableMembers(from trace.Node) check.Set {
-	return s.linkedMembers(from) & s.runningMembers()
+func (s *clusterState) reachableMembers(from trace.Node) check.Set {
+	return s.directlyLinkedMembers(from) & s.runningMembers()
 }
 
 // partitionOf returns the members that a node is connected to, directly or through other members.
-func (s *state) partitionOf(from trace.Node) check.Set {
-	set := s.linkedMembers(from)
+func (s *clusterState) partitionOf(from trace.Node) check.Set {
+	set := s.directlyLinkedMembers(from)
 	for before := check.Set(0); set != before; {
 		before = set
 		for id := range s.nodes {
 			if set.Has(trace.Node(id)) {
-				set |= s.linkedMembers(trace.Node(id))
+				set |= s.directlyLinkedMembers(trace.Node(id))
 			}
 		}
 	}
@@ -60,10 +61,10 @@ func (s *state) partitionOf(from trace.Node) check.Set {
 }
 
 // hasQuorum reports whether any running member can reach a majority.
-func (s *state) hasQuorum() bool {
+func (s *clusterState) hasQuorum() bool {
 	for id := range s.nodes {
 		if n := trace.Node(id); s.runningMembers().Has(n) &&
-			s.reachableMembers(n).Len() >= s.quorum() {
+			s.reachableMembers(n).Len() >= s.quorumSize() {
 			return true
 		}
 	}

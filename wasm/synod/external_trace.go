@@ -15,47 +15,47 @@ import (
 // nodes of a real cluster report. While a feed is open, the exports records, changes, names,
 // layout, describe, svg and verdict operate on it instead of on a run.
 
-// openFeed opens an empty feed, which is a trace that comes from a file or a real cluster. The
-// input lists the names of its nodes, one per line, and may be empty. The feed keeps at most limit
-// events per second of a busy cluster, or all of them if limit is 0.
+// openExternalTrace opens an empty feed, which is a trace that comes from a file or a real cluster.
+// The input lists the names of its nodes, one per line, and may be empty. The feed keeps at most
+// limit events per second of a busy cluster, or all of them if limit is 0.
 //
 //go:wasmexport openfeed
-func openFeed(n, limit uint32) {
+func openExternalTrace(n, limit uint32) {
 	session.diagram.Reset()
 	session.viewState = viewState{diagram: session.diagram}
-	session.feed = trace.NewReader(strings.Fields(inputText(n))...)
-	session.feed.Most = int(limit)
+	session.externalTrace = trace.NewReader(strings.Fields(inputText(n))...)
+	session.externalTrace.Most = int(limit)
 }
 
-// appendFeed adds the input, which is the next chunk of trace text, to the trace that openFeed
-// opened. Events from a file enter the log immediately, whereas events from live nodes are queued
-// until mergeFeed is called.
+// appendExternalTrace adds the input, which is the next chunk of trace text, to the trace that
+// openExternalTrace opened. Events from a file enter the log immediately, whereas events from live
+// nodes are queued until mergeQueuedTraceEvents is called.
 //
 //go:wasmexport feed
-func appendFeed(n uint32) {
-	if session.feed != nil {
-		session.feed.Take([]byte(inputText(n)))
+func appendExternalTrace(n uint32) {
+	if session.externalTrace != nil {
+		session.externalTrace.Take([]byte(inputText(n)))
 	}
 }
 
-// mergeFeed moves queued events from live nodes into the log. An event is moved once every node has
-// reported a later time, or once it is more than lag microseconds older than the newest event. If
-// lag is 0, all events are moved.
+// mergeQueuedTraceEvents moves queued events from live nodes into the log. An event is moved once
+// every node has reported a later time, or once it is more than lag microseconds older than the
+// newest event. If lag is 0, all events are moved.
 //
 //go:wasmexport mergefeed
-func mergeFeed(lag uint32) {
-	if session.feed != nil {
-		session.feed.Merge(int64(lag))
+func mergeQueuedTraceEvents(lag uint32) {
+	if session.externalTrace != nil {
+		session.externalTrace.Merge(int64(lag))
 	}
 }
 
-// endFeed signals that the whole file has been passed to appendFeed.
+// finishExternalTrace signals that the whole file has been passed to appendExternalTrace.
 //
 //go:wasmexport endfeed
-func endFeed() {
-	if session.feed != nil {
-		session.feed.Finish()
-		session.stepTimeline = nil // Finish renumbers the nodes
+func finishExternalTrace() {
+	if session.externalTrace != nil {
+		session.externalTrace.Finish()
+		session.stepByStepTimeline = nil // Finish renumbers the nodes
 	}
 }
 
@@ -65,33 +65,33 @@ func endFeed() {
 //
 //go:wasmexport forgetfeed
 func dropOldEvents(milliseconds uint32) uint32 {
-	if session.feed == nil {
+	if session.externalTrace == nil {
 		return 0
 	}
-	dropped := session.feed.Forget(int64(milliseconds) * 1000)
+	dropped := session.externalTrace.Forget(int64(milliseconds) * 1000)
 	if dropped > 0 {
 		session.diagram.Reset()
 	}
 	return uint32(dropped)
 }
 
-// markNodeLost records that the node named in the input has stopped responding. The node counts as
-// unreachable until its next event arrives.
+// markNodeUnreachable records that the node named in the input has stopped responding. The node
+// counts as unreachable until its next event arrives.
 //
 //go:wasmexport losefeed
-func markNodeLost(n uint32) {
-	if session.feed != nil {
-		session.feed.Lose(inputText(n))
+func markNodeUnreachable(n uint32) {
+	if session.externalTrace != nil {
+		session.externalTrace.Lose(inputText(n))
 	}
 }
 
-// keepHeartbeats sets whether heartbeats in a trace from a file or a real cluster are kept from now
-// on.
+// keepHeartbeatsInTrace sets whether heartbeats in a trace from a file or a real cluster are kept
+// from now on.
 //
 //go:wasmexport beatsfeed
-func keepHeartbeats(on uint32) {
-	if session.feed != nil {
-		session.feed.Beats = on != 0
+func keepHeartbeatsInTrace(on uint32) {
+	if session.externalTrace != nil {
+		session.externalTrace.Beats = on != 0
 	}
 }
 
@@ -101,7 +101,7 @@ func keepHeartbeats(on uint32) {
 //go:wasmexport lines
 func exportTrace(milliseconds uint32) uint32 {
 	session.out = session.out[:0]
-	l := currentLog()
+	l := currentTrace()
 	for i := range l.Records {
 		since := l.Records[len(l.Records)-1].At - int64(milliseconds)*1000
 		if milliseconds == 0 || l.Records[i].At >= since {
@@ -114,26 +114,26 @@ func exportTrace(milliseconds uint32) uint32 {
 // messageLabels returns the message labels of the open run or trace in a vocabulary, which is one
 // author's names for messages. An empty vocabulary selects the default one.
 func messageLabels(vocabulary string) *diagram.Words {
-	if session.run != nil {
-		return session.run.Words(vocabulary)
+	if session.simulation != nil {
+		return session.simulation.Words(vocabulary)
 	}
-	return scenario.WordsOfTrace(session.feed, vocabulary)
+	return scenario.WordsOfTrace(session.externalTrace, vocabulary)
 }
 
 // heartbeatKinds returns the set of message kinds that are heartbeats, in the format of
 // diagram.Options.Beats.
 func heartbeatKinds() uint64 {
-	if session.run != nil {
-		return session.run.Beats()
+	if session.simulation != nil {
+		return session.simulation.Beats()
 	}
-	return scenario.BeatsOfTrace(session.feed)
+	return scenario.BeatsOfTrace(session.externalTrace)
 }
 
-// describeFeed appends the JSON description of a trace from a file or a real cluster. It has the
-// format of scenario.Run.AppendDescription, with three extra fields. `initial` is the number of
-// state table changes that precede the first event. `part` is the sampling interval: one command in
-// that many is kept. `skipped` is the number of lines that could not be parsed.
-func describeFeed(dst []byte, r *trace.Reader) []byte {
+// describeExternalTrace appends the JSON description of a trace from a file or a real cluster. It
+// has the format of scenario.Run.AppendDescription, with three extra fields. `initial` is the
+// number of state table changes that precede the first event. `part` is the sampling interval: one
+// command in that many is kept. `skipped` is the number of lines that could not be parsed.
+func describeExternalTrace(dst []byte, r *trace.Reader) []byte {
 	w := &trace.JSONWriter{Buf: dst}
 	w.Open("", '{')
 	w.String("title", "")
@@ -173,7 +173,7 @@ func describeFeed(dst []byte, r *trace.Reader) []byte {
 	w.Int("initial", int64(r.Initial))
 	w.Int("part", r.Part())
 	w.Int("skipped", int64(r.Skipped))
-	session.converter.writeComparison(w)
+	session.recordingConverter.writeReplayDifferences(w)
 	w.Close('}')
 	return w.Buf
 }

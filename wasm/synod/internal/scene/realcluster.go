@@ -1,0 +1,109 @@
+package scene
+
+import "github.com/synodlab/synod/core/trace"
+
+// The trace of a real cluster begins at an arbitrary moment, and may omit events. The nodes'
+// messages and status reports fill in the rest.
+
+// Report is what the page knows about a real node apart from its trace.
+type Report struct {
+	Down   bool  // it does not answer
+	Leads  bool  // it says that it is the leader
+	Chosen int64 // it says that its log is chosen up to this slot
+}
+
+// eventCaptionHoldMicros is how long an election or a restart stays the subject of the caption if
+// only reads follow, in microseconds.
+const eventCaptionHoldMicros = 3_000_000
+
+// applyRealClusterRecord applies the facts that only the messages of real nodes reveal, and notes r
+// if it is worth describing.
+func (t *Timeline) applyRealClusterRecord(s *clusterState, r *trace.Record) {
+	n, notable := &s.nodes[r.Node], false
+	switch r.Kind {
+	case trace.Lead, trace.StepDown, trace.Crash, trace.Restart:
+		notable = true
+	case trace.Chosen:
+		// Followers learn of a choice later, and a restarted node reports its old slots again.
+		notable = n.role == roleLeader
+	case trace.Send:
+		switch t.messageKind(r) {
+		case "prepare":
+			// A leader may repeat its prepare for a node that has not promised yet.
+			if notable = n.role != roleLeader || r.Ballot != n.ballot; notable {
+				n.campaign(r)
+			}
+		case "accept":
+			n.role, n.ballot, n.ballotOwner, notable = roleLeader, r.Ballot, r.Node, true
+		case "fetch":
+			notable = true
+		case "read":
+			last := &t.trace.Records[max(s.lastNotableRecord, 0)]
+			notable = s.lastNotableRecord == none || last.Kind == trace.Chosen ||
+				r.At-last.At > eventCaptionHoldMicros
+		}
+	}
+	if notable {
+		s.lastNotableRecord = s.nextRecord - 1
+	}
+}
+
+// startWithReportedLeader lets the trace begin with the reported leader, if it contains no
+// election.
+func (t *Timeline) startWithReportedLeader(reports []Report) {
+	t.readNewRecords()
+	if t.hasElection || t.checkpoints[0].leader() != trace.NoNode {
+		return
+	}
+	for id, report := range reports {
+		if report.Leads {
+			*t = *newTimeline(t.trace, t.Config)
+			for _, s := range []*clusterState{&t.newestState, &t.playheadState, &t.checkpoints[0]} {
+				s.setLeader(trace.Node(id))
+			}
+			return
+		}
+	}
+}
+
+// setLeader makes one node the leader, and all others its followers.
+func (s *clusterState) setLeader(id trace.Node) {
+	for i := range s.nodes {
+		s.nodes[i].role, s.nodes[i].ballotOwner = roleFollower, id
+	}
+	s.nodes[id].role = roleLeader
+}
+
+// withStatusReports returns a copy of s that agrees with the reports.
+func (t *Timeline) withStatusReports(s *clusterState, reports []Report) *clusterState {
+	c := s.clone()
+	for id, report := range reports {
+		n := &c.nodes[id]
+		if n.down = report.Down; n.down {
+			n.role = roleFollower
+		} else if report.Leads {
+			c.setLeader(trace.Node(id))
+		}
+		t.markChosenUpTo(&c, n, min(report.Chosen, maxSlot))
+	}
+	return &c
+}
+
+// writeNotableEventJSON writes the event that the caption of a real cluster describes.
+func (t *Timeline) writeNotableEventJSON(w *jsonWriter, s *clusterState) {
+	if s.lastNotableRecord == none {
+		return
+	}
+	r := &t.trace.Records[s.lastNotableRecord]
+	kind := r.Kind.String()
+	if r.Kind == trace.Send {
+		kind = t.messageKind(r)
+	}
+	w.Open("activity", '{')
+	w.Int("event", int64(s.lastNotableRecord))
+	w.String("kind", kind)
+	w.nodeIfPresent("node", r.Node)
+	w.String("entry", t.entryName(entryOfRecord(r)))
+	w.Int("slot", slotOf(r))
+	w.Close('}')
+}
