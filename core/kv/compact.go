@@ -50,7 +50,7 @@ func (s *Store) sweepCompacted() {
 // frees their space. At feature level 0, this step is skipped, and the replaced versions stay until
 // the next compaction.
 func (s *Store) nextCompactedChange() *keyVersion {
-	if s.compactRevision == neverCompacted || s.compactRevision == s.finishedCompaction {
+	if s.compactRevision == noCompactRevision || s.compactRevision == s.lastSweptRevision {
 		return nil
 	}
 	v, ok := s.changeLog.Min()
@@ -72,7 +72,7 @@ func (s *Store) nextCompactedChange() *keyVersion {
 		return false
 	})
 	if v == nil {
-		s.finishedCompaction = s.compactRevision
+		s.lastSweptRevision = s.compactRevision
 	}
 	return v
 }

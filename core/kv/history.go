@@ -62,8 +62,8 @@ func NewBuilder(limits Limits) *Builder { return &Builder{store: New(limits)} }
 // feature level 4.
 func (b *Builder) AllowLarge() { b.allowLargeLimits = true }
 
-// raiseLimitsIf raises the store to LargeLevel if needed is true and AllowLarge was called.
-func (b *Builder) raiseLimitsIf(needed bool) {
+// useLargeLimitsIf raises the store to LargeLevel if needed is true and AllowLarge was called.
+func (b *Builder) useLargeLimitsIf(needed bool) {
 	if needed && b.allowLargeLimits {
 		b.store.raiseFeatureLevel(LargeLevel)
 	}
@@ -106,7 +106,7 @@ func (b *Builder) Lease(l Lease) Code {
 		code = LeaseNotFound
 	}
 	if code == OK {
-		b.raiseLimitsIf(b.store.leases.Len() >= b.store.limits.Leases)
+		b.useLargeLimitsIf(b.store.leases.Len() >= b.store.limits.Leases)
 		code = b.store.checkLeaseGrant(&l)
 	}
 	if code == OK {
@@ -143,7 +143,7 @@ func (b *Builder) Change(at Position, e Event) Code {
 func (b *Builder) addKeyVersion(v *keyVersion) Code {
 	s, at := b.store, v.historyPosition()
 	large := v.keyBytes > MaxKeyBytes || v.valueBytes > MaxValueBytes
-	b.raiseLimitsIf(large)
+	b.useLargeLimitsIf(large)
 	switch {
 	case large && !b.allowLargeLimits:
 		return TooLarge

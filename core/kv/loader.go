@@ -179,7 +179,7 @@ func (l *Loader) readSnapshotHeader(c *decoder) {
 	}
 	s.revision, s.compactRevision = c.int64("a revision"), c.int64("a revision")
 	if s.revision < firstRevision || s.revision > maxRevision ||
-		s.compactRevision < neverCompacted || s.compactRevision > s.revision {
+		s.compactRevision < noCompactRevision || s.compactRevision > s.revision {
 		c.fail("a revision from 1 to 2^62, and a compaction revision no later than it")
 	}
 	l.changeLogStart = Position{Revision: c.int64("a revision"), Sub: c.int64("a sub-revision")}

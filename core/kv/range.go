@@ -189,10 +189,10 @@ func (q *Range) compareBySortTarget(a, b *KeyValue) int {
 	return bytes.Compare(a.Key, b.Key)
 }
 
-// runHash sums the digests of all versions that are visible between the compacted revision and rev.
-// Two members can thus be compared at the same revision, even if one has applied more commands or
-// freed more compacted versions than the other.
-func (s *Store) runHash(rev int64, out *Response) {
+// runHashKV sums the digests of all versions that are visible between the compacted revision and
+// rev. Two members can thus be compared at the same revision, even if one has applied more commands
+// or freed more compacted versions than the other.
+func (s *Store) runHashKV(rev int64, out *Response) {
 	if rev <= 0 {
 		rev = s.visibleRevision()
 	}

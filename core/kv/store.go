@@ -44,11 +44,11 @@ func clampLimit[N int | int64](n, usual, most N) N {
 	return min(n, most)
 }
 
-// firstRevision is the revision of an empty store, and neverCompacted is the compaction revision of
-// a store that was never compacted. Both values match etcd.
+// firstRevision is the revision of an empty store, and noCompactRevision is the compaction revision
+// of a store that was never compacted. Both values match etcd.
 const (
-	firstRevision  = 1
-	neverCompacted = -1
+	firstRevision     = 1
+	noCompactRevision = -1
 )
 
 // Store is the replicated state. It is not safe for concurrent use; see [Store.Clone].
@@ -87,7 +87,7 @@ type Store struct {
 
 	contentDigest uint64 // of the digests of all versions, leases, sessions and replies; see Hash
 
-	finishedCompaction int64 // the last fully swept compaction; saves a search per command
+	lastSweptRevision int64 // the last fully swept compaction; saves a search per command
 
 	// The remaining fields are scratch space for one command, and not part of the replicated state.
 	scratchRequest     Request
@@ -109,7 +109,7 @@ func New(limits Limits) *Store {
 	return &Store{
 		limits:          limits.withDefaults(),
 		revision:        firstRevision,
-		compactRevision: neverCompacted,
+		compactRevision: noCompactRevision,
 		cowOwner:        newCopyOnWriteOwner(),
 		changeLog:       newBTree(versionLessByRevision),
 		leases:          newBTree(leaseLessByID),
@@ -358,7 +358,7 @@ func (s *Store) runOp(r *Request, out *Response) {
 	case OpCompact:
 		s.compactRevision, s.compactionCursor = r.Revision, 0
 	case OpHash:
-		s.runHash(r.Revision, out)
+		s.runHashKV(r.Revision, out)
 	case OpLevel:
 		s.raiseFeatureLevel(r.Level)
 	case OpAlarm:

@@ -2,9 +2,9 @@ package kv
 
 import "slices"
 
-// maxChangesPerWatch is roughly the maximum number of changes that one call of Watch examines, so
-// that a watch that matches few of them does not block its caller for long.
-const maxChangesPerWatch = 1 << 14
+// maxChangesPerWatchBatch is roughly the maximum number of changes that one call of Watch examines,
+// so that a watch that matches few of them does not block its caller for long.
+const maxChangesPerWatchBatch = 1 << 14
 
 // watchEventOverheadBytes is the overhead that Event.Bytes adds to the size of an event's keys and
 // values.
@@ -218,7 +218,7 @@ func (b *watchBatch) addChange(s *Store, w *Watch, v *keyVersion) bool {
 		b.revision, b.revisionStartIndex = v.modRevision, len(b.events)
 		// Check the limit only at the start of a revision, so that the events of one revision stay
 		// in one batch.
-		if b.changesSeen >= maxChangesPerWatch {
+		if b.changesSeen >= maxChangesPerWatchBatch {
 			b.resumeAt = v.historyPosition()
 			return false
 		}

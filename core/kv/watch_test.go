@@ -177,7 +177,7 @@ func TestWatchLimitIgnoresEventsAlreadyInTheCallersBuffer(t *testing.T) {
 
 func TestWatchScansBoundedHistoryPerCall(t *testing.T) {
 	s := New(Limits{})
-	for range 2*maxChangesPerWatch + 5 {
+	for range 2*maxChangesPerWatchBatch + 5 {
 		do(t, s, put("often", "1"))
 	}
 	do(t, s, put("rare", "1"))

@@ -135,13 +135,13 @@ func (a *Acceptor) Report(m *Message, from Slot, out *Message) {
 		return
 	}
 	// No message covers a slot whose vote the disk has lost, because that would report it as empty.
-	for a.lostVoteBallot(from) != 0 {
+	for a.unreadableBallot(from) != 0 {
 		from++
 	}
 	out.Entries, out.VBallot = a.entriesForPromise(from, m.Span.Hi)
 	end := min(a.log.windowEnd(), m.Span.Hi)
 	hi := from + Slot(len(out.Entries))
-	for hi < end && a.log.header(hi) == nil && a.lostVoteBallot(hi) == 0 {
+	for hi < end && a.log.header(hi) == nil && a.unreadableBallot(hi) == 0 {
 		hi++
 	}
 	if hi >= end {
@@ -257,7 +257,7 @@ func (a *Acceptor) Restore(rec *Record) error {
 		a.promise(rec.Ballot, rec.LSN)
 		return nil
 	case rec.Kind != Accepted:
-		return errRecordKind
+		return errWrongRecordKind
 	case rec.Span.Lo == 0 || rec.Span.Len() != uint64(len(rec.Entries)):
 		return errRecordSpanMismatch
 	}

@@ -378,7 +378,7 @@ func (r *Replica) onWitnessVotes(m *Message) {
 		if i := s - m.Span.Lo; i < Slot(len(m.Entries)) && m.VBallot > b {
 			b, e = m.VBallot, m.Entries[i]
 		}
-		if b < r.acceptor.lostVoteBallot(s) {
+		if b < r.acceptor.unreadableBallot(s) {
 			break // this node's disk has lost the vote with the higher ballot
 		}
 		// If the other voters form a quorum on their own, they may have chosen a value that neither

@@ -13,9 +13,9 @@ const (
 )
 
 var (
-	errTruncated      = errors.New("paxos: decode: input is truncated")
-	errUnexpectedKind = errors.New("paxos: decode: unknown or unexpected kind")
-	errMessageNodeID  = errors.New(
+	errTruncated         = errors.New("paxos: decode: input is truncated")
+	errUnexpectedKind    = errors.New("paxos: decode: unknown or unexpected kind")
+	errBadMessageAddress = errors.New(
 		"paxos: decode: sender and recipient must be less than MaxNodes (16)")
 	errReversedSpan      = errors.New("paxos: decode: span ends before it begins")
 	errTooManyEntries    = errors.New("paxos: decode: more entries than fit in the caller's buffer")
@@ -60,7 +60,7 @@ func DecodeMessage(b []byte, m *Message, arena []Entry) (n int, err error) {
 	case !m.Kind.isMessage():
 		return 0, errUnexpectedKind
 	case m.From >= MaxNodes || m.To >= MaxNodes:
-		return 0, errMessageNodeID
+		return 0, errBadMessageAddress
 	case m.Span.Hi < m.Span.Lo:
 		return 0, errReversedSpan
 	}

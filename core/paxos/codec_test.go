@@ -87,7 +87,7 @@ func TestNonCanonicalEncodingsAreRejected(t *testing.T) {
 	}{
 		"kind 0":          {func(b []byte) { b[0] = 0 }, errUnexpectedKind},
 		"a record's kind": {func(b []byte) { b[0] = byte(Format) }, errUnexpectedKind},
-		"from 16":         {func(b []byte) { b[1] = 16 }, errMessageNodeID},
+		"from 16":         {func(b []byte) { b[1] = 16 }, errBadMessageAddress},
 		"span backwards":  {func(b []byte) { b[27] = 9 }, errReversedSpan},
 		"entries > span":  {func(b []byte) { b[27] = 2 }, errEntriesExceedSpan},
 		"entry kind":      {func(b []byte) { b[63] = byte(Accept) }, errUnexpectedKind},

@@ -40,8 +40,8 @@ type Config struct {
 	Rules uint8
 }
 
-// newestRulesVersion is the highest valid value of Config.Rules.
-const newestRulesVersion = 1
+// newestProtocolVersion is the highest valid value of Config.Rules.
+const newestProtocolVersion = 1
 
 const (
 	defaultElectionTimeout Time = 1_000_000_000
@@ -50,14 +50,14 @@ const (
 )
 
 var (
-	errConfigNodeID    = errors.New("paxos: config: Node must be less than MaxNodes (16)")
-	errNotOriginalDisk = errors.New("paxos: config: this is not the node's original disk; " +
+	errInvalidOwnNodeID = errors.New("paxos: config: Node must be less than MaxNodes (16)")
+	errNotOriginalDisk  = errors.New("paxos: config: this is not the node's original disk; " +
 		"a disk that was wiped or replaced must rejoin as a new incarnation")
 	errInvalidTimeouts = errors.New("paxos: config: Beat must be positive and less than " +
 		"Election, Election must be at most an hour, and Delay must be between 0 and an hour")
 	errElectionTimeoutUnit = errors.New("paxos: config: Election must be at least a microsecond; " +
 		"its unit is nanoseconds")
-	errUnknownRulesVersion  = errors.New("paxos: config: Rules must be 0 or 1")
+	errBadProtocolVersion   = errors.New("paxos: config: Rules must be 0 or 1")
 	errInvalidLeaseDuration = errors.New("paxos: config: Lease must be greater than 2 x Beat " +
 		"+ Drift and at most an hour, and Drift must not be negative; " +
 		"set both to 0 to disable leases")
@@ -79,9 +79,9 @@ func (c *Config) check() error {
 	}
 	switch {
 	case c.Node >= MaxNodes:
-		return errConfigNodeID
-	case c.Rules > newestRulesVersion:
-		return errUnknownRulesVersion
+		return errInvalidOwnNodeID
+	case c.Rules > newestProtocolVersion:
+		return errBadProtocolVersion
 	case c.Election > 0 && c.Election < oneMicrosecond:
 		return errElectionTimeoutUnit
 	case c.Beat <= 0 || c.Beat >= c.Election || c.Election > oneHour:

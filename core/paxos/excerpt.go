@@ -80,7 +80,7 @@ func (x *Excerpt) Supplied(s *Supply, entries []Entry, made *Message) {
 	if made != nil {
 		digest = made.digest(0)
 	}
-	x.Transcript = appendEntryHeaders(s.appendTo(byteOrder.AppendUint64(x.Transcript, digest)),
+	x.Transcript = appendEntryHeaders(s.appendEncoded(byteOrder.AppendUint64(x.Transcript, digest)),
 		entries)
 	x.endEvent(at)
 }

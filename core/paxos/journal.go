@@ -226,7 +226,7 @@ func (r *Replica) replayRecord(rec *Record) error {
 	case Unreadable:
 		return r.replayUnreadableVotes(rec)
 	}
-	return errRecordKind
+	return errWrongRecordKind
 }
 
 // replayIdentity checks that the log belongs to this replica. It restores the disk's incarnation

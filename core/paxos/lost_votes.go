@@ -55,9 +55,9 @@ func (r *Replica) replayUnreadableVotes(rec *Record) error {
 	return nil
 }
 
-// lostVoteBallot returns the highest ballot that the lost vote in slot s may have had, or 0 if no
+// unreadableBallot returns the highest ballot that the lost vote in slot s may have had, or 0 if no
 // vote is lost there.
-func (a *Acceptor) lostVoteBallot(s Slot) Ballot {
+func (a *Acceptor) unreadableBallot(s Slot) Ballot {
 	if a.unreadableVotes == nil || s <= a.log.chosenPrefix || a.log.header(s) != nil {
 		return 0
 	}
@@ -123,7 +123,7 @@ func (r *Replica) countPromisesPerSlot(m *Message) (ready bool) {
 func (r *Replica) ownPromiseCountsFor(s Slot) bool {
 	var e Entry
 	// Only the vote with the highest ballot matters, and a ballot has one entry per slot.
-	return r.proposer.Adopted(s, &e) >= r.acceptor.lostVoteBallot(s)
+	return r.proposer.Adopted(s, &e) >= r.acceptor.unreadableBallot(s)
 }
 
 // onLostEntriesFetch handles a Fetch from a node that has lost the entries of chosen slots, but

@@ -137,7 +137,7 @@ func TestReopenedReplicaEqualsANewOne(t *testing.T) {
 	state := r.AppendState(nil)
 	wrong := c
 	wrong.Node = MaxNodes
-	require.ErrorIs(t, r.Reopen(&wrong), errConfigNodeID)
+	require.ErrorIs(t, r.Reopen(&wrong), errInvalidOwnNodeID)
 	require.Equal(t, state, r.AppendState(nil))
 }
 

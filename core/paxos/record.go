@@ -10,7 +10,7 @@ var ErrSnapshotNeeded = errors.New("paxos: Replay: the log lacks chosen entries;
 var (
 	errRecordBallotOrder = errors.New(
 		"paxos: record: ballot is 0 or lower than in an earlier record")
-	errRecordKind         = errors.New("paxos: record: unexpected record kind")
+	errWrongRecordKind    = errors.New("paxos: record: unexpected record kind")
 	errRecordSpanMismatch = errors.New(
 		"paxos: record: entries do not match the span or exceed the limits")
 	errRecordExceedsLimits = errors.New(

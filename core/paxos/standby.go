@@ -6,8 +6,8 @@ package paxos
 type witnessStandby struct {
 	witnesses         NodeSet // the witnesses among the voters of the undecided slots
 	activeUntil       Time    // witnesses receive messages until this time
-	replicationTarget Slot    // the leader expects all replicas to store the slots below this one
-	targetSetAt       Time    // when replicationTarget was set
+	replicaTargetSlot Slot    // the leader expects all replicas to store the slots below this one
+	targetSetAt       Time    // when replicaTargetSlot was set
 }
 
 // wakeWitnesses runs at every tick, and starts using the witnesses if they are needed. They stay in
@@ -15,8 +15,8 @@ type witnessStandby struct {
 // cluster every time that it drops out.
 func (r *Replica) wakeWitnesses() {
 	s, e := &r.witnessStandby, &r.elector
-	if r.role != Leader || r.replicasStoredBelow(s.replicationTarget) {
-		s.replicationTarget, s.targetSetAt = r.proposer.nextSlot, r.now
+	if r.role != Leader || r.replicasStoredBelow(s.replicaTargetSlot) {
+		s.replicaTargetSlot, s.targetSetAt = r.proposer.nextSlot, r.now
 	}
 	asleep := r.now >= s.activeUntil
 	if asleep {

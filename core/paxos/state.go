@@ -24,7 +24,7 @@ func (o *Output) AppendTo(dst []byte) []byte {
 	}
 	dst = byteOrder.AppendUint32(dst, uint32(len(o.Supply)))
 	for i := range o.Supply {
-		dst = o.Supply[i].appendTo(dst)
+		dst = o.Supply[i].appendEncoded(dst)
 	}
 	dst = byteOrder.AppendUint64(dst, uint64(o.WakeAt))
 	dst = appendBool(dst, o.More)
@@ -34,7 +34,7 @@ func (o *Output) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-func (s *Supply) appendTo(dst []byte) []byte {
+func (s *Supply) appendEncoded(dst []byte) []byte {
 	dst = append(dst, byte(s.To))
 	dst = byteOrder.AppendUint16(dst, uint16(s.Life))
 	return appendBool(appendUint64s(dst, uint64(s.Span.Lo), uint64(s.Span.Hi)), s.Snapshot)
@@ -124,8 +124,8 @@ func (r *Replica) AppendState(dst []byte) []byte {
 		if w := &c.requests[i]; c.requesters.Has(NodeID(i)) ||
 			w.firstSentSlot > r.elector.peers[i].chosenPrefix {
 			s := Supply{To: NodeID(i), Life: w.incarnation, Span: w.span}
-			dst = appendUint64s(s.appendTo(dst), uint64(w.firstSentSlot), uint64(w.retry.notBefore),
-				uint64(w.retry.backoff))
+			dst = appendUint64s(s.appendEncoded(dst), uint64(w.firstSentSlot),
+				uint64(w.retry.notBefore), uint64(w.retry.backoff))
 		}
 	}
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
@@ -137,10 +137,10 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	}
 	if s := &r.witnessStandby; s.witnesses != 0 {
 		dst = appendUint64s(dst, uint64(s.witnesses), uint64(s.activeUntil),
-			uint64(s.replicationTarget), uint64(s.targetSetAt))
+			uint64(s.replicaTargetSlot), uint64(s.targetSetAt))
 	}
 	if t := &r.configTransition; r.config.Rules > 0 {
-		dst = appendUint64s(dst, uint64(t.lsn), uint64(t.previousChosenPrefix),
+		dst = appendUint64s(dst, uint64(t.configEndLSN), uint64(t.previousChosenPrefix),
 			uint64(t.lastDurableConfig), uint64(c.source.node), uint64(c.source.chosenPrefix),
 			uint64(c.source.heardAt))
 		for i := range e.peers {

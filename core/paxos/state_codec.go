@@ -108,7 +108,7 @@ func (m *stateCodec) codeVersion6Fields(r *Replica) {
 	t, s := &r.configTransition, &r.catchup.source
 	codeVarints(m, &r.lease.oldGrantsUntil, &s.heardAt)
 	codeVarints(m, &r.lease.lastReadRound)
-	codeVarints(m, &t.lsn)
+	codeVarints(m, &t.configEndLSN)
 	codeVarints(m, &t.previousChosenPrefix, &s.chosenPrefix)
 	codeVarints(m, &t.lastDurableConfig)
 	codeVarints(m, &s.node)
@@ -219,7 +219,7 @@ func (m *stateCodec) codeWitnessStandby(s *witnessStandby, all *membershipHistor
 		if all.list[i].Members.Witnesses() != 0 {
 			codeVarints(m, &s.witnesses)
 			codeVarints(m, &s.activeUntil, &s.targetSetAt)
-			codeVarints(m, &s.replicationTarget)
+			codeVarints(m, &s.replicaTargetSlot)
 			return
 		}
 	}

@@ -150,7 +150,7 @@ func (t *Transcript) Applied(to Slot) { t.appendUint64Event(eventApplied, uint64
 // Supplied records a call to [Replica.Supplied].
 func (t *Transcript) Supplied(s *Supply, entries []Entry) {
 	at := t.beginEvent(eventCatchupEntries)
-	*t = appendEntries(s.appendTo(*t), entries)
+	*t = appendEntries(s.appendEncoded(*t), entries)
 	t.endEvent(at)
 }
 
@@ -208,7 +208,8 @@ var (
 		"paxos: transcript: an event's length does not match its content")
 	errMisplacedOpenEvent = errors.New("paxos: transcript: there must be exactly one open event, " +
 		"and it must come first")
-	errMemoryLimit = errors.New("paxos: transcript: the replica would exceed the memory limit")
+	errReplayMemoryLimit = errors.New(
+		"paxos: transcript: the replica would exceed the memory limit")
 )
 
 // A Player replays a transcript on a new replica.
@@ -505,7 +506,7 @@ func (p *Player) playOpen(kind byte, b []byte) error {
 		return err
 	}
 	if c.Bytes() > p.maxReplicaBytes {
-		return errMemoryLimit
+		return errReplayMemoryLimit
 	}
 	if p.replica, err = Open(&c); err != nil {
 		return err

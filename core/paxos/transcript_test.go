@@ -63,7 +63,7 @@ func TestMalformedReplicaRecordingIsRefused(t *testing.T) {
 	require.ErrorIs(t, play(append(good[:len(good):len(good)], eventTick, 1, 0, 0, 0, 7)),
 		errMalformedEvent)
 	_, err := NewPlayer(1000).Play(good)
-	require.ErrorIs(t, err, errMemoryLimit)
+	require.ErrorIs(t, err, errReplayMemoryLimit)
 }
 
 func FuzzPlay(f *testing.F) {

@@ -8,7 +8,7 @@ package paxos
 // configuration at once, and its heartbeats report that slot only when the record is durable. The
 // new configuration is settled when enough of its voters have reported the slot.
 type configTransition struct {
-	lsn                  LSN  // the record that logs the end of the last configuration
+	configEndLSN         LSN  // the record that logs the end of the last configuration
 	previousChosenPrefix Slot // heartbeats report this prefix until that record is durable
 	lastDurableConfig    Era  // see Output.Settled
 }
@@ -16,7 +16,7 @@ type configTransition struct {
 // configEndIsDurable reports whether a restart would recover the end of every finished
 // configuration.
 func (r *Replica) configEndIsDurable() bool {
-	return r.journal.durableLSN >= r.configTransition.lsn
+	return r.journal.durableLSN >= r.configTransition.configEndLSN
 }
 
 // advanceConfigTransition logs the end of a configuration if this Drain delivers its last slot, and
@@ -27,7 +27,7 @@ func (r *Replica) advanceConfigTransition() {
 		if r.configEndIsDurable() {
 			t.previousChosenPrefix = r.deliveredSlot
 		}
-		t.lsn = r.WritePrefix()
+		t.configEndLSN = r.WritePrefix()
 	}
 	if t.lastDurableConfig < g.Era && r.configEndIsDurable() &&
 		(g.Era == 1 || r.quorumReachedConfig(g)) {

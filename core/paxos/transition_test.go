@@ -107,6 +107,6 @@ func TestProtocolVersion0ReportsAConfigurationsLastSlotWithoutASync(t *testing.T
 
 func TestUnknownProtocolVersionIsRefused(t *testing.T) {
 	c := configOf(3, 0, smallLimits(), 1)
-	c.Rules = newestRulesVersion + 1
-	require.ErrorIs(t, c.Check(), errUnknownRulesVersion)
+	c.Rules = newestProtocolVersion + 1
+	require.ErrorIs(t, c.Check(), errBadProtocolVersion)
 }

@@ -2,20 +2,20 @@ package paxos
 
 import "errors"
 
-// witnessDiskSuffix is the suffix of a witness's disk ID. It lets a configuration identify its
+// witnessDiskIDSuffix is the suffix of a witness's disk ID. It lets a configuration identify its
 // witnesses without a change to the configuration format.
-const witnessDiskSuffix = "\x00witness"
+const witnessDiskIDSuffix = "\x00witness"
 
 // WitnessDisk returns a disk ID for a witness. Call it with a new random number whenever the
 // witness starts with empty storage.
 func WitnessDisk(random uint64) (d DiskID) {
 	byteOrder.PutUint64(d[:], random)
-	copy(d[8:], witnessDiskSuffix)
+	copy(d[8:], witnessDiskIDSuffix)
 	return d
 }
 
 // IsWitness reports whether d was created by WitnessDisk.
-func (d DiskID) IsWitness() bool { return string(d[8:]) == witnessDiskSuffix }
+func (d DiskID) IsWitness() bool { return string(d[8:]) == witnessDiskIDSuffix }
 
 // Witnesses returns the voters that are witnesses rather than full replicas.
 func (m *Members) Witnesses() (set NodeSet) {
