@@ -60,31 +60,31 @@ type Violation struct {
 type property uint8
 
 const (
-	propAgree property = iota
+	propAgreement property = iota
 	propChosenOnce
-	propValid
-	propLearn
-	propStable
-	propPromise
-	propUnique
+	propValidity
+	propLearnedIsChosen
+	propStability
+	propPromiseKept
+	propUniqueProposal
 	propSafeProposal
-	propOrder
-	propPrefix
-	propOnce
+	propExecutionOrder
+	propPrefixConsistency
+	propAtMostOnce
 	propReplyDurable
-	propLock
+	propMutualExclusion
 	propOnePrimary
-	propAtomic
+	propAtomicCommit
 	propLinearizable
 	propInvariants
-	propDecides
+	propTermination
 	propNoProgress
 	propLivelock
 	propBlocked
 	propAllExecute
 	numProperties
 
-	lastSafety = propInvariants
+	lastSafetyProperty = propInvariants
 )
 
 var propertyNames = [numProperties]string{"agree", "chosen-once", "valid", "learn", "stable",
@@ -101,7 +101,7 @@ func Known(name string) bool { return findProperty(name) < numProperties }
 
 // Safety reports whether name is a safety property, one that stays violated once a record has
 // violated it. The other properties describe a run up to a given moment, and most take a parameter.
-func Safety(name string) bool { return findProperty(name) <= lastSafety }
+func Safety(name string) bool { return findProperty(name) <= lastSafetyProperty }
 
 func findProperty(name string) property {
 	for i, n := range propertyNames {

@@ -8,31 +8,33 @@ import "github.com/synodlab/synod/core/trace"
 // it. A prefix is allowed because a lagging server can still catch up. Replies without a state are
 // not checked. See scenarios M-20, M-34, M-44, M-51, K-05 and K-40.
 func (j *Judge) checkReplyDurable(i int, r *trace.Record, state trace.History) {
-	if j.shownStates.len() == 0 || !j.markApplicable(propReplyDurable) ||
-		j.comparable(j.shownStates.tip(), state) {
+	if j.repliedHistory.len() == 0 || !j.markApplicable(propReplyDurable) ||
+		j.eitherIsPrefix(j.repliedHistory.whole(), state) {
 		return
 	}
-	j.failReplyDurable(i, r.Node, state)
+	j.reportLostReplyState(i, r.Node, state)
 }
 
 // checkReplyDurableAtEnd checks "reply-durable" at the end of the run. It checks the state of every
 // server that is up, even one that has executed nothing since the client's reply. A server that is
 // down has an empty state.
 func (j *Judge) checkReplyDurableAtEnd() {
-	if j.shownStates.len() == 0 {
+	if j.repliedHistory.len() == 0 {
 		return
 	}
 	for n := range trace.Node(trace.MaxNodes) {
 		s := &j.servers[n]
-		if j.markApplicable(propReplyDurable) && !j.comparable(j.shownStates.tip(), s.state) {
-			j.failReplyDurable(int(s.stateAt), n, s.state)
+		if j.markApplicable(propReplyDurable) &&
+			!j.eitherIsPrefix(j.repliedHistory.whole(), s.history) {
+			j.reportLostReplyState(int(s.historyEvent), n, s.history)
 		}
 	}
 }
 
-// failReplyDurable reports that the state of node n contradicts a state that a client was shown.
-func (j *Judge) failReplyDurable(event int, n trace.Node, state trace.History) {
-	answer, client := j.shownStates.divergence(&j.log.Histories, state)
-	j.addViolation(propReplyDurable, event, answer, client, " was shown ", j.shownStates.tip(),
+// reportLostReplyState reports that the state of node n contradicts a state that a client was
+// shown.
+func (j *Judge) reportLostReplyState(event int, n trace.Node, state trace.History) {
+	answer, client := j.repliedHistory.findDivergence(&j.traceLog.Histories, state)
+	j.addViolation(propReplyDurable, event, answer, client, " was shown ", j.repliedHistory.whole(),
 		", and ", n, " has executed ", state)
 }

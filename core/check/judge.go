@@ -32,53 +32,53 @@ type Config struct {
 
 // Judge checks the properties of one run. It is not safe for concurrent use.
 type Judge struct {
-	cfg       Config
-	log       *trace.Log
-	enabled   uint32 // bit set of the properties to check
-	now       int64  // virtual time of the last record or End
-	lastEvent int    // number of the last record, -1 before the first
-	quiet     bool   // the quiet argument of the last End
+	cfg               Config
+	traceLog          *trace.Log
+	enabledProperties uint32 // bit set of the properties to check
+	now               int64  // virtual time of the last record or End
+	lastEvent         int    // number of the last record, -1 before the first
+	clusterIdle       bool   // the quiet argument of the last End
 
-	verdicts   [numProperties]verdict
-	violations []Violation
-	reported   int // number of entries of found that Violations has returned
+	verdicts              [numProperties]propertyVerdict
+	violations            []Violation
+	numReportedViolations int // number of violations that Violations has returned
 
-	servers       [trace.MaxNodes]server
-	promised      [trace.MaxNodes]ballotAt
-	commands      commands
-	instances     instances
-	votes         votes
-	proposals     proposals
-	executed      prefixChain // the longest sequence that the servers have executed
-	orderDiverged bool        // executions diverged while "order" was being checked
-	diverged      bool        // executions diverged at any time
-	shownStates   prefixChain // states that clients were shown
-	staleValue    bool        // checkReadValue has found a violation
-	answers       answers
-	learnt        pairMap
-	promises      pairMap // per-slot promises, by slot and acceptor
-	holders       lockHolders
-	leaders       leaders
-	outcomes      outcomes
-	rounds        rounds
-	waits         waits
-	coverage      coverage
-	progress      progress
+	servers            [trace.MaxNodes]serverState
+	promisedBallots    [trace.MaxNodes]promisedBallot
+	commands           commandTable
+	instances          instanceTable
+	votes              voteTable
+	proposals          proposalTable
+	executedHistory    longestHistory // the longest sequence that the servers have executed
+	orderDiverged      bool           // executions diverged while "order" was being checked
+	executionsDiverged bool           // executions diverged at any time
+	repliedHistory     longestHistory // states that clients were shown
+	sawStaleRead       bool           // checkReadValue has found a violation
+	replies            replyLog
+	learnedValues      intPairMap
+	slotPromises       intPairMap // per-slot promises, by slot and acceptor
+	lockHolders        lockHolders
+	leaders            leaderTracker
+	txnOutcomes        txnOutcomeTable
+	rounds             roundTracker
+	waitingNodes       waitTracker
+	executions         executionTable
+	progress           progressTracker
 }
 
-// verdict is the current result for one property.
-type verdict struct {
-	applicable        bool // the property applied to some event of the run
-	violations        int  // number of violations
-	event, otherEvent int32
-	detail            string
+// propertyVerdict is the current result for one property.
+type propertyVerdict struct {
+	applicable                       bool // the property applied to some event of the run
+	violations                       int  // number of violations
+	violatingEvent, conflictingEvent int32
+	detail                           string
 }
 
-// ballotAt is a proposal number together with the record that set it.
-type ballotAt struct {
-	number int64
-	event  int32
-	set    bool
+// promisedBallot is a proposal number together with the record that set it.
+type promisedBallot struct {
+	number     int64
+	eventIndex int32
+	valid      bool
 }
 
 // New returns a Judge of a run that has not begun.
@@ -90,24 +90,25 @@ func New(c Config) *Judge {
 
 // Reset prepares j to check another run, reusing its memory.
 func (j *Judge) Reset(c Config) {
-	j.cfg, j.log, j.enabled = c, c.Log, 0
+	j.cfg, j.traceLog, j.enabledProperties = c, c.Log, 0
 	if c.Acceptors == 0 {
 		j.cfg.Acceptors = ^Set(0)
 	}
 	for _, name := range c.Checks {
 		if p := findProperty(name); p < numProperties {
-			j.enabled |= 1 << p
+			j.enabledProperties |= 1 << p
 		}
 	}
 	if c.Checks == nil {
-		j.enabled = 1<<numProperties - 1
+		j.enabledProperties = 1<<numProperties - 1
 	}
-	j.now, j.lastEvent, j.quiet = 0, -1, false
-	j.verdicts = [numProperties]verdict{}
-	j.servers, j.promised = [trace.MaxNodes]server{}, [trace.MaxNodes]ballotAt{}
-	j.violations, j.reported, j.orderDiverged, j.diverged = j.violations[:0], 0, false, false
-	j.holders, j.leaders.acting, j.progress = lockHolders{}, 0, progress{}
-	j.staleValue = false
+	j.now, j.lastEvent, j.clusterIdle = 0, -1, false
+	j.verdicts = [numProperties]propertyVerdict{}
+	j.servers, j.promisedBallots = [trace.MaxNodes]serverState{}, [trace.MaxNodes]promisedBallot{}
+	j.violations, j.numReportedViolations = j.violations[:0], 0
+	j.orderDiverged, j.executionsDiverged = false, false
+	j.lockHolders, j.leaders.current, j.progress = lockHolders{}, 0, progressTracker{}
+	j.sawStaleRead = false
 	j.resetTables()
 }
 
@@ -116,50 +117,52 @@ func (j *Judge) resetTables() {
 	j.instances.reset()
 	j.votes.reset()
 	j.proposals.reset()
-	j.executed.reset()
-	j.shownStates.reset()
-	j.answers.reset()
-	j.learnt.reset()
-	j.promises.reset()
+	j.executedHistory.reset()
+	j.repliedHistory.reset()
+	j.replies.reset()
+	j.learnedValues.reset()
+	j.slotPromises.reset()
 	j.leaders.reset()
-	j.outcomes.reset()
+	j.txnOutcomes.reset()
 	j.rounds.reset()
-	j.waits.reset()
-	j.coverage.reset()
+	j.waitingNodes.reset()
+	j.executions.reset()
 }
 
 // CopyFrom makes j a copy of o, reusing the memory of j, so that a search can continue from one
 // state in several directions. Both judges share the same log.
 func (j *Judge) CopyFrom(o *Judge) {
-	j.cfg, j.log, j.enabled = o.cfg, o.log, o.enabled
-	j.now, j.lastEvent, j.quiet = o.now, o.lastEvent, o.quiet
-	j.verdicts, j.servers, j.promised = o.verdicts, o.servers, o.promised
-	j.violations, j.reported = copyInto(j.violations, o.violations), o.reported
-	j.orderDiverged, j.diverged, j.staleValue = o.orderDiverged, o.diverged, o.staleValue
-	j.holders, j.progress = o.holders, o.progress
+	j.cfg, j.traceLog, j.enabledProperties = o.cfg, o.traceLog, o.enabledProperties
+	j.now, j.lastEvent, j.clusterIdle = o.now, o.lastEvent, o.clusterIdle
+	j.verdicts, j.servers, j.promisedBallots = o.verdicts, o.servers, o.promisedBallots
+	j.violations = copyInto(j.violations, o.violations)
+	j.numReportedViolations = o.numReportedViolations
+	j.orderDiverged, j.executionsDiverged = o.orderDiverged, o.executionsDiverged
+	j.sawStaleRead = o.sawStaleRead
+	j.lockHolders, j.progress = o.lockHolders, o.progress
 	j.commands.copyFrom(&o.commands)
 	j.instances.copyFrom(&o.instances)
 	j.votes.copyFrom(&o.votes)
 	j.proposals.copyFrom(&o.proposals)
-	j.executed.copyFrom(&o.executed)
-	j.shownStates.copyFrom(&o.shownStates)
-	j.answers.copyFrom(&o.answers)
-	j.learnt.copyFrom(&o.learnt)
-	j.promises.copyFrom(&o.promises)
+	j.executedHistory.copyFrom(&o.executedHistory)
+	j.repliedHistory.copyFrom(&o.repliedHistory)
+	j.replies.copyFrom(&o.replies)
+	j.learnedValues.copyFrom(&o.learnedValues)
+	j.slotPromises.copyFrom(&o.slotPromises)
 	j.leaders.copyFrom(&o.leaders)
-	j.outcomes.copyFrom(&o.outcomes)
+	j.txnOutcomes.copyFrom(&o.txnOutcomes)
 	j.rounds.copyFrom(&o.rounds)
-	j.waits.copyFrom(&o.waits)
-	j.coverage.copyFrom(&o.coverage)
+	j.waitingNodes.copyFrom(&o.waitingNodes)
+	j.executions.copyFrom(&o.executions)
 }
 
 // Event checks record i of the log. Call it once for each record, in order, right after appending
 // the record. If the record is the accept that makes a value chosen, Event sets its Note field to
 // "chosen", unless that field is already set.
 func (j *Judge) Event(i int) {
-	r := &j.log.Records[i]
+	r := &j.traceLog.Records[i]
 	if j.Observe(i, r) && r.Note == 0 {
-		r.Note = j.log.Names.Of("chosen")
+		r.Note = j.traceLog.Names.Of("chosen")
 	}
 }
 
@@ -168,7 +171,7 @@ func (j *Judge) Event(i int) {
 func (j *Judge) Observe(i int, r *trace.Record) (chosen bool) {
 	j.now, j.lastEvent = max(j.now, r.At), i
 	if (r.Kind == trace.Promise || r.Kind == trace.Accept) &&
-		(j.cfg.Witnesses & j.votes.wiped).Has(r.Node) {
+		(j.cfg.Witnesses & j.votes.wipedNodes).Has(r.Node) {
 		return false
 	}
 	switch r.Kind {
@@ -185,13 +188,13 @@ func (j *Judge) Observe(i int, r *trace.Record) (chosen bool) {
 	case trace.Reply:
 		j.onReply(i, r)
 	case trace.Lead:
-		j.onLead(i, r)
+		j.onBecomeLeader(i, r)
 	case trace.Configure:
 		j.onConfigure(i, r)
 	case trace.Note:
-		j.onNote(i, r)
+		j.onNoteEvent(i, r)
 	case trace.StepDown, trace.Crash, trace.Restart, trace.Lose:
-		j.onChange(r)
+		j.onFaultOrStepDown(r)
 	}
 	return false
 }
@@ -203,13 +206,13 @@ func (j *Judge) onSend(i int, r *trace.Record) {
 		j.onPropose(i, r)
 	}
 	if j.cfg.Clients.Has(r.Node) {
-		j.onRelease(r)
+		j.onLockRelease(r)
 	}
 }
 
 // onAccept checks and counts an accept. It reports whether the accept made its value chosen.
 func (j *Judge) onAccept(i int, r *trace.Record) (chosen bool) {
-	j.checkValid(i, r)
+	j.checkValidity(i, r)
 	j.checkPromise(i, r)
 	j.markApplicable(propInvariants)
 	if j.cfg.Quorum == 0 {
@@ -231,9 +234,9 @@ func (j *Judge) onAccept(i int, r *trace.Record) (chosen bool) {
 
 // onChosen runs the checks for a node that learns a value.
 func (j *Judge) onChosen(i int, r *trace.Record) {
-	j.checkValid(i, r)
-	j.checkLearn(i, r)
-	j.checkAgree(i, r, slotKey)
+	j.checkValidity(i, r)
+	j.checkLearnedIsChosen(i, r)
+	j.checkAgreement(i, r, keyedBySlot)
 	j.checkStableValue(i, r)
 	j.noteProgress(i, r)
 	j.commands.noteChosen(r.Value, r.At)
@@ -248,22 +251,22 @@ func (j *Judge) onExecute(i int, r *trace.Record) {
 	state := r.State
 	// If the record has no state, derive it from the server's previous state.
 	if state == 0 {
-		state = j.log.Histories.Then(s.state, r.Value)
+		state = j.traceLog.Histories.Then(s.history, r.Value)
 	}
-	straight := j.executed.add(&j.log.Histories, state, i, r.Node)
-	j.diverged = j.diverged || !straight
-	j.checkValid(i, r)
+	straight := j.executedHistory.extend(&j.traceLog.Histories, state, i, r.Node)
+	j.executionsDiverged = j.executionsDiverged || !straight
+	j.checkValidity(i, r)
 	if r.Slot != trace.NoNumber {
-		j.checkAgree(i, r, slotKey)
+		j.checkAgreement(i, r, keyedBySlot)
 	} else {
-		j.checkAgreeByPosition(i, r, straight, state)
+		j.checkAgreementByPosition(i, r, straight, state)
 	}
-	j.checkOrder(i, r, straight, state)
-	j.checkStableState(i, r, s, state)
-	j.checkOnce(i, r, s, straight, state)
+	j.checkExecutionOrder(i, r, straight, state)
+	j.checkStableHistory(i, r, s, state)
+	j.checkAtMostOnce(i, r, s, straight, state)
 	j.checkReplyDurable(i, r, state)
 	// Update the server last, because the checks compare state with its previous state.
-	s.execute(i, state)
+	s.setHistory(i, state)
 	j.noteExecution(i, r)
 	j.noteProgress(i, r)
 }
@@ -271,12 +274,12 @@ func (j *Judge) onExecute(i int, r *trace.Record) {
 // onReply runs the checks for a client that receives a reply.
 func (j *Judge) onReply(i int, r *trace.Record) {
 	c := j.commands.get(r.Value)
-	j.checkLock(i, r, c)
-	j.noteAnswer(i, r, c)
+	j.checkMutualExclusion(i, r, c)
+	j.noteFirstReply(i, r, c)
 	// A reply that shows no state reveals nothing about the order of commands.
 	if r.State != 0 {
-		straight := j.shownStates.add(&j.log.Histories, r.State, i, r.Node)
-		j.checkPrefix(i, r, straight)
+		straight := j.repliedHistory.extend(&j.traceLog.Histories, r.State, i, r.Node)
+		j.checkReplyPrefixes(i, r, straight)
 		j.checkLinearizable(i, r, straight, c)
 	} else {
 		j.checkReadValue(i, r, c)
@@ -284,11 +287,11 @@ func (j *Judge) onReply(i int, r *trace.Record) {
 	j.noteProgress(i, r)
 }
 
-// onChange tracks step-downs, lost messages, crashes and restarts.
-func (j *Judge) onChange(r *trace.Record) {
+// onFaultOrStepDown tracks step-downs, lost messages, crashes and restarts.
+func (j *Judge) onFaultOrStepDown(r *trace.Record) {
 	switch r.Kind {
 	case trace.StepDown:
-		j.leaders.acting = j.leaders.acting.Without(r.Node)
+		j.leaders.current = j.leaders.current.Without(r.Node)
 	case trace.Lose:
 		j.rounds.countFault()
 	case trace.Crash:
@@ -302,7 +305,7 @@ func (j *Judge) onChange(r *trace.Record) {
 // reports whether nothing more can happen without outside input. The run may continue afterwards,
 // and End may be called again.
 func (j *Judge) End(now int64, quiet bool) {
-	j.now, j.quiet = max(j.now, now), quiet
+	j.now, j.clusterIdle = max(j.now, now), quiet
 	j.checkReplyDurableAtEnd()
 }
 
@@ -311,8 +314,8 @@ func (j *Judge) End(now int64, quiet bool) {
 // may report a stale value and then a stale state. The slice is valid until the next call of any
 // method.
 func (j *Judge) Violations() []Violation {
-	fresh := j.violations[j.reported:]
-	j.reported = len(j.violations)
+	fresh := j.violations[j.numReportedViolations:]
+	j.numReportedViolations = len(j.violations)
 	return fresh
 }
 
@@ -325,7 +328,7 @@ func (j *Judge) Result(name string) Result {
 		return Result{Name: name, Event: -1, Other: -1}
 	}
 	switch p {
-	case propDecides:
+	case propTermination:
 		return j.Decides(0)
 	case propNoProgress:
 		return j.NoProgress(1, 0)
@@ -343,7 +346,7 @@ func (j *Judge) Result(name string) Result {
 // includes "invariants" only if that is violated, because it concerns the implementation rather
 // than the scenario.
 func (j *Judge) Results(dst []Result) []Result {
-	for p := range lastSafety + 1 {
+	for p := range lastSafetyProperty + 1 {
 		if j.isEnabled(p) && (p != propInvariants || j.verdicts[p].violations > 0) {
 			dst = append(dst, j.verdicts[p].result(propertyNames[p]))
 		}
@@ -351,11 +354,12 @@ func (j *Judge) Results(dst []Result) []Result {
 	return dst
 }
 
-func (v *verdict) result(name string) Result {
+func (v *propertyVerdict) result(name string) Result {
 	r := Result{Name: name, Event: -1, Other: -1}
 	switch {
 	case v.violations > 0:
-		r.Status, r.Event, r.Other, r.Detail = Breaks, int(v.event), int(v.otherEvent), v.detail
+		r.Status = Breaks
+		r.Event, r.Other, r.Detail = int(v.violatingEvent), int(v.conflictingEvent), v.detail
 	case v.applicable:
 		r.Status = Holds
 	}
@@ -363,7 +367,7 @@ func (v *verdict) result(name string) Result {
 }
 
 // isEnabled reports whether p is checked in this run.
-func (j *Judge) isEnabled(p property) bool { return j.enabled>>p&1 == 1 }
+func (j *Judge) isEnabled(p property) bool { return j.enabledProperties>>p&1 == 1 }
 
 // markApplicable marks p as applicable to this run, and reports whether p still needs checking.
 // Once a record has violated a property, later records are not checked against it.
@@ -380,9 +384,9 @@ func (j *Judge) markApplicable(p property) bool {
 // the explanation. That sentence becomes part of a scenario's trace, so rewording it invalidates
 // the trace hash in shared links.
 func (j *Judge) addViolation(p property, event, other int, why ...any) {
-	v, detail := &j.verdicts[p], j.sentence(why...)
+	v, detail := &j.verdicts[p], j.formatDetail(why...)
 	if v.violations == 0 {
-		v.event, v.otherEvent, v.detail = int32(event), int32(other), detail
+		v.violatingEvent, v.conflictingEvent, v.detail = int32(event), int32(other), detail
 	}
 	v.violations++
 	j.violations = append(j.violations,

@@ -212,7 +212,7 @@ func shared(t *testing.T, a, b reflect.Value, path string, slices *int) {
 	}
 }
 
-func TestRolledBackCountsTheFewestRepliesToWithdraw(t *testing.T) {
+func TestRolledBackCountIsTheFewestRepliesThatMustBeUndone(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := newRun(t)
 		var states []trace.History
@@ -247,7 +247,7 @@ func chain(t *trace.Histories, states []trace.History, kept int) bool {
 	return true
 }
 
-func TestOrderPrefixAndStabilityChecksMatchTheirDefinitions(t *testing.T) {
+func TestHistoryChecksAgreeWithBruteForceVersions(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := newRun(t).without()
 		type sequence struct {

@@ -2,16 +2,16 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// checkLearn checks the property "learn": a node learns that a value is chosen only if it really is
-// (scenario T-05). A quorum must already have accepted the value under one proposal number, in the
-// slot for which the node learns it.
-func (j *Judge) checkLearn(i int, r *trace.Record) {
-	if j.cfg.Quorum == 0 || !j.markApplicable(propLearn) {
+// checkLearnedIsChosen checks the property "learn": a node learns that a value is chosen only if it
+// really is (scenario T-05). A quorum must already have accepted the value under one proposal
+// number, in the slot for which the node learns it.
+func (j *Judge) checkLearnedIsChosen(i int, r *trace.Record) {
+	if j.cfg.Quorum == 0 || !j.markApplicable(propLearnedIsChosen) {
 		return
 	}
-	if _, ok := j.votes.choiceOf(r.Value, r.Slot); ok {
+	if _, ok := j.votes.findChosen(r.Value, r.Slot); ok {
 		return
 	}
-	j.addViolation(propLearn, i, -1, r.Node, " learns that ", r.Value, " is chosen",
-		withNumber(" in slot ", r.Slot), "; no quorum has accepted it under one number")
+	j.addViolation(propLearnedIsChosen, i, -1, r.Node, " learns that ", r.Value, " is chosen",
+		labeledNumber(" in slot ", r.Slot), "; no quorum has accepted it under one number")
 }

@@ -13,31 +13,32 @@ import "github.com/synodlab/synod/core/trace"
 // A command that is missing from the state in its own reply is a read. That state must include all
 // commands that clients had been shown before the read was issued. The states reveal the order, so
 // no search for a linearization is needed.
-func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *command) {
-	if !j.checksStates() {
+func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *issuedCommand) {
+	if !j.shouldCheckReplyHistories() {
 		return
 	}
-	t := &j.log.Histories
+	t := &j.traceLog.Histories
 	if !straight {
-		other, by := j.shownStates.divergence(t, r.State)
+		other, by := j.repliedHistory.findDivergence(t, r.State)
 		j.addViolation(propLinearizable, i, other,
 			"no order explains what ", by, " and ", r.Node, " were shown")
 		return
 	}
 	// Only a reply that extended the sequence can have added a duplicate command to it.
-	if r.State == j.shownStates.tip() && int(j.shownStates.event[j.shownStates.len()-1]) == i {
+	if r.State == j.repliedHistory.whole() &&
+		int(j.repliedHistory.addedByEvent[j.repliedHistory.len()-1]) == i {
 		j.checkEffectOnce(i)
 	}
-	if c == nil || !j.checksStates() {
+	if c == nil || !j.shouldCheckReplyHistories() {
 		return
 	}
-	n, place := int(t.Len(r.State)), j.shownStates.positionOf(r.Value)
-	switch floor := int(c.minStateLen); {
+	n, place := int(t.Len(r.State)), j.repliedHistory.positionOf(r.Value)
+	switch floor := int(c.minHistoryLen); {
 	case place > floor && place <= n, place == 0 && n >= floor, place > n && n >= floor:
 	default:
-		j.addViolation(propLinearizable, i, int(j.shownStates.event[floor-1]),
+		j.addViolation(propLinearizable, i, int(j.repliedHistory.addedByEvent[floor-1]),
 			r.Node, " is shown ", r.State, " for ", r.Value,
-			", which was issued when ", j.shownStates.prefixes[floor-1], " had been shown")
+			", which was issued when ", j.repliedHistory.prefixes[floor-1], " had been shown")
 	}
 }
 
@@ -45,19 +46,20 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *comm
 // added to the longest sequence that clients have seen. There is no need to check that they follow
 // all previously seen commands, because the sequence grows only at its end.
 func (j *Judge) checkEffectOnce(i int) {
-	for d := j.shownStates.len() - 1; d >= 0 && int(j.shownStates.event[d]) == i; d-- {
-		v, _ := j.log.Histories.Last(j.shownStates.prefixes[d])
-		place := j.shownStates.positionOf(v)
-		if place != d+1 && !j.isNoOp(v) && j.checksStates() {
-			j.addViolation(propLinearizable, i, int(j.shownStates.event[place-1]), v,
+	for d := j.repliedHistory.len() - 1; d >= 0 && int(j.repliedHistory.addedByEvent[d]) == i; d-- {
+		v, _ := j.traceLog.Histories.Last(j.repliedHistory.prefixes[d])
+		place := j.repliedHistory.positionOf(v)
+		if place != d+1 && !j.isNoOp(v) && j.shouldCheckReplyHistories() {
+			j.addViolation(propLinearizable, i, int(j.repliedHistory.addedByEvent[place-1]), v,
 				" takes effect twice")
 		}
 	}
 }
 
-// checksStates reports whether the states in replies still need checking. A violation found by
-// checkReadValue does not end that, because the first stale state is part of a link's trace hash.
-func (j *Judge) checksStates() bool {
+// shouldCheckReplyHistories reports whether the states in replies still need checking. A violation
+// found by checkReadValue does not end that, because the first stale state is part of a link's
+// trace hash.
+func (j *Judge) shouldCheckReplyHistories() bool {
 	return j.markApplicable(propLinearizable) ||
-		j.staleValue && j.verdicts[propLinearizable].violations == 1
+		j.sawStaleRead && j.verdicts[propLinearizable].violations == 1
 }

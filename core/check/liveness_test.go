@@ -166,7 +166,7 @@ func TestLivelockCheckIgnoresRoundsWithFaults(t *testing.T) {
 	require.Equal(t, Breaks, r.j.Livelock(1).Status, "a node is down")
 }
 
-func TestNoProgressCheckCountsFromTheRequest(t *testing.T) {
+func TestNoProgressCheckIgnoresTimeBeforeTheRequest(t *testing.T) {
 	r := newRun(t).issues(c1, "a").hears(c1, "a", "a")
 	late := trace.New(trace.Note, c2)
 	late.At, late.Note, late.Value = 900_000, r.v(trace.Proposes), r.v("b")

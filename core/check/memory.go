@@ -25,80 +25,81 @@ import (
 //	                       which of two values was chosen first under one number
 //	promise                the promises of acceptors that were readmitted with an empty disk
 func (j *Judge) AppendMemory(dst []byte) []byte {
-	dst = binary.AppendUvarint(dst, uint64(j.leaders.acting))
-	if j.stillHolds(propLock) {
-		dst = binary.AppendUvarint(dst, uint64(j.holders.set))
+	dst = binary.AppendUvarint(dst, uint64(j.leaders.current))
+	if j.propertyStillHolds(propMutualExclusion) {
+		dst = binary.AppendUvarint(dst, uint64(j.lockHolders.clients))
 	}
-	if j.stillHolds(propLinearizable) {
-		dst = j.appendMinStateLens(dst)
+	if j.propertyStillHolds(propLinearizable) {
+		dst = j.encodeMinHistoryLens(dst)
 	}
-	if j.stillHolds(propStable) || j.stillHolds(propOrder) || j.stillHolds(propOnce) ||
-		j.stillHolds(propReplyDurable) {
-		dst = j.appendExecuted(dst)
+	if j.propertyStillHolds(propStability) || j.propertyStillHolds(propExecutionOrder) ||
+		j.propertyStillHolds(propAtMostOnce) || j.propertyStillHolds(propReplyDurable) {
+		dst = j.encodeServerHistories(dst)
 	}
-	dst = j.appendVotes(dst)
-	for rest := j.votes.readmitted; rest != 0; rest &= rest - 1 {
-		m := &j.promised[rest.first()]
-		if dst = append(dst, 1); m.set {
+	dst = j.encodeOrderSensitiveVotes(dst)
+	for rest := j.votes.readmittedNodes; rest != 0; rest &= rest - 1 {
+		m := &j.promisedBallots[rest.lowestNode()]
+		if dst = append(dst, 1); m.valid {
 			dst = binary.AppendVarint(append(dst, 1), m.number)
 		}
 	}
 	return dst
 }
 
-// stillHolds reports whether p is checked in this run and has not been violated.
-func (j *Judge) stillHolds(p property) bool {
+// propertyStillHolds reports whether p is checked in this run and has not been violated.
+func (j *Judge) propertyStillHolds(p property) bool {
 	return j.isEnabled(p) && j.verdicts[p].violations == 0
 }
 
-// appendMinStateLens appends each command's floor field: the length of the longest sequence of
+// encodeMinHistoryLens appends each command's minHistoryLen: the length of the longest sequence of
 // executed commands that any client had seen in a reply when the command was issued.
-func (j *Judge) appendMinStateLens(dst []byte) []byte {
+func (j *Judge) encodeMinHistoryLens(dst []byte) []byte {
 	for v := range j.commands.byValue {
-		if c := j.commands.get(trace.Value(v)); c != nil && c.minStateLen > 0 {
+		if c := j.commands.get(trace.Value(v)); c != nil && c.minHistoryLen > 0 {
 			dst = binary.AppendUvarint(dst, uint64(v))
-			dst = binary.AppendUvarint(dst, uint64(c.minStateLen))
+			dst = binary.AppendUvarint(dst, uint64(c.minHistoryLen))
 		}
 	}
 	return append(dst, 0)
 }
 
-// appendExecuted appends the command sequences that the servers have executed. It does so only for
-// a server that has lost state in a restart, or once the servers' sequences have diverged. In all
-// other cases, the sequences follow from the set of records, whatever their order.
-func (j *Judge) appendExecuted(dst []byte) []byte {
+// encodeServerHistories appends the command sequences that the servers have executed. It does so
+// only for a server that has lost state in a restart, or once the servers' sequences have diverged.
+// In all other cases, the sequences follow from the set of records, whatever their order.
+func (j *Judge) encodeServerHistories(dst []byte) []byte {
 	for n := range j.servers {
 		s := &j.servers[n]
-		if s.state == s.longest && !j.diverged {
+		if s.history == s.longestHistory && !j.executionsDiverged {
 			continue
 		}
 		dst = binary.AppendUvarint(dst, uint64(n)+1)
-		dst = binary.AppendUvarint(dst, uint64(s.state))
-		dst = binary.AppendUvarint(dst, uint64(s.longest))
+		dst = binary.AppendUvarint(dst, uint64(s.history))
+		dst = binary.AppendUvarint(dst, uint64(s.longestHistory))
 	}
 	return append(dst, 0)
 }
 
-// appendVotes appends the votes whose effect depends on the order of the accepts, sorted.
-func (j *Judge) appendVotes(dst []byte) []byte {
-	var odd []vote
-	for i := range j.votes.list {
-		v := &j.votes.list[i]
+// encodeOrderSensitiveVotes appends the votes whose effect depends on the order of the accepts,
+// sorted.
+func (j *Judge) encodeOrderSensitiveVotes(dst []byte) []byte {
+	var odd []voteTally
+	for i := range j.votes.tallies {
+		v := &j.votes.tallies[i]
 		// The set of accepts normally determines the chosen values. The order matters only if a
 		// configuration arrived after an accept that it governs, or if two values were chosen under
 		// one number, in which case the first counts.
-		if !j.votes.configuredLate && (!v.chosen || !j.votes.hasRival(v)) {
+		if !j.votes.configArrivedLate && (!v.chosen || !j.votes.hasConflictingChoice(v)) {
 			continue
 		}
 		at := len(odd)
-		for odd = append(odd, *v); at > 0 && v.isBelow(&odd[at-1]); at-- {
+		for odd = append(odd, *v); at > 0 && v.less(&odd[at-1]); at-- {
 			odd[at] = odd[at-1]
 		}
 		odd[at] = *v
 	}
 	for i := range odd {
-		v, in := &odd[i], j.instances.getOrCreate(odd[i].slot, slotKey)
-		first := in.lowestAt != 0 && in.lowestValue == v.value
+		v, in := &odd[i], j.instances.getOrCreate(odd[i].slot, keyedBySlot)
+		first := in.lowestChosenEvent != 0 && in.lowestChosenValue == v.value
 		for _, x := range [...]int64{v.slot, v.ballot, int64(v.value), int64(v.acceptors),
 			boolToInt(v.chosen), boolToInt(first)} {
 			dst = binary.AppendVarint(dst, x)
@@ -107,8 +108,8 @@ func (j *Judge) appendVotes(dst []byte) []byte {
 	return dst
 }
 
-// isBelow orders votes by slot, number and value.
-func (v *vote) isBelow(o *vote) bool {
+// less orders votes by slot, number and value.
+func (v *voteTally) less(o *voteTally) bool {
 	if v.slot != o.slot {
 		return v.slot < o.slot
 	}
@@ -122,10 +123,10 @@ func boolToInt(is bool) int64 {
 	return 0
 }
 
-// hasRival reports whether another value was chosen under v's number.
-func (s *votes) hasRival(v *vote) bool {
-	for at := s.index.get(v.slot, v.ballot); at >= 0; at = int(s.list[at].next) - 1 {
-		if o := &s.list[at]; o.chosen && o.value != v.value {
+// hasConflictingChoice reports whether another value was chosen under v's number.
+func (s *voteTable) hasConflictingChoice(v *voteTally) bool {
+	for at := s.index.get(v.slot, v.ballot); at >= 0; at = int(s.tallies[at].prevInBallot) - 1 {
+		if o := &s.tallies[at]; o.chosen && o.value != v.value {
 			return true
 		}
 	}

@@ -64,7 +64,7 @@ func pastOf(t *testing.T, checks []string, quorum int, all []action, actions []i
 // The model checker treats two histories as equal if they have the same set of records, violated
 // properties and AppendMemory output. Such histories must still be equal after any further action.
 // This shows that AppendMemory captures every effect of the order of actions.
-func TestEquivalentHistoriesStayEquivalentAfterAnyAction(t *testing.T) {
+func TestCheckersWithEqualStateStayEqualAfterAnyEvent(t *testing.T) {
 	configures := func(slot int64, members string) action {
 		return func(r *run) *run {
 			rec := trace.New(trace.Configure, s1)

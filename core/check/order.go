@@ -2,33 +2,34 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// checkOrder checks the property "order": all servers execute commands in the same order, so of any
-// two servers' sequences, one is a prefix of the other (scenarios M-05, E-10, K-03). Commands
-// executed before a crash count too (M-51).
+// checkExecutionOrder checks the property "order": all servers execute commands in the same order,
+// so of any two servers' sequences, one is a prefix of the other (scenarios M-05, E-10, K-03).
+// Commands executed before a crash count too (M-51).
 //
 // A server that contradicts only itself violates the property "stable" instead. Both its longest
 // and its current sequence are then compared with those of the other servers.
-func (j *Judge) checkOrder(i int, r *trace.Record, straight bool, state trace.History) {
-	if !j.markApplicable(propOrder) || straight && !j.orderDiverged {
+func (j *Judge) checkExecutionOrder(i int, r *trace.Record, straight bool, state trace.History) {
+	if !j.markApplicable(propExecutionOrder) || straight && !j.orderDiverged {
 		return
 	}
 	first := !j.orderDiverged
 	j.orderDiverged = true
 	for n := range trace.Node(trace.MaxNodes) {
 		s := &j.servers[n]
-		theirs, since := s.longest, int(s.longestAt)
-		if j.comparable(theirs, state) {
-			theirs, since = s.state, int(s.stateAt)
+		theirs, since := s.longestHistory, int(s.longestHistoryEvent)
+		if j.eitherIsPrefix(theirs, state) {
+			theirs, since = s.history, int(s.historyEvent)
 		}
-		if n == r.Node || j.comparable(theirs, state) {
+		if n == r.Node || j.eitherIsPrefix(theirs, state) {
 			continue
 		}
-		// If this is the run's first divergence, j.executed knows the exact conflicting record.
-		if event, by := j.executed.divergence(&j.log.Histories, state); first && by != r.Node {
+		// If this is the run's first divergence, j.executedHistory knows the conflicting record.
+		event, by := j.executedHistory.findDivergence(&j.traceLog.Histories, state)
+		if first && by != r.Node {
 			n, since = by, event
 		}
 		place, was, is := j.firstDifference(theirs, state)
-		j.addViolation(propOrder, i, since,
+		j.addViolation(propExecutionOrder, i, since,
 			"command ", place, " of ", n, " is ", was, ", of ", r.Node, " ", is)
 		return
 	}
@@ -37,7 +38,7 @@ func (j *Judge) checkOrder(i int, r *trace.Record, straight bool, state trace.Hi
 // firstDifference returns the first position, from 1, at which a and b have different commands, and
 // these commands.
 func (j *Judge) firstDifference(a, b trace.History) (place int64, inA, inB trace.Value) {
-	t := &j.log.Histories
+	t := &j.traceLog.Histories
 	shorter := min(t.Len(a), t.Len(b))
 	for t.Len(a) > shorter {
 		inA, a = t.Last(a)

@@ -2,42 +2,42 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// tick is the unit of time in which [Judge.NoProgress] counts, in microseconds.
-const tick = 10_000
+// tickMicros is the unit of time in which [Judge.NoProgress] counts, in microseconds.
+const tickMicros = 10_000
 
-// progress tracks when a value was last chosen or executed, a transaction was last decided, or a
-// client last received a reply.
-type progress struct {
-	lastAt     int64
-	event      int32 // 1 + index of the latest such record; 0 if none
-	nodes      [trace.MaxNodes]int64
-	progressed Set
-	decided    int   // number of records that chose, learned, executed or decided something
-	firstEvent int32 // the first such record, plus 1
-	rounds     int   // number of rounds started before that first record
+// progressTracker tracks when a value was last chosen or executed, a transaction was last decided,
+// or a client last received a reply.
+type progressTracker struct {
+	lastAt                int64
+	lastEvent             int32 // 1 + index of the latest such record; 0 if none
+	lastAtByNode          [trace.MaxNodes]int64
+	progressedNodes       Set
+	decisionCount         int   // records that chose, learned, executed or decided something
+	firstDecisionEvent    int32 // the first such record, plus 1
+	roundsToFirstDecision int   // number of rounds started before that first record
 }
 
 // noteProgress records r as progress: a value is chosen, learned or executed, a transaction is
 // decided, or a client receives a reply.
 func (j *Judge) noteProgress(i int, r *trace.Record) {
 	p := &j.progress
-	p.lastAt, p.event = r.At, int32(i)+1
+	p.lastAt, p.lastEvent = r.At, int32(i)+1
 	if r.Node < trace.MaxNodes {
-		p.nodes[r.Node], p.progressed = r.At, p.progressed.With(r.Node)
+		p.lastAtByNode[r.Node], p.progressedNodes = r.At, p.progressedNodes.With(r.Node)
 	}
 	// A reply only reports an earlier decision, so it does not count as one.
 	if r.Kind == trace.Reply {
 		return
 	}
-	if p.decided == 0 {
-		p.firstEvent, p.rounds = int32(i)+1, len(j.rounds.list)
+	if p.decisionCount == 0 {
+		p.firstDecisionEvent, p.roundsToFirstDecision = int32(i)+1, len(j.rounds.all)
 	}
-	p.decided++
+	p.decisionCount++
 }
 
-// decisions returns the number of records so far that chose, learned, executed or decided
+// decisionCount returns the number of records so far that chose, learned, executed or decided
 // something.
-func (j *Judge) decisions() int { return j.progress.decided }
+func (j *Judge) decisionCount() int { return j.progress.decisionCount }
 
 // Decides reports whether a value is chosen within the first n rounds, or in any round if n is 0.
 // Chosen means accepted by a quorum or, in a protocol without accepts, learned, executed, committed
@@ -45,20 +45,20 @@ func (j *Judge) decisions() int { return j.progress.decided }
 // was started. Event is the deciding record.
 func (j *Judge) Decides(n int) Result {
 	r := Result{
-		Name: propertyNames[propDecides], Status: Breaks, Event: int(j.progress.firstEvent) - 1,
-		Other: -1,
+		Name: propertyNames[propTermination], Status: Breaks,
+		Event: int(j.progress.firstDecisionEvent) - 1, Other: -1,
 	}
-	rounds := int64(j.progress.rounds)
+	rounds := int64(j.progress.roundsToFirstDecision)
 	switch {
-	case j.progress.decided == 0 && len(j.commands.list)+len(j.rounds.list) == 0:
+	case j.progress.decisionCount == 0 && len(j.commands.list)+len(j.rounds.all) == 0:
 		r.Status = NotApplicable
-	case j.progress.decided == 0:
-		r.Detail = j.sentence("nothing is chosen after ", int64(len(j.rounds.list)), " rounds")
+	case j.progress.decisionCount == 0:
+		r.Detail = j.formatDetail("nothing is chosen after ", int64(len(j.rounds.all)), " rounds")
 	case n > 0 && rounds > int64(n):
-		r.Detail = j.sentence("something is chosen only in round ", rounds)
+		r.Detail = j.formatDetail("something is chosen only in round ", rounds)
 	default:
 		r.Status = Holds
-		r.Detail = j.sentence("something is chosen in round ", rounds)
+		r.Detail = j.formatDetail("something is chosen in round ", rounds)
 	}
 	return r
 }
@@ -87,19 +87,20 @@ func (j *Judge) NoProgress(ticks int, nodes Set) Result {
 	since := max(j.lastProgressAt(nodes), waiting.issuedAt)
 	r.Event = int(waiting.issueEvent)
 	switch {
-	case j.quiet:
+	case j.clusterIdle:
 		r.Status, r.Detail = Holds, "a request is unanswered, and nothing more can happen"
-	case j.now-since >= int64(ticks)*tick:
-		r.Status, r.Detail = Holds, j.sentence("no progress for ", (j.now-since)/tick, " ticks")
+	case j.now-since >= int64(ticks)*tickMicros:
+		r.Status = Holds
+		r.Detail = j.formatDetail("no progress for ", (j.now-since)/tickMicros, " ticks")
 	default:
-		r.Detail = j.sentence("the last progress was ", (j.now-since)/tick, " ticks ago")
+		r.Detail = j.formatDetail("the last progress was ", (j.now-since)/tickMicros, " ticks ago")
 	}
 	return r
 }
 
 // oldestUnanswered returns the oldest outstanding command, or nil if there is none. If any of the
 // given nodes has issued a command, only the commands of those nodes are considered.
-func (j *Judge) oldestUnanswered(nodes Set) *command {
+func (j *Judge) oldestUnanswered(nodes Set) *issuedCommand {
 	var issuers Set
 	for k := range j.commands.list {
 		issuers |= j.commands.list[k].issuers
@@ -109,22 +110,22 @@ func (j *Judge) oldestUnanswered(nodes Set) *command {
 	}
 	for k := range j.commands.list {
 		c := &j.commands.list[k]
-		if c.issuers&issuers != 0 && !j.isServed(c) {
+		if c.issuers&issuers != 0 && !j.isRequestComplete(c) {
 			return c
 		}
 	}
 	return nil
 }
 
-// isServed reports whether the node that issued command c has stopped waiting for it. A client
-// waits for a reply. A proposer gets no reply, even if it is also a client, so it waits only until
-// any value is chosen.
-func (j *Judge) isServed(c *command) bool {
+// isRequestComplete reports whether the node that issued command c has stopped waiting for it. A
+// client waits for a reply. A proposer gets no reply, even if it is also a client, so it waits only
+// until any value is chosen.
+func (j *Judge) isRequestComplete(c *issuedCommand) bool {
 	if c.answered {
 		return true
 	}
 	client := c.issuers & j.cfg.Clients &^ j.cfg.Proposers
-	return client == 0 && j.progress.decided > 0
+	return client == 0 && j.progress.decisionCount > 0
 }
 
 // lastProgressAt returns the time of the latest progress at one of nodes, or at any node if nodes
@@ -134,8 +135,8 @@ func (j *Judge) lastProgressAt(nodes Set) int64 {
 		return j.progress.lastAt
 	}
 	last := int64(0)
-	for moved := nodes & j.progress.progressed; moved != 0; moved &= moved - 1 {
-		last = max(last, j.progress.nodes[moved.first()])
+	for moved := nodes & j.progress.progressedNodes; moved != 0; moved &= moved - 1 {
+		last = max(last, j.progress.lastAtByNode[moved.lowestNode()])
 	}
 	return last
 }

@@ -6,13 +6,14 @@ import "github.com/synodlab/synod/core/trace"
 // promises never decrease, even across restarts (scenarios B-02, B-05). A promise with a slot
 // applies to that slot alone (E-39), and a promise without a slot applies to all slots.
 func (j *Judge) onPromise(i int, r *trace.Record) {
-	if r.Node >= trace.MaxNodes || r.Ballot == trace.NoNumber || !j.markApplicable(propPromise) {
+	if r.Node >= trace.MaxNodes || r.Ballot == trace.NoNumber ||
+		!j.markApplicable(propPromiseKept) {
 		return
 	}
 	bound, at := j.highestPromise(r)
 	if r.Ballot < bound {
-		j.addViolation(propPromise, i, at, r.Node, " promises ", r.Ballot, " after it promised ",
-			bound)
+		j.addViolation(propPromiseKept, i, at, r.Node, " promises ", r.Ballot,
+			" after it promised ", bound)
 		return
 	}
 	j.notePromise(i, r, r.Slot)
@@ -21,38 +22,39 @@ func (j *Judge) onPromise(i int, r *trace.Record) {
 // checkPromise checks the property "promise" when an acceptor accepts: it never accepts a proposal
 // number below one that it has promised (scenarios K-20, K-35).
 func (j *Judge) checkPromise(i int, r *trace.Record) {
-	if r.Node >= trace.MaxNodes || r.Ballot == trace.NoNumber || !j.markApplicable(propPromise) {
+	if r.Node >= trace.MaxNodes || r.Ballot == trace.NoNumber ||
+		!j.markApplicable(propPromiseKept) {
 		return
 	}
 	bound, at := j.highestPromise(r)
 	if r.Ballot < bound {
-		j.addViolation(propPromise, i, at, r.Node, " accepts ", r.Value, " under number ", r.Ballot,
-			" after it promised ", bound)
+		j.addViolation(propPromiseKept, i, at, r.Node, " accepts ", r.Value, " under number ",
+			r.Ballot, " after it promised ", bound)
 		return
 	}
 	// Only in some protocols does accepting a number also promise it; see [Config].
 	if j.cfg.AcceptPromises {
-		j.notePromise(i, r, j.promiseScope(r))
+		j.notePromise(i, r, j.impliedPromiseSlot(r))
 	}
 }
 
-// readmit handles a new configuration with the given members. A member whose disk was wiped counts
-// as a new acceptor from now on, which has promised nothing. Until then, its old promise still
-// binds it (B-11).
-func (j *Judge) readmit(members Set) {
-	for again := members & j.votes.wiped; again != 0; again &= again - 1 {
-		j.promised[again.first()] = ballotAt{}
+// readmitWipedAcceptors handles a new configuration with the given members. A member whose disk was
+// wiped counts as a new acceptor from now on, which has promised nothing. Until then, its old
+// promise still binds it (B-11).
+func (j *Judge) readmitWipedAcceptors(members Set) {
+	for again := members & j.votes.wipedNodes; again != 0; again &= again - 1 {
+		j.promisedBallots[again.lowestNode()] = promisedBallot{}
 	}
-	j.votes.readmitted |= members & j.votes.wiped
-	j.votes.wiped &^= members
+	j.votes.readmittedNodes |= members & j.votes.wipedNodes
+	j.votes.wipedNodes &^= members
 }
 
-// promiseScope returns the slot for which accept r also counts as a promise. If this run's
+// impliedPromiseSlot returns the slot for which accept r also counts as a promise. If this run's
 // acceptors promise slot by slot, that is r's own slot. Otherwise it is NoNumber, which means all
 // slots. A promise precedes every accept, so the promises seen so far show which of the two
 // applies.
-func (j *Judge) promiseScope(r *trace.Record) int64 {
-	if len(j.promises.list) > 0 {
+func (j *Judge) impliedPromiseSlot(r *trace.Record) int64 {
+	if len(j.slotPromises.list) > 0 {
 		return r.Slot
 	}
 	return trace.NoNumber
@@ -62,11 +64,11 @@ func (j *Judge) promiseScope(r *trace.Record) int64 {
 // and the record of that promise.
 func (j *Judge) highestPromise(r *trace.Record) (number int64, event int) {
 	number, event = trace.NoNumber, -1
-	if m := &j.promised[r.Node]; m.set {
-		number, event = m.number, int(m.event)
+	if m := &j.promisedBallots[r.Node]; m.valid {
+		number, event = m.number, int(m.eventIndex)
 	}
-	if l := j.promises.get(r.Slot, int64(r.Node)); l != nil && l.number > number {
-		number, event = l.number, int(l.event)
+	if l := j.slotPromises.get(r.Slot, int64(r.Node)); l != nil && l.value > number {
+		number, event = l.value, int(l.eventIndex)
 	}
 	return number, event
 }
@@ -74,12 +76,13 @@ func (j *Judge) highestPromise(r *trace.Record) (number int64, event int) {
 // notePromise records the promise that r makes for slot, or for all slots if slot is NoNumber.
 func (j *Judge) notePromise(i int, r *trace.Record, slot int64) {
 	if slot == trace.NoNumber {
-		j.promised[r.Node] = ballotAt{number: r.Ballot, event: int32(i), set: true}
+		j.promisedBallots[r.Node] = promisedBallot{number: r.Ballot, eventIndex: int32(i),
+			valid: true}
 		return
 	}
-	if l := j.promises.get(slot, int64(r.Node)); l != nil {
-		l.number, l.event = r.Ballot, int32(i)
+	if l := j.slotPromises.get(slot, int64(r.Node)); l != nil {
+		l.value, l.eventIndex = r.Ballot, int32(i)
 		return
 	}
-	j.promises.add(slot, int64(r.Node), pairEntry{number: r.Ballot, event: int32(i)})
+	j.slotPromises.add(slot, int64(r.Node), intPairMapEntry{value: r.Ballot, eventIndex: int32(i)})
 }

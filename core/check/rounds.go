@@ -2,84 +2,86 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// rounds are the rounds of proposers and leaders, in the order in which they began.
-type rounds struct {
-	list      []round
-	index     hashTable // by number and node: the last such round
-	preempted int
-	faults    int // failures so far
-	cuts      int // links that are cut now
-	cut       [trace.MaxNodes]Set
-	down      Set // nodes that are down now
+// roundTracker tracks the rounds of proposers and leaders, in the order in which they began.
+type roundTracker struct {
+	all          []proposerRound
+	index        hashTable // by number and node: the last such round
+	numPreempted int
+	numFaults    int // failures so far
+	numCutLinks  int // links that are cut now
+	cutLinks     [trace.MaxNodes]Set
+	downNodes    Set // nodes that are down now
 }
 
-type round struct {
-	event     int32
-	preempted bool // an acceptor refused or ignored it because of a higher number
-	clean     bool // no fault or decision occurred between its start and its preemption
-	faults    int
-	decisions int
+type proposerRound struct {
+	startEvent        int32
+	preempted         bool // an acceptor refused or ignored it because of a higher number
+	noFaultOrDecision bool // no fault or decision occurred between its start and its preemption
+	faultsAtStart     int
+	decisionsAtStart  int
 }
 
 // begin records that node r.Node starts a round with proposal number r.Ballot.
-func (s *rounds) begin(i int, r *trace.Record, decisions int) {
-	s.index.set(r.Ballot, int64(r.Node), len(s.list))
-	s.list = append(s.list, round{event: int32(i), faults: s.faults, decisions: decisions,
-		clean: s.cuts == 0 && s.down == 0})
+func (s *roundTracker) begin(i int, r *trace.Record, decisions int) {
+	s.index.set(r.Ballot, int64(r.Node), len(s.all))
+	s.all = append(s.all, proposerRound{startEvent: int32(i), faultsAtStart: s.numFaults,
+		decisionsAtStart:  decisions,
+		noFaultOrDecision: s.numCutLinks == 0 && s.downNodes == 0})
 }
 
 // markPreempted marks a round as preempted: acceptor r.Node has refused or ignored the number
 // r.Ballot of proposer r.To, because it has promised a higher number.
-func (s *rounds) markPreempted(r *trace.Record, decisions int) {
+func (s *roundTracker) markPreempted(r *trace.Record, decisions int) {
 	at := s.index.get(r.Ballot, int64(r.To))
-	if at < 0 || s.list[at].preempted {
+	if at < 0 || s.all[at].preempted {
 		return
 	}
-	n := &s.list[at]
+	n := &s.all[at]
 	n.preempted = true
-	n.clean = n.clean && n.faults == s.faults && n.decisions == decisions
-	s.preempted++
+	n.noFaultOrDecision = n.noFaultOrDecision && n.faultsAtStart == s.numFaults &&
+		n.decisionsAtStart == decisions
+	s.numPreempted++
 }
 
 // countFault counts a failure: a crash, a restart, a lost or damaged message, a cut link, a pause.
-func (s *rounds) countFault() { s.faults++ }
+func (s *roundTracker) countFault() { s.numFaults++ }
 
 // setLinkCut records that the link r.From -> r.To is cut, or works again.
-func (s *rounds) setLinkCut(r *trace.Record, cut bool) {
+func (s *roundTracker) setLinkCut(r *trace.Record, cut bool) {
 	s.countFault()
 	if r.From >= trace.MaxNodes {
 		return
 	}
-	to := &s.cut[r.From]
-	s.cuts -= to.Len()
+	to := &s.cutLinks[r.From]
+	s.numCutLinks -= to.Len()
 	if cut {
 		*to = to.With(r.To)
 	} else {
 		*to = to.Without(r.To)
 	}
-	s.cuts += to.Len()
+	s.numCutLinks += to.Len()
 }
 
-func (s *rounds) reset() {
-	list := s.list[:0]
+func (s *roundTracker) reset() {
+	list := s.all[:0]
 	index := s.index
 	index.reset()
-	*s = rounds{list: list, index: index}
+	*s = roundTracker{all: list, index: index}
 }
 
-func (s *rounds) copyFrom(o *rounds) {
-	list, index := copyInto(s.list, o.list), s.index
+func (s *roundTracker) copyFrom(o *roundTracker) {
+	list, index := copyInto(s.all, o.all), s.index
 	index.copyFrom(&o.index)
 	*s = *o
-	s.list, s.index = list, index
+	s.all, s.index = list, index
 }
 
 // Rounds returns how many rounds were started.
-func (j *Judge) Rounds() int { return len(j.rounds.list) }
+func (j *Judge) Rounds() int { return len(j.rounds.all) }
 
 // Preempted returns the number of rounds that an acceptor refused or ignored because it had
 // promised a higher number.
-func (j *Judge) Preempted() int { return j.rounds.preempted }
+func (j *Judge) Preempted() int { return j.rounds.numPreempted }
 
 // Livelock reports whether proposers kept interrupting each other: n consecutive rounds were each
 // preempted by a higher proposal number, while nothing was chosen and there was no crash, lost
@@ -87,29 +89,31 @@ func (j *Judge) Preempted() int { return j.rounds.preempted }
 // result, Event is the start of the last of them and Other is the start of the first.
 func (j *Judge) Livelock(n int) Result {
 	r := Result{Name: propertyNames[propLivelock], Event: -1, Other: -1}
-	if len(j.rounds.list) == 0 {
+	if len(j.rounds.all) == 0 {
 		return r
 	}
 	r.Status = Breaks
 	length, first, longest := 0, 0, 0
-	for at := range j.rounds.list {
-		k, before := &j.rounds.list[at], &j.rounds.list[max(at-1, 0)]
+	for at := range j.rounds.all {
+		k, before := &j.rounds.all[at], &j.rounds.all[max(at-1, 0)]
 		// A round that coincided with a failure is not evidence of dueling proposers.
-		if !k.preempted || !k.clean {
+		if !k.preempted || !k.noFaultOrDecision {
 			length = 0
 			continue
 		}
-		if length == 0 || k.faults != before.faults || k.decisions != before.decisions {
+		if length == 0 || k.faultsAtStart != before.faultsAtStart ||
+			k.decisionsAtStart != before.decisionsAtStart {
 			length, first = 0, at
 		}
 		length++
 		longest = max(longest, length)
 		if length >= n {
-			r.Status, r.Event, r.Other = Holds, int(k.event), int(j.rounds.list[first].event)
-			r.Detail = j.sentence(int64(length), " consecutive rounds were preempted")
+			r.Status = Holds
+			r.Event, r.Other = int(k.startEvent), int(j.rounds.all[first].startEvent)
+			r.Detail = j.formatDetail(int64(length), " consecutive rounds were preempted")
 			return r
 		}
 	}
-	r.Detail = j.sentence("at most ", int64(longest), " consecutive rounds were preempted")
+	r.Detail = j.formatDetail("at most ", int64(longest), " consecutive rounds were preempted")
 	return r
 }

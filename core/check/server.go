@@ -2,40 +2,43 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// server is the state that a Judge tracks for one node.
-type server struct {
-	down      bool
-	state     trace.History // commands executed since it booted, including those it booted with
-	stateAt   int32         // index of the record that set state
-	longest   trace.History // the longest sequence that it has ever executed
-	longestAt int32
+// serverState is the state that a Judge tracks for one node.
+type serverState struct {
+	down                bool
+	history             trace.History // commands executed, including those it booted with
+	historyEvent        int32         // index of the record that set state
+	longestHistory      trace.History // the longest sequence that it has ever executed
+	longestHistoryEvent int32
 }
 
-// execute records that, as of record i, the server has executed the sequence of commands in state.
-func (s *server) execute(i int, state trace.History) {
-	s.state, s.stateAt = state, int32(i)
+// setHistory records that, as of record i, the server has executed the sequence of commands in
+// state.
+func (s *serverState) setHistory(i int, state trace.History) {
+	s.history, s.historyEvent = state, int32(i)
 }
 
-// updateLongest updates s.longest if state is the longest sequence that the server has executed so
-// far.
-func (s *server) updateLongest(t *trace.Histories, i int, state trace.History) {
-	if t.Len(state) > t.Len(s.longest) {
-		s.longest, s.longestAt = state, int32(i)
+// updateLongestHistory updates s.longestHistory if state is the longest sequence that the server
+// has executed so far.
+func (s *serverState) updateLongestHistory(t *trace.Histories, i int, state trace.History) {
+	if t.Len(state) > t.Len(s.longestHistory) {
+		s.longestHistory, s.longestHistoryEvent = state, int32(i)
 	}
 }
 
 // isPrefix reports whether a is a prefix of b. If both are prefixes of the longest executed
 // sequence, it only has to compare their lengths.
 func (j *Judge) isPrefix(a, b trace.History) bool {
-	t := &j.log.Histories
-	if j.executed.has(t, a) && j.executed.has(t, b) {
+	t := &j.traceLog.Histories
+	if j.executedHistory.hasPrefix(t, a) && j.executedHistory.hasPrefix(t, b) {
 		return t.Len(a) <= t.Len(b)
 	}
 	return t.Prefix(a, b)
 }
 
-// comparable reports whether one of a and b is a prefix of the other.
-func (j *Judge) comparable(a, b trace.History) bool { return j.isPrefix(a, b) || j.isPrefix(b, a) }
+// eitherIsPrefix reports whether one of a and b is a prefix of the other.
+func (j *Judge) eitherIsPrefix(a, b trace.History) bool {
+	return j.isPrefix(a, b) || j.isPrefix(b, a)
+}
 
 // onCrash records that node n has crashed and lost everything that is not on its disk.
 func (j *Judge) onCrash(n trace.Node) {
@@ -44,10 +47,10 @@ func (j *Judge) onCrash(n trace.Node) {
 		return
 	}
 	s := &j.servers[n]
-	s.down, s.state = true, 0
-	j.leaders.acting = j.leaders.acting.Without(n)
-	j.rounds.down = j.rounds.down.With(n)
-	j.waits.drop(n)
+	s.down, s.history = true, 0
+	j.leaders.current = j.leaders.current.Without(n)
+	j.rounds.downNodes = j.rounds.downNodes.With(n)
+	j.waitingNodes.dropNode(n)
 }
 
 // onRestart records that node n starts from its disk. It need not have been down.
@@ -57,9 +60,9 @@ func (j *Judge) onRestart(n trace.Node) {
 		return
 	}
 	s := &j.servers[n]
-	s.down, s.state = false, 0
-	j.waits.stuck = false
-	j.leaders.acting = j.leaders.acting.Without(n)
-	j.rounds.down = j.rounds.down.Without(n)
-	j.waits.drop(n)
+	s.down, s.history = false, 0
+	j.waitingNodes.blockedForever = false
+	j.leaders.current = j.leaders.current.Without(n)
+	j.rounds.downNodes = j.rounds.downNodes.Without(n)
+	j.waitingNodes.dropNode(n)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-func TestOrderAndPrefixChecksFailOnDifferentOrders(t *testing.T) {
+func TestDivergentExecutionViolatesOrderAndPrefixConsistency(t *testing.T) {
 	r := newRun(t).without().issues(c1, "m1").issues(c2, "m2").
 		executes(s1, "m1").executes(s2, "m2").
 		executes(s1, "m1", "m2").executes(s2, "m2", "m1").
@@ -132,10 +132,10 @@ func TestLockIsFreeOnceReleaseIsAcknowledged(t *testing.T) {
 
 func TestReleaseCommandIsRecognizedByName(t *testing.T) {
 	for _, text := range []string{"release", "release(C1)", "C1:release", "C1:release(x)"} {
-		require.True(t, isRelease([]byte(text)), text)
+		require.True(t, isLockRelease([]byte(text)), text)
 	}
 	for _, text := range []string{"", "acquire", "released", "put(a:release,b)", "C1:acquire"} {
-		require.False(t, isRelease([]byte(text)), text)
+		require.False(t, isLockRelease([]byte(text)), text)
 	}
 }
 
@@ -210,7 +210,7 @@ func TestLockHolderMayBeGrantedTheLockAgain(t *testing.T) {
 		is(Holds, "lock")
 }
 
-func TestPrimaryMayAnnounceItsViewTwice(t *testing.T) {
+func TestOnePrimaryCheckAllowsARepeatedAnnouncement(t *testing.T) {
 	newRun(t).leads(s1, 1).leads(s1, 1).is(Holds, "one-primary")
 }
 

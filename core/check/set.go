@@ -35,8 +35,8 @@ func (s Set) Without(n trace.Node) Set { return s &^ SetOf(n) }
 // Len returns how many nodes are in s.
 func (s Set) Len() int { return bits.OnesCount64(uint64(s)) }
 
-// first returns the lowest node of s, NoNode if s is empty.
-func (s Set) first() trace.Node {
+// lowestNode returns the lowest node of s, NoNode if s is empty.
+func (s Set) lowestNode() trace.Node {
 	if s == 0 {
 		return trace.NoNode
 	}

@@ -51,7 +51,7 @@ func TestAgreementAndStabilityChecksFailWhenANodeLearnsTwoValues(t *testing.T) {
 	r.breaks("stable", 3, 0)
 }
 
-func TestAgreementCheckFailsOnTwoSuccessorsOfOneView(t *testing.T) {
+func TestAgreementCheckFailsOnTwoConfigurationsForOneView(t *testing.T) {
 	r := newRun(t)
 	view := func(n trace.Node, number int64, members string) {
 		rec := trace.New(trace.Configure, n)
@@ -119,7 +119,7 @@ func TestValidityCheckFailsOnAnUnproposedValue(t *testing.T) {
 	newRun(t).issues(c1, "red").accepts(s1, 1, "red").accepts(s2, 1, "blue").breaks("valid", 2, -1)
 }
 
-func TestNoOpsAreValid(t *testing.T) {
+func TestValidityCheckAllowsUnproposedNoOps(t *testing.T) {
 	newRun(t).accepts(s1, 1, "no-op").accepts(s2, 1, "").is(Holds, "valid")
 }
 

@@ -6,51 +6,51 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// noOp is the text of a command that does nothing, with which a leader fills gaps in the log
+// noOpCommand is the text of a command that does nothing, with which a leader fills gaps in the log
 // (B-26). It needs no proposer, and may be chosen and executed any number of times. Value 0 is
 // treated in the same way.
-const noOp = "no-op"
+const noOpCommand = "no-op"
 
 func (j *Judge) isNoOp(v trace.Value) bool {
-	return v == 0 || string(j.log.Names.Bytes(v)) == noOp
+	return v == 0 || string(j.traceLog.Names.Bytes(v)) == noOpCommand
 }
 
-// onNote handles the Note records that affect the checks.
-func (j *Judge) onNote(i int, r *trace.Record) {
-	switch string(j.log.Names.Bytes(r.Note)) {
+// onNoteEvent handles the Note records that affect the checks.
+func (j *Judge) onNoteEvent(i int, r *trace.Record) {
+	switch string(j.traceLog.Names.Bytes(r.Note)) {
 	case trace.Proposes:
-		j.commands.issue(i, r, j.shownStates.len())
+		j.commands.issue(i, r, j.repliedHistory.len())
 	case trace.Round:
-		j.rounds.begin(i, r, j.decisions())
+		j.rounds.begin(i, r, j.decisionCount())
 	case trace.Refuses:
-		j.rounds.markPreempted(r, j.decisions())
+		j.rounds.markPreempted(r, j.decisionCount())
 	case trace.Waits:
-		j.waits.begin(i, r)
+		j.waitingNodes.begin(i, r)
 	case trace.Settled:
-		j.waits.end(r)
+		j.waitingNodes.end(r)
 	case trace.Commits:
-		j.checkAtomic(i, r, true)
+		j.checkAtomicCommit(i, r, true)
 	case trace.Aborts:
-		j.checkAtomic(i, r, false)
+		j.checkAtomicCommit(i, r, false)
 	case trace.Violates:
 		j.checkInvariants(i, r)
 	case trace.Hopeless:
-		j.waits.stuck = true
+		j.waitingNodes.blockedForever = true
 	case trace.Cuts:
 		j.rounds.setLinkCut(r, true)
 	case trace.Mends:
 		j.rounds.setLinkCut(r, false)
-		j.waits.stuck = false
+		j.waitingNodes.blockedForever = false
 	case trace.Wiped:
-		j.votes.wiped = j.votes.wiped.With(r.Node)
+		j.votes.wipedNodes = j.votes.wipedNodes.With(r.Node)
 		j.rounds.countFault()
 	case trace.Pauses, trace.Corrupts:
 		j.rounds.countFault()
 	}
 }
 
-// sentence joins words, names of nodes, texts of values, numbers and states.
-func (j *Judge) sentence(parts ...any) string {
+// formatDetail joins words, names of nodes, texts of values, numbers and states.
+func (j *Judge) formatDetail(parts ...any) string {
 	var text []byte
 	for _, part := range parts {
 		switch p := part.(type) {
@@ -61,7 +61,7 @@ func (j *Judge) sentence(parts ...any) string {
 		case trace.Value:
 			text = append(text, j.valueText(p)...)
 		case trace.History:
-			text = append(text, j.stateText(p)...)
+			text = append(text, j.historyText(p)...)
 		case int64:
 			text = strconv.AppendInt(text, p, 10)
 		}
@@ -70,8 +70,8 @@ func (j *Judge) sentence(parts ...any) string {
 }
 
 func (j *Judge) nodeName(n trace.Node) string {
-	if int(n) < len(j.log.Nodes) {
-		return j.log.Nodes[n]
+	if int(n) < len(j.traceLog.Nodes) {
+		return j.traceLog.Nodes[n]
 	}
 	return "node " + strconv.Itoa(int(n))
 }
@@ -80,18 +80,18 @@ func (j *Judge) valueText(v trace.Value) string {
 	if v == 0 {
 		return "nothing"
 	}
-	return j.log.Names.Text(v)
+	return j.traceLog.Names.Text(v)
 }
 
-func (j *Judge) stateText(h trace.History) string {
+func (j *Judge) historyText(h trace.History) string {
 	if h == 0 {
 		return "nothing"
 	}
-	return j.log.StateText(h)
+	return j.traceLog.StateText(h)
 }
 
-// withNumber returns word followed by the number n, or "" if n is NoNumber.
-func withNumber(word string, n int64) string {
+// labeledNumber returns word followed by the number n, or "" if n is NoNumber.
+func labeledNumber(word string, n int64) string {
 	if n == trace.NoNumber {
 		return ""
 	}

@@ -2,12 +2,12 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// checkValid checks the property "valid": a value is accepted, chosen, learned or executed only if
-// it was proposed (scenario L-22). Clients propose commands. A proposer proposes the value that a
-// scenario gave it, or a value that it created itself, such as a leader's new view (K-16).
-func (j *Judge) checkValid(i int, r *trace.Record) {
-	if !j.markApplicable(propValid) || j.commands.get(r.Value) != nil || j.isNoOp(r.Value) {
+// checkValidity checks the property "valid": a value is accepted, chosen, learned or executed only
+// if it was proposed (scenario L-22). Clients propose commands. A proposer proposes the value that
+// a scenario gave it, or a value that it created itself, such as a leader's new view (K-16).
+func (j *Judge) checkValidity(i int, r *trace.Record) {
+	if !j.markApplicable(propValidity) || j.commands.get(r.Value) != nil || j.isNoOp(r.Value) {
 		return
 	}
-	j.addViolation(propValid, i, -1, "nobody proposed ", r.Value, ", and ", r.Node, " has it")
+	j.addViolation(propValidity, i, -1, "nobody proposed ", r.Value, ", and ", r.Node, " has it")
 }

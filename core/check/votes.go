@@ -10,43 +10,45 @@ type Choice struct {
 	Event  int // the accept that completed the quorum
 }
 
-// votes holds every accept of the run, grouped by slot, proposal number and value. It is
+// voteTable holds every accept of the run, grouped by slot, proposal number and value. It is
 // independent of the nodes' own state, so a vote still counts after the acceptor has forgotten it.
-type votes struct {
-	list           []vote
-	index          hashTable // by slot and ballot: index in list of the latest vote
-	choices        []Choice
-	firstChoice    []int32   // by value: 1 + index of its first entry in choices; 0 if none
-	choiceIndex    hashTable // by slot and value: index in choices
-	eras           []era
-	wiped          Set   // nodes that lost their disk and have not been readmitted yet
-	readmitted     Set   // wiped nodes that a later configuration named again
-	lastSlot       int64 // the highest slot of an accept, counted or not
-	configuredLate bool  // a configuration became known after an accept that it governs
+type voteTable struct {
+	tallies            []voteTally
+	index              hashTable // by slot and ballot: index of the latest tally
+	chosenValues       []Choice
+	firstChosenByValue []int32   // by value: 1 + its first index in chosenValues; 0 if none
+	chosenIndex        hashTable // by slot and value: index in chosenValues
+	configs            []memberConfig
+	wipedNodes         Set   // nodes that lost their disk and have not been readmitted yet
+	readmittedNodes    Set   // wiped nodes that a later configuration named again
+	highestSlot        int64 // the highest slot of an accept, counted or not
+	configArrivedLate  bool  // a configuration became known after an accept that it governs
 }
 
-// vote is one value under one number, and the nodes that accepted it.
-type vote struct {
+// voteTally is one value under one number, and the nodes that accepted it.
+type voteTally struct {
 	slot, ballot int64
 	value        trace.Value
 	acceptors    Set
 	chosen       bool
-	next         int32 // 1 + index of the previous vote with the same slot and number
+	prevInBallot int32 // 1 + index of the previous vote with the same slot and number
 }
 
-// era is a configuration: the members and the quorum from a slot on.
-type era struct {
-	from    int64
-	members Set
-	quorum  int
+// memberConfig is a configuration: the members and the quorum from a slot on.
+type memberConfig struct {
+	firstSlot int64
+	members   Set
+	quorum    int
 }
 
 // add counts the accept r. If r completes a quorum, add returns the vote, and fresh reports whether
 // this is the first time that the value is chosen in its slot.
-func (s *votes) add(acceptors Set, quorum int, i int, r *trace.Record) (done *vote, fresh bool) {
-	s.lastSlot = max(s.lastSlot, r.Slot)
-	for _, e := range s.eras {
-		if e.from <= r.Slot {
+func (s *voteTable) add(
+	acceptors Set, quorum int, i int, r *trace.Record,
+) (done *voteTally, fresh bool) {
+	s.highestSlot = max(s.highestSlot, r.Slot)
+	for _, e := range s.configs {
+		if e.firstSlot <= r.Slot {
 			acceptors, quorum = e.members, e.quorum
 		}
 	}
@@ -54,80 +56,85 @@ func (s *votes) add(acceptors Set, quorum int, i int, r *trace.Record) (done *vo
 	if !acceptors.Has(r.Node) {
 		return nil, false
 	}
-	v := s.vote(r)
+	v := s.getOrCreate(r)
 	v.acceptors = v.acceptors.With(r.Node)
 	if v.chosen || (v.acceptors&acceptors).Len() < quorum {
 		return nil, false
 	}
 	v.chosen = true
 	// A later leader may get the same value chosen again under its own number.
-	if _, already := s.choiceOf(r.Value, r.Slot); already {
+	if _, already := s.findChosen(r.Value, r.Slot); already {
 		return v, false
 	}
-	s.choiceIndex.set(r.Slot, int64(r.Value), len(s.choices))
-	s.choices = append(s.choices, Choice{Slot: r.Slot, Ballot: r.Ballot, Value: r.Value, Event: i})
-	if f := elementAt(&s.firstChoice, int(r.Value)); *f == 0 {
-		*f = int32(len(s.choices))
+	s.chosenIndex.set(r.Slot, int64(r.Value), len(s.chosenValues))
+	s.chosenValues = append(s.chosenValues,
+		Choice{Slot: r.Slot, Ballot: r.Ballot, Value: r.Value, Event: i})
+	if f := growToElement(&s.firstChosenByValue, int(r.Value)); *f == 0 {
+		*f = int32(len(s.chosenValues))
 	}
 	return v, true
 }
 
-// vote returns the entry for r's slot, proposal number and value, and creates it if necessary.
-func (s *votes) vote(r *trace.Record) *vote {
+// getOrCreate returns the entry for r's slot, proposal number and value, and creates it if
+// necessary.
+func (s *voteTable) getOrCreate(r *trace.Record) *voteTally {
 	head := s.index.get(r.Slot, r.Ballot)
-	for at := head; at >= 0; at = int(s.list[at].next) - 1 {
-		if s.list[at].value == r.Value {
-			return &s.list[at]
+	for at := head; at >= 0; at = int(s.tallies[at].prevInBallot) - 1 {
+		if s.tallies[at].value == r.Value {
+			return &s.tallies[at]
 		}
 	}
-	s.list = append(s.list, vote{slot: r.Slot, ballot: r.Ballot, value: r.Value,
-		next: int32(head) + 1})
-	s.index.set(r.Slot, r.Ballot, len(s.list)-1)
-	return &s.list[len(s.list)-1]
+	s.tallies = append(s.tallies, voteTally{slot: r.Slot, ballot: r.Ballot, value: r.Value,
+		prevInBallot: int32(head) + 1})
+	s.index.set(r.Slot, r.Ballot, len(s.tallies)-1)
+	return &s.tallies[len(s.tallies)-1]
 }
 
-// choiceOf returns the index of the choice of v in slot.
-func (s *votes) choiceOf(v trace.Value, slot int64) (choice int, ok bool) {
-	choice = s.choiceIndex.get(slot, int64(v))
+// findChosen returns the index of the choice of v in slot.
+func (s *voteTable) findChosen(v trace.Value, slot int64) (choice int, ok bool) {
+	choice = s.chosenIndex.get(slot, int64(v))
 	return choice, choice >= 0
 }
 
-func (s *votes) reset() {
-	s.list, s.choices = s.list[:0], s.choices[:0]
-	s.firstChoice, s.eras = s.firstChoice[:0], s.eras[:0]
-	s.wiped, s.readmitted, s.lastSlot, s.configuredLate = 0, 0, trace.NoNumber, false
+func (s *voteTable) reset() {
+	s.tallies, s.chosenValues = s.tallies[:0], s.chosenValues[:0]
+	s.firstChosenByValue, s.configs = s.firstChosenByValue[:0], s.configs[:0]
+	s.wipedNodes, s.readmittedNodes = 0, 0
+	s.highestSlot, s.configArrivedLate = trace.NoNumber, false
 	s.index.reset()
-	s.choiceIndex.reset()
+	s.chosenIndex.reset()
 }
 
-func (s *votes) copyFrom(o *votes) {
-	s.list, s.choices = copyInto(s.list, o.list), copyInto(s.choices, o.choices)
-	s.firstChoice = copyInto(s.firstChoice, o.firstChoice)
-	s.eras, s.wiped = copyInto(s.eras, o.eras), o.wiped
-	s.readmitted, s.lastSlot, s.configuredLate = o.readmitted, o.lastSlot, o.configuredLate
+func (s *voteTable) copyFrom(o *voteTable) {
+	s.tallies = copyInto(s.tallies, o.tallies)
+	s.chosenValues = copyInto(s.chosenValues, o.chosenValues)
+	s.firstChosenByValue = copyInto(s.firstChosenByValue, o.firstChosenByValue)
+	s.configs, s.wipedNodes = copyInto(s.configs, o.configs), o.wipedNodes
+	s.readmittedNodes, s.highestSlot = o.readmittedNodes, o.highestSlot
+	s.configArrivedLate = o.configArrivedLate
 	s.index.copyFrom(&o.index)
-	s.choiceIndex.copyFrom(&o.choiceIndex)
+	s.chosenIndex.copyFrom(&o.chosenIndex)
 }
 
 // Chosen returns the chosen values in the order in which they were chosen, each once per slot. The
 // slice is valid until the next record. It is empty if Config.Quorum is 0.
-func (j *Judge) Chosen() []Choice { return j.votes.choices }
+func (j *Judge) Chosen() []Choice { return j.votes.chosenValues }
 
 // ChosenValue returns the index of the accept record that first made v chosen, in any slot.
 func (j *Judge) ChosenValue(v trace.Value) (event int, ok bool) {
-	if int(v) >= len(j.votes.firstChoice) || j.votes.firstChoice[v] == 0 {
+	if int(v) >= len(j.votes.firstChosenByValue) || j.votes.firstChosenByValue[v] == 0 {
 		return -1, false
 	}
-	return j.votes.choices[j.votes.firstChoice[v]-1].Event, true
+	return j.votes.chosenValues[j.votes.firstChosenByValue[v]-1].Event, true
 }
 
 // ChosenAt returns the index of the accept record that made v chosen in the given slot.
 func (j *Judge) ChosenAt(v trace.Value, slot int64) (event int, ok bool) {
-	at, ok := j.votes.choiceOf(v, slot)
+	at, ok := j.votes.findChosen(v, slot)
 	if !ok {
 		return -1, false
 	}
-	return j.votes.choices[at].Event, true
+	return j.votes.chosenValues[at].Event, true
 }
 
 // onConfigure handles a Configure record. A configuration with a slot governs that slot and all
@@ -136,30 +143,30 @@ func (j *Judge) ChosenAt(v trace.Value, slot int64) (event int, ok bool) {
 // configurations with the same number violate "agree" (K-14, K-38).
 func (j *Judge) onConfigure(i int, r *trace.Record) {
 	if r.Ballot != trace.NoNumber {
-		j.checkAgree(i, r, viewKey)
+		j.checkAgreement(i, r, keyedByView)
 	}
 	if r.Slot == trace.NoNumber {
 		return
 	}
-	e := era{from: r.Slot}
+	e := memberConfig{firstSlot: r.Slot}
 	named := 0
-	e.members, named = j.parseMembers(j.log.Names.Bytes(r.Value))
+	e.members, named = j.parseMembers(j.traceLog.Names.Bytes(r.Value))
 	e.quorum = named/2 + 1
 	if r.VBallot != trace.NoNumber {
 		e.quorum = int(r.VBallot)
 	}
-	at := len(j.votes.eras)
-	for ; at > 0 && j.votes.eras[at-1].from >= e.from; at-- {
-		if j.votes.eras[at-1].from == e.from {
+	at := len(j.votes.configs)
+	for ; at > 0 && j.votes.configs[at-1].firstSlot >= e.firstSlot; at-- {
+		if j.votes.configs[at-1].firstSlot == e.firstSlot {
 			// Another node reports the same configuration.
 			return
 		}
 	}
-	j.votes.configuredLate = j.votes.configuredLate || j.votes.lastSlot >= e.from
-	j.votes.eras = append(j.votes.eras, era{})
-	copy(j.votes.eras[at+1:], j.votes.eras[at:])
-	j.votes.eras[at] = e
-	j.readmit(e.members)
+	j.votes.configArrivedLate = j.votes.configArrivedLate || j.votes.highestSlot >= e.firstSlot
+	j.votes.configs = append(j.votes.configs, memberConfig{})
+	copy(j.votes.configs[at+1:], j.votes.configs[at:])
+	j.votes.configs[at] = e
+	j.readmitWipedAcceptors(e.members)
 }
 
 // parseMembers returns the nodes that text names, and how many names it has.
@@ -179,7 +186,7 @@ func (j *Judge) parseMembers(text []byte) (members Set, named int) {
 }
 
 func (j *Judge) nodeByName(text []byte) trace.Node {
-	for n, name := range j.log.Nodes {
+	for n, name := range j.traceLog.Nodes {
 		if name == string(text) {
 			return trace.Node(n)
 		}

@@ -2,56 +2,57 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// waits tracks the nodes that are waiting for other nodes, either for a transaction's outcome or
-// while holding a lock.
-type waits struct {
-	list       []wait
-	everWaited bool // a node waited at some time
-	stuck      bool // no future event can end a wait
+// waitTracker tracks the nodes that are waiting for other nodes, either for a transaction's outcome
+// or while holding a lock.
+type waitTracker struct {
+	waiters        []waitingNode
+	everWaited     bool // a node waited at some time
+	blockedForever bool // no future event can end a wait
 }
 
-type wait struct {
-	value trace.Value // transaction, lock, or 0
-	since int64
-	event int32
-	node  trace.Node
+type waitingNode struct {
+	txnOrLock  trace.Value // transaction, lock, or 0
+	since      int64
+	startEvent int32
+	node       trace.Node
 }
 
 // begin records that r.Node starts waiting. r.Value is the transaction or lock concerned, or 0.
-func (s *waits) begin(i int, r *trace.Record) {
+func (s *waitTracker) begin(i int, r *trace.Record) {
 	s.everWaited = true
-	for k := range s.list {
-		if s.list[k].node == r.Node && s.list[k].value == r.Value {
+	for k := range s.waiters {
+		if s.waiters[k].node == r.Node && s.waiters[k].txnOrLock == r.Value {
 			return
 		}
 	}
-	s.list = append(s.list, wait{value: r.Value, since: r.At, event: int32(i), node: r.Node})
+	s.waiters = append(s.waiters,
+		waitingNode{txnOrLock: r.Value, since: r.At, startEvent: int32(i), node: r.Node})
 }
 
 // end records that r.Node has stopped waiting for r.Value, or for everything if r.Value is 0.
-func (s *waits) end(r *trace.Record) {
-	kept := s.list[:0]
-	for _, w := range s.list {
-		if w.node != r.Node || r.Value != 0 && w.value != 0 && w.value != r.Value {
+func (s *waitTracker) end(r *trace.Record) {
+	kept := s.waiters[:0]
+	for _, w := range s.waiters {
+		if w.node != r.Node || r.Value != 0 && w.txnOrLock != 0 && w.txnOrLock != r.Value {
 			kept = append(kept, w)
 		}
 	}
-	s.list = kept
+	s.waiters = kept
 }
 
-// drop removes the waits of node n, which crashed or restarted. A crashed node does not count as
-// blocked.
-func (s *waits) drop(n trace.Node) {
+// dropNode removes the waits of node n, which crashed or restarted. A crashed node does not count
+// as blocked.
+func (s *waitTracker) dropNode(n trace.Node) {
 	r := trace.New(trace.Note, n)
 	s.end(&r)
 }
 
-func (s *waits) reset() { *s = waits{list: s.list[:0]} }
+func (s *waitTracker) reset() { *s = waitTracker{waiters: s.waiters[:0]} }
 
-func (s *waits) copyFrom(o *waits) {
-	list := copyInto(s.list, o.list)
+func (s *waitTracker) copyFrom(o *waitTracker) {
+	list := copyInto(s.waiters, o.waiters)
 	*s = *o
-	s.list = list
+	s.waiters = list
 }
 
 // Blocked reports whether a running node has been waiting for other nodes, while undecided or
@@ -64,22 +65,23 @@ func (s *waits) copyFrom(o *waits) {
 // began.
 func (j *Judge) Blocked(timeouts int) Result {
 	r := Result{Name: propertyNames[propBlocked], Event: -1, Other: -1}
-	if !j.waits.everWaited {
+	if !j.waitingNodes.everWaited {
 		return r
 	}
 	r.Status, r.Detail = Breaks, "no node is waiting"
-	if len(j.waits.list) == 0 {
+	if len(j.waitingNodes.waiters) == 0 {
 		return r
 	}
-	w := &j.waits.list[0]
-	for k := range j.waits.list {
-		if j.waits.list[k].since < w.since {
-			w = &j.waits.list[k]
+	w := &j.waitingNodes.waiters[0]
+	for k := range j.waitingNodes.waiters {
+		if j.waitingNodes.waiters[k].since < w.since {
+			w = &j.waitingNodes.waiters[k]
 		}
 	}
-	r.Event = int(w.event)
-	r.Detail = j.sentence(w.node, " has waited for ", j.now-w.since, " µs")
-	if j.quiet || j.waits.stuck || j.now-w.since >= int64(timeouts)*j.cfg.TimeoutHi {
+	r.Event = int(w.startEvent)
+	r.Detail = j.formatDetail(w.node, " has waited for ", j.now-w.since, " µs")
+	if j.clusterIdle || j.waitingNodes.blockedForever ||
+		j.now-w.since >= int64(timeouts)*j.cfg.TimeoutHi {
 		r.Status = Holds
 	}
 	return r

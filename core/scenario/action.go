@@ -12,25 +12,25 @@ import (
 )
 
 // performAction performs the action of a step. An impossible action is an error, unless the step
-// begins with `try` or maySkip allows skipping it.
+// begins with `try` or maySkipStep allows skipping it.
 func (r *Run) performAction(s *Step) {
 	r.World.Line = uint32(s.Pos.Line)
 	defer func() { r.World.Line = 0 }()
 	// A repeating send (`every 5s`) looks up the leader before each command, so it can begin while
 	// there is no leader.
 	if a, ok := s.Action.(*Send); ok && a.Every > 0 {
-		r.beginSeries(s, a)
+		r.beginRepeatingSend(s, a)
 		return
 	}
 	if s.NamesLeader && !r.findLeader() {
-		r.recordAttempt(s, "there is no leader")
+		r.recordStepResult(s, "there is no leader")
 		return
 	}
 	switch a := s.Action.(type) {
 	case *Send:
-		r.send(s, a)
+		r.sendCommands(s, a)
 	case *Resend:
-		r.resend(s, a)
+		r.resendCommands(s, a)
 	case *Propose:
 		r.propose(s, a)
 	case *Lead:
@@ -40,7 +40,8 @@ func (r *Run) performAction(s *Step) {
 		})
 	case *Transfer:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-			return r.deliverInput(n, sim.Input{Kind: sim.Transfer, Peers: []sim.Node{r.node(a.To)}})
+			return r.deliverInput(n,
+				sim.Input{Kind: sim.Transfer, Peers: []sim.Node{r.nodeByName(a.To)}})
 		})
 	case *Fire:
 		r.fireTimers(s, a)
@@ -50,14 +51,14 @@ func (r *Run) performAction(s *Step) {
 			kind = sim.Trust
 		}
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-			return r.deliverInput(n, sim.Input{Kind: kind, Peers: r.nodes(a.Others)})
+			return r.deliverInput(n, sim.Input{Kind: kind, Peers: r.nodesByName(a.Others)})
 		})
 	case *Vote:
-		r.vote(s, a)
+		r.setCommitVote(s, a)
 	case *Move:
-		r.moveMessages(s, a)
+		r.performMessageAction(s, a)
 	case *Forge:
-		r.forge(s, a)
+		r.forgeMessages(s, a)
 	case *Note:
 		rec := trace.New(trace.Note, trace.NoNode)
 		rec.Note = r.Log.Names.Of(a.Text)
@@ -65,19 +66,19 @@ func (r *Run) performAction(s *Step) {
 	case *Open:
 		r.OpenAt = len(r.Log.Records) - 1
 	default:
-		r.changeNodes(s)
+		r.performClusterAction(s)
 	}
 	r.runChecks()
 }
 
-// changeNodes performs the actions that change the state of nodes and links.
-func (r *Run) changeNodes(s *Step) {
+// performClusterAction performs the actions that change the state of nodes and links.
+func (r *Run) performClusterAction(s *Step) {
 	w := r.World
 	switch a := s.Action.(type) {
 	case *Crash:
-		r.crash(s, a)
+		r.crashNodes(s, a)
 	case *Restart:
-		r.restart(s, a)
+		r.restartNodes(s, a)
 	case *Wipe:
 		r.forEachNode(s, a.Nodes, w.Wipe)
 	case *Pause:
@@ -85,11 +86,11 @@ func (r *Run) changeNodes(s *Step) {
 	case *Resume:
 		r.forEachNode(s, a.Nodes, w.Resume)
 	case *Sync:
-		r.sync(s, a)
+		r.syncDisks(s, a)
 	case *Partition:
-		group := make([]int, len(r.place.Nodes))
+		group := make([]int, len(r.cluster.Nodes))
 		for i, names := range a.Groups {
-			for _, n := range r.nodes(names) {
+			for _, n := range r.nodesByName(names) {
 				group[n] = i + 1
 			}
 		}
@@ -109,7 +110,7 @@ func (r *Run) changeNodes(s *Step) {
 			return r.deliverInput(n, sim.Input{Kind: sim.Leave})
 		})
 	case *Members:
-		r.recordAttempt(s, r.changeMembers(a))
+		r.recordStepResult(s, r.changeMembers(a))
 	default:
 		r.applyFault(s)
 	}
@@ -136,7 +137,7 @@ func (r *Run) findLeader() bool {
 		return true
 	}
 	for i := len(r.Log.Records) - 1; i >= 0 && leaders != 0; i-- {
-		r.cost += costOfPoll
+		r.evalCost += costOfPoll
 		if rec := &r.Log.Records[i]; rec.Kind == trace.Lead && leaders.Has(rec.Node) {
 			r.leader = rec.Node
 			return true
@@ -156,31 +157,31 @@ func explicitBallot(has bool, n uint64) int64 {
 
 // forEachNode calls do for each named node, and records each result as an attempt of step s.
 func (r *Run) forEachNode(s *Step, nodes []string, do func(sim.Node) string) {
-	for _, n := range r.nodes(nodes) {
+	for _, n := range r.nodesByName(nodes) {
 		reason := do(n)
 		if reason != "" {
-			reason = r.place.Nodes[n] + ": " + reason
+			reason = r.cluster.Nodes[n] + ": " + reason
 		}
-		r.recordAttempt(s, reason)
+		r.recordStepResult(s, reason)
 	}
 }
 
 // forEachLink calls do once for each link from a node in from to a node in to, and for the reverse
 // links if both is set.
 func (r *Run) forEachLink(s *Step, from, to []string, both bool, do func(a, b sim.Node) string) {
-	done := make([]bool, len(r.place.Nodes)*len(r.place.Nodes))
+	done := make([]bool, len(r.cluster.Nodes)*len(r.cluster.Nodes))
 	once := func(a, b sim.Node) {
-		i := int(a)*len(r.place.Nodes) + int(b)
+		i := int(a)*len(r.cluster.Nodes) + int(b)
 		// Skip the link from a node to itself when the node is in both lists, as in `cut S1 S2 ->
 		// S2 S3`. An explicit `cut S1 -> S1` is passed on, and do refuses it.
 		if done[i] || a == b && len(from)+len(to) > 2 {
 			return
 		}
 		done[i] = true
-		r.recordAttempt(s, do(a, b))
+		r.recordStepResult(s, do(a, b))
 	}
-	for _, a := range r.nodes(from) {
-		for _, b := range r.nodes(to) {
+	for _, a := range r.nodesByName(from) {
+		for _, b := range r.nodesByName(to) {
 			once(a, b)
 			if both {
 				once(b, a)
@@ -189,26 +190,26 @@ func (r *Run) forEachLink(s *Step, from, to []string, both bool, do func(a, b si
 	}
 }
 
-// recordAttempt records the result of one action of step s. refusal is the reason why the action
+// recordStepResult records the result of one action of step s. refusal is the reason why the action
 // was impossible, or "" if it succeeded.
-func (r *Run) recordAttempt(s *Step, refusal string) {
+func (r *Run) recordStepResult(s *Step, refusal string) {
 	switch {
 	case s.Try || r.err != nil:
 	case refusal == "":
-		r.markDone(s)
-	case r.maySkip(s):
-		r.skip(s, refusal)
+		r.markStepPartlyDone(s)
+	case r.maySkipStep(s):
+		r.recordSkippedStep(s, refusal)
 	default:
 		r.err = r.errorAt(s.Pos, "this step is not possible: "+refusal, "")
 	}
 }
 
-func (r *Run) send(s *Step, a *Send) {
+func (r *Run) sendCommands(s *Step, a *Send) {
 	// An empty list after `to` sends to nobody. Without `to`, the protocol picks the receivers.
 	if a.HasTo && len(a.To) == 0 {
 		return
 	}
-	for _, c := range r.nodes(a.Clients) {
+	for _, c := range r.nodesByName(a.Clients) {
 		for i := range a.Commands {
 			// Check the event limit here, because one line can issue ten thousand commands before
 			// Advance checks it again.
@@ -216,44 +217,46 @@ func (r *Run) send(s *Step, a *Send) {
 				return
 			}
 			text := a.Commands[i].Text
-			if wrong := protocols.CheckCommand(&r.place.Machine, text); wrong != "" {
-				r.recordAttempt(s, "`"+text+"` is not a command of the state machine "+
-					r.place.Machine.Name+": "+wrong)
+			if wrong := protocols.CheckCommand(&r.cluster.Machine, text); wrong != "" {
+				r.recordStepResult(s, "`"+text+"` is not a command of the state machine "+
+					r.cluster.Machine.Name+": "+wrong)
 				continue
 			}
 			if !r.Protocol.Client {
-				r.recordAttempt(s, "`"+r.Protocol.Name+"` has no clients")
+				r.recordStepResult(s, "`"+r.Protocol.Name+"` has no clients")
 				continue
 			}
-			in := sim.Input{Kind: sim.Request, Peers: r.nodes(a.To), Value: r.issueCommand(c, text)}
-			if refusal := r.recordSize(in.Value, a.Bytes); refusal != "" {
-				r.recordAttempt(s, refusal)
+			in := sim.Input{Kind: sim.Request, Peers: r.nodesByName(a.To),
+				Value: r.issueCommand(c, text)}
+			if refusal := r.setCommandSize(in.Value, a.Bytes); refusal != "" {
+				r.recordStepResult(s, refusal)
 				return
 			}
-			r.recordAttempt(s, r.deliverInput(c, in))
+			r.recordStepResult(s, r.deliverInput(c, in))
 		}
 	}
 }
 
-func (r *Run) resend(s *Step, a *Resend) {
+func (r *Run) resendCommands(s *Step, a *Resend) {
 	if a.HasTo && len(a.To) == 0 {
 		return
 	}
-	for _, c := range r.nodes(a.Clients) {
+	for _, c := range r.nodesByName(a.Clients) {
 		if len(a.Commands) == 0 {
-			r.recordAttempt(s, r.deliverInput(c, sim.Input{Kind: sim.Resend, Peers: r.nodes(a.To)}))
+			r.recordStepResult(s,
+				r.deliverInput(c, sim.Input{Kind: sim.Resend, Peers: r.nodesByName(a.To)}))
 		}
 		for i := range a.Commands {
 			if r.overEventLimit() {
 				return
 			}
-			v := r.issuedBy(c, a.Commands[i].Text)
+			v := r.findClientCommand(c, a.Commands[i].Text)
 			if v == 0 {
-				r.recordAttempt(s, r.place.Nodes[c]+" never sent "+a.Commands[i].Text)
+				r.recordStepResult(s, r.cluster.Nodes[c]+" never sent "+a.Commands[i].Text)
 				continue
 			}
-			r.recordAttempt(s, r.deliverInput(c,
-				sim.Input{Kind: sim.Resend, Value: v, Peers: r.nodes(a.To)}))
+			r.recordStepResult(s, r.deliverInput(c,
+				sim.Input{Kind: sim.Resend, Value: v, Peers: r.nodesByName(a.To)}))
 		}
 	}
 }
@@ -262,13 +265,13 @@ func (r *Run) propose(s *Step, a *Propose) {
 	r.forEachNode(s, a.Nodes, func(n sim.Node) string {
 		in := sim.Input{Kind: sim.Propose, N: explicitBallot(a.HasNumber, a.Number)}
 		if a.Value != "" {
-			in.Value = r.proposal(a.Value)
+			in.Value = r.internProposedValue(a.Value)
 		}
 		return r.deliverInput(n, in)
 	})
 }
 
-func (r *Run) vote(s *Step, a *Vote) {
+func (r *Run) setCommitVote(s *Step, a *Vote) {
 	kind := sim.Refuse
 	if a.Yes {
 		kind = sim.Agree
@@ -288,36 +291,36 @@ func (r *Run) fireTimers(s *Step, a *Fire) {
 			}
 		}
 		if timer < 0 {
-			r.recordAttempt(s, "`"+r.Protocol.Name+"` has no timer `"+a.Timer+"`")
+			r.recordStepResult(s, "`"+r.Protocol.Name+"` has no timer `"+a.Timer+"`")
 			return
 		}
 	}
 	r.forEachNode(s, a.Nodes, func(n sim.Node) string { return r.World.Fire(n, timer) })
 }
 
-// fieldIndex returns the index of the durable field with this name in any notation, or -1 if there
-// is none.
-func (r *Run) fieldIndex(name string) int {
+// durableFieldIndex returns the index of the durable field with this name in any notation, or -1 if
+// there is none.
+func (r *Run) durableFieldIndex(name string) int {
 	for i, f := range r.Protocol.Fields {
 		if f == name {
 			return i
 		}
 	}
-	if row := r.rowIndex(name); row >= 0 && r.rows[row].Name != name {
-		return r.fieldIndex(r.rows[row].Name)
+	if row := r.stateVarIndex(name); row >= 0 && r.stateVars[row].Name != name {
+		return r.durableFieldIndex(r.stateVars[row].Name)
 	}
 	return -1
 }
 
-// sync completes the pending writes of the step's nodes.
-func (r *Run) sync(s *Step, a *Sync) {
+// syncDisks completes the pending writes of the step's nodes.
+func (r *Run) syncDisks(s *Step, a *Sync) {
 	if !a.All {
 		r.forEachNode(s, a.Nodes, r.World.Sync)
 		return
 	}
 	// A plain `sync` skips the nodes that have no pending writes. Only a `sync` that names such a
 	// node is an error.
-	for i := range r.place.Nodes {
+	for i := range r.cluster.Nodes {
 		if r.World.Writing(sim.Node(i)) {
 			r.World.Sync(sim.Node(i))
 		}
@@ -328,8 +331,8 @@ func (r *Run) sync(s *Step, a *Sync) {
 // returns the last refusal if none does.
 func (r *Run) changeMembers(a *Members) string {
 	reason := "no node is running"
-	for i := range r.place.Nodes {
-		in := sim.Input{Kind: sim.Members, Peers: r.nodes(a.Nodes)}
+	for i := range r.cluster.Nodes {
+		in := sim.Input{Kind: sim.Members, Peers: r.nodesByName(a.Nodes)}
 		if reason = r.deliverInput(sim.Node(i), in); reason == "" {
 			return ""
 		}
@@ -337,26 +340,26 @@ func (r *Run) changeMembers(a *Members) string {
 	return reason
 }
 
-// forge injects a message that its apparent sender never sent.
-func (r *Run) forge(s *Step, a *Forge) {
-	m, err := r.matcher(&a.Message)
+// forgeMessages injects a message that its apparent sender never sent.
+func (r *Run) forgeMessages(s *Step, a *Forge) {
+	m, err := r.newMessageMatcher(&a.Message)
 	if err != nil {
-		r.recordAttempt(s, err.Problem)
+		r.recordStepResult(s, err.Problem)
 		return
 	}
 	kind := 0
 	for m.kinds>>kind&1 == 0 {
 		kind++
 	}
-	for _, from := range r.nodes(a.Message.From) {
-		for _, to := range r.nodes(a.Message.To) {
+	for _, from := range r.nodesByName(a.Message.From) {
+		for _, to := range r.nodesByName(a.Message.To) {
 			msg := sim.NewMessage(uint8(kind))
 			msg.From, msg.To = from, to
 			if r.overEventLimit() {
 				return
 			}
 			if reason := r.fillForgedFields(&msg, a.Message.Fields); reason != "" {
-				r.recordAttempt(s, reason)
+				r.recordStepResult(s, reason)
 				return
 			}
 			r.World.Forge(msg)
@@ -367,7 +370,7 @@ func (r *Run) forge(s *Step, a *Forge) {
 // fillForgedFields sets the fields of a forged message, and returns an error text or "". Unnamed
 // fields are assigned in the order in which the protocol lists them.
 func (r *Run) fillForgedFields(m *sim.Message, fields []Field) string {
-	order := r.kind(m.Kind).Fields
+	order := r.messageKind(m.Kind).Fields
 	for i, f := range fields {
 		name := f.Name
 		if name == "" {
@@ -381,7 +384,7 @@ func (r *Run) fillForgedFields(m *sim.Message, fields []Field) string {
 			x = sim.NoNumber
 		}
 		if !slices.Contains(order, name) {
-			return "`" + r.kind(m.Kind).Name + "` has no field `" + name + "`"
+			return "`" + r.messageKind(m.Kind).Name + "` has no field `" + name + "`"
 		}
 		switch name {
 		case "n":

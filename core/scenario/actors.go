@@ -14,15 +14,15 @@ import (
 // (explore.NewActors) holds the full state of every node. This file selects the actor graph
 // whenever the message graph could give an answer that is wrong for the running protocol.
 
-// searchesAt returns the exhaustive searches for the `explore` line x, which is r.body[expiresAt].
-// There is usually one. If only some of the line's expectations need the full state of every node,
-// they get a second search, so that the others can use a smaller model.
-func (r *Run) searchesAt(x *Explore, at int) (all []*Search, err error) {
-	s, err := r.searchOf(x, at, false)
+// searchesForStatement returns the exhaustive searches for the `explore` line x, which is
+// r.statements[at]. There is usually one. If only some of the line's expectations need the full
+// state of every node, they get a second search, so that the others can use a smaller model.
+func (r *Run) searchesForStatement(x *Explore, at int) (all []*Search, err error) {
+	s, err := r.newSearch(x, at, false)
 	if err != nil {
 		return nil, err
 	}
-	claims, further := r.claimsOf(at), 0
+	claims, further := r.searchExpectations(at), 0
 	for _, c := range claims {
 		if !s.handlesClaim(c.Claim) {
 			further++
@@ -32,7 +32,7 @@ func (r *Run) searchesAt(x *Explore, at int) (all []*Search, err error) {
 		all = append(all, s)
 	}
 	if further > 0 {
-		if s, err = r.searchOf(x, at, true); err != nil {
+		if s, err = r.newSearch(x, at, true); err != nil {
 			return nil, err
 		}
 		all = append(all, s)
@@ -44,43 +44,44 @@ func (r *Run) searchesAt(x *Explore, at int) (all []*Search, err error) {
 // may start two searches, which divide its expectations between them.
 func (s *Search) handlesClaim(c Claim) bool {
 	if _, ok := c.(*Reachable); ok {
-		return s.needsActors
+		return s.needsFullState
 	}
 	// An end state is one in which nothing more can happen. Whether a state is one depends on which
 	// nodes stay crashed and on which value each proposer was given. A search that models proposers
 	// only by their messages records neither.
 	ends, ok := c.(*Ends)
-	b := &s.scene.Bounds
-	further := ok && s.messagesSuffice() &&
+	b := &s.modelConfig.Bounds
+	further := ok && s.canAbstractProposers() &&
 		(!s.decidableFromVotes(&ends.Condition) || b.Attempts+b.Crashes+b.Restarts > 0)
-	return further == s.needsActors
+	return further == s.needsFullState
 }
 
-// messagesSuffice reports whether this search may model each proposer by the messages that it has
-// sent, instead of by its full state.
-func (s *Search) messagesSuffice() bool {
-	bare := *s.scene
+// canAbstractProposers reports whether this search may model each proposer by the messages that it
+// has sent, instead of by its full state.
+func (s *Search) canAbstractProposers() bool {
+	bare := *s.modelConfig
 	bare.Whole = false
-	return explore.Pure(&bare) && !s.hasHiddenState()
+	return explore.Pure(&bare) && !s.hasHiddenProposerState()
 }
 
-// hasHiddenState reports whether a proposer has state that cannot be derived from the messages that
-// it sends. That can be due to the protocol's options, or to messages that it exchanged before the
-// search began.
-func (s *Search) hasHiddenState() bool {
-	if s.scene.Kinds == nil || !s.run.options.AsSpecified() || len(s.precedingSteps()) == 0 {
-		return s.scene.Kinds != nil && !s.run.options.AsSpecified()
+// hasHiddenProposerState reports whether a proposer has state that cannot be derived from the
+// messages that it sends. That can be due to the protocol's options, or to messages that it
+// exchanged before the search began.
+func (s *Search) hasHiddenProposerState() bool {
+	if s.modelConfig.Kinds == nil || !s.run.protocolOptions.AsSpecified() ||
+		len(s.precedingSteps()) == 0 {
+		return s.modelConfig.Kinds != nil && !s.run.protocolOptions.AsSpecified()
 	}
 	// A proposer that has sent or received a message has state that the messages in flight do not
 	// show.
-	sub, err := s.replay(nil)
+	sub, err := s.replayToStart(nil)
 	return err == nil && slices.ContainsFunc(sub.Log.Records, func(r trace.Record) bool {
-		return r.Kind == trace.Send && (sub.proposes(r.From) || sub.proposes(r.To))
+		return r.Kind == trace.Send && (sub.isProposer(r.From) || sub.isProposer(r.To))
 	})
 }
 
-func (r *Run) proposes(n trace.Node) bool {
-	return int(n) < len(r.place.Roles) && r.place.Roles[n]&sim.Proposer != 0
+func (r *Run) isProposer(n trace.Node) bool {
+	return int(n) < len(r.cluster.Roles) && r.cluster.Roles[n]&sim.Proposer != 0
 }
 
 // inconclusive reports whether the search's result may be wrong because it modeled proposers only
@@ -90,9 +91,9 @@ func (s *Search) inconclusive() bool {
 	// bound it may also miss one, because the model then gives each proposer a single value and
 	// ignores late promises. That simplification is valid only if the protocol follows the rules of
 	// Paxos.
-	b := &s.scene.Bounds
-	return !s.Actors && (s.unconfirmed || b.Attempts > 0 && s.exploredAll() &&
-		(!s.run.options.Sound() || len(b.Losing) > 0 || len(s.precedingSteps()) > 0))
+	b := &s.modelConfig.Bounds
+	return !s.Actors && (s.hasSpuriousViolation || b.Attempts > 0 && s.exploredAll() &&
+		(!s.run.protocolOptions.Sound() || len(b.Losing) > 0 || len(s.precedingSteps()) > 0))
 }
 
 // violatesCheck reports whether the run violates the named check.
@@ -101,9 +102,9 @@ func (r *Run) violatesCheck(name string) bool {
 	return r.Judge.Result(name).Status == check.Breaks
 }
 
-// retryAsActors restarts the search, this time tracking the full state of every node.
-func (s *Search) retryAsActors() {
-	s.retriedAsActors, s.unconfirmed = true, false
-	s.real, s.graph, s.Breaks, s.handledFindings = nil, nil, nil, 0
+// retryWithFullState restarts the search, this time tracking the full state of every node.
+func (s *Search) retryWithFullState() {
+	s.retriedWithFullState, s.hasSpuriousViolation = true, false
+	s.model, s.stateGraph, s.Breaks, s.numHandledFindings = nil, nil, nil, 0
 	s.Result = explore.Result{}
 }

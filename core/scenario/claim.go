@@ -14,45 +14,45 @@ import (
 
 // evalCondition evaluates `[not] CONDITION`.
 func (r *Run) evalCondition(o *Outcome, c *Holds) (met bool, detail string, err *Error) {
-	if o.first == nil {
-		if o.first, err = r.newWatch(&c.Condition); err != nil {
-			o.first = nil
+	if o.firstCondition == nil {
+		if o.firstCondition, err = r.trackCondition(&c.Condition); err != nil {
+			o.firstCondition = nil
 			return false, "", err
 		}
 	}
-	w := o.first
-	if met = r.conditionHolds(w) != c.Not; met || r.beforeDeadline {
+	w := o.firstCondition
+	if met = r.conditionHolds(w) != c.Not; met || r.evalBeforeDeadline {
 		return met, "", nil
 	}
-	return false, r.describeActual(w), nil
+	return false, r.explainUnmetCondition(w), nil
 }
 
-// describeActual explains why an expectation about a condition failed. It describes the actual
-// state, or names the event at which the condition became true.
-func (r *Run) describeActual(w *watch) string {
+// explainUnmetCondition explains why an expectation about a condition failed. It describes the
+// actual state, or names the event at which the condition became true.
+func (r *Run) explainUnmetCondition(w *conditionTracker) string {
 	c := w.cond
 	switch {
 	case c.Kind == RowIs:
-		return r.rowText(w.node, w.row, c.Row)
+		return r.describeStateVar(w.node, w.stateVar, c.Row)
 	case c.Kind == Leads:
-		_, text := r.evalLeaders(&LeadersAre{})
+		_, text := r.evalLeadersClaim(&LeadersAre{})
 		return text
 	case c.Kind == Chosen && w.firstTrueAt < 0, c.Kind == NothingChosen:
-		return r.chosenText()
+		return r.describeChosenValues()
 	case isStateCondition(c):
 		return "the condition is false"
 	case w.firstTrueAt >= 0:
 		return "it happened at event " + strconv.Itoa(w.firstTrueAt)
 	case c.Kind == Executed:
-		return c.Node + " executed " + r.stateText(r.histories[w.node])
+		return c.Node + " executed " + r.historyText(r.executedByNode[w.node])
 	case c.Kind == Heard:
 		return r.repliesText(w.node)
 	}
 	return "it did not happen"
 }
 
-// chosenText describes the chosen values.
-func (r *Run) chosenText() string {
+// describeChosenValues describes the chosen values.
+func (r *Run) describeChosenValues() string {
 	if r.Protocol.Judged == nil {
 		return "no node executed it"
 	}
@@ -62,17 +62,17 @@ func (r *Run) chosenText() string {
 	return "nothing is chosen"
 }
 
-// evalBefore evaluates `CONDITION before CONDITION`.
-func (r *Run) evalBefore(o *Outcome, c *Before) (met bool, detail string, err *Error) {
-	for i, w := range [...]*watch{o.first, o.second} {
+// evalHappensBefore evaluates `CONDITION before CONDITION`.
+func (r *Run) evalHappensBefore(o *Outcome, c *Before) (met bool, detail string, err *Error) {
+	for i, w := range [...]*conditionTracker{o.firstCondition, o.secondCondition} {
 		if w.cond.Kind != RowIs && w.cond.Kind != Quiet {
-			r.updateWatch(w)
+			r.updateConditionTracker(w)
 		}
-		if _, err = r.newWatch([...]*Condition{&c.First, &c.Second}[i]); err != nil {
+		if _, err = r.trackCondition([...]*Condition{&c.First, &c.Second}[i]); err != nil {
 			return false, "", err
 		}
 	}
-	a, b := o.first.firstTrueAt, o.second.firstTrueAt
+	a, b := o.firstCondition.firstTrueAt, o.secondCondition.firstTrueAt
 	switch {
 	case a < 0:
 		detail = "the first condition never became true"
@@ -85,30 +85,30 @@ func (r *Run) evalBefore(o *Outcome, c *Before) (met bool, detail string, err *E
 	return met != c.Not, detail, nil
 }
 
-func (r *Run) evalExecuted(c *ExecutedIs) (met bool, detail string) {
-	state := r.histories[r.node(c.Node)]
-	if r.beforeDeadline {
-		return r.stateIs(state, c.Commands), ""
+func (r *Run) evalExecutedClaim(c *ExecutedIs) (met bool, detail string) {
+	state := r.executedByNode[r.nodeByName(c.Node)]
+	if r.evalBeforeDeadline {
+		return r.historyEquals(state, c.Commands), ""
 	}
-	return r.stateIs(state, c.Commands), c.Node + " executed " + r.stateText(state)
+	return r.historyEquals(state, c.Commands), c.Node + " executed " + r.historyText(state)
 }
 
-// stateIs reports whether h is exactly these commands, in this order.
-func (r *Run) stateIs(h sim.History, commands []string) bool {
+// historyEquals reports whether h is exactly these commands, in this order.
+func (r *Run) historyEquals(h sim.History, commands []string) bool {
 	if int(r.Log.Histories.Len(h)) != len(commands) {
 		return false
 	}
 	// A history is a linked list that starts at its last command.
 	for i := len(commands) - 1; i >= 0; i-- {
 		var v sim.Value
-		if v, h = r.Log.Histories.Last(h); !r.refersTo(commands[i], v) {
+		if v, h = r.Log.Histories.Last(h); !r.textNamesValue(commands[i], v) {
 			return false
 		}
 	}
 	return true
 }
 
-func (r *Run) stateText(h sim.History) string {
+func (r *Run) historyText(h sim.History) string {
 	if h == 0 {
 		return "nothing"
 	}
@@ -116,42 +116,43 @@ func (r *Run) stateText(h sim.History) string {
 }
 
 // replyTracker tracks how far a client's replies have been compared with the expected ones, so that
-// evalReplies examines each reply only once.
+// evalRepliesClaim examines each reply only once.
 type replyTracker struct {
-	cursor   int
-	n        int  // the number of replies so far
-	mismatch bool // whether any reply differed from the expectation
+	traceCursor int
+	count       int  // the number of replies so far
+	mismatch    bool // whether any reply differed from the expectation
 }
 
-// evalReplies evaluates an expectation such as `C2 heard m2, m1 m2`. Each reply to the client lists
-// the commands executed so far, and these lists must match the expected ones. A reply without such
-// a list counts as a list of the one command that it answers. In the example, the comma separates
-// two replies.
-func (r *Run) evalReplies(o *Outcome, c *HeardIs) (met bool, detail string) {
-	n, x := r.node(c.Node), &o.replies
-	for ; x.cursor < len(r.Log.Records); x.cursor++ {
-		rec := &r.Log.Records[x.cursor]
+// evalRepliesClaim evaluates an expectation such as `C2 heard m2, m1 m2`. Each reply to the client
+// lists the commands executed so far, and these lists must match the expected ones. A reply without
+// such a list counts as a list of the one command that it answers. In the example, the comma
+// separates two replies.
+func (r *Run) evalRepliesClaim(o *Outcome, c *HeardIs) (met bool, detail string) {
+	n, x := r.nodeByName(c.Node), &o.replyTracker
+	for ; x.traceCursor < len(r.Log.Records); x.traceCursor++ {
+		rec := &r.Log.Records[x.traceCursor]
 		if rec.Kind != trace.Reply || rec.Node != n {
 			continue
 		}
-		x.mismatch = x.mismatch || x.n >= len(c.States) || !r.replyMatches(rec, c.States[x.n])
-		x.n++
+		x.mismatch = x.mismatch || x.count >= len(c.States) ||
+			!r.replyHasHistory(rec, c.States[x.count])
+		x.count++
 	}
-	if met = !x.mismatch && x.n == len(c.States); r.beforeDeadline {
+	if met = !x.mismatch && x.count == len(c.States); r.evalBeforeDeadline {
 		return met, ""
 	}
 	return met, r.repliesText(n)
 }
 
-func (r *Run) replyMatches(rec *trace.Record, commands []string) bool {
+func (r *Run) replyHasHistory(rec *trace.Record, commands []string) bool {
 	if rec.State == 0 {
-		return len(commands) == 1 && r.refersTo(commands[0], rec.Value)
+		return len(commands) == 1 && r.textNamesValue(commands[0], rec.Value)
 	}
-	return r.stateIs(rec.State, commands)
+	return r.historyEquals(rec.State, commands)
 }
 
-// maxShownStates is the maximum number of states that a detail text lists.
-const maxShownStates = 12
+// maxShownReplies is the maximum number of states that a detail text lists.
+const maxShownReplies = 12
 
 // repliesText describes the replies that client n received, each as a list of executed commands.
 func (r *Run) repliesText(n sim.Node) string {
@@ -161,7 +162,7 @@ func (r *Run) repliesText(n sim.Node) string {
 		if rec.Kind != trace.Reply || rec.Node != n {
 			continue
 		}
-		if len(shown) == maxShownStates {
+		if len(shown) == maxShownReplies {
 			shown = append(shown, "…")
 			break
 		}
@@ -172,25 +173,26 @@ func (r *Run) repliesText(n sim.Node) string {
 		}
 	}
 	if len(shown) == 0 {
-		return r.place.Nodes[n] + " heard nothing"
+		return r.cluster.Nodes[n] + " heard nothing"
 	}
-	return r.place.Nodes[n] + " heard " + strings.Join(shown, ", ")
+	return r.cluster.Nodes[n] + " heard " + strings.Join(shown, ", ")
 }
 
-// evalRows evaluates a claim about a state variable, at one node or at every node that has it.
-func (r *Run) evalRows(c *RowsAre) (met bool, detail string, err *Error) {
-	row := r.rowIndex(c.Row)
+// evalStateVarClaim evaluates a claim about a state variable, at one node or at every node that has
+// it.
+func (r *Run) evalStateVarClaim(c *RowsAre) (met bool, detail string, err *Error) {
+	row := r.stateVarIndex(c.Row)
 	if row < 0 {
-		return false, "", r.unknownRowError(Pos{}, c.Row)
+		return false, "", r.unknownStateVarError(Pos{}, c.Row)
 	}
 	if !c.Every {
-		n := r.node(c.Node)
-		met = r.rowIs(n, row, c.Row, c.Op, strings.Join(c.Values, " "))
-		return met != c.Not, r.rowText(n, row, c.Row), nil
+		n := r.nodeByName(c.Node)
+		met = r.compareStateVar(n, row, c.Row, c.Op, strings.Join(c.Values, " "))
+		return met != c.Not, r.describeStateVar(n, row, c.Row), nil
 	}
 	var have []sim.Node
-	for i := range r.place.Nodes {
-		if r.cell(sim.Node(i), row) != trace.Absent {
+	for i := range r.cluster.Nodes {
+		if r.readStateVar(sim.Node(i), row) != trace.Absent {
 			have = append(have, sim.Node(i))
 		}
 	}
@@ -199,9 +201,9 @@ func (r *Run) evalRows(c *RowsAre) (met bool, detail string, err *Error) {
 	for i, n := range have {
 		if met {
 			value := c.Values[min(i, len(c.Values)-1)]
-			met = value == "_" || r.rowIs(n, row, c.Row, c.Op, value)
+			met = value == "_" || r.compareStateVar(n, row, c.Row, c.Op, value)
 		}
-		found = append(found, r.cellText(r.cell(n, row), row, c.Row))
+		found = append(found, r.formatStateValue(r.readStateVar(n, row), row, c.Row))
 	}
 	if len(have) == 0 {
 		return false, "no node has a state variable " + c.Row, nil
@@ -209,10 +211,10 @@ func (r *Run) evalRows(c *RowsAre) (met bool, detail string, err *Error) {
 	return met != c.Not, c.Row + " is " + strings.Join(found, " "), nil
 }
 
-func (r *Run) evalLeaders(c *LeadersAre) (met bool, detail string) {
+func (r *Run) evalLeadersClaim(c *LeadersAre) (met bool, detail string) {
 	lead := r.Judge.Leaders()
 	var names []string
-	for i, name := range r.place.Nodes {
+	for i, name := range r.cluster.Nodes {
 		if lead.Has(trace.Node(i)) {
 			names = append(names, name)
 		}
@@ -221,5 +223,5 @@ func (r *Run) evalLeaders(c *LeadersAre) (met bool, detail string) {
 	if len(names) == 0 {
 		detail = "there is no leader"
 	}
-	return lead == check.SetOf(r.nodes(c.Nodes)...), detail
+	return lead == check.SetOf(r.nodesByName(c.Nodes)...), detail
 }

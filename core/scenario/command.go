@@ -7,59 +7,61 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// maxDeclaredBytes limits the total declared size of the commands in a run.
-const maxDeclaredBytes = 64 << 20
+// maxTotalCommandBytes limits the total declared size of the commands in a run.
+const maxTotalCommandBytes = 64 << 20
 
-// queuedCommands is the capacity of the send queue of a slow link, as a multiple of the largest
-// command size. As in a real node, messages that do not fit in the queue are lost.
-const queuedCommands = 16
+// maxCommandsPerLinkQueue is the capacity of the send queue of a slow link, as a multiple of the
+// largest command size. As in a real node, messages that do not fit in the queue are lost.
+const maxCommandsPerLinkQueue = 16
 
 // issuedCommand is a command that a client issued.
 type issuedCommand struct {
-	client sim.Node
-	seq    int64  // the client's sequence number, from 1
-	word   string // the command as the scenario writes it
-	value  sim.Value
-	bytes  int // the declared size; 0 means the length of its text
+	client    sim.Node
+	seq       int64  // the client's sequence number, from 1
+	text      string // the command as the scenario writes it
+	value     sim.Value
+	sizeBytes int // the declared size; 0 means the length of its text
 }
 
 // issueCommand creates a unique value for a client's command, so that the commands of two clients
 // differ even if both send `acquire`. The value's name is normally the command's text, word. If
 // that name is taken, the client's name is added, and then a number if necessary.
 func (r *Run) issueCommand(client sim.Node, word string) sim.Value {
-	r.commandCounts[client]++
-	seq := r.commandCounts[client]
+	r.commandsPerClient[client]++
+	seq := r.commandsPerClient[client]
 	label := word
-	if r.usedNames[label] {
-		label = r.place.Nodes[client] + ":" + word
+	if r.usedValueNames[label] {
+		label = r.cluster.Nodes[client] + ":" + word
 	}
 	base := label
-	for k := seq; r.usedNames[label]; k++ {
+	for k := seq; r.usedValueNames[label]; k++ {
 		label = base + "#" + strconv.FormatInt(k, 10)
 	}
-	r.usedNames[label] = true
+	r.usedValueNames[label] = true
 	v := r.Log.Names.Of(label)
-	r.commandByValue[v] = len(r.commands)
+	r.commandByValue[v] = len(r.issuedCommands)
 	if _, ok := r.commandByText[word]; !ok {
 		r.commandByText[word] = v
 	}
-	r.commands = append(r.commands, issuedCommand{client: client, seq: seq, word: word, value: v})
+	r.issuedCommands = append(r.issuedCommands,
+		issuedCommand{client: client, seq: seq, text: word, value: v})
 	return v
 }
 
 // findCommand returns the command with value v, or nil if v is not a command.
 func (r *Run) findCommand(v sim.Value) *issuedCommand {
 	if i, ok := r.commandByValue[v]; ok {
-		return &r.commands[i]
+		return &r.issuedCommands[i]
 	}
 	return nil
 }
 
-// issuedBy returns the last command with this text that client c issued, or 0 if there is none.
-func (r *Run) issuedBy(c sim.Node, word string) sim.Value {
-	for i := len(r.commands) - 1; i >= 0; i-- {
-		if r.commands[i].client == c && r.commands[i].word == word {
-			return r.commands[i].value
+// findClientCommand returns the last command with this text that client c issued, or 0 if there is
+// none.
+func (r *Run) findClientCommand(c sim.Node, word string) sim.Value {
+	for i := len(r.issuedCommands) - 1; i >= 0; i-- {
+		if r.issuedCommands[i].client == c && r.issuedCommands[i].text == word {
+			return r.issuedCommands[i].value
 		}
 	}
 	return 0
@@ -68,7 +70,7 @@ func (r *Run) issuedBy(c sim.Node, word string) sim.Value {
 // resolveValue returns the value that text refers to. That is an issued command if one matches, and
 // otherwise a value named text.
 func (r *Run) resolveValue(text string) sim.Value {
-	if isNone(text) {
+	if isNilLiteral(text) {
 		return 0
 	}
 	if v, ok := r.commandByText[text]; ok {
@@ -76,9 +78,9 @@ func (r *Run) resolveValue(text string) sim.Value {
 	}
 	// `C1:acquire` picks one of several clients that sent `acquire`
 	if strings.Contains(text, ":") {
-		for i := range r.commands {
-			if r.refersTo(text, r.commands[i].value) {
-				r.commandByText[text] = r.commands[i].value
+		for i := range r.issuedCommands {
+			if r.textNamesValue(text, r.issuedCommands[i].value) {
+				r.commandByText[text] = r.issuedCommands[i].value
 				break
 			}
 		}
@@ -89,16 +91,16 @@ func (r *Run) resolveValue(text string) sim.Value {
 	return r.Log.Names.Of(text)
 }
 
-// proposal returns the value for a `proposes` step. It reserves the name, so that a later command
-// with the same text gets a different value.
-func (r *Run) proposal(text string) sim.Value {
-	r.usedNames[text] = true
+// internProposedValue returns the value for a `proposes` step. It reserves the name, so that a
+// later command with the same text gets a different value.
+func (r *Run) internProposedValue(text string) sim.Value {
+	r.usedValueNames[text] = true
 	return r.Log.Names.Of(text)
 }
 
-// command implements sim.Place.Command. It returns the client that issued v, and v's sequence
-// number.
-func (r *Run) command(v sim.Value) (client sim.Node, seq int64) {
+// clientAndSeqOf implements sim.Place.Command. It returns the client that issued v, and v's
+// sequence number.
+func (r *Run) clientAndSeqOf(v sim.Value) (client sim.Node, seq int64) {
 	if c := r.findCommand(v); c != nil {
 		return c.client, c.seq
 	}
@@ -108,33 +110,33 @@ func (r *Run) command(v sim.Value) (client sim.Node, seq int64) {
 // commandText implements sim.Place.Word. It returns a command as the scenario writes it.
 func (r *Run) commandText(v sim.Value) string {
 	if c := r.findCommand(v); c != nil {
-		return c.word
+		return c.text
 	}
 	return r.Log.Names.Text(v)
 }
 
-// refersTo reports whether text refers to the value v. It may be the value's name (ignoring
+// textNamesValue reports whether text refers to the value v. It may be the value's name (ignoring
 // spaces), the text of the command, or `CLIENT:COMMAND`.
-func (r *Run) refersTo(text string, v sim.Value) bool {
+func (r *Run) textNamesValue(text string, v sim.Value) bool {
 	if v == 0 {
 		return false
 	}
-	if sameText(text, r.Log.Names.Bytes(v)) {
+	if equalIgnoringSpaces(text, r.Log.Names.Bytes(v)) {
 		return true
 	}
 	c := r.findCommand(v)
 	if c == nil {
 		return false
 	}
-	if text == c.word {
+	if text == c.text {
 		return true
 	}
-	word, ok := strings.CutPrefix(text, r.place.Nodes[c.client])
-	return ok && len(word) > 0 && word[0] == ':' && word[1:] == c.word
+	word, ok := strings.CutPrefix(text, r.cluster.Nodes[c.client])
+	return ok && len(word) > 0 && word[0] == ':' && word[1:] == c.text
 }
 
-// sameText reports whether a and b are equal when spaces are ignored.
-func sameText(a string, b []byte) bool {
+// equalIgnoringSpaces reports whether a and b are equal when spaces are ignored.
+func equalIgnoringSpaces(a string, b []byte) bool {
 	i, j := 0, 0
 	for {
 		for i < len(a) && a[i] == ' ' {
@@ -157,7 +159,7 @@ func sameText(a string, b []byte) bool {
 // size.
 func (r *Run) maxCommandSize() int {
 	most := 0
-	for _, s := range r.body {
+	for _, s := range r.statements {
 		if step, ok := s.(*Step); ok {
 			if send, ok := step.Action.(*Send); ok {
 				most = max(most, send.Bytes)
@@ -167,20 +169,20 @@ func (r *Run) maxCommandSize() int {
 	return most
 }
 
-// recordSize records the declared size of command v. It returns a refusal if the total exceeds
-// maxDeclaredBytes.
-func (r *Run) recordSize(v sim.Value, bytes int) (refusal string) {
-	if r.declaredBytes += bytes; r.declaredBytes > maxDeclaredBytes {
-		return "the commands exceed " + strconv.Itoa(maxDeclaredBytes>>20) + "MiB in total"
+// setCommandSize records the declared size of command v. It returns a refusal if the total exceeds
+// maxTotalCommandBytes.
+func (r *Run) setCommandSize(v sim.Value, bytes int) (refusal string) {
+	if r.totalCommandBytes += bytes; r.totalCommandBytes > maxTotalCommandBytes {
+		return "the commands exceed " + strconv.Itoa(maxTotalCommandBytes>>20) + "MiB in total"
 	}
-	r.findCommand(v).bytes = bytes
+	r.findCommand(v).sizeBytes = bytes
 	return ""
 }
 
-// bytesOf implements sim.Place.Bytes. It returns the declared size of command v.
-func (r *Run) bytesOf(v sim.Value) int {
+// commandSize implements sim.Place.Bytes. It returns the declared size of command v.
+func (r *Run) commandSize(v sim.Value) int {
 	if c := r.findCommand(v); c != nil {
-		return c.bytes
+		return c.sizeBytes
 	}
 	return 0
 }

@@ -5,29 +5,31 @@ package scenario
 // server busy for minutes. Cost is counted rather than measured, so it is the same on every
 // machine. One unit corresponds to a few nanoseconds.
 const (
-	maxCost     = 1_500_000_000 // per run
-	maxFileCost = 3_000_000_000 // for all runs of a file
+	maxRunEvalCost  = 1_500_000_000 // per run
+	maxFileEvalCost = 3_000_000_000 // for all runs of a file
 
 	costOfPoll      = 3  // looking at one waiting statement
 	costOfCondition = 6  // evaluating a condition, or matching a message
-	costOfRow       = 30 // reading the state variables of one node
+	costOfStateRead = 30 // reading the state variables of one node
 	costOfClaim     = 30 // evaluating a claim, in addition to its conditions
 )
 
-// overBudget reports whether the run has exceeded maxCost. If so, it ends the run with an error.
-func (r *Run) overBudget() bool {
-	if r.cost > maxCost && r.err == nil {
+// overCostLimit reports whether the run has exceeded maxRunEvalCost. If so, it ends the run with an
+// error.
+func (r *Run) overCostLimit() bool {
+	if r.evalCost > maxRunEvalCost && r.err == nil {
 		r.err = r.errorAt(Pos{Line: 1, Col: 1},
 			"this run has too many pending steps to check after every event",
 			"fewer pending steps, or fewer events")
 	}
-	return r.cost > maxCost
+	return r.evalCost > maxRunEvalCost
 }
 
-// chargeWaiting adds to r.cost the cost of one pass over everything that is rechecked after each
-// event: waiting statements, message rules, deadlines and conditions.
-func (r *Run) chargeWaiting() {
-	waiting := len(r.script.chains) + len(r.rules) + len(r.deadlines) + len(r.polledWatches)
-	r.cost += costOfPoll * waiting
+// chargePollingCost adds to r.evalCost the cost of one pass over everything that is rechecked after
+// each event: waiting statements, message rules, deadlines and conditions.
+func (r *Run) chargePollingCost() {
+	waiting := len(r.script.sequences) + len(r.messageRules) + len(r.deadlineClaims) +
+		len(r.polledConditions)
+	r.evalCost += costOfPoll * waiting
 	r.pollCount++
 }

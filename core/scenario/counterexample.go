@@ -10,47 +10,47 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// writePath returns the path to a state as the lines of a manually scheduled scenario, and a run
-// that has followed that path. Each line is executed in the run as it is generated, which ensures
-// that it is possible. In the search a delivered message stays in the network, so a message that
-// the path needs twice is duplicated first.
-func (s *Search) writePath(state int) ([]string, *Run) {
+// pathAsScenarioLines returns the path to a state as the lines of a manually scheduled scenario,
+// and a run that has followed that path. Each line is executed in the run as it is generated, which
+// ensures that it is possible. In the search a delivered message stays in the network, so a message
+// that the path needs twice is duplicated first.
+func (s *Search) pathAsScenarioLines(state int) ([]string, *Run) {
 	path, last := s.transitionsTo(state)
-	t := pathWriter{search: s, steps: path}
-	t.reorder()
-	for _, m := range s.real.Learnt(last) {
-		t.steps = append(t.steps, transition{Move: m})
+	t := counterexampleWriter{search: s, steps: path}
+	t.reorderTransitions()
+	for _, m := range s.model.Learnt(last) {
+		t.steps = append(t.steps, searchTransition{Move: m})
 	}
-	sub, err := s.replay(nil)
+	sub, err := s.replayToStart(nil)
 	if err != nil {
 		return nil, nil
 	}
-	t.world = sub.World
+	t.simulation = sub.World
 	for i := range t.steps {
-		t.write(&t.steps[i])
+		t.writeTransition(&t.steps[i])
 	}
 	sub.runChecks()
 	return t.lines, sub
 }
 
-// transition is one step on the path to a state. sent lists the messages that this step added to
-// the network.
-type transition struct {
+// searchTransition is one step on the path to a state. sentMessages lists the messages that this
+// step added to the network.
+type searchTransition struct {
 	explore.Move
-	sent         []int32
+	sentMessages []int32
 	dependencies []int // the indexes of the transitions that must precede it
 	// its messages must be injected with `forge`, because no real proposer could send them here
-	forged bool
-	done   bool
+	needsForgedMessages bool
+	ordered             bool
 }
 
 // transitionsTo returns the transitions that lead to a state, and the state in which they end. With
 // symmetry reduction, that state may be a renaming of the requested one.
-func (s *Search) transitionsTo(state int) (path []transition, before []uint64) {
-	s.graph.Walk(state, func(a explore.Action, state []uint64) {
+func (s *Search) transitionsTo(state int) (path []searchTransition, before []uint64) {
+	s.stateGraph.Walk(state, func(a explore.Action, state []uint64) {
 		if before != nil {
-			p := transition{Move: s.real.Move(a, before)}
-			p.sent = s.real.Sent(before, state)
+			p := searchTransition{Move: s.model.Move(a, before)}
+			p.sentMessages = s.model.Sent(before, state)
 			path = append(path, p)
 		}
 		before = append(before[:0], state...)
@@ -58,19 +58,19 @@ func (s *Search) transitionsTo(state int) (path []transition, before []uint64) {
 	return path, before
 }
 
-// pathWriter converts a path that a search found into scenario lines, and executes each line in the
-// simulator.
-type pathWriter struct {
-	search *Search
-	steps  []transition
-	world  *sim.World
-	lines  []string
+// counterexampleWriter converts a path that a search found into scenario lines, and executes each
+// line in the simulator.
+type counterexampleWriter struct {
+	search     *Search
+	steps      []searchTransition
+	simulation *sim.World
+	lines      []string
 }
 
-// reorder reorders the transitions so that real proposers can perform them. A real proposer works
-// on one ballot at a time, whereas the search may interleave a proposer's ballots freely. The order
-// of transitions at each acceptor is preserved.
-func (t *pathWriter) reorder() {
+// reorderTransitions reorders the transitions so that real proposers can perform them. A real
+// proposer works on one ballot at a time, whereas the search may interleave a proposer's ballots
+// freely. The order of transitions at each acceptor is preserved.
+func (t *counterexampleWriter) reorderTransitions() {
 	if t.search.Actors {
 		return
 	}
@@ -82,41 +82,43 @@ func (t *pathWriter) reorder() {
 			}
 		}
 	}
-	var sorted []transition
+	var sorted []searchTransition
 	for len(sorted) < len(t.steps) {
-		i := slices.IndexFunc(t.steps, func(p transition) bool {
-			return !p.done && t.dependenciesDone(&p)
+		i := slices.IndexFunc(t.steps, func(p searchTransition) bool {
+			return !p.ordered && t.dependenciesDone(&p)
 		})
 		if i < 0 {
 			// The remaining transitions depend on each other in a cycle. Take the first one anyway.
 			// If it is a proposer's reaction to a quorum, the real proposer cannot perform it yet,
 			// so its messages must be injected with `forge`.
-			if i = slices.IndexFunc(t.steps, func(p transition) bool { return !p.done }); i < 0 {
+			i = slices.IndexFunc(t.steps, func(p searchTransition) bool { return !p.ordered })
+			if i < 0 {
 				break
 			}
-			t.steps[i].forged = t.steps[i].Kind == explore.MoveGather
+			t.steps[i].needsForgedMessages = t.steps[i].Kind == explore.MoveGather
 		}
-		t.steps[i].done = true
+		t.steps[i].ordered = true
 		sorted = append(sorted, t.steps[i])
 	}
 	t.steps = sorted
 }
 
 // dependenciesDone reports whether all transitions that must precede p have been placed.
-func (t *pathWriter) dependenciesDone(p *transition) bool {
-	return !slices.ContainsFunc(p.dependencies, func(j int) bool { return !t.steps[j].done })
+func (t *counterexampleWriter) dependenciesDone(p *searchTransition) bool {
+	return !slices.ContainsFunc(p.dependencies, func(j int) bool { return !t.steps[j].ordered })
 }
 
 // mustFollow reports whether transition i must come after transition j.
-func (t *pathWriter) mustFollow(i, j int) bool {
+func (t *counterexampleWriter) mustFollow(i, j int) bool {
 	p, q := &t.steps[i], &t.steps[j]
-	if slices.ContainsFunc(p.Messages, func(m int32) bool { return slices.Contains(q.sent, m) }) {
+	sentByQ := func(m int32) bool { return slices.Contains(q.sentMessages, m) }
+	if slices.ContainsFunc(p.Messages, sentByQ) {
 		return true
 	}
 	if p.Node != q.Node {
 		return false
 	}
-	proposes := func(x *transition) bool {
+	proposes := func(x *searchTransition) bool {
 		return x.Kind == explore.MoveStart || x.Kind == explore.MoveGather ||
 			x.Kind == explore.MoveRestart && x.N != sim.NoNumber
 	}
@@ -134,12 +136,12 @@ func (t *pathWriter) mustFollow(i, j int) bool {
 	return j < i
 }
 
-// write executes one transition and appends its lines.
-func (t *pathWriter) write(p *transition) {
-	w, name := t.world, t.search.run.place.Nodes[p.Node]
+// writeTransition executes one transition and appends its lines.
+func (t *counterexampleWriter) writeTransition(p *searchTransition) {
+	w, name := t.simulation, t.search.run.cluster.Nodes[p.Node]
 	switch p.Kind {
 	case explore.MoveStart:
-		t.start(p, t.valueToPropose(p))
+		t.startBallot(p, t.valueToPropose(p))
 	case explore.MoveDeliver:
 		t.deliver(p.Messages[0])
 	case explore.MoveGather:
@@ -149,49 +151,49 @@ func (t *pathWriter) write(p *transition) {
 		if p.Kind == explore.MoveCopy {
 			kind = sim.ChooseCopy
 		}
-		if f := t.flightIndex(p.Messages[0]); f >= 0 {
-			t.performChoice(sim.Choice{Kind: kind, Node: p.Node, Flight: f, ID: w.Message(f).ID})
+		if f := t.inFlightIndex(p.Messages[0]); f >= 0 {
+			t.performSimAction(sim.Choice{Kind: kind, Node: p.Node, Flight: f, ID: w.Message(f).ID})
 		}
 	case explore.MoveFire:
-		t.performChoice(sim.Choice{Kind: sim.ChooseFire, Node: p.Node, Timer: p.Timer})
+		t.performSimAction(sim.Choice{Kind: sim.ChooseFire, Node: p.Node, Timer: p.Timer})
 	case explore.MoveSuspect:
-		t.lines = append(t.lines, name+" suspects "+t.search.run.place.Nodes[p.Peer])
+		t.lines = append(t.lines, name+" suspects "+t.search.run.cluster.Nodes[p.Peer])
 		w.Do(p.Node, sim.Input{Kind: sim.Suspect, Peers: []sim.Node{p.Peer}})
 	case explore.MoveSync:
-		t.performChoice(sim.Choice{Kind: sim.ChooseSync, Node: p.Node})
+		t.performSimAction(sim.Choice{Kind: sim.ChooseSync, Node: p.Node})
 	case explore.MoveCrash:
-		t.performChoice(sim.Choice{Kind: sim.ChooseCrash, Node: p.Node, Keep: p.Keep})
+		t.performSimAction(sim.Choice{Kind: sim.ChooseCrash, Node: p.Node, Keep: p.Keep})
 	case explore.MoveRestart:
 		if p.Up && p.Keep > 0 {
-			t.performChoice(sim.Choice{Kind: sim.ChooseCrash, Node: p.Node, Keep: p.Keep})
+			t.performSimAction(sim.Choice{Kind: sim.ChooseCrash, Node: p.Node, Keep: p.Keep})
 		}
-		t.restart(p.Node, name)
+		t.restartNode(p.Node, name)
 	}
 }
 
-// performChoice performs one simulator action, such as a delivery, and appends the corresponding
+// performSimAction performs one simulator action, such as a delivery, and appends the corresponding
 // scenario line.
-func (t *pathWriter) performChoice(c sim.Choice) {
-	t.lines = append(t.lines, string(t.world.AppendChoice(nil, c)))
-	t.world.Take(c)
+func (t *counterexampleWriter) performSimAction(c sim.Choice) {
+	t.lines = append(t.lines, string(t.simulation.AppendChoice(nil, c)))
+	t.simulation.Take(c)
 }
 
-func (t *pathWriter) restart(n sim.Node, name string) {
+func (t *counterexampleWriter) restartNode(n sim.Node, name string) {
 	text := "restart " + name
-	for i, f := range t.search.scene.Losing {
+	for i, f := range t.search.modelConfig.Losing {
 		if i == 0 {
 			text += " losing"
 		}
 		text += " " + t.search.run.Protocol.Fields[f]
 	}
 	t.lines = append(t.lines, text)
-	t.world.Restart(n, t.search.scene.Losing)
+	t.simulation.Restart(n, t.search.modelConfig.Losing)
 }
 
 // valueToPropose returns the value to propose when transition p starts a round. The search may pick
 // the value only in phase 2, in which case it is taken from that later transition.
-func (t *pathWriter) valueToPropose(p *transition) sim.Value {
-	if t.search.Actors || t.search.scene.Attempts > 0 {
+func (t *counterexampleWriter) valueToPropose(p *searchTransition) sim.Value {
+	if t.search.Actors || t.search.modelConfig.Attempts > 0 {
 		return p.Value
 	}
 	for i := range t.steps {
@@ -204,86 +206,86 @@ func (t *pathWriter) valueToPropose(p *transition) sim.Value {
 	return p.Value
 }
 
-func (t *pathWriter) start(p *transition, v sim.Value) {
-	text := t.search.run.place.Nodes[p.Node] + " proposes " + t.world.Log.Names.Text(v)
+func (t *counterexampleWriter) startBallot(p *searchTransition, v sim.Value) {
+	text := t.search.run.cluster.Nodes[p.Node] + " proposes " + t.simulation.Log.Names.Text(v)
 	in := sim.Input{Kind: sim.Propose, N: p.N, Value: v}
 	if p.N != sim.NoNumber {
 		text += " with " + strconv.FormatInt(p.N, 10)
 	}
 	t.lines = append(t.lines, text)
-	t.world.Do(p.Node, in)
+	t.simulation.Do(p.Node, in)
 	// In the search's simplified model, a prepare is sent at once. A real proposer may have to sync
 	// its ballot to disk first.
-	if !t.search.Actors && t.world.Writing(p.Node) {
-		t.performChoice(sim.Choice{Kind: sim.ChooseSync, Node: p.Node})
+	if !t.search.Actors && t.simulation.Writing(p.Node) {
+		t.performSimAction(sim.Choice{Kind: sim.ChooseSync, Node: p.Node})
 	}
 }
 
 // deliverQuorum delivers the quorum of replies that a proposer needs to send its next message.
-func (t *pathWriter) deliverQuorum(p *transition) {
-	if p.forged {
-		for _, m := range p.sent {
-			t.forge(m)
+func (t *counterexampleWriter) deliverQuorum(p *searchTransition) {
+	if p.needsForgedMessages {
+		for _, m := range p.sentMessages {
+			t.forgeMessage(m)
 		}
 		return
 	}
 	// The proposer restarts and uses the same ballot again.
 	if p.Anew {
-		t.restart(p.Node, t.search.run.place.Nodes[p.Node])
-		t.start(p, p.Value)
+		t.restartNode(p.Node, t.search.run.cluster.Nodes[p.Node])
+		t.startBallot(p, p.Value)
 	}
 	for _, m := range p.Messages {
 		t.deliver(m)
 	}
-	for _, m := range p.sent {
-		if x := t.search.real.Message(m); x.To == sim.NoNode && !t.anyNodeLearnt(x.V) {
+	for _, m := range p.sentMessages {
+		if x := t.search.model.Message(m); x.To == sim.NoNode && !t.anyNodeLearnt(x.V) {
 			t.deliverChosen(x)
 		}
 	}
 }
 
 // anyNodeLearnt reports whether any node has learned v.
-func (t *pathWriter) anyNodeLearnt(v sim.Value) bool {
-	return slices.ContainsFunc(t.world.Log.Records, func(r trace.Record) bool {
+func (t *counterexampleWriter) anyNodeLearnt(v sim.Value) bool {
+	return slices.ContainsFunc(t.simulation.Log.Records, func(r trace.Record) bool {
 		return r.Kind == trace.Chosen && r.Value == v
 	})
 }
 
 // deliverChosen delivers the messages in flight that announce the chosen value. This is needed if
 // the proposer has already learned another value, because a node learns only one.
-func (t *pathWriter) deliverChosen(executed *sim.Message) {
+func (t *counterexampleWriter) deliverChosen(executed *sim.Message) {
 	var announcements []sim.Choice
-	t.world.Flights(func(i int, _ *sim.Flight) bool {
-		if m := t.world.Message(i); m.Kind == executed.Kind && m.V == executed.V {
+	t.simulation.Flights(func(i int, _ *sim.Flight) bool {
+		if m := t.simulation.Message(i); m.Kind == executed.Kind && m.V == executed.V {
 			announcements = append(announcements, sim.Choice{Node: m.To, Flight: i, ID: m.ID})
 		}
 		return true
 	})
 	for _, c := range announcements {
-		t.performChoice(c)
+		t.performSimAction(c)
 	}
 }
 
 // deliver delivers message m. If the path needs m again, it duplicates the message first.
-func (t *pathWriter) deliver(m int32) {
-	f := t.flightIndex(m)
+func (t *counterexampleWriter) deliver(m int32) {
+	f := t.inFlightIndex(m)
 	if f < 0 {
-		t.forge(m)
-		if f = t.flightIndex(m); f < 0 {
+		t.forgeMessage(m)
+		if f = t.inFlightIndex(m); f < 0 {
 			return
 		}
 	}
-	c := sim.Choice{Node: t.world.Message(f).To, Flight: f, ID: t.world.Message(f).ID}
-	if !t.search.scene.Once && t.arrivesAgain(m) && t.countInFlight(m) < 2 {
+	c := sim.Choice{Node: t.simulation.Message(f).To, Flight: f, ID: t.simulation.Message(f).ID}
+	if !t.search.modelConfig.Once && t.isDeliveredAgain(m) && t.countInFlight(m) < 2 {
 		c.Kind = sim.ChooseCopy
-		t.performChoice(c)
+		t.performSimAction(c)
 		c.Kind = sim.ChooseDeliver
 	}
-	t.performChoice(c)
+	t.performSimAction(c)
 }
 
-// arrivesAgain reports whether a message arrives more than once on the path.
-func (t *pathWriter) arrivesAgain(m int32) bool {
+// isDeliveredAgain reports whether a message arrives more than once on the path.
+func (t *counterexampleWriter) isDeliveredAgain(m int32) bool {
 	n := 0
 	for i := range t.steps {
 		for _, x := range t.steps[i].Messages {
@@ -295,12 +297,12 @@ func (t *pathWriter) arrivesAgain(m int32) bool {
 	return n > 1
 }
 
-// flightIndex returns the index of message m among the messages in flight, or -1 if it is not in
+// inFlightIndex returns the index of message m among the messages in flight, or -1 if it is not in
 // flight.
-func (t *pathWriter) flightIndex(m int32) int {
+func (t *counterexampleWriter) inFlightIndex(m int32) int {
 	at := -1
-	t.world.Flights(func(i int, _ *sim.Flight) bool {
-		if t.flightEquals(i, m) {
+	t.simulation.Flights(func(i int, _ *sim.Flight) bool {
+		if t.inFlightMessageEquals(i, m) {
 			at = i
 		}
 		return at < 0
@@ -309,9 +311,9 @@ func (t *pathWriter) flightIndex(m int32) int {
 }
 
 // countInFlight returns how many copies of message m are in flight.
-func (t *pathWriter) countInFlight(m int32) (n int) {
-	t.world.Flights(func(i int, _ *sim.Flight) bool {
-		if t.flightEquals(i, m) {
+func (t *counterexampleWriter) countInFlight(m int32) (n int) {
+	t.simulation.Flights(func(i int, _ *sim.Flight) bool {
+		if t.inFlightMessageEquals(i, m) {
 			n++
 		}
 		return true
@@ -319,18 +321,18 @@ func (t *pathWriter) countInFlight(m int32) (n int) {
 	return n
 }
 
-// flightEquals reports whether the message in flight at index i has the same content as m. Their
-// IDs may differ.
-func (t *pathWriter) flightEquals(i int, m int32) bool {
-	a, b := t.world.Message(i), t.search.real.Message(m)
+// inFlightMessageEquals reports whether the message in flight at index i has the same content as m.
+// Their IDs may differ.
+func (t *counterexampleWriter) inFlightMessageEquals(i int, m int32) bool {
+	a, b := t.simulation.Message(i), t.search.model.Message(m)
 	return a.Kind == b.Kind && a.From == b.From && a.To == b.To && a.N == b.N && a.NA == b.NA &&
 		a.Seq == b.Seq && a.Max == b.Max && a.V == b.V && a.VA == b.VA && a.H == b.H &&
 		slices.Equal(a.Body, b.Body)
 }
 
-// forge injects message m, which its sender cannot send on this path.
-func (t *pathWriter) forge(m int32) {
-	x := *t.search.real.Message(m)
+// forgeMessage injects message m, which its sender cannot send on this path.
+func (t *counterexampleWriter) forgeMessage(m int32) {
+	x := *t.search.model.Message(m)
 	if x.To == sim.NoNode {
 		return
 	}
@@ -340,15 +342,15 @@ func (t *pathWriter) forge(m int32) {
 	for _, f := range kind.Fields {
 		text := map[string]string{"n": formatNumber(x.N), "n_a": formatNumber(x.NA),
 			"seq": formatNumber(x.Seq), "max": formatNumber(x.Max),
-			"v":   t.world.Log.Names.Text(x.V),
-			"v_a": t.world.Log.Names.Text(x.VA)}[f]
+			"v":   t.simulation.Log.Names.Text(x.V),
+			"v_a": t.simulation.Log.Names.Text(x.VA)}[f]
 		if text != "" {
 			fields = append(fields, f+"="+text)
 		}
 	}
 	t.lines = append(t.lines, "forge "+kind.Name+"("+strings.Join(fields, " ")+") "+
-		r.place.Nodes[x.From]+" -> "+r.place.Nodes[x.To])
-	t.world.Convey(x)
+		r.cluster.Nodes[x.From]+" -> "+r.cluster.Nodes[x.To])
+	t.simulation.Convey(x)
 }
 
 func formatNumber(n int64) string {

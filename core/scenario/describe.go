@@ -22,9 +22,9 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	w.String("protocol", r.Protocol.Name)
 	w.Uint("seed", h.Seed)
 	w.String("words", h.Words)
-	w.Int("openAt", int64(r.openingEvent()))
+	w.Int("openAt", int64(r.firstDisplayedEvent()))
 	w.Open("withheld", '[')
-	for _, event := range r.withheldNotes() {
+	for _, event := range r.inapplicableNoteEvents() {
 		w.Int("", int64(event))
 	}
 	w.Close(']')
@@ -35,18 +35,18 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	w.String("schedule", schedule)
 	w.Bool("servesClients", r.Protocol.Client)
 	w.Open("nodes", '[')
-	for i, name := range r.place.Nodes {
+	for i, name := range r.cluster.Nodes {
 		w.Open("", '{')
 		w.String("name", name)
 		w.Strings("roles", r.roleNames(i))
-		w.Bool("leads", r.place.Roles[i]&leaderRoles != 0)
+		w.Bool("leads", r.cluster.Roles[i]&leaderEligibleRoles != 0)
 		w.Close('}')
 	}
 	w.Close(']')
 	w.Strings("vocabularies", protocols.Vocabularies)
-	r.writeEmptySymbols(w)
-	r.writeKinds(w)
-	r.writeRows(w)
+	r.writeNilSymbolsJSON(w)
+	r.writeMessageKindsJSON(w)
+	r.writeStateVarsJSON(w)
 	w.Open("tables", '{')
 	for i, rows := range r.Protocol.Tables {
 		w.Strings(protocols.Vocabularies[i], rows)
@@ -60,26 +60,27 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 }
 
 // Nodes returns how many nodes the run has.
-func (r *Run) Nodes() int { return len(r.place.Nodes) }
+func (r *Run) Nodes() int { return len(r.cluster.Nodes) }
 
 // Variables returns the names of the state variables, in the order of the trace's rows.
 func (r *Run) Variables() (names []string) {
-	for _, row := range r.rows {
+	for _, row := range r.stateVars {
 		names = append(names, row.Name)
 	}
 	return names
 }
 
-// leaderRoles are the roles in which a node could lead: clients, acceptors and learners never lead.
-const leaderRoles = sim.Server | sim.Proposer | sim.Coordinator | sim.Spare
+// leaderEligibleRoles are the roles in which a node could lead: clients, acceptors and learners
+// never lead.
+const leaderEligibleRoles = sim.Server | sim.Proposer | sim.Coordinator | sim.Spare
 
 // roleNames returns the names of the roles of node n.
 func (r *Run) roleNames(n int) []string {
 	var names []string
-	has := r.place.Roles[n]
+	has := r.cluster.Roles[n]
 	if has&sim.Server != 0 {
 		names = append(names, "server")
-		has &^= everyRole
+		has &^= allServerRoles
 	}
 	for i, name := range [...]string{"server", "proposer", "acceptor", "learner", "client",
 		"coordinator", "participant", "spare"} {
@@ -90,9 +91,9 @@ func (r *Run) roleNames(n int) []string {
 	return names
 }
 
-// openingEvent returns the event at which the playground opens the run, or -1 if the scenario has
-// no `open here`.
-func (r *Run) openingEvent() int {
+// firstDisplayedEvent returns the event at which the playground opens the run, or -1 if the
+// scenario has no `open here`.
+func (r *Run) firstDisplayedEvent() int {
 	next := r.OpenAt + 1
 	// If a `note` step directly follows `open here`, open after it, because its text explains that
 	// moment.
@@ -104,9 +105,9 @@ func (r *Run) openingEvent() int {
 	return r.OpenAt
 }
 
-// writeEmptySymbols writes, for each notation, the two symbols with which a promise says that
+// writeNilSymbolsJSON writes, for each notation, the two symbols with which a promise says that
 // nothing was accepted: one for the ballot and one for the value.
-func (r *Run) writeEmptySymbols(w *trace.JSONWriter) {
+func (r *Run) writeNilSymbolsJSON(w *trace.JSONWriter) {
 	w.Open("absent", '{')
 	for _, name := range protocols.Vocabularies {
 		words := WordsOf(r.Protocol, name, nil)
@@ -118,12 +119,12 @@ func (r *Run) writeEmptySymbols(w *trace.JSONWriter) {
 	w.Close('}')
 }
 
-func (r *Run) writeKinds(w *trace.JSONWriter) {
+func (r *Run) writeMessageKindsJSON(w *trace.JSONWriter) {
 	w.Open("kinds", '[')
 	for _, k := range r.Protocol.Kinds {
 		w.Open("", '{')
 		w.String("name", k.Name)
-		writeWords(w, "words", k.Words)
+		writeNameByNotation(w, "words", k.Words)
 		w.Strings("fields", k.Fields)
 		w.Open("shown", '{')
 		for v, name := range protocols.Vocabularies {
@@ -141,16 +142,16 @@ func (r *Run) writeKinds(w *trace.JSONWriter) {
 	w.Close(']')
 }
 
-func (r *Run) writeRows(w *trace.JSONWriter) {
+func (r *Run) writeStateVarsJSON(w *trace.JSONWriter) {
 	w.Open("rows", '[')
-	for i, row := range r.rows {
+	for i, row := range r.stateVars {
 		w.Open("", '{')
 		w.String("name", row.Name)
-		writeWords(w, "words", row.Words)
-		writeWords(w, "none", row.None)
+		writeNameByNotation(w, "words", row.Words)
+		writeNameByNotation(w, "none", row.None)
 		w.Open("nodes", '[')
-		for n := range r.place.Nodes {
-			if r.cell(sim.Node(n), i) != trace.Absent {
+		for n := range r.cluster.Nodes {
+			if r.readStateVar(sim.Node(n), i) != trace.Absent {
 				w.Int("", int64(n))
 			}
 		}
@@ -160,7 +161,7 @@ func (r *Run) writeRows(w *trace.JSONWriter) {
 	w.Close(']')
 }
 
-func writeWords(w *trace.JSONWriter, name string, words protocols.Words) {
+func writeNameByNotation(w *trace.JSONWriter, name string, words protocols.Words) {
 	w.Open(name, '{')
 	for i, vocabulary := range protocols.Vocabularies {
 		w.String(vocabulary, words.In(i))
@@ -175,7 +176,7 @@ func (r *Run) Words(vocabulary string) *diagram.Words {
 		vocabulary = r.Scenario.Header.Words
 	}
 	w := WordsOf(r.Protocol, vocabulary, r.Log.Kinds[:len(r.Protocol.Kinds)])
-	w.Withheld = r.withheldNotes()
+	w.Withheld = r.inapplicableNoteEvents()
 	return w
 }
 
@@ -227,22 +228,22 @@ type Table struct {
 // comes from.
 func (r *Run) Table(all bool) Table {
 	v := max(slices.Index(protocols.Vocabularies, r.Scenario.Header.Words), 0)
-	t := Table{Nodes: r.place.Nodes}
+	t := Table{Nodes: r.cluster.Nodes}
 	names := r.Protocol.Tables[v]
 	if names == nil || all {
 		names = nil
-		for i := range r.rows {
-			names = append(names, r.rows[i].Name)
+		for i := range r.stateVars {
+			names = append(names, r.stateVars[i].Name)
 		}
 	}
 	for _, name := range names {
-		row := r.rowIndex(name)
-		word := r.rows[row].Words.In(v)
+		row := r.stateVarIndex(name)
+		word := r.stateVars[row].Words.In(v)
 		cells := make([]string, len(t.Nodes))
 		there := false
 		for n := range t.Nodes {
-			if c := r.cell(sim.Node(n), row); c != trace.Absent {
-				cells[n], there = r.cellText(c, row, word), true
+			if c := r.readStateVar(sim.Node(n), row); c != trace.Absent {
+				cells[n], there = r.formatStateValue(c, row, word), true
 			}
 		}
 		if there {

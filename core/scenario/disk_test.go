@@ -8,7 +8,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-func TestRunFailsIfAnAwaitedRecordIsNeverWritten(t *testing.T) {
+func TestRunFailsIfACrashOnDiskWriteNeverTriggers(t *testing.T) {
 	v := verdictOf(t, decree+"crash A1 after writing accepted #9\nP1 proposes red\n")
 	require.False(t, v.Passed)
 	require.Contains(t, v.Cases[0].Expectations[0].Detail, "no such record was written")
@@ -30,7 +30,7 @@ func TestDiskFaultOnAMissingRecordIsRefused(t *testing.T) {
 	}
 }
 
-func TestPaxosRecordIsNamedByItsKind(t *testing.T) {
+func TestDiskFaultSelectsPaxosLogRecordsByKind(t *testing.T) {
 	record := paxos.AppendRecord(nil, &paxos.Record{Kind: paxos.Promised, LSN: 1, Ballot: 1 << 40})
 	require.Equal(t, "promised", logRecordKind(record))
 	require.Empty(t, logRecordKind([]byte{1, 2}), "it is no record")

@@ -37,11 +37,12 @@
 //   - run.go: Run, Begin and the main loop, Advance. world.go: how Begin builds the world.
 //   - script.go and schedule.go: when each statement runs, in timed runs and by hand. live.go:
 //     adding steps to a run while a user watches it.
-//   - action.go, fault.go and rule.go: the effects of steps, immediately or on future messages.
+//   - action.go, fault.go and message_rule.go: the effects of steps, immediately or on future
+//     messages.
 //   - condition.go and match.go: evaluating conditions, and matching messages.
-//   - outcome.go and claim.go: expectations. runs.go and verdict.go: running a whole file.
-//   - search.go and actors.go, then ends.go, reach.go and counterexample.go: `explore` lines, which
-//     build on core/explore.
+//   - outcome.go and claim.go: expectations. run_file.go and verdict.go: running a whole file.
+//   - search.go and actors.go, then end_states.go, reach.go and counterexample.go: `explore` lines,
+//     which build on core/explore.
 //
 // # Limits
 //

@@ -24,7 +24,7 @@ func logRecordKind(record []byte) string {
 func (r *Run) applyFault(s *Step) {
 	switch a := s.Action.(type) {
 	case *Wear:
-		r.forEachNode(s, a.Nodes, func(n sim.Node) string { return r.changeDisk(n, a) })
+		r.forEachNode(s, a.Nodes, func(n sim.Node) string { return r.applyDiskFault(n, a) })
 	case *Clock:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
 			if a.Rate > 0 {
@@ -39,8 +39,8 @@ func (r *Run) applyFault(s *Step) {
 	}
 }
 
-// changeDisk applies a `disk` step to the disk of node n.
-func (r *Run) changeDisk(n sim.Node, a *Wear) (refusal string) {
+// applyDiskFault applies a `disk` step to the disk of node n.
+func (r *Run) applyDiskFault(n sim.Node, a *Wear) (refusal string) {
 	w := r.World
 	switch a.Does {
 	case DiskStalls:
@@ -52,7 +52,7 @@ func (r *Run) changeDisk(n sim.Node, a *Wear) (refusal string) {
 	case DiskBackup:
 		return w.Backup(n)
 	case DiskCorrupts:
-		which, refusal := r.selectRecords(&a.Records, w.Stored(nil, n), false)
+		which, refusal := r.selectDiskRecords(&a.Records, w.Stored(nil, n), false)
 		if refusal != "" {
 			return refusal
 		}
@@ -65,48 +65,50 @@ func (r *Run) changeDisk(n sim.Node, a *Wear) (refusal string) {
 // nodes are named, it uses the servers in declaration order. Without servers, it uses all nodes
 // except clients and spares.
 func (r *Run) applyTopology(a *Topology) {
-	nodes := r.nodes(a.Nodes)
+	nodes := r.nodesByName(a.Nodes)
 	if !a.HasNodes {
-		if nodes = r.place.With(sim.Server); len(nodes) == 0 {
-			nodes = r.place.With(everyRole | sim.Coordinator | sim.Participant)
+		if nodes = r.cluster.With(sim.Server); len(nodes) == 0 {
+			nodes = r.cluster.With(allServerRoles | sim.Coordinator | sim.Participant)
 		}
 	}
 	r.World.Topology(sim.Shape(slices.Index(syntax.Shapes, a.Shape)), nodes)
 }
 
-// crash crashes nodes immediately, or arranges for them to crash at a future message or disk write.
-func (r *Run) crash(s *Step, a *Crash) {
+// crashNodes crashes nodes immediately, or arranges for them to crash at a future message or disk
+// write.
+func (r *Run) crashNodes(s *Step, a *Crash) {
 	switch {
 	case a.Keep != KeepingNone:
-		r.forEachNode(s, a.Nodes, func(n sim.Node) string { return r.crashKeeping(n, a) })
+		r.forEachNode(s, a.Nodes, func(n sim.Node) string { return r.crashKeepingUnsynced(n, a) })
 	case a.Writing != NotWriting:
-		r.crashWriting(s, a)
+		r.armCrashOnWrite(s, a)
 	case a.Sending != NotSending:
-		r.crashSending(s, a)
+		r.armCrashOnSend(s, a)
 	default:
 		r.forEachNode(s, a.Nodes, r.World.Crash)
 	}
 }
 
-// crashSending arranges for nodes to crash when they send a matching message.
-func (r *Run) crashSending(s *Step, a *Crash) {
+// armCrashOnSend arranges for nodes to crash when they send a matching message.
+func (r *Run) armCrashOnSend(s *Step, a *Crash) {
 	for _, n := range a.Nodes {
 		sel := a.Message
 		sel.Ends, sel.From, sel.AnyFrom, sel.AnyTo = true, []string{n}, false, !a.Message.Ends
-		m, err := r.matcher(&sel)
+		m, err := r.newMessageMatcher(&sel)
 		if err != nil {
-			r.recordAttempt(s, err.Problem)
+			r.recordStepResult(s, err.Problem)
 			continue
 		}
-		r.sendCrashes = append(r.sendCrashes,
-			&rule{step: s, match: m, afterSend: a.Sending == AfterSending})
+		r.crashesOnSend = append(r.crashesOnSend,
+			&messageRule{step: s, matcher: m, crashAfterSend: a.Sending == AfterSending})
 	}
 }
 
-// crashKeeping crashes n so that some of its unsynced records survive, as the step specifies.
-func (r *Run) crashKeeping(n sim.Node, a *Crash) (refusal string) {
+// crashKeepingUnsynced crashes n so that some of its unsynced records survive, as the step
+// specifies.
+func (r *Run) crashKeepingUnsynced(n sim.Node, a *Crash) (refusal string) {
 	kinds := r.World.Unsynced(nil, n)
-	which, refusal := r.selectRecords(&a.Records, kinds, a.Keep == Keeping)
+	which, refusal := r.selectDiskRecords(&a.Records, kinds, a.Keep == Keeping)
 	if refusal != "" {
 		return refusal
 	}
@@ -118,10 +120,12 @@ func (r *Run) crashKeeping(n sim.Node, a *Crash) (refusal string) {
 	return r.World.CrashKeeping(n, which)
 }
 
-// selectRecords reports, for each disk record, whether x selects it. kinds holds the kind of each
-// record. If x is a count, such as `2 records`, it selects the first records if first is set, and
-// the last records otherwise.
-func (r *Run) selectRecords(x *Records, kinds []string, first bool) (which []bool, refusal string) {
+// selectDiskRecords reports, for each disk record, whether x selects it. kinds holds the kind of
+// each record. If x is a count, such as `2 records`, it selects the first records if first is set,
+// and the last records otherwise.
+func (r *Run) selectDiskRecords(
+	x *Records, kinds []string, first bool,
+) (which []bool, refusal string) {
 	which = make([]bool, len(kinds))
 	switch {
 	case x.Count > len(kinds):
@@ -136,18 +140,18 @@ func (r *Run) selectRecords(x *Records, kinds []string, first bool) (which []boo
 		}
 	}
 	for i := range x.Picks {
-		if !r.markRecords(which, kinds, &x.Picks[i]) {
+		if !r.markMatchingRecords(which, kinds, &x.Picks[i]) {
 			return nil, "its disk has no such record"
 		}
 	}
 	return which, ""
 }
 
-// markRecords marks the records that k selects, and reports whether there are any.
-func (r *Run) markRecords(which []bool, kinds []string, k *Pick) bool {
+// markMatchingRecords marks the records that k selects, and reports whether there are any.
+func (r *Run) markMatchingRecords(which []bool, kinds []string, k *Pick) bool {
 	found, nth := false, 0
 	for i, kind := range kinds {
-		if !r.isRecord(k.Kind, kind) {
+		if !r.matchesRecordKind(k.Kind, kind) {
 			continue
 		}
 		if nth++; k.N == 0 || nth == k.N {
@@ -157,22 +161,22 @@ func (r *Run) markRecords(which []bool, kinds []string, k *Pick) bool {
 	return found
 }
 
-// isRecord reports whether word, as written in a step, selects records of the given kind.
-func (r *Run) isRecord(word, kind string) bool {
+// matchesRecordKind reports whether word, as written in a step, selects records of the given kind.
+func (r *Run) matchesRecordKind(word, kind string) bool {
 	if word == "" || word == kind {
 		return true
 	}
-	f := r.fieldIndex(word)
+	f := r.durableFieldIndex(word)
 	return f >= 0 && r.Protocol.Fields[f] == kind
 }
 
-// restart starts nodes from what their disks hold, or from a backup.
-func (r *Run) restart(s *Step, a *Restart) {
+// restartNodes starts nodes from what their disks hold, or from a backup.
+func (r *Run) restartNodes(s *Step, a *Restart) {
 	var lost []uint8
 	for _, name := range a.Losing {
-		f := r.fieldIndex(name)
+		f := r.durableFieldIndex(name)
 		if f < 0 {
-			r.recordAttempt(s, "`"+r.Protocol.Name+"` does not store `"+name+"` on disk")
+			r.recordStepResult(s, "`"+r.Protocol.Name+"` does not store `"+name+"` on disk")
 			return
 		}
 		lost = append(lost, uint8(f))
@@ -191,42 +195,43 @@ func (r *Run) restart(s *Step, a *Restart) {
 	})
 }
 
-// writeCrash is a pending crash that is triggered when a node writes a matching record.
-type writeCrash struct {
-	step       *Step
-	node       sim.Node
-	pick       Pick
-	tear       sim.Tear
-	matchCount int // the number of matching records written since the step
-	fired      bool
+// crashOnWrite is a pending crash that is triggered when a node writes a matching record.
+type crashOnWrite struct {
+	step           *Step
+	node           sim.Node
+	recordSelector Pick
+	tornWriteMode  sim.Tear
+	matchCount     int // the number of matching records written since the step
+	fired          bool
 }
 
-// crashWriting arranges for nodes to crash when they write a matching record.
-func (r *Run) crashWriting(s *Step, a *Crash) {
-	for _, n := range r.nodes(a.Nodes) {
-		r.writeCrashes = append(r.writeCrashes, &writeCrash{step: s, node: n, pick: a.Record,
-			tear: sim.Tear(a.Writing)})
+// armCrashOnWrite arranges for nodes to crash when they write a matching record.
+func (r *Run) armCrashOnWrite(s *Step, a *Crash) {
+	for _, n := range r.nodesByName(a.Nodes) {
+		r.crashesOnWrite = append(r.crashesOnWrite, &crashOnWrite{step: s, node: n,
+			recordSelector: a.Record, tornWriteMode: sim.Tear(a.Writing)})
 	}
 	// The hook is called for every record written, so install it only when a step needs it.
-	if len(r.writeCrashes) > 0 {
-		r.World.Hooks.Writes = r.crashesAtWrite
+	if len(r.crashesOnWrite) > 0 {
+		r.World.Hooks.Writes = r.crashModeForWrite
 	}
 }
 
-// crashesAtWrite implements sim.Hooks.Writes. It decides whether node n crashes at this record, and
-// how much of the record reaches the disk.
-func (r *Run) crashesAtWrite(n sim.Node, field uint8, record []byte) sim.Tear {
-	r.cost += costOfCondition * len(r.writeCrashes)
-	for _, x := range r.writeCrashes {
-		if x.fired || x.node != n || !r.isRecord(x.pick.Kind, r.World.RecordKind(field, record)) {
+// crashModeForWrite implements sim.Hooks.Writes. It decides whether node n crashes at this record,
+// and how much of the record reaches the disk.
+func (r *Run) crashModeForWrite(n sim.Node, field uint8, record []byte) sim.Tear {
+	r.evalCost += costOfCondition * len(r.crashesOnWrite)
+	for _, x := range r.crashesOnWrite {
+		if x.fired || x.node != n ||
+			!r.matchesRecordKind(x.recordSelector.Kind, r.World.RecordKind(field, record)) {
 			continue
 		}
-		if x.matchCount++; x.matchCount < x.pick.N {
+		if x.matchCount++; x.matchCount < x.recordSelector.N {
 			continue
 		}
 		x.fired = true
 		r.World.Line = uint32(x.step.Pos.Line)
-		return x.tear
+		return x.tornWriteMode
 	}
 	return sim.NoTear
 }

@@ -15,34 +15,35 @@ const maxHintMessages = 5
 // describeInFlight returns a hint for a step whose matcher m matched no message. It lists the
 // messages in flight between the same nodes or, failing that, those to the same receiver, or else
 // any messages.
-func (r *Run) describeInFlight(m *matcher, v Verb) string {
-	between, near, any := *m, *m, matcher{kinds: anyKind, from: anyNode, to: anyNode}
-	between.kinds, between.fields, between.n = anyKind, nil, 0
+func (r *Run) describeInFlight(m *messageMatcher, v Verb) string {
+	between, near := *m, *m
+	any := messageMatcher{kinds: allMessageKindsMask, from: allNodesMask, to: allNodesMask}
+	between.kinds, between.fields, between.ordinal = allMessageKindsMask, nil, 0
 	near = between
-	if near.to != anyNode {
-		near.from = anyNode
+	if near.to != allNodesMask {
+		near.from = allNodesMask
 	}
 	want, what := func(*sim.Flight) bool { return true }, "in flight"
 	if v == Release {
 		want, what = (*sim.Flight).Held, "held"
 	}
-	for _, wide := range [...]matcher{between, near, any} {
-		if texts := r.listFlights(&wide, want); texts != "" {
+	for _, wide := range [...]messageMatcher{between, near, any} {
+		if texts := r.listMessagesInFlight(&wide, want); texts != "" {
 			return what + ": " + texts
 		}
 	}
 	return "nothing is " + what
 }
 
-// listFlights lists the matching messages in flight, oldest first.
-func (r *Run) listFlights(m *matcher, want func(*sim.Flight) bool) string {
+// listMessagesInFlight lists the matching messages in flight, oldest first.
+func (r *Run) listMessagesInFlight(m *messageMatcher, want func(*sim.Flight) bool) string {
 	var texts []string
 	more := 0
 	r.World.Flights(func(_ int, f *sim.Flight) bool {
-		r.cost += costOfPoll
-		x := messageFromFlight(&f.Message)
+		r.evalCost += costOfPoll
+		x := fieldsOfMessage(&f.Message)
 		switch {
-		case !want(f) || !r.matches(m, &x):
+		case !want(f) || !r.matchesMessage(m, &x):
 		case len(texts) == maxHintMessages:
 			more++
 		default:
@@ -57,16 +58,17 @@ func (r *Run) listFlights(m *matcher, want func(*sim.Flight) bool) string {
 }
 
 // messageText formats a message the way a step would select it.
-func (r *Run) messageText(m *message) string {
-	kind := r.kind(m.kind).Name
-	return kind + " " + r.place.Nodes[m.from] + " -> " + r.place.Nodes[m.to]
+func (r *Run) messageText(m *messageFields) string {
+	kind := r.messageKind(m.kind).Name
+	return kind + " " + r.cluster.Nodes[m.from] + " -> " + r.cluster.Nodes[m.to]
 }
 
 // warnOfWildcard warns if a step with `*` affects only one of several matching messages, because
 // users often expect `*` to mean every node.
-func (r *Run) warnOfWildcard(s *Step, a *Move, m *matcher) {
+func (r *Run) warnOfWildcard(s *Step, a *Move, m *messageMatcher) {
 	sel := &a.Message
-	if !sel.Ends || !sel.AnyFrom && !sel.AnyTo || m.n > 0 || len(r.warnings) == syntax.MaxErrors {
+	if !sel.Ends || !sel.AnyFrom && !sel.AnyTo || m.ordinal > 0 ||
+		len(r.warnings) == syntax.MaxErrors {
 		return
 	}
 	for _, w := range r.warnings {
@@ -74,10 +76,10 @@ func (r *Run) warnOfWildcard(s *Step, a *Move, m *matcher) {
 			return
 		}
 	}
-	want, fit := flightFilter(a.Verb), 0
+	want, fit := inFlightFilterFor(a.Verb), 0
 	r.World.Flights(func(_ int, f *sim.Flight) bool {
-		r.cost += costOfPoll
-		if x := messageFromFlight(&f.Message); want(f) && r.matches(m, &x) {
+		r.evalCost += costOfPoll
+		if x := fieldsOfMessage(&f.Message); want(f) && r.matchesMessage(m, &x) {
 			fit++
 		}
 		return true
@@ -92,11 +94,11 @@ func (r *Run) warnOfWildcard(s *Step, a *Move, m *matcher) {
 	r.warnings = append(r.warnings, w)
 }
 
-// explainMissed explains why a step that waited for a message never ran.
-func (r *Run) explainMissed(x *rule) string {
-	before := x.match.n > 0 && r.nthMessageID(&x.match) != 0
-	for i := 0; i < len(r.Log.Records) && x.match.n == 0 && !before; i++ {
-		before = r.isMatchingEvent(&x.match, trace.Send, &r.Log.Records[i])
+// explainUnmatchedRule explains why a step that waited for a message never ran.
+func (r *Run) explainUnmatchedRule(x *messageRule) string {
+	before := x.matcher.ordinal > 0 && r.nthMessageID(&x.matcher) != 0
+	for i := 0; i < len(r.Log.Records) && x.matcher.ordinal == 0 && !before; i++ {
+		before = r.isMatchingEvent(&x.matcher, trace.Send, &r.Log.Records[i])
 	}
 	if before {
 		return "a matching message was sent before this step was reached, but none after"

@@ -12,8 +12,8 @@ import (
 func (v *Verdict) AppendJSON(dst []byte) []byte {
 	w := &trace.JSONWriter{Buf: dst}
 	w.Open("", '{')
-	v.First.writeFields(w)
-	writeControls(w, v.Controls)
+	v.First.writeJSONFields(w)
+	writeControlRunsJSON(w, v.Controls)
 	w.Open("cases", '[')
 	for i := range v.Cases {
 		v.Cases[i].writeJSON(w)
@@ -28,21 +28,21 @@ func (v *Verdict) AppendJSON(dst []byte) []byte {
 	return w.Buf
 }
 
-func (v *RunVerdict) writeFields(w *trace.JSONWriter) {
+func (v *RunVerdict) writeJSONFields(w *trace.JSONWriter) {
 	w.String("title", v.Title)
 	w.String("protocol", v.Protocol)
 	w.Uint("seed", v.Seed)
 	w.Int("events", int64(v.Events))
 	w.Int("virtual_us", int64(v.Virtual))
-	w.String("trace_hash", hex16(v.TraceHash))
-	w.String("state_hash", hex16(v.StateHash))
+	w.String("trace_hash", formatHash(v.TraceHash))
+	w.String("state_hash", formatHash(v.StateHash))
 	w.Bool("quiet", v.Quiet)
-	writeChecks(w, "checks", v.Checks)
-	writeExpectations(w, v.Expectations)
-	writeSearches(w, "explorations", v.Searches)
+	writeChecksJSON(w, "checks", v.Checks)
+	writeExpectationsJSON(w, v.Expectations)
+	writeSearchesJSON(w, "explorations", v.Searches)
 }
 
-func writeSearches(w *trace.JSONWriter, name string, searches []*Search) {
+func writeSearchesJSON(w *trace.JSONWriter, name string, searches []*Search) {
 	w.Open(name, '[')
 	for _, s := range searches {
 		s.writeJSON(w)
@@ -53,7 +53,7 @@ func writeSearches(w *trace.JSONWriter, name string, searches []*Search) {
 // AppendSearches appends the current state of the run's searches as a JSON array.
 func (r *Run) AppendSearches(dst []byte) []byte {
 	w := &trace.JSONWriter{Buf: dst}
-	writeSearches(w, "", r.searches)
+	writeSearchesJSON(w, "", r.searches)
 	return w.Buf
 }
 
@@ -73,7 +73,7 @@ func (s *Search) writeJSON(w *trace.JSONWriter) {
 	w.Open("", '{')
 	w.Int("line", int64(s.Explore.Pos.Line))
 	w.String("text", s.Explore.Text)
-	s.writeQuery(w)
+	s.writeBoundsAndClaims(w)
 	w.Int("states", int64(r.Distinct))
 	w.Int("generated", int64(r.Generated))
 	w.Int("depth", int64(r.Depth))
@@ -128,16 +128,16 @@ func (b *Break) writeJSON(w *trace.JSONWriter) {
 	w.Close('}')
 }
 
-// writeQuery writes the bounds of the search as name and value pairs, and the expectations about
-// the search.
-func (s *Search) writeQuery(w *trace.JSONWriter) {
+// writeBoundsAndClaims writes the bounds of the search as name and value pairs, and the
+// expectations about the search.
+func (s *Search) writeBoundsAndClaims(w *trace.JSONWriter) {
 	w.Open("bounds", '[')
-	for _, term := range describeBounds(s.Explore) {
+	for _, term := range describeSearchBounds(s.Explore) {
 		w.Strings("", term[:])
 	}
 	w.Close(']')
 	w.Open("claims", '[')
-	for _, o := range s.claims() {
+	for _, o := range s.claimOutcomes() {
 		w.Open("", '{')
 		w.Int("line", int64(o.Expect.Pos.Line))
 		w.String("text", o.Expect.Text)
@@ -146,11 +146,11 @@ func (s *Search) writeQuery(w *trace.JSONWriter) {
 	w.Close(']')
 }
 
-func writeControls(w *trace.JSONWriter, runs []RunVerdict) {
+func writeControlRunsJSON(w *trace.JSONWriter, runs []RunVerdict) {
 	w.Open("controls", '[')
 	for i := range runs {
 		w.Open("", '{')
-		runs[i].writeFields(w)
+		runs[i].writeJSONFields(w)
 		w.Open("skipped", '[')
 		for _, s := range runs[i].Skipped {
 			w.Open("", '{')
@@ -173,10 +173,10 @@ func (c *CaseVerdict) writeJSON(w *trace.JSONWriter) {
 	w.String("title", c.Title)
 	w.Int("runs", int64(c.Runs))
 	w.Bool("passed", c.Passed)
-	writeExpectations(w, c.Expectations)
-	writeChecks(w, "violations", c.Checks)
-	writeSearches(w, "explorations", c.Searches)
-	writeControls(w, c.Controls)
+	writeExpectationsJSON(w, c.Expectations)
+	writeChecksJSON(w, "violations", c.Checks)
+	writeSearchesJSON(w, "explorations", c.Searches)
+	writeControlRunsJSON(w, c.Controls)
 	w.Open("measures", '[')
 	for _, m := range c.Measures {
 		w.Open("", '{')
@@ -192,7 +192,7 @@ func (c *CaseVerdict) writeJSON(w *trace.JSONWriter) {
 	w.Close('}')
 }
 
-func writeChecks(w *trace.JSONWriter, name string, checks []check.Result) {
+func writeChecksJSON(w *trace.JSONWriter, name string, checks []check.Result) {
 	w.Open(name, '[')
 	for _, c := range checks {
 		w.Open("", '{')
@@ -206,7 +206,7 @@ func writeChecks(w *trace.JSONWriter, name string, checks []check.Result) {
 	w.Close(']')
 }
 
-func writeExpectations(w *trace.JSONWriter, outcomes []Outcome) {
+func writeExpectationsJSON(w *trace.JSONWriter, outcomes []Outcome) {
 	w.Open("expectations", '[')
 	for i := range outcomes {
 		o := &outcomes[i]
@@ -234,8 +234,8 @@ func RunJSON(dst []byte, file, text string) (out []byte, ran bool) {
 	return v.AppendJSON(dst), true
 }
 
-// hex16 returns x as 16 hex digits.
-func hex16(x uint64) string {
+// formatHash returns x as 16 hex digits.
+func formatHash(x uint64) string {
 	const digits = "0123456789abcdef"
 	var b [16]byte
 	for i := range b {

@@ -9,19 +9,19 @@ import "github.com/synodlab/synod/core/sim"
 // AdvanceTo executes all events and steps that are due before the given time, and reports whether
 // the run is over. As with Advance, the way the run is split into calls does not affect its result.
 func (r *Run) AdvanceTo(at Micros) (over bool) {
-	r.advancedTo = max(r.advancedTo, at)
-	for !r.Ended() && !r.scriptDone && r.dueBefore(sim.Micros(at)) {
+	r.advancedToTime = max(r.advancedToTime, at)
+	for !r.Ended() && !r.scriptDone && r.hasWorkDueBefore(sim.Micros(at)) {
 		r.Advance(1)
 	}
 	return r.Ended() || r.scriptDone
 }
 
-// dueBefore reports whether an event or a step is due before a time.
-func (r *Run) dueBefore(at sim.Micros) bool {
+// hasWorkDueBefore reports whether an event or a step is due before a time.
+func (r *Run) hasWorkDueBefore(at sim.Micros) bool {
 	if next, any := r.World.Due(); any && next < at {
 		return true
 	}
-	next, any := r.nextDue()
+	next, any := r.nextDueTime()
 	return any && next < at
 }
 
@@ -30,21 +30,22 @@ func (r *Run) dueBefore(at sim.Micros) bool {
 // reached. The step cannot raise the largest command size or enable wiping disks, because the
 // original text determines both.
 func (r *Run) Append(s *Step) error {
-	if r.isManual() || s.When.Kind != At || s.When.Time < r.advancedTo || isBarrier(s) {
+	if r.isManuallyScheduled() || s.When.Kind != At || s.When.Time < r.advancedToTime ||
+		isWaitStep(s) {
 		return r.errorAt(s.Pos, "this step cannot be added to a run in progress",
 			"`at TIME`, with a time that the run has not passed")
 	}
-	c := &chain{items: []Statement{s}}
-	for _, above := range r.body {
-		if isBarrier(above) {
-			c.barriersAbove++
+	c := &stepSequence{statements: []Statement{s}}
+	for _, above := range r.statements {
+		if isWaitStep(above) {
+			c.precedingWaits++
 		}
 	}
-	r.script.chains, r.script.idleUntil = append(r.script.chains, c), 0
-	r.startReadyChains()
+	r.script.sequences, r.script.idleUntil = append(r.script.sequences, c), 0
+	r.startReadySequences()
 	// Replaying the final text would check after every event whether this step is due. Add that
 	// cost for the events so far, so that a live run stops before its text becomes too expensive to
 	// replay.
-	r.cost += costOfPoll * r.pollCount
+	r.evalCost += costOfPoll * r.pollCount
 	return nil
 }

@@ -19,16 +19,16 @@ C1 sends put(x,1) put(y,2) to leader every 100ms
 func TestRepeatingSendCyclesCommandsOnceALeaderExists(t *testing.T) {
 	r := finished(t, busy)
 	require.True(t, r.Verdict().Passed)
-	require.Greater(t, len(r.commands), 20)
-	for i, c := range r.commands {
-		require.Equal(t, []string{"put(x,1)", "put(y,2)"}[i%2], c.word)
+	require.Greater(t, len(r.issuedCommands), 20)
+	for i, c := range r.issuedCommands {
+		require.Equal(t, []string{"put(x,1)", "put(y,2)"}[i%2], c.text)
 	}
 }
 
 func TestRepeatingSendWaitsForEachReply(t *testing.T) {
 	text := strings.Replace(busy, "leader", "S1", 1) + "crash S2 S3\n"
-	require.Len(t, finished(t, text).commands, 1)
-	require.Greater(t, len(finished(t, text+"at 3s restart S2\n").commands), 3)
+	require.Len(t, finished(t, text).issuedCommands, 1)
+	require.Greater(t, len(finished(t, text+"at 3s restart S2\n").issuedCommands), 3)
 }
 
 func TestRepeatingSendNeedsATimedScheduleAndAnInterval(t *testing.T) {
@@ -39,9 +39,9 @@ func TestRepeatingSendNeedsATimedScheduleAndAnInterval(t *testing.T) {
 	require.ErrorContains(t, err, "must be positive")
 }
 
-func TestKeywordEveryIsParsedAsACommandInASendWithoutATarget(t *testing.T) {
+func TestSendWithoutATargetParsesTheRepeatKeywordAsACommand(t *testing.T) {
 	r := finished(t, "protocol single-server\nservers S1\nclients C1\nC1 sends m1 every 5s\n")
-	require.Len(t, r.commands, 3)
+	require.Len(t, r.issuedCommands, 3)
 }
 
 // lastStep returns the last statement of a text.
@@ -71,7 +71,7 @@ func TestLiveRunMatchesAReplayOfItsScenario(t *testing.T) {
 	require.NoError(t, live.Finish())
 	whole := finished(t, text)
 	require.Equal(t, whole.Log.Hash(), live.Log.Hash())
-	require.Equal(t, whole.cost, live.cost)
+	require.Equal(t, whole.evalCost, live.evalCost)
 }
 
 func TestLiveRunRefusesAStepInItsPast(t *testing.T) {

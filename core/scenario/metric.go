@@ -6,16 +6,16 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// messageMeter counts the messages for a metric incrementally, reading each trace record once.
-type messageMeter struct {
-	match  matcher
-	ready  bool // whether match has been initialized
-	cursor int
-	n      int64
+// messageCounter counts the messages for a metric incrementally, reading each trace record once.
+type messageCounter struct {
+	matcher     messageMatcher
+	hasMatcher  bool // whether match has been initialized
+	traceCursor int
+	count       int64
 }
 
 func (r *Run) evalMetric(o *Outcome, c *FigureIs) (met bool, detail string, err *Error) {
-	n, known, err := r.metricValue(&o.meter, &c.Figure)
+	n, known, err := r.metricValue(&o.messageCounter, &c.Figure)
 	if err != nil {
 		return false, "", err
 	}
@@ -23,18 +23,18 @@ func (r *Run) evalMetric(o *Outcome, c *FigureIs) (met bool, detail string, err 
 		return false, "there is no " + c.Figure.Name + ": the command was not answered", nil
 	}
 	text := strconv.FormatInt(n, 10)
-	if isTime(&c.Figure) {
+	if isDurationMetric(&c.Figure) {
 		text = Micros(n).String()
 	}
-	return compare(n, c.Op, c.N), "it is " + text, nil
+	return evalComparison(n, c.Op, c.N), "it is " + text, nil
 }
 
-// isTime reports whether a metric is a duration rather than a count.
-func isTime(f *Figure) bool { return f.Name == "latency" }
+// isDurationMetric reports whether a metric is a duration rather than a count.
+func isDurationMetric(f *Figure) bool { return f.Name == "latency" }
 
 // metricValue returns the current value of a metric. known is false only for the latency of a
 // command that has not been answered.
-func (r *Run) metricValue(t *messageMeter, f *Figure) (n int64, known bool, err *Error) {
+func (r *Run) metricValue(t *messageCounter, f *Figure) (n int64, known bool, err *Error) {
 	switch f.Name {
 	case "sent":
 		return r.countMessages(t, trace.Send, f)
@@ -58,22 +58,23 @@ func (r *Run) metricValue(t *messageMeter, f *Figure) (n int64, known bool, err 
 // countMessages counts the trace events of the given kind whose message matches the metric's
 // selector.
 func (r *Run) countMessages(
-	t *messageMeter, kind trace.Kind, f *Figure,
+	t *messageCounter, kind trace.Kind, f *Figure,
 ) (n int64, known bool, err *Error) {
-	if !t.ready {
-		t.ready, t.match = true, matcher{kinds: anyKind, from: anyNode, to: anyNode}
+	if !t.hasMatcher {
+		t.hasMatcher = true
+		t.matcher = messageMatcher{kinds: allMessageKindsMask, from: allNodesMask, to: allNodesMask}
 		if f.HasMessage {
-			if t.match, err = r.matcher(&f.Message); err != nil {
-				t.ready = false
+			if t.matcher, err = r.newMessageMatcher(&f.Message); err != nil {
+				t.hasMatcher = false
 				return 0, false, err
 			}
 		}
 	}
-	r.cost += costOfCondition * (len(r.Log.Records) - t.cursor)
-	for ; t.cursor < len(r.Log.Records); t.cursor++ {
-		if r.isMatchingEvent(&t.match, kind, &r.Log.Records[t.cursor]) {
-			t.n++
+	r.evalCost += costOfCondition * (len(r.Log.Records) - t.traceCursor)
+	for ; t.traceCursor < len(r.Log.Records); t.traceCursor++ {
+		if r.isMatchingEvent(&t.matcher, kind, &r.Log.Records[t.traceCursor]) {
+			t.count++
 		}
 	}
-	return t.n, true, nil
+	return t.count, true, nil
 }

@@ -11,18 +11,18 @@ import (
 // file finds the notes that may be false, so that pictures and captions can leave them out. The
 // trace keeps every note, because links depend on its hash.
 
-// maxComparedSteps limits the second run that needsActions makes.
-const maxComparedSteps = 20_000
+// maxBaselineRunSteps limits the second run that failsWithoutUserActions makes.
+const maxBaselineRunSteps = 20_000
 
-// withheldNotes returns, in order, the events of the notes that were written for a different run.
-// It returns nil until all steps have run.
-func (r *Run) withheldNotes() (events []int) {
+// inapplicableNoteEvents returns, in order, the events of the notes that were written for a
+// different run. It returns nil until all steps have run.
+func (r *Run) inapplicableNoteEvents() (events []int) {
 	if !r.scriptDone && !r.Ended() {
 		return nil
 	}
 	notes := map[int]*Step{} // by line
 	lastNote := 0
-	for i, s := range r.body {
+	for i, s := range r.statements {
 		if step, ok := s.(*Step); ok {
 			if _, ok := step.Action.(*Note); ok {
 				notes[step.Pos.Line], lastNote = step, i
@@ -32,42 +32,42 @@ func (r *Run) withheldNotes() (events []int) {
 	if len(notes) == 0 {
 		return nil
 	}
-	trusted := r.lastTrustedEvent(lastNote)
+	trusted := r.lastEventAsAuthored(lastNote)
 	// Both a `control` block and Setup.Protocol run the steps under another protocol.
-	replaced := r.otherProtocol || r.isControl
+	replaced := r.protocolOverridden || r.isControlExperiment
 	for i := range r.Log.Records {
 		e := &r.Log.Records[i]
 		if e.Kind != trace.Note || e.Node != trace.NoNode {
 			continue
 		}
 		step := notes[int(e.Line)]
-		if step != nil && (i > trusted || replaced && !r.controlSteps[step]) {
+		if step != nil && (i > trusted || replaced && !r.controlBlockSteps[step]) {
 			events = append(events, i)
 		}
 	}
 	return events
 }
 
-// lastTrustedEvent returns the event up to which the run is the one that its notes describe.
+// lastEventAsAuthored returns the event up to which the run is the one that its notes describe.
 // lastNote is the index of the last note in the body.
-func (r *Run) lastTrustedEvent(lastNote int) int {
+func (r *Run) lastEventAsAuthored(lastNote int) int {
 	// The playground appends a user's actions below all other steps. An action above a note was
 	// known to the author of that note.
 	const never = math.MaxInt32
 	acted := never
-	for _, s := range r.body[lastNote+1:] {
+	for _, s := range r.statements[lastNote+1:] {
 		if isUserAction(s) {
 			acted = int(min(uint64(acted), s.(*Step).When.Event))
 		}
 	}
-	opening := r.openingEvent()
+	opening := r.firstDisplayedEvent()
 	switch {
 	case r.missesExpectation() && (opening >= 0 || acted == never):
 		// The notes up to `open here` set the scene, which is true however the run ends.
 		return min(acted, opening)
 	case r.missesExpectation() || acted == never || acted < opening:
 		return acted
-	case r.needsActions(lastNote):
+	case r.failsWithoutUserActions(lastNote):
 		// The scenario is an exercise, and the actions have solved it.
 		return never
 	}
@@ -82,20 +82,20 @@ func isUserAction(s Statement) bool {
 
 // missesExpectation reports whether an expectation about this one run is known to be unmet.
 func (r *Run) missesExpectation() bool {
-	return r.ended && slices.ContainsFunc(r.outcomes, func(o *Outcome) bool {
+	return r.ended && slices.ContainsFunc(r.claimOutcomes, func(o *Outcome) bool {
 		return !o.Met && o.Expect.Runs.Kind == AllRuns && !Searches(o.Expect.Claim)
 	})
 }
 
-// needsActions reports whether the scenario misses an expectation when it runs without the user's
-// actions that follow the statement with index lastNote.
-func (r *Run) needsActions(lastNote int) bool {
-	if r.err != nil || r.isControl || len(r.searches) > 0 {
+// failsWithoutUserActions reports whether the scenario misses an expectation when it runs without
+// the user's actions that follow the statement with index lastNote.
+func (r *Run) failsWithoutUserActions(lastNote int) bool {
+	if r.err != nil || r.isControlExperiment || len(r.searches) > 0 {
 		return false
 	}
 	s := *r.Scenario
-	tail := slices.DeleteFunc(slices.Clone(r.body[lastNote+1:]), isUserAction)
-	s.Body = slices.Concat(r.body[:lastNote+1], tail)
-	plain, err := Begin(&s, Setup{Finals: r.finals})
-	return err == nil && plain.Advance(maxComparedSteps) && plain.missesExpectation()
+	tail := slices.DeleteFunc(slices.Clone(r.statements[lastNote+1:]), isUserAction)
+	s.Body = slices.Concat(r.statements[:lastNote+1], tail)
+	plain, err := Begin(&s, Setup{Finals: r.earlierFinalStates})
+	return err == nil && plain.Advance(maxBaselineRunSteps) && plain.missesExpectation()
 }

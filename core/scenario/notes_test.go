@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-func TestDiagramShowsOnlyNotesWrittenForItsRun(t *testing.T) {
+func TestDiagramHidesCaptionsOnceTheRunDepartsFromItsScript(t *testing.T) {
 	const start = "protocol single-server\nservers S1\nclients C1 C2\nC1 sends m1\n" +
 		"after 1ms open here\nnote \"Opening\"\nwhen quiet note \"Closing\"\n"
 	const exercise, story = "expect S1 is down\n", "expect C1 heard m1\n"

@@ -14,32 +14,32 @@ type Outcome struct {
 	Moot   bool   // the check did not apply, because the run gave it nothing to check
 	Detail string // what actually happened, or why the expectation is unmet
 
-	first, second *watch       // track the conditions of the claim, if it has any
-	meter         messageMeter // counts messages for a claim about a metric
-	replies       replyTracker // tracks the replies for a `heard` claim
+	firstCondition, secondCondition *conditionTracker // for the conditions of the claim, if any
+	messageCounter                  messageCounter    // counts messages for a claim about a metric
+	replyTracker                    replyTracker      // tracks the replies for a `heard` claim
 }
 
-// outcomeOf creates the Outcome for an expectation. For a `before` claim it starts to track both
+// newOutcome creates the Outcome for an expectation. For a `before` claim it starts to track both
 // conditions now, because the claim depends on when each first became true.
-func (r *Run) outcomeOf(x *Expect) *Outcome {
+func (r *Run) newOutcome(x *Expect) *Outcome {
 	o := &Outcome{Expect: x}
 	if c, ok := x.Claim.(*Before); ok {
-		o.first, _ = r.newWatch(&c.First) // evalBefore reports any error
-		o.second, _ = r.newWatch(&c.Second)
-		for _, w := range [...]*watch{o.first, o.second} {
-			if w.cond.Kind == RowIs && w.row >= 0 || w.cond.Kind == Quiet {
-				r.polledWatches = append(r.polledWatches, w)
+		o.firstCondition, _ = r.trackCondition(&c.First) // evalHappensBefore reports any error
+		o.secondCondition, _ = r.trackCondition(&c.Second)
+		for _, w := range [...]*conditionTracker{o.firstCondition, o.secondCondition} {
+			if w.cond.Kind == RowIs && w.stateVar >= 0 || w.cond.Kind == Quiet {
+				r.polledConditions = append(r.polledConditions, w)
 			}
 		}
 	}
 	return o
 }
 
-// evalNow evaluates an expectation that is placed between steps or at a given time.
-func (r *Run) evalNow(x *Expect) {
+// evalExpectationNow evaluates an expectation that is placed between steps or at a given time.
+func (r *Run) evalExpectationNow(x *Expect) {
 	r.Judge.End(int64(r.World.Now), r.World.Quiet())
 	r.runChecks()
-	for _, o := range r.outcomes {
+	for _, o := range r.claimOutcomes {
 		if o.Expect == x {
 			r.evalExpectation(o)
 			return
@@ -47,19 +47,19 @@ func (r *Run) evalNow(x *Expect) {
 	}
 }
 
-// evalAtEnd evaluates the remaining expectations at the end of the run.
-func (r *Run) evalAtEnd() {
-	for _, o := range r.outcomes {
-		if !o.Judged && !r.overBudget() {
+// evalFinalExpectations evaluates the remaining expectations at the end of the run.
+func (r *Run) evalFinalExpectations() {
+	for _, o := range r.claimOutcomes {
+		if !o.Judged && !r.overCostLimit() {
 			r.evalExpectation(o)
 		}
 	}
 }
 
-// watchDeadlines evaluates the pending `expect by TIME` lines. An expectation that is already met
-// passes now, without waiting for its deadline.
-func (r *Run) watchDeadlines() {
-	for _, o := range r.deadlines {
+// pollDeadlineClaims evaluates the pending `expect by TIME` lines. An expectation that is already
+// met passes now, without waiting for its deadline.
+func (r *Run) pollDeadlineClaims() {
+	for _, o := range r.deadlineClaims {
 		if o.Judged {
 			continue
 		}
@@ -68,16 +68,16 @@ func (r *Run) watchDeadlines() {
 			// These claims may hold now and fail later, so they are evaluated only at the deadline.
 			continue
 		}
-		r.beforeDeadline = true
+		r.evalBeforeDeadline = true
 		r.evalExpectation(o)
-		r.beforeDeadline, o.Judged = false, o.Met
+		r.evalBeforeDeadline, o.Judged = false, o.Met
 	}
 }
 
-// closeDeadlines evaluates the expectations whose deadline is earlier than next, the time to which
-// the clock is about to advance.
-func (r *Run) closeDeadlines(next sim.Micros) {
-	for _, o := range r.deadlines {
+// evalExpiredDeadlines evaluates the expectations whose deadline is earlier than next, the time to
+// which the clock is about to advance.
+func (r *Run) evalExpiredDeadlines(next sim.Micros) {
+	for _, o := range r.deadlineClaims {
 		if o.Judged || sim.Micros(o.Expect.By) >= next {
 			continue
 		}
@@ -94,7 +94,7 @@ func (r *Run) closeDeadlines(next sim.Micros) {
 // evalExpectation evaluates one expectation and stores the result in o.
 func (r *Run) evalExpectation(o *Outcome) {
 	o.Judged = true
-	r.cost += costOfClaim + len(o.Expect.Text)
+	r.evalCost += costOfClaim + len(o.Expect.Text)
 	if Searches(o.Expect.Claim) {
 		o.Met, o.Detail = r.evalSearchClaim(o.Expect)
 		return
@@ -104,10 +104,10 @@ func (r *Run) evalExpectation(o *Outcome) {
 	// If the expectation passed, make sure that it could have failed at all. `in no run` inverts an
 	// expectation, so it passes if o.Met is false. That result is not final before the deadline.
 	none := o.Expect.Runs.Kind == NoRun
-	if err == nil && o.Met != none && !(none && r.beforeDeadline) {
-		err = r.rejectVacuous(o.Expect.Claim)
+	if err == nil && o.Met != none && !(none && r.evalBeforeDeadline) {
+		err = r.rejectVacuousClaim(o.Expect.Claim)
 	}
-	if err != nil && r.err == nil && !r.otherProtocol {
+	if err != nil && r.err == nil && !r.protocolOverridden {
 		if err.Pos.Line == 0 {
 			err.Pos = o.Expect.Pos
 		}
@@ -120,32 +120,32 @@ func (r *Run) evalExpectation(o *Outcome) {
 func (r *Run) evalClaim(o *Outcome) (met, vacuous bool, detail string, err *Error) {
 	switch c := o.Expect.Claim.(type) {
 	case *CheckIs:
-		met, vacuous, detail = r.evalCheck(c)
+		met, vacuous, detail = r.evalPropertyClaim(c)
 	case *Holds:
 		met, detail, err = r.evalCondition(o, c)
 	case *Before:
-		met, detail, err = r.evalBefore(o, c)
+		met, detail, err = r.evalHappensBefore(o, c)
 	case *ExecutedIs:
-		met, detail = r.evalExecuted(c)
+		met, detail = r.evalExecutedClaim(c)
 	case *HeardIs:
-		met, detail = r.evalReplies(o, c)
+		met, detail = r.evalRepliesClaim(o, c)
 	case *RowsAre:
-		met, detail, err = r.evalRows(c)
+		met, detail, err = r.evalStateVarClaim(c)
 	case *LeadersAre:
-		met, detail = r.evalLeaders(c)
+		met, detail = r.evalLeadersClaim(c)
 	case *FigureIs:
 		met, detail, err = r.evalMetric(o, c)
 	case *SameState:
-		met, detail, err = r.sameState(c)
+		met, detail, err = r.evalSameStateClaim(c)
 	case *SameChosen:
-		met, detail, err = r.sameChosen(c)
+		met, detail, err = r.evalSameChosenClaim(c)
 	}
 	return met, vacuous, detail, err
 }
 
-// evalCheck evaluates an expectation about a named property, such as `agree`.
-func (r *Run) evalCheck(c *CheckIs) (met, vacuous bool, detail string) {
-	res := r.checkResult(c)
+// evalPropertyClaim evaluates an expectation about a named property, such as `agree`.
+func (r *Run) evalPropertyClaim(c *CheckIs) (met, vacuous bool, detail string) {
+	res := r.propertyResult(c)
 	wanted := check.Holds
 	if c.Breaks {
 		wanted = check.Breaks
@@ -160,7 +160,7 @@ func (r *Run) evalCheck(c *CheckIs) (met, vacuous bool, detail string) {
 	return res.Status == wanted, res.Status == check.NotApplicable, detail
 }
 
-func (r *Run) checkResult(c *CheckIs) check.Result {
+func (r *Run) propertyResult(c *CheckIs) check.Result {
 	n := max(c.N, 1)
 	switch c.Check {
 	case "decides":
@@ -168,7 +168,7 @@ func (r *Run) checkResult(c *CheckIs) check.Result {
 	case "livelock":
 		return r.Judge.Livelock(n)
 	case "no-progress":
-		return r.Judge.NoProgress(n, check.SetOf(r.nodes(c.For)...))
+		return r.Judge.NoProgress(n, check.SetOf(r.nodesByName(c.For)...))
 	case "blocked":
 		return r.Judge.Blocked(n)
 	}

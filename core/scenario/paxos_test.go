@@ -54,7 +54,7 @@ func TestBallotIsDurableBeforeItIsSent(t *testing.T) {
 		"expect sent prepare(3) = 3")
 }
 
-func TestDuplicatePrepareWaitsForTheFirstOnesSync(t *testing.T) {
+func TestReplyToADuplicatePrepareWaitsForTheDiskSync(t *testing.T) {
 	requirePassed(t, decree+"schedule by-hand\ndisk sync 2ms\nP1 proposes red\nsync P1\n"+
 		"duplicate prepare P1 -> A1\n"+
 		"deliver prepare P1 -> A1\ndeliver prepare P1 -> A1\nexpect sent promise = 0\nsync A1\n"+
@@ -83,7 +83,7 @@ func TestProposerRetriesWithAHigherBallotAfterANack(t *testing.T) {
 		"expect P1.n > 2\nexpect decides\nexpect agree")
 }
 
-func TestCommandThatComesDuringARoundWaitsForIt(t *testing.T) {
+func TestNewCommandWaitsForTheBallotInProgress(t *testing.T) {
 	requirePassed(t, "protocol paxos\nservers S1 S2 S3\nclients C1 C2\nC1 sends m1\nC2 sends m2\n"+
 		"expect rounds = 1\nexpect C1 heard m1\nexpect C2 heard m1")
 }

@@ -11,9 +11,9 @@ import (
 
 const pinged = "servers S1 S2 S3\nclients C1\ntimeout 50ms\ndetector pings 10ms\n"
 
-// TestDetectorPingsBehaveLikeOtherMessages checks that a scenario can drop, hold, count and
+// TestMessageFaultsApplyToFailureDetectorPings checks that a scenario can drop, hold, count and
 // wait for the failure detector's pings.
-func TestDetectorPingsBehaveLikeOtherMessages(t *testing.T) {
+func TestMessageFaultsApplyToFailureDetectorPings(t *testing.T) {
 	for _, protocol := range []string{"paxos", "view-change", "multi-paxos", "primary-backup"} {
 		for _, steps := range []string{
 			"lose every ping S1 -> S2\nuntil 1s\nexpect S2 suspects S1\n" +
@@ -52,7 +52,8 @@ func TestDropActionDropsTheSelectedPing(t *testing.T) {
 		if line == "" {
 			continue
 		}
-		m, err := r.matcher(&step(t, "protocol primary-backup\n"+pinged+line+"\n").Message)
+		drop := step(t, "protocol primary-backup\n"+pinged+line+"\n")
+		m, err := r.newMessageMatcher(&drop.Message)
 		require.Nil(t, err)
 		require.Equal(t, rec.Message, r.nthMessageID(&m), line)
 		lost++
@@ -82,8 +83,8 @@ func TestEveryMessageTypeIsSelectableByName(t *testing.T) {
 		r := begun(t, "protocol "+p.Name+"\n"+roles)
 		for i, k := range p.Kinds {
 			for _, word := range append(k.Words.All(), k.Name) {
-				m, err := r.matcher(&step(t, "protocol "+p.Name+"\n"+roles+"lose every "+word+
-					" S1 -> S2\n").Message)
+				drop := step(t, "protocol "+p.Name+"\n"+roles+"lose every "+word+" S1 -> S2\n")
+				m, err := r.newMessageMatcher(&drop.Message)
 				require.Nil(t, err)
 				require.NotZero(t, m.kinds>>i&1, "%s: %s is not %s", p.Name, word, k.Name)
 			}

@@ -19,13 +19,14 @@ type Reached struct {
 	Path     []string       // that path, as the lines of a manually scheduled scenario
 	Then     explore.Result // the statistics of the search when it found the state
 
-	search         *Search
+	parentSearch   *Search
 	violatedChecks []string // the checks that the path violates
 }
 
-// setReachTargets configures the search to look for the states that the Reachable claims describe.
-func (s *Search) setReachTargets(claims []*Expect) error {
-	sub, err := s.replay(nil)
+// setReachabilityGoals configures the search to look for the states that the Reachable claims
+// describe.
+func (s *Search) setReachabilityGoals(claims []*Expect) error {
+	sub, err := s.replayToStart(nil)
 	if err != nil {
 		return err
 	}
@@ -43,10 +44,10 @@ func (s *Search) setReachTargets(claims []*Expect) error {
 			}
 			all = append(all, p)
 		}
-		s.reachClaims = append(s.reachClaims, c)
-		s.scene.Conditions = append(s.scene.Conditions, all)
+		s.reachabilityClaims = append(s.reachabilityClaims, c)
+		s.modelConfig.Conditions = append(s.modelConfig.Conditions, all)
 		parts += len(all)
-		if parts > explore.MaxParts || len(s.reachClaims) > explore.MaxConditions {
+		if parts > explore.MaxParts || len(s.reachabilityClaims) > explore.MaxConditions {
 			return s.run.errorAt(x.Pos, "one search has too many `reachable` conditions",
 				"another `explore` line for the rest")
 		}
@@ -59,15 +60,15 @@ func (s *Search) setReachTargets(claims []*Expect) error {
 // points r.World at the simulated cluster that the search is visiting.
 func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 	c := &x.Condition
-	w, err := r.newWatch(c)
+	w, err := r.trackCondition(c)
 	p.Not, p.Node = x.Not, w.node
 	if err == nil {
-		err = r.vacuousCondition(c)
+		err = r.rejectVacuousCondition(c)
 	}
 	switch c.Kind {
 	case RowIs, Is, Suspects:
-		if err == nil && c.Kind == RowIs && r.cell(w.node, w.row) == trace.Absent {
-			err = r.noSuchRow(c, w.node)
+		if err == nil && c.Kind == RowIs && r.readStateVar(w.node, w.stateVar) == trace.Absent {
+			err = r.missingStateVarError(c, w.node)
 		}
 		p.Local = func(world *sim.World) bool {
 			r.World = world
@@ -76,25 +77,25 @@ func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 	case Chosen, NothingChosen:
 		p.Not = x.Not != (c.Kind == NothingChosen)
 		if r.Protocol.Judged == nil {
-			p.Fact = func(rec *trace.Record) bool { return r.isChoiceEvent(c, rec) }
+			p.Fact = func(rec *trace.Record) bool { return r.eventChoosesValue(c, rec) }
 			break
 		}
 		p.Judged = func(j *check.Judge) bool {
 			return slices.ContainsFunc(j.Chosen(), func(x check.Choice) bool {
-				return c.Kind == NothingChosen || r.refersTo(c.Value, x.Value) &&
+				return c.Kind == NothingChosen || r.textNamesValue(c.Value, x.Value) &&
 					(!c.HasSlot || x.Slot == int64(c.Slot))
 			})
 		}
 	case Leads:
 		p.Judged = func(j *check.Judge) bool { return j.Leaders().Has(w.node) }
 	case Executed, Accepted, Promised, Heard, Alarmed:
-		p.Fact = func(rec *trace.Record) bool { return r.matchesRecord(w, rec) }
+		p.Fact = func(rec *trace.Record) bool { return r.eventMeetsCondition(w, rec) }
 	case Sent, Received:
 		kind := trace.Send
 		if c.Kind == Received {
 			kind = trace.Deliver
 		}
-		p.Fact = func(rec *trace.Record) bool { return r.isMatchingEvent(&w.match, kind, rec) }
+		p.Fact = func(rec *trace.Record) bool { return r.isMatchingEvent(&w.matcher, kind, rec) }
 	}
 	if err == nil && (p.Local == nil && p.Fact == nil && p.Judged == nil || c.Message.N > 0) {
 		err = r.errorAt(c.Pos, "a search cannot determine in which states `"+x.Text+"`",
@@ -103,30 +104,30 @@ func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 	return p, err
 }
 
-// noSuchRow returns the error for a condition on a state variable that node n does not have. No
-// state could satisfy such a condition.
-func (r *Run) noSuchRow(c *Condition, n sim.Node) *Error {
+// missingStateVarError returns the error for a condition on a state variable that node n does not
+// have. No state could satisfy such a condition.
+func (r *Run) missingStateVarError(c *Condition, n sim.Node) *Error {
 	var has []string
-	for i := range r.rows {
-		if r.cell(n, i) != trace.Absent {
-			has = append(has, r.rows[i].Name)
+	for i := range r.stateVars {
+		if r.readStateVar(n, i) != trace.Absent {
+			has = append(has, r.stateVars[i].Name)
 		}
 	}
 	return r.errorAt(c.Pos, "`"+c.Node+"` has no state variable `"+c.Row+"`",
 		syntax.QuoteAll(has))
 }
 
-// addReached records a state that the search found, once for each claim that it satisfies.
-func (s *Search) addReached(f *explore.Finding) {
-	way, sub := s.writePath(f.At)
-	x := Reached{Shortest: len(s.graph.Path(f.At)), Path: way, Then: f.Then, search: s}
+// addReachedState records a state that the search found, once for each claim that it satisfies.
+func (s *Search) addReachedState(f *explore.Finding) {
+	way, sub := s.pathAsScenarioLines(f.At)
+	x := Reached{Shortest: len(s.stateGraph.Path(f.At)), Path: way, Then: f.Then, parentSearch: s}
 	if sub != nil {
 		x.violatedChecks = slices.DeleteFunc(slices.Clone(s.run.Protocol.Checks),
 			func(name string) bool {
 				return !check.Safety(name) || !sub.violatesCheck(name)
 			})
 	}
-	for i, c := range s.reachClaims {
+	for i, c := range s.reachabilityClaims {
 		if f.Violation>>i&1 == 1 {
 			x.Claim = c
 			s.Reached = append(s.Reached, x)
@@ -143,16 +144,16 @@ func (s *Search) evalReachable(c *Reachable) (met bool, detail string) {
 	}
 	// An incomplete search proves neither claim, so both are unmet.
 	if !s.Complete() {
-		return false, "unknown: " + s.summaryText() + "; " + s.sizeText(&s.Result) + " so far"
+		return false, "unknown: " + s.summaryText() + "; " + s.stateCountText(&s.Result) + " so far"
 	}
 	return c.Not, "no, within " + s.Bounds() + s.skippedAnalysisText() + ": " +
-		s.sizeText(&s.Result) + ", complete"
+		s.stateCountText(&s.Result) + ", complete"
 }
 
-// unreachedText describes the requested conditions that no state satisfies.
-func (s *Search) unreachedText() string {
+// describeUnreachedGoals describes the requested conditions that no state satisfies.
+func (s *Search) describeUnreachedGoals() string {
 	var texts []string
-	for _, c := range s.reachClaims {
+	for _, c := range s.reachabilityClaims {
 		found := slices.ContainsFunc(s.Reached, func(x Reached) bool { return x.Claim == c })
 		if text := c.Text(); !found && !slices.Contains(texts, text) {
 			texts = append(texts, text)
@@ -172,12 +173,12 @@ func (x *Reached) Outcome() string {
 
 // Text returns Outcome followed by the size of the search at the time of the finding.
 func (x *Reached) Text() string {
-	return x.Outcome() + "; " + x.search.sizeText(&x.Then) + " by then"
+	return x.Outcome() + "; " + x.parentSearch.stateCountText(&x.Then) + " by then"
 }
 
 // Way returns the text of a manually scheduled scenario that ends in the state.
 func (x *Reached) Way() string {
-	text := x.search.scenarioTo(x.Claim.Text(), x.Shortest, x.Path)
+	text := x.parentSearch.scenarioToState(x.Claim.Text(), x.Shortest, x.Path)
 	for i := range x.Claim.Parts {
 		text += "expect " + x.Claim.Parts[i].Text + "\n"
 	}

@@ -13,7 +13,7 @@ const race = "protocol two-servers\nservers S1 S2\nclients C1 C2\nschedule by-ha
 
 // A `reachable` claim finds a matching state anywhere in a run, by the shortest path, and the
 // reported scenario leads to that state.
-func TestReachableClaimFindsTheShortestPath(t *testing.T) {
+func TestReachabilitySearchFindsTheShortestPath(t *testing.T) {
 	const paxos = "protocol paxos\n" + three + "explore numbers 0..1 values red blue\n"
 	for _, x := range []struct {
 		text, claim string
@@ -68,7 +68,7 @@ func TestOneSearchChecksReachabilityAndSafety(t *testing.T) {
 	require.Len(t, v.First.Searches, 2)
 }
 
-func TestReachableClaimRefusesUnobservableConditions(t *testing.T) {
+func TestReachabilitySearchRefusesUnobservableConditions(t *testing.T) {
 	const text = "protocol paxos\n" + three + "explore numbers 0..1 values red\nexpect reachable "
 	for claim, problem := range map[string]string{
 		"A1.n = 1":                "`A1` has no state variable `n`",

@@ -46,7 +46,7 @@ func TestUserActionIsRecordedAsAReplayableStatement(t *testing.T) {
 	require.False(t, branch.Verdict().Passed, "the expectation is about the end still")
 }
 
-func TestUserActionRunsAtItsEventDespiteWaitingSteps(t *testing.T) {
+func TestUserActionIsNotDelayedByWaitingSteps(t *testing.T) {
 	text := two + "C1 sends m1\nrun until C1 heard m1\nC2 sends m2\nrun until C2 heard m2\n"
 	r := finished(t, text)
 	sent := eventOf(t, r, `"kind":"send"`, `"message":"request"`, `"from":"C1"`)
@@ -73,7 +73,7 @@ func TestUserActionsDependOnTheNodeState(t *testing.T) {
 	require.Empty(t, r.Statement(DeedCrash, end, 77))
 }
 
-func TestLeadActionIsNotOfferedToNonProposers(t *testing.T) {
+func TestBecomeLeaderActionIsOfferedOnlyForProposers(t *testing.T) {
 	header := "protocol paxos\nproposers P\nacceptors A B P\nlearners L B\nclients C\n"
 	said := string(begun(t, header+"P proposes x\n").AppendDescription(nil))
 	for node, leads := range map[string]bool{"P": true, "A": false, "B": false, "L": false,

@@ -53,7 +53,7 @@ func TestImpossibleStepIsRefusedWithItsPosition(t *testing.T) {
 	}
 }
 
-func TestTryIgnoresAnImpossibleStep(t *testing.T) {
+func TestImpossibleStepIsIgnoredIfMarkedOptional(t *testing.T) {
 	requirePassed(t, one+"schedule by-hand\ntry deliver request\ntry timeout C1\ntry crash S1\n"+
 		"try crash S1\n"+
 		"try resume S1\ntry lose request\nexpect S1 executed nothing")
@@ -167,7 +167,7 @@ func TestPartlyExecutedStepReportsTheSkippedPart(t *testing.T) {
 	}
 }
 
-func TestControlExperimentNeverSkipsItsOwnSteps(t *testing.T) {
+func TestControlExperimentMaySkipOnlyInheritedSteps(t *testing.T) {
 	text := two + "schedule by-hand\nC1 sends m1\ncontrol paxos\ndeliver reply\nexpect agree\n"
 	require.Contains(t, refusedWith(t, text), "test:7:1: this step is not possible")
 }
@@ -191,7 +191,7 @@ func TestProtocolOverrideDropsExpectationsAndSkipsSteps(t *testing.T) {
 	require.Len(t, v.First.Skipped, 2)
 }
 
-func TestOneCaseRunsAloneEvenIfItComparesItselfWithAnother(t *testing.T) {
+func TestCaseThatRefersToAnEarlierCaseCanBeRunAlone(t *testing.T) {
 	f, err := Parse("test", one+"case a\nC1 sends m1\ncase b\nC1 sends m1\n"+
 		"expect same-state S1 with case a", Known())
 	require.NoError(t, err)
@@ -246,7 +246,7 @@ func runNearBudget(t *testing.T, text string) error {
 	require.NoError(t, err)
 	r, err := Begin(s, Setup{})
 	require.NoError(t, err)
-	r.cost = maxCost - 20_000_000
+	r.evalCost = maxRunEvalCost - 20_000_000
 	return r.Finish()
 }
 
@@ -255,7 +255,7 @@ func TestConditionEvaluationCostIsLimitedPerFile(t *testing.T) {
 	require.NoError(t, err)
 	s, err := f.Expand(0, 0)
 	require.NoError(t, err)
-	_, err = (&runner{file: f, cost: maxFileCost - 1}).runToEnd(s, Setup{})
+	_, err = (&fileRunner{file: f, totalEvalCost: maxFileEvalCost - 1}).runToEnd(s, Setup{})
 	require.ErrorContains(t, err, "these runs have too many pending steps")
 }
 
@@ -264,7 +264,7 @@ func TestCostLimitAllowsFiftyConditionsInALongRun(t *testing.T) {
 		strings.Repeat("whenever S1 executed m1 heal\nexpect not C1 heard m1\n", 50))
 }
 
-func TestRunThatExpectsNoViolationFailsOnOne(t *testing.T) {
+func TestViolationFailsARunThatExplicitlyExpectsNone(t *testing.T) {
 	broken := two + "schedule by-hand\nC1 sends m1\nC2 sends m2\n" +
 		"deliver request C1 C2 -> S1\ndeliver request C2 C1 -> S2\n"
 	require.True(t, verdictOf(t, broken+"expect breaks order").Passed)
@@ -292,7 +292,7 @@ func TestLatencyIsReportedWithItsUnit(t *testing.T) {
 	require.True(t, v.Cases[0].Measures[0].Times)
 }
 
-func TestOnlyARunThatIsShownIsHashed(t *testing.T) {
+func TestRunsReportedInTheVerdictHaveATraceHash(t *testing.T) {
 	v := verdictOf(t, one+"each seed in 1..3\nC1 sends m1\ncase a\ncase b\nC1 sends m2\n"+
 		"control multi-paxos\nrun 1s\nexpect C1 heard m1, m1 m2\ncontrol multi-paxos")
 	require.NotZero(t, v.First.TraceHash)

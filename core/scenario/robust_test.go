@@ -50,7 +50,7 @@ func tryToRun(text string) bool {
 	return ran
 }
 
-func TestShuffledScenariosRunOrAreRefused(t *testing.T) {
+func TestShuffledScenariosRunOrAreRefusedWithoutPanicking(t *testing.T) {
 	all := texts(t)
 	var lines []string
 	for _, text := range all {
@@ -195,7 +195,7 @@ func BenchmarkALongRun(b *testing.B) {
 }
 
 func TestMeasurementReportsMinMedianP99AndMaxOverAllRuns(t *testing.T) {
-	s := sample{text: "rounds"}
+	s := metricSamples{label: "rounds"}
 	for n := range int64(200) {
 		s.values = append(s.values, 199-n)
 	}
@@ -204,5 +204,6 @@ func TestMeasurementReportsMinMedianP99AndMaxOverAllRuns(t *testing.T) {
 	s.values = []int64{3, 1, 4, 2}
 	require.Equal(t, Measured{Text: "rounds", Min: 1, Median: 2, P99: 4, Max: 4, Runs: 4},
 		s.summarize())
-	require.Equal(t, Measured{Text: "latency m1"}, (&sample{text: "latency m1"}).summarize())
+	require.Equal(t, Measured{Text: "latency m1"},
+		(&metricSamples{label: "latency m1"}).summarize())
 }

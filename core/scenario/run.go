@@ -26,56 +26,56 @@ type Run struct {
 	Judge    *check.Judge
 	OpenAt   int // the last event before `open here`, or -1
 
-	file             string
-	place            sim.Place
-	options          protocols.Options
-	protocolSpec     Protocol        // the name and options of the protocol in use
-	rows             []protocols.Row // the state variables
-	commands         []issuedCommand // in the order in which they were issued
-	body             []Statement     // the statements; those of a `control` block come last
-	commonCount      int             // the number of statements above the first `case` line
-	controlStart     int             // where the statements of a `control` block begin in body
-	outcomes         []*Outcome
-	deadlines        []*Outcome // those outcomes that have a deadline
-	skipped          []Skip
-	warnings         Errors         // steps that ran, but may not do what the author intended
-	partlyDone       map[*Step]bool // skippable steps of which at least one action succeeded
-	err              *Error
-	ended            bool
-	quiet            bool // nothing was left to happen at the end
-	lenient          bool // impossible steps are skipped; see maySkip
-	otherProtocol    bool // Setup replaced the protocol, so errors in expectations are ignored
-	isControl        bool // a `control` block is running
-	switchedToManual bool // a `rest` step has run
-	notQuiet         bool // the cluster was still busy at the time limit
-	finals           *Finals
-	script           script
-	rules            []*rule       // steps that apply to future messages
-	sendCrashes      []*rule       // crashes that wait for a message
-	writeCrashes     []*writeCrash // crashes that wait for a record
-	checkedRecords   int           // the number of trace records that the checks have read
-	eventLimit       int           // the maximum number of events
-	scriptDone       bool          // all steps are done, and only searches remain
-	searches         []*Search
-	searchBounds     Bounds // the limits for each search
-	cost             int    // the work done between events; see cost.go
-	declaredBytes    int    // the total declared size of the commands
-	pollCount        int    // the number of calls to chargeWaiting
-	advancedTo       Micros // the latest time given to AdvanceTo
+	fileName            string
+	cluster             sim.Place
+	protocolOptions     protocols.Options
+	protocolSpec        Protocol        // the name and options of the protocol in use
+	stateVars           []protocols.Row // the state variables
+	issuedCommands      []issuedCommand // in the order in which they were issued
+	statements          []Statement     // the statements; those of a `control` block come last
+	numSharedStatements int             // the number of statements above the first `case` line
+	controlBlockStart   int             // where the statements of a `control` block begin
+	claimOutcomes       []*Outcome
+	deadlineClaims      []*Outcome // those outcomes that have a deadline
+	skippedSteps        []Skip
+	warnings            Errors         // steps that ran, but may not do what the author intended
+	partlyDoneSteps     map[*Step]bool // skippable steps of which at least one action succeeded
+	err                 *Error
+	ended               bool
+	endedIdle           bool // nothing was left to happen at the end
+	skipImpossibleSteps bool // impossible steps are skipped; see maySkipStep
+	protocolOverridden  bool // Setup replaced the protocol, so errors in expectations are ignored
+	isControlExperiment bool // a `control` block is running
+	switchedToManual    bool // a `rest` step has run
+	busyAtTimeLimit     bool // the cluster was still busy at the time limit
+	earlierFinalStates  *Finals
+	script              stepScheduler
+	messageRules        []*messageRule  // steps that apply to future messages
+	crashesOnSend       []*messageRule  // crashes that wait for a message
+	crashesOnWrite      []*crashOnWrite // crashes that wait for a record
+	numCheckedEvents    int             // the number of trace records that the checks have read
+	eventLimit          int             // the maximum number of events
+	scriptDone          bool            // all steps are done, and only searches remain
+	searches            []*Search
+	searchBounds        Bounds // the limits for each search
+	evalCost            int    // the work done between events; see cost.go
+	totalCommandBytes   int    // the total declared size of the commands
+	pollCount           int    // the number of calls to chargePollingCost
+	advancedToTime      Micros // the latest time given to AdvanceTo
 
 	// Never iterate over the maps below: their random order would make runs nondeterministic.
-	controlSteps   map[*Step]bool       // the steps of the `control` block, if one is running
-	missedSteps    []Outcome            // steps that never ran
-	polledWatches  []*watch             // conditions to evaluate after each event
-	usedNames      map[string]bool      // the names of values that are in use
-	commandByValue map[sim.Value]int    // indexes into commands
-	commandByText  map[string]sim.Value // the first command with each text
-	commandCounts  []int64              // the number of commands that each client has issued
-	histories      []sim.History        // the commands that each node has executed
-	cells          []sim.Cell           // scratch space for one node's state variables
-	suspectsNote   sim.Value            // the interned text of the trace note for a suspicion
-	leader         sim.Node             // the node that the word `leader` means in the current step
-	beforeDeadline bool                 // an expectation is being evaluated before its deadline
+	controlBlockSteps  map[*Step]bool       // the steps of the `control` block, if one is running
+	missedSteps        []Outcome            // steps that never ran
+	polledConditions   []*conditionTracker  // conditions to evaluate after each event
+	usedValueNames     map[string]bool      // the names of values that are in use
+	commandByValue     map[sim.Value]int    // indexes into issuedCommands
+	commandByText      map[string]sim.Value // the first command with each text
+	commandsPerClient  []int64              // the number of commands that each client has issued
+	executedByNode     []sim.History        // the commands that each node has executed
+	stateVarBuf        []sim.Cell           // scratch space for one node's state variables
+	suspicionTextID    sim.Value            // the interned text of the trace note for a suspicion
+	leader             sim.Node             // the node that `leader` means in the current step
+	evalBeforeDeadline bool                 // an expectation is being evaluated before its deadline
 }
 
 // Skip records a step that was skipped because it was impossible. This is allowed if the step was
@@ -112,35 +112,35 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 		r = setup.Spare
 	}
 	r.reset(s, &setup)
-	r.suspectsNote = r.Log.Names.Of(trace.Suspects)
-	r.body = s.Body
+	r.suspicionTextID = r.Log.Names.Of(trace.Suspects)
+	r.statements = s.Body
 	common, own := s.Common, len(s.Body)
 	use := s.Header.Protocol
 	if setup.Control > 0 {
 		c := &s.Controls[setup.Control-1]
-		use, r.lenient, r.isControl = c.Protocol, true, true
+		use, r.skipImpossibleSteps, r.isControlExperiment = c.Protocol, true, true
 		// A `control` block repeats the scenario's steps with another protocol. It drops the
 		// scenario's expectations, which were written for the original protocol.
-		shared := stepsOf(s.Body)
-		common, own = len(stepsOf(s.Body[:s.Common])), len(shared)
-		r.body = slices.Concat(shared, c.Body)
+		shared := stepsAndSearches(s.Body)
+		common, own = len(stepsAndSearches(s.Body[:s.Common])), len(shared)
+		r.statements = slices.Concat(shared, c.Body)
 		for _, x := range c.Body {
 			if step, ok := x.(*Step); ok {
-				r.controlSteps[step] = true
+				r.controlBlockSteps[step] = true
 			}
 		}
 	}
 	if setup.Protocol != nil {
-		use, r.lenient, r.otherProtocol = *setup.Protocol, true, true
+		use, r.skipImpossibleSteps, r.protocolOverridden = *setup.Protocol, true, true
 	}
 	r.protocolSpec = use
-	if err := r.buildWorld(&use, setup.Rows); err != nil {
+	if err := r.buildSimulation(&use, setup.Rows); err != nil {
 		return nil, err
 	}
 	r.searchBounds = setup.Search
-	r.commonCount, r.controlStart = common, own
-	r.buildChains(common, own)
-	if err := r.searchesOf(); err != nil {
+	r.numSharedStatements, r.controlBlockStart = common, own
+	r.buildStepSequences(common, own)
+	if err := r.prepareSearches(); err != nil {
 		return nil, err
 	}
 	r.World.Start()
@@ -151,24 +151,25 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 // reset makes r an empty run of s, and reuses its memory.
 func (r *Run) reset(s *Scenario, setup *Setup) {
 	*r = Run{Scenario: s, Log: r.Log, World: r.World, Judge: r.Judge, OpenAt: -1,
-		file: setup.File, finals: setup.Finals, eventLimit: MaxEvents, commands: r.commands[:0],
-		controlSteps: r.controlSteps, usedNames: r.usedNames, commandByValue: r.commandByValue,
+		fileName: setup.File, earlierFinalStates: setup.Finals, eventLimit: MaxEvents,
+		issuedCommands: r.issuedCommands[:0], controlBlockSteps: r.controlBlockSteps,
+		usedValueNames: r.usedValueNames, commandByValue: r.commandByValue,
 		commandByText: r.commandByText}
-	r.place.Observer = setup.Observer
+	r.cluster.Observer = setup.Observer
 	r.Log.Reset()
-	if r.controlSteps == nil {
-		r.controlSteps, r.usedNames = map[*Step]bool{}, map[string]bool{}
+	if r.controlBlockSteps == nil {
+		r.controlBlockSteps, r.usedValueNames = map[*Step]bool{}, map[string]bool{}
 		r.commandByValue, r.commandByText = map[sim.Value]int{}, map[string]sim.Value{}
 		return
 	}
-	clear(r.controlSteps)
-	clear(r.usedNames)
+	clear(r.controlBlockSteps)
+	clear(r.usedValueNames)
 	clear(r.commandByValue)
 	clear(r.commandByText)
 }
 
-// stepsOf returns the steps and the searches of a body.
-func stepsOf(body []Statement) []Statement {
+// stepsAndSearches returns the steps and the searches of a body.
+func stepsAndSearches(body []Statement) []Statement {
 	var steps []Statement
 	for _, s := range body {
 		switch s.(type) {
@@ -181,7 +182,7 @@ func stepsOf(body []Statement) []Statement {
 
 // errorAt returns an error at a position in the scenario's text.
 func (r *Run) errorAt(at Pos, problem, wanted string) *Error {
-	return &Error{File: r.file, Pos: at, Problem: problem, Wanted: wanted}
+	return &Error{File: r.fileName, Pos: at, Problem: problem, Wanted: wanted}
 }
 
 // Err returns the *Error that stopped the run, or nil if there is none.
@@ -203,27 +204,27 @@ func (r *Run) Advance(n int) (over bool) {
 			return true
 		}
 		if r.scriptDone {
-			// Only searches remain, and one call to explore does as much work as n events. If this
-			// call has already executed events, leave the search to the next call, so that this one
-			// does not take twice as long.
-			return i == 0 && r.explore(n)
+			// Only searches remain, and one call to advanceSearches does as much work as n events.
+			// If this call has already executed events, leave the search to the next call, so that
+			// this one does not take twice as long.
+			return i == 0 && r.advanceSearches(n)
 		}
 		if r.overEventLimit() {
 			r.err = r.errorAt(Pos{Line: 1, Col: 1}, "the run has more than 1,000,000 events",
 				"an earlier `until`, or fewer messages")
 			return true
 		}
-		if r.overBudget() {
+		if r.overCostLimit() {
 			return true
 		}
-		r.chargeWaiting()
-		if r.restIfEventReached() {
+		r.chargePollingCost()
+		if r.switchToManualIfDue() {
 			continue
 		}
-		if r.isManual() {
-			r.stepByHand()
+		if r.isManuallyScheduled() {
+			r.stepManually()
 		} else {
-			r.stepTimed()
+			r.stepByClock()
 		}
 	}
 	return r.Ended()
@@ -245,13 +246,13 @@ func (r *Run) Finish() error {
 // runChecks feeds the new trace records to the checks. Each violation is appended to the trace, and
 // is then fed to the checks too.
 func (r *Run) runChecks() {
-	for ; r.checkedRecords < len(r.Log.Records); r.checkedRecords++ {
-		if rec := &r.Log.Records[r.checkedRecords]; r.Protocol.Acts.Executed(rec) {
+	for ; r.numCheckedEvents < len(r.Log.Records); r.numCheckedEvents++ {
+		if rec := &r.Log.Records[r.numCheckedEvents]; r.Protocol.Acts.Executed(rec) {
 			r.recordExecution(rec)
 		} else if rec.Kind == trace.Reply {
-			r.continueSeries(rec.Value)
+			r.continueRepeatingSend(rec.Value)
 		}
-		r.Judge.Event(r.checkedRecords)
+		r.Judge.Event(r.numCheckedEvents)
 	}
 	if found := r.Judge.Violations(); len(found) > 0 {
 		for i := range found {
@@ -263,7 +264,7 @@ func (r *Run) runChecks() {
 
 // recordExecution updates the list of commands that rec's node has executed.
 func (r *Run) recordExecution(rec *trace.Record) {
-	state := &r.histories[rec.Node]
+	state := &r.executedByNode[rec.Node]
 	// For a node without a state machine, learning a value counts as executing it. An immediate
 	// repetition is ignored, because the node may learn the same value again after a restart.
 	if rec.Kind == trace.Execute {
@@ -278,7 +279,7 @@ func (r *Run) recordViolation(v *check.Violation) {
 	// A stale read of the empty state fails the run, but adds no record. Release 0.3 did not detect
 	// it, and the trace hashes in its links must still match. No such link has replies=value.
 	if v.Name == "linearizable" && r.Log.Records[v.Event].State == 0 &&
-		!slices.Contains(r.options["replies"], "value") {
+		!slices.Contains(r.protocolOptions["replies"], "value") {
 		return
 	}
 	rec := trace.New(trace.Violation, trace.NoNode)
@@ -293,26 +294,26 @@ func (r *Run) recordViolation(v *check.Violation) {
 // endScript finishes the scripted part of the run. The final expectations are evaluated now or, if
 // there are searches, after those.
 func (r *Run) endScript() {
-	r.quiet = r.World.Quiet()
+	r.endedIdle = r.World.Quiet()
 	r.World.Line = 0
-	if r.notQuiet && !r.quiet {
+	if r.busyAtTimeLimit && !r.endedIdle {
 		rec := trace.New(trace.Note, trace.NoNode)
 		rec.Note = r.Log.Names.Of(trace.NotQuiet)
 		r.World.Record(rec)
 	}
-	r.Judge.End(int64(r.World.Now), r.quiet)
+	r.Judge.End(int64(r.World.Now), r.endedIdle)
 	r.runChecks()
-	r.script.missRemaining(r)
+	r.script.reportMissedSteps(r)
 	r.scriptDone = true
 	if len(r.searches) == 0 || r.err != nil {
-		r.conclude()
+		r.endAndEvaluate()
 	}
 }
 
-// conclude ends the run and evaluates the remaining expectations.
-func (r *Run) conclude() {
+// endAndEvaluate ends the run and evaluates the remaining expectations.
+func (r *Run) endAndEvaluate() {
 	r.ended = true
 	if r.err == nil {
-		r.evalAtEnd()
+		r.evalFinalExpectations()
 	}
 }

@@ -5,94 +5,96 @@ import "github.com/synodlab/synod/core/sim"
 // This file decides what happens next in a run. In a timed run, the virtual clock decides. In a
 // manually scheduled (by-hand) run, the scenario's steps decide, except during a `run` or `step`.
 
-// beginWait starts a statement that lets time pass, such as `run 100ms` or `step 3`. The virtual
-// clock drives the simulation until that statement ends.
-func (r *Run) beginWait(c *chain, s *Step) {
-	g := &activeWait{chain: c, step: s, end: -1, eventsLeft: -1, until: sim.Micros(maxVirtualTime)}
+// beginWaitStep starts a statement that lets time pass, such as `run 100ms` or `step 3`. The
+// virtual clock drives the simulation until that statement ends.
+func (r *Run) beginWaitStep(c *stepSequence, s *Step) {
+	g := &activeWaitStep{sequence: c, step: s, endTime: -1, eventsLeft: -1,
+		timeLimit: sim.Micros(maxVirtualTime)}
 	switch a := s.Action.(type) {
 	case *Advance:
 		g.eventsLeft = a.Events
 	case *Proceed:
 		switch a.Until {
 		case UntilTime:
-			g.end = r.World.Now + sim.Micros(a.For)
+			g.endTime = r.World.Now + sim.Micros(a.For)
 		case UntilCondition:
 			var err *Error
-			if g.cond, err = r.newWatch(&a.Condition); err != nil {
-				r.unknownWord(s, err)
-				r.passBarrier(c)
-				r.scheduleNext(c)
-				r.startReadyChains()
+			if g.endCondition, err = r.trackCondition(&a.Condition); err != nil {
+				r.reportUnknownName(s, err)
+				r.markWaitFinished(c)
+				r.scheduleNextStatement(c)
+				r.startReadySequences()
 				return
 			}
 		}
 	}
-	r.script.wait = g
-	if r.isManual() {
+	r.script.activeWait = g
+	if r.isManuallyScheduled() {
 		// In a manually scheduled run, make the time limit relative to the current time, and
 		// restart the timers, which were suspended.
-		g.until += r.World.Now
+		g.timeLimit += r.World.Now
 		r.World.Arm()
 	}
 }
 
-// waitDone reports whether g, a statement such as `run 100ms` or `step 3`, should end before
+// isWaitStepDone reports whether g, a statement such as `run 100ms` or `step 3`, should end before
 // the next event. any says whether there is a next event, and next is its time.
-func (r *Run) waitDone(g *activeWait, next sim.Micros, any bool) bool {
+func (r *Run) isWaitStepDone(g *activeWaitStep, next sim.Micros, any bool) bool {
 	switch {
 	case g.eventsLeft >= 0:
 		return g.eventsLeft == 0 || !any
-	case g.cond != nil:
-		return r.conditionHolds(g.cond)
-	case g.end >= 0:
-		return !any || next > g.end
+	case g.endCondition != nil:
+		return r.conditionHolds(g.endCondition)
+	case g.endTime >= 0:
+		return !any || next > g.endTime
 	}
 	// A plain `run` ends when the cluster is idle, or at the time limit.
-	return r.World.Quiet() || !any || next > g.until
+	return r.World.Quiet() || !any || next > g.timeLimit
 }
 
-// endWait ends a statement such as `run 100ms` or `step 3`, and starts the statements that were
+// endWaitStep ends a statement such as `run 100ms` or `step 3`, and starts the statements that were
 // waiting for it.
-func (r *Run) endWait(g *activeWait) {
-	r.advanceTo(max(r.World.Now, g.end))
-	r.script.wait = nil
-	if r.isManual() {
+func (r *Run) endWaitStep(g *activeWaitStep) {
+	r.advanceTo(max(r.World.Now, g.endTime))
+	r.script.activeWait = nil
+	if r.isManuallyScheduled() {
 		r.World.Rest()
 	}
-	r.passBarrier(g.chain)
-	r.scheduleNext(g.chain)
-	r.startReadyChains()
+	r.markWaitFinished(g.sequence)
+	r.scheduleNextStatement(g.sequence)
+	r.startReadySequences()
 	r.afterEvent()
 }
 
 // advanceTo advances the clock to at. It first evaluates the expectations whose deadline is earlier
 // than that, before the state can change.
 func (r *Run) advanceTo(at sim.Micros) {
-	r.closeDeadlines(at)
+	r.evalExpiredDeadlines(at)
 	r.World.Now = max(r.World.Now, at)
 }
 
-// stepByHand executes the next statement or event of a manually scheduled run. Statements run in
+// stepManually executes the next statement or event of a manually scheduled run. Statements run in
 // text order, and each step advances the clock by one millisecond.
-func (r *Run) stepByHand() {
-	r.wakeChains()
+func (r *Run) stepManually() {
+	r.wakeWaitingSequences()
 	// Triggered `at event` and `whenever` lines take priority over the next line of the text,
 	// because they react to the event that just happened.
-	for _, c := range r.script.chains {
-		if beginsChain(c.items[0]) && c.started && !c.waits && !c.finished() && !r.chainBlocked(c) {
-			r.execute(c)
+	for _, c := range r.script.sequences {
+		if hasOwnTrigger(c.statements[0]) && c.started && !c.awaitsTrigger && !c.finished() &&
+			!r.sequenceBlockedByWait(c) {
+			r.executeNextStatement(c)
 			return
 		}
 	}
-	if g := r.script.wait; g != nil {
-		r.continueByHand(g)
+	if g := r.script.activeWait; g != nil {
+		r.continueManualWait(g)
 		return
 	}
-	for _, c := range r.script.chains {
-		if !beginsChain(c.items[0]) && c.started && !c.finished() {
-			_, isStep := c.items[c.next].(*Step)
-			r.execute(c)
-			if isStep && r.script.wait == nil {
+	for _, c := range r.script.sequences {
+		if !hasOwnTrigger(c.statements[0]) && c.started && !c.finished() {
+			_, isStep := c.statements[c.nextIndex].(*Step)
+			r.executeNextStatement(c)
+			if isStep && r.script.activeWait == nil {
 				r.advanceTo(r.World.Now + sim.Micros(Millisecond))
 			}
 			return
@@ -126,62 +128,62 @@ func (r *Run) runFor(length sim.Micros) {
 	r.World.Arm()
 	next, any := r.World.Due()
 	for ; any && next <= end && !r.overEventLimit(); next, any = r.World.Due() {
-		r.nextEvent(next)
+		r.runNextEvent(next)
 	}
 	r.advanceTo(end)
 	r.World.Rest()
 	r.afterEvent()
 }
 
-// continueByHand executes the next event of g, a statement such as `run 100ms` or `step 3` in a
+// continueManualWait executes the next event of g, a statement such as `run 100ms` or `step 3` in a
 // manually scheduled run. If g is complete, it ends g instead.
-func (r *Run) continueByHand(g *activeWait) {
+func (r *Run) continueManualWait(g *activeWaitStep) {
 	next, any := r.World.Due()
 	switch {
-	case r.waitDone(g, next, any):
-		r.endWait(g)
-	case g.cond != nil && (!any || next > g.until || r.World.Quiet()):
+	case r.isWaitStepDone(g, next, any):
+		r.endWaitStep(g)
+	case g.endCondition != nil && (!any || next > g.timeLimit || r.World.Quiet()):
 		// Nothing is left that could make the condition true.
-		if g.step.Try || r.maySkip(g.step) {
-			r.recordMissed(g.step, "its condition never became true")
-			r.endWait(g)
+		if g.step.Try || r.maySkipStep(g.step) {
+			r.recordMissedStep(g.step, "its condition never became true")
+			r.endWaitStep(g)
 			return
 		}
 		r.endScript()
 	default:
-		r.nextEvent(next)
+		r.runNextEvent(next)
 		g.eventsLeft = max(g.eventsLeft-1, -1)
 	}
 }
 
-// nextEvent executes the simulator's next event, which is due at the given time.
-func (r *Run) nextEvent(due sim.Micros) {
-	r.closeDeadlines(due)
+// runNextEvent executes the simulator's next event, which is due at the given time.
+func (r *Run) runNextEvent(due sim.Micros) {
+	r.evalExpiredDeadlines(due)
 	r.World.Next()
 	r.afterEvent()
 }
 
-// stepTimed advances a timed run by one step or event. In order of priority, it executes a
+// stepByClock advances a timed run by one step or event. In order of priority, it executes a
 // statement that is due, resumes the statements whose condition has become true, or executes the
 // simulator's next event.
-func (r *Run) stepTimed() {
+func (r *Run) stepByClock() {
 	// A long run has thousands of events between two steps, and need not look at every statement
 	// for each of them.
 	if next, any := r.World.Due(); any && next < r.script.idleUntil {
-		r.nextEvent(next)
+		r.runNextEvent(next)
 		return
 	}
 	r.script.idleUntil = 0
-	if c := r.dueChain(); c != nil {
-		r.execute(c)
+	if c := r.dueStepSequence(); c != nil {
+		r.executeNextStatement(c)
 		return
 	}
-	if r.wakeChains() {
+	if r.wakeWaitingSequences() {
 		return
 	}
-	step, steps := r.nextDue()
+	step, steps := r.nextDueTime()
 	next, events := r.World.Due()
-	g := r.script.wait
+	g := r.script.activeWait
 	first, any := next, events
 	// A step runs before an event at the same time, so `at 5ms crash S1` prevents a delivery to S1
 	// at 5ms.
@@ -190,34 +192,34 @@ func (r *Run) stepTimed() {
 		first, any = step, true
 	}
 	switch {
-	case g != nil && r.waitDone(g, first, any):
-		r.endWait(g)
-	case r.finished(first, any, steps):
-		if !r.startRest() && !r.skipBarrier() {
-			r.finishTimed()
+	case g != nil && r.isWaitStepDone(g, first, any):
+		r.endWaitStep(g)
+	case r.isTimedRunOver(first, any, steps):
+		if !r.scheduleSwitchToManual() && !r.skipBlockingStep() {
+			r.endTimedRun()
 		}
 	case stepsFirst:
 		r.advanceTo(step)
-		r.expireRules()
+		r.expireMessageRules()
 	default:
 		if g != nil && g.eventsLeft > 0 {
 			g.eventsLeft--
 		}
-		r.noteIdle(step, steps)
-		r.nextEvent(next)
+		r.updateScriptIdleTime(step, steps)
+		r.runNextEvent(next)
 	}
 }
 
-// noteIdle records how long only the simulator has work to do. steps says whether a step is
-// scheduled, and step is its time.
-func (r *Run) noteIdle(step sim.Micros, steps bool) {
+// updateScriptIdleTime records how long only the simulator has work to do. steps says whether a
+// step is scheduled, and step is its time.
+func (r *Run) updateScriptIdleTime(step sim.Micros, steps bool) {
 	// Any event may end a run without `until`, end a `run` statement, or satisfy a condition.
 	s, until := &r.script, sim.Micros(r.Scenario.Header.Until)
-	if until == 0 || s.wait != nil {
+	if until == 0 || s.activeWait != nil {
 		return
 	}
-	for _, c := range s.chains {
-		if c.waits {
+	for _, c := range s.sequences {
+		if c.awaitsTrigger {
 			return
 		}
 	}
@@ -226,9 +228,10 @@ func (r *Run) noteIdle(step sim.Micros, steps bool) {
 	}
 }
 
-// finished reports whether a timed run has reached its end. any says whether an event or a step is
-// scheduled, and first is the time of the earliest one. steps says whether a step is scheduled.
-func (r *Run) finished(first sim.Micros, any, steps bool) bool {
+// isTimedRunOver reports whether a timed run has reached its end. any says whether an event or a
+// step is scheduled, and first is the time of the earliest one. steps says whether a step is
+// scheduled.
+func (r *Run) isTimedRunOver(first sim.Micros, any, steps bool) bool {
 	until := sim.Micros(r.Scenario.Header.Until)
 	if until > 0 {
 		return !any || first > until
@@ -236,45 +239,45 @@ func (r *Run) finished(first sim.Micros, any, steps bool) bool {
 	if !any || first > sim.Micros(maxVirtualTime) {
 		return true
 	}
-	return !steps && r.script.wait == nil && !r.requiredStepWaiting() && r.World.Quiet()
+	return !steps && r.script.activeWait == nil && !r.requiredStepWaiting() && r.World.Quiet()
 }
 
 // requiredStepWaiting reports whether a step that must run is still waiting. In that case the run
 // continues even if the cluster is idle, because a timer may still trigger the step.
 func (r *Run) requiredStepWaiting() bool {
-	for _, c := range r.script.chains {
-		if c.started && c.waits && !c.finished() && !c.repeats && !c.awaitsRest() &&
-			r.isRequired(c.items[c.next]) {
+	for _, c := range r.script.sequences {
+		if c.started && c.awaitsTrigger && !c.finished() && !c.repeats &&
+			!c.isPendingManualSwitch() && r.isRequiredStep(c.statements[c.nextIndex]) {
 			return true
 		}
 	}
-	for _, x := range r.rules {
-		if x.once && r.isRequired(x.step) {
+	for _, x := range r.messageRules {
+		if x.oneShot && r.isRequiredStep(x.step) {
 			return true
 		}
 	}
-	for _, x := range r.sendCrashes {
-		if !x.expired && r.isRequired(x.step) {
+	for _, x := range r.crashesOnSend {
+		if !x.expired && r.isRequiredStep(x.step) {
 			return true
 		}
 	}
-	for _, x := range r.writeCrashes {
-		if !x.fired && r.isRequired(x.step) {
+	for _, x := range r.crashesOnWrite {
+		if !x.fired && r.isRequiredStep(x.step) {
 			return true
 		}
 	}
 	return false
 }
 
-// isRequired reports whether the run fails if s is never executed.
-func (r *Run) isRequired(s Statement) bool {
+// isRequiredStep reports whether the run fails if s is never executed.
+func (r *Run) isRequiredStep(s Statement) bool {
 	x, ok := s.(*Step)
-	return ok && !x.Try && !r.maySkip(x)
+	return ok && !x.Try && !r.maySkipStep(x)
 }
 
-// finishTimed ends a timed run.
-func (r *Run) finishTimed() {
-	r.notQuiet = r.advanceToEnd()
+// endTimedRun ends a timed run.
+func (r *Run) endTimedRun() {
+	r.busyAtTimeLimit = r.advanceToEnd()
 	r.endScript()
 }
 

@@ -38,9 +38,9 @@ type Folded interface {
 
 // The default limits of a search. They are the same on every platform, so that results are too.
 const (
-	maxStates      = 8_000_000
-	maxSearchBytes = 700 << 20
-	maxFileStates  = 40_000_000 // for all searches of a file
+	maxSearchStates        = 8_000_000
+	maxSearchBytes         = 700 << 20
+	maxSearchStatesPerFile = 40_000_000 // for all searches of a file
 )
 
 // stoppedByUser is the value of Search.Full for a search that the user stopped.
@@ -63,32 +63,33 @@ type Search struct {
 
 	run *Run
 	// replays the steps before the `explore` line
-	replay          func(old *sim.World) (*Run, error)
-	scene           *explore.Scene
-	real            explore.Real
-	graph           *explore.Search
-	explored        bool         // all states have been found; end states are being checked
-	reachClaims     []*Reachable // the `reachable` and `unreachable` claims
-	needsActors     bool         // it evaluates claims that need every node's full state
-	retriedAsActors bool         // it was restarted with Actors set
-	unconfirmed     bool         // it found a violation that a real run did not reproduce
-	ends            endAnalysis
-	handledFindings int    // the number of the graph's findings that addFindings has handled
-	skippedAnalysis string // the result of Judging when the user stopped the search
+	replayToStart        func(old *sim.World) (*Run, error)
+	modelConfig          *explore.Scene
+	model                explore.Real
+	stateGraph           *explore.Search
+	allStatesFound       bool         // all states have been found; end states are being checked
+	reachabilityClaims   []*Reachable // the `reachable` and `unreachable` claims
+	needsFullState       bool         // it evaluates claims that need every node's full state
+	retriedWithFullState bool         // it was restarted with Actors set
+	hasSpuriousViolation bool         // it found a violation that a real run did not reproduce
+	endStates            endStateAnalysis
+	numHandledFindings   int    // the number of the graph's findings that addFindings has handled
+	skippedAnalysis      string // the result of Judging when the user stopped the search
 }
 
-// searchesOf prepares the searches of a run.
-func (r *Run) searchesOf() error {
-	for i, s := range r.body {
+// prepareSearches prepares the searches of a run.
+func (r *Run) prepareSearches() error {
+	for i, s := range r.statements {
 		x, ok := s.(*Explore)
 		if !ok || !r.shouldSearch(i) {
 			continue
 		}
-		searches, err := r.searchesAt(x, i)
+		searches, err := r.searchesForStatement(x, i)
 		// Skip a search that is invalid because it was written for a protocol with other fields or
 		// roles.
-		if why, ok := err.(*Error); ok && r.otherProtocol {
-			r.skipped = append(r.skipped, Skip{Line: x.Pos.Line, Text: x.Text, Reason: why.Problem})
+		if why, ok := err.(*Error); ok && r.protocolOverridden {
+			r.skippedSteps = append(r.skippedSteps,
+				Skip{Line: x.Pos.Line, Text: x.Text, Reason: why.Problem})
 			continue
 		}
 		if err != nil {
@@ -99,35 +100,35 @@ func (r *Run) searchesOf() error {
 	return nil
 }
 
-// searchOf prepares the search of an `explore` line.
-func (r *Run) searchOf(x *Explore, at int, whole bool) (*Search, error) {
-	s, log := &Search{Explore: x, run: r, needsActors: whole}, &trace.Log{}
-	s.replay = r.replayer(at, MaxEvents, log)
-	if _, err := s.replay(nil); err != nil {
+// newSearch prepares the search of an `explore` line.
+func (r *Run) newSearch(x *Explore, at int, whole bool) (*Search, error) {
+	s, log := &Search{Explore: x, run: r, needsFullState: whole}, &trace.Log{}
+	s.replayToStart = r.newReplayFunc(at, MaxEvents, log)
+	if _, err := s.replayToStart(nil); err != nil {
 		return nil, err
 	}
-	goals, err := r.goals(at)
+	goals, err := r.propertiesToSearch(at)
 	if err != nil {
 		return nil, err
 	}
 	if whole {
-		goals.checks, goals.explicit = nil, false
+		goals.names, goals.namedExplicitly = nil, false
 	}
-	s.Named = goals.explicit
-	config := r.checkConfig(r.options)
-	config.Log, config.Checks = log, goals.checks
-	s.scene = &explore.Scene{Begin: s.startWorld, Place: &r.place, Judge: config,
-		Goals: goals.checks, Wide: !goals.explicit}
+	s.Named = goals.namedExplicitly
+	config := r.checkerConfig(r.protocolOptions)
+	config.Log, config.Checks = log, goals.names
+	s.modelConfig = &explore.Scene{Begin: s.initialSimulation, Place: &r.cluster, Judge: config,
+		Goals: goals.names, Wide: !goals.namedExplicitly}
 	if d := r.Protocol.Decree; d != nil {
-		s.scene.Kinds = &explore.Kinds{Prepare: d[0], Promise: d[1], Accept: d[2], Accepted: d[3],
-			Chosen: d[4]}
+		s.modelConfig.Kinds = &explore.Kinds{Prepare: d[0], Promise: d[1], Accept: d[2],
+			Accepted: d[3], Chosen: d[4]}
 	}
 	if err := s.applyBounds(log); err != nil {
 		return nil, err
 	}
-	s.scene.Whole = whole || s.hasHiddenState()
+	s.modelConfig.Whole = whole || s.hasHiddenProposerState()
 	if whole {
-		return s, s.setReachTargets(r.claimsOf(at))
+		return s, s.setReachabilityGoals(r.searchExpectations(at))
 	}
 	return s, nil
 }
@@ -135,9 +136,9 @@ func (r *Run) searchOf(x *Explore, at int, whole bool) (*Search, error) {
 // maxFaultBound is the maximum value of a bound such as `crashes` or `timeouts`.
 const maxFaultBound = 63
 
-// applyBounds validates the bounds of the `explore` line and copies them into s.scene.
+// applyBounds validates the bounds of the `explore` line and copies them into s.modelConfig.
 func (s *Search) applyBounds(log *trace.Log) *Error {
-	x, b := s.Explore, &s.scene.Bounds
+	x, b := s.Explore, &s.modelConfig.Bounds
 	for _, n := range []struct {
 		of   *int
 		from int
@@ -162,7 +163,7 @@ func (s *Search) applyBounds(log *trace.Log) *Error {
 		return s.run.errorAt(x.Pos, "the search has no values to propose",
 			"a list of values, like `values red blue`")
 	}
-	if (b.Attempts > 0 || b.Numbers != nil) && len(s.run.place.With(sim.Proposer)) == 0 {
+	if (b.Attempts > 0 || b.Numbers != nil) && len(s.run.cluster.With(sim.Proposer)) == 0 {
 		return s.run.errorAt(x.Pos, "the search needs a proposer",
 			"a line like `proposers P1 P2`")
 	}
@@ -176,7 +177,7 @@ func (s *Search) applyBounds(log *trace.Log) *Error {
 		}
 	}
 	for _, name := range x.Losing {
-		field := s.run.fieldIndex(name)
+		field := s.run.durableFieldIndex(name)
 		if field < 0 {
 			return s.run.errorAt(x.Pos,
 				"`"+s.run.Protocol.Name+"` does not store `"+name+"` on disk",
@@ -191,11 +192,11 @@ func (s *Search) applyBounds(log *trace.Log) *Error {
 // whyNoProposal returns the reason why no proposer can start a round, or "" if one can. A search
 // without any round would be trivially safe.
 func (s *Search) whyNoProposal(value sim.Value) (refusal string) {
-	sub, err := s.replay(nil)
+	sub, err := s.replayToStart(nil)
 	if err != nil {
 		return ""
 	}
-	for _, n := range s.run.place.With(sim.Proposer) {
+	for _, n := range s.run.cluster.With(sim.Proposer) {
 		if !sub.World.Up(n) || sub.World.Paused(n) {
 			continue
 		}
@@ -203,33 +204,33 @@ func (s *Search) whyNoProposal(value sim.Value) (refusal string) {
 		if refusal = sub.World.Do(n, in); refusal == "" {
 			return ""
 		}
-		refusal = s.run.place.Nodes[n] + ": " + refusal
+		refusal = s.run.cluster.Nodes[n] + ": " + refusal
 	}
 	return refusal
 }
 
-// startWorld returns the simulated cluster in the state from which the search starts. It reuses the
-// memory of old, which may be nil.
-func (s *Search) startWorld(old *sim.World) *sim.World {
-	sub, err := s.replay(old)
+// initialSimulation returns the simulated cluster in the state from which the search starts. It
+// reuses the memory of old, which may be nil.
+func (s *Search) initialSimulation(old *sim.World) *sim.World {
+	sub, err := s.replayToStart(old)
 	if err != nil {
 		panic("scenario: cannot replay the steps above a search: " + err.Error())
 	}
 	return sub.World
 }
 
-// replayer returns a function that creates a new run and replays the steps in r.body[:at], stopping
-// after the event with index until. All those runs share log, so each call discards the records of
-// the previous one.
-func (r *Run) replayer(at, until int, log *trace.Log) func(*sim.World) (*Run, error) {
+// newReplayFunc returns a function that creates a new run and replays the steps in
+// r.statements[:at], stopping after the event with index until. All those runs share log, so each
+// call discards the records of the previous one.
+func (r *Run) newReplayFunc(at, until int, log *trace.Log) func(*sim.World) (*Run, error) {
 	steps, common, own := []Statement{}, 0, 0
-	for i, s := range r.body[:at] {
+	for i, s := range r.statements[:at] {
 		if x := replayStepOf(s); x != nil {
 			steps = append(steps, x)
-			if i < r.commonCount {
+			if i < r.numSharedStatements {
 				common++
 			}
-			if i < r.controlStart {
+			if i < r.controlBlockStart {
 				own++
 			}
 		}
@@ -239,16 +240,17 @@ func (r *Run) replayer(at, until int, log *trace.Log) func(*sim.World) (*Run, er
 			world = &sim.World{}
 		}
 		sub := &Run{Scenario: r.Scenario, Protocol: r.Protocol, Log: log, World: world,
-			Judge: &check.Judge{}, OpenAt: -1, file: r.file,
-			eventLimit: MaxEvents, lenient: r.lenient, controlSteps: r.controlSteps,
-			usedNames:      map[string]bool{},
-			commandByValue: map[sim.Value]int{}, commandByText: map[string]sim.Value{}, body: steps,
-			commonCount: common, controlStart: own, options: r.options}
+			Judge: &check.Judge{}, OpenAt: -1, fileName: r.fileName,
+			eventLimit: MaxEvents, skipImpossibleSteps: r.skipImpossibleSteps,
+			controlBlockSteps: r.controlBlockSteps, usedValueNames: map[string]bool{},
+			commandByValue: map[sim.Value]int{}, commandByText: map[string]sim.Value{},
+			statements: steps, numSharedStatements: common, controlBlockStart: own,
+			protocolOptions: r.protocolOptions}
 		log.Records, log.Changes = log.Records[:0], log.Changes[:0]
 		// Forgets says whether a disk may lose durable records. Copy it, because it also depends on
 		// the `explore` line, which is not replayed.
-		sub.place.Forgets = r.place.Forgets
-		sub.suspectsNote = log.Names.Of(trace.Suspects)
+		sub.cluster.Forgets = r.cluster.Forgets
+		sub.suspicionTextID = log.Names.Of(trace.Suspects)
 		return sub, sub.replaySteps(until)
 	}
 }
@@ -274,14 +276,14 @@ func replayStepOf(s Statement) *Step {
 // replaySteps executes the run's steps up to event until. It then suspends the timers, and disables
 // the rules and random faults.
 func (r *Run) replaySteps(until int) error {
-	if err := r.placeNodes(&r.Scenario.Header, Pos{Line: 1, Col: 1}); err != nil {
+	if err := r.configureNodes(&r.Scenario.Header, Pos{Line: 1, Col: 1}); err != nil {
 		return err
 	}
-	if err := r.openWorld(false); err != nil {
+	if err := r.initSimulator(false); err != nil {
 		return err
 	}
-	r.Judge = check.New(r.checkConfig(r.options))
-	r.buildChains(r.commonCount, r.controlStart)
+	r.Judge = check.New(r.checkerConfig(r.protocolOptions))
+	r.buildStepSequences(r.numSharedStatements, r.controlBlockStart)
 	r.World.Start()
 	r.runChecks()
 	for len(r.Log.Records) <= until && (until < MaxEvents || !r.allStepsDone()) && !r.Advance(1) {
@@ -293,8 +295,8 @@ func (r *Run) replaySteps(until int) error {
 	w.Rest()
 	w.Hooks = sim.Hooks{}
 	// In a search, the bounds control loss and duplication, so turn off the random kind.
-	for a := range r.place.Nodes {
-		for b := range r.place.Nodes {
+	for a := range r.cluster.Nodes {
+		for b := range r.cluster.Nodes {
 			w.SetLoss(sim.Node(a), sim.Node(b), 0)
 			w.SetCopies(sim.Node(a), sim.Node(b), 0)
 		}
@@ -304,24 +306,26 @@ func (r *Run) replaySteps(until int) error {
 
 // allStepsDone reports whether all steps are done.
 func (r *Run) allStepsDone() bool {
-	return r.script.wait == nil &&
-		!slices.ContainsFunc(r.script.chains, func(c *chain) bool { return !c.finished() })
+	return r.script.activeWait == nil &&
+		!slices.ContainsFunc(r.script.sequences, func(c *stepSequence) bool {
+			return !c.finished()
+		})
 }
 
-// statesPerEvent is the cost of simulating one event. It is expressed as the number of states that
-// a search could visit in the same time.
-const statesPerEvent = 32
+// searchStatesPerEvent is the cost of simulating one event. It is expressed as the number of states
+// that a search could visit in the same time.
+const searchStatesPerEvent = 32
 
-// explore advances the first unfinished search by about as much work as the given number of events.
-// It reports whether the run is over.
-func (r *Run) explore(events int) (over bool) {
+// advanceSearches advances the first unfinished search by about as much work as the given number of
+// events. It reports whether the run is over.
+func (r *Run) advanceSearches(events int) (over bool) {
 	for _, s := range r.searches {
 		if !s.Over {
-			s.advance(events * statesPerEvent)
+			s.advance(events * searchStatesPerEvent)
 			return false
 		}
 	}
-	r.conclude()
+	r.endAndEvaluate()
 	return true
 }
 
@@ -352,51 +356,51 @@ func (r *Run) Searches() []*Search { return r.searches }
 
 // advance continues the search for the given number of states.
 func (s *Search) advance(states int) {
-	if s.explored {
+	if s.allStatesFound {
 		s.checkEndStates(states)
-		s.Over = s.ends.done
+		s.Over = s.endStates.done
 		return
 	}
-	if s.real == nil {
-		s.openGraph()
+	if s.model == nil {
+		s.buildModel()
 	}
-	if s.graph == nil {
-		s.graph = explore.New(s.real, s.limits())
-		if goals := s.real.Goals(); len(s.reachClaims) > 0 && s.hasEndClaims() {
+	if s.stateGraph == nil {
+		s.stateGraph = explore.New(s.model, s.limits())
+		if goals := s.model.Goals(); len(s.reachabilityClaims) > 0 && s.hasEndStateClaims() {
 			// Add a goal that can never be reached, so that the search visits all states.
-			s.graph.Seek(goals | 1<<explore.MaxConditions)
-		} else if s.Named || len(s.reachClaims) > 0 {
-			s.graph.Seek(goals)
+			s.stateGraph.Seek(goals | 1<<explore.MaxConditions)
+		} else if s.Named || len(s.reachabilityClaims) > 0 {
+			s.stateGraph.Seek(goals)
 		}
 	}
 	var done bool
 	if drive := s.run.searchBounds.Drive; drive == nil {
-		done = s.graph.Run(states)
-	} else if done = drive(s, s.graph); !done {
+		done = s.stateGraph.Run(states)
+	} else if done = drive(s, s.stateGraph); !done {
 		s.Full, s.Over = stoppedByUser, true
 	}
-	s.Result = s.graph.Result()
+	s.Result = s.stateGraph.Result()
 	s.addFindings()
 	switch {
 	case s.Over:
 	// Start over if the result may be an artifact of modeling proposers only by their messages.
 	case done && s.inconclusive():
-		s.retryAsActors()
-	case s.real.Full() != "":
-		s.Full, s.Over = s.real.Full(), true
+		s.retryWithFullState()
+	case s.model.Full() != "":
+		s.Full, s.Over = s.model.Full(), true
 	case done:
-		s.finish()
+		s.beginEndStateAnalysis()
 	}
 }
 
-// openGraph creates the model to search. It represents each proposer either by its messages or by
+// buildModel creates the model to search. It represents each proposer either by its messages or by
 // its full state; see actors.go.
-func (s *Search) openGraph() {
-	s.Actors = s.run.searchBounds.Actors || s.retriedAsActors || !explore.Pure(s.scene)
+func (s *Search) buildModel() {
+	s.Actors = s.run.searchBounds.Actors || s.retriedWithFullState || !explore.Pure(s.modelConfig)
 	if s.Actors {
-		s.real = explore.NewActors(s.scene)
+		s.model = explore.NewActors(s.modelConfig)
 	} else {
-		s.real = explore.NewSoup(s.scene)
+		s.model = explore.NewSoup(s.modelConfig)
 	}
 	if s.run.searchBounds.Fold != nil {
 		s.reduceSymmetry(s.run.searchBounds.Fold)
@@ -406,31 +410,31 @@ func (s *Search) openGraph() {
 // reduceSymmetry makes the search visit only one of all states that differ just by a renaming of
 // nodes or values. If that is not possible, it records the reason in s.Differs.
 func (s *Search) reduceSymmetry(fold func(*explore.Soup) Folded) {
-	soup, pure := s.real.(*explore.Soup)
+	soup, pure := s.model.(*explore.Soup)
 	switch {
 	case !pure:
 		s.Differs = "nodes are not treated as interchangeable"
-	case s.hasEndClaims():
+	case s.hasEndStateClaims():
 		s.Differs = "an expectation about end states names specific nodes or values"
 	default:
 		folded := fold(soup)
 		if s.Alike = folded.Names(); s.Alike == "" {
 			s.Differs = "no nodes or values are interchangeable"
 		}
-		s.real = folded
+		s.model = folded
 	}
 }
 
-// unreducedCounts returns the numbers of states and transitions that the search would have had
-// without merging states that differ only by a renaming. `expect states 3921` thus has the same
+// countsWithoutSymmetry returns the numbers of states and transitions that the search would have
+// had without merging states that differ only by a renaming. `expect states 3921` thus has the same
 // result with and without that optimization.
-func (s *Search) unreducedCounts() (states, generated int) {
-	folded, ok := s.real.(Folded)
+func (s *Search) countsWithoutSymmetry() (states, generated int) {
+	folded, ok := s.model.(Folded)
 	if !ok {
 		return s.Result.Distinct, s.Result.Generated
 	}
 	generated++
-	s.graph.Each(func(_ int, state []uint64) {
+	s.stateGraph.Each(func(_ int, state []uint64) {
 		n := folded.Orbit(state)
 		states += n
 		folded.Next(state, func(explore.Action, []uint64) { generated += n })
@@ -441,7 +445,7 @@ func (s *Search) unreducedCounts() (states, generated int) {
 func (s *Search) limits() explore.Limits {
 	l := explore.Limits{States: s.run.searchBounds.States, Bytes: s.run.searchBounds.Bytes}
 	if l.States == 0 {
-		l.States = maxStates
+		l.States = maxSearchStates
 	}
 	if l.Bytes == 0 {
 		l.Bytes = maxSearchBytes
@@ -452,27 +456,27 @@ func (s *Search) limits() explore.Limits {
 	return l
 }
 
-// finish is called once all states have been found. It starts to check the expectations about end
-// states, in which nothing more can happen.
-func (s *Search) finish() {
-	s.explored = true
-	s.prepareEndClaims()
-	s.Over = s.ends.done
+// beginEndStateAnalysis is called once all states have been found. It starts to check the
+// expectations about end states, in which nothing more can happen.
+func (s *Search) beginEndStateAnalysis() {
+	s.allStatesFound = true
+	s.prepareEndStateClaims()
+	s.Over = s.endStates.done
 }
 
 // Judging reports the progress of the analysis that follows once all states have been found. what
 // describes the current phase, all is the number of items in that phase, and asked is the number
 // that are done. what is "" before the analysis begins and after the search is over.
 func (s *Search) Judging() (what string, asked, all int) {
-	e := &s.ends
+	e := &s.endStates
 	switch {
-	case s.graph == nil || s.Over:
-	case s.explored && e.scannedStates < s.Result.Distinct:
+	case s.stateGraph == nil || s.Over:
+	case s.allStatesFound && e.scannedStates < s.Result.Distinct:
 		return "which states are end states", e.scannedStates, s.Result.Distinct
-	case s.explored:
+	case s.allStatesFound:
 		return "the expectations about end states", e.checkedStates, len(e.states)
 	default:
-		if left, settling := s.graph.Settling(); settling {
+		if left, settling := s.stateGraph.Settling(); settling {
 			return "whether a decision can still be reached", s.Result.Distinct - left,
 				s.Result.Distinct
 		}
@@ -494,8 +498,8 @@ func (s *Search) exploredAll() bool {
 // foundAllTargets reports whether the search ended early because it had found everything that it
 // was looking for.
 func (s *Search) foundAllTargets() bool {
-	if len(s.reachClaims) > 0 {
-		return len(s.Reached) == len(s.reachClaims) && !s.hasEndClaims()
+	if len(s.reachabilityClaims) > 0 {
+		return len(s.Reached) == len(s.reachabilityClaims) && !s.hasEndStateClaims()
 	}
-	return len(s.Breaks) > 0 && (!s.Named || len(s.Breaks) == len(s.scene.Goals))
+	return len(s.Breaks) > 0 && (!s.Named || len(s.Breaks) == len(s.modelConfig.Goals))
 }

@@ -167,7 +167,7 @@ func TestSearchSendsAcceptsToAcceptorsThatPromiseLate(t *testing.T) {
 }
 
 // A proposer that does not store its ballot on disk may reuse it with another value.
-func TestSearchReusesABallotThatWasNotPersisted(t *testing.T) {
+func TestSearchFindsViolationsFromReusingAnUnpersistedBallot(t *testing.T) {
 	const text = "protocol textbook disk=n_h,n_a,v_a echo=no\n" + three +
 		"explore numbers 0..0 values red blue restarts 1\nexpect violation unique\n" +
 		"expect violation chosen-once\n"

@@ -148,7 +148,7 @@ func TestFaultFreeRoundAlwaysChoosesAValue(t *testing.T) {
 
 // Two clients send to two servers without any ordering. For some arrival orders of the four
 // requests, the servers end in different states (E-10).
-func TestSearchFindsDivergenceOfTwoUnorderedServers(t *testing.T) {
+func TestSearchFindsThatServersDivergeWithoutConsensus(t *testing.T) {
 	const common = "protocol two-servers\nservers S1 S2\nclients C1 C2\nmachine register x=0\n" +
 		"schedule by-hand\nC1 sends add(1)\nC2 sends mul(2)\nexplore messages once\n"
 	v := searchedFile(t, common+"expect violation order\nexpect shortest 2\n")
@@ -361,13 +361,13 @@ func beginSearch(t *testing.T, text string) *scenario.Run {
 	return r
 }
 
-// endAnalysis is a search with a few hundred end states, each of which needs a replayed run.
-const endAnalysis = "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n" +
+// endStateAnalysis is a search with a few hundred end states, each of which needs a replayed run.
+const endStateAnalysis = "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n" +
 	"explore messages once losses 2\nexpect safe\nexpect some end S2.value = red\n" +
 	"expect every end S1.value != blue\n"
 
 func TestSearchResultsAreAnalyzedIncrementally(t *testing.T) {
-	r := beginSearch(t, endAnalysis)
+	r := beginSearch(t, endStateAnalysis)
 	slices := map[string]int{}
 	last, lastAsked := "", 0
 	for !r.Advance(1) {
@@ -387,7 +387,7 @@ func TestSearchResultsAreAnalyzedIncrementally(t *testing.T) {
 		require.Greater(t, slices[what], 10, what)
 	}
 	require.True(t, r.Verdict().Passed)
-	whole := searchedFile(t, endAnalysis)
+	whole := searchedFile(t, endStateAnalysis)
 	require.Equal(t, whole.First.Expectations[1].Detail, r.Verdict().Expectations[1].Detail)
 	r = beginSearch(t, "protocol paxos\n"+three+
 		"explore numbers 0..2 values red blue\nexpect safe\n")
@@ -406,7 +406,7 @@ func TestSearchStoppedDuringAnalysisCountsAsComplete(t *testing.T) {
 		"which states are end states":             "true at 0 of 0 end states",
 		"the expectations about end states":       "stopped before checking the expectations",
 	} {
-		r := beginSearch(t, endAnalysis)
+		r := beginSearch(t, endStateAnalysis)
 		for now := ""; now != what; now, _, _ = r.Searches()[0].Judging() {
 			require.False(t, r.Advance(1), what)
 		}

@@ -18,44 +18,45 @@ func (r *Run) evalSearchClaim(x *Expect) (met bool, detail string) {
 	}
 	switch c := x.Claim.(type) {
 	case *Safe:
-		return s.safe(c.Checks), s.Text()
+		return s.provedSafe(c.Checks), s.Text()
 	case *Violation:
-		return s.violates(c.Check, x.Runs.Kind == NoRun), s.Text()
+		return s.violatesProperty(c.Check, x.Runs.Kind == NoRun), s.Text()
 	case *Count:
-		n, known := s.statistic(c.What, r.claimedCheck(s, x))
+		n, known := s.statisticByName(c.What, r.expectedViolationName(s, x))
 		return known && n == c.N, s.Text()
 	case *Ends:
-		return s.evalEndClaim(c)
+		return s.evalEndStateClaim(c)
 	case *Reachable:
 		return s.evalReachable(c)
 	}
 	return false, ""
 }
 
-// safe reports whether the search is complete and found no violation of the given properties, or no
-// violation at all if checks is empty. A named property does not count as safe if no state was
-// relevant to it.
-func (s *Search) safe(checks []string) bool {
+// provedSafe reports whether the search is complete and found no violation of the given properties,
+// or no violation at all if checks is empty. A named property does not count as safe if no state
+// was relevant to it.
+func (s *Search) provedSafe(checks []string) bool {
 	if !s.Complete() || len(checks) == 0 {
 		return s.Complete() && len(s.Breaks) == 0
 	}
 	return !slices.ContainsFunc(checks, func(name string) bool {
-		return s.violationOf(name) != nil || slices.Contains(s.notApplicable(), name)
+		return s.violationOf(name) != nil || slices.Contains(s.vacuousProperties(), name)
 	})
 }
 
-// violates reports whether the search found a violation of the named property. denied is set if the
-// scenario expects no such violation (`in no run violation …`). An inconclusive search must not
-// satisfy that expectation, so violates then returns true unless the search proved the property.
-func (s *Search) violates(check string, denied bool) bool {
-	return s.violationOf(check) != nil || denied && !s.safe([]string{check})
+// violatesProperty reports whether the search found a violation of the named property. denied is
+// set if the scenario expects no such violation (`in no run violation …`). An inconclusive search
+// must not satisfy that expectation, so violatesProperty then returns true unless the search proved
+// the property.
+func (s *Search) violatesProperty(check string, denied bool) bool {
+	return s.violationOf(check) != nil || denied && !s.provedSafe([]string{check})
 }
 
-// claimedCheck returns the property that x, an expectation such as `shortest 17`, refers to. That
-// is the property in the last `expect violation` line above x. If there is no such line it returns
-// "", which stands for the first violation found.
-func (r *Run) claimedCheck(s *Search, x *Expect) (check string) {
-	for _, o := range r.outcomes {
+// expectedViolationName returns the property that x, an expectation such as `shortest 17`, refers
+// to. That is the property in the last `expect violation` line above x. If there is no such line it
+// returns "", which stands for the first violation found.
+func (r *Run) expectedViolationName(s *Search, x *Expect) (check string) {
+	for _, o := range r.claimOutcomes {
 		if o.Expect == x {
 			break
 		}
@@ -70,7 +71,7 @@ func (r *Run) claimedCheck(s *Search, x *Expect) (check string) {
 // precedingSearch returns the search that expectation x refers to, which belongs to the last
 // `explore` line before x.
 func (r *Run) precedingSearch(x *Expect) (last *Search) {
-	for _, s := range r.body {
+	for _, s := range r.statements {
 		switch s := s.(type) {
 		case *Explore:
 			last = nil
@@ -88,9 +89,9 @@ func (r *Run) precedingSearch(x *Expect) (last *Search) {
 	return nil
 }
 
-// claims returns the outcomes of the expectations about s.
-func (s *Search) claims() (claims []*Outcome) {
-	for _, o := range s.run.outcomes {
+// claimOutcomes returns the outcomes of the expectations about s.
+func (s *Search) claimOutcomes() (claims []*Outcome) {
+	for _, o := range s.run.claimOutcomes {
 		if Searches(o.Expect.Claim) && s.run.precedingSearch(o.Expect) == s {
 			claims = append(claims, o)
 		}
@@ -98,17 +99,17 @@ func (s *Search) claims() (claims []*Outcome) {
 	return claims
 }
 
-// hasEndClaims reports whether any expectation concerns the end states of the search.
-func (s *Search) hasEndClaims() bool {
-	return slices.ContainsFunc(s.claims(), func(o *Outcome) bool {
+// hasEndStateClaims reports whether any expectation concerns the end states of the search.
+func (s *Search) hasEndStateClaims() bool {
+	return slices.ContainsFunc(s.claimOutcomes(), func(o *Outcome) bool {
 		_, ends := o.Expect.Claim.(*Ends)
 		return ends
 	})
 }
 
-// statistic returns the statistic named by what. States and transitions are counted as if there
-// were no symmetry reduction. check is the violation that `shortest` refers to.
-func (s *Search) statistic(what, check string) (n uint64, known bool) {
+// statisticByName returns the statistic named by what. States and transitions are counted as if
+// there were no symmetry reduction. check is the violation that `shortest` refers to.
+func (s *Search) statisticByName(what, check string) (n uint64, known bool) {
 	if what == "shortest" {
 		if b := s.violationOf(check); b != nil {
 			return uint64(b.Shortest), true
@@ -119,7 +120,7 @@ func (s *Search) statistic(what, check string) (n uint64, known bool) {
 	if !s.Complete() {
 		return 0, false
 	}
-	states, generated := s.unreducedCounts()
+	states, generated := s.countsWithoutSymmetry()
 	switch what {
 	case "depth":
 		return uint64(s.Result.Depth), true
@@ -144,12 +145,12 @@ func (s *Search) Said() (parts []string) {
 	switch {
 	case s.foundAllTargets():
 	case s.Complete():
-		parts = append(parts, s.summaryText()+": "+s.sizeText(&s.Result)+", complete")
-		if n := s.Result.Stuck; s.Result.Settled && n > 0 && len(s.reachClaims) == 0 {
+		parts = append(parts, s.summaryText()+": "+s.stateCountText(&s.Result)+", complete")
+		if n := s.Result.Stuck; s.Result.Settled && n > 0 && len(s.reachabilityClaims) == 0 {
 			parts = append(parts, "from "+formatThousands(n)+" states no decision can be reached")
 		}
 	default:
-		parts = append(parts, s.summaryText(), s.sizeText(&s.Result)+" so far")
+		parts = append(parts, s.summaryText(), s.stateCountText(&s.Result)+" so far")
 	}
 	if analysis := s.Judged(); analysis != "" {
 		parts = append(parts, analysis)
@@ -157,8 +158,8 @@ func (s *Search) Said() (parts []string) {
 	return parts
 }
 
-// sizeText describes the size of a search: its states, transitions and depth.
-func (s *Search) sizeText(r *explore.Result) string {
+// stateCountText describes the size of a search: its states, transitions and depth.
+func (s *Search) stateCountText(r *explore.Result) string {
 	return formatThousands(r.Distinct) + " states" + s.symmetryText() + ", " +
 		formatThousands(r.Generated) + " generated, depth " + strconv.Itoa(r.Depth)
 }
@@ -199,13 +200,13 @@ func (s *Search) summaryText() string {
 		return "not complete: " + s.Full + ", so symmetry does not apply"
 	case s.Full != "":
 		return "not complete: there are too many " + s.Full
-	case s.Complete() && len(s.reachClaims) > 0:
-		return s.unreachedText() + " within " + s.Bounds() + s.skippedAnalysisText()
-	case s.Complete() && len(s.scene.Goals) == 0:
+	case s.Complete() && len(s.reachabilityClaims) > 0:
+		return s.describeUnreachedGoals() + " within " + s.Bounds() + s.skippedAnalysisText()
+	case s.Complete() && len(s.modelConfig.Goals) == 0:
 		return "all states visited, no property checked, within " + s.Bounds() +
 			s.skippedAnalysisText()
 	case s.Complete() && s.Named:
-		return s.holdText() + " within " + s.Bounds() + s.skippedAnalysisText()
+		return s.satisfiedPropertiesText() + " within " + s.Bounds() + s.skippedAnalysisText()
 	case s.Complete():
 		return "safe within " + s.Bounds() + s.skippedAnalysisText()
 	case s.Over:
@@ -214,11 +215,11 @@ func (s *Search) summaryText() string {
 	return "not complete"
 }
 
-// holdText says in English which of the searched properties hold, and for which there was nothing
-// to check.
-func (s *Search) holdText() (text string) {
-	vacuous := s.notApplicable()
-	kept := slices.DeleteFunc(slices.Clone(s.scene.Goals), func(name string) bool {
+// satisfiedPropertiesText says in English which of the searched properties hold, and for which
+// there was nothing to check.
+func (s *Search) satisfiedPropertiesText() (text string) {
+	vacuous := s.vacuousProperties()
+	kept := slices.DeleteFunc(slices.Clone(s.modelConfig.Goals), func(name string) bool {
 		return s.violationOf(name) != nil || slices.Contains(vacuous, name)
 	})
 	if len(kept) == 1 {
@@ -235,26 +236,26 @@ func (s *Search) holdText() (text string) {
 	return text
 }
 
-// notApplicable returns the checks that had nothing to check in any state.
-func (s *Search) notApplicable() []string {
-	if s.real == nil {
-		return s.scene.Goals
+// vacuousProperties returns the checks that had nothing to check in any state.
+func (s *Search) vacuousProperties() []string {
+	if s.model == nil {
+		return s.modelConfig.Goals
 	}
-	return s.real.Broken(s.real.Moot())
+	return s.model.Broken(s.model.Moot())
 }
 
 // Judged describes which checks a complete search verified. It returns "" if the search is
 // incomplete or had no checks.
 func (s *Search) Judged() string {
 	switch {
-	case !s.Complete() || len(s.scene.Goals) == 0:
+	case !s.Complete() || len(s.modelConfig.Goals) == 0:
 		return ""
 	case s.Named:
 		return "no other property is checked"
 	}
 	text := "checked every property that " + s.run.Protocol.Name + " must satisfy: " +
-		strings.Join(s.scene.Goals, ", ")
-	if vacuous := s.notApplicable(); len(vacuous) > 0 {
+		strings.Join(s.modelConfig.Goals, ", ")
+	if vacuous := s.vacuousProperties(); len(vacuous) > 0 {
 		text += "; there was nothing to check for " + strings.Join(vacuous, ", ")
 	}
 	return text
@@ -270,10 +271,10 @@ func (s *Search) skippedAnalysisText() string {
 
 // unownedBallots lists the ballots in the search's range that no proposer may use.
 func (s *Search) unownedBallots() (text string) {
-	if s.real == nil {
+	if s.model == nil {
 		return ""
 	}
-	for i, n := range s.real.Unowned() {
+	for i, n := range s.model.Unowned() {
 		if i == 0 {
 			text = "; no proposer may use"
 		}
@@ -303,8 +304,9 @@ func (s *Search) Bounds() string {
 	return text + ")"
 }
 
-// describeBounds returns the bounds of an `explore` line as pairs of a name and a description.
-func describeBounds(x *Explore) (terms [][2]string) {
+// describeSearchBounds returns the bounds of an `explore` line as pairs of a name and a
+// description.
+func describeSearchBounds(x *Explore) (terms [][2]string) {
 	add := func(name, allows string) { terms = append(terms, [2]string{name, allows}) }
 	if n := x.Numbers; n != nil {
 		add("numbers", strconv.Itoa(n.Lo)+" to "+strconv.Itoa(n.Hi))

@@ -5,25 +5,25 @@ import "math/bits"
 // This file handles steps that are impossible or that never run. Depending on the step, that is an
 // error, fails the run, or only skips the step.
 
-// skipBarrier skips an optional step that is still waiting and keeps later statements from
+// skipBlockingStep skips an optional step that is still waiting and keeps later statements from
 // starting. It reports whether there was one. Such a step may wait forever if the scenario runs
 // with a protocol that it was not written for.
-func (r *Run) skipBarrier() bool {
-	if g := r.script.wait; g != nil && !r.isRequired(g.step) && r.anyChainUnstarted() {
-		r.recordMissed(g.step, "its condition never became true")
-		r.endWait(g)
+func (r *Run) skipBlockingStep() bool {
+	if g := r.script.activeWait; g != nil && !r.isRequiredStep(g.step) && r.hasUnstartedSequence() {
+		r.recordMissedStep(g.step, "its condition never became true")
+		r.endWaitStep(g)
 		return true
 	}
-	for _, c := range r.script.chains {
-		if c.finished() || !c.started || r.chainBlocked(c) || !r.anyChainUnstarted() {
+	for _, c := range r.script.sequences {
+		if c.finished() || !c.started || r.sequenceBlockedByWait(c) || !r.hasUnstartedSequence() {
 			continue
 		}
-		if x, ok := c.items[c.next].(*Step); ok && !r.isRequired(x) {
-			before := r.script.barriersPassed
-			r.recordMissed(x, "it was never reached")
-			r.abandonChain(c)
-			if r.script.barriersPassed > before {
-				r.startReadyChains()
+		if x, ok := c.statements[c.nextIndex].(*Step); ok && !r.isRequiredStep(x) {
+			before := r.script.finishedWaits
+			r.recordMissedStep(x, "it was never reached")
+			r.abandonStepSequence(c)
+			if r.script.finishedWaits > before {
+				r.startReadySequences()
 				return true
 			}
 		}
@@ -31,9 +31,9 @@ func (r *Run) skipBarrier() bool {
 	return false
 }
 
-// anyChainUnstarted reports whether any chain of statements has yet to start.
-func (r *Run) anyChainUnstarted() bool {
-	for _, c := range r.script.chains {
+// hasUnstartedSequence reports whether any sequence of statements has yet to start.
+func (r *Run) hasUnstartedSequence() bool {
+	for _, c := range r.script.sequences {
 		if !c.started {
 			return true
 		}
@@ -41,70 +41,72 @@ func (r *Run) anyChainUnstarted() bool {
 	return false
 }
 
-// maySkip reports whether s is skipped if it is impossible. That applies if s was written for
+// maySkipStep reports whether s is skipped if it is impossible. That applies if s was written for
 // another protocol, or if a user's action has changed the course of the run.
-func (r *Run) maySkip(s *Step) bool { return r.lenient && !r.controlSteps[s] }
+func (r *Run) maySkipStep(s *Step) bool { return r.skipImpossibleSteps && !r.controlBlockSteps[s] }
 
-// skip records that a step, or one of its actions, was skipped.
-func (r *Run) skip(s *Step, why string) {
-	r.skipped = append(r.skipped, Skip{Line: s.Pos.Line, Text: s.Text, Reason: why, step: s})
+// recordSkippedStep records that a step, or one of its actions, was skipped.
+func (r *Run) recordSkippedStep(s *Step, why string) {
+	r.skippedSteps = append(r.skippedSteps,
+		Skip{Line: s.Pos.Line, Text: s.Text, Reason: why, step: s})
 }
 
-// markDone records that an action of step s succeeded. For a skippable step, this lets the verdict
-// say whether the step was skipped entirely or only in part.
-func (r *Run) markDone(s *Step) {
-	if !r.maySkip(s) || r.partlyDone[s] {
+// markStepPartlyDone records that an action of step s succeeded. For a skippable step, this lets
+// the verdict say whether the step was skipped entirely or only in part.
+func (r *Run) markStepPartlyDone(s *Step) {
+	if !r.maySkipStep(s) || r.partlyDoneSteps[s] {
 		return
 	}
-	if r.partlyDone == nil {
-		r.partlyDone = map[*Step]bool{}
+	if r.partlyDoneSteps == nil {
+		r.partlyDoneSteps = map[*Step]bool{}
 	}
-	r.partlyDone[s] = true
+	r.partlyDoneSteps[s] = true
 }
 
-// skippedSteps returns the skipped steps, with their Part fields filled in.
-func (r *Run) skippedSteps() []Skip {
-	for i := range r.skipped {
-		r.skipped[i].Part = r.partlyDone[r.skipped[i].step]
+// reportSkippedSteps returns the skipped steps, with their Part fields filled in.
+func (r *Run) reportSkippedSteps() []Skip {
+	for i := range r.skippedSteps {
+		r.skippedSteps[i].Part = r.partlyDoneSteps[r.skippedSteps[i].step]
 	}
-	return r.skipped
+	return r.skippedSteps
 }
 
-// pairPrefix returns a prefix such as "S1 -> S2: " that identifies the message of m in an error. It
-// returns "" if the step concerns only one message.
-func (r *Run) pairPrefix(s *Step, m *matcher) string {
+// linkErrorPrefix returns a prefix such as "S1 -> S2: " that identifies the message of m in an
+// error. It returns "" if the step concerns only one message.
+func (r *Run) linkErrorPrefix(s *Step, m *messageMatcher) string {
 	a, ok := s.Action.(*Move)
 	if !ok || max(len(a.Message.From), 1)*max(len(a.Message.To), 1) == 1 {
 		return ""
 	}
-	return r.endName(m.from) + " -> " + r.endName(m.to) + ": "
+	return r.endpointName(m.from) + " -> " + r.endpointName(m.to) + ": "
 }
 
-func (r *Run) endName(set uint64) string {
-	if set == anyNode {
+func (r *Run) endpointName(set uint64) string {
+	if set == allNodesMask {
 		return "*"
 	}
-	return r.place.Nodes[bits.TrailingZeros64(set)]
+	return r.cluster.Nodes[bits.TrailingZeros64(set)]
 }
 
-// unknownWord handles the error err for a step that uses a name that the protocol does not define.
-func (r *Run) unknownWord(s *Step, err *Error) {
-	if s.Try || r.maySkip(s) {
-		r.recordAttempt(s, err.Problem)
+// reportUnknownName handles the error err for a step that uses a name that the protocol does not
+// define.
+func (r *Run) reportUnknownName(s *Step, err *Error) {
+	if s.Try || r.maySkipStep(s) {
+		r.recordStepResult(s, err.Problem)
 	} else if r.err == nil {
 		r.err = err
 	}
 }
 
-// recordMissed records that step s never ran, which fails the run unless the step is optional. It
-// is not inlined, to keep the WebAssembly download small.
+// recordMissedStep records that step s never ran, which fails the run unless the step is optional.
+// It is not inlined, to keep the WebAssembly download small.
 //
 //go:noinline
-func (r *Run) recordMissed(s *Step, why string) {
+func (r *Run) recordMissedStep(s *Step, why string) {
 	switch {
 	case s.Try || r.err != nil:
-	case r.maySkip(s):
-		r.skip(s, why)
+	case r.maySkipStep(s):
+		r.recordSkippedStep(s, why)
 	default:
 		r.missedSteps = append(r.missedSteps, Outcome{Expect: &Expect{Origin: s.Origin},
 			Judged: true, Detail: "this step never ran: " + why})
@@ -113,42 +115,43 @@ func (r *Run) recordMissed(s *Step, why string) {
 
 // skipUntriggered records that the steps after a `whenever` were skipped because its condition
 // never became true. This does not fail the run.
-func (c *chain) skipUntriggered(r *Run) {
-	if !c.repeats || c.triggered || len(c.items) < 2 {
+func (c *stepSequence) skipUntriggered(r *Run) {
+	if !c.repeats || c.triggered || len(c.statements) < 2 {
 		return
 	}
-	if x, ok := c.items[1].(*Step); ok {
-		r.skipped = append(r.skipped, Skip{Line: x.Pos.Line, Text: x.Text,
+	if x, ok := c.statements[1].(*Step); ok {
+		r.skippedSteps = append(r.skippedSteps, Skip{Line: x.Pos.Line, Text: x.Text,
 			Reason: "it follows a `whenever` that never became true"})
 	}
 }
 
-// missRemaining is called at the end of the run. For each unfinished sequence of statements, it
+// reportMissedSteps is called at the end of the run. For each unfinished sequence of statements, it
 // reports that the next step never ran.
-func (s *script) missRemaining(r *Run) {
-	if g := s.wait; g != nil && g.cond != nil {
-		r.recordMissed(g.step, "its condition never became true")
+func (s *stepScheduler) reportMissedSteps(r *Run) {
+	if g := s.activeWait; g != nil && g.endCondition != nil {
+		r.recordMissedStep(g.step, "its condition never became true")
 	}
-	for _, c := range s.chains {
+	for _, c := range s.sequences {
 		c.skipUntriggered(r)
 		// If c is waiting for an unfinished `run until`, that step was already reported above.
-		reported := s.wait != nil && s.wait.chain == c && s.wait.cond != nil
+		reported := s.activeWait != nil && s.activeWait.sequence == c &&
+			s.activeWait.endCondition != nil
 		if c.finished() || c.repeats || reported {
 			continue
 		}
-		s.missNext(r, c)
+		s.reportNextStepMissed(r, c)
 	}
-	s.dropRules(r)
+	s.cancelRules(r)
 }
 
-// missNext reports the next statement of c as missed, if it is a step.
-func (s *script) missNext(r *Run, c *chain) {
+// reportNextStepMissed reports the next statement of c as missed, if it is a step.
+func (s *stepScheduler) reportNextStepMissed(r *Run, c *stepSequence) {
 	// A repeating send (`every 5s`) never finishes, so it does not count as missed.
-	if x, ok := c.items[c.next].(*Step); ok && c.series == nil {
+	if x, ok := c.statements[c.nextIndex].(*Step); ok && c.repeatingSend == nil {
 		why := "the run ended first"
-		if c.waits {
+		if c.awaitsTrigger {
 			why = "the event that it waits for did not happen"
 		}
-		r.recordMissed(x, why)
+		r.recordMissedStep(x, why)
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 // In every library scenario, the state table at each event must agree with that event (M-05: "S2
 // executes m2"). Recording the tables must not change the run.
-func TestStateTableAgreesWithEachEvent(t *testing.T) {
+func TestDisplayedNodeStateReflectsEachTraceEvent(t *testing.T) {
 	cards, err := library.Index()
 	require.NoError(t, err)
 	checked := map[trace.Kind]int{}
@@ -32,7 +32,7 @@ func TestStateTableAgreesWithEachEvent(t *testing.T) {
 }
 
 // A client's row shows the reply that it received: the state machine's answer, or the state.
-func TestStateTableShowsClientReplies(t *testing.T) {
+func TestDisplayedClientStateIncludesItsReply(t *testing.T) {
 	cards, err := library.Index()
 	require.NoError(t, err)
 	for id, want := range map[string]string{"M-55": "m1", "M-21": "granted"} {

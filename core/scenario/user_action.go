@@ -34,15 +34,15 @@ const (
 	DeedDelay   // delays a message; the caller appends `by DURATION`
 )
 
-var messageActions = map[Deed]string{DeedLose: "lose", DeedDuplicate: "duplicate", DeedHold: "hold",
-	DeedDeliver: "deliver", DeedDelay: "delay"}
+var messageActionVerbs = map[Deed]string{DeedLose: "lose", DeedDuplicate: "duplicate",
+	DeedHold: "hold", DeedDeliver: "deliver", DeedDelay: "delay"}
 
-var nodeActions = map[Deed]string{DeedCrash: "crash ", DeedRestart: "restart ", DeedPause: "pause ",
-	DeedResume: "resume ", DeedWipe: "wipe "}
+var nodeActionVerbs = map[Deed]string{DeedCrash: "crash ", DeedRestart: "restart ",
+	DeedPause: "pause ", DeedResume: "resume ", DeedWipe: "wipe "}
 
-// faultActions holds the actions on a node's disk or clock, which are possible whether the node is
-// up or down. Each entry is the text before and after the node's name.
-var faultActions = map[Deed][2]string{DeedStall: {"disk ", " sync never"},
+// faultActionTemplates holds the actions on a node's disk or clock, which are possible whether the
+// node is up or down. Each entry is the text before and after the node's name.
+var faultActionTemplates = map[Deed][2]string{DeedStall: {"disk ", " sync never"},
 	DeedLie: {"disk ", " lies"}, DeedCorrupt: {"disk ", " corrupts all"},
 	DeedBehave: {"disk ", " behaves"}, DeedBackup: {"disk ", " backup"},
 	DeedRestore: {"restart ", " from backup"}, DeedHasten: {"clock ", " rate 110%"},
@@ -53,23 +53,23 @@ var faultActions = map[Deed][2]string{DeedStall: {"disk ", " sync never"},
 // point, for example because the message is not in flight, the node is already up or down, or its
 // disk has no backup.
 func (r *Run) Statement(d Deed, event int, subject uint32) string {
-	if verb, ok := messageActions[d]; ok {
-		if selector := r.selector(event, subject); selector != "" {
+	if verb, ok := messageActionVerbs[d]; ok {
+		if selector := r.selectorForMessage(event, subject); selector != "" {
 			return verb + " " + selector
 		}
 		return ""
 	}
-	if int(subject) >= len(r.place.Nodes) {
+	if int(subject) >= len(r.cluster.Nodes) {
 		return ""
 	}
-	name := r.place.Nodes[subject]
-	if fault, ok := faultActions[d]; ok {
-		if d == DeedRestore && !r.hadBackup(event, trace.Node(subject)) {
+	name := r.cluster.Nodes[subject]
+	if fault, ok := faultActionTemplates[d]; ok {
+		if d == DeedRestore && !r.hadDiskBackup(event, trace.Node(subject)) {
 			return ""
 		}
 		return fault[0] + name + fault[1]
 	}
-	up, paused := r.stateAfter(event, trace.Node(subject))
+	up, paused := r.nodeStatusAfterEvent(event, trace.Node(subject))
 	if up == (d == DeedRestart) || d == DeedPause && paused || d == DeedResume && !paused {
 		return ""
 	}
@@ -79,7 +79,7 @@ func (r *Run) Statement(d Deed, event int, subject uint32) string {
 	case DeedKill:
 		return "crash " + name + " keeping all"
 	}
-	return nodeActions[d] + name
+	return nodeActionVerbs[d] + name
 }
 
 // Choices returns a scenario line for everything that could happen next in a run whose steps are
@@ -90,23 +90,23 @@ func (r *Run) Choices() (lines []string) {
 	for _, c := range w.Choices(nil) {
 		lines = append(lines, string(w.AppendChoice(nil, c)))
 	}
-	for n, name := range r.place.Nodes {
-		if !w.Up(sim.Node(n)) || r.place.Roles[n]&everyRole == 0 {
+	for n, name := range r.cluster.Nodes {
+		if !w.Up(sim.Node(n)) || r.cluster.Roles[n]&allServerRoles == 0 {
 			continue
 		}
 		lines = append(lines, "restart "+name)
-		for peer, role := range r.place.Roles {
+		for peer, role := range r.cluster.Roles {
 			if peer != n && role&sim.Server != 0 && !w.Suspects(sim.Node(n), sim.Node(peer)) {
-				lines = append(lines, name+" suspects "+r.place.Nodes[peer])
+				lines = append(lines, name+" suspects "+r.cluster.Nodes[peer])
 			}
 		}
 	}
 	return lines
 }
 
-// selector returns a selector that matches exactly the message with this id, or "" if that message
-// is not in flight after the given event.
-func (r *Run) selector(event int, id uint32) string {
+// selectorForMessage returns a selector that matches exactly the message with this id, or "" if
+// that message is not in flight after the given event.
+func (r *Run) selectorForMessage(event int, id uint32) string {
 	// Search backward, because the message is usually recent and the trace of a live run is long.
 	records := r.Log.Records
 	first := len(records) - 1
@@ -117,8 +117,8 @@ func (r *Run) selector(event int, id uint32) string {
 		return ""
 	}
 	sent := &records[first]
-	name := r.kind(sent.Type - 1).Name
-	alike := matcher{kinds: r.kindSet(name), from: 1 << sent.From, to: 1 << sent.To}
+	name := r.messageKind(sent.Type - 1).Name
+	alike := messageMatcher{kinds: r.messageKindSet(name), from: 1 << sent.From, to: 1 << sent.To}
 	n := 0
 	for i := range records[:first+1] {
 		if rec := &records[i]; alike.hasKind(rec) && r.isMatchingEvent(&alike, trace.Send, rec) {
@@ -142,11 +142,11 @@ func (r *Run) selector(event int, id uint32) string {
 		return ""
 	}
 	return name + " #" + strconv.Itoa(n) + " " +
-		r.place.Nodes[sent.From] + " -> " + r.place.Nodes[sent.To]
+		r.cluster.Nodes[sent.From] + " -> " + r.cluster.Nodes[sent.To]
 }
 
-// hadBackup reports whether the disk of a node had a backup after an event.
-func (r *Run) hadBackup(event int, n trace.Node) bool {
+// hadDiskBackup reports whether the disk of a node had a backup after an event.
+func (r *Run) hadDiskBackup(event int, n trace.Node) bool {
 	for i := range r.Log.Records[:min(event+1, len(r.Log.Records))] {
 		rec := &r.Log.Records[i]
 		if rec.Kind == trace.Note && rec.Node == n &&
@@ -157,8 +157,8 @@ func (r *Run) hadBackup(event int, n trace.Node) bool {
 	return false
 }
 
-// stateAfter reports whether a node is up, and whether it is paused, after an event.
-func (r *Run) stateAfter(event int, n trace.Node) (up, paused bool) {
+// nodeStatusAfterEvent reports whether a node is up, and whether it is paused, after an event.
+func (r *Run) nodeStatusAfterEvent(event int, n trace.Node) (up, paused bool) {
 	up = true
 	for i := range r.Log.Records[:min(event+1, len(r.Log.Records))] {
 		if rec := &r.Log.Records[i]; rec.Node == n {

@@ -73,7 +73,7 @@ expect S1 executed red
 `)
 }
 
-func TestClaimOnAMissingVariableFailsEvenWhenNegated(t *testing.T) {
+func TestExpectationOnAMissingVariableFailsEvenWhenNegated(t *testing.T) {
 	const text = "protocol paxos\nservers S1 S2 S3\nmachine register x=0\nS1 proposes red\n"
 	for _, claim := range []string{"*.x = 0", "not *.x = 0"} {
 		require.False(t, verdictOf(t, text+"expect "+claim+"\n").Passed, claim)

@@ -70,7 +70,7 @@ type Measured struct {
 // Verdict returns the result of the run, which must have ended.
 func (r *Run) Verdict() RunVerdict {
 	v := r.briefVerdict()
-	v.addHashesAndTable(r)
+	v.addHashesAndFinalState(r)
 	return v
 }
 
@@ -78,23 +78,23 @@ func (r *Run) Verdict() RunVerdict {
 // as the run itself.
 func (r *Run) briefVerdict() RunVerdict {
 	v := RunVerdict{Title: r.Scenario.Header.Title, Protocol: r.Protocol.Name,
-		Seed: r.place.Seed, Events: len(r.Log.Records), Virtual: Micros(r.World.Now),
-		Checks: r.Judge.Results(nil), Skipped: r.skippedSteps(), Searches: r.searches,
-		Quiet: r.quiet, NotQuiet: r.notQuiet,
+		Seed: r.cluster.Seed, Events: len(r.Log.Records), Virtual: Micros(r.World.Now),
+		Checks: r.Judge.Results(nil), Skipped: r.reportSkippedSteps(), Searches: r.searches,
+		Quiet: r.endedIdle, NotQuiet: r.busyAtTimeLimit,
 		Passed: r.Ended()}
 	v.decidePassed(r)
 	return v
 }
 
-// addHashesAndTable fills in the hashes and the state table.
-func (v *RunVerdict) addHashesAndTable(r *Run) {
+// addHashesAndFinalState fills in the hashes and the state table.
+func (v *RunVerdict) addHashesAndFinalState(r *Run) {
 	v.TraceHash, v.StateHash, v.Table = r.Log.Hash(), r.World.StateHash(), r.Table(false)
 }
 
 // decidePassed decides whether the run passed.
 func (v *RunVerdict) decidePassed(r *Run) {
 	claimed := false
-	for _, o := range r.outcomes {
+	for _, o := range r.claimOutcomes {
 		v.Expectations = append(v.Expectations, *o)
 		claimed = claimed || expectsViolation(o.Expect)
 		// An expectation such as `in some run` concerns all runs together, so it cannot fail a
@@ -104,7 +104,7 @@ func (v *RunVerdict) decidePassed(r *Run) {
 	v.Expectations = append(v.Expectations, r.missedSteps...)
 	v.Passed = v.Passed && len(r.missedSteps) == 0
 	for _, s := range r.searches {
-		v.Passed = v.Passed && (len(s.Breaks) == 0 || len(s.claims()) > 0)
+		v.Passed = v.Passed && (len(s.Breaks) == 0 || len(s.claimOutcomes()) > 0)
 	}
 	// A violation fails the run unless the scenario expects a violation.
 	broken := slices.ContainsFunc(v.Checks,
@@ -130,19 +130,19 @@ func (r *Run) Hash() uint64 { return r.Log.Hash() }
 // IsOf reports whether digits, the hash prefix from a link, matches the trace of this run. It also
 // accepts the hash in links from release 0.1, which includes the line numbers of the text.
 func (r *Run) IsOf(digits string) bool {
-	return digits != "" && (strings.HasPrefix(hex16(r.Log.Hash()), digits) ||
-		strings.HasPrefix(hex16(r.Log.PlacedHash()), digits))
+	return digits != "" && (strings.HasPrefix(formatHash(r.Log.Hash()), digits) ||
+		strings.HasPrefix(formatHash(r.Log.PlacedHash()), digits))
 }
 
-// sample collects the values of one metric over the runs of a `case` block.
-type sample struct {
-	text       string
+// metricSamples collects the values of one metric over the runs of a `case` block.
+type metricSamples struct {
+	label      string
 	isDuration bool
 	values     []int64
 }
 
-func (s *sample) summarize() Measured {
-	m := Measured{Text: s.text, Runs: len(s.values), Times: s.isDuration}
+func (s *metricSamples) summarize() Measured {
+	m := Measured{Text: s.label, Runs: len(s.values), Times: s.isDuration}
 	if len(s.values) == 0 {
 		return m
 	}

@@ -16,26 +16,27 @@ type Break struct {
 	Path     []string       // that path, as the lines of a manually scheduled scenario
 	Then     explore.Result // the statistics of the search when it found the violation
 
-	search *Search
+	parentSearch *Search
 }
 
 // addFindings processes the search's new findings. It adds violations to s.Breaks, and states that
 // a `reachable` expectation asked for to s.Reached.
 func (s *Search) addFindings() {
-	if s.real.Full() != "" {
+	if s.model.Full() != "" {
 		return // a limit was exceeded, so paths can no longer be reconstructed
 	}
-	for ; s.handledFindings < len(s.graph.Findings()); s.handledFindings++ {
-		f := &s.graph.Findings()[s.handledFindings]
-		if len(s.reachClaims) > 0 {
-			s.addReached(f)
+	for ; s.numHandledFindings < len(s.stateGraph.Findings()); s.numHandledFindings++ {
+		f := &s.stateGraph.Findings()[s.numHandledFindings]
+		if len(s.reachabilityClaims) > 0 {
+			s.addReachedState(f)
 			continue
 		}
-		b := Break{Shortest: len(s.graph.Path(f.At)), Then: f.Then, search: s}
-		way, shown := s.writePath(f.At)
+		b := Break{Shortest: len(s.stateGraph.Path(f.At)), Then: f.Then, parentSearch: s}
+		way, shown := s.pathAsScenarioLines(f.At)
 		b.Path = way
-		for i, name := range s.real.Broken(f.Violation) {
-			s.unconfirmed = s.unconfirmed || shown == nil || !s.Actors && !shown.violatesCheck(name)
+		for i, name := range s.model.Broken(f.Violation) {
+			s.hasSpuriousViolation = s.hasSpuriousViolation || shown == nil ||
+				!s.Actors && !shown.violatesCheck(name)
 			if b.Check = name; i == 0 || s.Named {
 				s.Breaks = append(s.Breaks, b)
 			}
@@ -61,45 +62,46 @@ func (b *Break) Outcome() string {
 
 // Text returns Outcome followed by the size of the search at the time of the finding.
 func (b *Break) Text() string {
-	return b.Outcome() + "; " + b.search.sizeText(&b.Then) + " by then"
+	return b.Outcome() + "; " + b.parentSearch.stateCountText(&b.Then) + " by then"
 }
 
 // Counterexample returns the text of a manually scheduled scenario that reproduces the violation.
 func (b *Break) Counterexample() string {
-	return b.search.scenarioTo("break "+b.Check, b.Shortest, b.Path) +
+	return b.parentSearch.scenarioToState("break "+b.Check, b.Shortest, b.Path) +
 		"expect breaks " + b.Check + "\n"
 }
 
-// scenarioTo returns the text of a manually scheduled scenario that follows path to a state that
-// the search found. The caller appends the expectations.
-func (s *Search) scenarioTo(what string, shortest int, path []string) string {
+// scenarioToState returns the text of a manually scheduled scenario that follows path to a state
+// that the search found. The caller appends the expectations.
+func (s *Search) scenarioToState(what string, shortest int, path []string) string {
 	found := "Found by the search: " + s.Explore.Text
 	if title := s.run.Scenario.Header.Title; title != "" {
 		found += ", in: " + title
 	}
 	return "title The shortest way to " + what + ": " + strconv.Itoa(shortest) +
-		" actions\nabout " + found + "\n" + s.scenarioOf(path) + "open here\n"
+		" actions\nabout " + found + "\n" + s.scenarioFromPath(path) + "open here\n"
 }
 
-// scenarioOf returns a scenario that consists of the steps before the `explore` line, followed by
-// the lines in way.
-func (s *Search) scenarioOf(way []string) string {
+// scenarioFromPath returns a scenario that consists of the steps before the `explore` line,
+// followed by the lines in way.
+func (s *Search) scenarioFromPath(way []string) string {
 	steps := s.precedingSteps()
 	timed := !s.run.Scenario.Header.ByHand && len(steps) > 0
-	lines := append(s.header(timed), steps...)
+	lines := append(s.scenarioHeaderLines(timed), steps...)
 	// The search began without random faults or pending steps, and so must this scenario. The step
 	// `calm` turns off random faults, and `rest` cancels pending steps.
 	if s.hasRandomFaults() {
 		lines = append(lines, "calm")
 	}
-	if len(steps) > 0 && s.stillActive() {
+	if len(steps) > 0 && s.hasPendingWorkAtStart() {
 		lines = append(lines, "rest")
 	}
 	return strings.Join(append(lines, way...), "\n") + "\n"
 }
 
-// header returns the header lines for a scenario that reproduces the start of the search.
-func (s *Search) header(timed bool) []string {
+// scenarioHeaderLines returns the header lines for a scenario that reproduces the start of the
+// search.
+func (s *Search) scenarioHeaderLines(timed bool) []string {
 	r := s.run
 	words := []string{"protocol " + r.protocolSpec.Name}
 	for _, o := range r.protocolSpec.Options {
@@ -129,11 +131,11 @@ func (s *Search) header(timed bool) []string {
 
 // precedingSteps returns the text of the steps that precede the search's `explore` line.
 func (s *Search) precedingSteps() (steps []string) {
-	for _, x := range s.run.body {
+	for _, x := range s.run.statements {
 		if x == s.Explore {
 			break
 		}
-		if step := replayStepOf(x); step != nil && !hasNoNodes(step.Action) {
+		if step := replayStepOf(x); step != nil && !targetsNoNodes(step.Action) {
 			steps = append(steps, step.Text)
 		}
 	}
@@ -148,11 +150,11 @@ func (s *Search) hasRandomFaults() bool {
 		slices.ContainsFunc(h.Links, func(l Link) bool { return l.Loss > 0 || l.Duplicate > 0 })
 }
 
-// stillActive reports whether the run would continue on its own from the point where the search
-// begins. It would if the clock drives it, or if a step is still waiting for a condition, a message
-// or a disk write.
-func (s *Search) stillActive() bool {
-	sub, err := s.replay(nil)
-	return err == nil && (!sub.isManual() || sub.hasPendingChain(nil) ||
-		len(sub.rules)+len(sub.sendCrashes)+len(sub.writeCrashes) > 0)
+// hasPendingWorkAtStart reports whether the run would continue on its own from the point where the
+// search begins. It would if the clock drives it, or if a step is still waiting for a condition, a
+// message or a disk write.
+func (s *Search) hasPendingWorkAtStart() bool {
+	sub, err := s.replayToStart(nil)
+	return err == nil && (!sub.isManuallyScheduled() || sub.hasPendingSequence(nil) ||
+		len(sub.messageRules)+len(sub.crashesOnSend)+len(sub.crashesOnWrite) > 0)
 }

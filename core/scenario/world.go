@@ -11,9 +11,9 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// buildWorld creates the simulated cluster from the scenario's setup lines. use gives the protocol
-// and its options.
-func (r *Run) buildWorld(use *Protocol, rows bool) error {
+// buildSimulation creates the simulated cluster from the scenario's setup lines. use gives the
+// protocol and its options.
+func (r *Run) buildSimulation(use *Protocol, rows bool) error {
 	h := &r.Scenario.Header
 	if use.Name == "" {
 		e := r.errorAt(Pos{Line: 1, Col: 1}, "the scenario declares no protocol",
@@ -25,12 +25,12 @@ func (r *Run) buildWorld(use *Protocol, rows bool) error {
 	words := &Vocabulary{}
 	// If the protocol is unknown, load all protocols, so that the error can suggest a similar name.
 	if r.Protocol != nil {
-		addVocabulary(words, r.Protocol)
+		addProtocolVocabulary(words, r.Protocol)
 	} else {
 		words = Known()
 	}
 	if e := syntax.ValidateProtocol(words, use); e != nil {
-		e.File = r.file
+		e.File = r.fileName
 		return e
 	}
 	if r.Protocol == nil {
@@ -38,32 +38,32 @@ func (r *Run) buildWorld(use *Protocol, rows bool) error {
 		e.Topic = "protocols"
 		return e
 	}
-	r.options = r.Protocol.Given(use.Get)
-	if err := r.placeNodes(h, use.Pos); err != nil {
+	r.protocolOptions = r.Protocol.Given(use.Get)
+	if err := r.configureNodes(h, use.Pos); err != nil {
 		return err
 	}
-	if err := r.openWorld(rows); err != nil {
+	if err := r.initSimulator(rows); err != nil {
 		return r.errorAt(use.Pos, "`"+use.Name+"` cannot run here: "+err.Error(), "")
 	}
-	r.Judge.Reset(r.checkConfig(r.options))
+	r.Judge.Reset(r.checkerConfig(r.protocolOptions))
 	return nil
 }
 
-// openWorld instantiates the protocol, and sets up the network and the disks as the header
+// initSimulator instantiates the protocol, and sets up the network and the disks as the header
 // specifies.
-func (r *Run) openWorld(rows bool) error {
+func (r *Run) initSimulator(rows bool) error {
 	h := &r.Scenario.Header
-	boot, err := r.Protocol.Open(&r.place, r.options)
+	boot, err := r.Protocol.Open(&r.cluster, r.protocolOptions)
 	if err != nil {
 		return err
 	}
-	r.rows = r.Protocol.AllRows(&r.place.Machine)
-	schema := r.Protocol.Schema(&r.place.Machine)
+	r.stateVars = r.Protocol.AllRows(&r.cluster.Machine)
+	schema := r.Protocol.Schema(&r.cluster.Machine)
 	schema.Record = logRecordKind
 	world := simSettings(h, rows)
-	world.Queue = queuedCommands * max(r.place.Largest, 1<<10)
-	r.World.Renew(&r.place, schema, world, boot)
-	r.applyLinks(h)
+	world.Queue = maxCommandsPerLinkQueue * max(r.cluster.Largest, 1<<10)
+	r.World.Renew(&r.cluster, schema, world, boot)
+	r.applyLinkSettings(h)
 	if h.Network.Topology != "" {
 		r.applyTopology(&Topology{Shape: h.Network.Topology})
 	}
@@ -74,13 +74,13 @@ func (r *Run) openWorld(rows bool) error {
 func Known() *Vocabulary {
 	v := &Vocabulary{}
 	for _, p := range protocols.All {
-		addVocabulary(v, p)
+		addProtocolVocabulary(v, p)
 	}
 	return v
 }
 
-// addVocabulary adds the names that protocol p defines to v.
-func addVocabulary(v *Vocabulary, p *protocols.Protocol) {
+// addProtocolVocabulary adds the names that protocol p defines to v.
+func addProtocolVocabulary(v *Vocabulary, p *protocols.Protocol) {
 	w := ProtocolWords{Name: p.Name, Title: p.Title, Timers: p.Timers, MaxNodes: p.MaxNodes}
 	w.Disk = appendMissing(w.Disk, p.Fields...)
 	for _, o := range p.Options {
@@ -110,9 +110,9 @@ func appendMissing(list []string, words ...string) []string {
 	return list
 }
 
-// placeNodes fills in r.place from the header: the nodes and their roles, the timeouts, and the
-// state machine.
-func (r *Run) placeNodes(h *Header, at Pos) error {
+// configureNodes fills in r.cluster from the header: the nodes and their roles, the timeouts, and
+// the state machine.
+func (r *Run) configureNodes(h *Header, at Pos) error {
 	if len(h.Nodes) == 0 {
 		return r.errorAt(at, "the scenario declares no nodes", "a line like `servers S1 S2 S3`")
 	}
@@ -121,27 +121,27 @@ func (r *Run) placeNodes(h *Header, at Pos) error {
 			"`"+r.Protocol.Name+"` takes at most "+strconv.Itoa(m)+" nodes; there are "+
 				strconv.Itoa(len(h.Nodes)), "")
 	}
-	r.place = sim.Place{Nodes: h.Nodes, Log: r.Log, Seed: h.Seed,
-		Forgets: r.place.Forgets || slices.ContainsFunc(r.body, losesDurableState),
-		Timeout: simRange(h.Timeout), Command: r.command, Word: r.commandText,
-		Observer: r.place.Observer}
-	r.place.Roles = make([]sim.Role, len(h.Nodes))
-	r.commandCounts = make([]int64, len(h.Nodes))
-	r.histories = make([]sim.History, len(h.Nodes))
+	r.cluster = sim.Place{Nodes: h.Nodes, Log: r.Log, Seed: h.Seed,
+		Forgets: r.cluster.Forgets || slices.ContainsFunc(r.statements, losesDurableState),
+		Timeout: toSimTimeRange(h.Timeout), Command: r.clientAndSeqOf, Word: r.commandText,
+		Observer: r.cluster.Observer}
+	r.cluster.Roles = make([]sim.Role, len(h.Nodes))
+	r.commandsPerClient = make([]int64, len(h.Nodes))
+	r.executedByNode = make([]sim.History, len(h.Nodes))
 	for _, role := range h.Roles {
 		for _, n := range role.Nodes {
-			r.place.Roles[slices.Index(h.Nodes, n)] |= roleOf[role.Name]
+			r.cluster.Roles[slices.Index(h.Nodes, n)] |= roleByKeyword[role.Name]
 		}
 	}
 	if h.Retry.Kind != RetryNever {
-		r.place.Retry = sim.Range{Lo: sim.Micros(h.Retry.Time), Hi: sim.Micros(h.Retry.Time)}
-		r.place.RetryTo = sim.RetryTo(h.Retry.Kind - RetrySame)
+		r.cluster.Retry = sim.Range{Lo: sim.Micros(h.Retry.Time), Hi: sim.Micros(h.Retry.Time)}
+		r.cluster.RetryTo = sim.RetryTo(h.Retry.Kind - RetrySame)
 	}
-	r.place.Reborn = r.mayRejoinWiped()
-	if r.place.Largest = r.maxCommandSize(); r.place.Largest > 0 {
-		r.place.Bytes = r.bytesOf
+	r.cluster.Reborn = r.mayRejoinWiped()
+	if r.cluster.Largest = r.maxCommandSize(); r.cluster.Largest > 0 {
+		r.cluster.Bytes = r.commandSize
 	}
-	r.setUpMachine(h)
+	r.setUpStateMachine(h)
 	return nil
 }
 
@@ -149,7 +149,7 @@ func (r *Run) placeNodes(h *Header, at Pos) error {
 // requires a step that wipes a disk and a step that adds members.
 func (r *Run) mayRejoinWiped() bool {
 	wiped, taken := false, false
-	for _, s := range r.body {
+	for _, s := range r.statements {
 		if step, ok := s.(*Step); ok {
 			switch step.Action.(type) {
 			case *Wipe:
@@ -178,24 +178,26 @@ func losesDurableState(s Statement) bool {
 	return false
 }
 
-// setUpMachine sets up the state machine.
-func (r *Run) setUpMachine(h *Header) {
-	r.place.Machine.Name = h.Machine.Name
+// setUpStateMachine sets up the state machine.
+func (r *Run) setUpStateMachine(h *Header) {
+	r.cluster.Machine.Name = h.Machine.Name
 	for _, o := range h.Machine.Start {
 		n, _ := strconv.ParseInt(o.Values[0], 10, 32) // the parser has checked it
-		r.place.Machine.Start = append(r.place.Machine.Start, sim.Setting{Name: o.Key, Value: n})
+		r.cluster.Machine.Start = append(r.cluster.Machine.Start,
+			sim.Setting{Name: o.Key, Value: n})
 	}
-	r.registerKeys()
+	r.registerCommandKeys()
 }
 
-// maxKeys is the maximum number of keys of a state machine that are shown as state variables.
-const maxKeys = 32
+// maxDisplayedKeys is the maximum number of keys of a state machine that are shown as state
+// variables.
+const maxDisplayedKeys = 32
 
-// registerKeys finds the keys or accounts that the run's commands mention, and registers them with
-// the state machine. Each gets a row in the state table.
-func (r *Run) registerKeys() {
-	m := &r.place.Machine
-	for _, s := range r.body {
+// registerCommandKeys finds the keys or accounts that the run's commands mention, and registers
+// them with the state machine. Each gets a row in the state table.
+func (r *Run) registerCommandKeys() {
+	m := &r.cluster.Machine
+	for _, s := range r.statements {
 		step, _ := s.(*Step)
 		if step == nil {
 			continue
@@ -206,7 +208,7 @@ func (r *Run) registerKeys() {
 		}
 		for i := range send.Commands {
 			for _, key := range protocols.Keys(m.Name, send.Commands[i].Text) {
-				if len(m.Keys) < maxKeys && !slices.Contains(m.Keys, key) {
+				if len(m.Keys) < maxDisplayedKeys && !slices.Contains(m.Keys, key) {
 					m.Keys = append(m.Keys, key)
 				}
 			}
@@ -214,49 +216,52 @@ func (r *Run) registerKeys() {
 	}
 }
 
-const everyRole = sim.Server | sim.Proposer | sim.Acceptor | sim.Learner
+const allServerRoles = sim.Server | sim.Proposer | sim.Acceptor | sim.Learner
 
-var roleOf = map[string]sim.Role{"servers": everyRole, "proposers": sim.Proposer,
+var roleByKeyword = map[string]sim.Role{"servers": allServerRoles, "proposers": sim.Proposer,
 	"acceptors": sim.Acceptor, "learners": sim.Learner, "clients": sim.Client,
 	"coordinator": sim.Coordinator, "participants": sim.Participant, "spares": sim.Spare}
 
-func simRange(s Span) sim.Range { return sim.Range{Lo: sim.Micros(s.Lo), Hi: sim.Micros(s.Hi)} }
+func toSimTimeRange(s Span) sim.Range {
+	return sim.Range{Lo: sim.Micros(s.Lo), Hi: sim.Micros(s.Hi)}
+}
 
-func simShare(percent int) sim.Share { return sim.Share(percent * 10_000) }
+func percentToProbability(percent int) sim.Share { return sim.Share(percent * 10_000) }
 
 func simSettings(h *Header, rows bool) sim.Settings {
-	return sim.Settings{Delay: simRange(h.Network.Delay), Loss: simShare(h.Network.Loss),
-		Copies: simShare(h.Network.Duplicate), Reorder: h.Network.Reorder, Self: h.Network.Self,
-		Sync: sim.Micros(h.DiskSync), Detector: sim.Detector(h.Detector.Kind),
+	return sim.Settings{Delay: toSimTimeRange(h.Network.Delay),
+		Loss:   percentToProbability(h.Network.Loss),
+		Copies: percentToProbability(h.Network.Duplicate), Reorder: h.Network.Reorder,
+		Self: h.Network.Self, Sync: sim.Micros(h.DiskSync), Detector: sim.Detector(h.Detector.Kind),
 		Every: sim.Micros(h.Detector.Time), ByHand: h.ByHand, Rows: rows,
 		Bits: int64(h.Network.Bandwidth)}
 }
 
-// applyLinks applies the scenario's `link` lines to the simulated network. A later line overrides
-// an earlier one.
-func (r *Run) applyLinks(h *Header) {
+// applyLinkSettings applies the scenario's `link` lines to the simulated network. A later line
+// overrides an earlier one.
+func (r *Run) applyLinkSettings(h *Header) {
 	for i := range h.Links {
 		l := &h.Links[i]
 		for _, from := range l.From {
 			for _, to := range l.To {
-				r.setLink(h, l, r.node(from), r.node(to))
+				r.configureLink(h, l, r.nodeByName(from), r.nodeByName(to))
 				if l.Both {
-					r.setLink(h, l, r.node(to), r.node(from))
+					r.configureLink(h, l, r.nodeByName(to), r.nodeByName(from))
 				}
 			}
 		}
 	}
 }
 
-func (r *Run) setLink(h *Header, l *Link, from, to sim.Node) {
+func (r *Run) configureLink(h *Header, l *Link, from, to sim.Node) {
 	if l.Delay != nil {
-		r.World.SetDelay(from, to, simRange(*l.Delay))
+		r.World.SetDelay(from, to, toSimTimeRange(*l.Delay))
 	}
 	if l.Loss >= 0 {
-		r.World.SetLoss(from, to, simShare(l.Loss))
+		r.World.SetLoss(from, to, percentToProbability(l.Loss))
 	}
 	if l.Duplicate >= 0 {
-		r.World.SetCopies(from, to, simShare(l.Duplicate))
+		r.World.SetCopies(from, to, percentToProbability(l.Duplicate))
 	}
 	if l.Reorder {
 		r.World.SetReorder(from, to)
@@ -266,30 +271,30 @@ func (r *Run) setLink(h *Header, l *Link, from, to sim.Node) {
 	}
 }
 
-// node returns the index of a node. Parse has checked that the header names it.
-func (r *Run) node(name string) sim.Node {
+// nodeByName returns the index of a node. Parse has checked that the header names it.
+func (r *Run) nodeByName(name string) sim.Node {
 	if name == syntax.Leader {
 		return r.leader
 	}
-	return sim.Node(slices.Index(r.place.Nodes, name))
+	return sim.Node(slices.Index(r.cluster.Nodes, name))
 }
 
-func (r *Run) nodes(names []string) []sim.Node {
+func (r *Run) nodesByName(names []string) []sim.Node {
 	nodes := make([]sim.Node, len(names))
 	for i, name := range names {
-		nodes[i] = r.node(name)
+		nodes[i] = r.nodeByName(name)
 	}
 	return nodes
 }
 
-// checkConfig returns the configuration of the checks for this run.
-func (r *Run) checkConfig(options protocols.Options) check.Config {
-	c := check.Config{Log: r.Log, TimeoutHi: int64(r.place.Timeout.Hi), Checks: r.Protocol.Checks,
+// checkerConfig returns the configuration of the checks for this run.
+func (r *Run) checkerConfig(options protocols.Options) check.Config {
+	c := check.Config{Log: r.Log, TimeoutHi: int64(r.cluster.Timeout.Hi), Checks: r.Protocol.Checks,
 		Servers: r.nodesWithRole(sim.Server), Proposers: r.nodesWithRole(sim.Proposer),
 		Acceptors: r.nodesWithRole(sim.Acceptor), Learners: r.nodesWithRole(sim.Learner),
 		Clients: r.nodesWithRole(sim.Client)}
 	if r.Protocol.Judged != nil {
-		j := r.Protocol.Judged(&r.place, options)
+		j := r.Protocol.Judged(&r.cluster, options)
 		c.Acceptors = check.SetOf(j.Acceptors...)
 		c.Witnesses = check.SetOf(j.Witnesses...)
 		c.Servers &^= c.Witnesses
@@ -301,7 +306,7 @@ func (r *Run) checkConfig(options protocols.Options) check.Config {
 // nodesWithRole returns the nodes with a role.
 func (r *Run) nodesWithRole(role sim.Role) check.Set {
 	var s check.Set
-	for i, has := range r.place.Roles {
+	for i, has := range r.cluster.Roles {
 		if has&role != 0 {
 			s = s.With(trace.Node(i))
 		}

@@ -7,21 +7,21 @@ import "strconv"
 // number a protocol prints. For rounds below 2^29 its magnitude is less than 2^53, so JavaScript
 // can represent it exactly.
 const (
-	partsShift = 24
-	maxRound   = 1<<39 - 1
+	ballotRoundShift = 24
+	maxBallotRound   = 1<<39 - 1
 
 	// PartsFrom is the highest number that encodes a ballot of the form round.incarnation.node.
-	PartsFrom = -1 << partsShift
+	PartsFrom = -1 << ballotRoundShift
 )
 
 // Parts packs a ballot of the form round.incarnation.node into the single number that a record
 // holds. The argument life is the incarnation. Rounds start at 1, and Parts returns NoNumber if
 // round is 0 or too large to encode.
 func Parts(round uint64, life uint16, node uint8) int64 {
-	if round == 0 || round > maxRound {
+	if round == 0 || round > maxBallotRound {
 		return NoNumber
 	}
-	return -int64(round<<partsShift | uint64(life)<<8 | uint64(node))
+	return -int64(round<<ballotRoundShift | uint64(life)<<8 | uint64(node))
 }
 
 // OwnerOf returns the node that owns ballot n. ok is false unless n encodes a ballot of the form
@@ -39,7 +39,7 @@ func AppendBallot(dst []byte, n int64) []byte {
 	case !ok:
 		return strconv.AppendInt(dst, n, 10)
 	}
-	dst = strconv.AppendInt(dst, -n>>partsShift, 10)
+	dst = strconv.AppendInt(dst, -n>>ballotRoundShift, 10)
 	dst = strconv.AppendInt(append(dst, '.'), -n>>8&0xffff, 10)
 	return strconv.AppendInt(append(dst, '.'), int64(node), 10)
 }

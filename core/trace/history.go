@@ -8,35 +8,35 @@ type History uint32
 // server that has executed a million commands is therefore one integer, and a prefix test is a walk
 // up the tree. The zero value is ready to use.
 type Histories struct {
-	nodes []historyNode
-	index map[uint64]History
+	trieNodes  []historyNode
+	childIndex map[uint64]History
 }
 
 type historyNode struct {
-	parent History
-	last   Value
-	depth  uint32
+	parent      History
+	lastCommand Value
+	depth       uint32
 }
 
 // Then returns h followed by command v.
 func (t *Histories) Then(h History, v Value) History {
 	key := uint64(h)<<32 | uint64(v)
-	if next, ok := t.index[key]; ok {
+	if next, ok := t.childIndex[key]; ok {
 		return next
 	}
-	if t.index == nil {
-		t.index = make(map[uint64]History)
+	if t.childIndex == nil {
+		t.childIndex = make(map[uint64]History)
 	}
-	t.nodes = append(t.nodes, historyNode{parent: h, last: v, depth: t.Len(h) + 1})
-	next := History(len(t.nodes))
-	t.index[key] = next
+	t.trieNodes = append(t.trieNodes, historyNode{parent: h, lastCommand: v, depth: t.Len(h) + 1})
+	next := History(len(t.trieNodes))
+	t.childIndex[key] = next
 	return next
 }
 
 // reset forgets all sequences and keeps the memory.
 func (t *Histories) reset() {
-	t.nodes = t.nodes[:0]
-	clear(t.index)
+	t.trieNodes = t.trieNodes[:0]
+	clear(t.childIndex)
 }
 
 // Len returns how many commands h has.
@@ -44,7 +44,7 @@ func (t *Histories) Len(h History) uint32 {
 	if h == 0 {
 		return 0
 	}
-	return t.nodes[h-1].depth
+	return t.trieNodes[h-1].depth
 }
 
 // Last returns the last command of h and the sequence before it. Both are 0 if h is empty.
@@ -52,13 +52,13 @@ func (t *Histories) Last(h History) (Value, History) {
 	if h == 0 {
 		return 0, 0
 	}
-	return t.nodes[h-1].last, t.nodes[h-1].parent
+	return t.trieNodes[h-1].lastCommand, t.trieNodes[h-1].parent
 }
 
 // Prefix reports whether a is a prefix of b, or equal to it.
 func (t *Histories) Prefix(a, b History) bool {
 	for n := t.Len(a); t.Len(b) > n; {
-		b = t.nodes[b-1].parent
+		b = t.trieNodes[b-1].parent
 	}
 	return a == b
 }
@@ -69,8 +69,8 @@ func (t *Histories) Comparable(a, b History) bool { return t.Prefix(a, b) || t.P
 
 // Has reports whether command v is in h.
 func (t *Histories) Has(h History, v Value) bool {
-	for ; h != 0; h = t.nodes[h-1].parent {
-		if t.nodes[h-1].last == v {
+	for ; h != 0; h = t.trieNodes[h-1].parent {
+		if t.trieNodes[h-1].lastCommand == v {
 			return true
 		}
 	}

@@ -13,40 +13,40 @@ const maxShownCommands = 16
 //	 "state":"m1 m2","note":"…","cause":2,"line":7}
 func (l *Log) AppendJSON(dst []byte, i int) []byte {
 	line := int64(l.Records[i].Line)
-	dst = appendNumber(l.appendEvent(dst, i), `,"line":`, line, line != 0)
+	dst = appendNumberField(l.appendEventJSON(dst, i), `,"line":`, line, line != 0)
 	return append(dst, '}', '\n')
 }
 
-// appendEvent appends the JSON of record i without its "line" field and closing brace. It runs for
-// every event that is hashed, so it appends constant keys, which is faster than a JSONWriter.
-func (l *Log) appendEvent(dst []byte, i int) []byte {
+// appendEventJSON appends the JSON of record i without its "line" field and closing brace. It runs
+// for every event that is hashed, so it appends constant keys, which is faster than a JSONWriter.
+func (l *Log) appendEventJSON(dst []byte, i int) []byte {
 	r := &l.Records[i]
 	dst = append(dst, `{"event":`...)
 	dst = strconv.AppendInt(dst, int64(i), 10)
 	dst = append(dst, `,"at":`...)
 	dst = strconv.AppendInt(dst, r.At, 10)
-	dst = l.appendNode(dst, `,"node":`, r.Node)
+	dst = l.appendNodeField(dst, `,"node":`, r.Node)
 	dst = append(dst, `,"kind":"`...)
 	dst = append(dst, r.Kind.String()...)
 	dst = append(dst, '"')
-	dst = appendNumber(dst, `,"id":`, int64(r.Message), r.Message != 0)
-	dst = l.appendNode(dst, `,"from":`, r.From)
-	dst = l.appendNode(dst, `,"to":`, r.To)
+	dst = appendNumberField(dst, `,"id":`, int64(r.Message), r.Message != 0)
+	dst = l.appendNodeField(dst, `,"from":`, r.From)
+	dst = l.appendNodeField(dst, `,"to":`, r.To)
 	if r.Type != 0 && int(r.Type) <= len(l.Kinds) {
 		dst = append(dst, `,"message":`...)
 		dst = AppendString(dst, l.Kinds[r.Type-1])
 	}
-	dst = appendProposal(dst, `,"ballot":`, r.Ballot)
-	dst = appendProposal(dst, `,"vballot":`, r.VBallot)
-	dst = appendNumber(dst, `,"slot":`, r.Slot, r.Slot != NoNumber)
-	dst = l.appendName(dst, `,"value":`, r.Value)
-	dst = l.appendName(dst, `,"vvalue":`, r.VValue)
+	dst = appendBallotField(dst, `,"ballot":`, r.Ballot)
+	dst = appendBallotField(dst, `,"vballot":`, r.VBallot)
+	dst = appendNumberField(dst, `,"slot":`, r.Slot, r.Slot != NoNumber)
+	dst = l.appendTextField(dst, `,"value":`, r.Value)
+	dst = l.appendTextField(dst, `,"vvalue":`, r.VValue)
 	if r.State != 0 {
 		dst = append(dst, `,"state":`...)
 		dst = AppendString(dst, l.StateText(r.State))
 	}
-	dst = l.appendName(dst, `,"note":`, r.Note)
-	return appendNumber(dst, `,"cause":`, int64(r.Cause)-1, r.Cause != 0)
+	dst = l.appendTextField(dst, `,"note":`, r.Note)
+	return appendNumberField(dst, `,"cause":`, int64(r.Cause)-1, r.Cause != 0)
 }
 
 // StateText returns the commands of h in order, separated by spaces. In a long sequence, the
@@ -77,7 +77,7 @@ func (l *Log) Hash() uint64 {
 	h := NewHash()
 	var line []byte
 	for i := range l.Records {
-		line = append(l.appendEvent(line[:0], i), '}', '\n')
+		line = append(l.appendEventJSON(line[:0], i), '}', '\n')
 		h.Write(line)
 	}
 	return uint64(h)
@@ -110,31 +110,31 @@ func (h *Hash) Write(p []byte) {
 	*h = Hash(x)
 }
 
-func (l *Log) appendNode(dst []byte, key string, n Node) []byte {
+func (l *Log) appendNodeField(dst []byte, key string, n Node) []byte {
 	if int(n) >= len(l.Nodes) {
 		return dst
 	}
 	return AppendString(append(dst, key...), l.Nodes[n])
 }
 
-func (l *Log) appendName(dst []byte, key string, v Value) []byte {
+func (l *Log) appendTextField(dst []byte, key string, v Value) []byte {
 	if v == 0 {
 		return dst
 	}
 	return AppendString(append(dst, key...), l.Names.Text(v))
 }
 
-// appendProposal appends a JSON field that holds a proposal number. A ballot of the form
+// appendBallotField appends a JSON field that holds a proposal number. A ballot of the form
 // round.incarnation.node is written as a string.
-func appendProposal(dst []byte, key string, n int64) []byte {
+func appendBallotField(dst []byte, key string, n int64) []byte {
 	if _, parts := OwnerOf(n); !parts {
-		return appendNumber(dst, key, n, n != NoNumber)
+		return appendNumberField(dst, key, n, n != NoNumber)
 	}
 	dst = append(append(dst, key...), '"')
 	return append(AppendBallot(dst, n), '"')
 }
 
-func appendNumber(dst []byte, key string, n int64, there bool) []byte {
+func appendNumberField(dst []byte, key string, n int64, there bool) []byte {
 	if !there {
 		return dst
 	}

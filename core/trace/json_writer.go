@@ -11,17 +11,17 @@ import (
 // The name argument of each method is the name of an object's member, and is not escaped. It is ""
 // for an element of an array and for the outermost value.
 type JSONWriter struct {
-	Buf   []byte
-	comma bool // whether the next value needs a comma before it
+	Buf        []byte
+	needsComma bool // whether the next value needs a comma before it
 }
 
 // beginValue returns Buf with the comma and the name that precede a value.
 func (w *JSONWriter) beginValue(name string) []byte {
 	buf := w.Buf
-	if w.comma {
+	if w.needsComma {
 		buf = append(buf, ',')
 	}
-	w.comma = true
+	w.needsComma = true
 	if name == "" {
 		return buf
 	}
@@ -34,13 +34,13 @@ func (w *JSONWriter) beginValue(name string) []byte {
 //go:noinline
 func (w *JSONWriter) Open(name string, bracket byte) {
 	w.Buf = append(w.beginValue(name), bracket)
-	w.comma = false
+	w.needsComma = false
 }
 
 // Close ends an object if bracket is '}', or an array if it is ']'.
 //
 //go:noinline
-func (w *JSONWriter) Close(bracket byte) { w.Buf, w.comma = append(w.Buf, bracket), true }
+func (w *JSONWriter) Close(bracket byte) { w.Buf, w.needsComma = append(w.Buf, bracket), true }
 
 // String writes a string, escaped as by [AppendString].
 func (w *JSONWriter) String(name, s string) { w.Buf = AppendString(w.beginValue(name), s) }

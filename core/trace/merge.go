@@ -15,41 +15,41 @@ import "strconv"
 // The nodes' streams arrive independently, so an event is held back until no earlier event can
 // still arrive.
 
-// merger is the state that a Reader needs to merge the event streams of live nodes.
-type merger struct {
-	wallClock     bool // the input comes from live nodes, with wall-clock times
-	queues        [MaxNodes]nodeQueue
-	sightings     map[uint32]sighting // by message id: the send or delivery seen so far
-	sightingsKept int                 // size of sightings after the last dropSightings
-	delays        []int64             // by sender and receiver: shortest apparent message delay
-	baseTime      int64               // the time of the first record
-	hasBase       bool
-	messages      uint32 // number of messages in the log
-	sampler
+// streamMerger is the state that a Reader needs to merge the event streams of live nodes.
+type streamMerger struct {
+	usesWallClock      bool // the input comes from live nodes, with wall-clock times
+	queues             [MaxNodes]nodeEventQueue
+	seenMessages       map[uint32]seenMessage // by message id: the send or delivery seen so far
+	messagesAfterPrune int                    // size of seenMessages after it was last pruned
+	minLinkDelays      []int64                // by sender and receiver: shortest apparent delay
+	baseTime           int64                  // the time of the first record
+	hasBaseTime        bool
+	messageCount       uint32 // number of messages in the log
+	eventSampler
 }
 
-// nodeQueue holds the events of one node that have not been merged yet.
-type nodeQueue struct {
-	waiting      []Record
-	next         int   // index of the first unmerged event
-	lastSeq      int64 // sequence number of the last event received, whose time is in q.lastAt
-	lastAt       int64
-	clockOffset  int64 // offset to add to the node's clock
-	since        int64 // time of the first event received, if earlier ones were missed
-	heard        bool
-	unresponsive bool // the node has stopped responding
+// nodeEventQueue holds the events of one node that have not been merged yet.
+type nodeEventQueue struct {
+	pending         []Record
+	nextIndex       int   // index of the first unmerged event
+	lastSeq         int64 // sequence number of the last event received
+	lastEventTime   int64
+	clockOffset     int64 // offset to add to the node's clock
+	streamStartTime int64 // time of the first event received, if earlier ones were missed
+	hasReported     bool
+	unresponsive    bool // the node has stopped responding
 }
 
-// sighting records that a message has been seen. It describes the message's send event or, if that
-// has not been seen, its delivery.
-type sighting struct {
-	at      int64
-	node    Node
-	kind    Kind
-	kept    bool   // the message is in the log or queued for it
-	matched bool   // both the send and the delivery have been seen
-	record  uint32 // 1 + index of its Send record in the log
-	number  uint32 // the message's id in the log
+// seenMessage records that a message has been seen. It describes the message's send event or, if
+// that has not been seen, its delivery.
+type seenMessage struct {
+	timestamp    int64
+	node         Node
+	eventKind    Kind
+	keptInLog    bool   // the message is in the log or queued for it
+	bothEndsSeen bool   // both the send and the delivery have been seen
+	sendRecord   uint32 // 1 + index of its Send record in the log
+	idInLog      uint32 // the message's id in the log
 }
 
 const (
@@ -58,126 +58,129 @@ const (
 	// moves it by 1/2^delayDecayShift of the difference. Old samples must fade because clocks
 	// drift.
 	delayDecayShift = 10
-	// digestDigits is the number of hex digits of a command's digest that are shown. That is
+	// shortDigestDigits is the number of hex digits of a command's digest that are shown. That is
 	// enough to distinguish the commands issued within about a minute.
-	digestDigits = 4
+	shortDigestDigits = 4
 )
 
 // Tell adds an event of a live node, as if it had been read from a line of JSON. The node names,
 // the message kind and the value are passed as strings rather than in x. If x.Note is set, it must
 // be the ID of a text in r.Log.Names.
 func (r *Reader) Tell(x Record, node, from, to, message, value string) {
-	r.begun, r.wallClock = true, true
-	n := r.node([]byte(node))
+	r.sawFirstEvent, r.usesWallClock = true, true
+	n := r.internNode([]byte(node))
 	if n == NoNode {
 		return
 	}
-	r.queueLiveEvent(&jsonLine{number: r.queues[n].lastSeq + 1, at: x.At, kind: x.Kind,
-		node: []byte(node), from: []byte(from), to: []byte(to), message: []byte(message),
-		value: []byte(value), id: int64(x.Message), ballot: x.Ballot, vballot: x.VBallot,
-		slot: x.Slot, note: r.Log.Names.Bytes(x.Note), round: NoNumber, slots: 1})
+	r.queueLiveEvent(&jsonEvent{seq: r.queues[n].lastSeq + 1, timeMicros: x.At, kind: x.Kind,
+		node: []byte(node), from: []byte(from), to: []byte(to), messageKind: []byte(message),
+		value: []byte(value), messageID: int64(x.Message), ballot: x.Ballot,
+		acceptedBallot: x.VBallot, slot: x.Slot, note: r.Log.Names.Bytes(x.Note), round: NoNumber,
+		slotCount: 1})
 }
 
 // queueLiveEvent queues an event that a live node reported.
-func (r *Reader) queueLiveEvent(l *jsonLine) {
-	n := r.node(l.node)
+func (r *Reader) queueLiveEvent(l *jsonEvent) {
+	n := r.internNode(l.node)
 	if n == NoNode {
 		r.Skipped++
 		return
 	}
 	q := &r.queues[n]
-	if !r.Whole && q.heard && l.number <= q.lastSeq && l.at <= q.lastAt {
+	if !r.Whole && q.hasReported && l.seq <= q.lastSeq && l.timeMicros <= q.lastEventTime {
 		return // a duplicate, already received on an earlier connection
 	}
-	if !r.Whole && !q.heard && l.number > 0 {
-		q.since = l.at
+	if !r.Whole && !q.hasReported && l.seq > 0 {
+		q.streamStartTime = l.timeMicros
 	}
-	q.heard, q.lastSeq, q.lastAt = true, l.number, l.at
+	q.hasReported, q.lastSeq, q.lastEventTime = true, l.seq, l.timeMicros
 	if q.unresponsive {
 		q.unresponsive = false
-		r.queueOwnRecord(n, Restart, Returns, l.at)
+		r.queueSyntheticEvent(n, Restart, Returns, l.timeMicros)
 	}
-	if l.id != 0 && (l.kind == Send || l.kind == Deliver) {
-		if !r.noteSighting(l, n) {
+	if l.messageID != 0 && (l.kind == Send || l.kind == Deliver) {
+		if !r.matchSendAndDelivery(l, n) {
 			return
 		}
-	} else if !r.keepsEvent(l, n) {
+	} else if !r.sampleEvent(l, n) {
 		return
 	}
-	l.value, l.vvalue = shortDigest(l.value), shortDigest(l.vvalue)
-	q.waiting = append(q.waiting, r.record(l))
+	l.value, l.acceptedValue = shortDigest(l.value), shortDigest(l.acceptedValue)
+	q.pending = append(q.pending, r.recordFromJSON(l))
 }
 
 // Lose records that a node has stopped responding. If another event arrives from that node, the
 // reader records that the node has returned.
 func (r *Reader) Lose(name string) {
-	n := r.node([]byte(name))
+	n := r.internNode([]byte(name))
 	if now := r.newestTime(); n != NoNode && !r.queues[n].unresponsive && now > 0 {
 		r.queues[n].unresponsive = true
-		r.queueOwnRecord(n, Crash, Vanishes, now-r.queues[n].clockOffset)
+		r.queueSyntheticEvent(n, Crash, Vanishes, now-r.queues[n].clockOffset)
 	}
 }
 
-func (r *Reader) queueOwnRecord(n Node, kind Kind, note string, at int64) {
+func (r *Reader) queueSyntheticEvent(n Node, kind Kind, note string, at int64) {
 	x := New(kind, n)
 	x.At, x.Note = at, r.Log.Names.Of(note)
-	r.queues[n].waiting = append(r.queues[n].waiting, x)
+	r.queues[n].pending = append(r.queues[n].pending, x)
 }
 
 // newestTime returns the adjusted time of the latest event received from any node.
 func (r *Reader) newestTime() int64 {
 	at := int64(0)
 	for n := range r.Log.Nodes {
-		if q := &r.queues[n]; q.heard {
-			at = max(at, q.lastAt+q.clockOffset)
+		if q := &r.queues[n]; q.hasReported {
+			at = max(at, q.lastEventTime+q.clockOffset)
 		}
 	}
 	return at
 }
 
-// noteSighting records the send or the delivery of a message, and reports whether to keep the event
-// in the log. The send and the delivery are either both kept or both dropped. Once both have been
-// seen, see updates the delay estimate that is used to compare the two nodes' clocks.
-func (r *Reader) noteSighting(l *jsonLine, n Node) (keep bool) {
-	if r.sightings == nil {
-		r.sightings = make(map[uint32]sighting)
-		r.delays = make([]int64, MaxNodes*MaxNodes)
-		for i := range r.delays {
-			r.delays[i] = unknownDelay
+// matchSendAndDelivery records the send or the delivery of a message, and reports whether to keep
+// the event in the log. The send and the delivery are either both kept or both dropped. Once both
+// have been seen, it updates the delay estimate that is used to compare the two nodes' clocks.
+func (r *Reader) matchSendAndDelivery(l *jsonEvent, n Node) (keep bool) {
+	if r.seenMessages == nil {
+		r.seenMessages = make(map[uint32]seenMessage)
+		r.minLinkDelays = make([]int64, MaxNodes*MaxNodes)
+		for i := range r.minLinkDelays {
+			r.minLinkDelays[i] = unknownDelay
 		}
 	}
-	id := uint32(l.id)
-	other, seen := r.sightings[id]
-	if !seen || other.kind == l.kind {
-		keep = (string(l.message) != "beat" || r.Beats) && r.keepsEvent(l, n)
-		r.sightings[id] = sighting{at: l.at, node: n, kind: l.kind, kept: keep}
+	id := uint32(l.messageID)
+	other, seen := r.seenMessages[id]
+	if !seen || other.eventKind == l.kind {
+		keep = (string(l.messageKind) != "beat" || r.Beats) && r.sampleEvent(l, n)
+		r.seenMessages[id] = seenMessage{timestamp: l.timeMicros, node: n, eventKind: l.kind,
+			keptInLog: keep}
 		return keep
 	}
-	from, to, took := other.node, n, l.at-other.at
+	from, to, took := other.node, n, l.timeMicros-other.timestamp
 	if l.kind == Send {
-		from, to, took = n, other.node, other.at-l.at
+		from, to, took = n, other.node, other.timestamp-l.timeMicros
 	}
-	d := &r.delays[int(from)*MaxNodes+int(to)]
+	d := &r.minLinkDelays[int(from)*MaxNodes+int(to)]
 	if *d == unknownDelay || took < *d {
 		*d = took
 	} else {
 		*d += (took - *d) >> delayDecayShift
 	}
 	switch {
-	case !other.kept:
-		delete(r.sightings, id)
+	case !other.keptInLog:
+		delete(r.seenMessages, id)
 	case l.kind == Send: // the delivery was seen first, and must be merged after this send
-		r.sightings[id] = sighting{at: l.at, node: n, kind: Send, kept: true, matched: true}
+		r.seenMessages[id] = seenMessage{timestamp: l.timeMicros, node: n, eventKind: Send,
+			keptInLog: true, bothEndsSeen: true}
 	default:
-		other.matched = true
-		r.sightings[id] = other
+		other.bothEndsSeen = true
+		r.seenMessages[id] = other
 	}
-	return other.kept
+	return other.keptInLog
 }
 
-// setClocks estimates how far the clock of each node is behind that of the first node.
-func (r *Reader) setClocks() {
-	if r.delays == nil {
+// estimateClockOffsets estimates how far the clock of each node is behind that of the first node.
+func (r *Reader) estimateClockOffsets() {
+	if r.minLinkDelays == nil {
 		return
 	}
 	nodes := len(r.Log.Nodes)
@@ -185,7 +188,7 @@ func (r *Reader) setClocks() {
 	for range nodes {
 		first := -1 // the first node not yet reached, which is the reference for its group
 		for n := range nodes {
-			if !known[n] && r.queues[n].heard && first < 0 {
+			if !known[n] && r.queues[n].hasReported && first < 0 {
 				first = n
 			}
 		}
@@ -197,7 +200,7 @@ func (r *Reader) setClocks() {
 			changed = false
 			for a := range nodes {
 				for b := range nodes {
-					there, back := r.delays[a*MaxNodes+b], r.delays[b*MaxNodes+a]
+					there, back := r.minLinkDelays[a*MaxNodes+b], r.minLinkDelays[b*MaxNodes+a]
 					if !known[a] || known[b] || there == unknownDelay || back == unknownDelay {
 						continue
 					}
@@ -218,12 +221,12 @@ func (r *Reader) Began() int64 { return r.baseTime }
 // Behind returns the offset, in microseconds, that Merge adds to the clock of node n.
 func (r *Reader) Behind(n Node) int64 { return r.queues[n].clockOffset }
 
-// watermark returns the time up to which every responding node has reported its events.
-func (r *Reader) watermark() int64 {
+// mergeWatermark returns the time up to which every responding node has reported its events.
+func (r *Reader) mergeWatermark() int64 {
 	at := r.newestTime()
 	for n := range r.Log.Nodes {
 		if q := &r.queues[n]; !q.unresponsive {
-			at = min(at, q.lastAt+q.clockOffset)
+			at = min(at, q.lastEventTime+q.clockOffset)
 		}
 	}
 	return at
@@ -233,45 +236,46 @@ func (r *Reader) watermark() int64 {
 // when every node has reported a later time, or when it is more than lag microseconds older than
 // the newest event. If lag is 0, all events are moved.
 func (r *Reader) Merge(lag int64) {
-	if !r.wallClock {
+	if !r.usesWallClock {
 		return
 	}
-	r.setClocks()
-	r.dropSightings()
-	until := max(r.watermark(), r.newestTime()-lag)
+	r.estimateClockOffsets()
+	r.pruneSeenMessages()
+	until := max(r.mergeWatermark(), r.newestTime()-lag)
 	for {
 		n := r.nextNodeToMerge()
 		if n < 0 {
 			return
 		}
 		q := &r.queues[n]
-		x := q.waiting[q.next]
+		x := q.pending[q.nextIndex]
 		x.At += q.clockOffset
 		if lag > 0 && x.At > until {
 			return
 		}
-		if q.next++; q.next == len(q.waiting) {
-			q.waiting, q.next = q.waiting[:0], 0
+		if q.nextIndex++; q.nextIndex == len(q.pending) {
+			q.pending, q.nextIndex = q.pending[:0], 0
 		}
 		r.appendMerged(x)
 	}
 }
 
-// dropSightings forgets old messages whose matching send or delivery will never be seen. A reader
-// that watches a cluster for days would otherwise accumulate the messages sent to nodes that are
-// down.
-func (r *Reader) dropSightings() {
-	const few, late = 1 << 12, 60 * second
-	if len(r.sightings) < max(few, 2*r.sightingsKept) {
+// pruneSeenMessages forgets old messages whose matching send or delivery will never be seen. A
+// reader that watches a cluster for days would otherwise accumulate the messages sent to nodes that
+// are down.
+func (r *Reader) pruneSeenMessages() {
+	const few, late = 1 << 12, 60 * microsPerSecond
+	if len(r.seenMessages) < max(few, 2*r.messagesAfterPrune) {
 		return
 	}
 	since := r.newestTime() - late
-	for id, s := range r.sightings {
-		if s.at < since && (!s.kept || s.record > 0) { // keep entries still queued for the log
-			delete(r.sightings, id)
+	for id, s := range r.seenMessages {
+		// Keep entries still queued for the log.
+		if s.timestamp < since && (!s.keptInLog || s.sendRecord > 0) {
+			delete(r.seenMessages, id)
 		}
 	}
-	r.sightingsKept = len(r.sightings)
+	r.messagesAfterPrune = len(r.seenMessages)
 }
 
 // nextNodeToMerge returns the node whose next queued event should be merged first, or -1 if no
@@ -281,13 +285,13 @@ func (r *Reader) nextNodeToMerge() int {
 	stuck, stuckAt := -1, int64(0)
 	for n := range r.Log.Nodes {
 		q := &r.queues[n]
-		if q.next == len(q.waiting) {
+		if q.nextIndex == len(q.pending) {
 			continue
 		}
-		x := &q.waiting[q.next]
+		x := &q.pending[q.nextIndex]
 		at := x.At + q.clockOffset
-		s := r.sightings[x.Message]
-		if x.Kind == Deliver && s.kind == Send && s.kept && s.record == 0 {
+		s := r.seenMessages[x.Message]
+		if x.Kind == Deliver && s.eventKind == Send && s.keptInLog && s.sendRecord == 0 {
 			if stuck < 0 || at < stuckAt {
 				stuck, stuckAt = n, at
 			}
@@ -307,15 +311,15 @@ func (r *Reader) appendMerged(x Record) {
 		r.Skipped++
 		return
 	}
-	if !r.hasBase {
+	if !r.hasBaseTime {
 		for n := range r.Log.Nodes { // start only when every node's stream has begun
-			if q := &r.queues[n]; x.At < q.since+q.clockOffset {
+			if q := &r.queues[n]; x.At < q.streamStartTime+q.clockOffset {
 				return
 			}
 		}
-		r.hasBase, r.baseTime = true, x.At
+		r.hasBaseTime, r.baseTime = true, x.At
 	}
-	x.At = min(max(x.At-r.baseTime, 0), minWallClock-1)
+	x.At = min(max(x.At-r.baseTime, 0), minWallClockMicros-1)
 	if n := len(r.Log.Records); n > 0 {
 		last := &r.Log.Records[n-1]
 		x.At = max(x.At, last.At)
@@ -328,34 +332,35 @@ func (r *Reader) appendMerged(x Record) {
 	r.announceSampling(x.At)
 	switch x.Kind {
 	case Send:
-		if s, ok := r.sightings[x.Message]; ok {
+		if s, ok := r.seenMessages[x.Message]; ok {
 			gone := x.To < MaxNodes && r.queues[x.To].unresponsive
-			if !s.matched && !gone && r.announced > 1 { // its delivery was dropped by sampling
-				delete(r.sightings, x.Message)
+			if !s.bothEndsSeen && !gone && r.announcedInterval > 1 {
+				// Its delivery was dropped by sampling.
+				delete(r.seenMessages, x.Message)
 				return
 			}
 			id := x.Message
-			r.messages++
-			x.Message, s.number = r.messages, r.messages
-			s.record = uint32(r.append(x)) + 1
-			if r.sightings[id] = s; gone && !s.matched {
-				x.Kind, x.Node, x.Cause = Lose, x.To, s.record
-				r.append(x)
+			r.messageCount++
+			x.Message, s.idInLog = r.messageCount, r.messageCount
+			s.sendRecord = uint32(r.appendRecord(x)) + 1
+			if r.seenMessages[id] = s; gone && !s.bothEndsSeen {
+				x.Kind, x.Node, x.Cause = Lose, x.To, s.sendRecord
+				r.appendRecord(x)
 			}
 			return
 		}
 	case Deliver:
-		if s := r.sightings[x.Message]; s.kind == Send {
-			delete(r.sightings, x.Message)
-			x.Cause, x.Message = s.record, s.number
-		} else if r.announced > 1 { // its send was dropped by sampling
+		if s := r.seenMessages[x.Message]; s.eventKind == Send {
+			delete(r.seenMessages, x.Message)
+			x.Cause, x.Message = s.sendRecord, s.idInLog
+		} else if r.announcedInterval > 1 { // its send was dropped by sampling
 			return
 		} else {
-			r.messages++
-			x.Message = r.messages
+			r.messageCount++
+			x.Message = r.messageCount
 		}
 	}
-	r.append(x)
+	r.appendRecord(x)
 }
 
 // Forget drops all records except those of the most recent period, whose length is span
@@ -367,39 +372,39 @@ func (r *Reader) Forget(span int64) int {
 	for first > 0 && old.Records[first-1].At >= since-r.baseTime {
 		first--
 	}
-	for id, s := range r.sightings {
-		if s.at < since || 0 < s.record && s.record <= uint32(first) {
-			delete(r.sightings, id)
-		} else if s.record > 0 {
-			s.record -= uint32(first)
-			r.sightings[id] = s
+	for id, s := range r.seenMessages {
+		if s.timestamp < since || 0 < s.sendRecord && s.sendRecord <= uint32(first) {
+			delete(r.seenMessages, id)
+		} else if s.sendRecord > 0 {
+			s.sendRecord -= uint32(first)
+			r.seenMessages[id] = s
 		}
 	}
 	if first == 0 {
 		return 0
 	}
-	r.Log, r.states = &Log{Nodes: old.Nodes, Kinds: old.Kinds}, nil
-	r.rows.carryOver(old, r.Log, first)
+	r.Log, r.historyByText = &Log{Nodes: old.Nodes, Kinds: old.Kinds}, nil
+	r.nodeStates.copyToNewLog(old, r.Log, first)
 	r.Initial = len(r.Log.Changes)
 	for _, x := range old.Records[first:] {
-		r.remapRecord(old, &x)
+		r.reinternRecord(old, &x)
 		x.Cause -= min(x.Cause, uint32(first))
-		r.append(x)
+		r.appendRecord(x)
 	}
 	for n := range r.queues {
-		for i := range r.queues[n].waiting {
-			r.remapRecord(old, &r.queues[n].waiting[i])
+		for i := range r.queues[n].pending {
+			r.reinternRecord(old, &r.queues[n].pending[i])
 		}
 	}
 	return first
 }
 
-// remapRecord renumbers the texts and the state of x from the old log to r.Log.
-func (r *Reader) remapRecord(old *Log, x *Record) {
+// reinternRecord renumbers the texts and the state of x from the old log to r.Log.
+func (r *Reader) reinternRecord(old *Log, x *Record) {
 	for _, v := range [...]*Value{&x.Value, &x.VValue, &x.Note} {
 		*v = r.Log.Names.OfBytes(old.Names.Bytes(*v))
 	}
-	x.State = r.stateOf([]byte(old.StateText(x.State)))
+	x.State = r.internHistory([]byte(old.StateText(x.State)))
 }
 
 // shortDigest abbreviates a command that a node reported as a digest and a length, such as
@@ -409,42 +414,42 @@ func shortDigest(text []byte) []byte {
 	for i < len(text) && (isDigit(text[i]) || 'a' <= text[i] && text[i] <= 'f') {
 		i++
 	}
-	if i <= digestDigits || i == len(text) || text[i] != '/' ||
+	if i <= shortDigestDigits || i == len(text) || text[i] != '/' ||
 		parseInteger(text[i+1:], -1) < 0 {
 		return text
 	}
-	return text[:digestDigits]
+	return text[:shortDigestDigits]
 }
 
-// sampler samples the events of a busy cluster. It keeps one out of every N commands, together with
-// all events and messages about that command. N is stored in the field named "every".
-type sampler struct {
-	interval     int64
-	announced    int64 // the sampling interval last announced in the log
-	nodeInterval int64 // the largest sampling interval that a node itself applies
-	adjustedAt   int64 // the second in which every was last adjusted
-	rates        [MaxNodes]eventRate
+// eventSampler samples the events of a busy cluster. It keeps one out of every N commands, together
+// with all events and messages about that command. N is the sampling interval.
+type eventSampler struct {
+	interval          int64
+	announcedInterval int64 // the sampling interval last announced in the log
+	maxNodeInterval   int64 // the largest sampling interval that a node itself applies
+	adjustedAt        int64 // the second in which interval was last adjusted
+	rates             [MaxNodes]eventRate
 }
 
 // eventRate counts the events of a node in the current second and the last one.
 type eventRate struct {
-	second            int64
-	current, previous int
-	interval          int64 // the sampling interval that the node itself applies
+	currentSecond               int64
+	currentCount, previousCount int
+	samplingInterval            int64 // the sampling interval that the node itself applies
 }
 
-const second = 1_000_000
+const microsPerSecond = 1_000_000
 
-// keepsEvent reports whether an event is kept.
-func (r *Reader) keepsEvent(l *jsonLine, n Node) bool {
+// sampleEvent reports whether an event is kept.
+func (r *Reader) sampleEvent(l *jsonEvent, n Node) bool {
 	if r.Whole {
 		return true
 	}
-	t := &r.sampler
-	if c := &t.rates[n]; l.every != c.interval {
-		c.interval, t.nodeInterval = l.every, 1
+	t := &r.eventSampler
+	if c := &t.rates[n]; l.samplingInterval != c.samplingInterval {
+		c.samplingInterval, t.maxNodeInterval = l.samplingInterval, 1
 		for i := range t.rates {
-			t.nodeInterval = max(t.nodeInterval, t.rates[i].interval)
+			t.maxNodeInterval = max(t.maxNodeInterval, t.rates[i].samplingInterval)
 		}
 	}
 	turn := l.slot
@@ -452,43 +457,44 @@ func (r *Reader) keepsEvent(l *jsonLine, n Node) bool {
 		turn = l.round
 	}
 	if turn >= 0 && isCommandEvent(l) {
-		if part := max(t.interval, t.nodeInterval, 1); (turn+part-1)/part*part >= turn+l.slots {
+		part := max(t.interval, t.maxNodeInterval, 1)
+		if (turn+part-1)/part*part >= turn+l.slotCount {
 			return false
 		}
 	}
 	if r.Most > 0 {
-		t.count(l.at/second, n, r.Most)
+		t.countAndAdjust(l.timeMicros/microsPerSecond, n, r.Most)
 	}
 	return true
 }
 
 // isCommandEvent reports whether an event concerns an individual command, and may therefore be
 // dropped by sampling. Leadership events are rare and are always kept.
-func isCommandEvent(l *jsonLine) bool {
+func isCommandEvent(l *jsonEvent) bool {
 	switch l.kind {
 	case Accept, Chosen, Execute:
 		return true
 	case Send, Deliver:
-		name := string(l.message)
+		name := string(l.messageKind)
 		return name != "prepare" && name != "promise" && name != "nack"
 	}
 	return false
 }
 
-func (t *sampler) count(now int64, n Node, most int) {
+func (t *eventSampler) countAndAdjust(now int64, n Node, most int) {
 	c := &t.rates[n]
-	if now != c.second {
-		c.second, c.previous, c.current = now, c.current, 0
+	if now != c.currentSecond {
+		c.currentSecond, c.previousCount, c.currentCount = now, c.currentCount, 0
 	}
-	c.current++
+	c.currentCount++
 	if now <= t.adjustedAt {
 		return
 	}
 	t.adjustedAt = now
 	all := 0
 	for i := range t.rates {
-		if c := &t.rates[i]; c.second >= now-1 {
-			all += c.previous
+		if c := &t.rates[i]; c.currentSecond >= now-1 {
+			all += c.previousCount
 		}
 	}
 	for t.interval = max(t.interval, 1); all > most; all /= 2 {
@@ -502,14 +508,14 @@ func (t *sampler) count(now int64, n Node, most int) {
 // announceSampling appends a record that announces the new sampling interval, if the interval has
 // changed.
 func (r *Reader) announceSampling(at int64) {
-	part := max(r.interval, r.nodeInterval, 1)
-	if part == max(r.announced, 1) {
+	part := max(r.interval, r.maxNodeInterval, 1)
+	if part == max(r.announcedInterval, 1) {
 		return
 	}
-	r.announced = part
+	r.announcedInterval = part
 	x := New(Note, NoNode)
 	x.At, x.Note = at, r.Log.Names.Of(PartText(part))
-	r.append(x)
+	r.appendRecord(x)
 }
 
 // PartText returns the text that announces a new sampling interval in the log. From that point on,
@@ -522,4 +528,4 @@ func PartText(part int64) string {
 }
 
 // Part returns the current sampling interval N: the log keeps one out of every N commands.
-func (r *Reader) Part() int64 { return max(r.announced, 1) }
+func (r *Reader) Part() int64 { return max(r.announcedInterval, 1) }

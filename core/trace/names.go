@@ -7,9 +7,9 @@ type Value uint32
 // hold a number instead of a string, and two values can be compared as integers. The zero value is
 // ready to use. Looking up a known text allocates nothing.
 type Names struct {
-	bytes []byte
-	ends  []uint32
-	index map[string]Value
+	textBuf    []byte
+	endOffsets []uint32
+	idByText   map[string]Value
 }
 
 // Of returns the number of text, giving it one if it is new. The empty text is 0.
@@ -17,7 +17,7 @@ func (n *Names) Of(text string) Value {
 	if text == "" {
 		return 0
 	}
-	if v, ok := n.index[text]; ok {
+	if v, ok := n.idByText[text]; ok {
 		return v
 	}
 	return n.add(text)
@@ -28,32 +28,32 @@ func (n *Names) OfBytes(text []byte) Value {
 	if len(text) == 0 {
 		return 0
 	}
-	if v, ok := n.index[string(text)]; ok {
+	if v, ok := n.idByText[string(text)]; ok {
 		return v
 	}
 	return n.add(string(text))
 }
 
 func (n *Names) add(text string) Value {
-	if n.index == nil {
-		n.index = make(map[string]Value)
+	if n.idByText == nil {
+		n.idByText = make(map[string]Value)
 	}
-	n.bytes = append(n.bytes, text...)
-	n.ends = append(n.ends, uint32(len(n.bytes)))
-	v := Value(len(n.ends))
-	n.index[text] = v
+	n.textBuf = append(n.textBuf, text...)
+	n.endOffsets = append(n.endOffsets, uint32(len(n.textBuf)))
+	v := Value(len(n.endOffsets))
+	n.idByText[text] = v
 	return v
 }
 
 // reset forgets all texts and keeps the memory.
 func (n *Names) reset() {
-	n.bytes, n.ends = n.bytes[:0], n.ends[:0]
-	clear(n.index)
+	n.textBuf, n.endOffsets = n.textBuf[:0], n.endOffsets[:0]
+	clear(n.idByText)
 }
 
 // Find returns the number of text and whether it has one.
 func (n *Names) Find(text string) (Value, bool) {
-	v, ok := n.index[text]
+	v, ok := n.idByText[text]
 	return v, ok || text == ""
 }
 
@@ -62,19 +62,19 @@ func (n *Names) Text(v Value) string { return string(n.Bytes(v)) }
 
 // Bytes returns the text of v. The caller must not change it.
 func (n *Names) Bytes(v Value) []byte {
-	if v == 0 || int(v) > len(n.ends) {
+	if v == 0 || int(v) > len(n.endOffsets) {
 		return nil
 	}
 	start := uint32(0)
 	if v > 1 {
-		start = n.ends[v-2]
+		start = n.endOffsets[v-2]
 	}
-	return n.bytes[start:n.ends[v-1]:n.ends[v-1]]
+	return n.textBuf[start:n.endOffsets[v-1]:n.endOffsets[v-1]]
 }
 
 // Len returns how many texts have a number.
-func (n *Names) Len() int { return len(n.ends) }
+func (n *Names) Len() int { return len(n.endOffsets) }
 
 // Table returns the concatenation of all texts and the end offset of each, for JavaScript to read
 // in place. Both slices are valid until the next text is added.
-func (n *Names) Table() (text []byte, ends []uint32) { return n.bytes, n.ends }
+func (n *Names) Table() (text []byte, ends []uint32) { return n.textBuf, n.endOffsets }

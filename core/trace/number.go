@@ -1,9 +1,9 @@
 package trace
 
-// plainNumber rewrites a number such as 10.0 or 1e3, as spreadsheet and data tools write it, in
+// toIntegerDigits rewrites a number such as 10.0 or 1e3, as spreadsheet and data tools write it, in
 // plain digits. whole is false if a fraction was dropped. If the number is too large, it returns
 // nil and false. Any other text is returned unchanged.
-func plainNumber(text []byte) (plain []byte, whole bool) {
+func toIntegerDigits(text []byte) (plain []byte, whole bool) {
 	point, end := -1, 0
 	for ; end < len(text); end++ {
 		if c := text[end]; c == '.' && point < 0 && end > 0 {
@@ -17,11 +17,11 @@ func plainNumber(text []byte) (plain []byte, whole bool) {
 		if rest = rest[1:]; rest[0] == '+' {
 			rest = rest[1:]
 		}
-		exponent = max(parseInteger(rest, maxDigits+1), -maxDigits)
+		exponent = max(parseInteger(rest, maxInt64Digits+1), -maxInt64Digits)
 	} else if len(rest) > 0 || point < 0 {
 		return text, true
 	}
-	if exponent > maxDigits {
+	if exponent > maxInt64Digits {
 		return nil, false
 	}
 	fraction := text[end:end]
@@ -45,5 +45,5 @@ func plainNumber(text []byte) (plain []byte, whole bool) {
 	return append(text[:sign:sign], digits[:cut]...), whole
 }
 
-// maxDigits is how many digits an int64 has.
-const maxDigits = 19
+// maxInt64Digits is how many digits an int64 has.
+const maxInt64Digits = 19

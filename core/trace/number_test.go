@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestReaderParsesAnyNumberFormatOrReportsIt(t *testing.T) {
+func TestReaderAcceptsFloatNotationAndCountsInvalidNumbers(t *testing.T) {
 	read := func(fields string) string {
 		r := NewReader()
 		r.Take([]byte(`{"event":0,"node":"A1","kind":"promise",` + fields + "}\n"))
@@ -31,7 +31,7 @@ func FuzzPlainNumber(f *testing.F) {
 	f.Add("-1.50e1")
 	number := regexp.MustCompile(`^-?\d{1,9}(\.\d{1,9})?([eE][+-]?\d)?$`)
 	f.Fuzz(func(t *testing.T, text string) {
-		plain, whole := plainNumber([]byte(text))
+		plain, whole := toIntegerDigits([]byte(text))
 		if number.MatchString(text) {
 			want, _ := new(big.Rat).SetString(text)
 			require.Equal(t, want.IsInt(), whole)

@@ -5,27 +5,27 @@ import (
 	"unicode/utf8"
 )
 
-// jsonLine holds the fields of one line of JSON. Its byte slices may point into the input.
-type jsonLine struct {
-	number int64 // the "event" field
-	at     int64
-	kind   Kind
+// jsonEvent holds the fields of one line of JSON. Its byte slices may point into the input.
+type jsonEvent struct {
+	seq        int64 // the "event" field
+	timeMicros int64
+	kind       Kind
 
-	node, from, to               []byte
-	message                      []byte
-	value, vvalue                []byte
-	state, note                  []byte
-	id, cause, place             int64
-	ballot, vballot, slot, round int64
-	slots, every                 int64
+	node, from, to                      []byte
+	messageKind                         []byte
+	value, acceptedValue                []byte
+	history, note                       []byte
+	messageID, causeSeq, sourceLine     int64
+	ballot, acceptedBallot, slot, round int64
+	slotCount, samplingInterval         int64
 }
 
 // parse parses one line, ignoring unknown fields. It reports whether the line is a valid JSON
 // object whose kind, if it has one, is known.
-func (l *jsonLine) parse(text []byte) bool {
-	*l = jsonLine{number: NoNumber, ballot: NoNumber, vballot: NoNumber, slot: NoNumber,
-		round: NoNumber, cause: -1, slots: 1}
-	p := parser{text: text}
+func (l *jsonEvent) parse(text []byte) bool {
+	*l = jsonEvent{seq: NoNumber, ballot: NoNumber, acceptedBallot: NoNumber, slot: NoNumber,
+		round: NoNumber, causeSeq: -1, slotCount: 1}
+	p := jsonScanner{text: text}
 	if !p.consume('{') {
 		return false
 	}
@@ -33,37 +33,37 @@ func (l *jsonLine) parse(text []byte) bool {
 		if !first && !p.consume(',') {
 			return false
 		}
-		key := p.quoted()
-		if !p.consume(':') || p.bad {
+		key := p.scanString()
+		if !p.consume(':') || p.failed {
 			return false
 		}
-		value := p.value()
-		if p.bad || !l.set(string(key), value) {
+		value := p.scanValue()
+		if p.failed || !l.setField(string(key), value) {
 			return false
 		}
 	}
 	return p.peek() == 0
 }
 
-// set stores one field. It returns false for an unknown kind of event, and for a number that is too
-// large or has a fraction where an integer is required.
-func (l *jsonLine) set(key string, value []byte) bool {
+// setField stores one field. It returns false for an unknown kind of event, and for a number that
+// is too large or has a fraction where an integer is required.
+func (l *jsonEvent) setField(key string, value []byte) bool {
 	switch key {
 	case "event", "at", "id", "cause", "line", "ballot", "vballot", "slot", "round", "slots",
 		"every":
 		var whole bool
 		// A fraction of a microsecond in "at" is dropped, because it would not change the diagram.
-		if value, whole = plainNumber(value); value == nil && !whole || !whole && key != "at" {
+		if value, whole = toIntegerDigits(value); value == nil && !whole || !whole && key != "at" {
 			return false
 		}
 	}
 	switch key {
 	case "event":
-		l.number = parseInteger(value, NoNumber)
+		l.seq = parseInteger(value, NoNumber)
 	case "at":
-		l.at = parseInteger(value, 0)
+		l.timeMicros = parseInteger(value, 0)
 	case "kind":
-		l.kind = parseKind(string(value))
+		l.kind = parseEventKind(string(value))
 		return l.kind != None
 	case "node":
 		l.node = value
@@ -72,40 +72,40 @@ func (l *jsonLine) set(key string, value []byte) bool {
 	case "to":
 		l.to = value
 	case "message":
-		l.message = value
+		l.messageKind = value
 	case "value":
 		l.value = value
 	case "vvalue":
-		l.vvalue = value
+		l.acceptedValue = value
 	case "state":
-		l.state = value
+		l.history = value
 	case "note":
 		l.note = value
 	case "id":
-		l.id = parseInteger(value, 0)
+		l.messageID = parseInteger(value, 0)
 	case "cause":
-		l.cause = parseInteger(value, -1)
+		l.causeSeq = parseInteger(value, -1)
 	case "line":
-		l.place = parseInteger(value, 0)
+		l.sourceLine = parseInteger(value, 0)
 	case "ballot":
 		l.ballot = parseBallot(value)
 	case "vballot":
-		l.vballot = parseBallot(value)
+		l.acceptedBallot = parseBallot(value)
 	case "slot":
 		l.slot = parseInteger(value, NoNumber)
 	case "round":
 		l.round = parseInteger(value, NoNumber)
 	case "slots":
-		l.slots = max(parseInteger(value, 1), 1)
+		l.slotCount = max(parseInteger(value, 1), 1)
 	case "every":
-		l.every = parseInteger(value, 0)
+		l.samplingInterval = parseInteger(value, 0)
 	}
 	return true
 }
 
-func parseKind(name string) Kind {
-	for k := Send; k < numKinds; k++ {
-		if kindNames[k] == name {
+func parseEventKind(name string) Kind {
+	for k := Send; k < numEventKinds; k++ {
+		if eventKindNames[k] == name {
 			return k
 		}
 	}
@@ -137,15 +137,15 @@ func parseInteger(text []byte, absent int64) int64 {
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
-// parser reads the tokens of a line.
-type parser struct {
+// jsonScanner reads the tokens of a line.
+type jsonScanner struct {
 	text   []byte
 	offset int
-	bad    bool
+	failed bool
 }
 
 // peek skips white space and returns the next byte without consuming it. It returns 0 at the end.
-func (p *parser) peek() byte {
+func (p *jsonScanner) peek() byte {
 	for ; p.offset < len(p.text); p.offset++ {
 		switch c := p.text[p.offset]; c {
 		case ' ', '\t', '\r', '\n', 0:
@@ -156,7 +156,7 @@ func (p *parser) peek() byte {
 	return 0
 }
 
-func (p *parser) consume(c byte) bool {
+func (p *jsonScanner) consume(c byte) bool {
 	if p.peek() != c {
 		return false
 	}
@@ -164,13 +164,13 @@ func (p *parser) consume(c byte) bool {
 	return true
 }
 
-// value reads a JSON value. It returns the contents of a string or the text of a number or boolean,
-// and nil for null, an object or an array.
-func (p *parser) value() []byte {
+// scanValue reads a JSON value. It returns the contents of a string or the text of a number or
+// boolean, and nil for null, an object or an array.
+func (p *jsonScanner) scanValue() []byte {
 	for depth := 0; ; {
 		switch c := p.peek(); c {
 		case '"':
-			if text := p.quoted(); depth == 0 {
+			if text := p.scanString(); depth == 0 {
 				return text
 			}
 		case '{', '[':
@@ -181,10 +181,10 @@ func (p *parser) value() []byte {
 			p.offset++
 		case ',', ':':
 			p.offset++
-			p.bad = p.bad || depth == 0
+			p.failed = p.failed || depth == 0
 		default:
-			word := p.word()
-			p.bad = p.bad || len(word) == 0
+			word := p.scanLiteral()
+			p.failed = p.failed || len(word) == 0
 			if depth == 0 {
 				if string(word) == "null" {
 					return nil
@@ -192,15 +192,15 @@ func (p *parser) value() []byte {
 				return word
 			}
 		}
-		if p.bad || depth <= 0 {
-			p.bad = p.bad || depth < 0
+		if p.failed || depth <= 0 {
+			p.failed = p.failed || depth < 0
 			return nil
 		}
 	}
 }
 
-// word reads an unquoted token: a number, true, false or null.
-func (p *parser) word() []byte {
+// scanLiteral reads an unquoted token: a number, true, false or null.
+func (p *jsonScanner) scanLiteral() []byte {
 	start := p.offset
 	for ; p.offset < len(p.text); p.offset++ {
 		c := p.text[p.offset]
@@ -211,10 +211,10 @@ func (p *parser) word() []byte {
 	return p.text[start:p.offset]
 }
 
-// quoted reads a JSON string. The result points into the line, unless the string has escapes.
-func (p *parser) quoted() []byte {
+// scanString reads a JSON string. The result points into the line, unless the string has escapes.
+func (p *jsonScanner) scanString() []byte {
 	if !p.consume('"') {
-		p.bad = true
+		p.failed = true
 		return nil
 	}
 	var out []byte
@@ -229,16 +229,16 @@ func (p *parser) quoted() []byte {
 			}
 			return append(out, p.text[start:p.offset-1]...)
 		case '\\':
-			out = p.escape(append(out, p.text[start:p.offset-1]...))
+			out = p.scanEscape(append(out, p.text[start:p.offset-1]...))
 			start = p.offset
 		}
 	}
-	p.bad = true
+	p.failed = true
 	return nil
 }
 
-// escape decodes the escape sequence after a backslash and appends it to out.
-func (p *parser) escape(out []byte) []byte {
+// scanEscape decodes the escape sequence after a backslash and appends it to out.
+func (p *jsonScanner) scanEscape(out []byte) []byte {
 	const letters, signs = `"\/bfnrt`, "\"\\/\b\f\n\r\t"
 	if p.offset < len(p.text) {
 		c := p.text[p.offset]
@@ -249,26 +249,26 @@ func (p *parser) escape(out []byte) []byte {
 			}
 		}
 		if c == 'u' {
-			r := p.hex()
+			r := p.scanHexRune()
 			if r>>10 == 0xd800>>10 && p.offset+1 < len(p.text) && p.text[p.offset] == '\\' {
 				p.offset += 2 // skip the \u of the second half of a surrogate pair
-				r = 0x10000 + (r-0xd800)<<10 + p.hex() - 0xdc00
+				r = 0x10000 + (r-0xd800)<<10 + p.scanHexRune() - 0xdc00
 			}
 			return utf8.AppendRune(out, r)
 		}
 	}
-	p.bad = true
+	p.failed = true
 	return out
 }
 
-// hex reads four hexadecimal digits.
-func (p *parser) hex() rune {
+// scanHexRune reads four hexadecimal digits.
+func (p *jsonScanner) scanHexRune() rune {
 	if p.offset+4 <= len(p.text) {
 		n, err := strconv.ParseUint(string(p.text[p.offset:p.offset+4]), 16, 16)
 		if p.offset += 4; err == nil {
 			return rune(n)
 		}
 	}
-	p.bad = true
+	p.failed = true
 	return utf8.RuneError
 }

@@ -25,36 +25,36 @@ type Reader struct {
 	// left out by sampling.
 	Whole bool
 
-	partialLine      []byte // the start of an incomplete line
-	skippingLine     bool   // the current line is too long and is being skipped
-	begun            bool
-	threePartBallots bool // a ballot of the form round.incarnation.node was seen
-	merger
-	eventNumbers []int64 // by record: the "event" field of its line
-	rows         stateTables
-	states       map[string]History
+	partialLine        []byte // the start of an incomplete line
+	skippingLine       bool   // the current line is too long and is being skipped
+	sawFirstEvent      bool
+	sawThreePartBallot bool // a ballot of the form round.incarnation.node was seen
+	streamMerger
+	eventNumbers  []int64 // by record: the "event" field of its line
+	nodeStates    nodeStateTables
+	historyByText map[string]History
 }
 
 const (
-	// maxLine is the maximum length of a line in bytes. Nodes and simulated runs write far shorter
-	// lines.
-	maxLine = 1 << 20
+	// maxLineBytes is the maximum length of a line in bytes. Nodes and simulated runs write far
+	// shorter lines.
+	maxLineBytes = 1 << 20
 	// maxRecords limits the number of records, so that untrusted input cannot exhaust memory.
 	maxRecords = 1 << 20
-	// minWallClock is the smallest time that is interpreted as microseconds since 1970. It is about
-	// 3 years, longer than any simulated run.
-	minWallClock = 1e14
-	// maxKinds is the maximum number of message kinds that Record.Type can represent.
-	maxKinds = 254
+	// minWallClockMicros is the smallest time that is interpreted as microseconds since 1970. It is
+	// about 3 years, longer than any simulated run.
+	minWallClockMicros = 1e14
+	// maxMessageKinds is the maximum number of message kinds that Record.Type can represent.
+	maxMessageKinds = 254
 )
 
 // NewReader returns a Reader with an empty log. The given nodes are added to the log in this order,
 // so they appear in a diagram even if they have no events.
 func NewReader(nodes ...string) *Reader {
 	r := &Reader{Log: &Log{}}
-	r.rows.empty()
+	r.nodeStates.reset()
 	for _, name := range nodes {
-		r.node([]byte(name))
+		r.internNode([]byte(name))
 	}
 	return r
 }
@@ -79,7 +79,7 @@ func (r *Reader) Take(text []byte) {
 	if r.skippingLine {
 		return
 	}
-	if r.partialLine = append(r.partialLine, text[start:]...); len(r.partialLine) > maxLine {
+	if r.partialLine = append(r.partialLine, text[start:]...); len(r.partialLine) > maxLineBytes {
 		r.partialLine, r.skippingLine = r.partialLine[:0], true
 		r.Skipped++
 	}
@@ -99,15 +99,15 @@ func (r *Reader) Finish() {
 
 // FromNodes reports whether the events come from production nodes rather than from a simulated
 // textbook protocol.
-func (r *Reader) FromNodes() bool { return r.wallClock || r.threePartBallots }
+func (r *Reader) FromNodes() bool { return r.usesWallClock || r.sawThreePartBallot }
 
 func (r *Reader) readLine(text []byte) {
 	const mark = "\ufeff" // byte order mark, which some editors add
 	if len(text) >= len(mark) && string(text[:len(mark)]) == mark {
 		text = text[len(mark):]
 	}
-	var l jsonLine
-	p := parser{text: text}
+	var l jsonEvent
+	p := jsonScanner{text: text}
 	if p.peek() == 0 {
 		return
 	}
@@ -118,39 +118,40 @@ func (r *Reader) readLine(text []byte) {
 	if l.kind == None {
 		return
 	}
-	if !r.begun {
-		r.begun, r.wallClock = true, l.at >= minWallClock
+	if !r.sawFirstEvent {
+		r.sawFirstEvent, r.usesWallClock = true, l.timeMicros >= minWallClockMicros
 	}
-	if r.wallClock {
+	if r.usesWallClock {
 		r.queueLiveEvent(&l)
 	} else if len(r.Log.Records) < maxRecords {
-		record := r.record(&l)
-		record.Cause = r.causeOf(l.cause)
-		r.append(record)
-		r.eventNumbers = append(r.eventNumbers, l.number)
+		record := r.recordFromJSON(&l)
+		record.Cause = r.findCausingEvent(l.causeSeq)
+		r.appendRecord(record)
+		r.eventNumbers = append(r.eventNumbers, l.seq)
 	} else {
 		r.Skipped++
 	}
 }
 
-// record makes a record of a line, without its cause.
-func (r *Reader) record(l *jsonLine) Record {
-	x := New(l.kind, r.node(l.node))
+// recordFromJSON makes a record of a line, without its cause.
+func (r *Reader) recordFromJSON(l *jsonEvent) Record {
+	x := New(l.kind, r.internNode(l.node))
 	names := &r.Log.Names
-	x.At, x.Ballot, x.VBallot, x.Slot = l.at, l.ballot, l.vballot, l.slot
+	x.At, x.Ballot, x.VBallot, x.Slot = l.timeMicros, l.ballot, l.acceptedBallot, l.slot
 	if _, parts := OwnerOf(l.ballot); parts {
-		r.threePartBallots = true
+		r.sawThreePartBallot = true
 	}
-	x.Message, x.Line = uint32(l.id), uint32(l.place)
-	x.Value, x.VValue = names.OfBytes(l.value), names.OfBytes(l.vvalue)
-	x.Note, x.State = names.OfBytes(l.note), r.stateOf(l.state)
-	x.From, x.To, x.Type = r.node(l.from), r.node(l.to), r.messageKind(l.message)
+	x.Message, x.Line = uint32(l.messageID), uint32(l.sourceLine)
+	x.Value, x.VValue = names.OfBytes(l.value), names.OfBytes(l.acceptedValue)
+	x.Note, x.State = names.OfBytes(l.note), r.internHistory(l.history)
+	x.From, x.To = r.internNode(l.from), r.internNode(l.to)
+	x.Type = r.internMessageKind(l.messageKind)
 	return x
 }
 
-// node returns the node with the given name, adding it to the log if it is new. It returns NoNode
-// if the name is empty or the log already has MaxNodes nodes.
-func (r *Reader) node(name []byte) Node {
+// internNode returns the node with the given name, adding it to the log if it is new. It returns
+// NoNode if the name is empty or the log already has MaxNodes nodes.
+func (r *Reader) internNode(name []byte) Node {
 	if len(name) == 0 {
 		return NoNode
 	}
@@ -166,8 +167,8 @@ func (r *Reader) node(name []byte) Node {
 	return Node(len(r.Log.Nodes) - 1)
 }
 
-// messageKind returns the Record.Type for a kind of message, adding the kind if it is new.
-func (r *Reader) messageKind(name []byte) uint8 {
+// internMessageKind returns the Record.Type for a kind of message, adding the kind if it is new.
+func (r *Reader) internMessageKind(name []byte) uint8 {
 	if len(name) == 0 {
 		return 0
 	}
@@ -176,22 +177,22 @@ func (r *Reader) messageKind(name []byte) uint8 {
 			return uint8(k + 1)
 		}
 	}
-	if len(r.Log.Kinds) == maxKinds {
+	if len(r.Log.Kinds) == maxMessageKinds {
 		return 0
 	}
 	r.Log.Kinds = append(r.Log.Kinds, string(name))
 	return uint8(len(r.Log.Kinds))
 }
 
-// stateOf converts a state, given as a space-separated list of executed commands, to a History. If
-// the text extends a state that was seen before, the rest of the text counts as one more command.
-// That lets a diagram identify the client that issued the command. Otherwise the whole text is
-// treated as a single command.
-func (r *Reader) stateOf(text []byte) History {
+// internHistory converts a state, given as a space-separated list of executed commands, to a
+// History. If the text extends a state that was seen before, the rest of the text counts as one
+// more command. That lets a diagram identify the client that issued the command. Otherwise the
+// whole text is treated as a single command.
+func (r *Reader) internHistory(text []byte) History {
 	if len(text) == 0 {
 		return 0
 	}
-	if h, ok := r.states[string(text)]; ok {
+	if h, ok := r.historyByText[string(text)]; ok {
 		return h
 	}
 	all := &r.Log.Histories
@@ -201,23 +202,23 @@ func (r *Reader) stateOf(text []byte) History {
 			continue
 		}
 		tries++
-		h, ok := r.states[string(text[:i])]
+		h, ok := r.historyByText[string(text[:i])]
 		if ok && all.Len(h) < maxShownCommands && i+1 < len(text) {
 			before, command = h, text[i+1:]
 			break
 		}
 	}
 	h := all.Then(before, r.Log.Names.OfBytes(command))
-	if r.states == nil {
-		r.states = make(map[string]History)
+	if r.historyByText == nil {
+		r.historyByText = make(map[string]History)
 	}
-	r.states[string(text)] = h
+	r.historyByText[string(text)] = h
 	return h
 }
 
-// causeOf returns the Record.Cause that refers to the event with the given number, or 0 if that
-// event is not in the log.
-func (r *Reader) causeOf(number int64) uint32 {
+// findCausingEvent returns the Record.Cause that refers to the event with the given number, or 0 if
+// that event is not in the log.
+func (r *Reader) findCausingEvent(number int64) uint32 {
 	lo, hi := 0, len(r.eventNumbers)
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
@@ -233,10 +234,10 @@ func (r *Reader) causeOf(number int64) uint32 {
 	return 0
 }
 
-// append adds a record and the state table changes that it implies.
-func (r *Reader) append(x Record) int {
+// appendRecord adds a record and the state table changes that it implies.
+func (r *Reader) appendRecord(x Record) int {
 	i := r.Log.Append(x)
-	r.rows.applyRecord(r.Log, i)
+	r.nodeStates.applyRecord(r.Log, i)
 	return i
 }
 

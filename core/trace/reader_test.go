@@ -150,7 +150,7 @@ func TestReaderOrdersEventsCausallyDespiteClockSkew(t *testing.T) {
 	}
 }
 
-func TestReaderSamplesWholeCommandsOfABusyCluster(t *testing.T) {
+func TestSamplingKeepsAllOrNoneOfACommandsEvents(t *testing.T) {
 	a, b := &node{name: "1"}, &node{name: "2"}
 	for i := range 8000 {
 		about := fmt.Sprintf(`"slot":%d,"value":"0123456789abcdef/%d"`, i, i)
@@ -193,17 +193,18 @@ func TestReaderSamplesWholeCommandsOfABusyCluster(t *testing.T) {
 	require.Contains(t, written(r.Log), "1 of 64 commands is drawn from here on")
 }
 
-func TestDiscardingOldEventsKeepsTableAndArrowsConsistent(t *testing.T) {
+func TestDiscardingOldEventsPreservesNodeStateAndCausality(t *testing.T) {
 	a, b := &node{name: "1"}, &node{name: "2"}
 	a.report(0, `"kind":"promise","ballot":"1.1.1"`)
 	for i := range 100 {
-		exchange(a, b, 1+2*i, int64(i)*second, fmt.Sprintf(`"slot":%d,"value":"v%d"`, i, i))
+		exchange(a, b, 1+2*i, int64(i)*microsPerSecond,
+			fmt.Sprintf(`"slot":%d,"value":"v%d"`, i, i))
 	}
 	r := read(strings.Join(a.lines, "")+strings.Join(b.lines, ""), "1", "2")
 	all := written(r.Log)
 	before := r.Log.Records[len(r.Log.Records)-1]
-	require.Equal(t, 501-50, r.Forget(10*second-1000))
-	require.Zero(t, r.Forget(10*second-1000))
+	require.Equal(t, 501-50, r.Forget(10*microsPerSecond-1000))
+	require.Zero(t, r.Forget(10*microsPerSecond-1000))
 	after := r.Log.Records[len(r.Log.Records)-1]
 	require.Equal(t, before.At, after.At)
 	require.Equal(t, before.Cause-451, after.Cause)
@@ -218,25 +219,25 @@ func TestDiscardingOldEventsKeepsTableAndArrowsConsistent(t *testing.T) {
 func TestMergeHoldsAnEventUntilAllNodesReachItsTime(t *testing.T) {
 	a, b := &node{name: "1"}, &node{name: "2"}
 	for i := range 10 {
-		a.report(int64(i)*second, `"kind":"chosen","slot":%d`, i)
+		a.report(int64(i)*microsPerSecond, `"kind":"chosen","slot":%d`, i)
 	}
-	b.report(5*second, `"kind":"chosen","slot":1`)
+	b.report(5*microsPerSecond, `"kind":"chosen","slot":1`)
 	r := NewReader("1", "2")
 	r.Take([]byte(strings.Join(a.lines, "")))
-	r.Merge(7 * second)
+	r.Merge(7 * microsPerSecond)
 	require.Len(t, r.Log.Records, 3) // node 2 has not reported yet, but the wait for it is bounded
 	r.Take([]byte(b.lines[0]))
-	r.Merge(7 * second)
+	r.Merge(7 * microsPerSecond)
 	require.Len(t, r.Log.Records, 7)
 	r.Lose("2")
-	r.Merge(7 * second)
+	r.Merge(7 * microsPerSecond)
 	require.Len(t, r.Log.Records, 12)
 }
 
 func TestMergedTraceBeginsOnceAllNodesReport(t *testing.T) {
 	a, b := &node{name: "1"}, &node{name: "2", count: 70}
 	for i := range 10 {
-		exchange(a, b, 1+2*i, int64(i)*second, fmt.Sprintf(`"slot":%d`, i))
+		exchange(a, b, 1+2*i, int64(i)*microsPerSecond, fmt.Sprintf(`"slot":%d`, i))
 	}
 	r := read(strings.Join(a.lines, "") + strings.Join(b.lines[3*6:], ""))
 	require.Len(t, r.Log.Records, 4*5-1)
@@ -244,18 +245,19 @@ func TestMergedTraceBeginsOnceAllNodesReport(t *testing.T) {
 	require.Zero(t, r.Log.Records[0].At)
 }
 
-func TestMessagesToANodeThatIsDownAreForgotten(t *testing.T) {
+func TestReaderDoesNotAccumulateMessagesSentToADownNode(t *testing.T) {
 	a := &node{name: "1"}
 	r := NewReader("1", "2")
 	for i := range 20_000 {
-		a.report(int64(i)*second/10, `"kind":"send","id":%d,"from":"1","message":"beat"`, i+1)
+		a.report(int64(i)*microsPerSecond/10,
+			`"kind":"send","id":%d,"from":"1","message":"beat"`, i+1)
 		r.Take([]byte(a.lines[i]))
-		r.Merge(second)
+		r.Merge(microsPerSecond)
 	}
-	require.Less(t, len(r.sightings), 1<<13)
+	require.Less(t, len(r.seenMessages), 1<<13)
 }
 
-func TestUnresponsiveNodeHasAGapUntilItReportsAgain(t *testing.T) {
+func TestUnresponsiveNodeAppearsCrashedUntilItReportsAgain(t *testing.T) {
 	a, b := &node{name: "1"}, &node{name: "2"}
 	r := NewReader("1", "2")
 	r.Lose("2") // no node has reported anything yet

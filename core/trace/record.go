@@ -44,19 +44,19 @@ const (
 	Configure      // a configuration from Slot on; Ballot is its number, Value its members
 	Note           // anything else that a reader should see
 	Violation      // a check is violated here; Note is its name
-	numKinds
+	numEventKinds
 )
 
-var kindNames = [numKinds]string{"none", "send", "deliver", "lose", "duplicate", "timer", "write",
-	"sync", "crash", "restart", "promise", "accept", "chosen", "execute", "reply", "lead",
+var eventKindNames = [numEventKinds]string{"none", "send", "deliver", "lose", "duplicate", "timer",
+	"write", "sync", "crash", "restart", "promise", "accept", "chosen", "execute", "reply", "lead",
 	"step-down", "configure", "note", "violation"}
 
 // String returns the name of k as it appears in a trace file.
 func (k Kind) String() string {
-	if k >= numKinds {
+	if k >= numEventKinds {
 		return "none"
 	}
-	return kindNames[k]
+	return eventKindNames[k]
 }
 
 // Node is the index of a node, in the order in which the scenario's header names them.

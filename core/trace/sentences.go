@@ -7,7 +7,7 @@ package trace
 // {value|nothing} falls back to "nothing".
 //
 // The templates for a Note, and for a Crash or Restart that has a note, are in [NoteSentences].
-var Sentences = [numKinds]string{
+var Sentences = [numEventKinds]string{
 	Send:      "{from} sends {message} to {to}",
 	Deliver:   "{to} receives {message} from {from}",
 	Lose:      "{message} from {from} to {to} is lost",

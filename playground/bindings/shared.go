@@ -57,7 +57,7 @@ var constantBindings = []constantBinding{
 	{"PARTS_FROM", tracePackage, "PartsFrom"},
 	{"EMPTY", tracePackage, "Empty"},
 	{"ABSENT", tracePackage, "Absent"},
-	{"HISTORY_BIT", tracePackage, "historyBit"},
+	{"HISTORY_BIT", tracePackage, "historyCellFlag"},
 	{"NO_ROW", diagramPackage, "NoRow"},
 	{"WHOLE", diagramPackage, "reachFull"},
 	{"LOOP_DEPTH", diagramPackage, "loopDepth"},
@@ -87,7 +87,7 @@ type keywordSet struct {
 
 var keywordSets = []keywordSet{
 	{"FIRST_WORDS", "Words that begin a line.",
-		[]string{"headerWords", "actionWords", "whenWords", "partWords"}},
+		[]string{"headerKeywords", "actionKeywords", "stepPrefixKeywords", "directiveKeywords"}},
 	{"INNER_WORDS", "Keywords that appear inside a line.",
-		[]string{"nodeVerbs", "nodeClaims", "claimWords", "linkWords"}},
+		[]string{"nodeActionVerbs", "nodeClaimVerbs", "claimKeywords", "connectiveKeywords"}},
 }

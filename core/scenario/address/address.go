@@ -77,14 +77,14 @@ func Read(text string) (Address, error) {
 	}
 	var a Address
 	var err error
-	if a.Packed, rest, err = splitEncoded(rest); err != nil {
+	if a.Packed, rest, err = splitWrappedPayload(rest); err != nil {
 		return Address{}, err
 	}
-	fields := fieldsBefore(text[:begin])
+	fields := fieldsBeforePayload(text[:begin])
 	fragment, clear := "s=1."+strings.Join(a.Packed, ""), true
 	if strings.HasPrefix(rest, "&") {
 		var behind string
-		behind, rest, clear = fieldsAfter(rest[1:])
+		behind, rest, clear = fieldsAfterPayload(rest[1:])
 		fields, a.Whole = append(fields, strings.Split(behind, "&")...), true
 		fragment += "&" + behind
 	}
@@ -102,7 +102,7 @@ func Read(text string) (Address, error) {
 	if !clear {
 		return Address{}, ErrView
 	}
-	a.View, err = parseView(fields)
+	a.View, err = parseViewFields(fields)
 	return a, err
 }
 
@@ -172,12 +172,12 @@ func unescape(text string) string {
 		if !strings.ContainsAny(text, "%&\\") {
 			break
 		}
-		text = escapes.Replace(text)
+		text = escapeReplacer.Replace(text)
 	}
 	return text
 }
 
-var escapes = strings.NewReplacer("%25", "%", "%23", "#", "%3D", "=", "%3d", "=", "%26", "&",
+var escapeReplacer = strings.NewReplacer("%25", "%", "%23", "#", "%3D", "=", "%3d", "=", "%26", "&",
 	"%2E", ".", "%2e", ".", "%20", " ", "%0A", "\n", "%0a", "\n", "%0D", "", "%0d", "", "%3E", ">",
 	"%3e", ">", "%2C", ",", "%2c", ",", "%29", ")", "&amp;", "&", "&#61;", "=", "&#35;", "#",
 	`\_`, "_", `\-`, "-")
@@ -189,19 +189,19 @@ const (
 	trailingPunctuation = ".,;:!?)]}>\"'*|<(["
 )
 
-// splitEncoded splits the encoded text at the start of text into its wrapped pieces, and also
-// returns the input that follows them.
-func splitEncoded(text string) (pieces []string, rest string, err error) {
+// splitWrappedPayload splits the encoded text at the start of text into its wrapped pieces, and
+// also returns the input that follows them.
+func splitWrappedPayload(text string) (pieces []string, rest string, err error) {
 	for {
 		rest = strings.TrimLeft(text, letters+digits+"-_")
 		pieces = append(pieces, text[:len(text)-len(rest)])
-		next, wrapped := skipWrapGap(rest)
+		next, wrapped := skipLineWrap(rest)
 		if !wrapped || next == "" || !consistsOf(next[:1], letters+digits+"-_") {
 			break
 		}
 		text = next
 	}
-	next, _ := skipWrapGap(rest)
+	next, _ := skipLineWrap(rest)
 	if strings.HasPrefix(next, "&") {
 		return pieces, next, nil
 	}
@@ -212,17 +212,19 @@ func splitEncoded(text string) (pieces []string, rest string, err error) {
 	return pieces, next, nil
 }
 
-// skipWrapGap skips the characters that line wrapping can insert between two pieces: white space,
+// skipLineWrap skips the characters that line wrapping can insert between two pieces: white space,
 // invisible characters, and `>` quoting after a newline. wrapped reports whether there were any.
-func skipWrapGap(text string) (rest string, wrapped bool) {
-	rest = strings.TrimLeftFunc(text, isSpacing)
+func skipLineWrap(text string) (rest string, wrapped bool) {
+	rest = strings.TrimLeftFunc(text, isSpaceOrInvisible)
 	if strings.Contains(text[:len(text)-len(rest)], "\n") {
-		rest = strings.TrimLeftFunc(rest, func(r rune) bool { return r == '>' || isSpacing(r) })
+		rest = strings.TrimLeftFunc(rest, func(r rune) bool {
+			return r == '>' || isSpaceOrInvisible(r)
+		})
 	}
 	return rest, len(rest) < len(text)
 }
 
-func isSpacing(r rune) bool {
+func isSpaceOrInvisible(r rune) bool {
 	switch r {
 	case ' ', '\t', '\r', '\n', '\u00a0', '\u00ad', '\u2060', '\u3000', '\ufeff':
 		return true
@@ -230,9 +232,9 @@ func isSpacing(r rune) bool {
 	return '\u2000' <= r && r <= '\u200f'
 }
 
-// fieldsBefore returns the fields of the fragment that precede `s=`. text is the input up to that
-// point.
-func fieldsBefore(text string) []string {
+// fieldsBeforePayload returns the fields of the fragment that precede `s=`. text is the input up to
+// that point.
+func fieldsBeforePayload(text string) []string {
 	_, fragment, found := strings.Cut(text, "#")
 	if fragment = strings.TrimSuffix(fragment, "&"); !found || fragment == "" ||
 		!strings.HasSuffix(text, "&") {
@@ -241,23 +243,23 @@ func fieldsBefore(text string) []string {
 	return strings.Split(fragment, "&")
 }
 
-// fieldsAfter parses the fields after the encoded text, and returns them together with the
+// fieldsAfterPayload parses the fields after the encoded text, and returns them together with the
 // remaining input. It joins wrapped lines if the next line looks like a continuation. clear is
 // false if the end of the fields is ambiguous, in which case only a checksum can validate the link.
-func fieldsAfter(text string) (fields, rest string, clear bool) {
+func fieldsAfterPayload(text string) (fields, rest string, clear bool) {
 	clear = true
 	for {
 		end := strings.IndexFunc(text, func(r rune) bool {
-			return isSpacing(r) || strings.ContainsRune(`<>"()[]{}`, r)
+			return isSpaceOrInvisible(r) || strings.ContainsRune(`<>"()[]{}`, r)
 		})
 		if end < 0 {
 			end = len(text)
 		}
 		fields += text[:end]
 		rest = text[end:]
-		next, _ := skipWrapGap(rest)
+		next, _ := skipLineWrap(rest)
 		newLine := strings.Contains(rest[:len(rest)-len(next)], "\n")
-		more, sure := continuesFields(fields, next, newLine)
+		more, sure := continuesWrappedFields(fields, next, newLine)
 		if more && (len(next) == len(rest) || len(fields) > maxFieldBytes) {
 			return fields, rest, false // a bracket interrupts the fields, or they are too long
 		}
@@ -270,17 +272,17 @@ func fieldsAfter(text string) (fields, rest string, clear bool) {
 	return strings.TrimRight(fields, ".,;:!?'*|"), rest, clear
 }
 
-// continuesFields reports whether text is a continuation of a wrapped link's fields. It may hold
-// another field or, after a newline, the rest of the last value. clear is false if the answer is
-// uncertain. That is the case if a space splits the fields, which suggests a lost character. It is
-// also the case if text starts with digits, which could begin the next sentence.
-func continuesFields(fields, text string, newLine bool) (more, clear bool) {
+// continuesWrappedFields reports whether text is a continuation of a wrapped link's fields. It may
+// hold another field or, after a newline, the rest of the last value. clear is false if the answer
+// is uncertain. That is the case if a space splits the fields, which suggests a lost character. It
+// is also the case if text starts with digits, which could begin the next sentence.
+func continuesWrappedFields(fields, text string, newLine bool) (more, clear bool) {
 	word := text
-	if end := strings.IndexFunc(text, isSpacing); end >= 0 {
+	if end := strings.IndexFunc(text, isSpaceOrInvisible); end >= 0 {
 		word = text[:end]
 	}
 	key, value, _ := strings.Cut(fields[strings.LastIndexByte(fields, '&')+1:], "=")
-	if key == "c" && len(value) >= hashDigits && !strings.HasPrefix(word, "&") {
+	if key == "c" && len(value) >= traceHashDigits && !strings.HasPrefix(word, "&") {
 		return false, true // the checksum was the last field
 	}
 	if strings.ContainsAny(word, "&=") {
@@ -289,7 +291,7 @@ func continuesFields(fields, text string, newLine bool) (more, clear bool) {
 	word = strings.TrimRight(word, ".,;:!?)>")
 	if key == "h" || key == "c" {
 		return (newLine || key == "c") && consistsOf(word, digits+"abcdef") &&
-			len(value)+len(word) <= hashDigits, true
+			len(value)+len(word) <= traceHashDigits, true
 	}
 	return newLine && consistsOf(word, digits) && consistsOf(value, digits), false
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// hashDigits is the number of hex digits of the trace hash in a link.
-const hashDigits = 8
+// traceHashDigits is the number of hex digits of the trace hash in a link.
+const traceHashDigits = 8
 
 // View holds the fields of a link that select a run and say how to show it. The zero value has no
 // fields.
@@ -21,14 +21,14 @@ type View struct {
 	Hash       string // the first 8 hex digits of the trace hash; may be empty
 }
 
-// parseView parses fields such as `at=57`, `run=2` and `h=0123abcd`. They may come in any order,
-// but each at most once.
-func parseView(fields []string) (View, error) {
+// parseViewFields parses fields such as `at=57`, `run=2` and `h=0123abcd`. They may come in any
+// order, but each at most once.
+func parseViewFields(fields []string) (View, error) {
 	var v View
 	seen := map[string]bool{}
 	for _, field := range fields {
 		key, value, found := strings.Cut(field, "=")
-		if !found || seen[key] || !v.set(key, value) {
+		if !found || seen[key] || !v.setField(key, value) {
 			return View{}, ErrView
 		}
 		seen[key] = true
@@ -36,8 +36,8 @@ func parseView(fields []string) (View, error) {
 	return v, nil
 }
 
-// set stores one field in v, and reports whether the field is valid.
-func (v *View) set(key, value string) bool {
+// setField stores one field in v, and reports whether the field is valid.
+func (v *View) setField(key, value string) bool {
 	switch key {
 	case "at":
 		n, err := strconv.ParseInt(value, 10, 64)
@@ -55,14 +55,14 @@ func (v *View) set(key, value string) bool {
 		return len(value) <= 64 && consistsOf(value, letters+digits+"-_")
 	case "h":
 		v.Hash = value
-		return len(value) == hashDigits && consistsOf(value, digits+"abcdef")
+		return len(value) == traceHashDigits && consistsOf(value, digits+"abcdef")
 	}
-	return consistsOf(key, letters) && !strings.Contains(value, "=") && !isMistyped(key)
+	return consistsOf(key, letters) && !strings.Contains(value, "=") && !isMistypedKey(key)
 }
 
-// isMistyped reports whether an unknown key is one edit away from a key that selects the run. Such
-// a key is rejected as damage, whereas other unknown keys may come from a newer version.
-func isMistyped(key string) bool {
+// isMistypedKey reports whether an unknown key is one edit away from a key that selects the run.
+// Such a key is rejected as damage, whereas other unknown keys may come from a newer version.
+func isMistypedKey(key string) bool {
 	for _, known := range [...]string{"run", "case", "control"} {
 		a, b := key, known
 		for a != "" && b != "" && a[0] == b[0] {

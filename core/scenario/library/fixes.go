@@ -1,12 +1,12 @@
 package library
 
-// A fixPair pairs a scenario that shows a failure with the scenario that fixes it by a minimal
-// change. Introductions to Paxos commonly derive the algorithm through a series of such steps
-//
-type fixPair struct{ failure, repair string }
+// A failureAndFix pairs a scenario that shows a failure with the scenario that fixes it by a
+// minimal change. Introductions to Paxos commonly derive the algorithm through a series of such
+// steps.
+type failureAndFix struct{ failureID, fixID string }
 
-// fixPairs lists all pairs of a failure and its fix, in teaching order.
-var fixPairs = []fixPair{
+// failuresAndFixes lists all pairs of a failure and its fix, in teaching order.
+var failuresAndFixes = []failureAndFix{
 	{"M-02", "M-03"}, {"M-05", "M-06"}, {"M-07", "M-08"}, {"M-08", "M-09"}, {"M-08", "M-10"},
 	{"M-11", "M-12"}, {"M-20", "M-22"}, {"M-21", "M-22"}, {"M-26", "M-42"}, {"M-27", "M-29"},
 	{"M-28", "M-29"},
@@ -27,12 +27,12 @@ var fixPairs = []fixPair{
 // Repairs returns the ids of the scenarios that fix the failure shown in id, and the ids of the
 // failures that id fixes.
 func Repairs(id string) (next, previous []string) {
-	for _, r := range fixPairs {
+	for _, r := range failuresAndFixes {
 		switch id {
-		case r.failure:
-			next = append(next, r.repair)
-		case r.repair:
-			previous = append(previous, r.failure)
+		case r.failureID:
+			next = append(next, r.fixID)
+		case r.fixID:
+			previous = append(previous, r.failureID)
 		}
 	}
 	return next, previous

@@ -52,17 +52,17 @@ func Index() ([]Card, error) {
 		if err != nil {
 			return nil, err
 		}
-		if cards[i], err = newCard(e, f); err != nil {
+		if cards[i], err = newIndexCard(e, f); err != nil {
 			return nil, err
 		}
 	}
 	return cards, nil
 }
 
-func newCard(e Entry, f *scenario.File) (Card, error) {
+func newIndexCard(e Entry, f *scenario.File) (Card, error) {
 	c := Card{Entry: e, Canonical: scenario.Format(f), Outcome: Holds}
-	c.Topic, c.Rank = topicOf(e.ID)
-	c.Source, c.Place = sectionOf(e.ID)
+	c.Topic, c.Rank = topicOfScenario(e.ID)
+	c.Source, c.Place = sectionOfScenario(e.ID)
 	c.Next, c.Previous = Repairs(e.ID)
 	for i := range f.CaseCount() {
 		s, err := f.Expand(i, 0)
@@ -72,14 +72,14 @@ func newCard(e Entry, f *scenario.File) (Card, error) {
 		if h := &s.Header; i == 0 {
 			c.Title, c.About, c.Protocol, c.Cites = h.Title, h.About, h.Protocol.Name, h.Cites
 		}
-		c.addClaims(s.Body)
+		c.addExpectedProperties(s.Body)
 		c.Control = c.Control || len(s.Controls) > 0
 	}
 	return c, nil
 }
 
-// addClaims records the checks that the expectations in body refer to.
-func (c *Card) addClaims(body []scenario.Statement) {
+// addExpectedProperties records the checks that the expectations in body refer to.
+func (c *Card) addExpectedProperties(body []scenario.Statement) {
 	for _, s := range body {
 		x, ok := s.(*scenario.Expect)
 		if !ok {
@@ -87,14 +87,14 @@ func (c *Card) addClaims(body []scenario.Statement) {
 		}
 		switch claim := x.Claim.(type) {
 		case *scenario.CheckIs:
-			c.addClaim(claim.Check, claim.Breaks && x.Runs.Kind != scenario.NoRun)
+			c.addExpectedProperty(claim.Check, claim.Breaks && x.Runs.Kind != scenario.NoRun)
 		case *scenario.Violation:
-			c.addClaim(claim.Check, x.Runs.Kind != scenario.NoRun)
+			c.addExpectedProperty(claim.Check, x.Runs.Kind != scenario.NoRun)
 		}
 	}
 }
 
-func (c *Card) addClaim(name string, breaks bool) {
+func (c *Card) addExpectedProperty(name string, breaks bool) {
 	if !slices.Contains(c.Checks, name) {
 		c.Checks = append(c.Checks, name)
 	}

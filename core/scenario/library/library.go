@@ -12,7 +12,7 @@ import (
 )
 
 //go:embed */*.synod
-var files embed.FS
+var scenarioFiles embed.FS
 
 // Entry is one scenario of the library.
 type Entry struct {
@@ -24,32 +24,33 @@ type Entry struct {
 // All returns every scenario, ordered by document and then by id.
 func All() []Entry {
 	var entries []Entry
-	for _, d := range documents {
-		entries = append(entries, entriesOf(d.name)...)
+	for _, d := range sourceDocuments {
+		entries = append(entries, scenariosInFolder(d.name)...)
 	}
 	return entries
 }
 
-// entriesOf returns the scenarios in one folder of the library.
-func entriesOf(document string) []Entry {
-	names, err := fs.Glob(files, document+"/*.synod")
+// scenariosInFolder returns the scenarios in one folder of the library.
+func scenariosInFolder(document string) []Entry {
+	names, err := fs.Glob(scenarioFiles, document+"/*.synod")
 	if err != nil {
 		panic("library: invalid file pattern: " + err.Error())
 	}
 	slices.Sort(names)
 	entries := make([]Entry, len(names))
 	for i, name := range names {
-		text, err := files.ReadFile(name)
+		text, err := scenarioFiles.ReadFile(name)
 		if err != nil {
 			panic("library: an embedded file cannot be read: " + err.Error())
 		}
-		entries[i] = Entry{ID: idOf(path.Base(name)), Document: document, Text: string(text)}
+		entries[i] = Entry{ID: idFromFileName(path.Base(name)), Document: document,
+			Text: string(text)}
 	}
 	return entries
 }
 
-// idOf returns the id at the start of a file name, such as B-14.
-func idOf(name string) string {
+// idFromFileName returns the id at the start of a file name, such as B-14.
+func idFromFileName(name string) string {
 	letter, rest, _ := strings.Cut(strings.TrimSuffix(name, ".synod"), "-")
 	number, _, _ := strings.Cut(rest, "-")
 	return letter + "-" + number

@@ -130,7 +130,7 @@ func TestEveryScenarioHasADescriptiveHeader(t *testing.T) {
 	})
 }
 
-func TestEveryScenarioIsFirstShownAtANoteInsideItsRun(t *testing.T) {
+func TestEveryScenarioOpensAtACaptionedEventInMidRun(t *testing.T) {
 	each(t, func(t *testing.T, e library.Entry, f *scenario.File) {
 		r := firstRuns(t, f)[0]
 		require.Positive(t, r.OpenAt)
@@ -143,7 +143,7 @@ func TestEveryScenarioIsFirstShownAtANoteInsideItsRun(t *testing.T) {
 	})
 }
 
-func TestEveryLinkIsShort(t *testing.T) {
+func TestEveryScenarioFitsInAShortURL(t *testing.T) {
 	each(t, func(t *testing.T, e library.Entry, _ *scenario.File) {
 		l := link.Encode(e.Text)
 		require.LessOrEqual(t, len(l), linkMax)

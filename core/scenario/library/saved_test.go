@@ -98,7 +98,7 @@ func inSyntax(pairs ...string) func(string) string {
 }
 
 // Each scenario is parsed after every transformation in savings, and run after a random one.
-func TestScenarioRunsTheSameHoweverItsFileIsSaved(t *testing.T) {
+func TestRunIsIndependentOfFileEncodingAndLineEndings(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, e := range All() {
 		clean, err := scenario.Parse("", e.Text, scenario.Known())

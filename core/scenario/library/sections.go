@@ -2,25 +2,26 @@ package library
 
 import "strconv"
 
-// A section is a section of a paper or lecture. It has a heading, and a range of scenario numbers.
-type section struct {
-	first, last int
-	heading     string
+// A documentSection is a section of a paper or lecture. It has a heading, and a range of scenario
+// numbers.
+type documentSection struct {
+	firstScenario, lastScenario int
+	heading                     string
 }
 
-// A document is one folder of the scenario library, which usually follows one lecture or article.
-// Its scenarios are numbered in the order in which that source presents them.
-type document struct {
-	name     string
-	letter   byte   // the first letter of its ids
-	source   string // describes the document to someone who has not read it
-	sections []section
+// A sourceDocument is one folder of the scenario library, which usually follows one lecture or
+// article. Its scenarios are numbered in the order in which that source presents them.
+type sourceDocument struct {
+	name        string
+	idPrefix    byte   // the first letter of its ids
+	description string // describes the document to someone who has not read it
+	sections    []documentSection
 }
 
-// documents lists the five introductions to Paxos that the library follows, and two collections:
-// the ideas that they share, and the mistakes of implementers.
-var documents = []document{
-	{"meling", 'M', "Meling's slides: from one server to Multi-Paxos", []section{
+// sourceDocuments lists the five introductions to Paxos that the library follows, and two
+// collections: the ideas that they share, and the mistakes of implementers.
+var sourceDocuments = []sourceDocument{
+	{"meling", 'M', "Meling's slides: from one server to Multi-Paxos", []documentSection{
 		{1, 2, "One server"},
 		{3, 4, "Two servers"},
 		{5, 5, "Two servers diverge"},
@@ -43,7 +44,7 @@ var documents = []document{
 		{58, 58, "Paxos is always safe"},
 		{59, 59, "Summary"},
 	}},
-	{"karp", 'K', "Karp's UCL lecture: Paxos for replicated state machines", []section{
+	{"karp", 'K', "Karp's UCL lecture: Paxos for replicated state machines", []documentSection{
 		{1, 1, "Centralization"},
 		{2, 3, "Replication and two-phase commit"},
 		{4, 5, "Primary and backups"},
@@ -59,7 +60,7 @@ var documents = []document{
 		{36, 38, "What Paxos guarantees"},
 		{39, 40, "Complete view changes"},
 	}},
-	{"lin", 'L', "Lin's article: Paxos consensus for beginners", []section{
+	{"lin", 'L', "Lin's article: Paxos consensus for beginners", []documentSection{
 		{1, 1, "Why consensus is hard"},
 		{2, 2, "Example 1"},
 		{3, 3, "Example 2"},
@@ -75,7 +76,7 @@ var documents = []document{
 		{21, 21, "Notifying the learners"},
 		{22, 24, "Properties"},
 	}},
-	{"marshall", 'T', "Marshall's slides on Paxos Made Simple", []section{
+	{"marshall", 'T', "Marshall's slides on Paxos Made Simple", []documentSection{
 		{1, 2, "Two- and three-phase commit"},
 		{3, 4, "Leader election and the three roles"},
 		{5, 5, "Safety"},
@@ -84,7 +85,7 @@ var documents = []document{
 		{10, 11, "Progress"},
 		{12, 12, "The algorithm, taken literally"},
 	}},
-	{"eth", 'E', "ETH Zurich lecture notes: Fault-Tolerance & Paxos", []section{
+	{"eth", 'E', "ETH Zurich lecture notes: Fault-Tolerance & Paxos", []documentSection{
 		{1, 1, "Model 1.2"},
 		{2, 2, "Algorithm 1.3"},
 		{3, 4, "Model 1.4"},
@@ -103,7 +104,7 @@ var documents = []document{
 		{41, 41, "Algorithm 1.13 after a restart"},
 		{42, 42, "Summary"},
 	}},
-	{"cross", 'X', "Ideas shared by all five documents", []section{
+	{"cross", 'X', "Ideas shared by all five documents", []documentSection{
 		{1, 5, "The system model"},
 		{6, 11, "Design choices"},
 		{12, 13, "Logs and fault tolerance"},
@@ -111,7 +112,7 @@ var documents = []document{
 		{19, 20, "Exhaustive search of Synod's replica"},
 		{21, 21, "Saving a round trip"},
 	}},
-	{"pitfalls", 'B', "Common implementation mistakes", []section{
+	{"pitfalls", 'B', "Common implementation mistakes", []documentSection{
 		{1, 13, "Durability"},
 		{14, 23, "Ballots and late messages"},
 		{24, 32, "Replicated logs"},
@@ -123,14 +124,14 @@ var documents = []document{
 	}},
 }
 
-// sectionOf returns the description of the document that an id belongs to, and the heading of its
-// section there.
-func sectionOf(id string) (source, heading string) {
+// sectionOfScenario returns the description of the document that an id belongs to, and the heading
+// of its section there.
+func sectionOfScenario(id string) (source, heading string) {
 	number, _ := strconv.Atoi(id[2:])
-	for _, d := range documents {
+	for _, d := range sourceDocuments {
 		for _, p := range d.sections {
-			if d.letter == id[0] && p.first <= number && number <= p.last {
-				return d.source, p.heading
+			if d.idPrefix == id[0] && p.firstScenario <= number && number <= p.lastScenario {
+				return d.description, p.heading
 			}
 		}
 	}
@@ -140,9 +141,9 @@ func sectionOf(id string) (source, heading string) {
 // IDs returns the ids of all documents, in order. Each id except B-09 has a scenario.
 func IDs() []string {
 	var ids []string
-	for _, d := range documents {
-		for n := 1; n <= d.sections[len(d.sections)-1].last; n++ {
-			id := string(d.letter) + "-"
+	for _, d := range sourceDocuments {
+		for n := 1; n <= d.sections[len(d.sections)-1].lastScenario; n++ {
+			id := string(d.idPrefix) + "-"
 			if n < 10 {
 				id += "0"
 			}

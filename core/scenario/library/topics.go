@@ -2,10 +2,10 @@ package library
 
 import "strings"
 
-// topics lists the topics in teaching order, each with the ids of its scenarios in the order in
-// which to study them. Every scenario appears exactly once. The topic is not a line of the
+// teachingTopics lists the topics in teaching order, each with the ids of its scenarios in the
+// order in which to study them. Every scenario appears exactly once. The topic is not a line of the
 // scenario's text, because older releases must be able to parse that text.
-var topics = []struct{ title, ids string }{
+var teachingTopics = []struct{ title, ids string }{
 	{"State machine replication", `
 		M-01 M-02 K-01 M-03 M-04 M-05 E-10 K-03 E-11 M-06 K-04 E-12 E-13 E-08 X-15`},
 	{"Unreliable networks and retries", `
@@ -44,10 +44,10 @@ var topics = []struct{ title, ids string }{
 		K-13 K-14 K-16 K-38 K-39 K-40 B-44 B-45 B-49 B-47 B-46 B-48 B-57 B-58 B-60 X-20`},
 }
 
-// topicOf returns the topic of a scenario and its position in teaching order, counted from 1
-// across all topics.
-func topicOf(id string) (title string, rank int) {
-	for _, t := range topics {
+// topicOfScenario returns the topic of a scenario and its position in teaching order, counted from
+// 1 across all topics.
+func topicOfScenario(id string) (title string, rank int) {
+	for _, t := range teachingTopics {
 		for listed := range strings.FieldsSeq(t.ids) {
 			if rank++; listed == id {
 				return t.title, rank

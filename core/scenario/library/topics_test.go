@@ -9,7 +9,7 @@ import (
 
 func TestEveryScenarioHasExactlyOneTopic(t *testing.T) {
 	var listed, all []string
-	for _, topic := range topics {
+	for _, topic := range teachingTopics {
 		listed = append(listed, strings.Fields(topic.ids)...)
 	}
 	for _, e := range All() {

@@ -12,7 +12,7 @@ import (
 )
 
 // The playground's tests also read testdata/sealed.txt, so both must compute the same checksums.
-func TestLinkChecksumMatchesThePlayground(t *testing.T) {
+func TestLinkChecksumMatchesThePlaygroundsImplementation(t *testing.T) {
 	table, err := os.ReadFile("testdata/sealed.txt")
 	require.NoError(t, err)
 	links := strings.Fields(string(table))

@@ -23,7 +23,7 @@ func wrap(text, end string, width int) string {
 	return strings.Join(append(lines, text), end)
 }
 
-func TestLinkSurvivesMailAndChat(t *testing.T) {
+func TestLinkDecodesAfterBeingMangledByMailOrChat(t *testing.T) {
 	view := "&at=12&run=3&case=1&view=story&h=0123abcd"
 	want := Link{sample,
 		View{HasAt: true, At: 12, Run: 3, Case: 1, Name: "story", Hash: "0123abcd"}}

@@ -41,14 +41,15 @@ var (
 	ErrDamaged    = address.ErrDamaged
 )
 
-// announcedBytes holds the raw bytes that address.Announced encodes.
-const announcedBytes = "\x02\x08\x20\x80\x00"
+// checksumMarkerBytes holds the raw bytes that address.Announced encodes.
+const checksumMarkerBytes = "\x02\x08\x20\x80\x00"
 
 // Encode returns the fragment `#s=1.…` for a text, at the best compression and without a checksum.
-func Encode(text string) string { return encode("", text) }
+func Encode(text string) string { return encodeWithPrefix("", text) }
 
-// encode is like Encode, but puts the given empty deflate blocks before the compressed text.
-func encode(blocks, text string) string {
+// encodeWithPrefix is like Encode, but puts the given empty deflate blocks before the compressed
+// text.
+func encodeWithPrefix(blocks, text string) string {
 	var packed bytes.Buffer
 	packed.WriteString(blocks)
 	w, err := flate.NewWriter(&packed, flate.BestCompression)
@@ -71,10 +72,10 @@ func Decode(link string) (string, error) {
 	return l.Text, err
 }
 
-// unpack decompresses the text of an address. If the link was wrapped, the words that follow it can
-// look like further pieces of the text. The end of the deflate stream determines how many pieces
-// really belong to it.
-func unpack(a *address.Address) (string, error) {
+// decompressScenario decompresses the text of an address. If the link was wrapped, the words that
+// follow it can look like further pieces of the text. The end of the deflate stream determines how
+// many pieces really belong to it.
+func decompressScenario(a *address.Address) (string, error) {
 	packed := strings.Join(a.Packed, "")
 	if len(a.Packed) == 1 || a.Whole {
 		text, _, err := inflate(packed, true)

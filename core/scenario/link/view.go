@@ -19,7 +19,7 @@ func Parse(link string) (Link, error) {
 	if err != nil {
 		return Link{}, err
 	}
-	text, err := unpack(&a)
+	text, err := decompressScenario(&a)
 	if err != nil {
 		return Link{}, err
 	}
@@ -28,5 +28,5 @@ func Parse(link string) (Link, error) {
 
 // String returns the whole fragment: `#s=1.…`, the view, and the checksum.
 func (l Link) String() string {
-	return address.Seal(encode(announcedBytes, l.Text) + l.View.String())
+	return address.Seal(encodeWithPrefix(checksumMarkerBytes, l.Text) + l.View.String())
 }

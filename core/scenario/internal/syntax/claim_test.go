@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestParserReadsEveryKindOfClaim(t *testing.T) {
+func TestParserReadsEveryKindOfExpectation(t *testing.T) {
 	cases := map[string]Claim{
 		"agree":         &CheckIs{Check: "agree"},
 		"breaks prefix": &CheckIs{Check: "prefix", Breaks: true},
@@ -59,7 +59,7 @@ func TestParserReadsEveryKindOfClaim(t *testing.T) {
 	}
 }
 
-func TestParserReadsMessageCountClaims(t *testing.T) {
+func TestParserReadsMessageCountExpectations(t *testing.T) {
 	c := single(t, "expect delivered q1(11) S1 -> * = 2").(*Expect).Claim.(*FigureIs)
 	require.Equal(t, &FigureIs{Op: Equal, N: 2, Figure: Figure{Name: "delivered", HasMessage: true,
 		Message: Selector{Pos: Pos{4, 18}, Kind: "q1", Fields: []Field{{"", "11"}}, Ends: true,
@@ -97,7 +97,7 @@ func TestParserReadsExpectationTimesAndQuantifiers(t *testing.T) {
 	}
 }
 
-func TestParserReadsSearchBoundsAndClaims(t *testing.T) {
+func TestParserReadsSearchBoundsAndExpectations(t *testing.T) {
 	f, err := Parse("", head+"explore numbers 0..2 values red blue crashes 1 "+
 		"losing promised messages once\n"+
 		"expect safe\nexpect violation chosen-once\nexpect shortest 17\n"+

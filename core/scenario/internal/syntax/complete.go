@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// unknownWord is a name that no text is expected to define. If the parser accepts it at some
+// undefinedProbeWord is a name that no text is expected to define. If the parser accepts it at some
 // position, it accepts any word there.
-const unknownWord = "n0b0dy"
+const undefinedProbeWord = "n0b0dy"
 
 // Offer is a completion candidate for the word at the cursor.
 type Offer struct {
@@ -35,33 +35,35 @@ func Complete(begun, rest string, v *Vocabulary) []string {
 // explanation. Every candidate is tried on the real parser, so completion needs no grammar of its
 // own.
 func Offers(begun, rest string, v *Vocabulary) []Offer {
-	offers, _ := offersAt(begun, rest, v)
+	offers, _ := completionsAt(begun, rest, v)
 	return offers
 }
 
-// offersAt implements Offers. It also reports whether the line would be complete without the word
-// being typed.
-func offersAt(begun, rest string, v *Vocabulary) (offers []Offer, ends bool) {
+// completionsAt implements Offers. It also reports whether the line would be complete without the
+// word being typed.
+func completionsAt(begun, rest string, v *Vocabulary) (offers []Offer, ends bool) {
 	above, line := cutLast(begun, "\n")
 	before, typed := cutLast(line, " \t")
-	c := &completer{linePrefix: before, typed: typed, start: runeLen(before) + 1,
-		words: strings.Fields(before)}
-	prose := len(c.words) > 0 && findFold([]string{"title", "about"}, c.words[0]) != ""
+	c := &completer{linePrefix: before, typedPrefix: typed, wordColumn: runeLen(before) + 1,
+		precedingWords: strings.Fields(before)}
+	prose := len(c.precedingWords) > 0 &&
+		findIgnoringCase([]string{"title", "about"}, c.precedingWords[0]) != ""
 	if prose || len(begun)+len(rest) > MaxTextBytes {
 		return nil, true
 	}
 	c.readContext(above, rest, v)
-	c.unknownClass = c.classify(unknownWord)
-	c.offerNodes()
-	c.offerNames()
-	c.offerProtocols()
-	c.offerKeywords()
-	c.offerExamples()
-	slices.SortStableFunc(c.offers, func(a, b rankedOffer) int { return a.rank - b.rank })
-	for _, o := range c.offers {
+	c.unknownWordClass = c.classifyWord(undefinedProbeWord)
+	c.suggestNodes()
+	c.suggestDefinedNames()
+	c.suggestProtocols()
+	c.suggestKeywords()
+	c.suggestExamples()
+	slices.SortStableFunc(c.suggestions, func(a, b rankedSuggestion) int { return a.rank - b.rank })
+	for _, o := range c.suggestions {
 		offers = append(offers, o.Offer)
 	}
-	return offers, len(c.words) == 0 || c.classify("") != classInvalid && !c.incomplete
+	return offers, len(c.precedingWords) == 0 ||
+		c.classifyWord("") != wordClassInvalid && !c.lineIncomplete
 }
 
 // cutLast splits s after the last occurrence of any character in set.
@@ -72,46 +74,46 @@ func cutLast(s, set string) (before, after string) {
 
 // completer finds completions by trying candidate words at the end of a line.
 type completer struct {
-	linePrefix, typed string   // the line before the current word, and the typed part of the word
-	words             []string // the words of linePrefix
-	start             int      // the column of the current word
-	line              int
-	afterStatement    bool     // whether an earlier line holds a statement
-	context           reader   // the lines above, and the header lines below
-	run               expander // the state of parsing the first run, up to the current line
-	protocolWords     *ProtocolWords
-	afterExplore      bool         // whether an `explore` line is above
-	values            []string     // the values that the statements above mention
-	unknownClass      wordClass    // how the parser treats an unknown word at the cursor
-	rejected          bool         // the last candidate is invalid at the cursor
-	incomplete        bool         // the line is invalid if it ends with the last candidate
-	category          nameCategory // the kind of name that the last candidate is
-	offers            []rankedOffer
+	linePrefix, typedPrefix string   // the line before the current word, and the word so far
+	precedingWords          []string // the words of linePrefix
+	wordColumn              int      // the column of the current word
+	lineNumber              int
+	afterStatement          bool            // whether an earlier line holds a statement
+	contextParser           fileParser      // the lines above, and the header lines below
+	builder                 scenarioBuilder // has parsed the first run up to the current line
+	protocolVocabulary      *ProtocolWords
+	afterExploreLine        bool         // whether an `explore` line is above
+	mentionedValues         []string     // the values that the statements above mention
+	unknownWordClass        wordClass    // how the parser treats an unknown word at the cursor
+	candidateRejected       bool         // the last candidate is invalid at the cursor
+	lineIncomplete          bool         // the line is invalid if it ends with the last candidate
+	candidateCategory       nameCategory // the kind of name that the last candidate is
+	suggestions             []rankedSuggestion
 }
 
-// rankedOffer is an offer with its sort key. Lower ranks are better.
-type rankedOffer struct {
+// rankedSuggestion is an offer with its sort key. Lower ranks are better.
+type rankedSuggestion struct {
 	Offer
 	rank int
 }
 
 // readContext parses the surrounding text to collect the names that the current line can refer to.
 func (c *completer) readContext(above, rest string, v *Vocabulary) {
-	r := &c.context
+	r := &c.contextParser
 	r.file = &File{}
 	for line := range strings.Lines(above) {
-		c.line++
-		r.readLine(c.line, strings.TrimRight(line, "\r\n"))
+		c.lineNumber++
+		r.readLine(c.lineNumber, strings.TrimRight(line, "\r\n"))
 	}
-	part, control := r.currentPart(), Control{}
+	part, control := r.currentBlock(), Control{}
 	body := len(part.Body)
-	if r.control != nil {
-		control = *r.control
+	if r.openControlBlock != nil {
+		control = *r.openControlBlock
 	}
-	c.line++
+	c.lineNumber++
 	_, rest, _ = strings.Cut(rest, "\n")
 	c.afterStatement = r.sawStatement
-	n, cases, inCase := c.line, 0, len(r.file.Cases) > 0
+	n, cases, inCase := c.lineNumber, 0, len(r.file.Cases) > 0
 	for line := range strings.Lines(rest) {
 		n++
 		first, _, _ := strings.Cut(strings.TrimSpace(strings.ToLower(line)), " ")
@@ -123,46 +125,48 @@ func (c *completer) readContext(above, rest string, v *Vocabulary) {
 		if first == "case" {
 			cases++
 		}
-		bound := first == "each" && (len(c.words) == 0 || !strings.EqualFold(c.words[0], "each"))
-		if bound || slices.Contains(headerWords, first) {
+		bound := first == "each" &&
+			(len(c.precedingWords) == 0 || !strings.EqualFold(c.precedingWords[0], "each"))
+		if bound || slices.Contains(headerKeywords, first) {
 			r.readLine(n, strings.TrimRight(line, "\r\n"))
 		}
 	}
 	r.finish()
-	r.expandFamilies()
-	c.run = expander{file: r.file, words: v, caseIndex: max(len(r.file.Cases)-1, 0),
+	r.expandLoops()
+	c.builder = scenarioBuilder{file: r.file, vocabulary: v, caseIndex: max(len(r.file.Cases)-1, 0),
 		addError: c.onError}
-	if c.run.caseIndex < len(r.file.families) && len(r.file.families[c.run.caseIndex]) > 0 {
-		c.run.values.values = r.file.families[c.run.caseIndex][0]
+	if c.builder.caseIndex < len(r.file.runBindingsByCase) &&
+		len(r.file.runBindingsByCase[c.builder.caseIndex]) > 0 {
+		c.builder.substituter.bindings = r.file.runBindingsByCase[c.builder.caseIndex][0]
 	}
-	parts := r.file.parts(c.run.caseIndex)
-	c.run.makeHeader(parts)
-	c.run.manual, c.run.headerInvalid = c.run.header.ByHand, false
-	c.protocolWords = v.find(c.run.header.Protocol.Name)
+	parts := r.file.blocksForCase(c.builder.caseIndex)
+	c.builder.buildHeader(parts)
+	c.builder.manuallyScheduled, c.builder.headerInvalid = c.builder.header.ByHand, false
+	c.protocolVocabulary = v.findProtocol(c.builder.header.Protocol.Name)
 	if len(parts) > 1 {
 		c.collectValues(parts[0].Body)
 	}
 	c.collectValues(part.Body[:body])
 	if len(control.Line.Words) > 1 {
-		c.protocolWords = v.find(control.Line.Words[1].Text)
+		c.protocolVocabulary = v.findProtocol(control.Line.Words[1].Text)
 		c.collectValues(control.Body)
 	}
 }
 
 // collectValues parses lines and remembers the commands and values that they mention.
 func (c *completer) collectValues(lines []Line) {
-	for _, s := range c.run.body(lines, c.protocolWords, &c.afterExplore) {
+	for _, s := range c.builder.parseBody(lines, c.protocolVocabulary, &c.afterExploreLine) {
 		switch s := s.(type) {
 		case *Explore:
-			c.values = append(c.values, s.Values...)
+			c.mentionedValues = append(c.mentionedValues, s.Values...)
 		case *Step:
 			switch a := s.Action.(type) {
 			case *Send:
 				for i := range a.Commands {
-					c.values = append(c.values, a.Commands[i].Text)
+					c.mentionedValues = append(c.mentionedValues, a.Commands[i].Text)
 				}
 			case *Propose:
-				c.values = append(c.values, a.Value)
+				c.mentionedValues = append(c.mentionedValues, a.Value)
 			}
 		}
 	}
@@ -170,59 +174,60 @@ func (c *completer) collectValues(lines []Line) {
 
 // onError receives each parse error, and records whether it concerns the current line and word.
 func (c *completer) onError(e *Error) {
-	c.incomplete = c.incomplete || e.Pos.Line == c.line
-	c.rejected = c.rejected || e.Pos.Line == c.line && e.Pos.Col <= c.start
+	c.lineIncomplete = c.lineIncomplete || e.Pos.Line == c.lineNumber
+	c.candidateRejected = c.candidateRejected ||
+		e.Pos.Line == c.lineNumber && e.Pos.Col <= c.wordColumn
 }
 
 // wordClass classifies how the parser treats a candidate word.
 type wordClass uint8
 
 const (
-	classInvalid  wordClass = iota
-	classFreeText           // as free text, or as a literal such as a time
-	classValue              // as a value
-	classKeyword            // as a keyword
-	className               // as a name that the text or the protocol defines
+	wordClassInvalid  wordClass = iota
+	wordClassFreeText           // as free text, or as a literal such as a time
+	wordClassValue              // as a value
+	wordClassKeyword            // as a keyword
+	wordClassName               // as a name that the text or the protocol defines
 )
 
-// classify returns how the parser treats word as the next word of the line.
-func (c *completer) classify(word string) wordClass {
-	words, _, commented, err := splitLine(normalize(c.linePrefix+word, false))
+// classifyWord returns how the parser treats word as the next word of the line.
+func (c *completer) classifyWord(word string) wordClass {
+	words, _, commented, err := splitLine(normalizeTypography(c.linePrefix+word, false))
 	if err != nil || commented || len(words) == 0 {
-		return classInvalid
+		return wordClassInvalid
 	}
-	l := Line{Pos: Pos{c.line, words[0].Col}, Words: words}
-	l.kind = c.context.kindOf(&l)
-	if l.kind == lineCase && len(words) == 1 {
-		return classKeyword
-	} else if l.kind == lineCase {
-		return classFreeText
+	l := Line{Pos: Pos{c.lineNumber, words[0].Col}, Words: words}
+	l.kind = c.contextParser.classifyLine(&l)
+	if l.kind == lineKindCase && len(words) == 1 {
+		return wordClassKeyword
+	} else if l.kind == lineKindCase {
+		return wordClassFreeText
 	}
-	run, search := c.run, c.afterExplore // copies, because parsing the line modifies them
-	c.rejected, c.incomplete = false, false
-	p := run.parser(&l)
+	run, search := c.builder, c.afterExploreLine // copies, because parsing the line modifies them
+	c.candidateRejected, c.lineIncomplete = false, false
+	p := run.newLineParser(&l)
 	if p == nil {
-		return classInvalid
+		return wordClassInvalid
 	}
 	switch l.kind {
-	case lineHeader:
+	case lineKindHeader:
 		if c.afterStatement && strings.EqualFold(words[0].Text, "synod") {
-			return classInvalid // `synod` must be the first line of a text
+			return wordClassInvalid // `synod` must be the first line of a text
 		}
 		h := defaultHeader()
-		p.headerLine(&h)
-		run.validateNamed(&h.Protocol)
-	case lineControl:
+		p.parseHeaderLine(&h)
+		run.validateNamedProtocol(&h.Protocol)
+	case lineKindControl:
 		p.require("control")
-		protocol := p.protocol()
-		run.validateNamed(&protocol)
-	case lineEach:
-		p.parseEach(run.values.values, maxBindingWords)
+		protocol := p.parseProtocol()
+		run.validateNamedProtocol(&protocol)
+	case lineKindLoop:
+		p.parseLoop(run.substituter.bindings, maxLoopValueWords)
 	default:
-		if len(c.words) == 0 && run.header.Protocol.Name == "" {
-			return classInvalid
+		if len(c.precedingWords) == 0 && run.header.Protocol.Name == "" {
+			return wordClassInvalid
 		}
-		s := p.statement(&l)
+		s := p.parseStatement(&l)
 		// Skip validation if the line is just `at`. `at 5ms` is invalid in a manually scheduled
 		// run, but the user may be typing `at event 5`, which is valid.
 		if step, ok := s.(*Step); !ok || step.When.Kind != At || len(words) > 1 {
@@ -232,47 +237,48 @@ func (c *completer) classify(word string) wordClass {
 	if p.err != nil {
 		c.onError(p.err)
 	}
-	for _, u := range p.uses {
-		run.validateUse(u, c.protocolWords)
-		if u.pos.Col == c.start {
-			c.category = u.category
+	for _, u := range p.nameRefs {
+		run.validateNameRef(u, c.protocolVocabulary)
+		if u.pos.Col == c.wordColumn {
+			c.candidateCategory = u.category
 		}
 	}
 	switch {
-	case c.rejected:
-		return classInvalid
-	case p.afterKeyword == len(p.words):
-		return classKeyword
-	case len(p.uses) > 0 && p.uses[len(p.uses)-1].pos.Col == c.start:
-		return className
-	case p.afterValue == len(p.words) && l.kind != lineEach:
-		return classValue
+	case c.candidateRejected:
+		return wordClassInvalid
+	case p.lastKeywordEnd == len(p.words):
+		return wordClassKeyword
+	case len(p.nameRefs) > 0 && p.nameRefs[len(p.nameRefs)-1].pos.Col == c.wordColumn:
+		return wordClassName
+	case p.lastValueEnd == len(p.words) && l.kind != lineKindLoop:
+		return wordClassValue
 	}
-	return classFreeText
+	return wordClassFreeText
 }
 
-// validateNamed validates the protocol of a line, unless its name is still missing.
-func (e *expander) validateNamed(p *Protocol) {
+// validateNamedProtocol validates the protocol of a line, unless its name is still missing.
+func (e *scenarioBuilder) validateNamedProtocol(p *Protocol) {
 	if p.Name != "" {
-		e.addIfError(ValidateProtocol(e.words, p))
+		e.addIfError(ValidateProtocol(e.vocabulary, p))
 	}
 }
 
 // isNewMatch reports whether word starts with the typed prefix and has not been offered yet.
 func (c *completer) isNewMatch(word string) bool {
-	return len(word) >= len(c.typed) && strings.EqualFold(word[:len(c.typed)], c.typed) &&
-		!slices.ContainsFunc(c.offers, func(o rankedOffer) bool { return o.Word == word })
+	return len(word) >= len(c.typedPrefix) &&
+		strings.EqualFold(word[:len(c.typedPrefix)], c.typedPrefix) &&
+		!slices.ContainsFunc(c.suggestions, func(o rankedSuggestion) bool { return o.Word == word })
 }
 
-func (c *completer) offer(word, means string, rank int) {
-	c.offers = append(c.offers, rankedOffer{Offer{Word: word, Means: means}, rank})
+func (c *completer) suggest(word, means string, rank int) {
+	c.suggestions = append(c.suggestions, rankedSuggestion{Offer{Word: word, Means: means}, rank})
 }
 
-// offerNodes offers the nodes that the header declares.
-func (c *completer) offerNodes() {
-	h := &c.run.header
+// suggestNodes offers the nodes that the header declares.
+func (c *completer) suggestNodes() {
+	h := &c.builder.header
 	rank := 2
-	if len(c.words) > 0 &&
+	if len(c.precedingWords) > 0 &&
 		(h.Has(c.previousWord()) || strings.EqualFold(c.previousWord(), "expect")) {
 		rank = 5 // a keyword is more likely here
 	}
@@ -282,8 +288,9 @@ func (c *completer) offerNodes() {
 		}
 		// Also try the node with another word after it, because `expect S1` alone is not parsed as
 		// a claim about a node.
-		if c.classify(n) != className &&
-			(c.unknownClass != classInvalid || c.classify(n+" "+unknownWord) == classInvalid) {
+		if c.classifyWord(n) != wordClassName &&
+			(c.unknownWordClass != wordClassInvalid ||
+				c.classifyWord(n+" "+undefinedProbeWord) == wordClassInvalid) {
 			continue
 		}
 		var roles []string
@@ -292,22 +299,22 @@ func (c *completer) offerNodes() {
 				roles = append(roles, r.Name)
 			}
 		}
-		c.offer(n, "one of the "+strings.Join(roles, " and "), rank<<10)
+		c.suggest(n, "one of the "+strings.Join(roles, " and "), rank<<10)
 	}
 }
 
-// offerNames offers the other defined names: cases, message types, timers, disk records, state
-// variables and `each` variables.
-func (c *completer) offerNames() {
+// suggestDefinedNames offers the other defined names: cases, message types, timers, disk records,
+// state variables and `each` variables.
+func (c *completer) suggestDefinedNames() {
 	var names []string
-	for i := range c.run.caseIndex {
-		names = append(names, c.context.file.Cases[i].Name)
+	for i := range c.builder.caseIndex {
+		names = append(names, c.contextParser.file.Cases[i].Name)
 	}
-	if own := c.protocolWords; own != nil {
-		names = slices.Concat(names, own.Kinds, own.Timers, own.Disk, recordWords)
-		if node, _, isRow := strings.Cut(c.typed, "."); isRow {
+	if own := c.protocolVocabulary; own != nil {
+		names = slices.Concat(names, own.Kinds, own.Timers, own.Disk, logRecordKinds)
+		if node, _, isRow := strings.Cut(c.typedPrefix, "."); isRow {
 			rows := []string{"x", "holder", "dice"}
-			for _, o := range c.run.header.Machine.Start {
+			for _, o := range c.builder.header.Machine.Start {
 				rows = append(rows, o.Key)
 			}
 			for _, row := range append(rows, own.Rows...) {
@@ -316,68 +323,71 @@ func (c *completer) offerNames() {
 		}
 	}
 	for _, w := range names {
-		if !c.isNewMatch(w) || c.classify(w) != className {
+		if !c.isNewMatch(w) || c.classifyWord(w) != wordClassName {
 			continue
 		}
-		means, rank := [...]string{useKind: "a message", useTimer: "a timer", useCase: "a case",
-			useRow:  "a state variable",
-			useDisk: "a record on disk", useRecord: "a record on disk"}[c.category], 2
-		if c.category == useKind {
+		means, rank := [...]string{refToMessageKind: "a message", refToTimer: "a timer",
+			refToCase: "a case", refToStateVar: "a state variable",
+			refToDurableField: "a record on disk",
+			refToDiskRecord:   "a record on disk"}[c.candidateCategory], 2
+		if c.candidateCategory == refToMessageKind {
 			same := func(kind string) bool { return SameKind(kind, w) }
-			i := slices.IndexFunc(c.protocolWords.Kinds, same)
-			if i >= 0 && c.protocolWords.Kinds[i] != w {
-				means, rank = "the same message as "+c.protocolWords.Kinds[i], 6
+			i := slices.IndexFunc(c.protocolVocabulary.Kinds, same)
+			if i >= 0 && c.protocolVocabulary.Kinds[i] != w {
+				means, rank = "the same message as "+c.protocolVocabulary.Kinds[i], 6
 			}
 		}
-		c.offer(w, means, rank<<10)
+		c.suggest(w, means, rank<<10)
 	}
-	for _, v := range c.run.values.values {
+	for _, v := range c.builder.substituter.bindings {
 		w := "$" + v.Name
 		// A variable that holds an empty set expands to no words, so the parser would accept it
 		// anywhere. Test a node name in its place, so that it is offered only where a node is
 		// valid.
 		probe := w
-		if nodes := c.run.header.Nodes; len(v.Words) == 0 && len(nodes) > 0 {
+		if nodes := c.builder.header.Nodes; len(v.Words) == 0 && len(nodes) > 0 {
 			probe = nodes[0]
 		}
-		if c.isNewMatch(w) && c.unknownClass == classInvalid && c.classify(probe) != classInvalid {
-			c.offer(w, "in the first run: "+strings.Join(v.Words, " "), 5<<10)
+		if c.isNewMatch(w) && c.unknownWordClass == wordClassInvalid &&
+			c.classifyWord(probe) != wordClassInvalid {
+			c.suggest(w, "in the first run: "+strings.Join(v.Words, " "), 5<<10)
 		}
 	}
 }
 
-// offerProtocols offers protocol names or, after a protocol name, the options of that protocol.
-func (c *completer) offerProtocols() {
-	if len(c.words) == 0 || findFold([]string{"protocol", "control"}, c.words[0]) == "" {
+// suggestProtocols offers protocol names or, after a protocol name, the options of that protocol.
+func (c *completer) suggestProtocols() {
+	if len(c.precedingWords) == 0 ||
+		findIgnoringCase([]string{"protocol", "control"}, c.precedingWords[0]) == "" {
 		return
 	}
-	for i := range c.run.words.Protocols {
-		p := &c.run.words.Protocols[i]
-		if len(c.words) == 1 && c.isNewMatch(p.Name) {
+	for i := range c.builder.vocabulary.Protocols {
+		p := &c.builder.vocabulary.Protocols[i]
+		if len(c.precedingWords) == 1 && c.isNewMatch(p.Name) {
 			rank := 3
-			if slices.Contains(wordsAfter("protocol"), p.Name) {
+			if slices.Contains(exampleWordsAfter("protocol"), p.Name) {
 				rank = 2
 			}
-			c.offer(p.Name, p.Title, rank<<10)
-		} else if len(c.words) > 1 && c.words[1] == p.Name {
-			c.offerOptions(p)
+			c.suggest(p.Name, p.Title, rank<<10)
+		} else if len(c.precedingWords) > 1 && c.precedingWords[1] == p.Name {
+			c.suggestOptions(p)
 		}
 	}
 }
 
-// offerOptions offers each option of a protocol with each of its values. In a comma-separated list,
-// it completes the item after the last comma.
-func (c *completer) offerOptions(p *ProtocolWords) {
+// suggestOptions offers each option of a protocol with each of its values. In a comma-separated
+// list, it completes the item after the last comma.
+func (c *completer) suggestOptions(p *ProtocolWords) {
 	example := strings.NewReplacer("TIME", "10ms", "RANGE", "5ms..20ms", "N", "2")
 	for _, o := range p.Options {
-		begun, _ := cutLast(c.typed, ",")
+		begun, _ := cutLast(c.typedPrefix, ",")
 		if begun == "" {
 			begun = o.Name + "="
 		}
 		for _, value := range o.Values {
 			w := begun + example.Replace(value)
-			if c.isNewMatch(w) && c.classify(w) != classInvalid {
-				c.offer(w, o.Doc, 2<<10)
+			if c.isNewMatch(w) && c.classifyWord(w) != wordClassInvalid {
+				c.suggest(w, o.Doc, 2<<10)
 			}
 		}
 	}
@@ -387,19 +397,19 @@ func (c *completer) offerOptions(p *ProtocolWords) {
 var commonKeywords = []string{"at", "when", "crash", "restart", "partition", "heal", "lose", "run",
 	"expect"}
 
-// offerKeywords offers the keywords, which it takes from the reference.
-func (c *completer) offerKeywords() {
-	ready := c.protocolWords != nil && len(c.run.header.Nodes) > 0
+// suggestKeywords offers the keywords, which it takes from the reference.
+func (c *completer) suggestKeywords() {
+	ready := c.protocolVocabulary != nil && len(c.builder.header.Nodes) > 0
 	for _, w := range allKeywords() {
-		if !c.isNewMatch(w) || c.classify(w) != classKeyword {
+		if !c.isNewMatch(w) || c.classifyWord(w) != wordClassKeyword {
 			continue
 		}
 		rank := 3
-		switch header := slices.Contains(headerWords, w); {
-		case len(c.words) > 0:
-		case c.protocolWords == nil && w == "protocol":
+		switch header := slices.Contains(headerKeywords, w); {
+		case len(c.precedingWords) > 0:
+		case c.protocolVocabulary == nil && w == "protocol":
 			rank = 0
-		case !ready && slices.Contains(roleWords, w):
+		case !ready && slices.Contains(roleKeywords, w):
 			rank = 1
 		case ready && slices.Contains(commonKeywords, w):
 			rank = 2
@@ -407,14 +417,14 @@ func (c *completer) offerKeywords() {
 		case ready == header:
 			rank = 6
 		}
-		if len(c.words) > 0 && c.isUnlikelyVerb(c.previousWord(), w) {
+		if len(c.precedingWords) > 0 && c.isUnlikelyVerb(c.previousWord(), w) {
 			rank = 6
 		}
-		x, n := bestExample(c.words, w)
+		x, n := bestReferenceExample(c.precedingWords, w)
 		if i := slices.Index(commonKeywords, w); i >= 0 {
 			n = i
 		}
-		c.offer(w, x.explanation, rank<<10+n)
+		c.suggest(w, x.explanation, rank<<10+n)
 	}
 }
 
@@ -422,40 +432,43 @@ func (c *completer) offerKeywords() {
 // and other nodes do neither.
 func (c *completer) isUnlikelyVerb(node, verb string) bool {
 	client := false
-	for _, r := range c.run.header.Roles {
+	for _, r := range c.builder.header.Roles {
 		client = client || r.Name == "clients" && slices.Contains(r.Nodes, node)
 	}
-	return slices.Contains(nodeVerbs, verb) && client != strings.HasSuffix(verb, "sends")
+	return slices.Contains(nodeActionVerbs, verb) && client != strings.HasSuffix(verb, "sends")
 }
 
 // previousWord returns the word before the one being typed.
-func (c *completer) previousWord() string { return c.words[len(c.words)-1] }
+func (c *completer) previousWord() string { return c.precedingWords[len(c.precedingWords)-1] }
 
-// offerExamples offers sample words at positions where many words are valid. It prefers values that
-// the text already uses, and falls back on those in the reference.
-func (c *completer) offerExamples() {
-	if len(c.words) == 0 {
+// suggestExamples offers sample words at positions where many words are valid. It prefers values
+// that the text already uses, and falls back on those in the reference.
+func (c *completer) suggestExamples() {
+	if len(c.precedingWords) == 0 {
 		return
 	}
-	examples, rank := wordsAfter(c.previousWord()), 4
-	if c.unknownClass == classValue {
+	examples, rank := exampleWordsAfter(c.previousWord()), 4
+	if c.unknownWordClass == wordClassValue {
 		rank = 2
-		if len(c.values) > 0 {
-			examples = c.values
+		if len(c.mentionedValues) > 0 {
+			examples = c.mentionedValues
 		}
 		if strings.EqualFold(c.previousWord(), "sends") {
-			machine := max(slices.Index(machineNames, c.run.header.Machine.Name), 0)
-			examples = append(strings.Fields(machineCommands[machine]), c.values...)
+			machine := max(slices.Index(stateMachineNames, c.builder.header.Machine.Name), 0)
+			samples := strings.Fields(sampleCommandsByMachine[machine])
+			examples = append(samples, c.mentionedValues...)
 		}
 	}
-	x, _ := bestExample(c.words, "")
-	if c.unknownClass == classValue {
+	x, _ := bestReferenceExample(c.precedingWords, "")
+	if c.unknownWordClass == wordClassValue {
 		x.explanation = ""
 	}
 	for _, w := range examples {
-		if how := c.classify(w); c.isNewMatch(w) && (how == classFreeText || how == classValue) {
-			c.offers = append(c.offers, rankedOffer{Offer{w, x.explanation, true}, rank << 10})
-			if c.unknownClass != classValue {
+		how := c.classifyWord(w)
+		if c.isNewMatch(w) && (how == wordClassFreeText || how == wordClassValue) {
+			c.suggestions = append(c.suggestions,
+				rankedSuggestion{Offer{w, x.explanation, true}, rank << 10})
+			if c.unknownWordClass != wordClassValue {
 				return // one sample of a time or a number is enough
 			}
 		}

@@ -51,10 +51,10 @@ const (
 	GreaterOrEqual
 )
 
-var opTexts = [...]string{"=", "!=", "<", "<=", ">", ">="}
+var operatorSymbols = [...]string{"=", "!=", "<", "<=", ">", ">="}
 
 // String returns the operator as the language writes it.
-func (o Op) String() string { return opTexts[o] }
+func (o Op) String() string { return operatorSymbols[o] }
 
 // Selector selects messages: `KIND[(words)] [#n] [FROM -> TO]`. If Ends is set, it selects one
 // message for each pair of sender and receiver, ordered by sender. An empty list of nodes then

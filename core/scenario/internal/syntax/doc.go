@@ -29,10 +29,10 @@
 // # How a text is parsed
 //
 //   - Decode (encoding.go) converts the text to UTF-8. Email quoting and code fences are stripped
-//     (enclosure.go), and typographic characters are replaced by ASCII (normalize.go).
+//     (pasted.go), and typographic characters are replaced by ASCII (normalize.go).
 //   - Each line is split into words (token.go). Its first words determine where in the File it goes
 //     (parse.go, part.go).
-//   - The `each` lines are expanded, so that every combination of values becomes a run (family.go).
+//   - The `each` lines are expanded, so that every combination of values becomes a run (loop.go).
 //   - For a given run, the variables of each line are substituted (variable.go), and the line is
 //     parsed word by word (parse_line.go, and one parse_ file for each kind of line). Names that
 //     depend on the header or the protocol are validated afterwards (expand.go, validate.go).

@@ -12,15 +12,15 @@ import (
 // A text that needs no conversion is returned unchanged. The error is an *Error with the position
 // of the first invalid byte.
 func Decode(text string) (string, error) {
-	plain, err := decode(text)
+	plain, err := decodeToUTF8(text)
 	if err != nil {
 		return "", err
 	}
 	return plain, nil
 }
 
-func decode(text string) (string, *Error) {
-	order, marked := byteOrder(text)
+func decodeToUTF8(text string) (string, *Error) {
+	order, marked := detectUTF16ByteOrder(text)
 	if order != 0 {
 		var err *Error
 		if text, err = fromUTF16(text[marked:], order); err != nil {
@@ -30,7 +30,7 @@ func decode(text string) (string, *Error) {
 	text = strings.TrimPrefix(text, "\ufeff")
 	text = strings.TrimSuffix(text, "\x1a") // old editors mark the end of a file with Ctrl-Z
 	if strings.IndexByte(text, '\r') >= 0 {
-		text = newlines.Replace(text)
+		text = newlineNormalizer.Replace(text)
 	}
 	if !utf8.ValidString(text) {
 		return "", invalidUTF8Error(text)
@@ -40,11 +40,11 @@ func decode(text string) (string, *Error) {
 
 // A lone carriage return also ends a line. Otherwise a file from classic Mac OS would be parsed as
 // one long title.
-var newlines = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+var newlineNormalizer = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
-// byteOrder returns the byte order of a UTF-16 text: 'l' for little-endian, 'b' for big-endian, or
-// 0 if the text is not UTF-16. marked is the length of its byte-order mark.
-func byteOrder(text string) (order byte, marked int) {
+// detectUTF16ByteOrder returns the byte order of a UTF-16 text: 'l' for little-endian, 'b' for
+// big-endian, or 0 if the text is not UTF-16. marked is the length of its byte-order mark.
+func detectUTF16ByteOrder(text string) (order byte, marked int) {
 	switch {
 	case strings.HasPrefix(text, "\xff\xfe"):
 		return 'l', 2
@@ -71,7 +71,7 @@ func byteOrder(text string) (order byte, marked int) {
 // fromUTF16 converts text from UTF-16 to UTF-8.
 func fromUTF16(text string, order byte) (string, *Error) {
 	if len(text)/2 > MaxTextBytes { // each pair of bytes becomes one byte or more
-		return "", tooLongError(len(text) / 2)
+		return "", textTooLongError(len(text) / 2)
 	}
 	if len(text)%2 == 1 && (text[len(text)-1] == '\n' || text[len(text)-1] == 0) {
 		// another program appended a one-byte newline, or cut a newline in half
@@ -106,7 +106,7 @@ func truncatedUTF16Error(before []byte) *Error {
 		Problem: "the text is UTF-16, and ends in the middle of a character", Wanted: "UTF-8"}
 }
 
-func tooLongError(bytes int) *Error {
+func textTooLongError(bytes int) *Error {
 	return &Error{Pos: Pos{1, 1}, Problem: "the text has " + strconv.Itoa(bytes) + " bytes",
 		Wanted: "at most " + strconv.Itoa(MaxTextBytes)}
 }

@@ -32,10 +32,10 @@ func (e *Error) Error() string {
 	b.WriteByte(':')
 	b.WriteString(strconv.Itoa(e.Pos.Col))
 	b.WriteString(": ")
-	writeClipped(&b, e.Problem)
+	writeAbbreviatedMessage(&b, e.Problem)
 	if e.Wanted != "" {
 		b.WriteString("; expected ")
-		writeClipped(&b, e.Wanted)
+		writeAbbreviatedMessage(&b, e.Wanted)
 	}
 	if e.Suggest != "" {
 		b.WriteString("; did you mean `")
@@ -45,18 +45,19 @@ func (e *Error) Error() string {
 	return b.String()
 }
 
-// maxQuoted is the approximate number of bytes of backquoted input that an error message repeats.
-const maxQuoted = 80
+// maxQuotedInputBytes is the approximate number of bytes of backquoted input that an error message
+// repeats.
+const maxQuotedInputBytes = 80
 
-// writeClipped writes a message to b. A backquoted word can be as long as the whole input, so a
-// long one is shortened to its beginning and its end.
-func writeClipped(b *strings.Builder, says string) {
+// writeAbbreviatedMessage writes a message to b. A backquoted word can be as long as the whole
+// input, so a long one is shortened to its beginning and its end.
+func writeAbbreviatedMessage(b *strings.Builder, says string) {
 	for i, part := range strings.Split(says, "`") {
 		if i > 0 {
 			b.WriteByte('`')
 		}
-		if i%2 == 1 && len(part) > maxQuoted {
-			part = strings.ToValidUTF8(part[:maxQuoted-20], "") + "…" +
+		if i%2 == 1 && len(part) > maxQuotedInputBytes {
+			part = strings.ToValidUTF8(part[:maxQuotedInputBytes-20], "") + "…" +
 				strings.ToValidUTF8(part[len(part)-16:], "")
 		}
 		b.WriteString(part)

@@ -11,7 +11,7 @@ import (
 
 // Each line of testdata/errors.txt holds an input to append to head, and the complete expected
 // error.
-func TestParseErrorsGiveCauseExpectationAndSuggestion(t *testing.T) {
+func TestParseErrorsGiveTheCauseTheValidInputAndASuggestion(t *testing.T) {
 	table, err := os.ReadFile("testdata/errors.txt")
 	require.NoError(t, err)
 	for line := range strings.SplitSeq(strings.TrimSpace(string(table)), "\n") {
@@ -87,7 +87,7 @@ func TestLaterIterationsOfALoopAreAlsoValidated(t *testing.T) {
 
 // Each line of testdata/vocabulary.txt holds an input to append to head, and a part of the expected
 // error.
-func TestProtocolWordsAreValidatedAgainstTheVocabulary(t *testing.T) {
+func TestParserRefusesNamesThatTheProtocolDoesNotDefine(t *testing.T) {
 	table, err := os.ReadFile("testdata/vocabulary.txt")
 	require.NoError(t, err)
 	for line := range strings.SplitSeq(strings.TrimSpace(string(table)), "\n") {

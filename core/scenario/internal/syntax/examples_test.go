@@ -30,7 +30,7 @@ func TestEveryExampleIsCanonicallyFormatted(t *testing.T) {
 	}
 }
 
-func TestEveryRunOfEveryExampleExpands(t *testing.T) {
+func TestEveryExampleExpandsItsLoopsWithoutError(t *testing.T) {
 	runs := map[string]int{"E-10.synod": 5, "M-50.synod": 22, "L-08.synod": 3, "L-13.synod": 3}
 	for name, text := range examples(t) {
 		f, err := Parse(name, text, nil)

@@ -10,56 +10,56 @@ import (
 // RunsOf(c)-1. Statements without variables are shared between runs, so the caller must not modify
 // the Scenario. Expand is safe for concurrent use. The error is of type Errors.
 func (f *File) Expand(c, run int) (*Scenario, error) {
-	r := &reader{file: f}
-	e := &expander{file: f, addError: r.addError}
-	e.values.values = f.families[c][run]
-	s := e.scenario(c, run)
+	r := &fileParser{file: f}
+	e := &scenarioBuilder{file: f, addError: r.addError}
+	e.substituter.bindings = f.runBindingsByCase[c][run]
+	s := e.build(c, run)
 	if len(r.errs) > 0 {
 		return nil, r.sortedErrors()
 	}
 	return s, nil
 }
 
-// expander builds the Scenario for one run of a file.
-type expander struct {
-	file          *File
-	words         *Vocabulary // if nil, protocol-specific names are not validated
-	parsing       bool        // set during Parse, when parsed statements are cached in their lines
-	addError      func(*Error)
-	warn          func(*Error) // if nil, warnings are dropped
-	headerInvalid bool         // a header line is invalid, so node names are not validated
-	values        replacer
-	linesParsed   int  // the number of lines whose variables were substituted
-	listWords     int  // the number of words that lists have expanded to
-	overLimit     bool // listWords exceeds its limit, so parsing stops
-	header        Header
-	lines         []string // the text of the header lines
-	manual        bool     // the following steps are scheduled by hand
-	caseIndex     int      // the index of the case
+// scenarioBuilder builds the Scenario for one run of a file.
+type scenarioBuilder struct {
+	file              *File
+	vocabulary        *Vocabulary // if nil, protocol-specific names are not validated
+	isFirstPass       bool        // set during Parse, which caches statements in their lines
+	addError          func(*Error)
+	warn              func(*Error) // if nil, warnings are dropped
+	headerInvalid     bool         // a header line is invalid, so node names are not validated
+	substituter       variableSubstituter
+	linesParsed       int  // the number of lines whose variables were substituted
+	listItemCount     int  // the number of words that lists have expanded to
+	overListLimit     bool // listItemCount exceeds its limit, so parsing stops
+	header            Header
+	headerLines       []string // the text of the header lines
+	manuallyScheduled bool     // the following steps are scheduled by hand
+	caseIndex         int      // the index of the case
 }
 
-// scenario builds the given run of the `case` block with index c.
-func (e *expander) scenario(c, run int) *Scenario {
+// build builds the given run of the `case` block with index c.
+func (e *scenarioBuilder) build(c, run int) *Scenario {
 	e.caseIndex = c
-	s := &Scenario{Run: run, Values: e.values.values}
+	s := &Scenario{Run: run, Values: e.substituter.bindings}
 	if len(e.file.Cases) > 0 {
 		s.Case = e.file.Cases[c].Name
-		s.CaseTitle = e.title(&e.file.Cases[c])
+		s.CaseTitle = e.expandCaseTitle(&e.file.Cases[c])
 	}
-	parts := e.file.parts(c)
-	e.makeHeader(parts)
-	s.headerLines, e.manual = e.lines, e.header.ByHand
-	own := e.words.find(e.header.Protocol.Name)
+	parts := e.file.blocksForCase(c)
+	e.buildHeader(parts)
+	s.headerLines, e.manuallyScheduled = e.headerLines, e.header.ByHand
+	own := e.vocabulary.findProtocol(e.header.Protocol.Name)
 	search := false
 	for _, part := range parts {
-		s.Body = append(s.Body, e.body(part.Body, own, &search)...)
+		s.Body = append(s.Body, e.parseBody(part.Body, own, &search)...)
 		if part == parts[0] {
 			s.Common = len(s.Body)
 		}
 	}
 	for _, part := range parts {
 		for i := range part.Controls {
-			s.Controls = append(s.Controls, e.parseControl(&part.Controls[i], search))
+			s.Controls = append(s.Controls, e.parseControlBlock(&part.Controls[i], search))
 		}
 	}
 	if e.header.Protocol.Name == "" && len(s.Body) > 0 && !e.headerInvalid {
@@ -71,12 +71,12 @@ func (e *expander) scenario(c, run int) *Scenario {
 	return s
 }
 
-// title returns the title of a `case` block with its variables substituted.
-func (e *expander) title(c *Case) string {
+// expandCaseTitle returns the title of a `case` block with its variables substituted.
+func (e *scenarioBuilder) expandCaseTitle(c *Case) string {
 	if c.Title == "" {
 		return ""
 	}
-	words, err := e.values.word(c.Title, true)
+	words, err := e.substituter.expandWord(c.Title, true)
 	if err != nil {
 		err.Pos = c.Line.Pos
 		e.addError(err)
@@ -85,21 +85,21 @@ func (e *expander) title(c *Case) string {
 	return words[0]
 }
 
-// makeHeader parses the setup lines, such as `protocol` and `servers`. A line in a `case` block
+// buildHeader parses the setup lines, such as `protocol` and `servers`. A line in a `case` block
 // overrides the same kind of line in the shared lines above the first block.
-func (e *expander) makeHeader(parts []*Part) {
+func (e *scenarioBuilder) buildHeader(parts []*Part) {
 	e.header = defaultHeader()
 	for _, part := range parts {
 		// The `about` lines of one block accumulate, but those of a `case` block replace the shared
 		// ones.
 		before := e.header.About
 		e.header.About = nil
-		part.eachHeaderLine(e.headerLine)
+		part.eachHeaderLine(e.parseHeaderLine)
 		if e.header.About == nil {
 			e.header.About = before
 		}
 	}
-	e.applyEachSeed()
+	e.applySeedVariable()
 	for _, role := range e.header.Roles {
 		for _, n := range role.Nodes {
 			if !e.header.Has(n) {
@@ -110,30 +110,30 @@ func (e *expander) makeHeader(parts []*Part) {
 	for i := range e.header.Links {
 		l := &e.header.Links[i]
 		for _, n := range slices.Concat(l.From, l.To) {
-			e.validateNode(nameUse{useNode, n, l.Pos})
+			e.validateNode(nameRef{refToNode, n, l.Pos})
 		}
 	}
 	e.validateHeader()
 }
 
-// headerLine parses one header line into e.header.
-func (e *expander) headerLine(l *Line) {
-	p := e.parser(l)
+// parseHeaderLine parses one header line into e.header.
+func (e *scenarioBuilder) parseHeaderLine(l *Line) {
+	p := e.newLineParser(l)
 	if p == nil {
 		e.headerInvalid = true
 		return
 	}
-	p.headerLine(&e.header)
-	e.lines = append(e.lines, textOf(p.words))
+	p.parseHeaderLine(&e.header)
+	e.headerLines = append(e.headerLines, joinWords(p.words))
 	if p.err != nil {
 		e.addError(p.err)
 		e.headerInvalid = true
 	}
 }
 
-// applyEachSeed sets the seed to the value of an `each seed` line.
-func (e *expander) applyEachSeed() {
-	for _, v := range e.values.values {
+// applySeedVariable sets the seed to the value of an `each seed` line.
+func (e *scenarioBuilder) applySeedVariable() {
+	for _, v := range e.substituter.bindings {
 		if v.Name != "seed" {
 			continue
 		}
@@ -149,8 +149,8 @@ func (e *expander) applyEachSeed() {
 }
 
 // seedPos returns the position of the `each seed` line.
-func (e *expander) seedPos() Pos {
-	for _, part := range e.file.parts(e.caseIndex) {
+func (e *scenarioBuilder) seedPos() Pos {
+	for _, part := range e.file.blocksForCase(e.caseIndex) {
 		for _, l := range part.Each {
 			if slices.ContainsFunc(l.Words, func(w Word) bool { return w.Text == "seed" }) {
 				return l.Pos
@@ -160,59 +160,61 @@ func (e *expander) seedPos() Pos {
 	return Pos{1, 1}
 }
 
-// parser substitutes the variables of l and returns a parser for the result. If substitution fails,
-// it reports the error and returns nil.
-func (e *expander) parser(l *Line) *lineParser {
+// newLineParser substitutes the variables of l and returns a parser for the result. If substitution
+// fails, it reports the error and returns nil.
+func (e *scenarioBuilder) newLineParser(l *Line) *lineParser {
 	e.linesParsed++
-	words, err := e.values.line(l)
+	words, err := e.substituter.expandLine(l)
 	if err != nil {
 		e.addError(err)
 		return nil
 	}
-	return &lineParser{line: l, words: words, canonical: e.parsing, header: &e.header, warn: e.warn}
+	return &lineParser{line: l, words: words, canonicalizeKeywords: e.isFirstPass,
+		header: &e.header, warn: e.warn}
 }
 
-// parseControl parses a `control` block, which repeats the scenario's steps with another protocol.
-func (e *expander) parseControl(c *Control, search bool) Variant {
+// parseControlBlock parses a `control` block, which repeats the scenario's steps with another
+// protocol.
+func (e *scenarioBuilder) parseControlBlock(c *Control, search bool) Variant {
 	v := Variant{Origin: Origin{Pos: c.Line.Pos}}
-	if p := e.parser(&c.Line); p != nil {
+	if p := e.newLineParser(&c.Line); p != nil {
 		p.require("control")
-		v.Protocol = p.protocol()
-		v.Origin = p.origin()
+		v.Protocol = p.parseProtocol()
+		v.Origin = p.sourceLocation()
 		if p.err != nil {
 			e.addError(p.err)
 		} else {
-			e.addIfError(ValidateProtocol(e.words, &v.Protocol))
+			e.addIfError(ValidateProtocol(e.vocabulary, &v.Protocol))
 			e.validateNodeCount(&v.Protocol)
 		}
 	}
 	// search is a copy of the caller's variable, so an `explore` line in this `control` block does
 	// not affect the next block.
-	v.Body = e.body(c.Body, e.words.find(v.Protocol.Name), &search)
+	v.Body = e.parseBody(c.Body, e.vocabulary.findProtocol(v.Protocol.Name), &search)
 	return v
 }
 
 // addIfError adds an error, unless it is nil.
-func (e *expander) addIfError(err *Error) {
+func (e *scenarioBuilder) addIfError(err *Error) {
 	if err != nil {
 		e.addError(err)
 	}
 }
 
-// body parses lines into statements, and validates their names against the protocol's words.
-// *search says whether an `explore` line came earlier; body sets it when it parses one.
-func (e *expander) body(lines []Line, words *ProtocolWords, search *bool) []Statement {
+// parseBody parses lines into statements, and validates their names against the protocol's words.
+// *search says whether an `explore` line came earlier; parseBody sets it when it parses one.
+func (e *scenarioBuilder) parseBody(lines []Line, words *ProtocolWords, search *bool) []Statement {
 	statements := make([]Statement, 0, len(lines))
 	for i := range lines {
-		if e.overLimit {
+		if e.overListLimit {
 			break
 		}
-		s, uses := e.statement(&lines[i])
+		s, uses := e.parseStatement(&lines[i])
 		if s == nil {
 			continue
 		}
 		for _, u := range uses {
-			e.validateUse(u, words)
+			e.validateNameRef(u, words)
 		}
 		e.validateStatement(s, search)
 		statements = append(statements, s)
@@ -220,70 +222,71 @@ func (e *expander) body(lines []Line, words *ProtocolWords, search *bool) []Stat
 	return statements
 }
 
-// statement parses one line, and returns the statement and the names that still need validation. It
-// returns nil after an error.
-func (e *expander) statement(l *Line) (Statement, []nameUse) {
-	if l.parsed != nil {
-		return l.parsed, e.chargeListWords(l, l.uses, l.listWords)
+// parseStatement parses one line, and returns the statement and the names that still need
+// validation. It returns nil after an error.
+func (e *scenarioBuilder) parseStatement(l *Line) (Statement, []nameRef) {
+	if l.cachedStatement != nil {
+		return l.cachedStatement, e.countListItems(l, l.nameRefs, l.listItemCount)
 	}
-	p := e.parser(l)
+	p := e.newLineParser(l)
 	if p == nil {
 		return nil, nil
 	}
-	s := p.statement(l)
+	s := p.parseStatement(l)
 	if p.err != nil {
 		e.addError(p.err)
 		return nil, nil
 	}
 	// Cache the result only during Parse. Afterwards, several goroutines may expand the file at
 	// once.
-	if e.parsing && l.isConcrete() {
-		l.parsed, l.uses, l.listWords = s, p.uses, p.listWords
-		e.file.listWords += p.listWords
+	if e.isFirstPass && l.hasNoVariables() {
+		l.cachedStatement, l.nameRefs, l.listItemCount = s, p.nameRefs, p.listItemCount
+		e.file.listItemCount += p.listItemCount
 	}
-	return s, e.chargeListWords(l, p.uses, p.listWords)
+	return s, e.countListItems(l, p.nameRefs, p.listItemCount)
 }
 
-// chargeListWords adds cost, the number of words in a line's lists, to the total and reports an
+// countListItems adds cost, the number of words in a line's lists, to the total and reports an
 // error if that exceeds the limit. It returns uses unchanged.
-func (e *expander) chargeListWords(l *Line, uses []nameUse, cost int) []nameUse {
-	e.listWords += cost
-	if e.listWords > maxListTotal || e.file.listWords > maxListTotal {
-		e.overLimit = true
+func (e *scenarioBuilder) countListItems(l *Line, uses []nameRef, cost int) []nameRef {
+	e.listItemCount += cost
+	if e.listItemCount > maxTotalListItems || e.file.listItemCount > maxTotalListItems {
+		e.overListLimit = true
 		e.addError(&Error{Pos: l.Pos, Problem: "the lists are too long",
-			Wanted: "at most " + strconv.Itoa(maxListTotal) + " words in the lists of all lines"})
+			Wanted: "at most " + strconv.Itoa(maxTotalListItems) +
+				" words in the lists of all lines"})
 	}
 	return uses
 }
 
-// statement parses a line of a body.
-func (p *lineParser) statement(l *Line) Statement {
+// parseStatement parses a line of a body.
+func (p *lineParser) parseStatement(l *Line) Statement {
 	switch l.kind {
-	case lineExpect:
+	case lineKindExpect:
 		x := p.parseExpect()
-		x.Here, x.Origin = l.stepFollows, p.origin()
+		x.Here, x.Origin = l.hasLaterStep, p.sourceLocation()
 		return x
-	case lineMeasure:
+	case lineKindMeasure:
 		m := p.parseMeasure()
-		m.Origin = p.origin()
+		m.Origin = p.sourceLocation()
 		return m
-	case lineExplore:
+	case lineKindExplore:
 		x := p.parseExplore()
-		x.Origin = p.origin()
+		x.Origin = p.sourceLocation()
 		return x
 	}
-	s := p.step()
-	s.Origin = p.origin()
+	s := p.parseStep()
+	s.Origin = p.sourceLocation()
 	return s
 }
 
-// origin returns the position and text of the parsed line.
-func (p *lineParser) origin() Origin {
-	return Origin{Pos: p.line.Pos, Text: textOf(p.words), Raw: p.line.Text()}
+// sourceLocation returns the position and text of the parsed line.
+func (p *lineParser) sourceLocation() Origin {
+	return Origin{Pos: p.line.Pos, Text: joinWords(p.words), Raw: p.line.Text()}
 }
 
-// textOf joins words with spaces.
-func textOf(words []concreteWord) string {
+// joinWords joins words with spaces.
+func joinWords(words []expandedWord) string {
 	var b strings.Builder
 	for i, w := range words {
 		if i > 0 {

@@ -111,6 +111,6 @@ func TestNodeMayBeNamedAfterAnUnreservedKeyword(t *testing.T) {
 func TestRecordKeywordsCoverPaxosRecordKinds(t *testing.T) {
 	for _, kind := range []paxos.Kind{paxos.Format, paxos.Promised, paxos.Accepted, paxos.Chosen,
 		paxos.Snapshot} {
-		require.Contains(t, recordWords, kind.String())
+		require.Contains(t, logRecordKinds, kind.String())
 	}
 }

@@ -7,14 +7,14 @@ import "strings"
 // by one space, blank lines are dropped, and comments stay with their lines. Parse(Format(f))
 // equals f except for positions, and formatting it again yields the same text.
 func Format(f *File) string {
-	w := &writer{}
-	w.part(&f.Common)
+	w := &fileFormatter{}
+	w.writeBlock(&f.Common)
 	for i := range f.Cases {
-		w.line(&f.Cases[i].Line)
-		w.part(&f.Cases[i].Part)
+		w.writeLine(&f.Cases[i].Line)
+		w.writeBlock(&f.Cases[i].Part)
 	}
-	w.comments(f.Tail)
-	return w.b.String()
+	w.writeComments(f.Tail)
+	return w.buf.String()
 }
 
 // Omitted returns an error if Format would drop part of the original text, namely prose outside the
@@ -25,55 +25,55 @@ func (f *File) Omitted() error {
 		return &Error{File: f.Name, Pos: Pos{f.firstProseLine, 1},
 			Problem: "this line is outside the scenario, and would be lost",
 			Wanted:  "only the scenario"}
-	case f.overriddenPos.Line > 0:
-		return &Error{File: f.Name, Pos: f.overriddenPos,
+	case f.overriddenHeaderPos.Line > 0:
+		return &Error{File: f.Name, Pos: f.overriddenHeaderPos,
 			Problem: "this line is overridden by a later one, and would be lost",
 			Wanted:  "one of the two"}
 	}
 	return nil
 }
 
-type writer struct{ b strings.Builder }
+type fileFormatter struct{ buf strings.Builder }
 
-func (w *writer) part(p *Part) {
-	w.lines(p.Settings)
-	w.lines(p.Each)
-	w.lines(p.Late)
-	steps := p.lastStep()
-	w.lines(p.Body[:steps])
+func (w *fileFormatter) writeBlock(p *Part) {
+	w.writeLines(p.Settings)
+	w.writeLines(p.Each)
+	w.writeLines(p.Late)
+	steps := p.indexAfterLastStep()
+	w.writeLines(p.Body[:steps])
 	if p.Until != nil {
-		w.line(p.Until)
+		w.writeLine(p.Until)
 	}
-	w.lines(p.Body[steps:])
+	w.writeLines(p.Body[steps:])
 	for i := range p.Controls {
-		w.line(&p.Controls[i].Line)
-		w.lines(p.Controls[i].Body)
+		w.writeLine(&p.Controls[i].Line)
+		w.writeLines(p.Controls[i].Body)
 	}
 }
 
-func (w *writer) lines(lines []Line) {
+func (w *fileFormatter) writeLines(lines []Line) {
 	for i := range lines {
-		w.line(&lines[i])
+		w.writeLine(&lines[i])
 	}
 }
 
-func (w *writer) line(l *Line) {
-	w.comments(l.Above)
-	w.b.WriteString(l.Text())
+func (w *fileFormatter) writeLine(l *Line) {
+	w.writeComments(l.Above)
+	w.buf.WriteString(l.Text())
 	if l.Beside != "" {
-		w.b.WriteString(" # ")
-		w.b.WriteString(l.Beside)
+		w.buf.WriteString(" # ")
+		w.buf.WriteString(l.Beside)
 	}
-	w.b.WriteByte('\n')
+	w.buf.WriteByte('\n')
 }
 
-func (w *writer) comments(texts []string) {
+func (w *fileFormatter) writeComments(texts []string) {
 	for _, text := range texts {
-		w.b.WriteByte('#')
+		w.buf.WriteByte('#')
 		if text != "" {
-			w.b.WriteByte(' ')
-			w.b.WriteString(text)
+			w.buf.WriteByte(' ')
+			w.buf.WriteString(text)
 		}
-		w.b.WriteByte('\n')
+		w.buf.WriteByte('\n')
 	}
 }

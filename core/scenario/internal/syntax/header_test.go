@@ -88,7 +88,7 @@ func TestParserReadsDetectorAndRetryOptions(t *testing.T) {
 	}
 }
 
-func TestCaseOverridesTheCommonPart(t *testing.T) {
+func TestCaseSettingsOverrideSharedSettings(t *testing.T) {
 	text := `protocol paxos
 servers S1 S2
 clients C1

@@ -25,7 +25,7 @@ func (f *File) AppendJSON(dst []byte) []byte {
 	w.Int("runs", int64(f.Runs()))
 	w.Open("cases", '[')
 	for c := range f.CaseCount() {
-		f.writeCase(w, c)
+		f.writeCaseJSON(w, c)
 	}
 	w.Close(']')
 	if len(f.Warnings) > 0 {
@@ -35,7 +35,7 @@ func (f *File) AppendJSON(dst []byte) []byte {
 	return w.Buf
 }
 
-func (f *File) writeCase(w *trace.JSONWriter, c int) {
+func (f *File) writeCaseJSON(w *trace.JSONWriter, c int) {
 	w.Open("", '{')
 	w.String("name", f.CaseName(c))
 	s, err := f.Expand(c, 0)
@@ -93,8 +93,8 @@ func WriteErrors(w *trace.JSONWriter, name string, list Errors) {
 func AppendOffers(dst []byte, begun, rest string, v *Vocabulary) []byte {
 	_, line := cutLast(begun, "\n")
 	before, typed := cutLast(line, " \t")
-	_, at := bestExample(strings.Fields(before), typed)
-	offers, ends := offersAt(begun, rest, v)
+	_, at := bestReferenceExample(strings.Fields(before), typed)
+	offers, ends := completionsAt(begun, rest, v)
 	w := &trace.JSONWriter{Buf: dst}
 	w.Open("", '{')
 	w.Int("at", int64(at))
@@ -121,7 +121,7 @@ func AppendOffers(dst []byte, begun, rest string, v *Vocabulary) []byte {
 func AppendReference(dst []byte) []byte {
 	w := &trace.JSONWriter{Buf: dst}
 	w.Open("", '[')
-	for i, c := range sections {
+	for i, c := range referenceSections {
 		w.Open("", '{')
 		w.String("title", c.title)
 		w.Open("examples", '[')

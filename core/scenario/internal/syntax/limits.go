@@ -9,11 +9,11 @@ const (
 )
 
 const (
-	maxEachLines      = 16      // `each` lines that apply to one run
-	maxListTotal      = 100_000 // words that lists expand to, per run and per file
-	maxBindingWords   = 200_000 // words in the variable bindings of all runs of a file
-	maxLineBytes      = 64 << 10
-	maxRunBytes       = 1 << 20 // the size of one run's lines after substitution
-	maxValidatedLines = 500_000 // lines that Parse expands and validates; Expand validates the rest
-	maxKeptErrors     = 1_000
+	maxNestedLoops           = 16      // `each` lines that apply to one run
+	maxTotalListItems        = 100_000 // words that lists expand to, per run and per file
+	maxLoopValueWords        = 200_000 // words in the variable bindings of all runs of a file
+	maxLineBytes             = 64 << 10
+	maxExpandedScenarioBytes = 1 << 20 // the size of one run's lines after substitution
+	maxValidatedLines        = 500_000 // lines that Parse validates; Expand validates the rest
+	maxKeptErrors            = 1_000
 )

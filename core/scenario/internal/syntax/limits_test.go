@@ -43,7 +43,7 @@ func TestParserEnforcesSizeLimits(t *testing.T) {
 		"1:8: the line contains an invisible character")
 }
 
-func TestRunLimitCountsAllCases(t *testing.T) {
+func TestLimitOnTheNumberOfRunsAppliesAcrossAllCases(t *testing.T) {
 	text := head + "each seed in 1..5000\nheal\ncase a\ncase b\n"
 	_, err := Parse("", text, nil)
 	require.NoError(t, err)

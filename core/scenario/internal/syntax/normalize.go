@@ -6,29 +6,29 @@ import (
 	"unicode/utf8"
 )
 
-// plainLine is a line in which typographic characters have been replaced by ASCII. Word processors,
-// chat programs and web pages introduce such characters, for example no-break spaces, curly quotes
-// and arrows. In titles, quoted text and comments, only the spaces are replaced.
-type plainLine struct {
-	text string
-	cols []int32 // the original column of each byte and of the end of the line; nil if unchanged
+// normalizedLine is a line in which typographic characters have been replaced by ASCII. Word
+// processors, chat programs and web pages introduce such characters, for example no-break spaces,
+// curly quotes and arrows. In titles, quoted text and comments, only the spaces are replaced.
+type normalizedLine struct {
+	text          string
+	sourceColumns []int32 // for each byte and for the line's end; nil if unchanged
 }
 
-// normalize replaces the typographic characters in a line by ASCII. If asIs is set, it leaves the
-// line unchanged.
-func normalize(written string, asIs bool) plainLine {
-	if asIs || isPlain(written) {
-		return plainLine{text: written}
+// normalizeTypography replaces the typographic characters in a line by ASCII. If asIs is set, it
+// leaves the line unchanged.
+func normalizeTypography(written string, asIs bool) normalizedLine {
+	if asIs || isAlreadyNormalized(written) {
+		return normalizedLine{text: written}
 	}
-	m := &normalizer{input: written, col: 1}
+	m := &typographyNormalizer{input: written, col: 1}
 	for m.offset < len(written) {
-		m.next()
+		m.normalizeNext()
 	}
-	return plainLine{string(m.text), append(m.cols, int32(m.col))}
+	return normalizedLine{string(m.output), append(m.sourceColumns, int32(m.col))}
 }
 
-// isPlain reports whether a line certainly needs no normalization.
-func isPlain(written string) bool {
+// isAlreadyNormalized reports whether a line certainly needs no normalization.
+func isAlreadyNormalized(written string) bool {
 	for i := range len(written) {
 		switch c := written[i]; {
 		case c >= utf8.RuneSelf, c == '&':
@@ -46,35 +46,35 @@ func isPlain(written string) bool {
 	return true
 }
 
-// normalizer replaces typographic characters, from left to right.
-type normalizer struct {
+// typographyNormalizer replaces typographic characters, from left to right.
+type typographyNormalizer struct {
 	input          string
 	offset         int // byte offset in input
 	col            int // the column of input[offset]
-	text           []byte
-	cols           []int32
+	output         []byte
+	sourceColumns  []int32
 	openBrackets   int    // the number of open brackets
-	words          int    // the number of complete words, counted up to 2
+	wordCount      int    // the number of complete words, counted up to 2
 	unclosedQuotes string // opening quotes known to have no closing quote, to avoid searching again
 }
 
 // replace consumes the next n bytes of input, and outputs signs in their place.
-func (m *normalizer) replace(signs string, n int) {
+func (m *typographyNormalizer) replace(signs string, n int) {
 	for range len(signs) {
-		m.cols = append(m.cols, int32(m.col))
+		m.sourceColumns = append(m.sourceColumns, int32(m.col))
 	}
-	m.text = append(m.text, signs...)
+	m.output = append(m.output, signs...)
 	m.skip(n)
 }
 
-func (m *normalizer) skip(n int) {
+func (m *typographyNormalizer) skip(n int) {
 	m.col += utf8.RuneCountInString(m.input[m.offset : m.offset+n])
 	m.offset += n
 }
 
 // copyFreeText copies the next n bytes, which are free text. It only replaces no-break spaces and
 // removes zero-width characters, because those were inserted by a program and not by the author.
-func (m *normalizer) copyFreeText(n int) {
+func (m *typographyNormalizer) copyFreeText(n int) {
 	for end := m.offset + n; m.offset < end; {
 		r, size := utf8.DecodeRuneInString(m.input[m.offset:])
 		switch {
@@ -88,17 +88,17 @@ func (m *normalizer) copyFreeText(n int) {
 	}
 }
 
-// next normalizes the next character, or the next unit such as an arrow or a quoted text.
-func (m *normalizer) next() {
+// normalizeNext normalizes the next character, or the next unit such as an arrow or a quoted text.
+func (m *typographyNormalizer) normalizeNext() {
 	rest := m.input[m.offset:]
 	r, size := utf8.DecodeRuneInString(rest)
-	if sign, length := decodeEntity(rest); length > 0 {
+	if sign, length := decodeHTMLEntity(rest); length > 0 {
 		r, size = sign, length
 	}
 	switch {
 	case isBlankRune(r):
 		m.consumeSpace(size)
-	case isHidden(r):
+	case isInvisibleRune(r):
 		m.skip(size)
 	case isQuote(r):
 		m.consumeQuoted(r, size)
@@ -126,9 +126,9 @@ func (m *normalizer) next() {
 }
 
 // atFirstWord reports whether the normalizer is at the start of the line's first word.
-func (m *normalizer) atFirstWord() bool { return m.words == 0 && m.lastWord() == "" }
+func (m *typographyNormalizer) atFirstWord() bool { return m.wordCount == 0 && m.lastWord() == "" }
 
-func (m *normalizer) countBrackets(r rune) {
+func (m *typographyNormalizer) countBrackets(r rune) {
 	switch r {
 	case '(', '{':
 		m.openBrackets++
@@ -139,14 +139,14 @@ func (m *normalizer) countBrackets(r rune) {
 
 // consumeSpace consumes a space. After `title`, `about` and `case NAME`, it copies the rest of the
 // line as free text.
-func (m *normalizer) consumeSpace(size int) {
-	ended := len(m.text) > 0 && m.text[len(m.text)-1] != ' '
+func (m *typographyNormalizer) consumeSpace(size int) {
+	ended := len(m.output) > 0 && m.output[len(m.output)-1] != ' '
 	m.replace(" ", size)
-	if !ended || m.words > 1 {
+	if !ended || m.wordCount > 1 {
 		return
 	}
-	m.words++
-	first, more, _ := strings.Cut(strings.ToLower(strings.TrimLeft(string(m.text), " ")), " ")
+	m.wordCount++
+	first, more, _ := strings.Cut(strings.ToLower(strings.TrimLeft(string(m.output), " ")), " ")
 	if first != "title" && first != "about" && (first != "case" || strings.Trim(more, " ") == "") {
 		return
 	}
@@ -154,7 +154,7 @@ func (m *normalizer) consumeSpace(size int) {
 }
 
 // consumeQuoted consumes a quoted text, and replaces its quotation marks by straight ones.
-func (m *normalizer) consumeQuoted(open rune, size int) {
+func (m *typographyNormalizer) consumeQuoted(open rune, size int) {
 	rest := m.input[m.offset+size:]
 	end := -1
 	if escape := m.input[m.offset : m.offset+size]; escape[0] == '&' {
@@ -196,12 +196,12 @@ func closingQuotes(open rune) string {
 
 // consumeDashes consumes a run of dashes. Any number of dashes followed by `>` is an arrow. A long
 // dash is a range between two numbered words, as in `S1–S3`, and a hyphen between other words.
-func (m *normalizer) consumeDashes() {
+func (m *typographyNormalizer) consumeDashes() {
 	rest := m.input[m.offset:]
 	behind := strings.TrimLeftFunc(rest, isDash)
 	n := len(rest) - len(behind)
 	_, first := utf8.DecodeRuneInString(rest)
-	if sign, length := decodeEntity(behind); sign == '>' && length > 0 {
+	if sign, length := decodeHTMLEntity(behind); sign == '>' && length > 0 {
 		m.replace("->", n+length)
 		return
 	}
@@ -214,13 +214,13 @@ func (m *normalizer) consumeDashes() {
 		return
 	}
 	r, _ := utf8.DecodeRuneInString(rest)
-	left, right := m.lastWord(), wordAhead(behind)
+	left, right := m.lastWord(), leadingWord(behind)
 	switch {
 	case r < '‒' || r > '―': // a Unicode hyphen or a minus sign
 		m.replace("-", n)
-	case isRange(left, right):
+	case areRangeEndpoints(left, right):
 		m.replace("..", n)
-	case right != "" && (numberIndex(left) < 0 || numberIndex(right) < 0):
+	case right != "" && (indexOfNumber(left) < 0 || indexOfNumber(right) < 0):
 		m.replace("-", n)
 	default: // the meaning is ambiguous
 		m.copyFreeText(n)
@@ -229,11 +229,11 @@ func (m *normalizer) consumeDashes() {
 
 // consumeDots consumes a dot or an ellipsis. An ellipsis between numbered words, as in `S1...S3`,
 // is a range.
-func (m *normalizer) consumeDots() {
+func (m *typographyNormalizer) consumeDots() {
 	rest := m.input[m.offset:]
 	for _, dots := range [...]string{"...", "…"} {
 		behind, found := strings.CutPrefix(rest, dots)
-		if found && isRange(m.lastWord(), wordAhead(behind)) {
+		if found && areRangeEndpoints(m.lastWord(), leadingWord(behind)) {
 			m.replace("..", len(dots))
 			return
 		}
@@ -247,42 +247,42 @@ func (m *normalizer) consumeDots() {
 const maxRangeWordBytes = 64
 
 // lastWord returns the last, possibly empty, word of the output so far.
-func (m *normalizer) lastWord() string {
-	text := string(m.text[max(0, len(m.text)-maxRangeWordBytes):])
-	return text[strings.LastIndexFunc(text, endsWord)+1:]
+func (m *typographyNormalizer) lastWord() string {
+	text := string(m.output[max(0, len(m.output)-maxRangeWordBytes):])
+	return text[strings.LastIndexFunc(text, isWordDelimiter)+1:]
 }
 
-func wordAhead(text string) string {
+func leadingWord(text string) string {
 	text = text[:min(len(text), maxRangeWordBytes)]
-	if end := strings.IndexFunc(text, endsWord); end >= 0 {
+	if end := strings.IndexFunc(text, isWordDelimiter); end >= 0 {
 		return text[:end]
 	}
 	return text
 }
 
-func endsWord(r rune) bool { return isBlankRune(r) || strings.ContainsRune("()|,#<>=", r) }
+func isWordDelimiter(r rune) bool { return isBlankRune(r) || strings.ContainsRune("()|,#<>=", r) }
 
 // allowsComparison reports whether a comparison operator may appear at this position. If so, the
 // caller accepts `==` as another spelling of `=`.
-func (m *normalizer) allowsComparison() bool {
+func (m *typographyNormalizer) allowsComparison() bool {
 	w := m.lastWord()
-	return w == "" || isRow(w)
+	return w == "" || isStateVarRef(w)
 }
 
-// isRange reports whether a and b have the same prefix followed by a number, like S1 and S3, or 5ms
-// and 20ms.
-func isRange(a, b string) bool {
-	i, j := numberIndex(a), numberIndex(b)
+// areRangeEndpoints reports whether a and b have the same prefix followed by a number, like S1 and
+// S3, or 5ms and 20ms.
+func areRangeEndpoints(a, b string) bool {
+	i, j := indexOfNumber(a), indexOfNumber(b)
 	return i >= 0 && j >= 0 && a[:i] == b[:j]
 }
 
-func numberIndex(w string) int { return strings.IndexAny(w, "0123456789$") }
+func indexOfNumber(w string) int { return strings.IndexAny(w, "0123456789$") }
 
 func startsWithDigit(text string) bool { return text != "" && '0' <= text[0] && text[0] <= '9' }
 
-// decodeEntity decodes the HTML entity at the start of text, and returns its character and its
+// decodeHTMLEntity decodes the HTML entity at the start of text, and returns its character and its
 // length. The length is 0 if there is no known entity.
-func decodeEntity(text string) (sign rune, length int) {
+func decodeHTMLEntity(text string) (sign rune, length int) {
 	if !strings.HasPrefix(text, "&") {
 		return 0, 0
 	}
@@ -302,9 +302,9 @@ func isBlankRune(r rune) bool {
 	return r == ' ' || r == '\t' || r >= utf8.RuneSelf && unicode.IsSpace(r)
 }
 
-// isHidden reports whether r is invisible: a soft hyphen, a zero-width space, a joiner, a direction
-// mark or a variation selector.
-func isHidden(r rune) bool {
+// isInvisibleRune reports whether r is invisible: a soft hyphen, a zero-width space, a joiner, a
+// direction mark or a variation selector.
+func isInvisibleRune(r rune) bool {
 	return r == '\u00ad' || r == '\u061c' || '\u200b' <= r && r <= '\u200f' ||
 		'\u2060' <= r && r <= '\u2064' || '\ufe00' <= r && r <= '\ufe0f' || r == '\ufeff'
 }

@@ -12,31 +12,31 @@ import (
 // Lines without variables are validated completely. Lines with variables are validated only for the
 // first and the last combination of values. Expand validates them again for the run that it builds.
 func Parse(name, text string, v *Vocabulary) (*File, error) {
-	f, errs := parse(name, text, v)
-	if len(errs) > 0 && !isPlain(text) {
+	f, errs := parseNormalized(name, text, v)
+	if len(errs) > 0 && !isAlreadyNormalized(text) {
 		// Try again without normalization, because a value may intentionally contain typographic
 		// quotes or dashes.
-		if own, wrong := parseAs(name, text, v, true); len(wrong) == 0 {
+		if own, wrong := parseText(name, text, v, true); len(wrong) == 0 {
 			return own, nil
 		}
 	}
 	if len(errs) > 0 {
-		if f, errs = rejoin(errs, name, text, v); len(errs) > 0 {
+		if f, errs = rejoinWrappedLines(errs, name, text, v); len(errs) > 0 {
 			return nil, errs
 		}
 	}
 	return f, nil
 }
 
-func parse(name, text string, v *Vocabulary) (*File, Errors) {
-	return parseAs(name, text, v, false)
+func parseNormalized(name, text string, v *Vocabulary) (*File, Errors) {
+	return parseText(name, text, v, false)
 }
 
-// parseAs parses a text. It replaces typographic characters by ASCII unless asIs is set.
-func parseAs(name, text string, v *Vocabulary, asIs bool) (*File, Errors) {
-	r := &reader{file: &File{Name: name}, keepTypography: asIs}
+// parseText parses a text. It replaces typographic characters by ASCII unless asIs is set.
+func parseText(name, text string, v *Vocabulary, asIs bool) (*File, Errors) {
+	r := &fileParser{file: &File{Name: name}, keepTypography: asIs}
 	r.read(text)
-	r.expandFamilies()
+	r.expandLoops()
 	if len(r.errs) < MaxErrors {
 		r.validate(v)
 	}
@@ -46,21 +46,21 @@ func parseAs(name, text string, v *Vocabulary, asIs bool) (*File, Errors) {
 	return r.file, nil
 }
 
-// reader builds a File from a text.
-type reader struct {
-	file            *File
-	errs            Errors
-	pendingComments []string // comment lines to attach to the next statement
-	sawStatement    bool     // whether any statement has been read
-	control         *Control // the `control` block being read; nil outside such a block
-	keepTypography  bool     // do not normalize typographic characters
-	quoteWidth      int      // the width of the `>` quoting removed from the current line
-	sawBadLine      bool     // a line was unreadable, so node declarations may be missing
+// fileParser builds a File from a text.
+type fileParser struct {
+	file             *File
+	errs             Errors
+	pendingComments  []string // comment lines to attach to the next statement
+	sawStatement     bool     // whether any statement has been read
+	openControlBlock *Control // the `control` block being read; nil outside such a block
+	keepTypography   bool     // do not normalize typographic characters
+	quotePrefixWidth int      // the width of the `>` quoting removed from the current line
+	sawBadLine       bool     // a line was unreadable, so node declarations may be missing
 }
 
 // addError records an error. It keeps only the first error at each position, because a second one
 // is usually a consequence of the first.
-func (r *reader) addError(err *Error) {
+func (r *fileParser) addError(err *Error) {
 	if err == nil || len(r.errs) >= maxKeptErrors {
 		return
 	}
@@ -72,7 +72,7 @@ func (r *reader) addError(err *Error) {
 }
 
 // warn records a warning, for a text that is valid but may not mean what its author intended.
-func (r *reader) warn(w *Error) {
+func (r *fileParser) warn(w *Error) {
 	w.File = r.file.Name
 	same := func(e *Error) bool { return e.Pos == w.Pos }
 	if len(r.file.Warnings) < MaxErrors && !slices.ContainsFunc(r.file.Warnings, same) {
@@ -81,7 +81,7 @@ func (r *reader) warn(w *Error) {
 }
 
 // sortedErrors returns the first MaxErrors errors, ordered by position.
-func (r *reader) sortedErrors() Errors {
+func (r *fileParser) sortedErrors() Errors {
 	slices.SortStableFunc(r.errs, func(a, b *Error) int {
 		if a.Pos.Line != b.Pos.Line {
 			return a.Pos.Line - b.Pos.Line
@@ -92,8 +92,8 @@ func (r *reader) sortedErrors() Errors {
 }
 
 // read splits the text into lines and adds each one to the file.
-func (r *reader) read(text string) {
-	text, err := decode(text)
+func (r *fileParser) read(text string) {
+	text, err := decodeToUTF8(text)
 	lines := strings.Count(strings.TrimSuffix(text, "\n"), "\n") + 1
 	switch {
 	case err != nil:
@@ -101,23 +101,23 @@ func (r *reader) read(text string) {
 		r.addError(err)
 	case len(text) > MaxTextBytes:
 		r.sawBadLine = true
-		r.addError(tooLongError(len(text)))
+		r.addError(textTooLongError(len(text)))
 	case lines > MaxLines:
 		r.sawBadLine = true
 		r.addError(&Error{Pos: Pos{1, 1}, Problem: "the text has too many lines",
 			Wanted: "at most " + strconv.Itoa(MaxLines)})
 	default:
-		r.readLines(findEnclosure(strings.Split(strings.TrimSuffix(text, "\n"), "\n")))
+		r.readLines(findPastedScenario(strings.Split(strings.TrimSuffix(text, "\n"), "\n")))
 		r.file.Tail = r.pendingComments
 		r.finish()
 	}
 }
 
 // readLines reads the lines that belong to the scenario.
-func (r *reader) readLines(e *enclosure) {
-	if e.secondBlock >= 0 {
+func (r *fileParser) readLines(e *pastedScenario) {
+	if e.secondCodeBlockLine >= 0 {
 		r.sawBadLine = true
-		r.addError(&Error{Pos: Pos{e.secondBlock + 1, 1},
+		r.addError(&Error{Pos: Pos{e.secondCodeBlockLine + 1, 1},
 			Problem: "a second code block starts here",
 			Wanted:  "only one scenario"})
 		return
@@ -127,31 +127,31 @@ func (r *reader) readLines(e *enclosure) {
 		r.warn(&Error{Pos: Pos{i + 1, 1}, Wanted: "nothing else in the text",
 			Problem: "text outside the scenario is ignored"})
 	}
-	for i := e.from; i < e.to; i++ {
-		r.quoteWidth = 0
-		if e.quoteWidths != nil {
-			r.quoteWidth = e.quoteWidths[i]
+	for i := e.startLine; i < e.endLine; i++ {
+		r.quotePrefixWidth = 0
+		if e.quotePrefixWidths != nil {
+			r.quotePrefixWidth = e.quotePrefixWidths[i]
 		}
 		r.readLine(i+1, e.lines[i])
 	}
 }
 
 // readLine reads line n.
-func (r *reader) readLine(n int, text string) {
-	if at := forbiddenIndex(text); at >= 0 {
+func (r *fileParser) readLine(n int, text string) {
+	if at := indexOfForbiddenRune(text); at >= 0 {
 		r.sawBadLine = true
-		r.addError(&Error{Pos: Pos{n, r.quoteWidth + runeLen(text[:at]) + 1},
+		r.addError(&Error{Pos: Pos{n, r.quotePrefixWidth + runeLen(text[:at]) + 1},
 			Problem: "the line contains an invisible character", Wanted: "words and spaces"})
 		return
 	}
-	words, comment, commented, err := splitLine(normalize(text, r.keepTypography))
+	words, comment, commented, err := splitLine(normalizeTypography(text, r.keepTypography))
 	for i := range words {
-		words[i].Col += r.quoteWidth
+		words[i].Col += r.quotePrefixWidth
 	}
 	switch {
 	case err != nil:
 		err.Pos.Line = n
-		err.Pos.Col += r.quoteWidth
+		err.Pos.Col += r.quotePrefixWidth
 		r.sawBadLine = true
 		r.addError(err)
 	case len(words) > 0:
@@ -169,26 +169,26 @@ func (r *reader) readLine(n int, text string) {
 
 // splitLine splits a line into words and a comment. The text after `title`, `about` and `case NAME`
 // is a single word.
-func splitLine(l plainLine) (words []Word, comment string, commented bool, err *Error) {
+func splitLine(l normalizedLine) (words []Word, comment string, commented bool, err *Error) {
 	first := strings.TrimLeft(l.text, " \t")
 	if end := strings.IndexAny(first, " \t#"); end >= 0 {
 		first = first[:end]
 	}
 	switch strings.ToLower(first) {
 	case "title", "about":
-		words, comment, commented = scanText(l, 1)
+		words, comment, commented = scanFreeTextLine(l, 1)
 		return words, comment, commented, nil
 	case "case":
-		words, comment, commented = scanText(l, 2)
+		words, comment, commented = scanFreeTextLine(l, 2)
 		return words, comment, commented, nil
 	}
 	words, comment, commented, err = scanLine(l)
 	return withoutCommas(words), comment, commented, err
 }
 
-// currentPart returns the `case` block that is being read. Before the first `case` line, it returns
-// the block of shared lines.
-func (r *reader) currentPart() *Part {
+// currentBlock returns the `case` block that is being read. Before the first `case` line, it
+// returns the block of shared lines.
+func (r *fileParser) currentBlock() *Part {
 	if n := len(r.file.Cases); n > 0 {
 		return &r.file.Cases[n-1].Part
 	}
@@ -196,96 +196,98 @@ func (r *reader) currentPart() *Part {
 }
 
 // addLine adds a line to the current block, or starts a new `case` or `control` block.
-func (r *reader) addLine(l Line) {
-	l.kind = r.kindOf(&l)
-	part := r.currentPart()
+func (r *fileParser) addLine(l Line) {
+	l.kind = r.classifyLine(&l)
+	part := r.currentBlock()
 	switch l.kind {
-	case lineHeader:
+	case lineKindHeader:
 		if strings.EqualFold(l.Words[0].Text, "synod") && r.sawStatement {
 			r.addError(&Error{Pos: l.Pos, Problem: "the version must come first",
 				Wanted: "`synod 1` as the first line"})
 		}
-		if replaced := part.set(l); replaced.Line > 0 && r.file.overriddenPos.Line == 0 {
-			r.file.overriddenPos = replaced
+		replaced := part.setHeaderLine(l)
+		if replaced.Line > 0 && r.file.overriddenHeaderPos.Line == 0 {
+			r.file.overriddenHeaderPos = replaced
 		}
-	case lineEach:
+	case lineKindLoop:
 		part.Each = append(part.Each, l)
-	case lineCase:
-		r.control = nil
-		r.openCase(l)
-	case lineControl:
+	case lineKindCase:
+		r.openControlBlock = nil
+		r.beginCaseBlock(l)
+	case lineKindControl:
 		part.Controls = append(part.Controls, Control{Line: l})
-		r.control = &part.Controls[len(part.Controls)-1]
+		r.openControlBlock = &part.Controls[len(part.Controls)-1]
 	default:
-		if r.control != nil {
-			r.control.Body = append(r.control.Body, l)
+		if r.openControlBlock != nil {
+			r.openControlBlock.Body = append(r.openControlBlock.Body, l)
 		} else {
 			part.Body = append(part.Body, l)
 		}
 	}
 }
 
-// kindOf classifies a line by its first words.
-func (r *reader) kindOf(l *Line) lineKind {
+// classifyLine classifies a line by its first words.
+func (r *fileParser) classifyLine(l *Line) lineKind {
 	first := strings.ToLower(l.Words[0].Text)
 	switch first {
 	case "case":
-		return lineCase
+		return lineKindCase
 	case "each":
-		return lineEach
+		return lineKindLoop
 	case "control":
-		return lineControl
+		return lineKindControl
 	case "expect":
-		return lineExpect
+		return lineKindExpect
 	case "measure":
-		return lineMeasure
+		return lineKindMeasure
 	case "explore":
-		return lineExplore
+		return lineKindExplore
 	case "at":
 		// `at 200ms expect quiet` is an expectation. Only a step can follow `at event 57`.
 		if len(l.Words) > 2 && strings.EqualFold(l.Words[2].Text, "expect") {
-			return lineExpect
+			return lineKindExpect
 		}
 	case "disk": // `disk sync 2ms` is a header line
-		if !r.setsDisk(l.Words[1:]) {
-			return lineStep
+		if !r.isDiskHeaderLine(l.Words[1:]) {
+			return lineKindStep
 		}
 	case "timeout":
-		if len(l.Words) > 1 && !r.isTime(l.Words[1].Text) {
-			return lineStep
+		if len(l.Words) > 1 && !r.looksLikeDuration(l.Words[1].Text) {
+			return lineKindStep
 		}
 	}
-	if slices.Contains(headerWords, first) {
-		return lineHeader
+	if slices.Contains(headerKeywords, first) {
+		return lineKindHeader
 	}
-	return lineStep
+	return lineKindStep
 }
 
-// setsDisk reports whether a `disk` line is a header line, given the words after `disk`. If a node
-// name follows, the line is a step.
-func (r *reader) setsDisk(words []Word) bool {
+// isDiskHeaderLine reports whether a `disk` line is a header line, given the words after `disk`. If
+// a node name follows, the line is a step.
+func (r *fileParser) isDiskHeaderLine(words []Word) bool {
 	return len(words) == 0 || strings.EqualFold(words[0].Text, "sync") ||
-		r.isTime(words[0].Text) || len(words) > 1 && r.isTime(words[1].Text)
+		r.looksLikeDuration(words[0].Text) || len(words) > 1 && r.looksLikeDuration(words[1].Text)
 }
 
-// isTime reports whether w is meant as a time. This distinguishes the header line `timeout 100ms`
-// from the step `timeout S1`. A variable is replaced by the first value of its `each` line.
-func (r *reader) isTime(w string) bool {
-	lines := slices.Concat(r.file.Common.Each, r.currentPart().Each)
-	for range maxEachLines {
-		at, size, found := cutVariable(w)
+// looksLikeDuration reports whether w is meant as a time. This distinguishes the header line
+// `timeout 100ms` from the step `timeout S1`. A variable is replaced by the first value of its
+// `each` line.
+func (r *fileParser) looksLikeDuration(w string) bool {
+	lines := slices.Concat(r.file.Common.Each, r.currentBlock().Each)
+	for range maxNestedLoops {
+		at, size, found := findVariableRef(w)
 		if !found {
 			break
 		}
-		w = w[:at] + firstValue(lines, variableName(w[at:at+size])) + w[at+size:]
+		w = w[:at] + firstLoopValue(lines, variableName(w[at:at+size])) + w[at+size:]
 	}
-	_, ok := parseSpan(w)
-	return ok || !isListWord(w) && w != "" && '0' <= w[0] && w[0] <= '9' // or a malformed time
+	_, ok := parseTimeRange(w)
+	return ok || !isNameOrRange(w) && w != "" && '0' <= w[0] && w[0] <= '9' // or a malformed time
 }
 
-// firstValue returns the first value that an `each` line assigns to the named variable, or "1" if
-// no line defines it.
-func firstValue(lines []Line, name string) string {
+// firstLoopValue returns the first value that an `each` line assigns to the named variable, or "1"
+// if no line defines it.
+func firstLoopValue(lines []Line, name string) string {
 	for _, l := range lines {
 		in := slices.IndexFunc(l.Words, func(w Word) bool {
 			return strings.EqualFold(w.Text, "in")
@@ -294,7 +296,8 @@ func firstValue(lines []Line, name string) string {
 		if i < 0 || in < i || in+1 >= len(l.Words) {
 			continue
 		}
-		if parts := splitTuple(l.Words[in+1].Text); i < len(parts) && len(parts[i]) < maxRowBytes {
+		parts := splitTuple(l.Words[in+1].Text)
+		if i < len(parts) && len(parts[i]) < maxStateVarNameBytes {
 			if lo, _, isRange := strings.Cut(parts[i], ".."); isRange && isDigits(lo) {
 				return lo
 			}
@@ -304,8 +307,8 @@ func firstValue(lines []Line, name string) string {
 	return "1"
 }
 
-// openCase starts a new block at the `case` line l, and validates the block's name.
-func (r *reader) openCase(l Line) {
+// beginCaseBlock starts a new block at the `case` line l, and validates the block's name.
+func (r *fileParser) beginCaseBlock(l Line) {
 	l.Words[0].Text = "case"
 	c := Case{Line: l}
 	if len(l.Words) > 1 {
@@ -318,7 +321,7 @@ func (r *reader) openCase(l Line) {
 	case c.Name == "":
 		r.addError(&Error{Pos: l.Pos, Problem: "the case has no name",
 			Wanted: "`case NAME [title]`"})
-	case !isLabel(c.Name):
+	case !isValidLabel(c.Name):
 		r.addError(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
 			Problem: "`" + c.Name + "` is not a valid case name",
 			Wanted:  "letters, digits, `_ - '`"})
@@ -330,31 +333,31 @@ func (r *reader) openCase(l Line) {
 }
 
 // finish sorts the setup lines of each block into canonical order.
-func (r *reader) finish() {
-	r.file.Common.finish()
+func (r *fileParser) finish() {
+	r.file.Common.canonicalize()
 	for i := range r.file.Cases {
-		r.file.Cases[i].Part.finish()
+		r.file.Cases[i].Part.canonicalize()
 	}
 }
 
-// expandFamilies computes, for each `case` block, all combinations of values of its `each` lines.
+// expandLoops computes, for each `case` block, all combinations of values of its `each` lines.
 // Each combination becomes one run.
-func (r *reader) expandFamilies() {
-	m := &familyMaker{canonical: true}
+func (r *fileParser) expandLoops() {
+	m := &loopExpander{canonicalizeKeywords: true}
 	for c := range r.file.CaseCount() {
 		var lines []*Line
-		for _, part := range r.file.parts(c) {
+		for _, part := range r.file.blocksForCase(c) {
 			for i := range part.Each {
 				lines = append(lines, &part.Each[i])
 			}
 		}
-		r.file.families = append(r.file.families, m.make(lines))
+		r.file.runBindingsByCase = append(r.file.runBindingsByCase, m.expand(lines))
 		if m.err != nil {
 			r.addError(m.err)
 			m.err = nil
 		}
 		// Stop, because every later case would report the same error.
-		if m.runs > MaxRuns || m.words > maxBindingWords {
+		if m.totalRuns > MaxRuns || m.totalWords > maxLoopValueWords {
 			r.sawBadLine = true
 			return
 		}
@@ -363,17 +366,17 @@ func (r *reader) expandFamilies() {
 
 // validate expands the first and the last run of each `case` block, and records their errors.
 // Expanding all runs could take minutes, and they differ only in the values of their variables.
-func (r *reader) validate(v *Vocabulary) {
+func (r *fileParser) validate(v *Vocabulary) {
 	work := 0
-	for c, family := range r.file.families {
+	for c, family := range r.file.runBindingsByCase {
 		for _, run := range []int{0, len(family) - 1} {
 			if len(family) == 0 || work > maxValidatedLines || len(r.errs) >= MaxErrors {
 				continue
 			}
-			e := &expander{file: r.file, words: v, parsing: true, addError: r.addError,
-				warn: r.warn, headerInvalid: r.sawBadLine}
-			e.values.values = family[run]
-			e.scenario(c, run)
+			e := &scenarioBuilder{file: r.file, vocabulary: v, isFirstPass: true,
+				addError: r.addError, warn: r.warn, headerInvalid: r.sawBadLine}
+			e.substituter.bindings = family[run]
+			e.build(c, run)
 			work += e.linesParsed
 			// With a single run, the first is also the last.
 			if run == 0 && len(family) == 1 {

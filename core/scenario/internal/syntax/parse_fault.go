@@ -10,79 +10,80 @@ import (
 // atUnreservedKeyword reports whether the next word is the given unreserved keyword, and not the
 // name of a node.
 func (p *lineParser) atUnreservedKeyword(word string) bool {
-	return p.nextIs(word) && !p.isNode(p.word())
+	return p.nextIs(word) && !p.isNode(p.peekWord())
 }
 
-// faultVerb parses a step that begins with one of faultWords. It returns nil if the next word is
-// not such a keyword.
-func (p *lineParser) faultVerb() Action {
+// parseFaultAction parses a step that begins with one of faultKeywords. It returns nil if the next
+// word is not such a keyword.
+func (p *lineParser) parseFaultAction() Action {
 	switch {
 	case p.nextIs("disk"):
-		p.take("disk")
+		p.consume("disk")
 		return p.parseDiskFault()
 	case p.atUnreservedKeyword("clock"):
-		p.take("clock")
-		return p.clock()
+		p.consume("clock")
+		return p.parseClockFault()
 	case p.atUnreservedKeyword("topology"):
-		p.take("topology")
-		return p.topology()
+		p.consume("topology")
+		return p.parseTopology()
 	case p.atUnreservedKeyword("calm"):
-		p.take("calm")
+		p.consume("calm")
 		return &Calm{}
 	case p.atUnreservedKeyword("rest"):
-		p.take("rest")
+		p.consume("rest")
 		return &Rest{}
 	case p.atUnreservedKeyword("transfer"):
-		p.take("transfer")
-		a := &Transfer{Nodes: p.nonEmptyNodes()}
+		p.consume("transfer")
+		a := &Transfer{Nodes: p.requireNodes()}
 		p.require("to")
-		a.To = p.node()
+		a.To = p.parseNode()
 		return a
 	}
 	return nil
 }
 
-// nodesBefore parses a list of nodes that ends at one of words. Those keywords are not reserved, so
-// an ordinary list would treat them as node names.
-func (p *lineParser) nodesBefore(words []string) []string {
-	p.listStops = words
-	nodes := p.nonEmptyNodes()
-	p.listStops = nil
+// parseNodesUntil parses a list of nodes that ends at one of words. Those keywords are not
+// reserved, so an ordinary list would treat them as node names.
+func (p *lineParser) parseNodesUntil(words []string) []string {
+	p.listTerminators = words
+	nodes := p.requireNodes()
+	p.listTerminators = nil
 	return nodes
 }
 
-// listEnds reports whether a list of nodes ends at the next word, because that word is one of the
-// keywords in p.listStops. A likely misspelling of such a keyword ends the list with an error.
-func (p *lineParser) listEnds() bool {
-	w := p.word()
-	if len(p.listStops) == 0 || p.isNode(w) {
+// atNodeListEnd reports whether a list of nodes ends at the next word, because that word is one of
+// the keywords in p.listTerminators. A likely misspelling of such a keyword ends the list with an
+// error.
+func (p *lineParser) atNodeListEnd() bool {
+	w := p.peekWord()
+	if len(p.listTerminators) == 0 || p.isNode(w) {
 		return false
 	}
-	if findFold(p.listStops, w) != "" {
+	if findIgnoringCase(p.listTerminators, w) != "" {
 		return true
 	}
-	near := Nearest(w, p.listStops)
+	near := Nearest(w, p.listTerminators)
 	if near == "" || p.header == nil || Nearest(w, p.header.Nodes) != "" {
 		return false
 	}
-	p.fail("`"+w+"` is not valid here", "a node, or "+QuoteAll(p.listStops))
+	p.fail("`"+w+"` is not valid here", "a node, or "+QuoteAll(p.listTerminators))
 	p.err.Suggest = near
 	return true
 }
 
 // parseDiskFault parses the words after `disk`.
 func (p *lineParser) parseDiskFault() Action {
-	a := &Wear{Nodes: p.nodesBefore(diskFaultWords)}
-	switch p.requireOneOf(diskFaultWords) {
+	a := &Wear{Nodes: p.parseNodesUntil(diskFaultKeywords)}
+	switch p.requireOneOf(diskFaultKeywords) {
 	case "sync":
-		if p.take("never") {
+		if p.consume("never") {
 			a.Does = DiskStalls
 			break
 		}
-		if _, ok := parseTime(p.word()); !ok {
-			p.failTime("a time like `50ms`, or `never`")
+		if _, ok := parseTime(p.peekWord()); !ok {
+			p.failInvalidTime("a time like `50ms`, or `never`")
 		}
-		a.Sync = p.time()
+		a.Sync = p.parseTime()
 	case "lies":
 		a.Does = DiskLies
 	case "behaves":
@@ -90,20 +91,20 @@ func (p *lineParser) parseDiskFault() Action {
 	case "backup":
 		a.Does = DiskBackup
 	case "corrupts":
-		a.Does, a.Records = DiskCorrupts, p.records()
+		a.Does, a.Records = DiskCorrupts, p.parseDiskRecords()
 	}
 	return a
 }
 
-// clock parses the words after `clock`.
-func (p *lineParser) clock() Action {
-	a := &Clock{Nodes: p.nodesBefore(clockWords)}
-	if p.requireOneOf(clockWords) == "rate" {
-		a.Rate = p.rate()
+// parseClockFault parses the words after `clock`.
+func (p *lineParser) parseClockFault() Action {
+	a := &Clock{Nodes: p.parseNodesUntil(clockFaultKeywords)}
+	if p.requireOneOf(clockFaultKeywords) == "rate" {
+		a.Rate = p.parseClockRate()
 		return a
 	}
-	back := p.take("back")
-	if a.By = p.time(); p.err == nil && a.By == 0 {
+	back := p.consume("back")
+	if a.By = p.parseTime(); p.err == nil && a.By == 0 {
 		p.failAt(p.lastPos(), "the clock must jump by a positive duration",
 			"a duration like `50ms`")
 	}
@@ -113,24 +114,24 @@ func (p *lineParser) clock() Action {
 	return a
 }
 
-// rate parses a clock rate such as `110%`.
-func (p *lineParser) rate() int {
-	digits, found := strings.CutSuffix(p.word(), "%")
+// parseClockRate parses a clock rate such as `110%`.
+func (p *lineParser) parseClockRate() int {
+	digits, found := strings.CutSuffix(p.peekWord(), "%")
 	n, ok := parseCount(digits)
 	if !found || !ok || n < sim.MinRate || n > sim.MaxRate {
-		p.unexpected("a rate like `110%`, 1% to 1000%", nil)
+		p.failUnexpected("a rate like `110%`, 1% to 1000%", nil)
 		return 0
 	}
-	p.i++
+	p.cursor++
 	return int(n)
 }
 
-// topology parses the words after `topology`.
-func (p *lineParser) topology() Action {
+// parseTopology parses the words after `topology`.
+func (p *lineParser) parseTopology() Action {
 	a := &Topology{Shape: p.requireOneOf(Shapes)}
-	start := p.i
-	a.Nodes = p.nodes()
-	a.HasNodes = p.i > start || p.hasEmptyVariable()
+	start := p.cursor
+	a.Nodes = p.parseNodes()
+	a.HasNodes = p.cursor > start || p.hasEmptyVariable()
 	for i, n := range a.Nodes {
 		if slices.Contains(a.Nodes[:i], n) {
 			p.failAt(p.lastPos(), "`"+n+"` is named twice", "each node once")
@@ -139,21 +140,21 @@ func (p *lineParser) topology() Action {
 	return a
 }
 
-// records parses a selection of disk records: `all`, `2 records`, or a list such as `promised
-// accepted #2` that extends to the end of the line.
-func (p *lineParser) records() Records {
+// parseDiskRecords parses a selection of disk records: `all`, `2 records`, or a list such as
+// `promised accepted #2` that extends to the end of the line.
+func (p *lineParser) parseDiskRecords() Records {
 	var r Records
 	switch {
-	case p.take("all"):
+	case p.consume("all"):
 		r.All = true
-	case isDigits(p.word()):
+	case isDigits(p.peekWord()):
 		r.Count = p.parseRecordCount()
 	default:
-		for p.err == nil && !p.done() {
-			r.Picks = append(r.Picks, p.parsePick())
+		for p.err == nil && !p.atEnd() {
+			r.Picks = append(r.Picks, p.parseRecordSelector())
 		}
 		if len(r.Picks) == 0 && !p.hasEmptyVariable() {
-			p.unexpected("records: `all`, `2 records`, a durable field or `#1`", nil)
+			p.failUnexpected("records: `all`, `2 records`, a durable field or `#1`", nil)
 		}
 	}
 	return r
@@ -161,34 +162,34 @@ func (p *lineParser) records() Records {
 
 // parseRecordCount parses `2 records`.
 func (p *lineParser) parseRecordCount() int {
-	n := p.smallInt("a number of records")
+	n := p.parseSmallInt("a number of records")
 	if p.err == nil && n == 0 {
 		p.failAt(p.lastPos(), "`0 records` selects nothing", "a positive number")
 	}
-	if p.oneOf([]string{"records", "record"}) == "" {
-		p.unexpected("`records`", []string{"records"})
+	if p.consumeOneOf([]string{"records", "record"}) == "" {
+		p.failUnexpected("`records`", []string{"records"})
 	}
 	return n
 }
 
-// parsePick parses `accepted`, `accepted #2` or `#2`.
-func (p *lineParser) parsePick() Pick {
+// parseRecordSelector parses `accepted`, `accepted #2` or `#2`.
+func (p *lineParser) parseRecordSelector() Pick {
 	var k Pick
-	if isName(p.word()) {
+	if isValidName(p.peekWord()) {
 		k.Kind = p.next("")
-		p.addUse(useRecord, k.Kind)
+		p.addNameRef(refToDiskRecord, k.Kind)
 	}
-	w := p.word()
+	w := p.peekWord()
 	if strings.HasPrefix(w, "#") {
 		n, ok := parseCount(w[1:])
 		if !ok || n == 0 || n >= 1<<31 {
-			p.unexpected("`#1` for the first such record, or a later one", nil)
+			p.failUnexpected("`#1` for the first such record, or a later one", nil)
 			return k
 		}
 		k.N = int(n)
-		p.i++
+		p.cursor++
 	} else if k.Kind == "" {
-		p.unexpected("a durable field, like `promised`, or `#1`", nil)
+		p.failUnexpected("a durable field, like `promised`, or `#1`", nil)
 	}
 	return k
 }
@@ -196,8 +197,8 @@ func (p *lineParser) parsePick() Pick {
 // parseCrashRecord parses the disk record that triggers a crash, after the word `writing`. It is
 // given either as a count, such as `2 records`, or by kind and position, such as `accepted #2`.
 func (p *lineParser) parseCrashRecord() Pick {
-	if isDigits(p.word()) {
+	if isDigits(p.peekWord()) {
 		return Pick{N: p.parseRecordCount()}
 	}
-	return p.parsePick()
+	return p.parseRecordSelector()
 }

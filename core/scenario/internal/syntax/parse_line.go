@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// nameUse is a name that can only be validated against the header or the protocol, such as a node,
+// nameRef is a name that can only be validated against the header or the protocol, such as a node,
 // a message type, a timer, a state variable or a durable field. See validate.go.
-type nameUse struct {
+type nameRef struct {
 	category nameCategory
 	text     string
 	pos      Pos
@@ -17,66 +17,66 @@ type nameUse struct {
 type nameCategory uint8
 
 const (
-	useNode nameCategory = iota
-	useKind
-	useField
-	useTimer
-	useRow
-	useDisk
-	useRecord
-	useCase
+	refToNode nameCategory = iota
+	refToMessageKind
+	refToMessageField
+	refToTimer
+	refToStateVar
+	refToDurableField
+	refToDiskRecord
+	refToCase
 )
 
 // lineParser parses one line word by word, after its variables have been substituted. It stops at
 // the first error.
 type lineParser struct {
-	line        *Line // the line as written
-	canonical   bool  // whether to rewrite the keywords of line in canonical case
-	words       []concreteWord
-	i           int
-	header      *Header // identifies the node names; may be nil
-	uses        []nameUse
-	warn        func(*Error)
-	listWords   int      // the number of words that the line's lists expand to
-	listStops   []string // unreserved keywords that also end a list of nodes
-	currentStep *Step    // the step whose action is being parsed; `leader` is valid only there
-	err         *Error
+	line                 *Line // the line as written
+	canonicalizeKeywords bool  // whether to rewrite the keywords of line in canonical case
+	words                []expandedWord
+	cursor               int
+	header               *Header // identifies the node names; may be nil
+	nameRefs             []nameRef
+	warn                 func(*Error)
+	listItemCount        int      // the number of words that the line's lists expand to
+	listTerminators      []string // unreserved keywords that also end a list of nodes
+	currentStep          *Step    // set while parsing its action, where `leader` is valid
+	err                  *Error
 
-	// afterKeyword and afterValue are the values of i after the last keyword and after the last
-	// value. Completion uses them to classify a candidate word.
-	afterKeyword, afterValue int
+	// lastKeywordEnd and lastValueEnd are the values of cursor after the last keyword and after the
+	// last value. Completion uses them to classify a candidate word.
+	lastKeywordEnd, lastValueEnd int
 }
 
-// concreteWord is a word after variable substitution. sourceIndex is the index of the original word
+// expandedWord is a word after variable substitution. sourceIndex is the index of the original word
 // in the line.
-type concreteWord struct {
+type expandedWord struct {
 	text        string
 	col         int
 	sourceIndex int
 }
 
-func (p *lineParser) done() bool { return p.i >= len(p.words) }
+func (p *lineParser) atEnd() bool { return p.cursor >= len(p.words) }
 
-// word returns the next word without consuming it, or "" at the end of the line.
-func (p *lineParser) word() string {
-	if p.done() {
+// peekWord returns the next word without consuming it, or "" at the end of the line.
+func (p *lineParser) peekWord() string {
+	if p.atEnd() {
 		return ""
 	}
-	return p.words[p.i].text
+	return p.words[p.cursor].text
 }
 
-// peek returns the n-th word after the next one, or "" past the end of the line.
-func (p *lineParser) peek(n int) string {
-	if p.i+n >= len(p.words) {
+// peekAhead returns the n-th word after the next one, or "" past the end of the line.
+func (p *lineParser) peekAhead(n int) string {
+	if p.cursor+n >= len(p.words) {
 		return ""
 	}
-	return p.words[p.i+n].text
+	return p.words[p.cursor+n].text
 }
 
 // pos returns the position of the next word, or of the end of the line.
 func (p *lineParser) pos() Pos {
-	if !p.done() {
-		return Pos{p.line.Pos.Line, p.words[p.i].col}
+	if !p.atEnd() {
+		return Pos{p.line.Pos.Line, p.words[p.cursor].col}
 	}
 	last := p.line.Words[len(p.line.Words)-1]
 	return Pos{p.line.Pos.Line, last.Col + len([]rune(last.Text))}
@@ -85,83 +85,83 @@ func (p *lineParser) pos() Pos {
 // next consumes and returns the next word. At the end of the line it fails, and the error says that
 // wanted was expected.
 func (p *lineParser) next(wanted string) string {
-	if p.done() {
+	if p.atEnd() {
 		p.fail("the line is incomplete", wanted)
 		return ""
 	}
-	p.i++
-	return p.words[p.i-1].text
+	p.cursor++
+	return p.words[p.cursor-1].text
 }
 
 // nextIs reports whether the next word is the given keyword, ignoring case.
-func (p *lineParser) nextIs(word string) bool { return strings.EqualFold(p.word(), word) }
+func (p *lineParser) nextIs(word string) bool { return strings.EqualFold(p.peekWord(), word) }
 
-// take consumes the next word if it is the given keyword, and reports whether it did.
-func (p *lineParser) take(word string) bool { return p.oneOf([]string{word}) != "" }
+// consume consumes the next word if it is the given keyword, and reports whether it did.
+func (p *lineParser) consume(word string) bool { return p.consumeOneOf([]string{word}) != "" }
 
-// oneOf consumes the next word if it is in list, and returns it in the list's spelling. Otherwise
-// it returns "".
-func (p *lineParser) oneOf(list []string) string {
-	if p.done() {
+// consumeOneOf consumes the next word if it is in list, and returns it in the list's spelling.
+// Otherwise it returns "".
+func (p *lineParser) consumeOneOf(list []string) string {
+	if p.atEnd() {
 		return ""
 	}
-	word := findFold(list, p.word())
+	word := findIgnoringCase(list, p.peekWord())
 	if word == "" {
 		return ""
 	}
-	p.words[p.i].text = word
-	from := p.words[p.i].sourceIndex
-	if p.canonical && strings.EqualFold(p.line.Words[from].Text, word) {
+	p.words[p.cursor].text = word
+	from := p.words[p.cursor].sourceIndex
+	if p.canonicalizeKeywords && strings.EqualFold(p.line.Words[from].Text, word) {
 		p.line.Words[from].Text = word
 	}
-	p.i++
-	p.afterKeyword = p.i
+	p.cursor++
+	p.lastKeywordEnd = p.cursor
 	return word
 }
 
 // require consumes the given keyword, and fails if the next word is anything else.
 func (p *lineParser) require(word string) {
-	if !p.take(word) {
-		p.unexpected("`"+word+"`", []string{word})
+	if !p.consume(word) {
+		p.failUnexpected("`"+word+"`", []string{word})
 	}
 }
 
 // requireOneOf consumes and returns one of the keywords in list, and fails if the next word is
 // anything else.
 func (p *lineParser) requireOneOf(list []string) string {
-	word := p.oneOf(list)
+	word := p.consumeOneOf(list)
 	if word == "" {
-		p.unexpected(QuoteAll(list), list)
+		p.failUnexpected(QuoteAll(list), list)
 	}
 	return word
 }
 
 // requireEnd fails if the line has unparsed words left.
 func (p *lineParser) requireEnd(wanted string) {
-	if p.err == nil && !p.done() {
-		p.unexpected(wanted, nil)
+	if p.err == nil && !p.atEnd() {
+		p.failUnexpected(wanted, nil)
 	}
 }
 
-// unexpected reports an error at the next word, and suggests the most similar word in list.
-func (p *lineParser) unexpected(wanted string, list []string) {
+// failUnexpected reports an error at the next word, and suggests the most similar word in list.
+func (p *lineParser) failUnexpected(wanted string, list []string) {
 	switch {
 	case p.err != nil:
-	case p.done():
+	case p.atEnd():
 		p.fail("the line is incomplete", wanted)
 	default:
-		near := Nearest(p.word(), list)
-		if strings.EqualFold(near, p.word()) { // spelled correctly, but in the wrong place
+		near := Nearest(p.peekWord(), list)
+		if strings.EqualFold(near, p.peekWord()) { // spelled correctly, but in the wrong place
 			near = ""
 		}
 		if near == "" {
-			near = rangeOf(p.word())
+			near = suggestedRange(p.peekWord())
 		}
-		node := strings.TrimRight(p.word(), ".,;:") // catch trailing punctuation, as in `crash S1.`
-		if near == "" && node != p.word() && p.isNode(node) {
+		node := strings.TrimRight(p.peekWord(), ".,;:") // trailing punctuation, as in `crash S1.`
+		if near == "" && node != p.peekWord() && p.isNode(node) {
 			near = node
 		}
-		p.fail("`"+p.word()+"` is not valid here", wanted)
+		p.fail("`"+p.peekWord()+"` is not valid here", wanted)
 		p.err.Suggest = near
 	}
 }
@@ -174,81 +174,81 @@ func (p *lineParser) failAt(pos Pos, problem, wanted string) {
 	if p.err == nil {
 		p.err = &Error{Pos: pos, Problem: problem, Wanted: wanted}
 	}
-	p.i = len(p.words)
+	p.cursor = len(p.words)
 }
 
 // lastPos returns the position of the last consumed word.
 func (p *lineParser) lastPos() Pos {
-	if p.i == 0 {
+	if p.cursor == 0 {
 		return p.pos()
 	}
-	return Pos{p.line.Pos.Line, p.words[p.i-1].col}
+	return Pos{p.line.Pos.Line, p.words[p.cursor-1].col}
 }
 
-// addUse records a name at the position of the last consumed word, so that it can be validated
+// addNameRef records a name at the position of the last consumed word, so that it can be validated
 // later.
-func (p *lineParser) addUse(sort nameCategory, text string) {
-	p.uses = append(p.uses, nameUse{sort, text, p.lastPos()})
+func (p *lineParser) addNameRef(sort nameCategory, text string) {
+	p.nameRefs = append(p.nameRefs, nameRef{sort, text, p.lastPos()})
 }
 
-// time parses a time.
-func (p *lineParser) time() Micros {
-	t, ok := parseTime(p.word())
+// parseTime parses a time.
+func (p *lineParser) parseTime() Micros {
+	t, ok := parseTime(p.peekWord())
 	if !ok {
-		p.failTime("a time like `40ms`")
+		p.failInvalidTime("a time like `40ms`")
 		return 0
 	}
-	p.i++
+	p.cursor++
 	return t
 }
 
-// span parses a time or a range of times.
-func (p *lineParser) span() Span {
-	s, ok := parseSpan(p.word())
+// parseTimeRange parses a time or a range of times.
+func (p *lineParser) parseTimeRange() Span {
+	s, ok := parseTimeRange(p.peekWord())
 	if !ok {
-		p.failTime("a time like `10ms`, or a range like `5ms..20ms`")
+		p.failInvalidTime("a time like `10ms`, or a range like `5ms..20ms`")
 		return Span{}
 	}
-	p.i++
+	p.cursor++
 	return s
 }
 
-// failTime reports that the next word is not a valid time. For a bare number, it suggests adding a
-// unit.
-func (p *lineParser) failTime(wanted string) {
-	w, fresh := p.word(), p.err == nil
-	p.unexpected(wanted, nil)
+// failInvalidTime reports that the next word is not a valid time. For a bare number, it suggests
+// adding a unit.
+func (p *lineParser) failInvalidTime(wanted string) {
+	w, fresh := p.peekWord(), p.err == nil
+	p.failUnexpected(wanted, nil)
 	if fresh && isDigits(w) {
 		p.err.Suggest = w + "ms"
 	}
 }
 
-// percent parses a percentage.
-func (p *lineParser) percent() int {
-	n, ok := parsePercent(p.word())
+// parsePercent parses a percentage.
+func (p *lineParser) parsePercent() int {
+	n, ok := parsePercent(p.peekWord())
 	if !ok {
-		p.unexpected("a percentage like `2%`, from 0% to 100%", nil)
+		p.failUnexpected("a percentage like `2%`, from 0% to 100%", nil)
 		return 0
 	}
-	p.i++
+	p.cursor++
 	return n
 }
 
-// count parses a whole number.
-func (p *lineParser) count(what string) uint64 {
-	n, ok := parseCount(p.word())
+// parseUint parses a whole number.
+func (p *lineParser) parseUint(what string) uint64 {
+	n, ok := parseCount(p.peekWord())
 	if !ok {
-		p.unexpected(what, nil)
+		p.failUnexpected(what, nil)
 		return 0
 	}
-	p.i++
+	p.cursor++
 	return n
 }
 
-// smallInt parses a whole number below 2^31.
-func (p *lineParser) smallInt(what string) int {
+// parseSmallInt parses a whole number below 2^31.
+func (p *lineParser) parseSmallInt(what string) int {
 	pos := p.pos()
-	n := p.count(what)
+	n := p.parseUint(what)
 	if n >= 1<<31 {
 		p.failAt(pos, "the number is too large", "at most 2147483647")
 		return 0
@@ -256,38 +256,38 @@ func (p *lineParser) smallInt(what string) int {
 	return int(n)
 }
 
-// nodes parses a possibly empty list of node names and ranges.
-func (p *lineParser) nodes() []string {
+// parseNodes parses a possibly empty list of node names and ranges.
+func (p *lineParser) parseNodes() []string {
 	var nodes []string
-	if p.currentStep != nil && p.take(Leader) {
+	if p.currentStep != nil && p.consume(Leader) {
 		p.currentStep.NamesLeader = true
 		return []string{Leader}
 	}
-	for p.err == nil && isListWord(p.word()) && !isReserved(p.word()) && !p.bandwidthAhead() &&
-		!p.listEnds() {
+	for p.err == nil && isNameOrRange(p.peekWord()) && !isReserved(p.peekWord()) &&
+		!p.bandwidthAhead() && !p.atNodeListEnd() {
 		pos := p.pos()
-		words, ok := expandList(p.word())
-		p.i++
+		words, ok := expandRange(p.peekWord())
+		p.cursor++
 		if len(nodes)+len(words) > MaxNodes || !ok {
 			p.failAt(pos, "the list names too many nodes", "at most "+strconv.Itoa(MaxNodes))
 			return nil
 		}
 		for _, w := range words {
-			p.addUse(useNode, w)
+			p.addNameRef(refToNode, w)
 		}
-		p.listWords += len(words)
+		p.listItemCount += len(words)
 		nodes = append(nodes, words...)
 	}
 	return nodes
 }
 
-// nonEmptyNodes is like nodes, but fails on an empty list unless a variable in the line expanded to
-// nothing.
-func (p *lineParser) nonEmptyNodes() []string {
-	start := p.i
-	nodes := p.nodes()
-	if p.i == start && !p.hasEmptyVariable() {
-		p.unexpected("the name of a node", nil)
+// requireNodes is like parseNodes, but fails on an empty list unless a variable in the line
+// expanded to nothing.
+func (p *lineParser) requireNodes() []string {
+	start := p.cursor
+	nodes := p.parseNodes()
+	if p.cursor == start && !p.hasEmptyVariable() {
+		p.failUnexpected("the name of a node", nil)
 	}
 	return nodes
 }
@@ -304,60 +304,61 @@ func (p *lineParser) hasEmptyVariable() bool {
 	return seen < len(p.line.Words)
 }
 
-// node parses the name of one node.
-func (p *lineParser) node() string {
-	w := p.word()
-	if !isName(w) || isReserved(w) {
-		p.unexpected("the name of a node", nil)
+// parseNode parses the name of one node.
+func (p *lineParser) parseNode() string {
+	w := p.peekWord()
+	if !isValidName(w) || isReserved(w) {
+		p.failUnexpected("the name of a node", nil)
 		return ""
 	}
-	p.i++
-	p.addUse(useNode, w)
+	p.cursor++
+	p.addNameRef(refToNode, w)
 	return w
 }
 
-// value parses a value, which is any word except an arrow, a bar, a comparison operator, or a word
-// that ends in a comma.
-func (p *lineParser) value(wanted string) string {
-	if w := p.word(); w == "" || isOperator(w) || strings.HasSuffix(w, ",") {
-		p.unexpected(wanted, nil)
+// parseValue parses a value, which is any word except an arrow, a bar, a comparison operator, or a
+// word that ends in a comma.
+func (p *lineParser) parseValue(wanted string) string {
+	if w := p.peekWord(); w == "" || isOperator(w) || strings.HasSuffix(w, ",") {
+		p.failUnexpected(wanted, nil)
 		return ""
 	}
-	p.afterValue = p.i + 1
+	p.lastValueEnd = p.cursor + 1
 	return stripSpaces(p.next(wanted))
 }
 
-// values parses values up to the end of the line or the first keyword in until. It expands ranges.
-func (p *lineParser) values(until ...string) []string {
+// parseValues parses values up to the end of the line or the first keyword in until. It expands
+// ranges.
+func (p *lineParser) parseValues(until ...string) []string {
 	var values []string
-	for p.err == nil && !p.done() && findFold(until, p.word()) == "" {
+	for p.err == nil && !p.atEnd() && findIgnoringCase(until, p.peekWord()) == "" {
 		pos := p.pos()
-		words, ok := expandList(p.value("a value"))
-		if len(values)+len(words) > maxListWords || !ok {
-			p.failAt(pos, "the list is too long", "at most "+strconv.Itoa(maxListWords)+" words")
+		words, ok := expandRange(p.parseValue("a value"))
+		if len(values)+len(words) > maxListItems || !ok {
+			p.failAt(pos, "the list is too long", "at most "+strconv.Itoa(maxListItems)+" words")
 			return nil
 		}
-		p.listWords += len(words)
+		p.listItemCount += len(words)
 		values = append(values, words...)
 	}
 	return values
 }
 
-// op parses a comparison.
-func (p *lineParser) op() Op {
-	i := slices.Index(opTexts[:], p.word())
+// parseOperator parses a comparison.
+func (p *lineParser) parseOperator() Op {
+	i := slices.Index(operatorSymbols[:], p.peekWord())
 	if i < 0 {
-		p.unexpected("`=` or another comparison, and a value", nil)
+		p.failUnexpected("`=` or another comparison, and a value", nil)
 		return Equal
 	}
-	p.i++
-	p.afterKeyword = p.i
+	p.cursor++
+	p.lastKeywordEnd = p.cursor
 	return Op(i)
 }
 
 // isOperator reports whether w is an arrow, a bar or a comparison.
 func isOperator(w string) bool {
-	return w == "->" || w == "<->" || w == "|" || slices.Contains(opTexts[:], w)
+	return w == "->" || w == "<->" || w == "|" || slices.Contains(operatorSymbols[:], w)
 }
 
 // QuoteAll formats the first 24 words of list as alternatives for an error message.

@@ -2,10 +2,10 @@ package syntax
 
 import "strings"
 
-// selector parses `KIND[(words)] [#n] [FROM -> TO]`.
-func (p *lineParser) selector() Selector {
-	m := p.kind()
-	if p.err != nil || p.done() {
+// parseMessageSelector parses `KIND[(words)] [#n] [FROM -> TO]`.
+func (p *lineParser) parseMessageSelector() Selector {
+	m := p.parseMessageKind()
+	if p.err != nil || p.atEnd() {
 		return m
 	}
 	if !p.arrowAhead() {
@@ -18,43 +18,43 @@ func (p *lineParser) selector() Selector {
 	return m
 }
 
-// kind parses `KIND[(words)] [#n]`.
-func (p *lineParser) kind() Selector {
+// parseMessageKind parses `KIND[(words)] [#n]`.
+func (p *lineParser) parseMessageKind() Selector {
 	pos := p.pos()
-	w := p.word()
+	w := p.peekWord()
 	name, args, hasArgs := strings.Cut(w, "(")
-	if !isKind(name) {
-		p.unexpected("a message type, like `accept` or `accept(m1)`", nil)
+	if !isMessageKindName(name) {
+		p.failUnexpected("a message type, like `accept` or `accept(m1)`", nil)
 		return Selector{}
 	}
-	p.i++
-	p.addUse(useKind, name)
+	p.cursor++
+	p.addNameRef(refToMessageKind, name)
 	m := Selector{Pos: pos, Kind: name}
 	if hasArgs {
-		m.Fields = p.fields(pos, args)
+		m.Fields = p.parseMessageFields(pos, args)
 	}
-	if w := p.word(); strings.HasPrefix(w, "#") {
+	if w := p.peekWord(); strings.HasPrefix(w, "#") {
 		n, ok := parseCount(w[1:])
 		if !ok || n == 0 {
-			p.unexpected("`#1` for the first such message, or a later one", nil)
+			p.failUnexpected("`#1` for the first such message, or a later one", nil)
 			return m
 		}
 		m.N = n
-		p.i++
+		p.cursor++
 	}
 	return m
 }
 
-// isKind reports whether w has the form of a message type: a name, optionally followed by a
-// question mark.
-func isKind(w string) bool {
+// isMessageKindName reports whether w has the form of a message type: a name, optionally followed
+// by a question mark.
+func isMessageKindName(w string) bool {
 	w = strings.TrimSuffix(w, "?")
-	return isName(w) && !isDigits(w)
+	return isValidName(w) && !isDigits(w)
 }
 
-// fields parses the arguments of a selector. args is the text after the opening parenthesis,
-// including the closing one.
-func (p *lineParser) fields(pos Pos, args string) []Field {
+// parseMessageFields parses the arguments of a selector. args is the text after the opening
+// parenthesis, including the closing one.
+func (p *lineParser) parseMessageFields(pos Pos, args string) []Field {
 	inner, found := strings.CutSuffix(args, ")")
 	if !found || inner == "" {
 		p.failAt(pos, "invalid message fields",
@@ -64,7 +64,7 @@ func (p *lineParser) fields(pos Pos, args string) []Field {
 	var fields []Field
 	for _, part := range splitArgs(inner) {
 		name, value, named := strings.Cut(part, "=")
-		if !named || !isName(name) {
+		if !named || !isValidName(name) {
 			name, value = "", part
 		}
 		if value == "" {
@@ -73,7 +73,7 @@ func (p *lineParser) fields(pos Pos, args string) []Field {
 			return nil
 		}
 		if name != "" {
-			p.addUse(useField, name)
+			p.addNameRef(refToMessageField, name)
 		}
 		fields = append(fields, Field{Name: name, Value: stripSpaces(value)})
 	}
@@ -105,11 +105,11 @@ func splitArgs(s string) []string {
 // this run.
 func (p *lineParser) arrowAhead() bool {
 	for n := 0; ; n++ {
-		w := p.peek(n)
+		w := p.peekAhead(n)
 		switch {
 		case w == "->" || w == "<->":
 			return true
-		case w == "*" || isListWord(w) && !isReserved(w):
+		case w == "*" || isNameOrRange(w) && !isReserved(w):
 		default:
 			// Also accept nodes without an arrow, so that the error reports the missing arrow.
 			return n > 0 && (w == "" || isOperator(w))
@@ -119,14 +119,14 @@ func (p *lineParser) arrowAhead() bool {
 
 // parseArrowSide parses one side of an arrow: `*` or a list of nodes.
 func (p *lineParser) parseArrowSide() (nodes []string, all bool) {
-	if p.take("*") {
+	if p.consume("*") {
 		return nil, true
 	}
-	return p.nonEmptyNodes(), false
+	return p.requireNodes(), false
 }
 
-// commandOf splits a command into its name and its arguments.
-func commandOf(text string) Command {
+// parseCommand splits a command into its name and its arguments.
+func parseCommand(text string) Command {
 	name, args, hasArgs := strings.Cut(text, "(")
 	inner, closed := strings.CutSuffix(args, ")")
 	if !hasArgs || !closed {
@@ -139,13 +139,13 @@ func commandOf(text string) Command {
 	return c
 }
 
-// commands parses commands up to the end of the line or the first keyword in until.
-func (p *lineParser) commands(until ...string) []Command {
-	words := p.values(until...)
+// parseCommands parses commands up to the end of the line or the first keyword in until.
+func (p *lineParser) parseCommands(until ...string) []Command {
+	words := p.parseValues(until...)
 	commands := make([]Command, len(words))
 	for i, w := range words {
-		p.warnOfRange(p.lastPos(), w, "command")
-		commands[i] = commandOf(w)
+		p.warnOfMistypedRange(p.lastPos(), w, "command")
+		commands[i] = parseCommand(w)
 	}
 	return commands
 }

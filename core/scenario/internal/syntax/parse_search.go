@@ -9,49 +9,49 @@ func (p *lineParser) parseExplore() *Explore {
 		Depth: Unbounded,
 	}
 	seen := map[string]bool{}
-	for p.err == nil && !p.done() {
+	for p.err == nil && !p.atEnd() {
 		pos := p.pos()
-		bound := p.requireOneOf(boundWords)
+		bound := p.requireOneOf(searchBoundKeywords)
 		if seen[bound] {
 			p.failAt(pos, "the bound `"+bound+"` is set twice", "each bound once")
 		}
 		seen[bound] = true
-		p.parseBound(x, bound)
+		p.parseSearchBound(x, bound)
 	}
 	return x
 }
 
-// parseBound parses the argument of the named search bound into x.
-func (p *lineParser) parseBound(x *Explore, name string) {
+// parseSearchBound parses the argument of the named search bound into x.
+func (p *lineParser) parseSearchBound(x *Explore, name string) {
 	const number = "a number"
 	switch name {
 	case "numbers":
-		x.Numbers = p.numbers()
+		x.Numbers = p.parseBallotRange()
 	case "values":
-		from := p.i
-		x.Values = p.values(boundWords...)
+		from := p.cursor
+		x.Values = p.parseValues(searchBoundKeywords...)
 		if len(x.Values) == 0 {
-			p.unexpected("values", nil)
+			p.failUnexpected("values", nil)
 		}
 		p.rejectMistypedBound(from + 1)
 	case "losing":
-		x.Losing = p.parseLosing(boundWords...)
+		x.Losing = p.parseLostFields(searchBoundKeywords...)
 	case "attempts":
-		x.Attempts = p.smallInt(number)
+		x.Attempts = p.parseSmallInt(number)
 	case "crashes":
-		x.Crashes = p.smallInt(number)
+		x.Crashes = p.parseSmallInt(number)
 	case "restarts":
-		x.Restarts = p.smallInt(number)
+		x.Restarts = p.parseSmallInt(number)
 	case "losses":
-		x.Losses = p.smallInt(number)
+		x.Losses = p.parseSmallInt(number)
 	case "duplicates":
-		x.Duplicates = p.smallInt(number)
+		x.Duplicates = p.parseSmallInt(number)
 	case "timeouts":
-		x.Timeouts = p.smallInt(number)
+		x.Timeouts = p.parseSmallInt(number)
 	case "suspicions":
-		x.Suspicions = p.smallInt(number)
+		x.Suspicions = p.parseSmallInt(number)
 	case "depth":
-		x.Depth = p.smallInt(number)
+		x.Depth = p.parseSmallInt(number)
 	case "messages":
 		x.Once = p.requireOneOf([]string{"kept", "once"}) == "once"
 	}
@@ -61,22 +61,22 @@ func (p *lineParser) parseBound(x *Explore, name string) {
 // number. Without this check, `values red crash 1` would propose "crash" and "1", and the search
 // would include no crashes.
 func (p *lineParser) rejectMistypedBound(i int) {
-	for ; p.err == nil && i < p.i-1; i++ {
+	for ; p.err == nil && i < p.cursor-1; i++ {
 		_, number := parseCount(p.words[i+1].text)
-		if number && Nearest(p.words[i].text, boundWords) != "" {
-			p.i = i
-			p.unexpected("values, or "+QuoteAll(boundWords), boundWords)
+		if number && Nearest(p.words[i].text, searchBoundKeywords) != "" {
+			p.cursor = i
+			p.failUnexpected("values, or "+QuoteAll(searchBoundKeywords), searchBoundKeywords)
 		}
 	}
 }
 
-// numbers parses `0..2`.
-func (p *lineParser) numbers() *Numbers {
-	lo, hi, ok := parseRange(p.word())
+// parseBallotRange parses `0..2`.
+func (p *lineParser) parseBallotRange() *Numbers {
+	lo, hi, ok := parseRange(p.peekWord())
 	if !ok || hi < lo {
-		p.unexpected("a range of numbers, like `0..2`", nil)
+		p.failUnexpected("a range of numbers, like `0..2`", nil)
 		return nil
 	}
-	p.i++
+	p.cursor++
 	return &Numbers{lo, hi}
 }

@@ -2,95 +2,97 @@ package syntax
 
 import "slices"
 
-// step parses a line that is a step.
-func (p *lineParser) step() *Step {
-	s := &Step{When: p.parseWhen()}
-	s.Try = p.take("try")
+// parseStep parses a line that is a step.
+func (p *lineParser) parseStep() *Step {
+	s := &Step{When: p.parseTrigger()}
+	s.Try = p.consume("try")
 	if p.nextIs("expect") {
 		p.fail("an expectation cannot have this prefix", "`at TIME expect …`, or `expect` alone")
 	}
-	if p.i > 0 {
-		p.rejectPrefix()
+	if p.cursor > 0 {
+		p.rejectTriggerOnNonStep()
 	}
 	if p.err == nil {
 		p.currentStep = s
-		s.Action = p.action()
+		s.Action = p.parseAction()
 		p.currentStep = nil
 	}
 	p.requireEnd("the end of the line")
 	return s
 }
 
-// rejectPrefix fails if a prefix such as `at 5ms` is followed by a keyword that does not start a
-// step, such as `case`.
-func (p *lineParser) rejectPrefix() {
-	steps := slices.Concat(actionWords, faultWords)
-	w := findFold(slices.Concat(partWords, headerWords), p.word())
-	if w != "" && findFold(steps, w) == "" {
+// rejectTriggerOnNonStep fails if a prefix such as `at 5ms` is followed by a keyword that does not
+// start a step, such as `case`.
+func (p *lineParser) rejectTriggerOnNonStep() {
+	steps := slices.Concat(actionKeywords, faultKeywords)
+	w := findIgnoringCase(slices.Concat(directiveKeywords, headerKeywords), p.peekWord())
+	if w != "" && findIgnoringCase(steps, w) == "" {
 		p.fail("`"+w+"` is not a step, so it cannot have a prefix",
 			"a line that begins with `"+w+"`, or a step")
 	}
 }
 
-// parseWhen parses the prefix of a step, if there is one.
-func (p *lineParser) parseWhen() When {
+// parseTrigger parses the prefix of a step, if there is one.
+func (p *lineParser) parseTrigger() When {
 	switch {
-	case p.take("at"):
-		if p.take("event") {
-			return When{Kind: AtEvent, Event: p.count("an event number")}
+	case p.consume("at"):
+		if p.consume("event") {
+			return When{Kind: AtEvent, Event: p.parseUint("an event number")}
 		}
-		return When{Kind: At, Time: p.time()}
-	case p.take("after"):
-		return When{Kind: After, Time: p.time()}
-	case p.take("when"):
-		return When{Kind: Once, Condition: p.condition()}
-	case p.take("whenever"):
-		return When{Kind: Whenever, Condition: p.condition()}
+		return When{Kind: At, Time: p.parseTime()}
+	case p.consume("after"):
+		return When{Kind: After, Time: p.parseTime()}
+	case p.consume("when"):
+		return When{Kind: Once, Condition: p.parseCondition()}
+	case p.consume("whenever"):
+		return When{Kind: Whenever, Condition: p.parseCondition()}
 	}
 	return When{}
 }
 
-// action parses the action of a step, which starts with either a verb or the acting nodes.
-func (p *lineParser) action() Action {
-	if verb := p.oneOf(actionWords); verb != "" {
-		return p.verb(verb)
+// parseAction parses the action of a step, which starts with either a verb or the acting nodes.
+func (p *lineParser) parseAction() Action {
+	if verb := p.consumeOneOf(actionKeywords); verb != "" {
+		return p.parseVerbArguments(verb)
 	}
-	if a := p.faultVerb(); a != nil {
+	if a := p.parseFaultAction(); a != nil {
 		return a
 	}
-	start := p.i
-	nodes := p.nodes()
+	start := p.cursor
+	nodes := p.parseNodes()
 	if p.err != nil {
 		return nil
 	}
 	// If `$down` is empty, `$down leads` has no node before the verb. The step is valid and does
 	// nothing.
-	if verb := p.oneOf(nodeVerbs); verb != "" && (p.i > start+1 || p.hasEmptyVariable()) {
-		return p.nodeVerb(nodes, verb)
+	verb := p.consumeOneOf(nodeActionVerbs)
+	if verb != "" && (p.cursor > start+1 || p.hasEmptyVariable()) {
+		return p.parseNodeAction(nodes, verb)
 	}
-	p.failUnknown(start)
+	p.failUnknownStatement(start)
 	return nil
 }
 
-// failUnknown reports the error for a line that starts neither with a verb nor with a node and its
-// action.
-func (p *lineParser) failUnknown(start int) {
-	verbs := slices.Concat(actionWords, partWords, headerWords, whenWords, faultWords)
-	after := p.word()
-	p.i = start
-	first, second := p.word(), p.peek(1)
+// failUnknownStatement reports the error for a line that starts neither with a verb nor with a node
+// and its action.
+func (p *lineParser) failUnknownStatement(start int) {
+	verbs := slices.Concat(actionKeywords, directiveKeywords, headerKeywords, stepPrefixKeywords,
+		faultKeywords)
+	after := p.peekWord()
+	p.cursor = start
+	first, second := p.peekWord(), p.peekAhead(1)
 	switch near := Nearest(first, verbs); {
 	case first == "":
 		p.fail("the line is incomplete", "a step")
-	case isReserved(first) && findFold(nodeVerbs, second) != "":
+	case isReserved(first) && findIgnoringCase(nodeActionVerbs, second) != "":
 		p.fail("`"+first+"` is a reserved word", "the name of a node")
 	case p.isNode(first): // test this first, because a node name may resemble a keyword
-		p.i = start + 1
-		p.unexpected("an action of `"+first+"`: "+QuoteAll(nodeVerbs), nodeVerbs)
-		if verb := Nearest(second, actionWords); p.err.Suggest == "" && verb != "" {
+		p.cursor = start + 1
+		p.failUnexpected("an action of `"+first+"`: "+QuoteAll(nodeActionVerbs), nodeActionVerbs)
+		if verb := Nearest(second, actionKeywords); p.err.Suggest == "" && verb != "" {
 			p.err.Suggest = verb + " " + first
 		}
-	case near != "" && Nearest(after, nodeVerbs) == "":
+	case near != "" && Nearest(after, nodeActionVerbs) == "":
 		p.fail("unknown command `"+first+"`", "a step, an expectation or a setup line")
 		p.err.Suggest = near
 	default:
@@ -100,138 +102,138 @@ func (p *lineParser) failUnknown(start int) {
 
 // isNode reports whether w is a node of the header, or a range that begins with one.
 func (p *lineParser) isNode(w string) bool {
-	words, _ := expandList(w)
+	words, _ := expandRange(w)
 	return p.header != nil && len(words) > 0 && p.header.Has(words[0])
 }
 
-// nodeVerb parses the words after `NODE VERB`.
-func (p *lineParser) nodeVerb(nodes []string, verb string) Action {
+// parseNodeAction parses the words after `NODE VERB`.
+func (p *lineParser) parseNodeAction(nodes []string, verb string) Action {
 	switch verb {
 	case "sends":
-		start := p.i
-		a := &Send{Clients: nodes, Commands: p.commands("to")}
-		if p.i == start && !p.hasEmptyVariable() {
-			p.unexpected("a command, like `m1` or `add(1)`", nil)
+		start := p.cursor
+		a := &Send{Clients: nodes, Commands: p.parseCommands("to")}
+		if p.cursor == start && !p.hasEmptyVariable() {
+			p.failUnexpected("a command, like `m1` or `add(1)`", nil)
 		}
-		a.Commands, a.Bytes = p.size(a.Commands)
-		a.To, a.HasTo = p.parseTo()
+		a.Commands, a.Bytes = p.cutCommandSize(a.Commands)
+		a.To, a.HasTo = p.parseRecipients()
 		// `every` is a keyword only after the `to` clause. Before that, it is an ordinary command
 		// name.
-		if a.HasTo && p.take("every") {
-			if a.Every = p.time(); p.err == nil && a.Every == 0 {
+		if a.HasTo && p.consume("every") {
+			if a.Every = p.parseTime(); p.err == nil && a.Every == 0 {
 				p.failAt(p.lastPos(), "the pause must be positive", "a time like `5s`")
 			}
 		}
 		return a
 	case "resends":
-		a := &Resend{Clients: nodes, Commands: p.commands("to")}
-		a.To, a.HasTo = p.parseTo()
+		a := &Resend{Clients: nodes, Commands: p.parseCommands("to")}
+		a.To, a.HasTo = p.parseRecipients()
 		return a
 	case "proposes":
 		return p.parsePropose(nodes)
 	case "leads":
 		a := &Lead{Nodes: nodes}
-		a.Number, a.HasNumber = p.parseWith()
+		a.Number, a.HasNumber = p.parseBallotClause()
 		return a
 	case "votes":
 		return &Vote{Nodes: nodes, Yes: p.requireOneOf([]string{"yes", "no"}) == "yes"}
 	}
-	return &Suspect{Nodes: nodes, Others: p.nonEmptyNodes(), Trusts: verb == "trusts"}
+	return &Suspect{Nodes: nodes, Others: p.requireNodes(), Trusts: verb == "trusts"}
 }
 
-func (p *lineParser) parseTo() (nodes []string, has bool) {
-	if !p.take("to") {
+func (p *lineParser) parseRecipients() (nodes []string, has bool) {
+	if !p.consume("to") {
 		return nil, false
 	}
-	return p.nonEmptyNodes(), true
+	return p.requireNodes(), true
 }
 
-func (p *lineParser) parseWith() (number uint64, has bool) {
-	if !p.take("with") {
+func (p *lineParser) parseBallotClause() (number uint64, has bool) {
+	if !p.consume("with") {
 		return 0, false
 	}
-	return p.count("a proposal number"), true
+	return p.parseUint("a proposal number"), true
 }
 
 func (p *lineParser) parsePropose(nodes []string) Action {
 	a := &Propose{Nodes: nodes}
-	if !p.done() && !p.nextIs("with") {
-		a.Value = p.value("a value")
+	if !p.atEnd() && !p.nextIs("with") {
+		a.Value = p.parseValue("a value")
 	}
-	a.Number, a.HasNumber = p.parseWith()
+	a.Number, a.HasNumber = p.parseBallotClause()
 	return a
 }
 
-// verb parses the arguments of a step that starts with the given verb.
-func (p *lineParser) verb(verb string) Action {
+// parseVerbArguments parses the arguments of a step that starts with the given verb.
+func (p *lineParser) parseVerbArguments(verb string) Action {
 	switch verb {
 	case "crash":
 		return p.parseCrash()
 	case "restart":
 		return p.parseRestart()
 	case "timeout":
-		return p.parseFire()
+		return p.parseFireTimer()
 	case "wipe":
-		return &Wipe{Nodes: p.nonEmptyNodes()}
+		return &Wipe{Nodes: p.requireNodes()}
 	case "pause":
-		return &Pause{Nodes: p.nonEmptyNodes()}
+		return &Pause{Nodes: p.requireNodes()}
 	case "resume":
-		return &Resume{Nodes: p.nonEmptyNodes()}
+		return &Resume{Nodes: p.requireNodes()}
 	case "sync":
-		all := p.done() && !p.hasEmptyVariable()
-		return &Sync{All: all, Nodes: p.nodes()}
+		all := p.atEnd() && !p.hasEmptyVariable()
+		return &Sync{All: all, Nodes: p.parseNodes()}
 	case "join":
-		return &Join{Nodes: p.nonEmptyNodes()}
+		return &Join{Nodes: p.requireNodes()}
 	case "leave":
-		return &Leave{Nodes: p.nonEmptyNodes()}
+		return &Leave{Nodes: p.requireNodes()}
 	case "members":
-		return &Members{Nodes: p.nonEmptyNodes()}
+		return &Members{Nodes: p.requireNodes()}
 	}
-	return p.worldVerb(verb)
+	return p.parseSimulatorAction(verb)
 }
 
-// worldVerb parses the arguments of the verbs that do not act on a node.
-func (p *lineParser) worldVerb(verb string) Action {
+// parseSimulatorAction parses the arguments of the verbs that do not act on a node.
+func (p *lineParser) parseSimulatorAction(verb string) Action {
 	switch verb {
 	case "partition":
 		return p.parsePartition()
 	case "heal":
 		return &Heal{}
 	case "cut":
-		from, to, both := p.direction()
+		from, to, both := p.parseLinkEndpoints()
 		return &Cut{From: from, To: to, Both: both}
 	case "mend":
-		from, to, both := p.direction()
+		from, to, both := p.parseLinkEndpoints()
 		return &Mend{From: from, To: to, Both: both}
 	case "forge":
-		return p.parseForge()
+		return p.parseForgedMessage()
 	case "run":
-		return p.parseProceed()
+		return p.parseRunStep()
 	case "step":
-		return &Advance{Events: p.smallInt("a number of events, like `step 3`")}
+		return &Advance{Events: p.parseSmallInt("a number of events, like `step 3`")}
 	case "note":
-		return p.annotation()
+		return p.parseNote()
 	case "open":
 		p.require("here")
 		return &Open{}
 	}
-	return p.parseMove(verb)
+	return p.parseMessageAction(verb)
 }
 
 func (p *lineParser) parseCrash() Action {
-	a := &Crash{Nodes: p.nodesBefore(crashWords)}
+	a := &Crash{Nodes: p.parseNodesUntil(crashKeywords)}
 	switch {
-	case p.take("before"):
-		p.parseCrashAt(a, BeforeSending, BeforeWriting)
-	case p.take("after"):
-		p.parseCrashAt(a, AfterSending, AfterWriting)
-	case p.take("while"):
+	case p.consume("before"):
+		p.parseCrashTrigger(a, BeforeSending, BeforeWriting)
+	case p.consume("after"):
+		p.parseCrashTrigger(a, AfterSending, AfterWriting)
+	case p.consume("while"):
 		p.require("writing")
 		a.Writing, a.Record = WhileWriting, p.parseCrashRecord()
-	case p.take("keeping"):
-		a.Keep, a.Records = Keeping, p.records()
-	case p.take("losing"):
-		a.Keep, a.Records = Losing, p.records()
+	case p.consume("keeping"):
+		a.Keep, a.Records = Keeping, p.parseDiskRecords()
+	case p.consume("losing"):
+		a.Keep, a.Records = Losing, p.parseDiskRecords()
 	default:
 		p.requireEnd("`before sending KIND`, `after writing RECORD`, `keeping …`, `losing …` " +
 			"or the end of the line")
@@ -239,69 +241,69 @@ func (p *lineParser) parseCrash() Action {
 	return a
 }
 
-// parseCrashAt parses the message or record that triggers a crash.
-func (p *lineParser) parseCrashAt(a *Crash, sending SendingKind, writing WritingKind) {
+// parseCrashTrigger parses the message or record that triggers a crash.
+func (p *lineParser) parseCrashTrigger(a *Crash, sending SendingKind, writing WritingKind) {
 	if p.requireOneOf([]string{"sending", "writing"}) == "writing" {
 		a.Writing, a.Record = writing, p.parseCrashRecord()
 		return
 	}
-	a.Sending, a.Message = sending, p.kind()
-	if p.take("to") {
+	a.Sending, a.Message = sending, p.parseMessageKind()
+	if p.consume("to") {
 		a.Message.Ends = true
 		a.Message.To, a.Message.AnyTo = p.parseArrowSide()
 	}
 }
 
 func (p *lineParser) parseRestart() Action {
-	a := &Restart{Nodes: p.nonEmptyNodes()}
+	a := &Restart{Nodes: p.requireNodes()}
 	switch {
-	case p.take("from"):
+	case p.consume("from"):
 		p.require("backup")
 		a.Backup = true
-	case p.take("losing"):
-		if isDigits(p.word()) {
+	case p.consume("losing"):
+		if isDigits(p.peekWord()) {
 			a.Last = p.parseRecordCount()
 		} else {
-			a.Losing = p.parseLosing()
+			a.Losing = p.parseLostFields()
 		}
 	}
 	return a
 }
 
-// parseLosing parses durable fields up to the end of the line or the first keyword in until.
-func (p *lineParser) parseLosing(until ...string) []string {
+// parseLostFields parses durable fields up to the end of the line or the first keyword in until.
+func (p *lineParser) parseLostFields(until ...string) []string {
 	var fields []string
-	for p.err == nil && isName(p.word()) && findFold(until, p.word()) == "" {
+	for p.err == nil && isValidName(p.peekWord()) && findIgnoringCase(until, p.peekWord()) == "" {
 		fields = append(fields, p.next(""))
-		p.addUse(useDisk, fields[len(fields)-1])
+		p.addNameRef(refToDurableField, fields[len(fields)-1])
 	}
 	if len(fields) == 0 {
-		p.unexpected("a durable field, like `promised`", nil)
+		p.failUnexpected("a durable field, like `promised`", nil)
 	}
 	return fields
 }
 
-func (p *lineParser) parseFire() Action {
-	if _, isTime := parseSpan(p.word()); isTime {
+func (p *lineParser) parseFireTimer() Action {
+	if _, isTime := parseTimeRange(p.peekWord()); isTime {
 		p.fail("the setup line `timeout TIME` cannot have a prefix", "the name of a node")
 	}
 	a := &Fire{}
-	if isName(p.word()) {
-		a.Nodes = []string{p.node()}
+	if isValidName(p.peekWord()) {
+		a.Nodes = []string{p.parseNode()}
 	} else {
-		a.Nodes = p.nonEmptyNodes()
+		a.Nodes = p.requireNodes()
 	}
-	if !p.done() && isName(p.word()) {
+	if !p.atEnd() && isValidName(p.peekWord()) {
 		a.Timer = p.next("")
-		p.addUse(useTimer, a.Timer)
+		p.addNameRef(refToTimer, a.Timer)
 	}
 	return a
 }
 
 func (p *lineParser) parsePartition() Action {
-	a := &Partition{Groups: [][]string{p.nonEmptyNodes()}}
-	for p.take("|") {
-		pos, side := p.pos(), p.nonEmptyNodes()
+	a := &Partition{Groups: [][]string{p.requireNodes()}}
+	for p.consume("|") {
+		pos, side := p.pos(), p.requireNodes()
 		for _, other := range a.Groups {
 			i := slices.IndexFunc(side, func(n string) bool { return slices.Contains(other, n) })
 			if i >= 0 {
@@ -313,23 +315,23 @@ func (p *lineParser) parsePartition() Action {
 	}
 	// A single group is valid if it comes from a variable, as in `partition $split`.
 	if len(a.Groups) == 1 && len(p.words) == len(p.line.Words) {
-		p.unexpected("`|` and the nodes of the other side", nil)
+		p.failUnexpected("`|` and the nodes of the other side", nil)
 	}
 	return a
 }
 
-// direction parses `FROM -> TO`, or `FROM <-> TO`.
-func (p *lineParser) direction() (from, to []string, both bool) {
-	from = p.nonEmptyNodes()
-	both = p.oneOf([]string{"->", "<->"}) == "<->"
-	if p.i > 0 && p.err == nil && !isOperator(p.words[p.i-1].text) {
-		p.unexpected("`->` or `<->`", nil)
+// parseLinkEndpoints parses `FROM -> TO`, or `FROM <-> TO`.
+func (p *lineParser) parseLinkEndpoints() (from, to []string, both bool) {
+	from = p.requireNodes()
+	both = p.consumeOneOf([]string{"->", "<->"}) == "<->"
+	if p.cursor > 0 && p.err == nil && !isOperator(p.words[p.cursor-1].text) {
+		p.failUnexpected("`->` or `<->`", nil)
 	}
-	return from, p.nonEmptyNodes(), both
+	return from, p.requireNodes(), both
 }
 
-func (p *lineParser) parseForge() Action {
-	m := p.selector()
+func (p *lineParser) parseForgedMessage() Action {
+	m := p.parseMessageSelector()
 	if p.err == nil && (!m.Ends || m.AnyFrom || m.AnyTo || m.N != 0) {
 		p.fail("a forged message needs a sender and a receiver",
 			"a form like `forge promise(n=2) A1 -> P1`")
@@ -337,24 +339,24 @@ func (p *lineParser) parseForge() Action {
 	return &Forge{Message: m}
 }
 
-func (p *lineParser) parseProceed() Action {
+func (p *lineParser) parseRunStep() Action {
 	switch {
-	case p.done():
+	case p.atEnd():
 		return &Proceed{}
-	case p.take("until"):
-		return &Proceed{Until: UntilCondition, Condition: p.condition()}
+	case p.consume("until"):
+		return &Proceed{Until: UntilCondition, Condition: p.parseCondition()}
 	}
-	if _, ok := parseTime(p.word()); !ok {
-		near := Nearest(p.word(), []string{"until"})
-		p.failTime("a time, `until CONDITION` or the end of the line")
+	if _, ok := parseTime(p.peekWord()); !ok {
+		near := Nearest(p.peekWord(), []string{"until"})
+		p.failInvalidTime("a time, `until CONDITION` or the end of the line")
 		if near != "" {
 			p.err.Suggest = near
 		}
 	}
-	return &Proceed{Until: UntilTime, For: p.time()}
+	return &Proceed{Until: UntilTime, For: p.parseTime()}
 }
 
-func (p *lineParser) annotation() Action {
+func (p *lineParser) parseNote() Action {
 	w := p.next("a text in quotes")
 	if p.err == nil && (len(w) < 2 || w[0] != '"' || w[len(w)-1] != '"') {
 		p.failAt(p.lastPos(), "the text is not quoted", "`note \"text\"`")
@@ -363,27 +365,27 @@ func (p *lineParser) annotation() Action {
 	return &Note{Text: w[min(1, len(w)):max(len(w)-1, 0)]}
 }
 
-// parseMove parses a step that acts on messages, such as `deliver` or `lose`.
-func (p *lineParser) parseMove(verb string) Action {
-	a := &Move{Verb: Verb(slices.Index(moveVerbs, verb))}
-	switch p.oneOf([]string{"all", "every"}) {
+// parseMessageAction parses a step that acts on messages, such as `deliver` or `lose`.
+func (p *lineParser) parseMessageAction(verb string) Action {
+	a := &Move{Verb: Verb(slices.Index(messageActionVerbs, verb))}
+	switch p.consumeOneOf([]string{"all", "every"}) {
 	case "all":
 		a.Reach = All
 	case "every":
 		a.Reach = Every
 	}
-	a.Message = p.selector()
+	a.Message = p.parseMessageSelector()
 	if a.Verb == DelayBy {
 		p.require("by")
-		a.By = p.time()
+		a.By = p.parseTime()
 	}
-	if a.Reach != Every || !p.take("until") {
+	if a.Reach != Every || !p.consume("until") {
 		return a
 	}
-	if _, ok := parseTime(p.word()); ok || isDigits(p.word()) && p.peek(1) == "" {
-		a.Until, a.UntilTime = UntilTime, p.time()
+	if _, ok := parseTime(p.peekWord()); ok || isDigits(p.peekWord()) && p.peekAhead(1) == "" {
+		a.Until, a.UntilTime = UntilTime, p.parseTime()
 		return a
 	}
-	a.Until, a.Condition = UntilCondition, p.condition()
+	a.Until, a.Condition = UntilCondition, p.parseCondition()
 	return a
 }

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// set adds a setup line to p. If the line overrides an earlier one, it replaces that line and keeps
-// the comments of both. If the two lines differ, set returns the position of the overridden line.
-// Otherwise it returns the zero Pos.
-func (p *Part) set(l Line) (replaced Pos) {
+// setHeaderLine adds a setup line to p. If the line overrides an earlier one, it replaces that line
+// and keeps the comments of both. If the two lines differ, it returns the position of the
+// overridden line. Otherwise it returns the zero Pos.
+func (p *Part) setHeaderLine(l Line) (replaced Pos) {
 	word := strings.ToLower(l.Words[0].Text)
 	l.Words[0].Text = word
 	switch word {
 	case "until":
 		if p.Until != nil {
-			replaced = l.keepComments(p.Until)
+			replaced = l.inheritComments(p.Until)
 		}
 		p.Until = &l
 		return replaced
@@ -25,7 +25,7 @@ func (p *Part) set(l Line) (replaced Pos) {
 	}
 	for i := range p.Settings {
 		if p.Settings[i].Words[0].Text == word {
-			replaced = l.keepComments(&p.Settings[i])
+			replaced = l.inheritComments(&p.Settings[i])
 			p.Settings[i] = l
 			return replaced
 		}
@@ -34,9 +34,9 @@ func (p *Part) set(l Line) (replaced Pos) {
 	return replaced
 }
 
-// keepComments moves the comments of old, which l overrides, to l. It returns the position of old
-// if the two lines differ.
-func (l *Line) keepComments(old *Line) (replaced Pos) {
+// inheritComments moves the comments of old, which l overrides, to l. It returns the position of
+// old if the two lines differ.
+func (l *Line) inheritComments(old *Line) (replaced Pos) {
 	above := old.Above
 	if old.Beside != "" {
 		above = append(slices.Clip(above), old.Beside)
@@ -48,38 +48,40 @@ func (l *Line) keepComments(old *Line) (replaced Pos) {
 	return replaced
 }
 
-// rank returns the position of a header line in the canonical order. All role lines have the same
-// rank, so that a stable sort preserves their order, which defines the node order.
-func (l *Line) rank() int {
+// headerSortKey returns the position of a header line in the canonical order. All role lines have
+// the same rank, so that a stable sort preserves their order, which defines the node order.
+func (l *Line) headerSortKey() int {
 	word := l.Words[0].Text
-	if slices.Contains(roleWords, word) {
-		word = roleWords[0]
+	if slices.Contains(roleKeywords, word) {
+		word = roleKeywords[0]
 	}
-	return slices.Index(headerWords, word)
+	return slices.Index(headerKeywords, word)
 }
 
-// finish sorts the header lines into canonical order, and marks the body lines that are followed by
-// a step.
-func (p *Part) finish() {
-	slices.SortStableFunc(p.Settings, func(a, b Line) int { return a.rank() - b.rank() })
+// canonicalize sorts the header lines into canonical order, and marks the body lines that are
+// followed by a step.
+func (p *Part) canonicalize() {
+	slices.SortStableFunc(p.Settings, func(a, b Line) int {
+		return a.headerSortKey() - b.headerSortKey()
+	})
 	if len(p.Each) > 0 {
-		p.splitLate()
+		p.deferHeadersWithVariables()
 	}
-	markStepFollows(p.Body)
+	markLinesBeforeSteps(p.Body)
 	for i := range p.Controls {
-		markStepFollows(p.Controls[i].Body)
+		markLinesBeforeSteps(p.Controls[i].Body)
 	}
 }
 
-// splitLate moves the setup lines that use variables to p.Late, so that they are printed after the
-// `each` lines that define those variables. Lines such as `servers` and `clients` determine the
-// node order, so once one of them has moved, all later ones move too.
-func (p *Part) splitLate() {
+// deferHeadersWithVariables moves the setup lines that use variables to p.Late, so that they are
+// printed after the `each` lines that define those variables. Lines such as `servers` and `clients`
+// determine the node order, so once one of them has moved, all later ones move too.
+func (p *Part) deferHeadersWithVariables() {
 	var early []Line
 	lateRoles := false
 	for _, l := range p.Settings {
-		isRole := slices.Contains(roleWords, l.Words[0].Text)
-		late := !l.isConcrete() || isRole && lateRoles
+		isRole := slices.Contains(roleKeywords, l.Words[0].Text)
+		late := !l.hasNoVariables() || isRole && lateRoles
 		lateRoles = lateRoles || late && isRole
 		if late {
 			p.Late = append(p.Late, l)
@@ -90,19 +92,20 @@ func (p *Part) splitLate() {
 	p.Settings = early
 }
 
-// markStepFollows sets Line.stepFollows on each line that has a step somewhere after it.
-func markStepFollows(body []Line) {
+// markLinesBeforeSteps sets Line.hasLaterStep on each line that has a step somewhere after it.
+func markLinesBeforeSteps(body []Line) {
 	below := false
 	for i := len(body) - 1; i >= 0; i-- {
-		body[i].stepFollows = below
-		below = below || body[i].kind == lineStep
+		body[i].hasLaterStep = below
+		below = below || body[i].kind == lineKindStep
 	}
 }
 
-// lastStep returns the index just after the last step in the body, or 0 if there is no step.
-func (p *Part) lastStep() int {
+// indexAfterLastStep returns the index just after the last step in the body, or 0 if there is no
+// step.
+func (p *Part) indexAfterLastStep() int {
 	for i := len(p.Body); i > 0; i-- {
-		if p.Body[i-1].kind == lineStep {
+		if p.Body[i-1].kind == lineKindStep {
 			return i
 		}
 	}
@@ -122,9 +125,9 @@ func (p *Part) eachHeaderLine(f func(*Line)) {
 	}
 }
 
-// parts returns the lines that apply to the `case` block with index c: the shared lines, followed
-// by the block itself if the file has any.
-func (f *File) parts(c int) []*Part {
+// blocksForCase returns the lines that apply to the `case` block with index c: the shared lines,
+// followed by the block itself if the file has any.
+func (f *File) blocksForCase(c int) []*Part {
 	if len(f.Cases) == 0 {
 		return []*Part{&f.Common}
 	}

@@ -19,7 +19,7 @@ func Record(text string, c int, statement string, event int) (string, error) {
 		statement = "at event " + strconv.Itoa(event) + " " + statement
 	}
 	lines := strings.Split(text, "\n")
-	lines = slices.Insert(lines, min(f.lastStep(c), len(lines)), statement)
+	lines = slices.Insert(lines, min(f.stepInsertionLine(c), len(lines)), statement)
 	longer := strings.Join(lines, "\n")
 	// Parse again, because the statement may use a name that this `case` block does not define.
 	if _, err := Parse("", longer, nil); err != nil {
@@ -28,15 +28,15 @@ func Record(text string, c int, statement string, event int) (string, error) {
 	return longer, nil
 }
 
-// lastStep returns the number of the line after which to insert a new step in the `case` block with
-// index c.
-func (f *File) lastStep(c int) int {
+// stepInsertionLine returns the number of the line after which to insert a new step in the `case`
+// block with index c.
+func (f *File) stepInsertionLine(c int) int {
 	part, line := &f.Common, 0
 	if len(f.Cases) > 0 {
 		part, line = &f.Cases[c].Part, f.Cases[c].Line.Pos.Line
 	}
 	for i := range part.Body {
-		if part.Body[i].kind == lineStep {
+		if part.Body[i].kind == lineKindStep {
 			line = max(line, part.Body[i].Pos.Line)
 		}
 	}

@@ -6,50 +6,50 @@ import (
 	"unicode/utf8"
 )
 
-// example is an entry of the language reference: a sample line and its explanation. One test parses
-// every example, and another checks that the examples cover every keyword.
-type example struct{ line, explanation string }
+// referenceExample is an entry of the language reference: a sample line and its explanation. One
+// test parses every example, and another checks that the examples cover every keyword.
+type referenceExample struct{ line, explanation string }
 
-// section is a titled group of examples in the reference.
-type section struct {
+// referenceSection is a titled group of examples in the reference.
+type referenceSection struct {
 	title    string
-	examples []example
+	examples []referenceExample
 }
 
-// wordList is a labeled list of alternative keywords, such as the names of all roles.
-type wordList struct {
+// keywordList is a labeled list of alternative keywords, such as the names of all roles.
+type keywordList struct {
 	label string
 	words []string
 }
 
 // keywordLists returns the keyword lists to print at the end of section i. They come from the
 // parser's own tables.
-func keywordLists(i int) []wordList {
-	switch sections[i].title {
-	case headerTitle:
-		return []wordList{{"roles", roleWords}, {"machines", machineNames},
-			{"words", displayWords}, {"schedules", scheduleWords},
-			{"detectors", detectorWords}, {"retries", retryWords}}
-	case networkTitle:
-		return []wordList{{"shapes", Shapes}}
-	case conditionTitle:
-		return []wordList{{"states", nodeStates}}
-	case searchTitle:
-		return []wordList{{"bounds", boundWords}, {"counts", searchCounts}}
+func keywordLists(i int) []keywordList {
+	switch referenceSections[i].title {
+	case headerSectionTitle:
+		return []keywordList{{"roles", roleKeywords}, {"machines", stateMachineNames},
+			{"words", notationNames}, {"schedules", schedulingModeNames},
+			{"detectors", failureDetectorNames}, {"retries", retryPolicyNames}}
+	case networkSectionTitle:
+		return []keywordList{{"shapes", Shapes}}
+	case conditionSectionTitle:
+		return []keywordList{{"states", nodeStates}}
+	case searchSectionTitle:
+		return []keywordList{{"bounds", searchBoundKeywords}, {"counts", searchStatisticNames}}
 	}
 	return nil
 }
 
 const (
-	headerTitle    = "Setup"
-	networkTitle   = "Networks"
-	conditionTitle = "Conditions"
-	claimTitle     = "Expectations (checked at the end, or before the next step)"
-	searchTitle    = "Exhaustive search (starts after the steps above it)"
+	headerSectionTitle    = "Setup"
+	networkSectionTitle   = "Networks"
+	conditionSectionTitle = "Conditions"
+	claimSectionTitle     = "Expectations (checked at the end, or before the next step)"
+	searchSectionTitle    = "Exhaustive search (starts after the steps above it)"
 )
 
-var sections = []section{
-	{headerTitle, []example{
+var referenceSections = []referenceSection{
+	{headerSectionTitle, []referenceExample{
 		{"synod 1", "the language version; if given, it must be the first line"},
 		{"title Two leaders", "the title of the scenario"},
 		{"about S3 answered; nobody else knows.", "a description; several such lines are joined"},
@@ -86,7 +86,7 @@ var sections = []section{
 		{"schedule by-hand", "nothing happens unless a step says so; the default is `timed`"},
 		{"until 2s", "when a timed run ends; by default, when it is quiet"},
 	}},
-	{"Cases, repeated runs and protocol variants", []example{
+	{"Cases, repeated runs and protocol variants", []referenceExample{
 		{"case b a split vote", "starts a named case; lines above the first case apply to all"},
 		{"each seed in 1..1000", "one run per value; `$n` is the current value of `each n`"},
 		{"each n k in 3/1 4/1 5/2",
@@ -94,7 +94,7 @@ var sections = []section{
 		{"each down in sets of 0..2 from 0..4", "also `splits of … into 2..3` and `orders of …`"},
 		{"control paxos", "a protocol variant: the same steps, followed by its own lines"},
 	}},
-	{"Steps (without a prefix, a step follows the previous one immediately)", []example{
+	{"Steps (without a prefix, a step follows the previous one immediately)", []referenceExample{
 		{"at 40ms heal", "runs the step at that time"},
 		{"after 5ms heal", "runs the step this long after the previous one"},
 		{"when chosen m1 heal", "runs the step once the condition is true; `whenever` repeats it"},
@@ -105,10 +105,10 @@ var sections = []section{
 		{"C1 sends m1 m2 to S1 every 5s",
 			"sends these in turn forever, each 5s after the last reply"},
 		{"C1 sends m1..m9 of 4KiB", "sets each command's size on disks and links: B, KiB or MiB"},
-		{"C1 sends " + registerCommands, "the commands of a register"},
-		{"C1 sends " + lockCommands, "the commands of a lock"},
-		{"C1 sends " + bankCommands, "the commands of a bank"},
-		{"C1 sends " + kvCommands,
+		{"C1 sends " + sampleRegisterCommands, "the commands of a register"},
+		{"C1 sends " + sampleLockCommands, "the commands of a lock"},
+		{"C1 sends " + sampleBankCommands, "the commands of a bank"},
+		{"C1 sends " + sampleKVCommands,
 			"the commands of a key-value store; log and dice accept any word"},
 		{"C1 resends m1 to S2", "sends a command again; by default, the oldest unanswered one"},
 		{"S1 proposes red with 3", "starts a round; `with` sets its number"},
@@ -129,7 +129,7 @@ var sections = []section{
 		{"rest", "switches to scheduling by hand once all earlier steps are done"},
 		{"at event 57 rest", "switches to scheduling by hand after that event"},
 	}},
-	{"Messages (select by KIND, KIND(fields), #n for the nth sent, FROM -> TO)", []example{
+	{"Messages (select by KIND, KIND(fields), #n for the nth sent, FROM -> TO)", []referenceExample{
 		{"deliver accept S1 -> S3",
 			"delivers the oldest match in flight for each pair, or the next one sent"},
 		{"deliver all accept", "delivers all matches in flight; `every` includes future ones"},
@@ -142,7 +142,7 @@ var sections = []section{
 		{"corrupt accept", "the message fails its checksum on arrival"},
 		{"forge promise(n=2) S1 -> S2", "injects a message that the sender never sent"},
 	}},
-	{"Crashes and restarts", []example{
+	{"Crashes and restarts", []referenceExample{
 		{"crash S1 S2", "the nodes lose their memory, timers and unsynced writes"},
 		{"crash S1 after sending accept to S3",
 			"crashes in the middle of an event; or `before sending`"},
@@ -163,7 +163,7 @@ var sections = []section{
 		{"pause S1", "the node's messages and timers wait, in order"},
 		{"resume S1", "ends the pause"},
 	}},
-	{"Disks and clocks", []example{
+	{"Disks and clocks", []referenceExample{
 		{"sync S1", "completes the node's pending writes; `sync` alone does all nodes"},
 		{"disk S1 sync 50ms", "writes take this long from now on"},
 		{"disk S1 sync never", "the disk stalls; only `sync S1` completes a write"},
@@ -174,7 +174,7 @@ var sections = []section{
 		{"clock S1 rate 110%", "sets the speed of the node's clock and timers, 1% to 1000%"},
 		{"clock S1 jumps 50ms", "timers fire earlier; with `jumps back 50ms`, later"},
 	}},
-	{networkTitle, []example{
+	{networkSectionTitle, []referenceExample{
 		{"partition S1 C1 | S2 S3 C2",
 			"unlisted nodes keep all their links; replaces any earlier partition"},
 		{"cut S1 -> S3", "cuts one direction; `<->` cuts both"},
@@ -188,7 +188,7 @@ var sections = []section{
 		{"heal", "removes every partition, topology and cut"},
 		{"calm", "stops random message loss and duplication"},
 	}},
-	{"Properties (each is expected to hold at the end of the run)", []example{
+	{"Properties (each is expected to hold at the end of the run)", []referenceExample{
 		{"expect agree", "no two nodes learn different values for the same slot"},
 		{"expect chosen-once", "at most one value is ever chosen in a slot"},
 		{"expect valid", "every accepted, chosen or learned value was proposed"},
@@ -213,7 +213,7 @@ var sections = []section{
 		{"expect all-execute",
 			"every running server executes each command that any server executes"},
 	}},
-	{conditionTitle, []example{
+	{conditionSectionTitle, []referenceExample{
 		{"expect chosen m1 at 2", "a quorum has accepted the value (in that slot)"},
 		{"expect S1 executed m2 m1", "exactly these commands, in this order; or `nothing`"},
 		{"expect S1 has executed m1", "possibly among others; after `when` and `not`, omit `has`"},
@@ -230,7 +230,7 @@ var sections = []section{
 		{"expect S1.n_h >= 11", "compares a state variable: = != < <= > >="},
 		{"expect quiet", "nothing more will happen without another step"},
 	}},
-	{claimTitle, []example{
+	{claimSectionTitle, []referenceExample{
 		{"expect breaks prefix", "the named property is violated"},
 		{"expect not S1 executed m1", "negates any condition"},
 		{"expect nothing chosen", "no value is chosen"},
@@ -252,7 +252,7 @@ var sections = []section{
 		{"expect in at least 990 runs agree", "also `in some run`, `in no run` and `in 2 runs`"},
 		{"measure rounds", "the minimum, median, p99 and maximum of a metric over all runs"},
 	}},
-	{searchTitle, []example{
+	{searchSectionTitle, []referenceExample{
 		{"explore numbers 0..2 values red blue crashes 1 losing promised messages once",
 			"tries every order of events; only the listed faults can occur"},
 		{"explore attempts 2 values c1 c2",
@@ -285,7 +285,7 @@ func Reference() string {
 		"A setup line may appear anywhere,\nand overrides an earlier one of the same kind. " +
 		"Keywords cannot be node names, except for these:\n")
 	writeWrapped(&b, "    ", unreservedKeywords())
-	for i, c := range sections {
+	for i, c := range referenceSections {
 		b.WriteString("\n" + c.title + "\n")
 		for _, s := range c.examples {
 			s.write(&b)
@@ -309,7 +309,7 @@ func allKeywords() []string {
 			}
 		}
 	}
-	for i, c := range sections {
+	for i, c := range referenceSections {
 		for _, x := range c.examples {
 			add(strings.Fields(x.line))
 			add(x.quotedKeywords())
@@ -322,7 +322,7 @@ func allKeywords() []string {
 }
 
 // quotedKeywords returns the keywords that appear in backquotes in the example's explanation.
-func (x *example) quotedKeywords() []string {
+func (x *referenceExample) quotedKeywords() []string {
 	var words []string
 	for i, said := range strings.Split(x.explanation, "`") {
 		if i%2 == 1 {
@@ -332,10 +332,10 @@ func (x *example) quotedKeywords() []string {
 	return words
 }
 
-// wordsAfter returns the words that directly follow word in the examples.
-func wordsAfter(word string) []string {
+// exampleWordsAfter returns the words that directly follow word in the examples.
+func exampleWordsAfter(word string) []string {
 	var found []string
-	for _, c := range sections {
+	for _, c := range referenceSections {
 		for _, x := range c.examples {
 			words := strings.Fields(x.line)
 			if i := slices.Index(words, word) + 1; i > 0 && i < len(words) {
@@ -346,15 +346,16 @@ func wordsAfter(word string) []string {
 	return found
 }
 
-// bestExample returns the example that best explains word when it follows the words in line, and
-// the index of that example. The index is -1 if no example is relevant.
-func bestExample(line []string, word string) (best example, number int) {
+// bestReferenceExample returns the example that best explains word when it follows the words in
+// line, and the index of that example. The index is -1 if no example is relevant.
+func bestReferenceExample(line []string, word string) (best referenceExample, number int) {
 	most, n := 1, -1
 	number = -1
-	if len(line) > 1 && findFold([]string{"at", "after"}, line[0]) != "" { // ignore a time prefix
+	// Ignore a time prefix.
+	if len(line) > 1 && findIgnoringCase([]string{"at", "after"}, line[0]) != "" {
 		line = line[2:]
 	}
-	for _, c := range sections {
+	for _, c := range referenceSections {
 		for _, x := range c.examples {
 			n++
 			words := strings.Fields(x.line)
@@ -390,7 +391,7 @@ func bestExample(line []string, word string) (best example, number int) {
 // explanationColumn is the column at which the explanation of an example starts.
 const explanationColumn = 36
 
-func (s *example) write(b *strings.Builder) {
+func (s *referenceExample) write(b *strings.Builder) {
 	head := "  " + s.line
 	// A long example gets a line of its own, so that the explanations stay aligned.
 	if utf8.RuneCountInString(head)+2 > explanationColumn {
@@ -417,7 +418,7 @@ func writeWrapped(b *strings.Builder, head string, words []string) {
 
 // unreservedKeywords returns the keywords that may also be used as node names.
 func unreservedKeywords() []string {
-	all := slices.Concat(faultWords, crashWords, diskFaultWords, clockWords,
-		[]string{unreservedCheck})
+	all := slices.Concat(faultKeywords, crashKeywords, diskFaultKeywords, clockFaultKeywords,
+		[]string{unreservedPropertyName})
 	return slices.DeleteFunc(all, isReserved)
 }

@@ -12,7 +12,7 @@ import (
 // TestEveryExampleInTheReferenceParses checks that every example line in the language
 // reference parses.
 func TestEveryExampleInTheReferenceParses(t *testing.T) {
-	for _, c := range sections {
+	for _, c := range referenceSections {
 		for _, s := range c.examples {
 			text := head + s.line + "\n"
 			switch {
@@ -21,7 +21,7 @@ func TestEveryExampleInTheReferenceParses(t *testing.T) {
 				text = s.line + "\n"
 			case strings.HasPrefix(s.line, "case"):
 				text = head + "case a\n" + s.line + "\n"
-			case c.title == searchTitle && s.line[:6] == "expect":
+			case c.title == searchSectionTitle && s.line[:6] == "expect":
 				text = head + "explore depth 3\n" + s.line + "\n"
 			}
 			f, err := Parse("", text, nil)
@@ -31,25 +31,26 @@ func TestEveryExampleInTheReferenceParses(t *testing.T) {
 	}
 }
 
-func TestReferenceListsEveryKeyword(t *testing.T) {
+func TestLanguageReferenceListsEveryKeyword(t *testing.T) {
 	said := map[string]bool{}
 	for _, w := range strings.FieldsFunc(Reference(), func(r rune) bool {
 		return strings.ContainsRune(" \n`;,:()…", r)
 	}) {
 		said[w] = true
 	}
-	all := slices.Concat(headerWords, actionWords, nodeVerbs, whenWords, partWords, checkWords,
-		messageMetrics, metricWords, searchCounts, claimWords, nodeClaims, linkWords,
-		machineNames, displayWords, boundWords, networkWords, networkOnly, Shapes, diskFaultWords,
-		clockWords, crashWords, faultWords, stateWords, nodeStates, detectorWords, retryWords,
-		scheduleWords, reachWords, conditionVerbs, moveVerbs,
-		[]string{"writing", "records", "backup", "back"})
+	all := slices.Concat(headerKeywords, actionKeywords, nodeActionVerbs, stepPrefixKeywords,
+		directiveKeywords, propertyNames, messageMetricNames, metricNames, searchStatisticNames,
+		claimKeywords, nodeClaimVerbs, connectiveKeywords, stateMachineNames, notationNames,
+		searchBoundKeywords, networkKeywords, unreservedNetworkKeywords, Shapes, diskFaultKeywords,
+		clockFaultKeywords, crashKeywords, faultKeywords, nodeStateKeywords, nodeStates,
+		failureDetectorNames, retryPolicyNames, schedulingModeNames, reachabilityKeywords,
+		conditionVerbs, messageActionVerbs, []string{"writing", "records", "backup", "back"})
 	for _, w := range all {
 		require.True(t, said[w], "the reference does not say `%s`", w)
 	}
 }
 
-func TestReferenceFitsInAHundredColumns(t *testing.T) {
+func TestLanguageReferenceFitsInAHundredColumns(t *testing.T) {
 	for line := range strings.Lines(Reference()) {
 		require.LessOrEqual(t, utf8.RuneCountInString(strings.TrimRight(line, "\n")), 100, line)
 	}

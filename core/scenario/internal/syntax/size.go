@@ -10,8 +10,8 @@ type Bits int64
 // MaxCommandBytes is the largest command size that a step may declare.
 const MaxCommandBytes = 1 << 20
 
-// parseBits parses a whole number of `kbit`, `mbit` or `gbit`, above 0 and at most 1000gbit.
-func parseBits(w string) (Bits, bool) {
+// parseBitRate parses a whole number of `kbit`, `mbit` or `gbit`, above 0 and at most 1000gbit.
+func parseBitRate(w string) (Bits, bool) {
 	for i, unit := range [...]string{"kbit", "mbit", "gbit"} {
 		if digits, found := strings.CutSuffix(w, unit); found {
 			n, ok := parseCount(digits)
@@ -22,8 +22,8 @@ func parseBits(w string) (Bits, bool) {
 	return 0, false
 }
 
-// parseBytes parses a whole number of `B`, `KiB` or `MiB`, above 0 and at most MaxCommandBytes.
-func parseBytes(w string) (int, bool) {
+// parseByteSize parses a whole number of `B`, `KiB` or `MiB`, above 0 and at most MaxCommandBytes.
+func parseByteSize(w string) (int, bool) {
 	digits, shift := strings.TrimSuffix(w, "B"), 0
 	if kib, found := strings.CutSuffix(digits, "Ki"); found {
 		digits, shift = kib, 10
@@ -34,34 +34,34 @@ func parseBytes(w string) (int, bool) {
 	return int(n) << shift, ok && n > 0 && n <= MaxCommandBytes>>shift && digits != w
 }
 
-// bandwidth parses a bandwidth such as `40mbit`.
-func (p *lineParser) bandwidth() Bits {
-	b, ok := parseBits(p.word())
+// parseBandwidth parses a bandwidth such as `40mbit`.
+func (p *lineParser) parseBandwidth() Bits {
+	b, ok := parseBitRate(p.peekWord())
 	if !ok {
-		p.unexpected("a bandwidth per second in kbit, mbit or gbit, like `40mbit`", nil)
+		p.failUnexpected("a bandwidth per second in kbit, mbit or gbit, like `40mbit`", nil)
 		return 0
 	}
-	p.i++
+	p.cursor++
 	return b
 }
 
 // bandwidthAhead reports whether a setting such as `bandwidth 40mbit` comes next. If no amount
 // follows, the word `bandwidth` is a node name.
 func (p *lineParser) bandwidthAhead() bool {
-	w := p.peek(1)
+	w := p.peekAhead(1)
 	return p.nextIs("bandwidth") && w != "" && '0' <= w[0] && w[0] <= '9' && !isDigits(w)
 }
 
-// size removes a trailing size such as `of 4KiB` from commands, and returns the remaining commands
-// and the size in bytes, or 0. Since `of` is also a valid command, it is a keyword only if a size
-// follows.
-func (p *lineParser) size(commands []Command) ([]Command, int) {
+// cutCommandSize removes a trailing size such as `of 4KiB` from commands, and returns the remaining
+// commands and the size in bytes, or 0. Since `of` is also a valid command, it is a keyword only if
+// a size follows.
+func (p *lineParser) cutCommandSize(commands []Command) ([]Command, int) {
 	n := len(commands) - 2
 	if n < 1 || commands[n].Text != "of" {
 		return commands, 0
 	}
 	w := commands[n+1].Text
-	bytes, ok := parseBytes(w)
+	bytes, ok := parseByteSize(w)
 	switch {
 	case ok:
 		return commands[:n], bytes

@@ -29,7 +29,7 @@ func TestParserReadsEveryKindOfStep(t *testing.T) {
 	one, two := words("S1"), words("S2")
 	commands := func(texts ...string) (list []Command) {
 		for _, text := range texts {
-			list = append(list, commandOf(text))
+			list = append(list, parseCommand(text))
 		}
 		return list
 	}
@@ -112,7 +112,7 @@ func TestParserReadsMessageSelectors(t *testing.T) {
 	}
 }
 
-func TestParserReadsMessageActionsWithAllAndEvery(t *testing.T) {
+func TestParserReadsActionsOnAllCurrentOrFutureMessages(t *testing.T) {
 	m := Selector{Kind: "accept"}
 	quiet := Condition{Pos: Pos{4, 25}, Kind: Quiet}
 	cases := map[string]*Move{

@@ -22,9 +22,10 @@ func warnings(t *testing.T, text string) []string {
 }
 
 func TestErrorNeverSuggestsTheRejectedWord(t *testing.T) {
-	words := slices.Concat(checkWords, claimWords, nodeVerbs, actionWords, partWords, headerWords,
-		whenWords, faultWords, networkWords, []string{"S1", "S2", "C1", "m1", "->", "=", "1", "5ms",
-			"prepare", "accept", "all", "leader", "a", "Node"})
+	words := slices.Concat(propertyNames, claimKeywords, nodeActionVerbs, actionKeywords,
+		directiveKeywords, headerKeywords, stepPrefixKeywords, faultKeywords, networkKeywords,
+		[]string{"S1", "S2", "C1", "m1", "->", "=", "1", "5ms", "prepare", "accept", "all",
+			"leader", "a", "Node"})
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 20_000 {
 		line := make([]string, 1+random.IntN(5))
@@ -73,7 +74,7 @@ func TestMalformedNodeListGetsASuggestion(t *testing.T) {
 	require.Contains(t, refused(t, head+"crash S1.\n"), "did you mean `S1`?")
 }
 
-func TestLineBrokenInTwoIsReadAsOne(t *testing.T) {
+func TestParserRejoinsAWrappedLine(t *testing.T) {
 	const whole = "protocol paxos\nproposers P1 P2\nacceptors A1..A3\nP1 proposes red with 10\n" +
 		"when chosen red P2 proposes blue with 11\nexpect sent prepare P1 -> A1 A2 A3 = 3\n"
 	clean, err := Parse("", whole, vocabulary)

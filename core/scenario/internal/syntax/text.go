@@ -19,10 +19,10 @@ type File struct {
 	// Warnings point out lines that are valid but may not mean what the author intended.
 	Warnings Errors
 
-	firstProseLine int           // the first line of prose outside the scenario, or 0
-	overriddenPos  Pos           // of a header line that a later one overrides, or zero
-	families       [][][]Binding // the variable bindings, indexed by case and then by run
-	listWords      int           // words that lists expand to, in lines without variables
+	firstProseLine      int           // the first line of prose outside the scenario, or 0
+	overriddenHeaderPos Pos           // of a header line that a later one overrides, or zero
+	runBindingsByCase   [][][]Binding // the variable bindings, indexed by case and then by run
+	listItemCount       int           // words that lists expand to, in lines without variables
 }
 
 // Part holds the lines of one `case` block, or the shared lines above the first such block.
@@ -57,26 +57,26 @@ type Line struct {
 	Above  []string // the comment lines above it, without "#"
 	Beside string   // the comment at the end of the line, without "#"
 
-	kind        lineKind
-	stepFollows bool // whether a step follows in the same block
+	kind         lineKind
+	hasLaterStep bool // whether a step follows in the same block
 
 	// A line without variables is parsed only once, and the result is cached here.
-	parsed    Statement
-	uses      []nameUse
-	listWords int
+	cachedStatement Statement
+	nameRefs        []nameRef
+	listItemCount   int
 }
 
 type lineKind uint8
 
 const (
-	lineStep lineKind = iota
-	lineHeader
-	lineCase
-	lineEach
-	lineExpect
-	lineMeasure
-	lineExplore
-	lineControl
+	lineKindStep lineKind = iota
+	lineKindHeader
+	lineKindCase
+	lineKindLoop
+	lineKindExpect
+	lineKindMeasure
+	lineKindExplore
+	lineKindControl
 )
 
 // Word is one word of a line in canonical spelling, and its original column.
@@ -97,10 +97,10 @@ func (l *Line) Text() string {
 	return b.String()
 }
 
-// isConcrete reports whether the line holds no variable.
-func (l *Line) isConcrete() bool {
+// hasNoVariables reports whether the line holds no variable.
+func (l *Line) hasNoVariables() bool {
 	for _, w := range l.Words {
-		if _, _, found := cutVariable(w.Text); found {
+		if _, _, found := findVariableRef(w.Text); found {
 			return false
 		}
 	}

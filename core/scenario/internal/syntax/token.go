@@ -9,17 +9,17 @@ import (
 
 // scanner splits one line into words and a comment.
 type scanner struct {
-	plainLine
+	normalizedLine
 	offset int // byte offset
 	err    *Error
 
-	cachedOffset, cachedCol int // a cache for col: text[:cachedOffset] has cachedCol characters
+	cachedOffset, cachedCol int // a cache: text[:cachedOffset] has cachedCol characters
 }
 
 // scanLine splits a line into words and a comment. An error has its column set; the caller must set
 // its line.
-func scanLine(l plainLine) (words []Word, comment string, commented bool, err *Error) {
-	s, text := &scanner{plainLine: l}, l.text
+func scanLine(l normalizedLine) (words []Word, comment string, commented bool, err *Error) {
+	s, text := &scanner{normalizedLine: l}, l.text
 	for {
 		s.skipBlanks()
 		if s.offset == len(text) || s.err != nil {
@@ -30,20 +30,20 @@ func scanLine(l plainLine) (words []Word, comment string, commented bool, err *E
 		if text[s.offset] == '#' && (len(words) == 0 || !s.digitAt(s.offset+1)) {
 			return words, strings.TrimSpace(text[s.offset+1:]), true, nil
 		}
-		if text[s.offset] == ',' && takesComma(words) { // `m2 , m1` is `m2, m1`
+		if text[s.offset] == ',' && canAppendComma(words) { // `m2 , m1` is `m2, m1`
 			words[len(words)-1].Text += ","
 			s.offset++
 			continue
 		}
-		col := s.col(s.offset)
-		if w := s.word(); w != "" {
+		col := s.columnAt(s.offset)
+		if w := s.scanWord(); w != "" {
 			words = append(words, Word{Text: canonicalWord(w), Col: col})
 		}
 	}
 }
 
-// takesComma reports whether a comma that follows a space can be attached to the previous word.
-func takesComma(words []Word) bool {
+// canAppendComma reports whether a comma that follows a space can be attached to the previous word.
+func canAppendComma(words []Word) bool {
 	return len(words) > 0 && !strings.HasSuffix(words[len(words)-1].Text, ",")
 }
 
@@ -59,10 +59,10 @@ func (s *scanner) digitAt(i int) bool {
 	return i < len(s.text) && '0' <= s.text[i] && s.text[i] <= '9'
 }
 
-// col returns the column of an offset.
-func (s *scanner) col(at int) int {
-	if s.cols != nil {
-		return int(s.cols[at])
+// columnAt returns the column of an offset.
+func (s *scanner) columnAt(at int) int {
+	if s.sourceColumns != nil {
+		return int(s.sourceColumns[at])
 	}
 	if at < s.cachedOffset {
 		return utf8.RuneCountInString(s.text[:at]) + 1
@@ -72,14 +72,14 @@ func (s *scanner) col(at int) int {
 	return s.cachedCol + 1
 }
 
-// word consumes and returns the next word.
-func (s *scanner) word() string {
+// scanWord consumes and returns the next word.
+func (s *scanner) scanWord() string {
 	if n := s.operatorLen(s.offset); n > 0 {
 		s.offset += n
 		return s.text[s.offset-n : s.offset]
 	}
 	start := s.offset
-	for s.offset < len(s.text) && s.err == nil && !s.wordEnds(start) {
+	for s.offset < len(s.text) && s.err == nil && !s.atWordEnd(start) {
 		switch c := s.text[s.offset]; c {
 		case '"':
 			s.scanQuoted()
@@ -101,8 +101,8 @@ func (s *scanner) word() string {
 	return s.text[start:s.offset]
 }
 
-// wordEnds reports whether the word that began at start ends before s.offset.
-func (s *scanner) wordEnds(start int) bool {
+// atWordEnd reports whether the word that began at start ends before s.offset.
+func (s *scanner) atWordEnd(start int) bool {
 	c := s.text[s.offset]
 	switch {
 	case s.offset == start:
@@ -113,14 +113,14 @@ func (s *scanner) wordEnds(start int) bool {
 	case c == '-' || c == '<' && strings.HasPrefix(s.text[s.offset:], "<->"):
 		return s.operatorLen(s.offset) > 0
 	case c == '=' || c == '!' || c == '<' || c == '>': // `S1.n_h=11` is three words, `x=0` is one
-		return s.offset-start <= maxRowBytes && isRow(s.text[start:s.offset])
+		return s.offset-start <= maxStateVarNameBytes && isStateVarRef(s.text[start:s.offset])
 	}
 	return false
 }
 
-// maxRowBytes is the maximum length of `NODE.ROW`. Without this limit, scanning a long word full of
-// `=` would take quadratic time.
-const maxRowBytes = 256
+// maxStateVarNameBytes is the maximum length of `NODE.ROW`. Without this limit, scanning a long
+// word full of `=` would take quadratic time.
+const maxStateVarNameBytes = 256
 
 // operatorLen returns the length of the arrow, bar or comparison at offset i, 0 if there is none.
 func (s *scanner) operatorLen(i int) int {
@@ -177,7 +177,7 @@ func (s *scanner) scanBracketed() {
 }
 
 func (s *scanner) fail(at int, problem, wanted string) {
-	s.err = &Error{Pos: Pos{Col: s.col(at)}, Problem: problem, Wanted: wanted}
+	s.err = &Error{Pos: Pos{Col: s.columnAt(at)}, Problem: problem, Wanted: wanted}
 	s.offset = len(s.text)
 }
 
@@ -240,16 +240,16 @@ func stripSpaces(w string) string {
 	return b.String()
 }
 
-// scanText splits a line of free text into its first n words, and the rest as one word.
-func scanText(l plainLine, n int) (words []Word, comment string, commented bool) {
-	s, text := &scanner{plainLine: l}, l.text
+// scanFreeTextLine splits a line of free text into its first n words, and the rest as one word.
+func scanFreeTextLine(l normalizedLine, n int) (words []Word, comment string, commented bool) {
+	s, text := &scanner{normalizedLine: l}, l.text
 	s.skipBlanks()
 	for ; len(words) < n && s.offset < len(text) && text[s.offset] != '#'; s.skipBlanks() {
 		start := s.offset
 		for s.offset < len(text) && !isBlank(text[s.offset]) && text[s.offset] != '#' {
 			s.offset++
 		}
-		words = append(words, Word{Text: text[start:s.offset], Col: s.col(start)})
+		words = append(words, Word{Text: text[start:s.offset], Col: s.columnAt(start)})
 	}
 	start, end := s.offset, len(text)
 	quoted := false
@@ -267,15 +267,15 @@ func scanText(l plainLine, n int) (words []Word, comment string, commented bool)
 		}
 	}
 	if rest := strings.Join(strings.Fields(text[start:end]), " "); rest != "" {
-		words = append(words, Word{Text: rest, Col: s.col(start)})
+		words = append(words, Word{Text: rest, Col: s.columnAt(start)})
 	}
 	return words, comment, commented
 }
 
-// forbiddenIndex returns the offset of the first forbidden character in line, or -1 if there is
-// none. Control characters other than tab, line separators and bidirectional overrides are
+// indexOfForbiddenRune returns the offset of the first forbidden character in line, or -1 if there
+// is none. Control characters other than tab, line separators and bidirectional overrides are
 // forbidden, because they can mislead a reader.
-func forbiddenIndex(line string) int {
+func indexOfForbiddenRune(line string) int {
 	for i, r := range line {
 		switch {
 		case r == '\t':
@@ -316,5 +316,5 @@ func withoutCommas(words []Word) []Word {
 
 // takesOptions reports whether a line that begins with the word first can have `key=value` options.
 func takesOptions(first string) bool {
-	return findFold([]string{"protocol", "control", "machine"}, first) != ""
+	return findIgnoringCase([]string{"protocol", "control", "machine"}, first) != ""
 }

@@ -9,21 +9,21 @@ import (
 )
 
 // validateHeader checks the header as a whole.
-func (e *expander) validateHeader() {
+func (e *scenarioBuilder) validateHeader() {
 	h := &e.header
 	if e.headerInvalid {
 		return
 	}
 	if h.Protocol.Name != "" {
-		e.addIfError(ValidateProtocol(e.words, &h.Protocol))
+		e.addIfError(ValidateProtocol(e.vocabulary, &h.Protocol))
 	}
 	e.validateNodeCount(&h.Protocol)
 }
 
 // validateNodeCount checks that the header declares no more nodes than the protocol supports.
-func (e *expander) validateNodeCount(p *Protocol) {
+func (e *scenarioBuilder) validateNodeCount(p *Protocol) {
 	most := MaxNodes
-	if words := e.words.find(p.Name); words != nil && words.MaxNodes > 0 {
+	if words := e.vocabulary.findProtocol(p.Name); words != nil && words.MaxNodes > 0 {
 		most = words.MaxNodes
 	}
 	if n := len(e.header.Nodes); n > most && !e.headerInvalid {
@@ -41,58 +41,60 @@ func (p *Protocol) errorPos() Pos {
 	return p.Pos
 }
 
-// validateUse checks one name that a statement uses. words is nil if the protocol's vocabulary is
-// unknown.
-func (e *expander) validateUse(u nameUse, words *ProtocolWords) {
+// validateNameRef checks one name that a statement uses. words is nil if the protocol's vocabulary
+// is unknown.
+func (e *scenarioBuilder) validateNameRef(u nameRef, words *ProtocolWords) {
 	switch u.category {
-	case useNode:
+	case refToNode:
 		e.validateNode(u)
 		return
-	case useCase:
-		e.validateCase(u)
+	case refToCase:
+		e.validateCaseRef(u)
 		return
 	}
 	if words == nil {
 		return
 	}
 	switch u.category {
-	case useKind:
+	case refToMessageKind:
 		// Handle `ping` first, because the failure detector can send it in any protocol.
 		if strings.EqualFold(u.text, sim.Ping) && !slices.Contains(words.Kinds, sim.Ping) {
-			e.validatePing(u, words)
+			e.validatePingRef(u, words)
 			return
 		}
 		same := func(k string) bool { return SameKind(k, u.text) }
 		if !slices.ContainsFunc(words.Kinds, same) {
-			e.validateWord(u, words, words.Kinds, "message type")
+			e.requireKnownName(u, words, words.Kinds, "message type")
 		}
-	case useField:
-		e.validateWord(u, words, words.Fields, "message field")
-	case useTimer:
-		e.validateWord(u, words, words.Timers, "timer")
-	case useRow:
-		if !e.isMachineRow(u.text) {
-			e.validateWord(u, words, words.Rows, "state variable")
+	case refToMessageField:
+		e.requireKnownName(u, words, words.Fields, "message field")
+	case refToTimer:
+		e.requireKnownName(u, words, words.Timers, "timer")
+	case refToStateVar:
+		if !e.isStateMachineVar(u.text) {
+			e.requireKnownName(u, words, words.Rows, "state variable")
 		}
-	case useDisk:
-		e.validateWord(u, words, words.Disk, "durable field")
-	case useRecord:
-		e.validateWord(u, words, slices.Concat(words.Disk, recordWords), "record")
+	case refToDurableField:
+		e.requireKnownName(u, words, words.Disk, "durable field")
+	case refToDiskRecord:
+		e.requireKnownName(u, words, slices.Concat(words.Disk, logRecordKinds), "record")
 	}
 }
 
-// validatePing checks a use of `ping` in a protocol that has no such message. It is valid only if
-// the failure detector sends pings.
-func (e *expander) validatePing(u nameUse, words *ProtocolWords) {
+// validatePingRef checks a use of `ping` in a protocol that has no such message. It is valid only
+// if the failure detector sends pings.
+func (e *scenarioBuilder) validatePingRef(u nameRef, words *ProtocolWords) {
 	if e.header.Detector.Kind != DetectorPings {
 		e.addError(&Error{Pos: u.pos, Problem: "no node sends a `ping` in `" + words.Name + "`",
 			Wanted: "a detector that sends pings: `detector pings 10ms`"})
 	}
 }
 
-// validateWord checks that the name u is in list, unless list is empty. what describes the kind of
-// name in the error.
-func (e *expander) validateWord(u nameUse, words *ProtocolWords, list []string, what string) {
+// requireKnownName checks that the name u is in list, unless list is empty. what describes the kind
+// of name in the error.
+func (e *scenarioBuilder) requireKnownName(
+	u nameRef, words *ProtocolWords, list []string, what string,
+) {
 	if len(list) == 0 || slices.Contains(list, u.text) {
 		return
 	}
@@ -101,8 +103,8 @@ func (e *expander) validateWord(u nameUse, words *ProtocolWords, list []string, 
 		Wanted:  QuoteAll(list), Suggest: Nearest(u.text, list)})
 }
 
-// isMachineRow reports whether the state machine can have a state variable with that name.
-func (e *expander) isMachineRow(row string) bool {
+// isStateMachineVar reports whether the state machine can have a state variable with that name.
+func (e *scenarioBuilder) isStateMachineVar(row string) bool {
 	m := &e.header.Machine
 	switch m.Name {
 	case "bank", "kv":
@@ -117,7 +119,7 @@ func (e *expander) isMachineRow(row string) bool {
 }
 
 // validateNode checks that a role line declares the node u.
-func (e *expander) validateNode(u nameUse) {
+func (e *scenarioBuilder) validateNode(u nameRef) {
 	if e.headerInvalid || e.header.Has(u.text) {
 		return
 	}
@@ -129,8 +131,8 @@ func (e *expander) validateNode(u nameUse) {
 	// `acceptors A1-A3` declares a single node. If u is A2, the real mistake is in that
 	// declaration, so the error explains it.
 	for _, n := range e.header.Nodes {
-		meant := rangeOf(n)
-		if words, _ := expandList(meant); meant != "" && slices.Contains(words, u.text) {
+		meant := suggestedRange(n)
+		if words, _ := expandRange(meant); meant != "" && slices.Contains(words, u.text) {
 			e.addError(&Error{Pos: u.pos, Problem: problem + ": `" + n +
 				"` is read as a single node name",
 				Wanted: "`" + meant + "` instead"})
@@ -141,9 +143,9 @@ func (e *expander) validateNode(u nameUse) {
 		Suggest: Nearest(u.text, e.header.Nodes)})
 }
 
-// validateCase checks the name in an expectation such as `same-chosen with case a`. It must name an
-// earlier `case` block, because later blocks have not run yet.
-func (e *expander) validateCase(u nameUse) {
+// validateCaseRef checks the name in an expectation such as `same-chosen with case a`. It must name
+// an earlier `case` block, because later blocks have not run yet.
+func (e *scenarioBuilder) validateCaseRef(u nameRef) {
 	if i := e.file.CaseIndex(u.text); i >= 0 && i < e.caseIndex {
 		return
 	}
@@ -160,7 +162,7 @@ func (e *expander) validateCase(u nameUse) {
 }
 
 // validateStatement checks that a statement is allowed after the statements above it.
-func (e *expander) validateStatement(s Statement, search *bool) {
+func (e *scenarioBuilder) validateStatement(s Statement, search *bool) {
 	switch s := s.(type) {
 	case *Explore:
 		*search = true
@@ -169,15 +171,15 @@ func (e *expander) validateStatement(s Statement, search *bool) {
 			e.addError(&Error{Pos: s.Pos, Wanted: "an `explore` line above it",
 				Problem: "this expectation needs a search above it"})
 		}
-		if s.HasAt && e.manual {
+		if s.HasAt && e.manuallyScheduled {
 			e.rejectTimedPrefix(s.Pos, "at")
 		}
 	case *Step:
-		if name, timed := timedWords[s.When.Kind]; timed && e.manual {
+		if name, timed := timedTriggerKeywords[s.When.Kind]; timed && e.manuallyScheduled {
 			e.rejectTimedPrefix(s.Pos, name)
 		}
 		if IsRest(s) {
-			e.manual = true
+			e.manuallyScheduled = true
 			if s.When.Kind != Next && s.When.Kind != AtEvent || s.Try {
 				e.addError(&Error{Pos: s.Pos, Wanted: "no prefix, or `at event N`",
 					Problem: "`rest` cannot have this prefix"})
@@ -186,11 +188,11 @@ func (e *expander) validateStatement(s Statement, search *bool) {
 	}
 }
 
-// timedWords maps the prefixes that need a timed schedule to their keywords.
-var timedWords = map[WhenKind]string{At: "at", After: "after", Once: "when"}
+// timedTriggerKeywords maps the prefixes that need a timed schedule to their keywords.
+var timedTriggerKeywords = map[WhenKind]string{At: "at", After: "after", Once: "when"}
 
 // rejectTimedPrefix reports the error for a timed prefix in a run that is scheduled by hand.
-func (e *expander) rejectTimedPrefix(pos Pos, word string) {
+func (e *scenarioBuilder) rejectTimedPrefix(pos Pos, word string) {
 	if !e.headerInvalid {
 		e.addError(&Error{Pos: pos, Problem: "`" + word + "` needs a timed schedule",
 			Wanted: "no prefix under `schedule by-hand`, or `schedule timed`"})

@@ -6,11 +6,11 @@ import (
 	"unicode/utf8"
 )
 
-// isVariable reports whether w may name a variable: a letter, then letters, digits and `_`.
-func isVariable(w string) bool { return w != "" && variableLen(w) == len(w) }
+// isVariableName reports whether w may name a variable: a letter, then letters, digits and `_`.
+func isVariableName(w string) bool { return w != "" && variableNameLen(w) == len(w) }
 
-// variableLen returns the length of the variable's name at the beginning of w.
-func variableLen(w string) int {
+// variableNameLen returns the length of the variable's name at the beginning of w.
+func variableNameLen(w string) int {
 	for i, r := range w {
 		if !unicode.IsLetter(r) && (i == 0 || !unicode.IsDigit(r) && r != '_') {
 			return i
@@ -19,25 +19,25 @@ func variableLen(w string) int {
 	return len(w)
 }
 
-// cutVariable returns the offset and length of the first `$name` or `${name}` in w.
-func cutVariable(w string) (at int, size int, found bool) {
+// findVariableRef returns the offset and length of the first `$name` or `${name}` in w.
+func findVariableRef(w string) (at int, size int, found bool) {
 	for at = 0; ; at++ {
 		next := strings.IndexByte(w[at:], '$')
 		if next < 0 {
 			return 0, 0, false
 		}
 		at += next
-		if size = variableAt(w[at:]); size > 0 {
+		if size = variableRefLen(w[at:]); size > 0 {
 			return at, size, true
 		}
 	}
 }
 
-// variableAt returns the length of the `$name` or `${name}` at the beginning of w, 0 if there is
-// none.
-func variableAt(w string) int {
+// variableRefLen returns the length of the `$name` or `${name}` at the beginning of w, 0 if there
+// is none.
+func variableRefLen(w string) int {
 	rest, braced := strings.CutPrefix(w[1:], "{")
-	n := variableLen(rest)
+	n := variableNameLen(rest)
 	switch {
 	case n == 0:
 		return 0
@@ -52,30 +52,30 @@ func variableAt(w string) int {
 // variableName returns the name within `$name` or `${name}`.
 func variableName(ref string) string { return strings.Trim(ref[1:], "{}") }
 
-// replacer substitutes values for the variables in lines.
-type replacer struct {
-	values []Binding
-	bytes  int // the total size of the lines produced so far
+// variableSubstituter substitutes values for the variables in lines.
+type variableSubstituter struct {
+	bindings    []Binding
+	outputBytes int // the total size of the lines produced so far
 }
 
-// line returns the words of l with their variables substituted. In free text, a `$` that does not
-// start a defined variable is kept literally.
-func (r *replacer) line(l *Line) ([]concreteWord, *Error) {
-	words := make([]concreteWord, 0, len(l.Words))
+// expandLine returns the words of l with their variables substituted. In free text, a `$` that does
+// not start a defined variable is kept literally.
+func (r *variableSubstituter) expandLine(l *Line) ([]expandedWord, *Error) {
+	words := make([]expandedWord, 0, len(l.Words))
 	bytes := 0
 	for i, w := range l.Words {
 		var made []string
 		var err *Error
 		if strings.IndexByte(w.Text, '$') < 0 {
-			words = append(words, concreteWord{w.Text, w.Col, i})
+			words = append(words, expandedWord{w.Text, w.Col, i})
 			bytes += len(w.Text) + 1
-		} else if made, err = r.word(w.Text, l.isFreeText(i)); err == nil {
+		} else if made, err = r.expandWord(w.Text, l.isFreeText(i)); err == nil {
 			for _, text := range made {
-				words = append(words, concreteWord{text, w.Col, i})
+				words = append(words, expandedWord{text, w.Col, i})
 				bytes += len(text) + 1
 			}
 		}
-		if err == nil && (bytes > maxLineBytes || len(words) > maxListWords) {
+		if err == nil && (bytes > maxLineBytes || len(words) > maxListItems) {
 			err = &Error{Problem: "the line is too long once its variables are replaced",
 				Wanted: "shorter values"}
 		}
@@ -84,7 +84,7 @@ func (r *replacer) line(l *Line) ([]concreteWord, *Error) {
 			return nil, err
 		}
 	}
-	if r.bytes += bytes; r.bytes > maxRunBytes {
+	if r.outputBytes += bytes; r.outputBytes > maxExpandedScenarioBytes {
 		return nil, &Error{Pos: l.Pos,
 			Problem: "the scenario is too long once its variables are replaced",
 			Wanted:  "at most 1 MiB of text"}
@@ -103,21 +103,21 @@ func (l *Line) isFreeText(i int) bool {
 	return false
 }
 
-// word substitutes the variables in w. If w consists of a single variable, the result may have any
-// number of words. Otherwise it has one.
-func (r *replacer) word(w string, free bool) ([]string, *Error) {
-	if at, size, found := cutVariable(w); found && !free && at == 0 && size == len(w) {
-		return r.find(variableName(w))
+// expandWord substitutes the variables in w. If w consists of a single variable, the result may
+// have any number of words. Otherwise it has one.
+func (r *variableSubstituter) expandWord(w string, free bool) ([]string, *Error) {
+	if at, size, found := findVariableRef(w); found && !free && at == 0 && size == len(w) {
+		return r.lookup(variableName(w))
 	}
 	text := free || w[0] == '"' // in free or quoted text, a value may contain spaces
 	var b strings.Builder
 	for {
-		at, size, found := cutVariable(w)
+		at, size, found := findVariableRef(w)
 		if !found {
 			b.WriteString(w)
 			return []string{b.String()}, nil
 		}
-		values, err := r.find(variableName(w[at : at+size]))
+		values, err := r.lookup(variableName(w[at : at+size]))
 		b.WriteString(w[:at])
 		switch {
 		case err != nil && free:
@@ -139,10 +139,10 @@ func (r *replacer) word(w string, free bool) ([]string, *Error) {
 	}
 }
 
-// find returns the value of a variable.
-func (r *replacer) find(name string) ([]string, *Error) {
-	names := make([]string, len(r.values))
-	for i, v := range r.values {
+// lookup returns the value of a variable.
+func (r *variableSubstituter) lookup(name string) ([]string, *Error) {
+	names := make([]string, len(r.bindings))
+	for i, v := range r.bindings {
 		if v.Name == name {
 			return v.Words, nil
 		}

@@ -36,8 +36,8 @@ type OptionWords struct {
 	Doc    string
 }
 
-// find returns the words of a protocol, nil if it is not known or v is nil.
-func (v *Vocabulary) find(protocol string) *ProtocolWords {
+// findProtocol returns the words of a protocol, nil if it is not known or v is nil.
+func (v *Vocabulary) findProtocol(protocol string) *ProtocolWords {
 	if v == nil {
 		return nil
 	}
@@ -55,7 +55,7 @@ func ValidateProtocol(v *Vocabulary, r *Protocol) *Error {
 	if v == nil {
 		return nil
 	}
-	words := v.find(r.Name)
+	words := v.findProtocol(r.Name)
 	if words == nil {
 		names := make([]string, len(v.Protocols))
 		for i := range names {
@@ -87,7 +87,7 @@ func (w *ProtocolWords) validateOption(o *Option) *Error {
 				Wanted: QuoteAll(known.Values)}
 		}
 		for _, value := range o.Values {
-			if !known.allows(value) {
+			if !known.allowsValue(value) {
 				return known.invalidValueError(value)
 			}
 		}
@@ -110,7 +110,7 @@ func (o *OptionWords) invalidValueError(value string) *Error {
 	}
 	err.Wanted += ", or several separated by commas"
 	between := func(r rune) bool { return strings.ContainsRune("+|;/&", r) }
-	odd := func(part string) bool { return !o.allows(part) }
+	odd := func(part string) bool { return !o.allowsValue(part) }
 	// Suggest commas if valid values are joined by another separator, as in `disk=n_h+n_a`.
 	if parts := strings.FieldsFunc(value, between); !slices.ContainsFunc(parts, odd) {
 		err.Suggest = o.Name + "=" + strings.Join(parts, ",")
@@ -118,8 +118,8 @@ func (o *OptionWords) invalidValueError(value string) *Error {
 	return err
 }
 
-// allows reports whether the option takes this value.
-func (o *OptionWords) allows(value string) bool {
+// allowsValue reports whether the option takes this value.
+func (o *OptionWords) allowsValue(value string) bool {
 	for _, form := range o.Values {
 		v := value
 		if factor, rest, found := strings.Cut(form, "*"); found {
@@ -128,21 +128,22 @@ func (o *OptionWords) allows(value string) bool {
 			}
 			form = rest
 		}
-		if matchesForm(form, v) {
+		if matchesOptionPattern(form, v) {
 			return true
 		}
 	}
 	return false
 }
 
-// matchesForm reports whether value matches form, which is a literal word or a placeholder.
-func matchesForm(form, value string) bool {
+// matchesOptionPattern reports whether value matches form, which is a literal word or a
+// placeholder.
+func matchesOptionPattern(form, value string) bool {
 	ok := form == value
 	switch form {
 	case "TIME":
 		_, ok = parseTime(value)
 	case "RANGE":
-		_, ok = parseSpan(value)
+		_, ok = parseTimeRange(value)
 	case "N":
 		_, ok = parseCount(value)
 	case "WORD":

@@ -6,12 +6,12 @@ import (
 	"unicode"
 )
 
-// maxListWords is the maximum number of words that one list may expand to.
-const maxListWords = 10_000
+// maxListItems is the maximum number of words that one list may expand to.
+const maxListItems = 10_000
 
-// isName reports whether w is a valid name: either a letter followed by letters, digits, `_`, `-`
-// and `'`, or digits only.
-func isName(w string) bool {
+// isValidName reports whether w is a valid name: either a letter followed by letters, digits, `_`,
+// `-` and `'`, or digits only.
+func isValidName(w string) bool {
 	if w == "" || isDigits(w) {
 		return w != ""
 	}
@@ -24,8 +24,11 @@ func isName(w string) bool {
 	return true
 }
 
-// isLabel reports whether w is a valid case name. Unlike other names, it may begin with a digit.
-func isLabel(w string) bool { return w != "" && isName("a"+w) && w[0] != '-' && w[0] != '\'' }
+// isValidLabel reports whether w is a valid case name. Unlike other names, it may begin with a
+// digit.
+func isValidLabel(w string) bool {
+	return w != "" && isValidName("a"+w) && w[0] != '-' && w[0] != '\''
+}
 
 func isDigits(w string) bool {
 	for i := range len(w) {
@@ -36,10 +39,10 @@ func isDigits(w string) bool {
 	return w != ""
 }
 
-// isRow reports whether w is `NODE.ROW`.
-func isRow(w string) bool {
+// isStateVarRef reports whether w is `NODE.ROW`.
+func isStateVarRef(w string) bool {
 	node, row, found := strings.Cut(w, ".")
-	return found && (node == "*" || isName(node)) && isName(row)
+	return found && (node == "*" || isValidName(node)) && isValidName(row)
 }
 
 // parseCount parses a whole number of at most 18 digits.
@@ -70,8 +73,8 @@ func parseTime(w string) (Micros, bool) {
 	return Micros(n) * unit, true
 }
 
-// parseSpan parses a time, or a range of times whose ends are in order.
-func parseSpan(w string) (Span, bool) {
+// parseTimeRange parses a time, or a range of times whose ends are in order.
+func parseTimeRange(w string) (Span, bool) {
 	lo, hi, isRange := strings.Cut(w, "..")
 	if !isRange {
 		hi = lo
@@ -99,15 +102,15 @@ func parseRange(w string) (lo, hi int, ok bool) {
 	return int(x), int(y), xOK && yOK && max(x, y) < 1<<31
 }
 
-// expandList expands a range: `S1..S3` yields three words, and `S1..S0` yields none. Any other word
-// yields itself. ok is false if the range has more than maxListWords words.
-func expandList(w string) (words []string, ok bool) {
+// expandRange expands a range: `S1..S3` yields three words, and `S1..S0` yields none. Any other
+// word yields itself. ok is false if the range has more than maxListItems words.
+func expandRange(w string) (words []string, ok bool) {
 	a, b, found := strings.Cut(w, "..")
-	prefix, lo := cutNumber(a)
-	other, hi := cutNumber(b)
+	prefix, lo := cutTrailingDigits(a)
+	other, hi := cutTrailingDigits(b)
 	x, xOK := parseCount(lo)
 	y, yOK := parseCount(hi)
-	if !found || prefix != other || lo == "" || hi == "" || prefix != "" && !isName(prefix) {
+	if !found || prefix != other || lo == "" || hi == "" || prefix != "" && !isValidName(prefix) {
 		return []string{w}, true
 	}
 	if !xOK || !yOK { // a number is too large to parse
@@ -116,7 +119,7 @@ func expandList(w string) (words []string, ok bool) {
 	if y < x {
 		return nil, true
 	}
-	if y-x >= maxListWords {
+	if y-x >= maxListItems {
 		return nil, false
 	}
 	for n := x; n <= y; n++ {
@@ -129,42 +132,42 @@ func expandList(w string) (words []string, ok bool) {
 	return words, true
 }
 
-// rangeOf returns the range that a hyphenated word was probably meant to be, such as `A1..A3` for
-// `A1-A3` or `A1-3`. It returns "" if w does not look like a range.
-func rangeOf(w string) string {
+// suggestedRange returns the range that a hyphenated word was probably meant to be, such as
+// `A1..A3` for `A1-A3` or `A1-3`. It returns "" if w does not look like a range.
+func suggestedRange(w string) string {
 	a, b, found := strings.Cut(w, "-")
-	if _, isTime := parseSpan(a + ".." + b); found && isTime {
+	if _, isTime := parseTimeRange(a + ".." + b); found && isTime {
 		return a + ".." + b
 	}
-	prefix, lo := cutNumber(a)
-	other, hi := cutNumber(b)
+	prefix, lo := cutTrailingDigits(a)
+	other, hi := cutTrailingDigits(b)
 	x, xOK := parseCount(lo)
 	y, yOK := parseCount(hi)
 	if other == "" && prefix != "" && hi != "" {
 		b, other = prefix+hi, prefix
 	}
-	if !found || prefix != other || !xOK || !yOK || x >= y || prefix != "" && !isName(prefix) {
+	if !found || prefix != other || !xOK || !yOK || x >= y || prefix != "" && !isValidName(prefix) {
 		return ""
 	}
 	return a + ".." + b
 }
 
-// isListWord reports whether w is a name, or a range of names.
-func isListWord(w string) bool {
-	if isName(w) {
+// isNameOrRange reports whether w is a name, or a range of names.
+func isNameOrRange(w string) bool {
+	if isValidName(w) {
 		return true
 	}
 	a, b, found := strings.Cut(w, "..")
-	if !found || !isName(a) || !isName(b) {
+	if !found || !isValidName(a) || !isValidName(b) {
 		return false
 	}
-	prefix, lo := cutNumber(a)
-	other, hi := cutNumber(b)
+	prefix, lo := cutTrailingDigits(a)
+	other, hi := cutTrailingDigits(b)
 	return prefix == other && lo != "" && hi != ""
 }
 
-// cutNumber splits w into a prefix and its trailing digits.
-func cutNumber(w string) (prefix, digits string) {
+// cutTrailingDigits splits w into a prefix and its trailing digits.
+func cutTrailingDigits(w string) (prefix, digits string) {
 	prefix = strings.TrimRight(w, "0123456789")
 	return prefix, w[len(prefix):]
 }

@@ -8,58 +8,59 @@ import (
 	"github.com/synodlab/synod/core/explore"
 )
 
-// endAnalysis tracks the end states of a search, in which nothing more can happen, and the claims
-// about them. End states are found and checked incrementally, like the search itself.
-type endAnalysis struct {
-	claims        []endClaim
+// endStateAnalysis tracks the end states of a search, in which nothing more can happen, and the
+// claims about them. End states are found and checked incrementally, like the search itself.
+type endStateAnalysis struct {
+	claims        []endStateClaim
 	states        []int // the end states found so far
 	scannedStates int   // the number of states tested for being an end state
 	checkedStates int   // the number of end states at which all claims have been evaluated
 	done          bool
 }
 
-// endClaim is an expectation about the end states of a search, in which nothing more can happen.
-type endClaim struct {
+// endStateClaim is an expectation about the end states of a search, in which nothing more can
+// happen.
+type endStateClaim struct {
 	*Ends
-	holdCount int    // the number of end states at which it holds
-	byVotes   bool   // it can be evaluated from the votes in a state, without replaying a run
-	refusal   string // why it cannot be evaluated, or ""
+	numSatisfyingStates int    // the number of end states at which it holds
+	decidableFromVotes  bool   // evaluating it needs no replay of a run
+	errorText           string // why it cannot be evaluated, or ""
 }
 
 // decidableFromVotes reports whether a condition can be evaluated from the acceptors' votes in a
 // state alone.
 func (s *Search) decidableFromVotes(c *Condition) bool {
 	return (c.Kind == Chosen || c.Kind == NothingChosen) && s.run.Protocol.Judged != nil &&
-		len(s.run.commands) == 0
+		len(s.run.issuedCommands) == 0
 }
 
 // maxEndStates limits the number of end states when a claim can be evaluated only by replaying a
 // run to each of them.
 const maxEndStates = 5_000
 
-// endReplayCost is the cost of replaying a run to one end state. It is expressed as the number of
-// states that a search could visit in the same time.
-const endReplayCost = 512
+// endStateReplayCost is the cost of replaying a run to one end state. It is expressed as the number
+// of states that a search could visit in the same time.
+const endStateReplayCost = 512
 
-// prepareEndClaims prepares to evaluate the claims about end states.
-func (s *Search) prepareEndClaims() {
+// prepareEndStateClaims prepares to evaluate the claims about end states.
+func (s *Search) prepareEndStateClaims() {
 	// An incomplete search may have missed end states, so the claims cannot be evaluated.
-	if s.ends.done = !s.exploredAll() || s.Result.Bounded != ""; s.ends.done {
+	if s.endStates.done = !s.exploredAll() || s.Result.Bounded != ""; s.endStates.done {
 		return
 	}
-	for _, o := range s.claims() {
+	for _, o := range s.claimOutcomes() {
 		if c, ok := o.Expect.Claim.(*Ends); ok {
-			s.ends.claims = append(s.ends.claims,
-				endClaim{Ends: c, byVotes: s.decidableFromVotes(&c.Condition)})
+			s.endStates.claims = append(s.endStates.claims,
+				endStateClaim{Ends: c, decidableFromVotes: s.decidableFromVotes(&c.Condition)})
 		}
 	}
-	s.ends.done = len(s.ends.claims) == 0
+	s.endStates.done = len(s.endStates.claims) == 0
 }
 
 // checkEndStates continues to find end states, in which nothing more can happen, and to evaluate
 // the expectations about them. It does about as much work as visiting the given number of states.
 func (s *Search) checkEndStates(states int) {
-	e := &s.ends
+	e := &s.endStates
 	for spent := 0; spent < states && !e.done; {
 		switch {
 		case e.scannedStates < s.Result.Distinct:
@@ -80,87 +81,87 @@ func (s *Search) checkEndStates(states int) {
 // checkEndState evaluates all expectations at one end state. It returns the work done, as the
 // number of states that a search could visit in the same time.
 func (s *Search) checkEndState(state int) (states int) {
-	for i := range s.ends.claims {
-		c := &s.ends.claims[i]
+	for i := range s.endStates.claims {
+		c := &s.endStates.claims[i]
 		holds, cost := false, 1
 		switch {
-		case c.refusal != "":
-		case c.byVotes:
+		case c.errorText != "":
+		case c.decidableFromVotes:
 			holds = s.chosenInState(state, &c.Condition) != c.Not
-		case len(s.ends.states) > maxEndStates:
+		case len(s.endStates.states) > maxEndStates:
 			// Each end state would need a replay of its own, which takes too long.
-			c.refusal = "there are more than " + formatThousands(maxEndStates) + " end states"
+			c.errorText = "there are more than " + formatThousands(maxEndStates) + " end states"
 		default:
 			var err *Error
-			if holds, err = s.holdsAtEnd(state, c.Ends); err != nil {
-				c.refusal = err.Error()
+			if holds, err = s.holdsInEndState(state, c.Ends); err != nil {
+				c.errorText = err.Error()
 			}
-			cost = endReplayCost
+			cost = endStateReplayCost
 		}
 		if holds {
-			c.holdCount++
+			c.numSatisfyingStates++
 		}
 		states += cost
 	}
 	return states
 }
 
-// evalEndClaim returns the result of `every end CONDITION` or `some end CONDITION`.
-func (s *Search) evalEndClaim(claim *Ends) (met bool, detail string) {
-	i := slices.IndexFunc(s.ends.claims, func(c endClaim) bool { return c.Ends == claim })
+// evalEndStateClaim returns the result of `every end CONDITION` or `some end CONDITION`.
+func (s *Search) evalEndStateClaim(claim *Ends) (met bool, detail string) {
+	i := slices.IndexFunc(s.endStates.claims, func(c endStateClaim) bool { return c.Ends == claim })
 	if i < 0 {
 		return false, s.Text()
 	}
-	c, all := &s.ends.claims[i], len(s.ends.states)
-	if c.refusal != "" {
-		return false, c.refusal
+	c, all := &s.endStates.claims[i], len(s.endStates.states)
+	if c.errorText != "" {
+		return false, c.errorText
 	}
-	detail = "true at " + strconv.Itoa(c.holdCount) + " of "
-	if !s.ends.done {
-		return false, detail + strconv.Itoa(s.ends.checkedStates) + " end states; " + s.Text()
+	detail = "true at " + strconv.Itoa(c.numSatisfyingStates) + " of "
+	if !s.endStates.done {
+		return false, detail + strconv.Itoa(s.endStates.checkedStates) + " end states; " + s.Text()
 	}
 	detail += strconv.Itoa(all) + " end states; " + s.Text()
 	if c.Every {
 		// Without any end state the claim would be vacuously true, so it counts as unmet.
-		return c.holdCount == all && all > 0, detail
+		return c.numSatisfyingStates == all && all > 0, detail
 	}
-	return c.holdCount > 0, detail
+	return c.numSatisfyingStates > 0, detail
 }
 
 // chosenInState evaluates a `chosen` or `nothing chosen` condition from the votes in a state.
 func (s *Search) chosenInState(state int, c *Condition) bool {
-	chosen := s.real.Chosen(s.graph.State(state))
+	chosen := s.model.Chosen(s.stateGraph.State(state))
 	if c.Kind == NothingChosen {
 		return len(chosen) == 0
 	}
-	names := &s.scene.Judge.Log.Names
+	names := &s.modelConfig.Judge.Log.Names
 	return slices.ContainsFunc(chosen, func(x check.Choice) bool {
-		return sameText(c.Value, names.Bytes(x.Value)) &&
+		return equalIgnoringSpaces(c.Value, names.Bytes(x.Value)) &&
 			(!c.HasSlot || x.Slot == int64(c.Slot))
 	})
 }
 
 // isEndState reports whether a state is an end state, which means that no transition changes it.
 func (s *Search) isEndState(state int) bool {
-	words, changes := s.graph.State(state), false
-	s.real.Next(words, func(_ explore.Action, next []uint64) {
+	words, changes := s.stateGraph.State(state), false
+	s.model.Next(words, func(_ explore.Action, next []uint64) {
 		changes = changes || !slices.Equal(next, words)
 	})
 	return !changes
 }
 
-// holdsAtEnd replays a run to an end state, and evaluates the claim's condition there.
-func (s *Search) holdsAtEnd(state int, c *Ends) (bool, *Error) {
-	_, end := s.writePath(state)
+// holdsInEndState replays a run to an end state, and evaluates the claim's condition there.
+func (s *Search) holdsInEndState(state int, c *Ends) (bool, *Error) {
+	_, end := s.pathAsScenarioLines(state)
 	if end == nil {
 		return false, s.run.errorAt(c.Condition.Pos,
 			"no run reaches one of the end states that were found", "")
 	}
-	w, err := end.newWatch(&c.Condition)
+	w, err := end.trackCondition(&c.Condition)
 	if err != nil || end.conditionHolds(w) == c.Not {
 		return false, err
 	}
-	if err = end.vacuousCondition(&c.Condition); err != nil {
+	if err = end.rejectVacuousCondition(&c.Condition); err != nil {
 		return false, err
 	}
 	return true, nil

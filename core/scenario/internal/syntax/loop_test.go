@@ -47,7 +47,7 @@ func TestSetPartitionsAreEnumeratedWithFewestGroupsFirst(t *testing.T) {
 	require.Len(t, family(t, "each s in splits of S1..S5 into 2..3", `note "$s"`), 15+25)
 }
 
-func TestPermutationsAreEnumeratedByPosition(t *testing.T) {
+func TestPermutationsAreEnumeratedInLexicographicOrder(t *testing.T) {
 	require.Equal(t, words("c a b", "c b a", "a c b", "a b c", "b c a", "b a c"),
 		family(t, "each s in orders of c a b", `note "$s"`))
 }
@@ -99,11 +99,11 @@ func TestRangesCountUpwardsAndMayBeEmpty(t *testing.T) {
 		"9..11":    {"9", "10", "11"}, "S1": {"S1"},
 		"5ms..20ms": {"5ms..20ms"}, "S1..T2": {"S1..T2"},
 	} {
-		got, ok := expandList(text)
+		got, ok := expandRange(text)
 		require.True(t, ok)
 		require.Equal(t, want, got, text)
 	}
-	_, ok := expandList("1..1000000000")
+	_, ok := expandRange("1..1000000000")
 	require.False(t, ok)
 }
 

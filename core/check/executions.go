@@ -2,21 +2,21 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// coverage keeps, for each command, the servers that ever executed it.
-type coverage struct {
-	list     []executedCommand // by command
-	nonEmpty bool
+// executionTable keeps, for each command, the servers that ever executed it.
+type executionTable struct {
+	byCommand []executedCommand // by command
+	nonEmpty  bool
 }
 
 type executedCommand struct {
-	servers Set
-	event   int32 // the first execution
+	servers    Set
+	firstEvent int32 // the first execution
 }
 
-func (s *coverage) reset() { *s = coverage{list: s.list[:0]} }
+func (s *executionTable) reset() { *s = executionTable{byCommand: s.byCommand[:0]} }
 
-func (s *coverage) copyFrom(o *coverage) {
-	s.list, s.nonEmpty = copyInto(s.list, o.list), o.nonEmpty
+func (s *executionTable) copyFrom(o *executionTable) {
+	s.byCommand, s.nonEmpty = copyInto(s.byCommand, o.byCommand), o.nonEmpty
 }
 
 // noteExecution records that node r.Node has executed the command r.Value.
@@ -24,10 +24,10 @@ func (j *Judge) noteExecution(i int, r *trace.Record) {
 	if j.isNoOp(r.Value) {
 		return
 	}
-	j.coverage.nonEmpty = true
-	c := elementAt(&j.coverage.list, int(r.Value))
+	j.executions.nonEmpty = true
+	c := growToElement(&j.executions.byCommand, int(r.Value))
 	if c.servers == 0 {
-		c.event = int32(i)
+		c.firstEvent = int32(i)
 	}
 	c.servers = c.servers.With(r.Node)
 }
@@ -37,23 +37,23 @@ func (j *Judge) noteExecution(i int, r *trace.Record) {
 // counts, and so does a command in the state that a server started from.
 func (j *Judge) checkAllExecute() Result {
 	r := Result{Name: propertyNames[propAllExecute], Event: -1, Other: -1}
-	if !j.coverage.nonEmpty {
+	if !j.executions.nonEmpty {
 		return r
 	}
 	r.Status = Holds
 	up := j.upServers()
-	for v := range j.coverage.list {
-		c := &j.coverage.list[v]
+	for v := range j.executions.byCommand {
+		c := &j.executions.byCommand[v]
 		if c.servers == 0 {
 			continue
 		}
 		for missing := up &^ c.servers; missing != 0; missing &= missing - 1 {
-			n := missing.first()
-			if j.stateContains(j.servers[n].state, trace.Value(v)) {
+			n := missing.lowestNode()
+			if j.historyContains(j.servers[n].history, trace.Value(v)) {
 				continue
 			}
-			r.Status, r.Event = Breaks, int(c.event)
-			r.Detail = j.sentence(c.servers.first(), " executed ", trace.Value(v), ", ", n,
+			r.Status, r.Event = Breaks, int(c.firstEvent)
+			r.Detail = j.formatDetail(c.servers.lowestNode(), " executed ", trace.Value(v), ", ", n,
 				" did not")
 			return r
 		}
@@ -72,11 +72,11 @@ func (j *Judge) upServers() Set {
 	return up
 }
 
-// stateContains reports whether v is among the commands of state.
-func (j *Judge) stateContains(state trace.History, v trace.Value) bool {
-	t := &j.log.Histories
-	if j.executed.has(t, state) {
-		place := j.executed.positionOf(v)
+// historyContains reports whether v is among the commands of state.
+func (j *Judge) historyContains(state trace.History, v trace.Value) bool {
+	t := &j.traceLog.Histories
+	if j.executedHistory.hasPrefix(t, state) {
+		place := j.executedHistory.positionOf(v)
 		return place > 0 && place <= int(t.Len(state))
 	}
 	return t.Has(state, v)

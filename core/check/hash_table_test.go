@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-func TestTableBehavesLikeAMap(t *testing.T) {
+func TestHashTableBehavesLikeAMap(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		var got hashTable
 		want := map[[2]int64]int{}
@@ -32,29 +32,29 @@ func TestTableBehavesLikeAMap(t *testing.T) {
 	})
 }
 
-func TestNodeSetOperations(t *testing.T) {
+func TestNodeSetAddsRemovesAndCountsNodes(t *testing.T) {
 	s := SetOf(0, 63, trace.NoNode)
 	require.Equal(t, 2, s.Len())
 	require.True(t, s.Has(63))
 	require.False(t, s.Has(1))
 	require.False(t, s.Has(trace.NoNode))
 	require.Equal(t, SetOf(63), s.Without(0))
-	require.Equal(t, trace.NoNode, Set(0).first())
+	require.Equal(t, trace.NoNode, Set(0).lowestNode())
 }
 
-func TestPrefixChainKeepsTheLongestHistoryAndRefusesDivergentOnes(t *testing.T) {
+func TestLongestHistoryAcceptsExtensionsAndRefusesDivergence(t *testing.T) {
 	var log trace.Histories
-	var s prefixChain
+	var s longestHistory
 	a := log.Then(0, 1)
 	ab := log.Then(a, 2)
 	abc := log.Then(ab, 3)
 	ax := log.Then(a, 9)
-	require.True(t, s.add(&log, ab, 10, 0))
-	require.True(t, s.add(&log, a, 11, 1))
-	require.True(t, s.add(&log, abc, 12, 1))
-	require.False(t, s.add(&log, ax, 13, 2))
-	require.Equal(t, abc, s.tip())
-	event, by := s.divergence(&log, ax)
+	require.True(t, s.extend(&log, ab, 10, 0))
+	require.True(t, s.extend(&log, a, 11, 1))
+	require.True(t, s.extend(&log, abc, 12, 1))
+	require.False(t, s.extend(&log, ax, 13, 2))
+	require.Equal(t, abc, s.whole())
+	event, by := s.findDivergence(&log, ax)
 	require.Equal(t, 10, event)
 	require.EqualValues(t, 0, by)
 	require.Equal(t, 3, s.positionOf(3))

@@ -25,7 +25,7 @@ func (f *File) CaseIndex(name string) int {
 // Runs returns the total number of runs in the file, between 1 and MaxRuns.
 func (f *File) Runs() int {
 	n := 0
-	for _, family := range f.families {
+	for _, family := range f.runBindingsByCase {
 		n += len(family)
 	}
 	return n
@@ -39,78 +39,78 @@ func (f *File) Runs() int {
 //   - splits: by number of groups, then by the group of the first name, of the second name, and so
 //     on, where groups are numbered in order of their first member;
 //   - orders: lexicographically by position in the list.
-func (f *File) RunsOf(c int) int { return len(f.families[c]) }
+func (f *File) RunsOf(c int) int { return len(f.runBindingsByCase[c]) }
 
-// familyMaker computes all combinations of the values of a file's `each` lines, and enforces the
+// loopExpander computes all combinations of the values of a file's `each` lines, and enforces the
 // limits on their number and size.
-type familyMaker struct {
-	lines     []*Line     // the `each` lines that apply to the current case
-	bindings  [][]Binding // the values of each run
-	canonical bool
-	runs      int // the number of runs, over all cases so far
-	words     int // the number of words in their values
-	err       *Error
+type loopExpander struct {
+	loopLines            []*Line     // the `each` lines that apply to the current case
+	bindings             [][]Binding // the values of each run
+	canonicalizeKeywords bool
+	totalRuns            int // the number of runs, over all cases so far
+	totalWords           int // the number of words in their values
+	err                  *Error
 }
 
-// make returns every combination of values for the variables of the given `each` lines. Each
+// expand returns every combination of values for the variables of the given `each` lines. Each
 // combination becomes one run.
-func (m *familyMaker) make(lines []*Line) [][]Binding {
-	m.lines, m.bindings = lines, nil
-	if len(lines) > maxEachLines {
-		m.err = &Error{Pos: lines[maxEachLines].Pos,
+func (m *loopExpander) expand(lines []*Line) [][]Binding {
+	m.loopLines, m.bindings = lines, nil
+	if len(lines) > maxNestedLoops {
+		m.err = &Error{Pos: lines[maxNestedLoops].Pos,
 			Problem: "too many `each` lines apply to one run",
-			Wanted:  "at most " + strconv.Itoa(maxEachLines)}
+			Wanted:  "at most " + strconv.Itoa(maxNestedLoops)}
 		return nil
 	}
-	m.combine(0, nil)
+	m.appendCombinations(0, nil)
 	if m.err == nil && len(m.bindings) == 0 {
 		m.err = &Error{Pos: lines[len(lines)-1].Pos, Problem: "this `each` line produces no runs",
 			Wanted: "at least one value"}
 	}
-	m.runs += len(m.bindings)
+	m.totalRuns += len(m.bindings)
 	return m.bindings
 }
 
-// combine recursively generates the combinations of variable values, and appends them to
+// appendCombinations recursively generates the combinations of variable values, and appends them to
 // m.bindings. bound holds the values already picked for the `each` lines before index i.
-func (m *familyMaker) combine(i int, bound []Binding) {
-	if i == len(m.lines) {
+func (m *loopExpander) appendCombinations(i int, bound []Binding) {
+	if i == len(m.loopLines) {
 		m.bindings = append(m.bindings, bound)
-		m.tooMany(i, m.runs+len(m.bindings) > MaxRuns)
+		m.failIfTooManyRuns(i, m.totalRuns+len(m.bindings) > MaxRuns)
 		return
 	}
-	for _, value := range m.values(m.lines[i], bound) {
+	for _, value := range m.parseLoopValues(m.loopLines[i], bound) {
 		for _, b := range value {
-			m.words += len(b.Words) + 1
+			m.totalWords += len(b.Words) + 1
 		}
-		m.words += len(bound)
-		m.tooMany(i, m.words > maxBindingWords)
+		m.totalWords += len(bound)
+		m.failIfTooManyRuns(i, m.totalWords > maxLoopValueWords)
 		if m.err != nil {
 			return
 		}
-		m.combine(i+1, append(slices.Clip(bound), value...))
+		m.appendCombinations(i+1, append(slices.Clip(bound), value...))
 	}
 }
 
-func (m *familyMaker) tooMany(i int, over bool) {
+func (m *loopExpander) failIfTooManyRuns(i int, over bool) {
 	if m.err == nil && over {
-		m.err = &Error{Pos: m.lines[max(0, min(i, len(m.lines)-1))].Pos,
+		m.err = &Error{Pos: m.loopLines[max(0, min(i, len(m.loopLines)-1))].Pos,
 			Problem: "the file has too many runs",
 			Wanted:  "at most " + strconv.Itoa(MaxRuns) + " over all cases"}
 	}
 }
 
-// values returns the alternatives of one `each` line. Each alternative binds all variables of the
-// line.
-func (m *familyMaker) values(l *Line, bound []Binding) [][]Binding {
-	r := replacer{values: bound}
-	words, err := r.line(l)
+// parseLoopValues returns the alternatives of one `each` line. Each alternative binds all variables
+// of the line.
+func (m *loopExpander) parseLoopValues(l *Line, bound []Binding) [][]Binding {
+	r := variableSubstituter{bindings: bound}
+	words, err := r.expandLine(l)
 	if err != nil {
 		m.err = err
 		return nil
 	}
-	p := &lineParser{line: l, words: words, canonical: m.canonical}
-	values := p.parseEach(bound, maxBindingWords-m.words)
+	p := &lineParser{line: l, words: words, canonicalizeKeywords: m.canonicalizeKeywords}
+	values := p.parseLoop(bound, maxLoopValueWords-m.totalWords)
 	if p.err != nil {
 		m.err = p.err
 		return nil
@@ -118,18 +118,18 @@ func (m *familyMaker) values(l *Line, bound []Binding) [][]Binding {
 	return values
 }
 
-// parseEach parses an `each` line. Its values may have at most budget words in total.
-func (p *lineParser) parseEach(bound []Binding, budget int) [][]Binding {
+// parseLoop parses an `each` line. Its values may have at most budget words in total.
+func (p *lineParser) parseLoop(bound []Binding, budget int) [][]Binding {
 	p.require("each")
-	names := p.variables(bound)
-	l := &combiner{budget: budget}
+	names := p.parseLoopVariables(bound)
+	l := &combinationGenerator{wordBudget: budget}
 	if p.err != nil {
 		return nil
 	}
 	// `sets`, `splits` and `orders` are keywords only if `of` follows. Otherwise the line is a
 	// plain list, whose first value may be one of those words.
-	if findFold([]string{"of"}, p.peek(1)) == "" {
-		return p.tuples(names)
+	if findIgnoringCase([]string{"of"}, p.peekAhead(1)) == "" {
+		return p.parseTuples(names)
 	}
 	if len(names) > 1 {
 		p.fail("sets, splits and orders take a single variable", "one variable before `in`")
@@ -138,47 +138,47 @@ func (p *lineParser) parseEach(bound []Binding, budget int) [][]Binding {
 	switch p.requireOneOf([]string{"sets", "splits", "orders"}) {
 	case "sets":
 		p.require("of")
-		lo, hi := p.parseSizes()
+		lo, hi := p.parseSizeRange()
 		p.require("from")
-		l.list = p.parseSourceList()
+		l.items = p.parseDistinctValues()
 		l.subsets(lo, hi)
 	case "splits":
 		p.require("of")
-		l.list = p.parseSourceList("into")
+		l.items = p.parseDistinctValues("into")
 		p.require("into")
-		lo, hi := p.parseSizes()
+		lo, hi := p.parseSizeRange()
 		l.partitions(lo, hi)
 	case "orders":
 		p.require("of")
-		l.list = p.parseSourceList()
+		l.items = p.parseDistinctValues()
 		l.permutations()
 	}
 	p.requireEnd("the end of the line")
-	if p.err == nil && l.budget < 0 {
+	if p.err == nil && l.wordBudget < 0 {
 		p.failAt(p.line.Pos, "the line has too many values",
 			"at most "+strconv.Itoa(MaxRuns)+" runs")
 	}
-	values := make([][]Binding, len(l.values))
-	for i, words := range l.values {
+	values := make([][]Binding, len(l.results))
+	for i, words := range l.results {
 		values[i] = []Binding{{names[0], words}}
 	}
 	return values
 }
 
-// variables parses the variable names and the `in` that follows them.
-func (p *lineParser) variables(bound []Binding) []string {
+// parseLoopVariables parses the variable names and the `in` that follows them.
+func (p *lineParser) parseLoopVariables(bound []Binding) []string {
 	var names []string
-	for p.err == nil && !p.take("in") {
-		w := p.word()
+	for p.err == nil && !p.consume("in") {
+		w := p.peekWord()
 		same := func(b Binding) bool { return b.Name == w }
 		switch {
-		case !isVariable(w):
-			p.unexpected("the name of a variable, or `in`", nil)
+		case !isVariableName(w):
+			p.failUnexpected("the name of a variable, or `in`", nil)
 		case slices.Contains(names, w) || slices.ContainsFunc(bound, same):
 			p.fail("`$"+w+"` is already defined", "another name")
 		}
 		names = append(names, w)
-		p.i++
+		p.cursor++
 	}
 	if p.err == nil && len(names) == 0 {
 		p.failAt(p.lastPos(), "the variable name is missing", "`each NAME in VALUES`")
@@ -186,10 +186,10 @@ func (p *lineParser) variables(bound []Binding) []string {
 	return names
 }
 
-// tuples parses the values of a plain list: `1..1000`, or `3/1 4/1` for two names.
-func (p *lineParser) tuples(names []string) [][]Binding {
+// parseTuples parses the values of a plain list: `1..1000`, or `3/1 4/1` for two names.
+func (p *lineParser) parseTuples(names []string) [][]Binding {
 	if len(names) == 1 {
-		words := p.values()
+		words := p.parseValues()
 		values := make([][]Binding, len(words))
 		for i, w := range words {
 			values[i] = []Binding{{names[0], []string{w}}}
@@ -197,7 +197,7 @@ func (p *lineParser) tuples(names []string) [][]Binding {
 		return values
 	}
 	var values [][]Binding
-	for p.err == nil && !p.done() {
+	for p.err == nil && !p.atEnd() {
 		w := p.next("")
 		parts := splitTuple(w)
 		if len(parts) != len(names) || slices.Contains(parts, "") {
@@ -227,24 +227,24 @@ func splitTuple(w string) []string {
 	return append(parts, w[start:])
 }
 
-// parseSizes parses `0..2` or `2`.
-func (p *lineParser) parseSizes() (lo, hi int) {
-	lo, hi, ok := parseRange(p.word())
+// parseSizeRange parses `0..2` or `2`.
+func (p *lineParser) parseSizeRange() (lo, hi int) {
+	lo, hi, ok := parseRange(p.peekWord())
 	if !ok {
-		p.unexpected("a size, or a range like `0..2`", nil)
+		p.failUnexpected("a size, or a range like `0..2`", nil)
 		return 0, -1
 	}
-	p.i++
+	p.cursor++
 	return lo, hi
 }
 
-// parseSourceList parses the list that sets, splits or orders are drawn from. It rejects
+// parseDistinctValues parses the list that sets, splits or orders are drawn from. It rejects
 // duplicates.
-func (p *lineParser) parseSourceList(until ...string) []string {
+func (p *lineParser) parseDistinctValues(until ...string) []string {
 	pos := p.pos()
-	words := p.values(until...)
+	words := p.parseValues(until...)
 	if len(words) == 0 && !p.hasEmptyVariable() {
-		p.unexpected("words, or a range like `S1..S5`", nil)
+		p.failUnexpected("words, or a range like `S1..S5`", nil)
 	}
 	if len(words) > MaxNodes {
 		p.failAt(pos, "the list is too long", "at most "+strconv.Itoa(MaxNodes)+" words")
@@ -259,28 +259,28 @@ func (p *lineParser) parseSourceList(until ...string) []string {
 	return words
 }
 
-// combiner generates the subsets, partitions or permutations of a list for an `each` line. It stops
-// when they contain more than budget words in total.
-type combiner struct {
-	list   []string
-	values [][]string
-	budget int
+// combinationGenerator generates the subsets, partitions or permutations of a list for an `each`
+// line. It stops when they contain more than budget words in total.
+type combinationGenerator struct {
+	items      []string
+	results    [][]string
+	wordBudget int
 }
 
-// addValue appends a value if the budget allows it, and reports whether it did.
-func (l *combiner) addValue(words []string) bool {
-	l.budget -= len(words) + 1
-	if l.budget >= 0 && len(l.values) < MaxRuns {
-		l.values = append(l.values, words)
+// addResult appends a value if the budget allows it, and reports whether it did.
+func (l *combinationGenerator) addResult(words []string) bool {
+	l.wordBudget -= len(words) + 1
+	if l.wordBudget >= 0 && len(l.results) < MaxRuns {
+		l.results = append(l.results, words)
 		return true
 	}
-	// A negative budget makes lineParser.parseEach report that the line has too many values.
-	l.budget = -1
+	// A negative budget makes lineParser.parseLoop report that the line has too many values.
+	l.wordBudget = -1
 	return false
 }
 
-func (l *combiner) subsets(lo, hi int) {
-	for size := lo; size <= min(hi, len(l.list)); size++ {
+func (l *combinationGenerator) subsets(lo, hi int) {
+	for size := lo; size <= min(hi, len(l.items)); size++ {
 		if !l.extendSubset(nil, 0, size) {
 			return
 		}
@@ -288,34 +288,34 @@ func (l *combiner) subsets(lo, hi int) {
 }
 
 // extendSubset generates every set that extends chosen by size more words, picked from
-// l.list[from:].
-func (l *combiner) extendSubset(chosen []string, from, size int) bool {
+// l.items[from:].
+func (l *combinationGenerator) extendSubset(chosen []string, from, size int) bool {
 	if size == 0 {
-		return l.addValue(slices.Clone(chosen))
+		return l.addResult(slices.Clone(chosen))
 	}
-	for i := from; i+size <= len(l.list); i++ {
-		if !l.extendSubset(append(slices.Clip(chosen), l.list[i]), i+1, size-1) {
+	for i := from; i+size <= len(l.items); i++ {
+		if !l.extendSubset(append(slices.Clip(chosen), l.items[i]), i+1, size-1) {
 			return false
 		}
 	}
 	return true
 }
 
-func (l *combiner) partitions(lo, hi int) {
-	for groups := max(lo, 1); groups <= min(hi, len(l.list)); groups++ {
-		if !l.extendPartition(make([]int, 0, len(l.list)), 0, groups) {
+func (l *combinationGenerator) partitions(lo, hi int) {
+	for groups := max(lo, 1); groups <= min(hi, len(l.items)); groups++ {
+		if !l.extendPartition(make([]int, 0, len(l.items)), 0, groups) {
 			return
 		}
 	}
 }
 
-// extendPartition generates all partitions of l.list into the given number of groups. group holds
+// extendPartition generates all partitions of l.items into the given number of groups. group holds
 // the group index of each word assigned so far, and used is the number of groups that those words
 // occupy.
-func (l *combiner) extendPartition(group []int, used, groups int) bool {
-	left := len(l.list) - len(group)
+func (l *combinationGenerator) extendPartition(group []int, used, groups int) bool {
+	left := len(l.items) - len(group)
 	if left == 0 {
-		return l.addValue(l.formatPartition(group, groups))
+		return l.addResult(l.formatPartition(group, groups))
 	}
 	for g := 0; g <= min(used, groups-1); g++ {
 		now := max(used, g+1)
@@ -331,13 +331,13 @@ func (l *combiner) extendPartition(group []int, used, groups int) bool {
 }
 
 // formatPartition formats a split as the arguments of `partition`, with bars between the groups.
-func (l *combiner) formatPartition(group []int, groups int) []string {
+func (l *combinationGenerator) formatPartition(group []int, groups int) []string {
 	var words []string
 	for g := range groups {
 		if g > 0 {
 			words = append(words, "|")
 		}
-		for i, w := range l.list {
+		for i, w := range l.items {
 			if group[i] == g {
 				words = append(words, w)
 			}
@@ -346,18 +346,18 @@ func (l *combiner) formatPartition(group []int, groups int) []string {
 	return words
 }
 
-func (l *combiner) permutations() {
-	if len(l.list) > 0 {
+func (l *combinationGenerator) permutations() {
+	if len(l.items) > 0 {
 		l.permute(nil)
 	}
 }
 
 // permute generates every permutation of the list that starts with the given prefix.
-func (l *combiner) permute(order []string) bool {
-	if len(order) == len(l.list) {
-		return l.addValue(slices.Clone(order))
+func (l *combinationGenerator) permute(order []string) bool {
+	if len(order) == len(l.items) {
+		return l.addResult(slices.Clone(order))
 	}
-	for _, w := range l.list {
+	for _, w := range l.items {
 		if !slices.Contains(order, w) && !l.permute(append(slices.Clip(order), w)) {
 			return false
 		}

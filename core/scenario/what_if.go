@@ -16,46 +16,50 @@ const Efforts = 4
 
 // searchPreset describes one of the searches that Question offers, by the faults that it allows.
 type searchPreset struct {
-	bounds    string // the arguments of its `explore` line
-	allows    string // the bounds in English, as clauses separated by semicolons
-	omits     string // the most similar faults that it does not allow, in English
-	restarts  bool   // whether a node that is down may restart
-	proposals int    // the number of proposals that it adds to those of the scenario
+	bounds            string // the arguments of its `explore` line
+	allowedFaultsText string // the bounds in English, as clauses separated by semicolons
+	omittedFaultsText string // the most similar faults that it does not allow, in English
+	allowsRestarts    bool   // whether a node that is down may restart
+	extraProposals    int    // the number of proposals that it adds to those of the scenario
 }
 
 // Without `messages once`, a delivered message stays in the network. It may therefore arrive any
 // number of times, or never.
 const (
-	unreliableText = "messages may be late, lost or duplicated"
-	oneCrashText   = unreliableText + "; one node may crash and restart"
+	unreliableNetworkText = "messages may be late, lost or duplicated"
+	oneCrashAllowedText   = unreliableNetworkText + "; one node may crash and restart"
 )
 
-// commandPresets are the searches for protocols that serve commands of clients.
-var commandPresets = [Efforts]searchPreset{
-	{bounds: "messages once", allows: "messages may take any time",
-		omits: "crashes, timeouts, suspected failures, duplicated messages"},
+// replicationPresets are the searches for protocols that serve commands of clients.
+var replicationPresets = [Efforts]searchPreset{
+	{bounds: "messages once", allowedFaultsText: "messages may take any time",
+		omittedFaultsText: "crashes, timeouts, suspected failures, duplicated messages"},
 	{bounds: "messages once losses 1 timeouts 1 suspicions 1",
-		allows: "messages may take any time; one may be lost; one timer may fire; " +
+		allowedFaultsText: "messages may take any time; one may be lost; one timer may fire; " +
 			"one server may be suspected",
-		omits: "crashes, more timeouts or suspicions, duplicated messages"},
-	{bounds: "crashes 1 timeouts 1 suspicions 1", restarts: true,
-		allows: oneCrashText + "; one timer may fire; one server may be suspected",
-		omits:  "more crashes, timeouts or suspicions"},
-	{bounds: "crashes 1 timeouts 2 suspicions 2", restarts: true,
-		allows: oneCrashText + "; two timers may fire; two servers may be suspected",
-		omits:  "more crashes, timeouts or suspicions"},
+		omittedFaultsText: "crashes, more timeouts or suspicions, duplicated messages"},
+	{bounds: "crashes 1 timeouts 1 suspicions 1", allowsRestarts: true,
+		allowedFaultsText: oneCrashAllowedText +
+			"; one timer may fire; one server may be suspected",
+		omittedFaultsText: "more crashes, timeouts or suspicions"},
+	{bounds: "crashes 1 timeouts 2 suspicions 2", allowsRestarts: true,
+		allowedFaultsText: oneCrashAllowedText +
+			"; two timers may fire; two servers may be suspected",
+		omittedFaultsText: "more crashes, timeouts or suspicions"},
 }
 
-// decreePresets are the searches for protocols that choose a single value.
-var decreePresets = [Efforts]searchPreset{
-	{allows: unreliableText, omits: "crashes, timeouts"},
-	{allows: unreliableText, omits: "crashes, timeouts", proposals: 1},
-	{bounds: "crashes 1", restarts: true, allows: oneCrashText, omits: "more crashes, timeouts"},
-	{bounds: "crashes 1", restarts: true, allows: oneCrashText, omits: "more crashes, timeouts",
-		proposals: 1},
+// singleDecreePresets are the searches for protocols that choose a single value.
+var singleDecreePresets = [Efforts]searchPreset{
+	{allowedFaultsText: unreliableNetworkText, omittedFaultsText: "crashes, timeouts"},
+	{allowedFaultsText: unreliableNetworkText, omittedFaultsText: "crashes, timeouts",
+		extraProposals: 1},
+	{bounds: "crashes 1", allowsRestarts: true, allowedFaultsText: oneCrashAllowedText,
+		omittedFaultsText: "more crashes, timeouts"},
+	{bounds: "crashes 1", allowsRestarts: true, allowedFaultsText: oneCrashAllowedText,
+		omittedFaultsText: "more crashes, timeouts", extraProposals: 1},
 }
 
-var proposalsText = [...]string{"", "; one more proposal may be made",
+var extraProposalsText = [...]string{"", "; one more proposal may be made",
 	"; two proposals may be made", "; three proposals may be made"}
 
 // Question returns the text of a scenario that searches for a safety violation after the given
@@ -67,7 +71,7 @@ var proposalsText = [...]string{"", "; one more proposal may be made",
 // The search does not repeat the run's other later steps, so it may find nothing although the run
 // itself goes wrong. Look for a violation in the run's trace before you trust an empty result.
 func (r *Run) Question(event, effort int) (text, words string, err error) {
-	past, err := r.replayer(len(r.body), event, &trace.Log{})(nil)
+	past, err := r.newReplayFunc(len(r.statements), event, &trace.Log{})(nil)
 	if err != nil {
 		return "", "", err
 	}
@@ -77,51 +81,51 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 				past.Log.Names.Text(x.Note)+"` is violated", "")
 		}
 	}
-	lines := (&Search{run: r}).header(!r.Scenario.Header.ByHand)
+	lines := (&Search{run: r}).scenarioHeaderLines(!r.Scenario.Header.ByHand)
 	if title := r.Scenario.Header.Title; title != "" {
 		lines = append(lines, "title "+title)
 	}
-	done, later := past.doneSteps()
+	done, later := past.doneAndPendingSteps()
 	if event >= 0 {
 		lines = append(append(lines, done...), "at event "+strconv.Itoa(event)+" rest")
 	}
-	x := commandPresets[effort]
+	x := replicationPresets[effort]
 	if r.Protocol.Decree != nil {
-		x = decreePresets[effort]
+		x = singleDecreePresets[effort]
 		// A search from the start of the run makes its own proposals, in every order. Drop the
 		// scenario's proposals, and allow the search two more instead.
 		if event < 0 {
-			later, x.proposals = nil, x.proposals+2
+			later, x.extraProposals = nil, x.extraProposals+2
 		}
 	}
 	text = strings.Join(append(lines, later...), "\n") + "\n"
-	if x.proposals > 0 {
-		numbers, err := r.freeNumbers(text, x.proposals)
+	if x.extraProposals > 0 {
+		numbers, err := r.unusedBallots(text, x.extraProposals)
 		if err != nil {
 			return "", "", err
 		}
-		if x.proposals = len(numbers); x.proposals > 0 {
+		if x.extraProposals = len(numbers); x.extraProposals > 0 {
 			x.bounds += " numbers " + formatNumber(numbers[0]) + ".." +
 				formatNumber(numbers[len(numbers)-1]) +
-				" values " + strings.Join(r.proposals(), " ")
+				" values " + strings.Join(r.valuesToPropose(), " ")
 		}
 	}
 	text += strings.TrimSpace("explore "+strings.TrimSpace(x.bounds)) + "\n"
-	words = x.allows + proposalsText[x.proposals]
+	words = x.allowedFaultsText + extraProposalsText[x.extraProposals]
 	if last := strings.LastIndex(words, ";"); last >= 0 {
 		words = strings.ReplaceAll(words[:last], ";", ",") + ", and" + words[last+1:]
 	}
-	return text, words + ". Left out: " + r.omittedFaults(&x, past), nil
+	return text, words + ". Left out: " + r.describeUnsearchedFaults(&x, past), nil
 }
 
-// omittedFaults lists, in English, the faults and actions that search x does not try. past is the
-// run up to the event at which the search starts.
-func (r *Run) omittedFaults(x *searchPreset, past *Run) string {
+// describeUnsearchedFaults lists, in English, the faults and actions that search x does not try.
+// past is the run up to the event at which the search starts.
+func (r *Run) describeUnsearchedFaults(x *searchPreset, past *Run) string {
 	w := past.World
 	var down, paused, cut, held bool
-	for a := range sim.Node(len(r.place.Nodes)) {
+	for a := range sim.Node(len(r.cluster.Nodes)) {
 		down, paused = down || !w.Up(a), paused || w.Paused(a)
-		for b := range sim.Node(len(r.place.Nodes)) {
+		for b := range sim.Node(len(r.cluster.Nodes)) {
 			cut = cut || a != b && !w.Linked(a, b)
 		}
 	}
@@ -129,7 +133,7 @@ func (r *Run) omittedFaults(x *searchPreset, past *Run) string {
 		held = f.Held()
 		return !held
 	})
-	list := x.omits
+	list := x.omittedFaultsText
 	add := func(applies bool, what string) {
 		if applies {
 			list += ", " + what
@@ -139,7 +143,7 @@ func (r *Run) omittedFaults(x *searchPreset, past *Run) string {
 	add(r.Protocol.Decree == nil, "further commands")
 	// Without learners, the search checks the acceptors' votes and does not deliver their replies.
 	add(r.Protocol.Decree != nil && r.nodesWithRole(sim.Learner) == 0, "learning the chosen value")
-	add(down && !x.restarts, "restarting the nodes that are down")
+	add(down && !x.allowsRestarts, "restarting the nodes that are down")
 	add(paused, "resuming paused nodes")
 	add(cut, "healing cut links")
 	add(held, "releasing held messages")
@@ -147,10 +151,10 @@ func (r *Run) omittedFaults(x *searchPreset, past *Run) string {
 	return list + ", disk faults, and whether the protocol makes progress"
 }
 
-// freeNumbers runs a scenario and returns up to n unused ballot numbers that its proposers can
+// unusedBallots runs a scenario and returns up to n unused ballot numbers that its proposers can
 // start afterwards. A number that nobody can start would add nothing to a search.
-func (r *Run) freeNumbers(text string, n int) (numbers []int64, err error) {
-	f, err := Parse(r.file, text+"rest\n", Known())
+func (r *Run) unusedBallots(text string, n int) (numbers []int64, err error) {
+	f, err := Parse(r.fileName, text+"rest\n", Known())
 	if err != nil {
 		return nil, err
 	}
@@ -158,7 +162,7 @@ func (r *Run) freeNumbers(text string, n int) (numbers []int64, err error) {
 	if err != nil {
 		return nil, err
 	}
-	start, err := Begin(s, Setup{File: r.file})
+	start, err := Begin(s, Setup{File: r.fileName})
 	if err != nil {
 		return nil, err
 	}
@@ -169,10 +173,10 @@ func (r *Run) freeNumbers(text string, n int) (numbers []int64, err error) {
 	for i := range start.Log.Records {
 		highest = max(highest, start.Log.Records[i].Ballot)
 	}
-	w, value := start.World, start.Log.Names.Of(r.proposals()[0])
+	w, value := start.World, start.Log.Names.Of(r.valuesToPropose()[0])
 	for next := highest + 1; next < highest+maxFaultBound && len(numbers) < n; next++ {
 		// The protocol decides which proposer owns a ballot, so try each proposer.
-		if slices.ContainsFunc(start.place.With(sim.Proposer), func(p sim.Node) bool {
+		if slices.ContainsFunc(start.cluster.With(sim.Proposer), func(p sim.Node) bool {
 			in := sim.Input{Kind: sim.Propose, N: next, Value: value}
 			return w.Up(p) && !w.Paused(p) && w.Do(p, in) == ""
 		}) {
@@ -182,30 +186,31 @@ func (r *Run) freeNumbers(text string, n int) (numbers []int64, err error) {
 	return numbers, nil
 }
 
-// doneSteps returns, as scenario lines, the steps that have been executed, and the commands and
-// proposals that are still to come.
-func (r *Run) doneSteps() (done, later []string) {
+// doneAndPendingSteps returns, as scenario lines, the steps that have been executed, and the
+// commands and proposals that are still to come.
+func (r *Run) doneAndPendingSteps() (done, later []string) {
 	executed := map[Statement]bool{}
-	for _, c := range r.script.chains {
-		n := c.next
+	for _, c := range r.script.sequences {
+		n := c.nextIndex
 		if c.repeats && c.triggered {
-			n = len(c.items)
+			n = len(c.statements)
 		}
-		for _, s := range c.items[:n] {
+		for _, s := range c.statements[:n] {
 			executed[s] = true
 		}
 	}
 	byHand := r.Scenario.Header.ByHand
-	for i, s := range r.body {
+	for i, s := range r.statements {
 		x := s.(*Step)
 		_, opens := x.Action.(*Open)
 		switch {
-		case opens && x.When.Kind == Next, hasNoNodes(x.Action):
+		case opens && x.When.Kind == Next, targetsNoNodes(x.Action):
 		case !executed[s]:
-			if text := untimedText(x.Action); text != "" && text[0] != ' ' {
+			if text := stepTextWithoutTiming(x.Action); text != "" && text[0] != ' ' {
 				later = append(later, "try "+text)
 			}
-		case !byHand && x.When.Kind == Next && i > 0 && (i == r.commonCount || i == r.controlStart):
+		case !byHand && x.When.Kind == Next && i > 0 &&
+			(i == r.numSharedStatements || i == r.controlBlockStart):
 			// The first step of a `case` or `control` block runs at time 0, not after the shared
 			// steps above it. The new text has no blocks, so state the time explicitly.
 			done = append(done, "at 0ms "+x.Text)
@@ -217,9 +222,9 @@ func (r *Run) doneSteps() (done, later []string) {
 	return done, later
 }
 
-// hasNoNodes reports whether a step applies to an empty list of nodes. Such a step does nothing,
-// and its text is not a valid line.
-func hasNoNodes(a Action) bool {
+// targetsNoNodes reports whether a step applies to an empty list of nodes. Such a step does
+// nothing, and its text is not a valid line.
+func targetsNoNodes(a Action) bool {
 	switch a := a.(type) {
 	case *Crash:
 		return len(a.Nodes) == 0
@@ -235,9 +240,9 @@ func hasNoNodes(a Action) bool {
 	return false
 }
 
-// untimedText returns the text of a step that sends commands or begins a round, without its timing.
-// For any other step it returns "".
-func untimedText(a Action) string {
+// stepTextWithoutTiming returns the text of a step that sends commands or begins a round, without
+// its timing. For any other step it returns "".
+func stepTextWithoutTiming(a Action) string {
 	with := func(has bool, n uint64) string {
 		if !has {
 			return ""
@@ -262,14 +267,15 @@ func untimedText(a Action) string {
 	return ""
 }
 
-// proposals returns two values for a search to propose, preferring those that the run proposes.
-func (r *Run) proposals() (values []string) {
+// valuesToPropose returns two values for a search to propose, preferring those that the run
+// proposes.
+func (r *Run) valuesToPropose() (values []string) {
 	add := func(v string) {
 		if v != "" && len(values) < 2 && !slices.Contains(values, v) {
 			values = append(values, v)
 		}
 	}
-	for _, s := range r.body {
+	for _, s := range r.statements {
 		if x, ok := s.(*Step); ok {
 			if p, ok := x.Action.(*Propose); ok {
 				add(p.Value)

@@ -42,15 +42,17 @@ func TestCounterexampleReproducesTheSearchStartState(t *testing.T) {
 	} {
 		r := begun(t, steps+"explore messages once\n")
 		search := r.Searches()[0]
-		sub, err := search.replay(nil)
+		sub, err := search.replayToStart(nil)
 		require.NoError(t, err)
-		replayed := begun(t, search.scenarioOf(nil))
+		replayed := begun(t, search.scenarioFromPath(nil))
 		require.NoError(t, replayed.Finish(), steps)
-		require.True(t, replayed.isManual(), "%s\n%v", search.scenarioOf(nil), replayed.missedSteps)
-		require.Equal(t, sub.World.StateHash(), replayed.World.StateHash(), search.scenarioOf(nil))
+		require.True(t, replayed.isManuallyScheduled(), "%s\n%v", search.scenarioFromPath(nil),
+			replayed.missedSteps)
+		require.Equal(t, sub.World.StateHash(), replayed.World.StateHash(),
+			search.scenarioFromPath(nil))
 		require.Equal(t, flights(sub), flights(replayed), steps)
-		require.Equal(t, 1, strings.Count(search.scenarioOf(nil), "rest\n"), steps)
-		require.Empty(t, replayed.rules)
+		require.Equal(t, 1, strings.Count(search.scenarioFromPath(nil), "rest\n"), steps)
+		require.Empty(t, replayed.messageRules)
 		require.Empty(t, replayed.missedSteps)
 	}
 }
@@ -63,7 +65,7 @@ func flights(r *Run) (all []string) {
 	return all
 }
 
-func TestRestStatementStopsAutomaticScheduling(t *testing.T) {
+func TestSwitchToManualModeStopsAutomaticScheduling(t *testing.T) {
 	r := begun(t, "protocol single-server\nservers S1\nclients C1\nC1 sends m1\nrun 5ms\nrest\n"+
 		"C1 sends m2\ndeliver request C1 -> S1\nexpect S1 executed m1\nrun 25ms\nstep 1\n"+
 		"expect S1 executed m1 m2\nexpect nothing chosen\n")
@@ -73,7 +75,7 @@ func TestRestStatementStopsAutomaticScheduling(t *testing.T) {
 	require.True(t, v.Expectations[1].Met, v.Expectations[1].Detail)
 }
 
-func TestStepStillPendingAtARestStatementFailsTheRun(t *testing.T) {
+func TestStepPendingAtTheSwitchToManualModeFailsTheRun(t *testing.T) {
 	r := begun(t, "protocol single-server\nservers S1\nclients C1\ndeliver reply S1 -> C1\nrest\n"+
 		"C1 sends m1\n")
 	require.NoError(t, r.Finish())
@@ -82,7 +84,7 @@ func TestStepStillPendingAtARestStatementFailsTheRun(t *testing.T) {
 	require.Contains(t, v.Expectations[0].Detail, "no such message was sent")
 }
 
-func TestTimedStepsAreRefusedAfterARestStatement(t *testing.T) {
+func TestTimedStepsAreRefusedAfterSwitchingToManualMode(t *testing.T) {
 	_, err := Parse("", "protocol single-server\nservers S1\nclients C1\nrun 5ms\nrest\n"+
 		"at 40ms C1 sends m1\n", Known())
 	require.ErrorContains(t, err, "`at` needs a timed schedule")
@@ -93,7 +95,7 @@ func TestTimedStepsAreRefusedAfterARestStatement(t *testing.T) {
 
 // `at event N rest` switches to manual scheduling after event N. It must run before other steps
 // that are due at the same time, and cancel the steps in progress.
-func TestRestStatementSwitchesToManualSchedulingAtTheGivenEvent(t *testing.T) {
+func TestRunSwitchesToManualSchedulingAtTheGivenEvent(t *testing.T) {
 	const timed = "protocol single-server\nservers S1\nclients C1 C2\nC1 sends m1\nC2 sends m2\n" +
 		"run until C2 heard m2\ncrash S1\n"
 	const byHand = "protocol single-server\nschedule by-hand\nservers S1\nclients C1 C2\n" +

@@ -35,7 +35,7 @@ func RunFile(f *File, c Choice) (*Verdict, error) {
 			return nil, unknownCaseError(f, c.Case)
 		}
 	}
-	all := &runner{file: f, choice: c, verdict: v}
+	all := &fileRunner{file: f, options: c, verdict: v}
 	if only >= 0 && f.Compares(only) {
 		if err := all.runEarlierCases(only); err != nil {
 			return nil, err
@@ -54,18 +54,18 @@ func RunFile(f *File, c Choice) (*Verdict, error) {
 
 // runEarlierCases executes the first run of each `case` block before the one with index c. The
 // expectations in block c may refer to the final states of those runs.
-func (a *runner) runEarlierCases(c int) error {
+func (a *fileRunner) runEarlierCases(c int) error {
 	for i := range c {
 		s, err := a.file.Expand(i, 0)
 		if err != nil {
 			return err
 		}
-		r, err := a.runToEnd(s, Setup{File: a.file.Name, Protocol: a.choice.Protocol,
-			Finals: &a.finals})
+		r, err := a.runToEnd(s, Setup{File: a.file.Name, Protocol: a.options.Protocol,
+			Finals: &a.finalStates})
 		if err != nil {
 			return err
 		}
-		a.finals.Keep(r)
+		a.finalStates.Keep(r)
 	}
 	return nil
 }
@@ -78,32 +78,32 @@ func caseNames(f *File) []string {
 	return names
 }
 
-// runner holds the state of one call to RunFile.
-type runner struct {
-	file         *File
-	choice       Choice
-	verdict      *Verdict
-	finals       Finals
-	recycledRun  *Run // the previous run, whose memory the next one reuses
-	events       int
-	cost         int64 // see cost.go
-	states       int   // the total over all searches
-	firstRunDone bool  // the first run of the file is over
+// fileRunner holds the state of one call to RunFile.
+type fileRunner struct {
+	file              *File
+	options           Choice
+	verdict           *Verdict
+	finalStates       Finals
+	recycledRun       *Run // the previous run, whose memory the next one reuses
+	totalEvents       int
+	totalEvalCost     int64 // see cost.go
+	totalSearchStates int   // the total over all searches
+	firstRunDone      bool  // the first run of the file is over
 }
 
-// tally accumulates the results of all runs of one `case` block, such as its runs with different
-// seeds.
-type tally struct {
-	verdict          *CaseVerdict
-	metRuns          []int // for each expectation, the number of runs that met it
-	vacuousRuns      []int // for each expectation, the number of runs with nothing to check
-	samples          []sample
-	expectsViolation bool      // some expectation claims that a check is violated
-	missedSteps      []Outcome // the steps that never ran in some run, without duplicates
+// caseResults accumulates the results of all runs of one `case` block, such as its runs with
+// different seeds.
+type caseResults struct {
+	verdict            *CaseVerdict
+	passingRunsByClaim []int // for each expectation, the number of runs that met it
+	vacuousRunsByClaim []int // for each expectation, the number of runs with nothing to check
+	metricSamples      []metricSamples
+	expectsViolation   bool      // some expectation claims that a check is violated
+	missedSteps        []Outcome // the steps that never ran in some run, without duplicates
 }
 
-func (a *runner) runCase(c int) error {
-	fam := &tally{verdict: &CaseVerdict{Name: a.file.CaseName(c), Runs: a.file.RunsOf(c),
+func (a *fileRunner) runCase(c int) error {
+	fam := &caseResults{verdict: &CaseVerdict{Name: a.file.CaseName(c), Runs: a.file.RunsOf(c),
 		Passed: true}}
 	for run := range fam.verdict.Runs {
 		s, err := a.file.Expand(c, run)
@@ -111,56 +111,56 @@ func (a *runner) runCase(c int) error {
 			return err
 		}
 		fam.verdict.Title = s.CaseTitle
-		if err := a.runOne(fam, s); err != nil {
+		if err := a.runScenario(fam, s); err != nil {
 			return err
 		}
 	}
-	fam.close()
+	fam.finishVerdict()
 	a.verdict.Cases = append(a.verdict.Cases, *fam.verdict)
 	a.verdict.Passed = a.verdict.Passed && fam.verdict.Passed
 	return nil
 }
 
-// runOne executes one run, and repeats it with the protocol of each `control` block.
-func (a *runner) runOne(fam *tally, s *Scenario) error {
-	r, err := a.runToEnd(s, Setup{File: a.file.Name, Protocol: a.choice.Protocol,
-		Finals: &a.finals, Search: a.choice.Search})
+// runScenario executes one run, and repeats it with the protocol of each `control` block.
+func (a *fileRunner) runScenario(fam *caseResults, s *Scenario) error {
+	r, err := a.runToEnd(s, Setup{File: a.file.Name, Protocol: a.options.Protocol,
+		Finals: &a.finalStates, Search: a.options.Search})
 	if err != nil {
 		return err
 	}
-	if !a.firstRunDone && a.choice.First != nil {
-		a.choice.First(r)
+	if !a.firstRunDone && a.options.First != nil {
+		a.options.First(r)
 	}
 	v := a.verdictOf(r, !a.firstRunDone)
 	// The expectations were written for another protocol, so only the checks decide the verdict.
-	if a.choice.Protocol != nil {
+	if a.options.Protocol != nil {
 		v.Expectations, v.Passed = nil, !v.Unclaimed
-		r.outcomes, r.missedSteps = nil, nil
+		r.claimOutcomes, r.missedSteps = nil, nil
 	}
-	if s.Run == 0 && a.choice.Protocol == nil {
+	if s.Run == 0 && a.options.Protocol == nil {
 		a.verdict.Warnings = append(a.verdict.Warnings, r.warnings...)
 	}
 	if s.Run == 0 && a.file.CaseCount() > 1 {
-		a.finals.Keep(r)
+		a.finalStates.Keep(r)
 	}
-	fam.add(r, &v)
+	fam.addRun(r, &v)
 	first := !a.firstRunDone
 	if first {
 		a.firstRunDone = true
 		a.verdict.Title, a.verdict.First = s.Header.Title, v
 	}
-	if a.choice.Protocol != nil {
+	if a.options.Protocol != nil {
 		if s.Run == 0 {
 			fam.verdict.Skipped = v.Skipped
 		}
 		return nil
 	}
-	return a.runControls(fam, s, first)
+	return a.runControlExperiments(fam, s, first)
 }
 
-func (a *runner) runControls(fam *tally, s *Scenario, first bool) error {
+func (a *fileRunner) runControlExperiments(fam *caseResults, s *Scenario, first bool) error {
 	for i := range s.Controls {
-		v, err := a.runControl(s, i)
+		v, err := a.runControlExperiment(s, i)
 		if err != nil {
 			return err
 		}
@@ -177,10 +177,10 @@ func (a *runner) runControls(fam *tally, s *Scenario, first bool) error {
 	return nil
 }
 
-// runControl runs the steps of s with the protocol of its i-th `control` block.
-func (a *runner) runControl(s *Scenario, i int) (RunVerdict, error) {
-	r, err := a.runToEnd(s, Setup{File: a.file.Name, Control: i + 1, Finals: &a.finals,
-		Search: a.choice.Search})
+// runControlExperiment runs the steps of s with the protocol of its i-th `control` block.
+func (a *fileRunner) runControlExperiment(s *Scenario, i int) (RunVerdict, error) {
+	r, err := a.runToEnd(s, Setup{File: a.file.Name, Control: i + 1, Finals: &a.finalStates,
+		Search: a.options.Search})
 	if err != nil {
 		return RunVerdict{}, err
 	}
@@ -189,23 +189,23 @@ func (a *runner) runControl(s *Scenario, i int) (RunVerdict, error) {
 
 // verdictOf returns the verdict of a run. The hashes and the state table are expensive, so they are
 // computed only if shown is set or the run failed.
-func (a *runner) verdictOf(r *Run, shown bool) RunVerdict {
+func (a *fileRunner) verdictOf(r *Run, shown bool) RunVerdict {
 	v := r.briefVerdict()
 	if shown || !v.Passed {
-		v.addHashesAndTable(r)
+		v.addHashesAndFinalState(r)
 	}
 	return v
 }
 
 // runToEnd runs a scenario, and counts what it cost against the limits of the file.
-func (a *runner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
+func (a *fileRunner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 	setup.Spare, a.recycledRun = a.recycledRun, nil
 	r, err := Begin(s, setup)
 	if err != nil {
 		return nil, err
 	}
-	if a.choice.Advance != nil {
-		a.choice.Advance(r)
+	if a.options.Advance != nil {
+		a.options.Advance(r)
 	}
 	if err := r.Finish(); err != nil {
 		return nil, err
@@ -214,17 +214,19 @@ func (a *runner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 	if len(r.searches) == 0 {
 		a.recycledRun = r
 	}
-	if a.events += len(r.Log.Records); a.events > MaxFileEvents {
+	if a.totalEvents += len(r.Log.Records); a.totalEvents > MaxFileEvents {
 		return nil, r.errorAt(Pos{Line: 1, Col: 1}, "the file has more than 20,000,000 events",
 			"fewer runs, or shorter ones")
 	}
 	for _, s := range r.searches {
-		if a.states += s.Result.Distinct; a.states > maxFileStates && a.choice.Search.Drive == nil {
+		a.totalSearchStates += s.Result.Distinct
+		if a.totalSearchStates > maxSearchStatesPerFile && a.options.Search.Drive == nil {
 			return nil, r.errorAt(s.Explore.Pos, "the searches of the file have more than "+
-				formatThousands(maxFileStates)+" states", "smaller bounds, or fewer searches")
+				formatThousands(maxSearchStatesPerFile)+" states",
+				"smaller bounds, or fewer searches")
 		}
 	}
-	if a.cost += int64(r.cost); a.cost > maxFileCost {
+	if a.totalEvalCost += int64(r.evalCost); a.totalEvalCost > maxFileEvalCost {
 		return nil, r.errorAt(Pos{Line: 1, Col: 1},
 			"these runs have too many pending steps to check after every event",
 			"fewer pending steps, or fewer runs")
@@ -232,26 +234,27 @@ func (a *runner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 	return r, nil
 }
 
-// add adds the results of one run to the tally.
-func (fam *tally) add(r *Run, v *RunVerdict) {
+// addRun adds the results of one run.
+func (fam *caseResults) addRun(r *Run, v *RunVerdict) {
 	if fam.verdict.Searches == nil {
 		fam.verdict.Searches = v.Searches
 	}
-	if fam.metRuns == nil {
-		fam.metRuns, fam.vacuousRuns = make([]int, len(r.outcomes)), make([]int, len(r.outcomes))
-		for _, o := range r.outcomes {
+	if fam.passingRunsByClaim == nil {
+		fam.passingRunsByClaim = make([]int, len(r.claimOutcomes))
+		fam.vacuousRunsByClaim = make([]int, len(r.claimOutcomes))
+		for _, o := range r.claimOutcomes {
 			fam.verdict.Expectations = append(fam.verdict.Expectations, *o)
 		}
 	}
-	for i, o := range r.outcomes {
+	for i, o := range r.claimOutcomes {
 		keep := &fam.verdict.Expectations[i]
 		if o.Met {
-			fam.metRuns[i]++
+			fam.passingRunsByClaim[i]++
 		} else if keep.Met {
 			*keep = *o
 		}
 		if o.Moot {
-			fam.vacuousRuns[i]++
+			fam.vacuousRunsByClaim[i]++
 		}
 		fam.expectsViolation = fam.expectsViolation || expectsViolation(o.Expect)
 	}
@@ -261,19 +264,19 @@ func (fam *tally) add(r *Run, v *RunVerdict) {
 		}
 	}
 	for _, s := range r.searches {
-		if len(s.Breaks) > 0 && len(s.claims()) == 0 {
+		if len(s.Breaks) > 0 && len(s.claimOutcomes()) == 0 {
 			found := check.Result{Name: s.Breaks[0].Check, Status: check.Breaks, Detail: s.Text()}
 			fam.addViolation(found, v.Seed)
 		}
 	}
 	for _, o := range r.missedSteps {
-		fam.addMissed(o, v.Seed)
+		fam.addMissedStep(o, v.Seed)
 	}
-	fam.measure(r)
+	fam.sampleMetrics(r)
 }
 
-// addMissed records a step that never ran, unless an earlier run already missed the same step.
-func (fam *tally) addMissed(o Outcome, seed uint64) {
+// addMissedStep records a step that never ran, unless an earlier run already missed the same step.
+func (fam *caseResults) addMissedStep(o Outcome, seed uint64) {
 	for i := range fam.missedSteps {
 		if fam.missedSteps[i].Expect.Pos == o.Expect.Pos {
 			return
@@ -286,7 +289,7 @@ func (fam *tally) addMissed(o Outcome, seed uint64) {
 }
 
 // addViolation records a violated check, unless an earlier run already violated it.
-func (fam *tally) addViolation(c check.Result, seed uint64) {
+func (fam *caseResults) addViolation(c check.Result, seed uint64) {
 	for _, old := range fam.verdict.Checks {
 		if old.Name == c.Name {
 			return
@@ -298,31 +301,33 @@ func (fam *tally) addViolation(c check.Result, seed uint64) {
 	fam.verdict.Checks = append(fam.verdict.Checks, c)
 }
 
-func (fam *tally) measure(r *Run) {
+func (fam *caseResults) sampleMetrics(r *Run) {
 	i := 0
 	for _, s := range r.Scenario.Body {
 		m, ok := s.(*Measure)
 		if !ok {
 			continue
 		}
-		if i == len(fam.samples) {
-			fam.samples = append(fam.samples, sample{text: m.Raw, isDuration: isTime(&m.Figure)})
+		if i == len(fam.metricSamples) {
+			fam.metricSamples = append(fam.metricSamples,
+				metricSamples{label: m.Raw, isDuration: isDurationMetric(&m.Figure)})
 		}
-		if n, known, err := r.metricValue(&messageMeter{}, &m.Figure); known && err == nil {
-			fam.samples[i].values = append(fam.samples[i].values, n)
+		if n, known, err := r.metricValue(&messageCounter{}, &m.Figure); known && err == nil {
+			fam.metricSamples[i].values = append(fam.metricSamples[i].values, n)
 		}
 		i++
 	}
 }
 
-// close computes the combined verdict after the last run has been added to the tally.
-func (fam *tally) close() {
+// finishVerdict computes the combined verdict after the last run has been added.
+func (fam *caseResults) finishVerdict() {
 	v := fam.verdict
 	for i := range v.Expectations {
 		o := &v.Expectations[i]
-		o.Met = holdsInEnoughRuns(&o.Expect.Runs, fam.metRuns[i], fam.vacuousRuns[i], v.Runs)
+		o.Met = holdsInEnoughRuns(&o.Expect.Runs, fam.passingRunsByClaim[i],
+			fam.vacuousRunsByClaim[i], v.Runs)
 		if v.Runs > 1 {
-			o.Detail = fam.summary(i, o)
+			o.Detail = fam.summarizeClaim(i, o)
 		}
 		v.Passed = v.Passed && o.Met
 	}
@@ -334,16 +339,16 @@ func (fam *tally) close() {
 		v.Checks = nil
 	}
 	v.Passed = v.Passed && len(v.Checks) == 0
-	for i := range fam.samples {
-		v.Measures = append(v.Measures, fam.samples[i].summarize())
+	for i := range fam.metricSamples {
+		v.Measures = append(v.Measures, fam.metricSamples[i].summarize())
 	}
 }
 
-// summary says how many runs met expectation i. If the expectation fails, it adds the detail from
-// one run.
-func (fam *tally) summary(i int, o *Outcome) string {
-	text := "met in " + strconv.Itoa(fam.metRuns[i]) + " of " + strconv.Itoa(fam.verdict.Runs) +
-		" runs"
+// summarizeClaim says how many runs met expectation i. If the expectation fails, it adds the detail
+// from one run.
+func (fam *caseResults) summarizeClaim(i int, o *Outcome) string {
+	text := "met in " + strconv.Itoa(fam.passingRunsByClaim[i]) + " of " +
+		strconv.Itoa(fam.verdict.Runs) + " runs"
 	if !o.Met && o.Detail != "" {
 		text += "; " + o.Detail
 	}

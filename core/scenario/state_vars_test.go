@@ -11,7 +11,7 @@ import (
 
 // The state table is the same whether it is filled after each event, as in the browser, or only
 // once.
-func TestStateTableIsIndependentOfRefreshFrequency(t *testing.T) {
+func TestDisplayedNodeStateIsIndependentOfRefreshFrequency(t *testing.T) {
 	faults := "at 400ms crash S1\nat 700ms restart S1\nat 700ms crash S3 while writing accepted\n" +
 		"at 1150ms restart S3\nat 1200ms partition S2 | S1 S3\nat 1500ms heal\n"
 	for _, header := range []string{"", " snapshot=1", " snapshot=5", " apply=30ms slow=S3"} {
@@ -34,9 +34,9 @@ func tables(t *testing.T, text string, rows bool) (all []string) {
 	r, err := Begin(s, Setup{Rows: rows})
 	require.NoError(t, err)
 	require.NoError(t, r.Finish())
-	for n := range r.place.Nodes {
-		for row := range r.rows {
-			all = append(all, r.rowText(sim.Node(n), row, r.rows[row].Name))
+	for n := range r.cluster.Nodes {
+		for row := range r.stateVars {
+			all = append(all, r.describeStateVar(sim.Node(n), row, r.stateVars[row].Name))
 		}
 	}
 	return all

@@ -4,67 +4,67 @@ package check
 // emptied and copied without allocating. Nothing iterates over it, so no result depends on its
 // order.
 type hashTable struct {
-	cells []cell
-	used  int
+	buckets []hashBucket
+	numUsed int
 }
 
-type cell struct {
-	a, b  int64
-	value int32 // the stored value plus 1; 0 if the cell is free
+type hashBucket struct {
+	key1, key2 int64
+	value      int32 // the stored value plus 1; 0 if the cell is free
 }
 
 // get returns the value stored under the key (a, b), or -1 if there is none.
 func (t *hashTable) get(a, b int64) int {
-	if t.used == 0 {
+	if t.numUsed == 0 {
 		return -1
 	}
-	return int(t.cell(a, b).value) - 1
+	return int(t.findBucket(a, b).value) - 1
 }
 
 // set stores the value at under the key (a, b).
 func (t *hashTable) set(a, b int64, at int) {
 	// Keep the table at most half full, so that probe sequences stay short.
-	if 2*(t.used+1) > len(t.cells) {
+	if 2*(t.numUsed+1) > len(t.buckets) {
 		t.grow()
 	}
-	c := t.cell(a, b)
+	c := t.findBucket(a, b)
 	if c.value == 0 {
-		t.used++
+		t.numUsed++
 	}
-	*c = cell{a: a, b: b, value: int32(at) + 1}
+	*c = hashBucket{key1: a, key2: b, value: int32(at) + 1}
 }
 
-// cell returns the cell that holds the key (a, b), or else the free cell in which to store it. The
-// loop ends because the table is never full.
-func (t *hashTable) cell(a, b int64) *cell {
-	mask := uint64(len(t.cells) - 1)
+// findBucket returns the cell that holds the key (a, b), or else the free cell in which to store
+// it. The loop ends because the table is never full.
+func (t *hashTable) findBucket(a, b int64) *hashBucket {
+	mask := uint64(len(t.buckets) - 1)
 	for i := hashPair(a, b) & mask; ; i = (i + 1) & mask {
-		c := &t.cells[i]
-		if c.value == 0 || c.a == a && c.b == b {
+		c := &t.buckets[i]
+		if c.value == 0 || c.key1 == a && c.key2 == b {
 			return c
 		}
 	}
 }
 
 func (t *hashTable) grow() {
-	old := t.cells
-	t.cells = make([]cell, max(16, 2*len(old)))
+	old := t.buckets
+	t.buckets = make([]hashBucket, max(16, 2*len(old)))
 	for i := range old {
 		if old[i].value != 0 {
-			*t.cell(old[i].a, old[i].b) = old[i]
+			*t.findBucket(old[i].key1, old[i].key2) = old[i]
 		}
 	}
 }
 
 func (t *hashTable) reset() {
-	if t.used > 0 {
-		clear(t.cells)
+	if t.numUsed > 0 {
+		clear(t.buckets)
 	}
-	t.used = 0
+	t.numUsed = 0
 }
 
 func (t *hashTable) copyFrom(o *hashTable) {
-	t.cells, t.used = copyInto(t.cells, o.cells), o.used
+	t.buckets, t.numUsed = copyInto(t.buckets, o.buckets), o.numUsed
 }
 
 // hashPair hashes a pair of numbers with the finalizer of SplitMix64. Slots and ballots are
@@ -79,9 +79,9 @@ func hashPair(a, b int64) uint64 {
 // copyInto returns a copy of src in the memory of dst.
 func copyInto[T any](dst, src []T) []T { return append(dst[:0], src...) }
 
-// elementAt returns a pointer to element i of *s, growing the slice if necessary. The pointer is
-// valid until the slice grows again.
-func elementAt[T any](s *[]T, i int) *T {
+// growToElement returns a pointer to element i of *s, growing the slice if necessary. The pointer
+// is valid until the slice grows again.
+func growToElement[T any](s *[]T, i int) *T {
 	for len(*s) <= i {
 		var zero T
 		*s = append(*s, zero)

@@ -92,7 +92,7 @@ func asked(t *testing.T, text string, states, slice int) *scenario.Search {
 // The playground runs a search in increments whose size depends on the wall clock, so the size must
 // not affect the result. The test also checks that a search really makes another proposal if its
 // description says that it may.
-func TestWhatIfSearchIsDeterministicAndMatchesItsDescription(t *testing.T) {
+func TestWhatIfSearchIsDeterministicAndUsesOnlyOwnedBallots(t *testing.T) {
 	for i, e := range library.All() {
 		if i%5 != 1 {
 			continue
@@ -112,7 +112,7 @@ func TestWhatIfSearchIsDeterministicAndMatchesItsDescription(t *testing.T) {
 	}
 }
 
-func TestWhatIfSearchListsTheRecoveriesItOmits(t *testing.T) {
+func TestWhatIfSearchSaysWhichFaultsItLeavesUnrepaired(t *testing.T) {
 	r := opened(t, "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nschedule by-hand\n"+
 		"P1 proposes red\nhold prepare P1 -> A1\npause A2\ncut P1 -> A3\ncrash P1\n",
 		(*scenario.Run).Ended)

@@ -1,0 +1,102 @@
+package syntax
+
+import (
+	"slices"
+	"strings"
+)
+
+// pastedScenario locates a scenario that was copied from an email or a web page, where it may be
+// quoted with `>`, enclosed in code fences, or surrounded by prose.
+type pastedScenario struct {
+	lines               []string // all lines, with the `>` quoting removed
+	quotePrefixWidths   []int    // characters removed from each line; nil if none is quoted
+	startLine, endLine  int      // the scenario is lines[startLine:endLine]
+	secondCodeBlockLine int      // the index of the fence that opens a second code block, or -1
+}
+
+// findPastedScenario finds the lines of the scenario in a text. This is unambiguous, because no
+// statement begins with `>` or with a code fence.
+func findPastedScenario(lines []string) *pastedScenario {
+	e := &pastedScenario{lines: lines, endLine: len(lines), secondCodeBlockLine: -1}
+	if slices.ContainsFunc(lines, func(l string) bool { return quotePrefixLen(l) > 0 }) {
+		e.stripEmailQuoting()
+	}
+	e.stripCodeFences()
+	return e
+}
+
+// stripEmailQuoting removes the `>` from quoted lines. An unquoted line between two quoted ones, or
+// directly after the last, counts as quoted too, because mail programs produce such lines when they
+// wrap text.
+func (e *pastedScenario) stripEmailQuoting() {
+	written := e.lines
+	e.lines, e.quotePrefixWidths = slices.Clone(written), make([]int, len(written))
+	e.startLine, e.endLine = -1, 0
+	for i, line := range written {
+		n := quotePrefixLen(line)
+		e.lines[i], e.quotePrefixWidths[i] = line[n:], runeLen(line[:n])
+		if n > 0 {
+			e.endLine = i + 1
+			if e.startLine < 0 {
+				e.startLine = i
+			}
+		} else if e.endLine == i && !isBlankLine(line) {
+			e.endLine = i + 1
+		}
+	}
+}
+
+// stripCodeFences narrows the scenario to the first fenced code block, if there is one.
+func (e *pastedScenario) stripCodeFences() {
+	opens := -1
+	for i := e.startLine; i < e.endLine; i++ {
+		if !isCodeFence(e.lines[i]) {
+			continue
+		}
+		if opens < 0 {
+			opens = i
+			continue
+		}
+		for j := i + 1; j < e.endLine && e.secondCodeBlockLine < 0; j++ {
+			if isCodeFence(e.lines[j]) {
+				e.secondCodeBlockLine = j
+			}
+		}
+		e.endLine = i
+	}
+	if opens >= 0 {
+		e.startLine = opens + 1
+	}
+}
+
+// firstProseLine returns the index of the first line of prose outside the scenario, or -1 if there
+// is none.
+func (e *pastedScenario) firstProseLine() int {
+	for i, line := range e.lines {
+		if (i < e.startLine || i >= e.endLine) && !isBlankLine(line) && !isCodeFence(line) {
+			return i
+		}
+	}
+	return -1
+}
+
+// quotePrefixLen returns the length in bytes of the line's `>` quoting prefix.
+func quotePrefixLen(line string) int {
+	rest := line
+	for {
+		behind, found := strings.CutPrefix(strings.TrimLeftFunc(rest, isSpaceOrInvisible), ">")
+		if !found || strings.HasPrefix(behind, "=") { // a wrapped line may begin with `>=`
+			return len(line) - len(rest)
+		}
+		rest = behind
+	}
+}
+
+func isCodeFence(line string) bool {
+	line = strings.TrimLeftFunc(line, isSpaceOrInvisible)
+	return strings.HasPrefix(line, "```") || strings.HasPrefix(line, "~~~")
+}
+
+func isBlankLine(line string) bool { return strings.TrimLeftFunc(line, isSpaceOrInvisible) == "" }
+
+func isSpaceOrInvisible(r rune) bool { return isBlankRune(r) || isInvisibleRune(r) }

@@ -1,0 +1,111 @@
+package scenario
+
+import "github.com/synodlab/synod/core/scenario/internal/syntax"
+
+// This file implements the `rest` step, which switches a timed run to manual scheduling. After it,
+// nothing happens unless a step says so.
+
+// isManuallyScheduled reports whether the run is scheduled manually, so that nothing happens unless
+// a step says so.
+func (r *Run) isManuallyScheduled() bool { return r.Scenario.Header.ByHand || r.switchedToManual }
+
+// isPendingManualSwitch reports whether c is a `rest` step (a switch to manual scheduling) that is
+// waiting for the steps above it to finish.
+func (c *stepSequence) isPendingManualSwitch() bool {
+	return syntax.IsRest(c.statements[0]) && c.awaitsTrigger &&
+		!isManualSwitchAtEvent(c.statements[0])
+}
+
+// isManualSwitchAtEvent reports whether s switches to manual scheduling after a given event, as in
+// `at event 57 rest`.
+func isManualSwitchAtEvent(s Statement) bool { return syntax.IsRest(s) && hasOwnTrigger(s) }
+
+// switchToManualIfDue executes a pending `at event N rest`, which switches to manual scheduling, if
+// event N has happened. It reports whether it did. This takes priority over steps that are due, and
+// over other steps that wait for the same event.
+func (r *Run) switchToManualIfDue() bool {
+	c := r.script.pendingManualSwitch
+	if c == nil || uint64(len(r.Log.Records)) <= c.statements[0].(*Step).When.Event {
+		return false
+	}
+	// The run is cut short on purpose, so earlier steps that have not run are skipped instead of
+	// failing it.
+	r.script.pendingManualSwitch, r.skipImpossibleSteps, c.awaitsTrigger = nil, true, false
+	r.executeNextStatement(c)
+	return true
+}
+
+// hasPendingSequence reports whether any sequence of statements that precedes c is unfinished. If c
+// is nil, it considers all of them.
+func (r *Run) hasPendingSequence(c *stepSequence) bool {
+	for _, x := range r.script.sequences {
+		if x == c {
+			break
+		}
+		if !x.finished() {
+			return true
+		}
+	}
+	return false
+}
+
+// scheduleSwitchToManual is called when a timed run is about to end. If a `rest` step is waiting to
+// switch the run to manual scheduling, scheduleSwitchToManual lets it run and returns true.
+func (r *Run) scheduleSwitchToManual() bool {
+	for _, c := range r.script.sequences {
+		if c.isPendingManualSwitch() {
+			r.advanceToEnd()
+			c.awaitsTrigger, c.dueAt = false, r.World.Now
+			return true
+		}
+	}
+	return false
+}
+
+// switchToManual executes c, a `rest` step. It switches the run to manual scheduling, and cancels
+// all pending steps above it. A canceled step that never ran fails the run. The exception is a
+// `whenever` step, which need not ever trigger.
+func (r *Run) switchToManual(c *stepSequence) {
+	if g := r.script.activeWait; g != nil && g.endCondition != nil {
+		r.recordMissedStep(g.step, "its condition never became true")
+	}
+	r.script.activeWait = nil
+	for _, x := range r.script.sequences {
+		if x == c {
+			break
+		}
+		if !x.finished() && !x.repeats && !r.isManuallyScheduled() {
+			r.script.reportNextStepMissed(r, x)
+		}
+		x.nextIndex, x.awaitsTrigger, x.repeats = len(x.statements), false, false
+	}
+	r.script.cancelRules(r)
+	r.switchedToManual = true
+	r.World.Rest()
+	// Later statements wait until the `run`, `step` and `rest` steps above them have finished.
+	// Release them all by setting the count of finished steps to its highest possible value.
+	r.script.finishedWaits = len(r.statements)
+	r.startReadySequences()
+}
+
+// cancelRules cancels all steps that apply to future messages or disk writes. A step that was still
+// waiting for its message or write is reported as missed.
+func (s *stepScheduler) cancelRules(r *Run) {
+	for _, x := range r.messageRules {
+		if x.oneShot {
+			r.recordMissedStep(x.step,
+				r.linkErrorPrefix(x.step, &x.matcher)+r.explainUnmatchedRule(x))
+		}
+	}
+	for _, x := range r.crashesOnSend {
+		if !x.expired {
+			r.recordMissedStep(x.step, r.explainUnmatchedRule(x))
+		}
+	}
+	for _, x := range r.crashesOnWrite {
+		if !x.fired {
+			r.recordMissedStep(x.step, "no such record was written")
+		}
+	}
+	r.messageRules, r.crashesOnSend, r.crashesOnWrite = nil, nil, nil
+}

@@ -1,0 +1,438 @@
+package scenario
+
+import (
+	"slices"
+
+	"github.com/synodlab/synod/core/sim"
+)
+
+// messageRule is a step that applies to future messages. It acts on every matching message, acts on
+// the next matching message, or crashes a node when it sends one.
+type messageRule struct {
+	step            *Step
+	matcher         messageMatcher
+	sendCounter     sendCounter // counts matching messages, for #n
+	action          Verb
+	delay           sim.Micros // the duration of `delay … by`
+	oneShot         bool       // the rule applies to only one message
+	crashAfterSend  bool       // for a crash: it happens after sending instead of before
+	expired         bool       // the rule is no longer active
+	expiryKind      UntilKind
+	expiresAt       sim.Micros          // the time at which the rule ends, for UntilTime
+	expiryCondition *conditionTracker   // the condition that ends the rule, for UntilCondition
+	heldMessages    []inFlightMessageID // the messages that the rule holds
+}
+
+// inFlightMessageID identifies a message in flight. The index alone is not enough, because a later
+// message may reuse it.
+type inFlightMessageID struct {
+	index int
+	id    uint32
+}
+
+// deferredDelivery is a message to deliver once the event that sent it is over. It is deferred
+// because a node cannot receive a message in the middle of an event.
+type deferredDelivery struct {
+	inFlightMessageID
+	rule *messageRule
+}
+
+// performMessageAction applies a step's verb to one matching message, to all that are in flight, or
+// to all current and future ones.
+func (r *Run) performMessageAction(s *Step, a *Move) {
+	m, err := r.newMessageMatcher(&a.Message)
+	if err != nil {
+		r.recordStepResult(s, err.Problem+"; expected "+err.Wanted)
+		return
+	}
+	switch a.Reach {
+	case All:
+		r.actOnAllMessages(s, a, &m)
+	case Every:
+		x := &messageRule{step: s, matcher: m, action: a.Verb, delay: sim.Micros(a.By),
+			expiryKind: a.Until, expiresAt: sim.Micros(a.UntilTime)}
+		if moved := r.actOnAllMessages(s, a, &m); a.Verb == Hold {
+			x.heldMessages = moved
+		}
+		r.addMessageRule(a, x)
+	default:
+		for _, pair := range r.matchersPerLink(a, m) {
+			r.warnOfWildcard(s, a, &pair)
+			r.actOnOldestMessage(s, a, pair)
+		}
+	}
+}
+
+// matchersPerLink returns one matcher for each message that a step selects. Lists of nodes select
+// one message for each pair of sender and receiver, whereas `*` selects a single message with any
+// node.
+func (r *Run) matchersPerLink(a *Move, m messageMatcher) []messageMatcher {
+	sel := &a.Message
+	if !sel.Ends || sel.AnyFrom && sel.AnyTo {
+		return []messageMatcher{m}
+	}
+	froms, tos := []uint64{allNodesMask}, []uint64{allNodesMask}
+	if !sel.AnyFrom {
+		froms = r.singleNodeSets(sel.From)
+	}
+	if !sel.AnyTo {
+		tos = r.singleNodeSets(sel.To)
+	}
+	var all []messageMatcher
+	for _, from := range froms {
+		for _, to := range tos {
+			one := m
+			one.from, one.to = from, to
+			all = append(all, one)
+		}
+	}
+	return all
+}
+
+// singleNodeSets returns a one-element bit set for each named node.
+func (r *Run) singleNodeSets(names []string) []uint64 {
+	sets := make([]uint64, len(names))
+	for i, n := range r.nodesByName(names) {
+		sets[i] = 1 << n
+	}
+	return sets
+}
+
+// actOnOldestMessage applies a step's verb to the oldest matching message in flight. If there is
+// none, it adds a rule for the next matching message that is sent.
+func (r *Run) actOnOldestMessage(s *Step, a *Move, m messageMatcher) {
+	i := r.oldestInFlight(&m, inFlightFilterFor(a.Verb))
+	// `deliver` takes a held message only if no other message matches.
+	if i < 0 && a.Verb == Deliver {
+		i = r.oldestInFlight(&m, (*sim.Flight).Held)
+	}
+	if i >= 0 {
+		refusal := r.actOnMessage(i, a.Verb, sim.Micros(a.By))
+		if refusal != "" {
+			refusal = r.linkErrorPrefix(s, &m) + refusal
+		}
+		r.recordStepResult(s, refusal)
+		return
+	}
+	// Fail now, with a helpful message, if no matching message can appear later. That is the case
+	// if the run is scheduled manually, if the verb is `release` (a new message is not held), or if
+	// the message selected by #n has already been sent.
+	if r.isManuallyScheduled() || a.Verb == Release || m.ordinal > 0 && r.nthMessageID(&m) != 0 {
+		reason := r.linkErrorPrefix(s, &m) + "no such message is in flight"
+		if !s.Try && !r.maySkipStep(s) {
+			reason += "; " + r.describeInFlight(&m, a.Verb)
+		}
+		r.recordStepResult(s, reason)
+		return
+	}
+	r.messageRules = append(r.messageRules, &messageRule{step: s, matcher: m, action: a.Verb,
+		delay: sim.Micros(a.By), oneShot: true})
+}
+
+// inFlightFilterFor returns a filter for the messages in flight that the verb can apply to.
+func inFlightFilterFor(v Verb) func(*sim.Flight) bool {
+	switch v {
+	case Release:
+		return (*sim.Flight).Held
+	case Deliver, Hold:
+		return func(f *sim.Flight) bool { return !f.Held() }
+	}
+	return func(*sim.Flight) bool { return true }
+}
+
+// actOnAllMessages applies a step's verb to every matching message in flight, oldest first, and
+// returns the affected messages.
+func (r *Run) actOnAllMessages(s *Step, a *Move, m *messageMatcher) (moved []inFlightMessageID) {
+	want := inFlightFilterFor(a.Verb)
+	if a.Verb == Deliver { // `deliver all` includes held messages
+		want = func(*sim.Flight) bool { return true }
+	}
+	only := uint32(0)
+	if m.ordinal > 0 {
+		if only = r.nthMessageID(m); only == 0 {
+			return nil
+		}
+	}
+	var all []inFlightMessageID
+	r.World.Flights(func(i int, f *sim.Flight) bool {
+		r.evalCost += costOfCondition
+		x := fieldsOfMessage(&f.Message)
+		toSelf := a.Verb == Lose && x.from == x.to // a node's message to itself is never lost
+		if want(f) && !toSelf && (only == 0 || f.Message.ID == only) && r.matchesMessage(m, &x) {
+			all = append(all, inFlightMessageID{i, f.Message.ID})
+		}
+		return true
+	})
+	for _, f := range all {
+		// A delivery makes its receiver act, so a listed message may no longer be in flight.
+		if !r.World.InFlight(f.index, f.id) || r.overEventLimit() {
+			continue
+		}
+		refusal := r.actOnMessage(f.index, a.Verb, sim.Micros(a.By))
+		if refusal == "" {
+			moved = append(moved, f)
+		} else if a.Reach == All {
+			r.recordStepResult(s, refusal)
+		}
+	}
+	return moved
+}
+
+// actOnMessage applies the verb to one message in flight. It returns the reason if that is
+// impossible.
+func (r *Run) actOnMessage(flight int, v Verb, by sim.Micros) (refusal string) {
+	w := r.World
+	switch v {
+	case Deliver:
+		return w.Deliver(flight)
+	case Lose:
+		return w.Lose(flight)
+	case Duplicate:
+		w.Copy(flight)
+	case Hold:
+		return w.Hold(flight)
+	case Release:
+		return w.Release(flight)
+	case Corrupt:
+		w.Corrupt(flight)
+	case DelayBy:
+		w.Delay(flight, by)
+	}
+	return ""
+}
+
+// addMessageRule activates a rule for the messages that are sent from now on.
+func (r *Run) addMessageRule(a *Move, x *messageRule) {
+	if x.expiryKind == UntilCondition {
+		cond, err := r.trackCondition(&a.Condition)
+		if err != nil {
+			r.reportUnknownName(x.step, err)
+			return
+		}
+		x.expiryCondition = cond
+	}
+	// `release every` ends each earlier `hold every` rule whose messages it all matches. If a
+	// broader `hold every` remains, the release stays active as an exception to it. An example is
+	// `hold every accept` followed by `release every accept S1 -> S2`.
+	if x.action == Release {
+		excepts := false
+		for _, old := range r.messageRules {
+			if old.action == Hold && !old.oneShot && !old.expired {
+				old.expired = x.matcher.covers(&old.matcher)
+				excepts = excepts || !old.expired
+			}
+		}
+		if !excepts {
+			return
+		}
+	}
+	r.messageRules = append(r.messageRules, x)
+}
+
+// covers reports whether every message that matches m certainly matches s too.
+func (s *messageMatcher) covers(m *messageMatcher) bool {
+	return m.kinds&^s.kinds == 0 && m.from&^s.from == 0 && m.to&^s.to == 0 && s.ordinal == 0 &&
+		len(s.fields) == 0
+}
+
+// losesMessage implements sim.Hooks.Loses. It reports whether a `lose every` rule drops m as it is
+// sent.
+func (r *Run) losesMessage(m *sim.Message) bool {
+	for _, x := range r.messageRules {
+		if x.action == Lose && !x.oneShot && r.ruleApplies(x, m) {
+			return true
+		}
+	}
+	return false
+}
+
+// ruleApplies reports whether rule x is active and matches m.
+func (r *Run) ruleApplies(x *messageRule, m *sim.Message) bool {
+	if x.expired {
+		return false
+	}
+	r.evalCost += 2 * costOfCondition
+	msg := fieldsOfMessage(m)
+	if !r.matchesMessage(&x.matcher, &msg) {
+		return false
+	}
+	if x.matcher.ordinal == 0 {
+		return true
+	}
+	r.countSentMessages(&x.sendCounter, &x.matcher)
+	return x.sendCounter.nthMessageID == m.ID
+}
+
+// applyRulesOnSend applies the active rules to a message that was just sent. It first applies all
+// rules such as `hold every accept`, and then the oldest rule that waits for a single matching
+// message. Each message satisfies at most one such waiting rule.
+func (r *Run) applyRulesOnSend(flight int) {
+	if len(r.messageRules) == 0 {
+		return
+	}
+	id := r.World.Message(flight).ID
+	r.applyStandingRules(flight, id, false)
+	for _, x := range r.messageRules {
+		if x.oneShot && r.World.InFlight(flight, id) && r.ruleApplies(x, r.World.Message(flight)) {
+			x.expired = true
+			r.applyMessageRule(x, flight, id)
+			break
+		}
+	}
+	r.messageRules = slices.DeleteFunc(r.messageRules, func(x *messageRule) bool {
+		return x.expired && x.oneShot
+	})
+}
+
+// applyRulesToDuplicate applies rules such as `hold every accept` to a duplicate that the network
+// created at random. Rules that wait for a single message ignore duplicates.
+func (r *Run) applyRulesToDuplicate(flight int) {
+	if len(r.messageRules) > 0 {
+		r.applyStandingRules(flight, r.World.Message(flight).ID, true)
+	}
+}
+
+// applyStandingRules applies the rules that cover all matching messages, such as `hold every
+// accept`, in the order of their lines.
+func (r *Run) applyStandingRules(flight int, id uint32, copied bool) {
+	released := -1 // the last matching `release` rule, which overrides earlier `hold` rules
+	for i, x := range r.messageRules {
+		if x.action == Release && r.ruleApplies(x, r.World.Message(flight)) {
+			released = i
+		}
+	}
+	for i, x := range r.messageRules {
+		// `duplicate every` applies only to messages that a node sent, not to random duplicates.
+		// `lose` rules were already applied by losesMessage.
+		skip := x.oneShot || x.action == Lose || x.action == Release ||
+			x.action == Hold && i < released || x.action == Duplicate && copied
+		if !skip && r.World.InFlight(flight, id) && r.ruleApplies(x, r.World.Message(flight)) {
+			r.applyMessageRule(x, flight, id)
+		}
+	}
+}
+
+// applyMessageRule applies the verb of rule x to a message.
+func (r *Run) applyMessageRule(x *messageRule, flight int, id uint32) {
+	if x.action == Deliver {
+		r.script.deferredDeliveries = append(r.script.deferredDeliveries,
+			deferredDelivery{inFlightMessageID{flight, id}, x})
+		return
+	}
+	line := r.World.Line
+	r.World.Line = uint32(x.step.Pos.Line)
+	refusal := r.actOnMessage(flight, x.action, x.delay)
+	r.World.Line = line
+	switch {
+	case x.oneShot && refusal != "":
+		r.recordStepResult(x.step, r.linkErrorPrefix(x.step, &x.matcher)+refusal)
+	case x.oneShot:
+		r.markStepPartlyDone(x.step)
+	case x.action == Hold && refusal == "":
+		x.heldMessages = append(x.heldMessages, inFlightMessageID{flight, id})
+	}
+}
+
+// deliverDeferredMessages performs the deliveries that were deferred until the end of an event,
+// including any that they cause in turn.
+func (r *Run) deliverDeferredMessages() {
+	for next := 0; next < len(r.script.deferredDeliveries) && !r.overEventLimit(); next++ {
+		d := r.script.deferredDeliveries[next]
+		if !r.World.InFlight(d.index, d.id) {
+			continue
+		}
+		r.World.Line = uint32(d.rule.step.Pos.Line)
+		refusal := r.World.Deliver(d.index)
+		if d.rule.oneShot {
+			r.recordStepResult(d.rule.step, refusal)
+		}
+		r.World.Line = 0
+		r.runChecks()
+	}
+	r.script.deferredDeliveries = r.script.deferredDeliveries[:0]
+}
+
+// shouldCrashOnSend implements sim.Hooks.Cut. It reports whether the sender of m crashes at this
+// point. sent is false just before the message is sent, and true just after.
+func (r *Run) shouldCrashOnSend(m *sim.Message, sent bool) bool {
+	r.evalCost += costOfCondition * len(r.crashesOnSend)
+	for _, x := range r.crashesOnSend {
+		// A proposer that is an acceptor too also sends to itself. `crash P1 after sending accept`
+		// means a message to another node.
+		if x.expired || x.crashAfterSend != sent ||
+			m.From == m.To && !x.matcher.matchesOnlySelfSends() {
+			continue
+		}
+		if msg := fieldsOfMessage(m); !r.matchesMessage(&x.matcher, &msg) {
+			continue
+		}
+		if n := x.matcher.ordinal; n > 0 {
+			before := r.countSentMessages(&x.sendCounter, &x.matcher)
+			// A message that is about to be sent is not in the trace yet, so add it to the count.
+			if !sent {
+				before++
+			}
+			if before != n {
+				continue
+			}
+		}
+		x.expired = true
+		r.World.Line = uint32(x.step.Pos.Line)
+		return true
+	}
+	return false
+}
+
+// expireMessageRules ends the rules whose `until` time or condition has been reached, and releases
+// the messages that they hold.
+func (r *Run) expireMessageRules() {
+	var over []*messageRule
+	for _, x := range r.messageRules {
+		if x.oneShot || x.expired {
+			continue
+		}
+		if x.expiryKind == UntilTime && r.World.Now >= x.expiresAt ||
+			x.expiryCondition != nil && r.conditionHolds(x.expiryCondition) {
+			x.expired = true
+			over = append(over, x)
+		}
+	}
+	for _, x := range over {
+		for _, f := range x.heldMessages {
+			// If two rules hold the same message, only the first one records it in heldMessages.
+			// Hand the message to the other rule instead of releasing it.
+			if r.World.InFlight(f.index, f.id) && !r.passToOtherHoldRule(f) {
+				r.World.Release(f.index)
+			}
+		}
+	}
+	if over != nil {
+		r.messageRules = slices.DeleteFunc(r.messageRules, func(x *messageRule) bool {
+			return x.expired
+		})
+	}
+}
+
+// passToOtherHoldRule passes a held message to another matching `hold` rule, and reports whether
+// there is one.
+func (r *Run) passToOtherHoldRule(f inFlightMessageID) bool {
+	for _, x := range r.messageRules {
+		if x.action == Hold && !x.oneShot && r.ruleApplies(x, r.World.Message(f.index)) {
+			x.heldMessages = append(x.heldMessages, f)
+			return true
+		}
+	}
+	return false
+}
+
+// nextRuleExpiry returns the earliest time at which a rule with `until TIME` ends.
+func (r *Run) nextRuleExpiry() (sim.Micros, bool) {
+	var next sim.Micros
+	found := false
+	for _, x := range r.messageRules {
+		if !x.expired && !x.oneShot && x.expiryKind == UntilTime && (!found || x.expiresAt < next) {
+			next, found = x.expiresAt, true
+		}
+	}
+	return next, found
+}

@@ -1,0 +1,76 @@
+package scenario
+
+import (
+	"slices"
+
+	"github.com/synodlab/synod/core/sim"
+)
+
+// repeatingSend is the state of one client in a repeating send, such as `C1 sends m1 m2 to S1 every
+// 5s`. The client waits for each reply before it pauses, so commands do not pile up while the
+// cluster cannot choose any.
+//
+// Each one is scheduled as a stepSequence whose only statement sends one
+// command. The sequence counts as finished while the client waits, and restarts when the reply
+// arrives.
+type repeatingSend struct {
+	commands    []Command
+	pause       sim.Micros
+	numSent     int       // how many commands were sent so far
+	lastCommand sim.Value // the last command sent
+}
+
+// beginRepeatingSend starts a repeating send (`every 5s`) for each client that step s names.
+func (r *Run) beginRepeatingSend(s *Step, a *Send) {
+	if r.isManuallyScheduled() {
+		r.recordStepResult(s, "`every` needs a timed schedule, but this run is scheduled by hand")
+		return
+	}
+	if len(a.Commands) == 0 {
+		return
+	}
+	for i := range a.Clients {
+		step, send := *s, *a
+		send.Clients, send.Every, step.Action = a.Clients[i:i+1], 0, &send
+		c := &stepSequence{statements: []Statement{&step}, started: true, dueAt: r.World.Now,
+			repeatingSend: &repeatingSend{commands: a.Commands, pause: sim.Micros(a.Every)}}
+		// Sequences that are due at the same time run in list order. Insert this one at
+		// the front, so that the order is the same whether the other steps were in the text or were
+		// added later by Append.
+		r.script.sequences = slices.Insert(r.script.sequences, 0, c)
+	}
+}
+
+// sendRepeatedCommand sends the next command of a repeating send (`every 5s`). If it cannot be sent
+// yet, because no node leads or the client is down, it is tried again after a pause.
+func (r *Run) sendRepeatedCommand(c *stepSequence) {
+	x, step := c.repeatingSend, c.statements[0].(*Step)
+	send := step.Action.(*Send)
+	c.dueAt = r.World.Now + x.pause
+	if step.NamesLeader && !r.findLeader() || !r.World.Up(r.nodeByName(send.Clients[0])) {
+		return
+	}
+	send.Commands = x.commands[x.numSent%len(x.commands):][:1]
+	before := len(r.issuedCommands)
+	r.performAction(step)
+	x.numSent++
+	c.nextIndex = 1
+	if len(r.issuedCommands) > before {
+		x.lastCommand = r.issuedCommands[before].value
+	}
+	r.afterEvent()
+}
+
+// continueRepeatingSend is called when command v is answered. If v belongs to a repeating send, it
+// schedules the next command.
+func (r *Run) continueRepeatingSend(v sim.Value) {
+	for _, c := range r.script.sequences {
+		if c.repeatingSend == nil || r.isManuallyScheduled() {
+			return // repeating sends are at the front of the list
+		}
+		if c.finished() && c.repeatingSend.lastCommand == v {
+			c.nextIndex, c.dueAt = 0, r.World.Now+c.repeatingSend.pause
+			r.script.idleUntil = 0
+		}
+	}
+}

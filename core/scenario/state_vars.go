@@ -1,0 +1,162 @@
+package scenario
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
+	"github.com/synodlab/synod/core/sim"
+	"github.com/synodlab/synod/core/trace"
+)
+
+// stateVarIndex returns the index of the state variable with this name in any notation, or -1 if
+// there is none.
+func (r *Run) stateVarIndex(name string) int {
+	// Prefer an exact match, because C and c are different variables in the ETH notation.
+	for i := range r.stateVars {
+		if r.stateVars[i].Name == name {
+			return i
+		}
+	}
+	for i := range r.stateVars {
+		if slices.Contains(r.stateVars[i].Words[:], name) {
+			return i
+		}
+	}
+	for i := range r.stateVars {
+		if r.stateVars[i].Words.Is(name) {
+			return i
+		}
+	}
+	return -1
+}
+
+// unknownStateVarError returns the error for a state variable that the protocol does not have.
+func (r *Run) unknownStateVarError(at Pos, name string) *Error {
+	names := make([]string, len(r.stateVars))
+	for i := range names {
+		names[i] = r.stateVars[i].Name
+	}
+	return r.errorAt(at, "`"+r.Protocol.Name+"` has no state variable `"+name+"`",
+		syntax.QuoteAll(names))
+}
+
+// readStateVar returns the current value of a state variable at node n.
+func (r *Run) readStateVar(n sim.Node, row int) sim.Cell {
+	if len(r.stateVarBuf) != len(r.stateVars) {
+		r.stateVarBuf = make([]sim.Cell, len(r.stateVars))
+	}
+	r.World.Rows(n, r.stateVarBuf)
+	r.evalCost += costOfStateRead
+	return r.stateVarBuf[row]
+}
+
+// compareStateVar compares a state variable at node n with text. name is the variable's name as the
+// scenario writes it, which selects the notation for an empty value.
+func (r *Run) compareStateVar(n sim.Node, row int, name string, op Op, text string) bool {
+	c := r.readStateVar(n, row)
+	if c == trace.Absent {
+		return false
+	}
+	if op == Equal || op == NotEqual {
+		return r.stateValueEquals(c, row, name, text) == (op == Equal)
+	}
+	x, ok := r.stateValueAsInt(c, row, name)
+	y, err := strconv.ParseInt(text, 10, 64)
+	return ok && err == nil && evalComparison(x, op, y)
+}
+
+// evalComparison reports whether `x op y`.
+func evalComparison(x int64, op Op, y int64) bool {
+	switch op {
+	case Equal:
+		return x == y
+	case NotEqual:
+		return x != y
+	case Less:
+		return x < y
+	case LessOrEqual:
+		return x <= y
+	case Greater:
+		return x > y
+	}
+	return x >= y
+}
+
+// stateValueEquals reports whether the value c equals text. A text of several words may be enclosed
+// in quotes or braces.
+func (r *Run) stateValueEquals(c sim.Cell, row int, name, text string) bool {
+	if r.equalsUnquotedValue(c, row, name, text) {
+		return true
+	}
+	last := len(text) - 1
+	return last > 1 && (text[0] == '"' && text[last] == '"' ||
+		text[0] == '{' && text[last] == '}') && r.equalsUnquotedValue(c, row, name, text[1:last])
+}
+
+func (r *Run) equalsUnquotedValue(c sim.Cell, row int, name, text string) bool {
+	if text == "_" {
+		return true
+	}
+	if c == trace.Empty {
+		return text == r.nilValueSymbol(row, name) || isNilLiteral(text) || text == "nothing"
+	}
+	if v, ok := c.Value(); ok {
+		return r.textNamesValue(text, v) ||
+			canonicalBool(text) != "" && canonicalBool(text) == r.Log.Names.Text(v)
+	}
+	if h, ok := c.History(); ok {
+		return r.textMatchesHistory(text, h)
+	}
+	x, _ := c.Number()
+	return strconv.FormatInt(x, 10) == text
+}
+
+// canonicalBool returns "T" or "F" if text is a spelling of true or false, and "" otherwise.
+func canonicalBool(text string) string {
+	switch text {
+	case "T", "true", "yes", "1":
+		return "T"
+	case "F", "false", "no", "0":
+		return "F"
+	}
+	return ""
+}
+
+// nilValueSymbol returns the symbol for an empty value of a state variable. The symbol depends on
+// the notation, which is inferred from the name that the scenario uses for the variable.
+func (r *Run) nilValueSymbol(row int, name string) string {
+	w := r.stateVars[row]
+	for i, word := range w.Words {
+		if word == name {
+			return w.None.In(i)
+		}
+	}
+	return w.None.In(0)
+}
+
+func (r *Run) stateValueAsInt(c sim.Cell, row int, name string) (int64, bool) {
+	if x, ok := c.Number(); ok {
+		return x, true
+	}
+	x, err := strconv.ParseInt(r.nilValueSymbol(row, name), 10, 64)
+	return x, c == trace.Empty && err == nil
+}
+
+// describeStateVar describes the value of a state variable at node n, as in "S1.n_h is 11".
+func (r *Run) describeStateVar(n sim.Node, row int, name string) string {
+	return r.cluster.Nodes[n] + "." + name + " is " +
+		r.formatStateValue(r.readStateVar(n, row), row, name)
+}
+
+// formatStateValue formats c, the value of a state variable. name is the variable's name as the
+// scenario writes it, which selects the notation.
+func (r *Run) formatStateValue(c sim.Cell, row int, name string) string {
+	switch c {
+	case trace.Empty:
+		return r.nilValueSymbol(row, name)
+	case trace.Absent:
+		return "undefined"
+	}
+	return r.Log.CellText(c)
+}
