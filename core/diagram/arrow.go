@@ -41,54 +41,55 @@ const (
 
 // Values of Arrow.Reach, in sixteenths of the distance between the two lifelines.
 const (
-	reachFull         = 16 // it arrived, or was lost at a node that is down
-	reachLost         = 9
-	reachNearReceiver = 13
-	reachStub         = 6
+	arrowReachFull         = 16 // it arrived, or was lost at a node that is down
+	arrowReachLost         = 9
+	arrowReachNearReceiver = 13
+	arrowReachInFlight     = 6
 )
 
-// addSending adds the arrow for a Send or Duplicate record, and returns the record's X.
-func (d *Diagram) addSending(log *trace.Log, i int, r *trace.Record) int32 {
+// addArrow adds the arrow for a Send or Duplicate record, and returns the record's X.
+func (d *Diagram) addArrow(log *trace.Log, i int, r *trace.Record) int32 {
 	if !d.hasLifeline(r.From) || !d.hasLifeline(r.To) {
-		return d.column.base
+		return d.timeColumn.startX
 	}
 	a := Arrow{Send: uint32(i), End: -1, LabelX: NoPlace, From: uint8(r.From), To: uint8(r.To),
-		Type: r.Type, Style: d.styleOf(r.Type), Reach: reachStub}
-	a.Owner, a.Hue = d.owners.ownerOf(log, r)
+		Type: r.Type, Style: d.arrowStyleOf(r.Type), Reach: arrowReachInFlight}
+	a.Owner, a.Hue = d.colorOwners.ownerAndHue(log, r)
 	if r.From == r.To {
 		a.Flags |= Self
 	}
 	a.Label = uint32(d.messageLabel(log, i))
 	if r.Kind == trace.Duplicate {
-		d.placeCopy(log, r, i, &a)
+		d.placeDuplicateArrow(log, r, i, &a)
 	} else {
-		d.placeSending(&a)
+		d.placeArrowStart(&a)
 	}
-	a.X2 = a.X1 + minArrowLength(a.From, a.To)*reachStub/reachFull
+	a.X2 = a.X1 + minArrowLength(a.From, a.To)*arrowReachInFlight/arrowReachFull
 	d.insertArrow(a)
 	return a.X1
 }
 
-// placeSending sets the start of arrow a. If the sender has just sent the same message to another
-// node, the two arrows share one starting point and one label.
-func (d *Diagram) placeSending(a *Arrow) {
+// placeArrowStart sets the start of arrow a. If the sender has just sent the same message to
+// another node, the two arrows share one starting point and one label.
+func (d *Diagram) placeArrowStart(a *Arrow) {
 	l := &d.lifelines[a.From]
-	f := &l.broadcast
+	f := &l.lastBroadcast
 	// One message to several nodes leaves from one point, with one label.
-	if f.open && f.typ == a.Type && uint32(f.label) == a.Label && l.lastTime == d.column.at &&
-		f.x >= d.column.base {
-		a.X1 = f.x
+	if f.acceptsMore && f.messageType == a.Type && uint32(f.label) == a.Label &&
+		l.lastEventTime == d.timeColumn.timestamp && f.startX >= d.timeColumn.startX {
+		a.X1 = f.startX
 		a.Flags |= Fan
 		d.joinBroadcast(a)
-		if k := d.arrowOf[f.first]; a.Flags&Self != 0 && k != 0 {
+		if k := d.arrowByRecord[f.firstSendRecord]; a.Flags&Self != 0 && k != 0 {
 			a.Flags |= d.Arrows[k-1].Flags & Below
 		}
 		return
 	}
-	a.X1 = d.earliestX(trace.Node(a.From), true)
+	a.X1 = d.earliestEventX(trace.Node(a.From), true)
 	d.labelArrow(a)
 	d.setLastEvent(trace.Node(a.From), a.X1)
-	*f = broadcast{open: true, typ: a.Type, label: trace.Value(a.Label), x: a.X1, first: a.Send}
+	*f = broadcastArrows{acceptsMore: true, messageType: a.Type, label: trace.Value(a.Label),
+		startX: a.X1, firstSendRecord: a.Send}
 }
 
 // labelArrow places the label of a on the side of the lifeline that the arrow does not cross.
@@ -97,21 +98,21 @@ func (d *Diagram) labelArrow(a *Arrow) {
 		return
 	}
 	lane := Before
-	if d.labelLane(a) == After {
+	if d.arrowLabelSide(a) == After {
 		lane, a.Flags = After, a.Flags|Below
 	}
 	a.X1 = d.placeLabel(trace.Node(a.From), lane, trace.Value(a.Label), a.X1)
 	a.LabelX = a.X1
 }
 
-// labelLane returns the side of the sender's lifeline, Before or After, on which to draw the label
-// of a. In a vertical picture, the first and last lifelines have space for labels only on their
-// inner side.
-func (d *Diagram) labelLane(a *Arrow) uint8 {
+// arrowLabelSide returns the side of the sender's lifeline, Before or After, on which to draw the
+// label of a. In a vertical picture, the first and last lifelines have space for labels only on
+// their inner side.
+func (d *Diagram) arrowLabelSide(a *Arrow) uint8 {
 	switch {
 	case d.opt.Vertical && a.From == 0:
 		return After
-	case d.opt.Vertical && int(a.From) == d.rows-1:
+	case d.opt.Vertical && int(a.From) == d.rowCount-1:
 		return Before
 	case a.To < a.From:
 		return After
@@ -122,87 +123,88 @@ func (d *Diagram) labelLane(a *Arrow) uint8 {
 // joinBroadcast adds arrow a to a broadcast, whose arrows share one label. If a points the opposite
 // way from the first arrow, it would cross that label, so the label is shifted along the time axis.
 func (d *Diagram) joinBroadcast(a *Arrow) {
-	f := &d.lifelines[a.From].broadcast
-	k := d.arrowOf[f.first]
-	if k == 0 || f.bothWays || d.opt.Vertical || a.Flags&Self != 0 {
+	f := &d.lifelines[a.From].lastBroadcast
+	k := d.arrowByRecord[f.firstSendRecord]
+	if k == 0 || f.pointsBothWays || d.opt.Vertical || a.Flags&Self != 0 {
 		return
 	}
 	first := &d.Arrows[k-1]
 	if first.LabelX == NoPlace || (a.To < a.From) == (first.Flags&Below != 0) {
 		return
 	}
-	f.bothWays = true
-	first.LabelX += mixedShift
+	f.pointsBothWays = true
+	first.LabelX += broadcastLabelShift
 	lane := Before
 	if first.Flags&Below != 0 {
 		lane = After
 	}
-	d.lifelines[a.From].laneEnds[lane] += mixedShift
+	d.lifelines[a.From].nextFreeLabelX[lane] += broadcastLabelShift
 }
 
-// placeCopy sets the start of a, the arrow of a duplicated message. It links a to the original
-// arrow, so that a later delivery can end whichever of the two is still in flight.
-func (d *Diagram) placeCopy(log *trace.Log, r *trace.Record, i int, a *Arrow) {
+// placeDuplicateArrow sets the start of a, the arrow of a duplicated message. It links a to the
+// original arrow, so that a later delivery can end whichever of the two is still in flight.
+func (d *Diagram) placeDuplicateArrow(log *trace.Log, r *trace.Record, i int, a *Arrow) {
 	a.Flags |= Copy
-	a.X1 = d.column.base
+	a.X1 = d.timeColumn.startX
 	k := d.arrowIndex(log, r)
 	if k < 0 {
 		return
 	}
 	a.X1 = max(a.X1, d.Arrows[k].X1)
 	at := d.Arrows[k].Send
-	for d.copyOf[at] != 0 {
-		at = uint32(d.copyOf[at] - 1)
+	for d.duplicateByRecord[at] != 0 {
+		at = uint32(d.duplicateByRecord[at] - 1)
 	}
-	d.copyOf[at] = int32(i) + 1
+	d.duplicateByRecord[at] = int32(i) + 1
 }
 
 // endArrow ends the arrow whose message r delivers or loses.
 func (d *Diagram) endArrow(log *trace.Log, i int, r *trace.Record) int32 {
 	k := d.arrowIndex(log, r)
 	if k < 0 {
-		return d.column.base
+		return d.timeColumn.startX
 	}
-	k = d.inFlightCopy(k)
+	k = d.inFlightArrowIndex(k)
 	a := &d.Arrows[k]
 	if a.End >= 0 {
-		return d.column.base
+		return d.timeColumn.startX
 	}
 	a.End = int32(i)
 	if r.Kind == trace.Deliver {
-		a.Reach = reachFull
-		a.X2 = max(d.earliestX(trace.Node(a.To), false), a.X1+minArrowLength(a.From, a.To))
+		a.Reach = arrowReachFull
+		a.X2 = max(d.earliestEventX(trace.Node(a.To), false), a.X1+minArrowLength(a.From, a.To))
 		d.setLastEvent(trace.Node(a.To), a.X2)
 		return a.X2
 	}
 	a.Flags |= Lost
-	a.Reach = d.lostReach(r)
-	a.X2 = max(d.column.base, a.X1+minArrowLength(a.From, a.To)*int32(a.Reach)/reachFull)
+	a.Reach = d.lostArrowReach(r)
+	a.X2 = max(d.timeColumn.startX, a.X1+minArrowLength(a.From, a.To)*int32(a.Reach)/arrowReachFull)
 	return a.X2
 }
 
-// lostReach returns how far to draw the arrow of a lost message. It reaches the receiver if that
-// node was down or the message was corrupt, stops just short if the link was cut on arrival, and
-// otherwise stops about halfway.
-func (d *Diagram) lostReach(r *trace.Record) uint8 {
+// lostArrowReach returns how far to draw the arrow of a lost message. It reaches the receiver if
+// that node was down or the message was corrupt, stops just short if the link was cut on arrival,
+// and otherwise stops about halfway.
+func (d *Diagram) lostArrowReach(r *trace.Record) uint8 {
 	switch {
 	case r.Node != r.To || r.From == r.To:
-		return reachLost
-	case d.lifelines[r.To].down != 0 || d.noteIDs.kindOf(r.Note) == noteCorrupts:
-		return reachFull
+		return arrowReachLost
+	case d.lifelines[r.To].crashGapIndex != 0 ||
+		d.annotationIDs.kindOf(r.Note) == noteMessageCorrupted:
+		return arrowReachFull
 	}
-	return reachNearReceiver
+	return arrowReachNearReceiver
 }
 
 // arrowIndex returns the index of the arrow for the message that r concerns, or -1 if there is
 // none. Normally r.Cause points to the record that sent the message. If it does not, arrowIndex
 // searches the recent arrows for the message's ID.
 func (d *Diagram) arrowIndex(log *trace.Log, r *trace.Record) int {
-	if c := int(r.Cause) - 1; c >= 0 && c < len(d.arrowOf) && d.arrowOf[c] != 0 &&
+	if c := int(r.Cause) - 1; c >= 0 && c < len(d.arrowByRecord) && d.arrowByRecord[c] != 0 &&
 		log.Records[c].Message == r.Message {
-		return int(d.arrowOf[c]) - 1
+		return int(d.arrowByRecord[c]) - 1
 	}
-	for k := len(d.Arrows) - 1; k >= max(0, len(d.Arrows)-arrowLookback); k-- {
+	for k := len(d.Arrows) - 1; k >= max(0, len(d.Arrows)-maxArrowsSearched); k-- {
 		a := &d.Arrows[k]
 		if log.Records[a.Send].Message == r.Message && r.Message != 0 && a.End < 0 {
 			return k
@@ -211,16 +213,17 @@ func (d *Diagram) arrowIndex(log *trace.Log, r *trace.Record) int {
 	return -1
 }
 
-// arrowLookback is the number of recent arrows that arrowIndex searches when a record has no Cause.
-const arrowLookback = 256
+// maxArrowsSearched is the number of recent arrows that arrowIndex searches when a record has no
+// Cause.
+const maxArrowsSearched = 256
 
-// inFlightCopy returns k if arrow k is still in flight. Otherwise it returns the index of the first
-// duplicate of that message that is still in flight.
-func (d *Diagram) inFlightCopy(k int) int {
+// inFlightArrowIndex returns k if arrow k is still in flight. Otherwise it returns the index of the
+// first duplicate of that message that is still in flight.
+func (d *Diagram) inFlightArrowIndex(k int) int {
 	at := d.Arrows[k].Send
-	for d.Arrows[k].End >= 0 && d.copyOf[at] != 0 {
-		at = uint32(d.copyOf[at] - 1)
-		k = int(d.arrowOf[at]) - 1
+	for d.Arrows[k].End >= 0 && d.duplicateByRecord[at] != 0 {
+		at = uint32(d.duplicateByRecord[at] - 1)
+		k = int(d.arrowByRecord[at]) - 1
 	}
 	return k
 }
@@ -232,8 +235,8 @@ func (d *Diagram) insertArrow(a Arrow) {
 	k := len(d.Arrows) - 1
 	for ; k > 0 && d.Arrows[k-1].X1 > a.X1; k-- {
 		d.Arrows[k] = d.Arrows[k-1]
-		d.arrowOf[d.Arrows[k].Send] = int32(k) + 1
+		d.arrowByRecord[d.Arrows[k].Send] = int32(k) + 1
 	}
 	d.Arrows[k] = a
-	d.arrowOf[a.Send] = int32(k) + 1
+	d.arrowByRecord[a.Send] = int32(k) + 1
 }

@@ -22,7 +22,7 @@ func laid(s *story, sent int) (*Diagram, Arrow) {
 	return d, Arrow{Send: 1 << 31}
 }
 
-func TestInstantMessageStillHasAVisibleArrow(t *testing.T) {
+func TestZeroDelayMessageHasAVisibleArrow(t *testing.T) {
 	s := newStory("S1", "S2", "S3")
 	m := s.send(0, 2, accept)
 	s.deliver(m)
@@ -30,7 +30,7 @@ func TestInstantMessageStillHasAVisibleArrow(t *testing.T) {
 	require.EqualValues(t, 1, a.End)
 	require.Equal(t, minArrowLength(0, 2), a.X2-a.X1)
 	require.Equal(t, a.X2, d.X[1])
-	require.EqualValues(t, reachFull, a.Reach)
+	require.EqualValues(t, arrowReachFull, a.Reach)
 }
 
 func TestBroadcastLeavesFromOnePointWithOneLabel(t *testing.T) {
@@ -63,7 +63,7 @@ func TestLabelIsPlacedClearOfItsArrows(t *testing.T) {
 	require.Equal(t, Below, a.Flags)
 	_, a = laid(s, both[0])
 	require.Equal(t, Below, a.Flags)
-	require.EqualValues(t, mixedShift, a.LabelX-a.X1, "beside the arrows that go down")
+	require.EqualValues(t, broadcastLabelShift, a.LabelX-a.X1, "beside the arrows that go down")
 	_, a = laid(s, both[1])
 	require.Equal(t, Self|Fan|Below, a.Flags, "the loop is on the other side")
 }
@@ -82,7 +82,8 @@ func TestLostMessageEndsWhereItWasLost(t *testing.T) {
 	s.now = 20_000
 	s.about(trace.Lose, 1, dead)
 	reaches := map[int]uint8{
-		away: reachLost, door: reachNearReceiver, damaged: reachFull, dead: reachFull,
+		away: arrowReachLost, door: arrowReachNearReceiver, damaged: arrowReachFull,
+		dead: arrowReachFull,
 	}
 	for m, reach := range reaches {
 		_, a := laid(s, m)
@@ -116,11 +117,11 @@ func TestArrowOfAMessageInFlightHasNoEnd(t *testing.T) {
 	s.Records[s.about(trace.Note, 0, m)].Note = s.Names.Of(trace.Corrupts)
 	_, a := laid(s, m)
 	require.EqualValues(t, -1, a.End)
-	require.Less(t, a.Reach, uint8(reachFull))
+	require.Less(t, a.Reach, uint8(arrowReachFull))
 	require.Equal(t, Held|Corrupt, a.Flags)
 }
 
-func TestMessagesAreMatchedByIDInATraceWithoutCauses(t *testing.T) {
+func TestDeliveryWithoutACausalLinkIsMatchedByMessageID(t *testing.T) {
 	s := newStory("S1", "S2")
 	m := s.send(0, 1, accept)
 	s.send(0, 1, accept)
@@ -151,7 +152,7 @@ func TestArrowColourIdentifiesTheBallotOwner(t *testing.T) {
 	require.NotEqual(t, one.Hue, two.Hue)
 }
 
-func TestViolationMarkGetsNoCommandColour(t *testing.T) {
+func TestSafetyViolationIsNotColoredLikeACommand(t *testing.T) {
 	s := newStory("A1")
 	s.event(trace.Violation, 0, s.value("A1 breaks its promise"))
 	var d Diagram
@@ -176,15 +177,15 @@ func TestBallotUsedByTwoProposersIsAttributedBySenderOrReceiver(t *testing.T) {
 
 func TestMessageKindsHaveDistinctArrowStyles(t *testing.T) {
 	kinds := slices.Clone(paxosKinds)
-	for len(kinds) < int(numDashes*numHeads) {
+	for len(kinds) < int(numDashPatterns*numArrowheads) {
 		kinds = append(kinds, "kind"+strconv.Itoa(len(kinds)))
 	}
 	kinds = append(kinds, make([]string, 300)...)
 	seen := map[uint8]string{}
-	for k, style := range appendStyles(nil, kinds) {
-		require.Less(t, style&15, numDashes)
-		require.Less(t, style>>4, numHeads)
-		if k < int(numDashes*numHeads) {
+	for k, style := range appendArrowStyles(nil, kinds) {
+		require.Less(t, style&15, numDashPatterns)
+		require.Less(t, style>>4, numArrowheads)
+		if k < int(numDashPatterns*numArrowheads) {
 			require.Empty(t, seen[style], "%s", kinds[k])
 		}
 		seen[style] = kinds[k]
@@ -208,7 +209,7 @@ func TestLabelsUseTheSelectedNotation(t *testing.T) {
 	for _, name := range []string{"n", "v", "n_a", "v_a", "seq", "max", "state"} {
 		f, ok := FieldOf(name)
 		require.True(t, ok)
-		require.Equal(t, name, fieldNames[f])
+		require.Equal(t, name, messageFieldNames[f])
 	}
 	_, ok := FieldOf("")
 	require.False(t, ok)
@@ -226,7 +227,7 @@ func TestLongLabelIsTruncatedAtACharacterBoundary(t *testing.T) {
 		m := s.send(0, 1, request, s.value(v))
 		d, a := laid(s, m)
 		text := []rune(d.Labels.Text(trace.Value(a.Label)))
-		require.Len(t, text, maxLabel)
-		require.Equal(t, '…', text[maxLabel-1])
+		require.Len(t, text, maxLabelRunes)
+		require.Equal(t, '…', text[maxLabelRunes-1])
 	}
 }

@@ -4,22 +4,22 @@ import "math"
 
 // Distances along the time axis, in px.
 const (
-	instantGap    = 8   // minimum distance between two instants
-	foldThreshold = 220 // an idle interval longer than this is collapsed
-	foldWidth     = 84  // width of a collapsed interval
-	columnMax     = 220 // simultaneous events that need more width start a new column
+	minTimeStepPx           = 8   // minimum distance between two instants
+	idleCollapseThresholdPx = 220 // an idle interval longer than this is collapsed
+	collapsedIdleWidth      = 84  // width of a collapsed interval
+	maxColumnWidth          = 220 // simultaneous events that need more width start a new column
 
-	flightBase = 26 // minimum length of a message, plus flightRow for each row it crosses
-	flightRow  = 8
-	flightRows = 6 // maximum number of rows that add to the length
+	baseArrowLength       = 26 // minimum length of a message that crosses no row
+	arrowLengthPerRow     = 8
+	maxRowsForArrowLength = 6 // maximum number of rows that add to the length
 )
 
-// column is the position on the time axis where simultaneous events start. From there, each node
-// lays out its own events, so that those of different nodes line up. A column has a maximum width,
-// which limits the cost of keeping its arrows and event symbols sorted.
-type column struct {
-	at   int64
-	base int32
+// timeColumn is the position on the time axis where simultaneous events start. From there, each
+// node lays out its own events, so that those of different nodes line up. A column has a maximum
+// width, which limits the cost of keeping its arrows and event symbols sorted.
+type timeColumn struct {
+	timestamp int64
+	startX    int32
 }
 
 // A Fold is an interval without visible events that is collapsed in the picture. It is 16 bytes
@@ -39,59 +39,60 @@ type Tick struct {
 
 // The minimum distance between two ticks, in px. A tick's label is about 40 px wide and 12 px high.
 const (
-	tickGap         = 72
-	tickGapVertical = 48
+	minAxisTickGap         = 72
+	minAxisTickGapVertical = 48
 )
 
-// moveTo advances the current position on the time axis to time at, the timestamp of record i. The
-// position never moves backward: a timestamp that is earlier than the previous one is treated as
-// equal to it.
-func (d *Diagram) moveTo(at int64, i int) {
-	c := &d.column
+// moveToTime advances the current position on the time axis to time at, the timestamp of record i.
+// The position never moves backward: a timestamp that is earlier than the previous one is treated
+// as equal to it.
+func (d *Diagram) moveToTime(at int64, i int) {
+	c := &d.timeColumn
 	switch {
-	case !d.begun:
-		d.begun, c.at = true, at
-	case at > c.at:
-		d.advance(uint64(at)-uint64(c.at), i)
-		c.at = at
-	case d.lastX()-c.base > columnMax:
-		c.base = d.lastX() + instantGap
+	case !d.timeAxisStarted:
+		d.timeAxisStarted, c.timestamp = true, at
+	case at > c.timestamp:
+		d.advanceTimeAxis(uint64(at)-uint64(c.timestamp), i)
+		c.timestamp = at
+	case d.lastX()-c.startX > maxColumnWidth:
+		c.startX = d.lastX() + minTimeStepPx
 		return
 	default:
 		return
 	}
-	d.addTick(at, i)
+	d.addAxisTick(at, i)
 }
 
-// advance moves the current position on the time axis forward by dt microseconds, and at least past
-// the last event. The distance is proportional to dt, except that a long interval is collapsed to a
-// fixed width and recorded in Folds.
-func (d *Diagram) advance(dt uint64, i int) {
-	c, edge := &d.column, d.lastX()
-	px, most, beats := dt/uint64(d.opt.Scale), uint64(foldThreshold), d.omittedHeartbeats
-	if d.omittedRecord {
-		most = foldWidth * 3 / 2 // collapse sooner, to show that records were omitted
+// advanceTimeAxis moves the current position on the time axis forward by dt microseconds, and at
+// least past the last event. The distance is proportional to dt, except that a long interval is
+// collapsed to a fixed width and recorded in Folds.
+func (d *Diagram) advanceTimeAxis(dt uint64, i int) {
+	c, edge := &d.timeColumn, d.lastX()
+	px, most, beats := dt/uint64(d.opt.Scale), uint64(idleCollapseThresholdPx), d.omittedHeartbeats
+	if d.hasOmittedRecords {
+		most = collapsedIdleWidth * 3 / 2 // collapse sooner, to show that records were omitted
 	}
-	d.omittedRecord, d.omittedHeartbeats = false, 0
-	if px <= most+uint64(edge-c.base) {
-		c.base = max(c.base+int32(px), edge+instantGap)
+	d.hasOmittedRecords, d.omittedHeartbeats = false, 0
+	if px <= most+uint64(edge-c.startX) {
+		c.startX = max(c.startX+int32(px), edge+minTimeStepPx)
 		return
 	}
-	c.base = edge + foldWidth
-	d.Folds = append(d.Folds, Fold{Micros: int64(min(dt, math.MaxInt64)), X: edge + foldWidth/2,
-		Event: uint32(i)})
+	c.startX = edge + collapsedIdleWidth
+	d.Folds = append(d.Folds,
+		Fold{Micros: int64(min(dt, math.MaxInt64)), X: edge + collapsedIdleWidth/2,
+			Event: uint32(i)})
 	d.FoldBeats = append(d.FoldBeats, beats)
 }
 
-func (d *Diagram) addTick(at int64, i int) {
-	gap := int32(tickGap)
+func (d *Diagram) addAxisTick(at int64, i int) {
+	gap := int32(minAxisTickGap)
 	if d.opt.Vertical {
-		gap = tickGapVertical
+		gap = minAxisTickGapVertical
 	}
-	if n := len(d.Ticks); n > 0 && d.column.base-d.Ticks[n-1].X < gap {
+	if n := len(d.Ticks); n > 0 && d.timeColumn.startX-d.Ticks[n-1].X < gap {
 		return
 	}
-	d.Ticks = append(d.Ticks, Tick{At: at, X: d.column.base, Event: uint32(i)})
+	d.Ticks = append(d.Ticks, Tick{At: at, X: d.timeColumn.startX, Event: uint32(i)})
 }
 
 // minArrowLength returns the minimum length along the time axis of a message between two rows, in
@@ -101,5 +102,5 @@ func minArrowLength(from, to uint8) int32 {
 	if rows < 0 {
 		rows = -rows
 	}
-	return flightBase + flightRow*min(rows, flightRows)
+	return baseArrowLength + arrowLengthPerRow*min(rows, maxRowsForArrowLength)
 }

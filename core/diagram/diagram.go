@@ -36,9 +36,9 @@ type Options struct {
 }
 
 const (
-	defaultRowHeight = 64
-	defaultMinGap    = 18
-	defaultScale     = 110
+	defaultRowHeight   = 64
+	defaultMinEventGap = 18
+	defaultMicrosPerPx = 110
 
 	// maxRowHeight is the maximum RowHeight in pixels. It keeps sums of coordinates from
 	// overflowing.
@@ -50,8 +50,8 @@ func (o *Options) withDefaults() (f Options) {
 		f = *o
 	}
 	f.RowHeight = clampOption(f.RowHeight, 16, maxRowHeight, defaultRowHeight)
-	f.MinGap = clampOption(f.MinGap, 4, 64, defaultMinGap)
-	f.Scale = clampOption(f.Scale, 1, 1<<30, defaultScale)
+	f.MinGap = clampOption(f.MinGap, 4, 64, defaultMinEventGap)
+	f.Scale = clampOption(f.Scale, 1, 1<<30, defaultMicrosPerPx)
 	return f
 }
 
@@ -80,21 +80,21 @@ type Diagram struct {
 	FoldBeats []uint32 // by element of Folds: heartbeats hidden in that interval
 
 	opt               Options
-	begun             bool
-	column            column
+	timeAxisStarted   bool
+	timeColumn        timeColumn
 	lifelines         [trace.MaxNodes]lifeline
-	rows              int
-	headerEnds        [headerLanes]int32 // by label row above the diagram: the first free px
-	textEnd           int32              // where the last text ends
-	cuts              map[link]int32
-	owners            owners
-	noteIDs           noteIDs
-	arrowOf           []int32 // by record: index of the arrow that begins there, plus 1
-	copyOf            []int32 // by record: the Duplicate record that copied its message, plus 1
-	widths            []int32 // by label
-	styles            []uint8 // by kind of message
-	text              []byte
-	omittedRecord     bool   // a record was omitted since the last visible instant
+	rowCount          int
+	headerRowEndX     [numHeaderRows]int32 // by label row above the diagram: the first free px
+	textEndX          int32                // where the last text ends
+	cutLinkGaps       map[networkLink]int32
+	colorOwners       colorOwners
+	annotationIDs     annotationIDs
+	arrowByRecord     []int32 // by record: index of the arrow that begins there, plus 1
+	duplicateByRecord []int32 // by record: the Duplicate record that copied its message, plus 1
+	labelWidths       []int32 // by label
+	arrowStyles       []uint8 // by kind of message
+	labelBuf          []byte
+	hasOmittedRecords bool   // a record was omitted since the last visible instant
 	omittedHeartbeats uint32 // number of heartbeats omitted since then
 }
 
@@ -103,7 +103,8 @@ func (d *Diagram) Reset() {
 	*d = Diagram{X: d.X[:0], Head: d.Head[:0], Arrows: d.Arrows[:0], Marks: d.Marks[:0],
 		Gaps: d.Gaps[:0], Folds: d.Folds[:0], Ticks: d.Ticks[:0],
 		Left: d.Left[:0], FoldBeats: d.FoldBeats[:0],
-		arrowOf: d.arrowOf[:0], copyOf: d.copyOf[:0], widths: d.widths[:0], text: d.text[:0]}
+		arrowByRecord: d.arrowByRecord[:0], duplicateByRecord: d.duplicateByRecord[:0],
+		labelWidths: d.labelWidths[:0], labelBuf: d.labelBuf[:0]}
 }
 
 // Layout lays out the records that were added to log since the last call. It starts over if the
@@ -118,23 +119,23 @@ func (d *Diagram) Layout(log *trace.Log, opt *Options) {
 		d.Reset()
 		d.opt = filled
 	}
-	d.rows = min(len(log.Nodes), trace.MaxNodes)
-	d.noteIDs.find(log)
-	if len(d.styles) != len(log.Kinds) {
-		d.styles = appendStyles(d.styles[:0], log.Kinds)
+	d.rowCount = min(len(log.Nodes), trace.MaxNodes)
+	d.annotationIDs.loadFromTrace(log)
+	if len(d.arrowStyles) != len(log.Kinds) {
+		d.arrowStyles = appendArrowStyles(d.arrowStyles[:0], log.Kinds)
 	}
 	if d.opt.Detail != All && len(d.X) == 0 {
-		d.markOmitted(log)
+		d.markOmittedRecords(log)
 	}
 	for i := len(d.X); i < len(log.Records); i++ {
 		if i < len(d.Left) && d.Left[i] {
-			d.placeOmitted(log, i)
+			d.placeOmittedRecord(log, i)
 		} else {
 			d.addRecord(log, i)
 		}
 	}
-	d.extendPastOmitted(log)
-	d.Width = max(d.lastX()+endMargin, d.textEnd+laneGap)
+	d.extendAxisToLastRecord(log)
+	d.Width = max(d.lastX()+endMargin, d.textEndX+labelGapPx)
 }
 
 // endMargin is the margin after the last event, for an arrowhead and the ends of the lifelines.
@@ -156,7 +157,7 @@ func (d *Diagram) EventAt(x int32) int {
 }
 
 // Rows returns the number of lifelines.
-func (d *Diagram) Rows() int { return d.rows }
+func (d *Diagram) Rows() int { return d.rowCount }
 
 func (d *Diagram) lastX() int32 {
 	if len(d.Head) == 0 {
@@ -169,10 +170,10 @@ func (d *Diagram) lastX() int32 {
 // timestamp begin.
 func (d *Diagram) addRecord(log *trace.Log, i int) {
 	r := &log.Records[i]
-	d.moveTo(r.At, i)
-	d.arrowOf = append(d.arrowOf, 0)
-	d.copyOf = append(d.copyOf, 0)
-	d.owners.observe(log, r, &d.noteIDs)
+	d.moveToTime(r.At, i)
+	d.arrowByRecord = append(d.arrowByRecord, 0)
+	d.duplicateByRecord = append(d.duplicateByRecord, 0)
+	d.colorOwners.observeRecord(log, r, &d.annotationIDs)
 	// The ballot's owner determines the color in which the record is drawn, so it must be known
 	// first. The ballot may appear in this record for the first time.
 	x := d.placeRecord(log, i, r)
@@ -183,15 +184,15 @@ func (d *Diagram) addRecord(log *trace.Log, i int) {
 func (d *Diagram) placeRecord(log *trace.Log, i int, r *trace.Record) int32 {
 	switch r.Kind {
 	case trace.Send, trace.Duplicate:
-		return d.addSending(log, i, r)
+		return d.addArrow(log, i, r)
 	case trace.Deliver, trace.Lose:
 		return d.endArrow(log, i, r)
 	case trace.Note:
-		return d.addNote(log, i, r)
+		return d.addAnnotation(log, i, r)
 	default:
 		return d.addEvent(log, i, r)
 	}
 }
 
 // hasLifeline reports whether n has a lifeline.
-func (d *Diagram) hasLifeline(n trace.Node) bool { return int(n) < d.rows }
+func (d *Diagram) hasLifeline(n trace.Node) bool { return int(n) < d.rowCount }

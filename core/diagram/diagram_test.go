@@ -47,7 +47,7 @@ func each(t *testing.T, claim func(t *testing.T, s *story, opt *Options)) {
 	}
 }
 
-func TestRecordSizesAndOffsetsAreStable(t *testing.T) {
+func TestLayoutStructSizesAndFieldOffsetsAreStable(t *testing.T) {
 	var a Arrow
 	require.EqualValues(t, 32, unsafe.Sizeof(a))
 	places := []uintptr{0, 4, 8, 12, 16, 20, 24, 25, 26, 27, 28, 29, 30, 31}
@@ -164,7 +164,7 @@ func texts(d *Diagram) (all []claimed) {
 		} else if d.opt.Vertical && lane == Before && row > 0 {
 			at = [2]int{int(row) - 1, int(After)}
 		}
-		all = append(all, claimed{at, x, x + d.labelExtent(trace.Value(label)) - laneGap})
+		all = append(all, claimed{at, x, x + d.labelExtent(trace.Value(label)) - labelGapPx})
 	}
 	for _, a := range d.Arrows {
 		lane := Before
@@ -201,7 +201,7 @@ func TestNoTwoTextsOverlap(t *testing.T) {
 	require.Greater(t, placed, 1000)
 }
 
-func TestMarksOnOneNodeKeepAMinimumDistance(t *testing.T) {
+func TestEventSymbolsOnOneNodeKeepAMinimumDistance(t *testing.T) {
 	each(t, func(t *testing.T, s *story, opt *Options) {
 		var d Diagram
 		d.Layout(s.Log, opt)
@@ -227,7 +227,7 @@ func TestEventAtFindsTheLastEventLeftOfAPosition(t *testing.T) {
 	}
 }
 
-func TestIdleTimeIsFoldedAndLabeledWithItsDuration(t *testing.T) {
+func TestIdleTimeIsCollapsedAndLabeledWithItsDuration(t *testing.T) {
 	s := newStory("S1", "S2")
 	s.event(trace.Lead, 0)
 	s.now = 3_600_000_000
@@ -236,12 +236,12 @@ func TestIdleTimeIsFoldedAndLabeledWithItsDuration(t *testing.T) {
 	s.event(trace.Lead, 1)
 	var d Diagram
 	d.Layout(s.Log, nil)
-	require.Equal(t, []Fold{{Micros: 3_600_000_000, X: foldWidth / 2, Event: 1}}, d.Folds)
+	require.Equal(t, []Fold{{Micros: 3_600_000_000, X: collapsedIdleWidth / 2, Event: 1}}, d.Folds)
 	require.Less(t, d.Width, int32(400))
 	require.Greater(t, d.X[2]-d.X[1], int32(80), "ten milliseconds are to scale")
 }
 
-func TestLayoutFoldsExtremeTimestamps(t *testing.T) {
+func TestLayoutCollapsesExtremelyLongIntervals(t *testing.T) {
 	s := newStory("S1")
 	for _, at := range []int64{trace.NoNumber, -1, 5, 3, 1<<63 - 1} {
 		s.now = at

@@ -25,25 +25,25 @@ type recordFilter struct {
 	log            *trace.Log
 	heartbeatKinds uint64 // the set of heartbeat kinds, as in Options.Beats
 	omitted        []bool // by record: whether it is omitted
-	// undelivered tracks, for each link, the heartbeats sent since the last one that arrived.
-	undelivered map[link]missedHeartbeats
+	// missedByLink tracks, for each link, the heartbeats sent since the last one that arrived.
+	missedByLink map[networkLink]missedHeartbeats
 }
 
 type missedHeartbeats struct {
-	first uint32 // index of the Send record of the first such heartbeat
-	count uint32
+	firstRecord uint32 // index of the Send record of the first such heartbeat
+	count       uint32
 }
 
-// markOmitted sets d.Left[i] for each record i that the level of detail omits.
-func (d *Diagram) markOmitted(log *trace.Log) {
+// markOmittedRecords sets d.Left[i] for each record i that the level of detail omits.
+func (d *Diagram) markOmittedRecords(log *trace.Log) {
 	s := recordFilter{log: log, heartbeatKinds: d.opt.Beats,
-		undelivered: map[link]missedHeartbeats{},
-		omitted:     slices.Grow(d.Left[:0], len(log.Records))[:len(log.Records)]}
+		missedByLink: map[networkLink]missedHeartbeats{},
+		omitted:      slices.Grow(d.Left[:0], len(log.Records))[:len(log.Records)]}
 	clear(s.omitted)
 	d.Left = s.omitted
-	s.omitRoutine(d.opt.Detail)
+	s.omitRoutineRecords(d.opt.Detail)
 	if d.opt.Detail == Story {
-		s.revealMissed(&d.noteIDs)
+		s.revealMissedHeartbeats(&d.annotationIDs)
 	}
 }
 
@@ -51,10 +51,10 @@ func (s *recordFilter) isHeartbeat(r *trace.Record) bool {
 	return r.Type != 0 && r.Kind <= trace.Duplicate && s.heartbeatKinds>>(r.Type-1)&1 != 0
 }
 
-// omitRoutine marks the unimportant records as omitted: disk syncs, writes that are not lost in a
-// crash, and timers and heartbeats that have no visible effect. A cause always precedes its
+// omitRoutineRecords marks the unimportant records as omitted: disk syncs, writes that are not lost
+// in a crash, and timers and heartbeats that have no visible effect. A cause always precedes its
 // effects, so one backward pass is enough.
-func (s *recordFilter) omitRoutine(detail Detail) {
+func (s *recordFilter) omitRoutineRecords(detail Detail) {
 	records := s.log.Records
 	hasEffect := make([]bool, len(records))
 	late := slices.ContainsFunc(records, func(r trace.Record) bool { return r.Kind == trace.Sync })
@@ -83,28 +83,28 @@ func (s *recordFilter) omitRoutine(detail Detail) {
 	}
 }
 
-// revealMissed reveals the lost heartbeats that explain an election or a suspicion. When a node
-// suspects a peer or acts on a timeout, the first heartbeat that failed to reach it is made
+// revealMissedHeartbeats reveals the lost heartbeats that explain an election or a suspicion. When
+// a node suspects a peer or acts on a timeout, the first heartbeat that failed to reach it is made
 // visible.
-func (s *recordFilter) revealMissed(words *noteIDs) {
+func (s *recordFilter) revealMissedHeartbeats(words *annotationIDs) {
 	for i := range s.log.Records {
 		r := &s.log.Records[i]
-		way := link{r.From, r.To}
+		way := networkLink{r.From, r.To}
 		switch {
 		case s.isHeartbeat(r) && r.Kind == trace.Send:
-			u := s.undelivered[way]
+			u := s.missedByLink[way]
 			if u.count == 0 {
-				u.first = uint32(i)
+				u.firstRecord = uint32(i)
 			}
 			u.count++
-			s.undelivered[way] = u
+			s.missedByLink[way] = u
 		case s.isHeartbeat(r) && r.Kind == trace.Deliver:
-			delete(s.undelivered, way)
-		case r.Kind == trace.Note && words.kindOf(r.Note) == noteSuspects:
-			s.revealFirstMissed(link{r.To, r.Node})
+			delete(s.missedByLink, way)
+		case r.Kind == trace.Note && words.kindOf(r.Note) == notePeerSuspected:
+			s.revealFirstMissedHeartbeat(networkLink{r.To, r.Node})
 		case r.Kind == trace.Timer && !s.omitted[i]:
 			for n := range s.log.Nodes {
-				s.revealFirstMissed(link{trace.Node(n), r.Node})
+				s.revealFirstMissedHeartbeat(networkLink{trace.Node(n), r.Node})
 			}
 		}
 	}
@@ -116,39 +116,41 @@ func (s *recordFilter) revealMissed(words *noteIDs) {
 	}
 }
 
-// revealFirstMissed makes the first undelivered heartbeat on a link visible. It does so only if at
-// least two are undelivered, because a single one may still be in flight.
-func (s *recordFilter) revealFirstMissed(way link) {
-	if u := s.undelivered[way]; u.count > 1 {
-		s.omitted[u.first] = false
+// revealFirstMissedHeartbeat makes the first undelivered heartbeat on a link visible. It does so
+// only if at least two are undelivered, because a single one may still be in flight.
+func (s *recordFilter) revealFirstMissedHeartbeat(way networkLink) {
+	if u := s.missedByLink[way]; u.count > 1 {
+		s.omitted[u.firstRecord] = false
 	}
 }
 
-// placeOmitted gives omitted record i the position of the last visible record. The record still
-// takes part in assigning colors to nodes, so that they are the same at every level of detail.
-func (d *Diagram) placeOmitted(log *trace.Log, i int) {
+// placeOmittedRecord gives omitted record i the position of the last visible record. The record
+// still takes part in assigning colors to nodes, so that they are the same at every level of
+// detail.
+func (d *Diagram) placeOmittedRecord(log *trace.Log, i int) {
 	r := &log.Records[i]
-	if !d.begun {
-		d.moveTo(r.At, i)
+	if !d.timeAxisStarted {
+		d.moveToTime(r.At, i)
 	}
-	d.owners.observe(log, r, &d.noteIDs)
+	d.colorOwners.observeRecord(log, r, &d.annotationIDs)
 	if r.Kind != trace.Deliver && r.Kind != trace.Lose {
-		d.owners.ownerOf(log, r)
+		d.colorOwners.ownerAndHue(log, r)
 	}
 	if r.Kind == trace.Send {
 		d.omittedHeartbeats++
 	}
-	d.omittedRecord = true
-	d.arrowOf, d.copyOf = append(d.arrowOf, 0), append(d.copyOf, 0)
+	d.hasOmittedRecords = true
+	d.arrowByRecord = append(d.arrowByRecord, 0)
+	d.duplicateByRecord = append(d.duplicateByRecord, 0)
 	d.X, d.Head = append(d.X, d.lastX()), append(d.Head, d.lastX())
 }
 
-// extendPastOmitted extends the time axis to the time of the last record, if the log ends with
+// extendAxisToLastRecord extends the time axis to the time of the last record, if the log ends with
 // hidden records. The picture would otherwise end at the last visible event.
-func (d *Diagram) extendPastOmitted(log *trace.Log) {
-	if last := len(log.Records) - 1; d.omittedRecord {
-		d.moveTo(log.Records[last].At, last)
-		x := max(d.column.base, d.lastX())
+func (d *Diagram) extendAxisToLastRecord(log *trace.Log) {
+	if last := len(log.Records) - 1; d.hasOmittedRecords {
+		d.moveToTime(log.Records[last].At, last)
+		x := max(d.timeColumn.startX, d.lastX())
 		d.X[last], d.Head[last] = x, x
 	}
 }

@@ -106,7 +106,7 @@ func TestKeyEventsViewShowsAWriteLostInACrash(t *testing.T) {
 }
 
 // This test lays out a log as it grows. Only the end of the log shows which heartbeat was missed.
-func TestIncrementalLayoutFindsTheSameMissedHeartbeat(t *testing.T) {
+func TestIncrementalAndFullLayoutAgreeOnMissedHeartbeats(t *testing.T) {
 	s, _ := patience()
 	for _, detail := range []Detail{Messages, Story} {
 		var whole, pieces Diagram

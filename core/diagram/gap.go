@@ -30,38 +30,38 @@ const (
 	Cut                       // the link from Row to To loses everything
 )
 
-type link struct{ from, to trace.Node }
+type networkLink struct{ from, to trace.Node }
 
-// openGapIndex returns 1 plus the index in Gaps of the ongoing outage of this kind, or 0 if there
-// is none.
-func (d *Diagram) openGapIndex(kind GapKind, n, to trace.Node) int32 {
+// ongoingOutageIndex returns 1 plus the index in Gaps of the ongoing outage of this kind, or 0 if
+// there is none.
+func (d *Diagram) ongoingOutageIndex(kind GapKind, n, to trace.Node) int32 {
 	switch kind {
 	case Down:
-		return d.lifelines[n].down
+		return d.lifelines[n].crashGapIndex
 	case Paused:
-		return d.lifelines[n].paused
+		return d.lifelines[n].pauseGapIndex
 	}
-	return d.cuts[link{n, to}]
+	return d.cutLinkGaps[networkLink{n, to}]
 }
 
-func (d *Diagram) setOpenGap(kind GapKind, n, to trace.Node, index int32) {
+func (d *Diagram) setOngoingOutage(kind GapKind, n, to trace.Node, index int32) {
 	switch kind {
 	case Down:
-		d.lifelines[n].down = index
+		d.lifelines[n].crashGapIndex = index
 	case Paused:
-		d.lifelines[n].paused = index
+		d.lifelines[n].pauseGapIndex = index
 	default:
-		if d.cuts == nil {
-			d.cuts = make(map[link]int32)
+		if d.cutLinkGaps == nil {
+			d.cutLinkGaps = make(map[networkLink]int32)
 		}
-		d.cuts[link{n, to}] = index
+		d.cutLinkGaps[networkLink{n, to}] = index
 	}
 }
 
-// openGap records an outage that begins at x, unless the same outage is already in progress. It
+// beginOutage records an outage that begins at x, unless the same outage is already in progress. It
 // keeps Gaps sorted by X1, which is cheap because only simultaneous outages can be out of order.
-func (d *Diagram) openGap(kind GapKind, n, to trace.Node, x int32, i int) {
-	if d.openGapIndex(kind, n, to) != 0 {
+func (d *Diagram) beginOutage(kind GapKind, n, to trace.Node, x int32, i int) {
+	if d.ongoingOutageIndex(kind, n, to) != 0 {
 		return
 	}
 	g := Gap{X1: x, X2: Open, Event: uint32(i), Kind: kind, Row: uint8(n), To: uint8(to)}
@@ -71,16 +71,16 @@ func (d *Diagram) openGap(kind GapKind, n, to trace.Node, x int32, i int) {
 		moved := d.Gaps[k-1]
 		d.Gaps[k] = moved
 		if moved.X2 == Open {
-			d.setOpenGap(moved.Kind, trace.Node(moved.Row), trace.Node(moved.To), int32(k)+1)
+			d.setOngoingOutage(moved.Kind, trace.Node(moved.Row), trace.Node(moved.To), int32(k)+1)
 		}
 	}
 	d.Gaps[k] = g
-	d.setOpenGap(kind, n, to, int32(k)+1)
+	d.setOngoingOutage(kind, n, to, int32(k)+1)
 }
 
-func (d *Diagram) closeGap(kind GapKind, n, to trace.Node, x int32) {
-	if k := d.openGapIndex(kind, n, to); k != 0 {
+func (d *Diagram) endOutage(kind GapKind, n, to trace.Node, x int32) {
+	if k := d.ongoingOutageIndex(kind, n, to); k != 0 {
 		d.Gaps[k-1].X2 = x
-		d.setOpenGap(kind, n, to, 0)
+		d.setOngoingOutage(kind, n, to, 0)
 	}
 }

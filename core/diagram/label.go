@@ -38,21 +38,21 @@ const (
 	State                           // state: the machine's reply, or else its executed commands
 )
 
-var fieldNames = [...]string{Number: "n", Value: "v", AcceptedNumber: "n_a", AcceptedValue: "v_a",
-	Seq: "seq", Max: "max", State: "state"}
+var messageFieldNames = [...]string{Number: "n", Value: "v", AcceptedNumber: "n_a",
+	AcceptedValue: "v_a", Seq: "seq", Max: "max", State: "state"}
 
 // FieldOf returns the field of that name, and whether there is one.
 func FieldOf(name string) (Field, bool) {
 	for f := Number; f <= State; f++ {
-		if fieldNames[f] == name {
+		if messageFieldNames[f] == name {
 			return f, true
 		}
 	}
 	return 0, false
 }
 
-// maxLabel is how many characters a label has at most.
-const maxLabel = 72
+// maxLabelRunes is how many characters a label has at most.
+const maxLabelRunes = 72
 
 // AppendLabel appends the label, such as `Q1(11)`, of the message that record i concerns. If w is
 // nil, the label is the name of the message's kind followed by all fields that are present.
@@ -64,7 +64,7 @@ func AppendLabel(dst []byte, log *trace.Log, w *Words, i int) []byte {
 	}
 	if w == nil || k >= len(w.Kinds) {
 		dst = append(dst, log.Kinds[k]...)
-		return appendPresent(dst, log, r)
+		return appendPresentFields(dst, log, r)
 	}
 	kind := &w.Kinds[k]
 	if kind.Word == "" {
@@ -75,17 +75,20 @@ func AppendLabel(dst []byte, log *trace.Log, w *Words, i int) []byte {
 	if len(kind.Fields) == 0 {
 		return dst
 	}
-	return w.appendFields(dst, log, r, kind.Fields)
+	return w.appendMessageFields(dst, log, r, kind.Fields)
 }
 
-// appendFields appends the given fields in parentheses, omitting those that the message lacks.
-func (w *Words) appendFields(dst []byte, log *trace.Log, r *trace.Record, fields []Field) []byte {
+// appendMessageFields appends the given fields in parentheses, omitting those that the message
+// lacks.
+func (w *Words) appendMessageFields(
+	dst []byte, log *trace.Log, r *trace.Record, fields []Field,
+) []byte {
 	n := 0
 	for _, f := range fields {
 		start := len(dst)
-		dst = appendSeparator(dst, n)
+		dst = appendFieldSeparator(dst, n)
 		open := len(dst)
-		if dst = appendField(dst, log, r, f); len(dst) == open {
+		if dst = appendMessageField(dst, log, r, f); len(dst) == open {
 			// The field is empty. Omit it, unless it is a promise's accepted number or value. Those
 			// get a placeholder, because it matters that the acceptor has accepted nothing.
 			if f != AcceptedNumber && f != AcceptedValue {
@@ -114,14 +117,14 @@ func (w *Words) Absent(f Field) string {
 	return w.None
 }
 
-// appendPresent appends all fields that r has, in parentheses and in the standard order.
-func appendPresent(dst []byte, log *trace.Log, r *trace.Record) []byte {
+// appendPresentFields appends all fields that r has, in parentheses and in the standard order.
+func appendPresentFields(dst []byte, log *trace.Log, r *trace.Record) []byte {
 	n := 0
 	for _, f := range [...]Field{Number, Value, AcceptedNumber, AcceptedValue, Seq, State} {
 		start := len(dst)
-		dst = appendSeparator(dst, n)
+		dst = appendFieldSeparator(dst, n)
 		open := len(dst)
-		if dst = appendField(dst, log, r, f); len(dst) == open {
+		if dst = appendMessageField(dst, log, r, f); len(dst) == open {
 			dst = dst[:start]
 			continue
 		}
@@ -133,17 +136,17 @@ func appendPresent(dst []byte, log *trace.Log, r *trace.Record) []byte {
 	return dst
 }
 
-func appendSeparator(dst []byte, n int) []byte {
+func appendFieldSeparator(dst []byte, n int) []byte {
 	if n == 0 {
 		return append(dst, '(')
 	}
 	return append(dst, ", "...)
 }
 
-// appendValue appends the value of r. If the message carried a batch of values, the record holds
-// only the first, and its Note field has a text such as "5 slots". The label then ends in "and 4
-// more".
-func appendValue(dst []byte, log *trace.Log, r *trace.Record) []byte {
+// appendValueField appends the value of r. If the message carried a batch of values, the record
+// holds only the first, and its Note field has a text such as "5 slots". The label then ends in
+// "and 4 more".
+func appendValueField(dst []byte, log *trace.Log, r *trace.Record) []byte {
 	dst = append(dst, log.Names.Bytes(r.Value)...)
 	count, batch := bytes.CutSuffix(log.Names.Bytes(r.Note), []byte(" slots"))
 	if n, _ := strconv.Atoi(string(count)); batch && n > 1 && r.Value != 0 {
@@ -152,19 +155,19 @@ func appendValue(dst []byte, log *trace.Log, r *trace.Record) []byte {
 	return dst
 }
 
-// appendField appends field f of r, nothing if it is absent.
-func appendField(dst []byte, log *trace.Log, r *trace.Record, f Field) []byte {
+// appendMessageField appends field f of r, nothing if it is absent.
+func appendMessageField(dst []byte, log *trace.Log, r *trace.Record, f Field) []byte {
 	switch f {
 	case Number:
 		return trace.AppendBallot(dst, r.Ballot)
 	case Value:
-		return appendValue(dst, log, r)
+		return appendValueField(dst, log, r)
 	case AcceptedNumber, Max:
 		return trace.AppendBallot(dst, r.VBallot)
 	case AcceptedValue:
 		return append(dst, log.Names.Bytes(r.VValue)...)
 	case Seq:
-		return appendNumber(dst, r.Slot)
+		return appendOptionalNumber(dst, r.Slot)
 	case State:
 		if r.VValue != 0 {
 			return append(dst, log.Names.Bytes(r.VValue)...)
@@ -174,7 +177,7 @@ func appendField(dst []byte, log *trace.Log, r *trace.Record, f Field) []byte {
 	return dst
 }
 
-func appendNumber(dst []byte, n int64) []byte {
+func appendOptionalNumber(dst []byte, n int64) []byte {
 	if n == trace.NoNumber {
 		return dst
 	}
@@ -183,25 +186,25 @@ func appendNumber(dst []byte, n int64) []byte {
 
 // messageLabel returns the index of the label of record i.
 func (d *Diagram) messageLabel(log *trace.Log, i int) trace.Value {
-	return d.addLabel(AppendLabel(d.text[:0], log, d.opt.Words, i))
+	return d.addLabel(AppendLabel(d.labelBuf[:0], log, d.opt.Words, i))
 }
 
-// addLabel truncates text t to maxLabel characters, adds it to Labels, and returns its index, or 0
-// if t is empty. The memory of t is reused to build the next label.
+// addLabel truncates text t to maxLabelRunes characters, adds it to Labels, and returns its index,
+// or 0 if t is empty. The memory of t is reused to build the next label.
 func (d *Diagram) addLabel(t []byte) trace.Value {
-	d.text = t
+	d.labelBuf = t
 	runes, at := 0, 0
 	for at < len(t) {
 		_, size := utf8.DecodeRune(t[at:])
-		if runes == maxLabel-1 && at+size < len(t) {
+		if runes == maxLabelRunes-1 && at+size < len(t) {
 			t = append(t[:at], "…"...)
 			break
 		}
 		runes, at = runes+1, at+size
 	}
 	v := d.Labels.OfBytes(t)
-	if int(v) > len(d.widths) {
-		d.widths = append(d.widths, textWidth(t))
+	if int(v) > len(d.labelWidths) {
+		d.labelWidths = append(d.labelWidths, textWidth(t))
 	}
 	return v
 }

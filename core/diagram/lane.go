@@ -15,15 +15,15 @@ const (
 	FirstHeader uint8 = 2
 	NoLane      uint8 = 255
 
-	headerLanes = 3
+	numHeaderRows = 3
 )
 
 // Dimensions of labels, in px.
 const (
-	lineHeight = 14
-	laneGap    = 9
-	gutterEdge = 10 // margin for a label between two vertical lifelines
-	mixedShift = 24 // how far a broadcast's label moves if its arrows go both up and down
+	lineHeight          = 14
+	labelGapPx          = 9
+	verticalLabelMargin = 10 // margin for a label between two vertical lifelines
+	broadcastLabelShift = 24 // how far a broadcast's label moves if its arrows go both up and down
 )
 
 // labelExtent returns the space that label v takes along the time axis, in px.
@@ -31,80 +31,80 @@ func (d *Diagram) labelExtent(v trace.Value) int32 {
 	if d.opt.Vertical {
 		return lineHeight
 	}
-	return d.widths[v-1] + laneGap
+	return d.labelWidths[v-1] + labelGapPx
 }
 
 // placeLabel reserves space for label v on one side (lane) of node n's lifeline, at x or later, and
 // returns the label's position.
 func (d *Diagram) placeLabel(n trace.Node, lane uint8, v trace.Value, x int32) int32 {
-	free := d.laneEnd(n, lane)
+	free := d.nextFreeLabelX(n, lane)
 	x = max(x, *free)
 	*free = x + d.labelExtent(v)
-	d.extendTo(x + d.labelExtent(v))
+	d.extendToFitText(x + d.labelExtent(v))
 	return x
 }
 
-// laneEnd returns a pointer to the first free position for labels on one side (lane) of node n's
-// lifeline. In a vertical picture, two neighboring lifelines share the space between them.
-func (d *Diagram) laneEnd(n trace.Node, lane uint8) *int32 {
+// nextFreeLabelX returns a pointer to the first free position for labels on one side (lane) of node
+// n's lifeline. In a vertical picture, two neighboring lifelines share the space between them.
+func (d *Diagram) nextFreeLabelX(n trace.Node, lane uint8) *int32 {
 	if d.opt.Vertical && lane == Before && n > 0 {
 		n, lane = n-1, After
 	}
-	return &d.lifelines[n].laneEnds[lane]
+	return &d.lifelines[n].nextFreeLabelX[lane]
 }
 
-// placeAcross reserves a full-width line for label v in a vertical picture, below everything placed
-// so far. Later events are placed below that line.
-func (d *Diagram) placeAcross(v trace.Value, x int32) int32 {
+// placeFullWidthLabel reserves a full-width line for label v in a vertical picture, below
+// everything placed so far. Later events are placed below that line.
+func (d *Diagram) placeFullWidthLabel(v trace.Value, x int32) int32 {
 	if len(d.Head) > 0 {
-		x = max(x, d.lastX()+lineHeight+instantGap)
+		x = max(x, d.lastX()+lineHeight+minTimeStepPx)
 	}
-	for r := range d.rows {
-		x = max(x, d.lifelines[r].laneEnds[After]+instantGap)
+	for r := range d.rowCount {
+		x = max(x, d.lifelines[r].nextFreeLabelX[After]+minTimeStepPx)
 	}
-	x = max(x, d.headerEnds[0])
-	d.headerEnds[0] = x + d.labelExtent(v)
-	for r := range d.rows {
-		d.lifelines[r].laneEnds[After] = d.headerEnds[0]
+	x = max(x, d.headerRowEndX[0])
+	d.headerRowEndX[0] = x + d.labelExtent(v)
+	for r := range d.rowCount {
+		d.lifelines[r].nextFreeLabelX[After] = d.headerRowEndX[0]
 	}
-	d.column.base = x + instantGap
+	d.timeColumn.startX = x + minTimeStepPx
 	d.Lanes = 1
-	d.extendTo(d.headerEnds[0])
+	d.extendToFitText(d.headerRowEndX[0])
 	return x
 }
 
-// extendTo makes the picture wide enough for a text that ends at x.
-func (d *Diagram) extendTo(x int32) { d.textEnd = max(d.textEnd, x) }
+// extendToFitText makes the picture wide enough for a text that ends at x.
+func (d *Diagram) extendToFitText(x int32) { d.textEndX = max(d.textEndX, x) }
 
-// placeBeside places label v above or below the lifeline of node n, whichever side has free space
-// sooner. It prefers the side above.
-func (d *Diagram) placeBeside(n trace.Node, v trace.Value, x int32) (int32, uint8) {
+// placeBesideLifeline places label v above or below the lifeline of node n, whichever side has free
+// space sooner. It prefers the side above.
+func (d *Diagram) placeBesideLifeline(n trace.Node, v trace.Value, x int32) (int32, uint8) {
 	lane, l := Before, &d.lifelines[n]
-	if l.laneEnds[Before] > x && l.laneEnds[After] < l.laneEnds[Before] {
+	if l.nextFreeLabelX[Before] > x && l.nextFreeLabelX[After] < l.nextFreeLabelX[Before] {
 		lane = After
 	}
 	return d.placeLabel(n, lane, v, x), lane
 }
 
-// placeInHeader places label v in one of the rows above the diagram. It picks the first row that is
-// free at x or, if none is, the row that becomes free soonest.
-func (d *Diagram) placeInHeader(v trace.Value, x int32) (int32, uint8) {
+// placeHeaderLabel places label v in one of the rows above the diagram. It picks the first row that
+// is free at x or, if none is, the row that becomes free soonest.
+func (d *Diagram) placeHeaderLabel(v trace.Value, x int32) (int32, uint8) {
 	if d.opt.Vertical {
-		return d.placeAcross(v, x), FirstHeader
+		return d.placeFullWidthLabel(v, x), FirstHeader
 	}
 	best := 0
-	for k := range headerLanes {
-		if d.headerEnds[k] <= x {
+	for k := range numHeaderRows {
+		if d.headerRowEndX[k] <= x {
 			best = k
 			break
 		}
-		if d.headerEnds[k] < d.headerEnds[best] {
+		if d.headerRowEndX[k] < d.headerRowEndX[best] {
 			best = k
 		}
 	}
-	x = max(x, d.headerEnds[best])
-	d.headerEnds[best] = x + d.labelExtent(v)
-	d.extendTo(x + d.labelExtent(v))
+	x = max(x, d.headerRowEndX[best])
+	d.headerRowEndX[best] = x + d.labelExtent(v)
+	d.extendToFitText(x + d.labelExtent(v))
 	d.Lanes = max(d.Lanes, int32(best+1))
 	return x, FirstHeader + uint8(best)
 }

@@ -4,42 +4,42 @@ import "github.com/synodlab/synod/core/trace"
 
 // lifeline is the layout state of one node.
 type lifeline struct {
-	x         int32       // position of its last event
-	lastTime  int64       // time of its last event
-	hasEvent  bool        // it has an event
-	laneEnds  [2]int32    // first free px for labels above and below the line
-	broadcast broadcast   // its latest broadcast, which the next arrow may join
-	lastIsBig bool        // its last event has a large symbol, such as a crash
-	lastLabel trace.Value // label of its last event symbol, until time advances
-	down      int32       // 1 + index in Gaps of its ongoing crash; 0 if none
-	paused    int32       // 1 + index in Gaps of its ongoing pause; 0 if none
+	lastEventX     int32           // position of its last event
+	lastEventTime  int64           // time of its last event
+	hasEvent       bool            // it has an event
+	nextFreeLabelX [2]int32        // first free px for labels above and below the line
+	lastBroadcast  broadcastArrows // its latest broadcast, which the next arrow may join
+	lastGlyphIsBig bool            // its last event has a large symbol, such as a crash
+	lastLabel      trace.Value     // label of its last event symbol, until time advances
+	crashGapIndex  int32           // 1 + index in Gaps of its ongoing crash; 0 if none
+	pauseGapIndex  int32           // 1 + index in Gaps of its ongoing pause; 0 if none
 }
 
-// A broadcast is the drawing of a broadcast: several arrows that leave one point and share one
-// label.
-type broadcast struct {
-	open     bool
-	bothWays bool // its arrows go both up and down
-	typ      uint8
-	label    trace.Value
-	x        int32
-	first    uint32 // index of the Send record of its first arrow
+// A broadcastArrows is the drawing of a broadcast: several arrows that leave one point and share
+// one label.
+type broadcastArrows struct {
+	acceptsMore     bool
+	pointsBothWays  bool // its arrows go both up and down
+	messageType     uint8
+	label           trace.Value
+	startX          int32
+	firstSendRecord uint32 // index of the Send record of its first arrow
 }
 
-// earliestX returns the earliest position for the next event of node n. effect says that the event
-// results from the node's previous event, in which case the two may be closer together.
-func (d *Diagram) earliestX(n trace.Node, effect bool) int32 {
+// earliestEventX returns the earliest position for the next event of node n. effect says that the
+// event results from the node's previous event, in which case the two may be closer together.
+func (d *Diagram) earliestEventX(n trace.Node, effect bool) int32 {
 	l, gap := &d.lifelines[n], d.opt.MinGap
 	if !l.hasEvent {
-		return d.column.base
+		return d.timeColumn.startX
 	}
-	if effect && l.lastTime == d.column.at {
+	if effect && l.lastEventTime == d.timeColumn.timestamp {
 		gap = gap * 5 / 8
 	}
-	if l.lastIsBig {
+	if l.lastGlyphIsBig {
 		gap += bigGlyphPadding
 	}
-	return max(d.column.base, l.x+gap)
+	return max(d.timeColumn.startX, l.lastEventX+gap)
 }
 
 // bigGlyphPadding is the extra space that a large symbol, such as a crash, needs on each side, in
@@ -49,8 +49,9 @@ const bigGlyphPadding = 5
 // setLastEvent records x as the position of the last event of node n.
 func (d *Diagram) setLastEvent(n trace.Node, x int32) {
 	l := &d.lifelines[n]
-	if l.lastTime != d.column.at {
+	if l.lastEventTime != d.timeColumn.timestamp {
 		l.lastLabel = 0
 	}
-	l.x, l.lastTime, l.hasEvent, l.lastIsBig, l.broadcast.open = x, d.column.at, true, false, false
+	l.lastEventX, l.lastEventTime = x, d.timeColumn.timestamp
+	l.hasEvent, l.lastGlyphIsBig, l.lastBroadcast.acceptsMore = true, false, false
 }

@@ -51,7 +51,7 @@ const (
 	Alarm
 )
 
-func markOf(k trace.Kind) MarkKind {
+func markKindOf(k trace.Kind) MarkKind {
 	if k < trace.Timer || k > trace.Violation || k == trace.Note {
 		return NoMark
 	}
@@ -62,77 +62,78 @@ func markOf(k trace.Kind) MarkKind {
 // addEvent adds the symbol for an event at a node, such as a crash, and returns its position on the
 // time axis. Messages and trace.Note records are handled elsewhere.
 func (d *Diagram) addEvent(log *trace.Log, i int, r *trace.Record) int32 {
-	kind := markOf(r.Kind)
+	kind := markKindOf(r.Kind)
 	if kind == NoMark || !d.hasLifeline(r.Node) && kind != Violation {
-		return d.column.base
+		return d.timeColumn.startX
 	}
-	x := d.addMark(log, i, r, kind)
+	x := d.addEventMark(log, i, r, kind)
 	switch kind {
 	case Crash:
-		d.closeGap(Paused, r.Node, 0, x)
-		d.openGap(Down, r.Node, 0, x, i)
+		d.endOutage(Paused, r.Node, 0, x)
+		d.beginOutage(Down, r.Node, 0, x, i)
 	case Restart:
-		d.closeGap(Down, r.Node, 0, x)
+		d.endOutage(Down, r.Node, 0, x)
 	}
 	return x
 }
 
-// addMark places the symbol and the label of an event, and returns its position on the time axis.
-func (d *Diagram) addMark(log *trace.Log, i int, r *trace.Record, kind MarkKind) int32 {
-	m := Mark{X: d.column.base, Event: uint32(i), LabelX: NoPlace, Row: NoRow, Kind: kind,
+// addEventMark places the symbol and the label of an event, and returns its position on the time
+// axis.
+func (d *Diagram) addEventMark(log *trace.Log, i int, r *trace.Record, kind MarkKind) int32 {
+	m := Mark{X: d.timeColumn.startX, Event: uint32(i), LabelX: NoPlace, Row: NoRow, Kind: kind,
 		Lane: NoLane}
-	m.Owner, m.Hue = d.owners.ownerOf(log, r)
-	label := d.markText(log, r, kind)
+	m.Owner, m.Hue = d.colorOwners.ownerAndHue(log, r)
+	label := d.eventMarkLabel(log, r, kind)
 	m.Label = uint32(label)
 	if d.hasLifeline(r.Node) {
 		m.Row = uint8(r.Node)
-		m.X = d.earliestX(r.Node, kind != Timer)
-		if d.lifelines[r.Node].hasEvent && isBig(kind) {
+		m.X = d.earliestEventX(r.Node, kind != Timer)
+		if d.lifelines[r.Node].hasEvent && hasBigGlyph(kind) {
 			m.X += bigGlyphPadding
 		}
 	}
 	if label != 0 && !d.opt.NoLabels {
-		d.labelMark(r, &m, label)
+		d.placeMarkLabel(r, &m, label)
 	}
 	if m.Row != NoRow {
 		d.setLastEvent(r.Node, m.X)
 		d.lifelines[r.Node].lastLabel = label
-		d.lifelines[r.Node].lastIsBig = isBig(kind)
+		d.lifelines[r.Node].lastGlyphIsBig = hasBigGlyph(kind)
 	}
-	d.insertMark(m)
+	d.insertMarkSorted(m)
 	return m.X
 }
 
-func isBig(k MarkKind) bool {
+func hasBigGlyph(k MarkKind) bool {
 	return k == Chosen || k == Violation || k == Commits || k == Aborts || k == Alarm || k == Crash
 }
 
-// labelMark places the label of event symbol m. The label goes above the diagram for an annotation,
-// a violation, an alarm or an event without a node. Any other label goes beside the node's
-// lifeline.
-func (d *Diagram) labelMark(r *trace.Record, m *Mark, label trace.Value) {
+// placeMarkLabel places the label of event symbol m. The label goes above the diagram for an
+// annotation, a violation, an alarm or an event without a node. Any other label goes beside the
+// node's lifeline.
+func (d *Diagram) placeMarkLabel(r *trace.Record, m *Mark, label trace.Value) {
 	switch {
 	case m.Row == NoRow || m.Kind == Note || m.Kind == Violation || m.Kind == Alarm:
-		m.X, m.Lane = d.placeInHeader(label, m.X)
-	case d.lifelines[r.Node].lastTime == r.At && d.lifelines[r.Node].lastLabel == label:
+		m.X, m.Lane = d.placeHeaderLabel(label, m.X)
+	case d.lifelines[r.Node].lastEventTime == r.At && d.lifelines[r.Node].lastLabel == label:
 		// Omit the label if this node's previous event has the same label and time. That happens
 		// when a node learns a value and then executes it.
 		return
 	case d.opt.Vertical:
 		m.Lane = After
-		if int(m.Row) == d.rows-1 {
+		if int(m.Row) == d.rowCount-1 {
 			m.Lane = Before
 		}
 		m.X = d.placeLabel(r.Node, m.Lane, label, m.X)
 	default:
-		m.X, m.Lane = d.placeBeside(r.Node, label, m.X)
+		m.X, m.Lane = d.placeBesideLifeline(r.Node, label, m.X)
 	}
 	m.LabelX = m.X
 }
 
-// insertMark adds event symbol m to Marks, which stays sorted by X. Only simultaneous events can be
-// out of order, so few elements have to move.
-func (d *Diagram) insertMark(m Mark) {
+// insertMarkSorted adds event symbol m to Marks, which stays sorted by X. Only simultaneous events
+// can be out of order, so few elements have to move.
+func (d *Diagram) insertMarkSorted(m Mark) {
 	d.Marks = append(d.Marks, m)
 	k := len(d.Marks) - 1
 	for ; k > 0 && d.Marks[k-1].X > m.X; k-- {
@@ -141,10 +142,11 @@ func (d *Diagram) insertMark(m Mark) {
 	d.Marks[k] = m
 }
 
-// markText returns the index of the label for an event symbol, or 0 if it has none. The symbols for
-// promising and accepting have no label, because it would repeat the label of the incoming message.
-func (d *Diagram) markText(log *trace.Log, r *trace.Record, kind MarkKind) trace.Value {
-	t := d.text[:0]
+// eventMarkLabel returns the index of the label for an event symbol, or 0 if it has none. The
+// symbols for promising and accepting have no label, because it would repeat the label of the
+// incoming message.
+func (d *Diagram) eventMarkLabel(log *trace.Log, r *trace.Record, kind MarkKind) trace.Value {
+	t := d.labelBuf[:0]
 	switch kind {
 	case Chosen, Execute, Proposes:
 		t = append(t, log.Names.Bytes(r.Value)...)
@@ -174,7 +176,7 @@ func (d *Diagram) markText(log *trace.Log, r *trace.Record, kind MarkKind) trace
 // appendReplyLabel appends the label of a reply: its result or state, or else the command.
 func appendReplyLabel(t []byte, log *trace.Log, r *trace.Record) []byte {
 	if r.VValue != 0 || r.State != 0 {
-		return appendField(t, log, r, State)
+		return appendMessageField(t, log, r, State)
 	}
 	return append(t, log.Names.Bytes(r.Value)...)
 }

@@ -14,7 +14,7 @@ func marksOf(d *Diagram) (kinds []MarkKind) {
 	return kinds
 }
 
-func TestEveryKindOfEventHasItsMark(t *testing.T) {
+func TestEveryKindOfEventIsDrawnWithItsSymbol(t *testing.T) {
 	s := newStory("S1")
 	want := map[trace.Kind]MarkKind{trace.Timer: Timer, trace.Write: Write, trace.Sync: Sync,
 		trace.Crash: Crash, trace.Restart: Restart, trace.Promise: Promise, trace.Accept: Accept,
@@ -22,7 +22,7 @@ func TestEveryKindOfEventHasItsMark(t *testing.T) {
 		trace.StepDown: StepDown, trace.Configure: Configure, trace.Violation: Violation,
 		trace.None: NoMark, 200: NoMark}
 	for kind, mark := range want {
-		require.Equal(t, mark, markOf(kind), "%v", kind)
+		require.Equal(t, mark, markKindOf(kind), "%v", kind)
 	}
 	words := map[string]MarkKind{trace.Proposes: Proposes, trace.Resends: Proposes,
 		trace.Refuses: Refuses, trace.Suspects: Suspects, trace.Trusts: Trusts, trace.Waits: Waits,
@@ -37,7 +37,7 @@ func TestEveryKindOfEventHasItsMark(t *testing.T) {
 	}
 }
 
-func TestNotesThatAreDrawnAnotherWayGetNoMarker(t *testing.T) {
+func TestPauseAndNetworkAnnotationsGetNoEventSymbol(t *testing.T) {
 	s := newStory("S1", "S2")
 	for _, word := range []string{trace.Round, trace.Settled, trace.Pauses, trace.Resumes,
 		trace.Cuts, trace.Mends, trace.Holds, trace.Releases, trace.Corrupts} {
@@ -62,7 +62,7 @@ func TestCrashIsDrawnAsAGapUntilRestart(t *testing.T) {
 	require.Greater(t, d.X[2], int32(80))
 }
 
-func TestRestartClosesTheRightDowntimeGapAfterGapsAreSorted(t *testing.T) {
+func TestRestartEndsItsOwnOutageAfterOutagesAreReordered(t *testing.T) {
 	s := newStory("S1", "S2")
 	s.event(trace.Write, 0)
 	s.event(trace.Crash, 0)
@@ -75,7 +75,7 @@ func TestRestartClosesTheRightDowntimeGapAfterGapsAreSorted(t *testing.T) {
 		{X1: d.X[1], X2: d.X[3], Event: 1, Kind: Down, Row: 0}}, d.Gaps)
 }
 
-func TestCrashEndsAPause(t *testing.T) {
+func TestCrashEndsANodesPausedInterval(t *testing.T) {
 	s := newStory("S1")
 	s.note(trace.Pauses, 0)
 	s.now = 10_000
@@ -101,7 +101,7 @@ func TestLinksAreCutOneDirectionAtATime(t *testing.T) {
 	require.EqualValues(t, []uint8{1, 0}, []uint8{d.Gaps[1].Row, d.Gaps[1].To})
 }
 
-func TestSimultaneousMarksDoNotRepeatALabel(t *testing.T) {
+func TestSimultaneousEventsDoNotRepeatALabel(t *testing.T) {
 	s := newStory("S1")
 	s.event(trace.Chosen, 0, s.value("m1"))
 	s.event(trace.Execute, 0, s.value("m1"))
@@ -114,7 +114,7 @@ func TestSimultaneousMarksDoNotRepeatALabel(t *testing.T) {
 	require.NotEqual(t, NoPlace, d.Marks[2].LabelX)
 }
 
-func TestRunWideNotesAreDrawnInTheHeader(t *testing.T) {
+func TestGlobalAnnotationsAreDrawnInTheHeader(t *testing.T) {
 	s := newStory("S1")
 	for range 5 {
 		s.note("a sentence", trace.NoNode)
@@ -122,7 +122,7 @@ func TestRunWideNotesAreDrawnInTheHeader(t *testing.T) {
 	s.event(trace.Violation, 0, s.noting("agree"))
 	var d Diagram
 	d.Layout(s.Log, nil)
-	require.EqualValues(t, headerLanes, d.Lanes)
+	require.EqualValues(t, numHeaderRows, d.Lanes)
 	for _, m := range d.Marks {
 		require.GreaterOrEqual(t, m.Lane, FirstHeader)
 		require.NotEqual(t, NoLane, m.Lane)
@@ -133,7 +133,7 @@ func TestRunWideNotesAreDrawnInTheHeader(t *testing.T) {
 	require.Equal(t, NoRow, d.Marks[0].Row)
 }
 
-func TestReplyMarkShowsTheAnswerTheClientReceived(t *testing.T) {
+func TestReplyLabelShowsTheAnswerTheClientReceived(t *testing.T) {
 	s := newStory("C1")
 	s.event(trace.Reply, 0, s.value("acquire"), s.shown("acquire"),
 		s.before(trace.NoNumber, "granted"))
@@ -144,7 +144,7 @@ func TestReplyMarkShowsTheAnswerTheClientReceived(t *testing.T) {
 	require.Equal(t, "m1 m2", d.Labels.Text(trace.Value(d.Marks[1].Label)))
 }
 
-func TestVerticalLayoutPlacesANoteBetweenEvents(t *testing.T) {
+func TestVerticalLayoutPlacesAnAnnotationBetweenEvents(t *testing.T) {
 	s := newStory("S1", "S2")
 	s.event(trace.Chosen, 0, s.value("m1"))
 	s.event(trace.Execute, 0, s.value("m1"))
@@ -153,5 +153,5 @@ func TestVerticalLayoutPlacesANoteBetweenEvents(t *testing.T) {
 	var d Diagram
 	d.Layout(s.Log, &Options{Vertical: true, RowHeight: 70})
 	require.GreaterOrEqual(t, d.X[said], d.X[said-1]+lineHeight)
-	require.GreaterOrEqual(t, d.X[said+1], d.X[said]+instantGap)
+	require.GreaterOrEqual(t, d.X[said+1], d.X[said]+minTimeStepPx)
 }

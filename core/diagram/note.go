@@ -6,127 +6,139 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// noteKind identifies one of the standard annotations in a trace, such as "suspects".
-type noteKind uint8
+// traceNoteKind identifies one of the standard annotations in a trace, such as "suspects".
+type traceNoteKind uint8
 
 const (
-	noteOther noteKind = iota // any other text
-	noteProposes
-	noteResends
-	noteRound
-	noteRefuses
-	noteSuspects
-	noteTrusts
-	noteWaits
-	noteSettled
-	noteCommits
-	noteAborts
-	noteAlarm
-	notePauses
-	noteResumes
-	noteWiped
-	noteCuts
-	noteHeals
-	noteHolds
-	noteReleases
-	noteCorrupts
-	noteStuck
-	noteNotQuiet
+	noteUnrecognized traceNoteKind = iota // any other text
+	noteValueProposed
+	noteRequestResent
+	noteBallotStarted
+	noteRequestRefused
+	notePeerSuspected
+	notePeerTrusted
+	noteNodeWaiting
+	noteWaitEnded
+	noteTxnCommitted
+	noteTxnAborted
+	noteAlarmRaised
+	noteNodePaused
+	noteNodeResumed
+	noteDiskWiped
+	noteLinkCut
+	noteLinkRestored
+	noteMessageHeld
+	noteMessageReleased
+	noteMessageCorrupted
+	noteRunStuck
+	noteRunNotQuiescent
 	numNoteKinds
 )
 
-var noteTexts = [numNoteKinds]string{"", trace.Proposes, trace.Resends, trace.Round, trace.Refuses,
+var textByNoteKind = [numNoteKinds]string{
+	"", trace.Proposes, trace.Resends, trace.Round, trace.Refuses,
 	trace.Suspects, trace.Trusts, trace.Waits, trace.Settled, trace.Commits, trace.Aborts,
 	trace.Alarm, trace.Pauses, trace.Resumes, trace.Wiped, trace.Cuts, trace.Mends, trace.Holds,
 	trace.Releases, trace.Corrupts, trace.Hopeless, trace.NotQuiet}
 
-// noteIDs maps each standard annotation, such as "suspects", to its ID in one trace. Annotations
-// can then be compared as integers instead of strings.
-type noteIDs [numNoteKinds]trace.Value
+// annotationIDs maps each standard annotation, such as "suspects", to its ID in one trace.
+// Annotations can then be compared as integers instead of strings.
+type annotationIDs [numNoteKinds]trace.Value
 
-func (w *noteIDs) find(log *trace.Log) {
-	for k := noteProposes; k < numNoteKinds; k++ {
-		w[k], _ = log.Names.Find(noteTexts[k])
+func (w *annotationIDs) loadFromTrace(log *trace.Log) {
+	for k := noteValueProposed; k < numNoteKinds; k++ {
+		w[k], _ = log.Names.Find(textByNoteKind[k])
 	}
 }
 
-func (w *noteIDs) kindOf(v trace.Value) noteKind {
+func (w *annotationIDs) kindOf(v trace.Value) traceNoteKind {
 	if v == 0 {
-		return noteOther
+		return noteUnrecognized
 	}
-	for k := noteProposes; k < numNoteKinds; k++ {
+	for k := noteValueProposed; k < numNoteKinds; k++ {
 		if w[k] == v {
 			return k
 		}
 	}
-	return noteOther
+	return noteUnrecognized
 }
 
-// noteMarks gives the symbol to draw for each kind of annotation in a trace. Annotations that are
-// not listed are drawn as an outage, are drawn on a message's arrow, or are not drawn at all.
-var noteMarks = [numNoteKinds]MarkKind{noteOther: Note, noteProposes: Proposes,
-	noteResends: Proposes, noteRefuses: Refuses, noteSuspects: Suspects, noteTrusts: Trusts,
-	noteWaits: Waits, noteCommits: Commits, noteAborts: Aborts, noteAlarm: Alarm, noteWiped: Note,
-	noteStuck: Note, noteNotQuiet: Note}
+// markByNoteKind gives the symbol to draw for each kind of annotation in a trace. Annotations that
+// are not listed are drawn as an outage, are drawn on a message's arrow, or are not drawn at all.
+var markByNoteKind = [numNoteKinds]MarkKind{
+	noteUnrecognized:    Note,
+	noteValueProposed:   Proposes,
+	noteRequestResent:   Proposes,
+	noteRequestRefused:  Refuses,
+	notePeerSuspected:   Suspects,
+	notePeerTrusted:     Trusts,
+	noteNodeWaiting:     Waits,
+	noteTxnCommitted:    Commits,
+	noteTxnAborted:      Aborts,
+	noteAlarmRaised:     Alarm,
+	noteDiskWiped:       Note,
+	noteRunStuck:        Note,
+	noteRunNotQuiescent: Note,
+}
 
-// addNote lays out an annotation record, and returns its position on the time axis.
-func (d *Diagram) addNote(log *trace.Log, i int, r *trace.Record) int32 {
+// addAnnotation lays out an annotation record, and returns its position on the time axis.
+func (d *Diagram) addAnnotation(log *trace.Log, i int, r *trace.Record) int32 {
 	if d.opt.Words != nil {
 		if _, withheld := slices.BinarySearch(d.opt.Words.Withheld, i); withheld {
-			return d.column.base
+			return d.timeColumn.startX
 		}
 	}
-	w := d.noteIDs.kindOf(r.Note)
+	w := d.annotationIDs.kindOf(r.Note)
 	switch w {
-	case noteHolds, noteReleases, noteCorrupts:
-		d.flagArrow(log, r, w)
-		return d.column.base
-	case noteCuts, noteHeals:
-		d.addCut(r, w, i)
-		return d.column.base
-	case notePauses, noteResumes:
-		return d.addPause(r, w, i)
+	case noteMessageHeld, noteMessageReleased, noteMessageCorrupted:
+		d.flagHeldOrCorrupt(log, r, w)
+		return d.timeColumn.startX
+	case noteLinkCut, noteLinkRestored:
+		d.addLinkCut(r, w, i)
+		return d.timeColumn.startX
+	case noteNodePaused, noteNodeResumed:
+		return d.addNodePause(r, w, i)
 	}
-	kind := noteMarks[w]
+	kind := markByNoteKind[w]
 	if kind == NoMark || kind != Note && kind != Alarm && !d.hasLifeline(r.Node) {
-		return d.column.base
+		return d.timeColumn.startX
 	}
-	return d.addMark(log, i, r, kind)
+	return d.addEventMark(log, i, r, kind)
 }
 
-// flagArrow handles a record r that says that a message was held or corrupted. It sets the
+// flagHeldOrCorrupt handles a record r that says that a message was held or corrupted. It sets the
 // corresponding flag on the message's arrow.
-func (d *Diagram) flagArrow(log *trace.Log, r *trace.Record, w noteKind) {
+func (d *Diagram) flagHeldOrCorrupt(log *trace.Log, r *trace.Record, w traceNoteKind) {
 	k := d.arrowIndex(log, r)
-	if k < 0 || w == noteReleases {
+	if k < 0 || w == noteMessageReleased {
 		return
 	}
-	if w == noteHolds {
-		d.Arrows[d.inFlightCopy(k)].Flags |= Held
+	if w == noteMessageHeld {
+		d.Arrows[d.inFlightArrowIndex(k)].Flags |= Held
 	} else {
-		d.Arrows[d.inFlightCopy(k)].Flags |= Corrupt
+		d.Arrows[d.inFlightArrowIndex(k)].Flags |= Corrupt
 	}
 }
 
-func (d *Diagram) addCut(r *trace.Record, w noteKind, i int) {
+func (d *Diagram) addLinkCut(r *trace.Record, w traceNoteKind, i int) {
 	switch {
 	case !d.hasLifeline(r.From) || !d.hasLifeline(r.To):
-	case w == noteCuts:
-		d.openGap(Cut, r.From, r.To, d.column.base, i)
+	case w == noteLinkCut:
+		d.beginOutage(Cut, r.From, r.To, d.timeColumn.startX, i)
 	default:
-		d.closeGap(Cut, r.From, r.To, d.column.base)
+		d.endOutage(Cut, r.From, r.To, d.timeColumn.startX)
 	}
 }
 
-func (d *Diagram) addPause(r *trace.Record, w noteKind, i int) int32 {
+func (d *Diagram) addNodePause(r *trace.Record, w traceNoteKind, i int) int32 {
 	if !d.hasLifeline(r.Node) {
-		return d.column.base
+		return d.timeColumn.startX
 	}
-	x := d.earliestX(r.Node, true)
-	if w == notePauses {
-		d.openGap(Paused, r.Node, 0, x, i)
+	x := d.earliestEventX(r.Node, true)
+	if w == noteNodePaused {
+		d.beginOutage(Paused, r.Node, 0, x, i)
 	} else {
-		d.closeGap(Paused, r.Node, 0, x)
+		d.endOutage(Paused, r.Node, 0, x)
 	}
 	d.setLastEvent(r.Node, x)
 	return x

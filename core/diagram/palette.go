@@ -28,7 +28,7 @@ const (
 	LongDash
 	Dots
 	DashDot
-	numDashes
+	numDashPatterns
 )
 
 // The heads of arrows.
@@ -38,50 +38,51 @@ const (
 	Double
 	Bar
 	Diamond
-	numHeads
+	numArrowheads
 )
 
-type kindStyle struct {
-	name       string
-	dash, head uint8
+type arrowStyle struct {
+	messageKind string
+	dash, head  uint8
 }
 
-// kindStyles holds the arrow styles of the message kinds that most protocols have. Phase 1 messages
-// have open arrowheads and phase 2 messages filled ones. The line of a promise, accepted or nack
-// contains dots.
-var kindStyles = [...]kindStyle{
+// standardArrowStyles holds the arrow styles of the message kinds that most protocols have. Phase 1
+// messages have open arrowheads and phase 2 messages filled ones. The line of a promise, accepted
+// or nack contains dots.
+var standardArrowStyles = [...]arrowStyle{
 	{"prepare", LongDash, Angle}, {"promise", Dots, Angle}, {"accept", Solid, Filled},
 	{"accepted", DashDot, Filled}, {"chosen", Solid, Double}, {"nack", Dots, Bar},
 	{"request", Solid, Angle}, {"reply", Solid, Diamond},
 }
 
-// appendStyles appends the style of each kind of message, as in Arrow.Style. Kinds that kindStyles
-// does not list get the remaining pairs of dash and head, so that twenty kinds look different.
-func appendStyles(dst []uint8, kinds []string) []uint8 {
+// appendArrowStyles appends the style of each kind of message, as in Arrow.Style. Kinds that
+// standardArrowStyles does not list get the remaining pairs of dash and head, so that twenty kinds
+// look different.
+func appendArrowStyles(dst []uint8, kinds []string) []uint8 {
 	next := uint8(0)
 	for _, name := range kinds {
-		style, known := knownStyle(name)
+		style, known := standardArrowStyle(name)
 		for !known {
-			style = next%numDashes | (next/numDashes)%numHeads<<4
+			style = next%numDashPatterns | (next/numDashPatterns)%numArrowheads<<4
 			next++
-			known = !isKnownStyle(style) || next > numDashes*numHeads
+			known = !isStandardArrowStyle(style) || next > numDashPatterns*numArrowheads
 		}
 		dst = append(dst, style)
 	}
 	return dst
 }
 
-func knownStyle(name string) (style uint8, known bool) {
-	for _, s := range kindStyles {
-		if s.name == name {
+func standardArrowStyle(name string) (style uint8, known bool) {
+	for _, s := range standardArrowStyles {
+		if s.messageKind == name {
 			return s.dash | s.head<<4, true
 		}
 	}
 	return 0, false
 }
 
-func isKnownStyle(style uint8) bool {
-	for _, s := range kindStyles {
+func isStandardArrowStyle(style uint8) bool {
+	for _, s := range standardArrowStyles {
 		if s.dash|s.head<<4 == style {
 			return true
 		}
@@ -89,10 +90,10 @@ func isKnownStyle(style uint8) bool {
 	return false
 }
 
-// styleOf returns the style of a type of message.
-func (d *Diagram) styleOf(typ uint8) uint8 {
-	if k := int(typ) - 1; k >= 0 && k < len(d.styles) {
-		return d.styles[k]
+// arrowStyleOf returns the style of a type of message.
+func (d *Diagram) arrowStyleOf(typ uint8) uint8 {
+	if k := int(typ) - 1; k >= 0 && k < len(d.arrowStyles) {
+		return d.arrowStyles[k]
 	}
 	return Solid | Angle<<4
 }

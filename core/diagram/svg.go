@@ -29,7 +29,7 @@ const (
 	ThemeDark
 )
 
-const defaultMax = 2000
+const defaultMaxRecords = 2000
 
 // AppendSVG lays out the new records of log and appends the picture to dst. The picture is a single
 // svg element without scripts, fonts or other external resources, usable as a document or an image.
@@ -39,123 +39,125 @@ func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) [
 	if svg == nil {
 		svg = &SVG{}
 	}
-	p := picture{
-		svgWriter: svgWriter{out: dst}, d: d, log: log, svg: svg, about: []string{svg.About},
+	p := svgRenderer{
+		svgWriter: svgWriter{out: dst}, layout: d, traceLog: log, options: svg,
+		subtitleLines: []string{svg.About},
 	}
-	p.measure()
+	p.computeDimensions()
 	p.writeHeader()
-	p.drawCutBands()
+	p.drawPartitionBands()
 	p.drawAxis()
 	p.drawLifelines()
-	p.drawFolds()
+	p.drawCollapsedIntervals()
 	const clipped = `<g clip-path="url(#synod-window)">`
-	p.raw(clipped)
-	p.drawHairlines()
+	p.writeRaw(clipped)
+	p.drawCalloutLines()
 	p.drawArrows()
 	// Draw labels over the lines, and crosses and marks over the labels, so that a label never
 	// hides an event.
 	if p.growsToFit() {
-		p.raw("</g>")
+		p.writeRaw("</g>")
 		p.drawLabels()
-		p.raw(clipped)
+		p.writeRaw(clipped)
 	} else {
 		p.drawLabels()
 	}
-	p.drawCrosses()
+	p.drawLossCrosses()
 	p.drawMarks()
-	p.raw("</g>\n")
+	p.writeRaw("</g>\n")
 	p.drawLegend()
-	p.raw("</svg>\n")
+	p.writeRaw("</svg>\n")
 	return p.out
 }
 
 // writeHeader writes everything before the diagram. Screen readers read title and desc.
-func (p *picture) writeHeader() {
-	p.raw(`<svg xmlns="http://www.w3.org/2000/svg" role="img" aria-labelledby="synod-title ` +
+func (p *svgRenderer) writeHeader() {
+	p.writeRaw(`<svg xmlns="http://www.w3.org/2000/svg" role="img" aria-labelledby="synod-title ` +
 		`synod-desc" `)
 	p.printf(`viewBox="0 0 % %" width="%" height="%">`, p.width, p.height, p.width, p.height)
-	p.raw("\n<title id=\"synod-title\">")
-	p.text(p.title())
-	p.raw("</title>\n<desc id=\"synod-desc\">")
-	p.describe()
-	p.raw("</desc>\n")
-	if p.svg.Link != "" {
-		p.raw("<metadata>")
-		p.text(p.svg.Link)
-		p.raw("</metadata>\n")
+	p.writeRaw("\n<title id=\"synod-title\">")
+	p.writeEscaped(p.title())
+	p.writeRaw("</title>\n<desc id=\"synod-desc\">")
+	p.writeAltText()
+	p.writeRaw("</desc>\n")
+	if p.options.Link != "" {
+		p.writeRaw("<metadata>")
+		p.writeEscaped(p.options.Link)
+		p.writeRaw("</metadata>\n")
 	}
 	p.writeStyleSheet()
-	p.defs()
+	p.writeShapeDefs()
 	p.printf(`<rect class="paper" width="%" height="%"/>`, p.width, p.height)
 	p.drawHeading()
 }
 
-func (p *picture) title() string {
-	if p.svg.Title == "" {
+func (p *svgRenderer) title() string {
+	if p.options.Title == "" {
 		return "A run of Synod"
 	}
-	return p.svg.Title
+	return p.options.Title
 }
 
 // drawHeading writes the title, the sentence below it, and a footnote if only part of the run is
 // drawn.
-func (p *picture) drawHeading() {
-	linked := isLinkable(p.svg.Link)
+func (p *svgRenderer) drawHeading() {
+	linked := isSafeURL(p.options.Link)
 	if linked {
-		p.raw(`<a href="`)
-		p.text(p.svg.Link)
-		p.raw(`" target="_top">`)
+		p.writeRaw(`<a href="`)
+		p.writeEscaped(p.options.Link)
+		p.writeRaw(`" target="_top">`)
 	}
-	if p.svg.Title != "" {
-		p.printf(`<text class="title" x="%" y="30">`, margin)
-		p.text(ellipsize(p.svg.Title, (p.width-2*margin)*10/14))
-		p.raw("</text>")
+	if p.options.Title != "" {
+		p.printf(`<text class="title" x="%" y="30">`, imageMargin)
+		p.writeEscaped(ellipsize(p.options.Title, (p.width-2*imageMargin)*10/14))
+		p.writeRaw("</text>")
 	}
 	if linked {
-		p.raw("</a>")
+		p.writeRaw("</a>")
 	}
-	if p.svg.About != "" {
-		for i, line := range p.about {
-			y := p.headingHeight() - 22 + int32(i)*headerLine
-			p.printf(`<text class="about" x="%" y="%">`, margin, y)
-			p.text(ellipsize(line, p.aboutWidth()))
-			p.raw("</text>")
+	if p.options.About != "" {
+		for i, line := range p.subtitleLines {
+			y := p.headingHeight() - 22 + int32(i)*headerLineHeight
+			p.printf(`<text class="about" x="%" y="%">`, imageMargin, y)
+			p.writeEscaped(ellipsize(line, p.subtitleWidth()))
+			p.writeRaw("</text>")
 		}
 	}
-	if p.from > 0 || p.to < len(p.log.Records) {
-		p.printf(`<text class="tick" x="%" y="%">`, margin, p.height-12)
-		p.printf("Events % to % of %; the others are left out.</text>", int32(p.from),
-			int32(p.to-1), int32(len(p.log.Records)))
+	if p.firstRecord > 0 || p.endRecord < len(p.traceLog.Records) {
+		p.printf(`<text class="tick" x="%" y="%">`, imageMargin, p.height-12)
+		p.printf("Events % to % of %; the others are left out.</text>", int32(p.firstRecord),
+			int32(p.endRecord-1), int32(len(p.traceLog.Records)))
 	}
-	p.raw("\n")
+	p.writeRaw("\n")
 }
 
-// isLinkable reports whether a click on link can only open a page. Other schemes may run code.
-func isLinkable(link string) bool {
+// isSafeURL reports whether a click on link can only open a page. Other schemes may run code.
+func isSafeURL(link string) bool {
 	return strings.HasPrefix(link, "https://") || strings.HasPrefix(link, "http://") ||
 		strings.HasPrefix(link, "#")
 }
 
-// describe writes a short description of the picture for screen readers.
-func (p *picture) describe() {
-	if p.svg.About != "" {
-		p.text(p.svg.About)
-		p.raw(" ")
+// writeAltText writes a short description of the picture for screen readers.
+func (p *svgRenderer) writeAltText() {
+	if p.options.About != "" {
+		p.writeEscaped(p.options.About)
+		p.writeRaw(" ")
 	}
-	p.printf("Space-time diagram of % nodes and % events. ", int32(p.d.rows), int32(p.to-p.from))
+	p.printf("Space-time diagram of % nodes and % events. ", int32(p.layout.rowCount),
+		int32(p.endRecord-p.firstRecord))
 	sent, lost := int32(0), int32(0)
-	for k := range p.arrowsShown() {
+	for k := range p.visibleArrows() {
 		sent++
-		if p.d.Arrows[k].Flags&Lost != 0 {
+		if p.layout.Arrows[k].Flags&Lost != 0 {
 			lost++
 		}
 	}
 	p.printf("% messages, % of them lost.", sent, lost)
-	for k := range p.marksShown() {
-		if m := &p.d.Marks[k]; m.Kind == Violation {
+	for k := range p.visibleMarks() {
+		if m := &p.layout.Marks[k]; m.Kind == Violation {
 			p.printf(" Event % ", int32(m.Event))
-			p.text(p.d.Labels.Text(trace.Value(m.Label)))
-			p.raw(".")
+			p.writeEscaped(p.layout.Labels.Text(trace.Value(m.Label)))
+			p.writeRaw(".")
 		}
 	}
 }

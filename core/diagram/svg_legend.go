@@ -2,124 +2,126 @@ package diagram
 
 import "github.com/synodlab/synod/core/trace"
 
-// usedParts are the parts of the picture that the legend has to explain.
-type usedParts struct {
-	owners   [trace.MaxNodes]uint8 // by node: its hue, or 0 if it has none
-	kinds    [256]bool             // by type of message
-	styles   [256]uint8
-	marks    [len(glyphs)]bool
-	ballots  [trace.MaxNodes]bool // by node: whether its hue is used for ballots
-	lost     bool
-	inFlight bool
+// legendContents are the parts of the picture that the legend has to explain.
+type legendContents struct {
+	hueByNode          [trace.MaxNodes]uint8 // by node: its hue, or 0 if it has none
+	messageKinds       [256]bool             // by type of message
+	arrowStyles        [256]uint8
+	markKinds          [len(eventGlyphs)]bool
+	nodeOwnsBallot     [trace.MaxNodes]bool // by node: whether its hue is used for ballots
+	hasLostMessage     bool
+	hasInFlightMessage bool
 }
 
-func (p *picture) findUsed() (u usedParts) {
-	for k := range p.arrowsShown() {
-		a := &p.d.Arrows[k]
-		u.kinds[a.Type], u.styles[a.Type] = true, a.Style
-		u.lost = u.lost || a.Flags&Lost != 0
-		u.inFlight = u.inFlight || a.End < 0
-		u.useOwner(p, a.Owner, a.Hue, int(a.Send))
+func (p *svgRenderer) collectLegendContents() (u legendContents) {
+	for k := range p.visibleArrows() {
+		a := &p.layout.Arrows[k]
+		u.messageKinds[a.Type], u.arrowStyles[a.Type] = true, a.Style
+		u.hasLostMessage = u.hasLostMessage || a.Flags&Lost != 0
+		u.hasInFlightMessage = u.hasInFlightMessage || a.End < 0
+		u.addNodeColor(p, a.Owner, a.Hue, int(a.Send))
 	}
-	for k := range p.marksShown() {
-		m := &p.d.Marks[k]
-		u.marks[m.Kind] = true
-		u.useOwner(p, m.Owner, m.Hue, int(m.Event))
+	for k := range p.visibleMarks() {
+		m := &p.layout.Marks[k]
+		u.markKinds[m.Kind] = true
+		u.addNodeColor(p, m.Owner, m.Hue, int(m.Event))
 	}
 	return u
 }
 
-func (u *usedParts) useOwner(p *picture, owner, hue uint8, record int) {
-	if int(owner) >= p.d.rows {
+func (u *legendContents) addNodeColor(p *svgRenderer, owner, hue uint8, record int) {
+	if int(owner) >= p.layout.rowCount {
 		return
 	}
-	u.owners[owner] = hue
-	if p.log.Records[record].Ballot != trace.NoNumber {
-		u.ballots[owner] = true
+	u.hueByNode[owner] = hue
+	if p.traceLog.Records[record].Ballot != trace.NoNumber {
+		u.nodeOwnsBallot[owner] = true
 	}
 }
 
 // legendEntry is one entry of the legend: a sample and its meaning.
 type legendEntry struct {
-	kind  uint8 // what the entry explains, such as keyOwner
-	index int32
-	hue   uint8
-	text  string
+	kind         uint8 // what the entry explains, such as legendKindNodeColor
+	styleOrGlyph int32
+	hue          uint8
+	text         string
 }
 
 const (
-	keyOwner uint8 = iota
-	keyArrow
-	keyMark
-	keyEnd
+	legendKindNodeColor uint8 = iota
+	legendKindArrow
+	legendKindMark
+	legendKindLostMessage
 )
 
 const (
-	keySample = 30
-	keyGlyph  = 14
-	keyGap    = 18
+	legendSampleWidth = 30
+	legendGlyphWidth  = 14
+	legendEntryGap    = 18
 )
 
 func (k *legendEntry) width() int32 {
-	sample := int32(keySample)
-	if k.kind >= keyMark {
-		sample = keyGlyph
+	sample := int32(legendSampleWidth)
+	if k.kind >= legendKindMark {
+		sample = legendGlyphWidth
 	}
-	return sample + textWidth([]byte(k.text)) + keyGap
+	return sample + textWidth([]byte(k.text)) + legendEntryGap
 }
 
-func (p *picture) legendEntries() (keys []legendEntry) {
-	u := &p.legendUse
-	for n, hue := range u.owners {
+func (p *svgRenderer) legendEntries() (keys []legendEntry) {
+	u := &p.legendContents
+	for n, hue := range u.hueByNode {
 		if hue != 0 {
-			keys = append(keys, legendEntry{keyOwner, 0, hue, p.ownerText(n)})
+			keys = append(keys, legendEntry{legendKindNodeColor, 0, hue, p.colorLegendText(n)})
 		}
 	}
-	for typ, there := range u.kinds {
+	for typ, there := range u.messageKinds {
 		if there {
-			keys = append(keys, legendEntry{keyArrow, int32(u.styles[typ]), 0, p.kindText(typ)})
+			keys = append(keys,
+				legendEntry{legendKindArrow, int32(u.arrowStyles[typ]), 0, p.messageKindText(typ)})
 		}
 	}
-	if u.lost {
-		keys = append(keys, legendEntry{keyEnd, 0, 0, "lost"})
+	if u.hasLostMessage {
+		keys = append(keys, legendEntry{legendKindLostMessage, 0, 0, "lost"})
 	}
-	if u.inFlight {
-		keys = append(keys, legendEntry{keyArrow, inFlightHead << 4, 0, "in flight"})
+	if u.hasInFlightMessage {
+		keys = append(keys, legendEntry{legendKindArrow, inFlightArrowhead << 4, 0, "in flight"})
 	}
-	for kind, there := range u.marks {
+	for kind, there := range u.markKinds {
 		if there && MarkKind(kind) != Note {
-			keys = append(keys, legendEntry{keyMark, int32(kind), 0, glyphs[kind].name})
+			keys = append(keys, legendEntry{legendKindMark, int32(kind), 0, eventGlyphs[kind].name})
 		}
 	}
 	return keys
 }
 
-func (p *picture) ownerText(n int) string {
-	name := ellipsize(p.log.Nodes[n], maxNameWidth)
-	if p.legendUse.ballots[n] {
+func (p *svgRenderer) colorLegendText(n int) string {
+	name := ellipsize(p.traceLog.Nodes[n], maxNodeNameWidth)
+	if p.legendContents.nodeOwnsBallot[n] {
 		return "ballot of " + name
 	}
 	return "command of " + name
 }
 
-func (p *picture) kindText(typ int) string {
-	if w := p.d.opt.Words; w != nil && typ > 0 && typ <= len(w.Kinds) && w.Kinds[typ-1].Word != "" {
-		return ellipsize(w.Kinds[typ-1].Word, maxNameWidth)
+func (p *svgRenderer) messageKindText(typ int) string {
+	w := p.layout.opt.Words
+	if w != nil && typ > 0 && typ <= len(w.Kinds) && w.Kinds[typ-1].Word != "" {
+		return ellipsize(w.Kinds[typ-1].Word, maxNodeNameWidth)
 	}
-	if typ > 0 && typ <= len(p.log.Kinds) {
-		return ellipsize(p.log.Kinds[typ-1], maxNameWidth)
+	if typ > 0 && typ <= len(p.traceLog.Kinds) {
+		return ellipsize(p.traceLog.Kinds[typ-1], maxNodeNameWidth)
 	}
 	return "message"
 }
 
 // layoutLegend calls place with each entry and its position, and returns the height of the legend.
-func (p *picture) layoutLegend(place func(k *legendEntry, x, y int32)) int32 {
-	x, y := int32(margin), p.legendTop+legendLine
+func (p *svgRenderer) layoutLegend(place func(k *legendEntry, x, y int32)) int32 {
+	x, y := int32(imageMargin), p.legendTop+legendLineHeight
 	keys := p.legendEntries()
 	for i := range keys {
 		width := keys[i].width()
-		if x+width-keyGap > p.width-margin && x > margin {
-			x, y = margin, y+legendLine
+		if x+width-legendEntryGap > p.width-imageMargin && x > imageMargin {
+			x, y = imageMargin, y+legendLineHeight
 		}
 		place(&keys[i], x, y)
 		x += width
@@ -130,39 +132,39 @@ func (p *picture) layoutLegend(place func(k *legendEntry, x, y int32)) int32 {
 	return y - p.legendTop + 8
 }
 
-func (p *picture) legendHeight() int32 {
+func (p *svgRenderer) legendHeight() int32 {
 	return p.layoutLegend(func(*legendEntry, int32, int32) {})
 }
 
-// headTip returns the x offset of an arrowhead's tip in the legend's sample arrow.
-func headTip(head int32) int32 {
-	if head == inFlightHead {
+// arrowheadTipOffset returns the x offset of an arrowhead's tip in the legend's sample arrow.
+func arrowheadTipOffset(head int32) int32 {
+	if head == inFlightArrowhead {
 		return 9
 	}
 	return 24
 }
 
 // drawLegend explains the colors, dash patterns, arrowheads and event symbols of this picture.
-func (p *picture) drawLegend() {
+func (p *svgRenderer) drawLegend() {
 	p.layoutLegend(func(k *legendEntry, x, y int32) {
-		text := x + keySample
+		text := x + legendSampleWidth
 		switch k.kind {
-		case keyOwner:
+		case legendKindNodeColor:
 			p.printf(`<path class="m swatch o%" d="M% %h22"/>`, int32(k.hue), x, y)
-		case keyArrow:
-			tip := headTip(k.index >> 4)
-			p.printf(`<path class="m o0 d%" d="M% %h%"/>`, k.index&15, x, y, tip-6)
-			p.printf(`<use href="#synod-h%" class="o0" x="%" y="%"/>`, k.index>>4, x+tip, y)
-		case keyMark:
-			p.useShape(glyphs[k.index].name, 0, x+4, y)
-			text = x + keyGlyph
+		case legendKindArrow:
+			tip := arrowheadTipOffset(k.styleOrGlyph >> 4)
+			p.printf(`<path class="m o0 d%" d="M% %h%"/>`, k.styleOrGlyph&15, x, y, tip-6)
+			p.printf(`<use href="#synod-h%" class="o0" x="%" y="%"/>`, k.styleOrGlyph>>4, x+tip, y)
+		case legendKindMark:
+			p.drawShape(eventGlyphs[k.styleOrGlyph].name, 0, x+4, y)
+			text = x + legendGlyphWidth
 		default:
-			p.useShape("cross", 0, x+4, y)
-			text = x + keyGlyph
+			p.drawShape("cross", 0, x+4, y)
+			text = x + legendGlyphWidth
 		}
 		p.printf(`<text class="key" x="%" y="%">`, text, y+4)
-		p.text(k.text)
-		p.raw("</text>")
+		p.writeEscaped(k.text)
+		p.writeRaw("</text>")
 	})
-	p.raw("\n")
+	p.writeRaw("\n")
 }

@@ -1,16 +1,16 @@
 package diagram
 
-// glyphs are the SVG shapes of the event symbols, centered on (0, 0) and about 10 px wide. They can
-// be distinguished without color. The CSS class f fills a shape with its owner's color, s outlines
-// it in that color, and p fills it with the background color.
-var glyphs = [...]struct{ name, shape string }{
+// eventGlyphs are the SVG shapes of the event symbols, centered on (0, 0) and about 10 px wide.
+// They can be distinguished without color. The CSS class f fills a shape with its owner's color, s
+// outlines it in that color, and p fills it with the background color.
+var eventGlyphs = [...]struct{ name, shape string }{
 	Promise:   {"promise", `<circle class="s p" r="4"/>`},
 	Accept:    {"accept", `<circle class="f e" r="4.6"/>`},
-	Chosen:    {"chosen", badge + `<path class="i" d="M-3.5 0.2L-1 2.9L3.6-2.7"/>`},
+	Chosen:    {"chosen", badgeCircleSVG + `<path class="i" d="M-3.5 0.2L-1 2.9L3.6-2.7"/>`},
 	Execute:   {"execute", `<rect class="f e" x="-4.5" y="-4.5" width="9" height="9" rx="1"/>`},
 	Reply:     {"reply", `<rect class="s p" x="-4" y="-4" width="8" height="8" rx="1"/>`},
-	Lead:      {"lead", `<path class="f e" d="` + star + `"/>`},
-	StepDown:  {"step-down", `<path class="s p" d="` + star + `"/>`},
+	Lead:      {"lead", `<path class="f e" d="` + starPathData + `"/>`},
+	StepDown:  {"step-down", `<path class="s p" d="` + starPathData + `"/>`},
 	Timer:     {"timer", `<circle class="s p" r="4.6"/><path class="s" d="M0-2.8V0H2.4"/>`},
 	Write:     {"write", `<path class="q p" d="M-2.5-2.5h5v5h-5z"/>`},
 	Sync:      {"sync", `<path class="q g" d="M-2.5-2.5h5v5h-5z"/>`},
@@ -18,21 +18,21 @@ var glyphs = [...]struct{ name, shape string }{
 	Restart:   {"restart", `<path class="g e" d="M-4-6L6.5 0L-4 6Z"/>`},
 	Configure: {"configure", `<path class="s p" d="M-5 0L-2.5-4.4H2.5L5 0L2.5 4.4H-2.5Z"/>`},
 	Note:      {"note", `<circle class="q p" r="3"/>`},
-	Violation: {"violation", `<path class="v e" d="M0-8L8 0L0 8L-8 0Z"/>` + exclamationMark},
+	Violation: {"violation", `<path class="v e" d="M0-8L8 0L0 8L-8 0Z"/>` + exclamationMarkSVG},
 	Proposes:  {"proposes", `<circle class="f e" r="3.2"/>`},
 	Refuses:   {"refuses", `<circle class="s p" r="4.6"/><path class="s" d="M-3.2 3.2L3.2-3.2"/>`},
 	Suspects:  {"suspects", `<path class="q p" d="M0-4.5L4.5 0L0 4.5L-4.5 0Z"/>`},
 	Trusts:    {"trusts", `<path class="q g" d="M0-4.5L4.5 0L0 4.5L-4.5 0Z"/>`},
 	Waits:     {"waits", `<path class="s p" d="M-3.6-5H3.6L-3.6 5H3.6Z"/>`},
-	Commits:   {"commits", badge + `<path class="i" d="M-3.5 0.2L-1 2.9L3.6-2.7"/>`},
-	Aborts:    {"aborts", badge + `<path class="i" d="M-3-3L3 3M-3 3L3-3"/>`},
-	Alarm:     {"alarm", `<path class="v e" d="M0-8L7.5 5.5H-7.5Z"/>` + exclamationMark},
+	Commits:   {"commits", badgeCircleSVG + `<path class="i" d="M-3.5 0.2L-1 2.9L3.6-2.7"/>`},
+	Aborts:    {"aborts", badgeCircleSVG + `<path class="i" d="M-3-3L3 3M-3 3L3-3"/>`},
+	Alarm:     {"alarm", `<path class="v e" d="M0-8L7.5 5.5H-7.5Z"/>` + exclamationMarkSVG},
 }
 
 const (
-	badge           = `<circle class="f e" r="7"/>`
-	exclamationMark = `<path class="i" d="M0-3.5V1.2M0 3.4v.6"/>`
-	star            = "M0-6.8L1.7-2.3L6.5-2.1L2.7.9L4 5.5L0 2.8L-4 5.5L-2.7.9L-6.5-2.1L-1.7-2.3Z"
+	badgeCircleSVG     = `<circle class="f e" r="7"/>`
+	exclamationMarkSVG = `<path class="i" d="M0-3.5V1.2M0 3.4v.6"/>`
+	starPathData       = "M0-6.8L1.7-2.3L6.5-2.1L2.7.9L4 5.5L0 2.8L-4 5.5L-2.7.9L-6.5-2.1L-1.7-2.3Z"
 )
 
 // arrowShapes holds the SVG shapes of arrowheads, and of the symbols that are drawn on an arrow.
@@ -50,71 +50,72 @@ var arrowShapes = [...]struct{ name, shape string }{
 	{"corrupt", `<circle class="p" r="6"/><path class="x" d="M-5 2L-2-3L1 3L4-3"/>`},
 }
 
-// inFlightHead is the arrowhead for a message that is still in flight.
-const inFlightHead = 5
+// inFlightArrowhead is the arrowhead for a message that is still in flight.
+const inFlightArrowhead = 5
 
-// defs defines the shapes that this picture uses.
-func (p *picture) defs() {
-	ax, ay := p.point(p.x0, 0)
-	p.raw(`<defs><clipPath id="synod-window">`)
-	if p.d.opt.Vertical {
+// writeShapeDefs defines the shapes that this picture uses.
+func (p *svgRenderer) writeShapeDefs() {
+	ax, ay := p.toSVGPoint(p.axisStart, 0)
+	p.writeRaw(`<defs><clipPath id="synod-window">`)
+	if p.layout.opt.Vertical {
 		p.printf(`<rect x="0" y="%" width="%" height="%"/>`, ay-rowMargin, p.width,
-			p.x1-p.x0+2*rowMargin)
+			p.axisEnd-p.axisStart+2*rowMargin)
 	} else {
-		p.printf(`<rect x="%" y="0" width="%" height="%"/>`, ax-10, p.x1-p.x0+20, p.legendTop)
+		p.printf(`<rect x="%" y="0" width="%" height="%"/>`, ax-10, p.axisEnd-p.axisStart+20,
+			p.legendTop)
 	}
-	p.raw("</clipPath>")
+	p.writeRaw("</clipPath>")
 	for _, g := range arrowShapes {
 		p.defineShape(g.name, g.shape)
 	}
-	for kind, g := range glyphs {
-		if p.legendUse.marks[kind] {
+	for kind, g := range eventGlyphs {
+		if p.legendContents.markKinds[kind] {
 			p.defineShape(g.name, g.shape)
 		}
 	}
-	p.raw("</defs>\n")
+	p.writeRaw("</defs>\n")
 }
 
-func (p *picture) defineShape(name, shape string) {
-	p.raw(`<g id="synod-` + name + `">` + shape + "</g>")
+func (p *svgRenderer) defineShape(name, shape string) {
+	p.writeRaw(`<g id="synod-` + name + `">` + shape + "</g>")
 }
 
-// drawHairlines draws a thin line from each label above the diagram to the event that it describes.
-// For a violation, the line crosses all lifelines.
-func (p *picture) drawHairlines() {
-	last := p.row(uint8(max(p.d.rows-1, 0)))
-	for k := range p.marksShown() {
-		m := &p.d.Marks[k]
+// drawCalloutLines draws a thin line from each label above the diagram to the event that it
+// describes. For a violation, the line crosses all lifelines.
+func (p *svgRenderer) drawCalloutLines() {
+	last := p.rowOffset(uint8(max(p.layout.rowCount-1, 0)))
+	for k := range p.visibleMarks() {
+		m := &p.layout.Marks[k]
 		if m.Lane < FirstHeader || m.Lane == NoLane {
 			continue
 		}
 		to := last + rowMargin - 6
 		if m.Row != NoRow && m.Kind != Violation {
-			to = p.row(m.Row) - 4
+			to = p.rowOffset(m.Row) - 4
 		}
-		x, y := p.point(m.X, 0)
-		if p.d.opt.Vertical {
-			p.raw(`<path class="` + hairlineClass(m.Kind))
-			p.printf(`" d="M% %h%"/>`, x-p.d.opt.RowHeight/2, y, last+p.d.opt.RowHeight)
+		x, y := p.toSVGPoint(m.X, 0)
+		if p.layout.opt.Vertical {
+			p.writeRaw(`<path class="` + calloutCSSClass(m.Kind))
+			p.printf(`" d="M% %h%"/>`, x-p.layout.opt.RowHeight/2, y, last+p.layout.opt.RowHeight)
 			continue
 		}
-		top := p.top - rowMargin - int32(m.Lane-FirstHeader)*headerLine - 10
-		if p.cuts {
-			top -= bandHeight
+		top := p.originY - rowMargin - int32(m.Lane-FirstHeader)*headerLineHeight - 10
+		if p.showsCutLinks {
+			top -= partitionLabelHeight
 		}
-		p.raw(`<path class="` + hairlineClass(m.Kind))
+		p.writeRaw(`<path class="` + calloutCSSClass(m.Kind))
 		p.printf(`" d="M% %V%"/>`, x, top, y+to)
 	}
 }
 
-func hairlineClass(k MarkKind) string {
+func calloutCSSClass(k MarkKind) string {
 	if k == Violation || k == Alarm {
 		return "hair bad"
 	}
 	return "hair"
 }
 
-func markClass(k MarkKind) string {
+func markLabelCSSClass(k MarkKind) string {
 	switch k {
 	case Violation, Alarm:
 		return "t bad"
@@ -127,14 +128,14 @@ func markClass(k MarkKind) string {
 }
 
 // drawMarks draws the symbol of each event at a node. An event that has no node gets only a label.
-func (p *picture) drawMarks() {
-	for k := range p.marksShown() {
-		m := &p.d.Marks[k]
+func (p *svgRenderer) drawMarks() {
+	for k := range p.visibleMarks() {
+		m := &p.layout.Marks[k]
 		if m.Row == NoRow {
 			continue
 		}
-		x, y := p.point(m.X, p.row(m.Row))
-		p.useShape(glyphs[m.Kind].name, m.Hue, x, y)
+		x, y := p.toSVGPoint(m.X, p.rowOffset(m.Row))
+		p.drawShape(eventGlyphs[m.Kind].name, m.Hue, x, y)
 	}
-	p.raw("\n")
+	p.writeRaw("\n")
 }

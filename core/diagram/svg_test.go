@@ -145,7 +145,7 @@ func TestTimesAreFormattedInReadableUnits(t *testing.T) {
 		12_500: "12.5 ms", 100_050: "100.05 ms", 1_250_000: "1.25 s", -1500: "-1.5 ms",
 		3_600_000_000: "3600 s", 1_000_001: "1 s"} {
 		p := svgWriter{}
-		p.micros(us)
+		p.writeDuration(us)
 		require.Equal(t, want, string(p.out))
 	}
 }
@@ -153,7 +153,7 @@ func TestTimesAreFormattedInReadableUnits(t *testing.T) {
 func TestThousandthsAreFormattedWithoutTrailingZeros(t *testing.T) {
 	for n, want := range map[int32]string{0: "0", 1000: "1", -500: "-0.5", 7: "0.007"} {
 		p := svgWriter{}
-		p.milli(n)
+		p.writeThousandths(n)
 		require.Equal(t, want, string(p.out))
 	}
 }
@@ -193,8 +193,8 @@ func luminance(t *testing.T, colour string) float64 {
 func TestTextColoursMeetAAContrast(t *testing.T) {
 	for dark, k := range map[bool]*themeColors{false: &lightColors, true: &darkColors} {
 		colours := Palette(dark)
-		for _, back := range []string{k.background, k.tint} {
-			for _, front := range append(colours[:], k.text, k.soft, k.bad) {
+		for _, back := range []string{k.background, k.partitionFill} {
+			for _, front := range append(colours[:], k.text, k.mutedText, k.failure) {
 				a, b := luminance(t, front), luminance(t, back)
 				ratio := (max(a, b) + .05) / (min(a, b) + .05)
 				require.GreaterOrEqual(t, ratio, 4.5, "%s on %s", front, back)
@@ -215,7 +215,7 @@ func FuzzAnyLogIsDrawn(f *testing.F) {
 			r.From, r.To = trace.Node(data[2]%5), trace.Node(data[2]/5%5)
 			r.At, r.Cause, r.Message = s.now, uint32(data[3]), uint32(data[4]%8)
 			r.Type, r.Ballot = data[4]%11, int64(data[4]>>4)
-			r.Note = s.Names.Of(noteTexts[data[3]%uint8(numNoteKinds)])
+			r.Note = s.Names.Of(textByNoteKind[data[3]%uint8(numNoteKinds)])
 			r.Value = s.Names.Of(string(data[:2]))
 			s.now += int64(data[1]) * int64(data[2]) * 100
 			s.Append(r)

@@ -9,7 +9,7 @@ import (
 // methods must be a constant of this package.
 type svgWriter struct{ out []byte }
 
-func (p *svgWriter) raw(s string) { p.out = append(p.out, s...) }
+func (p *svgWriter) writeRaw(s string) { p.out = append(p.out, s...) }
 
 // printf writes format, with each '%' replaced by the next of n.
 func (p *svgWriter) printf(format string, n ...int32) {
@@ -23,8 +23,8 @@ func (p *svgWriter) printf(format string, n ...int32) {
 	}
 }
 
-// milli writes n thousandths as a decimal number.
-func (p *svgWriter) milli(n int32) {
+// writeThousandths writes n thousandths as a decimal number.
+func (p *svgWriter) writeThousandths(n int32) {
 	if n < 0 {
 		p.out = append(p.out, '-')
 		n = -n
@@ -41,24 +41,24 @@ func (p *svgWriter) milli(n int32) {
 	}
 }
 
-// text writes s, escaped for use as character data or an attribute value. s is untrusted, so
-// characters that XML forbids and bidirectional control characters are replaced with U+FFFD.
-func (p *svgWriter) text(s string) {
+// writeEscaped writes s, escaped for use as character data or an attribute value. s is untrusted,
+// so characters that XML forbids and bidirectional control characters are replaced with U+FFFD.
+func (p *svgWriter) writeEscaped(s string) {
 	for _, r := range s {
 		switch {
 		case r == '&':
-			p.raw("&amp;")
+			p.writeRaw("&amp;")
 		case r == '<':
-			p.raw("&lt;")
+			p.writeRaw("&lt;")
 		case r == '>':
-			p.raw("&gt;")
+			p.writeRaw("&gt;")
 		case r == '"':
-			p.raw("&quot;")
+			p.writeRaw("&quot;")
 		case r == '\'':
-			p.raw("&#39;")
+			p.writeRaw("&#39;")
 		case r == '\t' || r == '\n' || r == '\r':
 			p.out = append(p.out, ' ')
-		case isForbidden(r):
+		case isUnsafeXMLRune(r):
 			p.out = utf8.AppendRune(p.out, utf8.RuneError)
 		default:
 			p.out = utf8.AppendRune(p.out, r)
@@ -66,7 +66,7 @@ func (p *svgWriter) text(s string) {
 	}
 }
 
-func isForbidden(r rune) bool {
+func isUnsafeXMLRune(r rune) bool {
 	return r < 0x20 || r >= 0x7f && r < 0xa0 || r == 0xfffe || r == 0xffff ||
 		r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 || r == 0x200e || r == 0x200f
 }
@@ -88,8 +88,8 @@ func ellipsize(s string, px int32) string {
 	return s[:min(end, len(s))] + "…"
 }
 
-// micros writes a duration in a readable unit, such as 340 µs, 12.5 ms or 1.25 s.
-func (p *svgWriter) micros(us int64) {
+// writeDuration writes a duration in a readable unit, such as 340 µs, 12.5 ms or 1.25 s.
+func (p *svgWriter) writeDuration(us int64) {
 	unit, scale := " µs", int64(1)
 	switch size := max(us, -us); {
 	case us == 0:
@@ -107,5 +107,5 @@ func (p *svgWriter) micros(us int64) {
 			rest %= unit10
 		}
 	}
-	p.raw(unit)
+	p.writeRaw(unit)
 }

@@ -7,45 +7,47 @@ import (
 )
 
 // An Action in a model of real processes packs three fields: a MoveKind, the index of a node, and
-// an argument. actionActorUnit is the multiplier of the node's index, and actionKindUnit is that of
-// the kind.
+// an argument. actionActorMultiplier is the multiplier of the node's index, and
+// actionKindMultiplier is that of the kind.
 const (
-	actionActorUnit = 1 << 32
-	actionKindUnit  = 1 << 40
+	actionActorMultiplier = 1 << 32
+	actionKindMultiplier  = 1 << 40
 )
 
-func action(kind MoveKind, actor, what int) Action {
-	return Action(uint64(kind)*actionKindUnit | uint64(actor)*actionActorUnit | uint64(what))
+func packAction(kind MoveKind, actor, what int) Action {
+	return Action(uint64(kind)*actionKindMultiplier | uint64(actor)*actionActorMultiplier |
+		uint64(what))
 }
 
-func (a Action) parts() (kind MoveKind, actor, what int) {
-	return MoveKind(a / actionKindUnit), int(a / actionActorUnit & 0xff),
-		int(a & (actionActorUnit - 1))
+func (a Action) unpack() (kind MoveKind, actor, what int) {
+	return MoveKind(a / actionKindMultiplier), int(a / actionActorMultiplier & 0xff),
+		int(a & (actionActorMultiplier - 1))
 }
 
 // emitDeliveries emits the transitions that deliver a message to node i. In the [Soup] model, a
 // duplicate prepare that changes nothing is not a transition, because Lamport's specification
 // (Paxos.tla) has none for it.
-func (k *view) emitDeliveries(i int, state []uint64, emit func(Action, []uint64)) {
-	a, l := k.actors[i], int32(k.locals[i].get(state))
-	for w, word := range k.messages(state) {
+func (k *stateExpander) emitDeliveries(i int, state []uint64, emit func(Action, []uint64)) {
+	a, l := k.actors[i], int32(k.localStates[i].get(state))
+	for w, word := range k.messageSet(state) {
 		if word &= a.inbox[w]; word == 0 {
 			continue
 		}
-		r := a.reactionsTo(k, l, w, word)
-		live := word & r.effective
+		r := a.cachedDeliveries(k, l, w, word)
+		live := word & r.hasEffectMask
 		if k.sleepSet != nil && live&k.sleepSet[w] != 0 {
-			live &^= k.skipSleeping(a, w, live, r, state)
+			live &^= k.skipSleepSet(a, w, live, r, state)
 		}
 		for ; live != 0; live &= live - 1 {
 			m := w*64 + bits.TrailingZeros64(live)
-			k.emitDelivery(i, m, &a.effects[a.reactionEffects[r.effectIndex(live)]], l, state, emit)
+			e := &a.eventEffects[a.deliveryEffectIDs[r.effectIndex(live)]]
+			k.emitDelivery(i, m, e, l, state, emit)
 		}
 	}
 }
 
-func (k *view) emitDelivery(
-	i, m int, e *effect, l int32, state []uint64, emit func(Action, []uint64),
+func (k *stateExpander) emitDelivery(
+	i, m int, e *eventEffect, l int32, state []uint64, emit func(Action, []uint64),
 ) {
 	if k.changesNothing(i, e, l, state) {
 		switch {
@@ -53,31 +55,31 @@ func (k *view) emitDelivery(
 			// The delivery will have no effect until its receiver's state changes, so add it to the
 			// set of deliveries that successor states may skip.
 			k.sleepSet[m/64] |= 1 << (m % 64)
-			k.passed.Count++
-		case !k.omitsNoOp(m):
-			emit(action(MoveDeliver, i, m), state)
+			k.skippedSteps.Count++
+		case !k.omitsNoOpDelivery(m):
+			emit(packAction(MoveDeliver, i, m), state)
 		}
 		return
 	}
-	copyState(k.next, state)
+	copyState(k.successor, state)
 	if k.scene.Once {
 		k.removeMessage(m)
 	}
-	k.apply(i, e)
-	if k.scene.Once && k.omitsNoOp(m) && equal(k.next, state) {
+	k.applyEffect(i, e)
+	if k.scene.Once && k.omitsNoOpDelivery(m) && equalWords(k.successor, state) {
 		return
 	}
-	emit(action(MoveDeliver, i, m), k.next)
+	emit(packAction(MoveDeliver, i, m), k.successor)
 }
 
-// omitsNoOp reports whether a delivery of m that changes nothing should be omitted rather than
-// counted as a transition.
-func (k *view) omitsNoOp(m int) bool {
-	return k.uncountedKind != 0 &&
-		(k.scene.Attempts > 0 || k.messageIDs.messages[m].Kind+1 == k.uncountedKind)
+// omitsNoOpDelivery reports whether a delivery of m that changes nothing should be omitted rather
+// than counted as a transition.
+func (k *stateExpander) omitsNoOpDelivery(m int) bool {
+	return k.omittedNoOpKind != 0 &&
+		(k.scene.Attempts > 0 || k.messageIDs.messages[m].Kind+1 == k.omittedNoOpKind)
 }
 
-func equal(a, b []uint64) bool {
+func equalWords(a, b []uint64) bool {
 	for i := range a {
 		if a[i] != b[i] {
 			return false
@@ -86,69 +88,69 @@ func equal(a, b []uint64) bool {
 	return true
 }
 
-// localSteps emits the transitions of actor i that involve no delivery: completed writes, timers,
-// suspicions, crashes and restarts.
-func (k *view) localSteps(i int, state []uint64, emit func(Action, []uint64)) {
+// emitLocalSteps emits the transitions of actor i that involve no delivery: completed writes,
+// timers, suspicions, crashes and restarts.
+func (k *stateExpander) emitLocalSteps(i int, state []uint64, emit func(Action, []uint64)) {
 	// Fast path: most single-value searches have no faults and no pending writes.
 	if k.noFaults && !k.hasPendingWrites {
 		return
 	}
 	a := k.actors[i]
-	n := int32(k.locals[i].get(state))
-	l := &a.locals[n]
-	if k.noFaults && l.writes == 0 {
+	n := int32(k.localStates[i].get(state))
+	l := &a.localStates[n]
+	if k.noFaults && l.pendingWrites == 0 {
 		return
 	}
-	try := func(kind MoveKind, c cause, what int, budgets ...int) {
-		if e := a.effect(k, n, c|cause(what)); e != nil {
-			copyState(k.next, state)
-			k.apply(i, e)
+	try := func(kind MoveKind, c nodeEvent, what int, budgets ...int) {
+		if e := a.eventEffect(k, n, c|nodeEvent(what)); e != nil {
+			copyState(k.successor, state)
+			k.applyEffect(i, e)
 			if kind == MoveRestart {
-				k.forgetStarts(i, e.next)
+				k.forgetStartedRounds(i, e.nextState)
 			}
 			for _, b := range budgets {
-				k.spendBudget(b)
+				k.spendFaultBudget(b)
 			}
-			emit(action(kind, i, what), k.next)
+			emit(packAction(kind, i, what), k.successor)
 		}
 	}
-	if l.up && l.writes > 0 {
-		try(MoveSync, causeSync, 0)
+	if l.nodeUp && l.pendingWrites > 0 {
+		try(MoveSync, eventSyncDisk, 0)
 	}
 	if k.noFaults {
 		return
 	}
-	if l.timers != 0 && k.hasBudget(state, timeoutBudget) {
-		for rest := l.timers; rest != 0; rest &= rest - 1 {
-			try(MoveFire, causeFire, bits.TrailingZeros32(rest), timeoutBudget)
+	if l.runningTimers != 0 && k.hasFaultBudget(state, timeoutBudget) {
+		for rest := l.runningTimers; rest != 0; rest &= rest - 1 {
+			try(MoveFire, eventFireTimer, bits.TrailingZeros32(rest), timeoutBudget)
 		}
 	}
-	if l.up && k.hasBudget(state, suspicionBudget) {
+	if l.nodeUp && k.hasFaultBudget(state, suspicionBudget) {
 		for peer, role := range k.scene.Place.Roles {
 			if sim.Node(peer) != a.node && role&sim.Server != 0 {
-				try(MoveSuspect, causeSuspect, peer, suspicionBudget)
+				try(MoveSuspect, eventSuspectPeer, peer, suspicionBudget)
 			}
 		}
 	}
-	crash, again := k.hasBudget(state, crashBudget), k.hasBudget(state, restartBudget)
+	crash, again := k.hasFaultBudget(state, crashBudget), k.hasFaultBudget(state, restartBudget)
 	// If Bounds.Restarts is 0, every crash may be followed by a restart, unless Stay is set.
 	named := k.scene.Restarts > 0 || k.scene.Stay
-	for keep := 0; l.up && crash && keep <= l.writes; keep++ {
-		try(MoveCrash, causeCrash, keep, crashBudget)
+	for keep := 0; l.nodeUp && crash && keep <= l.pendingWrites; keep++ {
+		try(MoveCrash, eventCrash, keep, crashBudget)
 	}
 	switch {
-	case !l.up && (again || !named && k.scene.Crashes > 0):
-		try(MoveRestart, causeRestart, 0, restartBudget)
-	case l.up && k.mayRestart(state):
-		for keep := 0; keep <= l.writes; keep++ {
-			try(MoveRestart, causeRestart, keep, crashBudget, restartBudget)
+	case !l.nodeUp && (again || !named && k.scene.Crashes > 0):
+		try(MoveRestart, eventRestart, 0, restartBudget)
+	case l.nodeUp && k.mayRestart(state):
+		for keep := 0; keep <= l.pendingWrites; keep++ {
+			try(MoveRestart, eventRestart, keep, crashBudget, restartBudget)
 		}
 	}
 }
 
 // describeMove describes an actor's action a, taken in the given state.
 func (s *modelBase) describeMove(a Action, state []uint64) Move {
-	kind, i, what := a.parts()
+	kind, i, what := a.unpack()
 	m := Move{Kind: kind, Node: s.actors[i].node, N: sim.NoNumber}
 	switch kind {
 	case MoveDeliver, MoveLose, MoveCopy:
@@ -163,9 +165,9 @@ func (s *modelBase) describeMove(a Action, state []uint64) Move {
 		m.Keep = what
 	case MoveRestart:
 		m.Keep = what
-		m.Up = s.actors[i].locals[s.locals[i].get(state)].up
+		m.Up = s.actors[i].localStates[s.localStates[i].get(state)].nodeUp
 	case MoveStart:
-		m.N, m.Value = s.starts[what].n, s.starts[what].value
+		m.N, m.Value = s.roundStarts[what].ballot, s.roundStarts[what].value
 	}
 	return m
 }

@@ -30,63 +30,63 @@ const (
 	MaxConditions = 31
 )
 
-// conditions holds the conditions that a search looks for. Each of their predicates (parts) is one
-// bit in the bit sets below. A predicate is evaluated once for each local state of a node or each
-// history of events, not for each global state.
-type conditions struct {
-	parts     []Part
-	negated   uint64
-	onChecker uint64   // set of the predicates that have a Judged function
-	masks     []uint64 // by condition: the set of its predicates
+// goalConditions holds the conditions that a search looks for. Each of their predicates (parts) is
+// one bit in the bit sets below. A predicate is evaluated once for each local state of a node or
+// each history of events, not for each global state.
+type goalConditions struct {
+	predicates        []Part
+	negatedMask       uint64
+	checkerPredicates uint64   // set of the predicates that have a Judged function
+	predicateMasks    []uint64 // by condition: the set of its predicates
 }
 
-func newConditions(all []Condition) (c conditions) {
+func newGoalConditions(all []Condition) (c goalConditions) {
 	for _, parts := range all {
 		var set uint64
 		for _, p := range parts {
-			bit := uint64(1) << len(c.parts)
+			bit := uint64(1) << len(c.predicates)
 			if set |= bit; p.Not {
-				c.negated |= bit
+				c.negatedMask |= bit
 			}
 			if p.Judged != nil {
-				c.onChecker |= bit
+				c.checkerPredicates |= bit
 			}
-			c.parts = append(c.parts, p)
+			c.predicates = append(c.predicates, p)
 		}
-		c.masks = append(c.masks, set)
+		c.predicateMasks = append(c.predicateMasks, set)
 	}
 	return c
 }
 
-// evalLocal evaluates the predicates on the local state of node n, and returns the bit set of those
-// that hold.
-func (c *conditions) evalLocal(w *sim.World, n sim.Node) (set uint64) {
-	for i := range c.parts {
-		if p := &c.parts[i]; p.Local != nil && p.Node == n && p.Local(w) {
+// evalOnLocalState evaluates the predicates on the local state of node n, and returns the bit set
+// of those that hold.
+func (c *goalConditions) evalOnLocalState(w *sim.World, n sim.Node) (set uint64) {
+	for i := range c.predicates {
+		if p := &c.predicates[i]; p.Local != nil && p.Node == n && p.Local(w) {
 			set |= 1 << i
 		}
 	}
 	return set
 }
 
-// evalRecord evaluates the predicates on past events, and returns the bit set of those that match
+// evalOnRecord evaluates the predicates on past events, and returns the bit set of those that match
 // trace record r.
-func (c *conditions) evalRecord(r *trace.Record) (set uint64) {
-	for i := range c.parts {
-		if p := &c.parts[i]; p.Fact != nil && p.Fact(r) {
+func (c *goalConditions) evalOnRecord(r *trace.Record) (set uint64) {
+	for i := range c.predicates {
+		if p := &c.predicates[i]; p.Fact != nil && p.Fact(r) {
 			set |= 1 << i
 		}
 	}
 	return set
 }
 
-// evalChecker reevaluates the predicates on the checker's state, and updates their bits in the bit
-// set passed as the first argument. Unlike a predicate on a past event, such a predicate can stop
-// holding, for example when a leader steps down.
-func (c *conditions) evalChecker(so uint64, j *check.Judge) uint64 {
-	so &^= c.onChecker
-	for rest := c.onChecker; rest != 0; rest &= rest - 1 {
-		if i := bits.TrailingZeros64(rest); c.parts[i].Judged(j) {
+// evalOnChecker reevaluates the predicates on the checker's state, and updates their bits in the
+// bit set passed as the first argument. Unlike a predicate on a past event, such a predicate can
+// stop holding, for example when a leader steps down.
+func (c *goalConditions) evalOnChecker(so uint64, j *check.Judge) uint64 {
+	so &^= c.checkerPredicates
+	for rest := c.checkerPredicates; rest != 0; rest &= rest - 1 {
+		if i := bits.TrailingZeros64(rest); c.predicates[i].Judged(j) {
 			so |= 1 << i
 		}
 	}
@@ -95,10 +95,10 @@ func (c *conditions) evalChecker(so uint64, j *check.Judge) uint64 {
 
 // met returns the bit set of the conditions that hold. Its argument is the bit set of the
 // predicates whose functions returned true, before any negation by Part.Not.
-func (c *conditions) met(so uint64) (set uint32) {
-	for i, parts := range c.masks {
+func (c *goalConditions) met(so uint64) (set uint32) {
+	for i, parts := range c.predicateMasks {
 		// The XOR inverts the bits of the negated predicates.
-		if (so^c.negated)&parts == parts {
+		if (so^c.negatedMask)&parts == parts {
 			set |= 1 << i
 		}
 	}
@@ -107,9 +107,9 @@ func (c *conditions) met(so uint64) (set uint32) {
 
 // conditionsMet returns the conditions that hold in a state.
 func (s *modelBase) conditionsMet(state []uint64) uint32 {
-	so := s.histories.list[s.history.get(state)].predicates
+	so := s.histories.byID[s.historyID.get(state)].truePredicates
 	for i, a := range s.actors {
-		so |= a.locals[s.locals[i].get(state)].predicates
+		so |= a.localStates[s.localStates[i].get(state)].truePredicates
 	}
 	return s.histories.conditions.met(so)
 }

@@ -19,14 +19,14 @@ func attempted(s *explore.Scene, attempts int) *explore.Scene {
 	return s
 }
 
-func TestTicketAlgorithmHasTheExpectedStateCounts(t *testing.T) {
+func TestTicketBasedPaxosHasItsKnownStateCounts(t *testing.T) {
 	_, r := searched(t, explore.NewSoup(attempted(cast(t, 2, 3, algorithm113, "chosen-once"), 1)))
 	require.Equal(t, []int{194, 457}, []int{r.Distinct, r.Generated})
 	_, r = searched(t, explore.NewSoup(attempted(cast(t, 2, 3, algorithm113, "chosen-once"), 2)))
 	require.Equal(t, []int{24439, 74509}, []int{r.Distinct, r.Generated})
 }
 
-func TestTicketAlgorithmDefectsYieldShortestCounterexamples(t *testing.T) {
+func TestTicketBasedPaxosBugsYieldShortestCounterexamples(t *testing.T) {
 	for _, x := range []struct {
 		use                          string
 		attempts, restarts, shortest int

@@ -19,20 +19,20 @@ import (
 // acceptors differently.
 type Fold struct {
 	*Soup
-	acceptors, values int
+	permutedAcceptors, permutedValues int
 
-	renamings     []renaming // all renamings except the identity
-	verifiedCount int        // the value of countResults when verifySymmetry last ran
-	scratch       canonicalizer
+	symmetries      []symmetryMap // all renamings except the identity
+	verifiedResults int           // the value of countComputedResults when verifySymmetry last ran
+	canonicalizer   canonicalizer
 }
 
 // Uneven is the reason that Full returns if symmetry reduction stopped the search, because the
 // acceptors or the values turned out not to be interchangeable.
 const Uneven = "its acceptors or its values are not alike"
 
-// maxRenamings limits the number of renamings to that of five acceptors and two values. Every
+// maxSymmetries limits the number of renamings to that of five acceptors and two values. Every
 // computed effect is compared under every renaming, so more renamings cost more than they save.
-const maxRenamings = 240
+const maxSymmetries = 240
 
 // Alike returns how many acceptors and values of s symmetry reduction can permute, where 1 means
 // none. Pure(s) must be true. Values cannot be permuted if Bounds.Attempts is set or if there are
@@ -42,10 +42,10 @@ func Alike(s *Scene) (acceptors, values int) {
 	if s.Attempts > 0 || len(s.Place.With(sim.Learner)) > 1 {
 		values = 1
 	}
-	if factorial(acceptors) > maxRenamings {
+	if factorial(acceptors) > maxSymmetries {
 		acceptors = 1
 	}
-	if factorial(acceptors)*factorial(values) > maxRenamings {
+	if factorial(acceptors)*factorial(values) > maxSymmetries {
 		values = 1
 	}
 	return acceptors, values
@@ -53,7 +53,7 @@ func Alike(s *Scene) (acceptors, values int) {
 
 func factorial(n int) int {
 	all := 1
-	for i := 2; i <= n && all <= maxRenamings; i++ {
+	for i := 2; i <= n && all <= maxSymmetries; i++ {
 		all *= i
 	}
 	return all
@@ -63,28 +63,28 @@ func factorial(n int) int {
 // whether acceptors, values or both are permuted, within the limits that Alike reports.
 func NewFold(m *Soup, acceptors, values bool) *Fold {
 	f := &Fold{Soup: m}
-	f.acceptors, f.values = Alike(m.scene)
+	f.permutedAcceptors, f.permutedValues = Alike(m.scene)
 	if !acceptors {
-		f.acceptors = 1
+		f.permutedAcceptors = 1
 	}
 	if !values {
-		f.values = 1
+		f.permutedValues = 1
 	}
-	for i, p := range permutations(f.acceptors) {
-		for j, q := range permutations(f.values) {
+	for i, p := range permutations(f.permutedAcceptors) {
+		for j, q := range permutations(f.permutedValues) {
 			if i+j > 0 {
-				f.renamings = append(f.renamings, f.renaming(p, q))
+				f.symmetries = append(f.symmetries, f.newSymmetry(p, q))
 			}
 		}
 	}
-	f.observeResults()
-	for i := range f.renamings {
+	f.enableResultLogs()
+	for i := range f.symmetries {
 		for j := range m.rounds {
 			r := &m.rounds[j]
-			f.require(f.sameMessages(&f.renamings[i], r.prepares, r.prepares))
-			if r.restart >= 0 {
-				f.require(f.sameMessages(&f.renamings[i], []int32{r.restartMark},
-					[]int32{r.restartMark}))
+			f.requireSymmetry(f.messagesSymmetric(&f.symmetries[i], r.prepares, r.prepares))
+			if r.attemptAfterRestart >= 0 {
+				f.requireSymmetry(f.messagesSymmetric(&f.symmetries[i], []int32{r.restartMarker},
+					[]int32{r.restartMarker}))
 			}
 		}
 	}
@@ -92,12 +92,12 @@ func NewFold(m *Soup, acceptors, values bool) *Fold {
 	return f
 }
 
-// observeResults makes the model record each result that it computes, so that Fold.verifySymmetry
+// enableResultLogs makes the model record each result that it computes, so that Fold.verifySymmetry
 // can check that the result is symmetric.
-func (f *Fold) observeResults() {
-	f.observing = true
+func (f *Fold) enableResultLogs() {
+	f.logsQuorumQueries = true
 	for _, a := range f.actors {
-		a.observing = true
+		a.logsEffects = true
 	}
 }
 
@@ -116,17 +116,17 @@ func permutations(n int) [][]int {
 	return all
 }
 
-// require stops the search if ok is false, which means that a symmetry check has failed.
-func (f *Fold) require(ok bool) {
-	if !ok && f.limitReached == "" {
-		f.limitReached = Uneven
+// requireSymmetry stops the search if ok is false, which means that a symmetry check has failed.
+func (f *Fold) requireSymmetry(ok bool) {
+	if !ok && f.stopReason == "" {
+		f.stopReason = Uneven
 	}
 }
 
 // Next implements Model. It also works out how each renaming of acceptors and values maps any newly
 // found local states, messages and trace records.
 func (f *Fold) Next(state []uint64, emit func(Action, []uint64)) {
-	f.view.soupNext(f.Soup, state, func(a Action, next []uint64) {
+	f.stateExpander.expandSoupState(f.Soup, state, func(a Action, next []uint64) {
 		// Call verifySymmetry first, to extend the renamings to all parts of next. emit applies
 		// every renaming to next in order to find the smallest equivalent state.
 		f.verifySymmetry()
@@ -138,15 +138,15 @@ func (f *Fold) Next(state []uint64, emit func(Action, []uint64)) {
 // Start implements Model. It verifies that renaming acceptors or values never changes the initial
 // state.
 func (f *Fold) Start(emit func([]uint64)) {
-	f.emitInitial(func(state []uint64) {
+	f.emitInitialState(func(state []uint64) {
 		there := f.Sent(make([]uint64, len(state)), state)
-		for i := range f.renamings {
-			f.require(f.sameMessages(&f.renamings[i], there, there))
+		for i := range f.symmetries {
+			f.requireSymmetry(f.messagesSymmetric(&f.symmetries[i], there, there))
 		}
 		f.verifySymmetry()
 		// A state that does not fit in the encoding is truncated and cannot be checked. Start is
 		// called again after Grow.
-		f.require(f.Narrow() || f.Orbit(state) == 1)
+		f.requireSymmetry(f.Narrow() || f.Orbit(state) == 1)
 		emit(state)
 	})
 }
@@ -154,14 +154,14 @@ func (f *Fold) Start(emit func([]uint64)) {
 // Grow implements Grower.
 func (f *Fold) Grow() (move func(out, state []uint64)) {
 	if move = f.Soup.Grow(); move != nil {
-		f.verifiedCount = 0
+		f.verifiedResults = 0
 		f.verifySymmetry()
 	}
 	return move
 }
 
 // Canonical implements Symmetric.
-func (f *Fold) Canonical(state []uint64) { f.scratch.canonicalize(f, state) }
+func (f *Fold) Canonical(state []uint64) { f.canonicalizer.canonicalize(f, state) }
 
 // Names describes what f permutes, for example "3 acceptors and 2 values". It returns "" if f
 // permutes nothing.
@@ -170,7 +170,7 @@ func (f *Fold) Names() string {
 	for _, x := range []struct {
 		n    int
 		what string
-	}{{f.acceptors, " acceptors"}, {f.values, " values"}} {
+	}{{f.permutedAcceptors, " acceptors"}, {f.permutedValues, " values"}} {
 		if x.n > 1 {
 			parts = append(parts, strconv.Itoa(x.n)+x.what)
 		}
@@ -181,60 +181,63 @@ func (f *Fold) Names() string {
 // Orbit returns how many states the given state represents: itself, and all that differ from it
 // only by a renaming of acceptors or values.
 func (f *Fold) Orbit(state []uint64) int {
-	if f.limitReached != "" {
+	if f.stopReason != "" {
 		return 0
 	}
 	same := 1
-	for i := range f.renamings {
-		if f.scratch.compare(f, &f.renamings[i], state, state) == 0 {
+	for i := range f.symmetries {
+		if f.canonicalizer.comparePermuted(f, &f.symmetries[i], state, state) == 0 {
 			same++
 		}
 	}
-	return (len(f.renamings) + 1) / same
+	return (len(f.symmetries) + 1) / same
 }
 
 // Fork implements Forker.
 func (f *Fold) Fork() Reader {
-	own := canonicalizer{paddedWords(f.Words()), paddedWords(f.Words())}
-	return &foldReader{soupReader: f.Soup.Fork().(*soupReader), fold: f, scratch: own}
+	own := canonicalizer{makeCachePaddedWords(f.Words()), makeCachePaddedWords(f.Words())}
+	return &canonicalizingReader{soupReader: f.Soup.Fork().(*soupReader), model: f,
+		canonicalizer: own}
 }
 
-type foldReader struct {
+type canonicalizingReader struct {
 	*soupReader
-	fold    *Fold
-	scratch canonicalizer
+	model         *Fold
+	canonicalizer canonicalizer
 }
 
 // Canonical implements Symmetric.
-func (r *foldReader) Canonical(state []uint64) { r.scratch.canonicalize(r.fold, state) }
+func (r *canonicalizingReader) Canonical(state []uint64) {
+	r.canonicalizer.canonicalize(r.model, state)
+}
 
 // canonicalizer is scratch space for renamed copies of a state.
-type canonicalizer struct{ best, trial []uint64 }
+type canonicalizer struct{ smallestState, candidateState []uint64 }
 
 // canonicalize replaces state with the smallest state that results from renaming its acceptors and
 // values. States are compared by the IDs of their local states, messages and history, so the result
 // does not depend on the bit layout.
 func (x *canonicalizer) canonicalize(f *Fold, state []uint64) {
-	if f.limitReached != "" {
+	if f.stopReason != "" {
 		return // the search has stopped, and the renamings may be incomplete
 	}
-	x.best = append(x.best[:0], state...)
-	for i := range f.renamings {
-		if x.compare(f, &f.renamings[i], state, x.best) < 0 {
-			x.best, x.trial = x.trial, x.best
+	x.smallestState = append(x.smallestState[:0], state...)
+	for i := range f.symmetries {
+		if x.comparePermuted(f, &f.symmetries[i], state, x.smallestState) < 0 {
+			x.smallestState, x.candidateState = x.candidateState, x.smallestState
 		}
 	}
-	copy(state, x.best)
+	copy(state, x.smallestState)
 }
 
-// compare applies renaming m to state and compares the result with best. If the result is smaller,
-// compare returns a negative number and leaves the result in x.trial.
-func (x *canonicalizer) compare(f *Fold, m *renaming, state, best []uint64) int {
+// comparePermuted applies renaming m to state and compares the result with best. If the result is
+// smaller, it returns a negative number and leaves the result in x.candidateState.
+func (x *canonicalizer) comparePermuted(f *Fold, m *symmetryMap, state, best []uint64) int {
 	order := 0
 	// Compare the local states first. They decide most comparisons, so the renamed state rarely has
 	// to be built.
-	for j, i := range m.from {
-		a, b := m.locals[i][f.locals[i].get(state)], int32(f.locals[j].get(best))
+	for j, i := range m.sourceActor {
+		a, b := m.localStates[i][f.localStates[i].get(state)], int32(f.localStates[j].get(best))
 		if order = int(a) - int(b); order != 0 {
 			break
 		}
@@ -242,13 +245,13 @@ func (x *canonicalizer) compare(f *Fold, m *renaming, state, best []uint64) int 
 	if order > 0 {
 		return order
 	}
-	x.trial = append(x.trial[:0], state...)
-	f.renameState(m, x.trial, state)
+	x.candidateState = append(x.candidateState[:0], state...)
+	f.permuteState(m, x.candidateState, state)
 	if order == 0 {
-		order = slices.Compare(f.messages(x.trial), f.messages(best))
+		order = slices.Compare(f.messageSet(x.candidateState), f.messageSet(best))
 	}
 	if order == 0 {
-		order = int(f.history.get(x.trial)) - int(f.history.get(best))
+		order = int(f.historyID.get(x.candidateState)) - int(f.historyID.get(best))
 	}
 	return order
 }

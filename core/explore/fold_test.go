@@ -42,7 +42,7 @@ func TestSymmetryReducedStateCountsMatchPaxosTLA(t *testing.T) {
 	}
 }
 
-func TestSymmetryReductionLosesNoStateWithAttemptsOrLearners(t *testing.T) {
+func TestSymmetryReductionLosesNoStateWithRetriesOrLearners(t *testing.T) {
 	for _, x := range []struct {
 		use    string
 		change func(*explore.Scene)

@@ -8,7 +8,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// histories assigns an ID to each distinct history. A history is the part of the past that the
+// historyTable assigns an ID to each distinct history. A history is the part of the past that the
 // checks need. It has three parts:
 //
 //   - a set of "facts", which are trace records without timestamps
@@ -22,162 +22,168 @@ import (
 // This is exact for every safety check, because all sequences of facts with the same history ID
 // give the same verdicts on any later events. End-of-run checks are evaluated in every state,
 // because a run could end there.
-type histories struct {
-	records       []trace.Record
-	index         map[trace.Record]uint32
-	recordLists   setInterner // the trace records of each event, in order
-	sets          setInterner
-	list          []history
-	byMemory      pairMap           // maps (record set ID, result of memoryNumber) to a history
-	firstOf       pairMap           // maps (record set ID, 0) to the first history with that set
-	memoryNumbers pairMap           // maps (failed checks, ID in memories) to a unique number
-	memories      map[string]uint32 // IDs of the results of Judge.AppendMemory
-	memory        []byte
-	memo          pairMap // maps (history, ID of a list of records) to the next history
+type historyTable struct {
+	traceRecords       []trace.Record
+	recordIDs          map[trace.Record]uint32
+	recordLists        setInterner // the trace records of each event, in order
+	recordSets         setInterner
+	byID               []traceHistory
+	bySetAndCheckerKey pairMap           // maps (record set ID, result of checkerKey) to a history
+	firstByRecordSet   pairMap           // maps (record set ID, 0) to that set's first history
+	checkerKeys        pairMap           // maps (failed checks, checker state ID) to a unique key
+	checkerStateIDs    map[string]uint32 // IDs of the results of Judge.AppendMemory
+	checkerStateBuf    []byte
+	extensionCache     pairMap // maps (history, ID of a list of records) to the next history
 
-	log            *trace.Log
-	config         *check.Config
-	conditions     conditions
-	base           *check.Judge // the checker's state at the start of the search
-	checker        *check.Judge
-	names          []string
-	goals          uint32
-	unexercised    uint32 // checks among the goals that have not been applicable in any state yet
-	storedKinds    uint32 // set of record kinds that a history stores
-	orderKinds     uint32 // set of record kinds that the checker sees but a history need not store
-	notes          []trace.Value
-	learnerMatters bool // the checks depend on which node learns a value
-	path           []uint32
+	traceLog              *trace.Log
+	checkerConfig         *check.Config
+	conditions            goalConditions
+	initialChecker        *check.Judge // the checker's state at the start of the search
+	checker               *check.Judge
+	checkNames            []string
+	requestedChecks       uint32
+	unexercisedChecks     uint32 // requested checks that have not been applicable in any state yet
+	storedRecordKinds     uint32 // set of record kinds that a history stores
+	orderSensitiveKinds   uint32 // record kinds that the checker sees but a history need not store
+	storedAnnotations     []trace.Value
+	distinguishesLearners bool // the checks depend on which node learns a value
+	replayPath            []uint32
 }
 
-// history is the past of a state, as far as the checks need it. It is stored as a parent history
-// plus the trace records of one more event. The field recordList is the ID of that list of records.
-type history struct {
-	parent, recordList  uint32
-	set                 uint32
-	failed, failedAtEnd uint32 // sets of failed checks, without and with the end-of-run checks
-	decided             bool
-	shared              bool   // another history has the same set of trace records
-	predicates          uint64 // bit set of the condition predicates that hold
-	uniqueAfter         uint64 // bit c: appending record list c gives an unshared history
+// traceHistory is the past of a state, as far as the checks need it. It is stored as a parent
+// history plus the trace records of one more event. The field addedRecords is the ID of that list
+// of records.
+type traceHistory struct {
+	parent, addedRecords            uint32
+	recordSet                       uint32
+	failedChecks, failedChecksAtEnd uint32 // bit sets, without and with the end-of-run checks
+	valueDecided                    bool
+	sharesRecordSet                 bool   // another history has the same set of trace records
+	truePredicates                  uint64 // bit set of the condition predicates that hold
+	uniqueExtensionMask             uint64 // bit c: adding record list c gives an unshared history
 }
 
-// checkInputs lists the trace records that one check must see. The field stored holds the record
-// kinds that a history must store, and notes holds the texts of the Note records that it must
-// store. The field observed holds the kinds that are passed to the checker without being stored.
+// checkInputs lists the trace records that one check must see. The field storedRecordKinds holds
+// the record kinds that a history must store, and annotations holds the texts of the Note records
+// that it must store. The field observedRecordKinds holds the kinds that are passed to the checker
+// without being stored.
 type checkInputs struct {
-	check            string
-	stored, observed uint32
-	notes            []string
+	checkName                              string
+	storedRecordKinds, observedRecordKinds uint32
+	annotations                            []string
 }
 
 const (
-	downtimeKinds = 1<<trace.Crash | 1<<trace.Restart
-	decisionKinds = 1<<trace.Chosen | 1<<trace.Execute
-	leaderKinds   = 1<<trace.Lead | 1<<trace.StepDown | downtimeKinds
-	serviceKinds  = 1<<trace.Reply | 1<<trace.Lead | 1<<trace.StepDown | 1<<trace.Promise |
-		1<<trace.Note | 1<<trace.Send | downtimeKinds | decisionKinds
+	crashRecordKinds    = 1<<trace.Crash | 1<<trace.Restart
+	decisionRecordKinds = 1<<trace.Chosen | 1<<trace.Execute
+	leaderRecordKinds   = 1<<trace.Lead | 1<<trace.StepDown | crashRecordKinds
+	serviceRecordKinds  = 1<<trace.Reply | 1<<trace.Lead | 1<<trace.StepDown | 1<<trace.Promise |
+		1<<trace.Note | 1<<trace.Send | crashRecordKinds | decisionRecordKinds
 )
 
-var proposeNotes = []string{trace.Proposes}
+var proposalAnnotations = []string{trace.Proposes}
 
 // inputsByCheck lists the trace records that each check must see. It omits Accept and Configure
 // records, which are always tracked.
 var inputsByCheck = [...]checkInputs{
-	{"agree", decisionKinds, 0, nil},
+	{"agree", decisionRecordKinds, 0, nil},
 	{"chosen-once", 0, 0, nil},
-	{"valid", decisionKinds, 0, proposeNotes},
+	{"valid", decisionRecordKinds, 0, proposalAnnotations},
 	{"learn", 1 << trace.Chosen, 0, nil},
-	{"stable", decisionKinds, downtimeKinds, nil},
+	{"stable", decisionRecordKinds, crashRecordKinds, nil},
 	{"promise", 1 << trace.Promise, 0, nil},
 	{"unique", 1 << trace.Send, 0, nil},
 	{"safe-proposal", 1 << trace.Send, 0, nil},
-	{"order", 1 << trace.Execute, downtimeKinds, nil},
+	{"order", 1 << trace.Execute, crashRecordKinds, nil},
 	{"prefix", 1 << trace.Reply, 0, nil},
-	{"once", 1 << trace.Execute, downtimeKinds, nil},
-	{"reply-durable", 1<<trace.Reply | 1<<trace.Execute, downtimeKinds, nil},
-	{"lock", 1 << trace.Reply, 1 << trace.Send, proposeNotes},
-	{"one-primary", 1 << trace.Lead, downtimeKinds | 1<<trace.StepDown, nil},
+	{"once", 1 << trace.Execute, crashRecordKinds, nil},
+	{"reply-durable", 1<<trace.Reply | 1<<trace.Execute, crashRecordKinds, nil},
+	{"lock", 1 << trace.Reply, 1 << trace.Send, proposalAnnotations},
+	{"one-primary", 1 << trace.Lead, crashRecordKinds | 1<<trace.StepDown, nil},
 	{"atomic", 0, 0, []string{trace.Commits, trace.Aborts}},
-	{"linearizable", 1 << trace.Reply, 0, proposeNotes},
+	{"linearizable", 1 << trace.Reply, 0, proposalAnnotations},
 	{"invariants", 0, 0, []string{trace.Violates}},
 }
 
-func newHistories(s *Scene, log *trace.Log) *histories {
-	g := &histories{log: log, names: check.Names(), index: map[trace.Record]uint32{},
-		list: make([]history, 1), memories: map[string]uint32{}, config: &s.Judge,
-		conditions:  newConditions(s.Conditions),
-		storedKinds: 1<<trace.Accept | 1<<trace.Configure, orderKinds: decisionKinds,
-		base: check.New(s.Judge), checker: check.New(s.Judge)}
-	if g.conditions.onChecker != 0 {
-		g.orderKinds |= leaderKinds
+func newHistoryTable(s *Scene, log *trace.Log) *historyTable {
+	g := &historyTable{traceLog: log, checkNames: check.Names(),
+		recordIDs: map[trace.Record]uint32{},
+		byID:      make([]traceHistory, 1), checkerStateIDs: map[string]uint32{},
+		checkerConfig: &s.Judge, conditions: newGoalConditions(s.Conditions),
+		storedRecordKinds:   1<<trace.Accept | 1<<trace.Configure,
+		orderSensitiveKinds: decisionRecordKinds,
+		initialChecker:      check.New(s.Judge), checker: check.New(s.Judge)}
+	if g.conditions.checkerPredicates != 0 {
+		g.orderSensitiveKinds |= leaderRecordKinds
 	}
 	for i := range inputsByCheck {
-		if slices.Contains(s.Judge.Checks, inputsByCheck[i].check) {
-			g.trackInputs(&inputsByCheck[i], s.Wide)
+		if slices.Contains(s.Judge.Checks, inputsByCheck[i].checkName) {
+			g.trackCheckInputs(&inputsByCheck[i], s.Wide)
 		}
 	}
-	for i, name := range g.names {
+	for i, name := range g.checkNames {
 		for _, goal := range s.Goals {
 			if goal == name {
-				g.goals |= 1 << i
+				g.requestedChecks |= 1 << i
 			}
 		}
 	}
 	n := 0
-	for _, facts := range [][]trace.Record{log.Records, s.proposed(log)} {
+	for _, facts := range [][]trace.Record{log.Records, s.proposalRecords(log)} {
 		for i := range facts {
-			g.base.Observe(n, &facts[i])
-			g.list[0].predicates |= g.conditions.evalRecord(&facts[i])
-			g.list[0].decided = g.list[0].decided || decisionKinds>>facts[i].Kind&1 == 1
+			g.initialChecker.Observe(n, &facts[i])
+			g.byID[0].truePredicates |= g.conditions.evalOnRecord(&facts[i])
+			g.byID[0].valueDecided = g.byID[0].valueDecided ||
+				decisionRecordKinds>>facts[i].Kind&1 == 1
 			n++
 		}
 	}
-	g.unexercised = g.goals
-	g.checker.CopyFrom(g.base)
-	part := g.storeVerdicts(&g.list[0])
-	g.byMemory.put(0, part, 0)
-	g.firstOf.put(0, 0, 0)
+	g.unexercisedChecks = g.requestedChecks
+	g.checker.CopyFrom(g.initialChecker)
+	part := g.storeVerdicts(&g.byID[0])
+	g.bySetAndCheckerKey.put(0, part, 0)
+	g.firstByRecordSet.put(0, 0, 0)
 	return g
 }
 
-// trackInputs makes g track the trace records that one check must see. For some checks of a
+// trackCheckInputs makes g track the trace records that one check must see. For some checks of a
 // replicated service, listed below, setting wide makes g track every kind of record that a service
 // produces.
-func (g *histories) trackInputs(n *checkInputs, wide bool) {
-	g.storedKinds, g.orderKinds = g.storedKinds|n.stored, g.orderKinds|n.observed
-	for _, note := range n.notes {
-		g.notes = append(g.notes, g.log.Names.Of(note))
+func (g *historyTable) trackCheckInputs(n *checkInputs, wide bool) {
+	g.storedRecordKinds |= n.storedRecordKinds
+	g.orderSensitiveKinds |= n.observedRecordKinds
+	for _, note := range n.annotations {
+		g.storedAnnotations = append(g.storedAnnotations, g.traceLog.Names.Of(note))
 	}
-	switch n.check {
+	switch n.checkName {
 	case "stable":
-		g.learnerMatters = true
+		g.distinguishesLearners = true
 	case "reply-durable", "lock", "one-primary", "atomic", "linearizable":
 		if wide {
-			g.storedKinds |= serviceKinds
+			g.storedRecordKinds |= serviceRecordKinds
 		}
 	}
 }
 
 // storeVerdicts stores the checker's current verdicts in history x. It returns an ID that
 // distinguishes x from other histories with the same set of trace records.
-func (g *histories) storeVerdicts(x *history) (part uint32) {
-	x.failed |= g.newFailures()
-	x.decided = x.decided || len(g.checker.Chosen()) > 0
-	x.predicates = g.conditions.evalChecker(x.predicates, g.checker)
+func (g *historyTable) storeVerdicts(x *traceHistory) (part uint32) {
+	x.failedChecks |= g.newlyFailedChecks()
+	x.valueDecided = x.valueDecided || len(g.checker.Chosen()) > 0
+	x.truePredicates = g.conditions.evalOnChecker(x.truePredicates, g.checker)
 	// Compute the ID before calling End, which evaluates the checks as if the run ended here. The
 	// search continues, so end-of-run failures must not distinguish two states.
-	part = g.memoryNumber(x)
+	part = g.checkerKey(x)
 	g.checker.End(0, false)
-	x.failedAtEnd = x.failed | g.newFailures()
-	g.noteExercised()
+	x.failedChecksAtEnd = x.failedChecks | g.newlyFailedChecks()
+	g.markExercisedChecks()
 	return part
 }
 
-// newFailures returns the set of checks that have failed since the previous call.
-func (g *histories) newFailures() (set uint32) {
+// newlyFailedChecks returns the set of checks that have failed since the previous call.
+func (g *historyTable) newlyFailedChecks() (set uint32) {
 	for _, v := range g.checker.Violations() {
-		for i, name := range g.names {
+		for i, name := range g.checkNames {
 			if name == v.Name {
 				set |= 1 << i
 			}
@@ -186,30 +192,30 @@ func (g *histories) newFailures() (set uint32) {
 	return set
 }
 
-// noteExercised updates g.unexercised, the set of requested checks that have had nothing to check
-// so far. It removes those that have become applicable.
-func (g *histories) noteExercised() {
-	for rest := g.unexercised; rest != 0; rest &= rest - 1 {
+// markExercisedChecks updates g.unexercisedChecks, the set of requested checks that have had
+// nothing to check so far. It removes those that have become applicable.
+func (g *historyTable) markExercisedChecks() {
+	for rest := g.unexercisedChecks; rest != 0; rest &= rest - 1 {
 		i := bits.TrailingZeros32(rest)
-		if g.checker.Result(g.names[i]).Status != check.NotApplicable {
-			g.unexercised &^= 1 << i
+		if g.checker.Result(g.checkNames[i]).Status != check.NotApplicable {
+			g.unexercisedChecks &^= 1 << i
 		}
 	}
 }
 
 // internRecords selects the trace records of the given node that the checks need, and returns an ID
 // for that list. All the records come from a single event.
-func (g *histories) internRecords(records []trace.Record, node trace.Node) (chain uint32) {
+func (g *historyTable) internRecords(records []trace.Record, node trace.Node) (chain uint32) {
 	for i := range records {
 		r := &records[i]
-		if r.Node != node || !g.isRelevant(r) {
+		if r.Node != node || !g.checkerNeedsRecord(r) {
 			continue
 		}
 		f := *r
 		f.At, f.Message, f.Line, f.Cause = 0, 0, 0, 0
 		// Unless a check depends on which node learned a value, keeping the node only multiplies
 		// states.
-		if f.Kind == trace.Chosen && !g.learnerMatters && g.conditions.evalRecord(r) == 0 {
+		if f.Kind == trace.Chosen && !g.distinguishesLearners && g.conditions.evalOnRecord(r) == 0 {
 			f.Node = trace.NoNode
 		}
 		chain = g.recordLists.cons(chain, g.internRecord(&f))
@@ -219,43 +225,45 @@ func (g *histories) internRecords(records []trace.Record, node trace.Node) (chai
 
 // internRecord returns the ID of trace record f, whose timestamp must have been cleared. It assigns
 // an ID if f is new.
-func (g *histories) internRecord(f *trace.Record) uint32 {
-	n, ok := g.index[*f]
+func (g *historyTable) internRecord(f *trace.Record) uint32 {
+	n, ok := g.recordIDs[*f]
 	if !ok {
-		n = uint32(len(g.records))
-		g.index[*f] = n
-		g.records = append(g.records, *f)
+		n = uint32(len(g.traceRecords))
+		g.recordIDs[*f] = n
+		g.traceRecords = append(g.traceRecords, *f)
 	}
 	return n
 }
 
-// isRelevant reports whether the checker needs to observe r.
-func (g *histories) isRelevant(r *trace.Record) bool {
+// checkerNeedsRecord reports whether the checker needs to observe r.
+func (g *historyTable) checkerNeedsRecord(r *trace.Record) bool {
 	// Of all Send records, only those from clients affect the checker's order-dependent state.
-	return g.storesRecord(r) || g.orderKinds>>r.Kind&1 == 1 &&
-		(r.Kind != trace.Send || g.config.Clients.Has(r.Node))
+	return g.storesRecord(r) || g.orderSensitiveKinds>>r.Kind&1 == 1 &&
+		(r.Kind != trace.Send || g.checkerConfig.Clients.Has(r.Node))
 }
 
 // storesRecord reports whether histories store trace record r in their sets of records.
-func (g *histories) storesRecord(r *trace.Record) bool {
-	if g.conditions.evalRecord(r) != 0 {
+func (g *historyTable) storesRecord(r *trace.Record) bool {
+	if g.conditions.evalOnRecord(r) != 0 {
 		return true
 	}
 	switch r.Kind {
 	case trace.Send:
-		return g.storedKinds>>trace.Send&1 == 1 && r.Type != 0 && r.Type == g.config.AcceptKind
+		return g.storedRecordKinds>>trace.Send&1 == 1 && r.Type != 0 &&
+			r.Type == g.checkerConfig.AcceptKind
 	case trace.Note:
-		return g.storedKinds>>trace.Note&1 == 1 || slices.Contains(g.notes, r.Note)
+		return g.storedRecordKinds>>trace.Note&1 == 1 ||
+			slices.Contains(g.storedAnnotations, r.Note)
 	}
-	return g.storedKinds>>r.Kind&1 == 1
+	return g.storedRecordKinds>>r.Kind&1 == 1
 }
 
-// isIgnorable reports whether the list of trace records with the given ID can be ignored. That is
-// the case if histories store none of the records, and none of them learns or executes a value.
-func (g *histories) isIgnorable(chain uint32) bool {
-	for c := chain; c != 0; c = g.recordLists.list[c-1].rest {
-		f := &g.records[g.recordLists.list[c-1].top]
-		if g.storesRecord(f) || decisionKinds>>f.Kind&1 == 1 {
+// canIgnoreRecords reports whether the list of trace records with the given ID can be ignored. That
+// is the case if histories store none of the records, and none of them learns or executes a value.
+func (g *historyTable) canIgnoreRecords(chain uint32) bool {
+	for c := chain; c != 0; c = g.recordLists.cells[c-1].tail {
+		f := &g.traceRecords[g.recordLists.cells[c-1].head]
+		if g.storesRecord(f) || decisionRecordKinds>>f.Kind&1 == 1 {
 			return false
 		}
 	}
@@ -264,109 +272,113 @@ func (g *histories) isIgnorable(chain uint32) bool {
 
 // extend appends a list of trace records to a history, and returns the ID of the resulting history.
 // at is the ID of the history, and chain is the ID of the list.
-func (g *histories) extend(at, chain uint32) uint32 {
-	if next, ok := g.memo.get(at, chain); ok {
+func (g *historyTable) extend(at, chain uint32) uint32 {
+	if next, ok := g.extensionCache.get(at, chain); ok {
 		return next
 	}
-	g.feedChecker(chain, g.replay(at))
-	x := history{parent: at, recordList: chain, set: g.list[at].set, failed: g.list[at].failed,
-		predicates: g.list[at].predicates, decided: g.list[at].decided}
-	for c := chain; c != 0; c = g.recordLists.list[c-1].rest {
-		top := g.recordLists.list[c-1].top
-		if g.storesRecord(&g.records[top]) {
-			x.set = g.sets.add(x.set, top, false)
-			x.predicates |= g.conditions.evalRecord(&g.records[top])
+	g.feedChecker(chain, g.replayIntoChecker(at))
+	x := traceHistory{parent: at, addedRecords: chain, recordSet: g.byID[at].recordSet,
+		failedChecks:   g.byID[at].failedChecks,
+		truePredicates: g.byID[at].truePredicates, valueDecided: g.byID[at].valueDecided}
+	for c := chain; c != 0; c = g.recordLists.cells[c-1].tail {
+		top := g.recordLists.cells[c-1].head
+		if g.storesRecord(&g.traceRecords[top]) {
+			x.recordSet = g.recordSets.add(x.recordSet, top, false)
+			x.truePredicates |= g.conditions.evalOnRecord(&g.traceRecords[top])
 		}
-		x.decided = x.decided || decisionKinds>>g.records[top].Kind&1 == 1
+		x.valueDecided = x.valueDecided || decisionRecordKinds>>g.traceRecords[top].Kind&1 == 1
 	}
 	part := g.storeVerdicts(&x)
 	// Reuse an existing history if another order of events led to the same records and the same
 	// checker state.
-	next, ok := g.byMemory.get(x.set, part)
+	next, ok := g.bySetAndCheckerKey.get(x.recordSet, part)
 	if !ok {
-		next = uint32(len(g.list))
-		g.byMemory.put(x.set, part, next)
-		x.shared = g.sharesRecords(x.set, next)
-		g.list = append(g.list, x)
+		next = uint32(len(g.byID))
+		g.bySetAndCheckerKey.put(x.recordSet, part, next)
+		x.sharesRecordSet = g.markSharedRecordSet(x.recordSet, next)
+		g.byID = append(g.byID, x)
 	}
 	// Cache the result even if the history already existed, so that the checker never runs twice
 	// for the same arguments.
-	g.memo.put(at, chain, next)
-	// uniqueAfter has bits only for the first 64 record lists. The others are looked up each time.
-	if chain < 64 && !g.list[next].shared {
-		g.list[at].uniqueAfter |= 1 << chain
+	g.extensionCache.put(at, chain, next)
+	// uniqueExtensionMask has bits only for the first 64 record lists. The others are looked up
+	// each time.
+	if chain < 64 && !g.byID[next].sharesRecordSet {
+		g.byID[at].uniqueExtensionMask |= 1 << chain
 	}
 	return next
 }
 
-// sharesRecords reports whether an earlier history has the same set of trace records as the new
-// history n. If so, it sets the shared flag of that earlier history.
-func (g *histories) sharesRecords(set, n uint32) bool {
-	first, ok := g.firstOf.get(set, 0)
+// markSharedRecordSet reports whether an earlier history has the same set of trace records as the
+// new history n. If so, it sets the shared flag of that earlier history.
+func (g *historyTable) markSharedRecordSet(set, n uint32) bool {
+	first, ok := g.firstByRecordSet.get(set, 0)
 	if !ok {
-		g.firstOf.put(set, 0, n)
+		g.firstByRecordSet.put(set, 0, n)
 		return false
 	}
-	if g.list[first].shared {
+	if g.byID[first].sharesRecordSet {
 		return true
 	}
-	g.list[first].shared = true
-	// The first history is no longer unique, so the cached uniqueAfter bits may be wrong.
-	for i := range g.list {
-		g.list[i].uniqueAfter = 0
+	g.byID[first].sharesRecordSet = true
+	// The first history is no longer unique, so the cached uniqueExtensionMask bits may be wrong.
+	for i := range g.byID {
+		g.byID[i].uniqueExtensionMask = 0
 	}
 	return true
 }
 
-// replay restores the checker to the state that it has after the given history, and returns the
-// index of the next record.
-func (g *histories) replay(at uint32) int {
+// replayIntoChecker restores the checker to the state that it has after the given history, and
+// returns the index of the next record.
+func (g *historyTable) replayIntoChecker(at uint32) int {
 	// Replay from the start, because storing a checker for each history would take far more memory.
-	g.checker.CopyFrom(g.base)
-	g.path = g.path[:0]
-	for p := at; p != 0; p = g.list[p].parent {
-		g.path = append(g.path, p)
+	g.checker.CopyFrom(g.initialChecker)
+	g.replayPath = g.replayPath[:0]
+	for p := at; p != 0; p = g.byID[p].parent {
+		g.replayPath = append(g.replayPath, p)
 	}
 	// Start above the index of any record that the checker observed before the search.
 	n := 1 << 20
-	for i := len(g.path) - 1; i >= 0; i-- {
-		n = g.feedChecker(g.list[g.path[i]].recordList, n)
+	for i := len(g.replayPath) - 1; i >= 0; i-- {
+		n = g.feedChecker(g.byID[g.replayPath[i]].addedRecords, n)
 	}
 	return n
 }
 
-// memoryNumber returns an ID that distinguishes histories with the same set of trace records. The
+// checkerKey returns an ID that distinguishes histories with the same set of trace records. The
 // ID covers the failed checks and the checker's order-dependent state. It also covers whether a
 // value has been decided, unless the stored records already show that.
-func (g *histories) memoryNumber(x *history) uint32 {
-	g.memory = g.checker.AppendMemory(g.memory[:0])
-	if x.decided && g.storedKinds&decisionKinds != decisionKinds {
-		g.memory = append(g.memory, 1)
+func (g *historyTable) checkerKey(x *traceHistory) uint32 {
+	g.checkerStateBuf = g.checker.AppendMemory(g.checkerStateBuf[:0])
+	if x.valueDecided && g.storedRecordKinds&decisionRecordKinds != decisionRecordKinds {
+		g.checkerStateBuf = append(g.checkerStateBuf, 1)
 	}
-	at, ok := g.memories[string(g.memory)]
+	at, ok := g.checkerStateIDs[string(g.checkerStateBuf)]
 	if !ok {
-		at = uint32(len(g.memories))
-		g.memories[string(g.memory)] = at
+		at = uint32(len(g.checkerStateIDs))
+		g.checkerStateIDs[string(g.checkerStateBuf)] = at
 	}
-	part, ok := g.memoryNumbers.get(x.failed, at)
+	part, ok := g.checkerKeys.get(x.failedChecks, at)
 	if !ok {
-		part = uint32(g.memoryNumbers.used)
-		g.memoryNumbers.put(x.failed, at, part)
+		part = uint32(g.checkerKeys.usedCells)
+		g.checkerKeys.put(x.failedChecks, at, part)
 	}
 	return part
 }
 
 // feedChecker passes the list of trace records with the given ID to the checker. It numbers the
 // records in order, starting at n, and returns the next number.
-func (g *histories) feedChecker(chain uint32, n int) int {
+func (g *historyTable) feedChecker(chain uint32, n int) int {
 	if chain == 0 {
 		return n
 	}
-	c := g.recordLists.list[chain-1]
-	n = g.feedChecker(c.rest, n)
-	g.checker.Observe(n, &g.records[c.top])
+	c := g.recordLists.cells[chain-1]
+	n = g.feedChecker(c.tail, n)
+	g.checker.Observe(n, &g.traceRecords[c.head])
 	return n + 1
 }
 
-// violation returns the bit set of the checks in Scene.Goals that fail in the given history.
-func (g *histories) violation(at uint32) uint32 { return g.list[at].failedAtEnd & g.goals }
+// violatedChecks returns the bit set of the checks in Scene.Goals that fail in the given history.
+func (g *historyTable) violatedChecks(at uint32) uint32 {
+	return g.byID[at].failedChecksAtEnd & g.requestedChecks
+}

@@ -5,27 +5,27 @@ import (
 	"slices"
 )
 
-// layout describes the bit layout of a state. A state starts with the following fields, each only
-// about as wide as it currently needs to be and none spanning two words. The set of messages
+// stateLayout describes the bit layout of a state. A state starts with the following fields, each
+// only about as wide as it currently needs to be and none spanning two words. The set of messages
 // follows, with one bit for each message.
 //
-//	locals   the ID of each actor's local state
-//	history  the ID of the history
-//	spare    the ID of the multiset of extra message copies; only with Bounds.Once
-//	budgets  the crashes, restarts, losses, duplicates, timeouts and suspicions used so far
-//	begun    the numbers or attempts started so far, if the messages do not show that
-type layout struct {
-	locals       []bitField
-	history      bitField
-	spareCopies  bitField
-	budgets      [6]bitField
-	begun        []bitField
-	budgetLimits [6]int // the limit of each budget
+//	localStates        the ID of each actor's local state
+//	historyID          the ID of the history
+//	duplicateMessages  the ID of the multiset of extra message copies; only with Bounds.Once
+//	faultCounts        the crashes, restarts, losses, duplicates, timeouts and suspicions so far
+//	startedRounds      the numbers or attempts started so far, if the messages do not show that
+type stateLayout struct {
+	localStates       []bitField
+	historyID         bitField
+	duplicateMessages bitField
+	faultCounts       [6]bitField
+	startedRounds     []bitField
+	faultLimits       [6]int // the limit of each budget
 
 	noFaults bool // all budgets are 0
 
-	headWords int // words before the set of messages
-	words     int // words in the set of messages
+	headerWords  int // words before the set of messages
+	messageWords int // words in the set of messages
 }
 
 // bitField is the position of a bit field in a state.
@@ -47,26 +47,26 @@ func (p *bitField) put(state []uint64, x uint32) {
 }
 
 // init initializes the layout with narrow fields.
-func (l *layout) init(s *Scene, actors int, begun []uint) {
-	l.locals = make([]bitField, actors)
-	for i := range l.locals {
+func (l *stateLayout) init(s *Scene, actors int, begun []uint) {
+	l.localStates = make([]bitField, actors)
+	for i := range l.localStates {
 		// 4 bits hold 16 local states. That is enough for a small search, and a large one widens
 		// the field.
-		l.locals[i].width = 4
+		l.localStates[i].width = 4
 	}
-	l.history.width = 4
+	l.historyID.width = 4
 	if s.Once {
-		l.spareCopies.width = 4
+		l.duplicateMessages.width = 4
 	}
-	l.budgetLimits = s.budgets()
-	l.noFaults = l.budgetLimits == [6]int{}
-	for i, n := range l.budgetLimits {
-		l.budgets[i].width = uint(bits.Len(uint(n)))
+	l.faultLimits = s.faultLimits()
+	l.noFaults = l.faultLimits == [6]int{}
+	for i, n := range l.faultLimits {
+		l.faultCounts[i].width = uint(bits.Len(uint(n)))
 	}
 	for _, width := range begun {
-		l.begun = append(l.begun, bitField{width: width})
+		l.startedRounds = append(l.startedRounds, bitField{width: width})
 	}
-	l.words = 1
+	l.messageWords = 1
 	l.packFields()
 }
 
@@ -81,55 +81,56 @@ func (p *bitField) widenFor(numbers int) {
 }
 
 // clone returns a deep copy of l.
-func (l *layout) clone() layout {
+func (l *stateLayout) clone() stateLayout {
 	c := *l
-	c.locals, c.begun = slices.Clone(l.locals), slices.Clone(l.begun)
+	c.localStates, c.startedRounds = slices.Clone(l.localStates), slices.Clone(l.startedRounds)
 	return c
 }
 
 // eachField calls visit for every field, always in the same order.
-func (l *layout) eachField(visit func(p *bitField)) {
-	for i := range l.locals {
-		visit(&l.locals[i])
+func (l *stateLayout) eachField(visit func(p *bitField)) {
+	for i := range l.localStates {
+		visit(&l.localStates[i])
 	}
-	visit(&l.history)
-	visit(&l.spareCopies)
-	for i := range l.budgets {
-		visit(&l.budgets[i])
+	visit(&l.historyID)
+	visit(&l.duplicateMessages)
+	for i := range l.faultCounts {
+		visit(&l.faultCounts[i])
 	}
-	for i := range l.begun {
-		visit(&l.begun[i])
+	for i := range l.startedRounds {
+		visit(&l.startedRounds[i])
 	}
 }
 
 // maxFieldBits is the maximum width of a field in bits, because IDs are uint32 values.
 const maxFieldBits = 32
 
-// arrange assigns positions to the fields. It distributes the unused bits among the fields that can
-// grow, in proportion to their widths, so that the states rarely need to be rewritten.
-func (l *layout) arrange() {
+// distributeSpareBits assigns positions to the fields. It distributes the unused bits among the
+// fields that can grow, in proportion to their widths, so that the states rarely need to be
+// rewritten.
+func (l *stateLayout) distributeSpareBits() {
 	spare, all := -l.packFields(), uint(0)
-	grow := []*bitField{&l.history, &l.spareCopies}
-	for i := range l.locals {
-		grow = append(grow, &l.locals[i])
+	grow := []*bitField{&l.historyID, &l.duplicateMessages}
+	for i := range l.localStates {
+		grow = append(grow, &l.localStates[i])
 	}
 	for _, p := range grow {
 		all += p.width
 	}
-	head, narrow := l.headWords, l.clone()
+	head, narrow := l.headerWords, l.clone()
 	spare += 64 * uint(head)
 	for _, p := range grow {
 		p.width = min(p.width+p.width*spare/all, maxFieldBits)
 	}
 	// A field may not span two words, so the wider fields may need an extra word. In that case,
 	// keep the narrow layout.
-	if l.packFields(); l.headWords > head {
+	if l.packFields(); l.headerWords > head {
 		*l = narrow
 	}
 }
 
 // packFields assigns consecutive positions to the fields, and returns the sum of their widths.
-func (l *layout) packFields() (used uint) {
+func (l *stateLayout) packFields() (used uint) {
 	at := uint(0)
 	l.eachField(func(p *bitField) {
 		if at%64+p.width > 64 {
@@ -141,12 +142,12 @@ func (l *layout) packFields() (used uint) {
 		at += p.width
 		used += p.width
 	})
-	l.headWords = int(at+63) / 64
+	l.headerWords = int(at+63) / 64
 	return used
 }
 
-// rewriter returns a function that converts a state from layout old to layout l.
-func (l *layout) rewriter(old *layout) func(out, state []uint64) {
+// converterFrom returns a function that converts a state from layout old to layout l.
+func (l *stateLayout) converterFrom(old *stateLayout) func(out, state []uint64) {
 	var from, to []bitField
 	old.eachField(func(p *bitField) { from = append(from, *p) })
 	l.eachField(func(p *bitField) { to = append(to, *p) })
@@ -154,15 +155,15 @@ func (l *layout) rewriter(old *layout) func(out, state []uint64) {
 		for i := range from {
 			to[i].put(out, from[i].get(state))
 		}
-		copy(l.messages(out), old.messages(state))
+		copy(l.messageSet(out), old.messageSet(state))
 	}
 }
 
 // Words implements Model.
-func (l *layout) Words() int { return l.headWords + l.words }
+func (l *stateLayout) Words() int { return l.headerWords + l.messageWords }
 
-// messages returns the set of messages of a state.
-func (l *layout) messages(state []uint64) []uint64 { return state[l.headWords:] }
+// messageSet returns the set of messages of a state.
+func (l *stateLayout) messageSet(state []uint64) []uint64 { return state[l.headerWords:] }
 
 // maxRestarts returns the maximum number of restarts that the bounds allow.
 func (b *Bounds) maxRestarts() int {
@@ -172,7 +173,7 @@ func (b *Bounds) maxRestarts() int {
 	return max(b.Crashes, b.Restarts)
 }
 
-func (b *Bounds) budgets() [6]int {
+func (b *Bounds) faultLimits() [6]int {
 	return [...]int{b.Crashes, b.Restarts, b.Losses, b.Duplicates, b.Timeouts,
 		b.Suspicions}
 }

@@ -12,7 +12,8 @@ import (
 func TestStateBitFieldsAreWideEnoughAndDisjoint(t *testing.T) {
 	rng := rand.New(rand.NewSource(7))
 	for range 20_000 {
-		l := layout{locals: make([]bitField, 1+rng.Intn(6)), begun: make([]bitField, rng.Intn(60))}
+		l := stateLayout{localStates: make([]bitField, 1+rng.Intn(6)),
+			startedRounds: make([]bitField, rng.Intn(60))}
 		l.eachField(func(p *bitField) { p.width = uint(rng.Intn(3)) })
 		var numbers []int
 		grow := func(p *bitField) {
@@ -21,15 +22,15 @@ func TestStateBitFieldsAreWideEnoughAndDisjoint(t *testing.T) {
 				p.widenFor(n)
 			}
 		}
-		for i := range l.locals {
-			grow(&l.locals[i])
+		for i := range l.localStates {
+			grow(&l.localStates[i])
 		}
-		grow(&l.history)
+		grow(&l.historyID)
 		l.packFields()
-		head := l.headWords
-		l.arrange()
-		require.Equal(t, head, l.headWords)
-		used := make([]uint64, l.headWords)
+		head := l.headerWords
+		l.distributeSpareBits()
+		require.Equal(t, head, l.headerWords)
+		used := make([]uint64, l.headerWords)
 		l.eachField(func(p *bitField) {
 			mask := (uint64(1)<<p.width - 1) << p.shift
 			require.LessOrEqual(t, p.shift+p.width, uint(64))
@@ -38,9 +39,9 @@ func TestStateBitFieldsAreWideEnoughAndDisjoint(t *testing.T) {
 				used[p.word] |= mask
 			}
 		})
-		for i := range l.locals {
-			require.False(t, l.locals[i].tooNarrow(numbers[i]))
+		for i := range l.localStates {
+			require.False(t, l.localStates[i].tooNarrow(numbers[i]))
 		}
-		require.False(t, l.history.tooNarrow(numbers[len(l.locals)]))
+		require.False(t, l.historyID.tooNarrow(numbers[len(l.localStates)]))
 	}
 }

@@ -7,75 +7,75 @@ import "slices"
 // learner keeps only the first value that it learns, so if there are several learners, each value
 // is assigned to one of them.
 type learner struct {
-	actor        *actor
-	messages     []int32       // the known messages addressed to it
-	cache        pairMap       // maps a subset of messages to the records of the values learned
-	observations []observation // the entries of found, for the symmetry check
+	actor             *actor
+	inbox             []int32        // the known messages addressed to it
+	learnedValueCache pairMap        // maps a subset of messages to the learned values' records
+	effectLog         []loggedEffect // the cache's entries, for the symmetry check
 }
 
 // learnChosen adds to the next state's history a trace record for each value that a learner can
 // learn in that state.
-func (k *view) learnChosen() {
+func (k *stateExpander) learnChosen() {
 	for i, h := range k.learners {
-		there := k.subset(h.messages, k.messages(k.next))
+		there := k.presentMessageMask(h.inbox, k.messageSet(k.successor))
 		if there == 0 {
 			continue
 		}
-		if _, known := h.cache.get(there, 0); !known && !k.fillsCaches {
+		if _, known := h.learnedValueCache.get(there, 0); !known && !k.fillsCaches {
 			k.cacheMiss = true
 			return
 		}
 		// Record the value as learned right away. Messages are never removed, so it could also be
 		// learned in every later state.
-		k.addRecords(k.learntFrom(i, there))
+		k.extendHistory(k.cachedLearnedRecords(i, there))
 	}
 }
 
-// learntFrom is like learnable, but caches the result.
-func (k *view) learntFrom(i int, there uint32) (chain uint32) {
+// cachedLearnedRecords is like computeLearnedRecords, but caches the result.
+func (k *stateExpander) cachedLearnedRecords(i int, there uint32) (chain uint32) {
 	h := k.learners[i]
-	chain, known := h.cache.get(there, 0)
+	chain, known := h.learnedValueCache.get(there, 0)
 	if !known {
-		chain = k.learnable(i, there)
-		h.cache.put(there, 0, chain)
-		h.observations = append(h.observations, observation{0, cause(there), chain})
+		chain = k.computeLearnedRecords(i, there)
+		h.learnedValueCache.put(there, 0, chain)
+		h.effectLog = append(h.effectLog, loggedEffect{0, nodeEvent(there), chain})
 	}
 	return chain
 }
 
-// learnable returns the ID of a list of trace records, one for each value that the i-th learner
-// learns from a subset of its messages. The bit mask "there" selects that subset.
-func (k *view) learnable(i int, there uint32) (chain uint32) {
+// computeLearnedRecords returns the ID of a list of trace records, one for each value that the i-th
+// learner learns from a subset of its messages. The bit mask "there" selects that subset.
+func (k *stateExpander) computeLearnedRecords(i int, there uint32) (chain uint32) {
 	for _, l := range k.learnedValues(i, there) {
-		if k.learnsFrom(i, l) {
-			chain = k.histories.recordLists.cons(chain, l.record)
+		if k.isAssignedLearner(i, l) {
+			chain = k.histories.recordLists.cons(chain, l.traceRecordID)
 		}
 	}
 	return chain
 }
 
-// learnsFrom reports whether the i-th learner is the one that learns the value of l. Values are
-// assigned to the learners round-robin.
-func (k *view) learnsFrom(i int, l learnedValue) bool {
+// isAssignedLearner reports whether the i-th learner is the one that learns the value of l. Values
+// are assigned to the learners round-robin.
+func (k *stateExpander) isAssignedLearner(i int, l learnedValue) bool {
 	// A value that is not in Scene.Values is assigned to the first learner.
-	v := max(slices.Index(k.scene.Values, k.histories.records[l.record].Value), 0)
+	v := max(slices.Index(k.scene.Values, k.histories.traceRecords[l.traceRecordID].Value), 0)
 	return v%len(k.learners) == i
 }
 
 // learnedValue describes how a learner learns one value: the ID of the trace record that reports
 // it, and the messages that the learner must receive.
 type learnedValue struct {
-	record   uint32
-	messages []int32
+	traceRecordID    uint32
+	requiredMessages []int32
 }
 
 // learnedValues returns each value that the i-th learner can learn, with the messages from which it
 // learns it. The result is sorted by trace record ID. The bit mask "there" selects which of the
 // learner's messages are available. It tries all delivery sequences that are no longer than a
 // quorum.
-func (k *view) learnedValues(i int, there uint32) (all []learnedValue) {
+func (k *stateExpander) learnedValues(i int, there uint32) (all []learnedValue) {
 	h, heard := k.learners[i], []int32(nil)
-	for j, m := range h.messages {
+	for j, m := range h.inbox {
 		if there>>j&1 == 1 {
 			heard = append(heard, m)
 		}
@@ -84,15 +84,16 @@ func (k *view) learnedValues(i int, there uint32) (all []learnedValue) {
 	var study func(l int32)
 	study = func(l int32) {
 		for _, m := range heard {
-			e := h.actor.effect(k, l, causeDeliver|cause(m))
-			if e == nil || e.next == l {
+			e := h.actor.eventEffect(k, l, eventDeliver|nodeEvent(m))
+			if e == nil || e.nextState == l {
 				continue
 			}
 			path = append(path, m)
-			if e.recordList != 0 {
-				all = addLearnedValue(all, k.histories.recordLists.list[e.recordList-1].top, path)
+			if e.traceRecords != 0 {
+				record := k.histories.recordLists.cells[e.traceRecords-1].head
+				all = addLearnedValue(all, record, path)
 			} else if len(path) < k.scene.Judge.Quorum {
-				study(e.next)
+				study(e.nextState)
 			}
 			path = path[:len(path)-1]
 		}
@@ -106,10 +107,10 @@ func (k *view) learnedValues(i int, there uint32) (all []learnedValue) {
 // learned.
 func addLearnedValue(all []learnedValue, fact uint32, path []int32) []learnedValue {
 	at := 0
-	for at < len(all) && all[at].record < fact {
+	for at < len(all) && all[at].traceRecordID < fact {
 		at++
 	}
-	if at < len(all) && all[at].record == fact {
+	if at < len(all) && all[at].traceRecordID == fact {
 		return all
 	}
 	all = append(all, learnedValue{})

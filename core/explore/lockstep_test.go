@@ -15,7 +15,7 @@ import (
 // With its default options, the textbook protocol behaves exactly like the production code. In
 // every state of the complete graph, both have the same transitions, send messages with the same
 // visible fields, and have chosen the same value.
-func TestTextbookMatchesProductionPaxosInEveryState(t *testing.T) {
+func TestTextbookAndProductionPaxosAgreeInEveryState(t *testing.T) {
 	for _, x := range []struct {
 		options   string
 		acceptors int

@@ -1,27 +1,27 @@
 package explore
 
-// mergeAll numbers the new states of a batch, in the order in which a single worker would have
+// mergeBatch numbers the new states of a batch, in the order in which a single worker would have
 // found them.
-func (s *Search) mergeAll(w *worker) {
-	for n := range s.merge.used {
-		b, answers, from := &s.merge.blocks[n], w.insertResults(s, n), int32(0)
-		for _, p := range b.parents {
-			going := s.numberNewStates(b, answers, int(from), int(p.end))
-			from = p.end
-			s.result.Generated += int(p.emitted)
-			if b.from >= 0 {
-				s.expanded++
-				if !p.changes {
+func (s *Search) mergeBatch(w *searchWorker) {
+	for n := range s.toMerge.usedBlocks {
+		b, answers, from := &s.toMerge.blocks[n], w.insertResults(s, n), int32(0)
+		for _, p := range b.expansions {
+			going := s.numberNewStates(b, answers, int(from), int(p.successorsEnd))
+			from = p.successorsEnd
+			s.result.Generated += int(p.transitionCount)
+			if b.firstState >= 0 {
+				s.expandedStates++
+				if !p.changesState {
 					s.result.Terminal++
 				}
 			}
-			// Call s.stampFindings even if the search is about to stop, so that the last violation
-			// found also gets a snapshot of the Result.
-			s.stampFindings()
+			// Call s.attachResultToFindings even if the search is about to stop, so that the last
+			// violation found also gets a snapshot of the Result.
+			s.attachResultToFindings()
 			if !going {
 				return
 			}
-			s.tree.nextParent()
+			s.parentTree.nextParent()
 		}
 	}
 	if s.limits.Bytes > 0 && s.Bytes()+s.modelBytes() > s.limits.Bytes {
@@ -32,10 +32,10 @@ func (s *Search) mergeAll(w *worker) {
 // numberNewStates assigns state numbers to the new states among the block's successors with indexes
 // in [from, to). These are the successors of one state, or the initial states. It reports whether
 // the search should continue.
-func (s *Search) numberNewStates(b *block, answers []uint32, from, to int) bool {
+func (s *Search) numberNewStates(b *expansionBlock, answers []uint32, from, to int) bool {
 	r := &s.result
 	for i := from; i < to; i++ {
-		if answers[i] == 0 || answers[i] == foundEarlier {
+		if answers[i] == 0 || answers[i] == stateAlreadyStored {
 			continue
 		}
 		// Check the depth limit before the state limit. A state beyond the depth limit is never
@@ -48,11 +48,11 @@ func (s *Search) numberNewStates(b *block, answers []uint32, from, to int) bool 
 			r.Bounded = BoundedStates
 			return false
 		}
-		number := int(b.hashes[i] & uint64(len(s.shards)-1))
+		number := int(b.successorHashes[i] & uint64(len(s.shards)-1))
 		place := int(answers[i] - 1)
-		s.numberState(number, place)
-		s.tree.addChild()
-		if s.recordViolations(b.violation(i)); s.sought == 0 {
+		s.assignStateNumber(number, place)
+		s.parentTree.addChild()
+		if s.recordViolations(b.violationOf(i)); s.wantedViolations == 0 {
 			return false
 		}
 	}
@@ -62,27 +62,28 @@ func (s *Search) numberNewStates(b *block, answers []uint32, from, to int) bool 
 // recordViolations records the violations of the state that was just numbered.
 func (s *Search) recordViolations(violation uint32) {
 	// States are numbered in order of depth, so only the first state with each violation matters.
-	fresh := violation & s.sought
+	fresh := violation & s.wantedViolations
 	if fresh == 0 {
 		return
 	}
-	if s.sought &^= fresh; !s.findAll {
-		s.sought = 0
+	if s.wantedViolations &^= fresh; !s.findAllViolations {
+		s.wantedViolations = 0
 	}
 	r := &s.result
-	s.found = append(s.found, Finding{Violation: fresh, At: r.Distinct - 1})
+	s.findings = append(s.findings, Finding{Violation: fresh, At: r.Distinct - 1})
 	if r.Violation == 0 {
 		r.Violation, r.At = fresh, r.Distinct-1
 	}
 }
 
-// stampFindings stores a snapshot of the current Result in each Finding that was just added.
-func (s *Search) stampFindings() {
-	for i := len(s.found) - 1; i >= 0 && s.found[i].Then.Distinct == 0; i-- {
-		f := &s.found[i]
+// attachResultToFindings stores a snapshot of the current Result in each Finding that was just
+// added.
+func (s *Search) attachResultToFindings() {
+	for i := len(s.findings) - 1; i >= 0 && s.findings[i].Then.Distinct == 0; i-- {
+		f := &s.findings[i]
 		f.Then = s.Result()
 		f.Then.Distinct = f.At + 1
-		f.Then.Frontier = f.Then.Distinct - s.expanded
+		f.Then.Frontier = f.Then.Distinct - s.expandedStates
 		f.Then.Violation, f.Then.At = f.Violation, f.At
 	}
 }

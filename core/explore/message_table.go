@@ -10,26 +10,26 @@ import (
 // messages are the same if they differ only in the simulator's message ID.
 type messageTable struct {
 	messages []sim.Message
-	index    map[string]int32
-	key      []byte
+	idsByKey map[string]int32
+	keyBuf   []byte
 }
 
 // intern returns the ID of m, and assigns one if m is new. It does not retain m.
 func (w *messageTable) intern(m *sim.Message) int32 {
-	k := append(w.key[:0], m.Kind, byte(m.From), byte(m.To))
+	k := append(w.keyBuf[:0], m.Kind, byte(m.From), byte(m.To))
 	for _, x := range [...]int64{m.N, m.NA, m.Seq, m.Max, int64(m.V), int64(m.VA), int64(m.H)} {
 		k = append(k, byte(x), byte(x>>8), byte(x>>16), byte(x>>24), byte(x>>32), byte(x>>40),
 			byte(x>>48), byte(x>>56))
 	}
-	w.key = append(k, m.Body...)
-	if n, ok := w.index[string(w.key)]; ok {
+	w.keyBuf = append(k, m.Body...)
+	if n, ok := w.idsByKey[string(w.keyBuf)]; ok {
 		return n
 	}
-	if w.index == nil {
-		w.index = map[string]int32{}
+	if w.idsByKey == nil {
+		w.idsByKey = map[string]int32{}
 	}
 	n := int32(len(w.messages))
-	w.index[string(w.key)] = n
+	w.idsByKey[string(w.keyBuf)] = n
 	kept := *m
 	// Copy the body, because the sender reuses its buffer in its next event.
 	kept.Body = slices.Clone(m.Body)

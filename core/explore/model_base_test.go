@@ -8,8 +8,8 @@ import (
 )
 
 // The memory limit relies on these size constants, so they must match the real sizes.
-func TestTableSizeConstantsMatchTheRealSizes(t *testing.T) {
-	require.EqualValues(t, unsafe.Sizeof(history{}), historyBytes)
-	require.EqualValues(t, unsafe.Sizeof(cell{}), cellBytes)
+func TestMemoryAccountingConstantsMatchStructSizes(t *testing.T) {
+	require.EqualValues(t, unsafe.Sizeof(traceHistory{}), historyEntryBytes)
+	require.EqualValues(t, unsafe.Sizeof(pairMapCell{}), pairMapCellBytes)
 	require.EqualValues(t, unsafe.Sizeof(consCell{}), consCellBytes)
 }

@@ -7,22 +7,22 @@ package explore
 // path. The last visited state may then differ from state i by a renaming.
 func (s *Search) Walk(i int, visit func(a Action, state []uint64)) {
 	var chain []int
-	for ; i >= 0; i = s.tree.parent(i) {
+	for ; i >= 0; i = s.parentTree.parent(i) {
 		chain = append(chain, i)
 	}
 	w := pathFinder{search: s, state: make([]uint64, s.model.Words())}
-	w.canonical = make([]uint64, len(w.state))
-	w.next = make([]uint64, len(w.state))
+	w.canonicalBuf = make([]uint64, len(w.state))
+	w.matchingSuccessor = make([]uint64, len(w.state))
 	for n := len(chain) - 1; n >= 0; n-- {
-		w.goal, w.found = s.State(chain[n]), false
+		w.targetState, w.found = s.State(chain[n]), false
 		// The tree stores no actions, so run the model again to find the one that leads to the
 		// goal.
 		if n == len(chain)-1 {
-			s.model.Start(func(state []uint64) { w.visit(0, state) })
+			s.model.Start(func(state []uint64) { w.visitSuccessor(0, state) })
 		} else {
-			s.model.Next(w.state, w.visit)
+			s.model.Next(w.state, w.visitSuccessor)
 		}
-		copy(w.state, w.next)
+		copy(w.state, w.matchingSuccessor)
 		visit(w.action, w.state)
 	}
 }
@@ -36,26 +36,26 @@ func (s *Search) Path(i int) []Action {
 
 // A pathFinder finds the transition of a state that leads to the next state on a path.
 type pathFinder struct {
-	search    *Search
-	goal      []uint64
-	state     []uint64 // the current state
-	next      []uint64 // the successor that matches goal
-	canonical []uint64
-	action    Action
-	found     bool
+	search            *Search
+	targetState       []uint64
+	state             []uint64 // the current state
+	matchingSuccessor []uint64 // the successor that matches goal
+	canonicalBuf      []uint64
+	action            Action
+	found             bool
 }
 
-func (w *pathFinder) visit(a Action, next []uint64) {
+func (w *pathFinder) visitSuccessor(a Action, next []uint64) {
 	// Several transitions may lead to the goal. Use the first.
 	if w.found {
 		return
 	}
-	copy(w.canonical, next)
-	if rename := w.search.serialWorker.canonical; rename != nil {
-		rename(w.canonical)
+	copy(w.canonicalBuf, next)
+	if rename := w.search.serialWorker.canonicalize; rename != nil {
+		rename(w.canonicalBuf)
 	}
-	if sameState(w.goal, w.canonical) {
+	if sameState(w.targetState, w.canonicalBuf) {
 		w.found, w.action = true, a
-		copy(w.next, next)
+		copy(w.matchingSuccessor, next)
 	}
 }

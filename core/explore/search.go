@@ -11,32 +11,32 @@ type Search struct {
 	limits Limits
 	phase  int
 
-	findAll bool // continue until every sought violation has been found
+	findAllViolations bool // continue until every sought violation has been found
 
-	memory       Memory
-	workers      []worker
-	serialWorker worker // generates the successors that parallel workers cannot compute
-	shards       []shard
-	batches
-	locations  [][]uint32 // with several shards: each state's shard and index in it
-	sleep      sleepSets
-	planned    int // states numbered below this have been scheduled for expansion
-	levelEnd   int // the current level ends before this state number
-	levelStart int // the current level starts at this state number
-	stuck      stuckFinder
+	allocator    Memory
+	workers      []searchWorker
+	serialWorker searchWorker // generates the successors that parallel workers cannot compute
+	shards       []stateShard
+	batchPipeline
+	stateLocations  [][]uint32 // with several shards: each state's shard and index in it
+	sleepSets       sleepSets
+	scheduledStates int // states numbered below this have been scheduled for expansion
+	levelEnd        int // the current level ends before this state number
+	levelStart      int // the current level starts at this state number
+	stuckFinder     stuckStateFinder
 
-	_        padding // the fields below are written while other workers expand states
-	result   Result
-	sought   uint32 // violations that have not been found yet
-	found    []Finding
-	tree     parentTree
-	expanded int // number of states whose successors have been stored and numbered
-	_        padding
+	_                cacheLinePadding // the fields below change while other workers expand states
+	result           Result
+	wantedViolations uint32 // violations that have not been found yet
+	findings         []Finding
+	parentTree       parentTree
+	expandedStates   int // number of states whose successors have been stored and numbered
+	_                cacheLinePadding
 }
 
 // New returns a search of m that has not started yet.
 func New(m Model, limits Limits) *Search {
-	s := &Search{model: m, limits: limits, memory: heapMemory{}, sought: ^uint32(0)}
+	s := &Search{model: m, limits: limits, allocator: heapAllocator{}, wantedViolations: ^uint32(0)}
 	s.result.At, s.result.StuckAt = -1, -1
 	s.Share(1)
 	return s
@@ -49,13 +49,13 @@ func (s *Search) Share(workers int) int {
 	if _, ok := s.model.(Forker); !ok || workers < 1 {
 		workers = 1
 	}
-	s.workers = make([]worker, workers)
-	s.shards, s.batches = make([]shard, 1), newBatches(1)
+	s.workers = make([]searchWorker, workers)
+	s.shards, s.batchPipeline = make([]stateShard, 1), newBatchPipeline(1)
 	if workers > 1 {
 		// Use at least two shards per worker, so that a worker that finishes a small shard can take
 		// another instead of waiting.
-		s.shards = make([]shard, 2<<bits.Len(uint(workers-1)))
-		s.batches = newBatches(64 * workers)
+		s.shards = make([]stateShard, 2<<bits.Len(uint(workers-1)))
+		s.batchPipeline = newBatchPipeline(64 * workers)
 	}
 	s.initWorkers()
 	return workers
@@ -64,36 +64,36 @@ func (s *Search) Share(workers int) int {
 // initWorkers initializes the workers and the shards for the model's current state width.
 func (s *Search) initWorkers() {
 	words := s.model.Words()
-	s.serialWorker.init(words, Whole(s.model), s.decided())
+	s.serialWorker.init(words, Whole(s.model), s.decidedPredicate())
 	for i := range s.workers {
 		// A single worker can use the model directly, so it never has to skip a state whose
 		// transitions are not cached.
 		if len(s.workers) == 1 {
-			s.workers[i].init(words, Whole(s.model), s.decided())
+			s.workers[i].init(words, Whole(s.model), s.decidedPredicate())
 		} else {
-			s.workers[i].init(words, s.model.(Forker).Fork(), s.decided())
+			s.workers[i].init(words, s.model.(Forker).Fork(), s.decidedPredicate())
 		}
 	}
 	for i := range s.shards {
-		s.shards[i] = shard{}
-		s.shards[i].init(words, s.memory)
+		s.shards[i] = stateShard{}
+		s.shards[i].init(words, s.allocator)
 	}
-	s.locations = nil
-	s.sleep.resize(&s.serialWorker, s.levelEnd-s.levelStart, s.result.Distinct-s.levelEnd)
+	s.stateLocations = nil
+	s.sleepSets.resize(&s.serialWorker, s.levelEnd-s.levelStart, s.result.Distinct-s.levelEnd)
 }
 
-// decided returns the model's Decided method, or nil if it has none.
-func (s *Search) decided() func(state []uint64) bool {
+// decidedPredicate returns the model's Decided method, or nil if it has none.
+func (s *Search) decidedPredicate() func(state []uint64) bool {
 	if goal, ok := s.model.(Decided); ok {
 		return goal.Decided
 	}
 	return nil
 }
 
-// widenIfNeeded widens the model's state encoding if it is too narrow, and converts all stored
-// states. It reports whether it did so, in which case the successors of the last batch must be
-// generated again.
-func (s *Search) widenIfNeeded() bool {
+// widenStatesIfNeeded widens the model's state encoding if it is too narrow, and converts all
+// stored states. It reports whether it did so, in which case the successors of the last batch must
+// be generated again.
+func (s *Search) widenStatesIfNeeded() bool {
 	grower, ok := s.model.(Grower)
 	if !ok {
 		return false
@@ -102,7 +102,7 @@ func (s *Search) widenIfNeeded() bool {
 	if move == nil {
 		return false
 	}
-	if canonical := s.serialWorker.canonical; canonical != nil {
+	if canonical := s.serialWorker.canonicalize; canonical != nil {
 		bare := move
 		move = func(out, state []uint64) {
 			bare(out, state)
@@ -112,29 +112,29 @@ func (s *Search) widenIfNeeded() bool {
 	state := make([]uint64, s.model.Words())
 	// Convert in place if the number of words is unchanged and there is only one shard. With
 	// several shards, a state's new hash may move it to another shard.
-	if len(state) == s.shards[0].words && len(s.shards) == 1 {
-		s.shards[0].rewrite(state, move)
+	if len(state) == s.shards[0].wordsPerState && len(s.shards) == 1 {
+		s.shards[0].reencodeStates(state, move)
 		return true
 	}
 	old := *s
-	s.shards = make([]shard, len(old.shards))
+	s.shards = make([]stateShard, len(old.shards))
 	s.initWorkers()
 	s.result.Distinct = 0
-	s.reserve(old.result.Distinct)
-	decided := s.decided()
+	s.reserveStateLocations(old.result.Distinct)
+	decided := s.decidedPredicate()
 	for i := range old.result.Distinct {
 		clear(state)
 		move(state, old.State(i))
-		h := hash(state)
+		h := hashState(state)
 		number := int(h & uint64(len(s.shards)-1))
 		shard := &s.shards[number]
 		shard.reserve(1)
-		at, _ := shard.find(h, state, shard.slot(h))
+		at, _ := shard.find(h, state, shard.homeSlot(h))
 		place := shard.add(h, state, at)
 		if decided != nil {
-			shard.setCanDecide(place, decided(state))
+			shard.setReachesDecision(place, decided(state))
 		}
-		s.numberState(number, place)
+		s.assignStateNumber(number, place)
 	}
 	return true
 }
@@ -143,23 +143,25 @@ func (s *Search) widenIfNeeded() bool {
 // returns, and stop once it has found them all. The search continues past a violating state as it
 // would past any other, so each violation is found at its minimum depth. Without Seek, a search
 // stops at the first state with any violation. Seek must be called before the search starts.
-func (s *Search) Seek(violations uint32) { s.sought, s.findAll = violations, true }
+func (s *Search) Seek(violations uint32) {
+	s.wantedViolations, s.findAllViolations = violations, true
+}
 
 // Findings returns the violations found so far, in order of depth. There is at most one unless Seek
 // was called. The caller must not modify the slice.
-func (s *Search) Findings() []Finding { return s.found }
+func (s *Search) Findings() []Finding { return s.findings }
 
 // Keep makes the search allocate its states and tables from m. It must be called before the search
 // starts.
 func (s *Search) Keep(m Memory) {
-	s.memory = m
+	s.allocator = m
 	s.initWorkers()
 }
 
 // Run continues the search on the calling goroutine until it has processed about budget more
 // states. It reports whether the search is finished.
 func (s *Search) Run(budget int) (done bool) {
-	for until := s.expansions() + budget; s.expansions() < until; {
+	for until := s.expansionCount() + budget; s.expansionCount() < until; {
 		tasks := s.Tasks()
 		if tasks == 0 {
 			return true
@@ -171,24 +173,25 @@ func (s *Search) Run(budget int) (done bool) {
 	return s.phase == phaseDone
 }
 
-// expansions returns how many times the search has generated the successors of a state. That
+// expansionCount returns how many times the search has generated the successors of a state. That
 // includes the final phase, which finds the states that cannot reach a decision.
-func (s *Search) expansions() int { return s.expanded + s.stuck.expansions }
+func (s *Search) expansionCount() int { return s.expandedStates + s.stuckFinder.expansionCount }
 
-// reserve grows s.locations to hold the given number of additional states. A search with one shard
-// does not need s.locations, because that shard stores the states in order.
-func (s *Search) reserve(states int) {
-	for len(s.shards) > 1 && len(s.locations)<<pageBits < s.result.Distinct+states {
-		s.locations = append(s.locations, make([]uint32, pageStates))
+// reserveStateLocations grows s.stateLocations to hold the given number of additional states. A
+// search with one shard does not need s.stateLocations, because that shard stores the states in
+// order.
+func (s *Search) reserveStateLocations(states int) {
+	for len(s.shards) > 1 && len(s.stateLocations)<<statePageBits < s.result.Distinct+states {
+		s.stateLocations = append(s.stateLocations, make([]uint32, statesPerPage))
 	}
 }
 
-// numberState assigns the next state number to a stored state. Its arguments are the index of the
-// shard and the state's index within that shard.
-func (s *Search) numberState(number, place int) {
+// assignStateNumber assigns the next state number to a stored state. Its arguments are the index of
+// the shard and the state's index within that shard.
+func (s *Search) assignStateNumber(number, place int) {
 	if len(s.shards) > 1 {
-		page := s.locations[s.result.Distinct>>pageBits]
-		page[s.result.Distinct&pageMask] = uint32(place*len(s.shards) + number)
+		page := s.stateLocations[s.result.Distinct>>statePageBits]
+		page[s.result.Distinct&statePageMask] = uint32(place*len(s.shards) + number)
 	}
 	s.result.Distinct++
 }
@@ -197,10 +200,10 @@ func (s *Search) numberState(number, place int) {
 // The slice refers to the search's storage and must not be modified.
 func (s *Search) State(i int) []uint64 {
 	if len(s.shards) == 1 {
-		return s.shards[0].state(i)
+		return s.shards[0].stateAt(i)
 	}
-	at := int(s.locations[i>>pageBits][i&pageMask])
-	return s.shards[at&(len(s.shards)-1)].state(at / len(s.shards))
+	at := int(s.stateLocations[i>>statePageBits][i&statePageMask])
+	return s.shards[at&(len(s.shards)-1)].stateAt(at / len(s.shards))
 }
 
 // Each calls visit for every state found so far, in order. The state must not be modified or
@@ -214,7 +217,7 @@ func (s *Search) Each(visit func(i int, state []uint64)) {
 // Result returns the result of the search so far.
 func (s *Search) Result() Result {
 	r := s.result
-	r.Frontier = r.Distinct - s.expanded
+	r.Frontier = r.Distinct - s.expandedStates
 	if r.Distinct > s.levelEnd {
 		r.Depth++ // count the level that is still being filled
 	}
@@ -224,9 +227,10 @@ func (s *Search) Result() Result {
 // Bytes returns the memory that the search uses for its states, hash tables, sleep sets and parent
 // tree. It does not include the model's own memory.
 func (s *Search) Bytes() int {
-	bytes := 4*len(s.locations)*pageStates + 8*cap(s.tree.words) + s.sleep.bytes()
+	bytes := 4*len(s.stateLocations)*statesPerPage + 8*cap(s.parentTree.bitVector) +
+		s.sleepSets.memoryBytes()
 	for i := range s.shards {
-		bytes += s.shards[i].bytes()
+		bytes += s.shards[i].memoryBytes()
 	}
 	return bytes
 }

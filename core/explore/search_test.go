@@ -118,7 +118,7 @@ func (m trap) Next(state []uint64, emit func(explore.Action, []uint64)) {
 	emit(3, state)
 }
 
-func TestStatesThatCannotReachADecisionAreStuck(t *testing.T) {
+func TestSearchReportsStatesThatCannotReachADecision(t *testing.T) {
 	r := run(trap{10}, explore.Limits{}, 3).Result()
 	require.True(t, r.Settled)
 	require.Equal(t, 3, r.Stuck)
@@ -220,7 +220,7 @@ func (roomy) States(words int) []uint64 { return make([]uint64, 2*words+words/2+
 func (roomy) Table(slots int) []uint32  { return make([]uint32, slots, 8*slots) }
 
 // A table that repeatedly grows in place gives the same result as one that is copied.
-func TestTableGrownInPlaceMatchesACopiedTable(t *testing.T) {
+func TestHashTableGrownInPlaceMatchesOneGrownByCopying(t *testing.T) {
 	fresh := func() explore.Model { return &models.Paxos{Acceptors: 3, Ballots: 3, Values: 2} }
 	plain := run(fresh(), explore.Limits{}, 1<<20)
 	s := explore.New(fresh(), explore.Limits{})

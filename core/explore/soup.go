@@ -8,13 +8,13 @@ import "github.com/synodlab/synod/core/sim"
 // quorum of promises and sends the accepts that the real proposer would send. Acceptors do have
 // local states.
 type Soup struct {
-	*view
-	rounds        []round
-	quorums       []quorum
-	observing     bool // keep each new result of findQuorums, for the symmetry check
-	quorumResults []quorumResult
-	assigned      int  // number of messages already assigned to rounds and learners
-	announces     bool // announcing a chosen value is a transition too
+	*stateExpander
+	rounds               []paxosRound
+	quorums              []replyQuorum
+	logsQuorumQueries    bool // keep each new result of findQuorums, for the symmetry check
+	quorumQueryLog       []quorumQuery
+	assignedMessageCount int  // number of messages already assigned to rounds and learners
+	announcesChosen      bool // announcing a chosen value is a transition too
 }
 
 // Pure reports whether s can be searched with the [Soup] model, in which proposers have no local
@@ -46,80 +46,81 @@ func hasSeparateRoles(s *Scene) bool {
 
 // NewSoup returns a model of s in which proposers have no local state. Pure(s) must be true.
 func NewSoup(s *Scene) *Soup {
-	m := &Soup{view: &view{modelBase: newModelBase(s), fillsCaches: true}}
-	m.uncountedKind = s.Kinds.Prepare + 1
+	m := &Soup{stateExpander: &stateExpander{modelBase: newModelBase(s), fillsCaches: true}}
+	m.omittedNoOpKind = s.Kinds.Prepare + 1
 	m.addActors(s.Place.With(sim.Acceptor))
 	proposers := s.Place.With(sim.Proposer)
 	if s.Attempts > 0 {
-		m.addAttemptRounds(proposers)
+		m.addRoundPerAttempt(proposers)
 	} else {
-		m.addNumberedRounds(proposers)
+		m.addRoundPerBallot(proposers)
 	}
 	for _, n := range s.Place.With(sim.Learner) {
 		m.learners = append(m.learners, &learner{actor: newActor(m.modelBase, n)})
 	}
-	m.announces = s.Attempts > 0 || len(m.learners) > 0
+	m.announcesChosen = s.Attempts > 0 || len(m.learners) > 0
 	m.initLayout(nil)
-	m.widenRounds()
+	m.widenRoundMessageSets()
 	return m
 }
 
 // Grow implements Grower.
 func (m *Soup) Grow() (move func(out, state []uint64)) {
-	words := m.words
-	if move = m.modelBase.grow(); move == nil {
+	words := m.messageWords
+	if move = m.modelBase.growStateLayout(); move == nil {
 		return nil
 	}
-	m.next = make([]uint64, m.Words())
-	if m.words != words {
-		m.widenRounds()
+	m.successor = make([]uint64, m.Words())
+	if m.messageWords != words {
+		m.widenRoundMessageSets()
 	}
 	return move
 }
 
 // Start implements Model.
-func (m *Soup) Start(emit func([]uint64)) { m.emitInitial(emit) }
+func (m *Soup) Start(emit func([]uint64)) { m.emitInitialState(emit) }
 
 // Next implements Model. It also assigns any new messages to their rounds and learners.
 func (m *Soup) Next(state []uint64, emit func(Action, []uint64)) {
 	known := len(m.messageIDs.messages)
-	m.view.soupNext(m, state, emit)
-	m.assignMessages(known)
+	m.stateExpander.expandSoupState(m, state, emit)
+	m.routeNewMessages(known)
 }
 
 // Fork implements Forker.
 func (m *Soup) Fork() Reader {
-	return &soupReader{m, &view{modelBase: m.modelBase, next: paddedWords(m.Words())}}
+	expander := &stateExpander{modelBase: m.modelBase, successor: makeCachePaddedWords(m.Words())}
+	return &soupReader{m, expander}
 }
 
 type soupReader struct {
 	*Soup
-	own *view
+	expander *stateExpander
 }
 
 // Peek implements Reader.
 func (r *soupReader) Peek(state []uint64, emit func(Action, []uint64)) bool {
-	r.own.cacheMiss = false
-	r.own.soupNext(r.Soup, state, emit)
-	return !r.own.cacheMiss
+	r.expander.cacheMiss = false
+	r.expander.expandSoupState(r.Soup, state, emit)
+	return !r.expander.cacheMiss
 }
 
-func (k *view) soupNext(m *Soup, state []uint64, emit func(Action, []uint64)) {
+func (k *stateExpander) expandSoupState(m *Soup, state []uint64, emit func(Action, []uint64)) {
 	if k.mustStop() {
 		return
 	}
-	set := k.messages(state)
+	set := k.messageSet(state)
 	for i := range m.rounds {
 		k.emitRoundStart(m, i, state, emit)
 	}
 	for i := range k.actors {
 		k.emitDeliveries(i, state, emit)
-		k.localSteps(i, state, emit)
+		k.emitLocalSteps(i, state, emit)
 	}
 	for i := range m.rounds {
 		k.emitAccepts(m, i, set, state, emit)
-		if m.announces {
-			k.emitAnnouncements(m, i, set, state, emit)
+		if m.announcesChosen {
+			k.emitChosenMessages(m, i, set, state, emit)
 		}
 	}
 }
@@ -127,11 +128,11 @@ func (k *view) soupNext(m *Soup, state []uint64, emit func(Action, []uint64)) {
 // Learnt returns the deliveries through which the learners learn their values in the given state.
 func (m *Soup) Learnt(state []uint64) (all []Move) {
 	for i, h := range m.learners {
-		for _, l := range m.learnedValues(i, m.subset(h.messages, m.messages(state))) {
-			if !m.learnsFrom(i, l) {
+		for _, l := range m.learnedValues(i, m.presentMessageMask(h.inbox, m.messageSet(state))) {
+			if !m.isAssignedLearner(i, l) {
 				continue
 			}
-			for _, x := range l.messages {
+			for _, x := range l.requiredMessages {
 				all = append(all, Move{Kind: MoveDeliver, Node: h.actor.node,
 					Messages: []int32{x}})
 			}
@@ -142,19 +143,19 @@ func (m *Soup) Learnt(state []uint64) (all []Move) {
 
 // Move describes action a, taken in the given state.
 func (m *Soup) Move(a Action, state []uint64) Move {
-	kind, actor, what := a.parts()
+	kind, actor, what := a.unpack()
 	switch {
 	case kind == MoveRestart && actor == noActor:
 		r := &m.rounds[what]
-		return Move{Kind: kind, Node: r.proposer.node, N: r.n, Up: true, Round: what}
+		return Move{Kind: kind, Node: r.proposer.node, N: r.ballot, Up: true, Round: what}
 	case kind == MoveStart:
 		r := &m.rounds[what]
-		x := m.starts[r.starts[0]]
-		return Move{Kind: kind, Node: r.proposer.node, N: r.n, Value: x.value, Round: what}
+		x := m.roundStarts[r.startIndexByValue[0]]
+		return Move{Kind: kind, Node: r.proposer.node, N: r.ballot, Value: x.value, Round: what}
 	case kind == MoveGather:
 		g := &m.quorums[what]
-		return Move{Kind: kind, Node: m.rounds[g.round].proposer.node, N: m.rounds[g.round].n,
-			Value: g.value, Anew: g.afterRestart, Messages: g.messages, Round: g.round}
+		return Move{Kind: kind, Node: m.rounds[g.round].proposer.node, N: m.rounds[g.round].ballot,
+			Value: g.proposedValue, Anew: g.afterRestart, Messages: g.replies, Round: g.round}
 	}
 	return m.describeMove(a, state)
 }

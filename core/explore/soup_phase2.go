@@ -7,9 +7,11 @@ package explore
 //
 // A round sends accepts only once, unless its proposer restarts and forgets its number. If
 // Bounds.Attempts is set, a round can send them only until its proposer starts the next round.
-func (k *view) emitAccepts(m *Soup, i int, set, state []uint64, emit func(Action, []uint64)) {
+func (k *stateExpander) emitAccepts(
+	m *Soup, i int, set, state []uint64, emit func(Action, []uint64),
+) {
 	restarted := m.sentAccepts(i, set)
-	if restarted && m.rounds[i].partialAccepts && k.scene.Attempts == 0 {
+	if restarted && m.rounds[i].skipsSomeAcceptors && k.scene.Attempts == 0 {
 		k.emitLateAccepts(m, i, set, state, emit)
 	}
 	if restarted && (k.scene.Attempts > 0 || !k.mayRestart(state)) ||
@@ -18,16 +20,16 @@ func (k *view) emitAccepts(m *Soup, i int, set, state []uint64, emit func(Action
 	}
 	for _, g := range m.promiseQuorumIDs(k, i, set, restarted) {
 		x := &m.quorums[g]
-		copyState(k.next, state)
-		k.send(x.sends)
-		k.addRecords(x.recordList)
+		copyState(k.successor, state)
+		k.addMessages(x.triggeredMessages)
+		k.extendHistory(x.traceRecords)
 		// A proposer sends accepts again only after a restart, which is part of this transition.
 		if restarted {
-			k.spendBudget(restartBudget)
-			k.spendBudget(crashBudget)
+			k.spendFaultBudget(restartBudget)
+			k.spendFaultBudget(crashBudget)
 		}
-		for range x.multiplicity {
-			emit(action(MoveGather, 0, int(g)), k.next)
+		for range x.transitionCount {
+			emit(packAction(MoveGather, 0, int(g)), k.successor)
 		}
 	}
 }
@@ -35,50 +37,54 @@ func (k *view) emitAccepts(m *Soup, i int, set, state []uint64, emit func(Action
 // emitLateAccepts emits the transitions in which round i sends an accept to an acceptor that
 // promised after the first accepts were sent. It applies only if the proposer sends accepts solely
 // to acceptors that have promised.
-func (k *view) emitLateAccepts(m *Soup, i int, set, state []uint64, emit func(Action, []uint64)) {
+func (k *stateExpander) emitLateAccepts(
+	m *Soup, i int, set, state []uint64, emit func(Action, []uint64),
+) {
 	r := &m.rounds[i]
-	there := m.subset(r.promises, set)
-	for _, g := range r.quorums {
-		if !m.hasAll(set, m.quorums[g].sends) {
+	there := m.presentMessageMask(r.promises, set)
+	for _, g := range r.promiseQuorums {
+		if !m.hasAllMessages(set, m.quorums[g].triggeredMessages) {
 			continue
 		}
-		for _, late := range m.findQuorums(k, i, there, afterAccepts+2*uint32(g)+1) {
+		for _, late := range m.findQuorums(k, i, there, replyKindAfterAccepts+2*uint32(g)+1) {
 			x := &m.quorums[late]
 			// Skip an accept that is already in the message set, because sending it changes
 			// nothing.
-			if m.hasAll(set, x.sends) {
+			if m.hasAllMessages(set, x.triggeredMessages) {
 				continue
 			}
-			copyState(k.next, state)
-			k.send(x.sends)
-			k.addRecords(x.recordList)
-			emit(action(MoveGather, 0, int(late)), k.next)
+			copyState(k.successor, state)
+			k.addMessages(x.triggeredMessages)
+			k.extendHistory(x.traceRecords)
+			emit(packAction(MoveGather, 0, int(late)), k.successor)
 		}
 	}
 }
 
-// emitAnnouncements emits the transitions in which the proposer of round i announces or executes a
+// emitChosenMessages emits the transitions in which the proposer of round i announces or executes a
 // value that a quorum has accepted. This may happen at any time, and repeatedly. An executed value
 // is recorded in the state as a message without a recipient.
-func (k *view) emitAnnouncements(m *Soup, i int, set, state []uint64, emit func(Action, []uint64)) {
+func (k *stateExpander) emitChosenMessages(
+	m *Soup, i int, set, state []uint64, emit func(Action, []uint64),
+) {
 	// A proposer that has restarted ignores votes for its earlier attempts.
-	if m.scene.Attempts > 0 && m.hasRestarted(i, set) {
+	if m.scene.Attempts > 0 && m.proposerRestarted(i, set) {
 		return
 	}
 	for _, g := range m.acceptQuorumIDs(k, i, set) {
-		copyState(k.next, state)
-		k.send(m.quorums[g].sends)
-		k.addRecords(m.quorums[g].recordList)
+		copyState(k.successor, state)
+		k.addMessages(m.quorums[g].triggeredMessages)
+		k.extendHistory(m.quorums[g].traceRecords)
 		k.learnChosen()
-		emit(action(MoveGather, 0, int(g)), k.next)
+		emit(packAction(MoveGather, 0, int(g)), k.successor)
 	}
 }
 
 // promiseQuorumIDs returns the IDs of the minimal quorums that round i can form from the promises
 // in set. If restarted is true, the proposer reads the promises after a restart.
-func (m *Soup) promiseQuorumIDs(k *view, i int, set []uint64, restarted bool) []int32 {
+func (m *Soup) promiseQuorumIDs(k *stateExpander, i int, set []uint64, restarted bool) []int32 {
 	r := &m.rounds[i]
-	there, again := m.subset(r.promises, set), uint32(0)
+	there, again := m.presentMessageMask(r.promises, set), uint32(0)
 	if there == 0 {
 		return nil
 	}
@@ -90,53 +96,53 @@ func (m *Soup) promiseQuorumIDs(k *view, i int, set []uint64, restarted bool) []
 
 // acceptQuorumIDs returns the IDs of the minimal quorums that round i can form from the accepted
 // messages in set.
-func (m *Soup) acceptQuorumIDs(k *view, i int, set []uint64) []int32 {
+func (m *Soup) acceptQuorumIDs(k *stateExpander, i int, set []uint64) []int32 {
 	r := &m.rounds[i]
-	there := m.subset(r.votes, set)
+	there := m.presentMessageMask(r.votes, set)
 	if there == 0 {
 		return nil
 	}
-	for _, g := range r.quorums {
+	for _, g := range r.promiseQuorums {
 		x := &m.quorums[g]
-		if !x.afterRestart && m.hasAll(set, x.sends) {
-			return m.findQuorums(k, i, there, afterAccepts+2*uint32(g))
+		if !x.afterRestart && m.hasAllMessages(set, x.triggeredMessages) {
+			return m.findQuorums(k, i, there, replyKindAfterAccepts+2*uint32(g))
 		}
 	}
 	return nil
 }
 
-// afterAccepts is the base for two kinds of values of the "how" argument of findQuorums. Both apply
-// to a round that has already received quorum g of promises and sent its accepts. The value
-// afterAccepts+2g asks for quorums of votes, and afterAccepts+2g+1 asks for promises that arrive
-// late.
-const afterAccepts = 2
+// replyKindAfterAccepts is the base for two kinds of values of the "how" argument of findQuorums.
+// Both apply to a round that has already received quorum g of promises and sent its accepts. The
+// value replyKindAfterAccepts+2g asks for quorums of votes, and replyKindAfterAccepts+2g+1 asks for
+// promises that arrive late.
+const replyKindAfterAccepts = 2
 
 // findQuorums returns the minimal quorums that round i can form from a subset of its replies, and
 // caches the result. The argument "there" is a bit mask that selects the replies. The argument
 // "how" says what they are: 0 means promises, and 1 means promises that the proposer reads after a
-// restart. See afterAccepts for higher values.
-func (m *Soup) findQuorums(k *view, i int, there, how uint32) (list []int32) {
+// restart. See replyKindAfterAccepts for higher values.
+func (m *Soup) findQuorums(k *stateExpander, i int, there, how uint32) (list []int32) {
 	r := &m.rounds[i]
 	at, known := r.quorumCache.get(there, how)
 	if known {
-		return r.lists[at]
+		return r.cachedQuorumLists[at]
 	}
 	if !k.fillsCaches {
 		k.cacheMiss = true
 		return nil
 	}
 	switch {
-	case how < afterAccepts:
+	case how < replyKindAfterAccepts:
 		list = m.promiseQuorums(i, there, how == 1)
 	case how%2 == 0:
-		list = m.acceptQuorums(i, there, m.quorums[(how-afterAccepts)/2].proposerState)
+		list = m.acceptQuorums(i, there, m.quorums[(how-replyKindAfterAccepts)/2].proposerState)
 	default:
-		list = m.latePromises(i, there, m.quorums[(how-afterAccepts)/2].proposerState)
+		list = m.latePromises(i, there, m.quorums[(how-replyKindAfterAccepts)/2].proposerState)
 	}
-	r.quorumCache.put(there, how, uint32(len(r.lists)))
-	r.lists = append(r.lists, list)
-	if m.observing {
-		m.quorumResults = append(m.quorumResults, quorumResult{i, there, how, list})
+	r.quorumCache.put(there, how, uint32(len(r.cachedQuorumLists)))
+	r.cachedQuorumLists = append(r.cachedQuorumLists, list)
+	if m.logsQuorumQueries {
+		m.quorumQueryLog = append(m.quorumQueryLog, quorumQuery{i, there, how, list})
 	}
 	return list
 }

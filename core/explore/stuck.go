@@ -2,76 +2,77 @@ package explore
 
 import "math/bits"
 
-// stuckFinder finds the stuck states, from which no decided state is reachable. It marks the
+// stuckStateFinder finds the stuck states, from which no decided state is reachable. It marks the
 // decided states, and then every state that leads to a marked state; the states left unmarked are
 // stuck.
 //
 // The first pass marks the parents of marked states, which the search tree provides without running
 // the model. Each further pass expands all unmarked states, newest first, until a pass marks
 // nothing. Few passes are needed, because most transitions lead to newer states.
-type stuckFinder struct {
-	remaining  int // states left in this pass
-	parents    parentIterator
-	firstPass  bool // this is the first pass, which follows parent links
-	shard      int  // the shard that a later pass is working on; place counts its remaining states
-	place      int
-	changed    bool // this pass has marked a state
-	expansions int
-	reaches    bool
-	scratch    []uint64
-	search     *Search
+type stuckStateFinder struct {
+	statesLeftInPass  int // states left in this pass
+	parents           parentIterator
+	firstPass         bool // this is the first pass, which follows parent links
+	currentShard      int  // the shard that a later pass is working on
+	statesLeftInShard int
+	markedInPass      bool // this pass has marked a state
+	expansionCount    int
+	reachesDecision   bool
+	stateBuf          []uint64
+	search            *Search
 }
 
-// stuckTaskStates is the number of states that one task examines while the search looks for states
-// that cannot reach a decision.
-const stuckTaskStates = 8 * blockStates
+// stuckCheckBatchSize is the number of states that one task examines while the search looks for
+// states that cannot reach a decision.
+const stuckCheckBatchSize = 8 * statesPerBlock
 
-// end finishes the search, or starts the final phase, which finds the states that cannot reach a
-// decision.
-func (s *Search) end() int {
+// finishExploration finishes the search, or starts the final phase, which finds the states that
+// cannot reach a decision.
+func (s *Search) finishExploration() int {
 	// In an incomplete search, states whose successors are unknown would wrongly count as unable to
 	// reach a decision.
-	if s.decided() == nil || s.result.Bounded != "" || s.result.Violation != 0 {
+	if s.decidedPredicate() == nil || s.result.Bounded != "" || s.result.Violation != 0 {
 		s.phase = phaseDone
 		return 0
 	}
-	s.phase = phaseFindStuck
-	t := &s.stuck
-	t.search, t.scratch = s, make([]uint64, s.model.Words())
-	t.remaining, t.firstPass = s.result.Distinct, true
-	t.parents = s.tree.iterator(s.result.Distinct)
-	return s.nextStuckPass()
+	s.phase = phaseFindStuckStates
+	t := &s.stuckFinder
+	t.search, t.stateBuf = s, make([]uint64, s.model.Words())
+	t.statesLeftInPass, t.firstPass = s.result.Distinct, true
+	t.parents = s.parentTree.iterator(s.result.Distinct)
+	return s.nextStuckStatePass()
 }
 
-func (s *Search) nextStuckPass() int {
-	t := &s.stuck
-	if t.remaining > 0 {
+func (s *Search) nextStuckStatePass() int {
+	t := &s.stuckFinder
+	if t.statesLeftInPass > 0 {
 		return 1
 	}
 	// Start another pass. A state may have been examined before one of its successors was found to
 	// reach a decision.
-	if (t.firstPass || t.changed) && s.result.Distinct > 0 {
-		t.firstPass, t.changed = false, false
-		t.remaining, t.shard, t.place = s.result.Distinct, 0, s.shards[0].count
+	if (t.firstPass || t.markedInPass) && s.result.Distinct > 0 {
+		t.firstPass, t.markedInPass = false, false
+		t.statesLeftInPass = s.result.Distinct
+		t.currentShard, t.statesLeftInShard = 0, s.shards[0].count
 		return 1
 	}
-	s.countStuck()
+	s.countStuckStates()
 	s.phase = phaseDone
 	return 0
 }
 
-// countStuck counts the states that cannot reach a decision, and records the first one in the
+// countStuckStates counts the states that cannot reach a decision, and records the first one in the
 // result.
-func (s *Search) countStuck() {
+func (s *Search) countStuckStates() {
 	r := &s.result
 	r.Settled, r.Stuck = true, r.Distinct
 	for i := range s.shards {
-		for _, word := range s.shards[i].canDecide {
+		for _, word := range s.shards[i].reachesDecision {
 			r.Stuck -= bits.OnesCount64(word)
 		}
 	}
 	if r.Stuck > 0 {
-		for r.StuckAt = 0; s.canDecide(s.locate(r.StuckAt)); r.StuckAt++ {
+		for r.StuckAt = 0; s.canReachDecision(s.locateState(r.StuckAt)); r.StuckAt++ {
 		}
 	}
 }
@@ -80,103 +81,104 @@ func (s *Search) countStuck() {
 // cannot reach a decision. That takes several passes over the states, and left is the number of
 // states remaining in the current pass.
 func (s *Search) Settling() (left int, going bool) {
-	return s.stuck.remaining, s.phase == phaseFindStuck
+	return s.stuckFinder.statesLeftInPass, s.phase == phaseFindStuckStates
 }
 
-// runStuckTask determines, for the next group of states, whether each can reach a decision. It
+// runStuckStateTask determines, for the next group of states, whether each can reach a decision. It
 // examines the newest states first.
-func (s *Search) runStuckTask() {
-	t := &s.stuck
-	t.expansions += stuckTaskStates / blockStates
+func (s *Search) runStuckStateTask() {
+	t := &s.stuckFinder
+	t.expansionCount += stuckCheckBatchSize / statesPerBlock
 	if !t.firstPass {
-		s.scanShard()
+		s.scanShardForStuck()
 		return
 	}
-	for stop := max(0, t.remaining-stuckTaskStates); t.remaining > stop; {
-		t.remaining--
+	for stop := max(0, t.statesLeftInPass-stuckCheckBatchSize); t.statesLeftInPass > stop; {
+		t.statesLeftInPass--
 		// Call parent for every state, even if the result is unused, because each call advances the
 		// iterator.
 		parent := t.parents.parent()
-		number, place := s.locate(t.remaining)
-		if !s.canDecide(number, place) && !s.reachesDecided(number, place) {
+		number, place := s.locateState(t.statesLeftInPass)
+		if !s.canReachDecision(number, place) && !s.successorReachesDecision(number, place) {
 			continue
 		}
 		if parent >= 0 {
-			s.setCanDecide(s.locate(parent))
+			s.markReachesDecision(s.locateState(parent))
 		}
 	}
 }
 
-// scanShard examines the next group of states in one shard, skipping those that are already known
-// to reach a decision.
-func (s *Search) scanShard() {
-	t := &s.stuck
-	for t.place == 0 {
-		t.shard++
-		t.place = s.shards[t.shard].count
+// scanShardForStuck examines the next group of states in one shard, skipping those that are already
+// known to reach a decision.
+func (s *Search) scanShardForStuck() {
+	t := &s.stuckFinder
+	for t.statesLeftInShard == 0 {
+		t.currentShard++
+		t.statesLeftInShard = s.shards[t.currentShard].count
 	}
-	shard := &s.shards[t.shard]
-	for stop := max(0, t.place-stuckTaskStates); t.place > stop; {
-		word := (t.place - 1) >> 6
-		some := t.place - word<<6
-		t.remaining, t.place = t.remaining-some, word<<6
-		for rest := ^shard.canDecide[word] & (1<<some - 1); rest != 0; {
+	shard := &s.shards[t.currentShard]
+	for stop := max(0, t.statesLeftInShard-stuckCheckBatchSize); t.statesLeftInShard > stop; {
+		word := (t.statesLeftInShard - 1) >> 6
+		some := t.statesLeftInShard - word<<6
+		t.statesLeftInPass, t.statesLeftInShard = t.statesLeftInPass-some, word<<6
+		for rest := ^shard.reachesDecision[word] & (1<<some - 1); rest != 0; {
 			last := bits.Len64(rest) - 1
 			rest &^= 1 << last
-			s.reachesDecided(t.shard, word<<6+last)
+			s.successorReachesDecision(t.currentShard, word<<6+last)
 		}
 	}
 }
 
-// reachesDecided reports whether a state has a successor that is known to reach a decision. If so,
-// it records that the state can reach one too.
-func (s *Search) reachesDecided(number, place int) bool {
-	t := &s.stuck
-	t.expansions++
-	t.reaches = false
-	if s.model.Next(s.shards[number].state(place), t.visit); t.reaches {
-		s.setCanDecide(number, place)
+// successorReachesDecision reports whether a state has a successor that is known to reach a
+// decision. If so, it records that the state can reach one too.
+func (s *Search) successorReachesDecision(number, place int) bool {
+	t := &s.stuckFinder
+	t.expansionCount++
+	t.reachesDecision = false
+	if s.model.Next(s.shards[number].stateAt(place), t.visitSuccessor); t.reachesDecision {
+		s.markReachesDecision(number, place)
 	}
-	return t.reaches
+	return t.reachesDecision
 }
 
-func (s *Search) canDecide(number, place int) bool {
-	return s.shards[number].canDecide[place>>6]>>(place&63)&1 != 0
+func (s *Search) canReachDecision(number, place int) bool {
+	return s.shards[number].reachesDecision[place>>6]>>(place&63)&1 != 0
 }
 
-// setCanDecide marks a state as able to reach a decided state.
-func (s *Search) setCanDecide(number, place int) {
-	word, bit := &s.shards[number].canDecide[place>>6], uint64(1)<<(place&63)
+// markReachesDecision marks a state as able to reach a decided state.
+func (s *Search) markReachesDecision(number, place int) {
+	word, bit := &s.shards[number].reachesDecision[place>>6], uint64(1)<<(place&63)
 	if *word&bit == 0 {
 		*word |= bit
-		s.stuck.changed = true
+		s.stuckFinder.markedInPass = true
 	}
 }
 
-// visit sets t.reaches if next, a successor of the state being examined, is known to reach a
-// decision.
-func (t *stuckFinder) visit(_ Action, next []uint64) {
+// visitSuccessor sets t.reachesDecision if next, a successor of the state being examined, is known
+// to reach a decision.
+func (t *stuckStateFinder) visitSuccessor(_ Action, next []uint64) {
 	// Model.Next cannot be interrupted, so ignore the remaining successors.
-	if t.reaches {
+	if t.reachesDecision {
 		return
 	}
 	s := t.search
-	copy(t.scratch, next)
-	if s.serialWorker.canonical != nil {
-		s.serialWorker.canonical(t.scratch)
+	copy(t.stateBuf, next)
+	if s.serialWorker.canonicalize != nil {
+		s.serialWorker.canonicalize(t.stateBuf)
 	}
-	h := hash(t.scratch)
+	h := hashState(t.stateBuf)
 	number := int(h & uint64(len(s.shards)-1))
 	shard := &s.shards[number]
-	_, place := shard.find(h, t.scratch, shard.slot(h))
-	t.reaches = s.canDecide(number, place)
+	_, place := shard.find(h, t.stateBuf, shard.homeSlot(h))
+	t.reachesDecision = s.canReachDecision(number, place)
 }
 
-// locate returns the index of the shard that holds state i, and the state's index in that shard.
-func (s *Search) locate(i int) (number, place int) {
+// locateState returns the index of the shard that holds state i, and the state's index in that
+// shard.
+func (s *Search) locateState(i int) (number, place int) {
 	if len(s.shards) == 1 {
 		return 0, i
 	}
-	at := int(s.locations[i>>pageBits][i&pageMask])
+	at := int(s.stateLocations[i>>statePageBits][i&statePageMask])
 	return at & (len(s.shards) - 1), at / len(s.shards)
 }

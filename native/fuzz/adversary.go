@@ -23,54 +23,55 @@ const adversaryTimeout Millis = 1000
 
 // These are the length of a read lease, and the clock drift that a simulated server allows for.
 const (
-	adversaryLease Millis = 800
-	adversaryDrift        = adversaryLease / 8
+	adversaryLease      Millis = 800
+	adversaryClockDrift        = adversaryLease / 8
 )
 
 // An adversary schedules a run step by step. It acts only through lines of the scenario language,
 // so the lines that it has chosen form a scenario that reproduces the run.
 type adversary struct {
-	runner  *Runner
-	plan    *Plan
-	run     *scenario.Run
-	failure *Failure
-	bytes   int // total size of the lines so far
-	strategy
+	runner     *Runner
+	plan       *Plan
+	simulation *scenario.Run
+	failure    *Failure
+	planBytes  int // total size of the lines so far
+	adversaryStrategy
 }
 
 // runAdversary lets the adversary schedule one run for a seed. It returns the steps that the
 // adversary chose, as a plan, and the outcome.
 func (r *Runner) runAdversary(seed uint64, shape Shape, whole bool) (*Plan, *Outcome) {
-	p, s := drawCluster(seed, shape)
-	return p, r.runManually(p, whole, func(a *adversary) {
-		a.strategy = s
-		a.replay()
+	p, s := randomClusterAndStrategy(seed, shape)
+	return p, r.runManualSchedule(p, whole, func(a *adversary) {
+		a.adversaryStrategy = s
+		a.replayPlan()
 		a.runTactics()
 	})
 }
 
-// runManually starts a manually scheduled run, and calls moves to execute its steps. It then checks
-// that the cluster recovers.
-func (r *Runner) runManually(p *Plan, whole bool, moves func(*adversary)) (o *Outcome) {
-	o, p.ending = &Outcome{}, nil
+// runManualSchedule starts a manually scheduled run, and calls moves to execute its steps. It then
+// checks that the cluster recovers.
+func (r *Runner) runManualSchedule(p *Plan, whole bool, moves func(*adversary)) (o *Outcome) {
+	o, p.recoveryLines = &Outcome{}, nil
 	var header planWriter
-	header.header(p)
+	header.writeHeader(p)
 	// These lines are never executed. They are added to the header so that the simulator is set up
 	// for large commands, wiped disks and joins, which later steps may use.
-	header.line("C1 sends get(k)", sizeClause(p.largestCommand()), "\nwipe S1\njoin S1")
-	run, err := r.begin(header.b.String())
+	header.writeLine("C1 sends get(k)", commandSizeClause(p.maxCommandBytes()),
+		"\nwipe S1\njoin S1")
+	run, err := r.beginRun(header.buf.String())
 	if err != nil {
 		o.Failure = &Failure{Name: Script, Detail: err.Error(), Event: -1}
 		return o
 	}
 	r.checker.begin(run, p, r.Matrix)
-	a := &adversary{runner: r, plan: p, run: run}
+	a := &adversary{runner: r, plan: p, simulation: run}
 	defer func() {
 		o.Failure = a.failure
 		if p := recover(); p != nil {
-			o.Failure = r.checker.failure(Panic, fmt.Sprintf("%v\n%s", p, debug.Stack()))
+			o.Failure = r.checker.newFailure(Panic, fmt.Sprintf("%v\n%s", p, debug.Stack()))
 		}
-		r.finish(run, o, false)
+		r.finishRun(run, o, false)
 		if whole {
 			o.TraceHash = traceHash(p)
 		}
@@ -83,68 +84,68 @@ func (r *Runner) runManually(p *Plan, whole bool, moves func(*adversary)) (o *Ou
 // traceHash returns the hash that `synod run` prints for the plan.
 func traceHash(p *Plan) uint64 {
 	if file, err := scenario.Parse("plan", p.Text(), scenario.Known()); err == nil {
-		if v, err := run(file); err == nil {
+		if v, err := runScenarioFile(file); err == nil {
 			return v.First.TraceHash
 		}
 	}
 	return 0
 }
 
-// replay executes the steps that the adversary recorded in the plan.
-func (a *adversary) replay() {
+// replayPlan executes the steps that the adversary recorded in the plan.
+func (a *adversary) replayPlan() {
 	for _, s := range a.plan.Steps {
-		a.execute(s.Text)
+		a.executeLine(s.Text)
 	}
 }
 
-// move executes a scenario line and adds it to the plan. It does nothing once the plan is full.
-func (a *adversary) move(words ...string) {
-	if a.failure == nil && a.bytes < maxMoveBytes {
+// takeStep executes a scenario line and adds it to the plan. It does nothing once the plan is full.
+func (a *adversary) takeStep(words ...string) {
+	if a.failure == nil && a.planBytes < maxPlanBytes {
 		line := strings.Join(words, " ")
 		a.plan.Steps = append(a.plan.Steps, Step{Text: line, Try: true})
-		a.bytes += len("try \n") + len(line)
-		a.execute(line)
+		a.planBytes += len("try \n") + len(line)
+		a.executeLine(line)
 	}
 }
 
-// execute runs a scenario line, or skips it if it is impossible, and checks the new events for
+// executeLine runs a scenario line, or skips it if it is impossible, and checks the new events for
 // failures.
-func (a *adversary) execute(line string) {
+func (a *adversary) executeLine(line string) {
 	if a.failure != nil {
 		return
 	}
-	step, err := a.runner.parse(line)
+	step, err := a.runner.parseStep(line)
 	if err == nil {
-		err = a.run.Do(step)
+		err = a.simulation.Do(step)
 	}
-	if a.failure = a.runner.checker.observe(); err != nil {
-		a.failure = a.runner.checker.failure(Script, err.Error())
+	if a.failure = a.runner.checker.checkNewRecords(); err != nil {
+		a.failure = a.runner.checker.newFailure(Script, err.Error())
 	}
 }
 
-// parse returns the step for "try " followed by line. It caches the result, because the adversary
-// uses the same few thousand lines in all its runs.
-func (r *Runner) parse(line string) (*scenario.Step, error) {
-	if step := r.parsedMoves[line]; step != nil {
+// parseStep returns the step for "try " followed by line. It caches the result, because the
+// adversary uses the same few thousand lines in all its runs.
+func (r *Runner) parseStep(line string) (*scenario.Step, error) {
+	if step := r.parsedStepCache[line]; step != nil {
 		return step, nil
 	}
 	header := "protocol " + Shipping + "\nservers S1..S" + strconv.Itoa(MaxAdversaryNodes)
-	s, err := expand(header+"\nclients C1\ntry "+line, nil)
+	s, err := parseScenario(header+"\nclients C1\ntry "+line, nil)
 	if err != nil {
 		return nil, err
 	}
-	if len(r.parsedMoves) >= 1<<16 {
-		clear(r.parsedMoves)
+	if len(r.parsedStepCache) >= 1<<16 {
+		clear(r.parsedStepCache)
 	}
-	r.parsedMoves[line] = s.Body[0].(*scenario.Step)
-	return r.parsedMoves[line], nil
+	r.parsedStepCache[line] = s.Body[0].(*scenario.Step)
+	return r.parsedStepCache[line], nil
 }
 
-// A cluster must answer lastCommand within recoveryTimeouts election timeouts, not counting the
-// time in which it answers earlier commands.
+// A cluster must answer livenessProbeCommand within livenessProbeTimeouts election timeouts, not
+// counting the time in which it answers earlier commands.
 const (
-	lastCommand      = "put(k,last)"
-	recoveryTimeouts = 40
+	livenessProbeCommand  = "put(k,last)"
+	livenessProbeTimeouts = 40
 )
 
 // recoverCluster ends all faults except those that the cluster must tolerate, and expects the
@@ -157,8 +158,8 @@ func (a *adversary) recoverCluster() {
 	}
 	end := func(line string) {
 		if a.failure == nil {
-			p.ending = append(p.ending, "try "+line)
-			a.execute(line)
+			p.recoveryLines = append(p.recoveryLines, "try "+line)
+			a.executeLine(line)
 		}
 	}
 	// In half of the runs, drop the messages in flight. They could repair the damage that the
@@ -169,22 +170,22 @@ func (a *adversary) recoverCluster() {
 		}
 	}
 	for n := range p.serverCount() {
-		switch up := a.run.World.Up(sim.Node(n)); {
+		switch up := a.simulation.World.Up(sim.Node(n)); {
 		case up && down.has(n):
-			end("crash " + server(n+1))
+			end("crash " + serverName(n+1))
 		case !up && !down.has(n):
-			end("restart " + server(n+1))
-		case a.run.World.Paused(sim.Node(n)):
-			end("resume " + server(n+1))
+			end("restart " + serverName(n+1))
+		case a.simulation.World.Paused(sim.Node(n)):
+			end("resume " + serverName(n+1))
 		}
 	}
 	to := " to " + a.allServers().String()
-	end("C1 sends " + lastCommand + to)
-	v := a.run.Log.Names.Of(lastCommand)
-	for waited := 0; waited < recoveryTimeouts; {
+	end("C1 sends " + livenessProbeCommand + to)
+	v := a.simulation.Log.Names.Of(livenessProbeCommand)
+	for waited := 0; waited < livenessProbeTimeouts; {
 		before := a.runner.checker.answeredCount()
 		end("run " + (2 * adversaryTimeout).String())
-		if a.failure != nil || a.runner.checker.command(v).answered {
+		if a.failure != nil || a.runner.checker.commandState(v).answered {
 			return
 		}
 		// The command may be queued behind many others, and a tiny window passes them slowly. Time
@@ -192,13 +193,13 @@ func (a *adversary) recoverCluster() {
 		if a.runner.checker.answeredCount() == before {
 			waited += 2
 		}
-		end("C1 resends " + lastCommand + to)
+		end("C1 resends " + livenessProbeCommand + to)
 	}
 	if a.failure == nil {
-		a.failure = a.runner.checker.failure(Unanswered,
+		a.failure = a.runner.checker.newFailure(Unanswered,
 			fmt.Sprintf("a quorum is up and connected, "+
-				"but does not answer a command within %d election timeouts", recoveryTimeouts))
-		a.failure.Claim = "not C1 has heard " + lastCommand
+				"but does not answer a command within %d election timeouts", livenessProbeTimeouts))
+		a.failure.Claim = "not C1 has heard " + livenessProbeCommand
 	}
 }
 
@@ -218,11 +219,13 @@ func (p *Plan) permanentlyDown() (down nodeSet, possible bool) {
 	switch {
 	case !strings.HasPrefix(p.Protocol, Shipping):
 		return 0, false // this protocol does not serve clients
-	case changes && p.option("witness") != "" && p.option("keep") != keepAllBytes:
+	case changes && p.protocolOption("witness") != "" &&
+		p.protocolOption("keep") != unlimitedWitnessBytes:
 		// A witness that has discarded votes can only help if both other nodes are there, and one
 		// of them may have left the cluster.
 		return 0, false
-	case changes || p.option("witness") != "" && (down != 0 || p.option("keep") != keepAllBytes):
+	case changes || p.protocolOption("witness") != "" &&
+		(down != 0 || p.protocolOption("keep") != unlimitedWitnessBytes):
 		// Any server may be needed, for a quorum or for the votes that a witness has forgotten.
 		return 0, down == 0
 	}
@@ -237,22 +240,22 @@ func (p *Plan) permanentlyDown() (down nodeSet, possible bool) {
 	return down, down.len() <= p.faultTolerance()
 }
 
-// node returns the state of server n, counted from 0, as observed in the trace.
-func (a *adversary) node(n int) *nodeState { return &a.runner.checker.nodes[trace.Node(n)] }
+// observedNode returns the state of server n, counted from 0, as observed in the trace.
+func (a *adversary) observedNode(n int) *nodeState { return &a.runner.checker.nodes[trace.Node(n)] }
 
 func (a *adversary) allServers() nodeSet { return 1<<a.plan.serverCount() - 1 }
 
 func (a *adversary) initialMembers() nodeSet { return 1<<a.plan.Servers - 1 }
 
 func (a *adversary) witnesses() nodeSet {
-	if a.plan.option("witness") == "" {
+	if a.plan.protocolOption("witness") == "" {
 		return 0
 	}
 	return 1 << 2
 }
 
-// shrinkMoves minimizes a failing plan that the adversary produced.
-func (s *shrinker) shrinkMoves() *Shrunk {
+// shrinkAdversaryPlan minimizes a failing plan that the adversary produced.
+func (s *shrinker) shrinkAdversaryPlan() *Shrunk {
 	for s.shrinkOnce(func() {
 		s.dropStepKinds()
 		s.dropSteps()
@@ -262,29 +265,29 @@ func (s *shrinker) shrinkMoves() *Shrunk {
 		s.shrinkNodeLists()
 	}) {
 	}
-	s.best.dropNeedlessTries()
+	s.smallest.dropNeedlessTryPrefixes()
 	return s.result()
 }
 
 // shrinkNodeLists tries to remove individual nodes from the node lists in steps.
 func (s *shrinker) shrinkNodeLists() {
-	for i := range s.best.Steps {
-		for _, name := range nodeNamePattern.FindAllString(s.best.Steps[i].Text, -1) {
+	for i := range s.smallest.Steps {
+		for _, name := range nodeNamePattern.FindAllString(s.smallest.Steps[i].Text, -1) {
 			// Leave clock jumps alone, because leases are safe only if all clocks jump together.
-			if x := s.best.Steps[i]; x.removeNode(name) && x.kind() != "clock jumps" {
-				s.tryChange(func(p *Plan) { p.Steps[i].Text = withoutNode(x.Text, name) })
+			if x := s.smallest.Steps[i]; x.isValidWithoutNode(name) && x.kind() != "clock jumps" {
+				s.tryChange(func(p *Plan) { p.Steps[i].Text = lineWithoutNode(x.Text, name) })
 			}
 		}
 	}
 }
 
-// dropNeedlessTries removes the prefix `try`, which skips an impossible step, from each step. It
-// keeps the prefix where the scenario would otherwise fail to run.
-func (p *Plan) dropNeedlessTries() {
+// dropNeedlessTryPrefixes removes the prefix `try`, which skips an impossible step, from each step.
+// It keeps the prefix where the scenario would otherwise fail to run.
+func (p *Plan) dropNeedlessTryPrefixes() {
 	runs := func() bool {
 		file, err := scenario.Parse("plan", p.Text(), scenario.Known())
 		if err == nil {
-			_, err = run(file)
+			_, err = runScenarioFile(file)
 		}
 		return err == nil
 	}

@@ -11,35 +11,35 @@ import (
 // This file works out from the trace which servers a leader needs. The adversary can then involve
 // exactly those, and keep all others ignorant.
 
-// A configuration is a set of voters, and the first slot that they govern.
-type configuration struct {
-	from   int64
-	voters nodeSet
+// A voterConfig is a set of voters, and the first slot that they govern.
+type voterConfig struct {
+	firstSlot int64
+	voters    nodeSet
 }
 
 // onConfigure records a configuration when the first server learns of it.
-func (c *observations) onConfigure(r *trace.Record) {
-	if n := len(c.changes); n > 0 && c.changes[n-1].from >= r.Slot {
+func (c *traceObserver) onConfigure(r *trace.Record) {
+	if n := len(c.chosenConfigs); n > 0 && c.chosenConfigs[n-1].firstSlot >= r.Slot {
 		return
 	}
-	next := configuration{from: r.Slot}
+	next := voterConfig{firstSlot: r.Slot}
 	for name := range strings.FieldsSeq(c.log.Names.Text(r.Value)) {
 		if n := slices.Index(c.log.Nodes, name); n >= 0 {
 			next.voters = next.voters.with(n)
 		}
 	}
-	c.changes = append(c.changes, next)
+	c.chosenConfigs = append(c.chosenConfigs, next)
 }
 
-func (a *adversary) window() int { return a.plan.numericOption("window") }
+func (a *adversary) slotWindow() int { return a.plan.numericOption("window") }
 
 // activeConfigs returns the configurations of the slots that server n considers undecided.
-func (a *adversary) activeConfigs(n int) []configuration {
-	all, prefix := []configuration{{1, a.initialMembers()}}, a.node(n).prefix
-	for _, c := range a.runner.checker.changes {
-		if c.from <= prefix+1 {
+func (a *adversary) activeConfigs(n int) []voterConfig {
+	all, prefix := []voterConfig{{1, a.initialMembers()}}, a.observedNode(n).chosenPrefix
+	for _, c := range a.runner.checker.chosenConfigs {
+		if c.firstSlot <= prefix+1 {
 			all[0] = c
-		} else if c.from <= prefix+int64(a.window()) {
+		} else if c.firstSlot <= prefix+int64(a.slotWindow()) {
 			all = append(all, c)
 		}
 	}
@@ -62,31 +62,32 @@ func (a *adversary) candidates() (set nodeSet) {
 	return set
 }
 
-// sortByPrefix returns the servers in set, starting with the one that knows the fewest chosen
+// sortByChosenPrefix returns the servers in set, starting with the one that knows the fewest chosen
 // slots.
-func (a *adversary) sortByPrefix(set nodeSet) []int {
+func (a *adversary) sortByChosenPrefix(set nodeSet) []int {
 	return slices.SortedStableFunc(set.all, func(i, j int) int {
-		return cmp.Compare(a.node(i).prefix, a.node(j).prefix)
+		return cmp.Compare(a.observedNode(i).chosenPrefix, a.observedNode(j).chosenPrefix)
 	})
 }
 
-// pickPreferring returns a random server from the first set that is not empty, or else any server.
-func (a *adversary) pickPreferring(sets ...nodeSet) int {
-	return a.pickFrom(cmp.Or(cmp.Or(sets...), a.allServers()))
+// pickPreferredServer returns a random server from the first set that is not empty, or else any
+// server.
+func (a *adversary) pickPreferredServer(sets ...nodeSet) int {
+	return a.pickServer(cmp.Or(cmp.Or(sets...), a.allServers()))
 }
 
 // randomSubset returns a random subset of set, which may be empty.
 func (a *adversary) randomSubset(set nodeSet) nodeSet { return nodeSet(a.next()) & set }
 
-// A phase is one of the two phases of Paxos, whose quorums may differ in size.
-type phase uint8
+// A paxosPhase is one of the two phases of Paxos, whose quorums may differ in size.
+type paxosPhase uint8
 
 const (
-	preparePhase phase = iota
+	preparePhase paxosPhase = iota
 	acceptPhase
 )
 
-func (a *adversary) quorumSize(voters nodeSet, p phase) int {
+func (a *adversary) quorumSize(voters nodeSet, p paxosPhase) int {
 	switch accept := min(a.plan.numericOption("accept-quorum"), voters.len()); {
 	case accept == 0:
 		return voters.len()/2 + 1
@@ -97,15 +98,16 @@ func (a *adversary) quorumSize(voters nodeSet, p phase) int {
 	}
 }
 
-// quorum returns server n and just enough others to form a quorum in each configuration that it
+// pickQuorum returns server n and just enough others to form a quorum in each configuration that it
 // knows. If possible, it leaves out other leaders and the servers in avoid.
-func (a *adversary) quorum(n int, p phase, avoid nodeSet) nodeSet {
+func (a *adversary) pickQuorum(n int, p paxosPhase, avoid nodeSet) nodeSet {
 	leaders, _ := a.leaders()
 	set := nodeSet(0).with(n)
 	for _, c := range a.activeConfigs(n) {
 		for (set & c.voters).len() < a.quorumSize(c.voters, p) {
 			rest := c.voters &^ set
-			set = set.with(a.pickPreferring(rest&^avoid&^leaders, rest&^avoid, rest&^leaders, rest))
+			set = set.with(a.pickPreferredServer(rest&^avoid&^leaders, rest&^avoid, rest&^leaders,
+				rest))
 		}
 	}
 	return set
@@ -114,7 +116,7 @@ func (a *adversary) quorum(n int, p phase, avoid nodeSet) nodeSet {
 // pickRecipients returns the servers with which server n takes its next step. They are often a bare
 // quorum. Otherwise they are a set that a faulty leader could mistake for one.
 func (a *adversary) pickRecipients(n int) nodeSet {
-	switch a.below(8) {
+	switch a.intN(8) {
 	case 0:
 		return a.randomSubset(a.allServers()).with(n)
 	case 1:
@@ -124,5 +126,5 @@ func (a *adversary) pickRecipients(n int) nodeSet {
 	case 3:
 		return a.allServers()
 	}
-	return a.quorum(n, acceptPhase, 0)
+	return a.pickQuorum(n, acceptPhase, 0)
 }

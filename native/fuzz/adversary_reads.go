@@ -7,20 +7,21 @@ package fuzz
 func (a *adversary) overlapReads() {
 	n := a.pickLeader()
 	set, rounds := a.pickRecipients(n), pick(&a.random, 2, 2, 2, 3, 5, 18)
-	answered := a.within(1, rounds)
+	answered := a.between(1, rounds)
 	for round := range rounds {
-		a.get(n)
+		a.sendGet(n)
 		a.finishLocalWork(n)
 		if round < answered {
 			a.deliverRequests(n, set, "read")
 		}
-		if a.lease && (round == answered-1 || a.oneIn(rounds)) {
+		if a.usesLeases && (round == answered-1 || a.oneIn(rounds)) {
 			a.advanceClocks(set, adversaryLease/pick[Millis](&a.random, 2, 4))
 		}
 	}
 	if !a.oneIn(4) {
-		a.move(pick(&a.random, "deliver", "deliver all"), "readok", set.String(), "->", name(n))
-		a.afterInput(n)
+		a.takeStep(pick(&a.random, "deliver", "deliver all"), "readok", set.String(), "->",
+			serverNameAt(n))
+		a.maybeFlushBatch(n)
 	}
 }
 
@@ -28,27 +29,28 @@ func (a *adversary) overlapReads() {
 // No earlier leader may answer a read from its lease afterwards.
 func (a *adversary) electAfterLease() {
 	n := a.pickCandidate()
-	set, step := a.quorum(n, preparePhase, 0), adversaryLease/pick[Millis](&a.random, 4, 8, 16)
+	set, step := a.pickQuorum(n, preparePhase, 0), adversaryLease/pick[Millis](&a.random, 4, 8, 16)
 	a.driftClocks(set)
 	for waited := Millis(0); waited <= adversaryLease; waited += step {
 		a.tick(n)
-		a.move(name(n), "leads")
-		if a.exchangeWith(n, set, 4, "beat"); a.node(n).role == Leader {
+		a.takeStep(serverNameAt(n), "leads")
+		if a.exchangeWith(n, set, 4, "beat"); a.observedNode(n).role == Leader {
 			break
 		}
 		a.advanceClocks(set, step)
 	}
-	a.commit(n, set|a.quorum(n, acceptPhase, ^set))
+	a.commitCommand(n, set|a.pickQuorum(n, acceptPhase, ^set))
 	a.readAtLeaders()
 }
 
-// stretchLease lets a leader obtain a lease in an irregular way, and then tests how long it lasts.
-func (a *adversary) stretchLease() {
-	a.commit(a.pickLeader(), a.allServers())
+// probeLeaseExpiry lets a leader obtain a lease in an irregular way, and then tests how long it
+// lasts.
+func (a *adversary) probeLeaseExpiry() {
+	a.commitCommand(a.pickLeader(), a.allServers())
 	a.advanceClocks(a.allServers(), adversaryLease/pick[Millis](&a.random, 1, 1, 2))
 	a.overlapReads()
-	for range a.below(3) {
-		a.moves.pick(&a.random)(a)
+	for range a.intN(3) {
+		a.rivalTactics.pick(&a.random)(a)
 	}
 	a.electAfterLease()
 }

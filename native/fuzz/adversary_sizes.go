@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// defaultMaxCommand is a simulated replica's limit on the size of a command, in bytes. A scenario
-// raises the limit by sending a larger command.
-const defaultMaxCommand = 1024
+// defaultMaxCommandBytes is a simulated replica's limit on the size of a command, in bytes. A
+// scenario raises the limit by sending a larger command.
+const defaultMaxCommandBytes = 1024
 
-// sizeClause returns the words that give the commands of a step their size.
-func sizeClause(bytes int) string { return " of " + strconv.Itoa(bytes) + "B" }
+// commandSizeClause returns the words that give the commands of a step their size.
+func commandSizeClause(bytes int) string { return " of " + strconv.Itoa(bytes) + "B" }
 
 // randomSizeClause returns the words for a random size. The payload of a command starts with its
 // name in the trace, so payloads differ even if their sizes are equal.
@@ -18,12 +18,12 @@ func (a *adversary) randomSizeClause() string {
 	if a.oneIn(3) {
 		return ""
 	}
-	return sizeClause(a.maxCommand / pick(&a.random, 1, 1, 1, 2, 3, 5, 11))
+	return commandSizeClause(a.maxCommandBytes / pick(&a.random, 1, 1, 1, 2, 3, 5, 11))
 }
 
-// largestCommand returns the limit on the size of a command in one of the adversary's plans.
-func (p *Plan) largestCommand() int {
-	largest := defaultMaxCommand
+// maxCommandBytes returns the limit on the size of a command in one of the adversary's plans.
+func (p *Plan) maxCommandBytes() int {
+	largest := defaultMaxCommandBytes
 	for _, s := range p.Steps {
 		if _, size, ok := strings.Cut(s.Text, " of "); ok {
 			size, _, _ = strings.Cut(size, "B")

@@ -5,41 +5,41 @@ import (
 	"strconv"
 )
 
-// A strategy holds the adversary's parameters for one seed, and the faults that it currently
-// applies.
-type strategy struct {
+// An adversaryStrategy holds the adversary's parameters for one seed, and the faults that it
+// currently applies.
+type adversaryStrategy struct {
 	random
-	tactics      tacticPool
-	moves        tacticPool // drawn from rivalMoves; nil if the seed uses networkTactics
-	traits       trait
-	maxCommand   int  // size of the largest command, in bytes
-	reorders     bool // messages of different kinds overtake each other
-	batchPercent int  // chance, in percent, that a server delays an input to batch it
-	turns        int  // how many tactics to apply
-	lease        bool
-	commands     int                        // number of commands sent so far
-	held         [MaxAdversaryNodes]nodeSet // by sender: the receivers whose messages are held
-	hidesBallots bool                       // withhold messages that would depose a leader
-	mutedKinds   []string                   // kinds of messages that are held on all links
-	hiddenFrom   nodeSet                    // servers that see no ballot from hiddenBallot on
-	hiddenBallot int64
-	drifted      nodeSet // servers whose clock may drift no further
-	stalled      nodeSet // disks that currently complete no writes
-	wiped        bool
-	inFlight     []messageFlow // reusable buffer for the result of the flows method
-	singleDecree bool          // the nodes run single-decree Paxos instead of the replica
+	tactics          tacticPool
+	rivalTactics     tacticPool // from rivalLeaderTactics; nil if the seed uses networkTactics
+	clusterTraits    clusterTrait
+	maxCommandBytes  int  // size of the largest command, in bytes
+	reordersMessages bool // messages of different kinds overtake each other
+	batchPercent     int  // chance, in percent, that a server delays an input to batch it
+	tacticsToRun     int  // how many tactics to apply
+	usesLeases       bool
+	commandsSent     int                        // number of commands sent so far
+	heldLinks        [MaxAdversaryNodes]nodeSet // by sender: the receivers whose messages are held
+	hidesNewBallots  bool                       // withhold messages that would depose a leader
+	heldMessageKinds []string                   // kinds of messages that are held on all links
+	ballotHiddenFrom nodeSet                    // servers that see no ballot from hiddenBallot on
+	hiddenBallot     int64
+	driftedClocks    nodeSet // servers whose clock may drift no further
+	stalledDisks     nodeSet // disks that currently complete no writes
+	hasWipedDisk     bool
+	inFlightBuf      []inFlightGroup // reusable buffer for the result of inFlightGroups
+	singleDecree     bool            // the nodes run single-decree Paxos instead of the replica
 }
 
-// drawCluster generates the cluster and the adversary's parameters for a seed. It keeps the window
-// (the limit on slots in flight) small, so that a few steps are enough to fill it or to make a
-// membership change take effect.
-func drawCluster(seed uint64, shape Shape) (*Plan, strategy) {
-	s := strategy{random: random{state: mix(seed)}}
+// randomClusterAndStrategy generates the cluster and the adversary's parameters for a seed. It
+// keeps the window (the limit on slots in flight) small, so that a few steps are enough to fill it
+// or to make a membership change take effect.
+func randomClusterAndStrategy(seed uint64, shape Shape) (*Plan, adversaryStrategy) {
+	s := adversaryStrategy{random: random{state: splitMix64(seed)}}
 	r := &s.random
 	p := &Plan{Seed: seed, ByHand: true, Protocol: Shipping, Clients: []int{1},
 		Servers: pick(r, 3, 3, 3, 4, 5, 5, 5, 7)}
 	// With few tactics, the run ends while the cluster is still mostly healthy.
-	s.turns = pick(r, 3, 3, 10, 40, 100, 200)
+	s.tacticsToRun = pick(r, 3, 3, 10, 40, 100, 200)
 	witness := shape.Witness || shape.Servers == 0 && r.oneIn(6)
 	if witness {
 		p.Servers = 3
@@ -47,84 +47,86 @@ func drawCluster(seed uint64, shape Shape) (*Plan, strategy) {
 		p.Servers = shape.Servers
 	}
 	s.singleDecree = !witness && r.oneIn(24)
-	if s.maxCommand = defaultMaxCommand; s.singleDecree || r.oneIn(2) {
-		s.tactics = s.drawTactics(networkTactics)
+	if s.maxCommandBytes = defaultMaxCommandBytes; s.singleDecree || r.oneIn(2) {
+		s.tactics = s.pickTactics(networkTactics)
 	} else {
-		s.drawQuorumParams(p, witness)
+		s.pickQuorumTactics(p, witness)
 	}
-	if r.oneIn(2) || s.hasTrait(raceSnapshots|slowDisks) {
+	if r.oneIn(2) || s.hasTrait(traitSnapshots|traitSlowDisks) {
 		p.World = append(p.World, Option{Line: "disk sync 1ms", Simpler: []string{""}})
 	}
 	if s.singleDecree {
 		p.Protocol = "paxos refuse=" + pick(r, "silent", "nack") + " learn=" +
 			pick(r, "leader", "acceptors", "all")
 	} else {
-		s.drawOptions(p, witness)
+		s.pickProtocolOptions(p, witness)
 	}
-	if s.hasTrait(changeMembers) {
-		p.Spares = min(MaxAdversaryNodes-p.Servers, r.within(1, 3))
+	if s.hasTrait(traitReconfig) {
+		p.Spares = min(MaxAdversaryNodes-p.Servers, r.between(1, 3))
 	}
 	return p, s
 }
 
-// drawQuorumParams draws the parameters of a seed that uses quorumTactics.
-func (s *strategy) drawQuorumParams(p *Plan, witness bool) {
+// pickQuorumTactics draws the parameters of a seed that uses quorumTactics.
+func (s *adversaryStrategy) pickQuorumTactics(p *Plan, witness bool) {
 	r := &s.random
-	s.tactics, s.moves = s.drawTactics(quorumTactics), s.drawTactics(rivalMoves)
+	s.tactics, s.rivalTactics = s.pickTactics(quorumTactics), s.pickTactics(rivalLeaderTactics)
 	if witness {
-		s.tactics = append(s.tactics, s.drawTactics(witnessTactics)...)
+		s.tactics = append(s.tactics, s.pickTactics(witnessTactics)...)
 	}
-	s.turns, s.reorders = pick(r, 1, 2, 3, 6), r.oneIn(2)
+	s.tacticsToRun, s.reordersMessages = pick(r, 1, 2, 3, 6), r.oneIn(2)
 	if r.oneIn(4) {
-		s.traits |= withLeases
+		s.clusterTraits |= traitLeases
 	}
-	if s.hasTrait(slowLinks) {
+	if s.hasTrait(traitSlowLinks) {
 		p.World = append(p.World, Option{Simpler: []string{""},
 			Line: "network bandwidth " + pick(r, "200kbit", "800kbit")})
 	}
-	if s.hasTrait(slowLinks) || r.oneIn(3) {
+	if s.hasTrait(traitSlowLinks) || r.oneIn(3) {
 		// With commands of this size, a window no longer fits in one message.
-		s.maxCommand *= 4
-		p.Steps = []Step{{Text: "C1 sends get(k)" + sizeClause(s.maxCommand), Try: true}}
+		s.maxCommandBytes *= 4
+		text := "C1 sends get(k)" + commandSizeClause(s.maxCommandBytes)
+		p.Steps = []Step{{Text: text, Try: true}}
 	}
 }
 
-// keepAllBytes is a value of the keep option, in bytes, at which a witness never forgets a vote.
-const keepAllBytes = "1000000000"
+// unlimitedWitnessBytes is a value of the keep option, in bytes, at which a witness never forgets a
+// vote.
+const unlimitedWitnessBytes = "1000000000"
 
-func (s *strategy) drawOptions(p *Plan, witness bool) {
+func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 	r := &s.random
 	option := func(name string, value int) { p.Protocol += " " + name + "=" + strconv.Itoa(value) }
 	switch {
-	case s.hasTrait(fillWindows):
+	case s.hasTrait(traitLowByteLimit):
 		option("window", 16) // so that the byte limit is reached before the slot limit
 		option("capacity", pick(r, 2, 4, 5, 6))
-	case s.hasTrait(wideWindow):
+	case s.hasTrait(traitWideSlotWindow):
 		option("window", pick(r, 8, 16))
 		option("capacity", 16)
-	case s.hasTrait(slowLinks | singleEntries):
+	case s.hasTrait(traitSlowLinks | traitOneEntryPerMessage):
 		option("window", pick(r, 2, 4, 8))
-		option("capacity", r.within(3, 6))
-	case s.moves != nil:
+		option("capacity", r.between(3, 6))
+	case s.rivalTactics != nil:
 		option("window", pick(r, 1, 2, 2, 4, 4, 8))
 		option("capacity", pick(r, 2, 3, 4, 6, 16))
 	default:
 		option("window", pick(r, 1, 1, 1, 2, 2, 4, 8))
 		option("capacity", pick(r, 2, 4, 16))
 	}
-	if s.hasTrait(singleEntries) {
+	if s.hasTrait(traitOneEntryPerMessage) {
 		option("entries", 1)
 	} else if r.oneIn(2) {
-		option("entries", r.within(1, 4))
+		option("entries", r.between(1, 4))
 	}
-	if r.oneIn(2) || s.hasTrait(raceSnapshots) {
+	if r.oneIn(2) || s.hasTrait(traitSnapshots) {
 		option("snapshot", pick(r, 1, 1, 2, 5))
 	}
 	p.Protocol += " reads=index"
-	if s.lease = r.oneIn(10) || s.hasTrait(withLeases); s.lease {
+	if s.usesLeases = r.oneIn(10) || s.hasTrait(traitLeases); s.usesLeases {
 		p.Protocol += " lease=" + adversaryLease.String()
 	}
-	if s.batchPercent = pick(r, 0, 30, 80); s.hasTrait(batchedInputs) {
+	if s.batchPercent = pick(r, 0, 30, 80); s.hasTrait(traitBatchedInputs) {
 		s.batchPercent = max(s.batchPercent, 30)
 	}
 	if s.batchPercent > 0 {
@@ -135,15 +137,16 @@ func (s *strategy) drawOptions(p *Plan, witness bool) {
 	}
 	switch {
 	case witness:
-		p.Protocol += " witness=S3 keep=" + pick(r, "1", "500", keepAllBytes, keepAllBytes)
+		p.Protocol += " witness=S3 keep=" +
+			pick(r, "1", "500", unlimitedWitnessBytes, unlimitedWitnessBytes)
 	case r.oneIn(5):
-		option("accept-quorum", r.within(1, p.Servers))
+		option("accept-quorum", r.between(1, p.Servers))
 	}
 	if r.oneIn(2) {
 		option("rules", 1)
 	}
-	if r.oneIn(3) || s.hasTrait(withPairs) {
-		p.Protocol += pairsOption(r, p.Servers)
+	if r.oneIn(3) || s.hasTrait(traitVoteSharing) {
+		p.Protocol += voteSharingOption(r, p.Servers)
 	}
 }
 
@@ -161,9 +164,9 @@ func (s nodeSet) all(yield func(int) bool) {
 }
 
 // String returns the names of the servers, as a scenario lists them.
-func (s nodeSet) String() string { return setNames[s] }
+func (s nodeSet) String() string { return nodeSetNames[s] }
 
-var setNames = func() (all [1 << MaxAdversaryNodes]string) {
+var nodeSetNames = func() (all [1 << MaxAdversaryNodes]string) {
 	for s := range all {
 		var numbers []int
 		for n := range MaxAdversaryNodes {
@@ -176,5 +179,5 @@ var setNames = func() (all [1 << MaxAdversaryNodes]string) {
 	return all
 }()
 
-// name returns the name of server n, counted from 0.
-func name(n int) string { return setNames[1<<n] }
+// serverNameAt returns the name of server n, counted from 0.
+func serverNameAt(n int) string { return nodeSetNames[1<<n] }

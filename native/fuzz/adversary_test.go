@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-func TestAdversaryRunReplaysAsAScenario(t *testing.T) {
+func TestAdversarialRunReplaysFromItsScenarioText(t *testing.T) {
 	r := NewRunner()
 	for seed := range uint64(30) {
 		p, played := r.runAdversary(seed, Shape{Adversary: true}, false)
@@ -27,7 +27,7 @@ func TestAdversaryRunReplaysAsAScenario(t *testing.T) {
 
 // The test needs a failure to shrink, so it simulates a bug: some clocks jump past the end of a
 // lease, which violates the protocol's assumptions.
-func TestAdversaryFailureShrinksToAScenarioThatAssertsIt(t *testing.T) {
+func TestAdversarialFailureShrinksToAReproducingScenario(t *testing.T) {
 	p := &Plan{Seed: 1, ByHand: true, Protocol: Shipping + " reads=index lease=800ms", Servers: 3,
 		Clients: []int{1}}
 	for line := range strings.SplitSeq("deliver every request,clock S1 S2 S3 jumps 900ms,"+

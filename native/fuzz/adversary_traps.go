@@ -7,7 +7,7 @@ package fuzz
 // responses back. All other messages stay in flight.
 func (a *adversary) roundTrip(n int, set nodeSet, question, answer string) {
 	a.deliverRequests(n, set, question)
-	a.move("deliver all", answer, "*", "->", name(n))
+	a.takeStep("deliver all", answer, "*", "->", serverNameAt(n))
 	a.finishLocalWork(n)
 }
 
@@ -15,13 +15,13 @@ func (a *adversary) roundTrip(n int, set nodeSet, question, answer string) {
 // it leaves the responses in flight.
 func (a *adversary) deliverRequests(n int, set nodeSet, question string) {
 	a.finishLocalWork(n)
-	a.move("deliver all", question, name(n), "->", set.String())
-	a.deliverRounds(set, 0)
+	a.takeStep("deliver all", question, serverNameAt(n), "->", set.String())
+	a.deliverAmong(set, 0)
 }
 
 // stabilize opens all links, lets the servers catch up, and returns the leader.
 func (a *adversary) stabilize() int {
-	clear(a.held[:])
+	clear(a.heldLinks[:])
 	a.exchangeHeartbeats(a.allServers(), 4)
 	_, n := a.leaders()
 	return n
@@ -31,16 +31,16 @@ func (a *adversary) stabilize() int {
 // predecessor executed.
 func (a *adversary) readBeforeRecovery() {
 	old := a.stabilize()
-	if a.hasTrait(changeMembers) && a.oneIn(2) {
-		a.move("members", a.randomMembers(1<<old).String())
+	if a.hasTrait(traitReconfig) && a.oneIn(2) {
+		a.takeStep("members", a.randomMembers(1<<old).String())
 	}
-	a.sendPuts(old, a.within(1, 4), "")
+	a.sendPuts(old, a.between(1, 4), "")
 	a.roundTrip(old, a.allServers(), "accept", "accepted")
-	a.move("lose all chosen", name(old), "->", "*")
-	side := a.elect(2)
+	a.takeStep("lose all chosen", serverNameAt(old), "->", "*")
+	side := a.electInPartition(2)
 	_, n := a.leaders()
 	for range 3 {
-		a.get(n)
+		a.sendGet(n)
 		if a.oneIn(3) {
 			a.roundTrip(n, side, "accept", "accepted")
 		}
@@ -56,18 +56,18 @@ func (a *adversary) deliverStaleReadAcks() {
 		return
 	}
 	n := a.stabilize()
-	a.get(n)
+	a.sendGet(n)
 	a.deliverRequests(n, a.allServers(), "read")
 	// Restart the leader, so that its new read requests reuse the numbers of its old ones.
-	a.move("crash", name(n))
-	a.move("restart", name(n))
-	a.awaitLease(n)
-	a.move(name(n), "leads")
+	a.takeStep("crash", serverNameAt(n))
+	a.takeStep("restart", serverNameAt(n))
+	a.awaitLeaseExpiry(n)
+	a.takeStep(serverNameAt(n), "leads")
 	a.roundTrip(n, a.allServers(), "prepare", "promise")
 	a.roundTrip(n, a.allServers(), "accept", "accepted")
-	a.get(n)
+	a.sendGet(n)
 	a.finishLocalWork(n)
-	a.move("deliver all readok", "*", "->", name(n))
+	a.takeStep("deliver all readok", "*", "->", serverNameAt(n))
 	a.finishLocalWork(n)
 }
 
@@ -75,15 +75,15 @@ func (a *adversary) deliverStaleReadAcks() {
 // the stale promises from its first attempt.
 func (a *adversary) retryWithStaleReplies() {
 	n, rival := a.randomServer(), a.randomServer()
-	a.move(name(n), "proposes red")
+	a.takeStep(serverNameAt(n), "proposes red")
 	a.deliverRequests(n, a.allServers(), "prepare")
-	a.move(name(rival), "proposes blue")
+	a.takeStep(serverNameAt(rival), "proposes blue")
 	a.roundTrip(rival, a.allServers(), "prepare", "promise")
 	a.deliverRequests(rival, a.allServers()&^(1<<n), "accept")
-	a.move(name(n), "proposes red")
+	a.takeStep(serverNameAt(n), "proposes red")
 	a.finishLocalWork(n)
-	a.move("deliver all promise", "*", "->", name(n))
-	a.exchange()
+	a.takeStep("deliver all promise", "*", "->", serverNameAt(n))
+	a.exchangeMessages()
 }
 
 // electDuringLease tries to elect a new leader and commit a write through it, while the old leader
@@ -101,28 +101,28 @@ func (a *adversary) electDuringLease() {
 	a.tick(old)
 	a.deliverRequests(old, granters, "read")
 	a.advanceClocks(granters, pick[Millis](&a.random, 1, 1, 1, adversaryLease/2))
-	a.deliverRounds(granters, 2)
-	if a.hasTrait(changeMembers) && a.oneIn(2) {
-		a.move("members", a.randomMembers(1<<old).String())
+	a.deliverAmong(granters, 2)
+	if a.hasTrait(traitReconfig) && a.oneIn(2) {
+		a.takeStep("members", a.randomMembers(1<<old).String())
 		a.sendPuts(old, 3, "")
-		a.deliverRounds(a.allServers(), 10)
+		a.deliverAmong(a.allServers(), 10)
 	}
 	side, n := a.isolateLeader()
 	if a.oneIn(4) {
-		a.move("crash", side.String())
-		a.move("restart", side.String())
+		a.takeStep("crash", side.String())
+		a.takeStep("restart", side.String())
 	}
 	// Advance the clocks by less than the whole lease, because each step of the election also takes
 	// a millisecond.
 	a.advanceClocks(side,
-		pick[Millis](&a.random, 1, adversaryLease/2, adversaryLease-adversaryDrift))
+		pick[Millis](&a.random, 1, adversaryLease/2, adversaryLease-adversaryClockDrift))
 	a.driftClocks(side)
 	a.tick(n)
-	a.move(name(n), "leads")
-	a.deliverRounds(side, 2)
+	a.takeStep(serverNameAt(n), "leads")
+	a.deliverAmong(side, 2)
 	a.sendPuts(n, 1, "")
-	a.deliverRounds(side, 2)
-	a.get(old)
+	a.deliverAmong(side, 2)
+	a.sendGet(old)
 	a.finishLocalWork(old)
 }
 
@@ -130,42 +130,42 @@ func (a *adversary) electDuringLease() {
 // its new disk. The leader then hears from that server and from few others, and must not count the
 // old disk's promise for the new disk.
 func (a *adversary) replaceDisk() {
-	side := a.elect(4)
+	side := a.electInPartition(4)
 	_, n := a.leaders()
-	if side &^= 1 << n; side == 0 || a.wiped {
+	if side &^= 1 << n; side == 0 || a.hasWipedDisk {
 		return
 	}
-	x := a.pickFrom(side)
-	a.wipe(x)
+	x := a.pickServer(side)
+	a.wipeDisk(x)
 	for range 3 {
 		a.stabilize()
 	}
-	a.move("members", a.initialMembers().String())
+	a.takeStep("members", a.initialMembers().String())
 	a.roundTrip(n, a.allServers(), "accept", "accepted")
 	half := a.next()
 	few := nodeSet(half&a.next())&a.allServers() | 1<<n | 1<<x
 	for range 3 {
-		a.sendPuts(n, a.within(1, 3), "")
+		a.sendPuts(n, a.between(1, 3), "")
 		a.exchangeHeartbeats(few, 4)
 	}
 }
 
-// raceSnapshot stalls a server's disk while it writes a snapshot from a peer, and lets its log
-// advance past that snapshot in the meantime.
-func (a *adversary) raceSnapshot() {
+// raceLogPastSnapshot stalls a server's disk while it writes a snapshot from a peer, and lets its
+// log advance past that snapshot in the meantime.
+func (a *adversary) raceLogPastSnapshot() {
 	n := a.stabilize()
 	x := a.randomServer()
 	others := a.allServers() &^ (1 << x)
-	a.sendPuts(n, a.within(1, 3), "")
+	a.sendPuts(n, a.between(1, 3), "")
 	a.roundTrip(n, a.allServers(), "accept", "accepted")
-	a.deliverRounds(others, 2)
-	a.stalled = 1 << x
+	a.deliverAmong(others, 2)
+	a.stalledDisks = 1 << x
 	for range 3 {
 		a.exchangeHeartbeats(a.allServers()&^(1<<n), 3)
 	}
 	a.sendPuts(n, 1, "")
-	a.deliverRounds(a.allServers(), 4)
-	a.stalled = 0
+	a.deliverAmong(a.allServers(), 4)
+	a.stalledDisks = 0
 	a.finishLocalWork(x)
 }
 
@@ -178,7 +178,7 @@ func (a *adversary) leaveUnchosenVotes() {
 	n := a.stabilize()
 	losers := a.witnesses()
 	for losers.len() < a.plan.Servers/2 {
-		losers = losers.with(a.below(a.plan.Servers)) &^ (1 << n)
+		losers = losers.with(a.intN(a.plan.Servers)) &^ (1 << n)
 	}
 	winners := a.initialMembers() &^ losers &^ (1 << n)
 	work := func(side nodeSet) {
@@ -189,20 +189,20 @@ func (a *adversary) leaveUnchosenVotes() {
 	}
 	propose := func(side nodeSet) {
 		work(side)
-		a.move(name(n), "leads")
-		a.deliverRounds(side, 4)
+		a.takeStep(serverNameAt(n), "leads")
+		a.deliverAmong(side, 4)
 		a.sendPuts(n, 1, "")
 		a.fireTimer(n, "batch")
-		a.move("deliver all accept", name(n), "->", side.String())
+		a.takeStep("deliver all accept", serverNameAt(n), "->", side.String())
 	}
 	propose(losers.with(n))
-	a.move("crash", name(n)) // before its own vote is durable
-	a.move("restart", name(n))
-	a.deliverRounds(losers, 0)
+	a.takeStep("crash", serverNameAt(n)) // before its own vote is durable
+	a.takeStep("restart", serverNameAt(n))
+	a.deliverAmong(losers, 0)
 	propose(winners.with(n))
-	a.deliverRounds(winners.with(n), 1)
-	a.move("lose all chosen")
-	a.move("lose all accept")
+	a.deliverAmong(winners.with(n), 1)
+	a.takeStep("lose all chosen")
+	a.takeStep("lose all accept")
 	work(losers.with(n))
 	work(losers | winners)
 }

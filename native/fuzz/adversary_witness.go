@@ -7,45 +7,46 @@ import "slices"
 // have gaps and mixed ballots when a replica has to catch up from them.
 func (a *adversary) alternateLeaders() {
 	witness := a.witnesses()
-	for range a.within(3, 7) {
-		n := a.pickPreferring(a.candidates())
-		set := a.quorum(n, preparePhase, pick(&a.random, witness, ^witness, ^witness))
-		a.hidesBallots = false
+	for range a.between(3, 7) {
+		n := a.pickPreferredServer(a.candidates())
+		set := a.pickQuorum(n, preparePhase, pick(&a.random, witness, ^witness, ^witness))
+		a.hidesNewBallots = false
 		a.runElection(n, set, 3)
-		a.sendPuts(n, a.within(1, 3), a.randomSizeClause())
-		switch a.below(4) {
+		a.sendPuts(n, a.between(1, 3), a.randomSizeClause())
+		switch a.intN(4) {
 		case 0: // only the leader votes
 			a.finishLocalWork(n)
 		case 1: // only its partner votes
 			a.fireTimer(n, "batch")
-			a.move("deliver all accept", name(n), "->", set.String())
-			a.move("restart", name(n))
-			a.deliverRounds(set, 0)
+			a.takeStep("deliver all accept", serverNameAt(n), "->", set.String())
+			a.takeStep("restart", serverNameAt(n))
+			a.deliverAmong(set, 0)
 		default:
-			a.exchangeWith(n, set, 4, a.randomKinds()...)
+			a.exchangeWith(n, set, 4, a.randomMutedKinds()...)
 		}
 		if !a.oneIn(4) {
-			a.move("lose all accept")
-			a.move("lose all chosen")
+			a.takeStep("lose all accept")
+			a.takeStep("lose all chosen")
 		}
 		if a.oneIn(2) {
-			a.move("restart", name(pick(&a.random, n, a.pickFrom(witness))))
+			a.takeStep("restart", serverNameAt(pick(&a.random, n, a.pickServer(witness))))
 		}
 		if a.oneIn(3) {
-			a.moves.pick(&a.random)(a)
+			a.rivalTactics.pick(&a.random)(a)
 		}
 		if a.oneIn(2) {
-			a.consultWitness()
+			a.catchUpFromWitness()
 		}
 	}
 }
 
-// consultWitness lets each replica exchange heartbeats with the witness only, and fetch from it.
-func (a *adversary) consultWitness() {
+// catchUpFromWitness lets each replica exchange heartbeats with the witness only, and fetch from
+// it.
+func (a *adversary) catchUpFromWitness() {
 	witness := a.witnesses()
-	replicas := a.sortByPrefix(a.candidates())
+	replicas := a.sortByChosenPrefix(a.candidates())
 	for _, n := range slices.Backward(replicas) { // the first one tells the witness what is chosen
-		a.wakeWitness(n, witness.with(n))
+		a.activateWitness(n, witness.with(n))
 		a.advanceClocks(1<<n, adversaryTimeout/4)
 		a.tick(n)
 		a.exchangeWith(n, witness, 4, "accept", "prepare")

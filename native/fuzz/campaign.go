@@ -77,11 +77,11 @@ func (c *Campaign) Run(ctx context.Context) *Report {
 	c.seeds.Run(ctx, func() func(uint64) seeds.Outcome {
 		part := new(Report)
 		parts = append(parts, part)
-		return c.worker(part)
+		return c.newWorker(part)
 	})
 	r := &Report{Totals: c.Totals(), First: c.config.First, Elapsed: time.Since(start)}
 	for _, part := range parts {
-		r.add(part)
+		r.merge(part)
 	}
 	slices.SortFunc(r.Found, func(a, b Found) int { return cmp.Compare(a.Seed, b.Seed) })
 	if !c.config.KeepGoing && len(r.Found) > 0 {
@@ -90,17 +90,17 @@ func (c *Campaign) Run(ctx context.Context) *Report {
 	return r
 }
 
-// minMeasuredRuns is the fewest runs for which Report.Slow computes the share of slow recoveries.
-// With fewer measured runs, the share would not be meaningful.
-const minMeasuredRuns = 100
+// minRecoverySamples is the fewest runs for which Report.Slow computes the share of slow
+// recoveries. With fewer measured runs, the share would not be meaningful.
+const minRecoverySamples = 100
 
 // Slow reports whether too many runs recovered slowly. Nine out of ten runs must decide a command
 // within 3 election timeouts + R of their last fault, where R is the delay of the simulated disks
 // and network (see the package comment). A run that takes more than 10 timeouts + 3 R is a failure
 // on its own.
-func (r *Report) Slow() bool { return r.Measured >= minMeasuredRuns && r.Soon*10 < r.Measured*9 }
+func (r *Report) Slow() bool { return r.Measured >= minRecoverySamples && r.Soon*10 < r.Measured*9 }
 
-func (r *Report) add(part *Report) {
+func (r *Report) merge(part *Report) {
 	r.Last = max(r.Last, part.Last)
 	r.Faults.Add(&part.Faults)
 	r.Matrix.Add(&part.Matrix)
@@ -111,15 +111,15 @@ func (r *Report) add(part *Report) {
 	r.TraceHash ^= part.TraceHash
 }
 
-// worker returns a function that runs one seed and adds its result to r.
-func (c *Campaign) worker(r *Report) func(seed uint64) seeds.Outcome {
+// newWorker returns a function that runs one seed and adds its result to r.
+func (c *Campaign) newWorker(r *Report) func(seed uint64) seeds.Outcome {
 	runner := NewRunner()
 	runner.Matrix = &r.Matrix
 	return func(seed uint64) seeds.Outcome {
 		o := runner.runSeed(seed, c.config.Shape, c.config.Whole)
 		r.Last = max(r.Last, seed)
 		r.Faults.Add(&o.Faults)
-		r.Fingerprint += mix(o.Fingerprint ^ mix(seed))
+		r.Fingerprint += splitMix64(o.Fingerprint ^ splitMix64(seed))
 		r.TraceHash = o.TraceHash
 		if o.Measured {
 			r.Measured++

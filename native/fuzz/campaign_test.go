@@ -25,7 +25,7 @@ func TestCampaignResultIsIndependentOfWorkerCount(t *testing.T) {
 	require.NotEqual(t, one.Fingerprint, other.Fingerprint)
 }
 
-func TestLowestSeedThatFailsIsFound(t *testing.T) {
+func TestFuzzerReportsTheLowestFailingSeed(t *testing.T) {
 	broken(t, "forgetful", func(s machined) sim.Process { return forgetful{s} })
 	c := Config{First: 1, Count: 40, Workers: 1, Shape: Shape{Protocol: "forgetful"}}
 	one := NewCampaign(c).Run(t.Context())
@@ -41,7 +41,7 @@ func TestLowestSeedThatFailsIsFound(t *testing.T) {
 	}
 }
 
-func TestCampaignStopsAtItsLimits(t *testing.T) {
+func TestFuzzCampaignStopsAtItsConfiguredLimits(t *testing.T) {
 	c := NewCampaign(Config{First: 1, Events: 20_000, Workers: 1})
 	r := c.Run(t.Context())
 	require.GreaterOrEqual(t, r.Events, int64(20_000))

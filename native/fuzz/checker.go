@@ -19,57 +19,59 @@ type runChecker struct {
 	run            *scenario.Run
 	plan           *Plan
 	checkedRecords int // number of trace records checked so far
-	model          *conform.Monitor
+	modelMonitor   *conform.Monitor
 	responses      responseChecker
 	recovery       recoveryTimer
-	observations
+	traceObserver
 }
 
 func (w *runChecker) begin(run *scenario.Run, p *Plan, m *Matrix) {
 	w.run, w.plan, w.checkedRecords = run, p, 0
 	w.responses.begin()
-	w.observations.begin(run.Log, m)
+	w.traceObserver.begin(run.Log, m)
 	w.recovery.begin(run, p)
 }
 
-// observe checks the trace records added since the last call, and returns the first failure.
-func (w *runChecker) observe() *Failure {
+// checkNewRecords checks the trace records added since the last call, and returns the first
+// failure.
+func (w *runChecker) checkNewRecords() *Failure {
 	log := w.run.Log
 	for ; w.checkedRecords < len(log.Records); w.checkedRecords++ {
 		r := &log.Records[w.checkedRecords]
-		w.observations.observe(r)
+		w.traceObserver.observe(r)
 		w.recovery.observe(r)
 		switch r.Kind {
 		case trace.Violation:
-			f := w.failure(log.Names.Text(r.Note), log.Names.Text(r.Value))
+			f := w.newFailure(log.Names.Text(r.Note), log.Names.Text(r.Value))
 			f.Claim = "breaks " + f.Name
 			w.checkedRecords++
 			return f
 		case trace.Execute, trace.Reply:
-			if wrong := w.responses.mismatch(log, r); wrong != "" {
-				f := w.failure(Answers, wrong)
+			if wrong := w.responses.describeMismatch(log, r); wrong != "" {
+				f := w.newFailure(Answers, wrong)
 				w.checkedRecords++
 				return f
 			}
 		}
 	}
-	if err := w.model.Err(); err != nil {
-		return w.failure(rejectedByModel, err.Error())
+	if err := w.modelMonitor.Err(); err != nil {
+		return w.newFailure(rejectedByModel, err.Error())
 	}
 	if w.recovery.missedDeadline(w.hasWaitingClient()) {
-		f := w.failure(Unanswered, w.recovery.describeMiss())
-		f.Claim = w.noProgressClaim()
+		f := w.newFailure(Unanswered, w.recovery.describeMissedDeadline())
+		f.Claim = w.noProgressExpectation()
 		return f
 	}
 	return nil
 }
 
-// noProgressClaim returns a scenario expectation "no-progress N" that holds for this run, or "". It
-// first tries the missed deadline as the duration, and halves it until the expectation holds. A
-// shorter duration may be needed because the scenario language also counts it as progress when a
-// server learns an earlier decision.
-func (w *runChecker) noProgressClaim() string {
-	for ticks := int(w.recovery.timeLimit(maxTimeouts, maxDelays) / 10_000); ticks > 0; ticks /= 2 {
+// noProgressExpectation returns a scenario expectation "no-progress N" that holds for this run, or
+// "". It first tries the missed deadline as the duration, and halves it until the expectation
+// holds. A shorter duration may be needed because the scenario language also counts it as progress
+// when a server learns an earlier decision.
+func (w *runChecker) noProgressExpectation() string {
+	limit := w.recovery.timeLimit(maxRecoveryTimeouts, maxHardwareDelays)
+	for ticks := int(limit / 10_000); ticks > 0; ticks /= 2 {
 		if w.run.Judge.NoProgress(ticks, 0).Status == check.Holds {
 			return "no-progress " + strconv.Itoa(ticks)
 		}
@@ -84,8 +86,8 @@ func (w *runChecker) hasWaitingClient() bool {
 		func(c commandState) bool { return c.issued && !c.answered })
 }
 
-// failure returns a Failure at the current event and time.
-func (w *runChecker) failure(name, detail string) *Failure {
+// newFailure returns a Failure at the current event and time.
+func (w *runChecker) newFailure(name, detail string) *Failure {
 	now := Millis((w.run.World.Now + 999) / 1000)
 	return &Failure{Name: name, Detail: detail, Event: w.checkedRecords, At: now}
 }
@@ -94,9 +96,9 @@ func (w *runChecker) failure(name, detail string) *Failure {
 func (w *runChecker) checkFinished(err error) *Failure {
 	switch {
 	case err != nil && len(w.run.Log.Records) > scenario.MaxEvents:
-		return w.failure(Runaway, err.Error())
+		return w.newFailure(Runaway, err.Error())
 	case err != nil:
-		return w.failure(Script, err.Error())
+		return w.newFailure(Script, err.Error())
 	case w.plan.Recovers:
 		return w.checkRecovery()
 	}
@@ -114,7 +116,7 @@ func (w *runChecker) checkRecovery() *Failure {
 		return f
 	}
 	if r := w.run.Judge.Result("all-execute"); r.Status == check.Breaks {
-		f := w.failure(r.Name, r.Detail)
+		f := w.newFailure(r.Name, r.Detail)
 		f.Claim = "breaks " + r.Name
 		return f
 	}
@@ -122,7 +124,7 @@ func (w *runChecker) checkRecovery() *Failure {
 		return f
 	}
 	if !w.run.World.Quiet() {
-		f := w.failure(Restless, "all commands are answered, but the cluster never goes quiet")
+		f := w.newFailure(Restless, "all commands are answered, but the cluster never goes quiet")
 		f.Claim = "not quiet"
 		return f
 	}
@@ -139,13 +141,13 @@ func (w *runChecker) checkStarvation() (f *Failure, busy bool) {
 			continue
 		}
 		busy = true
-		silence := int64(w.run.World.Now) - max(x.issuedAt, w.lastReply[x.client])
+		silence := int64(w.run.World.Now) - max(x.issuedAt, w.lastReplyTime[x.client])
 		if silence < int64(w.plan.Patience)*1000 {
 			continue
 		}
 		log := w.run.Log
 		name := log.Nodes[x.client]
-		f := w.failure(Unanswered, log.Names.Text(trace.Value(v))+" of "+name+
+		f := w.newFailure(Unanswered, log.Names.Text(trace.Value(v))+" of "+name+
 			", issued at "+scenario.Micros(x.issuedAt).String()+", is never answered")
 		f.Claim = fmt.Sprintf("no-progress %d for %s", max(1, silence/10_000), name)
 		return f, true
@@ -168,7 +170,7 @@ func (w *runChecker) checkDivergence() *Failure {
 		if who == trace.NoNode {
 			first, who = append(first, other...), trace.Node(n)
 		} else if !bytes.Equal(first, other) {
-			f := w.failure(Diverged, w.run.Log.Nodes[who]+" and "+name+" hold different states")
+			f := w.newFailure(Diverged, w.run.Log.Nodes[who]+" and "+name+" hold different states")
 			f.Claim = "different-state " + w.run.Log.Nodes[who] + " " + name
 			return f
 		}

@@ -4,13 +4,13 @@ import "strconv"
 
 // addCommands generates the clients' commands and their times: a trickle, with occasional bursts
 // that exceed the leader's limit on slots in flight.
-func (w *generator) addCommands() {
-	keys := w.within(1, 6)
-	gap := max(1, int(w.timeout)/pick(&w.random, 1, 4, 16))
-	for at := Millis(0); at < w.faultsEnd; at += Millis(w.within(1, 2*gap)) {
+func (w *planGenerator) addCommands() {
+	keys := w.between(1, 6)
+	gap := max(1, int(w.electionTimeout)/pick(&w.random, 1, 4, 16))
+	for at := Millis(0); at < w.faultsEnd; at += Millis(w.between(1, 2*gap)) {
 		n := 1
 		if w.oneIn(16) {
-			n = w.within(2, w.maxBurst) // possibly more commands than may be in flight at once
+			n = w.between(2, w.maxCommandBurst) // possibly more than may be in flight at once
 		}
 		if w.commandCount+n > w.maxCommands {
 			return
@@ -20,27 +20,27 @@ func (w *generator) addCommands() {
 }
 
 // issueCommands lets a client issue n commands at once.
-func (w *generator) issueCommands(at Millis, n, keys int) {
-	text := client(w.plan.Clients[w.below(len(w.plan.Clients))]) + " sends"
+func (w *planGenerator) issueCommands(at Millis, n, keys int) {
+	text := clientName(w.plan.Clients[w.intN(len(w.plan.Clients))]) + " sends"
 	for range n {
-		text += " " + w.commandOn("k"+strconv.Itoa(w.within(1, keys)))
+		text += " " + w.randomCommandForKey("k"+strconv.Itoa(w.between(1, keys)))
 	}
 	if w.oneIn(2) {
-		text += " to " + server(w.server())
+		text += " to " + serverName(w.randomServer())
 	}
-	w.step(at, text)
+	w.addStep(at, text)
 	if w.oneIn(20) {
-		w.try(at+Millis(w.below(int(w.timeout))), "C1 resends")
+		w.addOptionalStep(at+Millis(w.intN(int(w.electionTimeout))), "C1 resends")
 	}
 }
 
-func (w *generator) command() string { return w.commandOn("k1") }
+func (w *planGenerator) randomCommand() string { return w.randomCommandForKey("k1") }
 
-// commandOn generates a command for a key. Every put writes a unique value, so a response shows
-// which put it observed.
-func (w *generator) commandOn(key string) string {
+// randomCommandForKey generates a command for a key. Every put writes a unique value, so a response
+// shows which put it observed.
+func (w *planGenerator) randomCommandForKey(key string) string {
 	w.commandCount++
-	switch w.below(10) {
+	switch w.intN(10) {
 	case 0, 1, 2, 3:
 		return "get(" + key + ")"
 	case 4:

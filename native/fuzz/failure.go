@@ -40,12 +40,12 @@ func (f *Failure) Alike(other *Failure) bool {
 	case f.Name != other.Name:
 		return false
 	}
-	return f.Name != Panic || panicPrefix(f.Detail) == panicPrefix(other.Detail)
+	return f.Name != Panic || panicSignature(f.Detail) == panicSignature(other.Detail)
 }
 
-// panicPrefix returns the text of a panic up to its first digit or line break. This prefix is the
-// same for all panics from one place in the code.
-func panicPrefix(text string) string {
+// panicSignature returns the text of a panic up to its first digit or line break. This prefix is
+// the same for all panics from one place in the code.
+func panicSignature(text string) string {
 	if i := strings.IndexAny(text, "0123456789\n"); i >= 0 {
 		return text[:i]
 	}

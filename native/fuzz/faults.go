@@ -5,71 +5,84 @@ import (
 	"strings"
 )
 
-// A fault generates one fault that starts at the given time. It adds the steps that cause the fault
-// and, usually, the steps that end it.
-type fault func(w *generator, at Millis)
+// A faultGenerator generates one fault that starts at the given time. It adds the steps that cause
+// the fault and, usually, the steps that end it.
+type faultGenerator func(w *planGenerator, at Millis)
 
 // faultGenerators lists the faults from which each seed picks a few. Changing their order changes
 // the plan of every seed.
-var faultGenerators = []fault{(*generator).addCrash, (*generator).powerCut,
-	(*generator).crashAtMessage,
-	(*generator).addPause, (*generator).addPartition, (*generator).addIsolation,
-	(*generator).addOneWayCut,
-	(*generator).addElection, (*generator).addMessageLoss, (*generator).addMessageHold,
-	(*generator).addDelay,
-	(*generator).addCorruption, (*generator).crashKeepingWrites, (*generator).crashAtRecord,
-	(*generator).slowDisk, (*generator).addDiskDamage, (*generator).addClockFault,
-	(*generator).addPartialNetwork, (*generator).addWipe}
+var faultGenerators = []faultGenerator{
+	(*planGenerator).addCrash,
+	(*planGenerator).addPowerCut,
+	(*planGenerator).crashAtMessage,
+	(*planGenerator).addPause,
+	(*planGenerator).addPartition,
+	(*planGenerator).addIsolation,
+	(*planGenerator).addOneWayCut,
+	(*planGenerator).addElection,
+	(*planGenerator).addMessageLoss,
+	(*planGenerator).addMessageHold,
+	(*planGenerator).addMessageDelay,
+	(*planGenerator).addMessageCorruption,
+	(*planGenerator).crashKeepingWrites,
+	(*planGenerator).crashAtDiskWrite,
+	(*planGenerator).addSlowDisk,
+	(*planGenerator).addDiskDamage,
+	(*planGenerator).addClockFault,
+	(*planGenerator).addPartialNetwork,
+	(*planGenerator).addWipe,
+}
 
 // addFaults picks the kinds of faults for this seed, and schedules them at random intervals.
-func (w *generator) addFaults() {
+func (w *planGenerator) addFaults() {
 	mine := slices.Clone(faultGenerators)
 	shuffle(&w.random, mine)
-	mine = mine[:w.within(1, 6)]
+	mine = mine[:w.between(1, 6)]
 	if w.changesMembers {
-		mine = append(mine, (*generator).addMemberChange, (*generator).addMemberChange)
+		mine = append(mine, (*planGenerator).addMemberChange, (*planGenerator).addMemberChange)
 	}
-	gap := int(w.timeout) * pick(&w.random, 1, 2, 4) / 2
-	for at := Millis(w.below(2 * gap)); at < w.faultsEnd; at += Millis(w.within(1, 2*gap)) {
-		mine[w.below(len(mine))](w, at)
+	gap := int(w.electionTimeout) * pick(&w.random, 1, 2, 4) / 2
+	for at := Millis(w.intN(2 * gap)); at < w.faultsEnd; at += Millis(w.between(1, 2*gap)) {
+		mine[w.intN(len(mine))](w, at)
 	}
 }
 
 // faultDuration picks the duration of a fault: usually up to three election timeouts, sometimes
 // much longer.
-func (w *generator) faultDuration() Millis {
+func (w *planGenerator) faultDuration() Millis {
 	if w.oneIn(8) {
-		return w.timeout * Millis(w.within(4, 12))
+		return w.electionTimeout * Millis(w.between(4, 12))
 	}
-	return 1 + Millis(w.below(3*int(w.timeout)))
+	return 1 + Millis(w.intN(3*int(w.electionTimeout)))
 }
 
-// victim picks the server for a fault. It often reuses the previous victim, so that faults overlap.
-func (w *generator) victim() int {
+// pickFaultTarget picks the server for a fault. It often reuses the previous victim, so that faults
+// overlap.
+func (w *planGenerator) pickFaultTarget() int {
 	if w.oneIn(3) {
-		w.lastVictim = w.server()
+		w.lastFaultTarget = w.randomServer()
 	}
-	return w.lastVictim
+	return w.lastFaultTarget
 }
 
-func (w *generator) crash(at Millis, n int) {
-	w.try(at, "crash "+server(n))
+func (w *planGenerator) crashServer(at Millis, n int) {
+	w.addOptionalStep(at, "crash "+serverName(n))
 	back := at + w.faultDuration()
 	if w.oneIn(3) {
-		back = at + Millis(w.below(3)) // at once
+		back = at + Millis(w.intN(3)) // at once
 	}
-	if w.down[n] = back >= w.faultsEnd; !w.down[n] {
-		w.step(back, "restart "+server(n))
+	if w.serverDown[n] = back >= w.faultsEnd; !w.serverDown[n] {
+		w.addStep(back, "restart "+serverName(n))
 	}
 }
 
-func (w *generator) addCrash(at Millis) { w.crash(at, w.victim()) }
+func (w *planGenerator) addCrash(at Millis) { w.crashServer(at, w.pickFaultTarget()) }
 
-// powerCut crashes several servers at once, perhaps all of them.
-func (w *generator) powerCut(at Millis) {
+// addPowerCut crashes several servers at once, perhaps all of them.
+func (w *planGenerator) addPowerCut(at Millis) {
 	for n := 1; n <= w.plan.serverCount(); n++ {
 		if !w.oneIn(3) {
-			w.crash(at, n)
+			w.crashServer(at, n)
 		}
 	}
 }
@@ -80,7 +93,7 @@ var messageKinds = []string{"prepare", "promise", "accept", "accepted", "chosen"
 // mayStayDown reports whether a fault may leave server n permanently down or unable to vote. That
 // is allowed for only a minority of servers. It is not allowed at all if the membership changes, if
 // clients always retry at the same server, or if the witness forgets votes.
-func (w *generator) mayStayDown(n int) bool {
+func (w *planGenerator) mayStayDown(n int) bool {
 	others := 0
 	for i, down := range w.mayBeDown {
 		if down && i != n {
@@ -91,42 +104,42 @@ func (w *generator) mayStayDown(n int) bool {
 		others < w.plan.faultTolerance()
 }
 
-// crashAt schedules a crash that waits for the given moment, such as " before sending accept". The
-// moment may come after all other faults have ended, or never.
-func (w *generator) crashAt(at Millis, moment string) {
-	n := w.victim()
+// addTriggeredCrash schedules a crash that waits for the given moment, such as " before sending
+// accept". The moment may come after all other faults have ended, or never.
+func (w *planGenerator) addTriggeredCrash(at Millis, moment string) {
+	n := w.pickFaultTarget()
 	if !w.mayStayDown(n) {
-		w.crash(at, n)
+		w.crashServer(at, n)
 		return
 	}
 	w.mayBeDown[n] = true
-	w.try(at, "crash "+server(n)+moment)
-	w.step(at+w.faultDuration(), "restart "+server(n))
+	w.addOptionalStep(at, "crash "+serverName(n)+moment)
+	w.addStep(at+w.faultDuration(), "restart "+serverName(n))
 }
 
 // crashAtMessage crashes a server just before or after it sends a message of some kind.
-func (w *generator) crashAtMessage(at Millis) {
+func (w *planGenerator) crashAtMessage(at Millis) {
 	moment := pick(&w.random, " before", " after") + " sending "
-	w.crashAt(at, moment+messageKinds[w.below(len(messageKinds))])
+	w.addTriggeredCrash(at, moment+messageKinds[w.intN(len(messageKinds))])
 }
 
-func (w *generator) addPause(at Millis) {
-	n := server(w.victim())
-	w.try(at, "pause "+n)
-	w.try(at+w.faultDuration(), "resume "+n)
+func (w *planGenerator) addPause(at Millis) {
+	n := serverName(w.pickFaultTarget())
+	w.addOptionalStep(at, "pause "+n)
+	w.addOptionalStep(at+w.faultDuration(), "resume "+n)
 }
 
 // addPartition partitions the servers, and sometimes the clients, into two or three groups.
-func (w *generator) addPartition(at Millis) {
+func (w *planGenerator) addPartition(at Millis) {
 	groups := make([][]string, pick(&w.random, 2, 2, 2, 3))
 	for n := 1; n <= w.plan.serverCount(); n++ {
-		g := w.below(len(groups))
-		groups[g] = append(groups[g], server(n))
+		g := w.intN(len(groups))
+		groups[g] = append(groups[g], serverName(n))
 	}
 	if w.oneIn(2) {
 		for _, c := range w.plan.Clients {
-			g := w.below(len(groups))
-			groups[g] = append(groups[g], client(c))
+			g := w.intN(len(groups))
+			groups[g] = append(groups[g], clientName(c))
 		}
 	}
 	groups = slices.DeleteFunc(groups, func(g []string) bool { return len(g) == 0 })
@@ -137,90 +150,97 @@ func (w *generator) addPartition(at Millis) {
 	for _, g := range groups {
 		sides = append(sides, strings.Join(g, " "))
 	}
-	w.step(at, "partition "+strings.Join(sides, " | "))
+	w.addStep(at, "partition "+strings.Join(sides, " | "))
 	if !w.oneIn(4) {
-		w.step(at+w.faultDuration(), "heal")
+		w.addStep(at+w.faultDuration(), "heal")
 	}
 }
 
 // addIsolation cuts one server off from all others, either in both directions or in only one
 // (B-52).
-func (w *generator) addIsolation(at Millis) {
-	n := w.victim()
+func (w *planGenerator) addIsolation(at Millis) {
+	n := w.pickFaultTarget()
 	others := w.otherServers(n)
-	me := server(n)
+	me := serverName(n)
 	back := at + w.faultDuration()
 	hears, heard := true, true
-	switch w.below(3) {
+	switch w.intN(3) {
 	case 0:
 		hears = false
 	case 1:
 		heard = false
 	}
 	if hears {
-		w.try(at, "cut "+others+" -> "+me)
-		w.try(back, "mend "+others+" -> "+me)
+		w.addOptionalStep(at, "cut "+others+" -> "+me)
+		w.addOptionalStep(back, "mend "+others+" -> "+me)
 	}
 	if heard {
-		w.try(at, "cut "+me+" -> "+others)
-		w.try(back, "mend "+me+" -> "+others)
+		w.addOptionalStep(at, "cut "+me+" -> "+others)
+		w.addOptionalStep(back, "mend "+me+" -> "+others)
 	}
 }
 
-func (w *generator) otherServers(n int) string {
+func (w *planGenerator) otherServers(n int) string {
 	var others []string
 	for i := 1; i <= w.plan.serverCount(); i++ {
 		if i != n {
-			others = append(others, server(i))
+			others = append(others, serverName(i))
 		}
 	}
 	return strings.Join(others, " ")
 }
 
-func (w *generator) addOneWayCut(at Millis) {
-	a, b := w.server(), w.server()
+func (w *planGenerator) addOneWayCut(at Millis) {
+	a, b := w.randomServer(), w.randomServer()
 	if a == b {
 		return
 	}
-	link := server(a) + " -> " + server(b)
-	w.try(at, "cut "+link)
-	w.try(at+w.faultDuration(), "mend "+link)
+	link := serverName(a) + " -> " + serverName(b)
+	w.addOptionalStep(at, "cut "+link)
+	w.addOptionalStep(at+w.faultDuration(), "mend "+link)
 }
 
 // addPartialNetwork gives the network a shape in which not every server reaches every other one
 // (B-51, B-52).
-func (w *generator) addPartialNetwork(at Millis) {
+func (w *planGenerator) addPartialNetwork(at Millis) {
 	order := make([]string, w.plan.serverCount())
 	for i := range order {
-		order[i] = server(i + 1)
+		order[i] = serverName(i + 1)
 	}
 	shuffle(&w.random, order)
-	w.step(at, "topology "+pick(&w.random, "chained", "hub", "constrained", "ring", "deaf", "mute")+
-		" "+strings.Join(order, " "))
-	w.step(at+w.faultDuration(), "heal")
+	w.addStep(at,
+		"topology "+pick(&w.random, "chained", "hub", "constrained", "ring", "deaf", "mute")+
+			" "+strings.Join(order, " "))
+	w.addStep(at+w.faultDuration(), "heal")
 }
 
 // addElection makes a server start an election, even if another server is the leader.
-func (w *generator) addElection(at Millis) { w.try(at, server(w.victim())+" leads") }
-
-// messageSelector generates a message selector: a kind, a sender and a receiver.
-func (w *generator) messageSelector() string {
-	return messageKinds[w.below(len(messageKinds))] + " " + server(w.victim()) + " -> " +
-		pick(&w.random, "*", server(w.server()))
+func (w *planGenerator) addElection(at Millis) {
+	w.addOptionalStep(at, serverName(w.pickFaultTarget())+" leads")
 }
 
-func (w *generator) addMessageLoss(at Millis) {
-	w.try(at, "lose every "+w.messageSelector()+" until "+(at+w.faultDuration()).String())
+// messageSelector generates a message selector: a kind, a sender and a receiver.
+func (w *planGenerator) messageSelector() string {
+	return messageKinds[w.intN(len(messageKinds))] + " " + serverName(w.pickFaultTarget()) +
+		" -> " + pick(&w.random, "*", serverName(w.randomServer()))
+}
+
+func (w *planGenerator) addMessageLoss(at Millis) {
+	w.addOptionalStep(at,
+		"lose every "+w.messageSelector()+" until "+(at+w.faultDuration()).String())
 }
 
 // addMessageHold holds back messages of one kind, so that they arrive after newer messages or after
 // restarts.
-func (w *generator) addMessageHold(at Millis) {
-	w.try(at, "hold every "+w.messageSelector()+" until "+(at+w.faultDuration()).String())
+func (w *planGenerator) addMessageHold(at Millis) {
+	w.addOptionalStep(at,
+		"hold every "+w.messageSelector()+" until "+(at+w.faultDuration()).String())
 }
 
-func (w *generator) addDelay(at Millis) {
-	w.try(at, "delay "+w.messageSelector()+" by "+w.faultDuration().String())
+func (w *planGenerator) addMessageDelay(at Millis) {
+	w.addOptionalStep(at, "delay "+w.messageSelector()+" by "+w.faultDuration().String())
 }
 
-func (w *generator) addCorruption(at Millis) { w.try(at, "corrupt "+w.messageSelector()) }
+func (w *planGenerator) addMessageCorruption(at Millis) {
+	w.addOptionalStep(at, "corrupt "+w.messageSelector())
+}

@@ -37,23 +37,23 @@ const (
 	Meetings
 )
 
-var metNames = [Meetings]string{"plain", "overtaken", "copied", "held", "paused", "reborn",
-	"orphan", "lost", "cut", "down"}
+var messageOutcomeNames = [Meetings]string{"plain", "overtaken", "copied", "held", "paused",
+	"reborn", "orphan", "lost", "cut", "down"}
 
 // String returns the name of m, a column of the matrix.
-func (m Met) String() string { return metNames[min(m, Down)] }
+func (m Met) String() string { return messageOutcomeNames[min(m, Down)] }
 
 // Matrix counts the messages of many runs by kind, role of the receiver, and outcome. An empty cell
 // is a case that no run has covered.
 type Matrix struct {
 	Kinds []string // names of the kinds of messages
-	Cells [maxKinds][Roles][Meetings]int64
+	Cells [maxMessageKinds][Roles][Meetings]int64
 }
 
-const maxKinds = 32
+const maxMessageKinds = 32
 
-func (m *Matrix) add(kind uint8, role Role, met Met) {
-	if kind > 0 && kind <= maxKinds {
+func (m *Matrix) countMessage(kind uint8, role Role, met Met) {
+	if kind > 0 && kind <= maxMessageKinds {
 		m.Cells[kind-1][role][met]++
 	}
 }

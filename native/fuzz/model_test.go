@@ -10,14 +10,14 @@ import (
 )
 
 // Only the whole-node simulation damages records, so TestDamageSample checks the actions for that.
-func TestRunsTakeEveryActionOfTheModel(t *testing.T) {
+func TestFuzzRunsCoverEveryActionOfTheFormalModel(t *testing.T) {
 	r, total := NewRunner(), conform.Steps{}
 	shapes := map[Shape]uint64{{Adversary: true}: 150, {}: 10, {Witness: true}: 20}
 	for shape, seeds := range shapes {
 		before := total["count"]
 		for seed := range seeds {
 			require.Nil(t, r.runSeed(seed, shape, false).Failure)
-			total.Add(r.checker.model.Steps())
+			total.Add(r.checker.modelMonitor.Steps())
 		}
 		require.Greater(t, total["count"], before, "%+v is not checked", shape)
 	}
@@ -29,7 +29,7 @@ func TestRunsTakeEveryActionOfTheModel(t *testing.T) {
 
 // Two clocks jump past the end of a lease, so S1 serves a read after S2 was elected. Nothing has
 // been written, so the answer is right, and only the model objects.
-func TestRunThatTheModelRejectsIsShrunk(t *testing.T) {
+func TestRunThatViolatesTheFormalModelIsShrunk(t *testing.T) {
 	p := &Plan{Seed: 1, ByHand: true, Protocol: Shipping + " reads=index lease=800ms", Servers: 3,
 		Clients: []int{1}}
 	for line := range strings.SplitSeq("deliver every request,clock S1 S2 S3 jumps 900ms,"+
@@ -48,9 +48,9 @@ func TestRunThatTheModelRejectsIsShrunk(t *testing.T) {
 	require.Contains(t, shrunk.Text, "readUnderLease")
 }
 
-func TestModelSeesTheVoteOfAWitnessWhoseDiskIsThenDamaged(t *testing.T) {
+func TestFormalModelSeesAWitnessVoteCastBeforeDiskDamage(t *testing.T) {
 	r := NewRunner()
-	run, err := r.begin(`protocol multi-paxos witness=S3 beat=5ms batch=1ms
+	run, err := r.beginRun(`protocol multi-paxos witness=S3 beat=5ms batch=1ms
 servers S1..S3
 clients C2
 machine kv
@@ -63,6 +63,6 @@ until 53ms`)
 	require.NoError(t, err)
 	for !run.Advance(stepsPerCheck) {
 	}
-	require.NoError(t, r.checker.model.Err())
-	require.Positive(t, r.checker.model.Steps()["count"])
+	require.NoError(t, r.checker.modelMonitor.Err())
+	require.Positive(t, r.checker.modelMonitor.Steps()["count"])
 }

@@ -27,11 +27,11 @@ type Plan struct {
 	Claims   []string // expectations, in the scenario language
 	// ByHand marks a manually scheduled plan, as the adversary produces. Its steps have no times,
 	// and nothing happens unless a step says so. Running it adds a recovery phase, whose lines are
-	// stored in ending.
-	ByHand bool
-	ending []string
-	Title  string
-	About  []string
+	// stored in recoveryLines.
+	ByHand        bool
+	recoveryLines []string
+	Title         string
+	About         []string
 }
 
 // Option is a header line of a scenario, with simpler alternatives for shrinking.
@@ -47,106 +47,107 @@ type Step struct {
 	Try  bool // skip the step if it is impossible at that time
 }
 
-// deadlineNote is the text of the trace annotation that is written when the cluster must have
-// recovered. It is part of the trace, so changing it changes the trace hash of every seed.
-const deadlineNote = "what is up must hold the same now"
+// recoveryDeadlineText is the text of the trace annotation that is written when the cluster must
+// have recovered. It is part of the trace, so changing it changes the trace hash of every seed.
+const recoveryDeadlineText = "what is up must hold the same now"
 
 // Text returns the plan as the scenario that the fuzzer runs. Each step's time is written relative
 // to the previous step.
-func (p *Plan) Text() string { return p.text(false) }
+func (p *Plan) Text() string { return p.scenarioText(false) }
 
 // Shown returns the plan as a more readable scenario, with an absolute time on each step.
-func (p *Plan) Shown() string { return p.text(true) }
+func (p *Plan) Shown() string { return p.scenarioText(true) }
 
-func (p *Plan) text(shown bool) string {
-	w := &planWriter{shown: shown, manual: p.ByHand}
-	w.header(p)
+func (p *Plan) scenarioText(shown bool) string {
+	w := &planWriter{absoluteTimes: shown, manualSchedule: p.ByHand}
+	w.writeHeader(p)
 	for i := range p.Steps {
-		w.step(&p.Steps[i])
+		w.writeStep(&p.Steps[i])
 	}
-	w.ending(p)
+	w.writeEnding(p)
 	for _, claim := range p.Claims {
-		w.line("expect ", claim)
+		w.writeLine("expect ", claim)
 	}
-	return w.b.String()
+	return w.buf.String()
 }
 
 // planWriter writes a plan as a scenario.
 type planWriter struct {
-	b      strings.Builder
-	now    Millis
-	shown  bool
-	manual bool
+	buf            strings.Builder
+	lastStepTime   Millis
+	absoluteTimes  bool
+	manualSchedule bool
 }
 
-func (w *planWriter) line(parts ...string) {
+func (w *planWriter) writeLine(parts ...string) {
 	for _, part := range parts {
-		w.b.WriteString(part)
+		w.buf.WriteString(part)
 	}
-	w.b.WriteByte('\n')
+	w.buf.WriteByte('\n')
 }
 
-func (w *planWriter) header(p *Plan) {
+func (w *planWriter) writeHeader(p *Plan) {
 	if p.Title != "" {
-		w.line("title ", p.Title)
+		w.writeLine("title ", p.Title)
 	}
 	for _, about := range p.About {
-		w.line("about ", about)
+		w.writeLine("about ", about)
 	}
-	w.line("protocol ", p.Protocol)
-	w.line("servers S1..S", strconv.Itoa(p.Servers))
+	w.writeLine("protocol ", p.Protocol)
+	w.writeLine("servers S1..S", strconv.Itoa(p.Servers))
 	if p.Spares > 0 {
-		w.line("spares ", server(p.Servers+1), "..", server(p.serverCount()))
+		w.writeLine("spares ", serverName(p.Servers+1), "..", serverName(p.serverCount()))
 	}
 	if len(p.Clients) > 0 {
-		w.line("clients ", nodeNames("C", p.Clients))
+		w.writeLine("clients ", nodeNames("C", p.Clients))
 	}
-	w.line("machine kv")
-	w.line("seed ", strconv.FormatUint(p.Seed, 10))
+	w.writeLine("machine kv")
+	w.writeLine("seed ", strconv.FormatUint(p.Seed, 10))
 	if p.ByHand {
-		w.line("schedule by-hand")
-		w.line("timeout ", adversaryTimeout.String(), "..", (2 * adversaryTimeout).String())
+		w.writeLine("schedule by-hand")
+		w.writeLine("timeout ", adversaryTimeout.String(), "..", (2 * adversaryTimeout).String())
 	}
 	for _, o := range p.World {
 		if o.Line != "" {
-			w.line(o.Line)
+			w.writeLine(o.Line)
 		}
 		if strings.HasPrefix(o.Line, "network bandwidth") && len(p.Clients) > 0 {
-			w.line("link ", nodeNames("C", p.Clients), " <-> S1..", server(p.serverCount()),
+			w.writeLine("link ", nodeNames("C", p.Clients), " <-> S1..",
+				serverName(p.serverCount()),
 				" bandwidth 100gbit") // only the links between servers are slow
 		}
 	}
 }
 
-func (w *planWriter) step(s *Step) {
+func (w *planWriter) writeStep(s *Step) {
 	switch {
-	case w.manual:
-	case w.shown:
-		w.b.WriteString("at " + s.At.String() + " ")
-	case s.At > w.now:
-		w.b.WriteString("after " + (s.At - w.now).String() + " ")
+	case w.manualSchedule:
+	case w.absoluteTimes:
+		w.buf.WriteString("at " + s.At.String() + " ")
+	case s.At > w.lastStepTime:
+		w.buf.WriteString("after " + (s.At - w.lastStepTime).String() + " ")
 	}
-	w.now = s.At
+	w.lastStepTime = s.At
 	if s.Try {
-		w.b.WriteString("try ")
+		w.buf.WriteString("try ")
 	}
-	w.line(s.Text)
+	w.writeLine(s.Text)
 }
 
-// ending writes the lines that end the run. It ends either at a fixed time, or some time after the
-// cluster has gone quiet, so that followers can learn about the last command.
-func (w *planWriter) ending(p *Plan) {
+// writeEnding writes the lines that end the run. It ends either at a fixed time, or some time after
+// the cluster has gone quiet, so that followers can learn about the last command.
+func (w *planWriter) writeEnding(p *Plan) {
 	if p.ByHand {
-		for _, line := range p.ending {
-			w.line(line)
+		for _, line := range p.recoveryLines {
+			w.writeLine(line)
 		}
 		return
 	}
 	if p.Recovers && p.Rest > 0 {
-		w.line("run")
-		w.line("after ", p.Rest.String(), " note \"", deadlineNote, "\"")
+		w.writeLine("run")
+		w.writeLine("after ", p.Rest.String(), " note \"", recoveryDeadlineText, "\"")
 	}
-	w.line("until ", p.Until.String())
+	w.writeLine("until ", p.Until.String())
 }
 
 // String formats m as in the scenario language, such as "20ms".
@@ -167,8 +168,8 @@ func nodeNames(letter string, numbers []int) string {
 // serverCount returns the number of servers, including those that are not members at first.
 func (p *Plan) serverCount() int { return p.Servers + p.Spares }
 
-// option returns the value of an option of the protocol, or "" if the plan does not set it.
-func (p *Plan) option(name string) string {
+// protocolOption returns the value of an option of the protocol, or "" if the plan does not set it.
+func (p *Plan) protocolOption(name string) string {
 	_, value, _ := strings.Cut(p.Protocol, " "+name+"=")
 	value, _, _ = strings.Cut(value, " ")
 	return value
@@ -177,21 +178,21 @@ func (p *Plan) option(name string) string {
 // numericOption returns the value of a numeric option of the protocol, or 0 if the plan does not
 // set it.
 func (p *Plan) numericOption(name string) int {
-	n, _ := strconv.Atoi(p.option(name))
+	n, _ := strconv.Atoi(p.protocolOption(name))
 	return n
 }
 
 // faultTolerance returns how many initial members can be down while the rest still form both a
 // prepare and an accept quorum.
 func (p *Plan) faultTolerance() int {
-	if accept, err := strconv.Atoi(p.option("accept-quorum")); err == nil {
+	if accept, err := strconv.Atoi(p.protocolOption("accept-quorum")); err == nil {
 		return min(p.Servers-accept, accept-1)
 	}
 	return (p.Servers - 1) / 2
 }
 
-// sort orders the steps by time, keeping the order of steps with the same time.
-func (p *Plan) sort() {
+// sortStepsByTime orders the steps by time, keeping the order of steps with the same time.
+func (p *Plan) sortStepsByTime() {
 	slices.SortStableFunc(p.Steps, func(a, b Step) int { return int(a.At - b.At) })
 }
 
@@ -206,6 +207,6 @@ func (p *Plan) clone() *Plan {
 	return &c
 }
 
-// server and client return the name of a node.
-func server(n int) string { return "S" + strconv.Itoa(n) }
-func client(n int) string { return "C" + strconv.Itoa(n) }
+// serverName and clientName return the name of a node.
+func serverName(n int) string { return "S" + strconv.Itoa(n) }
+func clientName(n int) string { return "C" + strconv.Itoa(n) }

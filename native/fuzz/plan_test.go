@@ -16,7 +16,7 @@ func TestSameSeedGeneratesTheSamePlan(t *testing.T) {
 	require.Equal(t, 5, Draw(9, Shape{Servers: 5}).Servers)
 }
 
-func TestEveryPlanIsAValidScenario(t *testing.T) {
+func TestEveryGeneratedPlanIsAValidScenario(t *testing.T) {
 	known, seeds := scenario.Known(), uint64(300)
 	if raceEnabled {
 		seeds = 30
@@ -31,7 +31,7 @@ func TestEveryPlanIsAValidScenario(t *testing.T) {
 	}
 }
 
-func TestPlanRunsTheSameWithRelativeAndAbsoluteTimes(t *testing.T) {
+func TestRelativeAndAbsoluteStepTimesGiveEquivalentRuns(t *testing.T) {
 	for seed := range uint64(3) {
 		p := Draw(seed, Shape{Servers: 3})
 		chain, err := scenario.Parse("chain", p.Text(), scenario.Known())

@@ -9,49 +9,49 @@ import (
 // leadership transfers, and a limit on the bytes in flight. It uses separate random number
 // generators, so that the rest of a plan does not depend on it.
 
-// productionOptions picks the protocol options for reads, quorum sizes and the set of rules.
-func (w *generator) productionOptions() {
-	p, own := w.plan, &random{state: mix(^w.plan.Seed)}
+// pickProductionOptions picks the protocol options for reads, quorum sizes and the set of rules.
+func (w *planGenerator) pickProductionOptions() {
+	p, own := w.plan, &random{state: splitMix64(^w.plan.Seed)}
 	if !strings.HasPrefix(p.Protocol, Shipping) {
 		return
 	}
-	if w.readsByIndex = own.oneIn(2); w.readsByIndex {
+	if w.usesReadIndex = own.oneIn(2); w.usesReadIndex {
 		p.Protocol += " reads=index"
 		w.hasLease = own.oneIn(3)
 	}
 	if !w.hasWitness && own.oneIn(6) {
-		p.Protocol += " accept-quorum=" + strconv.Itoa(own.within(1, p.Servers))
+		p.Protocol += " accept-quorum=" + strconv.Itoa(own.between(1, p.Servers))
 	}
-	if !own.oneIn(3) && p.option("rules") == "" {
+	if !own.oneIn(3) && p.protocolOption("rules") == "" {
 		p.Protocol += " rules=1"
 	}
-	if own.oneIn(2) && p.option("pairs") == "" {
-		p.Protocol += pairsOption(own, p.Servers)
+	if own.oneIn(2) && p.protocolOption("pairs") == "" {
+		p.Protocol += voteSharingOption(own, p.Servers)
 	}
 }
 
-// productionPaths picks the options that depend on the election timeout, and adds steps that
-// exercise them.
-func (w *generator) productionPaths() {
+// exerciseProductionFeatures picks the options that depend on the election timeout, and adds steps
+// that exercise them.
+func (w *planGenerator) exerciseProductionFeatures() {
 	p := w.plan
 	if !strings.HasPrefix(p.Protocol, Shipping) {
 		return
 	}
 	defer func(shared random) { w.random = shared }(w.random)
-	w.random = random{state: mix(p.Seed + 1<<63)}
+	w.random = random{state: splitMix64(p.Seed + 1<<63)}
 	if w.hasLease {
-		p.Protocol += " lease=" + (w.timeout * 3 / 4).String()
+		p.Protocol += " lease=" + (w.electionTimeout * 3 / 4).String()
 	}
 	if w.oneIn(4) {
-		p.Protocol += " beat=" + (w.timeout / 10).String() // as on a native node
+		p.Protocol += " beat=" + (w.electionTimeout / 10).String() // as on a native node
 		w.needsFastLinks = true
 	}
 	if w.oneIn(4) {
-		w.fillWindows()
+		w.fillInFlightByteLimit()
 	}
 	if w.oneIn(2) {
-		for range w.within(1, 6) {
-			w.addLeaderFault(Millis(w.below(int(w.faultsEnd))))
+		for range w.between(1, 6) {
+			w.addLeaderFault(Millis(w.intN(int(w.faultsEnd))))
 		}
 	}
 	if w.oneIn(4) {
@@ -59,9 +59,9 @@ func (w *generator) productionPaths() {
 	}
 }
 
-// fillWindows limits the bytes in flight to the size of a few commands, and sends bursts that reach
-// the limit.
-func (w *generator) fillWindows() {
+// fillInFlightByteLimit limits the bytes in flight to the size of a few commands, and sends bursts
+// that reach the limit.
+func (w *planGenerator) fillInFlightByteLimit() {
 	capacity := pick(&w.random, 2, 4, 8)
 	w.plan.Protocol += " capacity=" + strconv.Itoa(capacity)
 	w.needsFastLinks = true
@@ -70,55 +70,55 @@ func (w *generator) fillWindows() {
 		// With commands this large, a replica allocates their buffer in several chunks.
 		size = "300KiB"
 	}
-	for range w.within(1, 4) {
-		text := client(w.plan.Clients[0]) + " sends"
-		for range w.within(capacity, 2*capacity) {
-			text += " " + w.command()
+	for range w.between(1, 4) {
+		text := clientName(w.plan.Clients[0]) + " sends"
+		for range w.between(capacity, 2*capacity) {
+			text += " " + w.randomCommand()
 		}
-		w.step(Millis(w.below(int(w.faultsEnd))), text+" of "+size+" to leader")
+		w.addStep(Millis(w.intN(int(w.faultsEnd))), text+" of "+size+" to leader")
 		w.plan.Steps[len(w.plan.Steps)-1].Try = true
 	}
 }
 
 // addLeaderFault aims a fault at whichever server leads at that time.
-func (w *generator) addLeaderFault(at Millis) {
+func (w *planGenerator) addLeaderFault(at Millis) {
 	all, back := w.otherServers(0), min(at+w.faultDuration(), w.faultsEnd)
-	switch w.below(6) {
+	switch w.intN(6) {
 	case 0, 1:
-		w.try(at, "transfer leader to "+server(w.server()))
+		w.addOptionalStep(at, "transfer leader to "+serverName(w.randomServer()))
 	case 2:
-		w.try(at, "restart leader")
+		w.addOptionalStep(at, "restart leader")
 	case 3:
 		// When the leader resumes, it may have been deposed and be far enough behind to need a
 		// snapshot.
-		w.try(at, "pause leader")
-		w.try(back, "resume "+all)
+		w.addOptionalStep(at, "pause leader")
+		w.addOptionalStep(back, "resume "+all)
 	case 4:
-		w.try(at, "cut leader "+pick(&w.random, "->", "<->")+" "+all)
-		w.step(back, "heal")
+		w.addOptionalStep(at, "cut leader "+pick(&w.random, "->", "<->")+" "+all)
+		w.addStep(back, "heal")
 	default:
 		// Keep the leader unaware of the election, while it learns from its peers what its
 		// successor has chosen.
-		w.try(at, "hold every nack * -> leader until "+back.String())
-		w.try(at, "hold every prepare * -> leader until "+back.String())
-		w.try(at, server(w.server())+" leads")
+		w.addOptionalStep(at, "hold every nack * -> leader until "+back.String())
+		w.addOptionalStep(at, "hold every prepare * -> leader until "+back.String())
+		w.addOptionalStep(at, serverName(w.randomServer())+" leads")
 	}
 }
 
 // restartWhenIdle adds a last operation, lets the cluster go idle, and restarts some servers, which
 // then lose any state that they had only in memory.
-func (w *generator) restartWhenIdle() {
-	last := w.faultsEnd + w.timeout
-	w.step(w.faultsEnd, "heal")
+func (w *planGenerator) restartWhenIdle() {
+	last := w.faultsEnd + w.electionTimeout
+	w.addStep(w.faultsEnd, "heal")
 	if w.changesMembers && w.oneIn(2) {
 		w.addMemberChange(last)
 	} else {
 		w.issueCommands(last, 1, 1)
 	}
-	w.faultsEnd = last + w.timeout*Millis(w.within(1, 8))
+	w.faultsEnd = last + w.electionTimeout*Millis(w.between(1, 8))
 	for n := 1; n <= w.plan.serverCount(); n++ {
 		if w.oneIn(2) {
-			w.step(w.faultsEnd, "restart "+server(n))
+			w.addStep(w.faultsEnd, "restart "+serverName(n))
 		}
 	}
 }

@@ -6,32 +6,32 @@ type random struct{ state uint64 }
 
 func (c *random) next() uint64 {
 	c.state += 0x9e3779b97f4a7c15
-	return mix(c.state)
+	return splitMix64(c.state)
 }
 
-// mix is the output function of SplitMix64.
-func mix(z uint64) uint64 {
+// splitMix64 is the output function of SplitMix64.
+func splitMix64(z uint64) uint64 {
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb
 	return z ^ z>>31
 }
 
-// below returns a number in [0, n). n must be positive.
-func (c *random) below(n int) int { return int(c.next() % uint64(n)) }
+// intN returns a number in [0, n). n must be positive.
+func (c *random) intN(n int) int { return int(c.next() % uint64(n)) }
 
-// within returns a number in [lo, hi].
-func (c *random) within(lo, hi int) int { return lo + c.below(hi-lo+1) }
+// between returns a number in [lo, hi].
+func (c *random) between(lo, hi int) int { return lo + c.intN(hi-lo+1) }
 
 // oneIn returns true with probability 1/n.
-func (c *random) oneIn(n int) bool { return c.below(n) == 0 }
+func (c *random) oneIn(n int) bool { return c.intN(n) == 0 }
 
 // pick returns one of the choices.
-func pick[T any](c *random, choices ...T) T { return choices[c.below(len(choices))] }
+func pick[T any](c *random, choices ...T) T { return choices[c.intN(len(choices))] }
 
 // shuffle puts s in a random order.
 func shuffle[T any](c *random, s []T) {
 	for i := len(s) - 1; i > 0; i-- {
-		j := c.below(i + 1)
+		j := c.intN(i + 1)
 		s[i], s[j] = s[j], s[i]
 	}
 }

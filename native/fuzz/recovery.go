@@ -21,82 +21,85 @@ import (
 // a slow state machine, because a leader may propose only a limited number of slots beyond the last
 // one that it has executed.
 type recoveryTimer struct {
-	run           *scenario.Run
-	state         recoveryPhase
-	startedAt     scenario.Micros // when recovery began; see needsDecision
-	elapsed       scenario.Micros // time from startedAt to the first decision
-	hardwareDelay scenario.Micros // the hardware delay R, sampled at time startedAt
-	slot          int64           // the highest decided slot
-	undecided     [trace.MaxNodes][]vote
-	timing        timingParams
-	slow          slowMachine
+	simulation        *scenario.Run
+	phase             recoveryPhase
+	startedAt         scenario.Micros // when recovery began; see needsDecision
+	elapsed           scenario.Micros // time from startedAt to the first decision
+	hardwareDelay     scenario.Micros // the hardware delay R, sampled at time startedAt
+	highestChosenSlot int64           // the highest decided slot
+	undecidedVotes    [trace.MaxNodes][]undecidedVote
+	timing            timingParams
+	slowApplier       slowStateMachine
 
-	command        trace.Value     // the request with which recovery began
-	unnoticedUntil scenario.Micros // followers may not know of the last crash until then
+	firstRequest        trace.Value     // the request with which recovery began
+	crashUnnoticedUntil scenario.Micros // followers may not know of the last crash until then
 
-	witness      string // the name of the witness, if there is one
-	readsByIndex bool   // reads are answered without a slot
-	chosen       map[trace.Value]bool
+	witnessName   string // the name of the witness, if there is one
+	usesReadIndex bool   // reads are answered without a slot
+	chosenValues  map[trace.Value]bool
 }
 
-// slowMachine tracks the backlog of the server with a slow state machine, if there is one.
-type slowMachine struct {
-	name      string
-	perSlot   scenario.Micros
-	slot      int64           // the highest slot that the server knows to be chosen
-	busyUntil scenario.Micros // when it will have executed that slot
+// slowStateMachine tracks the backlog of the server with a slow state machine, if there is one.
+type slowStateMachine struct {
+	serverName        string
+	timePerSlot       scenario.Micros
+	highestChosenSlot int64           // the highest slot that the server knows to be chosen
+	busyUntil         scenario.Micros // when it will have executed that slot
 }
 
 // backlog returns how much longer the server needs to execute all slots up to slot.
-func (s *slowMachine) backlog(now scenario.Micros, slot int64) scenario.Micros {
-	return max(s.busyUntil-now, 0) + scenario.Micros(slot-s.slot)*s.perSlot
+func (s *slowStateMachine) backlog(now scenario.Micros, slot int64) scenario.Micros {
+	return max(s.busyUntil-now, 0) + scenario.Micros(slot-s.highestChosenSlot)*s.timePerSlot
 }
 
 type recoveryPhase uint8
 
 const (
-	notMeasured  recoveryPhase = iota
-	faultsActive               // faults are still happening
-	recovering                 // the faults have ended, and nothing has been decided since
-	decided
+	recoveryNotMeasured recoveryPhase = iota
+	recoveryNotStarted                // faults are still happening
+	recoveryInProgress                // the faults have ended, and nothing has been decided since
+	recoveryComplete
 )
 
 // timingParams holds the timing parameters of a run.
 type timingParams struct {
-	timeout       scenario.Micros // the minimum election timeout
-	fixedDelay    scenario.Micros // the time for 4 disk writes and 4 network delays
-	bitsPerSecond int64           // bandwidth of the slowest link, in bit/s; 0 means unlimited
+	electionTimeout     scenario.Micros // the minimum election timeout
+	diskAndNetworkDelay scenario.Micros // the time for 4 disk writes and 4 network delays
+	bitsPerSecond       int64           // bandwidth of the slowest link; 0 means unlimited
 }
 
-// vote is a slot that a server has accepted and does not know to be chosen.
-type vote struct {
-	slot  int64
-	bytes int
+// undecidedVote is a slot that a server has accepted and does not know to be chosen.
+type undecidedVote struct {
+	slot         int64
+	payloadBytes int
 }
 
 // These are the deadlines for a decision after the last fault, as multiples of the election timeout
-// and of the hardware delay R (see recoveryTimer). Nine out of ten runs must meet the "soon"
-// deadline, and every run must meet the "most" deadline.
+// and of the hardware delay R (see recoveryTimer). Nine out of ten runs must meet the typical
+// deadline, and every run must meet the maximum deadline.
 const (
-	typicalTimeouts, typicalDelays = 3, 1
-	maxTimeouts, maxDelays         = 10, 3
+	typicalRecoveryTimeouts, typicalHardwareDelays = 3, 1
+	maxRecoveryTimeouts, maxHardwareDelays         = 10, 3
 )
 
 // These are the trace's message types for client requests, and for those that a server forwards.
-const requestKind, forwardKind = 1, 11
+const clientRequestKind, forwardedRequestKind = 1, 11
 
 func (m *recoveryTimer) begin(run *scenario.Run, p *Plan) {
-	*m = recoveryTimer{run: run}
+	*m = recoveryTimer{simulation: run}
 	if p.Recovers && p.Measured {
-		m.state, m.startedAt = faultsActive, scenario.Micros(p.healedAt())*scenario.Millisecond
-		m.timing, m.chosen = timingOf(&run.Scenario.Header), map[trace.Value]bool{}
-		m.witness, m.readsByIndex = p.option("witness"), p.option("reads") == "index"
-		ms, _ := strconv.Atoi(strings.TrimSuffix(p.option("apply"), "ms"))
-		m.slow.name, m.slow.perSlot = p.option("slow"), scenario.Micros(ms)*scenario.Millisecond
+		m.phase = recoveryNotStarted
+		m.startedAt = scenario.Micros(p.healedAt()) * scenario.Millisecond
+		m.timing, m.chosenValues = timingFromHeader(&run.Scenario.Header), map[trace.Value]bool{}
+		m.witnessName = p.protocolOption("witness")
+		m.usesReadIndex = p.protocolOption("reads") == "index"
+		ms, _ := strconv.Atoi(strings.TrimSuffix(p.protocolOption("apply"), "ms"))
+		m.slowApplier.serverName = p.protocolOption("slow")
+		m.slowApplier.timePerSlot = scenario.Micros(ms) * scenario.Millisecond
 	}
 }
 
-func timingOf(h *scenario.Header) timingParams {
+func timingFromHeader(h *scenario.Header) timingParams {
 	delay, bits := h.Network.Delay.Hi, int64(h.Network.Bandwidth)
 	for i := range h.Links {
 		l := &h.Links[i]
@@ -107,7 +110,7 @@ func timingOf(h *scenario.Header) timingParams {
 			bits = b
 		}
 	}
-	return timingParams{timeout: h.Timeout.Lo, fixedDelay: 4*h.DiskSync + 4*delay,
+	return timingParams{electionTimeout: h.Timeout.Lo, diskAndNetworkDelay: 4*h.DiskSync + 4*delay,
 		bitsPerSecond: bits}
 }
 
@@ -115,7 +118,7 @@ func timingOf(h *scenario.Header) timingParams {
 // it returns fewer while faults are happening. The recovery deadline depends on the link queues at
 // the moment when recovery begins, and those change quickly.
 func (m *recoveryTimer) stepsUntilCheck() int {
-	if m.state == faultsActive && m.timing.bitsPerSecond > 0 {
+	if m.phase == recoveryNotStarted && m.timing.bitsPerSecond > 0 {
 		return stepsPerCheck / 64
 	}
 	return stepsPerCheck
@@ -123,7 +126,7 @@ func (m *recoveryTimer) stepsUntilCheck() int {
 
 // observe processes one trace record.
 func (m *recoveryTimer) observe(r *trace.Record) {
-	if m.state == notMeasured || m.state == decided {
+	if m.phase == recoveryNotMeasured || m.phase == recoveryComplete {
 		return
 	}
 	at := scenario.Micros(r.At)
@@ -131,31 +134,33 @@ func (m *recoveryTimer) observe(r *trace.Record) {
 	case trace.Accept:
 		m.onAccept(r)
 	case trace.Chosen:
-		m.undecided[r.Node] = slices.DeleteFunc(m.undecided[r.Node],
-			func(v vote) bool { return v.slot <= r.Slot })
-		if r.Slot > m.slot && m.state == recovering {
-			m.state, m.elapsed = decided, at-m.startedAt
+		m.undecidedVotes[r.Node] = slices.DeleteFunc(m.undecidedVotes[r.Node],
+			func(v undecidedVote) bool { return v.slot <= r.Slot })
+		if r.Slot > m.highestChosenSlot && m.phase == recoveryInProgress {
+			m.phase, m.elapsed = recoveryComplete, at-m.startedAt
 		}
-		m.slot, m.chosen[r.Value] = max(m.slot, r.Slot), true
-		if s := &m.slow; r.Slot > s.slot && m.run.Log.Nodes[r.Node] == s.name {
-			s.busyUntil, s.slot = at+s.backlog(at, r.Slot), r.Slot
+		m.highestChosenSlot, m.chosenValues[r.Value] = max(m.highestChosenSlot, r.Slot), true
+		s := &m.slowApplier
+		if r.Slot > s.highestChosenSlot && m.simulation.Log.Nodes[r.Node] == s.serverName {
+			s.busyUntil, s.highestChosenSlot = at+s.backlog(at, r.Slot), r.Slot
 		}
 	// A crash that waits for a certain message or disk write may happen later than planned.
 	case trace.Crash:
-		m.state, m.startedAt = faultsActive, max(m.startedAt, at)
-		m.unnoticedUntil = at + m.timing.timeout
+		m.phase, m.startedAt = recoveryNotStarted, max(m.startedAt, at)
+		m.crashUnnoticedUntil = at + m.timing.electionTimeout
 	// A follower forwards commands to a crashed leader until it notices the crash. The cluster then
 	// has nothing to decide until the client tries again.
 	case trace.Lose:
-		if r.Type == forwardKind && r.Value == m.command && at < m.unnoticedUntil {
-			m.state = faultsActive
+		if r.Type == forwardedRequestKind && r.Value == m.firstRequest &&
+			at < m.crashUnnoticedUntil {
+			m.phase = recoveryNotStarted
 		}
 	case trace.Deliver:
-		if m.state == faultsActive && at >= m.startedAt && r.Type == requestKind &&
+		if m.phase == recoveryNotStarted && at >= m.startedAt && r.Type == clientRequestKind &&
 			m.needsDecision(r) {
-			m.state, m.startedAt, m.hardwareDelay = recovering, at, m.currentHardwareDelay()
-			m.command = r.Value
-			m.hardwareDelay += m.slow.backlog(at, m.slot)
+			m.phase, m.startedAt, m.hardwareDelay = recoveryInProgress, at, m.currentHardwareDelay()
+			m.firstRequest = r.Value
+			m.hardwareDelay += m.slowApplier.backlog(at, m.highestChosenSlot)
 		}
 	}
 }
@@ -164,9 +169,9 @@ func (m *recoveryTimer) observe(r *trace.Record) {
 // deadline must not start with any other request, because a client may take several election
 // timeouts to send the next one.
 func (m *recoveryTimer) needsDecision(r *trace.Record) bool {
-	log := m.run.Log
-	isRead := m.readsByIndex && strings.Contains(log.Names.Text(r.Value), "get(")
-	return !isRead && !m.chosen[r.Value] && log.Nodes[r.Node] != m.witness
+	log := m.simulation.Log
+	isRead := m.usesReadIndex && strings.Contains(log.Names.Text(r.Value), "get(")
+	return !isRead && !m.chosenValues[r.Value] && log.Nodes[r.Node] != m.witnessName
 }
 
 // onAccept records a server's vote, replacing its earlier vote in the same slot.
@@ -174,11 +179,11 @@ func (m *recoveryTimer) onAccept(r *trace.Record) {
 	if m.timing.bitsPerSecond == 0 {
 		return
 	}
-	v, open := vote{r.Slot, m.run.World.Size(r.Value)}, m.undecided[r.Node]
-	if i := slices.IndexFunc(open, func(v vote) bool { return v.slot == r.Slot }); i >= 0 {
+	v, open := undecidedVote{r.Slot, m.simulation.World.Size(r.Value)}, m.undecidedVotes[r.Node]
+	if i := slices.IndexFunc(open, func(v undecidedVote) bool { return v.slot == r.Slot }); i >= 0 {
 		open[i] = v
 	} else {
-		m.undecided[r.Node] = append(open, v)
+		m.undecidedVotes[r.Node] = append(open, v)
 	}
 }
 
@@ -186,51 +191,54 @@ func (m *recoveryTimer) onAccept(r *trace.Record) {
 // recovery.
 func (m *recoveryTimer) currentHardwareDelay() scenario.Micros {
 	if m.timing.bitsPerSecond == 0 {
-		return m.timing.fixedDelay
+		return m.timing.diskAndNetworkDelay
 	}
 	accepted, queued := 0, 0
-	for n := range m.run.Log.Nodes {
+	for n := range m.simulation.Log.Nodes {
 		bytes := 0
-		for _, v := range m.undecided[n] {
-			bytes += v.bytes
+		for _, v := range m.undecidedVotes[n] {
+			bytes += v.payloadBytes
 		}
 		accepted = max(accepted, bytes)
-		for to := range m.run.Log.Nodes {
-			queued = max(queued, m.run.World.Queued(sim.Node(n), sim.Node(to)))
+		for to := range m.simulation.Log.Nodes {
+			queued = max(queued, m.simulation.World.Queued(sim.Node(n), sim.Node(to)))
 		}
 	}
-	return m.timing.fixedDelay +
+	return m.timing.diskAndNetworkDelay +
 		scenario.Micros(int64(accepted+queued)*8_000_000/m.timing.bitsPerSecond)
 }
 
 // timeLimit returns a time limit: the given number of election timeouts, plus the simulated
 // hardware's delay multiplied by paces.
 func (m *recoveryTimer) timeLimit(timeouts, paces int) scenario.Micros {
-	return scenario.Micros(timeouts)*m.timing.timeout + scenario.Micros(paces)*m.hardwareDelay
+	return scenario.Micros(timeouts)*m.timing.electionTimeout +
+		scenario.Micros(paces)*m.hardwareDelay
 }
 
 // metTypicalDeadline reports whether the decision met the deadline that applies to nine out of ten
 // runs.
 func (m *recoveryTimer) metTypicalDeadline() bool {
-	return m.state == decided && m.elapsed <= m.timeLimit(typicalTimeouts, typicalDelays)
+	return m.phase == recoveryComplete &&
+		m.elapsed <= m.timeLimit(typicalRecoveryTimeouts, typicalHardwareDelays)
 }
 
 // missedDeadline reports whether the cluster has missed the deadline that applies to every run.
 // waits says whether a client is waiting for an answer; if none is, no decision is required.
 func (m *recoveryTimer) missedDeadline(waits bool) bool {
-	switch most := m.timeLimit(maxTimeouts, maxDelays); m.state {
-	case recovering:
-		return waits && scenario.Micros(m.run.World.Now)-m.startedAt > most
-	case decided:
+	switch most := m.timeLimit(maxRecoveryTimeouts, maxHardwareDelays); m.phase {
+	case recoveryInProgress:
+		return waits && scenario.Micros(m.simulation.World.Now)-m.startedAt > most
+	case recoveryComplete:
 		return m.elapsed > most
 	}
 	return false
 }
 
-// describeMiss describes a missed deadline.
-func (m *recoveryTimer) describeMiss() string {
+// describeMissedDeadline describes a missed deadline.
+func (m *recoveryTimer) describeMissedDeadline() string {
 	return fmt.Sprintf("nothing was decided for %d ms after the last fault ended at %d ms; "+
 		"expected a decision within %d election timeouts + %d R, where R is %d ms",
-		m.timeLimit(maxTimeouts, maxDelays)/scenario.Millisecond, m.startedAt/scenario.Millisecond,
-		maxTimeouts, maxDelays, m.hardwareDelay/scenario.Millisecond)
+		m.timeLimit(maxRecoveryTimeouts, maxHardwareDelays)/scenario.Millisecond,
+		m.startedAt/scenario.Millisecond,
+		maxRecoveryTimeouts, maxHardwareDelays, m.hardwareDelay/scenario.Millisecond)
 }

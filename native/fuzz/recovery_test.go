@@ -44,7 +44,7 @@ func TestRecoveryDeadlineStartsOnlyWhenADecisionIsNeeded(t *testing.T) {
 			p.Recovers, p.Measured, p.Until = true, true, 700 // before the client retries
 			r := NewRunner()
 			require.Nil(t, r.Run(p, false).Failure)
-			require.Equal(t, starts, r.checker.recovery.state != faultsActive)
+			require.Equal(t, starts, r.checker.recovery.phase != recoveryNotStarted)
 		})
 	}
 }

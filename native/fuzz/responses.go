@@ -13,26 +13,26 @@ import (
 // real-time order. It is therefore enough to execute that sequence on the map, without searching
 // for another linearization.
 type responseChecker struct {
-	writes   map[string][]keyVersion // by key, oldest first
-	history  trace.History           // the commands executed on the map so far
-	expected map[trace.History]string
+	versionsByKey    map[string][]keyVersion // by key, oldest first
+	executedCommands trace.History           // the commands executed on the map so far
+	expected         map[trace.History]string
 }
 
 // keyVersion records that a key has this value after the given number of commands.
 type keyVersion struct {
-	commands int
-	value    string
+	commandIndex int
+	value        string
 }
 
 func (a *responseChecker) begin() {
-	a.writes, a.expected = map[string][]keyVersion{}, map[trace.History]string{}
-	a.history = 0
+	a.versionsByKey, a.expected = map[string][]keyVersion{}, map[trace.History]string{}
+	a.executedCommands = 0
 }
 
-// mismatch checks the response in r, which is an execution or a reply, and describes the mismatch.
-// It returns "" if the response is correct, or if r does not say which commands were executed
-// before it.
-func (a *responseChecker) mismatch(log *trace.Log, r *trace.Record) string {
+// describeMismatch checks the response in r, which is an execution or a reply, and describes the
+// mismatch. It returns "" if the response is correct, or if r does not say which commands were
+// executed before it.
+func (a *responseChecker) describeMismatch(log *trace.Log, r *trace.Record) string {
 	if r.State == 0 {
 		return ""
 	}
@@ -40,14 +40,14 @@ func (a *responseChecker) mismatch(log *trace.Log, r *trace.Record) string {
 	last, before := log.Histories.Last(r.State)
 	commands := int(log.Histories.Len(r.State))
 	if known && last != r.Value { // a read through the read index, which does not enter the log
-		right = a.execute(log.Names.Text(r.Value), commands)
+		right = a.applyToReference(log.Names.Text(r.Value), commands)
 	}
 	if !known {
-		if before != a.history {
+		if before != a.executedCommands {
 			return "" // the servers executed different commands, which other checks report
 		}
-		right = a.execute(log.Names.Text(last), commands)
-		a.expected[r.State], a.history = right, r.State
+		right = a.applyToReference(log.Names.Text(last), commands)
+		a.expected[r.State], a.executedCommands = right, r.State
 	}
 	if given := log.Names.Bytes(r.VValue); string(given) != right {
 		return "the answer to " + log.Names.Text(r.Value) + " was " + string(given) +
@@ -56,10 +56,10 @@ func (a *responseChecker) mismatch(log *trace.Log, r *trace.Record) string {
 	return ""
 }
 
-// execute applies one command to the map and returns the correct response. value is the command's
-// name in the trace, which may have a client prefix and a numeric suffix to make it unique.
-// commands is its position in the order of execution.
-func (a *responseChecker) execute(value string, commands int) string {
+// applyToReference applies one command to the map and returns the correct response. value is the
+// command's name in the trace, which may have a client prefix and a numeric suffix to make it
+// unique. commands is its position in the order of execution.
+func (a *responseChecker) applyToReference(value string, commands int) string {
 	if _, word, found := strings.Cut(value, ":"); found {
 		value = word
 	}
@@ -68,12 +68,12 @@ func (a *responseChecker) execute(value string, commands int) string {
 	key, arg, _ := strings.Cut(strings.TrimSuffix(rest, ")"), ",")
 	switch name {
 	case "put":
-		a.writes[key] = append(a.writes[key], keyVersion{commands, arg})
+		a.versionsByKey[key] = append(a.versionsByKey[key], keyVersion{commands, arg})
 	case "delete":
-		a.writes[key] = append(a.writes[key], keyVersion{commands, "nothing"})
+		a.versionsByKey[key] = append(a.versionsByKey[key], keyVersion{commands, "nothing"})
 	case "get":
-		for _, w := range slices.Backward(a.writes[key]) {
-			if w.commands <= commands {
+		for _, w := range slices.Backward(a.versionsByKey[key]) {
+			if w.commandIndex <= commands {
 				return w.value
 			}
 		}

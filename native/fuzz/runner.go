@@ -12,11 +12,11 @@ import (
 
 // Runner runs plans one at a time, each until its first failure. It is not safe for concurrent use.
 type Runner struct {
-	Matrix      *Matrix // collects message outcomes; may be nil
-	vocabulary  *scenario.Vocabulary
-	previousRun *scenario.Run // the previous run, whose memory the next run reuses
-	checker     runChecker
-	parsedMoves map[string]*scenario.Step // the adversary's moves, by their text
+	Matrix             *Matrix // collects message outcomes; may be nil
+	scenarioVocabulary *scenario.Vocabulary
+	previousRun        *scenario.Run // the previous run, whose memory the next run reuses
+	checker            runChecker
+	parsedStepCache    map[string]*scenario.Step // the adversary's moves, by their text
 }
 
 // Outcome is the result of one run.
@@ -24,17 +24,18 @@ type Outcome struct {
 	Failure      *Failure // nil if nothing went wrong
 	Events       int      // number of trace records
 	Virtual      scenario.Micros
-	Fingerprint  uint64        // a fast hash for comparing runs; not the trace hash
-	TraceHash    uint64        // as `synod run` prints it; set only if Run's argument whole is true
-	Faults       Faults        // the faults that happened
-	Measured     bool          // there was a command to decide after the last fault
-	Soon         bool          // it was decided in time; see Report.Slow
-	randomFaults []randomFault // messages that were randomly lost or duplicated
+	Fingerprint  uint64               // a fast hash for comparing runs; not the trace hash
+	TraceHash    uint64               // as `synod run` prints it; set only for a whole run
+	Faults       Faults               // the faults that happened
+	Measured     bool                 // there was a command to decide after the last fault
+	Soon         bool                 // it was decided in time; see Report.Slow
+	randomFaults []randomMessageFault // messages that were randomly lost or duplicated
 }
 
 // NewRunner returns a new Runner.
 func NewRunner() *Runner {
-	return &Runner{vocabulary: scenario.Known(), parsedMoves: map[string]*scenario.Step{}}
+	return &Runner{scenarioVocabulary: scenario.Known(),
+		parsedStepCache: map[string]*scenario.Step{}}
 }
 
 // stepsPerCheck is how many steps are simulated between two checks of the trace.
@@ -45,10 +46,10 @@ const stepsPerCheck = 1 << 10
 // does.
 func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 	if p.ByHand {
-		return r.runManually(p, whole, (*adversary).replay)
+		return r.runManualSchedule(p, whole, (*adversary).replayPlan)
 	}
 	o = &Outcome{}
-	run, err := r.begin(p.Text())
+	run, err := r.beginRun(p.Text())
 	if err != nil {
 		o.Failure = &Failure{Name: Script, Detail: err.Error(), Event: -1}
 		return o
@@ -56,13 +57,13 @@ func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 	r.checker.begin(run, p, r.Matrix)
 	defer func() {
 		if p := recover(); p != nil {
-			o.Failure = r.checker.failure(Panic, fmt.Sprintf("%v\n%s", p, debug.Stack()))
+			o.Failure = r.checker.newFailure(Panic, fmt.Sprintf("%v\n%s", p, debug.Stack()))
 		}
-		r.finish(run, o, whole)
+		r.finishRun(run, o, whole)
 	}()
 	for over := false; !over; {
 		over = run.Advance(r.checker.recovery.stepsUntilCheck())
-		if f := r.checker.observe(); o.Failure == nil {
+		if f := r.checker.checkNewRecords(); o.Failure == nil {
 			o.Failure = f
 		}
 		over = over || !whole && (o.Failure != nil || r.checker.isQuiescent())
@@ -82,18 +83,19 @@ func (r *Runner) runSeed(seed uint64, shape Shape, whole bool) *Outcome {
 	return r.Run(Draw(seed, shape), whole)
 }
 
-func (r *Runner) begin(text string) (*scenario.Run, error) {
-	s, err := expand(text, r.vocabulary)
+func (r *Runner) beginRun(text string) (*scenario.Run, error) {
+	s, err := parseScenario(text, r.scenarioVocabulary)
 	if err != nil {
 		return nil, err
 	}
 	spare := r.previousRun
 	r.previousRun = nil
-	r.checker.model = new(conform.Monitor)
-	return scenario.Begin(s, scenario.Setup{File: "plan", Spare: spare, Observer: r.checker.model})
+	r.checker.modelMonitor = new(conform.Monitor)
+	return scenario.Begin(s,
+		scenario.Setup{File: "plan", Spare: spare, Observer: r.checker.modelMonitor})
 }
 
-func expand(text string, known *scenario.Vocabulary) (*scenario.Scenario, error) {
+func parseScenario(text string, known *scenario.Vocabulary) (*scenario.Scenario, error) {
 	file, err := scenario.Parse("plan", text, known)
 	if err != nil {
 		return nil, err
@@ -101,13 +103,13 @@ func expand(text string, known *scenario.Vocabulary) (*scenario.Scenario, error)
 	return file.Expand(0, 0)
 }
 
-func (r *Runner) finish(run *scenario.Run, o *Outcome, hash bool) {
+func (r *Runner) finishRun(run *scenario.Run, o *Outcome, hash bool) {
 	o.Events, o.Virtual = len(run.Log.Records), scenario.Micros(run.World.Now)
-	o.Fingerprint = fingerprint(run.Log)
-	o.Measured = r.checker.recovery.state == decided ||
+	o.Fingerprint = traceFingerprint(run.Log)
+	o.Measured = r.checker.recovery.phase == recoveryComplete ||
 		r.checker.recovery.missedDeadline(r.checker.hasWaitingClient())
 	o.Soon = r.checker.recovery.metTypicalDeadline()
-	o.Faults, o.randomFaults = r.checker.faults, slices.Clone(r.checker.randomFaults)
+	o.Faults, o.randomFaults = r.checker.faultCounts, slices.Clone(r.checker.randomFaults)
 	if hash {
 		o.TraceHash = run.Hash()
 	}
@@ -116,23 +118,24 @@ func (r *Runner) finish(run *scenario.Run, o *Outcome, hash bool) {
 	}
 }
 
-// fingerprint hashes the trace's records and names directly, without formatting them as text.
-func fingerprint(log *trace.Log) uint64 {
+// traceFingerprint hashes the trace's records and names directly, without formatting them as text.
+func traceFingerprint(log *trace.Log) uint64 {
 	h := uint64(len(log.Records))
 	for i := range log.Records {
 		x := &log.Records[i]
-		h = foldHash(h, uint64(x.At), uint64(x.Ballot), uint64(x.VBallot), uint64(x.Slot))
-		h = foldHash(h, uint64(x.Message)<<32|uint64(x.Value), uint64(x.VValue)<<32|uint64(x.State),
+		h = mixIntoHash(h, uint64(x.At), uint64(x.Ballot), uint64(x.VBallot), uint64(x.Slot))
+		h = mixIntoHash(h, uint64(x.Message)<<32|uint64(x.Value),
+			uint64(x.VValue)<<32|uint64(x.State),
 			uint64(x.Note)<<32|uint64(x.Line), uint64(x.Cause)<<32|uint64(x.Node)<<24|
 				uint64(x.From)<<16|uint64(x.To)<<8|uint64(x.Kind), uint64(x.Type))
 	}
 	text, ends := log.Names.Table()
 	names := trace.NewHash()
 	names.Write(text)
-	return foldHash(h, uint64(names), uint64(len(ends)))
+	return mixIntoHash(h, uint64(names), uint64(len(ends)))
 }
 
-func foldHash(h uint64, words ...uint64) uint64 {
+func mixIntoHash(h uint64, words ...uint64) uint64 {
 	for _, x := range words {
 		h = (h ^ x) * 0x9e3779b97f4a7c15
 		h ^= h >> 29

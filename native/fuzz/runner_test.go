@@ -89,7 +89,7 @@ func holds(t *testing.T, text string) {
 	require.True(t, v.Passed, "%+v", v.First.Expectations)
 }
 
-func TestPlanThatCannotBeCarriedOutIsAFailure(t *testing.T) {
+func TestImpossiblePlanStepFailsTheRun(t *testing.T) {
 	f := NewRunner().Run(manualPlan(Step{Text: "restart S9"}), false).Failure
 	require.Equal(t, Script, f.Name)
 	f = NewRunner().Run(manualPlan(Step{Text: "resume S1"}), false).Failure
@@ -97,7 +97,7 @@ func TestPlanThatCannotBeCarriedOutIsAFailure(t *testing.T) {
 	require.Contains(t, f.Detail, "not paused")
 }
 
-func TestWrongAnswerIsAFailure(t *testing.T) {
+func TestWrongResponseToAClientFailsTheRun(t *testing.T) {
 	log := &trace.Log{}
 	var a responseChecker
 	a.begin()
@@ -110,13 +110,14 @@ func TestWrongAnswerIsAFailure(t *testing.T) {
 	}
 	for _, c := range [][2]string{{"get(a)", "nothing"}, {"put(a,1)", "ok"}, {"C2:get(a)", "1"},
 		{"C2:get(a)#3", "1"}, {"delete(a)", "ok"}, {"C1:get(a)", "nothing"}} {
-		require.Empty(t, a.mismatch(log, record(c[0], c[1])), c[0])
+		require.Empty(t, a.describeMismatch(log, record(c[0], c[1])), c[0])
 	}
 	put := record("put(a,2)", "ok")
-	require.Empty(t, a.mismatch(log, put))
-	require.Contains(t, a.mismatch(log, record("C3:get(a)", "1")), "must be 2")
+	require.Empty(t, a.describeMismatch(log, put))
+	require.Contains(t, a.describeMismatch(log, record("C3:get(a)", "1")), "must be 2")
 	put.VValue = log.Names.Of("no")
-	require.Contains(t, a.mismatch(log, put), "must be ok", "also when another node says it")
+	require.Contains(t, a.describeMismatch(log, put), "must be ok",
+		"also when another node says it")
 }
 
 // double is a server whose state differs from that of every other server.

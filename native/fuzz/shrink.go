@@ -30,19 +30,19 @@ type Budget struct {
 // A variant may also be tried with other simulator seeds. Removing a step changes all later random
 // choices, and a real bug rarely depends on the exact choices.
 func Shrink(p *Plan, f *Failure, b Budget) *Shrunk {
-	s := &shrinker{runner: NewRunner(), best: p.clone(), seed: p.Seed, failure: f,
+	s := &shrinker{runner: NewRunner(), smallest: p.clone(), seed: p.Seed, failure: f,
 		originalFailure: f, maxTries: b.Runs}
 	if b.For > 0 {
 		s.deadline = time.Now().Add(b.For)
 	}
 	if p.ByHand {
-		return s.shrinkMoves()
+		return s.shrinkAdversaryPlan()
 	}
 	s.endAtFailure()
-	for s.shrinkOnce(s.round) {
+	for s.shrinkOnce(s.runAllPasses) {
 	}
 	if s.makeFaultsExplicit() {
-		for s.shrinkOnce(s.round) {
+		for s.shrinkOnce(s.runAllPasses) {
 		}
 	}
 	s.dropTryPrefixes()
@@ -51,17 +51,17 @@ func Shrink(p *Plan, f *Failure, b Budget) *Shrunk {
 
 type shrinker struct {
 	runner          *Runner
-	best            *Plan
+	smallest        *Plan
 	seed            uint64   // seed of the original plan
-	failure         *Failure // failure of best
+	failure         *Failure // failure of smallest
 	originalFailure *Failure // failure of the original plan
 	tries           int
 	maxTries        int       // limit on tries; 0 means no limit
 	deadline        time.Time // zero means no deadline
 }
 
-// try runs a plan and keeps it if it fails in the same way.
-func (s *shrinker) try(p *Plan) bool {
+// tryPlan runs a plan and keeps it if it fails in the same way.
+func (s *shrinker) tryPlan(p *Plan) bool {
 	if s.budgetSpent() || !p.mayRecover() {
 		return false
 	}
@@ -70,7 +70,7 @@ func (s *shrinker) try(p *Plan) bool {
 	if !o.Failure.Alike(s.originalFailure) {
 		return false
 	}
-	s.best, s.failure = p, o.Failure
+	s.smallest, s.failure = p, o.Failure
 	return true
 }
 
@@ -100,14 +100,14 @@ func (s *shrinker) budgetSpent() bool {
 
 // tryChange applies change to a copy of the best plan, and keeps the copy if it fails in the same
 // way.
-func (s *shrinker) tryChange(change func(p *Plan)) bool { return s.tryChangeWith(0, change) }
+func (s *shrinker) tryChange(change func(p *Plan)) bool { return s.tryWithSeeds(0, change) }
 
-// tryChangeWith is like tryChange, but if the changed plan does not fail in the same way, it
+// tryWithSeeds is like tryChange, but if the changed plan does not fail in the same way, it
 // retries the plan with other simulator seeds. seeds is how many to try.
-func (s *shrinker) tryChangeWith(seeds int, change func(p *Plan)) bool {
-	p := s.best.clone()
+func (s *shrinker) tryWithSeeds(seeds int, change func(p *Plan)) bool {
+	p := s.smallest.clone()
 	change(p)
-	if s.try(p) {
+	if s.tryPlan(p) {
 		return true
 	}
 	if p.ByHand {
@@ -115,7 +115,7 @@ func (s *shrinker) tryChangeWith(seeds int, change func(p *Plan)) bool {
 	}
 	for i := range seeds {
 		p.Seed = uint64(i + 1)
-		if s.try(p) {
+		if s.tryPlan(p) {
 			return true
 		}
 	}
@@ -125,13 +125,13 @@ func (s *shrinker) tryChangeWith(seeds int, change func(p *Plan)) bool {
 // shrinkOnce calls round, which makes one pass of shrinking, and reports whether the plan became
 // smaller.
 func (s *shrinker) shrinkOnce(round func()) bool {
-	before := s.best.size()
+	before := s.smallest.shrinkCost()
 	round()
-	return s.best.size() < before
+	return s.smallest.shrinkCost() < before
 }
 
-// size returns the measure that shrinking minimizes.
-func (p *Plan) size() int {
+// shrinkCost returns the measure that shrinking minimizes.
+func (p *Plan) shrinkCost() int {
 	size := 100*p.serverCount() + 50*len(p.Clients) + int(p.Until) + len(p.Protocol)
 	for _, o := range p.World {
 		size += len(o.Line)
@@ -142,7 +142,7 @@ func (p *Plan) size() int {
 	return size
 }
 
-func (s *shrinker) round() {
+func (s *shrinker) runAllPasses() {
 	s.dropStepKinds()
 	s.dropSteps()
 	s.dropNodes()
@@ -162,7 +162,7 @@ func (s *shrinker) endAtFailure() {
 		})
 		return
 	}
-	s.tryChange(func(p *Plan) { p.Rest, p.Until = 0, p.minUntil() })
+	s.tryChange(func(p *Plan) { p.Rest, p.Until = 0, p.earliestEndTime() })
 }
 
 // isRecoveryFailure reports whether the failure is a failure to recover, as opposed to a safety
@@ -178,14 +178,14 @@ func (s *shrinker) isRecoveryFailure() bool {
 // dropStepKinds leaves out all steps of one kind, each kind in turn.
 func (s *shrinker) dropStepKinds() {
 	var kinds []string
-	for i := range s.best.Steps {
-		if kind := s.best.Steps[i].kind(); !slices.Contains(kinds, kind) {
+	for i := range s.smallest.Steps {
+		if kind := s.smallest.Steps[i].kind(); !slices.Contains(kinds, kind) {
 			kinds = append(kinds, kind)
 		}
 	}
 	for _, kind := range kinds {
-		s.tryChangeWith(3, func(p *Plan) {
-			p.drop(func(i int) bool { return p.Steps[i].kind() == kind })
+		s.tryWithSeeds(3, func(p *Plan) {
+			p.dropSteps(func(i int) bool { return p.Steps[i].kind() == kind })
 		})
 	}
 }
@@ -211,14 +211,14 @@ func (x *Step) kind() string {
 // dropSteps tries to remove ranges of steps: halves, then quarters, and so on down to single
 // steps.
 func (s *shrinker) dropSteps() {
-	for part := max(1, len(s.best.Steps)/2); ; part /= 2 {
-		for from := 0; from < len(s.best.Steps); {
-			to := min(from+part, len(s.best.Steps))
-			before := len(s.best.Steps)
-			ok := s.tryChangeWith(4, func(p *Plan) {
-				p.drop(func(i int) bool { return i >= from && i < to })
+	for part := max(1, len(s.smallest.Steps)/2); ; part /= 2 {
+		for from := 0; from < len(s.smallest.Steps); {
+			to := min(from+part, len(s.smallest.Steps))
+			before := len(s.smallest.Steps)
+			ok := s.tryWithSeeds(4, func(p *Plan) {
+				p.dropSteps(func(i int) bool { return i >= from && i < to })
 			})
-			if !ok || len(s.best.Steps) == before {
+			if !ok || len(s.smallest.Steps) == before {
 				from = to
 			}
 		}
@@ -228,26 +228,26 @@ func (s *shrinker) dropSteps() {
 	}
 }
 
-// drop removes the steps for which dropped returns true. If the cluster must recover at the end of
-// the plan, drop keeps every step that ends one of the remaining faults.
-func (p *Plan) drop(dropped func(i int) bool) {
+// dropSteps removes the steps for which dropped returns true. If the cluster must recover at the
+// end of the plan, it keeps every step that ends one of the remaining faults.
+func (p *Plan) dropSteps(dropped func(i int) bool) {
 	var kept, ends []Step
 	for i, x := range p.Steps {
 		if !dropped(i) {
 			kept = append(kept, x)
 		} else if p.Recovers && x.Text == reliableNetworkStep && p.hasRandomFaults() {
 			kept = append(kept, x)
-		} else if p.Recovers && x.heals() {
+		} else if p.Recovers && x.endsFault() {
 			ends = append(ends, x)
 		}
 	}
 	for _, x := range slices.Backward(ends) {
-		if x.needed(kept) {
+		if x.endsRemainingFault(kept) {
 			kept = append(kept, x)
 		}
 	}
 	p.Steps = kept
-	p.sort()
+	p.sortStepsByTime()
 }
 
 // hasRandomFaults reports whether the network randomly loses or duplicates messages.
@@ -262,12 +262,13 @@ var faultsEndedBy = map[string][]string{"heal": {"cut", "partition", "topology"}
 	"resume": {"pause"}, "restart": {"crash", "wipe"}, "disk behaves": {"disk sync"},
 	"clock steady": {"clock rate"}}
 
-// heals reports whether a step ends faults.
-func (x *Step) heals() bool { return faultsEndedBy[x.kind()] != nil }
+// endsFault reports whether a step ends faults.
+func (x *Step) endsFault() bool { return faultsEndedBy[x.kind()] != nil }
 
-// needed reports whether x must stay in the plan, because it ends a fault that one of the given
-// steps causes. A step that restores links is not needed if a later `heal` restores them anyway.
-func (x *Step) needed(steps []Step) bool {
+// endsRemainingFault reports whether x must stay in the plan, because it ends a fault that one of
+// the given steps causes. A step that restores links is not needed if a later `heal` restores them
+// anyway.
+func (x *Step) endsRemainingFault(steps []Step) bool {
 	link := x.kind() == "heal" || x.kind() == "mend"
 	if link && slices.ContainsFunc(steps, func(y Step) bool {
 		return y.kind() == "heal" && y.At >= x.At
@@ -278,8 +279,8 @@ func (x *Step) needed(steps []Step) bool {
 		if !slices.Contains(faultsEndedBy[x.kind()], steps[i].kind()) {
 			continue
 		}
-		if link || mentions(steps[i].Text, "leader") ||
-			mentions(steps[i].Text, nodeNamePattern.FindString(x.Text)) {
+		if link || mentionsNode(steps[i].Text, "leader") ||
+			mentionsNode(steps[i].Text, nodeNamePattern.FindString(x.Text)) {
 			return true
 		}
 	}
@@ -288,17 +289,17 @@ func (x *Step) needed(steps []Step) bool {
 
 // dropNodes leaves out clients and servers, with every step that names them.
 func (s *shrinker) dropNodes() {
-	for i := len(s.best.Clients) - 1; i >= 0 && len(s.best.Clients) > 1; i-- {
-		s.tryChangeWith(2, func(p *Plan) {
-			p.dropNode(client(p.Clients[i]))
+	for i := len(s.smallest.Clients) - 1; i >= 0 && len(s.smallest.Clients) > 1; i-- {
+		s.tryWithSeeds(2, func(p *Plan) {
+			p.dropNode(clientName(p.Clients[i]))
 			p.Clients = slices.Delete(p.Clients, i, i+1)
 		})
 	}
-	for n := s.best.serverCount(); n >= 1; n-- {
-		if n <= s.best.Servers && s.best.Servers == 1 {
+	for n := s.smallest.serverCount(); n >= 1; n-- {
+		if n <= s.smallest.Servers && s.smallest.Servers == 1 {
 			break
 		}
-		s.tryChangeWith(3, func(p *Plan) { p.dropServer(n) })
+		s.tryWithSeeds(3, func(p *Plan) { p.dropServer(n) })
 	}
 }
 
@@ -307,7 +308,7 @@ var nodeNamePattern = regexp.MustCompile(`\b[SC][0-9]+\b`)
 
 // dropServer removes server n, and renumbers the servers after it.
 func (p *Plan) dropServer(n int) {
-	p.dropNode(server(n))
+	p.dropNode(serverName(n))
 	if n <= p.Servers {
 		p.Servers--
 	} else {
@@ -316,7 +317,7 @@ func (p *Plan) dropServer(n int) {
 	rename := func(line string) string {
 		return nodeNamePattern.ReplaceAllStringFunc(line, func(name string) string {
 			if i, _ := strconv.Atoi(name[1:]); name[0] == 'S' && i > n {
-				return server(i - 1)
+				return serverName(i - 1)
 			}
 			return name
 		})
@@ -331,21 +332,22 @@ func (p *Plan) dropServer(n int) {
 
 // dropNode removes a node from every list, and removes the steps and header lines that need it.
 func (p *Plan) dropNode(name string) {
-	p.Steps = slices.DeleteFunc(p.Steps, func(x Step) bool { return !x.removeNode(name) })
+	p.Steps = slices.DeleteFunc(p.Steps, func(x Step) bool { return !x.isValidWithoutNode(name) })
 	for i := range p.Steps {
-		p.Steps[i].Text = withoutNode(p.Steps[i].Text, name)
+		p.Steps[i].Text = lineWithoutNode(p.Steps[i].Text, name)
 	}
-	p.World = slices.DeleteFunc(p.World, func(o Option) bool { return mentions(o.Line, name) })
+	p.World = slices.DeleteFunc(p.World, func(o Option) bool { return mentionsNode(o.Line, name) })
 }
 
-func mentions(line, name string) bool { return slices.Contains(strings.Fields(line), name) }
+func mentionsNode(line, name string) bool { return slices.Contains(strings.Fields(line), name) }
 
-// removeNode reports whether the step still makes sense after the named node is removed from it.
-func (x *Step) removeNode(name string) bool {
-	if !mentions(x.Text, name) {
+// isValidWithoutNode reports whether the step still makes sense after the named node is removed
+// from it.
+func (x *Step) isValidWithoutNode(name string) bool {
+	if !mentionsNode(x.Text, name) {
 		return true
 	}
-	rest := withoutNode(x.Text, name)
+	rest := lineWithoutNode(x.Text, name)
 	switch verb, _, _ := strings.Cut(x.Text, " "); verb {
 	case "partition":
 		return strings.Contains(rest, "|")
@@ -362,9 +364,9 @@ func (x *Step) removeNode(name string) bool {
 	return false
 }
 
-// withoutNode removes a node's name from a line, along with any side of a partition that becomes
-// empty.
-func withoutNode(line, name string) string {
+// lineWithoutNode removes a node's name from a line, along with any side of a partition that
+// becomes empty.
+func lineWithoutNode(line, name string) string {
 	words := slices.DeleteFunc(strings.Fields(line), func(w string) bool { return w == name })
 	line = strings.Join(words, " ")
 	if verb, rest, _ := strings.Cut(line, " "); verb == "partition" {
@@ -381,20 +383,20 @@ func withoutNode(line, name string) string {
 // simplifyHeader tries to remove each protocol option, to remove or simplify each header line, and
 // to remove each kind of random network fault.
 func (s *shrinker) simplifyHeader() {
-	for _, option := range strings.Fields(s.best.Protocol)[1:] {
-		s.tryChangeWith(1, func(p *Plan) {
+	for _, option := range strings.Fields(s.smallest.Protocol)[1:] {
+		s.tryWithSeeds(1, func(p *Plan) {
 			p.Protocol = strings.Replace(p.Protocol, " "+option, "", 1)
 		})
 	}
-	for i := range s.best.World {
-		for _, simpler := range s.best.World[i].Simpler {
-			if s.best.World[i].Line == simpler ||
-				s.tryChangeWith(1, func(p *Plan) { p.World[i].Line = simpler }) {
+	for i := range s.smallest.World {
+		for _, simpler := range s.smallest.World[i].Simpler {
+			if s.smallest.World[i].Line == simpler ||
+				s.tryWithSeeds(1, func(p *Plan) { p.World[i].Line = simpler }) {
 				break
 			}
 		}
-		for _, share := range randomFaultPattern.FindAllString(s.best.World[i].Line, -1) {
-			s.tryChangeWith(2, func(p *Plan) {
+		for _, share := range randomFaultPattern.FindAllString(s.smallest.World[i].Line, -1) {
+			s.tryWithSeeds(2, func(p *Plan) {
 				p.World[i].Line = strings.Replace(p.World[i].Line, share, "", 1)
 			})
 		}
@@ -405,10 +407,10 @@ var randomFaultPattern = regexp.MustCompile(` (loss|duplicate) [0-9]+%| reorder`
 
 // dropCommands tries to remove commands from the steps that send several.
 func (s *shrinker) dropCommands() {
-	for i := range s.best.Steps {
+	for i := range s.smallest.Steps {
 		for part := 32; part > 0; part /= 2 {
 			for from := 2; ; {
-				words := strings.Fields(s.best.Steps[i].Text)
+				words := strings.Fields(s.smallest.Steps[i].Text)
 				to := from + part
 				if len(words) < 2 || words[1] != "sends" || to > len(words) || len(words)-part < 3 {
 					break
@@ -426,25 +428,25 @@ func (s *shrinker) dropCommands() {
 func (s *shrinker) shortenTimes() {
 	for _, by := range []Millis{2, 4, 10} {
 		s.tryChange(func(p *Plan) {
-			p.Until = max(p.minUntil(), p.Until-p.Until/by)
+			p.Until = max(p.earliestEndTime(), p.Until-p.Until/by)
 		})
 	}
-	for i := 0; i < len(s.best.Steps); i++ {
+	for i := 0; i < len(s.smallest.Steps); i++ {
 		before := Millis(0)
 		if i > 0 {
-			before = s.best.Steps[i-1].At
+			before = s.smallest.Steps[i-1].At
 		}
-		gap := s.best.Steps[i].At - before
+		gap := s.smallest.Steps[i].At - before
 		for _, less := range []Millis{gap, gap / 2} {
-			if less > 0 && s.tryChange(func(p *Plan) { p.shiftEarlier(i, less) }) {
+			if less > 0 && s.tryChange(func(p *Plan) { p.shiftStepsEarlier(i, less) }) {
 				break
 			}
 		}
 	}
 }
 
-// minUntil returns the earliest time at which the run may end.
-func (p *Plan) minUntil() Millis {
+// earliestEndTime returns the earliest time at which the run may end.
+func (p *Plan) earliestEndTime() Millis {
 	last := Millis(0)
 	if n := len(p.Steps); n > 0 {
 		last = p.Steps[n-1].At
@@ -455,8 +457,8 @@ func (p *Plan) minUntil() Millis {
 	return last + 1
 }
 
-// shiftEarlier moves step i and all later steps earlier by the given time.
-func (p *Plan) shiftEarlier(i int, by Millis) {
+// shiftStepsEarlier moves step i and all later steps earlier by the given time.
+func (p *Plan) shiftStepsEarlier(i int, by Millis) {
 	for ; i < len(p.Steps); i++ {
 		p.Steps[i].At -= by
 	}

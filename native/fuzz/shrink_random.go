@@ -14,11 +14,11 @@ const maxExplicitFaults = 200
 // makeFaultsExplicit replaces random message loss and duplication with one explicit step per
 // affected message, and reports whether the plan still fails in the same way.
 func (s *shrinker) makeFaultsExplicit() bool {
-	words := randomFaultPattern.FindAllString(strings.Join(s.best.worldLines(), "\n"), -1)
+	words := randomFaultPattern.FindAllString(strings.Join(s.smallest.environmentLines(), "\n"), -1)
 	if len(words) == 0 || len(words) == 1 && words[0] == " reorder" {
 		return false
 	}
-	o := s.runner.Run(s.best, false)
+	o := s.runner.Run(s.smallest, false)
 	if len(o.randomFaults) > maxExplicitFaults {
 		return false
 	}
@@ -32,13 +32,13 @@ func (s *shrinker) makeFaultsExplicit() bool {
 		}
 		var steps []Step
 		for i := range o.randomFaults {
-			steps = append(steps, Step{Text: p.explicitStep(&o.randomFaults[i]), Try: true})
+			steps = append(steps, Step{Text: p.explicitFaultStep(&o.randomFaults[i]), Try: true})
 		}
 		p.Steps = append(steps, p.Steps...)
 	})
 }
 
-func (p *Plan) worldLines() []string {
+func (p *Plan) environmentLines() []string {
 	var lines []string
 	for _, o := range p.World {
 		lines = append(lines, o.Line)
@@ -46,22 +46,23 @@ func (p *Plan) worldLines() []string {
 	return lines
 }
 
-// explicitStep returns the step that explicitly loses or duplicates the message in x.
-func (p *Plan) explicitStep(x *randomFault) string {
+// explicitFaultStep returns the step that explicitly loses or duplicates the message in x.
+func (p *Plan) explicitFaultStep(x *randomMessageFault) string {
 	verb := "lose "
 	if x.duplicated {
 		verb = "duplicate "
 	}
 	name, _, _ := strings.Cut(p.Protocol, " ")
-	kind := protocols.Find(name).Kinds[x.kind].Name
-	return verb + kind + " #" + strconv.Itoa(int(x.nth)) + " " + p.node(int(x.from)) + " -> " +
-		p.node(int(x.to))
+	kind := protocols.Find(name).Kinds[x.messageKind].Name
+	return verb + kind + " #" + strconv.Itoa(int(x.ordinalOnLink)) + " " + p.nodeName(int(x.from)) +
+		" -> " + p.nodeName(int(x.to))
 }
 
-// node returns the name of the node with the given index in the run: servers first, then clients.
-func (p *Plan) node(index int) string {
+// nodeName returns the name of the node with the given index in the run: servers first, then
+// clients.
+func (p *Plan) nodeName(index int) string {
 	if index < p.serverCount() {
-		return server(index + 1)
+		return serverName(index + 1)
 	}
-	return client(p.Clients[index-p.serverCount()])
+	return clientName(p.Clients[index-p.serverCount()])
 }

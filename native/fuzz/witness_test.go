@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-func TestTwoMachinesAndAWitnessAreSafeAndRecover(t *testing.T) {
+func TestTwoReplicasAndAWitnessAreSafeAndRecover(t *testing.T) {
 	r := NewRunner()
 	for seed := range uint64(200) {
 		o := r.Run(Draw(seed, Shape{Witness: true}), false)
@@ -19,7 +19,7 @@ func TestTwoMachinesAndAWitnessAreSafeAndRecover(t *testing.T) {
 
 // The recovery check relies on such a witness while a replica stays down.
 func TestWitnessThatKeepsAllVotesHasSpaceForTheLargestCommands(t *testing.T) {
-	keep, err := strconv.Atoi(keepAllBytes)
+	keep, err := strconv.Atoi(unlimitedWitnessBytes)
 	require.NoError(t, err)
 	const commands = 500 // more than any plan sends
 	require.Greater(t, keep, commands*scenario.MaxCommandBytes)

@@ -9,23 +9,24 @@ import (
 // minHugePageAlloc is the minimum size of an allocation that uses 2 MB huge pages.
 const minHugePageAlloc = 4 << 20
 
-// spareBytes limits the capacity that is reserved for a hash table to grow into, because the kernel
-// may refuse to overcommit memory. A large table always gets enough capacity to double once, even
-// beyond this limit.
-const spareBytes = 256 << 20
+// maxSpareTableBytes limits the capacity that is reserved for a hash table to grow into, because
+// the kernel may refuse to overcommit memory. A large table always gets enough capacity to double
+// once, even beyond this limit.
+const maxSpareTableBytes = 256 << 20
 
-// memory implements explore.Memory on the Go heap, and requests huge pages for large allocations. A
-// search reads its memory at random, and would otherwise spend much of its time on TLB misses.
+// stateAllocator implements explore.Memory on the Go heap, and requests huge pages for large
+// allocations. A search reads its memory at random, and would otherwise spend much of its time on
+// TLB misses.
 //
 // It allocates more than was requested, because untouched pages use no physical memory. The extra
 // amount depends only on the size of the request, because shards allocate concurrently and the
 // result must not depend on their order.
-type memory struct{}
+type stateAllocator struct{}
 
 // States allocates storage for states. It allocates sixteen times the requested size if that is
 // large enough for huge pages. Each shard of the state set asks for a sixteenth of its current
 // size, so such an allocation doubles the shard's storage.
-func (memory) States(words int) []uint64 {
+func (stateAllocator) States(words int) []uint64 {
 	if 8*16*words >= minHugePageAlloc {
 		words *= 16
 	}
@@ -36,10 +37,10 @@ func (memory) States(words int) []uint64 {
 
 // Table allocates a hash table with spare capacity. For a large table, it first returns freed
 // memory to the system, because old tables would otherwise increase the memory in use by about 50%.
-func (memory) Table(slots int) []uint32 {
+func (stateAllocator) Table(slots int) []uint32 {
 	room := slots
 	if 4*slots >= minHugePageAlloc {
-		room = min(16*slots, max(2*slots, spareBytes/4))
+		room = min(16*slots, max(2*slots, maxSpareTableBytes/4))
 		debug.FreeOSMemory()
 	}
 	piece := make([]uint32, slots, room)

@@ -10,7 +10,7 @@ import (
 // gets must not depend on how much the others have allocated.
 func TestShardMemoryIsProportionalToItsContents(t *testing.T) {
 	const shards, page, pages = 16, 8192, 100
-	given, m := 0, memory{}
+	given, m := 0, stateAllocator{}
 	var room [shards]int
 	for held := page; held <= pages*page; held += page {
 		for i := range room {
@@ -23,10 +23,10 @@ func TestShardMemoryIsProportionalToItsContents(t *testing.T) {
 	}
 }
 
-func TestTableReservesBoundedSpareCapacity(t *testing.T) {
+func TestHashTableReservesBoundedSpareCapacity(t *testing.T) {
 	for slots := 1 << 10; slots <= 1<<26; slots *= 2 {
-		table := memory{}.Table(slots)
+		table := stateAllocator{}.Table(slots)
 		require.Len(t, table, slots)
-		require.LessOrEqual(t, 4*cap(table), max(8*slots, spareBytes))
+		require.LessOrEqual(t, 4*cap(table), max(8*slots, maxSpareTableBytes))
 	}
 }

@@ -2,8 +2,8 @@
 
 package search
 
-// memory implements explore.Memory with ordinary heap allocations.
-type memory struct{}
+// stateAllocator implements explore.Memory with ordinary heap allocations.
+type stateAllocator struct{}
 
-func (memory) States(words int) []uint64 { return make([]uint64, words) }
-func (memory) Table(slots int) []uint32  { return make([]uint32, slots) }
+func (stateAllocator) States(words int) []uint64 { return make([]uint64, words) }
+func (stateAllocator) Table(slots int) []uint32  { return make([]uint32, slots) }

@@ -14,8 +14,8 @@ import (
 	"github.com/synodlab/synod/core/explore"
 )
 
-// progressEvery is the interval between progress reports.
-const progressEvery = 100 * time.Millisecond
+// progressInterval is the interval between progress reports.
+const progressInterval = 100 * time.Millisecond
 
 // Run runs s, which must not have started, to completion. It uses the given number of workers if
 // the model implements explore.Forker, and one worker otherwise. If progress is not nil, Run calls
@@ -24,22 +24,22 @@ const progressEvery = 100 * time.Millisecond
 func Run(
 	ctx context.Context, s *explore.Search, workers int, progress func(explore.Result),
 ) error {
-	s.Keep(memory{})
+	s.Keep(stateAllocator{})
 	others := s.Share(workers) - 1
-	p := workerPool{search: s, begin: make(chan struct{}, others),
-		done: make(chan struct{}, others)}
+	p := workerPool{search: s, phaseStart: make(chan struct{}, others),
+		phaseDone: make(chan struct{}, others)}
 	// Spin only if each worker has its own processor, or spinning would slow down the busy workers.
 	if others < runtime.GOMAXPROCS(0) {
-		p.spins = maxSpins
+		p.spinLimit = maxSpinsBeforeBlocking
 	}
 	for other := range others {
-		go p.work(other + 1)
+		go p.runWorker(other + 1)
 	}
-	defer close(p.begin)
+	defer close(p.phaseStart)
 	reported := time.Now()
 	for ctx.Err() == nil {
 		tasks := s.Tasks()
-		if progress != nil && (tasks == 0 || time.Since(reported) >= progressEvery) {
+		if progress != nil && (tasks == 0 || time.Since(reported) >= progressInterval) {
 			reported = time.Now()
 			progress(s.Result())
 		}
@@ -54,45 +54,45 @@ func Run(
 // A workerPool is the group of goroutines that run a search. The goroutine that called Run is
 // worker 0.
 type workerPool struct {
-	search   *explore.Search
-	begin    chan struct{} // each token starts one worker on the current phase; closed at the end
-	done     chan struct{} // a worker sends a token when no tasks are left
-	spins    int           // how many times a worker polls for a token before it blocks
-	tasks    int64         // number of tasks in the current phase
-	nextTask atomic.Int64  // the next unclaimed task
+	search     *explore.Search
+	phaseStart chan struct{} // each token starts one worker on the current phase; closed at the end
+	phaseDone  chan struct{} // a worker sends a token when no tasks are left
+	spinLimit  int           // how many times a worker polls for a token before it blocks
+	taskCount  int64         // number of tasks in the current phase
+	nextTask   atomic.Int64  // the next unclaimed task
 }
 
 // runPhase runs all tasks of one phase. It uses no more workers than tasks, so a phase with a
 // single task wakes no other goroutine.
 func (p *workerPool) runPhase(tasks int) {
-	p.tasks = int64(tasks)
+	p.taskCount = int64(tasks)
 	p.nextTask.Store(0)
-	others := min(cap(p.begin), tasks-1)
+	others := min(cap(p.phaseStart), tasks-1)
 	for range others {
-		p.begin <- struct{}{}
+		p.phaseStart <- struct{}{}
 	}
-	p.takeTasks(0)
+	p.runRemainingTasks(0)
 	for range others {
-		p.receive(p.done)
+		p.awaitSignal(p.phaseDone)
 	}
 }
 
-// work is the main loop of every worker except worker 0.
-func (p *workerPool) work(worker int) {
-	for p.receive(p.begin) {
-		p.takeTasks(worker)
-		p.done <- struct{}{}
+// runWorker is the main loop of every worker except worker 0.
+func (p *workerPool) runWorker(worker int) {
+	for p.awaitSignal(p.phaseStart) {
+		p.runRemainingTasks(worker)
+		p.phaseDone <- struct{}{}
 	}
 }
 
-// maxSpins is how many times a worker polls for work before it blocks. Polling that often takes a
-// few times as long as waking a goroutine, and the next phase of the search usually starts before
-// the polling ends.
-const maxSpins = 50_000
+// maxSpinsBeforeBlocking is how many times a worker polls for work before it blocks. Polling that
+// often takes a few times as long as waking a goroutine, and the next phase of the search usually
+// starts before the polling ends.
+const maxSpinsBeforeBlocking = 50_000
 
-// receive waits for a token, and reports false if the channel is closed.
-func (p *workerPool) receive(tokens chan struct{}) (ok bool) {
-	for range p.spins {
+// awaitSignal waits for a token, and reports false if the channel is closed.
+func (p *workerPool) awaitSignal(tokens chan struct{}) (ok bool) {
+	for range p.spinLimit {
 		select {
 		case _, ok = <-tokens:
 			return ok
@@ -103,11 +103,11 @@ func (p *workerPool) receive(tokens chan struct{}) (ok bool) {
 	return ok
 }
 
-// takeTasks runs tasks until none are left.
-func (p *workerPool) takeTasks(worker int) {
+// runRemainingTasks runs tasks until none are left.
+func (p *workerPool) runRemainingTasks(worker int) {
 	for {
 		task := p.nextTask.Add(1) - 1
-		if task >= p.tasks {
+		if task >= p.taskCount {
 			return
 		}
 		p.search.Do(worker, int(task))

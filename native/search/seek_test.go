@@ -37,7 +37,7 @@ func (d decided) Fork() explore.Reader {
 	return explore.Whole(decided{&clone})
 }
 
-func TestSeekFindsTheShortestPathToEachViolation(t *testing.T) {
+func TestSearchFindsTheShortestPathToEachViolation(t *testing.T) {
 	nearest := map[uint32]int{}
 	for _, one := range []uint32{decision, conflict} {
 		s := explore.New(decided{paxos(2, models.AcceptAny)}, explore.Limits{})
@@ -62,7 +62,7 @@ func TestSeekFindsTheShortestPathToEachViolation(t *testing.T) {
 	}
 }
 
-func TestSeekExploresAllStatesIfAViolationIsUnreachable(t *testing.T) {
+func TestSearchExploresAllStatesIfAViolationIsUnreachable(t *testing.T) {
 	whole := explore.New(paxos(2, models.Sound), explore.Limits{})
 	require.NoError(t, search.Run(context.Background(), whole, 2, nil))
 	s := explore.New(decided{paxos(2, models.Sound)}, explore.Limits{})

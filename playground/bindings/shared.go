@@ -59,8 +59,8 @@ var constantBindings = []constantBinding{
 	{"ABSENT", tracePackage, "Absent"},
 	{"HISTORY_BIT", tracePackage, "historyCellFlag"},
 	{"NO_ROW", diagramPackage, "NoRow"},
-	{"WHOLE", diagramPackage, "reachFull"},
-	{"LOOP_DEPTH", diagramPackage, "loopDepth"},
+	{"WHOLE", diagramPackage, "arrowReachFull"},
+	{"LOOP_DEPTH", diagramPackage, "selfArrowDepthPx"},
 	{"WORDS_SHIFT", wasmPackage, "vocabularyShift"},
 	{"MAX_INPUT", wasmPackage, "maxInput"},
 }

@@ -4,10 +4,10 @@ import "github.com/synodlab/synod/core/explore"
 
 // The states of a resource manager or of the transaction manager.
 const (
-	working = iota
-	prepared
-	committed
-	aborted
+	managerWorking = iota
+	managerPrepared
+	managerCommitted
+	managerAborted
 )
 
 // TwoPhase models two-phase commit as in the TLA+ specification TwoPhase.tla. A state has one
@@ -19,14 +19,14 @@ type TwoPhase struct {
 	Managers int
 	Sorted   bool // use the symmetry of the resource managers
 
-	next     []uint64
-	symmetry canonicalizer
+	successor     []uint64
+	canonicalizer canonicalizer
 }
 
 // The message bits in the word of the transaction manager and of a resource manager.
 const (
-	sentCommit, sentAbort = 1 << 2, 1 << 3
-	sent, received        = 1 << 2, 1 << 3
+	commitSentBit, abortSentBit          = 1 << 2, 1 << 3
+	preparedSentBit, preparedReceivedBit = 1 << 2, 1 << 3
 )
 
 // Words implements explore.Model.
@@ -34,54 +34,54 @@ func (p *TwoPhase) Words() int { return 1 + p.Managers }
 
 // Start emits the initial state, in which all managers are working.
 func (p *TwoPhase) Start(emit func([]uint64)) {
-	p.next = make([]uint64, p.Words())
-	p.symmetry = canonicalizer{permutations: permutations(1), sorted: p.Sorted}
-	emit(p.next)
+	p.successor = make([]uint64, p.Words())
+	p.canonicalizer = canonicalizer{permutations: permutations(1), sortsNodes: p.Sorted}
+	emit(p.successor)
 }
 
 // Next emits the actions of the specification. Receiving a message again counts as a transition.
 func (p *TwoPhase) Next(state []uint64, emit func(explore.Action, []uint64)) {
 	change := func(a, at int, word uint64) {
-		copy(p.next, state)
-		p.next[at] = word
-		emit(explore.Action(a<<8|at), p.next)
+		copy(p.successor, state)
+		p.successor[at] = word
+		emit(explore.Action(a<<8|at), p.successor)
 	}
-	undecided, ready := state[0]&3 == working, 0
+	undecided, ready := state[0]&3 == managerWorking, 0
 	for i, manager := range state[1:] {
-		if manager&received != 0 {
+		if manager&preparedReceivedBit != 0 {
 			ready++
 		}
-		if undecided && manager&sent != 0 {
-			change(1, 1+i, manager|received)
+		if undecided && manager&preparedSentBit != 0 {
+			change(1, 1+i, manager|preparedReceivedBit)
 		}
-		if manager&3 == working {
-			change(2, 1+i, manager&^3|prepared|sent)
-			change(3, 1+i, manager&^3|aborted)
+		if manager&3 == managerWorking {
+			change(2, 1+i, manager&^3|managerPrepared|preparedSentBit)
+			change(3, 1+i, manager&^3|managerAborted)
 		}
-		if state[0]&sentCommit != 0 {
-			change(4, 1+i, manager&^3|committed)
+		if state[0]&commitSentBit != 0 {
+			change(4, 1+i, manager&^3|managerCommitted)
 		}
-		if state[0]&sentAbort != 0 {
-			change(5, 1+i, manager&^3|aborted)
+		if state[0]&abortSentBit != 0 {
+			change(5, 1+i, manager&^3|managerAborted)
 		}
 	}
 	if undecided && ready == p.Managers {
-		change(6, 0, committed|sentCommit)
+		change(6, 0, managerCommitted|commitSentBit)
 	}
 	if undecided {
-		change(7, 0, aborted|sentAbort)
+		change(7, 0, managerAborted|abortSentBit)
 	}
 }
 
 // Judge returns 1 if one resource manager has committed and another has aborted.
-func (p *TwoPhase) Judge(state []uint64) uint32 { return checkConsistent(state[1:]) }
+func (p *TwoPhase) Judge(state []uint64) uint32 { return checkCommitAgreement(state[1:]) }
 
-func checkConsistent(managers []uint64) uint32 {
+func checkCommitAgreement(managers []uint64) uint32 {
 	seen := 0
 	for _, manager := range managers {
 		seen |= 1 << (manager & 3)
 	}
-	if seen&(1<<committed) != 0 && seen&(1<<aborted) != 0 {
+	if seen&(1<<managerCommitted) != 0 && seen&(1<<managerAborted) != 0 {
 		return 1
 	}
 	return 0
@@ -90,7 +90,7 @@ func checkConsistent(managers []uint64) uint32 {
 // Canonical sorts the resource managers if Sorted is set.
 func (p *TwoPhase) Canonical(state []uint64) {
 	if p.Sorted {
-		p.symmetry.canonicalize(state, 1, nil)
+		p.canonicalizer.canonicalize(state, 1, nil)
 	}
 }
 
@@ -116,17 +116,17 @@ func (p TCommit) Next(state []uint64, emit func(explore.Action, []uint64)) {
 			next[i] = s
 			emit(explore.Action(i<<2)|explore.Action(s), next)
 		}
-		if manager == working {
-			become(prepared)
+		if manager == managerWorking {
+			become(managerPrepared)
 		}
-		if manager == prepared && seen&(1<<working|1<<aborted) == 0 {
-			become(committed)
+		if manager == managerPrepared && seen&(1<<managerWorking|1<<managerAborted) == 0 {
+			become(managerCommitted)
 		}
-		if manager <= prepared && seen&(1<<committed) == 0 {
-			become(aborted)
+		if manager <= managerPrepared && seen&(1<<managerCommitted) == 0 {
+			become(managerAborted)
 		}
 	}
 }
 
 // Judge returns 1 if one resource manager has committed and another has aborted.
-func (p TCommit) Judge(state []uint64) uint32 { return checkConsistent(state) }
+func (p TCommit) Judge(state []uint64) uint32 { return checkCommitAgreement(state) }

@@ -57,7 +57,7 @@ func TestPaxosStateCountMatchesTLC(t *testing.T) {
 	}
 }
 
-func TestSymmetryReductionIsCanonical(t *testing.T) {
+func TestSymmetricStatesShareOneCanonicalForm(t *testing.T) {
 	for _, c := range []struct {
 		acceptors, ballots, values, byAcceptors, byValues, byBoth int
 	}{

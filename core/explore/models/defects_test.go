@@ -68,7 +68,7 @@ func TestPaxosDefectsYieldShortestCounterexamples(t *testing.T) {
 	}
 }
 
-func TestHarmlessPaxosVariantsAreSafe(t *testing.T) {
+func TestCorrectPaxosVariantsNeverChooseTwoValues(t *testing.T) {
 	counts{71465, -1, -1, -1}.require(t, paxos(3, 3, 2, models.AcceptEqual))
 	counts{-1, -1, -1, -1}.require(t, paxos(3, 3, 2, models.AcceptHighest))
 	counts{30753, -1, -1, -1}.require(t, paxos(3, 2, 2, models.PrepareAgain))
@@ -94,7 +94,7 @@ func TestSearchDetectsThatNothingCanBeChosen(t *testing.T) {
 
 // A learner that adds up votes across ballots is safe with three ballots, so a search needs four to
 // find the defect.
-func TestCrossBallotCountingDefectNeedsFourBallots(t *testing.T) {
+func TestCountingVotesAcrossBallotsTakesFourBallotsToFail(t *testing.T) {
 	m := paxos(3, 4, 2, models.CountAcross)
 	m.SortAcceptors, m.SortValues = true, true
 	requireShortest(t, 20, m)

@@ -30,9 +30,9 @@ type Paxos struct {
 
 	SortAcceptors, SortValues bool // the symmetries to use
 
-	next     []uint64
-	emit     func(explore.Action, []uint64)
-	symmetry canonicalizer
+	successor     []uint64
+	emitSuccessor func(explore.Action, []uint64)
+	canonicalizer canonicalizer
 }
 
 // Defect selects a rule of Paxos to break.
@@ -67,13 +67,13 @@ func (p *Paxos) Words() int { return 1 + p.Acceptors }
 
 // Start emits the initial state, in which no message has been sent.
 func (p *Paxos) Start(emit func([]uint64)) {
-	p.next = make([]uint64, p.Words())
-	p.symmetry = canonicalizer{permutations: permutations(1), sorted: p.SortAcceptors}
+	p.successor = make([]uint64, p.Words())
+	p.canonicalizer = canonicalizer{permutations: permutations(1), sortsNodes: p.SortAcceptors}
 	if p.SortValues {
-		p.symmetry.permutations = permutations(p.Values)
+		p.canonicalizer.permutations = permutations(p.Values)
 	}
-	p.next[0] = uint64(p.Restarts) << 60
-	emit(p.next)
+	p.successor[0] = uint64(p.Restarts) << 60
+	emit(p.successor)
 }
 
 // Fork returns a Reader for a copy of the model that has its own scratch space.
@@ -83,15 +83,15 @@ func (p *Paxos) Fork() explore.Reader {
 	return explore.Whole(&copied)
 }
 
-// bit1a and bit2a return the position of the bit in state[0] that represents a prepare (1a) or an
-// accept (2a) message.
-func (p *Paxos) bit1a(b int) int    { return b - 1 }
-func (p *Paxos) bit2a(b, v int) int { return p.Ballots + (b-1)*p.Values + v - 1 }
+// prepareBit and acceptBit return the position of the bit in state[0] that represents a prepare
+// (1a) or an accept (2a) message.
+func (p *Paxos) prepareBit(b int) int   { return b - 1 }
+func (p *Paxos) acceptBit(b, v int) int { return p.Ballots + (b-1)*p.Values + v - 1 }
 
-// bit2b and bit1b return the position of the bit in an acceptor's encoded state that represents a
-// vote (2b) or a promise (1b) message.
-func (p *Paxos) bit2b(b, v int) int { return 12 + (b-1)*p.Values + v - 1 }
-func (p *Paxos) bit1b(b, report int) int {
+// voteBit and promiseBit return the position of the bit in an acceptor's encoded state that
+// represents a vote (2b) or a promise (1b) message.
+func (p *Paxos) voteBit(b, v int) int { return 12 + (b-1)*p.Values + v - 1 }
+func (p *Paxos) promiseBit(b, report int) int {
 	return 12 + p.Ballots*p.Values + (b-1)*(1+p.Ballots*p.Values) + report
 }
 
@@ -114,49 +114,49 @@ func decodeAcceptor(word uint64) (promise, ballot, value int) {
 // Next emits the transitions that send a prepare, accept, promise or vote, and those that restart
 // an acceptor. If Decision is set, it also emits those that decide a value.
 func (p *Paxos) Next(state []uint64, emit func(explore.Action, []uint64)) {
-	p.emit = emit
+	p.emitSuccessor = emit
 	for b := 1; b <= p.Ballots; b++ {
-		p.send(state, p.bit1a(b))
+		p.proposerSend(state, p.prepareBit(b))
 		for v := 1; v <= p.Values; v++ {
 			p.propose(state, b, v)
 		}
 	}
 	for a := range p.Acceptors {
 		for b := 1; b <= p.Ballots; b++ {
-			if hasBit(state[0], p.bit1a(b)) {
+			if hasBit(state[0], p.prepareBit(b)) {
 				p.promise(state, a, b)
 			}
 			for v := 1; v <= p.Values; v++ {
-				if hasBit(state[0], p.bit2a(b, v)) {
+				if hasBit(state[0], p.acceptBit(b, v)) {
 					p.vote(state, a, b, v)
 				}
 			}
 		}
-		p.restart(state, a)
+		p.restartAcceptor(state, a)
 	}
 	if p.Decision {
 		p.decide(state)
 	}
 }
 
-// send emits the transition that sends a prepare or an accept message, by setting the given bit in
-// state[0].
-func (p *Paxos) send(state []uint64, bit int) {
-	copy(p.next, state)
-	p.next[0] |= 1 << bit
-	p.emit(explore.Action(bit), p.next)
+// proposerSend emits the transition that sends a prepare or an accept message, by setting the given
+// bit in state[0].
+func (p *Paxos) proposerSend(state []uint64, bit int) {
+	copy(p.successor, state)
+	p.successor[0] |= 1 << bit
+	p.emitSuccessor(explore.Action(bit), p.successor)
 }
 
 // acceptorSend emits the transition in which acceptor a sets its variables and sends a message. bit
 // is the position of that message in the acceptor's encoded state, or negative to send no message.
 func (p *Paxos) acceptorSend(state []uint64, a, promise, ballot, value, bit int) {
-	copy(p.next, state)
+	copy(p.successor, state)
 	own := state[1+a]&^0xFFF | uint64(promise|ballot<<4|value<<8)
 	if bit >= 0 {
 		own |= 1 << bit
 	}
-	p.next[1+a] = own
-	p.emit(explore.Action(64*(1+a)+bit), p.next)
+	p.successor[1+a] = own
+	p.emitSuccessor(explore.Action(64*(1+a)+bit), p.successor)
 }
 
 // promise emits the transition in which acceptor a promises ballot b, if it may (Phase1b in
@@ -173,7 +173,7 @@ func (p *Paxos) promise(state []uint64, a, b int) {
 	if p.Defect != PrepareForgets {
 		promise = b
 	}
-	p.acceptorSend(state, a, promise, ballot, value, p.bit1b(b, report))
+	p.acceptorSend(state, a, promise, ballot, value, p.promiseBit(b, report))
 }
 
 // mayVote reports whether an acceptor with the given promise accepts a proposal in ballot b.
@@ -202,10 +202,10 @@ func (p *Paxos) vote(state []uint64, a, b, v int) {
 	if p.Defect != AcceptHighest || b >= ballot {
 		ballot, value = b, v
 	}
-	p.acceptorSend(state, a, promise, ballot, value, p.bit2b(b, v))
+	p.acceptorSend(state, a, promise, ballot, value, p.voteBit(b, v))
 }
 
-func (p *Paxos) restart(state []uint64, a int) {
+func (p *Paxos) restartAcceptor(state []uint64, a int) {
 	if state[0]>>60 == 0 {
 		return
 	}
@@ -221,16 +221,16 @@ func (p *Paxos) restart(state []uint64, a int) {
 		promise, ballot, value = 0, 0, 0
 	}
 	lighter := state[0] - 1<<60
-	emit := p.emit
-	p.emit = func(a explore.Action, next []uint64) {
+	emit := p.emitSuccessor
+	p.emitSuccessor = func(a explore.Action, next []uint64) {
 		next[0] = lighter
 		emit(a, next)
 	}
 	p.acceptorSend(state, a, promise, ballot, value, -1)
-	p.emit = emit
+	p.emitSuccessor = emit
 }
 
-func quorum(size, members int) int {
+func quorumSize(size, members int) int {
 	if size == 0 {
 		return members/2 + 1
 	}
@@ -241,12 +241,12 @@ func quorum(size, members int) int {
 // it once for each quorum of promises and each promise in it that justifies v.
 func (p *Paxos) propose(state []uint64, b, v int) {
 	for w := 1; w <= p.Values; w++ {
-		if hasBit(state[0], p.bit2a(b, w)) && (p.Defect != TwoValues || w == v) {
+		if hasBit(state[0], p.acceptBit(b, w)) && (p.Defect != TwoValues || w == v) {
 			return
 		}
 	}
 	for q := range 1 << p.Acceptors {
-		if bits.OnesCount(uint(q)) != quorum(p.Prepare, p.Acceptors) {
+		if bits.OnesCount(uint(q)) != quorumSize(p.Prepare, p.Acceptors) {
 			continue
 		}
 		witnesses := p.collectPromises(state, q, b).supportFor(v, p.Defect)
@@ -254,19 +254,19 @@ func (p *Paxos) propose(state []uint64, b, v int) {
 			witnesses = min(witnesses, 1)
 		}
 		for range witnesses {
-			p.send(state, p.bit2a(b, v))
+			p.proposerSend(state, p.acceptBit(b, v))
 		}
 	}
 }
 
-// reports summarizes the votes that a quorum's promises report.
-type reports struct {
-	complete        bool
-	lowest, highest int         // range of the reported ballots; 0 if there are none
-	counts          [16][16]int // by ballot and value: how many promises report that vote
+// reportedVotes summarizes the votes that a quorum's promises report.
+type reportedVotes struct {
+	allPromised                 bool
+	lowestBallot, highestBallot int         // range of the reported ballots; 0 if there are none
+	countByVote                 [16][16]int // by ballot and value: how many promises report it
 }
 
-func (p *Paxos) collectPromises(state []uint64, q, b int) (r reports) {
+func (p *Paxos) collectPromises(state []uint64, q, b int) (r reportedVotes) {
 	from := b
 	if p.Defect == PromiseLower {
 		from = 1
@@ -276,25 +276,25 @@ func (p *Paxos) collectPromises(state []uint64, q, b int) (r reports) {
 			return r
 		}
 	}
-	r.complete = true
+	r.allPromised = true
 	return r
 }
 
 // addPromises adds one acceptor's promises for ballots from..b to r, and reports whether there are
 // any.
-func (p *Paxos) addPromises(word uint64, from, b int, r *reports) (promised bool) {
+func (p *Paxos) addPromises(word uint64, from, b int, r *reportedVotes) (promised bool) {
 	for ; from <= b; from++ {
-		promised = promised || hasBit(word, p.bit1b(from, 0))
+		promised = promised || hasBit(word, p.promiseBit(from, 0))
 		for ballot := 1; ballot <= p.Ballots; ballot++ {
 			for value := 1; value <= p.Values; value++ {
-				if !hasBit(word, p.bit1b(from, p.encodeVote(ballot, value))) {
+				if !hasBit(word, p.promiseBit(from, p.encodeVote(ballot, value))) {
 					continue
 				}
 				promised = true
-				r.counts[ballot][value]++
-				r.highest = max(r.highest, ballot)
-				if r.lowest == 0 || ballot < r.lowest {
-					r.lowest = ballot
+				r.countByVote[ballot][value]++
+				r.highestBallot = max(r.highestBallot, ballot)
+				if r.lowestBallot == 0 || ballot < r.lowestBallot {
+					r.lowestBallot = ballot
 				}
 			}
 		}
@@ -304,25 +304,25 @@ func (p *Paxos) addPromises(word uint64, from, b int, r *reports) (promised bool
 
 // supportFor returns how many of the reported votes justify proposing v. It returns 1 if no vote
 // was reported, because any value may then be proposed.
-func (r reports) supportFor(v int, defect Defect) (witnesses int) {
+func (r reportedVotes) supportFor(v int, defect Defect) (witnesses int) {
 	switch {
-	case !r.complete:
+	case !r.allPromised:
 		return 0
-	case r.highest == 0 || defect == ReportsIgnored:
+	case r.highestBallot == 0 || defect == ReportsIgnored:
 		return 1
 	case defect == PickLowest:
-		return r.counts[r.lowest][v]
+		return r.countByVote[r.lowestBallot][v]
 	case defect == PickAny:
-		for _, values := range r.counts {
+		for _, values := range r.countByVote {
 			witnesses += values[v]
 		}
 		return witnesses
 	}
-	return r.counts[r.highest][v]
+	return r.countByVote[r.highestBallot][v]
 }
 
-// chosen returns the set of values that a quorum has voted for.
-func (p *Paxos) chosen(state []uint64) (values int) {
+// chosenValues returns the set of values that a quorum has voted for.
+func (p *Paxos) chosenValues(state []uint64) (values int) {
 	for v := 1; v <= p.Values; v++ {
 		across := 0
 		for b := 1; b <= p.Ballots; b++ {
@@ -331,7 +331,7 @@ func (p *Paxos) chosen(state []uint64) (values int) {
 			if p.Defect == CountAcross {
 				votes = across
 			}
-			if bits.OnesCount(uint(votes)) >= quorum(p.Accept, p.Acceptors) {
+			if bits.OnesCount(uint(votes)) >= quorumSize(p.Accept, p.Acceptors) {
 				values |= 1 << v
 			}
 		}
@@ -341,7 +341,7 @@ func (p *Paxos) chosen(state []uint64) (values int) {
 
 func (p *Paxos) voters(state []uint64, b, v int) (set int) {
 	for a := range p.Acceptors {
-		if hasBit(state[1+a], p.bit2b(b, v)) {
+		if hasBit(state[1+a], p.voteBit(b, v)) {
 			set |= 1 << a
 		}
 	}
@@ -350,14 +350,14 @@ func (p *Paxos) voters(state []uint64, b, v int) (set int) {
 
 // decide emits the transitions that set the decision, one for each quorum and each vote in it.
 func (p *Paxos) decide(state []uint64) {
-	size := quorum(p.Accept, p.Acceptors)
+	size := quorumSize(p.Accept, p.Acceptors)
 	for b := 1; b <= p.Ballots; b++ {
 		for v := 1; v <= p.Values; v++ {
 			n := bits.OnesCount(uint(p.voters(state, b, v)))
 			for range binomial(n, size) * size {
-				copy(p.next, state)
-				p.next[0] = state[0]&^(3<<56) | uint64(v)<<56
-				p.emit(explore.Action(56+v), p.next)
+				copy(p.successor, state)
+				p.successor[0] = state[0]&^(3<<56) | uint64(v)<<56
+				p.emitSuccessor(explore.Action(56+v), p.successor)
 			}
 		}
 	}
@@ -376,24 +376,24 @@ func binomial(n, k int) int {
 
 // Judge returns 1 if two values are chosen.
 func (p *Paxos) Judge(state []uint64) uint32 {
-	if bits.OnesCount(uint(p.chosen(state))) > 1 {
+	if bits.OnesCount(uint(p.chosenValues(state))) > 1 {
 		return 1
 	}
 	return 0
 }
 
 // Decided reports whether a value is chosen.
-func (p *Paxos) Decided(state []uint64) bool { return p.chosen(state) != 0 }
+func (p *Paxos) Decided(state []uint64) bool { return p.chosenValues(state) != 0 }
 
 // Canonical implements explore.Symmetric for the symmetries that SortAcceptors and SortValues
 // enable.
 func (p *Paxos) Canonical(state []uint64) {
 	if p.SortAcceptors || p.SortValues {
-		p.symmetry.canonicalize(state, 1, p.rename)
+		p.canonicalizer.canonicalize(state, 1, p.permuteValues)
 	}
 }
 
-func (p *Paxos) rename(out, state []uint64, order []int) {
+func (p *Paxos) permuteValues(out, state []uint64, order []int) {
 	out[0] = state[0]&^(1<<60-1) | state[0]&(1<<p.Ballots-1)
 	out[0] |= uint64(order[state[0]>>56&3]) << 56
 	for i := range p.Acceptors {
@@ -401,21 +401,21 @@ func (p *Paxos) rename(out, state []uint64, order []int) {
 		out[1+i] = uint64(promise | ballot<<4 | order[value]<<8)
 	}
 	for b := 1; b <= p.Ballots; b++ {
-		p.copyBit(out, state, p.bit1b(b, 0), p.bit1b(b, 0))
+		p.copyAcceptorBit(out, state, p.promiseBit(b, 0), p.promiseBit(b, 0))
 		for v, w := range order[1:] {
-			out[0] |= state[0] >> p.bit2a(b, v+1) & 1 << p.bit2a(b, w)
-			p.copyBit(out, state, p.bit2b(b, v+1), p.bit2b(b, w))
+			out[0] |= state[0] >> p.acceptBit(b, v+1) & 1 << p.acceptBit(b, w)
+			p.copyAcceptorBit(out, state, p.voteBit(b, v+1), p.voteBit(b, w))
 			for c := 1; c <= p.Ballots; c++ {
-				p.copyBit(out, state, p.bit1b(b, p.encodeVote(c, v+1)),
-					p.bit1b(b, p.encodeVote(c, w)))
+				p.copyAcceptorBit(out, state, p.promiseBit(b, p.encodeVote(c, v+1)),
+					p.promiseBit(b, p.encodeVote(c, w)))
 			}
 		}
 	}
 }
 
-// copyBit copies one bit of each acceptor's encoded state from state to out. from and to are the
-// bit's positions in state and in out.
-func (p *Paxos) copyBit(out, state []uint64, from, to int) {
+// copyAcceptorBit copies one bit of each acceptor's encoded state from state to out. from and to
+// are the bit's positions in state and in out.
+func (p *Paxos) copyAcceptorBit(out, state []uint64, from, to int) {
 	for i := 1; i <= p.Acceptors; i++ {
 		out[i] |= state[i] >> from & 1 << to
 	}

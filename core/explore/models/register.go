@@ -13,46 +13,46 @@ import "github.com/synodlab/synod/core/explore"
 type Register struct {
 	Clients int // at most 4
 
-	servers    []server
-	messages   []message
-	serverIDs  map[server]uint64
-	messageIDs map[message]int
-	effects    map[input]effect
-	next       []uint64
-	out        []message // messages sent by the server that is running
+	serverStates   []serverState
+	messages       []message
+	serverStateIDs map[serverState]uint64
+	messageIDs     map[message]int
+	deliveryCache  map[delivery]deliveryEffect
+	successor      []uint64
+	outbox         []message // messages sent by the server that is running
 }
 
 // The capacity of a Register's state.
 const (
-	registerServers  = 3
-	registerMessages = 32 * 16
+	numRegisterServers  = 3
+	maxRegisterMessages = 32 * 16
 )
 
 // ballot is a round and the server that owns it. The zero value means no ballot.
 type ballot struct{ round, server uint8 }
 
-func (b ballot) below(c ballot) bool {
+func (b ballot) less(c ballot) bool {
 	return b.round < c.round || b.round == c.round && b.server < c.server
 }
 
 // clientRequest is a client's request. The zero value means no request.
 type clientRequest struct{ id, client, value uint8 }
 
-// acceptedVote is a vote. A zero order means no vote.
+// acceptedVote is a vote. A zero ballot means no vote.
 type acceptedVote struct {
 	ballot  ballot
 	request clientRequest
 }
 
-type server struct {
-	id       uint8
-	ballot   ballot
-	proposal clientRequest
-	promised uint8 // set of servers that have promised; reports holds their votes
-	reports  [registerServers]acceptedVote
-	accepts  uint8 // set of servers
-	accepted acceptedVote
-	decided  bool
+type serverState struct {
+	id            uint8
+	ballot        ballot
+	proposal      clientRequest
+	promisedBy    uint8 // set of servers that have promised; reportedVotes has their votes
+	reportedVotes [numRegisterServers]acceptedVote
+	acceptedBy    uint8 // set of servers
+	lastVote      acceptedVote
+	decided       bool
 }
 
 type message struct {
@@ -77,63 +77,63 @@ const (
 	msgDecided
 )
 
-type input struct {
-	server  uint64
-	message int
+type delivery struct {
+	serverStateID uint64
+	messageID     int
 }
 
-type effect struct {
-	server uint64
-	sends  []int
+type deliveryEffect struct {
+	nextStateID  uint64
+	sentMessages []int
 }
 
 // Words implements explore.Model.
-func (r *Register) Words() int { return 1 + registerMessages/32 }
+func (r *Register) Words() int { return 1 + maxRegisterMessages/32 }
 
 // Start emits the initial state, with three empty servers and each client's Put in flight.
 func (r *Register) Start(emit func([]uint64)) {
-	if r.next == nil {
-		r.serverIDs, r.messageIDs = map[server]uint64{}, map[message]int{}
-		r.effects = map[input]effect{}
-		r.next = make([]uint64, r.Words())
+	if r.successor == nil {
+		r.serverStateIDs, r.messageIDs = map[serverState]uint64{}, map[message]int{}
+		r.deliveryCache = map[delivery]deliveryEffect{}
+		r.successor = make([]uint64, r.Words())
 	}
-	clear(r.next)
-	for i := range uint8(registerServers) {
-		r.next[0] |= r.serverID(server{id: i}) << (16 * i)
+	clear(r.successor)
+	for i := range uint8(numRegisterServers) {
+		r.successor[0] |= r.internServerState(serverState{id: i}) << (16 * i)
 	}
 	for c := range r.Clients {
-		id := uint8(registerServers + c)
-		r.addInFlight(r.messageID(message{kind: msgPut, from: id, to: id % registerServers,
+		id := uint8(numRegisterServers + c)
+		r.addInFlight(r.internMessage(message{kind: msgPut, from: id, to: id % numRegisterServers,
 			request: clientRequest{id: id, client: id, value: 'A' + uint8(c)}}), 1)
-		r.messageID(getMessage(id))
+		r.internMessage(newGetRequest(id))
 	}
-	emit(r.next)
+	emit(r.successor)
 }
 
 // Next emits one transition for each message that can be delivered.
 func (r *Register) Next(state []uint64, emit func(explore.Action, []uint64)) {
-	r.deliver(state, emit, r.cachedEffect)
+	r.emitDeliveries(state, emit, r.cachedDeliveryEffect)
 }
 
 // Fork returns a Reader for a parallel worker. It uses the message effects that the model has
 // cached so far.
 func (r *Register) Fork() explore.Reader {
-	return &registerReader{shared: r, own: Register{Clients: r.Clients,
-		next: make([]uint64, r.Words())}}
+	return &registerReader{sharedModel: r, localCopy: Register{Clients: r.Clients,
+		successor: make([]uint64, r.Words())}}
 }
 
 type registerReader struct {
-	shared *Register
-	own    Register // shares the original model's tables, but has its own scratch space
+	sharedModel *Register
+	localCopy   Register // shares the original model's tables, but has its own scratch space
 }
 
 // Peek implements explore.Reader. It returns false if an effect has not been computed yet.
 func (r *registerReader) Peek(state []uint64, emit func(explore.Action, []uint64)) bool {
-	known, next := true, r.own.next
-	r.own = *r.shared
-	r.own.next = next
-	r.own.deliver(state, emit, func(in input) effect {
-		done, ok := r.own.effects[in]
+	known, next := true, r.localCopy.successor
+	r.localCopy = *r.sharedModel
+	r.localCopy.successor = next
+	r.localCopy.emitDeliveries(state, emit, func(in delivery) deliveryEffect {
+		done, ok := r.localCopy.deliveryCache[in]
 		known = known && ok
 		return done
 	})
@@ -141,57 +141,57 @@ func (r *registerReader) Peek(state []uint64, emit func(explore.Action, []uint64
 }
 
 // Judge implements explore.Reader.
-func (r *registerReader) Judge(state []uint64) uint32 { return r.shared.Judge(state) }
+func (r *registerReader) Judge(state []uint64) uint32 { return r.sharedModel.Judge(state) }
 
-func (r *Register) deliver(
-	state []uint64, emit func(explore.Action, []uint64), work func(input) effect,
+func (r *Register) emitDeliveries(
+	state []uint64, emit func(explore.Action, []uint64), work func(delivery) deliveryEffect,
 ) {
 	for i := range len(r.messages) {
 		if state[1+i/32]>>(i%32*2)&3 == 0 {
 			continue
 		}
 		m := &r.messages[i]
-		copy(r.next, state)
+		copy(r.successor, state)
 		r.addInFlight(i, -1)
-		if m.to >= registerServers {
+		if m.to >= numRegisterServers {
 			if !r.deliverReply(state, m) {
 				continue
 			}
 		} else {
 			at := 16 * m.to
-			in := input{state[0] >> at & 0xFFFF, i}
+			in := delivery{state[0] >> at & 0xFFFF, i}
 			done := work(in)
-			if done.server == in.server && len(done.sends) == 0 {
+			if done.nextStateID == in.serverStateID && len(done.sentMessages) == 0 {
 				continue
 			}
-			r.next[0] = r.next[0]&^(0xFFFF<<at) | done.server<<at
-			for _, sent := range done.sends {
+			r.successor[0] = r.successor[0]&^(0xFFFF<<at) | done.nextStateID<<at
+			for _, sent := range done.sentMessages {
 				r.addInFlight(sent, 1)
 			}
 		}
-		emit(explore.Action(i), r.next)
+		emit(explore.Action(i), r.successor)
 	}
 }
 
 // addInFlight changes the number of in-flight copies of a message by the given amount.
 func (r *Register) addInFlight(message, by int) {
 	word, at := 1+message/32, message%32*2
-	r.next[word] = r.next[word]&^(3<<at) | (r.next[word]>>at+uint64(by))&3<<at
+	r.successor[word] = r.successor[word]&^(3<<at) | (r.successor[word]>>at+uint64(by))&3<<at
 }
 
-func (r *Register) serverID(s server) uint64 {
-	n, ok := r.serverIDs[s]
+func (r *Register) internServerState(s serverState) uint64 {
+	n, ok := r.serverStateIDs[s]
 	if !ok {
-		n = uint64(len(r.servers))
-		r.servers, r.serverIDs[s] = append(r.servers, s), n
+		n = uint64(len(r.serverStates))
+		r.serverStates, r.serverStateIDs[s] = append(r.serverStates, s), n
 	}
 	return n
 }
 
-func (r *Register) messageID(m message) int {
+func (r *Register) internMessage(m message) int {
 	n, ok := r.messageIDs[m]
 	if !ok {
-		if n = len(r.messages); n == registerMessages {
+		if n = len(r.messages); n == maxRegisterMessages {
 			panic("models: a Register has more distinct messages than its state can hold")
 		}
 		r.messages, r.messageIDs[m] = append(r.messages, m), n
@@ -202,7 +202,7 @@ func (r *Register) messageID(m message) int {
 // deliverReply delivers reply m to a client, and reports whether the client was waiting for it.
 // After a PutOk, the client sends a Get to the next server.
 func (r *Register) deliverReply(state []uint64, m *message) bool {
-	at := 48 + 4*(m.to-registerServers)
+	at := 48 + 4*(m.to-numRegisterServers)
 	put := msgPutOk
 	if state[0]>>at&15 != 0 {
 		put = msgGetOk
@@ -210,40 +210,40 @@ func (r *Register) deliverReply(state []uint64, m *message) bool {
 	if m.kind != put || state[0]>>at&15 > 1 {
 		return false
 	}
-	r.next[0] += 1 << at
+	r.successor[0] += 1 << at
 	if m.kind == msgPutOk {
-		r.addInFlight(r.messageIDs[getMessage(m.to)], 1)
+		r.addInFlight(r.messageIDs[newGetRequest(m.to)], 1)
 	}
 	return true
 }
 
-// getMessage returns a client's Get message, to which Start has already assigned an ID.
-func getMessage(client uint8) message {
-	return message{kind: msgGet, from: client, to: (client + 1) % registerServers,
+// newGetRequest returns a client's Get message, to which Start has already assigned an ID.
+func newGetRequest(client uint8) message {
+	return message{kind: msgGet, from: client, to: (client + 1) % numRegisterServers,
 		request: clientRequest{id: 2 * client, client: client}}
 }
 
-// cachedEffect returns the effect of a message on a server, and caches it.
-func (r *Register) cachedEffect(in input) effect {
-	if done, ok := r.effects[in]; ok {
+// cachedDeliveryEffect returns the effect of a message on a server, and caches it.
+func (r *Register) cachedDeliveryEffect(in delivery) deliveryEffect {
+	if done, ok := r.deliveryCache[in]; ok {
 		return done
 	}
-	s, m := r.servers[in.server], r.messages[in.message]
-	r.out = r.out[:0]
+	s, m := r.serverStates[in.serverStateID], r.messages[in.messageID]
+	r.outbox = r.outbox[:0]
 	r.receive(&s, &m)
-	done := effect{server: r.serverID(s)}
-	for _, sent := range r.out {
-		done.sends = append(done.sends, r.messageID(sent))
+	done := deliveryEffect{nextStateID: r.internServerState(s)}
+	for _, sent := range r.outbox {
+		done.sentMessages = append(done.sentMessages, r.internMessage(sent))
 	}
-	r.effects[in] = done
+	r.deliveryCache[in] = done
 	return done
 }
 
-func (r *Register) receive(s *server, m *message) {
+func (r *Register) receive(s *serverState, m *message) {
 	if s.decided {
 		if m.kind == msgGet {
 			got := m.request
-			got.value = s.accepted.request.value
+			got.value = s.lastVote.request.value
 			r.send(s, message{kind: msgGetOk, to: m.from, request: got})
 		}
 		return
@@ -252,76 +252,76 @@ func (r *Register) receive(s *server, m *message) {
 	case msgPut:
 		r.onPut(s, m)
 	case msgPrepare:
-		if s.ballot.below(m.ballot) {
+		if s.ballot.less(m.ballot) {
 			s.ballot = m.ballot
-			r.send(s, message{kind: msgPrepared, to: m.from, ballot: m.ballot, vote: s.accepted})
+			r.send(s, message{kind: msgPrepared, to: m.from, ballot: m.ballot, vote: s.lastVote})
 		}
 	case msgPrepared:
 		r.onPrepared(s, m)
 	case msgAccept:
-		if !m.ballot.below(s.ballot) {
-			s.ballot, s.accepted = m.ballot, m.vote
+		if !m.ballot.less(s.ballot) {
+			s.ballot, s.lastVote = m.ballot, m.vote
 			r.send(s, message{kind: msgAccepted, to: m.from, ballot: m.ballot})
 		}
 	case msgAccepted:
 		r.onAccepted(s, m)
 	case msgDecided:
-		s.ballot, s.accepted, s.decided = m.ballot, m.vote, true
+		s.ballot, s.lastVote, s.decided = m.ballot, m.vote, true
 	}
 }
 
-func (r *Register) onPut(s *server, m *message) {
+func (r *Register) onPut(s *serverState, m *message) {
 	if s.proposal != (clientRequest{}) {
 		return
 	}
 	s.proposal = m.request
 	s.ballot = ballot{s.ballot.round + 1, s.id}
-	s.promised, s.reports, s.accepts = 1<<s.id, [registerServers]acceptedVote{}, 0
-	s.reports[s.id] = s.accepted
+	s.promisedBy, s.reportedVotes, s.acceptedBy = 1<<s.id, [numRegisterServers]acceptedVote{}, 0
+	s.reportedVotes[s.id] = s.lastVote
 	r.broadcast(s, message{kind: msgPrepare, ballot: s.ballot})
 }
 
-func (r *Register) onPrepared(s *server, m *message) {
+func (r *Register) onPrepared(s *serverState, m *message) {
 	if m.ballot != s.ballot {
 		return
 	}
-	s.promised |= 1 << m.from
-	s.reports[m.from] = m.vote
-	if countServers(s.promised) != 2 {
+	s.promisedBy |= 1 << m.from
+	s.reportedVotes[m.from] = m.vote
+	if countServers(s.promisedBy) != 2 {
 		return
 	}
 	highest := acceptedVote{}
-	for _, report := range s.reports {
-		if report.request != (clientRequest{}) && !report.ballot.below(highest.ballot) {
+	for _, report := range s.reportedVotes {
+		if report.request != (clientRequest{}) && !report.ballot.less(highest.ballot) {
 			highest = report
 		}
 	}
 	if highest.request != (clientRequest{}) {
 		s.proposal = highest.request
 	}
-	s.accepted = acceptedVote{s.ballot, s.proposal}
-	s.accepts |= 1 << s.id
-	r.broadcast(s, message{kind: msgAccept, ballot: s.ballot, vote: s.accepted})
+	s.lastVote = acceptedVote{s.ballot, s.proposal}
+	s.acceptedBy |= 1 << s.id
+	r.broadcast(s, message{kind: msgAccept, ballot: s.ballot, vote: s.lastVote})
 }
 
-func (r *Register) onAccepted(s *server, m *message) {
+func (r *Register) onAccepted(s *serverState, m *message) {
 	if m.ballot != s.ballot {
 		return
 	}
-	s.accepts |= 1 << m.from
-	if countServers(s.accepts) != 2 {
+	s.acceptedBy |= 1 << m.from
+	if countServers(s.acceptedBy) != 2 {
 		return
 	}
 	s.decided = true
-	r.broadcast(s, message{kind: msgDecided, ballot: s.ballot, vote: s.accepted})
+	r.broadcast(s, message{kind: msgDecided, ballot: s.ballot, vote: s.lastVote})
 	r.send(s, message{kind: msgPutOk, to: s.proposal.client, request: s.proposal})
 }
 
 // countServers returns the number of servers in set.
 func countServers(set uint8) int { return int(set&1 + set>>1&1 + set>>2&1) }
 
-func (r *Register) broadcast(s *server, m message) {
-	for to := range uint8(registerServers) {
+func (r *Register) broadcast(s *serverState, m message) {
+	for to := range uint8(numRegisterServers) {
 		if to != s.id {
 			m.to = to
 			r.send(s, m)
@@ -329,23 +329,23 @@ func (r *Register) broadcast(s *server, m message) {
 	}
 }
 
-func (r *Register) send(s *server, m message) {
+func (r *Register) send(s *serverState, m message) {
 	m.from = s.id
-	r.out = append(r.out, m)
+	r.outbox = append(r.outbox, m)
 }
 
 // Judge returns 1 if two servers have decided on different values.
 func (r *Register) Judge(state []uint64) uint32 {
 	first := clientRequest{}
-	for i := range registerServers {
-		s := &r.servers[state[0]>>(16*i)&0xFFFF]
+	for i := range numRegisterServers {
+		s := &r.serverStates[state[0]>>(16*i)&0xFFFF]
 		if !s.decided {
 			continue
 		}
-		if first != (clientRequest{}) && first != s.accepted.request {
+		if first != (clientRequest{}) && first != s.lastVote.request {
 			return 1
 		}
-		first = s.accepted.request
+		first = s.lastVote.request
 	}
 	return 0
 }

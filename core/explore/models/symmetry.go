@@ -36,13 +36,14 @@ func permutations(n int) [][]int {
 }
 
 // A canonicalizer implements symmetry reduction. Of all states that differ only by a renaming of
-// the values, it finds the smallest. If sorted is set, it also renames the nodes. Each node's state
-// is a single uint64, so sorting those numbers gives the same result however the nodes are named.
+// the values, it finds the smallest. If sortsNodes is set, it also renames the nodes. Each node's
+// state is a single uint64, so sorting those numbers gives the same result however the nodes are
+// named.
 type canonicalizer struct {
-	permutations [][]int
-	sorted       bool
-	trial        []uint64
-	best         []uint64
+	permutations   [][]int
+	sortsNodes     bool
+	candidateState []uint64
+	smallestState  []uint64
 }
 
 // canonicalize replaces state with the smallest state that differs from it only by a renaming of
@@ -50,23 +51,23 @@ type canonicalizer struct {
 // to out a copy of state with its values permuted.
 func (o *canonicalizer) canonicalize(state []uint64, from int,
 	rename func(out, state []uint64, order []int)) {
-	o.best = append(o.best[:0], state...)
-	o.arrange(o.best[from:])
+	o.smallestState = append(o.smallestState[:0], state...)
+	o.sortNodes(o.smallestState[from:])
 	if len(o.permutations) > 1 {
-		o.trial = append(o.trial[:0], state...)
+		o.candidateState = append(o.candidateState[:0], state...)
 		for _, order := range o.permutations[1:] {
-			rename(o.trial, state, order)
-			o.arrange(o.trial[from:])
-			if slices.Compare(o.trial, o.best) < 0 {
-				o.trial, o.best = o.best, o.trial
+			rename(o.candidateState, state, order)
+			o.sortNodes(o.candidateState[from:])
+			if slices.Compare(o.candidateState, o.smallestState) < 0 {
+				o.candidateState, o.smallestState = o.smallestState, o.candidateState
 			}
 		}
 	}
-	copy(state, o.best)
+	copy(state, o.smallestState)
 }
 
-func (o *canonicalizer) arrange(members []uint64) {
-	if o.sorted {
+func (o *canonicalizer) sortNodes(members []uint64) {
+	if o.sortsNodes {
 		slices.Sort(members)
 	}
 }

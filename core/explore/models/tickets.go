@@ -29,8 +29,8 @@ type Tickets struct {
 	Defect   TicketDefect
 	Restarts int // client restarts; each resets the ticket and switches the command (E-41)
 
-	next []uint64
-	emit func(explore.Action, []uint64)
+	successor     []uint64
+	emitSuccessor func(explore.Action, []uint64)
 }
 
 // TicketDefect selects a rule to break in the Tickets model of Paxos.
@@ -44,10 +44,10 @@ const (
 	AnySupported                // a client adopts any reported command (E-25)
 )
 
-const ticketServers = 3
+const numTicketServers = 3
 
-// majorities lists the majorities of the three servers, as bit sets.
-var majorities = [3]int{0b011, 0b101, 0b110}
+// majorityMasks lists the majorities of the three servers, as bit sets.
+var majorityMasks = [3]int{0b011, 0b101, 0b110}
 
 // Words implements explore.Model.
 func (p *Tickets) Words() int { return 4 }
@@ -55,23 +55,23 @@ func (p *Tickets) Words() int { return 4 }
 // Start emits the initial state, in which no server stores a command and client u wants command
 // u+1.
 func (p *Tickets) Start(emit func([]uint64)) {
-	p.next = []uint64{1<<(24+3) | 2<<(30+3) | uint64(p.Restarts)<<60, 0, 0, 0}
-	emit(p.next)
+	p.successor = []uint64{1<<(24+3) | 2<<(30+3) | uint64(p.Restarts)<<60, 0, 0, 0}
+	emit(p.successor)
 }
 
-func bitOK(u, t, s int) int { return 3 * ((u*3+t-1)*3 + s) }
+func promiseOffset(u, t, s int) int { return 3 * ((u*3+t-1)*3 + s) }
 
-// bitOf returns the bit index for client u, ticket t, command c and server or pair s.
-func bitOf(u, t, c, s int) int { return ((u*3+t-1)*2+c-1)*3 + s }
+// phase2Bit returns the bit index for client u, ticket t, command c and server or pair s.
+func phase2Bit(u, t, c, s int) int { return ((u*3+t-1)*2+c-1)*3 + s }
 
-func clientAt(u int) int { return 24 + 6*u }
+func clientBitOffset(u int) int { return 24 + 6*u }
 
-// executedOffset is a bit offset in state[0]. The bit at position executed+c is set once command c
-// has been executed.
-const executedOffset = 36
+// executedFlagsOffset is a bit offset in state[0]. The bit at position executedFlagsOffset+c is set
+// once command c has been executed.
+const executedFlagsOffset = 36
 
-func (p *Tickets) client(state []uint64, u int) (t, c int, proposed bool) {
-	field := int(state[0] >> clientAt(u))
+func (p *Tickets) decodeClient(state []uint64, u int) (t, c int, proposed bool) {
+	field := int(state[0] >> clientBitOffset(u))
 	return field & 7, field >> 3 & 3, field>>5&1 != 0
 }
 
@@ -82,88 +82,89 @@ func decodeServer(state []uint64, s int) (highest, stored, command int) {
 
 // Next emits the transitions of both clients and all servers.
 func (p *Tickets) Next(state []uint64, emit func(explore.Action, []uint64)) {
-	p.emit = emit
+	p.emitSuccessor = emit
 	for u := range 2 {
 		p.requestTicket(state, u)
 		p.propose(state, u)
 		for t := 1; t <= p.Attempts; t++ {
-			p.execute(state, u, t)
-			for s := range ticketServers {
-				p.grant(state, u, t, s)
-				p.store(state, u, t, s)
+			p.executeCommand(state, u, t)
+			for s := range numTicketServers {
+				p.grantTicket(state, u, t, s)
+				p.acceptProposal(state, u, t, s)
 			}
 		}
 	}
 }
 
-// beginStep initializes the next state as a copy of state.
-func (p *Tickets) beginStep(state []uint64) { copy(p.next, state) }
+// beginSuccessor initializes the next state as a copy of state.
+func (p *Tickets) beginSuccessor(state []uint64) { copy(p.successor, state) }
 
 func (p *Tickets) emitStep(kind, u, t, more int) {
-	p.emit(explore.Action(kind<<12|u<<10|t<<6|more), p.next)
+	p.emitSuccessor(explore.Action(kind<<12|u<<10|t<<6|more), p.successor)
 }
 
-// setClient sets the state of client u: its proposal number (ticket) t, its command c, and whether
-// it has proposed.
-func (p *Tickets) setClient(u, t, c, proposed int) {
-	at := clientAt(u)
-	p.next[0] = p.next[0]&^(0x3F<<at) | uint64(t|c<<3|proposed<<5)<<at
+// setClientState sets the state of client u: its proposal number (ticket) t, its command c, and
+// whether it has proposed.
+func (p *Tickets) setClientState(u, t, c, proposed int) {
+	at := clientBitOffset(u)
+	p.successor[0] = p.successor[0]&^(0x3F<<at) | uint64(t|c<<3|proposed<<5)<<at
 }
 
 // requestTicket emits the transitions in which client u starts a new attempt, or restarts and
 // forgets its proposal number (ticket).
 func (p *Tickets) requestTicket(state []uint64, u int) {
-	t, c, _ := p.client(state, u)
+	t, c, _ := p.decodeClient(state, u)
 	if t < p.Attempts {
-		p.beginStep(state)
-		p.setClient(u, t+1, c, 0)
+		p.beginSuccessor(state)
+		p.setClientState(u, t+1, c, 0)
 		p.emitStep(1, u, t+1, 0)
 	}
 	if state[0]>>60 != 0 && t > 0 {
-		p.beginStep(state)
-		p.next[0] -= 1 << 60
-		p.setClient(u, 0, 2-u, 0)
+		p.beginSuccessor(state)
+		p.successor[0] -= 1 << 60
+		p.setClientState(u, 0, 2-u, 0)
 		p.emitStep(2, u, 0, 0)
 	}
 }
 
-// hasRequested reports whether client u has ever requested a promise for proposal number (ticket)
-// t.
-func (p *Tickets) hasRequested(state []uint64, u, t int) bool {
-	now, _, _ := p.client(state, u)
+// hasRequestedTicket reports whether client u has ever requested a promise for proposal number
+// (ticket) t.
+func (p *Tickets) hasRequestedTicket(state []uint64, u, t int) bool {
+	now, _, _ := p.decodeClient(state, u)
 	return t <= now || state[0]>>60 < uint64(p.Restarts) && p.hasPromise(state, u, t)
 }
 
 func (p *Tickets) hasPromise(state []uint64, u, t int) bool {
-	return state[1]>>bitOK(u, t, 0)&0o777 != 0
+	return state[1]>>promiseOffset(u, t, 0)&0o777 != 0
 }
 
-// grant emits the transition in which server s promises proposal number (ticket) t to client u.
-func (p *Tickets) grant(state []uint64, u, t, s int) {
+// grantTicket emits the transition in which server s promises proposal number (ticket) t to client
+// u.
+func (p *Tickets) grantTicket(state []uint64, u, t, s int) {
 	highest, stored, command := decodeServer(state, s)
 	fits := t > highest || t == highest && p.Defect == EqualIsGranted
-	if !p.hasRequested(state, u, t) || !fits || state[1]>>bitOK(u, t, s)&7 != 0 {
+	if !p.hasRequestedTicket(state, u, t) || !fits || state[1]>>promiseOffset(u, t, s)&7 != 0 {
 		return
 	}
-	p.beginStep(state)
-	p.next[0] = p.next[0]&^(7<<(8*s)) | uint64(t)<<(8*s)
+	p.beginSuccessor(state)
+	p.successor[0] = p.successor[0]&^(7<<(8*s)) | uint64(t)<<(8*s)
 	says := 1
 	if stored != 0 {
 		says = 2 + command - 1 + 2*(stored-1)
 	}
-	p.next[1] |= uint64(says) << bitOK(u, t, s)
+	p.successor[1] |= uint64(says) << promiseOffset(u, t, s)
 	p.emitStep(3, u, t, s)
 }
 
 // propose emits the transitions in which client u sends a proposal to two servers that have
 // promised its current proposal number.
 func (p *Tickets) propose(state []uint64, u int) {
-	t, own, proposed := p.client(state, u)
+	t, own, proposed := p.decodeClient(state, u)
 	if t == 0 || proposed {
 		return
 	}
-	for n, pair := range majorities {
-		complete, newest, of := p.reports(state, u, t, pair)
+	for n, pair := range majorityMasks {
+		complete, newest, of := p.reportedVotes(state, u, t, pair)
 		if !complete {
 			continue
 		}
@@ -174,26 +175,26 @@ func (p *Tickets) propose(state []uint64, u int) {
 				forced = (of[1]|of[2]|of[3])>>c&1 != 0
 			}
 			if free || forced {
-				p.beginStep(state)
-				p.setClient(u, t, c, 1)
-				p.next[2] |= 1 << bitOf(u, t, c, n)
+				p.beginSuccessor(state)
+				p.setClientState(u, t, c, 1)
+				p.successor[2] |= 1 << phase2Bit(u, t, c, n)
 				p.emitStep(4, u, t, n<<2|c)
 			}
 		}
 	}
 }
 
-// reports summarizes the promises (ok messages) from a pair of servers. It returns whether both
-// have answered, the highest accepted proposal number that they report, and for each number the set
-// of reported commands.
-func (p *Tickets) reports(
+// reportedVotes summarizes the promises (ok messages) from a pair of servers. It returns whether
+// both have answered, the highest accepted proposal number that they report, and for each number
+// the set of reported commands.
+func (p *Tickets) reportedVotes(
 	state []uint64, u, t, pair int,
 ) (complete bool, newest int, of [4]int) {
-	for s := range ticketServers {
+	for s := range numTicketServers {
 		if pair>>s&1 == 0 {
 			continue
 		}
-		said := int(state[1] >> bitOK(u, t, s) & 7)
+		said := int(state[1] >> promiseOffset(u, t, s) & 7)
 		if said == 0 {
 			return false, 0, of
 		}
@@ -206,38 +207,39 @@ func (p *Tickets) reports(
 	return true, newest, of
 }
 
-// store emits the transitions in which server s stores a proposal and replies with success.
-func (p *Tickets) store(state []uint64, u, t, s int) {
+// acceptProposal emits the transitions in which server s stores a proposal and replies with
+// success.
+func (p *Tickets) acceptProposal(state []uint64, u, t, s int) {
 	highest, _, _ := decodeServer(state, s)
 	if t != highest && p.Defect != TicketIgnored {
 		return
 	}
 	for c := 1; c <= 2; c++ {
 		reached := false
-		for n, pair := range majorities {
-			reached = reached || pair>>s&1 != 0 && hasBit(state[2], bitOf(u, t, c, n))
+		for n, pair := range majorityMasks {
+			reached = reached || pair>>s&1 != 0 && hasBit(state[2], phase2Bit(u, t, c, n))
 		}
-		if !reached || hasBit(state[3], bitOf(u, t, c, s)) {
+		if !reached || hasBit(state[3], phase2Bit(u, t, c, s)) {
 			continue
 		}
-		p.beginStep(state)
-		p.next[0] = p.next[0]&^(0xF8<<(8*s)) | uint64(t<<3|c<<6)<<(8*s)
-		p.next[3] |= 1 << bitOf(u, t, c, s)
+		p.beginSuccessor(state)
+		p.successor[0] = p.successor[0]&^(0xF8<<(8*s)) | uint64(t<<3|c<<6)<<(8*s)
+		p.successor[3] |= 1 << phase2Bit(u, t, c, s)
 		p.emitStep(5, u, t, s<<2|c)
 	}
 }
 
-// execute emits the transitions in which client u executes a command after two servers have
+// executeCommand emits the transitions in which client u executes a command after two servers have
 // accepted its proposal with number t. It may do so repeatedly.
-func (p *Tickets) execute(state []uint64, u, t int) {
-	successes := int(state[3]>>bitOf(u, t, 1, 0)|state[3]>>bitOf(u, t, 2, 0)) & 7
+func (p *Tickets) executeCommand(state []uint64, u, t int) {
+	successes := int(state[3]>>phase2Bit(u, t, 1, 0)|state[3]>>phase2Bit(u, t, 2, 0)) & 7
 	if bits.OnesCount(uint(successes)) < 2 {
 		return
 	}
 	for c := 1; c <= 2; c++ {
-		if state[2]>>bitOf(u, t, c, 0)&7 != 0 {
-			p.beginStep(state)
-			p.next[0] |= 1 << (executedOffset + c)
+		if state[2]>>phase2Bit(u, t, c, 0)&7 != 0 {
+			p.beginSuccessor(state)
+			p.successor[0] |= 1 << (executedFlagsOffset + c)
 			p.emitStep(6, u, t, c)
 		}
 	}
@@ -245,5 +247,6 @@ func (p *Tickets) execute(state []uint64, u, t int) {
 
 // Judge returns 1 if both commands have been executed.
 func (p *Tickets) Judge(state []uint64) uint32 {
-	return uint32(state[0] >> (executedOffset + 1) & (state[0] >> (executedOffset + 2)) & 1)
+	executed := state[0] >> executedFlagsOffset
+	return uint32((executed >> 1) & (executed >> 2) & 1)
 }

@@ -19,8 +19,8 @@ type Voting struct {
 	Recursive bool
 	Sorted    bool // use the symmetry of acceptors and values
 
-	next     []uint64
-	symmetry canonicalizer
+	successor     []uint64
+	canonicalizer canonicalizer
 }
 
 // Words implements explore.Model.
@@ -28,15 +28,15 @@ func (p *Voting) Words() int { return p.Acceptors }
 
 // Start emits the initial state, in which no acceptor has voted.
 func (p *Voting) Start(emit func([]uint64)) {
-	p.next = make([]uint64, p.Words())
-	p.symmetry = canonicalizer{permutations: permutations(1), sorted: p.Sorted}
+	p.successor = make([]uint64, p.Words())
+	p.canonicalizer = canonicalizer{permutations: permutations(1), sortsNodes: p.Sorted}
 	if p.Sorted {
-		p.symmetry.permutations = permutations(p.Values)
+		p.canonicalizer.permutations = permutations(p.Values)
 	}
-	emit(p.next)
+	emit(p.successor)
 }
 
-func vote(state []uint64, a, b int) int { return int(state[a] >> (4 * b) & 15) }
+func voteInBallot(state []uint64, a, b int) int { return int(state[a] >> (4 * b) & 15) }
 
 // Next emits the transitions in which an acceptor raises its ballot or votes for a value.
 // Voting.tla calls them IncreaseMaxBal and VoteFor.
@@ -44,39 +44,40 @@ func (p *Voting) Next(state []uint64, emit func(explore.Action, []uint64)) {
 	for a := range p.Acceptors {
 		for b := 1; b <= p.Ballots; b++ {
 			if b > int(state[a]&15) {
-				p.change(state, a, b, 0, emit)
+				p.emitAcceptorStep(state, a, b, 0, emit)
 			}
 			for v := 1; v <= p.Values; v++ {
 				if p.mayVote(state, a, b, v) {
-					p.change(state, a, b, v, emit)
+					p.emitAcceptorStep(state, a, b, v, emit)
 				}
 			}
 		}
 	}
 }
 
-func (p *Voting) change(
+func (p *Voting) emitAcceptorStep(
 	state []uint64, a, b, v int, emit func(explore.Action, []uint64),
 ) {
-	copy(p.next, state)
-	p.next[a] = state[a]&^15 | uint64(b) | uint64(v)<<(4*b)
-	emit(explore.Action(a<<8|b<<4|v), p.next)
+	copy(p.successor, state)
+	p.successor[a] = state[a]&^15 | uint64(b) | uint64(v)<<(4*b)
+	emit(explore.Action(a<<8|b<<4|v), p.successor)
 }
 
 func (p *Voting) mayVote(state []uint64, a, b, v int) bool {
-	if int(state[a]&15) > b || vote(state, a, b) != 0 {
+	if int(state[a]&15) > b || voteInBallot(state, a, b) != 0 {
 		return false
 	}
 	for other := range p.Acceptors {
-		if w := vote(state, other, b); w != 0 && w != v {
+		if w := voteInBallot(state, other, b); w != 0 && w != v {
 			return false
 		}
 	}
-	return p.safe(state, b, v)
+	return p.isValueSafe(state, b, v)
 }
 
-// safe reports whether some quorum shows that no value but v can be chosen in a ballot below b.
-func (p *Voting) safe(state []uint64, b, v int) bool {
+// isValueSafe reports whether some quorum shows that no value but v can be chosen in a ballot below
+// b.
+func (p *Voting) isValueSafe(state []uint64, b, v int) bool {
 	if b == 1 && p.Recursive {
 		return true
 	}
@@ -102,7 +103,7 @@ func (p *Voting) showsSafeAt(state []uint64, q, b, v int) bool {
 	for c := b - 1; c >= 1; c-- {
 		mine, others := 0, 0
 		for a := range p.Acceptors {
-			switch w := vote(state, a, c); {
+			switch w := voteInBallot(state, a, c); {
 			case q>>a&1 == 0 || w == 0:
 			case w == v:
 				mine++
@@ -111,7 +112,7 @@ func (p *Voting) showsSafeAt(state []uint64, q, b, v int) bool {
 			}
 		}
 		switch {
-		case p.Recursive && others == 0 && p.safe(state, c, v):
+		case p.Recursive && others == 0 && p.isValueSafe(state, c, v):
 			return true
 		case !p.Recursive && mine > 0:
 			return true
@@ -129,7 +130,7 @@ func (p *Voting) Judge(state []uint64) uint32 {
 		for v := 1; v <= p.Values; v++ {
 			votes := 0
 			for a := range p.Acceptors {
-				if vote(state, a, b) == v {
+				if voteInBallot(state, a, b) == v {
 					votes++
 				}
 			}
@@ -144,15 +145,15 @@ func (p *Voting) Judge(state []uint64) uint32 {
 // Canonical implements explore.Symmetric. It has no effect unless Sorted is set.
 func (p *Voting) Canonical(state []uint64) {
 	if p.Sorted {
-		p.symmetry.canonicalize(state, 0, p.rename)
+		p.canonicalizer.canonicalize(state, 0, p.permuteValues)
 	}
 }
 
-func (p *Voting) rename(out, state []uint64, order []int) {
+func (p *Voting) permuteValues(out, state []uint64, order []int) {
 	for a := range state {
 		out[a] = state[a] & 15
 		for b := 1; b <= p.Ballots; b++ {
-			out[a] |= uint64(order[vote(state, a, b)]) << (4 * b)
+			out[a] |= uint64(order[voteInBallot(state, a, b)]) << (4 * b)
 		}
 	}
 }

@@ -8,83 +8,84 @@ import (
 
 // This file translates the decisions of a candidate or leader.
 
-// An inbox holds the replies that have reached the owner of one ballot.
-type inbox struct {
-	parts       []promisePart
-	votes       map[slot]nodes
-	answers     map[node]round
-	roundSentAt map[round]time // when the owner first sent each round
+// A ballotReplies holds the replies that have reached the owner of one ballot.
+type ballotReplies struct {
+	promiseParts    []promisePart
+	votersBySlot    map[slot]nodes
+	ackedReadRounds map[node]round
+	readRoundSentAt map[round]time // when the owner first sent each round
 }
 
 // A promisePart is a range of slots that one node's promise covers.
 type promisePart struct {
-	from node
-	span paxos.Span
+	acceptor node
+	slots    paxos.Span
 }
 
-func (in *inbox) addPart(from node, lo, hi slot) {
-	if p := (promisePart{from, paxos.Span{Lo: lo, Hi: hi}}); !slices.Contains(in.parts, p) {
-		in.parts = append(in.parts, p)
+func (in *ballotReplies) addPromisePart(from node, lo, hi slot) {
+	if p := (promisePart{from, paxos.Span{Lo: lo, Hi: hi}}); !slices.Contains(in.promiseParts, p) {
+		in.promiseParts = append(in.promiseParts, p)
 	}
 }
 
-// reporters returns the nodes whose promises for slot s have arrived.
-func (in *inbox) reporters(s slot) (q nodes) {
-	for _, p := range in.parts {
-		if p.span.Has(s) {
-			q |= p.from.set()
+// promisersFor returns the nodes whose promises for slot s have arrived.
+func (in *ballotReplies) promisersFor(s slot) (q nodes) {
+	for _, p := range in.promiseParts {
+		if p.slots.Has(s) {
+			q |= p.acceptor.singleton()
 		}
 	}
 	return q
 }
 
-func (d *disk) campaignsAt(b ballot) bool {
+func (d *nodeTracker) leadsOrCampaignsAt(b ballot) bool {
 	return d.replica.Role() != paxos.Follower && d.replica.Ballot() == b
 }
 
 // onCampaign translates a candidate's own promise, which never appears as a message.
-func (m *Monitor) onCampaign(d *disk, b ballot) {
-	in := &inbox{votes: map[slot]nodes{}, answers: map[node]round{}, roundSentAt: map[round]time{}}
-	m.inboxes.set(b, in)
-	m.everyBallot, d.nextProposal = append(m.everyBallot, b), 0
-	m.must(m.campaign(d.node, b, d.chosenPrefix))
+func (m *Monitor) onCampaign(d *nodeTracker, b ballot) {
+	in := &ballotReplies{votersBySlot: map[slot]nodes{}, ackedReadRounds: map[node]round{},
+		readRoundSentAt: map[round]time{}}
+	m.repliesByBallot.set(b, in)
+	m.everyBallot, d.nextProposalSlot = append(m.everyBallot, b), 0
+	m.requireAllowed(m.campaign(d.modelNode, b, d.chosenPrefix))
 	m.joinBallot(d, b)
 	for s := d.chosenPrefix + 1; s <= d.highestSlot; s++ {
-		if a := m.vote.get(d.node, s); m.lost.get(d.node, s) == 0 {
-			m.must(m.report(d.node, b, s, a, m.proposal.get(a, s)))
+		if a := m.vote.get(d.modelNode, s); m.lost.get(d.modelNode, s) == 0 {
+			m.requireAllowed(m.report(d.modelNode, b, s, a, m.proposal.get(a, s)))
 		} else {
-			m.must(m.reportLost(d.node, b, s))
+			m.requireAllowed(m.reportLost(d.modelNode, b, s))
 		}
 	}
-	m.reportEmptyFrom(d, b, d.highestSlot+1)
-	in.addPart(d.node, d.chosenPrefix+1, paxos.Forever)
+	m.reportNoVotesFrom(d, b, d.highestSlot+1)
+	in.addPromisePart(d.modelNode, d.chosenPrefix+1, paxos.Forever)
 }
 
-// onReply records a message at the ballot of its recipient, d.
-func (m *Monitor) onReply(d *disk, from node, msg *paxos.Message) {
-	switch in := m.inboxes.get(msg.Ballot); msg.Kind {
+// onReplyToLeader records a message at the ballot of its recipient, d.
+func (m *Monitor) onReplyToLeader(d *nodeTracker, from node, msg *paxos.Message) {
+	switch in := m.repliesByBallot.get(msg.Ballot); msg.Kind {
 	case paxos.Promise:
-		in.addPart(from, msg.Span.Lo, msg.Span.Hi)
-		if d.damaged {
-			in.addPart(from, m.beyondWindow(msg), paxos.Forever)
+		in.addPromisePart(from, msg.Span.Lo, msg.Span.Hi)
+		if d.hasLostVotes {
+			in.addPromisePart(from, m.firstSlotBeyondWindow(msg), paxos.Forever)
 		}
 	case paxos.Accepted:
 		for s := max(msg.Span.Lo, d.chosenPrefix+1); s < msg.Span.Hi; s++ {
-			in.votes[s] |= from.set()
+			in.votersBySlot[s] |= from.singleton()
 		}
 	case paxos.ReadOK:
-		in.answers[from] = max(in.answers[from], round(msg.Round))
+		in.ackedReadRounds[from] = max(in.ackedReadRounds[from], round(msg.Round))
 	}
 }
 
-// followLeader translates the new proposals and the new prefix of a replica that led or campaigned
-// at ballot b before this event.
-func (m *Monitor) followLeader(d *disk, b ballot) {
+// trackLeaderProgress translates the new proposals and the new prefix of a replica that led or
+// campaigned at ballot b before this event.
+func (m *Monitor) trackLeaderProgress(d *nodeTracker, b ballot) {
 	var e paxos.Entry
-	for s := max(d.nextProposal, m.prefix.get(b)+1); ; s++ {
+	for s := max(d.nextProposalSlot, m.prefix.get(b)+1); ; s++ {
 		if d.replica.Accepted(s, &e) == b {
-			m.onProposal(b, s, valueOf(&e))
-			d.nextProposal = s + 1
+			m.onProposal(b, s, hashEntry(&e))
+			d.nextProposalSlot = s + 1
 		} else if s > d.chosenPrefix {
 			break
 		}
@@ -95,27 +96,29 @@ func (m *Monitor) followLeader(d *disk, b ballot) {
 	}
 	// A replica that has stepped down may have done so at any of these slots. If it announces more
 	// than the model allows here, that message is rejected.
-	if !d.campaignsAt(b) {
-		err = m.stepDown(d.node)
+	if !d.leadsOrCampaignsAt(b) {
+		err = m.stepDown(d.modelNode)
 	}
-	m.must(err)
+	m.requireAllowed(err)
 }
 
 func (m *Monitor) onProposal(b ballot, s slot, v value) {
 	// The highest report of this value justifies it best, because it allows the largest quorum.
 	var adopted ballot
-	heard := m.inboxes.get(b).reporters(s)
+	heard := m.repliesByBallot.get(b).promisersFor(s)
 	for _, n := range m.everyNode {
 		if a := m.reportedVote.get(n, b, s); m.member(n, heard) && m.proposal.get(a, s) == v {
 			adopted = max(adopted, a)
 		}
 	}
-	m.must(m.propose(b, s, v, m.configAt(s), m.reportedAtMost(b, s, adopted), adopted))
+	quorum := m.nodesWithNoVoteAbove(b, s, adopted)
+	m.requireAllowed(m.propose(b, s, v, m.configAt(s), quorum, adopted))
 }
 
-// reportedAtMost returns the nodes that have told b's owner of no vote above ballot a in slot s.
-func (m *Monitor) reportedAtMost(b ballot, s slot, a ballot) nodes {
-	return m.inboxes.get(b).reporters(s).filter(func(n node) bool {
+// nodesWithNoVoteAbove returns the nodes that have told b's owner of no vote above ballot a in slot
+// s.
+func (m *Monitor) nodesWithNoVoteAbove(b ballot, s slot, a ballot) nodes {
+	return m.repliesByBallot.get(b).promisersFor(s).filter(func(n node) bool {
 		return m.reportedVote.get(n, b, s) <= a
 	})
 }

@@ -2,40 +2,42 @@ package conform
 
 import "github.com/synodlab/synod/core/paxos"
 
-// followReplica translates the changes in a replica's state since its previous event. cause is the
-// message that the replica has just processed, and is empty if there was none.
-func (m *Monitor) followReplica(d *disk, sender node, cause *paxos.Message) {
+// trackReplicaProgress translates the changes in a replica's state since its previous event. cause
+// is the message that the replica has just processed, and is empty if there was none.
+func (m *Monitor) trackReplicaProgress(d *nodeTracker, sender node, cause *paxos.Message) {
 	installed := false
 	for d.chosenPrefix < d.replica.Prefix() && !m.stopped {
 		d.chosenPrefix++
 		if a, v := d.entryInMemory(d.chosenPrefix); a == 0 {
 			installed = true // only a snapshot advances the prefix without the entry
-		} else if m.must(m.learn(d, a, v, sender, cause)) {
+		} else if m.requireAllowed(m.learnChosenValue(d, a, v, sender, cause)) {
 			m.applyEntry(d, d.chosenPrefix, v)
 		}
-		m.touchSlot(d, d.chosenPrefix)
-		m.must(m.discard(d.node, d.chosenPrefix))
+		m.trackSlot(d, d.chosenPrefix)
+		m.requireAllowed(m.discard(d.modelNode, d.chosenPrefix))
 	}
 	if installed {
-		m.loadConfigs(d)
+		m.checkLoadedConfigs(d)
 	}
-	if b := m.leading.get(d.node); b != 0 {
-		m.followLeader(d, b)
+	if b := m.leading.get(d.modelNode); b != 0 {
+		m.trackLeaderProgress(d, b)
 	}
 }
 
-// learn takes the action by which d has learned v, which it holds at ballot a in slot
+// learnChosenValue takes the action by which d has learned v, which it holds at ballot a in slot
 // d.chosenPrefix. Each kind of message allows only one action, so it is not enough that the value
 // is the chosen one.
-func (m *Monitor) learn(d *disk, a ballot, v value, sender node, cause *paxos.Message) error {
-	s, b := d.chosenPrefix, m.leading.get(d.node)
+func (m *Monitor) learnChosenValue(
+	d *nodeTracker, a ballot, v value, sender node, cause *paxos.Message,
+) error {
+	s, b := d.chosenPrefix, m.leading.get(d.modelNode)
 	switch {
 	case cause.Kind == 0 && a != paxos.Certain:
-		return m.learnFromPair(d, a, v)
+		return m.learnFromLeaderVote(d, a, v)
 	case cause.Kind == paxos.Accepted:
 		var voters nodes
 		if b != 0 {
-			voters = m.inboxes.get(b).votes[s]
+			voters = m.repliesByBallot.get(b).votersBySlot[s]
 		}
 		return m.count(b, s, v, m.configAt(s), voters)
 	case cause.Kind == paxos.Promise:
@@ -48,8 +50,8 @@ func (m *Monitor) learn(d *disk, a ballot, v value, sender node, cause *paxos.Me
 				best = max(best, other)
 			}
 		}
-		return m.derive(d.node, sender, s, testimony, best, v, m.configAt(s),
-			d.node.set()|sender.set())
+		return m.derive(d.modelNode, sender, s, testimony, best, v, m.configAt(s),
+			d.modelNode.singleton()|sender.singleton())
 	case cause.Kind == paxos.Fetch:
 		return m.recognize(cause.VBallot, s, a, v)
 	case cause.Ballot != 0:

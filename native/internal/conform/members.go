@@ -7,12 +7,12 @@ import "github.com/synodlab/synod/core/paxos"
 // initCluster sets up the model for a new cluster.
 func (m *Monitor) initCluster(c *paxos.Config) {
 	founders, err := c.Genesis.Members()
-	m.must(err)
+	m.requireAllowed(err)
 	m.window, m.lease, m.drift = slot(c.Genesis.Limits.Window), c.Lease, c.Drift
 	m.genesis = m.internConfig(&paxos.Governed{From: 1, Era: 1, Members: founders})
 	for s := range m.window + 1 {
-		m.configOf = append(m.configOf, m.genesis)
-		m.must(m.bootstrap(s))
+		m.configBySlot = append(m.configBySlot, m.genesis)
+		m.requireAllowed(m.bootstrap(s))
 	}
 }
 
@@ -25,12 +25,12 @@ func (m *Monitor) internConfig(g *paxos.Governed) config {
 	}
 	added, all := membership{Governed: *g}, g.Members.Voters()
 	for n := all.Next(0); n != paxos.NoNode; n = all.Next(n + 1) {
-		d := m.disk(g.Members.Disk(n))
-		d.name = n
-		added.voters |= d.node.set()
+		d := m.trackerFor(g.Members.Disk(n))
+		d.nodeID = n
+		added.voters |= d.modelNode.singleton()
 		// A ballot keeps its first owner, so the model rejects a second disk that uses it.
-		if life := g.Members.Life(n); m.owners.get(n, life) == nil {
-			m.owners.set(n, life, d)
+		if life := g.Members.Life(n); m.ballotOwners.get(n, life) == nil {
+			m.ballotOwners.set(n, life, d)
 		}
 	}
 	m.configs = append(m.configs, added)
@@ -39,35 +39,38 @@ func (m *Monitor) internConfig(g *paxos.Governed) config {
 
 // configAt returns the configuration of slot s. If no node can know it yet, it returns another one,
 // which the model then rejects.
-func (m *Monitor) configAt(s slot) config { return m.configOf[min(s, slot(len(m.configOf)-1))] }
+func (m *Monitor) configAt(s slot) config {
+	return m.configBySlot[min(s, slot(len(m.configBySlot)-1))]
+}
 
 // replicaConfig returns the configuration that d's replica has for the undecided slot s.
-func (m *Monitor) replicaConfig(d *disk, s slot) config {
-	m.governing = d.replica.Governing(m.governing[:0])
-	i := len(m.governing) - 1
-	for i > 0 && m.governing[i].From > s {
+func (m *Monitor) replicaConfig(d *nodeTracker, s slot) config {
+	m.configBuf = d.replica.Governing(m.configBuf[:0])
+	i := len(m.configBuf) - 1
+	for i > 0 && m.configBuf[i].From > s {
 		i--
 	}
-	return m.internConfig(&m.governing[i])
+	return m.internConfig(&m.configBuf[i])
 }
 
 // applyEntry translates the effect that v, which d has just learned in slot s, has on the members.
-func (m *Monitor) applyEntry(d *disk, s slot, v value) {
+func (m *Monitor) applyEntry(d *nodeTracker, s slot, v value) {
 	t := s + m.window
 	c := m.replicaConfig(d, t)
-	if t == slot(len(m.configOf)) {
-		m.configOf = append(m.configOf, c)
+	if t == slot(len(m.configBySlot)) {
+		m.configBySlot = append(m.configBySlot, c)
 	}
-	m.must(m.configure(s, v, t-1, t, m.configAt(t-1), c))
+	m.requireAllowed(m.configure(s, v, t-1, t, m.configAt(t-1), c))
 }
 
-// loadConfigs checks the configurations that d has from a snapshot or a replay. A configuration
-// includes its first slot, so it is enough to check where each one begins and where the last ends.
-func (m *Monitor) loadConfigs(d *disk) {
+// checkLoadedConfigs checks the configurations that d has from a snapshot or a replay. A
+// configuration includes its first slot, so it is enough to check where each one begins and where
+// the last ends.
+func (m *Monitor) checkLoadedConfigs(d *nodeTracker) {
 	first, last := d.chosenPrefix+1, d.chosenPrefix+m.window
 	for _, g := range d.replica.Governing(nil) {
 		for _, s := range [...]slot{max(g.From-1, first), max(g.From, first), last} {
-			m.must(m.loadConfig(m.replicaConfig(d, s), s))
+			m.requireAllowed(m.loadConfig(m.replicaConfig(d, s), s))
 		}
 	}
 }

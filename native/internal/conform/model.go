@@ -26,7 +26,7 @@ type (
 
 const maxNodes = 64
 
-func (n node) set() nodes { return 1 << n }
+func (n node) singleton() nodes { return 1 << n }
 
 func (q nodes) String() string { return fmt.Sprintf("%#b", uint64(q)) }
 func (v value) String() string { return fmt.Sprintf("%#x", uint64(v)) }
@@ -35,13 +35,13 @@ func (v value) String() string { return fmt.Sprintf("%#x", uint64(v)) }
 func (q nodes) filter(test func(node) bool) (subset nodes) {
 	for ; q != 0; q &= q - 1 {
 		if n := node(bits.TrailingZeros64(uint64(q))); test(n) {
-			subset |= n.set()
+			subset |= n.singleton()
 		}
 	}
 	return subset
 }
 
-func valueOf(e *paxos.Entry) value {
+func hashEntry(e *paxos.Entry) value {
 	return value(e.Digest() ^ uint64(crc32.ChecksumIEEE(e.Data)))
 }
 
@@ -54,13 +54,13 @@ type model struct {
 	everyBallot []ballot
 	everySlot   []slot
 
-	genesis      config
-	window       slot
-	lease, drift time
-	grantAges    [maxNodes]time // for the read that is being served
-	configs      []membership
-	configOf     []config // by slot, as the first node to reach it has computed it
-	owners       table2[paxos.NodeID, paxos.Life, *disk]
+	genesis        config
+	window         slot
+	lease, drift   time
+	leaseGrantAges [maxNodes]time // for the read that is being served
+	configs        []membership
+	configBySlot   []config // by slot, as the first node to reach it has computed it
+	ballotOwners   table2[paxos.NodeID, paxos.Life, *nodeTracker]
 }
 
 type membership struct {
@@ -69,14 +69,14 @@ type membership struct {
 }
 
 func (m *model) owner(b ballot) node {
-	if d := m.owners.get(b.Node(), b.Life()); d != nil {
-		return d.node
+	if d := m.ballotOwners.get(b.Node(), b.Life()); d != nil {
+		return d.modelNode
 	}
 	return maxNodes // no configuration lists the ballot's incarnation
 }
 
-func (m *model) member(n node, q nodes) bool  { return q&n.set() != 0 }
-func (m *model) grantAge(_ read, n node) time { return m.grantAges[n] }
+func (m *model) member(n node, q nodes) bool  { return q&n.singleton() != 0 }
+func (m *model) grantAge(_ read, n node) time { return m.leaseGrantAges[n] }
 func (m *model) next(s, t slot) bool          { return t == s+1 }
 func (m *model) inFirstWindow(s slot) bool    { return s <= m.window }
 func (m *model) windowApart(s, t slot) bool   { return s > 0 && t == s+m.window }
@@ -91,7 +91,7 @@ func (m *model) prepareQuorum(q nodes, c config) bool { return !m.acceptQuorum(^
 // changes reports whether a node has computed the same configuration as the first node did. The
 // proof assumes only that the result is deterministic. Package invariant checks that it is right.
 func (m *model) changes(_ config, s slot, _ value, after config) bool {
-	return m.configOf[s+m.window] == after
+	return m.configBySlot[s+m.window] == after
 }
 
 func forall[T any](all []T, holds func(T) bool) bool {

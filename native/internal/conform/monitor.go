@@ -20,37 +20,37 @@ import (
 // its disk. The zero value is ready to use.
 type Monitor struct {
 	model
-	disks    []*disk // by node
-	current  *disk   // the node whose event is being translated
-	inboxes  table1[ballot, *inbox]
-	lastRead read
-	stopped  bool
-	err      error
+	trackers        []*nodeTracker // by node
+	currentNode     *nodeTracker   // the node whose event is being translated
+	repliesByBallot table1[ballot, *ballotReplies]
+	lastReadID      read
+	stopped         bool
+	err             error
 
-	governing []paxos.Governed // a buffer for Replica.Governing
+	configBuf []paxos.Governed // a buffer for Replica.Governing
 }
 
-// A disk holds the facts about one node that are needed to translate its events.
-type disk struct {
-	node    node
-	id      paxos.DiskID
-	name    paxos.NodeID
-	replica *paxos.Replica // nil for a witness
-	now     time
+// A nodeTracker holds the facts about one node that are needed to translate its events.
+type nodeTracker struct {
+	modelNode node
+	diskID    paxos.DiskID
+	nodeID    paxos.NodeID
+	replica   *paxos.Replica // nil for a witness
+	now       time
 
-	chosenPrefix slot // the replica's chosen prefix at its previous event
-	highestSlot  slot // the highest slot about which the model knows anything at this node
-	nextProposal slot
-	writes       []write
-	unreadable   []paxos.Record // the lost votes of the replay that is in progress
-	damaged      bool           // the replica has started with lost votes
+	chosenPrefix     slot // the replica's chosen prefix at its previous event
+	highestSlot      slot // the highest slot about which the model knows anything at this node
+	nextProposalSlot slot
+	pendingWrites    []pendingWrite
+	unreadableVotes  []paxos.Record // the lost votes of the replay that is in progress
+	hasLostVotes     bool           // the replica has started with lost votes
 
-	reads        []read                      // the reads that have no result yet
-	readArrivals table2[ballot, round, time] // when each Read first arrived
-	grants       map[ballot]time             // when the latest grant that was sent began
+	pendingReads     []read                      // the reads that have no result yet
+	readArrivalTimes table2[ballot, round, time] // when each Read first arrived
+	leaseGrantedAt   map[ballot]time             // when the latest grant that was sent began
 
-	leaderVotesEnd table1[ballot, slot] // the end of the leader's votes that have arrived
-	vouchedRead    table1[ballot, read] // the latest read for which this node has vouched
+	leaderVotesEnd   table1[ballot, slot] // the end of the leader's votes that have arrived
+	lastFollowerRead table1[ballot, read] // the latest read for which this node has vouched
 }
 
 // Err returns the first step that the model has rejected, or nil.
@@ -78,40 +78,42 @@ func (m *Monitor) Steps() Steps {
 	return counts
 }
 
-// must records the result of an action that the run has taken, and reports whether it was allowed.
-func (m *Monitor) must(err error) bool {
+// requireAllowed records the result of an action that the run has taken, and reports whether it was
+// allowed.
+func (m *Monitor) requireAllowed(err error) bool {
 	if err != nil && !m.stopped {
-		m.err = fmt.Errorf("the model rejects a step of node ID %d: %w", m.current.name, err)
+		m.err = fmt.Errorf("the model rejects a step of node ID %d: %w", m.currentNode.nodeID, err)
 		m.stopped = true
 	}
 	return !m.stopped
 }
 
-func (m *Monitor) disk(id paxos.DiskID) *disk {
-	for _, d := range m.disks {
-		if d.id == id {
+func (m *Monitor) trackerFor(id paxos.DiskID) *nodeTracker {
+	for _, d := range m.trackers {
+		if d.diskID == id {
 			return d
 		}
 	}
-	d := &disk{node: node(len(m.disks)), id: id, grants: map[ballot]time{}}
-	m.disks, m.everyNode = append(m.disks, d), append(m.everyNode, d.node)
-	m.stopped = m.stopped || len(m.disks) > maxNodes
+	d := &nodeTracker{modelNode: node(len(m.trackers)), diskID: id,
+		leaseGrantedAt: map[ballot]time{}}
+	m.trackers, m.everyNode = append(m.trackers, d), append(m.everyNode, d.modelNode)
+	m.stopped = m.stopped || len(m.trackers) > maxNodes
 	return d
 }
 
 // beginEvent begins an event of a node at the given time, which may be 0 if it is unknown. It
 // returns nil if the Monitor has stopped.
-func (m *Monitor) beginEvent(id paxos.DiskID, now time) *disk {
+func (m *Monitor) beginEvent(id paxos.DiskID, now time) *nodeTracker {
 	if m.stopped {
 		return nil
 	}
-	m.current = m.disk(id)
-	m.current.now = max(m.current.now, now)
-	return m.current
+	m.currentNode = m.trackerFor(id)
+	m.currentNode.now = max(m.currentNode.now, now)
+	return m.currentNode
 }
 
-// touchSlot notes that d has state in slot s.
-func (m *Monitor) touchSlot(d *disk, s slot) {
+// trackSlot notes that d has state in slot s.
+func (m *Monitor) trackSlot(d *nodeTracker, s slot) {
 	d.highestSlot = max(d.highestSlot, s)
 	for slot(len(m.everySlot)) < s {
 		m.everySlot = append(m.everySlot, slot(len(m.everySlot))+1)
@@ -124,18 +126,18 @@ func (m *Monitor) Stepped(id, from paxos.DiskID, now paxos.Time, msg *paxos.Mess
 	if d == nil {
 		return
 	}
-	sender := m.disk(from).node
+	sender := m.trackerFor(from).modelNode
 	switch {
 	case msg.Kind == paxos.Read:
-		m.onRead(d, msg)
+		m.onReadReceived(d, msg)
 	case msg.Kind == paxos.Voted:
 		d.leaderVotesEnd.set(msg.Ballot, max(d.leaderVotesEnd.get(msg.Ballot), msg.Span.Hi))
-	case isHandOver(msg):
-		m.onHandOver(d, msg.Ballot)
-	case msg.Ballot != 0 && msg.Ballot == m.leading.get(d.node):
-		m.onReply(d, sender, msg)
+	case isLeaderTransfer(msg):
+		m.onLeaderTransfer(d, msg.Ballot)
+	case msg.Ballot != 0 && msg.Ballot == m.leading.get(d.modelNode):
+		m.onReplyToLeader(d, sender, msg)
 	}
-	m.followReplica(d, sender, msg)
+	m.trackReplicaProgress(d, sender, msg)
 }
 
 // Drained reports the output of a started replica.
@@ -144,20 +146,21 @@ func (m *Monitor) Drained(id paxos.DiskID, now paxos.Time, o *paxos.Output) {
 	if d == nil {
 		return
 	}
-	m.followReplica(d, d.node, &paxos.Message{})
+	m.trackReplicaProgress(d, d.modelNode, &paxos.Message{})
 	for i := range o.Write {
-		d.addWrite(&o.Write[i])
+		d.addPendingWrite(&o.Write[i])
 	}
 	for i := range o.Send {
 		m.onSend(d, &o.Send[i])
 	}
 	for i := range o.Chosen {
-		if s := o.First + slot(i); !m.learned.get(s, valueOf(&o.Chosen[i])) {
-			m.must(fmt.Errorf("it executes a value in slot %d that no node has learned", s))
+		if s := o.First + slot(i); !m.learned.get(s, hashEntry(&o.Chosen[i])) {
+			m.requireAllowed(
+				fmt.Errorf("it executes a value in slot %d that no node has learned", s))
 		}
 	}
 	for _, result := range o.Reads {
-		m.onConfirmed(d, result)
+		m.onReadConfirmed(d, result)
 	}
 }
 
@@ -171,15 +174,16 @@ func (m *Monitor) Witnessed(id paxos.DiskID, votes [][]byte, promised ballot, re
 	entries := make([]paxos.Entry, 1+len(replies)/paxos.EntryHeaderBytes)
 	for _, row := range votes {
 		var rec paxos.Record
-		if _, err := paxos.DecodeRecord(row, &rec, entries); m.must(err) {
-			m.onDurable(d, write{0, rec.Ballot, rec.Span.Lo, valueOf(&rec.Entries[0])})
+		if _, err := paxos.DecodeRecord(row, &rec, entries); m.requireAllowed(err) {
+			m.onWriteDurable(d,
+				pendingWrite{0, rec.Ballot, rec.Span.Lo, hashEntry(&rec.Entries[0])})
 		}
 	}
-	m.must(m.promise(d.node, promised))
+	m.requireAllowed(m.promise(d.modelNode, promised))
 	for len(replies) > 0 {
 		var msg paxos.Message
 		n, err := paxos.DecodeMessage(replies, &msg, entries)
-		if !m.must(err) {
+		if !m.requireAllowed(err) {
 			return
 		}
 		m.onSend(d, &msg)

@@ -4,13 +4,13 @@ package conform
 // and has the zero value in every entry.
 type (
 	table1[A comparable, V any]       struct{ entries map[A]V }
-	table2[A, B comparable, V any]    struct{ table1[pair[A, B], V] }
-	table3[A, B, C comparable, V any] struct{ table2[pair[A, B], C, V] }
+	table2[A, B comparable, V any]    struct{ table1[keyPair[A, B], V] }
+	table3[A, B, C comparable, V any] struct{ table2[keyPair[A, B], C, V] }
 )
 
-type pair[A, B comparable] struct {
-	a A
-	b B
+type keyPair[A, B comparable] struct {
+	first  A
+	second B
 }
 
 func (t *table1[A, V]) get(a A) V { return t.entries[a] }
@@ -22,8 +22,8 @@ func (t *table1[A, V]) set(a A, v V) {
 	t.entries[a] = v
 }
 
-func (t *table2[A, B, V]) get(a A, b B) V    { return t.table1.get(pair[A, B]{a, b}) }
-func (t *table2[A, B, V]) set(a A, b B, v V) { t.table1.set(pair[A, B]{a, b}, v) }
+func (t *table2[A, B, V]) get(a A, b B) V    { return t.table1.get(keyPair[A, B]{a, b}) }
+func (t *table2[A, B, V]) set(a A, b B, v V) { t.table1.set(keyPair[A, B]{a, b}, v) }
 
-func (t *table3[A, B, C, V]) get(a A, b B, c C) V    { return t.table2.get(pair[A, B]{a, b}, c) }
-func (t *table3[A, B, C, V]) set(a A, b B, c C, v V) { t.table2.set(pair[A, B]{a, b}, c, v) }
+func (t *table3[A, B, C, V]) get(a A, b B, c C) V    { return t.table2.get(keyPair[A, B]{a, b}, c) }
+func (t *table3[A, B, C, V]) set(a A, b B, c C, v V) { t.table2.set(keyPair[A, B]{a, b}, c, v) }

@@ -22,7 +22,7 @@ type Range struct {
 
 	mu          sync.Mutex
 	startedRuns uint64
-	totals      Totals
+	runTotals   Totals
 }
 
 // An Outcome is the part of a run's result that counts toward the limits and the totals.
@@ -52,11 +52,11 @@ func (r *Range) Run(ctx context.Context, newWorker func() func(seed uint64) Outc
 		run := newWorker()
 		workers.Go(func() {
 			for ctx.Err() == nil {
-				seed, ok := r.next()
+				seed, ok := r.nextSeed()
 				if !ok {
 					return
 				}
-				r.add(run(seed))
+				r.addOutcome(run(seed))
 			}
 		})
 	}
@@ -67,27 +67,28 @@ func (r *Range) Run(ctx context.Context, newWorker func() func(seed uint64) Outc
 func (r *Range) Totals() Totals {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.totals
+	return r.runTotals
 }
 
-func (r *Range) next() (seed uint64, ok bool) {
+func (r *Range) nextSeed() (seed uint64, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.Count != 0 && r.startedRuns == r.Count || r.Events != 0 && r.totals.Events >= r.Events ||
-		!r.KeepGoing && r.totals.Failed > 0 {
+	if r.Count != 0 && r.startedRuns == r.Count ||
+		r.Events != 0 && r.runTotals.Events >= r.Events ||
+		!r.KeepGoing && r.runTotals.Failed > 0 {
 		return 0, false
 	}
 	r.startedRuns++
 	return r.First + r.startedRuns - 1, true
 }
 
-func (r *Range) add(o Outcome) {
+func (r *Range) addOutcome(o Outcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.totals.Runs++
-	r.totals.Events += o.Events
-	r.totals.Virtual += o.Virtual
+	r.runTotals.Runs++
+	r.runTotals.Events += o.Events
+	r.runTotals.Virtual += o.Virtual
 	if o.Failed {
-		r.totals.Failed++
+		r.runTotals.Failed++
 	}
 }

@@ -9,8 +9,8 @@ import (
 // dropTryPrefixes removes the prefix `try`, which skips an impossible step, from each step, as long
 // as the plan still fails in the same way.
 func (s *shrinker) dropTryPrefixes() {
-	for i := range s.best.Steps {
-		if s.best.Steps[i].Try {
+	for i := range s.smallest.Steps {
+		if s.smallest.Steps[i].Try {
 			s.tryChange(func(p *Plan) { p.Steps[i].Try = false })
 		}
 	}
@@ -18,7 +18,7 @@ func (s *shrinker) dropTryPrefixes() {
 
 // result returns the smallest plan found, as a scenario that expects its failure.
 func (s *shrinker) result() *Shrunk {
-	p := s.best.clone()
+	p := s.smallest.clone()
 	p.Title = "Found by seed " + strconv.FormatUint(s.seed, 10) + ": " + s.failure.Name
 	// End the scenario at the time of the failure, because the client might get its answer later.
 	if s.failure.Name == Unanswered {
@@ -30,26 +30,26 @@ func (s *shrinker) result() *Shrunk {
 		p.About = append(p.About, "The scenario language has no expectation for this failure: "+
 			firstLine(s.failure.Detail))
 	}
-	return &Shrunk{Plan: p, Failure: s.failure, Tries: s.tries, Text: canonicalText(p)}
+	return &Shrunk{Plan: p, Failure: s.failure, Tries: s.tries, Text: formatScenario(p)}
 }
 
-// canonicalText returns the formatted scenario. It prefers the readable form with absolute times,
+// formatScenario returns the formatted scenario. It prefers the readable form with absolute times,
 // but that form may behave differently, so it falls back to the exact text that failed.
-func canonicalText(p *Plan) string {
+func formatScenario(p *Plan) string {
 	for _, text := range []string{p.Shown(), p.Text()} {
 		file, err := scenario.Parse("shrunk", text, scenario.Known())
 		if err != nil {
 			continue
 		}
-		if v, err := run(file); err == nil && (v.Passed || len(p.Claims) == 0) {
+		if v, err := runScenarioFile(file); err == nil && (v.Passed || len(p.Claims) == 0) {
 			return scenario.Format(file)
 		}
 	}
 	return p.Text()
 }
 
-// run runs a scenario file. A panic counts as a run that did not pass.
-func run(file *scenario.File) (v *scenario.Verdict, err error) {
+// runScenarioFile runs a scenario file. A panic counts as a run that did not pass.
+func runScenarioFile(file *scenario.File) (v *scenario.Verdict, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			v = &scenario.Verdict{}

@@ -7,26 +7,26 @@ import "math/bits"
 // those of the previous state. For each state in turn, the tree stores a one for each child and
 // then a zero. The initial states are the children of a virtual root, which comes first.
 type parentTree struct {
-	words []uint64
-	bits  int
+	bitVector []uint64
+	bitCount  int
 }
 
 // addChild adds a child to the current parent.
 func (t *parentTree) addChild() {
 	t.grow()
-	t.words[t.bits>>6] |= 1 << (t.bits & 63)
-	t.bits++
+	t.bitVector[t.bitCount>>6] |= 1 << (t.bitCount & 63)
+	t.bitCount++
 }
 
 // nextParent ends the children of the current parent, and moves on to the next.
 func (t *parentTree) nextParent() {
 	t.grow()
-	t.bits++
+	t.bitCount++
 }
 
 func (t *parentTree) grow() {
-	if t.bits>>6 == len(t.words) {
-		t.words = append(t.words, 0)
+	if t.bitCount>>6 == len(t.bitVector) {
+		t.bitVector = append(t.bitVector, 0)
 	}
 }
 
@@ -41,14 +41,14 @@ type parentIterator struct {
 // argument is the total number of states. parentTree.nextParent must have been called for each of
 // them.
 func (t *parentTree) iterator(states int) parentIterator {
-	return parentIterator{t, t.bits, t.bits - states}
+	return parentIterator{t, t.bitCount, t.bitCount - states}
 }
 
 // parent advances to the previous state and returns its parent, or -1 for an initial state.
 func (c *parentIterator) parent() int {
 	for {
 		last := c.bitsLeft - 1
-		word := c.tree.words[last>>6] << (63 - last&63)
+		word := c.tree.bitVector[last>>6] << (63 - last&63)
 		if zeros := bits.LeadingZeros64(word); word != 0 {
 			c.bitsLeft, c.zerosLeft = last-zeros, c.zerosLeft-zeros
 			return c.zerosLeft - 1
@@ -62,7 +62,7 @@ func (c *parentIterator) parent() int {
 // number of zeros before that bit, minus one for the virtual root.
 func (t *parentTree) parent(i int) int {
 	left := i
-	for n, word := range t.words {
+	for n, word := range t.bitVector {
 		if ones := bits.OnesCount64(word); left >= ones {
 			left -= ones
 			continue

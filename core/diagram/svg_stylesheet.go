@@ -2,13 +2,15 @@ package diagram
 
 // themeColors holds a theme's colors for the background, the text and everything else that is not
 // colored by node.
-type themeColors struct{ background, text, soft, faint, line, tint, bad string }
+type themeColors struct {
+	background, text, mutedText, faintLine, lifeline, partitionFill, failure string
+}
 
 var (
-	lightColors = themeColors{background: "#ffffff", text: "#1d2026", soft: "#5d6470",
-		faint: "#c3c8d0", line: "#9aa1ac", tint: "#f8f7f3", bad: "#c4122f"}
-	darkColors = themeColors{background: "#14161b", text: "#eceef2", soft: "#a3aab6",
-		faint: "#3d434e", line: "#6d7582", tint: "#20232b", bad: "#ff6b7d"}
+	lightColors = themeColors{background: "#ffffff", text: "#1d2026", mutedText: "#5d6470",
+		faintLine: "#c3c8d0", lifeline: "#9aa1ac", partitionFill: "#f8f7f3", failure: "#c4122f"}
+	darkColors = themeColors{background: "#14161b", text: "#eceef2", mutedText: "#a3aab6",
+		faintLine: "#3d434e", lifeline: "#6d7582", partitionFill: "#20232b", failure: "#ff6b7d"}
 )
 
 const shapeCSS = `text{font:11px system-ui,-apple-system,"Segoe UI",Roboto,sans-serif;` +
@@ -32,35 +34,35 @@ const shapeCSS = `text{font:11px system-ui,-apple-system,"Segoe UI",Roboto,sans-
 // writeStyleSheet writes the style sheet: first the rules common to all themes, then the colors of
 // each theme. It uses no CSS variables, because many programs that rasterize SVG do not support
 // them.
-func (p *picture) writeStyleSheet() {
-	p.raw("<style>" + shapeCSS)
-	switch p.svg.Theme {
+func (p *svgRenderer) writeStyleSheet() {
+	p.writeRaw("<style>" + shapeCSS)
+	switch p.options.Theme {
 	case ThemeDark:
 		p.writeColors(&darkColors, true)
 	case ThemeLight:
 		p.writeColors(&lightColors, false)
 	default:
 		p.writeColors(&lightColors, false)
-		p.raw("@media (prefers-color-scheme:dark){")
+		p.writeRaw("@media (prefers-color-scheme:dark){")
 		p.writeColors(&darkColors, true)
-		p.raw("}")
+		p.writeRaw("}")
 	}
-	if p.d.opt.Vertical {
-		p.raw(".t{font-size:10px}")
+	if p.layout.opt.Vertical {
+		p.writeRaw(".t{font-size:10px}")
 	}
-	p.raw("</style>\n")
+	p.writeRaw("</style>\n")
 }
 
-func (p *picture) writeColors(k *themeColors, dark bool) {
-	p.raw(".paper,.p,.fold{fill:" + k.background + "}.t,.e,.i{stroke:" + k.background + "}" +
-		"text{fill:" + k.text + "}.about,.tick,.skip,.key{fill:" + k.soft + "}" +
-		".life,.still{stroke:" + k.line + "}.gone,.axis,.cut{stroke:" + k.faint + "}" +
-		".hair,.q{stroke:" + k.soft + "}.g{fill:" + k.soft + "}.band{fill:" + k.tint + "}" +
-		".bandtext{fill:" + k.soft + ";font-style:italic}" +
-		".v{fill:" + k.bad + "}.hair.bad{stroke:" + k.bad + "}.t.bad{fill:" + k.bad + "}" +
-		".t.said{fill:" + k.text + "}")
+func (p *svgRenderer) writeColors(k *themeColors, dark bool) {
+	p.writeRaw(".paper,.p,.fold{fill:" + k.background + "}.t,.e,.i{stroke:" + k.background + "}" +
+		"text{fill:" + k.text + "}.about,.tick,.skip,.key{fill:" + k.mutedText + "}" +
+		".life,.still{stroke:" + k.lifeline + "}.gone,.axis,.cut{stroke:" + k.faintLine + "}" +
+		".hair,.q{stroke:" + k.mutedText + "}.g{fill:" + k.mutedText + "}.band{fill:" +
+		k.partitionFill + "}" + ".bandtext{fill:" + k.mutedText + ";font-style:italic}" +
+		".v{fill:" + k.failure + "}.hair.bad{stroke:" + k.failure + "}.t.bad{fill:" + k.failure +
+		"}" + ".t.said{fill:" + k.text + "}")
 	for hue, colour := range Palette(dark) {
 		p.printf(".o%{color:", int32(hue))
-		p.raw(colour + "}")
+		p.writeRaw(colour + "}")
 	}
 }

@@ -3,19 +3,19 @@ package explore
 // pairMap is a map from pairs of uint32 values to uint32 values. It is an open-addressing hash
 // table that supports neither deletion nor iteration.
 type pairMap struct {
-	cells []cell
-	used  int
+	cells     []pairMapCell
+	usedCells int
 }
 
-// cell is one slot of a pairs table.
-type cell struct {
+// pairMapCell is one slot of a pairMap.
+type pairMapCell struct {
 	key uint64
 	val uint64 // the value plus 1; 0 if the cell is free
 }
 
 // get returns the value for the key (a, b), and whether the key is present.
 func (p *pairMap) get(a, b uint32) (uint32, bool) {
-	if p.used == 0 {
+	if p.usedCells == 0 {
 		return 0, false
 	}
 	key := uint64(a)<<32 | uint64(b)
@@ -33,14 +33,14 @@ func (p *pairMap) get(a, b uint32) (uint32, bool) {
 // put stores v under the key (a, b), which must not be present yet.
 func (p *pairMap) put(a, b, v uint32) {
 	// Keep the table at most half full, so that probe sequences stay short.
-	if 2*(p.used+1) > len(p.cells) {
+	if 2*(p.usedCells+1) > len(p.cells) {
 		p.grow()
 	}
-	p.used++
-	p.insert(cell{uint64(a)<<32 | uint64(b), uint64(v) + 1})
+	p.usedCells++
+	p.insert(pairMapCell{uint64(a)<<32 | uint64(b), uint64(v) + 1})
 }
 
-func (p *pairMap) insert(c cell) {
+func (p *pairMap) insert(c pairMapCell) {
 	mask := uint64(len(p.cells) - 1)
 	i := mixHash(c.key) & mask
 	for p.cells[i].val != 0 {
@@ -51,7 +51,7 @@ func (p *pairMap) insert(c cell) {
 
 func (p *pairMap) grow() {
 	old := p.cells
-	p.cells = make([]cell, max(16, 2*len(old)))
+	p.cells = make([]pairMapCell, max(16, 2*len(old)))
 	for _, c := range old {
 		if c.val != 0 {
 			p.insert(c)
@@ -69,19 +69,19 @@ func mixHash(h uint64) uint64 {
 // setInterner assigns IDs to sets and multisets of numbers by hash consing. A set is stored as its
 // highest element and the ID of the rest, so equal sets have equal IDs. ID 0 is the empty set.
 type setInterner struct {
-	list  []consCell
+	cells []consCell
 	index pairMap
 }
 
-type consCell struct{ rest, top uint32 }
+type consCell struct{ tail, head uint32 }
 
 func (s *setInterner) cons(rest, top uint32) uint32 {
 	if at, ok := s.index.get(rest, top); ok {
 		return at
 	}
-	s.list = append(s.list, consCell{rest, top})
-	s.index.put(rest, top, uint32(len(s.list)))
-	return uint32(len(s.list))
+	s.cells = append(s.cells, consCell{rest, top})
+	s.index.put(rest, top, uint32(len(s.cells)))
+	return uint32(len(s.cells))
 }
 
 // add returns set with x added. If x is already present, it adds another copy only if many is true.
@@ -89,33 +89,33 @@ func (s *setInterner) add(set, x uint32, many bool) uint32 {
 	if set == 0 {
 		return s.cons(0, x)
 	}
-	c := s.list[set-1]
+	c := s.cells[set-1]
 	switch {
-	case x > c.top || x == c.top && many:
+	case x > c.head || x == c.head && many:
 		return s.cons(set, x)
-	case x == c.top:
+	case x == c.head:
 		return set
 	}
-	return s.cons(s.add(c.rest, x, many), c.top)
+	return s.cons(s.add(c.tail, x, many), c.head)
 }
 
 // remove returns set with one copy of x removed. The set must contain x.
 func (s *setInterner) remove(set, x uint32) uint32 {
-	c := s.list[set-1]
-	if c.top == x {
-		return c.rest
+	c := s.cells[set-1]
+	if c.head == x {
+		return c.tail
 	}
-	return s.cons(s.remove(c.rest, x), c.top)
+	return s.cons(s.remove(c.tail, x), c.head)
 }
 
 // has reports whether x is in set.
 func (s *setInterner) has(set, x uint32) bool {
 	for set != 0 {
-		c := s.list[set-1]
-		if c.top <= x {
-			return c.top == x
+		c := s.cells[set-1]
+		if c.head <= x {
+			return c.head == x
 		}
-		set = c.rest
+		set = c.tail
 	}
 	return false
 }

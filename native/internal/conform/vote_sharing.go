@@ -1,0 +1,50 @@
+package conform
+
+import "github.com/synodlab/synod/core/paxos"
+
+// This file translates the decisions that a leader and one follower make without a third node.
+
+func (m *Monitor) onLeaderVotesSent(msg *paxos.Message) {
+	m.requireAllowed(m.announce(msg.Ballot, msg.Chosen))
+	for s := msg.Span.Lo; s < msg.Span.Hi && !m.stopped; s++ {
+		m.requireAllowed(m.share(msg.Ballot, s))
+	}
+}
+
+// learnFromLeaderVote takes the action by which d has learned v, its vote at ballot b, during a
+// Drain.
+func (m *Monitor) learnFromLeaderVote(d *nodeTracker, b ballot, v value) error {
+	s, voters := d.chosenPrefix, d.modelNode.singleton()
+	if s < d.leaderVotesEnd.get(b) {
+		voters |= m.owner(b).singleton()
+	}
+	return m.countPair(d.modelNode, b, s-1, s, v, m.configAt(s), voters)
+}
+
+// Vouched reports that Replica.Vouch has just returned b, which is not 0.
+func (m *Monitor) Vouched(id paxos.DiskID, b paxos.Ballot) {
+	d := m.beginEvent(id, 0)
+	if d == nil {
+		return
+	}
+	m.lastReadID++
+	d.lastFollowerRead.set(b, m.lastReadID)
+	m.requireAllowed(m.beginFollowerRead(m.lastReadID, b))
+	m.requireAllowed(m.vouch(m.lastReadID, d.modelNode))
+}
+
+// ReadFor reports that Replica.ReadFor has just returned an index for the disk asker. The index is
+// checked for the latest read that the asker has vouched for, which needs the highest index.
+func (m *Monitor) ReadFor(id, asker paxos.DiskID, vouched paxos.Ballot, index paxos.Slot) {
+	d := m.beginEvent(id, 0)
+	if d == nil {
+		return
+	}
+	follower, b, s := m.trackerFor(asker), d.replica.Ballot(), index+1
+	var prepared nodes
+	if m.repliesByBallot.get(b) != nil {
+		prepared = m.nodesWithNoVoteAbove(b, s, 0)
+	}
+	m.requireAllowed(m.confirmPair(follower.lastFollowerRead.get(vouched), b, index, s,
+		m.configAt(s), prepared, d.modelNode.singleton()|follower.modelNode.singleton()))
+}
