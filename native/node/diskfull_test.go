@@ -68,7 +68,7 @@ func countFill() []byte {
 		End: []byte("fill0"), CountOnly: true}})
 }
 
-// makeRoom deletes what fillUp wrote, and waits until writes are served again.
+// freeSpace deletes what fillUp wrote, and waits until writes are served again.
 func (c *cluster) freeSpace(id paxos.NodeID) {
 	c.t.Helper()
 	deleted := c.answer(id, deleteFill())
@@ -109,6 +109,9 @@ func TestFullDiskRefusesWritesUntilDeletionsFreeSpace(t *testing.T) {
 		if round == 1 { // a node can restart on a full disk
 			c.stop(1)
 			c.start(1)
+			// The node accepts a few writes until it has measured its space twice. Wait for the
+			// refusal here, or it could arrive after the deletion, and end the next round early.
+			require.Less(t, c.fillUp(1), keys/2)
 		}
 		if round == 2 { // another program fills the disk; the log uses up its current file
 			disk.Resize(disk.Used())
