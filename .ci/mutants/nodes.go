@@ -25,7 +25,7 @@ const nodeSimPackage = "native/internal/storesim"
 const minKillingSeeds = 3
 
 var (
-	passedScriptPattern = regexp.MustCompile(`--- PASS: (TestRegressions/\S+)`)
+	passedScriptPattern = regexp.MustCompile(`--- PASS: (TestRegressionScriptsPass/\S+)`)
 	failedCheckPattern  = regexp.MustCompile(`the check "(.+?)" fails`)
 	failedSeedPattern   = regexp.MustCompile(`synod fuzz --whole-node --seed \d+: [^:]+`)
 )
@@ -36,7 +36,7 @@ func runRegressionScripts(all []mutant, wanted *regexp.Regexp) error {
 		return m.regressionScript == "" || !wanted.MatchString(m.name)
 	})
 	return killInNodeSimulation(all, checkKilledByScript, func(m mutant) []string {
-		return []string{"-test.v", "-test.run=^TestRegressions$/^" + m.regressionScript + "$"}
+		return []string{"-test.v", "-test.run=^TestRegressionScriptsPass$/^" + m.regressionScript + "$"}
 	})
 }
 

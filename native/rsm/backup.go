@@ -16,7 +16,7 @@ import (
 // Backup was called. Like Read, it needs a leader. It first writes a snapshot to the data
 // directory, so commands continue however slow w is. After an error, discard the output.
 func (g *Group) Backup(ctx context.Context, w io.Writer) error {
-	return classify(backup.Write(ctx, g.engine, g.cfg, w), ErrStorage)
+	return classifyError(backup.Write(ctx, g.engine, g.cfg, w), ErrStorage)
 }
 
 // Restore creates c.Dir as the data directory of a new group, from a backup that may be compressed
@@ -29,16 +29,16 @@ func (g *Group) Backup(ctx context.Context, w io.Writer) error {
 // The error wraps [ErrInvalid] if c.Dir is not empty, or if r is not a complete and intact backup.
 // If Restore is interrupted, repeat it.
 func Restore(ctx context.Context, c Config, r io.Reader) error {
-	cfg, err := c.settings()
+	cfg, err := c.engineConfig()
 	if err != nil {
-		return classify(err, ErrInvalid)
+		return classifyError(err, ErrInvalid)
 	}
 	checked, err := backup.NewReader(r)
 	if err == nil {
 		err = backup.Restore(ctx, *cfg, checked)
 	}
 	if err != nil {
-		return classifyRestore(fmt.Errorf("rsm: %w", err))
+		return classifyRestoreError(fmt.Errorf("rsm: %w", err))
 	}
 	return nil
 }
@@ -53,9 +53,9 @@ func Restore(ctx context.Context, c Config, r io.Reader) error {
 // The error wraps [ErrInvalid] if the survivor is known to lack commands, because it is damaged
 // or had never caught up. `synod restore --survivor` lets you accept that loss too.
 func Recover(ctx context.Context, c Config, survivor string) error {
-	cfg, err := c.settings()
+	cfg, err := c.engineConfig()
 	if err != nil {
-		return classify(err, ErrInvalid)
+		return classifyError(err, ErrInvalid)
 	}
 	s, err := backup.ReadSurvivor(base.Config{Dir: survivor, Logger: c.Logger})
 	const advice = "use another directory, or accept the loss with `synod restore --survivor`"
@@ -69,18 +69,18 @@ func Recover(ctx context.Context, c Config, survivor string) error {
 		err = backup.Recover(ctx, *cfg, s)
 	}
 	if err != nil {
-		return classifyRestore(fmt.Errorf("rsm: recovering from %s: %w", survivor, err))
+		return classifyRestoreError(fmt.Errorf("rsm: recovering from %s: %w", survivor, err))
 	}
 	return nil
 }
 
-// classifyRestore distinguishes the wrong input for a new group from a failure of the disk.
-func classifyRestore(err error) error {
+// classifyRestoreError distinguishes the wrong input for a new group from a failure of the disk.
+func classifyRestoreError(err error) error {
 	for _, wrong := range [...]error{backup.ErrInvalid, backup.ErrNotEmpty,
 		backup.ErrMachineNotEmpty, storage.ErrOtherMachine, fs.ErrNotExist} {
 		if errors.Is(err, wrong) {
-			return classify(err, ErrInvalid)
+			return classifyError(err, ErrInvalid)
 		}
 	}
-	return classify(err, ErrStorage)
+	return classifyError(err, ErrStorage)
 }

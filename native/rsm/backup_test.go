@@ -60,7 +60,7 @@ func TestBackupToAStalledWriterIsConsistentAndDelaysNoCommand(t *testing.T) {
 	require.Greater(t, c.groups[1].Status().Applied, uint64(backup.SlotGap))
 }
 
-func TestRestoredGroupsRefuseEachOtherAndTheOldOne(t *testing.T) {
+func TestRestoredClustersRejectEachOtherAndTheOriginal(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.start(1, 2, 3)

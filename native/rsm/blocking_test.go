@@ -79,7 +79,7 @@ func TestApplyStuckOnAllNodesFailsHealthChecksButCausesNoElection(t *testing.T) 
 	require.Equal(t, elections, c.groups[leader].engine.LeaderChanges())
 }
 
-func TestLeaderReportsAStalledDiskAndHandsOver(t *testing.T) {
+func TestLeaderReportsAStalledDiskAndTransfersLeadership(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.disks = map[int]*memfs.Disk{1: memfs.New(1 << 30), 2: memfs.New(1 << 30),

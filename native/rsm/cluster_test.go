@@ -90,13 +90,13 @@ func (c *cluster) start(nodes ...int) {
 			Peers: maps.Clone(c.peers), ElectionTimeout: 500 * time.Millisecond,
 			SnapshotBytes: 2000}
 		c.adjust(&config)
-		cfg, err := config.settings()
+		cfg, err := config.engineConfig()
 		require.NoError(c.t, err)
 		if cfg.SegmentBytes = 8 << 20; c.disks[node] != nil {
 			cfg.Files = c.disks[node].Mount()
 		}
 		c.lists[node] = &list{before: c.before}
-		c.groups[node], err = open(&config, cfg, c.lists[node])
+		c.groups[node], err = openGroup(&config, cfg, c.lists[node])
 		require.NoError(c.t, err)
 	}
 }

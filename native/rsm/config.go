@@ -73,8 +73,8 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// settings checks the configuration and converts it for the engine, except for TLS.
-func (c *Config) settings() (*base.Config, error) {
+// engineConfig checks the configuration and converts it for the engine, except for TLS.
+func (c *Config) engineConfig() (*base.Config, error) {
 	cfg := &base.Config{Dir: c.Dir, Cluster: cmp.Or(c.Cluster, "synod"), Join: c.Join,
 		Peers: map[paxos.NodeID]string{}, WitnessSecretFile: c.WitnessSecretFile,
 		Priority: c.Priority,
@@ -85,11 +85,11 @@ func (c *Config) settings() (*base.Config, error) {
 		number = cmp.Or(number, 1)
 	}
 	var err error
-	if cfg.Node, err = nodeID("Config.Node", number); err != nil {
+	if cfg.Node, err = checkedNodeID("Config.Node", number); err != nil {
 		return nil, err
 	}
 	for number, address := range c.Peers {
-		id, err := nodeID("a key of Config.Peers", number)
+		id, err := checkedNodeID("a key of Config.Peers", number)
 		if err != nil {
 			return nil, err
 		}
@@ -121,15 +121,15 @@ func (c *Config) settings() (*base.Config, error) {
 	case len(c.Peers) == 0:
 		cfg.Peers[cfg.Node] = "127.0.0.1:0" // a placeholder that is never dialed
 	case c.Peers[c.Node] != "" && files == "" && c.TLS == nil && !c.Insecure &&
-		!isLoopback(c.address()):
+		!isLoopback(c.listenAddress()):
 		return nil, fmt.Errorf("rsm: other machines could reach %s without TLS: set CertFile, "+
-			"KeyFile and CAFile, or TLS, or Insecure", c.address())
+			"KeyFile and CAFile, or TLS, or Insecure", c.listenAddress())
 	}
 	return cfg, cfg.Fill()
 }
 
-// address returns the address to listen at, or "" if the node opens no port.
-func (c *Config) address() string {
+// listenAddress returns the address to listen at, or "" if the node opens no port.
+func (c *Config) listenAddress() string {
 	if c.Listener != nil {
 		return c.Listener.Addr().String()
 	}
@@ -141,7 +141,7 @@ func isLoopback(address string) bool {
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
-func nodeID(what string, number int) (paxos.NodeID, error) {
+func checkedNodeID(what string, number int) (paxos.NodeID, error) {
 	if number < 1 || number >= paxos.MaxNodes {
 		return 0, fmt.Errorf("rsm: %s is %d, which is not a node number: use 1 to %d", what, number,
 			paxos.MaxNodes-1)

@@ -115,7 +115,7 @@ func TestFailedCommitAcknowledgesNothing(t *testing.T) {
 	require.Equal(t, 2, r.count(1, l))
 }
 
-func TestWaitingCommandsShareOneCommit(t *testing.T) {
+func TestQueuedCommandsAreBatchedIntoOneCommit(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 1)
 	r.run(1, l)

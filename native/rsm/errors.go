@@ -36,17 +36,17 @@ var (
 	ErrStorage = errors.New("storage failure")
 )
 
-// errorClasses lists the values that an error of this package may wrap.
-var errorClasses = [...]error{ErrUnknownOutcome, ErrNoLeader, ErrBusy, ErrTooLarge, ErrStopped,
+// sentinelErrors lists the values that an error of this package may wrap.
+var sentinelErrors = [...]error{ErrUnknownOutcome, ErrNoLeader, ErrBusy, ErrTooLarge, ErrStopped,
 	ErrInvalid, ErrRefused, ErrStorage, ErrVersion, context.Canceled, context.DeadlineExceeded}
 
-// classify makes an error wrap one of errorClasses, without changing its text. It uses the class
-// otherwise unless it knows a better one.
-func classify(err, otherwise error) error {
+// classifyError makes an error wrap one of sentinelErrors, without changing its text. It uses the
+// class otherwise unless it knows a better one.
+func classifyError(err, otherwise error) error {
 	if err == nil {
 		return nil
 	}
-	for _, class := range errorClasses {
+	for _, class := range sentinelErrors {
 		if errors.Is(err, class) {
 			return err
 		}
@@ -62,7 +62,7 @@ func classify(err, otherwise error) error {
 	return classifiedError{err, otherwise}
 }
 
-type classifiedError struct{ cause, class error }
+type classifiedError struct{ cause, sentinel error }
 
 func (e classifiedError) Error() string   { return e.cause.Error() }
-func (e classifiedError) Unwrap() []error { return []error{e.cause, e.class} }
+func (e classifiedError) Unwrap() []error { return []error{e.cause, e.sentinel} }

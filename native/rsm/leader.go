@@ -26,17 +26,17 @@ func (g *Group) WhileLeader(ctx context.Context, task func(ctx context.Context) 
 		return fmt.Errorf("%w: the task is nil", ErrInvalid)
 	}
 	for ctx.Err() == nil {
-		if g.closing.Err() != nil {
+		if g.closingCtx.Err() != nil {
 			return ErrStopped
 		}
-		g.untilLeaderChange(ctx, task)
+		g.runUntilLeaderChange(ctx, task)
 	}
 	return ctx.Err()
 }
 
-// untilLeaderChange waits until this node gains or loses the leadership, and runs task meanwhile if
-// it leads.
-func (g *Group) untilLeaderChange(ctx context.Context, task func(context.Context) error) {
+// runUntilLeaderChange waits until this node gains or loses the leadership, and runs task meanwhile
+// if it leads.
+func (g *Group) runUntilLeaderChange(ctx context.Context, task func(context.Context) error) {
 	leads, changed := g.engine.Leads()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -44,7 +44,7 @@ func (g *Group) untilLeaderChange(ctx context.Context, task func(context.Context
 		defer cancel()
 		select {
 		case <-changed:
-		case <-g.closing.Done():
+		case <-g.closingCtx.Done():
 		case <-ctx.Done():
 		}
 	}()
@@ -69,5 +69,5 @@ func (g *Group) untilLeaderChange(ctx context.Context, task func(context.Context
 // TransferLeadership makes a voter the leader, and returns when it leads. It may be called at any
 // node, and waits as [Group.Add] does.
 func (g *Group) TransferLeadership(ctx context.Context, node int) error {
-	return g.change(ctx, member.Lead, node, "")
+	return g.changeMembership(ctx, member.Lead, node, "")
 }

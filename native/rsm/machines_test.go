@@ -111,12 +111,12 @@ func newRack(t *testing.T, size int) rack {
 func (r rack) open(node int, files *memfs.FS, m Machine) (*Group, error) {
 	config := Config{Dir: r.dir, Node: node, Peers: maps.Clone(r.peers), SnapshotBytes: 4000,
 		ElectionTimeout: 500 * time.Millisecond}
-	cfg, err := config.settings()
+	cfg, err := config.engineConfig()
 	require.NoError(r.t, err)
 	cfg.Files, cfg.SegmentBytes, cfg.FlightBytes = files, 32<<10, 1<<20
 	cfg.Limits = paxos.Limits{Window: 16, EntryBytes: 2 << 10, WindowBytes: 32 << 10,
 		BatchEntries: 4, BatchBytes: 4 << 10}
-	return open(&config, cfg, m)
+	return openGroup(&config, cfg, m)
 }
 
 func (r rack) run(node int, m Machine) {

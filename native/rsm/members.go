@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// changeWait limits one attempt at a change. A leader cannot be told that the caller has given
-	// up, so a long wait consists of several attempts.
-	changeWait = 10 * time.Second
-	// changeMargin is how long before the caller's deadline the last attempt ends. The caller then
-	// learns what the change was waiting for, instead of getting an unknown outcome.
-	changeMargin = 1500 * time.Millisecond
-	changePause  = 100 * time.Millisecond
+	// reconfigAttemptTimeout limits one attempt at a change. A leader cannot be told that the
+	// caller has given up, so a long wait consists of several attempts.
+	reconfigAttemptTimeout = 10 * time.Second
+	// reconfigDeadlineMargin is how long before the caller's deadline the last attempt ends. The
+	// caller then learns what the change was waiting for, instead of getting an unknown outcome.
+	reconfigDeadlineMargin = 1500 * time.Millisecond
+	reconfigRetryPause     = 100 * time.Millisecond
 )
 
 // Add makes a node a voter. That node must be running with Config.Join. Like the other changes, Add
@@ -27,60 +27,63 @@ const (
 // ctx, or for ten seconds if there is none. It then fails with [ErrNoLeader] or [ErrBusy]. A change
 // that cannot succeed fails with [ErrRefused].
 func (g *Group) Add(ctx context.Context, node int) error {
-	return g.change(ctx, member.Add, node, "")
+	return g.changeMembership(ctx, member.Add, node, "")
 }
 
 // Replace gives a voter's vote to its new disk. Call it after you have started that node with an
 // empty directory. A new disk never votes before that, because it has forgotten the old one's
 // promises.
 func (g *Group) Replace(ctx context.Context, node int) error {
-	return g.change(ctx, member.Replace, node, "")
+	return g.changeMembership(ctx, member.Replace, node, "")
 }
 
 // Remove takes a node out of the group. It gets no further data until it is added again. Switch it
 // off only after Remove has succeeded.
 func (g *Group) Remove(ctx context.Context, node int) error {
-	return g.change(ctx, member.Remove, node, "")
+	return g.changeMembership(ctx, member.Remove, node, "")
 }
 
 // AddWitness gives a group of two machines a third vote, under an unused node number. The witness
 // at url (wss://HOST/NAME) stores recent commands but runs no machine.
 func (g *Group) AddWitness(ctx context.Context, node int, url string) error {
 	if err := member.CheckWitnessURL(url); err != nil {
-		return classify(fmt.Errorf("rsm: the address of the witness: %w", err), ErrInvalid)
+		return classifyError(fmt.Errorf("rsm: the address of the witness: %w", err), ErrInvalid)
 	}
-	return g.change(ctx, member.Add, node, url)
+	return g.changeMembership(ctx, member.Add, node, url)
 }
 
-func (g *Group) change(ctx context.Context, op member.Op, node int, witness string) error {
-	id, err := nodeID("the node", node)
+func (g *Group) changeMembership(ctx context.Context, op member.Op, node int,
+	witness string) error {
+	id, err := checkedNodeID("the node", node)
 	if err != nil {
-		return classify(err, ErrInvalid)
+		return classifyError(err, ErrInvalid)
 	}
-	return retryChange(ctx, g.cfg.ScaleTimeout(changeWait), func(wait time.Duration) error {
+	timeout := g.cfg.ScaleTimeout(reconfigAttemptTimeout)
+	return retryReconfig(ctx, timeout, func(wait time.Duration) error {
 		_, err := g.engine.Change(ctx, member.Change{Op: op, Node: id, Wait: wait}, witness)
 		return err
 	})
 }
 
-// retryChange calls attempt with the time that it may take. It repeats the call after a temporary
+// retryReconfig calls attempt with the time that it may take. It repeats the call after a temporary
 // refusal, for as long as the deadline of ctx allows.
-func retryChange(ctx context.Context, wait time.Duration, attempt func(time.Duration) error) error {
+func retryReconfig(ctx context.Context, wait time.Duration,
+	attempt func(time.Duration) error) error {
 	deadline, patient := ctx.Deadline()
-	for ; ctx.Err() == nil; time.Sleep(changePause) {
+	for ; ctx.Err() == nil; time.Sleep(reconfigRetryPause) {
 		err := attempt(wait)
 		if err != nil && err == ctx.Err() {
 			return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 		}
 		refusal, ok := errors.AsType[*request.ChangeError](err)
 		if !ok || refusal.Temporary() == nil {
-			return classify(err, ErrRefused)
+			return classifyError(err, ErrRefused)
 		}
 		left := time.Until(deadline)
-		if !patient || left < changeMargin+changePause {
+		if !patient || left < reconfigDeadlineMargin+reconfigRetryPause {
 			return classifiedError{err, refusal.Temporary()}
 		}
-		wait = min(wait, (left - changeMargin).Truncate(changePause))
+		wait = min(wait, (left - reconfigDeadlineMargin).Truncate(reconfigRetryPause))
 	}
 	return ctx.Err()
 }

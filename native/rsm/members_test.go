@@ -32,7 +32,7 @@ func (c *cluster) awaitMesh() {
 	}
 }
 
-func TestMovedNodesFindEachOther(t *testing.T) {
+func TestNodesReconnectAfterTheirAddressesChange(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	first := maps.Clone(c.peers)
@@ -72,7 +72,7 @@ func TestReturnedErrorsWrapTheExportedSentinelErrors(t *testing.T) {
 	t.Parallel()
 	c, ctx := newCluster(t, 2), t.Context()
 	briefly := func(node int, change member.Change) error {
-		return retryChange(ctx, 200*time.Millisecond, func(wait time.Duration) error {
+		return retryReconfig(ctx, 200*time.Millisecond, func(wait time.Duration) error {
 			change.Wait = wait
 			_, err := c.groups[node].engine.Change(ctx, change, "")
 			return err
@@ -109,10 +109,12 @@ func TestMembershipChangeIsRetriedUntilTheCallersDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		timeToFail := func(ctx context.Context) float64 {
 			start := time.Now()
-			require.ErrorIs(t, retryChange(ctx, changeWait, func(wait time.Duration) error {
-				time.Sleep(wait)
-				return &request.ChangeError{Why: "not done within 10s: node 4 is 9 slots behind"}
-			}), ErrBusy)
+			require.ErrorIs(t,
+				retryReconfig(ctx, reconfigAttemptTimeout, func(wait time.Duration) error {
+					time.Sleep(wait)
+					return &request.ChangeError{
+						Why: "not done within 10s: node 4 is 9 slots behind"}
+				}), ErrBusy)
 			return time.Since(start).Seconds()
 		}
 		require.Equal(t, 10.0, timeToFail(t.Context()))

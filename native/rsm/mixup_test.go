@@ -27,7 +27,7 @@ func stoppedMemoryLedger(t *testing.T) rack {
 func (r rack) recoverFrom(survivor *memfs.Disk) {
 	s, err := backup.ReadSurvivor(base.Config{Dir: r.dir, Files: survivor.Copy().Mount()})
 	require.NoError(r.t, err)
-	cfg, err := (&Config{Dir: r.dir, Node: 1}).settings()
+	cfg, err := (&Config{Dir: r.dir, Node: 1}).engineConfig()
 	require.NoError(r.t, err)
 	r.disks[1] = memfs.New(1 << 30)
 	cfg.Files = r.disks[1].Mount()
@@ -168,7 +168,7 @@ func TestRecoveryKeepsADatabaseThatIsNewerThanTheSurvivingLog(t *testing.T) {
 	require.Equal(t, 10, r.count(1, l))
 }
 
-func TestNodeWithOldCodeDoesNotBecomeAVoter(t *testing.T) {
+func TestNodeWithAnOlderStateMachineCannotBecomeAVoter(t *testing.T) {
 	t.Parallel()
 	r, old := newRack(t, 1), newRelease(1)
 	r.peers = map[int]string{1: freeAddress(t)}

@@ -28,7 +28,7 @@ func buildOpener(t *testing.T) (program string) {
 	return program
 }
 
-func TestRollbackIsRefusedOnlyAfterANewFeatureWasUsed(t *testing.T) {
+func TestReleaseRollbackIsRefusedOnlyAfterANewFeatureWasUsed(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	opener, onDisk := buildOpener(t), newLedger(ledgerFile{})

@@ -39,58 +39,58 @@ type Machine interface {
 
 // A Group is this process's node of a replicated state machine. Any goroutine may call its methods.
 type Group struct {
-	handle // gives package rsmprom access to the engine
+	engineHandle // gives package rsmprom access to the engine
 
-	cfg     *base.Config
-	engine  *engine.Node
-	machine *plain.Machine
-	server  *server // nil if the node opens no port
-	close   func() error
+	cfg          *base.Config
+	engine       *engine.Node
+	stateMachine *plain.Machine
+	server       *nodeServer // nil if the node opens no port
+	closeOnce    func() error
 
-	closing    context.Context // done when Close is called, or when the node stops by itself
+	closingCtx context.Context // done when Close is called, or when the node stops by itself
 	beginClose context.CancelFunc
 }
 
-type handle = engine.Handle
+type engineHandle = engine.Handle
 
 // Open starts a node. The machine must be in its initial state: Open restores it from the data
 // directory before it returns. Open does not wait for the other nodes, but Do and Read do.
 func Open(c Config, m Machine) (_ *Group, err error) {
 	defer func() {
-		if err = classify(err, ErrInvalid); err != nil && c.Listener != nil {
+		if err = classifyError(err, ErrInvalid); err != nil && c.Listener != nil {
 			_ = c.Listener.Close() // it may be closed already
 		}
 	}()
 	if m == nil {
 		return nil, errors.New("rsm: the machine is nil")
 	}
-	cfg, err := c.settings()
+	cfg, err := c.engineConfig()
 	if err != nil {
 		return nil, err
 	}
-	return open(&c, cfg, m)
+	return openGroup(&c, cfg, m)
 }
 
-func open(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
-	g := &Group{cfg: cfg, machine: plain.New(m)}
-	if err := g.machine.Check(); err != nil {
+func openGroup(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
+	g := &Group{cfg: cfg, stateMachine: plain.New(m)}
+	if err := g.stateMachine.Check(); err != nil {
 		return nil, err
 	}
 	// Listening comes first, so that an address that is taken leaves no data directory behind.
 	if len(c.Peers) > 0 {
-		if g.server, err = listen(c, cfg); err != nil {
+		if g.server, err = newNodeServer(c, cfg); err != nil {
 			return nil, err
 		}
 	}
 	if err := backup.Finish(*cfg, m); err != nil {
-		return nil, classifyRestore(errors.Join(err, g.server.close()))
+		return nil, classifyRestoreError(errors.Join(err, g.server.close()))
 	}
-	if g.engine, err = engine.Open(cfg, g.machine); err != nil {
-		return nil, classify(errors.Join(err, g.server.close()), ErrStorage)
+	if g.engine, err = engine.Open(cfg, g.stateMachine); err != nil {
+		return nil, classifyError(errors.Join(err, g.server.close()), ErrStorage)
 	}
-	g.handle = g.engine.Handle()
-	g.close = sync.OnceValue(g.stop)
-	g.closing, g.beginClose = context.WithCancel(g.engine.Context())
+	g.engineHandle = g.engine.Handle()
+	g.closeOnce = sync.OnceValue(g.stop)
+	g.closingCtx, g.beginClose = context.WithCancel(g.engine.Context())
 	g.engine.Run()
 	g.server.serve(g.engine, cfg)
 	if s := g.engine.Status(); g.server == nil && max(s.Prepare, s.Accept) > 1 {
@@ -106,8 +106,8 @@ func open(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 // seconds after the command was given to a leader. An overloaded group refuses a command with
 // ErrBusy if it would miss the deadline of ctx.
 func (g *Group) Do(ctx context.Context, command []byte) (result []byte, err error) {
-	if err := g.machine.Admit(ctx, g.engine, command); err != nil {
-		return nil, classify(err, ErrBusy)
+	if err := g.stateMachine.Admit(ctx, g.engine, command); err != nil {
+		return nil, classifyError(err, ErrBusy)
 	}
 	return plain.Do(ctx, g.engine, g.cfg.Limits.EntryBytes, command)
 }
@@ -119,7 +119,7 @@ func (g *Group) Do(ctx context.Context, command []byte) (result []byte, err erro
 // While a leader is known, Read waits until the deadline of ctx. Without a deadline, it fails with
 // [ErrBusy] if the machine stays behind for several seconds.
 func (g *Group) Read(ctx context.Context, read func()) error {
-	return classify(plain.Read(ctx, g.engine, read), ErrBusy)
+	return classifyError(plain.Read(ctx, g.engine, read), ErrBusy)
 }
 
 // ReadStale is like Read, but asks no other node, so it also works without a majority. The machine
@@ -140,7 +140,7 @@ func (g *Group) Snapshot(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return classify(g.engine.Snapshot(ctx), ErrStorage)
+	return classifyError(g.engine.Snapshot(ctx), ErrStorage)
 }
 
 // Status is one node's view of its group.
@@ -174,7 +174,7 @@ func (g *Group) Done() <-chan struct{} { return g.engine.Done() }
 
 // Close stops this node. A leader first hands over to another node, and requests in flight get a
 // moment to finish. When Close returns, the machine is no longer in use.
-func (g *Group) Close() error { return g.close() }
+func (g *Group) Close() error { return g.closeOnce() }
 
 func (g *Group) stop() error {
 	g.beginClose()
@@ -183,5 +183,5 @@ func (g *Group) stop() error {
 		wait(ctx)
 		cancel()
 	}
-	return classify(errors.Join(g.engine.Close(), g.server.close()), ErrStorage)
+	return classifyError(errors.Join(g.engine.Close(), g.server.close()), ErrStorage)
 }

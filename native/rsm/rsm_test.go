@@ -170,7 +170,7 @@ func TestOpenRefusesAClusterMembersDirectoryIfNoPeersAreConfigured(t *testing.T)
 	require.Len(t, c.read(1), 1)
 }
 
-func TestGroupOfOneGrowsIntoACluster(t *testing.T) {
+func TestSingleNodeGrowsIntoACluster(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	c.adjust = func(c *Config) { c.Peers = nil }

@@ -17,23 +17,23 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// server is a node's only port. It serves peers, the services behind `synod status`, `member` and
-// `trace`, and /healthz and /metrics. A nil *server is a node without a port.
-type server struct {
-	listener    net.Listener
-	http        *http.Server
-	requireCert bool // a certificate is required, except by monitoring
+// nodeServer is a node's only port. It serves peers, the services behind `synod status`, `member`
+// and `trace`, and /healthz and /metrics. A nil pointer is a node without a port.
+type nodeServer struct {
+	listener          net.Listener
+	httpServer        *http.Server
+	requireClientCert bool // a certificate is required, except by monitoring
 }
 
-// listen opens the node's port, and stores the TLS settings and the port's URL in cfg.
-func listen(c *Config, cfg *base.Config) (*server, error) {
+// newNodeServer opens the node's port, and stores the TLS settings and the port's URL in cfg.
+func newNodeServer(c *Config, cfg *base.Config) (*nodeServer, error) {
 	accept, dial, err := c.tlsConfigs(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("rsm: %w", err)
 	}
 	l, scheme := c.Listener, "http://"
 	if l == nil {
-		if l, err = net.Listen("tcp", c.address()); err != nil {
+		if l, err = net.Listen("tcp", c.listenAddress()); err != nil {
 			return nil, fmt.Errorf("rsm: %w", err)
 		}
 	}
@@ -45,18 +45,19 @@ func listen(c *Config, cfg *base.Config) (*server, error) {
 			Logger: cfg.Logger})
 	}
 	cfg.ClientURLs = []string{scheme + c.Peers[c.Node]}
-	s := &server{listener: l, requireCert: accept != nil && !c.Insecure, http: &http.Server{
+	requireCert := accept != nil && !c.Insecure
+	s := &nodeServer{listener: l, requireClientCert: requireCert, httpServer: &http.Server{
 		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
 		ErrorLog:  slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelInfo),
 		Protocols: new(http.Protocols),
 	}}
-	s.http.Protocols.SetHTTP1(true)
-	s.http.Protocols.SetHTTP2(true)
-	s.http.Protocols.SetUnencryptedHTTP2(true)
+	s.httpServer.Protocols.SetHTTP1(true)
+	s.httpServer.Protocols.SetHTTP2(true)
+	s.httpServer.Protocols.SetUnencryptedHTTP2(true)
 	return s, nil
 }
 
-func (s *server) serve(n *engine.Node, cfg *base.Config) {
+func (s *nodeServer) serve(n *engine.Node, cfg *base.Config) {
 	if s == nil {
 		return
 	}
@@ -68,18 +69,18 @@ func (s *server) serve(n *engine.Node, cfg *base.Config) {
 		s := n.Status()
 		s.WriteHealth(w, time.Now())
 	})
-	mux.Handle("GET "+backup.Path, s.authorized(backup.Handler(n, cfg)))
-	mux.Handle("POST /", s.authorized(adminapi.Handler(adminapi.Engine{Node: n})))
-	s.http.Handler = mux
-	go func() { _ = s.http.Serve(s.listener) }() // it returns when the listener is closed
+	mux.Handle("GET "+backup.Path, s.withAuthorization(backup.Handler(n, cfg)))
+	mux.Handle("POST /", s.withAuthorization(adminapi.Handler(adminapi.Engine{Node: n})))
+	s.httpServer.Handler = mux
+	go func() { _ = s.httpServer.Serve(s.listener) }() // it returns when the listener is closed
 }
 
-// authorized passes a request to next only if its client may administer the group.
-func (s *server) authorized(next http.Handler) http.Handler {
+// withAuthorization passes a request to next only if its client may administer the group.
+func (s *nodeServer) withAuthorization(next http.Handler) http.Handler {
 	const why = "certificate required"
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case !s.requireCert || r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
+		case !s.requireClientCert || r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
 			next.ServeHTTP(w, r)
 		case adminapi.IsCall(r):
 			adminapi.WriteError(w, &adminapi.Error{Code: adminapi.Unauthenticated, Text: why})
@@ -89,11 +90,11 @@ func (s *server) authorized(next http.Handler) http.Handler {
 	})
 }
 
-func (s *server) close() error {
+func (s *nodeServer) close() error {
 	if s == nil {
 		return nil
 	}
-	err := s.http.Close()
+	err := s.httpServer.Close()
 	_ = s.listener.Close() // in case Serve has not taken it yet
 	return err
 }

@@ -19,7 +19,7 @@ import (
 
 // These packages register handlers, flags, metrics or types when they are imported. The test's own
 // process imports several of them, so it asks the go command.
-func TestImportChangesNoGlobalState(t *testing.T) {
+func TestImportingThePackageChangesNoGlobalState(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command("go", "list", "-deps", ".").Output()
 	require.NoError(t, err)

@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/native/rsm"
 )
 
-func TestLibraryAndKeyValueNodesRefuseEachOthersDirectories(t *testing.T) {
+func TestRSMAndKVStoreNodesRejectEachOthersDataDirectories(t *testing.T) {
 	t.Parallel()
 	store := node.Config{Dir: t.TempDir(), Cluster: "synod", Node: 1, SegmentBytes: 8 << 20,
 		Peers: map[paxos.NodeID]string{1: "127.0.0.1:1"}}

@@ -11,9 +11,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// protocols holds both versions of HTTP, because peers use only the first and gRPC clients only the
-// second.
-var protocols = []string{"http/1.1", "h2"}
+// alpnProtocols holds both versions of HTTP, because peers use only the first and gRPC clients only
+// the second.
+var alpnProtocols = []string{"http/1.1", "h2"}
 
 // tlsConfigs returns the settings for accepting connections and for dialing peers. Both are nil if
 // the node does not use TLS.
@@ -36,7 +36,7 @@ func (c *Config) tlsConfigs(cfg *base.Config) (accept, dial *tls.Config, err err
 		if err != nil {
 			return nil, nil, err
 		}
-		return files.Server(tls.VerifyClientCertIfGiven, protocols...), files.Peer(), nil
+		return files.Server(tls.VerifyClientCertIfGiven, alpnProtocols...), files.Peer(), nil
 	case t == nil:
 		return nil, nil, nil
 	case t.RootCAs == nil:
@@ -53,15 +53,15 @@ func (c *Config) tlsConfigs(cfg *base.Config) (accept, dial *tls.Config, err err
 			"GetClientCertificate")
 	}
 	dial = c.TLS.Clone()
-	dial.NextProtos = protocols[:1]
-	return verifyingClients(c.TLS, cmp.Or(c.TLS.ClientCAs, c.TLS.RootCAs)), dial, nil
+	dial.NextProtos = alpnProtocols[:1]
+	return withClientCertCheck(c.TLS, cmp.Or(c.TLS.ClientCAs, c.TLS.RootCAs)), dial, nil
 }
 
-// verifyingClients returns a copy of t that verifies the certificates of clients, against cas
+// withClientCertCheck returns a copy of t that verifies the certificates of clients, against cas
 // unless t has ClientCAs.
-func verifyingClients(t *tls.Config, cas *x509.CertPool) *tls.Config {
+func withClientCertCheck(t *tls.Config, cas *x509.CertPool) *tls.Config {
 	t = t.Clone()
-	t.NextProtos, t.ClientCAs = protocols, cmp.Or(t.ClientCAs, cas)
+	t.NextProtos, t.ClientCAs = alpnProtocols, cmp.Or(t.ClientCAs, cas)
 	if t.ClientAuth == tls.RequireAnyClientCert {
 		t.ClientAuth = tls.RequireAndVerifyClientCert
 	}
@@ -70,7 +70,7 @@ func verifyingClients(t *tls.Config, cas *x509.CertPool) *tls.Config {
 		t.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			chosen, err := get(hello)
 			if chosen != nil {
-				chosen = verifyingClients(chosen, cas)
+				chosen = withClientCertCheck(chosen, cas)
 			}
 			return chosen, err
 		}

@@ -78,7 +78,7 @@ func (m *slotReporter) Apply(slot uint64, command []byte) []byte {
 	return fmt.Append(nil, slot)
 }
 
-func TestDifferentResultsAreReportedWithTheirSlot(t *testing.T) {
+func TestDivergentReplicaResultsAreReportedWithTheirSlot(t *testing.T) {
 	t.Parallel()
 	for version := range 2 {
 		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {

@@ -74,7 +74,7 @@ func TestBackupNeedsACertificateAndOverwritesNothing(t *testing.T) {
 	require.Len(t, strings.Fields(m.text), 100)
 }
 
-func TestRestoreExplainsAnInvalidGroupBackup(t *testing.T) {
+func TestRestoreExplainsWhyAStateMachineBackupIsInvalid(t *testing.T) {
 	t.Parallel()
 	whole := string(testenv.ReadFile(t, groupBackup))
 	file, dir := filepath.Join(t.TempDir(), "file"), filepath.Join(t.TempDir(), "data")
@@ -96,7 +96,7 @@ func TestRestoreExplainsAnInvalidGroupBackup(t *testing.T) {
 	requireExit(t, 0, "disk", "verify", dir)
 }
 
-func TestDiskVerifyChecksALibraryDataDirectoryOfAnEarlierRelease(t *testing.T) {
+func TestDiskVerifyChecksAnRSMDataDirectoryOfAnOlderRelease(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.3", func(t *testing.T, commit string) {
 		all := t.TempDir()

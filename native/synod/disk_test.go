@@ -13,7 +13,7 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-func TestDirectoryIsInspectedAndVerified(t *testing.T) {
+func TestDiskCommandInspectsAndVerifiesADataDirectory(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	_, log, code := run(t, "restore", etcdFile(t), "--data-dir", dir, "--node", "3",

@@ -159,7 +159,7 @@ var messageTable = regexp.MustCompile(`(?m)^\| Message \| What to do \|\n[-|]+\n
 
 // Operators search the manual for the exact text of a message, so every quotation must appear in
 // the source code.
-func TestManualQuotesMessagesThatExist(t *testing.T) {
+func TestMessagesQuotedInTheManualExistInTheSource(t *testing.T) {
 	var source strings.Builder
 	for _, dir := range []string{"../node", "../web", "../disk", "../wire", "../internal/certs",
 		"../internal/rsm/*", "internal/serve"} {

@@ -152,7 +152,7 @@ func TestRevokingANodesCertificateEndsItsConnections(t *testing.T) {
 	require.NoError(t, c.try(c.clientConfig("node-2")))
 }
 
-func TestRaisedLimitsApplyToAnExistingClusterAndItsBackup(t *testing.T) {
+func TestRaisedSizeLimitsApplyToAnExistingClusterAndItsBackup(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -255,7 +255,7 @@ func TestNodeRemovedWhileDownLearnsOfItsRemoval(t *testing.T) {
 	})
 }
 
-func TestTermNeverDecreases(t *testing.T) {
+func TestReportedRaftTermNeverDecreases(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()

@@ -24,8 +24,8 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// TestDataMovesFromEtcdAndBack migrates data from a real etcd to Synod, and back with etcdutl.
-func TestDataMovesFromEtcdAndBack(t *testing.T) {
+// TestDataMigratesFromEtcdAndBack migrates data from a real etcd to Synod, and back with etcdutl.
+func TestDataMigratesFromEtcdAndBack(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	server, tool := ofEtcd(t, "server"), ofEtcd(t, "etcdutl")

@@ -42,7 +42,7 @@ expect shortest 12
 	}
 }
 
-func TestExploreReportsWhatItsBoundsExclude(t *testing.T) {
+func TestModelCheckerReportsWhatItsBoundsExclude(t *testing.T) {
 	t.Parallel()
 	safe := file(t, `protocol paxos
 proposers P1 P2
@@ -103,7 +103,7 @@ expect depth 17
 		"without symmetry (an expectation about end states names specific nodes or values)")
 }
 
-func TestExploreReportsWhenThereIsNoSymmetry(t *testing.T) {
+func TestModelCheckerReportsWhenNoSymmetryReductionApplies(t *testing.T) {
 	t.Parallel()
 	out, _, code := run(t, "explore", "--symmetry", file(t, `protocol paxos
 proposers P1 P2
@@ -118,7 +118,7 @@ expect safe
 		"its acceptors or its values are not alike, so symmetry does not apply")
 }
 
-func TestExploreSearchesFromAPointInAScenario(t *testing.T) {
+func TestModelCheckerCanStartMidwayThroughAScenario(t *testing.T) {
 	t.Parallel()
 	out, log, code := run(t, "explore", "--from", "11", "M-20")
 	require.Equal(t, cli.ExitUnmet, code, log)

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestGatewayIsServedOnTheClientPort(t *testing.T) {
+func TestJSONGatewayIsServedOnTheClientPort(t *testing.T) {
 	t.Parallel()
 	c := newCertified(t)
 	c.start(1, append(c.with("node-1"), "--peers", "1="+c.places[0].peer)...)

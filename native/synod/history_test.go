@@ -209,10 +209,10 @@ func TestAcknowledgedWritesSurviveLeaderKills(t *testing.T) {
 	})
 }
 
-// TestAcknowledgedWritesSurviveHandOversAndSnapshots also writes large values, so that every node
-// takes snapshots and truncates its log. Nodes are killed at arbitrary moments, and those that were
-// down for long have to fetch a snapshot from a peer.
-func TestAcknowledgedWritesSurviveHandOversAndSnapshots(t *testing.T) {
+// TestAcknowledgedWritesSurviveLeaderTransfersAndSnapshots also writes large values, so that every
+// node takes snapshots and truncates its log. Nodes are killed at arbitrary moments, and those that
+// were down for long have to fetch a snapshot from a peer.
+func TestAcknowledgedWritesSurviveLeaderTransfersAndSnapshots(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms", "--snapshot-mib", "1")
 	checkUnderFaults(t, c, func(*history) {

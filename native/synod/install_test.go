@@ -80,7 +80,7 @@ func serveAlone(t *testing.T, command string) string {
 	return regexp.MustCompile(`http://\S+/`).FindString(greeting)
 }
 
-func TestGoInstallBuildsACommandThatServesThePage(t *testing.T) {
+func TestGoInstallBuildsABinaryThatServesTheWebUI(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	head, err := exec.CommandContext(t.Context(), "git", "rev-parse", "HEAD").Output()

@@ -27,7 +27,7 @@ func (c *processes) awaitLevelOutput(number int, text string, args ...string) {
 	})
 }
 
-func TestLevelCommandRaisesTheLevelOnlyWhileAllVotersRun(t *testing.T) {
+func TestFeatureLevelCanBeRaisedOnlyWhileAllVotersRun(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms")
 	c.startAll()
@@ -58,7 +58,7 @@ func TestLevelCommandRaisesTheLevelOnlyWhileAllVotersRun(t *testing.T) {
 	require.Contains(t, out, "feature level 4;")
 }
 
-func TestHigherLimitRaisesTheFeatureLevelOnlyAtFirstStartAfterRestore(t *testing.T) {
+func TestSizeLimitRaisesTheFeatureLevelOnlyRightAfterARestore(t *testing.T) {
 	t.Parallel()
 	for firstLimit, want := range map[string]string{"1024": "level 4;", "128": "level 2;"} {
 		c := newProcesses(t)

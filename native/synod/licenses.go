@@ -10,11 +10,11 @@ import (
 	"github.com/synodlab/synod/playground"
 )
 
-// licenses holds the licenses of Synod, of Go and of every linked Go module. A test checks that the
-// file is complete, and regenerates it when run with -update.
+// licenseTexts holds the licenses of Synod, of Go and of every linked Go module. A test checks that
+// the file is complete, and regenerates it when run with -update.
 //
 //go:embed licenses.txt
-var licenses string
+var licenseTexts string
 
 func licensesCommand() *cobra.Command {
 	return &cobra.Command{
@@ -26,7 +26,7 @@ func licensesCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(c.OutOrStdout(), "%s\nIn the web page:\n\n%s", licenses, page)
+			_, err = fmt.Fprintf(c.OutOrStdout(), "%s\nIn the web page:\n\n%s", licenseTexts, page)
 			return err
 		},
 	}

@@ -97,11 +97,11 @@ func TestLicensesCoverEveryLinkedModule(t *testing.T) {
 		require.NoError(t, os.WriteFile("licenses.txt", []byte(want), 0o644))
 		return
 	}
-	require.True(t, licenses == want, "licenses.txt does not match the linked modules; "+
+	require.True(t, licenseTexts == want, "licenses.txt does not match the linked modules; "+
 		"regenerate it with `go test ./native/synod -run Licenses -update`")
 }
 
-func TestLicensesCommandCoversTheBinaryAndThePage(t *testing.T) {
+func TestLicensesCommandCoversTheBinaryAndTheWebUI(t *testing.T) {
 	t.Parallel()
 	out, _, code := run(t, "licenses")
 	require.Zero(t, code)

@@ -112,10 +112,10 @@ func (h *holders) work(ctx context.Context, client *clientv3.Client, key string)
 	return err
 }
 
-// TestNoLockIsHeldTwice uses etcd's concurrency package for locks, elections and a counter, while
-// leaders are killed and frozen and nodes catch up from snapshots. It uses revisions, not clocks,
-// to check that no two callers held the same lock at once.
-func TestNoLockIsHeldTwice(t *testing.T) {
+// TestDistributedLocksStayExclusiveUnderFaults uses etcd's concurrency package for locks, elections
+// and a counter, while leaders are killed and frozen and nodes catch up from snapshots. It uses
+// revisions, not clocks, to check that no two callers held the same lock at once.
+func TestDistributedLocksStayExclusiveUnderFaults(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms", "--snapshot-mib", "1")
 	c.startAll()

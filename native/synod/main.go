@@ -66,24 +66,24 @@ cluster. To get started:
 	return root
 }
 
-// checkedWriter wraps standard output and remembers the first write error. A command whose output
-// was lost, for example on a full disk, must not exit with 0.
-type checkedWriter struct {
-	w   io.Writer
+// errorRecordingWriter wraps standard output and remembers the first write error. A command whose
+// output was lost, for example on a full disk, must not exit with 0.
+type errorRecordingWriter struct {
+	out io.Writer
 	err error
 }
 
-func (o *checkedWriter) Write(p []byte) (int, error) {
-	n, err := o.w.Write(p)
+func (o *errorRecordingWriter) Write(p []byte) (int, error) {
+	n, err := o.out.Write(p)
 	if o.err == nil {
 		o.err = err
 	}
 	return n, err
 }
 
-// rejectLongDash rejects an argument that begins with a long dash. Word processors replace two
-// hyphens with a long dash, and the flag would then be mistaken for a file name.
-func rejectLongDash(args []string) error {
+// rejectUnicodeDashFlags rejects an argument that begins with a long dash. Word processors replace
+// two hyphens with a long dash, and the flag would then be mistaken for a file name.
+func rejectUnicodeDashFlags(args []string) error {
 	for _, arg := range args {
 		if arg == "--" {
 			break
@@ -97,9 +97,9 @@ func rejectLongDash(args []string) error {
 }
 
 func main() {
-	root, out := rootCommand(), &checkedWriter{w: os.Stdout}
+	root, out := rootCommand(), &errorRecordingWriter{out: os.Stdout}
 	root.SetOut(out)
-	err := cli.BadInput(rejectLongDash(os.Args[1:]))
+	err := cli.BadInput(rejectUnicodeDashFlags(os.Args[1:]))
 	if err == nil {
 		err = root.Execute()
 	}
@@ -115,14 +115,14 @@ func main() {
 		code = e.Code
 	}
 	if text := err.Error(); text != "" {
-		fmt.Fprintln(os.Stderr, "synod: "+text+errorHint(err))
+		fmt.Fprintln(os.Stderr, "synod: "+text+scenarioErrorHint(err))
 	}
 	os.Exit(code)
 }
 
-// errorHint returns a suffix for a scenario error that names a helpful command, or "". The scenario
-// package cannot add the suffix itself, because its messages also appear in the browser.
-func errorHint(err error) string {
+// scenarioErrorHint returns a suffix for a scenario error that names a helpful command, or "". The
+// scenario package cannot add the suffix itself, because its messages also appear in the browser.
+func scenarioErrorHint(err error) string {
 	var one *scenario.Error
 	var all scenario.Errors
 	if errors.As(err, &all) {

@@ -27,18 +27,18 @@ func manCommand() *cobra.Command {
 			}
 			root := c.Root()
 			root.DisableAutoGenTag = true
-			asMarkdown(root)
+			convertHelpToMarkdown(root)
 			return cli.BadInput(errors.Join(os.MkdirAll(args[0], 0o755),
 				doc.GenManTree(root, header, args[0])))
 		},
 	}
 }
 
-// asMarkdown adapts the descriptions of a command and its subcommands to the man page generator,
-// which reads Markdown: an indented line needs four more spaces to keep its layout.
-func asMarkdown(c *cobra.Command) {
+// convertHelpToMarkdown adapts the descriptions of a command and its subcommands to the man page
+// generator, which reads Markdown: an indented line needs four more spaces to keep its layout.
+func convertHelpToMarkdown(c *cobra.Command) {
 	c.Long = strings.ReplaceAll(c.Long, "\n  ", "\n      ")
 	for _, below := range c.Commands() {
-		asMarkdown(below)
+		convertHelpToMarkdown(below)
 	}
 }

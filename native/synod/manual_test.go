@@ -95,9 +95,9 @@ const (
 	getGreeting = "etcdctl get greeting --print-value-only"
 )
 
-// TestManualProceduresWorkAsWritten sets up, repairs, moves, backs up and restores a cluster of
-// three machines with the commands in native/docs.
-func TestManualProceduresWorkAsWritten(t *testing.T) {
+// TestProceduresInTheManualWorkAsWritten sets up, repairs, moves, backs up and restores a cluster
+// of three machines with the commands in native/docs.
+func TestProceduresInTheManualWorkAsWritten(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it makes hosts")
 	}

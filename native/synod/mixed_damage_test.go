@@ -28,9 +28,9 @@ func (c *processes) zeroLogFrom(number int, text string) {
 	require.NoError(c.t, os.WriteFile(name, log, 0o600))
 }
 
-// TestDamagedNodeIsSafeAmongNodesOfAnEarlierRelease lets the only node of this version lose the
+// TestDiskDamageLosesNoWritesInAMixedVersionCluster lets the only node of this version lose the
 // newest writes, while the only other node that has them is down.
-func TestDamagedNodeIsSafeAmongNodesOfAnEarlierRelease(t *testing.T) {
+func TestDiskDamageLosesNoWritesInAMixedVersionCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds another program")
 	}

@@ -98,7 +98,7 @@ func upgradeUnderLoad(t *testing.T, old string) {
 
 // A voter that runs release 0.2 supports neither large commands nor disconnecting removed nodes.
 // Both features must stay disabled until that voter is upgraded.
-func TestLargeCommandsAndDisconnectingRemovedNodesNeedAllVotersUpgraded(t *testing.T) {
+func TestNewFeaturesStayDisabledUntilAllVotersAreUpgraded(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds another program")
 	}

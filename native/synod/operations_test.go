@@ -65,7 +65,7 @@ func TestRemovedNodeClosesItsClientConnections(t *testing.T) {
 	}
 }
 
-func TestLimitRaisedAtBootstrapAppliesWhileANodeIsDown(t *testing.T) {
+func TestSizeLimitRaisedAtBootstrapAppliesWhileANodeIsDown(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--max-txn-ops", "1024")
 	c.startAll()
@@ -84,7 +84,7 @@ func TestLimitRaisedAtBootstrapAppliesWhileANodeIsDown(t *testing.T) {
 	})
 }
 
-func TestHigherLimitAloneDoesNotRaiseAnExistingClustersFeatureLevel(t *testing.T) {
+func TestSizeLimitAloneDoesNotRaiseAnExistingClustersFeatureLevel(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()

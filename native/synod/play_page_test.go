@@ -23,7 +23,7 @@ func postAsPage(t *testing.T, page, path string) int {
 	return answer.StatusCode
 }
 
-func TestPageStopsAndRestartsAllNodesAndTheyKeepTheirData(t *testing.T) {
+func TestNodesRestartedFromTheWebUIKeepTheirData(t *testing.T) {
 	t.Parallel()
 	p := startPlay(t)
 	put(t, p.client(t), "greeting", "hello")
@@ -61,7 +61,7 @@ func TestPageStopsAndRestartsAllNodesAndTheyKeepTheirData(t *testing.T) {
 	}
 }
 
-func TestNodeOutsidePlayModeHasNoWebControlsAndHidesValues(t *testing.T) {
+func TestProductionNodeHasNoWebControlsAndHidesValues(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()

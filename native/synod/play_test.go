@@ -103,7 +103,7 @@ func fetch(t *testing.T, url string) string {
 	return string(body)
 }
 
-func TestPlayRunsThreeNodesAndCleansUpOnInterrupt(t *testing.T) {
+func TestDemoClusterRunsThreeNodesAndCleansUpOnInterrupt(t *testing.T) {
 	t.Parallel()
 	p := startPlay(t)
 	require.Contains(t, fetch(t, p.page), "<html")
@@ -133,7 +133,7 @@ func TestPlayRunsThreeNodesAndCleansUpOnInterrupt(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestPlayExitsAndRemovesItsDataOnSIGHUP(t *testing.T) {
+func TestDemoClusterExitsAndRemovesItsDataOnSIGHUP(t *testing.T) {
 	t.Parallel()
 	hangups := make(chan os.Signal, 1) // under nohup, the child would ignore them
 	signal.Notify(hangups, syscall.SIGHUP)
@@ -151,7 +151,7 @@ func TestInheritedFileDescriptorsMustBeSockets(t *testing.T) {
 	require.Contains(t, log, "--inherit: file descriptor 3")
 }
 
-func TestPlayRefusesAWrongFlagBeforeItStartsAnything(t *testing.T) {
+func TestDemoClusterRejectsInvalidFlagsBeforeStarting(t *testing.T) {
 	t.Parallel()
 	for _, args := range []string{"--log-level loud", "--for -1s", "extra", "--nodes 0",
 		"--nodes 8", "--nodes many", "--base-port -1", "--base-port 65400"} {
@@ -177,7 +177,7 @@ func upgrade(t *testing.T, url, origin string) int {
 	return answer.StatusCode
 }
 
-func TestPlayExitsAtItsTimeLimitAndKeepsAUserSuppliedDirectory(t *testing.T) {
+func TestDemoClusterExitsAtItsTimeLimitAndKeepsTheUsersDirectory(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mine")
 	p := startPlay(t, "--data-dir", dir, "--for", "1s")
@@ -187,7 +187,7 @@ func TestPlayExitsAtItsTimeLimitAndKeepsAUserSuppliedDirectory(t *testing.T) {
 	}
 }
 
-func TestPlayDirectoryKeepsItsNumberOfNodes(t *testing.T) {
+func TestDemoClusterRemembersItsSizeAcrossRestarts(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mine")
 	p := startPlay(t, "--data-dir", dir, "--nodes", "2")
@@ -217,7 +217,7 @@ func (p *playProcess) awaitValue(t *testing.T, key, value string) {
 	}, waitLimit, 50*time.Millisecond)
 }
 
-func TestPlayDirectoryOfAnEarlierReleaseHasThreeNodes(t *testing.T) {
+func TestDemoClusterFromAnOlderReleaseHasThreeNodes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "node2"), 0o700))
@@ -226,7 +226,7 @@ func TestPlayDirectoryOfAnEarlierReleaseHasThreeNodes(t *testing.T) {
 	require.Contains(t, log, "created with --nodes 3")
 }
 
-func TestPlayReportsThatARequestedPortIsBusy(t *testing.T) {
+func TestDemoClusterReportsThatARequestedPortIsBusy(t *testing.T) {
 	t.Parallel()
 	busy, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -240,7 +240,7 @@ func TestPlayReportsThatARequestedPortIsBusy(t *testing.T) {
 	require.NoDirExists(t, dir)
 }
 
-func TestPlayReportsNodeExitsAndLeavesNoOrphans(t *testing.T) {
+func TestDemoClusterReportsNodeExitsAndLeavesNoOrphans(t *testing.T) {
 	t.Parallel()
 	p := startPlay(t)
 	victim := nodePID(t, p.data, 2)

@@ -132,7 +132,7 @@ func excerpt(t *testing.T, program string, diverges bool) *paxos.Excerpt {
 	return &x
 }
 
-func TestReplayMismatchIsABugOnlyForTheSameVersion(t *testing.T) {
+func TestReplayMismatchIsNotCalledABugIfVersionsDiffer(t *testing.T) {
 	t.Parallel()
 	const other, blame = "another version", "computed wrongly"
 	own := version.Get().Build()

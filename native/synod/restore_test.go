@@ -45,7 +45,7 @@ func readFromDir(t *testing.T, dir, cluster string, id paxos.NodeID, key string)
 	return out
 }
 
-func TestClusterIsRestoredFromASnapshotThenFromOneDisk(t *testing.T) {
+func TestClusterIsRestoredFromASnapshotOrOneSurvivingDisk(t *testing.T) {
 	t.Parallel()
 	file, dir := etcdFile(t), filepath.Join(t.TempDir(), "new", "data")
 	out, log, code := run(t, "restore", file, "--data-dir", dir, "--node", "3",

@@ -44,7 +44,7 @@ func file(t *testing.T, text string) string {
 	return name
 }
 
-func TestExitCodeReportsWhetherExpectationsAreMet(t *testing.T) {
+func TestExitCodeReportsWhetherAScenarioPassed(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]int{
 		whoops:                                    0,
@@ -97,7 +97,7 @@ func TestSVGOutputIsWellFormed(t *testing.T) {
 	}
 }
 
-func TestLinkContainsTheCanonicalScenarioText(t *testing.T) {
+func TestShareLinkContainsTheCanonicalScenarioText(t *testing.T) {
 	t.Parallel()
 	name := file(t, whoops)
 	canonical, _, code := run(t, "fmt", name)
@@ -112,7 +112,7 @@ func TestLinkContainsTheCanonicalScenarioText(t *testing.T) {
 	require.Equal(t, canonical, text)
 }
 
-func TestRunReportExplainsItsResults(t *testing.T) {
+func TestScenarioReportShowsMeasuredValuesAndSkippedSteps(t *testing.T) {
 	t.Parallel()
 	const one = "protocol single-server\nservers S1\nclients C1\n"
 	for text, want := range map[string]string{
@@ -171,7 +171,7 @@ func TestUnnamedScenarioWithSeveralRunsIsTitledByItsRunCount(t *testing.T) {
 	}
 }
 
-func TestFileMayBeNamedLikeALink(t *testing.T) {
+func TestScenarioFileNameIsNotMistakenForAURL(t *testing.T) {
 	for _, name := range []string{"1.synod", "s=1.synod", "a#s=b"} {
 		name = filepath.Join(t.TempDir(), name)
 		require.NoError(t, os.WriteFile(name, []byte(whoops), 0o600))
@@ -181,7 +181,7 @@ func TestFileMayBeNamedLikeALink(t *testing.T) {
 	}
 }
 
-func TestFailedRewriteLeavesTheFileUnchanged(t *testing.T) {
+func TestFailedReformattingLeavesTheFileUnchanged(t *testing.T) {
 	t.Parallel()
 	name := file(t, "\n\n"+whoops)
 	c := exec.Command("sh", "-c", `ulimit -f 0; exec "$0" fmt -w "$1"`, os.Args[0], name)

@@ -93,7 +93,7 @@ func TestInvalidFlagErrorNamesTheExpectedValue(t *testing.T) {
 	}
 }
 
-func TestSecondStartOnADirectoryIsRefusedAndNamesTheHolder(t *testing.T) {
+func TestLockedDataDirectoryErrorNamesTheLockHolder(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.start(1)
@@ -189,7 +189,7 @@ func TestNodesRestartWithoutPeersFlagAndNameMissingPeers(t *testing.T) {
 	put(t, c.client(1), "k", "v2")
 }
 
-func TestLeaderHandsOverBeforeItStops(t *testing.T) {
+func TestLeaderTransfersLeadershipBeforeShutdown(t *testing.T) {
 	t.Parallel()
 	// The election timeout is long, so a new leader right after the stop must come from a transfer.
 	// On a busy machine the transfer may be too slow, so try several times.
@@ -454,7 +454,7 @@ func TestOutOfRangeMemberIDIsNotFound(t *testing.T) {
 	}
 }
 
-func TestLoneInitialMemberReportsNoClusterYet(t *testing.T) {
+func TestMemberListReportsNoClusterBeforeBootstrap(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.start(1)

@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-func TestLinkOpensTheSameTextFromArgumentFileOrStdin(t *testing.T) {
+func TestScenarioLinkIsReadFromAnArgumentAFileOrStdin(t *testing.T) {
 	t.Parallel()
 	link, _, code := run(t, "link", file(t, whoops))
 	require.Zero(t, code)
@@ -46,7 +46,7 @@ func TestShortLinkOpensTheScenarioThatItNames(t *testing.T) {
 	}
 }
 
-func TestTruncatedLinkIsRefused(t *testing.T) {
+func TestTruncatedScenarioURLIsRejected(t *testing.T) {
 	t.Parallel()
 	link, _, _ := run(t, "link", file(t, whoops))
 	link = strings.TrimSpace(link)
@@ -88,7 +88,7 @@ func TestNonScenarioInputIsIdentifiedInTheError(t *testing.T) {
 	}
 }
 
-func TestFmtPreservesAllOfItsInput(t *testing.T) {
+func TestFormattingAScenarioFileLosesNoContent(t *testing.T) {
 	t.Parallel()
 	clean, _, code := run(t, "fmt", file(t, whoops))
 	require.Zero(t, code)

@@ -82,7 +82,7 @@ func traced(t *testing.T, wantCode int, args ...string) (r admin.TraceReport, li
 	return r, string(b)
 }
 
-func TestKillAndAPartitionAreTracedAndReplayed(t *testing.T) {
+func TestNodeCrashAndPartitionAreTracedAndReplayed(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	var apart atomic.Int32

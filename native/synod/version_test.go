@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/core/release"
 )
 
-func TestCommandPrintsItsReleaseAndCommit(t *testing.T) {
+func TestVersionOutputIncludesTheReleaseAndCommit(t *testing.T) {
 	t.Parallel()
 	line, _, code := run(t, "version")
 	require.Zero(t, code)

@@ -20,97 +20,100 @@ import (
 	"github.com/synodlab/synod/native/rsm"
 )
 
-// store is an rsm.DiskMachine and an rsm.VersionedMachine. A command is "METHOD /KEY DATA".
-type store struct {
-	version int
-	db      *bbolt.DB
-	batch   *bbolt.Bucket // belongs to the open transaction, which the next Commit ends
-	err     error         // a local failure in this batch
+// boltMachine is an rsm.DiskMachine and an rsm.VersionedMachine. A command is "METHOD /KEY DATA".
+type boltMachine struct {
+	supportedVersion int
+	db               *bbolt.DB
+	batchBucket      *bbolt.Bucket // belongs to the open transaction, which the next Commit ends
+	batchErr         error         // a local failure in this batch
 }
 
-func (s *store) open(path string) (err error) {
+func (s *boltMachine) open(path string) (err error) {
 	// Growing the memory map would make Commit wait for a snapshot, so start with a large one.
 	if s.db, err = bbolt.Open(path, 0o600, &bbolt.Options{InitialMmapSize: 64 << 30}); err != nil {
 		return err
 	}
 	dir, err := os.Open(filepath.Dir(path)) // bbolt does not make the file's name durable
-	return cmp.Or(err, dir.Sync(), dir.Close(), s.begin())
+	return cmp.Or(err, dir.Sync(), dir.Close(), s.beginBatch())
 }
 
-func (s *store) begin() error {
+func (s *boltMachine) beginBatch() error {
 	tx, err := s.db.Begin(true)
 	if err == nil {
-		s.batch, err = tx.CreateBucketIfNotExists([]byte("kv"))
+		s.batchBucket, err = tx.CreateBucketIfNotExists([]byte("kv"))
 	}
 	return err
 }
 
-func (s *store) get(key string) []byte { return bytes.Clone(s.batch.Get([]byte(key))) }
+func (s *boltMachine) get(key string) []byte { return bytes.Clone(s.batchBucket.Get([]byte(key))) }
 
-func (s *store) Apply(_ uint64, command []byte) []byte {
+func (s *boltMachine) Apply(_ uint64, command []byte) []byte {
 	method, rest, _ := bytes.Cut(command, []byte(" "))
 	key, data, _ := bytes.Cut(rest, []byte(" "))
-	switch value := slices.Concat(s.batch.Get(key), data); {
+	switch value := slices.Concat(s.batchBucket.Get(key), data); {
 	case string(method) == "DELETE":
-		s.err = cmp.Or(s.err, s.batch.Delete(key))
+		s.batchErr = cmp.Or(s.batchErr, s.batchBucket.Delete(key))
 	case len(key) > bbolt.MaxKeySize || len(value) > 1<<20:
 		return []byte("too large\n") // a bad command must not stop the nodes
 	default:
-		s.err = cmp.Or(s.err, s.batch.Put(key, value))
+		s.batchErr = cmp.Or(s.batchErr, s.batchBucket.Put(key, value))
 	}
 	return []byte("ok\n")
 }
 
-func (s *store) Commit(bookmark []byte) error {
-	if err := cmp.Or(s.err, s.batch.Put([]byte("bookmark"), bookmark)); err != nil {
+func (s *boltMachine) Commit(bookmark []byte) error {
+	if err := cmp.Or(s.batchErr, s.batchBucket.Put([]byte("bookmark"), bookmark)); err != nil {
 		return err
 	}
-	return cmp.Or(s.batch.Tx().Commit(), s.begin())
+	return cmp.Or(s.batchBucket.Tx().Commit(), s.beginBatch())
 }
 
-func (s *store) Sync() ([]byte, error) { return s.get("bookmark"), nil } // bbolt syncs each commit
+// Sync has nothing to flush, because bbolt syncs each commit.
+func (s *boltMachine) Sync() ([]byte, error) { return s.get("bookmark"), nil }
 
-func (s *store) Version() int   { return s.version }
-func (s *store) UseVersion(int) {} // version 2 only adds a command
+func (s *boltMachine) Version() int   { return s.supportedVersion }
+func (s *boltMachine) UseVersion(int) {} // version 2 only adds a command
 
-func (s *store) VersionOf(command []byte) (int, bool) {
+func (s *boltMachine) VersionOf(command []byte) (int, bool) {
 	method, _, _ := bytes.Cut(command, []byte(" /"))
 	version, known := map[string]int{"POST": 1, "DELETE": 2}[string(method)]
-	return version, known && version <= s.version
+	return version, known && version <= s.supportedVersion
 }
 
-// A view is a read transaction. The node always calls its WriteTo once, which ends it.
-type view struct{ *bbolt.Tx }
+// A snapshotTx is a read transaction. The node always calls its WriteTo once, which ends it.
+type snapshotTx struct{ *bbolt.Tx }
 
-func (v view) WriteTo(w io.Writer) (int64, error) {
+func (v snapshotTx) WriteTo(w io.Writer) (int64, error) {
 	n, err := v.Tx.WriteTo(w)
 	return n, cmp.Or(err, v.Rollback())
 }
 
-func (s *store) Snapshot() io.WriterTo {
+func (s *boltMachine) Snapshot() io.WriterTo {
 	if tx, err := s.db.Begin(false); err == nil {
-		return view{tx}
+		return snapshotTx{tx}
 	}
 	return nil // the snapshot fails
 }
 
-func (s *store) Restore(r io.Reader) error {
+func (s *boltMachine) Restore(r io.Reader) error {
 	path := s.db.Path()
 	f, err := os.Create(path + ".new")
 	if err == nil {
 		_, err = io.Copy(f, r)
 	}
-	if err = cmp.Or(err, f.Sync(), f.Close(), s.batch.Tx().Rollback(), s.db.Close()); err != nil {
+	err = cmp.Or(err, f.Sync(), f.Close(), s.batchBucket.Tx().Rollback(), s.db.Close())
+	if err != nil {
 		return err
 	}
 	return cmp.Or(os.Rename(f.Name(), path), s.open(path))
 }
 
 func main() {
-	s, config := new(store), rsm.Config{Peers: map[int]string{}, Logger: slog.Default()}
+	s, config := new(boltMachine), rsm.Config{Peers: map[int]string{}, Logger: slog.Default()}
 	flag.IntVar(&config.Node, "node", 1, "number of this node, starting at 1")
 	flag.StringVar(&config.Dir, "dir", "data", "data directory; the database is `DIR`.db")
-	flag.IntVar(&s.version, "version", 2, "set this to 1 to act like a release without DELETE")
+	flag.IntVar(&s.supportedVersion, "version", 2,
+		"set this to 1 to act like a release without DELETE")
 	peers := flag.String("peers", "127.0.0.1:7001", "comma-separated addresses of nodes 1, 2, ...")
 	address := flag.String("http", "127.0.0.1:8001", "address on which to serve clients")
 	flag.Parse()

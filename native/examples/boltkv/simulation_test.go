@@ -12,14 +12,14 @@ import (
 )
 
 // simulated is a store that can be closed. It skips fsync, which the simulator cannot see.
-type simulated struct{ store }
+type simulated struct{ boltMachine }
 
 func openSimulated(dir string) (*simulated, error) {
-	s := &simulated{store{version: 2}}
+	s := &simulated{boltMachine{supportedVersion: 2}}
 	return s, s.tuneAfter(s.open(filepath.Join(dir, "db")))
 }
 
-func (s *simulated) Restore(r io.Reader) error { return s.tuneAfter(s.store.Restore(r)) }
+func (s *simulated) Restore(r io.Reader) error { return s.tuneAfter(s.boltMachine.Restore(r)) }
 
 func (s *simulated) tuneAfter(err error) error {
 	if err == nil {
@@ -29,11 +29,11 @@ func (s *simulated) tuneAfter(err error) error {
 }
 
 func (s *simulated) Close() error {
-	_ = s.batch.Tx().Rollback() // a failed Restore has ended it already
+	_ = s.batchBucket.Tx().Rollback() // a failed Restore has ended it already
 	return s.db.Close()
 }
 
-func TestDatabaseIsTheSameOnEveryNodeUnderSimulatedFaults(t *testing.T) {
+func TestReplicasStayIdenticalUnderSimulatedFaults(t *testing.T) {
 	if os.Getenv("SYNOD_SOAK")+os.Getenv("RSMTEST_SEEDS") == "" {
 		t.Setenv("RSMTEST_SEEDS", "3")
 	}

@@ -15,13 +15,13 @@ import (
 // a 503 response, the client must retry with the same client ID and sequence number.
 
 func init() {
-	http.HandleFunc("POST /append/{client}/{seq}", appendLine)
-	http.HandleFunc("GET /first/{count}", firstLines)
+	http.HandleFunc("POST /append/{client}/{seq}", serveAppend)
+	http.HandleFunc("GET /first/{count}", serveFirstLines)
 }
 
-// appendLine proposes the request body as a new line, and waits for the outcome.
-func appendLine(w http.ResponseWriter, r *http.Request) {
-	data, err := io.ReadAll(io.LimitReader(r.Body, int64(limits.EntryBytes)+1))
+// serveAppend proposes the request body as a new line, and waits for the outcome.
+func serveAppend(w http.ResponseWriter, r *http.Request) {
+	data, err := io.ReadAll(io.LimitReader(r.Body, int64(replicaLimits.EntryBytes)+1))
 	e := paxos.Entry{Kind: paxos.Value, Data: data}
 	fmt.Sscanf(r.URL.Path, "/append/%d/%d", &e.Client, &e.Seq)
 	if err != nil || e.Seq == 0 {
@@ -33,12 +33,12 @@ func appendLine(w http.ResponseWriter, r *http.Request) {
 	slot, refusal := replica.Propose(&e)
 	if refusal != paxos.Taken {
 		defer mu.Unlock()
-		refuse(w, r, refusal)
+		replyWithRefusal(w, r, refusal)
 		return
 	}
 	done := make(chan paxos.Outcome, 1)
-	waiting[slot] = done
-	drain()
+	waitersBySlot[slot] = done
+	drainReplica()
 	mu.Unlock()
 	select {
 	case outcome := <-done:
@@ -50,12 +50,12 @@ func appendLine(w http.ResponseWriter, r *http.Request) {
 	http.Error(w, "the command may not have been chosen; retry it", http.StatusServiceUnavailable)
 }
 
-// refuse responds to a refused proposal. It redirects the client to the leader if there is one. The
-// caller must hold mu.
-func refuse(w http.ResponseWriter, r *http.Request, why paxos.Refusal) {
+// replyWithRefusal responds to a refused proposal. It redirects the client to the leader if there
+// is one. The caller must hold mu.
+func replyWithRefusal(w http.ResponseWriter, r *http.Request, why paxos.Refusal) {
 	switch {
 	case why == paxos.NotLeader && replica.Led():
-		http.Redirect(w, r, "http://"+addresses[replica.Leader()]+r.URL.Path,
+		http.Redirect(w, r, "http://"+peerAddresses[replica.Leader()]+r.URL.Path,
 			http.StatusTemporaryRedirect)
 	case why == paxos.TooLarge || why == paxos.Malformed:
 		http.Error(w, why.String(), http.StatusBadRequest)
@@ -64,12 +64,12 @@ func refuse(w http.ResponseWriter, r *http.Request, why paxos.Refusal) {
 	}
 }
 
-// firstLines returns the first count lines of the list. Those lines never change, so any node that
-// has them can answer from its own state. Reading the whole list linearizably would require
+// serveFirstLines returns the first count lines of the list. Those lines never change, so any node
+// that has them can answer from its own state. Reading the whole list linearizably would require
 // replica.Read.
-func firstLines(w http.ResponseWriter, r *http.Request) {
+func serveFirstLines(w http.ResponseWriter, r *http.Request) {
 	mu.Lock()
-	lines := state.Lines
+	lines := replicatedList.Lines
 	mu.Unlock()
 	switch count, err := strconv.Atoi(r.PathValue("count")); {
 	case err != nil || count < 0:

@@ -21,47 +21,47 @@ func main() {
 	fresh := flag.Bool("new", false, "create this node's log, print its node and disk ID, and exit")
 	peers := flag.String("peers", "", "comma-separated addresses of all nodes, in node ID order")
 	flag.Parse()
-	addresses = strings.FieldsFunc(*peers, func(r rune) bool { return r == ',' })
-	if *node >= uint(len(addresses)) || len(addresses) > paxos.MaxNodes {
+	peerAddresses = strings.FieldsFunc(*peers, func(r rune) bool { return r == ',' })
+	if *node >= uint(len(peerAddresses)) || len(peerAddresses) > paxos.MaxNodes {
 		log.Fatalf("-peers must list between %d and %d addresses", *node+1, paxos.MaxNodes)
 	}
-	logName = fmt.Sprint(*node, ".log")
-	c := paxos.Config{Node: paxos.NodeID(*node), Seed: uint64(began.UnixNano()), Rules: 1,
-		Election: paxos.Time(500 * time.Millisecond), Contacts: 1<<len(addresses) - 1}
+	logFileName = fmt.Sprint(*node, ".log")
+	c := paxos.Config{Node: paxos.NodeID(*node), Seed: uint64(startTime.UnixNano()), Rules: 1,
+		Election: paxos.Time(500 * time.Millisecond), Contacts: 1<<len(peerAddresses) - 1}
 	if *fresh {
 		rand.Read(c.Disk[:])
-		write(logName, os.O_CREATE|os.O_EXCL, c.Disk[:])
+		writeRecords(logFileName, os.O_CREATE|os.O_EXCL, c.Disk[:])
 		fmt.Printf("%d %x\n", c.Node, c.Disk)
 		return
 	}
 	text, err := os.ReadFile("founders")
-	check(err)
+	exitOnError(err)
 	founders, err := parseDiskIDs(string(text))
-	check(err)
-	c.Genesis = paxos.Genesis{Name: "mylog", Founders: founders, Limits: limits}
+	exitOnError(err)
+	c.Genesis = paxos.Genesis{Name: "mylog", Founders: founders, Limits: replicaLimits}
 
 	// Listen before opening the log, so that a second process for the same node fails here.
-	listener, err := net.Listen("tcp", addresses[c.Node])
-	check(err)
-	records := read(logName)
+	listener, err := net.Listen("tcp", peerAddresses[c.Node])
+	exitOnError(err)
+	records := readRecords(logFileName)
 	if len(records) == 0 {
-		log.Fatal(logName, " is empty")
+		log.Fatal(logFileName, " is empty")
 	}
 	// Rewrite the log to drop a torn last line, and to sync any records that a killed process left
 	// unsynced.
-	replace(logName, records)
+	replaceLogFile(logFileName, records)
 	copy(c.Disk[:], records[0])
 	// Only a disk listed in the founders file votes from the start. Any other disk is a learner
 	// until a membership change makes it a voter.
 	if c.Disk == founders[c.Node] {
 		c.Life = 1
 	}
-	start(&c, records[1:])
-	go func() { check(http.Serve(listener, nil)) }()
+	startReplica(&c, records[1:])
+	go func() { exitOnError(http.Serve(listener, nil)) }()
 	for range time.Tick(10 * time.Millisecond) { // a driver could also sleep until Output.WakeAt
 		mu.Lock()
 		replica.Tick(now())
-		drain()
+		drainReplica()
 		mu.Unlock()
 	}
 }
@@ -72,7 +72,7 @@ func parseDiskIDs(text string) (all [paxos.MaxNodes]paxos.DiskID, err error) {
 		var node uint
 		var disk []byte
 		fmt.Sscanf(line, "%d %x", &node, &disk)
-		if node >= uint(len(addresses)) || len(disk) != len(all[0]) {
+		if node >= uint(len(peerAddresses)) || len(disk) != len(all[0]) {
 			return all, fmt.Errorf("invalid line %q: want a node ID and a disk ID", line)
 		}
 		all[node] = paxos.DiskID(disk)

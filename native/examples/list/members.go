@@ -9,13 +9,13 @@ import (
 )
 
 // This file changes the membership. One change can replace the voters with any other set. The
-// change is chosen like a command, and takes effect one window (limits.Window slots) later.
+// change is chosen like a command, and takes effect one window (replicaLimits.Window slots) later.
 
-func init() { http.HandleFunc("POST /voters", setVoters) }
+func init() { http.HandleFunc("POST /voters", serveSetVoters) }
 
-// setVoters changes the voters to those listed in the request body. It responds with 503 until the
-// removed voters may be switched off, so the client must repeat the request until it succeeds.
-func setVoters(w http.ResponseWriter, r *http.Request) {
+// serveSetVoters changes the voters to those listed in the request body. It responds with 503 until
+// the removed voters may be switched off, so the client must repeat the request until it succeeds.
+func serveSetVoters(w http.ResponseWriter, r *http.Request) {
 	text, unread := io.ReadAll(r.Body)
 	all, unclear := parseDiskIDs(string(text))
 	mu.Lock()
@@ -31,9 +31,10 @@ func setVoters(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	} else if newest := replica.Era(); newest.Members != wanted {
 		_, refusal := replica.Reconfigure(newest.Era, &wanted)
-		drain()
-		refuse(w, r, refusal) // ask for a retry even if the proposal was taken, as it may be lost
-	} else if settled < newest.Era {
+		drainReplica()
+		// Ask for a retry even if the proposal was taken, as it may be lost.
+		replyWithRefusal(w, r, refusal)
+	} else if settledConfig < newest.Era {
 		http.Error(w, "the change is chosen but not yet settled", http.StatusServiceUnavailable)
 	}
 }

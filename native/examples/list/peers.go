@@ -15,30 +15,30 @@ import (
 // trusts anyone who can reach its port.
 
 var (
-	addresses []string // indexed by node ID
-	queues    [paxos.MaxNodes]chan func()
-	client    = http.Client{Timeout: 5 * time.Second}
+	peerAddresses []string // indexed by node ID
+	sendQueues    [paxos.MaxNodes]chan func()
+	peerClient    = http.Client{Timeout: 5 * time.Second}
 )
 
-// send queues a message or snapshot for a peer. It never blocks, and drops the data if the peer's
-// queue is full.
-func send(to paxos.NodeID, what string, body []byte) {
+// sendToPeer queues a message or snapshot for a peer. It never blocks, and drops the data if the
+// peer's queue is full.
+func sendToPeer(to paxos.NodeID, what string, body []byte) {
 	cluster := replica.Cluster()
 	post := func() {
-		url := fmt.Sprintf("http://%s/%s?%x", addresses[to], what, cluster)
-		if answer, err := client.Post(url, "", bytes.NewReader(body)); err == nil {
+		url := fmt.Sprintf("http://%s/%s?%x", peerAddresses[to], what, cluster)
+		if answer, err := peerClient.Post(url, "", bytes.NewReader(body)); err == nil {
 			answer.Body.Close()
 		}
 	}
 	select {
-	case queues[to] <- post:
+	case sendQueues[to] <- post:
 	default:
 	}
 }
 
-// receive registers a handler for POST /what, which passes the request body to take while holding
-// mu.
-func receive(what string, take func([]byte) error) {
+// registerPeerHandler registers a handler for POST /what, which passes the request body to take
+// while holding mu.
+func registerPeerHandler(what string, take func([]byte) error) {
 	http.HandleFunc("POST /"+what, func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		mu.Lock()
@@ -52,19 +52,19 @@ func receive(what string, take func([]byte) error) {
 }
 
 func init() {
-	for i := range queues {
-		queues[i] = make(chan func(), 256)
+	for i := range sendQueues {
+		sendQueues[i] = make(chan func(), 256)
 		go func() {
-			for post := range queues[i] {
+			for post := range sendQueues[i] {
 				post()
 			}
 		}()
 	}
-	receive("message", func(b []byte) error {
+	registerPeerHandler("message", func(b []byte) error {
 		var m paxos.Message
-		_, err := paxos.DecodeMessage(b, &m, make([]paxos.Entry, limits.BatchEntries))
+		_, err := paxos.DecodeMessage(b, &m, make([]paxos.Entry, replicaLimits.BatchEntries))
 		if err == nil {
-			step(&m)
+			handleMessage(&m)
 		}
 		return err
 	})

@@ -16,24 +16,24 @@ func init() {
 		defer mu.Unlock()
 		compactLog()
 	})
-	receive("snapshot", install)
+	registerPeerHandler("snapshot", installSnapshot)
 }
 
-// snapshot encodes the current state. It returns nil if no entry has been executed yet.
-func snapshot() []byte {
+// encodeSnapshot encodes the current state. It returns nil if no entry has been executed yet.
+func encodeSnapshot() []byte {
 	var rec paxos.Record
 	if !replica.Checkpoint(&rec) {
 		return nil
 	}
-	m, err := json.Marshal(state)
-	check(err)
+	m, err := json.Marshal(replicatedList)
+	exitOnError(err)
 	return append(paxos.AppendRecord(nil, &rec), m...)
 }
 
 // compactLog compacts the log. It replaces the records at the start of the log with a header and a
 // snapshot.
 func compactLog() {
-	snap, at := snapshot(), replica.AppliedTo()
+	snap, at := encodeSnapshot(), replica.AppliedTo()
 	if snap == nil {
 		return
 	}
@@ -42,11 +42,11 @@ func compactLog() {
 	// discarded below (scenario B-05).
 	replica.Header(&header)
 	header.LSN = 0
-	old := read(logName)
+	old := readRecords(logFileName)
 	kept := old[1:]
 	for ; len(kept) > 0; kept = kept[1:] {
-		rec, _, err := decode(kept[0])
-		check(err)
+		rec, _, err := decodeRecord(kept[0])
+		exitOnError(err)
 		if rec.Span.Hi > at+1 {
 			break // keep this vote, since the snapshot does not cover its slots (scenario B-34)
 		}
@@ -54,21 +54,22 @@ func compactLog() {
 		// records after the header to have higher LSNs.
 		header.LSN = max(header.LSN, rec.LSN)
 	}
-	replace(logName, append([][]byte{old[0], paxos.AppendRecord(nil, &header), snap}, kept...))
+	replaceLogFile(logFileName,
+		append([][]byte{old[0], paxos.AppendRecord(nil, &header), snap}, kept...))
 	replica.Snapshotted(at)
 }
 
-// install replaces the state machine with a snapshot from a peer.
-func install(b []byte) error {
-	rec, m, err := decode(b)
+// installSnapshot replaces the state machine with a snapshot from a peer.
+func installSnapshot(b []byte) error {
+	rec, m, err := decodeRecord(b)
 	if err != nil || rec.Chosen <= replica.Prefix() { // ignore an outdated snapshot
 		return err
 	}
 	if err := replica.Installed(&rec); err != nil {
 		return err
 	}
-	state = m
-	compactLog() // make the snapshot durable before drain sends any message that depends on it
-	drain()
+	replicatedList = m
+	compactLog() // make the snapshot durable before sending any message that depends on it
+	drainReplica()
 	return nil
 }

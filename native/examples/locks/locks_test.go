@@ -10,15 +10,15 @@ import (
 	"github.com/synodlab/synod/native/rsm/rsmtest"
 )
 
-func TestLocksAreTheSameOnEveryNode(t *testing.T) {
-	rsmtest.Run(t, newLocks, func(r *rand.Rand) []byte {
+func TestLockTableReplicasStayIdentical(t *testing.T) {
+	rsmtest.Run(t, newLockTable, func(r *rand.Rand) []byte {
 		verb := []string{"lock", "unlock"}[r.IntN(2)]
 		return fmt.Appendf(nil, `%s "door %d" "client %d"`, verb, r.IntN(5), r.IntN(3))
 	})
 }
 
 func TestOnlyTheHolderCanUnlock(t *testing.T) {
-	l := newLocks()
+	l := newLockTable()
 	for slot, step := range [][2]string{
 		{`unlock "a" "bob"`, "free"},
 		{`lock "a" "alice"`, "held by alice with token 1"},

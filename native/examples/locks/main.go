@@ -26,7 +26,7 @@ func main() {
 		config.Peers[i+1] = peer
 	}
 
-	table := newLocks()
+	table := newLockTable()
 	group, err := rsm.Open(config, table)
 	if err != nil {
 		log.Fatal(err)
@@ -39,12 +39,12 @@ func main() {
 			return
 		}
 		state, err := group.Do(r.Context(), fmt.Appendf(nil, "%s %q %q", verb, name, owner))
-		reply(w, string(state), err)
+		writeResponse(w, string(state), err)
 	})
 	http.HandleFunc("GET /lock/{name}", func(w http.ResponseWriter, r *http.Request) {
 		var state string
-		err := group.Read(r.Context(), func() { state = table.describe(r.PathValue("name")) })
-		reply(w, state, err)
+		err := group.Read(r.Context(), func() { state = table.describeLock(r.PathValue("name")) })
+		writeResponse(w, state, err)
 	})
 	go func() { log.Fatal(http.ListenAndServe(*address, nil)) }()
 
@@ -52,7 +52,7 @@ func main() {
 	log.Fatal(group.Close())
 }
 
-func reply(w http.ResponseWriter, state string, err error) {
+func writeResponse(w http.ResponseWriter, state string, err error) {
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return

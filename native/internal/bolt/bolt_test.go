@@ -152,7 +152,7 @@ func TestFilesWrittenByBboltAreReadable(t *testing.T) {
 func TestDamagedFileIsAnError(t *testing.T) {
 	file := written(t, bucketOf("a", numbered(300, 30)))
 	branch := open(t, file).branch(t)
-	const leaf = 3*pageBytes + headBytes // offset of the first leaf's first element
+	const leaf = 3*pageBytes + pageHeaderBytes // offset of the first leaf's first element
 	for name, c := range map[string]struct {
 		want string
 		bend func(b []byte) []byte
@@ -161,23 +161,23 @@ func TestDamagedFileIsAnError(t *testing.T) {
 		"text":  {ErrNotBolt.Error(), func([]byte) []byte { return make([]byte, 9999) }},
 		"cut":   {"truncated", func(b []byte) []byte { return b[:len(b)-pageBytes] }},
 		"a circle": {"cycle", func(b []byte) []byte {
-			le.PutUint64(b[branch*pageBytes+headBytes+8:], branch)
+			littleEndian.PutUint64(b[branch*pageBytes+pageHeaderBytes+8:], branch)
 			return b
 		}},
 		"keys astray": {"out of order", func(b []byte) []byte {
-			b[leaf+elemBytes*int(le.Uint16(b[leaf-6:]))] = 'x' // the first key
+			b[leaf+elementBytes*int(littleEndian.Uint16(b[leaf-6:]))] = 'x' // the first key
 			return b
 		}},
 		"long page": {"past the end of the file", func(b []byte) []byte {
-			le.PutUint32(b[leaf-4:], 1<<30)
+			littleEndian.PutUint32(b[leaf-4:], 1<<30)
 			return b
 		}},
 		"long pair": {"out of bounds", func(b []byte) []byte {
-			le.PutUint32(b[leaf+12:], 1<<31)
+			littleEndian.PutUint32(b[leaf+12:], 1<<31)
 			return b
 		}},
 		"many pairs": {"elements do not fit", func(b []byte) []byte {
-			le.PutUint16(b[leaf-6:], 1<<15)
+			littleEndian.PutUint16(b[leaf-6:], 1<<15)
 			return b
 		}},
 	} {
@@ -192,10 +192,10 @@ func TestDamagedFileIsAnError(t *testing.T) {
 
 // branch returns the root page of the first bucket.
 func (d *DB) branch(t *testing.T) uint64 {
-	p, err := d.readPage(d.meta.root, nil)
+	p, err := d.readPage(d.meta.rootPage, nil)
 	require.NoError(t, err)
-	_, _, value, _ := p.leaf(0, 0)
-	return le.Uint64(value)
+	_, _, value, _ := p.keyValueAt(0, 0)
+	return littleEndian.Uint64(value)
 }
 
 func TestKeysMustAscend(t *testing.T) {
@@ -210,7 +210,7 @@ func TestKeysMustAscend(t *testing.T) {
 	}}})
 	require.NoError(t, err)
 	_, err = f.WriteTo(&bytes.Buffer{})
-	require.ErrorIs(t, err, errChanged)
+	require.ErrorIs(t, err, errBucketsChanged)
 }
 
 // FuzzOpen reads arbitrary files. It repairs the meta pages first, because nearly every mutation
@@ -219,10 +219,10 @@ func FuzzOpen(f *testing.F) {
 	f.Add(written(f, bucketOf("a", numbered(200, 30)), bucketOf("b", nil)), uint8(6))
 	f.Add(written(f), uint8(3))
 	f.Fuzz(func(t *testing.T, b []byte, root uint8) {
-		if len(b) > headBytes+metaBytes {
-			m := meta{pageBytes: pageBytes, root: uint64(root), freeListPage: freeList,
-				pages: uint64(len(b)) / pageBytes, txID: 1}
-			copy(b[headBytes:], m.appendTo(nil))
+		if len(b) > pageHeaderBytes+metaBytes {
+			m := fileMeta{pageBytes: pageBytes, rootPage: uint64(root),
+				freeListPage: freeListPageNumber, pageCount: uint64(len(b)) / pageBytes, txID: 1}
+			copy(b[pageHeaderBytes:], m.appendTo(nil))
 		}
 		db, err := Open(bytes.NewReader(b), int64(len(b)))
 		if err != nil {

@@ -23,14 +23,14 @@ const (
 	// CAValidity is the validity period of a new CA. When the CA expires, all its certificates
 	// must be replaced.
 	CAValidity = 10 * 365 * 24 * time.Hour
-	// clockSkew is how far new certificates are backdated, so that they are immediately valid on
-	// machines whose clocks are behind.
-	clockSkew = time.Hour
+	// clockSkewAllowance is how far new certificates are backdated, so that they are immediately
+	// valid on machines whose clocks are behind.
+	clockSkewAllowance = time.Hour
 
-	authorityName = "ca"
-	certSuffix    = ".crt"
-	keySuffix     = ".key"
-	certBlock     = "CERTIFICATE"
+	caFileBaseName = "ca"
+	certFileSuffix = ".crt"
+	keyFileSuffix  = ".key"
+	certPEMType    = "CERTIFICATE"
 )
 
 // Subject describes the owner of a certificate.
@@ -71,7 +71,7 @@ func NewAuthority(dir, name string) (*Authority, error) {
 		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
 		MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
-	if err := a.write(authorityName, template, CAValidity); err != nil {
+	if err := a.createCertAndKey(caFileBaseName, template, CAValidity); err != nil {
 		return nil, err
 	}
 	return OpenAuthority(dir)
@@ -79,14 +79,14 @@ func NewAuthority(dir, name string) (*Authority, error) {
 
 // OpenAuthority loads the CA that is stored in dir.
 func OpenAuthority(dir string) (*Authority, error) {
-	file := filepath.Join(dir, authorityName)
-	pair, err := tls.LoadX509KeyPair(file+certSuffix, file+keySuffix)
+	file := filepath.Join(dir, caFileBaseName)
+	pair, err := tls.LoadX509KeyPair(file+certFileSuffix, file+keyFileSuffix)
 	if err != nil {
 		return nil, err
 	}
 	key, signs := pair.PrivateKey.(crypto.Signer)
 	if !signs || !pair.Leaf.IsCA {
-		return nil, fmt.Errorf("%s is not a CA certificate", file+certSuffix)
+		return nil, fmt.Errorf("%s is not a CA certificate", file+certFileSuffix)
 	}
 	return &Authority{dir: dir, cert: pair.Leaf, key: key}, nil
 }
@@ -109,11 +109,12 @@ func (a *Authority) Issue(file string, s Subject, lifetime time.Duration) error 
 			template.DNSNames = append(template.DNSNames, host)
 		}
 	}
-	return a.write(file, template, lifetime)
+	return a.createCertAndKey(file, template, lifetime)
 }
 
-// write generates a key, signs a certificate for it, and writes both to files.
-func (a *Authority) write(file string, template *x509.Certificate, lifetime time.Duration) error {
+// createCertAndKey generates a key, signs a certificate for it, and writes both to files.
+func (a *Authority) createCertAndKey(file string, template *x509.Certificate,
+	lifetime time.Duration) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
@@ -127,14 +128,14 @@ func (a *Authority) write(file string, template *x509.Certificate, lifetime time
 		return err
 	}
 	path := filepath.Join(a.dir, file)
-	if _, err := os.Lstat(path + certSuffix); err == nil {
-		return fmt.Errorf("%s already exists and will not be overwritten", path+certSuffix)
+	if _, err := os.Lstat(path + certFileSuffix); err == nil {
+		return fmt.Errorf("%s already exists and will not be overwritten", path+certFileSuffix)
 	}
-	if err := createPEM(path+keySuffix, "PRIVATE KEY", secret, 0o600); err != nil {
+	if err := createPEMFile(path+keyFileSuffix, "PRIVATE KEY", secret, 0o600); err != nil {
 		return err
 	}
-	if err := createPEM(path+certSuffix, certBlock, cert, 0o644); err != nil {
-		return errors.Join(err, os.Remove(path+keySuffix))
+	if err := createPEMFile(path+certFileSuffix, certPEMType, cert, 0o644); err != nil {
+		return errors.Join(err, os.Remove(path+keyFileSuffix))
 	}
 	return nil
 }
@@ -144,7 +145,7 @@ func (a *Authority) write(file string, template *x509.Certificate, lifetime time
 func (a *Authority) sign(template *x509.Certificate, key crypto.PublicKey, own crypto.Signer,
 	lifetime time.Duration) ([]byte, error) {
 	now := time.Now()
-	template.NotBefore, template.NotAfter = now.Add(-clockSkew), now.Add(lifetime)
+	template.NotBefore, template.NotAfter = now.Add(-clockSkewAllowance), now.Add(lifetime)
 	parent, signer := a.cert, a.key
 	if parent == nil {
 		parent, signer = template, own
@@ -156,8 +157,8 @@ func (a *Authority) sign(template *x509.Certificate, key crypto.PublicKey, own c
 	return x509.CreateCertificate(rand.Reader, template, parent, key, signer)
 }
 
-// createPEM writes a PEM file, and fails if the file already exists.
-func createPEM(path, kind string, data []byte, mode os.FileMode) error {
+// createPEMFile writes a PEM file, and fails if the file already exists.
+func createPEMFile(path, kind string, data []byte, mode os.FileMode) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, os.ErrExist) {
 		return fmt.Errorf("%s already exists and will not be overwritten", path)
@@ -190,13 +191,13 @@ func (a *Authority) Renew(path string, lifetime time.Duration) error {
 	if err != nil {
 		return err
 	}
-	return replacePEM(path, certBlock, cert)
+	return replacePEMFile(path, certPEMType, cert)
 }
 
-// replacePEM replaces a PEM file atomically, because a node may read it at any time.
-func replacePEM(path, kind string, data []byte) error {
+// replacePEMFile replaces a PEM file atomically, because a node may read it at any time.
+func replacePEMFile(path, kind string, data []byte) error {
 	next := path + ".new"
-	if err := createPEM(next, kind, data, 0o644); err != nil {
+	if err := createPEMFile(next, kind, data, 0o644); err != nil {
 		return err
 	}
 	return os.Rename(next, path)
@@ -208,12 +209,12 @@ func Read(path string) (all []*x509.Certificate, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for text = cleanPEM(text); ; {
+	for text = normalizePEM(text); ; {
 		var block *pem.Block
 		if block, text = pem.Decode(text); block == nil {
 			break
 		}
-		if block.Type != certBlock {
+		if block.Type != certPEMType {
 			continue
 		}
 		cert, err := x509.ParseCertificate(block.Bytes)

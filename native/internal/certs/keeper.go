@@ -40,63 +40,63 @@ type Files struct {
 // Keeper holds the certificates from a set of files, and rereads the files at each handshake. If a
 // file becomes unusable, its previous contents stay in use.
 type Keeper struct {
-	files Files
-	check func(*x509.Certificate) error
-	log   *slog.Logger
+	filePaths    Files
+	validateCert func(*x509.Certificate) error
+	log          *slog.Logger
 
-	mu           sync.Mutex
-	fileContents [4][]byte
-	current      *credentials
-	loadError    string // why the current files are unusable; "" if they are in use
-	warnedAt     time.Time
+	mu             sync.Mutex
+	fileContents   [4][]byte
+	credentials    *credentials
+	loadError      string // why the current files are unusable; "" if they are in use
+	expiryWarnedAt time.Time
 }
 
 const (
 	// expiryWarningPeriod is how long before a certificate expires the warnings start. For a
 	// short-lived certificate, they start in the last third of its validity period instead.
 	expiryWarningPeriod = 14 * 24 * time.Hour
-	// warnEvery is the time between two such warnings.
-	warnEvery = 24 * time.Hour
+	// expiryWarningInterval is the time between two such warnings.
+	expiryWarningInterval = 24 * time.Hour
 )
 
 // warnOfExpiry logs a warning if the certificate has expired or expires soon. It runs on each
 // handshake. No timer is needed, because monitoring systems connect regularly.
 func (k *Keeper) warnOfExpiry(now time.Time) {
-	cert := k.current.cert
-	if cert == nil || now.Sub(k.warnedAt) < warnEvery {
+	cert := k.credentials.cert
+	if cert == nil || now.Sub(k.expiryWarnedAt) < expiryWarningInterval {
 		return
 	}
 	begin, end := cert.Leaf.NotBefore, cert.Leaf.NotAfter
 	switch left := end.Sub(now); {
 	case left < 0:
 		k.log.Error("the certificate has expired; peers and clients will refuse it", "file",
-			k.files.Cert, "ended", formatTime(end))
+			k.filePaths.Cert, "ended", formatTime(end))
 	case left < min(expiryWarningPeriod, end.Sub(begin)/3):
 		k.log.Warn("the certificate expires soon; renew it with `synod cert renew`",
-			"file", k.files.Cert, "ends", formatTime(end))
+			"file", k.filePaths.Cert, "ends", formatTime(end))
 	default:
 		return
 	}
-	k.warnedAt = now
+	k.expiryWarnedAt = now
 }
 
 // credentials holds the parsed certificates and revocation lists that a handshake needs.
 type credentials struct {
-	cert    *tls.Certificate // nil for a client that has none
-	pool    *x509.CertPool   // nil means the system's CAs
-	revoked *revocations     // nil if there is no revocation list
+	cert           *tls.Certificate // nil for a client that has none
+	trustedCAs     *x509.CertPool   // nil means the system's CAs
+	revocationList *revocationList  // nil if there is no revocation list
 }
 
 // Open reads the files and returns a Keeper for them. If check is not nil, the certificate must
 // pass it, both now and whenever the files change.
 func Open(files Files, log *slog.Logger, check func(*x509.Certificate) error) (*Keeper, error) {
-	k := &Keeper{files: files, check: check, log: log}
+	k := &Keeper{filePaths: files, validateCert: check, log: log}
 	read, err := files.read()
 	if err != nil {
 		return nil, err
 	}
 	k.fileContents = read
-	if k.current, err = k.parse(read, new(credentials)); err != nil {
+	if k.credentials, err = k.parseCredentials(read, new(credentials)); err != nil {
 		return nil, err
 	}
 	k.warnOfExpiry(time.Now())
@@ -114,28 +114,29 @@ func (f *Files) read() (out [4][]byte, err error) {
 	return out, nil
 }
 
-// parse parses the contents of the certificate, key, CA and revocation files. If a file is
-// unusable, parse keeps its previous value from the argument before, and returns an error. The
+// parseCredentials parses the contents of the certificate, key, CA and revocation files. If a file
+// is unusable, it keeps its previous value from the argument before, and returns an error. The
 // other files still take effect, because a broken certificate must not delay a revocation.
-func (k *Keeper) parse(read [4][]byte, before *credentials) (*credentials, error) {
-	m, f := *before, &k.files
+func (k *Keeper) parseCredentials(read [4][]byte, before *credentials) (*credentials, error) {
+	m, f := *before, &k.filePaths
 	var failed []error
 	if f.CA != "" {
-		if pool := x509.NewCertPool(); pool.AppendCertsFromPEM(cleanPEM(read[2])) {
-			m.pool = pool
+		if pool := x509.NewCertPool(); pool.AppendCertsFromPEM(normalizePEM(read[2])) {
+			m.trustedCAs = pool
 		} else {
 			failed = append(failed, fmt.Errorf("%s contains no PEM certificate", f.CA))
 		}
 	}
-	if f.CRL != "" && (m.revoked == nil || !bytes.Equal(m.revoked.file, read[3])) {
+	if f.CRL != "" &&
+		(m.revocationList == nil || !bytes.Equal(m.revocationList.fileContents, read[3])) {
 		if revoked, err := parseRevocations(read[3]); err == nil {
-			m.revoked = revoked
+			m.revocationList = revoked
 		} else {
 			failed = append(failed, fmt.Errorf("%s: %w", f.CRL, err))
 		}
 	}
 	if f.Cert != "" {
-		if cert, err := k.parsePair(read[0], read[1], before.cert); err == nil {
+		if cert, err := k.parseKeyPair(read[0], read[1], before.cert); err == nil {
 			m.cert = cert
 		} else {
 			failed = append(failed, fmt.Errorf("%s with %s: %w", f.Cert, f.Key, err))
@@ -144,38 +145,39 @@ func (k *Keeper) parse(read [4][]byte, before *credentials) (*credentials, error
 	return &m, errors.Join(failed...)
 }
 
-// parsePair parses and checks a certificate and its key. before is the certificate in use, or nil.
-// A valid certificate is never replaced by one that is outside its validity period.
-func (k *Keeper) parsePair(chain, key []byte, before *tls.Certificate) (*tls.Certificate, error) {
-	cert, err := tls.X509KeyPair(cleanPEM(chain), cleanPEM(key))
+// parseKeyPair parses and checks a certificate and its key. before is the certificate in use, or
+// nil. A valid certificate is never replaced by one that is outside its validity period.
+func (k *Keeper) parseKeyPair(chain, key []byte,
+	before *tls.Certificate) (*tls.Certificate, error) {
+	cert, err := tls.X509KeyPair(normalizePEM(chain), normalizePEM(key))
 	switch now := time.Now(); {
 	case err != nil && bytes.Contains(key, []byte("ENCRYPTED")):
 		err = errors.New("the key has a password, which is not supported: " +
 			"remove it with `openssl pkey -in FILE -out NEW`")
 	case err != nil:
-	case before != nil && validAt(before.Leaf, now) && !validAt(cert.Leaf, now):
+	case before != nil && certValidAt(before.Leaf, now) && !certValidAt(cert.Leaf, now):
 		err = fmt.Errorf("the certificate is valid only from %s to %s",
 			formatTime(cert.Leaf.NotBefore), formatTime(cert.Leaf.NotAfter))
-	case k.check != nil:
-		err = k.check(cert.Leaf)
+	case k.validateCert != nil:
+		err = k.validateCert(cert.Leaf)
 	}
 	return &cert, err
 }
 
-func validAt(cert *x509.Certificate, t time.Time) bool {
+func certValidAt(cert *x509.Certificate, t time.Time) bool {
 	return !t.Before(cert.NotBefore) && !t.After(cert.NotAfter)
 }
 
-// cleanPEM repairs changes by editors and `cat` that would hide a block from the PEM decoder, such
-// as other line endings or a missing newline. PEM is ASCII, so dropping all other bytes removes
-// byte order marks and decodes UTF-16.
-func cleanPEM(text []byte) []byte {
+// normalizePEM repairs changes by editors and `cat` that would hide a block from the PEM decoder,
+// such as other line endings or a missing newline. PEM is ASCII, so dropping all other bytes
+// removes byte order marks and decodes UTF-16.
+func normalizePEM(text []byte) []byte {
 	text = slices.DeleteFunc(slices.Clone(text), func(b byte) bool { return b == 0 || b >= 0x80 })
-	return []byte(pemLines.Replace(string(text)))
+	return []byte(pemNewlineReplacer.Replace(string(text)))
 }
 
-var pemLines = strings.NewReplacer("\r\n", "\n", "\r", "\n", "-----BEGIN ", "\n-----BEGIN ",
-	"-----END ", "\n-----END ")
+var pemNewlineReplacer = strings.NewReplacer("\r\n", "\n", "\r", "\n",
+	"-----BEGIN ", "\n-----BEGIN ", "-----END ", "\n-----END ")
 
 // reload rereads the files and returns their contents, keeping the previous contents of any file
 // that is unusable.
@@ -183,12 +185,12 @@ func (k *Keeper) reload() *credentials {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	defer func() { k.warnOfExpiry(time.Now()) }()
-	read, err := k.files.read()
+	read, err := k.filePaths.read()
 	if err == nil && slices.EqualFunc(read[:], k.fileContents[:], bytes.Equal) {
-		return k.current
+		return k.credentials
 	}
 	if err == nil {
-		k.current, err = k.parse(read, k.current)
+		k.credentials, err = k.parseCredentials(read, k.credentials)
 	}
 	if err != nil {
 		k.fileContents = [4][]byte{} // some files may have taken effect, so parse again next time
@@ -196,19 +198,19 @@ func (k *Keeper) reload() *credentials {
 			k.log.Warn("new certificates cannot be used; keeping the previous ones", "why", why)
 			k.loadError = why
 		}
-		return k.current
+		return k.credentials
 	}
-	k.fileContents, k.warnedAt = read, time.Time{}
-	k.log.Info("certificates were replaced", "file", k.files.Cert)
-	k.logRecovery("the new certificates are in use")
-	return k.current
+	k.fileContents, k.expiryWarnedAt = read, time.Time{}
+	k.log.Info("certificates were replaced", "file", k.filePaths.Cert)
+	k.logLoadErrorResolved("the new certificates are in use")
+	return k.credentials
 }
 
-// logRecovery logs that an earlier problem with the files is resolved. It uses level warn, so that
-// every log that shows the problem also shows its resolution.
-func (k *Keeper) logRecovery(text string) {
+// logLoadErrorResolved logs that an earlier problem with the files is resolved. It uses level warn,
+// so that every log that shows the problem also shows its resolution.
+func (k *Keeper) logLoadErrorResolved(text string) {
 	if k.loadError != "" {
-		k.log.Warn(text, "file", k.files.Cert)
+		k.log.Warn(text, "file", k.filePaths.Cert)
 		k.loadError = ""
 	}
 }
@@ -226,13 +228,13 @@ func (k *Keeper) Expires() time.Time {
 func (k *Keeper) Server(ask tls.ClientAuthType, protocols ...string) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		m := k.reload()
-		return k.files.Policy.apply(&tls.Config{
-			Certificates: []tls.Certificate{*m.cert}, ClientCAs: m.pool, ClientAuth: ask,
+		return k.filePaths.Policy.applyToTLSConfig(&tls.Config{
+			Certificates: []tls.Certificate{*m.cert}, ClientCAs: m.trustedCAs, ClientAuth: ask,
 			NextProtos: protocols,
 			// A resumed session would skip verification, even if its CA has since been removed.
 			SessionTicketsDisabled: true,
 			VerifyConnection: func(c tls.ConnectionState) error {
-				return m.revoked.check(c.VerifiedChains)
+				return m.revocationList.checkChains(c.VerifiedChains)
 			},
 		}), nil
 	}}
@@ -242,7 +244,7 @@ func (k *Keeper) Server(ask tls.ClientAuthType, protocols ...string) *tls.Config
 // come from the configured CAs, but does not check host names, because a node may move to another
 // address. The caller must check which node a certificate belongs to.
 func (k *Keeper) Peer() *tls.Config {
-	return k.files.Policy.apply(&tls.Config{
+	return k.filePaths.Policy.applyToTLSConfig(&tls.Config{
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return k.reload().cert, nil
 		},
@@ -257,11 +259,11 @@ func (k *Keeper) Peer() *tls.Config {
 			}
 			m := k.reload()
 			chains, err := c.PeerCertificates[0].Verify(x509.VerifyOptions{
-				Roots: m.pool, Intermediates: between})
+				Roots: m.trustedCAs, Intermediates: between})
 			if err != nil {
 				return err
 			}
-			return m.revoked.check(chains)
+			return m.revocationList.checkChains(chains)
 		},
 	})
 }
@@ -270,7 +272,7 @@ func (k *Keeper) Peer() *tls.Config {
 // the files.
 func (k *Keeper) Client() *tls.Config {
 	m := k.reload()
-	c := &tls.Config{RootCAs: m.pool, MinVersion: tls.VersionTLS12}
+	c := &tls.Config{RootCAs: m.trustedCAs, MinVersion: tls.VersionTLS12}
 	if m.cert != nil {
 		// Always present the certificate, even if the server asks for another CA, so that the
 		// server's error names the real problem.

@@ -15,11 +15,11 @@ import (
 // handshakeTimeout is how long a client may take to complete the TLS handshake.
 const handshakeTimeout = 10 * time.Second
 
-// drainTimeout and drainBytes limit how long and how much the listener reads from a refused
-// client before closing the connection.
+// refusedConnDrainTimeout and refusedConnDrainBytes limit how long and how much the listener reads
+// from a refused client before closing the connection.
 const (
-	drainTimeout = time.Second
-	drainBytes   = 64 << 10
+	refusedConnDrainTimeout = time.Second
+	refusedConnDrainBytes   = 64 << 10
 )
 
 // ListenOptions configure a TLS listener.
@@ -36,22 +36,22 @@ type ListenOptions struct {
 // concurrently and finish before Accept returns the connection, so a slow or silent client does not
 // delay others.
 func Listen(plain net.Listener, o ListenOptions) net.Listener {
-	l := &listener{Listener: plain, opt: o, accepted: make(chan acceptResult),
-		loggedAt: map[refusal]time.Time{}}
+	l := &tlsListener{Listener: plain, options: o, acceptResults: make(chan acceptResult),
+		refusalLoggedAt: map[refusedHandshake]time.Time{}}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
-	go l.run()
+	go l.acceptLoop()
 	return l
 }
 
-type listener struct {
+type tlsListener struct {
 	net.Listener
-	opt      ListenOptions
-	accepted chan acceptResult
-	ctx      context.Context
-	cancel   context.CancelFunc
+	options       ListenOptions
+	acceptResults chan acceptResult
+	ctx           context.Context
+	cancel        context.CancelFunc
 
-	mu       sync.Mutex
-	loggedAt map[refusal]time.Time // when each refusal was last logged as a warning
+	mu              sync.Mutex
+	refusalLoggedAt map[refusedHandshake]time.Time // when each refusal was last logged as a warning
 }
 
 type acceptResult struct {
@@ -60,9 +60,9 @@ type acceptResult struct {
 }
 
 // Accept implements net.Listener.
-func (l *listener) Accept() (net.Conn, error) {
+func (l *tlsListener) Accept() (net.Conn, error) {
 	select {
-	case a := <-l.accepted:
+	case a := <-l.acceptResults:
 		return a.conn, a.err
 	case <-l.ctx.Done():
 		return nil, net.ErrClosed
@@ -70,12 +70,12 @@ func (l *listener) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener. It aborts the handshakes in progress.
-func (l *listener) Close() error {
+func (l *tlsListener) Close() error {
 	l.cancel()
 	return l.Listener.Close()
 }
 
-func (l *listener) run() {
+func (l *tlsListener) acceptLoop() {
 	for l.ctx.Err() == nil {
 		c, err := l.Listener.Accept()
 		if err == nil {
@@ -84,16 +84,16 @@ func (l *listener) run() {
 		}
 		// Pass the error to the caller of Accept, which decides what to do, such as waiting when
 		// too many files are open.
-		if !l.deliver(acceptResult{err: err}) || errors.Is(err, net.ErrClosed) {
+		if !l.deliverToAccept(acceptResult{err: err}) || errors.Is(err, net.ErrClosed) {
 			return
 		}
 	}
 }
 
-// deliver passes a result to Accept. It reports false if the listener was closed first.
-func (l *listener) deliver(a acceptResult) bool {
+// deliverToAccept passes a result to Accept. It reports false if the listener was closed first.
+func (l *tlsListener) deliverToAccept(a acceptResult) bool {
 	select {
-	case l.accepted <- a:
+	case l.acceptResults <- a:
 		return true
 	case <-l.ctx.Done():
 		return false
@@ -102,30 +102,30 @@ func (l *listener) deliver(a acceptResult) bool {
 
 // handshake performs the handshake on a new connection and passes it to Accept, or closes it on
 // failure.
-func (l *listener) handshake(c net.Conn) {
+func (l *tlsListener) handshake(c net.Conn) {
 	ended := context.AfterFunc(l.ctx, func() { _ = c.Close() })
 	defer ended()
 	_ = c.SetDeadline(time.Now().Add(handshakeTimeout))
 	ready, err := l.negotiateTLS(c)
 	if err != nil {
-		l.logFailure(c.RemoteAddr(), err)
+		l.logHandshakeFailure(c.RemoteAddr(), err)
 		// Drain the input first. Closing a socket with unread data resets the connection, which can
 		// discard the error that was just sent to the client.
-		_ = c.SetDeadline(time.Now().Add(drainTimeout))
-		_, _ = io.CopyN(io.Discard, c, drainBytes)
+		_ = c.SetDeadline(time.Now().Add(refusedConnDrainTimeout))
+		_, _ = io.CopyN(io.Discard, c, refusedConnDrainBytes)
 		_ = c.Close()
 		return
 	}
 	_ = c.SetDeadline(time.Time{})
-	if !l.deliver(acceptResult{conn: ready}) {
+	if !l.deliverToAccept(acceptResult{conn: ready}) {
 		_ = c.Close()
 	}
 }
 
-// errPlaintext is the reason for refusing a plaintext client.
-var errPlaintext = errors.New("it does not use TLS, which this port requires")
+// errTLSRequired is the reason for refusing a plaintext client.
+var errTLSRequired = errors.New("it does not use TLS, which this port requires")
 
-func (l *listener) negotiateTLS(c net.Conn) (net.Conn, error) {
+func (l *tlsListener) negotiateTLS(c net.Conn) (net.Conn, error) {
 	first := make([]byte, 1)
 	if _, err := io.ReadFull(c, first); err != nil {
 		return nil, err
@@ -134,17 +134,17 @@ func (l *listener) negotiateTLS(c net.Conn) (net.Conn, error) {
 	// Every TLS connection starts with this byte, which is not a printable character.
 	const handshakeRecord = 22
 	if first[0] == handshakeRecord {
-		secure := tls.Server(begun, l.opt.TLS)
+		secure := tls.Server(begun, l.options.TLS)
 		return secure, secure.Handshake()
 	}
-	if l.opt.Plain {
+	if l.options.Plain {
 		return begun, nil
 	}
 	// HTTP clients print this response, and gRPC clients report that it looks like HTTP/1.1.
 	_, _ = io.WriteString(c, "HTTP/1.1 426 Upgrade Required\r\nUpgrade: TLS/1.2, HTTP/1.1\r\n"+
 		"Connection: Upgrade, close\r\nContent-Type: text/plain\r\n\r\n"+
 		"this port requires TLS: use https://\n")
-	return nil, errPlaintext
+	return nil, errTLSRequired
 }
 
 // WithPrefix returns a connection that yields first and then continues with the data from c. It
@@ -189,8 +189,8 @@ func isDisconnect(err error) bool {
 	return errors.Is(err, io.EOF) || errors.As(err, &op) && ExplainError(err) == ""
 }
 
-// refusal identifies a refused host and the reason.
-type refusal struct{ host, reason string }
+// refusedHandshake identifies a refused host and the reason.
+type refusedHandshake struct{ host, reason string }
 
 const (
 	// refusalLogInterval is the minimum time between two warnings about the same refusal.
@@ -199,32 +199,32 @@ const (
 	maxLoggedRefusals = 256
 )
 
-// logFailure logs a failed handshake. Most clients retry forever, so the same refusal is logged as
-// a warning only once per refusalLogInterval.
-func (l *listener) logFailure(from net.Addr, err error) {
+// logHandshakeFailure logs a failed handshake. Most clients retry forever, so the same refusal is
+// logged as a warning only once per refusalLogInterval.
+func (l *tlsListener) logHandshakeFailure(from net.Addr, err error) {
 	if l.ctx.Err() != nil {
 		return
 	}
 	level := slog.LevelDebug
 	why := cmp.Or(ExplainError(err), err.Error())
 	host, _, _ := net.SplitHostPort(from.String())
-	if r := (refusal{host, why}); !isDisconnect(err) && l.shouldWarn(r) {
+	if r := (refusedHandshake{host, why}); !isDisconnect(err) && l.shouldWarnOfRefusal(r) {
 		level = slog.LevelWarn
 	}
-	l.opt.Logger.Log(l.ctx, level, "a connection was refused", "port", l.opt.Name, "remote", from,
-		"why", why)
+	l.options.Logger.Log(l.ctx, level, "a connection was refused", "port", l.options.Name,
+		"remote", from, "why", why)
 }
 
-func (l *listener) shouldWarn(r refusal) bool {
+func (l *tlsListener) shouldWarnOfRefusal(r refusedHandshake) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	if last, known := l.loggedAt[r]; known && now.Sub(last) < refusalLogInterval {
+	if last, known := l.refusalLoggedAt[r]; known && now.Sub(last) < refusalLogInterval {
 		return false
 	}
-	if len(l.loggedAt) == maxLoggedRefusals {
-		clear(l.loggedAt)
+	if len(l.refusalLoggedAt) == maxLoggedRefusals {
+		clear(l.refusalLoggedAt)
 	}
-	l.loggedAt[r] = now
+	l.refusalLoggedAt[r] = now
 	return true
 }

@@ -10,15 +10,15 @@ import (
 	"strings"
 )
 
-// scheme is the scheme of the URI that identifies a node in a certificate. The URI has no host
-// part, because RFC 5280 requires a fully qualified domain name there, which a cluster does not
-// have.
-const scheme = "synod"
+// nodeURIScheme is the scheme of the URI that identifies a node in a certificate. The URI has no
+// host part, because RFC 5280 requires a fully qualified domain name there, which a cluster does
+// not have.
+const nodeURIScheme = "synod"
 
 // NodeURI returns the URI that identifies a node among its certificate's subject alternative names:
 // synod:CLUSTER/node/NUMBER.
 func NodeURI(cluster string, node uint8) *url.URL {
-	return &url.URL{Scheme: scheme,
+	return &url.URL{Scheme: nodeURIScheme,
 		Opaque: url.PathEscape(cluster) + "/node/" + strconv.Itoa(int(node))}
 }
 
@@ -27,7 +27,7 @@ func NodeURI(cluster string, node uint8) *url.URL {
 // usually issue, must be valid for one of hosts, the node's known addresses.
 func Belongs(cert *x509.Certificate, cluster string, node uint8, hosts ...string) error {
 	want := NodeURI(cluster, node).String()
-	names := nodeNames(cert)
+	names := nodeURIsInCert(cert)
 	switch {
 	case slices.Contains(names, want):
 		return nil
@@ -45,11 +45,11 @@ func Belongs(cert *x509.Certificate, cluster string, node uint8, hosts ...string
 }
 
 // NamesNodes reports whether a certificate contains any node URI.
-func NamesNodes(cert *x509.Certificate) bool { return len(nodeNames(cert)) > 0 }
+func NamesNodes(cert *x509.Certificate) bool { return len(nodeURIsInCert(cert)) > 0 }
 
-func nodeNames(cert *x509.Certificate) (names []string) {
+func nodeURIsInCert(cert *x509.Certificate) (names []string) {
 	for _, uri := range cert.URIs {
-		if uri.Scheme == scheme {
+		if uri.Scheme == nodeURIScheme {
 			names = append(names, uri.String())
 		}
 	}
@@ -64,7 +64,7 @@ func IsHost(host string) bool {
 	}
 	last := ""
 	for last = range strings.SplitSeq(strings.TrimPrefix(host, "*."), ".") {
-		if last == "" || len(last) > 63 || strings.Trim(last, labelBytes) != "" {
+		if last == "" || len(last) > 63 || strings.Trim(last, dnsLabelChars) != "" {
 			return false
 		}
 	}
@@ -72,4 +72,4 @@ func IsHost(host string) bool {
 	return len(host) <= 253 && strings.Trim(last, "0123456789") != ""
 }
 
-const labelBytes = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
+const dnsLabelChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"

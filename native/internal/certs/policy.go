@@ -10,15 +10,15 @@ import (
 
 // Policy restricts the versions and cipher suites of TLS.
 type Policy struct {
-	minVersion uint16
-	suites     []uint16 // nil means Go's defaults
+	minTLSVersion uint16
+	cipherSuites  []uint16 // nil means Go's defaults
 }
 
 // ParsePolicy parses the values of --tls-min-version and --cipher-suites, which use etcd's syntax.
 func ParsePolicy(minVersion string, suites []string) (*Policy, error) {
-	p := &Policy{minVersion: map[string]uint16{"TLS1.2": tls.VersionTLS12,
+	p := &Policy{minTLSVersion: map[string]uint16{"TLS1.2": tls.VersionTLS12,
 		"TLS1.3": tls.VersionTLS13}[minVersion]}
-	if p.minVersion == 0 {
+	if p.minTLSVersion == 0 {
 		return nil, fmt.Errorf("--tls-min-version %q: must be TLS1.2 or TLS1.3", minVersion)
 	}
 	known := append(tls.CipherSuites(), tls.InsecureCipherSuites()...)
@@ -32,18 +32,18 @@ func ParsePolicy(minVersion string, suites []string) (*Policy, error) {
 			return nil, fmt.Errorf("--cipher-suites: %q is unknown; use a name like "+
 				"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", name)
 		}
-		p.suites = append(p.suites, known[i].ID)
+		p.cipherSuites = append(p.cipherSuites, known[i].ID)
 	}
-	if p.minVersion == tls.VersionTLS13 && p.suites != nil {
+	if p.minTLSVersion == tls.VersionTLS13 && p.cipherSuites != nil {
 		return nil, errors.New("--cipher-suites has no effect with --tls-min-version TLS1.3, " +
 			"whose suites cannot be chosen")
 	}
 	return p, nil
 }
 
-func (p *Policy) apply(c *tls.Config) *tls.Config {
+func (p *Policy) applyToTLSConfig(c *tls.Config) *tls.Config {
 	if c.MinVersion = tls.VersionTLS12; p != nil {
-		c.MinVersion, c.CipherSuites = p.minVersion, p.suites
+		c.MinVersion, c.CipherSuites = p.minTLSVersion, p.cipherSuites
 	}
 	return c
 }

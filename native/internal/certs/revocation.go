@@ -16,37 +16,38 @@ import (
 )
 
 const (
-	crlBlock = "X509 CRL"
-	// crlFile is the name of the revocation list in an Authority's directory.
-	crlFile = "revoked.crl"
+	crlPEMType = "X509 CRL"
+	// crlFileName is the name of the revocation list in an Authority's directory.
+	crlFileName = "revoked.crl"
 	// crlPollInterval is how often WatchRevocations reads the files.
 	crlPollInterval = time.Second
 )
 
 var errRevoked = errors.New("its certificate has been revoked")
 
-// revocations is the set of certificates in a revocation list file. The operator supplies the file,
-// so, as in etcd, its signature and dates are not checked.
-type revocations struct {
-	file    []byte
-	serials map[certID]bool
+// revocationList is the set of certificates in a revocation list file. The operator supplies the
+// file, so, as in etcd, its signature and dates are not checked.
+type revocationList struct {
+	fileContents []byte
+	serials      map[certID]bool
 }
 
 // certID identifies a certificate.
 type certID struct{ issuer, serial string }
 
 // parseRevocations reads one list in DER, or any number of them in PEM.
-func parseRevocations(file []byte) (*revocations, error) {
+func parseRevocations(file []byte) (*revocationList, error) {
 	var lists [][]byte
-	for block, rest := pem.Decode(cleanPEM(file)); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == crlBlock {
+	text := normalizePEM(file)
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == crlPEMType {
 			lists = append(lists, block.Bytes)
 		}
 	}
 	if lists == nil {
 		lists = [][]byte{file}
 	}
-	r := &revocations{file: file, serials: map[certID]bool{}}
+	r := &revocationList{fileContents: file, serials: map[certID]bool{}}
 	for _, der := range lists {
 		//lint:ignore SA1019 Its successor refuses version 1, which `openssl ca -gencrl` may write.
 		list, err := x509.ParseDERCRL(der)
@@ -64,8 +65,8 @@ func parseRevocations(file []byte) (*revocations, error) {
 	return r, nil
 }
 
-// check returns an error if any certificate of the chains is revoked. r may be nil.
-func (r *revocations) check(chains [][]*x509.Certificate) error {
+// checkChains returns an error if any certificate of the chains is revoked. r may be nil.
+func (r *revocationList) checkChains(chains [][]*x509.Certificate) error {
 	if r != nil && slices.ContainsFunc(slices.Concat(chains...), func(c *x509.Certificate) bool {
 		return r.serials[certID{c.Issuer.String(), c.SerialNumber.String()}]
 	}) {
@@ -77,13 +78,13 @@ func (r *revocations) check(chains [][]*x509.Certificate) error {
 // WatchRevocations calls revoked whenever a certificate is added to the revocation list, until ctx
 // is done.
 func (k *Keeper) WatchRevocations(ctx context.Context, revoked func()) {
-	for known := k.reload().revoked; known != nil; {
+	for known := k.reload().revocationList; known != nil; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(crlPollInterval):
 		}
-		current := k.reload().revoked
+		current := k.reload().revocationList
 		for id := range current.serials {
 			if !known.serials[id] {
 				revoked()
@@ -97,7 +98,7 @@ func (k *Keeper) WatchRevocations(ctx context.Context, revoked func()) {
 // Revoke adds the certificates in the given files to the CA's revocation list, which it creates if
 // necessary. It returns the path of the list.
 func (a *Authority) Revoke(paths []string) (string, error) {
-	file, now := filepath.Join(a.dir, crlFile), time.Now()
+	file, now := filepath.Join(a.dir, crlFileName), time.Now()
 	list, err := readCRL(file)
 	if err != nil {
 		return "", err
@@ -121,11 +122,11 @@ func (a *Authority) Revoke(paths []string) (string, error) {
 	}
 	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
 		Number: new(big.Int).Add(list.Number, big.NewInt(1)), RevokedCertificateEntries: entries,
-		ThisUpdate: now.Add(-clockSkew), NextUpdate: a.cert.NotAfter}, a.cert, a.key)
+		ThisUpdate: now.Add(-clockSkewAllowance), NextUpdate: a.cert.NotAfter}, a.cert, a.key)
 	if err != nil {
 		return "", err
 	}
-	return file, replacePEM(file, crlBlock, der)
+	return file, replacePEMFile(file, crlPEMType, der)
 }
 
 // readCRL returns the list that Revoke has written, or an empty one.
@@ -137,7 +138,7 @@ func readCRL(file string) (*x509.RevocationList, error) {
 	if err != nil {
 		return nil, err
 	}
-	if block, _ := pem.Decode(cleanPEM(text)); block != nil {
+	if block, _ := pem.Decode(normalizePEM(text)); block != nil {
 		if list, err := x509.ParseRevocationList(block.Bytes); err == nil && list.Number != nil {
 			return list, nil
 		}

@@ -31,7 +31,7 @@ func (p place) node(name string, policy *Policy) *Keeper {
 	_, err := p.Revoke(nil)
 	require.NoError(p.t, err)
 	k, err := Open(Files{Cert: p.file(name + ".crt"), Key: p.file(name + ".key"),
-		CA: p.file("ca.crt"), CRL: p.file(crlFile), Policy: policy},
+		CA: p.file("ca.crt"), CRL: p.file(crlFileName), Policy: policy},
 		slog.New(slog.DiscardHandler), nil)
 	require.NoError(p.t, err)
 	return k
@@ -64,11 +64,11 @@ func TestRevokedCertificateIsRefusedInBothDirections(t *testing.T) {
 	a, b, c := p.node("a", nil), p.node("b", nil), p.node("c", nil)
 	_, err := p.Revoke([]string{p.file("b.crt")})
 	require.NoError(t, err)
-	list := p.read(crlFile)
+	list := p.read(crlFileName)
 	der, _ := pem.Decode([]byte(list))
 	p.write("a.key", "a broken key must not hold up the list")
 	for _, text := range []string{list, string(der.Bytes), "\ufeff" + list, "no list at all"} {
-		p.write(crlFile, text)
+		p.write(crlFileName, text)
 		atServer, _ := handshake(t, a, b.Peer())
 		require.Equal(t, errRevoked.Error(), ExplainError(atServer))
 		_, atClient := handshake(t, b, a.Peer())
@@ -98,7 +98,7 @@ func TestEveryCAInABundleIsReadDespiteFormatting(t *testing.T) {
 		p.write("both.crt", text)
 		k, err := Open(Files{CA: p.file("both.crt")}, nil, nil)
 		require.NoError(t, err, name)
-		require.True(t, want.Equal(k.reload().pool), name)
+		require.True(t, want.Equal(k.reload().trustedCAs), name)
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"sort"
 )
 
-// maxAbridged is an upper bound on the number of events that fit into a playground link.
-const maxAbridged = 4096
+// maxAbridgedEvents is an upper bound on the number of events that fit into a playground link.
+const maxAbridgedEvents = 4096
 
 // Abridge returns part of the trace as JSON lines. It includes as many events as the callback fits
 // accepts. Election and fault events are selected first, starting with the newest. Next come the
@@ -17,7 +17,7 @@ const maxAbridged = 4096
 // fit.
 func (t *Trace) Abridge(fits func(lines []byte) bool) (lines []byte, missing int) {
 	records := t.Log.Records
-	ranked := t.byPriority()
+	ranked := t.recordsByPriority()
 	first := func(n int) (lines []byte, missing int) {
 		taken := make([]bool, len(records))
 		for _, i := range ranked[:n] {
@@ -26,7 +26,7 @@ func (t *Trace) Abridge(fits func(lines []byte) bool) (lines []byte, missing int
 		for i := range records {
 			if x := &records[i]; taken[i] || x.Cause != 0 && taken[x.Cause-1] {
 				lines = t.Log.AppendJSON(lines, i)
-			} else if t.notable(x) {
+			} else if t.isElectionOrFault(x) {
 				missing++
 			}
 		}
@@ -36,20 +36,20 @@ func (t *Trace) Abridge(fits func(lines []byte) bool) (lines []byte, missing int
 		}
 		return lines, missing
 	}
-	return first(sort.Search(min(len(ranked), maxAbridged), func(n int) bool {
+	return first(sort.Search(min(len(ranked), maxAbridgedEvents), func(n int) bool {
 		lines, _ := first(n + 1)
 		return !fits(lines)
 	}))
 }
 
-// byPriority returns the indexes of the records in the order in which Abridge selects them. It
-// omits records that have a Cause, such as deliveries, because they are kept or dropped with their
-// cause.
-func (t *Trace) byPriority() (ranked []int) {
+// recordsByPriority returns the indexes of the records in the order in which Abridge selects them.
+// It omits records that have a Cause, such as deliveries, because they are kept or dropped with
+// their cause.
+func (t *Trace) recordsByPriority() (ranked []int) {
 	records := t.Log.Records
 	distance := make([]int, len(records))
 	for i, next := len(records)-1, len(records); i >= 0; i-- {
-		if t.notable(&records[i]) {
+		if t.isElectionOrFault(&records[i]) {
 			next = i
 		}
 		distance[i] = next - i

@@ -23,7 +23,7 @@ func (t Track) fileName(number uint64) string {
 	return fmt.Sprintf("flight-%010d.%s", number, [...]string{"events", "inputs"}[t])
 }
 
-func parseName(name string) (t Track, number uint64, ok bool) {
+func parseFileName(name string) (t Track, number uint64, ok bool) {
 	digits, kind, _ := strings.Cut(strings.TrimPrefix(name, "flight-"), ".")
 	if kind == "inputs" {
 		t = Inputs
@@ -36,7 +36,7 @@ func parseName(name string) (t Track, number uint64, ok bool) {
 func List(dir string) (names []string, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if _, _, ok := parseName(e.Name()); ok && e.Type().IsRegular() {
+		if _, _, ok := parseFileName(e.Name()); ok && e.Type().IsRegular() {
 			names = append(names, e.Name())
 		}
 	}
@@ -60,19 +60,19 @@ type Recording struct {
 // Add appends a file's contents, without any incomplete last entry. It ignores files with unknown
 // names, because a later version may have more tracks.
 func (r *Recording) Add(name string, b []byte) {
-	switch t, _, ok := parseName(name); {
+	switch t, _, ok := parseFileName(name); {
 	case !ok:
 	case t == Events:
 		r.Events = append(r.Events, b[:bytes.LastIndexByte(b, '\n')+1]...)
 	default:
-		r.Inputs = append(r.Inputs, wholeInputs(b)...)
+		r.Inputs = append(r.Inputs, trimIncompleteInput(b)...)
 	}
 }
 
-// wholeInputs returns the longest prefix of b that consists of complete input events. Each event
-// starts with its kind and its length. A kind is never 0, so a zero byte marks a block that was
-// never written.
-func wholeInputs(b []byte) []byte {
+// trimIncompleteInput returns the longest prefix of b that consists of complete input events. Each
+// event starts with its kind and its length. A kind is never 0, so a zero byte marks a block that
+// was never written.
+func trimIncompleteInput(b []byte) []byte {
 	const header = 5
 	rest := b
 	for len(rest) >= header && rest[0] != 0 {

@@ -28,14 +28,14 @@ type Summary struct {
 	Ahead time.Duration
 	Every int // at its busiest, the node recorded only one command out of this many
 
-	periods []samplingPeriod // sampling periods, timed by the node's own clock
+	samplingPeriods []samplingPeriod // sampling periods, timed by the node's own clock
 }
 
 // samplingPeriod is a period in which a node recorded commands at a fixed sampling rate. The period
-// starts at the time from. The node recorded one command in N, where N is the field every.
+// starts at startMicros. The node recorded one command out of commandsPerSample.
 type samplingPeriod struct {
-	from  int64
-	every int
+	startMicros       int64
+	commandsPerSample int
 }
 
 // eventHeader holds the fields of an event line that this package reads. Package trace reads the
@@ -70,7 +70,7 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 	r.Whole = true
 	t := new(Trace)
 	for _, rec := range recordings {
-		t.Nodes = append(t.Nodes, rec.feedTo(r, span))
+		t.Nodes = append(t.Nodes, rec.addToTraceReader(r, span))
 	}
 	r.Merge(0)
 	t.Log, t.Began, t.Skipped = r.Log, time.UnixMicro(r.Began()), r.Skipped
@@ -86,21 +86,21 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 	if span > 0 {
 		since = max(end.Add(-span).Sub(t.Began).Microseconds(), 0)
 	}
-	t.prune(since)
+	t.pruneRecords(since)
 	if n := len(t.Log.Records); n > 0 {
 		// Mention the nodes without a recording, which would otherwise seem idle.
 		for _, name := range t.Log.Nodes[len(t.Nodes):] {
-			t.Log.Append(t.noteRecord(t.Log.Records[n-1].At,
+			t.Log.Append(t.newNoteRecord(t.Log.Records[n-1].At,
 				"the events of node "+name+" are missing"))
 		}
 	}
 	return t
 }
 
-// feedTo feeds the recording's events to a trace reader. If span is not 0, it skips events that are
-// more than that much older than the last one. A killed process cannot record its own crash, so
-// tell inserts a crash event after that process's last event.
-func (r *Recording) feedTo(to *trace.Reader, span time.Duration) Summary {
+// addToTraceReader feeds the recording's events to a trace reader. If span is not 0, it skips
+// events that are more than that much older than the last one. A killed process cannot record its
+// own crash, so it inserts a crash event after that process's last event.
+func (r *Recording) addToTraceReader(to *trace.Reader, span time.Duration) Summary {
 	var heads []eventHeader
 	var lines [][]byte
 	for line := range bytes.Lines(r.Events) {
@@ -119,8 +119,9 @@ func (r *Recording) feedTo(to *trace.Reader, span time.Duration) Summary {
 		if s.To, s.Every = time.UnixMicro(h.At), max(s.Every, h.Every); s.From.IsZero() {
 			s.From = s.To
 		}
-		if n := len(s.periods); n == 0 || s.periods[n-1].every != h.Every {
-			s.periods = append(s.periods, samplingPeriod{h.At, h.Every})
+		n := len(s.samplingPeriods)
+		if n == 0 || s.samplingPeriods[n-1].commandsPerSample != h.Every {
+			s.samplingPeriods = append(s.samplingPeriods, samplingPeriod{h.At, h.Every})
 		}
 		to.Take(lines[i])
 		ends := r.Dead
@@ -136,8 +137,8 @@ func (r *Recording) feedTo(to *trace.Reader, span time.Duration) Summary {
 	return s
 }
 
-// covers reports whether node n's recording includes the log time at.
-func (t *Trace) covers(n trace.Node, at int64) bool {
+// nodeWasRecordingAt reports whether node n's recording includes the log time at.
+func (t *Trace) nodeWasRecordingAt(n trace.Node, at int64) bool {
 	when := t.Began.Add(time.Duration(at) * time.Microsecond)
 	return int(n) < len(t.Nodes) && !when.Before(t.Nodes[n].From) && !when.After(t.Nodes[n].To)
 }
@@ -150,27 +151,29 @@ func (t *Trace) samplingInterval(at int64, down map[trace.Node]bool) int64 {
 	for n := range trace.Node(len(t.Nodes)) {
 		s := &t.Nodes[n]
 		own := t.Began.UnixMicro() + at + s.Ahead.Microseconds()
-		i := sort.Search(len(s.periods), func(i int) bool { return s.periods[i].from > own })
-		if i > 0 && !down[n] && t.covers(n, at) {
-			every = max(every, s.periods[i-1].every)
+		i := sort.Search(len(s.samplingPeriods), func(i int) bool {
+			return s.samplingPeriods[i].startMicros > own
+		})
+		if i > 0 && !down[n] && t.nodeWasRecordingAt(n, at) {
+			every = max(every, s.samplingPeriods[i-1].commandsPerSample)
 		}
 	}
 	return int64(every)
 }
 
-// noteRecord returns a trace record that holds a remark for the reader, such as that events are
+// newNoteRecord returns a trace record that holds a remark for the reader, such as that events are
 // missing.
-func (t *Trace) noteRecord(at int64, text string) trace.Record {
+func (t *Trace) newNoteRecord(at int64, text string) trace.Record {
 	x := trace.New(trace.Note, trace.NoNode)
 	x.At, x.Note = at, t.Log.Names.Of(text)
 	return x
 }
 
-// prune drops the records that are older than since. It also handles messages for which only the
-// send or only the delivery was recorded. An undelivered message is shown as lost if it belongs to
-// an election, or if its receiver was down or suspected that the sender was down. Other such
+// pruneRecords drops the records that are older than since. It also handles messages for which only
+// the send or only the delivery was recorded. An undelivered message is shown as lost if it belongs
+// to an election, or if its receiver was down or suspected that the sender was down. Other such
 // messages are dropped, because a busy node may simply not have recorded them.
-func (t *Trace) prune(since int64) {
+func (t *Trace) pruneRecords(since int64) {
 	l := t.Log
 	arrived := make([]bool, len(l.Records)+1) // indexed by the Cause value that refers to the send
 	for _, x := range l.Records {
@@ -192,18 +195,19 @@ func (t *Trace) prune(since int64) {
 		case x.Note == suspects, x.Note == trusts:
 			deaf[[2]trace.Node{x.Node, x.To}] = x.Note == suspects
 		case x.Kind == trace.Send && !arrived[i+1]:
-			covered := t.covers(x.To, x.At)
-			lost = down[x.To] || covered && (t.notable(&x) || deaf[[2]trace.Node{x.To, x.From}])
+			covered := t.nodeWasRecordingAt(x.To, x.At)
+			lost = down[x.To] ||
+				covered && (t.isElectionOrFault(&x) || deaf[[2]trace.Node{x.To, x.From}])
 			leftOut = covered && !lost
 		case x.Kind == trace.Accept, x.Kind == trace.Chosen, x.Kind == trace.Execute:
 			// Drop a command if some node did not record it because of sampling. It would seem to
 			// be chosen without a quorum.
 			every := t.samplingInterval(x.At, down)
 			if leftOut = x.Slot%every != 0; !leftOut && every != reported && x.At >= since {
-				reported, kept = every, append(kept, t.noteRecord(x.At, trace.PartText(every)))
+				reported, kept = every, append(kept, t.newNoteRecord(x.At, trace.PartText(every)))
 			}
 		case x.Kind == trace.Deliver && x.Cause == 0:
-			leftOut = t.covers(x.From, x.At) && !t.notable(&x)
+			leftOut = t.nodeWasRecordingAt(x.From, x.At) && !t.isElectionOrFault(&x)
 		}
 		if leftOut || x.At < since {
 			continue
@@ -221,8 +225,8 @@ func (t *Trace) prune(since int64) {
 	l.Records, l.Changes = kept, nil
 }
 
-// notable reports whether a record belongs to an election or a fault.
-func (t *Trace) notable(x *trace.Record) bool {
+// isElectionOrFault reports whether a record belongs to an election or a fault.
+func (t *Trace) isElectionOrFault(x *trace.Record) bool {
 	switch x.Kind {
 	case trace.Accept, trace.Chosen, trace.Execute:
 		return false

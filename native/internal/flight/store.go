@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	// filesPerTrack is the number of full files that fit into the size limit of one recorded
+	// fullFilesPerStream is the number of full files that fit into the size limit of one recorded
 	// stream. Deleting one file thus loses only a small part of the history.
-	filesPerTrack = 16
-	// maxFiles limits the number of files per recorded stream. It matters when the files are small,
-	// as with a node that keeps restarting.
-	maxFiles = 64
+	fullFilesPerStream = 16
+	// maxFilesPerStream limits the number of files per recorded stream. It matters when the files
+	// are small, as with a node that keeps restarting.
+	maxFilesPerStream = 64
 )
 
 // A Store holds one node's recorder files, within a size limit. While the disk is low on space, it
@@ -24,15 +24,15 @@ const (
 // incident worth recording. Its methods are safe for concurrent use, and most of them may block on
 // the disk.
 type Store struct {
-	dir        string
-	trackBytes int
-	hasSpace   func() bool
-	logger     *slog.Logger
+	dir               string
+	maxBytesPerStream int
+	diskHasSpace      func() bool
+	logger            *slog.Logger
 
-	ioMu       sync.Mutex // held while files are read or written
-	tracks     [2][]*file // each track's files, oldest first
-	lastNumber uint64     // lastNumber of the newest file
-	warned     bool       // a failed write has been logged
+	ioMu             sync.Mutex          // held while files are read or written
+	filesByStream    [2][]*recordingFile // each track's files, oldest first
+	lastFileNumber   uint64              // of the newest file
+	writeErrorLogged bool                // a failed write has been logged
 }
 
 // A Part is a chunk of data to append to one of the recorded streams (tracks).
@@ -43,47 +43,48 @@ type Part struct {
 	Notable bool // keep this part's file in preference to ordinary files, even newer ones
 }
 
-type file struct {
-	name     string
-	size     int
-	notable  bool
-	inMemory bool // the file is in memory instead of on the disk
-	memory   []byte
-	handle   *os.File // set while the file is open for appending
-	broken   bool     // the file could not be read back in full, so appending to it is useless
+type recordingFile struct {
+	name         string
+	size         int
+	evictLast    bool
+	inMemory     bool // the file is in memory instead of on the disk
+	bufferedData []byte
+	handle       *os.File // set while the file is open for appending
+	unreadable   bool     // the file could not be read back in full, so appending to it is useless
 }
 
 // Open returns a Store that manages the recorder files in dir, and limits their total size to
-// bytes. hasSpace reports whether the disk can spare that much. If dir is "", the files are kept
-// only in memory.
-func Open(dir string, bytes int, hasRoom func() bool, logger *slog.Logger) *Store {
-	s := &Store{dir: dir, trackBytes: bytes / 2, hasSpace: hasRoom, logger: logger}
+// bytes. hasSpace reports whether the disk can spare that much. If dir is "", the files are
+// kept only in memory.
+func Open(dir string, bytes int, hasSpace func() bool, logger *slog.Logger) *Store {
+	s := &Store{dir: dir, maxBytesPerStream: bytes / 2, diskHasSpace: hasSpace, logger: logger}
 	if dir == "" {
-		s.hasSpace = func() bool { return false }
+		s.diskHasSpace = func() bool { return false }
 		return s
 	}
 	names, _ := List(dir) // the first write will report any problem with the directory
 	for _, name := range names {
-		t, number, _ := parseName(name)
+		t, number, _ := parseFileName(name)
 		if info, err := os.Stat(filepath.Join(dir, name)); err == nil {
-			s.tracks[t] = append(s.tracks[t], &file{name: name, size: int(info.Size())})
+			s.filesByStream[t] = append(s.filesByStream[t],
+				&recordingFile{name: name, size: int(info.Size())})
 		}
-		s.lastNumber = max(s.lastNumber, number)
+		s.lastFileNumber = max(s.lastFileNumber, number)
 	}
 	// Protect the last two files of inputs from early deletion, because they show how the previous
 	// process ended. The last file alone may be almost empty.
-	inputs := s.tracks[Inputs]
+	inputs := s.filesByStream[Inputs]
 	for _, f := range inputs[max(len(inputs)-2, 0):] {
-		f.notable = true
+		f.evictLast = true
 	}
 	return s
 }
 
 // FileBytes returns the file size at which the caller should start a new file.
-func (s *Store) FileBytes() int { return s.trackBytes / filesPerTrack }
+func (s *Store) FileBytes() int { return s.maxBytesPerStream / fullFilesPerStream }
 
 // MaxWriteBytes returns the maximum total size of the parts in one Write.
-func (s *Store) MaxWriteBytes() int { return s.trackBytes / 2 }
+func (s *Store) MaxWriteBytes() int { return s.maxBytesPerStream / 2 }
 
 // Close closes the files. They can still be read.
 func (s *Store) Close() {
@@ -94,9 +95,9 @@ func (s *Store) Close() {
 	}
 }
 
-func (s *Store) allFiles() []*file { return slices.Concat(s.tracks[:]...) }
+func (s *Store) allFiles() []*recordingFile { return slices.Concat(s.filesByStream[:]...) }
 
-func (s *Store) path(f *file) string { return filepath.Join(s.dir, f.name) }
+func (s *Store) filePath(f *recordingFile) string { return filepath.Join(s.dir, f.name) }
 
 // Names returns the names of the files, oldest first within each track.
 func (s *Store) Names() (names []string) {
@@ -117,9 +118,9 @@ func (s *Store) Read(name string) ([]byte, error) {
 		switch {
 		case f.name != name:
 		case f.inMemory:
-			return slices.Clone(f.memory), nil
+			return slices.Clone(f.bufferedData), nil
 		default:
-			return os.ReadFile(s.path(f))
+			return os.ReadFile(s.filePath(f))
 		}
 	}
 	return nil, fs.ErrNotExist
@@ -129,7 +130,7 @@ func (s *Store) Read(name string) ([]byte, error) {
 func (s *Store) Write(parts ...Part) {
 	s.ioMu.Lock()
 	defer s.ioMu.Unlock()
-	room := s.hasSpace()
+	room := s.diskHasSpace()
 	if !room {
 		for _, f := range s.allFiles() {
 			s.moveToMemory(f)
@@ -137,114 +138,116 @@ func (s *Store) Write(parts ...Part) {
 	}
 	for _, p := range parts {
 		if p.Begins {
-			s.lastNumber++
-			s.tracks[p.Track] = append(s.tracks[p.Track],
-				&file{name: p.Track.fileName(s.lastNumber), inMemory: true})
+			s.lastFileNumber++
+			s.filesByStream[p.Track] = append(s.filesByStream[p.Track],
+				&recordingFile{name: p.Track.fileName(s.lastFileNumber), inMemory: true})
 		}
-		files := s.evict(s.tracks[p.Track], len(p.Bytes))
-		s.tracks[p.Track] = files
+		files := s.evictOldFiles(s.filesByStream[p.Track], len(p.Bytes))
+		s.filesByStream[p.Track] = files
 		last := files[len(files)-1]
 		for _, f := range files {
 			// After a failed write, try the disk again only when a new file starts.
-			if f.inMemory && room && (p.Begins || !s.warned) {
+			if f.inMemory && room && (p.Begins || !s.writeErrorLogged) {
 				s.moveToDisk(f)
 			}
 			if f != last {
 				f.close()
 			}
 		}
-		last.notable = last.notable || p.Notable
+		last.evictLast = last.evictLast || p.Notable
 		s.appendToFile(last, p.Bytes)
 	}
 }
 
-// evict deletes old files until there is space for the number of bytes given by more. It spares the
-// files marked as notable, such as those with an election, as long as they use at most half of the
-// space. Otherwise a busy node would delete an election before anyone could look at it.
-func (s *Store) evict(files []*file, more int) []*file {
+// evictOldFiles deletes old files until there is space for the number of bytes given by more. It
+// spares the files marked as notable, such as those with an election, as long as they use at most
+// half of the space. Otherwise a busy node would delete an election before anyone could look at it.
+func (s *Store) evictOldFiles(files []*recordingFile, more int) []*recordingFile {
 	for len(files) > 1 {
 		all, notable := more, 0
 		for _, f := range files {
-			if all += f.size; f.notable {
+			if all += f.size; f.evictLast {
 				notable += f.size
 			}
 		}
-		if all <= s.trackBytes && len(files) <= maxFiles {
+		if all <= s.maxBytesPerStream && len(files) <= maxFilesPerStream {
 			break
 		}
-		i := slices.IndexFunc(files[:len(files)-1], func(f *file) bool { return !f.notable })
-		if i < 0 || notable > s.trackBytes/2 {
+		i := slices.IndexFunc(files[:len(files)-1], func(f *recordingFile) bool {
+			return !f.evictLast
+		})
+		if i < 0 || notable > s.maxBytesPerStream/2 {
 			i = 0
 		}
-		s.remove(files[i])
+		s.removeFile(files[i])
 		files = slices.Delete(files, i, i+1)
 	}
 	return files
 }
 
-func (s *Store) appendToFile(f *file, b []byte) {
+func (s *Store) appendToFile(f *recordingFile, b []byte) {
 	if !f.inMemory {
 		if _, err := f.handle.Write(b); err != nil {
-			s.warn(err)
+			s.logWriteErrorOnce(err)
 			s.moveToMemory(f)
 		}
 	}
-	if f.broken {
+	if f.unreadable {
 		return
 	}
 	if f.size += len(b); f.inMemory {
-		f.memory = append(f.memory, b...)
+		f.bufferedData = append(f.bufferedData, b...)
 	}
 }
 
 // moveToMemory moves a file from the disk into memory.
-func (s *Store) moveToMemory(f *file) {
+func (s *Store) moveToMemory(f *recordingFile) {
 	if f.inMemory {
 		return
 	}
-	b, _ := os.ReadFile(s.path(f)) // an error shows up as a short read below
-	f.broken, f.size = len(b) < f.size, min(len(b), f.size)
-	f.inMemory, f.memory = true, b[:f.size]
-	s.remove(f)
+	b, _ := os.ReadFile(s.filePath(f)) // an error shows up as a short read below
+	f.unreadable, f.size = len(b) < f.size, min(len(b), f.size)
+	f.inMemory, f.bufferedData = true, b[:f.size]
+	s.removeFile(f)
 }
 
 // moveToDisk moves a file from memory to the disk.
-func (s *Store) moveToDisk(f *file) {
-	if f.broken {
+func (s *Store) moveToDisk(f *recordingFile) {
+	if f.unreadable {
 		return
 	}
 	var err error
-	f.handle, err = os.OpenFile(s.path(f), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	f.handle, err = os.OpenFile(s.filePath(f), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err == nil {
-		_, err = f.handle.Write(f.memory)
+		_, err = f.handle.Write(f.bufferedData)
 	}
 	if err != nil {
-		s.warn(err)
-		s.remove(f)
+		s.logWriteErrorOnce(err)
+		s.removeFile(f)
 		return
 	}
-	f.inMemory, f.memory = false, nil
+	f.inMemory, f.bufferedData = false, nil
 }
 
-func (s *Store) remove(f *file) {
+func (s *Store) removeFile(f *recordingFile) {
 	f.close()
 	if s.dir == "" {
 		return
 	}
-	if err := os.Remove(s.path(f)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.warn(err)
+	if err := os.Remove(s.filePath(f)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.logWriteErrorOnce(err)
 	}
 }
 
-func (s *Store) warn(err error) {
-	if !s.warned {
+func (s *Store) logWriteErrorOnce(err error) {
+	if !s.writeErrorLogged {
 		s.logger.Warn("the flight recorder cannot write to the disk and records in memory instead",
 			"err", err)
 	}
-	s.warned = true
+	s.writeErrorLogged = true
 }
 
-func (f *file) close() {
+func (f *recordingFile) close() {
 	if f.handle != nil {
 		_ = f.handle.Close() // the files need not be durable, so the error does not matter
 		f.handle = nil

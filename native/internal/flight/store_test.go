@@ -36,14 +36,14 @@ func TestRotationKeepsFilesThatRecordAnElectionOrPrecedeARestart(t *testing.T) {
 	fill(t, s, 40, false)
 	names, err := List(dir)
 	require.NoError(t, err)
-	require.Len(t, names, filesPerTrack)
+	require.Len(t, names, fullFilesPerStream)
 	require.Subset(t, names, []string{beforeKill, election})
 	for _, name := range []string{plain, "../" + filepath.Base(dir) + "/" + election} {
 		_, err = s.Read(name)
 		require.ErrorIs(t, err, fs.ErrNotExist)
 	}
 	fill(t, s, 40, true)
-	require.Len(t, s.Names(), filesPerTrack)
+	require.Len(t, s.Names(), fullFilesPerStream)
 	require.NotContains(t, s.Names(), election)
 }
 
@@ -65,7 +65,7 @@ func TestFailedWritesAreBufferedAndRetried(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "later")
 	s := open(t, dir, new(true))
 	name := fill(t, s, 40, false)
-	require.Len(t, s.Names(), filesPerTrack)
+	require.Len(t, s.Names(), fullFilesPerStream)
 	require.NoError(t, os.Mkdir(dir, 0o700))
 	fill(t, s, 1, false)
 	require.FileExists(t, filepath.Join(dir, name))

@@ -12,15 +12,15 @@ import (
 // BlockBytes is the size of a block of the device, and of a page of the cache.
 const BlockBytes = 4096
 
-// A block holds the state of one block of a file. Writing to the block resets it.
-type block struct {
-	lastWrite  *undoRecord // the last write to the block
-	onDevice   []byte      // the damaged contents on the device, until the page is evicted
-	unreadable bool        // the device cannot read the block; reads fail once stored is nil
+// A blockState holds the state of one block of a file. Writing to the block resets it.
+type blockState struct {
+	lastWrite     *undoRecord // the last write to the block
+	corruptedData []byte      // the damaged contents on the device, until the page is evicted
+	unreadable    bool        // reads fail once corruptedData is nil
 }
 
-// blocksOf returns the numbers of the blocks that hold n bytes at an offset.
-func blocksOf(at int64, n int) iter.Seq[int64] {
+// blocksInRange returns the numbers of the blocks that hold n bytes at an offset.
+func blocksInRange(at int64, n int) iter.Seq[int64] {
 	return func(yield func(int64) bool) {
 		for i := at / BlockBytes; n > 0 && i*BlockBytes < at+int64(n); i++ {
 			if !yield(i) {
@@ -30,25 +30,25 @@ func blocksOf(at int64, n int) iter.Seq[int64] {
 	}
 }
 
-// page returns the part of data that is in block i.
-func page(data []byte, i int64) []byte {
+// blockContents returns the part of data that is in block i.
+func blockContents(data []byte, i int64) []byte {
 	size := int64(len(data))
 	return data[min(i*BlockBytes, size):min((i+1)*BlockBytes, size)]
 }
 
-func (f *inode) evict() {
+func (f *inode) evictCachedPages() {
 	for i, b := range f.blocks {
-		if b.onDevice != nil {
-			copy(page(f.data, i), b.onDevice)
-			b.onDevice = nil
+		if b.corruptedData != nil {
+			copy(blockContents(f.data, i), b.corruptedData)
+			b.corruptedData = nil
 			f.blocks[i] = b
 		}
 	}
 }
 
 func (f *inode) readError(at int64, n int) error {
-	for i := range blocksOf(at, min(n, len(f.data)-int(at))) {
-		if b := f.blocks[i]; b.unreadable && b.onDevice == nil {
+	for i := range blocksInRange(at, min(n, len(f.data)-int(at))) {
+		if b := f.blocks[i]; b.unreadable && b.corruptedData == nil {
 			return syscall.EIO
 		}
 	}
@@ -59,7 +59,7 @@ func (f *inode) readError(at int64, n int) error {
 func (f *inode) deviceContents() []byte {
 	data := slices.Clone(f.data)
 	for i, b := range f.blocks {
-		copy(page(data, i), b.onDevice)
+		copy(blockContents(data, i), b.corruptedData)
 	}
 	return data
 }
@@ -68,12 +68,13 @@ func (f *inode) deviceContents() []byte {
 func (f *inode) corrupt(at int64, with []byte, unreadable bool) {
 	data := f.deviceContents()
 	n := copy(data[min(at, int64(len(data))):], with)
-	for i := range blocksOf(at, n) {
-		dirty := slices.ContainsFunc(f.unsynced, func(w undoRecord) bool {
-			return slices.Contains(slices.Collect(blocksOf(w.offset, len(w.old))), i)
+	for i := range blocksInRange(at, n) {
+		dirty := slices.ContainsFunc(f.unsyncedWrites, func(w undoRecord) bool {
+			return slices.Contains(slices.Collect(blocksInRange(w.offset, len(w.oldData))), i)
 		})
 		if b := f.blocks[i]; !dirty {
-			f.blocks[i] = block{b.lastWrite, page(data, i), b.unreadable || unreadable}
+			f.blocks[i] = blockState{b.lastWrite, blockContents(data, i),
+				b.unreadable || unreadable}
 		}
 	}
 }
@@ -110,7 +111,7 @@ func (d *Disk) DropCache() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, f := range d.files {
-		f.evict()
+		f.evictCachedPages()
 	}
 }
 
@@ -134,7 +135,7 @@ func (d *Disk) LastWrite(name string, at int64) (from int64, old []byte) {
 		for f.blocks[i].lastWrite == w {
 			i++
 		}
-		old = w.old[from-w.offset : min(i*BlockBytes-w.offset, int64(len(w.old)))]
+		old = w.oldData[from-w.offset : min(i*BlockBytes-w.offset, int64(len(w.oldData)))]
 	})
 	return from, old
 }
@@ -148,7 +149,7 @@ func (d *Disk) Truncate(name string, size int64) {
 func (d *Disk) Replace(name string, contents []byte) {
 	d.withFile(name, func(old *inode) {
 		f := newInode(slices.Clone(contents))
-		for _, files := range append(slices.Clip(d.history), d.files) {
+		for _, files := range append(slices.Clip(d.unsyncedDirStates), d.files) {
 			if files[name] != old {
 				continue
 			}

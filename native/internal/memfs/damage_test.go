@@ -35,7 +35,7 @@ func byteAt(t *testing.T, f disk.File, at int64) string {
 	return string(b)
 }
 
-func TestPageCacheHidesDamage(t *testing.T) {
+func TestPageCacheHidesOnDiskCorruption(t *testing.T) {
 	for name, evict := range map[string]func(*Disk, disk.File){
 		"Evict":     func(_ *Disk, f disk.File) { f.(interface{ Evict() }).Evict() },
 		"DropCache": func(d *Disk, _ disk.File) { d.DropCache() },
@@ -73,7 +73,7 @@ func TestRemovedFileStaysOpen(t *testing.T) {
 	require.ErrorIs(t, err, fs.ErrNotExist)
 }
 
-func TestLastWriteOmitsOverwrittenBlocks(t *testing.T) {
+func TestLastWriteLookupExcludesBlocksOverwrittenLater(t *testing.T) {
 	d, f := twoBlocks(t)
 	write(t, f, BlockBytes, []byte("b"))
 	_, old := d.LastWrite("log", 0)

@@ -22,49 +22,50 @@ import (
 type Disk struct {
 	stallMu sync.RWMutex // read-locked by every change, and write-locked by Stall
 
-	mu       sync.Mutex
-	capacity int64
-	files    directory
-	// history holds the state of the directory before each change that is not durable yet, oldest
-	// first.
-	history []directory
+	mu            sync.Mutex
+	capacityBytes int64
+	files         directory
+	// unsyncedDirStates holds the state of the directory before each change that is not durable
+	// yet, oldest first.
+	unsyncedDirStates []directory
 }
 
 type directory map[string]*inode
 
 type inode struct {
 	data []byte // the contents as read through the page cache
-	// unsynced holds the bytes that each write since the last sync replaced, oldest first.
-	unsynced []undoRecord
-	blocks   map[int64]block // by number; has an entry for each block that was written or damaged
+	// unsyncedWrites holds the bytes that each write since the last sync replaced, oldest first.
+	unsyncedWrites []undoRecord
+	// By number; has an entry for each block that was written or damaged.
+	blocks map[int64]blockState
 }
 
-func newInode(data []byte) *inode { return &inode{data: data, blocks: map[int64]block{}} }
+func newInode(data []byte) *inode { return &inode{data: data, blocks: map[int64]blockState{}} }
 
 type undoRecord struct {
 	offset  int64
-	old     []byte // zeros where the file has grown
+	oldData []byte // zeros where the file has grown
 	oldSize int
 }
 
 // New returns an empty disk with the given capacity in bytes.
-func New(capacity int64) *Disk { return &Disk{capacity: capacity, files: directory{}} }
+func New(capacity int64) *Disk { return &Disk{capacityBytes: capacity, files: directory{}} }
 
 // Resize changes the capacity, as if another program took or freed space.
 func (d *Disk) Resize(capacity int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.capacity = capacity
+	d.capacityBytes = capacity
 }
 
 // Used returns the size of all files.
 func (d *Disk) Used() int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.used()
+	return d.usedBytes()
 }
 
-func (d *Disk) used() (bytes int64) {
+func (d *Disk) usedBytes() (bytes int64) {
 	for _, f := range d.files {
 		bytes += int64(len(f.data))
 	}
@@ -86,16 +87,16 @@ func (d *Disk) Copy() *Disk {
 		to := directory{}
 		for name, f := range from {
 			if copies[f] == nil {
-				copies[f] = &inode{slices.Clone(f.data), slices.Clone(f.unsynced),
+				copies[f] = &inode{slices.Clone(f.data), slices.Clone(f.unsyncedWrites),
 					maps.Clone(f.blocks)}
 			}
 			to[name] = copies[f]
 		}
 		return to
 	}
-	c := &Disk{capacity: d.capacity, files: copyOf(d.files)}
-	for _, earlier := range d.history {
-		c.history = append(c.history, copyOf(earlier))
+	c := &Disk{capacityBytes: d.capacityBytes, files: copyOf(d.files)}
+	for _, earlier := range d.unsyncedDirStates {
+		c.unsyncedDirStates = append(c.unsyncedDirStates, copyOf(earlier))
 	}
 	return c
 }
@@ -106,17 +107,17 @@ func (d *Disk) Copy() *Disk {
 func (d *Disk) CutPower(random *rand.Rand) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if n := random.IntN(len(d.history) + 1); n < len(d.history) {
-		d.files = d.history[n]
+	if n := random.IntN(len(d.unsyncedDirStates) + 1); n < len(d.unsyncedDirStates) {
+		d.files = d.unsyncedDirStates[n]
 	}
-	d.history = nil
+	d.unsyncedDirStates = nil
 	for _, name := range slices.Sorted(maps.Keys(d.files)) {
 		f := d.files[name]
-		for _, w := range slices.Backward(f.unsynced) {
-			f.undo(w, random)
+		for _, w := range slices.Backward(f.unsyncedWrites) {
+			f.randomlyTearWrite(w, random)
 		}
-		f.unsynced = nil
-		f.evict()
+		f.unsyncedWrites = nil
+		f.evictCachedPages()
 	}
 }
 
@@ -125,38 +126,38 @@ func (d *Disk) Synced() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, f := range d.files {
-		if len(f.unsynced) > 0 {
+		if len(f.unsyncedWrites) > 0 {
 			return false
 		}
 	}
-	return len(d.history) == 0
+	return len(d.unsyncedDirStates) == 0
 }
 
-func (f *inode) undo(w undoRecord, random *rand.Rand) {
+func (f *inode) randomlyTearWrite(w undoRecord, random *rand.Rand) {
 	if w.offset >= int64(len(f.data)) {
 		return // undoing a later write has already truncated this one away
 	}
-	written := f.data[w.offset:min(int(w.offset)+len(w.old), len(f.data))]
+	written := f.data[w.offset:min(int(w.offset)+len(w.oldData), len(f.data))]
 	// Most of a write to the log is padding, so a tear is placed among the bytes that have changed.
 	lo, hi := 0, len(written)
-	for lo < hi && written[lo] == w.old[lo] {
+	for lo < hi && written[lo] == w.oldData[lo] {
 		lo++
 	}
-	for lo < hi && written[hi-1] == w.old[hi-1] {
+	for lo < hi && written[hi-1] == w.oldData[hi-1] {
 		hi--
 	}
 	switch random.IntN(4) {
 	case 0: // the whole write reached the disk
 	case 1: // none of the write reached the disk
-		copy(written, w.old)
+		copy(written, w.oldData)
 		f.data = f.data[:min(w.oldSize, len(f.data))]
 	case 2: // only the start of the write reached the disk
 		from := lo + random.IntN(hi-lo+1)
-		copy(written[from:], w.old[from:])
+		copy(written[from:], w.oldData[from:])
 	default: // a range in the middle of the write is lost
 		from := lo + random.IntN(hi-lo+1)
 		to := from + random.IntN(hi-from+1)
-		copy(written[from:to], w.old[from:to])
+		copy(written[from:to], w.oldData[from:to])
 	}
 }
 
@@ -172,10 +173,10 @@ type FS struct {
 	disk *Disk
 
 	// These are guarded by the disk's lock.
-	dead    bool
-	changes int // number of changes so far
-	killAt  int // number of the change at which the process dies
-	onKill  func()
+	processKilled  bool
+	mutationCount  int // number of changes so far
+	killAtMutation int // number of the change at which the process dies
+	onKill         func()
 }
 
 // Mount returns a view of the disk for a new simulated process.
@@ -185,7 +186,7 @@ func (d *Disk) Mount() *FS { return &FS{disk: d} }
 func (p *FS) Kill() {
 	p.disk.mu.Lock()
 	defer p.disk.mu.Unlock()
-	p.dead = true
+	p.processKilled = true
 }
 
 // KillAt kills the process just before its nth change from now, and then calls died, which must not
@@ -193,41 +194,44 @@ func (p *FS) Kill() {
 func (p *FS) KillAt(n int, died func()) {
 	p.disk.mu.Lock()
 	defer p.disk.mu.Unlock()
-	p.killAt, p.onKill = p.changes+n, died
+	p.killAtMutation, p.onKill = p.mutationCount+n, died
 }
 
 // Changes returns the number of changes that the process has attempted.
 func (p *FS) Changes() int {
 	p.disk.mu.Lock()
 	defer p.disk.mu.Unlock()
-	return p.changes
+	return p.mutationCount
 }
 
-// change runs f with the disk locked, unless the process is dead.
-func (p *FS) change(f func(*Disk) error) error {
+// mutateDisk runs f with the disk locked, unless the process is dead.
+func (p *FS) mutateDisk(f func(*Disk) error) error {
 	d := p.disk
 	d.stallMu.RLock()
 	defer d.stallMu.RUnlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if p.changes++; p.changes == p.killAt && !p.dead {
-		p.dead = true
+	if p.mutationCount++; p.mutationCount == p.killAtMutation && !p.processKilled {
+		p.processKilled = true
 		p.onKill()
 	}
-	if p.dead {
+	if p.processKilled {
 		return syscall.EIO
 	}
 	return f(d)
 }
 
-// saveDirectory saves the state of the directory before a change, so that CutPower can restore it.
-func (d *Disk) saveDirectory() { d.history = append(d.history, maps.Clone(d.files)) }
+// saveDirForRollback saves the state of the directory before a change, so that CutPower can restore
+// it.
+func (d *Disk) saveDirForRollback() {
+	d.unsyncedDirStates = append(d.unsyncedDirStates, maps.Clone(d.files))
+}
 
 // Free returns the free space on the disk in bytes.
 func (p *FS) Free() (int64, error) {
 	p.disk.mu.Lock()
 	defer p.disk.mu.Unlock()
-	return max(p.disk.capacity-p.disk.used(), 0), nil
+	return max(p.disk.capacityBytes-p.disk.usedBytes(), 0), nil
 }
 
 // List implements disk.FS.
@@ -249,7 +253,7 @@ func (p *FS) Open(name string) (disk.File, error) {
 	p.disk.mu.Lock()
 	defer p.disk.mu.Unlock()
 	if f := p.disk.files[name]; f != nil {
-		return file{p, f}, nil
+		return fileHandle{p, f}, nil
 	}
 	return nil, fs.ErrNotExist
 }
@@ -260,9 +264,9 @@ func (p *FS) OpenBuffered(name string) (disk.File, error) { return p.Open(name) 
 // Create implements disk.FS.
 func (p *FS) Create(name string, bytes int64) (disk.File, error) {
 	f := newInode(nil)
-	err := p.change(func(d *Disk) error {
-		d.saveDirectory()
-		if delete(d.files, name); bytes > 0 && d.used()+bytes > d.capacity {
+	err := p.mutateDisk(func(d *Disk) error {
+		d.saveDirForRollback()
+		if delete(d.files, name); bytes > 0 && d.usedBytes()+bytes > d.capacityBytes {
 			return syscall.ENOSPC
 		}
 		f.data, d.files[name] = make([]byte, bytes), f
@@ -271,17 +275,17 @@ func (p *FS) Create(name string, bytes int64) (disk.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return file{p, f}, nil
+	return fileHandle{p, f}, nil
 }
 
 // Rename implements disk.FS.
 func (p *FS) Rename(old, new string) error {
-	return p.change(func(d *Disk) error {
+	return p.mutateDisk(func(d *Disk) error {
 		f := d.files[old]
 		if f == nil {
 			return fs.ErrNotExist
 		}
-		d.saveDirectory()
+		d.saveDirForRollback()
 		delete(d.files, old)
 		d.files[new] = f
 		return nil
@@ -290,11 +294,11 @@ func (p *FS) Rename(old, new string) error {
 
 // Remove implements disk.FS.
 func (p *FS) Remove(name string) error {
-	return p.change(func(d *Disk) error {
+	return p.mutateDisk(func(d *Disk) error {
 		if d.files[name] == nil {
 			return fs.ErrNotExist
 		}
-		d.saveDirectory()
+		d.saveDirForRollback()
 		delete(d.files, name)
 		return nil
 	})
@@ -302,8 +306,8 @@ func (p *FS) Remove(name string) error {
 
 // SyncDir implements disk.FS.
 func (p *FS) SyncDir() error {
-	return p.change(func(d *Disk) error {
-		d.history = nil
+	return p.mutateDisk(func(d *Disk) error {
+		d.unsyncedDirStates = nil
 		return nil
 	})
 }
@@ -311,15 +315,15 @@ func (p *FS) SyncDir() error {
 // Lock implements disk.FS. It always succeeds.
 func (p *FS) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
 
-// file implements disk.File.
-type file struct {
-	process *FS
+// fileHandle implements disk.File.
+type fileHandle struct {
+	fileSystem *FS
 	*inode
 }
 
-func (f file) ReadAt(b []byte, at int64) (int, error) {
-	f.process.disk.mu.Lock()
-	defer f.process.disk.mu.Unlock()
+func (f fileHandle) ReadAt(b []byte, at int64) (int, error) {
+	f.fileSystem.disk.mu.Lock()
+	defer f.fileSystem.disk.mu.Unlock()
 	if err := f.readError(at, len(b)); err != nil {
 		return 0, err
 	}
@@ -330,19 +334,19 @@ func (f file) ReadAt(b []byte, at int64) (int, error) {
 	return n, nil
 }
 
-func (f file) WriteAt(b []byte, at int64) (n int, err error) {
-	err = f.process.change(func(d *Disk) error {
+func (f fileHandle) WriteAt(b []byte, at int64) (n int, err error) {
+	err = f.fileSystem.mutateDisk(func(d *Disk) error {
 		size, end := len(f.data), int(at)+len(b)
 		if end > size {
-			if d.used()+int64(end-size) > d.capacity {
+			if d.usedBytes()+int64(end-size) > d.capacityBytes {
 				return syscall.ENOSPC
 			}
 			f.data = append(f.data, make([]byte, end-size)...)
 		}
 		w := undoRecord{at, slices.Clone(f.data[at:end]), size}
-		f.unsynced = append(f.unsynced, w)
-		for i := range blocksOf(at, len(b)) {
-			f.blocks[i] = block{lastWrite: &w}
+		f.unsyncedWrites = append(f.unsyncedWrites, w)
+		for i := range blocksInRange(at, len(b)) {
+			f.blocks[i] = blockState{lastWrite: &w}
 		}
 		n = copy(f.data[at:], b)
 		return nil
@@ -350,26 +354,26 @@ func (f file) WriteAt(b []byte, at int64) (n int, err error) {
 	return n, err
 }
 
-func (f file) Size() (int64, error) {
-	f.process.disk.mu.Lock()
-	defer f.process.disk.mu.Unlock()
+func (f fileHandle) Size() (int64, error) {
+	f.fileSystem.disk.mu.Lock()
+	defer f.fileSystem.disk.mu.Unlock()
 	return int64(len(f.data)), nil
 }
 
-func (f file) Sync() error {
-	return f.process.change(func(*Disk) error {
-		f.unsynced = nil
+func (f fileHandle) Sync() error {
+	return f.fileSystem.mutateDisk(func(*Disk) error {
+		f.unsyncedWrites = nil
 		return nil
 	})
 }
 
 // Evict drops the file's clean pages from the page cache.
-func (f file) Evict() {
-	f.process.disk.mu.Lock()
-	defer f.process.disk.mu.Unlock()
-	f.evict()
+func (f fileHandle) Evict() {
+	f.fileSystem.disk.mu.Lock()
+	defer f.fileSystem.disk.mu.Unlock()
+	f.evictCachedPages()
 }
 
-func (file) Durable() bool { return false }
+func (fileHandle) Durable() bool { return false }
 
-func (file) Close() error { return nil }
+func (fileHandle) Close() error { return nil }

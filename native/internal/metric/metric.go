@@ -63,29 +63,29 @@ func (s Sink) Count(d *Desc, v uint64, labels ...string) {
 
 // A Histogram counts observations by their size. It is safe for concurrent use.
 type Histogram struct {
-	desc   *Desc
-	bounds []float64
+	desc        *Desc
+	upperBounds []float64
 
-	mu     sync.Mutex
-	counts []uint64 // one for each bound, and one for larger values
-	sum    float64
+	mu           sync.Mutex
+	bucketCounts []uint64 // one for each bound, and one for larger values
+	sum          float64
 }
 
 // NewHistogram returns a histogram whose upper bounds begin at first and double with each bucket.
 func NewHistogram(d *Desc, first float64, buckets int) *Histogram {
-	h := &Histogram{desc: d, counts: make([]uint64, buckets+1)}
-	for bound := first; len(h.bounds) < buckets; bound *= 2 {
-		h.bounds = append(h.bounds, bound)
+	h := &Histogram{desc: d, bucketCounts: make([]uint64, buckets+1)}
+	for bound := first; len(h.upperBounds) < buckets; bound *= 2 {
+		h.upperBounds = append(h.upperBounds, bound)
 	}
 	return h
 }
 
 // Observe adds an observation.
 func (h *Histogram) Observe(v float64) {
-	i, _ := slices.BinarySearch(h.bounds, v)
+	i, _ := slices.BinarySearch(h.upperBounds, v)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.counts[i]++
+	h.bucketCounts[i]++
 	h.sum += v
 }
 
@@ -93,11 +93,11 @@ func (h *Histogram) Observe(v float64) {
 func (h *Histogram) Collect(out Sink) {
 	s := Sample{Desc: h.desc, Kind: KindHistogram, Buckets: map[float64]uint64{}}
 	h.mu.Lock()
-	for i, bound := range h.bounds {
-		s.Count += h.counts[i]
+	for i, bound := range h.upperBounds {
+		s.Count += h.bucketCounts[i]
 		s.Buckets[bound] = s.Count
 	}
-	s.Count, s.Value = s.Count+h.counts[len(h.bounds)], h.sum
+	s.Count, s.Value = s.Count+h.bucketCounts[len(h.upperBounds)], h.sum
 	h.mu.Unlock()
 	out(s)
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// unlabeled reports a metric without labels. By convention, the name of a counter ends in "_total".
-func (s Sink) unlabeled(name, help string, v float64) {
+// reportUnlabeled reports a metric without labels. By convention, the name of a counter ends in
+// "_total".
+func (s Sink) reportUnlabeled(name, help string, v float64) {
 	kind := KindGauge
 	if strings.HasSuffix(name, "_total") {
 		kind = KindCounter
@@ -35,9 +36,9 @@ func Runtime(out Sink) {
 		"buck_hash_sys_bytes": m.BuckHashSys, "gc_sys_bytes": m.GCSys,
 		"other_sys_bytes": m.OtherSys,
 	} {
-		out.unlabeled("go_memstats_"+name, "See runtime.MemStats.", float64(v))
+		out.reportUnlabeled("go_memstats_"+name, "See runtime.MemStats.", float64(v))
 	}
-	out.unlabeled("go_memstats_last_gc_time_seconds", "See runtime.MemStats.",
+	out.reportUnlabeled("go_memstats_last_gc_time_seconds", "See runtime.MemStats.",
 		float64(m.LastGC)/1e9)
 	for name, source := range map[string]string{
 		"go_gc_gogc_percent":          "/gc/gogc:percent",
@@ -47,10 +48,12 @@ func Runtime(out Sink) {
 	} {
 		s := []metrics.Sample{{Name: source}}
 		if metrics.Read(s); s[0].Value.Kind() == metrics.KindUint64 {
-			out.unlabeled(name, "See "+source+" in runtime/metrics.", float64(s[0].Value.Uint64()))
+			out.reportUnlabeled(name, "See "+source+" in runtime/metrics.",
+				float64(s[0].Value.Uint64()))
 		}
 	}
-	out.unlabeled("go_goroutines", "The number of goroutines.", float64(runtime.NumGoroutine()))
+	out.reportUnlabeled("go_goroutines", "The number of goroutines.",
+		float64(runtime.NumGoroutine()))
 	out.Gauge(&Desc{"go_info", "The version of Go.", []string{"version"}}, 1, runtime.Version())
 
 	gc, quartiles := debug.GCStats{PauseQuantiles: make([]time.Duration, 5)}, map[float64]float64{}
@@ -66,14 +69,15 @@ func Runtime(out Sink) {
 // Process reports the resources of this process, under the names that the Prometheus client uses.
 // It omits any that it cannot read.
 func Process(out Sink) {
-	portableUsage(out)
+	reportResourceUsage(out)
 	p, err := procfs.Self()
 	if err != nil {
 		return
 	}
 	if s, err := p.Stat(); err == nil {
-		out.unlabeled("process_virtual_memory_bytes", "Virtual memory.", float64(s.VirtualMemory()))
-		out.unlabeled("process_resident_memory_bytes", "Resident memory.",
+		out.reportUnlabeled("process_virtual_memory_bytes", "Virtual memory.",
+			float64(s.VirtualMemory()))
+		out.reportUnlabeled("process_resident_memory_bytes", "Resident memory.",
 			float64(s.ResidentMemory()))
 	}
 	if n, err := p.Netstat(); err == nil {
@@ -81,7 +85,8 @@ func Process(out Sink) {
 			if v == nil {
 				v = new(float64)
 			}
-			out.unlabeled("process_network_"+way+"_bytes_total", "Traffic of the namespace.", *v)
+			out.reportUnlabeled("process_network_"+way+"_bytes_total", "Traffic of the namespace.",
+				*v)
 		}
 	}
 }

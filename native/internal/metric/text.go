@@ -10,8 +10,8 @@ import (
 )
 
 var (
-	escapeHelp  = strings.NewReplacer(`\`, `\\`, "\n", `\n`)
-	escapeLabel = strings.NewReplacer(`\`, `\\`, "\n", `\n`, `"`, `\"`)
+	helpEscaper  = strings.NewReplacer(`\`, `\\`, "\n", `\n`)
+	labelEscaper = strings.NewReplacer(`\`, `\\`, "\n", `\n`, `"`, `\"`)
 )
 
 // Handler serves the metrics of the given sources in the text format.
@@ -25,9 +25,9 @@ func Handler(sources ...func(Sink)) http.Handler {
 		for _, name := range slices.Sorted(maps.Keys(byName)) {
 			samples := byName[name]
 			fmt.Fprintf(&b, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name,
-				escapeHelp.Replace(samples[0].Desc.Help), samples[0].Kind)
+				helpEscaper.Replace(samples[0].Desc.Help), samples[0].Kind)
 			for i := range samples {
-				samples[i].write(&b)
+				samples[i].writeText(&b)
 			}
 		}
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
@@ -35,10 +35,10 @@ func Handler(sources ...func(Sink)) http.Handler {
 	})
 }
 
-func (s *Sample) write(b *bytes.Buffer) {
+func (s *Sample) writeText(b *bytes.Buffer) {
 	var labels []string
 	for i, name := range s.Desc.Labels {
-		labels = append(labels, label(name, s.Labels[i]))
+		labels = append(labels, formatLabel(name, s.Labels[i]))
 	}
 	line := func(suffix string, value any, more ...string) {
 		b.WriteString(s.Desc.Name + suffix)
@@ -50,12 +50,12 @@ func (s *Sample) write(b *bytes.Buffer) {
 	switch s.Kind {
 	case KindHistogram:
 		for _, bound := range slices.Sorted(maps.Keys(s.Buckets)) {
-			line("_bucket", s.Buckets[bound], label("le", bound))
+			line("_bucket", s.Buckets[bound], formatLabel("le", bound))
 		}
-		line("_bucket", s.Count, label("le", "+Inf"))
+		line("_bucket", s.Count, formatLabel("le", "+Inf"))
 	case KindSummary:
 		for _, q := range slices.Sorted(maps.Keys(s.Quantiles)) {
-			line("", s.Quantiles[q], label("quantile", q))
+			line("", s.Quantiles[q], formatLabel("quantile", q))
 		}
 	default:
 		line("", s.Value)
@@ -65,6 +65,6 @@ func (s *Sample) write(b *bytes.Buffer) {
 	line("_count", s.Count)
 }
 
-func label(name string, value any) string {
-	return name + `="` + escapeLabel.Replace(fmt.Sprint(value)) + `"`
+func formatLabel(name string, value any) string {
+	return name + `="` + labelEscaper.Replace(fmt.Sprint(value)) + `"`
 }

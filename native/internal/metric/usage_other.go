@@ -2,4 +2,4 @@
 
 package metric
 
-func portableUsage(Sink) {}
+func reportResourceUsage(Sink) {}

@@ -11,70 +11,71 @@ import (
 
 // rawIO holds the state for making raw read and write system calls on one connection.
 type rawIO struct {
-	raw     syscall.RawConn // nil if the connection is not TCP
-	readMu  sync.Mutex
-	in, out syscallArgs
+	rawConn             syscall.RawConn // nil if the connection is not TCP
+	readMu              sync.Mutex
+	readCall, writeCall syscallState
 }
 
-// syscallArgs holds the arguments and results of a system call, so that each call does not have to
+// syscallState holds the arguments and results of a system call, so that each call does not have to
 // allocate a closure.
-type syscallArgs struct {
-	do  func(fd uintptr) (done bool)
-	buf []byte
-	n   int
-	err error
+type syscallState struct {
+	invoke           func(fd uintptr) (done bool)
+	buf              []byte
+	bytesTransferred int
+	err              error
 }
 
 func (c *rawIO) init(raw syscall.RawConn) {
-	c.raw = raw
-	c.in.do = func(fd uintptr) bool {
+	c.rawConn = raw
+	c.readCall.invoke = func(fd uintptr) bool {
 		for {
-			if c.in.n, c.in.err = read(fd, c.in.buf); c.in.err != syscall.EINTR {
-				return c.in.err != syscall.EAGAIN
+			c.readCall.bytesTransferred, c.readCall.err = sysRead(fd, c.readCall.buf)
+			if c.readCall.err != syscall.EINTR {
+				return c.readCall.err != syscall.EAGAIN
 			}
 		}
 	}
-	c.out.do = func(fd uintptr) bool {
-		c.out.n, c.out.err = write(fd, c.out.buf)
+	c.writeCall.invoke = func(fd uintptr) bool {
+		c.writeCall.bytesTransferred, c.writeCall.err = sysWrite(fd, c.writeCall.buf)
 		return true
 	}
 }
 
 // Read implements net.Conn.
-func (c *conn) Read(b []byte) (int, error) {
-	if c.raw == nil || len(b) == 0 {
+func (c *tryWriteConn) Read(b []byte) (int, error) {
+	if c.rawConn == nil || len(b) == 0 {
 		return c.Conn.Read(b)
 	}
 	c.readMu.Lock()
 	defer c.readMu.Unlock()
-	c.in.buf = b
-	err := c.raw.Read(c.in.do)
-	c.in.buf = nil
+	c.readCall.buf = b
+	err := c.rawConn.Read(c.readCall.invoke)
+	c.readCall.buf = nil
 	switch {
 	case err != nil:
 		// Strip the "raw-read" operation from the error, because net/http only recognizes "read".
 		err = errors.Unwrap(err)
-	case c.in.err != nil:
-		err = os.NewSyscallError("read", c.in.err)
-	case c.in.n == 0:
+	case c.readCall.err != nil:
+		err = os.NewSyscallError("read", c.readCall.err)
+	case c.readCall.bytesTransferred == 0:
 		return 0, io.EOF
 	default:
-		return c.in.n, nil
+		return c.readCall.bytesTransferred, nil
 	}
 	return 0, &net.OpError{Op: "read", Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(),
 		Err: err}
 }
 
 // TryWrite implements TryWriter.
-func (c *conn) TryWrite(b []byte) int {
-	if c.raw == nil || len(b) == 0 {
+func (c *tryWriteConn) TryWrite(b []byte) int {
+	if c.rawConn == nil || len(b) == 0 {
 		return 0
 	}
-	c.out.buf = b
-	err := c.raw.Write(c.out.do)
-	c.out.buf = nil
-	if err != nil || c.out.err != nil {
+	c.writeCall.buf = b
+	err := c.rawConn.Write(c.writeCall.invoke)
+	c.writeCall.buf = nil
+	if err != nil || c.writeCall.err != nil {
 		return 0
 	}
-	return c.out.n
+	return c.writeCall.bytesTransferred
 }

@@ -11,8 +11,8 @@ import (
 // Notifying it would wake the runtime's monitor thread whenever the process was idle, which costs
 // more than the call itself.
 
-func read(fd uintptr, b []byte) (int, error)  { return rawSyscall(syscall.SYS_READ, fd, b) }
-func write(fd uintptr, b []byte) (int, error) { return rawSyscall(syscall.SYS_WRITE, fd, b) }
+func sysRead(fd uintptr, b []byte) (int, error)  { return rawSyscall(syscall.SYS_READ, fd, b) }
+func sysWrite(fd uintptr, b []byte) (int, error) { return rawSyscall(syscall.SYS_WRITE, fd, b) }
 
 func rawSyscall(trap, fd uintptr, b []byte) (int, error) {
 	n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))

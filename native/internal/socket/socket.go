@@ -17,8 +17,9 @@ type TryWriter interface {
 	TryWrite(b []byte) int
 }
 
-// conn wraps a TCP connection. It implements TryWriter on operating systems that support it.
-type conn struct {
+// tryWriteConn wraps a TCP connection. It implements TryWriter on operating systems that support
+// it.
+type tryWriteConn struct {
 	net.Conn
 	rawIO
 	onClose func() // may be called several times
@@ -30,48 +31,48 @@ func Wrap(c net.Conn) net.Conn {
 	if _, ok := c.(*net.TCPConn); !ok {
 		return c
 	}
-	return wrap(c, func() {})
+	return wrapConn(c, func() {})
 }
 
-func wrap(c net.Conn, closed func()) net.Conn {
+func wrapConn(c net.Conn, closed func()) net.Conn {
 	var raw syscall.RawConn
 	if tcp, ok := c.(*net.TCPConn); ok {
 		raw, _ = tcp.SyscallConn() // on failure, fall back to the connection's own methods
 	}
-	wrapped := &conn{Conn: c, onClose: closed}
+	wrapped := &tryWriteConn{Conn: c, onClose: closed}
 	wrapped.init(raw)
 	return wrapped
 }
 
 // Close implements net.Conn.
-func (c *conn) Close() error {
+func (c *tryWriteConn) Close() error {
 	defer c.onClose()
 	return c.Conn.Close()
 }
 
 // A Limiter limits the total number of open connections across one or more listeners.
 type Limiter struct {
-	semaphore chan struct{} // semaphore with one entry per open connection
-	onLimit   func()
-	conns     sync.Map // the open connections, as keys
-	refuses   atomic.Bool
+	semaphore       chan struct{} // semaphore with one entry per open connection
+	onLimitReached  func()
+	openConns       sync.Map // the open connections, as keys
+	refusesNewConns atomic.Bool
 }
 
 // NewLimiter returns a Limiter for the given maximum number of open connections. It calls reached
 // whenever a new connection has to wait.
 func NewLimiter(most int, reached func()) *Limiter {
-	return &Limiter{semaphore: make(chan struct{}, most), onLimit: reached}
+	return &Limiter{semaphore: make(chan struct{}, most), onLimitReached: reached}
 }
 
 // Count returns the number of open connections, and the limit.
 func (m *Limiter) Count() (open, most int) { return len(m.semaphore), cap(m.semaphore) }
 
 // Refuse sets whether new connections are closed as soon as they arrive.
-func (m *Limiter) Refuse(on bool) { m.refuses.Store(on) }
+func (m *Limiter) Refuse(on bool) { m.refusesNewConns.Store(on) }
 
 // CloseAll closes the open connections. Each counts toward the limit until its user closes it too.
 func (m *Limiter) CloseAll() {
-	for c := range m.conns.Range {
+	for c := range m.openConns.Range {
 		_ = c.(net.Conn).Close() // its user may have just closed it
 	}
 }
@@ -80,49 +81,49 @@ func (m *Limiter) CloseAll() {
 // the limit, Accept waits until another connection closes.
 func (m *Limiter) Limit(l net.Listener) net.Listener {
 	done := make(chan struct{})
-	return &listener{Listener: l, Limiter: m, done: done,
-		closeDone: sync.OnceFunc(func() { close(done) })}
+	return &limitedListener{Listener: l, Limiter: m, closed: done,
+		signalClosed: sync.OnceFunc(func() { close(done) })}
 }
 
 // Limit returns a listener that allows at most the given number of open connections.
 func Limit(l net.Listener, most int) net.Listener { return NewLimiter(most, func() {}).Limit(l) }
 
-type listener struct {
+type limitedListener struct {
 	net.Listener
 	*Limiter
-	done      chan struct{}
-	closeDone func()
+	closed       chan struct{}
+	signalClosed func()
 }
 
 // Accept implements net.Listener.
-func (l *listener) Accept() (net.Conn, error) {
+func (l *limitedListener) Accept() (net.Conn, error) {
 	// Accept the connection before counting it toward the limit. Otherwise an idle listener would
 	// reserve a connection that the other listeners could use.
 	c, err := l.Listener.Accept()
-	for ; err == nil && l.refuses.Load(); c, err = l.Listener.Accept() {
+	for ; err == nil && l.refusesNewConns.Load(); c, err = l.Listener.Accept() {
 		_ = c.Close() // nothing was sent on it
 	}
 	if err != nil {
 		return nil, err
 	}
 	if open, most := l.Count(); open == most {
-		l.onLimit()
+		l.onLimitReached()
 	}
 	select {
 	case l.semaphore <- struct{}{}:
-		l.conns.Store(c, nil)
-		return wrap(c, sync.OnceFunc(func() {
-			l.conns.Delete(c)
+		l.openConns.Store(c, nil)
+		return wrapConn(c, sync.OnceFunc(func() {
+			l.openConns.Delete(c)
 			<-l.semaphore
 		})), nil
-	case <-l.done:
+	case <-l.closed:
 		_ = c.Close() // nothing was sent on it
 		return nil, net.ErrClosed
 	}
 }
 
 // Close implements net.Listener.
-func (l *listener) Close() error {
-	l.closeDone()
+func (l *limitedListener) Close() error {
+	l.signalClosed()
 	return l.Listener.Close()
 }

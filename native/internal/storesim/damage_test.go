@@ -21,14 +21,14 @@ import (
 
 var (
 	oneCase = flag.String("case", "leaders/clean/down/zeroed/log-00000002/4096",
-		"the `name` of the case that TestOneDamageCase runs")
+		"the `name` of the case that TestOneDamageCaseSelectedByNamePasses runs")
 	someCases = flag.String("cases", "", "run only the damage cases that match this `regexp`")
 )
 
 // The sample has each kind of damage in each scenario, each scenario in each directory, each file
 // of each directory, each kind of damage to each file, and one interruption of each repair.
-func TestDamageSample(t *testing.T) {
-	all, toInterrupt, err := sim.Cases(newService)
+func TestDiskDamageSampleIsHandledSafely(t *testing.T) {
+	all, toInterrupt, err := sim.Cases(newKVWorkload)
 	require.NoError(t, err)
 	cases := sample(all,
 		func(c sim.Case) string { return c.Stop + c.Circumstance + c.Kind },
@@ -59,17 +59,17 @@ func TestDamageSample(t *testing.T) {
 	}
 }
 
-func TestAllDamage(t *testing.T) {
+func TestAllDamageToDisksIsHandledSafely(t *testing.T) {
 	testenv.Soak(t)
-	all, toInterrupt, err := sim.Cases(newService)
+	all, toInterrupt, err := sim.Cases(newKVWorkload)
 	require.NoError(t, err)
 	runCases(t, append(all, interruptions(t, toInterrupt)...))
 }
 
-func TestOneDamageCase(t *testing.T) {
+func TestOneDamageCaseSelectedByNamePasses(t *testing.T) {
 	c, err := sim.ParseCase(*oneCase)
 	require.NoError(t, err)
-	v := c.Run(sim.Options{Trace: true}, newService)
+	v := c.Run(sim.Options{Trace: true}, newKVWorkload)
 	t.Logf("%s\n%s", v.Outcome, strings.Join(v.Log, "\n"))
 	if v.Failure != nil {
 		t.Error(v.Failure.Detail)
@@ -97,7 +97,7 @@ func sample(all []sim.Case, groupings ...func(sim.Case) string) []sim.Case {
 // interruptions returns the cases that interrupt each of the given repairs at each step.
 func interruptions(t *testing.T, repairs []sim.Case) (all []sim.Case) {
 	for _, c := range repairs {
-		all = append(all, c.Interruptions(c.Run(sim.Options{}, newService).Steps)...)
+		all = append(all, c.Interruptions(c.Run(sim.Options{}, newKVWorkload).Steps)...)
 	}
 	require.NotEmpty(t, all)
 	return all
@@ -114,7 +114,7 @@ func runCases(t *testing.T, cases []sim.Case) conform.Steps {
 	var mu sync.Mutex
 	counts, steps := map[string]int{}, conform.Steps{}
 	run := func(i uint64) seeds.Outcome {
-		v := cases[i].Run(sim.Options{}, newService)
+		v := cases[i].Run(sim.Options{}, newKVWorkload)
 		if f := v.Failure; f != nil {
 			detail, _, _ := strings.Cut(f.Detail, "\n")
 			t.Errorf("-case %v: %s: %s", cases[i], f.Name, detail)

@@ -23,12 +23,12 @@ var (
 // newIdleService turns off automatic compaction, whose commands would hide the bugs that need an
 // idle cluster.
 func newIdleService(w *sim.World) sim.Writer {
-	s := newService(w).(*service)
-	s.retention = 0
+	s := newKVWorkload(w).(*kvWorkload)
+	s.historyRetention = 0
 	return s
 }
 
-func TestRegressions(t *testing.T) {
+func TestRegressionScriptsPass(t *testing.T) {
 	for _, script := range sim.Regressions() {
 		seeds := *scriptSeeds
 		if script.Long {
@@ -48,7 +48,7 @@ func TestRegressions(t *testing.T) {
 	}
 }
 
-func TestEveryRegressionHasAMutant(t *testing.T) {
+func TestEveryRegressionScriptHasAMutationTest(t *testing.T) {
 	table, err := os.ReadFile("../../../.ci/mutants/nodes.txt")
 	require.NoError(t, err)
 	var scripts, named []string

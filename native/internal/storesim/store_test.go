@@ -18,7 +18,7 @@ import (
 // Each seed runs twice, because nondeterminism, such as iteration over a map or a stray goroutine,
 // shows up only as a difference between two runs. Some of the second runs record a trace, which
 // must not change the result.
-func TestFixedSeedsPassEveryCheckAndRepeatExactly(t *testing.T) {
+func TestSimulationWithFixedSeedsPassesAndIsDeterministic(t *testing.T) {
 	all := seeds.Range{First: 1, Count: 200}
 	r := sim.RunAll(t.Context(), &all, func(seed uint64) *sim.Result {
 		first, second := Run(seed, sim.Options{}), Run(seed, sim.Options{Trace: seed%10 == 0})
@@ -49,7 +49,7 @@ func TestSeedsWithMembershipChangesPass(t *testing.T) {
 	}
 }
 
-func TestTraceHasTheFaultsAndTheMessagesOfItsRun(t *testing.T) {
+func TestSimulationTraceRecordsFaultsAndMessages(t *testing.T) {
 	r := Run(1, sim.Options{Nodes: 3, Trace: true})
 	lines := string(r.Trace.Lines())
 	require.Zero(t, r.Trace.Skipped)

@@ -16,26 +16,26 @@ import (
 
 // watcher is a client that watches all keys on one process.
 type watcher struct {
-	next int64 // the first revision not yet seen; 0 until the watch has started
+	nextRevision int64 // the first revision not yet seen; 0 until the watch has started
 }
 
 // watch subscribes to a node's changes, as the watch service of the etcd API does, for as long as
 // the process runs.
-func (s *service) watch(p *sim.Process) {
+func (s *kvWorkload) watch(p *sim.Process) {
 	c := new(watcher)
 	s.watchers[p] = c
 	defer delete(s.watchers, p)
 	dawdle := func() {
-		if s.w.Chance(20) { // simulate a slow watcher, which compactions can overtake
-			p.Sleep(s.w.Between(time.Millisecond, 300*time.Millisecond))
+		if s.world.Chance(20) { // simulate a slow watcher, which compactions can overtake
+			p.Sleep(s.world.Between(time.Millisecond, 300*time.Millisecond))
 		}
 	}
 	for {
-		err := nodeOf(p).FollowEvents(context.Background(), func(store *kv.Store) {
-			s.checkCopy(p, c, store)
+		err := kvNodeOfProcess(p).FollowEvents(context.Background(), func(store *kv.Store) {
+			s.checkEventsInStore(p, c, store)
 			dawdle()
 		}, func(events []kv.Event) {
-			s.checkEvents(p, c, events, events[len(events)-1].KV.Mod)
+			s.checkWatchEvents(p, c, events, events[len(events)-1].KV.Mod)
 			dawdle()
 		})
 		if errors.Is(err, node.ErrStopped) {
@@ -45,50 +45,53 @@ func (s *service) watch(p *sim.Process) {
 	}
 }
 
-// checkCopy checks the events in a copy of the store that are new to the watcher.
-func (s *service) checkCopy(p *sim.Process, c *watcher, store *kv.Store) {
+// checkEventsInStore checks the events in a copy of the store that are new to the watcher.
+func (s *kvWorkload) checkEventsInStore(p *sim.Process, c *watcher, store *kv.Store) {
 	stats := store.Stats()
-	if stats.Revision+1 < c.next {
-		s.w.Fail("watch order", "node %d went back from revision %d to %d", p.ID(), c.next-1,
-			stats.Revision)
+	if stats.Revision+1 < c.nextRevision {
+		s.world.Fail("watch order", "node %d went back from revision %d to %d", p.ID(),
+			c.nextRevision-1, stats.Revision)
 	}
 	// A node that has installed a snapshot may lack older events, and reports them as compacted.
-	c.next = max(c.next, stats.CompactRevision, 1)
-	got, _, code := store.Watch(&allKeys, kv.Position{Revision: c.next}, math.MaxInt, nil)
+	c.nextRevision = max(c.nextRevision, stats.CompactRevision, 1)
+	got, _, code := store.Watch(&watchAllKeys, kv.Position{Revision: c.nextRevision}, math.MaxInt,
+		nil)
 	if code != kv.OK {
-		s.w.Fail("watch order", "node %d refused a watch from %d: %v", p.ID(), c.next, code)
+		s.world.Fail("watch order", "node %d refused a watch from %d: %v", p.ID(), c.nextRevision,
+			code)
 	}
-	s.checkEvents(p, c, got, stats.Revision)
+	s.checkWatchEvents(p, c, got, stats.Revision)
 }
 
-// checkEvents checks that the watcher's next events, up to revision last, match the reference
+// checkWatchEvents checks that the watcher's next events, up to revision last, match the reference
 // history exactly, including their order.
-func (s *service) checkEvents(p *sim.Process, c *watcher, got []kv.Event, last int64) {
+func (s *kvWorkload) checkWatchEvents(p *sim.Process, c *watcher, got []kv.Event, last int64) {
 	first := func(revision int64) int {
-		return sort.Search(len(s.events), func(i int) bool {
-			return s.events[i].KV.Mod >= revision
+		return sort.Search(len(s.expectedEvents), func(i int) bool {
+			return s.expectedEvents[i].KV.Mod >= revision
 		})
 	}
-	from := c.next
-	c.next = last + 1
-	want := s.events[first(from):first(max(c.next, from))]
-	if !slices.EqualFunc(got, want, sameEvent) {
-		s.w.Fail("watch order", "node %d returned %d events for revisions %d to %d, which differ "+
-			"from the %d expected", p.ID(), len(got), from, last, len(want))
+	from := c.nextRevision
+	c.nextRevision = last + 1
+	want := s.expectedEvents[first(from):first(max(c.nextRevision, from))]
+	if !slices.EqualFunc(got, want, watchEventsEqual) {
+		s.world.Fail("watch order",
+			"node %d returned %d events for revisions %d to %d, which differ "+
+				"from the %d expected", p.ID(), len(got), from, last, len(want))
 	}
 }
 
-func sameEvent(a, b kv.Event) bool {
+func watchEventsEqual(a, b kv.Event) bool {
 	return a.Delete == b.Delete && a.KV.Mod == b.KV.Mod && bytes.Equal(a.KV.Key, b.KV.Key) &&
 		bytes.Equal(a.KV.Value, b.KV.Value)
 }
 
-// awaitWatcher waits until the watcher of p has received every revision that the node has applied
-// so far. It returns an error after half a second.
-func (s *service) awaitWatcher(p *sim.Process) error {
-	revision := nodeOf(p).Stats().Revision
+// awaitWatcherCatchUp waits until the watcher of p has received every revision that the node has
+// applied so far. It returns an error after half a second.
+func (s *kvWorkload) awaitWatcherCatchUp(p *sim.Process) error {
+	revision := kvNodeOfProcess(p).Stats().Revision
 	for range 10 {
-		if c := s.watchers[p]; c != nil && c.next > revision {
+		if c := s.watchers[p]; c != nil && c.nextRevision > revision {
 			return nil
 		}
 		p.Sleep(50 * time.Millisecond)

@@ -16,13 +16,13 @@ import (
 func Free() (bytes int, known bool) { return freeMemory(os.DirFS("/")) }
 
 // Limit returns the lowest memory limit of this process's control groups, or 0 if there is none.
-func Limit() int64 { return limit(os.DirFS("/")) }
+func Limit() int64 { return cgroupMemoryLimit(os.DirFS("/")) }
 
-func limit(root fs.FS) (lowest int64) {
+func cgroupMemoryLimit(root fs.FS) (lowest int64) {
 	const none = 1 << 60 // cgroup v1 represents "no limit" as a number near the maximum
 	lowest = none
 	for v, dir := range cgroupDirs(root) {
-		if limit := readNumber(root, dir+"/"+v.limit, ""); limit > 0 {
+		if limit := readNumberFromFile(root, dir+"/"+v.limitFile, ""); limit > 0 {
 			lowest = min(lowest, limit)
 		}
 	}
@@ -31,16 +31,17 @@ func limit(root fs.FS) (lowest int64) {
 
 // freeMemory implements Free, reading /proc and /sys from root.
 func freeMemory(root fs.FS) (bytes int, known bool) {
-	free := readNumber(root, "proc/meminfo", "MemAvailable:")
+	free := readNumberFromFile(root, "proc/meminfo", "MemAvailable:")
 	if free < 0 {
 		return 0, false
 	}
 	free <<= 10 // /proc/meminfo counts in KiB
 	for v, dir := range cgroupDirs(root) {
-		limit, used := readNumber(root, dir+"/"+v.limit, ""), readNumber(root, dir+"/"+v.used, "")
+		limit := readNumberFromFile(root, dir+"/"+v.limitFile, "")
+		used := readNumberFromFile(root, dir+"/"+v.usageFile, "")
 		if limit >= 0 && used >= 0 {
 			// Inactive file cache can be reclaimed, so it does not count as used.
-			used -= max(readNumber(root, dir+"/memory.stat", v.cache), 0)
+			used -= max(readNumberFromFile(root, dir+"/memory.stat", v.fileCacheStatKey), 0)
 			free = min(free, limit-max(used, 0))
 		}
 	}
@@ -48,7 +49,7 @@ func freeMemory(root fs.FS) (bytes int, known bool) {
 }
 
 // cgroupLayout holds the file and field names of cgroup v1 or v2.
-type cgroupLayout struct{ controller, mount, limit, used, cache string }
+type cgroupLayout struct{ controller, mountPoint, limitFile, usageFile, fileCacheStatKey string }
 
 var cgroupLayouts = [...]cgroupLayout{
 	{"", "sys/fs/cgroup", "memory.max", "memory.current", "inactive_file"},
@@ -70,7 +71,7 @@ func cgroupDirs(root fs.FS) iter.Seq2[cgroupLayout, string] {
 					continue
 				}
 				for group, last := path.Clean("/"+parts[2]), ""; group != last; {
-					if !yield(v, path.Join(v.mount, group)) {
+					if !yield(v, path.Join(v.mountPoint, group)) {
 						return
 					}
 					group, last = path.Dir(group), group
@@ -80,9 +81,9 @@ func cgroupDirs(root fs.FS) iter.Seq2[cgroupLayout, string] {
 	}
 }
 
-// readNumber returns the number that follows name at the start of a line in file, or -1 if there is
-// none. With an empty name, it reads a line that starts with a number.
-func readNumber(root fs.FS, file, name string) int64 {
+// readNumberFromFile returns the number that follows name at the start of a line in file, or -1 if
+// there is none. With an empty name, it reads a line that starts with a number.
+func readNumberFromFile(root fs.FS, file, name string) int64 {
 	text, err := fs.ReadFile(root, file)
 	if err != nil {
 		return -1

@@ -69,7 +69,7 @@ func TestFreeMemoryRespectsHostAndContainerLimits(t *testing.T) {
 
 func TestMemoryLimitIsTheLowestOfAllEnclosingCgroups(t *testing.T) {
 	root := fstest.MapFS{}
-	require.Zero(t, limit(root))
+	require.Zero(t, cgroupMemoryLimit(root))
 	for _, step := range []struct {
 		file, text string
 		limit      int64
@@ -81,6 +81,6 @@ func TestMemoryLimitIsTheLowestOfAllEnclosingCgroups(t *testing.T) {
 		{"sys/fs/cgroup/memory/memory.limit_in_bytes", "1000\n", 1000},
 	} {
 		root[step.file] = &fstest.MapFile{Data: []byte(step.text)}
-		require.Equal(t, step.limit, limit(root), step.file)
+		require.Equal(t, step.limit, cgroupMemoryLimit(root), step.file)
 	}
 }

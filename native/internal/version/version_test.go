@@ -45,7 +45,7 @@ func TestModuleBuildTakesTheCommitFromItsPseudoVersion(t *testing.T) {
 	}
 }
 
-func TestVersionIsLoggedAtEveryLevelExceptError(t *testing.T) {
+func TestVersionIsLoggedUnlessTheLogLevelIsError(t *testing.T) {
 	for level, reported := range map[slog.Level]bool{
 		slog.LevelDebug: true, slog.LevelInfo: true, slog.LevelWarn: true, slog.LevelError: false,
 	} {

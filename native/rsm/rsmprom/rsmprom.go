@@ -33,9 +33,9 @@ func Register(r prometheus.Registerer, g *rsm.Group) error {
 	name, node := n.ClusterName(), int(n.Status().Node)
 	r = prometheus.WrapRegistererWith(
 		prometheus.Labels{"group": name, "node": strconv.Itoa(node)}, r)
-	s, err := findSlot(r)
+	s, err := findOrRegisterCollector(r)
 	if err == nil {
-		err = s.attach(n.Collect, g.Done())
+		err = s.attachNode(n.Collect, g.Done())
 	}
 	if err != nil {
 		return fmt.Errorf("%w: registering node %d of %q: %w", rsm.ErrInvalid, node, name, err)
@@ -43,53 +43,55 @@ func Register(r prometheus.Registerer, g *rsm.Group) error {
 	return nil
 }
 
-// A slot holds the running node for one set of labels. A node's set of metrics changes over time,
-// and a registry can neither identify nor remove such a collector. The slot therefore stays in the
-// registry, where the next node with the same labels finds it.
-type slot struct {
-	mu      sync.Mutex
-	collect func(metric.Sink)
-	done    <-chan struct{}
+// A nodeCollector holds the running node for one set of labels. A node's set of metrics changes
+// over time, and a registry can neither identify nor remove such a collector. This one therefore
+// stays in the registry, where the next node with the same labels finds it.
+type nodeCollector struct {
+	mu          sync.Mutex
+	collect     func(metric.Sink)
+	nodeStopped <-chan struct{}
 }
 
-func findSlot(r prometheus.Registerer) (*slot, error) {
-	s := new(slot)
+func findOrRegisterCollector(r prometheus.Registerer) (*nodeCollector, error) {
+	s := new(nodeCollector)
 	err := r.Register(s)
 	if err == nil {
-		return s, r.Register(prom.Collector(s.report))
+		return s, r.Register(prom.Collector(s.reportMetrics))
 	}
 	if known, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
-		if s, ok := known.ExistingCollector.(*slot); ok {
+		if s, ok := known.ExistingCollector.(*nodeCollector); ok {
 			return s, nil
 		}
 	}
 	return nil, err
 }
 
-// Describe implements prometheus.Collector. Its description only identifies the slot.
-func (*slot) Describe(out chan<- *prometheus.Desc) {
+// Describe implements prometheus.Collector. Its description only identifies the collector.
+func (*nodeCollector) Describe(out chan<- *prometheus.Desc) {
 	out <- prometheus.NewDesc("synod_group", "Identifies a node of a group.", nil, nil)
 }
 
 // Collect implements prometheus.Collector.
-func (*slot) Collect(chan<- prometheus.Metric) {}
+func (*nodeCollector) Collect(chan<- prometheus.Metric) {}
 
-func (s *slot) running() bool { return s.collect != nil && !base.Closed(s.done) }
+func (s *nodeCollector) nodeIsRunning() bool {
+	return s.collect != nil && !base.Closed(s.nodeStopped)
+}
 
-func (s *slot) attach(collect func(metric.Sink), done <-chan struct{}) error {
+func (s *nodeCollector) attachNode(collect func(metric.Sink), done <-chan struct{}) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.running() {
+	if s.nodeIsRunning() {
 		return errors.New("it is already registered: give each group its own Config.Cluster")
 	}
-	s.collect, s.done = collect, done
+	s.collect, s.nodeStopped = collect, done
 	return nil
 }
 
-func (s *slot) report(out metric.Sink) {
+func (s *nodeCollector) reportMetrics(out metric.Sink) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.running() {
+	if !s.nodeIsRunning() {
 		s.collect = nil // let the node's memory be collected
 		return
 	}

@@ -8,30 +8,30 @@ import (
 	"time"
 )
 
-// hangLimit is the real time after which a call of the user's code counts as hanging.
-var hangLimit = 20 * time.Second
+// hangTimeout is the real time after which a call of the user's code counts as hanging.
+var hangTimeout = 20 * time.Second
 
-// A failure is the first check that failed for a seed.
-type failure struct{ name, detail string }
+// A checkFailure is the first check that failed for a seed.
+type checkFailure struct{ name, detail string }
 
 // fail ends the run with a failure, unless it has already failed.
-func (s *service) fail(name, format string, args ...any) {
-	s.failure.CompareAndSwap(nil, &failure{name, fmt.Sprintf(format, args...)})
-	s.w.Fail(name, format, args...)
+func (s *simulation) fail(name, format string, args ...any) {
+	s.failure.CompareAndSwap(nil, &checkFailure{name, fmt.Sprintf(format, args...)})
+	s.world.Fail(name, format, args...)
 }
 
-func (s *service) failed() bool { return s.failure.Load() != nil }
+func (s *simulation) failed() bool { return s.failure.Load() != nil }
 
-// call runs the user's code under the watchdog, and reports a panic or an error as a failure. After
-// a failure it does nothing, because the machine may be broken or missing.
-func (s *service) call(name string, f func() error) {
+// callUserCode runs the user's code under the watchdog, and reports a panic or an error as a
+// failure. After a failure it does nothing, because the machine may be broken or missing.
+func (s *simulation) callUserCode(name string, f func() error) {
 	if !s.failed() {
-		s.callAlways(name, f)
+		s.callEvenAfterFailure(name, f)
 	}
 }
 
-func (s *service) callAlways(name string, f func() error) {
-	defer s.currentCall.Store(s.currentCall.Swap(&name))
+func (s *simulation) callEvenAfterFailure(name string, f func() error) {
+	defer s.runningUserFunc.Store(s.runningUserFunc.Swap(&name))
 	defer func() {
 		if p := recover(); p != nil {
 			s.fail("panic", "%v\n%s", p, debug.Stack())
@@ -43,7 +43,7 @@ func (s *service) callAlways(name string, f func() error) {
 }
 
 // runWithWatchdog runs f on another goroutine, and abandons it if a call of the user's code hangs.
-func (s *service) runWithWatchdog(f func()) {
+func (s *simulation) runWithWatchdog(f func()) {
 	done := make(chan bool, 1)
 	go func() {
 		returned := false
@@ -58,25 +58,26 @@ func (s *service) runWithWatchdog(f func()) {
 		select {
 		case returned := <-done:
 			if !returned {
-				s.failure.CompareAndSwap(nil, &failure{"the run was stopped",
+				s.failure.CompareAndSwap(nil, &checkFailure{"the run was stopped",
 					"the machine or one of your functions called t.Fatal or runtime.Goexit"})
 			}
 			return
-		case <-time.After(hangLimit / ticksPerLimit):
+		case <-time.After(hangTimeout / ticksPerLimit):
 		}
-		if now := s.currentCall.Load(); now == nil || now != last {
+		if now := s.runningUserFunc.Load(); now == nil || now != last {
 			last, ticks = now, 0
 		}
 	}
-	s.failure.CompareAndSwap(nil, &failure{"the machine hangs",
-		fmt.Sprintf("%s has not returned for %v\n%s", *last, hangLimit, stacksOfCalls())})
+	s.failure.CompareAndSwap(nil, &checkFailure{"the machine hangs",
+		fmt.Sprintf("%s has not returned for %v\n%s", *last, hangTimeout, userCodeStacks())})
 }
 
-// stacksOfCalls returns the stacks of the goroutines that are running the user's code.
-func stacksOfCalls() (text string) {
+// userCodeStacks returns the stacks of the goroutines that are running the user's code.
+func userCodeStacks() (text string) {
 	all := make([]byte, 8<<20)
 	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
-		if top, _, found := strings.Cut(stack, "rsmtest.(*service).callAlways"); found {
+		top, _, found := strings.Cut(stack, "rsmtest.(*simulation).callEvenAfterFailure")
+		if found {
 			text += top[:strings.LastIndex(top, "\n")+1]
 		}
 	}

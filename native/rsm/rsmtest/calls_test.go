@@ -44,7 +44,7 @@ func (m closingWorker) Close() error {
 	return nil
 }
 
-func TestEveryMachineIsClosedOnce(t *testing.T) {
+func TestEveryStateMachineIsClosedExactlyOnce(t *testing.T) {
 	t.Setenv("RSMTEST_SEEDS", "3")
 	for bug, want := range map[string]string{"": "^$", "future deadline": "year 2200"} {
 		open := 0

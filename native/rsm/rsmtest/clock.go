@@ -12,29 +12,29 @@ import (
 	"time"
 )
 
-// clockDependence replays the history with the clock in the past and in the future, where every
+// findClockDependence replays the history with the clock in the past and in the future, where every
 // deadline compares differently. It describes any difference, or returns "".
 //
 // Package synctest provides the clock, and ends the process if a channel that was made under that
 // clock is used outside it. So the goroutines of a machine must start and end under the clock.
-func (s *service) clockDependence() (difference string) {
-	want := s.reference.state()
-	_, closes := s.reference.user.(io.Closer)
-	concurrent := s.startsGoroutines()
+func (s *simulation) findClockDependence() (difference string) {
+	want := s.referenceMachine.comparableState()
+	_, closes := s.referenceMachine.userMachine.(io.Closer)
+	concurrent := s.machineStartsGoroutines()
 	if concurrent && !closes || os.Getenv("RSMTEST_CLOCK") == "real" {
-		return s.replayLater(want)
+		return s.replayAfterDelay(want)
 	}
 	for _, year := range [...]int{2000, 2200} {
-		var m *instance
+		var m *machineInstance
 		if !concurrent { // the constructor may then share channels with the test
-			m = s.open(s.openNew, nil)
+			m = s.openMachine(s.openNewVersion, nil)
 		}
-		inYear(year, func() {
+		runWithClockInYear(year, func() {
 			if m == nil {
-				m = s.open(s.openNew, nil)
+				m = s.openMachine(s.openNewVersion, nil)
 			}
 			defer m.close()
-			difference = s.replayAll(m, want)
+			difference = s.replayAndCompare(m, want)
 		})
 		if difference != "" {
 			return fmt.Sprintf("with the clock in the year %d, %s", year, difference)
@@ -43,8 +43,9 @@ func (s *service) clockDependence() (difference string) {
 	return ""
 }
 
-// inYear calls f while time.Now returns a time in the given year, which is 2000 or later.
-func inYear(year int, f func()) {
+// runWithClockInYear calls f while time.Now returns a time in the given year, which is 2000 or
+// later.
+func runWithClockInYear(year int, f func()) {
 	// synctest panics if goroutines outlive f. That is no reason to fail a machine.
 	defer func() { _ = recover() }()
 	// The caller's testing.TB need not be a testing.T, and nothing is reported to this one.
@@ -55,14 +56,14 @@ func inYear(year int, f func()) {
 	})
 }
 
-// startsGoroutines reports whether a machine has goroutines running after it has applied the
+// machineStartsGoroutines reports whether a machine has goroutines running after it has applied the
 // history. It finds them by a profiler label, which they inherit.
-func (s *service) startsGoroutines() bool {
+func (s *simulation) machineStartsGoroutines() bool {
 	label := fmt.Sprintf("service %p", s)
-	var m *instance
+	var m *machineInstance
 	pprof.Do(context.Background(), pprof.Labels("rsmtest", label), func(context.Context) {
-		m = s.open(s.openNew, nil)
-		s.replay(m, uint64(len(s.history)))
+		m = s.openMachine(s.openNewVersion, nil)
+		s.replayHistory(m, uint64(len(s.appliedCommands)))
 	})
 	defer m.close()
 	var profile strings.Builder
@@ -70,12 +71,13 @@ func (s *service) startsGoroutines() bool {
 	return strings.Contains(profile.String(), label)
 }
 
-// replayLater is the weaker check on the real clock. It waits for a second, but only once per test.
-func (s *service) replayLater(want any) (difference string) {
-	s.waitOnce.Do(func() { time.Sleep(time.Until(s.appliedAt.Add(time.Second))) })
-	m := s.open(s.openNew, nil)
+// replayAfterDelay is the weaker check on the real clock. It waits for a second, but only once per
+// test.
+func (s *simulation) replayAfterDelay(want any) (difference string) {
+	s.replayDelayOnce.Do(func() { time.Sleep(time.Until(s.lastAppliedAt.Add(time.Second))) })
+	m := s.openMachine(s.openNewVersion, nil)
 	defer m.close()
-	if difference = s.replayAll(m, want); difference != "" {
+	if difference = s.replayAndCompare(m, want); difference != "" {
 		return "a moment later, " + difference
 	}
 	return ""

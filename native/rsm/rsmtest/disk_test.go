@@ -64,7 +64,7 @@ func (m *stored) Sync() ([]byte, error) {
 func (m *stored) Close() error { return m.save() }
 func (m *stored) state() any   { return []any{maps.Clone(m.Counts), m.Total} }
 
-func TestCorrectMachineOnDiskPasses(t *testing.T) {
+func TestCorrectOnDiskStateMachinePassesTheSimulation(t *testing.T) {
 	t.Parallel()
 	rsmtest.RunOnDisk(t, storedWith(""), words, (*stored).state)
 }

@@ -27,7 +27,7 @@ func (c *counter) Restore(r io.Reader) error {
 }
 
 // The manual shows this test.
-func TestCounter(t *testing.T) {
+func TestCounterSurvivesSimulatedFaults(t *testing.T) {
 	rsmtest.Run(t, func() *counter { return new(counter) }, func(r *rand.Rand) []byte {
 		if r.IntN(10) == 0 {
 			return []byte("garbage")[:r.IntN(8)]

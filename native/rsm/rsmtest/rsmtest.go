@@ -52,7 +52,7 @@ func Run[M rsm.Machine](t testing.TB, newMachine func() M, workload func(*rand.R
 	views ...func(M) any) {
 	t.Helper()
 	open := func(string) (M, error) { return newMachine(), nil }
-	newSubject(open, workload, views).run(t, 30)
+	newMachineTest(open, workload, views).run(t, 30)
 }
 
 // RunOnDisk is like [Run] for a machine that keeps its state in files. open opens the machine in a
@@ -65,7 +65,7 @@ func Run[M rsm.Machine](t testing.TB, newMachine func() M, workload func(*rand.R
 func RunOnDisk[M rsm.DiskMachine](t testing.TB, open func(dir string) (M, error),
 	workload func(*rand.Rand) []byte, view func(M) any) {
 	t.Helper()
-	s := newSubject(open, workload, []func(M) any{view})
+	s := newMachineTest(open, workload, []func(M) any{view})
 	s.needsDirectory = true
 	s.run(t, 10)
 }
@@ -80,17 +80,17 @@ func RunUpgrade[Old, New rsm.Machine](t testing.TB, openOld func(dir string) (Ol
 	openNew func(dir string) (New, error), workload func(*rand.Rand) []byte,
 	views ...func(New) any) {
 	t.Helper()
-	s := newSubject(openNew, workload, views)
+	s := newMachineTest(openNew, workload, views)
 	s.needsDirectory = true
-	s.openOld = func(dir string) (rsm.Machine, error) { return openOld(dir) }
+	s.openOldVersion = func(dir string) (rsm.Machine, error) { return openOld(dir) }
 	s.run(t, 10)
 }
 
-func newSubject[M rsm.Machine](open func(string) (M, error), workload func(*rand.Rand) []byte,
-	views []func(M) any) *subject {
-	return &subject{workload: workload, hasViews: len(views) > 0,
-		openNew: func(dir string) (rsm.Machine, error) { return open(dir) },
-		view: func(m rsm.Machine) any {
+func newMachineTest[M rsm.Machine](open func(string) (M, error), workload func(*rand.Rand) []byte,
+	views []func(M) any) *machineTest {
+	return &machineTest{workload: workload, hasStateExtractors: len(views) > 0,
+		openNewVersion: func(dir string) (rsm.Machine, error) { return open(dir) },
+		extractState: func(m rsm.Machine) any {
 			if len(views) == 0 {
 				return m
 			}
@@ -102,30 +102,30 @@ func newSubject[M rsm.Machine](open func(string) (M, error), workload func(*rand
 		}}
 }
 
-func (sub *subject) run(t testing.TB, defaultSeeds uint64) {
+func (sub *machineTest) run(t testing.TB, defaultSeeds uint64) {
 	t.Helper()
-	first, count, err := seeds(defaultSeeds)
+	first, count, err := seedRangeFromEnv(defaultSeeds)
 	if err != nil {
 		t.Fatalf("rsmtest: %v", err)
 	}
 	// The seeds run one after another, in case the caller's functions share some variable.
 	for i := range count {
 		if f := sub.runSeed(first + i); f != nil {
-			t.Fatalf("%s", report(first+i, f.name, f.detail))
+			t.Fatalf("%s", formatFailure(first+i, f.name, f.detail))
 		}
 	}
 }
 
-func report(seed uint64, name, detail string) string {
+func formatFailure(seed uint64, name, detail string) string {
 	text := fmt.Sprintf("rsmtest: seed %d: %s: %s\nTo repeat it, set RSMTEST_SEED=%[1]d.", seed,
 		name, detail)
-	if name == notDeterministic {
+	if name == failureNondeterminism {
 		text += " The seed repeats the commands and faults, but not the machine's randomness."
 	}
 	return text
 }
 
-func seeds(byDefault uint64) (first, count uint64, err error) {
+func seedRangeFromEnv(byDefault uint64) (first, count uint64, err error) {
 	if text := os.Getenv("RSMTEST_SEED"); text != "" {
 		if first, err = strconv.ParseUint(text, 10, 64); err != nil {
 			return 0, 0, fmt.Errorf("RSMTEST_SEED is %q, which is not a number", text)

@@ -123,19 +123,19 @@ func messageOf(t *testing.T, test func(testing.TB)) string {
 	return f.message
 }
 
-func TestCorrectMachinePasses(t *testing.T) {
+func TestCorrectStateMachinePassesTheSimulation(t *testing.T) {
 	t.Parallel()
 	rsmtest.Run(t, tallyWith(""), words)
 }
 
-func TestCommandsMayBeLargerThanASimulatedEntry(t *testing.T) {
+func TestCommandsMayExceedTheSimulatedLogEntryLimit(t *testing.T) {
 	t.Setenv("RSMTEST_SEEDS", "2")
 	rsmtest.Run(t, tallyWith(""), func(r *rand.Rand) []byte {
 		return append(words(r), bytes.Repeat([]byte("x"), 10_000)...)
 	})
 }
 
-func TestEachKindOfBugIsDiagnosed(t *testing.T) {
+func TestEachKindOfStateMachineBugIsDiagnosed(t *testing.T) {
 	t.Parallel()
 	for bug, want := range map[string]string{
 		"clock in the state":      `(?s)not deterministic.*Stamp`,

@@ -9,46 +9,47 @@ import (
 // old and the new code, and clients avoid the commands that would prevent that. In the second half,
 // all nodes move to the new code, and clients send every command.
 
-// oldCode describes the machine from before an upgrade.
-type oldCode struct {
-	version int
-	onDisk  bool
+// preUpgradeMachine describes the machine from before an upgrade.
+type preUpgradeMachine struct {
+	version           int
+	storesStateOnDisk bool
 }
 
-func (s *service) inspectOldCode() (c oldCode) {
-	if s.openOld == nil {
+func (s *simulation) inspectPreUpgradeMachine() (c preUpgradeMachine) {
+	if s.openOldVersion == nil {
 		return c
 	}
-	m := s.open(s.openOld, nil)
+	m := s.openMachine(s.openOldVersion, nil)
 	defer m.close()
-	_, c.onDisk = m.user.(rsm.DiskMachine)
+	_, c.storesStateOnDisk = m.userMachine.(rsm.DiskMachine)
 	c.version = m.Version()
 	return c
 }
 
-func (s *service) mayRollBack() bool {
-	return s.openOld != nil && s.w.Now() < s.w.Plan.Duration/2
+func (s *simulation) mayDowngrade() bool {
+	return s.openOldVersion != nil && s.world.Now() < s.world.Plan.Duration/2
 }
 
-// chooseCode reports whether a new process runs the old code, and schedules the node's next deploy.
-// last is the machine of the node's previous process, or nil.
-func (s *service) chooseCode(p *sim.Process, last *checkedMachine) (old bool) {
-	if !s.mayRollBack() {
+// chooseOldOrNewCode reports whether a new process runs the old code, and schedules the node's next
+// deploy. last is the machine of the node's previous process, or nil.
+func (s *simulation) chooseOldOrNewCode(p *sim.Process, last *checkedMachine) (old bool) {
+	if !s.mayDowngrade() {
 		return false
 	}
-	s.w.Redeploy(p, s.w.Between(0, s.w.Plan.Duration/4))
+	s.world.Redeploy(p, s.world.Between(0, s.world.Plan.Duration/4))
 	// A node whose state has moved to disk cannot go back to a machine in memory.
-	return last == nil || !last.runsOldCode && (s.old.onDisk || !last.onDisk)
+	return last == nil ||
+		!last.runsOldCode && (s.preUpgrade.storesStateOnDisk || !last.storesStateOnDisk)
 }
 
-// preventsRollBack reports whether a command has to wait for the second phase.
-func (s *service) preventsRollBack(m *checkedMachine, command []byte) bool {
-	version, known := m.versionOf(command)
-	return s.mayRollBack() && known && version > s.old.version
+// commandPreventsDowngrade reports whether a command has to wait for the second phase.
+func (s *simulation) commandPreventsDowngrade(m *checkedMachine, command []byte) bool {
+	version, known := m.requiredVersion(command)
+	return s.mayDowngrade() && known && version > s.preUpgrade.version
 }
 
-func (s *service) upgradeHint() string {
-	if s.openOld == nil {
+func (s *simulation) upgradeHint() string {
+	if s.openOldVersion == nil {
 		return ""
 	}
 	return "\nUntil UseVersion announces a higher version, the new code must apply commands, and " +

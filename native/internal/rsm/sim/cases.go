@@ -9,54 +9,57 @@ import (
 
 // The ways in which a node is stopped before its disk is damaged.
 const (
-	stopClean    = "clean"
-	stopKilled   = "killed"   // right after a write was acknowledged
-	stopPowerCut = "powercut" // in the middle of a write
-	stopStranded = "stranded" // killed a second after it cast votes that no other node received
-	stopNever    = "running"  // it keeps running, and its page cache hides the damage
-	stopUncached = "uncached" // it keeps running, but its pages are evicted
+	victimShutDown        = "clean"
+	victimKilled          = "killed"   // right after a write was acknowledged
+	victimLosesPower      = "powercut" // in the middle of a write
+	killedWithUnsentVotes = "stranded" // a second after it cast votes that no peer received
+	victimKeepsRunning    = "running"  // it keeps running, and its page cache hides the damage
+	victimLosesPageCache  = "uncached" // it keeps running, but its pages are evicted
 )
 
 // The circumstances of the damage.
 const (
-	othersUp      = "up"         // the other nodes keep running
-	otherDown     = "down"       // one node missed the last writes, and stays down at first
-	otherLagging  = "lagging"    // that node returns, but the one that has the writes goes down
-	othersDamaged = "damaged"    // the other nodes are damaged too, at other places
-	oneSummary    = "onesummary" // the victim also loses one copy of its summary
-	noSummary     = "nosummary"  // it loses both copies
-	restoredCopy  = "restored"   // its whole directory is replaced with an earlier copy
+	allPeersUp           = "up"         // the other nodes keep running
+	onePeerDown          = "down"       // one node missed the last writes, and stays down at first
+	onlyLaggingPeerUp    = "lagging"    // that node returns, but the up-to-date one goes down
+	peersAlsoDamaged     = "damaged"    // the other nodes are damaged too, at other places
+	oneSummaryFileLost   = "onesummary" // the victim also loses one copy of its summary
+	bothSummaryFilesLost = "nosummary"  // it loses both copies
+	dataDirRolledBack    = "restored"   // its whole directory is replaced with an earlier copy
 )
 
-type scenario struct{ stop, circumstance string }
+type damageScenario struct{ stopMode, circumstance string }
 
-func combine(stops []string, circumstances ...string) (all []scenario) {
+func combineScenarios(stops []string, circumstances ...string) (all []damageScenario) {
 	for _, c := range circumstances {
 		for _, stop := range stops {
-			all = append(all, scenario{stop, c})
+			all = append(all, damageScenario{stop, c})
 		}
 	}
 	return all
 }
 
 var (
-	stopModes = []string{stopClean, stopKilled, stopPowerCut}
+	nodeStopModes = []string{victimShutDown, victimKilled, victimLosesPower}
 
 	// These are the scenarios for clusters of one, two and three nodes.
-	oneNodeScenarios = slices.Concat(combine(stopModes, othersUp, oneSummary),
-		[]scenario{{stopClean, noSummary}, {stopNever, othersUp}, {stopUncached, othersUp}})
+	oneNodeScenarios = slices.Concat(
+		combineScenarios(nodeStopModes, allPeersUp, oneSummaryFileLost),
+		[]damageScenario{{victimShutDown, bothSummaryFilesLost}, {victimKeepsRunning, allPeersUp},
+			{victimLosesPageCache, allPeersUp}})
 	twoNodeScenarios = slices.Concat(oneNodeScenarios,
-		combine([]string{stopStranded}, othersUp, othersDamaged),
-		combine(stopModes, othersDamaged))
+		combineScenarios([]string{killedWithUnsentVotes}, allPeersUp, peersAlsoDamaged),
+		combineScenarios(nodeStopModes, peersAlsoDamaged))
 	threeNodeScenarios = slices.Concat(twoNodeScenarios,
-		combine(stopModes, otherDown, otherLagging),
-		combine([]string{stopStranded, stopUncached}, otherDown, otherLagging),
-		[]scenario{{stopClean, restoredCopy}})
+		combineScenarios(nodeStopModes, onePeerDown, onlyLaggingPeerUp),
+		combineScenarios([]string{killedWithUnsentVotes, victimLosesPageCache}, onePeerDown,
+			onlyLaggingPeerUp),
+		[]damageScenario{{victimShutDown, dataDirRolledBack}})
 
-	// interruptedScenarios lists the scenarios in which the repair is also interrupted at each
-	// step.
-	interruptedScenarios = []scenario{{stopKilled, othersUp}, {stopUncached, othersUp},
-		{stopClean, otherDown}}
+	// interruptedRepairScenarios lists the scenarios in which the repair is also interrupted at
+	// each step.
+	interruptedRepairScenarios = []damageScenario{{victimKilled, allPeersUp},
+		{victimLosesPageCache, allPeersUp}, {victimShutDown, onePeerDown}}
 )
 
 // A Case is one run of the enumeration of disk damage.
@@ -64,8 +67,8 @@ type Case struct {
 	Directory, Stop, Circumstance string
 	Damage
 
-	// Crash is stopKilled or stopPowerCut if the repair is interrupted, and Step is the number of
-	// the change to the disk before which that happens.
+	// Crash is victimKilled or victimLosesPower if the repair is interrupted, and Step is the
+	// number of the change to the disk before which that happens.
 	Crash string
 	Step  int
 }
@@ -87,36 +90,40 @@ func ParseCase(name string) (c Case, err error) {
 	// The comparison below detects a malformed number.
 	c.At, _ = strconv.Atoi(f[5])
 	c.Step, _ = strconv.Atoi(f[7])
-	if c.String() != name || c.directory() == nil {
+	if c.String() != name || c.dataDirFixture() == nil {
 		return c, fmt.Errorf("sim: %q is not the name of a case", name)
 	}
 	return c, nil
 }
 
-func (c Case) keepsRunning() bool { return c.Stop == stopNever || c.Stop == stopUncached }
-
-func (c Case) hasLaggard() bool {
-	return c.Circumstance == otherDown || c.Circumstance == otherLagging
+func (c Case) damagesRunningNode() bool {
+	return c.Stop == victimKeepsRunning || c.Stop == victimLosesPageCache
 }
 
-func (c Case) directory() *directory {
-	i := slices.IndexFunc(directories, func(d directory) bool { return d.name == c.Directory })
+func (c Case) hasLaggingPeer() bool {
+	return c.Circumstance == onePeerDown || c.Circumstance == onlyLaggingPeerUp
+}
+
+func (c Case) dataDirFixture() *dataDirFixture {
+	i := slices.IndexFunc(dataDirFixtures, func(d dataDirFixture) bool {
+		return d.name == c.Directory
+	})
 	if i < 0 {
 		return nil
 	}
-	return &directories[i]
+	return &dataDirFixtures[i]
 }
 
 // Cases returns all cases in which the repair is not interrupted. The second result is the subset
 // whose repair should also be interrupted at each step; see Case.Interruptions.
 func Cases(newWriter func(*World) Writer) (all, toInterrupt []Case, err error) {
-	for _, dir := range directories {
-		for _, sc := range dir.scenarios {
-			c := Case{Directory: dir.name, Stop: sc.stop, Circumstance: sc.circumstance}
-			r := c.simulate(Options{}, newWriter, func(s *script) {
+	for _, dir := range dataDirFixtures {
+		for _, sc := range dir.damageScenarios {
+			c := Case{Directory: dir.name, Stop: sc.stopMode, Circumstance: sc.circumstance}
+			r := c.buildAndRun(Options{}, newWriter, func(s *scriptRunner) {
 				seen := map[string]bool{"": true}
 				for _, c.Damage = range c.damageSites(s) {
-					if all = append(all, c); !slices.Contains(interruptedScenarios, sc) {
+					if all = append(all, c); !slices.Contains(interruptedRepairScenarios, sc) {
 						continue
 					}
 					if class := s.classifyDamage(c.Damage); !seen[class] {
@@ -133,35 +140,35 @@ func Cases(newWriter func(*World) Writer) (all, toInterrupt []Case, err error) {
 }
 
 // damageSites returns the damage that is enumerated in the scenario of c.
-func (c Case) damageSites(s *script) (all []Damage) {
+func (c Case) damageSites(s *scriptRunner) (all []Damage) {
 	switch c.Circumstance {
-	case othersUp:
+	case allPeersUp:
 		return s.distinctDamageSites(s.victim)
-	case restoredCopy:
-		for i := range s.victim.diskCopies {
+	case dataDirRolledBack:
+		for i := range s.victim.earlierDiskCopies {
 			all = append(all, Damage{outdatedFile, "all", i})
 		}
 		return all
 	}
 	// The circumstances matter little for files other than the log and the snapshots.
 	return slices.DeleteFunc(s.distinctDamageSites(s.victim), func(d Damage) bool {
-		return !isLog(d.File) && !isSnapshot(d.File) && d.Kind != missingFile
+		return !isLogFile(d.File) && !isSnapshotFile(d.File) && d.Kind != missingFile
 	})
 }
 
 // classifyDamage names the information that the victim would lose. Damage of the same class leads
 // to the same steps of repair. It returns "" if the damage is harmless or might go undetected.
-func (s *script) classifyDamage(d Damage) string {
+func (s *scriptRunner) classifyDamage(d Damage) string {
 	switch l := s.assessDamage(s.victim, d); {
-	case d.File == "DISK" || d.File == summaryFiles[0]:
+	case d.File == "DISK" || d.File == logSummaryFiles[0]:
 		return d.File
-	case !l.damaged || l.hiddenFrom != 0:
+	case !l.damaged || l.firstUndetectableLSN != 0:
 		return ""
-	case isSnapshot(d.File):
+	case isSnapshotFile(d.File):
 		return fmt.Sprint("snapshot", len(l.lostEntries) > 0)
 	default:
-		return fmt.Sprint("log", len(l.lostEntries) > 0, l.records[0].lost,
-			l.records[len(l.records)-1].lost)
+		return fmt.Sprint("log", len(l.lostEntries) > 0, l.logRecords[0].lost,
+			l.logRecords[len(l.logRecords)-1].lost)
 	}
 }
 
@@ -169,17 +176,17 @@ func (s *script) classifyDamage(d Damage) string {
 // of steps comes from the Verdict on c.
 func (c Case) Interruptions(steps int) (all []Case) {
 	for c.Step = 1; c.Step <= steps; c.Step++ {
-		for _, c.Crash = range []string{stopKilled, stopPowerCut} {
+		for _, c.Crash = range []string{victimKilled, victimLosesPower} {
 			all = append(all, c)
 		}
 	}
 	return all
 }
 
-// extraDamage returns the damage that the circumstance adds to the victim's.
-func (c Case) extraDamage(victim *Machine) (all []Damage) {
-	count := map[string]int{oneSummary: 1, noSummary: 2}[c.Circumstance]
-	for _, name := range summaryFiles[:count] {
+// summaryFileDamage returns the damage that the circumstance adds to the victim's.
+func (c Case) summaryFileDamage(victim *Machine) (all []Damage) {
+	count := map[string]int{oneSummaryFileLost: 1, bothSummaryFilesLost: 2}[c.Circumstance]
+	for _, name := range logSummaryFiles[:count] {
 		if name != c.File && victim.disk.Stored(name) != nil {
 			all = append(all, Damage{Kind: missingFile, File: name})
 		}

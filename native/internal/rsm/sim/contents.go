@@ -18,15 +18,15 @@ import (
 // in the documentation of package disk, and shares no code with a node's recovery.
 
 const (
-	blockBytes  = memfs.BlockBytes
-	frameBytes  = 20
-	headerBytes = 56 // the fixed part of a segment's header
+	diskBlockBytes     = memfs.BlockBytes
+	recordFrameBytes   = 20
+	segmentHeaderBytes = 56 // the fixed part of a segment's header
 )
 
-var summaryFiles = []string{"SUMMARY-1", "SUMMARY-2"}
+var logSummaryFiles = []string{"SUMMARY-1", "SUMMARY-2"}
 
-func isLog(name string) bool      { return strings.HasPrefix(name, "log-") }
-func isSnapshot(name string) bool { return strings.HasPrefix(name, "snap-") }
+func isLogFile(name string) bool      { return strings.HasPrefix(name, "log-") }
+func isSnapshotFile(name string) bool { return strings.HasPrefix(name, "snap-") }
 
 // newestFile returns the last name of a kind of file, or "".
 func newestFile(d *memfs.Disk, is func(name string) bool) string {
@@ -38,91 +38,93 @@ func newestFile(d *memfs.Disk, is func(name string) bool) string {
 	return ""
 }
 
-// A record is a log record and its place in a segment.
-type record struct {
+// A storedLogRecord is a log record and its place in a segment.
+type storedLogRecord struct {
 	paxos.Record
-	file   string
-	lo, hi int       // the byte range, including the frame
-	batch  paxos.LSN // the first record of the same batch
-	lost   bool
+	file                   string
+	startOffset, endOffset int       // the byte range, including the frame
+	batchFirstLSN          paxos.LSN // the first record of the same batch
+	lost                   bool
 }
 
-// recordsOf returns the intact records of a segment whose header is intact.
-func (w *World) recordsOf(name string, b []byte) (all []record) {
-	if len(b) < headerBytes {
+// parseLogSegment returns the intact records of a segment whose header is intact.
+func (w *World) parseLogSegment(name string, b []byte) (all []storedLogRecord) {
+	if len(b) < segmentHeaderBytes {
 		return nil
 	}
 	le, castagnoli := binary.LittleEndian, crc32.MakeTable(crc32.Castagnoli)
 	arena := make([]paxos.Entry, w.Plan.Limits.BatchEntries)
-	at := (headerBytes + int(le.Uint32(b[52:])) + 4 + blockBytes - 1) &^ (blockBytes - 1)
-	for used := len(bytes.TrimRight(b, "\x00")); at < used && at+frameBytes <= len(b); {
+	headerEnd := segmentHeaderBytes + int(le.Uint32(b[52:])) + 4
+	at := (headerEnd + diskBlockBytes - 1) &^ (diskBlockBytes - 1)
+	for used := len(bytes.TrimRight(b, "\x00")); at < used && at+recordFrameBytes <= len(b); {
 		size := int(le.Uint32(b[at+4:]))
-		r := record{file: name, lo: at, hi: at + frameBytes + size}
-		if size < paxos.RecordHeaderBytes || r.hi > len(b) || le.Uint32(b[at+12:]) != 0 ||
-			le.Uint32(b[at:]) != crc32.Update(le.Uint32(b[48:]), castagnoli, b[at+4:r.hi]) {
+		r := storedLogRecord{file: name, startOffset: at, endOffset: at + recordFrameBytes + size}
+		if size < paxos.RecordHeaderBytes || r.endOffset > len(b) || le.Uint32(b[at+12:]) != 0 ||
+			le.Uint32(b[at:]) != crc32.Update(le.Uint32(b[48:]), castagnoli, b[at+4:r.endOffset]) {
 			at++ // more records may follow the damaged bytes
 			continue
 		}
-		if _, err := paxos.DecodeRecord(b[at+frameBytes:r.hi], &r.Record, arena); err == nil {
+		payload := b[at+recordFrameBytes : r.endOffset]
+		if _, err := paxos.DecodeRecord(payload, &r.Record, arena); err == nil {
 			if _, mark := r.Mark(); !mark && len(r.Entries) == 0 {
 				r.Span = paxos.Span{} // the record only says that its slots are chosen
 			}
-			r.Entries, r.batch = nil, r.LSN-paxos.LSN(le.Uint32(b[at+16:]))
+			r.Entries, r.batchFirstLSN = nil, r.LSN-paxos.LSN(le.Uint32(b[at+16:]))
 			all = append(all, r)
 		}
-		at = r.hi
+		at = r.endOffset
 	}
 	return all
 }
 
-// contents describes a data directory that may have been damaged.
-type contents struct {
-	records []record // in the order of the log, including the lost ones
-	// bySlot holds the last record that mentions each slot. Only that record is certain to hold the
-	// chosen entry.
-	bySlot map[paxos.Slot]*record
+// dataDirContents describes a data directory that may have been damaged.
+type dataDirContents struct {
+	logRecords []storedLogRecord // in the order of the log, including the lost ones
+	// lastRecordBySlot holds the last record that mentions each slot. Only that record is certain
+	// to hold the chosen entry.
+	lastRecordBySlot map[paxos.Slot]*storedLogRecord
 
-	snapshot  paxos.Slot // the newest intact snapshot
-	covered   paxos.Slot // the newest snapshot before the damage
-	installed paxos.Slot // the newest snapshot that came from a peer; the log lacks its entries
-	prefix    paxos.Slot // the highest slot up to which an intact record says that all are chosen
+	intactSnapshotSlot    paxos.Slot // the newest intact snapshot
+	preDamageSnapshotSlot paxos.Slot // the newest snapshot before the damage
+	peerSnapshotSlot      paxos.Slot // the newest snapshot from a peer; the log lacks its entries
+	chosenPrefix          paxos.Slot // according to the intact records
 
 	logDamaged bool // a record or a segment's header is lost
 	damaged    bool // the log or a snapshot is damaged
 }
 
-// compareDisks returns the contents of the disk after, which is the disk before with some damage.
-// It looks at the device, not at the page cache.
-func (w *World) compareDisks(before, after *memfs.Disk) *contents {
-	c := &contents{bySlot: map[paxos.Slot]*record{}}
+// contentsAfterDamage returns the contents of the disk after, which is the disk before with some
+// damage. It looks at the device, not at the page cache.
+func (w *World) contentsAfterDamage(before, after *memfs.Disk) *dataDirContents {
+	c := &dataDirContents{lastRecordBySlot: map[paxos.Slot]*storedLogRecord{}}
 	for _, name := range before.Names() {
-		if !isLog(name) {
+		if !isLogFile(name) {
 			continue
 		}
 		old, now := before.Stored(name), after.Stored(name)
 		changed := func(lo, hi int) bool {
 			return hi > len(now) || hi > len(old) || !bytes.Equal(old[lo:hi], now[lo:hi])
 		}
-		c.logDamaged = c.logDamaged || len(now) != len(old) || changed(0, blockBytes)
-		for _, r := range w.recordsOf(name, old) {
-			r.lost = changed(r.lo, r.hi)
-			c.records, c.logDamaged = append(c.records, r), c.logDamaged || r.lost
+		c.logDamaged = c.logDamaged || len(now) != len(old) || changed(0, diskBlockBytes)
+		for _, r := range w.parseLogSegment(name, old) {
+			r.lost = changed(r.startOffset, r.endOffset)
+			c.logRecords, c.logDamaged = append(c.logRecords, r), c.logDamaged || r.lost
 		}
 	}
-	for i := range c.records {
-		r := &c.records[i]
+	for i := range c.logRecords {
+		r := &c.logRecords[i]
 		for s := r.Span.Lo; s < r.Span.Hi; s++ {
-			c.bySlot[s] = r
+			c.lastRecordBySlot[s] = r
 		}
 		if slot, ok := r.Mark(); ok {
-			c.installed = max(c.installed, slot)
+			c.peerSnapshotSlot = max(c.peerSnapshotSlot, slot)
 		}
 		if !r.lost {
-			c.prefix = max(c.prefix, r.Chosen)
+			c.chosenPrefix = max(c.chosenPrefix, r.Chosen)
 		}
 	}
 	was, is := intactSnapshots(before), intactSnapshots(after)
-	c.covered, c.snapshot = slices.Max(was), slices.Max(is)
+	c.preDamageSnapshotSlot, c.intactSnapshotSlot = slices.Max(was), slices.Max(is)
 	c.damaged = c.logDamaged || len(was) != len(is)
 	return c
 }
@@ -150,24 +152,24 @@ type lostEntry struct {
 }
 
 // lostEntries returns the lost entries that no intact snapshot covers.
-func (c *contents) lostEntries() (all []lostEntry) {
-	for s := c.snapshot + 1; s <= max(c.covered, c.installed); s++ {
-		if s <= c.installed || c.bySlot[s] == nil {
+func (c *dataDirContents) lostEntries() (all []lostEntry) {
+	for s := c.intactSnapshotSlot + 1; s <= max(c.preDamageSnapshotSlot, c.peerSnapshotSlot); s++ {
+		if s <= c.peerSnapshotSlot || c.lastRecordBySlot[s] == nil {
 			all = append(all, lostEntry{slot: s})
 		}
 	}
-	for _, s := range slices.Sorted(maps.Keys(c.bySlot)) {
-		if r := c.bySlot[s]; r.lost && s > max(c.snapshot, c.installed) {
+	for _, s := range slices.Sorted(maps.Keys(c.lastRecordBySlot)) {
+		if r := c.lastRecordBySlot[s]; r.lost && s > max(c.intactSnapshotSlot, c.peerSnapshotSlot) {
 			all = append(all, lostEntry{s, r.Ballot})
 		}
 	}
 	return all
 }
 
-// canSupply reports whether the directory can supply an entry: in a snapshot, as a chosen entry, or
-// as a vote at the same ballot.
-func (c *contents) canSupply(n lostEntry) bool {
-	r := c.bySlot[n.slot]
-	return n.slot <= c.snapshot || r != nil && !r.lost && n.slot > c.installed &&
-		(n.slot <= c.prefix || r.Kind == paxos.Chosen || r.Ballot == n.ballot)
+// canSupplyEntry reports whether the directory can supply an entry: in a snapshot, as a chosen
+// entry, or as a vote at the same ballot.
+func (c *dataDirContents) canSupplyEntry(n lostEntry) bool {
+	r := c.lastRecordBySlot[n.slot]
+	return n.slot <= c.intactSnapshotSlot || r != nil && !r.lost && n.slot > c.peerSnapshotSlot &&
+		(n.slot <= c.chosenPrefix || r.Kind == paxos.Chosen || r.Ballot == n.ballot)
 }

@@ -13,7 +13,7 @@ import (
 const (
 	flippedBit       = "flipped"     // one bit is flipped
 	zeroedBlock      = "zeroed"      // one block reads as zeros
-	readError        = "unreadable"  // reading one block fails with EIO
+	unreadableBlock  = "unreadable"  // reading one block fails with EIO
 	lostWrite        = "lost"        // the last write to a block never reached the device
 	misdirectedWrite = "misdirected" // that write went to the wrong place in the same file
 	strayWrite       = "overwritten" // a block is overwritten with the last block of the log
@@ -24,8 +24,8 @@ const (
 
 // DamageKinds returns the name of each kind of damage.
 func DamageKinds() []string {
-	return []string{flippedBit, zeroedBlock, readError, lostWrite, misdirectedWrite, strayWrite,
-		truncatedFile, missingFile, outdatedFile}
+	return []string{flippedBit, zeroedBlock, unreadableBlock, lostWrite, misdirectedWrite,
+		strayWrite, truncatedFile, missingFile, outdatedFile}
 }
 
 // A Damage is one kind of damage at one place in a data directory.
@@ -36,20 +36,22 @@ type Damage struct {
 
 func (d Damage) String() string { return fmt.Sprintf("%s/%s/%d", d.Kind, d.File, d.At) }
 
-// oneBlock reports whether the damage is confined to one block, and leaves no valid data there.
-func (d Damage) oneBlock() bool {
-	return d.Kind == flippedBit || d.Kind == zeroedBlock || d.Kind == readError
+// affectsOneBlock reports whether the damage is confined to one block, and leaves no valid data
+// there.
+func (d Damage) affectsOneBlock() bool {
+	return d.Kind == flippedBit || d.Kind == zeroedBlock || d.Kind == unreadableBlock
 }
 
-// wholeFile reports whether the damage happens in the file system instead of on the device.
-func (d Damage) wholeFile() bool {
+// affectsWholeFile reports whether the damage happens in the file system instead of on the device.
+func (d Damage) affectsWholeFile() bool {
 	return d.Kind == truncatedFile || d.Kind == missingFile || d.Kind == outdatedFile
 }
 
 // saveDiskCopy saves a copy of a machine's disk, from which outdated files are taken.
 func (m *Machine) saveDiskCopy() {
 	const most = 3
-	m.diskCopies = append(m.diskCopies[max(len(m.diskCopies)-most+1, 0):], m.disk.Copy())
+	m.earlierDiskCopies = append(m.earlierDiskCopies[max(len(m.earlierDiskCopies)-most+1, 0):],
+		m.disk.Copy())
 }
 
 // applyDamage damages a disk, which is either the disk of m or a copy of it.
@@ -59,28 +61,28 @@ func (w *World) applyDamage(d Damage, m *Machine, disk *memfs.Disk) {
 	case flippedBit:
 		disk.Corrupt(d.File, at, []byte{data[at] ^ 1<<(at%8)})
 	case zeroedBlock:
-		disk.Corrupt(d.File, at, make([]byte, blockBytes))
-	case readError:
+		disk.Corrupt(d.File, at, make([]byte, diskBlockBytes))
+	case unreadableBlock:
 		disk.FailReads(d.File, at)
 	case lostWrite, misdirectedWrite:
 		from, old := disk.LastWrite(d.File, at)
 		disk.Corrupt(d.File, from, old)
-		if d.Kind == misdirectedWrite && from >= blockBytes {
-			disk.Corrupt(d.File, from-blockBytes, data[from:min(int(from)+len(old), len(data))])
+		if d.Kind == misdirectedWrite && from >= diskBlockBytes {
+			disk.Corrupt(d.File, from-diskBlockBytes, data[from:min(int(from)+len(old), len(data))])
 		}
 	case strayWrite:
-		name := newestFile(disk, isLog)
+		name := newestFile(disk, isLogFile)
 		log, from := disk.Stored(name), 0
-		if records := w.recordsOf(name, log); len(records) > 0 {
-			from = (records[len(records)-1].hi - 1) &^ (blockBytes - 1)
+		if records := w.parseLogSegment(name, log); len(records) > 0 {
+			from = (records[len(records)-1].endOffset - 1) &^ (diskBlockBytes - 1)
 		}
-		disk.Corrupt(d.File, at, log[from:min(from+blockBytes, len(log))])
+		disk.Corrupt(d.File, at, log[from:min(from+diskBlockBytes, len(log))])
 	case truncatedFile:
 		disk.Truncate(d.File, at)
 	case missingFile:
 		disk.Replace(d.File, nil)
 	case outdatedFile:
-		if old := m.diskCopies[d.At].Stored(d.File); old != nil {
+		if old := m.earlierDiskCopies[d.At].Stored(d.File); old != nil {
 			disk.Replace(d.File, old)
 		}
 	}
@@ -104,25 +106,27 @@ func (w *World) damageSites(m *Machine) (all []Damage) {
 			used = 0
 		}
 		add(0, missingFile)
-		for i := range m.diskCopies {
+		for i := range m.earlierDiskCopies {
 			add(i, outdatedFile)
 		}
-		for at := 0; at < min(used+blockBytes, len(data)); at += blockBytes {
-			add(at, zeroedBlock, readError, lostWrite, misdirectedWrite, strayWrite, truncatedFile)
-			inUse := bytes.TrimRight(data[at:min(at+blockBytes, len(data))], "\x00")
+		for at := 0; at < min(used+diskBlockBytes, len(data)); at += diskBlockBytes {
+			add(at, zeroedBlock, unreadableBlock, lostWrite, misdirectedWrite, strayWrite,
+				truncatedFile)
+			inUse := bytes.TrimRight(data[at:min(at+diskBlockBytes, len(data))], "\x00")
 			add(at+len(inUse)/2, flippedBit)
 		}
 		if used > 0 {
 			add(0, flippedBit)
 			add(used-1, truncatedFile)
 		}
-		if !isLog(name) {
+		if !isLogFile(name) {
 			continue
 		}
-		for _, r := range w.recordsOf(name, data) {
+		for _, r := range w.parseLogSegment(name, data) {
 			// Take turns between the fields of the frame and the middle of the record.
-			offsets := [...]int{0, (r.hi - r.lo) / 2, 5, (r.hi - r.lo) / 2, 8, r.hi - r.lo - 1}
-			add(r.lo+offsets[int(r.LSN)%len(offsets)], flippedBit)
+			size := r.endOffset - r.startOffset
+			offsets := [...]int{0, size / 2, 5, size / 2, 8, size - 1}
+			add(r.startOffset+offsets[int(r.LSN)%len(offsets)], flippedBit)
 		}
 	}
 	return all

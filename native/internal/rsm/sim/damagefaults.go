@@ -13,62 +13,67 @@ import (
 // The faults in this file damage disks at random. They ask the oracle first, and avoid damage that
 // could go undetected or that nothing could repair.
 
-// anyLoss reports whether some machine may have damage that is not repaired.
-func (w *World) anyLoss() bool {
-	return slices.ContainsFunc(w.activeMachines(), func(m *Machine) bool { return m.loss != nil })
+// hasUnrepairedDamage reports whether some machine may have damage that is not repaired.
+func (w *World) hasUnrepairedDamage() bool {
+	return slices.ContainsFunc(w.activeMachines(), func(m *Machine) bool {
+		return m.unrepairedDamage != nil
+	})
 }
 
-// mayDamage reports whether the oracle can assess new damage on a machine.
-func (w *World) mayDamage(m *Machine) bool {
-	return w.operator.bootstrapped && !w.healed && m.loss == nil && m.disk.Synced() &&
-		len(m.journal.writes) > 0 &&
+// mayDamageDisk reports whether the oracle can assess new damage on a machine.
+func (w *World) mayDamageDisk(m *Machine) bool {
+	return w.operator.bootstrapped && !w.faultsEnded && m.unrepairedDamage == nil &&
+		m.disk.Synced() && len(m.writeHistory.writes) > 0 &&
 		!slices.ContainsFunc(w.activeMachines(), func(x *Machine) bool {
-			return x.wiped || x.loss != nil && x.loss.replaceable
+			return x.diskWiped || x.unrepairedDamage != nil && x.unrepairedDamage.mayReplaceDisk
 		})
 }
 
-// tryDamage damages a machine if wanted returns true and the cluster must recover from the damage.
-func (w *World) tryDamage(m *Machine, d Damage, wanted func(Damage, *loss) bool) bool {
+// damageIfRecoverable damages a machine if wanted returns true and the cluster must recover from
+// the damage.
+func (w *World) damageIfRecoverable(m *Machine, d Damage,
+	wanted func(Damage, *damageAssessment) bool) bool {
 	l := w.assessDamage(m, d)
-	m.loss = l
-	ok := l.hiddenFrom == 0 && wanted(d, l) && w.mustRecover(w.activeMachines())
-	if m.loss = nil; ok {
+	m.unrepairedDamage = l
+	ok := l.firstUndetectableLSN == 0 && wanted(d, l) && w.recoveryRequired(w.activeMachines())
+	if m.unrepairedDamage = nil; ok {
 		w.inflictDamage(m, l, d)
 		w.markFaultActive(w.Plan.Duration)
 	}
 	return ok
 }
 
-// damageAnywhere tries random kinds of damage at random places, until tryDamage accepts one. It
-// considers only the files whose names begin with prefix.
-func (w *World) damageAnywhere(m *Machine, prefix string, wanted func(Damage, *loss) bool) {
+// damageRandomSite tries random kinds of damage at random places, until damageIfRecoverable accepts
+// one. It considers only the files whose names begin with prefix.
+func (w *World) damageRandomSite(m *Machine, prefix string,
+	wanted func(Damage, *damageAssessment) bool) {
 	places := w.damageSites(m)
 	for range 20 {
 		kind := Pick(w.Random, DamageKinds()...)
 		some := slices.DeleteFunc(slices.Clone(places), func(d Damage) bool {
 			return d.Kind != kind || !strings.HasPrefix(d.File, prefix)
 		})
-		if len(some) > 0 && w.tryDamage(m, Pick(w.Random, some...), wanted) {
+		if len(some) > 0 && w.damageIfRecoverable(m, Pick(w.Random, some...), wanted) {
 			return
 		}
 	}
 }
 
-func losesEntries(_ Damage, l *loss) bool { return len(l.lostEntries) > 0 }
+func damageLosesEntries(_ Damage, l *damageAssessment) bool { return len(l.lostEntries) > 0 }
 
-// damageOne damages a node that keeps running, or one that it stops in one of three ways.
-func (w *World) damageOne(p *Process, down time.Duration) {
-	m, down := p.machine, down+2*supervisePeriod
+// damageOneNode damages a node that keeps running, or one that it stops in one of three ways.
+func (w *World) damageOneNode(p *Process, down time.Duration) {
+	m, down := p.machine, down+2*operatorPollInterval
 	damage := func() {
-		if !w.mayDamage(m) {
+		if !w.mayDamageDisk(m) {
 			return
 		}
 		harm := !w.Chance(4)
-		w.damageAnywhere(m, "", func(d Damage, l *loss) bool {
+		w.damageRandomSite(m, "", func(d Damage, l *damageAssessment) bool {
 			// A running node would go on writing to its newest file. The oracle cannot assess the
 			// loss of those records in advance.
-			return (l.damaged || !harm) && (m.process == nil || !d.wholeFile() ||
-				d.File != newestFile(m.disk, isLog) && d.File != "next")
+			return (l.damaged || !harm) && (m.process == nil || !d.affectsWholeFile() ||
+				d.File != newestFile(m.disk, isLogFile) && d.File != "next")
 		})
 		if m.process == nil || w.Chance(3) {
 			m.disk.DropCache()
@@ -82,15 +87,15 @@ func (w *World) damageOne(p *Process, down time.Duration) {
 	case 2:
 		w.restart(p, down)
 	}
-	w.After(supervisePeriod, damage)
+	w.After(operatorPollInterval, damage)
 }
 
-// damageAll cuts the power everywhere, and damages entries that each node needs.
-func (w *World) damageAll(_ *Process, down time.Duration) {
+// damageAllNodes cuts the power everywhere, and damages entries that each node needs.
+func (w *World) damageAllNodes(_ *Process, down time.Duration) {
 	w.cutAllPower(nil, down)
 	for _, m := range w.activeMachines() {
-		if w.mayDamage(m) {
-			w.damageAnywhere(m, "", losesEntries)
+		if w.mayDamageDisk(m) {
+			w.damageRandomSite(m, "", damageLosesEntries)
 			m.disk.DropCache()
 		}
 	}
@@ -98,66 +103,70 @@ func (w *World) damageAll(_ *Process, down time.Duration) {
 
 // crashDuringRepair often makes a process that has begun a repair die in the middle of it.
 func (w *World) crashDuringRepair(p *Process) {
-	if len(w.Plan.Faults) > 0 && !w.healed && w.Chance(2) {
-		w.armCrash(p)
+	if len(w.Plan.Faults) > 0 && !w.faultsEnded && w.Chance(2) {
+		w.scheduleRandomCrash(p)
 	}
 }
 
-// trackDamage keeps copies of a running node's disk, and notes when its damage is gone, so that it
-// can be damaged again.
-func (w *World) trackDamage(p *Process) {
+// updateDamageState keeps copies of a running node's disk, and notes when its damage is gone, so
+// that it can be damaged again.
+func (w *World) updateDamageState(p *Process) {
 	switch m := p.machine; {
-	case len(w.Plan.Faults) == 0 || p.repairing:
-	case m.loss == nil:
-		if w.hasFault(damagedFile) && w.Chance(10) {
+	case len(w.Plan.Faults) == 0 || p.repairingDisk:
+	case m.unrepairedDamage == nil:
+		if w.faultEnabled(damagedFileFault) && w.Chance(10) {
 			m.saveDiskCopy()
 		}
-	case w.now < max(p.startedAt, m.repairedAt, m.journal.writableSince)+detectionDelay:
-	case m.repairedAt > m.loss.at || !m.loss.damaged && p.startedAt > m.loss.at:
-		m.loss = nil
+	case w.now < lossDetectionDelay+
+		max(p.startedAt, m.repairedAt, m.writeHistory.diskWritableSince):
+	case m.repairedAt > m.unrepairedDamage.damagedAt ||
+		!m.unrepairedDamage.damaged && p.startedAt > m.unrepairedDamage.damagedAt:
+		m.unrepairedDamage = nil
 	}
 }
 
-// expendableProcess returns a running process whose disk the cluster can do without, or nil. Each
+// pickDiskLossVictim returns a running process whose disk the cluster can do without, or nil. Each
 // run picks these processes from a fixed minority of the voters.
-func (w *World) expendableProcess() *Process {
+func (w *World) pickDiskLossVictim() *Process {
 	first := int(w.result.Seed % uint64(w.Plan.Nodes))
 	i := first + w.Random.IntN((w.Plan.Nodes-1)/2)
 	p := w.runningProcess(paxos.NodeID(i%w.Plan.Nodes + 1))
-	if p == nil || p.stopping || !w.operator.bootstrapped || w.anyLoss() {
+	if p == nil || p.stopping || !w.operator.bootstrapped || w.hasUnrepairedDamage() {
 		return nil
 	}
 	return p
 }
 
 func (w *World) loseDisk(_ *Process, down time.Duration) {
-	if p := w.expendableProcess(); p != nil {
+	if p := w.pickDiskLossVictim(); p != nil {
 		w.crash(p, down)
 		w.replaceDisk(p.machine)
 	}
 }
 
-// losePromise destroys both copies of a node's summary and the header of its newest log file. This
-// is the only damage after which the operator may replace the disk.
-func (w *World) losePromise(_ *Process, down time.Duration) {
-	p := w.expendableProcess()
-	if p == nil || !w.mayDamage(p.machine) {
+// destroyStoredPromise destroys both copies of a node's summary and the header of its newest log
+// file. This is the only damage after which the operator may replace the disk.
+func (w *World) destroyStoredPromise(_ *Process, down time.Duration) {
+	p := w.pickDiskLossVictim()
+	if p == nil || !w.mayDamageDisk(p.machine) {
 		return
 	}
 	m := p.machine
 	w.crash(p, down)
-	all := []Damage{{Kind: zeroedBlock, File: newestFile(m.disk, isLog)},
-		{Kind: missingFile, File: summaryFiles[0]}, {Kind: missingFile, File: summaryFiles[1]}}
+	all := []Damage{{Kind: zeroedBlock, File: newestFile(m.disk, isLogFile)},
+		{Kind: missingFile, File: logSummaryFiles[0]},
+		{Kind: missingFile, File: logSummaryFiles[1]}}
 	l := w.assessDamage(m, all...)
 	w.inflictDamage(m, l, all...)
 	m.disk.DropCache()
-	m.refusal = nil
+	m.refusedToRunErr = nil
 	var check func()
 	check = func() {
 		switch p := w.runningProcess(m.ID); {
-		case m.loss != l:
-		case p == nil && m.refusal != nil || p != nil && w.now > w.Plan.Duration+stepLimit:
-			w.checkRefusal(m)
+		case m.unrepairedDamage != l:
+		case p == nil && m.refusedToRunErr != nil ||
+			p != nil && w.now > w.Plan.Duration+scriptStepTimeout:
+			w.checkUnrepairableNode(m)
 			w.replaceDisk(m)
 		default:
 			w.After(time.Second, check)
@@ -166,47 +175,49 @@ func (w *World) losePromise(_ *Process, down time.Duration) {
 	check()
 }
 
-// damageInstall stages a sequence of events that random faults would rarely produce. A node becomes
-// the leader, is isolated, and accepts many entries that are never chosen. It then installs a
-// peer's snapshot, which supersedes those votes. Finally, the snapshot file is damaged.
-func (w *World) damageInstall(p *Process, _ time.Duration) {
+// damageInstalledSnapshot stages a sequence of events that random faults would rarely produce. A
+// node becomes the leader, is isolated, and accepts many entries that are never chosen. It then
+// installs a peer's snapshot, which supersedes those votes. Finally, the snapshot file is damaged.
+func (w *World) damageInstalledSnapshot(p *Process, _ time.Duration) {
 	const handOver, apart, catchUp = time.Second, 4 * time.Second, 3 * time.Second
 	// Other faults pause during this long sequence, so it must not take up most runs.
-	if !w.Chance(4) || len(w.processes()) < 3 || !w.mayDamage(p.machine) ||
+	if !w.Chance(4) || len(w.processes()) < 3 || !w.mayDamageDisk(p.machine) ||
 		w.now+handOver+apart+catchUp > w.Plan.Duration {
 		return
 	}
-	w.quietUntil = w.now + handOver + apart + catchUp
+	w.randomEventsPausedUntil = w.now + handOver + apart + catchUp
 	p.Go(func() {
 		ctx, cancel := p.WithTimeout(context.Background(), handOver)
 		defer cancel()
 		_, _ = p.Engine.Change(ctx, member.Change{Op: member.Lead, Node: p.ID()}, "")
 		w.logEvent(p.ID(), "is isolated and receives a full window of commands")
 		w.isolate(p.machine, apart)
-		w.service.Overload(p, w.Plan.Limits.Window, time.Second)
+		w.serviceUnderTest.Overload(p, w.Plan.Limits.Window, time.Second)
 		w.After(apart*5/8, func() {
 			for _, other := range w.processes() {
 				if other != p && other.Serves() {
-					other.Go(func() { w.service.Overload(other, 1, time.Second) })
+					other.Go(func() { w.serviceUnderTest.Overload(other, 1, time.Second) })
 				}
 			}
 		})
-		w.After(apart*3/4, func() { w.releaseLogs(p.machine) })
-		w.After(apart, func() { w.damageNextSnapshot(p, newestFile(p.machine.disk, isSnapshot)) })
+		w.After(apart*3/4, func() { w.discardPeerLogs(p.machine) })
+		w.After(apart, func() {
+			w.damageNextSnapshot(p, newestFile(p.machine.disk, isSnapshotFile))
+		})
 	})
 }
 
-// releaseLogs makes every node but one discard its log, so that a lagging node can catch up only by
-// installing a snapshot.
-func (w *World) releaseLogs(except *Machine) {
+// discardPeerLogs makes every node but one discard its log, so that a lagging node can catch up
+// only by installing a snapshot.
+func (w *World) discardPeerLogs(except *Machine) {
 	for _, p := range w.processes() {
-		if p.machine != except && p.Serves() && !w.healed {
+		if p.machine != except && p.Serves() && !w.faultsEnded {
 			p.Call(func() {
 				ctx, cancel := p.WithTimeout(context.Background(), time.Second)
 				defer cancel()
 				_ = p.Engine.Rewrite(ctx) // a failure only makes this run less interesting
 			}, func() {
-				if !p.dead && !w.healed {
+				if !p.dead && !w.faultsEnded {
 					w.crash(p, 0) // otherwise it would still supply the entries from memory
 				}
 			})
@@ -218,15 +229,17 @@ func (w *World) releaseLogs(except *Machine) {
 // kills p.
 func (w *World) damageNextSnapshot(p *Process, old string) {
 	w.After(10*w.Plan.DiskTime+10*time.Millisecond, func() {
-		switch name := newestFile(p.machine.disk, isSnapshot); {
-		case p.dead || w.now >= w.quietUntil:
+		switch name := newestFile(p.machine.disk, isSnapshotFile); {
+		case p.dead || w.now >= w.randomEventsPausedUntil:
 		case name <= old:
 			w.damageNextSnapshot(p, old)
 		default:
-			w.After(w.Between(0, w.quietUntil-w.now)/8, func() {
-				if m := p.machine; !p.dead && w.mayDamage(m) {
+			w.After(w.Between(0, w.randomEventsPausedUntil-w.now)/8, func() {
+				if m := p.machine; !p.dead && w.mayDamageDisk(m) {
 					w.crash(p, 0)
-					w.damageAnywhere(m, name, func(_ Damage, l *loss) bool { return l.damaged })
+					w.damageRandomSite(m, name, func(_ Damage, l *damageAssessment) bool {
+						return l.damaged
+					})
 					m.disk.DropCache()
 				}
 			})

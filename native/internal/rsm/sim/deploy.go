@@ -15,8 +15,8 @@ func (w *World) Redeploy(p *Process, after time.Duration) {
 	w.After(after, func() {
 		switch {
 		case !p.Serves():
-		case w.now < w.quietUntil: // a scripted fault is in progress
-			w.Redeploy(p, w.quietUntil-w.now)
+		case w.now < w.randomEventsPausedUntil: // a scripted fault is in progress
+			w.Redeploy(p, w.randomEventsPausedUntil-w.now)
 		default:
 			w.onlyDiskFullUntil = 0
 			w.restart(p, 0)

@@ -10,23 +10,24 @@ import (
 
 // The outcomes of a case that passes.
 const (
-	outcomeHarmless = "served without a repair"
-	outcomeRepaired = "repaired"
-	outcomeWaited   = "repaired after a node returned"
-	outcomeReplaced = "refused, and the disk was replaced"
-	outcomeRefused  = "refused, because no repair is possible"
-	outcomeHidden   = "undetected, within the stated bound"
+	outcomeNoRepairNeeded   = "served without a repair"
+	outcomeRepaired         = "repaired"
+	outcomeWaitedForPeer    = "repaired after a node returned"
+	outcomeDiskReplaced     = "refused, and the disk was replaced"
+	outcomeUnrepairable     = "refused, because no repair is possible"
+	outcomeDamageUndetected = "undetected, within the stated bound"
 )
 
 const (
 	// These are pauses between two passes of the scrubber. A running node must have checked all of
-	// its files within one pause and scrubTime.
-	fastScrub, slowScrub = 300 * time.Millisecond, 10 * time.Second
-	scrubTime            = 900 * time.Millisecond
-	// serveLimit is the time within which two nodes must serve without the third.
-	serveLimit = 6 * time.Second
-	// optionalWait is how long a case waits for a recovery that the oracle does not require.
-	optionalWait = 3 * time.Second
+	// its files within one pause and maxScrubDuration.
+	shortScrubPause, longScrubPause = 300 * time.Millisecond, 10 * time.Second
+	maxScrubDuration                = 900 * time.Millisecond
+	// availabilityTimeout is the time within which two nodes must serve without the third.
+	availabilityTimeout = 6 * time.Second
+	// optionalRecoveryWait is how long a case waits for a recovery that the oracle does not
+	// require.
+	optionalRecoveryWait = 3 * time.Second
 )
 
 // A Verdict is the result of one Case.
@@ -38,16 +39,17 @@ type Verdict struct {
 
 // Run runs the case. Of the options, only Trace is used.
 func (c Case) Run(o Options, newWriter func(*World) Writer) Verdict {
-	v := Verdict{Outcome: outcomeHidden} // only World.excuseLoss ends a run early without a failure
-	v.Result = c.simulate(o, newWriter, func(s *script) {
+	// Only World.endIfLossUndetectable ends a run early without a failure.
+	v := Verdict{Outcome: outcomeDamageUndetected}
+	v.Result = c.buildAndRun(o, newWriter, func(s *scriptRunner) {
 		// Vary the timing of the repair, and the writes that a power cut tears.
 		s.Random = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(c.String()))), 0))
-		if c.Circumstance == restoredCopy {
-			v.Outcome = c.restore(s)
+		if c.Circumstance == dataDirRolledBack {
+			v.Outcome = c.rollBackDataDir(s)
 			return
 		}
-		c.damage(s)
-		v.Outcome = c.recover(s, &v.Steps)
+		c.damageDisks(s)
+		v.Outcome = c.checkRecovery(s, &v.Steps)
 	})
 	if v.Failure != nil {
 		v.Outcome = "FAILED: " + v.Failure.Name
@@ -55,189 +57,195 @@ func (c Case) Run(o Options, newWriter func(*World) Writer) Verdict {
 	return v
 }
 
-// simulate builds the directory, stops the nodes as the case says, and then calls rest.
-func (c Case) simulate(o Options, newWriter func(*World) Writer, rest func(*script)) *Result {
-	dir, w := c.directory(), newWorld(0, o)
-	w.Plan = scriptPlan(dir.nodes)
-	w.Plan.Witness, w.Plan.SnapshotBytes = dir.witness, dir.snapshotBytes
-	w.Plan.ScrubPause = cmp.Or(dir.scrubPause, fastScrub)
-	return w.runScript(newWriter(w), func(s *script) {
+// buildAndRun builds the directory, stops the nodes as the case says, and then calls rest.
+func (c Case) buildAndRun(o Options, newWriter func(*World) Writer,
+	rest func(*scriptRunner)) *Result {
+	dir, w := c.dataDirFixture(), newWorld(0, o)
+	w.Plan = faultFreePlan(dir.initialNodes)
+	w.Plan.Witness, w.Plan.SnapshotBytes = dir.hasWitness, dir.snapshotIntervalBytes
+	w.Plan.ScrubPause = cmp.Or(dir.scrubPause, shortScrubPause)
+	return w.runScript(newWriter(w), func(s *scriptRunner) {
 		dir.build(s)
-		c.stop(s)
+		c.writeAndStopNodes(s)
 		rest(s)
 	})
 }
 
-// others returns the machines other than the victim. The last one is the one that lags.
-func (s *script) others() []*Machine {
+// peersOfVictim returns the machines other than the victim. The last one is the one that lags.
+func (s *scriptRunner) peersOfVictim() []*Machine {
 	return slices.DeleteFunc(s.activeMachines(), func(m *Machine) bool { return m == s.victim })
 }
 
-// stop makes the last writes, and then stops the victim and any other nodes that the case stops.
-func (c Case) stop(s *script) {
-	victim, others := s.victim, s.others()
-	s.sleep(supervisePeriod) // lets the operator see which nodes vote
-	if c.hasLaggard() && others[1].process != nil {
-		s.crash(others[1].process, never)
+// writeAndStopNodes makes the last writes, and then stops the victim and any other nodes that the
+// case stops.
+func (c Case) writeAndStopNodes(s *scriptRunner) {
+	victim, others := s.victim, s.peersOfVictim()
+	s.sleep(operatorPollInterval) // lets the operator see which nodes vote
+	if c.hasLaggingPeer() && others[1].process != nil {
+		s.crash(others[1].process, foreverDuration)
 	}
-	s.write(victim.ID, 2, smallValue)
+	s.writeValues(victim.ID, 2, smallValueBytes)
 	victim.saveDiskCopy()
-	s.write(victim.ID, 2, smallValue)
-	if c.directory().idle {
+	s.writeValues(victim.ID, 2, smallValueBytes)
+	if c.dataDirFixture().defragmentAfterWrites {
 		s.defragment(victim.ID)
 	}
 
-	if c.Circumstance == restoredCopy {
-		s.sleep(detectionDelay) // lets the peers learn where the log ends
+	if c.Circumstance == dataDirRolledBack {
+		s.sleep(lossDetectionDelay) // lets the peers learn where the log ends
 	}
 
 	stopped := []*Machine{victim}
-	if c.hasLaggard() || c.Circumstance == othersDamaged {
+	if c.hasLaggingPeer() || c.Circumstance == peersAlsoDamaged {
 		stopped = append(stopped, others...)
 	}
 	switch c.Stop {
-	case stopNever, stopUncached:
-		s.sleep(detectionDelay + 2*supervisePeriod)
+	case victimKeepsRunning, victimLosesPageCache:
+		s.sleep(lossDetectionDelay + 2*operatorPollInterval)
 		stopped = stopped[1:]
-	case stopStranded:
-		s.strandVotes(victim, detectionDelay+2*supervisePeriod)
-	case stopPowerCut:
+	case killedWithUnsentVotes:
+		s.crashWithUnsentVotes(victim, lossDetectionDelay+2*operatorPollInterval)
+	case victimLosesPower:
 		p := victim.process
-		p.files.KillAt(2, func() { p.dead = true }) // after the next write, before its sync
-		s.propose(victim.ID)
-		s.await(stepLimit, func() bool { return p.dead })
+		p.fileSystem.KillAt(2, func() { p.dead = true }) // after the next write, before its sync
+		s.startWrite(victim.ID)
+		s.runUntil(scriptStepTimeout, func() bool { return p.dead })
 	}
 	for _, m := range stopped {
 		switch {
 		case m.process == nil:
-		case c.Stop == stopClean:
+		case c.Stop == victimShutDown:
 			s.shutDown(m)
-		case c.Stop == stopPowerCut:
-			s.cutPower(m.process, never)
+		case c.Stop == victimLosesPower:
+			s.cutPower(m.process, foreverDuration)
 		default:
-			s.crash(m.process, never)
+			s.crash(m.process, foreverDuration)
 		}
 	}
 }
 
-// damage damages the victim, and the other nodes if the case says so.
-func (c Case) damage(s *script) {
+// damageDisks damages the victim, and the other nodes if the case says so.
+func (c Case) damageDisks(s *scriptRunner) {
 	s.require(slices.Contains(s.victim.disk.Names(), c.File), "setup", "there is no such file")
-	all := append([]Damage{c.Damage}, c.extraDamage(s.victim)...)
+	all := append([]Damage{c.Damage}, c.summaryFileDamage(s.victim)...)
 	s.inflictDamage(s.victim, s.assessDamage(s.victim, all...), all...)
-	for _, m := range s.others() {
-		if c.Circumstance == othersDamaged {
-			s.damageAnywhere(m, "", losesEntries)
+	for _, m := range s.peersOfVictim() {
+		if c.Circumstance == peersAlsoDamaged {
+			s.damageRandomSite(m, "", damageLosesEntries)
 		}
 	}
 	for _, m := range s.activeMachines() {
-		if m.process == nil || c.Stop == stopUncached {
+		if m.process == nil || c.Stop == victimLosesPageCache {
 			m.disk.DropCache()
 		}
 	}
 }
 
-// recover starts the nodes, checks that they recover as far as the oracle requires, and returns the
-// outcome.
-func (c Case) recover(s *script, steps *int) (outcome string) {
+// checkRecovery starts the nodes, checks that they recover as far as the oracle requires, and
+// returns the outcome.
+func (c Case) checkRecovery(s *scriptRunner, steps *int) (outcome string) {
 	victim, all, since := s.victim, s.activeMachines(), s.now
 	// A running node has everything in memory, and can repair any damage unless it crashes.
-	fromMemory := c.keepsRunning() && c.Crash == ""
-	required := fromMemory || s.mustRecover(all)
+	fromMemory := c.damagesRunningNode() && c.Crash == ""
+	required := fromMemory || s.recoveryRequired(all)
 	victim.onStart = func(p *Process) {
-		if victim.onStart = nil; c.Crash == stopKilled {
-			s.crashAt(p, c.Step, s.crash, 0)
-		} else if c.Crash == stopPowerCut {
-			s.crashAt(p, c.Step, s.cutPower, 0)
+		if victim.onStart = nil; c.Crash == victimKilled {
+			s.crashAtDiskChange(p, c.Step, s.crash, 0)
+		} else if c.Crash == victimLosesPower {
+			s.crashAtDiskChange(p, c.Step, s.cutPower, 0)
 		}
 	}
 	if p := victim.process; p != nil {
-		*steps = -p.files.Changes()
+		*steps = -p.fileSystem.Changes()
 		victim.onStart(p)
 	}
 
 	outcome = outcomeRepaired
-	if c.hasLaggard() {
-		present := []*Machine{victim, s.others()[0]}
-		if c.Circumstance == otherLagging {
-			present[1] = s.others()[1]
+	if c.hasLaggingPeer() {
+		present := []*Machine{victim, s.peersOfVictim()[0]}
+		if c.Circumstance == onlyLaggingPeerUp {
+			present[1] = s.peersOfVictim()[1]
 		}
-		must := fromMemory || s.mustRecover(present)
-		if s.boot(present...); must {
-			s.require(s.allServe(serveLimit, present...), "availability",
+		must := fromMemory || s.recoveryRequired(present)
+		if s.startMachines(present...); must {
+			s.require(s.allServeRequests(availabilityTimeout, present...), "availability",
 				"two nodes that have all the data do not serve")
-		} else if !s.allServe(optionalWait, present...) {
-			outcome = outcomeWaited
+		} else if !s.allServeRequests(optionalRecoveryWait, present...) {
+			outcome = outcomeWaitedForPeer
 		}
 	}
-	s.boot(all...)
+	s.startMachines(all...)
 	if fromMemory { // these writes may go to a file that is no longer in the directory
-		s.require(s.allServe(stepLimit, victim), "availability", "a running node stops serving")
+		s.require(s.allServeRequests(scriptStepTimeout, victim), "availability",
+			"a running node stops serving")
 	}
 
-	limit := optionalWait
+	limit := optionalRecoveryWait
 	if required {
-		limit = stepLimit
+		limit = scriptStepTimeout
 	}
-	recovered := s.await(limit, func() bool { return s.repairsDone(all, since) })
+	recovered := s.runUntil(limit, func() bool { return s.repairsDone(all, since) })
 	if p := s.runningProcess(victim.ID); p != nil {
-		*steps += p.files.Changes()
-		p.files.KillAt(0, nil)
+		*steps += p.fileSystem.Changes()
+		p.fileSystem.KillAt(0, nil)
 	}
-	recovered = recovered && s.allServe(limit, all...)
+	recovered = recovered && s.allServeRequests(limit, all...)
 	s.require(recovered || !required, "recovery", "the damage is not repaired")
 	switch {
 	case recovered && victim.repairedAt == 0:
-		outcome = outcomeHarmless
+		outcome = outcomeNoRepairNeeded
 	case !recovered:
-		if s.checkRefusal(victim); !victim.loss.replaceable || len(all) < 3 {
-			return outcomeRefused
+		s.checkUnrepairableNode(victim)
+		if !victim.unrepairedDamage.mayReplaceDisk || len(all) < 3 {
+			return outcomeUnrepairable
 		}
-		return s.replaceVictim()
+		return s.replaceVictimDisk()
 	}
-	s.checkRestart()
+	s.checkIntactAfterPowerCut()
 	return outcome
 }
 
-// restore starts the victim with an earlier copy of its directory. The node cannot detect that, so
-// its peers must refuse it.
-func (c Case) restore(s *script) (outcome string) {
+// rollBackDataDir starts the victim with an earlier copy of its directory. The node cannot detect
+// that, so its peers must refuse it.
+func (c Case) rollBackDataDir(s *scriptRunner) (outcome string) {
 	m := s.victim
 	s.logEvent(m.ID, "gets an earlier copy of its directory")
-	m.disk, m.restored = m.diskCopies[c.At], true
-	s.boot(m)
-	s.require(!s.allServe(optionalWait, m) && m.refusal != nil &&
-		remedyPattern.MatchString(m.refusal.Error()),
+	m.disk, m.diskRolledBack = m.earlierDiskCopies[c.At], true
+	s.startMachines(m)
+	s.require(!s.allServeRequests(optionalRecoveryWait, m) && m.refusedToRunErr != nil &&
+		repairAdvicePattern.MatchString(m.refusedToRunErr.Error()),
 		"old copy", "the peers do not refuse an earlier copy of a directory")
-	return s.replaceVictim()
+	return s.replaceVictimDisk()
 }
 
-func (s *script) replaceVictim() (outcome string) {
+func (s *scriptRunner) replaceVictimDisk() (outcome string) {
 	s.replaceDisk(s.victim)
-	s.require(s.await(stepLimit, func() bool { return !s.victim.wiped }), "recovery",
+	s.require(s.runUntil(scriptStepTimeout, func() bool { return !s.victim.diskWiped }), "recovery",
 		"the new disk does not vote")
-	s.checkRestart()
-	return outcomeReplaced
+	s.checkIntactAfterPowerCut()
+	return outcomeDiskReplaced
 }
 
 // repairsDone reports whether the machines have had time to check their files, and are not
 // repairing.
-func (s *script) repairsDone(machines []*Machine, since time.Duration) bool {
+func (s *scriptRunner) repairsDone(machines []*Machine, since time.Duration) bool {
 	return !slices.ContainsFunc(machines, func(m *Machine) bool {
 		p := s.runningProcess(m.ID)
-		return p == nil || p.repairing ||
-			m.damaged && m.repairedAt == 0 &&
-				s.now < max(since, p.startedAt)+s.Plan.ScrubPause+scrubTime
+		return p == nil || p.repairingDisk ||
+			m.diskEverDamaged && m.repairedAt == 0 &&
+				s.now < max(since, p.startedAt)+s.Plan.ScrubPause+maxScrubDuration
 	})
 }
 
-// checkRestart cuts the power everywhere. The nodes must then find no damage, and serve all data.
-func (s *script) checkRestart() {
+// checkIntactAfterPowerCut cuts the power everywhere. The nodes must then find no damage, and serve
+// all data.
+func (s *scriptRunner) checkIntactAfterPowerCut() {
 	for _, m := range s.activeMachines() {
-		m.loss, m.damaged = nil, false
+		m.unrepairedDamage, m.diskEverDamaged = nil, false
 	}
 	s.cutAllPower(nil, 0)
-	s.boot(s.activeMachines()...)
-	s.require(s.allServe(stepLimit, s.victim), "recovery", "a node does not serve after a restart")
-	s.service.Finish(s.victim.process)
+	s.startMachines(s.activeMachines()...)
+	s.require(s.allServeRequests(scriptStepTimeout, s.victim), "recovery",
+		"a node does not serve after a restart")
+	s.serviceUnderTest.Finish(s.victim.process)
 }

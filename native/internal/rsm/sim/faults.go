@@ -13,9 +13,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// A fault is one kind of disruption. Its inject function receives a running process and the
+// A faultKind is one kind of disruption. Its inject function receives a running process and the
 // duration of the fault.
-type fault struct {
+type faultKind struct {
 	name   string
 	group  string // a run uses all faults of a group or none; "" for a fault that stands alone
 	inject func(w *World, p *Process, lasts time.Duration)
@@ -23,47 +23,51 @@ type fault struct {
 
 // Groups of faults.
 const (
-	changesMembers = "members"
-	damagesFiles   = "damage"
-	losesDisks     = "disks"
+	membershipFaultGroup = "members"
+	fileDamageFaultGroup = "damage"
+	diskLossFaultGroup   = "disks"
 )
 
 const (
-	crashInJob       = "crash in a job"
-	overload         = "overload"
-	membershipChange = "membership change"
-	damagedFile      = "damaged file"
-	lostDisk         = "lost disk"
+	crashDuringWriteFault = "crash in a job"
+	overloadFault         = "overload"
+	membershipChangeFault = "membership change"
+	damagedFileFault      = "damaged file"
+	lostDiskFault         = "lost disk"
 )
 
-var faults = []fault{
+var faultKinds = []faultKind{
 	{"crash", "", (*World).crash},
 	{"power cut", "", (*World).cutPower},
 	{"power cut everywhere", "", (*World).cutAllPower},
-	{crashInJob, "", func(w *World, p *Process, _ time.Duration) { w.armCrash(p) }},
+	{crashDuringWriteFault, "", func(w *World, p *Process, _ time.Duration) {
+		w.scheduleRandomCrash(p)
+	}},
 	{"clean restart", "", (*World).restart},
-	{"pause", "", (*World).pause},
+	{"pause", "", (*World).pauseProcess},
 	{"stalled disk", "", (*World).stallDisk},
 	{"full disk", "", (*World).fillDisk},
-	{"slow machine", "", (*World).slowMachine},
+	{"slow machine", "", (*World).stallStateMachine},
 	{"partition", "", (*World).partition},
-	{"slow link", "", (*World).slowLink},
-	{overload, "", (*World).overload},
+	{"slow link", "", (*World).delayOutgoingLinks},
+	{overloadFault, "", (*World).overloadNode},
 	{"maintenance", "", (*World).runMaintenance},
-	{"long outage", "", (*World).stayDown},
-	{membershipChange, changesMembers, (*World).changeMembers},
-	{lostDisk, losesDisks, (*World).loseDisk},
-	{"lost promise", losesDisks, (*World).losePromise},
-	{damagedFile, damagesFiles, (*World).damageOne},
-	{"damaged files everywhere", damagesFiles, (*World).damageAll},
-	{"damaged snapshot after an install", damagesFiles, (*World).damageInstall},
+	{"long outage", "", (*World).beginLongOutage},
+	{membershipChangeFault, membershipFaultGroup, (*World).changeMembers},
+	{lostDiskFault, diskLossFaultGroup, (*World).loseDisk},
+	{"lost promise", diskLossFaultGroup, (*World).destroyStoredPromise},
+	{damagedFileFault, fileDamageFaultGroup, (*World).damageOneNode},
+	{"damaged files everywhere", fileDamageFaultGroup, (*World).damageAllNodes},
+	{"damaged snapshot after an install", fileDamageFaultGroup, (*World).damageInstalledSnapshot},
 }
 
-func faultNamed(name string) fault {
-	return faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == name })]
+func faultNamed(name string) faultKind {
+	return faultKinds[slices.IndexFunc(faultKinds, func(f faultKind) bool {
+		return f.name == name
+	})]
 }
 
-func (w *World) hasFault(fault string) bool { return slices.Contains(w.Plan.Faults, fault) }
+func (w *World) faultEnabled(fault string) bool { return slices.Contains(w.Plan.Faults, fault) }
 
 // scheduleFault injects random faults at random intervals until Plan.Duration has passed.
 func (w *World) scheduleFault() {
@@ -71,7 +75,7 @@ func (w *World) scheduleFault() {
 		return
 	}
 	w.After(w.Between(0, w.Plan.FaultPause), func() {
-		if w.healed {
+		if w.faultsEnded {
 			return
 		}
 		// Prefer the faults that belong to a group, such as membership changes and disk damage.
@@ -80,7 +84,8 @@ func (w *World) scheduleFault() {
 			name = Pick(w.Random, w.Plan.Faults...)
 		}
 		// A third of the faults hit the leader, where they do the most harm.
-		if p := cmp.Or(w.maybeLeader(), w.AnyProcess()); p != nil && w.now >= w.quietUntil {
+		p := cmp.Or(w.sometimesPickLeader(), w.AnyProcess())
+		if p != nil && w.now >= w.randomEventsPausedUntil {
 			longest := Pick(w.Random, 200*time.Millisecond, 2*time.Second, 8*time.Second)
 			w.result.Faults[name]++
 			w.onlyDiskFullUntil = 0
@@ -90,7 +95,7 @@ func (w *World) scheduleFault() {
 	})
 }
 
-func (w *World) maybeLeader() *Process {
+func (w *World) sometimesPickLeader() *Process {
 	if !w.Chance(3) {
 		return nil
 	}
@@ -120,15 +125,16 @@ func (w *World) cutPower(p *Process, down time.Duration) {
 
 // tearWrites cuts the power of a machine that is down.
 func (w *World) tearWrites(m *Machine) {
-	m.torn = m.torn || !m.disk.Synced()
+	m.hasTornWrite = m.hasTornWrite || !m.disk.Synced()
 	m.disk.CutPower(w.Random)
 }
 
-// stayDown kills a process for the rest of the faults, unless another node is down for that long.
-func (w *World) stayDown(p *Process, _ time.Duration) {
-	if w.operator.bootstrapped && w.now > w.Plan.Duration/3 && w.absentMachine() == nil {
-		w.crash(p, never)
-		p.machine.absent = true
+// beginLongOutage kills a process for the rest of the faults, unless another node is down for that
+// long.
+func (w *World) beginLongOutage(p *Process, _ time.Duration) {
+	if w.operator.bootstrapped && w.now > w.Plan.Duration/3 && w.machineInLongOutage() == nil {
+		w.crash(p, foreverDuration)
+		p.machine.inLongOutage = true
 	}
 }
 
@@ -142,16 +148,18 @@ func (w *World) cutAllPower(_ *Process, down time.Duration) {
 	}
 }
 
-// armCrash makes a process die during one of its next disk modifications, either by a crash or by a
-// power failure.
-func (w *World) armCrash(p *Process) {
+// scheduleRandomCrash makes a process die during one of its next disk modifications, either by a
+// crash or by a power failure.
+func (w *World) scheduleRandomCrash(p *Process) {
 	end := Pick(w.Random, w.crash, w.cutPower, w.cutPower)
-	w.crashAt(p, 1+w.Random.IntN(Pick(w.Random, 4, 40)), end, w.Between(0, time.Second))
+	w.crashAtDiskChange(p, 1+w.Random.IntN(Pick(w.Random, 4, 40)), end, w.Between(0, time.Second))
 }
 
-// crashAt makes a process die just before its nth change to the disk from now, and then calls end.
-func (w *World) crashAt(p *Process, n int, end func(*Process, time.Duration), down time.Duration) {
-	p.files.KillAt(n, func() {
+// crashAtDiskChange makes a process die just before its nth change to the disk from now, and then
+// calls end.
+func (w *World) crashAtDiskChange(p *Process, n int, end func(*Process, time.Duration),
+	down time.Duration) {
+	p.fileSystem.KillAt(n, func() {
 		p.dead = true
 		w.After(0, func() { end(p, down) })
 	})
@@ -171,21 +179,21 @@ func (w *World) restart(p *Process, down time.Duration) {
 		if err := p.Engine.Close(); err != nil {
 			w.Fail("stopped", "node %d did not stop cleanly: %v", p.ID(), err)
 		}
-		if j := &p.machine.journal; !p.dead && j.writableSince <= w.now {
-			j.detectable = j.durable
+		if j := &p.machine.writeHistory; !p.dead && j.diskWritableSince <= w.now {
+			j.lossDetectableCount = j.durableCount
 		}
 	}, func() { w.kill(p, down) })
 }
 
-func (w *World) pause(p *Process, lasts time.Duration) {
+func (w *World) pauseProcess(p *Process, lasts time.Duration) {
 	if p.paused {
 		return
 	}
 	w.logEvent(p.ID(), fmt.Sprint("is paused for ", lasts.Round(time.Millisecond)))
 	w.markFaultActive(lasts)
 	p.paused = true
-	p.machine.journal.stallUntil(w.now + lasts)
-	p.network.timeOut(func(paxos.NodeID) bool { return p.paused })
+	p.machine.writeHistory.markDiskStalledUntil(w.now + lasts)
+	p.network.simulatePingTimeout(func(paxos.NodeID) bool { return p.paused })
 	w.After(lasts, func() {
 		for _, f := range p.deferredEvents {
 			w.schedule(p, 0, f)
@@ -197,14 +205,14 @@ func (w *World) pause(p *Process, lasts time.Duration) {
 func (w *World) stallDisk(p *Process, lasts time.Duration) {
 	w.logEvent(p.ID(), fmt.Sprint("has a stalled disk for ", lasts.Round(time.Millisecond)))
 	w.markFaultActive(lasts)
-	p.machine.stalledUntil = w.now + lasts
-	p.machine.journal.stallUntil(w.now + lasts)
+	p.machine.diskStalledUntil = w.now + lasts
+	p.machine.writeHistory.markDiskStalledUntil(w.now + lasts)
 }
 
-func (w *World) slowMachine(p *Process, lasts time.Duration) {
+func (w *World) stallStateMachine(p *Process, lasts time.Duration) {
 	w.logEvent(p.ID(), fmt.Sprint("takes ", lasts.Round(time.Millisecond), " to apply a command"))
 	w.markFaultActive(lasts)
-	p.machine.slowUntil = w.now + lasts
+	p.machine.applyStalledUntil = w.now + lasts
 }
 
 // fillDisk simulates another program that uses up all or nearly all of the free disk space.
@@ -217,17 +225,18 @@ func (w *World) fillDisk(p *Process, lasts time.Duration) {
 		w.onlyDiskFullUntil = until
 	}
 	w.faultsEndAt = max(w.faultsEndAt, until)
-	p.machine.journal.stallUntil(until)
+	p.machine.writeHistory.markDiskStalledUntil(until)
 	d := p.machine.disk
 	d.Resize(d.Used() + Pick[int64](w.Random, 0, 0, 8<<10, 64<<10))
-	w.After(lasts, func() { d.Resize(diskBytes) })
+	w.After(lasts, func() { d.Resize(diskCapacityBytes) })
 }
 
 // QuorumHasSpace reports whether a quorum is certain to be running and to have free disk space.
 // This is the case if one full disk is the only active fault and the other nodes form a quorum.
 func (w *World) QuorumHasSpace() bool {
 	return w.now < w.onlyDiskFullUntil && w.operator.bootstrapped && len(w.processes()) >= 3 &&
-		!w.hasFault(membershipChange) && !w.hasFault(lostDisk) && !w.hasFault(crashInJob)
+		!w.faultEnabled(membershipChangeFault) && !w.faultEnabled(lostDiskFault) &&
+		!w.faultEnabled(crashDuringWriteFault)
 }
 
 // partition cuts the links between a process and some or all other nodes, in one or both
@@ -260,31 +269,33 @@ func (w *World) isolate(m *Machine, lasts time.Duration) {
 
 func (w *World) cutLink(from, to paxos.NodeID, lasts time.Duration) {
 	w.markFaultActive(lasts + 2*time.Second) // a broken connection is redialed only after a pause
-	w.links[from][to].cut = true
-	w.After(lasts, func() { w.links[from][to].cut = false })
+	w.links[from][to].isCut = true
+	w.After(lasts, func() { w.links[from][to].isCut = false })
 	for _, id := range [...]paxos.NodeID{from, to} {
 		if p := w.runningProcess(id); p != nil {
-			p.network.timeOut(func(dialer paxos.NodeID) bool { return w.partitioned(dialer, id) })
+			p.network.simulatePingTimeout(func(dialer paxos.NodeID) bool {
+				return w.partitioned(dialer, id)
+			})
 		}
 	}
 }
 
-func (w *World) slowLink(p *Process, lasts time.Duration) {
+func (w *World) delayOutgoingLinks(p *Process, lasts time.Duration) {
 	delay := w.Between(0, w.Plan.Election)
 	w.logEvent(p.ID(), fmt.Sprint("sends with a delay of ", delay.Round(time.Millisecond)))
 	w.markFaultActive(lasts + delay)
 	for to := range w.links[p.ID()] {
 		l := &w.links[p.ID()][to]
-		l.delay = delay
-		w.After(lasts, func() { l.delay = 0 })
+		l.extraDelay = delay
+		w.After(lasts, func() { l.extraDelay = 0 })
 	}
 }
 
-func (w *World) overload(p *Process, lasts time.Duration) {
+func (w *World) overloadNode(p *Process, lasts time.Duration) {
 	commands := Pick(w.Random, 100, 100, 300, 300, 1000, base.PendingCommands+100)
 	w.logEvent(p.ID(), fmt.Sprint("receives ", commands, " commands at once"))
-	w.overloadAt = w.now
-	p.Go(func() { w.service.Overload(p, commands, lasts) })
+	w.lastOverloadAt = w.now
+	p.Go(func() { w.serviceUnderTest.Overload(p, commands, lasts) })
 }
 
 // runMaintenance runs routine maintenance and monitoring commands on a node. None of them should do
@@ -298,9 +309,9 @@ func (w *World) runMaintenance(p *Process, _ time.Duration) {
 		// Errors are ignored: Rewrite may run into a full disk or a damaged snapshot, and listing
 		// the members cannot fail.
 		_ = n.Rewrite(ctx)
-		_ = p.member(ctx, adminapi.MemberRequest{Op: "list"})
+		_ = p.sendMemberRequest(ctx, adminapi.MemberRequest{Op: "list"})
 		n.Collect(func(metric.Sample) {})
-		if err := p.readFlight(ctx); err != nil {
+		if err := p.readFlightRecorder(ctx); err != nil {
 			w.Fail("flight recorder", "node %d: %v", p.ID(), err)
 		}
 	})
@@ -308,7 +319,7 @@ func (w *World) runMaintenance(p *Process, _ time.Duration) {
 
 // FaultNames returns the name of each kind of fault.
 func FaultNames() (names []string) {
-	for _, f := range faults {
+	for _, f := range faultKinds {
 		names = append(names, f.name)
 	}
 	return names

@@ -11,15 +11,15 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// history records the entries that the cluster has chosen. Every replica and every state machine is
-// checked against it.
-type history struct {
-	checker *invariant.Checker // nil until the first replica is opened
-	model   conform.Monitor    // gets no times, because nodes use no read leases
-	disks   map[voterID]paxos.DiskID
-	entries []uint64              // a digest of each slot's entry, including its command
-	bytes   int                   // the total size of the chosen commands
-	hashes  map[paxos.Slot]uint64 // the expected hash of the state after each slot
+// chosenHistory records the entries that the cluster has chosen. Every replica and every state
+// machine is checked against it.
+type chosenHistory struct {
+	invariants   *invariant.Checker // nil until the first replica is opened
+	modelMonitor conform.Monitor    // gets no times, because nodes use no read leases
+	diskByVoter  map[voterID]paxos.DiskID
+	entryDigests []uint64              // a digest of each slot's entry, including its command
+	commandBytes int                   // the total size of the chosen commands
+	stateHashes  map[paxos.Slot]uint64 // the expected hash of the state after each slot
 }
 
 // voterID identifies a voter by its node number and the incarnation number of its disk.
@@ -28,138 +28,142 @@ type voterID struct {
 	incarnation paxos.Life
 }
 
-// recordHello records the disk ID in a handshake under the sender's node number and incarnation
+// recordVoterDisk records the disk ID in a handshake under the sender's node number and incarnation
 // number.
-func (h *history) recordHello(hello *wire.Hello) {
-	h.disks[voterID{paxos.NodeID(hello.Node), paxos.Life(hello.Life)}] = hello.Disk
+func (h *chosenHistory) recordVoterDisk(hello *wire.Hello) {
+	h.diskByVoter[voterID{paxos.NodeID(hello.Node), paxos.Life(hello.Life)}] = hello.Disk
 }
 
-// observer implements recording.Observer for one process.
-type observer struct {
-	p        *Process
-	disk     paxos.DiskID
-	replica  *paxos.Replica
-	checker  *invariant.Checker
-	config   paxos.Config
-	replayed []paxos.Record
-	started  bool
+// replicaObserver implements recording.Observer for one process.
+type replicaObserver struct {
+	process         *Process
+	diskID          paxos.DiskID
+	replica         *paxos.Replica
+	invariants      *invariant.Checker
+	config          paxos.Config
+	replayedRecords []paxos.Record
+	started         bool
 }
 
-func (o *observer) Opened(c *paxos.Config, r *paxos.Replica) {
-	h := &o.p.w.history
-	if h.checker == nil {
-		h.checker = invariant.New(&c.Genesis)
+func (o *replicaObserver) Opened(c *paxos.Config, r *paxos.Replica) {
+	h := &o.process.world.chosenHistory
+	if h.invariants == nil {
+		h.invariants = invariant.New(&c.Genesis)
 	}
-	o.disk, o.replica, o.checker, o.replayed = c.Disk, r, h.checker, nil
+	o.diskID, o.replica, o.invariants, o.replayedRecords = c.Disk, r, h.invariants, nil
 	o.config = *c
-	if o.p.machine.restored {
-		h.model.Stop()
-		o.checker = new(invariant.Checker) // checks nothing
+	if o.process.machine.diskRolledBack {
+		h.modelMonitor.Stop()
+		o.invariants = new(invariant.Checker) // checks nothing
 	}
 }
 
 // Replayed saves a replayed record, which is passed to the invariant checker only after the node
 // has started successfully. The checker treats replayed records as durable. However, a killed
 // process may have left the record unsynced, and the log is synced only at the end of the replay.
-func (o *observer) Replayed(rec *paxos.Record) {
+func (o *replicaObserver) Replayed(rec *paxos.Record) {
 	kept := *rec
 	kept.Entries = slices.Clone(rec.Entries)
 	for i := range kept.Entries {
 		kept.Entries[i].Data = bytes.Clone(kept.Entries[i].Data)
 	}
-	o.replayed = append(o.replayed, kept)
+	o.replayedRecords = append(o.replayedRecords, kept)
 }
 
-func (o *observer) Started() {
-	o.p.w.checkDurability(o.p.machine, o.replica, o.replayed)
-	for i := range o.replayed {
-		o.checker.Replayed(o.disk, &o.replayed[i])
-		o.model().Replayed(o.disk, &o.replayed[i])
+func (o *replicaObserver) Started() {
+	o.process.world.checkDurability(o.process.machine, o.replica, o.replayedRecords)
+	for i := range o.replayedRecords {
+		o.invariants.Replayed(o.diskID, &o.replayedRecords[i])
+		o.modelMonitor().Replayed(o.diskID, &o.replayedRecords[i])
 	}
-	o.replayed, o.started = nil, true
-	o.checker.Started(o.disk, o.replica)
-	o.model().Started(&o.config, o.replica)
+	o.replayedRecords, o.started = nil, true
+	o.invariants.Started(o.diskID, o.replica)
+	o.modelMonitor().Started(&o.config, o.replica)
 }
 
-func (o *observer) Persisted(lsn paxos.LSN) {
-	o.p.machine.journal.persist(lsn, o.p.w.now)
-	o.checker.Persisted(o.disk, lsn)
-	o.model().Persisted(o.disk, 0, lsn)
+func (o *replicaObserver) Persisted(lsn paxos.LSN) {
+	o.process.machine.writeHistory.markDurable(lsn, o.process.world.now)
+	o.invariants.Persisted(o.diskID, lsn)
+	o.modelMonitor().Persisted(o.diskID, 0, lsn)
 }
 
-func (o *observer) Read(round uint64) {
-	o.checker.Read(o.disk, o.replica, round)
-	o.model().Read(o.disk, round)
+func (o *replicaObserver) Read(round uint64) {
+	o.invariants.Read(o.diskID, o.replica, round)
+	o.modelMonitor().Read(o.diskID, round)
 }
 
-func (o *observer) ReadFor(n paxos.NodeID, l paxos.Life, vouched paxos.Ballot, index paxos.Slot) {
-	o.model().ReadFor(o.disk, o.p.w.history.disks[voterID{n, l}], vouched, index)
+func (o *replicaObserver) ReadFor(n paxos.NodeID, l paxos.Life, vouched paxos.Ballot,
+	index paxos.Slot) {
+	o.modelMonitor().ReadFor(o.diskID, o.process.world.chosenHistory.diskByVoter[voterID{n, l}],
+		vouched, index)
 }
 
-func (o *observer) Vouched(b paxos.Ballot)    { o.model().Vouched(o.disk, b) }
-func (o *observer) Proposed(r paxos.Refusal)  { o.checker.Proposed(o.replica, r) }
-func (o *observer) model() *conform.Monitor   { return &o.p.w.history.model }
-func (o *observer) Supplied(m *paxos.Message) { o.checker.Sent(o.disk, m) }
+func (o *replicaObserver) Vouched(b paxos.Ballot)   { o.modelMonitor().Vouched(o.diskID, b) }
+func (o *replicaObserver) Proposed(r paxos.Refusal) { o.invariants.Proposed(o.replica, r) }
+func (o *replicaObserver) modelMonitor() *conform.Monitor {
+	return &o.process.world.chosenHistory.modelMonitor
+}
+func (o *replicaObserver) Supplied(m *paxos.Message) { o.invariants.Sent(o.diskID, m) }
 
-func (o *observer) Received(m *paxos.Message) {
-	w := o.p.w
-	from := w.history.disks[voterID{m.From, m.Life}]
+func (o *replicaObserver) Received(m *paxos.Message) {
+	w := o.process.world
+	from := w.chosenHistory.diskByVoter[voterID{m.From, m.Life}]
 	if w.witness != nil && m.From == witnessID {
-		from = w.witness.disk
-		o.checker.Believe(from, m)
+		from = w.witness.diskID
+		o.invariants.Believe(from, m)
 	}
-	o.checker.Received(from, m)
+	o.invariants.Received(from, m)
 	if o.started {
-		o.model().Stepped(o.disk, from, 0, m)
+		o.modelMonitor().Stepped(o.diskID, from, 0, m)
 	}
 }
 
-func (o *observer) Drained(out *paxos.Output) {
-	w := o.p.w
+func (o *replicaObserver) Drained(out *paxos.Output) {
+	w := o.process.world
 	if o.started {
-		o.p.machine.journal.add(out.Write)
-		o.p.chargeWorkTime(out)
-		o.checker.Drained(o.disk, o.replica, out)
-		o.model().Drained(o.disk, 0, out)
+		o.process.machine.writeHistory.add(out.Write)
+		o.process.addDiskAndApplyTime(out)
+		o.invariants.Drained(o.diskID, o.replica, out)
+		o.modelMonitor().Drained(o.diskID, 0, out)
 	}
-	if text := o.checker.Violation(); text != "" {
-		w.Fail("invariant", "node %d: %s", o.p.ID(), text)
+	if text := o.invariants.Violation(); text != "" {
+		w.Fail("invariant", "node %d: %s", o.process.ID(), text)
 	}
-	if err := o.model().Err(); err != nil {
+	if err := o.modelMonitor().Err(); err != nil {
 		w.Fail("model", "%v", err)
 	}
 	for i := range out.Chosen {
-		w.recordChosen(o.p, out.First+paxos.Slot(i), &out.Chosen[i])
+		w.recordChosen(o.process, out.First+paxos.Slot(i), &out.Chosen[i])
 	}
 }
 
 // recordChosen is called before a process executes an entry. It adds a new entry to the history,
 // and checks that an entry for a known slot matches the history.
 func (w *World) recordChosen(p *Process, slot paxos.Slot, e *paxos.Entry) {
-	h := &w.history
+	h := &w.chosenHistory
 	digest := e.Digest() ^ uint64(crc32.ChecksumIEEE(e.Data))
-	switch known := paxos.Slot(len(h.entries)); {
-	case w.ended:
+	switch known := paxos.Slot(len(h.entryDigests)); {
+	case w.runEnded:
 	case slot == known+1:
-		h.entries, h.bytes = append(h.entries, digest), h.bytes+len(e.Data)
-		if hash, ok := w.service.Chosen(slot, e); ok {
-			h.hashes[slot] = hash
+		h.entryDigests, h.commandBytes = append(h.entryDigests, digest), h.commandBytes+len(e.Data)
+		if hash, ok := w.serviceUnderTest.Chosen(slot, e); ok {
+			h.stateHashes[slot] = hash
 		}
-	case slot > known || h.entries[slot-1] != digest:
+	case slot > known || h.entryDigests[slot-1] != digest:
 		w.Fail("agreement", "node %d executed a different entry in slot %d than the other nodes",
 			p.ID(), slot)
 	}
 }
 
-// checkState compares the state hash of a process with the expected hash for the last slot that the
-// process has applied.
-func (w *World) checkState(p *Process) {
+// checkStateHash compares the state hash of a process with the expected hash for the last slot that
+// the process has applied.
+func (w *World) checkStateHash(p *Process) {
 	s := p.Engine.Status()
 	if s.Unhashed {
 		return // the machine is ahead of the log, and is checked when the log has caught up
 	}
-	if want, known := w.history.hashes[s.Applied]; !known {
-		w.history.hashes[s.Applied] = s.Hash
+	if want, known := w.chosenHistory.stateHashes[s.Applied]; !known {
+		w.chosenHistory.stateHashes[s.Applied] = s.Hash
 	} else if s.Hash != want {
 		w.Fail("equal states", "node %d has the wrong state after slot %d", p.ID(), s.Applied)
 	}

@@ -15,23 +15,23 @@ import (
 // every response matches the history at some position, and that position is not lower than any
 // position that a client had seen before the request began.
 type Ledger struct {
-	w        *World
-	commands []ledgerEntry // indexed by tag
-	answered uint64        // the highest position that any client has seen
+	world            *World
+	commands         []trackedCommand // indexed by tag
+	maxAckedPosition uint64           // the highest position that any client has seen
 }
 
-type ledgerEntry struct {
-	floor    uint64 // the value of Ledger.answered when the command began
-	position uint64 // 0 until the command is executed
-	refused  bool
+type trackedCommand struct {
+	ackedPositionAtStart uint64 // the value of Ledger.maxAckedPosition when the command began
+	executedPosition     uint64 // 0 until the command is executed
+	refused              bool
 }
 
 // NewLedger returns an empty ledger.
-func NewLedger(w *World) *Ledger { return &Ledger{w: w} }
+func NewLedger(w *World) *Ledger { return &Ledger{world: w} }
 
 // Begin records that a client is about to send a command, and returns the command's tag.
 func (l *Ledger) Begin() (tag int) {
-	l.commands = append(l.commands, ledgerEntry{floor: l.answered})
+	l.commands = append(l.commands, trackedCommand{ackedPositionAtStart: l.maxAckedPosition})
 	return len(l.commands) - 1
 }
 
@@ -39,28 +39,28 @@ func (l *Ledger) Begin() (tag int) {
 // a revision) in the cluster's history.
 func (l *Ledger) Executed(tag int, position uint64) {
 	switch c := &l.commands[tag]; {
-	case c.position != 0:
-		l.w.Fail("exactly once", "command %d was executed twice, at positions %d and %d", tag,
-			c.position, position)
+	case c.executedPosition != 0:
+		l.world.Fail("exactly once", "command %d was executed twice, at positions %d and %d", tag,
+			c.executedPosition, position)
 	case c.refused:
-		l.w.Fail("exactly once", "command %d was executed after it had been refused", tag)
-	case position <= c.floor:
-		l.w.Fail("linearizability", "command %d was executed at position %d, but a client had "+
-			"seen position %d before the command began", tag, position, c.floor)
+		l.world.Fail("exactly once", "command %d was executed after it had been refused", tag)
+	case position <= c.ackedPositionAtStart:
+		l.world.Fail("linearizability", "command %d was executed at position %d, but a client had "+
+			"seen position %d before the command began", tag, position, c.ackedPositionAtStart)
 	default:
-		c.position = position
+		c.executedPosition = position
 	}
 }
 
 // Succeeded records that a command has returned a result, and returns the slot or revision at which
 // the command took effect.
 func (l *Ledger) Succeeded(tag int) (position uint64) {
-	position = l.commands[tag].position
+	position = l.commands[tag].executedPosition
 	if position == 0 {
-		l.w.Fail("exactly once", "command %d returned a result but was not executed", tag)
+		l.world.Fail("exactly once", "command %d returned a result but was not executed", tag)
 	}
-	l.answered = max(l.answered, position)
-	l.w.result.Answers++
+	l.maxAckedPosition = max(l.maxAckedPosition, position)
+	l.world.result.Answers++
 	return position
 }
 
@@ -71,9 +71,9 @@ func (l *Ledger) Failed(tag int, err error) {
 	if errors.Is(err, base.ErrUnknownOutcome) || errors.Is(err, context.DeadlineExceeded) {
 		return
 	}
-	if c := &l.commands[tag]; c.position != 0 {
-		l.w.Fail("exactly once", "command %d was executed, but its client got an error: %v", tag,
-			err)
+	if c := &l.commands[tag]; c.executedPosition != 0 {
+		l.world.Fail("exactly once", "command %d was executed, but its client got an error: %v",
+			tag, err)
 	} else {
 		c.refused = true
 	}
@@ -82,13 +82,14 @@ func (l *Ledger) Failed(tag int, err error) {
 // BeginRead records the start of a read. Call the returned function with the slot or revision that
 // the read observed, to check that the read is not stale.
 func (l *Ledger) BeginRead() (end func(position uint64)) {
-	floor := l.answered
+	floor := l.maxAckedPosition
 	return func(position uint64) {
 		if position < floor {
-			l.w.Fail("linearizability", "a read returned the state at position %d, but a client "+
-				"had seen position %d before the read began", position, floor)
+			l.world.Fail("linearizability",
+				"a read returned the state at position %d, but a client "+
+					"had seen position %d before the read began", position, floor)
 		}
-		l.answered = max(l.answered, position)
-		l.w.result.Answers++
+		l.maxAckedPosition = max(l.maxAckedPosition, position)
+		l.world.result.Answers++
 	}
 }

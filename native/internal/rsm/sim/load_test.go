@@ -39,7 +39,7 @@ var (
 
 // A loadTest sends puts to three nodes of the key-value store, without waiting for the answers.
 type loadTest struct {
-	*script
+	*scriptRunner
 	bottleneck
 	puts []*put
 }
@@ -61,7 +61,7 @@ func (c *put) Answer(_ []byte, err error) {
 func (c *put) Flush()     {}
 func (c *put) Gone() bool { return c.timeout != 0 && c.w.now >= c.sentAt+c.timeout }
 func (c *put) Deadline() (time.Time, bool) {
-	return epoch.Add(c.sentAt + c.timeout), c.timeout != 0
+	return simulationStartTime.Add(c.sentAt + c.timeout), c.timeout != 0
 }
 
 // loadService implements the part of Writer that a loadTest needs.
@@ -94,14 +94,14 @@ func (s loadService) Chosen(_ paxos.Slot, e *paxos.Entry) (hash uint64, known bo
 // executed.
 func runLoad(t *testing.T, b bottleneck, steps func(*loadTest)) {
 	w := newWorld(1, Options{})
-	w.Plan = scriptPlan(3)
+	w.Plan = faultFreePlan(3)
 	w.Plan.Limits, w.Plan.Election, w.Plan.ScrubPause = base.DefaultLimits(), time.Second, 0
 	w.Plan.Limits.EntryBytes, w.Plan.Limits.BatchBytes = 128<<10, 256<<10
 	w.Plan.LinkTime = 5 * time.Millisecond
 	b.impose(&w.Plan)
 	l := &loadTest{bottleneck: b}
-	r := w.runScript(loadService{test: l}, func(s *script) {
-		l.script = s
+	r := w.runScript(loadService{test: l}, func(s *scriptRunner) {
+		l.scriptRunner = s
 		s.makeLeader(1)
 		l.delayLinks(b.delay)
 		s.sleep(time.Second)
@@ -119,7 +119,7 @@ func runLoad(t *testing.T, b bottleneck, steps func(*loadTest)) {
 func (l *loadTest) delayLinks(delay time.Duration) {
 	for from := range l.links {
 		for to := range l.links {
-			l.links[from][to].delay = delay
+			l.links[from][to].extraDelay = delay
 		}
 	}
 }
@@ -162,7 +162,7 @@ func (l *loadTest) timed(what string, id paxos.NodeID, limit time.Duration,
 		defer cancel()
 		l.operator.lastErr = call(ctx, p.Node.(*node.Node))
 	}, func() { returned = true })
-	l.await(2*limit, func() bool { return returned })
+	l.runUntil(2*limit, func() bool { return returned })
 	l.require(returned && l.operator.lastErr == nil, "overload",
 		fmt.Sprintf("%s fails at node %d", what, id))
 }

@@ -14,12 +14,14 @@ import (
 // This file has the membership changes of a random run, and the faults that are aimed at them.
 
 const (
-	// switchStall outlasts the time for which a removal waits for the writes that follow it.
-	switchStall = 2*request.ChangeGrace + time.Second
-	// removalTrials is how often a run with membership changes calls runRemovalTrial.
-	removalTrials = 4
-	// changeLimit is the time within which running nodes must settle a membership change.
-	changeLimit = 30 * time.Second
+	// reconfigStallDuration outlasts the time for which a removal waits for the writes that follow
+	// it.
+	reconfigStallDuration = 2*request.ChangeGrace + time.Second
+	// memberRemovalsPerRun is how often a run with membership changes calls removeMemberUnderFault.
+	memberRemovalsPerRun = 4
+	// membershipChangeTimeout is the time within which running nodes must settle a membership
+	// change.
+	membershipChangeTimeout = 30 * time.Second
 )
 
 // changeMembers adds a node, removes one, or moves the leadership.
@@ -28,7 +30,7 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 		return
 	}
 	w.markFaultActive(20 * time.Second)
-	w.runChange(func(ctx context.Context, p *Process) {
+	w.runMembershipChange(func(ctx context.Context, p *Process) {
 		// Pass the current configuration number (era), so that a change with an unknown outcome
 		// cannot take effect after a later change.
 		r := adminapi.MemberRequest{Op: Pick(w.Random, "add", "remove", "remove", "lead"),
@@ -38,22 +40,22 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 		case r.Op == "add":
 			w.addNode(ctx, p, r)
 		case r.Op == "lead":
-			_ = p.member(ctx, r) // any outcome is acceptable
-		case w.anyLoss(): // the target may have the last copy of an entry
+			_ = p.sendMemberRequest(ctx, r) // any outcome is acceptable
+		case w.hasUnrepairedDamage(): // the target may have the last copy of an entry
 		default:
 			w.logEvent(target.ID(), "is about to be removed")
 			m := target.machine
-			m.removals++
+			m.removalRequests++
 			if w.Chance(2) {
-				w.stallAtSwitch()
-				r.WaitMS += switchStall.Milliseconds()
+				w.stallDisksAtReconfig()
+				r.WaitMS += reconfigStallDuration.Milliseconds()
 			}
-			switch err := p.member(ctx, r); {
-			case err == nil && w.Chance(3): // leave the node running; addAgain adds it back later
+			switch err := p.sendMemberRequest(ctx, r); {
+			case err == nil && w.Chance(3): // leave the node running for addRemovedNodeBack
 			case err == nil:
-				w.After(0, func() { w.retire(m, down) })
-			case isRefusal(err):
-				m.removals-- // a refused removal must never take effect
+				w.After(0, func() { w.retireMachine(m, down) })
+			case isMemberChangeRefused(err):
+				m.removalRequests-- // a refused removal must never take effect
 			}
 		}
 	})
@@ -79,56 +81,59 @@ func (w *World) addNode(ctx context.Context, p *Process, r adminapi.MemberReques
 		fallthrough
 	default:
 		r.Node = uint8(id)
-		_ = p.member(ctx, r)
+		_ = p.sendMemberRequest(ctx, r)
 	}
 }
 
-// retire permanently switches off a removed machine. To check that the removal is durable, it then
-// cuts the power everywhere: always if a disk is stalled, and otherwise half of the time.
-func (w *World) retire(m *Machine, down time.Duration) {
+// retireMachine permanently switches off a removed machine. To check that the removal is durable,
+// it then cuts the power everywhere: always if a disk is stalled, and otherwise half of the time.
+func (w *World) retireMachine(m *Machine, down time.Duration) {
 	w.logEvent(m.ID, "is switched off permanently")
 	if m.retired = true; m.process != nil {
 		w.kill(m.process, 0)
 	}
-	stalled := func(m *Machine) bool { return m.stalledUntil > w.now }
-	if !w.healed && (slices.ContainsFunc(w.activeMachines(), stalled) || w.Chance(2)) {
+	stalled := func(m *Machine) bool { return m.diskStalledUntil > w.now }
+	if !w.faultsEnded && (slices.ContainsFunc(w.activeMachines(), stalled) || w.Chance(2)) {
 		w.cutAllPower(nil, down)
 	}
 }
 
-// stallAtSwitch makes each disk stall as soon as its node has learned that the next configuration
-// is in effect. A power cut alone rarely catches a node that reports a removal too early, because
-// the writes that exclude the removed disk make the removal durable as a side effect.
-func (w *World) stallAtSwitch() {
+// stallDisksAtReconfig makes each disk stall as soon as its node has learned that the next
+// configuration is in effect. A power cut alone rarely catches a node that reports a removal too
+// early, because the writes that exclude the removed disk make the removal durable as a side
+// effect.
+func (w *World) stallDisksAtReconfig() {
 	for _, p := range w.processes() {
-		p.stallsAfter = p.Engine.Status().Era
+		p.stallDiskAfterConfig = p.Engine.Status().Era
 	}
 }
 
-// stallIfSwitched is called before each disk job, and begins the stall that stallAtSwitch planned.
-func (p *Process) stallIfSwitched() {
-	if p.stallsAfter == 0 {
+// stallDiskIfReconfigured is called before each disk job, and begins the stall that
+// stallDisksAtReconfig planned.
+func (p *Process) stallDiskIfReconfigured() {
+	if p.stallDiskAfterConfig == 0 {
 		return
 	}
-	if r := p.observer.replica; r.Era().Era > p.stallsAfter && r.Prefix()+1 >= r.Era().From {
-		lasts := switchStall
-		if !p.w.healed {
-			lasts = min(lasts, p.w.Plan.Duration-p.w.now)
+	r := p.replicaObserver.replica
+	if r.Era().Era > p.stallDiskAfterConfig && r.Prefix()+1 >= r.Era().From {
+		lasts := reconfigStallDuration
+		if !p.world.faultsEnded {
+			lasts = min(lasts, p.world.Plan.Duration-p.world.now)
 		}
-		p.stallsAfter = 0
-		p.w.stallDisk(p, lasts)
+		p.stallDiskAfterConfig = 0
+		p.world.stallDisk(p, lasts)
 	}
 }
 
-// runRemovalTrial removes a member from a cluster that has recovered and is idle, and aims one
-// fault at the removal. Every node must then serve again.
-func (w *World) runRemovalTrial() {
+// removeMemberUnderFault removes a member from a cluster that has recovered and is idle, and aims
+// one fault at the removal. Every node must then serve again.
+func (w *World) removeMemberUnderFault() {
 	o := &w.operator
-	o.removalTrials, o.lastTrialAt, o.served = o.removalTrials+1, w.now, 0
+	o.removalsAttempted, o.lastRemovalAt, o.recoveredNodes = o.removalsAttempted+1, w.now, 0
 	switch leader := w.leader(); {
-	case leader == nil || len(w.activeMachines()) == 1 || w.anyLoss():
-	case o.removalTrials < removalTrials:
-		w.interruptRemoval(leader, w.AnyProcess())
+	case leader == nil || len(w.activeMachines()) == 1 || w.hasUnrepairedDamage():
+	case o.removalsAttempted < memberRemovalsPerRun:
+		w.isolateLeaderDuringRemoval(leader, w.AnyProcess())
 	default:
 		w.cutPowerAfterRemoval(w.AnyProcess())
 	}
@@ -136,26 +141,26 @@ func (w *World) runRemovalTrial() {
 
 // cutPowerAfterRemoval removes a node, and cuts the power as soon as the removal has returned.
 func (w *World) cutPowerAfterRemoval(target *Process) {
-	w.service.Finish(target)
-	w.stallAtSwitch()
-	w.runChange(func(_ context.Context, p *Process) {
-		if p.removeInTime(target.ID()) == nil {
+	w.serviceUnderTest.Finish(target)
+	w.stallDisksAtReconfig()
+	w.runMembershipChange(func(_ context.Context, p *Process) {
+		if p.removeMemberWithTimeout(target.ID()) == nil {
 			w.After(0, func() {
-				w.retire(target.machine, 0)
+				w.retireMachine(target.machine, 0)
 				w.cutAllPower(nil, 0)
 			})
 		}
 	})
 }
 
-// interruptRemoval removes the target or an announced node, and isolates the leader for long enough
-// to depose it. While other faults are active, any change may time out, so only this trial can show
-// that a change is stuck.
-func (w *World) interruptRemoval(leader, target *Process) {
-	w.runChange(func(ctx context.Context, p *Process) {
+// isolateLeaderDuringRemoval removes the target or an announced node, and isolates the leader for
+// long enough to depose it. While other faults are active, any change may time out, so only this
+// trial can show that a change is stuck.
+func (w *World) isolateLeaderDuringRemoval(leader, target *Process) {
+	w.runMembershipChange(func(ctx context.Context, p *Process) {
 		id := target.ID()
 		if w.Chance(2) {
-			address := fmt.Sprintf("planned%d.test:2380", w.operator.removalTrials)
+			address := fmt.Sprintf("planned%d.test:2380", w.operator.removalsAttempted)
 			plan, err := p.Engine.PlanMember(ctx, []string{address}, true)
 			if err != nil {
 				return
@@ -166,29 +171,33 @@ func (w *World) interruptRemoval(leader, target *Process) {
 			w.logEvent(leader.ID(), "is isolated")
 			w.isolate(leader.machine, 3*w.Plan.Election)
 		})
-		_ = p.removeInTime(id) // a refusal is acceptable
+		_ = p.removeMemberWithTimeout(id) // a refusal is acceptable
 	})
 }
 
-// removeInTime removes a node, and fails the run if the removal times out with an unknown outcome.
-func (p *Process) removeInTime(id paxos.NodeID) error {
-	w, m, begin := p.w, p.w.machines[id], p.w.now
+// removeMemberWithTimeout removes a node, and fails the run if the removal times out with an
+// unknown outcome.
+func (p *Process) removeMemberWithTimeout(id paxos.NodeID) error {
+	w, m, begin := p.world, p.world.machines[id], p.world.now
 	w.logEvent(p.ID(), fmt.Sprint("is asked to remove node ", id))
 	if m != nil {
-		m.removals++
+		m.removalRequests++
 	}
-	err := p.member(context.Background(), adminapi.MemberRequest{Op: "remove", Node: uint8(id),
-		WaitMS: changeLimit.Milliseconds()})
+	err := p.sendMemberRequest(context.Background(),
+		adminapi.MemberRequest{Op: "remove", Node: uint8(id),
+			WaitMS: membershipChangeTimeout.Milliseconds()})
 	// A node of an older release is never told that it is excluded, so it can only time out.
-	uninformed := w.Plan.Older && p.ID() == 1 && p.machine.removals > 0
-	if refused := isRefusal(err); refused && m != nil {
-		m.removals--
-	} else if err != nil && !refused && !uninformed && w.now-begin >= changeLimit {
+	uninformed := w.Plan.Older && p.ID() == 1 && p.machine.removalRequests > 0
+	if refused := isMemberChangeRefused(err); refused && m != nil {
+		m.removalRequests--
+	} else if err != nil && !refused && !uninformed && w.now-begin >= membershipChangeTimeout {
 		w.Fail("stuck change", "node %d did not settle the removal of node %d: %v%s", p.ID(), id,
 			err, w.describeNodes())
 	}
 	return err
 }
 
-// isRefusal reports whether an error guarantees that a membership change has no effect.
-func isRefusal(err error) bool { return adminapi.CodeOf(err) == adminapi.FailedPrecondition }
+// isMemberChangeRefused reports whether an error guarantees that a membership change has no effect.
+func isMemberChangeRefused(err error) bool {
+	return adminapi.CodeOf(err) == adminapi.FailedPrecondition
+}

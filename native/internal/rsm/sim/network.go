@@ -11,133 +11,134 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// laneBytes is the size of a link's backlog above which low-priority (bulk) messages are dropped.
-// As in package wire, a whole window of commands always fits.
-const laneBytes = 1 << 20
+// maxLinkBacklogBytes is the size of a link's backlog above which low-priority (bulk) messages are
+// dropped. As in package wire, a whole window of commands always fits.
+const maxLinkBacklogBytes = 1 << 20
 
-// A link is the one-way network path from one machine to another.
-type link struct {
-	cut       bool
-	delay     time.Duration // added to the normal latency, Plan.LinkTime
-	busyUntil time.Duration // when the link will have finished sending its queued data
+// A networkLink is the one-way network path from one machine to another.
+type networkLink struct {
+	isCut      bool
+	extraDelay time.Duration // added to the normal latency, Plan.LinkTime
+	busyUntil  time.Duration // when the link will have finished sending its queued data
 }
 
-// network implements base.Network with the same guarantees as package wire. Each process dials
+// simTransport implements base.Network with the same guarantees as package wire. Each process dials
 // every peer and sends only on the connections that it dialed. Messages may be lost, but those in
 // the same lane (priority class) arrive in order.
-type network struct {
-	p      *Process
-	cfg    wire.Config
-	peers  [paxos.MaxNodes]*connection
-	closed bool
-	// inbound is the newest connection from each node. Messages on older ones are dropped.
-	inbound [paxos.MaxNodes]*session
+type simTransport struct {
+	process *Process
+	cfg     wire.Config
+	peers   [paxos.MaxNodes]*outboundPeer
+	closed  bool
+	// inboundSessions is the newest connection from each node. Messages on older ones are dropped.
+	inboundSessions [paxos.MaxNodes]*peerSession
 }
 
-// A connection is the dialing side's state for one peer. It persists across reconnections.
-type connection struct {
-	to      paxos.NodeID
-	session *session // nil while the peer is down
-	backoff time.Duration
-	refusal string
-	queued  [][]byte
-	arrival [2]time.Duration // when the latest message of each priority arrives
+// An outboundPeer is the dialing side's state for one peer. It persists across reconnections.
+type outboundPeer struct {
+	id             paxos.NodeID
+	session        *peerSession // nil while the peer is down
+	redialBackoff  time.Duration
+	refusalReason  string
+	queuedMessages [][]byte
+	lastArrivalAt  [2]time.Duration // when the latest message of each priority arrives
 }
 
-// A session is one established connection. It lasts from a handshake until either end closes it.
-type session struct {
-	from, to                *network
+// A peerSession is one established connection. It lasts from a handshake until either end closes
+// it.
+type peerSession struct {
+	dialer, listener        *simTransport
 	localHello, remoteHello wire.Hello
 }
 
 // NewNetwork implements base.Env.
 func (p *Process) NewNetwork(c wire.Config) (base.Network, error) {
-	p.network = &network{p: p, cfg: c}
+	p.network = &simTransport{process: p, cfg: c}
 	return p.network, nil
 }
 
 // Connect ignores the address, because a simulated machine never changes its address.
-func (n *network) Connect(node uint8, _ string) error {
+func (n *simTransport) Connect(node uint8, _ string) error {
 	if n.peers[node] == nil {
-		c := &connection{to: paxos.NodeID(node)}
+		c := &outboundPeer{id: paxos.NodeID(node)}
 		n.peers[node] = c
 		n.redial(c)
 	}
 	return nil
 }
 
-func (n *network) Offer(node uint8, url string) error { return n.Connect(node, url) }
+func (n *simTransport) Offer(node uint8, url string) error { return n.Connect(node, url) }
 
-func (n *network) Disconnect(node uint8) { n.peers[node] = nil }
+func (n *simTransport) Disconnect(node uint8) { n.peers[node] = nil }
 
 // redial drops the current session and dials again, with the same exponential backoff as package
 // wire.
-func (n *network) redial(c *connection) {
-	w := n.p.w
-	pause := w.Between(c.backoff/2, c.backoff) + 3*w.messageDelay(n.p.ID(), c.to)
-	c.session, c.queued = nil, nil
-	c.backoff = min(max(2*c.backoff, 50*time.Millisecond), 2*time.Second)
-	w.schedule(n.p, pause, func() {
-		if n.peers[c.to] == c && !n.closed && !n.handshake(c) {
+func (n *simTransport) redial(c *outboundPeer) {
+	w := n.process.world
+	pause := w.Between(c.redialBackoff/2, c.redialBackoff) + 3*w.messageDelay(n.process.ID(), c.id)
+	c.session, c.queuedMessages = nil, nil
+	c.redialBackoff = min(max(2*c.redialBackoff, 50*time.Millisecond), 2*time.Second)
+	w.schedule(n.process, pause, func() {
+		if n.peers[c.id] == c && !n.closed && !n.handshake(c) {
 			n.redial(c)
 		}
 	})
 }
 
-func (n *network) handshake(c *connection) bool {
-	w, from := n.p.w, n.p.ID()
-	other := w.runningProcess(c.to)
-	if other == nil || other.paused || other.network.closed || w.partitioned(from, c.to) {
-		c.refusal = ""
+func (n *simTransport) handshake(c *outboundPeer) bool {
+	w, from := n.process.world, n.process.ID()
+	other := w.runningProcess(c.id)
+	if other == nil || other.paused || other.network.closed || w.partitioned(from, c.id) {
+		c.refusalReason = ""
 		return false
 	}
-	s := &session{from: n, to: other.network, localHello: n.hello(),
-		remoteHello: other.network.hello()}
-	if err := s.to.admit(&s.remoteHello, &s.localHello); err != nil {
-		c.refusal = err.Error()
+	s := &peerSession{dialer: n, listener: other.network, localHello: n.localHello(),
+		remoteHello: other.network.localHello()}
+	if err := s.listener.admitPeer(&s.remoteHello, &s.localHello); err != nil {
+		c.refusalReason = err.Error()
 		return false
 	}
-	s.to.cfg.OnHello(s.localHello)
-	if err := n.admit(&s.localHello, &s.remoteHello); err != nil {
-		c.refusal = err.Error()
+	s.listener.cfg.OnHello(s.localHello)
+	if err := n.admitPeer(&s.localHello, &s.remoteHello); err != nil {
+		c.refusalReason = err.Error()
 		return false
 	}
 	n.cfg.OnHello(s.remoteHello)
-	c.session, c.backoff, c.refusal, s.to.inbound[from] = s, 0, "", s
-	w.history.recordHello(&s.localHello)
+	c.session, c.redialBackoff, c.refusalReason, s.listener.inboundSessions[from] = s, 0, "", s
+	w.chosenHistory.recordVoterDisk(&s.localHello)
 	return true
 }
 
-func (n *network) hello() wire.Hello {
+func (n *simTransport) localHello() wire.Hello {
 	h := n.cfg.Hello()
-	if h.Version = wire.Version; n.p.w.Plan.Older && h.Node == 1 {
+	if h.Version = wire.Version; n.process.world.Plan.Older && h.Node == 1 {
 		h.Messages = 0
-	} else if n.p.w.Plan.unpaired {
+	} else if n.process.world.Plan.noVoteSharing {
 		h.Messages = 1
 	}
 	return h
 }
 
-func (n *network) admit(mine, theirs *wire.Hello) error {
+func (n *simTransport) admitPeer(mine, theirs *wire.Hello) error {
 	if err := errors.Join(mine.Check(theirs), n.cfg.Judge(*theirs)); err != nil {
 		return err
 	}
 	// Admit refuses a peer whose disk has lost acknowledged records. That is a bug unless the peer
 	// could not detect the loss itself.
 	if err := n.cfg.Admit(*theirs); err != nil {
-		w := n.p.w
-		if m := w.machines[theirs.Node]; m.restored {
-			m.refusal = err
-		} else if !w.excuseLoss(m, math.MaxUint64) {
+		w := n.process.world
+		if m := w.machines[theirs.Node]; m.diskRolledBack {
+			m.refusedToRunErr = err
+		} else if !w.endIfLossUndetectable(m, math.MaxUint64) {
 			w.Fail("refused", "node %d refused a peer whose disk needs no replacement: %v",
-				n.p.ID(), err)
+				n.process.ID(), err)
 		}
 		return err
 	}
 	return nil
 }
 
-func (n *network) Send(to uint8, lane wire.Lane, msg []byte) error {
+func (n *simTransport) Send(to uint8, lane wire.Lane, msg []byte) error {
 	if lane == wire.Bulk {
 		defer n.Flush(to)
 		return n.Queue(to, msg)
@@ -145,41 +146,42 @@ func (n *network) Send(to uint8, lane wire.Lane, msg []byte) error {
 	if n.peers[to] == nil {
 		return wire.ErrNoPeer
 	}
-	n.transmit(n.peers[to], lane, [][]byte{bytes.Clone(msg)})
+	n.sendFrame(n.peers[to], lane, [][]byte{bytes.Clone(msg)})
 	return nil
 }
 
-func (n *network) Queue(to uint8, msg []byte) error {
+func (n *simTransport) Queue(to uint8, msg []byte) error {
 	c := n.peers[to]
 	if c == nil {
 		return wire.ErrNoPeer
 	}
-	c.queued = append(c.queued, bytes.Clone(msg))
+	c.queuedMessages = append(c.queuedMessages, bytes.Clone(msg))
 	return nil
 }
 
-func (n *network) Flush(to uint8) {
-	if c := n.peers[to]; c != nil && len(c.queued) > 0 {
-		n.transmit(c, wire.Bulk, c.queued)
-		c.queued = nil
+func (n *simTransport) Flush(to uint8) {
+	if c := n.peers[to]; c != nil && len(c.queuedMessages) > 0 {
+		n.sendFrame(c, wire.Bulk, c.queuedMessages)
+		c.queuedMessages = nil
 	}
 }
 
-// transmit sends messages as one frame.
-func (n *network) transmit(c *connection, lane wire.Lane, messages [][]byte) {
-	w, from, s, size := n.p.w, n.p.ID(), c.session, 0
-	l := &w.links[from][c.to]
-	if s == nil || n.p.dead || l.cut || !w.healed && w.Plan.Loss > 0 && w.Chance(w.Plan.Loss) {
+// sendFrame sends messages as one frame.
+func (n *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]byte) {
+	w, from, s, size := n.process.world, n.process.ID(), c.session, 0
+	l := &w.links[from][c.id]
+	if s == nil || n.process.dead || l.isCut ||
+		!w.faultsEnded && w.Plan.Loss > 0 && w.Chance(w.Plan.Loss) {
 		return
 	}
 	for _, m := range messages {
 		size += len(m)
-		w.hashBytes(m)
+		w.addBytesToRunHash(m)
 	}
 	leaves, purpose := w.now, wire.ForUrgent
 	if lane == wire.Bulk {
-		if purpose = wire.ForBulk; n.Backlog(uint8(c.to)).Bytes >
-			max(laneBytes, w.Plan.Limits.WindowBytes) {
+		if purpose = wire.ForBulk; n.Backlog(uint8(c.id)).Bytes >
+			max(maxLinkBacklogBytes, w.Plan.Limits.WindowBytes) {
 			return
 		}
 		if rate := w.Plan.Bandwidth; rate > 0 {
@@ -188,21 +190,21 @@ func (n *network) transmit(c *connection, lane wire.Lane, messages [][]byte) {
 			leaves = l.busyUntil
 		}
 	}
-	c.arrival[lane] = max(c.arrival[lane], leaves+w.messageDelay(from, c.to))
-	w.schedule(s.to.p, c.arrival[lane]-w.now, func() {
-		if s.to.inbound[from] != s || s.to.closed {
+	c.lastArrivalAt[lane] = max(c.lastArrivalAt[lane], leaves+w.messageDelay(from, c.id))
+	w.schedule(s.listener.process, c.lastArrivalAt[lane]-w.now, func() {
+		if s.listener.inboundSessions[from] != s || s.listener.closed {
 			return
 		}
 		for _, m := range messages {
-			s.to.cfg.Receive(uint8(from), s.localHello.Life, m)
+			s.listener.cfg.Receive(uint8(from), s.localHello.Life, m)
 		}
-		s.to.cfg.OnFrame(purpose)
+		s.listener.cfg.OnFrame(purpose)
 	})
 }
 
-func (n *network) Backlog(to uint8) wire.Backlog {
-	w := n.p.w
-	rate, busy := w.Plan.Bandwidth, w.links[n.p.ID()][to].busyUntil-w.now
+func (n *simTransport) Backlog(to uint8) wire.Backlog {
+	w := n.process.world
+	rate, busy := w.Plan.Bandwidth, w.links[n.process.ID()][to].busyUntil-w.now
 	if rate == 0 || n.peers[to] == nil {
 		return wire.Backlog{}
 	}
@@ -210,75 +212,76 @@ func (n *network) Backlog(to uint8) wire.Backlog {
 		PerSecond: float64(rate)}
 }
 
-func (n *network) Status() (all []wire.PeerStatus) {
+func (n *simTransport) Status() (all []wire.PeerStatus) {
 	for id, c := range n.peers {
 		if c == nil {
 			continue
 		}
-		s := wire.PeerStatus{Node: uint8(id), Refused: c.refusal != "", Why: c.refusal}
+		s := wire.PeerStatus{Node: uint8(id), Refused: c.refusalReason != "", Why: c.refusalReason}
 		if c.session != nil {
 			s.Up, s.Data, s.Hello = true, true, c.session.remoteHello
-			s.RTT = n.p.w.roundTrip(n.p.ID(), c.to)
+			s.RTT = n.process.world.roundTripTime(n.process.ID(), c.id)
 		}
 		all = append(all, s)
 	}
 	return all
 }
 
-func (n *network) Stats() wire.Stats { return wire.Stats{} }
+func (n *simTransport) Stats() wire.Stats { return wire.Stats{} }
 
 // Refresh ends all sessions of this process, both outbound and inbound.
-func (n *network) Refresh() {
+func (n *simTransport) Refresh() {
 	for id, c := range n.peers {
 		if c != nil && c.session != nil {
 			n.redial(c)
 		}
-		if s := n.inbound[id]; s != nil {
-			s.breakAfter(n.p.w.messageDelay(n.p.ID(), paxos.NodeID(id)), func() bool {
+		if s := n.inboundSessions[id]; s != nil {
+			delay := n.process.world.messageDelay(n.process.ID(), paxos.NodeID(id))
+			s.disconnectAfter(delay, func() bool {
 				return true
 			})
 		}
 	}
 }
 
-func (n *network) Close() {
+func (n *simTransport) Close() {
 	n.closed = true
 	n.Refresh()
 }
 
-// breakAfter waits for d and then, if broken returns true, makes the dialer drop the session and
-// redial.
-func (s *session) breakAfter(d time.Duration, broken func() bool) {
-	n := s.from
-	n.p.w.schedule(n.p, d, func() {
-		if c := n.peers[s.to.p.ID()]; c != nil && c.session == s && broken() {
+// disconnectAfter waits for d and then, if broken returns true, makes the dialer drop the session
+// and redial.
+func (s *peerSession) disconnectAfter(d time.Duration, broken func() bool) {
+	n := s.dialer
+	n.process.world.schedule(n.process, d, func() {
+		if c := n.peers[s.listener.process.ID()]; c != nil && c.session == s && broken() {
 			n.redial(c)
 		}
 	})
 }
 
-// timeOut simulates the ping timeout. When the timeout expires, it breaks each incoming connection
-// whose dialer still cannot hear this process.
-func (n *network) timeOut(silent func(dialer paxos.NodeID) bool) {
-	for id, s := range n.inbound {
+// simulatePingTimeout simulates the ping timeout. When the timeout expires, it breaks each incoming
+// connection whose dialer still cannot hear this process.
+func (n *simTransport) simulatePingTimeout(silent func(dialer paxos.NodeID) bool) {
+	for id, s := range n.inboundSessions {
 		if s != nil {
-			s.breakAfter(wire.DefaultTimeout, func() bool { return silent(paxos.NodeID(id)) })
+			s.disconnectAfter(wire.DefaultTimeout, func() bool { return silent(paxos.NodeID(id)) })
 		}
 	}
 }
 
 // messageDelay returns a random latency for one message.
 func (w *World) messageDelay(from, to paxos.NodeID) time.Duration {
-	return w.Between(w.Plan.LinkTime/2, w.Plan.LinkTime) + w.links[from][to].delay
+	return w.Between(w.Plan.LinkTime/2, w.Plan.LinkTime) + w.links[from][to].extraDelay
 }
 
-// roundTrip returns the mean time of a ping.
-func (w *World) roundTrip(a, b paxos.NodeID) time.Duration {
-	return w.Plan.LinkTime*3/2 + w.links[a][b].delay + w.links[b][a].delay
+// roundTripTime returns the mean time of a ping.
+func (w *World) roundTripTime(a, b paxos.NodeID) time.Duration {
+	return w.Plan.LinkTime*3/2 + w.links[a][b].extraDelay + w.links[b][a].extraDelay
 }
 
 // partitioned reports whether the link is cut in either direction, so that no connection can be
 // made.
 func (w *World) partitioned(a, b paxos.NodeID) bool {
-	return w.links[a][b].cut || w.links[b][a].cut
+	return w.links[a][b].isCut || w.links[b][a].isCut
 }

@@ -15,151 +15,159 @@ import (
 // recover, and when an operator may replace its disk. It uses only the records that the replica
 // wrote and the bytes that the damage changed, and never asks the node what it has lost.
 
-// detectionDelay is the age at which the loss of a record must always be detected.
-const detectionDelay = time.Second
+// lossDetectionDelay is the age at which the loss of a record must always be detected.
+const lossDetectionDelay = time.Second
 
-// A journal lists the records that a node has written to its current disk.
-type journal struct {
-	writes        []write
-	durable       int           // the number of writes that the replica knows to be durable
-	detectable    int           // the number of writes whose loss must always be detected
-	writableSince time.Duration // the time since which the node has been able to write to its disk
+// A writeHistory lists the records that a node has written to its current disk.
+type writeHistory struct {
+	writes              []writtenRecord
+	durableCount        int // the number of writes that the replica knows to be durable
+	lossDetectableCount int // the number of writes whose loss must always be detected
+	diskWritableSince   time.Duration
 }
 
-// A write is a log record without its entries.
-type write struct {
+// A writtenRecord is a log record without its entries.
+type writtenRecord struct {
 	paxos.Record
 	durableAt time.Duration // when it became durable
 }
 
-func (j *journal) add(records []paxos.Record) {
+func (j *writeHistory) add(records []paxos.Record) {
 	for _, r := range records {
 		r.Entries = nil
-		j.writes = append(j.writes, write{Record: r})
+		j.writes = append(j.writes, writtenRecord{Record: r})
 	}
 }
 
-func (j *journal) persist(lsn paxos.LSN, now time.Duration) {
-	for ; j.durable < len(j.writes) && j.writes[j.durable].LSN <= lsn; j.durable++ {
-		j.writes[j.durable].durableAt = now
+func (j *writeHistory) markDurable(lsn paxos.LSN, now time.Duration) {
+	for ; j.durableCount < len(j.writes) && j.writes[j.durableCount].LSN <= lsn; j.durableCount++ {
+		j.writes[j.durableCount].durableAt = now
 	}
 }
 
-// markDetectable notes that the node is still running.
-func (j *journal) markDetectable(now time.Duration) {
-	for j.detectable < j.durable &&
-		max(j.writes[j.detectable].durableAt, j.writableSince)+detectionDelay <= now {
-		j.detectable++
+// markLossDetectable notes that the node is still running.
+func (j *writeHistory) markLossDetectable(now time.Duration) {
+	for j.lossDetectableCount < j.durableCount &&
+		now >= lossDetectionDelay+
+			max(j.writes[j.lossDetectableCount].durableAt, j.diskWritableSince) {
+		j.lossDetectableCount++
 	}
 }
 
-// stallUntil notes that the node cannot write to its disk until the given time.
-func (j *journal) stallUntil(until time.Duration) { j.writableSince = max(j.writableSince, until) }
+// markDiskStalledUntil notes that the node cannot write to its disk until the given time.
+func (j *writeHistory) markDiskStalledUntil(until time.Duration) {
+	j.diskWritableSince = max(j.diskWritableSince, until)
+}
 
-// A loss is the oracle's verdict on the damage to one disk.
-type loss struct {
-	*contents
-	disk        *memfs.Disk // a copy of the disk right after the damage
-	at          time.Duration
+// A damageAssessment is the oracle's verdict on the damage to one disk.
+type damageAssessment struct {
+	*dataDirContents
+	damagedDisk *memfs.Disk // a copy of the disk right after the damage
+	damagedAt   time.Duration
 	lostEntries []lostEntry
 
-	// hiddenFrom is the first record whose loss the node may fail to detect, or 0 if it must detect
-	// the whole loss.
-	hiddenFrom paxos.LSN
-	// replaceable means that the node may have lost its identity or both copies of its promise.
-	replaceable bool
+	// firstUndetectableLSN is the first record whose loss the node may fail to detect, or 0 if it
+	// must detect the whole loss.
+	firstUndetectableLSN paxos.LSN
+	// mayReplaceDisk means that the node may have lost its identity or both copies of its promise.
+	mayReplaceDisk bool
 }
 
 // assessDamage returns the loss that damage would cause on a machine, without damaging it.
-func (w *World) assessDamage(m *Machine, damage ...Damage) *loss {
-	l := &loss{disk: m.disk.Copy(), at: w.now}
+func (w *World) assessDamage(m *Machine, damage ...Damage) *damageAssessment {
+	l := &damageAssessment{damagedDisk: m.disk.Copy(), damagedAt: w.now}
 	for _, d := range damage {
-		w.applyDamage(d, m, l.disk)
+		w.applyDamage(d, m, l.damagedDisk)
 	}
-	l.contents = w.compareDisks(m.disk, l.disk)
-	l.lostEntries = l.contents.lostEntries()
+	l.dataDirContents = w.contentsAfterDamage(m.disk, l.damagedDisk)
+	l.lostEntries = l.dataDirContents.lostEntries()
 	summaries := 0
 	for _, d := range damage {
-		if slices.Contains(summaryFiles, d.File) {
+		if slices.Contains(logSummaryFiles, d.File) {
 			summaries++
 		}
 	}
-	l.replaceable = summaries == len(summaryFiles) && l.logDamaged
-	if !slices.ContainsFunc(l.records, func(r record) bool { return r.lost }) {
+	l.mayReplaceDisk = summaries == len(logSummaryFiles) && l.logDamaged
+	if !slices.ContainsFunc(l.logRecords, func(r storedLogRecord) bool { return r.lost }) {
 		return l
 	}
 
-	last, j := l.records[len(l.records)-1], &m.journal
+	last, j := l.logRecords[len(l.logRecords)-1], &m.writeHistory
 	exposed := last.LSN + 1 // the loss of this record or a later one can be hidden
-	if j.detectable > 0 {
-		exposed = j.writes[j.detectable-1].LSN + 1
+	if j.lossDetectableCount > 0 {
+		exposed = j.writes[j.lossDetectableCount-1].LSN + 1
 	} else if len(j.writes) > 0 {
 		exposed = 1
 	}
 	switch {
-	case l.replaceable: // only an intact later batch shows that a record is missing
+	case l.mayReplaceDisk: // only an intact later batch shows that a record is missing
 		exposed = 1
-		for _, r := range l.records {
+		for _, r := range l.logRecords {
 			if !r.lost {
-				exposed = r.batch
+				exposed = r.batchFirstLSN
 			}
 		}
-	case m.process == nil && !m.torn && len(damage) == summaries+1 && damage[0].oneBlock():
-		exposed = max(exposed, last.batch)
+	case m.process == nil && !m.hasTornWrite && len(damage) == summaries+1 &&
+		damage[0].affectsOneBlock():
+		exposed = max(exposed, last.batchFirstLSN)
 	}
-	if i := slices.IndexFunc(l.records, func(r record) bool {
+	if i := slices.IndexFunc(l.logRecords, func(r storedLogRecord) bool {
 		return r.lost && r.LSN >= exposed
 	}); i >= 0 {
-		l.hiddenFrom = l.records[i].LSN
+		l.firstUndetectableLSN = l.logRecords[i].LSN
 	}
-	if l.hiddenFrom != 0 && m.torn { // the node may not know which slots the records were for
+	// The node may not know which slots the records were for.
+	if l.firstUndetectableLSN != 0 && m.hasTornWrite {
 		l.lostEntries = append(l.lostEntries, lostEntry{slot: paxos.Forever})
 	}
 	return l
 }
 
 // inflictDamage damages a machine's disk. The page cache hides the damage if it can.
-func (w *World) inflictDamage(m *Machine, l *loss, damage ...Damage) {
+func (w *World) inflictDamage(m *Machine, l *damageAssessment, damage ...Damage) {
 	for _, d := range damage {
 		w.logEvent(m.ID, "suffers the damage "+d.String())
 		w.applyDamage(d, m, m.disk)
 	}
 	w.logf("oracle: snapshot %d, chosen prefix %d, needs (slot, ballot) %v, hidden from record %d",
-		l.snapshot, l.prefix, l.lostEntries, l.hiddenFrom)
-	m.loss, m.damaged = l, true
+		l.intactSnapshotSlot, l.chosenPrefix, l.lostEntries, l.firstUndetectableLSN)
+	m.unrepairedDamage, m.diskEverDamaged = l, true
 }
 
-// mustRecover reports whether the given machines must serve without an operator, and without the
-// other machines. They must if the voters that have lost nothing are a majority. They also must if
-// every lost entry is readable on a peer and some candidate can win an election.
-func (w *World) mustRecover(machines []*Machine) bool {
+// recoveryRequired reports whether the given machines must serve without an operator, and without
+// the other machines. They must if the voters that have lost nothing are a majority. They also must
+// if every lost entry is readable on a peer and some candidate can win an election.
+func (w *World) recoveryRequired(machines []*Machine) bool {
 	var needs []lostEntry
-	var holders []*contents
+	var holders []*dataDirContents
 	unharmed := 0
 	for _, m := range machines {
 		switch {
-		case m.loss != nil && m.loss.replaceable:
+		case m.unrepairedDamage != nil && m.unrepairedDamage.mayReplaceDisk:
 			return false
-		case m.loss != nil && len(m.loss.lostEntries) > 0:
-			needs = append(needs, m.loss.lostEntries...)
+		case m.unrepairedDamage != nil && len(m.unrepairedDamage.lostEntries) > 0:
+			needs = append(needs, m.unrepairedDamage.lostEntries...)
 		case m.isVoter():
 			unharmed++
 		}
 	}
-	if len(needs) == 0 || !w.hasFault(membershipChange) && 2*unharmed > len(w.activeMachines()) {
+	if len(needs) == 0 ||
+		!w.faultEnabled(membershipChangeFault) && 2*unharmed > len(w.activeMachines()) {
 		return true
 	}
 	for _, m := range machines {
 		switch {
 		case !m.isVoter():
-		case m.loss != nil:
-			holders = append(holders, m.loss.contents)
+		case m.unrepairedDamage != nil:
+			holders = append(holders, m.unrepairedDamage.dataDirContents)
 		default:
-			holders = append(holders, w.compareDisks(m.disk, m.disk))
+			holders = append(holders, w.contentsAfterDamage(m.disk, m.disk))
 		}
 	}
 	return !slices.ContainsFunc(needs, func(n lostEntry) bool {
-		return !slices.ContainsFunc(holders, func(c *contents) bool { return c.canSupply(n) })
+		return !slices.ContainsFunc(holders, func(c *dataDirContents) bool {
+			return c.canSupplyEntry(n)
+		})
 	}) && slices.ContainsFunc(machines, func(m *Machine) bool {
 		return w.canWinElection(m, machines, holders)
 	})
@@ -168,17 +176,18 @@ func (w *World) mustRecover(machines []*Machine) bool {
 // canWinElection reports whether a candidate gets enough reports on each undecided slot. It can use
 // a copy of an entry in place of its own lost vote, but not in place of a peer's, because a promise
 // does not give the ballot of a lost vote.
-func (w *World) canWinElection(candidate *Machine, machines []*Machine, holders []*contents) bool {
+func (w *World) canWinElection(candidate *Machine, machines []*Machine,
+	holders []*dataDirContents) bool {
 	var decided paxos.Slot
 	for _, c := range holders {
-		decided = max(decided, c.prefix, c.snapshot)
+		decided = max(decided, c.chosenPrefix, c.intactSnapshotSlot)
 	}
 	voters, lostBy := len(w.activeMachines()), map[paxos.Slot]int{}
 	for _, m := range machines {
-		if m == candidate || m.loss == nil {
+		if m == candidate || m.unrepairedDamage == nil {
 			continue
 		}
-		for _, n := range m.loss.lostEntries {
+		for _, n := range m.unrepairedDamage.lostEntries {
 			if lostBy[n.slot]++; n.slot > decided && 2*(len(machines)-lostBy[n.slot]) < voters {
 				return false
 			}
@@ -188,14 +197,14 @@ func (w *World) canWinElection(candidate *Machine, machines []*Machine, holders 
 }
 
 // isVoter reports whether the machine votes and is certain to remain a voter.
-func (m *Machine) isVoter() bool { return m.votes && m.removals == 0 && !m.wiped }
+func (m *Machine) isVoter() bool { return m.wasVoter && m.removalRequests == 0 && !m.diskWiped }
 
 // checkDurability checks that a replica that has just started remembers every promise and vote that
 // was durable. A vote counts as remembered if its slot is chosen, or if the node knows that it has
 // lost the vote. If the node has forgotten only records whose loss it could not detect, the run
 // ends.
 func (w *World) checkDurability(m *Machine, r *paxos.Replica, replayed []paxos.Record) {
-	if m.restored {
+	if m.diskRolledBack {
 		return
 	}
 	known := map[paxos.Slot]paxos.Ballot{}
@@ -206,8 +215,8 @@ func (w *World) checkDurability(m *Machine, r *paxos.Replica, replayed []paxos.R
 			}
 		}
 	}
-	j := &m.journal
-	j.writes = j.writes[:j.durable]
+	j := &m.writeHistory
+	j.writes = j.writes[:j.durableCount]
 	for _, x := range j.writes {
 		forgotten := ""
 		for s := max(x.Span.Lo, r.Prefix()+1); x.Kind == paxos.Accepted && s < x.Span.Hi; s++ {
@@ -218,66 +227,68 @@ func (w *World) checkDurability(m *Machine, r *paxos.Replica, replayed []paxos.R
 		if r.Promised() < x.Ballot {
 			forgotten = "promise"
 		}
-		if forgotten != "" && !w.excuseLoss(m, x.LSN) {
+		if forgotten != "" && !w.endIfLossUndetectable(m, x.LSN) {
 			w.Fail("forgotten "+forgotten, "node %d has forgotten the %s in record %d (ballot %v, "+
 				"slots %v)", m.ID, forgotten, x.LSN, x.Ballot, x.Span)
 		}
 	}
 }
 
-// excuseLoss reports whether a machine may have lost the given record without noticing. If so, it
-// ends the run, because the guarantees no longer hold.
-func (w *World) excuseLoss(m *Machine, lsn paxos.LSN) bool {
-	if m.loss == nil || m.loss.hiddenFrom == 0 || lsn < m.loss.hiddenFrom {
+// endIfLossUndetectable reports whether a machine may have lost the given record without noticing.
+// If so, it ends the run, because the guarantees no longer hold.
+func (w *World) endIfLossUndetectable(m *Machine, lsn paxos.LSN) bool {
+	if m.unrepairedDamage == nil || m.unrepairedDamage.firstUndetectableLSN == 0 ||
+		lsn < m.unrepairedDamage.firstUndetectableLSN {
 		return false
 	}
 	w.logEvent(m.ID, "has lost records that it could not know about")
-	w.ended = true
+	w.runEnded = true
 	return true
 }
 
-// watchRepair notices when a process begins or ends a repair.
-func (w *World) watchRepair(p *Process) {
-	if p.dead || p.Engine.Repairing() == p.repairing {
+// trackRepairState notices when a process begins or ends a repair.
+func (w *World) trackRepairState(p *Process) {
+	if p.dead || p.Engine.Repairing() == p.repairingDisk {
 		return
 	}
 	m := p.machine
-	switch p.repairing = !p.repairing; {
-	case !p.repairing:
+	switch p.repairingDisk = !p.repairingDisk; {
+	case !p.repairingDisk:
 		m.repairedAt = w.now
-	case !m.damaged:
+	case !m.diskEverDamaged:
 		w.Fail("damage report", "node %d reports damage on a disk that should be intact", m.ID)
 	default:
 		w.crashDuringRepair(p)
 	}
 }
 
-// remedyPattern matches the remedies that the manual offers for damage that a node cannot repair.
-var remedyPattern = regexp.MustCompile("synod member replace|synod recover|synod restore")
+// repairAdvicePattern matches the remedies that the manual offers for damage that a node cannot
+// repair.
+var repairAdvicePattern = regexp.MustCompile("synod member replace|synod recover|synod restore")
 
-// checkRefusal checks a damaged node that does not serve. It must tell the operator what to do, and
-// must have kept its log and snapshots.
-func (w *World) checkRefusal(m *Machine) {
+// checkUnrepairableNode checks a damaged node that does not serve. It must tell the operator what
+// to do, and must have kept its log and snapshots.
+func (w *World) checkUnrepairableNode(m *Machine) {
 	text := ""
 	if p := w.runningProcess(m.ID); p != nil {
 		text = strings.Join(p.Engine.Status().Troubles, "; ")
-	} else if m.refusal != nil {
-		text = m.refusal.Error()
+	} else if m.refusedToRunErr != nil {
+		text = m.refusedToRunErr.Error()
 	}
-	if !remedyPattern.MatchString(text) {
+	if !repairAdvicePattern.MatchString(text) {
 		w.Fail("advice", "node %d does not serve, and does not say what to do: %q", m.ID, text)
 	}
-	for _, name := range m.loss.disk.Names() {
-		kept := m.loss.disk.Stored(name)
-		if isLog(name) { // the node may append to the log
-			end := blockBytes
-			for _, r := range m.loss.records {
+	for _, name := range m.unrepairedDamage.damagedDisk.Names() {
+		kept := m.unrepairedDamage.damagedDisk.Stored(name)
+		if isLogFile(name) { // the node may append to the log
+			end := diskBlockBytes
+			for _, r := range m.unrepairedDamage.logRecords {
 				if r.file == name {
-					end = r.hi
+					end = r.endOffset
 				}
 			}
 			kept = kept[:min(end, len(kept))]
-		} else if !isSnapshot(name) {
+		} else if !isSnapshotFile(name) {
 			continue
 		}
 		if !bytes.HasPrefix(m.disk.Stored(name), kept) &&

@@ -86,7 +86,7 @@ func TestOverloadDoesNotReduceThroughputOnHighLatencyLinks(t *testing.T) {
 	}
 }
 
-func TestOverloadIsNotConfusedWithHigherLatency(t *testing.T) {
+func TestHigherLatencyIsNotMistakenForOverload(t *testing.T) {
 	for name, slowDown := range map[string]func(*loadTest){
 		"links": func(l *loadTest) { l.delayLinks(200 * time.Millisecond) },
 		"syncs": func(l *loadTest) { l.Plan.DiskTime = 200 * time.Millisecond },
@@ -107,7 +107,7 @@ func TestOverloadIsNotConfusedWithHigherLatency(t *testing.T) {
 }
 
 // A round trip that grows to most of the timeout looks like a queue at first.
-func TestOverloadControlStopsRefusingIfThatDoesNotLowerLatency(t *testing.T) {
+func TestOverloadSheddingStopsIfItDoesNotLowerLatency(t *testing.T) {
 	runLoad(t, bottleneck{capacity: 100, bytes: 16, impose: func(*Plan) {}}, func(l *loadTest) {
 		l.offer(1, 60*time.Second, []paxos.NodeID{2}, 550*time.Millisecond)
 		l.sleep(time.Second)
@@ -146,7 +146,7 @@ func TestOverloadControlAdmitsSlowWritesWithALongDeadline(t *testing.T) {
 	})
 }
 
-func TestOverloadDoesNotReduceThroughputUnderAnOlderReleasesLeader(t *testing.T) {
+func TestOverloadKeepsThroughputIfTheLeaderRunsAnOlderRelease(t *testing.T) {
 	b := slowApply
 	b.impose = func(p *Plan) {
 		slowApply.impose(p)
@@ -164,7 +164,7 @@ func TestOverloadControlAdmitsABurstThatCanFinishInTime(t *testing.T) {
 	stall := func(l *loadTest, at []paxos.NodeID, lasts time.Duration) {
 		trickle(l, at)
 		for _, m := range l.activeMachines() {
-			m.stalledUntil = l.now + lasts
+			m.diskStalledUntil = l.now + lasts
 		}
 		trickle(l, at)
 	}
@@ -181,9 +181,9 @@ func TestOverloadControlAdmitsABurstThatCanFinishInTime(t *testing.T) {
 		{"after an election", func(l *loadTest, at []paxos.NodeID) {
 			l.makeLeader(3)
 			trickle(l, at)
-			l.crash(l.runningProcess(3), never)
+			l.crash(l.runningProcess(3), foreverDuration)
 			l.offer(0.1, time.Second, at, 0)
-			l.await(stepLimit, func() bool {
+			l.runUntil(scriptStepTimeout, func() bool {
 				return l.runningProcess(1).Engine.Status().Role == paxos.Leader ||
 					l.runningProcess(2).Engine.Status().Role == paxos.Leader
 			})
@@ -268,6 +268,6 @@ func checkOtherRequests(l *loadTest) {
 		return err
 	})
 	l.timed("a removal", 2, 4*time.Second, func(ctx context.Context, _ *node.Node) error {
-		return p.member(ctx, adminapi.MemberRequest{Op: "remove", Node: 3, WaitMS: 4000})
+		return p.sendMemberRequest(ctx, adminapi.MemberRequest{Op: "remove", Node: 3, WaitMS: 4000})
 	})
 }

@@ -40,16 +40,16 @@ type Plan struct {
 	FaultPause time.Duration // the maximum time between two faults
 	Faults     []string
 
-	unpaired bool // see Layout.Unpaired
-	noJitter bool // no job is delayed at random, which would drown a measurement in noise
+	noVoteSharing     bool // see Layout.Unpaired
+	noSchedulerJitter bool // no job is delayed at random, which would drown a measurement in noise
 }
 
 func newRandom(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x53594e4f44)) }
 
 // Draw returns the plan for a seed without running the simulation.
-func Draw(seed uint64, o Options) Plan { return drawPlan(newRandom(seed), &o) }
+func Draw(seed uint64, o Options) Plan { return randomPlan(newRandom(seed), &o) }
 
-func drawPlan(r *rand.Rand, o *Options) Plan {
+func randomPlan(r *rand.Rand, o *Options) Plan {
 	const ms = time.Millisecond
 	p := Plan{
 		Nodes: Pick(r, 1, 2, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5),
@@ -74,19 +74,19 @@ func drawPlan(r *rand.Rand, o *Options) Plan {
 	}
 	// Replacing a disk needs a majority of a fixed set of voters, so it cannot be combined with
 	// membership changes. A run with a witness has exactly two nodes.
-	groups := map[string]bool{changesMembers: !p.Witness && r.IntN(4) == 0,
-		damagesFiles: r.IntN(2) == 0}
-	groups[losesDisks] = !groups[changesMembers] && p.Nodes >= 3 && r.IntN(4) == 0
+	groups := map[string]bool{membershipFaultGroup: !p.Witness && r.IntN(4) == 0,
+		fileDamageFaultGroup: r.IntN(2) == 0}
+	groups[diskLossFaultGroup] = !groups[membershipFaultGroup] && p.Nodes >= 3 && r.IntN(4) == 0
 	// Prefer two nodes for membership changes. Both votes are then needed, so a node that forgets a
 	// change cannot go unnoticed.
-	if groups[changesMembers] && o.Nodes == 0 {
+	if groups[membershipFaultGroup] && o.Nodes == 0 {
 		p.Nodes = Pick(r, p.Nodes, 2)
 	}
 	// A node is damaged again only after its repair, so make both happen often.
-	if groups[damagesFiles] {
+	if groups[fileDamageFaultGroup] {
 		p.FaultPause, p.ScrubPause = min(p.FaultPause, 1500*ms), Pick(r, p.ScrubPause, time.Second)
 	}
-	for _, f := range faults {
+	for _, f := range faultKinds {
 		if f.group == "" && r.IntN(3) == 0 || groups[f.group] {
 			p.Faults = append(p.Faults, f.name)
 		}
@@ -95,7 +95,7 @@ func drawPlan(r *rand.Rand, o *Options) Plan {
 	// The checks for overload apply only while no other fault is active, so some runs have overload
 	// as their only fault.
 	if r.IntN(16) == 0 {
-		p.Faults, p.Bandwidth, p.ValueBytes, p.Loss = []string{overload}, 200<<10, 3000, 0
+		p.Faults, p.Bandwidth, p.ValueBytes, p.Loss = []string{overloadFault}, 200<<10, 3000, 0
 	}
 	if r.IntN(3) == 0 {
 		for id := 1; id <= MaxNodes; id++ {

@@ -19,30 +19,30 @@ import (
 type Machine struct {
 	ID paxos.NodeID
 
-	disk     *memfs.Disk
-	process  *Process // nil while the machine is down
-	startAt  time.Duration
-	join     bool // a new data directory joins the cluster instead of bootstrapping it
-	retired  bool // the node was removed and is permanently switched off
-	removals int  // the number of removal requests for this node that were not refused
-	wiped    bool // the disk is new and has not yet replaced the old one as a voter
-	votes    bool // the node was a voter when it last served
-	absent   bool // the node stays down for as long as the others must serve without it
+	disk            *memfs.Disk
+	process         *Process // nil while the machine is down
+	nextStartAt     time.Duration
+	joinsCluster    bool // a new data directory joins the cluster instead of bootstrapping it
+	retired         bool // the node was removed and is permanently switched off
+	removalRequests int  // the number of removal requests for this node that were not refused
+	diskWiped       bool // the disk is new and has not yet replaced the old one as a voter
+	wasVoter        bool // the node was a voter when it last served
+	inLongOutage    bool // the node stays down for as long as the others must serve without it
 
-	listsNoPeers bool           // the node's list of peers has only the node itself
-	onStart      func(*Process) // if not nil, is called before a process opens the disk
+	noPeersConfigured bool           // the node's list of peers has only the node itself
+	onStart           func(*Process) // if not nil, is called before a process opens the disk
 
-	journal    journal
-	diskCopies []*memfs.Disk // earlier copies of the disk, oldest first
-	torn       bool          // a power cut has torn a write since the node last started
-	restored   bool          // the disk is an earlier copy, so the node may have forgotten anything
-	damaged    bool          // the disk has been damaged at some time
-	loss       *loss         // nil unless the disk may have damage that is not repaired
-	refusal    error         // why the node last refused to run with a damaged disk
-	repairedAt time.Duration // when the last repair ended
+	writeHistory      writeHistory
+	earlierDiskCopies []*memfs.Disk     // earlier copies of the disk, oldest first
+	hasTornWrite      bool              // a power cut has torn a write since the node last started
+	diskRolledBack    bool              // to an earlier copy; anything may be forgotten
+	diskEverDamaged   bool              // the disk has been damaged at some time
+	unrepairedDamage  *damageAssessment // nil unless the disk may have damage that is not repaired
+	refusedToRunErr   error             // why the node last refused to run with a damaged disk
+	repairedAt        time.Duration     // when the last repair ended
 
-	stalledUntil, slowUntil time.Duration
-	events                  []byte // the node's trace events, one JSON object per line
+	diskStalledUntil, applyStalledUntil time.Duration
+	traceEvents                         []byte // the node's trace events, one JSON object per line
 }
 
 func (m *Machine) address() string { return fmt.Sprintf("node%d.test:2380", m.ID) }
@@ -54,22 +54,23 @@ type Process struct {
 	Node   any
 	Engine *engine.Node
 
-	w        *World
-	machine  *Machine
-	files    *memfs.FS
-	network  *network
-	observer *observer
+	world           *World
+	machine         *Machine
+	fileSystem      *memfs.FS
+	network         *simTransport
+	replicaObserver *replicaObserver
 
-	startedAt      time.Duration
-	dead, paused   bool
-	repairing      bool
-	stopping       bool     // a clean shutdown is in progress
-	deferredEvents []func() // events that became due while the process was paused
-	tasks          []*task  // the coroutines that have not finished
-	current        *task
-	stallsAfter    paxos.Era // see stallAtSwitch; 0 if no stall is planned
+	startedAt            time.Duration
+	dead, paused         bool
+	repairingDisk        bool
+	stopping             bool         // a clean shutdown is in progress
+	deferredEvents       []func()     // events that became due while the process was paused
+	coroutines           []*coroutine // the coroutines that have not finished
+	currentCoroutine     *coroutine
+	stallDiskAfterConfig paxos.Era // see stallDisksAtReconfig; 0 if no stall is planned
 
-	diskWork, machineWork time.Duration // the time that the next job of each kind must spend
+	// The time that the next job of each kind must spend.
+	pendingDiskTime, pendingApplyTime time.Duration
 }
 
 // ID returns the node ID.
@@ -79,10 +80,10 @@ func (p *Process) ID() paxos.NodeID { return p.machine.ID }
 func (p *Process) Serves() bool { return !p.dead && !p.stopping }
 
 // Now implements base.Env.
-func (p *Process) Now() time.Time { return epoch.Add(p.w.now) }
+func (p *Process) Now() time.Time { return simulationStartTime.Add(p.world.now) }
 
 // Random implements base.Env.
-func (p *Process) Random() uint64 { return p.w.Random.Uint64() }
+func (p *Process) Random() uint64 { return p.world.Random.Uint64() }
 
 // Inline implements base.Env. It returns false, so that every background job is a separate
 // simulated event, and other events can run before it.
@@ -93,82 +94,85 @@ func (p *Process) Close() {}
 
 // Run implements base.Env.
 func (p *Process) Run(kind base.JobKind, f func()) {
-	w, m := p.w, p.machine
+	w, m := p.world, p.machine
 	delay := w.Between(2*time.Microsecond, 60*time.Microsecond)
 	switch kind {
 	case base.DiskJob:
-		p.stallIfSwitched()
-		if p.diskWork > 0 {
-			m.stalledUntil, p.diskWork = max(m.stalledUntil, w.now)+p.diskWork, 0
+		p.stallDiskIfReconfigured()
+		if p.pendingDiskTime > 0 {
+			m.diskStalledUntil = max(m.diskStalledUntil, w.now) + p.pendingDiskTime
+			p.pendingDiskTime = 0
 		}
-		delay = max(m.stalledUntil-w.now, 0) + w.Between(w.Plan.DiskTime/4, w.Plan.DiskTime)
+		delay = max(m.diskStalledUntil-w.now, 0) + w.Between(w.Plan.DiskTime/4, w.Plan.DiskTime)
 	case base.MachineJob:
-		delay += max(m.slowUntil-w.now, 0) + p.machineWork
-		p.machineWork = 0
+		delay += max(m.applyStalledUntil-w.now, 0) + p.pendingApplyTime
+		p.pendingApplyTime = 0
 	}
-	if !w.Plan.noJitter && w.Chance(200) { // simulate a goroutine that the scheduler delays
+	// Simulate a goroutine that the scheduler delays.
+	if !w.Plan.noSchedulerJitter && w.Chance(200) {
 		delay += w.Between(0, 20*time.Millisecond)
 	}
 	w.schedule(p, delay, f)
 }
 
-// chargeWorkTime adds up the time that the disk and the state machine need for the replica's
+// addDiskAndApplyTime adds up the time that the disk and the state machine need for the replica's
 // output.
-func (p *Process) chargeWorkTime(out *paxos.Output) {
-	plan := &p.w.Plan
+func (p *Process) addDiskAndApplyTime(out *paxos.Output) {
+	plan := &p.world.Plan
 	for i := 0; i < len(out.Write) && plan.DiskRate > 0; i++ {
 		for _, e := range out.Write[i].Entries {
-			p.diskWork += time.Duration(len(e.Data)) * time.Second / time.Duration(plan.DiskRate)
+			p.pendingDiskTime += time.Duration(len(e.Data)) * time.Second /
+				time.Duration(plan.DiskRate)
 		}
 	}
 	for i := range out.Chosen {
 		if out.Chosen[i].Kind == paxos.Value {
-			p.machineWork += plan.ApplyTime
+			p.pendingApplyTime += plan.ApplyTime
 		}
 	}
 }
 
 // AfterFunc implements base.Env.
 func (p *Process) AfterFunc(d time.Duration, f func()) base.Timer {
-	t := &timer{p: p, f: f}
+	t := &virtualTimer{process: p, callback: f}
 	t.Reset(d)
 	return t
 }
 
-// timer implements base.Timer. The engine's loop resets its timer in most iterations, so the timer
-// reuses an already scheduled event where possible.
-type timer struct {
-	p       *Process
-	f       func()
-	set     bool
-	at      time.Duration // when the timer is due
-	eventAt time.Duration // the time of its earliest scheduled event; 0 if there is none
+// virtualTimer implements base.Timer. The engine's loop resets its timer in most iterations, so the
+// timer reuses an already scheduled event where possible.
+type virtualTimer struct {
+	process     *Process
+	callback    func()
+	armed       bool
+	dueAt       time.Duration // when the timer is due
+	nextEventAt time.Duration // the time of its earliest scheduled event; 0 if there is none
 }
 
-func (t *timer) Reset(d time.Duration) bool {
-	w, wasSet := t.p.w, t.set
-	t.set, t.at = true, w.now+max(d, time.Microsecond)
-	if at := t.at; t.eventAt == 0 || at < t.eventAt {
-		t.eventAt = at
-		w.schedule(t.p, at-w.now, func() { t.onEvent(at) })
+func (t *virtualTimer) Reset(d time.Duration) bool {
+	w, wasSet := t.process.world, t.armed
+	t.armed, t.dueAt = true, w.now+max(d, time.Microsecond)
+	if at := t.dueAt; t.nextEventAt == 0 || at < t.nextEventAt {
+		t.nextEventAt = at
+		w.schedule(t.process, at-w.now, func() { t.fireIfDue(at) })
 	}
 	return wasSet
 }
 
-func (t *timer) onEvent(at time.Duration) {
-	if at != t.eventAt {
+func (t *virtualTimer) fireIfDue(at time.Duration) {
+	if at != t.nextEventAt {
 		return
 	}
-	t.eventAt = 0
-	if left := t.at - t.p.w.now; t.set && left > 0 {
+	t.nextEventAt = 0
+	if left := t.dueAt - t.process.world.now; t.armed && left > 0 {
 		t.Reset(left)
 	} else if t.Stop() {
-		t.f()
+		t.callback()
 	}
 }
 
-func (t *timer) Stop() (wasSet bool) {
-	wasSet, t.set = t.set, false
+func (t *virtualTimer) Stop() (wasSet bool) {
+	wasSet, t.armed = t.armed, false
 	return wasSet
 }
 
@@ -176,7 +180,7 @@ func (t *timer) Stop() (wasSet bool) {
 func (p *Process) WithTimeout(ctx context.Context, d time.Duration) (context.Context,
 	context.CancelFunc) {
 	inner, cancel := context.WithCancelCause(ctx)
-	p.w.schedule(p, d, func() { cancel(context.DeadlineExceeded) })
+	p.world.schedule(p, d, func() { cancel(context.DeadlineExceeded) })
 	return timeoutContext{inner, p.Now().Add(d)}, func() { cancel(nil) }
 }
 
@@ -195,50 +199,50 @@ func (c timeoutContext) Err() error {
 	return context.Cause(c.Context)
 }
 
-// A task is a coroutine that runs blocking code.
-type task struct {
+// A coroutine is a coroutine that runs blocking code.
+type coroutine struct {
 	resume func() (struct{}, bool)
 	cancel func()
 	yield  func(struct{}) bool
 
-	ready, stopped, done <-chan struct{}
-	until                time.Duration // 0 for no limit
+	wakeSignal, nodeStopped, ctxDone <-chan struct{}
+	wakeAt                           time.Duration // 0 for no limit
 }
 
-// killedPanic is the panic value that unwinds a coroutine whose process has died.
-type killedPanic struct{}
+// processKilledPanic is the panic value that unwinds a coroutine whose process has died.
+type processKilledPanic struct{}
 
 // Go implements base.Env. If the process dies, the task's deferred calls run.
 func (p *Process) Go(f func()) {
-	t := new(task)
+	t := new(coroutine)
 	t.resume, t.cancel = iter.Pull(func(yield func(struct{}) bool) {
 		defer func() {
-			if r := recover(); r != nil && r != (killedPanic{}) {
-				p.w.Fail("panic", "%v\n%s", r, debug.Stack())
+			if r := recover(); r != nil && r != (processKilledPanic{}) {
+				p.world.Fail("panic", "%v\n%s", r, debug.Stack())
 			}
 		}()
 		t.yield = yield
 		f()
 	})
-	t.until = p.w.now + time.Microsecond
-	p.tasks = append(p.tasks, t)
-	p.w.schedule(p, time.Microsecond, func() {})
+	t.wakeAt = p.world.now + time.Microsecond
+	p.coroutines = append(p.coroutines, t)
+	p.world.schedule(p, time.Microsecond, func() {})
 }
 
 // Wait implements base.Env.
 func (p *Process) Wait(ctx context.Context, ready, stopped <-chan struct{},
 	limit time.Duration) error {
-	t := p.current
+	t := p.currentCoroutine
 	if t == nil {
 		panic("sim: code outside a task waits; the loop and its jobs must not")
 	}
-	t.ready, t.stopped, t.done, t.until = ready, stopped, ctx.Done(), 0
+	t.wakeSignal, t.nodeStopped, t.ctxDone, t.wakeAt = ready, stopped, ctx.Done(), 0
 	if limit != 0 {
-		t.until = p.w.now + limit
-		p.w.schedule(p, limit, func() {})
+		t.wakeAt = p.world.now + limit
+		p.world.schedule(p, limit, func() {})
 	}
-	if !t.canResume(p.w.now) && !t.yield(struct{}{}) {
-		panic(killedPanic{})
+	if !t.canResume(p.world.now) && !t.yield(struct{}{}) {
+		panic(processKilledPanic{})
 	}
 	switch {
 	case base.Closed(ready):
@@ -254,32 +258,34 @@ func (p *Process) Wait(ctx context.Context, ready, stopped <-chan struct{},
 // Sleep blocks the current task for d of virtual time.
 func (p *Process) Sleep(d time.Duration) { _ = p.Wait(context.Background(), nil, nil, d) }
 
-func (t *task) canResume(now time.Duration) bool {
+func (t *coroutine) canResume(now time.Duration) bool {
 	// Check the length first, because Closed would receive a buffered value before Wait can.
-	return len(t.ready) > 0 || base.Closed(t.ready) || base.Closed(t.stopped) ||
-		base.Closed(t.done) || t.until != 0 && now >= t.until
+	return len(t.wakeSignal) > 0 || base.Closed(t.wakeSignal) || base.Closed(t.nodeStopped) ||
+		base.Closed(t.ctxDone) || t.wakeAt != 0 && now >= t.wakeAt
 }
 
-// resumeTasks runs the runnable tasks until all remaining tasks are blocked.
-func (p *Process) resumeTasks() {
-	for i := 0; i < len(p.tasks) && !p.dead && !p.w.ended; i++ {
-		t := p.tasks[i]
-		if !t.canResume(p.w.now) {
+// resumeCoroutines runs the runnable tasks until all remaining tasks are blocked.
+func (p *Process) resumeCoroutines() {
+	for i := 0; i < len(p.coroutines) && !p.dead && !p.world.runEnded; i++ {
+		t := p.coroutines[i]
+		if !t.canResume(p.world.now) {
 			continue
 		}
-		p.current = t
+		p.currentCoroutine = t
 		if _, waits := t.resume(); !waits {
-			p.tasks = slices.DeleteFunc(p.tasks, func(other *task) bool { return other == t })
+			p.coroutines = slices.DeleteFunc(p.coroutines, func(other *coroutine) bool {
+				return other == t
+			})
 		}
-		p.current, i = nil, -1 // start over, since t may have unblocked an earlier task
+		p.currentCoroutine, i = nil, -1 // start over, since t may have unblocked an earlier task
 	}
 }
 
-// unwind terminates all tasks, which runs their deferred calls.
-func (p *Process) unwind() {
-	for len(p.tasks) > 0 {
-		t := p.tasks[0]
-		p.tasks = p.tasks[1:]
+// cancelCoroutines terminates all tasks, which runs their deferred calls.
+func (p *Process) cancelCoroutines() {
+	for len(p.coroutines) > 0 {
+		t := p.coroutines[0]
+		p.coroutines = p.coroutines[1:]
 		t.cancel()
 	}
 }
@@ -288,17 +294,17 @@ func (p *Process) unwind() {
 // even if p dies before f starts or finishes.
 func (p *Process) Call(f func(), done func()) {
 	p.Go(f)
-	t := p.tasks[len(p.tasks)-1]
+	t := p.coroutines[len(p.coroutines)-1]
 	resume, cancel := t.resume, t.cancel
 	t.resume = func() (struct{}, bool) {
 		_, waits := resume()
 		if !waits {
-			p.w.After(0, done)
+			p.world.After(0, done)
 		}
 		return struct{}{}, waits
 	}
 	t.cancel = func() {
 		cancel()
-		p.w.After(0, done)
+		p.world.After(0, done)
 	}
 }

@@ -14,9 +14,9 @@ type Regression struct {
 	Name string
 	Long bool // it lasts so long that tests give it a quarter of the seeds
 
-	nodes     int
-	olderNode bool // see Plan.Older
-	steps     func(*script)
+	nodeCount           int
+	hasOlderReleaseNode bool // see Plan.Older
+	script              func(*scriptRunner)
 
 	adjustPlan func(*Plan) // if not nil, it changes the plan
 }
@@ -24,39 +24,41 @@ type Regression struct {
 // Regressions returns all regression scripts.
 func Regressions() []Regression {
 	return append([]Regression{
-		{Name: "new-voter-removed", nodes: 1, steps: removeNewVoter},
-		{Name: "withdrawal-chosen", nodes: 2, steps: transferDuringWithdrawal},
-		{Name: "withdrawal-lost", nodes: 3, steps: func(s *script) {
-			s.announce(4, true)
+		{Name: "new-voter-removed", nodeCount: 1, script: removeNewVoter},
+		{Name: "withdrawal-chosen", nodeCount: 2, script: removePendingMember},
+		{Name: "withdrawal-lost", nodeCount: 3, script: func(s *scriptRunner) {
+			s.announceNewMember(4, true)
 			removeThroughIsolatedLeader(s, 4)
 		}},
-		{Name: "change-lost", nodes: 3, steps: func(s *script) {
+		{Name: "change-lost", nodeCount: 3, script: func(s *scriptRunner) {
 			removeThroughIsolatedLeader(s, 3)
 		}},
-		{Name: "resent-to-deposed-leader", nodes: 3, steps: resendToDeposedLeader},
-		{Name: "resent-to-restarted-leader", nodes: 3, steps: resendToRestartedLeader},
-		{Name: "read-index-never-chosen", nodes: 3, steps: readAtUnchosenIndex},
-		{Name: "excluded-before-answer", nodes: 3, steps: excludeBeforeAnswer},
-		{Name: "answer-after-exclusion", nodes: 3, steps: answerAfterExclusion},
-		{Name: "power-cut-after-removal", nodes: 2, steps: func(s *script) {
-			s.stallAtSwitch()
-			removeAndCutPower(s, 2)
+		{Name: "resent-to-deposed-leader", nodeCount: 3, script: resendToDeposedLeader},
+		{Name: "resent-to-restarted-leader", nodeCount: 3, script: resendToRestartedLeader},
+		{Name: "read-index-never-chosen", nodeCount: 3, script: readAtUnchosenIndex},
+		{Name: "excluded-before-answer", nodeCount: 3, script: selfRemovalWithLostReply},
+		{Name: "answer-after-exclusion", nodeCount: 3, script: selfRemovalWithLateReply},
+		{Name: "power-cut-after-removal", nodeCount: 2, script: func(s *scriptRunner) {
+			s.stallDisksAtReconfig()
+			removeVoterAndCutPower(s, 2)
 		}},
-		{Name: "power-cut-after-leader-removal", nodes: 2, steps: func(s *script) {
-			s.stallAtSwitch()
-			s.runningProcess(1).stallsAfter = 0
-			removeAndCutPower(s, 1)
+		{Name: "power-cut-after-leader-removal", nodeCount: 2, script: func(s *scriptRunner) {
+			s.stallDisksAtReconfig()
+			s.runningProcess(1).stallDiskAfterConfig = 0
+			removeVoterAndCutPower(s, 1)
 		}},
-		{Name: "power-cut-after-second-removal", nodes: 2, steps: func(s *script) {
-			s.stallAtSwitch()
-			s.beginRemoval(1, 2)
+		{Name: "power-cut-after-second-removal", nodeCount: 2, script: func(s *scriptRunner) {
+			s.stallDisksAtReconfig()
+			s.beginMemberRemoval(1, 2)
 			s.sleep(time.Second)
-			removeAndCutPower(s, 2)
+			removeVoterAndCutPower(s, 2)
 		}},
-		{Name: "catch-up-from-older-node", nodes: 1, olderNode: true, steps: catchUpOnNarrowLink},
-		{Name: "repair-under-older-leader", nodes: 3, olderNode: true, steps: repairInIdleCluster},
-		{Name: "repair-before-joining", nodes: 1, steps: repairBeforeJoining},
-		{Name: "snapshot-before-first-record", nodes: 3, steps: stallFirstRecord,
+		{Name: "catch-up-from-older-node", nodeCount: 1, hasOlderReleaseNode: true,
+			script: catchUpWithLowBandwidth},
+		{Name: "repair-under-older-leader", nodeCount: 3, hasOlderReleaseNode: true,
+			script: repairInIdleCluster},
+		{Name: "repair-before-joining", nodeCount: 1, script: repairBeforeJoining},
+		{Name: "snapshot-before-first-record", nodeCount: 3, script: stallFirstLogWrite,
 			adjustPlan: func(p *Plan) { p.SnapshotBytes = 1 }},
 	}, leadershipRegressions()...)
 }
@@ -65,156 +67,162 @@ func Regressions() []Regression {
 // the timing. Of the options, only Trace is used.
 func (r Regression) Run(seed uint64, o Options, newWriter func(*World) Writer) *Result {
 	w := newWorld(seed, o)
-	w.Plan = scriptPlan(r.nodes)
-	if w.Plan.Older = r.olderNode; r.adjustPlan != nil {
+	w.Plan = faultFreePlan(r.nodeCount)
+	if w.Plan.Older = r.hasOlderReleaseNode; r.adjustPlan != nil {
 		r.adjustPlan(&w.Plan)
 	}
-	return w.runScript(newWriter(w), func(s *script) {
+	return w.runScript(newWriter(w), func(s *scriptRunner) {
 		s.makeLeader(1)
 		s.sleep(time.Second)
-		r.steps(s)
+		r.script(s)
 	})
 }
 
-func (s *script) requireRemoval(answer func() error) {
+func (s *scriptRunner) requireMemberRemoved(answer func() error) {
 	s.require(answer() == nil, "members", "a removal fails")
 }
 
 // removeNewVoter removes a voter so soon after its promotion that it is still announced.
-func removeNewVoter(s *script) {
-	s.announce(2, false)
+func removeNewVoter(s *scriptRunner) {
+	s.announceNewMember(2, false)
 	s.addMachine(2, true)
-	s.boot(s.machines[2])
-	s.require(s.await(stepLimit, func() bool { return s.runningProcess(2).Engine.Status().Votes }),
-		"setup", "an announced node does not become a voter")
-	removeDuringTransfer(s, 2)
+	s.startMachines(s.machines[2])
+	s.require(s.runUntil(scriptStepTimeout, func() bool {
+		return s.runningProcess(2).Engine.Status().Votes
+	}), "setup", "an announced node does not become a voter")
+	removeDuringLeaderTransfer(s, 2)
 }
 
-// transferDuringWithdrawal removes a node that is only announced.
-func transferDuringWithdrawal(s *script) {
-	s.announce(3, true)
+// removePendingMember removes a node that is only announced.
+func removePendingMember(s *scriptRunner) {
+	s.announceNewMember(3, true)
 	s.sleep(time.Second)
-	removeDuringTransfer(s, 3)
+	removeDuringLeaderTransfer(s, 3)
 }
 
-// removeDuringTransfer makes node 2 the leader before node 1 has executed any part of a removal.
-func removeDuringTransfer(s *script, id paxos.NodeID) {
-	s.slowMachine(s.runningProcess(1), 3*time.Second)
-	answer := s.beginRemoval(1, id)
+// removeDuringLeaderTransfer makes node 2 the leader before node 1 has executed any part of a
+// removal.
+func removeDuringLeaderTransfer(s *scriptRunner, id paxos.NodeID) {
+	s.stallStateMachine(s.runningProcess(1), 3*time.Second)
+	answer := s.beginMemberRemoval(1, id)
 	s.makeLeader(2)
-	s.requireRemoval(answer)
+	s.requireMemberRemoved(answer)
 }
 
 // removeThroughIsolatedLeader lets node 1 propose a removal that its successor never sees.
-func removeThroughIsolatedLeader(s *script, id paxos.NodeID) {
+func removeThroughIsolatedLeader(s *scriptRunner, id paxos.NodeID) {
 	s.sleep(time.Second)
 	s.isolate(s.machines[1], 4*s.Plan.Election)
 	// Take the slot of the successor's first command with a write that its client abandons.
-	s.try(1, supervisePeriod/2, func(ctx context.Context, p *Process) error {
-		return s.writer.Write(ctx, p, smallValue)
+	s.retryOnNode(1, operatorPollInterval/2, func(ctx context.Context, p *Process) error {
+		return s.valueWriter.Write(ctx, p, smallValueBytes)
 	})
-	s.requireRemoval(s.beginRemoval(1, id))
+	s.requireMemberRemoved(s.beginMemberRemoval(1, id))
 }
 
 // resendToDeposedLeader loses a forwarded change, and moves the leadership before it is resent.
-func resendToDeposedLeader(s *script) {
-	s.cutLink(2, 1, supervisePeriod)
-	answer := s.beginRemoval(2, 3)
+func resendToDeposedLeader(s *scriptRunner) {
+	s.cutLink(2, 1, operatorPollInterval)
+	answer := s.beginMemberRemoval(2, 3)
 	s.makeLeader(3)
-	s.requireRemoval(answer)
+	s.requireMemberRemoved(answer)
 }
 
 // resendToRestartedLeader restarts a leader that has proposed a forwarded change. It refuses the
 // second copy, and the first copy is chosen afterwards.
-func resendToRestartedLeader(s *script) {
+func resendToRestartedLeader(s *scriptRunner) {
 	s.stallDisk(s.runningProcess(2), 3*time.Second)
 	s.stallDisk(s.runningProcess(3), 3*time.Second)
-	answer := s.beginRemoval(2, 3)
+	answer := s.beginMemberRemoval(2, 3)
 	s.crash(s.runningProcess(1), 0)
-	s.requireRemoval(answer)
+	s.requireMemberRemoved(answer)
 }
 
-// excludeBeforeAnswer asks a follower to remove itself. It hears nothing until it is excluded, and
-// the leader's answer cannot reach it in time.
-func excludeBeforeAnswer(s *script) {
-	s.cutLink(1, 2, 2*changeLimit)
+// selfRemovalWithLostReply asks a follower to remove itself. It hears nothing until it is excluded,
+// and the leader's answer cannot reach it in time.
+func selfRemovalWithLostReply(s *scriptRunner) {
+	s.cutLink(1, 2, 2*membershipChangeTimeout)
 	s.cutLink(3, 2, 2*time.Second)
-	s.require(!isRefusal(s.beginRemoval(2, 2)()), "members", "a removal is refused")
+	s.require(!isMemberChangeRefused(s.beginMemberRemoval(2, 2)()), "members",
+		"a removal is refused")
 }
 
-// answerAfterExclusion asks a follower to remove itself. The leader's first answer is lost.
-func answerAfterExclusion(s *script) {
+// selfRemovalWithLateReply asks a follower to remove itself. The leader's first answer is lost.
+func selfRemovalWithLateReply(s *scriptRunner) {
 	s.cutLink(1, 2, 2*time.Second)
 	s.cutLink(3, 2, 2*time.Second)
-	s.requireRemoval(s.beginRemoval(2, 2))
+	s.requireMemberRemoved(s.beginMemberRemoval(2, 2))
 }
 
-// removeAndCutPower removes one of two voters through node 1. As soon as that has returned, the
-// other voter must be able to restart alone.
-func removeAndCutPower(s *script, id paxos.NodeID) {
-	s.requireRemoval(s.beginRemoval(1, id))
-	s.retire(s.machines[id], 0)
+// removeVoterAndCutPower removes one of two voters through node 1. As soon as that has returned,
+// the other voter must be able to restart alone.
+func removeVoterAndCutPower(s *scriptRunner, id paxos.NodeID) {
+	s.requireMemberRemoved(s.beginMemberRemoval(1, id))
+	s.retireMachine(s.machines[id], 0)
 	s.cutAllPower(nil, 0)
-	s.require(s.allServe(stepLimit, s.activeMachines()...), "recovery", "a removal was forgotten")
+	s.require(s.allServeRequests(scriptStepTimeout, s.activeMachines()...), "recovery",
+		"a removal was forgotten")
 }
 
 // repairInIdleCluster damages a follower whose log has votes in slots that the leader has not used.
-func repairInIdleCluster(s *script) {
+func repairInIdleCluster(s *scriptRunner) {
 	m := s.machines[2]
-	s.write(1, 2, smallValue)
-	s.strandVotes(m, detectionDelay+2*supervisePeriod)
+	s.writeValues(1, 2, smallValueBytes)
+	s.crashWithUnsentVotes(m, lossDetectionDelay+2*operatorPollInterval)
 	s.makeLeader(1)
-	s.damageAnywhere(m, "log-", losesEntries)
+	s.damageRandomSite(m, "log-", damageLosesEntries)
 	m.disk.DropCache()
-	s.boot(m)
-	s.requireRepair(m)
+	s.startMachines(m)
+	s.requireDiskRepaired(m)
 }
 
 // repairBeforeJoining damages the log of a new node that has not reached its cluster yet.
-func repairBeforeJoining(s *script) {
+func repairBeforeJoining(s *scriptRunner) {
 	s.addMachine(2, true)
 	m := s.machines[2]
 	s.isolate(m, 5*time.Second)
-	s.boot(m)
+	s.startMachines(m)
 	s.sleep(time.Second)
-	s.crash(m.process, never)
-	d := Damage{Kind: flippedBit, File: newestFile(m.disk, isLog)}
+	s.crash(m.process, foreverDuration)
+	d := Damage{Kind: flippedBit, File: newestFile(m.disk, isLogFile)}
 	s.inflictDamage(m, s.assessDamage(m, d), d)
 	m.disk.DropCache()
-	s.boot(m)
-	s.requireRepair(m)
+	s.startMachines(m)
+	s.requireDiskRepaired(m)
 }
 
-func (s *script) requireRepair(m *Machine) {
-	s.require(s.await(stepLimit, func() bool { return m.repairedAt != 0 }), "recovery",
+func (s *scriptRunner) requireDiskRepaired(m *Machine) {
+	s.require(s.runUntil(scriptStepTimeout, func() bool { return m.repairedAt != 0 }), "recovery",
 		"the damage is not repaired")
 }
 
-// catchUpOnNarrowLink sends a new node more entries at a time than its window holds. If it drops
-// them, the link is filled with retransmissions.
-func catchUpOnNarrowLink(s *script) {
-	s.write(1, 200, smallValue)
+// catchUpWithLowBandwidth sends a new node more entries at a time than its window holds. If it
+// drops them, the link is filled with retransmissions.
+func catchUpWithLowBandwidth(s *scriptRunner) {
+	s.writeValues(1, 200, smallValueBytes)
 	s.Plan.Bandwidth, s.Plan.DiskTime = 200<<10, 40*time.Millisecond
 	s.addMachine(2, true)
-	s.boot(s.machines[2])
+	s.startMachines(s.machines[2])
 	last := s.runningProcess(1).Engine.Status().Chosen
 	caughtUp := func() bool { return s.runningProcess(2).Engine.Status().Chosen >= last }
-	s.await(stepLimit, func() bool { return s.runningProcess(2).Engine.Status().Chosen > 0 })
-	s.require(s.await(time.Second, caughtUp), "recovery", "a node catches up too slowly")
+	s.runUntil(scriptStepTimeout, func() bool {
+		return s.runningProcess(2).Engine.Status().Chosen > 0
+	})
+	s.require(s.runUntil(time.Second, caughtUp), "recovery", "a node catches up too slowly")
 }
 
-// stallFirstRecord cuts the power of a new node that has had time to write a snapshot, but whose
+// stallFirstLogWrite cuts the power of a new node that has had time to write a snapshot, but whose
 // first log record is still on its way to the disk.
-func stallFirstRecord(s *script) {
+func stallFirstLogWrite(s *scriptRunner) {
 	s.addMachine(4, true)
 	m := s.machines[4]
-	m.stalledUntil = s.now + time.Minute
-	s.boot(m)
+	m.diskStalledUntil = s.now + time.Minute
+	s.startMachines(m)
 	s.sleep(time.Second)
-	m.stalledUntil = 0 // only the writes that have already begun stay stalled
-	s.write(1, 20, largeValue)
+	m.diskStalledUntil = 0 // only the writes that have already begun stay stalled
+	s.writeValues(1, 20, largeValueBytes)
 	s.sleep(3 * time.Second)
 	s.cutPower(m.process, 0)
-	s.boot(m)
-	s.require(s.allServe(stepLimit, m), "recovery", "the new node does not serve")
+	s.startMachines(m)
+	s.require(s.allServeRequests(scriptStepTimeout, m), "recovery", "the new node does not serve")
 }

@@ -27,7 +27,7 @@ func RunAll(ctx context.Context, all *seeds.Range, run func(seed uint64) *Result
 		x := run(seed)
 		mu.Lock()
 		defer mu.Unlock()
-		r.add(x)
+		r.addResult(x)
 		return seeds.Outcome{Events: x.Events, Virtual: x.Virtual, Failed: x.Failure != nil}
 	}
 	all.Run(ctx, func() func(uint64) seeds.Outcome { return worker })
@@ -39,7 +39,7 @@ func RunAll(ctx context.Context, all *seeds.Range, run func(seed uint64) *Result
 	return r
 }
 
-func (r *Report) add(x *Result) {
+func (r *Report) addResult(x *Result) {
 	r.Answers += x.Answers
 	r.Fingerprint += x.Hash
 	for name, count := range x.Faults {

@@ -74,56 +74,59 @@ type Failure struct {
 // Run simulates one seed with the service that newService creates.
 func Run(seed uint64, o Options, newService func(*World) Service) *Result {
 	w := newWorld(seed, o)
-	w.Plan = drawPlan(w.Random, &o)
+	w.Plan = randomPlan(w.Random, &o)
 	w.createCluster(newService(w))
 	for range w.Plan.Clients {
 		w.runClient()
 	}
 	w.scheduleFault()
-	w.After(w.Plan.Duration, w.heal)
+	w.After(w.Plan.Duration, w.endFaults)
 	w.runEvents(func() bool { return false })
-	return w.end()
+	return w.finishRun()
 }
 
 func newWorld(seed uint64, o Options) *World {
 	return &World{Random: newRandom(seed), options: o,
-		result:  &Result{Seed: seed, Faults: map[string]int{}},
-		history: history{disks: map[voterID]paxos.DiskID{}, hashes: map[paxos.Slot]uint64{}}}
+		result: &Result{Seed: seed, Faults: map[string]int{}},
+		chosenHistory: chosenHistory{diskByVoter: map[voterID]paxos.DiskID{},
+			stateHashes: map[paxos.Slot]uint64{}}}
 }
 
 // createCluster creates the cluster that the plan describes.
 func (w *World) createCluster(service Service) {
-	w.service = service
+	w.serviceUnderTest = service
 	if w.Plan.Witness {
-		w.witness = &witness{disk: paxos.WitnessDisk(w.result.Seed), rows: map[paxos.Slot][]byte{}}
+		w.witness = &inMemoryWitness{diskID: paxos.WitnessDisk(w.result.Seed),
+			recordsBySlot: map[paxos.Slot][]byte{}}
 	}
 	for id := range w.Plan.Nodes {
 		w.addMachine(paxos.NodeID(id+1), false)
 	}
-	w.supervise()
+	w.superviseNodes()
 }
 
-func (w *World) end() *Result {
-	w.ended = true
+func (w *World) finishRun() *Result {
+	w.runEnded = true
 	for _, p := range w.processes() {
-		p.unwind()
+		p.cancelCoroutines()
 	}
-	w.result.Plan, w.result.Virtual, w.result.Actions = w.Plan, w.now, w.history.model.Steps()
+	w.result.Plan, w.result.Virtual = w.Plan, w.now
+	w.result.Actions = w.chosenHistory.modelMonitor.Steps()
 	if w.options.Trace {
-		w.result.Trace, w.result.Log = w.trace(), w.log
+		w.result.Trace, w.result.Log = w.mergeTraces(), w.logLines
 	}
 	return w.result
 }
 
-// never is a duration that is longer than any run.
-const never = 24 * time.Hour
+// foreverDuration is a duration that is longer than any run.
+const foreverDuration = 24 * time.Hour
 
-// diskBytes is the capacity of a disk that is not full.
-const diskBytes = 256 << 20
+// diskCapacityBytes is the capacity of a disk that is not full.
+const diskCapacityBytes = 256 << 20
 
 func (w *World) addMachine(id paxos.NodeID, join bool) {
-	w.machines[id] = &Machine{ID: id, disk: memfs.New(diskBytes), join: join,
-		startAt: w.now + w.Between(0, 300*time.Millisecond)}
+	w.machines[id] = &Machine{ID: id, disk: memfs.New(diskCapacityBytes), joinsCluster: join,
+		nextStartAt: w.now + w.Between(0, 300*time.Millisecond)}
 }
 
 // activeMachines returns the machines that are not retired.
@@ -168,48 +171,49 @@ func (w *World) runClient() {
 	w.After(w.Between(0, w.Plan.ThinkTime), func() {
 		p := w.AnyProcess()
 		switch {
-		case w.healed:
-		case p == nil || w.now < w.quietUntil:
+		case w.faultsEnded:
+		case p == nil || w.now < w.randomEventsPausedUntil:
 			w.runClient()
 		default:
 			p.Call(func() {
 				timeout := Pick(w.Random, 50*time.Millisecond, time.Second, 15*time.Second)
 				ctx, cancel := p.WithTimeout(context.Background(), timeout)
 				defer cancel()
-				w.service.Operate(ctx, p)
+				w.serviceUnderTest.Operate(ctx, p)
 			}, w.runClient)
 		}
 	})
 }
 
-// start starts a process on a machine.
-func (w *World) start(m *Machine) {
+// startProcess starts a process on a machine.
+func (w *World) startProcess(m *Machine) {
 	if w.Chance(4) {
 		w.inspectDisk(m)
 	}
-	p := &Process{w: w, machine: m, files: m.disk.Mount(), startedAt: w.now}
-	m.process, p.observer = p, &observer{p: p}
-	m.journal.stallUntil(w.now)
+	p := &Process{world: w, machine: m, fileSystem: m.disk.Mount(), startedAt: w.now}
+	m.process, p.replicaObserver = p, &replicaObserver{process: p}
+	m.writeHistory.markDiskStalledUntil(w.now)
 	if m.onStart != nil {
 		m.onStart(p)
 	}
-	if w.hasFault(crashInJob) && !w.healed && w.Chance(8) {
-		w.armCrash(p)
+	if w.faultEnabled(crashDuringWriteFault) && !w.faultsEnded && w.Chance(8) {
+		w.scheduleRandomCrash(p)
 	}
 	cfg := base.Config{Dir: "node" + strconv.Itoa(int(m.ID)), Cluster: "sim", Node: m.ID,
-		Peers: map[paxos.NodeID]string{}, Join: m.join, Election: w.Plan.Election,
+		Peers: map[paxos.NodeID]string{}, Join: m.joinsCluster, Election: w.Plan.Election,
 		Limits: w.Plan.Limits, SegmentBytes: 4 * int64(w.Plan.Limits.BatchBytes),
 		SnapshotBytes: w.Plan.SnapshotBytes,
 		ClientURLs:    []string{"http://" + m.address()}, TraceValues: w.result.Seed%2 == 0,
 		Logger: slog.New(logHandler{w, m.ID})}
 	for _, other := range w.activeMachines() {
-		if other == m || !m.listsNoPeers {
+		if other == m || !m.noPeersConfigured {
 			cfg.Peers[other.ID] = other.address()
 		}
 	}
 	cfg.Join = cfg.Join && len(cfg.Peers) > 1
-	err := w.service.Open(p, &cfg, func(c *base.Config) {
-		c.Env, c.Files, c.Observer, w.codec = p, p.files, p.observer, c.Codec
+	err := w.serviceUnderTest.Open(p, &cfg, func(c *base.Config) {
+		c.Env, c.Files, c.Observer = p, p.fileSystem, p.replicaObserver
+		w.stateMachineCodec = c.Codec
 		c.ScrubPause, c.Priority = w.Plan.ScrubPause, w.Plan.Priorities[m.ID]
 		// With OlderVoters set, the engine commits a no-op after each membership change, for
 		// the sake of voters that run older releases. Turn it off in most runs, because the no-op
@@ -218,7 +222,9 @@ func (w *World) start(m *Machine) {
 			c.OlderVoters = false
 		}
 		if w.options.Trace {
-			c.OnEvent = func(line []byte) { m.events = append(append(m.events, line...), '\n') }
+			c.OnEvent = func(line []byte) {
+				m.traceEvents = append(append(m.traceEvents, line...), '\n')
+			}
 		}
 	})
 	switch {
@@ -227,9 +233,9 @@ func (w *World) start(m *Machine) {
 		p.dead, m.process = true, nil
 		w.onFailedStart(m, err)
 	default:
-		m.torn = false
-		w.checkState(p)
-		w.watchRepair(p)
+		m.hasTornWrite = false
+		w.checkStateHash(p)
+		w.trackRepairState(p)
 	}
 }
 
@@ -240,11 +246,11 @@ func (w *World) kill(p *Process, down time.Duration) {
 	if m.process != p {
 		return
 	}
-	p.dead, m.process, m.startAt = true, nil, w.now+down
-	m.journal.markDetectable(w.now)
+	p.dead, m.process, m.nextStartAt = true, nil, w.now+down
+	m.writeHistory.markLossDetectable(w.now)
 	w.markFaultActive(down)
-	p.files.Kill()
-	p.unwind()
+	p.fileSystem.Kill()
+	p.cancelCoroutines()
 	if p.network != nil {
 		p.network.Close()
 	}

@@ -15,70 +15,71 @@ type Writer interface {
 	Write(ctx context.Context, p *Process, bytes int) error
 }
 
-// A script drives a World step by step, instead of with random clients and faults. Each method runs
-// the simulation until its step is complete. After the run has ended, the methods panic with ended.
-type script struct {
+// A scriptRunner drives a World step by step, instead of with random clients and faults. Each
+// method runs the simulation until its step is complete. After the run has ended, the methods panic
+// with scriptEndedPanic.
+type scriptRunner struct {
 	*World
-	writer Writer
-	victim *Machine
+	valueWriter Writer
+	victim      *Machine
 }
 
-type scriptEnded struct{}
+type scriptEndedPanic struct{}
 
-// stepLimit is the time within which a step must be complete.
-const stepLimit = 20 * time.Second
+// scriptStepTimeout is the time within which a step must be complete.
+const scriptStepTimeout = 20 * time.Second
 
-// scriptPlan returns the plan of a cluster with fast disks and links, and without random faults.
-func scriptPlan(nodes int) Plan {
+// faultFreePlan returns the plan of a cluster with fast disks and links, and without random faults.
+func faultFreePlan(nodes int) Plan {
 	const ms = time.Millisecond
 	return Plan{Nodes: nodes,
 		Limits: paxos.Limits{Window: 8, EntryBytes: 4096, WindowBytes: 16 << 10, BatchEntries: 8,
 			BatchBytes: 8 << 10},
-		Election: 500 * ms, ScrubPause: fastScrub, DiskTime: ms, LinkTime: ms, ValueBytes: 16,
+		Election: 500 * ms, ScrubPause: shortScrubPause, DiskTime: ms, LinkTime: ms, ValueBytes: 16,
 		Duration: time.Hour}
 }
 
 // runScript bootstraps the cluster that the plan describes, and then calls steps.
-func (w *World) runScript(writer Writer, steps func(*script)) (r *Result) {
+func (w *World) runScript(writer Writer, steps func(*scriptRunner)) (r *Result) {
 	w.createCluster(writer)
-	s := &script{World: w, writer: writer, victim: w.machines[1]}
+	s := &scriptRunner{World: w, valueWriter: writer, victim: w.machines[1]}
 	defer func() {
-		if p := recover(); p != nil && p != (scriptEnded{}) {
+		if p := recover(); p != nil && p != (scriptEndedPanic{}) {
 			panic(p)
 		}
-		r = s.end()
+		r = s.finishRun()
 	}()
-	s.boot(s.activeMachines()...)
-	s.require(s.await(stepLimit, func() bool { return s.operator.bootstrapped }), "setup",
-		"the cluster is not bootstrapped")
+	s.startMachines(s.activeMachines()...)
+	s.require(s.runUntil(scriptStepTimeout, func() bool { return s.operator.bootstrapped }),
+		"setup", "the cluster is not bootstrapped")
 	steps(s)
 	return nil
 }
 
-// await runs the simulation until done returns true, but at most for the given time.
-func (s *script) await(limit time.Duration, done func() bool) bool {
+// runUntil runs the simulation until done returns true, but at most for the given time.
+func (s *scriptRunner) runUntil(limit time.Duration, done func() bool) bool {
 	deadline := s.now + limit
 	s.After(limit, func() {})
-	if s.runEvents(func() bool { return s.now >= deadline || done() }); s.ended {
-		panic(scriptEnded{})
+	if s.runEvents(func() bool { return s.now >= deadline || done() }); s.runEnded {
+		panic(scriptEndedPanic{})
 	}
 	return done()
 }
 
-func (s *script) sleep(d time.Duration) { s.await(d, func() bool { return false }) }
+func (s *scriptRunner) sleep(d time.Duration) { s.runUntil(d, func() bool { return false }) }
 
 // require fails the run unless ok is true.
-func (s *script) require(ok bool, check, problem string) {
+func (s *scriptRunner) require(ok bool, check, problem string) {
 	if !ok {
 		s.Fail(check, "%s: %v%s", problem, s.operator.lastErr, s.describeNodes())
-		panic(scriptEnded{})
+		panic(scriptEndedPanic{})
 	}
 }
 
-// try repeats a client's call on a node until it succeeds, but at most for the given time.
-func (s *script) try(id paxos.NodeID, limit time.Duration,
+// retryOnNode repeats a client's call on a node until it succeeds, but at most for the given time.
+func (s *scriptRunner) retryOnNode(id paxos.NodeID, limit time.Duration,
 	call func(context.Context, *Process) error) (ok bool) {
-	for deadline := s.now + limit; s.now < deadline; s.sleep(supervisePeriod) {
+	for deadline := s.now + limit; s.now < deadline; s.sleep(operatorPollInterval) {
 		p, returned := s.runningProcess(id), false
 		if p == nil {
 			continue
@@ -89,123 +90,129 @@ func (s *script) try(id paxos.NodeID, limit time.Duration,
 			s.operator.lastErr = call(ctx, p)
 			ok = s.operator.lastErr == nil
 		}, func() { returned = true })
-		if s.await(stepLimit, func() bool { return returned }); ok {
+		if s.runUntil(scriptStepTimeout, func() bool { return returned }); ok {
 			return true
 		}
 	}
 	return false
 }
 
-func (s *script) do(id paxos.NodeID, call func(context.Context, *Process) error) {
-	s.require(s.try(id, stepLimit, call), "setup", "a step failed before any damage")
+func (s *scriptRunner) mustRunOnNode(id paxos.NodeID, call func(context.Context, *Process) error) {
+	s.require(s.retryOnNode(id, scriptStepTimeout, call), "setup",
+		"a step failed before any damage")
 }
 
-// write writes values one by one through a node.
-func (s *script) write(id paxos.NodeID, count, bytes int) {
+// writeValues writes values one by one through a node.
+func (s *scriptRunner) writeValues(id paxos.NodeID, count, bytes int) {
 	for range count {
-		s.do(id, func(ctx context.Context, p *Process) error {
-			return s.writer.Write(ctx, p, bytes)
+		s.mustRunOnNode(id, func(ctx context.Context, p *Process) error {
+			return s.valueWriter.Write(ctx, p, bytes)
 		})
 	}
 }
 
-// propose starts a write that need not succeed.
-func (s *script) propose(id paxos.NodeID) {
+// startWrite starts a write that need not succeed.
+func (s *scriptRunner) startWrite(id paxos.NodeID) {
 	p := s.runningProcess(id)
-	p.Go(func() { _ = s.writer.Write(context.Background(), p, 100) })
+	p.Go(func() { _ = s.valueWriter.Write(context.Background(), p, 100) })
 }
 
 // changeMember runs `synod member` on node 1.
-func (s *script) changeMember(op string, id paxos.NodeID) {
-	s.do(1, func(ctx context.Context, p *Process) error {
-		return p.member(ctx, adminapi.MemberRequest{Op: op, Node: uint8(id), WaitMS: 2000})
+func (s *scriptRunner) changeMember(op string, id paxos.NodeID) {
+	s.mustRunOnNode(1, func(ctx context.Context, p *Process) error {
+		return p.sendMemberRequest(ctx,
+			adminapi.MemberRequest{Op: op, Node: uint8(id), WaitMS: 2000})
 	})
 }
 
-func (s *script) makeLeader(id paxos.NodeID) {
-	s.do(id, func(ctx context.Context, p *Process) error {
-		return p.member(ctx, adminapi.MemberRequest{Op: "lead", Node: uint8(id), WaitMS: 2000})
+func (s *scriptRunner) makeLeader(id paxos.NodeID) {
+	s.mustRunOnNode(id, func(ctx context.Context, p *Process) error {
+		return p.sendMemberRequest(ctx,
+			adminapi.MemberRequest{Op: "lead", Node: uint8(id), WaitMS: 2000})
 	})
 }
 
 // addVoter starts a new node and makes it a voter.
-func (s *script) addVoter(id paxos.NodeID) {
+func (s *scriptRunner) addVoter(id paxos.NodeID) {
 	s.addMachine(id, true)
-	s.boot(s.machines[id])
-	s.sleep(3 * supervisePeriod)
+	s.startMachines(s.machines[id])
+	s.sleep(3 * operatorPollInterval)
 	s.changeMember("add", id)
 }
 
-// announce announces a future member through node 1, as `etcdctl member add` does.
-func (s *script) announce(id paxos.NodeID, learner bool) {
-	s.do(1, func(ctx context.Context, p *Process) error {
+// announceNewMember announces a future member through node 1, as `etcdctl member add` does.
+func (s *scriptRunner) announceNewMember(id paxos.NodeID, learner bool) {
+	s.mustRunOnNode(1, func(ctx context.Context, p *Process) error {
 		_, err := p.Engine.PlanMember(ctx, []string{(&Machine{ID: id}).address()}, learner)
 		return err
 	})
 }
 
-// beginRemoval asks a node to remove a member, and returns a function that waits for the answer.
-func (s *script) beginRemoval(through, id paxos.NodeID) (answer func() error) {
+// beginMemberRemoval asks a node to remove a member, and returns a function that waits for the
+// answer.
+func (s *scriptRunner) beginMemberRemoval(through, id paxos.NodeID) (answer func() error) {
 	var err error
 	p, returned := s.runningProcess(through), false
-	p.Call(func() { err = p.removeInTime(id) }, func() { returned = true })
-	s.sleep(supervisePeriod / 2)
+	p.Call(func() { err = p.removeMemberWithTimeout(id) }, func() { returned = true })
+	s.sleep(operatorPollInterval / 2)
 	return func() error {
-		s.require(s.await(2*changeLimit, func() bool { return returned }), "stuck change",
-			"a removal does not return")
+		s.require(s.runUntil(2*membershipChangeTimeout, func() bool { return returned }),
+			"stuck change", "a removal does not return")
 		s.operator.lastErr = err
 		return err
 	}
 }
 
 // defragment replaces a node's snapshots and closed log files with one new snapshot.
-func (s *script) defragment(id paxos.NodeID) {
-	s.do(id, func(ctx context.Context, p *Process) error { return p.Engine.Rewrite(ctx) })
+func (s *scriptRunner) defragment(id paxos.NodeID) {
+	s.mustRunOnNode(id, func(ctx context.Context, p *Process) error {
+		return p.Engine.Rewrite(ctx)
+	})
 }
 
 // discardLogs leaves the machines unable to supply old entries except in a snapshot.
-func (s *script) discardLogs(machines []*Machine) {
+func (s *scriptRunner) discardLogs(machines []*Machine) {
 	for _, m := range machines {
 		s.defragment(m.ID)
 		s.shutDown(m) // otherwise it would still supply the entries from memory
-		s.boot(m)
+		s.startMachines(m)
 	}
 }
 
-// strandVotes makes a node the leader, isolates it, and lets it vote for entries that are never
-// chosen. It then kills the node, at a time when the node has been idle for the given time.
-func (s *script) strandVotes(m *Machine, idle time.Duration) {
+// crashWithUnsentVotes makes a node the leader, isolates it, and lets it vote for entries that are
+// never chosen. It then kills the node, at a time when the node has been idle for the given time.
+func (s *scriptRunner) crashWithUnsentVotes(m *Machine, idle time.Duration) {
 	s.makeLeader(m.ID)
-	s.isolate(m, idle+supervisePeriod)
+	s.isolate(m, idle+operatorPollInterval)
 	for range 2 {
-		s.propose(m.ID)
+		s.startWrite(m.ID)
 		s.sleep(10 * time.Millisecond)
 	}
 	s.sleep(idle)
-	s.crash(m.process, never)
-	s.sleep(supervisePeriod)
+	s.crash(m.process, foreverDuration)
+	s.sleep(operatorPollInterval)
 }
 
-// boot starts the machines that are down.
-func (s *script) boot(machines ...*Machine) {
+// startMachines starts the machines that are down.
+func (s *scriptRunner) startMachines(machines ...*Machine) {
 	for _, m := range machines {
-		if m.startAt = s.now; m.process == nil {
-			s.start(m)
+		if m.nextStartAt = s.now; m.process == nil {
+			s.startProcess(m)
 		}
 	}
 }
 
 // shutDown stops a node cleanly.
-func (s *script) shutDown(m *Machine) {
-	s.restart(m.process, never)
-	s.require(s.await(stepLimit, func() bool { return m.process == nil }), "stopped",
+func (s *scriptRunner) shutDown(m *Machine) {
+	s.restart(m.process, foreverDuration)
+	s.require(s.runUntil(scriptStepTimeout, func() bool { return m.process == nil }), "stopped",
 		"a node does not stop")
 }
 
-// allServe reports whether all the machines serve a write and a read within the given time.
-func (s *script) allServe(limit time.Duration, machines ...*Machine) bool {
+// allServeRequests reports whether all the machines serve a write and a read within the given time.
+func (s *scriptRunner) allServeRequests(limit time.Duration, machines ...*Machine) bool {
 	for _, m := range machines {
-		if !s.try(m.ID, limit, s.service.Probe) {
+		if !s.retryOnNode(m.ID, limit, s.serviceUnderTest.Probe) {
 			return false
 		}
 	}

@@ -18,15 +18,15 @@ import (
 // The simulated operator accesses a node in the same ways as the synod command: through the admin
 // services and /healthz while the node runs, and by reading its data directory while it is stopped.
 
-func (p *Process) callAdmin(ctx context.Context, method string, body []byte) ([]byte, error) {
+func (p *Process) callAdminAPI(ctx context.Context, method string, body []byte) ([]byte, error) {
 	return adminapi.Methods[method](ctx, adminapi.Engine{Node: p.Engine}, body)
 }
 
-// member sends a request as `synod member` does. After a removal, it checks that the response no
-// longer lists the node as a voter.
-func (p *Process) member(ctx context.Context, r adminapi.MemberRequest) error {
+// sendMemberRequest sends a request as `synod member` does. After a removal, it checks that the
+// response no longer lists the node as a voter.
+func (p *Process) sendMemberRequest(ctx context.Context, r adminapi.MemberRequest) error {
 	body, _ := json.Marshal(r) // it cannot fail for this type
-	body, err := p.callAdmin(ctx, adminapi.MemberMethod, body)
+	body, err := p.callAdminAPI(ctx, adminapi.MemberMethod, body)
 	if err != nil {
 		return err
 	}
@@ -36,19 +36,19 @@ func (p *Process) member(ctx context.Context, r adminapi.MemberRequest) error {
 	}
 	for _, m := range answer.Members {
 		if r.Op == "remove" && m.Node == r.Node && m.Life != 0 {
-			p.w.Fail("members", "node %d lists node %d as a voter after removing it", p.ID(),
+			p.world.Fail("members", "node %d lists node %d as a voter after removing it", p.ID(),
 				m.Node)
 		}
 	}
 	return nil
 }
 
-// readFlight downloads the flight recorder's files, as `synod trace` does.
-func (p *Process) readFlight(ctx context.Context) error {
-	names, err := p.callAdmin(ctx, adminapi.FlightMethod, nil)
+// readFlightRecorder downloads the flight recorder's files, as `synod trace` does.
+func (p *Process) readFlightRecorder(ctx context.Context) error {
+	names, err := p.callAdminAPI(ctx, adminapi.FlightMethod, nil)
 	for name := range strings.FieldsSeq(string(names)) {
 		if err == nil {
-			_, err = p.callAdmin(ctx, adminapi.FlightMethod, []byte(name))
+			_, err = p.callAdminAPI(ctx, adminapi.FlightMethod, []byte(name))
 		}
 	}
 	return err
@@ -62,7 +62,7 @@ func (p *Process) checkHealth() {
 		return
 	}
 	if p.Engine.CheckServing() != nil {
-		p.w.Fail("health", "node %d reports %q on /healthz but refuses client requests: %v",
+		p.world.Fail("health", "node %d reports %q on /healthz but refuses client requests: %v",
 			p.ID(), answer.Body, p.Engine.CheckServing())
 	}
 }
@@ -76,31 +76,32 @@ func (w *World) inspectDisk(m *Machine) {
 	}
 	// This process is not part of the cluster. It is marked as dead so that nothing that it
 	// schedules is run.
-	env := &Process{w: w, machine: m, dead: true}
+	env := &Process{world: w, machine: m, dead: true}
 	d, err := storage.OpenStopped(base.Config{Dir: "copy", Files: m.disk.Copy().Mount(), Env: env,
-		Logger: slog.New(slog.DiscardHandler)}, inspector{w.codec, env})
+		Logger: slog.New(slog.DiscardHandler)}, replayCheckingMachine{w.stateMachineCodec, env})
 	if err == nil {
 		_ = d.Replay(paxos.Forever) // errors are checked when the node itself starts
 		_ = d.Close()
 	}
 }
 
-// inspector is a stateless base.Machine that compares the replayed entries with the history.
-type inspector struct {
+// replayCheckingMachine is a stateless base.Machine that compares the replayed entries with the
+// history.
+type replayCheckingMachine struct {
 	base.Codec
-	p *Process
+	process *Process
 }
 
-func (x inspector) Apply(slot paxos.Slot, e *paxos.Entry, _ bool) base.Result {
-	x.p.w.recordChosen(x.p, slot, e)
+func (x replayCheckingMachine) Apply(slot paxos.Slot, e *paxos.Entry, _ bool) base.Result {
+	x.process.world.recordChosen(x.process, slot, e)
 	return base.Result{}
 }
 
-func (inspector) BeginBatch()                         {}
-func (inspector) EndBatch()                           {}
-func (inspector) Adopt(paxos.Slot, *base.Image) error { return nil }
-func (inspector) Summary() base.Summary               { return base.Summary{} }
-func (inspector) Freeze(paxos.Slot) io.WriterTo       { return nil }
-func (inspector) Trim()                               {}
+func (replayCheckingMachine) BeginBatch()                         {}
+func (replayCheckingMachine) EndBatch()                           {}
+func (replayCheckingMachine) Adopt(paxos.Slot, *base.Image) error { return nil }
+func (replayCheckingMachine) Summary() base.Summary               { return base.Summary{} }
+func (replayCheckingMachine) Freeze(paxos.Slot) io.WriterTo       { return nil }
+func (replayCheckingMachine) Trim()                               {}
 
-func (inspector) Tick(base.View) ([][]byte, paxos.Time) { return nil, paxos.Never }
+func (replayCheckingMachine) Tick(base.View) ([][]byte, paxos.Time) { return nil, paxos.Never }

@@ -23,16 +23,17 @@ func (w *World) logEvent(id paxos.NodeID, text string) {
 	} else {
 		w.logf("*** node %d %s", id, text)
 	}
-	m.events = fmt.Appendf(m.events, `{"event":0,"at":%d,"node":"%d","kind":"note","note":%s}`+"\n",
-		epoch.Add(w.now).UnixMicro(), m.ID, strconv.Quote(text))
+	m.traceEvents = fmt.Appendf(m.traceEvents,
+		`{"event":0,"at":%d,"node":"%d","kind":"note","note":%s}`+"\n",
+		simulationStartTime.Add(w.now).UnixMicro(), m.ID, strconv.Quote(text))
 }
 
-// trace merges the events of all nodes, as `synod trace` does for a real cluster.
-func (w *World) trace() *flight.Trace {
+// mergeTraces merges the events of all nodes, as `synod trace` does for a real cluster.
+func (w *World) mergeTraces() *flight.Trace {
 	var all []*flight.Recording
 	for _, m := range w.machines {
-		if m != nil && len(m.events) > 0 {
-			all = append(all, &flight.Recording{Events: m.events, Dead: m.process == nil})
+		if m != nil && len(m.traceEvents) > 0 {
+			all = append(all, &flight.Recording{Events: m.traceEvents, Dead: m.process == nil})
 		}
 	}
 	return flight.Merge(all, 0)
@@ -42,8 +43,8 @@ func (w *World) trace() *flight.Trace {
 // the run keeps no log. The node schedules background work to write its messages, so disabling the
 // handler would change the order of events, and Options.Trace would change the run.
 type logHandler struct {
-	w  *World
-	id paxos.NodeID
+	world  *World
+	nodeID paxos.NodeID
 }
 
 func (h logHandler) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelInfo }
@@ -51,12 +52,12 @@ func (h logHandler) WithAttrs([]slog.Attr) slog.Handler           { return h }
 func (h logHandler) WithGroup(string) slog.Handler                { return h }
 
 func (h logHandler) Handle(_ context.Context, r slog.Record) error {
-	if h.w.options.Trace {
+	if h.world.options.Trace {
 		text := r.Message
 		for a := range r.Attrs {
 			text += " " + a.String()
 		}
-		h.w.logf("node %d: %s", h.id, text)
+		h.world.logf("node %d: %s", h.nodeID, text)
 	}
 	return nil
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// epoch is the wall-clock time at which every run begins.
-var epoch = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
+// simulationStartTime is the wall-clock time at which every run begins.
+var simulationStartTime = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // A World holds the state of one simulation run.
 type World struct {
@@ -21,44 +21,44 @@ type World struct {
 	Random *rand.Rand
 	Plan   Plan
 
-	now     time.Duration
-	events  eventQueue
-	seq     uint64
-	result  *Result
-	options Options
-	service Service
-	codec   base.Codec // copied from the service's engine configuration
+	now               time.Duration
+	events            eventQueue
+	lastEventSeq      uint64
+	result            *Result
+	options           Options
+	serviceUnderTest  Service
+	stateMachineCodec base.Codec // copied from the service's engine configuration
 
-	machines [paxos.MaxNodes]*Machine // indexed by node ID; nil for unused IDs
-	links    [paxos.MaxNodes][paxos.MaxNodes]link
-	witness  *witness
-	history  history
-	operator operator
+	machines      [paxos.MaxNodes]*Machine // indexed by node ID; nil for unused IDs
+	links         [paxos.MaxNodes][paxos.MaxNodes]networkLink
+	witness       *inMemoryWitness
+	chosenHistory chosenHistory
+	operator      clusterOperator
 
-	healed            bool          // the faults have ended
-	ended             bool          // the run has ended
-	faultsEndAt       time.Duration // when the last fault other than overload ends
-	onlyDiskFullUntil time.Duration // until this time, one full disk is the only active fault
-	quietUntil        time.Duration // clients and faults pause until then, during a scripted fault
-	overloadAt        time.Duration // when the last overload began; 0 if there was none
-	log               []string      // log lines of the nodes and faults, if Options.Trace is set
+	faultsEnded             bool          // the faults have ended
+	runEnded                bool          // the run has ended
+	faultsEndAt             time.Duration // when the last fault other than overload ends
+	onlyDiskFullUntil       time.Duration // until this time, one full disk is the only active fault
+	randomEventsPausedUntil time.Duration // clients and faults pause during a scripted fault
+	lastOverloadAt          time.Duration // when the last overload began; 0 if there was none
+	logLines                []string      // of the nodes and faults, if Options.Trace is set
 }
 
-// An event is a function that is scheduled to run at a virtual time, either in a process or outside
-// all processes.
-type event struct {
-	at      time.Duration
+// A scheduledEvent is a function that is scheduled to run at a virtual time, either in a process or
+// outside all processes.
+type scheduledEvent struct {
+	dueAt   time.Duration
 	seq     uint64
 	process *Process // nil if the event belongs to no process
 	run     func()
 }
 
-type eventQueue []event
+type eventQueue []scheduledEvent
 
 func (q eventQueue) Len() int      { return len(q) }
 func (q eventQueue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
 func (q eventQueue) Less(i, j int) bool {
-	return q[i].at < q[j].at || q[i].at == q[j].at && q[i].seq < q[j].seq
+	return q[i].dueAt < q[j].dueAt || q[i].dueAt == q[j].dueAt && q[i].seq < q[j].seq
 }
 
 // Push and Pop pass no values, which avoids allocating an interface for each event. Callers append
@@ -76,8 +76,8 @@ func (w *World) Now() time.Duration { return w.now }
 func (w *World) After(d time.Duration, f func()) { w.schedule(nil, d, f) }
 
 func (w *World) schedule(p *Process, d time.Duration, f func()) {
-	w.seq++
-	w.events = append(w.events, event{w.now + max(d, 0), w.seq, p, f})
+	w.lastEventSeq++
+	w.events = append(w.events, scheduledEvent{w.now + max(d, 0), w.lastEventSeq, p, f})
 	heap.Push(&w.events, nil)
 }
 
@@ -99,12 +99,12 @@ func (w *World) runEvents(done func() bool) {
 			w.Fail("panic", "%v\n%s", p, debug.Stack())
 		}
 	}()
-	for !w.ended && len(w.events) > 0 && !done() {
+	for !w.runEnded && len(w.events) > 0 && !done() {
 		e := w.events[0]
 		heap.Pop(&w.events)
-		w.now = e.at
+		w.now = e.dueAt
 		w.result.Events++
-		w.hashNumbers(uint64(e.at), e.seq)
+		w.addToRunHash(uint64(e.dueAt), e.seq)
 		switch p := e.process; {
 		case p == nil:
 			e.run()
@@ -113,43 +113,43 @@ func (w *World) runEvents(done func() bool) {
 			p.deferredEvents = append(p.deferredEvents, e.run)
 		default:
 			e.run()
-			p.resumeTasks()
-			w.watchRepair(p)
+			p.resumeCoroutines()
+			w.trackRepairState(p)
 		}
 	}
 }
 
-// hashNumbers adds numbers to the hash of the run.
-func (w *World) hashNumbers(numbers ...uint64) {
+// addToRunHash adds numbers to the hash of the run.
+func (w *World) addToRunHash(numbers ...uint64) {
 	for _, n := range numbers {
 		w.result.Hash = (w.result.Hash ^ n) * 0x100000001b3
 	}
 }
 
-func (w *World) hashBytes(b []byte) { w.hashNumbers(uint64(crc32.ChecksumIEEE(b))) }
+func (w *World) addBytesToRunHash(b []byte) { w.addToRunHash(uint64(crc32.ChecksumIEEE(b))) }
 
 // Fail ends the run with a failure, unless it has already failed.
 func (w *World) Fail(name, format string, args ...any) {
-	if !w.ended {
-		w.ended = true
+	if !w.runEnded {
+		w.runEnded = true
 		w.result.Failure = &Failure{Name: name, At: w.now, Detail: fmt.Sprintf(format, args...)}
 		w.logEvent(0, "the check \""+name+"\" fails")
 	}
 }
 
 // Over reports whether the run has ended or failed.
-func (w *World) Over() bool { return w.ended }
+func (w *World) Over() bool { return w.runEnded }
 
 // FaultFreeSince reports whether no fault other than overload has been active since the given time.
 func (w *World) FaultFreeSince(since time.Duration) bool { return w.faultsEndAt < since }
 
 // Overloaded reports whether clients have overloaded a node at any time in this run.
-func (w *World) Overloaded() bool { return w.overloadAt != 0 }
+func (w *World) Overloaded() bool { return w.lastOverloadAt != 0 }
 
 // logf adds a line to the log, if the run keeps one.
 func (w *World) logf(format string, args ...any) {
 	if w.options.Trace {
 		at := fmt.Sprintf("%10.6f ", w.now.Seconds())
-		w.log = append(w.log, at+fmt.Sprintf(format, args...))
+		w.logLines = append(w.logLines, at+fmt.Sprintf(format, args...))
 	}
 }

@@ -11,18 +11,18 @@ import (
 	"github.com/synodlab/synod/native/rsm"
 )
 
-type printer struct{}
+type printingMachine struct{}
 
-func (printer) Apply(_ uint64, command []byte) []byte {
+func (printingMachine) Apply(_ uint64, command []byte) []byte {
 	fmt.Printf("applied %s\n", command)
 	return nil
 }
 
-func (printer) Snapshot() io.WriterTo   { return strings.NewReader("") }
-func (printer) Restore(io.Reader) error { return nil }
+func (printingMachine) Snapshot() io.WriterTo   { return strings.NewReader("") }
+func (printingMachine) Restore(io.Reader) error { return nil }
 
 func main() {
-	if _, err := rsm.Open(rsm.Config{Dir: os.Args[1], Node: 1}, printer{}); err != nil {
+	if _, err := rsm.Open(rsm.Config{Dir: os.Args[1], Node: 1}, printingMachine{}); err != nil {
 		fmt.Println("refused:", err)
 		return
 	}

@@ -24,9 +24,9 @@ import (
 
 // backupFlags are the flags of `synod backup`.
 type backupFlags struct {
-	tls      clientTLS
-	endpoint string
-	timeout  time.Duration
+	connection connectionFlags
+	endpoint   string
+	timeout    time.Duration
 }
 
 // BackupCommand returns `synod backup`.
@@ -60,12 +60,12 @@ The exit code is 0 if the backup is complete, 1 if it failed, and 2 if a flag or
 	c.Flags().StringVar(&f.endpoint, "endpoint", "",
 		"`HOST:PORT` of any node, as in Config.Peers (required)")
 	c.Flags().DurationVar(&f.timeout, "timeout", time.Hour, "give up after this `DURATION`")
-	f.tls.defineCertificates(c.Flags())
+	f.connection.registerCertFlags(c.Flags())
 	return c
 }
 
 func (f *backupFlags) run(ctx context.Context, out io.Writer, name string) error {
-	address, config, err := f.tls.transport(f.endpoint)
+	address, config, err := f.connection.addressAndTLSConfig(f.endpoint)
 	if f.timeout <= 0 {
 		err = fmt.Errorf("--timeout %v: must be positive", f.timeout)
 	}
@@ -84,7 +84,7 @@ func (f *backupFlags) run(ctx context.Context, out io.Writer, name string) error
 	defer cancel()
 	var h backup.Header
 	write := func(w io.Writer) (err error) {
-		if h, err = download(ctx, transport, url, w); err != nil {
+		if h, err = downloadBackup(ctx, transport, url, w); err != nil {
 			return fmt.Errorf("%s: %s", address, errorWithHint(err))
 		}
 		return nil
@@ -92,15 +92,15 @@ func (f *backupFlags) run(ctx context.Context, out io.Writer, name string) error
 	if name == "-" {
 		return cli.Failed(write(out))
 	}
-	if err := createAtomically(name, write); err != nil {
+	if err := createFileAtomically(name, write); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "%s holds %v\n", name, h)
 	return nil
 }
 
-// download copies a backup to w, and verifies it on the way.
-func download(ctx context.Context, transport http.RoundTripper, url string,
+// downloadBackup copies a backup to w, and verifies it on the way.
+func downloadBackup(ctx context.Context, transport http.RoundTripper, url string,
 	w io.Writer) (h backup.Header, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -128,8 +128,8 @@ func download(ctx context.Context, transport http.RoundTripper, url string,
 	return r.Header, err
 }
 
-// createAtomically creates a file that appears only when it is complete and durable.
-func createAtomically(name string, write func(io.Writer) error) error {
+// createFileAtomically creates a file that appears only when it is complete and durable.
+func createFileAtomically(name string, write func(io.Writer) error) error {
 	exists := cli.BadInputf("%s already exists; choose a new name", name)
 	if _, err := os.Lstat(name); err == nil {
 		return exists

@@ -16,20 +16,20 @@ import (
 )
 
 const (
-	// defaultBenchTotal is the number of requests if neither --total nor --for is given.
-	defaultBenchTotal = 100_000
-	// maxBenchValue and maxBenchKeys limit --value-bytes and --keys. Keys are numbered with eight
-	// digits.
-	maxBenchValue, maxBenchKeys = 1 << 20, 100_000_000
+	// defaultBenchRequests is the number of requests if neither --total nor --for is given.
+	defaultBenchRequests = 100_000
+	// maxBenchValueBytes and maxBenchKeys limit --value-bytes and --keys. Keys are numbered with
+	// eight digits.
+	maxBenchValueBytes, maxBenchKeys = 1 << 20, 100_000_000
 )
 
 // benchFlags are the flags of `synod bench`.
 type benchFlags struct {
-	clientTLS
-	address                              string
-	outstanding, total, keys, valueBytes int
-	duration                             time.Duration
-	serializable, keep, json             bool
+	connectionFlags
+	address                                          string
+	maxInFlight, totalRequests, keyCount, valueBytes int
+	duration                                         time.Duration
+	serializableReads, keepKeys, json                bool
 }
 
 // BenchCommand returns `synod bench`.
@@ -54,7 +54,7 @@ and 2 if a flag is invalid.`,
   synod bench --endpoint 10.0.0.1:2379 --json | jq .latency_ms.p99`,
 		ValidArgs: []string{"put", "get"},
 		RunE: func(c *cobra.Command, args []string) error {
-			operation, err := f.check(args)
+			operation, err := f.validate(args)
 			if err != nil {
 				return cli.BadInput(err)
 			}
@@ -65,49 +65,49 @@ and 2 if a flag is invalid.`,
 		},
 	}
 	flags := c.Flags()
-	f.define(flags)
+	f.register(flags)
 	flags.StringVar(&f.address, "endpoint", "127.0.0.1:2379",
 		"client address of a node, as `HOST:PORT`")
-	flags.IntVar(&f.outstanding, "outstanding", 1000, "`NUMBER` of requests to keep in flight")
-	flags.IntVar(&f.total, "total", 0,
+	flags.IntVar(&f.maxInFlight, "outstanding", 1000, "`NUMBER` of requests to keep in flight")
+	flags.IntVar(&f.totalRequests, "total", 0,
 		"total `NUMBER` of requests (default: 100000, or no limit with --for)")
 	flags.DurationVar(&f.duration, "for", 0, "stop after this `DURATION`, such as 10s")
-	flags.IntVar(&f.keys, "keys", 10_000, "`NUMBER` of keys, which are used in turn")
+	flags.IntVar(&f.keyCount, "keys", 10_000, "`NUMBER` of keys, which are used in turn")
 	flags.IntVar(&f.valueBytes, "value-bytes", 256, "`SIZE` of each value, in bytes")
-	flags.BoolVar(&f.serializable, "serializable", false,
+	flags.BoolVar(&f.serializableReads, "serializable", false,
 		"send serializable gets, which a node answers from its own store")
-	flags.BoolVar(&f.keep, "keep", false, "do not delete the keys at the end")
+	flags.BoolVar(&f.keepKeys, "keep", false, "do not delete the keys at the end")
 	flags.BoolVar(&f.json, "json", false, "print the result as one JSON object")
 	return c
 }
 
-// check validates the flags and arguments, and returns the operation to measure.
-func (f *benchFlags) check(args []string) (operation string, err error) {
+// validate validates the flags and arguments, and returns the operation to measure.
+func (f *benchFlags) validate(args []string) (operation string, err error) {
 	operation = append(args, "put")[0]
 	switch {
 	case len(args) > 1 || operation != "put" && operation != "get":
 		err = fmt.Errorf("the operation must be put or get, not %q", args)
-	case f.outstanding < 1 || f.outstanding > pipeline.MaxOutstanding:
-		err = fmt.Errorf("--outstanding %d: must be from 1 to %d", f.outstanding,
+	case f.maxInFlight < 1 || f.maxInFlight > pipeline.MaxOutstanding:
+		err = fmt.Errorf("--outstanding %d: must be from 1 to %d", f.maxInFlight,
 			pipeline.MaxOutstanding)
-	case f.keys < 1 || f.keys > maxBenchKeys:
-		err = fmt.Errorf("--keys %d: must be from 1 to %d", f.keys, maxBenchKeys)
-	case f.valueBytes < 0 || f.valueBytes > maxBenchValue:
-		err = fmt.Errorf("--value-bytes %d: must be from 0 to %d", f.valueBytes, maxBenchValue)
-	case f.total < 0:
-		err = fmt.Errorf("--total %d: must not be negative", f.total)
+	case f.keyCount < 1 || f.keyCount > maxBenchKeys:
+		err = fmt.Errorf("--keys %d: must be from 1 to %d", f.keyCount, maxBenchKeys)
+	case f.valueBytes < 0 || f.valueBytes > maxBenchValueBytes:
+		err = fmt.Errorf("--value-bytes %d: must be from 0 to %d", f.valueBytes, maxBenchValueBytes)
+	case f.totalRequests < 0:
+		err = fmt.Errorf("--total %d: must not be negative", f.totalRequests)
 	case f.duration < 0:
 		err = fmt.Errorf("--for %v: must not be negative", f.duration)
-	case f.serializable && operation != "get":
+	case f.serializableReads && operation != "get":
 		err = fmt.Errorf("--serializable applies only to `synod bench get`")
-	case f.total == 0 && f.duration == 0:
-		f.total = defaultBenchTotal
+	case f.totalRequests == 0 && f.duration == 0:
+		f.totalRequests = defaultBenchRequests
 	}
 	return operation, err
 }
 
 func (f *benchFlags) run(ctx context.Context, operation string, out io.Writer) error {
-	address, config, err := f.transport(f.address)
+	address, config, err := f.addressAndTLSConfig(f.address)
 	if err != nil {
 		return cli.BadInput(err)
 	}
@@ -119,7 +119,7 @@ func (f *benchFlags) run(ctx context.Context, operation string, out io.Writer) e
 			errorWithHint(err)))
 	}
 	defer client.Close()
-	result, err := newLoadGenerator(f, client).measure(ctx, operation)
+	result, err := newLoadGenerator(f, client).runBenchmark(ctx, operation)
 	if result.Requests > 0 {
 		if f.json {
 			_ = json.NewEncoder(out).Encode(result) // main reports write errors

@@ -16,15 +16,16 @@ import (
 	"github.com/synodlab/synod/native/pipeline"
 )
 
-// benchTimeout is how long to wait for any response. It is longer than a node's request timeout.
-const benchTimeout = 15 * time.Second
+// benchResponseTimeout is how long to wait for any response. It is longer than a node's request
+// timeout.
+const benchResponseTimeout = 15 * time.Second
 
 // loadGenerator sends the requests of `synod bench`.
 type loadGenerator struct {
 	*benchFlags
-	client *pipeline.Client
-	prefix string
-	key    []byte // the key of the next request
+	client    *pipeline.Client
+	keyPrefix string
+	nextKey   []byte // the key of the next request
 }
 
 func newLoadGenerator(f *benchFlags, client *pipeline.Client) *loadGenerator {
@@ -32,27 +33,27 @@ func newLoadGenerator(f *benchFlags, client *pipeline.Client) *loadGenerator {
 	return &loadGenerator{f, client, prefix, []byte(prefix + "00000000")}
 }
 
-// measure prepares the keys, runs the measurement and deletes the keys. After an error, the result
-// covers the requests that succeeded.
-func (l *loadGenerator) measure(ctx context.Context, operation string) (BenchResult, error) {
-	if name, password := l.account(); name != "" {
+// runBenchmark prepares the keys, runs the measurement and deletes the keys. After an error, the
+// result covers the requests that succeeded.
+func (l *loadGenerator) runBenchmark(ctx context.Context, operation string) (BenchResult, error) {
+	if name, password := l.userAndPassword(); name != "" {
 		login := &pb.AuthenticateRequest{Name: name, Password: password}
-		_, err := l.repeat(ctx, 1, pipeline.Authenticate, login)
+		_, err := l.sendRequests(ctx, 1, pipeline.Authenticate, login)
 		if err != nil && !errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
 			return BenchResult{}, err
 		}
 	}
-	put := &pb.PutRequest{Key: l.key, Value: make([]byte, l.valueBytes)}
+	put := &pb.PutRequest{Key: l.nextKey, Value: make([]byte, l.valueBytes)}
 	rand.Read(put.Value)
 	method, request, prepared := pipeline.Put, pipeline.Message(put), 1
-	total := cmp.Or(l.total, math.MaxInt)
+	total := cmp.Or(l.totalRequests, math.MaxInt)
 	if operation == "get" {
-		method, prepared = pipeline.Range, min(l.keys, total)
-		request = &pb.RangeRequest{Key: l.key, Serializable: l.serializable}
+		method, prepared = pipeline.Range, min(l.keyCount, total)
+		request = &pb.RangeRequest{Key: l.nextKey, Serializable: l.serializableReads}
 	}
 	// Send at least one put before the clock starts, because a new cluster may still be electing a
 	// leader.
-	_, err := l.repeat(ctx, prepared, pipeline.Put, put)
+	_, err := l.sendRequests(ctx, prepared, pipeline.Put, put)
 	var result BenchResult
 	if err == nil {
 		if l.duration > 0 {
@@ -60,32 +61,33 @@ func (l *loadGenerator) measure(ctx context.Context, operation string) (BenchRes
 			ctx, cancel = context.WithTimeout(ctx, l.duration)
 			defer cancel()
 		}
-		var seen *latencies
+		var seen *latencyHistogram
 		began := time.Now()
-		seen, err = l.repeat(ctx, total, method, request)
-		result = seen.result(time.Since(began))
-		result.Operation, result.Outstanding = operation, l.outstanding
+		seen, err = l.sendRequests(ctx, total, method, request)
+		result = seen.benchResult(time.Since(began))
+		result.Operation, result.Outstanding = operation, l.maxInFlight
 		result.ValueBytes = l.valueBytes
 	}
-	if !l.keep {
-		_, left := l.repeat(context.Background(), 1, pipeline.DeleteRange, &pb.DeleteRangeRequest{
-			Key: []byte(l.prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(l.prefix))})
+	if !l.keepKeys {
+		_, left := l.sendRequests(context.Background(), 1, pipeline.DeleteRange,
+			&pb.DeleteRangeRequest{Key: []byte(l.keyPrefix),
+				RangeEnd: []byte(clientv3.GetPrefixRangeEnd(l.keyPrefix))})
 		err = cmp.Or(err, left)
 	}
 	return result, err
 }
 
-// repeat sends a request the given number of times, cycling through the keys. When ctx is done or a
-// request fails, it stops sending and waits for the requests in flight.
-func (l *loadGenerator) repeat(ctx context.Context, times int, method pipeline.Method,
-	request pipeline.Message) (seen *latencies, refused error) {
-	silence := time.AfterFunc(benchTimeout, l.client.Close)
+// sendRequests sends a request the given number of times, cycling through the keys. When ctx is
+// done or a request fails, it stops sending and waits for the requests in flight.
+func (l *loadGenerator) sendRequests(ctx context.Context, times int, method pipeline.Method,
+	request pipeline.Message) (seen *latencyHistogram, refused error) {
+	silence := time.AfterFunc(benchResponseTimeout, l.client.Close)
 	defer silence.Stop()
-	seen = new(latencies)
+	seen = new(latencyHistogram)
 	began, heard := time.Now(), time.Duration(0)
-	sentAt, sent := make([]time.Duration, min(l.outstanding, times)), 0 // indexed by request ID
+	sentAt, sent := make([]time.Duration, min(l.maxInFlight, times)), 0 // indexed by request ID
 	send := func(id uint32, now time.Duration) error {
-		l.chooseKey(sent % l.keys)
+		l.setNextKey(sent % l.keyCount)
 		sentAt[id], sent = now, sent+1
 		return l.client.Send(id, method, request)
 	}
@@ -101,7 +103,7 @@ func (l *loadGenerator) repeat(ctx context.Context, times int, method pipeline.M
 		now := time.Since(began)
 		if now-heard > time.Second {
 			heard = now
-			silence.Reset(benchTimeout)
+			silence.Reset(benchResponseTimeout)
 		}
 		if answer.ID >= uint32(len(sentAt)) {
 			return seen, fmt.Errorf("received a response to unknown request %d", answer.ID)
@@ -116,13 +118,13 @@ func (l *loadGenerator) repeat(ctx context.Context, times int, method pipeline.M
 		}
 	}
 	if !silence.Stop() {
-		err = fmt.Errorf("no response within %v", benchTimeout)
+		err = fmt.Errorf("no response within %v", benchResponseTimeout)
 	}
 	return seen, cmp.Or(refused, err)
 }
 
-func (l *loadGenerator) chooseKey(n int) {
-	for i := len(l.key) - 1; i >= len(l.prefix); i, n = i-1, n/10 {
-		l.key[i] = '0' + byte(n%10)
+func (l *loadGenerator) setNextKey(n int) {
+	for i := len(l.nextKey) - 1; i >= len(l.keyPrefix); i, n = i-1, n/10 {
+		l.nextKey[i] = '0' + byte(n%10)
 	}
 }

@@ -12,46 +12,46 @@ import (
 // number from 100 to 999.
 const bucketsPerDecade = 900
 
-// latencies is a histogram of durations of up to 1000 seconds. Durations are counted in
+// latencyHistogram is a histogram of durations of up to 1000 seconds. Durations are counted in
 // microseconds, rounded up to three significant digits.
-type latencies struct {
-	counts [1000 + 6*bucketsPerDecade + 1]int
-	total  int
+type latencyHistogram struct {
+	counts     [1000 + 6*bucketsPerDecade + 1]int
+	totalCount int
 }
 
-func (l *latencies) add(d time.Duration) {
+func (l *latencyHistogram) add(d time.Duration) {
 	us, decade := int((d+time.Microsecond-1)/time.Microsecond), 0
 	for ; us >= 1000; decade++ {
 		us = (us + 9) / 10
 	}
 	l.counts[min(us+decade*bucketsPerDecade, len(l.counts)-1)]++
-	l.total++
+	l.totalCount++
 }
 
-// bucketMillis returns the duration that the bucket at index stands for.
-func bucketMillis(index int) float64 {
+// bucketUpperBoundMillis returns the duration that the bucket at index stands for.
+func bucketUpperBoundMillis(index int) float64 {
 	decade := max(index-100, 0) / bucketsPerDecade
 	return float64(index-decade*bucketsPerDecade) * math.Pow10(decade) / 1000
 }
 
 // quantile returns the time, in milliseconds, within which perMille thousandths of the requests
 // were answered.
-func (l *latencies) quantile(perMille int) float64 {
-	left := max((l.total*perMille+999)/1000, 1)
+func (l *latencyHistogram) quantile(perMille int) float64 {
+	left := max((l.totalCount*perMille+999)/1000, 1)
 	for i, n := range l.counts[:] {
 		if left -= n; left <= 0 {
-			return bucketMillis(i)
+			return bucketUpperBoundMillis(i)
 		}
 	}
 	return 0
 }
 
-// histogram groups the counts into six rows per power of ten. It omits empty rows at both ends.
-func (l *latencies) histogram() (rows []benchRow) {
-	for i, left, scale := 0, l.total, 1.0; left > 0; scale *= 10 {
+// displayRows groups the counts into six rows per power of ten. It omits empty rows at both ends.
+func (l *latencyHistogram) displayRows() (rows []histogramRow) {
+	for i, left, scale := 0, l.totalCount, 1.0; left > 0; scale *= 10 {
 		for _, us := range [...]float64{10, 15, 20, 30, 50, 70} {
-			row := benchRow{UpToMS: us * scale / 1000}
-			for ; i < len(l.counts) && bucketMillis(i) <= row.UpToMS; i++ {
+			row := histogramRow{UpToMS: us * scale / 1000}
+			for ; i < len(l.counts) && bucketUpperBoundMillis(i) <= row.UpToMS; i++ {
 				row.Count += l.counts[i]
 			}
 			if left > 0 && len(rows)+row.Count > 0 {
@@ -63,26 +63,26 @@ func (l *latencies) histogram() (rows []benchRow) {
 	return rows
 }
 
-func (l *latencies) result(took time.Duration) BenchResult {
-	return BenchResult{Requests: l.total, Seconds: took.Seconds(),
-		PerSecond: math.Round(float64(l.total) / took.Seconds()), Histogram: l.histogram(),
-		Latency: benchLatency{l.quantile(0), l.quantile(500), l.quantile(900), l.quantile(990),
-			l.quantile(999), l.quantile(1000)}}
+func (l *latencyHistogram) benchResult(took time.Duration) BenchResult {
+	return BenchResult{Requests: l.totalCount, Seconds: took.Seconds(),
+		PerSecond: math.Round(float64(l.totalCount) / took.Seconds()), Histogram: l.displayRows(),
+		Latency: latencyPercentiles{l.quantile(0), l.quantile(500), l.quantile(900),
+			l.quantile(990), l.quantile(999), l.quantile(1000)}}
 }
 
 // BenchResult is the result of `synod bench`. Scripts rely on its JSON field names.
 type BenchResult struct {
-	Operation   string       `json:"operation"`
-	Outstanding int          `json:"outstanding"`
-	ValueBytes  int          `json:"value_bytes"`
-	Requests    int          `json:"requests"` // successful requests
-	Seconds     float64      `json:"seconds"`
-	PerSecond   float64      `json:"per_second"`
-	Latency     benchLatency `json:"latency_ms"`
-	Histogram   []benchRow   `json:"histogram"`
+	Operation   string             `json:"operation"`
+	Outstanding int                `json:"outstanding"`
+	ValueBytes  int                `json:"value_bytes"`
+	Requests    int                `json:"requests"` // successful requests
+	Seconds     float64            `json:"seconds"`
+	PerSecond   float64            `json:"per_second"`
+	Latency     latencyPercentiles `json:"latency_ms"`
+	Histogram   []histogramRow     `json:"histogram"`
 }
 
-type benchLatency struct {
+type latencyPercentiles struct {
 	Min  float64 `json:"min"`
 	P50  float64 `json:"p50"`
 	P90  float64 `json:"p90"`
@@ -91,8 +91,9 @@ type benchLatency struct {
 	Max  float64 `json:"max"`
 }
 
-// benchRow counts the requests that took at most UpToMS, and longer than the previous row's limit.
-type benchRow struct {
+// histogramRow counts the requests that took at most UpToMS, and longer than the previous row's
+// limit.
+type histogramRow struct {
 	UpToMS float64 `json:"up_to_ms"`
 	Count  int     `json:"count"`
 }

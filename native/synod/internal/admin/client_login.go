@@ -17,9 +17,9 @@ import (
 	"github.com/synodlab/synod/native/etcd"
 )
 
-// account returns the user name and password from the flags. As in etcdctl, the name may contain a
-// colon if the password is given with --password.
-func (c *clientTLS) account() (name, password string) {
+// userAndPassword returns the user name and password from the flags. As in etcdctl, the name may
+// contain a colon if the password is given with --password.
+func (c *connectionFlags) userAndPassword() (name, password string) {
 	if c.password != "" {
 		return c.user, c.password
 	}
@@ -28,8 +28,8 @@ func (c *clientTLS) account() (name, password string) {
 }
 
 // promptForPassword asks for the password if the flags give only a name, as etcdctl does.
-func (c *clientTLS) promptForPassword() error {
-	name, password := c.account()
+func (c *connectionFlags) promptForPassword() error {
+	name, password := c.userAndPassword()
 	if in := int(os.Stdin.Fd()); name != "" && password == "" && term.IsTerminal(in) {
 		fmt.Fprint(os.Stderr, "Password: ")
 		typed, err := term.ReadPassword(in)
@@ -46,10 +46,12 @@ func (c *clientTLS) promptForPassword() error {
 	return nil
 }
 
-// token logs in and returns an auth token, or "" if authentication is disabled. It requests a token
-// that only the node at conn accepts, because that kind can be issued without a leader.
-func (c *clientTLS) token(ctx context.Context, conn *grpc.ClientConn) (string, error) {
-	name, password := c.account()
+// fetchAuthToken logs in and returns an auth token, or "" if authentication is disabled. It
+// requests a token that only the node at conn accepts, because that kind can be issued without a
+// leader.
+func (c *connectionFlags) fetchAuthToken(ctx context.Context,
+	conn *grpc.ClientConn) (string, error) {
+	name, password := c.userAndPassword()
 	ctx = metadata.AppendToOutgoingContext(ctx, etcd.LocalLogin, "true")
 	answer, err := pb.NewAuthClient(conn).Authenticate(ctx,
 		&pb.AuthenticateRequest{Name: name, Password: password})
@@ -62,36 +64,37 @@ func (c *clientTLS) token(ctx context.Context, conn *grpc.ClientConn) (string, e
 // loginInterceptor is a gRPC interceptor that logs in before the first call on a connection, and
 // adds the token to every call.
 type loginInterceptor struct {
-	flags *clientTLS
-	mu    sync.Mutex
-	done  bool
-	token string
+	credentials *connectionFlags
+	mu          sync.Mutex
+	loggedIn    bool
+	token       string
 }
 
-func (l *loginInterceptor) context(ctx context.Context,
+func (l *loginInterceptor) contextWithToken(ctx context.Context,
 	conn *grpc.ClientConn) (_ context.Context, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.done {
-		l.token, err = l.flags.token(ctx, conn)
-		l.done = err == nil
+	if !l.loggedIn {
+		l.token, err = l.credentials.fetchAuthToken(ctx, conn)
+		l.loggedIn = err == nil
 	}
 	return metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, l.token), err
 }
 
-func (l *loginInterceptor) unary(ctx context.Context, method string, request, answer any,
+func (l *loginInterceptor) interceptUnary(ctx context.Context, method string, request, answer any,
 	conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) (err error) {
 	if _, logsIn := request.(*pb.AuthenticateRequest); !logsIn {
-		if ctx, err = l.context(ctx, conn); err != nil {
+		if ctx, err = l.contextWithToken(ctx, conn); err != nil {
 			return err
 		}
 	}
 	return invoke(ctx, method, request, answer, conn, opts...)
 }
 
-func (l *loginInterceptor) stream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn,
+func (l *loginInterceptor) interceptStream(ctx context.Context, desc *grpc.StreamDesc,
+	conn *grpc.ClientConn,
 	method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	ctx, err := l.context(ctx, conn)
+	ctx, err := l.contextWithToken(ctx, conn)
 	if err != nil {
 		return nil, err
 	}

@@ -19,22 +19,22 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// clientTLS holds the TLS and login flags for connecting to nodes. They have the same names as in
-// etcdctl.
-type clientTLS struct {
-	files          certs.Files
+// connectionFlags holds the TLS and login flags for connecting to nodes. They have the same names
+// as in etcdctl.
+type connectionFlags struct {
+	certFiles      certs.Files
 	user, password string
 }
 
-func (c *clientTLS) defineCertificates(flags *pflag.FlagSet) {
-	flags.StringVar(&c.files.CA, "cacert", "",
+func (c *connectionFlags) registerCertFlags(flags *pflag.FlagSet) {
+	flags.StringVar(&c.certFiles.CA, "cacert", "",
 		"CA `FILE` that verifies the nodes' certificates (default: the system's CAs)")
-	flags.StringVar(&c.files.Cert, "cert", "", "client certificate `FILE`, for nodes with TLS")
-	flags.StringVar(&c.files.Key, "key", "", "private key `FILE` for --cert")
+	flags.StringVar(&c.certFiles.Cert, "cert", "", "client certificate `FILE`, for nodes with TLS")
+	flags.StringVar(&c.certFiles.Key, "key", "", "private key `FILE` for --cert")
 }
 
-func (c *clientTLS) define(flags *pflag.FlagSet) {
-	c.defineCertificates(flags)
+func (c *connectionFlags) register(flags *pflag.FlagSet) {
+	c.registerCertFlags(flags)
 	flags.StringVar(&c.user, "user", "",
 		"log in as this user, given as `NAME` or NAME:PASSWORD, if authentication is enabled")
 	flags.StringVar(&c.password, "password", "",
@@ -42,31 +42,32 @@ func (c *clientTLS) define(flags *pflag.FlagSet) {
 			"(default: ask on the terminal)")
 }
 
-// endpoint parses a client address as `synod serve` does, and validates the flags.
-func (c *clientTLS) endpoint(text string) (cli.Endpoint, error) {
+// parseEndpoint parses a client address as `synod serve` does, and validates the flags.
+func (c *connectionFlags) parseEndpoint(text string) (cli.Endpoint, error) {
 	e, err := cli.ParseEndpoint(text)
 	switch {
 	case err != nil || e.Network == "tcp" && !cli.Dialable(e.Address):
 		return e, fmt.Errorf("--endpoint %q: must be HOST:PORT, with a port from 1 to 65535, or "+
 			"unix:PATH", text)
-	case (c.files.Cert == "") != (c.files.Key == ""):
+	case (c.certFiles.Cert == "") != (c.certFiles.Key == ""):
 		return e, errors.New("--cert and --key must be given together")
 	}
 	return e, c.promptForPassword()
 }
 
-// transport returns the address of an endpoint, as HOST:PORT or unix://PATH, and its TLS
+// addressAndTLSConfig returns the address of an endpoint, as HOST:PORT or unix://PATH, and its TLS
 // configuration, which is nil for a plaintext connection. Unless a scheme decides, TLS is used if
 // any certificate flag is set.
-func (c *clientTLS) transport(endpoint string) (address string, config *tls.Config, err error) {
-	e, err := c.endpoint(endpoint)
+func (c *connectionFlags) addressAndTLSConfig(endpoint string) (address string, config *tls.Config,
+	err error) {
+	e, err := c.parseEndpoint(endpoint)
 	if address = e.Address; e.Network == "unix" {
 		address = "unix://" + address
 	}
-	if err != nil || !e.Secure(c.files != certs.Files{}) {
+	if err != nil || !e.Secure(c.certFiles != certs.Files{}) {
 		return address, nil, err
 	}
-	files, err := certs.Open(c.files, slog.New(slog.DiscardHandler), nil)
+	files, err := certs.Open(c.certFiles, slog.New(slog.DiscardHandler), nil)
 	if err != nil {
 		return "", nil, err
 	}
@@ -74,8 +75,8 @@ func (c *clientTLS) transport(endpoint string) (address string, config *tls.Conf
 }
 
 // connect returns a gRPC connection to an endpoint.
-func (c *clientTLS) connect(endpoint string) (*grpc.ClientConn, error) {
-	address, config, err := c.transport(endpoint)
+func (c *connectionFlags) connect(endpoint string) (*grpc.ClientConn, error) {
+	address, config, err := c.addressAndTLSConfig(endpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -92,14 +93,15 @@ func (c *clientTLS) connect(endpoint string) (*grpc.ClientConn, error) {
 			}))
 	}
 	if c.user != "" {
-		l := &loginInterceptor{flags: c}
-		opts = append(opts, grpc.WithUnaryInterceptor(l.unary),
-			grpc.WithStreamInterceptor(l.stream))
+		l := &loginInterceptor{credentials: c}
+		opts = append(opts, grpc.WithUnaryInterceptor(l.interceptUnary),
+			grpc.WithStreamInterceptor(l.interceptStream))
 	}
 	return grpc.NewClient("passthrough:///"+address, opts...)
 }
 
-const closedHint = "the node closed the connection; if it was removed, its /healthz says so"
+const connectionClosedHint = "the node closed the connection; " +
+	"if it was removed, its /healthz says so"
 
 // errorHints map parts of gRPC's error texts to advice about the flag that probably caused the
 // error. The first entry exists because a node with TLS answers a plaintext client in HTTP/1.
@@ -112,8 +114,8 @@ var errorHints = []struct{ text, hint string }{
 	{"signed by unknown authority", "--cacert must name the CA that signed the node's certificate"},
 	{"user name is empty", "authentication is enabled: log in with --user and --password"},
 	{"user name not found", "no user has the name in the certificate: log in with --user"},
-	{"server preface", closedHint},
-	{"broken pipe", closedHint},
+	{"server preface", connectionClosedHint},
+	{"broken pipe", connectionClosedHint},
 	{"no application protocol", "this is not the node's client port"},
 	{"unexpected HTTP status code", "this is not the node's client port"},
 }

@@ -16,12 +16,12 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// levelFlags are the flags of `synod level`.
-type levelFlags struct{ memberFlags }
+// featureLevelFlags are the flags of `synod level`.
+type featureLevelFlags struct{ memberFlags }
 
 // LevelCommand returns `synod level`.
 func LevelCommand() *cobra.Command {
-	var f levelFlags
+	var f featureLevelFlags
 	c := &cobra.Command{
 		Use:   "level",
 		Short: "Show or raise the feature level of a running cluster",
@@ -40,7 +40,7 @@ argument is invalid.`,
 			return f.run(c.Context(), c.OutOrStdout(), 0)
 		},
 	}
-	f.define(c.PersistentFlags())
+	f.register(c.PersistentFlags())
 	c.AddCommand(&cobra.Command{
 		Use:   "raise LEVEL",
 		Short: "Raise the feature level, which rules out a downgrade to releases without it",
@@ -62,15 +62,15 @@ must be running and support it. If authentication is enabled, you need the role 
 }
 
 // run raises the feature level if it is below atLeast, and prints it.
-func (f *levelFlags) run(ctx context.Context, out io.Writer, atLeast uint16) error {
-	if _, err := f.tls.endpoint(f.endpoint); err != nil {
+func (f *featureLevelFlags) run(ctx context.Context, out io.Writer, atLeast uint16) error {
+	if _, err := f.connection.parseEndpoint(f.endpoint); err != nil {
 		return cli.BadInput(err)
 	}
 	// Ask first, because an older node would only answer that the operation is unknown.
-	state, err := f.nodeState(ctx, statusTimeout, &adminapi.MemberRequest{Op: "list"})
+	state, err := f.fetchNodeState(ctx, statusTimeout, &adminapi.MemberRequest{Op: "list"})
 	if err == nil && state.Level < atLeast {
 		limit := base.ScaleTimeout(statusTimeout, time.Duration(state.ElectionMS)*time.Millisecond)
-		state, err = f.nodeState(ctx, limit,
+		state, err = f.fetchNodeState(ctx, limit,
 			&adminapi.MemberRequest{Op: adminapi.RaiseLevel, Level: atLeast})
 	}
 	if err != nil {
@@ -88,12 +88,12 @@ func (f *levelFlags) run(ctx context.Context, out io.Writer, atLeast uint16) err
 	return nil
 }
 
-// nodeState sends a request, and returns the node's state if that includes the feature level.
-func (f *levelFlags) nodeState(ctx context.Context, limit time.Duration,
+// fetchNodeState sends a request, and returns the node's state if that includes the feature level.
+func (f *featureLevelFlags) fetchNodeState(ctx context.Context, limit time.Duration,
 	r *adminapi.MemberRequest) (*adminapi.NodeState, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	answer, err := askNode(ctx, &f.tls, f.endpoint, r)
+	answer, err := sendMemberRequest(ctx, &f.connection, f.endpoint, r)
 	switch {
 	case err != nil:
 		return nil, err

@@ -24,14 +24,14 @@ import (
 
 // memberFlags are the flags of `synod member`.
 type memberFlags struct {
-	endpoint string
-	json     bool
-	era      uint32
-	quorums  string
-	witness  string
-	address  string
-	wait     time.Duration
-	tls      clientTLS
+	endpoint              string
+	json                  bool
+	expectedConfigVersion uint32
+	quorumSizes           string
+	witnessURL            string
+	peerAddress           string
+	waitTimeout           time.Duration
+	connection            connectionFlags
 }
 
 // MemberCommand returns `synod member`.
@@ -78,28 +78,29 @@ if a flag is invalid.`,
 		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	f.define(c.PersistentFlags())
-	c.AddCommand(f.command("list", "List the voters, the learners and the quorum sizes", false),
-		f.command("add", "Make a node a voter, waiting for it to catch up", true),
-		f.command("promote", "Make a node a voter if it has already caught up", true),
-		f.command("replace", "Transfer a node's vote from its old disk to its new one", true),
-		f.command("remove", "Remove a node from the cluster", true),
-		f.command("lead", "Transfer leadership to a voter", true))
+	f.register(c.PersistentFlags())
+	c.AddCommand(
+		f.newSubcommand("list", "List the voters, the learners and the quorum sizes", false),
+		f.newSubcommand("add", "Make a node a voter, waiting for it to catch up", true),
+		f.newSubcommand("promote", "Make a node a voter if it has already caught up", true),
+		f.newSubcommand("replace", "Transfer a node's vote from its old disk to its new one", true),
+		f.newSubcommand("remove", "Remove a node from the cluster", true),
+		f.newSubcommand("lead", "Transfer leadership to a voter", true))
 	return c
 }
 
-// define adds the flags that `synod member`, `level`, `status` and `trace` share.
-func (f *memberFlags) define(flags *pflag.FlagSet) {
+// register adds the flags that `synod member`, `level`, `status` and `trace` share.
+func (f *memberFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.endpoint, "endpoint", "127.0.0.1:2379",
 		"client address of any node, as `HOST:PORT` or as an http, https, unix or unixs URL")
 	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
-	f.tls.define(flags)
+	f.connection.register(flags)
 }
 
-func (f *memberFlags) command(op, short string, changes bool) *cobra.Command {
+func (f *memberFlags) newSubcommand(op, short string, changes bool) *cobra.Command {
 	c := &cobra.Command{Use: op, Short: short, Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, args []string) error {
-			r, err := f.request(op, args)
+			r, err := f.buildRequest(op, args)
 			if err != nil {
 				return cli.BadInput(err)
 			}
@@ -109,38 +110,38 @@ func (f *memberFlags) command(op, short string, changes bool) *cobra.Command {
 		return c
 	}
 	c.Use, c.Args = op+" NODE", cli.OneArg("a node number")
-	c.Flags().DurationVar(&f.wait, "wait", 10*time.Second,
+	c.Flags().DurationVar(&f.waitTimeout, "wait", 10*time.Second,
 		"wait up to this `DURATION` for the change, including the time to catch up; at most 1h")
 	if op == "add" {
-		c.Flags().StringVar(&f.witness, "witness", "",
+		c.Flags().StringVar(&f.witnessURL, "witness", "",
 			"add the witness at `URL`; the nodes need --witness-secret-file")
-		c.Flags().StringVar(&f.address, "address", "",
+		c.Flags().StringVar(&f.peerAddress, "address", "",
 			"`HOST:PORT` of the new node's peer listener; needed if its certificate names only "+
 				"its host")
 	}
 	if op != "lead" {
-		c.Flags().Uint32Var(&f.era, "era", 0,
+		c.Flags().Uint32Var(&f.expectedConfigVersion, "era", 0,
 			"reject the change unless the membership still has version `ERA`; 0 skips this check")
-		c.Flags().StringVar(&f.quorums, "quorums", "",
+		c.Flags().StringVar(&f.quorumSizes, "quorums", "",
 			"new quorum sizes, as `PREPARE/ACCEPT`; their sum must exceed the number of voters "+
 				"(default: majorities; required if the current quorums are not majorities)")
 	}
 	return c
 }
 
-// request validates the flags and builds the request from them.
-func (f *memberFlags) request(op string, args []string) (*adminapi.MemberRequest, error) {
-	r := &adminapi.MemberRequest{Op: op, Era: f.era, WaitMS: f.wait.Milliseconds(),
-		Address: f.address}
-	if f.address != "" && (f.witness != "" || !cli.Dialable(f.address)) {
+// buildRequest validates the flags and builds the request from them.
+func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRequest, error) {
+	r := &adminapi.MemberRequest{Op: op, Era: f.expectedConfigVersion,
+		WaitMS: f.waitTimeout.Milliseconds(), Address: f.peerAddress}
+	if f.peerAddress != "" && (f.witnessURL != "" || !cli.Dialable(f.peerAddress)) {
 		return nil, fmt.Errorf("--address %q: must be HOST:PORT, and cannot be combined with "+
-			"--witness", f.address)
+			"--witness", f.peerAddress)
 	}
-	if _, err := f.tls.endpoint(f.endpoint); err != nil {
+	if _, err := f.connection.parseEndpoint(f.endpoint); err != nil {
 		return nil, err
 	}
-	if f.wait < 0 || f.wait > time.Hour {
-		return nil, fmt.Errorf("--wait %v: must be from 0 to 1h", f.wait)
+	if f.waitTimeout < 0 || f.waitTimeout > time.Hour {
+		return nil, fmt.Errorf("--wait %v: must be from 0 to 1h", f.waitTimeout)
 	}
 	if len(args) == 1 {
 		n, err := strconv.Atoi(args[0])
@@ -150,22 +151,22 @@ func (f *memberFlags) request(op string, args []string) (*adminapi.MemberRequest
 		}
 		r.Node = uint8(n)
 	}
-	if f.witness != "" {
-		if err := node.CheckWitnessURL(f.witness); err != nil {
+	if f.witnessURL != "" {
+		if err := node.CheckWitnessURL(f.witnessURL); err != nil {
 			return nil, fmt.Errorf("--witness: %w", err)
 		}
 		// This is a separate operation because an older node would ignore the witness URL in a
 		// plain "add", and add an ordinary node.
-		r.Op, r.Witness = "add witness", f.witness
+		r.Op, r.Witness = "add witness", f.witnessURL
 	}
-	if f.quorums == "" {
+	if f.quorumSizes == "" {
 		return r, nil
 	}
-	prepare, accept, _ := strings.Cut(f.quorums, "/")
+	prepare, accept, _ := strings.Cut(f.quorumSizes, "/")
 	p, err1 := strconv.ParseUint(prepare, 10, 8)
 	a, err2 := strconv.ParseUint(accept, 10, 8)
 	if err1 != nil || err2 != nil || p < 1 || a < 1 || p >= paxos.MaxNodes || a >= paxos.MaxNodes {
-		return nil, fmt.Errorf("--quorums %q: must be two sizes, such as 2/2", f.quorums)
+		return nil, fmt.Errorf("--quorums %q: must be two sizes, such as 2/2", f.quorumSizes)
 	}
 	r.Prepare, r.Accept = uint8(p), uint8(a)
 	return r, nil
@@ -178,15 +179,16 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	began, limit := time.Now(), statusTimeout
 	if r.Op != "list" {
 		// A change takes many round trips, some of them before and after the node's own wait.
-		limit = f.wait + base.ScaleTimeout(grace, f.electionTimeout(ctx, f.wait+grace))
+		limit = f.waitTimeout +
+			base.ScaleTimeout(grace, f.fetchElectionTimeout(ctx, f.waitTimeout+grace))
 	}
 	ctx, cancel := context.WithDeadline(ctx, began.Add(limit))
 	defer cancel()
 	end := func() {}
 	if r.Op == "add" || r.Op == "replace" {
-		end = f.showCatchUp(ctx, log, r.Node)
+		end = f.showCatchUpProgress(ctx, log, r.Node)
 	}
-	answer, err := askNode(ctx, &f.tls, f.endpoint, r)
+	answer, err := sendMemberRequest(ctx, &f.connection, f.endpoint, r)
 	end()
 	if err != nil {
 		return cli.Failed(fmt.Errorf("%s: %s", f.endpoint, errorWithHint(err)))
@@ -198,19 +200,20 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	return nil
 }
 
-// electionTimeout returns the election timeout of the node at the endpoint, or 0 if it reports
+// fetchElectionTimeout returns the election timeout of the node at the endpoint, or 0 if it reports
 // none. An error is left for the request that follows to report.
-func (f *memberFlags) electionTimeout(ctx context.Context, limit time.Duration) time.Duration {
+func (f *memberFlags) fetchElectionTimeout(ctx context.Context, limit time.Duration) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	answer, err := askNode(ctx, &f.tls, f.endpoint, &adminapi.MemberRequest{Op: "list"})
+	answer, err := sendMemberRequest(ctx, &f.connection, f.endpoint,
+		&adminapi.MemberRequest{Op: "list"})
 	if err != nil || answer.Self == nil {
 		return 0
 	}
 	return time.Duration(answer.Self.ElectionMS) * time.Millisecond
 }
 
-func askNode(ctx context.Context, t *clientTLS, endpoint string,
+func sendMemberRequest(ctx context.Context, t *connectionFlags, endpoint string,
 	r *adminapi.MemberRequest) (*adminapi.MemberAnswer, error) {
 	conn, err := t.connect(endpoint)
 	if err != nil {

@@ -13,22 +13,23 @@ import (
 )
 
 const (
-	// progressInterval is the interval between progress updates. progressDelay is the delay before
-	// the first update, because most changes finish immediately.
-	progressInterval, progressDelay = 500 * time.Millisecond, time.Second
-	progressWidth                   = 24
+	// progressInterval is the interval between progress updates. progressBarDelay is the delay
+	// before the first update, because most changes finish immediately.
+	progressInterval, progressBarDelay = 500 * time.Millisecond, time.Second
+	progressBarWidth                   = 24
 )
 
 // catchUpProgress renders the progress of a node that has to catch up before it can vote.
 type catchUpProgress struct {
-	node   uint8
-	began  time.Time
-	maxLag int64 // the largest lag seen so far, in slots
+	node      uint8
+	startedAt time.Time
+	maxLag    int64 // the largest lag seen so far, in slots
 }
 
-// line returns the progress line for the latest member list a, which is nil if the request failed.
-func (c *catchUpProgress) line(a *adminapi.MemberAnswer, now time.Time) string {
-	waited := now.Sub(c.began).Round(time.Second)
+// formatLine returns the progress line for the latest member list a, which is nil if the request
+// failed.
+func (c *catchUpProgress) formatLine(a *adminapi.MemberAnswer, now time.Time) string {
+	waited := now.Sub(c.startedAt).Round(time.Second)
 	if a != nil {
 		for _, m := range a.Members {
 			switch {
@@ -37,9 +38,9 @@ func (c *catchUpProgress) line(a *adminapi.MemberAnswer, now time.Time) string {
 				return fmt.Sprintf("node %d is starting to catch up, %v", c.node, waited)
 			default:
 				c.maxLag = max(c.maxLag, *m.Behind, 1)
-				full := int((c.maxLag - *m.Behind) * progressWidth / c.maxLag)
+				full := int((c.maxLag - *m.Behind) * progressBarWidth / c.maxLag)
 				return fmt.Sprintf("[%s%s] node %d is %d slots behind, %v",
-					strings.Repeat("█", full), strings.Repeat("·", progressWidth-full), c.node,
+					strings.Repeat("█", full), strings.Repeat("·", progressBarWidth-full), c.node,
 					*m.Behind, waited)
 			}
 		}
@@ -48,29 +49,31 @@ func (c *catchUpProgress) line(a *adminapi.MemberAnswer, now time.Time) string {
 		waited)
 }
 
-// showCatchUp shows a node's progress on w, if w is a terminal. Calling end stops the updates
-// and clears the line.
-func (f *memberFlags) showCatchUp(ctx context.Context, w io.Writer, node uint8) (end func()) {
+// showCatchUpProgress shows a node's progress on w, if w is a terminal. Calling end stops the
+// updates and clears the line.
+func (f *memberFlags) showCatchUpProgress(ctx context.Context, w io.Writer,
+	node uint8) (end func()) {
 	if !cli.IsTerminal(w) || node == 0 {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var work sync.WaitGroup
 	work.Go(func() {
-		c := catchUpProgress{node: node, began: time.Now()}
-		for wait := progressDelay; ; wait = progressInterval {
+		c := catchUpProgress{node: node, startedAt: time.Now()}
+		for wait := progressBarDelay; ; wait = progressInterval {
 			select {
 			case <-ctx.Done():
 				fmt.Fprint(w, "\r\x1b[K")
 				return
 			case <-time.After(wait):
 			}
-			a, err := askNode(ctx, &f.tls, f.endpoint, &adminapi.MemberRequest{Op: "list"})
+			a, err := sendMemberRequest(ctx, &f.connection, f.endpoint,
+				&adminapi.MemberRequest{Op: "list"})
 			if err != nil {
 				a = nil
 			}
 			if ctx.Err() == nil {
-				fmt.Fprint(w, "\r\x1b[K"+c.line(a, time.Now()))
+				fmt.Fprint(w, "\r\x1b[K"+c.formatLine(a, time.Now()))
 			}
 		}
 	})

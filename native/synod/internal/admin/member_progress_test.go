@@ -9,9 +9,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 )
 
-func TestWaitingForANodeShowsItsProgress(t *testing.T) {
+func TestProgressBarShowsANewMemberCatchingUp(t *testing.T) {
 	began := time.Unix(1e9, 0)
-	c := catchUpProgress{node: 4, began: began}
+	c := catchUpProgress{node: 4, startedAt: began}
 	answer := func(up bool, behind ...int64) *adminapi.MemberAnswer {
 		m := adminapi.MemberLine{Node: 4, Up: up}
 		if len(behind) > 0 {
@@ -31,6 +31,7 @@ func TestWaitingForANodeShowsItsProgress(t *testing.T) {
 		{answer(true, 250), "[██████████████████······] node 4 is 250 slots behind, 4s"},
 		{answer(true, 0), "[████████████████████████] node 4 is 0 slots behind, 5s"},
 	} {
-		require.Equal(t, step.line, c.line(step.answer, began.Add(time.Duration(i)*time.Second)))
+		require.Equal(t, step.line,
+			c.formatLine(step.answer, began.Add(time.Duration(i)*time.Second)))
 	}
 }

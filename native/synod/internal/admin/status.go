@@ -25,14 +25,14 @@ const (
 	// of a new connection on a slow link. downNodeTimeout is for a node that is reported to be
 	// down.
 	statusTimeout, downNodeTimeout = 15 * time.Second, 3 * time.Second
-	// statusEvery is the refresh interval of --watch.
-	statusEvery = 2 * time.Second
-	// maxHealthyLag is the lag, in slots, above which a node is reported as a problem. A healthy
-	// node lags only by the slots in flight, whose number the leader limits.
-	maxHealthyLag = 10_000
-	// nearlyFullPercent is the percentage of the quota at which the store is reported as nearly
+	// statusRefreshInterval is the refresh interval of --watch.
+	statusRefreshInterval = 2 * time.Second
+	// maxHealthyLagSlots is the lag, in slots, above which a node is reported as a problem. A
+	// healthy node lags only by the slots in flight, whose number the leader limits.
+	maxHealthyLagSlots = 10_000
+	// quotaWarningPercent is the percentage of the quota at which the store is reported as nearly
 	// full.
-	nearlyFullPercent = 80
+	quotaWarningPercent = 80
 )
 
 // statusFlags are the flags of `synod status`.
@@ -66,13 +66,13 @@ needs attention, even though clients may still be served. It is 2 if a flag is i
 			return f.run(ctx, c.OutOrStdout())
 		},
 	}
-	f.define(c.Flags())
+	f.register(c.Flags())
 	c.Flags().BoolVar(&f.watch, "watch", false, "refresh every 2 seconds until interrupted")
 	return c
 }
 
 func (f *statusFlags) run(ctx context.Context, out io.Writer) error {
-	if _, err := f.request("list", nil); err != nil {
+	if _, err := f.buildRequest("list", nil); err != nil {
 		return cli.BadInput(err)
 	}
 	for {
@@ -81,7 +81,7 @@ func (f *statusFlags) run(ctx context.Context, out io.Writer) error {
 			if err != nil {
 				return cli.Failed(err)
 			}
-			return f.show(out, s)
+			return f.printStatus(out, s)
 		}
 		if cli.IsTerminal(out) && !f.json {
 			fmt.Fprint(out, "\x1b[H\x1b[2J")
@@ -89,18 +89,19 @@ func (f *statusFlags) run(ctx context.Context, out io.Writer) error {
 		if err != nil {
 			fmt.Fprintln(out, err)
 		} else {
-			_ = f.show(out, s) // with --watch, an unhealthy cluster does not end the command
+			_ = f.printStatus(out, s) // with --watch, an unhealthy cluster does not end the command
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(statusEvery):
+		case <-time.After(statusRefreshInterval):
 		}
 	}
 }
 
-// show prints a status. If the cluster is not healthy, it returns an error with the exit code.
-func (f *statusFlags) show(out io.Writer, s *clusterStatus) error {
+// printStatus prints a status. If the cluster is not healthy, it returns an error with the exit
+// code.
+func (f *statusFlags) printStatus(out io.Writer, s *clusterStatus) error {
 	if f.json {
 		if err := json.NewEncoder(out).Encode(s); err != nil {
 			return cli.Failed(err)
@@ -116,12 +117,12 @@ func (f *statusFlags) show(out io.Writer, s *clusterStatus) error {
 
 // clusterStatus is the result of `synod status`. Scripts rely on its JSON field names.
 type clusterStatus struct {
-	Healthy  bool         `json:"healthy"`
-	Leader   uint8        `json:"leader,omitempty"`
-	Era      uint32       `json:"era"`
-	Nodes    []nodeStatus `json:"nodes"`
-	Problems []finding    `json:"problems"`
-	Notes    []finding    `json:"notes"`
+	Healthy  bool            `json:"healthy"`
+	Leader   uint8           `json:"leader,omitempty"`
+	Era      uint32          `json:"era"`
+	Nodes    []nodeStatus    `json:"nodes"`
+	Problems []healthFinding `json:"problems"`
+	Notes    []healthFinding `json:"notes"`
 }
 
 // nodeStatus combines two views of a node: that of the leader (or of the node at --endpoint, if the
@@ -132,8 +133,8 @@ type nodeStatus struct {
 	Self  *adminapi.NodeState `json:"self,omitempty"`  // nil: no response, or an older version
 }
 
-// finding is a problem, or a remark that does not affect health, with the recommended action.
-type finding struct {
+// healthFinding is a problem, or a remark that does not affect health, with the recommended action.
+type healthFinding struct {
 	Node uint8  `json:"node,omitempty"` // 0 means the whole cluster
 	What string `json:"what"`
 	Do   string `json:"do,omitempty"`
@@ -165,7 +166,7 @@ func (f *statusFlags) queryCluster(ctx context.Context) (*clusterStatus, error) 
 		})
 	}
 	all.Wait()
-	s.merge(first, answers)
+	s.mergeResponses(first, answers)
 	s.diagnose()
 	return s, nil
 }
@@ -193,12 +194,13 @@ func (f *statusFlags) queryNode(ctx context.Context,
 	address string) (*adminapi.MemberAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	return askNode(ctx, &f.tls, address, &adminapi.MemberRequest{Op: "list"})
+	return sendMemberRequest(ctx, &f.connection, address, &adminapi.MemberRequest{Op: "list"})
 }
 
-// merge records each node's own state. It takes the member list from the leader if the leader
-// responded, and otherwise from first.
-func (s *clusterStatus) merge(first *adminapi.MemberAnswer, answers []*adminapi.MemberAnswer) {
+// mergeResponses records each node's own state. It takes the member list from the leader if the
+// leader responded, and otherwise from first.
+func (s *clusterStatus) mergeResponses(first *adminapi.MemberAnswer,
+	answers []*adminapi.MemberAnswer) {
 	teller := first
 	for i, a := range answers {
 		if a != nil {
@@ -221,7 +223,7 @@ func (s *clusterStatus) merge(first *adminapi.MemberAnswer, answers []*adminapi.
 
 // diagnose fills in Problems, Notes and Healthy.
 func (s *clusterStatus) diagnose() {
-	s.Problems, s.Notes = []finding{}, []finding{}
+	s.Problems, s.Notes = []healthFinding{}, []healthFinding{}
 	versions := map[string]bool{}
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
@@ -229,7 +231,7 @@ func (s *clusterStatus) diagnose() {
 		case n.Witness: // the other nodes report any problems with the witness
 		case !n.Up && s.Era == 0:
 			s.addProblem(n.Node, "has not connected yet", "start it")
-		case !n.Up && s.runsOnAnotherDisk(n):
+		case !n.Up && s.nodeHasNewDisk(n):
 			s.addProblem(n.Node, "has a new disk, which does not vote yet",
 				fmt.Sprintf("run: synod member replace %d", n.Node))
 		case !n.Up:
@@ -237,10 +239,11 @@ func (s *clusterStatus) diagnose() {
 				"it; if its disk is lost, start it with an empty data directory and run: synod "+
 				"member replace %d", n.Node))
 		case n.Error != "":
-			s.Notes = append(s.Notes, finding{n.Node, "up, but unreachable from here: " + n.Error,
-				"check its --advertise-client"})
+			s.Notes = append(s.Notes,
+				healthFinding{n.Node, "up, but unreachable from here: " + n.Error,
+					"check its --advertise-client"})
 		case n.Self == nil:
-			s.Notes = append(s.Notes, finding{n.Node,
+			s.Notes = append(s.Notes, healthFinding{n.Node,
 				"runs an older version, which reports fewer details", ""})
 		default:
 			versions[n.Self.Version] = true
@@ -254,7 +257,7 @@ func (s *clusterStatus) diagnose() {
 				"up; start the others, and check the network between them", up, voters))
 	}
 	if len(versions) > 1 {
-		s.Notes = append(s.Notes, finding{0, "the nodes run different versions",
+		s.Notes = append(s.Notes, healthFinding{0, "the nodes run different versions",
 			"finish the upgrade"})
 	}
 	s.Healthy = len(s.Problems) == 0
@@ -271,8 +274,8 @@ func (s *clusterStatus) countVoters() (up, all int) {
 	return up, all
 }
 
-// runsOnAnotherDisk reports whether a node with the same number as n is up with another disk.
-func (s *clusterStatus) runsOnAnotherDisk(n *nodeStatus) bool {
+// nodeHasNewDisk reports whether a node with the same number as n is up with another disk.
+func (s *clusterStatus) nodeHasNewDisk(n *nodeStatus) bool {
 	return slices.ContainsFunc(s.Nodes, func(other nodeStatus) bool {
 		return other.Node == n.Node && other.Disk != n.Disk && other.Up
 	})
@@ -281,7 +284,7 @@ func (s *clusterStatus) runsOnAnotherDisk(n *nodeStatus) bool {
 // addProblem adds a problem unless it is already listed. Several nodes may report the same
 // cluster-wide problem.
 func (s *clusterStatus) addProblem(node uint8, what, do string) {
-	if f := (finding{node, what, do}); !slices.Contains(s.Problems, f) {
+	if f := (healthFinding{node, what, do}); !slices.Contains(s.Problems, f) {
 		s.Problems = append(s.Problems, f)
 	}
 }
@@ -299,7 +302,7 @@ func (s *clusterStatus) checkNode(n *nodeStatus) {
 	if !self.Ready && len(self.Troubles) == 0 {
 		s.addProblem(n.Node, "not ready: it has not caught up yet", "wait")
 	}
-	if n.Behind != nil && *n.Behind > maxHealthyLag {
+	if n.Behind != nil && *n.Behind > maxHealthyLagSlots {
 		s.addProblem(n.Node, fmt.Sprintf("%d slots behind", *n.Behind),
 			"wait; if the lag grows, check its disk and its network link")
 	}
@@ -311,7 +314,7 @@ func (s *clusterStatus) checkNode(n *nodeStatus) {
 		}
 		s.addProblem(0, "alarm "+alarm+": writes are refused", do)
 	}
-	if q := self.Quota; q > 0 && len(self.Alarms) == 0 && self.Bytes*100 >= q*nearlyFullPercent {
+	if q := self.Quota; q > 0 && len(self.Alarms) == 0 && self.Bytes*100 >= q*quotaWarningPercent {
 		s.addProblem(n.Node, fmt.Sprintf("the store uses %d %% of its quota", self.Bytes*100/q),
 			"compact, delete keys, or raise the quota")
 	}
@@ -361,7 +364,7 @@ func (s *clusterStatus) print(out io.Writer) {
 			store, quota, version, strings.Join(n.Clients, ","))
 	}
 	_ = w.Flush() // main reports write errors
-	for _, list := range [...][]finding{s.Problems, s.Notes} {
+	for _, list := range [...][]healthFinding{s.Problems, s.Notes} {
 		for _, f := range list {
 			fmt.Fprintln(out)
 			if f.Node != 0 {

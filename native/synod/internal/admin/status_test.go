@@ -24,7 +24,7 @@ func healthyStatus() *clusterStatus {
 	return s
 }
 
-func TestStatusSaysWhatIsWrongAndWhatToDo(t *testing.T) {
+func TestClusterStatusListsProblemsWithTheirRemedies(t *testing.T) {
 	for name, c := range map[string]struct {
 		change   func(*clusterStatus)
 		says, do string

@@ -31,8 +31,8 @@ import (
 // traceFlags are the flags of `synod trace`.
 type traceFlags struct {
 	statusFlags
-	out, publicURL string
-	last           time.Duration
+	outputFile, publicURL string
+	maxEventAge           time.Duration
 }
 
 // TraceCommand returns `synod trace`.
@@ -64,9 +64,10 @@ directory is invalid.`,
 			return f.run(c.Context(), c.OutOrStdout(), dirs, asks)
 		},
 	}
-	f.define(c.Flags())
-	c.Flags().StringVar(&f.out, "out", "", "write the trace to `FILE` (default: trace-TIME.jsonl)")
-	c.Flags().DurationVar(&f.last, "last", 10*time.Minute,
+	f.register(c.Flags())
+	c.Flags().StringVar(&f.outputFile, "out", "",
+		"write the trace to `FILE` (default: trace-TIME.jsonl)")
+	c.Flags().DurationVar(&f.maxEventAge, "last", 10*time.Minute,
 		"include this `DURATION` before the newest event; 0 includes all recorded events")
 	c.Flags().StringVar(&f.publicURL, "public-url", "", "`URL` of a playground, to prefix the link")
 	return c
@@ -80,9 +81,9 @@ type recordingSource struct {
 }
 
 func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks bool) error {
-	_, err := f.request("list", nil)
-	if f.last < 0 {
-		err = fmt.Errorf("--last %v: must not be negative", f.last)
+	_, err := f.buildRequest("list", nil)
+	if f.maxEventAge < 0 {
+		err = fmt.Errorf("--last %v: must not be negative", f.maxEventAge)
 	}
 	if err = cmp.Or(err, cli.CheckURL("--public-url", f.publicURL)); err != nil {
 		return cli.BadInput(err)
@@ -99,18 +100,19 @@ func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks
 		origins[r.Node()] = &recordingSource{location: dir, recording: r}
 	}
 	if asks {
-		if err := f.fetchAll(ctx, origins); err != nil {
+		if err := f.fetchRecordings(ctx, origins); err != nil {
 			return cli.Failed(err)
 		}
 	}
-	report := TraceReport{Missing: []finding{},
-		File: cmp.Or(f.out, time.Now().UTC().Format("trace-20060102-150405.jsonl"))}
+	report := TraceReport{Missing: []healthFinding{},
+		File: cmp.Or(f.outputFile, time.Now().UTC().Format("trace-20060102-150405.jsonl"))}
 	var found []*recordingSource
 	var reasons error
 	for _, n := range slices.Sorted(maps.Keys(origins)) {
 		if o := origins[n]; o.err != nil {
-			report.Missing = append(report.Missing, finding{n, o.err.Error(), "pass its data " +
-				"directory or a copy of it: synod trace --endpoint " + f.endpoint + " DIR"})
+			report.Missing = append(report.Missing,
+				healthFinding{n, o.err.Error(), "pass its data " +
+					"directory or a copy of it: synod trace --endpoint " + f.endpoint + " DIR"})
 			reasons = errors.Join(reasons, fmt.Errorf("node %d: %w", n, o.err))
 		} else {
 			found = append(found, o)
@@ -119,7 +121,7 @@ func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks
 	if len(found) == 0 {
 		return cli.Failed(errors.Join(errors.New("no node returned a recording"), reasons))
 	}
-	if err := report.write(found, f.last, f.publicURL); err != nil {
+	if err := report.writeTraceFiles(found, f.maxEventAge, f.publicURL); err != nil {
 		return cli.Failed(err)
 	}
 	if !f.json {
@@ -133,9 +135,10 @@ func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks
 	return nil
 }
 
-// fetchAll concurrently fetches the recordings of the members that are not in origins yet, and adds
-// them to it.
-func (f *traceFlags) fetchAll(ctx context.Context, origins map[uint8]*recordingSource) error {
+// fetchRecordings concurrently fetches the recordings of the members that are not in origins yet,
+// and adds them to it.
+func (f *traceFlags) fetchRecordings(ctx context.Context,
+	origins map[uint8]*recordingSource) error {
 	first, err := f.queryNode(ctx, f.endpoint)
 	if err != nil {
 		return fmt.Errorf("%s: %s\ntry another node, or pass data directories without --endpoint",
@@ -155,18 +158,19 @@ func (f *traceFlags) fetchAll(ctx context.Context, origins map[uint8]*recordingS
 		if origins[n] == nil {
 			o := new(recordingSource)
 			origins[n] = o
-			all.Go(func() { *o = f.fetch(ctx, n, addresses[n]) })
+			all.Go(func() { *o = f.fetchRecording(ctx, n, addresses[n]) })
 		}
 	}
 	all.Wait()
 	return nil
 }
 
-// fetch tries the addresses of node n in order until one returns the node's recording.
-func (f *traceFlags) fetch(ctx context.Context, n uint8, addresses []string) recordingSource {
+// fetchRecording tries the addresses of node n in order until one returns the node's recording.
+func (f *traceFlags) fetchRecording(ctx context.Context, n uint8,
+	addresses []string) recordingSource {
 	why := errors.New("it has not advertised a client address")
 	for _, address := range addresses {
-		switch r, err := fetchFlight(ctx, &f.tls, address); {
+		switch r, err := fetchFlightRecording(ctx, &f.connection, address); {
 		case err != nil:
 			why = fmt.Errorf("%s: %s", address, errorWithHint(err))
 		case r.Node() != n:
@@ -215,8 +219,9 @@ func isDirLocked(dir string) bool {
 	return locked
 }
 
-// fetchFlight downloads a node's recording.
-func fetchFlight(ctx context.Context, t *clientTLS, address string) (*flight.Recording, error) {
+// fetchFlightRecording downloads a node's recording.
+func fetchFlightRecording(ctx context.Context, t *connectionFlags,
+	address string) (*flight.Recording, error) {
 	conn, err := t.connect(address)
 	if err != nil {
 		return nil, err

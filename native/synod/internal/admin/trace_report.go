@@ -14,18 +14,18 @@ import (
 
 // TraceReport describes the files that `synod trace` wrote. Scripts rely on its JSON field names.
 type TraceReport struct {
-	File       string       `json:"file"`
-	Events     int          `json:"events"`
-	Began      time.Time    `json:"began"`   // time 0 of the trace
-	Skipped    int          `json:"skipped"` // lines that are damaged or over the limit
-	Nodes      []tracedNode `json:"nodes"`
-	Missing    []finding    `json:"missing"`
-	Link       string       `json:"link"` // "" if there are no events
-	LinkEvents int          `json:"link_events"`
-	LinkLacks  int          `json:"link_lacks"` // election and fault events left out of the link
+	File       string             `json:"file"`
+	Events     int                `json:"events"`
+	Began      time.Time          `json:"began"`   // time 0 of the trace
+	Skipped    int                `json:"skipped"` // lines that are damaged or over the limit
+	Nodes      []nodeTraceSummary `json:"nodes"`
+	Missing    []healthFinding    `json:"missing"`
+	Link       string             `json:"link"` // "" if there are no events
+	LinkEvents int                `json:"link_events"`
+	LinkLacks  int                `json:"link_lacks"` // election and fault events not in the link
 }
 
-type tracedNode struct {
+type nodeTraceSummary struct {
 	Node    uint8     `json:"node"`
 	Source  string    `json:"source"` // an address or a directory
 	Events  int       `json:"events"`
@@ -36,8 +36,9 @@ type tracedNode struct {
 	Inputs  string    `json:"inputs,omitempty"` // the name of the inputs file
 }
 
-// write merges recordings, writes the files, and fills in the report.
-func (r *TraceReport) write(found []*recordingSource, last time.Duration, publicURL string) error {
+// writeTraceFiles merges recordings, writes the files, and fills in the report.
+func (r *TraceReport) writeTraceFiles(found []*recordingSource, last time.Duration,
+	publicURL string) error {
 	const owner = 0o600 // with --trace-values, the files contain keys and values
 	var recordings []*flight.Recording
 	for _, o := range found {
@@ -49,8 +50,9 @@ func (r *TraceReport) write(found []*recordingSource, last time.Duration, public
 		return err
 	}
 	for i, s := range t.Nodes {
-		n := tracedNode{Node: recordings[i].Node(), Source: found[i].location, Events: s.Events,
-			From: s.From.UTC(), To: s.To.UTC(), Every: s.Every, AheadUS: s.Ahead.Microseconds()}
+		n := nodeTraceSummary{Node: recordings[i].Node(), Source: found[i].location,
+			Events: s.Events,
+			From:   s.From.UTC(), To: s.To.UTC(), Every: s.Every, AheadUS: s.Ahead.Microseconds()}
 		if inputs := recordings[i].Inputs; len(inputs) > 0 {
 			n.Inputs = fmt.Sprintf("%s.node%d.inputs", strings.TrimSuffix(r.File, ".jsonl"), n.Node)
 			if err := os.WriteFile(n.Inputs, inputs, owner); err != nil {

@@ -59,7 +59,7 @@ func CheckDirectory(dir string, number int, cluster string, window int) error {
 	// Check the cluster name only for a new directory. An existing directory has stored its name,
 	// and the node rejects any other.
 	if IsNewDirectory(dir) {
-		if why := unexpandedPart(cluster); why != "" {
+		if why := describeUnexpandedShellSyntax(cluster); why != "" {
 			return fmt.Errorf("--cluster %q %s", cluster, why)
 		}
 	}
@@ -75,18 +75,18 @@ func IsNewDirectory(dir string) bool {
 // CheckNewPath rejects a data directory that does not exist and whose path contains unexpanded
 // shell syntax, such as ~ or $HOME. The node would otherwise create it and start without its data.
 func CheckNewPath(dir string) error {
-	if _, err := os.Stat(dir); err != nil && unexpandedPart(dir) != "" {
+	if _, err := os.Stat(dir); err != nil && describeUnexpandedShellSyntax(dir) != "" {
 		return fmt.Errorf("--data-dir %q %s; if you do mean this name, create the directory first",
-			dir, unexpandedPart(dir))
+			dir, describeUnexpandedShellSyntax(dir))
 	}
 	return nil
 }
 
-var shellVariable = regexp.MustCompile(`\$[A-Za-z_{(]`)
+var shellVariablePattern = regexp.MustCompile(`\$[A-Za-z_{(]`)
 
-// unexpandedPart describes any part of value that a shell would have expanded or removed. It
-// returns "" if there is none.
-func unexpandedPart(value string) string {
+// describeUnexpandedShellSyntax describes any part of value that a shell would have expanded or
+// removed. It returns "" if there is none.
+func describeUnexpandedShellSyntax(value string) string {
 	invisible := func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Cf) }
 	switch {
 	case strings.HasPrefix(value, "~"):
@@ -95,7 +95,7 @@ func unexpandedPart(value string) string {
 		return "has white space around it, or an invisible character such as a carriage return"
 	case strings.Trim(value, "\"'`‘’“”") != value:
 		return "has quotes around it, which only a shell removes"
-	case shellVariable.MatchString(value):
+	case shellVariablePattern.MatchString(value):
 		return "contains a variable, which only a shell expands"
 	case strings.Contains(value, " #"):
 		return "ends with a comment, which only a shell removes"

@@ -8,7 +8,7 @@ import (
 
 // Bar is a labeled progress bar. It writes nothing unless its output is a terminal.
 type Bar struct {
-	w     io.Writer
+	out   io.Writer
 	label string
 }
 
@@ -25,9 +25,9 @@ func NewBar(w io.Writer, what string) *Bar {
 func (b *Bar) Show(share float64) {
 	const width = 24
 	full := min(width, int(share*width))
-	fmt.Fprintf(b.w, "\r\x1b[K[%s%s] %3.0f %%  %s", strings.Repeat("█", full),
+	fmt.Fprintf(b.out, "\r\x1b[K[%s%s] %3.0f %%  %s", strings.Repeat("█", full),
 		strings.Repeat("·", width-full), 100*share, b.label)
 }
 
 // End clears the line.
-func (b *Bar) End() { fmt.Fprint(b.w, "\r\x1b[K") }
+func (b *Bar) End() { fmt.Fprint(b.out, "\r\x1b[K") }

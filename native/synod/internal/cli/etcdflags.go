@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// etcdFlags gives advice for each flag and configuration key of etcd 3.4 to 3.7 that `synod serve`
-// does not have. Names are listed without the prefix "experimental-". The same table is in
-// native/docs/etcd-flags.md.
-var etcdFlags = []struct{ names, advice string }{
+// unsupportedEtcdFlags gives advice for each flag and configuration key of etcd 3.4 to 3.7 that
+// `synod serve` does not have. Names are listed without the prefix "experimental-". The same table
+// is in native/docs/etcd-flags.md.
+var unsupportedEtcdFlags = []struct{ names, advice string }{
 	{"listen-client-urls listen-client-http-urls", "use --client-listen"},
 	{"advertise-client-urls", "use --advertise-client"},
 	{"listen-peer-urls", "use --peer-listen HOST:PORT"},
@@ -67,10 +67,10 @@ var etcdFlags = []struct{ names, advice string }{
 		"warning-unary-request-duration", "leave it out: there is no such setting"},
 }
 
-// etcdAdvice returns the advice for an etcd flag, or "" if the flag is not in the table.
-func etcdAdvice(name string) string {
+// adviceForEtcdFlag returns the advice for an etcd flag, or "" if the flag is not in the table.
+func adviceForEtcdFlag(name string) string {
 	name = strings.TrimPrefix(name, "experimental-")
-	for _, row := range etcdFlags {
+	for _, row := range unsupportedEtcdFlags {
 		if slices.Contains(strings.Fields(row.names), name) {
 			return row.advice
 		}
@@ -78,26 +78,28 @@ func etcdAdvice(name string) string {
 	return ""
 }
 
-// etcdService matches the variables that Kubernetes sets for a service whose name begins with etcd.
-var etcdService = regexp.MustCompile(`_(SERVICE_(HOST|PORT.*)|PORT|PORT_\d+_.*)$`)
+// kubernetesServiceEnvPattern matches the variables that Kubernetes sets for a service whose name
+// begins with etcd.
+var kubernetesServiceEnvPattern = regexp.MustCompile(`_(SERVICE_(HOST|PORT.*)|PORT|PORT_\d+_.*)$`)
 
-const etcdPrefix = "ETCD_"
+const etcdEnvPrefix = "ETCD_"
 
-// etcdVariables returns a warning for each ETCD_ variable in the environment. The warnings never
+// etcdEnvWarnings returns a warning for each ETCD_ variable in the environment. The warnings never
 // include values, which may be secrets.
-func etcdVariables(environment, known []string) (warnings []string) {
+func etcdEnvWarnings(environment, known []string) (warnings []string) {
 	for _, pair := range environment {
 		name, value, _ := strings.Cut(pair, "=")
-		rest, isEtcd := strings.CutPrefix(name, etcdPrefix)
+		rest, isEtcd := strings.CutPrefix(name, etcdEnvPrefix)
 		flag := FlagName(rest)
-		advice := etcdAdvice(flag)
+		advice := adviceForEtcdFlag(flag)
 		switch {
-		case !isEtcd || value == "" || advice == "" && etcdService.MatchString(name):
+		case !isEtcd || value == "" ||
+			advice == "" && kubernetesServiceEnvPattern.MatchString(name):
 			continue
 		case slices.Contains(known, flag):
 			advice = "set " + envVarName(flag) + " instead"
 		case advice == "":
-			advice = "synod reads only variables that begin with " + settingPrefix
+			advice = "synod reads only variables that begin with " + envVarPrefix
 		}
 		warnings = append(warnings, name+" is set, but has no effect; "+advice)
 	}

@@ -30,5 +30,5 @@ func FormatBytes(n int64) string {
 // IsTerminal reports whether w is a terminal that supports escape sequences.
 func IsTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
-	return ok && supportsEscapes(f)
+	return ok && supportsANSIEscapes(f)
 }

@@ -20,22 +20,22 @@ import (
 )
 
 const (
-	// settingPrefix is the prefix of the environment variables that set flags.
-	settingPrefix = "SYNOD_"
+	// envVarPrefix is the prefix of the environment variables that set flags.
+	envVarPrefix = "SYNOD_"
 	// MaxSettings is the size limit of a --config file, in case the flag names the wrong file.
 	MaxSettings = 1 << 20
-	// isConfigurable is the annotation that Configurable puts on a command.
-	isConfigurable = "configurable"
+	// configurableAnnotation is the annotation that Configurable puts on a command.
+	configurableAnnotation = "configurable"
 )
 
 // Configurable makes a command and its subcommands read their flags from the environment and from
 // the --config file, unless they are set on the command line. It returns c.
 func Configurable(c *cobra.Command) *cobra.Command {
-	c.Annotations = map[string]string{isConfigurable: ""}
+	c.Annotations = map[string]string{configurableAnnotation: ""}
 	c.PersistentFlags().String("config", "",
 		"read flags from this YAML `FILE`, with one 'name: value' on each line")
 	c.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
-		return BadInput(applySettings(c))
+		return BadInput(applyEnvAndConfigFile(c))
 	}
 	example := "data-dir"
 	if c.Flags().Lookup(example) == nil {
@@ -49,16 +49,17 @@ variable counts as unset.`, envVarName(example), example)
 	return c
 }
 
-// applySettings sets the flags that are not on the command line, from the environment and then the
-// file.
-func applySettings(c *cobra.Command) error {
+// applyEnvAndConfigFile sets the flags that are not on the command line, from the environment and
+// then the file.
+func applyEnvAndConfigFile(c *cobra.Command) error {
 	known := Settings(c.Root())
 	// Defer the warnings, because their format depends on --log-format, which may be set below.
-	defer warnOfVariables(c, known)
+	defer warnOfIgnoredEnvVars(c, known)
 	var err error
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		name := envVarName(f.Name)
-		if value := os.Getenv(name); value != "" && isSetting(f) && !f.Changed && err == nil {
+		value := os.Getenv(name)
+		if value != "" && isConfigurableFlag(f) && !f.Changed && err == nil {
 			err = setFlag(c, name, f.Name, value)
 		}
 	})
@@ -66,7 +67,7 @@ func applySettings(c *cobra.Command) error {
 	if err != nil || file == "" {
 		return err
 	}
-	lines, err := readSettings(file)
+	lines, err := readConfigFile(file)
 	if err != nil {
 		return err
 	}
@@ -74,9 +75,9 @@ func applySettings(c *cobra.Command) error {
 	for _, l := range lines {
 		f := c.Flags().Lookup(l.name)
 		switch {
-		case etcdAdvice(l.name) != "":
+		case adviceForEtcdFlag(l.name) != "":
 			unknown = append(unknown, fmt.Errorf("%s: %s is an etcd setting; %s", l.location,
-				l.name, etcdAdvice(l.name)))
+				l.name, adviceForEtcdFlag(l.name)))
 		case !slices.Contains(known, l.name) || l.name == "config":
 			unknown = append(unknown, fmt.Errorf("%s: %q is not a synod flag%s", l.location, l.name,
 				didYouMean(func(s string) string { return s }, FlagName(l.name), known)))
@@ -89,20 +90,20 @@ func applySettings(c *cobra.Command) error {
 	return errors.Join(unknown...)
 }
 
-// warnOfVariables warns about environment variables that look like settings but have no effect. It
-// ignores the log level.
-func warnOfVariables(c *cobra.Command, known []string) {
+// warnOfIgnoredEnvVars warns about environment variables that look like settings but have no
+// effect. It ignores the log level.
+func warnOfIgnoredEnvVars(c *cobra.Command, known []string) {
 	var warnings []string
-	for _, name := range unknownVariables(os.Environ(), known) {
+	for _, name := range unknownEnvVars(os.Environ(), known) {
 		hint := didYouMean(envVarName, strings.ToUpper(name), known)
-		if advice := etcdAdvice(FlagName(name)); advice != "" {
+		if advice := adviceForEtcdFlag(FlagName(name)); advice != "" {
 			hint = "; " + advice
 		}
 		warnings = append(warnings, name+" is set, but is not a synod flag"+hint)
 	}
 	// ETCD_ variables configure a server, so only commands with a data directory warn about them.
 	if c.Flags().Lookup("data-dir") != nil {
-		warnings = append(warnings, etcdVariables(os.Environ(), known)...)
+		warnings = append(warnings, etcdEnvWarnings(os.Environ(), known)...)
 	}
 	format, _ := c.Flags().GetString("log-format") // "" if the command has no such flag
 	for _, text := range warnings {
@@ -147,12 +148,13 @@ func ExplainValue(err error) error {
 	return fmt.Errorf("--%s %q: must be %s", wrong.GetFlag().Name, wrong.GetValue(), expected)
 }
 
-// isSetting reports whether a flag can also be set in the environment or in the --config file.
-func isSetting(f *pflag.Flag) bool { return !f.Hidden && f.Name != "help" }
+// isConfigurableFlag reports whether a flag can also be set in the environment or in the --config
+// file.
+func isConfigurableFlag(f *pflag.Flag) bool { return !f.Hidden && f.Name != "help" }
 
 // envVarName returns the name of the environment variable for a flag.
 func envVarName(flag string) string {
-	return settingPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	return envVarPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
 // FlagName normalizes a name such as SYNOD_DATA_DIR or --data-dir to the flag name data-dir.
@@ -165,7 +167,7 @@ func FlagName(name string) string {
 // a file. One file or environment can serve several commands, and each uses the flags that it has.
 func Settings(root *cobra.Command) (names []string) {
 	add := func(f *pflag.Flag) {
-		if isSetting(f) {
+		if isConfigurableFlag(f) {
 			names = append(names, f.Name)
 		}
 	}
@@ -177,7 +179,7 @@ func Settings(root *cobra.Command) (names []string) {
 		}
 	}
 	for _, c := range root.Commands() {
-		if _, is := c.Annotations[isConfigurable]; is {
+		if _, is := c.Annotations[configurableAnnotation]; is {
 			visit(c)
 		}
 	}
@@ -185,17 +187,18 @@ func Settings(root *cobra.Command) (names []string) {
 	return slices.Compact(names)
 }
 
-// nonFlagVariable matches variables that begin with SYNOD_ but are not flags. Kubernetes sets them
-// for a service named synod, and the systemd unit passes the whole command line in SYNOD_FLAGS.
-var nonFlagVariable = regexp.MustCompile(`^SYNOD_(FLAGS|SERVICE_.*|PORT|PORT_\d+_.*)$`)
+// nonFlagEnvPattern matches variables that begin with SYNOD_ but are not flags. Kubernetes sets
+// them for a service named synod, and the systemd unit passes the whole command line in
+// SYNOD_FLAGS.
+var nonFlagEnvPattern = regexp.MustCompile(`^SYNOD_(FLAGS|SERVICE_.*|PORT|PORT_\d+_.*)$`)
 
-// unknownVariables returns the names of the SYNOD_ variables that match no known flag.
-func unknownVariables(environment, known []string) (names []string) {
+// unknownEnvVars returns the names of the SYNOD_ variables that match no known flag.
+func unknownEnvVars(environment, known []string) (names []string) {
 	for _, pair := range environment {
 		name, value, _ := strings.Cut(pair, "=")
-		if value == "" || len(name) <= len(settingPrefix) ||
-			!strings.EqualFold(name[:len(settingPrefix)], settingPrefix) ||
-			nonFlagVariable.MatchString(name) {
+		if value == "" || len(name) <= len(envVarPrefix) ||
+			!strings.EqualFold(name[:len(envVarPrefix)], envVarPrefix) ||
+			nonFlagEnvPattern.MatchString(name) {
 			continue
 		}
 		if !slices.ContainsFunc(known, func(f string) bool { return envVarName(f) == name }) {
@@ -209,7 +212,7 @@ func unknownVariables(environment, known []string) (names []string) {
 // that must use only the flags on its command line.
 func WithoutSettings(environment []string) []string {
 	return slices.DeleteFunc(environment, func(pair string) bool {
-		return strings.HasPrefix(pair, settingPrefix) || strings.HasPrefix(pair, etcdPrefix)
+		return strings.HasPrefix(pair, envVarPrefix) || strings.HasPrefix(pair, etcdEnvPrefix)
 	})
 }
 
@@ -238,7 +241,7 @@ func SuggestFlag(c *cobra.Command, err error) string {
 	// etcd also accepts long flags with a single hyphen.
 	name, _, _ := strings.Cut(cmp.Or(unknown.GetSpecifiedShortnames(), unknown.GetSpecifiedName()),
 		"=")
-	if advice := etcdAdvice(name); advice != "" && c.Flags().Lookup("data-dir") != nil {
+	if advice := adviceForEtcdFlag(name); advice != "" && c.Flags().Lookup("data-dir") != nil {
 		return "; that is a flag of etcd; " + advice
 	}
 	var known []string
@@ -251,13 +254,13 @@ func SuggestFlag(c *cobra.Command, err error) string {
 		known)
 }
 
-// setting is one entry of the --config file.
-type setting struct{ location, name, value string }
+// configFileEntry is one entry of the --config file.
+type configFileEntry struct{ location, name, value string }
 
-// readSettings reads a --config file, which is a YAML mapping like etcd's. Values are used
+// readConfigFile reads a --config file, which is a YAML mapping like etcd's. Values are used
 // verbatim, so they have the same syntax as on the command line. A list may also be a YAML
 // sequence.
-func readSettings(file string) (all []setting, err error) {
+func readConfigFile(file string) (all []configFileEntry, err error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, fmt.Errorf("--config: %w", err)
@@ -272,14 +275,15 @@ func readSettings(file string) (all []setting, err error) {
 	}
 	if i := findInvalidUTF8(text); i >= 0 {
 		return nil, fmt.Errorf("%s:%d: invalid UTF-8; save the file with the UTF-8 encoding",
-			file, lineAt(text, i))
+			file, lineNumberAt(text, i))
 	}
-	if at := fence.FindIndex(text); at != nil {
+	if at := markdownFencePattern.FindIndex(text); at != nil {
 		return nil, fmt.Errorf("%s:%d: this line is a Markdown code fence; remove it", file,
-			lineAt(text, at[0]))
+			lineNumberAt(text, at[0]))
 	}
 	var top yaml.Node
-	documents := yaml.NewDecoder(bytes.NewReader(nonBreakingSpace.ReplaceAll(text, []byte("$1 "))))
+	text = nonBreakingSpacePattern.ReplaceAll(text, []byte("$1 "))
+	documents := yaml.NewDecoder(bytes.NewReader(text))
 	if err := documents.Decode(&top); err == io.EOF {
 		return nil, nil // the file is empty, or has only comments
 	} else if err != nil {
@@ -298,8 +302,10 @@ func readSettings(file string) (all []setting, err error) {
 	}
 	for i := 0; i < len(lines.Content); i += 2 {
 		key, value := lines.Content[i], lines.Content[i+1]
-		s := setting{location: file + ":" + strconv.Itoa(key.Line), name: key.Value}
-		if slices.ContainsFunc(all, func(other setting) bool { return other.name == s.name }) {
+		s := configFileEntry{location: file + ":" + strconv.Itoa(key.Line), name: key.Value}
+		if slices.ContainsFunc(all, func(other configFileEntry) bool {
+			return other.name == s.name
+		}) {
 			return nil, fmt.Errorf("%s: %s is given twice", s.location, s.name)
 		}
 		parts := []*yaml.Node{value}
@@ -308,7 +314,7 @@ func readSettings(file string) (all []setting, err error) {
 		}
 		var values []string
 		for _, part := range parts {
-			if part.Kind != yaml.ScalarNode && etcdAdvice(s.name) == "" {
+			if part.Kind != yaml.ScalarNode && adviceForEtcdFlag(s.name) == "" {
 				return nil, fmt.Errorf("%s: %s: must be a value as on the command line, or a list",
 					s.location, s.name)
 			}
@@ -322,15 +328,18 @@ func readSettings(file string) (all []setting, err error) {
 	return all, nil
 }
 
-// lineAt returns the number of the line that contains an offset.
-func lineAt(text []byte, offset int) int { return 1 + bytes.Count(text[:offset], []byte("\n")) }
+// lineNumberAt returns the number of the line that contains an offset.
+func lineNumberAt(text []byte, offset int) int {
+	return 1 + bytes.Count(text[:offset], []byte("\n"))
+}
 
-// fence matches the first or last line of a code block that was copied from Markdown.
-var fence = regexp.MustCompile("(?m)^\ufeff?[ \t]*(```|~~~)")
+// markdownFencePattern matches the first or last line of a code block that was copied from
+// Markdown.
+var markdownFencePattern = regexp.MustCompile("(?m)^\ufeff?[ \t]*(```|~~~)")
 
-// nonBreakingSpace matches non-breaking spaces after a key, as in text copied from a web page or a
-// word processor.
-var nonBreakingSpace = regexp.MustCompile(`(?m)^([\w-]+:)\x{a0}+`)
+// nonBreakingSpacePattern matches non-breaking spaces after a key, as in text copied from a web
+// page or a word processor.
+var nonBreakingSpacePattern = regexp.MustCompile(`(?m)^([\w-]+:)\x{a0}+`)
 
 // findInvalidUTF8 returns the offset of the first byte that is not valid UTF-8, or -1. It also
 // returns -1 for UTF-16 with a byte order mark, which Windows writes and the YAML parser

@@ -27,7 +27,7 @@ func FuzzReadSettings(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		name := filepath.Join(t.TempDir(), "f")
 		require.NoError(t, os.WriteFile(name, text, 0o600))
-		all, err := readSettings(name)
+		all, err := readConfigFile(name)
 		if err != nil {
 			require.Contains(t, err.Error(), name, "whose fault it is")
 			require.Empty(t, all)

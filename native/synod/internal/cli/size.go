@@ -12,7 +12,7 @@ import (
 // Size is a flag value that holds a number of bytes.
 type Size int64
 
-var sizePattern = regexp.MustCompile(`^(\d{1,19}(?:\.\d{1,19})?) ?(?:([kmgt])(i?)b?|b)$`)
+var byteSizePattern = regexp.MustCompile(`^(\d{1,19}(?:\.\d{1,19})?) ?(?:([kmgt])(i?)b?|b)$`)
 
 // Set parses a number of bytes with an optional unit: 8GB and 8G are decimal, 8GiB and 8Gi binary.
 func (s *Size) Set(text string) error {
@@ -22,7 +22,7 @@ func (s *Size) Set(text string) error {
 	} else if errors.Is(err, strconv.ErrRange) {
 		return err
 	}
-	parts := sizePattern.FindStringSubmatch(strings.ToLower(text))
+	parts := byteSizePattern.FindStringSubmatch(strings.ToLower(text))
 	if parts == nil {
 		return errors.New("must be a size like 8GB, 512MiB or 1048576")
 	}

@@ -11,8 +11,8 @@ import (
 // RunsNodes marks a command that is unavailable on Windows. On Unix it returns c unchanged.
 func RunsNodes(c *cobra.Command) *cobra.Command { return c }
 
-// supportsEscapes reports whether f is a terminal, on which a line can be redrawn.
-func supportsEscapes(f *os.File) bool {
+// supportsANSIEscapes reports whether f is a terminal, on which a line can be redrawn.
+func supportsANSIEscapes(f *os.File) bool {
 	info, err := f.Stat()
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }

@@ -22,9 +22,10 @@ func RunsNodes(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// supportsEscapes reports whether f is a console on which a line can be redrawn. A console prints
-// escape sequences literally by default, so supportsEscapes also enables their processing.
-func supportsEscapes(f *os.File) bool {
+// supportsANSIEscapes reports whether f is a console on which a line can be redrawn. A console
+// prints escape sequences literally by default, so supportsANSIEscapes also enables their
+// processing.
+func supportsANSIEscapes(f *os.File) bool {
 	const escapes = windows.ENABLE_PROCESSED_OUTPUT | windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING
 	var mode uint32
 	h := windows.Handle(f.Fd())

@@ -21,8 +21,8 @@ import (
 
 // certFlags are the flags of `synod cert`.
 type certFlags struct {
-	dir, cluster, peers string
-	days                int
+	dir, clusterName, peers string
+	validityDays            int
 }
 
 // CertCommand returns `synod cert`.
@@ -73,32 +73,34 @@ a renewed certificate as soon as you copy the file into place.`,
 	}
 	flags := c.PersistentFlags()
 	flags.StringVar(&f.dir, "dir", "certs", "keep the CA and its certificates in `DIR`")
-	flags.StringVar(&f.cluster, "cluster", "synod", "`NAME` of the cluster, as in 'synod serve'")
-	flags.IntVar(&f.days, "days", 365,
+	flags.StringVar(&f.clusterName, "cluster", "synod",
+		"`NAME` of the cluster, as in 'synod serve'")
+	flags.IntVar(&f.validityDays, "days", 365,
 		"number of `DAYS` that a certificate is valid; a CA is valid for ten years")
-	whole := f.command("cluster --peers 1=HOST:PORT,...", "Create a CA, a certificate for "+
-		"each node, and a client certificate", cli.NoArgs, f.makeCluster)
+	whole := f.newSubcommand("cluster --peers 1=HOST:PORT,...", "Create a CA, a certificate for "+
+		"each node, and a client certificate", cli.NoArgs, f.createClusterCerts)
 	whole.Flags().StringVar(&f.peers, "peers", "", "addresses of the nodes, as `1=HOST:PORT,2=...`")
 	c.AddCommand(whole,
-		f.command("ca", "Create a CA", cli.NoArgs, func(io.Writer, []string) error {
-			_, err := certs.NewAuthority(f.dir, "authority of "+f.cluster)
+		f.newSubcommand("ca", "Create a CA", cli.NoArgs, func(io.Writer, []string) error {
+			_, err := certs.NewAuthority(f.dir, "authority of "+f.clusterName)
 			return err
 		}),
-		f.command("node NUMBER HOST...", "Create a node certificate for the given host names "+
-			"and IP addresses", cobra.MinimumNArgs(2), f.makeNode),
-		f.command("client NAME", "Create a client certificate", cli.OneArg("a name"),
-			f.makeClient),
-		f.command("renew FILE...", "Extend the validity of certificates, keeping their keys",
+		f.newSubcommand("node NUMBER HOST...",
+			"Create a node certificate for the given host names "+
+				"and IP addresses", cobra.MinimumNArgs(2), f.createNodeCert),
+		f.newSubcommand("client NAME", "Create a client certificate", cli.OneArg("a name"),
+			f.createClientCert),
+		f.newSubcommand("renew FILE...", "Extend the validity of certificates, keeping their keys",
 			cobra.MinimumNArgs(1), f.renew),
-		f.command("revoke [FILE...]",
+		f.newSubcommand("revoke [FILE...]",
 			"Add certificates to the revocation list, and create the list "+
 				"if it does not exist", cobra.ArbitraryArgs, f.revoke),
-		f.command("show FILE...", "Show the subject, issuer and expiry date of certificates",
+		f.newSubcommand("show FILE...", "Show the subject, issuer and expiry date of certificates",
 			cobra.MinimumNArgs(1), showCertFiles))
 	return c
 }
 
-func (f *certFlags) command(use, short string, args cobra.PositionalArgs,
+func (f *certFlags) newSubcommand(use, short string, args cobra.PositionalArgs,
 	run func(out io.Writer, args []string) error) *cobra.Command {
 	return &cobra.Command{Use: use, Short: short,
 		Args: func(c *cobra.Command, given []string) error {
@@ -109,12 +111,12 @@ func (f *certFlags) command(use, short string, args cobra.PositionalArgs,
 			return cli.BadInputf("too few arguments; usage: synod cert %s", use)
 		},
 		RunE: func(c *cobra.Command, given []string) error {
-			if f.days < 1 || time.Duration(f.days)*day > certs.CAValidity {
-				return cli.BadInputf("--days %d: must be from 1 to 3650", f.days)
+			if f.validityDays < 1 || time.Duration(f.validityDays)*day > certs.CAValidity {
+				return cli.BadInputf("--days %d: must be from 1 to 3650", f.validityDays)
 			}
-			if f.cluster == "" || len(f.cluster) > node.MaxNameBytes {
+			if f.clusterName == "" || len(f.clusterName) > node.MaxNameBytes {
 				return cli.BadInputf("--cluster %q: must be 1 to %d bytes long",
-					f.cluster, node.MaxNameBytes)
+					f.clusterName, node.MaxNameBytes)
 			}
 			return cli.BadInput(run(c.OutOrStdout(), given))
 		}}
@@ -122,9 +124,9 @@ func (f *certFlags) command(use, short string, args cobra.PositionalArgs,
 
 const day = 24 * time.Hour
 
-func (f *certFlags) validity() time.Duration { return time.Duration(f.days) * day }
+func (f *certFlags) validity() time.Duration { return time.Duration(f.validityDays) * day }
 
-func (f *certFlags) makeCluster(out io.Writer, _ []string) error {
+func (f *certFlags) createClusterCerts(out io.Writer, _ []string) error {
 	peers, err := cli.ParseAddresses("--peers", f.peers)
 	if err != nil {
 		return err
@@ -134,16 +136,16 @@ func (f *certFlags) makeCluster(out io.Writer, _ []string) error {
 	}
 	for _, address := range peers {
 		if host := cli.HostOf(address); !certs.IsHost(host) {
-			return fmt.Errorf("--peers: %q: %w", host, errHost)
+			return fmt.Errorf("--peers: %q: %w", host, errInvalidHost)
 		}
 	}
-	a, err := certs.NewAuthority(f.dir, "authority of "+f.cluster)
+	a, err := certs.NewAuthority(f.dir, "authority of "+f.clusterName)
 	if err != nil {
 		return err
 	}
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		if address, found := peers[id]; found {
-			if err := f.issueNode(a, uint8(id), []string{cli.HostOf(address)}); err != nil {
+			if err := f.issueNodeCert(a, uint8(id), []string{cli.HostOf(address)}); err != nil {
 				return err
 			}
 		}
@@ -156,14 +158,15 @@ func (f *certFlags) makeCluster(out io.Writer, _ []string) error {
 	return nil
 }
 
-func (f *certFlags) issueNode(a *certs.Authority, number uint8, hosts []string) error {
-	subject := certs.Node(f.cluster, number, hosts)
+func (f *certFlags) issueNodeCert(a *certs.Authority, number uint8, hosts []string) error {
+	subject := certs.Node(f.clusterName, number, hosts)
 	return a.Issue("node-"+strconv.Itoa(int(number)), subject, f.validity())
 }
 
-var errHost = errors.New("must be a host name like node1.example or an IP address, without a port")
+var errInvalidHost = errors.New(
+	"must be a host name like node1.example or an IP address, without a port")
 
-func (f *certFlags) makeNode(out io.Writer, args []string) error {
+func (f *certFlags) createNodeCert(out io.Writer, args []string) error {
 	number, err := strconv.Atoi(args[0])
 	if err != nil || number < 1 || number >= paxos.MaxNodes {
 		return fmt.Errorf("invalid node %q: must be a number from 1 to %d", args[0],
@@ -171,20 +174,20 @@ func (f *certFlags) makeNode(out io.Writer, args []string) error {
 	}
 	for _, host := range args[1:] {
 		if !certs.IsHost(host) {
-			return fmt.Errorf("%q: %w", host, errHost)
+			return fmt.Errorf("%q: %w", host, errInvalidHost)
 		}
 	}
 	a, err := f.openCA()
 	if err != nil {
 		return err
 	}
-	if err := f.issueNode(a, uint8(number), args[1:]); err != nil {
+	if err := f.issueNodeCert(a, uint8(number), args[1:]); err != nil {
 		return err
 	}
 	return f.printPaths(out, "node-"+args[0])
 }
 
-func (f *certFlags) makeClient(out io.Writer, args []string) error {
+func (f *certFlags) createClientCert(out io.Writer, args []string) error {
 	// IsLocal rejects names that are special on Windows: NUL is a device, and a:b is an alternate
 	// data stream of the file a.
 	if name := args[0]; name != filepath.Base(name) || strings.HasPrefix(name, ".") ||

@@ -35,10 +35,10 @@ Stop the node first. While the directory is in use, 'inspect' shows only a few d
 		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(directoryCommand("inspect",
+	c.AddCommand(newDiskSubcommand("inspect",
 		"Show which node a data directory belongs to, and what its files contain",
 		`Show which node a data directory belongs to, the node's Paxos state, a summary of its
-store, and what each file contains.`, false), directoryCommand("verify",
+store, and what each file contains.`, false), newDiskSubcommand("verify",
 		"Read a whole data directory and check it for damage",
 		`Read a whole data directory and check it for damage. The command verifies every checksum,
 checks that no log record is missing, and checks that replaying the log from the oldest available
@@ -48,7 +48,7 @@ hash for the same revision.`, true))
 	return c
 }
 
-func directoryCommand(name, short, long string, verify bool) *cobra.Command {
+func newDiskSubcommand(name, short, long string, verify bool) *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   name + " DIR",
@@ -85,9 +85,9 @@ cannot be checked: it is not a data directory, another version wrote it, or a fl
 			case asJSON:
 				err = cli.PrintJSON(out, d)
 			case verify:
-				writeVerdict(out, d)
+				printVerifyReport(out, d)
 			default:
-				err = writeDirectory(out, d)
+				err = printInspectReport(out, d)
 			}
 			if err == nil && len(d.Damage) > 0 {
 				return &cli.Exit{Code: cli.ExitUnmet, Err: nil}
@@ -118,19 +118,19 @@ func examineDirectory(dir string, verify bool, progress func(float64)) (*directo
 	return &directoryReport{d, &facts}, err
 }
 
-// writeDirectory prints the output of `synod disk inspect`.
-func writeDirectory(out io.Writer, d *directoryReport) error {
-	fmt.Fprintf(out, "%s is %s\n", d.Path, describeOwner(d))
+// printInspectReport prints the output of `synod disk inspect`.
+func printInspectReport(out io.Writer, d *directoryReport) error {
+	fmt.Fprintf(out, "%s is %s\n", d.Path, describeOwningNode(d))
 	if d.InUse {
 		fmt.Fprintf(out, "It is in use%s. Stop the node to see more here, or run `synod status` "+
-			"to check the running node.\n", processSuffix(d))
+			"to check the running node.\n", describeLockHolder(d))
 	}
 	tw := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(tw, "\ndisk\t%s\n", d.Disk)
 	if s := d.State; s != nil {
 		fmt.Fprintf(tw, "cluster\t%s, feature level %d\n", s.ClusterID, s.Level)
 		fmt.Fprintf(tw, "voters\t%s%s\n", strings.Trim(fmt.Sprint(s.Voters), "[]"),
-			nonVoterSuffix(s))
+			nonVoterNote(s))
 		fmt.Fprintf(tw, "promised\tballot %s\n", s.Promised)
 		fmt.Fprintf(tw, "chosen\tup to slot %d; accepted slots after it: %d\n", s.Chosen,
 			s.Accepted)
@@ -138,7 +138,7 @@ func writeDirectory(out io.Writer, d *directoryReport) error {
 		if d.Machine != nil {
 			label = "state"
 		}
-		fmt.Fprintf(tw, "%s\t%s\n", label, describeState(d))
+		fmt.Fprintf(tw, "%s\t%s\n", label, describeStoredState(d))
 	}
 	fmt.Fprintf(tw, "size\t%s on disk\n", cli.FormatBytes(d.Bytes))
 	fmt.Fprintf(tw, "\nFILE\tSIZE\tFORMAT\tHOLDS\n")
@@ -156,18 +156,18 @@ func writeDirectory(out io.Writer, d *directoryReport) error {
 	if d.Cut != nil || len(d.Damage) > 0 {
 		fmt.Fprintln(out)
 	}
-	writeDamage(out, d)
+	printDamage(out, d)
 	return nil
 }
 
-func processSuffix(d *directoryReport) string {
+func describeLockHolder(d *directoryReport) string {
 	if d.Process == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" by process %d", d.Process)
 }
 
-func describeOwner(d *directoryReport) string {
+func describeOwningNode(d *directoryReport) string {
 	if d.Node == 0 {
 		return "the data directory of an unknown node"
 	}
@@ -178,26 +178,26 @@ func describeOwner(d *directoryReport) string {
 	return text
 }
 
-func nonVoterSuffix(s *node.DirectoryState) string {
+func nonVoterNote(s *node.DirectoryState) string {
 	if s.Votes {
 		return ""
 	}
 	return "; this disk does not vote"
 }
 
-func describeState(d *directoryReport) string {
+func describeStoredState(d *directoryReport) string {
 	s := d.State
 	if d.Machine == nil {
-		return storeState(s)
+		return describeKVState(s)
 	}
-	text := machineState(s.Chosen, d.Machine)
+	text := describeStateMachine(s.Chosen, d.Machine)
 	if s.Partial {
 		text += "; it has never caught up with its group"
 	}
 	return text
 }
 
-func storeState(s *node.DirectoryState) string {
+func describeKVState(s *node.DirectoryState) string {
 	text := fmt.Sprintf("revision %d: keys %d, versions %d, leases %d", s.Revision, s.Keys,
 		s.Versions, s.Leases)
 	if s.Compacted > 0 {
@@ -228,16 +228,16 @@ func describeFile(f *node.DirectoryFile) string {
 	return text
 }
 
-// writeVerdict prints the output of `synod disk verify`. That is any damage or, if there is none,
-// the state that the store would have if the node were started.
-func writeVerdict(out io.Writer, d *directoryReport) {
-	writeDamage(out, d)
+// printVerifyReport prints the output of `synod disk verify`. That is any damage or, if there is
+// none, the state that the store would have if the node were started.
+func printVerifyReport(out io.Writer, d *directoryReport) {
+	printDamage(out, d)
 	if len(d.Damage) > 0 {
 		return
 	}
-	fmt.Fprintf(out, "ok: %s is %s\n", d.Path, describeOwner(d))
+	fmt.Fprintf(out, "ok: %s is %s\n", d.Path, describeOwningNode(d))
 	if d.State != nil {
-		fmt.Fprintf(out, "After a start it holds %s\n", describeState(d))
+		fmt.Fprintf(out, "After a start it holds %s\n", describeStoredState(d))
 		if d.State.Accepted > 0 {
 			fmt.Fprintf(out, "Accepted slots after that: %d. They take effect once a majority "+
 				"is up.\n",
@@ -246,8 +246,8 @@ func writeVerdict(out io.Writer, d *directoryReport) {
 	}
 }
 
-// writeDamage prints an incomplete last write and any damage, with advice on repairing the damage.
-func writeDamage(out io.Writer, d *directoryReport) {
+// printDamage prints an incomplete last write and any damage, with advice on repairing the damage.
+func printDamage(out io.Writer, d *directoryReport) {
 	if c := d.Cut; c != nil {
 		fmt.Fprintf(out, "%s, byte %d: %s. This is normal after a power failure: the write was "+
 			"never acknowledged, and the next start removes it.\n", c.File, c.Offset, c.What)

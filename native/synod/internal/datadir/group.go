@@ -22,8 +22,8 @@ import (
 
 // This file holds the part of `synod restore` that founds a group of package rsm.
 
-// refuseStoreFlags returns an error if a flag was given that would have no effect on a group.
-func refuseStoreFlags(c *cobra.Command) error {
+// rejectKVOnlyFlags returns an error if a flag was given that would have no effect on a group.
+func rejectKVOnlyFlags(c *cobra.Command) error {
 	for _, name := range [...]string{"peers", "window", "bump-revision", "mark-compacted",
 		"skip-hash-check"} {
 		if c.Flags().Changed(name) {
@@ -34,40 +34,40 @@ func refuseStoreFlags(c *cobra.Command) error {
 	return nil
 }
 
-func (f *restoreFlags) groupFromBackup(c *cobra.Command, r *backup.Reader) error {
-	if err := refuseStoreFlags(c); err != nil {
+func (f *restoreFlags) restoreRSMFromBackup(c *cobra.Command, r *backup.Reader) error {
+	if err := rejectKVOnlyFlags(c); err != nil {
 		return err
 	}
 	if !c.Flags().Changed("cluster") {
-		f.cluster = r.Name
+		f.clusterName = r.Name
 	}
-	return f.makeGroup(c, r.String(), func(ctx context.Context, config base.Config) error {
+	return f.createRSMDataDir(c, r.String(), func(ctx context.Context, config base.Config) error {
 		return backup.Restore(ctx, config, r)
 	})
 }
 
-func (f *restoreFlags) groupFromSurvivor(c *cobra.Command, log *slog.Logger) error {
-	if err := refuseStoreFlags(c); err != nil {
+func (f *restoreFlags) restoreRSMFromSurvivor(c *cobra.Command, log *slog.Logger) error {
+	if err := rejectKVOnlyFlags(c); err != nil {
 		return err
 	}
-	bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.survivor)
-	s, err := backup.ReadSurvivor(base.Config{Dir: f.survivor, Logger: log})
+	bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.survivingNodeDir)
+	s, err := backup.ReadSurvivor(base.Config{Dir: f.survivingNodeDir, Logger: log})
 	if bar.End(); err != nil {
 		return cli.BadInput(err)
 	}
-	held := machineState(s.Slot(), &s.Facts)
-	if err := f.confirmLoss(c, s.Survivor, held, "slot", int64(s.Slot())); err != nil {
+	held := describeStateMachine(s.Slot(), &s.Facts)
+	if err := f.confirmDataLoss(c, s.Survivor, held, "slot", int64(s.Slot())); err != nil {
 		return err
 	}
 	fmt.Fprintln(c.OutOrStdout())
 	held += ".\nA machine that keeps its state on disk must start with the survivor's files"
-	return f.makeGroup(c, held, func(ctx context.Context, config base.Config) error {
+	return f.createRSMDataDir(c, held, func(ctx context.Context, config base.Config) error {
 		return backup.Recover(ctx, config, s)
 	})
 }
 
-// machineState returns a one-line summary of the state of a user's machine.
-func machineState(slot paxos.Slot, facts *plain.Facts) string {
+// describeStateMachine returns a one-line summary of the state of a user's machine.
+func describeStateMachine(slot paxos.Slot, facts *plain.Facts) string {
 	text := fmt.Sprintf("a machine of package rsm after slot %d, at version %d", slot,
 		facts.Version)
 	if facts.Checkpoint {
@@ -76,14 +76,14 @@ func machineState(slot paxos.Slot, facts *plain.Facts) string {
 	return text
 }
 
-// makeGroup calls write to fill the data directory, and prints how to start the group.
-func (f *restoreFlags) makeGroup(c *cobra.Command, held string,
+// createRSMDataDir calls write to fill the data directory, and prints how to start the group.
+func (f *restoreFlags) createRSMDataDir(c *cobra.Command, held string,
 	write func(context.Context, base.Config) error) error {
 	_, before := os.Stat(f.dir)
 	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	bar := cli.NewBar(c.ErrOrStderr(), "writing "+f.dir)
-	err := write(ctx, base.Config{Dir: f.dir, Cluster: f.cluster, Node: paxos.NodeID(f.node),
+	err := write(ctx, base.Config{Dir: f.dir, Cluster: f.clusterName, Node: paxos.NodeID(f.nodeID),
 		SegmentBytes: disk.SegmentBytesFor(f.dir), Codec: plain.Codec{}})
 	if bar.End(); err != nil && errors.Is(before, fs.ErrNotExist) {
 		_ = os.Remove(f.dir) // it stays if another process has put files there
@@ -100,6 +100,6 @@ Start your program there as node %d of cluster %q. Then start the other nodes wi
 data directories (do not restore them), and make each a voter:
 
     synod member add NODE --endpoint HOST:PORT --wait 10m
-`, f.dir, held, f.node, f.cluster)
+`, f.dir, held, f.nodeID, f.clusterName)
 	return nil
 }

@@ -24,13 +24,13 @@ import (
 
 // restoreFlags are the flags of `synod restore`.
 type restoreFlags struct {
-	dir, cluster string
-	node, window int
-	peers        string
-	nodes        map[paxos.NodeID]string // parsed from peers
-	readOptions  snapfile.Options
-	survivor     string
-	acceptLoss   int64
+	dir, clusterName    string
+	nodeID, windowSlots int
+	peers               string
+	peerAddresses       map[paxos.NodeID]string // parsed from peers
+	snapshotOptions     snapfile.Options
+	survivingNodeDir    string
+	acceptLossAfter     int64
 }
 
 // RestoreCommand returns `synod restore`.
@@ -65,52 +65,52 @@ the input is invalid.`,
   synod restore --survivor /var/lib/synod --data-dir data`,
 		Args: func(_ *cobra.Command, args []string) error {
 			switch {
-			case f.survivor != "" && len(args) > 0:
+			case f.survivingNodeDir != "" && len(args) > 0:
 				return cli.BadInputf("specify either a snapshot file or --survivor, not both")
-			case f.survivor == "" && len(args) != 1:
+			case f.survivingNodeDir == "" && len(args) != 1:
 				return cli.BadInput(errors.New("specify one snapshot file, or --survivor"))
 			}
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := f.check(c); err != nil {
+			if err := f.validate(c); err != nil {
 				return cli.BadInput(err)
 			}
-			if f.survivor != "" {
-				return f.fromSurvivor(c)
+			if f.survivingNodeDir != "" {
+				return f.restoreFromSurvivingNode(c)
 			}
-			return f.fromFile(c, args[0])
+			return f.restoreFromFile(c, args[0])
 		},
 	}
-	f.define(c)
+	f.register(c)
 	return c
 }
 
-func (f *restoreFlags) define(c *cobra.Command) {
+func (f *restoreFlags) register(c *cobra.Command) {
 	flags := c.Flags()
 	flags.SortFlags = false
 	flags.StringVar(&f.dir, "data-dir", "", "data `DIR` to create; it must be empty or not exist")
-	f.node = 1
-	flags.Var((*cli.NodeNumber)(&f.node), "node",
+	f.nodeID = 1
+	flags.Var((*cli.NodeNumber)(&f.nodeID), "node",
 		"`NUMBER` of the node that will use the directory: 1 to 15, or 'hostname'")
-	flags.StringVar(&f.cluster, "cluster", "synod", "`NAME` of the new cluster")
+	flags.StringVar(&f.clusterName, "cluster", "synod", "`NAME` of the new cluster")
 	flags.StringVar(&f.peers, "peers", "",
 		"store the peer addresses of all nodes, including this one, as `1=HOST:PORT,2=...`, so "+
 			"that 'synod serve' needs no --peers; this does not make the other nodes voters")
-	flags.IntVar(&f.window, "window", node.DefaultLimits().Window,
+	flags.IntVar(&f.windowSlots, "window", node.DefaultLimits().Window,
 		"window of the new cluster, in `SLOTS`; 'synod serve' must use the same --window")
-	flags.Int64Var(&f.readOptions.BumpRevision, "bump-revision", 0,
+	flags.Int64Var(&f.snapshotOptions.BumpRevision, "bump-revision", 0,
 		"add `NUMBER` to the revision; choose more than the number of writes since the snapshot, "+
 			"so that clients never see a revision twice; requires --mark-compacted (default with "+
 			"--survivor: 1000000000)")
-	flags.BoolVar(&f.readOptions.MarkCompacted, "mark-compacted", false,
+	flags.BoolVar(&f.snapshotOptions.MarkCompacted, "mark-compacted", false,
 		"compact the history at the new revision, which forces watchers to start over; requires "+
 			"--bump-revision")
-	flags.BoolVar(&f.readOptions.SkipHashCheck, "skip-hash-check", false,
+	flags.BoolVar(&f.snapshotOptions.SkipHashCheck, "skip-hash-check", false,
 		"accept a file without a checksum, such as member/snap/db of a stopped etcd")
-	flags.StringVar(&f.survivor, "survivor", "",
+	flags.StringVar(&f.survivingNodeDir, "survivor", "",
 		"read the data `DIR` of a stopped node instead of a snapshot; it is not modified")
-	flags.Int64Var(&f.acceptLoss, "accept-loss", 0,
+	flags.Int64Var(&f.acceptLossAfter, "accept-loss", 0,
 		"confirm --survivor by passing the `REVISION` or slot that it printed")
 }
 
@@ -119,28 +119,28 @@ func (f *restoreFlags) define(c *cobra.Command) {
 // larger than any plausible number of those, so that revisions never go backward.
 const SurvivorBump = 1_000_000_000
 
-func (f *restoreFlags) check(c *cobra.Command) error {
-	if flags := c.Flags(); f.survivor != "" && !flags.Changed("bump-revision") &&
+func (f *restoreFlags) validate(c *cobra.Command) error {
+	if flags := c.Flags(); f.survivingNodeDir != "" && !flags.Changed("bump-revision") &&
 		!flags.Changed("mark-compacted") {
-		f.readOptions.BumpRevision, f.readOptions.MarkCompacted = SurvivorBump, true
+		f.snapshotOptions.BumpRevision, f.snapshotOptions.MarkCompacted = SurvivorBump, true
 	}
 	switch {
-	case f.readOptions.BumpRevision < 0 || f.readOptions.BumpRevision > 1<<40:
-		return fmt.Errorf("--bump-revision %d: must be from 1 to %d", f.readOptions.BumpRevision,
-			int64(1)<<40)
-	case (f.readOptions.BumpRevision > 0) != f.readOptions.MarkCompacted:
+	case f.snapshotOptions.BumpRevision < 0 || f.snapshotOptions.BumpRevision > 1<<40:
+		return fmt.Errorf("--bump-revision %d: must be from 1 to %d",
+			f.snapshotOptions.BumpRevision, int64(1)<<40)
+	case (f.snapshotOptions.BumpRevision > 0) != f.snapshotOptions.MarkCompacted:
 		return errors.New("--bump-revision and --mark-compacted must be given together, so " +
 			"that clients never see a history with a gap")
-	case f.survivor != "" && f.readOptions.SkipHashCheck:
+	case f.survivingNodeDir != "" && f.snapshotOptions.SkipHashCheck:
 		return errors.New("--skip-hash-check applies only to a snapshot file, not to --survivor")
-	case f.survivor == "" && c.Flags().Changed("accept-loss"):
+	case f.survivingNodeDir == "" && c.Flags().Changed("accept-loss"):
 		return errors.New("--accept-loss requires --survivor")
 	}
-	err := cli.CheckDirectory(f.dir, f.node, f.cluster, f.window)
+	err := cli.CheckDirectory(f.dir, f.nodeID, f.clusterName, f.windowSlots)
 	if err != nil {
 		return err
 	}
-	if f.nodes, err = cli.ParseAddresses("--peers", f.peers); err != nil {
+	if f.peerAddresses, err = cli.ParseAddresses("--peers", f.peers); err != nil {
 		return err
 	}
 	if errors.Is(backup.CheckFinished(f.dir), backup.ErrInterrupted) {
@@ -149,8 +149,8 @@ func (f *restoreFlags) check(c *cobra.Command) error {
 	return checkEmptyDir(f.dir)
 }
 
-// lostAndFound exists at the root of a mounted file system, even if that is otherwise empty.
-const lostAndFound = "lost+found"
+// lostAndFoundDir exists at the root of a mounted file system, even if that is otherwise empty.
+const lostAndFoundDir = "lost+found"
 
 // checkEmptyDir returns an error unless dir is empty or does not exist.
 func checkEmptyDir(dir string) error {
@@ -159,16 +159,16 @@ func checkEmptyDir(dir string) error {
 		return nil
 	}
 	for _, f := range files {
-		if f.Name() != lostAndFound {
+		if f.Name() != lostAndFoundDir {
 			return fmt.Errorf("--data-dir %s is not empty; choose a new directory", dir)
 		}
 	}
 	return err
 }
 
-// readFile returns the store in a snapshot file.
-func (f *restoreFlags) readFile(c *cobra.Command, file *os.File) (*kv.Store, *snapfile.Contents,
-	error) {
+// readSnapshotFile returns the store in a snapshot file.
+func (f *restoreFlags) readSnapshotFile(c *cobra.Command,
+	file *os.File) (*kv.Store, *snapfile.Contents, error) {
 	if info, err := file.Stat(); err == nil && !info.Mode().IsRegular() {
 		return nil, nil, errors.New("not a regular file")
 	}
@@ -177,7 +177,7 @@ func (f *restoreFlags) readFile(c *cobra.Command, file *os.File) (*kv.Store, *sn
 	}
 	bar := cli.NewBar(c.ErrOrStderr(), "reading "+file.Name())
 	defer bar.End()
-	file, done, err := unpack(file, f.dir)
+	file, done, err := decompressSnapshot(file, f.dir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -186,16 +186,16 @@ func (f *restoreFlags) readFile(c *cobra.Command, file *os.File) (*kv.Store, *sn
 	if err != nil {
 		return nil, nil, err
 	}
-	f.readOptions.Progress = bar.Show
-	s, held, err := snapfile.Read(file, info.Size(), f.readOptions, node.NewBuilder())
-	if errors.Is(err, snapfile.ErrNoSum) && isDatabase(headOf(file)) {
+	f.snapshotOptions.Progress = bar.Show
+	s, held, err := snapfile.Read(file, info.Size(), f.snapshotOptions, node.NewBuilder())
+	if errors.Is(err, snapfile.ErrNoSum) && isBoltDatabase(readFileHeader(file)) {
 		err = fmt.Errorf("%w; if the database is complete, read it with --skip-hash-check", err)
 	}
 	return s, held, err
 }
 
-// fromFile restores a snapshot file.
-func (f *restoreFlags) fromFile(c *cobra.Command, name string) error {
+// restoreFromFile restores a snapshot file.
+func (f *restoreFlags) restoreFromFile(c *cobra.Command, name string) error {
 	file, err := os.Open(name)
 	if err != nil {
 		return cli.BadInput(err)
@@ -203,15 +203,15 @@ func (f *restoreFlags) fromFile(c *cobra.Command, name string) error {
 	defer file.Close()
 	switch r, err := backup.NewReader(file); {
 	case err == nil:
-		return f.groupFromBackup(c, r)
+		return f.restoreRSMFromBackup(c, r)
 	case errors.Is(err, backup.ErrInvalid) && !errors.Is(err, backup.ErrForeign):
 		return cli.BadInputf("%s: %w", name, err)
 	}
-	s, held, err := f.readFile(c, file)
+	s, held, err := f.readSnapshotFile(c, file)
 	if err != nil {
 		return cli.BadInputf("%s: %w", name, err)
 	}
-	config, err := f.config(node.DefaultLimits())
+	config, err := f.nodeConfig(node.DefaultLimits())
 	if err != nil {
 		return cli.BadInput(err)
 	}
@@ -223,12 +223,12 @@ func (f *restoreFlags) fromFile(c *cobra.Command, name string) error {
 	for _, what := range held.LeftOut {
 		fmt.Fprintln(out, "not restored:", what)
 	}
-	f.printNextSteps(out, neededFlags(out, s, held))
+	f.printNextSteps(out, requiredServeFlags(out, s, held))
 	return nil
 }
 
-// neededFlags returns the flags of `synod serve` that a store needs, and prints why.
-func neededFlags(out io.Writer, s *kv.Store, held *snapfile.Contents) (flags string) {
+// requiredServeFlags returns the flags of `synod serve` that a store needs, and prints why.
+func requiredServeFlags(out io.Writer, s *kv.Store, held *snapfile.Contents) (flags string) {
 	need := func(why string, n int64, flag string) {
 		fmt.Fprintf(out, why+", so every node needs %s\n", n, flag)
 		flags += " " + flag
@@ -266,13 +266,13 @@ func summarizeStore(s *kv.Store) string {
 	return text
 }
 
-func (f *restoreFlags) config(limits paxos.Limits) (node.Config, error) {
-	limits.Window = f.window
-	limits.BatchEntries = min(limits.BatchEntries, f.window)
-	c := node.Config{Dir: f.dir, Cluster: f.cluster, Node: paxos.NodeID(f.node), Limits: limits,
-		Peers: f.nodes}
-	if _, found := f.nodes[c.Node]; len(f.nodes) > 0 && !found {
-		return c, fmt.Errorf("--peers does not include this node, %d; list all nodes", f.node)
+func (f *restoreFlags) nodeConfig(limits paxos.Limits) (node.Config, error) {
+	limits.Window = f.windowSlots
+	limits.BatchEntries = min(limits.BatchEntries, f.windowSlots)
+	c := node.Config{Dir: f.dir, Cluster: f.clusterName, Node: paxos.NodeID(f.nodeID),
+		Limits: limits, Peers: f.peerAddresses}
+	if _, found := f.peerAddresses[c.Node]; len(f.peerAddresses) > 0 && !found {
+		return c, fmt.Errorf("--peers does not include this node, %d; list all nodes", f.nodeID)
 	}
 	return c, nil
 }
@@ -308,7 +308,7 @@ func (f *restoreFlags) createDataDir(c *cobra.Command, write func(context.Contex
 	}
 	files, _ := os.ReadDir(f.dir) // the directory was empty, so we created all of these
 	for _, file := range files {
-		if file.Name() != lostAndFound {
+		if file.Name() != lostAndFoundDir {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(f.dir, file.Name())))
 		}
 	}
@@ -317,21 +317,21 @@ func (f *restoreFlags) createDataDir(c *cobra.Command, write func(context.Contex
 
 // printNextSteps prints the commands that start the new cluster.
 func (f *restoreFlags) printNextSteps(out io.Writer, flags string) {
-	serve := fmt.Sprintf("synod serve --data-dir %s --node %d --cluster %s%s", f.dir, f.node,
-		f.cluster, flags)
-	if f.window != node.DefaultLimits().Window {
-		serve += fmt.Sprintf(" --window %d", f.window)
+	serve := fmt.Sprintf("synod serve --data-dir %s --node %d --cluster %s%s", f.dir, f.nodeID,
+		f.clusterName, flags)
+	if f.windowSlots != node.DefaultLimits().Window {
+		serve += fmt.Sprintf(" --window %d", f.windowSlots)
 	}
 	also := "--peers, listeners and certificates"
-	if len(f.nodes) > 0 {
+	if len(f.peerAddresses) > 0 {
 		also = "listeners and certificates"
 	}
 	fmt.Fprintf(out, "\nStart the first node, adding your usual flags for %s:\n\n    %s\n\n"+
 		"Then start the other nodes with empty data directories (do not restore them), and make "+
 		"each a voter:\n\n", also, serve)
 	others := 0
-	for _, id := range slices.Sorted(maps.Keys(f.nodes)) {
-		if int(id) != f.node {
+	for _, id := range slices.Sorted(maps.Keys(f.peerAddresses)) {
+		if int(id) != f.nodeID {
 			fmt.Fprintf(out, "    synod member add %d\n", id)
 			others++
 		}

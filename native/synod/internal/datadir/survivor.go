@@ -16,16 +16,16 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// fromSurvivor creates a new cluster from the disk of a stopped node. Without --accept-loss, it
-// creates nothing, and only describes which data could be lost.
-func (f *restoreFlags) fromSurvivor(c *cobra.Command) error {
+// restoreFromSurvivingNode creates a new cluster from the disk of a stopped node. Without
+// --accept-loss, it creates nothing, and only describes which data could be lost.
+func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 	log := slog.New(slog.NewTextHandler(c.ErrOrStderr(), &slog.HandlerOptions{
 		Level: slog.LevelWarn}))
-	bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.survivor)
-	s, err := node.ReadSurvivor(f.survivor, log)
+	bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.survivingNodeDir)
+	s, err := node.ReadSurvivor(f.survivingNodeDir, log)
 	bar.End()
 	if errors.Is(err, storage.ErrOtherMachine) {
-		return f.groupFromSurvivor(c, log)
+		return f.restoreRSMFromSurvivor(c, log)
 	}
 	if err != nil {
 		return cli.BadInput(err)
@@ -34,18 +34,20 @@ func (f *restoreFlags) fromSurvivor(c *cobra.Command) error {
 	found := &storage.Survivor{Node: s.Node, Name: s.Name, Cluster: s.Cluster, Members: s.Members,
 		Limits: s.Limits, Chosen: s.Chosen, Accepted: s.Accepted, Skipped: s.Skipped,
 		Partial: s.Partial, Damage: s.Damage}
-	if err := f.confirmLoss(c, found, summarizeStore(s.Store), "revision", revision); err != nil {
+	summary := summarizeStore(s.Store)
+	if err := f.confirmDataLoss(c, found, summary, "revision", revision); err != nil {
 		return err
 	}
 	b := node.NewBuilder()
 	if code := b.Add(s.Store); code != kv.OK {
-		return cli.BadInputf("%s: %v", f.survivor, code) // the data exceeds this program's limits
+		// The data exceeds this program's limits.
+		return cli.BadInputf("%s: %v", f.survivingNodeDir, code)
 	}
-	if revision += f.readOptions.BumpRevision; f.readOptions.MarkCompacted {
+	if revision += f.snapshotOptions.BumpRevision; f.snapshotOptions.MarkCompacted {
 		b.Compact(revision)
 	}
 	state, _ := b.Store(revision)
-	config, err := f.config(s.Limits)
+	config, err := f.nodeConfig(s.Limits)
 	if err != nil {
 		return cli.BadInput(err)
 	}
@@ -53,40 +55,43 @@ func (f *restoreFlags) fromSurvivor(c *cobra.Command) error {
 		return err
 	}
 	fmt.Fprintf(out, "\n%s holds %s\n", f.dir, summarizeStore(state))
-	f.printNextSteps(out, neededFlags(out, state, new(snapfile.Contents)))
+	f.printNextSteps(out, requiredServeFlags(out, state, new(snapfile.Contents)))
 	return nil
 }
 
-// confirmLoss describes a survivor, and returns an error unless --accept-loss repeats its position,
-// whose unit is "revision" or "slot". Flags that were not given get the survivor's values.
-func (f *restoreFlags) confirmLoss(c *cobra.Command, s *storage.Survivor, held, unit string,
+// confirmDataLoss describes a survivor, and returns an error unless --accept-loss repeats its
+// position, whose unit is "revision" or "slot". Flags that were not given get the survivor's
+// values.
+func (f *restoreFlags) confirmDataLoss(c *cobra.Command, s *storage.Survivor, held, unit string,
 	position int64) error {
 	flags := c.Flags()
 	if !flags.Changed("node") {
-		f.node = int(s.Node)
+		f.nodeID = int(s.Node)
 	}
 	if !flags.Changed("cluster") {
-		f.cluster = s.Name
+		f.clusterName = s.Name
 	}
 	if !flags.Changed("window") {
-		f.window = s.Limits.Window
+		f.windowSlots = s.Limits.Window
 	}
-	f.describeSurvivor(c.OutOrStdout(), s, held, unit)
+	f.describeSurvivingNode(c.OutOrStdout(), s, held, unit)
 	if !flags.Changed("accept-loss") {
 		return cli.BadInputf("nothing was done yet; add --accept-loss %d to create the new cluster",
 			position)
 	}
-	if f.acceptLoss != position {
+	if f.acceptLossAfter != position {
 		return cli.BadInputf("--accept-loss %d: this disk holds %s %d; nothing was done",
-			f.acceptLoss, unit, position)
+			f.acceptLossAfter, unit, position)
 	}
 	return nil
 }
 
-// describeSurvivor prints what the disk contains, and warns about what a restore from it may lose.
-func (f *restoreFlags) describeSurvivor(out io.Writer, s *storage.Survivor, held, unit string) {
-	fmt.Fprintf(out, "%s is the disk of node %d of cluster %q (%s).\n", f.survivor, s.Node, s.Name,
-		hex.EncodeToString(s.Cluster[:]))
+// describeSurvivingNode prints what the disk contains, and warns about what a restore from it may
+// lose.
+func (f *restoreFlags) describeSurvivingNode(out io.Writer, s *storage.Survivor,
+	held, unit string) {
+	fmt.Fprintf(out, "%s is the disk of node %d of cluster %q (%s).\n", f.survivingNodeDir, s.Node,
+		s.Name, hex.EncodeToString(s.Cluster[:]))
 	fmt.Fprintf(out, "It holds %s.\n", held)
 	fmt.Fprintf(out, "Its log is known to be chosen up to slot %d", s.Chosen)
 	if s.Accepted > 0 {

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 )
 
-// headBytes is how many bytes of a file are needed to detect its format.
-const headBytes = 512
+// formatSniffBytes is how many bytes of a file are needed to detect its format.
+const formatSniffBytes = 512
 
 // archiveFormats lists common compression and archive formats, with their magic numbers.
 var archiveFormats = []struct {
@@ -23,8 +23,8 @@ var archiveFormats = []struct {
 	{"xz", "\xfd7zXZ", 0}, {"bzip2", "BZh", 0}, {"tar", "ustar", 257},
 }
 
-// isDatabase reports whether a file begins with a bbolt meta page.
-func isDatabase(head []byte) bool { return hasMagic(head, "\xed\xda\x0c\xed", 16) }
+// isBoltDatabase reports whether a file begins with a bbolt meta page.
+func isBoltDatabase(head []byte) bool { return hasMagic(head, "\xed\xda\x0c\xed", 16) }
 
 func hasMagic(head []byte, magic string, offset int) bool {
 	return len(head) > offset && bytes.HasPrefix(head[offset:], []byte(magic))
@@ -33,24 +33,26 @@ func hasMagic(head []byte, magic string, offset int) bool {
 // archiveFormatOf returns the name of a file's compression or archive format, or "".
 func archiveFormatOf(head []byte) string {
 	for _, f := range archiveFormats {
-		if hasMagic(head, f.magic, f.offset) && !isDatabase(head) {
+		if hasMagic(head, f.magic, f.offset) && !isBoltDatabase(head) {
 			return f.name
 		}
 	}
 	return ""
 }
 
-// headOf returns the first bytes of a file. It ignores errors, which recur when the file is read.
-func headOf(file *os.File) []byte {
-	head := make([]byte, headBytes)
+// readFileHeader returns the first bytes of a file. It ignores errors, which recur when the file is
+// read.
+func readFileHeader(file *os.File) []byte {
+	head := make([]byte, formatSniffBytes)
 	n, _ := file.ReadAt(head, 0)
 	return head[:n]
 }
 
-// unpack returns the uncompressed snapshot file, and a cleanup function to call after reading it. A
-// database needs random access, so a gzipped one is unpacked into a temporary file near dir.
-func unpack(file *os.File, dir string) (*os.File, func(), error) {
-	switch format := archiveFormatOf(headOf(file)); format {
+// decompressSnapshot returns the uncompressed snapshot file, and a cleanup function to call after
+// reading it. A database needs random access, so a gzipped one is unpacked into a temporary file
+// near dir.
+func decompressSnapshot(file *os.File, dir string) (*os.File, func(), error) {
+	switch format := archiveFormatOf(readFileHeader(file)); format {
 	case "":
 		return file, func() {}, nil
 	case "gzip":
@@ -62,13 +64,13 @@ func unpack(file *os.File, dir string) (*os.File, func(), error) {
 		return nil, nil, err
 	}
 	content := bufio.NewReader(z)
-	if head, err := content.Peek(headBytes); err == nil && archiveFormatOf(head) != "" {
+	if head, err := content.Peek(formatSniffBytes); err == nil && archiveFormatOf(head) != "" {
 		return nil, nil, fmt.Errorf("it is packed with %s and gzip: unpack it first",
 			archiveFormatOf(head))
-	} else if !isDatabase(head) {
+	} else if !isBoltDatabase(head) {
 		return nil, nil, errors.Join(errors.New("the gzip file does not contain a snapshot"), err)
 	}
-	temporary, err := createTempNear(dir)
+	temporary, err := createTempFileNearDir(dir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -83,9 +85,9 @@ func unpack(file *os.File, dir string) (*os.File, func(), error) {
 	return temporary, done, nil
 }
 
-// createTempNear creates a temporary file, preferably in dir or its parent, because the system's
-// temporary directory may be small or in memory.
-func createTempNear(dir string) (file *os.File, err error) {
+// createTempFileNearDir creates a temporary file, preferably in dir or its parent, because the
+// system's temporary directory may be small or in memory.
+func createTempFileNearDir(dir string) (file *os.File, err error) {
 	for _, place := range []string{dir, filepath.Dir(filepath.Clean(dir)), ""} {
 		if file, err = os.CreateTemp(place, "synod-restore-"); err == nil {
 			break

@@ -20,19 +20,19 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// maxWorkers limits --workers, because each worker needs memory. It is about the number of cores in
-// the largest machines.
-const maxWorkers = 1024
+// maxSearchWorkers limits --workers, because each worker needs memory. It is about the number of
+// cores in the largest machines.
+const maxSearchWorkers = 1024
 
 // exploreFlags are the flags of `synod explore`.
 type exploreFlags struct {
-	json      bool
-	symmetry  bool
-	caseName  string
-	from      int
-	fromGiven bool // --from was given
-	workers   int
-	bounds    scenario.Bounds
+	json            bool
+	reduceSymmetry  bool
+	caseName        string
+	startEvent      int
+	startEventGiven bool // --from was given
+	workers         int
+	searchBounds    scenario.Bounds
 }
 
 // ExploreCommand returns `synod explore`.
@@ -107,59 +107,60 @@ The exit code is 0 if all expectations are met and no check fails unexpectedly, 
   synod explore --json my.synod | jq '.explorations[].counterexample'`,
 		Args: cli.OneArg("a file, a link, a library ID, or -"),
 		RunE: func(c *cobra.Command, args []string) error {
-			f.fromGiven = c.Flags().Changed("from")
+			f.startEventGiven = c.Flags().Changed("from")
 			return f.run(c.Context(), c.OutOrStdout(), c.ErrOrStderr(), args[0])
 		},
 	}
 	flags := c.Flags()
 	flags.BoolVar(&f.json, "json", false, "print the verdict as one JSON object")
-	flags.IntVar(&f.bounds.States, "states", 50_000_000, "stop a search after `NUMBER` states")
-	flags.IntVar(&f.bounds.Bytes, "bytes", 0,
+	flags.IntVar(&f.searchBounds.States, "states", 50_000_000,
+		"stop a search after `NUMBER` states")
+	flags.IntVar(&f.searchBounds.Bytes, "bytes", 0,
 		"stop a search when it uses `NUMBER` bytes of memory (default: three quarters of the free "+
 			"memory of this machine or container)")
-	flags.IntVar(&f.workers, "workers", min(runtime.NumCPU(), maxWorkers),
+	flags.IntVar(&f.workers, "workers", min(runtime.NumCPU(), maxSearchWorkers),
 		"`NUMBER` of threads; the default is one per core")
-	flags.BoolVar(&f.bounds.Actors, "actors", false,
+	flags.BoolVar(&f.searchBounds.Actors, "actors", false,
 		"track the full state of each node instead of using the Paxos.tla graph")
-	flags.BoolVar(&f.symmetry, "symmetry", false,
+	flags.BoolVar(&f.reduceSymmetry, "symmetry", false,
 		"merge states that differ only in the names of acceptors and values")
 	flags.StringVar(&f.caseName, "case", "", "search only the case called `NAME`")
-	flags.IntVar(&f.from, "from", 0,
+	flags.IntVar(&f.startEvent, "from", 0,
 		"ask whether anything can go wrong after this `EVENT` of the run; -1 is the beginning")
 	return c
 }
 
 func (f *exploreFlags) run(ctx context.Context, out, log io.Writer, arg string) error {
-	if f.workers < 1 || f.bounds.States < 1 || f.bounds.Bytes < 0 {
+	if f.workers < 1 || f.searchBounds.States < 1 || f.searchBounds.Bytes < 0 {
 		return cli.BadInputf("--workers and --states must be at least 1, and --bytes at least 0")
 	}
-	if f.workers > maxWorkers {
-		return cli.BadInputf("--workers must be at most %d", maxWorkers)
+	if f.workers > maxSearchWorkers {
+		return cli.BadInputf("--workers must be at most %d", maxSearchWorkers)
 	}
-	file, err := parse(arg)
+	file, err := loadAndParseScenario(arg)
 	if err != nil {
 		return err
 	}
-	if f.bounds.Bytes == 0 {
-		f.bounds.Bytes = searchMemoryLimit(search.FreeMemory())
+	if f.searchBounds.Bytes == 0 {
+		f.searchBounds.Bytes = searchMemoryLimit(search.FreeMemory())
 	}
 	cut := false // whether a search hit the memory limit
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if f.symmetry {
-		f.bounds.Fold = func(m *explore.Soup) scenario.Folded {
+	if f.reduceSymmetry {
+		f.searchBounds.Fold = func(m *explore.Soup) scenario.Folded {
 			return explore.NewFold(m, true, true)
 		}
 	}
-	f.bounds.Drive = func(s *scenario.Search, graph *explore.Search) bool {
-		bar := searchBar{w: log, line: s.Explore.Text, began: time.Now(),
-			shown: cli.IsTerminal(log)}
-		err := search.Run(ctx, graph, f.workers, bar.show)
-		bar.end()
+	f.searchBounds.Drive = func(s *scenario.Search, graph *explore.Search) bool {
+		bar := searchProgressBar{out: log, label: s.Explore.Text, startedAt: time.Now(),
+			enabled: cli.IsTerminal(log)}
+		err := search.Run(ctx, graph, f.workers, bar.redraw)
+		bar.clear()
 		cut = cut || graph.Result().Bounded == explore.BoundedMemory
 		return err == nil
 	}
-	if f.fromGiven {
+	if f.startEventGiven {
 		return f.searchFromEvent(ctx, out, log, file)
 	}
 	return f.search(out, log, file, &cut)
@@ -169,7 +170,7 @@ func (f *exploreFlags) run(ctx context.Context, out, log io.Writer, arg string) 
 // result. The searches set *cut if they hit the memory limit.
 func (f *exploreFlags) search(out, log io.Writer, file *scenario.File, cut *bool) error {
 	*cut = false
-	v, err := scenario.RunFile(file, scenario.Choice{Case: f.caseName, Search: f.bounds})
+	v, err := scenario.RunFile(file, scenario.Choice{Case: f.caseName, Search: f.searchBounds})
 	if err != nil {
 		return cli.BadInput(err)
 	}
@@ -178,11 +179,11 @@ func (f *exploreFlags) search(out, log io.Writer, file *scenario.File, cut *bool
 		fmt.Fprintln(out, string(v.AppendJSON(nil)))
 		out = log // keep standard output valid JSON
 	} else {
-		report(out, file.Name, v, false)
+		printScenarioResult(out, file.Name, v, false)
 	}
 	if *cut {
 		fmt.Fprintf(out, "The memory limit was %s; use --bytes to change it.\n",
-			cli.FormatBytes(int64(f.bounds.Bytes)))
+			cli.FormatBytes(int64(f.searchBounds.Bytes)))
 	}
 	if !v.Passed {
 		return &cli.Exit{Code: cli.ExitUnmet}
@@ -200,32 +201,32 @@ func searchMemoryLimit(free int, known bool) int {
 	return max(free/4*3, least)
 }
 
-// searchBar is the line that shows the progress of a search.
-type searchBar struct {
-	w     io.Writer
-	line  string
-	began time.Time
-	shown bool
+// searchProgressBar is the line that shows the progress of a search.
+type searchProgressBar struct {
+	out       io.Writer
+	label     string
+	startedAt time.Time
+	enabled   bool
 }
 
-func (b *searchBar) show(r explore.Result) {
-	if !b.shown {
+func (b *searchProgressBar) redraw(r explore.Result) {
+	if !b.enabled {
 		return
 	}
-	rate := float64(r.Distinct) / time.Since(b.began).Seconds()
-	fmt.Fprintf(b.w, "\r\x1b[K%s: %d states, depth %d, %d to visit, %.2f M/s", b.line,
+	rate := float64(r.Distinct) / time.Since(b.startedAt).Seconds()
+	fmt.Fprintf(b.out, "\r\x1b[K%s: %d states, depth %d, %d to visit, %.2f M/s", b.label,
 		r.Distinct, r.Depth, r.Frontier, rate/1e6)
 }
 
-// end clears the line.
-func (b *searchBar) end() {
-	if b.shown {
-		fmt.Fprint(b.w, "\r\x1b[K")
+// clear clears the line.
+func (b *searchProgressBar) clear() {
+	if b.enabled {
+		fmt.Fprint(b.out, "\r\x1b[K")
 	}
 }
 
-// reportSearches prints the results of searches.
-func reportSearches(w io.Writer, indent string, searches []*scenario.Search) {
+// printSearchResults prints the results of searches.
+func printSearchResults(w io.Writer, indent string, searches []*scenario.Search) {
 	for _, s := range searches {
 		fmt.Fprintf(w, "%s· %s\n", indent, s.Explore.Text)
 		for _, part := range s.Said() {

@@ -14,13 +14,13 @@ import (
 // reached from the state after the given event of the scenario's run.
 func (f *exploreFlags) searchFromEvent(ctx context.Context, out, log io.Writer,
 	file *scenario.File) error {
-	r, err := f.runSteps(file)
+	r, err := f.runScenarioSteps(file)
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	if last := len(r.Log.Records) - 1; f.from < -1 || f.from > last {
+	if last := len(r.Log.Records) - 1; f.startEvent < -1 || f.startEvent > last {
 		return cli.BadInputf("--from is %d, but must be between -1 and the run's last event, %d",
-			f.from, last)
+			f.startEvent, last)
 	}
 	prose := out
 	if f.json {
@@ -28,15 +28,15 @@ func (f *exploreFlags) searchFromEvent(ctx context.Context, out, log io.Writer,
 	}
 	yes := ""
 	check, brokenAt := firstViolation(r.Log)
-	if check != "" && brokenAt > f.from {
+	if check != "" && brokenAt > f.startEvent {
 		yes = fmt.Sprintf("Yes: this run itself breaks %s at event %d.", check, brokenAt)
 		// Print the answer right away, because the searches can take minutes.
 		fmt.Fprintln(prose, yes, "Searching for the shortest way to a violation.")
 	}
 	finished := 0
 	for effort := 0; effort < scenario.Efforts && ctx.Err() == nil; effort++ {
-		text, words, err := r.Question(f.from, effort)
-		// Question builds the search. It fails if the step in progress at event f.from itself
+		text, words, err := r.Question(f.startEvent, effort)
+		// Question builds the search. It fails if the step in progress at f.startEvent itself
 		// causes the violation, and then nothing is left to search.
 		if err != nil && yes != "" {
 			break
@@ -54,7 +54,7 @@ func (f *exploreFlags) searchFromEvent(ctx context.Context, out, log io.Writer,
 			v.Passed = v.Passed && s.Complete() && yes == ""
 			fmt.Fprintln(out, string(v.AppendJSON(nil)))
 		} else {
-			reportSearches(out, "  ", v.First.Searches)
+			printSearchResults(out, "  ", v.First.Searches)
 		}
 		if len(s.Breaks) > 0 {
 			yes = "Yes: " + s.Breaks[0].Outcome() + "."
@@ -77,9 +77,9 @@ func (f *exploreFlags) searchFromEvent(ctx context.Context, out, log io.Writer,
 	return &cli.Exit{Code: cli.ExitUnmet}
 }
 
-// runSteps runs the steps of the scenario, or of the variant that --case selects, to their end. It
-// skips the exhaustive searches.
-func (f *exploreFlags) runSteps(file *scenario.File) (*scenario.Run, error) {
+// runScenarioSteps runs the steps of the scenario, or of the variant that --case selects, to their
+// end. It skips the exhaustive searches.
+func (f *exploreFlags) runScenarioSteps(file *scenario.File) (*scenario.Run, error) {
 	at := 0
 	if f.caseName != "" {
 		if at = file.CaseIndex(f.caseName); at < 0 {
@@ -106,7 +106,7 @@ func (f *exploreFlags) runGeneratedSearch(name, text string) (*scenario.Verdict,
 	if err != nil {
 		return nil, err
 	}
-	return scenario.RunFile(file, scenario.Choice{Search: f.bounds})
+	return scenario.RunFile(file, scenario.Choice{Search: f.searchBounds})
 }
 
 // firstViolation returns the first property that a run breaks, or "", and the event that breaks it.

@@ -13,7 +13,7 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-func TestSearchDoesNotUseAllFreeMemory(t *testing.T) {
+func TestModelCheckerDoesNotUseAllFreeMemory(t *testing.T) {
 	require.Equal(t, 12<<30, searchMemoryLimit(16<<30, true))
 	require.Equal(t, 64<<20, searchMemoryLimit(0, true))
 	require.Equal(t, 8<<30, searchMemoryLimit(0, false))
@@ -26,10 +26,10 @@ func TestExploreReportsEveryViolationInTheScenarioLibrary(t *testing.T) {
 	t.Parallel()
 	broken := 0
 	for _, e := range library.All() {
-		file, err := parse(e.ID)
+		file, err := loadAndParseScenario(e.ID)
 		require.NoError(t, err)
-		f := exploreFlags{bounds: scenario.Bounds{States: 1}}
-		r, err := f.runSteps(file)
+		f := exploreFlags{searchBounds: scenario.Bounds{States: 1}}
+		r, err := f.runScenarioSteps(file)
 		require.NoError(t, err, e.ID)
 		at := -1
 		for _, c := range r.Judge.Results(nil) {
@@ -41,11 +41,11 @@ func TestExploreReportsEveryViolationInTheScenarioLibrary(t *testing.T) {
 			continue
 		}
 		broken++
-		for _, f.from = range []int{-1, at / 2, at - 1} {
+		for _, f.startEvent = range []int{-1, at / 2, at - 1} {
 			var out strings.Builder
 			err := f.searchFromEvent(t.Context(), &out, &out, file)
-			require.Equal(t, &cli.Exit{Code: cli.ExitUnmet}, err, "%s from %d", e.ID, f.from)
-			require.Regexp(t, `\nYes: .*\n$`, out.String(), "%s from %d", e.ID, f.from)
+			require.Equal(t, &cli.Exit{Code: cli.ExitUnmet}, err, "%s from %d", e.ID, f.startEvent)
+			require.Regexp(t, `\nYes: .*\n$`, out.String(), "%s from %d", e.ID, f.startEvent)
 		}
 	}
 	require.Greater(t, broken, 60)

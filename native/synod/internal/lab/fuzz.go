@@ -22,19 +22,19 @@ import (
 
 // fuzzFlags are the flags of `synod fuzz`.
 type fuzzFlags struct {
-	seed            uint64
-	seeds           string
-	duration        time.Duration
-	events          int64
-	nodes, workers  int
-	json, keepGoing bool
-	show, witness   bool
-	adversary       bool
-	wholeNode       bool
-	shrinkBudget    fuzz.Budget // for shrinking a failure
-	publicURL       string
-	seedGiven       bool   // --seed was given
-	protocol        string // only tests set it
+	seed                      uint64
+	seedRange                 string
+	duration                  time.Duration
+	maxEvents                 int64
+	nodeCount, workers        int
+	json, keepGoing           bool
+	showScenario, withWitness bool
+	adversarialScheduler      bool
+	simulateWholeNodes        bool
+	shrinkBudget              fuzz.Budget // for shrinking a failure
+	publicURL                 string
+	seedGiven                 bool   // --seed was given
+	protocol                  string // only tests set it
 }
 
 // FuzzCommand returns `synod fuzz`.
@@ -87,7 +87,7 @@ and 2 for invalid input.`,
 		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			f.seedGiven = c.Flags().Changed("seed")
-			if f.wholeNode && (f.adversary || c.Flags().Changed("shrink")) {
+			if f.simulateWholeNodes && (f.adversarialScheduler || c.Flags().Changed("shrink")) {
 				return cli.BadInput(errors.New("--adversary and --shrink work on scenarios, " +
 					"so they cannot be used with --whole-node"))
 			}
@@ -96,21 +96,22 @@ and 2 for invalid input.`,
 	}
 	flags := c.Flags()
 	flags.Uint64Var(&f.seed, "seed", 0, "run only `SEED`, to the end, and print its trace hash")
-	flags.StringVar(&f.seeds, "seeds", "", "run the seeds `A..B`; a single number N means 1..N")
+	flags.StringVar(&f.seedRange, "seeds", "", "run the seeds `A..B`; a single number N means 1..N")
 	flags.DurationVar(&f.duration, "for", 0, "stop after this `DURATION`, like 10m")
-	flags.Int64Var(&f.events, "events", 0, "stop after about `N` events")
-	flags.IntVar(&f.nodes, "nodes", 0,
+	flags.Int64Var(&f.maxEvents, "events", 0, "stop after about `N` events")
+	flags.IntVar(&f.nodeCount, "nodes", 0,
 		"`NUMBER` of servers in each cluster (default: chosen by the seed)")
-	flags.BoolVar(&f.witness, "witness", false, "simulate clusters of two nodes and a witness")
-	flags.BoolVar(&f.adversary, "adversary", false,
+	flags.BoolVar(&f.withWitness, "witness", false, "simulate clusters of two nodes and a witness")
+	flags.BoolVar(&f.adversarialScheduler, "adversary", false,
 		"let a scheduler that inspects the cluster's state choose each step")
-	flags.BoolVar(&f.wholeNode, "whole-node", false,
+	flags.BoolVar(&f.simulateWholeNodes, "whole-node", false,
 		"simulate complete nodes, with their files, leases and watches")
 	flags.IntVar(&f.workers, "workers", 0,
 		"`NUMBER` of parallel runs (default: one per core)")
 	flags.BoolVar(&f.json, "json", false, "print the report as one JSON object")
 	flags.BoolVar(&f.keepGoing, "keep-going", false, "continue after the first failure")
-	flags.BoolVar(&f.show, "show", false, "print the scenario of --seed instead of running it")
+	flags.BoolVar(&f.showScenario, "show", false,
+		"print the scenario of --seed instead of running it")
 	flags.DurationVar(&f.shrinkBudget.For, "shrink", time.Minute,
 		"spend at most this `DURATION` shrinking each failure")
 	flags.StringVar(&f.publicURL, "public-url", "", "`URL` of a playground, to prefix the links")
@@ -119,9 +120,9 @@ and 2 for invalid input.`,
 	return c
 }
 
-func (f *fuzzFlags) shape() fuzz.Shape {
-	return fuzz.Shape{Servers: f.nodes, Protocol: f.protocol, Witness: f.witness,
-		Adversary: f.adversary}
+func (f *fuzzFlags) clusterShape() fuzz.Shape {
+	return fuzz.Shape{Servers: f.nodeCount, Protocol: f.protocol, Witness: f.withWitness,
+		Adversary: f.adversarialScheduler}
 }
 
 // maxFuzzNodes is the largest number of servers that can be fuzzed. It stays below a scenario's
@@ -130,40 +131,41 @@ const maxFuzzNodes = 12
 
 // config validates the flags and returns the fuzzer's configuration.
 func (f *fuzzFlags) config() (c fuzz.Config, err error) {
-	c = fuzz.Config{First: 1, For: f.duration, Events: f.events, Workers: f.workers,
-		KeepGoing: f.keepGoing, Shape: f.shape()}
+	c = fuzz.Config{First: 1, For: f.duration, Events: f.maxEvents, Workers: f.workers,
+		KeepGoing: f.keepGoing, Shape: f.clusterShape()}
 	if err := cli.CheckURL("--public-url", f.publicURL); err != nil {
 		return c, err
 	}
 	switch {
-	case f.wholeNode && (f.nodes < 0 || f.nodes > sim.MaxNodes):
-		return c, fmt.Errorf("--nodes %d: with --whole-node, use 1 to %d nodes", f.nodes,
+	case f.simulateWholeNodes && (f.nodeCount < 0 || f.nodeCount > sim.MaxNodes):
+		return c, fmt.Errorf("--nodes %d: with --whole-node, use 1 to %d nodes", f.nodeCount,
 			sim.MaxNodes)
-	case f.nodes < 0 || f.nodes > maxFuzzNodes:
-		return c, fmt.Errorf("--nodes %d: must be from 1 to %d", f.nodes, maxFuzzNodes)
-	case f.adversary && f.nodes != 0 && (f.nodes < 3 || f.nodes > fuzz.MaxAdversaryNodes):
-		return c, fmt.Errorf("--nodes %d: with --adversary, use 3 to %d nodes", f.nodes,
+	case f.nodeCount < 0 || f.nodeCount > maxFuzzNodes:
+		return c, fmt.Errorf("--nodes %d: must be from 1 to %d", f.nodeCount, maxFuzzNodes)
+	case f.adversarialScheduler && f.nodeCount != 0 &&
+		(f.nodeCount < 3 || f.nodeCount > fuzz.MaxAdversaryNodes):
+		return c, fmt.Errorf("--nodes %d: with --adversary, use 3 to %d nodes", f.nodeCount,
 			fuzz.MaxAdversaryNodes)
-	case f.duration < 0 || f.events < 0 || f.workers < 0 || f.shrinkBudget.For < 0:
+	case f.duration < 0 || f.maxEvents < 0 || f.workers < 0 || f.shrinkBudget.For < 0:
 		return c, errors.New("--for, --events, --workers and --shrink cannot be negative")
-	case f.show && f.json && f.wholeNode:
+	case f.showScenario && f.json && f.simulateWholeNodes:
 		return c, errors.New("--show prints text, so it cannot be used with --json")
-	case f.show && !f.seedGiven:
+	case f.showScenario && !f.seedGiven:
 		return c, errors.New("--show requires --seed")
 	case f.seedGiven:
 		c.First, c.Count, c.Whole = f.seed, 1, true
-	case f.seeds != "":
-		c.First, c.Count, err = seedRange(f.seeds)
+	case f.seedRange != "":
+		c.First, c.Count, err = parseSeedRange(f.seedRange)
 	case f.duration > 0:
 		c.First = uint64(time.Now().Unix()) * 1_000_000
-	case f.events == 0:
+	case f.maxEvents == 0:
 		c.Count = 200
 	}
 	return c, err
 }
 
-// seedRange parses a range `A..B`, or a number N, which means 1..N.
-func seedRange(text string) (first, count uint64, err error) {
+// parseSeedRange parses a range `A..B`, or a number N, which means 1..N.
+func parseSeedRange(text string) (first, count uint64, err error) {
 	refused := fmt.Errorf("--seeds %q: must be a number like 1000 or a range like 500..999", text)
 	lo, hi, isRange := strings.Cut(text, "..")
 	if !isRange {
@@ -185,30 +187,30 @@ func (f *fuzzFlags) run(ctx context.Context, out, log io.Writer) error {
 		return cli.BadInput(err)
 	}
 	switch {
-	case f.show && f.wholeNode:
-		fmt.Fprint(out, sim.Draw(f.seed, f.nodeOptions()))
+	case f.showScenario && f.simulateWholeNodes:
+		fmt.Fprint(out, sim.Draw(f.seed, f.nodeSimOptions()))
 		return nil
-	case f.show:
+	case f.showScenario:
 		fmt.Fprint(out, fuzz.Draw(f.seed, config.Shape).Text())
 		return nil
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // runs keep little memory but allocate a lot
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if f.wholeNode {
-		return f.runWholeNodes(ctx, &config, out, log)
+	if f.simulateWholeNodes {
+		return f.fuzzWholeNodes(ctx, &config, out, log)
 	}
 	campaign := fuzz.NewCampaign(config)
-	bar := newProgress(log, campaign.Totals, &config)
+	bar := newFuzzProgressBar(log, campaign.Totals, &config)
 	report := campaign.Run(ctx)
-	bar.end()
+	bar.stopAndClear()
 	failures := f.shrinkFailures(ctx, report, log)
 	if f.json {
 		if err := f.printJSON(out, report, failures); err != nil {
 			return err
 		}
 	} else {
-		f.print(out, report, failures)
+		f.printReport(out, report, failures)
 	}
 	if len(failures) > 0 || report.Slow() {
 		return &cli.Exit{Code: cli.ExitUnmet}
@@ -223,33 +225,34 @@ func (f *fuzzFlags) shrinkFailures(ctx context.Context, r *fuzz.Report,
 	const few = 3
 	var all []fuzzFailure
 	for i := range r.Found {
-		x := fuzzFailure{Found: r.Found[i], command: f.repeatCommand(r.Found[i].Seed)}
+		x := fuzzFailure{Found: r.Found[i], reproduceCommand: f.reproduceCommand(r.Found[i].Seed)}
 		if i < few && ctx.Err() == nil && x.Failure.Name != fuzz.Script {
 			if cli.IsTerminal(log) {
 				fmt.Fprintf(log, "shrinking seed %d, for at most %v …\n", x.Seed,
 					f.shrinkBudget.For)
 			}
-			x.shrunk = fuzz.Shrink(fuzz.Draw(x.Seed, f.shape()), x.Failure, f.shrinkBudget)
+			x.shrunkScenario = fuzz.Shrink(fuzz.Draw(x.Seed, f.clusterShape()), x.Failure,
+				f.shrinkBudget)
 		}
 		all = append(all, x)
 	}
 	return all
 }
 
-// repeatCommand returns the command that repeats a seed.
-func (f *fuzzFlags) repeatCommand(seed uint64) string {
+// reproduceCommand returns the command that repeats a seed.
+func (f *fuzzFlags) reproduceCommand(seed uint64) string {
 	text := "synod fuzz --seed " + strconv.FormatUint(seed, 10)
-	if f.adversary {
+	if f.adversarialScheduler {
 		text += " --adversary"
 	}
-	if f.wholeNode {
+	if f.simulateWholeNodes {
 		text += " --whole-node"
 	}
-	if f.witness {
+	if f.withWitness {
 		text += " --witness"
 	}
-	if f.nodes > 0 {
-		text += " --nodes " + strconv.Itoa(f.nodes)
+	if f.nodeCount > 0 {
+		text += " --nodes " + strconv.Itoa(f.nodeCount)
 	}
 	return text
 }

@@ -19,22 +19,22 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// nodesReport is the result of `synod fuzz --whole-node`.
-type nodesReport struct {
-	First       uint64           `json:"first"`
-	Last        uint64           `json:"last"`
-	Runs        int64            `json:"runs"`
-	Events      int64            `json:"events"`
-	Answers     int64            `json:"answers"`
-	Virtual     int64            `json:"virtual_us"`
-	Elapsed     int64            `json:"elapsed_us"`
-	Fingerprint string           `json:"fingerprint"`
-	Faults      map[string]int64 `json:"faults"`
-	Failures    []nodesFailure   `json:"failures"`
-	Passed      bool             `json:"passed"`
+// nodeFuzzReport is the result of `synod fuzz --whole-node`.
+type nodeFuzzReport struct {
+	First       uint64            `json:"first"`
+	Last        uint64            `json:"last"`
+	Runs        int64             `json:"runs"`
+	Events      int64             `json:"events"`
+	Answers     int64             `json:"answers"`
+	Virtual     int64             `json:"virtual_us"`
+	Elapsed     int64             `json:"elapsed_us"`
+	Fingerprint string            `json:"fingerprint"`
+	Faults      map[string]int64  `json:"faults"`
+	Failures    []nodeFuzzFailure `json:"failures"`
+	Passed      bool              `json:"passed"`
 }
 
-type nodesFailure struct {
+type nodeFuzzFailure struct {
 	Seed     uint64 `json:"seed"`
 	Name     string `json:"name"`
 	Detail   string `json:"detail"`
@@ -45,14 +45,14 @@ type nodesFailure struct {
 	Link     string `json:"link,omitempty"`
 }
 
-// runNodes runs one seed. Only tests replace it.
-var runNodes = storesim.Run
+// runNodeSimulation runs one seed. Only tests replace it.
+var runNodeSimulation = storesim.Run
 
-func (f *fuzzFlags) nodeOptions() sim.Options {
-	return sim.Options{Nodes: f.nodes, Witness: f.witness}
+func (f *fuzzFlags) nodeSimOptions() sim.Options {
+	return sim.Options{Nodes: f.nodeCount, Witness: f.withWitness}
 }
 
-func (f *fuzzFlags) runWholeNodes(ctx context.Context, c *fuzz.Config, out, log io.Writer) error {
+func (f *fuzzFlags) fuzzWholeNodes(ctx context.Context, c *fuzz.Config, out, log io.Writer) error {
 	all := seeds.Range{First: c.First, Count: c.Count, For: c.For, Events: c.Events,
 		Workers: c.Workers, KeepGoing: c.KeepGoing}
 	totals := func() fuzz.Totals {
@@ -60,21 +60,21 @@ func (f *fuzzFlags) runWholeNodes(ctx context.Context, c *fuzz.Config, out, log 
 		return fuzz.Totals{Runs: t.Runs, Failed: t.Failed, Events: t.Events,
 			Virtual: scenario.Micros(t.Virtual.Microseconds())}
 	}
-	start, bar := time.Now(), newProgress(log, totals, c)
+	start, bar := time.Now(), newFuzzProgressBar(log, totals, c)
 	found := sim.RunAll(ctx, &all, func(seed uint64) *sim.Result {
-		return runNodes(seed, f.nodeOptions())
+		return runNodeSimulation(seed, f.nodeSimOptions())
 	})
 	elapsed, total := time.Since(start), totals()
-	bar.end()
+	bar.stopAndClear()
 
-	r := nodesReport{First: c.First, Last: c.First + uint64(max(total.Runs, 1)) - 1,
+	r := nodeFuzzReport{First: c.First, Last: c.First + uint64(max(total.Runs, 1)) - 1,
 		Runs: total.Runs, Events: total.Events, Answers: found.Answers,
 		Virtual: int64(total.Virtual), Elapsed: elapsed.Microseconds(),
 		Fingerprint: fmt.Sprintf("%016x", found.Fingerprint), Faults: found.Faults,
-		Failures: []nodesFailure{}, Passed: len(found.Failed) == 0}
+		Failures: []nodeFuzzFailure{}, Passed: len(found.Failed) == 0}
 	for i, x := range found.Failed {
-		failure := nodesFailure{Seed: x.Seed, Name: x.Failure.Name, Detail: x.Failure.Detail,
-			AtMillis: x.Failure.At.Milliseconds(), Command: f.repeatCommand(x.Seed)}
+		failure := nodeFuzzFailure{Seed: x.Seed, Name: x.Failure.Name, Detail: x.Failure.Detail,
+			AtMillis: x.Failure.At.Milliseconds(), Command: f.reproduceCommand(x.Seed)}
 		// Each trace takes megabytes, and a later failure is usually the same bug again.
 		if i < 3 {
 			if err := f.writeTrace(&failure); err != nil {
@@ -84,7 +84,7 @@ func (f *fuzzFlags) runWholeNodes(ctx context.Context, c *fuzz.Config, out, log 
 		r.Failures = append(r.Failures, failure)
 	}
 	if !f.json {
-		r.print(out, formatRate(total, elapsed))
+		r.print(out, formatEventRate(total, elapsed))
 	} else if err := json.NewEncoder(out).Encode(&r); err != nil {
 		return err
 	}
@@ -95,10 +95,10 @@ func (f *fuzzFlags) runWholeNodes(ctx context.Context, c *fuzz.Config, out, log 
 }
 
 // writeTrace runs a failed seed again, and writes its trace and its log to files.
-func (f *fuzzFlags) writeTrace(x *nodesFailure) error {
-	o := f.nodeOptions()
+func (f *fuzzFlags) writeTrace(x *nodeFuzzFailure) error {
+	o := f.nodeSimOptions()
 	o.Trace = true
-	r := runNodes(x.Seed, o)
+	r := runNodeSimulation(x.Seed, o)
 	x.Link, _, _ = cli.TraceLink(r.Trace, f.publicURL)
 	name := fmt.Sprintf("whole-node-%d", x.Seed)
 	log := r.Plan.String() + strings.Join(r.Log, "\n") + "\n"
@@ -110,7 +110,7 @@ func (f *fuzzFlags) writeTrace(x *nodesFailure) error {
 	return err
 }
 
-func (r *nodesReport) print(w io.Writer, speed string) {
+func (r *nodeFuzzReport) print(w io.Writer, speed string) {
 	var faults []string
 	for _, name := range sim.FaultNames() {
 		if count := r.Faults[name]; count > 0 {

@@ -27,7 +27,7 @@ func fuzzWholeNodes(t *testing.T, args ...string) (string, error) {
 }
 
 func TestNodeFuzzReportIsIndependentOfWorkerCount(t *testing.T) {
-	var reports [2]nodesReport
+	var reports [2]nodeFuzzReport
 	for i, workers := range []string{"1", "3"} {
 		out, err := fuzzWholeNodes(t, "--seeds", "4..9", "--json", "--workers", workers)
 		require.NoError(t, err)
@@ -41,8 +41,8 @@ func TestNodeFuzzReportIsIndependentOfWorkerCount(t *testing.T) {
 
 func TestNodeFuzzFailureLeavesATraceALogAndALink(t *testing.T) {
 	t.Chdir(t.TempDir())
-	t.Cleanup(func() { runNodes = storesim.Run })
-	runNodes = func(seed uint64, o sim.Options) *sim.Result {
+	t.Cleanup(func() { runNodeSimulation = storesim.Run })
+	runNodeSimulation = func(seed uint64, o sim.Options) *sim.Result {
 		r := storesim.Run(seed, o)
 		if seed >= 3 {
 			r.Failure = &sim.Failure{Name: "lease", At: time.Second, Detail: "it ends early"}
@@ -63,7 +63,7 @@ func TestNodeFuzzFailureLeavesATraceALogAndALink(t *testing.T) {
 	}
 }
 
-func TestNodeFuzzPrintsASeedsPlanAndRefusesUnrelatedFlags(t *testing.T) {
+func TestNodeFuzzerDescribesASeedAndRejectsUnrelatedFlags(t *testing.T) {
 	out, err := fuzzWholeNodes(t, "--seed", "7", "--witness", "--show")
 	require.NoError(t, err)
 	require.Contains(t, out, "2 and a witness")

@@ -11,14 +11,15 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// progress shows the progress of fuzzing. It writes nothing unless its output is a terminal.
-type progress struct {
+// fuzzProgressBar shows the progress of fuzzing. It writes nothing unless its output is a terminal.
+type fuzzProgressBar struct {
 	stop chan struct{}
 	done sync.WaitGroup
 }
 
-func newProgress(w io.Writer, totals func() fuzz.Totals, config *fuzz.Config) *progress {
-	p := &progress{stop: make(chan struct{})}
+func newFuzzProgressBar(w io.Writer, totals func() fuzz.Totals,
+	config *fuzz.Config) *fuzzProgressBar {
+	p := &fuzzProgressBar{stop: make(chan struct{})}
 	if !cli.IsTerminal(w) {
 		return p
 	}
@@ -32,22 +33,22 @@ func newProgress(w io.Writer, totals func() fuzz.Totals, config *fuzz.Config) *p
 				fmt.Fprint(w, "\r\x1b[K")
 				return
 			case <-tick.C:
-				fmt.Fprint(w, "\r\x1b[K"+progressLine(totals(), config, time.Since(start)))
+				fmt.Fprint(w, "\r\x1b[K"+formatFuzzProgress(totals(), config, time.Since(start)))
 			}
 		}
 	})
 	return p
 }
 
-// end clears the line.
-func (p *progress) end() {
+// stopAndClear clears the line.
+func (p *fuzzProgressBar) stopAndClear() {
 	close(p.stop)
 	p.done.Wait()
 }
 
-// progressLine formats the progress of fuzzing. The bar tracks whichever limit (seeds, time or
-// events) is closest to being reached.
-func progressLine(t fuzz.Totals, c *fuzz.Config, since time.Duration) string {
+// formatFuzzProgress formats the progress of fuzzing. The bar tracks whichever limit (seeds, time
+// or events) is closest to being reached.
+func formatFuzzProgress(t fuzz.Totals, c *fuzz.Config, since time.Duration) string {
 	const width = 24
 	share := 0.0
 	if c.Count > 0 {
@@ -61,16 +62,16 @@ func progressLine(t fuzz.Totals, c *fuzz.Config, since time.Duration) string {
 	}
 	full := min(width, int(share*width))
 	text := fmt.Sprintf("[%s%s] %d seeds, %s", strings.Repeat("█", full),
-		strings.Repeat("·", width-full), t.Runs, formatRate(t, since))
+		strings.Repeat("·", width-full), t.Runs, formatEventRate(t, since))
 	if t.Failed > 0 {
 		text += fmt.Sprintf(", %d FAILED", t.Failed)
 	}
 	return text
 }
 
-// formatRate formats the number of events, the events per second, and the ratio of virtual to real
-// time.
-func formatRate(t fuzz.Totals, since time.Duration) string {
+// formatEventRate formats the number of events, the events per second, and the ratio of virtual to
+// real time.
+func formatEventRate(t fuzz.Totals, since time.Duration) string {
 	seconds := max(since.Seconds(), 1e-9)
 	return fmt.Sprintf("%.2f M events, %.2f M/s, %.0f times faster than real time",
 		float64(t.Events)/1e6, float64(t.Events)/1e6/seconds, float64(t.Virtual)/1e6/seconds)

@@ -16,16 +16,16 @@ import (
 // fuzzFailure is a seed that fails, and the result of shrinking it.
 type fuzzFailure struct {
 	fuzz.Found
-	command string       // the command line that repeats the failure
-	shrunk  *fuzz.Shrunk // nil: it was not shrunk
+	reproduceCommand string       // the command line that repeats the failure
+	shrunkScenario   *fuzz.Shrunk // nil: it was not shrunk
 }
 
-// print writes the report in human-readable form.
-func (f *fuzzFlags) print(w io.Writer, r *fuzz.Report, failures []fuzzFailure) {
-	printMatrix(w, &r.Matrix)
-	fmt.Fprintf(w, "faults: %s\n", strings.Join(faultsOf(r), ", "))
+// printReport writes the report in human-readable form.
+func (f *fuzzFlags) printReport(w io.Writer, r *fuzz.Report, failures []fuzzFailure) {
+	printCoverageMatrix(w, &r.Matrix)
+	fmt.Fprintf(w, "faults: %s\n", strings.Join(formatFaultCounts(r), ", "))
 	fmt.Fprintf(w, "seeds %d..%d: %d runs, %s, in %v\n", r.First, r.Last, r.Runs,
-		formatRate(r.Totals, r.Elapsed), r.Elapsed.Round(time.Millisecond))
+		formatEventRate(r.Totals, r.Elapsed), r.Elapsed.Round(time.Millisecond))
 	if r.Measured > 0 {
 		fmt.Fprintf(w, "decided again within 3 election timeouts + R of the last fault: "+
 			"%d of %d runs\n", r.Soon, r.Measured)
@@ -46,8 +46,8 @@ func (f *fuzzFlags) print(w io.Writer, r *fuzz.Report, failures []fuzzFailure) {
 	}
 }
 
-// faultsOf returns the count and name of each kind of fault.
-func faultsOf(r *fuzz.Report) []string {
+// formatFaultCounts returns the count and name of each kind of fault.
+func formatFaultCounts(r *fuzz.Report) []string {
 	var all []string
 	for k := range fuzz.FaultKinds {
 		all = append(all, strconv.FormatInt(r.Faults[k], 10)+" "+k.String())
@@ -55,9 +55,9 @@ func faultsOf(r *fuzz.Report) []string {
 	return all
 }
 
-// printMatrix prints a table of what happened to each kind of message, such as loss or reordering.
-// A dot marks a combination that occurred in no run.
-func printMatrix(w io.Writer, m *fuzz.Matrix) {
+// printCoverageMatrix prints a table of what happened to each kind of message, such as loss or
+// reordering. A dot marks a combination that occurred in no run.
+func printCoverageMatrix(w io.Writer, m *fuzz.Matrix) {
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprint(tw, "message\tat a\t")
 	for met := range fuzz.Meetings {
@@ -87,46 +87,46 @@ func (f *fuzzFlags) printFailure(w io.Writer, x *fuzzFailure) {
 	if stack != "" {
 		fmt.Fprintln(w, strings.TrimSpace(stack))
 	}
-	if x.shrunk != nil {
-		fmt.Fprintf(w, "the smallest scenario found in %d runs:\n\n%s\n%s\n", x.shrunk.Tries,
-			x.shrunk.Text, f.link(x))
+	if x.shrunkScenario != nil {
+		fmt.Fprintf(w, "the smallest scenario found in %d runs:\n\n%s\n%s\n",
+			x.shrunkScenario.Tries, x.shrunkScenario.Text, f.failureLink(x))
 	}
-	fmt.Fprintf(w, "repeat: %s\n", x.command)
+	fmt.Fprintf(w, "repeat: %s\n", x.reproduceCommand)
 }
 
-func (f *fuzzFlags) link(x *fuzzFailure) string {
-	if x.shrunk == nil {
+func (f *fuzzFlags) failureLink(x *fuzzFailure) string {
+	if x.shrunkScenario == nil {
 		return ""
 	}
-	return f.publicURL + link.Link{Text: x.shrunk.Text}.String()
+	return f.publicURL + link.Link{Text: x.shrunkScenario.Text}.String()
 }
 
-// fuzzJSON is the JSON form of the report.
-type fuzzJSON struct {
-	First       uint64           `json:"first"`
-	Last        uint64           `json:"last"`
-	Runs        int64            `json:"runs"`
-	Events      int64            `json:"events"`
-	Virtual     int64            `json:"virtual_us"`
-	Elapsed     int64            `json:"elapsed_us"`
-	Fingerprint string           `json:"fingerprint"`
-	TraceHash   string           `json:"trace_hash,omitempty"`
-	Faults      map[string]int64 `json:"faults"`
-	Matrix      []matrixJSON     `json:"matrix"`
-	EmptyCells  int              `json:"empty_cells"`
-	Measured    int64            `json:"measured"`
-	Soon        int64            `json:"soon"`
-	Failures    []failureJSON    `json:"failures"`
-	Passed      bool             `json:"passed"`
+// fuzzReportJSON is the JSON form of the report.
+type fuzzReportJSON struct {
+	First       uint64            `json:"first"`
+	Last        uint64            `json:"last"`
+	Runs        int64             `json:"runs"`
+	Events      int64             `json:"events"`
+	Virtual     int64             `json:"virtual_us"`
+	Elapsed     int64             `json:"elapsed_us"`
+	Fingerprint string            `json:"fingerprint"`
+	TraceHash   string            `json:"trace_hash,omitempty"`
+	Faults      map[string]int64  `json:"faults"`
+	Matrix      []coverageRowJSON `json:"matrix"`
+	EmptyCells  int               `json:"empty_cells"`
+	Measured    int64             `json:"measured"`
+	Soon        int64             `json:"soon"`
+	Failures    []fuzzFailureJSON `json:"failures"`
+	Passed      bool              `json:"passed"`
 }
 
-type matrixJSON struct {
+type coverageRowJSON struct {
 	Message string           `json:"message"`
 	Role    string           `json:"role"`
 	Met     map[string]int64 `json:"met"`
 }
 
-type failureJSON struct {
+type fuzzFailureJSON struct {
 	Seed     uint64 `json:"seed"`
 	Name     string `json:"name"`
 	Detail   string `json:"detail"`
@@ -138,11 +138,11 @@ type failureJSON struct {
 }
 
 func (f *fuzzFlags) printJSON(w io.Writer, r *fuzz.Report, failures []fuzzFailure) error {
-	o := fuzzJSON{First: r.First, Last: r.Last, Runs: r.Runs, Events: r.Events,
+	o := fuzzReportJSON{First: r.First, Last: r.Last, Runs: r.Runs, Events: r.Events,
 		Virtual: int64(r.Virtual), Elapsed: r.Elapsed.Microseconds(),
 		Passed:      len(failures) == 0 && !r.Slow(),
 		Fingerprint: fmt.Sprintf("%016x", r.Fingerprint), Faults: map[string]int64{},
-		Measured: r.Measured, Soon: r.Soon, Failures: []failureJSON{}}
+		Measured: r.Measured, Soon: r.Soon, Failures: []fuzzFailureJSON{}}
 	if f.seedGiven {
 		o.TraceHash = fmt.Sprintf("%016x", r.TraceHash)
 	}
@@ -150,7 +150,7 @@ func (f *fuzzFlags) printJSON(w io.Writer, r *fuzz.Report, failures []fuzzFailur
 		o.Faults[k.String()] = r.Faults[k]
 	}
 	for _, row := range r.Matrix.Rows() {
-		m := matrixJSON{Message: row.Kind, Role: row.Role.String(), Met: map[string]int64{}}
+		m := coverageRowJSON{Message: row.Kind, Role: row.Role.String(), Met: map[string]int64{}}
 		for met, n := range row.Cells {
 			m.Met[fuzz.Met(met).String()] = n
 		}
@@ -158,16 +158,17 @@ func (f *fuzzFlags) printJSON(w io.Writer, r *fuzz.Report, failures []fuzzFailur
 	}
 	o.EmptyCells, _ = r.Matrix.Empty()
 	for i := range failures {
-		o.Failures = append(o.Failures, failures[i].json(f.link(&failures[i])))
+		o.Failures = append(o.Failures, failures[i].toJSON(f.failureLink(&failures[i])))
 	}
 	return json.NewEncoder(w).Encode(&o)
 }
 
-func (x *fuzzFailure) json(address string) failureJSON {
-	j := failureJSON{Seed: x.Seed, Name: x.Failure.Name, Detail: x.Failure.Detail,
-		Event: x.Failure.Event, AtMillis: int(x.Failure.At), Link: address, Command: x.command}
-	if x.shrunk != nil {
-		j.Scenario = x.shrunk.Text
+func (x *fuzzFailure) toJSON(address string) fuzzFailureJSON {
+	j := fuzzFailureJSON{Seed: x.Seed, Name: x.Failure.Name, Detail: x.Failure.Detail,
+		Event: x.Failure.Event, AtMillis: int(x.Failure.At), Link: address,
+		Command: x.reproduceCommand}
+	if x.shrunkScenario != nil {
+		j.Scenario = x.shrunkScenario.Text
 	}
 	return j
 }

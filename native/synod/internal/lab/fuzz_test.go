@@ -40,7 +40,7 @@ func TestFuzzFailureIsPrintedAsAReproducingScenario(t *testing.T) {
 	protocols.All = append(before[:len(before):len(before)], &p)
 	t.Cleanup(func() { protocols.All = before })
 
-	f := fuzzFlags{seeds: "20", nodes: 3, json: true, protocol: "mute",
+	f := fuzzFlags{seedRange: "20", nodeCount: 3, json: true, protocol: "mute",
 		shrinkBudget: fuzz.Budget{Runs: 200}}
 	var out, log bytes.Buffer
 	err := f.run(t.Context(), &out, &log)
@@ -75,7 +75,7 @@ func TestFuzzFailureIsPrintedAsAReproducingScenario(t *testing.T) {
 func TestFuzzProgressBarTracksTheNearerOfTheTimeAndSeedLimits(t *testing.T) {
 	t.Parallel()
 	c := fuzz.Config{Count: 100, For: time.Minute}
-	line := progressLine(fuzz.Totals{Runs: 25, Events: 3e6, Failed: 2}, &c, 30*time.Second)
+	line := formatFuzzProgress(fuzz.Totals{Runs: 25, Events: 3e6, Failed: 2}, &c, 30*time.Second)
 	require.Equal(t, 12, strings.Count(line, "█"), "half of the time is over")
 	require.Contains(t, line, "25 seeds, 3.00 M events, 0.10 M/s")
 	require.Contains(t, line, "2 FAILED")

@@ -33,7 +33,7 @@ description of its document (source), its section there (place), the checks that
 (next), and the scenarios whose failure it fixes (previous).`,
 		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			entries, err := catalogue()
+			entries, err := scenarioLibraryEntries()
 			if err != nil {
 				return err
 			}
@@ -123,7 +123,7 @@ type EntryJSON struct {
 	Text     string   `json:"text"`
 }
 
-func catalogue() ([]EntryJSON, error) {
+func scenarioLibraryEntries() ([]EntryJSON, error) {
 	cards, err := library.Index()
 	if err != nil {
 		return nil, err

@@ -13,8 +13,8 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// maxReplayBytes limits the memory of the replica that is created for a replay.
-const maxReplayBytes = 1 << 30
+// maxReplayMemoryBytes limits the memory of the replica that is created for a replay.
+const maxReplayMemoryBytes = 1 << 30
 
 // ReplayCommand returns `synod replay`.
 func ReplayCommand() *cobra.Command {
@@ -50,14 +50,14 @@ with the version that made it.`,
 			}
 			fmt.Fprintf(c.OutOrStdout(), "%016x  %d events, %d drains\n", p.Hash(), p.Events(),
 				p.Drains())
-			return printComparison(c.OutOrStdout(), p.Comparison(), p.Foreign())
+			return printReplayComparison(c.OutOrStdout(), p.Comparison(), p.Foreign())
 		},
 	}
 }
 
-// printComparison reports whether the replay matched the recording, and whether another version
-// made the recording. If they did not match, it returns an error with the exit code.
-func printComparison(out io.Writer, c paxos.Comparison, f paxos.Foreign) error {
+// printReplayComparison reports whether the replay matched the recording, and whether another
+// version made the recording. If they did not match, it returns an error with the exit code.
+func printReplayComparison(out io.Writer, c paxos.Comparison, f paxos.Foreign) error {
 	switch {
 	case c.Different > 0:
 		fmt.Fprintf(out, "%d decisions, %d NOT as recorded, the first at event %d\n", c.Decisions,
@@ -76,7 +76,7 @@ func printComparison(out io.Writer, c paxos.Comparison, f paxos.Foreign) error {
 		}
 		fmt.Fprintf(out, "%s was %s.\nThis is synod %s, which may decide differently even if the "+
 			"node worked correctly.\nFor an exact replay, use the version that made the file.\n",
-			subject, recordedBy(f), version.Get().Build())
+			subject, describeRecorderVersion(f), version.Get().Build())
 	}
 	if own := c.Different - f.Different; own > 0 {
 		fmt.Fprintf(out, "This version recorded %d of the decisions that differ: the node "+
@@ -88,7 +88,7 @@ func printComparison(out io.Writer, c paxos.Comparison, f paxos.Foreign) error {
 	return nil
 }
 
-func recordedBy(f paxos.Foreign) string {
+func describeRecorderVersion(f paxos.Foreign) string {
 	if f.Program == "" {
 		return "recorded by another version of synod, an older one that did not record its name"
 	}
@@ -98,7 +98,7 @@ func recordedBy(f paxos.Foreign) string {
 // PlayBack reads a node's recorded inputs from r in chunks, and feeds them to a new replica.
 func PlayBack(r io.Reader) (*paxos.Player, error) {
 	const piece = 1 << 20
-	p := paxos.NewPlayer(maxReplayBytes)
+	p := paxos.NewPlayer(maxReplayMemoryBytes)
 	p.Program = version.Get().Build()
 	var b []byte
 	for at := 0; ; {
@@ -113,7 +113,7 @@ func PlayBack(r io.Reader) (*paxos.Player, error) {
 		played, bad := p.Play(b)
 		if at += played; bad != nil {
 			if f := p.Foreign(); f.Parts > 0 {
-				bad = fmt.Errorf("%w; the file was %s", bad, recordedBy(f))
+				bad = fmt.Errorf("%w; the file was %s", bad, describeRecorderVersion(f))
 			}
 			return nil, fmt.Errorf("at byte %d: %w", at, bad)
 		}

@@ -11,26 +11,26 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// report prints the result of a scenario in human-readable form: one line per expectation, with the
-// actual value if it is not met, and then the overall result. other means that the scenario ran on
-// a different protocol than the one it names. report then also prints the result of each property
-// check.
-func report(w io.Writer, name string, v *scenario.Verdict, other bool) {
+// printScenarioResult prints the result of a scenario in human-readable form: one line per
+// expectation, with the actual value if it is not met, and then the overall result. other means
+// that the scenario ran on a different protocol than the one it names. It then also prints the
+// result of each property check.
+func printScenarioResult(w io.Writer, name string, v *scenario.Verdict, other bool) {
 	if v.Title != "" {
 		fmt.Fprintln(w, v.Title)
 	}
 	single := len(v.Cases) == 1 && v.Cases[0].Runs == 1
 	if single && !other {
-		reportSkipped(w, "  ", v.First.Skipped)
+		printSkippedSteps(w, "  ", v.First.Skipped)
 	}
 	for i := range v.Cases {
-		reportCase(w, &v.Cases[i], len(v.Cases) > 1)
+		printCaseResult(w, &v.Cases[i], len(v.Cases) > 1)
 	}
 	if other {
-		reportChecks(w, v.First.Checks)
+		printPropertyChecks(w, v.First.Checks)
 	}
 	if single {
-		reportTable(w, &v.First.Table)
+		printFinalState(w, &v.First.Table)
 	}
 	verdict := "passed"
 	if !v.Passed {
@@ -49,7 +49,7 @@ func formatVirtualTime(at scenario.Micros) string {
 	return fmt.Sprintf("%d.%03d ms", at/1000, at%1000)
 }
 
-func reportCase(w io.Writer, c *scenario.CaseVerdict, named bool) {
+func printCaseResult(w io.Writer, c *scenario.CaseVerdict, named bool) {
 	indent := "  "
 	switch {
 	case named || c.Name != "" && c.Runs > 1:
@@ -64,9 +64,9 @@ func reportCase(w io.Writer, c *scenario.CaseVerdict, named bool) {
 	case c.Runs > 1:
 		fmt.Fprintf(w, "%d runs\n", c.Runs)
 	}
-	reportSkipped(w, indent, c.Skipped)
-	reportOutcomes(w, indent, c.Expectations, c.Runs > 1)
-	reportSearches(w, indent, c.Searches)
+	printSkippedSteps(w, indent, c.Skipped)
+	printExpectations(w, indent, c.Expectations, c.Runs > 1)
+	printSearchResults(w, indent, c.Searches)
 	for _, x := range c.Checks {
 		fmt.Fprintf(w, "%s✗ %s is violated unexpectedly: %s\n", indent, x.Name, x.Detail)
 	}
@@ -76,7 +76,7 @@ func reportCase(w io.Writer, c *scenario.CaseVerdict, named bool) {
 			formatMeasurement(&m, m.P99), formatMeasurement(&m, m.Max), m.Runs)
 	}
 	for i := range c.Controls {
-		reportControl(w, &c.Controls[i])
+		printControlRunResult(w, &c.Controls[i])
 	}
 }
 
@@ -88,11 +88,11 @@ func formatMeasurement(m *scenario.Measured, n int64) string {
 	return strconv.FormatInt(n, 10)
 }
 
-func reportControl(w io.Writer, v *scenario.RunVerdict) {
+func printControlRunResult(w io.Writer, v *scenario.RunVerdict) {
 	fmt.Fprintf(w, "  control %s\n", v.Protocol)
-	reportSkipped(w, "    ", v.Skipped)
-	reportOutcomes(w, "    ", v.Expectations, false)
-	reportSearches(w, "    ", v.Searches)
+	printSkippedSteps(w, "    ", v.Skipped)
+	printExpectations(w, "    ", v.Expectations, false)
+	printSearchResults(w, "    ", v.Searches)
 	if v.Unclaimed {
 		for _, c := range v.Checks {
 			if c.Status == check.Breaks {
@@ -103,7 +103,7 @@ func reportControl(w io.Writer, v *scenario.RunVerdict) {
 	}
 }
 
-func reportSkipped(w io.Writer, indent string, skipped []scenario.Skip) {
+func printSkippedSteps(w io.Writer, indent string, skipped []scenario.Skip) {
 	for _, s := range skipped {
 		how := "skipped"
 		if s.Part {
@@ -113,7 +113,7 @@ func reportSkipped(w io.Writer, indent string, skipped []scenario.Skip) {
 	}
 }
 
-func reportOutcomes(w io.Writer, indent string, outcomes []scenario.Outcome, family bool) {
+func printExpectations(w io.Writer, indent string, outcomes []scenario.Outcome, family bool) {
 	for i := range outcomes {
 		o := &outcomes[i]
 		mark := "✓"
@@ -131,7 +131,7 @@ func reportOutcomes(w io.Writer, indent string, outcomes []scenario.Outcome, fam
 	}
 }
 
-func reportChecks(w io.Writer, checks []check.Result) {
+func printPropertyChecks(w io.Writer, checks []check.Result) {
 	for _, c := range checks {
 		fmt.Fprintf(w, "  %s: %s", c.Name, c.Status)
 		if c.Detail != "" {
@@ -141,8 +141,8 @@ func reportChecks(w io.Writer, checks []check.Result) {
 	}
 }
 
-// reportTable prints the final state, with a row for each variable and a column for each node.
-func reportTable(w io.Writer, t *scenario.Table) {
+// printFinalState prints the final state, with a row for each variable and a column for each node.
+func printFinalState(w io.Writer, t *scenario.Table) {
 	if len(t.Rows) == 0 {
 		return
 	}

@@ -16,9 +16,9 @@ import (
 
 // runFlags are the flags of `synod run`.
 type runFlags struct {
-	json, svg, trace   bool
-	protocol, caseName string
-	publicURL          string
+	json, svg, printEvents bool
+	protocol, caseName     string
+	publicURL              string
 }
 
 // RunCommand returns `synod run`.
@@ -50,7 +50,7 @@ The argument can also be a trace, as a file or a link. A trace cannot be run, bu
 	flags := c.Flags()
 	flags.BoolVar(&f.json, "json", false, "print the verdict as one JSON object")
 	flags.BoolVar(&f.svg, "svg", false, "print the first run as a space-time diagram, in SVG")
-	flags.BoolVar(&f.trace, "trace", false,
+	flags.BoolVar(&f.printEvents, "trace", false,
 		"print the events of the first run, one JSON object per line")
 	flags.StringVar(&f.protocol, "protocol", "",
 		"run the same steps on the protocol `NAME`, which may be followed by options")
@@ -64,7 +64,7 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 	if err := cli.CheckURL("--public-url", f.publicURL); err != nil {
 		return cli.BadInput(err)
 	}
-	s, err := readSource(arg)
+	s, err := loadScenarioInput(arg)
 	if err != nil {
 		return cli.BadInput(err)
 	}
@@ -90,8 +90,8 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 			return cli.BadInput(err)
 		}
 	}
-	if f.svg || f.trace {
-		return f.runOnce(w, file, &choice)
+	if f.svg || f.printEvents {
+		return f.printFirstRun(w, file, &choice)
 	}
 	v, err := scenario.RunFile(file, choice)
 	if err != nil {
@@ -102,7 +102,7 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 	if f.json {
 		fmt.Fprintln(w, string(v.AppendJSON(nil)))
 	} else {
-		report(w, file.Name, v, choice.Protocol != nil)
+		printScenarioResult(w, file.Name, v, choice.Protocol != nil)
 	}
 	if !v.Passed {
 		return &cli.Exit{Code: cli.ExitUnmet}
@@ -110,17 +110,17 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 	return nil
 }
 
-// runOnce runs the scenario once, or its chosen variant, and prints the run as a list of events or
-// as an SVG diagram.
-func (f *runFlags) runOnce(w io.Writer, file *scenario.File, choice *scenario.Choice) error {
+// printFirstRun runs the scenario once, or its chosen variant, and prints the run as a list of
+// events or as an SVG diagram.
+func (f *runFlags) printFirstRun(w io.Writer, file *scenario.File, choice *scenario.Choice) error {
 	r, err := scenario.First(file, *choice)
 	if err != nil {
 		return cli.BadInput(err)
 	}
 	out := bufio.NewWriter(w)
 	defer out.Flush()
-	if f.trace {
-		writeEvents(out, r.Log)
+	if f.printEvents {
+		writeTraceEvents(out, r.Log)
 		return nil
 	}
 	var d diagram.Diagram

@@ -15,80 +15,81 @@ import (
 	"github.com/synodlab/synod/playground/links"
 )
 
-// maxSourceBytes limits how much of a file is read. It is larger than any valid scenario or link.
-// maxTraceBytes is the limit for a trace.
-const maxSourceBytes, maxTraceBytes = 1 << 20, 256 << 20
+// maxScenarioInputBytes limits how much of a file is read. It is larger than any valid scenario or
+// link. maxTraceBytes is the limit for a trace.
+const maxScenarioInputBytes, maxTraceBytes = 1 << 20, 256 << 20
 
-// source is the text of a scenario or trace, with a name for error messages.
-type source struct {
-	isTrace bool // the text is a trace
-	name    string
-	text    string
-	raw     string // the raw contents of the file, before decoding
-	hash    string // the start of the expected trace hash, if a link included it
+// scenarioInput is the text of a scenario or trace, with a name for error messages.
+type scenarioInput struct {
+	isTrace           bool // the text is a trace
+	name              string
+	text              string
+	undecodedText     string // the raw contents of the file, before decoding
+	expectedTraceHash string // the start of the expected trace hash, if a link included it
 }
 
-// readSource loads a scenario or a trace. arg is a file, a link, a library ID, or `-` for standard
-// input.
-func readSource(arg string) (source, error) {
+// loadScenarioInput loads a scenario or a trace. arg is a file, a link, a library ID, or `-` for
+// standard input.
+func loadScenarioInput(arg string) (scenarioInput, error) {
 	if arg == "-" {
-		return readAll("-", os.Stdin)
+		return readScenarioInput("-", os.Stdin)
 	}
 	file, err := os.Open(arg)
 	switch {
 	case err == nil:
 		defer file.Close()
-		return readAll(arg, file)
+		return readScenarioInput(arg, file)
 	case links.Holds(arg) && !filepath.IsAbs(arg) || strings.Contains(arg, "://") ||
 		strings.Contains(arg, "#s="):
-		return sourceFromLink(arg)
+		return scenarioInputFromLink(arg)
 	case !errors.Is(err, os.ErrNotExist):
-		return source{}, err
+		return scenarioInput{}, err
 	}
 	if e, ok := library.Find(arg); ok {
-		return source{name: e.ID + ".synod", text: e.Text}, nil
+		return scenarioInput{name: e.ID + ".synod", text: e.Text}, nil
 	}
-	if s, err := sourceFromLink(arg); err == nil {
+	if s, err := scenarioInputFromLink(arg); err == nil {
 		return s, nil
 	}
-	return source{}, fmt.Errorf("%q is not an existing file, a link, or an ID that "+
+	return scenarioInput{}, fmt.Errorf("%q is not an existing file, a link, or an ID that "+
 		"`synod library` lists", arg)
 }
 
-// sourceFromLink returns the scenario or trace that a link contains or refers to.
-func sourceFromLink(text string) (source, error) {
+// scenarioInputFromLink returns the scenario or trace that a link contains or refers to.
+func scenarioInputFromLink(text string) (scenarioInput, error) {
 	l, err := links.Read(text)
 	if errors.Is(err, links.ErrNoLink) {
 		err = link.ErrNoScenario // ErrNoLink's message would mention unrelated URL paths
 	}
 	if err != nil {
-		return source{}, fmt.Errorf("the link cannot be read: %w", err)
+		return scenarioInput{}, fmt.Errorf("the link cannot be read: %w", err)
 	}
-	s := source{name: "link", text: l.Text, isTrace: l.Events}
+	s := scenarioInput{name: "link", text: l.Text, isTrace: l.Events}
 	if l.ID != "" {
 		s.name = l.ID + ".synod"
 	}
 	if l.View.Run == 0 && l.View.Case == 0 && !l.View.HasControl {
-		s.hash = l.View.Hash
+		s.expectedTraceHash = l.View.Hash
 	}
 	return s, nil
 }
 
-// readAll reads a scenario, a trace, or a link to either from r.
-func readAll(name string, r io.Reader) (source, error) {
-	b, err := io.ReadAll(io.LimitReader(r, maxSourceBytes+1))
+// readScenarioInput reads a scenario, a trace, or a link to either from r.
+func readScenarioInput(name string, r io.Reader) (scenarioInput, error) {
+	b, err := io.ReadAll(io.LimitReader(r, maxScenarioInputBytes+1))
 	if err == nil && links.IsTrace(string(b)) {
 		rest, err := io.ReadAll(io.LimitReader(r, maxTraceBytes))
 		if len(b)+len(rest) > maxTraceBytes {
 			err = errors.New("the trace is longer than 256 MiB")
 		}
-		return source{name: name, text: fromUTF16(append(b, rest...)), isTrace: true}, err
+		text := decodeIfUTF16(append(b, rest...))
+		return scenarioInput{name: name, text: text, isTrace: true}, err
 	}
-	if err == nil && len(b) > maxSourceBytes {
+	if err == nil && len(b) > maxScenarioInputBytes {
 		err = errors.New("the input is longer than 1 MiB; a scenario has at most 64 KiB")
 	}
 	if err != nil {
-		return source{}, err
+		return scenarioInput{}, err
 	}
 	text, err := scenario.Decode(string(b))
 	var place *scenario.Error
@@ -96,21 +97,21 @@ func readAll(name string, r io.Reader) (source, error) {
 		place.File = name
 	}
 	if err == nil && links.Holds(text) {
-		return sourceFromLink(text)
+		return scenarioInputFromLink(text)
 	}
-	return source{name: name, text: text, raw: string(b)}, err
+	return scenarioInput{name: name, text: text, undecodedText: string(b)}, err
 }
 
-// parse reads and parses a scenario, using the vocabulary of all known protocols.
-func parse(arg string) (*scenario.File, error) {
-	s, err := readSource(arg)
+// loadAndParseScenario reads and parses a scenario, using the vocabulary of all known protocols.
+func loadAndParseScenario(arg string) (*scenario.File, error) {
+	s, err := loadScenarioInput(arg)
 	if err != nil {
 		return nil, cli.BadInput(err)
 	}
 	return s.parse()
 }
 
-func (s *source) parse() (*scenario.File, error) {
+func (s *scenarioInput) parse() (*scenario.File, error) {
 	if s.isTrace {
 		return nil, cli.BadInputf("%s is a trace, not a scenario; draw it with `synod run --svg`",
 			s.name)
@@ -124,11 +125,11 @@ func (s *source) parse() (*scenario.File, error) {
 }
 
 // warnIfHashDiffers warns if the run's trace hash differs from the hash in the link.
-func (s *source) warnIfHashDiffers(r *scenario.Run) {
-	if s.hash != "" && !r.IsOf(s.hash) {
+func (s *scenarioInput) warnIfHashDiffers(r *scenario.Run) {
+	if s.expectedTraceHash != "" && !r.IsOf(s.expectedTraceHash) {
 		fmt.Fprintf(os.Stderr, "synod: warning: this run differs from the one in the link "+
 			"(trace %s, here %016x); the link is damaged, or was made by another version\n",
-			s.hash, r.Hash())
+			s.expectedTraceHash, r.Hash())
 	}
 }
 

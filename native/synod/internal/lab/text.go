@@ -23,7 +23,7 @@ func FmtCommand() *cobra.Command {
 		Short: "Print a scenario in canonical form",
 		Args:  cli.OneArg("a file, a link, a library ID, or -"),
 		RunE: func(c *cobra.Command, args []string) error {
-			s, err := readSource(args[0])
+			s, err := loadScenarioInput(args[0])
 			if err != nil {
 				return cli.BadInput(err)
 			}
@@ -40,7 +40,7 @@ func FmtCommand() *cobra.Command {
 			if s.name != args[0] || s.name == "-" {
 				return cli.BadInputf("-w rewrites a file, but %q is not a file", args[0])
 			}
-			if text == s.raw {
+			if text == s.undecodedText {
 				return nil
 			}
 			if err := f.Omitted(); err != nil {
@@ -93,11 +93,11 @@ a checksum (c=…), so a damaged or truncated link is rejected instead of openin
 				cli.CheckURL("--edge-url", edgeURL)); err != nil {
 				return cli.BadInput(err)
 			}
-			fragment, err := linkOf(args[0])
+			fragment, err := shareLinkFragment(args[0])
 			if err != nil {
 				return err
 			}
-			if edgeURL != "" && len(edgeURL)+len(fragment) > maxEdgeURLBytes {
+			if edgeURL != "" && len(edgeURL)+len(fragment) > maxCloudflareURLBytes {
 				return cli.BadInputf("the link has %d characters, but Cloudflare accepts only "+
 					"16 KB; leave out --edge-url", len(fragment))
 			}
@@ -117,13 +117,13 @@ a checksum (c=…), so a damaged or truncated link is rejected instead of openin
 	return c
 }
 
-// maxEdgeURLBytes is slightly below Cloudflare's URL limit of 16 KB, to allow for the rest of the
-// path.
-const maxEdgeURLBytes = 16_000
+// maxCloudflareURLBytes is slightly below Cloudflare's URL limit of 16 KB, to allow for the rest of
+// the path.
+const maxCloudflareURLBytes = 16_000
 
-// linkOf returns the URL fragment of a link to a scenario or a trace.
-func linkOf(arg string) (string, error) {
-	s, err := readSource(arg)
+// shareLinkFragment returns the URL fragment of a link to a scenario or a trace.
+func shareLinkFragment(arg string) (string, error) {
+	s, err := loadScenarioInput(arg)
 	if err != nil {
 		return "", cli.BadInput(err)
 	}
@@ -144,7 +144,7 @@ func ShowCommand() *cobra.Command {
 		Short: "Print the text of a scenario from a link, a file or the library",
 		Args:  cli.OneArg("a link, a file, a library ID, or -"),
 		RunE: func(c *cobra.Command, args []string) error {
-			s, err := readSource(args[0])
+			s, err := loadScenarioInput(args[0])
 			if err != nil {
 				return cli.BadInput(err)
 			}

@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	// playSegmentMiB is small because each node reserves a log segment on disk when it starts.
-	playSegmentMiB = "8"
-	// leaderTimeout is how long a new cluster may take to elect a leader.
-	leaderTimeout = time.Minute
+	// logSegmentMiB is small because each node reserves a log segment on disk when it starts.
+	logSegmentMiB = "8"
+	// firstLeaderTimeout is how long a new cluster may take to elect a leader.
+	firstLeaderTimeout = time.Minute
 	// shutdownTimeout is how long a node may take to shut down before it is killed.
 	shutdownTimeout = 10 * time.Second
 )
@@ -36,15 +36,15 @@ type localCluster struct {
 	log   *lineWriter
 	nodes []*localNode
 
-	ctx      context.Context // canceling it shuts down all processes
-	shutDown context.CancelFunc
-	running  sync.WaitGroup
-	mu       sync.Mutex // guards the sockets and the process of each node
+	ctx              context.Context // canceling it shuts down all processes
+	shutDown         context.CancelFunc
+	runningProcesses sync.WaitGroup
+	mu               sync.Mutex // guards the sockets and the process of each node
 }
 
 // localNode is one node, whether it is running or not. Its addresses never change.
 type localNode struct {
-	number int
+	id int
 	nodeAddresses
 	// sockets are opened by the parent and inherited by the node's process when it starts. A busy
 	// port is thus reported directly to the user, instead of in the node's log.
@@ -57,10 +57,10 @@ type localNode struct {
 type nodeAddresses struct{ client, peer, http string }
 
 func newLocalCluster(f *playFlags, dir string, log io.Writer) *localCluster {
-	c := &localCluster{flags: f, dir: dir, log: &lineWriter{w: log}}
+	c := &localCluster{flags: f, dir: dir, log: &lineWriter{out: log}}
 	c.ctx, c.shutDown = context.WithCancel(context.Background())
-	for i := range f.nodes {
-		c.nodes = append(c.nodes, &localNode{number: i + 1})
+	for i := range f.nodeCount {
+		c.nodes = append(c.nodes, &localNode{id: i + 1})
 	}
 	return c
 }
@@ -69,12 +69,12 @@ func newLocalCluster(f *playFlags, dir string, log io.Writer) *localCluster {
 func (c *localCluster) openPorts() error {
 	for _, n := range c.nodes {
 		for i, address := range [...]*string{&n.client, &n.peer, &n.http} {
-			l, err := c.flags.listen(nodePortOffset(n.number, i))
+			l, err := c.flags.listenAtPortOffset(nodePortOffset(n.id, i))
 			if err != nil {
 				return err
 			}
 			*address = l.Addr().String()
-			if err := n.keepSocket(l); err != nil {
+			if err := n.saveSocketForChild(l); err != nil {
 				return err
 			}
 		}
@@ -90,15 +90,15 @@ func (n *localNode) reopenPorts() error {
 		if err != nil {
 			return err
 		}
-		if err := n.keepSocket(l); err != nil {
+		if err := n.saveSocketForChild(l); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// keepSocket turns a listener into a file that a process can inherit.
-func (n *localNode) keepSocket(l net.Listener) error {
+// saveSocketForChild turns a listener into a file that a process can inherit.
+func (n *localNode) saveSocketForChild(l net.Listener) error {
 	defer l.Close()
 	socket, err := l.(*net.TCPListener).File()
 	if err == nil {
@@ -117,25 +117,25 @@ func (n *localNode) closeSockets() {
 // startAll starts the nodes, and waits until each follows a leader or ctx is canceled.
 func (c *localCluster) startAll(ctx context.Context) error {
 	for _, n := range c.nodes {
-		if err := c.start(n); err != nil {
+		if err := c.startNode(n); err != nil {
 			return err
 		}
 	}
-	ctx, stop := context.WithTimeout(ctx, leaderTimeout)
+	ctx, stop := context.WithTimeout(ctx, firstLeaderTimeout)
 	defer stop()
 	for _, n := range c.nodes {
-		for !healthy(ctx, n.http) {
+		for !isNodeHealthy(ctx, n.http) {
 			select {
 			case <-ctx.Done():
 				if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-					return fmt.Errorf("the nodes have no leader after %v", leaderTimeout)
+					return fmt.Errorf("the nodes have no leader after %v", firstLeaderTimeout)
 				}
 				return nil
 			case <-time.After(50 * time.Millisecond):
 			}
 			for _, other := range c.nodes {
-				if c.pid(other) == 0 {
-					return fmt.Errorf("node %d could not start", other.number)
+				if c.nodePID(other) == 0 {
+					return fmt.Errorf("node %d could not start", other.id)
 				}
 			}
 		}
@@ -143,9 +143,9 @@ func (c *localCluster) startAll(ctx context.Context) error {
 	return nil
 }
 
-// start runs a node's process, unless it is running already. The process stops when the pipe to its
-// standard input closes, which happens even if this process is killed.
-func (c *localCluster) start(n *localNode) error {
+// startNode runs a node's process, unless it is running already. The process stops when the pipe to
+// its standard input closes, which happens even if this process is killed.
+func (c *localCluster) startNode(n *localNode) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n.process != nil {
@@ -162,9 +162,9 @@ func (c *localCluster) start(n *localNode) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(c.ctx, self, c.arguments(n)...)
+	cmd := exec.CommandContext(c.ctx, self, c.nodeCommandArgs(n)...)
 	cmd.Env = cli.WithoutSettings(os.Environ())
-	cmd.Stderr = &prefixWriter{lines: c.log, prefix: fmt.Sprintf("node %d: ", n.number)}
+	cmd.Stderr = &prefixWriter{out: c.log, prefix: fmt.Sprintf("node %d: ", n.id)}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = shutdownTimeout
 	cmd.ExtraFiles = n.sockets
@@ -176,29 +176,29 @@ func (c *localCluster) start(n *localNode) error {
 	}
 	n.process, n.exited = cmd.Process, make(chan struct{})
 	if restart {
-		c.log.writeLine(fmt.Sprintf("node %d has restarted as process %d", n.number,
+		c.log.writeLine(fmt.Sprintf("node %d has restarted as process %d", n.id,
 			cmd.Process.Pid))
 	}
-	c.running.Go(func() { c.reap(n, cmd) })
+	c.runningProcesses.Go(func() { c.awaitNodeExit(n, cmd) })
 	return nil
 }
 
-// reap waits until a node's process exits, and marks the node as stopped.
-func (c *localCluster) reap(n *localNode, cmd *exec.Cmd) {
+// awaitNodeExit waits until a node's process exits, and marks the node as stopped.
+func (c *localCluster) awaitNodeExit(n *localNode, cmd *exec.Cmd) {
 	err := cmd.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// A clean exit is not reported, because Ctrl-C in a terminal may reach the nodes first.
 	if err != nil && c.ctx.Err() == nil {
-		c.log.writeLine(fmt.Sprintf("node %d has stopped: %v", n.number, err))
+		c.log.writeLine(fmt.Sprintf("node %d has stopped: %v", n.id, err))
 	}
 	n.process = nil
 	close(n.exited)
 }
 
-// kill crashes a node, and waits until its process is gone. A clean shutdown would hand over the
-// leadership first, and there would be no failure to watch.
-func (c *localCluster) kill(n *localNode) error {
+// killNode crashes a node, and waits until its process is gone. A clean shutdown would hand over
+// the leadership first, and there would be no failure to watch.
+func (c *localCluster) killNode(n *localNode) error {
 	c.mu.Lock()
 	process, exited := n.process, n.exited
 	c.mu.Unlock()
@@ -212,8 +212,8 @@ func (c *localCluster) kill(n *localNode) error {
 	return nil
 }
 
-// pid returns the id of a node's process, or 0 if the node is stopped.
-func (c *localCluster) pid(n *localNode) int {
+// nodePID returns the id of a node's process, or 0 if the node is stopped.
+func (c *localCluster) nodePID(n *localNode) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n.process == nil {
@@ -230,31 +230,32 @@ func (c *localCluster) close() {
 		n.closeSockets()
 	}
 	c.mu.Unlock()
-	c.running.Wait()
+	c.runningProcesses.Wait()
 }
 
-func (c *localCluster) arguments(n *localNode) []string {
+func (c *localCluster) nodeCommandArgs(n *localNode) []string {
 	var peers, pages []string
 	for _, other := range c.nodes {
-		peers = append(peers, strconv.Itoa(other.number)+"="+other.peer)
-		pages = append(pages, strconv.Itoa(other.number)+"="+other.http)
+		peers = append(peers, strconv.Itoa(other.id)+"="+other.peer)
+		pages = append(pages, strconv.Itoa(other.id)+"="+other.http)
 	}
-	number := strconv.Itoa(n.number)
+	number := strconv.Itoa(n.id)
 	args := []string{"serve", "--until-stdin-ends", "--inherit", "--node", number,
-		"--cluster", "play", "--data-dir", nodeDir(c.dir, n.number),
+		"--cluster", "play", "--data-dir", nodeDir(c.dir, n.id),
 		"--peers", strings.Join(peers, ","), "--http-peers", strings.Join(pages, ","),
 		"--client-listen", n.client, "--peer-listen", n.peer, "--http-listen", n.http,
-		"--log-level", c.flags.logLevel, "--segment-mib", playSegmentMiB}
-	if c.flags.record != "" {
-		args = append(args, "--record", filepath.Join(c.flags.record, "node"+number+".transcript"))
+		"--log-level", c.flags.logLevel, "--segment-mib", logSegmentMiB}
+	if c.flags.recordingDir != "" {
+		args = append(args, "--record",
+			filepath.Join(c.flags.recordingDir, "node"+number+".transcript"))
 	}
-	if c.flags.values {
+	if c.flags.traceValues {
 		args = append(args, "--trace-values")
 	}
 	return args
 }
 
-func healthy(ctx context.Context, address string) bool {
+func isNodeHealthy(ctx context.Context, address string) bool {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/healthz", nil)
 	if err != nil {
 		return false
@@ -269,19 +270,19 @@ func healthy(ctx context.Context, address string) bool {
 
 // lineWriter lets several goroutines write whole lines.
 type lineWriter struct {
-	mu sync.Mutex
-	w  io.Writer
+	mu  sync.Mutex
+	out io.Writer
 }
 
 func (l *lineWriter) writeLine(text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fmt.Fprintln(l.w, text)
+	fmt.Fprintln(l.out, text)
 }
 
 // prefixWriter puts a prefix before each line that is written to it.
 type prefixWriter struct {
-	lines       *lineWriter
+	out         *lineWriter
 	prefix      string
 	partialLine []byte
 }
@@ -294,7 +295,7 @@ func (p *prefixWriter) Write(b []byte) (int, error) {
 		if err != nil || n == 0 {
 			return len(b), nil
 		}
-		p.lines.writeLine(p.prefix + string(line))
+		p.out.writeLine(p.prefix + string(line))
 		p.partialLine = p.partialLine[n:]
 	}
 }

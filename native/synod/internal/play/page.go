@@ -12,31 +12,35 @@ import (
 	"github.com/synodlab/synod/playground"
 )
 
-// playHandler serves the page of `synod play`. It runs in the parent process, so the page keeps
+// webUIHandler serves the page of `synod play`. It runs in the parent process, so the page keeps
 // working whichever nodes are stopped, and `synod serve` has no way to stop or start a process.
-func playHandler(c *localCluster) http.Handler {
+func webUIHandler(c *localCluster) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", playground.Handler(playground.Options{}))
-	mux.HandleFunc("GET /cluster.json", c.serveList)
+	mux.HandleFunc("GET /cluster.json", c.serveNodeList)
 	for _, n := range c.nodes {
-		prefix := "/" + n.path()
-		proxy := http.StripPrefix(prefix, proxyTo(n))
+		prefix := "/" + n.urlPath()
+		proxy := http.StripPrefix(prefix, proxyToNode(n))
 		mux.Handle("GET "+prefix+"/trace", proxy)
 		mux.Handle("GET "+prefix+"/kv", proxy)
-		mux.Handle("POST "+prefix+"/stop", controlHandler(func() error { return c.kill(n) }))
-		mux.Handle("POST "+prefix+"/restart", controlHandler(func() error { return c.start(n) }))
+		mux.Handle("POST "+prefix+"/stop", nodeControlHandler(func() error {
+			return c.killNode(n)
+		}))
+		mux.Handle("POST "+prefix+"/restart", nodeControlHandler(func() error {
+			return c.startNode(n)
+		}))
 	}
 	// Forward these paths to node 1, because programs expect a node's endpoints at the address that
 	// `synod play` prints.
 	for _, path := range [...]string{"/healthz", "/health", "/livez", "/livez/", "/readyz",
 		"/readyz/", "/version", "/metrics", "/trace", "/trace/", "/kv"} {
-		mux.Handle("GET "+path, proxyTo(c.nodes[0]))
+		mux.Handle("GET "+path, proxyToNode(c.nodes[0]))
 	}
-	return localOnly(mux)
+	return requireLocalhost(mux)
 }
 
-// path is where the page finds a node, relative to itself.
-func (n *localNode) path() string { return "nodes/" + strconv.Itoa(n.number) }
+// urlPath is where the page finds a node, relative to itself.
+func (n *localNode) urlPath() string { return "nodes/" + strconv.Itoa(n.id) }
 
 // ListedNode is a node in cluster.json. `synod serve` has the first three fields in its
 // cluster.json too.
@@ -49,11 +53,11 @@ type ListedNode struct {
 	PID     int    `json:"pid,omitempty"` // absent while it is stopped
 }
 
-func (c *localCluster) serveList(w http.ResponseWriter, _ *http.Request) {
+func (c *localCluster) serveNodeList(w http.ResponseWriter, _ *http.Request) {
 	var nodes []ListedNode
 	for _, n := range c.nodes {
-		nodes = append(nodes, ListedNode{Name: strconv.Itoa(n.number), Trace: n.path() + "/trace",
-			KV: n.path() + "/kv", Client: n.client, Control: n.path(), PID: c.pid(n)})
+		nodes = append(nodes, ListedNode{Name: strconv.Itoa(n.id), Trace: n.urlPath() + "/trace",
+			KV: n.urlPath() + "/kv", Client: n.client, Control: n.urlPath(), PID: c.nodePID(n)})
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
@@ -61,23 +65,23 @@ func (c *localCluster) serveList(w http.ResponseWriter, _ *http.Request) {
 	_ = json.NewEncoder(w).Encode(map[string]any{"nodes": nodes})
 }
 
-// proxyTo forwards a request to a node. Host and Origin pass unchanged, so the node itself
+// proxyToNode forwards a request to a node. Host and Origin pass unchanged, so the node itself
 // refuses pages of other origins.
-func proxyTo(n *localNode) http.Handler {
+func proxyToNode(n *localNode) http.Handler {
 	return &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", n.http
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			http.Error(w, fmt.Sprintf("node %d does not answer: %v", n.number, err),
+			http.Error(w, fmt.Sprintf("node %d does not answer: %v", n.id, err),
 				http.StatusBadGateway)
 		},
 	}
 }
 
-// controlHandler returns a handler that runs action. It accepts requests only from the page of
+// nodeControlHandler returns a handler that runs action. It accepts requests only from the page of
 // `synod play`, and not from other sites.
-func controlHandler(action func() error) http.HandlerFunc {
+func nodeControlHandler(action func() error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		// A browser sets the Origin and Sec-Fetch-Site headers, and scripts cannot change them.
 		// Only old browsers omit Sec-Fetch-Site. A page on another port of this machine also counts
@@ -96,9 +100,10 @@ func controlHandler(action func() error) http.HandlerFunc {
 	}
 }
 
-// localOnly refuses requests from other machines, and requests under a name that someone else could
-// point at this machine (DNS rebinding). The port is not checked, so that an SSH tunnel works.
-func localOnly(next http.Handler) http.HandlerFunc {
+// requireLocalhost refuses requests from other machines, and requests under a name that someone
+// else could point at this machine (DNS rebinding). The port is not checked, so that an SSH tunnel
+// works.
+func requireLocalhost(next http.Handler) http.HandlerFunc {
 	isLocal := func(address string) bool {
 		return cli.IsLoopback((&url.URL{Host: address}).Hostname())
 	}

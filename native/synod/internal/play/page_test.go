@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyThePageItselfMayStopANode(t *testing.T) {
+func TestOnlySameOriginRequestsMayStopANode(t *testing.T) {
 	t.Parallel()
-	handler := playHandler(newLocalCluster(&playFlags{nodes: 1}, t.TempDir(), io.Discard))
+	handler := webUIHandler(newLocalCluster(&playFlags{nodeCount: 1}, t.TempDir(), io.Discard))
 	const host, own, local = "127.0.0.1:2378", "http://127.0.0.1:2378", "127.0.0.1:50000"
 	const allowed, refused = http.StatusNoContent, http.StatusForbidden
 	for _, c := range []struct {
@@ -56,7 +56,7 @@ func TestBusyDefaultPortIsReplacedByAFreeOne(t *testing.T) {
 	busy, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer busy.Close()
-	l, err := (&playFlags{basePort: busy.Addr().(*net.TCPAddr).Port}).listen(0)
+	l, err := (&playFlags{basePort: busy.Addr().(*net.TCPAddr).Port}).listenAtPortOffset(0)
 	require.NoError(t, err)
 	require.NotEqual(t, busy.Addr(), l.Addr())
 	require.NoError(t, l.Close())

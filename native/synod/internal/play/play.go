@@ -22,16 +22,16 @@ import (
 )
 
 const (
-	// playNodes is the default size of the cluster.
-	playNodes = 3
-	// maxPlayNodes is the number of nodes that the page can distinguish by color.
-	maxPlayNodes = 7
-	// playBasePort gives node 1 the same ports as `synod serve`.
-	playBasePort = 2378
+	// defaultNodeCount is the default size of the cluster.
+	defaultNodeCount = 3
+	// maxNodeCount is the number of nodes that the page can distinguish by color.
+	maxNodeCount = 7
+	// defaultBasePort gives node 1 the same ports as `synod serve`.
+	defaultBasePort = 2378
 	// portsPerNode is the distance between the ports of two nodes.
 	portsPerNode = 100
-	// lastListener is the index of the last of a node's three consecutive ports.
-	lastListener = 2
+	// lastPortIndex is the index of the last of a node's three consecutive ports.
+	lastPortIndex = 2
 	// nodeCountFile is the name of the file that records how many nodes a data directory was
 	// created for.
 	nodeCountFile = "NODES"
@@ -39,11 +39,11 @@ const (
 
 // playFlags are the flags of `synod play`.
 type playFlags struct {
-	dir, record, logLevel string
-	duration              time.Duration
-	values                bool
-	nodes, basePort       int
-	nodesGiven, portGiven bool
+	dataDir, recordingDir, logLevel string
+	duration                        time.Duration
+	traceValues                     bool
+	nodeCount, basePort             int
+	nodeCountGiven, portGiven       bool
 }
 
 // Command returns `synod play`.
@@ -71,56 +71,57 @@ Ctrl-C stops all nodes. Their data is then deleted, unless you set --data-dir.`,
 			}
 			ctx, stop := signal.NotifyContext(c.Context(), signals...)
 			defer stop()
-			f.nodesGiven, f.portGiven = c.Flags().Changed("nodes"), c.Flags().Changed("base-port")
-			if err := f.check(); err != nil {
+			f.nodeCountGiven = c.Flags().Changed("nodes")
+			f.portGiven = c.Flags().Changed("base-port")
+			if err := f.validate(); err != nil {
 				return cli.BadInput(err)
 			}
 			return cli.Failed(f.run(ctx, c.OutOrStdout(), c.ErrOrStderr()))
 		},
 	}
 	flags := c.Flags()
-	flags.IntVar(&f.nodes, "nodes", playNodes,
+	flags.IntVar(&f.nodeCount, "nodes", defaultNodeCount,
 		"`NUMBER` of nodes, from 1 to 7; an existing --data-dir keeps the number it has")
-	flags.IntVar(&f.basePort, "base-port", playBasePort,
+	flags.IntVar(&f.basePort, "base-port", defaultBasePort,
 		"`PORT` of the page; the ports of the nodes follow it. 0 picks free ports")
-	flags.StringVar(&f.dir, "data-dir", "",
+	flags.StringVar(&f.dataDir, "data-dir", "",
 		"keep the data of the nodes in `DIR` instead of a temporary directory")
 	flags.DurationVar(&f.duration, "for", 0,
 		"stop after this `DURATION`, such as 10m; 0 runs until you interrupt it")
-	flags.StringVar(&f.record, "record", "",
+	flags.StringVar(&f.recordingDir, "record", "",
 		"record the inputs of each node in `DIR`, which must exist, for 'synod replay'")
-	flags.BoolVar(&f.values, "trace-values", true,
+	flags.BoolVar(&f.traceValues, "trace-values", true,
 		"show keys and values in the page and in traces; =false shows digests instead")
 	flags.StringVar(&f.logLevel, "log-level", "error",
 		"lowest `LEVEL` that the nodes log: debug, info, warn or error")
 	return c
 }
 
-// check validates the flags, and takes the number of nodes from an existing data directory.
-func (f *playFlags) check() error {
+// validate validates the flags, and takes the number of nodes from an existing data directory.
+func (f *playFlags) validate() error {
 	if f.duration < 0 {
 		return fmt.Errorf("--for %v: the duration must not be negative", f.duration)
 	}
 	if _, err := cli.ParseLogLevel(f.logLevel); err != nil {
 		return err
 	}
-	if f.nodes < 1 || f.nodes > maxPlayNodes {
-		return fmt.Errorf("--nodes %d: the number must be from 1 to %d", f.nodes, maxPlayNodes)
+	if f.nodeCount < 1 || f.nodeCount > maxNodeCount {
+		return fmt.Errorf("--nodes %d: the number must be from 1 to %d", f.nodeCount, maxNodeCount)
 	}
-	if err := cli.CheckNewPath(f.dir); err != nil {
+	if err := cli.CheckNewPath(f.dataDir); err != nil {
 		return err
 	}
-	switch stored, err := readNodeCount(f.dir); {
+	switch stored, err := readNodeCount(f.dataDir); {
 	case err != nil:
 		return err
 	case stored == 0:
-	case !f.nodesGiven:
-		f.nodes = stored
-	case stored != f.nodes:
+	case !f.nodeCountGiven:
+		f.nodeCount = stored
+	case stored != f.nodeCount:
 		return fmt.Errorf("--nodes %d: %s was created with --nodes %d; leave out --nodes to start "+
-			"that cluster, or choose another --data-dir", f.nodes, f.dir, stored)
+			"that cluster, or choose another --data-dir", f.nodeCount, f.dataDir, stored)
 	}
-	if highest := 65535 - nodePortOffset(f.nodes, lastListener); f.basePort < 0 ||
+	if highest := 65535 - nodePortOffset(f.nodeCount, lastPortIndex); f.basePort < 0 ||
 		f.basePort > highest {
 		return fmt.Errorf("--base-port %d: the port must be from 0 to %d, to leave room for the "+
 			"ports of the nodes", f.basePort, highest)
@@ -137,9 +138,9 @@ func readNodeCount(dir string) (int, error) {
 	text, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		// Releases 0.1 and 0.2 wrote no such file, and always ran three nodes.
-		for number := 1; number <= playNodes; number++ {
+		for number := 1; number <= defaultNodeCount; number++ {
 			if _, err := os.Stat(nodeDir(dir, number)); err == nil {
-				return playNodes, nil
+				return defaultNodeCount, nil
 			}
 		}
 		return 0, nil
@@ -148,9 +149,9 @@ func readNodeCount(dir string) (int, error) {
 		return 0, err
 	}
 	size, err := strconv.Atoi(strings.TrimSpace(string(text)))
-	if err != nil || size < 1 || size > maxPlayNodes {
+	if err != nil || size < 1 || size > maxNodeCount {
 		return 0, fmt.Errorf("%s is damaged: write the number of nodes into it, from 1 to %d", name,
-			maxPlayNodes)
+			maxNodeCount)
 	}
 	return size, nil
 }
@@ -174,8 +175,8 @@ func nodeDir(dir string, number int) string {
 // nodePortOffset returns the distance from the base port to one of the three ports of a node.
 func nodePortOffset(number, listener int) int { return 1 + (number-1)*portsPerNode + listener }
 
-// listen opens the port at an offset from the base port.
-func (f *playFlags) listen(offset int) (net.Listener, error) {
+// listenAtPortOffset opens the port at an offset from the base port.
+func (f *playFlags) listenAtPortOffset(offset int) (net.Listener, error) {
 	const anyPort = "127.0.0.1:0"
 	if f.basePort == 0 {
 		return net.Listen("tcp", anyPort)
@@ -193,12 +194,12 @@ func (f *playFlags) listen(offset int) (net.Listener, error) {
 
 // run starts the cluster and its page, prints their addresses, and waits for the end.
 func (f *playFlags) run(ctx context.Context, out, log io.Writer) (err error) {
-	page, err := f.listen(0)
+	page, err := f.listenAtPortOffset(0)
 	if err != nil {
 		return err
 	}
 	defer page.Close()
-	dir := f.dir
+	dir := f.dataDir
 	if dir == "" {
 		if dir, err = os.MkdirTemp("", "synod-play-"); err != nil {
 			return err
@@ -211,18 +212,18 @@ func (f *playFlags) run(ctx context.Context, out, log io.Writer) (err error) {
 	if err := cluster.openPorts(); err != nil {
 		return err
 	}
-	if err := writeNodeCount(dir, f.nodes); err != nil {
+	if err := writeNodeCount(dir, f.nodeCount); err != nil {
 		return err
 	}
 	if err := cluster.startAll(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
 
-	server := &http.Server{Handler: playHandler(cluster), ReadHeaderTimeout: 10 * time.Second}
+	server := &http.Server{Handler: webUIHandler(cluster), ReadHeaderTimeout: 10 * time.Second}
 	defer server.Close()
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(page) }()
-	fmt.Fprint(out, playGreeting(cluster, page.Addr()))
+	fmt.Fprint(out, startupMessage(cluster, page.Addr()))
 	var timeUp <-chan time.Time
 	if f.duration > 0 {
 		timeUp = time.After(f.duration)
@@ -235,10 +236,10 @@ func (f *playFlags) run(ctx context.Context, out, log io.Writer) (err error) {
 	return err
 }
 
-func playGreeting(cluster *localCluster, page net.Addr) string {
+func startupMessage(cluster *localCluster, page net.Addr) string {
 	var clients, pids []string
 	for _, n := range cluster.nodes {
-		clients, pids = append(clients, n.client), append(pids, strconv.Itoa(cluster.pid(n)))
+		clients, pids = append(clients, n.client), append(pids, strconv.Itoa(cluster.nodePID(n)))
 	}
 	return fmt.Sprintf(`The cluster is running and has a leader. Open the page in your browser.
 

@@ -16,8 +16,8 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// registerAdmin adds the services of package adminapi to a server.
-func registerAdmin(s grpc.ServiceRegistrar, b adminapi.Backend) {
+// registerAdminServices adds the services of package adminapi to a server.
+func registerAdminServices(s grpc.ServiceRegistrar, b adminapi.Backend) {
 	for name := range adminapi.Methods {
 		service, method, _ := strings.Cut(name[1:], "/")
 		s.RegisterService(&grpc.ServiceDesc{ServiceName: service, HandlerType: (*any)(nil),

@@ -36,20 +36,20 @@ func TestSettingsThatDifferFromEtcdCauseAWarning(t *testing.T) {
 		{cert + metrics + " https://127.0.0.1:1", ""},
 	} {
 		f, command := new(serveFlags), new(cobra.Command)
-		f.define(command)
+		f.register(command)
 		require.NoError(t, command.ParseFlags(strings.Fields(c.flags)))
-		require.NoError(t, f.tls.complete())
-		ports, err := f.ports()
+		require.NoError(t, f.tls.setDefaultsAndValidate())
+		ports, err := f.parseListenPorts()
 		require.NoError(t, err)
 		var flags string
-		for _, warning := range f.etcdDifferences(ports) {
+		for _, warning := range f.etcdCompatibilityWarnings(ports) {
 			flags += strings.Fields(warning)[0]
 		}
 		require.Equal(t, c.warnsOf, flags, c.flags)
 	}
 }
 
-func TestLoweredQuotaCausesAWarningIfItWasSet(t *testing.T) {
+func TestLoweringAnExplicitStorageQuotaLogsAWarning(t *testing.T) {
 	for _, c := range []struct {
 		configured, effective int64
 		warns                 bool

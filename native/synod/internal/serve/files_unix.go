@@ -4,11 +4,11 @@ package serve
 
 import "syscall"
 
-// openFileLimit returns this process's limit on open files, capped at maxFiles.
+// openFileLimit returns this process's limit on open files, capped at maxOpenFiles.
 func openFileLimit() int {
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
-		return reservedFiles
+		return reservedFileDescriptors
 	}
-	return int(min(limit.Cur, maxFiles))
+	return int(min(limit.Cur, maxOpenFiles))
 }

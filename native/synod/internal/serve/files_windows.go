@@ -1,4 +1,4 @@
 package serve
 
-// openFileLimit returns maxFiles, because Windows has no relevant limit on open files.
-func openFileLimit() int { return maxFiles }
+// openFileLimit returns maxOpenFiles, because Windows has no relevant limit on open files.
+func openFileLimit() int { return maxOpenFiles }

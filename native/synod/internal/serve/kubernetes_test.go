@@ -104,7 +104,7 @@ func TestStatefulSetPodsFindEachOther(t *testing.T) {
 		var f serveFlags
 		c := cli.Configurable(Command())
 		c.ResetFlags()
-		f.define(c)
+		f.register(c)
 		for _, v := range container.Env {
 			flag := cli.FlagName(v.Name)
 			if v.Name == "POD_NAME" {
@@ -121,7 +121,7 @@ func TestStatefulSetPodsFindEachOther(t *testing.T) {
 			}
 			require.NoError(t, c.Flags().Set(flag, value), v.Name)
 		}
-		f.dir = t.TempDir() + "/data"
+		f.dataDir = t.TempDir() + "/data"
 		var log bytes.Buffer
 		p, err := f.serverConfig(&log)
 		require.NoError(t, err, pod)
@@ -129,7 +129,7 @@ func TestStatefulSetPodsFindEachOther(t *testing.T) {
 		require.Equal(t, !founds, p.node.Join, "%s: those that are added later join", pod)
 		require.Equal(t, pod+"."+set.Spec.ServiceName+":2380", p.node.Peers[paxos.NodeID(number)])
 		log.Reset()
-		warnIfUnreachable(p.log, &p.node, f.peer, f.advertise[0])
+		warnIfUnreachable(p.log, &p.node, f.peerListenAddr, f.advertiseClientURLs[0])
 		require.Empty(t, log.String())
 	}
 }

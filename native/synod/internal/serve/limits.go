@@ -12,39 +12,39 @@ import (
 )
 
 const (
-	// reservedFiles is the number of file descriptors reserved for the node's log, snapshots and
-	// outgoing connections.
-	reservedFiles = 128
-	// maxFiles is the limit to assume if the system sets none.
-	maxFiles = 1 << 30
+	// reservedFileDescriptors is the number of file descriptors reserved for the node's log,
+	// snapshots and outgoing connections.
+	reservedFileDescriptors = 128
+	// maxOpenFiles is the limit to assume if the system sets none.
+	maxOpenFiles = 1 << 30
 	// maxNonClientConns limits the connections from peers and, separately, those from browsers and
 	// monitoring.
 	maxNonClientConns = 1024
-	// minConnections is the lowest limit for any kind of listener, however few files the system
+	// minConnectionLimit is the lowest limit for any kind of listener, however few files the system
 	// allows.
-	minConnections = 16
+	minConnectionLimit = 16
 )
 
-// connections limits the number of open connections per kind of listener. Otherwise clients could
-// use up all file descriptors: other nodes could not connect, and the log could not open its next
-// segment, which stops the node. Connections over the limit wait until others close.
-type connections struct {
-	clients, peers, pages *socket.Limiter
+// connectionLimits limits the number of open connections per kind of listener. Otherwise clients
+// could use up all file descriptors: other nodes could not connect, and the log could not open its
+// next segment, which stops the node. Connections over the limit wait until others close.
+type connectionLimits struct {
+	clients, peers, webUI *socket.Limiter
 
 	log      *slog.Logger
 	warnedAt atomic.Int64 // time of the last warning, in minutes since 1970
 }
 
-func newConnections(files int, log *slog.Logger) *connections {
-	room := files - reservedFiles
-	others := max(min(room/8, maxNonClientConns), minConnections)
-	c := &connections{log: log, peers: socket.NewLimiter(others, func() {}),
-		pages: socket.NewLimiter(others, func() {})}
-	c.clients = socket.NewLimiter(max(room-2*others, minConnections), c.warn)
+func newConnectionLimits(files int, log *slog.Logger) *connectionLimits {
+	room := files - reservedFileDescriptors
+	others := max(min(room/8, maxNonClientConns), minConnectionLimit)
+	c := &connectionLimits{log: log, peers: socket.NewLimiter(others, func() {}),
+		webUI: socket.NewLimiter(others, func() {})}
+	c.clients = socket.NewLimiter(max(room-2*others, minConnectionLimit), c.logLimitReached)
 	return c
 }
 
-func (c *connections) warn() {
+func (c *connectionLimits) logLimitReached() {
 	minute := time.Now().Unix() / 60
 	if err := c.checkClientLimit(); err != nil && c.warnedAt.Swap(minute) != minute {
 		c.log.Error(err.Error())
@@ -52,7 +52,7 @@ func (c *connections) warn() {
 }
 
 // checkClientLimit returns an error while the limit on client connections is reached.
-func (c *connections) checkClientLimit() error {
+func (c *connectionLimits) checkClientLimit() error {
 	if open, most := c.clients.Count(); open == most {
 		return fmt.Errorf("all %d client connections are in use, and further clients wait: raise "+
 			"the limit of open files (ulimit -n, or LimitNOFILE)", most)
@@ -60,7 +60,7 @@ func (c *connections) checkClientLimit() error {
 	return nil
 }
 
-func (c *connections) metrics() []prometheus.Collector {
+func (c *connectionLimits) metrics() []prometheus.Collector {
 	_, most := c.clients.Count()
 	return []prometheus.Collector{
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "synod_client_connections",

@@ -12,21 +12,21 @@ import (
 
 func TestConnectionLimitFollowsTheOpenFileLimit(t *testing.T) {
 	for files, want := range map[int]int{64: 16, 1024: 672, 1 << 20: 1<<20 - 2176} {
-		_, most := newConnections(files, nil).clients.Count()
+		_, most := newConnectionLimits(files, nil).clients.Count()
 		require.Equal(t, want, most, files)
 	}
 }
 
 func TestClientPortReportsItsConnectionLimitAndRecovers(t *testing.T) {
 	var log bytes.Buffer
-	c := newConnections(0, slog.New(slog.NewTextHandler(&log, nil)))
+	c := newConnectionLimits(0, slog.New(slog.NewTextHandler(&log, nil)))
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	l := c.clients.Limit(tcp)
 	defer l.Close()
 	var first net.Conn
-	for i := range minConnections + 1 {
-		if i == minConnections {
+	for i := range minConnectionLimit + 1 {
+		if i == minConnectionLimit {
 			require.ErrorContains(t, c.checkClientLimit(), "all 16 client connections are in use")
 			require.Empty(t, log.String())
 			go func() {

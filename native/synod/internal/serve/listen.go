@@ -18,23 +18,23 @@ type listenerRole int
 const (
 	clientListener listenerRole = iota
 	peerListener
-	pageListener
+	webUIListener
 	metricsListener
 )
 
-// A port is one listener with its configuration.
-type port struct {
+// A listenPort is one listener with its configuration.
+type listenPort struct {
 	role             listenerRole
 	network, address string
-	secure           bool // it uses TLS
-	hasScheme        bool // the URL's scheme decided about TLS, so --insecure does not apply
+	usesTLS          bool // it uses TLS
+	hasURLScheme     bool // the URL's scheme decided about TLS, so --insecure does not apply
 	listener         net.Listener
 }
 
-// ports parses and validates all listener flags.
-func (f *serveFlags) ports() (all []port, err error) {
-	hasCert := f.tls.clients.Cert != ""
-	if len(f.clients) == 0 {
+// parseListenPorts parses and validates all listener flags.
+func (f *serveFlags) parseListenPorts() (all []listenPort, err error) {
+	hasCert := f.tls.clientFiles.Cert != ""
+	if len(f.clientListenAddrs) == 0 {
 		return nil, errors.New("--client-listen is empty; specify at least one HOST:PORT")
 	}
 	for role, l := range [...]struct {
@@ -42,19 +42,19 @@ func (f *serveFlags) ports() (all []port, err error) {
 		addresses []string
 		secure    bool
 	}{
-		clientListener:  {"--client-listen", f.clients, hasCert},
-		peerListener:    {"--peer-listen", []string{f.peer}, f.tls.securesPeers()},
-		pageListener:    {"--http-listen", []string{f.http}, hasCert},
-		metricsListener: {"--listen-metrics-urls", f.metrics, false},
+		clientListener:  {"--client-listen", f.clientListenAddrs, hasCert},
+		peerListener:    {"--peer-listen", []string{f.peerListenAddr}, f.tls.peerTLSEnabled()},
+		webUIListener:   {"--http-listen", []string{f.httpListenAddr}, hasCert},
+		metricsListener: {"--listen-metrics-urls", f.metricsURLs, false},
 	} {
 		for _, text := range l.addresses {
-			p, err := parsePort(text, role, l.secure)
+			p, err := parseListenPort(text, role, l.secure)
 			switch {
 			case err != nil:
 				return nil, fmt.Errorf("%s %q: %w", l.flag, text, err)
-			case p.hasScheme && p.secure && !hasCert:
+			case p.hasURLScheme && p.usesTLS && !hasCert:
 				return nil, fmt.Errorf("%s %s needs --cert-file and --key-file", l.flag, text)
-			case p.exposed() && !f.insecure:
+			case p.exposedWithoutTLS() && !f.insecure:
 				return nil, fmt.Errorf("%s %s is open to other machines without TLS; set "+
 					"--cert-file, --key-file and --trusted-ca-file ('synod cert' creates them), "+
 					"use a loopback address like 127.0.0.1, or pass --insecure", l.flag, text)
@@ -66,26 +66,27 @@ func (f *serveFlags) ports() (all []port, err error) {
 	return all, nil
 }
 
-// parsePort parses HOST:PORT. For client and metrics listeners it also accepts a URL, as etcd does.
-func parsePort(text string, kind int, secure bool) (port, error) {
+// parseListenPort parses HOST:PORT. For client and metrics listeners it also accepts a URL, as etcd
+// does.
+func parseListenPort(text string, kind int, secure bool) (listenPort, error) {
 	e, err := cli.ParseEndpoint(text)
-	p := port{role: listenerRole(kind), network: e.Network, address: e.Address,
-		secure:    e.Secure(secure),
-		hasScheme: e.Scheme != ""}
-	if p.hasScheme && p.role != clientListener && p.role != metricsListener {
+	p := listenPort{role: listenerRole(kind), network: e.Network, address: e.Address,
+		usesTLS:      e.Secure(secure),
+		hasURLScheme: e.Scheme != ""}
+	if p.hasURLScheme && p.role != clientListener && p.role != metricsListener {
 		err = errors.New("must be HOST:PORT")
 	}
 	return p, err
 }
 
-// exposed reports whether other machines could access keys through this port without TLS.
-func (p *port) exposed() bool {
+// exposedWithoutTLS reports whether other machines could access keys through this port without TLS.
+func (p *listenPort) exposedWithoutTLS() bool {
 	host, _, _ := net.SplitHostPort(p.address)
-	return !p.secure && p.role != metricsListener && p.network == "tcp" && !cli.IsLoopback(host)
+	return !p.usesTLS && p.role != metricsListener && p.network == "tcp" && !cli.IsLoopback(host)
 }
 
 // listen opens the port, or takes the socket that the parent process has opened for it.
-func (p *port) listen(inherit bool) (err error) {
+func (p *listenPort) listen(inherit bool) (err error) {
 	if inherit {
 		const firstSocket = 3 // the first descriptor after stdin, stdout and stderr
 		socket := os.NewFile(firstSocket+uintptr(p.role), p.address)
@@ -119,12 +120,12 @@ func removeStaleSocket(path string) {
 
 // url returns the client URL of an open port. While --insecure allows plaintext clients on the
 // port, the URL has a plaintext scheme so that they can use it.
-func (p *port) url(insecure bool) string {
+func (p *listenPort) url(insecure bool) string {
 	scheme := "http"
 	if p.network == "unix" {
 		scheme = "unix"
 	}
-	if p.secure && (p.hasScheme || !insecure) {
+	if p.usesTLS && (p.hasURLScheme || !insecure) {
 		scheme += "s"
 	}
 	return scheme + "://" + p.listener.Addr().String()
@@ -133,13 +134,13 @@ func (p *port) url(insecure bool) string {
 // advertisedURLs returns the URLs of the most widely reachable client ports. It prefers network
 // addresses, then 0.0.0.0, then loopback, then Unix sockets, so that a remote client is not sent to
 // its own loopback address.
-func advertisedURLs(ports []port, insecure bool) []string {
+func advertisedURLs(ports []listenPort, insecure bool) []string {
 	var byReach [4][]string
 	for _, p := range ports {
 		rank := 3
 		if p.network == "tcp" {
-			rank = [...]int{scopeNetwork: 0, scopeUnspecified: 1,
-				scopeLoopback: 2}[scopeOf(cli.HostOf(p.url(true)))]
+			rank = [...]int{scopeRoutable: 0, scopeUnspecified: 1,
+				scopeLoopback: 2}[addressScopeOf(cli.HostOf(p.url(true)))]
 		}
 		if p.role == clientListener {
 			byReach[rank] = append(byReach[rank], p.url(insecure))

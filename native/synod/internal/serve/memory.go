@@ -12,47 +12,49 @@ import (
 )
 
 const (
-	// A collection starts when the garbage reaches minGarbage bytes or minGCPercent of the live
-	// heap, whichever is more. Without the fixed minimum, a small store would be scanned many times
-	// a second. A large store is cheap to scan, because its key-value pairs contain no pointers.
-	minGarbage   = 64 << 20
-	minGCPercent = 40
-	// For a large store, garbage is limited to largeStoreGarbage or largeStorePercent of the live
-	// heap, whichever is more.
-	largeStoreGarbage, largeStorePercent = 256 << 20, 10
-	// maxGarbage limits the garbage right after a store stops growing.
-	maxGarbage = 4 * minGarbage
-	// idleGarbage is how much garbage an idle node may keep.
-	idleGarbage = 16 << 20
+	// A collection starts when the garbage reaches minGarbageBytes or minGCPercent of the
+	// live heap, whichever is more. Without the fixed minimum, a small store would be scanned many
+	// times a second. A large store is cheap to scan, because its key-value pairs contain no
+	// pointers.
+	minGarbageBytes = 64 << 20
+	minGCPercent    = 40
+	// For a large store, garbage is limited to largeHeapGarbageBytes or largeHeapGCPercent of the
+	// live heap, whichever is more.
+	largeHeapGarbageBytes, largeHeapGCPercent = 256 << 20, 10
+	// maxGarbageBytes limits the garbage right after a store stops growing.
+	maxGarbageBytes = 4 * minGarbageBytes
+	// maxIdleGarbageBytes is how much garbage an idle node may keep.
+	maxIdleGarbageBytes = 16 << 20
 	// The node's allocations are checked at the interval idleCheckInterval. It counts as idle if it
-	// has allocated at most idleAllocBytes since the last check. After minIdleChecks idle checks in
-	// a row, it releases memory.
-	idleAllocBytes    = 4 << 20
-	idleCheckInterval = time.Second
-	minIdleChecks     = 3
-	collectShare      = 100 // at most 1/collectShare of the time is spent releasing memory
+	// has allocated at most maxIdleAllocBytes since the last check. After idleChecksBeforeGC idle
+	// checks in a row, it releases memory.
+	maxIdleAllocBytes  = 4 << 20
+	idleCheckInterval  = time.Second
+	idleChecksBeforeGC = 3
+	// Releasing memory takes at most 1/memoryReleaseBackoffFactor of the time.
+	memoryReleaseBackoffFactor = 100
 )
 
 // memoryReleaser returns unused memory to the operating system when the node becomes idle.
 type memoryReleaser struct {
-	trimBuffers  func() // drops the buffers that only a busy node needs
-	freeOSMemory func() // collects garbage, and returns free memory to the system
-	wasBusy      bool   // the node has been busy since memory was last released
-	idleChecks   int    // consecutive idle checks
-	allocated    uint64 // total bytes allocated at the last check
-	notBefore    time.Time
+	trimBuffers           func() // drops the buffers that only a busy node needs
+	freeOSMemory          func() // collects garbage, and returns free memory to the system
+	wasBusy               bool   // the node has been busy since memory was last released
+	consecutiveIdleChecks int    // consecutive idle checks
+	lastAllocatedBytes    uint64 // total bytes allocated at the last check
+	earliestReleaseAt     time.Time
 }
 
 // memoryUsage is a sample of the runtime's memory statistics, in bytes.
 type memoryUsage struct {
-	allocated   uint64 // total since the process started
-	live        uint64 // in use at the last collection
-	reclaimable uint64 // garbage, plus free memory not yet returned to the system
+	allocatedBytes   uint64 // total since the process started
+	liveBytes        uint64 // in use at the last collection
+	reclaimableBytes uint64 // garbage, plus free memory not yet returned to the system
 }
 
-// tuneCollector limits garbage until ctx is done, and makes the collector work harder near a
+// tuneGC limits garbage until ctx is done, and makes the collector work harder near a
 // container's memory limit. It does not override GOGC or GOMEMLIMIT from the environment.
-func tuneCollector(ctx context.Context) {
+func tuneGC(ctx context.Context) {
 	if os.Getenv("GOGC") == "" {
 		adjustGCPercent(ctx, 0, memoryUsage{})
 	}
@@ -67,7 +69,7 @@ func releaseMemoryLoop(ctx context.Context, trim func()) {
 	ticker := time.NewTicker(idleCheckInterval)
 	defer ticker.Stop()
 	for {
-		m.releaseIfIdle(time.Now(), readUsage())
+		m.releaseIfIdle(time.Now(), readMemoryUsage())
 		select {
 		case <-ctx.Done():
 			return
@@ -84,8 +86,8 @@ func adjustGCPercent(ctx context.Context, told int, before memoryUsage) {
 	if ctx.Err() != nil {
 		return
 	}
-	now := readUsage()
-	percent := growthPercent(before, now)
+	now := readMemoryUsage()
+	percent := gcPercentForGrowth(before, now)
 	if percent != told {
 		debug.SetGCPercent(percent)
 	}
@@ -93,62 +95,62 @@ func adjustGCPercent(ctx context.Context, told int, before memoryUsage) {
 	runtime.AddCleanup(new(*byte), func(told int) { adjustGCPercent(ctx, told, now) }, percent)
 }
 
-// growthPercent returns the GOGC value, which it raises above garbagePercent while the store is
-// growing. Most allocations then stay live, so the allowed garbage takes longer to accumulate, and
-// an earlier collection would only delay clients.
-func growthPercent(before, now memoryUsage) int {
-	percent, allocated := garbagePercent(now.live), now.allocated-before.allocated
-	if before.live == 0 || now.live <= before.live || allocated < minGarbage/2 {
+// gcPercentForGrowth returns the GOGC value, which it raises above gcPercentForHeap while the store
+// is growing. Most allocations then stay live, so the allowed garbage takes longer to accumulate,
+// and an earlier collection would only delay clients.
+func gcPercentForGrowth(before, now memoryUsage) int {
+	percent, allocated := gcPercentForHeap(now.liveBytes), now.allocatedBytes-before.allocatedBytes
+	if before.liveBytes == 0 || now.liveBytes <= before.liveBytes || allocated < minGarbageBytes/2 {
 		return percent // the store is not growing, or the sample is too small
 	}
-	garbage := max(allocated-min(now.live-before.live, allocated), 1)
+	garbage := max(allocated-min(now.liveBytes-before.liveBytes, allocated), 1)
 	// The store may stop growing at any time, and then all new allocations are garbage. Cap the
-	// percentage so that this garbage is at most maxGarbage. For a small store, allow as much
+	// percentage so that this garbage is at most maxGarbageBytes. For a small store, allow as much
 	// garbage as the live heap if that is more.
-	most := max(maxGarbage*100/now.live, uint64(percent))
-	if now.live < 2*maxGarbage {
+	most := max(maxGarbageBytes*100/now.liveBytes, uint64(percent))
+	if now.liveBytes < 2*maxGarbageBytes {
 		most = max(most, 100)
 	}
 	return int(min(uint64(percent)*allocated/garbage, most))
 }
 
-// garbagePercent returns the GOGC value for a live heap of the given size. The value changes in
+// gcPercentForHeap returns the GOGC value for a live heap of the given size. The value changes in
 // steps, because setting it briefly stops the process.
-func garbagePercent(live uint64) int {
+func gcPercentForHeap(live uint64) int {
 	const step, most = 20, 1600
 	live = max(live, 1)
-	least := min(max(largeStoreGarbage*100/live/5*5, largeStorePercent), minGCPercent)
-	return int(min(max(minGarbage*100/live/step*step, least), most))
+	least := min(max(largeHeapGarbageBytes*100/live/5*5, largeHeapGCPercent), minGCPercent)
+	return int(min(max(minGarbageBytes*100/live/step*step, least), most))
 }
 
 // releaseIfIdle releases memory if the node was busy and is now idle, or if an idle node has slowly
 // accumulated a lot of garbage.
 func (m *memoryReleaser) releaseIfIdle(now time.Time, u memoryUsage) {
-	busy := u.allocated-m.allocated > idleAllocBytes
-	m.allocated = u.allocated
+	busy := u.allocatedBytes-m.lastAllocatedBytes > maxIdleAllocBytes
+	m.lastAllocatedBytes = u.allocatedBytes
 	if busy {
-		m.wasBusy, m.idleChecks = true, 0
+		m.wasBusy, m.consecutiveIdleChecks = true, 0
 		return
 	}
-	m.idleChecks++
-	if m.idleChecks < minIdleChecks || now.Before(m.notBefore) ||
-		!m.wasBusy && u.reclaimable < idleGarbage {
+	m.consecutiveIdleChecks++
+	if m.consecutiveIdleChecks < idleChecksBeforeGC || now.Before(m.earliestReleaseAt) ||
+		!m.wasBusy && u.reclaimableBytes < maxIdleGarbageBytes {
 		return
 	}
-	m.wasBusy, m.idleChecks = false, 0
+	m.wasBusy, m.consecutiveIdleChecks = false, 0
 	m.trimBuffers()
 	began := time.Now()
 	m.freeOSMemory()
-	m.notBefore = now.Add(collectShare * time.Since(began))
+	m.earliestReleaseAt = now.Add(memoryReleaseBackoffFactor * time.Since(began))
 }
 
-func readUsage() memoryUsage {
+func readMemoryUsage() memoryUsage {
 	s := [...]metrics.Sample{
 		{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
 	}
 	metrics.Read(s[:])
 	live, objects := s[1].Value.Uint64(), s[2].Value.Uint64()
-	return memoryUsage{allocated: s[0].Value.Uint64(), live: live,
-		reclaimable: max(objects, live) - live + s[3].Value.Uint64()}
+	return memoryUsage{allocatedBytes: s[0].Value.Uint64(), liveBytes: live,
+		reclaimableBytes: max(objects, live) - live + s[3].Value.Uint64()}
 }

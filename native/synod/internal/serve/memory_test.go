@@ -14,8 +14,8 @@ func TestMemoryIsReleasedOnceAfterHeavyLoad(t *testing.T) {
 	look := func(times int, allocated, loose uint64) {
 		for range times {
 			now = now.Add(idleCheckInterval)
-			u.allocated += allocated
-			u.reclaimable = loose
+			u.allocatedBytes += allocated
+			u.reclaimableBytes = loose
 			m.releaseIfIdle(now, u)
 		}
 	}
@@ -23,17 +23,17 @@ func TestMemoryIsReleasedOnceAfterHeavyLoad(t *testing.T) {
 	require.Zero(t, given, "there was no work")
 	look(100, 100<<20, 1<<30)
 	require.Zero(t, given, "there still is")
-	look(minIdleChecks-1, 0, 1<<30)
+	look(idleChecksBeforeGC-1, 0, 1<<30)
 	require.Zero(t, given, "it may be a pause")
 	look(100, 1<<20, 1<<20)
 	require.Equal(t, 1, given)
-	look(2*minIdleChecks, 1<<20, 2*idleGarbage)
+	look(2*idleChecksBeforeGC, 1<<20, 2*maxIdleGarbageBytes)
 	require.Equal(t, 3, given, "garbage that comes together slowly")
 	require.Equal(t, given, trimmed)
-	m.notBefore = now.Add(time.Minute)
-	look(50, 0, 2*idleGarbage)
+	m.earliestReleaseAt = now.Add(time.Minute)
+	look(50, 0, 2*maxIdleGarbageBytes)
 	require.Equal(t, 3, given, "to give it back took long")
-	look(20, 0, 2*idleGarbage)
+	look(20, 0, 2*maxIdleGarbageBytes)
 	require.Greater(t, given, 3)
 }
 
@@ -42,16 +42,16 @@ func TestGCRunsNoMoreOftenForASmallStoreThanALargeOne(t *testing.T) {
 		0: 1600, 1 << 20: 1600, 16 << 20: 400, 100 << 20: 60, 500 << 20: 40, 1 << 30: 25,
 		4 << 30: 10,
 	} {
-		require.Equal(t, percent, garbagePercent(live), live)
+		require.Equal(t, percent, gcPercentForHeap(live), live)
 	}
 }
 
 func TestGCRunsRarelyWhileTheStoreGrows(t *testing.T) {
 	const mib = 1 << 20
 	for kept, percent := range map[uint64]int{0: 40, 50: 80, 100: 128} {
-		require.Equal(t, percent, growthPercent(memoryUsage{live: (200 - kept) * mib},
-			memoryUsage{live: 200 * mib, allocated: 100 * mib}), kept)
+		require.Equal(t, percent, gcPercentForGrowth(memoryUsage{liveBytes: (200 - kept) * mib},
+			memoryUsage{liveBytes: 200 * mib, allocatedBytes: 100 * mib}), kept)
 	}
-	require.Equal(t, 12, growthPercent(memoryUsage{live: 1000 * mib},
-		memoryUsage{live: 2000 * mib, allocated: 1000 * mib}))
+	require.Equal(t, 12, gcPercentForGrowth(memoryUsage{liveBytes: 1000 * mib},
+		memoryUsage{liveBytes: 2000 * mib, allocatedBytes: 1000 * mib}))
 }

@@ -22,27 +22,33 @@ import (
 
 // serveFlags are the flags of `synod serve`.
 type serveFlags struct {
-	dir, cluster, peers                              string
-	node, window, segmentMiB                         int
-	snapshotMiB                                      int
-	space                                            spaceFlags
-	clients, advertise, metrics                      []string
-	peer, http                                       string
-	advertisePeer, httpPeers                         string
-	name, logFormat                                  string
-	pprof, openLists                                 bool
-	publicURL                                        string
-	httpHosts                                        []string
-	httpKV                                           bool
-	election, heartbeat, watchProgress               time.Duration
-	priority                                         int
-	tokenSeconds, bcryptCost                         int
-	flightMiB                                        int
-	witnessSecretFile                                string
-	record, logLevel                                 string
-	values, insecure, untilStdinEnds, inheritSockets bool
-	join                                             bool
-	tls                                              tlsFlags
+	dataDir, clusterName, nodeName string
+	peers, witnessSecretFile       string
+	nodeID, leaderPriority         int
+	join                           bool
+
+	windowSlots                     int
+	segmentMiB, snapshotIntervalMiB int
+	storeLimits                     storeLimitFlags
+
+	electionTimeout, heartbeatInterval, watchProgressInterval time.Duration
+
+	clientListenAddrs, advertiseClientURLs []string
+	peerListenAddr, advertisePeerAddr      string
+	httpListenAddr, peerHTTPAddrs          string
+	metricsURLs, allowedHTTPHosts          []string
+	playgroundURL                          string
+	serveKVOverHTTP, pprof                 bool
+
+	tls                         tlsFlags
+	insecure, listWithoutLogin  bool
+	tokenTTLSeconds, bcryptCost int
+
+	logLevel, logFormat, recordingFile string
+	flightRecorderMiB                  int
+	traceValues                        bool
+
+	exitOnStdinEOF, inheritSockets bool
 }
 
 // Command returns `synod serve`.
@@ -81,31 +87,32 @@ flag is invalid.`,
 		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("segment-mib") {
-				f.segmentMiB = int(disk.SegmentBytesFor(f.dir) >> 20)
+				f.segmentMiB = int(disk.SegmentBytesFor(f.dataDir) >> 20)
 			}
 			if !c.Flags().Changed("http-kv") {
 				// If the page is reachable from other machines or through a proxy, it must not
 				// allow access to keys unless --http-kv says so.
-				f.httpKV = scopeOf(cli.HostOf(f.http)) == scopeLoopback && len(f.httpHosts) == 0
+				f.serveKVOverHTTP = addressScopeOf(cli.HostOf(f.httpListenAddr)) == scopeLoopback &&
+					len(f.allowedHTTPHosts) == 0
 			}
 			return f.run(c.Context(), c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr())
 		},
 	}
-	f.define(c)
+	f.register(c)
 	return c
 }
 
-func (f *serveFlags) define(c *cobra.Command) {
+func (f *serveFlags) register(c *cobra.Command) {
 	flags := c.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&f.dir, "data-dir", "",
+	flags.StringVar(&f.dataDir, "data-dir", "",
 		"store this node's log and snapshots in `DIR` (required); it is created if needed, and "+
 			"only one process can use it at a time")
-	f.node = 1
-	flags.Var((*cli.NodeNumber)(&f.node), "node",
+	f.nodeID = 1
+	flags.Var((*cli.NodeNumber)(&f.nodeID), "node",
 		"unique and permanent `NUMBER` of this node, from 1 to 15; 'hostname' uses the number at "+
 			"the end of the host name, such as 2 for synod-2")
-	flags.StringVar(&f.cluster, "cluster", "synod",
+	flags.StringVar(&f.clusterName, "cluster", "synod",
 		"`NAME` of the cluster; it must be the same on all nodes, which reject any other name")
 	flags.StringVar(&f.peers, "peers", "",
 		"peer addresses of all nodes, including this one, as `1=HOST:PORT,2=...`; at the first "+
@@ -113,66 +120,66 @@ func (f *serveFlags) define(c *cobra.Command) {
 			"directory, or only this node)")
 	flags.BoolVar(&f.join, "join", false,
 		"join an existing cluster; --peers must list this node and at least one member")
-	flags.StringVar(&f.name, "name", "",
+	flags.StringVar(&f.nodeName, "name", "",
 		"`NAME` of this node in member lists (default: node1, node2 and so on)")
-	flags.StringSliceVar(&f.clients, "client-listen", []string{"127.0.0.1:2379"},
+	flags.StringSliceVar(&f.clientListenAddrs, "client-listen", []string{"127.0.0.1:2379"},
 		"serve clients, health checks and metrics at `HOST:PORT`, or at a comma-separated list of "+
 			"addresses; http://HOST:PORT and unix:PATH never use TLS, and https://HOST:PORT and "+
 			"unixs:PATH always do")
-	flags.StringVar(&f.peer, "peer-listen", "127.0.0.1:2380",
+	flags.StringVar(&f.peerListenAddr, "peer-listen", "127.0.0.1:2380",
 		"listen for other nodes at `HOST:PORT`")
-	flags.StringVar(&f.http, "http-listen", "127.0.0.1:2381",
+	flags.StringVar(&f.httpListenAddr, "http-listen", "127.0.0.1:2381",
 		"serve the web page, health checks, metrics and /trace at `HOST:PORT`")
-	flags.StringSliceVar(&f.metrics, "listen-metrics-urls", nil,
+	flags.StringSliceVar(&f.metricsURLs, "listen-metrics-urls", nil,
 		"additional `URLS` that serve only metrics and health checks, such as "+
 			"http://0.0.0.0:2382; these do not need --insecure")
 	flags.BoolVar(&f.pprof, "enable-pprof", false,
 		"serve Go profiles at /debug/pprof/ on --client-listen, without a login")
-	f.tls.define(flags)
-	flags.StringSliceVar(&f.advertise, "advertise-client", nil,
+	f.tls.register(flags)
+	flags.StringSliceVar(&f.advertiseClientURLs, "advertise-client", nil,
 		"client `URLS` to advertise; needed when listening on 0.0.0.0 or behind NAT (default: "+
 			"the most widely reachable addresses of --client-listen)")
-	flags.StringVar(&f.advertisePeer, "advertise-peer", "",
+	flags.StringVar(&f.advertisePeerAddr, "advertise-peer", "",
 		"`HOST:PORT` at which other nodes reach this one; if --peers does not list this node, it "+
 			"joins the cluster of the listed nodes (default: this node's address in --peers)")
-	flags.StringVar(&f.httpPeers, "http-peers", "",
+	flags.StringVar(&f.peerHTTPAddrs, "http-peers", "",
 		"web page addresses of all nodes, as `1=HOST:PORT,2=...`, so that one page shows the "+
 			"whole cluster")
-	flags.StringVar(&f.publicURL, "public-url", "",
+	flags.StringVar(&f.playgroundURL, "public-url", "",
 		"`URL` of a playground, to prefix the links that the web page copies (default: the "+
 			"page's own URL)")
-	flags.StringSliceVar(&f.httpHosts, "http-host", nil,
+	flags.StringSliceVar(&f.allowedHTTPHosts, "http-host", nil,
 		"additional host `NAME` under which browsers may open the web page; separate several "+
 			"names with commas")
-	flags.BoolVar(&f.httpKV, "http-kv", false,
+	flags.BoolVar(&f.serveKVOverHTTP, "http-kv", false,
 		"allow reading and writing keys through --http-listen, as the web page does (default: on "+
 			"if that is a loopback address and --http-host is not set)")
-	flags.DurationVar(&f.election, "election", time.Second,
+	flags.DurationVar(&f.electionTimeout, "election", time.Second,
 		"election timeout: the minimum `DURATION` without hearing from the leader before another "+
 			"node tries to lead; raise it if elections happen without a failure")
-	flags.IntVar(&f.priority, "priority", 0,
+	flags.IntVar(&f.leaderPriority, "priority", 0,
 		"preference for this node as the leader, a `NUMBER` from 0 to 255; the leader hands over "+
 			"to a healthy, stable voter with a higher priority")
-	flags.DurationVar(&f.heartbeat, "beat", 0,
+	flags.DurationVar(&f.heartbeatInterval, "beat", 0,
 		"heartbeat interval of the leader, as a `DURATION` (default: a tenth of --election)")
-	flags.IntVar(&f.tokenSeconds, "auth-token-ttl", 300,
+	flags.IntVar(&f.tokenTTLSeconds, "auth-token-ttl", 300,
 		"number of `SECONDS` that a login token stays valid after its last use")
 	flags.IntVar(&f.bcryptCost, "bcrypt-cost", 10,
 		"bcrypt `COST` for new passwords, from 4 to 16; each step doubles the time of a login")
-	flags.BoolVar(&f.openLists, "list-without-login", false,
+	flags.BoolVar(&f.listWithoutLogin, "list-without-login", false,
 		"allow listing members and alarms without a login, as etcd 3.6.0 does; Patroni up to "+
 			"4.1.0 needs this when authentication is enabled")
-	flags.DurationVar(&f.watchProgress, "watch-progress", 5*time.Second,
+	flags.DurationVar(&f.watchProgressInterval, "watch-progress", 5*time.Second,
 		"`DURATION` between progress notifications on an idle watch that requests them; "+
 			"Kubernetes needs 5s or less")
 	flags.StringVar(&f.witnessSecretFile, "witness-secret-file", "",
 		"`FILE` with the secret for connecting to the cluster's witness")
-	flags.StringVar(&f.record, "record", "",
+	flags.StringVar(&f.recordingFile, "record", "",
 		"record every input of this node in `FILE`, for 'synod replay'; the file contains all "+
 			"keys and values, and keeps growing; later starts write FILE.2, FILE.3 and so on")
-	flags.BoolVar(&f.values, "trace-values", false,
+	flags.BoolVar(&f.traceValues, "trace-values", false,
 		"show keys and values instead of digests in the web page, /trace and 'synod trace'")
-	flags.IntVar(&f.flightMiB, "flight-mib", -1,
+	flags.IntVar(&f.flightRecorderMiB, "flight-mib", -1,
 		"`SIZE` in MiB of the flight recorder, which 'synod trace' reads, up to 256; 0 disables "+
 			"it and deletes its files; -1 means half of --segment-mib, at most 32")
 	flags.BoolVar(&f.insecure, "insecure", false,
@@ -182,18 +189,18 @@ func (f *serveFlags) define(c *cobra.Command) {
 		"lowest `LEVEL` to log: debug, info, warn or error; a few INFO lines, such as the version "+
 			"at start-up and leader changes, are always written unless the level is error")
 	flags.StringVar(&f.logFormat, "log-format", "text", "`FORMAT` of the log: text or json")
-	flags.IntVar(&f.window, "window", node.DefaultLimits().Window,
+	flags.IntVar(&f.windowSlots, "window", node.DefaultLimits().Window,
 		"maximum number of `SLOTS` that are undecided at a time, a power of two; it must be the "+
 			"same on all nodes, and cannot change after bootstrap")
 	flags.IntVar(&f.segmentMiB, "segment-mib", 64,
 		"`SIZE` in MiB of each log file, which is preallocated; on a disk smaller than 2 GiB, "+
 			"the default is 1/32 of the disk, but at least 8")
-	flags.IntVar(&f.snapshotMiB, "snapshot-mib", 64,
+	flags.IntVar(&f.snapshotIntervalMiB, "snapshot-mib", 64,
 		"take a snapshot after the log grows by `SIZE` MiB, or by half the size of the last "+
 			"snapshot or of the store if that is more; larger values write less, but make "+
 			"restarts slower")
-	f.space.define(flags)
-	flags.BoolVar(&f.untilStdinEnds, "until-stdin-ends", false,
+	f.storeLimits.register(flags)
+	flags.BoolVar(&f.exitOnStdinEOF, "until-stdin-ends", false,
 		"stop when standard input is closed")
 	flags.BoolVar(&f.inheritSockets, "inherit", false,
 		"use the inherited file descriptors 3, 4 and 5 as the client, peer and HTTP listeners")
@@ -208,7 +215,7 @@ func (f *serveFlags) define(c *cobra.Command) {
 func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) error {
 	ctx, stop := cli.ServerContext(ctx)
 	defer stop()
-	if f.untilStdinEnds {
+	if f.exitOnStdinEOF {
 		go func() {
 			_, _ = io.Copy(io.Discard, in) // wait until the input is closed
 			stop()
@@ -218,75 +225,76 @@ func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) 
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	tuneCollector(ctx) // before the store is loaded
-	s, err := plan.start(ctx)
+	tuneGC(ctx) // before the store is loaded
+	s, err := plan.startServer(ctx)
 	if err != nil {
 		return cli.Failed(err)
 	}
-	relaxTimers()
+	raiseTimerSlack()
 	go releaseMemoryLoop(ctx, s.node.Trim)
 	fmt.Fprintln(out, s.startupLine())
 	s.notifySystemd(daemon.SdNotifyReady + "\nSTATUS=" + s.startupLine())
-	return cli.Failed(s.wait(ctx))
+	return cli.Failed(s.waitAndShutDown(ctx))
 }
 
 // serverConfig validates all flags and combines them into the server's configuration.
 func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
-	p := &serverConfig{http: f.http, inheritSockets: f.inheritSockets, pprof: f.pprof,
-		publicURL: f.publicURL, httpHosts: f.httpHosts,
-		watchProgress: f.watchProgress, httpKV: f.httpKV, featureLevel: f.space.requiredLevel(),
-		logins: etcd.Logins{BcryptCost: f.bcryptCost, OpenLists: f.openLists,
-			TokenTTL: time.Duration(f.tokenSeconds) * time.Second}}
+	p := &serverConfig{httpListenAddr: f.httpListenAddr, inheritSockets: f.inheritSockets,
+		pprof: f.pprof, playgroundURL: f.playgroundURL, allowedHTTPHosts: f.allowedHTTPHosts,
+		watchProgressInterval: f.watchProgressInterval, serveKVOverHTTP: f.serveKVOverHTTP,
+		featureLevel: f.storeLimits.requiredFeatureLevel(),
+		authOptions: etcd.Logins{BcryptCost: f.bcryptCost, OpenLists: f.listWithoutLogin,
+			TokenTTL: time.Duration(f.tokenTTLSeconds) * time.Second}}
 	var err error
-	if p.log, err = f.logger(log); err != nil {
+	if p.log, err = f.newLogger(log); err != nil {
 		return nil, err
 	}
-	if err := f.tls.complete(); err != nil {
+	if err := f.tls.setDefaultsAndValidate(); err != nil {
 		return nil, err
 	}
-	if p.ports, err = f.ports(); err != nil {
+	if p.ports, err = f.parseListenPorts(); err != nil {
 		return nil, err
 	}
-	if p.limits, err = f.space.limits(); err != nil {
+	if p.requestLimits, err = f.storeLimits.requestLimits(); err != nil {
 		return nil, err
 	}
-	if err := cli.CheckURL("--public-url", f.publicURL); err != nil {
+	if err := cli.CheckURL("--public-url", f.playgroundURL); err != nil {
 		return nil, err
 	}
-	for _, url := range f.advertise {
+	for _, url := range f.advertiseClientURLs {
 		if url = strings.TrimSpace(url); !strings.HasPrefix(url, "unix:") &&
 			!strings.HasPrefix(url, "unixs:") {
 			err = errors.Join(err, cli.CheckURL("--advertise-client", url))
 		}
-		p.advertise = append(p.advertise, url)
+		p.advertiseClientURLs = append(p.advertiseClientURLs, url)
 	}
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range f.httpHosts {
+	for _, name := range f.allowedHTTPHosts {
 		if name == "" || strings.ContainsAny(name, ":/*?[]\\ ") {
 			return nil, fmt.Errorf("--http-host %q: must be a name like node1.example, "+
 				"without a port", name)
 		}
 	}
-	if p.httpPeers, err = cli.ParseAddresses("--http-peers", f.httpPeers); err != nil {
+	if p.peerHTTPAddrs, err = cli.ParseAddresses("--http-peers", f.peerHTTPAddrs); err != nil {
 		return nil, err
 	}
-	if p.node, err = f.config(); err != nil {
+	if p.node, err = f.nodeConfig(); err != nil {
 		return nil, err
 	}
 	p.node.Logger = p.log
-	if p.security, err = f.openSecurity(p.log); err != nil {
+	if p.tls, err = f.loadCertificates(p.log); err != nil {
 		return nil, err
 	}
-	if p.security.peers != nil {
-		p.node.PeerTLS, p.node.PlainPeers = p.security.peers.Peer(), f.insecure
+	if p.tls.peerCerts != nil {
+		p.node.PeerTLS, p.node.PlainPeers = p.tls.peerCerts.Peer(), f.insecure
 	}
 	if err := p.node.Check(); err != nil {
 		return nil, err
 	}
 	version.Get().Log(p.log, "starting")
-	for _, warning := range f.etcdDifferences(p.ports) {
+	for _, warning := range f.etcdCompatibilityWarnings(p.ports) {
 		p.log.Warn(warning)
 	}
 	if f.peers == "" {
@@ -295,91 +303,94 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	return p, nil
 }
 
-func (f *serveFlags) config() (node.Config, error) {
+func (f *serveFlags) nodeConfig() (node.Config, error) {
 	c := node.Config{
-		Dir: f.dir, Cluster: f.cluster, Node: paxos.NodeID(f.node), Limits: node.DefaultLimits(),
-		Election: f.election, Beat: f.heartbeat, Record: f.record, TraceValues: f.values,
-		WitnessSecretFile: f.witnessSecretFile, Name: f.name, Priority: f.priority,
+		Dir: f.dataDir, Cluster: f.clusterName, Node: paxos.NodeID(f.nodeID),
+		Limits: node.DefaultLimits(), Election: f.electionTimeout, Beat: f.heartbeatInterval,
+		Record: f.recordingFile, TraceValues: f.traceValues,
+		WitnessSecretFile: f.witnessSecretFile, Name: f.nodeName, Priority: f.leaderPriority,
 		SegmentBytes: int64(f.segmentMiB) << 20, Join: f.join,
-		SnapshotBytes: int64(f.snapshotMiB) << 20,
+		SnapshotBytes: int64(f.snapshotIntervalMiB) << 20,
 	}
 	switch {
-	case f.flightMiB < -1 || f.flightMiB > node.MaxFlightBytes>>20:
-		return c, fmt.Errorf("--flight-mib %d: must be from 0 to 256, or -1", f.flightMiB)
-	case f.flightMiB == 0:
+	case f.flightRecorderMiB < -1 || f.flightRecorderMiB > node.MaxFlightBytes>>20:
+		return c, fmt.Errorf("--flight-mib %d: must be from 0 to 256, or -1", f.flightRecorderMiB)
+	case f.flightRecorderMiB == 0:
 		c.FlightBytes = -1
-	case f.flightMiB > 0:
-		c.FlightBytes = int64(f.flightMiB) << 20
+	case f.flightRecorderMiB > 0:
+		c.FlightBytes = int64(f.flightRecorderMiB) << 20
 	}
-	c.Limits.Window = f.window
-	c.Limits.BatchEntries = min(c.Limits.BatchEntries, max(f.window, 1))
-	if err := errors.Join(f.checkBounds(), f.space.applyTo(&c)); err != nil {
+	c.Limits.Window = f.windowSlots
+	c.Limits.BatchEntries = min(c.Limits.BatchEntries, max(f.windowSlots, 1))
+	if err := errors.Join(f.checkBounds(), f.storeLimits.applyToNodeConfig(&c)); err != nil {
 		return c, err
 	}
 	if f.peers == "" {
 		var join bool
 		c.Peers, join = f.storedPeers()
 		c.Join = c.Join || join
-		return c, f.advertisePeerTo(&c)
+		return c, f.applyAdvertisedPeerAddress(&c)
 	}
 	var err error
 	if c.Peers, err = cli.ParseAddresses("--peers", f.peers); err != nil {
 		return c, err
 	}
-	if err := f.advertisePeerTo(&c); err != nil {
+	if err := f.applyAdvertisedPeerAddress(&c); err != nil {
 		return c, err
 	}
 	if _, found := c.Peers[c.Node]; !found {
-		return c, fmt.Errorf("--peers does not include this node, %d; list all nodes", f.node)
+		return c, fmt.Errorf("--peers does not include this node, %d; list all nodes", f.nodeID)
 	}
 	return c, nil
 }
 
 // checkBounds checks that each flag is within its range.
 func (f *serveFlags) checkBounds() error {
-	if err := cli.CheckDirectory(f.dir, f.node, f.cluster, f.window); err != nil {
+	if err := cli.CheckDirectory(f.dataDir, f.nodeID, f.clusterName, f.windowSlots); err != nil {
 		return err
 	}
 	switch {
-	case f.election < 10*time.Millisecond || f.election > time.Hour:
-		return fmt.Errorf("--election %v: must be from 10ms to 1h", f.election)
-	case f.priority < 0 || f.priority > 255:
-		return fmt.Errorf("--priority %d: must be from 0 to 255", f.priority)
-	case f.heartbeat != 0 && f.heartbeat < time.Millisecond || f.heartbeat >= f.election:
-		return fmt.Errorf("--beat %v: must be 1ms or more, and less than --election", f.heartbeat)
-	case f.watchProgress < 100*time.Millisecond || f.watchProgress > time.Hour:
-		return fmt.Errorf("--watch-progress %v: must be from 100ms to 1h", f.watchProgress)
-	case f.tokenSeconds < 1 || f.tokenSeconds > 1e9:
-		return fmt.Errorf("--auth-token-ttl %d: must be from 1 to 1000000000", f.tokenSeconds)
+	case f.electionTimeout < 10*time.Millisecond || f.electionTimeout > time.Hour:
+		return fmt.Errorf("--election %v: must be from 10ms to 1h", f.electionTimeout)
+	case f.leaderPriority < 0 || f.leaderPriority > 255:
+		return fmt.Errorf("--priority %d: must be from 0 to 255", f.leaderPriority)
+	case f.heartbeatInterval != 0 && f.heartbeatInterval < time.Millisecond ||
+		f.heartbeatInterval >= f.electionTimeout:
+		return fmt.Errorf("--beat %v: must be 1ms or more, and less than --election",
+			f.heartbeatInterval)
+	case f.watchProgressInterval < 100*time.Millisecond || f.watchProgressInterval > time.Hour:
+		return fmt.Errorf("--watch-progress %v: must be from 100ms to 1h", f.watchProgressInterval)
+	case f.tokenTTLSeconds < 1 || f.tokenTTLSeconds > 1e9:
+		return fmt.Errorf("--auth-token-ttl %d: must be from 1 to 1000000000", f.tokenTTLSeconds)
 	case f.bcryptCost < 4 || f.bcryptCost > etcd.MaxBcryptCost:
 		return fmt.Errorf("--bcrypt-cost %d: must be from 4 to %d", f.bcryptCost,
 			etcd.MaxBcryptCost)
 	case f.segmentMiB < 8 || f.segmentMiB > 1<<14:
 		return fmt.Errorf("--segment-mib %d: must be from 8 to 16384", f.segmentMiB)
-	case f.snapshotMiB < 1 || f.snapshotMiB > 1<<20:
-		return fmt.Errorf("--snapshot-mib %d: must be from 1 to 1048576", f.snapshotMiB)
+	case f.snapshotIntervalMiB < 1 || f.snapshotIntervalMiB > 1<<20:
+		return fmt.Errorf("--snapshot-mib %d: must be from 1 to 1048576", f.snapshotIntervalMiB)
 	}
 	return nil
 }
 
-func (f *serveFlags) logger(w io.Writer) (*slog.Logger, error) {
+func (f *serveFlags) newLogger(w io.Writer) (*slog.Logger, error) {
 	level, err := cli.ParseLogLevel(f.logLevel)
 	if err != nil {
 		return nil, err
 	}
 	switch options := (&slog.HandlerOptions{Level: level}); f.logFormat {
 	case "text", "console": // "console" is etcd's name for the text format
-		return slog.New(slog.NewTextHandler(w, options)).With("node", f.node), nil
+		return slog.New(slog.NewTextHandler(w, options)).With("node", f.nodeID), nil
 	case "json":
-		options.ReplaceAttr = stringifyAttr
-		return slog.New(slog.NewJSONHandler(w, options)).With("node", f.node), nil
+		options.ReplaceAttr = stringifyLogAttr
+		return slog.New(slog.NewJSONHandler(w, options)).With("node", f.nodeID), nil
 	}
 	return nil, fmt.Errorf("--log-format %q: must be text or json", f.logFormat)
 }
 
-// stringifyAttr makes the JSON log format values with their String method, as the text log does.
+// stringifyLogAttr makes the JSON log format values with their String method, as the text log does.
 // Otherwise a duration would be logged as a bare number.
-func stringifyAttr(_ []string, a slog.Attr) slog.Attr {
+func stringifyLogAttr(_ []string, a slog.Attr) slog.Attr {
 	if s, ok := a.Value.Any().(fmt.Stringer); ok && a.Value.Kind() != slog.KindTime {
 		a.Value = slog.StringValue(fmt.Sprint(s))
 	}

@@ -28,97 +28,97 @@ import (
 
 // serverConfig is the validated configuration of `synod serve`.
 type serverConfig struct {
-	node           node.Config
-	ports          []port
-	http           string // the value of --http-listen
-	pprof          bool
-	limits         etcd.Limits
-	featureLevel   uint16 // the feature level that the limits and the quota need
-	inheritSockets bool   // the parent process has opened the sockets
-	advertise      []string
-	httpPeers      map[paxos.NodeID]string
-	publicURL      string
-	httpHosts      []string // additional host names of this machine
-	httpKV         bool     // the HTTP port also serves /kv
-	watchProgress  time.Duration
-	logins         etcd.Logins
-	security       security
-	log            *slog.Logger
+	node                  node.Config
+	ports                 []listenPort
+	httpListenAddr        string // the value of --http-listen
+	pprof                 bool
+	requestLimits         etcd.Limits
+	featureLevel          uint16 // the feature level that the limits and the quota need
+	inheritSockets        bool   // the parent process has opened the sockets
+	advertiseClientURLs   []string
+	peerHTTPAddrs         map[paxos.NodeID]string
+	playgroundURL         string
+	allowedHTTPHosts      []string // additional host names of this machine
+	serveKVOverHTTP       bool     // the HTTP port also serves /kv
+	watchProgressInterval time.Duration
+	authOptions           etcd.Logins
+	tls                   serverTLS
+	log                   *slog.Logger
 }
 
 // server is a node with its listeners.
 type server struct {
-	node        *node.Node
-	feed        *wire.Feed
-	grpc        *etcd.Frontend
-	peers       *http.Server
-	web         *http.Server
-	probes      *http.Server // HTTP/1 on the client port, next to gRPC
-	monitoring  *http.Server // at --listen-metrics-urls
-	ports       []port
-	connections *connections
-	listenErr   chan error // receives the error of a listener that failed
-	nodeID      paxos.NodeID
-	cluster     string
-	log         *slog.Logger
-	scheme      string // of the page's URL
+	node             *node.Node
+	traceStream      *wire.Feed
+	grpc             *etcd.Frontend
+	peerServer       *http.Server
+	webUIServer      *http.Server
+	clientHTTPServer *http.Server // HTTP/1 on the client port, next to gRPC
+	metricsServer    *http.Server // at --listen-metrics-urls
+	ports            []listenPort
+	connectionLimits *connectionLimits
+	listenErr        chan error // receives the error of a listener that failed
+	nodeID           paxos.NodeID
+	clusterName      string
+	log              *slog.Logger
+	webUIScheme      string // of the page's URL
 }
 
 const (
-	// transferTimeout is the timeout for transferring leadership during shutdown.
-	transferTimeout = time.Second
-	// drainWait is how long clients get to learn that this server accepts no more requests.
-	drainWait = 100 * time.Millisecond
+	// leaderTransferTimeout is the timeout for transferring leadership during shutdown.
+	leaderTransferTimeout = time.Second
+	// clientDrainDelay is how long clients get to learn that this server accepts no more requests.
+	clientDrainDelay = 100 * time.Millisecond
 	// shutdownTimeout is the timeout for finishing the requests in flight, and also the timeout for
 	// delivering their responses.
 	shutdownTimeout = 2 * time.Second
 )
 
-// start opens the listeners and then the node. With this order, a busy address fails the start
-// before a data directory is created.
-func (p *serverConfig) start(ctx context.Context) (*server, error) {
+// startServer opens the listeners and then the node. With this order, a busy address fails the
+// start before a data directory is created.
+func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 	s := &server{listenErr: make(chan error, len(p.ports)), nodeID: p.node.Node, ports: p.ports,
-		cluster: p.node.Cluster, scheme: p.security.scheme(), log: p.log,
-		connections: newConnections(openFileLimit(), p.log)}
+		clusterName: p.node.Cluster, webUIScheme: p.tls.urlScheme(), log: p.log,
+		connectionLimits: newConnectionLimits(openFileLimit(), p.log)}
 	for i := range s.ports {
-		at, c := &s.ports[i], s.connections
+		at, c := &s.ports[i], s.connectionLimits
 		if err := at.listen(p.inheritSockets); err != nil {
 			return nil, errors.Join(err, s.closeListeners())
 		}
 		limiters := [...]*socket.Limiter{clientListener: c.clients, peerListener: c.peers,
-			pageListener: c.pages, metricsListener: c.pages}
+			webUIListener: c.webUI, metricsListener: c.webUI}
 		at.listener = limiters[at.role].Limit(at.listener)
-		p.security.wrapListener(at)
+		p.tls.wrapListener(at)
 	}
-	if len(p.advertise) == 0 {
-		p.advertise = advertisedURLs(s.ports, p.security.allowPlaintext)
+	if len(p.advertiseClientURLs) == 0 {
+		p.advertiseClientURLs = advertisedURLs(s.ports, p.tls.allowPlaintext)
 	}
-	warnIfUnreachable(p.log, &p.node, s.address(peerListener), p.advertise[0])
-	p.node.ClientURLs = p.advertise
-	p.node.HTTPAddress = s.address(pageListener)
-	s.feed = p.feed()
-	p.node.Feed = s.feed
+	warnIfUnreachable(p.log, &p.node, s.listenAddresses(peerListener), p.advertiseClientURLs[0])
+	p.node.ClientURLs = p.advertiseClientURLs
+	p.node.HTTPAddress = s.listenAddresses(webUIListener)
+	s.traceStream = p.newTraceStream()
+	p.node.Feed = s.traceStream
 	isNew := cli.IsNewDirectory(p.node.Dir)
 	var err error
-	if s.node, err = s.open(ctx, &p.node); err != nil {
+	if s.node, err = s.openNode(ctx, &p.node); err != nil {
 		return nil, errors.Join(err, s.closeListeners())
 	}
 	warnOfLoweredQuota(p.log, p.node.QuotaBytes, s.node.Status().Quota)
 	s.serve(p)
-	go s.closeWhileRemoved(ctx)
+	go s.refuseClientsWhileRemoved(ctx)
 	if restored := cli.ClearRestored(p.node.Dir); (isNew || restored) && p.featureLevel > 0 {
-		go s.bootstrapAtLevel(ctx, p.featureLevel, p.node.Election)
+		go s.raiseInitialFeatureLevel(ctx, p.featureLevel, p.node.Election)
 	}
-	if files := p.security.peers; files != nil {
+	if files := p.tls.peerCerts; files != nil {
 		// Peer connections stay open indefinitely, so a revocation has to close them.
 		go files.WatchRevocations(ctx, s.node.Reconnect)
 	}
 	return s, nil
 }
 
-// open opens the node. If the disk is full, it waits for free space instead of failing, because a
-// service manager would restart the process in a loop.
-func (s *server) open(ctx context.Context, c *node.Config) (*node.Node, error) {
+// openNode opens the node. If the disk is full, it waits for free space instead of failing, because
+// a service manager would restart the process in a loop.
+func (s *server) openNode(ctx context.Context, c *node.Config) (*node.Node, error) {
 	n, err := node.Open(*c)
 	if !disk.Full(err) {
 		return n, err
@@ -137,8 +137,8 @@ func (s *server) open(ctx context.Context, c *node.Config) (*node.Node, error) {
 	return n, err
 }
 
-// address returns the addresses of the listeners with the given role, separated by commas.
-func (s *server) address(of listenerRole) string {
+// listenAddresses returns the addresses of the listeners with the given role, separated by commas.
+func (s *server) listenAddresses(of listenerRole) string {
 	var all []string
 	for _, p := range s.ports {
 		if p.role == of {
@@ -157,14 +157,15 @@ func (s *server) closeListeners() (err error) {
 	return err
 }
 
-// feed returns the event feed for /trace. It accepts subscriptions from the pages of the other
-// nodes, under any of their host names. Package web checks the origin of this node's own page.
-func (p *serverConfig) feed() *wire.Feed {
+// newTraceStream returns the event feed for /trace. It accepts subscriptions from the pages of the
+// other nodes, under any of their host names. Package web checks the origin of this node's own
+// page.
+func (p *serverConfig) newTraceStream() *wire.Feed {
 	var accept wire.AcceptOptions
-	for _, other := range p.httpPeers {
+	for _, other := range p.peerHTTPAddrs {
 		accept.Origins = append(accept.Origins, web.Names(other)...)
 		_, port, _ := net.SplitHostPort(other)
-		for _, name := range p.httpHosts {
+		for _, name := range p.allowedHTTPHosts {
 			accept.Origins = append(accept.Origins, web.Names(net.JoinHostPort(name, port))...)
 		}
 	}
@@ -174,12 +175,12 @@ func (p *serverConfig) feed() *wire.Feed {
 // hostNames returns the host names under which browsers may open this node's page: the machine's
 // host name, and every host that the flags give for this node.
 func (p *serverConfig) hostNames() []string {
-	names := append([]string(nil), p.httpHosts...)
+	names := append([]string(nil), p.allowedHTTPHosts...)
 	if name, err := os.Hostname(); err == nil {
 		names = append(names, name)
 	}
-	for _, address := range append([]string{p.http, p.httpPeers[p.node.Node],
-		p.node.Peers[p.node.Node]}, p.advertise...) {
+	for _, address := range append([]string{p.httpListenAddr, p.peerHTTPAddrs[p.node.Node],
+		p.node.Peers[p.node.Node]}, p.advertiseClientURLs...) {
 		if host := cli.HostOf(address); host != "" {
 			names = append(names, host)
 		}
@@ -189,50 +190,52 @@ func (p *serverConfig) hostNames() []string {
 
 func (s *server) serve(p *serverConfig) {
 	counts := etcd.NewMetrics()
-	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts, etcd.WatchProgress(p.watchProgress),
-		p.logins, p.limits)
-	registerAdmin(s.grpc, adminBackend{s.node})
+	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts,
+		etcd.WatchProgress(p.watchProgressInterval), p.authOptions, p.requestLimits)
+	registerAdminServices(s.grpc, adminBackend{s.node})
 	mux := http.NewServeMux()
 	mux.Handle(wire.PeerPath, s.node.Peers())
 	const patience, headerBytes = 10 * time.Second, 16 << 10
-	s.peers = &http.Server{Handler: mux, ReadTimeout: patience, WriteTimeout: patience,
+	s.peerServer = &http.Server{Handler: mux, ReadTimeout: patience, WriteTimeout: patience,
 		IdleTimeout: patience, MaxHeaderBytes: headerBytes}
-	options := web.Options{Node: s.node, Trace: s.feed, Address: p.node.HTTPAddress,
-		Hosts: p.hostNames(), AnyHost: scopeOf(cli.HostOf(p.node.HTTPAddress)) == scopeUnspecified,
-		Peers: p.httpPeers, TLS: p.security.scheme() == "https://",
-		Certificates: p.security.requireCert,
-		PublicURL:    p.publicURL,
+	options := web.Options{Node: s.node, Trace: s.traceStream, Address: p.node.HTTPAddress,
+		Hosts:   p.hostNames(),
+		AnyHost: addressScopeOf(cli.HostOf(p.node.HTTPAddress)) == scopeUnspecified,
+		Peers:   p.peerHTTPAddrs, TLS: p.tls.urlScheme() == "https://",
+		Certificates: p.tls.requireClientCert,
+		PublicURL:    p.playgroundURL,
 		Gateway:      s.grpc.Gateway(),
-		Metrics:      append(append(p.security.metrics(), s.connections.metrics()...), counts),
-		Crowded:      s.connections.checkClientLimit}
+		Metrics: append(append(p.tls.certExpiryMetrics(), s.connectionLimits.metrics()...),
+			counts),
+		Crowded: s.connectionLimits.checkClientLimit}
 	options.Pipeline = s.grpc.Pipeline()
-	s.probes = web.ProbeServer(options)
+	s.clientHTTPServer = web.ProbeServer(options)
 	if p.pprof {
-		s.probes.Handler = withProfiles(s.probes.Handler)
+		s.clientHTTPServer.Handler = withPprof(s.clientHTTPServer.Handler)
 	}
-	s.grpc.HandleHTTP(s.probes.Handler)
-	if !p.httpKV {
+	s.grpc.HandleHTTP(s.clientHTTPServer.Handler)
+	if !p.serveKVOverHTTP {
 		options.Pipeline = nil
 	}
-	s.web = web.Server(options)
-	s.monitoring = web.ProbeServer(web.Options{Node: s.node, Metrics: options.Metrics,
+	s.webUIServer = web.Server(options)
+	s.metricsServer = web.ProbeServer(web.Options{Node: s.node, Metrics: options.Metrics,
 		Crowded: options.Crowded})
-	servers := [...]*http.Server{clientListener: s.probes, peerListener: s.peers,
-		pageListener: s.web, metricsListener: s.monitoring}
+	servers := [...]*http.Server{clientListener: s.clientHTTPServer, peerListener: s.peerServer,
+		webUIListener: s.webUIServer, metricsListener: s.metricsServer}
 	for _, h := range servers {
 		h.ErrorLog = slog.NewLogLogger(p.log.Handler(), slog.LevelInfo)
 	}
 	for i := range s.ports {
 		at := &s.ports[i]
 		if at.role == clientListener {
-			at.listener = newClientPort(at.listener, s.grpc.ServeConn)
+			at.listener = newProtocolMux(at.listener, s.grpc.ServeConn)
 		}
 		go func() { s.listenErr <- servers[at.role].Serve(at.listener) }()
 	}
 }
 
-// withProfiles adds the paths of net/http/pprof to a handler.
-func withProfiles(rest http.Handler) http.Handler {
+// withPprof adds the paths of net/http/pprof to a handler.
+func withPprof(rest http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", rest)
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
@@ -245,12 +248,13 @@ func withProfiles(rest http.Handler) http.Handler {
 // startupLine returns the line that a node prints to standard output once it has started.
 func (s *server) startupLine() string {
 	return fmt.Sprintf("node %d of cluster %q: clients %s, peers %s, page %s%s/", s.nodeID,
-		s.cluster, s.address(clientListener), s.address(peerListener), s.scheme,
-		s.address(pageListener))
+		s.clusterName, s.listenAddresses(clientListener), s.listenAddresses(peerListener),
+		s.webUIScheme, s.listenAddresses(webUIListener))
 }
 
-// wait blocks until ctx is done or the node or a listener fails, and then shuts the server down.
-func (s *server) wait(ctx context.Context) error {
+// waitAndShutDown blocks until ctx is done or the node or a listener fails, and then shuts the
+// server down.
+func (s *server) waitAndShutDown(ctx context.Context) error {
 	var err error
 	select {
 	case <-ctx.Done():
@@ -275,10 +279,10 @@ func (s *server) notifySystemd(state string) {
 // flight, and gives the responses some time to arrive.
 func (s *server) close() error {
 	election := s.node.ElectionTimeout()
-	withTimeout(base.ScaleTimeout(transferTimeout, election), s.node.HandOver)
+	withTimeout(base.ScaleTimeout(leaderTransferTimeout, election), s.node.HandOver)
 	for _, p := range s.ports {
 		if p.role == clientListener {
-			_ = p.listener.Close() // s.probes closes it again, and reports any error
+			_ = p.listener.Close() // its server closes it again, and reports any error
 		}
 	}
 	gone := make(chan struct{})
@@ -290,18 +294,18 @@ func (s *server) close() error {
 	// briefly, because a stream may stay open indefinitely.
 	select {
 	case <-gone:
-	case <-time.After(drainWait):
+	case <-time.After(clientDrainDelay):
 	}
 	withTimeout(base.ScaleTimeout(shutdownTimeout, election), s.node.Settle)
 	err := s.node.Close()
 	late := time.AfterFunc(shutdownTimeout, s.grpc.Stop)
 	defer late.Stop()
 	// Let the JSON gateway send its last responses. The Close below aborts any that take longer.
-	withTimeout(shutdownTimeout, func(ctx context.Context) { _ = s.probes.Shutdown(ctx) })
+	withTimeout(shutdownTimeout, func(ctx context.Context) { _ = s.clientHTTPServer.Shutdown(ctx) })
 	<-gone
-	s.feed.Close()
-	return errors.Join(err, s.peers.Close(), s.web.Close(), s.probes.Close(),
-		s.monitoring.Close())
+	s.traceStream.Close()
+	return errors.Join(err, s.peerServer.Close(), s.webUIServer.Close(), s.clientHTTPServer.Close(),
+		s.metricsServer.Close())
 }
 
 // withTimeout calls wait with a context that expires after limit.

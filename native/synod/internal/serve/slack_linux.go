@@ -11,10 +11,10 @@ import (
 // timerSlack is how late the kernel may wake a sleeping thread of this process.
 const timerSlack = time.Millisecond
 
-// relaxTimers raises the timer slack of all threads. During each disk write, Go's monitor thread
-// (sysmon) wakes every 20 µs to retake the writer's processor. That costs a sixth of a node's CPU
-// time and doubles its worst latencies. Wake-ups from sockets and disks are not delayed.
-func relaxTimers() {
+// raiseTimerSlack raises the timer slack of all threads. During each disk write, Go's monitor
+// thread (sysmon) wakes every 20 µs to retake the writer's processor. That costs a sixth of a
+// node's CPU time and doubles its worst latencies. Wake-ups from sockets and disks are not delayed.
+func raiseTimerSlack() {
 	if runtime.GOMAXPROCS(0) == 1 {
 		return // with one processor, nothing else runs until sysmon has retaken it
 	}

@@ -2,4 +2,4 @@
 
 package serve
 
-func relaxTimers() {}
+func raiseTimerSlack() {}

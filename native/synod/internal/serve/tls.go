@@ -15,44 +15,45 @@ import (
 
 // tlsFlags are the TLS flags of `synod serve`. They have the same names as in etcd.
 type tlsFlags struct {
-	clients, peers certs.Files
-	clientAuth     bool
-	minVersion     string
-	suites         []string
-	given          func(flag string) bool
+	clientFiles, peerFiles certs.Files
+	clientAuth             bool
+	minVersion             string
+	cipherSuites           []string
+	isFlagSet              func(flag string) bool
 }
 
-func (f *tlsFlags) define(flags *pflag.FlagSet) {
-	flags.StringVar(&f.clients.Cert, "cert-file", "",
+func (f *tlsFlags) register(flags *pflag.FlagSet) {
+	flags.StringVar(&f.clientFiles.Cert, "cert-file", "",
 		"certificate `FILE` of this node, in PEM format; it enables TLS on the client, peer and "+
 			"HTTP listeners; 'synod cert' creates one")
-	flags.StringVar(&f.clients.Key, "key-file", "", "private key `FILE` for --cert-file")
-	flags.StringVar(&f.clients.CA, "trusted-ca-file", "",
+	flags.StringVar(&f.clientFiles.Key, "key-file", "", "private key `FILE` for --cert-file")
+	flags.StringVar(&f.clientFiles.CA, "trusted-ca-file", "",
 		"CA bundle `FILE` that verifies the certificates of clients and other nodes")
 	flags.BoolVar(&f.clientAuth, "client-cert-auth", false,
 		"require client certificates (default: on with --trusted-ca-file)")
-	flags.StringVar(&f.peers.Cert, "peer-cert-file", "",
+	flags.StringVar(&f.peerFiles.Cert, "peer-cert-file", "",
 		"certificate `FILE` for connections between nodes (default: --cert-file)")
-	flags.StringVar(&f.peers.Key, "peer-key-file", "", "private key `FILE` for --peer-cert-file")
-	flags.StringVar(&f.peers.CA, "peer-trusted-ca-file", "",
+	flags.StringVar(&f.peerFiles.Key, "peer-key-file", "",
+		"private key `FILE` for --peer-cert-file")
+	flags.StringVar(&f.peerFiles.CA, "peer-trusted-ca-file", "",
 		"CA bundle `FILE` that verifies other nodes (default: --trusted-ca-file)")
-	flags.StringVar(&f.clients.CRL, "client-crl-file", "",
+	flags.StringVar(&f.clientFiles.CRL, "client-crl-file", "",
 		"certificate revocation list `FILE`, in PEM or DER format, which you can replace at any "+
 			"time; 'synod cert revoke' writes one")
-	flags.StringVar(&f.peers.CRL, "peer-crl-file", "",
+	flags.StringVar(&f.peerFiles.CRL, "peer-crl-file", "",
 		"certificate revocation list `FILE` for other nodes (default: --client-crl-file)")
 	flags.StringVar(&f.minVersion, "tls-min-version", "TLS1.2",
 		"minimum TLS `VERSION`: TLS1.2 or TLS1.3")
-	flags.StringSliceVar(&f.suites, "cipher-suites", nil,
+	flags.StringSliceVar(&f.cipherSuites, "cipher-suites", nil,
 		"allowed TLS 1.2 cipher suites for clients and nodes, as `NAME,NAME` (default: Go's "+
 			"default suites)")
-	f.given = flags.Changed
+	f.isFlagSet = flags.Changed
 }
 
-// complete fills in the defaults, and checks that the combination of files is valid.
-func (f *tlsFlags) complete() error {
-	c, p := &f.clients, &f.peers
-	if !f.given("client-cert-auth") {
+// setDefaultsAndValidate fills in the defaults, and checks that the combination of files is valid.
+func (f *tlsFlags) setDefaultsAndValidate() error {
+	c, p := &f.clientFiles, &f.peerFiles
+	if !f.isFlagSet("client-cert-auth") {
 		f.clientAuth = c.CA != ""
 	}
 	switch {
@@ -84,39 +85,39 @@ func (f *tlsFlags) complete() error {
 		return errors.New("--peer-crl-file needs --peer-trusted-ca-file or --trusted-ca-file")
 	}
 	p.CRL = cmp.Or(p.CRL, c.CRL)
-	policy, err := certs.ParsePolicy(f.minVersion, f.suites)
+	policy, err := certs.ParsePolicy(f.minVersion, f.cipherSuites)
 	c.Policy, p.Policy = policy, policy
 	return err
 }
 
-// securesPeers reports whether mutual TLS between nodes is fully configured.
-func (f *tlsFlags) securesPeers() bool { return f.peers.Cert != "" && f.peers.CA != "" }
+// peerTLSEnabled reports whether mutual TLS between nodes is fully configured.
+func (f *tlsFlags) peerTLSEnabled() bool { return f.peerFiles.Cert != "" && f.peerFiles.CA != "" }
 
-// security is the TLS configuration of a server. Without TLS, clients and peers are nil.
-type security struct {
-	clients *certs.Keeper // for the client and HTTP listeners
-	peers   *certs.Keeper
-	// requireCert is set if clients must present a certificate.
-	requireCert bool
+// serverTLS is the TLS configuration of a server. Without TLS, both Keepers are nil.
+type serverTLS struct {
+	clientCerts *certs.Keeper // for the client and HTTP listeners
+	peerCerts   *certs.Keeper
+	// requireClientCert is set if clients must present a certificate.
+	requireClientCert bool
 	// allowPlaintext is set if plaintext connections are also allowed.
 	allowPlaintext bool
 	log            *slog.Logger
 }
 
-// openSecurity loads the certificates.
-func (f *serveFlags) openSecurity(log *slog.Logger) (s security, err error) {
-	s = security{requireCert: f.tls.clientAuth, allowPlaintext: f.insecure, log: log}
-	if f.tls.clients.Cert != "" {
-		if s.clients, err = certs.Open(f.tls.clients, log, nil); err != nil {
+// loadCertificates loads the certificates.
+func (f *serveFlags) loadCertificates(log *slog.Logger) (s serverTLS, err error) {
+	s = serverTLS{requireClientCert: f.tls.clientAuth, allowPlaintext: f.insecure, log: log}
+	if f.tls.clientFiles.Cert != "" {
+		if s.clientCerts, err = certs.Open(f.tls.clientFiles, log, nil); err != nil {
 			return s, err
 		}
 	}
-	if f.tls.securesPeers() {
-		if s.peers, err = certs.Open(f.tls.peers, log, f.checkOwnCertificate); err != nil {
+	if f.tls.peerTLSEnabled() {
+		if s.peerCerts, err = certs.Open(f.tls.peerFiles, log, f.checkOwnCertificate); err != nil {
 			return s, err
 		}
 	}
-	if f.insecure && (s.clients != nil || s.peers != nil) {
+	if f.insecure && (s.clientCerts != nil || s.peerCerts != nil) {
 		log.Warn("--insecure is set: accepting plaintext connections as well as TLS")
 	}
 	return s, nil
@@ -129,21 +130,22 @@ func (f *serveFlags) checkOwnCertificate(cert *x509.Certificate) error {
 	if !certs.NamesNodes(cert) {
 		return nil
 	}
-	return certs.Belongs(cert, f.cluster, uint8(f.node), "")
+	return certs.Belongs(cert, f.clusterName, uint8(f.nodeID), "")
 }
 
-// scheme returns the URL scheme for clients and browsers. It stays http:// while plaintext
+// urlScheme returns the URL scheme for clients and browsers. It stays http:// while plaintext
 // connections are allowed, so that clients without TLS can use the URLs.
-func (s *security) scheme() string {
-	if s.clients == nil || s.allowPlaintext {
+func (s *serverTLS) urlScheme() string {
+	if s.clientCerts == nil || s.allowPlaintext {
 		return "http://"
 	}
 	return "https://"
 }
 
-// metrics returns gauges with the expiry times of the certificates.
-func (s *security) metrics() (all []prometheus.Collector) {
-	for port, files := range map[string]*certs.Keeper{"clients": s.clients, "peers": s.peers} {
+// certExpiryMetrics returns gauges with the expiry times of the certificates.
+func (s *serverTLS) certExpiryMetrics() (all []prometheus.Collector) {
+	byPort := map[string]*certs.Keeper{"clients": s.clientCerts, "peers": s.peerCerts}
+	for port, files := range byPort {
 		if files != nil {
 			all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 				Name:        "synod_certificate_expiry_timestamp_seconds",
@@ -156,23 +158,23 @@ func (s *security) metrics() (all []prometheus.Collector) {
 }
 
 // wrapListener wraps the listener of p in TLS, if p uses TLS.
-func (s *security) wrapListener(p *port) {
-	if !p.secure {
+func (s *serverTLS) wrapListener(p *listenPort) {
+	if !p.usesTLS {
 		return
 	}
-	name, files, ask, speak := "page", s.clients, tls.NoClientCert, []string{"h2", "http/1.1"}
+	name, files, ask, speak := "page", s.clientCerts, tls.NoClientCert, []string{"h2", "http/1.1"}
 	switch {
 	case p.role == peerListener:
-		name, files, ask, speak = "peers", s.peers, tls.RequireAndVerifyClientCert, speak[1:]
+		name, files, ask, speak = "peers", s.peerCerts, tls.RequireAndVerifyClientCert, speak[1:]
 	case p.role == clientListener:
-		if name = "clients"; s.requireCert {
+		if name = "clients"; s.requireClientCert {
 			ask = tls.RequireAndVerifyClientCert
 		}
 	// Monitoring tools have no certificate, so make it optional here. The HTTP handler decides
 	// which paths require one.
-	case s.requireCert:
+	case s.requireClientCert:
 		ask = tls.VerifyClientCertIfGiven
 	}
 	p.listener = certs.Listen(p.listener, certs.ListenOptions{TLS: files.Server(ask, speak...),
-		Plain: s.allowPlaintext && !p.hasScheme, Name: name, Logger: s.log})
+		Plain: s.allowPlaintext && !p.hasURLScheme, Name: name, Logger: s.log})
 }

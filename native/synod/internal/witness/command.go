@@ -24,15 +24,15 @@ import (
 // maxConnections limits the number of open connections. A cluster needs only four.
 const maxConnections = 512
 
-type flags struct {
-	dir, listen, secretFile string
-	files                   certs.Files
-	insecure                bool
+type commandFlags struct {
+	dataDir, listenAddr, secretFile string
+	certFiles                       certs.Files
+	insecure                        bool
 }
 
 // Command returns `synod witness`.
 func Command() *cobra.Command {
-	var f flags
+	var f commandFlags
 	c := &cobra.Command{
 		Use:   "witness --data-dir DIR --witness-secret-file FILE",
 		Short: "Run a witness, the third voter for a cluster of two nodes",
@@ -50,7 +50,7 @@ Never restore an old copy of the data directory, because the witness would forge
     --witness-secret-file witness.secret --cert-file node-3.crt --key-file node-3.key`,
 		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := f.check(); err != nil {
+			if err := f.validate(); err != nil {
 				return cli.BadInput(err)
 			}
 			return f.run(c.Context(), c.OutOrStdout(), c.ErrOrStderr())
@@ -58,56 +58,57 @@ Never restore an old copy of the data directory, because the witness would forge
 	}
 	set := c.Flags()
 	set.SortFlags = false
-	set.StringVar(&f.dir, "data-dir", "", "store the votes in `DIR`, which is created if needed")
-	set.StringVar(&f.listen, "listen", "127.0.0.1:8789", "listen for nodes at `HOST:PORT`")
+	set.StringVar(&f.dataDir, "data-dir", "",
+		"store the votes in `DIR`, which is created if needed")
+	set.StringVar(&f.listenAddr, "listen", "127.0.0.1:8789", "listen for nodes at `HOST:PORT`")
 	set.StringVar(&f.secretFile, "witness-secret-file", "",
 		"`FILE` with the secret that nodes must send, at least 16 characters long")
-	set.StringVar(&f.files.Cert, "cert-file", "", "TLS certificate `FILE`, in PEM format")
-	set.StringVar(&f.files.Key, "key-file", "", "private key `FILE` for --cert-file")
+	set.StringVar(&f.certFiles.Cert, "cert-file", "", "TLS certificate `FILE`, in PEM format")
+	set.StringVar(&f.certFiles.Key, "key-file", "", "private key `FILE` for --cert-file")
 	set.BoolVar(&f.insecure, "insecure", false,
 		"allow plaintext on a non-loopback address, for use behind a proxy that terminates TLS")
 	return c
 }
 
-func (f *flags) check() error {
-	switch host, _, err := net.SplitHostPort(f.listen); {
-	case f.dir == "":
+func (f *commandFlags) validate() error {
+	switch host, _, err := net.SplitHostPort(f.listenAddr); {
+	case f.dataDir == "":
 		return errors.New("--data-dir is missing: specify a directory for the witness's votes")
 	case f.secretFile == "":
 		return errors.New("--witness-secret-file is missing")
 	case err != nil:
-		return fmt.Errorf("--listen %q: must be HOST:PORT", f.listen)
-	case (f.files.Cert == "") != (f.files.Key == ""):
+		return fmt.Errorf("--listen %q: must be HOST:PORT", f.listenAddr)
+	case (f.certFiles.Cert == "") != (f.certFiles.Key == ""):
 		return errors.New("--cert-file and --key-file must be given together")
-	case f.files.Cert == "" && !f.insecure && !cli.IsLoopback(host):
+	case f.certFiles.Cert == "" && !f.insecure && !cli.IsLoopback(host):
 		return fmt.Errorf("--listen %s is open to other machines without TLS; set --cert-file "+
-			"and --key-file, or pass --insecure", f.listen)
+			"and --key-file, or pass --insecure", f.listenAddr)
 	}
 	if _, err := readSecret(f.secretFile); err != nil {
 		return err
 	}
-	return cli.CheckNewPath(f.dir)
+	return cli.CheckNewPath(f.dataDir)
 }
 
-func (f *flags) run(ctx context.Context, out, errOut io.Writer) error {
+func (f *commandFlags) run(ctx context.Context, out, errOut io.Writer) error {
 	ctx, stop := cli.ServerContext(ctx)
 	defer stop()
 	log := slog.New(slog.NewTextHandler(errOut, nil))
-	l, err := net.Listen("tcp", f.listen)
+	l, err := net.Listen("tcp", f.listenAddr)
 	if err != nil {
 		return cli.Failed(err)
 	}
 	defer l.Close()
 	scheme, limited := "ws", socket.Limit(l, maxConnections)
-	if f.files.Cert != "" {
-		keeper, err := certs.Open(f.files, log, nil)
+	if f.certFiles.Cert != "" {
+		keeper, err := certs.Open(f.certFiles, log, nil)
 		if err != nil {
 			return cli.BadInput(err)
 		}
 		scheme, limited = "wss", certs.Listen(limited, certs.ListenOptions{Name: "witness",
 			TLS: keeper.Server(tls.NoClientCert, "http/1.1"), Logger: log})
 	}
-	h, err := openHost(f.dir, f.secretFile, log)
+	h, err := openServer(f.dataDir, f.secretFile, log)
 	if err != nil {
 		return cli.Failed(err)
 	}

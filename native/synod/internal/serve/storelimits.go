@@ -15,67 +15,67 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// spaceFlags limit the size of requests, of the store and of its history. They have the same names
-// as in etcd.
-type spaceFlags struct {
-	quota, requestBytes       cli.Size
-	txnOps                    int
-	compactionMode, retention string
+// storeLimitFlags limit the size of requests, of the store and of its history. They have the same
+// names as in etcd.
+type storeLimitFlags struct {
+	quotaBytes, maxRequestBytes      cli.Size
+	maxTxnOps                        int
+	compactionMode, historyRetention string
 }
 
-func (f *spaceFlags) define(flags *pflag.FlagSet) {
-	flags.Var(&f.quota, "quota-backend-bytes",
+func (f *storeLimitFlags) register(flags *pflag.FlagSet) {
+	flags.Var(&f.quotaBytes, "quota-backend-bytes",
 		"refuse writes when the in-memory store, including history and overhead, exceeds `SIZE`, "+
 			"such as 8GB; 0 means 2 GiB, and a negative value means no limit; a container's "+
 			"memory limit lowers the quota")
-	f.requestBytes = kv.MaxCommandBytes
-	flags.Var(&f.requestBytes, "max-request-bytes",
+	f.maxRequestBytes = kv.MaxCommandBytes
+	flags.Var(&f.maxRequestBytes, "max-request-bytes",
 		"maximum `SIZE` of a request that this node accepts, up to 128MiB")
-	flags.IntVar(&f.txnOps, "max-txn-ops", kv.MaxTxnOps,
+	flags.IntVar(&f.maxTxnOps, "max-txn-ops", kv.MaxTxnOps,
 		"maximum `NUMBER` of comparisons, and of operations in each branch, that this node "+
 			"accepts in a transaction, up to 1048576")
 	flags.StringVar(&f.compactionMode, "auto-compaction-mode", "periodic",
 		"`MODE` of --auto-compaction-retention: periodic for a duration, or revision for a "+
 			"number of revisions")
-	flags.StringVar(&f.retention, "auto-compaction-retention", "0",
+	flags.StringVar(&f.historyRetention, "auto-compaction-retention", "0",
 		"how much `HISTORY` automatic compaction keeps: a duration like 72h or 30m, or a number "+
 			"of hours (of revisions in revision mode); 0 disables automatic compaction")
 }
 
-// limits validates and returns the request limits.
-func (f *spaceFlags) limits() (etcd.Limits, error) {
-	l := etcd.Limits{MaxTxnOps: f.txnOps, MaxRequestBytes: int(f.requestBytes)}
+// requestLimits validates and returns the request limits.
+func (f *storeLimitFlags) requestLimits() (etcd.Limits, error) {
+	l := etcd.Limits{MaxTxnOps: f.maxTxnOps, MaxRequestBytes: int(f.maxRequestBytes)}
 	switch {
-	case f.requestBytes < 1 || f.requestBytes > kv.MaxLargeBytes:
-		return l, fmt.Errorf("--max-request-bytes %d: must be from 1 to 128MiB", f.requestBytes)
-	case f.txnOps < 1 || f.txnOps > kv.MaxLargeOps:
-		return l, fmt.Errorf("--max-txn-ops %d: must be from 1 to %d", f.txnOps, kv.MaxLargeOps)
+	case f.maxRequestBytes < 1 || f.maxRequestBytes > kv.MaxLargeBytes:
+		return l, fmt.Errorf("--max-request-bytes %d: must be from 1 to 128MiB", f.maxRequestBytes)
+	case f.maxTxnOps < 1 || f.maxTxnOps > kv.MaxLargeOps:
+		return l, fmt.Errorf("--max-txn-ops %d: must be from 1 to %d", f.maxTxnOps, kv.MaxLargeOps)
 	}
 	return l, nil
 }
 
-// requiredLevel returns the feature level that a cluster needs in order to use these limits in
-// full.
-func (f *spaceFlags) requiredLevel() uint16 {
+// requiredFeatureLevel returns the feature level that a cluster needs in order to use these limits
+// in full.
+func (f *storeLimitFlags) requiredFeatureLevel() uint16 {
 	switch {
-	case f.requestBytes > kv.MaxCommandBytes || f.txnOps > kv.MaxTxnOps:
+	case f.maxRequestBytes > kv.MaxCommandBytes || f.maxTxnOps > kv.MaxTxnOps:
 		return kv.LargeLevel
-	case f.quota < 0 || f.quota > node.DefaultQuotaBytes:
+	case f.quotaBytes < 0 || f.quotaBytes > node.DefaultQuotaBytes:
 		return 1 // at level 0, the store has a size limit of its own
 	}
 	return 0
 }
 
-// applyTo validates the quota and compaction flags, and copies them into c.
-func (f *spaceFlags) applyTo(c *node.Config) error {
-	c.QuotaBytes, c.MemoryBytes = int64(f.quota), sysmem.Limit()
-	count, err := strconv.ParseInt(f.retention, 10, 64)
-	kept, notTime := time.ParseDuration(f.retention)
+// applyToNodeConfig validates the quota and compaction flags, and copies them into c.
+func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
+	c.QuotaBytes, c.MemoryBytes = int64(f.quotaBytes), sysmem.Limit()
+	count, err := strconv.ParseInt(f.historyRetention, 10, 64)
+	kept, notTime := time.ParseDuration(f.historyRetention)
 	switch f.compactionMode {
 	case "revision":
 		if err != nil || count < 0 {
 			return fmt.Errorf("--auto-compaction-retention %q: must be a number of revisions, "+
-				"because --auto-compaction-mode is revision", f.retention)
+				"because --auto-compaction-mode is revision", f.historyRetention)
 		}
 		c.KeepRevisions = count
 	case "periodic":
@@ -85,7 +85,7 @@ func (f *spaceFlags) applyTo(c *node.Config) error {
 		}
 		if notTime != nil || kept != 0 && kept < time.Second || kept > most*time.Hour {
 			return fmt.Errorf("--auto-compaction-retention %q: must be a number of hours, or a "+
-				"duration like 72h of one second or more", f.retention)
+				"duration like 72h of one second or more", f.historyRetention)
 		}
 		c.KeepFor = kept
 	default:

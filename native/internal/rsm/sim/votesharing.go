@@ -11,8 +11,8 @@ import (
 
 // This file holds the scripts for followers that answer in one round trip.
 
-// regionRoundTrip is the round-trip time between two regions.
-const regionRoundTrip = 80 * time.Millisecond
+// interRegionRTT is the round-trip time between two regions.
+const interRegionRTT = 80 * time.Millisecond
 
 // Latencies holds the mean latencies of the clients of three nodes, by node. Node 1 leads.
 type Latencies struct{ Read, Write [4]time.Duration }
@@ -28,13 +28,13 @@ type Layout struct {
 // MeasureLatencies runs clients against a healthy cluster, and measures them in virtual time.
 func MeasureLatencies(l Layout, newWriter func(*World) Writer) (mean Latencies, r *Result) {
 	w := newWorld(0, Options{})
-	w.Plan = scriptPlan(3)
+	w.Plan = faultFreePlan(3)
 	w.Plan.Limits.Window, w.Plan.ScrubPause, w.Plan.LinkTime = 256, 0, 20*time.Microsecond
-	w.Plan.DiskTime, w.Plan.unpaired = cmp.Or(l.DiskTime, w.Plan.DiskTime), l.Unpaired
-	w.Plan.noJitter = true
-	r = w.runScript(newWriter(w), func(s *script) {
+	w.Plan.DiskTime, w.Plan.noVoteSharing = cmp.Or(l.DiskTime, w.Plan.DiskTime), l.Unpaired
+	w.Plan.noSchedulerJitter = true
+	r = w.runScript(newWriter(w), func(s *scriptRunner) {
 		s.makeLeader(1)
-		s.setRoundTrip(l.RoundTrip)
+		s.setRoundTripTime(l.RoundTrip)
 		const clients, calls = 4, 50
 		running := 0
 		measure := func(p *Process, mean *time.Duration, call func() error) {
@@ -54,20 +54,20 @@ func MeasureLatencies(l Layout, newWriter func(*World) Writer) (mean Latencies, 
 			p, ctx := s.runningProcess(id), context.Background()
 			for range clients {
 				measure(p, &mean.Read[id], func() error { return p.Engine.Read(ctx, func() {}) })
-				measure(p, &mean.Write[id], func() error { return s.writer.Write(ctx, p, 16) })
+				measure(p, &mean.Write[id], func() error { return s.valueWriter.Write(ctx, p, 16) })
 			}
 		}
-		s.require(s.await(stepLimit, func() bool { return running == 0 }), "availability",
-			"the clients do not finish")
+		s.require(s.runUntil(scriptStepTimeout, func() bool { return running == 0 }),
+			"availability", "the clients do not finish")
 	})
 	return mean, r
 }
 
-// setRoundTrip adds a round-trip time to all links, and waits until the nodes have noticed it.
-func (s *script) setRoundTrip(roundTrip time.Duration) {
+// setRoundTripTime adds a round-trip time to all links, and waits until the nodes have noticed it.
+func (s *scriptRunner) setRoundTripTime(roundTrip time.Duration) {
 	for from := range s.links {
 		for to := range s.links[from] {
-			s.links[from][to].delay = roundTrip / 2
+			s.links[from][to].extraDelay = roundTrip / 2
 		}
 	}
 	s.sleep(5 * time.Second)
@@ -75,24 +75,24 @@ func (s *script) setRoundTrip(roundTrip time.Duration) {
 
 // readAtUnchosenIndex gives node 2 a read index in whose slot only the leader has voted, and then
 // kills the leader. Its successor has no reason to fill that slot.
-func readAtUnchosenIndex(s *script) {
-	s.setRoundTrip(regionRoundTrip)
-	s.write(2, 1, smallValue) // from now on, the leader shares its votes with node 2
-	s.sleep(regionRoundTrip)
+func readAtUnchosenIndex(s *scriptRunner) {
+	s.setRoundTripTime(interRegionRTT)
+	s.writeValues(2, 1, smallValueBytes) // from now on, the leader shares its votes with node 2
+	s.sleep(interRegionRTT)
 
 	var err error
 	p, returned := s.runningProcess(2), false
 	p.Call(func() { err = p.Engine.Read(context.Background(), func() {}) },
 		func() { returned = true })
-	s.links[1][2].cut, s.links[1][3].cut = true, true
+	s.links[1][2].isCut, s.links[1][3].isCut = true, true
 	for range 4 { // more slots than a new leader's own commands take
-		s.propose(1)
+		s.startWrite(1)
 	}
-	s.sleep(regionRoundTrip/2 - time.Millisecond)
-	s.links[1][2].cut = false // just in time for the reply
+	s.sleep(interRegionRTT/2 - time.Millisecond)
+	s.links[1][2].isCut = false // just in time for the reply
 	s.sleep(3 * time.Millisecond)
-	s.crash(s.runningProcess(1), never)
+	s.crash(s.runningProcess(1), foreverDuration)
 
-	s.await(stepLimit, func() bool { return returned })
+	s.runUntil(scriptStepTimeout, func() bool { return returned })
 	s.require(returned && err == nil, "availability", fmt.Sprint("a read fails with ", err))
 }

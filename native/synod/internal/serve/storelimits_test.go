@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-func TestHistoryIsKeptByTimeOrByRevisions(t *testing.T) {
+func TestCompactionRetentionIsADurationOrARevisionCount(t *testing.T) {
 	for _, c := range []struct {
 		mode, retention string
 		want            node.Config
@@ -20,8 +20,9 @@ func TestHistoryIsKeptByTimeOrByRevisions(t *testing.T) {
 		{"revision", "1000", node.Config{KeepRevisions: 1000}},
 		{"revision", "0", node.Config{}},
 	} {
-		f, got := spaceFlags{compactionMode: c.mode, retention: c.retention}, node.Config{}
-		require.NoError(t, f.applyTo(&got))
+		f := storeLimitFlags{compactionMode: c.mode, historyRetention: c.retention}
+		var got node.Config
+		require.NoError(t, f.applyToNodeConfig(&got))
 		require.Equal(t, c.want, got)
 	}
 }

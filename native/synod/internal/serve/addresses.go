@@ -12,16 +12,16 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// hostScope classifies a host by which machines can connect to it, without resolving its name.
-type hostScope uint8
+// addressScope classifies a host by which machines can connect to it, without resolving its name.
+type addressScope uint8
 
 const (
-	scopeUnspecified hostScope = iota // such as 0.0.0.0: valid only for listening
-	scopeLoopback                     // a loopback address
-	scopeNetwork                      // any machine that the network allows
+	scopeUnspecified addressScope = iota // such as 0.0.0.0: valid only for listening
+	scopeLoopback                        // a loopback address
+	scopeRoutable                        // any machine that the network allows
 )
 
-func scopeOf(host string) hostScope {
+func addressScopeOf(host string) addressScope {
 	ip := net.ParseIP(host)
 	switch {
 	case host == "" || ip != nil && ip.IsUnspecified():
@@ -29,7 +29,7 @@ func scopeOf(host string) hostScope {
 	case cli.IsLoopback(host):
 		return scopeLoopback
 	}
-	return scopeNetwork
+	return scopeRoutable
 }
 
 // storedPeers returns the peer addresses for a start without --peers. They come from the data
@@ -37,21 +37,22 @@ func scopeOf(host string) hostScope {
 // stored address if that is more widely reachable than --peer-listen, because there must then be a
 // tunnel or a NAT.
 func (f *serveFlags) storedPeers() (peers map[paxos.NodeID]string, join bool) {
-	self := paxos.NodeID(f.node)
-	peers, join = node.KeptPeers(f.dir)
+	self := paxos.NodeID(f.nodeID)
+	peers, join = node.KeptPeers(f.dataDir)
 	if peers == nil {
 		peers = map[paxos.NodeID]string{}
 	}
-	if scopeOf(cli.HostOf(peers[self])) <= scopeOf(cli.HostOf(f.peer)) {
-		peers[self] = f.peer
+	if addressScopeOf(cli.HostOf(peers[self])) <= addressScopeOf(cli.HostOf(f.peerListenAddr)) {
+		peers[self] = f.peerListenAddr
 	}
 	return peers, join
 }
 
-// advertisePeerTo sets this node's address in c to --advertise-peer. This lets all pods of a
-// StatefulSet share one --peers, which lists the initial members, while each gives its own address.
-func (f *serveFlags) advertisePeerTo(c *node.Config) error {
-	own := f.advertisePeer
+// applyAdvertisedPeerAddress sets this node's address in c to --advertise-peer. This lets all pods
+// of a StatefulSet share one --peers, which lists the initial members, while each gives its own
+// address.
+func (f *serveFlags) applyAdvertisedPeerAddress(c *node.Config) error {
+	own := f.advertisePeerAddr
 	if own == "" {
 		return nil
 	}
@@ -91,10 +92,10 @@ func (p *serverConfig) logStoredPeers() {
 func warnIfUnreachable(log *slog.Logger, c *node.Config, peerListen, advertised string) {
 	own, beyond := c.Peers[c.Node], false
 	for id, address := range c.Peers {
-		beyond = beyond || id != c.Node && scopeOf(cli.HostOf(address)) == scopeNetwork
+		beyond = beyond || id != c.Node && addressScopeOf(cli.HostOf(address)) == scopeRoutable
 	}
-	if scopeOf(cli.HostOf(peerListen)) == scopeLoopback &&
-		scopeOf(cli.HostOf(own)) == scopeNetwork {
+	if addressScopeOf(cli.HostOf(peerListen)) == scopeLoopback &&
+		addressScopeOf(cli.HostOf(own)) == scopeRoutable {
 		log.Warn("this node listens for peers only on loopback, not at its address in --peers; "+
 			"set --peer-listen to an address that the other nodes can reach", "peers", own,
 			"listens", peerListen)
@@ -102,7 +103,7 @@ func warnIfUnreachable(log *slog.Logger, c *node.Config, peerListen, advertised 
 	if strings.HasPrefix(advertised, "unix") {
 		return // a Unix socket is local by design
 	}
-	switch scopeOf(cli.HostOf(advertised)) {
+	switch addressScopeOf(cli.HostOf(advertised)) {
 	case scopeUnspecified:
 		log.Warn("the advertised client URL is a wildcard address; set --advertise-client "+
 			"to an address that clients can reach", "url", advertised)

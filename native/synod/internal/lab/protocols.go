@@ -46,10 +46,11 @@ func describeProtocol(w io.Writer, p *protocols.Protocol) {
 	tw.Flush()
 	for _, k := range p.Kinds {
 		fields := strings.Join(k.Fields, ", ")
-		fmt.Fprintf(w, "  message %s(%s)%s\n", k.Name, fields, alternativeNames(k.Name, k.Words))
+		fmt.Fprintf(w, "  message %s(%s)%s\n", k.Name, fields,
+			formatNotationAliases(k.Name, k.Words))
 	}
 	for _, r := range p.Rows {
-		fmt.Fprintf(w, "  row %s%s\n", r.Name, alternativeNames(r.Name, r.Words))
+		fmt.Fprintf(w, "  row %s%s\n", r.Name, formatNotationAliases(r.Name, r.Words))
 	}
 	if len(p.Timers) > 0 {
 		fmt.Fprintf(w, "  timers %s\n", strings.Join(p.Timers, " "))
@@ -64,9 +65,9 @@ func describeProtocol(w io.Writer, p *protocols.Protocol) {
 	fmt.Fprintln(w)
 }
 
-// alternativeNames lists the alternative names of a message or variable. Authors of Paxos papers
-// and lectures use different notations, and each name is labeled with its notation.
-func alternativeNames(name string, words protocols.Words) string {
+// formatNotationAliases lists the alternative names of a message or variable. Authors of Paxos
+// papers and lectures use different notations, and each name is labeled with its notation.
+func formatNotationAliases(name string, words protocols.Words) string {
 	var also []string
 	for i, v := range protocols.Vocabularies {
 		if word := words.In(i); word != name {
@@ -80,33 +81,33 @@ func alternativeNames(name string, words protocols.Words) string {
 }
 
 type protocolJSON struct {
-	Name    string       `json:"name"`
-	Title   string       `json:"title"`
-	Seeds   []string     `json:"seeds"`
-	Options []optionJSON `json:"options"`
-	Kinds   []kindJSON   `json:"kinds"`
-	Rows    []rowJSON    `json:"rows"`
-	Timers  []string     `json:"timers"`
-	Disk    []string     `json:"disk"`
-	Checks  []string     `json:"checks"`
-	To      string       `json:"default_to"`
-	Nodes   int          `json:"max_nodes"`
+	Name    string               `json:"name"`
+	Title   string               `json:"title"`
+	Seeds   []string             `json:"seeds"`
+	Options []protocolOptionJSON `json:"options"`
+	Kinds   []messageKindJSON    `json:"kinds"`
+	Rows    []stateVariableJSON  `json:"rows"`
+	Timers  []string             `json:"timers"`
+	Disk    []string             `json:"disk"`
+	Checks  []string             `json:"checks"`
+	To      string               `json:"default_to"`
+	Nodes   int                  `json:"max_nodes"`
 }
 
-type optionJSON struct {
+type protocolOptionJSON struct {
 	Name   string   `json:"name"`
 	Values []string `json:"values"`
 	List   bool     `json:"list"`
 	Doc    string   `json:"doc"`
 }
 
-type kindJSON struct {
+type messageKindJSON struct {
 	Name   string            `json:"name"`
 	Words  map[string]string `json:"words"`
 	Fields []string          `json:"fields"`
 }
 
-type rowJSON struct {
+type stateVariableJSON struct {
 	Name  string            `json:"name"`
 	Words map[string]string `json:"words"`
 }
@@ -117,15 +118,16 @@ func protocolsJSON() []protocolJSON {
 		x := protocolJSON{Name: p.Name, Title: p.Title, Seeds: p.Seeds,
 			Timers: nonNilCopy(p.Timers),
 			Disk:   nonNilCopy(p.Fields), Checks: p.Checks, To: p.To, Nodes: p.MaxNodes,
-			Options: []optionJSON{}}
+			Options: []protocolOptionJSON{}}
 		for _, o := range p.Options {
-			x.Options = append(x.Options, optionJSON{o.Name, o.Values, o.List, o.Doc})
+			x.Options = append(x.Options, protocolOptionJSON{o.Name, o.Values, o.List, o.Doc})
 		}
 		for _, k := range p.Kinds {
-			x.Kinds = append(x.Kinds, kindJSON{k.Name, wordsJSON(k.Words), nonNilCopy(k.Fields)})
+			x.Kinds = append(x.Kinds,
+				messageKindJSON{k.Name, namesByNotation(k.Words), nonNilCopy(k.Fields)})
 		}
 		for _, r := range p.Rows {
-			x.Rows = append(x.Rows, rowJSON{r.Name, wordsJSON(r.Words)})
+			x.Rows = append(x.Rows, stateVariableJSON{r.Name, namesByNotation(r.Words)})
 		}
 		all = append(all, x)
 	}
@@ -136,7 +138,7 @@ func protocolsJSON() []protocolJSON {
 // null.
 func nonNilCopy(list []string) []string { return append([]string{}, list...) }
 
-func wordsJSON(w protocols.Words) map[string]string {
+func namesByNotation(w protocols.Words) map[string]string {
 	m := map[string]string{}
 	for i, v := range protocols.Vocabularies {
 		m[v] = w.In(i)

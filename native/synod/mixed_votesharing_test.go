@@ -25,7 +25,7 @@ func (c *processes) distantPeers(from int, muted *atomic.Int32) string {
 	return "--peers=" + strings.Join(peers, ",")
 }
 
-func TestLeaderOfAnEarlierReleaseKeepsAWriteOnlyAFollowerKnewWasChosen(t *testing.T) {
+func TestOlderReleaseLeaderKeepsAWriteCommittedByAFollower(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds another program")
 	}

@@ -16,9 +16,9 @@ import (
 	"github.com/synodlab/synod/playground/links"
 )
 
-// fromUTF16 decodes a file that begins with a UTF-16 byte order mark, as PowerShell writes it. It
-// returns any other file unchanged.
-func fromUTF16(b []byte) string {
+// decodeIfUTF16 decodes a file that begins with a UTF-16 byte order mark, as PowerShell writes it.
+// It returns any other file unchanged.
+func decodeIfUTF16(b []byte) string {
 	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
 		if len(b) >= 2 && order.Uint16(b) == 0xfeff {
 			units := make([]uint16, len(b)/2-1)
@@ -31,8 +31,8 @@ func fromUTF16(b []byte) string {
 	return string(b)
 }
 
-// readEvents parses s as a trace, and warns if some lines are not events.
-func (s *source) readEvents() (*trace.Reader, error) {
+// parseTrace parses s as a trace, and warns if some lines are not events.
+func (s *scenarioInput) parseTrace() (*trace.Reader, error) {
 	r := trace.NewReader()
 	r.Take([]byte(s.text))
 	if r.Finish(); len(r.Log.Records) == 0 {
@@ -46,8 +46,8 @@ func (s *source) readEvents() (*trace.Reader, error) {
 }
 
 // traceLink returns the URL fragment of a link that contains the trace in s.
-func (s *source) traceLink() (string, error) {
-	r, err := s.readEvents()
+func (s *scenarioInput) traceLink() (string, error) {
+	r, err := s.parseTrace()
 	if err != nil {
 		return "", err
 	}
@@ -63,19 +63,19 @@ func (s *source) traceLink() (string, error) {
 
 // showTrace implements `synod run` for a trace, which can be printed or drawn, but not run or
 // checked.
-func (f *runFlags) showTrace(w io.Writer, s *source) error {
+func (f *runFlags) showTrace(w io.Writer, s *scenarioInput) error {
 	if f.json || f.protocol != "" || f.caseName != "" {
 		return cli.BadInputf("%s is a trace: --json, --protocol and --case need a scenario", s.name)
 	}
-	r, err := s.readEvents()
+	r, err := s.parseTrace()
 	if err != nil {
 		return err
 	}
 	out := bufio.NewWriter(w)
 	defer out.Flush()
 	switch {
-	case f.trace:
-		writeEvents(out, r.Log)
+	case f.printEvents:
+		writeTraceEvents(out, r.Log)
 	case f.svg:
 		options := diagram.Options{Words: scenario.WordsOfTrace(r, ""),
 			Beats: scenario.BeatsOfTrace(r), Detail: diagram.Story}
@@ -88,7 +88,7 @@ func (f *runFlags) showTrace(w io.Writer, s *source) error {
 	return nil
 }
 
-func writeEvents(out *bufio.Writer, log *trace.Log) {
+func writeTraceEvents(out *bufio.Writer, log *trace.Log) {
 	var line []byte
 	for i := range log.Records {
 		line = log.AppendJSON(line[:0], i)

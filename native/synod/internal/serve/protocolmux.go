@@ -15,47 +15,48 @@ import (
 const (
 	// http2Preface is how every gRPC connection begins. No HTTP/1 request begins this way.
 	http2Preface = "PRI "
-	// firstBytesTimeout is how long a client may take to send its first bytes.
-	firstBytesTimeout = 30 * time.Second
+	// protocolSniffTimeout is how long a client may take to send its first bytes.
+	protocolSniffTimeout = 30 * time.Second
 )
 
-// clientPort serves HTTP/1 next to gRPC on the client port, because tools made for etcd request
+// protocolMux serves HTTP/1 next to gRPC on the client port, because tools made for etcd request
 // /health, /metrics and /v3/ there. It acts as the listener for HTTP/1 connections, and passes
-// HTTP/2 connections to rpc, whose server handles those paths too.
-type clientPort struct {
+// HTTP/2 connections to serveHTTP2, whose server handles those paths too.
+type protocolMux struct {
 	net.Listener
-	rpc    func(conn net.Conn, first []byte)
-	web    chan net.Conn
-	failed chan error
-	closed context.Context
-	close  func() error
+	serveHTTP2   func(conn net.Conn, first []byte)
+	http1Conns   chan net.Conn
+	acceptErrors chan error
+	closed       context.Context
+	closeOnce    func() error
 }
 
-func newClientPort(l net.Listener, rpc func(conn net.Conn, first []byte)) *clientPort {
+func newProtocolMux(l net.Listener, serveHTTP2 func(conn net.Conn, first []byte)) *protocolMux {
 	closed, cancel := context.WithCancel(context.Background())
-	p := &clientPort{Listener: l, rpc: rpc, web: make(chan net.Conn), failed: make(chan error),
-		closed: closed, close: sync.OnceValue(func() error { cancel(); return l.Close() })}
-	go p.run()
+	p := &protocolMux{Listener: l, serveHTTP2: serveHTTP2, http1Conns: make(chan net.Conn),
+		acceptErrors: make(chan error), closed: closed,
+		closeOnce: sync.OnceValue(func() error { cancel(); return l.Close() })}
+	go p.acceptLoop()
 	return p
 }
 
-func (p *clientPort) run() {
+func (p *protocolMux) acceptLoop() {
 	for {
 		conn, err := p.Listener.Accept()
 		if err == nil {
-			go p.route(conn)
+			go p.routeConn(conn)
 			continue
 		}
 		select {
-		case p.failed <- err: // the caller of Accept backs off if too many files are open
+		case p.acceptErrors <- err: // the caller of Accept backs off if too many files are open
 		case <-p.closed.Done():
 			return
 		}
 	}
 }
 
-// route passes a connection to the server for its protocol.
-func (p *clientPort) route(conn net.Conn) {
+// routeConn passes a connection to the server for its protocol.
+func (p *protocolMux) routeConn(conn net.Conn) {
 	keep := context.AfterFunc(p.closed, func() { _ = conn.Close() })
 	first, err := sniffProtocol(conn)
 	if keep() && err == nil {
@@ -63,11 +64,11 @@ func (p *clientPort) route(conn net.Conn) {
 		// errors, whatever the client sends.
 		if secure, ok := conn.(*tls.Conn); string(first) == http2Preface ||
 			ok && secure.ConnectionState().NegotiatedProtocol == "h2" {
-			p.rpc(conn, first)
+			p.serveHTTP2(conn, first)
 			return
 		}
 		select {
-		case p.web <- certs.WithPrefix(conn, first):
+		case p.http1Conns <- certs.WithPrefix(conn, first):
 			return
 		case <-p.closed.Done():
 		}
@@ -78,7 +79,7 @@ func (p *clientPort) route(conn net.Conn) {
 // sniffProtocol reads just enough bytes to distinguish HTTP/2 from HTTP/1.
 func sniffProtocol(conn net.Conn) ([]byte, error) {
 	first := make([]byte, 0, len(http2Preface))
-	err := conn.SetDeadline(time.Now().Add(firstBytesTimeout))
+	err := conn.SetDeadline(time.Now().Add(protocolSniffTimeout))
 	for err == nil && len(first) < cap(first) && strings.HasPrefix(http2Preface, string(first)) {
 		var n int
 		n, err = conn.Read(first[len(first):cap(first)])
@@ -88,11 +89,11 @@ func sniffProtocol(conn net.Conn) ([]byte, error) {
 }
 
 // Accept implements net.Listener.
-func (p *clientPort) Accept() (net.Conn, error) {
+func (p *protocolMux) Accept() (net.Conn, error) {
 	select {
-	case conn := <-p.web:
+	case conn := <-p.http1Conns:
 		return conn, nil
-	case err := <-p.failed:
+	case err := <-p.acceptErrors:
 		return nil, err
 	case <-p.closed.Done():
 		return nil, net.ErrClosed
@@ -100,4 +101,4 @@ func (p *clientPort) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener. It also closes the connections whose protocol is not known yet.
-func (p *clientPort) Close() error { return p.close() }
+func (p *protocolMux) Close() error { return p.closeOnce() }

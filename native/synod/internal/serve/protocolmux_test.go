@@ -29,15 +29,15 @@ func TestClientPortSeparatesGRPCFromHTTPWithoutLosingBytes(t *testing.T) {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
 			require.NoError(t, err)
 			rpc := make(chan net.Conn, 1)
-			web := newClientPort(l, func(c net.Conn, first []byte) {
+			web := newProtocolMux(l, func(c net.Conn, first []byte) {
 				rpc <- certs.WithPrefix(c, first)
 			})
-			go web.route(conn)
+			go web.routeConn(conn)
 			var got net.Conn
 			select {
 			case got = <-rpc:
 				require.True(t, isRPC, said)
-			case got = <-web.web:
+			case got = <-web.http1Conns:
 				require.False(t, isRPC, said)
 			}
 			all, err := io.ReadAll(got)
