@@ -36,7 +36,8 @@ func runRegressionScripts(all []mutant, wanted *regexp.Regexp) error {
 		return m.regressionScript == "" || !wanted.MatchString(m.name)
 	})
 	return killInNodeSimulation(all, checkKilledByScript, func(m mutant) []string {
-		return []string{"-test.v", "-test.run=^TestRegressionScriptsPass$/^" + m.regressionScript + "$"}
+		return []string{"-test.v",
+			"-test.run=^TestRegressionScriptsPass$/^" + m.regressionScript + "$"}
 	})
 }
 
