@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -55,7 +56,7 @@ func TestFastPathAllocatesLittle(t *testing.T) {
 	for _, c := range []struct {
 		method  string
 		request marshaler
-		most    float64
+		limit   float64
 	}{
 		{"Put", put, 5},
 		{"Txn", &pb.TxnRequest{Compare: []*pb.Compare{{Key: key}}, Success: ops, Failure: ops}, 5},
@@ -63,11 +64,16 @@ func TestFastPathAllocatesLittle(t *testing.T) {
 	} {
 		s, message := f.fastPath.methods["/etcdserverpb.KV/"+c.method], marshaled(t, c.request)
 		call := &countedCall{done: make(chan error, 1)}
-		allocs := testing.AllocsPerRun(200, func() {
-			require.True(t, s.tryStartCall(call, message))
-			f.fastPath.processStartedCalls()
-			require.NoError(t, <-call.done)
-		})
-		require.LessOrEqual(t, allocs, c.most, c.method)
+		// The node's periodic work also allocates. It can only add to a sample, so the lowest of
+		// many short samples counts.
+		allocs := math.Inf(1)
+		for range 40 {
+			allocs = min(allocs, testing.AllocsPerRun(4, func() {
+				require.True(t, s.tryStartCall(call, message))
+				f.fastPath.processStartedCalls()
+				require.NoError(t, <-call.done)
+			}))
+		}
+		require.LessOrEqual(t, allocs, c.limit, c.method)
 	}
 }
