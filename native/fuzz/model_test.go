@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/native/internal/conform"
 )
 
-// Only the whole-node simulation damages records, so TestDamageSample checks the actions for that.
+// Only the whole-node simulation damages records, so the tests of storesim check those actions.
 func TestFuzzRunsCoverEveryActionOfTheFormalModel(t *testing.T) {
 	r, total := NewRunner(), conform.Steps{}
 	shapes := map[Shape]uint64{{Adversary: true}: 150, {}: 10, {Witness: true}: 20}

@@ -65,7 +65,7 @@ func TestStateMachineVersionRisesOnlyWhenNeededAndSupportedByAllVoters(t *testin
 	require.ErrorContains(t, r.refusal(3, newRelease(1<<16)), "use 0 to 65535")
 }
 
-// slotTeller returns the slot of each command. If it is faulty, its third result is wrong.
+// slotReporter returns the slot of each command. If it is faulty, its third result is wrong.
 type slotReporter struct {
 	list
 	faulty bool

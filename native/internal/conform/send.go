@@ -77,7 +77,8 @@ func (m *Monitor) onPromise(d *nodeTracker, msg *paxos.Message) {
 }
 
 // firstSlotBeyondWindow returns the first slot in which the sender of a Promise cannot have voted.
-// A candidate with lost votes treats the slots from there on as reported (see countBySlot).
+// A candidate with lost votes treats the slots from there on as reported (see
+// countPromisesPerSlot in core/paxos).
 func (m *Monitor) firstSlotBeyondWindow(msg *paxos.Message) slot {
 	return msg.Chosen + m.window + 1
 }
