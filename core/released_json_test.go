@@ -61,7 +61,7 @@ func TestJSONFieldsOfEarlierReleasesStillExist(t *testing.T) {
 	}
 }
 
-func TestPinJSONObjects(t *testing.T) {
+func TestPinReleaseRecordsJSONFieldNames(t *testing.T) {
 	commit := testenv.Pinning(t)
 	var all []string
 	for _, names := range jsonObjects(t) {

@@ -184,7 +184,7 @@ func TestExportedNamesOfEarlierReleasesStillExist(t *testing.T) {
 	}
 }
 
-func TestPinExportedNames(t *testing.T) {
+func TestPinReleaseRecordsTheExportedAPI(t *testing.T) {
 	commit := testenv.Pinning(t)
 	var all []string
 	for name, is := range exported(t).named {

@@ -26,9 +26,9 @@ type ballotNumbering struct {
 	firstPerIncarnationRound int64
 }
 
-// incarnationsPerRound is how many incarnations of a node get their own proposal numbers in each
+// maxNumberedIncarnations is how many incarnations of a node get their own proposal numbers in each
 // round from ballotNumbering.firstPerIncarnationRound on.
-const incarnationsPerRound = 16
+const maxNumberedIncarnations = 16
 
 const firstIncarnation paxos.Life = 1
 
@@ -69,7 +69,7 @@ func (s *ballotNumbering) toNumber(b paxos.Ballot) int64 {
 	case "karp":
 		return round*10 + int64(b.Node())
 	case "modular":
-		incarnation := int64(min(b.Life(), incarnationsPerRound)) - 1
+		incarnation := int64(min(b.Life(), maxNumberedIncarnations)) - 1
 		return s.roundRobinNumber(round, incarnation, int64(s.proposerIndex(sim.Node(b.Node()))))
 	}
 	return round
@@ -91,17 +91,17 @@ func (s *ballotNumbering) roundRobinNumber(round, incarnation, index int64) int6
 		return round*n + index + 1
 	}
 	return s.firstPerIncarnationRound*n +
-		(round-s.firstPerIncarnationRound)*incarnationsPerRound*n + incarnation*n + index + 1
+		(round-s.firstPerIncarnationRound)*maxNumberedIncarnations*n + incarnation*n + index + 1
 }
 
 func (s *ballotNumbering) proposerIndex(node sim.Node) int {
 	return slices.Index(s.proposers, node)
 }
 
-// nextUnclaimed returns node's lowest number that is higher than ballot b and that no other node
-// has claimed.
-func (s *ballotNumbering) nextUnclaimed(b paxos.Ballot, node sim.Node) int64 {
-	n := s.lowestAbove(b, node)
+// nextUnclaimedNumber returns node's lowest number that is higher than ballot b and that no other
+// node has claimed.
+func (s *ballotNumbering) nextUnclaimedNumber(b paxos.Ballot, node sim.Node) int64 {
+	n := s.lowestNumberAboveBallot(b, node)
 	// A scenario may have assigned the number to another node. If two proposers shared a number,
 	// two values could be chosen under it (B-18).
 	if s.scheme == "plain" {
@@ -128,8 +128,8 @@ func (s *ballotNumbering) owner(n int64, node sim.Node) sim.Node {
 	return node
 }
 
-// lowestAbove returns node's lowest number that is higher than ballot b.
-func (s *ballotNumbering) lowestAbove(b paxos.Ballot, node sim.Node) int64 {
+// lowestNumberAboveBallot returns node's lowest number that is higher than ballot b.
+func (s *ballotNumbering) lowestNumberAboveBallot(b paxos.Ballot, node sim.Node) int64 {
 	seen := s.toNumber(b)
 	switch s.scheme {
 	case "karp":
@@ -144,8 +144,8 @@ func (s *ballotNumbering) lowestAbove(b paxos.Ballot, node sim.Node) int64 {
 	}
 }
 
-// checkNumber returns the reason why node may not use number n, or "" if it may.
-func (s *ballotNumbering) checkNumber(n int64, node sim.Node) string {
+// checkNodeMayUse returns the reason why node may not use number n, or "" if it may.
+func (s *ballotNumbering) checkNodeMayUse(n int64, node sim.Node) string {
 	text := strconv.FormatInt(n, 10)
 	switch {
 	case n < 0 || n > maxBallotNumber:

@@ -13,7 +13,7 @@ type client struct {
 	servers              []sim.Node      // possible targets of a retry, in order
 	initialTargets       []sim.Node      // default targets of a command
 	sendsToOneServer     bool            // send only to the first unsuspected initial target
-	oneAtATime           bool            // waits for an answer before it sends the next command
+	sendsSequentially    bool            // waits for an answer before it sends the next command
 	sendsSequenceNumbers bool            // a request carries the number of the command (E-07)
 	commands             []clientCommand // oldest first
 	firstUnanswered      int             // index of the oldest unanswered command
@@ -75,9 +75,9 @@ func (c *client) onRequest(in *sim.Input, out *sim.Out) {
 	}
 	out.Note(sim.Proposes, in.Value)
 	c.commands = append(c.commands, clientCommand{value: in.Value, targets: to})
-	// With oneAtATime, a command is held until the previous one is answered, so that commands are
-	// executed in the order in which the client issued them (B-27).
-	if !c.oneAtATime || c.firstUnanswered == len(c.commands)-1 {
+	// With sendsSequentially, a command is held until the previous one is answered, so that
+	// commands are executed in the order in which the client issued them (B-27).
+	if !c.sendsSequentially || c.firstUnanswered == len(c.commands)-1 {
 		c.send(out, &c.commands[len(c.commands)-1])
 	}
 }
@@ -202,7 +202,7 @@ func (c *client) markAnswered(v sim.Value, out *sim.Out) {
 	}
 	if c.firstUnanswered == len(c.commands) {
 		out.Stop(timerClientRetry)
-	} else if c.oneAtATime && !c.commands[c.firstUnanswered].sent {
+	} else if c.sendsSequentially && !c.commands[c.firstUnanswered].sent {
 		c.send(out, &c.commands[c.firstUnanswered])
 	}
 }
@@ -240,7 +240,7 @@ func (h receivedReply) encode(dst []byte, log *sim.Log, seen map[sim.History]int
 	if seen == nil {
 		return encodeCommandHistory(dst, log, h.executedHistory)
 	}
-	return encodeHistoryDelta(dst, log, h.executedHistory, seen)
+	return encodeCommandHistoryDelta(dst, log, h.executedHistory, seen)
 }
 
 // maxFullyEncodedReplies is the largest number of answers for which AppendState encodes each
@@ -248,10 +248,13 @@ func (h receivedReply) encode(dst []byte, log *sim.Log, seen map[sim.History]int
 // differences.
 const maxFullyEncodedReplies = 8
 
-// encodeHistoryDelta encodes h, a list of executed commands, as an extension of a list in seen. It
-// appends the additional commands, last to first, and then the ID of the list that they extend. If
-// each list extends the previous one, the total size is thus linear rather than quadratic.
-func encodeHistoryDelta(dst []byte, log *sim.Log, h sim.History, seen map[sim.History]int) []byte {
+// encodeCommandHistoryDelta encodes h, a list of executed commands, as an extension of a list in
+// seen. It appends the additional commands, last to first, and then the ID of the list that they
+// extend. If each list extends the previous one, the total size is thus linear rather than
+// quadratic.
+func encodeCommandHistoryDelta(
+	dst []byte, log *sim.Log, h sim.History, seen map[sim.History]int,
+) []byte {
 	for {
 		if n, ok := seen[h]; ok {
 			return appendUint64(dst, uint64(n))

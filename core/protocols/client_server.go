@@ -25,7 +25,7 @@ var clientServerProtocol = Protocol{
 	Kinds: []Kind{
 		{Name: "request", Words: Words{4: "command", 0: "request"}, Fields: []string{"v", "seq"}},
 		{Name: "reply", Words: Words{4: "ack", 0: "reply"}, Fields: []string{"state"}}},
-	Rows:   []Row{stateDisplayRow, replyDisplayRow},
+	Rows:   []Row{commandHistoryDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
 	Checks: append(commandOrderChecks, "valid", "blocked"),
 	Acts:   Executes,
@@ -52,7 +52,7 @@ func openClientServerProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Proce
 			return s
 		}
 		c := newClient(p, servers)
-		c.oneAtATime, c.sendsSequenceNumbers = acks, numbered
+		c.sendsSequentially, c.sendsSequenceNumbers = acks, numbered
 		if !acks {
 			return &replyDisplayingClient{c, clientDisplayRowReply}
 		}
@@ -70,7 +70,8 @@ type ackingServer struct {
 
 // Step implements sim.Process.
 func (s *ackingServer) Step(in *sim.Input, out *sim.Out) string {
-	return handleMessagesOnly(in, out, s.deliver, "servers in this protocol only execute commands")
+	return stepMessageDrivenServer(in, out, s.deliver,
+		"servers in this protocol only execute commands")
 }
 
 func (s *ackingServer) deliver(m *sim.Message, out *sim.Out) {

@@ -18,7 +18,7 @@ func (silentProcess) Rows([]sim.Cell)                  {}
 
 func clientWorld(oneByOne bool, p *sim.Place) (*sim.World, *client) {
 	c := newClient(p, p.With(sim.Server)[:1])
-	c.oneAtATime = oneByOne
+	c.sendsSequentially = oneByOne
 	schema := &sim.Schema{Kinds: []string{"request", "reply"}, Timers: []string{"retry"},
 		Rows: []string{"answer"}}
 	w := sim.New(p, schema, sim.Settings{ByHand: true}, func(n sim.Node) sim.Process {
@@ -118,7 +118,7 @@ func TestClientsWithTheSameRepliesHaveEqualState(t *testing.T) {
 	}
 }
 
-func TestClientRetriesAtProposersIfThereAreNoServers(t *testing.T) {
+func TestClientResendsToProposersIfNoNodeHasTheServerRole(t *testing.T) {
 	p := &sim.Place{Nodes: []string{"P1", "A1", "C1"}, Log: &sim.Log{}, Retry: sim.Range{Lo: 1,
 		Hi: 1},
 		Roles: []sim.Role{sim.Proposer, sim.Acceptor, sim.Client}, RetryTo: sim.RetryNext}

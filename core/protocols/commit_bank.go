@@ -66,7 +66,7 @@ func (s *atomicCommitSite) AppendState(dst []byte) []byte {
 	for _, t := range s.transactions {
 		dst = append(append(dst, s.runConfig.Log.Names.Bytes(t.id)...), 0, byte(t.phase))
 	}
-	dst = appendUint64(appendUint64(append(dst, 0, 0), s.awaitedSites), s.suspectedNodes)
+	dst = appendUint64(appendUint64(append(dst, 0, 0), s.sitesYetToReply), s.suspectedNodes)
 	if s.isCoordinator {
 		dst = append(dst, 'l')
 	}

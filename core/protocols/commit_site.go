@@ -6,13 +6,13 @@ import "github.com/synodlab/synod/core/sim"
 // a transaction to its disk before it sends any message about that step.
 type atomicCommitSite struct {
 	*atomicCommitSettings
-	self           sim.Node
-	transactions   []transaction // oldest first; at most one of them is undecided
-	isCoordinator  bool          // this site is the coordinator, or has taken over from it
-	awaitedSites   uint64        // set of nodes that have not answered its last message
-	votesNo        bool          // the scenario has made this site vote no
-	suspectedNodes uint64
-	accountBalance int64 // balance of its account, if the state machine is a bank
+	self            sim.Node
+	transactions    []transaction // oldest first; at most one of them is undecided
+	isCoordinator   bool          // this site is the coordinator, or has taken over from it
+	sitesYetToReply uint64        // set of nodes that have not answered its last message
+	votesNo         bool          // the scenario has made this site vote no
+	suspectedNodes  uint64
+	accountBalance  int64 // balance of its account, if the state machine is a bank
 }
 
 type transaction struct {
@@ -55,7 +55,7 @@ func (s *atomicCommitSite) boot(d *sim.Disk, out *sim.Out) {
 			s.setPhase(s.runConfig.Log.Names.OfBytes(record[1:]), transactionPhase(record[0]))
 		}
 	}
-	s.isCoordinator, s.awaitedSites = s.self == s.coordinator, s.otherSites()
+	s.isCoordinator, s.sitesYetToReply = s.self == s.coordinator, s.otherSites()
 	t := s.undecidedTransaction()
 	if t != nil {
 		out.Note(sim.Waits, t.id)
@@ -141,7 +141,7 @@ func (s *atomicCommitSite) onPropose(v sim.Value, out *sim.Out) string {
 		return s.runConfig.Log.Names.Text(v) + " is already decided"
 	}
 	out.Note(sim.Proposes, v)
-	s.awaitedSites = s.otherSites()
+	s.sitesYetToReply = s.otherSites()
 	s.sendPhaseMessage(out, s.enterPhase(out, v, txnPhaseWaiting))
 	s.startPhaseTimer(out)
 	return ""
@@ -159,11 +159,11 @@ func (s *atomicCommitSite) sendPhaseMessage(out *sim.Out, t *transaction) {
 		m.VA = s.runConfig.Log.Names.Of("yes")
 	}
 	for _, n := range s.sites {
-		if s.awaitedSites>>n&1 == 1 {
+		if s.sitesYetToReply>>n&1 == 1 {
 			out.Send(n, m)
 		}
 	}
-	if s.isCoordinator && s.retransmitAfter.enabled && s.awaitedSites != 0 {
+	if s.isCoordinator && s.retransmitAfter.enabled && s.sitesYetToReply != 0 {
 		out.Set(timerCommitRetransmit, s.retransmitAfter.timeRange)
 	}
 }
@@ -222,7 +222,7 @@ func (s *atomicCommitSite) sendOutcome(to sim.Node, t *transaction, out *sim.Out
 	m := sim.NewMessage(messageKindByPhase[t.phase])
 	m.V = t.id
 	if s.isCoordinator {
-		s.awaitedSites |= 1 << to
+		s.sitesYetToReply |= 1 << to
 	}
 	out.Send(to, m)
 }
@@ -243,7 +243,7 @@ func (s *atomicCommitSite) onVote(m *sim.Message, t *transaction, out *sim.Out) 
 		// If one site cannot commit, no site may (K-02), so the other votes do not matter.
 		s.decide(out, t, txnPhaseAborted)
 	default:
-		s.awaitedSites &^= 1 << m.From
+		s.sitesYetToReply &^= 1 << m.From
 		s.advancePhase(out, t)
 	}
 }
@@ -251,9 +251,9 @@ func (s *atomicCommitSite) onVote(m *sim.Message, t *transaction, out *sim.Out) 
 // advancePhase takes the coordinator's next step, once all sites have answered.
 func (s *atomicCommitSite) advancePhase(out *sim.Out, t *transaction) {
 	switch {
-	case s.awaitedSites != 0:
+	case s.sitesYetToReply != 0:
 	case s.threePhase && t.phase == txnPhaseWaiting:
-		s.awaitedSites = s.otherSites()
+		s.sitesYetToReply = s.otherSites()
 		s.sendPhaseMessage(out, s.enterPhase(out, t.id, txnPhasePreCommitted))
 		s.startPhaseTimer(out)
 	default:
@@ -270,9 +270,9 @@ func (s *atomicCommitSite) decide(out *sim.Out, t *transaction, p transactionPha
 	}
 	// A commit goes to every site. An abort goes only to the sites that have answered yes.
 	if p == txnPhaseCommitted {
-		s.awaitedSites = 0
+		s.sitesYetToReply = 0
 	}
-	s.awaitedSites = s.otherSites() &^ s.awaitedSites
+	s.sitesYetToReply = s.otherSites() &^ s.sitesYetToReply
 	s.sendPhaseMessage(out, t)
 }
 
@@ -299,18 +299,20 @@ func (s *atomicCommitSite) onPhaseMessage(m *sim.Message, t *transaction, out *s
 		out.Note(sim.Alarm, m.V)
 		return
 	case t.phase < to:
-		s.enterAnnouncedPhase(m, to, out)
+		s.enterPhaseFromMessage(m, to, out)
 	}
 	s.sendVoteOrAck(out, msgCommitPhaseAck, m, s.phaseName(to))
 }
 
-// enterAnnouncedPhase moves this site to the phase that message m announces.
-func (s *atomicCommitSite) enterAnnouncedPhase(m *sim.Message, to transactionPhase, out *sim.Out) {
+// enterPhaseFromMessage moves this site to the phase that message m announces.
+func (s *atomicCommitSite) enterPhaseFromMessage(
+	m *sim.Message, to transactionPhase, out *sim.Out,
+) {
 	t := s.enterPhase(out, m.V, to)
 	if !to.decided() {
 		s.startPhaseTimer(out)
 	} else if s.isCoordinator {
-		s.awaitedSites = s.otherSites() &^ (1 << m.From)
+		s.sitesYetToReply = s.otherSites() &^ (1 << m.From)
 		s.sendPhaseMessage(out, t)
 	}
 }
@@ -321,11 +323,11 @@ func (s *atomicCommitSite) onAck(m *sim.Message, t *transaction, out *sim.Out) {
 	if t == nil || !s.isCoordinator || s.runConfig.Log.Names.Text(m.VA) != s.phaseName(t.phase) {
 		return
 	}
-	s.awaitedSites &^= 1 << m.From
+	s.sitesYetToReply &^= 1 << m.From
 	switch {
 	case t.phase == txnPhasePreCommitted:
 		s.advancePhase(out, t)
-	case t.phase.decided() && s.awaitedSites == 0:
+	case t.phase.decided() && s.sitesYetToReply == 0:
 		out.Stop(timerCommitRetransmit)
 	}
 }
@@ -334,7 +336,7 @@ func (s *atomicCommitSite) onAck(m *sim.Message, t *transaction, out *sim.Out) {
 func (s *atomicCommitSite) onTimer(timer uint8, out *sim.Out) {
 	if timer == timerCommitPhaseTimeout {
 		s.onTimeout(out)
-	} else if len(s.transactions) > 0 && s.isCoordinator && s.awaitedSites != 0 {
+	} else if len(s.transactions) > 0 && s.isCoordinator && s.sitesYetToReply != 0 {
 		t := s.undecidedTransaction()
 		if t == nil {
 			t = &s.transactions[len(s.transactions)-1]

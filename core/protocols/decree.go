@@ -5,37 +5,37 @@ import "github.com/synodlab/synod/core/sim"
 // singleDecreeSettings holds the state that all nodes share in one run of single-value Paxos: the
 // roles, and the options that the protocols paxos and textbook have in common.
 type singleDecreeSettings struct {
-	runConfig           *sim.Place
-	ballotNumbering     *ballotNumbering
-	acceptors           []sim.Node
-	proposers           []sim.Node
-	learners            []sim.Node  // nodes that are notified of the chosen value
-	sendsNacks          bool        // an acceptor answers a rejected request with a nack
-	sendsAcceptToAll    bool        // accepts also go to acceptors that have not promised
-	learnRule           string      // who announces the chosen value: leader, acceptors or all
-	proposesMemberLists bool        // by default, propose a new member list (a view)
-	electsLeader        bool        // only the distinguished proposer proposes
-	restartsOnTimeout   bool        // a round that times out is restarted
-	backoff             delayOption // wait before a retry after a rejection
-	campaignDelay       delayOption // wait before a new round after a node is suspected
+	runConfig             *sim.Place
+	ballotNumbering       *ballotNumbering
+	acceptors             []sim.Node
+	proposers             []sim.Node
+	learners              []sim.Node  // nodes that are notified of the chosen value
+	sendsNacks            bool        // an acceptor answers a rejected request with a nack
+	sendsAcceptToAll      bool        // accepts also go to acceptors that have not promised
+	learnRule             string      // who announces the chosen value: leader, acceptors or all
+	proposesMemberLists   bool        // by default, propose a new member list (a view)
+	electsLeader          bool        // only the distinguished proposer proposes
+	retriesRoundOnTimeout bool        // a round that times out is restarted
+	backoff               delayOption // wait before a retry after a rejection
+	campaignDelay         delayOption // wait before a new round after a node is suspected
 }
 
 func newSingleDecreeSettings(
 	protocol string, p *sim.Place, o Options,
 ) (singleDecreeSettings, error) {
 	d := singleDecreeSettings{
-		runConfig:           p,
-		acceptors:           p.With(sim.Acceptor),
-		proposers:           p.With(sim.Proposer),
-		learners:            p.With(sim.Learner | sim.Proposer),
-		sendsNacks:          o.Word("refuse") == "nack",
-		sendsAcceptToAll:    o.Word("accept-to") == "all",
-		learnRule:           o.Word("learn"),
-		proposesMemberLists: o.Word("value") == "view",
-		electsLeader:        o.Word("leader") == "elected",
-		restartsOnTimeout:   o.Word("restart") == "timeout",
-		backoff:             parseDelay(o.Word("backoff")),
-		campaignDelay:       parseDelay(o.Word("start-delay")),
+		runConfig:             p,
+		acceptors:             p.With(sim.Acceptor),
+		proposers:             p.With(sim.Proposer),
+		learners:              p.With(sim.Learner | sim.Proposer),
+		sendsNacks:            o.Word("refuse") == "nack",
+		sendsAcceptToAll:      o.Word("accept-to") == "all",
+		learnRule:             o.Word("learn"),
+		proposesMemberLists:   o.Word("value") == "view",
+		electsLeader:          o.Word("leader") == "elected",
+		retriesRoundOnTimeout: o.Word("restart") == "timeout",
+		backoff:               parseDelay(o.Word("backoff")),
+		campaignDelay:         parseDelay(o.Word("start-delay")),
 	}
 	if len(d.acceptors) == 0 || len(d.proposers) == 0 {
 		return d, Error(protocol + " needs a proposer and an acceptor: servers S1 S2 S3, " +

@@ -36,8 +36,8 @@ type paxosRoundRunner interface {
 	checkBallot(n int64) string
 }
 
-// onLeadRequest starts a round at the scenario's request.
-func (d *singleDecreeNode) onLeadRequest(in *sim.Input, out *sim.Out) string {
+// onRequestToLead starts a round at the scenario's request.
+func (d *singleDecreeNode) onRequestToLead(in *sim.Input, out *sim.Out) string {
 	if !d.roundRunner.canPropose() {
 		return "the node is not a proposer"
 	}
@@ -75,7 +75,7 @@ func (d *singleDecreeNode) leader() sim.Node {
 // startRoundTimer starts the timeout for a round in which this node takes part. If the timer fires,
 // the node starts a round of its own (K-21).
 func (d *singleDecreeNode) startRoundTimer(out *sim.Out) {
-	if d.restartsOnTimeout && d.roundRunner.canPropose() && d.chosenValue == 0 {
+	if d.retriesRoundOnTimeout && d.roundRunner.canPropose() && d.chosenValue == 0 {
 		out.Set(timerPhaseTimeout, d.runConfig.Timeout)
 	}
 }

@@ -25,10 +25,10 @@ func newCommandExecutor(p *sim.Place, self sim.Node) *commandExecutor {
 		resultByCommand: map[sim.Value]commandResult{}}
 }
 
-// handleMessagesOnly implements Step for a server that only reacts to messages. If a scenario
+// stepMessageDrivenServer implements Step for a server that only reacts to messages. If a scenario
 // requests any other action, it returns theyDo as the error message, which should explain what such
 // servers can do.
-func handleMessagesOnly(
+func stepMessageDrivenServer(
 	in *sim.Input, out *sim.Out, deliver func(*sim.Message, *sim.Out), theyDo string,
 ) string {
 	switch in.Kind {

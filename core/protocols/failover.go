@@ -15,7 +15,7 @@ type failoverServer struct {
 	*failoverSettings
 	self              sim.Node
 	leader            sim.Node // equal to self while this server leads
-	runsAlone         bool     // it suspects the other server and continues without it
+	runsWithoutPeer   bool     // it suspects the other server and continues without it
 	announcesTakeover bool     // it took over, and announces that until each server has answered
 	suspectedNodes    uint64   // set of nodes
 	pastLeaders       uint64   // set of nodes that it has ever followed
@@ -69,7 +69,7 @@ func (s *failoverServer) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Suspect, sim.Trust:
 		s.onFailureDetector(in, out)
 	case sim.Lead:
-		return s.onLeadRequest(in, out)
+		return s.onRequestToLead(in, out)
 	case sim.Deliver:
 		s.deliver(in.Message, out)
 	case sim.Fired:
@@ -86,7 +86,7 @@ func (s *failoverServer) deliver(m *sim.Message, out *sim.Out) {
 	}
 	// A server that continues alone considers the other server dead. It ignores that server's
 	// messages, because the two logs may have diverged (M-28).
-	if !slices.Contains(s.servers, m.From) || m.From == s.self || s.runsAlone {
+	if !slices.Contains(s.servers, m.From) || m.From == s.self || s.runsWithoutPeer {
 		return
 	}
 	switch m.Kind {
@@ -138,7 +138,7 @@ func (s *failoverServer) proposeNext(out *sim.Out) {
 		}
 		// With retrans-accept, the leader executes the command and answers the client before any
 		// other server has the command. M-20 shows why that is unsafe.
-		if s.executesBeforeAck || s.runsAlone {
+		if s.executesBeforeAck || s.runsWithoutPeer {
 			s.executeLogUpTo(len(s.log), out)
 		}
 	}
@@ -151,7 +151,7 @@ func (s *failoverServer) awaitsFollowerAck() bool {
 
 // followerLags reports whether server n has not yet acknowledged the whole log.
 func (s *failoverServer) followerLags(n sim.Node) bool {
-	return n != s.self && !s.runsAlone && s.followerNextSeq[n] <= int64(len(s.log))
+	return n != s.self && !s.runsWithoutPeer && s.followerNextSeq[n] <= int64(len(s.log))
 }
 
 // sendAccept sends a follower the first command that it has not acknowledged, and starts the
@@ -254,7 +254,7 @@ func (s *failoverServer) executeLogUpTo(to int, out *sim.Out) {
 // AppendState implements sim.Process.
 func (s *failoverServer) AppendState(dst []byte) []byte {
 	dst = append(s.encodeState(dst), byte(s.leader))
-	if s.runsAlone {
+	if s.runsWithoutPeer {
 		dst = append(dst, 'a')
 	}
 	if s.announcesTakeover {

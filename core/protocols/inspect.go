@@ -11,8 +11,8 @@ import (
 // lacks. It cannot be added to the trace, because shared links contain the trace's hash. None of
 // this affects a run. Package wasm/synod/internal/scene declares and documents the interfaces.
 
-// replicaInspection is the part of a replica's output that is kept only for inspection.
-type replicaInspection struct {
+// replicaDisplayState is the part of a replica's output that is kept only for display.
+type replicaDisplayState struct {
 	leaseUntil             paxos.Time // end of its own lease, as of the last confirmed read
 	leaseGrantedUntil      paxos.Time
 	leaseGrantedTo         sim.Node
@@ -23,11 +23,11 @@ type replicaInspection struct {
 // displayedMemberChange is a change of members that the state table shows as the nth no-op in a
 // text.
 type displayedMemberChange struct {
-	logText          sim.Value
-	occurrenceInText int
-	slot             paxos.Slot
-	ballot           paxos.Ballot
-	chosen           bool
+	logText           sim.Value
+	logTextMatchIndex int
+	slot              paxos.Slot
+	ballot            paxos.Ballot
+	chosen            bool
 }
 
 // acceptedMemberChange is a vote for a change of members, which the trace calls a no-op.
@@ -39,7 +39,9 @@ type acceptedMemberChange struct {
 }
 
 // noteMemberChangeVote remembers an accepted entry if it is a change of members.
-func (o *replicaInspection) noteMemberChangeVote(slot paxos.Slot, b paxos.Ballot, e *paxos.Entry) {
+func (o *replicaDisplayState) noteMemberChangeVote(
+	slot paxos.Slot, b paxos.Ballot, e *paxos.Entry,
+) {
 	const eraBytes = 4 // the entry begins with the number of the configuration that it replaces
 	if e.Kind != paxos.Configure || len(e.Data) < eraBytes {
 		return
@@ -55,7 +57,7 @@ func (m *replicaServer) observeLeases(now paxos.Time) {
 	if m.leaseDuration == 0 {
 		return
 	}
-	o := &m.inspection
+	o := &m.displayState
 	for i := range m.output.Send {
 		if msg := &m.output.Send[i]; msg.Kind == paxos.ReadOK {
 			o.leaseGrantedTo, o.leaseGrantedUntil = sim.Node(msg.To), now+m.leaseDuration
@@ -77,9 +79,9 @@ func (m *replicaServer) Election() (promised int64, campaigning bool) {
 }
 
 func (m *replicaServer) Lease() (holder sim.Node, until, length sim.Micros) {
-	holder, end := m.inspection.leaseGrantedTo, m.inspection.leaseGrantedUntil
-	if m.inspection.leaseUntil != 0 {
-		holder, end = m.self, m.inspection.leaseUntil
+	holder, end := m.displayState.leaseGrantedTo, m.displayState.leaseGrantedUntil
+	if m.displayState.leaseUntil != 0 {
+		holder, end = m.self, m.displayState.leaseUntil
 	}
 	return holder, sim.Micros(end / 1000), sim.Micros(m.leaseDuration / 1000)
 }
@@ -109,21 +111,21 @@ func (m *replicaServer) RequestedMembers() uint64 {
 }
 
 func (m *replicaServer) TakeConfigurations(yield func(slot, ballot, base int64, members uint64)) {
-	for _, c := range m.inspection.acceptedMemberChanges {
+	for _, c := range m.displayState.acceptedMemberChanges {
 		yield(int64(c.slot), m.ballotNumbering.toNumber(c.ballot), int64(c.previousConfigID),
 			uint64(c.voters))
 	}
-	m.inspection.acceptedMemberChanges = nil
+	m.displayState.acceptedMemberChanges = nil
 }
 
 func (m *replicaServer) TakeMentions(
 	yield func(text sim.Value, nth int, slot, ballot int64, chosen bool),
 ) {
-	for _, x := range m.inspection.displayedMemberChanges {
-		yield(x.logText, x.occurrenceInText, int64(x.slot), m.ballotNumbering.toNumber(x.ballot),
+	for _, x := range m.displayState.displayedMemberChanges {
+		yield(x.logText, x.logTextMatchIndex, int64(x.slot), m.ballotNumbering.toNumber(x.ballot),
 			x.chosen)
 	}
-	m.inspection.displayedMemberChanges = nil
+	m.displayState.displayedMemberChanges = nil
 }
 
 func (s *logServer) Election() (promised int64, campaigning bool) {

@@ -6,12 +6,12 @@ import "github.com/synodlab/synod/core/sim"
 // record for each promise, each stored command and each decision.
 type instanceAcceptor struct {
 	*commandExecutor
-	peers              []sim.Node
-	instances          []acceptorInstanceState // by number, from 1
-	executedCount      int64                   // number of instances executed, all in order
-	catchUpRequestedTo int64                   // lower instances have been requested from peers
-	diskLost           bool                    // it lost its promises, so it only learns (B-11)
-	encodeBuf          []byte
+	peers                    []sim.Node
+	instances                []acceptorInstanceState // by number, from 1
+	executedCount            int64                   // number of instances executed, all in order
+	firstUnrequestedInstance int64                   // lower ones were requested from peers
+	diskLost                 bool                    // promises are lost, so it only learns (B-11)
+	encodeBuf                []byte
 }
 
 // acceptorInstanceState is a server's acceptor state for one Paxos instance. Wattenhofer's lecture
@@ -35,7 +35,7 @@ func (s *instanceAcceptor) Step(in *sim.Input, out *sim.Out) string {
 		}
 	case sim.Fired:
 		// The answers to the catch-up request were lost, or no other server knew the decisions.
-		s.catchUpRequestedTo = 0
+		s.firstUnrequestedInstance = 0
 		s.fetchMissingDecisions(out)
 	default:
 		return "servers in this protocol only answer clients; let a client propose"
@@ -168,14 +168,14 @@ func (s *instanceAcceptor) sendDecision(to sim.Node, i int64, out *sim.Out) {
 func (s *instanceAcceptor) fetchMissingDecisions(out *sim.Out) {
 	missing := s.executedCount + 1
 	if missing >= int64(len(s.instances)) {
-		s.catchUpRequestedTo = 0
+		s.firstUnrequestedInstance = 0
 		out.Stop(timerInstanceRetry)
 		return
 	}
-	if missing < s.catchUpRequestedTo {
+	if missing < s.firstUnrequestedInstance {
 		return
 	}
-	s.catchUpRequestedTo = missing + maxCatchUpDecisions
+	s.firstUnrequestedInstance = missing + maxCatchUpDecisions
 	m := sim.NewMessage(msgCatchUp)
 	m.Seq = missing
 	out.Broadcast(s.peers, m)
@@ -207,7 +207,7 @@ func (s *instanceAcceptor) restoreInstance(b []byte) {
 // AppendState implements sim.Process.
 func (s *instanceAcceptor) AppendState(dst []byte) []byte {
 	names := &s.runConfig.Log.Names
-	dst = appendUint64(append(s.encodeState(dst), '|'), uint64(s.catchUpRequestedTo))
+	dst = appendUint64(append(s.encodeState(dst), '|'), uint64(s.firstUnrequestedInstance))
 	if s.diskLost {
 		dst = append(dst, '!')
 	}

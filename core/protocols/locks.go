@@ -30,7 +30,7 @@ var locksProtocol = Protocol{
 		{Name: "granted", Words: Words{"granted"}, Fields: []string{"seq"}},
 		{Name: "refused", Words: Words{"refused"}, Fields: []string{"seq"}},
 		{Name: "unlock", Words: Words{"unlock"}, Fields: []string{"seq"}}},
-	Rows: []Row{stateDisplayRow, newDisplayRow("locked"), newDisplayRow("attempt"),
+	Rows: []Row{commandHistoryDisplayRow, newDisplayRow("locked"), newDisplayRow("attempt"),
 		newDisplayRow("locks"), replyDisplayRow},
 	Timers: []string{"retry", "phase", "wait"},
 	Checks: append(commandOrderChecks, "valid", "one-primary", "livelock", "blocked"),
@@ -86,7 +86,7 @@ type lockServer struct {
 
 // Step implements sim.Process.
 func (s *lockServer) Step(in *sim.Input, out *sim.Out) string {
-	return handleMessagesOnly(in, out, s.deliver,
+	return stepMessageDrivenServer(in, out, s.deliver,
 		"servers in this protocol only grant locks and execute commands")
 }
 

@@ -297,21 +297,22 @@ func (b *bankMachine) fillDisplayRows(cells []sim.Cell) {
 // randomStateMachine is a deliberately nondeterministic machine: servers that execute the same log
 // reach different states (M-04, B-32).
 type randomStateMachine struct {
-	runConfig   *sim.Place
-	self        sim.Node
-	rollCount   uint64
-	packedRolls int64 // base-6 number whose digits are the rolls so far
+	runConfig       *sim.Place
+	self            sim.Node
+	diceRollCount   uint64
+	packedDiceRolls int64 // base-6 number whose digits are the rolls so far
 }
 
 func (d *randomStateMachine) execute(string, string) string {
-	d.rollCount++
-	d.packedRolls = d.packedRolls*6 + int64(sim.Own(d.runConfig.Seed, d.self, 0, d.rollCount)%6)
-	return strconv.FormatInt(d.packedRolls, 10)
+	d.diceRollCount++
+	d.packedDiceRolls = d.packedDiceRolls*6 +
+		int64(sim.Own(d.runConfig.Seed, d.self, 0, d.diceRollCount)%6)
+	return strconv.FormatInt(d.packedDiceRolls, 10)
 }
 
 func (d *randomStateMachine) encodeState(dst []byte) []byte {
-	return strconv.AppendInt(dst, d.packedRolls, 10)
+	return strconv.AppendInt(dst, d.packedDiceRolls, 10)
 }
 func (d *randomStateMachine) fillDisplayRows(cells []sim.Cell) {
-	cells[0] = sim.NumberCell(d.packedRolls)
+	cells[0] = sim.NumberCell(d.packedDiceRolls)
 }

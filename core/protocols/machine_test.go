@@ -26,7 +26,7 @@ func answers(p *sim.Place, m stateMachine, client string, commands ...string) []
 	return got
 }
 
-func TestStateMachinesReturnTheExpectedResults(t *testing.T) {
+func TestStateMachinesExecuteValidCommandsAndRefuseInvalidOnes(t *testing.T) {
 	for _, c := range []struct {
 		machine  string
 		start    []sim.Setting
@@ -88,7 +88,7 @@ func TestRandomStateMachineDiffersBetweenNodesButIsReproducible(t *testing.T) {
 	require.NotEqual(t, roll(0), roll(1))
 }
 
-func TestKeysExtractsTheKeysOfACommand(t *testing.T) {
+func TestKeysAreExtractedFromKVAndBankCommands(t *testing.T) {
 	require.Equal(t, []string{"k"}, Keys("kv", "put(k,v)"))
 	require.Equal(t, []string{"A", "B"}, Keys("bank", "transfer(A,B,5)"))
 	require.Equal(t, []string{"A"}, Keys("bank", "deposit(A,5)"))

@@ -30,7 +30,7 @@ var multiPaxosProtocol = Protocol{
 		{Name: "index", Words: Words{"index"}, Fields: []string{"v", "seq"}},
 		{Name: "voted", Words: Words{"voted"}, Fields: []string{"n", "seq"}}},
 	Rows: []Row{promisedDisplayRow, ballotDisplayRow, leaderDisplayRow, logDisplayRow,
-		executedDisplayRow, stateDisplayRow, replyDisplayRow},
+		executedDisplayRow, commandHistoryDisplayRow, replyDisplayRow},
 	Timers: []string{"retry", "election", "beat", "apply", "batch"},
 	Fields: []string{"snapshot"},
 	Checks: []string{"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
@@ -94,13 +94,13 @@ type multiPaxosCluster struct {
 	servers                            []sim.Node
 	possibleMembers                    paxos.NodeSet // servers and spares
 	ballotNumbering                    *ballotNumbering
-	genesis                            paxos.Genesis
+	genesisConfig                      paxos.Genesis
 	electionTimeout, heartbeatInterval paxos.Time
 	leaseDuration                      paxos.Time // 0: there are no leases
-	progressRulesVersion               uint8      // see paxos.Config.Rules
+	livenessRulesVersion               uint8      // see paxos.Config.Rules
 	readsSkipLog                       bool
 	readsLocally                       bool
-	readRepliesOmitState               bool               // a reply holds only the value
+	readsReturnOnlyValue               bool               // a reply holds only the value
 	acceptQuorum                       int                // 0: a majority
 	invariantChecker                   *invariant.Checker // not part of any server's state
 	slotsPerSnapshot                   paxos.Slot         // 0: no snapshots
@@ -111,10 +111,10 @@ type multiPaxosCluster struct {
 	witnessCapacityBytes               int        // how many bytes of votes a witness keeps
 	maxBatchDelay                      sim.Micros // how long a server may collect messages
 	// padded entry data of each command that is declared larger than its text
-	paddedPayloads map[sim.Value][]byte
+	paddedPayloadByCommand map[sim.Value][]byte
 
-	observer         replicaObserver // nil outside the fuzzer
-	witnessStepQueue witnessStepQueue
+	observer               replicaObserver // nil outside the fuzzer
+	unreportedWitnessSteps witnessStepQueue
 }
 
 func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
@@ -129,10 +129,10 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	if err := e.parseTimingOptions(p, o); err != nil {
 		return nil, err
 	}
-	e.progressRulesVersion = uint8(intOptionOrDefault(o, "rules", 0))
+	e.livenessRulesVersion = uint8(intOptionOrDefault(o, "rules", 0))
 	e.readsSkipLog = o.Word("reads") != "log" && p.Machine.Name == "kv"
 	e.readsLocally = o.Word("reads") == "local"
-	e.readRepliesOmitState = o.Word("replies") == "value"
+	e.readsReturnOnlyValue = o.Word("replies") == "value"
 	if text := o.Word("snapshot"); text != "never" {
 		e.slotsPerSnapshot = paxos.Slot(max(parseNumber(text), 1))
 	}
@@ -146,7 +146,7 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 		e.maxBatchDelay = parseMicros(text)
 	}
 	if p.Largest > 0 {
-		e.paddedPayloads = map[sim.Value][]byte{}
+		e.paddedPayloadByCommand = map[sim.Value][]byte{}
 	}
 	if e.ballotNumbering, err = newBallotNumbering(p, "modular"); err != nil {
 		return nil, err
@@ -160,9 +160,9 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	for _, n := range e.ballotNumbering.proposers {
 		e.possibleMembers = e.possibleMembers.With(paxos.NodeID(n))
 	}
-	e.genesis = paxos.Genesis{Name: "scenario", Limits: limits}
+	e.genesisConfig = paxos.Genesis{Name: "scenario", Limits: limits}
 	for _, n := range e.servers {
-		e.genesis.Founders[n] = diskIDAfterWipes(n, 0)
+		e.genesisConfig.Founders[n] = diskIDAfterWipes(n, 0)
 	}
 	if err := e.parseWitnessOptions(p, o); err != nil {
 		return nil, err
@@ -170,7 +170,7 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	if err := e.parseQuorumOption(o); err != nil {
 		return nil, err
 	}
-	e.invariantChecker = invariant.New(&e.genesis)
+	e.invariantChecker = invariant.New(&e.genesisConfig)
 	if p.Forgets {
 		// Disable the invariant checks, because no replica can satisfy them on a disk that loses
 		// durable records.
@@ -226,11 +226,11 @@ type replicaServer struct {
 	proposalBuf        [maxBatchEntries]paxos.Entry
 	encodeBuf          []byte
 	logDisplayCache    logDisplayCache
-	inspection         replicaInspection
+	displayState       replicaDisplayState
 	linkLoads          [paxos.MaxNodes]linkLoad // by peer; only for links with limited bandwidth
 	// the replica has input whose output is not processed yet
 	outputDrainScheduled bool
-	hasNonIdleInput      bool // some of that input is more than idle traffic
+	hasNonKeepaliveInput bool // some of that input is more than idle traffic
 }
 
 // Step implements sim.Process. It passes the event to the replica, and then processes the replica's
@@ -248,7 +248,7 @@ func (m *replicaServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		case timerSlowApply:
 			m.applyNextFromBacklog(out)
 		case timerBatchFlush:
-			m.outputDrainScheduled, m.hasNonIdleInput = false, false
+			m.outputDrainScheduled, m.hasNonKeepaliveInput = false, false
 			m.drainOutput(now, out)
 			return ""
 		default:
@@ -292,10 +292,10 @@ func (m *replicaServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	return ""
 }
 
-// isIdleTraffic reports whether an idle cluster keeps sending this kind of message. That is true
-// of heartbeats, and of the messages with which a leader confirms its leadership to renew its
+// isKeepaliveMessage reports whether an idle cluster keeps sending this kind of message. That is
+// true of heartbeats, and of the messages with which a leader confirms its leadership to renew its
 // lease.
-func isIdleTraffic(kind uint8) bool {
+func isKeepaliveMessage(kind uint8) bool {
 	return kind == msgReplicaHeartbeat || kind == msgReplicaConfirmLeader ||
 		kind == msgReplicaLeaderConfirmed
 }
@@ -306,13 +306,13 @@ func isIdleTraffic(kind uint8) bool {
 func (m *replicaServer) scheduleOutputDrain(in *sim.Input, out *sim.Out) {
 	// Heartbeats and their timers never stop. If the batch holds nothing else, use an idle timer,
 	// which does not keep the run from counting as finished (see World.Quiet).
-	idle := in.Kind == sim.Deliver && isIdleTraffic(in.Message.Kind) ||
+	idle := in.Kind == sim.Deliver && isKeepaliveMessage(in.Message.Kind) ||
 		in.Kind == sim.Fired && in.Timer != timerSlowApply && len(m.unansweredCommands) == 0
 	switch {
 	case !m.outputDrainScheduled && idle:
 		out.SetIdle(timerBatchFlush, sim.Range{Hi: m.maxBatchDelay})
-	case !m.outputDrainScheduled || !idle && !m.hasNonIdleInput:
+	case !m.outputDrainScheduled || !idle && !m.hasNonKeepaliveInput:
 		out.Set(timerBatchFlush, sim.Range{Hi: m.maxBatchDelay})
 	}
-	m.outputDrainScheduled, m.hasNonIdleInput = true, m.hasNonIdleInput || !idle
+	m.outputDrainScheduled, m.hasNonKeepaliveInput = true, m.hasNonKeepaliveInput || !idle
 }

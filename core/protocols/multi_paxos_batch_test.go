@@ -2,7 +2,7 @@ package protocols_test
 
 import "testing"
 
-func TestBatchingServerHandlesMessagesTogether(t *testing.T) {
+func TestBatchingLeaderSendsFewerAcceptMessages(t *testing.T) {
 	const text = "\nservers S1 S2 S3\nclients C1\nat 5ms S1 leads\nat 500ms C1 sends a1..a9\n" +
 		"until 2s\nexpect C1 has heard a9\nexpect order\n"
 	requirePassed(t, "protocol multi-paxos batch=2ms"+text+"expect sent accept S1 -> S2 < 3\n")
@@ -16,7 +16,7 @@ func TestBatchingServersRecoverFromCrashes(t *testing.T) {
 		"expect C1 has heard a9\nexpect C1 has heard b9\nexpect order\nexpect same-state S1 S2\n")
 }
 
-func TestBatchingServersBecomeIdle(t *testing.T) {
+func TestBatchingServerGoesIdleAfterTheLastCommand(t *testing.T) {
 	requirePassed(t, "protocol multi-paxos batch=2ms\nservers S1\nclients C1\n"+
 		"at 100ms C1 sends a\nuntil 2s\nexpect C1 has heard a\nexpect quiet\n")
 }

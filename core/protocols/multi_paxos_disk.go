@@ -32,7 +32,7 @@ func (m *replicaServer) writeRecord(out *sim.Out, rec *paxos.Record) {
 			unsyncedVote{lsn: rec.LSN, ballot: rec.Ballot})
 	case paxos.Accepted:
 		for i := range rec.Entries {
-			m.inspection.noteMemberChangeVote(rec.Span.Lo+paxos.Slot(i), rec.Ballot,
+			m.displayState.noteMemberChangeVote(rec.Span.Lo+paxos.Slot(i), rec.Ballot,
 				&rec.Entries[i])
 			m.unsyncedVotes = append(m.unsyncedVotes, unsyncedVote{lsn: rec.LSN,
 				ballot: rec.Ballot, slot: rec.Span.Lo + paxos.Slot(i),

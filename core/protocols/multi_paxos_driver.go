@@ -10,12 +10,12 @@ import (
 
 // boot opens the replica and restores its state from disk.
 func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
-	config := paxos.Config{Genesis: m.genesis, Node: paxos.NodeID(m.self),
+	config := paxos.Config{Genesis: m.genesisConfig, Node: paxos.NodeID(m.self),
 		Disk: diskIDAfterWipes(m.self, d.Wipes()),
 		Seed: sim.Own(m.runConfig.Seed, m.self, 1, uint64(d.Last())), Election: m.electionTimeout,
 		Beat: m.heartbeatInterval, Lease: m.leaseDuration, Drift: m.maxClockDrift(),
-		Contacts: m.possibleMembers &^ m.witnesses, Rules: m.progressRulesVersion}
-	if m.genesis.Founders[m.self] == config.Disk {
+		Contacts: m.possibleMembers &^ m.witnesses, Rules: m.livenessRulesVersion}
+	if m.genesisConfig.Founders[m.self] == config.Disk {
 		// This is an initial member with its original disk, so it may vote at once. A node with any
 		// other disk must wait until a configuration lists that disk (B-11).
 		config.Life = firstIncarnation
@@ -27,14 +27,14 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 	}
 	m.diskIDs[m.self] = config.Disk
 	if n := m.witnesses.Next(0); n != paxos.NoNode {
-		m.diskIDs[n] = m.genesis.Founders[n] // a witness only replies, and announces no disk
+		m.diskIDs[n] = m.genesisConfig.Founders[n] // a witness only replies, and announces no disk
 	}
 	replay := func(rec *paxos.Record) {
 		if err := m.replica.Replay(rec); err != nil {
 			panic("protocols: cannot replay a record that the replica wrote: " + err.Error())
 		}
 		m.invariantChecker.Replayed(config.Disk, rec)
-		m.takeOutput()
+		m.takeReplicaOutput()
 		m.executeChosen(out)
 	}
 	from := m.loadSnapshot(d.Field(diskFieldSnapshot), replay, out)
@@ -53,7 +53,8 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 	if m.voteSharingServers.Has(config.Node) {
 		m.replica.ShareVotes(m.voteSharingServers)
 	}
-	m.inspection.leaseGrantedTo, m.inspection.leaseGrantedUntil = sim.NoNode, now+m.leaseDuration
+	m.displayState.leaseGrantedTo, m.displayState.leaseGrantedUntil =
+		sim.NoNode, now+m.leaseDuration
 	m.invariantChecker.Started(config.Disk, m.replica)
 	if m.observer != nil {
 		m.observer.Started(&config, m.replica)
@@ -91,7 +92,7 @@ func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 	case msgReplicaForward:
 		if !m.isRead(s.V) {
 			m.onForward(s.V)
-		} else if !m.answerPreconfirmedRead(s, out) {
+		} else if !m.trySendReadIndex(s, out) {
 			m.beginRead(s.V, s.From, now, out)
 		}
 	case msgReplicaReadIndex:
@@ -124,7 +125,7 @@ func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 // stepReplicaWithRetry passes a message to the replica, and once more after a drain if the replica
 // asks for that. With rules=0, only a server that batches its messages does so.
 func (m *replicaServer) stepReplicaWithRetry(now paxos.Time, msg *paxos.Message, out *sim.Out) {
-	if m.stepReplica(now, msg) && (m.progressRulesVersion > 0 || m.maxBatchDelay > 0) {
+	if m.stepReplica(now, msg) && (m.livenessRulesVersion > 0 || m.maxBatchDelay > 0) {
 		m.drainOutput(now, out)
 		m.stepReplica(now, msg)
 	}
@@ -171,7 +172,7 @@ func (m *replicaServer) propose(v sim.Value) bool {
 func (m *replicaServer) proposeBatch() int {
 	entries := m.proposalBuf[:0]
 	for _, v := range m.unproposedCommands {
-		if len(entries) == m.genesis.Limits.BatchEntries || m.hasExecuted(v) {
+		if len(entries) == m.genesisConfig.Limits.BatchEntries || m.hasExecuted(v) {
 			break
 		}
 		entries = append(entries, m.entryForCommand(v))
@@ -193,10 +194,10 @@ func (m *replicaServer) entryForCommand(v sim.Value) paxos.Entry {
 		Data: m.entryData(v)}
 }
 
-// proposeWaiting proposes the waiting commands in order, or forwards each of them once to the
-// leader. A command is sent to a new leader only if the client resends it, because the old leader
-// may already have had it chosen.
-func (m *replicaServer) proposeWaiting(out *sim.Out) {
+// proposeQueuedCommands proposes the waiting commands in order, or forwards each of them once to
+// the leader. A command is sent to a new leader only if the client resends it, because the old
+// leader may already have had it chosen.
+func (m *replicaServer) proposeQueuedCommands(out *sim.Out) {
 	for len(m.unproposedCommands) > 0 {
 		v, leader, done := m.unproposedCommands[0], m.replica.Leader(), 1
 		switch {
@@ -218,9 +219,9 @@ func (m *replicaServer) proposeWaiting(out *sim.Out) {
 // drainOutput processes the replica's output until there is none left.
 func (m *replicaServer) drainOutput(now paxos.Time, out *sim.Out) {
 	for {
-		m.proposeWaiting(out)
+		m.proposeQueuedCommands(out)
 		m.retryMemberChange(now, out)
-		m.takeOutput()
+		m.takeReplicaOutput()
 		if m.observer != nil {
 			m.observer.Drained(m.diskIDs[m.self], now, m.output)
 		}
@@ -260,8 +261,9 @@ func (m *replicaServer) reportViolation(out *sim.Out) {
 	}
 }
 
-// takeOutput fetches the replica's output, and checks the invariants on it before it is used.
-func (m *replicaServer) takeOutput() {
+// takeReplicaOutput fetches the replica's output, and checks the invariants on it before it is
+// used.
+func (m *replicaServer) takeReplicaOutput() {
 	m.output = m.replica.Drain()
 	m.invariantChecker.Drained(m.diskIDs[m.self], m.replica, m.output)
 }
@@ -334,7 +336,7 @@ func (m *replicaServer) serveFetches(out *sim.Out) {
 
 // chosenEntriesIn returns the executed entries from slot span.Lo on, as many as fit in one message.
 func (m *replicaServer) chosenEntriesIn(span paxos.Span) []paxos.Entry {
-	l := &m.genesis.Limits
+	l := &m.genesisConfig.Limits
 	all := m.chosenEntries[span.Lo-m.snapshotSlot-1:]
 	all = all[:min(span.Len(), uint64(l.BatchEntries), uint64(len(all)))]
 	bytes := 0

@@ -97,29 +97,29 @@ func (m *replicaServer) memberChangeDone() bool {
 	}
 	return now.Voters() == m.pendingMemberChange.members &&
 		m.replica.Era().Era > m.pendingMemberChange.baseConfigNumber ||
-		m.hasExactMembers(m.pendingMemberChange.members)
+		m.membershipEquals(m.pendingMemberChange.members)
 }
 
-// hasExactMembers reports whether the newest configuration consists of exactly these nodes, with
+// membershipEquals reports whether the newest configuration consists of exactly these nodes, with
 // their current disks.
-func (m *replicaServer) hasExactMembers(set paxos.NodeSet) bool {
+func (m *replicaServer) membershipEquals(set paxos.NodeSet) bool {
 	now := m.replica.Era().Members
 	if now.Voters() != set {
 		return false
 	}
 	for n := set.Next(0); n != paxos.NoNode; n = set.Next(n + 1) {
-		if m.diskIDForConfig(n) != now.Disk(n) {
+		if m.diskIDForNewConfig(n) != now.Disk(n) {
 			return false
 		}
 	}
 	return true
 }
 
-// diskIDForConfig returns the disk ID that a new configuration should list for node n. It returns
-// the node's latest disk only if the node has nearly caught up, because the cluster would otherwise
-// have to wait for its votes (B-44, B-47). Until then it returns the disk in the current
+// diskIDForNewConfig returns the disk ID that a new configuration should list for node n. It
+// returns the node's latest disk only if the node has nearly caught up, because the cluster would
+// otherwise have to wait for its votes (B-44, B-47). Until then it returns the disk in the current
 // configuration, or zero if n is not a member.
-func (m *replicaServer) diskIDForConfig(n paxos.NodeID) paxos.DiskID {
+func (m *replicaServer) diskIDForNewConfig(n paxos.NodeID) paxos.DiskID {
 	if d := m.diskIDs[n]; d != (paxos.DiskID{}) && (m.isCaughtUp(n) || n == paxos.NodeID(m.self)) {
 		return d
 	}
@@ -130,12 +130,12 @@ func (m *replicaServer) diskIDForConfig(n paxos.NodeID) paxos.DiskID {
 // reconfigure proposes a configuration with the given members, provided that this server is the
 // leader and knows a disk ID for each of them.
 func (m *replicaServer) reconfigure(set paxos.NodeSet) {
-	if m.replica.Role() != paxos.Leader || m.hasExactMembers(set) {
+	if m.replica.Role() != paxos.Leader || m.membershipEquals(set) {
 		return
 	}
 	var voters []paxos.Member
 	for n := set.Next(0); n != paxos.NoNode; n = set.Next(n + 1) {
-		disk := m.diskIDForConfig(n)
+		disk := m.diskIDForNewConfig(n)
 		if disk == (paxos.DiskID{}) {
 			return
 		}
@@ -154,7 +154,7 @@ func (m *replicaServer) isCaughtUp(n paxos.NodeID) bool {
 		return true // a witness keeps no log, so it cannot lag
 	}
 	prefix, lately := m.replica.Heard(n)
-	return lately && prefix+paxos.Slot(m.genesis.Limits.Window) >= m.replica.Prefix()
+	return lately && prefix+paxos.Slot(m.genesisConfig.Limits.Window) >= m.replica.Prefix()
 }
 
 // nodeNames returns the names of the nodes in set, separated by spaces.

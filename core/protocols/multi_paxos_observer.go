@@ -27,18 +27,18 @@ type replicaObserver interface {
 type witnessStepQueue struct {
 	disk          *sim.Disk
 	diskWipeCount int
-	pending       []witnessStep
+	pending       []witnessStepResult
 }
 
-type witnessStep struct {
-	storageAfter   []byte  // the witness's whole storage after the step
-	lsn            sim.LSN // the write that stores those rows
-	votes          [][]byte
-	promisedBallot paxos.Ballot
-	replies        []byte
+type witnessStepResult struct {
+	storageContents []byte  // the witness's whole storage after the step
+	lsn             sim.LSN // the write that stores those rows
+	votes           [][]byte
+	promisedBallot  paxos.Ballot
+	replies         []byte
 }
 
-func (w *witnessStepQueue) isDurable(s *witnessStep) bool {
+func (w *witnessStepQueue) isDurable(s *witnessStepResult) bool {
 	switch {
 	case w.disk.Wipes() != w.diskWipeCount:
 		return true // the old disk takes no further steps, so counting too many does no harm
@@ -46,7 +46,7 @@ func (w *witnessStepQueue) isDurable(s *witnessStep) bool {
 		return s.lsn <= w.disk.Durable() // the same holds after a crash with a damaged disk
 	}
 	// After a crash, only the contents show which writes have survived.
-	return bytes.Equal(s.storageAfter, w.disk.Field(diskFieldSnapshot))
+	return bytes.Equal(s.storageContents, w.disk.Field(diskFieldSnapshot))
 }
 
 // reportDurableSteps passes the steps that have become durable to o.
@@ -66,7 +66,7 @@ func (w *witnessStepQueue) reportDurableSteps(o replicaObserver) {
 func (m *replicaServer) stepReplica(now paxos.Time, msg *paxos.Message) (again bool) {
 	again = m.replica.Receive(now, msg)
 	if m.observer != nil {
-		m.witnessStepQueue.reportDurableSteps(m.observer)
+		m.unreportedWitnessSteps.reportDurableSteps(m.observer)
 		observed := *msg // without this copy, every message would escape to the heap
 		m.observer.Stepped(m.diskIDs[m.self], m.diskIDs[msg.From], now, &observed)
 	}

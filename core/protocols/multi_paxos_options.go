@@ -123,7 +123,7 @@ func (e *multiPaxosCluster) parseQuorumOption(o Options) error {
 	case e.acceptQuorum < 1 || e.acceptQuorum > len(e.servers):
 		return Error("accept-quorum must be between 1 and the number of servers")
 	}
-	e.genesis.Prepare, e.genesis.Accept = e.quorumSizes(len(e.servers))
+	e.genesisConfig.Prepare, e.genesisConfig.Accept = e.quorumSizes(len(e.servers))
 	return nil
 }
 

@@ -21,7 +21,7 @@ type pendingRead struct {
 	confirmationRound uint64   // 0 once the index is known
 	readIndex         paxos.Slot
 
-	preconfirmedBallot paxos.Ballot // not 0 if the index came from Replica.ReadFor
+	followerConfirmedBallot paxos.Ballot // not 0 if the index came from Replica.ReadFor
 }
 
 // isRead reports whether command v is answered without a slot.
@@ -83,7 +83,7 @@ func (m *replicaServer) onReadIndex(s *sim.Message) {
 	if m.isRead(s.V) && s.Seq >= 0 {
 		m.pendingReads = append(m.pendingReads,
 			pendingRead{command: s.V, originServer: m.self, readIndex: paxos.Slot(s.Seq),
-				preconfirmedBallot: leaderConfirmationBallot(s)})
+				followerConfirmedBallot: leaderConfirmationBallot(s)})
 	}
 }
 
@@ -96,7 +96,7 @@ func (m *replicaServer) answerReads(out *sim.Out) {
 		}
 		// A new leader may never fill the slot of an index that was not chosen.
 		return ready ||
-			r.preconfirmedBallot != 0 && r.preconfirmedBallot != m.replica.Ballot() &&
+			r.followerConfirmedBallot != 0 && r.followerConfirmedBallot != m.replica.Ballot() &&
 				r.readIndex > m.replica.Prefix()
 	})
 }
@@ -104,7 +104,7 @@ func (m *replicaServer) answerReads(out *sim.Out) {
 // answerRead answers read v from the state of this server.
 func (m *replicaServer) answerRead(v sim.Value, out *sim.Out) {
 	shown := m.history
-	if m.readRepliesOmitState {
+	if m.readsReturnOnlyValue {
 		shown = 0
 	}
 	m.replyRead(v, shown, out)
@@ -115,8 +115,8 @@ func (m *replicaServer) encodeReadState(dst []byte) []byte {
 		dst = append(dst, '<', byte(r.originServer))
 		dst = appendUint64(appendUint64(dst, r.confirmationRound), uint64(r.readIndex))
 		dst = append(dst, m.runConfig.Log.Names.Bytes(r.command)...)
-		if r.preconfirmedBallot != 0 {
-			dst = appendUint64(dst, uint64(r.preconfirmedBallot))
+		if r.followerConfirmedBallot != 0 {
+			dst = appendUint64(dst, uint64(r.followerConfirmedBallot))
 		}
 	}
 	return dst

@@ -25,7 +25,7 @@ expect leader S1
 
 // A crash may preserve a pending record but not the snapshot that was written after it. The vote in
 // that record then counts, so it must appear in the trace.
-func TestDurableVoteIsTracedEvenIfACrashLosesTheNextSnapshot(t *testing.T) {
+func TestVoteThatSurvivesACrashAppearsInTheTrace(t *testing.T) {
 	meets(t, `protocol multi-paxos snapshot=1
 servers S1..S4
 clients C3

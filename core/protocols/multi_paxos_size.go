@@ -17,16 +17,16 @@ func (m *replicaServer) entryData(v sim.Value) []byte {
 	if size == len(text) {
 		return text
 	}
-	if m.paddedPayloads[v] == nil {
+	if m.paddedPayloadByCommand[v] == nil {
 		data := append(make([]byte, 0, size), text...)[:size]
 		// Repeat the text after the zero that ends it, so that a mix-up of two payloads shows. With
 		// rules=0, the padding is all zeros, on which the hashes of existing runs depend.
-		for n := len(text) + 1; m.progressRulesVersion > 0 && n < size; n *= 2 {
+		for n := len(text) + 1; m.livenessRulesVersion > 0 && n < size; n *= 2 {
 			copy(data[n:], data[:n])
 		}
-		m.paddedPayloads[v] = data
+		m.paddedPayloadByCommand[v] = data
 	}
-	return m.paddedPayloads[v]
+	return m.paddedPayloadByCommand[v]
 }
 
 // entryText returns the text of the command in an entry.

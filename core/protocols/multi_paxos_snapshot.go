@@ -18,7 +18,7 @@ type storedSnapshot struct {
 	lastSlot         paxos.Slot // the last slot that it covers
 	bytes            []byte     // without the header
 	receivedBytes    []byte     // snapshot received from a peer that is not durable yet
-	receivedWriteLSN sim.LSN    // disk position of receivedBytes
+	receivedBytesLSN sim.LSN    // disk position of receivedBytes
 }
 
 // snapshotIfDue writes a snapshot if it is time for one, and drops the part of the log that it
@@ -118,13 +118,13 @@ func (m *replicaServer) onSnapshot(b []byte, out *sim.Out) {
 		return
 	}
 	m.snapshot.receivedBytes = append([]byte(nil), b...)
-	m.snapshot.receivedWriteLSN = m.storeSnapshot(out, b, 0)
+	m.snapshot.receivedBytesLSN = m.storeSnapshot(out, b, 0)
 }
 
 // installReceivedSnapshot installs a peer's snapshot that has become durable.
 func (m *replicaServer) installReceivedSnapshot(to sim.LSN, now paxos.Time, out *sim.Out) {
 	b := m.snapshot.receivedBytes
-	if b == nil || to < m.snapshot.receivedWriteLSN {
+	if b == nil || to < m.snapshot.receivedBytesLSN {
 		return
 	}
 	m.drainOutput(now, out)

@@ -41,11 +41,11 @@ func (m *replicaServer) logDisplayText() sim.Value {
 	now := logDisplayCache{m.replica.Prefix(), m.snapshotSlot, m.replica.Written(),
 		m.logDisplayCache.text}
 	if now != m.logDisplayCache {
-		known := len(m.inspection.displayedMemberChanges)
+		known := len(m.displayState.displayedMemberChanges)
 		m.encodeBuf = m.appendLogText(m.encodeBuf[:0], now.chosenPrefix)
 		now.text = m.runConfig.Log.Names.OfBytes(m.encodeBuf)
-		for i := known; i < len(m.inspection.displayedMemberChanges); i++ {
-			m.inspection.displayedMemberChanges[i].logText = now.text
+		for i := known; i < len(m.displayState.displayedMemberChanges); i++ {
+			m.displayState.displayedMemberChanges[i].logText = now.text
 		}
 		m.logDisplayCache = now
 	}
@@ -67,10 +67,11 @@ func (m *replicaServer) appendLogText(dst []byte, prefix paxos.Slot) []byte {
 		if b := m.replica.Accepted(s, &e); b != 0 {
 			text = m.runConfig.Log.Names.Text(m.entryValue(&e))
 			if e.Kind == paxos.Configure {
-				m.inspection.displayedMemberChanges = append(m.inspection.displayedMemberChanges,
+				m.displayState.displayedMemberChanges = append(
+					m.displayState.displayedMemberChanges,
 					displayedMemberChange{slot: s, ballot: b,
-						occurrenceInText: bytes.Count(dst, []byte(text)),
-						chosen:           s <= prefix || b == paxos.Certain})
+						logTextMatchIndex: bytes.Count(dst, []byte(text)),
+						chosen:            s <= prefix || b == paxos.Certain})
 			}
 		}
 		if text == "" && s > prefix {

@@ -32,8 +32,8 @@ func serversListedInOption(p *sim.Place, o Options, option string) (set paxos.No
 	return set
 }
 
-// A voucher is the body of a forwarded read, and of the reply to it. It holds the result of
-// Replica.Vouch, and the follower's incarnation and disk.
+// A leader confirmation is the body of a forwarded read, and of the reply to it. It holds the
+// result of Replica.Vouch, and the follower's incarnation and disk.
 const leaderConfirmationBytes = 8 + 2 + len(paxos.DiskID{})
 
 // encodeLeaderConfirmation returns the body for a read that this server forwards now, or nil.
@@ -52,7 +52,7 @@ func (m *replicaServer) encodeLeaderConfirmation() []byte {
 	return m.encodeBuf
 }
 
-// leaderConfirmationBallot returns the ballot of the voucher in s, or 0 if s has none.
+// leaderConfirmationBallot returns the ballot of the confirmation in s, or 0 if s has none.
 func leaderConfirmationBallot(s *sim.Message) paxos.Ballot {
 	if len(s.Body) != leaderConfirmationBytes {
 		return 0
@@ -60,9 +60,9 @@ func leaderConfirmationBallot(s *sim.Message) paxos.Ballot {
 	return paxos.Ballot(binary.LittleEndian.Uint64(s.Body))
 }
 
-// answerPreconfirmedRead sends the index for a forwarded read at once, and reports whether it
+// trySendReadIndex sends the index for a forwarded read at once, and reports whether it
 // could.
-func (m *replicaServer) answerPreconfirmedRead(s *sim.Message, out *sim.Out) bool {
+func (m *replicaServer) trySendReadIndex(s *sim.Message, out *sim.Out) bool {
 	b := leaderConfirmationBallot(s)
 	if b == 0 {
 		return false

@@ -19,8 +19,8 @@ func (e *multiPaxosCluster) parseWitnessOptions(p *sim.Place, o Options) error {
 		return Error("witness must name the last of three servers")
 	}
 	e.witnesses = e.witnesses.With(paxos.NodeID(n))
-	e.genesis.Founders[n] = paxos.WitnessDisk(0)
-	e.witnessCapacityBytes = 4 * e.genesis.Limits.WindowBytes
+	e.genesisConfig.Founders[n] = paxos.WitnessDisk(0)
+	e.witnessCapacityBytes = 4 * e.genesisConfig.Limits.WindowBytes
 	if text := o.Word("keep"); text != "N" {
 		e.witnessCapacityBytes = int(parseNumber(text))
 	}
@@ -98,12 +98,12 @@ func (w *witnessServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	m := &w.messageSender
 	switch in.Kind {
 	case sim.Boot:
-		m.witnessStepQueue.reportDurableSteps(m.observer)
-		m.witnessStepQueue = witnessStepQueue{disk: in.Disk, diskWipeCount: in.Disk.Wipes()}
+		m.unreportedWitnessSteps.reportDurableSteps(m.observer)
+		m.unreportedWitnessSteps = witnessStepQueue{disk: in.Disk, diskWipeCount: in.Disk.Wipes()}
 		m.diskIDs[m.self] = paxos.WitnessDisk(uint64(in.Disk.Wipes()))
 		w.storedRecords = append([]byte(nil), in.Disk.Field(diskFieldSnapshot)...)
 		var err error
-		w.witness, err = paxos.OpenWitness(m.genesis.Limits, m.witnessCapacityBytes, w)
+		w.witness, err = paxos.OpenWitness(m.genesisConfig.Limits, m.witnessCapacityBytes, w)
 		if err != nil {
 			panic("protocols: cannot open the witness from its stored rows: " + err.Error())
 		}
@@ -141,8 +141,8 @@ func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
 		out.Accept(m.ballotNumbering.toNumber(v.ballot), int64(v.slot), v.value)
 	}
 	if m.observer != nil {
-		m.witnessStepQueue.pending = append(m.witnessStepQueue.pending,
-			witnessStep{w.storedRecords, w.lastWriteLSN, w.voteRecords, w.witness.Promised(),
+		m.unreportedWitnessSteps.pending = append(m.unreportedWitnessSteps.pending,
+			witnessStepResult{w.storedRecords, w.lastWriteLSN, w.voteRecords, w.witness.Promised(),
 				answers})
 	}
 	w.storageDirty, w.untracedVotes, w.voteRecords = false, w.untracedVotes[:0], nil

@@ -34,7 +34,7 @@ expect sent beat S2 -> S3 < 10
 `)
 }
 
-func TestPartitionedReplicasDoNotCompeteForTheWitness(t *testing.T) {
+func TestPartitionCausesNoElectionIfBothReplicasReachTheWitness(t *testing.T) {
 	requirePassed(t, witnessScenario("")+`at 1s cut S1 -> S2
 at 1s cut S2 -> S1
 at 1s C1 sends b1..b20 to S1
@@ -60,7 +60,7 @@ func TestReplicaCatchesUpFromTheWitnessAlone(t *testing.T) {
 		"expect S2.executed = 41\nexpect order\n")
 }
 
-func TestReplicaWaitsForEntriesTheWitnessDiscarded(t *testing.T) {
+func TestLaggingReplicaWaitsForItsPeerIfTheWitnessLacksEntries(t *testing.T) {
 	requirePassed(t, witnessScenario("keep=300")+inTurn+`at 4s expect S2.executed < 21
 at 4s expect rounds < 2
 at 4s restart S1

@@ -47,7 +47,7 @@ var paxosProtocol = Protocol{
 	Rows: []Row{promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow,
 		proposalNumberDisplayRow, proposedValueDisplayRow, decidedDisplayRow, chosenValueDisplayRow,
 		viewDisplayRow, primaryDisplayRow, replyDisplayRow},
-	Tables: paxosVariablesByNotation,
+	Tables: displayedVariablesByNotation,
 	Timers: []string{"retry", "phase", "backoff", "start"},
 	Fields: []string{"promised", "accepted", "n", "value"},
 	Checks: []string{"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
@@ -65,10 +65,10 @@ var paxosProtocol = Protocol{
 	Open: openPaxosProtocol,
 }
 
-// paxosVariablesByNotation lists the state variables that the state table shows in each notation,
-// indexed like [Vocabularies]. Each notation comes from an introduction to Paxos, and shows only
-// the variables that its author uses (scenarios K-15, L-19, E-28, M-49).
-var paxosVariablesByNotation = [6][]string{
+// displayedVariablesByNotation lists the state variables that the state table shows in each
+// notation, indexed like [Vocabularies]. Each notation comes from an introduction to Paxos, and
+// shows only the variables that its author uses (scenarios K-15, L-19, E-28, M-49).
+var displayedVariablesByNotation = [6][]string{
 	1: {"accepted", "accepted_value", "promised", "done"},
 	2: {"promised", "accepted", "accepted_value", "value"},
 	3: {"promised", "accepted", "accepted_value", "value"},

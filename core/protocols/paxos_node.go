@@ -10,22 +10,22 @@ import (
 // every prepare waits in the outbox until the record that it depends on is durable (B-01).
 type paxosNode struct {
 	singleDecreeNode
-	members       *paxos.Members
-	acceptor      *paxos.Acceptor // nil if the node is not an acceptor
-	proposer      *paxos.Proposer
-	learner       *paxos.Learner
-	outbox        *paxos.Outbox
-	replyAfterLSN sim.LSN // record that must be durable before the acceptor answers
+	members          *paxos.Members
+	acceptor         *paxos.Acceptor // nil if the node is not an acceptor
+	proposer         *paxos.Proposer
+	learner          *paxos.Learner
+	outbox           *paxos.Outbox
+	acceptorStateLSN sim.LSN // record that must be durable before the acceptor answers
 
 	proposedValue     sim.Value // the value proposed in its current ballot
 	proposedEntry     paxos.Entry
-	askedToAccept     paxos.NodeSet // acceptors that were sent an accept in this ballot
+	acceptSentTo      paxos.NodeSet // acceptors that were sent an accept in this ballot
 	highestSeenBallot paxos.Ballot  // highest ballot of any message
 	highestUsedBallot paxos.Ballot  // highest ballot that it has used, even before a restart
 	leading           bool
 	decodedEntries    [1]paxos.Entry
 	encodeBuf         []byte
-	nodeToReuse       *paxosNode // a node of an earlier run whose memory is reused, or nil
+	recycledNode      *paxosNode // a node of an earlier run whose memory is reused, or nil
 }
 
 // placeholderClientID is the client ID in every entry, so that two entries are equal whenever their
@@ -41,8 +41,8 @@ func (a *paxosNode) createRoles() {
 	}
 	limits := paxos.OneSlot(maxValueBytes)
 	self, role := paxos.NodeID(a.self), a.runConfig.Roles[a.self]
-	old := a.nodeToReuse
-	if a.nodeToReuse = nil; old == nil {
+	old := a.recycledNode
+	if a.recycledNode = nil; old == nil {
 		old = &paxosNode{}
 	}
 	if role&sim.Acceptor != 0 {
@@ -73,8 +73,8 @@ func (a *paxosNode) createRoles() {
 // learner. If old never created them, it reuses the memory that old had inherited.
 func (a *paxosNode) Inherit(old sim.Process) {
 	if x, ok := old.(*paxosNode); ok {
-		if a.nodeToReuse = x; x.learner == nil {
-			a.nodeToReuse = x.nodeToReuse
+		if a.recycledNode = x; x.learner == nil {
+			a.recycledNode = x.recycledNode
 		}
 	}
 }
@@ -109,7 +109,7 @@ func (a *paxosNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Durable:
 		a.outbox.Persisted(paxos.LSN(in.LSN))
 	case sim.Propose, sim.Lead:
-		refusal = a.onLeadRequest(in, out)
+		refusal = a.onRequestToLead(in, out)
 	case sim.Suspect, sim.Trust:
 		a.onFailureDetector(in, out)
 	default:
@@ -126,8 +126,8 @@ func (a *paxosNode) boot(d *sim.Disk) {
 		// lead again (B-11).
 		a.acceptor, a.proposer = nil, nil
 	}
-	a.replyAfterLSN = d.Last()
-	a.outbox.Persisted(paxos.LSN(a.replyAfterLSN))
+	a.acceptorStateLSN = d.Last()
+	a.outbox.Persisted(paxos.LSN(a.acceptorStateLSN))
 	if a.acceptor != nil {
 		a.restoreAcceptor(d)
 		a.highestSeenBallot = a.acceptor.Promised()
@@ -267,7 +267,7 @@ func (a *paxosNode) rejectBallot(m *paxos.Message, out *sim.Out) {
 // (B-01).
 func (a *paxosNode) replyWhenDurable(m *paxos.Message, out *sim.Out) {
 	if !out.Kept() || !a.isInOutbox(m) {
-		a.outbox.Hold(m, paxos.LSN(a.replyAfterLSN))
+		a.outbox.Hold(m, paxos.LSN(a.acceptorStateLSN))
 	}
 }
 
@@ -286,7 +286,7 @@ func (a *paxosNode) isInOutbox(m *paxos.Message) bool {
 
 func (a *paxosNode) writeRecord(out *sim.Out, field uint8, rec *paxos.Record) {
 	a.encodeBuf = paxos.AppendRecord(a.encodeBuf[:0], rec)
-	a.replyAfterLSN = out.Write(field, a.encodeBuf)
+	a.acceptorStateLSN = out.Write(field, a.encodeBuf)
 }
 
 // sendDurableMessages sends the queued messages whose records are durable. Promises and accepts are

@@ -26,13 +26,16 @@ func (a *paxosNode) usedBallotAtLeast(n int64) bool {
 	return a.ballotNumbering.toBallot(n, a.self) <= a.highestUsedBallot
 }
 
-func (a *paxosNode) checkBallot(n int64) string { return a.ballotNumbering.checkNumber(n, a.self) }
+func (a *paxosNode) checkBallot(n int64) string {
+	return a.ballotNumbering.checkNodeMayUse(n, a.self)
+}
 
 // beginRound starts phase 1 with proposal number n. If n is sim.NoNumber, it uses this node's next
 // number above all that it has seen.
 func (a *paxosNode) beginRound(n int64, out *sim.Out) {
 	if n == sim.NoNumber {
-		n = a.ballotNumbering.nextUnclaimed(max(a.highestSeenBallot, a.highestUsedBallot), a.self)
+		n = a.ballotNumbering.nextUnclaimedNumber(
+			max(a.highestSeenBallot, a.highestUsedBallot), a.self)
 	}
 	if a.leading {
 		a.leading = false
@@ -43,7 +46,7 @@ func (a *paxosNode) beginRound(n int64, out *sim.Out) {
 		panic("protocols: a proposer's new ballot is not higher than its previous one")
 	}
 	a.highestUsedBallot, a.highestSeenBallot = b, max(a.highestSeenBallot, b)
-	a.proposedValue, a.askedToAccept = 0, 0
+	a.proposedValue, a.acceptSentTo = 0, 0
 	// The prepares wait until this record is durable. Otherwise the node could crash, reuse the
 	// number, and count replies to its earlier prepares (B-15).
 	lsn := out.Write(diskFieldUsedBallot, appendUint64(nil, uint64(b)))
@@ -101,11 +104,11 @@ func (a *paxosNode) propose(out *sim.Out) {
 // sendAccept sends an accept to an acceptor, at most once per ballot.
 func (a *paxosNode) sendAccept(to sim.Node, out *sim.Out) {
 	var m paxos.Message
-	if a.askedToAccept.Has(paxos.NodeID(to)) ||
+	if a.acceptSentTo.Has(paxos.NodeID(to)) ||
 		!a.proposer.Accept(paxos.NodeID(to), 1, []paxos.Entry{a.proposedEntry}, &m) {
 		return
 	}
-	a.askedToAccept = a.askedToAccept.With(paxos.NodeID(to))
+	a.acceptSentTo = a.acceptSentTo.With(paxos.NodeID(to))
 	a.send(out, to, &m)
 }
 

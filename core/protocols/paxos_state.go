@@ -73,7 +73,7 @@ func (a *paxosNode) AppendState(dst []byte) []byte {
 	dst = a.learner.AppendState(dst)
 	dst = a.outbox.AppendState(dst)
 	for _, x := range [...]uint64{uint64(a.highestSeenBallot), uint64(a.highestUsedBallot),
-		uint64(a.askedToAccept), a.suspectedNodes} {
+		uint64(a.acceptSentTo), a.suspectedNodes} {
 		dst = appendUint64(dst, x)
 	}
 	for _, v := range append([]sim.Value{a.ownValue, a.proposedValue, a.chosenValue},

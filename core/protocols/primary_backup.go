@@ -23,7 +23,8 @@ var primaryBackupProtocol = Protocol{
 		{Name: "forward", Words: Words{"forward"}, Fields: []string{"v", "seq"}},
 		fieldlessMessageKind("ping"), fieldlessMessageKind("pong"), fieldlessMessageKind("claim"),
 		fieldlessMessageKind("yes"), fieldlessMessageKind("no")},
-	Rows:   []Row{primaryDisplayRow, newDisplayRow("alarm"), stateDisplayRow, replyDisplayRow},
+	Rows: []Row{primaryDisplayRow, newDisplayRow("alarm"), commandHistoryDisplayRow,
+		replyDisplayRow},
 	Timers: []string{"retry", "wait"},
 	Fields: []string{"started"},
 	Checks: append([]string{"one-primary"}, commandOrderChecks...),
@@ -63,7 +64,7 @@ const timerPingTimeout = timerClientRetry + 1
 
 const (
 	backupDisplayRowPrimary = iota
-	backupDisplayRowAlarm
+	backupDisplayRowSplitBrain
 	backupDisplayRowHistory
 	backupDisplayRowReply
 	backupDisplayRowMachine
@@ -231,5 +232,5 @@ func (b *primaryBackupServer) Rows(cells []sim.Cell) {
 	cells[backupDisplayRowHistory] = sim.HistoryCell(b.history)
 	b.machine.fillDisplayRows(cells[backupDisplayRowMachine:])
 	alarm := formatBool(b.sawTwoPrimaries)
-	cells[backupDisplayRowAlarm] = sim.ValueCell(b.runConfig.Log.Names.Of(alarm))
+	cells[backupDisplayRowSplitBrain] = sim.ValueCell(b.runConfig.Log.Names.Of(alarm))
 }

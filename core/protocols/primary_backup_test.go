@@ -52,7 +52,7 @@ expect leader 1
 `)
 }
 
-func TestTakeoverIsRefusedWhileThePrimaryIsTrusted(t *testing.T) { // K-11
+func TestBackupCannotTakeOverIfOnlyItSuspectsThePrimary(t *testing.T) { // K-11
 	passes(t, `protocol primary-backup majority=yes
 servers 0..2
 timeout 50ms

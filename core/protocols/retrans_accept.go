@@ -21,7 +21,8 @@ var retransmitAcceptProtocol = Protocol{
 			Doc: "what a server does when it suspects the other: continue alone (M-16), or " +
 				"nothing"},
 	},
-	Kinds:  []Kind{requestMsgKind, replyMsgKind, roundlessAcceptKind, roundlessAcceptedKind},
+	Kinds: []Kind{requestMsgKind, replyMsgKind,
+		ballotlessAcceptMsgKind, ballotlessAcceptedMsgKind},
 	Rows:   leaderAcceptProtocol.Rows,
 	Timers: leaderAcceptProtocol.Timers,
 	Checks: commandOrderChecks,
@@ -53,25 +54,25 @@ func (s *failoverServer) onFailureDetector(in *sim.Input, out *sim.Out) {
 		return
 	}
 	if len(s.servers) == 2 {
-		s.continueAlone(out)
+		s.continueWithoutPeer(out)
 	} else if !s.isLeader() && s.suspectedNodes>>s.leader&1 == 1 && s.nextLeader() == s.self {
 		s.takeOver(out)
 	}
 }
 
-// continueAlone makes this server continue without the other one. It stops sending accepts and
-// waiting for acknowledgments (M-16, M-24). That is unsafe if the other server is still alive
+// continueWithoutPeer makes this server continue without the other one. It stops sending accepts
+// and waiting for acknowledgments (M-16, M-24). That is unsafe if the other server is still alive
 // (M-27). Meling's slides on Paxos call this the Single Server Rule.
-func (s *failoverServer) continueAlone(out *sim.Out) {
+func (s *failoverServer) continueWithoutPeer(out *sim.Out) {
 	other := s.servers[0] + s.servers[1] - s.self
-	if s.runsAlone || s.suspectedNodes>>other&1 == 0 {
+	if s.runsWithoutPeer || s.suspectedNodes>>other&1 == 0 {
 		return
 	}
 	if !s.isLeader() {
 		s.leader = s.self
 		out.Lead(s.leaderID())
 	}
-	s.runsAlone = true
+	s.runsWithoutPeer = true
 	out.Stop(timerRetransmit)
 	s.executeLogUpTo(len(s.log), out)
 	s.proposeNext(out)

@@ -35,7 +35,7 @@ var numberedRoundsProtocol = Protocol{
 		acceptedMsgKind,
 		{Name: "chosen", Words: chosenMsgKind.Words, Fields: []string{"n", "v", "seq"}}},
 	Rows: []Row{promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow, leaderDisplayRow,
-		logDisplayRow, stateDisplayRow, replyDisplayRow},
+		logDisplayRow, commandHistoryDisplayRow, replyDisplayRow},
 	Tables: [6][]string{5: {"promised", "accepted", "accepted_value", "log", "state", "answer"}},
 	Timers: leaderAcceptProtocol.Timers,
 	Checks: append([]string{"chosen-once", "valid", "learn", "promise", "unique", "safe-proposal",
@@ -72,17 +72,17 @@ const (
 	roundDisplayRowMachine
 )
 
-// roundsSettings holds the state that all servers of one run share.
-type roundsSettings struct {
-	servers           []sim.Node
-	ballotNumbering   *ballotNumbering
-	promiseReportRule string
-	learnRule         string
-	retransmitAfter   sim.Range
+// roundsProtocolSettings holds the state that all servers of one run share.
+type roundsProtocolSettings struct {
+	servers            []sim.Node
+	ballotNumbering    *ballotNumbering
+	votesInPromiseRule string
+	learnRule          string
+	retransmitAfter    sim.Range
 }
 
 func openRoundsProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	r := &roundsSettings{servers: p.With(sim.Server), promiseReportRule: o.Word("promise"),
+	r := &roundsProtocolSettings{servers: p.With(sim.Server), votesInPromiseRule: o.Word("promise"),
 		learnRule:       o.Word("learn"),
 		retransmitAfter: parseDelay(retransmitAcceptProtocol.Options[0].Values[0]).timeRange}
 	if len(r.servers) < 2 || len(p.With(sim.Proposer)) != len(r.servers) {
@@ -98,7 +98,8 @@ func openRoundsProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, er
 			c.sendsToOneServer = true
 			return &replyDisplayingClient{c, roundDisplayRowReply}
 		}
-		return &roundsServer{commandExecutor: newCommandExecutor(p, n), roundsSettings: r, self: n,
+		return &roundsServer{commandExecutor: newCommandExecutor(p, n),
+			roundsProtocolSettings: r, self: n,
 			promisedRound:    1,
 			roundLeaderState: roundLeaderState{followerNextSeq: make([]int64, len(p.Nodes))}}
 	}, nil
@@ -109,7 +110,7 @@ func openRoundsProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, er
 // crashed server must stay down.
 type roundsServer struct {
 	*commandExecutor
-	*roundsSettings
+	*roundsProtocolSettings
 	self           sim.Node
 	promisedRound  int64       // highest round promised
 	log            []slotVotes // by sequence number, from 1, without a gap
@@ -131,12 +132,12 @@ type slotVotes struct {
 }
 
 // roundOwner returns the server that may lead round n.
-func (r *roundsSettings) roundOwner(n int64) sim.Node {
+func (r *roundsProtocolSettings) roundOwner(n int64) sim.Node {
 	return r.ballotNumbering.owner(n, r.servers[0])
 }
 
 // isMajority reports whether more than half of the servers are in q.
-func (r *roundsSettings) isMajority(q *responderSet) bool {
+func (r *roundsProtocolSettings) isMajority(q *responderSet) bool {
 	return bits.OnesCount64(q.nodes)*2 > len(r.servers)
 }
 
@@ -153,7 +154,7 @@ func (s *roundsServer) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Suspect, sim.Trust:
 		s.onFailureDetector(in, out)
 	case sim.Lead:
-		return s.onLeadRequest(in.N, out)
+		return s.onRequestToLead(in.N, out)
 	case sim.Propose:
 		return s.onPropose(in, out)
 	case sim.Deliver:

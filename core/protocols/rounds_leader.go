@@ -28,13 +28,13 @@ type reportedVote struct {
 
 func (s *roundsServer) isLeader() bool { return s.phase1Done && s.round == s.promisedRound }
 
-// onLeadRequest starts round n at the scenario's request, or this server's next round if n is
+// onRequestToLead starts round n at the scenario's request, or this server's next round if n is
 // sim.NoNumber. A leader may restart its current round as long as it has not proposed anything in
 // it.
-func (s *roundsServer) onLeadRequest(n int64, out *sim.Out) string {
+func (s *roundsServer) onRequestToLead(n int64, out *sim.Out) string {
 	if n == sim.NoNumber {
-		n = s.ballotNumbering.nextAbove(max(s.promisedRound, s.round), s.self)
-	} else if why := s.ballotNumbering.checkNumber(n, s.self); why != "" {
+		n = s.ballotNumbering.nextNumberAbove(max(s.promisedRound, s.round), s.self)
+	} else if why := s.ballotNumbering.checkNodeMayUse(n, s.self); why != "" {
 		return why
 	} else if again := n == s.round && s.isLeader() && len(s.proposals) == 0; !again &&
 		n <= max(s.promisedRound, s.round) {
@@ -50,7 +50,7 @@ func (s *roundsServer) onLeadRequest(n int64, out *sim.Out) string {
 // starts a round for it if necessary.
 func (s *roundsServer) onPropose(in *sim.Input, out *sim.Out) string {
 	if !s.isLeader() || in.N != sim.NoNumber || in.Value == 0 {
-		if why := s.onLeadRequest(in.N, out); why != "" {
+		if why := s.onRequestToLead(in.N, out); why != "" {
 			return why
 		}
 	}
@@ -76,7 +76,7 @@ func (s *roundsServer) onFailureDetector(in *sim.Input, out *sim.Out) {
 	}
 	for _, n := range s.servers {
 		if n == s.self {
-			s.onLeadRequest(sim.NoNumber, out)
+			s.onRequestToLead(sim.NoNumber, out)
 		}
 		if s.suspectedNodes>>n&1 == 0 {
 			return
@@ -95,7 +95,7 @@ func (s *roundsServer) beginRound(n int64, out *sim.Out) {
 	out.Promise(n, sim.NoNumber)
 	// The leader is also an acceptor, so its own promise and accepted values count.
 	s.promises.add(s.self)
-	if s.promiseReportRule != "bare" {
+	if s.votesInPromiseRule != "bare" {
 		for i := s.executedCount; i < len(s.log); i++ {
 			s.noteReportedVote(int64(i+1), s.log[i].acceptedRound, s.log[i].acceptedValue)
 		}
@@ -132,8 +132,8 @@ func (s *roundsServer) addVotesToPromise(above int64, m *sim.Message) {
 	count := 0
 	for i := min(above, int64(len(s.log))); i < int64(len(s.log)); i++ {
 		l := &s.log[i]
-		own := s.promiseReportRule == "others" && s.roundOwner(l.acceptedRound) == s.self
-		if s.promiseReportRule == "bare" || l.acceptedRound == 0 || own {
+		own := s.votesInPromiseRule == "others" && s.roundOwner(l.acceptedRound) == s.self
+		if s.votesInPromiseRule == "bare" || l.acceptedRound == 0 || own {
 			continue
 		}
 		count++

@@ -58,7 +58,7 @@ func TestLeaderBasedProtocolsSurviveForgedMessages(t *testing.T) {
 
 // No matter when a crash, a message loss or a second leader occurs, the correct variants of the
 // rounds protocol keep commands in order and never choose two values.
-func TestCorrectVariantsOfTheRoundsProtocolAreSafeForAnyFaultTiming(t *testing.T) {
+func TestRoundsProtocolStaysSafeUnderCrashesAndCompetingLeaders(t *testing.T) {
 	for _, protocol := range []string{"rounds learn=all-to-all", "rounds learn=commit", "rounds"} {
 		n := 5
 		if protocol == "rounds" {

@@ -18,7 +18,7 @@ var serializerProtocol = Protocol{
 	Kinds: []Kind{requestMsgKind, replyMsgKind,
 		{Name: "forward", Words: Words{"forward"}, Fields: []string{"v", "seq"}},
 		{Name: "ack", Words: Words{"ack"}, Fields: []string{"seq"}}},
-	Rows:   []Row{stateDisplayRow, replyDisplayRow},
+	Rows:   []Row{commandHistoryDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
 	Checks: append(commandOrderChecks, "valid", "blocked"),
 	Acts:   Executes,
@@ -33,7 +33,7 @@ var serializerProtocol = Protocol{
 		return func(n sim.Node) sim.Process {
 			if p.Roles[n]&sim.Server == 0 {
 				c := newClient(p, servers[:1])
-				c.oneAtATime = true
+				c.sendsSequentially = true
 				return &replyDisplayingClient{c, clientDisplayRowReply}
 			}
 			return &serializerServer{commandExecutor: newCommandExecutor(p, n), self: n,
@@ -51,16 +51,16 @@ const (
 // uses the queue. Nothing is stored on disk.
 type serializerServer struct {
 	*commandExecutor
-	self           sim.Node
-	servers        []sim.Node
-	commandQueue   []sim.Value // the first command is being forwarded
-	forwardedSeq   int64       // number of the command that is being forwarded
-	awaitedServers []sim.Node  // servers that have not acknowledged that command
+	self               sim.Node
+	servers            []sim.Node
+	commandQueue       []sim.Value // the first command is being forwarded
+	inFlightCommandSeq int64       // number of the command that is being forwarded
+	serversYetToAck    []sim.Node  // servers that have not acknowledged that command
 }
 
 // Step implements sim.Process.
 func (s *serializerServer) Step(in *sim.Input, out *sim.Out) string {
-	return handleMessagesOnly(in, out, s.deliver,
+	return stepMessageDrivenServer(in, out, s.deliver,
 		"in this protocol the serializer only forwards commands, and the other servers execute "+
 			"them")
 }
@@ -75,10 +75,10 @@ func (s *serializerServer) deliver(m *sim.Message, out *sim.Out) {
 	case s.self != s.servers[0]:
 	case m.Kind == msgRequest && m.V != 0:
 		s.onRequest(m.V, out)
-	case m.Kind == msgSerializerAck && m.Seq == s.forwardedSeq && len(s.commandQueue) > 0:
+	case m.Kind == msgSerializerAck && m.Seq == s.inFlightCommandSeq && len(s.commandQueue) > 0:
 		// The sequence number matches, so this is not a delayed acknowledgment of an earlier
 		// command.
-		if s.awaitedServers = withoutNode(s.awaitedServers, m.From); len(s.awaitedServers) == 0 {
+		if s.serversYetToAck = withoutNode(s.serversYetToAck, m.From); len(s.serversYetToAck) == 0 {
 			s.completeCommand(out)
 		}
 	}
@@ -110,10 +110,10 @@ func (s *serializerServer) onRequest(v sim.Value, out *sim.Out) {
 // forwardNext executes the first command in the queue and forwards it to the other servers (line 2
 // of the pseudocode).
 func (s *serializerServer) forwardNext(out *sim.Out) {
-	s.forwardedSeq++
-	s.awaitedServers = withoutNode(s.servers, s.self)
+	s.inFlightCommandSeq++
+	s.serversYetToAck = withoutNode(s.servers, s.self)
 	s.execute(out, s.commandQueue[0], sim.NoNumber)
-	if len(s.awaitedServers) == 0 {
+	if len(s.serversYetToAck) == 0 {
 		s.completeCommand(out)
 		return
 	}
@@ -123,8 +123,8 @@ func (s *serializerServer) forwardNext(out *sim.Out) {
 
 func (s *serializerServer) forwardCommand(out *sim.Out) {
 	m := sim.NewMessage(msgSerializerForward)
-	m.V, m.Seq = s.commandQueue[0], s.forwardedSeq
-	out.Broadcast(s.awaitedServers, m)
+	m.V, m.Seq = s.commandQueue[0], s.inFlightCommandSeq
+	out.Broadcast(s.serversYetToAck, m)
 }
 
 // completeCommand runs when every server has executed the command. It answers the client and starts
@@ -140,8 +140,8 @@ func (s *serializerServer) completeCommand(out *sim.Out) {
 
 // AppendState implements sim.Process.
 func (s *serializerServer) AppendState(dst []byte) []byte {
-	dst = appendUint64(append(s.encodeState(dst), '|'), uint64(s.forwardedSeq))
-	for _, n := range s.awaitedServers {
+	dst = appendUint64(append(s.encodeState(dst), '|'), uint64(s.inFlightCommandSeq))
+	for _, n := range s.serversYetToAck {
 		dst = append(dst, byte(n))
 	}
 	for _, v := range s.commandQueue {

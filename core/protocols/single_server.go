@@ -12,7 +12,7 @@ var singleServerProtocol = Protocol{
 	Title:  "One server",
 	Seeds:  []string{"A-M1"},
 	Kinds:  []Kind{requestMsgKind, replyMsgKind},
-	Rows:   []Row{stateDisplayRow, replyDisplayRow},
+	Rows:   []Row{commandHistoryDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
 	Checks: commandOrderChecks,
 	Acts:   Executes,
@@ -23,7 +23,7 @@ var singleServerProtocol = Protocol{
 		if len(servers) != 1 {
 			return nil, Error("single-server needs exactly one server: servers S1")
 		}
-		return unorderedNodeConstructor(p, servers), nil
+		return uncoordinatedNodeConstructor(p, servers), nil
 	},
 }
 
@@ -38,27 +38,27 @@ const (
 	serverDisplayRowMachine // the machine's own rows follow
 )
 
-// unorderedNodeConstructor returns the constructor of servers that execute each request on arrival,
-// and of their clients.
-func unorderedNodeConstructor(p *sim.Place, servers []sim.Node) func(sim.Node) sim.Process {
+// uncoordinatedNodeConstructor returns the constructor of servers that execute each request on
+// arrival, and of their clients.
+func uncoordinatedNodeConstructor(p *sim.Place, servers []sim.Node) func(sim.Node) sim.Process {
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server != 0 {
-			return &unorderedServer{commandExecutor: newCommandExecutor(p, n)}
+			return &uncoordinatedServer{commandExecutor: newCommandExecutor(p, n)}
 		}
 		return &replyDisplayingClient{newClient(p, servers), clientDisplayRowReply}
 	}
 }
 
-// unorderedServer executes each request on arrival. It keeps nothing on disk.
-type unorderedServer struct{ *commandExecutor }
+// uncoordinatedServer executes each request on arrival. It keeps nothing on disk.
+type uncoordinatedServer struct{ *commandExecutor }
 
 // Step implements sim.Process.
-func (s *unorderedServer) Step(in *sim.Input, out *sim.Out) string {
-	return handleMessagesOnly(in, out, s.deliver,
+func (s *uncoordinatedServer) Step(in *sim.Input, out *sim.Out) string {
+	return stepMessageDrivenServer(in, out, s.deliver,
 		"the server in this protocol only executes requests")
 }
 
-func (s *unorderedServer) deliver(m *sim.Message, out *sim.Out) {
+func (s *uncoordinatedServer) deliver(m *sim.Message, out *sim.Out) {
 	if m.Kind == msgRequest {
 		s.execute(out, m.V, sim.NoNumber)
 		s.reply(out, m.V)
@@ -66,10 +66,10 @@ func (s *unorderedServer) deliver(m *sim.Message, out *sim.Out) {
 }
 
 // AppendState implements sim.Process.
-func (s *unorderedServer) AppendState(dst []byte) []byte { return s.encodeState(dst) }
+func (s *uncoordinatedServer) AppendState(dst []byte) []byte { return s.encodeState(dst) }
 
 // Rows implements sim.Process.
-func (s *unorderedServer) Rows(cells []sim.Cell) {
+func (s *uncoordinatedServer) Rows(cells []sim.Cell) {
 	cells[serverDisplayRowHistory] = sim.HistoryCell(s.history)
 	s.machine.fillDisplayRows(cells[serverDisplayRowMachine:])
 }

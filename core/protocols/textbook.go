@@ -22,7 +22,7 @@ var textbookProtocol = Protocol{
 	Options:  slices.Concat(textbookBaseOptions(), paxosRuleOptions),
 	Kinds:    paxosProtocol.Kinds,
 	Rows:     paxosProtocol.Rows,
-	Tables:   paxosVariablesByNotation,
+	Tables:   displayedVariablesByNotation,
 	Timers:   paxosProtocol.Timers,
 	Fields:   paxosProtocol.Fields,
 	Checks:   paxosProtocol.Checks,
@@ -70,13 +70,13 @@ func openTextbookProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, 
 	}), nil
 }
 
-// nextAbove returns the lowest number of node self that is higher than seen, or its first number if
-// seen is sim.NoNumber.
-func (s *ballotNumbering) nextAbove(seen int64, self sim.Node) int64 {
+// nextNumberAbove returns the lowest number of node self that is higher than seen, or its first
+// number if seen is sim.NoNumber.
+func (s *ballotNumbering) nextNumberAbove(seen int64, self sim.Node) int64 {
 	if seen == sim.NoNumber {
-		return s.nextUnclaimed(0, self)
+		return s.nextUnclaimedNumber(0, self)
 	}
-	return s.nextUnclaimed(s.toBallot(seen, s.owner(seen, self)), self)
+	return s.nextUnclaimedNumber(s.toBallot(seen, s.owner(seen, self)), self)
 }
 
 // validBallotOrNone returns n if it is a possible proposal number, and sim.NoNumber otherwise.

@@ -21,7 +21,7 @@ type proposerIncarnation struct {
 // mayPromise reports whether the acceptor answers prepare(n) (Phase1b).
 func (a *acceptor) mayPromise(r *paxosRules, n int64, from proposerIncarnation) bool {
 	bound := a.promisedBallot
-	if r.prepareComparesAccepted {
+	if r.comparesPrepareToAccepted {
 		bound = a.acceptedBallot
 	}
 	switch {
@@ -83,7 +83,7 @@ func (t *textbookNode) onPrepare(m *sim.Message, out *sim.Out) {
 	}
 	// Deliberately wrong: with a single variable for both numbers, the accepted value now looks
 	// newer than it is (B-19).
-	if t.singleBallotVariable && a.acceptedValue != 0 && m.N > a.acceptedBallot {
+	if t.promiseRaisesAcceptedBallot && a.acceptedValue != 0 && m.N > a.acceptedBallot {
 		a.acceptedBallot = m.N
 		t.writeAccepted(out)
 	}
@@ -132,12 +132,12 @@ func (t *textbookNode) rejectBallot(m *sim.Message, out *sim.Out) {
 func (t *textbookNode) replyWhenDurable(
 	out *sim.Out, to sim.Node, m sim.Message, incarnation uint64, noNewPromise bool,
 ) {
-	lsn := t.replyAfterLSN
+	lsn := t.acceptorStateLSN
 	if t.repliesBeforeSync {
 		lsn = 0
 	}
 	h := outboxMessage{lsn: lsn, to: to, message: m, incarnation: incarnation,
-		noNewPromise: noNewPromise}
+		skipsPromiseTracing: noNewPromise}
 	if !out.Kept() || !t.isInOutbox(&h) {
 		t.sendWhenDurable(h)
 	}
@@ -148,7 +148,8 @@ func (t *textbookNode) isInOutbox(h *outboxMessage) bool {
 	for i := range t.outbox {
 		o := &t.outbox[i]
 		a, b := &o.message, &h.message
-		if o.to == h.to && o.incarnation == h.incarnation && o.noNewPromise == h.noNewPromise &&
+		if o.to == h.to && o.incarnation == h.incarnation &&
+			o.skipsPromiseTracing == h.skipsPromiseTracing &&
 			a.Kind == b.Kind && a.N == b.N && a.NA == b.NA && a.Max == b.Max &&
 			a.V == b.V && a.VA == b.VA {
 			return true
@@ -164,7 +165,7 @@ func (t *textbookNode) writePromised(out *sim.Out) {
 		t.encodeBuf = appendUint64(t.encodeBuf[:0], uint64(t.promisedBallot))
 		t.encodeBuf = append(appendUint64(t.encodeBuf, t.promisedTo.incarnation),
 			byte(t.promisedTo.node))
-		t.replyAfterLSN = out.Write(diskFieldPromised, t.encodeBuf)
+		t.acceptorStateLSN = out.Write(diskFieldPromised, t.encodeBuf)
 	}
 }
 
@@ -175,7 +176,7 @@ func (t *textbookNode) writeAccepted(out *sim.Out) {
 	if t.durableFields[durableFieldAccepted] || t.durableFields[durableFieldAcceptedValue] {
 		t.encodeBuf = appendUint64(t.encodeBuf[:0], uint64(t.acceptedBallot))
 		t.encodeBuf = append(t.encodeBuf, t.runConfig.Log.Names.Bytes(t.acceptedValue)...)
-		t.replyAfterLSN = out.Write(diskFieldAccepted, t.encodeBuf)
+		t.acceptorStateLSN = out.Write(diskFieldAccepted, t.encodeBuf)
 	}
 }
 

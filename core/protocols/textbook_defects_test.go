@@ -89,7 +89,7 @@ var defects = []struct{ id, options, steps, breaks string }{
 		"deliver accept P1 -> a2 a3\n", "chosen-once promise"},
 }
 
-func TestEachBrokenPaxosRuleFailsItsCounterexample(t *testing.T) {
+func TestEachInjectedPaxosBugCausesAViolation(t *testing.T) {
 	for _, d := range defects {
 		t.Run(d.id, func(t *testing.T) {
 			v, err := scenario.RunFile(parsed(t, d.id,
@@ -110,7 +110,7 @@ func breaking(checks string) (lines string) {
 	return lines
 }
 
-func TestCorrectPaxosPassesTheCounterexamplesForBrokenRules(t *testing.T) {
+func TestCorrectPaxosPassesScenariosThatExposeInjectedBugs(t *testing.T) {
 	for _, d := range defects {
 		for _, right := range []string{"paxos", "textbook", "textbook accept=equal keep=highest"} {
 			text := "protocol textbook " + d.options + "\n" + d.steps + breaking(d.breaks) +

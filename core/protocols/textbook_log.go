@@ -119,7 +119,7 @@ type textbookLogSettings struct {
 	membershipRule         string
 	campaignsOnTimeout     bool // servers start elections on their own after a timeout
 	ballotNumbering        *ballotNumbering
-	partialPromiseRule     string
+	multipartPromiseRule   string
 	gapFillRule            string
 	commitsStaleVotes      bool // a chosen message commits a value from any round (B-28)
 	executesOutOfOrder     bool // a slot is executed without waiting for earlier slots (B-29)
@@ -136,8 +136,8 @@ type textbookLogSettings struct {
 
 func openTextbookLogProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 	b := &textbookLogSettings{servers: p.With(sim.Server | sim.Spare),
-		partialPromiseRule: o.Word("parts"),
-		membershipRule:     o.Word("members"), campaignsOnTimeout: o.Word("elect") == "timeout",
+		multipartPromiseRule: o.Word("parts"),
+		membershipRule:       o.Word("members"), campaignsOnTimeout: o.Word("elect") == "timeout",
 		gapFillRule: o.Word("gaps"), commitsStaleVotes: o.Word("commit") == "any",
 		executesOutOfOrder: o.Word("execute") == "each", dedupRule: o.Word("once"),
 		dropsVotesOnPromise: o.Word("join") == "drop", stateLostInSnapshot: o.Word("snapshot"),

@@ -33,8 +33,8 @@ type proposal struct {
 // (B-15).
 func (s *logServer) campaign(n int64, out *sim.Out) string {
 	if n == sim.NoNumber {
-		n = s.ballotNumbering.nextAbove(s.highestSeenBallot, s.self)
-	} else if why := s.ballotNumbering.checkNumber(n, s.self); why != "" {
+		n = s.ballotNumbering.nextNumberAbove(s.highestSeenBallot, s.self)
+	} else if why := s.ballotNumbering.checkNodeMayUse(n, s.self); why != "" {
 		return why
 	} else if n <= s.highestSeenBallot {
 		return "the node has already seen a number at least this high"
@@ -83,7 +83,7 @@ func (s *logServer) onPromise(m *sim.Message, out *sim.Out) {
 	}
 	// Wait for all parts. A missing part may report a chosen value, whose slot would otherwise look
 	// free (B-24).
-	if s.partialPromiseRule == "all" && uint64(len(*got)) < max(messageIncarnation(m), 1) {
+	if s.multipartPromiseRule == "all" && uint64(len(*got)) < max(messageIncarnation(m), 1) {
 		return
 	}
 	s.promises.add(m.From)

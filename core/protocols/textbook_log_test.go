@@ -47,7 +47,7 @@ func TestTextbookMultiPaxosKeepsAgreementUnderFaults(t *testing.T) {
 	}
 }
 
-func TestEachBrokenMultiPaxosRuleFailsUnderSomeFaults(t *testing.T) {
+func TestEachInjectedMultiPaxosBugIsExposedByFaults(t *testing.T) {
 	for _, wrong := range []struct{ rule, breaks string }{{"parts=first", "chosen-once"},
 		{"gaps=compact", "chosen-once"}, {"commit=any", "agree"}, {"execute=each", "order"},
 		{"join=drop", "chosen-once"}, {"snapshot=no-votes", "chosen-once"},

@@ -23,19 +23,19 @@ type textbookNode struct {
 	incarnationWritten bool   // this incarnation has been recorded on disk
 	leading            bool
 
-	outbox        []outboxMessage
-	durableLSN    sim.LSN
-	replyAfterLSN sim.LSN // record that must be durable before the acceptor answers
-	encodeBuf     []byte
+	outbox           []outboxMessage
+	durableLSN       sim.LSN
+	acceptorStateLSN sim.LSN // record that must be durable before the acceptor answers
+	encodeBuf        []byte
 }
 
 // outboxMessage is an outgoing message that is waiting for a disk write to become durable.
 type outboxMessage struct {
-	lsn          sim.LSN
-	to           sim.Node
-	message      sim.Message
-	incarnation  uint64
-	noNewPromise bool // the reply makes no new promise, so none is recorded in the trace
+	lsn                 sim.LSN
+	to                  sim.Node
+	message             sim.Message
+	incarnation         uint64
+	skipsPromiseTracing bool // the reply makes no new promise, so none is recorded in the trace
 }
 
 // maxOutboxMessages limits the size of the outbox. A message that does not fit is dropped, as if
@@ -55,7 +55,7 @@ func (t *textbookNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Durable:
 		t.durableLSN = max(t.durableLSN, in.LSN)
 	case sim.Propose, sim.Lead:
-		refusal = t.onLeadRequest(in, out)
+		refusal = t.onRequestToLead(in, out)
 	case sim.Suspect, sim.Trust:
 		t.onFailureDetector(in, out)
 	default:
@@ -71,7 +71,7 @@ func (t *textbookNode) boot(d *sim.Disk) {
 	role := t.runConfig.Roles[t.self]
 	whole := d.Wipes() == 0 || t.votesAfterWipe
 	t.isAcceptor, t.isProposer = whole && role&sim.Acceptor != 0, whole && role&sim.Proposer != 0
-	t.replyAfterLSN, t.durableLSN = d.Last(), d.Last()
+	t.acceptorStateLSN, t.durableLSN = d.Last(), d.Last()
 	t.proposer = proposer{ballot: sim.NoNumber, adoptedBallot: sim.NoNumber}
 	t.restoreAcceptor(d)
 	t.highestSeenBallot, t.highestUsedBallot = t.promisedBallot, sim.NoNumber
@@ -141,7 +141,7 @@ func (t *textbookNode) sendDurableMessages(out *sim.Out) {
 		h := &t.outbox[n]
 		switch m := &h.message; m.Kind {
 		case msgPromise:
-			if !h.noNewPromise {
+			if !h.skipsPromiseTracing {
 				out.Promise(m.N, sim.NoNumber)
 			}
 			t.send(out, h.to, *m, h.incarnation)

@@ -11,7 +11,7 @@ type proposer struct {
 	accepts       responderSet
 	adoptedBallot int64     // highest number that a promise reported, sim.NoNumber if none
 	adoptedValue  sim.Value // the value reported with it
-	askedToAccept uint64    // set of acceptors that were sent an accept
+	acceptSentTo  uint64    // set of acceptors that were sent an accept
 	proposedValue sim.Value
 }
 
@@ -31,7 +31,7 @@ func (t *textbookNode) checkBallot(n int64) string {
 	if t.nonUniqueBallots && n == 0 {
 		return "ticket numbers start at 1"
 	}
-	return t.ballotNumbering.checkNumber(n, t.self)
+	return t.ballotNumbering.checkNodeMayUse(n, t.self)
 }
 
 // nextBallot returns the number for a new round: the node's lowest number that is higher than seen.
@@ -42,7 +42,7 @@ func (t *textbookNode) nextBallot(seen int64) int64 {
 	if t.nonUniqueBallots {
 		return max(seen, 0) + 1
 	}
-	return t.ballotNumbering.nextAbove(seen, t.self)
+	return t.ballotNumbering.nextNumberAbove(seen, t.self)
 }
 
 // beginRound starts phase 1 with proposal number n. If n is sim.NoNumber, it uses this node's next
@@ -163,10 +163,10 @@ func (t *textbookNode) propose(out *sim.Out) {
 
 // sendAccept sends an accept to an acceptor, at most once per round.
 func (t *textbookNode) sendAccept(to sim.Node, out *sim.Out) {
-	if t.askedToAccept>>to&1 == 1 {
+	if t.acceptSentTo>>to&1 == 1 {
 		return
 	}
-	t.askedToAccept |= 1 << to
+	t.acceptSentTo |= 1 << to
 	m := sim.NewMessage(msgAccept)
 	m.N, m.V = t.ballot, t.proposedValue
 	t.send(out, to, m, t.incarnation)

@@ -87,29 +87,29 @@ var paxosRuleOptions = []Option{
 
 // paxosRules holds the parsed values of the paxosRuleOptions options for one run.
 type paxosRules struct {
-	acceptRaisesPromise     bool
-	countsAcrossBallots     bool
-	promiseReportsVote      bool
-	prepareRule             string
-	prepareComparesAccepted bool
-	acceptRule              string
-	keepsHighestVote        bool
-	singleBallotVariable    bool
-	durableFields           [5]bool // written to disk or not, indexed like durableFieldNames
-	restoresPromiseFromVote bool
-	votesAfterWipe          bool
-	valueAdoptionRule       string
-	learnsFromPromises      bool
-	prepareQuorum           int
-	acceptQuorum            int
-	countsDuplicateReplies  bool
-	countsStalePromises     bool
-	checksIncarnation       bool
-	countsNacksAsAcks       bool
-	failsCommandOnNack      bool
-	repliesBeforeSync       bool
-	nonUniqueBallots        bool
-	ignoresLatePromises     bool // ignore promises that report a vote from this round or later
+	acceptRaisesPromise         bool
+	countsAcrossBallots         bool
+	promiseReportsVote          bool
+	prepareRule                 string
+	comparesPrepareToAccepted   bool
+	acceptRule                  string
+	keepsHighestVote            bool
+	promiseRaisesAcceptedBallot bool
+	durableFields               [5]bool // written to disk or not, indexed like durableFieldNames
+	restoresPromiseFromVote     bool
+	votesAfterWipe              bool
+	valueAdoptionRule           string
+	learnsFromPromises          bool
+	prepareQuorum               int
+	acceptQuorum                int
+	countsDuplicateReplies      bool
+	countsStalePromises         bool
+	checksIncarnation           bool
+	countsNacksAsAcks           bool
+	failsCommandOnNack          bool
+	repliesBeforeSync           bool
+	nonUniqueBallots            bool
+	ignoresLatePromises         bool // ignore promises that report a vote from this round or later
 }
 
 var durableFieldNames = [5]string{"n_h", "n_a", "v_a", "n", "value"}
@@ -125,32 +125,32 @@ const (
 
 func parsePaxosRules(o Options, acceptors int) paxosRules {
 	r := paxosRules{
-		acceptRaisesPromise:     o.Word("raises") == "yes" && o.Word("accept") != "literal",
-		countsAcrossBallots:     o.Word("count") == "across",
-		promiseReportsVote:      o.Word("report") == "yes",
-		prepareRule:             o.Word("answer"),
-		prepareComparesAccepted: o.Word("answer-against") == "accepted",
-		acceptRule:              o.Word("accept"),
-		keepsHighestVote:        o.Word("keep") == "highest",
-		singleBallotVariable:    o.Word("ballots") == "one",
-		restoresPromiseFromVote: o.Word("recall") == "both",
-		votesAfterWipe:          o.Word("wiped") == "votes",
-		valueAdoptionRule:       o.Word("adopt"),
-		learnsFromPromises:      o.Word("believe") == "yes",
-		countsDuplicateReplies:  o.Word("tally") == "messages",
-		countsStalePromises:     o.Word("stale") == "counted",
-		checksIncarnation:       o.Word("echo") == "yes",
-		countsNacksAsAcks:       o.Word("count-nack") == "yes",
-		failsCommandOnNack:      o.Word("refused") == "failed",
-		repliesBeforeSync:       o.Word("answers") == "early",
-		nonUniqueBallots:        o.Word("numbers") == "counter",
+		acceptRaisesPromise:         o.Word("raises") == "yes" && o.Word("accept") != "literal",
+		countsAcrossBallots:         o.Word("count") == "across",
+		promiseReportsVote:          o.Word("report") == "yes",
+		prepareRule:                 o.Word("answer"),
+		comparesPrepareToAccepted:   o.Word("answer-against") == "accepted",
+		acceptRule:                  o.Word("accept"),
+		keepsHighestVote:            o.Word("keep") == "highest",
+		promiseRaisesAcceptedBallot: o.Word("ballots") == "one",
+		restoresPromiseFromVote:     o.Word("recall") == "both",
+		votesAfterWipe:              o.Word("wiped") == "votes",
+		valueAdoptionRule:           o.Word("adopt"),
+		learnsFromPromises:          o.Word("believe") == "yes",
+		countsDuplicateReplies:      o.Word("tally") == "messages",
+		countsStalePromises:         o.Word("stale") == "counted",
+		checksIncarnation:           o.Word("echo") == "yes",
+		countsNacksAsAcks:           o.Word("count-nack") == "yes",
+		failsCommandOnNack:          o.Word("refused") == "failed",
+		repliesBeforeSync:           o.Word("answers") == "early",
+		nonUniqueBallots:            o.Word("numbers") == "counter",
 	}
 	r.prepareQuorum, r.acceptQuorum = parseQuorumSizes(o, acceptors)
 	for i, word := range durableFieldNames {
 		r.durableFields[i] = slices.Contains(o["disk"], word) || slices.Contains(o["disk"], "all")
 	}
 	r.ignoresLatePromises = r.acceptRaisesPromise && r.prepareRule != "at-least" &&
-		!r.prepareComparesAccepted && !r.countsStalePromises &&
+		!r.comparesPrepareToAccepted && !r.countsStalePromises &&
 		r.durableFields == [5]bool{true, true, true, true, true}
 	return r
 }

@@ -29,8 +29,8 @@ func (t *textbookNode) AppendState(dst []byte) []byte {
 		dst = appendUint64(dst, uint64(x))
 	}
 	for _, x := range [...]uint64{t.promisedTo.incarnation, uint64(t.promisedTo.node),
-		t.promises.nodes, t.accepts.nodes, t.askedToAccept, t.incarnation, t.suspectedNodes,
-		t.unsyncedWritesUpTo(t.replyAfterLSN)} {
+		t.promises.nodes, t.accepts.nodes, t.acceptSentTo, t.incarnation, t.suspectedNodes,
+		t.unsyncedWritesUpTo(t.acceptorStateLSN)} {
 		dst = appendUint64(dst, x)
 	}
 	if t.countsDuplicateReplies {

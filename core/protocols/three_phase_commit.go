@@ -64,7 +64,7 @@ func (s *atomicCommitSite) onFailureDetector(in *sim.Input, out *sim.Out) {
 	}
 	// Stop waiting for suspected sites: a crashed site cannot acknowledge the preCommit.
 	if s.isCoordinator && t.phase == txnPhasePreCommitted {
-		s.awaitedSites &^= s.suspectedNodes
+		s.sitesYetToReply &^= s.suspectedNodes
 		s.advancePhase(out, t)
 	}
 	if s.isCoordinator || s.suspectedNodes>>s.coordinator&1 == 0 {
@@ -81,11 +81,11 @@ func (s *atomicCommitSite) onFailureDetector(in *sim.Input, out *sim.Out) {
 
 // becomeCoordinator makes this site the coordinator of t.
 func (s *atomicCommitSite) becomeCoordinator(out *sim.Out, t *transaction) {
-	s.isCoordinator, s.awaitedSites = true, s.otherSites()&^s.suspectedNodes
+	s.isCoordinator, s.sitesYetToReply = true, s.otherSites()&^s.suspectedNodes
 	if t.phase == txnPhaseWaiting {
-		// This site has not seen a preCommit, so no site has committed. Clearing awaitedSites makes
-		// decide send the abort to all sites.
-		s.awaitedSites = 0
+		// This site has not seen a preCommit, so no site has committed. Clearing sitesYetToReply
+		// makes decide send the abort to all sites.
+		s.sitesYetToReply = 0
 		s.decide(out, t, txnPhaseAborted)
 		return
 	}

@@ -33,7 +33,7 @@ var ticketsProtocol = Protocol{
 		{Name: "execute", Words: Words{"execute"}, Fields: []string{}},
 		{Name: "no", Words: Words{"no"}, Fields: []string{"n", "max"}}},
 	Rows: []Row{promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow,
-		proposedValueDisplayRow, stateDisplayRow, replyDisplayRow},
+		proposedValueDisplayRow, commandHistoryDisplayRow, replyDisplayRow},
 	Tables: [6][]string{4: {"promised", "accepted_value", "accepted", "v", "state"}},
 	Timers: []string{"wait"},
 	Checks: []string{"agree", "chosen-once", "valid", "stable", "promise", "safe-proposal", "order",
@@ -55,7 +55,7 @@ const (
 )
 
 const (
-	ticketDisplayRowNewest = iota
+	ticketDisplayRowMaxIssued = iota
 	ticketDisplayRowStored
 	ticketDisplayRowCommand
 	ticketDisplayRowProposed
@@ -110,7 +110,7 @@ type ticketServer struct {
 
 // Step implements sim.Process.
 func (s *ticketServer) Step(in *sim.Input, out *sim.Out) string {
-	return handleMessagesOnly(in, out, s.deliver,
+	return stepMessageDrivenServer(in, out, s.deliver,
 		"servers in this protocol only issue tickets and store commands")
 }
 
@@ -181,7 +181,7 @@ func (s *ticketServer) AppendState(dst []byte) []byte {
 
 // Rows implements sim.Process.
 func (s *ticketServer) Rows(cells []sim.Cell) {
-	cells[ticketDisplayRowNewest] = sim.NumberCell(s.maxTicket)
+	cells[ticketDisplayRowMaxIssued] = sim.NumberCell(s.maxTicket)
 	cells[ticketDisplayRowStored] = sim.NumberCell(s.storedTicket)
 	cells[ticketDisplayRowCommand] = sim.ValueCell(s.storedCommand)
 	cells[ticketDisplayRowHistory] = sim.HistoryCell(s.history)

@@ -53,7 +53,7 @@ const (
 	timerCommitPhaseTimeout
 )
 
-var commitDisplayRows = []Row{stateDisplayRow, newDisplayRow("locks")}
+var commitDisplayRows = []Row{commandHistoryDisplayRow, newDisplayRow("locks")}
 
 const (
 	commitDisplayRowPhase = iota

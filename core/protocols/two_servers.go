@@ -13,7 +13,7 @@ var twoServersProtocol = Protocol{
 	Title:  "Two servers without ordering",
 	Seeds:  []string{"A-M2"},
 	Kinds:  []Kind{requestMsgKind, replyMsgKind},
-	Rows:   []Row{stateDisplayRow, replyDisplayRow},
+	Rows:   []Row{commandHistoryDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
 	Checks: commandOrderChecks,
 	Acts:   Executes,
@@ -24,6 +24,6 @@ var twoServersProtocol = Protocol{
 		if len(servers) != 2 {
 			return nil, Error("two-servers needs exactly two servers: servers S1 S2")
 		}
-		return unorderedNodeConstructor(p, servers), nil
+		return uncoordinatedNodeConstructor(p, servers), nil
 	},
 }

@@ -82,14 +82,14 @@ func (s *viewChangeServer) writeDiskField(field uint8, n int64, v sim.Value, out
 	out.Write(field, append(record, s.runConfig.Log.Names.Bytes(v)...))
 }
 
-// onLeadRequest starts a round at the scenario's request.
-func (s *viewChangeServer) onLeadRequest(in *sim.Input, out *sim.Out) string {
+// onRequestToLead starts a round at the scenario's request.
+func (s *viewChangeServer) onRequestToLead(in *sim.Input, out *sim.Out) string {
 	if in.Value != 0 {
 		return "the proposed value is always the next view: `0 leads`"
 	}
 	s.resetPaxosForNextView()
 	if in.N != sim.NoNumber {
-		if why := s.ballotNumbering.checkNumber(in.N, s.self); why != "" {
+		if why := s.ballotNumbering.checkNodeMayUse(in.N, s.self); why != "" {
 			return why
 		}
 		if in.N <= s.highestUsedBallot {
@@ -110,7 +110,7 @@ func (s *viewChangeServer) beginRound(n int64, out *sim.Out) {
 		return
 	}
 	if n == sim.NoNumber {
-		n = s.ballotNumbering.nextAbove(max(s.highestUsedBallot, s.promisedBallot), s.self)
+		n = s.ballotNumbering.nextNumberAbove(max(s.highestUsedBallot, s.promisedBallot), s.self)
 	}
 	s.viewProposer = newViewProposer()
 	s.ballot, s.highestUsedBallot, s.voters = n, n, s.eligibleVoters()

@@ -37,7 +37,7 @@ var viewChangeProtocol = Protocol{
 		{Name: "fetch", Words: Words{"fetch"}, Fields: []string{"seq"}}},
 	Rows: []Row{promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow,
 		proposalNumberDisplayRow, proposedValueDisplayRow, decidedDisplayRow, chosenValueDisplayRow,
-		viewDisplayRow, primaryDisplayRow, stateDisplayRow, replyDisplayRow},
+		viewDisplayRow, primaryDisplayRow, commandHistoryDisplayRow, replyDisplayRow},
 	Tables: [6][]string{1: {"accepted", "accepted_value", "promised", "done", "view", "primary",
 		"state"}},
 	Timers: []string{"retry", "phase", "start"},
@@ -144,7 +144,7 @@ func (s *viewChangeServer) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Boot:
 		s.boot(in.Disk, out)
 	case sim.Lead, sim.Propose:
-		return s.onLeadRequest(in, out)
+		return s.onRequestToLead(in, out)
 	case sim.Suspect, sim.Trust:
 		s.onFailureDetector(in, out)
 	case sim.Fired:

@@ -35,7 +35,7 @@ func (t *majorityVoteNode) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Deliver:
 		t.deliver(in.Message, out)
 	case sim.Propose, sim.Lead:
-		return t.onLeadRequest(in, out)
+		return t.onRequestToLead(in, out)
 	case sim.Durable, sim.Suspect, sim.Trust:
 	default:
 		return "nodes in this protocol can only propose and vote"
@@ -60,8 +60,8 @@ func (t *majorityVoteNode) boot(d *sim.Disk) {
 	t.chosenValue = t.runConfig.Log.Names.OfBytes(d.Field(voterDiskFieldChosen))
 }
 
-// onLeadRequest starts an attempt at the scenario's request.
-func (t *majorityVoteNode) onLeadRequest(in *sim.Input, out *sim.Out) string {
+// onRequestToLead starts an attempt at the scenario's request.
+func (t *majorityVoteNode) onRequestToLead(in *sim.Input, out *sim.Out) string {
 	if t.runConfig.Roles[t.self]&sim.Proposer == 0 {
 		return "the node is not a proposer"
 	}
@@ -70,11 +70,11 @@ func (t *majorityVoteNode) onLeadRequest(in *sim.Input, out *sim.Out) string {
 	}
 	n := in.N
 	if n == sim.NoNumber {
-		n = t.ballotNumbering.nextAbove(max(t.highestSeenBallot, t.ownBallot.number), t.self)
+		n = t.ballotNumbering.nextNumberAbove(max(t.highestSeenBallot, t.ownBallot.number), t.self)
 	} else if n <= t.ownBallot.number {
 		return "the node has already used a number at least this high; every attempt needs a " +
 			"higher one"
-	} else if why := t.ballotNumbering.checkNumber(n, t.self); why != "" {
+	} else if why := t.ballotNumbering.checkNodeMayUse(n, t.self); why != "" {
 		return why
 	}
 	if in.Value != 0 {

@@ -41,9 +41,9 @@ var (
 // The accept message and its acknowledgment for the simple leader-based protocols. They have a
 // sequence number but no round number.
 var (
-	roundlessAcceptKind = Kind{Name: "accept", Fields: []string{"v", "seq"},
+	ballotlessAcceptMsgKind = Kind{Name: "accept", Fields: []string{"v", "seq"},
 		Words: acceptMsgKind.Words}
-	roundlessAcceptedKind = Kind{Name: "accepted", Fields: []string{"v", "seq"},
+	ballotlessAcceptedMsgKind = Kind{Name: "accepted", Fields: []string{"v", "seq"},
 		Words: acceptedMsgKind.Words}
 )
 
@@ -66,16 +66,16 @@ var (
 		Words: Words{"n", "n", "n", "n", "t", "n"}}
 	proposedValueDisplayRow = Row{Name: "v", None: Words{"nil", "nil", "nil", "nil", "⊥", "nil"},
 		Words: Words{"v", "v", "v", "v", "c", "v"}}
-	chosenValueDisplayRow = newDisplayRow("value")
-	decidedDisplayRow     = newDisplayRow("done")
-	viewDisplayRow        = newDisplayRow("view")
-	primaryDisplayRow     = newDisplayRow("primary")
-	leaderDisplayRow      = newDisplayRow("leader")
-	ballotDisplayRow      = newDisplayRow("ballot")
-	logDisplayRow         = newDisplayRow("log")
-	executedDisplayRow    = newDisplayRow("executed")
-	stateDisplayRow       = newDisplayRow("state")
-	replyDisplayRow       = newDisplayRow("answer")
+	chosenValueDisplayRow    = newDisplayRow("value")
+	decidedDisplayRow        = newDisplayRow("done")
+	viewDisplayRow           = newDisplayRow("view")
+	primaryDisplayRow        = newDisplayRow("primary")
+	leaderDisplayRow         = newDisplayRow("leader")
+	ballotDisplayRow         = newDisplayRow("ballot")
+	logDisplayRow            = newDisplayRow("log")
+	executedDisplayRow       = newDisplayRow("executed")
+	commandHistoryDisplayRow = newDisplayRow("state")
+	replyDisplayRow          = newDisplayRow("answer")
 )
 
 func newDisplayRow(name string) Row {

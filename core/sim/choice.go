@@ -42,15 +42,15 @@ type Choice struct {
 // Held messages, and the deliveries and timers of a paused node, are not listed.
 func (w *World) Choices(dst []Choice) []Choice {
 	for i := w.oldestInFlight; i >= 0; i = w.inFlight[i].nextInFlight {
-		dst = w.appendMessageChoices(dst, int(i))
+		dst = w.appendMessageEventChoices(dst, int(i))
 	}
 	for i := range w.nodes {
-		dst = w.appendNodeChoices(dst, Node(i))
+		dst = w.appendNodeEventChoices(dst, Node(i))
 	}
 	return dst
 }
 
-func (w *World) appendMessageChoices(dst []Choice, i int) []Choice {
+func (w *World) appendMessageEventChoices(dst []Choice, i int) []Choice {
 	f := &w.inFlight[i]
 	m := &f.Message
 	// List only the oldest copy of a message. The others would lead to the same next state.
@@ -70,7 +70,7 @@ func (w *World) appendMessageChoices(dst []Choice, i int) []Choice {
 	return dst
 }
 
-func (w *World) appendNodeChoices(dst []Choice, n Node) []Choice {
+func (w *World) appendNodeEventChoices(dst []Choice, n Node) []Choice {
 	nd := &w.nodes[n]
 	if !nd.up {
 		dst = append(dst, Choice{Kind: ChooseRestart, Node: n})
@@ -179,7 +179,7 @@ func (w *World) appendMessageSelector(dst []byte, flight int) []byte {
 		if o := &w.inFlight[i].Message; sameKindAndEndpoints(o, m) {
 			if o.ID != m.ID {
 				dst = append(dst, " #"...)
-				dst = strconv.AppendInt(dst, int64(w.messageOrdinal(m)), 10)
+				dst = strconv.AppendInt(dst, int64(w.messageOrdinalByKind(m)), 10)
 			}
 			break
 		}
@@ -192,9 +192,9 @@ func sameKindAndEndpoints(a, b *Message) bool {
 	return a.Kind == b.Kind && a.From == b.From && a.To == b.To
 }
 
-// messageOrdinal returns the position of m, from 1, among the sent messages with the same kind,
-// sender and receiver.
-func (w *World) messageOrdinal(m *Message) int {
+// messageOrdinalByKind returns the position of m, from 1, among the sent messages with the same
+// kind, sender and receiver.
+func (w *World) messageOrdinalByKind(m *Message) int {
 	n := 0
 	for i := range w.Log.Records {
 		r := &w.Log.Records[i]

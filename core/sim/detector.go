@@ -84,7 +84,7 @@ func (w *World) startFailureDetector(n Node) {
 	if w.settings.Detector != DetectPings || !w.hasFailureDetector(n) {
 		return
 	}
-	w.nodes[n].detectorGeneration[n]++ // cancel the pings of the previous incarnation
+	w.nodes[n].detectorEventGeneration[n]++ // cancel the pings of the previous incarnation
 	w.scheduleDetectorEvent(eventSendPings, n, n, 0)
 	for p := range w.nodes {
 		if Node(p) != n && w.hasFailureDetector(Node(p)) {
@@ -106,7 +106,7 @@ func (w *World) announceRestart(n Node) {
 	// A node boots without suspicions, so it would otherwise trust already crashed nodes forever.
 	for p := range w.nodes {
 		if !w.nodes[p].up && w.hasFailureDetector(Node(p)) {
-			w.nodes[n].detectorGeneration[p]++
+			w.nodes[n].detectorEventGeneration[p]++
 			w.scheduleDetectorEvent(eventSuspectPeer, n, Node(p), w.settings.Every)
 		}
 	}
@@ -118,7 +118,7 @@ func (w *World) notifyFailureDetectors(n Node, kind eventKind) {
 	}
 	for p := range w.nodes {
 		if Node(p) != n && w.hasFailureDetector(Node(p)) {
-			w.nodes[p].detectorGeneration[n]++
+			w.nodes[p].detectorEventGeneration[n]++
 			w.scheduleDetectorEvent(kind, Node(p), n, w.settings.Every)
 		}
 	}
@@ -127,24 +127,24 @@ func (w *World) notifyFailureDetectors(n Node, kind eventKind) {
 // resetSuspectTimer restarts the timeout after which n suspects peer.
 func (w *World) resetSuspectTimer(n, peer Node) {
 	nd := &w.nodes[n]
-	nd.detectorGeneration[peer]++
+	nd.detectorEventGeneration[peer]++
 	// Offset the key by 128, so that the draws differ from those of the protocol's own timers.
 	h := keyedRandom(w.runConfig.Seed, randomKeyTimerDuration, uint64(n), uint64(128+uint64(peer)),
-		nd.detectorGeneration[peer])
+		nd.detectorEventGeneration[peer])
 	w.scheduleDetectorEvent(eventSuspectPeer, n, peer, w.runConfig.Timeout.In(h))
 }
 
 func (w *World) scheduleDetectorEvent(kind eventKind, n, peer Node, after Micros) {
 	w.eventQueue.push(scheduledEvent{kind: kind, dueTime: w.Now + after, node: n,
-		targetIndex: uint32(peer), generation: w.nodes[n].detectorGeneration[peer]})
+		targetIndex: uint32(peer), generation: w.nodes[n].detectorEventGeneration[peer]})
 }
 
 func (w *World) isStaleDetectorEvent(it *scheduledEvent) bool {
 	nd := &w.nodes[it.node]
 	if it.kind == eventSendPings {
-		return !nd.up || nd.detectorGeneration[it.node] != it.generation
+		return !nd.up || nd.detectorEventGeneration[it.node] != it.generation
 	}
-	return nd.detectorGeneration[it.targetIndex] != it.generation
+	return nd.detectorEventGeneration[it.targetIndex] != it.generation
 }
 
 func (w *World) runDetectorEvent(it *scheduledEvent) {
@@ -173,7 +173,7 @@ func (w *World) sendPings(n Node) {
 			w.send(n, &w.pingMessage, nil)
 		}
 	}
-	w.nodes[n].detectorGeneration[n]++
+	w.nodes[n].detectorEventGeneration[n]++
 	w.scheduleDetectorEvent(eventSendPings, n, n, w.settings.Every)
 	w.countEvent()
 }

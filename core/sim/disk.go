@@ -21,8 +21,8 @@ type pendingWrite struct {
 	size          int
 }
 
-// emptyReusingBuffers returns an empty disk that reuses the memory of d.
-func (d *Disk) emptyReusingBuffers() Disk {
+// newReusingBuffers returns an empty disk that reuses the memory of d.
+func (d *Disk) newReusingBuffers() Disk {
 	return Disk{diskImage: diskImage{recordByField: d.recordByField[:0], logBytes: d.logBytes[:0]},
 		pendingWrites: d.pendingWrites[:0], pendingData: d.pendingData[:0]}
 }
@@ -132,8 +132,8 @@ func (d *Disk) countPendingRecords() int {
 	return n
 }
 
-// countPendingUpTo returns the number of pending writes at or before lsn.
-func (d *Disk) countPendingUpTo(lsn LSN) int64 {
+// pendingWritesUpTo returns the number of pending writes at or before lsn.
+func (d *Disk) pendingWritesUpTo(lsn LSN) int64 {
 	n := int64(0)
 	for i := range d.pendingWrites {
 		if d.pendingWrites[i].lsn <= lsn {

@@ -92,8 +92,8 @@ func (w *World) traceDurableVotes(n Node, to LSN) {
 // to the given sequence number. It traces each of them only once, however often it is called.
 func (w *World) traceVotesAwaitingSync(n Node, to LSN) {
 	nd := &w.nodes[n]
-	for i := range nd.awaitingSync {
-		if h := &nd.awaitingSync[i]; h.isTraceRecord && !h.traced && h.lsn <= to {
+	for i := range nd.outputsAwaitingSync {
+		if h := &nd.outputsAwaitingSync[i]; h.isTraceRecord && !h.traced && h.lsn <= to {
 			w.traceVote(n, &h.traceRecord)
 			h.traced = true
 		}
@@ -257,7 +257,7 @@ func (w *World) Stall(n Node) (refusal string) {
 func (w *World) setSyncDelay(n Node, sync Micros, stalled bool) {
 	nd := &w.nodes[n]
 	nd.syncDelay, nd.diskStalled = sync, stalled
-	nd.syncGeneration++
+	nd.diskSyncEventGeneration++
 	w.countEvent()
 	switch {
 	case stalled || len(nd.disk.pendingWrites) == 0:

@@ -22,7 +22,7 @@ func TestCrashTruncatesTheLogAtTheFirstLostRecord(t *testing.T) {
 	require.Equal(t, []string{"a", "b", "c"}, records(&Disk{}, true, true, true))
 }
 
-func TestAnySubsetOfUnsyncedFieldsMaySurviveACrash(t *testing.T) {
+func TestUnsyncedWriteMaySurviveACrashThatLosesEarlierOnes(t *testing.T) {
 	var d Disk
 	d.write(1, 0, []byte("a"))
 	d.write(2, 1, []byte("b"))
@@ -134,7 +134,7 @@ func TestDamagedLogRecordReadsAsNil(t *testing.T) {
 	require.Empty(t, streamed(&d))
 }
 
-func TestDiskSyncTimeFollowsTheLatestSetting(t *testing.T) {
+func TestChangingTheDiskSyncDelayReschedulesPendingSyncs(t *testing.T) {
 	w := pair(Settings{Sync: 100, Delay: Range{Lo: 1_000_000, Hi: 1_000_000}})
 	serve(w)
 	require.Equal(t, "", w.SetSync(0, 30))
@@ -153,7 +153,7 @@ func TestDiskSyncTimeFollowsTheLatestSetting(t *testing.T) {
 	require.True(t, w.Writing(0))
 }
 
-func TestTornWriteHookIsCalledOncePerRecord(t *testing.T) {
+func TestWriteHookCanCrashANodeBeforeDuringOrAfterAWrite(t *testing.T) {
 	for tear, want := range map[Tear]uint64{TearBefore: 1, TearWithin: 1, TearAfter: 2} {
 		w := pair(Settings{Sync: 100})
 		serve(w)

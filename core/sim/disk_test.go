@@ -59,7 +59,7 @@ func TestLogTrimWaitsForEarlierWritesToSync(t *testing.T) {
 	require.Empty(t, d.pendingWrites)
 }
 
-func TestWipeEmptiesTheDiskAndIsCounted(t *testing.T) {
+func TestWipeEmptiesTheDiskAndIncrementsItsWipeCount(t *testing.T) {
 	var d Disk
 	d.write(1, 0, []byte("a"))
 	d.write(2, Stream, []byte("b"))
@@ -72,7 +72,7 @@ func TestWipeEmptiesTheDiskAndIsCounted(t *testing.T) {
 	require.NotEqual(t, before, string(d.encodeState(nil)))
 }
 
-func TestDiskCanLoseASingleField(t *testing.T) {
+func TestLosingOneStoredValueLeavesTheRestOfTheDiskIntact(t *testing.T) {
 	var d Disk
 	d.write(1, 0, []byte("a"))
 	d.write(2, 1, []byte("b"))

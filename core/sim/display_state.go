@@ -10,13 +10,13 @@ import "github.com/synodlab/synod/core/trace"
 // record, not at the reply that follows (scenario M-05). If no record follows a change, it belongs
 // to the previous record, or to the event itself if the process emitted none.
 type displayStateTracker struct {
-	process           Process
-	previousCells     []Cell // the state table at the previous sample
-	currentCells      []Cell
-	pendingChanges    []displayRowChange // not yet attached to a record
-	recordsBeforeStep int                // number of records that processes have emitted
-	booting           bool
-	lastTraceIndex    int // the last record that shows changes of this event
+	process                 Process
+	previousCells           []Cell // the state table at the previous sample
+	currentCells            []Cell
+	pendingChanges          []displayRowChange // not yet attached to a record
+	emittedTraceRecordCount int                // number of records that processes have emitted
+	booting                 bool
+	lastTraceIndex          int // the last record that shows changes of this event
 }
 
 type displayRowChange struct {
@@ -39,13 +39,13 @@ func (t *displayStateTracker) collectChanges(seq int) {
 	}
 }
 
-// sampleBeforeRecord samples the node's displayed state just before the process emits a trace
+// sampleBeforeTraceRecord samples the node's displayed state just before the process emits a trace
 // record. The argument already is the number of records that the process has emitted in this step.
-func (t *displayStateTracker) sampleBeforeRecord(already int) {
-	next := t.recordsBeforeStep + already + 1
+func (t *displayStateTracker) sampleBeforeTraceRecord(already int) {
+	next := t.emittedTraceRecordCount + already + 1
 	if t.booting && already == 0 {
 		// State loaded from disk belongs to the boot, not the first record.
-		next = t.recordsBeforeStep
+		next = t.emittedTraceRecordCount
 	}
 	t.collectChanges(next)
 }
@@ -85,8 +85,8 @@ func (w *World) traceDisplayChanges(n Node, seq, at int) {
 // an event.
 func (w *World) flushDisplayChanges(n Node) {
 	if w.settings.Rows {
-		w.displayTracker.collectChanges(w.displayTracker.recordsBeforeStep)
-		w.traceDisplayChanges(n, w.displayTracker.recordsBeforeStep, w.lastEventTraceIndex())
+		w.displayTracker.collectChanges(w.displayTracker.emittedTraceRecordCount)
+		w.traceDisplayChanges(n, w.displayTracker.emittedTraceRecordCount, w.lastEventTraceIndex())
 	}
 }
 

@@ -19,11 +19,11 @@ const (
 
 func (o *Out) emitTraceRecord(r Record) {
 	if o.displayTracker != nil {
-		o.displayTracker.sampleBeforeRecord(len(o.traceRecords))
+		o.displayTracker.sampleBeforeTraceRecord(len(o.traceRecords))
 	}
 	o.effects = append(o.effects,
 		processEffect{kind: effectEmitTrace, messageOrRecordIndex: len(o.traceRecords),
-			immediate: o.skipsDiskWait})
+			immediate: o.sendsBeforeDiskSync})
 	o.traceRecords = append(o.traceRecords, r)
 }
 

@@ -49,8 +49,9 @@ func (w *World) crashNode(n Node) {
 	}
 	nd.up, nd.paused = false, false
 	nd.disk.crash()
-	nd.syncGeneration++
-	nd.awaitingSync, nd.bodiesAwaitingSync = nd.awaitingSync[:0], nd.bodiesAwaitingSync[:0]
+	nd.diskSyncEventGeneration++
+	nd.outputsAwaitingSync, nd.payloadsAwaitingSync =
+		nd.outputsAwaitingSync[:0], nd.payloadsAwaitingSync[:0]
 	w.loopbackMessages = w.loopbackMessages[:0]
 	for i := range nd.timers {
 		nd.timers[i].stop()

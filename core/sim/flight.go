@@ -9,23 +9,23 @@ const neverDue Micros = 1<<63 - 1
 // Flight is one copy of a message in flight between two nodes. Methods of World identify it by its
 // flight index, which is reused after the message has arrived or been lost.
 type Flight struct {
-	Message           Message
-	Sent              uint32 // number of the event that sent it
-	arrivalTime       Micros
-	arrivalGeneration uint64 // incremented to invalidate the queued arrivals of this flight
-	sequenceOnLink    uint64 // messages sent on the link before it
-	nextInFlight      int32
-	prevInFlight      int32
-	prevOnConnection  int32  // previous message in its connection's FIFO order; -1 if none
-	nextOnConnection  int32  // next message in its connection's FIFO order; -1 if none
-	extraDelay        Micros // added by World.Delay, applied when the arrival is scheduled
-	inUse             bool
-	deliveryHeld      bool
-	arrivalOverridden bool // the caller changed its arrival, so later messages may overtake it
-	corrupt           bool
-	isDuplicate       bool
-	connectionKind    connectionKind
-	messageBody       []byte
+	Message                Message
+	Sent                   uint32 // number of the event that sent it
+	arrivalTime            Micros
+	arrivalEventGeneration uint64 // incremented to invalidate the queued arrivals of this flight
+	sequenceOnLink         uint64 // messages sent on the link before it
+	nextInFlight           int32
+	prevInFlight           int32
+	prevOnConnection       int32  // previous message in its connection's FIFO order; -1 if none
+	nextOnConnection       int32  // next message in its connection's FIFO order; -1 if none
+	extraDelay             Micros // added by World.Delay, applied when the arrival is scheduled
+	inUse                  bool
+	deliveryHeld           bool
+	arrivalTimeOverridden  bool // the caller changed its arrival, so later messages may overtake it
+	corrupt                bool
+	isDuplicate            bool
+	connectionKind         connectionKind
+	messageBody            []byte
 }
 
 // Flights calls yield for each message in flight, oldest first, until it returns false. yield may
@@ -113,7 +113,7 @@ func (w *World) addInFlightMessage(m Message, sent uint32, nth uint64) int {
 	// Flight indexes are reused, so increment the generation. Otherwise an arrival event that is
 	// still queued for the previous message at this index would deliver the new one.
 	*f = Flight{Message: m, Sent: sent, arrivalTime: neverDue,
-		arrivalGeneration: f.arrivalGeneration + 1, sequenceOnLink: nth, nextInFlight: -1,
+		arrivalEventGeneration: f.arrivalEventGeneration + 1, sequenceOnLink: nth, nextInFlight: -1,
 		prevInFlight: w.newestInFlight, prevOnConnection: -1, nextOnConnection: -1, inUse: true,
 		messageBody: body}
 	f.Message.Body = body
@@ -128,11 +128,11 @@ func (w *World) addInFlightMessage(m Message, sent uint32, nth uint64) int {
 	return int(i)
 }
 
-// adjustInFlightCount adds 1 or -1 to w.activeMessageCount, the count of messages in flight that
+// adjustInFlightCount adds 1 or -1 to w.activeInFlightCount, the count of messages in flight that
 // [World.Quiet] checks. Held messages and heartbeats are not counted.
 func (w *World) adjustInFlightCount(f *Flight, by int) {
 	if !f.deliveryHeld && w.heartbeatKinds>>f.Message.Kind&1 == 0 {
-		w.activeMessageCount += by
+		w.activeInFlightCount += by
 	}
 }
 
@@ -183,7 +183,7 @@ func (w *World) scheduleArrival(i int) {
 	if l.delay.Hi > l.delay.Lo {
 		wait = f.extraDelay + l.delay.In(w.randomForMessage(purpose, &f.Message, f.sequenceOnLink))
 	}
-	if !f.arrivalOverridden { // a rescheduled message does not use bandwidth again
+	if !f.arrivalTimeOverridden { // a rescheduled message does not use bandwidth again
 		wait += w.enqueueOnLink(l, &f.Message)
 	}
 	w.scheduleArrivalAfter(i, wait)
@@ -203,10 +203,10 @@ func (w *World) scheduleArrivalAfter(i int, delay Micros) {
 
 func (w *World) scheduleArrivalAt(i int, due Micros) {
 	f := &w.inFlight[i]
-	f.arrivalGeneration++
+	f.arrivalEventGeneration++
 	f.arrivalTime = due
 	w.eventQueue.push(scheduledEvent{kind: eventMessageArrival, dueTime: due,
-		targetIndex: uint32(i), generation: f.arrivalGeneration, node: f.Message.To})
+		targetIndex: uint32(i), generation: f.arrivalEventGeneration, node: f.Message.To})
 }
 
 // cancelArrival cancels the scheduled arrival of a message and removes the message from its
@@ -214,11 +214,11 @@ func (w *World) scheduleArrivalAt(i int, due Micros) {
 // explicitly.
 func (w *World) cancelArrival(i int) {
 	f := &w.inFlight[i]
-	if !f.arrivalOverridden {
+	if !f.arrivalTimeOverridden {
 		w.removeFromLinkFIFO(i)
 	}
-	f.arrivalOverridden = true
-	f.arrivalGeneration++
+	f.arrivalTimeOverridden = true
+	f.arrivalEventGeneration++
 	f.arrivalTime = neverDue
 }
 
@@ -249,10 +249,10 @@ func (w *World) removeInFlightMessage(i int) {
 	} else {
 		w.newestInFlight = f.prevInFlight
 	}
-	if !f.arrivalOverridden {
+	if !f.arrivalTimeOverridden {
 		w.removeFromLinkFIFO(i)
 	}
-	f.arrivalGeneration++
+	f.arrivalEventGeneration++
 }
 
 // freeMessageIndex frees the flight index of a message that is no longer in flight.

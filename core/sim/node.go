@@ -4,37 +4,37 @@ import "github.com/synodlab/synod/core/trace"
 
 // node holds one process together with its simulated disk, clock and timers.
 type node struct {
-	process            Process
-	up                 bool
-	paused             bool
-	timers             []timer
-	clock              clock
-	disk               Disk
-	syncDelay          Micros // time until a write is durable
-	diskStalled        bool   // writes complete only on a call to World.Sync
-	syncGeneration     uint64 // incremented to invalidate queued syncs
-	awaitingSync       []outputAwaitingSync
-	bodiesAwaitingSync []byte        // bodies of withheld messages
-	inbox              []queuedInput // inputs that arrived while the node was paused
-	nextInboxIndex     int           // index in inbox of the next input to deliver
-	displayedState     []Cell        // the node's displayed state, as last recorded in the trace
-	suspectedPeers     uint64        // set of peers
-	detectorGeneration []uint64      // by peer: incremented to invalidate queued detector events
-	receivedMessage    Message       // the message being delivered, and its body
-	receivedBody       []byte
+	process                 Process
+	up                      bool
+	paused                  bool
+	timers                  []timer
+	clock                   clock
+	disk                    Disk
+	syncDelay               Micros // time until a write is durable
+	diskStalled             bool   // writes complete only on a call to World.Sync
+	diskSyncEventGeneration uint64 // incremented to invalidate queued syncs
+	outputsAwaitingSync     []outputAwaitingSync
+	payloadsAwaitingSync    []byte        // bodies of withheld messages
+	inbox                   []queuedInput // inputs that arrived while the node was paused
+	nextInboxIndex          int           // index in inbox of the next input to deliver
+	displayedState          []Cell        // as last recorded in the trace
+	suspectedPeers          uint64        // set of peers
+	detectorEventGeneration []uint64      // by peer: incremented to invalidate queued events
+	receivedMessage         Message       // the message being delivered, and its body
+	receivedBody            []byte
 }
 
 type timer struct {
-	generation       uint64
-	globalDeadline   Micros
-	localDeadline    Micros // deadline on the node's local clock
-	tieBreakOrder    uint64 // sequence number from when it was last set; orders timers due together
-	timesSet         uint64 // number of times that it was set
-	queuedDeadline   Micros // time of its entry in the event queue; may be earlier than due
-	queuedGeneration uint64 // generation of its entry in the event queue
-	inEventQueue     bool   // it has an entry in the event queue
-	running          bool
-	runsWhenIdle     bool
+	generation            uint64
+	globalDeadline        Micros
+	localDeadline         Micros // deadline on the node's local clock
+	tieBreakOrder         uint64 // assigned whenever it is set; orders timers due together
+	startCount            uint64 // number of times that it was set
+	queuedEventTime       Micros // time of its entry in the event queue; may be earlier than due
+	queuedEventGeneration uint64 // generation of its entry in the event queue
+	inEventQueue          bool   // it has an entry in the event queue
+	running               bool
+	ignoredForQuiescence  bool
 }
 
 // stop cancels the timer. Its entry stays in the event queue, to be reused when the timer is set
@@ -68,13 +68,14 @@ type queuedInput struct {
 
 // reset resets n to a node that has not started, reusing its memory.
 func (n *node) reset(w *World) {
-	*n = node{process: n.process, disk: n.disk.emptyReusingBuffers(),
-		awaitingSync: n.awaitingSync[:0], bodiesAwaitingSync: n.bodiesAwaitingSync[:0],
-		inbox: n.inbox[:0], receivedBody: n.receivedBody, syncDelay: w.settings.Sync,
-		clock:              clock{ratePercent: 100},
-		timers:             zeroedSlice(n.timers, len(w.protocolSchema.Timers)),
-		displayedState:     zeroedSlice(n.displayedState, len(w.protocolSchema.Rows)),
-		detectorGeneration: zeroedSlice(n.detectorGeneration, len(w.runConfig.Nodes))}
+	*n = node{process: n.process, disk: n.disk.newReusingBuffers(),
+		outputsAwaitingSync:  n.outputsAwaitingSync[:0],
+		payloadsAwaitingSync: n.payloadsAwaitingSync[:0],
+		inbox:                n.inbox[:0], receivedBody: n.receivedBody, syncDelay: w.settings.Sync,
+		clock:                   clock{ratePercent: 100},
+		timers:                  zeroedSlice(n.timers, len(w.protocolSchema.Timers)),
+		displayedState:          zeroedSlice(n.displayedState, len(w.protocolSchema.Rows)),
+		detectorEventGeneration: zeroedSlice(n.detectorEventGeneration, len(w.runConfig.Nodes))}
 	n.disk.recordByField = zeroedSlice(n.disk.recordByField, len(w.protocolSchema.Fields))
 	for i := range n.displayedState {
 		n.displayedState[i] = trace.Absent
@@ -98,7 +99,7 @@ func (n *node) hasPendingWork() bool {
 		return true
 	}
 	for i := range n.timers {
-		if t := &n.timers[i]; t.running && !t.runsWhenIdle {
+		if t := &n.timers[i]; t.running && !t.ignoredForQuiescence {
 			return true
 		}
 	}
@@ -169,7 +170,7 @@ func (w *World) stepProcess(n Node, in Input) (refusal string) {
 		return refusal
 	}
 	if in.Kind == Boot { // show the state loaded from disk before any record the node emits
-		w.traceDisplayChanges(n, w.displayTracker.recordsBeforeStep, w.lastEventTraceIndex())
+		w.traceDisplayChanges(n, w.displayTracker.emittedTraceRecordCount, w.lastEventTraceIndex())
 	}
 	for i := range w.stepOutput.effects {
 		if !nd.up {
@@ -177,7 +178,7 @@ func (w *World) stepProcess(n Node, in Input) (refusal string) {
 		}
 		w.applyEffect(n, &w.stepOutput.effects[i])
 	}
-	w.displayTracker.recordsBeforeStep += len(w.stepOutput.traceRecords)
+	w.displayTracker.emittedTraceRecordCount += len(w.stepOutput.traceRecords)
 	return ""
 }
 
@@ -202,9 +203,9 @@ func (w *World) applyEffect(n Node, e *processEffect) {
 func (w *World) sendOrAwaitSync(n Node, e *processEffect, body []byte) {
 	nd := &w.nodes[n]
 	isRecord := e.kind == effectEmitTrace
-	seq := w.displayTracker.recordsBeforeStep + e.messageOrRecordIndex + 1
+	seq := w.displayTracker.emittedTraceRecordCount + e.messageOrRecordIndex + 1
 	switch {
-	case !e.immediate && (len(nd.disk.pendingWrites) > 0 || len(nd.awaitingSync) > 0):
+	case !e.immediate && (len(nd.disk.pendingWrites) > 0 || len(nd.outputsAwaitingSync) > 0):
 		// Writes can complete while a node is paused, so on resuming it may have no pending writes
 		// but still have withheld messages. This message must not overtake them.
 		h := outputAwaitingSync{lsn: nd.disk.lastLSN, isTraceRecord: isRecord, bodySize: len(body)}
@@ -216,8 +217,8 @@ func (w *World) sendOrAwaitSync(n Node, e *processEffect, body []byte) {
 		if w.stepOutput.dropsDuplicates && nd.isAwaitingSync(&h, body) {
 			return
 		}
-		nd.awaitingSync = append(nd.awaitingSync, h)
-		nd.bodiesAwaitingSync = append(nd.bodiesAwaitingSync, body...)
+		nd.outputsAwaitingSync = append(nd.outputsAwaitingSync, h)
+		nd.payloadsAwaitingSync = append(nd.payloadsAwaitingSync, body...)
 	case isRecord:
 		w.traceProcessRecord(n, &w.stepOutput.traceRecords[e.messageOrRecordIndex], seq)
 	default:
@@ -228,11 +229,11 @@ func (w *World) sendOrAwaitSync(n Node, e *processEffect, body []byte) {
 // isAwaitingSync reports whether an identical message or record is already withheld.
 func (n *node) isAwaitingSync(h *outputAwaitingSync, body []byte) bool {
 	size := 0
-	for i := range n.awaitingSync {
-		o := &n.awaitingSync[i]
+	for i := range n.outputsAwaitingSync {
+		o := &n.outputsAwaitingSync[i]
 		if o.isTraceRecord == h.isTraceRecord && o.traceRecord == h.traceRecord &&
 			equalMessageFields(&o.message, &h.message) &&
-			string(n.bodiesAwaitingSync[size:size+o.bodySize]) == string(body) {
+			string(n.payloadsAwaitingSync[size:size+o.bodySize]) == string(body) {
 			return true
 		}
 		size += o.bodySize
@@ -280,10 +281,10 @@ func (w *World) sendToSelf(m *Message) {
 func (w *World) setTimer(n Node, e *processEffect) {
 	t := &w.nodes[n].timers[e.timerID]
 	wait := e.timerDuration.In(keyedRandom(w.runConfig.Seed, randomKeyTimerDuration, uint64(n),
-		uint64(e.timerID), t.timesSet))
+		uint64(e.timerID), t.startCount))
 	t.generation++
-	t.timesSet++
-	t.running, t.runsWhenIdle = true, e.immediate
+	t.startCount++
+	t.running, t.ignoredForQuiescence = true, e.immediate
 	t.localDeadline = w.nodes[n].clock.localTime(w.Now) + wait
 	w.queueTimer(n, e.timerID)
 }
@@ -295,18 +296,18 @@ func (w *World) queueTimer(n Node, i uint8) {
 	t := &w.nodes[n].timers[i]
 	t.globalDeadline = w.nodes[n].clock.globalTime(t.localDeadline, w.Now)
 	t.tieBreakOrder = w.eventQueue.nextInsertionOrder()
-	if t.inEventQueue && t.queuedDeadline <= t.globalDeadline {
+	if t.inEventQueue && t.queuedEventTime <= t.globalDeadline {
 		return
 	}
-	t.queuedGeneration++
-	t.inEventQueue, t.queuedDeadline = true, t.globalDeadline
+	t.queuedEventGeneration++
+	t.inEventQueue, t.queuedEventTime = true, t.globalDeadline
 	w.eventQueue.insert(t.expiryEvent(n, i))
 }
 
 func (t *timer) expiryEvent(n Node, i uint8) scheduledEvent {
 	return scheduledEvent{
 		kind: eventTimerFires, dueTime: t.globalDeadline, insertionOrder: t.tieBreakOrder, node: n,
-		targetIndex: uint32(i), generation: t.queuedGeneration,
+		targetIndex: uint32(i), generation: t.queuedEventGeneration,
 	}
 }
 
@@ -328,7 +329,7 @@ func (w *World) scheduleDiskSync(n Node, to LSN) {
 	nd := &w.nodes[n]
 	if !nd.diskStalled {
 		w.eventQueue.push(scheduledEvent{kind: eventDiskSync, dueTime: w.Now + nd.syncDelay,
-			node: n, syncLSN: to, generation: nd.syncGeneration})
+			node: n, syncLSN: to, generation: nd.diskSyncEventGeneration})
 	}
 }
 
@@ -376,22 +377,23 @@ func (w *World) notifyPersisted(n Node, to LSN) {
 func (w *World) releaseSyncedOutput(n Node) {
 	nd := &w.nodes[n]
 	done, size := 0, 0
-	for done < len(nd.awaitingSync) && nd.up && nd.awaitingSync[done].lsn <= nd.disk.durableLSN {
-		h := &nd.awaitingSync[done]
+	for done < len(nd.outputsAwaitingSync) && nd.up &&
+		nd.outputsAwaitingSync[done].lsn <= nd.disk.durableLSN {
+		h := &nd.outputsAwaitingSync[done]
 		if h.isTraceRecord {
 			h.traced = true
 			w.traceProcessRecord(n, &h.traceRecord, h.traceRecordSeq)
 		} else {
-			w.send(n, &h.message, nd.bodiesAwaitingSync[size:size+h.bodySize])
+			w.send(n, &h.message, nd.payloadsAwaitingSync[size:size+h.bodySize])
 		}
-		if len(nd.awaitingSync) == 0 {
+		if len(nd.outputsAwaitingSync) == 0 {
 			return // the node crashed
 		}
 		size += h.bodySize
 		done++
 	}
-	nd.awaitingSync = append(nd.awaitingSync[:0], nd.awaitingSync[done:]...)
-	nd.bodiesAwaitingSync = append(nd.bodiesAwaitingSync[:0], nd.bodiesAwaitingSync[size:]...)
+	nd.outputsAwaitingSync = append(nd.outputsAwaitingSync[:0], nd.outputsAwaitingSync[done:]...)
+	nd.payloadsAwaitingSync = append(nd.payloadsAwaitingSync[:0], nd.payloadsAwaitingSync[size:]...)
 }
 
 // fireTimer fires a timer, or queues the event if the node is paused.

@@ -7,15 +7,15 @@ import "github.com/synodlab/synod/core/trace"
 // node's earlier writes are durable, so that a node never reveals state that it could still lose
 // (scenario B-01).
 type Out struct {
-	effects         []processEffect
-	sentMessages    []Message // messages of the send effects
-	traceRecords    []Record  // records of the emit effects
-	payloadBuf      []byte
-	lastLSN         LSN // sequence number of the last write
-	internedNames   *trace.Names
-	displayTracker  *displayStateTracker // nil if changes are not recorded
-	skipsDiskWait   bool
-	dropsDuplicates bool
+	effects             []processEffect
+	sentMessages        []Message // messages of the send effects
+	traceRecords        []Record  // records of the emit effects
+	payloadBuf          []byte
+	lastLSN             LSN // sequence number of the last write
+	internedNames       *trace.Names
+	displayTracker      *displayStateTracker // nil if changes are not recorded
+	sendsBeforeDiskSync bool
+	dropsDuplicates     bool
 }
 
 type effectKind uint8
@@ -45,7 +45,7 @@ type processEffect struct {
 func (o *Out) reset(last LSN) {
 	o.effects, o.sentMessages = o.effects[:0], o.sentMessages[:0]
 	o.traceRecords, o.payloadBuf = o.traceRecords[:0], o.payloadBuf[:0]
-	o.lastLSN, o.skipsDiskWait = last, false
+	o.lastLSN, o.sendsBeforeDiskSync = last, false
 }
 
 // Send sends m to the given node once all of this node's earlier writes are durable. A message to
@@ -54,7 +54,7 @@ func (o *Out) Send(to Node, m Message) {
 	from := len(o.payloadBuf)
 	o.payloadBuf = append(o.payloadBuf, m.Body...)
 	m.To, m.Body = to, nil
-	o.effects = append(o.effects, processEffect{kind: effectSend, immediate: o.skipsDiskWait,
+	o.effects = append(o.effects, processEffect{kind: effectSend, immediate: o.sendsBeforeDiskSync,
 		messageOrRecordIndex: len(o.sentMessages), payloadStart: from,
 		payloadEnd: len(o.payloadBuf)})
 	o.sentMessages = append(o.sentMessages, m)
@@ -62,7 +62,7 @@ func (o *Out) Send(to Node, m Message) {
 
 // Free makes the later messages and records of this event skip the wait for pending writes. It is
 // for a process that withholds its own output until its writes are durable.
-func (o *Out) Free() { o.skipsDiskWait = true }
+func (o *Out) Free() { o.sendsBeforeDiskSync = true }
 
 // Kept reports whether any sent message can be delivered repeatedly, as in a state space search;
 // see World.Keep. If so, a process that holds back its own messages should drop a message if an

@@ -10,12 +10,12 @@ type Purpose uint64
 
 // The purposes that the scenario language defines, each with the three numbers that key its draws.
 const (
-	randomKeyMessageDelay   Purpose = 1 + iota // message delay: sender, receiver, message count
-	randomKeyMessageLoss                       // message loss: same key
-	randomKeyDuplication                       // message duplication: same key
-	randomKeyDuplicateDelay                    // delay of a duplicate: same key
-	randomKeyTimerDuration                     // timer duration: node, timer, times set
-	randomKeyProtocolUse                       // a protocol's own draw: node, topic, draw count
+	randomKeyMessageDelay    Purpose = 1 + iota // message delay: sender, receiver, message count
+	randomKeyMessageLoss                        // message loss: same key
+	randomKeyDuplication                        // message duplication: same key
+	randomKeyDuplicateDelay                     // delay of a duplicate: same key
+	randomKeyTimerDuration                      // timer duration: node, timer, times set
+	randomKeyProtocolDefined                    // a protocol's own draw: node, topic, draw count
 )
 
 // splitMix64 is the output function of SplitMix64.
@@ -39,7 +39,7 @@ func keyedRandom(seed uint64, p Purpose, a, b, k uint64) uint64 {
 // arguments: the seed, the node, a number (what) that the protocol picks to identify the purpose,
 // and a counter k.
 func Own(seed uint64, self Node, what, k uint64) uint64 {
-	return keyedRandom(seed, randomKeyProtocolUse, uint64(self), what, k)
+	return keyedRandom(seed, randomKeyProtocolDefined, uint64(self), what, k)
 }
 
 // In maps the random number h to a time within r.

@@ -8,7 +8,7 @@ import (
 
 func TestRandomDrawMatchesTheTestVector(t *testing.T) {
 	require.Equal(t, uint64(0xd8616aaa788dc2b5), keyedRandom(7, randomKeyMessageDelay, 0, 1, 0))
-	require.Equal(t, keyedRandom(7, randomKeyProtocolUse, 3, 4, 5), Own(7, 3, 4, 5))
+	require.Equal(t, keyedRandom(7, randomKeyProtocolDefined, 3, 4, 5), Own(7, 3, 4, 5))
 }
 
 func TestRandomTimeCoversItsWholeRange(t *testing.T) {

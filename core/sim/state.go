@@ -79,9 +79,9 @@ func (w *World) encodeNodeState(x *stateEncoder, n Node) {
 	}
 	for i := range nd.timers {
 		t := &nd.timers[i]
-		x.dst = append(x.dst, boolToByte(t.running)|boolToByte(t.runsWhenIdle)<<1)
+		x.dst = append(x.dst, boolToByte(t.running)|boolToByte(t.ignoredForQuiescence)<<1)
 		if !w.manualDelivery {
-			x.writeInt(int64(t.timesSet))
+			x.writeInt(int64(t.startCount))
 		}
 	}
 	w.encodeOutputAwaitingSync(x, nd)
@@ -97,15 +97,15 @@ func boolToByte(b bool) byte {
 
 // encodeOutputAwaitingSync appends the messages and records that wait for the disk of nd.
 func (w *World) encodeOutputAwaitingSync(x *stateEncoder, nd *node) {
-	x.writeInt(int64(len(nd.awaitingSync)))
+	x.writeInt(int64(len(nd.outputsAwaitingSync)))
 	size := 0
-	for i := range nd.awaitingSync {
-		h := &nd.awaitingSync[i]
-		x.writeInt(nd.disk.countPendingUpTo(h.lsn))
+	for i := range nd.outputsAwaitingSync {
+		h := &nd.outputsAwaitingSync[i]
+		x.writeInt(nd.disk.pendingWritesUpTo(h.lsn))
 		if h.isTraceRecord {
 			x.writeTraceRecord(&h.traceRecord)
 		} else {
-			x.writeMessage(&h.message, nd.bodiesAwaitingSync[size:size+h.bodySize])
+			x.writeMessage(&h.message, nd.payloadsAwaitingSync[size:size+h.bodySize])
 		}
 		size += h.bodySize
 	}
@@ -125,7 +125,7 @@ func (w *World) encodeInbox(x *stateEncoder, nd *node) {
 			f := &w.inFlight[in.messageIndex]
 			x.writeMessage(&f.Message, f.Message.Body)
 		case Durable:
-			x.writeInt(nd.disk.countPendingUpTo(in.durableLSN))
+			x.writeInt(nd.disk.pendingWritesUpTo(in.durableLSN))
 		}
 	}
 }
@@ -141,7 +141,7 @@ func (w *World) encodeInFlightMessages(x *stateEncoder) {
 		x.dst = append(x.dst, 'm', boolToByte(f.deliveryHeld)|boolToByte(f.corrupt)<<1)
 		x.writeMessage(&f.Message, f.Message.Body)
 		if !w.manualDelivery {
-			x.dst = append(x.dst, boolToByte(f.arrivalOverridden)|boolToByte(f.isDuplicate)<<1)
+			x.dst = append(x.dst, boolToByte(f.arrivalTimeOverridden)|boolToByte(f.isDuplicate)<<1)
 			x.writeInt(int64(f.extraDelay))
 			x.writeInt(int64(f.sequenceOnLink))
 		}
@@ -192,7 +192,7 @@ func (w *World) encodeEventQueue(x *stateEncoder) {
 		case eventMessageArrival:
 			x.writeInt(int64(w.countOlderInFlight(int32(it.targetIndex))))
 		case eventDiskSync:
-			x.writeInt(w.nodes[it.node].disk.countPendingUpTo(it.syncLSN))
+			x.writeInt(w.nodes[it.node].disk.pendingWritesUpTo(it.syncLSN))
 		default:
 			x.writeInt(int64(it.targetIndex))
 		}

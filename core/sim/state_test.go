@@ -37,29 +37,31 @@ func TestStateEncodingIncludesTimingUnderAutomaticDelivery(t *testing.T) {
 
 // Each test case makes one change to one of two equal simulations, after which their encodings must
 // differ.
-func TestStateEncodingReflectsEveryRelevantChange(t *testing.T) {
+func TestStateEncodingReflectsNetworkNodeAndDiskChanges(t *testing.T) {
 	for name, do := range map[string]func(w *World){
-		"a message is held":      func(w *World) { w.Hold(int(w.oldestInFlight)) },
-		"a message is corrupt":   func(w *World) { w.Corrupt(int(w.oldestInFlight)) },
-		"a link is cut":          func(w *World) { w.Cut(0, 1) },
-		"a partition":            func(w *World) { w.Partition([]int{1, 2}) },
-		"a node is paused":       func(w *World) { w.Pause(0) },
-		"a node is suspected":    func(w *World) { w.nodes[0].suspectedPeers = 2 },
-		"a timer stops":          func(w *World) { w.nodes[0].timers[0].stop() },
-		"a clock jumps":          func(w *World) { w.Jump(0, 5) },
-		"a disk stalls":          func(w *World) { w.Stall(0) },
-		"a disk lies":            func(w *World) { w.Lie(0) },
-		"there is a backup":      func(w *World) { w.Backup(0) },
-		"a write ends":           func(w *World) { w.Sync(0) },
-		"a record is damaged":    func(w *World) { w.Damage(1, []bool{true}) },
-		"a withheld one differs": func(w *World) { w.nodes[0].awaitingSync[1].message.Seq++ },
+		"a message is held":    func(w *World) { w.Hold(int(w.oldestInFlight)) },
+		"a message is corrupt": func(w *World) { w.Corrupt(int(w.oldestInFlight)) },
+		"a link is cut":        func(w *World) { w.Cut(0, 1) },
+		"a partition":          func(w *World) { w.Partition([]int{1, 2}) },
+		"a node is paused":     func(w *World) { w.Pause(0) },
+		"a node is suspected":  func(w *World) { w.nodes[0].suspectedPeers = 2 },
+		"a timer stops":        func(w *World) { w.nodes[0].timers[0].stop() },
+		"a clock jumps":        func(w *World) { w.Jump(0, 5) },
+		"a disk stalls":        func(w *World) { w.Stall(0) },
+		"a disk lies":          func(w *World) { w.Lie(0) },
+		"there is a backup":    func(w *World) { w.Backup(0) },
+		"a write ends":         func(w *World) { w.Sync(0) },
+		"a record is damaged":  func(w *World) { w.Damage(1, []bool{true}) },
+		"a withheld one differs": func(w *World) {
+			w.nodes[0].outputsAwaitingSync[1].message.Seq++
+		},
 	} {
 		made := func() *World {
 			w := pair(Settings{ByHand: true, Sync: 10})
 			w.Do(1, Input{Kind: Propose, N: NoNumber})
 			w.Sync(1)
 			serve(w)
-			require.NotEmpty(t, w.nodes[0].awaitingSync)
+			require.NotEmpty(t, w.nodes[0].outputsAwaitingSync)
 			return w
 		}
 		a, b := made(), made()

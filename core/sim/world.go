@@ -87,7 +87,7 @@ type World struct {
 	freeMessageIndexes   []int32
 	oldestInFlight       int32 // head of the list of messages in flight, in send order; -1 if empty
 	newestInFlight       int32
-	activeMessageCount   int // number of messages in flight, excluding held ones and heartbeats
+	activeInFlightCount  int // number of messages in flight, excluding held ones and heartbeats
 	lastMessageID        uint32
 	eventQueue           eventQueue
 	stepOutput           Out
@@ -221,7 +221,7 @@ func (w *World) hasScheduledEvent() bool {
 // after the entry was queued, it moves the entry to the timer's new due time and returns true.
 func (w *World) postponeTimer(it *scheduledEvent) bool {
 	t := &w.nodes[it.node].timers[it.targetIndex]
-	if t.queuedGeneration != it.generation {
+	if t.queuedEventGeneration != it.generation {
 		return false
 	}
 	if !t.running {
@@ -232,7 +232,7 @@ func (w *World) postponeTimer(it *scheduledEvent) bool {
 	if t.tieBreakOrder == it.insertionOrder {
 		return false
 	}
-	t.queuedDeadline = t.globalDeadline
+	t.queuedEventTime = t.globalDeadline
 	w.eventQueue.replaceFirst(t.expiryEvent(it.node, uint8(it.targetIndex)))
 	return true
 }
@@ -242,13 +242,13 @@ func (w *World) isEventCanceled(it *scheduledEvent) bool {
 	n := &w.nodes[it.node]
 	switch it.kind {
 	case eventMessageArrival:
-		return w.inFlight[it.targetIndex].arrivalGeneration != it.generation
+		return w.inFlight[it.targetIndex].arrivalEventGeneration != it.generation
 	case eventTimerFires:
-		return n.timers[it.targetIndex].queuedGeneration != it.generation ||
+		return n.timers[it.targetIndex].queuedEventGeneration != it.generation ||
 			!n.timers[it.targetIndex].running
 	case eventDiskSync:
 		// A manual sync of a later write also completes the earlier writes.
-		return n.syncGeneration != it.generation || n.disk.durableLSN >= it.syncLSN
+		return n.diskSyncEventGeneration != it.generation || n.disk.durableLSN >= it.syncLSN
 	default:
 		return w.isStaleDetectorEvent(it)
 	}
@@ -271,7 +271,7 @@ func (w *World) dispatchEvent(it *scheduledEvent) {
 // Quiet reports whether the run has come to rest: no messages are in flight except held ones and
 // heartbeats, no writes are pending, and no timers are running except those set with Out.SetIdle.
 func (w *World) Quiet() bool {
-	if w.activeMessageCount > 0 {
+	if w.activeInFlightCount > 0 {
 		return false
 	}
 	for i := range w.nodes {
@@ -304,11 +304,11 @@ func (w *World) Arm() {
 func (w *World) Rest() {
 	w.manualDelivery = true
 	for i := w.oldestInFlight; i >= 0; i = w.inFlight[i].nextInFlight {
-		w.inFlight[i].arrivalGeneration++
+		w.inFlight[i].arrivalEventGeneration++
 		w.inFlight[i].arrivalTime = neverDue
 	}
 	for i := range w.nodes {
-		w.nodes[i].syncGeneration++
+		w.nodes[i].diskSyncEventGeneration++
 	}
 	for i := range w.links {
 		// Reset the link's send queue. Arm will transmit the messages in flight again, and their

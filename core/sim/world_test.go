@@ -126,7 +126,7 @@ func TestRunsWithEqualSettingsProduceEqualTraces(t *testing.T) {
 	require.Equal(t, hash(false), hash(true), "rows are beside the trace")
 }
 
-func TestManualScheduleRunsNothingAutomatically(t *testing.T) {
+func TestMessagesNeverArriveByThemselvesUnderManualDelivery(t *testing.T) {
 	w := pair(Settings{Delay: Range{Lo: 10, Hi: 10}, Sync: 5, ByHand: true})
 	serve(w)
 	_, due := w.Due()
@@ -248,7 +248,7 @@ func BenchmarkHundredThousandEvents(b *testing.B) {
 	}
 }
 
-func TestSimulatorIsQuietOnlyWithoutPendingWork(t *testing.T) {
+func TestPendingWritesTimersAndMessagesPreventQuiescence(t *testing.T) {
 	w := pair(Settings{Delay: Range{Lo: 10, Hi: 10}, Sync: 5})
 	require.True(t, w.Quiet())
 	serve(w)
@@ -256,21 +256,21 @@ func TestSimulatorIsQuietOnlyWithoutPendingWork(t *testing.T) {
 	for w.oldestInFlight < 0 {
 		w.Next()
 	}
-	require.Equal(t, 1, w.activeMessageCount)
+	require.Equal(t, 1, w.activeInFlightCount)
 	f := int(w.oldestInFlight)
 	require.Equal(t, "", w.Hold(f))
-	require.Zero(t, w.activeMessageCount)
+	require.Zero(t, w.activeInFlightCount)
 	require.False(t, w.Quiet(), "a timer runs")
 	w.Crash(0)
 	require.True(t, w.Quiet(), "what is held moves nothing")
 	require.Equal(t, "", w.Release(f))
 	require.False(t, w.Quiet())
 	w.Copy(f)
-	require.Equal(t, 2, w.activeMessageCount)
+	require.Equal(t, 2, w.activeInFlightCount)
 	w.Crash(1)
 	for w.Next() {
 	}
-	require.Zero(t, w.activeMessageCount)
+	require.Zero(t, w.activeInFlightCount)
 	require.True(t, w.Quiet())
 }
 
@@ -321,14 +321,14 @@ func requireOrder(t *rapid.T, w *World) {
 		if !f.deliveryHeld {
 			moving++
 		}
-		if !f.arrivalOverridden {
+		if !f.arrivalTimeOverridden {
 			require.Equal(t, tail, f.prevOnConnection)
 			require.GreaterOrEqual(t, f.arrivalTime, due, "FIFO unless a step touched it")
 			tail, due = int32(i), f.arrivalTime
 		}
 		return true
 	})
-	require.Equal(t, moving, w.activeMessageCount)
+	require.Equal(t, moving, w.activeInFlightCount)
 	require.Equal(t, tail, w.link(0, 1).lastInFlight[dataConnection])
 }
 
@@ -387,7 +387,7 @@ func (e *echo) Step(in *Input, out *Out) string {
 	return ""
 }
 
-func TestMessagesAwaitingSyncAreSentFirstAfterAPause(t *testing.T) {
+func TestResumedNodeSendsWithheldMessagesBeforeNewOnes(t *testing.T) {
 	w := pair(Settings{ByHand: true, Sync: 1000})
 	w.newProcess = func(n Node) Process { return &echo{ball{self: n}} }
 	w.Restart(0, nil)
@@ -425,7 +425,7 @@ func (p *promiser) Step(in *Input, out *Out) string {
 	return ""
 }
 
-func TestCrashTracesEachDurablePromiseOnce(t *testing.T) {
+func TestDurablePromiseAppearsOnceInTheTraceDespiteACrash(t *testing.T) {
 	for name, crash := range map[string]func(w *World){
 		"while the node is paused": func(w *World) {
 			w.Pause(0)
