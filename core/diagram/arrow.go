@@ -54,7 +54,7 @@ func (d *Diagram) addArrow(log *trace.Log, i int, r *trace.Record) int32 {
 	}
 	a := Arrow{Send: uint32(i), End: -1, LabelX: NoPlace, From: uint8(r.From), To: uint8(r.To),
 		Type: r.Type, Style: d.arrowStyleOf(r.Type), Reach: arrowReachInFlight}
-	a.Owner, a.Hue = d.colorOwners.ownerAndHue(log, r)
+	a.Owner, a.Hue = d.colorAssigner.ownerAndHue(log, r)
 	if r.From == r.To {
 		a.Flags |= Self
 	}
@@ -75,11 +75,11 @@ func (d *Diagram) placeArrowStart(a *Arrow) {
 	l := &d.lifelines[a.From]
 	f := &l.lastBroadcast
 	// One message to several nodes leaves from one point, with one label.
-	if f.acceptsMore && f.messageType == a.Type && uint32(f.label) == a.Label &&
+	if f.canAddArrows && f.messageType == a.Type && uint32(f.label) == a.Label &&
 		l.lastEventTime == d.timeColumn.timestamp && f.startX >= d.timeColumn.startX {
 		a.X1 = f.startX
 		a.Flags |= Fan
-		d.joinBroadcast(a)
+		d.addArrowToBroadcast(a)
 		if k := d.arrowByRecord[f.firstSendRecord]; a.Flags&Self != 0 && k != 0 {
 			a.Flags |= d.Arrows[k-1].Flags & Below
 		}
@@ -88,7 +88,7 @@ func (d *Diagram) placeArrowStart(a *Arrow) {
 	a.X1 = d.earliestEventX(trace.Node(a.From), true)
 	d.labelArrow(a)
 	d.setLastEvent(trace.Node(a.From), a.X1)
-	*f = broadcastArrows{acceptsMore: true, messageType: a.Type, label: trace.Value(a.Label),
+	*f = broadcastArrows{canAddArrows: true, messageType: a.Type, label: trace.Value(a.Label),
 		startX: a.X1, firstSendRecord: a.Send}
 }
 
@@ -120,9 +120,10 @@ func (d *Diagram) arrowLabelSide(a *Arrow) uint8 {
 	return Before
 }
 
-// joinBroadcast adds arrow a to a broadcast, whose arrows share one label. If a points the opposite
-// way from the first arrow, it would cross that label, so the label is shifted along the time axis.
-func (d *Diagram) joinBroadcast(a *Arrow) {
+// addArrowToBroadcast adds arrow a to a broadcast, whose arrows share one label. If a points the
+// opposite way from the first arrow, it would cross that label, so the label is shifted along the
+// time axis.
+func (d *Diagram) addArrowToBroadcast(a *Arrow) {
 	f := &d.lifelines[a.From].lastBroadcast
 	k := d.arrowByRecord[f.firstSendRecord]
 	if k == 0 || f.pointsBothWays || d.opt.Vertical || a.Flags&Self != 0 {
@@ -189,8 +190,8 @@ func (d *Diagram) lostArrowReach(r *trace.Record) uint8 {
 	switch {
 	case r.Node != r.To || r.From == r.To:
 		return arrowReachLost
-	case d.lifelines[r.To].crashGapIndex != 0 ||
-		d.annotationIDs.kindOf(r.Note) == noteMessageCorrupted:
+	case d.lifelines[r.To].ongoingCrashIndex != 0 ||
+		d.annotationIDs.kindOf(r.Note) == messageCorruptedNote:
 		return arrowReachFull
 	}
 	return arrowReachNearReceiver
@@ -204,7 +205,7 @@ func (d *Diagram) arrowIndex(log *trace.Log, r *trace.Record) int {
 		log.Records[c].Message == r.Message {
 		return int(d.arrowByRecord[c]) - 1
 	}
-	for k := len(d.Arrows) - 1; k >= max(0, len(d.Arrows)-maxArrowsSearched); k-- {
+	for k := len(d.Arrows) - 1; k >= max(0, len(d.Arrows)-maxArrowLookback); k-- {
 		a := &d.Arrows[k]
 		if log.Records[a.Send].Message == r.Message && r.Message != 0 && a.End < 0 {
 			return k
@@ -213,9 +214,9 @@ func (d *Diagram) arrowIndex(log *trace.Log, r *trace.Record) int {
 	return -1
 }
 
-// maxArrowsSearched is the number of recent arrows that arrowIndex searches when a record has no
+// maxArrowLookback is the number of recent arrows that arrowIndex searches when a record has no
 // Cause.
-const maxArrowsSearched = 256
+const maxArrowLookback = 256
 
 // inFlightArrowIndex returns k if arrow k is still in flight. Otherwise it returns the index of the
 // first duplicate of that message that is still in flight.

@@ -68,7 +68,7 @@ func TestLabelIsPlacedClearOfItsArrows(t *testing.T) {
 	require.Equal(t, Self|Fan|Below, a.Flags, "the loop is on the other side")
 }
 
-func TestLostMessageEndsWhereItWasLost(t *testing.T) {
+func TestArrowOfALostMessageEndsAtThePointOfLoss(t *testing.T) {
 	s := newStory("S1", "S2")
 	away := s.send(0, 1, accept)
 	s.lose(away)
@@ -94,7 +94,7 @@ func TestLostMessageEndsWhereItWasLost(t *testing.T) {
 	}
 }
 
-func TestDuplicatedMessageHasItsOwnDelivery(t *testing.T) {
+func TestEachCopyOfADuplicatedMessageGetsItsOwnArrow(t *testing.T) {
 	s := newStory("S1", "S2")
 	m := s.send(0, 1, accept)
 	s.now = 1000
@@ -152,7 +152,7 @@ func TestArrowColourIdentifiesTheBallotOwner(t *testing.T) {
 	require.NotEqual(t, one.Hue, two.Hue)
 }
 
-func TestSafetyViolationIsNotColoredLikeACommand(t *testing.T) {
+func TestSafetyViolationSymbolGetsNoNodeColor(t *testing.T) {
 	s := newStory("A1")
 	s.event(trace.Violation, 0, s.value("A1 breaks its promise"))
 	var d Diagram
@@ -163,7 +163,7 @@ func TestSafetyViolationIsNotColoredLikeACommand(t *testing.T) {
 
 // Two proposers may pick the same ballot number (scenario E-30). A message with that number then
 // belongs to the proposer that sends or receives it.
-func TestBallotUsedByTwoProposersIsAttributedBySenderOrReceiver(t *testing.T) {
+func TestArrowKeepsItsProposerWhenBallotNumbersCollide(t *testing.T) {
 	s := newStory("u1", "u2", "s1")
 	s.note(trace.Round, 0, s.ballot(1))
 	s.note(trace.Round, 1, s.ballot(1))
@@ -215,7 +215,7 @@ func TestLabelsUseTheSelectedNotation(t *testing.T) {
 	require.False(t, ok)
 }
 
-func TestBatchLabelCountsTheRemainingValues(t *testing.T) {
+func TestBatchLabelShowsOneValueAndCountsTheRest(t *testing.T) {
 	s := newStory("S1", "S2")
 	batch := s.send(0, 1, accept, s.value("e725"), s.noting("5 slots"))
 	require.Equal(t, "accept(e725 and 4 more)", string(AppendLabel(nil, s.Log, nil, batch)))

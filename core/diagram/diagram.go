@@ -86,8 +86,8 @@ type Diagram struct {
 	rowCount          int
 	headerRowEndX     [numHeaderRows]int32 // by label row above the diagram: the first free px
 	textEndX          int32                // where the last text ends
-	cutLinkGaps       map[networkLink]int32
-	colorOwners       colorOwners
+	outageIndexByLink map[networkLink]int32
+	colorAssigner     colorAssigner
 	annotationIDs     annotationIDs
 	arrowByRecord     []int32 // by record: index of the arrow that begins there, plus 1
 	duplicateByRecord []int32 // by record: the Duplicate record that copied its message, plus 1
@@ -173,7 +173,7 @@ func (d *Diagram) addRecord(log *trace.Log, i int) {
 	d.moveToTime(r.At, i)
 	d.arrowByRecord = append(d.arrowByRecord, 0)
 	d.duplicateByRecord = append(d.duplicateByRecord, 0)
-	d.colorOwners.observeRecord(log, r, &d.annotationIDs)
+	d.colorAssigner.observeRecord(log, r, &d.annotationIDs)
 	// The ballot's owner determines the color in which the record is drawn, so it must be known
 	// first. The ballot may appear in this record for the first time.
 	x := d.placeRecord(log, i, r)

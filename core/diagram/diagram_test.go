@@ -99,7 +99,7 @@ func visible(d *Diagram) []any {
 		string(text), slices.Clone(ends), d.Width, d.Lanes}
 }
 
-func TestLayoutRestartsOnAShorterLogOrNewOptions(t *testing.T) {
+func TestLayoutIsRecomputedForAShorterLogOrNewOptions(t *testing.T) {
 	var d, fresh Diagram
 	d.Layout(steady(300).Log, nil)
 	d.Layout(lecture().Log, &Options{Words: karp})
@@ -265,7 +265,7 @@ func turns(n int) *story {
 	return s
 }
 
-func TestLayoutSortMovesItemsABoundedDistance(t *testing.T) {
+func TestSortedArrowsStayCloseToSendingOrder(t *testing.T) {
 	require.Positive(t, farthest(crowd(100_000)), "that log is meant to be out of order")
 	for _, s := range []*story{crowd(100_000), turns(20_000)} {
 		require.Less(t, farthest(s), 4000, "what one column holds")

@@ -22,9 +22,9 @@ const (
 // recordFilter determines which records of a log are omitted. Whether a timer or a missed heartbeat
 // matters depends on later records, so it reads the whole log each time.
 type recordFilter struct {
-	log            *trace.Log
-	heartbeatKinds uint64 // the set of heartbeat kinds, as in Options.Beats
-	omitted        []bool // by record: whether it is omitted
+	log             *trace.Log
+	heartbeatKinds  uint64 // the set of heartbeat kinds, as in Options.Beats
+	omittedByRecord []bool // by record: whether it is omitted
 	// missedByLink tracks, for each link, the heartbeats sent since the last one that arrived.
 	missedByLink map[networkLink]missedHeartbeats
 }
@@ -37,10 +37,10 @@ type missedHeartbeats struct {
 // markOmittedRecords sets d.Left[i] for each record i that the level of detail omits.
 func (d *Diagram) markOmittedRecords(log *trace.Log) {
 	s := recordFilter{log: log, heartbeatKinds: d.opt.Beats,
-		missedByLink: map[networkLink]missedHeartbeats{},
-		omitted:      slices.Grow(d.Left[:0], len(log.Records))[:len(log.Records)]}
-	clear(s.omitted)
-	d.Left = s.omitted
+		missedByLink:    map[networkLink]missedHeartbeats{},
+		omittedByRecord: slices.Grow(d.Left[:0], len(log.Records))[:len(log.Records)]}
+	clear(s.omittedByRecord)
+	d.Left = s.omittedByRecord
 	s.omitRoutineRecords(d.opt.Detail)
 	if d.opt.Detail == Story {
 		s.revealMissedHeartbeats(&d.annotationIDs)
@@ -67,15 +67,15 @@ func (s *recordFilter) omitRoutineRecords(detail Detail) {
 			crashed |= node
 		case r.Kind == trace.Sync:
 			crashed &^= node
-			s.omitted[i] = true
+			s.omittedByRecord[i] = true
 		case r.Kind == trace.Write:
-			s.omitted[i] = !late || crashed&node == 0
+			s.omittedByRecord[i] = !late || crashed&node == 0
 		case r.Kind == trace.Timer:
-			s.omitted[i] = !hasEffect[i]
+			s.omittedByRecord[i] = !hasEffect[i]
 		case beat && detail == Story:
-			s.omitted[i] = !hasEffect[i] && (r.Line == 0 || r.Kind == trace.Send)
+			s.omittedByRecord[i] = !hasEffect[i] && (r.Line == 0 || r.Kind == trace.Send)
 		}
-		if c := int(r.Cause) - 1; c >= 0 && c < i && !s.omitted[i] {
+		if c := int(r.Cause) - 1; c >= 0 && c < i && !s.omittedByRecord[i] {
 			// r concerns a message, so its cause is that message's Send
 			about := beat || r.Kind == trace.Note && r.Message != 0
 			hasEffect[c] = hasEffect[c] || about == s.isHeartbeat(&records[c])
@@ -100,9 +100,9 @@ func (s *recordFilter) revealMissedHeartbeats(words *annotationIDs) {
 			s.missedByLink[way] = u
 		case s.isHeartbeat(r) && r.Kind == trace.Deliver:
 			delete(s.missedByLink, way)
-		case r.Kind == trace.Note && words.kindOf(r.Note) == notePeerSuspected:
+		case r.Kind == trace.Note && words.kindOf(r.Note) == peerSuspectedNote:
 			s.revealFirstMissedHeartbeat(networkLink{r.To, r.Node})
-		case r.Kind == trace.Timer && !s.omitted[i]:
+		case r.Kind == trace.Timer && !s.omittedByRecord[i]:
 			for n := range s.log.Nodes {
 				s.revealFirstMissedHeartbeat(networkLink{trace.Node(n), r.Node})
 			}
@@ -111,7 +111,7 @@ func (s *recordFilter) revealMissedHeartbeats(words *annotationIDs) {
 	for i := range s.log.Records {
 		r := &s.log.Records[i]
 		if c := int(r.Cause) - 1; c >= 0 && c < i && s.isHeartbeat(r) && r.Kind != trace.Send {
-			s.omitted[i] = s.omitted[i] && s.omitted[c]
+			s.omittedByRecord[i] = s.omittedByRecord[i] && s.omittedByRecord[c]
 		}
 	}
 }
@@ -120,7 +120,7 @@ func (s *recordFilter) revealMissedHeartbeats(words *annotationIDs) {
 // only if at least two are undelivered, because a single one may still be in flight.
 func (s *recordFilter) revealFirstMissedHeartbeat(way networkLink) {
 	if u := s.missedByLink[way]; u.count > 1 {
-		s.omitted[u.firstRecord] = false
+		s.omittedByRecord[u.firstRecord] = false
 	}
 }
 
@@ -132,9 +132,9 @@ func (d *Diagram) placeOmittedRecord(log *trace.Log, i int) {
 	if !d.timeAxisStarted {
 		d.moveToTime(r.At, i)
 	}
-	d.colorOwners.observeRecord(log, r, &d.annotationIDs)
+	d.colorAssigner.observeRecord(log, r, &d.annotationIDs)
 	if r.Kind != trace.Deliver && r.Kind != trace.Lose {
-		d.colorOwners.ownerAndHue(log, r)
+		d.colorAssigner.ownerAndHue(log, r)
 	}
 	if r.Kind == trace.Send {
 		d.omittedHeartbeats++

@@ -37,24 +37,24 @@ type networkLink struct{ from, to trace.Node }
 func (d *Diagram) ongoingOutageIndex(kind GapKind, n, to trace.Node) int32 {
 	switch kind {
 	case Down:
-		return d.lifelines[n].crashGapIndex
+		return d.lifelines[n].ongoingCrashIndex
 	case Paused:
-		return d.lifelines[n].pauseGapIndex
+		return d.lifelines[n].ongoingPauseIndex
 	}
-	return d.cutLinkGaps[networkLink{n, to}]
+	return d.outageIndexByLink[networkLink{n, to}]
 }
 
 func (d *Diagram) setOngoingOutage(kind GapKind, n, to trace.Node, index int32) {
 	switch kind {
 	case Down:
-		d.lifelines[n].crashGapIndex = index
+		d.lifelines[n].ongoingCrashIndex = index
 	case Paused:
-		d.lifelines[n].pauseGapIndex = index
+		d.lifelines[n].ongoingPauseIndex = index
 	default:
-		if d.cutLinkGaps == nil {
-			d.cutLinkGaps = make(map[networkLink]int32)
+		if d.outageIndexByLink == nil {
+			d.outageIndexByLink = make(map[networkLink]int32)
 		}
-		d.cutLinkGaps[networkLink{n, to}] = index
+		d.outageIndexByLink[networkLink{n, to}] = index
 	}
 }
 

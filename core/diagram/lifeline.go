@@ -4,21 +4,21 @@ import "github.com/synodlab/synod/core/trace"
 
 // lifeline is the layout state of one node.
 type lifeline struct {
-	lastEventX     int32           // position of its last event
-	lastEventTime  int64           // time of its last event
-	hasEvent       bool            // it has an event
-	nextFreeLabelX [2]int32        // first free px for labels above and below the line
-	lastBroadcast  broadcastArrows // its latest broadcast, which the next arrow may join
-	lastGlyphIsBig bool            // its last event has a large symbol, such as a crash
-	lastLabel      trace.Value     // label of its last event symbol, until time advances
-	crashGapIndex  int32           // 1 + index in Gaps of its ongoing crash; 0 if none
-	pauseGapIndex  int32           // 1 + index in Gaps of its ongoing pause; 0 if none
+	lastEventX        int32           // position of its last event
+	lastEventTime     int64           // time of its last event
+	hasEvent          bool            // it has an event
+	nextFreeLabelX    [2]int32        // first free px for labels above and below the line
+	lastBroadcast     broadcastArrows // its latest broadcast, which the next arrow may join
+	lastGlyphIsBig    bool            // its last event has a large symbol, such as a crash
+	lastLabel         trace.Value     // label of its last event symbol, until time advances
+	ongoingCrashIndex int32           // 1 + index in Gaps of its ongoing crash; 0 if none
+	ongoingPauseIndex int32           // 1 + index in Gaps of its ongoing pause; 0 if none
 }
 
 // A broadcastArrows is the drawing of a broadcast: several arrows that leave one point and share
 // one label.
 type broadcastArrows struct {
-	acceptsMore     bool
+	canAddArrows    bool
 	pointsBothWays  bool // its arrows go both up and down
 	messageType     uint8
 	label           trace.Value
@@ -53,5 +53,5 @@ func (d *Diagram) setLastEvent(n trace.Node, x int32) {
 		l.lastLabel = 0
 	}
 	l.lastEventX, l.lastEventTime = x, d.timeColumn.timestamp
-	l.hasEvent, l.lastGlyphIsBig, l.lastBroadcast.acceptsMore = true, false, false
+	l.hasEvent, l.lastGlyphIsBig, l.lastBroadcast.canAddArrows = true, false, false
 }

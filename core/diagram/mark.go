@@ -82,7 +82,7 @@ func (d *Diagram) addEvent(log *trace.Log, i int, r *trace.Record) int32 {
 func (d *Diagram) addEventMark(log *trace.Log, i int, r *trace.Record, kind MarkKind) int32 {
 	m := Mark{X: d.timeColumn.startX, Event: uint32(i), LabelX: NoPlace, Row: NoRow, Kind: kind,
 		Lane: NoLane}
-	m.Owner, m.Hue = d.colorOwners.ownerAndHue(log, r)
+	m.Owner, m.Hue = d.colorAssigner.ownerAndHue(log, r)
 	label := d.eventMarkLabel(log, r, kind)
 	m.Label = uint32(label)
 	if d.hasLifeline(r.Node) {

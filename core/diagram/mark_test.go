@@ -62,7 +62,7 @@ func TestCrashIsDrawnAsAGapUntilRestart(t *testing.T) {
 	require.Greater(t, d.X[2], int32(80))
 }
 
-func TestRestartEndsItsOwnOutageAfterOutagesAreReordered(t *testing.T) {
+func TestRestartEndsOnlyTheRestartedNodesOutage(t *testing.T) {
 	s := newStory("S1", "S2")
 	s.event(trace.Write, 0)
 	s.event(trace.Crash, 0)
@@ -86,7 +86,7 @@ func TestCrashEndsANodesPausedInterval(t *testing.T) {
 		{X1: d.X[1], X2: Open, Event: 1, Kind: Down}}, d.Gaps)
 }
 
-func TestLinksAreCutOneDirectionAtATime(t *testing.T) {
+func TestEachDirectionOfACutLinkHasItsOwnOutage(t *testing.T) {
 	s := newStory("S1", "S2")
 	s.note(trace.Cuts, 0, func(r *trace.Record) { r.From, r.To = 0, 1 })
 	s.note(trace.Cuts, 1, func(r *trace.Record) { r.From, r.To = 1, 0 })

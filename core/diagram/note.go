@@ -10,28 +10,28 @@ import (
 type traceNoteKind uint8
 
 const (
-	noteUnrecognized traceNoteKind = iota // any other text
-	noteValueProposed
-	noteRequestResent
-	noteBallotStarted
-	noteRequestRefused
-	notePeerSuspected
-	notePeerTrusted
-	noteNodeWaiting
-	noteWaitEnded
-	noteTxnCommitted
-	noteTxnAborted
-	noteAlarmRaised
-	noteNodePaused
-	noteNodeResumed
-	noteDiskWiped
-	noteLinkCut
-	noteLinkRestored
-	noteMessageHeld
-	noteMessageReleased
-	noteMessageCorrupted
-	noteRunStuck
-	noteRunNotQuiescent
+	unrecognizedNote traceNoteKind = iota // any other text
+	valueProposedNote
+	requestResentNote
+	ballotStartedNote
+	requestRefusedNote
+	peerSuspectedNote
+	peerTrustedNote
+	nodeWaitingNote
+	waitEndedNote
+	txnCommittedNote
+	txnAbortedNote
+	alarmRaisedNote
+	nodePausedNote
+	nodeResumedNote
+	diskWipedNote
+	linkCutNote
+	linkRestoredNote
+	messageHeldNote
+	messageReleasedNote
+	messageCorruptedNote
+	runStuckNote
+	runNotQuiescentNote
 	numNoteKinds
 )
 
@@ -46,39 +46,39 @@ var textByNoteKind = [numNoteKinds]string{
 type annotationIDs [numNoteKinds]trace.Value
 
 func (w *annotationIDs) loadFromTrace(log *trace.Log) {
-	for k := noteValueProposed; k < numNoteKinds; k++ {
+	for k := valueProposedNote; k < numNoteKinds; k++ {
 		w[k], _ = log.Names.Find(textByNoteKind[k])
 	}
 }
 
 func (w *annotationIDs) kindOf(v trace.Value) traceNoteKind {
 	if v == 0 {
-		return noteUnrecognized
+		return unrecognizedNote
 	}
-	for k := noteValueProposed; k < numNoteKinds; k++ {
+	for k := valueProposedNote; k < numNoteKinds; k++ {
 		if w[k] == v {
 			return k
 		}
 	}
-	return noteUnrecognized
+	return unrecognizedNote
 }
 
 // markByNoteKind gives the symbol to draw for each kind of annotation in a trace. Annotations that
 // are not listed are drawn as an outage, are drawn on a message's arrow, or are not drawn at all.
 var markByNoteKind = [numNoteKinds]MarkKind{
-	noteUnrecognized:    Note,
-	noteValueProposed:   Proposes,
-	noteRequestResent:   Proposes,
-	noteRequestRefused:  Refuses,
-	notePeerSuspected:   Suspects,
-	notePeerTrusted:     Trusts,
-	noteNodeWaiting:     Waits,
-	noteTxnCommitted:    Commits,
-	noteTxnAborted:      Aborts,
-	noteAlarmRaised:     Alarm,
-	noteDiskWiped:       Note,
-	noteRunStuck:        Note,
-	noteRunNotQuiescent: Note,
+	unrecognizedNote:    Note,
+	valueProposedNote:   Proposes,
+	requestResentNote:   Proposes,
+	requestRefusedNote:  Refuses,
+	peerSuspectedNote:   Suspects,
+	peerTrustedNote:     Trusts,
+	nodeWaitingNote:     Waits,
+	txnCommittedNote:    Commits,
+	txnAbortedNote:      Aborts,
+	alarmRaisedNote:     Alarm,
+	diskWipedNote:       Note,
+	runStuckNote:        Note,
+	runNotQuiescentNote: Note,
 }
 
 // addAnnotation lays out an annotation record, and returns its position on the time axis.
@@ -90,13 +90,13 @@ func (d *Diagram) addAnnotation(log *trace.Log, i int, r *trace.Record) int32 {
 	}
 	w := d.annotationIDs.kindOf(r.Note)
 	switch w {
-	case noteMessageHeld, noteMessageReleased, noteMessageCorrupted:
-		d.flagHeldOrCorrupt(log, r, w)
+	case messageHeldNote, messageReleasedNote, messageCorruptedNote:
+		d.flagHeldOrCorruptArrow(log, r, w)
 		return d.timeColumn.startX
-	case noteLinkCut, noteLinkRestored:
+	case linkCutNote, linkRestoredNote:
 		d.addLinkCut(r, w, i)
 		return d.timeColumn.startX
-	case noteNodePaused, noteNodeResumed:
+	case nodePausedNote, nodeResumedNote:
 		return d.addNodePause(r, w, i)
 	}
 	kind := markByNoteKind[w]
@@ -106,14 +106,14 @@ func (d *Diagram) addAnnotation(log *trace.Log, i int, r *trace.Record) int32 {
 	return d.addEventMark(log, i, r, kind)
 }
 
-// flagHeldOrCorrupt handles a record r that says that a message was held or corrupted. It sets the
-// corresponding flag on the message's arrow.
-func (d *Diagram) flagHeldOrCorrupt(log *trace.Log, r *trace.Record, w traceNoteKind) {
+// flagHeldOrCorruptArrow handles a record r that says that a message was held or corrupted. It sets
+// the corresponding flag on the message's arrow.
+func (d *Diagram) flagHeldOrCorruptArrow(log *trace.Log, r *trace.Record, w traceNoteKind) {
 	k := d.arrowIndex(log, r)
-	if k < 0 || w == noteMessageReleased {
+	if k < 0 || w == messageReleasedNote {
 		return
 	}
-	if w == noteMessageHeld {
+	if w == messageHeldNote {
 		d.Arrows[d.inFlightArrowIndex(k)].Flags |= Held
 	} else {
 		d.Arrows[d.inFlightArrowIndex(k)].Flags |= Corrupt
@@ -123,7 +123,7 @@ func (d *Diagram) flagHeldOrCorrupt(log *trace.Log, r *trace.Record, w traceNote
 func (d *Diagram) addLinkCut(r *trace.Record, w traceNoteKind, i int) {
 	switch {
 	case !d.hasLifeline(r.From) || !d.hasLifeline(r.To):
-	case w == noteLinkCut:
+	case w == linkCutNote:
 		d.beginOutage(Cut, r.From, r.To, d.timeColumn.startX, i)
 	default:
 		d.endOutage(Cut, r.From, r.To, d.timeColumn.startX)
@@ -135,7 +135,7 @@ func (d *Diagram) addNodePause(r *trace.Record, w traceNoteKind, i int) int32 {
 		return d.timeColumn.startX
 	}
 	x := d.earliestEventX(r.Node, true)
-	if w == noteNodePaused {
+	if w == nodePausedNote {
 		d.beginOutage(Paused, r.Node, 0, x, i)
 	} else {
 		d.endOutage(Paused, r.Node, 0, x)

@@ -55,7 +55,7 @@ func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) [
 	p.drawArrows()
 	// Draw labels over the lines, and crosses and marks over the labels, so that a label never
 	// hides an event.
-	if p.growsToFit() {
+	if p.growsToFitText() {
 		p.writeRaw("</g>")
 		p.drawLabels()
 		p.writeRaw(clipped)

@@ -9,11 +9,11 @@ import (
 // maxSubtitleLines is the maximum number of lines into which SVG.About is wrapped.
 const maxSubtitleLines = 5
 
-// growsToFit reports whether the image grows to fit its texts instead of truncating them.
-func (p *svgRenderer) growsToFit() bool { return p.options.Uncut && !p.layout.opt.Vertical }
+// growsToFitText reports whether the image grows to fit its texts instead of truncating them.
+func (p *svgRenderer) growsToFitText() bool { return p.options.Uncut && !p.layout.opt.Vertical }
 
-// growToFit widens the image to the end of the last label, and wraps SVG.About.
-func (p *svgRenderer) growToFit() {
+// growToFitText widens the image to the end of the last label, and wraps SVG.About.
+func (p *svgRenderer) growToFitText() {
 	reach := func(x int32, label trace.Value) {
 		if x != NoPlace {
 			labelWidth := textWidth([]byte(p.layout.Labels.Text(label)))

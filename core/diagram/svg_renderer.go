@@ -58,8 +58,8 @@ func (p *svgRenderer) computeDimensions() {
 			p.originY += partitionLabelHeight
 		}
 		p.width = max(p.originX+along+imageMargin, minImageWidth)
-		if p.growsToFit() {
-			p.growToFit()
+		if p.growsToFitText() {
+			p.growToFitText()
 		}
 		p.legendTop = p.originY + across + rowMargin + axisHeight
 		if len(d.Folds) > 0 {

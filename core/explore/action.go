@@ -30,7 +30,7 @@ func (a Action) unpack() (kind MoveKind, actor, what int) {
 func (k *stateExpander) emitDeliveries(i int, state []uint64, emit func(Action, []uint64)) {
 	a, l := k.actors[i], int32(k.localStates[i].get(state))
 	for w, word := range k.messageSet(state) {
-		if word &= a.inbox[w]; word == 0 {
+		if word &= a.inboundMessageMask[w]; word == 0 {
 			continue
 		}
 		r := a.cachedDeliveries(k, l, w, word)
@@ -55,7 +55,7 @@ func (k *stateExpander) emitDelivery(
 			// The delivery will have no effect until its receiver's state changes, so add it to the
 			// set of deliveries that successor states may skip.
 			k.sleepSet[m/64] |= 1 << (m % 64)
-			k.skippedSteps.Count++
+			k.sleepSetSkips.Count++
 		case !k.omitsNoOpDelivery(m):
 			emit(packAction(MoveDeliver, i, m), state)
 		}
@@ -75,8 +75,8 @@ func (k *stateExpander) emitDelivery(
 // omitsNoOpDelivery reports whether a delivery of m that changes nothing should be omitted rather
 // than counted as a transition.
 func (k *stateExpander) omitsNoOpDelivery(m int) bool {
-	return k.omittedNoOpKind != 0 &&
-		(k.scene.Attempts > 0 || k.messageIDs.messages[m].Kind+1 == k.omittedNoOpKind)
+	return k.skippedNoOpMessageKind != 0 &&
+		(k.scene.Attempts > 0 || k.messageIDs.messages[m].Kind+1 == k.skippedNoOpMessageKind)
 }
 
 func equalWords(a, b []uint64) bool {
@@ -106,7 +106,7 @@ func (k *stateExpander) emitLocalSteps(i int, state []uint64, emit func(Action, 
 			copyState(k.successor, state)
 			k.applyEffect(i, e)
 			if kind == MoveRestart {
-				k.forgetStartedRounds(i, e.nextState)
+				k.forgetRoundsOnRestart(i, e.nextState)
 			}
 			for _, b := range budgets {
 				k.spendFaultBudget(b)

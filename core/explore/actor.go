@@ -7,23 +7,23 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// actor is one node and all the local states in which the search has found it. Local states are
+// nodeActor is one node and all the local states in which the search has found it. Local states are
 // numbered from 0, the initial state. The node's process, disk and timers live in a private
 // simulation in which no other node runs. To return to a local state, the actor replays the events
 // that first led to it, in a new simulation if necessary.
-type actor struct {
-	model             *modelBase
-	node              sim.Node
-	localStates       []localState
-	localStateIDs     map[string]int32
-	eventEffects      []eventEffect     // index 0 means that the event has no effect
-	effectIndex       pairMap           // maps (local state, event) to an index in eventEffects
-	inbox             []uint64          // set of messages addressed to this node
-	deliveryCache     []deliveryEffects // by local state and by group of 64 messages
-	deliveryEffectIDs []uint32          // indexes in eventEffects; one range per cache entry
-	sendMasks         []uint64          // for each effect: the set of messages that it sends
-	commuteMasks      []uint64          // for each effect: the deliveries that commute with it
-	deliveryGraph     []deliveryEdges   // by local state
+type nodeActor struct {
+	model               *modelBase
+	node                sim.Node
+	localStates         []localState
+	localStateIDs       map[string]int32
+	eventEffects        []eventEffect     // index 0 means that the event has no effect
+	effectIndex         pairMap           // maps (local state, event) to an index in eventEffects
+	inboundMessageMask  []uint64          // set of messages addressed to this node
+	deliveryCache       []deliveryEffects // by local state and by group of 64 messages
+	deliveryEffectIDs   []uint32          // indexes in eventEffects; one range per cache entry
+	sentMessageMasks    []uint64          // for each effect: the set of messages that it sends
+	commutingDeliveries []uint64          // for each effect: the deliveries that commute with it
+	deliveryGraph       []deliveryEdges   // by local state
 
 	simulation       *sim.World
 	currentStateID   int32 // the local state that the simulation is in
@@ -49,10 +49,10 @@ type localState struct {
 
 // eventEffect is the result of one event at an actor.
 type eventEffect struct {
-	nextState    int32
-	traceRecords uint32  // ID of the list of trace records that it produces; 0 if none
-	maskOffset   uint32  // offset of its sets in actor.sendMasks and actor.commuteMasks
-	sentMessages []int32 // IDs of the messages that it sends
+	nextState         int32
+	traceRecords      uint32  // ID of the list of trace records that it produces; 0 if none
+	messageMaskOffset uint32  // offset of its sets in sentMessageMasks and commutingDeliveries
+	sentMessages      []int32 // IDs of the messages that it sends
 }
 
 // deliveryEffects caches the effects of delivering a group of 64 messages to an actor in one local
@@ -60,9 +60,9 @@ type eventEffect struct {
 type deliveryEffects struct {
 	computedMask     uint64 // messages whose effect has been computed
 	hasEffectMask    uint64 // messages that have an effect
-	changesState     uint64 // messages that change the local state
-	emitsRecords     uint64 // messages that produce trace records for the checks
-	firstEffectIndex uint32 // where the messages' effects start in actor.deliveryEffectIDs
+	changesStateMask uint64 // messages that change the local state
+	emitsRecordsMask uint64 // messages that produce trace records for the checks
+	firstEffectIndex uint32 // where the messages' effects start in nodeActor.deliveryEffectIDs
 }
 
 // nodeEvent encodes an event at a node. The high bits hold its kind, and the low bits an argument.
@@ -83,8 +83,8 @@ const eventKindShift = 26
 func (c nodeEvent) kind() nodeEvent { return c >> eventKindShift << eventKindShift }
 func (c nodeEvent) arg() int        { return int(c & (1<<eventKindShift - 1)) }
 
-func newActor(st *modelBase, n sim.Node) *actor {
-	a := &actor{model: st, node: n, localStateIDs: map[string]int32{},
+func newNodeActor(st *modelBase, n sim.Node) *nodeActor {
+	a := &nodeActor{model: st, node: n, localStateIDs: map[string]int32{},
 		eventEffects: make([]eventEffect, 1)}
 	a.resetSimulation()
 	a.internLocalState(0, 0)
@@ -93,7 +93,7 @@ func newActor(st *modelBase, n sim.Node) *actor {
 
 // resetSimulation starts a new simulation for the actor, which puts the node in its initial local
 // state.
-func (a *actor) resetSimulation() {
+func (a *nodeActor) resetSimulation() {
 	a.simulation, a.currentStateID = a.model.scene.Begin(a.simulation), 0
 	// If delivered messages stay in the network, a request can be delivered any number of times.
 	// Identical replies would then pile up while waiting for a disk write, and each would create
@@ -116,7 +116,7 @@ func (a *actor) resetSimulation() {
 
 // internLocalState returns the ID of the node's current local state. If the state is new, it
 // records that event c led to it from parent.
-func (a *actor) internLocalState(parent int32, c nodeEvent) int32 {
+func (a *nodeActor) internLocalState(parent int32, c nodeEvent) int32 {
 	a.stateBuf = a.simulation.AppendLocal(a.stateBuf[:0], a.node)
 	if n, ok := a.localStateIDs[string(a.stateBuf)]; ok {
 		return n
@@ -124,7 +124,7 @@ func (a *actor) internLocalState(parent int32, c nodeEvent) int32 {
 	n := int32(len(a.localStates))
 	a.localStateIDs[string(a.stateBuf)] = n
 	l := localState{parent: parent, causingEvent: c, nodeUp: a.simulation.Up(a.node),
-		truePredicates: a.model.histories.conditions.evalOnLocalState(a.simulation, a.node)}
+		truePredicates: a.model.histories.goalConditions.evalOnLocalState(a.simulation, a.node)}
 	for _, x := range a.simulation.Choices(nil) {
 		if x.Node != a.node {
 			continue
@@ -150,7 +150,7 @@ func (a *actor) internLocalState(parent int32, c nodeEvent) int32 {
 const maxLocalStateID = 1<<16 - 1
 
 // replayTo brings the simulated node into local state l by replaying events.
-func (a *actor) replayTo(l int32) {
+func (a *nodeActor) replayTo(l int32) {
 	a.replayPath = a.replayPath[:0]
 	for x := l; x != a.currentStateID; x = a.localStates[x].parent {
 		// A simulation cannot be rewound, so start over if l is not a descendant of the current
@@ -170,7 +170,7 @@ func (a *actor) replayTo(l int32) {
 
 // eventEffect returns the effect of event c in local state l, or nil if it has none. If the effect
 // is not cached and k is read-only, it sets k.cacheMiss and returns nil.
-func (a *actor) eventEffect(k *stateExpander, l int32, c nodeEvent) *eventEffect {
+func (a *nodeActor) eventEffect(k *stateExpander, l int32, c nodeEvent) *eventEffect {
 	n, known := a.effectIndex.get(uint32(l), uint32(c))
 	if !known {
 		if !k.fillsCaches {
@@ -193,7 +193,7 @@ func (a *actor) eventEffect(k *stateExpander, l int32, c nodeEvent) *eventEffect
 
 // computeEffect runs event c in local state l. It returns the index of the effect, or 0 if there is
 // none.
-func (a *actor) computeEffect(l int32, c nodeEvent) uint32 {
+func (a *nodeActor) computeEffect(l int32, c nodeEvent) uint32 {
 	if a.model.stopReason != "" {
 		return 0
 	}
@@ -222,7 +222,7 @@ func (a *actor) computeEffect(l int32, c nodeEvent) uint32 {
 
 // runEvent runs event c in the node's simulation. If the event is not possible, it returns the
 // reason.
-func (a *actor) runEvent(c nodeEvent) (refusal string) {
+func (a *nodeActor) runEvent(c nodeEvent) (refusal string) {
 	w, what := a.simulation, c.arg()
 	switch c.kind() {
 	case eventDeliver:
@@ -249,7 +249,7 @@ func suspectPeerInput(peer sim.Node) sim.Input {
 }
 
 // deliver injects message m into the node's simulation and delivers it to the node.
-func (a *actor) deliver(m *sim.Message) (refusal string) {
+func (a *nodeActor) deliver(m *sim.Message) (refusal string) {
 	a.injectedMessage, a.injectingMessage = -1, true
 	a.simulation.Convey(*m)
 	a.injectingMessage = false
@@ -260,42 +260,44 @@ func (a *actor) deliver(m *sim.Message) (refusal string) {
 }
 
 // widenMessageSets resizes the actor's message sets to the given number of words.
-func (a *actor) widenMessageSets(words int) {
-	either, width := a.commuteMasks, len(a.inbox)
-	a.inbox, a.deliveryCache, a.deliveryEffectIDs = make([]uint64, words), nil, nil
-	a.sendMasks, a.commuteMasks = nil, nil
+func (a *nodeActor) widenMessageSets(words int) {
+	either, width := a.commutingDeliveries, len(a.inboundMessageMask)
+	a.inboundMessageMask, a.deliveryCache, a.deliveryEffectIDs = make([]uint64, words), nil, nil
+	a.sentMessageMasks, a.commutingDeliveries = nil, nil
 	for n := range a.eventEffects {
-		was := int(a.eventEffects[n].maskOffset)
+		was := int(a.eventEffects[n].messageMaskOffset)
 		a.buildEffectMasks(n)
 		// Keep the bits that record which deliveries commute. They cannot be rebuilt, because two
 		// deliveries are compared only once, when their effects first become known.
-		copy(a.commuteMasks[a.eventEffects[n].maskOffset:], either[was:was+width])
+		copy(a.commutingDeliveries[a.eventEffects[n].messageMaskOffset:], either[was:was+width])
 	}
 }
 
 // buildEffectMasks allocates the bit sets of effect n, and fills in the set of messages that it
 // sends.
-func (a *actor) buildEffectMasks(n int) {
+func (a *nodeActor) buildEffectMasks(n int) {
 	e := &a.eventEffects[n]
-	e.maskOffset = uint32(len(a.sendMasks))
-	a.sendMasks = append(a.sendMasks, make([]uint64, len(a.inbox))...)
-	a.commuteMasks = append(a.commuteMasks, make([]uint64, len(a.inbox))...)
+	e.messageMaskOffset = uint32(len(a.sentMessageMasks))
+	a.sentMessageMasks = append(a.sentMessageMasks, make([]uint64, len(a.inboundMessageMask))...)
+	a.commutingDeliveries = append(a.commutingDeliveries,
+		make([]uint64, len(a.inboundMessageMask))...)
 	for _, m := range e.sentMessages {
 		// Skip m if it does not fit in the set yet. widenMessageSets rebuilds the sets when they
 		// grow.
-		if int(m)/64 < len(a.inbox) {
-			a.sendMasks[int(e.maskOffset)+int(m)/64] |= 1 << (m % 64)
+		if int(m)/64 < len(a.inboundMessageMask) {
+			a.sentMessageMasks[int(e.messageMaskOffset)+int(m)/64] |= 1 << (m % 64)
 		}
 	}
 }
 
 // addToInbox records that message m is addressed to this node.
-func (a *actor) addToInbox(m int) { a.inbox[m/64] |= 1 << (m % 64) }
+func (a *nodeActor) addToInbox(m int) { a.inboundMessageMask[m/64] |= 1 << (m % 64) }
 
 // cachedDeliveries returns the effects of delivering each of up to 64 messages in local state l.
 // The argument word is a bit mask, in which bit i selects the message with ID 64*w+i.
-func (a *actor) cachedDeliveries(k *stateExpander, l int32, w int, word uint64) *deliveryEffects {
-	at := int(l)*len(a.inbox) + w
+func (a *nodeActor) cachedDeliveries(k *stateExpander, l int32, w int,
+	word uint64) *deliveryEffects {
+	at := int(l)*len(a.inboundMessageMask) + w
 	if at < len(a.deliveryCache) && word&^a.deliveryCache[at].computedMask == 0 {
 		return &a.deliveryCache[at]
 	}
@@ -307,8 +309,9 @@ func (a *actor) cachedDeliveries(k *stateExpander, l int32, w int, word uint64) 
 }
 
 // computeDeliveries computes and caches the result of cachedDeliveries.
-func (a *actor) computeDeliveries(k *stateExpander, l int32, w int, word uint64) *deliveryEffects {
-	at := int(l)*len(a.inbox) + w
+func (a *nodeActor) computeDeliveries(k *stateExpander, l int32, w int,
+	word uint64) *deliveryEffects {
+	at := int(l)*len(a.inboundMessageMask) + w
 	for len(a.deliveryCache) <= at {
 		a.deliveryCache = append(a.deliveryCache, deliveryEffects{})
 	}
@@ -326,10 +329,10 @@ func (a *actor) computeDeliveries(k *stateExpander, l int32, w int, word uint64)
 			uint32(eventDeliver)|uint32(w*64+bits.TrailingZeros64(live)))
 		a.deliveryEffectIDs = append(a.deliveryEffectIDs, n)
 		if a.eventEffects[n].nextState != l {
-			r.changesState |= live & -live
+			r.changesStateMask |= live & -live
 		}
 		if a.eventEffects[n].traceRecords != 0 {
-			r.emitsRecords |= live & -live
+			r.emitsRecordsMask |= live & -live
 		}
 	}
 	a.deliveryCache[at] = r

@@ -27,11 +27,11 @@ func NewActors(s *Scene) *Actors {
 			m.proposers = append(m.proposers, i)
 		}
 	}
-	if !s.Whole && hasSeparateRoles(s) && len(s.Place.With(sim.Learner)) == 0 {
+	if !s.Whole && hasOneRolePerNode(s) && len(s.Place.With(sim.Learner)) == 0 {
 		// Never deliver messages of the kinds "accepted" and "chosen". The checks derive the chosen
 		// value from the votes, and informing the proposers of it would only multiply the number of
 		// states.
-		m.undeliveredKinds = 1<<s.Kinds.Accepted | 1<<s.Kinds.Chosen
+		m.neverDeliveredKinds = 1<<s.Kinds.Accepted | 1<<s.Kinds.Chosen
 	}
 	m.addActors(all)
 	m.initLayout(m.assignBallotOwners())
@@ -125,11 +125,11 @@ func (m *Actors) Peek(state []uint64, emit func(Action, []uint64)) bool {
 func (m *Actors) PeekAwake(
 	state, asleep []uint64, emit func(Action, []uint64),
 ) (p Passed, known bool) {
-	m.sleepSet, m.skippedSteps = asleep, Passed{}
+	m.sleepSet, m.sleepSetSkips = asleep, Passed{}
 	known = m.Peek(state, emit)
 	m.sleepSet = nil
 	m.detectSkippedChanges(state, asleep)
-	return m.skippedSteps, known
+	return m.sleepSetSkips, known
 }
 
 func (k *stateExpander) expandActorsState(m *Actors, state []uint64, emit func(Action, []uint64)) {
@@ -183,10 +183,10 @@ func (k *stateExpander) startNextAttempts(m *Actors, state []uint64, emit func(A
 	}
 }
 
-// forgetStartedRounds runs after node i has restarted into local state l. It lets the node reuse
+// forgetRoundsOnRestart runs after node i has restarted into local state l. It lets the node reuse
 // proposal numbers that it did not store on disk, and resets its attempt counter. The more abstract
 // model, [Soup], allows such reuse, and this model must find every violation that Soup finds.
-func (k *stateExpander) forgetStartedRounds(i int, l int32) {
+func (k *stateExpander) forgetRoundsOnRestart(i int, l int32) {
 	for j, owner := range k.roundOwners {
 		if owner != i || k.scene.Once || k.startedRounds[j].get(k.successor) == 0 {
 			continue
@@ -233,7 +233,7 @@ func (k *stateExpander) emitMessageFaults(state []uint64, emit func(Action, []ui
 			}
 			if double {
 				copyState(k.successor, state)
-				k.adjustDuplicates(uint32(m), 1)
+				k.adjustMessageCopies(uint32(m), 1)
 				k.spendFaultBudget(duplicateBudget)
 				emit(packAction(MoveCopy, 0, m), k.successor)
 			}

@@ -170,23 +170,24 @@ func (s *Search) planBatch() {
 	//   - There is only one worker.
 	//   - The state encoding must be widened, which would invalidate those batches.
 	//   - The current level is used up, and the states of the next are not all known yet.
-	if !alone && (len(s.workers) == 1 || s.needsWiderStates || s.scheduledStates == s.levelEnd) {
+	if !alone &&
+		(len(s.workers) == 1 || s.needsWiderStates || s.firstUnscheduledState == s.levelEnd) {
 		return
 	}
 	if s.needsWiderStates {
 		s.needsWiderStates = !s.widenStatesIfNeeded()
 	}
-	if s.scheduledStates == s.levelEnd && s.result.Distinct > s.levelEnd {
+	if s.firstUnscheduledState == s.levelEnd && s.result.Distinct > s.levelEnd {
 		s.result.Depth++
 		s.levelStart, s.levelEnd = s.levelEnd, s.result.Distinct
 		s.sleepSets.advanceLevel()
 	}
 	b := s.toExpand
-	for ; s.scheduledStates < s.levelEnd && b.usedBlocks < len(b.blocks); b.usedBlocks++ {
-		from, to := s.scheduledStates, min(s.scheduledStates+statesPerBlock, s.levelEnd)
+	for ; s.firstUnscheduledState < s.levelEnd && b.usedBlocks < len(b.blocks); b.usedBlocks++ {
+		from, to := s.firstUnscheduledState, min(s.firstUnscheduledState+statesPerBlock, s.levelEnd)
 		b.blocks[b.usedBlocks].reset(from, to,
 			s.sleepSets.forStates(from-s.levelStart, to-s.levelStart))
-		s.scheduledStates = to
+		s.firstUnscheduledState = to
 	}
 }
 
@@ -234,7 +235,7 @@ func (s *Search) finishInsertPhase() {
 	grower, ok := s.model.(Grower)
 	// A state that did not fit was truncated, so it could be mistaken for a different state.
 	if ok && s.toInsert.usedBlocks > 0 && grower.Narrow() {
-		s.scheduledStates = s.toInsert.blocks[0].firstState
+		s.firstUnscheduledState = s.toInsert.blocks[0].firstState
 		s.toInsert.usedBlocks, s.needsWiderStates = 0, true
 	}
 }

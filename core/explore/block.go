@@ -22,7 +22,7 @@ type expansionBlock struct {
 	actions              []Action // by successor, if sleep sets are in use
 	inheritedSleepSets   []uint64 // by new successor: the steps that it can skip
 	successorsByShard    []int32  // successor indexes grouped by shard, in order within each shard
-	shardEnds            []int32  // by shard: the end of its group in successorsByShard
+	successorEndByShard  []int32  // by shard: the end of its group in successorsByShard
 	_                    cacheLinePadding
 }
 
@@ -60,10 +60,10 @@ const stateAlreadyStored = 1<<32 - 1
 
 // stateExpansion summarizes the transitions out of one state.
 type stateExpansion struct {
-	successorsEnd   int32 // index just past its last successor
-	transitionCount int32
-	changesState    bool // some transition leads to a different state
-	deferred        bool // deferred for now, because its transitions were not cached
+	successorsEnd       int32 // index just past its last successor
+	transitionCount     int32
+	changesState        bool // some transition leads to a different state
+	deferredByCacheMiss bool // deferredByCacheMiss for now, because its transitions were not cached
 }
 
 func (b *expansionBlock) reset(from, to int, asleep []uint64) {
@@ -77,14 +77,14 @@ func (b *expansionBlock) reset(from, to int, asleep []uint64) {
 // groupByShard groups the block's successor states by the shard that will store them.
 func (b *expansionBlock) groupByShard(shards int) {
 	mask := uint64(shards - 1)
-	b.shardEnds = slices.Grow(b.shardEnds[:0], shards)[:shards]
-	clear(b.shardEnds)
+	b.successorEndByShard = slices.Grow(b.successorEndByShard[:0], shards)[:shards]
+	clear(b.successorEndByShard)
 	for _, h := range b.successorHashes {
-		b.shardEnds[h&mask]++
+		b.successorEndByShard[h&mask]++
 	}
 	at := int32(0)
-	for i, n := range b.shardEnds {
-		b.shardEnds[i] = at
+	for i, n := range b.successorEndByShard {
+		b.successorEndByShard[i] = at
 		at += n
 	}
 	count := len(b.successorHashes)
@@ -92,7 +92,7 @@ func (b *expansionBlock) groupByShard(shards int) {
 	// The sort must be stable. Of two equal successors, the first must count as the new state, or
 	// state numbers would depend on the number of workers.
 	for i, h := range b.successorHashes {
-		end := &b.shardEnds[h&mask]
+		end := &b.successorEndByShard[h&mask]
 		b.successorsByShard[*end] = int32(i)
 		*end++
 	}
@@ -102,9 +102,9 @@ func (b *expansionBlock) groupByShard(shards int) {
 func (b *expansionBlock) successorsInShard(shard int) []int32 {
 	from := int32(0)
 	if shard > 0 {
-		from = b.shardEnds[shard-1]
+		from = b.successorEndByShard[shard-1]
 	}
-	return b.successorsByShard[from:b.shardEnds[shard]]
+	return b.successorsByShard[from:b.successorEndByShard[shard]]
 }
 
 // parentState returns the i-th state of the block.

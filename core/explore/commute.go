@@ -15,7 +15,7 @@ type deliveryInState struct {
 // findCommutingDeliveries looks for pairs of message deliveries that give the same result in either
 // order. It is called once the effect of delivery c in local state l has been computed, and
 // compares every pair for which both orders may now be known.
-func (a *actor) findCommutingDeliveries(l int32, c nodeEvent) {
+func (a *nodeActor) findCommutingDeliveries(l int32, c nodeEvent) {
 	e := a.cachedEffect(l, c)
 	if e == nil || a.model.scene.Once {
 		return
@@ -42,9 +42,10 @@ func (a *actor) findCommutingDeliveries(l int32, c nodeEvent) {
 // to give the same local state and the same messages. It ignores deliveries that produce trace
 // records for the checks. It does nothing while the node's bit sets are too small to hold all known
 // messages.
-func (a *actor) checkCommute(l int32, c, d nodeEvent) {
+func (a *nodeActor) checkCommute(l int32, c, d nodeEvent) {
 	e, f := a.cachedEffect(l, c), a.cachedEffect(l, d)
-	if c == d || e == nil || f == nil || len(a.model.messageIDs.messages) > 64*len(a.inbox) {
+	if c == d || e == nil || f == nil ||
+		len(a.model.messageIDs.messages) > 64*len(a.inboundMessageMask) {
 		return
 	}
 	then, instead := a.cachedEffect(e.nextState, d), a.cachedEffect(f.nextState, c)
@@ -54,19 +55,20 @@ func (a *actor) checkCommute(l int32, c, d nodeEvent) {
 		e.traceRecords|f.traceRecords|then.traceRecords|instead.traceRecords != 0 {
 		return
 	}
-	for w := range uint32(len(a.inbox)) {
-		if a.sendMasks[e.maskOffset+w]|a.sendMasks[then.maskOffset+w] !=
-			a.sendMasks[f.maskOffset+w]|a.sendMasks[instead.maskOffset+w] {
+	for w := range uint32(len(a.inboundMessageMask)) {
+		if a.sentMessageMasks[e.messageMaskOffset+w]|a.sentMessageMasks[then.messageMaskOffset+w] !=
+			a.sentMessageMasks[f.messageMaskOffset+w]|
+				a.sentMessageMasks[instead.messageMaskOffset+w] {
 			return
 		}
 	}
-	a.commuteMasks[int(e.maskOffset)+d.arg()/64] |= 1 << (d.arg() % 64)
-	a.commuteMasks[int(f.maskOffset)+c.arg()/64] |= 1 << (c.arg() % 64)
+	a.commutingDeliveries[int(e.messageMaskOffset)+d.arg()/64] |= 1 << (d.arg() % 64)
+	a.commutingDeliveries[int(f.messageMaskOffset)+c.arg()/64] |= 1 << (c.arg() % 64)
 }
 
 // cachedEffect returns the effect of delivery c in local state l, or nil if it has none or the
 // effect has not been computed.
-func (a *actor) cachedEffect(l int32, c nodeEvent) *eventEffect {
+func (a *nodeActor) cachedEffect(l int32, c nodeEvent) *eventEffect {
 	if n, _ := a.effectIndex.get(uint32(l), uint32(c)); n != 0 && c.kind() == eventDeliver {
 		return &a.eventEffects[n]
 	}
@@ -75,7 +77,7 @@ func (a *actor) cachedEffect(l int32, c nodeEvent) *eventEffect {
 
 // deliveryEffect returns the effect of message m in local state l. The message must be known to
 // have an effect there.
-func (a *actor) deliveryEffect(l int32, m int) *eventEffect {
-	r := &a.deliveryCache[int(l)*len(a.inbox)+m/64]
+func (a *nodeActor) deliveryEffect(l int32, m int) *eventEffect {
+	r := &a.deliveryCache[int(l)*len(a.inboundMessageMask)+m/64]
 	return &a.eventEffects[a.deliveryEffectIDs[r.effectIndex(1<<(m%64))]]
 }

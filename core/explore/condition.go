@@ -105,11 +105,11 @@ func (c *goalConditions) met(so uint64) (set uint32) {
 	return set
 }
 
-// conditionsMet returns the conditions that hold in a state.
-func (s *modelBase) conditionsMet(state []uint64) uint32 {
+// goalConditionsMet returns the conditions that hold in a state.
+func (s *modelBase) goalConditionsMet(state []uint64) uint32 {
 	so := s.histories.byID[s.historyID.get(state)].truePredicates
 	for i, a := range s.actors {
 		so |= a.localStates[s.localStates[i].get(state)].truePredicates
 	}
-	return s.histories.conditions.met(so)
+	return s.histories.goalConditions.met(so)
 }

@@ -21,9 +21,9 @@ type Fold struct {
 	*Soup
 	permutedAcceptors, permutedValues int
 
-	symmetries      []symmetryMap // all renamings except the identity
-	verifiedResults int           // the value of countComputedResults when verifySymmetry last ran
-	canonicalizer   canonicalizer
+	symmetries           []symmetryMap // all renamings except the identity
+	symmetryCheckedCount int           // countCachedResults when verifySymmetry last ran
+	canonicalizer        canonicalizer
 }
 
 // Uneven is the reason that Full returns if symmetry reduction stopped the search, because the
@@ -77,14 +77,15 @@ func NewFold(m *Soup, acceptors, values bool) *Fold {
 			}
 		}
 	}
-	f.enableResultLogs()
+	f.logForSymmetryCheck()
 	for i := range f.symmetries {
 		for j := range m.rounds {
 			r := &m.rounds[j]
-			f.requireSymmetry(f.messagesSymmetric(&f.symmetries[i], r.prepares, r.prepares))
+			f.stopUnlessSymmetric(f.messagesSymmetric(&f.symmetries[i], r.prepares, r.prepares))
 			if r.attemptAfterRestart >= 0 {
-				f.requireSymmetry(f.messagesSymmetric(&f.symmetries[i], []int32{r.restartMarker},
-					[]int32{r.restartMarker}))
+				f.stopUnlessSymmetric(f.messagesSymmetric(&f.symmetries[i],
+					[]int32{r.restartPseudoMessage},
+					[]int32{r.restartPseudoMessage}))
 			}
 		}
 	}
@@ -92,9 +93,9 @@ func NewFold(m *Soup, acceptors, values bool) *Fold {
 	return f
 }
 
-// enableResultLogs makes the model record each result that it computes, so that Fold.verifySymmetry
-// can check that the result is symmetric.
-func (f *Fold) enableResultLogs() {
+// logForSymmetryCheck makes the model record each result that it computes, so that
+// Fold.verifySymmetry can check that the result is symmetric.
+func (f *Fold) logForSymmetryCheck() {
 	f.logsQuorumQueries = true
 	for _, a := range f.actors {
 		a.logsEffects = true
@@ -116,8 +117,9 @@ func permutations(n int) [][]int {
 	return all
 }
 
-// requireSymmetry stops the search if ok is false, which means that a symmetry check has failed.
-func (f *Fold) requireSymmetry(ok bool) {
+// stopUnlessSymmetric stops the search if ok is false, which means that a symmetry check has
+// failed.
+func (f *Fold) stopUnlessSymmetric(ok bool) {
 	if !ok && f.stopReason == "" {
 		f.stopReason = Uneven
 	}
@@ -141,12 +143,12 @@ func (f *Fold) Start(emit func([]uint64)) {
 	f.emitInitialState(func(state []uint64) {
 		there := f.Sent(make([]uint64, len(state)), state)
 		for i := range f.symmetries {
-			f.requireSymmetry(f.messagesSymmetric(&f.symmetries[i], there, there))
+			f.stopUnlessSymmetric(f.messagesSymmetric(&f.symmetries[i], there, there))
 		}
 		f.verifySymmetry()
 		// A state that does not fit in the encoding is truncated and cannot be checked. Start is
 		// called again after Grow.
-		f.requireSymmetry(f.Narrow() || f.Orbit(state) == 1)
+		f.stopUnlessSymmetric(f.Narrow() || f.Orbit(state) == 1)
 		emit(state)
 	})
 }
@@ -154,7 +156,7 @@ func (f *Fold) Start(emit func([]uint64)) {
 // Grow implements Grower.
 func (f *Fold) Grow() (move func(out, state []uint64)) {
 	if move = f.Soup.Grow(); move != nil {
-		f.verifiedResults = 0
+		f.symmetryCheckedCount = 0
 		f.verifySymmetry()
 	}
 	return move

@@ -33,11 +33,11 @@ type historyTable struct {
 	checkerKeys        pairMap           // maps (failed checks, checker state ID) to a unique key
 	checkerStateIDs    map[string]uint32 // IDs of the results of Judge.AppendMemory
 	checkerStateBuf    []byte
-	extensionCache     pairMap // maps (history, ID of a list of records) to the next history
+	nextHistoryCache   pairMap // maps (history, ID of a list of records) to the next history
 
 	traceLog              *trace.Log
 	checkerConfig         *check.Config
-	conditions            goalConditions
+	goalConditions        goalConditions
 	initialChecker        *check.Judge // the checker's state at the start of the search
 	checker               *check.Judge
 	checkNames            []string
@@ -51,11 +51,11 @@ type historyTable struct {
 }
 
 // traceHistory is the past of a state, as far as the checks need it. It is stored as a parent
-// history plus the trace records of one more event. The field addedRecords is the ID of that list
-// of records.
+// history plus the trace records of one more event. The field addedRecordListID is the ID of that
+// list of records.
 type traceHistory struct {
-	parent, addedRecords            uint32
-	recordSet                       uint32
+	parent, addedRecordListID       uint32
+	traceRecordSetID                uint32
 	failedChecks, failedChecksAtEnd uint32 // bit sets, without and with the end-of-run checks
 	valueDecided                    bool
 	sharesRecordSet                 bool   // another history has the same set of trace records
@@ -63,11 +63,11 @@ type traceHistory struct {
 	uniqueExtensionMask             uint64 // bit c: adding record list c gives an unshared history
 }
 
-// checkInputs lists the trace records that one check must see. The field storedRecordKinds holds
-// the record kinds that a history must store, and annotations holds the texts of the Note records
-// that it must store. The field observedRecordKinds holds the kinds that are passed to the checker
-// without being stored.
-type checkInputs struct {
+// checkTraceFilter lists the trace records that one check must see. The field storedRecordKinds
+// holds the record kinds that a history must store, and annotations holds the texts of the Note
+// records that it must store. The field observedRecordKinds holds the kinds that are passed to the
+// checker without being stored.
+type checkTraceFilter struct {
 	checkName                              string
 	storedRecordKinds, observedRecordKinds uint32
 	annotations                            []string
@@ -83,9 +83,9 @@ const (
 
 var proposalAnnotations = []string{trace.Proposes}
 
-// inputsByCheck lists the trace records that each check must see. It omits Accept and Configure
-// records, which are always tracked.
-var inputsByCheck = [...]checkInputs{
+// traceFiltersByCheck lists the trace records that each check must see. It omits Accept and
+// Configure records, which are always tracked.
+var traceFiltersByCheck = [...]checkTraceFilter{
 	{"agree", decisionRecordKinds, 0, nil},
 	{"chosen-once", 0, 0, nil},
 	{"valid", decisionRecordKinds, 0, proposalAnnotations},
@@ -109,16 +109,16 @@ func newHistoryTable(s *Scene, log *trace.Log) *historyTable {
 	g := &historyTable{traceLog: log, checkNames: check.Names(),
 		recordIDs: map[trace.Record]uint32{},
 		byID:      make([]traceHistory, 1), checkerStateIDs: map[string]uint32{},
-		checkerConfig: &s.Judge, conditions: newGoalConditions(s.Conditions),
+		checkerConfig: &s.Judge, goalConditions: newGoalConditions(s.Conditions),
 		storedRecordKinds:   1<<trace.Accept | 1<<trace.Configure,
 		orderSensitiveKinds: decisionRecordKinds,
 		initialChecker:      check.New(s.Judge), checker: check.New(s.Judge)}
-	if g.conditions.checkerPredicates != 0 {
+	if g.goalConditions.checkerPredicates != 0 {
 		g.orderSensitiveKinds |= leaderRecordKinds
 	}
-	for i := range inputsByCheck {
-		if slices.Contains(s.Judge.Checks, inputsByCheck[i].checkName) {
-			g.trackCheckInputs(&inputsByCheck[i], s.Wide)
+	for i := range traceFiltersByCheck {
+		if slices.Contains(s.Judge.Checks, traceFiltersByCheck[i].checkName) {
+			g.trackRecordsForCheck(&traceFiltersByCheck[i], s.Wide)
 		}
 	}
 	for i, name := range g.checkNames {
@@ -132,7 +132,7 @@ func newHistoryTable(s *Scene, log *trace.Log) *historyTable {
 	for _, facts := range [][]trace.Record{log.Records, s.proposalRecords(log)} {
 		for i := range facts {
 			g.initialChecker.Observe(n, &facts[i])
-			g.byID[0].truePredicates |= g.conditions.evalOnRecord(&facts[i])
+			g.byID[0].truePredicates |= g.goalConditions.evalOnRecord(&facts[i])
 			g.byID[0].valueDecided = g.byID[0].valueDecided ||
 				decisionRecordKinds>>facts[i].Kind&1 == 1
 			n++
@@ -146,10 +146,10 @@ func newHistoryTable(s *Scene, log *trace.Log) *historyTable {
 	return g
 }
 
-// trackCheckInputs makes g track the trace records that one check must see. For some checks of a
-// replicated service, listed below, setting wide makes g track every kind of record that a service
-// produces.
-func (g *historyTable) trackCheckInputs(n *checkInputs, wide bool) {
+// trackRecordsForCheck makes g track the trace records that one check must see. For some checks of
+// a replicated service, listed below, setting wide makes g track every kind of record that a
+// service produces.
+func (g *historyTable) trackRecordsForCheck(n *checkTraceFilter, wide bool) {
 	g.storedRecordKinds |= n.storedRecordKinds
 	g.orderSensitiveKinds |= n.observedRecordKinds
 	for _, note := range n.annotations {
@@ -170,7 +170,7 @@ func (g *historyTable) trackCheckInputs(n *checkInputs, wide bool) {
 func (g *historyTable) storeVerdicts(x *traceHistory) (part uint32) {
 	x.failedChecks |= g.newlyFailedChecks()
 	x.valueDecided = x.valueDecided || len(g.checker.Chosen()) > 0
-	x.truePredicates = g.conditions.evalOnChecker(x.truePredicates, g.checker)
+	x.truePredicates = g.goalConditions.evalOnChecker(x.truePredicates, g.checker)
 	// Compute the ID before calling End, which evaluates the checks as if the run ended here. The
 	// search continues, so end-of-run failures must not distinguish two states.
 	part = g.checkerKey(x)
@@ -215,7 +215,8 @@ func (g *historyTable) internRecords(records []trace.Record, node trace.Node) (c
 		f.At, f.Message, f.Line, f.Cause = 0, 0, 0, 0
 		// Unless a check depends on which node learned a value, keeping the node only multiplies
 		// states.
-		if f.Kind == trace.Chosen && !g.distinguishesLearners && g.conditions.evalOnRecord(r) == 0 {
+		if f.Kind == trace.Chosen && !g.distinguishesLearners &&
+			g.goalConditions.evalOnRecord(r) == 0 {
 			f.Node = trace.NoNode
 		}
 		chain = g.recordLists.cons(chain, g.internRecord(&f))
@@ -244,7 +245,7 @@ func (g *historyTable) checkerNeedsRecord(r *trace.Record) bool {
 
 // storesRecord reports whether histories store trace record r in their sets of records.
 func (g *historyTable) storesRecord(r *trace.Record) bool {
-	if g.conditions.evalOnRecord(r) != 0 {
+	if g.goalConditions.evalOnRecord(r) != 0 {
 		return true
 	}
 	switch r.Kind {
@@ -273,34 +274,35 @@ func (g *historyTable) canIgnoreRecords(chain uint32) bool {
 // extend appends a list of trace records to a history, and returns the ID of the resulting history.
 // at is the ID of the history, and chain is the ID of the list.
 func (g *historyTable) extend(at, chain uint32) uint32 {
-	if next, ok := g.extensionCache.get(at, chain); ok {
+	if next, ok := g.nextHistoryCache.get(at, chain); ok {
 		return next
 	}
 	g.feedChecker(chain, g.replayIntoChecker(at))
-	x := traceHistory{parent: at, addedRecords: chain, recordSet: g.byID[at].recordSet,
-		failedChecks:   g.byID[at].failedChecks,
-		truePredicates: g.byID[at].truePredicates, valueDecided: g.byID[at].valueDecided}
+	x := traceHistory{parent: at, addedRecordListID: chain,
+		traceRecordSetID: g.byID[at].traceRecordSetID,
+		failedChecks:     g.byID[at].failedChecks,
+		truePredicates:   g.byID[at].truePredicates, valueDecided: g.byID[at].valueDecided}
 	for c := chain; c != 0; c = g.recordLists.cells[c-1].tail {
 		top := g.recordLists.cells[c-1].head
 		if g.storesRecord(&g.traceRecords[top]) {
-			x.recordSet = g.recordSets.add(x.recordSet, top, false)
-			x.truePredicates |= g.conditions.evalOnRecord(&g.traceRecords[top])
+			x.traceRecordSetID = g.recordSets.add(x.traceRecordSetID, top, false)
+			x.truePredicates |= g.goalConditions.evalOnRecord(&g.traceRecords[top])
 		}
 		x.valueDecided = x.valueDecided || decisionRecordKinds>>g.traceRecords[top].Kind&1 == 1
 	}
 	part := g.storeVerdicts(&x)
 	// Reuse an existing history if another order of events led to the same records and the same
 	// checker state.
-	next, ok := g.bySetAndCheckerKey.get(x.recordSet, part)
+	next, ok := g.bySetAndCheckerKey.get(x.traceRecordSetID, part)
 	if !ok {
 		next = uint32(len(g.byID))
-		g.bySetAndCheckerKey.put(x.recordSet, part, next)
-		x.sharesRecordSet = g.markSharedRecordSet(x.recordSet, next)
+		g.bySetAndCheckerKey.put(x.traceRecordSetID, part, next)
+		x.sharesRecordSet = g.markSharedRecordSet(x.traceRecordSetID, next)
 		g.byID = append(g.byID, x)
 	}
 	// Cache the result even if the history already existed, so that the checker never runs twice
 	// for the same arguments.
-	g.extensionCache.put(at, chain, next)
+	g.nextHistoryCache.put(at, chain, next)
 	// uniqueExtensionMask has bits only for the first 64 record lists. The others are looked up
 	// each time.
 	if chain < 64 && !g.byID[next].sharesRecordSet {
@@ -340,7 +342,7 @@ func (g *historyTable) replayIntoChecker(at uint32) int {
 	// Start above the index of any record that the checker observed before the search.
 	n := 1 << 20
 	for i := len(g.replayPath) - 1; i >= 0; i-- {
-		n = g.feedChecker(g.byID[g.replayPath[i]].addedRecords, n)
+		n = g.feedChecker(g.byID[g.replayPath[i]].addedRecordListID, n)
 	}
 	return n
 }

@@ -47,7 +47,7 @@ func (s *stateShard) prefetch(b *expansionBlock, some []int32) {
 	for _, slot := range near {
 		sink += uint64(s.hashTable[slot])
 	}
-	known := s.possibleMatches[:0]
+	known := s.lookupCandidates[:0]
 	for j, i := range some {
 		at, place := s.probe(b.successorHashes[i], near[j])
 		if near[j] = at; place >= 0 {

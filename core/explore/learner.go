@@ -7,7 +7,7 @@ import "slices"
 // learner keeps only the first value that it learns, so if there are several learners, each value
 // is assigned to one of them.
 type learner struct {
-	actor             *actor
+	actor             *nodeActor
 	inbox             []int32        // the known messages addressed to it
 	learnedValueCache pairMap        // maps a subset of messages to the learned values' records
 	effectLog         []loggedEffect // the cache's entries, for the symmetry check
@@ -47,16 +47,16 @@ func (k *stateExpander) cachedLearnedRecords(i int, there uint32) (chain uint32)
 // learner learns from a subset of its messages. The bit mask "there" selects that subset.
 func (k *stateExpander) computeLearnedRecords(i int, there uint32) (chain uint32) {
 	for _, l := range k.learnedValues(i, there) {
-		if k.isAssignedLearner(i, l) {
+		if k.isLearnerForValue(i, l) {
 			chain = k.histories.recordLists.cons(chain, l.traceRecordID)
 		}
 	}
 	return chain
 }
 
-// isAssignedLearner reports whether the i-th learner is the one that learns the value of l. Values
+// isLearnerForValue reports whether the i-th learner is the one that learns the value of l. Values
 // are assigned to the learners round-robin.
-func (k *stateExpander) isAssignedLearner(i int, l learnedValue) bool {
+func (k *stateExpander) isLearnerForValue(i int, l learnedValue) bool {
 	// A value that is not in Scene.Values is assigned to the first learner.
 	v := max(slices.Index(k.scene.Values, k.histories.traceRecords[l.traceRecordID].Value), 0)
 	return v%len(k.learners) == i

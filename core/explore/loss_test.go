@@ -34,16 +34,16 @@ func requireLost(t *testing.T, use string, numbers, crashes int, counts [3]int) 
 	require.Equal(t, counts, [3]int{r.Distinct, r.Generated, r.Depth})
 }
 
-func TestLosingUnsyncedWritesIsSafe(t *testing.T) {
+func TestPaxosSurvivesLosingUnsyncedWrites(t *testing.T) {
 	requireLost(t, "paxos", 2, 0, [3]int{30175, 174375, 24})
 	requireLost(t, "paxos", 1, 2, [3]int{6639, 40609, 16})
 	requireLost(t, "paxos", 2, 1, [3]int{253985, 1677131, 26})
 	requireLost(t, "textbook", 2, 0, [3]int{30175, 174375, 24})
 }
 
-// TestLosingUnsyncedWritesIsSafeWithThreeBallots runs the larger cases of the previous test. It
-// takes about ten minutes and 4 GB.
-func TestLosingUnsyncedWritesIsSafeWithThreeBallots(t *testing.T) {
+// TestPaxosSurvivesLosingUnsyncedWritesWithThreeBallots runs the larger cases of the previous test.
+// It takes about ten minutes and 4 GB.
+func TestPaxosSurvivesLosingUnsyncedWritesWithThreeBallots(t *testing.T) {
 	testenv.Soak(t)
 	requireLost(t, "paxos", 2, 2, [3]int{945018, 6942115, 27})
 	requireLost(t, "paxos", 3, 0, [3]int{1798302, 12741427, 34})
@@ -53,7 +53,7 @@ func TestLosingUnsyncedWritesIsSafeWithThreeBallots(t *testing.T) {
 
 // A slow disk only delays messages. The reachable sets of messages are exactly those of Lamport's
 // specification, Paxos.tla, which has no disk.
-func TestSlowDiskOnlyDelaysMessages(t *testing.T) {
+func TestSlowDiskLeavesReachableMessageSetsUnchanged(t *testing.T) {
 	fast := wires(t, numbered(cast(t, 1, 3, "paxos", "chosen-once"), 2))
 	require.Len(t, fast, 3921)
 	require.Equal(t, fast, wires(t, slow(t, "paxos", 2, 0, "chosen-once")))

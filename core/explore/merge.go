@@ -4,13 +4,13 @@ package explore
 // found them.
 func (s *Search) mergeBatch(w *searchWorker) {
 	for n := range s.toMerge.usedBlocks {
-		b, answers, from := &s.toMerge.blocks[n], w.insertResults(s, n), int32(0)
+		b, answers, from := &s.toMerge.blocks[n], w.collectInsertResults(s, n), int32(0)
 		for _, p := range b.expansions {
 			going := s.numberNewStates(b, answers, int(from), int(p.successorsEnd))
 			from = p.successorsEnd
 			s.result.Generated += int(p.transitionCount)
 			if b.firstState >= 0 {
-				s.expandedStates++
+				s.expandedStateCount++
 				if !p.changesState {
 					s.result.Terminal++
 				}
@@ -21,7 +21,7 @@ func (s *Search) mergeBatch(w *searchWorker) {
 			if !going {
 				return
 			}
-			s.parentTree.nextParent()
+			s.parentTree.endChildList()
 		}
 	}
 	if s.limits.Bytes > 0 && s.Bytes()+s.modelBytes() > s.limits.Bytes {
@@ -83,7 +83,7 @@ func (s *Search) attachResultToFindings() {
 		f := &s.findings[i]
 		f.Then = s.Result()
 		f.Then.Distinct = f.At + 1
-		f.Then.Frontier = f.Then.Distinct - s.expandedStates
+		f.Then.Frontier = f.Then.Distinct - s.expandedStateCount
 		f.Then.Violation, f.Then.At = f.Violation, f.At
 	}
 }

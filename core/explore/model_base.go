@@ -13,22 +13,22 @@ import (
 // are packed into a state.
 type modelBase struct {
 	stateLayout
-	scene              *Scene
-	traceLog           *trace.Log
-	messageIDs         messageTable
-	histories          *historyTable
-	actors             []*actor
-	roundStarts        []roundStart
-	roundOwners        []int // by field of stateLayout.startedRounds: the actor that it belongs to
-	learners           []*learner
-	routedMessageCount int // number of messages already added to their receivers' inboxes
-	duplicateSets      setInterner
-	omittedNoOpKind    uint8  // a message kind, plus 1, whose no-op deliveries are not transitions
-	undeliveredKinds   uint64 // set of message kinds that are never delivered
-	stopReason         string
-	hasPendingWrites   bool    // some local state has pending writes
-	replayedEvents     int     // approximate number of events replayed
-	unownedBallots     []int64 // numbers that no proposer may start
+	scene                  *Scene
+	traceLog               *trace.Log
+	messageIDs             messageTable
+	histories              *historyTable
+	actors                 []*nodeActor
+	roundStarts            []roundStart
+	roundOwners            []int // by field of stateLayout.startedRounds: the owning actor
+	learners               []*learner
+	routedMessageCount     int // number of messages already added to their receivers' inboxes
+	duplicateMessageSets   setInterner
+	skippedNoOpMessageKind uint8  // 1 + a message kind whose no-op deliveries are not transitions
+	neverDeliveredKinds    uint64 // set of message kinds that are never delivered
+	stopReason             string
+	hasPendingWrites       bool    // some local state has pending writes
+	replayedEventCount     int     // approximate number of events replayed
+	unownedBallots         []int64 // numbers that no proposer may start
 }
 
 // The sizes in bytes of the types traceHistory, pairMapCell and consCell.
@@ -39,10 +39,11 @@ func (s *modelBase) Kept() int {
 	g := s.histories
 	bytes := historyEntryBytes*cap(g.byID) + cap(g.checkerStateBuf)
 	for _, p := range [...]*pairMap{&g.bySetAndCheckerKey, &g.firstByRecordSet, &g.checkerKeys,
-		&g.extensionCache, &g.recordLists.index, &g.recordSets.index, &s.duplicateSets.index} {
+		&g.nextHistoryCache, &g.recordLists.index, &g.recordSets.index,
+		&s.duplicateMessageSets.index} {
 		bytes += pairMapCellBytes * cap(p.cells)
 	}
-	lists := cap(g.recordLists.cells) + cap(g.recordSets.cells) + cap(s.duplicateSets.cells)
+	lists := cap(g.recordLists.cells) + cap(g.recordSets.cells) + cap(s.duplicateMessageSets.cells)
 	return bytes + consCellBytes*lists
 }
 
@@ -63,12 +64,12 @@ func (s *roundStart) proposeInput() sim.Input {
 // instead.
 type stateExpander struct {
 	*modelBase
-	fillsCaches  bool
-	cacheMiss    bool
-	successor    []uint64
-	sleepSet     []uint64 // set of messages whose deliveries are skipped; may be nil
-	skippedSteps Passed
-	_            cacheLinePadding
+	fillsCaches   bool
+	cacheMiss     bool
+	successor     []uint64
+	sleepSet      []uint64 // set of messages whose deliveries are skipped; may be nil
+	sleepSetSkips Passed
+	_             cacheLinePadding
 }
 
 func newModelBase(s *Scene) *modelBase {
@@ -81,7 +82,7 @@ func newModelBase(s *Scene) *modelBase {
 // addActors creates an actor for each of the given nodes.
 func (s *modelBase) addActors(nodes []sim.Node) {
 	for _, n := range nodes {
-		s.actors = append(s.actors, newActor(s, n))
+		s.actors = append(s.actors, newNodeActor(s, n))
 	}
 }
 
@@ -103,7 +104,7 @@ func (s *modelBase) Narrow() bool {
 		}
 	}
 	return s.historyID.tooNarrow(len(s.histories.byID)) ||
-		s.duplicateMessages.tooNarrow(len(s.duplicateSets.cells)+1) ||
+		s.duplicateMessages.tooNarrow(len(s.duplicateMessageSets.cells)+1) ||
 		len(s.messageIDs.messages) > 64*s.messageWords
 }
 
@@ -114,7 +115,7 @@ func (s *modelBase) growStateLayout() (move func(out, state []uint64)) {
 	}
 	old := s.stateLayout.clone()
 	s.historyID.widenFor(len(s.histories.byID))
-	s.duplicateMessages.widenFor(len(s.duplicateSets.cells) + 1)
+	s.duplicateMessages.widenFor(len(s.duplicateMessageSets.cells) + 1)
 	for i, a := range s.actors {
 		s.localStates[i].widenFor(len(a.localStates))
 	}
@@ -140,7 +141,8 @@ func (s *modelBase) fillInboxes() {
 	for ; s.routedMessageCount < end; s.routedMessageCount++ {
 		for _, a := range s.actors {
 			m := &s.messageIDs.messages[s.routedMessageCount]
-			if a.node == m.To && len(a.inbox) > 0 && s.undeliveredKinds>>m.Kind&1 == 0 {
+			if a.node == m.To && len(a.inboundMessageMask) > 0 &&
+				s.neverDeliveredKinds>>m.Kind&1 == 0 {
 				a.addToInbox(s.routedMessageCount)
 			}
 		}
@@ -194,7 +196,7 @@ func (s *modelBase) Sent(before, after []uint64) (fresh []int32) {
 // Judge implements Model.
 func (s *modelBase) Judge(state []uint64) uint32 {
 	if len(s.scene.Conditions) > 0 {
-		return s.conditionsMet(state)
+		return s.goalConditionsMet(state)
 	}
 	return s.histories.violatedChecks(s.historyID.get(state))
 }
@@ -237,7 +239,7 @@ func (k *stateExpander) addMessages(messages []int32) {
 			return // this state will be discarded, and the layout widened
 		}
 		if k.scene.Once && set[m/64]>>(m%64)&1 == 1 {
-			k.adjustDuplicates(uint32(m), 1)
+			k.adjustMessageCopies(uint32(m), 1)
 		}
 		set[m/64] |= 1 << (m % 64)
 	}
@@ -245,16 +247,16 @@ func (k *stateExpander) addMessages(messages []int32) {
 
 // removeMessage removes one copy of message m from the next state.
 func (k *stateExpander) removeMessage(m int) {
-	if k.duplicateSets.has(k.duplicateMessages.get(k.successor), uint32(m)) {
-		k.adjustDuplicates(uint32(m), -1)
+	if k.duplicateMessageSets.has(k.duplicateMessages.get(k.successor), uint32(m)) {
+		k.adjustMessageCopies(uint32(m), -1)
 		return
 	}
 	k.messageSet(k.successor)[m/64] &^= 1 << (m % 64)
 }
 
-// adjustDuplicates adds an extra copy of message m to the next state if by is positive, and removes
-// one otherwise.
-func (k *stateExpander) adjustDuplicates(m uint32, by int) {
+// adjustMessageCopies adds an extra copy of message m to the next state if by is positive, and
+// removes one otherwise.
+func (k *stateExpander) adjustMessageCopies(m uint32, by int) {
 	// This may add to the shared table of sets, which only the model's own expander may modify.
 	if !k.fillsCaches {
 		k.cacheMiss = true
@@ -262,9 +264,9 @@ func (k *stateExpander) adjustDuplicates(m uint32, by int) {
 	}
 	set := k.duplicateMessages.get(k.successor)
 	if by > 0 {
-		set = k.duplicateSets.add(set, m, true)
+		set = k.duplicateMessageSets.add(set, m, true)
 	} else {
-		set = k.duplicateSets.remove(set, m)
+		set = k.duplicateMessageSets.remove(set, m)
 	}
 	k.duplicateMessages.put(k.successor, set)
 }
@@ -281,7 +283,7 @@ func (k *stateExpander) extendHistory(chain uint32) {
 // history. at is the ID of the history, and chain is the ID of the list. If the result is not
 // cached and k is read-only, it sets k.cacheMiss instead.
 func (k *stateExpander) historyAfter(at, chain uint32) uint32 {
-	next, known := k.histories.extensionCache.get(at, chain)
+	next, known := k.histories.nextHistoryCache.get(at, chain)
 	if known {
 		return next
 	}
@@ -294,13 +296,13 @@ func (k *stateExpander) historyAfter(at, chain uint32) uint32 {
 
 // applyEffect applies an effect of actor i to the next state.
 func (k *stateExpander) applyEffect(i int, e *eventEffect) {
-	k.skippedSteps.Changes = true
+	k.sleepSetSkips.Changes = true
 	k.localStates[i].put(k.successor, uint32(e.nextState))
 	if k.scene.Once {
 		k.addMessages(e.sentMessages)
 	} else {
 		set := k.messageSet(k.successor)
-		for w, word := range k.actors[i].sendMasks[e.maskOffset:][:len(set)] {
+		for w, word := range k.actors[i].sentMessageMasks[e.messageMaskOffset:][:len(set)] {
 			set[w] |= word
 		}
 	}
@@ -317,7 +319,7 @@ func (k *stateExpander) changesNothing(i int, e *eventEffect, l int32, state []u
 		return false
 	}
 	set := k.messageSet(state)
-	for w, word := range k.actors[i].sendMasks[e.maskOffset:][:len(set)] {
+	for w, word := range k.actors[i].sentMessageMasks[e.messageMaskOffset:][:len(set)] {
 		if word&^set[w] != 0 {
 			return false
 		}
@@ -359,7 +361,7 @@ const maxReplayedEvents = 50_000_000
 // countReplayedEvents counts replayed events, and stops the search once they exceed
 // maxReplayedEvents.
 func (s *modelBase) countReplayedEvents(events int) {
-	if s.replayedEvents += events; s.replayedEvents > maxReplayedEvents {
+	if s.replayedEventCount += events; s.replayedEventCount > maxReplayedEvents {
 		s.stopReason = "events to replay in order to restore the states of the nodes"
 	}
 }

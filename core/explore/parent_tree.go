@@ -18,8 +18,8 @@ func (t *parentTree) addChild() {
 	t.bitCount++
 }
 
-// nextParent ends the children of the current parent, and moves on to the next.
-func (t *parentTree) nextParent() {
+// endChildList ends the children of the current parent, and moves on to the next.
+func (t *parentTree) endChildList() {
 	t.grow()
 	t.bitCount++
 }
@@ -32,13 +32,13 @@ func (t *parentTree) grow() {
 
 // A parentIterator iterates over the parents of all states, from the last state to the first.
 type parentIterator struct {
-	tree      *parentTree
-	bitsLeft  int // number of bits not yet visited
-	zerosLeft int // number of zeros in those bits
+	tree         *parentTree
+	bitsLeft     int // number of bits not yet visited
+	zeroBitsLeft int // number of zeros in those bits
 }
 
 // iterator returns an iterator over the states' parents, positioned after the last state. The
-// argument is the total number of states. parentTree.nextParent must have been called for each of
+// argument is the total number of states. parentTree.endChildList must have been called for each of
 // them.
 func (t *parentTree) iterator(states int) parentIterator {
 	return parentIterator{t, t.bitCount, t.bitCount - states}
@@ -50,10 +50,10 @@ func (c *parentIterator) parent() int {
 		last := c.bitsLeft - 1
 		word := c.tree.bitVector[last>>6] << (63 - last&63)
 		if zeros := bits.LeadingZeros64(word); word != 0 {
-			c.bitsLeft, c.zerosLeft = last-zeros, c.zerosLeft-zeros
-			return c.zerosLeft - 1
+			c.bitsLeft, c.zeroBitsLeft = last-zeros, c.zeroBitsLeft-zeros
+			return c.zeroBitsLeft - 1
 		}
-		c.bitsLeft, c.zerosLeft = last&^63, c.zerosLeft-last&63-1
+		c.bitsLeft, c.zeroBitsLeft = last&^63, c.zeroBitsLeft-last&63-1
 	}
 }
 

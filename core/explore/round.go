@@ -9,7 +9,7 @@ import (
 // paxosRound is one Paxos round in the [Soup] model. It represents either a fixed proposal number,
 // or one attempt of a proposer that picks its own numbers.
 type paxosRound struct {
-	proposer             *actor
+	proposer             *nodeActor
 	startIndexByValue    []int // the indexes in modelBase.roundStarts that start this round
 	prepares             []int32
 	ballot               int64
@@ -17,7 +17,7 @@ type paxosRound struct {
 	previousAttempt      int      // its previous attempt, or -1
 	attemptAfterRestart  int      // its first attempt after a restart during this one, or -1
 	attemptBeforeRestart int      // the attempt whose restart leads to this one, or -1
-	restartMarker        int32    // pseudo-message that records a restart during this attempt
+	restartPseudoMessage int32    // pseudo-message that records a restart during this attempt
 	statesAfterStart     []int32  // by value: the proposer's local state after the start
 	statesAfterRestart   []int32  // like statesAfterStart, after a restart that forgot the number
 	promises             []int32  // the known promises for this round
@@ -40,7 +40,7 @@ func (m *Soup) addRoundPerBallot(proposers []sim.Node) {
 		// Assign the numbers round-robin. If one proposer owned them all, proposers would never
 		// compete.
 		for j := range proposers {
-			a := newActor(m.modelBase, proposers[(i+j)%len(proposers)])
+			a := newNodeActor(m.modelBase, proposers[(i+j)%len(proposers)])
 			r := paxosRound{proposer: a, nextAttempt: -1, previousAttempt: -1,
 				attemptAfterRestart: -1, attemptBeforeRestart: -1}
 			for v := range s.Values {
@@ -65,7 +65,7 @@ func (m *Soup) addRoundPerAttempt(proposers []sim.Node) {
 		m.roundStarts = append(m.roundStarts, roundStart{sim.NoNumber, v})
 	}
 	for j, p := range proposers {
-		m.addIncarnationRounds(newActor(m.modelBase, p), j, 0, 0)
+		m.addIncarnationRounds(newNodeActor(m.modelBase, p), j, 0, 0)
 	}
 }
 
@@ -73,7 +73,7 @@ func (m *Soup) addRoundPerAttempt(proposers []sim.Node) {
 // in the local state from. It calls itself for each restart that the bounds allow, and life counts
 // the restarts so far. After a restart, a proposer remembers only its disk, and proposes the next
 // of Scene.Values. addIncarnationRounds returns the index of the first round that it created.
-func (m *Soup) addIncarnationRounds(a *actor, value int, from int32, life int) (first int) {
+func (m *Soup) addIncarnationRounds(a *nodeActor, value int, from int32, life int) (first int) {
 	first = len(m.rounds)
 	for i := range m.scene.Attempts {
 		r := paxosRound{proposer: a, nextAttempt: -1, previousAttempt: -1, attemptAfterRestart: -1,
@@ -86,7 +86,7 @@ func (m *Soup) addIncarnationRounds(a *actor, value int, from int32, life int) (
 		// that distinguishes the two rounds.
 		if life > 0 {
 			r.prepares = append(slices.Clone(r.prepares),
-				m.restartMarkerMessage(m.scene.Kinds.Prepare, at))
+				m.restartPseudoMessage(m.scene.Kinds.Prepare, at))
 		}
 		if i > 0 {
 			m.rounds[at-1].nextAttempt, r.previousAttempt = at, at-1
@@ -105,15 +105,15 @@ func (m *Soup) addIncarnationRounds(a *actor, value int, from int32, life int) (
 		child := m.addIncarnationRounds(a, value+1, e.nextState, life+1)
 		if child < len(m.rounds) {
 			m.rounds[i].attemptAfterRestart, m.rounds[child].attemptBeforeRestart = child, i
-			m.rounds[i].restartMarker = m.restartMarkerMessage(m.scene.Kinds.Promise, i)
+			m.rounds[i].restartPseudoMessage = m.restartPseudoMessage(m.scene.Kinds.Promise, i)
 		}
 	}
 	return first
 }
 
-// restartMarkerMessage returns a pseudo-message without a recipient. Its presence in the message
+// restartPseudoMessage returns a pseudo-message without a recipient. Its presence in the message
 // set records that a round was started after a restart, or was ended by one.
-func (m *Soup) restartMarkerMessage(kind uint8, round int) int32 {
+func (m *Soup) restartPseudoMessage(kind uint8, round int) int32 {
 	x := sim.NewMessage(kind)
 	x.From, x.To, x.Seq = sim.NoNode, sim.NoNode, int64(round)
 	return m.messageIDs.intern(&x)
@@ -143,7 +143,7 @@ func (m *Soup) startRound(r *paxosRound, from []int32) bool {
 // syncPendingWrites completes the disk writes that effect e leaves pending, because this model
 // treats a proposer's disk as instantaneous. It returns the resulting local state and all messages
 // sent.
-func (m *Soup) syncPendingWrites(a *actor, e *eventEffect) (next int32, sends []int32) {
+func (m *Soup) syncPendingWrites(a *nodeActor, e *eventEffect) (next int32, sends []int32) {
 	next, sends = e.nextState, e.sentMessages
 	for a.localStates[next].pendingWrites > 0 {
 		synced := a.eventEffect(m.stateExpander, next, eventSyncDisk)
@@ -176,13 +176,13 @@ func (m *Soup) routeNewMessages(from int) {
 		}
 		for j := range m.rounds {
 			if r := &m.rounds[j]; r.ballot == x.N {
-				r.assignMessage(m.scene.Kinds, x, i)
+				r.trackMessage(m.scene.Kinds, x, i)
 			}
 		}
 	}
 }
 
-func (r *paxosRound) assignMessage(kinds *Kinds, x *sim.Message, i int) {
+func (r *paxosRound) trackMessage(kinds *Kinds, x *sim.Message, i int) {
 	me := r.proposer.node
 	switch {
 	case x.Kind == kinds.Accept && x.From == me:
@@ -211,7 +211,7 @@ func (k *stateExpander) emitRoundStart(
 	}
 	if r.attemptAfterRestart >= 0 && m.isCurrentAttempt(i, set) && k.mayRestart(state) {
 		copyState(k.successor, state)
-		k.addMessages([]int32{r.restartMarker})
+		k.addMessages([]int32{r.restartPseudoMessage})
 		k.spendFaultBudget(crashBudget)
 		k.spendFaultBudget(restartBudget)
 		emit(packAction(MoveRestart, noActor, i), k.successor)
@@ -255,7 +255,7 @@ func (m *Soup) isCurrentAttempt(i int, set []uint64) bool {
 // proposerRestarted reports whether a proposer restarted during its attempt i.
 func (m *Soup) proposerRestarted(i int, set []uint64) bool {
 	r := &m.rounds[i]
-	return r.attemptAfterRestart >= 0 && messageBit(set, r.restartMarker) == 1
+	return r.attemptAfterRestart >= 0 && messageBit(set, r.restartPseudoMessage) == 1
 }
 
 // sentAccepts reports whether round i has sent its accepts.

@@ -18,20 +18,20 @@ type Search struct {
 	serialWorker searchWorker // generates the successors that parallel workers cannot compute
 	shards       []stateShard
 	batchPipeline
-	stateLocations  [][]uint32 // with several shards: each state's shard and index in it
-	sleepSets       sleepSets
-	scheduledStates int // states numbered below this have been scheduled for expansion
-	levelEnd        int // the current level ends before this state number
-	levelStart      int // the current level starts at this state number
-	stuckFinder     stuckStateFinder
+	stateLocations        [][]uint32 // with several shards: each state's shard and index in it
+	sleepSets             sleepSets
+	firstUnscheduledState int // states numbered below this have been scheduled for expansion
+	levelEnd              int // the current level ends before this state number
+	levelStart            int // the current level starts at this state number
+	stuckFinder           stuckStateFinder
 
-	_                cacheLinePadding // the fields below change while other workers expand states
-	result           Result
-	wantedViolations uint32 // violations that have not been found yet
-	findings         []Finding
-	parentTree       parentTree
-	expandedStates   int // number of states whose successors have been stored and numbered
-	_                cacheLinePadding
+	_                  cacheLinePadding // the fields below change while other workers expand states
+	result             Result
+	wantedViolations   uint32 // violations that have not been found yet
+	findings           []Finding
+	parentTree         parentTree
+	expandedStateCount int // number of states whose successors have been stored and numbered
+	_                  cacheLinePadding
 }
 
 // New returns a search of m that has not started yet.
@@ -175,7 +175,7 @@ func (s *Search) Run(budget int) (done bool) {
 
 // expansionCount returns how many times the search has generated the successors of a state. That
 // includes the final phase, which finds the states that cannot reach a decision.
-func (s *Search) expansionCount() int { return s.expandedStates + s.stuckFinder.expansionCount }
+func (s *Search) expansionCount() int { return s.expandedStateCount + s.stuckFinder.expansionCount }
 
 // reserveStateLocations grows s.stateLocations to hold the given number of additional states. A
 // search with one shard does not need s.stateLocations, because that shard stores the states in
@@ -217,7 +217,7 @@ func (s *Search) Each(visit func(i int, state []uint64)) {
 // Result returns the result of the search so far.
 func (s *Search) Result() Result {
 	r := s.result
-	r.Frontier = r.Distinct - s.expandedStates
+	r.Frontier = r.Distinct - s.expandedStateCount
 	if r.Distinct > s.levelEnd {
 		r.Depth++ // count the level that is still being filled
 	}

@@ -200,7 +200,7 @@ type plain struct {
 	explore.Grower
 }
 
-func TestSearchSurvivesWideningOfTheStateEncoding(t *testing.T) {
+func TestSearchLosesNoStatesWhenTheirEncodingGrows(t *testing.T) {
 	m := &widening{top: 300, width: 4}
 	s := run(plain{m, m}, explore.Limits{}, 100)
 	require.Equal(t, 301*301, s.Result().Distinct)

@@ -47,10 +47,10 @@ type stateShard struct {
 	insertResults       []uint32 // from insertSuccessor, for this shard's part of the last batch
 	resultOffsetByBlock []int    // the index of each block's first result in insertResults
 
-	probeStartSlots [lookupBatchSize]int // for each state being looked up: the slot to start at
-	possibleMatches [lookupBatchSize]int // indexes of stored states that may match those lookups
-	prefetchSink    uint64               // keeps the compiler from removing the loads in prefetch
-	_               cacheLinePadding
+	probeStartSlots  [lookupBatchSize]int // for each state being looked up: the slot to start at
+	lookupCandidates [lookupBatchSize]int // indexes of stored states that may match those lookups
+	prefetchSink     uint64               // keeps the compiler from removing the loads in prefetch
+	_                cacheLinePadding
 }
 
 // Memory allocates the large zeroed slices in which a search stores its states and hash tables. A

@@ -28,12 +28,12 @@ func (s *modelBase) Wake(a Action, state, asleep []uint64) {
 	case MoveDeliver:
 		x := s.actors[i]
 		l := int32(s.localStates[i].get(state))
-		either := x.commuteMasks[x.deliveryEffect(l, what).maskOffset:]
-		for w, word := range x.inbox {
+		either := x.commutingDeliveries[x.deliveryEffect(l, what).messageMaskOffset:]
+		for w, word := range x.inboundMessageMask {
 			asleep[w] &^= word &^ either[w]
 		}
 	case MoveStart, MoveFire, MoveSync, MoveCrash, MoveRestart, MoveSuspect:
-		for w, word := range s.actors[i].inbox {
+		for w, word := range s.actors[i].inboundMessageMask {
 			asleep[w] &^= word
 		}
 	default:
@@ -43,25 +43,25 @@ func (s *modelBase) Wake(a Action, state, asleep []uint64) {
 }
 
 // skipSleepSet returns the deliveries in the bit set live that node a can skip because they are
-// also in k.sleepSet. It counts them in k.skippedSteps.
+// also in k.sleepSet. It counts them in k.sleepSetSkips.
 //
 // A delivery that produces trace records needs care. Taking two steps in the other order is known
 // to give the same set of records, but may leave the checker in a different state. Such a delivery
 // is therefore skipped only if no other history has the resulting set of records.
-func (k *stateExpander) skipSleepSet(a *actor, w int, live uint64, r *deliveryEffects,
+func (k *stateExpander) skipSleepSet(a *nodeActor, w int, live uint64, r *deliveryEffects,
 	state []uint64) (over uint64) {
 	over = live & k.sleepSet[w]
-	if over&r.emitsRecords != 0 {
+	if over&r.emitsRecordsMask != 0 {
 		at := k.historyID.get(state)
-		for emitting := over & r.emitsRecords; emitting != 0; emitting &= emitting - 1 {
+		for emitting := over & r.emitsRecordsMask; emitting != 0; emitting &= emitting - 1 {
 			e := &a.eventEffects[a.deliveryEffectIDs[r.effectIndex(emitting)]]
 			if !k.hasUniqueHistory(at, e.traceRecords) {
 				over &^= emitting & -emitting
 			}
 		}
 	}
-	k.skippedSteps.Count += bits.OnesCount64(over)
-	k.skippedSteps.Changes = k.skippedSteps.Changes || over&r.changesState != 0
+	k.sleepSetSkips.Count += bits.OnesCount64(over)
+	k.sleepSetSkips.Changes = k.sleepSetSkips.Changes || over&r.changesStateMask != 0
 	return over
 }
 
@@ -74,13 +74,13 @@ func (k *stateExpander) hasUniqueHistory(at, chain uint32) bool {
 	return !k.histories.byID[k.historyAfter(at, chain)].sharesRecordSet
 }
 
-// effectIndex returns the index in actor.deliveryEffectIDs of the effect of one message: the
+// effectIndex returns the index in nodeActor.deliveryEffectIDs of the effect of one message: the
 // message whose bit is the lowest set bit of live.
 func (r *deliveryEffects) effectIndex(live uint64) int {
 	return int(r.firstEffectIndex) + bits.OnesCount64(r.hasEffectMask&(live&-live-1))
 }
 
-// detectSkippedChanges sets k.skippedSteps.Changes if any skipped delivery would change the state.
+// detectSkippedChanges sets k.sleepSetSkips.Changes if any skipped delivery would change the state.
 // Even a delivery that leaves its receiver unchanged may send a message or add a trace record.
 func (k *stateExpander) detectSkippedChanges(state, asleep []uint64) {
 	for i, a := range k.actors {
@@ -88,17 +88,17 @@ func (k *stateExpander) detectSkippedChanges(state, asleep []uint64) {
 		for w, word := range k.messageSet(state) {
 			// The search only needs to know that some transition changes the state, so one such
 			// delivery is enough.
-			if k.skippedSteps.Changes {
+			if k.sleepSetSkips.Changes {
 				return
 			}
-			if word &= a.inbox[w] & asleep[w]; word == 0 {
+			if word &= a.inboundMessageMask[w] & asleep[w]; word == 0 {
 				continue
 			}
 			r := a.cachedDeliveries(k, l, w, word)
 			for live := word & r.hasEffectMask; live != 0; live &= live - 1 {
 				e := &a.eventEffects[a.deliveryEffectIDs[r.effectIndex(live)]]
 				if !k.changesNothing(i, e, l, state) {
-					k.skippedSteps.Changes = true
+					k.sleepSetSkips.Changes = true
 				}
 			}
 		}

@@ -58,7 +58,7 @@ func (w *searchWorker) inheritSleepSets(s *Search, n int) {
 			make([]uint64, w.sleepSetWords*len(b.successorHashes))...)
 		return
 	}
-	answers, from := w.insertResults(s, n), 0
+	answers, from := w.collectInsertResults(s, n), 0
 	for i := range b.expansions {
 		to := int(b.expansions[i].successorsEnd)
 		w.parentState = b.parentState(i, w.wordsPerState)

@@ -25,12 +25,12 @@ func Pure(s *Scene) bool {
 		len(s.Numbers) == 0 && s.Attempts == 0 {
 		return false
 	}
-	return hasSeparateRoles(s)
+	return hasOneRolePerNode(s)
 }
 
-// hasSeparateRoles reports whether s is single-value Paxos in which every node has exactly one
+// hasOneRolePerNode reports whether s is single-value Paxos in which every node has exactly one
 // role.
-func hasSeparateRoles(s *Scene) bool {
+func hasOneRolePerNode(s *Scene) bool {
 	if s.Kinds == nil {
 		return false
 	}
@@ -47,7 +47,7 @@ func hasSeparateRoles(s *Scene) bool {
 // NewSoup returns a model of s in which proposers have no local state. Pure(s) must be true.
 func NewSoup(s *Scene) *Soup {
 	m := &Soup{stateExpander: &stateExpander{modelBase: newModelBase(s), fillsCaches: true}}
-	m.omittedNoOpKind = s.Kinds.Prepare + 1
+	m.skippedNoOpMessageKind = s.Kinds.Prepare + 1
 	m.addActors(s.Place.With(sim.Acceptor))
 	proposers := s.Place.With(sim.Proposer)
 	if s.Attempts > 0 {
@@ -56,7 +56,7 @@ func NewSoup(s *Scene) *Soup {
 		m.addRoundPerBallot(proposers)
 	}
 	for _, n := range s.Place.With(sim.Learner) {
-		m.learners = append(m.learners, &learner{actor: newActor(m.modelBase, n)})
+		m.learners = append(m.learners, &learner{actor: newNodeActor(m.modelBase, n)})
 	}
 	m.announcesChosen = s.Attempts > 0 || len(m.learners) > 0
 	m.initLayout(nil)
@@ -129,7 +129,7 @@ func (k *stateExpander) expandSoupState(m *Soup, state []uint64, emit func(Actio
 func (m *Soup) Learnt(state []uint64) (all []Move) {
 	for i, h := range m.learners {
 		for _, l := range m.learnedValues(i, m.presentMessageMask(h.inbox, m.messageSet(state))) {
-			if !m.isAssignedLearner(i, l) {
+			if !m.isLearnerForValue(i, l) {
 				continue
 			}
 			for _, x := range l.requiredMessages {

@@ -15,7 +15,7 @@ type stuckStateFinder struct {
 	firstPass         bool // this is the first pass, which follows parent links
 	currentShard      int  // the shard that a later pass is working on
 	statesLeftInShard int
-	markedInPass      bool // this pass has marked a state
+	passMadeProgress  bool // this pass has marked a state
 	expansionCount    int
 	reachesDecision   bool
 	stateBuf          []uint64
@@ -50,8 +50,8 @@ func (s *Search) nextStuckStatePass() int {
 	}
 	// Start another pass. A state may have been examined before one of its successors was found to
 	// reach a decision.
-	if (t.firstPass || t.markedInPass) && s.result.Distinct > 0 {
-		t.firstPass, t.markedInPass = false, false
+	if (t.firstPass || t.passMadeProgress) && s.result.Distinct > 0 {
+		t.firstPass, t.passMadeProgress = false, false
 		t.statesLeftInPass = s.result.Distinct
 		t.currentShard, t.statesLeftInShard = 0, s.shards[0].count
 		return 1
@@ -150,7 +150,7 @@ func (s *Search) markReachesDecision(number, place int) {
 	word, bit := &s.shards[number].reachesDecision[place>>6], uint64(1)<<(place&63)
 	if *word&bit == 0 {
 		*word |= bit
-		s.stuckFinder.markedInPass = true
+		s.stuckFinder.passMadeProgress = true
 	}
 }
 

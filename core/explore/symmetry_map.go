@@ -138,7 +138,7 @@ func (f *Fold) permuteRecords(m *symmetryMap, chain uint32) uint32 {
 	}
 	c := f.histories.recordLists.cells[chain-1]
 	x := f.histories.traceRecords[c.head]
-	f.requireSymmetry(x.State == 0 || !f.permutesValues(m))
+	f.stopUnlessSymmetric(x.State == 0 || !f.permutesValues(m))
 	x.Node, x.From, x.To = m.mapNode(x.Node), m.mapNode(x.From), m.mapNode(x.To)
 	x.Value, x.VValue = f.permuteValue(m, x.Value), f.permuteValue(m, x.VValue)
 	return f.histories.recordLists.cons(f.permuteRecords(m, c.tail), f.histories.internRecord(&x))
@@ -167,24 +167,24 @@ func (f *Fold) permuteState(m *symmetryMap, out, state []uint64) {
 // may compute further results, so it repeats until there are no new ones.
 func (f *Fold) verifySymmetry() {
 	for f.stopReason == "" {
-		n := f.countComputedResults()
-		if n == f.verifiedResults {
+		n := f.countCachedResults()
+		if n == f.symmetryCheckedCount {
 			return
 		}
 		known := len(f.messageIDs.messages)
 		for i := range f.symmetries {
-			f.extendSymmetry(&f.symmetries[i])
+			f.extendSymmetryMap(&f.symmetries[i])
 		}
 		f.fillInboxes()
 		f.routeNewMessages(min(known, f.assignedMessageCount))
 		f.assignedMessageCount = len(f.messageIDs.messages)
-		f.verifiedResults = n
+		f.symmetryCheckedCount = n
 	}
 }
 
-// countComputedResults returns the total number of computed results, which verifySymmetry uses to
+// countCachedResults returns the total number of computed results, which verifySymmetry uses to
 // detect new ones.
-func (f *Fold) countComputedResults() int {
+func (f *Fold) countCachedResults() int {
 	n := len(f.messageIDs.messages) + len(f.histories.byID) + len(f.quorumQueryLog)
 	for _, a := range f.actors {
 		n += len(a.effectLog)
@@ -195,11 +195,11 @@ func (f *Fold) countComputedResults() int {
 	return n
 }
 
-func (f *Fold) extendSymmetry(m *symmetryMap) {
+func (f *Fold) extendSymmetryMap(m *symmetryMap) {
 	for i, a := range f.actors {
 		// This is not a range loop, because effectSymmetric may append to a.effectLog.
 		for n := &m.checkedActorEffects[i]; *n < len(a.effectLog) && f.stopReason == ""; *n++ {
-			f.requireSymmetry(f.effectSymmetric(m, i, a.effectLog[*n]))
+			f.stopUnlessSymmetric(f.effectSymmetric(m, i, a.effectLog[*n]))
 		}
 	}
 	for i, h := range f.learners {
@@ -214,9 +214,9 @@ func (f *Fold) extendSymmetry(m *symmetryMap) {
 	}
 	for g := len(m.histories); g < len(f.histories.byID); g++ {
 		x := f.histories.byID[g]
-		n := f.histories.extend(m.histories[x.parent], f.permuteRecords(m, x.addedRecords))
+		n := f.histories.extend(m.histories[x.parent], f.permuteRecords(m, x.addedRecordListID))
 		y := &f.histories.byID[n]
-		f.requireSymmetry(x.failedChecksAtEnd == y.failedChecksAtEnd &&
+		f.stopUnlessSymmetric(x.failedChecksAtEnd == y.failedChecksAtEnd &&
 			x.failedChecks == y.failedChecks && x.valueDecided == y.valueDecided)
 		m.histories = append(m.histories, n)
 	}
@@ -269,7 +269,7 @@ func (f *Fold) permuteMessageMask(m *symmetryMap, messages []int32,
 func (f *Fold) checkLearnerSymmetry(m *symmetryMap, i int, d loggedEffect) (known bool) {
 	there, known := f.permuteMessageMask(m, f.learners[i].inbox, uint32(d.event))
 	if known {
-		f.requireSymmetry(f.recordsSymmetric(m, d.effectID, f.cachedLearnedRecords(i, there)))
+		f.stopUnlessSymmetric(f.recordsSymmetric(m, d.effectID, f.cachedLearnedRecords(i, there)))
 	}
 	return known
 }
@@ -306,7 +306,7 @@ func (f *Fold) checkQuorumSymmetry(m *symmetryMap, x quorumQuery) (known bool) {
 	}
 	list := f.findQuorums(f.stateExpander, x.round, there, how)
 	sameCount := len(list) == len(x.quorums)
-	f.requireSymmetry(sameCount && !slices.ContainsFunc(x.quorums, func(g int32) bool {
+	f.stopUnlessSymmetric(sameCount && !slices.ContainsFunc(x.quorums, func(g int32) bool {
 		return !slices.ContainsFunc(list, func(h int32) bool {
 			return f.quorumsSymmetric(m, f.quorums[g], f.quorums[h])
 		})
@@ -324,7 +324,7 @@ func (f *Fold) findSymmetricQuorum(m *symmetryMap, r *paxosRound, g uint32) uint
 			return replyKindAfterAccepts + 2*uint32(h)
 		}
 	}
-	f.requireSymmetry(false)
+	f.stopUnlessSymmetric(false)
 	return replyKindAfterAccepts + 2*g
 }
 

@@ -16,8 +16,8 @@ type searchWorker struct {
 	currentBlock    *expansionBlock
 	parentState     []uint64 // the state whose successors are being generated
 	expansion       stateExpansion
-	insertResultBuf []uint32       // scratch for insertResults: the insertion results of one block
-	shardCursors    []int          // for insertResults: the position in each shard's results
+	insertResultBuf []uint32       // for collectInsertResults: the results of one block
+	shardCursors    []int          // for collectInsertResults: position in each shard's results
 	scratchBlock    expansionBlock // for expandDeferredStates; its padding also separates workers
 }
 
@@ -91,7 +91,7 @@ func (w *searchWorker) expandBlock(s *Search, b *expansionBlock) {
 			// Discard the partial result. searchWorker.expandDeferredStates will redo this state
 			// from scratch.
 			b.truncate(kept, w.wordsPerState)
-			w.expansion, b.hasDeferredStates = stateExpansion{deferred: true}, true
+			w.expansion, b.hasDeferredStates = stateExpansion{deferredByCacheMiss: true}, true
 		}
 		w.finishExpansion()
 	}
@@ -110,7 +110,7 @@ func (w *searchWorker) expandDeferredStates(b *expansionBlock) {
 	w.currentBlock = b
 	from := 0
 	for i, p := range old.expansions {
-		if w.expansion = p; p.deferred {
+		if w.expansion = p; p.deferredByCacheMiss {
 			w.parentState, w.expansion = b.parentState(i, w.wordsPerState), stateExpansion{}
 			w.expandState(i)
 		}
@@ -138,9 +138,10 @@ func (w *searchWorker) finishExpansion() {
 	w.currentBlock.expansions = append(w.currentBlock.expansions, w.expansion)
 }
 
-// insertResults returns the result of insertSuccessor for each successor state of a block, in
-// order. It collects the results from the shards. n is the block's index in the batch being merged.
-func (w *searchWorker) insertResults(s *Search, n int) []uint32 {
+// collectInsertResults returns the result of insertSuccessor for each successor state of a block,
+// in order. It collects the results from the shards. n is the block's index in the batch being
+// merged.
+func (w *searchWorker) collectInsertResults(s *Search, n int) []uint32 {
 	b, mask := &s.toMerge.blocks[n], uint64(len(s.shards)-1)
 	if mask == 0 {
 		shard := &s.shards[0]
@@ -159,17 +160,17 @@ func (w *searchWorker) insertResults(s *Search, n int) []uint32 {
 	return w.insertResultBuf
 }
 
-// modelReader adapts a Model to Reader. Its Peek calls Next, and so always succeeds.
-type modelReader struct{ Model }
+// modelReaderAdapter adapts a Model to Reader. Its Peek calls Next, and so always succeeds.
+type modelReaderAdapter struct{ Model }
 
-func (m modelReader) Peek(state []uint64, emit func(Action, []uint64)) bool {
+func (m modelReaderAdapter) Peek(state []uint64, emit func(Action, []uint64)) bool {
 	m.Next(state, emit)
 	return true
 }
 
-// symmetricReader is like modelReader, for a Symmetric model.
-type symmetricReader struct {
-	modelReader
+// symmetricReaderAdapter is like modelReaderAdapter, for a Symmetric model.
+type symmetricReaderAdapter struct {
+	modelReaderAdapter
 	Symmetric
 }
 
@@ -177,10 +178,10 @@ type symmetricReader struct {
 // Fork by calling Whole on a copy of itself that has its own scratch space.
 func Whole(m Model) Reader {
 	if symmetric, ok := m.(Symmetric); ok {
-		return symmetricReader{modelReader{m}, symmetric}
+		return symmetricReaderAdapter{modelReaderAdapter{m}, symmetric}
 	}
 	if itself, ok := m.(Reader); ok {
 		return itself
 	}
-	return modelReader{m}
+	return modelReaderAdapter{m}
 }

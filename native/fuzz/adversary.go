@@ -16,10 +16,10 @@ import (
 // includes the spares, which are not members at first.
 const MaxAdversaryNodes = 7
 
-// adversaryTimeout is the election timeout in adversary runs. Each scenario line takes a
+// adversaryElectionTimeout is the election timeout in adversary runs. Each scenario line takes a
 // millisecond, so the timeout is long enough that timers rarely expire unless the adversary moves a
 // clock.
-const adversaryTimeout Millis = 1000
+const adversaryElectionTimeout Millis = 1000
 
 // These are the length of a read lease, and the clock drift that a simulated server allows for.
 const (
@@ -30,11 +30,11 @@ const (
 // An adversary schedules a run step by step. It acts only through lines of the scenario language,
 // so the lines that it has chosen form a scenario that reproduces the run.
 type adversary struct {
-	runner     *Runner
-	plan       *Plan
-	simulation *scenario.Run
-	failure    *Failure
-	planBytes  int // total size of the lines so far
+	runner            *Runner
+	plan              *Plan
+	simulation        *scenario.Run
+	failure           *Failure
+	scenarioTextBytes int // total size of the lines so far
 	adversaryStrategy
 }
 
@@ -52,7 +52,7 @@ func (r *Runner) runAdversary(seed uint64, shape Shape, whole bool) (*Plan, *Out
 // runManualSchedule starts a manually scheduled run, and calls moves to execute its steps. It then
 // checks that the cluster recovers.
 func (r *Runner) runManualSchedule(p *Plan, whole bool, moves func(*adversary)) (o *Outcome) {
-	o, p.recoveryLines = &Outcome{}, nil
+	o, p.recoveryScenarioLines = &Outcome{}, nil
 	var header planWriter
 	header.writeHeader(p)
 	// These lines are never executed. They are added to the header so that the simulator is set up
@@ -100,10 +100,10 @@ func (a *adversary) replayPlan() {
 
 // takeStep executes a scenario line and adds it to the plan. It does nothing once the plan is full.
 func (a *adversary) takeStep(words ...string) {
-	if a.failure == nil && a.planBytes < maxPlanBytes {
+	if a.failure == nil && a.scenarioTextBytes < maxPlanBytes {
 		line := strings.Join(words, " ")
 		a.plan.Steps = append(a.plan.Steps, Step{Text: line, Try: true})
-		a.planBytes += len("try \n") + len(line)
+		a.scenarioTextBytes += len("try \n") + len(line)
 		a.executeLine(line)
 	}
 }
@@ -158,7 +158,7 @@ func (a *adversary) recoverCluster() {
 	}
 	end := func(line string) {
 		if a.failure == nil {
-			p.recoveryLines = append(p.recoveryLines, "try "+line)
+			p.recoveryScenarioLines = append(p.recoveryScenarioLines, "try "+line)
 			a.executeLine(line)
 		}
 	}
@@ -184,7 +184,7 @@ func (a *adversary) recoverCluster() {
 	v := a.simulation.Log.Names.Of(livenessProbeCommand)
 	for waited := 0; waited < livenessProbeTimeouts; {
 		before := a.runner.checker.answeredCount()
-		end("run " + (2 * adversaryTimeout).String())
+		end("run " + (2 * adversaryElectionTimeout).String())
 		if a.failure != nil || a.runner.checker.commandState(v).answered {
 			return
 		}
@@ -240,8 +240,10 @@ func (p *Plan) permanentlyDown() (down nodeSet, possible bool) {
 	return down, down.len() <= p.faultTolerance()
 }
 
-// observedNode returns the state of server n, counted from 0, as observed in the trace.
-func (a *adversary) observedNode(n int) *nodeState { return &a.runner.checker.nodes[trace.Node(n)] }
+// observedNodeState returns the state of server n, counted from 0, as observed in the trace.
+func (a *adversary) observedNodeState(n int) *nodeState {
+	return &a.runner.checker.nodes[trace.Node(n)]
+}
 
 func (a *adversary) allServers() nodeSet { return 1<<a.plan.serverCount() - 1 }
 
@@ -265,25 +267,26 @@ func (s *shrinker) shrinkAdversaryPlan() *Shrunk {
 		s.shrinkNodeLists()
 	}) {
 	}
-	s.smallest.dropNeedlessTryPrefixes()
+	s.smallestPlan.makeRunnableStepsRequired()
 	return s.result()
 }
 
 // shrinkNodeLists tries to remove individual nodes from the node lists in steps.
 func (s *shrinker) shrinkNodeLists() {
-	for i := range s.smallest.Steps {
-		for _, name := range nodeNamePattern.FindAllString(s.smallest.Steps[i].Text, -1) {
+	for i := range s.smallestPlan.Steps {
+		for _, name := range nodeNamePattern.FindAllString(s.smallestPlan.Steps[i].Text, -1) {
 			// Leave clock jumps alone, because leases are safe only if all clocks jump together.
-			if x := s.smallest.Steps[i]; x.isValidWithoutNode(name) && x.kind() != "clock jumps" {
+			if x := s.smallestPlan.Steps[i]; x.isValidWithoutNode(name) &&
+				x.kind() != "clock jumps" {
 				s.tryChange(func(p *Plan) { p.Steps[i].Text = lineWithoutNode(x.Text, name) })
 			}
 		}
 	}
 }
 
-// dropNeedlessTryPrefixes removes the prefix `try`, which skips an impossible step, from each step.
-// It keeps the prefix where the scenario would otherwise fail to run.
-func (p *Plan) dropNeedlessTryPrefixes() {
+// makeRunnableStepsRequired removes the prefix `try`, which skips an impossible step, from each
+// step. It keeps the prefix where the scenario would otherwise fail to run.
+func (p *Plan) makeRunnableStepsRequired() {
 	runs := func() bool {
 		file, err := scenario.Parse("plan", p.Text(), scenario.Known())
 		if err == nil {

@@ -12,7 +12,7 @@ func (a *adversary) churnLeaders() {
 		a.runElection(n, a.pickQuorum(n, preparePhase, 0), 2)
 		a.propose(n, a.pickRecipients(n), min(a.slotWindow(), 8))
 		if a.oneIn(3) {
-			a.exchangeWith(n, a.pickRecipients(n), a.between(1, 3), a.randomMutedKinds()...)
+			a.exchangeWith(n, a.pickRecipients(n), a.between(1, 3), a.pickMessageKindsToHold()...)
 		}
 	}
 	a.runRivalLeaders()
@@ -46,9 +46,9 @@ func (a *adversary) reproposeFullWindow() {
 	a.runRivalLeaders()
 }
 
-// interruptPromises makes the acceptors send long promises, and disturbs them before they have
+// interruptLongPromises makes the acceptors send long promises, and disturbs them before they have
 // finished.
-func (a *adversary) interruptPromises() {
+func (a *adversary) interruptLongPromises() {
 	old := a.pickLeader()
 	a.commitCommand(old, a.allServers())
 	a.sendPuts(old, min(a.slotWindow(), 8), commandSizeClause(a.maxCommandBytes))
@@ -77,10 +77,10 @@ func (a *adversary) interruptPromises() {
 			a.takeStep("deliver all promise", set.String(), "->", serverNameAt(n))
 		case 3:
 			a.takeStep("deliver promise", set.String(), "->", serverNameAt(n))
-			a.advanceClocks(set, adversaryTimeout/2)
+			a.advanceClocks(set, adversaryElectionTimeout/2)
 			a.tick(n)
 		case 4:
-			a.commitCommand(n, set, a.randomMutedKinds()...)
+			a.commitCommand(n, set, a.pickMessageKindsToHold()...)
 		default:
 			a.rivalTactics.pick(&a.random)(a)
 		}
@@ -107,7 +107,7 @@ func (a *adversary) dropCatchUpRequests() {
 	// A server asks for as many slots as the last heartbeat has announced.
 	peers := a.sortByChosenPrefix(others)
 	for round := range a.between(6, 8) {
-		a.advanceClocks(a.allServers(), adversaryTimeout/4)
+		a.advanceClocks(a.allServers(), adversaryElectionTimeout/4)
 		for _, peer := range peers {
 			a.tick(peer)
 			a.fireTimer(peer, "batch")

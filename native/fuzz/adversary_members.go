@@ -18,7 +18,7 @@ func (a *adversary) requestReconfig(n int, members nodeSet) {
 func (a *adversary) commitReconfig(n int, set, members nodeSet) {
 	if added := members &^ a.voters(n); added != 0 {
 		a.catchUpFrom(n, added, 2) // a leader adds only servers that have caught up
-		a.advanceClocks(added, adversaryTimeout/4)
+		a.advanceClocks(added, adversaryElectionTimeout/4)
 		a.sendHeartbeatsTo(n, added)
 	}
 	a.requestReconfig(n, members)
@@ -29,7 +29,7 @@ func (a *adversary) commitReconfig(n int, set, members nodeSet) {
 func (a *adversary) completeReconfig(n int, set nodeSet) {
 	a.exchangeWith(n, set, 4, "prepare", "read")
 	if all := a.activeConfigs(n); len(all) > 1 {
-		a.sendPuts(n, int(all[len(all)-1].firstSlot-a.observedNode(n).chosenPrefix-1), "")
+		a.sendPuts(n, int(all[len(all)-1].firstSlot-a.observedNodeState(n).chosenPrefix-1), "")
 		a.exchangeWith(n, set, 6, "prepare", "read")
 	}
 }
@@ -51,7 +51,7 @@ func (a *adversary) wipeAndRejoin() {
 	x := a.pickPreferredServer(a.voters(n) &^ (1 << n))
 	a.wipeDisk(x)
 	a.catchUpFrom(n, 1<<x, 2)
-	a.advanceClocks(1<<x, adversaryTimeout/4)
+	a.advanceClocks(1<<x, adversaryElectionTimeout/4)
 	a.sendHeartbeatsTo(n, 1<<x)
 	a.commitReconfig(n, a.allServers(), a.voters(n))
 	if a.oneIn(3) {
@@ -96,7 +96,7 @@ func (a *adversary) reconfigureWithoutOldLeader() {
 	a.takeStep("lose all beat", serverNameAt(source), "->", serverNameAt(old))
 	a.takeStep("lose all chosen", serverNameAt(source), "->", serverNameAt(old))
 	a.sendHeartbeatsTo(old, 1<<source)
-	a.advanceClocks(1<<old, adversaryTimeout/4)
+	a.advanceClocks(1<<old, adversaryElectionTimeout/4)
 	a.tick(old)
 	a.exchangeWith(old, 1<<source, 8, "nack", "accept", "prepare", "read")
 	a.sendGet(old)
@@ -110,7 +110,7 @@ func (a *adversary) proposeAcrossConfigs() {
 	n := a.pickLeader()
 	a.commitCommand(n, a.allServers())
 	if a.oneIn(2) {
-		a.startPartialRead()
+		a.runPartialReadRound()
 	}
 	a.commitReconfig(n, a.pickQuorum(n, acceptPhase, 0), a.randomMembers(1<<n))
 	if !a.oneIn(4) {
@@ -139,7 +139,7 @@ func (a *adversary) electLeadersInTwoConfigs() {
 	}
 	a.hidesNewBallots = false
 	a.runElection(old, insiders, a.between(3, 6))
-	a.ballotHiddenFrom, a.hiddenBallot = outsiders, a.observedNode(old).ballot
+	a.ballotHiddenFrom, a.hiddenBallot = outsiders, a.observedNodeState(old).ballot
 	a.exchangeWith(old, insiders, 4)
 	a.hidesNewBallots = true
 	a.sendGet(old)
@@ -189,10 +189,10 @@ func (a *adversary) reconnectLeader(n int, set nodeSet) {
 	if a.oneIn(3) {
 		to := a.pickServer(set)
 		a.startLeaderTransfer(n, to)
-		a.exchangeWith(n, 1<<to, 1, a.randomMutedKinds()...)
+		a.exchangeWith(n, 1<<to, 1, a.pickMessageKindsToHold()...)
 		n, set = to, set.with(n)
 	}
-	a.commitCommand(n, set, a.randomMutedKinds()...)
+	a.commitCommand(n, set, a.pickMessageKindsToHold()...)
 	a.readAtLeaders()
 }
 

@@ -6,10 +6,10 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// An inFlightGroup is the set of in-flight messages of one kind from one server. The adversary
-// selects messages by kind and link, never by number, so that a line keeps its meaning when
-// shrinking removes earlier lines.
-type inFlightGroup struct {
+// An inFlightMessageGroup is the set of in-flight messages of one kind from one server. The
+// adversary selects messages by kind and link, never by number, so that a line keeps its meaning
+// when shrinking removes earlier lines.
+type inFlightMessageGroup struct {
 	kind         string
 	sender       int
 	receivers    nodeSet
@@ -19,7 +19,7 @@ type inFlightGroup struct {
 
 // inFlightGroups returns the messages in flight between servers, grouped by kind and sender. The
 // group with the oldest message comes first.
-func (a *adversary) inFlightGroups() []inFlightGroup {
+func (a *adversary) inFlightGroups() []inFlightMessageGroup {
 	all := a.inFlightBuf[:0]
 	var index [32][MaxAdversaryNodes]uint8 // by kind and sender: the position in all, plus 1
 	a.simulation.World.Flights(func(_ int, f *sim.Flight) bool {
@@ -30,7 +30,7 @@ func (a *adversary) inFlightGroups() []inFlightGroup {
 		at := &index[m.Kind][m.From]
 		if *at == 0 {
 			all = append(all,
-				inFlightGroup{kind: a.simulation.Log.Kinds[m.Kind], sender: int(m.From)})
+				inFlightMessageGroup{kind: a.simulation.Log.Kinds[m.Kind], sender: int(m.From)})
 			*at = uint8(len(all))
 		}
 		x := &all[*at-1]
@@ -50,19 +50,19 @@ func (a *adversary) inFlightGroups() []inFlightGroup {
 // heartbeat does not count, because the leader learns from it only that there are chosen slots to
 // fetch.
 func (a *adversary) deposesLeader(kind string, m *sim.Message) bool {
-	to := a.observedNode(int(m.To))
+	to := a.observedNodeState(int(m.To))
 	return to.role == Leader && (kind == "nack" ||
-		m.N > to.ballot && (kind != "beat" || m.N <= a.observedNode(int(m.From)).ballot))
+		m.N > to.ballot && (kind != "beat" || m.N <= a.observedNodeState(int(m.From)).ballot))
 }
 
 // reachableReceivers returns the receivers to which the messages of f may be delivered now.
-func (a *adversary) reachableReceivers(f *inFlightGroup) nodeSet {
+func (a *adversary) reachableReceivers(f *inFlightMessageGroup) nodeSet {
 	return f.receivers &^ f.withheldFrom &^ a.heldLinks[f.sender] & a.upServers()
 }
 
 func (a *adversary) upServers() (set nodeSet) {
 	for n := range a.plan.serverCount() {
-		if !a.observedNode(n).down {
+		if !a.observedNodeState(n).down {
 			set = set.with(n)
 		}
 	}
@@ -81,7 +81,7 @@ func (a *adversary) pickServer(set nodeSet) int {
 // deliverOnRandomLink picks a link and a message kind, and delivers the oldest such message or all
 // of them.
 func (a *adversary) deliverOnRandomLink() {
-	all := slices.DeleteFunc(a.inFlightGroups(), func(f inFlightGroup) bool {
+	all := slices.DeleteFunc(a.inFlightGroups(), func(f inFlightMessageGroup) bool {
 		return a.reachableReceivers(&f) == 0
 	})
 	if len(all) == 0 {

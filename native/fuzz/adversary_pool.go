@@ -1,7 +1,7 @@
 package fuzz
 
 // An adversaryTactic is a short sequence of related scenario steps. For each seed, one element of
-// weights is picked at random as the tactic's relative frequency. Most seeds thus disable some
+// weightChoices is picked at random as its relative frequency. Most seeds thus disable some
 // tactics and use others heavily.
 type adversaryTactic struct {
 	apply         func(*adversary)
@@ -34,7 +34,7 @@ var networkTactics = []adversaryTactic{
 	{(*adversary).raceLogPastSnapshot, []int{0, 0, 0, 0, 0, 0, 0, 20}, traitSnapshots},
 	{(*adversary).wipeRandomDisk, []int{0, 0, 0, 1}, 0},
 	{(*adversary).replaceDisk, []int{0, 0, 0, 0, 0, 0, 0, 20}, 0},
-	{(*adversary).readBeforeRecovery, []int{0, 0, 0, 2, 20}, 0},
+	{(*adversary).readAtRecoveringLeader, []int{0, 0, 0, 2, 20}, 0},
 	{(*adversary).deliverStaleReadAcks, []int{0, 0, 0, 6}, traitAnyProtocol},
 	{(*adversary).leaveUnchosenVotes, []int{0, 0, 0, 0, 0, 20}, 0},
 	{(*adversary).deliverOnRandomLink, []int{5, 10, 40}, traitAnyProtocol},
@@ -68,7 +68,7 @@ var quorumTactics = []adversaryTactic{
 	{(*adversary).churnLeaders, []int{0, 0, 2, 20}, 0},
 	{(*adversary).reproposeFullWindow, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 20},
 		traitOneEntryPerMessage},
-	{(*adversary).interruptPromises, []int{0, 0, 0, 0, 0, 0, 40}, traitSlowLinks},
+	{(*adversary).interruptLongPromises, []int{0, 0, 0, 0, 0, 0, 40}, traitSlowLinks},
 	{(*adversary).dropCatchUpRequests, []int{0, 0, 0, 0, 15}, 0},
 	{(*adversary).commitManyReconfigs, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 30},
 		traitReconfig | traitWideSlotWindow | traitBatchedInputs},
@@ -87,8 +87,8 @@ var witnessTactics = []adversaryTactic{
 var rivalLeaderTactics = []adversaryTactic{
 	{(*adversary).commitAtAnyLeader, []int{5, 15}, 0},
 	{(*adversary).proposeAtAnyLeader, []int{1, 6}, 0},
-	{(*adversary).startPartialRead, []int{2, 10}, 0},
-	{(*adversary).overlapReads, []int{0, 1, 4}, 0},
+	{(*adversary).runPartialReadRound, []int{2, 10}, 0},
+	{(*adversary).overlapReadRounds, []int{0, 1, 4}, 0},
 	{(*adversary).readAtFollower, []int{0, 1, 4}, 0},
 	{(*adversary).deliverHeldMessages, []int{4, 12}, 0},
 	{(*adversary).tickAnyLeader, []int{0, 3}, 0},

@@ -35,7 +35,7 @@ func (a *adversary) slotWindow() int { return a.plan.numericOption("window") }
 
 // activeConfigs returns the configurations of the slots that server n considers undecided.
 func (a *adversary) activeConfigs(n int) []voterConfig {
-	all, prefix := []voterConfig{{1, a.initialMembers()}}, a.observedNode(n).chosenPrefix
+	all, prefix := []voterConfig{{1, a.initialMembers()}}, a.observedNodeState(n).chosenPrefix
 	for _, c := range a.runner.checker.chosenConfigs {
 		if c.firstSlot <= prefix+1 {
 			all[0] = c
@@ -66,7 +66,7 @@ func (a *adversary) candidates() (set nodeSet) {
 // slots.
 func (a *adversary) sortByChosenPrefix(set nodeSet) []int {
 	return slices.SortedStableFunc(set.all, func(i, j int) int {
-		return cmp.Compare(a.observedNode(i).chosenPrefix, a.observedNode(j).chosenPrefix)
+		return cmp.Compare(a.observedNodeState(i).chosenPrefix, a.observedNodeState(j).chosenPrefix)
 	})
 }
 

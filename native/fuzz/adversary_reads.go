@@ -2,9 +2,9 @@ package fuzz
 
 // This file contains the tactics against read rounds and leases.
 
-// overlapReads starts several read rounds at different times. Only the first few reach the
+// overlapReadRounds starts several read rounds at different times. Only the first few reach the
 // followers, and their replies arrive after the last round has begun.
-func (a *adversary) overlapReads() {
+func (a *adversary) overlapReadRounds() {
 	n := a.pickLeader()
 	set, rounds := a.pickRecipients(n), pick(&a.random, 2, 2, 2, 3, 5, 18)
 	answered := a.between(1, rounds)
@@ -34,7 +34,7 @@ func (a *adversary) electAfterLease() {
 	for waited := Millis(0); waited <= adversaryLease; waited += step {
 		a.tick(n)
 		a.takeStep(serverNameAt(n), "leads")
-		if a.exchangeWith(n, set, 4, "beat"); a.observedNode(n).role == Leader {
+		if a.exchangeWith(n, set, 4, "beat"); a.observedNodeState(n).role == Leader {
 			break
 		}
 		a.advanceClocks(set, step)
@@ -48,7 +48,7 @@ func (a *adversary) electAfterLease() {
 func (a *adversary) probeLeaseExpiry() {
 	a.commitCommand(a.pickLeader(), a.allServers())
 	a.advanceClocks(a.allServers(), adversaryLease/pick[Millis](&a.random, 1, 1, 2))
-	a.overlapReads()
+	a.overlapReadRounds()
 	for range a.intN(3) {
 		a.rivalTactics.pick(&a.random)(a)
 	}

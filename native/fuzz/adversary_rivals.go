@@ -56,9 +56,10 @@ func (a *adversary) exchangeWith(n int, set nodeSet, hops int, muted ...string) 
 	a.heldMessageKinds = nil
 }
 
-// randomMutedKinds returns random kinds of messages to hold back. It often includes the kinds that
-// tell a follower which of its votes are chosen, because a promise reports only the other votes.
-func (a *adversary) randomMutedKinds() (kinds []string) {
+// pickMessageKindsToHold returns random kinds of messages to hold back. It often includes the kinds
+// that tell a follower which of its votes are chosen, because a promise reports only the other
+// votes.
+func (a *adversary) pickMessageKindsToHold() (kinds []string) {
 	if a.oneIn(2) {
 		kinds = append(kinds, "chosen", "beat", "voted")
 	}
@@ -73,7 +74,7 @@ func (a *adversary) randomMutedKinds() (kinds []string) {
 // it.
 func (a *adversary) activateWitness(n int, set nodeSet) {
 	for i := 0; i < 3 && set&a.witnesses() != 0; i++ {
-		a.advanceClocks(set, adversaryTimeout/4)
+		a.advanceClocks(set, adversaryElectionTimeout/4)
 		a.tick(n)
 		a.deliverRequests(n, a.witnesses(), "beat")
 		a.takeStep("deliver all beat", a.witnesses().String(), "->", serverNameAt(n))
@@ -91,7 +92,7 @@ func (a *adversary) runElection(n int, set nodeSet, ballots int) {
 	for range ballots {
 		a.takeStep(serverNameAt(n), "leads")
 	}
-	for i := 0; i < 4 && (i == 0 || a.observedNode(n).role == Candidate); i++ {
+	for i := 0; i < 4 && (i == 0 || a.observedNodeState(n).role == Candidate); i++ {
 		a.exchangeWith(n, set, 2, "accept", "read", "beat")
 	}
 }
@@ -120,7 +121,7 @@ func (a *adversary) commitCommand(n int, set nodeSet, muted ...string) {
 
 func (a *adversary) commitAtAnyLeader() {
 	n := a.pickLeader()
-	a.commitCommand(n, a.pickRecipients(n), a.randomMutedKinds()...)
+	a.commitCommand(n, a.pickRecipients(n), a.pickMessageKindsToHold()...)
 }
 
 // propose gives leader n commands of different sizes. Each proposal reaches a different subset of
@@ -149,8 +150,8 @@ func (a *adversary) proposeAtAnyLeader() {
 	a.propose(n, a.pickRecipients(n), a.between(1, min(a.slotWindow(), 8)))
 }
 
-// startPartialRead starts a read, and runs none, half or all of its round.
-func (a *adversary) startPartialRead() {
+// runPartialReadRound starts a read, and runs none, half or all of its round.
+func (a *adversary) runPartialReadRound() {
 	n := a.pickLeader()
 	a.sendGet(n)
 	a.exchangeWith(n, a.pickRecipients(n), pick(&a.random, 0, 1, 2, 2), "accept", "prepare",
@@ -161,18 +162,18 @@ func (a *adversary) startPartialRead() {
 // servers.
 func (a *adversary) deliverHeldMessages() {
 	n := a.pickRequestTarget()
-	a.exchangeWith(n, a.pickRecipients(n), a.between(1, 4), a.randomMutedKinds()...)
+	a.exchangeWith(n, a.pickRecipients(n), a.between(1, 4), a.pickMessageKindsToHold()...)
 }
 
 // tickAnyLeader lets a leader send heartbeats and repeat its requests.
 func (a *adversary) tickAnyLeader() {
 	n := a.pickLeader()
 	set := a.pickRecipients(n)
-	a.advanceClocks(set, adversaryTimeout/4)
+	a.advanceClocks(set, adversaryElectionTimeout/4)
 	a.sendHeartbeatsTo(n, set)
 	a.tick(n)
 	a.activateWitness(n, set)
-	a.exchangeWith(n, set, a.intN(4), a.randomMutedKinds()...)
+	a.exchangeWith(n, set, a.intN(4), a.pickMessageKindsToHold()...)
 }
 
 // sendHeartbeatsTo sends server n a heartbeat from each follower in set, so that n considers it
@@ -194,7 +195,7 @@ func (a *adversary) catchUpFrom(n int, set nodeSet, rounds int) {
 	clear(a.heldLinks[:])
 	a.heldMessageKinds = []string{"prepare", "accept", "read"}
 	for ; rounds > 0 && a.anyReplicaBehind(set, n); rounds-- {
-		a.advanceClocks(set.with(n), adversaryTimeout/4)
+		a.advanceClocks(set.with(n), adversaryElectionTimeout/4)
 		a.sendHeartbeatsTo(n, set)
 		a.deliverAmong(set.with(n), 12)
 	}
@@ -204,7 +205,7 @@ func (a *adversary) catchUpFrom(n int, set nodeSet, rounds int) {
 // anyReplicaBehind reports whether a replica in set knows fewer chosen slots than server n.
 func (a *adversary) anyReplicaBehind(set nodeSet, n int) bool {
 	for x := range (set &^ a.witnesses()).all {
-		if a.observedNode(x).chosenPrefix < a.observedNode(n).chosenPrefix {
+		if a.observedNodeState(x).chosenPrefix < a.observedNodeState(n).chosenPrefix {
 			return true
 		}
 	}
@@ -229,7 +230,7 @@ func (a *adversary) transferFromAnyLeader() {
 	a.startLeaderTransfer(n, to)
 	if !a.oneIn(4) {
 		a.exchangeWith(n, 1<<to, 1)
-		a.commitCommand(to, a.pickRecipients(to), a.randomMutedKinds()...)
+		a.commitCommand(to, a.pickRecipients(to), a.pickMessageKindsToHold()...)
 	}
 }
 

@@ -15,7 +15,7 @@ type adversaryStrategy struct {
 	maxCommandBytes  int  // size of the largest command, in bytes
 	reordersMessages bool // messages of different kinds overtake each other
 	batchPercent     int  // chance, in percent, that a server delays an input to batch it
-	tacticsToRun     int  // how many tactics to apply
+	numTacticsToRun  int  // how many tactics to apply
 	usesLeases       bool
 	commandsSent     int                        // number of commands sent so far
 	heldLinks        [MaxAdversaryNodes]nodeSet // by sender: the receivers whose messages are held
@@ -26,8 +26,8 @@ type adversaryStrategy struct {
 	driftedClocks    nodeSet // servers whose clock may drift no further
 	stalledDisks     nodeSet // disks that currently complete no writes
 	hasWipedDisk     bool
-	inFlightBuf      []inFlightGroup // reusable buffer for the result of inFlightGroups
-	singleDecree     bool            // the nodes run single-decree Paxos instead of the replica
+	inFlightBuf      []inFlightMessageGroup // reusable buffer for the result of inFlightGroups
+	singleDecree     bool                   // the nodes run single-decree Paxos, not the replica
 }
 
 // randomClusterAndStrategy generates the cluster and the adversary's parameters for a seed. It
@@ -39,7 +39,7 @@ func randomClusterAndStrategy(seed uint64, shape Shape) (*Plan, adversaryStrateg
 	p := &Plan{Seed: seed, ByHand: true, Protocol: Shipping, Clients: []int{1},
 		Servers: pick(r, 3, 3, 3, 4, 5, 5, 5, 7)}
 	// With few tactics, the run ends while the cluster is still mostly healthy.
-	s.tacticsToRun = pick(r, 3, 3, 10, 40, 100, 200)
+	s.numTacticsToRun = pick(r, 3, 3, 10, 40, 100, 200)
 	witness := shape.Witness || shape.Servers == 0 && r.oneIn(6)
 	if witness {
 		p.Servers = 3
@@ -74,7 +74,7 @@ func (s *adversaryStrategy) pickQuorumTactics(p *Plan, witness bool) {
 	if witness {
 		s.tactics = append(s.tactics, s.pickTactics(witnessTactics)...)
 	}
-	s.tacticsToRun, s.reordersMessages = pick(r, 1, 2, 3, 6), r.oneIn(2)
+	s.numTacticsToRun, s.reordersMessages = pick(r, 1, 2, 3, 6), r.oneIn(2)
 	if r.oneIn(4) {
 		s.clusterTraits |= traitLeases
 	}

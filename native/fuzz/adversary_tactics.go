@@ -17,11 +17,12 @@ func (a *adversary) runTactics() {
 		a.takeStep("deliver every request")
 		a.takeStep("deliver every reply")
 		// After starting, a node waits until any earlier lease has expired.
-		a.advanceClocks(a.allServers(), adversaryTimeout)
+		a.advanceClocks(a.allServers(), adversaryElectionTimeout)
 		a.exchangeHeartbeats(a.allServers(), 1)
 		a.electUnseenByLeader()
 	}
-	for turn := 0; turn < a.tacticsToRun && a.planBytes < maxPlanBytes && a.failure == nil; turn++ {
+	for turn := 0; turn < a.numTacticsToRun && a.scenarioTextBytes < maxPlanBytes &&
+		a.failure == nil; turn++ {
 		a.tactics.pick(&a.random)(a)
 		if turn%8 == 0 {
 			a.dropMessageBacklog()
@@ -39,8 +40,8 @@ func (a *adversary) randomServer() int { return a.intN(a.plan.serverCount()) }
 func (a *adversary) leaders() (all nodeSet, newest int) {
 	newest = a.randomServer()
 	for n := range a.plan.serverCount() {
-		if x := a.observedNode(n); x.role == Leader && !x.down {
-			if all == 0 || x.ballot > a.observedNode(newest).ballot {
+		if x := a.observedNodeState(n); x.role == Leader && !x.down {
+			if all == 0 || x.ballot > a.observedNodeState(newest).ballot {
 				newest = n
 			}
 			all = all.with(n)
@@ -194,7 +195,8 @@ func (a *adversary) tick(n int) {
 func (a *adversary) tickRandomServer() {
 	n := a.randomServer()
 	a.advanceClocks(1<<n,
-		pick(&a.random, adversaryTimeout/10, adversaryTimeout/4, adversaryTimeout))
+		pick(&a.random, adversaryElectionTimeout/10, adversaryElectionTimeout/4,
+			adversaryElectionTimeout))
 	a.tick(n)
 }
 
@@ -219,7 +221,7 @@ func (a *adversary) gossipAcrossPartition() {
 // exchangeHeartbeats advances the clocks of the servers in set by a heartbeat interval, and lets
 // them exchange messages.
 func (a *adversary) exchangeHeartbeats(set nodeSet, hops int) {
-	a.advanceClocks(set, adversaryTimeout/4)
+	a.advanceClocks(set, adversaryElectionTimeout/4)
 	for n := range a.plan.serverCount() {
 		if set.has(n) {
 			a.tick(n)
@@ -275,7 +277,7 @@ func (a *adversary) proposeToSplitFollowers() {
 		a.takeStep("lose all chosen", serverNameAt(n), "->", "*")
 	}
 	if a.oneIn(2) {
-		a.tacticsToRun = 0 // stop here, so that recovery starts from exactly this state
+		a.numTacticsToRun = 0 // stop here, so that recovery starts from exactly this state
 	} else {
 		a.electUnseenByLeader()
 	}

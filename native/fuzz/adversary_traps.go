@@ -27,9 +27,9 @@ func (a *adversary) stabilize() int {
 	return n
 }
 
-// readBeforeRecovery sends reads to a new leader before it has recovered the slots that its
+// readAtRecoveringLeader sends reads to a new leader before it has recovered the slots that its
 // predecessor executed.
-func (a *adversary) readBeforeRecovery() {
+func (a *adversary) readAtRecoveringLeader() {
 	old := a.stabilize()
 	if a.hasTrait(traitReconfig) && a.oneIn(2) {
 		a.takeStep("members", a.randomMembers(1<<old).String())
@@ -97,7 +97,7 @@ func (a *adversary) electDuringLease() {
 			a.exchangeHeartbeats(granters, 4)
 		}
 	}
-	a.advanceClocks(granters, adversaryTimeout/4)
+	a.advanceClocks(granters, adversaryElectionTimeout/4)
 	a.tick(old)
 	a.deliverRequests(old, granters, "read")
 	a.advanceClocks(granters, pick[Millis](&a.random, 1, 1, 1, adversaryLease/2))

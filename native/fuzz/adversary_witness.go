@@ -22,7 +22,7 @@ func (a *adversary) alternateLeaders() {
 			a.takeStep("restart", serverNameAt(n))
 			a.deliverAmong(set, 0)
 		default:
-			a.exchangeWith(n, set, 4, a.randomMutedKinds()...)
+			a.exchangeWith(n, set, 4, a.pickMessageKindsToHold()...)
 		}
 		if !a.oneIn(4) {
 			a.takeStep("lose all accept")
@@ -47,7 +47,7 @@ func (a *adversary) catchUpFromWitness() {
 	replicas := a.sortByChosenPrefix(a.candidates())
 	for _, n := range slices.Backward(replicas) { // the first one tells the witness what is chosen
 		a.activateWitness(n, witness.with(n))
-		a.advanceClocks(1<<n, adversaryTimeout/4)
+		a.advanceClocks(1<<n, adversaryElectionTimeout/4)
 		a.tick(n)
 		a.exchangeWith(n, witness, 4, "accept", "prepare")
 	}

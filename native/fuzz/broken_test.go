@@ -117,7 +117,7 @@ func found(t *testing.T, protocol string) (*Plan, *Failure) {
 	r := NewRunner()
 	for seed := uint64(1); seed <= budgetSeeds; seed++ {
 		p := Draw(seed, Shape{Protocol: protocol})
-		if o := r.Run(p, false); o.Failure != nil && o.Failure.Name != rejectedByModel {
+		if o := r.Run(p, false); o.Failure != nil && o.Failure.Name != formalModelFailure {
 			t.Log("seed", seed, o.Failure.Name, firstLine(o.Failure.Detail))
 			return p, o.Failure
 		}
@@ -164,7 +164,7 @@ func doesNoHarm(t *testing.T, text string) {
 	require.True(t, v.Passed, "%+v", v.First.Checks)
 }
 
-func TestShrinkingMakesRandomMessageLossExplicit(t *testing.T) {
+func TestShrinkingReplacesALossRateWithExplicitDrops(t *testing.T) {
 	p := manualPlan(Step{At: 0, Text: "S1 leads"},
 		Step{At: 200, Text: "C1 sends put(a,1) put(a,2)"},
 		Step{At: 300, Text: "C1 sends put(a,3) to S2"}, Step{At: 400, Text: "C1 sends get(a)"})

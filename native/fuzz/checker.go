@@ -16,49 +16,49 @@ import (
 // runChecker checks one run while it executes, in addition to the checks that are part of every
 // scenario.
 type runChecker struct {
-	run            *scenario.Run
-	plan           *Plan
-	checkedRecords int // number of trace records checked so far
-	modelMonitor   *conform.Monitor
-	responses      responseChecker
-	recovery       recoveryTimer
+	run                *scenario.Run
+	plan               *Plan
+	checkedRecordCount int // number of trace records checked so far
+	modelMonitor       *conform.Monitor
+	responseChecker    responseChecker
+	recoveryTimer      recoveryTimer
 	traceObserver
 }
 
 func (w *runChecker) begin(run *scenario.Run, p *Plan, m *Matrix) {
-	w.run, w.plan, w.checkedRecords = run, p, 0
-	w.responses.begin()
+	w.run, w.plan, w.checkedRecordCount = run, p, 0
+	w.responseChecker.begin()
 	w.traceObserver.begin(run.Log, m)
-	w.recovery.begin(run, p)
+	w.recoveryTimer.begin(run, p)
 }
 
 // checkNewRecords checks the trace records added since the last call, and returns the first
 // failure.
 func (w *runChecker) checkNewRecords() *Failure {
 	log := w.run.Log
-	for ; w.checkedRecords < len(log.Records); w.checkedRecords++ {
-		r := &log.Records[w.checkedRecords]
+	for ; w.checkedRecordCount < len(log.Records); w.checkedRecordCount++ {
+		r := &log.Records[w.checkedRecordCount]
 		w.traceObserver.observe(r)
-		w.recovery.observe(r)
+		w.recoveryTimer.observe(r)
 		switch r.Kind {
 		case trace.Violation:
 			f := w.newFailure(log.Names.Text(r.Note), log.Names.Text(r.Value))
 			f.Claim = "breaks " + f.Name
-			w.checkedRecords++
+			w.checkedRecordCount++
 			return f
 		case trace.Execute, trace.Reply:
-			if wrong := w.responses.describeMismatch(log, r); wrong != "" {
+			if wrong := w.responseChecker.describeMismatch(log, r); wrong != "" {
 				f := w.newFailure(Answers, wrong)
-				w.checkedRecords++
+				w.checkedRecordCount++
 				return f
 			}
 		}
 	}
 	if err := w.modelMonitor.Err(); err != nil {
-		return w.newFailure(rejectedByModel, err.Error())
+		return w.newFailure(formalModelFailure, err.Error())
 	}
-	if w.recovery.missedDeadline(w.hasWaitingClient()) {
-		f := w.newFailure(Unanswered, w.recovery.describeMissedDeadline())
+	if w.recoveryTimer.missedDeadline(w.hasWaitingClient()) {
+		f := w.newFailure(Unanswered, w.recoveryTimer.describeMissedDeadline())
 		f.Claim = w.noProgressExpectation()
 		return f
 	}
@@ -70,7 +70,7 @@ func (w *runChecker) checkNewRecords() *Failure {
 // holds. A shorter duration may be needed because the scenario language also counts it as progress
 // when a server learns an earlier decision.
 func (w *runChecker) noProgressExpectation() string {
-	limit := w.recovery.timeLimit(maxRecoveryTimeouts, maxHardwareDelays)
+	limit := w.recoveryTimer.timeLimit(maxRecoveryTimeouts, maxHardwareDelayFactor)
 	for ticks := int(limit / 10_000); ticks > 0; ticks /= 2 {
 		if w.run.Judge.NoProgress(ticks, 0).Status == check.Holds {
 			return "no-progress " + strconv.Itoa(ticks)
@@ -89,7 +89,7 @@ func (w *runChecker) hasWaitingClient() bool {
 // newFailure returns a Failure at the current event and time.
 func (w *runChecker) newFailure(name, detail string) *Failure {
 	now := Millis((w.run.World.Now + 999) / 1000)
-	return &Failure{Name: name, Detail: detail, Event: w.checkedRecords, At: now}
+	return &Failure{Name: name, Detail: detail, Event: w.checkedRecordCount, At: now}
 }
 
 // checkFinished checks a finished run. err is the error that stopped the run, if any.
@@ -107,7 +107,7 @@ func (w *runChecker) checkFinished(err error) *Failure {
 
 // isQuiescent reports whether the recovery deadline has passed and the cluster is quiet, so that
 // the rest of the run would only let time pass.
-func (w *runChecker) isQuiescent() bool { return w.deadlinePassed && w.run.World.Quiet() }
+func (w *runChecker) isQuiescent() bool { return w.pastRecoveryDeadline && w.run.World.Quiet() }
 
 // checkRecovery checks a cluster after its faults have ended. Every command must be answered, and
 // all running servers must have executed the same commands and have the same state.

@@ -25,7 +25,7 @@ const (
 	Runaway    = "runaway"    // the run exceeded the limit on events
 	Script     = "script"     // the plan has an impossible step, which is a bug in the fuzzer
 
-	rejectedByModel = "model" // the run is not a run of the proved model
+	formalModelFailure = "model" // the run is not a run of the proved model
 )
 
 // Alike reports whether two failures probably have the same cause. Any two safety violations are

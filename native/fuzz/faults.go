@@ -29,7 +29,7 @@ var faultGenerators = []faultGenerator{
 	(*planGenerator).addSlowDisk,
 	(*planGenerator).addDiskDamage,
 	(*planGenerator).addClockFault,
-	(*planGenerator).addPartialNetwork,
+	(*planGenerator).addPartialConnectivity,
 	(*planGenerator).addWipe,
 }
 
@@ -90,12 +90,12 @@ func (w *planGenerator) addPowerCut(at Millis) {
 // messageKinds are the message kinds that faults can target, as the scenario language names them.
 var messageKinds = []string{"prepare", "promise", "accept", "accepted", "chosen", "beat", "nack"}
 
-// mayStayDown reports whether a fault may leave server n permanently down or unable to vote. That
-// is allowed for only a minority of servers. It is not allowed at all if the membership changes, if
-// clients always retry at the same server, or if the witness forgets votes.
-func (w *planGenerator) mayStayDown(n int) bool {
+// canLeaveServerDown reports whether a fault may leave server n permanently down or unable to vote.
+// That is allowed for only a minority of servers. It is not allowed at all if the membership
+// changes, if clients always retry at the same server, or if the witness forgets votes.
+func (w *planGenerator) canLeaveServerDown(n int) bool {
 	others := 0
-	for i, down := range w.mayBeDown {
+	for i, down := range w.serverMayStayDown {
 		if down && i != n {
 			others++
 		}
@@ -108,11 +108,11 @@ func (w *planGenerator) mayStayDown(n int) bool {
 // accept". The moment may come after all other faults have ended, or never.
 func (w *planGenerator) addTriggeredCrash(at Millis, moment string) {
 	n := w.pickFaultTarget()
-	if !w.mayStayDown(n) {
+	if !w.canLeaveServerDown(n) {
 		w.crashServer(at, n)
 		return
 	}
-	w.mayBeDown[n] = true
+	w.serverMayStayDown[n] = true
 	w.addOptionalStep(at, "crash "+serverName(n)+moment)
 	w.addStep(at+w.faultDuration(), "restart "+serverName(n))
 }
@@ -200,9 +200,9 @@ func (w *planGenerator) addOneWayCut(at Millis) {
 	w.addOptionalStep(at+w.faultDuration(), "mend "+link)
 }
 
-// addPartialNetwork gives the network a shape in which not every server reaches every other one
-// (B-51, B-52).
-func (w *planGenerator) addPartialNetwork(at Millis) {
+// addPartialConnectivity gives the network a shape in which not every server reaches every other
+// one (B-51, B-52).
+func (w *planGenerator) addPartialConnectivity(at Millis) {
 	order := make([]string, w.plan.serverCount())
 	for i := range order {
 		order[i] = serverName(i + 1)

@@ -25,11 +25,11 @@ func (w *planGenerator) crashAtDiskWrite(at Millis) {
 // has joined again (B-11).
 func (w *planGenerator) addWipe(at Millis) {
 	n := w.pickFaultTarget()
-	if !w.mayStayDown(n) {
+	if !w.canLeaveServerDown(n) {
 		w.crashServer(at, n)
 		return
 	}
-	w.mayBeDown[n] = true
+	w.serverMayStayDown[n] = true
 	w.addStep(at, "wipe "+serverName(n))
 	back := at + w.faultDuration()
 	w.addStep(back, "restart "+serverName(n))
@@ -53,11 +53,11 @@ func (w *planGenerator) addSlowDisk(at Millis) {
 // addDiskDamage corrupts records on a server's disk. The server must then refuse to restart (B-07).
 func (w *planGenerator) addDiskDamage(at Millis) {
 	n := w.pickFaultTarget()
-	if !w.mayStayDown(n) {
+	if !w.canLeaveServerDown(n) {
 		w.addSlowDisk(at)
 		return
 	}
-	w.mayBeDown[n] = true
+	w.serverMayStayDown[n] = true
 	w.addOptionalStep(at,
 		"disk "+serverName(n)+" corrupts "+pick(&w.random, "accepted", "promised", "#1", "#3",
 			"1 record"))

@@ -41,14 +41,14 @@ func TestRunThatViolatesTheFormalModelIsShrunk(t *testing.T) {
 	}
 	failure := NewRunner().Run(p, false).Failure
 	require.NotNil(t, failure)
-	require.Equal(t, rejectedByModel, failure.Name)
+	require.Equal(t, formalModelFailure, failure.Name)
 
 	shrunk := Shrink(p, failure, Budget{Runs: 100})
 	require.Less(t, len(shrunk.Plan.Steps), len(p.Steps))
 	require.Contains(t, shrunk.Text, "readUnderLease")
 }
 
-func TestFormalModelSeesAWitnessVoteCastBeforeDiskDamage(t *testing.T) {
+func TestFormalModelAcceptsAWitnessVoteCastBeforeDiskDamage(t *testing.T) {
 	r := NewRunner()
 	run, err := r.beginRun(`protocol multi-paxos witness=S3 beat=5ms batch=1ms
 servers S1..S3

@@ -27,11 +27,11 @@ type Plan struct {
 	Claims   []string // expectations, in the scenario language
 	// ByHand marks a manually scheduled plan, as the adversary produces. Its steps have no times,
 	// and nothing happens unless a step says so. Running it adds a recovery phase, whose lines are
-	// stored in recoveryLines.
-	ByHand        bool
-	recoveryLines []string
-	Title         string
-	About         []string
+	// stored in recoveryScenarioLines.
+	ByHand                bool
+	recoveryScenarioLines []string
+	Title                 string
+	About                 []string
 }
 
 // Option is a header line of a scenario, with simpler alternatives for shrinking.
@@ -105,7 +105,8 @@ func (w *planWriter) writeHeader(p *Plan) {
 	w.writeLine("seed ", strconv.FormatUint(p.Seed, 10))
 	if p.ByHand {
 		w.writeLine("schedule by-hand")
-		w.writeLine("timeout ", adversaryTimeout.String(), "..", (2 * adversaryTimeout).String())
+		w.writeLine("timeout ", adversaryElectionTimeout.String(), "..",
+			(2 * adversaryElectionTimeout).String())
 	}
 	for _, o := range p.World {
 		if o.Line != "" {
@@ -138,7 +139,7 @@ func (w *planWriter) writeStep(s *Step) {
 // the cluster has gone quiet, so that followers can learn about the last command.
 func (w *planWriter) writeEnding(p *Plan) {
 	if p.ByHand {
-		for _, line := range p.recoveryLines {
+		for _, line := range p.recoveryScenarioLines {
 			w.writeLine(line)
 		}
 		return

@@ -26,7 +26,7 @@ type planGenerator struct {
 	faultsEnd            Millis // when the faults end
 	electionTimeout      Millis // the minimum election timeout
 	serverDown           []bool // by server, from 1: crashed and not restarted
-	mayBeDown            []bool // by server: it may stay down permanently
+	serverMayStayDown    []bool // by server: it may stay down permanently
 	hasDiskOrClockFault  []bool // by server: its disk or clock has a fault
 	commandCount         int    // commands so far, which gives each put a unique value
 	lastFaultTarget      int    // the server of the last fault
@@ -72,7 +72,8 @@ func Draw(seed uint64, shape Shape) *Plan {
 		w.addWitness()
 	}
 	w.pickProductionOptions()
-	w.serverDown, w.mayBeDown = make([]bool, p.serverCount()+1), make([]bool, p.serverCount()+1)
+	w.serverDown = make([]bool, p.serverCount()+1)
+	w.serverMayStayDown = make([]bool, p.serverCount()+1)
 	w.hasDiskOrClockFault = make([]bool, p.serverCount()+1)
 	w.lastFaultTarget = w.randomServer()
 	w.pickEnvironment()
@@ -83,7 +84,7 @@ func Draw(seed uint64, shape Shape) *Plan {
 	w.healAllFaults()
 	w.maybeSlowHardware()
 	w.varyCommandSizes()
-	w.sendToEveryServer(p.healedAt())
+	w.broadcastCommand(p.healedAt())
 	w.setAnswerDeadline()
 	p.sortStepsByTime()
 	return p
@@ -205,7 +206,7 @@ func (w *planGenerator) healAllFaults() {
 	w.repairDisksAndClocks()
 	all := w.oneIn(4)
 	for n := 1; n <= p.serverCount(); n++ {
-		if all || w.serverDown[n] || w.mayBeDown[n] {
+		if all || w.serverDown[n] || w.serverMayStayDown[n] {
 			w.addStep(w.faultsEnd, "restart "+serverName(n))
 		}
 	}
@@ -214,9 +215,9 @@ func (w *planGenerator) healAllFaults() {
 	}
 }
 
-// sendToEveryServer sends a command to every server, so that whichever server leads has something
+// broadcastCommand sends a command to every server, so that whichever server leads has something
 // to decide.
-func (w *planGenerator) sendToEveryServer(at Millis) {
+func (w *planGenerator) broadcastCommand(at Millis) {
 	command := w.randomCommand()
 	// Avoid a get that is served through the read index, because it needs no decision.
 	for w.usesReadIndex && strings.HasPrefix(command, "get(") {
@@ -237,7 +238,7 @@ func (w *planGenerator) sendToEveryServer(at Millis) {
 func (w *planGenerator) setAnswerDeadline() {
 	p := w.plan
 	r := 4*w.diskSyncTime + 4*w.maxNetworkDelay + maxLargeCommands*w.largeCommandSendTime
-	p.Patience = maxRecoveryTimeouts*w.electionTimeout + maxHardwareDelays*r +
+	p.Patience = maxRecoveryTimeouts*w.electionTimeout + maxHardwareDelayFactor*r +
 		Millis(p.serverCount()+1)*w.retryTimeout
 	p.Until = p.healedAt() + 10*p.Patience // generous for slow links; a quiet run ends earlier
 }

@@ -23,7 +23,7 @@ import (
 type recoveryTimer struct {
 	simulation        *scenario.Run
 	phase             recoveryPhase
-	startedAt         scenario.Micros // when recovery began; see needsDecision
+	startedAt         scenario.Micros // when recovery began; see requestNeedsConsensus
 	elapsed           scenario.Micros // time from startedAt to the first decision
 	hardwareDelay     scenario.Micros // the hardware delay R, sampled at time startedAt
 	highestChosenSlot int64           // the highest decided slot
@@ -78,8 +78,8 @@ type undecidedVote struct {
 // and of the hardware delay R (see recoveryTimer). Nine out of ten runs must meet the typical
 // deadline, and every run must meet the maximum deadline.
 const (
-	typicalRecoveryTimeouts, typicalHardwareDelays = 3, 1
-	maxRecoveryTimeouts, maxHardwareDelays         = 10, 3
+	typicalRecoveryTimeouts, typicalHardwareDelayFactor = 3, 1
+	maxRecoveryTimeouts, maxHardwareDelayFactor         = 10, 3
 )
 
 // These are the trace's message types for client requests, and for those that a server forwards.
@@ -157,7 +157,7 @@ func (m *recoveryTimer) observe(r *trace.Record) {
 		}
 	case trace.Deliver:
 		if m.phase == recoveryNotStarted && at >= m.startedAt && r.Type == clientRequestKind &&
-			m.needsDecision(r) {
+			m.requestNeedsConsensus(r) {
 			m.phase, m.startedAt, m.hardwareDelay = recoveryInProgress, at, m.currentHardwareDelay()
 			m.firstRequest = r.Value
 			m.hardwareDelay += m.slowApplier.backlog(at, m.highestChosenSlot)
@@ -165,10 +165,10 @@ func (m *recoveryTimer) observe(r *trace.Record) {
 	}
 }
 
-// needsDecision reports whether a delivered request gives the cluster something to decide. The
-// deadline must not start with any other request, because a client may take several election
+// requestNeedsConsensus reports whether a delivered request gives the cluster something to decide.
+// The deadline must not start with any other request, because a client may take several election
 // timeouts to send the next one.
-func (m *recoveryTimer) needsDecision(r *trace.Record) bool {
+func (m *recoveryTimer) requestNeedsConsensus(r *trace.Record) bool {
 	log := m.simulation.Log
 	isRead := m.usesReadIndex && strings.Contains(log.Names.Text(r.Value), "get(")
 	return !isRead && !m.chosenValues[r.Value] && log.Nodes[r.Node] != m.witnessName
@@ -219,13 +219,13 @@ func (m *recoveryTimer) timeLimit(timeouts, paces int) scenario.Micros {
 // runs.
 func (m *recoveryTimer) metTypicalDeadline() bool {
 	return m.phase == recoveryComplete &&
-		m.elapsed <= m.timeLimit(typicalRecoveryTimeouts, typicalHardwareDelays)
+		m.elapsed <= m.timeLimit(typicalRecoveryTimeouts, typicalHardwareDelayFactor)
 }
 
 // missedDeadline reports whether the cluster has missed the deadline that applies to every run.
 // waits says whether a client is waiting for an answer; if none is, no decision is required.
 func (m *recoveryTimer) missedDeadline(waits bool) bool {
-	switch most := m.timeLimit(maxRecoveryTimeouts, maxHardwareDelays); m.phase {
+	switch most := m.timeLimit(maxRecoveryTimeouts, maxHardwareDelayFactor); m.phase {
 	case recoveryInProgress:
 		return waits && scenario.Micros(m.simulation.World.Now)-m.startedAt > most
 	case recoveryComplete:
@@ -238,7 +238,7 @@ func (m *recoveryTimer) missedDeadline(waits bool) bool {
 func (m *recoveryTimer) describeMissedDeadline() string {
 	return fmt.Sprintf("nothing was decided for %d ms after the last fault ended at %d ms; "+
 		"expected a decision within %d election timeouts + %d R, where R is %d ms",
-		m.timeLimit(maxRecoveryTimeouts, maxHardwareDelays)/scenario.Millisecond,
+		m.timeLimit(maxRecoveryTimeouts, maxHardwareDelayFactor)/scenario.Millisecond,
 		m.startedAt/scenario.Millisecond,
-		maxRecoveryTimeouts, maxHardwareDelays, m.hardwareDelay/scenario.Millisecond)
+		maxRecoveryTimeouts, maxHardwareDelayFactor, m.hardwareDelay/scenario.Millisecond)
 }

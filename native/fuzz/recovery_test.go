@@ -30,7 +30,7 @@ func TestRunFailsIfNothingIsChosenByTheRecoveryDeadline(t *testing.T) {
 	require.True(t, o.Measured && o.Soon)
 }
 
-func TestRecoveryDeadlineStartsOnlyWhenADecisionIsNeeded(t *testing.T) {
+func TestOnlyARequestNeedingConsensusStartsTheRecoveryTimer(t *testing.T) {
 	for request, starts := range map[string]bool{
 		"C1 sends put(a,2) to S1":   true,
 		"C1 resends put(a,1) to S1": false,
@@ -44,14 +44,14 @@ func TestRecoveryDeadlineStartsOnlyWhenADecisionIsNeeded(t *testing.T) {
 			p.Recovers, p.Measured, p.Until = true, true, 700 // before the client retries
 			r := NewRunner()
 			require.Nil(t, r.Run(p, false).Failure)
-			require.Equal(t, starts, r.checker.recovery.phase != recoveryNotStarted)
+			require.Equal(t, starts, r.checker.recoveryTimer.phase != recoveryNotStarted)
 		})
 	}
 }
 
 // The recovery deadline must allow for sending the undecided commands, and for the data that is
 // queued on the slowest link when the last fault ends.
-func TestRecoveryDeadlineAllowsForQueuedTraffic(t *testing.T) {
+func TestQueuedTrafficExtendsTheRecoveryDeadline(t *testing.T) {
 	p := manualPlan(Step{At: 0, Text: "S1 leads"}, Step{At: 190, Text: "cut S2 S3 -> S1"},
 		Step{At: 200, Text: "C1 sends put(a,1) of 16KiB"},
 		Step{At: 212, Text: "mend S2 S3 -> S1"}, Step{At: 212, Text: "C1 sends put(a,2)"})
@@ -62,10 +62,10 @@ func TestRecoveryDeadlineAllowsForQueuedTraffic(t *testing.T) {
 	require.Nil(t, o.Failure)
 	require.True(t, o.Measured)
 	// Sending the undecided entry takes 100 ms, and 88 ms of the accept are still queued.
-	require.InDelta(t, 48+100+88, int(r.checker.recovery.hardwareDelay/1000), 20)
+	require.InDelta(t, 48+100+88, int(r.checker.recoveryTimer.hardwareDelay/1000), 20)
 }
 
-func TestRecoveryDeadlineAllowsForASlowLeadersBacklog(t *testing.T) {
+func TestLeadersApplyBacklogExtendsTheRecoveryDeadline(t *testing.T) {
 	p := manualPlan(Step{At: 0, Text: "S1 leads"},
 		Step{At: 100, Text: "C1 sends" + strings.Repeat(" put(a,1)", 30)},
 		Step{At: 300, Text: "S2 leads"}, Step{At: 400, Text: "C1 sends put(a,2) to S2"})
@@ -73,7 +73,7 @@ func TestRecoveryDeadlineAllowsForASlowLeadersBacklog(t *testing.T) {
 	p.Recovers, p.Measured, p.Rest = true, true, 10_000
 	r := NewRunner()
 	require.Nil(t, r.Run(p, false).Failure)
-	require.Greater(t, r.checker.recovery.elapsed, 1144*scenario.Millisecond,
+	require.Greater(t, r.checker.recoveryTimer.elapsed, 1144*scenario.Millisecond,
 		"the limit without it")
 }
 
@@ -83,7 +83,7 @@ func TestRequestLostInALeaderCrashStartsNoRecoveryDeadline(t *testing.T) {
 	p.Recovers, p.Measured, p.Rest = true, true, 10_000
 	r := NewRunner()
 	require.True(t, r.Run(p, false).Measured)
-	require.Greater(t, r.checker.recovery.startedAt, 400*scenario.Millisecond)
+	require.Greater(t, r.checker.recoveryTimer.startedAt, 400*scenario.Millisecond)
 }
 
 func TestRecoveryIsReportedAsSlowIfOverATenthOfRunsAreSlow(t *testing.T) {

@@ -62,7 +62,7 @@ func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 		r.finishRun(run, o, whole)
 	}()
 	for over := false; !over; {
-		over = run.Advance(r.checker.recovery.stepsUntilCheck())
+		over = run.Advance(r.checker.recoveryTimer.stepsUntilCheck())
 		if f := r.checker.checkNewRecords(); o.Failure == nil {
 			o.Failure = f
 		}
@@ -106,9 +106,9 @@ func parseScenario(text string, known *scenario.Vocabulary) (*scenario.Scenario,
 func (r *Runner) finishRun(run *scenario.Run, o *Outcome, hash bool) {
 	o.Events, o.Virtual = len(run.Log.Records), scenario.Micros(run.World.Now)
 	o.Fingerprint = traceFingerprint(run.Log)
-	o.Measured = r.checker.recovery.phase == recoveryComplete ||
-		r.checker.recovery.missedDeadline(r.checker.hasWaitingClient())
-	o.Soon = r.checker.recovery.metTypicalDeadline()
+	o.Measured = r.checker.recoveryTimer.phase == recoveryComplete ||
+		r.checker.recoveryTimer.missedDeadline(r.checker.hasWaitingClient())
+	o.Soon = r.checker.recoveryTimer.metTypicalDeadline()
 	o.Faults, o.randomFaults = r.checker.faultCounts, slices.Clone(r.checker.randomFaults)
 	if hash {
 		o.TraceHash = run.Hash()

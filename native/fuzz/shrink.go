@@ -30,7 +30,7 @@ type Budget struct {
 // A variant may also be tried with other simulator seeds. Removing a step changes all later random
 // choices, and a real bug rarely depends on the exact choices.
 func Shrink(p *Plan, f *Failure, b Budget) *Shrunk {
-	s := &shrinker{runner: NewRunner(), smallest: p.clone(), seed: p.Seed, failure: f,
+	s := &shrinker{runner: NewRunner(), smallestPlan: p.clone(), seed: p.Seed, failure: f,
 		originalFailure: f, maxTries: b.Runs}
 	if b.For > 0 {
 		s.deadline = time.Now().Add(b.For)
@@ -51,9 +51,9 @@ func Shrink(p *Plan, f *Failure, b Budget) *Shrunk {
 
 type shrinker struct {
 	runner          *Runner
-	smallest        *Plan
+	smallestPlan    *Plan
 	seed            uint64   // seed of the original plan
-	failure         *Failure // failure of smallest
+	failure         *Failure // failure of smallestPlan
 	originalFailure *Failure // failure of the original plan
 	tries           int
 	maxTries        int       // limit on tries; 0 means no limit
@@ -70,7 +70,7 @@ func (s *shrinker) tryPlan(p *Plan) bool {
 	if !o.Failure.Alike(s.originalFailure) {
 		return false
 	}
-	s.smallest, s.failure = p, o.Failure
+	s.smallestPlan, s.failure = p, o.Failure
 	return true
 }
 
@@ -105,7 +105,7 @@ func (s *shrinker) tryChange(change func(p *Plan)) bool { return s.tryWithSeeds(
 // tryWithSeeds is like tryChange, but if the changed plan does not fail in the same way, it
 // retries the plan with other simulator seeds. seeds is how many to try.
 func (s *shrinker) tryWithSeeds(seeds int, change func(p *Plan)) bool {
-	p := s.smallest.clone()
+	p := s.smallestPlan.clone()
 	change(p)
 	if s.tryPlan(p) {
 		return true
@@ -125,9 +125,9 @@ func (s *shrinker) tryWithSeeds(seeds int, change func(p *Plan)) bool {
 // shrinkOnce calls round, which makes one pass of shrinking, and reports whether the plan became
 // smaller.
 func (s *shrinker) shrinkOnce(round func()) bool {
-	before := s.smallest.shrinkCost()
+	before := s.smallestPlan.shrinkCost()
 	round()
-	return s.smallest.shrinkCost() < before
+	return s.smallestPlan.shrinkCost() < before
 }
 
 // shrinkCost returns the measure that shrinking minimizes.
@@ -178,8 +178,8 @@ func (s *shrinker) isRecoveryFailure() bool {
 // dropStepKinds leaves out all steps of one kind, each kind in turn.
 func (s *shrinker) dropStepKinds() {
 	var kinds []string
-	for i := range s.smallest.Steps {
-		if kind := s.smallest.Steps[i].kind(); !slices.Contains(kinds, kind) {
+	for i := range s.smallestPlan.Steps {
+		if kind := s.smallestPlan.Steps[i].kind(); !slices.Contains(kinds, kind) {
 			kinds = append(kinds, kind)
 		}
 	}
@@ -211,14 +211,14 @@ func (x *Step) kind() string {
 // dropSteps tries to remove ranges of steps: halves, then quarters, and so on down to single
 // steps.
 func (s *shrinker) dropSteps() {
-	for part := max(1, len(s.smallest.Steps)/2); ; part /= 2 {
-		for from := 0; from < len(s.smallest.Steps); {
-			to := min(from+part, len(s.smallest.Steps))
-			before := len(s.smallest.Steps)
+	for part := max(1, len(s.smallestPlan.Steps)/2); ; part /= 2 {
+		for from := 0; from < len(s.smallestPlan.Steps); {
+			to := min(from+part, len(s.smallestPlan.Steps))
+			before := len(s.smallestPlan.Steps)
 			ok := s.tryWithSeeds(4, func(p *Plan) {
 				p.dropSteps(func(i int) bool { return i >= from && i < to })
 			})
-			if !ok || len(s.smallest.Steps) == before {
+			if !ok || len(s.smallestPlan.Steps) == before {
 				from = to
 			}
 		}
@@ -242,7 +242,7 @@ func (p *Plan) dropSteps(dropped func(i int) bool) {
 		}
 	}
 	for _, x := range slices.Backward(ends) {
-		if x.endsRemainingFault(kept) {
+		if x.neededToEndFault(kept) {
 			kept = append(kept, x)
 		}
 	}
@@ -257,18 +257,19 @@ func (p *Plan) hasRandomFaults() bool {
 	})
 }
 
-// faultsEndedBy maps each kind of step that ends faults to the kinds of faults that it ends.
-var faultsEndedBy = map[string][]string{"heal": {"cut", "partition", "topology"}, "mend": {"cut"},
+// faultsEndedByStep maps each kind of step that ends faults to the kinds of faults that it ends.
+var faultsEndedByStep = map[string][]string{
+	"heal": {"cut", "partition", "topology"}, "mend": {"cut"},
 	"resume": {"pause"}, "restart": {"crash", "wipe"}, "disk behaves": {"disk sync"},
 	"clock steady": {"clock rate"}}
 
 // endsFault reports whether a step ends faults.
-func (x *Step) endsFault() bool { return faultsEndedBy[x.kind()] != nil }
+func (x *Step) endsFault() bool { return faultsEndedByStep[x.kind()] != nil }
 
-// endsRemainingFault reports whether x must stay in the plan, because it ends a fault that one of
+// neededToEndFault reports whether x must stay in the plan, because it ends a fault that one of
 // the given steps causes. A step that restores links is not needed if a later `heal` restores them
 // anyway.
-func (x *Step) endsRemainingFault(steps []Step) bool {
+func (x *Step) neededToEndFault(steps []Step) bool {
 	link := x.kind() == "heal" || x.kind() == "mend"
 	if link && slices.ContainsFunc(steps, func(y Step) bool {
 		return y.kind() == "heal" && y.At >= x.At
@@ -276,7 +277,7 @@ func (x *Step) endsRemainingFault(steps []Step) bool {
 		return false
 	}
 	for i := range steps {
-		if !slices.Contains(faultsEndedBy[x.kind()], steps[i].kind()) {
+		if !slices.Contains(faultsEndedByStep[x.kind()], steps[i].kind()) {
 			continue
 		}
 		if link || mentionsNode(steps[i].Text, "leader") ||
@@ -289,14 +290,14 @@ func (x *Step) endsRemainingFault(steps []Step) bool {
 
 // dropNodes leaves out clients and servers, with every step that names them.
 func (s *shrinker) dropNodes() {
-	for i := len(s.smallest.Clients) - 1; i >= 0 && len(s.smallest.Clients) > 1; i-- {
+	for i := len(s.smallestPlan.Clients) - 1; i >= 0 && len(s.smallestPlan.Clients) > 1; i-- {
 		s.tryWithSeeds(2, func(p *Plan) {
 			p.dropNode(clientName(p.Clients[i]))
 			p.Clients = slices.Delete(p.Clients, i, i+1)
 		})
 	}
-	for n := s.smallest.serverCount(); n >= 1; n-- {
-		if n <= s.smallest.Servers && s.smallest.Servers == 1 {
+	for n := s.smallestPlan.serverCount(); n >= 1; n-- {
+		if n <= s.smallestPlan.Servers && s.smallestPlan.Servers == 1 {
 			break
 		}
 		s.tryWithSeeds(3, func(p *Plan) { p.dropServer(n) })
@@ -383,19 +384,19 @@ func lineWithoutNode(line, name string) string {
 // simplifyHeader tries to remove each protocol option, to remove or simplify each header line, and
 // to remove each kind of random network fault.
 func (s *shrinker) simplifyHeader() {
-	for _, option := range strings.Fields(s.smallest.Protocol)[1:] {
+	for _, option := range strings.Fields(s.smallestPlan.Protocol)[1:] {
 		s.tryWithSeeds(1, func(p *Plan) {
 			p.Protocol = strings.Replace(p.Protocol, " "+option, "", 1)
 		})
 	}
-	for i := range s.smallest.World {
-		for _, simpler := range s.smallest.World[i].Simpler {
-			if s.smallest.World[i].Line == simpler ||
+	for i := range s.smallestPlan.World {
+		for _, simpler := range s.smallestPlan.World[i].Simpler {
+			if s.smallestPlan.World[i].Line == simpler ||
 				s.tryWithSeeds(1, func(p *Plan) { p.World[i].Line = simpler }) {
 				break
 			}
 		}
-		for _, share := range randomFaultPattern.FindAllString(s.smallest.World[i].Line, -1) {
+		for _, share := range randomFaultPattern.FindAllString(s.smallestPlan.World[i].Line, -1) {
 			s.tryWithSeeds(2, func(p *Plan) {
 				p.World[i].Line = strings.Replace(p.World[i].Line, share, "", 1)
 			})
@@ -407,10 +408,10 @@ var randomFaultPattern = regexp.MustCompile(` (loss|duplicate) [0-9]+%| reorder`
 
 // dropCommands tries to remove commands from the steps that send several.
 func (s *shrinker) dropCommands() {
-	for i := range s.smallest.Steps {
+	for i := range s.smallestPlan.Steps {
 		for part := 32; part > 0; part /= 2 {
 			for from := 2; ; {
-				words := strings.Fields(s.smallest.Steps[i].Text)
+				words := strings.Fields(s.smallestPlan.Steps[i].Text)
 				to := from + part
 				if len(words) < 2 || words[1] != "sends" || to > len(words) || len(words)-part < 3 {
 					break
@@ -431,12 +432,12 @@ func (s *shrinker) shortenTimes() {
 			p.Until = max(p.earliestEndTime(), p.Until-p.Until/by)
 		})
 	}
-	for i := 0; i < len(s.smallest.Steps); i++ {
+	for i := 0; i < len(s.smallestPlan.Steps); i++ {
 		before := Millis(0)
 		if i > 0 {
-			before = s.smallest.Steps[i-1].At
+			before = s.smallestPlan.Steps[i-1].At
 		}
-		gap := s.smallest.Steps[i].At - before
+		gap := s.smallestPlan.Steps[i].At - before
 		for _, less := range []Millis{gap, gap / 2} {
 			if less > 0 && s.tryChange(func(p *Plan) { p.shiftStepsEarlier(i, less) }) {
 				break

@@ -14,11 +14,12 @@ const maxExplicitFaults = 200
 // makeFaultsExplicit replaces random message loss and duplication with one explicit step per
 // affected message, and reports whether the plan still fails in the same way.
 func (s *shrinker) makeFaultsExplicit() bool {
-	words := randomFaultPattern.FindAllString(strings.Join(s.smallest.environmentLines(), "\n"), -1)
+	words := randomFaultPattern.FindAllString(
+		strings.Join(s.smallestPlan.environmentLines(), "\n"), -1)
 	if len(words) == 0 || len(words) == 1 && words[0] == " reorder" {
 		return false
 	}
-	o := s.runner.Run(s.smallest, false)
+	o := s.runner.Run(s.smallestPlan, false)
 	if len(o.randomFaults) > maxExplicitFaults {
 		return false
 	}

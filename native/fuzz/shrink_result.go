@@ -9,8 +9,8 @@ import (
 // dropTryPrefixes removes the prefix `try`, which skips an impossible step, from each step, as long
 // as the plan still fails in the same way.
 func (s *shrinker) dropTryPrefixes() {
-	for i := range s.smallest.Steps {
-		if s.smallest.Steps[i].Try {
+	for i := range s.smallestPlan.Steps {
+		if s.smallestPlan.Steps[i].Try {
 			s.tryChange(func(p *Plan) { p.Steps[i].Try = false })
 		}
 	}
@@ -18,7 +18,7 @@ func (s *shrinker) dropTryPrefixes() {
 
 // result returns the smallest plan found, as a scenario that expects its failure.
 func (s *shrinker) result() *Shrunk {
-	p := s.smallest.clone()
+	p := s.smallestPlan.clone()
 	p.Title = "Found by seed " + strconv.FormatUint(s.seed, 10) + ": " + s.failure.Name
 	// End the scenario at the time of the failure, because the client might get its answer later.
 	if s.failure.Name == Unanswered {

@@ -34,8 +34,8 @@ func (w *planGenerator) maybeSlowHardware() {
 // maxLargeCommands is the maximum number of large commands in a plan.
 const maxLargeCommands = 24
 
-// leaseRenewalBits is the size of a simulated Read or ReadOK message.
-const leaseRenewalBits = 8 * (paxos.MessageHeaderBytes + len(paxos.DiskID{}))
+// leaseMessageSizeBits is the size of a simulated Read or ReadOK message.
+const leaseMessageSizeBits = 8 * (paxos.MessageHeaderBytes + len(paxos.DiskID{}))
 
 // limitBandwidth makes some commands large, and limits the bandwidth so that sending one takes up
 // to an election timeout.
@@ -46,7 +46,7 @@ func (w *planGenerator) limitBandwidth(own *random) {
 	if w.hasLease {
 		// A renewal accompanies each of the four heartbeats in a timeout. On the slowest links, the
 		// two together would leave too little for the commands.
-		kbit += 1 + 4*leaseRenewalBits/int(w.electionTimeout)
+		kbit += 1 + 4*leaseMessageSizeBits/int(w.electionTimeout)
 	}
 	w.addHeaderLine("network bandwidth " + strconv.Itoa(kbit) + "kbit")
 	size := " of " + strconv.Itoa(kib) + "KiB"

@@ -10,19 +10,19 @@ import (
 // traceObserver counts the faults in a run, and the messages that each fault affected. It uses only
 // the trace, so a fault that was planned but did not happen is not counted.
 type traceObserver struct {
-	log             *trace.Log
-	messageCoverage *Matrix
-	faultCounts     Faults
-	deadlinePassed  bool
-	noteKindCache   map[trace.Value]traceNoteKind // cache of classifyTraceNote; never iterated
-	nodes           [trace.MaxNodes]nodeState
-	links           []linkState    // by sender and receiver
-	messages        []messageState // by message ID
-	commands        []commandState // by value
-	lastReplyTime   [trace.MaxNodes]int64
-	lastSend        trace.Record // the most recent Send record
-	randomFaults    []randomMessageFault
-	chosenConfigs   []voterConfig // the membership changes that were chosen, oldest first
+	log                  *trace.Log
+	messageCoverage      *Matrix
+	faultCounts          Faults
+	pastRecoveryDeadline bool
+	noteKindCache        map[trace.Value]traceNoteKind // cache of classifyTraceNote; never iterated
+	nodes                [trace.MaxNodes]nodeState
+	links                []linkState    // by sender and receiver
+	messages             []messageState // by message ID
+	commands             []commandState // by value
+	lastReplyTime        [trace.MaxNodes]int64
+	lastSend             trace.Record // the most recent Send record
+	randomFaults         []randomMessageFault
+	chosenConfigs        []voterConfig // the membership changes that were chosen, oldest first
 }
 
 // nodeState is the state of a node, as observed in the trace.
@@ -72,46 +72,46 @@ type randomMessageFault struct {
 type traceNoteKind uint8
 
 const (
-	noteUnrecognized traceNoteKind = iota
-	noteLinkCut
-	noteLinkRestored
-	noteMessageHeld
-	noteMessageCorrupted
-	noteNodePaused
-	noteNodeResumed
-	noteDiskWiped
-	noteCommandIssued
-	noteBallotStarted
-	noteRecoveryDeadline
-	noteUnsyncedWritesKept
-	noteTornWrite
-	noteDiskSlowed
-	noteClockChanged
-	noteDiskAlarm
+	unrecognizedNote traceNoteKind = iota
+	linkCutNote
+	linkRestoredNote
+	messageHeldNote
+	messageCorruptedNote
+	nodePausedNote
+	nodeResumedNote
+	diskWipedNote
+	commandIssuedNote
+	ballotStartedNote
+	recoveryDeadlineNote
+	unsyncedWritesKeptNote
+	tornWriteNote
+	diskSlowedNote
+	clockChangedNote
+	diskAlarmNote
 )
 
 var noteKindsByText = map[string]traceNoteKind{
-	trace.Cuts:           noteLinkCut,
-	trace.Mends:          noteLinkRestored,
-	trace.Holds:          noteMessageHeld,
-	trace.Corrupts:       noteMessageCorrupted,
-	trace.Pauses:         noteNodePaused,
-	trace.Resumes:        noteNodeResumed,
-	trace.Wiped:          noteDiskWiped,
-	trace.Proposes:       noteCommandIssued,
-	trace.Round:          noteBallotStarted,
-	recoveryDeadlineText: noteRecoveryDeadline,
-	"torn record":        noteTornWrite,
-	"disk stalls":        noteDiskSlowed,
-	trace.Alarm:          noteDiskAlarm,
+	trace.Cuts:           linkCutNote,
+	trace.Mends:          linkRestoredNote,
+	trace.Holds:          messageHeldNote,
+	trace.Corrupts:       messageCorruptedNote,
+	trace.Pauses:         nodePausedNote,
+	trace.Resumes:        nodeResumedNote,
+	trace.Wiped:          diskWipedNote,
+	trace.Proposes:       commandIssuedNote,
+	trace.Round:          ballotStartedNote,
+	recoveryDeadlineText: recoveryDeadlineNote,
+	"torn record":        tornWriteNote,
+	"disk stalls":        diskSlowedNote,
+	trace.Alarm:          diskAlarmNote,
 }
 
 // noteKindsByPrefix classifies the trace annotations that end in a number, by the text before the
 // number.
 var noteKindsByPrefix = map[string]traceNoteKind{
-	"disk sync ":  noteDiskSlowed,
-	"disk keeps ": noteUnsyncedWritesKept,
-	"clock ":      noteClockChanged,
+	"disk sync ":  diskSlowedNote,
+	"disk keeps ": unsyncedWritesKeptNote,
+	"clock ":      clockChangedNote,
 }
 
 // classifyTraceNote classifies the text of a trace annotation.
@@ -302,39 +302,39 @@ func (c *traceObserver) onAnnotation(r *trace.Record) {
 		c.noteKindCache[r.Note] = what
 	}
 	switch what {
-	case noteLinkCut:
+	case linkCutNote:
 		c.faultCounts[Cuts]++
 		c.linkState(r.From, r.To).cut = true
-	case noteLinkRestored:
+	case linkRestoredNote:
 		c.linkState(r.From, r.To).cut = false
-	case noteMessageHeld:
+	case messageHeldNote:
 		c.faultCounts[Holds]++
 		c.messageState(r.Message).held = true
-	case noteMessageCorrupted:
+	case messageCorruptedNote:
 		c.faultCounts[Corrupted]++
-	case noteNodePaused:
+	case nodePausedNote:
 		c.faultCounts[Pauses]++
-	case noteNodeResumed:
+	case nodeResumedNote:
 		c.nodes[r.Node].resumedAt = r.At + 1
-	case noteDiskWiped:
+	case diskWipedNote:
 		c.faultCounts[Wipes]++
-	case noteCommandIssued:
+	case commandIssuedNote:
 		x := c.commandState(r.Value)
 		x.issuedAt, x.client, x.issued = r.At, r.Node, true
-	case noteBallotStarted:
+	case ballotStartedNote:
 		c.faultCounts[Rounds]++
 		c.nodes[r.Node].role, c.nodes[r.Node].ballot = Candidate, r.Ballot
-	case noteRecoveryDeadline:
-		c.deadlinePassed = true
-	case noteUnsyncedWritesKept:
+	case recoveryDeadlineNote:
+		c.pastRecoveryDeadline = true
+	case unsyncedWritesKeptNote:
 		c.faultCounts[Kept]++
-	case noteTornWrite:
+	case tornWriteNote:
 		c.faultCounts[Torn]++
-	case noteDiskSlowed:
+	case diskSlowedNote:
 		c.faultCounts[SlowDisks]++
-	case noteClockChanged:
+	case clockChangedNote:
 		c.faultCounts[Drifts]++
-	case noteDiskAlarm:
+	case diskAlarmNote:
 		c.faultCounts[Alarms]++
 	}
 }

@@ -18,7 +18,7 @@ func TestTwoReplicasAndAWitnessAreSafeAndRecover(t *testing.T) {
 }
 
 // The recovery check relies on such a witness while a replica stays down.
-func TestWitnessThatKeepsAllVotesHasSpaceForTheLargestCommands(t *testing.T) {
+func TestUnlimitedWitnessBytesExceedsTheLargestWorkload(t *testing.T) {
 	keep, err := strconv.Atoi(unlimitedWitnessBytes)
 	require.NoError(t, err)
 	const commands = 500 // more than any plan sends

@@ -9,10 +9,10 @@ import (
 // minHugePageAlloc is the minimum size of an allocation that uses 2 MB huge pages.
 const minHugePageAlloc = 4 << 20
 
-// maxSpareTableBytes limits the capacity that is reserved for a hash table to grow into, because
-// the kernel may refuse to overcommit memory. A large table always gets enough capacity to double
-// once, even beyond this limit.
-const maxSpareTableBytes = 256 << 20
+// maxHashTableReserveBytes limits the capacity that is reserved for a hash table to grow into,
+// because the kernel may refuse to overcommit memory. A large table always gets enough capacity to
+// double once, even beyond this limit.
+const maxHashTableReserveBytes = 256 << 20
 
 // stateAllocator implements explore.Memory on the Go heap, and requests huge pages for large
 // allocations. A search reads its memory at random, and would otherwise spend much of its time on
@@ -40,7 +40,7 @@ func (stateAllocator) States(words int) []uint64 {
 func (stateAllocator) Table(slots int) []uint32 {
 	room := slots
 	if 4*slots >= minHugePageAlloc {
-		room = min(16*slots, max(2*slots, maxSpareTableBytes/4))
+		room = min(16*slots, max(2*slots, maxHashTableReserveBytes/4))
 		debug.FreeOSMemory()
 	}
 	piece := make([]uint32, slots, room)

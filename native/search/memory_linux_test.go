@@ -27,6 +27,6 @@ func TestHashTableReservesBoundedSpareCapacity(t *testing.T) {
 	for slots := 1 << 10; slots <= 1<<26; slots *= 2 {
 		table := stateAllocator{}.Table(slots)
 		require.Len(t, table, slots)
-		require.LessOrEqual(t, 4*cap(table), max(8*slots, maxSpareTableBytes))
+		require.LessOrEqual(t, 4*cap(table), max(8*slots, maxHashTableReserveBytes))
 	}
 }

@@ -19,7 +19,7 @@ type TwoPhase struct {
 	Managers int
 	Sorted   bool // use the symmetry of the resource managers
 
-	successor     []uint64
+	nextStateBuf  []uint64
 	canonicalizer canonicalizer
 }
 
@@ -34,17 +34,17 @@ func (p *TwoPhase) Words() int { return 1 + p.Managers }
 
 // Start emits the initial state, in which all managers are working.
 func (p *TwoPhase) Start(emit func([]uint64)) {
-	p.successor = make([]uint64, p.Words())
+	p.nextStateBuf = make([]uint64, p.Words())
 	p.canonicalizer = canonicalizer{permutations: permutations(1), sortsNodes: p.Sorted}
-	emit(p.successor)
+	emit(p.nextStateBuf)
 }
 
 // Next emits the actions of the specification. Receiving a message again counts as a transition.
 func (p *TwoPhase) Next(state []uint64, emit func(explore.Action, []uint64)) {
 	change := func(a, at int, word uint64) {
-		copy(p.successor, state)
-		p.successor[at] = word
-		emit(explore.Action(a<<8|at), p.successor)
+		copy(p.nextStateBuf, state)
+		p.nextStateBuf[at] = word
+		emit(explore.Action(a<<8|at), p.nextStateBuf)
 	}
 	undecided, ready := state[0]&3 == managerWorking, 0
 	for i, manager := range state[1:] {

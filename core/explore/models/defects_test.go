@@ -81,7 +81,7 @@ func TestCorrectPaxosVariantsNeverChooseTwoValues(t *testing.T) {
 	counts{-1, -1, -1, -1}.require(t, even)
 }
 
-func TestSearchDetectsThatNothingCanBeChosen(t *testing.T) {
+func TestSearchDetectsAPaxosVariantThatCanNeverDecide(t *testing.T) {
 	_, r := search(paxos(3, 3, 2, models.AcceptAbove))
 	require.Equal(t, 10715, r.Distinct)
 	require.Equal(t, r.Distinct, r.Stuck)
@@ -94,7 +94,7 @@ func TestSearchDetectsThatNothingCanBeChosen(t *testing.T) {
 
 // A learner that adds up votes across ballots is safe with three ballots, so a search needs four to
 // find the defect.
-func TestCountingVotesAcrossBallotsTakesFourBallotsToFail(t *testing.T) {
+func TestSummingVotesAcrossBallotsIsUnsafeWithFourBallots(t *testing.T) {
 	m := paxos(3, 4, 2, models.CountAcross)
 	m.SortAcceptors, m.SortValues = true, true
 	requireShortest(t, 20, m)

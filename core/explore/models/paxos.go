@@ -30,7 +30,7 @@ type Paxos struct {
 
 	SortAcceptors, SortValues bool // the symmetries to use
 
-	successor     []uint64
+	nextStateBuf  []uint64
 	emitSuccessor func(explore.Action, []uint64)
 	canonicalizer canonicalizer
 }
@@ -67,13 +67,13 @@ func (p *Paxos) Words() int { return 1 + p.Acceptors }
 
 // Start emits the initial state, in which no message has been sent.
 func (p *Paxos) Start(emit func([]uint64)) {
-	p.successor = make([]uint64, p.Words())
+	p.nextStateBuf = make([]uint64, p.Words())
 	p.canonicalizer = canonicalizer{permutations: permutations(1), sortsNodes: p.SortAcceptors}
 	if p.SortValues {
 		p.canonicalizer.permutations = permutations(p.Values)
 	}
-	p.successor[0] = uint64(p.Restarts) << 60
-	emit(p.successor)
+	p.nextStateBuf[0] = uint64(p.Restarts) << 60
+	emit(p.nextStateBuf)
 }
 
 // Fork returns a Reader for a copy of the model that has its own scratch space.
@@ -105,9 +105,9 @@ func (p *Paxos) encodeVote(ballot, value int) int {
 
 func hasBit(word uint64, bit int) bool { return word>>bit&1 != 0 }
 
-// decodeAcceptor decodes an acceptor's state into the ballot that it promised, and the ballot and
-// value of its last vote. Paxos.tla calls them maxBal, maxVBal and maxVal.
-func decodeAcceptor(word uint64) (promise, ballot, value int) {
+// decodeAcceptorState decodes an acceptor's state into the ballot that it promised, and the ballot
+// and value of its last vote. Paxos.tla calls them maxBal, maxVBal and maxVal.
+func decodeAcceptorState(word uint64) (promise, ballot, value int) {
 	return int(word & 15), int(word >> 4 & 15), int(word >> 8 & 15)
 }
 
@@ -142,27 +142,27 @@ func (p *Paxos) Next(state []uint64, emit func(explore.Action, []uint64)) {
 // proposerSend emits the transition that sends a prepare or an accept message, by setting the given
 // bit in state[0].
 func (p *Paxos) proposerSend(state []uint64, bit int) {
-	copy(p.successor, state)
-	p.successor[0] |= 1 << bit
-	p.emitSuccessor(explore.Action(bit), p.successor)
+	copy(p.nextStateBuf, state)
+	p.nextStateBuf[0] |= 1 << bit
+	p.emitSuccessor(explore.Action(bit), p.nextStateBuf)
 }
 
 // acceptorSend emits the transition in which acceptor a sets its variables and sends a message. bit
 // is the position of that message in the acceptor's encoded state, or negative to send no message.
 func (p *Paxos) acceptorSend(state []uint64, a, promise, ballot, value, bit int) {
-	copy(p.successor, state)
+	copy(p.nextStateBuf, state)
 	own := state[1+a]&^0xFFF | uint64(promise|ballot<<4|value<<8)
 	if bit >= 0 {
 		own |= 1 << bit
 	}
-	p.successor[1+a] = own
-	p.emitSuccessor(explore.Action(64*(1+a)+bit), p.successor)
+	p.nextStateBuf[1+a] = own
+	p.emitSuccessor(explore.Action(64*(1+a)+bit), p.nextStateBuf)
 }
 
 // promise emits the transition in which acceptor a promises ballot b, if it may (Phase1b in
 // Paxos.tla).
 func (p *Paxos) promise(state []uint64, a, b int) {
-	promise, ballot, value := decodeAcceptor(state[1+a])
+	promise, ballot, value := decodeAcceptorState(state[1+a])
 	if b < promise || b == promise && p.Defect != PrepareAgain {
 		return
 	}
@@ -192,7 +192,7 @@ func (p *Paxos) mayVote(promise, b int) bool {
 // vote emits the transition in which acceptor a accepts value v in ballot b, if it may (Phase2b in
 // Paxos.tla).
 func (p *Paxos) vote(state []uint64, a, b, v int) {
-	promise, ballot, value := decodeAcceptor(state[1+a])
+	promise, ballot, value := decodeAcceptorState(state[1+a])
 	if !p.mayVote(promise, b) {
 		return
 	}
@@ -209,7 +209,7 @@ func (p *Paxos) restartAcceptor(state []uint64, a int) {
 	if state[0]>>60 == 0 {
 		return
 	}
-	promise, ballot, value := decodeAcceptor(state[1+a])
+	promise, ballot, value := decodeAcceptorState(state[1+a])
 	switch p.Defect {
 	case LosePromise:
 		promise = 0
@@ -249,7 +249,7 @@ func (p *Paxos) propose(state []uint64, b, v int) {
 		if bits.OnesCount(uint(q)) != quorumSize(p.Prepare, p.Acceptors) {
 			continue
 		}
-		witnesses := p.collectPromises(state, q, b).supportFor(v, p.Defect)
+		witnesses := p.collectPromises(state, q, b).supportForValue(v, p.Defect)
 		if p.Decision {
 			witnesses = min(witnesses, 1)
 		}
@@ -261,7 +261,7 @@ func (p *Paxos) propose(state []uint64, b, v int) {
 
 // reportedVotes summarizes the votes that a quorum's promises report.
 type reportedVotes struct {
-	allPromised                 bool
+	quorumPromised              bool
 	lowestBallot, highestBallot int         // range of the reported ballots; 0 if there are none
 	countByVote                 [16][16]int // by ballot and value: how many promises report it
 }
@@ -276,7 +276,7 @@ func (p *Paxos) collectPromises(state []uint64, q, b int) (r reportedVotes) {
 			return r
 		}
 	}
-	r.allPromised = true
+	r.quorumPromised = true
 	return r
 }
 
@@ -302,11 +302,11 @@ func (p *Paxos) addPromises(word uint64, from, b int, r *reportedVotes) (promise
 	return promised
 }
 
-// supportFor returns how many of the reported votes justify proposing v. It returns 1 if no vote
-// was reported, because any value may then be proposed.
-func (r reportedVotes) supportFor(v int, defect Defect) (witnesses int) {
+// supportForValue returns how many of the reported votes justify proposing v. It returns 1 if no
+// vote was reported, because any value may then be proposed.
+func (r reportedVotes) supportForValue(v int, defect Defect) (witnesses int) {
 	switch {
-	case !r.allPromised:
+	case !r.quorumPromised:
 		return 0
 	case r.highestBallot == 0 || defect == ReportsIgnored:
 		return 1
@@ -355,9 +355,9 @@ func (p *Paxos) decide(state []uint64) {
 		for v := 1; v <= p.Values; v++ {
 			n := bits.OnesCount(uint(p.voters(state, b, v)))
 			for range binomial(n, size) * size {
-				copy(p.successor, state)
-				p.successor[0] = state[0]&^(3<<56) | uint64(v)<<56
-				p.emitSuccessor(explore.Action(56+v), p.successor)
+				copy(p.nextStateBuf, state)
+				p.nextStateBuf[0] = state[0]&^(3<<56) | uint64(v)<<56
+				p.emitSuccessor(explore.Action(56+v), p.nextStateBuf)
 			}
 		}
 	}
@@ -397,7 +397,7 @@ func (p *Paxos) permuteValues(out, state []uint64, order []int) {
 	out[0] = state[0]&^(1<<60-1) | state[0]&(1<<p.Ballots-1)
 	out[0] |= uint64(order[state[0]>>56&3]) << 56
 	for i := range p.Acceptors {
-		promise, ballot, value := decodeAcceptor(state[1+i])
+		promise, ballot, value := decodeAcceptorState(state[1+i])
 		out[1+i] = uint64(promise | ballot<<4 | order[value]<<8)
 	}
 	for b := 1; b <= p.Ballots; b++ {

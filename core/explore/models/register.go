@@ -18,7 +18,7 @@ type Register struct {
 	serverStateIDs map[serverState]uint64
 	messageIDs     map[message]int
 	deliveryCache  map[delivery]deliveryEffect
-	successor      []uint64
+	nextStateBuf   []uint64
 	outbox         []message // messages sent by the server that is running
 }
 
@@ -92,14 +92,14 @@ func (r *Register) Words() int { return 1 + maxRegisterMessages/32 }
 
 // Start emits the initial state, with three empty servers and each client's Put in flight.
 func (r *Register) Start(emit func([]uint64)) {
-	if r.successor == nil {
+	if r.nextStateBuf == nil {
 		r.serverStateIDs, r.messageIDs = map[serverState]uint64{}, map[message]int{}
 		r.deliveryCache = map[delivery]deliveryEffect{}
-		r.successor = make([]uint64, r.Words())
+		r.nextStateBuf = make([]uint64, r.Words())
 	}
-	clear(r.successor)
+	clear(r.nextStateBuf)
 	for i := range uint8(numRegisterServers) {
-		r.successor[0] |= r.internServerState(serverState{id: i}) << (16 * i)
+		r.nextStateBuf[0] |= r.internServerState(serverState{id: i}) << (16 * i)
 	}
 	for c := range r.Clients {
 		id := uint8(numRegisterServers + c)
@@ -107,7 +107,7 @@ func (r *Register) Start(emit func([]uint64)) {
 			request: clientRequest{id: id, client: id, value: 'A' + uint8(c)}}), 1)
 		r.internMessage(newGetRequest(id))
 	}
-	emit(r.successor)
+	emit(r.nextStateBuf)
 }
 
 // Next emits one transition for each message that can be delivered.
@@ -119,7 +119,7 @@ func (r *Register) Next(state []uint64, emit func(explore.Action, []uint64)) {
 // cached so far.
 func (r *Register) Fork() explore.Reader {
 	return &registerReader{sharedModel: r, localCopy: Register{Clients: r.Clients,
-		successor: make([]uint64, r.Words())}}
+		nextStateBuf: make([]uint64, r.Words())}}
 }
 
 type registerReader struct {
@@ -129,9 +129,9 @@ type registerReader struct {
 
 // Peek implements explore.Reader. It returns false if an effect has not been computed yet.
 func (r *registerReader) Peek(state []uint64, emit func(explore.Action, []uint64)) bool {
-	known, next := true, r.localCopy.successor
+	known, next := true, r.localCopy.nextStateBuf
 	r.localCopy = *r.sharedModel
-	r.localCopy.successor = next
+	r.localCopy.nextStateBuf = next
 	r.localCopy.emitDeliveries(state, emit, func(in delivery) deliveryEffect {
 		done, ok := r.localCopy.deliveryCache[in]
 		known = known && ok
@@ -151,7 +151,7 @@ func (r *Register) emitDeliveries(
 			continue
 		}
 		m := &r.messages[i]
-		copy(r.successor, state)
+		copy(r.nextStateBuf, state)
 		r.addInFlight(i, -1)
 		if m.to >= numRegisterServers {
 			if !r.deliverReply(state, m) {
@@ -164,19 +164,20 @@ func (r *Register) emitDeliveries(
 			if done.nextStateID == in.serverStateID && len(done.sentMessages) == 0 {
 				continue
 			}
-			r.successor[0] = r.successor[0]&^(0xFFFF<<at) | done.nextStateID<<at
+			r.nextStateBuf[0] = r.nextStateBuf[0]&^(0xFFFF<<at) | done.nextStateID<<at
 			for _, sent := range done.sentMessages {
 				r.addInFlight(sent, 1)
 			}
 		}
-		emit(explore.Action(i), r.successor)
+		emit(explore.Action(i), r.nextStateBuf)
 	}
 }
 
 // addInFlight changes the number of in-flight copies of a message by the given amount.
 func (r *Register) addInFlight(message, by int) {
 	word, at := 1+message/32, message%32*2
-	r.successor[word] = r.successor[word]&^(3<<at) | (r.successor[word]>>at+uint64(by))&3<<at
+	r.nextStateBuf[word] = r.nextStateBuf[word]&^(3<<at) |
+		(r.nextStateBuf[word]>>at+uint64(by))&3<<at
 }
 
 func (r *Register) internServerState(s serverState) uint64 {
@@ -210,7 +211,7 @@ func (r *Register) deliverReply(state []uint64, m *message) bool {
 	if m.kind != put || state[0]>>at&15 > 1 {
 		return false
 	}
-	r.successor[0] += 1 << at
+	r.nextStateBuf[0] += 1 << at
 	if m.kind == msgPutOk {
 		r.addInFlight(r.messageIDs[newGetRequest(m.to)], 1)
 	}

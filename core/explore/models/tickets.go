@@ -29,7 +29,7 @@ type Tickets struct {
 	Defect   TicketDefect
 	Restarts int // client restarts; each resets the ticket and switches the command (E-41)
 
-	successor     []uint64
+	nextStateBuf  []uint64
 	emitSuccessor func(explore.Action, []uint64)
 }
 
@@ -55,14 +55,14 @@ func (p *Tickets) Words() int { return 4 }
 // Start emits the initial state, in which no server stores a command and client u wants command
 // u+1.
 func (p *Tickets) Start(emit func([]uint64)) {
-	p.successor = []uint64{1<<(24+3) | 2<<(30+3) | uint64(p.Restarts)<<60, 0, 0, 0}
-	emit(p.successor)
+	p.nextStateBuf = []uint64{1<<(24+3) | 2<<(30+3) | uint64(p.Restarts)<<60, 0, 0, 0}
+	emit(p.nextStateBuf)
 }
 
-func promiseOffset(u, t, s int) int { return 3 * ((u*3+t-1)*3 + s) }
+func promiseBitOffset(u, t, s int) int { return 3 * ((u*3+t-1)*3 + s) }
 
-// phase2Bit returns the bit index for client u, ticket t, command c and server or pair s.
-func phase2Bit(u, t, c, s int) int { return ((u*3+t-1)*2+c-1)*3 + s }
+// phase2MessageBit returns the bit index for client u, ticket t, command c and server or pair s.
+func phase2MessageBit(u, t, c, s int) int { return ((u*3+t-1)*2+c-1)*3 + s }
 
 func clientBitOffset(u int) int { return 24 + 6*u }
 
@@ -70,12 +70,12 @@ func clientBitOffset(u int) int { return 24 + 6*u }
 // once command c has been executed.
 const executedFlagsOffset = 36
 
-func (p *Tickets) decodeClient(state []uint64, u int) (t, c int, proposed bool) {
+func (p *Tickets) decodeClientState(state []uint64, u int) (t, c int, proposed bool) {
 	field := int(state[0] >> clientBitOffset(u))
 	return field & 7, field >> 3 & 3, field>>5&1 != 0
 }
 
-func decodeServer(state []uint64, s int) (highest, stored, command int) {
+func decodeServerState(state []uint64, s int) (highest, stored, command int) {
 	field := int(state[0] >> (8 * s))
 	return field & 7, field >> 3 & 7, field >> 6 & 3
 }
@@ -96,32 +96,32 @@ func (p *Tickets) Next(state []uint64, emit func(explore.Action, []uint64)) {
 	}
 }
 
-// beginSuccessor initializes the next state as a copy of state.
-func (p *Tickets) beginSuccessor(state []uint64) { copy(p.successor, state) }
+// initNextState initializes the next state as a copy of state.
+func (p *Tickets) initNextState(state []uint64) { copy(p.nextStateBuf, state) }
 
 func (p *Tickets) emitStep(kind, u, t, more int) {
-	p.emitSuccessor(explore.Action(kind<<12|u<<10|t<<6|more), p.successor)
+	p.emitSuccessor(explore.Action(kind<<12|u<<10|t<<6|more), p.nextStateBuf)
 }
 
 // setClientState sets the state of client u: its proposal number (ticket) t, its command c, and
 // whether it has proposed.
 func (p *Tickets) setClientState(u, t, c, proposed int) {
 	at := clientBitOffset(u)
-	p.successor[0] = p.successor[0]&^(0x3F<<at) | uint64(t|c<<3|proposed<<5)<<at
+	p.nextStateBuf[0] = p.nextStateBuf[0]&^(0x3F<<at) | uint64(t|c<<3|proposed<<5)<<at
 }
 
 // requestTicket emits the transitions in which client u starts a new attempt, or restarts and
 // forgets its proposal number (ticket).
 func (p *Tickets) requestTicket(state []uint64, u int) {
-	t, c, _ := p.decodeClient(state, u)
+	t, c, _ := p.decodeClientState(state, u)
 	if t < p.Attempts {
-		p.beginSuccessor(state)
+		p.initNextState(state)
 		p.setClientState(u, t+1, c, 0)
 		p.emitStep(1, u, t+1, 0)
 	}
 	if state[0]>>60 != 0 && t > 0 {
-		p.beginSuccessor(state)
-		p.successor[0] -= 1 << 60
+		p.initNextState(state)
+		p.nextStateBuf[0] -= 1 << 60
 		p.setClientState(u, 0, 2-u, 0)
 		p.emitStep(2, u, 0, 0)
 	}
@@ -130,36 +130,36 @@ func (p *Tickets) requestTicket(state []uint64, u int) {
 // hasRequestedTicket reports whether client u has ever requested a promise for proposal number
 // (ticket) t.
 func (p *Tickets) hasRequestedTicket(state []uint64, u, t int) bool {
-	now, _, _ := p.decodeClient(state, u)
+	now, _, _ := p.decodeClientState(state, u)
 	return t <= now || state[0]>>60 < uint64(p.Restarts) && p.hasPromise(state, u, t)
 }
 
 func (p *Tickets) hasPromise(state []uint64, u, t int) bool {
-	return state[1]>>promiseOffset(u, t, 0)&0o777 != 0
+	return state[1]>>promiseBitOffset(u, t, 0)&0o777 != 0
 }
 
 // grantTicket emits the transition in which server s promises proposal number (ticket) t to client
 // u.
 func (p *Tickets) grantTicket(state []uint64, u, t, s int) {
-	highest, stored, command := decodeServer(state, s)
+	highest, stored, command := decodeServerState(state, s)
 	fits := t > highest || t == highest && p.Defect == EqualIsGranted
-	if !p.hasRequestedTicket(state, u, t) || !fits || state[1]>>promiseOffset(u, t, s)&7 != 0 {
+	if !p.hasRequestedTicket(state, u, t) || !fits || state[1]>>promiseBitOffset(u, t, s)&7 != 0 {
 		return
 	}
-	p.beginSuccessor(state)
-	p.successor[0] = p.successor[0]&^(7<<(8*s)) | uint64(t)<<(8*s)
+	p.initNextState(state)
+	p.nextStateBuf[0] = p.nextStateBuf[0]&^(7<<(8*s)) | uint64(t)<<(8*s)
 	says := 1
 	if stored != 0 {
 		says = 2 + command - 1 + 2*(stored-1)
 	}
-	p.successor[1] |= uint64(says) << promiseOffset(u, t, s)
+	p.nextStateBuf[1] |= uint64(says) << promiseBitOffset(u, t, s)
 	p.emitStep(3, u, t, s)
 }
 
 // propose emits the transitions in which client u sends a proposal to two servers that have
 // promised its current proposal number.
 func (p *Tickets) propose(state []uint64, u int) {
-	t, own, proposed := p.decodeClient(state, u)
+	t, own, proposed := p.decodeClientState(state, u)
 	if t == 0 || proposed {
 		return
 	}
@@ -175,9 +175,9 @@ func (p *Tickets) propose(state []uint64, u int) {
 				forced = (of[1]|of[2]|of[3])>>c&1 != 0
 			}
 			if free || forced {
-				p.beginSuccessor(state)
+				p.initNextState(state)
 				p.setClientState(u, t, c, 1)
-				p.successor[2] |= 1 << phase2Bit(u, t, c, n)
+				p.nextStateBuf[2] |= 1 << phase2MessageBit(u, t, c, n)
 				p.emitStep(4, u, t, n<<2|c)
 			}
 		}
@@ -194,7 +194,7 @@ func (p *Tickets) reportedVotes(
 		if pair>>s&1 == 0 {
 			continue
 		}
-		said := int(state[1] >> promiseOffset(u, t, s) & 7)
+		said := int(state[1] >> promiseBitOffset(u, t, s) & 7)
 		if said == 0 {
 			return false, 0, of
 		}
@@ -210,21 +210,21 @@ func (p *Tickets) reportedVotes(
 // acceptProposal emits the transitions in which server s stores a proposal and replies with
 // success.
 func (p *Tickets) acceptProposal(state []uint64, u, t, s int) {
-	highest, _, _ := decodeServer(state, s)
+	highest, _, _ := decodeServerState(state, s)
 	if t != highest && p.Defect != TicketIgnored {
 		return
 	}
 	for c := 1; c <= 2; c++ {
 		reached := false
 		for n, pair := range majorityMasks {
-			reached = reached || pair>>s&1 != 0 && hasBit(state[2], phase2Bit(u, t, c, n))
+			reached = reached || pair>>s&1 != 0 && hasBit(state[2], phase2MessageBit(u, t, c, n))
 		}
-		if !reached || hasBit(state[3], phase2Bit(u, t, c, s)) {
+		if !reached || hasBit(state[3], phase2MessageBit(u, t, c, s)) {
 			continue
 		}
-		p.beginSuccessor(state)
-		p.successor[0] = p.successor[0]&^(0xF8<<(8*s)) | uint64(t<<3|c<<6)<<(8*s)
-		p.successor[3] |= 1 << phase2Bit(u, t, c, s)
+		p.initNextState(state)
+		p.nextStateBuf[0] = p.nextStateBuf[0]&^(0xF8<<(8*s)) | uint64(t<<3|c<<6)<<(8*s)
+		p.nextStateBuf[3] |= 1 << phase2MessageBit(u, t, c, s)
 		p.emitStep(5, u, t, s<<2|c)
 	}
 }
@@ -232,14 +232,15 @@ func (p *Tickets) acceptProposal(state []uint64, u, t, s int) {
 // executeCommand emits the transitions in which client u executes a command after two servers have
 // accepted its proposal with number t. It may do so repeatedly.
 func (p *Tickets) executeCommand(state []uint64, u, t int) {
-	successes := int(state[3]>>phase2Bit(u, t, 1, 0)|state[3]>>phase2Bit(u, t, 2, 0)) & 7
+	successes := int(state[3]>>phase2MessageBit(u, t, 1, 0)|
+		state[3]>>phase2MessageBit(u, t, 2, 0)) & 7
 	if bits.OnesCount(uint(successes)) < 2 {
 		return
 	}
 	for c := 1; c <= 2; c++ {
-		if state[2]>>phase2Bit(u, t, c, 0)&7 != 0 {
-			p.beginSuccessor(state)
-			p.successor[0] |= 1 << (executedFlagsOffset + c)
+		if state[2]>>phase2MessageBit(u, t, c, 0)&7 != 0 {
+			p.initNextState(state)
+			p.nextStateBuf[0] |= 1 << (executedFlagsOffset + c)
 			p.emitStep(6, u, t, c)
 		}
 	}

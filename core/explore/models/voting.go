@@ -19,7 +19,7 @@ type Voting struct {
 	Recursive bool
 	Sorted    bool // use the symmetry of acceptors and values
 
-	successor     []uint64
+	nextStateBuf  []uint64
 	canonicalizer canonicalizer
 }
 
@@ -28,12 +28,12 @@ func (p *Voting) Words() int { return p.Acceptors }
 
 // Start emits the initial state, in which no acceptor has voted.
 func (p *Voting) Start(emit func([]uint64)) {
-	p.successor = make([]uint64, p.Words())
+	p.nextStateBuf = make([]uint64, p.Words())
 	p.canonicalizer = canonicalizer{permutations: permutations(1), sortsNodes: p.Sorted}
 	if p.Sorted {
 		p.canonicalizer.permutations = permutations(p.Values)
 	}
-	emit(p.successor)
+	emit(p.nextStateBuf)
 }
 
 func voteInBallot(state []uint64, a, b int) int { return int(state[a] >> (4 * b) & 15) }
@@ -58,9 +58,9 @@ func (p *Voting) Next(state []uint64, emit func(explore.Action, []uint64)) {
 func (p *Voting) emitAcceptorStep(
 	state []uint64, a, b, v int, emit func(explore.Action, []uint64),
 ) {
-	copy(p.successor, state)
-	p.successor[a] = state[a]&^15 | uint64(b) | uint64(v)<<(4*b)
-	emit(explore.Action(a<<8|b<<4|v), p.successor)
+	copy(p.nextStateBuf, state)
+	p.nextStateBuf[a] = state[a]&^15 | uint64(b) | uint64(v)<<(4*b)
+	emit(explore.Action(a<<8|b<<4|v), p.nextStateBuf)
 }
 
 func (p *Voting) mayVote(state []uint64, a, b, v int) bool {

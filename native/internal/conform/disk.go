@@ -42,16 +42,16 @@ func (m *Monitor) Persisted(id paxos.DiskID, now paxos.Time, lsn paxos.LSN) {
 func (m *Monitor) onWriteDurable(d *nodeTracker, w pendingWrite) {
 	switch {
 	case w.slot != 0:
-		m.trackSlot(d, w.slot)
-		m.requireAllowed(m.accept(d.modelNode, w.ballot, w.slot, w.value))
+		m.raiseHighestSlot(d, w.slot)
+		m.requireModelAllows(m.accept(d.modelNode, w.ballot, w.slot, w.value))
 		if w.ballot == m.leading.get(d.modelNode) {
-			m.requireAllowed(m.acknowledge(d.modelNode, w.ballot, w.slot))
+			m.requireModelAllows(m.acknowledge(d.modelNode, w.ballot, w.slot))
 			m.repliesByBallot.get(w.ballot).votersBySlot[w.slot] |= d.modelNode.singleton()
 		}
 	case d.leadsOrCampaignsAt(w.ballot):
 		m.onCampaign(d, w.ballot)
 	default:
-		m.requireAllowed(m.promise(d.modelNode, w.ballot))
+		m.requireModelAllows(m.promise(d.modelNode, w.ballot))
 	}
 }
 
@@ -74,17 +74,17 @@ func (m *Monitor) Started(c *paxos.Config, r *paxos.Replica) {
 	d.nodeID, d.replica, d.now, d.pendingReads = c.Node, r, 0, nil
 	// Some writes may have reached the disk although the replica was never told.
 	for _, w := range d.pendingWrites {
-		if b, _ := d.entryInMemory(w.slot); w.slot != 0 && b == w.ballot {
+		if b, _ := d.acceptedEntryInMemory(w.slot); w.slot != 0 && b == w.ballot {
 			m.onWriteDurable(d, w)
 		}
 	}
 	d.pendingWrites = nil
-	m.requireAllowed(m.restart(d.modelNode, r.Promised()))
+	m.requireModelAllows(m.restart(d.modelNode, r.Promised()))
 	for s := d.chosenPrefix + 1; s <= r.Prefix(); s++ {
-		if !m.requireAllowed(m.discard(d.modelNode, s)) {
+		if !m.requireModelAllows(m.discard(d.modelNode, s)) {
 			break
 		}
-		m.trackSlot(d, s)
+		m.raiseHighestSlot(d, s)
 	}
 	d.chosenPrefix = r.Prefix()
 	m.replayVotes(d)
@@ -97,22 +97,22 @@ func (m *Monitor) replayVotes(d *nodeTracker) {
 	for _, rec := range d.unreadableVotes {
 		for s := rec.Span.Lo; s < rec.Span.Hi; s++ {
 			lost[s] = rec.Ballot
-			m.trackSlot(d, s)
+			m.raiseHighestSlot(d, s)
 		}
 	}
 	d.unreadableVotes, d.hasLostVotes = nil, len(lost) > 0
 	for s := d.chosenPrefix + 1; s <= d.highestSlot; s++ {
-		if b, v := d.entryInMemory(s); b == 0 && lost[s] != 0 {
-			m.requireAllowed(m.loseVote(d.modelNode, s, lost[s]))
+		if b, v := d.acceptedEntryInMemory(s); b == 0 && lost[s] != 0 {
+			m.requireModelAllows(m.loseVote(d.modelNode, s, lost[s]))
 		} else {
-			m.requireAllowed(m.replay(d.modelNode, s, b, v))
+			m.requireModelAllows(m.replay(d.modelNode, s, b, v))
 		}
 	}
 }
 
-// entryInMemory returns the entry that the replica has in memory for slot s, or zeros if it has
-// none.
-func (d *nodeTracker) entryInMemory(s slot) (ballot, value) {
+// acceptedEntryInMemory returns the entry that the replica has in memory for slot s, or zeros if it
+// has none.
+func (d *nodeTracker) acceptedEntryInMemory(s slot) (ballot, value) {
 	var e paxos.Entry
 	if b := d.replica.Accepted(s, &e); b != 0 {
 		return b, hashEntry(&e)

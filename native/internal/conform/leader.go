@@ -48,13 +48,13 @@ func (m *Monitor) onCampaign(d *nodeTracker, b ballot) {
 		readRoundSentAt: map[round]time{}}
 	m.repliesByBallot.set(b, in)
 	m.everyBallot, d.nextProposalSlot = append(m.everyBallot, b), 0
-	m.requireAllowed(m.campaign(d.modelNode, b, d.chosenPrefix))
+	m.requireModelAllows(m.campaign(d.modelNode, b, d.chosenPrefix))
 	m.joinBallot(d, b)
 	for s := d.chosenPrefix + 1; s <= d.highestSlot; s++ {
 		if a := m.vote.get(d.modelNode, s); m.lost.get(d.modelNode, s) == 0 {
-			m.requireAllowed(m.report(d.modelNode, b, s, a, m.proposal.get(a, s)))
+			m.requireModelAllows(m.report(d.modelNode, b, s, a, m.proposal.get(a, s)))
 		} else {
-			m.requireAllowed(m.reportLost(d.modelNode, b, s))
+			m.requireModelAllows(m.reportLost(d.modelNode, b, s))
 		}
 	}
 	m.reportNoVotesFrom(d, b, d.highestSlot+1)
@@ -99,7 +99,7 @@ func (m *Monitor) trackLeaderProgress(d *nodeTracker, b ballot) {
 	if !d.leadsOrCampaignsAt(b) {
 		err = m.stepDown(d.modelNode)
 	}
-	m.requireAllowed(err)
+	m.requireModelAllows(err)
 }
 
 func (m *Monitor) onProposal(b ballot, s slot, v value) {
@@ -112,7 +112,7 @@ func (m *Monitor) onProposal(b ballot, s slot, v value) {
 		}
 	}
 	quorum := m.nodesWithNoVoteAbove(b, s, adopted)
-	m.requireAllowed(m.propose(b, s, v, m.configAt(s), quorum, adopted))
+	m.requireModelAllows(m.propose(b, s, v, m.configAt(s), quorum, adopted))
 }
 
 // nodesWithNoVoteAbove returns the nodes that have told b's owner of no vote above ballot a in slot

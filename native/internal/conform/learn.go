@@ -8,13 +8,13 @@ func (m *Monitor) trackReplicaProgress(d *nodeTracker, sender node, cause *paxos
 	installed := false
 	for d.chosenPrefix < d.replica.Prefix() && !m.stopped {
 		d.chosenPrefix++
-		if a, v := d.entryInMemory(d.chosenPrefix); a == 0 {
+		if a, v := d.acceptedEntryInMemory(d.chosenPrefix); a == 0 {
 			installed = true // only a snapshot advances the prefix without the entry
-		} else if m.requireAllowed(m.learnChosenValue(d, a, v, sender, cause)) {
+		} else if m.requireModelAllows(m.learnChosenValue(d, a, v, sender, cause)) {
 			m.applyEntry(d, d.chosenPrefix, v)
 		}
-		m.trackSlot(d, d.chosenPrefix)
-		m.requireAllowed(m.discard(d.modelNode, d.chosenPrefix))
+		m.raiseHighestSlot(d, d.chosenPrefix)
+		m.requireModelAllows(m.discard(d.modelNode, d.chosenPrefix))
 	}
 	if installed {
 		m.checkLoadedConfigs(d)

@@ -49,8 +49,8 @@ type nodeTracker struct {
 	readArrivalTimes table2[ballot, round, time] // when each Read first arrived
 	leaseGrantedAt   map[ballot]time             // when the latest grant that was sent began
 
-	leaderVotesEnd   table1[ballot, slot] // the end of the leader's votes that have arrived
-	lastFollowerRead table1[ballot, read] // the latest read for which this node has vouched
+	leaderVotesEndSlot table1[ballot, slot] // the end of the leader's votes that have arrived
+	lastFollowerRead   table1[ballot, read] // the latest read for which this node has vouched
 }
 
 // Err returns the first step that the model has rejected, or nil.
@@ -78,9 +78,9 @@ func (m *Monitor) Steps() Steps {
 	return counts
 }
 
-// requireAllowed records the result of an action that the run has taken, and reports whether it was
-// allowed.
-func (m *Monitor) requireAllowed(err error) bool {
+// requireModelAllows records the result of an action that the run has taken, and reports whether it
+// was allowed.
+func (m *Monitor) requireModelAllows(err error) bool {
 	if err != nil && !m.stopped {
 		m.err = fmt.Errorf("the model rejects a step of node ID %d: %w", m.currentNode.nodeID, err)
 		m.stopped = true
@@ -112,8 +112,8 @@ func (m *Monitor) beginEvent(id paxos.DiskID, now time) *nodeTracker {
 	return m.currentNode
 }
 
-// trackSlot notes that d has state in slot s.
-func (m *Monitor) trackSlot(d *nodeTracker, s slot) {
+// raiseHighestSlot notes that d has state in slot s.
+func (m *Monitor) raiseHighestSlot(d *nodeTracker, s slot) {
 	d.highestSlot = max(d.highestSlot, s)
 	for slot(len(m.everySlot)) < s {
 		m.everySlot = append(m.everySlot, slot(len(m.everySlot))+1)
@@ -131,7 +131,7 @@ func (m *Monitor) Stepped(id, from paxos.DiskID, now paxos.Time, msg *paxos.Mess
 	case msg.Kind == paxos.Read:
 		m.onReadReceived(d, msg)
 	case msg.Kind == paxos.Voted:
-		d.leaderVotesEnd.set(msg.Ballot, max(d.leaderVotesEnd.get(msg.Ballot), msg.Span.Hi))
+		d.leaderVotesEndSlot.set(msg.Ballot, max(d.leaderVotesEndSlot.get(msg.Ballot), msg.Span.Hi))
 	case isLeaderTransfer(msg):
 		m.onLeaderTransfer(d, msg.Ballot)
 	case msg.Ballot != 0 && msg.Ballot == m.leading.get(d.modelNode):
@@ -155,7 +155,7 @@ func (m *Monitor) Drained(id paxos.DiskID, now paxos.Time, o *paxos.Output) {
 	}
 	for i := range o.Chosen {
 		if s := o.First + slot(i); !m.learned.get(s, hashEntry(&o.Chosen[i])) {
-			m.requireAllowed(
+			m.requireModelAllows(
 				fmt.Errorf("it executes a value in slot %d that no node has learned", s))
 		}
 	}
@@ -174,16 +174,16 @@ func (m *Monitor) Witnessed(id paxos.DiskID, votes [][]byte, promised ballot, re
 	entries := make([]paxos.Entry, 1+len(replies)/paxos.EntryHeaderBytes)
 	for _, row := range votes {
 		var rec paxos.Record
-		if _, err := paxos.DecodeRecord(row, &rec, entries); m.requireAllowed(err) {
+		if _, err := paxos.DecodeRecord(row, &rec, entries); m.requireModelAllows(err) {
 			m.onWriteDurable(d,
 				pendingWrite{0, rec.Ballot, rec.Span.Lo, hashEntry(&rec.Entries[0])})
 		}
 	}
-	m.requireAllowed(m.promise(d.modelNode, promised))
+	m.requireModelAllows(m.promise(d.modelNode, promised))
 	for len(replies) > 0 {
 		var msg paxos.Message
 		n, err := paxos.DecodeMessage(replies, &msg, entries)
-		if !m.requireAllowed(err) {
+		if !m.requireModelAllows(err) {
 			return
 		}
 		m.onSend(d, &msg)

@@ -12,14 +12,14 @@ func (m *Monitor) Read(id paxos.DiskID, k uint64) {
 	}
 	m.lastReadID++
 	d.pendingReads = append(d.pendingReads, m.lastReadID)
-	m.requireAllowed(m.beginRead(m.lastReadID, d.replica.Ballot(), round(k)))
+	m.requireModelAllows(m.beginRead(m.lastReadID, d.replica.Ballot(), round(k)))
 }
 
 func (m *Monitor) onReadSent(d *nodeTracker, b ballot, k round) {
 	if in := m.repliesByBallot.get(b); in != nil && k > m.asked.get(b) {
 		in.readRoundSentAt[k] = d.now
 	}
-	m.requireAllowed(m.ask(b, k))
+	m.requireModelAllows(m.ask(b, k))
 }
 
 // onReadReceived translates the arrival of a Read message. The acceptor decides now, although its
@@ -27,10 +27,11 @@ func (m *Monitor) onReadSent(d *nodeTracker, b ballot, k round) {
 // steps are harmless: no leader hears of them, and the grant counts as expired.
 func (m *Monitor) onReadReceived(d *nodeTracker, msg *paxos.Message) {
 	b, k := msg.Ballot, round(msg.Round)
-	if d.replica.Promised() > b || !m.requireAllowed(m.answer(d.modelNode, b, k)) || m.lease == 0 {
+	if d.replica.Promised() > b || !m.requireModelAllows(m.answer(d.modelNode, b, k)) ||
+		m.lease == 0 {
 		return
 	}
-	m.requireAllowed(m.grantLease(d.modelNode, b))
+	m.requireModelAllows(m.grantLease(d.modelNode, b))
 	if _, granted := d.leaseGrantedAt[b]; !granted {
 		d.leaseGrantedAt[b] = d.now - m.lease
 	}
@@ -42,7 +43,8 @@ func (m *Monitor) onReadReceived(d *nodeTracker, msg *paxos.Message) {
 // onReadOK translates a ReadOK message, from which on the leader may rely on the grant.
 func (m *Monitor) onReadOK(d *nodeTracker, b ballot, k round) {
 	if m.answered.get(d.modelNode, b) < k {
-		m.requireAllowed(m.answer(d.modelNode, b, k)) // a witness decides and replies in one step
+		// A witness decides and replies in one step.
+		m.requireModelAllows(m.answer(d.modelNode, b, k))
 	}
 	if began, granted := d.leaseGrantedAt[b]; granted {
 		d.leaseGrantedAt[b] = max(began, d.readArrivalTimes.get(b, k))
@@ -57,7 +59,7 @@ func (m *Monitor) joinBallot(d *nodeTracker, b ballot) bool {
 			delete(d.leaseGrantedAt, g)
 		}
 	}
-	return m.requireAllowed(m.join(d.modelNode, b))
+	return m.requireModelAllows(m.join(d.modelNode, b))
 }
 
 // onLeaderTransfer releases every grant that the model allows d to release.
@@ -75,7 +77,7 @@ func (m *Monitor) onReadConfirmed(d *nodeTracker, result paxos.Confirmed) {
 		!m.stopped {
 		// The driver must drop a read whose lease has run out.
 		if result.Refusal == paxos.Taken && d.now < result.Until {
-			m.requireAllowed(m.serveRead(d, d.pendingReads[0], result))
+			m.requireModelAllows(m.serveRead(d, d.pendingReads[0], result))
 		}
 		d.pendingReads = d.pendingReads[1:]
 	}

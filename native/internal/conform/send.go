@@ -14,14 +14,14 @@ func (m *Monitor) onSend(d *nodeTracker, msg *paxos.Message) {
 	case paxos.Accepted:
 		// The leader never counts a slot in its prefix again, so those need no step.
 		for s := max(msg.Span.Lo, m.prefix.get(b)+1); s < msg.Span.Hi && !m.stopped; s++ {
-			m.requireAllowed(m.acknowledge(d.modelNode, b, s))
+			m.requireModelAllows(m.acknowledge(d.modelNode, b, s))
 		}
 	case paxos.Accept, paxos.Chosen, paxos.Beat:
 		if senderOwnsBallot(msg) {
-			m.requireAllowed(m.announce(b, msg.Chosen))
+			m.requireModelAllows(m.announce(b, msg.Chosen))
 		}
 		if isLeaderTransfer(msg) {
-			m.requireAllowed(m.handOver(b))
+			m.requireModelAllows(m.handOver(b))
 		}
 	case paxos.Voted:
 		m.onLeaderVotesSent(msg)
@@ -55,7 +55,7 @@ func reportedVote(msg *paxos.Message, s slot) (ballot, value) {
 func (m *Monitor) onVoteReport(d *nodeTracker, msg *paxos.Message) {
 	for s := msg.Span.Lo; s < msg.Span.Hi && !m.stopped; s++ {
 		a, v := reportedVote(msg, s)
-		m.requireAllowed(m.testify(d.modelNode, s, a, v))
+		m.requireModelAllows(m.testify(d.modelNode, s, a, v))
 	}
 }
 
@@ -72,7 +72,7 @@ func (m *Monitor) onPromise(d *nodeTracker, msg *paxos.Message) {
 	}
 	for s := msg.Span.Lo; s < end && !m.stopped; s++ {
 		a, v := reportedVote(msg, s)
-		m.requireAllowed(m.report(d.modelNode, b, s, a, v))
+		m.requireModelAllows(m.report(d.modelNode, b, s, a, v))
 	}
 }
 
@@ -86,6 +86,6 @@ func (m *Monitor) firstSlotBeyondWindow(msg *paxos.Message) slot {
 // reportNoVotesFrom takes the action reportRest, unless an earlier part has already said as much.
 func (m *Monitor) reportNoVotesFrom(d *nodeTracker, b ballot, s slot) {
 	if !m.reportedEmpty(d.modelNode, b, s) {
-		m.requireAllowed(m.reportRest(d.modelNode, b, s))
+		m.requireModelAllows(m.reportRest(d.modelNode, b, s))
 	}
 }

@@ -5,9 +5,9 @@ import "github.com/synodlab/synod/core/paxos"
 // This file translates the decisions that a leader and one follower make without a third node.
 
 func (m *Monitor) onLeaderVotesSent(msg *paxos.Message) {
-	m.requireAllowed(m.announce(msg.Ballot, msg.Chosen))
+	m.requireModelAllows(m.announce(msg.Ballot, msg.Chosen))
 	for s := msg.Span.Lo; s < msg.Span.Hi && !m.stopped; s++ {
-		m.requireAllowed(m.share(msg.Ballot, s))
+		m.requireModelAllows(m.share(msg.Ballot, s))
 	}
 }
 
@@ -15,7 +15,7 @@ func (m *Monitor) onLeaderVotesSent(msg *paxos.Message) {
 // Drain.
 func (m *Monitor) learnFromLeaderVote(d *nodeTracker, b ballot, v value) error {
 	s, voters := d.chosenPrefix, d.modelNode.singleton()
-	if s < d.leaderVotesEnd.get(b) {
+	if s < d.leaderVotesEndSlot.get(b) {
 		voters |= m.owner(b).singleton()
 	}
 	return m.countPair(d.modelNode, b, s-1, s, v, m.configAt(s), voters)
@@ -29,8 +29,8 @@ func (m *Monitor) Vouched(id paxos.DiskID, b paxos.Ballot) {
 	}
 	m.lastReadID++
 	d.lastFollowerRead.set(b, m.lastReadID)
-	m.requireAllowed(m.beginFollowerRead(m.lastReadID, b))
-	m.requireAllowed(m.vouch(m.lastReadID, d.modelNode))
+	m.requireModelAllows(m.beginFollowerRead(m.lastReadID, b))
+	m.requireModelAllows(m.vouch(m.lastReadID, d.modelNode))
 }
 
 // ReadFor reports that Replica.ReadFor has just returned an index for the disk asker. The index is
@@ -45,6 +45,6 @@ func (m *Monitor) ReadFor(id, asker paxos.DiskID, vouched paxos.Ballot, index pa
 	if m.repliesByBallot.get(b) != nil {
 		prepared = m.nodesWithNoVoteAbove(b, s, 0)
 	}
-	m.requireAllowed(m.confirmPair(follower.lastFollowerRead.get(vouched), b, index, s,
+	m.requireModelAllows(m.confirmPair(follower.lastFollowerRead.get(vouched), b, index, s,
 		m.configAt(s), prepared, d.modelNode.singleton()|follower.modelNode.singleton()))
 }

@@ -6,25 +6,25 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// colorOwners assigns each ballot and command to a node, which determines its color. A ballot
+// colorAssigner assigns each ballot and command to a node, which determines its color. A ballot
 // belongs to the node at which its number first appears. If several proposers use the same number
 // (scenario E-30), a message with that number belongs to the one that sends or receives it. A
 // message without a ballot belongs to the node that issued its command. If it carries a list of
 // executed commands instead, the last of those is used.
-type colorOwners struct {
+type colorAssigner struct {
 	firstNodeByBallot map[int64]trace.Node
-	ballotClaims      map[ballotClaim]struct{}
+	ballotProposers   map[ballotNodePair]struct{}
 	commandIssuers    map[trace.Value]trace.Node
 	nodeCount         int
 }
 
-type ballotClaim struct {
+type ballotNodePair struct {
 	ballot int64
 	node   trace.Node
 }
 
 // observeRecord records the owners of the ballot and the command of r, if they are new.
-func (o *colorOwners) observeRecord(log *trace.Log, r *trace.Record, words *annotationIDs) {
+func (o *colorAssigner) observeRecord(log *trace.Log, r *trace.Record, words *annotationIDs) {
 	o.nodeCount = min(len(log.Nodes), trace.MaxNodes)
 	at := r.Node
 	// The ballot of an arriving or lost message came from its sender.
@@ -34,12 +34,12 @@ func (o *colorOwners) observeRecord(log *trace.Log, r *trace.Record, words *anno
 	if int(at) >= o.nodeCount {
 		return
 	}
-	w := noteUnrecognized
+	w := unrecognizedNote
 	if r.Kind == trace.Note {
 		w = words.kindOf(r.Note)
 	}
 	if r.Ballot != trace.NoNumber {
-		o.observeBallot(log, r.Ballot, at, w == noteBallotStarted || r.Kind == trace.Lead)
+		o.observeBallot(log, r.Ballot, at, w == ballotStartedNote || r.Kind == trace.Lead)
 	}
 	// The value of a violation is its explanation, not a command.
 	if _, known := o.commandIssuers[r.Value]; r.Value != 0 && !known && r.Kind != trace.Violation {
@@ -52,24 +52,24 @@ func (o *colorOwners) observeRecord(log *trace.Log, r *trace.Record, words *anno
 
 // observeBallot records that ballot appears at node n. claims is true if n starts a round or leads
 // with that ballot.
-func (o *colorOwners) observeBallot(log *trace.Log, ballot int64, n trace.Node, claims bool) {
+func (o *colorAssigner) observeBallot(log *trace.Log, ballot int64, n trace.Node, claims bool) {
 	if _, known := o.firstNodeByBallot[ballot]; !known {
 		if o.firstNodeByBallot == nil {
 			o.firstNodeByBallot = make(map[int64]trace.Node)
-			o.ballotClaims = make(map[ballotClaim]struct{})
+			o.ballotProposers = make(map[ballotNodePair]struct{})
 		}
 		n = o.nodeEncodedInBallot(log, ballot, n)
 		o.firstNodeByBallot[ballot] = n
 		claims = true
 	}
 	if claims {
-		o.ballotClaims[ballotClaim{ballot, n}] = struct{}{}
+		o.ballotProposers[ballotNodePair{ballot, n}] = struct{}{}
 	}
 }
 
 // nodeEncodedInBallot returns the node whose number is encoded in ballot. It returns n if the
 // ballot encodes no node number, or if the log has no such node.
-func (o *colorOwners) nodeEncodedInBallot(log *trace.Log, ballot int64, n trace.Node) trace.Node {
+func (o *colorAssigner) nodeEncodedInBallot(log *trace.Log, ballot int64, n trace.Node) trace.Node {
 	owner, parts := trace.OwnerOf(ballot)
 	if !parts {
 		return n
@@ -84,7 +84,7 @@ func (o *colorOwners) nodeEncodedInBallot(log *trace.Log, ballot int64, n trace.
 }
 
 // ownerAndHue returns the owner of the ballot or command of r, and the owner's hue.
-func (o *colorOwners) ownerAndHue(log *trace.Log, r *trace.Record) (owner, hue uint8) {
+func (o *colorAssigner) ownerAndHue(log *trace.Log, r *trace.Record) (owner, hue uint8) {
 	n, known := o.ballotOwner(r)
 	if !known && r.Ballot == trace.NoNumber {
 		command := r.Value
@@ -104,9 +104,9 @@ func (o *colorOwners) ownerAndHue(log *trace.Log, r *trace.Record) (owner, hue u
 	return uint8(n), 1 + uint8(n)%numHues
 }
 
-func (o *colorOwners) ballotOwner(r *trace.Record) (trace.Node, bool) {
+func (o *colorAssigner) ballotOwner(r *trace.Record) (trace.Node, bool) {
 	for _, n := range [...]trace.Node{r.From, r.To, r.Node} {
-		if _, mine := o.ballotClaims[ballotClaim{r.Ballot, n}]; mine {
+		if _, mine := o.ballotProposers[ballotNodePair{r.Ballot, n}]; mine {
 			return n, true
 		}
 	}
