@@ -41,7 +41,7 @@ func (r rack) awaitTrimming(node int) {
 	}
 }
 
-func TestDiskMachineRestartsWithoutSnapshotOrReplay(t *testing.T) {
+func TestOnDiskStateMachineRestartsWithoutSnapshotOrReplay(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 60)
 	require.EqualValues(t, 60, l.commits.Load(), "no-ops cause no commits")
@@ -56,7 +56,7 @@ func TestDiskMachineRestartsWithoutSnapshotOrReplay(t *testing.T) {
 }
 
 // The directory begins with a whole snapshot, so the steps include those of Restore.
-func TestDiskMachineSurvivesACrashAtEveryStep(t *testing.T) {
+func TestOnDiskStateMachineSurvivesACrashAtEveryStep(t *testing.T) {
 	t.Parallel()
 	const before, after = 10, 22
 	r := newRack(t, 1)
@@ -98,7 +98,7 @@ func TestDiskMachineSurvivesACrashAtEveryStep(t *testing.T) {
 	}
 }
 
-func TestFailedCommitAcknowledgesNothing(t *testing.T) {
+func TestCommandIsNotAcknowledgedIfTheDatabaseCommitFails(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 1)
 	g, err := r.open(1, r.disks[1].Mount(), l)
@@ -168,7 +168,7 @@ func TestOpenRefusesAStateMachineInconsistentWithTheDataDirectory(t *testing.T) 
 	require.Equal(t, 20, r.count(1, l))
 }
 
-func TestDiskMachineCatchesUpFromAPeer(t *testing.T) {
+func TestOnDiskStateMachineCatchesUpFromAPeer(t *testing.T) {
 	t.Parallel()
 	for _, loss := range []string{"nothing", "machine", "checkpoints", "everything"} {
 		t.Run(loss, func(t *testing.T) {

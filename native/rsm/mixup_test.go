@@ -34,7 +34,7 @@ func (r rack) recoverFrom(survivor *memfs.Disk) {
 	require.NoError(r.t, backup.Recover(r.t.Context(), *cfg, s))
 }
 
-func TestMigrationToADiskMachineDoesNotOverwriteAnotherNodesDatabase(t *testing.T) {
+func TestMovingStateToDiskDoesNotOverwriteAnotherNodesDatabase(t *testing.T) {
 	t.Parallel()
 	r := stoppedMemoryLedger(t)
 	_, foreign := stoppedLedger(t, 3)
@@ -58,7 +58,7 @@ func TestRepeatedRecoveryDoesNotOverwriteTheNewGroupsDatabase(t *testing.T) {
 	require.ErrorContains(t, err, "belongs to another data directory")
 }
 
-func TestRecoverySucceedsAfterAttemptsWithWrongDatabases(t *testing.T) {
+func TestRecoveryRefusesWrongDatabasesAndThenAcceptsTheRightOne(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 5)
 	stale := l.file
@@ -133,7 +133,7 @@ func TestGroupSurvivesTheLossOfUnsyncedCommitsOnAllNodes(t *testing.T) {
 	}
 }
 
-func TestForeignDatabaseIsRefusedAfterTheFirstCheckpoint(t *testing.T) {
+func TestAnotherNodesDatabaseIsRefusedAfterTheFirstCheckpoint(t *testing.T) {
 	t.Parallel()
 	_, foreign := stoppedLedger(t, 3)
 	for _, origin := range []string{"move", "recovery"} {

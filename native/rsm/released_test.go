@@ -34,7 +34,7 @@ func TestDataDirectoriesOfEarlierReleasesKeepTheirCommands(t *testing.T) {
 	})
 }
 
-func TestPinDataDirectories(t *testing.T) {
+func TestPinReleaseWritesDataDirectoryFixtures(t *testing.T) {
 	commit, c, commands := testenv.Pinning(t), newCluster(t, 3), releasedCommands()
 	c.start(1, 2, 3)
 	for _, command := range commands[:len(commands)-1] {

@@ -47,8 +47,8 @@ type Group struct {
 	server       *nodeServer // nil if the node opens no port
 	closeOnce    func() error
 
-	closingCtx context.Context // done when Close is called, or when the node stops by itself
-	beginClose context.CancelFunc
+	closingCtx       context.Context // done when Close is called, or when the node stops by itself
+	cancelClosingCtx context.CancelFunc
 }
 
 type engineHandle = engine.Handle
@@ -90,7 +90,7 @@ func openGroup(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 	}
 	g.engineHandle = g.engine.Handle()
 	g.closeOnce = sync.OnceValue(g.stop)
-	g.closingCtx, g.beginClose = context.WithCancel(g.engine.Context())
+	g.closingCtx, g.cancelClosingCtx = context.WithCancel(g.engine.Context())
 	g.engine.Run()
 	g.server.serve(g.engine, cfg)
 	if s := g.engine.Status(); g.server == nil && max(s.Prepare, s.Accept) > 1 {
@@ -177,7 +177,7 @@ func (g *Group) Done() <-chan struct{} { return g.engine.Done() }
 func (g *Group) Close() error { return g.closeOnce() }
 
 func (g *Group) stop() error {
-	g.beginClose()
+	g.cancelClosingCtx()
 	for _, wait := range [...]func(context.Context){g.engine.HandOver, g.engine.AwaitIdle} {
 		ctx, cancel := context.WithTimeout(context.Background(), g.cfg.ScaleTimeout(time.Second))
 		wait(ctx)

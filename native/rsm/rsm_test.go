@@ -214,7 +214,7 @@ var errUnreadable = errors.New("unknown version")
 
 func (*unreadable) Restore(io.Reader) error { return errUnreadable }
 
-func TestOpenReturnsTheErrorOfRestoreAndLosesNothing(t *testing.T) {
+func TestOpenReportsAFailedSnapshotRestoreAndLosesNoData(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.start(1)

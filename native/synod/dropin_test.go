@@ -100,7 +100,7 @@ func TestNodeListensOnEveryKindOfAddress(t *testing.T) {
 	}
 }
 
-func TestProxyThatOffersBothProtocolsGetsHTTP2ForEveryPath(t *testing.T) {
+func TestTLSClientPortServesEveryPathOverHTTP2(t *testing.T) {
 	t.Parallel()
 	c := newCertified(t)
 	c.start(1, append(c.with("node-1"), "--peers", "1="+c.places[0].peer)...)

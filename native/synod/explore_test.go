@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-func TestExplorePrintsAViolationAsARunnableScenario(t *testing.T) {
+func TestModelCheckerPrintsAViolationAsARunnableScenario(t *testing.T) {
 	t.Parallel()
 	half := file(t, `protocol textbook quorum=2
 acceptors A1..A4
@@ -72,7 +72,7 @@ expect safe
 	}
 }
 
-func TestExploreReportsSymmetryReduction(t *testing.T) {
+func TestModelCheckerReportsSymmetryReduction(t *testing.T) {
 	t.Parallel()
 	bare := `protocol paxos
 proposers P1 P2
@@ -130,7 +130,7 @@ func TestModelCheckerCanStartMidwayThroughAScenario(t *testing.T) {
 	require.Contains(t, log, "the run has already gone wrong")
 }
 
-func TestExploreSucceedsOnlyIfEverySearchFinishes(t *testing.T) {
+func TestModelCheckerSucceedsOnlyIfEverySearchFinishes(t *testing.T) {
 	t.Parallel()
 	out, log, code := run(t, "explore", "--from", "-1", "K-02")
 	require.Zero(t, code, log)

@@ -240,7 +240,7 @@ func TestFlagsAndOutputFieldsOfEarlierReleasesStillExist(t *testing.T) {
 	}
 }
 
-func TestPinFields(t *testing.T) {
+func TestPinReleaseWritesItsFlagAndOutputFieldNames(t *testing.T) {
 	commit, all := testenv.Pinning(t), fields{}
 	all.ofFlags(rootCommand(), false)
 	all.ofCommands(t)

@@ -101,7 +101,7 @@ func TestSizeLimitAloneDoesNotRaiseAnExistingClustersFeatureLevel(t *testing.T) 
 	require.NotContains(t, c.nodes[0].log.String(), "uses a feature level")
 }
 
-func TestCommandsAcceptEveryAddressThatANodeServes(t *testing.T) {
+func TestAdminCommandsConnectOverUnixSocketsWithOrWithoutTLS(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	dir, err := os.MkdirTemp("", "s") // the path of a socket must be short

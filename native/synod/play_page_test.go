@@ -61,7 +61,7 @@ func TestNodesRestartedFromTheWebUIKeepTheirData(t *testing.T) {
 	}
 }
 
-func TestProductionNodeHasNoWebControlsAndHidesValues(t *testing.T) {
+func TestProductionWebUICannotStopNodesOrShowStoredValues(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()

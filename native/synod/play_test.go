@@ -217,7 +217,7 @@ func (p *playProcess) awaitValue(t *testing.T, key, value string) {
 	}, waitLimit, 50*time.Millisecond)
 }
 
-func TestDemoClusterFromAnOlderReleaseHasThreeNodes(t *testing.T) {
+func TestDemoClusterWithNoStoredSizeIsAssumedToHaveThreeNodes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "node2"), 0o700))

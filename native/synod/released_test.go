@@ -126,7 +126,7 @@ func TestScenarioAndTraceLinksOfEarlierReleasesStillOpen(t *testing.T) {
 	})
 }
 
-func TestPinLinks(t *testing.T) {
+func TestPinReleaseWritesScenarioURLFixtures(t *testing.T) {
 	commit, links := testenv.Pinning(t), ""
 	for _, id := range []string{"K-15", "B-34", "B-44"} {
 		links += outputOf(t, "", "link", id)
@@ -134,7 +134,7 @@ func TestPinLinks(t *testing.T) {
 	testenv.WriteFile(t, releasedFile(commit, "links.txt"), []byte(links))
 }
 
-func TestPinNodeFiles(t *testing.T) {
+func TestPinReleaseWritesDataDirectoryAndRecordingFixtures(t *testing.T) {
 	commit := testenv.Pinning(t)
 	// Unlike the test binary, this program knows its commit, and names it in its recordings.
 	program := os.Getenv("SYNOD_COMMAND")

@@ -95,8 +95,9 @@ func TestReplayOfARecordedRunIsDeterministic(t *testing.T) {
 	require.Len(t, seen, len(files), "every run is another")
 }
 
-// TestRecordingOfAReleasedNodeIsReplayed replays a recording made by the oldest supported release.
-func TestRecordingOfAReleasedNodeIsReplayed(t *testing.T) {
+// TestRecordingFromTheOldestSupportedReleaseIsReplayed replays a recording made by the oldest
+// supported release.
+func TestRecordingFromTheOldestSupportedReleaseIsReplayed(t *testing.T) {
 	t.Parallel()
 	packed, err := os.Open("../node/testdata/released/recording.gz")
 	require.NoError(t, err)

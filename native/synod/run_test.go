@@ -128,7 +128,7 @@ func TestScenarioReportShowsMeasuredValuesAndSkippedSteps(t *testing.T) {
 	}
 }
 
-func TestProtocolOverrideReportsUnsupportedSteps(t *testing.T) {
+func TestScenarioRunWithAnotherProtocolReportsSkippedSteps(t *testing.T) {
 	t.Parallel()
 	out, _, code := run(t, "run", "--protocol", "multi-paxos", file(t, whoops))
 	require.Zero(t, code)

@@ -159,7 +159,7 @@ func TestUnreachableClientAddressIsReported(t *testing.T) {
 	}
 }
 
-func TestNodesRestartWithoutPeersFlagAndNameMissingPeers(t *testing.T) {
+func TestNodesRestartedWithoutThePeersFlagUseStoredAddresses(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()

@@ -35,7 +35,7 @@ func TestScenarioLinkIsReadFromAnArgumentAFileOrStdin(t *testing.T) {
 	}
 }
 
-func TestShortLinkOpensTheScenarioThatItNames(t *testing.T) {
+func TestURLWithAScenarioIDOpensThatScenario(t *testing.T) {
 	t.Parallel()
 	want, _, code := run(t, "show", "L-08")
 	require.Zero(t, code)
@@ -58,7 +58,7 @@ func TestTruncatedScenarioURLIsRejected(t *testing.T) {
 	}
 }
 
-func TestLinkWithADifferentTraceHashCausesAWarning(t *testing.T) {
+func TestRunWarnsIfItsTraceDiffersFromTheHashInTheURL(t *testing.T) {
 	t.Parallel()
 	link, _, _ := run(t, "link", file(t, whoops))
 	link = strings.TrimSpace(link)

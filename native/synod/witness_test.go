@@ -131,7 +131,7 @@ func soakWitnessed(t *testing.T) *witnessCluster {
 	return c
 }
 
-func TestNodeBehindTheWitnessLogWaitsAndReportsIt(t *testing.T) {
+func TestNodeTooFarBehindTheWitnessReportsWaitingForItsPeer(t *testing.T) {
 	c := soakWitnessed(t)
 	serves := c.writeOn()
 	c.kill(2)
@@ -202,7 +202,7 @@ func TestWipedWitnessHasNoVoteUntilItIsAddedAgain(t *testing.T) {
 	})
 }
 
-func TestOneNodeKeepsServingWhicheverLinkIsCut(t *testing.T) {
+func TestTwoNodeClusterStaysAvailableWhicheverLinkIsCut(t *testing.T) {
 	c := soakWitnessed(t)
 	serves := c.writeOn()
 	takesWrites := func(node int) bool {

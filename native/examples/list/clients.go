@@ -16,7 +16,7 @@ import (
 
 func init() {
 	http.HandleFunc("POST /append/{client}/{seq}", serveAppend)
-	http.HandleFunc("GET /first/{count}", serveFirstLines)
+	http.HandleFunc("GET /first/{count}", serveListPrefix)
 }
 
 // serveAppend proposes the request body as a new line, and waits for the outcome.
@@ -33,12 +33,12 @@ func serveAppend(w http.ResponseWriter, r *http.Request) {
 	slot, refusal := replica.Propose(&e)
 	if refusal != paxos.Taken {
 		defer mu.Unlock()
-		replyWithRefusal(w, r, refusal)
+		replyProposalRefused(w, r, refusal)
 		return
 	}
 	done := make(chan paxos.Outcome, 1)
 	waitersBySlot[slot] = done
-	drainReplica()
+	processReplicaOutput()
 	mu.Unlock()
 	select {
 	case outcome := <-done:
@@ -50,9 +50,9 @@ func serveAppend(w http.ResponseWriter, r *http.Request) {
 	http.Error(w, "the command may not have been chosen; retry it", http.StatusServiceUnavailable)
 }
 
-// replyWithRefusal responds to a refused proposal. It redirects the client to the leader if there
-// is one. The caller must hold mu.
-func replyWithRefusal(w http.ResponseWriter, r *http.Request, why paxos.Refusal) {
+// replyProposalRefused responds to a refused proposal. It redirects the client to the leader if
+// there is one. The caller must hold mu.
+func replyProposalRefused(w http.ResponseWriter, r *http.Request, why paxos.Refusal) {
 	switch {
 	case why == paxos.NotLeader && replica.Led():
 		http.Redirect(w, r, "http://"+peerAddresses[replica.Leader()]+r.URL.Path,
@@ -64,10 +64,10 @@ func replyWithRefusal(w http.ResponseWriter, r *http.Request, why paxos.Refusal)
 	}
 }
 
-// serveFirstLines returns the first count lines of the list. Those lines never change, so any node
+// serveListPrefix returns the first count lines of the list. Those lines never change, so any node
 // that has them can answer from its own state. Reading the whole list linearizably would require
 // replica.Read.
-func serveFirstLines(w http.ResponseWriter, r *http.Request) {
+func serveListPrefix(w http.ResponseWriter, r *http.Request) {
 	mu.Lock()
 	lines := replicatedList.Lines
 	mu.Unlock()

@@ -10,16 +10,16 @@ import (
 )
 
 // This file is the driver, which connects the replica to the disk, the network and the state
-// machine. The replica does no I/O itself: after every input, drainReplica carries out
+// machine. The replica does no I/O itself: after every input, processReplicaOutput carries out
 // the work that the replica requests.
 
 // replicaLimits must be the same on all nodes, and must never change once the cluster exists.
 var replicaLimits = paxos.Limits{
 	Window: 64, EntryBytes: 1024, WindowBytes: 1 << 16, BatchEntries: 16, BatchBytes: 1 << 14}
 
-// listMachine is the replicated state machine. Each client sends one command at a time and numbers
-// its commands from 1, which lets the machine detect duplicates.
-type listMachine struct {
+// listStateMachine is the replicated state machine. Each client sends one command at a time and
+// numbers its commands from 1, which lets the machine detect duplicates.
+type listStateMachine struct {
 	Lines [][]byte
 	Last  map[uint64]uint64 // the last executed sequence number of each client
 }
@@ -30,7 +30,7 @@ var (
 	replica        *paxos.Replica
 	settledConfig  paxos.Era // the newest configuration that no longer needs the earlier voters
 	logFileName    string
-	replicatedList = listMachine{Last: map[uint64]uint64{}}
+	replicatedList = listStateMachine{Last: map[uint64]uint64{}}
 	waitersBySlot  = map[paxos.Slot]chan paxos.Outcome{} // clients that await the outcome of a slot
 	startTime      = time.Now()
 )
@@ -39,7 +39,7 @@ func now() paxos.Time { return paxos.Time(time.Since(startTime)) }
 
 // decodeRecord decodes a log record. For a snapshot record, it also decodes the state machine that
 // is stored after the record.
-func decodeRecord(b []byte) (rec paxos.Record, m listMachine, err error) {
+func decodeRecord(b []byte) (rec paxos.Record, m listStateMachine, err error) {
 	n, err := paxos.DecodeRecord(b, &rec, make([]paxos.Entry, replicaLimits.BatchEntries))
 	if err == nil && rec.Kind == paxos.Snapshot {
 		err = json.Unmarshal(b[n:], &m)
@@ -62,21 +62,21 @@ func startReplica(c *paxos.Config, records [][]byte) {
 		applyChosen(replica.Drain())
 	}
 	replica.Start(now())
-	drainReplica()
+	processReplicaOutput()
 }
 
 // handleMessage passes a message from a peer to the replica.
 func handleMessage(m *paxos.Message) {
 	if replica.Receive(now(), m) { // the window was full, and draining may make space
-		drainReplica()
+		processReplicaOutput()
 		replica.Receive(now(), m)
 	}
-	drainReplica()
+	processReplicaOutput()
 }
 
-// drainReplica carries out the replica's output until none is left. It sends messages, executes
-// chosen entries, notifies waiting clients and writes records to the log.
-func drainReplica() {
+// processReplicaOutput carries out the replica's output until none is left. It sends messages,
+// executes chosen entries, notifies waiting clients and writes records to the log.
+func processReplicaOutput() {
 	for more := true; more; {
 		out := replica.Drain() // valid only until the next Drain, so copy any data that you keep
 		for _, m := range out.Send {

@@ -61,7 +61,7 @@ func main() {
 	for range time.Tick(10 * time.Millisecond) { // a driver could also sleep until Output.WakeAt
 		mu.Lock()
 		replica.Tick(now())
-		drainReplica()
+		processReplicaOutput()
 		mu.Unlock()
 	}
 }

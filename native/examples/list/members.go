@@ -31,9 +31,9 @@ func serveSetVoters(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	} else if newest := replica.Era(); newest.Members != wanted {
 		_, refusal := replica.Reconfigure(newest.Era, &wanted)
-		drainReplica()
+		processReplicaOutput()
 		// Ask for a retry even if the proposal was taken, as it may be lost.
-		replyWithRefusal(w, r, refusal)
+		replyProposalRefused(w, r, refusal)
 	} else if settledConfig < newest.Era {
 		http.Error(w, "the change is chosen but not yet settled", http.StatusServiceUnavailable)
 	}

@@ -70,6 +70,6 @@ func installSnapshot(b []byte) error {
 	}
 	replicatedList = m
 	compactLog() // make the snapshot durable before sending any message that depends on it
-	drainReplica()
+	processReplicaOutput()
 	return nil
 }

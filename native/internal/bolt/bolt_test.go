@@ -165,7 +165,7 @@ func TestDamagedFileIsAnError(t *testing.T) {
 			return b
 		}},
 		"keys astray": {"out of order", func(b []byte) []byte {
-			b[leaf+elementBytes*int(littleEndian.Uint16(b[leaf-6:]))] = 'x' // the first key
+			b[leaf+pageElementBytes*int(littleEndian.Uint16(b[leaf-6:]))] = 'x' // the first key
 			return b
 		}},
 		"long page": {"past the end of the file", func(b []byte) []byte {
@@ -210,7 +210,7 @@ func TestKeysMustAscend(t *testing.T) {
 	}}})
 	require.NoError(t, err)
 	_, err = f.WriteTo(&bytes.Buffer{})
-	require.ErrorIs(t, err, errBucketsChanged)
+	require.ErrorIs(t, err, errChangedSinceLayout)
 }
 
 // FuzzOpen reads arbitrary files. It repairs the meta pages first, because nearly every mutation

@@ -10,7 +10,7 @@ var littleEndian = binary.LittleEndian
 const (
 	pageBytes         = 4096 // page size of the files that this package writes
 	pageHeaderBytes   = 16
-	elementBytes      = 16
+	pageElementBytes  = 16
 	bucketHeaderBytes = 16
 
 	branchPageKind   = 1

@@ -106,14 +106,14 @@ func (d *DB) checkPage(p *page) error {
 	if p.kind != leafPageKind && p.kind != branchPageKind {
 		return d.damageError(p.number, "it is neither branch nor leaf")
 	}
-	if pageHeaderBytes+elementBytes*p.elementCount > len(p.data) {
+	if pageHeaderBytes+pageElementBytes*p.elementCount > len(p.data) {
 		return d.damageError(p.number, "its elements do not fit into it")
 	}
 	return nil
 }
 
 func (p *page) elementAt(i int) []byte {
-	return p.data[pageHeaderBytes+elementBytes*i:][:elementBytes]
+	return p.data[pageHeaderBytes+pageElementBytes*i:][:pageElementBytes]
 }
 
 // keyValueAt returns the i-th key-value pair of a leaf page, and the offset at which the pair ends.
@@ -123,8 +123,8 @@ func (p *page) keyValueAt(i, from int) (flags uint32, key, value []byte, end int
 	e := p.elementAt(i)
 	field := func(at int) uint64 { return uint64(littleEndian.Uint32(e[at:])) }
 	at, k, v := field(4), field(8), field(12)
-	start := uint64(pageHeaderBytes+elementBytes*i) + at
-	if k == 0 || start < uint64(max(from, pageHeaderBytes+elementBytes*p.elementCount)) ||
+	start := uint64(pageHeaderBytes+pageElementBytes*i) + at
+	if k == 0 || start < uint64(max(from, pageHeaderBytes+pageElementBytes*p.elementCount)) ||
 		start+k+v > uint64(len(p.data)) {
 		return 0, nil, nil, 0
 	}

@@ -34,14 +34,14 @@ func NewFile(buckets []Bucket) (*File, error) {
 // Bytes returns the size of the file.
 func (f *File) Bytes() int64 { return int64(f.meta.pageCount) * pageBytes }
 
-var errBucketsChanged = errors.New("bolt: the buckets have changed since the file was laid out")
+var errChangedSinceLayout = errors.New("bolt: the buckets have changed since the file was laid out")
 
 // WriteTo writes the whole file. It holds one page of each level of a tree in memory.
 func (f *File) WriteTo(to io.Writer) (int64, error) {
 	w := pageWriter{out: to, meta: f.meta}
 	err := w.writeFile(f)
 	if err == nil && (w.rootPage != f.meta.rootPage || w.nextPage != f.meta.pageCount) {
-		err = errBucketsChanged
+		err = errChangedSinceLayout
 	}
 	return int64(w.nextPage) * pageBytes, err
 }
@@ -143,7 +143,7 @@ func (t *treeWriter) addElement(at int, e pageElement, key, value []byte) error 
 		t.levels = append(t.levels, treeLevel{})
 	}
 	l := &t.levels[at]
-	bytes := pageHeaderBytes + elementBytes*(len(l.pendingElements)+1) + len(l.keyValueData) +
+	bytes := pageHeaderBytes + pageElementBytes*(len(l.pendingElements)+1) + len(l.keyValueData) +
 		len(key) + len(value)
 	if n := len(l.pendingElements); bytes > pageBytes && n > 0 {
 		// bbolt cannot delete from a branch with fewer than two children. Move the last element of
@@ -171,7 +171,7 @@ func (t *treeWriter) flushPage(at, n int) error {
 	}
 	b, offset := t.buf[:0], 0
 	for i, e := range l.pendingElements[:n] {
-		to := uint32(elementBytes*(n-i) + offset) // from the element to its key
+		to := uint32(pageElementBytes*(n-i) + offset) // from the element to its key
 		if at > 0 {
 			b = littleEndian.AppendUint32(littleEndian.AppendUint32(b, to), uint32(e.keyLen))
 			b = littleEndian.AppendUint64(b, e.childPage)

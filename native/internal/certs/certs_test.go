@@ -45,7 +45,7 @@ func (p place) open(name string, log io.Writer) *Keeper {
 	return k
 }
 
-func TestCertificateBelongsToOneNode(t *testing.T) {
+func TestCertificateIsValidOnlyForTheNodeItNames(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	for i, cluster := range []string{"demo", "a b/c?%:é", strings.Repeat("x", 64)} {

@@ -151,33 +151,33 @@ func (l *tlsListener) negotiateTLS(c net.Conn) (net.Conn, error) {
 // puts back bytes that were read to detect the protocol.
 func WithPrefix(c net.Conn, first []byte) net.Conn {
 	if secure, ok := c.(*tls.Conn); ok {
-		return &prefixedTLSConn{prefixedConn{c, first}, secure}
+		return &peekedTLSConn{peekedConn{c, first}, secure}
 	}
-	return &prefixedConn{c, first}
+	return &peekedConn{c, first}
 }
 
-type prefixedTLSConn struct {
-	prefixedConn
+type peekedTLSConn struct {
+	peekedConn
 	tlsConn *tls.Conn
 }
 
 // ConnectionState returns the TLS state, which http.Server uses to set Request.TLS.
-func (b *prefixedTLSConn) ConnectionState() tls.ConnectionState {
+func (b *peekedTLSConn) ConnectionState() tls.ConnectionState {
 	return b.tlsConn.ConnectionState()
 }
 
-type prefixedConn struct {
+type peekedConn struct {
 	net.Conn
-	prefix []byte
+	peekedBytes []byte
 }
 
 // Read implements net.Conn.
-func (b *prefixedConn) Read(p []byte) (int, error) {
-	if len(b.prefix) == 0 {
+func (b *peekedConn) Read(p []byte) (int, error) {
+	if len(b.peekedBytes) == 0 {
 		return b.Conn.Read(p)
 	}
-	n := copy(p, b.prefix)
-	b.prefix = b.prefix[n:]
+	n := copy(p, b.peekedBytes)
+	b.peekedBytes = b.peekedBytes[n:]
 	return n, nil
 }
 

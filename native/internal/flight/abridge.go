@@ -7,8 +7,8 @@ import (
 	"sort"
 )
 
-// maxAbridgedEvents is an upper bound on the number of events that fit into a playground link.
-const maxAbridgedEvents = 4096
+// maxEventsInShareURL is an upper bound on the number of events that fit into a playground link.
+const maxEventsInShareURL = 4096
 
 // Abridge returns part of the trace as JSON lines. It includes as many events as the callback fits
 // accepts. Election and fault events are selected first, starting with the newest. Next come the
@@ -36,7 +36,7 @@ func (t *Trace) Abridge(fits func(lines []byte) bool) (lines []byte, missing int
 		}
 		return lines, missing
 	}
-	return first(sort.Search(min(len(ranked), maxAbridgedEvents), func(n int) bool {
+	return first(sort.Search(min(len(ranked), maxEventsInShareURL), func(n int) bool {
 		lines, _ := first(n + 1)
 		return !fits(lines)
 	}))

@@ -65,14 +65,14 @@ func (r *Recording) Add(name string, b []byte) {
 	case t == Events:
 		r.Events = append(r.Events, b[:bytes.LastIndexByte(b, '\n')+1]...)
 	default:
-		r.Inputs = append(r.Inputs, trimIncompleteInput(b)...)
+		r.Inputs = append(r.Inputs, trimPartialInputEvent(b)...)
 	}
 }
 
-// trimIncompleteInput returns the longest prefix of b that consists of complete input events. Each
-// event starts with its kind and its length. A kind is never 0, so a zero byte marks a block that
-// was never written.
-func trimIncompleteInput(b []byte) []byte {
+// trimPartialInputEvent returns the longest prefix of b that consists of complete input events.
+// Each event starts with its kind and its length. A kind is never 0, so a zero byte marks a block
+// that was never written.
+func trimPartialInputEvent(b []byte) []byte {
 	const header = 5
 	rest := b
 	for len(rest) >= header && rest[0] != 0 {

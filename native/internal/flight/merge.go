@@ -86,7 +86,7 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 	if span > 0 {
 		since = max(end.Add(-span).Sub(t.Began).Microseconds(), 0)
 	}
-	t.pruneRecords(since)
+	t.pruneOldAndUnpaired(since)
 	if n := len(t.Log.Records); n > 0 {
 		// Mention the nodes without a recording, which would otherwise seem idle.
 		for _, name := range t.Log.Nodes[len(t.Nodes):] {
@@ -169,11 +169,11 @@ func (t *Trace) newNoteRecord(at int64, text string) trace.Record {
 	return x
 }
 
-// pruneRecords drops the records that are older than since. It also handles messages for which only
-// the send or only the delivery was recorded. An undelivered message is shown as lost if it belongs
-// to an election, or if its receiver was down or suspected that the sender was down. Other such
-// messages are dropped, because a busy node may simply not have recorded them.
-func (t *Trace) pruneRecords(since int64) {
+// pruneOldAndUnpaired drops the records that are older than since. It also handles messages for
+// which only the send or only the delivery was recorded. An undelivered message is shown as lost if
+// it belongs to an election, or if its receiver was down or suspected that the sender was down.
+// Other such messages are dropped, because a busy node may simply not have recorded them.
+func (t *Trace) pruneOldAndUnpaired(since int64) {
 	l := t.Log
 	arrived := make([]bool, len(l.Records)+1) // indexed by the Cause value that refers to the send
 	for _, x := range l.Records {

@@ -73,7 +73,7 @@ func TestRemovedFileStaysOpen(t *testing.T) {
 	require.ErrorIs(t, err, fs.ErrNotExist)
 }
 
-func TestLastWriteLookupExcludesBlocksOverwrittenLater(t *testing.T) {
+func TestEachBlockRemembersTheDataItsLastWriteReplaced(t *testing.T) {
 	d, f := twoBlocks(t)
 	write(t, f, BlockBytes, []byte("b"))
 	_, old := d.LastWrite("log", 0)

@@ -20,7 +20,7 @@ import (
 
 // Disk is a simulated disk that holds one directory. It is safe for concurrent use.
 type Disk struct {
-	stallMu sync.RWMutex // read-locked by every change, and write-locked by Stall
+	writeStallMu sync.RWMutex // read-locked by every change, and write-locked by Stall
 
 	mu            sync.Mutex
 	capacityBytes int64
@@ -74,8 +74,8 @@ func (d *Disk) usedBytes() (bytes int64) {
 
 // Stall makes every change block until resume is called. Calling resume again does nothing.
 func (d *Disk) Stall() (resume func()) {
-	d.stallMu.Lock()
-	return sync.OnceFunc(d.stallMu.Unlock)
+	d.writeStallMu.Lock()
+	return sync.OnceFunc(d.writeStallMu.Unlock)
 }
 
 // Copy returns a disk with the same contents, including what is not durable yet.
@@ -207,8 +207,8 @@ func (p *FS) Changes() int {
 // mutateDisk runs f with the disk locked, unless the process is dead.
 func (p *FS) mutateDisk(f func(*Disk) error) error {
 	d := p.disk
-	d.stallMu.RLock()
-	defer d.stallMu.RUnlock()
+	d.writeStallMu.RLock()
+	defer d.writeStallMu.RUnlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if p.mutationCount++; p.mutationCount == p.killAtMutation && !p.processKilled {

@@ -11,15 +11,15 @@ import (
 
 // rawIO holds the state for making raw read and write system calls on one connection.
 type rawIO struct {
-	rawConn             syscall.RawConn // nil if the connection is not TCP
-	readMu              sync.Mutex
-	readCall, writeCall syscallState
+	rawConn               syscall.RawConn // nil if the connection is not TCP
+	readMu                sync.Mutex
+	readState, writeState syscallState
 }
 
 // syscallState holds the arguments and results of a system call, so that each call does not have to
 // allocate a closure.
 type syscallState struct {
-	invoke           func(fd uintptr) (done bool)
+	rawConnCallback  func(fd uintptr) (done bool)
 	buf              []byte
 	bytesTransferred int
 	err              error
@@ -27,16 +27,16 @@ type syscallState struct {
 
 func (c *rawIO) init(raw syscall.RawConn) {
 	c.rawConn = raw
-	c.readCall.invoke = func(fd uintptr) bool {
+	c.readState.rawConnCallback = func(fd uintptr) bool {
 		for {
-			c.readCall.bytesTransferred, c.readCall.err = sysRead(fd, c.readCall.buf)
-			if c.readCall.err != syscall.EINTR {
-				return c.readCall.err != syscall.EAGAIN
+			c.readState.bytesTransferred, c.readState.err = sysRead(fd, c.readState.buf)
+			if c.readState.err != syscall.EINTR {
+				return c.readState.err != syscall.EAGAIN
 			}
 		}
 	}
-	c.writeCall.invoke = func(fd uintptr) bool {
-		c.writeCall.bytesTransferred, c.writeCall.err = sysWrite(fd, c.writeCall.buf)
+	c.writeState.rawConnCallback = func(fd uintptr) bool {
+		c.writeState.bytesTransferred, c.writeState.err = sysWrite(fd, c.writeState.buf)
 		return true
 	}
 }
@@ -48,19 +48,19 @@ func (c *tryWriteConn) Read(b []byte) (int, error) {
 	}
 	c.readMu.Lock()
 	defer c.readMu.Unlock()
-	c.readCall.buf = b
-	err := c.rawConn.Read(c.readCall.invoke)
-	c.readCall.buf = nil
+	c.readState.buf = b
+	err := c.rawConn.Read(c.readState.rawConnCallback)
+	c.readState.buf = nil
 	switch {
 	case err != nil:
 		// Strip the "raw-read" operation from the error, because net/http only recognizes "read".
 		err = errors.Unwrap(err)
-	case c.readCall.err != nil:
-		err = os.NewSyscallError("read", c.readCall.err)
-	case c.readCall.bytesTransferred == 0:
+	case c.readState.err != nil:
+		err = os.NewSyscallError("read", c.readState.err)
+	case c.readState.bytesTransferred == 0:
 		return 0, io.EOF
 	default:
-		return c.readCall.bytesTransferred, nil
+		return c.readState.bytesTransferred, nil
 	}
 	return 0, &net.OpError{Op: "read", Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(),
 		Err: err}
@@ -71,11 +71,11 @@ func (c *tryWriteConn) TryWrite(b []byte) int {
 	if c.rawConn == nil || len(b) == 0 {
 		return 0
 	}
-	c.writeCall.buf = b
-	err := c.rawConn.Write(c.writeCall.invoke)
-	c.writeCall.buf = nil
-	if err != nil || c.writeCall.err != nil {
+	c.writeState.buf = b
+	err := c.rawConn.Write(c.writeState.rawConnCallback)
+	c.writeState.buf = nil
+	if err != nil || c.writeState.err != nil {
 		return 0
 	}
-	return c.writeCall.bytesTransferred
+	return c.writeState.bytesTransferred
 }

@@ -37,14 +37,14 @@ func TestVoteSharingHalvesTheLatencyOfDistantFollowers(t *testing.T) {
 	assert.Less(t, after.Read[1], before.Read[1]+2*time.Millisecond)
 }
 
-func TestVoteSharingDelaysLeaderReadsByLessThanASync(t *testing.T) {
+func TestVoteSharingDelaysLeaderReadsByLessThanOneFsync(t *testing.T) {
 	l := sim.Layout{RoundTrip: 80 * time.Millisecond, DiskTime: 10 * time.Millisecond,
 		Clients: []paxos.NodeID{1, 2, 3}}
 	before, after, _ := comparePairs(t, l)
 	assert.Less(t, after.Read[1], before.Read[1]+l.DiskTime)
 }
 
-func TestVoteSharingCostsNothingIfOnlyTheLeaderHasClients(t *testing.T) {
+func TestVoteSharingIsOffIfOnlyTheLeaderHasClients(t *testing.T) {
 	_, _, shared := comparePairs(t,
 		sim.Layout{RoundTrip: 80 * time.Millisecond, Clients: []paxos.NodeID{1}})
 	assert.Zero(t, shared)

@@ -29,27 +29,28 @@ func Run(seed uint64, o sim.Options) *sim.Result {
 
 // kvWorkload implements sim.Writer.
 type kvWorkload struct {
-	world              *sim.World
-	linearizability    *sim.Ledger
-	historyRetention   time.Duration // how long nodes retain old revisions; 0 means forever
-	sendsLargeRequests bool          // some requests are too large for one log entry
+	world                  *sim.World
+	linearizabilityChecker *sim.Ledger
+	historyRetention       time.Duration // how long nodes retain old revisions; 0 means forever
+	sendsLargeRequests     bool          // some requests are too large for one log entry
 
-	referenceStore    *kv.Store
-	expectedEvents    []kv.Event // all events, including those that the nodes have compacted
-	nextEventPosition kv.Position
-	eventsByKey       map[string][]kv.Event // the same events, grouped by key
-	leases            map[int64]*trackedLease
-	watchers          map[*sim.Process]*watcher
+	referenceStore      *kv.Store
+	expectedWatchEvents []kv.Event // all events, including those that the nodes have compacted
+	nextWatchPosition   kv.Position
+	eventsByKey         map[string][]kv.Event // the same events, grouped by key
+	leases              map[int64]*trackedLease
+	watchers            map[*sim.Process]*watcher
 }
 
-var watchAllKeys = kv.Watch{Key: []byte{0}, End: []byte{0}}
+var allKeysWatch = kv.Watch{Key: []byte{0}, End: []byte{0}}
 
 func newKVWorkload(w *sim.World) sim.Writer {
 	reference, _ := node.NewBuilder().Store(0)
-	return &kvWorkload{world: w, linearizability: sim.NewLedger(w), referenceStore: reference,
+	return &kvWorkload{world: w, linearizabilityChecker: sim.NewLedger(w),
+		referenceStore:     reference,
 		historyRetention:   sim.Pick(w.Random, 0, 0, 3*time.Second),
 		sendsLargeRequests: w.Chance(3),
-		nextEventPosition:  kv.Position{Revision: 1},
+		nextWatchPosition:  kv.Position{Revision: 1},
 		eventsByKey:        map[string][]kv.Event{}, leases: map[int64]*trackedLease{},
 		watchers: map[*sim.Process]*watcher{}}
 }
@@ -77,15 +78,15 @@ func (s *kvWorkload) Chosen(_ paxos.Slot, e *paxos.Entry) (hash uint64, known bo
 	response := s.referenceStore.ApplyOnce(e.Client, e.Seq, e.Data, nil)
 	s.recordExpiredLeases(mustDecodeResponse(response))
 	var events []kv.Event
-	events, s.nextEventPosition, _ = s.referenceStore.Watch(&watchAllKeys, s.nextEventPosition,
+	events, s.nextWatchPosition, _ = s.referenceStore.Watch(&allKeysWatch, s.nextWatchPosition,
 		math.MaxInt, nil)
 	for _, e := range events {
-		s.expectedEvents = append(s.expectedEvents, e)
+		s.expectedWatchEvents = append(s.expectedWatchEvents, e)
 		s.eventsByKey[string(e.KV.Key)] = append(s.eventsByKey[string(e.KV.Key)], e)
 		if !e.Delete {
 			digits, _, _ := bytes.Cut(e.KV.Value, []byte(" "))
 			tag, _ := strconv.Atoi(string(digits))
-			s.linearizability.Executed(tag, uint64(e.KV.Mod))
+			s.linearizabilityChecker.Executed(tag, uint64(e.KV.Mod))
 		}
 	}
 	return s.referenceStore.Hash(), true
@@ -105,7 +106,7 @@ func (s *kvWorkload) randomKey() []byte { return fmt.Appendf(nil, "k%d", s.world
 // newPutRequest returns a put request and its tag, the number that identifies it in the
 // linearizability check. The value begins with the tag.
 func (s *kvWorkload) newPutRequest(lease int64) (tag int, r kv.Request) {
-	tag = s.linearizability.Begin()
+	tag = s.linearizabilityChecker.Begin()
 	value := fmt.Appendf(nil, "%d %s", tag,
 		bytes.Repeat([]byte("v"), s.world.Random.IntN(s.world.Plan.ValueBytes)))
 	return tag, kv.Request{Op: kv.OpPut,
@@ -168,7 +169,7 @@ func (s *kvWorkload) sendMultiEntryWrite(ctx context.Context, p *sim.Process) {
 // checkWriteResult checks the outcome of a put, or of a transaction that puts if it succeeds.
 func (s *kvWorkload) checkWriteResult(tag int, b []byte, err error) error {
 	if err != nil {
-		s.linearizability.Failed(tag, err)
+		s.linearizabilityChecker.Failed(tag, err)
 		return err
 	}
 	switch r := mustDecodeResponse(b); {
@@ -179,10 +180,10 @@ func (s *kvWorkload) checkWriteResult(tag int, b []byte, err error) error {
 			"a write was refused although a quorum of the disks had free space")
 		return nil
 	case r.Code != kv.OK || r.Op == kv.OpTxn && !r.Succeeded:
-		s.linearizability.Failed(tag, nil)
+		s.linearizabilityChecker.Failed(tag, nil)
 		return errors.New(r.Code.String())
 	default:
-		if at := s.linearizability.Succeeded(tag); at != uint64(r.Revision) {
+		if at := s.linearizabilityChecker.Succeeded(tag); at != uint64(r.Revision) {
 			s.world.Fail("linearizability", "put %d returned revision %d but was executed at "+
 				"revision %d", tag, r.Revision, at)
 		}
@@ -218,7 +219,7 @@ func (s *kvWorkload) valueAtRevision(key []byte, revision int64) *kv.KeyValue {
 // get reads a random key and checks the result. It uses either Read, or Confirm followed by Peek,
 // which is the fast path of the etcd API.
 func (s *kvWorkload) get(ctx context.Context, p *sim.Process) (err error) {
-	n, key, end := kvNodeOfProcess(p), s.randomKey(), s.linearizability.BeginRead()
+	n, key, end := kvNodeOfProcess(p), s.randomKey(), s.linearizabilityChecker.BeginRead()
 	command := encodeRequest(kv.Request{Op: kv.OpRange, Range: kv.Range{Key: key}})
 	var b []byte
 	if call := request.NewCall(); s.world.Chance(2) && n.Confirm(call) {
@@ -253,7 +254,7 @@ func (s *kvWorkload) Overload(p *sim.Process, commands int, timeout time.Duratio
 	for range commands {
 		tag, put := s.newPutRequest(0)
 		if !n.Start(encodeRequest(put), &pendingWrite{s, tag, leaves}) {
-			s.linearizability.Failed(tag, nil)
+			s.linearizabilityChecker.Failed(tag, nil)
 		}
 	}
 	n.Work()

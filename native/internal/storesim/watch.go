@@ -32,7 +32,7 @@ func (s *kvWorkload) watch(p *sim.Process) {
 	}
 	for {
 		err := kvNodeOfProcess(p).FollowEvents(context.Background(), func(store *kv.Store) {
-			s.checkEventsInStore(p, c, store)
+			s.checkStoredWatchEvents(p, c, store)
 			dawdle()
 		}, func(events []kv.Event) {
 			s.checkWatchEvents(p, c, events, events[len(events)-1].KV.Mod)
@@ -45,8 +45,8 @@ func (s *kvWorkload) watch(p *sim.Process) {
 	}
 }
 
-// checkEventsInStore checks the events in a copy of the store that are new to the watcher.
-func (s *kvWorkload) checkEventsInStore(p *sim.Process, c *watcher, store *kv.Store) {
+// checkStoredWatchEvents checks the events in a copy of the store that are new to the watcher.
+func (s *kvWorkload) checkStoredWatchEvents(p *sim.Process, c *watcher, store *kv.Store) {
 	stats := store.Stats()
 	if stats.Revision+1 < c.nextRevision {
 		s.world.Fail("watch order", "node %d went back from revision %d to %d", p.ID(),
@@ -54,7 +54,7 @@ func (s *kvWorkload) checkEventsInStore(p *sim.Process, c *watcher, store *kv.St
 	}
 	// A node that has installed a snapshot may lack older events, and reports them as compacted.
 	c.nextRevision = max(c.nextRevision, stats.CompactRevision, 1)
-	got, _, code := store.Watch(&watchAllKeys, kv.Position{Revision: c.nextRevision}, math.MaxInt,
+	got, _, code := store.Watch(&allKeysWatch, kv.Position{Revision: c.nextRevision}, math.MaxInt,
 		nil)
 	if code != kv.OK {
 		s.world.Fail("watch order", "node %d refused a watch from %d: %v", p.ID(), c.nextRevision,
@@ -67,13 +67,13 @@ func (s *kvWorkload) checkEventsInStore(p *sim.Process, c *watcher, store *kv.St
 // history exactly, including their order.
 func (s *kvWorkload) checkWatchEvents(p *sim.Process, c *watcher, got []kv.Event, last int64) {
 	first := func(revision int64) int {
-		return sort.Search(len(s.expectedEvents), func(i int) bool {
-			return s.expectedEvents[i].KV.Mod >= revision
+		return sort.Search(len(s.expectedWatchEvents), func(i int) bool {
+			return s.expectedWatchEvents[i].KV.Mod >= revision
 		})
 	}
 	from := c.nextRevision
 	c.nextRevision = last + 1
-	want := s.expectedEvents[first(from):first(max(c.nextRevision, from))]
+	want := s.expectedWatchEvents[first(from):first(max(c.nextRevision, from))]
 	if !slices.EqualFunc(got, want, watchEventsEqual) {
 		s.world.Fail("watch order",
 			"node %d returned %d events for revisions %d to %d, which differ "+

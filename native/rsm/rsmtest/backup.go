@@ -18,8 +18,8 @@ const failureBadBackup = "a backup does not bring the state back"
 
 // A savedBackup is the latest backup that a client has taken.
 type savedBackup struct {
-	data        []byte
-	minCommands uint64 // the number of commands that it must include
+	data                 []byte
+	requiredCommandCount uint64 // the number of commands that it must include
 }
 
 func (s *simulation) takeBackup(ctx context.Context, n *simulatedNode) {
@@ -56,7 +56,7 @@ func (s *simulation) checkBackup() (err error) {
 	}
 	defer func() { err = errors.Join(err, n.engine.Close()) }()
 
-	if err := plain.Read(ctx, n.engine, func() { s.truncateHistory(n.appliedCount) }); err != nil {
+	if err := plain.Read(ctx, n.engine, func() { s.rewindToBackup(n.appliedCount) }); err != nil {
 		return err
 	}
 	for range 5 {
@@ -67,14 +67,14 @@ func (s *simulation) checkBackup() (err error) {
 	return plain.Read(ctx, n.engine, n.checkState)
 }
 
-// truncateHistory discards the part of the history that the backup does not include.
-func (s *simulation) truncateHistory(commands uint64) {
-	if commands < s.latestBackup.minCommands {
+// rewindToBackup discards the part of the history that the backup does not include.
+func (s *simulation) rewindToBackup(commands uint64) {
+	if commands < s.latestBackup.requiredCommandCount {
 		s.fail(failureBadBackup, "it has %d commands, but %d were acknowledged before it was taken",
-			commands, s.latestBackup.minCommands)
+			commands, s.latestBackup.requiredCommandCount)
 	}
 	s.referenceMachine.close()
 	s.appliedCommands = s.appliedCommands[:commands]
 	s.referenceMachine = s.openMachine(s.openNewVersion, nil)
-	s.replayHistory(s.referenceMachine, commands)
+	s.replayAppliedCommands(s.referenceMachine, commands)
 }

@@ -11,12 +11,12 @@ import (
 // hangTimeout is the real time after which a call of the user's code counts as hanging.
 var hangTimeout = 20 * time.Second
 
-// A checkFailure is the first check that failed for a seed.
-type checkFailure struct{ name, detail string }
+// A failedCheck is the first check that failed for a seed.
+type failedCheck struct{ name, detail string }
 
 // fail ends the run with a failure, unless it has already failed.
 func (s *simulation) fail(name, format string, args ...any) {
-	s.failure.CompareAndSwap(nil, &checkFailure{name, fmt.Sprintf(format, args...)})
+	s.failure.CompareAndSwap(nil, &failedCheck{name, fmt.Sprintf(format, args...)})
 	s.world.Fail(name, format, args...)
 }
 
@@ -26,11 +26,11 @@ func (s *simulation) failed() bool { return s.failure.Load() != nil }
 // failure. After a failure it does nothing, because the machine may be broken or missing.
 func (s *simulation) callUserCode(name string, f func() error) {
 	if !s.failed() {
-		s.callEvenAfterFailure(name, f)
+		s.forceCallUserCode(name, f)
 	}
 }
 
-func (s *simulation) callEvenAfterFailure(name string, f func() error) {
+func (s *simulation) forceCallUserCode(name string, f func() error) {
 	defer s.runningUserFunc.Store(s.runningUserFunc.Swap(&name))
 	defer func() {
 		if p := recover(); p != nil {
@@ -58,7 +58,7 @@ func (s *simulation) runWithWatchdog(f func()) {
 		select {
 		case returned := <-done:
 			if !returned {
-				s.failure.CompareAndSwap(nil, &checkFailure{"the run was stopped",
+				s.failure.CompareAndSwap(nil, &failedCheck{"the run was stopped",
 					"the machine or one of your functions called t.Fatal or runtime.Goexit"})
 			}
 			return
@@ -68,7 +68,7 @@ func (s *simulation) runWithWatchdog(f func()) {
 			last, ticks = now, 0
 		}
 	}
-	s.failure.CompareAndSwap(nil, &checkFailure{"the machine hangs",
+	s.failure.CompareAndSwap(nil, &failedCheck{"the machine hangs",
 		fmt.Sprintf("%s has not returned for %v\n%s", *last, hangTimeout, userCodeStacks())})
 }
 

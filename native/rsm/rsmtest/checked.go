@@ -28,7 +28,7 @@ type checkedMachine struct {
 
 	storesStateOnDisk     bool
 	crashImage            crashImage
-	restoreUnsynced       bool // see crashImage
+	hasUnsyncedRestore    bool // see crashImage
 	committedSinceRestore bool // Commit has been called since the last Restore
 }
 
@@ -65,8 +65,8 @@ func (m *checkedMachine) VersionOf(entry []byte) (version int, known bool) {
 func (m *checkedMachine) Apply(slot uint64, entry []byte) []byte {
 	s, tag := m.sim, commandIDOfEntry(entry)
 	if m.appliedCount++; m.appliedCount > uint64(len(s.appliedCommands)) {
-		s.linearizability.Executed(tag, m.appliedCount)
-		s.extendHistory(appliedCommand{slot: slot, id: tag, machineVersion: m.version})
+		s.linearizabilityChecker.Executed(tag, m.appliedCount)
+		s.applyToReferenceMachine(appliedCommand{slot: slot, id: tag, machineVersion: m.version})
 	}
 	want := s.appliedCommands[m.appliedCount-1]
 	if want.slot != slot || want.id != tag || want.machineVersion != m.version {
@@ -92,7 +92,7 @@ func (m *checkedMachine) Restore(r io.Reader) (err error) {
 	if err := binary.Read(r, binary.LittleEndian, &m.appliedCount); err != nil {
 		return err
 	}
-	m.restoredFromSnapshot, m.restoreUnsynced, m.committedSinceRestore = true, true, false
+	m.restoredFromSnapshot, m.hasUnsyncedRestore, m.committedSinceRestore = true, true, false
 	source := &snapshotReader{Reader: r}
 	m.callUserMethod("Restore", func() error { err = m.userMachine.Restore(source); return nil })
 	if err == nil {
@@ -130,7 +130,7 @@ func (m *checkedMachine) diffFromReference() string {
 	}
 	want := m.sim.openMachine(m.sim.openNewVersion, nil)
 	defer want.close()
-	m.sim.replayHistory(want, m.appliedCount)
+	m.sim.replayAppliedCommands(want, m.appliedCount)
 	want.UseVersion(m.version)
 	if diff := diffStates(want.comparableState(), m.comparableState()); diff != "" {
 		return fmt.Sprintf("two machines differ after %d commands:\n%.4000s", m.appliedCount, diff)
@@ -160,7 +160,7 @@ func (m *checkedMachine) reportDivergence(difference string) {
 func (m *checkedMachine) reportDivergenceAs(name, difference, advice string) {
 	switch s := m.sim; {
 	case s.failed():
-	case !s.replaysAgree() || s.findClockDependence() != "":
+	case !s.replayIsDeterministic() || s.findClockDependence() != "":
 		s.fail(failureNondeterminism, "%s\n%s", difference, determinismAdvice)
 	default:
 		s.fail(name, "%s\n%s%s", difference, advice, s.upgradeHint())

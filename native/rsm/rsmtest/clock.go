@@ -22,7 +22,7 @@ func (s *simulation) findClockDependence() (difference string) {
 	_, closes := s.referenceMachine.userMachine.(io.Closer)
 	concurrent := s.machineStartsGoroutines()
 	if concurrent && !closes || os.Getenv("RSMTEST_CLOCK") == "real" {
-		return s.replayAfterDelay(want)
+		return s.replayAtLaterWallTime(want)
 	}
 	for _, year := range [...]int{2000, 2200} {
 		var m *machineInstance
@@ -63,7 +63,7 @@ func (s *simulation) machineStartsGoroutines() bool {
 	var m *machineInstance
 	pprof.Do(context.Background(), pprof.Labels("rsmtest", label), func(context.Context) {
 		m = s.openMachine(s.openNewVersion, nil)
-		s.replayHistory(m, uint64(len(s.appliedCommands)))
+		s.replayAppliedCommands(m, uint64(len(s.appliedCommands)))
 	})
 	defer m.close()
 	var profile strings.Builder
@@ -71,9 +71,9 @@ func (s *simulation) machineStartsGoroutines() bool {
 	return strings.Contains(profile.String(), label)
 }
 
-// replayAfterDelay is the weaker check on the real clock. It waits for a second, but only once per
-// test.
-func (s *simulation) replayAfterDelay(want any) (difference string) {
+// replayAtLaterWallTime is the weaker check on the real clock. It waits for a second, but only once
+// per test.
+func (s *simulation) replayAtLaterWallTime(want any) (difference string) {
 	s.replayDelayOnce.Do(func() { time.Sleep(time.Until(s.lastAppliedAt.Add(time.Second))) })
 	m := s.openMachine(s.openNewVersion, nil)
 	defer m.close()

@@ -47,9 +47,9 @@ func readDirContents(dir fs.FS) (dirContents, error) {
 // A crashImage is a state in which a crash may leave a machine's directory: its files at some
 // moment since the last Sync.
 type crashImage struct {
-	files           dirContents
-	syncedCommands  uint64 // the number of commands that Sync has made durable
-	restoreUnsynced bool   // a Restore is not durable yet, so the files may hold anything
+	files              dirContents
+	syncedCommands     uint64 // the number of commands that Sync has made durable
+	hasUnsyncedRestore bool   // a Restore is not durable yet, so the files may hold anything
 }
 
 // captureCrashImage makes the current files the ones that the node finds after a crash.
@@ -58,7 +58,7 @@ func (m *checkedMachine) captureCrashImage() {
 		return
 	}
 	m.sim.callUserCode("copying the machine's files", func() (err error) {
-		m.crashImage.restoreUnsynced = m.restoreUnsynced
+		m.crashImage.hasUnsyncedRestore = m.hasUnsyncedRestore
 		m.crashImage.files, err = readDirContents(os.DirFS(m.dir))
 		return err
 	})
@@ -67,11 +67,11 @@ func (m *checkedMachine) captureCrashImage() {
 // checkStateAfterCrash checks that a machine that has just been opened holds the state that its
 // bookmark names, and has lost nothing that it had synced.
 func (m *checkedMachine) checkStateAfterCrash() {
-	if m.restoreUnsynced = m.crashImage.restoreUnsynced; m.restoreUnsynced {
+	if m.hasUnsyncedRestore = m.crashImage.hasUnsyncedRestore; m.hasUnsyncedRestore {
 		return // the node must repeat the Restore
 	}
 	bookmark := m.sync()
-	at, known := m.sim.committedPositions[string(bookmark)]
+	at, known := m.sim.positionsByBookmark[string(bookmark)]
 	m.appliedCount = at.appliedCount
 	m.UseVersion(at.version)
 	switch {
@@ -92,8 +92,8 @@ func (m *checkedMachine) checkStateAfterCrash() {
 	m.UseVersion(0) // as in a new process, the node has to announce the version
 }
 
-// A machinePosition identifies the state that a bookmark names.
-type machinePosition struct {
+// An appliedPosition identifies the state that a bookmark names.
+type appliedPosition struct {
 	appliedCount uint64
 	version      int
 }
@@ -102,7 +102,7 @@ type machinePosition struct {
 type checkedDiskMachine struct{ *checkedMachine }
 
 func (m checkedDiskMachine) Commit(bookmark []byte) error {
-	m.sim.committedPositions[string(bookmark)] = machinePosition{m.appliedCount, m.version}
+	m.sim.positionsByBookmark[string(bookmark)] = appliedPosition{m.appliedCount, m.version}
 	m.commit(bookmark)
 	m.committedSinceRestore = true
 	return nil
@@ -111,8 +111,8 @@ func (m checkedDiskMachine) Commit(bookmark []byte) error {
 func (m checkedDiskMachine) Sync() ([]byte, error) {
 	bookmark := m.sync()
 	if m.committedSinceRestore {
-		m.restoreUnsynced, m.crashImage.syncedCommands = false, m.appliedCount
-		if at, known := m.sim.committedPositions[string(bookmark)]; !known || len(bookmark) == 0 ||
+		m.hasUnsyncedRestore, m.crashImage.syncedCommands = false, m.appliedCount
+		if at, known := m.sim.positionsByBookmark[string(bookmark)]; !known || len(bookmark) == 0 ||
 			at.appliedCount != m.appliedCount {
 			m.sim.fail(failureLostCommit, "Sync does not return the bookmark of the last Commit")
 		}

@@ -69,7 +69,7 @@ func TestCorrectOnDiskStateMachinePassesTheSimulation(t *testing.T) {
 	rsmtest.RunOnDisk(t, storedWith(""), words, (*stored).state)
 }
 
-func TestEachDiskMachineBugIsDiagnosed(t *testing.T) {
+func TestEachOnDiskStateMachineBugIsDiagnosed(t *testing.T) {
 	t.Parallel()
 	for bug, want := range map[string]string{
 		"Apply writes":        `(?s)do not survive a crash.*atomically`,
@@ -86,7 +86,7 @@ func TestEachDiskMachineBugIsDiagnosed(t *testing.T) {
 	}
 }
 
-func TestRunSuggestsRunOnDiskForADiskMachine(t *testing.T) {
+func TestRunRejectsAnOnDiskStateMachineAndSuggestsRunOnDisk(t *testing.T) {
 	require.Contains(t, messageOf(t, func(t testing.TB) {
 		rsmtest.Run(t, func() *stored { return new(stored) }, words)
 	}), "use RunOnDisk")

@@ -24,17 +24,17 @@ func (s *simulation) describeCommand(n uint64) string {
 	return fmt.Sprintf("command %d, %.200q,", n, s.commandsByID[s.appliedCommands[n-1].id])
 }
 
-// extendHistory applies a command to the reference machine, in a batch of its own.
-func (s *simulation) extendHistory(c appliedCommand) {
+// applyToReferenceMachine applies a command to the reference machine, in a batch of its own.
+func (s *simulation) applyToReferenceMachine(c appliedCommand) {
 	s.referenceMachine.UseVersion(c.machineVersion)
 	c.result = s.referenceMachine.apply(c.slot, s.commandsByID[c.id])
 	s.referenceMachine.commit(placeholderBookmark)
 	s.appliedCommands, s.lastAppliedAt = append(s.appliedCommands, c), time.Now()
 }
 
-// replayHistory applies the first n commands to a new machine, in as few batches as possible. It
-// describes the first result that differs from the reference machine's, or returns "".
-func (s *simulation) replayHistory(m *machineInstance, n uint64) (difference string) {
+// replayAppliedCommands applies the first n commands to a new machine, in as few batches as
+// possible. It describes the first result that differs from the reference machine's, or returns "".
+func (s *simulation) replayAppliedCommands(m *machineInstance, n uint64) (difference string) {
 	m.UseVersion(0)
 	for i, c := range s.appliedCommands[:n] {
 		if c.machineVersion != m.version {
@@ -53,7 +53,7 @@ func (s *simulation) replayHistory(m *machineInstance, n uint64) (difference str
 // replayAndCompare applies the whole history to a new machine. It describes any difference from the
 // reference machine, whose state is want, or returns "".
 func (s *simulation) replayAndCompare(m *machineInstance, want any) (difference string) {
-	if difference := s.replayHistory(m, uint64(len(s.appliedCommands))); difference != "" {
+	if difference := s.replayAppliedCommands(m, uint64(len(s.appliedCommands))); difference != "" {
 		return difference
 	}
 	if diff := diffStates(want, m.comparableState()); diff != "" {
@@ -62,9 +62,9 @@ func (s *simulation) replayAndCompare(m *machineInstance, want any) (difference 
 	return ""
 }
 
-// replaysAgree reports whether repeated replays give the same results and state. It replays many
-// times, because a small map often has the same iteration order by chance.
-func (s *simulation) replaysAgree() bool {
+// replayIsDeterministic reports whether repeated replays give the same results and state. It
+// replays many times, because a small map often has the same iteration order by chance.
+func (s *simulation) replayIsDeterministic() bool {
 	for range 30 {
 		m := s.openMachine(s.openNewVersion, nil)
 		difference := s.replayAndCompare(m, s.referenceMachine.comparableState())

@@ -47,9 +47,9 @@ func (s *simulation) openMachine(open openMachineFunc, contents dirContents) *ma
 }
 
 const (
-	// snapshotBlockTimeout is the real time after which a call is assumed to wait for an unwritten
-	// view.
-	snapshotBlockTimeout = 200 * time.Millisecond
+	// blockedBySnapshotTimeout is the real time after which a call is assumed to wait for an
+	// unwritten view.
+	blockedBySnapshotTimeout = 200 * time.Millisecond
 	// maxSnapshotTimeouts is the number of such waits after which views are written before each
 	// call.
 	maxSnapshotTimeouts = 5
@@ -66,7 +66,7 @@ func (m *machineInstance) callUserMethod(name string, f func() error) {
 		if m.sim.snapshotTimeouts.Load() >= maxSnapshotTimeouts {
 			writeSnapshots(m.pendingSnapshots)
 		} else if views := slices.Clone(m.pendingSnapshots); len(views) > 0 {
-			defer time.AfterFunc(snapshotBlockTimeout, func() {
+			defer time.AfterFunc(blockedBySnapshotTimeout, func() {
 				m.sim.snapshotTimeouts.Add(1)
 				writeSnapshots(views)
 			}).Stop()
@@ -142,7 +142,7 @@ func (m *machineInstance) snapshot(prefix []byte) *snapshotView {
 
 // close releases the views, closes the machine if it is an io.Closer, and deletes its directory.
 func (m *machineInstance) close() {
-	m.sim.callEvenAfterFailure("Close", func() (err error) {
+	m.sim.forceCallUserCode("Close", func() (err error) {
 		writeSnapshots(m.pendingSnapshots)
 		if user, ok := m.userMachine.(io.Closer); ok {
 			err = user.Close()

@@ -52,7 +52,7 @@ func Run[M rsm.Machine](t testing.TB, newMachine func() M, workload func(*rand.R
 	views ...func(M) any) {
 	t.Helper()
 	open := func(string) (M, error) { return newMachine(), nil }
-	newMachineTest(open, workload, views).run(t, 30)
+	newStateMachineTest(open, workload, views).run(t, 30)
 }
 
 // RunOnDisk is like [Run] for a machine that keeps its state in files. open opens the machine in a
@@ -65,7 +65,7 @@ func Run[M rsm.Machine](t testing.TB, newMachine func() M, workload func(*rand.R
 func RunOnDisk[M rsm.DiskMachine](t testing.TB, open func(dir string) (M, error),
 	workload func(*rand.Rand) []byte, view func(M) any) {
 	t.Helper()
-	s := newMachineTest(open, workload, []func(M) any{view})
+	s := newStateMachineTest(open, workload, []func(M) any{view})
 	s.needsDirectory = true
 	s.run(t, 10)
 }
@@ -80,15 +80,16 @@ func RunUpgrade[Old, New rsm.Machine](t testing.TB, openOld func(dir string) (Ol
 	openNew func(dir string) (New, error), workload func(*rand.Rand) []byte,
 	views ...func(New) any) {
 	t.Helper()
-	s := newMachineTest(openNew, workload, views)
+	s := newStateMachineTest(openNew, workload, views)
 	s.needsDirectory = true
 	s.openOldVersion = func(dir string) (rsm.Machine, error) { return openOld(dir) }
 	s.run(t, 10)
 }
 
-func newMachineTest[M rsm.Machine](open func(string) (M, error), workload func(*rand.Rand) []byte,
-	views []func(M) any) *machineTest {
-	return &machineTest{workload: workload, hasStateExtractors: len(views) > 0,
+func newStateMachineTest[M rsm.Machine](open func(string) (M, error),
+	workload func(*rand.Rand) []byte,
+	views []func(M) any) *stateMachineTest {
+	return &stateMachineTest{workload: workload, hasStateExtractors: len(views) > 0,
 		openNewVersion: func(dir string) (rsm.Machine, error) { return open(dir) },
 		extractState: func(m rsm.Machine) any {
 			if len(views) == 0 {
@@ -102,7 +103,7 @@ func newMachineTest[M rsm.Machine](open func(string) (M, error), workload func(*
 		}}
 }
 
-func (sub *machineTest) run(t testing.TB, defaultSeeds uint64) {
+func (sub *stateMachineTest) run(t testing.TB, defaultSeeds uint64) {
 	t.Helper()
 	first, count, err := seedRangeFromEnv(defaultSeeds)
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/synodlab/synod/native/rsm"
 )
 
-// machineTest is the machine under test.
-type machineTest struct {
+// stateMachineTest is the machine under test.
+type stateMachineTest struct {
 	// openOldVersion is nil unless an upgrade is tested.
 	openNewVersion, openOldVersion openMachineFunc
 	needsDirectory                 bool
@@ -28,29 +28,29 @@ type machineTest struct {
 	hasStateExtractors             bool
 
 	snapshotTimeouts atomic.Int32 // see machineInstance.callUserMethod
-	replayDelayOnce  sync.Once    // see replayAfterDelay
+	replayDelayOnce  sync.Once    // see replayAtLaterWallTime
 }
 
 // simulation runs one seed, and implements sim.Service. The log holds only a number (tag) that
 // identifies each command, plus some padding. The user's commands therefore need not fit into the
 // small size limits of a simulated cluster.
 type simulation struct {
-	*machineTest
-	world           *sim.World
-	linearizability *sim.Ledger
-	commandsByID    [][]byte
-	nodes           [paxos.MaxNodes]*simulatedNode // the latest process of each node
-	preUpgrade      preUpgradeMachine
+	*stateMachineTest
+	world                  *sim.World
+	linearizabilityChecker *sim.Ledger
+	commandsByID           [][]byte
+	nodes                  [paxos.MaxNodes]*simulatedNode // the latest process of each node
+	preUpgradeMachine      preUpgradeMachine
 
-	referenceMachine   *machineInstance // it applies each command once, and never takes a snapshot
-	appliedCommands    []appliedCommand
-	lastAppliedAt      time.Time // real time at which reference applied its last command
-	ackedCommands      uint64    // the part of the history that clients have seen
-	committedPositions map[string]machinePosition
-	latestBackup       savedBackup
+	referenceMachine    *machineInstance // it applies each command once, and never takes a snapshot
+	appliedCommands     []appliedCommand
+	lastAppliedAt       time.Time // real time at which reference applied its last command
+	ackedCommands       uint64    // the part of the history that clients have seen
+	positionsByBookmark map[string]appliedPosition
+	latestBackup        savedBackup
 
 	runningUserFunc atomic.Pointer[string] // the name of the user's function that is running
-	failure         atomic.Pointer[checkFailure]
+	failure         atomic.Pointer[failedCheck]
 }
 
 // A simulatedNode is one process of a simulated node.
@@ -63,8 +63,8 @@ type simulatedNode struct {
 }
 
 // runSeed simulates one seed, and returns its failure or nil.
-func (sub *machineTest) runSeed(seed uint64) *checkFailure {
-	s := &simulation{machineTest: sub, committedPositions: map[string]machinePosition{"": {}}}
+func (sub *stateMachineTest) runSeed(seed uint64) *failedCheck {
+	s := &simulation{stateMachineTest: sub, positionsByBookmark: map[string]appliedPosition{"": {}}}
 	s.runWithWatchdog(func() {
 		defer s.closeMachines()
 		if f := sim.Run(seed, sim.Options{}, s.setUp).Failure; f != nil {
@@ -84,9 +84,9 @@ func (sub *machineTest) runSeed(seed uint64) *checkFailure {
 }
 
 func (s *simulation) setUp(w *sim.World) sim.Service {
-	s.world, s.linearizability = w, sim.NewLedger(w)
+	s.world, s.linearizabilityChecker = w, sim.NewLedger(w)
 	s.referenceMachine = s.openMachine(s.openNewVersion, nil)
-	s.preUpgrade = s.inspectPreUpgradeMachine()
+	s.preUpgradeMachine = s.inspectPreUpgradeMachine()
 	_, onDisk := s.referenceMachine.userMachine.(rsm.DiskMachine)
 	if onDisk && !(s.needsDirectory && s.hasStateExtractors) {
 		s.fail("the machine is a DiskMachine", "use RunOnDisk, or RunUpgrade with a view")
@@ -163,7 +163,7 @@ func (s *simulation) sendRandomCommand(ctx context.Context, n *simulatedNode) er
 	if s.commandPreventsDowngrade(n.checkedMachine, command) {
 		return nil
 	}
-	tag := s.linearizability.Begin()
+	tag := s.linearizabilityChecker.Begin()
 	s.commandsByID = append(s.commandsByID, command)
 	entry := make([]byte, 8+s.world.Random.IntN(s.world.Plan.ValueBytes))
 	binary.LittleEndian.PutUint64(entry, uint64(tag))
@@ -174,10 +174,10 @@ func (s *simulation) sendRandomCommand(ctx context.Context, n *simulatedNode) er
 		result, err = plain.Do(ctx, n.engine, s.world.Plan.Limits.EntryBytes, entry)
 	}
 	if err != nil {
-		s.linearizability.Failed(tag, err)
+		s.linearizabilityChecker.Failed(tag, err)
 		return err
 	}
-	at := s.linearizability.Succeeded(tag)
+	at := s.linearizabilityChecker.Succeeded(tag)
 	s.ackedCommands = max(s.ackedCommands, at)
 	if at > 0 && string(result) != s.appliedCommands[at-1].result {
 		s.fail("linearizability", "a client got %.200q as the result of %s", result,
@@ -187,7 +187,7 @@ func (s *simulation) sendRandomCommand(ctx context.Context, n *simulatedNode) er
 }
 
 func (s *simulation) linearizableRead(ctx context.Context, n *simulatedNode) error {
-	end := s.linearizability.BeginRead()
+	end := s.linearizabilityChecker.BeginRead()
 	return plain.Read(ctx, n.engine, func() { end(n.appliedCount) })
 }
 

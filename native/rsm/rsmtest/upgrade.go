@@ -39,13 +39,13 @@ func (s *simulation) chooseOldOrNewCode(p *sim.Process, last *checkedMachine) (o
 	s.world.Redeploy(p, s.world.Between(0, s.world.Plan.Duration/4))
 	// A node whose state has moved to disk cannot go back to a machine in memory.
 	return last == nil ||
-		!last.runsOldCode && (s.preUpgrade.storesStateOnDisk || !last.storesStateOnDisk)
+		!last.runsOldCode && (s.preUpgradeMachine.storesStateOnDisk || !last.storesStateOnDisk)
 }
 
 // commandPreventsDowngrade reports whether a command has to wait for the second phase.
 func (s *simulation) commandPreventsDowngrade(m *checkedMachine, command []byte) bool {
 	version, known := m.requiredVersion(command)
-	return s.mayDowngrade() && known && version > s.preUpgrade.version
+	return s.mayDowngrade() && known && version > s.preUpgradeMachine.version
 }
 
 func (s *simulation) upgradeHint() string {

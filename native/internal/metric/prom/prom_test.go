@@ -26,7 +26,7 @@ func served(c prometheus.Collector) string {
 	return scrape(promhttp.HandlerFor(r, promhttp.HandlerOpts{}))
 }
 
-func TestTextMatchesThePrometheusClient(t *testing.T) {
+func TestExpositionFormatMatchesThePrometheusClient(t *testing.T) {
 	odd := &metric.Desc{Name: "b_total", Help: "a\\b\n\"c\"", Labels: []string{"x", "y"}}
 	source := func(out metric.Sink) {
 		out.Count(odd, 1<<40, "1", "\\\n\"é")

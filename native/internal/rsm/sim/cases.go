@@ -9,7 +9,7 @@ import (
 
 // The ways in which a node is stopped before its disk is damaged.
 const (
-	victimShutDown        = "clean"
+	victimStopsCleanly    = "clean"
 	victimKilled          = "killed"   // right after a write was acknowledged
 	victimLosesPower      = "powercut" // in the middle of a write
 	killedWithUnsentVotes = "stranded" // a second after it cast votes that no peer received
@@ -23,14 +23,14 @@ const (
 	onePeerDown          = "down"       // one node missed the last writes, and stays down at first
 	onlyLaggingPeerUp    = "lagging"    // that node returns, but the up-to-date one goes down
 	peersAlsoDamaged     = "damaged"    // the other nodes are damaged too, at other places
-	oneSummaryFileLost   = "onesummary" // the victim also loses one copy of its summary
-	bothSummaryFilesLost = "nosummary"  // it loses both copies
+	oneLogSummaryLost    = "onesummary" // the victim also loses one copy of its summary
+	bothLogSummariesLost = "nosummary"  // it loses both copies
 	dataDirRolledBack    = "restored"   // its whole directory is replaced with an earlier copy
 )
 
-type damageScenario struct{ stopMode, circumstance string }
+type damageScenario struct{ stopMode, clusterCondition string }
 
-func combineScenarios(stops []string, circumstances ...string) (all []damageScenario) {
+func combineDamageScenarios(stops []string, circumstances ...string) (all []damageScenario) {
 	for _, c := range circumstances {
 		for _, stop := range stops {
 			all = append(all, damageScenario{stop, c})
@@ -40,26 +40,26 @@ func combineScenarios(stops []string, circumstances ...string) (all []damageScen
 }
 
 var (
-	nodeStopModes = []string{victimShutDown, victimKilled, victimLosesPower}
+	nodeStopModes = []string{victimStopsCleanly, victimKilled, victimLosesPower}
 
 	// These are the scenarios for clusters of one, two and three nodes.
-	oneNodeScenarios = slices.Concat(
-		combineScenarios(nodeStopModes, allPeersUp, oneSummaryFileLost),
-		[]damageScenario{{victimShutDown, bothSummaryFilesLost}, {victimKeepsRunning, allPeersUp},
-			{victimLosesPageCache, allPeersUp}})
-	twoNodeScenarios = slices.Concat(oneNodeScenarios,
-		combineScenarios([]string{killedWithUnsentVotes}, allPeersUp, peersAlsoDamaged),
-		combineScenarios(nodeStopModes, peersAlsoDamaged))
-	threeNodeScenarios = slices.Concat(twoNodeScenarios,
-		combineScenarios(nodeStopModes, onePeerDown, onlyLaggingPeerUp),
-		combineScenarios([]string{killedWithUnsentVotes, victimLosesPageCache}, onePeerDown,
+	oneNodeDamageScenarios = slices.Concat(
+		combineDamageScenarios(nodeStopModes, allPeersUp, oneLogSummaryLost),
+		[]damageScenario{{victimStopsCleanly, bothLogSummariesLost},
+			{victimKeepsRunning, allPeersUp}, {victimLosesPageCache, allPeersUp}})
+	twoNodeDamageScenarios = slices.Concat(oneNodeDamageScenarios,
+		combineDamageScenarios([]string{killedWithUnsentVotes}, allPeersUp, peersAlsoDamaged),
+		combineDamageScenarios(nodeStopModes, peersAlsoDamaged))
+	threeNodeDamageScenarios = slices.Concat(twoNodeDamageScenarios,
+		combineDamageScenarios(nodeStopModes, onePeerDown, onlyLaggingPeerUp),
+		combineDamageScenarios([]string{killedWithUnsentVotes, victimLosesPageCache}, onePeerDown,
 			onlyLaggingPeerUp),
-		[]damageScenario{{victimShutDown, dataDirRolledBack}})
+		[]damageScenario{{victimStopsCleanly, dataDirRolledBack}})
 
 	// interruptedRepairScenarios lists the scenarios in which the repair is also interrupted at
 	// each step.
 	interruptedRepairScenarios = []damageScenario{{victimKilled, allPeersUp},
-		{victimLosesPageCache, allPeersUp}, {victimShutDown, onePeerDown}}
+		{victimLosesPageCache, allPeersUp}, {victimStopsCleanly, onePeerDown}}
 )
 
 // A Case is one run of the enumeration of disk damage.
@@ -119,8 +119,8 @@ func (c Case) dataDirFixture() *dataDirFixture {
 func Cases(newWriter func(*World) Writer) (all, toInterrupt []Case, err error) {
 	for _, dir := range dataDirFixtures {
 		for _, sc := range dir.damageScenarios {
-			c := Case{Directory: dir.name, Stop: sc.stopMode, Circumstance: sc.circumstance}
-			r := c.buildAndRun(Options{}, newWriter, func(s *scriptRunner) {
+			c := Case{Directory: dir.name, Stop: sc.stopMode, Circumstance: sc.clusterCondition}
+			r := c.runOnFixture(Options{}, newWriter, func(s *scriptRunner) {
 				seen := map[string]bool{"": true}
 				for _, c.Damage = range c.damageSites(s) {
 					if all = append(all, c); !slices.Contains(interruptedRepairScenarios, sc) {
@@ -185,7 +185,7 @@ func (c Case) Interruptions(steps int) (all []Case) {
 
 // summaryFileDamage returns the damage that the circumstance adds to the victim's.
 func (c Case) summaryFileDamage(victim *Machine) (all []Damage) {
-	count := map[string]int{oneSummaryFileLost: 1, bothSummaryFilesLost: 2}[c.Circumstance]
+	count := map[string]int{oneLogSummaryLost: 1, bothLogSummariesLost: 2}[c.Circumstance]
 	for _, name := range logSummaryFiles[:count] {
 		if name != c.File && victim.disk.Stored(name) != nil {
 			all = append(all, Damage{Kind: missingFile, File: name})

@@ -23,7 +23,7 @@ func (w *World) hasUnrepairedDamage() bool {
 // mayDamageDisk reports whether the oracle can assess new damage on a machine.
 func (w *World) mayDamageDisk(m *Machine) bool {
 	return w.operator.bootstrapped && !w.faultsEnded && m.unrepairedDamage == nil &&
-		m.disk.Synced() && len(m.writeHistory.writes) > 0 &&
+		m.disk.Synced() && len(m.diskWrites.writes) > 0 &&
 		!slices.ContainsFunc(w.activeMachines(), func(x *Machine) bool {
 			return x.diskWiped || x.unrepairedDamage != nil && x.unrepairedDamage.mayReplaceDisk
 		})
@@ -35,10 +35,10 @@ func (w *World) damageIfRecoverable(m *Machine, d Damage,
 	wanted func(Damage, *damageAssessment) bool) bool {
 	l := w.assessDamage(m, d)
 	m.unrepairedDamage = l
-	ok := l.firstUndetectableLSN == 0 && wanted(d, l) && w.recoveryRequired(w.activeMachines())
+	ok := l.firstUndetectableLSN == 0 && wanted(d, l) && w.mustRecoverUnaided(w.activeMachines())
 	if m.unrepairedDamage = nil; ok {
 		w.inflictDamage(m, l, d)
-		w.markFaultActive(w.Plan.Duration)
+		w.extendFaultPeriod(w.Plan.Duration)
 	}
 	return ok
 }
@@ -108,17 +108,17 @@ func (w *World) crashDuringRepair(p *Process) {
 	}
 }
 
-// updateDamageState keeps copies of a running node's disk, and notes when its damage is gone, so
+// prepareForNextDamage keeps copies of a running node's disk, and notes when its damage is gone, so
 // that it can be damaged again.
-func (w *World) updateDamageState(p *Process) {
+func (w *World) prepareForNextDamage(p *Process) {
 	switch m := p.machine; {
 	case len(w.Plan.Faults) == 0 || p.repairingDisk:
 	case m.unrepairedDamage == nil:
 		if w.faultEnabled(damagedFileFault) && w.Chance(10) {
 			m.saveDiskCopy()
 		}
-	case w.now < lossDetectionDelay+
-		max(p.startedAt, m.repairedAt, m.writeHistory.diskWritableSince):
+	case w.now < recordLossDetectionDelay+
+		max(p.startedAt, m.repairedAt, m.diskWrites.diskWritableSince):
 	case m.repairedAt > m.unrepairedDamage.damagedAt ||
 		!m.unrepairedDamage.damaged && p.startedAt > m.unrepairedDamage.damagedAt:
 		m.unrepairedDamage = nil

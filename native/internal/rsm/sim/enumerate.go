@@ -41,7 +41,7 @@ type Verdict struct {
 func (c Case) Run(o Options, newWriter func(*World) Writer) Verdict {
 	// Only World.endIfLossUndetectable ends a run early without a failure.
 	v := Verdict{Outcome: outcomeDamageUndetected}
-	v.Result = c.buildAndRun(o, newWriter, func(s *scriptRunner) {
+	v.Result = c.runOnFixture(o, newWriter, func(s *scriptRunner) {
 		// Vary the timing of the repair, and the writes that a power cut tears.
 		s.Random = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(c.String()))), 0))
 		if c.Circumstance == dataDirRolledBack {
@@ -57,8 +57,8 @@ func (c Case) Run(o Options, newWriter func(*World) Writer) Verdict {
 	return v
 }
 
-// buildAndRun builds the directory, stops the nodes as the case says, and then calls rest.
-func (c Case) buildAndRun(o Options, newWriter func(*World) Writer,
+// runOnFixture builds the directory, stops the nodes as the case says, and then calls rest.
+func (c Case) runOnFixture(o Options, newWriter func(*World) Writer,
 	rest func(*scriptRunner)) *Result {
 	dir, w := c.dataDirFixture(), newWorld(0, o)
 	w.Plan = faultFreePlan(dir.initialNodes)
@@ -92,7 +92,7 @@ func (c Case) writeAndStopNodes(s *scriptRunner) {
 	}
 
 	if c.Circumstance == dataDirRolledBack {
-		s.sleep(lossDetectionDelay) // lets the peers learn where the log ends
+		s.sleep(recordLossDetectionDelay) // lets the peers learn where the log ends
 	}
 
 	stopped := []*Machine{victim}
@@ -101,10 +101,10 @@ func (c Case) writeAndStopNodes(s *scriptRunner) {
 	}
 	switch c.Stop {
 	case victimKeepsRunning, victimLosesPageCache:
-		s.sleep(lossDetectionDelay + 2*operatorPollInterval)
+		s.sleep(recordLossDetectionDelay + 2*operatorPollInterval)
 		stopped = stopped[1:]
 	case killedWithUnsentVotes:
-		s.crashWithUnsentVotes(victim, lossDetectionDelay+2*operatorPollInterval)
+		s.crashWithUnsentVotes(victim, recordLossDetectionDelay+2*operatorPollInterval)
 	case victimLosesPower:
 		p := victim.process
 		p.fileSystem.KillAt(2, func() { p.dead = true }) // after the next write, before its sync
@@ -114,7 +114,7 @@ func (c Case) writeAndStopNodes(s *scriptRunner) {
 	for _, m := range stopped {
 		switch {
 		case m.process == nil:
-		case c.Stop == victimShutDown:
+		case c.Stop == victimStopsCleanly:
 			s.shutDown(m)
 		case c.Stop == victimLosesPower:
 			s.cutPower(m.process, foreverDuration)
@@ -147,12 +147,12 @@ func (c Case) checkRecovery(s *scriptRunner, steps *int) (outcome string) {
 	victim, all, since := s.victim, s.activeMachines(), s.now
 	// A running node has everything in memory, and can repair any damage unless it crashes.
 	fromMemory := c.damagesRunningNode() && c.Crash == ""
-	required := fromMemory || s.recoveryRequired(all)
+	required := fromMemory || s.mustRecoverUnaided(all)
 	victim.onStart = func(p *Process) {
 		if victim.onStart = nil; c.Crash == victimKilled {
-			s.crashAtDiskChange(p, c.Step, s.crash, 0)
+			s.crashBeforeDiskMutation(p, c.Step, s.crash, 0)
 		} else if c.Crash == victimLosesPower {
-			s.crashAtDiskChange(p, c.Step, s.cutPower, 0)
+			s.crashBeforeDiskMutation(p, c.Step, s.cutPower, 0)
 		}
 	}
 	if p := victim.process; p != nil {
@@ -166,7 +166,7 @@ func (c Case) checkRecovery(s *scriptRunner, steps *int) (outcome string) {
 		if c.Circumstance == onlyLaggingPeerUp {
 			present[1] = s.peersOfVictim()[1]
 		}
-		must := fromMemory || s.recoveryRequired(present)
+		must := fromMemory || s.mustRecoverUnaided(present)
 		if s.startMachines(present...); must {
 			s.require(s.allServeRequests(availabilityTimeout, present...), "availability",
 				"two nodes that have all the data do not serve")

@@ -51,7 +51,7 @@ var faultKinds = []faultKind{
 	{"partition", "", (*World).partition},
 	{"slow link", "", (*World).delayOutgoingLinks},
 	{overloadFault, "", (*World).overloadNode},
-	{"maintenance", "", (*World).runMaintenance},
+	{"maintenance", "", (*World).runMaintenanceCommands},
 	{"long outage", "", (*World).beginLongOutage},
 	{membershipChangeFault, membershipFaultGroup, (*World).changeMembers},
 	{lostDiskFault, diskLossFaultGroup, (*World).loseDisk},
@@ -84,7 +84,7 @@ func (w *World) scheduleFault() {
 			name = Pick(w.Random, w.Plan.Faults...)
 		}
 		// A third of the faults hit the leader, where they do the most harm.
-		p := cmp.Or(w.sometimesPickLeader(), w.AnyProcess())
+		p := cmp.Or(w.maybeTargetLeader(), w.AnyProcess())
 		if p != nil && w.now >= w.randomEventsPausedUntil {
 			longest := Pick(w.Random, 200*time.Millisecond, 2*time.Second, 8*time.Second)
 			w.result.Faults[name]++
@@ -95,7 +95,7 @@ func (w *World) scheduleFault() {
 	})
 }
 
-func (w *World) sometimesPickLeader() *Process {
+func (w *World) maybeTargetLeader() *Process {
 	if !w.Chance(3) {
 		return nil
 	}
@@ -152,12 +152,13 @@ func (w *World) cutAllPower(_ *Process, down time.Duration) {
 // crash or by a power failure.
 func (w *World) scheduleRandomCrash(p *Process) {
 	end := Pick(w.Random, w.crash, w.cutPower, w.cutPower)
-	w.crashAtDiskChange(p, 1+w.Random.IntN(Pick(w.Random, 4, 40)), end, w.Between(0, time.Second))
+	w.crashBeforeDiskMutation(p, 1+w.Random.IntN(Pick(w.Random, 4, 40)), end,
+		w.Between(0, time.Second))
 }
 
-// crashAtDiskChange makes a process die just before its nth change to the disk from now, and then
-// calls end.
-func (w *World) crashAtDiskChange(p *Process, n int, end func(*Process, time.Duration),
+// crashBeforeDiskMutation makes a process die just before its nth change to the disk from now, and
+// then calls end.
+func (w *World) crashBeforeDiskMutation(p *Process, n int, end func(*Process, time.Duration),
 	down time.Duration) {
 	p.fileSystem.KillAt(n, func() {
 		p.dead = true
@@ -168,7 +169,7 @@ func (w *World) crashAtDiskChange(p *Process, n int, end func(*Process, time.Dur
 // restart stops a process as a service manager would.
 func (w *World) restart(p *Process, down time.Duration) {
 	w.logEvent(p.ID(), "is asked to stop")
-	w.markFaultActive(down + 5*time.Second)
+	w.extendFaultPeriod(down + 5*time.Second)
 	p.stopping = true
 	p.Call(func() {
 		for _, wait := range [...]func(context.Context){p.Engine.HandOver, p.Engine.AwaitIdle} {
@@ -179,7 +180,7 @@ func (w *World) restart(p *Process, down time.Duration) {
 		if err := p.Engine.Close(); err != nil {
 			w.Fail("stopped", "node %d did not stop cleanly: %v", p.ID(), err)
 		}
-		if j := &p.machine.writeHistory; !p.dead && j.diskWritableSince <= w.now {
+		if j := &p.machine.diskWrites; !p.dead && j.diskWritableSince <= w.now {
 			j.lossDetectableCount = j.durableCount
 		}
 	}, func() { w.kill(p, down) })
@@ -190,9 +191,9 @@ func (w *World) pauseProcess(p *Process, lasts time.Duration) {
 		return
 	}
 	w.logEvent(p.ID(), fmt.Sprint("is paused for ", lasts.Round(time.Millisecond)))
-	w.markFaultActive(lasts)
+	w.extendFaultPeriod(lasts)
 	p.paused = true
-	p.machine.writeHistory.markDiskStalledUntil(w.now + lasts)
+	p.machine.diskWrites.markDiskStalledUntil(w.now + lasts)
 	p.network.simulatePingTimeout(func(paxos.NodeID) bool { return p.paused })
 	w.After(lasts, func() {
 		for _, f := range p.deferredEvents {
@@ -204,14 +205,14 @@ func (w *World) pauseProcess(p *Process, lasts time.Duration) {
 
 func (w *World) stallDisk(p *Process, lasts time.Duration) {
 	w.logEvent(p.ID(), fmt.Sprint("has a stalled disk for ", lasts.Round(time.Millisecond)))
-	w.markFaultActive(lasts)
+	w.extendFaultPeriod(lasts)
 	p.machine.diskStalledUntil = w.now + lasts
-	p.machine.writeHistory.markDiskStalledUntil(w.now + lasts)
+	p.machine.diskWrites.markDiskStalledUntil(w.now + lasts)
 }
 
 func (w *World) stallStateMachine(p *Process, lasts time.Duration) {
 	w.logEvent(p.ID(), fmt.Sprint("takes ", lasts.Round(time.Millisecond), " to apply a command"))
-	w.markFaultActive(lasts)
+	w.extendFaultPeriod(lasts)
 	p.machine.applyStalledUntil = w.now + lasts
 }
 
@@ -225,7 +226,7 @@ func (w *World) fillDisk(p *Process, lasts time.Duration) {
 		w.onlyDiskFullUntil = until
 	}
 	w.faultsEndAt = max(w.faultsEndAt, until)
-	p.machine.writeHistory.markDiskStalledUntil(until)
+	p.machine.diskWrites.markDiskStalledUntil(until)
 	d := p.machine.disk
 	d.Resize(d.Used() + Pick[int64](w.Random, 0, 0, 8<<10, 64<<10))
 	w.After(lasts, func() { d.Resize(diskCapacityBytes) })
@@ -268,7 +269,7 @@ func (w *World) isolate(m *Machine, lasts time.Duration) {
 }
 
 func (w *World) cutLink(from, to paxos.NodeID, lasts time.Duration) {
-	w.markFaultActive(lasts + 2*time.Second) // a broken connection is redialed only after a pause
+	w.extendFaultPeriod(lasts + 2*time.Second) // a broken connection is redialed only after a pause
 	w.links[from][to].isCut = true
 	w.After(lasts, func() { w.links[from][to].isCut = false })
 	for _, id := range [...]paxos.NodeID{from, to} {
@@ -283,7 +284,7 @@ func (w *World) cutLink(from, to paxos.NodeID, lasts time.Duration) {
 func (w *World) delayOutgoingLinks(p *Process, lasts time.Duration) {
 	delay := w.Between(0, w.Plan.Election)
 	w.logEvent(p.ID(), fmt.Sprint("sends with a delay of ", delay.Round(time.Millisecond)))
-	w.markFaultActive(lasts + delay)
+	w.extendFaultPeriod(lasts + delay)
 	for to := range w.links[p.ID()] {
 		l := &w.links[p.ID()][to]
 		l.extraDelay = delay
@@ -298,9 +299,9 @@ func (w *World) overloadNode(p *Process, lasts time.Duration) {
 	p.Go(func() { w.serviceUnderTest.Overload(p, commands, lasts) })
 }
 
-// runMaintenance runs routine maintenance and monitoring commands on a node. None of them should do
-// any harm.
-func (w *World) runMaintenance(p *Process, _ time.Duration) {
+// runMaintenanceCommands runs routine maintenance and monitoring commands on a node. None of them
+// should do any harm.
+func (w *World) runMaintenanceCommands(p *Process, _ time.Duration) {
 	p.Go(func() {
 		ctx, cancel := p.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()

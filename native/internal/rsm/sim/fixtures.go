@@ -20,7 +20,7 @@ type dataDirFixture struct {
 const smallValueBytes, largeValueBytes, multiEntryValueBytes = 200, 2500, 6000
 
 var dataDirFixtures = []dataDirFixture{
-	{name: "single", initialNodes: 1, damageScenarios: oneNodeScenarios,
+	{name: "single", initialNodes: 1, damageScenarios: oneNodeDamageScenarios,
 		build: func(s *scriptRunner) {
 			s.writeValues(1, 4, smallValueBytes)
 			s.victim.saveDiskCopy()
@@ -29,13 +29,13 @@ var dataDirFixtures = []dataDirFixture{
 			s.writeValues(1, 3, largeValueBytes)
 		}},
 	{name: "single-snapshots", initialNodes: 1, snapshotIntervalBytes: 12 << 10,
-		damageScenarios: oneNodeScenarios, build: buildDirWithSnapshots},
+		damageScenarios: oneNodeDamageScenarios, build: buildDirWithSnapshots},
 	// The only snapshot covers the whole log, which a repair must nevertheless keep at first.
 	{name: "single-idle", initialNodes: 1, defragmentAfterWrites: true,
 		build: func(s *scriptRunner) { s.writeValues(1, 2, largeValueBytes) },
-		damageScenarios: combineScenarios([]string{victimKilled, victimLosesPageCache},
+		damageScenarios: combineDamageScenarios([]string{victimKilled, victimLosesPageCache},
 			allPeersUp)},
-	{name: "leaders", initialNodes: 3, damageScenarios: threeNodeScenarios,
+	{name: "leaders", initialNodes: 3, damageScenarios: threeNodeDamageScenarios,
 		build: func(s *scriptRunner) {
 			s.writeValues(1, 2, smallValueBytes)
 			s.victim.saveDiskCopy()
@@ -48,11 +48,11 @@ var dataDirFixtures = []dataDirFixture{
 			s.makeLeader(2)
 		}},
 	{name: "snapshots", initialNodes: 3, snapshotIntervalBytes: 12 << 10,
-		damageScenarios: threeNodeScenarios, build: func(s *scriptRunner) {
+		damageScenarios: threeNodeDamageScenarios, build: func(s *scriptRunner) {
 			s.makeLeader(1)
 			buildDirWithSnapshots(s)
 		}},
-	{name: "defragmented", initialNodes: 3, damageScenarios: threeNodeScenarios,
+	{name: "defragmented", initialNodes: 3, damageScenarios: threeNodeDamageScenarios,
 		build: func(s *scriptRunner) {
 			s.makeLeader(2)
 			s.writeValues(1, 4, largeValueBytes)
@@ -61,20 +61,21 @@ var dataDirFixtures = []dataDirFixture{
 				s.defragment(m.ID)
 			}
 		}},
-	{name: "installed", initialNodes: 3, damageScenarios: threeNodeScenarios,
+	{name: "installed", initialNodes: 3, damageScenarios: threeNodeDamageScenarios,
 		build: buildInstalledSnapshotDir},
 	// The victim must notice the damage while it sends its snapshot, long before its scrubber does.
 	{name: "sender", initialNodes: 3, scrubPause: longScrubPause, build: buildSnapshotSenderDir,
 		damageScenarios: []damageScenario{{victimLosesPageCache, onlyLaggingPeerUp}}},
-	{name: "founder", initialNodes: 1, damageScenarios: threeNodeScenarios,
+	{name: "founder", initialNodes: 1, damageScenarios: threeNodeDamageScenarios,
 		build: buildGrownCluster},
-	{name: "added", initialNodes: 1, damageScenarios: threeNodeScenarios,
+	{name: "added", initialNodes: 1, damageScenarios: threeNodeDamageScenarios,
 		build: func(s *scriptRunner) {
 			buildGrownCluster(s)
 			s.victim = s.machines[2]
 		}},
-	{name: "pair", initialNodes: 2, damageScenarios: twoNodeScenarios, build: buildTwoNodeCluster},
-	{name: "witness", initialNodes: 2, hasWitness: true, damageScenarios: twoNodeScenarios,
+	{name: "pair", initialNodes: 2, damageScenarios: twoNodeDamageScenarios,
+		build: buildTwoNodeCluster},
+	{name: "witness", initialNodes: 2, hasWitness: true, damageScenarios: twoNodeDamageScenarios,
 		build: buildTwoNodeCluster},
 }
 

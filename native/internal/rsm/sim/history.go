@@ -11,15 +11,15 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// chosenHistory records the entries that the cluster has chosen. Every replica and every state
+// chosenLogChecker records the entries that the cluster has chosen. Every replica and every state
 // machine is checked against it.
-type chosenHistory struct {
-	invariants   *invariant.Checker // nil until the first replica is opened
-	modelMonitor conform.Monitor    // gets no times, because nodes use no read leases
-	diskByVoter  map[voterID]paxos.DiskID
-	entryDigests []uint64              // a digest of each slot's entry, including its command
-	commandBytes int                   // the total size of the chosen commands
-	stateHashes  map[paxos.Slot]uint64 // the expected hash of the state after each slot
+type chosenLogChecker struct {
+	invariants         *invariant.Checker // nil until the first replica is opened
+	conformanceMonitor conform.Monitor    // gets no times, because nodes use no read leases
+	diskByVoter        map[voterID]paxos.DiskID
+	entryDigests       []uint64              // a digest of each slot's entry, including its command
+	commandBytes       int                   // the total size of the chosen commands
+	stateHashes        map[paxos.Slot]uint64 // the expected hash of the state after each slot
 }
 
 // voterID identifies a voter by its node number and the incarnation number of its disk.
@@ -30,7 +30,7 @@ type voterID struct {
 
 // recordVoterDisk records the disk ID in a handshake under the sender's node number and incarnation
 // number.
-func (h *chosenHistory) recordVoterDisk(hello *wire.Hello) {
+func (h *chosenLogChecker) recordVoterDisk(hello *wire.Hello) {
 	h.diskByVoter[voterID{paxos.NodeID(hello.Node), paxos.Life(hello.Life)}] = hello.Disk
 }
 
@@ -46,14 +46,14 @@ type replicaObserver struct {
 }
 
 func (o *replicaObserver) Opened(c *paxos.Config, r *paxos.Replica) {
-	h := &o.process.world.chosenHistory
+	h := &o.process.world.chosenLog
 	if h.invariants == nil {
 		h.invariants = invariant.New(&c.Genesis)
 	}
 	o.diskID, o.replica, o.invariants, o.replayedRecords = c.Disk, r, h.invariants, nil
 	o.config = *c
 	if o.process.machine.diskRolledBack {
-		h.modelMonitor.Stop()
+		h.conformanceMonitor.Stop()
 		o.invariants = new(invariant.Checker) // checks nothing
 	}
 }
@@ -74,62 +74,62 @@ func (o *replicaObserver) Started() {
 	o.process.world.checkDurability(o.process.machine, o.replica, o.replayedRecords)
 	for i := range o.replayedRecords {
 		o.invariants.Replayed(o.diskID, &o.replayedRecords[i])
-		o.modelMonitor().Replayed(o.diskID, &o.replayedRecords[i])
+		o.conformanceMonitor().Replayed(o.diskID, &o.replayedRecords[i])
 	}
 	o.replayedRecords, o.started = nil, true
 	o.invariants.Started(o.diskID, o.replica)
-	o.modelMonitor().Started(&o.config, o.replica)
+	o.conformanceMonitor().Started(&o.config, o.replica)
 }
 
 func (o *replicaObserver) Persisted(lsn paxos.LSN) {
-	o.process.machine.writeHistory.markDurable(lsn, o.process.world.now)
+	o.process.machine.diskWrites.markDurable(lsn, o.process.world.now)
 	o.invariants.Persisted(o.diskID, lsn)
-	o.modelMonitor().Persisted(o.diskID, 0, lsn)
+	o.conformanceMonitor().Persisted(o.diskID, 0, lsn)
 }
 
 func (o *replicaObserver) Read(round uint64) {
 	o.invariants.Read(o.diskID, o.replica, round)
-	o.modelMonitor().Read(o.diskID, round)
+	o.conformanceMonitor().Read(o.diskID, round)
 }
 
 func (o *replicaObserver) ReadFor(n paxos.NodeID, l paxos.Life, vouched paxos.Ballot,
 	index paxos.Slot) {
-	o.modelMonitor().ReadFor(o.diskID, o.process.world.chosenHistory.diskByVoter[voterID{n, l}],
+	o.conformanceMonitor().ReadFor(o.diskID, o.process.world.chosenLog.diskByVoter[voterID{n, l}],
 		vouched, index)
 }
 
-func (o *replicaObserver) Vouched(b paxos.Ballot)   { o.modelMonitor().Vouched(o.diskID, b) }
+func (o *replicaObserver) Vouched(b paxos.Ballot)   { o.conformanceMonitor().Vouched(o.diskID, b) }
 func (o *replicaObserver) Proposed(r paxos.Refusal) { o.invariants.Proposed(o.replica, r) }
-func (o *replicaObserver) modelMonitor() *conform.Monitor {
-	return &o.process.world.chosenHistory.modelMonitor
+func (o *replicaObserver) conformanceMonitor() *conform.Monitor {
+	return &o.process.world.chosenLog.conformanceMonitor
 }
 func (o *replicaObserver) Supplied(m *paxos.Message) { o.invariants.Sent(o.diskID, m) }
 
 func (o *replicaObserver) Received(m *paxos.Message) {
 	w := o.process.world
-	from := w.chosenHistory.diskByVoter[voterID{m.From, m.Life}]
+	from := w.chosenLog.diskByVoter[voterID{m.From, m.Life}]
 	if w.witness != nil && m.From == witnessID {
 		from = w.witness.diskID
 		o.invariants.Believe(from, m)
 	}
 	o.invariants.Received(from, m)
 	if o.started {
-		o.modelMonitor().Stepped(o.diskID, from, 0, m)
+		o.conformanceMonitor().Stepped(o.diskID, from, 0, m)
 	}
 }
 
 func (o *replicaObserver) Drained(out *paxos.Output) {
 	w := o.process.world
 	if o.started {
-		o.process.machine.writeHistory.add(out.Write)
-		o.process.addDiskAndApplyTime(out)
+		o.process.machine.diskWrites.add(out.Write)
+		o.process.accrueOutputLatency(out)
 		o.invariants.Drained(o.diskID, o.replica, out)
-		o.modelMonitor().Drained(o.diskID, 0, out)
+		o.conformanceMonitor().Drained(o.diskID, 0, out)
 	}
 	if text := o.invariants.Violation(); text != "" {
 		w.Fail("invariant", "node %d: %s", o.process.ID(), text)
 	}
-	if err := o.modelMonitor().Err(); err != nil {
+	if err := o.conformanceMonitor().Err(); err != nil {
 		w.Fail("model", "%v", err)
 	}
 	for i := range out.Chosen {
@@ -140,7 +140,7 @@ func (o *replicaObserver) Drained(out *paxos.Output) {
 // recordChosen is called before a process executes an entry. It adds a new entry to the history,
 // and checks that an entry for a known slot matches the history.
 func (w *World) recordChosen(p *Process, slot paxos.Slot, e *paxos.Entry) {
-	h := &w.chosenHistory
+	h := &w.chosenLog
 	digest := e.Digest() ^ uint64(crc32.ChecksumIEEE(e.Data))
 	switch known := paxos.Slot(len(h.entryDigests)); {
 	case w.runEnded:
@@ -162,8 +162,8 @@ func (w *World) checkStateHash(p *Process) {
 	if s.Unhashed {
 		return // the machine is ahead of the log, and is checked when the log has caught up
 	}
-	if want, known := w.chosenHistory.stateHashes[s.Applied]; !known {
-		w.chosenHistory.stateHashes[s.Applied] = s.Hash
+	if want, known := w.chosenLog.stateHashes[s.Applied]; !known {
+		w.chosenLog.stateHashes[s.Applied] = s.Hash
 	} else if s.Hash != want {
 		w.Fail("equal states", "node %d has the wrong state after slot %d", p.ID(), s.Applied)
 	}

@@ -37,10 +37,10 @@ func leadershipRegressions() []Regression {
 	return []Regression{
 		three("takeover-under-load", usual, changeLeaderUnderLoad),
 		three("preferred-crashes", usual, crashPreferredLeader),
-		three("preferred-slow", usual, impairPreferredLeader((*World).stallStateMachine)),
-		three("preferred-stalled", usual, impairPreferredLeader((*World).stallDisk)),
-		three("preferred-full", usual, impairPreferredLeader((*World).fillDiskCompletely)),
-		three("preferred-cut", usual, impairPreferredLeader((*World).cutLinkToFollower)),
+		three("preferred-slow", usual, faultyPreferredLeaderScript((*World).stallStateMachine)),
+		three("preferred-stalled", usual, faultyPreferredLeaderScript((*World).stallDisk)),
+		three("preferred-full", usual, faultyPreferredLeaderScript((*World).fillDiskCompletely)),
+		three("preferred-cut", usual, faultyPreferredLeaderScript((*World).cutLinkToFollower)),
 		three("manual-transfer", usual, overridePriorityByTransfer),
 		three("stuck-machine", usual, blockStateMachines),
 		three("slow-links", 10*time.Second, runClusterOnSlowLinks),
@@ -60,7 +60,7 @@ func (s *scriptRunner) setUpPreferredLeader() *Machine {
 	return m
 }
 
-func (s *scriptRunner) isLeaderFunc(id paxos.NodeID) func() bool {
+func (s *scriptRunner) isLeaderPredicate(id paxos.NodeID) func() bool {
 	return func() bool { p := s.leader(); return p != nil && p.ID() == id }
 }
 
@@ -83,7 +83,7 @@ func changeLeaderUnderLoad(s *scriptRunner) {
 	for _, m := range s.activeMachines() {
 		s.keepSendingRequests(m.ID)
 	}
-	s.require(s.runUntil(2*scriptStepTimeout, s.isLeaderFunc(3)), "placement",
+	s.require(s.runUntil(2*scriptStepTimeout, s.isLeaderPredicate(3)), "placement",
 		"the preferred node does not lead")
 	s.sleep(3 * time.Second)
 }
@@ -93,7 +93,7 @@ func changeLeaderUnderLoad(s *scriptRunner) {
 func crashPreferredLeader(s *scriptRunner) {
 	m, terms := s.setUpPreferredLeader(), 0
 	for range 6 {
-		if s.sleep(15 * time.Second); s.isLeaderFunc(3)() {
+		if s.sleep(15 * time.Second); s.isLeaderPredicate(3)() {
 			terms++
 		}
 		s.crash(m.process, 2*time.Second)
@@ -101,8 +101,9 @@ func crashPreferredLeader(s *scriptRunner) {
 	s.require(terms <= 1, "placement", "a node that keeps crashing keeps taking over")
 }
 
-// impairPreferredLeader returns a script in which the preferred node may lead only after a fault.
-func impairPreferredLeader(inject func(*World, *Process, time.Duration)) func(*scriptRunner) {
+// faultyPreferredLeaderScript returns a script in which the preferred node may lead only after a
+// fault.
+func faultyPreferredLeaderScript(inject func(*World, *Process, time.Duration)) func(*scriptRunner) {
 	return func(s *scriptRunner) {
 		const lasts = 30 * time.Second
 		p := s.setUpPreferredLeader().process
@@ -113,7 +114,7 @@ func impairPreferredLeader(inject func(*World, *Process, time.Duration)) func(*s
 		s.sleep(lasts)
 		s.require(leader.Engine.Status().Ballot == ballot, "placement",
 			"the leader hands over to an impaired node")
-		s.require(s.runUntil(2*scriptStepTimeout, s.isLeaderFunc(3)), "placement",
+		s.require(s.runUntil(2*scriptStepTimeout, s.isLeaderPredicate(3)), "placement",
 			"the preferred node does not lead")
 	}
 }
@@ -134,10 +135,10 @@ func overridePriorityByTransfer(s *scriptRunner) {
 	s.setUpPreferredLeader()
 	other := 3 - s.leader().ID()
 	s.makeLeader(other)
-	s.require(!s.runUntil(2*scriptStepTimeout, s.isLeaderFunc(3)), "placement",
+	s.require(!s.runUntil(2*scriptStepTimeout, s.isLeaderPredicate(3)), "placement",
 		"a manual transfer is undone")
 	s.shutDown(s.machines[other])
-	s.require(s.isLeaderFunc(3)(), "placement", "a stopping leader ignores priorities")
+	s.require(s.isLeaderPredicate(3)(), "placement", "a stopping leader ignores priorities")
 }
 
 // blockStateMachines blocks all state machines, and then only the leader's.
@@ -159,7 +160,7 @@ func blockStateMachines(s *scriptRunner) {
 	s.stallStateMachine(s.runningProcess(1), time.Hour)
 	s.writeValues(2, 1, smallValueBytes)
 	s.require(s.runUntil(6*time.Second, func() bool {
-		return s.isLeaderFunc(2)() || s.isLeaderFunc(3)()
+		return s.isLeaderPredicate(2)() || s.isLeaderPredicate(3)()
 	}), "placement", "a leader with a stuck machine does not hand over")
 	s.writeValues(2, 3*s.Plan.Limits.Window, smallValueBytes)
 }
@@ -188,7 +189,7 @@ func runClusterOnSlowLinks(s *scriptRunner) {
 			s.Fail("members", "a distant node cannot be added: %v", err)
 		}
 	})
-	s.require(s.runUntil(3*time.Minute, s.isLeaderFunc(4)), "placement",
+	s.require(s.runUntil(3*time.Minute, s.isLeaderPredicate(4)), "placement",
 		"the preferred node does not lead")
 	s.sleep(scriptStepTimeout)
 	s.crash(s.runningProcess(4), foreverDuration)

@@ -29,7 +29,7 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 	if !w.operator.bootstrapped {
 		return
 	}
-	w.markFaultActive(20 * time.Second)
+	w.extendFaultPeriod(20 * time.Second)
 	w.runMembershipChange(func(ctx context.Context, p *Process) {
 		// Pass the current configuration number (era), so that a change with an unknown outcome
 		// cannot take effect after a later change.
@@ -45,7 +45,7 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 		default:
 			w.logEvent(target.ID(), "is about to be removed")
 			m := target.machine
-			m.removalRequests++
+			m.removalRequestCount++
 			if w.Chance(2) {
 				w.stallDisksAtReconfig()
 				r.WaitMS += reconfigStallDuration.Milliseconds()
@@ -55,7 +55,7 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 			case err == nil:
 				w.After(0, func() { w.retireMachine(m, down) })
 			case isMemberChangeRefused(err):
-				m.removalRequests-- // a refused removal must never take effect
+				m.removalRequestCount-- // a refused removal must never take effect
 			}
 		}
 	})
@@ -181,15 +181,15 @@ func (p *Process) removeMemberWithTimeout(id paxos.NodeID) error {
 	w, m, begin := p.world, p.world.machines[id], p.world.now
 	w.logEvent(p.ID(), fmt.Sprint("is asked to remove node ", id))
 	if m != nil {
-		m.removalRequests++
+		m.removalRequestCount++
 	}
 	err := p.sendMemberRequest(context.Background(),
 		adminapi.MemberRequest{Op: "remove", Node: uint8(id),
 			WaitMS: membershipChangeTimeout.Milliseconds()})
 	// A node of an older release is never told that it is excluded, so it can only time out.
-	uninformed := w.Plan.Older && p.ID() == 1 && p.machine.removalRequests > 0
+	uninformed := w.Plan.Older && p.ID() == 1 && p.machine.removalRequestCount > 0
 	if refused := isMemberChangeRefused(err); refused && m != nil {
-		m.removalRequests--
+		m.removalRequestCount--
 	} else if err != nil && !refused && !uninformed && w.now-begin >= membershipChangeTimeout {
 		w.Fail("stuck change", "node %d did not settle the removal of node %d: %v%s", p.ID(), id,
 			err, w.describeNodes())

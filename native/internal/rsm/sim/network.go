@@ -105,7 +105,7 @@ func (n *simTransport) handshake(c *outboundPeer) bool {
 	}
 	n.cfg.OnHello(s.remoteHello)
 	c.session, c.redialBackoff, c.refusalReason, s.listener.inboundSessions[from] = s, 0, "", s
-	w.chosenHistory.recordVoterDisk(&s.localHello)
+	w.chosenLog.recordVoterDisk(&s.localHello)
 	return true
 }
 

@@ -56,11 +56,11 @@ func (w *World) superviseNodes() {
 				p.checkHealth()
 			}
 			w.checkStateHash(p)
-			m.writeHistory.markLossDetectable(w.now)
+			m.diskWrites.markLossDetectable(w.now)
 			if s := p.Engine.Status(); s.Ready {
 				ready, m.wasVoter = ready+1, s.Votes
 			}
-			w.updateDamageState(p)
+			w.prepareForNextDamage(p)
 		}
 	}
 	o.bootstrapped = o.bootstrapped || ready == w.Plan.Nodes
@@ -80,7 +80,7 @@ func (w *World) superviseNodes() {
 	// it to catch up.
 	if rate := w.Plan.Bandwidth; rate > 0 {
 		// The factor of two allows for framing and resends.
-		limit += time.Duration(2*w.chosenHistory.commandBytes/rate) * time.Second
+		limit += time.Duration(2*w.chosenLog.commandBytes/rate) * time.Second
 	}
 	if o.awaitingPreferredLeader {
 		limit += leaderPlacementTimeout
@@ -105,22 +105,22 @@ func (w *World) describeNodes() (text string) {
 // onNodeStopped handles a node that has stopped by itself.
 func (w *World) onNodeStopped(p *Process) {
 	w.kill(p, time.Second)
-	w.onRefusalToRun(p.machine, "stopped", p.Engine.Err())
+	w.onNodeRefusesToRun(p.machine, "stopped", p.Engine.Err())
 }
 
 // onFailedStart handles a node that fails to start. If its disk is full, it tries again later.
 func (w *World) onFailedStart(m *Machine, err error) {
 	if m.nextStartAt = w.now + time.Second; !disk.Full(err) {
-		w.onRefusalToRun(m, "start", err)
+		w.onNodeRefusesToRun(m, "start", err)
 	}
 }
 
-// onRefusalToRun fails the named check, unless the oracle allows a damaged node to give up.
-func (w *World) onRefusalToRun(m *Machine, check string, err error) {
+// onNodeRefusesToRun fails the named check, unless the oracle allows a damaged node to give up.
+func (w *World) onNodeRefusesToRun(m *Machine, check string, err error) {
 	w.logEvent(m.ID, "refuses to run")
 	w.logf("%v", err)
 	m.refusedToRunErr = err
-	if m.unrepairedDamage == nil || w.recoveryRequired(w.activeMachines()) {
+	if m.unrepairedDamage == nil || w.mustRecoverUnaided(w.activeMachines()) {
 		w.Fail(check, "node %d refuses to run: %v", m.ID, err)
 	}
 }
@@ -131,7 +131,8 @@ func (w *World) replaceDisk(m *Machine) {
 		w.kill(m.process, 0)
 	}
 	w.logEvent(m.ID, "gets an empty disk")
-	m.disk, m.writeHistory, m.earlierDiskCopies = memfs.New(diskCapacityBytes), writeHistory{}, nil
+	m.disk = memfs.New(diskCapacityBytes)
+	m.diskWrites, m.earlierDiskCopies = diskWriteHistory{}, nil
 	m.unrepairedDamage, m.diskEverDamaged, m.diskRolledBack, m.diskWiped = nil, false, false, true
 	m.noPeersConfigured = false // otherwise the node would bootstrap a new cluster
 }
@@ -187,7 +188,7 @@ func (w *World) endFaults() {
 	if m := w.machineInLongOutage(); m != nil {
 		others := slices.DeleteFunc(w.activeMachines(), func(x *Machine) bool { return x == m })
 		m.inLongOutage = len(others) >= 2 && !w.faultEnabled(membershipChangeFault) &&
-			!w.faultEnabled(lostDiskFault) && w.recoveryRequired(others)
+			!w.faultEnabled(lostDiskFault) && w.mustRecoverUnaided(others)
 	}
 }
 
@@ -203,7 +204,7 @@ func (w *World) machineInLongOutage() *Machine {
 // addRemovedNodeBack adds back a removed node that is still running. The node must then serve like
 // any other.
 func (w *World) addRemovedNodeBack(removed *Process) {
-	if removed.machine.removalRequests == 0 {
+	if removed.machine.removalRequestCount == 0 {
 		w.Fail("members", "node %d is excluded although it was never removed", removed.ID())
 	}
 	w.runMembershipChange(func(ctx context.Context, p *Process) {
@@ -234,7 +235,8 @@ func (w *World) probeRecovery() {
 	}
 	if i < 0 {
 		for _, p := range w.processes() {
-			if s := p.Engine.Status(); !s.Votes && s.Life != 0 && p.machine.removalRequests == 0 {
+			if s := p.Engine.Status(); !s.Votes && s.Life != 0 &&
+				p.machine.removalRequestCount == 0 {
 				w.Fail("members", "node %d was removed although the request was refused", p.ID())
 			}
 			w.checkStateHash(p)

@@ -15,11 +15,11 @@ import (
 // recover, and when an operator may replace its disk. It uses only the records that the replica
 // wrote and the bytes that the damage changed, and never asks the node what it has lost.
 
-// lossDetectionDelay is the age at which the loss of a record must always be detected.
-const lossDetectionDelay = time.Second
+// recordLossDetectionDelay is the age at which the loss of a record must always be detected.
+const recordLossDetectionDelay = time.Second
 
-// A writeHistory lists the records that a node has written to its current disk.
-type writeHistory struct {
+// A diskWriteHistory lists the records that a node has written to its current disk.
+type diskWriteHistory struct {
 	writes              []writtenRecord
 	durableCount        int // the number of writes that the replica knows to be durable
 	lossDetectableCount int // the number of writes whose loss must always be detected
@@ -32,30 +32,30 @@ type writtenRecord struct {
 	durableAt time.Duration // when it became durable
 }
 
-func (j *writeHistory) add(records []paxos.Record) {
+func (j *diskWriteHistory) add(records []paxos.Record) {
 	for _, r := range records {
 		r.Entries = nil
 		j.writes = append(j.writes, writtenRecord{Record: r})
 	}
 }
 
-func (j *writeHistory) markDurable(lsn paxos.LSN, now time.Duration) {
+func (j *diskWriteHistory) markDurable(lsn paxos.LSN, now time.Duration) {
 	for ; j.durableCount < len(j.writes) && j.writes[j.durableCount].LSN <= lsn; j.durableCount++ {
 		j.writes[j.durableCount].durableAt = now
 	}
 }
 
 // markLossDetectable notes that the node is still running.
-func (j *writeHistory) markLossDetectable(now time.Duration) {
+func (j *diskWriteHistory) markLossDetectable(now time.Duration) {
 	for j.lossDetectableCount < j.durableCount &&
-		now >= lossDetectionDelay+
+		now >= recordLossDetectionDelay+
 			max(j.writes[j.lossDetectableCount].durableAt, j.diskWritableSince) {
 		j.lossDetectableCount++
 	}
 }
 
 // markDiskStalledUntil notes that the node cannot write to its disk until the given time.
-func (j *writeHistory) markDiskStalledUntil(until time.Duration) {
+func (j *diskWriteHistory) markDiskStalledUntil(until time.Duration) {
 	j.diskWritableSince = max(j.diskWritableSince, until)
 }
 
@@ -92,7 +92,7 @@ func (w *World) assessDamage(m *Machine, damage ...Damage) *damageAssessment {
 		return l
 	}
 
-	last, j := l.logRecords[len(l.logRecords)-1], &m.writeHistory
+	last, j := l.logRecords[len(l.logRecords)-1], &m.diskWrites
 	exposed := last.LSN + 1 // the loss of this record or a later one can be hidden
 	if j.lossDetectableCount > 0 {
 		exposed = j.writes[j.lossDetectableCount-1].LSN + 1
@@ -134,10 +134,10 @@ func (w *World) inflictDamage(m *Machine, l *damageAssessment, damage ...Damage)
 	m.unrepairedDamage, m.diskEverDamaged = l, true
 }
 
-// recoveryRequired reports whether the given machines must serve without an operator, and without
+// mustRecoverUnaided reports whether the given machines must serve without an operator, and without
 // the other machines. They must if the voters that have lost nothing are a majority. They also must
 // if every lost entry is readable on a peer and some candidate can win an election.
-func (w *World) recoveryRequired(machines []*Machine) bool {
+func (w *World) mustRecoverUnaided(machines []*Machine) bool {
 	var needs []lostEntry
 	var holders []*dataDirContents
 	unharmed := 0
@@ -197,7 +197,7 @@ func (w *World) canWinElection(candidate *Machine, machines []*Machine,
 }
 
 // isVoter reports whether the machine votes and is certain to remain a voter.
-func (m *Machine) isVoter() bool { return m.wasVoter && m.removalRequests == 0 && !m.diskWiped }
+func (m *Machine) isVoter() bool { return m.wasVoter && m.removalRequestCount == 0 && !m.diskWiped }
 
 // checkDurability checks that a replica that has just started remembers every promise and vote that
 // was durable. A vote counts as remembered if its slot is chosen, or if the node knows that it has
@@ -215,7 +215,7 @@ func (w *World) checkDurability(m *Machine, r *paxos.Replica, replayed []paxos.R
 			}
 		}
 	}
-	j := &m.writeHistory
+	j := &m.diskWrites
 	j.writes = j.writes[:j.durableCount]
 	for _, x := range j.writes {
 		forgotten := ""

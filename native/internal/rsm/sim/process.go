@@ -19,20 +19,20 @@ import (
 type Machine struct {
 	ID paxos.NodeID
 
-	disk            *memfs.Disk
-	process         *Process // nil while the machine is down
-	nextStartAt     time.Duration
-	joinsCluster    bool // a new data directory joins the cluster instead of bootstrapping it
-	retired         bool // the node was removed and is permanently switched off
-	removalRequests int  // the number of removal requests for this node that were not refused
-	diskWiped       bool // the disk is new and has not yet replaced the old one as a voter
-	wasVoter        bool // the node was a voter when it last served
-	inLongOutage    bool // the node stays down for as long as the others must serve without it
+	disk                *memfs.Disk
+	process             *Process // nil while the machine is down
+	nextStartAt         time.Duration
+	joinsCluster        bool // a new data directory joins the cluster instead of bootstrapping it
+	retired             bool // the node was removed and is permanently switched off
+	removalRequestCount int  // the number of removal requests for this node that were not refused
+	diskWiped           bool // the disk is new and has not yet replaced the old one as a voter
+	wasVoter            bool // the node was a voter when it last served
+	inLongOutage        bool // the node stays down for as long as the others must serve without it
 
 	noPeersConfigured bool           // the node's list of peers has only the node itself
 	onStart           func(*Process) // if not nil, is called before a process opens the disk
 
-	writeHistory      writeHistory
+	diskWrites        diskWriteHistory
 	earlierDiskCopies []*memfs.Disk     // earlier copies of the disk, oldest first
 	hasTornWrite      bool              // a power cut has torn a write since the node last started
 	diskRolledBack    bool              // to an earlier copy; anything may be forgotten
@@ -70,7 +70,7 @@ type Process struct {
 	stallDiskAfterConfig paxos.Era // see stallDisksAtReconfig; 0 if no stall is planned
 
 	// The time that the next job of each kind must spend.
-	pendingDiskTime, pendingApplyTime time.Duration
+	pendingDiskLatency, pendingApplyLatency time.Duration
 }
 
 // ID returns the node ID.
@@ -99,14 +99,14 @@ func (p *Process) Run(kind base.JobKind, f func()) {
 	switch kind {
 	case base.DiskJob:
 		p.stallDiskIfReconfigured()
-		if p.pendingDiskTime > 0 {
-			m.diskStalledUntil = max(m.diskStalledUntil, w.now) + p.pendingDiskTime
-			p.pendingDiskTime = 0
+		if p.pendingDiskLatency > 0 {
+			m.diskStalledUntil = max(m.diskStalledUntil, w.now) + p.pendingDiskLatency
+			p.pendingDiskLatency = 0
 		}
 		delay = max(m.diskStalledUntil-w.now, 0) + w.Between(w.Plan.DiskTime/4, w.Plan.DiskTime)
 	case base.MachineJob:
-		delay += max(m.applyStalledUntil-w.now, 0) + p.pendingApplyTime
-		p.pendingApplyTime = 0
+		delay += max(m.applyStalledUntil-w.now, 0) + p.pendingApplyLatency
+		p.pendingApplyLatency = 0
 	}
 	// Simulate a goroutine that the scheduler delays.
 	if !w.Plan.noSchedulerJitter && w.Chance(200) {
@@ -115,19 +115,19 @@ func (p *Process) Run(kind base.JobKind, f func()) {
 	w.schedule(p, delay, f)
 }
 
-// addDiskAndApplyTime adds up the time that the disk and the state machine need for the replica's
+// accrueOutputLatency adds up the time that the disk and the state machine need for the replica's
 // output.
-func (p *Process) addDiskAndApplyTime(out *paxos.Output) {
+func (p *Process) accrueOutputLatency(out *paxos.Output) {
 	plan := &p.world.Plan
 	for i := 0; i < len(out.Write) && plan.DiskRate > 0; i++ {
 		for _, e := range out.Write[i].Entries {
-			p.pendingDiskTime += time.Duration(len(e.Data)) * time.Second /
+			p.pendingDiskLatency += time.Duration(len(e.Data)) * time.Second /
 				time.Duration(plan.DiskRate)
 		}
 	}
 	for i := range out.Chosen {
 		if out.Chosen[i].Kind == paxos.Value {
-			p.pendingApplyTime += plan.ApplyTime
+			p.pendingApplyLatency += plan.ApplyTime
 		}
 	}
 }

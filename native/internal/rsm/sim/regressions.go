@@ -56,8 +56,8 @@ func Regressions() []Regression {
 		{Name: "catch-up-from-older-node", nodeCount: 1, hasOlderReleaseNode: true,
 			script: catchUpWithLowBandwidth},
 		{Name: "repair-under-older-leader", nodeCount: 3, hasOlderReleaseNode: true,
-			script: repairInIdleCluster},
-		{Name: "repair-before-joining", nodeCount: 1, script: repairBeforeJoining},
+			script: repairDiskInIdleCluster},
+		{Name: "repair-before-joining", nodeCount: 1, script: repairLogBeforeJoining},
 		{Name: "snapshot-before-first-record", nodeCount: 3, script: stallFirstLogWrite,
 			adjustPlan: func(p *Plan) { p.SnapshotBytes = 1 }},
 	}, leadershipRegressions()...)
@@ -164,11 +164,12 @@ func removeVoterAndCutPower(s *scriptRunner, id paxos.NodeID) {
 		"a removal was forgotten")
 }
 
-// repairInIdleCluster damages a follower whose log has votes in slots that the leader has not used.
-func repairInIdleCluster(s *scriptRunner) {
+// repairDiskInIdleCluster damages a follower whose log has votes in slots that the leader has not
+// used.
+func repairDiskInIdleCluster(s *scriptRunner) {
 	m := s.machines[2]
 	s.writeValues(1, 2, smallValueBytes)
-	s.crashWithUnsentVotes(m, lossDetectionDelay+2*operatorPollInterval)
+	s.crashWithUnsentVotes(m, recordLossDetectionDelay+2*operatorPollInterval)
 	s.makeLeader(1)
 	s.damageRandomSite(m, "log-", damageLosesEntries)
 	m.disk.DropCache()
@@ -176,8 +177,8 @@ func repairInIdleCluster(s *scriptRunner) {
 	s.requireDiskRepaired(m)
 }
 
-// repairBeforeJoining damages the log of a new node that has not reached its cluster yet.
-func repairBeforeJoining(s *scriptRunner) {
+// repairLogBeforeJoining damages the log of a new node that has not reached its cluster yet.
+func repairLogBeforeJoining(s *scriptRunner) {
 	s.addMachine(2, true)
 	m := s.machines[2]
 	s.isolate(m, 5*time.Second)

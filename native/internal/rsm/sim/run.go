@@ -88,7 +88,7 @@ func Run(seed uint64, o Options, newService func(*World) Service) *Result {
 func newWorld(seed uint64, o Options) *World {
 	return &World{Random: newRandom(seed), options: o,
 		result: &Result{Seed: seed, Faults: map[string]int{}},
-		chosenHistory: chosenHistory{diskByVoter: map[voterID]paxos.DiskID{},
+		chosenLog: chosenLogChecker{diskByVoter: map[voterID]paxos.DiskID{},
 			stateHashes: map[paxos.Slot]uint64{}}}
 }
 
@@ -111,7 +111,7 @@ func (w *World) finishRun() *Result {
 		p.cancelCoroutines()
 	}
 	w.result.Plan, w.result.Virtual = w.Plan, w.now
-	w.result.Actions = w.chosenHistory.modelMonitor.Steps()
+	w.result.Actions = w.chosenLog.conformanceMonitor.Steps()
 	if w.options.Trace {
 		w.result.Trace, w.result.Log = w.mergeTraces(), w.logLines
 	}
@@ -192,7 +192,7 @@ func (w *World) startProcess(m *Machine) {
 	}
 	p := &Process{world: w, machine: m, fileSystem: m.disk.Mount(), startedAt: w.now}
 	m.process, p.replicaObserver = p, &replicaObserver{process: p}
-	m.writeHistory.markDiskStalledUntil(w.now)
+	m.diskWrites.markDiskStalledUntil(w.now)
 	if m.onStart != nil {
 		m.onStart(p)
 	}
@@ -247,8 +247,8 @@ func (w *World) kill(p *Process, down time.Duration) {
 		return
 	}
 	p.dead, m.process, m.nextStartAt = true, nil, w.now+down
-	m.writeHistory.markLossDetectable(w.now)
-	w.markFaultActive(down)
+	m.diskWrites.markLossDetectable(w.now)
+	w.extendFaultPeriod(down)
 	p.fileSystem.Kill()
 	p.cancelCoroutines()
 	if p.network != nil {
@@ -256,5 +256,5 @@ func (w *World) kill(p *Process, down time.Duration) {
 	}
 }
 
-// markFaultActive records that a fault is active for the next d.
-func (w *World) markFaultActive(d time.Duration) { w.faultsEndAt = max(w.faultsEndAt, w.now+d) }
+// extendFaultPeriod records that a fault is active for the next d.
+func (w *World) extendFaultPeriod(d time.Duration) { w.faultsEndAt = max(w.faultsEndAt, w.now+d) }

@@ -78,30 +78,30 @@ func (w *World) inspectDisk(m *Machine) {
 	// schedules is run.
 	env := &Process{world: w, machine: m, dead: true}
 	d, err := storage.OpenStopped(base.Config{Dir: "copy", Files: m.disk.Copy().Mount(), Env: env,
-		Logger: slog.New(slog.DiscardHandler)}, replayCheckingMachine{w.stateMachineCodec, env})
+		Logger: slog.New(slog.DiscardHandler)}, logReplayChecker{w.stateMachineCodec, env})
 	if err == nil {
 		_ = d.Replay(paxos.Forever) // errors are checked when the node itself starts
 		_ = d.Close()
 	}
 }
 
-// replayCheckingMachine is a stateless base.Machine that compares the replayed entries with the
+// logReplayChecker is a stateless base.Machine that compares the replayed entries with the
 // history.
-type replayCheckingMachine struct {
+type logReplayChecker struct {
 	base.Codec
 	process *Process
 }
 
-func (x replayCheckingMachine) Apply(slot paxos.Slot, e *paxos.Entry, _ bool) base.Result {
+func (x logReplayChecker) Apply(slot paxos.Slot, e *paxos.Entry, _ bool) base.Result {
 	x.process.world.recordChosen(x.process, slot, e)
 	return base.Result{}
 }
 
-func (replayCheckingMachine) BeginBatch()                         {}
-func (replayCheckingMachine) EndBatch()                           {}
-func (replayCheckingMachine) Adopt(paxos.Slot, *base.Image) error { return nil }
-func (replayCheckingMachine) Summary() base.Summary               { return base.Summary{} }
-func (replayCheckingMachine) Freeze(paxos.Slot) io.WriterTo       { return nil }
-func (replayCheckingMachine) Trim()                               {}
+func (logReplayChecker) BeginBatch()                         {}
+func (logReplayChecker) EndBatch()                           {}
+func (logReplayChecker) Adopt(paxos.Slot, *base.Image) error { return nil }
+func (logReplayChecker) Summary() base.Summary               { return base.Summary{} }
+func (logReplayChecker) Freeze(paxos.Slot) io.WriterTo       { return nil }
+func (logReplayChecker) Trim()                               {}
 
-func (replayCheckingMachine) Tick(base.View) ([][]byte, paxos.Time) { return nil, paxos.Never }
+func (logReplayChecker) Tick(base.View) ([][]byte, paxos.Time) { return nil, paxos.Never }

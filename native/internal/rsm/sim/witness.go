@@ -20,7 +20,7 @@ const (
 
 // inMemoryWitness is a paxos.Witness whose storage is in memory and never fails.
 type inMemoryWitness struct {
-	uncheckedVotes [][]byte // the rows that the model has not seen yet
+	votesAwaitingModelCheck [][]byte // the rows that the model has not seen yet
 
 	acceptor      *paxos.Witness // nil before the first request
 	diskID        paxos.DiskID
@@ -44,7 +44,7 @@ func (x *inMemoryWitness) Put(s paxos.Slot, row []byte) {
 		x.sortedSlots = slices.Delete(x.sortedSlots, i, i+1)
 	}
 	if s != 0 && row != nil {
-		x.uncheckedVotes = append(x.uncheckedVotes, x.recordsBySlot[s])
+		x.votesAwaitingModelCheck = append(x.votesAwaitingModelCheck, x.recordsBySlot[s])
 	}
 }
 
@@ -108,9 +108,9 @@ func (l *witnessLink) send(lane wire.Lane, msg []byte) {
 		election := paxos.Time(binary.LittleEndian.Uint64(l.cfg.Head))
 		x.acceptor.Step(paxos.Time(w.now), election, &m, func(answer *paxos.Message) {
 			b := paxos.AppendMessage(nil, answer)
-			w.chosenHistory.modelMonitor.Witnessed(x.diskID, x.uncheckedVotes,
+			w.chosenLog.conformanceMonitor.Witnessed(x.diskID, x.votesAwaitingModelCheck,
 				x.acceptor.Promised(), b)
-			x.uncheckedVotes = nil
+			x.votesAwaitingModelCheck = nil
 			w.schedule(l.process, l.nextLatency(lane, 1), func() {
 				if l.connected {
 					l.cfg.Receive(x.diskID, b)

@@ -29,11 +29,11 @@ type World struct {
 	serviceUnderTest  Service
 	stateMachineCodec base.Codec // copied from the service's engine configuration
 
-	machines      [paxos.MaxNodes]*Machine // indexed by node ID; nil for unused IDs
-	links         [paxos.MaxNodes][paxos.MaxNodes]networkLink
-	witness       *inMemoryWitness
-	chosenHistory chosenHistory
-	operator      clusterOperator
+	machines  [paxos.MaxNodes]*Machine // indexed by node ID; nil for unused IDs
+	links     [paxos.MaxNodes][paxos.MaxNodes]networkLink
+	witness   *inMemoryWitness
+	chosenLog chosenLogChecker
+	operator  clusterOperator
 
 	faultsEnded             bool          // the faults have ended
 	runEnded                bool          // the run has ended

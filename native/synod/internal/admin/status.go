@@ -22,9 +22,9 @@ import (
 
 const (
 	// statusTimeout is the timeout for a request to a node. It allows for the five round trips
-	// of a new connection on a slow link. downNodeTimeout is for a node that is reported to be
-	// down.
-	statusTimeout, downNodeTimeout = 15 * time.Second, 3 * time.Second
+	// of a new connection on a slow link. downNodeStatusTimeout is for a node that is reported to
+	// be down.
+	statusTimeout, downNodeStatusTimeout = 15 * time.Second, 3 * time.Second
 	// statusRefreshInterval is the refresh interval of --watch.
 	statusRefreshInterval = 2 * time.Second
 	// maxHealthyLagSlots is the lag, in slots, above which a node is reported as a problem. A
@@ -176,7 +176,7 @@ func (f *statusFlags) queryAnyAddress(ctx context.Context,
 	m *adminapi.MemberLine) (*adminapi.MemberAnswer, error) {
 	if !m.Up {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, downNodeTimeout)
+		ctx, cancel = context.WithTimeout(ctx, downNodeStatusTimeout)
 		defer cancel()
 	}
 	err := errors.New("it has not advertised a client address")

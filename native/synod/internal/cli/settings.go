@@ -24,14 +24,14 @@ const (
 	envVarPrefix = "SYNOD_"
 	// MaxSettings is the size limit of a --config file, in case the flag names the wrong file.
 	MaxSettings = 1 << 20
-	// configurableAnnotation is the annotation that Configurable puts on a command.
-	configurableAnnotation = "configurable"
+	// acceptsConfigAnnotation is the annotation that Configurable puts on a command.
+	acceptsConfigAnnotation = "configurable"
 )
 
 // Configurable makes a command and its subcommands read their flags from the environment and from
 // the --config file, unless they are set on the command line. It returns c.
 func Configurable(c *cobra.Command) *cobra.Command {
-	c.Annotations = map[string]string{configurableAnnotation: ""}
+	c.Annotations = map[string]string{acceptsConfigAnnotation: ""}
 	c.PersistentFlags().String("config", "",
 		"read flags from this YAML `FILE`, with one 'name: value' on each line")
 	c.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
@@ -179,7 +179,7 @@ func Settings(root *cobra.Command) (names []string) {
 		}
 	}
 	for _, c := range root.Commands() {
-		if _, is := c.Annotations[configurableAnnotation]; is {
+		if _, is := c.Annotations[acceptsConfigAnnotation]; is {
 			visit(c)
 		}
 	}

@@ -24,13 +24,13 @@ import (
 
 // restoreFlags are the flags of `synod restore`.
 type restoreFlags struct {
-	dir, clusterName    string
-	nodeID, windowSlots int
-	peers               string
-	peerAddresses       map[paxos.NodeID]string // parsed from peers
-	snapshotOptions     snapfile.Options
-	survivingNodeDir    string
-	acceptLossAfter     int64
+	dir, clusterName         string
+	nodeID, maxSlotsInFlight int
+	peers                    string
+	peerAddresses            map[paxos.NodeID]string // parsed from peers
+	snapshotOptions          snapfile.Options
+	survivingNodeDir         string
+	confirmedRevisionOrSlot  int64
 }
 
 // RestoreCommand returns `synod restore`.
@@ -97,7 +97,7 @@ func (f *restoreFlags) register(c *cobra.Command) {
 	flags.StringVar(&f.peers, "peers", "",
 		"store the peer addresses of all nodes, including this one, as `1=HOST:PORT,2=...`, so "+
 			"that 'synod serve' needs no --peers; this does not make the other nodes voters")
-	flags.IntVar(&f.windowSlots, "window", node.DefaultLimits().Window,
+	flags.IntVar(&f.maxSlotsInFlight, "window", node.DefaultLimits().Window,
 		"window of the new cluster, in `SLOTS`; 'synod serve' must use the same --window")
 	flags.Int64Var(&f.snapshotOptions.BumpRevision, "bump-revision", 0,
 		"add `NUMBER` to the revision; choose more than the number of writes since the snapshot, "+
@@ -110,7 +110,7 @@ func (f *restoreFlags) register(c *cobra.Command) {
 		"accept a file without a checksum, such as member/snap/db of a stopped etcd")
 	flags.StringVar(&f.survivingNodeDir, "survivor", "",
 		"read the data `DIR` of a stopped node instead of a snapshot; it is not modified")
-	flags.Int64Var(&f.acceptLossAfter, "accept-loss", 0,
+	flags.Int64Var(&f.confirmedRevisionOrSlot, "accept-loss", 0,
 		"confirm --survivor by passing the `REVISION` or slot that it printed")
 }
 
@@ -136,7 +136,7 @@ func (f *restoreFlags) validate(c *cobra.Command) error {
 	case f.survivingNodeDir == "" && c.Flags().Changed("accept-loss"):
 		return errors.New("--accept-loss requires --survivor")
 	}
-	err := cli.CheckDirectory(f.dir, f.nodeID, f.clusterName, f.windowSlots)
+	err := cli.CheckDirectory(f.dir, f.nodeID, f.clusterName, f.maxSlotsInFlight)
 	if err != nil {
 		return err
 	}
@@ -215,7 +215,7 @@ func (f *restoreFlags) restoreFromFile(c *cobra.Command, name string) error {
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	if err := f.writeStore(c, config, s); err != nil {
+	if err := f.createKVDataDir(c, config, s); err != nil {
 		return err
 	}
 	out := c.OutOrStdout()
@@ -267,8 +267,8 @@ func summarizeStore(s *kv.Store) string {
 }
 
 func (f *restoreFlags) nodeConfig(limits paxos.Limits) (node.Config, error) {
-	limits.Window = f.windowSlots
-	limits.BatchEntries = min(limits.BatchEntries, f.windowSlots)
+	limits.Window = f.maxSlotsInFlight
+	limits.BatchEntries = min(limits.BatchEntries, f.maxSlotsInFlight)
 	c := node.Config{Dir: f.dir, Cluster: f.clusterName, Node: paxos.NodeID(f.nodeID),
 		Limits: limits, Peers: f.peerAddresses}
 	if _, found := f.peerAddresses[c.Node]; len(f.peerAddresses) > 0 && !found {
@@ -277,8 +277,8 @@ func (f *restoreFlags) nodeConfig(limits paxos.Limits) (node.Config, error) {
 	return c, nil
 }
 
-// writeStore creates the data directory of a new cluster that holds s.
-func (f *restoreFlags) writeStore(c *cobra.Command, config node.Config, s *kv.Store) error {
+// createKVDataDir creates the data directory of a new cluster that holds s.
+func (f *restoreFlags) createKVDataDir(c *cobra.Command, config node.Config, s *kv.Store) error {
 	return f.createDataDir(c, func(ctx context.Context) error {
 		if err := node.Restore(ctx, config, s); err != nil {
 			return err
@@ -319,8 +319,8 @@ func (f *restoreFlags) createDataDir(c *cobra.Command, write func(context.Contex
 func (f *restoreFlags) printNextSteps(out io.Writer, flags string) {
 	serve := fmt.Sprintf("synod serve --data-dir %s --node %d --cluster %s%s", f.dir, f.nodeID,
 		f.clusterName, flags)
-	if f.windowSlots != node.DefaultLimits().Window {
-		serve += fmt.Sprintf(" --window %d", f.windowSlots)
+	if f.maxSlotsInFlight != node.DefaultLimits().Window {
+		serve += fmt.Sprintf(" --window %d", f.maxSlotsInFlight)
 	}
 	also := "--peers, listeners and certificates"
 	if len(f.peerAddresses) > 0 {

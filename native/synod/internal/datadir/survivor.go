@@ -51,7 +51,7 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	if err := f.writeStore(c, config, state); err != nil {
+	if err := f.createKVDataDir(c, config, state); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "\n%s holds %s\n", f.dir, summarizeStore(state))
@@ -72,16 +72,16 @@ func (f *restoreFlags) confirmDataLoss(c *cobra.Command, s *storage.Survivor, he
 		f.clusterName = s.Name
 	}
 	if !flags.Changed("window") {
-		f.windowSlots = s.Limits.Window
+		f.maxSlotsInFlight = s.Limits.Window
 	}
 	f.describeSurvivingNode(c.OutOrStdout(), s, held, unit)
 	if !flags.Changed("accept-loss") {
 		return cli.BadInputf("nothing was done yet; add --accept-loss %d to create the new cluster",
 			position)
 	}
-	if f.acceptLossAfter != position {
+	if f.confirmedRevisionOrSlot != position {
 		return cli.BadInputf("--accept-loss %d: this disk holds %s %d; nothing was done",
-			f.acceptLossAfter, unit, position)
+			f.confirmedRevisionOrSlot, unit, position)
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ type exploreFlags struct {
 	json            bool
 	reduceSymmetry  bool
 	caseName        string
-	startEvent      int
+	startEventIndex int
 	startEventGiven bool // --from was given
 	workers         int
 	searchBounds    scenario.Bounds
@@ -125,7 +125,7 @@ The exit code is 0 if all expectations are met and no check fails unexpectedly, 
 	flags.BoolVar(&f.reduceSymmetry, "symmetry", false,
 		"merge states that differ only in the names of acceptors and values")
 	flags.StringVar(&f.caseName, "case", "", "search only the case called `NAME`")
-	flags.IntVar(&f.startEvent, "from", 0,
+	flags.IntVar(&f.startEventIndex, "from", 0,
 		"ask whether anything can go wrong after this `EVENT` of the run; -1 is the beginning")
 	return c
 }

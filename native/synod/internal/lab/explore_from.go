@@ -18,9 +18,9 @@ func (f *exploreFlags) searchFromEvent(ctx context.Context, out, log io.Writer,
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	if last := len(r.Log.Records) - 1; f.startEvent < -1 || f.startEvent > last {
+	if last := len(r.Log.Records) - 1; f.startEventIndex < -1 || f.startEventIndex > last {
 		return cli.BadInputf("--from is %d, but must be between -1 and the run's last event, %d",
-			f.startEvent, last)
+			f.startEventIndex, last)
 	}
 	prose := out
 	if f.json {
@@ -28,15 +28,15 @@ func (f *exploreFlags) searchFromEvent(ctx context.Context, out, log io.Writer,
 	}
 	yes := ""
 	check, brokenAt := firstViolation(r.Log)
-	if check != "" && brokenAt > f.startEvent {
+	if check != "" && brokenAt > f.startEventIndex {
 		yes = fmt.Sprintf("Yes: this run itself breaks %s at event %d.", check, brokenAt)
 		// Print the answer right away, because the searches can take minutes.
 		fmt.Fprintln(prose, yes, "Searching for the shortest way to a violation.")
 	}
 	finished := 0
 	for effort := 0; effort < scenario.Efforts && ctx.Err() == nil; effort++ {
-		text, words, err := r.Question(f.startEvent, effort)
-		// Question builds the search. It fails if the step in progress at f.startEvent itself
+		text, words, err := r.Question(f.startEventIndex, effort)
+		// Question builds the search. It fails if the step in progress at f.startEventIndex itself
 		// causes the violation, and then nothing is left to search.
 		if err != nil && yes != "" {
 			break
@@ -45,7 +45,7 @@ func (f *exploreFlags) searchFromEvent(ctx context.Context, out, log io.Writer,
 			return cli.BadInput(err)
 		}
 		fmt.Fprintf(prose, "Search %d of %d: %s.\n", effort+1, scenario.Efforts, words)
-		v, err := f.runGeneratedSearch(file.Name, text)
+		v, err := f.runSearchScenario(file.Name, text)
 		if err != nil {
 			return cli.BadInput(err)
 		}
@@ -99,9 +99,9 @@ func (f *exploreFlags) runScenarioSteps(file *scenario.File) (*scenario.Run, err
 	return r, r.Err()
 }
 
-// runGeneratedSearch runs the search for a violation that scenario.Run.Question has generated. text
+// runSearchScenario runs the search for a violation that scenario.Run.Question has generated. text
 // is that search, written as a scenario.
-func (f *exploreFlags) runGeneratedSearch(name, text string) (*scenario.Verdict, error) {
+func (f *exploreFlags) runSearchScenario(name, text string) (*scenario.Verdict, error) {
 	file, err := scenario.Parse(name, text, scenario.Known())
 	if err != nil {
 		return nil, err

@@ -21,7 +21,7 @@ func TestModelCheckerDoesNotUseAllFreeMemory(t *testing.T) {
 
 // The test limits each search to one state, so the search itself finds nothing. The command can
 // answer "yes" only by noticing the violation in the scenario's own run.
-func TestExploreReportsEveryViolationInTheScenarioLibrary(t *testing.T) {
+func TestModelCheckerReportsEveryViolationInTheScenarioLibrary(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	broken := 0
@@ -41,11 +41,12 @@ func TestExploreReportsEveryViolationInTheScenarioLibrary(t *testing.T) {
 			continue
 		}
 		broken++
-		for _, f.startEvent = range []int{-1, at / 2, at - 1} {
+		for _, f.startEventIndex = range []int{-1, at / 2, at - 1} {
 			var out strings.Builder
 			err := f.searchFromEvent(t.Context(), &out, &out, file)
-			require.Equal(t, &cli.Exit{Code: cli.ExitUnmet}, err, "%s from %d", e.ID, f.startEvent)
-			require.Regexp(t, `\nYes: .*\n$`, out.String(), "%s from %d", e.ID, f.startEvent)
+			require.Equal(t, &cli.Exit{Code: cli.ExitUnmet}, err,
+				"%s from %d", e.ID, f.startEventIndex)
+			require.Regexp(t, `\nYes: .*\n$`, out.String(), "%s from %d", e.ID, f.startEventIndex)
 		}
 	}
 	require.Greater(t, broken, 60)

@@ -39,7 +39,7 @@ func TestNodeFuzzReportIsIndependentOfWorkerCount(t *testing.T) {
 	require.EqualValues(t, 9, reports[0].Last)
 }
 
-func TestNodeFuzzFailureLeavesATraceALogAndALink(t *testing.T) {
+func TestNodeFuzzFailureWritesATraceAndLogAndPrintsAURL(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Cleanup(func() { runNodeSimulation = storesim.Run })
 	runNodeSimulation = func(seed uint64, o sim.Options) *sim.Result {
@@ -63,7 +63,7 @@ func TestNodeFuzzFailureLeavesATraceALogAndALink(t *testing.T) {
 	}
 }
 
-func TestNodeFuzzerDescribesASeedAndRejectsUnrelatedFlags(t *testing.T) {
+func TestNodeFuzzerShowsASeedsSetupAndRejectsInvalidFlags(t *testing.T) {
 	out, err := fuzzWholeNodes(t, "--seed", "7", "--witness", "--show")
 	require.NoError(t, err)
 	require.Contains(t, out, "2 and a witness")

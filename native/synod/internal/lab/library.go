@@ -38,7 +38,7 @@ description of its document (source), its section there (place), the checks that
 				return err
 			}
 			if document != "" {
-				if entries, err = scenariosFromDocument(entries, document); err != nil {
+				if entries, err = filterBySourceDocument(entries, document); err != nil {
 					return cli.BadInput(err)
 				}
 			}
@@ -64,9 +64,9 @@ description of its document (source), its section there (place), the checks that
 	return c
 }
 
-// scenariosFromDocument returns the library's scenarios that come from the named source document,
+// filterBySourceDocument returns the library's scenarios that come from the named source document,
 // such as a paper or a lecture. The error lists the documents that exist.
-func scenariosFromDocument(entries []EntryJSON, name string) ([]EntryJSON, error) {
+func filterBySourceDocument(entries []EntryJSON, name string) ([]EntryJSON, error) {
 	var found []EntryJSON
 	var known []string
 	for _, e := range entries {

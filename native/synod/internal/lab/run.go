@@ -91,7 +91,7 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 		}
 	}
 	if f.svg || f.printEvents {
-		return f.printFirstRun(w, file, &choice)
+		return f.printEventsOrSVG(w, file, &choice)
 	}
 	v, err := scenario.RunFile(file, choice)
 	if err != nil {
@@ -110,9 +110,10 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 	return nil
 }
 
-// printFirstRun runs the scenario once, or its chosen variant, and prints the run as a list of
+// printEventsOrSVG runs the scenario once, or its chosen variant, and prints the run as a list of
 // events or as an SVG diagram.
-func (f *runFlags) printFirstRun(w io.Writer, file *scenario.File, choice *scenario.Choice) error {
+func (f *runFlags) printEventsOrSVG(w io.Writer, file *scenario.File,
+	choice *scenario.Choice) error {
 	r, err := scenario.First(file, *choice)
 	if err != nil {
 		return cli.BadInput(err)

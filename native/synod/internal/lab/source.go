@@ -24,7 +24,7 @@ type scenarioInput struct {
 	isTrace           bool // the text is a trace
 	name              string
 	text              string
-	undecodedText     string // the raw contents of the file, before decoding
+	rawFileContents   string // the raw contents of the file, before decoding
 	expectedTraceHash string // the start of the expected trace hash, if a link included it
 }
 
@@ -99,7 +99,7 @@ func readScenarioInput(name string, r io.Reader) (scenarioInput, error) {
 	if err == nil && links.Holds(text) {
 		return scenarioInputFromLink(text)
 	}
-	return scenarioInput{name: name, text: text, undecodedText: string(b)}, err
+	return scenarioInput{name: name, text: text, rawFileContents: string(b)}, err
 }
 
 // loadAndParseScenario reads and parses a scenario, using the vocabulary of all known protocols.

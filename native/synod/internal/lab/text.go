@@ -40,7 +40,7 @@ func FmtCommand() *cobra.Command {
 			if s.name != args[0] || s.name == "-" {
 				return cli.BadInputf("-w rewrites a file, but %q is not a file", args[0])
 			}
-			if text == s.undecodedText {
+			if text == s.rawFileContents {
 				return nil
 			}
 			if err := f.Omitted(); err != nil {

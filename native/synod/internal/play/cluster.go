@@ -249,7 +249,7 @@ func (c *localCluster) nodeCommandArgs(n *localNode) []string {
 		args = append(args, "--record",
 			filepath.Join(c.flags.recordingDir, "node"+number+".transcript"))
 	}
-	if c.flags.traceValues {
+	if c.flags.showValuesInTrace {
 		args = append(args, "--trace-values")
 	}
 	return args

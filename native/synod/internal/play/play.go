@@ -30,8 +30,8 @@ const (
 	defaultBasePort = 2378
 	// portsPerNode is the distance between the ports of two nodes.
 	portsPerNode = 100
-	// lastPortIndex is the index of the last of a node's three consecutive ports.
-	lastPortIndex = 2
+	// lastNodePortIndex is the index of the last of a node's three consecutive ports.
+	lastNodePortIndex = 2
 	// nodeCountFile is the name of the file that records how many nodes a data directory was
 	// created for.
 	nodeCountFile = "NODES"
@@ -41,7 +41,7 @@ const (
 type playFlags struct {
 	dataDir, recordingDir, logLevel string
 	duration                        time.Duration
-	traceValues                     bool
+	showValuesInTrace               bool
 	nodeCount, basePort             int
 	nodeCountGiven, portGiven       bool
 }
@@ -90,7 +90,7 @@ Ctrl-C stops all nodes. Their data is then deleted, unless you set --data-dir.`,
 		"stop after this `DURATION`, such as 10m; 0 runs until you interrupt it")
 	flags.StringVar(&f.recordingDir, "record", "",
 		"record the inputs of each node in `DIR`, which must exist, for 'synod replay'")
-	flags.BoolVar(&f.traceValues, "trace-values", true,
+	flags.BoolVar(&f.showValuesInTrace, "trace-values", true,
 		"show keys and values in the page and in traces; =false shows digests instead")
 	flags.StringVar(&f.logLevel, "log-level", "error",
 		"lowest `LEVEL` that the nodes log: debug, info, warn or error")
@@ -121,7 +121,7 @@ func (f *playFlags) validate() error {
 		return fmt.Errorf("--nodes %d: %s was created with --nodes %d; leave out --nodes to start "+
 			"that cluster, or choose another --data-dir", f.nodeCount, f.dataDir, stored)
 	}
-	if highest := 65535 - nodePortOffset(f.nodeCount, lastPortIndex); f.basePort < 0 ||
+	if highest := 65535 - nodePortOffset(f.nodeCount, lastNodePortIndex); f.basePort < 0 ||
 		f.basePort > highest {
 		return fmt.Errorf("--base-port %d: the port must be from 0 to %d, to leave room for the "+
 			"ports of the nodes", f.basePort, highest)

@@ -88,8 +88,9 @@ func (p *serverConfig) logStoredPeers() {
 	}
 }
 
-// warnIfUnreachable warns about advertised addresses that other nodes or clients cannot connect to.
-func warnIfUnreachable(log *slog.Logger, c *node.Config, peerListen, advertised string) {
+// warnOfUnreachableAddresses warns about advertised addresses that other nodes or clients cannot
+// connect to.
+func warnOfUnreachableAddresses(log *slog.Logger, c *node.Config, peerListen, advertised string) {
 	own, beyond := c.Peers[c.Node], false
 	for id, address := range c.Peers {
 		beyond = beyond || id != c.Node && addressScopeOf(cli.HostOf(address)) == scopeRoutable

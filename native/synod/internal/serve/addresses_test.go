@@ -28,7 +28,8 @@ func TestUnreachableAdvertisedAddressesAreReported(t *testing.T) {
 	} {
 		var log bytes.Buffer
 		cfg := node.Config{Node: 1, Peers: c.peers}
-		warnIfUnreachable(slog.New(slog.NewTextHandler(&log, nil)), &cfg, c.listen, c.advertised)
+		warnOfUnreachableAddresses(slog.New(slog.NewTextHandler(&log, nil)), &cfg,
+			c.listen, c.advertised)
 		if c.told == "" {
 			require.Empty(t, log.String(), c)
 		} else {

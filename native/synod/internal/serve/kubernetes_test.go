@@ -129,7 +129,7 @@ func TestStatefulSetPodsFindEachOther(t *testing.T) {
 		require.Equal(t, !founds, p.node.Join, "%s: those that are added later join", pod)
 		require.Equal(t, pod+"."+set.Spec.ServiceName+":2380", p.node.Peers[paxos.NodeID(number)])
 		log.Reset()
-		warnIfUnreachable(p.log, &p.node, f.peerListenAddr, f.advertiseClientURLs[0])
+		warnOfUnreachableAddresses(p.log, &p.node, f.peerListenAddr, f.advertiseClientURLs[0])
 		require.Empty(t, log.String())
 	}
 }

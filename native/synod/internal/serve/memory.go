@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// A collection starts when the garbage reaches minGarbageBytes or minGCPercent of the
+	// A collection starts when the garbage reaches minGCTriggerBytes or minGCPercent of the
 	// live heap, whichever is more. Without the fixed minimum, a small store would be scanned many
 	// times a second. A large store is cheap to scan, because its key-value pairs contain no
 	// pointers.
-	minGarbageBytes = 64 << 20
-	minGCPercent    = 40
-	// For a large store, garbage is limited to largeHeapGarbageBytes or largeHeapGCPercent of the
+	minGCTriggerBytes = 64 << 20
+	minGCPercent      = 40
+	// For a large store, garbage is limited to largeHeapGCTriggerBytes or largeHeapGCPercent of the
 	// live heap, whichever is more.
-	largeHeapGarbageBytes, largeHeapGCPercent = 256 << 20, 10
-	// maxGarbageBytes limits the garbage right after a store stops growing.
-	maxGarbageBytes = 4 * minGarbageBytes
+	largeHeapGCTriggerBytes, largeHeapGCPercent = 256 << 20, 10
+	// maxGCTriggerBytes limits the garbage right after a store stops growing.
+	maxGCTriggerBytes = 4 * minGCTriggerBytes
 	// maxIdleGarbageBytes is how much garbage an idle node may keep.
 	maxIdleGarbageBytes = 16 << 20
 	// The node's allocations are checked at the interval idleCheckInterval. It counts as idle if it
@@ -87,7 +87,7 @@ func adjustGCPercent(ctx context.Context, told int, before memoryUsage) {
 		return
 	}
 	now := readMemoryUsage()
-	percent := gcPercentForGrowth(before, now)
+	percent := gcPercentForGrowingHeap(before, now)
 	if percent != told {
 		debug.SetGCPercent(percent)
 	}
@@ -95,20 +95,21 @@ func adjustGCPercent(ctx context.Context, told int, before memoryUsage) {
 	runtime.AddCleanup(new(*byte), func(told int) { adjustGCPercent(ctx, told, now) }, percent)
 }
 
-// gcPercentForGrowth returns the GOGC value, which it raises above gcPercentForHeap while the store
-// is growing. Most allocations then stay live, so the allowed garbage takes longer to accumulate,
-// and an earlier collection would only delay clients.
-func gcPercentForGrowth(before, now memoryUsage) int {
+// gcPercentForGrowingHeap returns the GOGC value, which it raises above gcPercentForHeap while the
+// store is growing. Most allocations then stay live, so the allowed garbage takes longer to
+// accumulate, and an earlier collection would only delay clients.
+func gcPercentForGrowingHeap(before, now memoryUsage) int {
 	percent, allocated := gcPercentForHeap(now.liveBytes), now.allocatedBytes-before.allocatedBytes
-	if before.liveBytes == 0 || now.liveBytes <= before.liveBytes || allocated < minGarbageBytes/2 {
+	if before.liveBytes == 0 || now.liveBytes <= before.liveBytes ||
+		allocated < minGCTriggerBytes/2 {
 		return percent // the store is not growing, or the sample is too small
 	}
 	garbage := max(allocated-min(now.liveBytes-before.liveBytes, allocated), 1)
 	// The store may stop growing at any time, and then all new allocations are garbage. Cap the
-	// percentage so that this garbage is at most maxGarbageBytes. For a small store, allow as much
-	// garbage as the live heap if that is more.
-	most := max(maxGarbageBytes*100/now.liveBytes, uint64(percent))
-	if now.liveBytes < 2*maxGarbageBytes {
+	// percentage so that this garbage is at most maxGCTriggerBytes. For a small store, allow as
+	// much garbage as the live heap if that is more.
+	most := max(maxGCTriggerBytes*100/now.liveBytes, uint64(percent))
+	if now.liveBytes < 2*maxGCTriggerBytes {
 		most = max(most, 100)
 	}
 	return int(min(uint64(percent)*allocated/garbage, most))
@@ -119,8 +120,8 @@ func gcPercentForGrowth(before, now memoryUsage) int {
 func gcPercentForHeap(live uint64) int {
 	const step, most = 20, 1600
 	live = max(live, 1)
-	least := min(max(largeHeapGarbageBytes*100/live/5*5, largeHeapGCPercent), minGCPercent)
-	return int(min(max(minGarbageBytes*100/live/step*step, least), most))
+	least := min(max(largeHeapGCTriggerBytes*100/live/5*5, largeHeapGCPercent), minGCPercent)
+	return int(min(max(minGCTriggerBytes*100/live/step*step, least), most))
 }
 
 // releaseIfIdle releases memory if the node was busy and is now idle, or if an idle node has slowly

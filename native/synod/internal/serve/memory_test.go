@@ -49,9 +49,10 @@ func TestGCRunsNoMoreOftenForASmallStoreThanALargeOne(t *testing.T) {
 func TestGCRunsRarelyWhileTheStoreGrows(t *testing.T) {
 	const mib = 1 << 20
 	for kept, percent := range map[uint64]int{0: 40, 50: 80, 100: 128} {
-		require.Equal(t, percent, gcPercentForGrowth(memoryUsage{liveBytes: (200 - kept) * mib},
-			memoryUsage{liveBytes: 200 * mib, allocatedBytes: 100 * mib}), kept)
+		require.Equal(t, percent,
+			gcPercentForGrowingHeap(memoryUsage{liveBytes: (200 - kept) * mib},
+				memoryUsage{liveBytes: 200 * mib, allocatedBytes: 100 * mib}), kept)
 	}
-	require.Equal(t, 12, gcPercentForGrowth(memoryUsage{liveBytes: 1000 * mib},
+	require.Equal(t, 12, gcPercentForGrowingHeap(memoryUsage{liveBytes: 1000 * mib},
 		memoryUsage{liveBytes: 2000 * mib, allocatedBytes: 1000 * mib}))
 }

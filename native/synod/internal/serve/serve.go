@@ -27,7 +27,7 @@ type serveFlags struct {
 	nodeID, leaderPriority         int
 	join                           bool
 
-	windowSlots                     int
+	maxSlotsInFlight                int
 	segmentMiB, snapshotIntervalMiB int
 	storeLimits                     storeLimitFlags
 
@@ -40,13 +40,13 @@ type serveFlags struct {
 	playgroundURL                          string
 	serveKVOverHTTP, pprof                 bool
 
-	tls                         tlsFlags
-	insecure, listWithoutLogin  bool
-	tokenTTLSeconds, bcryptCost int
+	tls                              tlsFlags
+	insecure, publicMembersAndAlarms bool
+	tokenTTLSeconds, bcryptCost      int
 
 	logLevel, logFormat, recordingFile string
 	flightRecorderMiB                  int
-	traceValues                        bool
+	showValuesInTrace                  bool
 
 	exitOnStdinEOF, inheritSockets bool
 }
@@ -166,7 +166,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 		"number of `SECONDS` that a login token stays valid after its last use")
 	flags.IntVar(&f.bcryptCost, "bcrypt-cost", 10,
 		"bcrypt `COST` for new passwords, from 4 to 16; each step doubles the time of a login")
-	flags.BoolVar(&f.listWithoutLogin, "list-without-login", false,
+	flags.BoolVar(&f.publicMembersAndAlarms, "list-without-login", false,
 		"allow listing members and alarms without a login, as etcd 3.6.0 does; Patroni up to "+
 			"4.1.0 needs this when authentication is enabled")
 	flags.DurationVar(&f.watchProgressInterval, "watch-progress", 5*time.Second,
@@ -177,7 +177,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 	flags.StringVar(&f.recordingFile, "record", "",
 		"record every input of this node in `FILE`, for 'synod replay'; the file contains all "+
 			"keys and values, and keeps growing; later starts write FILE.2, FILE.3 and so on")
-	flags.BoolVar(&f.traceValues, "trace-values", false,
+	flags.BoolVar(&f.showValuesInTrace, "trace-values", false,
 		"show keys and values instead of digests in the web page, /trace and 'synod trace'")
 	flags.IntVar(&f.flightRecorderMiB, "flight-mib", -1,
 		"`SIZE` in MiB of the flight recorder, which 'synod trace' reads, up to 256; 0 disables "+
@@ -189,7 +189,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 		"lowest `LEVEL` to log: debug, info, warn or error; a few INFO lines, such as the version "+
 			"at start-up and leader changes, are always written unless the level is error")
 	flags.StringVar(&f.logFormat, "log-format", "text", "`FORMAT` of the log: text or json")
-	flags.IntVar(&f.windowSlots, "window", node.DefaultLimits().Window,
+	flags.IntVar(&f.maxSlotsInFlight, "window", node.DefaultLimits().Window,
 		"maximum number of `SLOTS` that are undecided at a time, a power of two; it must be the "+
 			"same on all nodes, and cannot change after bootstrap")
 	flags.IntVar(&f.segmentMiB, "segment-mib", 64,
@@ -243,7 +243,7 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 		pprof: f.pprof, playgroundURL: f.playgroundURL, allowedHTTPHosts: f.allowedHTTPHosts,
 		watchProgressInterval: f.watchProgressInterval, serveKVOverHTTP: f.serveKVOverHTTP,
 		featureLevel: f.storeLimits.requiredFeatureLevel(),
-		authOptions: etcd.Logins{BcryptCost: f.bcryptCost, OpenLists: f.listWithoutLogin,
+		authOptions: etcd.Logins{BcryptCost: f.bcryptCost, OpenLists: f.publicMembersAndAlarms,
 			TokenTTL: time.Duration(f.tokenTTLSeconds) * time.Second}}
 	var err error
 	if p.log, err = f.newLogger(log); err != nil {
@@ -307,7 +307,7 @@ func (f *serveFlags) nodeConfig() (node.Config, error) {
 	c := node.Config{
 		Dir: f.dataDir, Cluster: f.clusterName, Node: paxos.NodeID(f.nodeID),
 		Limits: node.DefaultLimits(), Election: f.electionTimeout, Beat: f.heartbeatInterval,
-		Record: f.recordingFile, TraceValues: f.traceValues,
+		Record: f.recordingFile, TraceValues: f.showValuesInTrace,
 		WitnessSecretFile: f.witnessSecretFile, Name: f.nodeName, Priority: f.leaderPriority,
 		SegmentBytes: int64(f.segmentMiB) << 20, Join: f.join,
 		SnapshotBytes: int64(f.snapshotIntervalMiB) << 20,
@@ -320,9 +320,9 @@ func (f *serveFlags) nodeConfig() (node.Config, error) {
 	case f.flightRecorderMiB > 0:
 		c.FlightBytes = int64(f.flightRecorderMiB) << 20
 	}
-	c.Limits.Window = f.windowSlots
-	c.Limits.BatchEntries = min(c.Limits.BatchEntries, max(f.windowSlots, 1))
-	if err := errors.Join(f.checkBounds(), f.storeLimits.applyToNodeConfig(&c)); err != nil {
+	c.Limits.Window = f.maxSlotsInFlight
+	c.Limits.BatchEntries = min(c.Limits.BatchEntries, max(f.maxSlotsInFlight, 1))
+	if err := errors.Join(f.validateRanges(), f.storeLimits.applyToNodeConfig(&c)); err != nil {
 		return c, err
 	}
 	if f.peers == "" {
@@ -344,9 +344,10 @@ func (f *serveFlags) nodeConfig() (node.Config, error) {
 	return c, nil
 }
 
-// checkBounds checks that each flag is within its range.
-func (f *serveFlags) checkBounds() error {
-	if err := cli.CheckDirectory(f.dataDir, f.nodeID, f.clusterName, f.windowSlots); err != nil {
+// validateRanges checks that each flag is within its range.
+func (f *serveFlags) validateRanges() error {
+	if err := cli.CheckDirectory(f.dataDir, f.nodeID, f.clusterName,
+		f.maxSlotsInFlight); err != nil {
 		return err
 	}
 	switch {

@@ -93,7 +93,8 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 	if len(p.advertiseClientURLs) == 0 {
 		p.advertiseClientURLs = advertisedURLs(s.ports, p.tls.allowPlaintext)
 	}
-	warnIfUnreachable(p.log, &p.node, s.listenAddresses(peerListener), p.advertiseClientURLs[0])
+	warnOfUnreachableAddresses(p.log, &p.node, s.listenAddresses(peerListener),
+		p.advertiseClientURLs[0])
 	p.node.ClientURLs = p.advertiseClientURLs
 	p.node.HTTPAddress = s.listenAddresses(webUIListener)
 	s.traceStream = p.newTraceStream()
