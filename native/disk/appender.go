@@ -2,15 +2,15 @@ package disk
 
 import "errors"
 
-// snapshotWriteBytes is the size of each direct write of a snapshot. A sync of the log waits for
+// snapshotBytesPerWrite is the size of each direct write of a snapshot. A sync of the log waits for
 // the writes queued ahead of it on the disk, and must not have to wait for a whole snapshot.
-const snapshotWriteBytes = 256 << 10
+const snapshotBytesPerWrite = 256 << 10
 
-// snapshotSyncBytes is how much of a snapshot is written to the page cache between two syncs. It is
-// larger than snapshotWriteBytes because each step costs a sync.
-const snapshotSyncBytes = 2 << 20
+// snapshotBytesPerSync is how much of a snapshot is written to the page cache between two syncs. It
+// is larger than snapshotBytesPerWrite because each step costs a sync.
+const snapshotBytesPerSync = 2 << 20
 
-// periodicSyncFile is a file that syncs itself after every snapshotSyncBytes of writes.
+// periodicSyncFile is a file that syncs itself after every snapshotBytesPerSync of writes.
 type periodicSyncFile struct {
 	File
 	unsyncedBytes int
@@ -19,7 +19,7 @@ type periodicSyncFile struct {
 
 func (f *periodicSyncFile) WriteAt(b []byte, at int64) (int, error) {
 	n, err := f.File.WriteAt(b, at)
-	if f.unsyncedBytes += n; err == nil && f.unsyncedBytes >= snapshotSyncBytes {
+	if f.unsyncedBytes += n; err == nil && f.unsyncedBytes >= snapshotBytesPerSync {
 		err = f.Sync()
 	}
 	return n, err
@@ -51,7 +51,7 @@ func newFileAppender(dir FS, name string) (*fileAppender, error) {
 		if a.directIOFile, err = dir.Open(name); err != nil {
 			return nil, errors.Join(err, file.Close())
 		}
-		a.buf = alignedBuffer(snapshotWriteBytes)[:0]
+		a.buf = alignedBuffer(snapshotBytesPerWrite)[:0]
 	}
 	return a, nil
 }

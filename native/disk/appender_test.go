@@ -13,12 +13,12 @@ import (
 )
 
 func TestBufferedAndDirectIOProduceIdenticalFiles(t *testing.T) {
-	data := make([]byte, 2*snapshotWriteBytes+5)
+	data := make([]byte, 2*snapshotBytesPerWrite+5)
 	rand.Read(data)
 	for _, buffered := range []bool{false, true} {
 		dir, _, err := openDir(t.TempDir(), buffered)
 		require.NoError(t, err)
-		for _, size := range []int{len(data), snapshotWriteBytes, 1} {
+		for _, size := range []int{len(data), snapshotBytesPerWrite, 1} {
 			a, err := newFileAppender(dir, "file")
 			require.NoError(t, err)
 			for piece := range slices.Chunk(data[:size], 70_001) {
@@ -50,7 +50,7 @@ func (f *failsOnce) Sync() error {
 
 func TestSyncErrorDuringAWriteAlsoFailsTheNextSync(t *testing.T) {
 	f := periodicSyncFile{File: &failsOnce{}}
-	_, err := f.WriteAt(make([]byte, snapshotSyncBytes), 0)
+	_, err := f.WriteAt(make([]byte, snapshotBytesPerSync), 0)
 	require.ErrorIs(t, err, syscall.EIO)
 	require.ErrorIs(t, f.Sync(), syscall.EIO)
 }

@@ -17,7 +17,7 @@ type recordBatch struct {
 func newRecordBatch(bytes int, direct bool) *recordBatch {
 	size := roundUpToBlock(bytes) + 2*blockBytes
 	if direct {
-		return &recordBatch{buf: directBuffer(size)}
+		return &recordBatch{buf: newDirectIOBuffer(size)}
 	}
 	return &recordBatch{buf: alignedBuffer(size)}
 }

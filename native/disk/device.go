@@ -61,9 +61,9 @@ func (n reopeningReader) ReadAt(b []byte, at int64) (int, error) {
 	return f.ReadAt(b, at)
 }
 
-// missingFile stands in for the file of a segment that cannot be opened.
-type missingFile struct{ writeDiscardingFile }
+// missingSegmentFile stands in for the file of a segment that cannot be opened.
+type missingSegmentFile struct{ noopWriteFile }
 
-func (missingFile) ReadAt([]byte, int64) (int, error) { return 0, io.EOF }
+func (missingSegmentFile) ReadAt([]byte, int64) (int, error) { return 0, io.EOF }
 
-func (missingFile) Size() (int64, error) { return 0, nil }
+func (missingSegmentFile) Size() (int64, error) { return 0, nil }

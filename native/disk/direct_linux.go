@@ -23,10 +23,10 @@ func openDirect(path string, flags int) (*os.File, error) {
 	return os.OpenFile(path, flags|os.O_RDWR|syscall.O_DIRECT|syscall.O_DSYNC, 0o600)
 }
 
-// directBuffer returns an aligned buffer for direct writes, and asks the kernel to put its start in
-// a huge page. A batch and its trailer then reach the device as one piece of memory instead of one
-// piece per block, which makes the write faster, especially on a virtual disk.
-func directBuffer(n int) []byte {
+// newDirectIOBuffer returns an aligned buffer for direct writes, and asks the kernel to put its
+// start in a huge page. A batch and its trailer then reach the device as one piece of memory
+// instead of one piece per block, which makes the write faster, especially on a virtual disk.
+func newDirectIOBuffer(n int) []byte {
 	const hugePageBytes = 2 << 20
 	if n < hugePageBytes {
 		return alignedBuffer(n)

@@ -21,7 +21,7 @@ func openDirect(string, int) (*os.File, error) {
 	return nil, errors.New("not supported on this operating system")
 }
 
-func directBuffer(n int) []byte { return alignedBuffer(n) }
+func newDirectIOBuffer(n int) []byte { return alignedBuffer(n) }
 
 // preallocate only sets the file's length. Blocks are allocated when they are first written.
 func preallocate(f *os.File, bytes int64) error { return f.Truncate(bytes) }

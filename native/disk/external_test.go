@@ -8,7 +8,7 @@ import (
 )
 
 // The files must never be written again.
-func TestStoredManifestsWithExternalStateStayReadable(t *testing.T) {
+func TestManifestFormats3And4MatchTheirGoldenFiles(t *testing.T) {
 	for name, damaged := range map[string]bool{"testdata/DISK-3": false, "testdata/DISK-4": true} {
 		want := manifest{id: ID{1, 2, 3}, oldestSegment: 4, newestSegment: 5,
 			logDamaged: damaged, hasExternalState: true}

@@ -61,21 +61,21 @@ type Options struct {
 // methods. One goroutine may append and release while another syncs. Each goroutine that reads
 // needs its own Reader.
 type Log struct {
-	dir             string
-	fs              FS
-	dirLock         io.Closer
-	opt             Options
-	syncMode        string // human-readable description of how writes are made durable
-	newlyCreated    bool
-	maxHeaderBytes  int64
-	openDamageErr   error // damage that Open skipped
-	replayGapsErr   error // damage that the last replay skipped
-	emptySegmentErr error // the damage in a newest segment that Open took to be empty
-	id              ID
+	dir                   string
+	fs                    FS
+	dirLock               io.Closer
+	opt                   Options
+	syncMode              string // human-readable description of how writes are made durable
+	newlyCreated          bool
+	maxHeaderBytes        int64
+	damageSkippedByOpen   error // damage that Open skipped
+	damageSkippedByReplay error // damage that the last replay skipped
+	emptySegmentErr       error // the damage in a newest segment that Open took to be empty
+	id                    ID
 
-	summaryFiles    summaryFilePair
-	replayedTrailer Summary       // the newest trailer that the last replay found
-	damagedFiles    *damagedFiles // nil unless Options.KeepSummary is set
+	summaryFiles         summaryFilePair
+	replayedBatchTrailer Summary       // the newest trailer that the last replay found
+	damagedFiles         *damagedFiles // nil unless Options.KeepSummary is set
 
 	// ioMu is held while a file is written and while the set of segments changes. The lock order is
 	// ioMu, then filesMu, then mu.
@@ -309,7 +309,8 @@ func (l *Log) writeBatch(b *recordBatch, seg *segment) error {
 	if l.mustRetryFlush = full; full {
 		return wrapDiskFull(err)
 	}
-	l.durableLSN, seg.writtenEnd = b.lastLSN, max(seg.writtenEnd, b.fileOffset+int64(len(blocks)))
+	l.durableLSN, seg.writeHighWaterMark = b.lastLSN,
+		max(seg.writeHighWaterMark, b.fileOffset+int64(len(blocks)))
 	l.stats.Writes++
 	l.stats.Bytes += uint64(len(blocks))
 	return nil

@@ -51,7 +51,7 @@ func long(n int) []string {
 	return out
 }
 
-func TestRecordsAreReadBackInOrderOnEveryKindOfFile(t *testing.T) {
+func TestRecordsAreReadBackInOrderWithBufferedAndDirectIO(t *testing.T) {
 	for _, buffered := range []bool{false, true} {
 		t.Run(fmt.Sprintf("buffered=%v", buffered), func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "a", "b")

@@ -39,7 +39,7 @@ func (l *Log) openFiles() error {
 		return err
 	}
 	l.scanAuxiliaryFiles()
-	if l.manifestStale && l.openDamageErr == nil {
+	if l.manifestStale && l.damageSkippedByOpen == nil {
 		if err := l.writeManifest(l.manifest); err != nil && !errors.Is(err, ErrNoRoom) {
 			return err
 		}
@@ -50,7 +50,7 @@ func (l *Log) openFiles() error {
 
 // recordSkippedDamage records damage that does not prevent Open from succeeding.
 func (l *Log) recordSkippedDamage(damage error) {
-	l.openDamageErr = errors.Join(l.openDamageErr, l.damagedFiles.addFromError(damage))
+	l.damageSkippedByOpen = errors.Join(l.damageSkippedByOpen, l.damagedFiles.addFromError(damage))
 }
 
 // findSegments sets l.manifest to the range of segments that must exist, and returns the summary if
@@ -70,7 +70,7 @@ func (l *Log) findSegments(present []uint64) (summary *logSummaryFile, isNew boo
 	}
 	if damage == nil && !found {
 		if isNew, err = l.isUninitialized(present); err != nil || isNew && summary == nil {
-			return nil, isNew, cmp.Or(err, l.openDamageErr)
+			return nil, isNew, cmp.Or(err, l.damageSkippedByOpen)
 		}
 		damage = newCorruptError(manifestName, 0, "missing, but the directory has %d segments",
 			len(present))
@@ -162,7 +162,7 @@ func (l *Log) openSegments(summary *logSummaryFile) error {
 // openSegment opens a segment's file and checks that it belongs to this disk. It returns a segment
 // even with an error, which has a header only if that is intact.
 func (l *Log) openSegment(seq uint64) (*segment, error) {
-	s := &segment{name: segmentName(seq), seq: seq, file: missingFile{}}
+	s := &segment{name: segmentName(seq), seq: seq, file: missingSegmentFile{}}
 	file, err := l.fs.Open(s.name)
 	if Missing(err) {
 		return s, newCorruptError(s.name, 0, "missing, but DISK lists segments %d to %d",

@@ -18,7 +18,7 @@ type osFS struct {
 	dir      string
 	directIO bool // segments bypass the page cache, and each write is durable when it returns
 
-	gradualFreeMu   sync.Mutex   // held while the blocks of a removed file are freed
+	gradualDeleteMu sync.Mutex   // held while the blocks of a removed file are freed
 	bytesBeingFreed atomic.Int64 // total size of the removed files that still hold blocks
 }
 
@@ -188,7 +188,7 @@ func (f *osFS) Lock() (io.Closer, error) {
 	if err == nil {
 		// The process ID is only informational, so a full disk must not prevent the node from
 		// starting.
-		err = errors.Join(file.Truncate(0), writeText(file, strconv.Itoa(os.Getpid())+"\n"))
+		err = errors.Join(file.Truncate(0), writeAtFileStart(file, strconv.Itoa(os.Getpid())+"\n"))
 		if Full(err) {
 			err = nil
 		}
@@ -200,7 +200,7 @@ func (f *osFS) Lock() (io.Closer, error) {
 	return file, nil
 }
 
-func writeText(file *os.File, text string) error {
+func writeAtFileStart(file *os.File, text string) error {
 	_, err := file.WriteAt([]byte(text), 0)
 	return err
 }

@@ -13,7 +13,7 @@ import (
 // A Reader opens the files by name and bypasses the page cache, so it reads what a restart would.
 type Reader struct {
 	log        *Log
-	window     readWindow
+	readWindow readWindow
 	segment    *segment   // the segment that w reads from
 	nextRecord indexEntry // position of the record after the one that was read last
 }
@@ -39,18 +39,18 @@ func (r *Reader) Read(lsn uint64) ([]byte, error) {
 		return nil, err
 	}
 	if seg != r.segment {
-		r.window.reset(reopeningReader{r.log.fs, seg.name}, seg.size)
+		r.readWindow.reset(reopeningReader{r.log.fs, seg.name}, seg.size)
 		r.segment = seg
 	}
 	for fresh := false; ; {
-		f, b, ok, err := r.window.readRecord(seg, at.offset, at.lsn)
+		f, b, ok, err := r.readWindow.readRecord(seg, at.offset, at.lsn)
 		if err != nil {
 			return nil, fmt.Errorf("disk: reading %s at %d: %w", seg.name, at.offset, err)
 		}
 		if !ok && !fresh {
 			// The read buffer may have been filled before this record was written, so discard it
 			// and read again.
-			r.window.validBytes, fresh = 0, true
+			r.readWindow.validBytes, fresh = 0, true
 			continue
 		}
 		if !ok {

@@ -62,10 +62,10 @@ func (f *readOnlyFS) Open(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return writeDiscardingFile{file}, nil
+	return noopWriteFile{file}, nil
 }
 
-func (f *readOnlyFS) Create(string, int64) (File, error) { return writeDiscardingFile{}, nil }
+func (f *readOnlyFS) Create(string, int64) (File, error) { return noopWriteFile{}, nil }
 
 func (f *readOnlyFS) Rename(_, _ string) error { return nil }
 
@@ -93,19 +93,19 @@ func (f *readOnlyFS) Lock() (io.Closer, error) {
 	return file, nil
 }
 
-// writeDiscardingFile is a file that discards all writes. Its File is nil when it comes from
+// noopWriteFile is a file that discards all writes. Its File is nil when it comes from
 // Create.
-type writeDiscardingFile struct{ File }
+type noopWriteFile struct{ File }
 
-func (u writeDiscardingFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
+func (u noopWriteFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
 
-func (u writeDiscardingFile) Sync() error { return nil }
+func (u noopWriteFile) Sync() error { return nil }
 
-func (u writeDiscardingFile) Durable() bool { return true }
+func (u noopWriteFile) Durable() bool { return true }
 
-func (u writeDiscardingFile) Evict() { evictPages(u.File) }
+func (u noopWriteFile) Evict() { evictPages(u.File) }
 
-func (u writeDiscardingFile) Close() error {
+func (u noopWriteFile) Close() error {
 	if u.File == nil {
 		return nil
 	}

@@ -19,14 +19,14 @@ type recordCandidate struct {
 
 func (l recordCandidate) endOffset() int64 { return l.offset + frameHeaderBytes + int64(l.length) }
 
-// intactRecordsAfterGap returns the intact records of s that come after the first unreadable
+// intactRecordsPastDamage returns the intact records of s that come after the first unreadable
 // record, in file order.
 //
 // A reused segment file contains thousands of places that look like the header of a record many
 // megabytes long, and reading each candidate would take minutes. However, the CRC of a byte range
 // can be derived from the running CRCs at its start and at its end, so two passes check all
 // candidates.
-func (r *logReplayer) intactRecordsAfterGap(s *segment) ([]recordCandidate, error) {
+func (r *logReplayer) intactRecordsPastDamage(s *segment) ([]recordCandidate, error) {
 	found, err := r.scanRecordCandidates(s)
 	if err != nil {
 		return nil, err
@@ -38,7 +38,7 @@ func (r *logReplayer) intactRecordsAfterGap(s *segment) ([]recordCandidate, erro
 	for _, l := range found {
 		for off < l.endOffset() {
 			n := min(l.endOffset(), roundDownToBlock(off)+blockBytes) - off
-			b, err := r.window.bytesAt(off, int(n))
+			b, err := r.readWindow.bytesAt(off, int(n))
 			if err != nil {
 				return nil, err
 			}
@@ -61,7 +61,7 @@ func (r *logReplayer) scanRecordCandidates(s *segment) (found []recordCandidate,
 	sum := uint32(0)   // running CRC of the bytes from r.offset up to off
 	for off := r.offset; off+frameHeaderBytes < s.size; {
 		toBlockEnd := int(roundDownToBlock(off) + readWindowBytes - off)
-		b, err := r.window.bytesAt(off, toBlockEnd)
+		b, err := r.readWindow.bytesAt(off, toBlockEnd)
 		if err != nil || len(b) < frameHeaderBytes {
 			return found, err
 		}

@@ -39,8 +39,9 @@ func TestScanFindsAnIntactRecordAmongFalseFramesInLinearTime(t *testing.T) {
 		le.PutUint32(b, crc32.Update(s.crcSalt, crc32cTable, b[4:]))
 		require.True(t, frameCRCValid(b, s.crcSalt))
 
-		r := logReplayer{nextLSN: 999, offset: tail, window: readWindow{file: file, fileSize: size}}
-		found, err := r.intactRecordsAfterGap(s)
+		r := logReplayer{nextLSN: 999, offset: tail,
+			readWindow: readWindow{file: file, fileSize: size}}
+		found, err := r.intactRecordsPastDamage(s)
 		require.NoError(t, err)
 		require.Len(t, found, 1)
 		require.EqualValues(t, at, found[0].offset)

@@ -39,8 +39,8 @@ func (f *osFS) remove(path string) error {
 	f.bytesBeingFreed.Add(size)
 	go func() {
 		defer f.bytesBeingFreed.Add(-size)
-		f.gradualFreeMu.Lock()
-		defer f.gradualFreeMu.Unlock()
+		f.gradualDeleteMu.Lock()
+		defer f.gradualDeleteMu.Unlock()
 		truncateGradually(file, size)
 	}()
 	return nil

@@ -35,12 +35,12 @@ type Gap struct {
 // are damaged. It may be called repeatedly until the first Append.
 func (l *Log) ReplayWithGaps(header func(Segment) error, gap func(Gap) error,
 	record func(lsn uint64, rec []byte) error) error {
-	return l.replay(logReplayer{onHeader: header, onGap: gap, onRecord: record})
+	return l.replay(logReplayer{onHeader: header, onLostRecords: gap, onRecord: record})
 }
 
 // Skipped returns the damage that Open or ReplayWithGaps has skipped, or nil. The damage stays on
 // the disk until the affected segments are released.
-func (l *Log) Skipped() error { return errors.Join(l.openDamageErr, l.replayGapsErr) }
+func (l *Log) Skipped() error { return errors.Join(l.damageSkippedByOpen, l.damageSkippedByReplay) }
 
 func (l *Log) replay(r logReplayer) error {
 	l.ioMu.Lock()
@@ -48,10 +48,10 @@ func (l *Log) replay(r logReplayer) error {
 	if l.fatalErr != nil {
 		return l.fatalErr
 	}
-	if l.replayed && (r.onGap == nil || l.stats.Records > 0) {
+	if l.replayed && (r.onLostRecords == nil || l.stats.Records > 0) {
 		return errors.New("disk: Replay was called twice")
 	}
-	r.log, r.nextLSN, l.replayGapsErr = l, l.segments[0].firstLSN, nil
+	r.log, r.nextLSN, l.damageSkippedByReplay = l, l.segments[0].firstLSN, nil
 	for i := range l.segments {
 		if err := r.readSegment(i); err != nil {
 			return err
@@ -63,25 +63,25 @@ func (l *Log) replay(r logReplayer) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.nextLSN, l.durableLSN = r.nextLSN, r.nextLSN-1
-	l.replayed, l.replayedTrailer = true, r.newestTrailer
+	l.replayed, l.replayedBatchTrailer = true, r.newestTrailer
 	l.lostTailErr = cmp.Or(l.emptySegmentErr, r.lostTailErr)
 	return nil
 }
 
 // logReplayer holds the state of one pass over the whole log.
 type logReplayer struct {
-	log             *Log
-	onHeader        func(Segment) error
-	onRecord        func(uint64, []byte) error
-	onGap           func(Gap) error // nil if no gap is tolerated
-	window          readWindow
-	nextLSN         uint64            // LSN of the next record
-	offset          int64             // segment offset of the next record
-	batchOffset     int64             // segment offset at which the previous record's batch started
-	recordsAfterGap []recordCandidate // intact records after the segment's first bad one, by LSN
-	scannedAfterGap bool              // recordsAfterGap has been computed for this segment
-	newestTrailer   Summary           // the newest trailer found so far
-	lostTailErr     error             // unreadable bytes may hide records after the last one
+	log                  *Log
+	onHeader             func(Segment) error
+	onRecord             func(uint64, []byte) error
+	onLostRecords        func(Gap) error // nil if no gap is tolerated
+	readWindow           readWindow
+	nextLSN              uint64            // LSN of the next record
+	offset               int64             // segment offset of the next record
+	batchOffset          int64             // segment offset of the previous record's batch
+	recordsPastDamage    []recordCandidate // intact records after the first bad one, by LSN
+	hasScannedPastDamage bool              // recordsPastDamage has been computed for this segment
+	newestTrailer        Summary           // the newest trailer found so far
+	lostTailErr          error             // unreadable bytes may hide records after the last one
 }
 
 // readSegment reads the records of the i-th segment.
@@ -97,13 +97,13 @@ func (r *logReplayer) readSegment(i int) error {
 			return err
 		}
 	}
-	r.window.reset(s.file, s.size)
+	r.readWindow.reset(s.file, s.size)
 	r.offset, r.batchOffset = s.dataOffset, s.dataOffset
-	r.scannedAfterGap, s.index = false, s.index[:0]
+	r.hasScannedPastDamage, s.index = false, s.index[:0]
 	// Stop where the next segment begins. A damaged segment can have the remains of a torn write
 	// after that point, because it was not erased.
 	for i+1 == len(r.log.segments) || r.nextLSN < r.log.segments[i+1].firstLSN {
-		f, b, ok, err := r.window.readRecord(s, r.offset, r.nextLSN)
+		f, b, ok, err := r.readWindow.readRecord(s, r.offset, r.nextLSN)
 		if err != nil {
 			return fmt.Errorf("disk: reading %s at %d: %w", s.name, r.offset, err)
 		}
@@ -132,11 +132,12 @@ func (r *logReplayer) readSegment(i int) error {
 
 // tolerateDamage records damage in a segment, or returns it if the caller accepts no gaps.
 func (r *logReplayer) tolerateDamage(s *segment, damage error) error {
-	if damage == nil || r.onGap == nil {
+	if damage == nil || r.onLostRecords == nil {
 		return damage
 	}
 	s.damaged = true
-	r.log.replayGapsErr = errors.Join(r.log.replayGapsErr, r.log.damagedFiles.addFromError(damage))
+	r.log.damageSkippedByReplay = errors.Join(r.log.damageSkippedByReplay,
+		r.log.damagedFiles.addFromError(damage))
 	return nil
 }
 
@@ -145,13 +146,13 @@ func (r *logReplayer) tolerateDamage(s *segment, damage error) error {
 // after a gap.
 func (r *logReplayer) handleUnreadable(i int) (resumed bool, err error) {
 	s := r.log.segments[i]
-	if err := r.findRecordsAfterGap(s); err != nil {
+	if err := r.findRecordsPastDamage(s); err != nil {
 		return false, err
 	}
 	// After a gap, replay may have followed a misdirected copy of a block. The original block can
 	// hold further records, which must not be mistaken for a torn write.
-	if s.damaged && len(r.recordsAfterGap) > 0 && r.recordsAfterGap[0].lsn == r.nextLSN {
-		r.resumeAfterGap(s)
+	if s.damaged && len(r.recordsPastDamage) > 0 && r.recordsPastDamage[0].lsn == r.nextLSN {
+		r.resumePastDamage(s)
 		return true, nil
 	}
 	end, proof := r.durableEndLSN(i)
@@ -166,25 +167,25 @@ func (r *logReplayer) handleUnreadable(i int) (resumed bool, err error) {
 	}
 	// Reading resumes only where no record can be missing for another reason. After a break in a
 	// batch that may be incomplete, the rest of that batch is a torn write.
-	if resumed = len(r.recordsAfterGap) > 0 && r.recordsAfterGap[0].lsn <= end; resumed {
-		f := r.recordsAfterGap[0]
+	if resumed = len(r.recordsPastDamage) > 0 && r.recordsPastDamage[0].lsn <= end; resumed {
+		f := r.recordsPastDamage[0]
 		g.Next, g.Bytes = f.lsn, max(f.offset-r.offset-int64(f.lsn-r.nextLSN)*frameHeaderBytes, -1)
-		r.resumeAfterGap(s)
+		r.resumePastDamage(s)
 	}
 	if !resumed && i+1 == len(r.log.segments) {
-		r.lostTailErr = r.window.checkReadable(s.name, r.offset, s.size)
+		r.lostTailErr = r.readWindow.checkReadable(s.name, r.offset, s.size)
 	}
 	if r.nextLSN = g.Next; g.Next == g.First { // a misdirected write only moved the record
 		return true, nil
 	}
-	return resumed, r.onGap(g)
+	return resumed, r.onLostRecords(g)
 }
 
-// resumeAfterGap continues reading a segment at the next intact record. It tries each record only
+// resumePastDamage continues reading a segment at the next intact record. It tries each record only
 // once, because a failing disk may not return it a second time.
-func (r *logReplayer) resumeAfterGap(s *segment) {
-	f := r.recordsAfterGap[0]
-	r.recordsAfterGap = r.recordsAfterGap[1:]
+func (r *logReplayer) resumePastDamage(s *segment) {
+	f := r.recordsPastDamage[0]
+	r.recordsPastDamage = r.recordsPastDamage[1:]
 	r.offset, r.batchOffset = f.offset, f.offset
 	s.index = append(s.index, indexEntry{f.lsn, f.offset})
 }
@@ -199,7 +200,7 @@ func (r *logReplayer) durableEndLSN(i int) (end uint64, proof string) {
 	file, _ := r.log.Summaries()
 	end = max(file.LSN, r.newestTrailer.LSN) + 1
 	proof = fmt.Sprintf("the log was durable up to record %d", end-1)
-	for _, f := range slices.Backward(r.recordsAfterGap) {
+	for _, f := range slices.Backward(r.recordsPastDamage) {
 		// A batch is written only after all earlier batches are durable.
 		if f.firstLSNOfBatch() > end {
 			return f.firstLSNOfBatch(), fmt.Sprintf(
@@ -213,12 +214,12 @@ func (r *logReplayer) durableEndLSN(i int) (end uint64, proof string) {
 // truncateTornTail ends the log at r.offset, and erases the remains of a torn write if there are
 // any.
 func (r *logReplayer) truncateTornTail(s *segment) error {
-	b, err := r.window.bytesAt(r.offset, frameHeaderBytes)
+	b, err := r.readWindow.bytesAt(r.offset, frameHeaderBytes)
 	if err != nil {
 		return err
 	}
 	var end int64
-	for _, f := range r.recordsAfterGap {
+	for _, f := range r.recordsPastDamage {
 		end = max(end, f.endOffset())
 	}
 	// After the last record come zeros, a trailer, or stale data from an earlier use of the file. A
@@ -230,7 +231,7 @@ func (r *logReplayer) truncateTornTail(s *segment) error {
 	if torn {
 		to = s.size
 	}
-	r.lostTailErr = r.window.checkReadable(s.name, r.offset, to)
+	r.lostTailErr = r.readWindow.checkReadable(s.name, r.offset, to)
 	if err := r.tolerateDamage(s, r.lostTailErr); err != nil {
 		return err
 	}
@@ -246,21 +247,21 @@ func (r *logReplayer) truncateTornTail(s *segment) error {
 	return r.log.markFailed(r.eraseTornBatch(s, end))
 }
 
-// findRecordsAfterGap sets r.recordsAfterGap to the intact records that follow the unreadable
+// findRecordsPastDamage sets r.recordsPastDamage to the intact records that follow the unreadable
 // record at r.offset. It reads the rest of a segment only once, however many gaps there are.
-func (r *logReplayer) findRecordsAfterGap(s *segment) (err error) {
-	if !r.scannedAfterGap {
-		if r.recordsAfterGap, err = r.intactRecordsAfterGap(s); err != nil {
+func (r *logReplayer) findRecordsPastDamage(s *segment) (err error) {
+	if !r.hasScannedPastDamage {
+		if r.recordsPastDamage, err = r.intactRecordsPastDamage(s); err != nil {
 			return fmt.Errorf("disk: reading %s after offset %d: %w", s.name, r.offset, err)
 		}
 		// A misdirected write can put later records before earlier ones.
-		slices.SortStableFunc(r.recordsAfterGap, func(a, b recordCandidate) int {
+		slices.SortStableFunc(r.recordsPastDamage, func(a, b recordCandidate) int {
 			return cmp.Compare(a.lsn, b.lsn)
 		})
-		r.scannedAfterGap = true
+		r.hasScannedPastDamage = true
 	}
-	for len(r.recordsAfterGap) > 0 && r.recordsAfterGap[0].lsn < r.nextLSN {
-		r.recordsAfterGap = r.recordsAfterGap[1:]
+	for len(r.recordsPastDamage) > 0 && r.recordsPastDamage[0].lsn < r.nextLSN {
+		r.recordsPastDamage = r.recordsPastDamage[1:]
 	}
 	return nil
 }
@@ -271,7 +272,7 @@ func (r *logReplayer) eraseTornBatch(s *segment, end int64) error {
 	start := roundDownToBlock(r.offset)
 	for start < end {
 		n := min(roundUpToBlock(end)-start, readWindowBytes)
-		b, err := r.window.bytesAt(start, int(n))
+		b, err := r.readWindow.bytesAt(start, int(n))
 		if err != nil {
 			return err
 		}
@@ -294,7 +295,7 @@ func (r *logReplayer) syncLastBatch() error {
 	}
 	for start := roundDownToBlock(r.batchOffset); start < r.offset; {
 		n := min(roundUpToBlock(r.offset)-start, readWindowBytes)
-		b, err := r.window.bytesAt(start, int(n))
+		b, err := r.readWindow.bytesAt(start, int(n))
 		if err != nil {
 			return err
 		}
@@ -304,7 +305,7 @@ func (r *logReplayer) syncLastBatch() error {
 		start += n
 	}
 	lastBlock := roundDownToBlock(r.offset)
-	durable, err := r.window.bytesAt(lastBlock, int(r.offset-lastBlock))
+	durable, err := r.readWindow.bytesAt(lastBlock, int(r.offset-lastBlock))
 	if err != nil {
 		return err
 	}

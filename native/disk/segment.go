@@ -34,8 +34,8 @@ type segment struct {
 
 	damaged bool // Open or a replay found damage, so the file is never written again
 
-	writtenEnd        int64 // all blocks below it were written at least once; guarded by Log.ioMu
-	lastLargeBatchEnd int64 // offset at which the last large batch ended; guarded by Log.ioMu
+	writeHighWaterMark int64 // all blocks below it were written at least once; guarded by Log.ioMu
+	lastLargeBatchEnd  int64 // offset at which the last large batch ended; guarded by Log.ioMu
 }
 
 // zeroFillBytes returns how many zero bytes to write after a batch. The first write to a
@@ -49,7 +49,7 @@ func (s *segment) zeroFillBytes(b *recordBatch, trailer int) int {
 		s.lastLargeBatchEnd = end
 	}
 	// Shortly after a large batch, write no zeros: more large batches would overwrite them at once.
-	if end <= s.writtenEnd || s.lastLargeBatchEnd > 0 && end < s.lastLargeBatchEnd+ahead {
+	if end <= s.writeHighWaterMark || s.lastLargeBatchEnd > 0 && end < s.lastLargeBatchEnd+ahead {
 		return 0
 	}
 	return int(min(ahead, s.size-end))

@@ -6,10 +6,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSegmentIsZeroedAheadOnlyForSmallBatchesAndNotPastItsEnd(t *testing.T) {
+func TestOnlySmallWritesZeroFillTheSegmentsNextBlocks(t *testing.T) {
 	s, b := &segment{size: 1 << 20}, &recordBatch{fileOffset: blockBytes, usedBytes: 100}
 	require.Equal(t, 256<<10, s.zeroFillBytes(b, 0))
-	s.writtenEnd = 2 * blockBytes
+	s.writeHighWaterMark = 2 * blockBytes
 	require.Zero(t, s.zeroFillBytes(b, 0))
 	b.usedBytes = 100 << 10
 	require.Zero(t, s.zeroFillBytes(b, 0))

@@ -20,7 +20,7 @@ func (l *Log) removeObsoleteSegments(present []uint64) error {
 		}
 		if seq < l.manifest.oldestSegment {
 			// In a damaged directory, the file may hold the only data that is left.
-			if l.openDamageErr != nil || l.manifest.logDamaged {
+			if l.damageSkippedByOpen != nil || l.manifest.logDamaged {
 				l.NoteDamage(newCorruptError(segmentName(seq), 0, "it was released"))
 			}
 			if err := l.damagedFiles.removeOrQuarantine(l.fs, segmentName(seq)); err != nil {
@@ -85,7 +85,7 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 func (l *Log) openBlankSegment(s *segment) (name string, err error) {
 	if s.file, err = l.fs.Open(spareSegmentName); err == nil {
 		if size, err := s.file.Size(); err == nil && size == s.size && s.eraseStaleHeader() == nil {
-			s.writtenEnd = size
+			s.writeHighWaterMark = size
 			return spareSegmentName, nil
 		}
 		s.file.Close()
@@ -186,7 +186,7 @@ func (l *Log) Release(below uint64) error {
 	} else if err != nil {
 		return l.markFailed(err)
 	}
-	if err := l.dropSegments(n); err != nil || l.openDamageErr == nil {
+	if err := l.dropSegments(n); err != nil || l.damageSkippedByOpen == nil {
 		return l.markFailed(err)
 	}
 	present, err := l.segmentNumbers() // segments that Open skipped are not in l.segments

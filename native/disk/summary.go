@@ -140,7 +140,7 @@ func (l *Log) Summaries() (file, trailer Summary) {
 	defer l.summaryFiles.mu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.summaryFiles.latest.Summary, l.replayedTrailer
+	return l.summaryFiles.latest.Summary, l.replayedBatchTrailer
 }
 
 // WriteSummary durably replaces the summary. From then on, a log that ends before s.LSN is damaged.

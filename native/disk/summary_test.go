@@ -71,7 +71,7 @@ func TestLostLogTailIsDetectedFromTheSummaryFile(t *testing.T) {
 	require.Equal(t, []uint64{10}, records)
 }
 
-func TestLossOfTheLastBlockIsDetectedForAllButTheLastBatch(t *testing.T) {
+func TestRecordsInAZeroedLastBlockAreReportedAsLost(t *testing.T) {
 	fs := summarized(t, 0, 9)
 	clear(fs.block(1, 1))
 	l, _, gaps := survey(t, fs)
@@ -82,7 +82,7 @@ func TestLossOfTheLastBlockIsDetectedForAllButTheLastBatch(t *testing.T) {
 }
 
 // A misdirected write copies the last block to another place, and the log then keeps growing.
-func TestStaleCopyOfTheLastBlockHidesNoRecord(t *testing.T) {
+func TestMisdirectedWriteOfTheLastBlockDoesNotShortenTheLog(t *testing.T) {
 	for before := 12; before <= 35; before++ {
 		if before%10 == 1 {
 			continue // the last record begins in the previous block, so the copy could destroy it
@@ -131,7 +131,7 @@ func TestDirectoryWithOnlyLogSummaryFilesReportsItsRecordsAsLost(t *testing.T) {
 	require.Equal(t, [][2]uint64{{1, 10}}, gaps)
 }
 
-func TestBatchTrailerForgedWithoutTheSaltIsIgnored(t *testing.T) {
+func TestBatchTrailerWithTheWrongChecksumSaltIsIgnored(t *testing.T) {
 	fs := summarized(t, 0, 1)
 	encodeBatchTrailer(fs.block(1, 4), 12345, Summary{99, []byte("forged without the salt")})
 	_, _, gaps := survey(t, fs)
@@ -193,7 +193,7 @@ func (f badFile) ReadAt(b []byte, at int64) (int, error) {
 	return f.File.ReadAt(b, at)
 }
 
-func TestLostRecordsDoNotDependOnHowABlockWasDamaged(t *testing.T) {
+func TestZeroedUnreadableOrOverwrittenBlockLosesOnlyItsRecords(t *testing.T) {
 	for name, damage := range map[string]func(*crashFS) FS{
 		"zeros":        func(fs *crashFS) FS { clear(fs.block(1, 2)); return fs },
 		"a read error": func(fs *crashFS) FS { return badBlock{fs, 2 * blockBytes} },

@@ -35,7 +35,7 @@ func (e serviceBase) authState() *kv.Auth {
 	if e.logins == nil {
 		return nil
 	}
-	return e.logins.authority.Auth()
+	return e.logins.authProvider.Auth()
 }
 
 // callerContextKey is the key under which a context holds a kv.Caller.
@@ -51,8 +51,9 @@ func withCaller(ctx context.Context, c kv.Caller) context.Context {
 	return context.WithValue(ctx, callerContextKey{}, c)
 }
 
-// headerLookup returns a function that looks up the call's metadata by name, like unaryCall.Header.
-func headerLookup(ctx context.Context) func(name string) string {
+// metadataLookupFunc returns a function that looks up the call's metadata by name, like
+// unaryCall.Header.
+func metadataLookupFunc(ctx context.Context) func(name string) string {
 	return func(name string) string {
 		return cmp.Or(metadata.ValueFromIncomingContext(ctx, name)...)
 	}
@@ -97,7 +98,7 @@ func certCommonName(ctx context.Context) string {
 // and checks again before it refuses.
 func (e serviceBase) authorize(ctx context.Context, rule func(*kv.Auth, kv.Caller) kv.Code) (
 	kv.Caller, error) {
-	return e.authorizeCall(ctx, headerLookup(ctx), rule, serviceBase.readBarrier)
+	return e.authorizeCall(ctx, metadataLookupFunc(ctx), rule, serviceBase.readBarrier)
 }
 
 // A catchUpFunc brings the node up to date with its cluster, or returns an error if it cannot.
@@ -133,7 +134,7 @@ func (e serviceBase) authorizeCall(ctx context.Context, header func(string) stri
 func (e serviceBase) checkPermission(ctx context.Context, r *kv.Request) error {
 	_, err := e.authorize(ctx, func(_ *kv.Auth, c kv.Caller) kv.Code {
 		r.Caller = c
-		return e.logins.authority.Permits(r)
+		return e.logins.authProvider.Permits(r)
 	})
 	return err
 }
@@ -173,7 +174,7 @@ func (e serviceBase) authenticate(ctx context.Context, header func(string) strin
 func (e serviceBase) runAsCaller(ctx context.Context, r *kv.Request, local bool,
 	run func() error) (err error) {
 	for range 2 {
-		err = e.authenticate(ctx, headerLookup(ctx), r, local, serviceBase.readBarrier)
+		err = e.authenticate(ctx, metadataLookupFunc(ctx), r, local, serviceBase.readBarrier)
 		if err != nil {
 			return err
 		}

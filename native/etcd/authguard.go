@@ -30,11 +30,11 @@ const (
 	// writes. It is for changes whose permission check cannot be left to the store. Without
 	// catching up, a node with a new disk would know no users and allow anyone.
 	allowRootAfterCatchUp
-	allowAnyUser           // any known user; the method may check further permissions
-	allowUsersAfterStartup // like allowAnyUser, but a node that has just started first catches up
-	allowAnyone            // anyone who can reach the port
-	authorizePerCommand    // the store checks the command that the method submits
-	authorizePerMessage    // the method checks each message on its stream
+	allowAnyUser             // any known user; the method may check further permissions
+	allowAnyUserOnceCaughtUp // like allowAnyUser, but a node that has just started first catches up
+	allowAnyone              // anyone who can reach the port
+	authorizePerCommand      // the store checks the command that the method submits
+	authorizePerMessage      // the method checks each message on its stream
 )
 
 // membersRPCPath is the gRPC method that `synod member` uses to list and change members.
@@ -56,13 +56,13 @@ var accessRules = map[string]accessRule{
 	"/etcdserverpb.Lease/LeaseLeases":     authorizePerCommand,
 	"/etcdserverpb.Lease/LeaseKeepAlive":  authorizePerMessage,
 
-	"/v3lockpb.Lock/Lock":             allowUsersAfterStartup,
-	"/v3lockpb.Lock/Unlock":           allowUsersAfterStartup,
-	"/v3electionpb.Election/Campaign": allowUsersAfterStartup,
-	"/v3electionpb.Election/Proclaim": allowUsersAfterStartup,
-	"/v3electionpb.Election/Leader":   allowUsersAfterStartup,
-	"/v3electionpb.Election/Resign":   allowUsersAfterStartup,
-	"/v3electionpb.Election/Observe":  allowUsersAfterStartup,
+	"/v3lockpb.Lock/Lock":             allowAnyUserOnceCaughtUp,
+	"/v3lockpb.Lock/Unlock":           allowAnyUserOnceCaughtUp,
+	"/v3electionpb.Election/Campaign": allowAnyUserOnceCaughtUp,
+	"/v3electionpb.Election/Proclaim": allowAnyUserOnceCaughtUp,
+	"/v3electionpb.Election/Leader":   allowAnyUserOnceCaughtUp,
+	"/v3electionpb.Election/Resign":   allowAnyUserOnceCaughtUp,
+	"/v3electionpb.Election/Observe":  allowAnyUserOnceCaughtUp,
 
 	"/etcdserverpb.Cluster/MemberList":     allowAnyUser,
 	"/etcdserverpb.Cluster/MemberAdd":      allowRootAfterCatchUp,
@@ -124,7 +124,7 @@ func (e serviceBase) checkAccess(ctx context.Context, method string,
 		return ctx, nil
 	case rule == allowAnyUser:
 		needs = nil
-	case rule == allowUsersAfterStartup || rule == authorizePerMessage:
+	case rule == allowAnyUserOnceCaughtUp || rule == authorizePerMessage:
 		// These calls are long-lived, and keep the caller's identity from this check until they
 		// end. A node that has just started may have loaded outdated users and tokens from its
 		// disk, so catch up first.

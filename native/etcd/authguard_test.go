@@ -164,7 +164,7 @@ func TestEveryGRPCMethodChecksCredentials(t *testing.T) {
 	require.ErrorContains(t, err, "etcd.Authority")
 }
 
-func TestPipelineAndGatewayCheckCredentials(t *testing.T) {
+func TestWebSocketAndJSONAPIsCheckCredentials(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	f, c, _ := servePipeline(t, u.node)
@@ -283,7 +283,7 @@ func TestLaggingNodeStillMakesCorrectAuthDecisions(t *testing.T) {
 	put := func(ctx context.Context, old *kv.Auth, times int64) error {
 		f, node := NewFrontend(u.node), &lagging{Authority: u.node.(Authority), old: old}
 		node.times.Store(times)
-		f.fastPath.methods["/etcdserverpb.KV/Put"].logins.authority = node
+		f.fastPath.methods["/etcdserverpb.KV/Put"].logins.authProvider = node
 		_, err := pb.NewKVClient(dialServer(t, f)).Put(ctx, &pb.PutRequest{Key: []byte("ann")})
 		return err
 	}

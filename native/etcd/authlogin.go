@@ -53,7 +53,7 @@ type Logins struct {
 // themselves are in the store, with expiry times in Unix milliseconds, so every node knows them,
 // even after a restart.
 type loginManager struct {
-	authority              Authority
+	authProvider           Authority
 	tokenTTL               time.Duration
 	bcryptCost             int
 	publicMembersAndAlarms bool
@@ -65,9 +65,9 @@ type loginManager struct {
 
 func newServiceBase(node Node, o Logins) serviceBase {
 	e := serviceBase{node: newBackend(node)}
-	if a := e.node.authority; a != nil {
+	if a := e.node.authProvider; a != nil {
 		// Anyone may attempt to log in, so hashing may use only half of the processors.
-		e.logins = &loginManager{authority: a, tokenTTL: cmp.Or(o.TokenTTL, 5*time.Minute),
+		e.logins = &loginManager{authProvider: a, tokenTTL: cmp.Or(o.TokenTTL, 5*time.Minute),
 			now:                    time.Now,
 			publicMembersAndAlarms: o.OpenLists,
 			bcryptCost:             min(cmp.Or(o.BcryptCost, bcrypt.DefaultCost), MaxBcryptCost),
@@ -133,7 +133,7 @@ func (e serviceBase) storeToken(ctx context.Context, action kv.AuthAction, t kv.
 // log; the password and the token itself do not.
 func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (
 	*pb.AuthenticateResponse, error) {
-	local := headerLookup(ctx)(LocalLogin) != ""
+	local := metadataLookupFunc(ctx)(LocalLogin) != ""
 	if local {
 		s.tryCatchUp(ctx)
 	} else if err := s.readBarrier(ctx); err != nil {

@@ -9,12 +9,12 @@ import (
 // implement that interface.
 type backend struct {
 	Node
-	builtinNode *nodeAdapter // a node of this module, which offers cheaper ways to do some things
+	synodNode *nodeAdapter // a node of this module, which offers cheaper ways to do some things
 
-	authority       Authority
+	authProvider    Authority
 	watchSource     Follower
 	lessor          Lessor
-	memberPlanner   memberPlanner
+	memberAnnouncer memberAnnouncer
 	storeCopier     storeCopier
 	compactor       compactor
 	defragmenter    defragmenter
@@ -39,12 +39,12 @@ type catchUpReporter interface {
 func newBackend(n Node) *backend {
 	b := &backend{Node: n}
 	if r, ok := n.(nodeAdapter); ok {
-		b.builtinNode = &r
+		b.synodNode = &r
 	}
-	b.authority, _ = n.(Authority)
+	b.authProvider, _ = n.(Authority)
 	b.watchSource, _ = n.(Follower)
 	b.lessor, _ = n.(Lessor)
-	b.memberPlanner, _ = n.(memberPlanner)
+	b.memberAnnouncer, _ = n.(memberAnnouncer)
 	b.storeCopier, _ = n.(storeCopier)
 	b.compactor, _ = n.(compactor)
 	b.defragmenter, _ = n.(defragmenter)
@@ -55,17 +55,18 @@ func newBackend(n Node) *backend {
 // briefStatus returns the node's status, but may omit Members. It is cheap enough to call for the
 // header of every response.
 func (b *backend) briefStatus() Status {
-	if b.builtinNode == nil {
+	if b.synodNode == nil {
 		return b.Status()
 	}
-	s := b.builtinNode.Node.Status()
+	s := b.synodNode.Node.Status()
 	return statusWithoutMembers(&s)
 }
 
-// scaleTimeout adapts a wait for other members to the node's election timeout; see base.Stretch.
+// scaleTimeout adapts a wait for other members to the node's election timeout; see
+// base.ScaleTimeout.
 func (b *backend) scaleTimeout(wait time.Duration) time.Duration {
-	if b.builtinNode == nil {
+	if b.synodNode == nil {
 		return wait
 	}
-	return b.builtinNode.scaleTimeout(wait)
+	return b.synodNode.scaleTimeout(wait)
 }

@@ -18,14 +18,14 @@ const (
 	// budget. Reservations are made in units of responseBudgetUnitBytes.
 	responseBudgetBytes     = 256 << 20
 	responseBudgetUnitBytes = 4 << 20
-	// maxBudgetHoldTime is the longest time for which a response keeps its reservation while it is
-	// being sent, so that a client that stops reading cannot block the others.
-	maxBudgetHoldTime = 5 * time.Second
+	// maxMemoryReservationTime is the longest time for which a response keeps its reservation while
+	// it is being sent, so that a client that stops reading cannot block the others.
+	maxMemoryReservationTime = 5 * time.Second
 )
 
-// responseBudget limits the memory that large read responses use between being built and being
-// sent. A request waits if the budget is exhausted.
-type responseBudget struct {
+// responseMemoryBudget limits the memory that large read responses use between being built and
+// being sent. A request waits if the budget is exhausted.
+type responseMemoryBudget struct {
 	// reserveLock is a lock that a request holds while it reserves memory. Otherwise two requests
 	// could each take part of the budget and wait forever for the rest.
 	reserveLock  chan struct{}
@@ -33,14 +33,14 @@ type responseBudget struct {
 	releaseFuncs sync.Map // response (as a weak.Pointer) → its release function, for the codec
 }
 
-func newResponseBudget() *responseBudget {
-	return &responseBudget{reserveLock: make(chan struct{}, 1),
+func newResponseMemoryBudget() *responseMemoryBudget {
+	return &responseMemoryBudget{reserveLock: make(chan struct{}, 1),
 		semaphore: make(chan struct{}, responseBudgetBytes/responseBudgetUnitBytes)}
 }
 
 // reserve waits until it can reserve memory for a response of the given size. The release function
 // may safely be called more than once.
-func (a *responseBudget) reserve(ctx context.Context, bytes int) (release func(), err error) {
+func (a *responseMemoryBudget) reserve(ctx context.Context, bytes int) (release func(), err error) {
 	select {
 	case a.reserveLock <- struct{}{}:
 	case <-ctx.Done():
@@ -64,10 +64,11 @@ func (a *responseBudget) reserve(ctx context.Context, bytes int) (release func()
 	return release, nil
 }
 
-// attachReservation registers the function that releases the memory reserved for the response r, so
-// that the codec can retrieve it with detachReservation. If the codec never sees r, for example
-// because an interceptor replaced it, the reservation is released when r is garbage collected.
-func attachReservation[Answer any](a *responseBudget, r *Answer, release func()) {
+// attachMemoryReservation registers the function that releases the memory reserved for the response
+// r, so that the codec can retrieve it with detachMemoryReservation. If the codec never sees r, for
+// example because an interceptor replaced it, the reservation is released when r is garbage
+// collected.
+func attachMemoryReservation[Answer any](a *responseMemoryBudget, r *Answer, release func()) {
 	key := weak.Make(r)
 	a.releaseFuncs.Store(key, release)
 	runtime.AddCleanup(r, func(key weak.Pointer[Answer]) {
@@ -77,9 +78,11 @@ func attachReservation[Answer any](a *responseBudget, r *Answer, release func())
 	}, key)
 }
 
-// detachReservation removes and returns the release function that attachReservation registered for
-// r, if any.
-func detachReservation[Answer any](a *responseBudget, r *Answer) (release func(), given bool) {
+// detachMemoryReservation removes and returns the release function that attachMemoryReservation
+// registered for r, if any.
+func detachMemoryReservation[Answer any](
+	a *responseMemoryBudget, r *Answer,
+) (release func(), given bool) {
 	made, given := a.releaseFuncs.LoadAndDelete(weak.Make(r))
 	if !given {
 		return nil, false
@@ -88,10 +91,10 @@ func detachReservation[Answer any](a *responseBudget, r *Answer) (release func()
 }
 
 // bufferWithRelease wraps b in a buffer that calls release once it has been sent or discarded. If
-// that takes too long (see maxBudgetHoldTime), release is called anyway. The pieces that precede
-// b in the response are reused, but never before it has been sent or discarded.
+// that takes too long (see maxMemoryReservationTime), release is called anyway. The pieces that
+// precede b in the response are reused, but never before it has been sent or discarded.
 func bufferWithRelease(b *[]byte, release func(), pieces ...*encodeBuffer) mem.Buffer {
-	late := time.AfterFunc(maxBudgetHoldTime, release)
+	late := time.AfterFunc(maxMemoryReservationTime, release)
 	return mem.NewBuffer(b, bufferReleaseFunc(func() {
 		late.Stop()
 		release()

@@ -32,7 +32,7 @@ func (s *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest)
 // number with which the new node must be started.
 func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 	*pb.MemberAddResponse, error) {
-	p := s.node.memberPlanner
+	p := s.node.memberAnnouncer
 	if p == nil {
 		return nil,
 			unsupportedError("Cluster.MemberAdd", "start the node with `synod serve --join`, "+
@@ -59,7 +59,7 @@ func (s *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequ
 // MemberUpdate announces the peer URLs at which a member will be restarted.
 func (s *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequest) (
 	*pb.MemberUpdateResponse, error) {
-	p := s.node.memberPlanner
+	p := s.node.memberAnnouncer
 	if p == nil {
 		return nil,
 			unsupportedError("Cluster.MemberUpdate", "a member advertises its own address: "+
@@ -96,7 +96,7 @@ func (s *clusterServer) MemberPromote(ctx context.Context, r *pb.MemberPromoteRe
 // the members that were added but have not started.
 func (s *clusterServer) members() (out []*pb.Member) {
 	all := s.node.Status().Members
-	if p := s.node.memberPlanner; p != nil {
+	if p := s.node.memberAnnouncer; p != nil {
 		all = p.members()
 	}
 	for i := range all {

@@ -13,10 +13,10 @@ import (
 // watches.
 type protoCodec struct {
 	encoding.CodecV2
-	budget *responseBudget
+	memoryBudget *responseMemoryBudget
 }
 
-func newProtoCodec(a *responseBudget) protoCodec {
+func newProtoCodec(a *responseMemoryBudget) protoCodec {
 	return protoCodec{encoding.GetCodecV2(proto.Name), a}
 }
 
@@ -54,12 +54,12 @@ func (c protoCodec) Marshal(v any) (mem.BufferSlice, error) {
 	}
 	size := m.Size()
 	if r, ok := v.(*pb.RangeResponse); ok && isLargeResponse(v, size) {
-		if release, large := detachReservation(c.budget, r); large {
+		if release, large := detachMemoryReservation(c.memoryBudget, r); large {
 			return encodeRangeResponse(r, release)
 		}
 	}
 	if r, ok := v.(*pb.TxnResponse); ok && isLargeResponse(v, size) {
-		if release, given := detachReservation(c.budget, r); given {
+		if release, given := detachMemoryReservation(c.memoryBudget, r); given {
 			// Do not use the pool, which would retain a buffer this large even if it is never
 			// needed again.
 			b := make([]byte, size)

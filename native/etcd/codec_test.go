@@ -11,7 +11,7 @@ import (
 )
 
 func TestCodecOutputMatchesTheDefaultGRPCCodec(t *testing.T) {
-	own := newProtoCodec(newResponseBudget())
+	own := newProtoCodec(newResponseMemoryBudget())
 	one := func(bytes int) *mvccpb.KeyValue {
 		return &mvccpb.KeyValue{Key: []byte("k"), Value: []byte(strings.Repeat("v", bytes))}
 	}
@@ -38,7 +38,7 @@ func BenchmarkEncoding(b *testing.B) {
 	for range 1000 {
 		r.Kvs = append(r.Kvs, &mvccpb.KeyValue{Key: make([]byte, 20), Value: make([]byte, 100)})
 	}
-	own := newProtoCodec(newResponseBudget())
+	own := newProtoCodec(newResponseMemoryBudget())
 	for name, marshal := range map[string]func(any) error{
 		"own":  func(v any) error { m, err := own.Marshal(v); m.Free(); return err },
 		"grpc": func(v any) error { m, err := own.CodecV2.Marshal(v); m.Free(); return err },

@@ -27,7 +27,7 @@ type unaryCall interface {
 // It takes a call only if the call can be submitted immediately, and leaves all other calls,
 // including those to be refused, to the method's regular handler.
 type fastPath struct {
-	processStartedCalls func() // must be called after a batch of calls has been started
+	flushStartedCalls func() // must be called after a batch of calls has been started
 
 	methods map[string]*fastPathMethod // by method path; empty unless the Node comes from FromNode
 }
@@ -36,17 +36,17 @@ type fastPath struct {
 // call.
 type fastPathMethod struct {
 	serviceBase
-	replica nodeAdapter
-	op      kv.Op
-	metrics *methodMetrics
+	synodNode nodeAdapter
+	op        kv.Op
+	metrics   *methodMetrics
 }
 
 func newFastPath(e serviceBase, counts *callMetrics) fastPath {
-	r := e.node.builtinNode
+	r := e.node.synodNode
 	if r == nil {
-		return fastPath{processStartedCalls: func() {}}
+		return fastPath{flushStartedCalls: func() {}}
 	}
-	s := fastPath{processStartedCalls: r.Work, methods: map[string]*fastPathMethod{}}
+	s := fastPath{flushStartedCalls: r.Work, methods: map[string]*fastPathMethod{}}
 	for name, op := range map[string]kv.Op{"Range": kv.OpRange, "Put": kv.OpPut,
 		"DeleteRange": kv.OpDelete, "Txn": kv.OpTxn} {
 		path := "/etcdserverpb.KV/" + name
@@ -86,14 +86,14 @@ func (s *fastPathMethod) tryStartCall(c unaryCall, message []byte) bool {
 		return false
 	}
 	w.decoder.reset() // message belongs to the transport
-	w.command, w.hasCaller = command, r.Caller != anonymousCaller
+	w.command, w.commandNamesCaller = command, r.Caller != anonymousCaller
 	switch {
 	case local:
 		w.Answer(nil, nil)
 	case s.op == kv.OpRange:
-		ok = s.replica.Confirm(w)
+		ok = s.synodNode.Confirm(w)
 	default:
-		ok = s.replica.Start(command, w)
+		ok = s.synodNode.Start(command, w)
 	}
 	if ok {
 		s.metrics.beginUnary()
@@ -104,11 +104,11 @@ func (s *fastPathMethod) tryStartCall(c unaryCall, message []byte) bool {
 // fastPathCall is a fast-path call that is waiting for the node.
 type fastPathCall struct {
 	*fastPathMethod
-	call            unaryCall
-	command         []byte
-	startedAt       time.Time
-	hasCaller       bool // the command names its caller
-	hasOwnGoroutine bool // a separate goroutine will answer the call
+	call               unaryCall
+	command            []byte
+	startedAt          time.Time
+	commandNamesCaller bool // the command names its caller
+	hasOwnGoroutine    bool // a separate goroutine will answer the call
 
 	decoder requestDecoder
 	// responses can be reused, because a response is encoded before unaryCall.Answer returns.
@@ -177,7 +177,7 @@ func (w *fastPathCall) finish(answer []byte, err error) {
 
 // serveRead answers a single-key read from the store's current state.
 func (w *fastPathCall) serveRead() {
-	if response, ok := w.replica.TryQuery(w.command); ok {
+	if response, ok := w.synodNode.TryQuery(w.command); ok {
 		w.replyToRead(response)
 		return
 	}
@@ -185,7 +185,7 @@ func (w *fastPathCall) serveRead() {
 	// need this one.
 	w.hasOwnGoroutine = true
 	go func() {
-		response, err := w.replica.Query(w.command)
+		response, err := w.synodNode.Query(w.command)
 		if err != nil {
 			w.finish(nil, err)
 		} else {
@@ -209,7 +209,7 @@ func (w *fastPathCall) replyToRead(r kv.Response) {
 }
 
 func (w *fastPathCall) reply(message any, err error) {
-	if err != nil && w.authJustEnabled(w.hasCaller, err) {
+	if err != nil && w.authJustEnabled(w.commandNamesCaller, err) {
 		w.hasOwnGoroutine = true
 		go w.retryOnSlowPath()
 		return

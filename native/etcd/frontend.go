@@ -38,7 +38,7 @@ type registeredMethod struct {
 // NewFrontend returns a frontend for node. It ignores all options except those defined in this
 // package. Stopping the frontend does not stop the node.
 func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
-	set, answers := parseServerOptions(node, opts), newResponseBudget()
+	set, answers := parseServerOptions(node, opts), newResponseMemoryBudget()
 	f := &Frontend{methods: map[string]registeredMethod{},
 		fastPath:          newFastPath(set.serviceBase, set.metrics.calls),
 		unaryInterceptor:  chainUnary(set.unaryInterceptors),
@@ -49,7 +49,7 @@ func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 	f.rpcServer = rpc.NewServer(rpc.Options{Codec: f.codec,
 		Unary: f.unaryInterceptor, Stream: f.streamInterceptor,
 		MaxMessageBytes: f.limits.maxMessageBytes(), Unknown: unknownMethodError,
-		Started: f.fastPath.processStartedCalls})
+		Started: f.fastPath.flushStartedCalls})
 	set.metrics.watches = registerServices(f, set.serviceBase, set.watchProgressInterval, answers)
 	set.metrics.trafficBytes = f.rpcServer.Traffic
 	for path, m := range f.fastPath.methods {

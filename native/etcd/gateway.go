@@ -24,7 +24,7 @@ func (f *Frontend) Gateway() http.Handler {
 	for route, method := range gatewayRoutes {
 		handle := func(w http.ResponseWriter, r *http.Request, _ map[string]string) {
 			c := &gatewayCall{writer: w, controller: http.NewResponseController(w),
-				budget:          f.codec.budget,
+				memoryBudget:    f.codec.memoryBudget,
 				maxRequestBytes: int64(max(maxJSONRequestBytes, 2*f.limits.maxRequestBytes()))}
 			c.finish(f.serveJSON(c, mux, r, method))
 		}

@@ -85,10 +85,10 @@ func TestGatewayReturnsTheSameJSONAsEtcd(t *testing.T) {
 	} {
 		require.Contains(t, g.post(c.code, c.path, c.body), c.want)
 	}
-	require.Empty(t, g.codec.budget.semaphore, "the large answer gave its room back")
+	require.Empty(t, g.codec.memoryBudget.semaphore, "the large answer gave its room back")
 }
 
-func TestWebPageCannotUseTheGateway(t *testing.T) {
+func TestGatewayRefusesRequestsFromBrowsers(t *testing.T) {
 	t.Parallel()
 	g := newTestGateway(t, nil)
 	for _, origin := range []string{"http://other.example", "http://any.example", "null"} {

@@ -53,7 +53,7 @@ type gatewayCall struct {
 	ctx             context.Context
 	writer          http.ResponseWriter
 	controller      *http.ResponseController
-	budget          *responseBudget
+	memoryBudget    *responseMemoryBudget
 	maxRequestBytes int64 // size limit of one request in bytes
 	serverStreams   bool  // responses are streamed, one per line, wrapped in "result" or "error"
 	clientStreams   bool  // the client sends a stream of requests
@@ -130,27 +130,27 @@ func (c *gatewayCall) SendMsg(v any) error {
 	if err := c.ctx.Err(); err != nil && c.serverStreams {
 		return err
 	}
-	if size := c.releaseReservation(v); size > 0 {
-		release, err := c.budget.reserve(c.ctx, jsonMemoryFactor*size)
+	if size := c.releaseReservedMemory(v); size > 0 {
+		release, err := c.memoryBudget.reserve(c.ctx, jsonMemoryFactor*size)
 		if err != nil {
 			return err
 		}
 		defer release()
-		defer time.AfterFunc(maxBudgetHoldTime, release).Stop()
+		defer time.AfterFunc(maxMemoryReservationTime, release).Stop()
 	}
 	return c.write(http.StatusOK, "result", toProtoV2(v))
 }
 
-// releaseReservation releases a large response's memory reservation and returns the response's
+// releaseReservedMemory releases a large response's memory reservation and returns the response's
 // size, or 0 if it has no reservation. The caller must then make a larger reservation, because the
 // JSON encoding cannot share values with the store.
-func (c *gatewayCall) releaseReservation(v any) (size int) {
+func (c *gatewayCall) releaseReservedMemory(v any) (size int) {
 	var release func()
 	switch r := v.(type) {
 	case *pb.RangeResponse:
-		release, _ = detachReservation(c.budget, r)
+		release, _ = detachMemoryReservation(c.memoryBudget, r)
 	case *pb.TxnResponse:
-		release, _ = detachReservation(c.budget, r)
+		release, _ = detachMemoryReservation(c.memoryBudget, r)
 	}
 	if release == nil {
 		return 0

@@ -88,7 +88,7 @@ func BenchmarkGrowthOfWatchers(b *testing.B) {
 
 func benchmarkWatchers(b *testing.B, kind string, n int) {
 	h := newWatchHub(func() {})
-	h.advanceToStore(kv.New(kv.Limits{}))
+	h.dispatchFromStore(kv.New(kv.Limits{}))
 	request := func(i int) *pb.WatchCreateRequest {
 		r := &pb.WatchCreateRequest{WatchId: 1, Key: fmt.Appendf(nil, "/%06d/", i)}
 		if kind != "key" {

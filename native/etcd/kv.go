@@ -14,7 +14,7 @@ import (
 // kvServer serves the KV service: each request is one command.
 type kvServer struct {
 	serviceBase
-	budget *responseBudget // budget for large responses; nil if the server does not use our codec
+	memoryBudget *responseMemoryBudget // nil if the server does not use our codec
 }
 
 func (s *kvServer) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {

@@ -32,8 +32,8 @@ func (w *fastPathCall) buildLargeResponse(answer []byte) (any, error) {
 	if err := decodeResponse(answer, w.op, &response); err != nil {
 		return nil, err
 	}
-	store, _, err := w.replica.State()
-	shares := err == nil && aliasStoreValues(store, &response)
+	store, _, err := w.synodNode.State()
+	shares := err == nil && shareValuesWithStore(store, &response)
 	message := responseToProto(&response, w.responseHeader(response.Revision))
 	if shares {
 		return zeroCopyWriteResponse{message.(pipeline.Message)}, nil
@@ -41,10 +41,10 @@ func (w *fastPathCall) buildLargeResponse(answer []byte) (any, error) {
 	return message, nil
 }
 
-// aliasStoreValues replaces the large values in r with the store's own, so that r needs no memory
-// for them while it waits for the client. It reports false if a compaction has discarded one of
-// them.
-func aliasStoreValues(store *kv.Store, r *kv.Response) bool {
+// shareValuesWithStore replaces the large values in r with the store's own, so that r needs no
+// memory for them while it waits for the client. It reports false if a compaction has discarded one
+// of them.
+func shareValuesWithStore(store *kv.Store, r *kv.Response) bool {
 	for i := range r.KVs {
 		p := &r.KVs[i]
 		if len(p.Value) < minZeroCopyValueBytes {
@@ -61,7 +61,7 @@ func aliasStoreValues(store *kv.Store, r *kv.Response) bool {
 		}
 	}
 	for i := range r.Responses {
-		if !aliasStoreValues(store, &r.Responses[i]) {
+		if !shareValuesWithStore(store, &r.Responses[i]) {
 			return false
 		}
 	}
@@ -105,7 +105,7 @@ func (e *responseEncoder) encodeResponse(m pipeline.Message) error {
 			return e.encodeWithPairs(&pb.PutResponse{Header: r.Header}, putPrevKvField, r.PrevKv)
 		}
 	case *pb.TxnResponse:
-		err := e.encodeCopy(&pb.TxnResponse{Header: r.Header, Succeeded: r.Succeeded})
+		err := e.encodeByCopying(&pb.TxnResponse{Header: r.Header, Succeeded: r.Succeeded})
 		for i := 0; i < len(r.Responses) && err == nil; i++ {
 			field, inner := unwrapResponseOp(r.Responses[i])
 			e.beginField(txnResponsesField, r.Responses[i].Size())
@@ -114,7 +114,7 @@ func (e *responseEncoder) encodeResponse(m pipeline.Message) error {
 		}
 		return err
 	}
-	return e.encodeCopy(m)
+	return e.encodeByCopying(m)
 }
 
 func unwrapResponseOp(op *pb.ResponseOp) (protowire.Number, pipeline.Message) {
@@ -131,15 +131,15 @@ func unwrapResponseOp(op *pb.ResponseOp) (protowire.Number, pipeline.Message) {
 
 func (e *responseEncoder) encodeWithPairs(rest pipeline.Message, field protowire.Number,
 	pairs ...*mvccpb.KeyValue) error {
-	err := e.encodeCopy(rest)
+	err := e.encodeByCopying(rest)
 	for _, p := range pairs {
 		e.encodePair(field, p)
 	}
 	return err
 }
 
-// encodeCopy encodes m without sharing any of its memory.
-func (e *responseEncoder) encodeCopy(m pipeline.Message) error {
+// encodeByCopying encodes m without sharing any of its memory.
+func (e *responseEncoder) encodeByCopying(m pipeline.Message) error {
 	size := m.Size()
 	b := e.grow(size)
 	e.buf = b[:len(b)+size]

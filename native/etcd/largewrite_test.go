@@ -15,7 +15,7 @@ import (
 	"github.com/synodlab/synod/native/pipeline"
 )
 
-func TestFastAndRegularPathsReturnEqualLargeWriteResponses(t *testing.T) {
+func TestFastPathDoesNotChangeLargeTxnResponses(t *testing.T) {
 	t.Parallel()
 	large, prev := strings.Repeat("v", largeResponseBytes), clientv3.WithPrevKV()
 	txn := func(ops ...clientv3.Op) clientv3.Op { return clientv3.OpTxn(nil, ops, nil) }
@@ -48,17 +48,17 @@ func TestWriteResponseAvoidsCopyingValuesUnlessTheyWereCompacted(t *testing.T) {
 	do(put)
 	own := store.Query(readRequestForWatch(put.Put.Key, nil)).KVs[0].Value
 	replaced := do(put)
-	require.True(t, aliasStoreValues(store, &replaced))
+	require.True(t, shareValuesWithStore(store, &replaced))
 	require.Same(t, &own[0], &replaced.KVs[0].Value[0])
 	parts, err := zeroCopyWriteResponse{toPutResponse(&replaced)}.encode()
 	require.NoError(t, err)
 	require.Less(t, rpc.OwnBytes(parts), 100)
 
 	do(kv.Request{Op: kv.OpCompact, Revision: replaced.Revision})
-	require.False(t, aliasStoreValues(store, &replaced))
+	require.False(t, shareValuesWithStore(store, &replaced))
 }
 
-func TestPipelineDropsResponsesBeyondItsMemoryLimit(t *testing.T) {
+func TestWebSocketAPIDropsResponsesBeyondItsMemoryLimit(t *testing.T) {
 	t.Parallel()
 	p := new(pipelineConn)
 	first, second := &pipelineCall{pipelineConn: p}, &pipelineCall{pipelineConn: p}

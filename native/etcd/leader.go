@@ -30,8 +30,8 @@ func lacksRequiredLeader(node *backend, header func(string) string) bool {
 		return false
 	}
 	// A hand-over must not fail any request, so the call then waits for the next leader.
-	if node.builtinNode != nil {
-		s := node.builtinNode.Node.Status()
+	if node.synodNode != nil {
+		s := node.synodNode.Node.Status()
 		return s.Leader == paxos.NoNode && !s.Electing
 	}
 	return node.Status().LeaderID == 0
@@ -41,7 +41,7 @@ func lacksRequiredLeader(node *backend, header func(string) string) bool {
 func requireLeaderUnary(node *backend) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any,
 		error) {
-		if lacksRequiredLeader(node, headerLookup(ctx)) {
+		if lacksRequiredLeader(node, metadataLookupFunc(ctx)) {
 			return nil, rpctypes.ErrGRPCNoLeader
 		}
 		return next(ctx, r)
@@ -56,7 +56,7 @@ func requireLeaderUnary(node *backend) grpc.UnaryServerInterceptor {
 func requireLeaderStream(node *backend) grpc.StreamServerInterceptor {
 	return func(service any, s grpc.ServerStream, _ *grpc.StreamServerInfo,
 		next grpc.StreamHandler) error {
-		if !requiresLeader(headerLookup(s.Context())) {
+		if !requiresLeader(metadataLookupFunc(s.Context())) {
 			return next(service, s)
 		}
 		if err := awaitLeader(s.Context(), node); err != nil {

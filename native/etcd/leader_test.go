@@ -70,7 +70,7 @@ func TestStreamThatRequiresALeaderWaitsBrieflyThenFailsWithoutOne(t *testing.T) 
 	})
 }
 
-func TestMemberThatIsNotReadyIsUnavailable(t *testing.T) {
+func TestErrNotReadyMapsToGRPCUnavailable(t *testing.T) {
 	err := nodeErrorToGRPC(ErrNotReady)
 	require.Equal(t, codes.Unavailable, status.Code(err))
 	require.ErrorContains(t, err, "not ready")

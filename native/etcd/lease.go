@@ -123,7 +123,7 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 				}
 				return nil
 			}
-			if err := s.keepAlive(stream, drainLeaseIDs(id, asked)); err != nil {
+			if err := s.keepAlive(stream, takeQueuedLeaseIDs(id, asked)); err != nil {
 				return err
 			}
 		case <-ctx.Done():
@@ -134,8 +134,8 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 	}
 }
 
-// drainLeaseIDs returns id followed by the IDs that are already waiting in the queue.
-func drainLeaseIDs(id int64, queue <-chan int64) []int64 {
+// takeQueuedLeaseIDs returns id followed by the IDs that are already waiting in the queue.
+func takeQueuedLeaseIDs(id int64, queue <-chan int64) []int64 {
 	ids := []int64{id}
 	for len(ids) < maxQueuedKeepAlives {
 		select {

@@ -99,7 +99,7 @@ func (p *pipelineConn) readLoop() {
 
 // startRequests starts all requests in a WebSocket message.
 func (p *pipelineConn) startRequests(message []byte) (err error) {
-	work := p.frontend.fastPath.processStartedCalls
+	work := p.frontend.fastPath.flushStartedCalls
 	defer p.Flush()
 	defer work()
 	for len(message) > 0 {

@@ -61,7 +61,7 @@ func TestWebSocketPipelineResponsesMatchGRPCResponses(t *testing.T) {
 	}
 }
 
-func TestPipelineQueuesExcessRequestsAndAnswersEachOnce(t *testing.T) {
+func TestWebSocketAPIQueuesExcessRequestsAndAnswersEachOnce(t *testing.T) {
 	t.Parallel()
 	f, c, address := servePipeline(t, newReplica(t, nil))
 	put := &pb.PutRequest{Key: []byte("k")}

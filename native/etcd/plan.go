@@ -15,9 +15,9 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// memberPlanner is a Node that can record plans. A plan announces a new member, or a member's new
+// memberAnnouncer is a Node that can record plans. A plan announces a new member, or a member's new
 // address, before the node is started there. The methods return gRPC errors.
-type memberPlanner interface {
+type memberAnnouncer interface {
 	announceMember(ctx context.Context, urls []string, learner bool) (Member, error)
 	announcePeerURLs(ctx context.Context, id uint64, urls []string) error
 	// members returns the members from Status, updated with the new members and addresses that have
@@ -30,7 +30,7 @@ func (r nodeAdapter) announceMember(ctx context.Context, urls []string, learner 
 	ctx, cancel := context.WithTimeout(ctx, r.scaleTimeout(requestTimeout))
 	defer cancel()
 	p, err := r.PlanMember(ctx, peerAddresses(urls), learner)
-	return r.plannedMember(&p), memberChangeError(err)
+	return r.memberFromPlan(&p), memberChangeError(err)
 }
 
 func (r nodeAdapter) announcePeerURLs(ctx context.Context, id uint64, urls []string) error {
@@ -46,7 +46,7 @@ func (r nodeAdapter) members() []Member {
 	plans := r.Plans() // read before Status, so that a member that starts meanwhile is not missed
 	all := r.Status().Members
 	for _, p := range plans {
-		m := r.plannedMember(&p)
+		m := r.memberFromPlan(&p)
 		switch i := slices.IndexFunc(all, func(o Member) bool { return o.ID == m.ID }); {
 		case p.Kind == node.Witness:
 		case i < 0 && p.Kind == node.NewAddress: // the member has been removed
@@ -64,9 +64,9 @@ func (r nodeAdapter) members() []Member {
 	return all
 }
 
-// plannedMember returns the member that an announcement describes. Until the node has started, the
+// memberFromPlan returns the member that an announcement describes. Until the node has started, the
 // member has no name, which makes etcd's tools show it as unstarted.
-func (r nodeAdapter) plannedMember(p *node.Plan) Member {
+func (r nodeAdapter) memberFromPlan(p *node.Plan) Member {
 	s := r.Node.Status()
 	m := Member{ID: uint64(p.Node), Learner: p.Kind == node.NewLearner}
 	if p.Started {

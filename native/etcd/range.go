@@ -76,8 +76,8 @@ func (s *kvServer) query(ctx context.Context, request *kv.Request, local bool) (
 
 func (b *backend) query(request *kv.Request) (kv.Response, error) {
 	// A node of this module copies its store only for a long read.
-	if b.builtinNode != nil && !request.Large {
-		return b.builtinNode.Query(kv.AppendRequest(nil, request))
+	if b.synodNode != nil && !request.Large {
+		return b.synodNode.Query(kv.AppendRequest(nil, request))
 	}
 	store, _, err := b.storeCopier.State()
 	if err != nil {
@@ -106,15 +106,15 @@ func (s *kvServer) serveRange(ctx context.Context, request *kv.Request, local bo
 	answer := &pb.RangeResponse{Header: s.responseHeader(response.Revision), More: response.More,
 		Count: response.Count}
 	// A moderate answer with nothing to share is cheaper to encode into one pooled buffer.
-	if s.budget != nil && (shared > 0 && bytes+shared >= minZeroCopyResponseBytes ||
+	if s.memoryBudget != nil && (shared > 0 && bytes+shared >= minZeroCopyResponseBytes ||
 		bytes >= largeResponseBytes) {
 		release := func() {}
 		if bytes+shared >= largeResponseBytes {
-			if release, err = s.budget.reserve(ctx, bytes); err != nil {
+			if release, err = s.memoryBudget.reserve(ctx, bytes); err != nil {
 				return nil, status.FromContextError(err).Err()
 			}
 		}
-		attachReservation(s.budget, answer, release)
+		attachMemoryReservation(s.memoryBudget, answer, release)
 	}
 	if len(found) > 0 {
 		block := make([]mvccpb.KeyValue, len(found))
@@ -137,12 +137,12 @@ func (s *kvServer) serveReadOnlyTxn(ctx context.Context, request *kv.Request, lo
 	}
 	answer := toTxnResponse(&response)
 	answer.Header = s.responseHeader(response.Revision)
-	if bytes := answer.Size(); s.budget != nil && bytes >= largeResponseBytes {
-		release, err := s.budget.reserve(ctx, bytes)
+	if bytes := answer.Size(); s.memoryBudget != nil && bytes >= largeResponseBytes {
+		release, err := s.memoryBudget.reserve(ctx, bytes)
 		if err != nil {
 			return nil, status.FromContextError(err).Err()
 		}
-		attachReservation(s.budget, answer, release)
+		attachMemoryReservation(s.memoryBudget, answer, release)
 	}
 	return answer, nil
 }

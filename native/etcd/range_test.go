@@ -79,7 +79,7 @@ func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 		pairs, bytes int
 		most         float64 // bytes allocated for one byte of the answer
 	}{{1000, 8000, 0.1}, {4000, 1000, 0.5}, {20_000, 100, 4}} {
-		a := newResponseBudget()
+		a := newResponseMemoryBudget()
 		node := newBackend(filledNode(c.pairs, c.bytes))
 		server, codec := &kvServer{serviceBase{node: node}, a}, newProtoCodec(a)
 		var before, after runtime.MemStats
@@ -103,7 +103,7 @@ func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 // A transaction copies the values that it reads only once, even if it also writes.
 func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
 	node := filledNode(1000, 8000)
-	a := newResponseBudget()
+	a := newResponseMemoryBudget()
 	server, codec := &kvServer{serviceBase{node: newBackend(node)}, a}, newProtoCodec(a)
 	read := func() *pb.RequestOp {
 		return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{
@@ -144,7 +144,7 @@ func detectsRaces() bool {
 }
 
 func TestLargeResponseWaitsWhileOthersUseUpTheMemoryLimit(t *testing.T) {
-	a := newResponseBudget()
+	a := newResponseMemoryBudget()
 	release, err := a.reserve(t.Context(), 10*responseBudgetBytes)
 	require.NoError(t, err, "the largest comes alone")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
@@ -163,7 +163,7 @@ func TestLargeResponseWaitsWhileOthersUseUpTheMemoryLimit(t *testing.T) {
 
 	release, err = a.reserve(t.Context(), 1)
 	require.NoError(t, err)
-	attachReservation(a, new(pb.RangeResponse), release) // the response is never encoded
+	attachMemoryReservation(a, new(pb.RangeResponse), release) // the response is never encoded
 	require.Eventually(t, func() bool { runtime.GC(); return len(a.semaphore) == 0 },
 		10*time.Second, time.Millisecond)
 }

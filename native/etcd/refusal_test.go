@@ -39,7 +39,7 @@ func TestWriteOfUnknownOutcomeIsNotRetriedByTheClient(t *testing.T) {
 	require.Equal(t, 1, tries)
 }
 
-func TestDefiniteRefusalsMapToEtcdErrors(t *testing.T) {
+func TestNodeErrorsReachTheClientAsEtcdErrors(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	for refused, want := range map[error]error{

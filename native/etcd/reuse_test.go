@@ -70,7 +70,7 @@ func TestFastPathAllocatesLittle(t *testing.T) {
 		for range 40 {
 			allocs = min(allocs, testing.AllocsPerRun(4, func() {
 				require.True(t, s.tryStartCall(call, message))
-				f.fastPath.processStartedCalls()
+				f.fastPath.flushStartedCalls()
 				require.NoError(t, <-call.done)
 			}))
 		}

@@ -35,7 +35,7 @@ const (
 // are added to the server's own options. Stopping the server does not stop the node.
 func NewServer(node Node, opts ...grpc.ServerOption) *grpc.Server {
 	set := parseServerOptions(node, opts)
-	budget := newResponseBudget()
+	budget := newResponseMemoryBudget()
 	own := []grpc.ServerOption{
 		grpc.MaxRecvMsgSize(set.serviceBase.limits.maxMessageBytes()),
 		grpc.MaxSendMsgSize(math.MaxInt32),
@@ -105,7 +105,7 @@ func Register(s *grpc.Server, node Node) {
 // registerServices registers all services with s, and returns the watch server for use in metrics.
 // budget is the memory budget of the server's codec, or nil if the server uses another codec.
 func registerServices(s grpc.ServiceRegistrar, e serviceBase, progress time.Duration,
-	budget *responseBudget) (
+	budget *responseMemoryBudget) (
 	watches *watchServer) {
 	kvs := &kvServer{e, budget}
 	kvs.register(s)
@@ -212,7 +212,7 @@ func (e serviceBase) submitCommand(ctx context.Context, command []byte, read, lo
 	answer, err := do(bounded, command)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		// A node of this module waits this long only if it has a leader, but cannot keep up.
-		if e.node.builtinNode != nil && read && e.node.briefStatus().LeaderID != 0 {
+		if e.node.synodNode != nil && read && e.node.briefStatus().LeaderID != 0 {
 			late = ErrBehind
 		}
 		err = fmt.Errorf("%w: no answer within %v", late, limit)

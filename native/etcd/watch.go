@@ -63,7 +63,7 @@ func (s *watchServer) addStream() *watchStream {
 		ctx, cancel := context.WithCancel(context.Background())
 		h = newWatchHub(cancel)
 		if s.logins != nil {
-			h.authority = s.logins.authority
+			h.authProvider = s.logins.authProvider
 		}
 		s.hub = h
 		go h.run(ctx, s.node)

@@ -38,7 +38,7 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 	h := newWatchHub(func() {})
 	s := h.openStream()
 	put("a")
-	h.advanceToStore(store.Clone())
+	h.dispatchFromStore(store.Clone())
 	heard := map[*watcher][]int64{} // revisions that each watcher has received
 	from := map[*watcher]int64{}
 	for _, ask := range [][]byte{first, second} {
@@ -55,7 +55,7 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 		}
 		put("a")
 		put("b")
-		h.advanceToStore(store.Clone())
+		h.dispatchFromStore(store.Clone())
 		for range 4 {
 			require.NoError(t, s.catchUpWatchers())
 			messages, _ := s.takeQueued()

@@ -336,14 +336,14 @@ func TestWatchContinuesAfterCloseSend(t *testing.T) {
 	require.Contains(t, w.next(1), `PUT a="1"`)
 }
 
-// TestGapInTheEventHistoryCancelsTheAffectedWatches makes a node install another node's state,
+// TestSnapshotInstallCancelsWatchesThatWouldMissEvents makes a node install another node's state,
 // which is compacted beyond this node's revision.
-func TestGapInTheEventHistoryCancelsTheAffectedWatches(t *testing.T) {
+func TestSnapshotInstallCancelsWatchesThatWouldMissEvents(t *testing.T) {
 	store := kv.New(kv.Limits{})
 	apply := func(r kv.Request) { store.Apply(kv.AppendRequest(nil, &r), nil) }
 	put := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a"), Value: []byte("1")}}
 	h := newWatchHub(func() {})
-	h.advanceToStore(store.Clone())
+	h.dispatchFromStore(store.Clone())
 	s := h.openStream()
 	for id, from := range map[int64]int64{1: 0, 2: 4, 3: 5, 4: 9} {
 		r := &pb.WatchCreateRequest{Key: []byte("a"), WatchId: id, StartRevision: from}
@@ -356,7 +356,7 @@ func TestGapInTheEventHistoryCancelsTheAffectedWatches(t *testing.T) {
 		apply(put)
 	}
 	apply(kv.Request{Op: kv.OpCompact, Revision: 5})
-	h.advanceToStore(store.Clone())
+	h.dispatchFromStore(store.Clone())
 	heard := map[int64]string{}
 	for range 4 {
 		require.NoError(t, s.catchUpWatchers())
@@ -375,7 +375,7 @@ func TestGapInTheEventHistoryCancelsTheAffectedWatches(t *testing.T) {
 	for range 3 {
 		apply(put)
 	}
-	h.advanceToStore(store.Clone())
+	h.dispatchFromStore(store.Clone())
 	messages, _ := s.takeQueued()
 	events := map[int64]int{}
 	for _, m := range messages {
@@ -391,7 +391,7 @@ func TestWatchFromAJustCompactedRevisionIsCanceledWithoutEvents(t *testing.T) {
 		apply(kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a")}})
 	}
 	h := newWatchHub(func() {})
-	h.advanceToStore(store.Clone())
+	h.dispatchFromStore(store.Clone())
 	s := h.openStream()
 	apply(kv.Request{Op: kv.OpCompact, Revision: 4})
 	r := &pb.WatchCreateRequest{Key: []byte("a"), StartRevision: 2}
@@ -401,7 +401,7 @@ func TestWatchFromAJustCompactedRevisionIsCanceledWithoutEvents(t *testing.T) {
 	require.NoError(t, s.catchUpWatchers())
 	messages, _ := s.takeQueued()
 	require.Len(t, messages, 1, "the hub has not heard of it yet")
-	h.advanceToStore(store.Clone())
+	h.dispatchFromStore(store.Clone())
 	require.NoError(t, s.catchUpWatchers())
 	messages, _ = s.takeQueued()
 	require.Equal(t, "  watch 0 revision 0 canceled compacted 4\n", responseText(messages[0]))

@@ -88,7 +88,7 @@ func permissionsChanged(before, after *kv.Auth) bool {
 // It checks against the node's current state. The hub's copy of the store may be older, and may
 // lack the permission with which the watch was created.
 func (s *watchStream) recheckAccess(w *watcher, now int64) {
-	a := s.hub.authority
+	a := s.hub.authProvider
 	if a == nil || !a.Auth().Enabled() {
 		return
 	}

@@ -103,7 +103,7 @@ func (n pausedNode) Read(ctx context.Context, command []byte) ([]byte, error) {
 	return n.memoryNode.Read(ctx, command)
 }
 
-func TestLeaderlessNodeAcceptsWatchesAndWaitsForALeaderOnlyOnce(t *testing.T) {
+func TestOnlyAStreamsFirstWatchWaitsForAMissingLeader(t *testing.T) {
 	t.Parallel()
 	node := newMemoryNode()
 	node.setLeader(0)

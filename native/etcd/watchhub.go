@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// watchDispatchBytes is roughly how many bytes of events are distributed to the watchers at a
-	// time.
-	watchDispatchBytes = 1 << 20
+	// watchDispatchBatchBytes is roughly how many bytes of events are distributed to the watchers
+	// at a time.
+	watchDispatchBatchBytes = 1 << 20
 	// maxStreamQueueBytes limits the bytes queued for one client. Beyond it, the client's watchers
 	// start to lag: they keep only their position in the history, and read the events later.
 	maxStreamQueueBytes = 4 << 20
@@ -39,23 +39,24 @@ type watchHub struct {
 	cancel context.CancelFunc
 	done   chan struct{} // closed when the hub has stopped; err holds the reason
 	err    error
-	// authority checks the permissions of running watches; nil if the node does not support users.
-	authority Authority
+	// authProvider checks the permissions of running watches; nil if the node does not support
+	// users.
+	authProvider Authority
 	// storeCopier provides copies of the store to lagging watchers. It is nil if the node passes a
 	// copy to the hub with every change.
 	storeCopier storeCopier
 
-	mu               sync.Mutex
-	store            *kv.Store     // newest copy of the store, if there is no storeCopier
-	storeStats       kv.Stats      // only the revisions are current; zero before the first copy
-	lastCheckedAuth  *kv.Auth      // the permissions against which all watches have been checked
-	groupsWithEvents []*watchGroup // reused by dispatch
-	dispatchedRev    int64         // revision up to which events have been distributed
-	index            *watchIndex
-	streams          map[*watchStream]struct{}
-	awaitingProgress map[*watchStream]struct{} // streams with an unanswered progress request
-	streamsAhead     map[*watchStream]struct{} // streams that are waiting for the hub to advance
-	queuedBytes      int                       // bytes in all queues
+	mu                sync.Mutex
+	store             *kv.Store     // newest copy of the store, if there is no storeCopier
+	storeStats        kv.Stats      // only the revisions are current; zero before the first copy
+	lastCheckedAuth   *kv.Auth      // the permissions against which all watches have been checked
+	groupsWithEvents  []*watchGroup // reused by dispatch
+	dispatchedRev     int64         // revision up to which events have been distributed
+	index             *watchIndex
+	streams           map[*watchStream]struct{}
+	awaitingProgress  map[*watchStream]struct{} // streams with an unanswered progress request
+	streamsAheadOfHub map[*watchStream]struct{} // streams that are waiting for the hub to advance
+	queuedBytes       int                       // bytes in all queues
 }
 
 // watcher is one watch of a stream. The hub's mu guards it.
@@ -76,7 +77,7 @@ type watcher struct {
 func newWatchHub(cancel context.CancelFunc) *watchHub {
 	return &watchHub{cancel: cancel, done: make(chan struct{}), index: newWatchIndex(),
 		streams: map[*watchStream]struct{}{}, awaitingProgress: map[*watchStream]struct{}{},
-		streamsAhead: map[*watchStream]struct{}{}}
+		streamsAheadOfHub: map[*watchStream]struct{}{}}
 }
 
 func (h *watchHub) isStopped() bool {
@@ -91,16 +92,16 @@ func (h *watchHub) isStopped() bool {
 // run subscribes to the node's store, and distributes its events until ctx is done.
 func (h *watchHub) run(ctx context.Context, node *backend) {
 	defer close(h.done)
-	if r := node.builtinNode; r != nil {
-		h.storeCopier = r // no watcher reads this before the first call of advanceToStore
-		h.err = r.FollowEvents(ctx, h.advanceToStore, h.advanceWithEvents)
+	if r := node.synodNode; r != nil {
+		h.storeCopier = r // no watcher reads this before the first call of dispatchFromStore
+		h.err = r.FollowEvents(ctx, h.dispatchFromStore, h.advanceWithEvents)
 	} else {
-		h.err = node.watchSource.Follow(ctx, h.advanceToStore)
+		h.err = node.watchSource.Follow(ctx, h.dispatchFromStore)
 	}
 }
 
-// hasStoreState reports whether the hub has learned the state of the store.
-func (h *watchHub) hasStoreState() bool { return h.storeStats.Revision > 0 }
+// knowsStoreRevision reports whether the hub has learned the state of the store.
+func (h *watchHub) knowsStoreRevision() bool { return h.storeStats.Revision > 0 }
 
 // advanceWithEvents distributes the events of the revisions that directly follow h.dispatchedRev.
 func (h *watchHub) advanceWithEvents(events []kv.Event) {
@@ -116,17 +117,17 @@ func (h *watchHub) advanceWithEvents(events []kv.Event) {
 }
 
 func (h *watchHub) wakeStreamsAhead() {
-	for s := range h.streamsAhead {
+	for s := range h.streamsAheadOfHub {
 		s.wakeUp()
 	}
-	clear(h.streamsAhead)
+	clear(h.streamsAheadOfHub)
 }
 
-// advanceToStore distributes the new events in store to the watchers that are up to date.
-func (h *watchHub) advanceToStore(store *kv.Store) {
+// dispatchFromStore distributes the new events in store to the watchers that are up to date.
+func (h *watchHub) dispatchFromStore(store *kv.Store) {
 	newest := store.Stats().Revision
 	h.mu.Lock()
-	first, next := !h.hasStoreState(), kv.Position{Revision: h.dispatchedRev + 1}
+	first, next := !h.knowsStoreRevision(), kv.Position{Revision: h.dispatchedRev + 1}
 	if first {
 		h.dispatchedRev = newest
 	}
@@ -152,7 +153,7 @@ func (h *watchHub) advanceToStore(store *kv.Store) {
 	var events []kv.Event
 	for next.Revision <= newest {
 		var code kv.Code
-		events, next, code = store.Watch(&all, next, watchDispatchBytes, events[:0])
+		events, next, code = store.Watch(&all, next, watchDispatchBatchBytes, events[:0])
 		h.mu.Lock()
 		if code != kv.OK {
 			h.skipHistoryGap(newest)
@@ -251,7 +252,7 @@ func (h *watchHub) markLagging(w *watcher) {
 // addWatcher adds w to the index of up-to-date watchers, or to its stream's list of lagging
 // watchers if it still needs earlier events. It reports whether w is up to date.
 func (h *watchHub) addWatcher(w *watcher) bool {
-	if h.hasStoreState() && w.nextRev.Revision > h.dispatchedRev {
+	if h.knowsStoreRevision() && w.nextRev.Revision > h.dispatchedRev {
 		h.index.add(w)
 		return true
 	}
@@ -260,9 +261,9 @@ func (h *watchHub) addWatcher(w *watcher) bool {
 	return false
 }
 
-// hasReachedRevisions reports whether the hub's view of the store is at least as recent as stats.
-func (h *watchHub) hasReachedRevisions(stats *kv.Stats) bool {
-	return h.hasStoreState() && h.storeStats.Revision >= stats.Revision &&
+// hasCaughtUpTo reports whether the hub's view of the store is at least as recent as stats.
+func (h *watchHub) hasCaughtUpTo(stats *kv.Stats) bool {
+	return h.knowsStoreRevision() && h.storeStats.Revision >= stats.Revision &&
 		h.storeStats.CompactRevision >= stats.CompactRevision
 }
 

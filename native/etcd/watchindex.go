@@ -16,8 +16,8 @@ type watchIndex struct {
 	rangeTree   adt.IntervalTree         // each value is a *[]*watchGroup for a range
 	// To find or delete a range, the tree visits all ranges that overlap it. Its values are
 	// therefore also in a map, and a range stays for a while after its last group has left.
-	groupsByRange map[adt.Interval]*[]*watchGroup
-	unusedRanges  int // number of empty lists
+	groupsByRange    map[adt.Interval]*[]*watchGroup
+	unusedRangeCount int // number of empty lists
 
 	// A search of rangeTree reuses these fields, so that an event that nobody watches costs no
 	// memory.
@@ -113,12 +113,12 @@ func (x *watchIndex) setRangeGroups(keys adt.Interval, groups []*watchGroup) {
 		list = new([]*watchGroup)
 		x.insertRange(keys, list)
 	} else if len(*list) == 0 {
-		x.unusedRanges--
+		x.unusedRangeCount--
 	}
 	if *list = groups; len(groups) == 0 {
-		x.unusedRanges++
+		x.unusedRangeCount++
 	}
-	if 2*x.unusedRanges > len(x.groupsByRange) {
+	if 2*x.unusedRangeCount > len(x.groupsByRange) {
 		x.dropUnusedRanges()
 	}
 }
@@ -132,7 +132,7 @@ func (x *watchIndex) insertRange(keys adt.Interval, list *[]*watchGroup) {
 func (x *watchIndex) dropUnusedRanges() {
 	old := x.groupsByRange
 	x.rangeTree = adt.NewIntervalTree()
-	x.groupsByRange, x.unusedRanges = map[adt.Interval]*[]*watchGroup{}, 0
+	x.groupsByRange, x.unusedRangeCount = map[adt.Interval]*[]*watchGroup{}, 0
 	for keys, list := range old {
 		if len(*list) > 0 {
 			x.insertRange(keys, list)

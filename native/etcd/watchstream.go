@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// watchCatchUpBytes is roughly how many bytes of events a lagging watcher reads at a time.
-	watchCatchUpBytes = 64 << 10
+	// watchCatchUpBatchBytes is roughly how many bytes of events a lagging watcher reads at a time.
+	watchCatchUpBatchBytes = 64 << 10
 	// maxWatchersPerStream is the maximum number of watches on one stream.
 	maxWatchersPerStream = 100_000
 	// noWatchID is the watch ID in responses that concern no watch, or all watches of a stream.
@@ -73,7 +73,7 @@ func (h *watchHub) closeStream(s *watchStream) int {
 	s.watchers, s.laggingWatchers, s.queue, s.queuedBytes = nil, nil, nil, 0
 	delete(h.streams, s)
 	delete(h.awaitingProgress, s)
-	delete(h.streamsAhead, s)
+	delete(h.streamsAheadOfHub, s)
 	return len(h.streams)
 }
 
@@ -294,7 +294,7 @@ func (s *watchStream) takeQueued() (messages []*pb.WatchResponse, notify bool) {
 // revision. The revision must be at least the store's revision at the time of the request. No watch
 // may be ahead of it either, which happens if the client resumed from a more up-to-date node.
 func (s *watchStream) answerProgress() {
-	if s.progressRev == 0 || len(s.laggingWatchers) > 0 || !s.hub.hasStoreState() ||
+	if s.progressRev == 0 || len(s.laggingWatchers) > 0 || !s.hub.knowsStoreRevision() ||
 		s.hub.dispatchedRev < s.progressRev {
 		return
 	}
@@ -331,8 +331,8 @@ func (s *watchStream) catchUpWatchers() error {
 	h := s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(s.laggingWatchers) > 0 && !h.hasReachedRevisions(&s.storeStatsAtCreate) {
-		h.streamsAhead[s] = struct{}{}
+	if len(s.laggingWatchers) > 0 && !h.hasCaughtUpTo(&s.storeStatsAtCreate) {
+		h.streamsAheadOfHub[s] = struct{}{}
 		return nil
 	}
 	for len(s.laggingWatchers) > 0 && s.queuedBytes == s.sendingBytes {
@@ -371,7 +371,7 @@ func (s *watchStream) readHistory(w *watcher) (err error) {
 			return err
 		}
 	}
-	events, next, code := store.Watch(&w.Watch, w.nextRev, watchCatchUpBytes, nil)
+	events, next, code := store.Watch(&w.Watch, w.nextRev, watchCatchUpBatchBytes, nil)
 	reported, bytes := make([]*mvccpb.Event, len(events)), 0
 	for i := range events {
 		reported[i] = eventToProto(&events[i], w.PrevKV)

@@ -20,7 +20,7 @@ func TestWatchProgressNeverOvertakesEvents(t *testing.T) {
 			Key: fmt.Append(nil, i)}}), nil)
 	}
 	h := newWatchHub(func() {})
-	h.advanceToStore(store)
+	h.dispatchFromStore(store)
 	last := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: fmt.Append(nil, writes-1), RangeEnd: []byte{0},
 			StartRevision: 1}}}
@@ -58,7 +58,7 @@ func TestWatchProgressDoesNotGoBackOnALaggingNode(t *testing.T) {
 	t.Parallel()
 	store := kv.New(kv.Limits{})
 	h := newWatchHub(func() {})
-	h.advanceToStore(store.Clone())
+	h.dispatchFromStore(store.Clone())
 	s := h.openStream()
 	const heard = 4
 	s.handleRequest(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
@@ -73,7 +73,7 @@ func TestWatchProgressDoesNotGoBackOnALaggingNode(t *testing.T) {
 		require.Empty(t, messages, "at revision %d", store.Stats().Revision)
 		store.Apply(kv.AppendRequest(nil, &kv.Request{Op: kv.OpPut,
 			Put: kv.Put{Key: []byte("b")}}), nil)
-		h.advanceToStore(store.Clone())
+		h.dispatchFromStore(store.Clone())
 	}
 	s.notifyProgress()
 	messages, _ := s.takeQueued()
@@ -90,8 +90,8 @@ func TestLaggingWatchIsCanceledIfItsPermissionWasJustRevoked(t *testing.T) {
 	store, _, err := r.State()
 	require.NoError(t, err)
 	h := newWatchHub(func() {})
-	h.storeCopier, h.authority = r, r
-	h.advanceToStore(store)
+	h.storeCopier, h.authProvider = r, r
+	h.dispatchFromStore(store)
 	s := h.openStream()
 	s.caller, s.storeStatsAtCreate = kv.Caller{User: "bob"}, store.Stats()
 	s.createWatch(&pb.WatchCreateRequest{Key: []byte("bob"), StartRevision: 1}, h.dispatchedRev)

@@ -229,7 +229,7 @@ func TestNodesThatWereAddedFindEachOther(t *testing.T) {
 	do(t, c.nodes[2], put("a", "1"))
 }
 
-func TestTwoDisksWithTheSameNodeIDAreRefused(t *testing.T) {
+func TestSecondNodeWithTheSameIDIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

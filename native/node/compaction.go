@@ -47,7 +47,7 @@ type compactor struct {
 // call tick again.
 func (k *compactor) tick(v *base.View, state *storeSummary) (commands [][]byte, next paxos.Time) {
 	now, stats := v.Now, &state.stats
-	k.releaseMemory(stats.Versions, state.freeingCompacted)
+	k.releaseMemory(stats.Versions, state.compactionInProgress)
 	rev := k.schedule.dueRevision(now, stats.Revision, v.Leads)
 	if rev > max(stats.CompactRevision, 0) {
 		// If this compaction fails, the next one covers it.
@@ -56,7 +56,7 @@ func (k *compactor) tick(v *base.View, state *storeSummary) (commands [][]byte, 
 	if k.sweepPending && v.Idle {
 		k.sweepPending, k.nextSweepAt = false, now+(now-k.lastSweepAt)
 	}
-	if !v.Leads || !v.Idle || !state.freeingCompacted {
+	if !v.Leads || !v.Idle || !state.compactionInProgress {
 		return nil, k.schedule.nextCheckAt
 	}
 	if now < k.nextSweepAt {
@@ -93,12 +93,12 @@ type compactionSchedule struct {
 	keepRevisions int64      // the number of revisions to retain
 	keepPeriod    paxos.Time // the period to retain, or 0
 
-	nextCheckAt      paxos.Time // when dueRevision must be called next
-	lastRevision     int64      // the last compaction revision that dueRevision returned
-	lastCompactedAt  paxos.Time // when it did so, or when this node started
-	firstPeriodOver  bool       // the first period is over
-	sampledRevisions []int64    // the revisions sampled during the period, oldest first
-	interval         paxos.Time // between two compactions
+	nextCheckAt         paxos.Time // when dueRevision must be called next
+	lastRevision        int64      // the last compaction revision that dueRevision returned
+	lastCompactedAt     paxos.Time // when it did so, or when this node started
+	firstKeepPeriodOver bool       // the first period is over
+	sampledRevisions    []int64    // the revisions sampled during the period, oldest first
+	interval            paxos.Time // between two compactions
 }
 
 func newCompactionSchedule(c *Config, now paxos.Time) compactionSchedule {
@@ -131,7 +131,7 @@ func (s *compactionSchedule) dueRevision(now paxos.Time, revision int64, leads b
 		s.sampledRevisions = s.sampledRevisions[1:]
 	}
 	wait := s.interval
-	if !s.firstPeriodOver {
+	if !s.firstKeepPeriodOver {
 		wait = s.keepPeriod
 	}
 	if now-s.lastCompactedAt < wait {
@@ -146,6 +146,6 @@ func (s *compactionSchedule) recordCompaction(now paxos.Time, rev int64, leads b
 	if !leads || rev <= s.lastRevision {
 		return 0
 	}
-	s.lastRevision, s.lastCompactedAt, s.firstPeriodOver = rev, now, true
+	s.lastRevision, s.lastCompactedAt, s.firstKeepPeriodOver = rev, now, true
 	return rev
 }

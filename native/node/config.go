@@ -120,9 +120,9 @@ type Config struct {
 	// read each time the witness is dialed.
 	WitnessSecretFile string
 
-	largeStoreBytes int64  // replaces largeStoreBytes in tests
-	maxFeatureLevel uint16 // replaces kv.Level in tests
-	engineOverride         // changes the engine's settings in tests and in the simulator
+	largeStoreThreshold int64  // replaces largeStoreThresholdBytes in tests
+	maxFeatureLevel     uint16 // replaces kv.Level in tests
+	engineOverride             // changes the engine's settings in tests and in the simulator
 }
 
 type engineOverride = base.Override

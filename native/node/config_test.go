@@ -11,7 +11,7 @@ import (
 
 // Nodes of all versions compare this digest. If it changed for the same limits, old and new nodes
 // would refuse each other.
-func TestLimitsDigestIsStableAcrossVersions(t *testing.T) {
+func TestHashOfConfiguredLimitsIsStableAcrossReleases(t *testing.T) {
 	c := base.Config{Limits: DefaultLimits(), Codec: storeCodec{}}
 	require.Equal(t, uint64(0x6672c58b7dce0ec9), c.Digest())
 	c.Limits = testLimits()

@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-func TestOnlyOneOfTwoProcessesWithTheSameDiskParticipates(t *testing.T) {
+func TestNodeClonedFromARunningMemberStaysInactive(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

@@ -45,9 +45,9 @@ func examined(t *testing.T, dir string, verify bool) *Directory {
 	return d
 }
 
-// TestExamineReportsTheContentsOfAnOlderDataDirectory compares Examine's results with the values
+// TestOfflineCheckReadsDataDirectoriesOfAnOlderRelease compares Examine's results with the values
 // that release 0.1 reported when it was started on the same directories.
-func TestExamineReportsTheContentsOfAnOlderDataDirectory(t *testing.T) {
+func TestOfflineCheckReadsDataDirectoriesOfAnOlderRelease(t *testing.T) {
 	t.Parallel()
 	c := newReleased(t)
 	for id, want := range map[paxos.NodeID]held{
@@ -128,7 +128,7 @@ func TestAnyChangedByteOfADirectoryIsReportedOrHarmless(t *testing.T) {
 	require.Greater(t, reported, 8)
 }
 
-func TestExamineReportsMissingOrForeignDataAsDamage(t *testing.T) {
+func TestOfflineCheckReportsMissingOrForeignDataAsDamage(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, tight)
 	c.startAll()
@@ -193,9 +193,9 @@ func TestExamineReportsMissingOrForeignDataAsDamage(t *testing.T) {
 	}
 }
 
-// TestExamineAcceptsALogGapCoveredByASnapshot examines a node whose log lacks the slots that came
-// in a peer's snapshot.
-func TestExamineAcceptsALogGapCoveredByASnapshot(t *testing.T) {
+// TestOfflineCheckAcceptsMissingSlotsThatASnapshotCovers examines a node whose log lacks the slots
+// that came in a peer's snapshot.
+func TestOfflineCheckAcceptsMissingSlotsThatASnapshotCovers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, tight)
 	c.startAll()

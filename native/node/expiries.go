@@ -7,28 +7,28 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// maxLeasesPerGroup is the maximum number of leases in a leaseGroup.
-const maxLeasesPerGroup = 16
+// maxLeasesPerExpiryGroup is the maximum number of leases in a leaseExpiryGroup.
+const maxLeasesPerExpiryGroup = 16
 
-// leaseGroup stands for the leases whose renewal numbers are in (afterRenewal, lastRenewal]. A
-// lease that is renewed or revoked thereby leaves its group, so neither has to update anything
-// here.
-type leaseGroup struct {
-	afterRenewal, lastRenewal uint64
-	earliestExpiry            paxos.Time // none of the leases expires before this time
+// leaseExpiryGroup stands for the leases whose renewal numbers are in (afterRenewalSeq,
+// lastRenewalSeq]. A lease that is renewed or revoked thereby leaves its group, so neither has to
+// update anything here.
+type leaseExpiryGroup struct {
+	afterRenewalSeq, lastRenewalSeq uint64
+	earliestExpiry                  paxos.Time // none of the leases expires before this time
 }
 
 // leaseExpiryQueue finds the expired leases of a store without scanning the others. It is filled
 // only when it is asked, so it costs followers nothing. The zero value is ready to use, and must be
 // restored whenever an expiry time may have become earlier.
 type leaseExpiryQueue struct {
-	groups             *btree.BTreeG[leaseGroup] // ordered by groupExpiresBefore
-	lastGroupedRenewal uint64                    // the highest renewal number that is in a group
+	groups               *btree.BTreeG[leaseExpiryGroup] // ordered by groupExpiresBefore
+	lastQueuedRenewalSeq uint64                          // the highest renewal number in any group
 }
 
-func groupExpiresBefore(a, b leaseGroup) bool {
+func groupExpiresBefore(a, b leaseExpiryGroup) bool {
 	return a.earliestExpiry < b.earliestExpiry ||
-		a.earliestExpiry == b.earliestExpiry && a.lastRenewal < b.lastRenewal
+		a.earliestExpiry == b.earliestExpiry && a.lastRenewalSeq < b.lastRenewalSeq
 }
 
 // expiredLeases returns up to most leases that have expired by now, according to end. No lease
@@ -37,12 +37,12 @@ func groupExpiresBefore(a, b leaseGroup) bool {
 func (x *leaseExpiryQueue) expiredLeases(now paxos.Time, store *kv.Store, most int,
 	end func(kv.Lease) paxos.Time) (due []kv.Lease, next paxos.Time) {
 	x.addRenewals(store, end)
-	var examined []leaseGroup
+	var examined []leaseExpiryGroup
 	for len(due) < most && x.earliestExpiry() <= now {
 		g, _ := x.groups.PopMin()
 		g.earliestExpiry = paxos.Never
-		for l := range store.LeasesRenewedAfter(g.afterRenewal) {
-			if l.Renewal > g.lastRenewal {
+		for l := range store.LeasesRenewedAfter(g.afterRenewalSeq) {
+			if l.Renewal > g.lastRenewalSeq {
 				break
 			}
 			at := end(l)
@@ -75,15 +75,17 @@ func (x *leaseExpiryQueue) addRenewals(store *kv.Store, end func(kv.Lease) paxos
 		groups := btree.NewBTreeGOptions(groupExpiresBefore, btree.Options{NoLocks: true})
 		*x = leaseExpiryQueue{groups: groups}
 	}
-	var g leaseGroup
+	var g leaseExpiryGroup
 	size := 0
-	for l := range store.LeasesRenewedAfter(x.lastGroupedRenewal) {
+	for l := range store.LeasesRenewedAfter(x.lastQueuedRenewalSeq) {
 		if size == 0 {
-			g = leaseGroup{afterRenewal: x.lastGroupedRenewal, earliestExpiry: paxos.Never}
+			g = leaseExpiryGroup{
+				afterRenewalSeq: x.lastQueuedRenewalSeq, earliestExpiry: paxos.Never,
+			}
 		}
-		g.lastRenewal, x.lastGroupedRenewal = l.Renewal, l.Renewal
+		g.lastRenewalSeq, x.lastQueuedRenewalSeq = l.Renewal, l.Renewal
 		g.earliestExpiry = min(g.earliestExpiry, end(l))
-		if size = (size + 1) % maxLeasesPerGroup; size == 0 {
+		if size = (size + 1) % maxLeasesPerExpiryGroup; size == 0 {
 			x.groups.Set(g)
 		}
 	}

@@ -32,7 +32,7 @@ func TestExpiryQueueFindsTheSameExpiredLeasesAsAFullScan(t *testing.T) {
 		case 0:
 			all.extendForOutage(now, second)
 		case 1: // a peer reports that the renewals happened earlier
-			all.timesFromPeer.Store(&[]renewalTime{{all.lastRenewal, now - 5*second}})
+			all.renewalTimesFromPeer.Store(&[]renewalTime{{all.lastRenewalSeq, now - 5*second}})
 			all.expiriesMovedEarlier()
 		}
 		due, next := all.expiredLeases(now, store, 1000)
@@ -56,7 +56,7 @@ func TestExpiringOneLeaseDoesNotScanAllLeases(t *testing.T) {
 	examined = 0
 	due, _ := x.expiredLeases(next, store, maxLeaseExpiryBatch, end)
 	require.Len(t, due, 1)
-	require.LessOrEqual(t, examined, maxLeasesPerGroup)
+	require.LessOrEqual(t, examined, maxLeasesPerExpiryGroup)
 }
 
 func TestLeaseRenewalsDoNotGrowTheExpiryQueue(t *testing.T) {

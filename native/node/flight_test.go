@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/native/internal/flight"
 )
 
-func TestEachRecordedInputFileReplaysIndependently(t *testing.T) {
+func TestEachFlightRecorderFileCanBeReplayedAlone(t *testing.T) {
 	size := int64(1 << 20)
 	c := newCluster(t, 3, func(c *Config) { c.FlightBytes = size })
 	c.startAll()

@@ -13,9 +13,9 @@ import (
 // storeSubscriber is the state of one subscriber, that is, of one call of Follow. It is guarded by
 // stateMachine.mu.
 type storeSubscriber struct {
-	revision          int64         // the newest revision copied or read for this subscriber
-	undeliveredCopies []*kv.Store   // undelivered copies of the store, made before each compaction
-	changed           chan struct{} // signaled after each batch
+	revision           int64         // the newest revision copied or read for this subscriber
+	pendingStoreCopies []*kv.Store   // undelivered copies of the store, made before each compaction
+	changed            chan struct{} // signaled after each batch
 }
 
 // maxStoreCopiesPerSubscriber is the maximum number of store copies kept for one subscriber. Each
@@ -29,13 +29,13 @@ func (m *stateMachine) copyStoreForSubscribers(to int64) {
 	revision, copied := m.store.Stats().Revision, (*kv.Store)(nil)
 	for _, f := range m.subscribers {
 		if f.revision >= min(to, revision) ||
-			len(f.undeliveredCopies) == maxStoreCopiesPerSubscriber {
+			len(f.pendingStoreCopies) == maxStoreCopiesPerSubscriber {
 			continue
 		}
 		if copied == nil {
 			copied = m.store.Clone()
 		}
-		f.undeliveredCopies, f.revision = append(f.undeliveredCopies, copied.Clone()), revision
+		f.pendingStoreCopies, f.revision = append(f.pendingStoreCopies, copied.Clone()), revision
 	}
 }
 
@@ -96,13 +96,13 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 		if err := n.lockStore(); err != nil {
 			return err
 		}
-		stores, now := f.undeliveredCopies, m.latestSummary.Load()
-		if onEvents == nil || len(stores) > 0 || !now.reachableByEventsFrom(delivered) ||
+		stores, now := f.pendingStoreCopies, m.latestSummary.Load()
+		if onEvents == nil || len(stores) > 0 || !now.differsOnlyByEvents(delivered) ||
 			!buffer.fillFromStore(m.store, f.revision) {
 			buffer.reset()
 			stores = append(stores, m.store.Clone())
 		}
-		f.undeliveredCopies, f.revision, delivered = nil, now.stats.Revision, now
+		f.pendingStoreCopies, f.revision, delivered = nil, now.stats.Revision, now
 		base.Closed(f.changed) // discard the signal of a batch that has just been read
 		m.mu.Unlock()
 		for _, store := range stores {
@@ -120,9 +120,9 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 	}
 }
 
-// reachableByEventsFrom reports whether events alone bring a subscriber from an earlier state,
+// differsOnlyByEvents reports whether events alone bring a subscriber from an earlier state,
 // which may be nil, to p.
-func (p *storeSummary) reachableByEventsFrom(earlier *storeSummary) bool {
+func (p *storeSummary) differsOnlyByEvents(earlier *storeSummary) bool {
 	return earlier != nil && p.auth == earlier.auth &&
 		p.stats.CompactRevision == earlier.stats.CompactRevision &&
 		p.stats.Revision >= earlier.stats.Revision

@@ -53,7 +53,7 @@ func TestMemberWipedAfterBootstrapNeverVotesAgain(t *testing.T) {
 	require.False(t, c.votes(wiped))
 }
 
-func TestMemberWipedBeforeBootstrapUsesItsNewDisk(t *testing.T) {
+func TestClusterBootstrapsEvenIfAMemberWasWipedBeforehand(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.start(1, 3)
@@ -99,7 +99,7 @@ func (c *cluster) impostor(id paxos.NodeID, disk byte, dials ...paxos.NodeID) (s
 	}
 }
 
-func TestWipeDuringBootstrapGivesNeitherOldNorNewDiskAQuorum(t *testing.T) {
+func TestMemberWipedDuringBootstrapDoesNotCountTowardAQuorum(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	// Nodes 1 and 2 bootstrap the cluster with a disk of node 3 that then stays silent.

@@ -116,7 +116,7 @@ func TestAcknowledgedMemberRemovalSurvivesAPowerCut(t *testing.T) {
 	}
 }
 
-func TestStoppedNodeHasWrittenItsChosenPrefix(t *testing.T) {
+func TestCleanShutdownPersistsWhichSlotsAreChosen(t *testing.T) {
 	t.Parallel()
 	// Make heartbeats so rare that the idle node does not record on disk which slots are chosen
 	// until it stops.

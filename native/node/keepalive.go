@@ -19,14 +19,14 @@ const (
 	leaseIDBytes = 10
 )
 
-// renewalBatcher batches the concurrent lease renewals of this node's clients.
-type renewalBatcher struct {
+// leaseRenewalBatcher batches the concurrent lease renewals of this node's clients.
+type leaseRenewalBatcher struct {
 	mu        sync.Mutex
-	openBatch *renewalBatch // the batch that is still open, or nil
+	openBatch *leaseRenewalBatch // the batch that is still open, or nil
 }
 
-// renewalBatch is a batch of leases that are renewed together.
-type renewalBatch struct {
+// leaseRenewalBatch is a batch of leases that are renewed together.
+type leaseRenewalBatch struct {
 	done   chan struct{} // closed when leases and err are final
 	leases []kv.Lease    // initially only the IDs, then the renewed leases
 	err    error
@@ -48,12 +48,12 @@ func (n *Node) KeepAlive(ctx context.Context, ids []int64) ([]kv.Lease, error) {
 }
 
 // joinRenewalBatch adds ids to the open batch, and returns the batch and the index of ids[0] in it.
-func (n *Node) joinRenewalBatch(ids []int64) (r *renewalBatch, first int) {
+func (n *Node) joinRenewalBatch(ids []int64) (r *leaseRenewalBatch, first int) {
 	g := &n.renewalBatcher
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if r = g.openBatch; r == nil {
-		r = &renewalBatch{done: make(chan struct{})}
+		r = &leaseRenewalBatch{done: make(chan struct{})}
 		g.openBatch = r
 		n.cfg.Env.Go(func() { n.runRenewalBatch(r) })
 	}
@@ -65,7 +65,7 @@ func (n *Node) joinRenewalBatch(ids []int64) (r *renewalBatch, first int) {
 }
 
 // runRenewalBatch waits briefly for more leases to join the batch, and then renews them all.
-func (n *Node) runRenewalBatch(r *renewalBatch) {
+func (n *Node) runRenewalBatch(r *leaseRenewalBatch) {
 	defer close(r.done)
 	n.sleepRenewalDelay()
 	n.renewalBatcher.mu.Lock()

@@ -137,7 +137,7 @@ func FuzzANoteLeavesTheMarksInOrder(f *testing.F) {
 		all.recordRenewals(second, store)
 		all.receiveRenewalAges(second, note)
 		all.expiriesMovedEarlier()
-		require.Equal(t, all.lastRenewal, all.renewalTimes[len(all.renewalTimes)-1].sequence)
+		require.Equal(t, all.lastRenewalSeq, all.renewalTimes[len(all.renewalTimes)-1].sequence)
 		for i, m := range all.renewalTimes[1:] {
 			require.Greater(t, m.sequence, all.renewalTimes[i].sequence)
 			require.Greater(t, m.appliedAt, all.renewalTimes[i].appliedAt)

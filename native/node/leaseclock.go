@@ -19,9 +19,9 @@ import (
 type leaseClock struct {
 	electionTimeout time.Duration // the node's election timeout
 
-	mu           sync.Mutex    // clients read while commands are being applied
-	renewalTimes []renewalTime // sorted by renewal number, and therefore by time
-	lastRenewal  uint64        // the highest renewal number seen
+	mu             sync.Mutex    // clients read while commands are being applied
+	renewalTimes   []renewalTime // sorted by renewal number, and therefore by time
+	lastRenewalSeq uint64        // the highest renewal number seen
 	// outageEndedAt is when the last outage ended. No lease expires during the grace period that
 	// follows.
 	outageEndedAt paxos.Time
@@ -29,10 +29,10 @@ type leaseClock struct {
 
 	// The event loop uses these fields to exchange renewal times with peers, because it must not
 	// block on mu.
-	timesForPeers   atomic.Pointer[publishedRenewals]
-	nextPublishAt   paxos.Time // when the copy is refreshed next
-	timesFromPeer   atomic.Pointer[[]renewalTime]
-	mergedPeerTimes bool // a peer's renewal times were merged in, so leases may expire sooner
+	renewalTimesForPeers  atomic.Pointer[leaseRenewalSnapshot]
+	publishRenewalsAt     paxos.Time // when the copy is refreshed next
+	renewalTimesFromPeer  atomic.Pointer[[]renewalTime]
+	hasMergedPeerRenewals bool // a peer's renewal times were merged in, so leases may expire sooner
 }
 
 // A renewalTime records that all lease renewals up to a given renewal number were executed no later
@@ -57,12 +57,12 @@ const (
 func (t *leaseClock) recordRenewals(now paxos.Time, store *kv.Store) (first paxos.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	first, before := paxos.Never, t.lastRenewal
-	for l := range store.LeasesRenewedAfter(t.lastRenewal) {
-		first, t.lastRenewal = min(first, now+leaseDuration(&l)), l.Renewal
+	first, before := paxos.Never, t.lastRenewalSeq
+	for l := range store.LeasesRenewedAfter(t.lastRenewalSeq) {
+		first, t.lastRenewalSeq = min(first, now+leaseDuration(&l)), l.Renewal
 	}
-	if t.lastRenewal != before {
-		t.addRenewalTime(renewalTime{t.lastRenewal, roundUpRenewalTime(now)})
+	if t.lastRenewalSeq != before {
+		t.addRenewalTime(renewalTime{t.lastRenewalSeq, roundUpRenewalTime(now)})
 	}
 	return first
 }
@@ -93,7 +93,7 @@ func (t *leaseClock) addRenewalTime(m renewalTime) {
 func (t *leaseClock) extendForOutage(now, outage paxos.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.outageEndedAt, t.nextPublishAt, t.expiries = now, 0, leaseExpiryQueue{}
+	t.outageEndedAt, t.publishRenewalsAt, t.expiries = now, 0, leaseExpiryQueue{}
 	for i := range t.renewalTimes {
 		r := &t.renewalTimes[i]
 		r.appliedAt = min(r.appliedAt+outage, roundUpRenewalTime(now))
@@ -113,7 +113,7 @@ func roundUpRenewalTime(at paxos.Time) paxos.Time {
 func (t *leaseClock) expiry(now paxos.Time, l *kv.Lease) paxos.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mergePeerTimes()
+	t.mergePeerRenewalTimes()
 	return t.expiryLocked(now, l)
 }
 

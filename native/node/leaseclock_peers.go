@@ -16,16 +16,17 @@ import (
 //
 // The reply, called a note, is a list of renewal numbers and their ages, oldest first. Each element
 // is two uvarints: the difference from the previous renewal number, and the age in milliseconds
-// plus renewalAgeOffset.
+// plus renewalAgeWireBias.
 
-// renewalAgeOffset is added to each age that is sent to a peer. Renewal times are rounded up, so an
-// age could otherwise be negative.
-const renewalAgeOffset = renewalTimeResolution
+// renewalAgeWireBias is added to each age that is sent to a peer. Renewal times are rounded up, so
+// an age could otherwise be negative.
+const renewalAgeWireBias = renewalTimeResolution
 
 const millisecond = paxos.Time(time.Millisecond)
 
-// publishedRenewals is an immutable copy of the recorded lease renewal times, for sending to peers.
-type publishedRenewals struct {
+// leaseRenewalSnapshot is an immutable copy of the recorded lease renewal times, for sending to
+// peers.
+type leaseRenewalSnapshot struct {
 	times          []renewalTime
 	leaderlessTime paxos.Time
 }
@@ -35,21 +36,21 @@ type publishedRenewals struct {
 func (t *leaseClock) publishRenewalTimes(now, downtime paxos.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if now >= t.nextPublishAt {
-		t.nextPublishAt = now + base.StatusPeriod
-		t.timesForPeers.Store(&publishedRenewals{slices.Clone(t.renewalTimes), downtime})
+	if now >= t.publishRenewalsAt {
+		t.publishRenewalsAt = now + base.StatusPeriod
+		t.renewalTimesForPeers.Store(&leaseRenewalSnapshot{slices.Clone(t.renewalTimes), downtime})
 	}
 }
 
 // encodeRenewalAges encodes the ages of lease renewals for a peer.
 func (t *leaseClock) encodeRenewalAges(now, downtime paxos.Time) []byte {
-	s := t.timesForPeers.Load()
+	s := t.renewalTimesForPeers.Load()
 	if s == nil || s.leaderlessTime != downtime {
 		return nil
 	}
 	b, last := []byte{}, uint64(0)
 	for _, m := range s.times {
-		age := max(now+renewalAgeOffset-m.appliedAt, 0) / millisecond
+		age := max(now+renewalAgeWireBias-m.appliedAt, 0) / millisecond
 		b, last = binary.AppendUvarint(binary.AppendUvarint(b, m.sequence-last), uint64(age)),
 			m.sequence
 	}
@@ -69,22 +70,22 @@ func (t *leaseClock) receiveRenewalAges(now paxos.Time, note []byte) {
 		}
 		last, note = last+step, note[n+m:]
 		marks = append(marks,
-			renewalTime{last, now + renewalAgeOffset - paxos.Time(age)*millisecond})
+			renewalTime{last, now + renewalAgeWireBias - paxos.Time(age)*millisecond})
 	}
-	t.timesFromPeer.Store(&marks)
+	t.renewalTimesFromPeer.Store(&marks)
 }
 
-// mergePeerTimes merges the renewal times received from a peer with this node's. Each time is an
-// upper bound for all renewals up to its number, so the earliest time for a renewal is the most
-// accurate. The caller must hold mu.
-func (t *leaseClock) mergePeerTimes() {
-	heard := t.timesFromPeer.Swap(nil)
+// mergePeerRenewalTimes merges the renewal times received from a peer with this node's. Each time
+// is an upper bound for all renewals up to its number, so the earliest time for a renewal is the
+// most accurate. The caller must hold mu.
+func (t *leaseClock) mergePeerRenewalTimes() {
+	heard := t.renewalTimesFromPeer.Swap(nil)
 	if heard == nil {
 		return
 	}
 	all := t.renewalTimes
 	for _, m := range *heard {
-		all = append(all, renewalTime{min(m.sequence, t.lastRenewal), m.appliedAt})
+		all = append(all, renewalTime{min(m.sequence, t.lastRenewalSeq), m.appliedAt})
 	}
 	// Going from the highest renewal number down, keep an element only if its time is earlier than
 	// that of all elements kept so far.
@@ -98,15 +99,15 @@ func (t *leaseClock) mergePeerTimes() {
 		}
 	}
 	slices.Reverse(kept)
-	t.renewalTimes, t.mergedPeerTimes = kept, true
-	t.nextPublishAt, t.expiries = 0, leaseExpiryQueue{}
+	t.renewalTimes, t.hasMergedPeerRenewals = kept, true
+	t.publishRenewalsAt, t.expiries = 0, leaseExpiryQueue{}
 }
 
 // expiriesMovedEarlier reports whether any lease may end sooner than at the last call.
 func (t *leaseClock) expiriesMovedEarlier() (moved bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mergePeerTimes()
-	moved, t.mergedPeerTimes = t.mergedPeerTimes, false
+	t.mergePeerRenewalTimes()
+	moved, t.hasMergedPeerRenewals = t.hasMergedPeerRenewals, false
 	return moved
 }

@@ -63,7 +63,7 @@ func (c *cluster) writeDurably(by paxos.NodeID) {
 	})
 }
 
-func TestOldCopyOfADirectoryIsRefusedUntilTheDiskIsReplaced(t *testing.T) { // B-11
+func TestMemberWithRolledBackDataIsRefusedUntilReplaced(t *testing.T) { // B-11
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.diverged = true

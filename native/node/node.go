@@ -21,10 +21,10 @@ type Node struct {
 	machine *stateMachine
 	metrics etcdMetrics
 
-	renewalBatcher renewalBatcher // batches lease renewals
-	raisingAlarm   atomic.Bool    // onStoresDiverged is raising the alarm
-	noSpaceWarning warningLimiter // rate-limits the warning that the NOSPACE alarm failed
-	corruptWarning warningLimiter // rate-limits the warning that the CORRUPT alarm failed
+	renewalBatcher       leaseRenewalBatcher // batches lease renewals
+	raisingAlarm         atomic.Bool         // onStoresDiverged is raising the alarm
+	noSpaceLogLimiter    warningLimiter      // for the warning that the NOSPACE alarm failed
+	corruptionLogLimiter warningLimiter      // for the warning that the CORRUPT alarm failed
 }
 
 type engineHandle = engine.Handle
@@ -38,7 +38,7 @@ func Open(c Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{cfg: cfg, machine: newStateMachine(cfg), metrics: newEtcdMetrics()}
-	n.machine.largeStoreBytes = cmp.Or(c.largeStoreBytes, largeStoreBytes)
+	n.machine.largeStoreThreshold = cmp.Or(c.largeStoreThreshold, largeStoreThresholdBytes)
 	n.quota.setLimits(cmp.Or(c.QuotaBytes, DefaultQuotaBytes), c.MemoryBytes)
 	n.machine.compactor.schedule = newCompactionSchedule(&c, 0)
 	n.machine.onBatchApplied = n.metrics.observeApply
@@ -49,7 +49,7 @@ func Open(c Config) (*Node, error) {
 		return nil, err
 	}
 	n.engineHandle = n.engine.Handle()
-	n.quota.countsOverhead.Store(n.engine.HasSideFile(quotaMarkerFile))
+	n.quota.countsOverhead.Store(n.engine.HasSideFile(quotaAccountingFileName))
 	n.engine.Run()
 	return n, nil
 }

@@ -21,9 +21,9 @@ const (
 	maxCommandPartsInFlight = 4
 	// commandPartOverhead is an upper bound for the bytes that encoding adds to a part.
 	commandPartOverhead = 32
-	// partialCommandTimeout is how long the leader waits for the next part of a command before it
+	// multipartCommandTimeout is how long the leader waits for the next part of a command before it
 	// discards the earlier parts. The sending node times out sooner than that.
-	partialCommandTimeout = paxos.Time(30 * time.Second)
+	multipartCommandTimeout = paxos.Time(30 * time.Second)
 )
 
 // proposeInParts implements Do for a command that does not fit into one log entry. Only the last
@@ -86,31 +86,33 @@ func responseCode(response []byte) kv.Code {
 	return r.Code
 }
 
-// partialCommands tracks the large commands whose parts have not all arrived, by command ID, so
-// that the leader can discard abandoned ones.
-type partialCommands map[uint64]partialCommandProgress
+// multipartCommandTracker tracks the large commands whose parts have not all arrived, by command
+// ID, so that the leader can discard abandoned ones.
+type multipartCommandTracker map[uint64]multipartCommandProgress
 
-type partialCommandProgress struct {
+type multipartCommandProgress struct {
 	receivedBytes int
 	changedAt     paxos.Time // when receivedBytes last changed
 }
 
 // discardAbandoned returns commands that discard the parts of each large command that has made no
-// progress for partialCommandTimeout.
-func (u *partialCommands) discardAbandoned(v *base.View, store *kv.Store) (commands [][]byte) {
+// progress for multipartCommandTimeout.
+func (u *multipartCommandTracker) discardAbandoned(
+	v *base.View, store *kv.Store,
+) (commands [][]byte) {
 	held := store.Unfinished()
 	if held == nil {
 		*u = nil
 		return nil
 	}
 	known := *u
-	*u = partialCommands{}
+	*u = multipartCommandTracker{}
 	for _, id := range slices.Sorted(maps.Keys(held)) {
 		p := known[id]
 		if p.receivedBytes != held[id] {
-			p = partialCommandProgress{held[id], v.Now}
+			p = multipartCommandProgress{held[id], v.Now}
 		}
-		if (*u)[id] = p; v.Leads && v.Idle && v.Now-p.changedAt >= partialCommandTimeout {
+		if (*u)[id] = p; v.Leads && v.Idle && v.Now-p.changedAt >= multipartCommandTimeout {
 			commands = append(commands, kv.AppendRequest(nil, &kv.Request{Op: kv.OpPart,
 				Part: &kv.Part{Command: id}}))
 		}
@@ -120,7 +122,7 @@ func (u *partialCommands) discardAbandoned(v *base.View, store *kv.Store) (comma
 
 // totalBytes returns the total size of the incomplete large commands, as of the last call of
 // discardAbandoned.
-func (u partialCommands) totalBytes() (sum int64) {
+func (u multipartCommandTracker) totalBytes() (sum int64) {
 	for _, p := range u {
 		sum += int64(p.receivedBytes)
 	}

@@ -30,7 +30,7 @@ func (c *cluster) awaitPlans(count int) {
 	}
 }
 
-func TestAnnouncedVoterSurvivesRestartsAndOnlyOneOfItsDisksVotes(t *testing.T) {
+func TestPendingMemberAddSurvivesRestartsAndIsUsedOnlyOnce(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
 	c.startAll()

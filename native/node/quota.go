@@ -12,12 +12,13 @@ const (
 	keyOverheadBytes     = 70
 )
 
-// quotaMarkerFile marks a data directory whose quota counts the per-key and per-version overhead.
-// Earlier releases counted only keys and values. A store that they filled is counted in the old way
-// until it also fits with the overhead, because otherwise the upgrade alone could stop all writes.
+// quotaAccountingFileName marks a data directory whose quota counts the per-key and per-version
+// overhead. Earlier releases counted only keys and values. A store that they filled is counted in
+// the old way until it also fits with the overhead, because otherwise the upgrade alone could stop
+// all writes.
 const (
-	quotaMarkerFile = "QUOTA"
-	quotaMarkerText = "synod quota 1\n" +
+	quotaAccountingFileName = "QUOTA"
+	quotaAccountingFileText = "synod quota 1\n" +
 		"The quota of this directory counts the overhead of each version.\n"
 )
 
@@ -70,7 +71,7 @@ func (n *Node) quotaAllows(s *kv.Stats, added int64) bool {
 		// Count the overhead from now on, but only if the node has caught up. A new node's store
 		// may fit only because most of its data has not arrived yet.
 		if n.engine.CaughtUp() && !q.countsOverhead.Swap(true) {
-			n.engine.SaveSideFile(quotaMarkerFile, []byte(quotaMarkerText))
+			n.engine.SaveSideFile(quotaAccountingFileName, []byte(quotaAccountingFileText))
 		}
 		return q.fits(s, added)
 	}

@@ -2,9 +2,9 @@ package node
 
 import "github.com/synodlab/synod/core/kv"
 
-// maxLockedDecodeBytes is the size of the largest command that is decoded while the store is
+// maxBytesDecodedUnderLock is the size of the largest command that is decoded while the store is
 // locked.
-const maxLockedDecodeBytes = 16 << 10
+const maxBytesDecodedUnderLock = 16 << 10
 
 // pendingRead is a read that no longer needs the store's lock. A brief read has its response
 // already. Any other has a copy of the store, so that it does not block writes. Copies are avoided
@@ -17,7 +17,7 @@ type pendingRead struct {
 // beginRead fixes the state that a read-only command sees. The caller must hold mu.
 func (m *stateMachine) beginRead(command []byte) pendingRead {
 	defer func() { m.scratchRequest = kv.Request{} }() // the request refers to the caller's memory
-	if len(command) <= maxLockedDecodeBytes &&
+	if len(command) <= maxBytesDecodedUnderLock &&
 		kv.DecodeRequest(command, &m.scratchRequest) == nil && m.store.Brief(&m.scratchRequest) {
 		return pendingRead{response: m.store.Query(&m.scratchRequest)}
 	}

@@ -18,7 +18,7 @@ func (c *cluster) incomplete(dir string) bool {
 	return err == nil
 }
 
-func TestNodeIsNotReadyBeforeMeetingTheInitialMembers(t *testing.T) {
+func TestNodeIsNotReadyUntilTheClusterHasBootstrapped(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.start(1)
@@ -82,7 +82,7 @@ func TestNodeWithDataServesLocalReadsWithoutALeader(t *testing.T) {
 	require.Len(t, response(t, b).KVs, 1)
 }
 
-func TestRestartedNodeServesSubscribersOnlyAfterCatchingUp(t *testing.T) {
+func TestRestartedNodeStreamsChangesOnlyAfterCatchingUp(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

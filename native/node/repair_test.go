@@ -136,7 +136,7 @@ func TestStoppingNodeSavesItsStateIfItsLogWasRemoved(t *testing.T) {
 	require.GreaterOrEqual(t, c.answer(1, get("k")).KVs[0].Version, acknowledged.Load())
 }
 
-func TestSingleNodeRefusesToStartWithoutItsLastVote(t *testing.T) {
+func TestSingleNodeRefusesToStartIfAVoteRecordIsLost(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.start(1)
@@ -167,7 +167,7 @@ func TestRemovedLogIsNoticedAtTheNextWrite(t *testing.T) {
 	c.repairedAndWhole(1)
 }
 
-func TestDamagedFileIsKeptUntilSpaceIsShort(t *testing.T) {
+func TestDamagedFileStaysQuarantinedUntilTheDiskFills(t *testing.T) {
 	t.Parallel()
 	c, d := scrubbed(t, 100*time.Millisecond)
 	name := filesOf(d, "snap-")[1]
@@ -198,7 +198,7 @@ func behindASnapshot(t *testing.T) *cluster {
 	return c
 }
 
-func TestSnapshotIsCheckedWhileItIsSent(t *testing.T) {
+func TestDamagedSnapshotIsDetectedByItsSender(t *testing.T) {
 	t.Parallel()
 	c := behindASnapshot(t)
 	c.stop(2)

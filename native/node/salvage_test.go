@@ -96,7 +96,7 @@ func TestClusterWithDifferentDamageOnEveryNodeRecovers(t *testing.T) {
 	}
 }
 
-func TestLeaderFillsSlotsThatMayHaveHeldALostVote(t *testing.T) {
+func TestSlotsWhoseVotesMayBeLostToLogDamageGetChosen(t *testing.T) {
 	t.Parallel()
 	c := stoppedWithVotes(t)
 	var prefix paxos.Slot
@@ -157,7 +157,7 @@ func TestDamagedSegmentListIsRewrittenAtStartup(t *testing.T) {
 
 func TestLargeStoreIsDroppedBeforeASnapshotIsLoaded(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, func(c *Config) { tight(c); c.largeStoreBytes = 1 })
+	c := newCluster(t, 3, func(c *Config) { tight(c); c.largeStoreThreshold = 1 })
 	c.startAll()
 	c.fill(1, 0, 10)
 	c.sameState()

@@ -44,11 +44,11 @@ func (m *stateMachine) estimateSnapshotBytes(t *kv.Stats) int64 {
 }
 
 // storeSnapshotWriter writes a copy of the store to a snapshot, and can be used only once.
-// Afterwards it calls onWritten with the size of the session table's cached replies in that
-// snapshot.
+// Afterwards it calls reportReplyCacheBytes with the size of the session table's cached replies in
+// that snapshot.
 type storeSnapshotWriter struct {
-	store     *kv.Store
-	onWritten func(replies int64)
+	store                 *kv.Store
+	reportReplyCacheBytes func(replies int64)
 }
 
 // WriteTo implements io.WriterTo.
@@ -65,7 +65,7 @@ func (f storeSnapshotWriter) WriteTo(w io.Writer) (size int64, err error) {
 			replies += int64(n)
 		}
 	}
-	f.onWritten(replies)
+	f.reportReplyCacheBytes(replies)
 	return size, nil
 }
 
@@ -78,14 +78,14 @@ type loadedStore struct {
 // loadStore reads the store in a snapshot.
 func loadStore(r io.Reader) (base.Image, error) { return readStore(r, kv.NewLoader()) }
 
-// largeStoreBytes is the store size from which a node avoids holding two stores in memory while it
-// installs a snapshot.
-const largeStoreBytes = 128 << 20
+// largeStoreThresholdBytes is the store size from which a node avoids holding two stores in memory
+// while it installs a snapshot.
+const largeStoreThresholdBytes = 128 << 20
 
 // Load implements base.Codec for a running node. If the current store is large, Load only
 // verifies the snapshot, and Adopt reads it again after freeing the old store.
 func (m *runningStateMachine) Load(r io.Reader) (base.Image, error) {
-	if quotaUsedBytes(&m.latestSummary.Load().stats) < m.largeStoreBytes {
+	if quotaUsedBytes(&m.latestSummary.Load().stats) < m.largeStoreThreshold {
 		return loadStore(r)
 	}
 	image, err := readStore(r, kv.NewVerifier())

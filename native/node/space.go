@@ -73,7 +73,7 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte) ([]byte, err
 		n.raiseNoSpaceAlarm(ctx, quotaUsedBytes(&s))
 		return kv.AppendResponse(nil, &refusal), nil
 	}
-	if s.Bytes+added > n.sizeNeedingFeatureLevel() {
+	if s.Bytes+added > n.storeSizeNeedingUpgrade() {
 		// Lift the store's built-in size limit by raising the feature level. If an older node
 		// prevents that, the limit stays in force.
 		_ = n.engine.UseLevel(ctx, alarmFeatureLevel)
@@ -103,13 +103,13 @@ func (n *Node) hasSpace(s *kv.Stats, commandBytes int) bool {
 	// A command cannot add more data than its own length.
 	most := int64(commandBytes) + quotaBytesPerLease
 	return s.Alarms.NoSpace == 0 && n.quotaAllows(s, most) &&
-		s.Bytes+most <= n.sizeNeedingFeatureLevel() && !n.engine.Space().AnyVoterLow()
+		s.Bytes+most <= n.storeSizeNeedingUpgrade() && !n.engine.Space().AnyVoterLow()
 }
 
-// sizeNeedingFeatureLevel returns the store size at which the node must raise the feature level to
+// storeSizeNeedingUpgrade returns the store size at which the node must raise the feature level to
 // remove the store's built-in size limit. If the quota exceeds that limit, the result leaves a
 // margin for the commands in flight.
-func (n *Node) sizeNeedingFeatureLevel() int64 {
+func (n *Node) storeSizeNeedingUpgrade() int64 {
 	limit := n.machine.builtinSizeLimit
 	switch q := n.quota.configuredBytes; {
 	case n.machine.latestSummary.Load().featureLevel >= alarmFeatureLevel:
@@ -126,7 +126,7 @@ func (n *Node) raiseNoSpaceAlarm(ctx context.Context, bytes int64) {
 	if err == nil {
 		return
 	}
-	if n.noSpaceWarning.allow(n.cfg.Now()) {
+	if n.noSpaceLogLimiter.allow(n.cfg.Now()) {
 		n.cfg.Logger.Warn("the quota is exhausted, but the alarm could not be raised, so only "+
 			"this node refuses writes", "bytes", bytes, "quota", n.quota.effectiveBytes, "err", err)
 	}
@@ -172,7 +172,7 @@ func (n *Node) onStoresDiverged(nodes paxos.NodeSet) {
 		defer n.raisingAlarm.Store(false)
 		ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), n.cfg.LeaderWait())
 		defer cancel()
-		if err := n.raiseAlarm(ctx, on); err != nil && n.corruptWarning.allow(n.cfg.Now()) {
+		if err := n.raiseAlarm(ctx, on); err != nil && n.corruptionLogLimiter.allow(n.cfg.Now()) {
 			n.cfg.Logger.Warn("an alarm could not be raised", "alarm", formatAlarms(on), "err", err)
 		}
 	})

@@ -106,9 +106,9 @@ func TestRepeatedDivergenceRaisesOneAlarm(t *testing.T) {
 	c.eventually("the lease to end", func() bool { return n.Status().Store.Leases == 0 })
 }
 
-// TestQuotaAboveTheBuiltInLimitNeedsAFeatureLevel lowers the store's built-in limit, which is
-// normally 2 GiB and applies at feature level 0.
-func TestQuotaAboveTheBuiltInLimitNeedsAFeatureLevel(t *testing.T) {
+// TestOutgrowingTheBuiltInSizeLimitRaisesTheFeatureLevel lowers the store's built-in limit, which
+// is normally 2 GiB and applies at feature level 0.
+func TestOutgrowingTheBuiltInSizeLimitRaisesTheFeatureLevel(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(c *Config) { c.QuotaBytes = 1 << 40 })
 	c.startAll()

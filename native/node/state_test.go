@@ -12,7 +12,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-func TestStateReturnsAStableCopyAndSignalsChanges(t *testing.T) {
+func TestStateReturnsAStoreCopyAndSignalsLaterWrites(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.startAll()
 	n := c.nodes[1]
@@ -32,7 +32,7 @@ func TestStateReturnsAStableCopyAndSignalsChanges(t *testing.T) {
 	require.Equal(t, "new", string(response(t, after.Read(get("k"), nil)).KVs[0].Value))
 }
 
-func TestSubscriberSeesEventsDespiteImmediateCompaction(t *testing.T) {
+func TestCompactionKeepsUndeliveredWatchEvents(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.startAll()
 	n := c.nodes[1]
@@ -68,7 +68,7 @@ func TestSubscriberSeesEventsDespiteImmediateCompaction(t *testing.T) {
 	}
 }
 
-func TestSubscriberSeesWritesFromBeforeASnapshotInstall(t *testing.T) {
+func TestSnapshotInstallKeepsUndeliveredWatchEvents(t *testing.T) {
 	m, _ := newStore()
 	late := &storeSubscriber{revision: m.store.Stats().Revision}
 	current := &storeSubscriber{}
@@ -76,9 +76,9 @@ func TestSubscriberSeesWritesFromBeforeASnapshotInstall(t *testing.T) {
 	m.store.Apply(put("k", "1"), nil)
 	current.revision = m.store.Stats().Revision
 	require.NoError(t, m.Adopt(9, &base.Image{State: &loadedStore{store: kv.New(kv.Limits{})}}))
-	require.Len(t, late.undeliveredCopies, 1)
-	require.EqualValues(t, 2, late.undeliveredCopies[0].Stats().Revision)
-	require.Empty(t, current.undeliveredCopies, "it has seen all that there was")
+	require.Len(t, late.pendingStoreCopies, 1)
+	require.EqualValues(t, 2, late.pendingStoreCopies[0].Stats().Revision)
+	require.Empty(t, current.pendingStoreCopies, "it has seen all that there was")
 }
 
 func TestCompactionCopiesTheStoreOnlyIfASubscriberNeedsTheHistory(t *testing.T) {
@@ -90,10 +90,10 @@ func TestCompactionCopiesTheStoreOnlyIfASubscriberNeedsTheHistory(t *testing.T) 
 		execute(put("k", "v"))
 		execute(compactCommand(f.revision))
 	}
-	require.Empty(t, f.undeliveredCopies)
+	require.Empty(t, f.pendingStoreCopies)
 	execute(compactCommand(m.store.Stats().Revision))
-	require.Len(t, f.undeliveredCopies, 1)
-	_, next, code := f.undeliveredCopies[0].Watch(&kv.Watch{Key: []byte("k")},
+	require.Len(t, f.pendingStoreCopies, 1)
+	_, next, code := f.pendingStoreCopies[0].Watch(&kv.Watch{Key: []byte("k")},
 		kv.Position{Revision: 2}, 1<<20, nil)
 	require.Equal(t, kv.OK, code)
 	require.EqualValues(t, 2*maxStoreCopiesPerSubscriber+2, next.Revision)

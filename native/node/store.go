@@ -23,35 +23,35 @@ type stateMachine struct {
 
 	mu             sync.Mutex
 	store          *kv.Store
-	changed        chan struct{} // closed at the next change; nil if there are no waiters
+	storeChanged   chan struct{} // closed at the next change; nil if there are no waiters
 	subscribers    []*storeSubscriber
 	scratchRequest kv.Request // reused to decode read-only commands
 	storeDropped   bool       // store is a placeholder, while a large snapshot is loaded
 
-	reloadMu        sync.Mutex // held while storeDropped is true
-	largeStoreBytes int64
+	reloadMu            sync.Mutex // held while storeDropped is true
+	largeStoreThreshold int64
 
 	latestSummary  atomic.Pointer[storeSummary]
 	replyCacheSize atomic.Pointer[replyCacheSize]
 	leaseClock     leaseClock
 
 	// The remaining fields belong to the goroutine that applies commands.
-	buf             []byte // reused for encoding responses
-	responseArena   []byte // memory for the next short responses
-	appliedSlot     paxos.Slot
-	leaseExpirer    leaseExpirer
-	compactor       compactor
-	partialCommands partialCommands
-	batchStartedAt  paxos.Time
+	buf               []byte // reused for encoding responses
+	responseArena     []byte // memory for the next short responses
+	appliedSlot       paxos.Slot
+	leaseExpirer      leaseExpirer
+	compactor         compactor
+	multipartCommands multipartCommandTracker
+	batchStartedAt    paxos.Time
 }
 
 // storeSummary is an immutable summary of the store, which requests can read without taking its
 // lock.
 type storeSummary struct {
-	stats            kv.Stats
-	featureLevel     uint16
-	auth             *kv.Auth
-	freeingCompacted bool
+	stats                kv.Stats
+	featureLevel         uint16
+	auth                 *kv.Auth
+	compactionInProgress bool
 }
 
 func newStateMachine(cfg *base.Config) *stateMachine {
@@ -87,9 +87,9 @@ func (m *stateMachine) EndBatch() {
 
 // wakeWaiters wakes the goroutines that are waiting for a change. The caller must hold mu.
 func (m *stateMachine) wakeWaiters() {
-	if m.changed != nil {
-		close(m.changed)
-		m.changed = nil
+	if m.storeChanged != nil {
+		close(m.storeChanged)
+		m.storeChanged = nil
 	}
 	for _, f := range m.subscribers {
 		select {
@@ -142,13 +142,15 @@ func (m *stateMachine) copyResponse(response []byte) []byte {
 	return own
 }
 
-// sessionExpiredPrefix is the format version and the code with which a refusal for an evicted
+// sessionExpiredReplyPrefix is the format version and the code with which a refusal for an evicted
 // session begins.
-var sessionExpiredPrefix = kv.AppendResponse(nil, &kv.Response{Code: kv.SessionExpired})[:2]
+var sessionExpiredReplyPrefix = kv.AppendResponse(nil, &kv.Response{Code: kv.SessionExpired})[:2]
 
 // sessionExpired reports whether a response says that the client's session has been evicted from
 // the session table.
-func sessionExpired(response []byte) bool { return bytes.HasPrefix(response, sessionExpiredPrefix) }
+func sessionExpired(response []byte) bool {
+	return bytes.HasPrefix(response, sessionExpiredReplyPrefix)
+}
 
 // Freeze implements base.Machine.
 func (m *stateMachine) Freeze(slot paxos.Slot) io.WriterTo {
@@ -163,7 +165,7 @@ func (m *stateMachine) Tick(v base.View) (commands [][]byte, next paxos.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	ends, endAt := m.leaseExpirer.tick(&v, m.store, m.cfg.Now)
-	ends = append(ends, m.partialCommands.discardAbandoned(&v, m.store)...)
+	ends = append(ends, m.multipartCommands.discardAbandoned(&v, m.store)...)
 	// Freeing compacted versions has the lowest priority, so do it only if no other maintenance
 	// commands are pending.
 	v.Idle = v.Idle && len(ends) == 0
@@ -182,8 +184,9 @@ func (m *stateMachine) Summary() base.Summary {
 	t := &state.stats
 	return base.Summary{
 		Hash: m.store.Hash(), Level: state.featureLevel, Memo: m.store.Memo(), Revision: t.Revision,
-		Bytes: t.Bytes, SnapshotBytes: m.estimateSnapshotBytes(t) + m.partialCommands.totalBytes(),
-		Shrinking:     state.freeingCompacted,
+		Bytes:         t.Bytes,
+		SnapshotBytes: m.estimateSnapshotBytes(t) + m.multipartCommands.totalBytes(),
+		Shrinking:     state.compactionInProgress,
 		DeletionBytes: min(t.Bytes, typicalKeyBytes*t.Keys) + snapshotBytesPerVersion*t.Keys,
 	}
 }
@@ -199,8 +202,8 @@ func (m *stateMachine) cloneStore() *kv.Store {
 
 // changeSignal returns a channel that is closed by the next change. The caller holds mu.
 func (m *stateMachine) changeSignal() <-chan struct{} {
-	if m.changed == nil {
-		m.changed = make(chan struct{})
+	if m.storeChanged == nil {
+		m.storeChanged = make(chan struct{})
 	}
-	return m.changed
+	return m.storeChanged
 }

@@ -28,7 +28,7 @@ func TestFormerLeaderKeepsServingAfterLeadershipTransfer(t *testing.T) {
 	require.NoError(t, ctx.Err())
 }
 
-func TestHandOverReturnsAtOnceIfThereIsNothingToTransfer(t *testing.T) {
+func TestLeadershipHandOverReturnsAtOnceIfImpossible(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	quick := func(what string, n *Node) {

@@ -69,7 +69,7 @@ func ask(t *testing.T, address, host, path string) (int, http.Header, string) {
 	return res.StatusCode, res.Header, string(body)
 }
 
-func TestWebPageGetsEachNodesTraceURLAndMayConnectToIt(t *testing.T) {
+func TestClusterJSONListsTraceURLsThatTheCSPAllows(t *testing.T) {
 	address := served(t, nil)
 	code, header, body := ask(t, address, address, "/cluster.json")
 	require.Equal(t, http.StatusOK, code)

@@ -11,13 +11,13 @@ import (
 
 // ServeHTTP accepts a connection from another node, and returns when the connection ends.
 func (t *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !t.acquireInboundSlot() {
+	if !t.admitInboundConn() {
 		t.counters.overConnLimit.Add(1)
 		http.Error(w, "too many connections, or the node is stopping",
 			http.StatusServiceUnavailable)
 		return
 	}
-	defer t.releaseInboundSlot()
+	defer t.releaseInboundConn()
 	c, err := Accept(w, r, AcceptOptions{ReadLimit: maxHelloBytes, Protocols: t.subprotocols})
 	if err != nil {
 		t.cfg.Logger.Info("cannot accept a peer connection", "remote", r.RemoteAddr, "why", err)
@@ -31,7 +31,7 @@ func (t *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for i := range t.byNodeID {
 		p := t.byNodeID[i].Load()
 		if p != nil && subprotocolVersion(c.subprotocol()) > minHelloVersion {
-			p.dialEagerly()
+			p.dialSpeculatively()
 		}
 	}
 	hello, ok := t.acceptHandshake(c, r.RemoteAddr)
@@ -50,9 +50,9 @@ func (t *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	t.cfg.Logger.Info("peer disconnected", "peer", hello.Node, "remote", r.RemoteAddr, "why", err)
 }
 
-// acquireInboundSlot registers an inbound connection. It reports false if the limit is reached or
+// admitInboundConn registers an inbound connection. It reports false if the limit is reached or
 // this node no longer accepts connections.
-func (t *Peers) acquireInboundSlot() bool {
+func (t *Peers) admitInboundConn() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closing || t.withdrawReason != "" || t.inboundCount == maxInboundConns {
@@ -63,8 +63,8 @@ func (t *Peers) acquireInboundSlot() bool {
 	return true
 }
 
-// releaseInboundSlot unregisters an inbound connection that acquireInboundSlot registered.
-func (t *Peers) releaseInboundSlot() {
+// releaseInboundConn unregisters an inbound connection that admitInboundConn registered.
+func (t *Peers) releaseInboundConn() {
 	t.mu.Lock()
 	t.inboundCount--
 	t.mu.Unlock()
@@ -128,7 +128,7 @@ func (t *Peers) refuseHandshake(c *Conn, remote string, hello Hello, why error) 
 	level := slog.LevelDebug
 	if errors.Is(why, errInvalidHello) {
 		level = slog.LevelInfo
-	} else if t.isNewRefusal(hello.Node, why.Error()) {
+	} else if t.updateRefusalReason(hello.Node, why.Error()) {
 		level = slog.LevelWarn
 	}
 	t.cfg.Logger.Log(t.ctx, level, "peer refused", "peer", hello.Node, "life", hello.Life,
@@ -143,9 +143,9 @@ func (t *Peers) refuseHandshake(c *Conn, remote string, hello Hello, why error) 
 	c.Close(code, why.Error())
 }
 
-// isNewRefusal records why a node was refused, and reports whether the reason differs from that of
-// its previous refusal.
-func (t *Peers) isNewRefusal(node uint8, why string) bool {
+// updateRefusalReason records why a node was refused, and reports whether the reason differs from
+// that of its previous refusal.
+func (t *Peers) updateRefusalReason(node uint8, why string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.refusalReasons[node] == why {
@@ -197,7 +197,7 @@ func (t *Peers) readLoop(c *Conn, hello Hello) error {
 		var err error
 		if buf, text, err = c.Read(buf); err != nil {
 			if closeErr := (*ClosedError)(nil); errors.As(err, &closeErr) {
-				t.withdrawIfDuplicate(closeErr)
+				t.withdrawIfDuplicateNode(closeErr)
 			}
 			return err
 		}
@@ -233,14 +233,14 @@ func (t *Peers) pingLoop(c *Conn, purpose Purpose, measured func(time.Duration))
 			return nil
 		case <-every.C:
 		}
-		begin, moved := time.Now(), c.activityCount.Load()
+		begin, moved := time.Now(), c.ioProgressCount.Load()
 		err := c.pingAndWait(t.cfg.Timeout)
 		switch {
 		case err == nil:
 			measured(time.Since(begin))
 		case c.ctx.Err() != nil:
 			return nil // the connection was closed during the ping
-		case purpose != ForBulk || c.activityCount.Load() == moved:
+		case purpose != ForBulk || c.ioProgressCount.Load() == moved:
 			c.cancel()
 			return fmt.Errorf("wire: the peer did not answer a ping: %w", err)
 		}

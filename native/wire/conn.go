@@ -64,14 +64,14 @@ func (e *ClosedError) Error() string {
 // Conn is a WebSocket connection. One goroutine may read, and any goroutine may write. Pings from
 // the other end are only answered during a Read, so some goroutine must always be reading.
 type Conn struct {
-	webSocket     *websocket.Conn
-	coalescer     *coalescingConn // set only on the dialing end
-	rawReader     *rawFrameReader // set only on the accepting end, and may be nil even there
-	readLimit     int             // maximum size of an incoming message
-	sendMu        sync.Mutex      // held while a message is written; pings may interleave
-	activityCount atomic.Uint64   // incremented for each part of a message that is read or written
-	ctx           context.Context
-	cancel        context.CancelFunc
+	webSocket       *websocket.Conn
+	coalescer       *coalescingConn // set only on the dialing end
+	rawReader       *rawFrameReader // set only on the accepting end, and may be nil even there
+	readLimit       int             // maximum size of an incoming message
+	sendMu          sync.Mutex      // held while a message is written; pings may interleave
+	ioProgressCount atomic.Uint64   // counts each part of a message that is read or written
+	ctx             context.Context
+	cancel          context.CancelFunc
 	// peerCertificate is the other end's certificate. It is nil without TLS, or if a client
 	// presented none.
 	peerCertificate *x509.Certificate
@@ -219,7 +219,7 @@ func (c *Conn) setReadLimit(bytes int) {
 func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
 	if c.rawReader != nil {
 		if msg, taken, err := c.rawReader.readMessage(buf, c.readLimit); taken {
-			c.activityCount.Add(1)
+			c.ioProgressCount.Add(1)
 			return msg, false, wrapCloseError(err)
 		}
 	}
@@ -237,7 +237,7 @@ func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
 		}
 		n, err := r.Read(buf[len(buf):cap(buf)])
 		buf = buf[:len(buf)+n]
-		c.activityCount.Add(1)
+		c.ioProgressCount.Add(1)
 		if errors.Is(err, io.EOF) {
 			return buf, typ == websocket.MessageText, nil
 		}
@@ -262,13 +262,13 @@ func (c *Conn) Write(msg []byte, text bool) error {
 		return wrapCloseError(c.writeFragments(typ, msg))
 	}
 	if !text {
-		c.activityCount.Add(1)
+		c.ioProgressCount.Add(1)
 		return wrapCloseError(c.coalescer.writeRawFrame(msg))
 	}
 	c.coalescer.startBuffering()
 	err := c.webSocket.Write(c.ctx, typ, msg)
 	err = errors.Join(err, c.coalescer.flush())
-	c.activityCount.Add(1)
+	c.ioProgressCount.Add(1)
 	return wrapCloseError(err)
 }
 
@@ -283,7 +283,7 @@ func (c *Conn) writeFragments(typ websocket.MessageType, msg []byte) error {
 			err = w.Close()
 		}
 		err = errors.Join(err, c.coalescer.flush())
-		c.activityCount.Add(1)
+		c.ioProgressCount.Add(1)
 	}
 	return err
 }

@@ -45,9 +45,9 @@ const (
 	ForBulk                  // all other messages
 )
 
-// carriesLane reports whether the messages in the send queue l go over a connection of this
+// servesSendLane reports whether the messages in the send queue l go over a connection of this
 // purpose.
-func (p Purpose) carriesLane(l Lane) bool {
+func (p Purpose) servesSendLane(l Lane) bool {
 	return p == ForAll || p == ForUrgent && l == Urgent || p == ForBulk && l == Bulk
 }
 
@@ -96,14 +96,14 @@ type Writer struct {
 // These are the keys of the optional fields in version 3. A node must work with peers that omit or
 // ignore them.
 const (
-	helloKeyIncarnation   = 1 // 8 bytes
-	helloKeyFeatureLevel  = 2 // 2 bytes
-	helloKeyConnPurpose   = 3 // 1 byte
-	helloKeyLogWriters    = 4 // 16 bytes each
-	helloKeyMessageFormat = 5 // 1 byte
+	helloKeyIncarnation        = 1 // 8 bytes
+	helloKeyFeatureLevel       = 2 // 2 bytes
+	helloKeyConnPurpose        = 3 // 1 byte
+	helloKeyIncarnationHistory = 4 // 16 bytes each
+	helloKeyMessageFormat      = 5 // 1 byte
 
 	helloFieldHeaderBytes = 4
-	logWriterEntryBytes   = 16
+	incarnationEntryBytes = 16
 )
 
 // errInvalidHello is wrapped by every error that DecodeHello returns.
@@ -141,7 +141,8 @@ func (h *Hello) AppendTo(dst []byte) []byte {
 	if count == 0 {
 		return dst
 	}
-	dst = appendHelloFieldHeader(dst, helloKeyLogWriters, uint16(count*logWriterEntryBytes))
+	dst = appendHelloFieldHeader(dst, helloKeyIncarnationHistory,
+		uint16(count*incarnationEntryBytes))
 	for _, w := range h.Writers[:count] {
 		dst = le.AppendUint64(le.AppendUint64(dst, w.Incarnation), w.After)
 	}
@@ -202,7 +203,7 @@ func (h *Hello) decodeFields(b []byte) bool {
 			h.Level = le.Uint16(value)
 		case key == helloKeyConnPurpose && len(value) == 1 && Purpose(value[0]) <= ForBulk:
 			h.Purpose = Purpose(value[0])
-		case key == helloKeyLogWriters && h.decodeLogWriters(value):
+		case key == helloKeyIncarnationHistory && h.decodeIncarnationHistory(value):
 		case key == helloKeyMessageFormat && len(value) == 1:
 			h.Messages = value[0]
 		case key <= helloKeyMessageFormat:
@@ -213,17 +214,18 @@ func (h *Hello) decodeFields(b []byte) bool {
 	return true
 }
 
-// decodeLogWriters decodes a list of writers into h.Writers, and reports whether the list is valid.
-// Their starting positions must not decrease.
-func (h *Hello) decodeLogWriters(b []byte) bool {
-	if len(b) == 0 || len(b)%logWriterEntryBytes != 0 || len(b) > MaxWriters*logWriterEntryBytes {
+// decodeIncarnationHistory decodes a list of writers into h.Writers, and reports whether the list
+// is valid. Their starting positions must not decrease.
+func (h *Hello) decodeIncarnationHistory(b []byte) bool {
+	if len(b) == 0 || len(b)%incarnationEntryBytes != 0 ||
+		len(b) > MaxWriters*incarnationEntryBytes {
 		return false
 	}
 	h.Writers = [MaxWriters]Writer{}
 	after := uint64(0)
-	for i := range len(b) / logWriterEntryBytes {
-		w := Writer{binary.LittleEndian.Uint64(b[i*logWriterEntryBytes:]),
-			binary.LittleEndian.Uint64(b[i*logWriterEntryBytes+8:])}
+	for i := range len(b) / incarnationEntryBytes {
+		w := Writer{binary.LittleEndian.Uint64(b[i*incarnationEntryBytes:]),
+			binary.LittleEndian.Uint64(b[i*incarnationEntryBytes+8:])}
 		if w.Incarnation == 0 || w.After < after {
 			return false
 		}

@@ -41,7 +41,7 @@ func (e *duplicateNodeError) Error() string {
 //     earlier process still answers pings, the new one is a copy and is refused.
 func (t *Peers) claimNodeID(c *Conn, h *Hello, dialed bool) error {
 	for {
-		older, err := t.addConnToOwner(c, h, dialed)
+		older, err := t.tryBindNodeID(c, h, dialed)
 		if err == nil && len(older.conns) == 0 && t.cfg.Admit != nil {
 			if err = t.cfg.Admit(*h); err != nil {
 				t.releaseNodeID(h.Node, c)
@@ -50,15 +50,15 @@ func (t *Peers) claimNodeID(c *Conn, h *Hello, dialed bool) error {
 		if err != nil || len(older.conns) == 0 {
 			return err
 		}
-		if older.answersPing(duplicateCheckTimeout + 2*t.roundTripTo(h.Node)) {
+		if older.answersPing(duplicateCheckTimeout + 2*t.roundTripTime(h.Node)) {
 			return &duplicateNodeError{h.Node, older.address}
 		}
 		t.dropConns(h.Node, older.conns)
 	}
 }
 
-// roundTripTo returns the round-trip time of the last ping to a node, or 0.
-func (t *Peers) roundTripTo(node uint8) time.Duration {
+// roundTripTime returns the round-trip time of the last ping to a node, or 0.
+func (t *Peers) roundTripTime(node uint8) time.Duration {
 	p := t.byNodeID[node].Load()
 	if p == nil {
 		return 0
@@ -68,10 +68,10 @@ func (t *Peers) roundTripTo(node uint8) time.Duration {
 	return p.rtt
 }
 
-// addConnToOwner adds c to the connections of the process that uses h's node number. If another
-// process already uses that number, addConnToOwner instead returns that process's connections,
+// tryBindNodeID adds c to the connections of the process that uses h's node number. If another
+// process already uses that number, tryBindNodeID instead returns that process's connections,
 // which must be closed first.
-func (t *Peers) addConnToOwner(c *Conn, h *Hello, dialed bool) (older nodeIDOwner, err error) {
+func (t *Peers) tryBindNodeID(c *Conn, h *Hello, dialed bool) (older nodeIDOwner, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	has := t.nodeIDOwners[h.Node]
@@ -147,11 +147,11 @@ func (t *Peers) releaseNodeID(node uint8, c *Conn) {
 	delete(t.nodeIDOwners[node].conns, c)
 }
 
-// withdrawIfDuplicate withdraws this process from the cluster if a peer reports that another
+// withdrawIfDuplicateNode withdraws this process from the cluster if a peer reports that another
 // process uses the same disk. Two such processes would promise and accept as one acceptor, and
 // could undo acknowledged writes. The withdrawal is permanent, because the other process may have
 // made promises that exist only on its own copy of the disk.
-func (t *Peers) withdrawIfDuplicate(closeErr *ClosedError) {
+func (t *Peers) withdrawIfDuplicateNode(closeErr *ClosedError) {
 	if closeErr.Code != CodeDuplicate {
 		return
 	}

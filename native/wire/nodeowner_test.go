@@ -18,7 +18,7 @@ func process(t *testing.T, incarnation uint64) (*node, chan string) {
 	}), out
 }
 
-func TestSecondProcessWithTheSameDiskIsExcluded(t *testing.T) {
+func TestCloneOfAConnectedNodeIsRefusedAndWithdraws(t *testing.T) {
 	b := newNode(t, 1, nil)
 	first, out := process(t, 1)
 	connect(t, first, 1, b)
@@ -38,7 +38,7 @@ func TestSecondProcessWithTheSameDiskIsExcluded(t *testing.T) {
 	require.Empty(t, out)
 }
 
-func TestSecondProcessWithTheSameDiskIsExcludedWhenAPeerDialsIt(t *testing.T) {
+func TestCloneOfAConnectedNodeWithdrawsWhenAPeerDialsIt(t *testing.T) {
 	b := newNode(t, 1, nil)
 	first, _ := process(t, 1)
 	connect(t, first, 1, b)
@@ -87,7 +87,7 @@ func TestDuplicateProcessOnProtocol2IsRefusedWhileTheFirstIsConnected(t *testing
 	waitUntil(t, "admission", func() bool { return second.up(1) })
 }
 
-func TestPeerWithThePreferredDiskDisplacesAnotherWithTheSameNodeID(t *testing.T) {
+func TestPreferredPeerWinsANodeIDConflict(t *testing.T) {
 	b := newNode(t, 1, func(_ *Hello, c *Config) {
 		c.Prefers = func(h Hello) bool { return h.Disk == [16]byte{0} }
 	})

@@ -26,18 +26,18 @@ type peer struct {
 
 	dataWriter atomic.Pointer[frameWriter] // nil without a separate data connection
 
-	mu               sync.Mutex
-	urls             []string // candidate addresses; the first is in use or will be dialed next
-	connected        bool
-	dataConnected    bool // the separate data connection is up
-	hello            Hello
-	rtt              time.Duration
-	downReason       string
-	dataDownReason   string
-	lastEagerDialAt  time.Time // when dialEagerly last triggered a dial
-	mayDialDataEarly bool      // the data connection may be dialed before the heartbeat one is up
-	lastDialRefused  bool      // the last failure, in downReason, was a refusal
-	stats            PeerStats // guarded by sendQueue.mu
+	mu                    sync.Mutex
+	urls                  []string // candidate addresses; the first is in use or is dialed next
+	connected             bool
+	dataConnected         bool // the separate data connection is up
+	hello                 Hello
+	rtt                   time.Duration
+	downReason            string
+	dataConnDownReason    string
+	lastSpeculativeDialAt time.Time // when dialSpeculatively last triggered a dial
+	mayDialDataConnFirst  bool      // it need not wait for the heartbeat connection
+	lastDialRefused       bool      // the last failure, in downReason, was a refusal
+	stats                 PeerStats // guarded by sendQueue.mu
 }
 
 func newPeer(t *Peers, node uint8, url string) *peer {
@@ -58,15 +58,16 @@ func (p *peer) skipDialBackoff() {
 	}
 }
 
-// dialEagerly dials both connections to the peer immediately. It is called when an unidentified
-// node connects, because that node may be this peer coming back. Dialing before its handshake then
-// saves three round trips. It acts at most once per maxDialBackoff, since two nodes that refuse
-// each other would otherwise trigger each other's dials forever.
-func (p *peer) dialEagerly() {
+// dialSpeculatively dials both connections to the peer immediately. It is called when an
+// unidentified node connects, because that node may be this peer coming back. Dialing before its
+// handshake then saves three round trips. It acts at most once per maxDialBackoff, since two nodes
+// that refuse each other would otherwise trigger each other's dials forever.
+func (p *peer) dialSpeculatively() {
 	p.mu.Lock()
-	due := !p.connected && !p.lastDialRefused && time.Since(p.lastEagerDialAt) > maxDialBackoff
+	due := !p.connected && !p.lastDialRefused &&
+		time.Since(p.lastSpeculativeDialAt) > maxDialBackoff
 	if due {
-		p.mayDialDataEarly, p.lastEagerDialAt = true, time.Now()
+		p.mayDialDataConnFirst, p.lastSpeculativeDialAt = true, time.Now()
 	}
 	p.mu.Unlock()
 	if due {
@@ -92,7 +93,7 @@ func (p *peer) status() PeerStatus {
 		Why: p.downReason, Refused: !p.connected && p.lastDialRefused, Stats: stats,
 		Data: p.connected && (p.dataConnected || p.hello.Purpose == ForAll)}
 	if s.Up && !s.Data {
-		s.Why = p.dataDownReason
+		s.Why = p.dataConnDownReason
 	}
 	return s
 }
@@ -145,18 +146,19 @@ func (p *peer) runDataLink() {
 		case <-p.ctx.Done():
 			return
 		case <-p.dataConnWanted:
-			l.redialLoop(p.shouldDialData)
+			l.redialLoop(p.shouldDialDataConn)
 		}
 	}
 }
 
-// shouldDialData reports whether to dial the separate data connection. It does so if the peer is up
-// and supports such a connection, or if the peer seems to be reconnecting (see dialEagerly).
-func (p *peer) shouldDialData() bool {
+// shouldDialDataConn reports whether to dial the separate data connection. It does so if the peer
+// is up and supports such a connection, or if the peer seems to be reconnecting (see
+// dialSpeculatively).
+func (p *peer) shouldDialDataConn() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	expected := p.mayDialDataEarly
-	p.mayDialDataEarly = false
+	expected := p.mayDialDataConnFirst
+	p.mayDialDataConnFirst = false
 	return expected || p.connected && p.hello.Purpose == ForUrgent
 }
 
@@ -193,8 +195,8 @@ func (p *peer) onConnected(hello Hello) {
 func (p *peer) onDisconnected(data bool, why error) (known bool) {
 	p.mu.Lock()
 	if data {
-		known = !p.dataConnected && p.dataDownReason == why.Error()
-		p.dataConnected, p.dataDownReason = false, why.Error()
+		known = !p.dataConnected && p.dataConnDownReason == why.Error()
+		p.dataConnected, p.dataConnDownReason = false, why.Error()
 	} else {
 		known = !p.connected && p.downReason == why.Error()
 		p.connected, p.hello, p.downReason = false, Hello{}, why.Error()

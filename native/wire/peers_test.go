@@ -138,7 +138,7 @@ func soon(t *testing.T, most time.Duration, try func() time.Duration) {
 	require.Less(t, least, most)
 }
 
-func TestUnreachablePeerIsNotReportedAsRefusing(t *testing.T) {
+func TestFailedDialIsNotReportedAsARefusedHandshake(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	require.NoError(t, silent.Close())
@@ -575,13 +575,13 @@ func TestSendRefusesUnknownPeersAndEmptyOrOversizedMessages(t *testing.T) {
 func TestExcessConnectionsAreRefused(t *testing.T) {
 	b := newNode(t, 1, nil)
 	for range maxInboundConns {
-		require.True(t, b.acquireInboundSlot())
+		require.True(t, b.admitInboundConn())
 	}
 	_, err := Dial(context.Background(), b.url(), DialOptions{})
 	require.ErrorContains(t, err, "503")
 	require.Equal(t, uint64(1), b.Stats().Full)
 	for range maxInboundConns {
-		b.releaseInboundSlot()
+		b.releaseInboundConn()
 	}
 }
 

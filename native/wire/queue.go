@@ -125,9 +125,9 @@ func (q *sendQueue) wakeWriter(l Lane) {
 	}
 }
 
-// takeSmallFrame moves all queued data messages into one frame. It returns nil if there are none or
-// the frame would exceed limit.
-func (q *sendQueue) takeSmallFrame(b []byte, limit int) []byte {
+// takeFrameWithinLimit moves all queued data messages into one frame. It returns nil if there are
+// none or the frame would exceed limit.
+func (q *sendQueue) takeFrameWithinLimit(b []byte, limit int) []byte {
 	q.mu.Lock()
 	lane := &q.lanes[Bulk]
 	if lane.empty() || frameHeaderBytes+len(lane.buf)-lane.freeBytes() > limit {
@@ -154,7 +154,7 @@ func (q *sendQueue) takeFrame(b []byte, limit int, of Purpose) (frame []byte, co
 	b = beginFrame(b)
 	q.mu.Lock()
 	for i := range q.lanes {
-		if of.carriesLane(Lane(i)) {
+		if of.servesSendLane(Lane(i)) {
 			var n int
 			b, n = q.lanes[i].drainIntoFrame(b, limit)
 			count += n
@@ -174,7 +174,7 @@ func (q *sendQueue) takeFrame(b []byte, limit int, of Purpose) (frame []byte, co
 // The channel is nil if a connection of the given purpose does not serve that queue.
 func (q *sendQueue) wakeChannels(of Purpose) (wakes [sendLaneCount]chan struct{}) {
 	for i := range q.lanes {
-		if of.carriesLane(Lane(i)) {
+		if of.servesSendLane(Lane(i)) {
 			wakes[i] = q.lanes[i].wake
 		}
 	}

@@ -262,8 +262,8 @@ func (w *Witness) healthLoop(ctx context.Context, lane Lane, c *Conn,
 		case <-time.After(witnessPingInterval):
 		}
 		// A ping may wait behind data, whose progress then shows that the connection works.
-		moved := c.activityCount.Load()
-		if c.pingAndWait(patience) != nil && (lane != Bulk || c.activityCount.Load() == moved) {
+		moved := c.ioProgressCount.Load()
+		if c.pingAndWait(patience) != nil && (lane != Bulk || c.ioProgressCount.Load() == moved) {
 			return errors.New("wire: a ping was not answered")
 		}
 		if lane == Bulk || time.Since(probed) < witnessProbeInterval {

@@ -22,12 +22,12 @@ var largeBufferPool = sync.Pool{New: func() any { return new([largeBufferBytes]b
 // connReader is a buffered reader that reads more at a time while the client is ahead of the
 // server.
 type connReader struct {
-	source       io.Reader
-	unread       []byte
-	err          error
-	lastReadFull bool // the last read filled the buffer
-	ownBuf       []byte
-	pooledBuf    *[largeBufferBytes]byte
+	source            io.Reader
+	unread            []byte
+	err               error
+	lastReadFilledBuf bool // the last read filled the buffer
+	unpooledBuf       []byte
+	pooledBuf         *[largeBufferBytes]byte
 }
 
 // Read implements io.Reader.
@@ -48,13 +48,13 @@ func (in *connReader) fill() {
 		largeBufferPool.Put(in.pooledBuf)
 		in.pooledBuf, in.unread = nil, nil
 	}
-	buf := in.ownBuf
-	if in.lastReadFull {
+	buf := in.unpooledBuf
+	if in.lastReadFilledBuf {
 		in.pooledBuf = largeBufferPool.Get().(*[largeBufferBytes]byte)
 		buf = in.pooledBuf[:]
 	}
 	n, err := in.source.Read(buf)
-	in.unread, in.err, in.lastReadFull = buf[:n], err, n == len(buf)
+	in.unread, in.err, in.lastReadFilledBuf = buf[:n], err, n == len(buf)
 }
 
 // growBuffer moves the output to a borrowed buffer, if n more bytes would make its own too large to
@@ -62,7 +62,7 @@ func (in *connReader) fill() {
 func (o *frameWriter) growBuffer(n int) {
 	if n += len(o.buf); n > max(cap(o.buf), maxIdleBufferBytes/2) && n <= largeBufferBytes {
 		large := largeBufferPool.Get().(*[largeBufferBytes]byte)
-		o.buf, o.ownBuf = append(large[:0], o.buf...), o.buf[:0]
+		o.buf, o.unpooledBuf = append(large[:0], o.buf...), o.buf[:0]
 	}
 }
 
@@ -71,7 +71,7 @@ func (o *frameWriter) growBuffer(n int) {
 func (o *frameWriter) releaseLargeBuffer(b []byte) []byte {
 	if cap(b) == largeBufferBytes {
 		largeBufferPool.Put((*[largeBufferBytes]byte)(b[:largeBufferBytes]))
-		b, o.ownBuf = o.ownBuf, nil
+		b, o.unpooledBuf = o.unpooledBuf, nil
 	}
 	if cap(b) > maxIdleBufferBytes {
 		return nil

@@ -22,7 +22,7 @@ func TestConnectionReaderReturnsItsBufferToThePoolAtEOF(t *testing.T) {
 	data := make([]byte, 3*largeBufferBytes)
 	rand.Read(data)
 	in := &connReader{unread: data[:5], source: bytes.NewReader(data[5:]),
-		ownBuf: make([]byte, readBufferBytes)}
+		unpooledBuf: make([]byte, readBufferBytes)}
 	require.NoError(t, iotest.TestReader(in, data))
 	require.Equal(t, io.EOF, in.err)
 	require.Nil(t, in.pooledBuf)
@@ -40,10 +40,10 @@ func TestResponsesAreSentWithoutAllocating(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(200, func() {
 		c.sendWindow = initialWindow
 		*call = Call{conn: c, streamID: 1, sendWindow: initialWindow, requestDone: true}
-		call.outgoing.setParts(long)
+		call.outgoingMessage.setParts(long)
 		c.sendMessage(call)
 		require.True(t, call.TryAnswer(&short))
 		call.Flush()
 	}))
-	require.LessOrEqual(t, cap(c.buf)+cap(c.spareBuf)+cap(c.ownBuf), maxIdleBufferBytes)
+	require.LessOrEqual(t, cap(c.buf)+cap(c.spareBuf)+cap(c.unpooledBuf), maxIdleBufferBytes)
 }

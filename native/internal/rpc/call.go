@@ -24,23 +24,23 @@ type Call struct {
 	removedFromConn atomic.Bool // the call has ended and was removed from the connection
 
 	// The rest is guarded by the connection's mu.
-	stream        *serverStream       // nil unless a handler goroutine serves the call
-	unreadBody    []byte              // request bytes that have arrived but were not consumed yet
-	windowCredit  int                 // consumed bytes not yet returned to the receive window
-	requestDone   bool                // the client has sent its whole request
-	bodyBytesLeft int64               // bytes still due according to content-length, or -1
-	httpResponse  *httpResponseWriter // nil for gRPC
+	stream              *serverStream       // nil unless a handler goroutine serves the call
+	unreadBody          []byte              // request bytes received but not consumed yet
+	pendingWindowUpdate int                 // consumed bytes not yet returned to the receive window
+	requestDone         bool                // the client has sent its whole request
+	bodyBytesLeft       int64               // bytes still due according to content-length, or -1
+	httpResponse        *httpResponseWriter // nil for gRPC
 
 	requestBytes, responseBytes int // this call's share of the connection's memory usage
 	reservedBytes               int // see Reserve
 
-	headersSent bool // the response headers have been queued
-	inSendQueue bool // the call is in the connection's ready list
-	finished    bool // err holds the final status
-	outgoing    outgoingMessage
-	sendWindow  int64 // the stream's flow-control window for sending
-	httpStatus  int   // 0 means 200
-	err         error
+	headersSent     bool // the response headers have been queued
+	inSendQueue     bool // the call is in the connection's ready list
+	finished        bool // err holds the final status
+	outgoingMessage outgoingMessage
+	sendWindow      int64 // the stream's flow-control window for sending
+	httpStatus      int   // 0 means 200
+	err             error
 }
 
 // startUnary begins to serve a unary call. It first tries the method's Starter, a fast path that
@@ -60,8 +60,8 @@ func (call *Call) startUnary(m grpcMessage) {
 		call.Answer(nil, err)
 		return
 	}
-	if start := call.method.inlineStarter; start != nil && start(call, request) {
-		c.startedInlineCalls = true
+	if start := call.method.inlineHandler; start != nil && start(call, request) {
+		c.hasStartedInlineCalls = true
 		return
 	}
 	request = bytes.Clone(request)
@@ -122,7 +122,7 @@ func (call *Call) Answer(message any, err error) {
 		err = errResponseMemoryLimit
 	}
 	if err == nil {
-		call.outgoing.setParts(parts)
+		call.outgoingMessage.setParts(parts)
 		c.sendMessage(call)
 	}
 	c.finishCall(call, err)

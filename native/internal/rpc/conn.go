@@ -39,18 +39,18 @@ type conn struct {
 	ctx    context.Context // carries the peer
 
 	// Only the reading goroutine uses these fields.
-	reader             *connReader
-	headers            headerReader
-	windowCredit       int  // received bytes not yet added back to the flow-control window
-	startedInlineCalls bool // a Starter has accepted a call since the last read from the socket
+	reader                *connReader
+	headers               headerReader
+	pendingWindowUpdate   int  // received bytes not yet added back to the flow-control window
+	hasStartedInlineCalls bool // a Starter has accepted a call since the last read from the socket
 
-	mu                sync.Mutex
-	calls             map[uint32]*Call
-	highestOpenedID   uint32 // highest stream ID that the client has opened
-	highestResetID    uint32 // highest stream ID that the server has reset
-	lastCanceledID    uint32 // ID of the stream that the client reset most recently
-	highestAcceptedID uint32 // highest stream ID that the server has accepted
-	state             connState
+	mu                    sync.Mutex
+	calls                 map[uint32]*Call
+	highestOpenedStream   uint32 // highest stream ID that the client has opened
+	highestResetStream    uint32 // highest stream ID that the server has reset
+	lastCanceledStream    uint32 // ID of the stream that the client reset most recently
+	highestAcceptedStream uint32 // highest stream ID that the server has accepted
+	state                 connState
 	frameWriter
 	bdpPing delayedBDPPing
 	connResources
@@ -68,7 +68,7 @@ const (
 
 func newConn(s *Server, socket net.Conn, first []byte) *conn {
 	c := &conn{server: s, socket: socket, calls: map[uint32]*Call{}}
-	c.reader = &connReader{source: c, unread: first, ownBuf: make([]byte, readBufferBytes)}
+	c.reader = &connReader{source: c, unread: first, unpooledBuf: make([]byte, readBufferBytes)}
 	c.headers.init()
 	c.frameWriter.init(&c.mu)
 	return c
@@ -98,8 +98,8 @@ func (c *conn) Read(b []byte) (int, error) {
 }
 
 func (c *conn) notifyCallsStarted() {
-	if c.startedInlineCalls {
-		c.startedInlineCalls = false
+	if c.hasStartedInlineCalls {
+		c.hasStartedInlineCalls = false
 		c.server.opt.Started()
 	}
 }
@@ -180,7 +180,7 @@ func (c *conn) handleError(err error) bool {
 	}
 	if code, ok := errors.AsType[http2.ConnectionError](err); ok {
 		c.mu.Lock()
-		c.queueUint32Frame(http2.FrameGoAway, 0, c.highestAcceptedID, uint32(code))
+		c.queueUint32Frame(http2.FrameGoAway, 0, c.highestAcceptedStream, uint32(code))
 		c.mu.Unlock()
 		_ = c.socket.SetDeadline(time.Now().Add(closeTimeout))
 		_, _ = io.Copy(io.Discard, c.reader) // drain the input; each read also flushes the output
@@ -218,7 +218,7 @@ func (c *conn) drain() {
 func (c *conn) sendFinalGoAway() {
 	if c.state == stateGoAwaySent {
 		c.state = stateDraining
-		c.queueUint32Frame(http2.FrameGoAway, 0, c.highestAcceptedID, uint32(http2.ErrCodeNo))
+		c.queueUint32Frame(http2.FrameGoAway, 0, c.highestAcceptedStream, uint32(http2.ErrCodeNo))
 		c.flush()
 	}
 }

@@ -123,10 +123,10 @@ func (h *headerReader) onPseudoField(f hpack.HeaderField) {
 	*value = f.Value
 }
 
-// sharedMetadata returns the request's metadata, which the caller may keep but not modify, and the
+// internMetadata returns the request's metadata, which the caller may keep but not modify, and the
 // amount of newly allocated memory. Most requests repeat the previous request's metadata, which is
 // then reused without being validated again.
-func (h *headerReader) sharedMetadata() (fields []hpack.HeaderField, bytes int) {
+func (h *headerReader) internMetadata() (fields []hpack.HeaderField, bytes int) {
 	if slices.Equal(h.fields, h.lastFields) {
 		return h.lastFields, 0
 	}
@@ -134,7 +134,7 @@ func (h *headerReader) sharedMetadata() (fields []hpack.HeaderField, bytes int) 
 	return h.lastFields, h.decodedBytes
 }
 
-// wellFormed reports whether the headers form a valid HTTP/2 request. Call sharedMetadata first.
+// wellFormed reports whether the headers form a valid HTTP/2 request. Call internMetadata first.
 func (h *headerReader) wellFormed() bool {
 	return !h.malformed && h.lastFieldsValid &&
 		h.httpMethod != "" && h.scheme != "" && h.path != "" &&

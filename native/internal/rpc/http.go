@@ -42,8 +42,8 @@ type httpResponseWriter struct {
 	bufferedBody []byte
 
 	// These are guarded by the connection's mu.
-	sentHeader  http.Header // copy of header, taken when the status was set
-	readStopped bool
+	sentHeader      http.Header // copy of header, taken when the status was set
+	bodyReadStopped bool
 }
 
 // startHTTPHandler starts the HTTP handler for a plain request. The caller holds mu.
@@ -139,7 +139,7 @@ func (w *httpResponseWriter) FlushError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for ; w.ctx.Err() == nil; w.awaitSignal(w.writable) {
-		if call.outgoing.unsentBytes > 0 {
+		if call.outgoingMessage.unsentBytes > 0 {
 			continue
 		}
 		if !call.headersSent && w.sentHeader["Content-Type"] == nil && len(w.bufferedBody) > 0 {
@@ -150,7 +150,7 @@ func (w *httpResponseWriter) FlushError() error {
 			c.flushSoon()
 			break
 		}
-		call.outgoing.setHTTPBody(w.bufferedBody)
+		call.outgoingMessage.setHTTPBody(w.bufferedBody)
 		w.bufferedBody = nil
 		c.sendMessage(call)
 		c.flushSoon()
@@ -187,7 +187,7 @@ func (w *httpResponseWriter) SetReadDeadline(at time.Time) error {
 	c := w.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w.readStopped = !at.IsZero() && time.Until(at) <= 0
+	w.bodyReadStopped = !at.IsZero() && time.Until(at) <= 0
 	signalNonBlocking(w.readable)
 	return nil
 }
@@ -207,7 +207,7 @@ func (b httpRequestBody) Read(p []byte) (int, error) {
 	defer c.mu.Unlock()
 	for ; w.ctx.Err() == nil; w.awaitSignal(w.readable) {
 		switch {
-		case w.readStopped:
+		case w.bodyReadStopped:
 			return 0, os.ErrDeadlineExceeded
 		case len(call.unreadBody) > 0:
 			n := copy(p, call.unreadBody)

@@ -20,8 +20,8 @@ func (c *conn) onFrame(f http2.Frame) error {
 	case *http2.HeadersFrame:
 		c.headers.beginBlock(f.StreamEnded())
 		c.headers.malformed = f.HasPriority() && f.Priority.StreamDep == f.StreamID
-		// Reading c.highestOpenedID needs no lock, because only this goroutine sets it.
-		c.headers.isTrailers = f.StreamID <= c.highestOpenedID
+		// Reading c.highestOpenedStream needs no lock, because only this goroutine sets it.
+		c.headers.isTrailers = f.StreamID <= c.highestOpenedStream
 		return c.onHeaders(f.StreamID, f.HeaderBlockFragment(), f.HeadersEnded())
 	case *http2.ContinuationFrame:
 		return c.onHeaders(f.StreamID, f.HeaderBlockFragment(), f.HeadersEnded())
@@ -38,10 +38,10 @@ func (c *conn) onFrame(f http2.Frame) error {
 	case *http2.SettingsFrame:
 		return c.onSettings(f)
 	case *http2.RSTStreamFrame:
-		if f.StreamID > c.highestOpenedID {
+		if f.StreamID > c.highestOpenedStream {
 			return errProtocol
 		}
-		c.lastCanceledID = f.StreamID
+		c.lastCanceledStream = f.StreamID
 		if call := c.calls[f.StreamID]; call != nil {
 			c.removeCall(call)
 		}
@@ -69,18 +69,18 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.highestOpenedID = id
+	c.highestOpenedStream = id
 	if c.state >= stateDraining || len(c.calls) == maxStreams {
 		return http2.StreamError{StreamID: id, Code: http2.ErrCodeRefusedStream}
 	}
-	fields, fieldBytes := h.sharedMetadata()
+	fields, fieldBytes := h.internMetadata()
 	if !h.wellFormed() {
 		return http2.StreamError{StreamID: id, Code: http2.ErrCodeProtocol}
 	}
 	call := &Call{conn: c, streamID: id, method: c.server.methods[h.path], metadata: fields,
 		deadline: h.deadline, usesGzip: h.encoding == "gzip", sendWindow: c.initialStreamWindow,
 		requestDone: h.endsStream, bodyBytesLeft: h.contentLength}
-	c.calls[id], c.highestAcceptedID = call, id
+	c.calls[id], c.highestAcceptedStream = call, id
 	c.armDeadlineTimer(call.deadline)
 	httpStatus, err := h.validate()
 	switch {
@@ -136,22 +136,22 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 	*Call, grpcMessage, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.windowCredit += length; c.windowCredit >= connRecvWindow/4 {
-		c.queueUint32Frame(http2.FrameWindowUpdate, 0, uint32(c.windowCredit))
-		c.windowCredit = 0
+	if c.pendingWindowUpdate += length; c.pendingWindowUpdate >= connRecvWindow/4 {
+		c.queueUint32Frame(http2.FrameWindowUpdate, 0, uint32(c.pendingWindowUpdate))
+		c.pendingWindowUpdate = 0
 	}
 	call, size := c.calls[id], int64(len(body))
 	fail := func(code http2.ErrCode) (*Call, grpcMessage, error) {
 		return nil, grpcMessage{}, http2.StreamError{StreamID: id, Code: code}
 	}
 	switch {
-	case id > c.highestOpenedID:
+	case id > c.highestOpenedStream:
 		return nil, grpcMessage{}, errProtocol
 	case call == nil && !c.streamWasReset(id), call != nil && call.requestDone:
 		return fail(http2.ErrCodeStreamClosed)
 	case call == nil || call.finished:
 		return nil, grpcMessage{}, nil // the frame was in flight when the call ended
-	case len(call.unreadBody)+call.windowCredit+length > c.streamRecvWindow():
+	case len(call.unreadBody)+call.pendingWindowUpdate+length > c.streamRecvWindow():
 		return fail(http2.ErrCodeFlowControl)
 	case call.bodyBytesLeft >= 0 &&
 		(size > call.bodyBytesLeft || last && size < call.bodyBytesLeft):
@@ -161,7 +161,7 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 	}
 	call.requestDone = last
 	if !c.chargeRequestBytes(call, len(body)) {
-		if call.httpResponse != nil || call.outgoing.unsentBytes > 0 {
+		if call.httpResponse != nil || call.outgoingMessage.unsentBytes > 0 {
 			return fail(http2.ErrCodeEnhanceYourCalm)
 		}
 		c.finishCall(call, errRequestMemoryLimit)
@@ -193,7 +193,7 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 // streamWasReset reports whether the server may have reset a stream while the client was still
 // sending. Late frames for such a stream are ignored (RFC 9113, 5.1). The caller holds mu.
 func (c *conn) streamWasReset(id uint32) bool {
-	return id <= c.highestResetID && id != c.lastCanceledID
+	return id <= c.highestResetStream && id != c.lastCanceledStream
 }
 
 // consumeBody discards request bytes that the handler has read. The caller holds mu.
@@ -208,17 +208,17 @@ func (c *conn) consumeBody(call *Call, bytes int) {
 // replenishWindow returns consumed bytes to a stream's flow-control window, so that the client can
 // send more. The caller holds mu.
 func (c *conn) replenishWindow(call *Call, bytes int) {
-	call.windowCredit += bytes
-	if call.windowCredit >= c.streamRecvWindow()/4 && !call.requestDone {
-		c.queueUint32Frame(http2.FrameWindowUpdate, call.streamID, uint32(call.windowCredit))
-		call.windowCredit = 0
+	call.pendingWindowUpdate += bytes
+	if call.pendingWindowUpdate >= c.streamRecvWindow()/4 && !call.requestDone {
+		c.queueUint32Frame(http2.FrameWindowUpdate, call.streamID, uint32(call.pendingWindowUpdate))
+		call.pendingWindowUpdate = 0
 		c.flushSoon()
 	}
 }
 
 func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 	switch call := c.calls[f.StreamID]; {
-	case f.StreamID > c.highestOpenedID:
+	case f.StreamID > c.highestOpenedStream:
 		return errProtocol
 	case f.StreamID == 0:
 		if c.sendWindow += int64(f.Increment); c.sendWindow > math.MaxInt32 {

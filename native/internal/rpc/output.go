@@ -26,7 +26,7 @@ const (
 // in this file require the connection's mu.
 type frameWriter struct {
 	buf, spareBuf []byte // buf collects frames; spareBuf replaces it while it is being written
-	ownBuf        []byte // the buffer that a borrowed one has replaced
+	unpooledBuf   []byte // the buffer that a borrowed one has replaced
 	writing       bool   // a goroutine is writing, and will continue until buf is empty
 	spaceFreed    sync.Cond
 
@@ -83,7 +83,8 @@ func (o *frameWriter) queueHeaders(call *Call) {
 	}
 }
 
-// sendMessage starts sending call.outgoing, as far as the output buffer and flow control allow.
+// sendMessage starts sending call.outgoingMessage, as far as the output buffer and flow control
+// allow.
 func (c *conn) sendMessage(call *Call) {
 	c.queueHeaders(call)
 	if len(c.readyCalls) == 0 && c.hasSpace() {
@@ -98,7 +99,7 @@ func (o *frameWriter) hasSpace() bool { return o.sendWindow > 0 && len(o.buf) < 
 // scheduleCall adds a call to the ready list if it has data to send and flow control allows
 // sending.
 func (o *frameWriter) scheduleCall(call *Call) {
-	if call.outgoing.unsentBytes > 0 && call.sendWindow > 0 && !call.inSendQueue {
+	if call.outgoingMessage.unsentBytes > 0 && call.sendWindow > 0 && !call.inSendQueue {
 		call.inSendQueue = true
 		o.readyCalls = append(o.readyCalls, call)
 	}
@@ -129,14 +130,14 @@ func (c *conn) fillWriteBuffer() {
 
 // queueDataFrame queues the next data frame of a call's message.
 func (c *conn) queueDataFrame(call *Call) {
-	n := min(int64(call.outgoing.unsentBytes), call.sendWindow, c.sendWindow, maxFrameBytes)
+	n := min(int64(call.outgoingMessage.unsentBytes), call.sendWindow, c.sendWindow, maxFrameBytes)
 	if n <= 0 { // the call has ended since it was scheduled, or its window was made smaller
 		return
 	}
 	c.queueFrameHeader(http2.FrameData, 0, call.streamID, int(n))
-	c.buf = call.outgoing.appendNextBytes(c.buf, int(n))
+	c.buf = call.outgoingMessage.appendNextBytes(c.buf, int(n))
 	c.chargeSendWindows(call, int(n))
-	if call.outgoing.unsentBytes > 0 {
+	if call.outgoingMessage.unsentBytes > 0 {
 		return
 	}
 	if c.releaseResponseBytes(call); call.finished {
@@ -159,7 +160,7 @@ func (c *conn) finishCall(call *Call, err error) {
 		return
 	}
 	call.finished, call.err = true, err
-	if call.outgoing.unsentBytes == 0 {
+	if call.outgoingMessage.unsentBytes == 0 {
 		c.sendTrailers(call)
 	}
 }
@@ -177,7 +178,7 @@ func (c *conn) sendTrailers(call *Call) {
 	}
 	if !call.requestDone { // the client may stop sending (RFC 9113, 8.1)
 		c.queueUint32Frame(http2.FrameRSTStream, call.streamID, uint32(http2.ErrCodeNo))
-		c.highestResetID = max(c.highestResetID, call.streamID)
+		c.highestResetStream = max(c.highestResetStream, call.streamID)
 	}
 	c.removeCall(call)
 }
@@ -185,7 +186,7 @@ func (c *conn) sendTrailers(call *Call) {
 // resetStream ends a stream without a status.
 func (c *conn) resetStream(id uint32, code http2.ErrCode) {
 	c.queueUint32Frame(http2.FrameRSTStream, id, uint32(code))
-	c.highestResetID = max(c.highestResetID, min(id, c.highestOpenedID))
+	c.highestResetStream = max(c.highestResetStream, min(id, c.highestOpenedStream))
 	if call := c.calls[id]; call != nil {
 		c.removeCall(call)
 	}
@@ -195,7 +196,7 @@ func (c *conn) resetStream(id uint32, code http2.ErrCode) {
 func (c *conn) removeCall(call *Call) {
 	delete(c.calls, call.streamID)
 	call.removedFromConn.Store(true)
-	call.outgoing.free()
+	call.outgoingMessage.free()
 	c.releaseResponseBytes(call)
 	c.chargeRequestBytes(call, -call.requestBytes)
 	call.unreadBody = nil
@@ -227,13 +228,13 @@ func (c *conn) flushSoon() {
 		c.writing = true
 		go c.writeLoop()
 	default:
-		c.onOutputEmpty()
+		c.onWriteBufferEmpty()
 	}
 }
 
-// onOutputEmpty runs when the output buffer is empty. It frees large buffers. If the connection is
-// shutting down and has no calls left, it is also allowed to close.
-func (c *conn) onOutputEmpty() {
+// onWriteBufferEmpty runs when the output buffer is empty. It frees large buffers. If the
+// connection is shutting down and has no calls left, it is also allowed to close.
+func (c *conn) onWriteBufferEmpty() {
 	if len(c.readyCalls) == 0 {
 		c.buf, c.spareBuf = c.releaseLargeBuffer(c.buf), c.releaseLargeBuffer(c.spareBuf)
 	}
@@ -261,6 +262,6 @@ func (c *conn) writeLoop() {
 		c.fillWriteBuffer()
 	}
 	c.writing = false
-	c.onOutputEmpty()
+	c.onWriteBufferEmpty()
 	c.mu.Unlock()
 }

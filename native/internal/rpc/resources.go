@@ -136,7 +136,7 @@ func (c *conn) expireCalls() {
 				next = at
 			}
 		// A status cannot follow a partial message.
-		case call.outgoing.unsentBytes > 0 || call.httpResponse != nil:
+		case call.outgoingMessage.unsentBytes > 0 || call.httpResponse != nil:
 			c.resetStream(call.streamID, http2.ErrCodeCancel)
 		default:
 			c.finishCall(call, Status(context.DeadlineExceeded).Err())

@@ -49,7 +49,7 @@ type registeredMethod struct {
 	service       any
 	unaryHandler  grpc.MethodHandler
 	streamDesc    *grpc.StreamDesc
-	inlineStarter Starter
+	inlineHandler Starter
 }
 
 // NewServer returns a server without services.
@@ -73,7 +73,7 @@ func (s *Server) RegisterService(desc *grpc.ServiceDesc, service any) {
 
 // RegisterStarter sets the Starter of a unary method, which must already be registered.
 func (s *Server) RegisterStarter(path string, start Starter) {
-	s.methods[path].inlineStarter = start
+	s.methods[path].inlineHandler = start
 }
 
 // HandleHTTP sets the handler for all requests that are not gRPC.

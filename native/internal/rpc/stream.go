@@ -89,12 +89,12 @@ func (s *serverStream) SendMsg(v any) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for ; s.ctx.Err() == nil; s.awaitSignal(s.writable) {
-		if call.outgoing.unsentBytes == 0 {
+		if call.outgoingMessage.unsentBytes == 0 {
 			if !c.chargeResponseBytes(call, parts) {
 				parts.Free()
 				return errResponseMemoryLimit
 			}
-			call.outgoing.setParts(parts)
+			call.outgoingMessage.setParts(parts)
 			c.sendMessage(call)
 			// Waiting for more messages pays only while the write would be short.
 			if len(c.buf) >= maxFrameBytes {
