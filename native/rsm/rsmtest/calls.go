@@ -76,7 +76,7 @@ func (s *simulation) runWithWatchdog(f func()) {
 func userCodeStacks() (text string) {
 	all := make([]byte, 8<<20)
 	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
-		top, _, found := strings.Cut(stack, "rsmtest.(*simulation).callEvenAfterFailure")
+		top, _, found := strings.Cut(stack, "rsmtest.(*simulation).forceCallUserCode")
 		if found {
 			text += top[:strings.LastIndex(top, "\n")+1]
 		}
