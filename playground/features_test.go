@@ -47,7 +47,7 @@ var quickTests = map[string]string{
 	"My runs":         "TestSavedRunsListKeepsAnEditedRunAcrossVisits",
 	"copying a link":  "TestSharedLinkUsesThePublicURL",
 	"damaged links":   "TestDamagedLinkIsRefusedWithItsReason",
-	"opening files":   "TestDroppedFilesAreRecognizedByContent",
+	"opening files":   "TestDragAndDropOpensScenariosAndTracesAndRefusesOtherFiles",
 	"export":          "TestRunIsExportedInEachFormat",
 	"clips":           "TestAnimationExportOnAPhoneIncludesCaptions",
 	"offline use":     "TestPlayScreenWorksOfflineAfterTheFirstVisit",

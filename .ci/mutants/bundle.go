@@ -86,15 +86,15 @@ func (m *mutant) mutatedFunction(suffix string) (header, call, broken string, er
 			!strings.HasSuffix(string(original), source(f.End(), file.FileEnd)) {
 			break // the copy would hold only a part of the mutation
 		}
-		return source(f.Pos(), f.Body.Lbrace+1), callMutatedCopy(f, suffix),
+		return source(f.Pos(), f.Body.Lbrace+1), mutatedCopyCallSource(f, suffix),
 			source(f.Pos(), f.Name.End()) + suffix + source(f.Name.End(), f.End()), nil
 	}
 	return "", "", "", fmt.Errorf("the mutant must change exactly one function body in %s", m.file)
 }
 
-// callMutatedCopy returns statements that call the mutated copy of f with f's arguments, and then
-// return.
-func callMutatedCopy(f *ast.FuncDecl, suffix string) string {
+// mutatedCopyCallSource returns statements that call the mutated copy of f with f's arguments, and
+// then return.
+func mutatedCopyCallSource(f *ast.FuncDecl, suffix string) string {
 	var args []string
 	for _, field := range f.Type.Params.List {
 		for _, name := range field.Names {

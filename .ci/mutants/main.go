@@ -38,16 +38,16 @@ var mutantTable string
 
 // mutant is one entry of the table.
 type mutant struct {
-	name              string
-	file              string
-	oldText, newText  string
-	whyEquivalent     string // why no test can kill the mutant; if empty, a test must kill it
-	searchScenario    string // a scenario whose searches must kill it on their own; optional
-	killingPackage    string // the package whose tests must kill it; defaults to that of file
-	testPattern       string // a pattern that selects some of those tests; optional
-	diskDamageCases   string // a pattern for the damage cases that must kill it instead; optional
-	regressionScript  string // the regression script that must kill it instead; optional
-	expectedSimResult string // the expected result with -simulators; see simulators.go
+	name               string
+	file               string
+	oldText, newText   string
+	whyEquivalent      string // why no test can kill the mutant; if empty, a test must kill it
+	killingScenario    string // a scenario whose searches must kill it on their own; optional
+	killingPackage     string // the package whose tests must kill it; defaults to that of file
+	testPattern        string // a pattern that selects some of those tests; optional
+	killingDamageCases string // a pattern for the damage cases that must kill it instead; optional
+	regressionScript   string // the regression script that must kill it instead; optional
+	expectedSimResult  string // the expected result with -simulators; see simulators.go
 }
 
 func main() {
@@ -125,16 +125,16 @@ func (m *mutant) parseLine(line string) bool {
 	case strings.HasPrefix(line, "tests: "):
 		m.killingPackage, m.testPattern, _ = strings.Cut(line[len("tests: "):], " ")
 	case strings.HasPrefix(line, "cases: "):
-		m.diskDamageCases, m.killingPackage = line[len("cases: "):], nodeSimPackage
+		m.killingDamageCases, m.killingPackage = line[len("cases: "):], nodeSimPackage
 	case strings.HasPrefix(line, "script: "):
 		m.regressionScript, m.killingPackage = line[len("script: "):], nodeSimPackage
 	case strings.HasPrefix(line, "search: "):
-		m.searchScenario = line[len("search: "):]
+		m.killingScenario = line[len("search: "):]
 	case strings.HasPrefix(line, "simulators: "):
 		m.expectedSimResult = line[len("simulators: "):]
 		class, _, _ := strings.Cut(m.expectedSimResult, " ")
-		return class == simulatorsMustKill || class == harmlessToSafety ||
-			class == missedBySimulators || class == nodeSimMustKill
+		return class == simResultMustKill || class == simResultSafe ||
+			class == simResultMissed || class == simResultNodeSimKills
 	case line[0] == '-':
 		m.oldText += strings.TrimPrefix(line[1:], " ") + "\n"
 	case line[0] == '+':

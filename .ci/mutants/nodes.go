@@ -53,10 +53,10 @@ func checkKilledByScript(out string) (found string, err error) {
 }
 
 // simulateNodeMutants requires the random runs to find the mutants that are marked as
-// nodeSimMustKill.
+// simResultNodeSimKills.
 func simulateNodeMutants(all []mutant, wanted *regexp.Regexp) error {
 	all = slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
-		return m.expectedSimResult != nodeSimMustKill || !wanted.MatchString(m.name)
+		return m.expectedSimResult != simResultNodeSimKills || !wanted.MatchString(m.name)
 	})
 	return killInNodeSimulation(all, checkKilledBySeeds, func(mutant) []string {
 		return []string{"-test.run=^TestSeedsWithMembershipChangesPass$"}

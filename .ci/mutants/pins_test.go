@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestPinnedSeedIsRejectedUnlessAMutantNamesItsTest(t *testing.T) {
+func TestHardCodedSeedIsAllowedOnlyInATestThatMustKillAMutant(t *testing.T) {
 	all := []mutant{{killingPackage: "a", testPattern: "TestTied"},
 		{killingPackage: "b", testPattern: "TestFree"}}
 	for source, allowed := range map[string]bool{

@@ -16,11 +16,11 @@ import (
 // These are the possible first words after `simulators:` in the table. A mutant of core/paxos
 // without such a line is assumed to break safety, and the simulators must kill it.
 const (
-	simulatorsMustKill = "required" // it reproduces a real bug, so the simulators must kill it
-	harmlessToSafety   = "safe:"    // it does not break safety; the reason follows
-	missedBySimulators = "missed:"  // it breaks safety but goes undetected; the reason follows
+	simResultMustKill = "required" // it reproduces a real bug, so the simulators must kill it
+	simResultSafe     = "safe:"    // it does not break safety; the reason follows
+	simResultMissed   = "missed:"  // it breaks safety but goes undetected; the reason follows
 
-	nodeSimMustKill = "whole-node" // the random whole-node simulation must kill it; see nodes.go
+	simResultNodeSimKills = "whole-node" // random whole-node runs must kill it; see nodes.go
 )
 
 // minKillPercent is the minimum percentage of safety-breaking mutants that the simulators must
@@ -36,7 +36,7 @@ const simulationTimeout = 10 * time.Minute
 func simulateCoreMutants(all []mutant, wanted *regexp.Regexp) error {
 	all = slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
 		return filepath.Dir(m.file) != "core/paxos" ||
-			strings.HasPrefix(m.expectedSimResult, harmlessToSafety) ||
+			strings.HasPrefix(m.expectedSimResult, simResultSafe) ||
 			m.killingPackage != "" || !wanted.MatchString(m.name)
 	})
 	if len(all) == 0 {
@@ -64,13 +64,13 @@ func simulateCoreMutants(all []mutant, wanted *regexp.Regexp) error {
 			return err
 		case found != "":
 			fmt.Printf("killed     %-64s %s\n", m.name, found)
-		case class == missedBySimulators:
+		case class == simResultMissed:
 			fmt.Printf("missed     %-64s %s\n", m.name, reason)
 		default:
 			fmt.Printf("SURVIVED   %s\n", m.name)
 			faults = append(faults, fmt.Errorf("%s: the simulators did not kill it", m.name))
 		}
-		if class != simulatorsMustKill {
+		if class != simResultMustKill {
 			if counted++; found != "" {
 				killed++
 			}

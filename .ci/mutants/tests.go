@@ -53,7 +53,7 @@ func testAllMutants(all []mutant, wanted *regexp.Regexp) error {
 	var faults []error
 	for _, m := range all {
 		pkg := m.testPackage()
-		if slow[pkg] == "" && m.testPattern == "" && m.diskDamageCases == "" {
+		if slow[pkg] == "" && m.testPattern == "" && m.killingDamageCases == "" {
 			if slow[pkg], err = slowTestsPattern(b, pkg); err != nil {
 				return err
 			}
@@ -107,7 +107,7 @@ func slowTestsPattern(b *testBinaryBuilder, pkg string) (string, error) {
 
 // survivesTests runs the tests against the mutant, and reports whether it survives.
 func (m *mutant) survivesTests(b *testBinaryBuilder, slowTests string) (lives bool, err error) {
-	if err := m.checkKilledBySearch(b); err != nil {
+	if err := m.checkKilledByModelCheck(b); err != nil {
 		return false, err
 	}
 	tests, err := b.buildForMutant(*m, m.testPackage())
@@ -141,7 +141,7 @@ func (m *mutant) firstFailingTest(tests testBinary, slowTests string) (string, e
 	if m.testPattern != "" {
 		return findKillingTest(tests, "-test.run="+m.testPattern, slowTestsTimeout)
 	}
-	if m.diskDamageCases == "" {
+	if m.killingDamageCases == "" {
 		by, err := findKillingTest(tests, "-test.skip="+slowTests+"|"+skippedTests,
 			fastTestsTimeout)
 		if err != nil || by != "" {
@@ -149,7 +149,7 @@ func (m *mutant) firstFailingTest(tests testBinary, slowTests string) (string, e
 		}
 		return findKillingTest(tests, "-test.run="+slowTests, slowTestsTimeout)
 	}
-	cmd := tests.command("-test.run=TestAllDamage", "-cases", m.diskDamageCases)
+	cmd := tests.command("-test.run=TestAllDamage", "-cases", m.killingDamageCases)
 	cmd.Env = append(cmd.Env, "SYNOD_SOAK=1")
 	out, err := cmd.CombinedOutput()
 	if name := failedDamageCasePattern.FindSubmatch(out); name != nil {
@@ -167,24 +167,25 @@ func (m *mutant) testPackage() string { return cmp.Or(m.killingPackage, filepath
 // scenarioPackage is the package whose tests run the scenarios.
 const scenarioPackage = "core/scenario/library"
 
-// checkKilledBySearch runs the mutant's search scenario, if it has one, and returns an error unless
-// a search finds a violation. The scenario could also fail because of its other expectations, so
-// it looks for the search's message in the output instead of using the exit status.
-func (m *mutant) checkKilledBySearch(b *testBinaryBuilder) error {
-	if m.searchScenario == "" {
+// checkKilledByModelCheck runs the mutant's search scenario, if it has one, and returns an error
+// unless a search finds a violation. The scenario could also fail because of its other
+// expectations, so it looks for the search's message in the output instead of using the exit
+// status.
+func (m *mutant) checkKilledByModelCheck(b *testBinaryBuilder) error {
+	if m.killingScenario == "" {
 		return nil
 	}
 	tests, err := b.buildForMutant(*m, scenarioPackage)
 	if err != nil {
 		return err
 	}
-	cmd := tests.command("-test.run=^TestEveryScenarioPasses$/^"+m.searchScenario+"$",
+	cmd := tests.command("-test.run=^TestEveryScenarioPasses$/^"+m.killingScenario+"$",
 		"-test.timeout", slowTestsTimeout.String())
 	if out, _ := cmd.CombinedOutput(); !strings.Contains(string(out), " is violated after ") {
 		return fmt.Errorf("%s: the searches of %s found no violation:\n%s", m.name,
-			m.searchScenario, out)
+			m.killingScenario, out)
 	}
-	fmt.Printf("found      %-64s by the searches of %s\n", m.name, m.searchScenario)
+	fmt.Printf("found      %-64s by the searches of %s\n", m.name, m.killingScenario)
 	return nil
 }
 

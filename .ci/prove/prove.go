@@ -30,7 +30,7 @@ func proofGoals(m *model) (all []proofGoal) {
 	for _, a := range m.actions {
 		// An impossible action would preserve anything.
 		all = append(all, proofGoal{a.name + " is possible",
-			actionStepScript(m, a, fourElementSorts).String(), "sat"})
+			inductionStepScript(m, a, fourElementSorts).String(), "sat"})
 		for i, c := range m.invariants {
 			if c.formula.usesSymbol(a.assignsSymbol) {
 				all = append(all, preservationGoal(m, a, i))
@@ -39,9 +39,10 @@ func proofGoals(m *model) (all []proofGoal) {
 	}
 	for _, a := range m.lemmas {
 		all = append(all, proofGoal{a.name + " is possible",
-			actionStepScript(m, a, fourElementSorts).String(), "sat"},
+			inductionStepScript(m, a, fourElementSorts).String(), "sat"},
 			proofGoal{a.name + " holds",
-				assertNegation(actionStepScript(m, a, unboundedSorts), a.lemmaConclusion), "unsat"})
+				assertNegation(inductionStepScript(m, a, unboundedSorts), a.lemmaConclusion),
+				"unsat"})
 	}
 	return all
 }
@@ -67,9 +68,9 @@ func (a *modelAction) assignsSymbol(f *symbol) bool {
 	})
 }
 
-// actionStepScript describes one step of an action from any state that satisfies the invariants. A
-// lemma gets only its own requirements.
-func actionStepScript(m *model, a *modelAction, size sortCardinality) *smtScript {
+// inductionStepScript describes one step of an action from any state that satisfies the invariants.
+// A lemma gets only its own requirements.
+func inductionStepScript(m *model, a *modelAction, size sortCardinality) *smtScript {
 	s := newSMTScript(m, size)
 	if a.lemmaConclusion == nil {
 		s.assume(m.assumptions)

@@ -61,8 +61,8 @@ var constantBindings = []constantBinding{
 	{"NO_ROW", diagramPackage, "NoRow"},
 	{"WHOLE", diagramPackage, "arrowReachFull"},
 	{"LOOP_DEPTH", diagramPackage, "selfArrowDepthPx"},
-	{"WORDS_SHIFT", wasmPackage, "vocabularyShift"},
-	{"MAX_INPUT", wasmPackage, "maxInput"},
+	{"WORDS_SHIFT", wasmPackage, "notationFlagShift"},
+	{"MAX_INPUT", wasmPackage, "maxInputBytes"},
 }
 
 // structArrayBinding describes a TypeScript class that reads an array of Go structs. The class is

@@ -21,7 +21,7 @@ import (
 	"github.com/synodlab/synod/playground"
 )
 
-func TestPageHashCoversAllSourceFiles(t *testing.T) {
+func TestSourceHashChangesOnlyWhenAPlaygroundSourceChanges(t *testing.T) {
 	tree := fstest.MapFS{}
 	for _, top := range sourcePaths {
 		if filepath.Ext(top) == "" {

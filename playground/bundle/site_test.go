@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSiteUsesOneVersionForAllItsFiles(t *testing.T) {
+func TestAssetURLsAndServiceWorkerShareOneCacheVersion(t *testing.T) {
 	files := map[string]string{
 		indexFile: `<head><link href="style.css"></head><script src="main.js"></script>`,
 		"main.js": `import{a}from"./chunk-a-B1.js"`, "style.css": "a{}",

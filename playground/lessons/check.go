@@ -21,7 +21,7 @@ var (
 		"the lesson takes too long to check; split it, or shorten its runs")
 )
 
-const missingStartMarkerText = "the run must reach an `open here` line, where the learner joins it"
+const noPlaybackStartMessage = "the run must reach an `open here` line, where the learner joins it"
 
 // A finishedRun is the finished run of a script.
 type finishedRun struct {
@@ -55,13 +55,13 @@ func (d *parsedLesson) checkPage(p *pageSource) {
 		d.addError(p.headingLine, "the page needs a `Goal:` that says what has happened")
 	}
 	if plain.firstShownEvent < 0 {
-		d.addError(p.lineByField["run"], missingStartMarkerText+", after at least one event")
+		d.addError(p.lineByField["run"], noPlaybackStartMessage+", after at least one event")
 		return
 	}
 	if p.Deed == "" {
 		d.checkRunOutcome(plain, p.lineByField["run"], "this does not hold")
 	} else {
-		d.checkIntendedMove(p, plain)
+		d.checkExerciseSolution(p, plain)
 	}
 	for _, watch := range p.answerScripts {
 		if len(watch) == 0 {
@@ -73,7 +73,7 @@ func (d *parsedLesson) checkPage(p *pageSource) {
 	}
 }
 
-func (d *parsedLesson) checkIntendedMove(p *pageSource, plain *finishedRun) {
+func (d *parsedLesson) checkExerciseSolution(p *pageSource, plain *finishedRun) {
 	move := sourceLine{p.lineByField["move"], p.Deed}
 	if len(plain.unmetExpectations()) == 0 {
 		d.addError(move.number,

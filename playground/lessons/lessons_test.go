@@ -18,7 +18,7 @@ func example(t testing.TB) string {
 	return string(text)
 }
 
-func TestPageNumbersOfEarlierReleasesStillResolveToOnePageEach(t *testing.T) {
+func TestLessonPageNumbersOfEarlierReleasesStillResolve(t *testing.T) {
 	paths, err := All()
 	require.NoError(t, err)
 	for name, count := range map[string]int{

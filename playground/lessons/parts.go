@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// paragraphLabels are the words that give a paragraph its meaning, when a colon follows them.
-var paragraphLabels = []string{"Name", "Numbers", "Predict", "Choose", "Right", "Wrong", "Do",
+// paragraphKeywords are the words that give a paragraph its meaning, when a colon follows them.
+var paragraphKeywords = []string{"Name", "Numbers", "Predict", "Choose", "Right", "Wrong", "Do",
 	"Goal", "So", "Rows", "Show", "Hidden"}
 
-// recordUniqueField records the line of a part that a page can have only once.
-func (d *parsedLesson) recordUniqueField(p *pageSource, part string, number int) {
+// recordFieldLineOnce records the line of a part that a page can have only once.
+func (d *parsedLesson) recordFieldLineOnce(p *pageSource, part string, number int) {
 	if first, taken := p.lineByField[part]; taken {
 		d.addError(number, "the page already has its `"+part+"` in line "+strconv.Itoa(first))
 	}
@@ -21,10 +21,10 @@ func (d *parsedLesson) recordUniqueField(p *pageSource, part string, number int)
 func (d *parsedLesson) readFencedBlock(p *pageSource, opening sourceLine, body scenarioScript) {
 	switch kind := strings.Trim(opening.text, "` \t"); kind {
 	case "run":
-		d.recordUniqueField(p, "run", opening.number)
+		d.recordFieldLineOnce(p, "run", opening.number)
 		p.mainScript = body
 	case "move", "deed":
-		d.recordUniqueField(p, "move", opening.number+1)
+		d.recordFieldLineOnce(p, "move", opening.number+1)
 		p.Deed = strings.TrimSpace(body.text())
 		if p.Deed == "" || strings.Contains(p.Deed, "\n") {
 			d.addError(opening.number, "a `move` block holds one statement, such as `crash Oslo`")
@@ -66,17 +66,17 @@ func (d *parsedLesson) readParagraph(p *pageSource, number int, paragraph string
 	label, text, found := strings.Cut(paragraph, ":")
 	text = strings.TrimSpace(text)
 	switch {
-	case !found || !slices.Contains(paragraphLabels, label):
+	case !found || !slices.Contains(paragraphKeywords, label):
 		d.readProse(p, number, paragraph)
 	case text == "":
 		d.addError(number, "`"+label+":` must be followed by text")
 	case label == "Right" || label == "Wrong":
 		d.readQuizAnswer(p, number, text, label == "Right")
 	case label == "Predict" || label == "Choose":
-		d.recordUniqueField(p, "question", number)
+		d.recordFieldLineOnce(p, "question", number)
 		p.Question = &Question{Text: text, Prediction: label == "Predict"}
 	default:
-		d.recordUniqueField(p, label, number)
+		d.recordFieldLineOnce(p, label, number)
 		d.readPageField(p, label, text)
 	}
 }
@@ -133,13 +133,13 @@ func (d *parsedLesson) readQuizAnswer(p *pageSource, number int, text string, ri
 // the introduction.
 func (d *parsedLesson) readProse(p *pageSource, number int, paragraph string) {
 	word, _, found := strings.Cut(paragraph, ":")
-	meant := slices.IndexFunc(paragraphLabels, func(label string) bool {
+	meant := slices.IndexFunc(paragraphKeywords, func(label string) bool {
 		return isMisspelling(strings.Trim(word, "* "), label)
 	})
 	switch {
 	case found && meant >= 0:
 		d.addWarning(number,
-			"this is shown as plain text; did you mean `"+paragraphLabels[meant]+":`?")
+			"this is shown as plain text; did you mean `"+paragraphKeywords[meant]+":`?")
 	case p.Question != nil && p.So == "":
 		// The second paragraph of an explanation would give the answer away.
 		d.addWarning(number, "this paragraph has no label, so it is shown above the question")

@@ -187,7 +187,7 @@ func TestProtocolFixesTaughtInLessonsPassModelChecking(t *testing.T) {
 	}
 }
 
-func TestEveryLessonPageShowsAViolationOrIsModelCheckedOrExempt(t *testing.T) {
+func TestLessonPagesWithoutAViolationAreModelCheckedUnlessExempt(t *testing.T) {
 	covered := slices.Clone(unrepaired)
 	for _, r := range repairs {
 		covered = append(covered, strings.Fields(r.pages)...)

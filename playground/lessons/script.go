@@ -62,7 +62,7 @@ func (d *parsedLesson) assemblePageScenarios(p *pageSource) {
 			continue
 		}
 		if len(past) == 0 {
-			d.addError(p.lineByField["run"], missingStartMarkerText)
+			d.addError(p.lineByField["run"], noPlaybackStartMessage)
 			return
 		}
 		start := slices.Concat(head, past)

@@ -70,7 +70,7 @@ func TestPageShowsALiveClusterAndReconnects(t *testing.T) {
 	p.shows(".tabs [aria-selected=true]", "Inspect")
 }
 
-func TestLateEventsOfANodeAreDrawnInOrder(t *testing.T) {
+func TestLiveClusterViewSortsLateArrivingEventsByTime(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	mux := http.NewServeMux()
@@ -101,7 +101,7 @@ func TestLateEventsOfANodeAreDrawnInOrder(t *testing.T) {
 	require.Regexp(t, `(?s)slot 3.*slot 2.*slot 1`, p.text(".log"), "the newest is first")
 }
 
-func TestDroppedFilesAreRecognizedByContent(t *testing.T) {
+func TestDragAndDropOpensScenariosAndTracesAndRefusesOtherFiles(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.drop("mine.synod", `"\ufeff" + `+"`"+strings.ReplaceAll(half, "\n", "\r\n")+"`")

@@ -34,7 +34,7 @@ func TestImportantEventsViewHidesHeartbeats(t *testing.T) {
 		eval[string](p, `document.querySelector("table.events").getAttribute("aria-rowcount")`))
 }
 
-func TestLinkPreservesTheDetailLevel(t *testing.T) {
+func TestURLPreservesTheDiagramDetailLevel(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#M-55&at=202") // this link points to a heartbeat

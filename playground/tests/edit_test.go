@@ -51,7 +51,7 @@ func TestDroppingAMessageUpdatesTheScenarioAndItsLink(t *testing.T) {
 	require.Equal(t, at, again.position())
 }
 
-func TestActionGivesFeedbackCanBeUndoneAndSurvivesReload(t *testing.T) {
+func TestInjectedCrashCanBeUndoneAndRedoneAndSurvivesReload(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -141,7 +141,7 @@ func TestEditorTextSurvivesNavigation(t *testing.T) {
 	require.NotContains(t, p.text(".about"), "Typed")
 }
 
-func TestEditorTextIsKeptWhileItsRunIsPending(t *testing.T) {
+func TestEditorTextSurvivesNavigatingAwayBeforeItIsSimulated(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -163,7 +163,7 @@ func TestEditorTextIsKeptWhileItsRunIsPending(t *testing.T) {
 	p.shows(".about", "Typed just now.")
 }
 
-func TestBranchingKeepsTheOriginalRun(t *testing.T) {
+func TestInjectingACrashForksTheRunAndKeepsTheOriginal(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -201,7 +201,7 @@ func TestEditorRerunsOnEditAndMarksErrorLines(t *testing.T) {
 const mistaken = "title broken\nprotocol two-servers\nservers S1 S2\nclients C1\n" +
 	"C1 sendz m1\nS9 crash\n"
 
-func TestInvalidScenarioShowsItsErrorsAndHasALink(t *testing.T) {
+func TestInvalidScenarioShowsItsErrorsAndCanBeSharedByURL(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, phone} {

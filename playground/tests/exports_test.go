@@ -103,7 +103,7 @@ func TestRunIsExportedInEachFormat(t *testing.T) {
 	p.settle()
 }
 
-func TestEdgeWorkerURLOpensWhenPastedOrDropped(t *testing.T) {
+func TestPastingOrDroppingAPreviewURLOpensItsScenario(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	fragment := func(title string) string {

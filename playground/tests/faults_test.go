@@ -96,7 +96,7 @@ func TestCrashingTheLeaderAtTheEndExtendsTheRunToShowFailover(t *testing.T) {
 	require.Regexp(t, `^S[23]$`, p.row("leader")[1])
 }
 
-func TestRedundantUserActionIsNotAddedToTheScenario(t *testing.T) {
+func TestInjectingAnAlreadyActiveFaultLeavesTheScenarioUnchanged(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(twoProposers))+"&at=3")

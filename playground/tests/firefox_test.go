@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-func TestAllThreeScreensWorkInFirefox(t *testing.T) {
+func TestPlayLearnAndWorkbenchScreensWorkInFirefox(t *testing.T) {
 	testenv.Soak(t)
 	f := startFirefox(t)
 

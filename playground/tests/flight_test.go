@@ -65,7 +65,7 @@ func withAnotherDecision(b []byte) []byte {
 	return b
 }
 
-func TestRecordingOfAnotherVersionIsReportedAsAMismatch(t *testing.T) {
+func TestOpeningARecordingFromAnotherSynodVersionShowsAWarning(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	read := func(name string) []byte {

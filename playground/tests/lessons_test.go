@@ -80,7 +80,7 @@ func TestLessonPlaybackStopsAtTheEventThatItExplains(t *testing.T) {
 	require.Equal(t, "chosenbonus", strings.Join(strings.Fields(p.text("#nodes .decision")), ""))
 }
 
-func TestLessonHidesWhatAProposerCannotSeeAndSimulatesAWrongAnswer(t *testing.T) {
+func TestQuizHidesAcceptorStateUntilAWrongAnswerIsSimulated(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#paxos.highest-ballot")
@@ -101,7 +101,7 @@ func TestLessonHidesWhatAProposerCannotSeeAndSimulatesAWrongAnswer(t *testing.T)
 	require.Empty(t, p.text("#nodes .decision.broken"))
 }
 
-func TestUnexpectedLessonMoveCanBeUndone(t *testing.T) {
+func TestLearnerCanUndoAWrongActionInALesson(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#paxos.voting-again")

@@ -36,7 +36,7 @@ func TestClusterOnThePlayScreenReplacesAStoppedLeaderWithinTenSeconds(t *testing
 	}
 }
 
-func TestPhoneCanWriteAndReadAKey(t *testing.T) {
+func TestUserCanWriteAndReadAKeyOnAPhoneScreen(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := pausedPlay(t, smallPhone)
@@ -48,7 +48,7 @@ func TestPhoneCanWriteAndReadAKey(t *testing.T) {
 	p.playUntil(answered("a is 42"))
 }
 
-func TestFormRefusesAnInvalidKey(t *testing.T) {
+func TestKeyValueFormSendsNoRequestForAnInvalidKey(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := pausedPlay(t, desk)
@@ -75,7 +75,7 @@ func TestWriteWaitsForAMajorityAndThePageSaysWhy(t *testing.T) {
 	p.playUntil(answered("wrote a=42"))
 }
 
-func TestLinkCanBeCutAndTheNetworkSplitAndHealed(t *testing.T) {
+func TestUserCanCutALinkPartitionTheNetworkAndHealIt(t *testing.T) {
 	t.Parallel()
 	p := pausedPlay(t, desk)
 	p.tap(labelled("Cut the link between S3 and S4"))

@@ -45,7 +45,7 @@ func TestOnlyAFinishedModelCheckIsShownAsPassed(t *testing.T) {
 	p.shows(answerLine+" .idle", "Unknown: you stopped the search")
 }
 
-func TestSafetyCheckReportsViolationsFromTheScenariosModelCheck(t *testing.T) {
+func TestCanThisGoWrongButtonReportsAModelCheckViolation(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte("protocol paxos\nproposers P1\nacceptors A1\n"+

@@ -11,7 +11,7 @@ import (
 
 // The page that `go install` embeds may be older than these sources, so this test checks only
 // behavior that every version has.
-func TestEmbeddedPageRunsAScenario(t *testing.T) {
+func TestPlaygroundEmbeddedInTheBinaryRunsAScenario(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(playground.Handler(playground.Options{}))
 	t.Cleanup(server.Close)

@@ -188,7 +188,7 @@ func TestReturningToAModelCheckShowsItsCachedResult(t *testing.T) {
 	p.settle()
 }
 
-func TestFailingScenarioLinksToItsFix(t *testing.T) {
+func TestBuggyScenarioAndItsFixedVersionLinkToEachOther(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")

@@ -92,7 +92,7 @@ func TestIframeOpensInPresentationMode(t *testing.T) {
 		"view=", "the whole page opens there")
 }
 
-func TestPresentationShowsTheClusterViewAndLinksToIt(t *testing.T) {
+func TestPresentationModeKeepsTheClusterViewAfterAReload(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	v := view{width: 1280, height: 720}

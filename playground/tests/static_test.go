@@ -172,7 +172,7 @@ func (p *tab) reload() {
 // shown is an expression for the version of the loaded page.
 const shown = `document.querySelector("script[src]").src.split("?v=")[1]`
 
-func TestStaticSiteIsCachedAsOneVersion(t *testing.T) {
+func TestStaticSiteWorksOfflineAndNeverMixesCachedVersions(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	first, second := makeSite(t), makeSite(t, "-public-url", "https://example.test/")

@@ -60,7 +60,7 @@ func (p *tab) labels() string {
 	return strings.Join(all, "\n")
 }
 
-func TestArrowLabelsFollowTheProtocolVariant(t *testing.T) {
+func TestSwitchingProtocolVariantUpdatesMessageLabels(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")

@@ -53,7 +53,7 @@ func TestExplanationPanelPaginatesALongHistory(t *testing.T) {
 	p.wait(`document.querySelectorAll(".focus li").length > 40`)
 }
 
-func TestBallotAndLogViewsShowQuorumsAndGaps(t *testing.T) {
+func TestBallotViewShowsQuorumsAndLogViewShowsEmptySlots(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, {390, 844, true}} {

@@ -29,7 +29,7 @@ func size(t testing.TB, path ...string) int {
 	return int(info.Size())
 }
 
-func TestPackageIsSmallAndWorksInNode(t *testing.T) {
+func TestNpmTarballFitsItsSizeLimitAndRunsInNodeJS(t *testing.T) {
 	t.Parallel()
 	dir := project(t)
 	packed, _ := tarball()
@@ -65,7 +65,7 @@ func requireProcess(t *testing.T, dir, runtime string, args ...string) {
 	}
 }
 
-func TestTypeDeclarationsMatchTheTestsAndCLIOutput(t *testing.T) {
+func TestTypeScriptDeclarationsAcceptTheTestSuiteAndCLIOutput(t *testing.T) {
 	t.Parallel()
 	tsc, dir := testenv.Program(t, root+"/playground/node_modules/.bin/tsc"), project(t)
 	require.NoError(t, os.CopyFS(dir, os.DirFS("tests")))

@@ -60,7 +60,9 @@ func TestExportedNamesOfEarlierReleasesStillExist(t *testing.T) {
 	require.Empty(t, missing)
 }
 
-func TestPinNames(t *testing.T) { releasedNames.Pin(t, testenv.Pinning(t), publicNames(t)) }
+func TestPinReleaseWritesExportedNameList(t *testing.T) {
+	releasedNames.Pin(t, testenv.Pinning(t), publicNames(t))
+}
 
 // releasedStorage holds the SQLite databases of a released group of three Replicated objects, which
 // executed releasedCommands commands. The first ones are in a snapshot, and the rest in the log.
@@ -85,7 +87,7 @@ func TestDurableObjectsRestoreStateStoredByEarlierReleases(t *testing.T) {
 	})
 }
 
-func TestPinStorage(t *testing.T) {
+func TestPinReleaseWritesDurableObjectStorageFixture(t *testing.T) {
 	commit, d := testenv.Pinning(t), newCounters(t)
 	for i := range releasedCommands {
 		// The padding makes the log pass 1 MiB, the size at which a replica takes a snapshot.

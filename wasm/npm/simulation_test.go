@@ -96,7 +96,7 @@ func TestSimulationKitFindsPlantedBugs(t *testing.T) {
 	runScript(t, project(t), "kit")
 }
 
-func TestSimulationKitExamplePasses(t *testing.T) {
+func TestSimulationExampleInTheTestingGuideRuns(t *testing.T) {
 	t.Parallel()
 	dir, manual := project(t), testenv.ReadFile(t, "TESTING.md")
 	example := regexp.MustCompile("(?s)```js\n(.*?)\n```").FindSubmatch(manual)[1]

@@ -59,11 +59,11 @@ func listCompletions(n uint32) uint32 {
 	return resultSize()
 }
 
-// explainCompletions is like listCompletions, but also explains each word and gives examples of
-// other valid input. The result is the JSON written by scenario.AppendOffers.
+// listCompletionsWithHelp is like listCompletions, but also explains each word and gives examples
+// of other valid input. The result is the JSON written by scenario.AppendOffers.
 //
 //go:wasmexport offers
-func explainCompletions(n uint32) uint32 {
+func listCompletionsWithHelp(n uint32) uint32 {
 	begun, rest, _ := strings.Cut(inputText(n), "\x00")
 	session.out = scenario.AppendOffers(session.out[:0], begun, rest, scenario.Known())
 	return resultSize()
@@ -78,7 +78,7 @@ func scenarioLanguageReference() uint32 {
 	return resultSize()
 }
 
-// layoutFlags control the layout of the diagram. The bits from vocabularyShift upward select the
+// layoutFlags control the layout of the diagram. The bits from notationFlagShift upward select the
 // vocabulary, which is one author's names for messages. They hold its index plus 1, or 0 for the
 // scenario's default.
 type layoutFlags uint32
@@ -90,9 +90,9 @@ const (
 	layoutStory                            // omit timers, disk writes and heartbeats
 )
 
-// vocabularyShift is the bit position, within the layout flags, of the number that selects which
+// notationFlagShift is the bit position, within the layout flags, of the number that selects which
 // author's names the labels use.
-const vocabularyShift = 8
+const notationFlagShift = 8
 
 // updateDiagramLayout adds the records that are new since the last call to the diagram. If the
 // vocabulary has changed, it lays out the whole diagram again, because the widths of the labels
@@ -104,7 +104,7 @@ func updateDiagramLayout(rowHeight, flags uint32) {
 		(session.externalTrace == nil || len(session.externalTrace.Log.Records) == 0) {
 		return // an external trace's labels depend on its source, which its first event reveals
 	}
-	words := flags >> vocabularyShift & 255
+	words := flags >> notationFlagShift & 255
 	if words != session.notationIndex || session.diagramOptions.Words == nil {
 		session.notationIndex = words
 		vocabulary := ""

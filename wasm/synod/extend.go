@@ -9,10 +9,10 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// runExtensionFactor is how long an extended run continues after the user's action, in multiples of
-// faultReactionTime. The nodes need that time once to notice a leader's crash, and again if two
-// elections collide.
-const runExtensionFactor = 3
+// failoversPerRunExtension is how long an extended run continues after the user's action, in
+// multiples of estimateFailoverTime. The nodes need that time once to notice a leader's crash, and
+// again if two elections collide.
+const failoversPerRunExtension = 3
 
 // postponeScenarioEnd postpones the end of a scenario, so that the user can see the consequences of
 // an action. The action happens after the given event of the open run. If the nodes already have
@@ -34,16 +34,16 @@ func postponeScenarioEnd(text string, c, event int) (string, error) {
 		}
 		end = scenario.Micros(events[len(events)-1].At)
 	}
-	now, reaction := scenario.Micros(events[event].At), faultReactionTime(header)
+	now, reaction := scenario.Micros(events[event].At), estimateFailoverTime(header)
 	if end-now >= reaction {
 		return text, nil
 	}
-	return setScenarioEndTime(text, c, formatRoundedTime(now+runExtensionFactor*reaction))
+	return setScenarioEndTime(text, c, formatRoundedTime(now+failoversPerRunExtension*reaction))
 }
 
-// faultReactionTime estimates how long the nodes take to react to a fault: their timers expire, and
-// two round trips with a write to disk follow.
-func faultReactionTime(h *scenario.Header) scenario.Micros {
+// estimateFailoverTime estimates how long the nodes take to react to a fault: their timers expire,
+// and two round trips with a write to disk follow.
+func estimateFailoverTime(h *scenario.Header) scenario.Micros {
 	delay := h.Network.Delay.Hi
 	for _, link := range h.Links {
 		if link.Delay != nil {

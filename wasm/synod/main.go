@@ -50,16 +50,16 @@ type viewState struct {
 	notationIndex      uint32 // selects the labels' names: a vocabulary's index plus 1, or 0
 }
 
-// maxInput is the maximum size of the input in bytes. It is more than the longest valid link.
-const maxInput = 1 << 20
+// maxInputBytes is the maximum size of the input in bytes. It is more than the longest valid link.
+const maxInputBytes = 1 << 20
 
-// inputBuffer returns a buffer for an input of n bytes, limited to maxInput. The caller must
+// inputBuffer returns a buffer for an input of n bytes, limited to maxInputBytes. The caller must
 // truncate a longer text, which the scenario parser then rejects as too long.
 //
 //go:wasmexport input
 func inputBuffer(n uint32) unsafe.Pointer {
-	if n > maxInput {
-		n = maxInput
+	if n > maxInputBytes {
+		n = maxInputBytes
 	}
 	session.in = append(session.in[:0], make([]byte, n+1)...) // safe to reuse: no call retains it
 	return unsafe.Pointer(&session.in[0])

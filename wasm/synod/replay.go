@@ -12,9 +12,9 @@ import (
 // browser.
 const maxReplayMemoryBytes = 256 << 20
 
-// replayState is the state of the replay export. The field rest holds the start of an event whose
-// remaining bytes have not arrived yet.
-var replayState struct {
+// recordingReplayState is the state of the replay export. The field rest holds the start of an
+// event whose remaining bytes have not arrived yet.
+var recordingReplayState struct {
 	player *paxos.Player
 	rest   []byte
 }
@@ -26,7 +26,7 @@ var replayState struct {
 //
 //go:wasmexport replay
 func replayRecordingChunk(n uint32) uint32 {
-	r := &replayState
+	r := &recordingReplayState
 	if n == 0 || r.player == nil {
 		r.player, r.rest = paxos.NewPlayer(maxReplayMemoryBytes), nil
 	}

@@ -44,7 +44,7 @@ func TestToleratedEtcdDifferencesMatchTheDocumentedList(t *testing.T) {
 	require.ElementsMatch(t, listedTopics(t), topics)
 }
 
-func TestAnswersDifferFromEtcdOnlyAsListed(t *testing.T) {
+func TestResponsesMatchEtcdExceptForDocumentedDifferences(t *testing.T) {
 	testenv.Soak(t)
 	etcd := servers.Contender{Name: "etcd", Program: etcdProgram(t)}
 	synod := servers.Contender{Name: "synod",

@@ -18,23 +18,23 @@ import (
 )
 
 // These constants index every list that has one cluster or one sample for each program.
-const synodIndex, etcdIndex, baselineIndex = 0, 1, 2
+const contenderSynod, contenderEtcd, contenderBaseline = 0, 1, 2
 
-var contenderNames = [...]string{synodIndex: "Synod", etcdIndex: "etcd",
-	baselineIndex: "the baseline"}
+var contenderNames = [...]string{contenderSynod: "Synod", contenderEtcd: "etcd",
+	contenderBaseline: "the baseline"}
 
 // contenders returns the programs to measure.
 func (b *bench) contenders() []servers.Contender {
 	all := []servers.Contender{
-		synodIndex:    {Name: "synod", Program: b.synodBinary},
-		etcdIndex:     {Name: "etcd", Program: filepath.Join(b.etcdBinDir, "server")},
-		baselineIndex: {Name: "synod", Program: b.baselineBinary},
+		contenderSynod:    {Name: "synod", Program: b.synodBinary},
+		contenderEtcd:     {Name: "etcd", Program: filepath.Join(b.etcdBinDir, "server")},
+		contenderBaseline: {Name: "synod", Program: b.baselineBinary},
 	}
 	switch {
 	case b.profiler.enabled():
-		return all[:etcdIndex]
+		return all[:contenderEtcd]
 	case b.baselineBinary == "":
-		return all[:baselineIndex]
+		return all[:contenderBaseline]
 	}
 	return all
 }

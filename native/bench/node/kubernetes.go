@@ -28,10 +28,10 @@ const (
 // apiServerLoad imitates three API servers, each of which has one connection to one node.
 type apiServerLoad struct {
 	*workload
-	conns        [servers.Nodes]*grpc.ClientConn
-	listPagesDue [servers.Nodes]chan struct{} // a token for each page that a node is due to list
-	podValue     []byte
-	pods         [podCount]pod // pod i belongs to client i%clients, so updates never conflict
+	conns          [servers.Nodes]*grpc.ClientConn
+	listPageTokens [servers.Nodes]chan struct{} // a token for each page that a node is due to list
+	podValue       []byte
+	pods           [podCount]pod // pod i belongs to client i%clients, so updates never conflict
 }
 
 type pod struct {
@@ -55,7 +55,7 @@ func (*bench) prepareKubernetesLoad(
 			return nil, err
 		}
 		context.AfterFunc(ctx, func() { conn.Close() })
-		k.conns[i], k.listPagesDue[i] = conn, make(chan struct{}, l.requests)
+		k.conns[i], k.listPageTokens[i] = conn, make(chan struct{}, l.requests)
 	}
 	if err := k.findOrCreatePods(ctx, x.Clients[0]); err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (*bench) prepareKubernetesLoad(
 			})
 		}
 	}
-	time.Sleep(settleTime)
+	time.Sleep(postLoadSettleTime)
 	return func(ctx context.Context) (metricSample, error) {
 		return k.sendUpdates(ctx, readers)
 	}, nil
@@ -129,7 +129,7 @@ func (k *apiServerLoad) sendUpdates(ctx context.Context, readers []func(context.
 			return readers[i](ctx)
 		}
 		s, err = timeRequests(ctx, k.workload, k.updatePod)
-		for _, due := range k.listPagesDue {
+		for _, due := range k.listPageTokens {
 			close(due)
 		}
 		return err
@@ -141,7 +141,7 @@ func (k *apiServerLoad) sendUpdates(ctx context.Context, readers []func(context.
 // updatePod replaces a pod if it is unchanged, and otherwise reads it, as an API server does.
 func (k *apiServerLoad) updatePod(ctx context.Context, client, number int) error {
 	if number%updatesPerListPage == 0 {
-		k.listPagesDue[number/updatesPerListPage%servers.Nodes] <- struct{}{}
+		k.listPageTokens[number/updatesPerListPage%servers.Nodes] <- struct{}{}
 	}
 	p := &k.pods[number%(podCount/k.clients)*k.clients+client]
 	r, err := pb.NewKVClient(k.conns[client%servers.Nodes]).Txn(ctx, &pb.TxnRequest{
@@ -201,7 +201,7 @@ func (k *apiServerLoad) listPods(ctx context.Context, node int) error {
 	first := pb.RangeRequest{Key: []byte(podKeyPrefix), RangeEnd: []byte(podKeyRangeEnd),
 		Limit: podsPerListPage}
 	next, left := first, int64(podCount)
-	for range k.listPagesDue[node] {
+	for range k.listPageTokens[node] {
 		r, err := pb.NewKVClient(k.conns[node]).Range(ctx, &next)
 		if err != nil {
 			return err

@@ -46,7 +46,7 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 		}
 	}
 	printTable(fmt.Sprintf("large: %d keys of 100 bytes", b.largeStoreKeys), rows)
-	ours, theirs := &all[synodIndex], &all[etcdIndex]
+	ours, theirs := &all[contenderSynod], &all[contenderEtcd]
 	less := metricTarget{max: 1}
 	less.reportIfMissed("relative memory after filling",
 		float64(ours.rssAfterFill)/float64(theirs.rssAfterFill))

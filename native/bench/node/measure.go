@@ -55,7 +55,7 @@ func (b *bench) runWorkloadGroup(ctx context.Context, g workloadGroup) error {
 			for i := 0; i < len(rows) && err == nil; i++ {
 				err = b.measureRound(ctx, g, clusters, rows[i])
 			}
-			return errors.Join(err, b.profiler.recordAllocs(ctx, clusters[synodIndex]))
+			return errors.Join(err, b.profiler.recordAllocs(ctx, clusters[contenderSynod]))
 		})
 		if err != nil {
 			return err
@@ -107,9 +107,9 @@ func (b *bench) measureWorkload(
 	return measureCPUAndAllocs(ctx, x, l.requests, send)
 }
 
-// settleTime lets the servers finish deferred work, such as the commit of etcd's database every
-// 100 ms. That work then counts toward the load that caused it.
-const settleTime = 150 * time.Millisecond
+// postLoadSettleTime lets the servers finish deferred work, such as the commit of etcd's database
+// every 100 ms. That work then counts toward the load that caused it.
+const postLoadSettleTime = 150 * time.Millisecond
 
 // measureCPUAndAllocs sends a load, and adds the servers' CPU time and allocations to its sample.
 func measureCPUAndAllocs(
@@ -131,7 +131,7 @@ func measureCPUAndAllocs(
 	if err != nil {
 		return s, err
 	}
-	time.Sleep(settleTime)
+	time.Sleep(postLoadSettleTime)
 	s[metricCPU] = (micros() - microsBefore) / float64(requests)
 	objectsAfter := objects()
 	overhead := objects() - objectsAfter // serving the metrics allocates too

@@ -16,16 +16,16 @@ var metricHeadings = [numMetrics]string{metricThroughput: "Requests per second",
 func printGroupResults(g workloadGroup, rows []*workloadResult) {
 	contenders := len(rows[0].samplesByRound[0])
 	if contenders == 1 {
-		printTable(g.name+", while profiling", comparisonTable(g, rows, synodIndex))
+		printTable(g.name+", while profiling", comparisonTable(g, rows, contenderSynod))
 		return
 	}
-	for other := etcdIndex; other < contenders; other++ {
+	for other := contenderEtcd; other < contenders; other++ {
 		printTable(g.name+", beside "+contenderNames[other], comparisonTable(g, rows, other))
 	}
 	for _, r := range rows {
 		for _, f := range g.metrics {
 			name := fmt.Sprintf("%v, %s, relative to etcd", r.workload, metricHeadings[f])
-			r.targets[f].reportIfMissed(name, r.synodRatioTo(f, etcdIndex))
+			r.targets[f].reportIfMissed(name, r.synodRatioTo(f, contenderEtcd))
 		}
 	}
 }
@@ -48,9 +48,9 @@ func comparisonTable(g workloadGroup, rows []*workloadResult, other int) [][]str
 	}
 	for _, f := range g.metrics {
 		column(metricHeadings[f], func(r *workloadResult) float64 {
-			return r.median(func(s []metricSample) float64 { return s[synodIndex][f] })
+			return r.median(func(s []metricSample) float64 { return s[contenderSynod][f] })
 		})
-		if other != synodIndex {
+		if other != contenderSynod {
 			column("Relative to "+contenderNames[other],
 				func(r *workloadResult) float64 { return r.synodRatioTo(f, other) })
 		}
@@ -59,7 +59,7 @@ func comparisonTable(g workloadGroup, rows []*workloadResult, other int) [][]str
 }
 
 func (r *workloadResult) synodRatioTo(f metricIndex, other int) float64 {
-	return r.median(func(s []metricSample) float64 { return s[synodIndex][f] / s[other][f] })
+	return r.median(func(s []metricSample) float64 { return s[contenderSynod][f] / s[other][f] })
 }
 
 func (r *workloadResult) median(value func(round []metricSample) float64) float64 {

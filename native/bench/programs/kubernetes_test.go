@@ -21,7 +21,7 @@ type object struct {
 	Items    []object
 }
 
-func TestKubernetesLosesNothingAndWatchesInOrder(t *testing.T) {
+func TestKubeAPIServerLosesNoWriteAndDeliversWatchEventsInOrder(t *testing.T) {
 	x := startSynod(t)
 	const port = firstPort + 10
 	background(t, exec.Command(apiserver, "--etcd-servers", x.endpoints("https://"),

@@ -26,9 +26,9 @@ type workload struct {
 	name string
 	// commitCommands proposes the given number of commands and runs the cluster until all nodes
 	// have applied them.
-	commitCommands     func(c cluster, commands int)
-	minSpeedupOverEtcd float64 // goal: the minimum speedup over etcd raft
-	maxCopyOnlyRatio   float64 // goal: the maximum time, as a multiple of copyOnlyCluster's time
+	commitCommands          func(c cluster, commands int)
+	minSpeedupOverEtcd      float64 // goal: the minimum speedup over etcd raft
+	maxSlowdownOverBaseline float64 // goal: the maximum time relative to copyOnlyCluster
 }
 
 var workloads = []workload{

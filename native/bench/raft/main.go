@@ -84,7 +84,7 @@ func formatResultRow(costs [numContenders][]commandCost, s workload) string {
 		formatMedians(costs, "%6.2f", func(c commandCost) float64 { return c.allocs }),
 		formatMedians(costs, "%6.2f", func(c commandCost) float64 { return c.messages }),
 		medianTimeRatio(costs[etcdColumn], costs[paxosColumn]), s.minSpeedupOverEtcd,
-		medianTimeRatio(costs[paxosColumn], costs[copyOnlyColumn]), s.maxCopyOnlyRatio)
+		medianTimeRatio(costs[paxosColumn], costs[copyOnlyColumn]), s.maxSlowdownOverBaseline)
 }
 
 func formatMedians(

@@ -107,7 +107,7 @@ func writeKeys(ctx context.Context, x *cluster, written *ackedWrites, node, keys
 	for w := range errs {
 		writers.Go(func() {
 			for n := w; n < keys && errs[w] == nil; n += len(errs) {
-				errs[w] = written.putAndRecord(ctx, x, node, n, valueBytes, nodeTimeout)
+				errs[w] = written.putAndRecord(ctx, x, node, n, valueBytes, nodeWaitTimeout)
 			}
 		})
 	}

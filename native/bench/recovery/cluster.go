@@ -19,8 +19,8 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// nodeTimeout bounds the wait for a node to stop, start or answer.
-const nodeTimeout = 90 * time.Second
+// nodeWaitTimeout bounds the wait for a node to stop, start or answer.
+const nodeWaitTimeout = 90 * time.Second
 
 // A cluster is three nodes whose links can be slowed down while they run.
 type cluster struct {
@@ -33,7 +33,7 @@ type cluster struct {
 // start starts the nodes on unlimited links. Call stop afterwards, even if start fails.
 func (x *cluster) start(ctx context.Context) error {
 	const retry = 20 * time.Millisecond
-	reconnect := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: nodeTimeout,
+	reconnect := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: nodeWaitTimeout,
 		Backoff: backoff.Config{BaseDelay: retry, Multiplier: 1, MaxDelay: retry}})
 	for i := range servers.Nodes {
 		// Both programs may send data over a connection that the receiver opened. Therefore also
@@ -93,10 +93,10 @@ func (x *cluster) terminateNode(i int) error {
 	if err := p.Process.Signal(syscall.SIGTERM); err != nil {
 		return err
 	}
-	kill := time.AfterFunc(nodeTimeout, func() { _ = p.Process.Kill() })
+	kill := time.AfterFunc(nodeWaitTimeout, func() { _ = p.Process.Kill() })
 	_ = p.Wait() // etcd exits by raising the signal again, which Wait reports as an error.
 	if !kill.Stop() {
-		return fmt.Errorf("node %d did not exit within %v of SIGTERM", i+1, nodeTimeout)
+		return fmt.Errorf("node %d did not exit within %v of SIGTERM", i+1, nodeWaitTimeout)
 	}
 	return nil
 }
@@ -151,8 +151,9 @@ func pollUntil(ctx context.Context, event string, done func() bool) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if time.Since(begin) > nodeTimeout {
-			return fmt.Errorf("waited %v for %s; use -logs to keep the logs", nodeTimeout, event)
+		if time.Since(begin) > nodeWaitTimeout {
+			return fmt.Errorf("waited %v for %s; use -logs to keep the logs",
+				nodeWaitTimeout, event)
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ func (l *ackedWrites) putAndRecord(ctx context.Context, x *cluster, node, n, siz
 func (l *ackedWrites) verifyStored(
 	ctx context.Context, x *cluster, node int, linearizable bool,
 ) error {
-	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
 	defer cancel()
 	response, err := pb.NewKVClient(x.conns[node]).Range(ctx, &pb.RangeRequest{
 		Key: []byte("key/"), RangeEnd: []byte("key0"), KeysOnly: true, Serializable: !linearizable})

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	storeBytes = 2 << 30
+	memoryBenchDataBytes = 2 << 30
 	// compactionsPerRewrite is how often the history is compacted while all keys are rewritten
 	// once.
 	compactionsPerRewrite = 32
@@ -24,7 +24,7 @@ const (
 // three times. One follower misses the last two rewrites, and has to install a snapshot in place of
 // its own full store.
 func peakMemoryBenchmark() benchmark {
-	quota := []string{"--quota-backend-bytes", strconv.Itoa(4 * storeBytes)}
+	quota := []string{"--quota-backend-bytes", strconv.Itoa(4 * memoryBenchDataBytes)}
 	return benchmark{name: "memory", title: "Peak resident memory with 2 GiB of values",
 		serverFlags: map[string][]string{"etcd": quota, "synod": quota}, measure: measureMemory}
 }
@@ -67,7 +67,8 @@ func measureMemory(ctx context.Context, x *cluster) ([]metric, error) {
 
 // rewriteAllKeys writes every key once, and compacts the history as it goes.
 func rewriteAllKeys(ctx context.Context, x *cluster, node int) error {
-	const keys, part = storeBytes / valueBytes, storeBytes / valueBytes / compactionsPerRewrite
+	const keys = memoryBenchDataBytes / valueBytes
+	const part = keys / compactionsPerRewrite
 	client, value := pb.NewKVClient(x.conns[node]), make([]byte, valueBytes)
 	for first := 0; first < keys; first += part {
 		var errs [128]error // one for each writer

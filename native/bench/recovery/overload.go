@@ -16,9 +16,9 @@ const (
 	overloadDuration   = 10 * time.Second
 	overloadPutTimeout = 2 * time.Second
 	recoveryTimeout    = 30 * time.Second
-	// fastPutsForRecovery is how many consecutive puts must be fast for the cluster to count as
+	// fastPutsUntilRecovered is how many consecutive puts must be fast for the cluster to count as
 	// recovered.
-	fastPutsForRecovery = 6
+	fastPutsUntilRecovered = 6
 )
 
 func overloadBenchmark() benchmark {
@@ -75,7 +75,7 @@ func idleLatency(probe func(int, time.Duration) error) (time.Duration, error) {
 	latencies := make([]time.Duration, 11)
 	for n := range latencies {
 		begin := time.Now()
-		if err := probe(n, nodeTimeout); err != nil {
+		if err := probe(n, nodeWaitTimeout); err != nil {
 			return 0, err
 		}
 		latencies[n] = time.Since(begin)
@@ -92,7 +92,7 @@ func measureRecoveryTime(ctx context.Context, probe func(int, time.Duration) err
 	const name = "seconds until a small put is fast again"
 	begin := time.Now()
 	var lastFailure time.Duration
-	for n, fast := 0, 0; fast < fastPutsForRecovery; n++ {
+	for n, fast := 0, 0; fast < fastPutsUntilRecovered; n++ {
 		fast++
 		if probe(n, limit) != nil {
 			time.Sleep(20 * time.Millisecond)

@@ -89,7 +89,7 @@ func measureSustainedOverload(ctx context.Context, x *cluster, factor float64) (
 
 // storedKeys waits until a node answers a linearizable read, and returns the keys of the load.
 func storedKeys(ctx context.Context, x *cluster, node int) (map[string]bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
 	defer cancel()
 	stored := make(map[string]bool)
 	return stored, pollUntil(ctx, "a list of the keys", func() bool {

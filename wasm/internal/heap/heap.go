@@ -11,8 +11,8 @@ const (
 	// gcTriggerBytes is the heap growth that triggers a collection. For a large heap, the threshold
 	// is a quarter of the live size instead.
 	gcTriggerBytes = 2 << 20
-	// pollsPerSizeCheck is the number of calls to Poll between two checks of the heap size.
-	pollsPerSizeCheck = 16
+	// pollsPerHeapSizeCheck is the number of calls to Poll between two checks of the heap size.
+	pollsPerHeapSizeCheck = 16
 )
 
 var (
@@ -28,7 +28,7 @@ func allocatedBytes() uint64 {
 
 // Poll occasionally checks the heap's size, and collects garbage if it has grown enough.
 func Poll() {
-	if pollCount++; pollCount%pollsPerSizeCheck == 0 {
+	if pollCount++; pollCount%pollsPerHeapSizeCheck == 0 {
 		Exceeds(1 << 32)
 	}
 }

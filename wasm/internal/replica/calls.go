@@ -130,8 +130,8 @@ func replicaMarkDurable(id uint32, lsn float64) unsafe.Pointer {
 	})
 }
 
-// returnNumberOrRefusal sets the result to number, which is a slot or a read round, if the replica
-// accepted the request. Otherwise the result is the reason for the refusal, as text.
+// returnNumberOrRefusal sets the result to number, which is a slot or a read round, if the
+// replica accepted the request. Otherwise the result is the reason for the refusal, as text.
 func returnNumberOrRefusal[N ~uint64](number N, refusal paxos.Refusal) {
 	if refusal == paxos.Taken {
 		addReturnValue(nil, uint64(number))
@@ -198,8 +198,8 @@ func replicaStatus(id uint32) unsafe.Pointer {
 }
 
 // replicaBuildCatchUp builds a catch-up message for a peer. The input is consecutive chosen
-// entries, encoded as in resultChosenEntry and concatenated. The result is one message with as many
-// of them as fit in a batch.
+// entries, encoded as in resultKindChosenEntry and concatenated. The result is one message with as
+// many of them as fit in a batch.
 //
 //go:wasmexport replicaSupply
 func replicaBuildCatchUp(id, n, to, incarnation uint32, first float64) unsafe.Pointer {

@@ -26,17 +26,17 @@ type resultItemKind uint32
 
 // The comment on each kind lists its numbers and then, after a semicolon, its data.
 const (
-	resultReturnValue resultItemKind = iota // as documented at each call
-	resultSendMessage                       // destination; the cluster ID, then the message
-	resultWriteRecord                       // LSN, last slot; the record
+	resultKindReturnValue   resultItemKind = iota // as documented at each call
+	resultKindMessageToSend                       // destination; the cluster ID, then the message
+	resultKindRecordToWrite                       // LSN, last slot; the record
 
-	resultChosenEntry     // slot, is a command, client, seq, data length; a Chosen record
-	resultProposalOutcome // slot, outcome, client, seq
-	resultReadOutcome     // round, is confirmed
-	resultCatchUpRequest  // destination, incarnation, first slot, last slot
-	resultNextTickTime    // the time of the next tick in milliseconds, the settled era
-	resultError           // ; why the call was refused
-	resultPanic           // ; why the replica has stopped
+	resultKindChosenEntry     // slot, is a command, client, seq, data length; a Chosen record
+	resultKindProposalOutcome // slot, outcome, client, seq
+	resultKindReadOutcome     // round, is confirmed
+	resultKindCatchUpRequest  // destination, incarnation, first slot, last slot
+	resultKindNextTickTime    // the time of the next tick in milliseconds, the settled era
+	resultKindError           // ; why the call was refused
+	resultKindPanic           // ; why the replica has stopped
 )
 
 // scratchBuffer is a scratch buffer for the data of the item being built.
@@ -53,9 +53,9 @@ func addResultItem(kind resultItemKind, data []byte, numbers ...uint64) {
 	resultBuffer = append(b, data...)
 }
 
-// addReturnValue adds an resultReturnValue to the result.
+// addReturnValue adds a resultKindReturnValue to the result.
 func addReturnValue(data []byte, numbers ...uint64) {
-	addResultItem(resultReturnValue, data, numbers...)
+	addResultItem(resultKindReturnValue, data, numbers...)
 }
 
 // setErrorResult replaces all items of the result with one that reports a failure.
@@ -78,12 +78,12 @@ func lastSlotInRecord(rec *paxos.Record) uint64 { return uint64(max(rec.Span.Hi,
 func (r *replica) addMessageToResult(m *paxos.Message) {
 	cluster := r.Cluster()
 	scratchBuffer = paxos.AppendMessage(append(scratchBuffer[:0], cluster[:]...), m)
-	addResultItem(resultSendMessage, scratchBuffer, uint64(m.To))
+	addResultItem(resultKindMessageToSend, scratchBuffer, uint64(m.To))
 }
 
 func addRecordToResult(rec *paxos.Record) {
 	scratchBuffer = paxos.AppendRecord(scratchBuffer[:0], rec)
-	addResultItem(resultWriteRecord, scratchBuffer, uint64(rec.LSN), lastSlotInRecord(rec))
+	addResultItem(resultKindRecordToWrite, scratchBuffer, uint64(rec.LSN), lastSlotInRecord(rec))
 }
 
 // replicaDrainOutput stores all of the replica's pending output in the result. It marks chosen
@@ -101,7 +101,7 @@ func replicaDrainOutput(id uint32) unsafe.Pointer {
 			if !out.More {
 				// Round up, because an early tick would do nothing and be due again immediately.
 				wakeAt := (uint64(out.WakeAt) + nanosPerMilli - 1) / nanosPerMilli
-				addResultItem(resultNextTickTime, nil, wakeAt, uint64(out.Settled))
+				addResultItem(resultKindNextTickTime, nil, wakeAt, uint64(out.Settled))
 				return nil
 			}
 		}
@@ -119,7 +119,7 @@ func (r *replica) addOutputToResult(out *paxos.Output) {
 		slot := out.First + paxos.Slot(i)
 		scratchBuffer = paxos.AppendRecord(scratchBuffer[:0], &paxos.Record{Kind: paxos.Chosen,
 			Span: paxos.Span{Lo: slot, Hi: slot + 1}, Entries: out.Chosen[i : i+1]})
-		addResultItem(resultChosenEntry, scratchBuffer, uint64(slot),
+		addResultItem(resultKindChosenEntry, scratchBuffer, uint64(slot),
 			boolToNumber(e.Kind == paxos.Value), e.Client, e.Seq, uint64(len(e.Data)))
 	}
 	for _, f := range out.Fates {
@@ -127,16 +127,16 @@ func (r *replica) addOutputToResult(out *paxos.Output) {
 			// Clear these fields, so that a reconfiguration is not mistaken for a client's command.
 			f.Client, f.Seq = 0, 0
 		}
-		addResultItem(resultProposalOutcome, nil, uint64(f.Slot), uint64(f.Outcome), f.Client,
+		addResultItem(resultKindProposalOutcome, nil, uint64(f.Slot), uint64(f.Outcome), f.Client,
 			f.Seq)
 	}
 	for _, r := range out.Reads {
-		addResultItem(resultReadOutcome, nil, r.Round, boolToNumber(r.Refusal == paxos.Taken))
+		addResultItem(resultKindReadOutcome, nil, r.Round, boolToNumber(r.Refusal == paxos.Taken))
 	}
 	// Supply.Snapshot can be ignored. It warns that the stored log may hold entries that were not
 	// chosen (scenario B-34), but the npm package sends a lagging peer only chosen entries.
 	for _, s := range out.Supply {
-		addResultItem(resultCatchUpRequest, nil, uint64(s.To), uint64(s.Life), uint64(s.Span.Lo),
-			uint64(s.Span.Hi-1))
+		addResultItem(resultKindCatchUpRequest, nil, uint64(s.To), uint64(s.Life),
+			uint64(s.Span.Lo), uint64(s.Span.Hi-1))
 	}
 }

@@ -19,18 +19,18 @@ import (
 
 type replica struct {
 	paxos.Replica
-	decodedEntries []paxos.Entry // holds the entries of the message or record being decoded
-	windowSlots    paxos.Slot
-	nextTrimSlot   paxos.Slot // the chosen prefix at which the next trim is due
+	decodedEntries     []paxos.Entry // holds the entries of the message or record being decoded
+	windowSlots        paxos.Slot
+	nextBufferTrimSlot paxos.Slot // the chosen prefix at which the next trim is due
 }
 
 // trimBuffers releases payload buffers, which even small commands would in time grow to 2 MiB. It
 // does so only once per window of slots, because a slot keeps its released buffer alive until it is
 // reused.
 func (r *replica) trimBuffers() {
-	if r.Prefix() >= r.nextTrimSlot {
+	if r.Prefix() >= r.nextBufferTrimSlot {
 		r.Trim()
-		r.nextTrimSlot = r.Prefix() + r.windowSlots
+		r.nextBufferTrimSlot = r.Prefix() + r.windowSlots
 	}
 }
 
@@ -62,13 +62,13 @@ func withReplica(id uint32, work func(r *replica) error) (address unsafe.Pointer
 	defer func() {
 		if cause := recover(); cause != nil {
 			replicaClose(id)
-			setErrorResult(resultPanic, panicText(cause))
+			setErrorResult(resultKindPanic, panicText(cause))
 		}
 		binary.LittleEndian.PutUint32(resultBuffer, uint32(len(resultBuffer)))
 		address = unsafe.Pointer(&resultBuffer[0])
 	}()
 	if err := work(replicasByID[id]); err != nil {
-		setErrorResult(resultError, err.Error())
+		setErrorResult(resultKindError, err.Error())
 	}
 	return
 }

@@ -179,7 +179,7 @@ func rounds(t *testing.T, m *wasmModule) (n int) {
 	return n
 }
 
-func TestCodeWithOtherProgramCounterUsesIsNotRewritten(t *testing.T) {
+func TestJumpRewritingSkipsFunctionsThatReadTheProgramCounter(t *testing.T) {
 	frame := func(place ...byte) []instruction {
 		b := []byte{0, opLoop, 0x40, opBlock, 0x40, opBlock, 0x40, opLocalGet, 0,
 			opBranchTable, 1, 0, 1, opEnd, opI32Const, 1, opLocalSet, 0, opBranch, 1, opEnd}

@@ -140,9 +140,9 @@ func TestInvalidWasmModuleIsRefused(t *testing.T) {
 	}
 }
 
-func TestSparseDataStaysWithinTheLimitOnSegments(t *testing.T) {
-	const stride = 2 * linkerSegmentGapBytes
-	m := &wasmModule{segmentGapBytes: linkerSegmentGapBytes,
+func TestSparseMemoryIsEncodedWithinTheWasmDataSegmentLimit(t *testing.T) {
+	const stride = 2 * linkerSegmentSplitZeros
+	m := &wasmModule{zerosToSplitSegment: linkerSegmentSplitZeros,
 		initialMemory: make([]byte, stride*(maxDataSegments+10))}
 	for at := 0; at < len(m.initialMemory); at += stride {
 		m.initialMemory[at] = 1

@@ -12,9 +12,9 @@ const (
 	dataSectionID = 11
 )
 
-// linkerSegmentGapBytes is the number of consecutive zero bytes at which the Go linker starts a new
-// data segment.
-const linkerSegmentGapBytes = 10
+// linkerSegmentSplitZeros is the number of consecutive zero bytes at which the Go linker starts a
+// new data segment.
+const linkerSegmentSplitZeros = 10
 
 // maxInitialMemoryBytes is the maximum size, in bytes, of a module's initial memory contents.
 const maxInitialMemoryBytes = 64 << 20
@@ -23,11 +23,11 @@ var errBadModule = errors.New("not a WebAssembly module produced by the Go linke
 
 // wasmModule is a decoded WebAssembly module, which the passes modify in place.
 type wasmModule struct {
-	sections        [dataSectionID + 1][]byte // by section ID; custom sections are dropped
-	funcBodies      [][]byte                  // the function bodies
-	initialMemory   []byte                    // the initial memory contents, from address 0
-	segmentGapBytes int                       // a run of this many zeros ends a data segment
-	goRelease       string                    // the Go release that built the module
+	sections            [dataSectionID + 1][]byte // by section ID; custom sections are dropped
+	funcBodies          [][]byte                  // the function bodies
+	initialMemory       []byte                    // the initial memory contents, from address 0
+	zerosToSplitSegment int                       // a run of this many zeros ends a data segment
+	goRelease           string                    // the Go release that built the module
 }
 
 // decodeModule decodes a module. A module starts with 8 bytes of magic number and version, followed
@@ -36,7 +36,7 @@ func decodeModule(b []byte) (*wasmModule, error) {
 	if len(b) < 8 || string(b[:4]) != "\x00asm" {
 		return nil, errBadModule
 	}
-	m := &wasmModule{segmentGapBytes: linkerSegmentGapBytes}
+	m := &wasmModule{zerosToSplitSegment: linkerSegmentSplitZeros}
 	r := wasmReader{unread: b[8:]}
 	for len(r.unread) > 0 {
 		id, content := int(r.readBytes(1)[0]), r.readBytes(r.readLEB128())
@@ -99,7 +99,7 @@ func (m *wasmModule) encode() []byte {
 const maxDataSegments = 100_000
 
 // encodeDataSection encodes the data section. It starts a new segment after each run of at least
-// m.segmentGapBytes zeros, except that the last possible segment takes all the remaining data.
+// m.zerosToSplitSegment zeros, except that the last possible segment takes all the remaining data.
 func (m *wasmModule) encodeDataSection() []byte {
 	var segments []byte
 	count := uint64(0)
@@ -109,7 +109,7 @@ func (m *wasmModule) encodeDataSection() []byte {
 		}
 		last, final := at, count == maxDataSegments-1
 		for next := at; next < len(m.initialMemory) &&
-			(final || next-last <= m.segmentGapBytes); next++ {
+			(final || next-last <= m.zerosToSplitSegment); next++ {
 			if m.initialMemory[next] != 0 {
 				last = next
 			}

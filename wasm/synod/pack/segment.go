@@ -4,6 +4,6 @@ package main
 // shrinks the download, because the zeros between segments compress to almost nothing, whereas
 // segment headers do not.
 func mergeDataSegments(m *wasmModule) error {
-	m.segmentGapBytes = len(m.initialMemory)
+	m.zerosToSplitSegment = len(m.initialMemory)
 	return nil
 }

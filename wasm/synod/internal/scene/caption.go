@@ -214,7 +214,7 @@ func (t *Timeline) describeIdleCluster(s *clusterState, id trace.Node) (sentence
 		return t.nodeName(id) + " is the leader.", detail
 	}
 	r := &t.trace.Records[s.lastChosenRecord]
-	entry := t.entryNameWithSlot(t.withChosenBallot(s, entryOfRecord(r)))
+	entry := t.entryNameWithSlot(t.entryWithWinningBallot(s, entryOfRecord(r)))
 	return "A majority has accepted " + entry + ", so it is chosen.", detail
 }
 

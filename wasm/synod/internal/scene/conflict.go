@@ -44,16 +44,17 @@ func (t *Timeline) describeRecord(i int) (headline, text string) {
 		}
 		return t.shortValueText(r.Value), server + " confirmed " + t.requestText(r.Value) + "."
 	}
-	headline = "slot " + strconv.FormatInt(slotOf(r), 10) + ": " + t.shortValueText(r.Value)
+	headline = "slot " + strconv.FormatInt(slotOfRecord(r), 10) + ": " + t.shortValueText(r.Value)
 	if r.Kind == trace.Accept {
-		return headline, t.joinNodeNames(t.votersAsOfAccept(i)) + " chose " +
+		return headline, t.joinNodeNames(t.sameVoteAcceptorsSoFar(i)) + " chose " +
 			t.requestText(r.Value) + ", in ballot " + ballotText(r.Ballot) + "."
 	}
 	return headline, t.nodeName(r.Node) + " learned that " + t.requestText(r.Value) + " was chosen."
 }
 
-// votersAsOfAccept returns the nodes that had cast the same vote as the Accept record i by then.
-func (t *Timeline) votersAsOfAccept(i int) (voters check.Set) {
+// sameVoteAcceptorsSoFar returns the nodes that had cast the same vote as the Accept record i by
+// then.
+func (t *Timeline) sameVoteAcceptorsSoFar(i int) (voters check.Set) {
 	vote := &t.trace.Records[i]
 	for k := range i + 1 {
 		if r := &t.trace.Records[k]; r.Kind == trace.Accept && r.Slot == vote.Slot &&

@@ -9,9 +9,9 @@ import (
 
 // spaceTimeDiagram lists the records that the space-time diagram under the cluster draws.
 type spaceTimeDiagram struct {
-	visibleNodes  check.Set      // the nodes that were visible at any time
-	arrows        []messageArrow // in the order sent, excluding heartbeats
-	markedRecords []int32        // the records of crashes, restarts, new leaders and chosen values
+	visibleNodes       check.Set      // the nodes that were visible at any time
+	arrows             []messageArrow // in the order sent, excluding heartbeats
+	eventMarkerRecords []int32        // crashes, restarts, new leaders and chosen values
 }
 
 // messageArrow is a message in the history, given as the indexes of its records.
@@ -40,10 +40,10 @@ func (t *Timeline) addToDiagram(s *clusterState, r *trace.Record) {
 			h.arrows[i].endRecord = int32(s.nextRecord)
 		}
 	case trace.Crash, trace.Restart, trace.Lead:
-		h.markedRecords = append(h.markedRecords, int32(s.nextRecord))
+		h.eventMarkerRecords = append(h.eventMarkerRecords, int32(s.nextRecord))
 	case trace.Chosen:
-		if slotOf(r) >= s.chosenSlotEnd {
-			h.markedRecords = append(h.markedRecords, int32(s.nextRecord))
+		if slotOfRecord(r) >= s.chosenSlotEnd {
+			h.eventMarkerRecords = append(h.eventMarkerRecords, int32(s.nextRecord))
 		}
 	}
 }
@@ -69,7 +69,7 @@ func (t *Timeline) writeDiagramJSON(w *jsonWriter, from, to int64) {
 	w.Close(']')
 
 	w.Open("marks", '[')
-	for _, i := range h.markedRecords {
+	for _, i := range h.eventMarkerRecords {
 		// A crash before the visible time range still determines how the lifeline is drawn.
 		r := &records[i]
 		if r.At < to && (r.At >= from || r.Kind == trace.Crash || r.Kind == trace.Restart) {
@@ -91,7 +91,7 @@ func (t *Timeline) writeMessageArrowJSON(w *jsonWriter, a messageArrow) {
 		if end.Kind == trace.Lose {
 			w.boolIfTrue("lost", true)
 			position = min(max(perMilleScale*(end.At-r.At)/t.messageDelay(r.Message),
-				linkCutPerMille), perMilleScale)
+				cutLinkStopPosition), perMilleScale)
 		}
 		ends = max(end.At, r.At+t.messageDelay(r.Message)*position/perMilleScale)
 	} else if now := t.trace.Records[len(t.trace.Records)-1].At; now > ends {
@@ -109,7 +109,7 @@ func (t *Timeline) writeEventMarkerJSON(w *jsonWriter, r *trace.Record) {
 	w.millis("at", r.At)
 	owner := r.Node
 	if r.Kind == trace.Chosen {
-		c := t.withChosenBallot(&t.newestState, entryOfRecord(r))
+		c := t.entryWithWinningBallot(&t.newestState, entryOfRecord(r))
 		if owner = c.proposer; t.kindOfEntry(c) != entryKindNoOp {
 			w.String("label", t.entryLabel(c))
 		}

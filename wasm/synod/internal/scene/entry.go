@@ -117,7 +117,7 @@ func (t *Timeline) firstEntryInMessage(s *clusterState, r *trace.Record) logEntr
 	case kind == "chosen":
 		c.chosen = true
 	}
-	return t.withChosenBallot(s, c)
+	return t.entryWithWinningBallot(s, c)
 }
 
 // pendingReconfig returns a running node that is pursuing a change of members, and the members that

@@ -69,7 +69,7 @@ func (t *Timeline) indexRecord(s *clusterState, r *trace.Record) {
 	switch r.Kind {
 	case trace.Accept:
 		t.hasVotes = true
-		v := vote{proposal{slotOf(r), r.Ballot}, r.Value}
+		v := vote{proposal{slotOfRecord(r), r.Ballot}, r.Value}
 		t.votersByVote[v] = t.votersByVote[v].With(r.Node)
 		// The checks mark the vote that completes a quorum, whatever the protocol's quorums are.
 		if string(t.trace.Names.Bytes(r.Note)) == "chosen" {
@@ -79,7 +79,7 @@ func (t *Timeline) indexRecord(s *clusterState, r *trace.Record) {
 		}
 		t.recordEntryLabel(s, r)
 	case trace.Chosen:
-		t.recordChosen(s, r)
+		t.indexChosenRecord(s, r)
 		t.recordEntryLabel(s, r)
 	case trace.Execute:
 		t.recordEntryLabel(s, r)
@@ -144,9 +144,10 @@ func (t *Timeline) ballotOwnerOfRecord(r *trace.Record) trace.Node {
 	return t.ballotOwner(r.Ballot)
 }
 
-// recordChosen handles a node's report that a slot is chosen. It matters if the checks have seen no
-// quorum, either because the nodes are real or because the node has counted the wrong votes.
-func (t *Timeline) recordChosen(s *clusterState, r *trace.Record) {
+// indexChosenRecord handles a node's report that a slot is chosen. It matters if the checks have
+// seen no quorum, either because the nodes are real or because the node has counted the wrong
+// votes.
+func (t *Timeline) indexChosenRecord(s *clusterState, r *trace.Record) {
 	if r.Slot <= 0 {
 		return
 	}

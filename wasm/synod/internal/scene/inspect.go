@@ -77,16 +77,16 @@ type recoveredLog struct {
 
 // nodeObservations holds everything that the nodes have reported.
 type nodeObservations struct {
-	statusSamples         [trace.MaxNodes][]nodeStatusSample
-	recoveredLogs         map[int]recoveredLog // by Restart record
-	proposedReconfigs     map[proposal]proposedReconfig
-	reconfigsByBaseConfig map[int64][]proposal // by base: the changes that would replace it
-	reconfigMentions      map[reconfigMention]logEntry
-	textsWithReconfigs    map[int]trace.Value // by element of Changes: its text, if it has mentions
-	leaseDuration         int64
-	logServers            check.Set
-	paxosReplicas         check.Set
-	singleDecreeNodes     check.Set
+	statusSamples           [trace.MaxNodes][]nodeStatusSample
+	recoveredLogs           map[int]recoveredLog // by Restart record
+	proposedReconfigs       map[proposal]proposedReconfig
+	reconfigsByBaseConfig   map[int64][]proposal // by base: the changes that would replace it
+	reconfigsByTextPosition map[reconfigTextPosition]logEntry
+	stateTextsWithReconfigs map[int]trace.Value // by index in the trace's Changes
+	leaseDuration           int64
+	logServers              check.Set
+	paxosReplicas           check.Set
+	singleDecreeNodes       check.Set
 }
 
 // proposal identifies the entry that a ballot proposed in a slot.
@@ -97,8 +97,8 @@ type proposedReconfig struct {
 	members    check.Set
 }
 
-// installStatusHook makes w report the state of each node after each of its events.
-func (t *Timeline) installStatusHook(w *sim.World) {
+// installNodeStatusHook makes w report the state of each node after each of its events.
+func (t *Timeline) installNodeStatusHook(w *sim.World) {
 	seen, seenChanges := len(t.trace.Records), len(t.trace.Changes)
 	noteChange := t.recordProposedReconfig // allocated once, rather than for each event
 	w.Hooks.Handled = func(n trace.Node, p sim.Process, d *sim.Disk) {
@@ -117,7 +117,7 @@ func (t *Timeline) installStatusHook(w *sim.World) {
 		if server, ok := p.(reconfigurableReplica); ok {
 			server.TakeConfigurations(noteChange)
 			if len(t.trace.Changes) > 0 { // Play has no state table
-				t.recordReconfigMentions(server, seenChanges)
+				t.indexReconfigsInStateText(server, seenChanges)
 			}
 		}
 		seen, seenChanges = len(t.trace.Records), len(t.trace.Changes)

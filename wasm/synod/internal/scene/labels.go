@@ -6,10 +6,10 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// originalCommandText returns a command as its client wrote it, such as put(x,1). It strips the
+// clientCommandText returns a command as its client wrote it, such as put(x,1). It strips the
 // client's name and the number that the trace adds to make a repeated command unique, as in
 // C1:put(x,1)#7.
-func (t *Timeline) originalCommandText(v trace.Value) string {
+func (t *Timeline) clientCommandText(v trace.Value) string {
 	text := t.trace.Names.Text(v)
 	for _, name := range t.trace.Nodes {
 		if rest, ok := strings.CutPrefix(text, name+":"); ok {
@@ -22,7 +22,7 @@ func (t *Timeline) originalCommandText(v trace.Value) string {
 
 // commandArguments returns the arguments of a command, if it has that name.
 func (t *Timeline) commandArguments(v trace.Value, name string) (string, bool) {
-	rest, ok := strings.CutPrefix(t.originalCommandText(v), name+"(")
+	rest, ok := strings.CutPrefix(t.clientCommandText(v), name+"(")
 	return strings.TrimSuffix(rest, ")"), ok
 }
 
@@ -39,7 +39,7 @@ func (t *Timeline) shortValueText(v trace.Value) string {
 	if args, ok := t.commandArguments(v, "put"); ok {
 		return strings.Replace(args, ",", "=", 1)
 	}
-	return t.originalCommandText(v)
+	return t.clientCommandText(v)
 }
 
 // commandText returns a command as a request: "write x=1" or "read x".
@@ -50,7 +50,7 @@ func (t *Timeline) commandText(v trace.Value) string {
 	if _, ok := t.commandArguments(v, "put"); ok {
 		return "write " + t.shortValueText(v)
 	}
-	return t.originalCommandText(v)
+	return t.clientCommandText(v)
 }
 
 // replyText returns the answer that a record carries.

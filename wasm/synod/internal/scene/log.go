@@ -20,7 +20,7 @@ type logEntry struct {
 
 // entryOfRecord returns the entry that a record is about.
 func entryOfRecord(r *trace.Record) logEntry {
-	return logEntry{slot: slotOf(r), ballot: r.Ballot, value: r.Value, proposer: trace.NoNode,
+	return logEntry{slot: slotOfRecord(r), ballot: r.Ballot, value: r.Value, proposer: trace.NoNode,
 		chosen: r.Kind == trace.Chosen || r.Kind == trace.Execute}
 }
 
@@ -51,9 +51,9 @@ func (n *nodeState) firstUnchosen() *logEntry {
 	return nil
 }
 
-// withChosenBallot returns c with the ballot that chose it, if it is chosen. The node's own vote
-// does not show that ballot, because a ballot that failed may have proposed the same value.
-func (t *Timeline) withChosenBallot(s *clusterState, c logEntry) logEntry {
+// entryWithWinningBallot returns c with the ballot that chose it, if it is chosen. The node's own
+// vote does not show that ballot, because a ballot that failed may have proposed the same value.
+func (t *Timeline) entryWithWinningBallot(s *clusterState, c logEntry) logEntry {
 	if !c.chosen {
 		return c
 	}
@@ -68,13 +68,13 @@ func (t *Timeline) withChosenBallot(s *clusterState, c logEntry) logEntry {
 func (t *Timeline) applyAccept(s *clusterState, r *trace.Record) {
 	n, c := &s.nodes[r.Node], entryOfRecord(r)
 	c.proposer, c.votes = t.ballotOwnerOfRecord(r), check.SetOf(r.Node)
-	n.followBallot(r.Ballot, c.proposer, r.At)
+	n.adoptBallot(r.Ballot, c.proposer, r.At)
 	t.storeEntry(s, n, c)
 	// Below the highest slot that a promise reported, a leader proposes only reported values and
 	// no-ops. Announce the first such value.
-	if n.role == roleLeader && r.Ballot == n.ballot && c.slot < n.logEndInPromises &&
+	if n.role == roleLeader && r.Ballot == n.ballot && c.slot < n.reproposalEndSlot &&
 		t.kindOfEntry(c) != entryKindNoOp {
-		n.logEndInPromises = 0
+		n.reproposalEndSlot = 0
 		s.caption = captionEvent{recordIndex: s.nextRecord - 1, topic: captionReproposedEntry,
 			entry: c}
 	}
@@ -91,7 +91,7 @@ func (t *Timeline) storeEntry(s *clusterState, n *nodeState, c logEntry) {
 		return
 	}
 	// The trace has one name for no-ops and changes of members, so compare the members too.
-	if now := t.withChosenBallot(s, c); old.value != 0 && !old.chosen && c.value != 0 &&
+	if now := t.entryWithWinningBallot(s, c); old.value != 0 && !old.chosen && c.value != 0 &&
 		(old.value != c.value || t.membersInEntry(*old) != t.membersInEntry(now)) {
 		s.caption = captionEvent{recordIndex: s.nextRecord - 1, topic: captionReplacedEntry,
 			entry: now, replacedEntry: *old}
@@ -132,7 +132,7 @@ func (t *Timeline) writeNodeLogJSON(w *jsonWriter, s *clusterState, n *nodeState
 	w.Open("log", '[')
 	for slot := n.firstShownSlot(); slot < n.logEnd; slot++ {
 		if c := n.entryAt(slot); c.value != 0 || c.chosen {
-			t.writeLogEntryJSON(w, s, t.withChosenBallot(s, *c))
+			t.writeLogEntryJSON(w, s, t.entryWithWinningBallot(s, *c))
 		}
 	}
 	// Without slots, the order in which a server executed the commands takes the place of a log.

@@ -29,8 +29,8 @@ const (
 
 // Positions on a link, in thousandths.
 const (
-	perMilleScale   = 1000
-	linkCutPerMille = 420 // where a message stops on a link that is cut
+	perMilleScale       = 1000
+	cutLinkStopPosition = 420 // where a message stops on a link that is cut
 )
 
 func (t *Timeline) applySend(s *clusterState, r *trace.Record) {
@@ -86,7 +86,7 @@ func (t *Timeline) applyDeliver(s *clusterState, r *trace.Record) {
 	follows := t.realCluster || t.logServers.Has(r.To)
 	if follows && f.fromLeader && r.Ballot != trace.NoNumber &&
 		ballotSortKey(r.Ballot) >= ballotSortKey(n.ballot) {
-		n.followBallot(r.Ballot, t.ballotOwnerOfRecord(r), r.At)
+		n.adoptBallot(r.Ballot, t.ballotOwnerOfRecord(r), r.At)
 	}
 	if r.Ballot == n.ballot {
 		n.countVote(t.messageKind(r), r, f.senderLogEnd)
@@ -102,7 +102,7 @@ func (t *Timeline) applyDeliver(s *clusterState, r *trace.Record) {
 func (n *nodeState) countVote(kind string, r *trace.Record, top int64) {
 	switch {
 	case kind == "promise" && n.role == roleCandidate:
-		n.promises, n.logEndInPromises = n.promises.With(r.From), max(n.logEndInPromises, top)
+		n.promises, n.reproposalEndSlot = n.promises.With(r.From), max(n.reproposalEndSlot, top)
 	case kind == "accepted":
 		for i := range n.recentEntries {
 			if c := &n.recentEntries[i]; c.slot < top && c.slot >= r.Slot && !c.chosen {
@@ -122,7 +122,7 @@ func (t *Timeline) applyMessageLoss(s *clusterState, r *trace.Record) {
 		r.At == t.trace.Records[f.sendRecord].At {
 		// In the trace, the message is lost as soon as it is sent. The picture lets it travel as
 		// far as the cut, to show why it was lost.
-		f.lostAt += t.messageDelay(r.Message) * linkCutPerMille / perMilleScale
+		f.lostAt += t.messageDelay(r.Message) * cutLinkStopPosition / perMilleScale
 	} else if r.Line != 0 {
 		s.setCaption()
 	}

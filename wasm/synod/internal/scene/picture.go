@@ -16,8 +16,8 @@ const (
 // fields as its type Snapshot.
 func (t *Timeline) AppendPicture(dst []byte, position int, reports []Report) []byte {
 	reports = reports[:min(len(reports), len(t.trace.Nodes))]
-	t.startWithReportedLeader(reports)
-	s, w := t.withStatusReports(t.seekRecord(position), reports), newJSONWriter(dst)
+	t.inferInitialLeader(reports)
+	s, w := t.stateWithNodeReports(t.seekRecord(position), reports), newJSONWriter(dst)
 	w.Open("", '{')
 	t.writeClusterJSON(w, s)
 	longest := t.longestEntryLabel

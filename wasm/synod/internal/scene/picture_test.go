@@ -74,7 +74,7 @@ func TestUnchosenMembershipChangeKeepsItsLabelWhenAnotherWins(t *testing.T) {
 	require.Equal(t, "−S5", f.Nodes[0].Log[1].Label)
 }
 
-func TestCaptionSaysAValueWasFoundOnlyIfAPromiseReportedIt(t *testing.T) {
+func TestCaptionAnnouncesAReproposalOnlyIfAPromiseCarriedAValue(t *testing.T) {
 	const write = "at 5s App sends put(y,5) to S1\n"
 	require.Contains(t, watch(t, cluster+write+"at 5800ms crash S1\n").captions(25_000),
 		"found y=5 in a promise and must finish it.")
@@ -99,7 +99,7 @@ func TestLeaseRunsOutByEachNodesOwnClock(t *testing.T) {
 	require.Equal(t, 20_000+4100/100, f.Nodes[0].Clock.Now)
 }
 
-func TestConflictingQuorumsAndDisksAreListed(t *testing.T) {
+func TestFrameShowsBothQuorumsAndTheWipedDiskWhenTwoValuesAreChosen(t *testing.T) {
 	f := ending(t, `protocol textbook wiped=votes
 proposers P Q
 acceptors A B C

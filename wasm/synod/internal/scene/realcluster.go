@@ -48,9 +48,9 @@ func (t *Timeline) applyRealClusterRecord(s *clusterState, r *trace.Record) {
 	}
 }
 
-// startWithReportedLeader lets the trace begin with the reported leader, if it contains no
+// inferInitialLeader lets the trace begin with the reported leader, if it contains no
 // election.
-func (t *Timeline) startWithReportedLeader(reports []Report) {
+func (t *Timeline) inferInitialLeader(reports []Report) {
 	t.readNewRecords()
 	if t.hasElection || t.checkpoints[0].leader() != trace.NoNode {
 		return
@@ -74,8 +74,8 @@ func (s *clusterState) setLeader(id trace.Node) {
 	s.nodes[id].role = roleLeader
 }
 
-// withStatusReports returns a copy of s that agrees with the reports.
-func (t *Timeline) withStatusReports(s *clusterState, reports []Report) *clusterState {
+// stateWithNodeReports returns a copy of s that agrees with the reports.
+func (t *Timeline) stateWithNodeReports(s *clusterState, reports []Report) *clusterState {
 	c := s.clone()
 	for id, report := range reports {
 		n := &c.nodes[id]
@@ -104,6 +104,6 @@ func (t *Timeline) writeNotableEventJSON(w *jsonWriter, s *clusterState) {
 	w.String("kind", kind)
 	w.nodeIfPresent("node", r.Node)
 	w.String("entry", t.entryName(entryOfRecord(r)))
-	w.Int("slot", slotOf(r))
+	w.Int("slot", slotOfRecord(r))
 	w.Close('}')
 }

@@ -10,18 +10,18 @@ import (
 // noOpText is the trace's name for a no-op. A replica gives a change of members the same name.
 const noOpText = "no-op"
 
-// reconfigMention identifies the nth noOpText in an element of the trace's Changes.
-type reconfigMention struct{ stateChangeIndex, occurrence int }
+// reconfigTextPosition identifies the nth noOpText in an element of the trace's Changes.
+type reconfigTextPosition struct{ stateChangeIndex, occurrence int }
 
-// recordReconfigMentions finds the changes of members in the table cells that a replica has just
+// indexReconfigsInStateText finds the changes of members in the table cells that a replica has just
 // changed. Those cells begin at index `first` of the trace's Changes.
-func (t *Timeline) recordReconfigMentions(server reconfigurableReplica, first int) {
+func (t *Timeline) indexReconfigsInStateText(server reconfigurableReplica, first int) {
 	server.TakeMentions(func(text trace.Value, nth int, slot, ballot int64, chosen bool) {
 		for i := first; i < len(t.trace.Changes); i++ {
 			if t.trace.Changes[i].Cell == trace.ValueCell(text) {
-				t.reconfigMentions[reconfigMention{i, nth}] = logEntry{slot: slot, ballot: ballot,
-					chosen: chosen}
-				t.textsWithReconfigs[i] = text
+				t.reconfigsByTextPosition[reconfigTextPosition{i, nth}] = logEntry{
+					slot: slot, ballot: ballot, chosen: chosen}
+				t.stateTextsWithReconfigs[i] = text
 			}
 		}
 	})
@@ -41,7 +41,7 @@ func (t *Timeline) Renamed() *trace.Log {
 	noOp := names.Of(noOpText)
 	nameOf := func(c logEntry) string {
 		c.value = noOp
-		if c = t.withChosenBallot(&t.newestState, c); t.membersInEntry(c) == 0 {
+		if c = t.entryWithWinningBallot(&t.newestState, c); t.membersInEntry(c) == 0 {
 			return noOpText
 		}
 		if label := t.reconfigLabels[reconfigEntry{c.slot, t.membersInEntry(c)}]; label != "" {
@@ -60,12 +60,12 @@ func (t *Timeline) Renamed() *trace.Log {
 		}
 	}
 	for i := range shown.Changes {
-		if t.textsWithReconfigs[i] == 0 {
+		if t.stateTextsWithReconfigs[i] == 0 {
 			continue
 		}
-		parts := strings.Split(names.Text(t.textsWithReconfigs[i]), noOpText)
+		parts := strings.Split(names.Text(t.stateTextsWithReconfigs[i]), noOpText)
 		for nth := range len(parts) - 1 {
-			parts[nth] += nameOf(t.reconfigMentions[reconfigMention{i, nth}])
+			parts[nth] += nameOf(t.reconfigsByTextPosition[reconfigTextPosition{i, nth}])
 		}
 		shown.Changes[i].Cell = trace.ValueCell(names.Of(strings.Join(parts, "")))
 	}

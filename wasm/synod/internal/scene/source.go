@@ -31,16 +31,16 @@ func OfSteps(r *scenario.Run) *Timeline {
 	c := Config{heartbeatKinds: r.Beats()}
 	for _, role := range h.Roles {
 		for _, name := range role.Nodes {
-			c.assignRole(trace.Node(slices.Index(h.Nodes, name)), role.Name)
+			c.setNodeRole(trace.Node(slices.Index(h.Nodes, name)), role.Name)
 		}
 	}
 	t := newTimeline(r.Log, c)
-	t.installStatusHook(r.World)
+	t.installNodeStatusHook(r.World)
 	return t
 }
 
-// assignRole gives a node one of the roles of a scenario's header.
-func (c *Config) assignRole(n trace.Node, role string) {
+// setNodeRole gives a node one of the roles of a scenario's header.
+func (c *Config) setNodeRole(n trace.Node, role string) {
 	switch role {
 	case "clients":
 		c.Clients = c.Clients.With(n)

@@ -55,7 +55,7 @@ type nodeState struct {
 	ballot                 int64      // the highest that it has promised, accepted or started
 	ballotOwner            trace.Node // the node that started that ballot
 	promises               check.Set  // for a candidate, the nodes that have promised its ballot
-	logEndInPromises       int64      // the highest slot that those promises reported, plus 1
+	reproposalEndSlot      int64      // the highest slot that those promises reported, plus 1
 	ballotForcedByScenario bool       // the scenario, and not a timer, started its last ballot
 	electionTimerStart     int64      // when its election timer last started, on its own clock
 	cutLinks               check.Set  // the nodes that its messages cannot reach
@@ -126,14 +126,14 @@ func (t *Timeline) applyNextRecord(s *clusterState) {
 		t.applyCrashOrRestart(s, r)
 	case trace.Promise:
 		n.diskBlank = false
-		n.followBallot(r.Ballot, t.ballotOwnerOfRecord(r), r.At)
+		n.adoptBallot(r.Ballot, t.ballotOwnerOfRecord(r), r.At)
 	case trace.Accept:
 		n.diskBlank = false
 		t.applyAccept(s, r)
 	case trace.Chosen:
-		if slotOf(r) >= s.chosenSlotEnd {
-			s.chosenSlotEnd = slotOf(r) + 1
-			if t.kindOfEntry(t.withChosenBallot(s, entryOfRecord(r))) != entryKindNoOp {
+		if slotOfRecord(r) >= s.chosenSlotEnd {
+			s.chosenSlotEnd = slotOfRecord(r) + 1
+			if t.kindOfEntry(t.entryWithWinningBallot(s, entryOfRecord(r))) != entryKindNoOp {
 				s.lastChosenRecord = i
 			}
 		}
@@ -144,11 +144,11 @@ func (t *Timeline) applyNextRecord(s *clusterState) {
 		// A replica executes slots in order, so all earlier slots are chosen. The trace omits those
 		// that arrived as no-ops in a snapshot, and those that a busy node left out.
 		if t.realCluster || t.paxosReplicas.Has(r.Node) {
-			t.markChosenUpTo(s, n, slotOf(r))
+			t.markChosenUpTo(s, n, slotOfRecord(r))
 		}
 	case trace.Lead:
 		n.role, n.ballot, n.ballotOwner = roleLeader, r.Ballot, r.Node
-		n.logEndInPromises = max(n.logEndInPromises, n.logEnd) // its own promise counts too
+		n.reproposalEndSlot = max(n.reproposalEndSlot, n.logEnd) // its own promise counts too
 		s.setCaption()
 	case trace.StepDown:
 		// A leader that starts a higher ballot has already become a candidate.
@@ -192,9 +192,9 @@ func (t *Timeline) applyCrashOrRestart(s *clusterState, r *trace.Record) {
 	}
 }
 
-// followBallot records that a node takes part in a ballot. If the node is a candidate with a lower
+// adoptBallot records that a node takes part in a ballot. If the node is a candidate with a lower
 // ballot, it becomes a follower, although the trace does not report that.
-func (n *nodeState) followBallot(ballot int64, owner trace.Node, at int64) {
+func (n *nodeState) adoptBallot(ballot int64, owner trace.Node, at int64) {
 	if ballotSortKey(ballot) > ballotSortKey(n.ballot) && n.role == roleCandidate {
 		n.role = roleFollower
 	}
@@ -217,7 +217,7 @@ func ballotSortKey(ballot int64) int64 {
 func (n *nodeState) campaign(r *trace.Record) {
 	n.role, n.ballot, n.ballotOwner, n.electionTimerStart = roleCandidate, r.Ballot, r.Node,
 		n.clock.localTime(r.At)
-	n.promises, n.logEndInPromises, n.ballotForcedByScenario = check.SetOf(r.Node), 0, r.Line != 0
+	n.promises, n.reproposalEndSlot, n.ballotForcedByScenario = check.SetOf(r.Node), 0, r.Line != 0
 }
 
 func (t *Timeline) applyAnnotation(s *clusterState, r *trace.Record) {

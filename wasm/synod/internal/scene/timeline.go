@@ -55,7 +55,8 @@ func newTimeline(log *trace.Log, c Config) *Timeline {
 		reconfigLabels: map[reconfigEntry]string{}, firstConflictingSlot: none}
 	t.recoveredLogs, t.proposedReconfigs = map[int]recoveredLog{}, map[proposal]proposedReconfig{}
 	t.reconfigsByBaseConfig = map[int64][]proposal{}
-	t.reconfigMentions, t.textsWithReconfigs = map[reconfigMention]logEntry{}, map[int]trace.Value{}
+	t.reconfigsByTextPosition = map[reconfigTextPosition]logEntry{}
+	t.stateTextsWithReconfigs = map[int]trace.Value{}
 	t.newestState = newClusterState(len(log.Nodes), c.Members)
 	t.playheadState = t.newestState.clone()
 	t.checkpoints = []clusterState{t.newestState.clone()}
@@ -140,5 +141,6 @@ func (t *Timeline) isAnnotation(r *trace.Record, text string) bool {
 	return r.Kind == trace.Note && string(t.trace.Names.Bytes(r.Note)) == text
 }
 
-// slotOf returns the slot of a record. A protocol that chooses a single value has only slot 0.
-func slotOf(r *trace.Record) int64 { return max(r.Slot, 0) }
+// slotOfRecord returns the slot of a record. A protocol that chooses a single value has only slot
+// 0.
+func slotOfRecord(r *trace.Record) int64 { return max(r.Slot, 0) }
