@@ -11,12 +11,12 @@ import (
 // voteHistory records every proposal and durable vote in the cluster, and the entries that those
 // votes have chosen.
 type voteHistory struct {
-	configDelaySlots paxos.Slot
-	replicas         []*replicaState
-	ballots          map[paxos.Ballot]*ballotState
-	proposalsBySlot  [][]proposal // the proposals for slot s are at index s-1
-	chosen           []proposal   // the chosen entries, in slot order
-	memberships      []membershipEpoch
+	configActivationDelay paxos.Slot
+	replicas              []*replicaState
+	ballots               map[paxos.Ballot]*ballotState
+	proposalsBySlot       [][]proposal // the proposals for slot s are at index s-1
+	chosen                []proposal   // the chosen entries, in slot order
+	memberships           []membershipEpoch
 }
 
 // A diskSet has one bit for each disk.
@@ -35,11 +35,11 @@ type replicaState struct {
 	unsyncedRecords []pendingLogRecord // records that are not durable yet
 	pendingReads    []pendingRead      // reads that are not confirmed yet
 
-	replaying         bool
-	hasLostVotes      bool       // the replica was told that its disk has lost votes
-	deliveredSlot     paxos.Slot // the last chosen slot that the replica has returned for execution
-	installedSnapshot paxos.Slot // the last slot that the replica skipped by installing a snapshot
-	loggedSnapshot    paxos.Slot // slot of the last snapshot that the log records as installed
+	replaying             bool
+	hasLostVotes          bool       // the replica was told that its disk has lost votes
+	deliveredSlot         paxos.Slot // the last chosen slot returned for execution
+	installedSnapshotSlot paxos.Slot // the last slot skipped by installing a snapshot
+	loggedSnapshotSlot    paxos.Slot // slot of the last snapshot that the log records as installed
 }
 
 // A pendingLogRecord describes a log record, leaving out its entries.
@@ -57,8 +57,8 @@ type pendingRead struct {
 }
 
 type ballotState struct {
-	promisedBy         diskSet    // disks with a durable record at exactly this ballot
-	firstUncheckedSlot paxos.Slot // first proposed slot that checkCommitIndex has not checked, or 0
+	promisedBy          diskSet    // disks with a durable record at exactly this ballot
+	nextCommitCheckSlot paxos.Slot // first proposed slot that checkCommitIndex has not seen, or 0
 
 	// The replies that have reached the ballot's owner.
 	promises        []receivedPromise
@@ -102,7 +102,8 @@ type membershipEpoch struct {
 }
 
 func (h *voteHistory) init(g *paxos.Genesis) {
-	h.configDelaySlots, h.ballots = paxos.Slot(g.Limits.Window), map[paxos.Ballot]*ballotState{}
+	h.configActivationDelay = paxos.Slot(g.Limits.Window)
+	h.ballots = map[paxos.Ballot]*ballotState{}
 	founders, _ := g.Members()
 	h.addMembership(1, &founders)
 }
@@ -150,8 +151,8 @@ func (h *voteHistory) addMembership(from paxos.Slot, m *paxos.Members) {
 }
 
 // membershipAt returns the cluster configuration that applies to slot s. s must be at most
-// h.configDelaySlots slots above the last chosen slot, because the configurations of later slots
-// are not known yet.
+// h.configActivationDelay slots above the last chosen slot, because the configurations of later
+// slots are not known yet.
 func (h *voteHistory) membershipAt(s paxos.Slot) *membershipEpoch {
 	i := len(h.memberships) - 1
 	for i > 0 && h.memberships[i].firstSlot > s {
@@ -165,8 +166,8 @@ func (h *voteHistory) membershipAt(s paxos.Slot) *membershipEpoch {
 const maxPendingConfigs = 6
 
 // markChosen appends p to the chosen entries. If p is a membership change chosen in slot s, it
-// takes effect at slot s + h.configDelaySlots. The change is ignored if it was made for an outdated
-// configuration, or if maxPendingConfigs changes are already waiting to take effect.
+// takes effect at slot s + h.configActivationDelay. The change is ignored if it was made for an
+// outdated configuration, or if maxPendingConfigs changes are already waiting to take effect.
 func (h *voteHistory) markChosen(p proposal) {
 	h.chosen = append(h.chosen, p)
 	data, s, n := p.entry.Data, h.chosenPrefix(), len(h.memberships)
@@ -175,7 +176,7 @@ func (h *voteHistory) markChosen(p proposal) {
 		return
 	}
 	if m, err := paxos.DecodeMembers(data[4:]); err == nil {
-		h.addMembership(s+h.configDelaySlots, &m)
+		h.addMembership(s+h.configActivationDelay, &m)
 	}
 }
 
@@ -188,8 +189,8 @@ func (h *voteHistory) hasQuorum(s paxos.Slot, p *proposal) bool {
 // that they do not conflict with earlier proposals.
 func (c *Checker) noteProposals(b paxos.Ballot, first paxos.Slot, entries []paxos.Entry) {
 	known := c.stateOfBallot(b)
-	if known.firstUncheckedSlot == 0 || first < known.firstUncheckedSlot {
-		known.firstUncheckedSlot = first
+	if known.nextCommitCheckSlot == 0 || first < known.nextCommitCheckSlot {
+		known.nextCommitCheckSlot = first
 	}
 	for i := range entries {
 		s, digest := first+paxos.Slot(i), entryDigest(&entries[i])

@@ -106,7 +106,7 @@ func (c *Checker) Started(id paxos.DiskID, r *paxos.Replica) {
 	d.unsyncedRecords = d.unsyncedRecords[:0]
 	d.pendingReads = d.pendingReads[:0]
 	d.replaying = false
-	d.deliveredSlot, d.installedSnapshot = r.Prefix(), 0
+	d.deliveredSlot, d.installedSnapshotSlot = r.Prefix(), 0
 	if r.Promised() < d.promised {
 		c.fail("durable", 0, "has forgotten a promise after a restart")
 	}
@@ -168,7 +168,7 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 	if d == nil {
 		return
 	}
-	c.checkExecuted(o.First, o.Chosen)
+	c.checkExecutedAreChosen(o.First, o.Chosen)
 	if len(o.Chosen) > 0 && c.enabled {
 		c.checkMembers(r)
 	}
@@ -180,7 +180,7 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 		c.checkMayVote(d, r, &o.Write[i])
 	}
 	for _, s := range o.Supply {
-		if !s.Snapshot && s.Span.Lo <= d.installedSnapshot {
+		if !s.Snapshot && s.Span.Lo <= d.installedSnapshotSlot {
 			c.fail("snapshot", s.Span.Lo, "asks its log for an entry that came with a snapshot")
 		}
 	}
@@ -198,7 +198,7 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 	}
 }
 
-func (c *Checker) checkExecuted(first paxos.Slot, entries []paxos.Entry) {
+func (c *Checker) checkExecutedAreChosen(first paxos.Slot, entries []paxos.Entry) {
 	if c.singleReplica {
 		// Stop checking if a snapshot skipped slots, because they may have held configurations that
 		// this Checker has not seen.
@@ -218,7 +218,7 @@ func (c *Checker) checkDeliveredOnce(d *replicaState, o *paxos.Output) {
 	case o.First <= d.deliveredSlot:
 		c.fail("chosen", o.First, "goes back to execute a command again")
 	case o.First > d.deliveredSlot+1:
-		d.installedSnapshot = o.First - 1
+		d.installedSnapshotSlot = o.First - 1
 	}
 	d.deliveredSlot = o.First + paxos.Slot(len(o.Chosen)) - 1
 }
@@ -242,11 +242,11 @@ func (c *Checker) checkChosen(first paxos.Slot, entries []paxos.Entry, problem s
 
 func (c *Checker) checkLogRecord(d *replicaState, rec *paxos.Record) {
 	if snapshot, ok := rec.Mark(); ok {
-		d.loggedSnapshot = max(d.loggedSnapshot, snapshot)
+		d.loggedSnapshotSlot = max(d.loggedSnapshotSlot, snapshot)
 	}
 	switch {
-	case rec.Chosen >= d.installedSnapshot && d.loggedSnapshot < d.installedSnapshot:
-		c.fail("snapshot", d.installedSnapshot,
+	case rec.Chosen >= d.installedSnapshotSlot && d.loggedSnapshotSlot < d.installedSnapshotSlot:
+		c.fail("snapshot", d.installedSnapshotSlot,
 			"records a chosen prefix, but not the snapshot that ends")
 	case rec.Chosen > c.chosenPrefix():
 		c.fail("chosen", c.chosenPrefix()+1, "records a chosen prefix, though nothing is chosen")
@@ -295,7 +295,7 @@ func (c *Checker) checkProposalOutcome(f *paxos.Fate) {
 // expectedOutcome works out from the chosen entries which outcome the replica should have reported
 // in f. The slot f.Slot must be chosen.
 func (c *Checker) expectedOutcome(f *paxos.Fate) paxos.Outcome {
-	switch e, from := &c.chosen[f.Slot-1].entry, f.Slot+c.configDelaySlots; {
+	switch e, from := &c.chosen[f.Slot-1].entry, f.Slot+c.configActivationDelay; {
 	case e.Kind != f.Kind || e.Client != f.Client || e.Seq != f.Seq:
 		return paxos.Lost
 	case e.Kind == paxos.Configure && c.membershipAt(from).firstSlot != from:

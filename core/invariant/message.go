@@ -48,8 +48,8 @@ func (c *Checker) checkCommitIndex(m *paxos.Message) {
 		return
 	}
 	b := c.stateOfBallot(m.Ballot)
-	for ; b.firstUncheckedSlot != 0 && b.firstUncheckedSlot <= m.Chosen; b.firstUncheckedSlot++ {
-		s := b.firstUncheckedSlot
+	for ; b.nextCommitCheckSlot != 0 && b.nextCommitCheckSlot <= m.Chosen; b.nextCommitCheckSlot++ {
+		s := b.nextCommitCheckSlot
 		if p := c.findProposal(s, m.Ballot); p != nil && p.digest != c.chosen[s-1].digest {
 			c.fail("certificate", s, "marks its own proposal as chosen, though it lost")
 		}

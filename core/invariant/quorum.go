@@ -51,8 +51,8 @@ func (b *ballotState) promisersOf(s paxos.Slot) (from diskSet) {
 	return from & b.promisedBy
 }
 
-// promisesNeeded returns how many voters of e must have reported a slot to the leader on disk d.
-func (d *replicaState) promisesNeeded(e *membershipEpoch) int {
+// prepareQuorumSize returns how many voters of e must have reported a slot to the leader on disk d.
+func (d *replicaState) prepareQuorumSize(e *membershipEpoch) int {
 	if d.hasLostVotes { // such a leader needs only enough of them to overlap every accept quorum
 		return countDisks(e.voters) - e.members.Accept() + 1
 	}
@@ -66,9 +66,9 @@ func (d *replicaState) promisesNeeded(e *membershipEpoch) int {
 func (c *Checker) checkObeysPhase1(d *replicaState, s paxos.Slot, p *proposal) {
 	e := c.membershipAt(s)
 	quorum := c.stateOfBallot(p.ballot).promisersOf(s) & e.voters
-	// A configuration takes effect c.configDelaySlots slots after the slot in which it is chosen.
-	// The voters of a slot further ahead than that cannot be known yet.
-	if s > c.chosenPrefix()+c.configDelaySlots || countDisks(quorum) < d.promisesNeeded(e) {
+	// A configuration takes effect c.configActivationDelay slots after the slot in which it is
+	// chosen. The voters of a slot further ahead than that cannot be known yet.
+	if s > c.chosenPrefix()+c.configActivationDelay || countDisks(quorum) < d.prepareQuorumSize(e) {
 		c.fail("prepared", s, "proposes without the promises of a quorum")
 	}
 	if c.singleReplica {
@@ -85,7 +85,7 @@ func (c *Checker) checkObeysPhase1(d *replicaState, s paxos.Slot, p *proposal) {
 			quorum &^= q.voters
 		}
 	}
-	if countDisks(quorum) < d.promisesNeeded(e) {
+	if countDisks(quorum) < d.prepareQuorumSize(e) {
 		c.fail("prepared", s, "ignores a vote that was reported")
 	}
 }
@@ -104,11 +104,11 @@ func (c *Checker) checkReadQuorums(d *replicaState, r *pendingRead, index paxos.
 	}
 	for i := range c.memberships {
 		e := &c.memberships[i]
-		if e.firstSlot > index+c.configDelaySlots ||
+		if e.firstSlot > index+c.configActivationDelay ||
 			e.firstSlot <= index && e != c.membershipAt(index+1) {
 			continue
 		}
-		if countDisks(b.promisersOf(max(e.firstSlot, index+1))&e.voters) < d.promisesNeeded(e) {
+		if countDisks(b.promisersOf(max(e.firstSlot, index+1))&e.voters) < d.prepareQuorumSize(e) {
 			c.fail("read", 0, "confirms a read before phase 1 is complete")
 		}
 		if countDisks(answered&e.voters) < e.members.Accept() {

@@ -16,9 +16,9 @@ import (
 //	permission  access(1)  key bytes  end bytes
 //	token       id bytes  user bytes  epoch  expires                   numbers
 
-// formatWithCaller is the format version (the first byte) of an encoded request that includes the
-// identity of its caller. The identity comes last.
-const formatWithCaller = 2
+// requestFormatWithCaller is the format version (the first byte) of an encoded request that
+// includes the identity of its caller. The identity comes last.
+const requestFormatWithCaller = 2
 
 func appendString(dst []byte, text string) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)

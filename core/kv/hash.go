@@ -102,7 +102,7 @@ func (s *Store) Hash() uint64 {
 	// Releases without feature levels do not hash these fields. At level 0, leave them out, so that
 	// the hash matches on replicas that run such a release.
 	if s.featureLevel != 0 {
-		for _, n := range s.extraSnapshotHeader() {
+		for _, n := range s.extraSnapshotHeaderFields() {
 			h = h.addUint64(n)
 		}
 	}

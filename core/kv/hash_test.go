@@ -32,8 +32,8 @@ func longHistory(t require.TestingT) *Store {
 		case 5:
 			r = keepAlive(1, 2)
 		case 6:
-			r = expire(Lease{ID: 1, Renewal: s.lastLeaseRenewal},
-				Lease{ID: 2, Renewal: s.lastLeaseRenewal})
+			r = expire(Lease{ID: 1, Renewal: s.leaseRenewalCounter},
+				Lease{ID: 2, Renewal: s.leaseRenewalCounter})
 		case 7:
 			r = revoke(3)
 		}

@@ -49,9 +49,9 @@ func (s *Store) compactionSurvivors() []*keyVersion {
 // input and validates it as strictly as a Loader validates a snapshot. Once a method has returned a
 // code other than OK, the store must not be used.
 type Builder struct {
-	store             *Store
-	minChangePosition Position // the earliest position that the next change may have
-	allowLargeLimits  bool
+	store                  *Store
+	minNextHistoryPosition Position // the earliest position that the next change may have
+	mayRaiseSizeLimits     bool
 }
 
 // NewBuilder returns a builder of a store with these limits.
@@ -60,11 +60,11 @@ func NewBuilder(limits Limits) *Builder { return &Builder{store: New(limits)} }
 // AllowLarge lets the builder accept more leases than Limits.Leases, and keys and values that
 // exceed MaxKeyBytes and MaxValueBytes. If the input needs this, the builder raises the store to
 // feature level 4.
-func (b *Builder) AllowLarge() { b.allowLargeLimits = true }
+func (b *Builder) AllowLarge() { b.mayRaiseSizeLimits = true }
 
-// useLargeLimitsIf raises the store to LargeLevel if needed is true and AllowLarge was called.
-func (b *Builder) useLargeLimitsIf(needed bool) {
-	if needed && b.allowLargeLimits {
+// raiseSizeLimitsIf raises the store to LargeLevel if needed is true and AllowLarge was called.
+func (b *Builder) raiseSizeLimitsIf(needed bool) {
+	if needed && b.mayRaiseSizeLimits {
 		b.store.raiseFeatureLevel(LargeLevel)
 	}
 }
@@ -106,7 +106,7 @@ func (b *Builder) Lease(l Lease) Code {
 		code = LeaseNotFound
 	}
 	if code == OK {
-		b.useLargeLimitsIf(b.store.leases.Len() >= b.store.limits.Leases)
+		b.raiseSizeLimitsIf(b.store.leases.Len() >= b.store.limits.Leases)
 		code = b.store.checkLeaseGrant(&l)
 	}
 	if code == OK {
@@ -143,12 +143,12 @@ func (b *Builder) Change(at Position, e Event) Code {
 func (b *Builder) addKeyVersion(v *keyVersion) Code {
 	s, at := b.store, v.historyPosition()
 	large := v.keyBytes > MaxKeyBytes || v.valueBytes > MaxValueBytes
-	b.useLargeLimitsIf(large)
+	b.raiseSizeLimitsIf(large)
 	switch {
-	case large && !b.allowLargeLimits:
+	case large && !b.mayRaiseSizeLimits:
 		return TooLarge
 	case at.Revision <= 0 || at.Revision > maxRevision || at.Sub < 0 ||
-		at.Before(b.minChangePosition):
+		at.Before(b.minNextHistoryPosition):
 		return Malformed
 	case !v.tombstone && (v.createRevision <= 0 || v.createRevision > v.modRevision ||
 		v.putCount <= 0):
@@ -160,7 +160,7 @@ func (b *Builder) addKeyVersion(v *keyVersion) Code {
 	}
 	s.pushVersion(v, c)
 	s.revision = at.Revision
-	b.minChangePosition = Position{Revision: at.Revision, Sub: at.Sub + 1}
+	b.minNextHistoryPosition = Position{Revision: at.Revision, Sub: at.Sub + 1}
 	b.sweepCompacted()
 	return OK
 }

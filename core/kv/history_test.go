@@ -68,7 +68,7 @@ func TestStoreRebuiltFromHistoryMatchesTheOriginal(t *testing.T) {
 	})
 }
 
-func TestHistoryIsIndependentOfCompactionCleanup(t *testing.T) {
+func TestFreeingCompactedVersionsDoesNotChangeRevisionHistory(t *testing.T) {
 	s := New(Limits{})
 	for range 300 {
 		do(t, s, put("a", "1"))

@@ -115,8 +115,8 @@ func (s *Store) renewLease(l Lease) Lease {
 	if old := s.lease(l.ID); old != nil {
 		s.removeLease(old)
 	}
-	s.lastLeaseRenewal++
-	l.Renewal = s.lastLeaseRenewal
+	s.leaseRenewalCounter++
+	l.Renewal = s.leaseRenewalCounter
 	s.leases.Set(&l)
 	s.leasesByRenewal.Load(&l)
 	s.contentDigest += l.digest()

@@ -66,7 +66,7 @@ func TestGeneratedLeaseIDsAreUnused(t *testing.T) {
 	require.NotContains(t, []int64{first.ID, next}, third.ID)
 }
 
-func TestLeaseTTLOutOfBoundsIsRaisedOrRefused(t *testing.T) {
+func TestLeaseTTLIsRaisedIfTooShortAndRefusedIfTooLong(t *testing.T) {
 	s := New(Limits{})
 	for id, ttl := range []int64{1: -5, 2: 0, 3: 1, 4: 2} {
 		if id > 0 {

@@ -183,9 +183,9 @@ func (l *Loader) readSnapshotHeader(c *decoder) {
 		c.fail("a revision from 1 to 2^62, and a compaction revision no later than it")
 	}
 	l.changeLogStart = Position{Revision: c.int64("a revision"), Sub: c.int64("a sub-revision")}
-	s.lastLeaseRenewal = c.uvarint("a renewal number")
+	s.leaseRenewalCounter = c.uvarint("a renewal number")
 	s.leaseIDCounter = c.uvarint("a number of leases")
-	s.maxEvictedClient, s.sessionClock = c.uvarint("a client"), c.uvarint("a command count")
+	s.maxEvictedClient, s.sessionLRUClock = c.uvarint("a client"), c.uvarint("a command count")
 	if l.hasFeatureLevel {
 		level := c.uvarint("a feature level")
 		s.featureLevel = uint16(level & math.MaxUint16)
@@ -215,7 +215,7 @@ func (l *Loader) readLease(c *decoder) {
 		c.fail("nonzero lease ids in ascending order")
 	case next.TTL < MinLeaseTTL || next.TTL > MaxLeaseTTL:
 		c.fail("a lease TTL within its bounds")
-	case next.Renewal == 0 || next.Renewal > l.store.lastLeaseRenewal:
+	case next.Renewal == 0 || next.Renewal > l.store.leaseRenewalCounter:
 		c.fail("a renewal number from 1 to the latest renewal")
 	case l.store.leases.Len() >= l.store.limits.Leases && l.store.featureLevel < LargeLevel:
 		c.fail("no more leases than the limit")
@@ -239,7 +239,7 @@ func (l *Loader) readSession(c *decoder) {
 	case c.err != nil:
 		return
 	case client <= l.lastClientID || known.highestSeq == 0 || known.lastUsed == 0 ||
-		known.lastUsed > l.store.sessionClock:
+		known.lastUsed > l.store.sessionLRUClock:
 		c.fail("sessions in ascending order, each with a valid sequence number and last use")
 	case l.store.sessions.Len() >= l.store.limits.Sessions:
 		c.fail("no more sessions than the limit")

@@ -41,7 +41,7 @@ func TestSnapshotsOfEarlierReleasesAreReadAndWrittenUnchanged(t *testing.T) {
 	})
 }
 
-func TestPinSnapshots(t *testing.T) {
+func TestPinReleaseWritesGoldenSnapshots(t *testing.T) {
 	commit := testenv.Pinning(t)
 	var reports []snapshotReport
 	for n := uint16(1); n <= Level; n++ {

@@ -36,7 +36,7 @@ import "encoding/binary"
 func AppendRequest(dst []byte, r *Request) []byte {
 	large := flagIf(r.Large, largeCommandFormatOffset)
 	if r.Caller != (Caller{}) {
-		return appendCaller(appendOp(append(dst, formatWithCaller+large), r), &r.Caller)
+		return appendCaller(appendOp(append(dst, requestFormatWithCaller+large), r), &r.Caller)
 	}
 	return appendOp(append(dst, formatVersion+large), r)
 }
@@ -48,7 +48,7 @@ const largeCommandFormatOffset = 2
 func isLargeCommand(command []byte) bool {
 	return len(command) > 0 &&
 		(command[0] == formatVersion+largeCommandFormatOffset ||
-			command[0] == formatWithCaller+largeCommandFormatOffset)
+			command[0] == requestFormatWithCaller+largeCommandFormatOffset)
 }
 
 func appendOp(dst []byte, r *Request) []byte {
@@ -165,7 +165,7 @@ func decodeRequest(command []byte, r *Request, scratch *Txn) error {
 		return c.err
 	}
 	large := flagIf(r.Large, largeCommandFormatOffset)
-	hasCaller := len(command) > 0 && command[0] == formatWithCaller+large
+	hasCaller := len(command) > 0 && command[0] == requestFormatWithCaller+large
 	if hasCaller {
 		c.offset++
 	} else {

@@ -5,7 +5,7 @@ type clientSession struct {
 	cowOwner    copyOnWriteOwner
 	client      uint64
 	highestSeq  uint64            // the highest sequence number executed
-	lastUsed    uint64            // logical time of the client's last command (Store.sessionClock)
+	lastUsed    uint64            // Store.sessionLRUClock at the client's last command
 	replyPages  []*replyCachePage // of its replies, ascending
 	replyBuffer []byte            // memory for the next short replies, which only the owner may use
 }
@@ -54,7 +54,7 @@ func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []
 		return s.appendErrorResponse(dst, OutOfOrder)
 	}
 	// From here on, the command marks its session as recently used, even if it is then refused.
-	s.sessionClock++
+	s.sessionLRUClock++
 	if k == nil {
 		s.evictSessionIfFull()
 		k = &clientSession{client: client}
@@ -62,7 +62,7 @@ func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []
 		s.contentDigest -= k.digest()
 	}
 	k = s.mutableSession(k)
-	k.highestSeq, k.lastUsed = max(high, seq), s.sessionClock
+	k.highestSeq, k.lastUsed = max(high, seq), s.sessionLRUClock
 	s.contentDigest += k.digest()
 	if seq <= high {
 		if old := k.replyAtOrAfter(seq); old != nil && old.seq == seq {

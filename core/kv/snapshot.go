@@ -14,7 +14,7 @@ import (
 //	snapshot  version(1)=2, or 3 if the feature level is not 0  chunks
 //	chunk     kind(1)  body bytes
 //	kind 1    the head: numbers, as Store.snapshotHeader lists them, and in version 3 those of
-//	          Store.extraSnapshotHeader; the first chunk
+//	          Store.extraSnapshotHeaderFields; the first chunk
 //	          from level 2 on, unless it is empty: memo bytes
 //	kind 2    leases    id  ttl  renewal                   numbers, until the body ends
 //	kind 3    versions  flags(1: 1 key of the one before, 2 deleted)  key bytes unless flag 1
@@ -140,7 +140,7 @@ func (p *Snapshot) fillChunk() (last bool) {
 			p.chunkBody = binary.AppendUvarint(p.chunkBody, n)
 		}
 		if p.store.featureLevel != 0 {
-			for _, n := range p.store.extraSnapshotHeader() {
+			for _, n := range p.store.extraSnapshotHeaderFields() {
 				p.chunkBody = binary.AppendUvarint(p.chunkBody, n)
 			}
 		}
@@ -176,12 +176,12 @@ func (s *Store) snapshotHeader() [13]uint64 {
 		uint64(l.Sessions), uint64(l.Window), uint64(l.ReplyBytes), uint64(l.Leases),
 		uint64(l.Bytes),
 		uint64(s.revision), uint64(s.compactRevision), uint64(first.Revision), uint64(first.Sub),
-		s.lastLeaseRenewal, s.leaseIDCounter, s.maxEvictedClient, s.sessionClock,
+		s.leaseRenewalCounter, s.leaseIDCounter, s.maxEvictedClient, s.sessionLRUClock,
 	}
 }
 
-// extraSnapshotHeader returns the additional header fields of a store above feature level 0.
-func (s *Store) extraSnapshotHeader() [4]uint64 {
+// extraSnapshotHeaderFields returns the additional header fields of a store above feature level 0.
+func (s *Store) extraSnapshotHeaderFields() [4]uint64 {
 	return [...]uint64{
 		uint64(s.featureLevel), s.alarms.NoSpace, s.alarms.Corrupt, uint64(s.compactionCursor),
 	}

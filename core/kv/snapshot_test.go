@@ -183,7 +183,7 @@ func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 		"compacted but not swept":   func(s *Store) { s.changeLog.PopMin() },
 		"revision out of bounds":    func(s *Store) { s.revision = math.MaxInt64 },
 		"version in the future":     func(s *Store) { s.revision -= 2 },
-		"session used in future":    func(s *Store) { s.sessionClock-- },
+		"session used in future":    func(s *Store) { s.sessionLRUClock-- },
 		"more sessions than fit":    func(s *Store) { s.limits.Sessions = 1 },
 		"reply above the highest":   func(s *Store) { s.session(5).addReply(cachedReply{seq: 10}) },
 		"reply below the window":    func(s *Store) { s.limits.Window = 1 },
@@ -191,14 +191,14 @@ func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 		"no window":                 func(s *Store) { s.limits.Window = 0 },
 		"bytes beyond measure":      func(s *Store) { s.limits.Bytes = -1 },
 		"pair of an ended lease":    func(s *Store) { s.removeLease(s.lease(7)) },
-		"renewal in the future":     func(s *Store) { s.lastLeaseRenewal-- },
+		"renewal in the future":     func(s *Store) { s.leaseRenewalCounter-- },
 		"more leases than fit":      func(s *Store) { s.limits.Leases = 1 },
 		"lease for too long": func(s *Store) {
 			s.renewLease(Lease{ID: 1, TTL: MaxLeaseTTL + 1})
 		},
 		"lease of no id": func(s *Store) { s.renewLease(Lease{TTL: 60}) },
 		"two of one renewal": func(s *Store) {
-			s.leases.Set(&Lease{ID: 1, TTL: 60, Renewal: s.lastLeaseRenewal})
+			s.leases.Set(&Lease{ID: 1, TTL: 60, Renewal: s.leaseRenewalCounter})
 		},
 		"key too long": func(s *Store) {
 			s.writeVersion(newKeyVersion(make([]byte, MaxKeyBytes+1), nil), nil)

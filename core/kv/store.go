@@ -71,15 +71,15 @@ type Store struct {
 	keyValueBytes int64                      // total size of the keys and values of all versions
 	liveKeys      int64                      // number of keys that currently have a value
 
-	leases           *btree.BTreeG[*Lease]      // ordered by leaseLessByID
-	leasesByRenewal  *btree.BTreeG[*Lease]      // the same leases, ordered by leaseLessByRenewal
-	leasedKeys       *btree.BTreeG[*keyVersion] // leased pairs, ordered by versionLessByLease
-	lastLeaseRenewal uint64                     // the number of the latest grant or renewal
-	leaseIDCounter   uint64                     // counts the lease ids that the store has generated
+	leases              *btree.BTreeG[*Lease]      // ordered by leaseLessByID
+	leasesByRenewal     *btree.BTreeG[*Lease]      // the same leases, ordered by leaseLessByRenewal
+	leasedKeys          *btree.BTreeG[*keyVersion] // leased pairs, ordered by versionLessByLease
+	leaseRenewalCounter uint64                     // the number of the latest grant or renewal
+	leaseIDCounter      uint64                     // counts the generated lease ids
 
 	sessions         *btree.BTreeG[*clientSession] // ordered by sessionLessByClient
 	maxEvictedClient uint64                        // the highest client id that was ever evicted
-	sessionClock     uint64                        // counts commands, for session eviction
+	sessionLRUClock  uint64                        // counts commands, for session eviction
 
 	commandParts       []*bufferedCommandPart // of unfinished commands, in order of arrival
 	commandPartBytes   int

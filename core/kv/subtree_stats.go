@@ -1,12 +1,12 @@
 package kv
 
 // subtreeStats summarizes the keys below a node of the index, so that a query can count or skip
-// them without visiting them. maxModRevision and countChangesSince are upper bounds, which may
+// them without visiting them. maxModRevision and keyCountTrackedSince are upper bounds, which may
 // differ between replicas. They affect only the cost of a query, never its result.
 type subtreeStats struct {
-	liveKeys          int64 // number of keys that currently have a value
-	maxModRevision    int64 // no key was put or deleted after this revision
-	countChangesSince int64 // every creation or deletion after this revision is in keyCountChanges
+	liveKeys             int64 // number of keys that currently have a value
+	maxModRevision       int64 // no key was put or deleted after this revision
+	keyCountTrackedSince int64 // keyCountChanges has every creation or deletion after this revision
 	// keyCountChanges holds the revisions of a few creations and, negated, of deletions. A paged
 	// list reads at a past revision, and would otherwise examine each leaf that has gained or lost
 	// a key.
@@ -15,7 +15,7 @@ type subtreeStats struct {
 
 // asSubtreeStats returns the stats of a single key whose newest version is v.
 func (v *keyVersion) asSubtreeStats() subtreeStats {
-	t := subtreeStats{maxModRevision: v.modRevision, countChangesSince: v.modRevision}
+	t := subtreeStats{maxModRevision: v.modRevision, keyCountTrackedSince: v.modRevision}
 	if !v.tombstone {
 		t.liveKeys = 1
 	}
@@ -25,13 +25,14 @@ func (v *keyVersion) asSubtreeStats() subtreeStats {
 func (t *subtreeStats) add(other subtreeStats) {
 	t.liveKeys += other.liveKeys
 	t.maxModRevision = max(t.maxModRevision, other.maxModRevision)
-	t.countChangesSince = max(t.countChangesSince, other.lastKeyCountChange())
+	t.keyCountTrackedSince = max(t.keyCountTrackedSince, other.lastKeyCountChange())
 }
 
 // noteCreateOrDelete notes that v has created or deleted a key.
 func (t *subtreeStats) noteCreateOrDelete(v *keyVersion) {
 	t.maxModRevision = max(t.maxModRevision, v.modRevision)
-	t.countChangesSince = max(t.countChangesSince, t.keyCountChanges[0], -t.keyCountChanges[0])
+	t.keyCountTrackedSince = max(t.keyCountTrackedSince,
+		t.keyCountChanges[0], -t.keyCountChanges[0])
 	sign := int64(1)
 	if v.tombstone {
 		sign = -1
@@ -43,7 +44,7 @@ func (t *subtreeStats) noteCreateOrDelete(v *keyVersion) {
 
 // lastKeyCountChange returns a revision after which no key was created or deleted.
 func (t *subtreeStats) lastKeyCountChange() int64 {
-	last := t.countChangesSince
+	last := t.keyCountTrackedSince
 	for _, r := range t.keyCountChanges {
 		last = max(last, r, -r)
 	}
@@ -60,7 +61,7 @@ func (t *subtreeStats) liveKeysAt(rev int64) (n int64, known bool) {
 			n++
 		}
 	}
-	return n, t.countChangesSince <= rev
+	return n, t.keyCountTrackedSince <= rev
 }
 
 // recomputeStats computes the stats of n from its entries, after a split. The newest version of a
@@ -75,7 +76,7 @@ func (n *btreeNode) recomputeStats(settled int64) {
 			n.add(n.versionChains[i].head.asSubtreeStats())
 		}
 	}
-	n.countChangesSince = min(n.countChangesSince, settled)
+	n.keyCountTrackedSince = min(n.keyCountTrackedSince, settled)
 }
 
 // pushVersion makes v the newest version in c, which must come from a call of findMutable with v's

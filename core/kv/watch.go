@@ -88,14 +88,14 @@ func (s *Store) Watch(w *Watch, from Position, most int, dst []Event) ([]Event, 
 		return dst, from, OK
 	}
 	b := watchBatch{events: dst, firstNewEvent: len(dst), bytesLeft: most}
-	b.resumeAt = Position{Revision: s.revision + 1}
+	b.resumePosition = Position{Revision: s.revision + 1}
 	visit := func(v *keyVersion) bool { return b.addChange(s, w, v) }
 	if len(w.End) == 0 {
 		s.eachKeyChange(w.Key, from, visit)
 	} else {
 		s.eachRangeChange(w, from, visit)
 	}
-	return b.events, b.resumeAt, OK
+	return b.events, b.resumePosition, OK
 }
 
 // eachKeyChange calls visit for each version of key at or after from, which must not be compacted,
@@ -130,7 +130,7 @@ func (s *Store) eachRangeChange(w *Watch, from Position, visit func(*keyVersion)
 		}
 		if missed == tryAt {
 			tryAt *= growth
-			rest, found = s.changesFromKeyIndex(w, v.historyPosition(), budgetPerMiss*missed)
+			rest, found = s.findChangesViaKeyIndex(w, v.historyPosition(), budgetPerMiss*missed)
 		}
 		return !found && visit(v)
 	})
@@ -141,9 +141,9 @@ func (s *Store) eachRangeChange(w *Watch, from Position, visit func(*keyVersion)
 	}
 }
 
-// changesFromKeyIndex finds the changes in the range of w at or after from in the index, and
+// findChangesViaKeyIndex finds the changes in the range of w at or after from in the index, and
 // returns them in order. It reports false if that takes more than budget steps.
-func (s *Store) changesFromKeyIndex(
+func (s *Store) findChangesViaKeyIndex(
 	w *Watch, from Position, budget int,
 ) (found []*keyVersion, ok bool) {
 	const stepsPerChange = 4 // a change must also be sorted
@@ -206,10 +206,10 @@ type watchBatch struct {
 	keyValues          keyValueSlab
 	firstNewEvent      int // length of events before the call
 	bytesLeft          int // bytes left
-	changesSeen        int // changes looked at
+	numChangesScanned  int // changes looked at
 	revision           int64
 	revisionStartIndex int      // index in events of the first event of revision
-	resumeAt           Position // position at which to resume
+	resumePosition     Position // position at which to resume
 }
 
 // addChange examines one change and reports whether to continue.
@@ -218,12 +218,12 @@ func (b *watchBatch) addChange(s *Store, w *Watch, v *keyVersion) bool {
 		b.revision, b.revisionStartIndex = v.modRevision, len(b.events)
 		// Check the limit only at the start of a revision, so that the events of one revision stay
 		// in one batch.
-		if b.changesSeen >= maxChangesPerWatchBatch {
-			b.resumeAt = v.historyPosition()
+		if b.numChangesScanned >= maxChangesPerWatchBatch {
+			b.resumePosition = v.historyPosition()
 			return false
 		}
 	}
-	b.changesSeen++
+	b.numChangesScanned++
 	if !w.matches(v.key(), v.tombstone) {
 		return true
 	}
@@ -238,10 +238,11 @@ func (b *watchBatch) addChange(s *Store, w *Watch, v *keyVersion) bool {
 	// The first event is taken whatever its size: otherwise the watch would never get past it.
 	case b.bytesLeft >= 0 || len(b.events) == b.firstNewEvent:
 	case w.Fragment:
-		b.resumeAt = v.historyPosition()
+		b.resumePosition = v.historyPosition()
 		return false
 	case b.revisionStartIndex > b.firstNewEvent:
-		b.events, b.resumeAt = b.events[:b.revisionStartIndex], Position{Revision: v.modRevision}
+		b.events = b.events[:b.revisionStartIndex]
+		b.resumePosition = Position{Revision: v.modRevision}
 		return false
 	}
 	b.events = append(b.events, e)

@@ -73,7 +73,7 @@ func (a *Acceptor) accept(m *Message) (to Slot, again bool) {
 			return s, again
 		}
 		if i+1 < len(m.Entries) {
-			i += a.acceptIntoLastRecord(m.Ballot, s+1, m.Entries[i+1:])
+			i += a.acceptRestOfBatch(m.Ballot, s+1, m.Entries[i+1:])
 		}
 	}
 	return m.Span.Hi, again
@@ -128,14 +128,14 @@ func (a *Acceptor) vote(b Ballot, s Slot, e *Entry) bool {
 	if lsn == 0 || !a.storeVote(b, s, e, lsn) {
 		return false
 	}
-	a.journal.addSlot(Accepted, b, s, len(e.Data), lsn)
+	a.journal.addSlotToRecord(Accepted, b, s, len(e.Data), lsn)
 	return true
 }
 
 // storeVote saves e in slot s as accepted at ballot b, in the record with the given LSN. It returns
 // false if the entry does not fit.
 func (a *Acceptor) storeVote(b Ballot, s Slot, e *Entry, lsn LSN) bool {
-	if s <= a.log.lastReleased || !a.log.put(s, b, lsn, e) {
+	if s <= a.log.lastReleasedSlot || !a.log.put(s, b, lsn, e) {
 		return false
 	}
 	if a.continuesVotedSpan(b, s) {
@@ -166,12 +166,12 @@ func (a *Acceptor) acceptAll(b Ballot, s Slot, entries []Entry) int {
 	case len(entries) == 1:
 		return 1
 	}
-	return 1 + a.acceptIntoLastRecord(b, s+1, entries[1:])
+	return 1 + a.acceptRestOfBatch(b, s+1, entries[1:])
 }
 
-// acceptIntoLastRecord accepts the entries that follow the one just accepted, and adds them to the
+// acceptRestOfBatch accepts the entries that follow the one just accepted, and adds them to the
 // same log record. Like acceptAll, it returns how many it accepted.
-func (a *Acceptor) acceptIntoLastRecord(b Ballot, s Slot, entries []Entry) int {
+func (a *Acceptor) acceptRestOfBatch(b Ballot, s Slot, entries []Entry) int {
 	more, bytes, lsn := entries, 0, LSN(0)
 	if a.journal != nil {
 		more, bytes = a.journal.entriesThatFit(s, entries)
@@ -214,10 +214,10 @@ func (r *Replica) onAccept(m *Message) {
 	if r.elector.heardLeader(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
-	if e := &r.memberships; (e.count > 1 || e.list[0].Era != m.Era) && !r.mayVoteOn(m) {
+	if e := &r.memberships; (e.count > 1 || e.list[0].Era != m.Era) && !r.mayVoteOnAccept(m) {
 		// Do not vote under an unknown configuration, because this node cannot tell whether it is a
 		// member (B-46). It can still learn from m which slots are chosen.
-		r.followChosenPrefix(m)
+		r.learnChosenFromLeader(m)
 		return
 	}
 	if m.Span.Lo <= r.log.highestSlot && r.hasValueConflict(m) {
@@ -232,7 +232,7 @@ func (r *Replica) onAccept(m *Message) {
 		r.ackPending = true // there is no new write to wait for, so acknowledge immediately
 	}
 	r.scheduleAck(m)
-	r.followChosenPrefix(m)
+	r.learnChosenFromLeader(m)
 }
 
 // hasValueConflict reports whether m conflicts with the stored entries, and if so counts the
@@ -252,10 +252,10 @@ func (r *Replica) hasValueConflict(m *Message) bool {
 	return true
 }
 
-// mayVoteOn reports whether this node may vote on the undecided slots of m. They must all belong to
-// the configuration that m names, and this node must be a member of it. The caller skips this check
-// if m names the only known configuration.
-func (r *Replica) mayVoteOn(m *Message) bool {
+// mayVoteOnAccept reports whether this node may vote on the undecided slots of m. They must all
+// belong to the configuration that m names, and this node must be a member of it. The caller skips
+// this check if m names the only known configuration.
+func (r *Replica) mayVoteOnAccept(m *Message) bool {
 	open := max(m.Span.Lo, r.log.chosenPrefix+1)
 	if open >= m.Span.Hi {
 		return true

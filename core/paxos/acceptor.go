@@ -135,13 +135,13 @@ func (a *Acceptor) Report(m *Message, from Slot, out *Message) {
 		return
 	}
 	// No message covers a slot whose vote the disk has lost, because that would report it as empty.
-	for a.unreadableBallot(from) != 0 {
+	for a.unreadableVoteBallot(from) != 0 {
 		from++
 	}
 	out.Entries, out.VBallot = a.entriesForPromise(from, m.Span.Hi)
 	end := min(a.log.windowEnd(), m.Span.Hi)
 	hi := from + Slot(len(out.Entries))
-	for hi < end && a.log.header(hi) == nil && a.unreadableBallot(hi) == 0 {
+	for hi < end && a.log.header(hi) == nil && a.unreadableVoteBallot(hi) == 0 {
 		hi++
 	}
 	if hi >= end {
@@ -191,14 +191,14 @@ func (a *Acceptor) addToVotedSpan(b Ballot, s Slot) {
 // slots that are already accepted at ballot b. Such slots exist if Accept messages arrived out of
 // order.
 func (a *Acceptor) growVotedSpan(b Ballot) {
-	for a.votedSpan.Hi <= a.log.highestSlot && a.acceptedAt(a.votedSpan.Hi, b) {
+	for a.votedSpan.Hi <= a.log.highestSlot && a.acceptedAtBallot(a.votedSpan.Hi, b) {
 		a.votedSpan.Hi++
 	}
 }
 
-// acceptedAt reports whether slot s was accepted at exactly ballot b. An entry accepted at another
-// ballot may be a different value, so it must not count as a vote for b's proposal (B-19).
-func (a *Acceptor) acceptedAt(s Slot, b Ballot) bool {
+// acceptedAtBallot reports whether slot s was accepted at exactly ballot b. An entry accepted at
+// another ballot may be a different value, so it must not count as a vote for b's proposal (B-19).
+func (a *Acceptor) acceptedAtBallot(s Slot, b Ballot) bool {
 	c := a.log.header(s)
 	return c != nil && c.ballot == b
 }
@@ -206,7 +206,7 @@ func (a *Acceptor) acceptedAt(s Slot, b Ballot) bool {
 // acceptedThrough returns the highest slot, at most to, such that every slot from s+1 up to it was
 // accepted at exactly ballot b. It returns s if there is no such slot.
 func (a *Acceptor) acceptedThrough(s, to Slot, b Ballot) Slot {
-	for s < to && a.acceptedAt(s+1, b) {
+	for s < to && a.acceptedAtBallot(s+1, b) {
 		s++
 	}
 	return s

@@ -13,7 +13,7 @@ func (r *Replica) Campaign() Refusal {
 	switch {
 	case !r.started || !r.isVoter:
 		return NotLeader
-	case r.leasedToOther(NewBallot(0, r.incarnation, r.config.Node)):
+	case r.leaseHeldByOther(NewBallot(0, r.incarnation, r.config.Node)):
 		return Electing
 	case r.role != Leader:
 		r.campaign()
@@ -30,7 +30,7 @@ func (r *Replica) campaign() {
 	round += r.ballotRoundsToSkip()
 	b := NewBallot(round, r.incarnation, r.config.Node)
 	// A candidate counts its own promise, which a lease forbids like any other (B-43).
-	if r.leasedToOther(b) {
+	if r.leaseHeldByOther(b) {
 		return
 	}
 	// Step down first, so that pending reads fail together with the ballot that they belong to.
@@ -47,7 +47,7 @@ func (r *Replica) campaign() {
 	r.counters[Campaigns]++
 	e.highestRound = round
 	e.leaderBallot, e.leader = b, NoNode
-	e.promiseDurable, e.peersWithPromiseGap, e.partialPromises = false, 0, 0
+	e.promiseDurable, e.peersMissingPromiseParts, e.partialPromises = false, 0, 0
 	e.promisedEndAtRetry = [MaxNodes]Slot{}
 	e.prepareRetryAt, e.quorumSeenAt = r.now+r.config.Beat, r.now
 	e.campaignStart, e.lastProgressAt, e.retryTimers = r.now, r.now, [MaxNodes]retryTimer{}
@@ -128,12 +128,12 @@ func (r *Replica) onPromise(m *Message) {
 		r.counters[DropStale]++
 		return
 	}
-	covered := r.proposer.promisedEnd[m.From]
+	covered := r.proposer.promisedSlotsEnd[m.From]
 	ready := r.proposer.Promise(m)
 	if !ready && r.role == Candidate && r.acceptor.unreadableVotes != nil {
 		ready = r.countPromisesPerSlot(m)
 	}
-	if r.proposer.promisedEnd[m.From] > covered {
+	if r.proposer.promisedSlotsEnd[m.From] > covered {
 		r.elector.lastProgressAt = r.now
 		if r.config.Rules > 0 && r.role == Candidate && r.witnessStandby.witnesses.Has(m.From) {
 			// A witness reports only one batch for each Prepare, so do not back off from it while
@@ -149,27 +149,27 @@ func (r *Replica) onPromise(m *Message) {
 	if m.Chosen > r.log.chosenPrefix {
 		r.scheduleFetch(m.From, m.Chosen, 0)
 	} else {
-		r.requestPromiseGap(m)
+		r.requestLostPromiseParts(m)
 	}
 }
 
-// requestPromiseGap handles a promise that was split into several messages (parts), of which the
-// last has arrived but an earlier one has not. It immediately asks the sender for everything from
-// the gap on, because parts after a gap do not count. Waiting a heartbeat interval for each retry
-// could outlast the election timeouts of other nodes. To avoid an endless exchange, it asks again
-// only if the promise covers more slots than at the previous request.
-func (r *Replica) requestPromiseGap(m *Message) {
+// requestLostPromiseParts handles a promise that was split into several messages (parts), of which
+// the last has arrived but an earlier one has not. It immediately asks the sender for everything
+// from the gap on, because parts after a gap do not count. Waiting a heartbeat interval for each
+// retry could outlast the election timeouts of other nodes. To avoid an endless exchange, it asks
+// again only if the promise covers more slots than at the previous request.
+func (r *Replica) requestLostPromiseParts(m *Message) {
 	e, n := &r.elector, m.From
 	if m.Span.Hi == Forever {
 		e.partialPromises = e.partialPromises.With(n)
 	}
-	switch covered := r.proposer.promisedEnd[n]; {
+	switch covered := r.proposer.promisedSlotsEnd[n]; {
 	case covered == Forever:
 		e.partialPromises, e.promisedEndAtRetry[n] = e.partialPromises.Without(n), 0
 	case e.partialPromises.Has(n) && covered > e.promisedEndAtRetry[n]:
 		e.partialPromises, e.promisedEndAtRetry[n] = e.partialPromises.Without(n), covered
 		e.prepareTargets = e.prepareTargets.With(n)
-		e.peersWithPromiseGap = e.peersWithPromiseGap.With(n)
+		e.peersMissingPromiseParts = e.peersMissingPromiseParts.With(n)
 		r.slowPathPending = true
 	}
 }
@@ -197,7 +197,7 @@ func (r *Replica) becomeLeader() {
 	e.quorumSeenAt, e.lastChosenAt, e.newConfigPrepareAt = r.now, r.now, r.now
 	// Expect phase 2 to take as long as phase 1.
 	e.commitLatency = max(e.commitLatency, r.now-e.campaignStart)
-	e.ackedEndAtHeartbeat = r.proposer.ackedEnd
+	e.ackedEndAtHeartbeat = r.proposer.ackedSlotsEnd
 	e.nextSlotAtHeartbeat = 0
 	e.retryTimers = [MaxNodes]retryTimer{}
 	r.updateInflightLimit()
@@ -214,9 +214,10 @@ func (r *Replica) reproposing() bool { return r.proposer.nextSlot <= r.lastSlotT
 // when it runs out of space, or at a slot for which phase 1 is not complete.
 func (r *Replica) repropose() {
 	p := &r.proposer
-	// Stop at p.firstOverflowSlot, the first slot whose entries from phase 1 did not fit in memory.
-	// The slots from there on look empty, but a no-op there could replace a chosen value (B-59).
-	for r.reproposing() && p.nextSlot < min(p.phase1End, p.firstOverflowSlot) {
+	// Stop at p.firstDroppedVoteSlot, the first slot whose entries from phase 1 did not fit in
+	// memory. The slots from there on look empty, but a no-op there could replace a chosen value
+	// (B-59).
+	for r.reproposing() && p.nextSlot < min(p.phase1EndSlot, p.firstDroppedVoteSlot) {
 		var entry Entry
 		p.Adopted(p.nextSlot, &entry)
 		if !r.acceptor.vote(p.ballot, p.nextSlot, &entry) {

@@ -5,7 +5,7 @@ package paxos
 type catchupState struct {
 	peerAhead            NodeID                 // a peer with a longer chosen prefix, or NoNode
 	peerChosenPrefix     Slot                   // the chosen prefix of that peer
-	fetchAt              Time                   // when the next fetch is due
+	nextFetchAt          Time                   // when the next fetch is due
 	unansweredFetches    int                    // fetches sent since entries last arrived
 	requesters           NodeSet                // peers whose fetch has not been served yet
 	requests             [MaxNodes]fetchRequest // the last fetch of each peer
@@ -99,7 +99,7 @@ func (r *Replica) scheduleFetch(n NodeID, to Slot, wait Time) {
 	case to <= r.log.chosenPrefix:
 		return
 	case c.peerAhead == NoNode || c.peerChosenPrefix <= r.log.chosenPrefix:
-		c.fetchAt, c.unansweredFetches = r.now+wait, 0
+		c.nextFetchAt, c.unansweredFetches = r.now+wait, 0
 	case to < c.peerChosenPrefix && c.unansweredFetches == 0:
 		return // the current source has more entries and is still responding
 	}
@@ -118,14 +118,14 @@ func (r *Replica) sendFetch() {
 		c.peerAhead = NoNode
 		return
 	}
-	if r.now < c.fetchAt {
+	if r.now < c.nextFetchAt {
 		return
 	}
 	if c.unansweredFetches >= maxUnansweredFetches {
 		r.rotateFetchPeer()
 	}
 	link := &r.links[c.peerAhead]
-	c.fetchAt = r.now + r.config.Beat + link.transferTime(link.queuedBytes)
+	c.nextFetchAt = r.now + r.config.Beat + link.transferTime(link.queuedBytes)
 	c.unansweredFetches++
 	r.counters[Fetches]++
 	source := r.preferredFetchSource(c.peerAhead)
@@ -282,22 +282,22 @@ func (r *Replica) onChosen(m *Message) {
 	if m.Ballot >= r.acceptor.promised && r.elector.heardLeader(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
-	r.followChosenPrefix(m)
+	r.learnChosenFromLeader(m)
 }
 
-// followChosenPrefix advances this node's chosen prefix (its commit index) toward m.Chosen, the
+// learnChosenFromLeader advances this node's chosen prefix (its commit index) toward m.Chosen, the
 // leader's. A local entry is known to be chosen only if it was accepted at exactly that leader's
 // ballot. An entry from another ballot may be a value that lost (B-28), so such slots are fetched
 // instead.
-func (r *Replica) followChosenPrefix(m *Message) {
+func (r *Replica) learnChosenFromLeader(m *Message) {
 	if m.Chosen > r.log.chosenPrefix {
 		r.learnAnnouncedPrefix(m)
 	}
 }
 
-// learnAnnouncedPrefix does the work of followChosenPrefix when the leader has announced newly
-// chosen slots. It is a separate function so that followChosenPrefix, which runs for every message
-// from a leader, can be inlined.
+// learnAnnouncedPrefix does the work of learnChosenFromLeader when the leader has announced newly
+// chosen slots. It is a separate function so that learnChosenFromLeader, which runs for every
+// message from a leader, can be inlined.
 func (r *Replica) learnAnnouncedPrefix(m *Message) {
 	a, p := &r.acceptor, r.log.chosenPrefix
 	if m.Ballot == a.votedBallot && a.votedSpan.Has(p+1) {
@@ -378,7 +378,7 @@ func (r *Replica) onWitnessVotes(m *Message) {
 		if i := s - m.Span.Lo; i < Slot(len(m.Entries)) && m.VBallot > b {
 			b, e = m.VBallot, m.Entries[i]
 		}
-		if b < r.acceptor.unreadableBallot(s) {
+		if b < r.acceptor.unreadableVoteBallot(s) {
 			break // this node's disk has lost the vote with the higher ballot
 		}
 		// If the other voters form a quorum on their own, they may have chosen a value that neither
@@ -396,7 +396,7 @@ func (r *Replica) onWitnessVotes(m *Message) {
 // the chosen prefix before that reply.
 func (r *Replica) continueCatchup(m *Message, prev Slot) {
 	if r.log.chosenPrefix > prev {
-		r.catchup.fetchAt, r.catchup.unansweredFetches = r.now, 0
+		r.catchup.nextFetchAt, r.catchup.unansweredFetches = r.now, 0
 		if r.role == Candidate && r.elector.promiseDurable && r.proposer.peerChosenPrefix == 0 {
 			r.elector.prepareTargets = r.peers
 		}
@@ -411,13 +411,13 @@ func (r *Replica) continueCatchup(m *Message, prev Slot) {
 func (r *Replica) storeChosen(s Slot, e *Entry) bool {
 	// A leader may keep leading only if e is its own proposal. Otherwise its next announcement
 	// would tell followers that a proposal which lost was chosen (B-28).
-	proposed := r.role == Leader && r.acceptor.acceptedAt(s, r.proposer.ballot) &&
+	proposed := r.role == Leader && r.acceptor.acceptedAtBallot(s, r.proposer.ballot) &&
 		r.log.entryEquals(s, e)
 	lsn := r.journal.lsnForSlot(Chosen, 0, s, len(e.Data))
 	if lsn == 0 || !r.log.inWindow(s) || !r.log.put(s, Certain, lsn, e) {
 		return false
 	}
-	r.journal.addSlot(Chosen, 0, s, len(e.Data), lsn)
+	r.journal.addSlotToRecord(Chosen, 0, s, len(e.Data), lsn)
 	if proposed {
 		// A new leader often learns from a peer that an entry which it is proposing again was
 		// already chosen. That is as good as a quorum of votes, so the leader need not step down.

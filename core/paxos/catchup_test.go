@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestFullReplicaAsksForAMessageAgainIfSpaceCanBeFreed(t *testing.T) {
+func TestReplicaWithAFullLogAsksForRedeliveryIfSpaceCanBeFreed(t *testing.T) {
 	s := withRules(t, 1)
 	again := func(lo, chosen Slot) bool {
 		m := s.accept(1, NewBallot(1, 1, 1), lo, chosen, "a", "b", "c", "d")
@@ -39,7 +39,7 @@ func TestReplicaKeepsFetchingFromThePeerThatAnswers(t *testing.T) {
 	require.Equal(t, NodeID(1), askedAfter(1, 60), "node 2 has fallen silent")
 }
 
-func TestReplicaThatIsNotStartedCanAskForLostEntries(t *testing.T) {
+func TestReplicaCanFetchLostEntriesFromAPeerBeforeStarting(t *testing.T) {
 	peer, b := withRules(t, 1), NewBallot(1, 1, 2)
 	peer.step(peer.accept(2, b, 1, 0, "chosen", "open"))
 	c := configOf(3, 1, largeLimits(), 1)

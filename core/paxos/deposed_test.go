@@ -57,7 +57,7 @@ func TestLeadershipTransferOmitsSlotsLearnedAfterSteppingDown(t *testing.T) {
 
 // B-58: if a membership change takes effect while a read waits, the read index must cover all slots
 // of the old configuration. A quorum of the new members proves nothing about those slots.
-func TestReadDuringAMembershipChangeCoversAllOldSlots(t *testing.T) {
+func TestReadDuringAMembershipChangeSeesTheOldMembersCommits(t *testing.T) {
 	s := newLargeSolo(t)
 	s.reconfigure(members(t, 0))
 	s.offer(7) // slots 2 to 8; the new configuration begins with 9

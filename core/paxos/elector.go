@@ -7,35 +7,35 @@ package paxos
 // have no leader either, and it can reach the quorums that a leader needs. A partitioned node
 // therefore does not raise its ballot, and does not disrupt the cluster when it returns (B-23).
 type elector struct {
-	leader              NodeID         // the current leader; NoNode if unknown
-	leaderBallot        Ballot         // ballot of the newest known leader or candidate
-	highestRound        uint64         // highest round seen from a voter
-	leaderHeardAt       Time           // when the leader was last heard directly
-	timerResetAt        Time           // when the election timeout was last reset
-	electionTimeout     Time           // time after timerResetAt at which to campaign
-	nextHeartbeatAt     Time           // when the next heartbeat is due
-	prepareRetryAt      Time           // when a candidate repeats its Prepare messages
-	quorumSeenAt        Time           // when a leader or candidate last reached its quorums
-	lastChosenAt        Time           // when a slot was last chosen, or the leader was last idle
-	commitLatency       Time           // recent duration of phase 1 or of choosing a slot
-	campaignStart       Time           // when the current ballot began
-	promiseWriteTime    Time           // how long the candidate's own promise took to write
-	lastProgressAt      Time           // when new promises or votes last arrived
-	newConfigPrepareAt  Time           // when the leader began phase 1 for a new configuration
-	promiseDurable      bool           // the candidate's own promise is durable
-	heartbeatPending    bool           // the next Drain sends heartbeats
-	transferTo          NodeID         // target of a leadership transfer; NoNode if none
-	prepareTargets      NodeSet        // peers to which the next Drain sends a Prepare
-	peersWithPromiseGap NodeSet        // peers in prepareTargets whose promise was partly lost
-	partialPromises     NodeSet        // peers whose promise has ended but lacks a message
-	promisedEndAtRetry  [MaxNodes]Slot // end of each peer's promised slots when it was last asked
-	resendTargets       NodeSet        // peers to which the next Drain retransmits Accepts
-	windowFullPeers     NodeSet        // peers with space for the first undecided slot only
-	ackedEndAtHeartbeat [MaxNodes]Slot // each peer's acknowledged slots at the last heartbeat
-	retryTimers         [MaxNodes]retryTimer
-	nextSlotAtHeartbeat Slot // first slot without a proposal at the last heartbeat
-	random              splitMix64
-	peers               [MaxNodes]peerState
+	leader                   NodeID         // the current leader; NoNode if unknown
+	leaderBallot             Ballot         // ballot of the newest known leader or candidate
+	highestRound             uint64         // highest round seen from a voter
+	leaderHeardAt            Time           // when the leader was last heard directly
+	timerResetAt             Time           // when the election timeout was last reset
+	electionTimeout          Time           // time after timerResetAt at which to campaign
+	nextHeartbeatAt          Time           // when the next heartbeat is due
+	prepareRetryAt           Time           // when a candidate repeats its Prepare messages
+	quorumSeenAt             Time           // when a leader or candidate last reached its quorums
+	lastChosenAt             Time           // when a slot was last chosen, or the leader last idle
+	commitLatency            Time           // recent duration of phase 1 or of choosing a slot
+	campaignStart            Time           // when the current ballot began
+	promiseWriteTime         Time           // how long the candidate's own promise took to write
+	lastProgressAt           Time           // when new promises or votes last arrived
+	newConfigPrepareAt       Time           // when the leader began phase 1 for a new configuration
+	promiseDurable           bool           // the candidate's own promise is durable
+	heartbeatPending         bool           // the next Drain sends heartbeats
+	transferTo               NodeID         // target of a leadership transfer; NoNode if none
+	prepareTargets           NodeSet        // peers to which the next Drain sends a Prepare
+	peersMissingPromiseParts NodeSet        // peers in prepareTargets whose promise was partly lost
+	partialPromises          NodeSet        // peers whose promise has ended but lacks a message
+	promisedEndAtRetry       [MaxNodes]Slot // end of each peer's promised slots when last asked
+	resendTargets            NodeSet        // peers to which the next Drain retransmits Accepts
+	windowFullPeers          NodeSet        // peers with space for the first undecided slot only
+	ackedEndAtHeartbeat      [MaxNodes]Slot // each peer's acknowledged slots at the last heartbeat
+	retryTimers              [MaxNodes]retryTimer
+	nextSlotAtHeartbeat      Slot // first slot without a proposal at the last heartbeat
+	random                   splitMix64
+	peers                    [MaxNodes]peerState
 }
 
 // resetElectionTimer restarts the election timer. The timeout is a quarter of Config.Election, plus
@@ -201,7 +201,7 @@ func (r *Replica) checkLeadership() {
 		r.resignLeadership(NoNode)
 		return
 	}
-	if r.log.chosenPrefix+1 >= p.firstOverflowSlot {
+	if r.log.chosenPrefix+1 >= p.firstDroppedVoteSlot {
 		// The entries reported in phase 1 did not all fit in memory. Those that did fit are now
 		// chosen, so phase 1 must run again for the rest. That needs a higher ballot, because an
 		// acceptor that has voted at a ballot no longer replies to a Prepare at that ballot (B-18).
@@ -219,14 +219,14 @@ func (r *Replica) findStalledPeers() {
 	p, e := &r.proposer, &r.elector
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
 		switch {
-		case p.ackedEnd[n] != e.ackedEndAtHeartbeat[n]:
+		case p.ackedSlotsEnd[n] != e.ackedEndAtHeartbeat[n]:
 			e.retryTimers[n] = retryTimer{}
-			if e.ackedEndAtHeartbeat[n] <= p.firstUnchosen && p.ackedEnd[n] > p.firstUnchosen {
+			if e.ackedEndAtHeartbeat[n] <= p.firstUnchosen && p.ackedSlotsEnd[n] > p.firstUnchosen {
 				// Another peer has accepted the first undecided slot. That counts as progress,
 				// since the rest of the quorum may just be slower.
 				e.lastProgressAt = r.now
 			}
-		case p.ackedEnd[n] < e.nextSlotAtHeartbeat:
+		case p.ackedSlotsEnd[n] < e.nextSlotAtHeartbeat:
 			// When a peer first stalls on a busy link, the original Accept may still be queued. In
 			// that case only start the retry timer, which allows for the queue.
 			queued := e.retryTimers[n].backoff == 0 && r.links[n].queuedBytes > 0
@@ -234,7 +234,7 @@ func (r *Replica) findStalledPeers() {
 				e.resendTargets = e.resendTargets.With(n)
 			}
 		}
-		e.ackedEndAtHeartbeat[n] = p.ackedEnd[n]
+		e.ackedEndAtHeartbeat[n] = p.ackedSlotsEnd[n]
 	}
 	e.nextSlotAtHeartbeat = p.nextSlot
 }

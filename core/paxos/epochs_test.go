@@ -317,7 +317,7 @@ func TestDifferentLimitsOrQuorumsGiveDifferentClusterIDs(t *testing.T) {
 
 // A new member that is short of memory cannot vote in the slots before its configuration. Sending
 // it a later slot after each reply would only get the same reply again.
-func TestLeaderResendsNothingToAFullNodeThatCannotVoteYet(t *testing.T) {
+func TestLeaderDoesNotResendAcceptsToAJoiningNodeShortOfMemory(t *testing.T) {
 	s := newLargeSolo(t)
 	s.reconfigure(members(t, 0, 3, 4))
 	s.promise(3, s.emptyPromise())

@@ -27,7 +27,7 @@ import (
 // Excerpts may be concatenated. Each resume event starts a new replica.
 type Excerpt struct {
 	Transcript
-	lastProposed Entry // the most recently proposed entry
+	lastProposedEntry Entry // the most recently proposed entry
 	// The position of the last propose event's body. Further entries are appended to that event
 	// until another event follows it.
 	proposeEventStart, proposeEventEnd int
@@ -66,9 +66,9 @@ func (x *Excerpt) Step(now Time, m *Message) {
 // Propose records a call to Propose, whether or not the command was taken.
 func (x *Excerpt) Propose(e *Entry) {
 	if x.proposeEventEnd == 0 || x.proposeEventEnd != len(x.Transcript) {
-		x.proposeEventStart, x.lastProposed = x.beginEvent(eventProposeNoPayload), Entry{}
+		x.proposeEventStart, x.lastProposedEntry = x.beginEvent(eventProposeNoPayload), Entry{}
 	}
-	x.Transcript = appendEntryHeader(x.Transcript, e, &x.lastProposed)
+	x.Transcript = appendEntryHeader(x.Transcript, e, &x.lastProposedEntry)
 	x.proposeEventEnd = len(x.Transcript)
 	x.endEvent(x.proposeEventStart)
 }
@@ -183,7 +183,7 @@ func (p *Player) decodeEntryHeaders(b []byte) ([]Entry, error) {
 	return p.entryBuffer[:n], nil
 }
 
-func (p *Player) playProposeHeaders(b []byte) error {
+func (p *Player) playProposeNoPayload(b []byte) error {
 	for m := (stateCodec{buf: b, decodingPlayer: p}); len(m.buf) > 0; {
 		if m.decodeEntryHeader(&p.entryBuffer[0]); m.invalid {
 			return errMalformedEvent
@@ -193,7 +193,7 @@ func (p *Player) playProposeHeaders(b []byte) error {
 	return nil
 }
 
-func (p *Player) playCatchupHeaders(b []byte) error {
+func (p *Player) playCatchupNoPayload(b []byte) error {
 	if len(b) < 8+catchupRequestBytes {
 		return errMalformedEvent
 	}

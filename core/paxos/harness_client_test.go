@@ -152,7 +152,7 @@ func (w *network) describe() string {
 			"next %d refill %d match %v "+
 			"catchup %d..%d unanswered %d lsn %d/%d",
 			nd.id, r.Role(), r.Ballot(), r.Promised(), r.Prefix(), nd.executed, r.proposer.nextSlot,
-			r.lastSlotToRepropose, r.proposer.ackedEnd[:len(w.nodes)], r.catchup.peerAhead,
+			r.lastSlotToRepropose, r.proposer.ackedSlotsEnd[:len(w.nodes)], r.catchup.peerAhead,
 			r.catchup.peerChosenPrefix, r.catchup.unansweredFetches, r.Durable(), r.Written())
 	}
 	return s

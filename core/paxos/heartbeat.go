@@ -36,7 +36,7 @@ type peerState struct {
 	chosenPrefix Slot       // the highest chosen prefix that it has sent
 	ballotJump   ballotJump
 
-	chosenInHeartbeat Slot // the highest chosen prefix in its heartbeats; see configTransition
+	heartbeatChosenPrefix Slot // the highest chosen prefix in its heartbeats; see configTransition
 }
 
 // notePeerContact records that a message has arrived from m's sender. If the sender has a new
@@ -138,7 +138,7 @@ func (r *Replica) onHeartbeat(m *Message) {
 	e := &r.elector
 	flags := peerStatus(m.Round)
 	from := &e.peers[m.From]
-	from.status, from.chosenInHeartbeat = flags, max(from.chosenInHeartbeat, m.Chosen)
+	from.status, from.heartbeatChosenPrefix = flags, max(from.heartbeatChosenPrefix, m.Chosen)
 	if m.From == e.leader && flags&statusHasLeader == 0 {
 		e.leader = NoNode // the leader has stepped down
 		e.heartbeatPending = true
@@ -154,7 +154,7 @@ func (r *Replica) onHeartbeat(m *Message) {
 	}
 	if !r.isVoter { // a learner follows any leader, since its old promises no longer matter
 		e.leader, e.leaderBallot, e.leaderHeardAt, e.timerResetAt = m.From, m.Ballot, r.now, r.now
-		r.followChosenPrefix(m)
+		r.learnChosenFromLeader(m)
 		return
 	}
 	if r.acceptor.promised <= m.Ballot && m.Ballot < e.leaderBallot && !r.journal.full() {
@@ -174,7 +174,7 @@ func (r *Replica) onHeartbeat(m *Message) {
 	if r.acceptor.votedBallot == m.Ballot && r.acceptor.votedSpan.Hi > m.Chosen+1 {
 		r.scheduleAck(m)
 	}
-	r.followChosenPrefix(m)
+	r.learnChosenFromLeader(m)
 	if flags&statusCampaignNow != 0 && r.isVoter {
 		r.releaseLease(m.Ballot)
 		// This node has just released the old leader's lease. Campaign still refuses if the node

@@ -3,20 +3,20 @@ package paxos
 // A walBuffer builds the records of the write-ahead log. Votes for consecutive slots that are cast
 // between two calls to Drain are merged into one record, up to the batch limits.
 type walBuffer struct {
-	lsn                  LSN // LSN of the newest record
-	submittedLSN         LSN // LSN of the last record that Drain returned
-	durableLSN           LSN
-	pending              []Record // records for the next Drain, which fills in Chosen and Entries
-	lastRecordBytes      int      // payload size of the last waiting record
-	loggedChosenPrefix   Slot     // the chosen prefix stored in the last record
-	deliveredSlot        Slot     // the last slot that Drain delivered
-	segmentHeaderPromise Ballot   // later records may have lower ballots
-	idleSinceHeartbeat   bool     // Drain has returned no record since the last heartbeat
-	hasIdentityRecord    bool
-	identityBuffers      [2][]Entry // two buffers, as the caller may still use one
-	activeIdentityBuffer int        // index of the current buffer in identityBuffers
-	limits               Limits
-	memberships          *membershipHistory
+	lsn                   LSN // LSN of the newest record
+	submittedLSN          LSN // LSN of the last record that Drain returned
+	durableLSN            LSN
+	pending               []Record // records for the next Drain, which fills in Chosen and Entries
+	lastRecordBytes       int      // payload size of the last waiting record
+	loggedChosenPrefix    Slot     // the chosen prefix stored in the last record
+	deliveredSlot         Slot     // the last slot that Drain delivered
+	segmentHeaderPromise  Ballot   // later records may have lower ballots
+	idleSinceHeartbeat    bool     // Drain has returned no record since the last heartbeat
+	hasIdentityRecord     bool
+	identityRecordBuffers [2][]Entry // two buffers, as the caller may still use one
+	activeIdentityBuffer  int        // index of the current buffer in identityRecordBuffers
+	limits                Limits
+	memberships           *membershipHistory
 }
 
 // maxPendingRecords returns the maximum number of records that can wait for a Drain.
@@ -25,33 +25,37 @@ func maxPendingRecords(l *Limits) int { return 2*(l.Window/l.BatchEntries) + 32 
 // init resets j to the journal of an empty log.
 func (j *walBuffer) init(c *Config, all *membershipHistory) {
 	*j = walBuffer{
-		pending:         reuseSlice(j.pending, maxPendingRecords(&c.Genesis.Limits))[:0],
-		identityBuffers: j.identityBuffers,
-		limits:          c.Genesis.Limits,
-		memberships:     all,
+		pending:               reuseSlice(j.pending, maxPendingRecords(&c.Genesis.Limits))[:0],
+		identityRecordBuffers: j.identityRecordBuffers,
+		limits:                c.Genesis.Limits,
+		memberships:           all,
 	}
-	for i := range j.identityBuffers {
-		e := reuseSlice(j.identityBuffers[i], 1)
+	for i := range j.identityRecordBuffers {
+		e := reuseSlice(j.identityRecordBuffers[i], 1)
 		e[0] = Entry{
 			Kind: Configure,
 			Data: c.appendNodeIdentity(reuseSlice(e[0].Data, maxNodeIdentityBytes)[:0]),
 		}
-		j.identityBuffers[i] = e
+		j.identityRecordBuffers[i] = e
 	}
 }
 
-// incarnationOffset is the offset of the incarnation in a Format record's payload, after the node
-// ID.
-const incarnationOffset = 1
+// incarnationFieldOffset is the offset of the incarnation in a Format record's payload, after the
+// node ID.
+const incarnationFieldOffset = 1
 
-// identityEntries returns the single entry of a Format record, which holds this disk's identity.
-func (j *walBuffer) identityEntries() []Entry { return j.identityBuffers[j.activeIdentityBuffer] }
+// identityRecordEntries returns the single entry of a Format record, which holds this disk's
+// identity.
+func (j *walBuffer) identityRecordEntries() []Entry {
+	return j.identityRecordBuffers[j.activeIdentityBuffer]
+}
 
 // setIncarnation sets the incarnation that future Format records contain.
 func (j *walBuffer) setIncarnation(life Life) {
-	from, to := j.identityEntries()[0].Data, j.identityBuffers[1-j.activeIdentityBuffer][0].Data
+	from := j.identityRecordEntries()[0].Data
+	to := j.identityRecordBuffers[1-j.activeIdentityBuffer][0].Data
 	copy(to, from)
-	byteOrder.PutUint16(to[incarnationOffset:], uint16(life))
+	byteOrder.PutUint16(to[incarnationFieldOffset:], uint16(life))
 	j.activeIdentityBuffer = 1 - j.activeIdentityBuffer
 }
 
@@ -112,9 +116,9 @@ func (j *walBuffer) lsnForSlot(k Kind, b Ballot, s Slot, bytes int) LSN {
 	return j.lsn + 1
 }
 
-// addSlot adds slot s to the record with the given LSN, which must come from lsnForVote or
+// addSlotToRecord adds slot s to the record with the given LSN, which must come from lsnForVote or
 // lsnForSlot.
-func (j *walBuffer) addSlot(k Kind, b Ballot, s Slot, bytes int, lsn LSN) {
+func (j *walBuffer) addSlotToRecord(k Kind, b Ballot, s Slot, bytes int, lsn LSN) {
 	if lsn == j.lsn {
 		j.extendLastRecord(1, bytes)
 		return
@@ -236,14 +240,14 @@ func (r *Replica) replayIdentity(rec *Record) error {
 	if len(rec.Entries) != 1 {
 		return errLogIdentityMismatch
 	}
-	const after = incarnationOffset + 2
-	own, data := j.identityEntries()[0].Data, rec.Entries[0].Data
+	const after = incarnationFieldOffset + 2
+	own, data := j.identityRecordEntries()[0].Data, rec.Entries[0].Data
 	if len(data) != len(own) ||
-		string(data[:incarnationOffset]) != string(own[:incarnationOffset]) ||
+		string(data[:incarnationFieldOffset]) != string(own[:incarnationFieldOffset]) ||
 		string(data[after:]) != string(own[after:]) {
 		return errLogIdentityMismatch
 	}
-	switch life := Life(byteOrder.Uint16(data[incarnationOffset:])); {
+	switch life := Life(byteOrder.Uint16(data[incarnationFieldOffset:])); {
 	case life < r.config.Life:
 		return errLogIdentityMismatch
 	case life > r.incarnation: // the disk was assigned an incarnation after it was created
@@ -276,7 +280,7 @@ func (r *Replica) replayEntries(rec *Record) error {
 		if rec.Kind == Chosen {
 			b = Certain
 		}
-		if s > r.log.lastReleased && !r.log.put(s, b, 0, e) {
+		if s > r.log.lastReleasedSlot && !r.log.put(s, b, 0, e) {
 			return errOutputNotDrained
 		}
 	}

@@ -92,7 +92,7 @@ func (l *Learner) Learn(m *Message) (prefix Slot) {
 // onAccepted counts the votes in one Accepted message.
 func (l *Learner) onAccepted(m *Message, carries bool) {
 	end := min(m.Span.Hi, l.log.windowEnd())
-	for s := max(m.Span.Lo, l.log.lastReleased+1); s < end; s++ {
+	for s := max(m.Span.Lo, l.log.lastReleasedSlot+1); s < end; s++ {
 		if carries {
 			l.storeEntry(s, m.Ballot, &m.Entries[s-m.Span.Lo])
 		}
@@ -154,7 +154,7 @@ func (l *Learner) countVote(s Slot, b Ballot, from NodeID) int {
 // An entry from another ballot may differ from the chosen one (B-28).
 func (l *Learner) markChosen(m *Message) {
 	end := min(m.Span.Hi, l.log.windowEnd())
-	for s := max(m.Span.Lo, l.log.lastReleased+1); s < end; s++ {
+	for s := max(m.Span.Lo, l.log.lastReleasedSlot+1); s < end; s++ {
 		if c := l.log.header(s); c != nil && c.ballot == m.Ballot {
 			l.chosenSlots[s&l.log.slotMask] = s
 		}

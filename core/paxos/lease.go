@@ -23,9 +23,9 @@ type leaderLease struct {
 	expiresAt     Time   // when this leader's lease expires; 0 if it has none
 	lastReadRound uint64 // the last read round that this leader confirmed under its lease
 
-	holder         Ballot // the ballot to which this acceptor last granted a lease; 0 if unknown
-	grantedUntil   Time   // this acceptor promises only to the holder's node until this time
-	oldGrantsUntil Time   // it promises to no node until this time, when all earlier grants end
+	holder                Ballot // the ballot of this acceptor's last lease grant; 0 if unknown
+	grantedUntil          Time   // this acceptor promises only to the holder's node until this time
+	earlierGrantsExpireAt Time   // it promises to no node until this time
 }
 
 // blocksBallot reports whether the latest grant is unexpired, and is not to the owner of b.
@@ -40,15 +40,15 @@ func (r *Replica) grantLease(b Ballot) {
 	}
 	l := &r.lease
 	if l.blocksBallot(b, r.now) {
-		l.oldGrantsUntil = l.grantedUntil
+		l.earlierGrantsExpireAt = l.grantedUntil
 	}
 	l.holder, l.grantedUntil = b, r.now+r.config.Lease
 }
 
-// leasedToOther reports whether a node other than the owner of b may hold an unexpired grant from
-// this acceptor. If so, the acceptor must not promise b yet.
-func (r *Replica) leasedToOther(b Ballot) bool {
-	return r.now < r.lease.oldGrantsUntil || r.lease.blocksBallot(b, r.now)
+// leaseHeldByOther reports whether a node other than the owner of b may hold an unexpired grant
+// from this acceptor. If so, the acceptor must not promise b yet.
+func (r *Replica) leaseHeldByOther(b Ballot) bool {
+	return r.now < r.lease.earlierGrantsExpireAt || r.lease.blocksBallot(b, r.now)
 }
 
 // releaseLease cancels the lease granted to the leader at ballot b, which has transferred its
@@ -66,7 +66,7 @@ func (r *Replica) usesLeases() bool { return r.config.Lease > 0 && r.witnessStan
 // renewLease starts a read round at every heartbeat, so that a healthy leader's lease never
 // expires. The round asks the acceptors even though the lease is still running.
 func (r *Replica) renewLease() {
-	if r.usesLeases() && r.readRounds.numPending == 0 && r.knowsAllChosen() {
+	if r.usesLeases() && r.readRounds.numPending == 0 && r.knowsAllChosenEntries() {
 		r.readRounds.readsWaiting, r.readRounds.sendPending = true, true
 	}
 }
@@ -83,5 +83,5 @@ func (r *Replica) extendLease(began Time) {
 
 // holdsLease reports whether this leader may answer reads without contacting the acceptors.
 func (r *Replica) holdsLease() bool {
-	return r.config.Lease > 0 && r.now < r.lease.expiresAt && r.knowsAllChosen()
+	return r.config.Lease > 0 && r.now < r.lease.expiresAt && r.knowsAllChosenEntries()
 }

@@ -17,7 +17,7 @@ type peerLink struct {
 // unlimited.
 const unlimitedLinkRate = 1 << 30
 
-const unlimitedBytes = int(^uint(0) >> 1)
+const noByteLimit = int(^uint(0) >> 1)
 
 // Carries tells the replica about the network link to a peer. rate is the link's throughput in
 // bytes per second while it is busy, or 0 if unknown. queued is the number of bytes waiting to be
@@ -45,9 +45,9 @@ func (r *Replica) Carries(to NodeID, rate uint64, queued int) {
 // bytesSendableIn returns how many bytes the link can transfer in the given time.
 func (l *peerLink) bytesSendableIn(within Time) int {
 	if l.bytesPerSecond == 0 || l.bytesPerSecond >= unlimitedLinkRate {
-		return unlimitedBytes
+		return noByteLimit
 	}
-	return int(min(l.bytesPerSecond*uint64(within/1000)/1_000_000, uint64(unlimitedBytes)))
+	return int(min(l.bytesPerSecond*uint64(within/1000)/1_000_000, uint64(noByteLimit)))
 }
 
 // transferTime returns how long the link needs to transfer the given number of bytes.
@@ -94,7 +94,7 @@ func (r *Replica) updateInflightLimit() {
 	if r.bottleneckPeer == NoNode {
 		return
 	}
-	if b := r.links[r.bottleneckPeer].bytesSendableIn(r.config.Election / 2); b != unlimitedBytes {
+	if b := r.links[r.bottleneckPeer].bytesSendableIn(r.config.Election / 2); b != noByteLimit {
 		r.maxInflightBytes = max(b, 1)
 	}
 }

@@ -294,7 +294,7 @@ func (s *solo) wait(long Time, flags peerStatus, each func()) (campaigned Time) 
 
 // After promising to a candidate, a node postpones its own election only for as long as the promise
 // needs to cross the link. It does not wait for the link to become idle, which may never happen.
-func TestPromiseDelaysElectionsOnlyWhileInFlight(t *testing.T) {
+func TestNodeDelaysItsElectionOnlyWhileItsPromiseIsInFlight(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(1, NewBallot(1, 1, 1), 1, 0, "a", "b"))
 	s.persist()
@@ -348,7 +348,7 @@ func TestLeaderWaitsForSlowQuorumMembers(t *testing.T) {
 }
 
 // A request is not repeated while the previous one is still queued on the link.
-func TestRequestInFlightIsNotRepeated(t *testing.T) {
+func TestPrepareOrFetchIsNotResentWhileStillQueued(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.campaign()
 	count := func(kind Kind) (slow, quick int) {

@@ -1,8 +1,8 @@
 package paxos
 
 // A logRing is the in-memory log, a ring buffer of entries. It must keep the slots from
-// lastReleased+1 to lastReleased+Limits.Window, which are called the window. It also caches older
-// slots for as long as there is space. The low bits of a slot number select its header, and
+// lastReleasedSlot+1 to lastReleasedSlot+Limits.Window, which are called the window. It also caches
+// older slots for as long as there is space. The low bits of a slot number select its header, and
 // payloads are stored in a separate memory area, the arena.
 //
 // The arena has two halves. Payloads are appended to the active half. When that is full, the ring
@@ -20,14 +20,14 @@ type logRing struct {
 	spareBuffer     payloadBuffer
 	usedBytes       int // bytes used in the active payload buffer
 	bufferCapacity  int // maximum bytes in one payload buffer
-	unreleasedBytes int // total payload size of the slots above lastReleased
+	unreleasedBytes int // total payload size of the slots above lastReleasedSlot
 
-	lastReleased   Slot // the slots above lastReleased must be kept
-	chosenPrefix   Slot // the chosen prefix: every slot up to it is known to be chosen
-	submittedLSN   LSN  // headers with a higher LSN are waiting to be written, and must not change
-	lastLSN        LSN  // the highest LSN of any header
-	lastConfigSlot Slot // the highest slot that has ever held a configuration
-	highestSlot    Slot // the highest slot that has ever been stored or skipped
+	lastReleasedSlot Slot // the slots above lastReleasedSlot must be kept
+	chosenPrefix     Slot // the chosen prefix: every slot up to it is known to be chosen
+	submittedLSN     LSN  // headers with a higher LSN are not yet written, and must not change
+	lastLSN          LSN  // the highest LSN of any header
+	lastConfigSlot   Slot // the highest slot that has ever held a configuration
+	highestSlot      Slot // the highest slot that has ever been stored or skipped
 
 	limits         Limits
 	replaying      bool // before Start; relaxes the size limit so that logged entries always fit
@@ -94,41 +94,41 @@ func (g *logRing) entry(s Slot) *Entry { return &g.entries[s&g.slotMask] }
 // payloadSize returns the payload size of slot s, which must be present.
 func (g *logRing) payloadSize(s Slot) int { return len(g.entries[s&g.slotMask].Data) }
 
-// inWindow reports whether slot s is one of the Limits.Window slots after g.lastReleased, which the
-// ring buffer can store and must keep.
+// inWindow reports whether slot s is one of the Limits.Window slots after g.lastReleasedSlot, which
+// the ring buffer can store and must keep.
 func (g *logRing) inWindow(s Slot) bool {
-	return s > g.lastReleased && s-g.lastReleased <= g.slotMask+1
+	return s > g.lastReleasedSlot && s-g.lastReleasedSlot <= g.slotMask+1
 }
 
 // windowEnd returns the first slot that is too far ahead for the ring buffer to store.
-func (g *logRing) windowEnd() Slot { return g.lastReleased + g.slotMask + 2 }
+func (g *logRing) windowEnd() Slot { return g.lastReleasedSlot + g.slotMask + 2 }
 
-// payloadLimit returns the maximum total payload size of the slots above g.lastReleased. It
+// payloadLimit returns the maximum total payload size of the slots above g.lastReleasedSlot. It
 // excludes the extra space that is reserved for the first of those slots.
 func (g *logRing) payloadLimit() int { return g.limits.WindowBytes - g.limits.EntryBytes }
 
 // nearlyFull reports whether the memory for payloads is so full that a maximum-size entry would fit
-// only in slot g.lastReleased+1, which has reserved space.
+// only in slot g.lastReleasedSlot+1, which has reserved space.
 func (g *logRing) nearlyFull() bool {
 	return g.unreleasedBytes+g.limits.maxPayload() > g.payloadLimit()
 }
 
 // fits reports whether an entry of the given size may be stored in slot s, whose header is c. Space
-// for one maximum-size entry is reserved for slot g.lastReleased+1, the oldest that must be kept.
-// All progress depends on that slot, so it must fit even if later slots arrived first and used up
-// the memory.
+// for one maximum-size entry is reserved for slot g.lastReleasedSlot+1, the oldest that must be
+// kept. All progress depends on that slot, so it must fit even if later slots arrived first and
+// used up the memory.
 func (g *logRing) fits(c *slotHeader, s Slot, size int) bool {
 	live := g.unreleasedBytes + size
 	if live <= g.payloadLimit() {
 		return true // the entry fits without using the reserved space
 	}
-	if c.slot == s && s > g.lastReleased {
+	if c.slot == s && s > g.lastReleasedSlot {
 		live -= g.payloadSize(s)
 	}
 	if g.replaying {
 		return live+g.limits.maxPayload() <= g.bufferCapacity
 	}
-	if s <= g.lastReleased+1 {
+	if s <= g.lastReleasedSlot+1 {
 		return live <= g.payloadLimit()+g.limits.maxPayload()
 	}
 	return live <= g.payloadLimit()
@@ -155,7 +155,7 @@ func (g *logRing) put(s Slot, b Ballot, lsn LSN, e *Entry) bool {
 		!g.makeSpace(c, s, size) {
 		return false
 	}
-	if s > g.lastReleased {
+	if s > g.lastReleasedSlot {
 		if c.slot == s {
 			g.unreleasedBytes -= len(own.Data)
 		}
@@ -172,8 +172,8 @@ func (g *logRing) put(s Slot, b Ballot, lsn LSN, e *Entry) bool {
 }
 
 // putAll stores entries, whose payloads total the given size, in the slots starting at s. All these
-// slots must be above lastReleased. It stops at a slot that already has an entry with ballot b or
-// higher, or where put fails, and returns how many entries it stored.
+// slots must be above lastReleasedSlot. It stops at a slot that already has an entry with ballot b
+// or higher, or where put fails, and returns how many entries it stored.
 func (g *logRing) putAll(s Slot, b Ballot, lsn LSN, entries []Entry, bytes int) (n int) {
 	if s+Slot(len(entries)) <= g.windowEnd() && g.unreleasedBytes+bytes <= g.payloadLimit() &&
 		g.hasSpace(bytes) {
@@ -260,22 +260,22 @@ func (g *logRing) entryEquals(s Slot, e *Entry) bool {
 // releaseThrough marks the slots up to s as no longer needed, which makes space for later slots.
 // The released slots stay cached until their memory is reused.
 func (g *logRing) releaseThrough(s Slot) {
-	for n := g.lastReleased + 1; n <= s && g.unreleasedBytes > 0; n++ {
+	for n := g.lastReleasedSlot + 1; n <= s && g.unreleasedBytes > 0; n++ {
 		if g.headers[n&g.slotMask].slot == n {
 			g.unreleasedBytes -= g.payloadSize(n)
 		}
 	}
-	g.lastReleased = max(g.lastReleased, s)
+	g.lastReleasedSlot = max(g.lastReleasedSlot, s)
 }
 
 // releaseEntries is a faster form of releaseThrough, for a caller that already has the released
 // entries.
 func (g *logRing) releaseEntries(s Slot, entries []Entry) {
-	g.lastReleased = s
+	g.lastReleasedSlot = s
 	g.unreleasedBytes -= totalPayloadBytes(entries)
 }
 
-// remove deletes slot s if it is present. s must not have been released (s > g.lastReleased).
+// remove deletes slot s if it is present. s must not have been released (s > g.lastReleasedSlot).
 func (g *logRing) remove(s Slot) {
 	if c := g.header(s); c != nil {
 		g.unreleasedBytes -= g.payloadSize(s)
@@ -292,12 +292,12 @@ func (g *logRing) forgetUpTo(s Slot) {
 		if c.slot == 0 || c.slot > s {
 			continue
 		}
-		if c.slot > g.lastReleased {
+		if c.slot > g.lastReleasedSlot {
 			g.unreleasedBytes -= g.payloadSize(c.slot)
 		}
 		*c = slotHeader{}
 	}
-	g.lastReleased = max(g.lastReleased, s)
+	g.lastReleasedSlot = max(g.lastReleasedSlot, s)
 	g.chosenPrefix = max(g.chosenPrefix, s)
 	g.highestSlot = max(g.highestSlot, s)
 }
@@ -309,7 +309,7 @@ func (g *logRing) unlockPayloads() { g.buffersSwapped = false }
 // reset empties the ring buffer, so that it holds the slots after s from now on.
 func (g *logRing) reset(s Slot) {
 	clear(g.headers)
-	g.lastReleased, g.unreleasedBytes = s, 0
+	g.lastReleasedSlot, g.unreleasedBytes = s, 0
 	g.resetActiveBuffer()
 }
 
@@ -323,7 +323,7 @@ func (g *logRing) swapBuffers() bool {
 	g.buffersSwapped = true
 	g.activeBuffer, g.spareBuffer = g.spareBuffer, g.activeBuffer
 	g.resetActiveBuffer()
-	for s := g.lastReleased + 1; s < g.windowEnd(); s++ {
+	for s := g.lastReleasedSlot + 1; s < g.windowEnd(); s++ {
 		if c := g.header(s); c != nil {
 			g.movePayload(s)
 		}
@@ -337,9 +337,9 @@ func (g *logRing) swapBuffers() bool {
 func (g *logRing) moveCachedPayloads() {
 	limit := g.usedBytes + g.limits.WindowBytes/4
 	full := false
-	for i, s := Slot(0), g.lastReleased; i <= g.slotMask && s > 0; i, s = i+1, s-1 {
+	for i, s := Slot(0), g.lastReleasedSlot; i <= g.slotMask && s > 0; i, s = i+1, s-1 {
 		c := &g.headers[s&g.slotMask]
-		if c.slot > g.lastReleased {
+		if c.slot > g.lastReleasedSlot {
 			continue
 		}
 		full = full || c.slot != 0 && g.usedBytes+g.payloadSize(c.slot) > limit

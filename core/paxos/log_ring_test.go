@@ -20,27 +20,27 @@ func TestLogRingBufferKeepsEveryUnreleasedSlot(t *testing.T) {
 		g.submittedLSN = 1
 		model := map[Slot][]byte{}
 		for range 400 {
-			s := g.lastReleased + 1 + Slot(rng.Intn(18))
+			s := g.lastReleasedSlot + 1 + Slot(rng.Intn(18))
 			if rng.Intn(3) == 0 {
-				s = g.lastReleased + 1
+				s = g.lastReleasedSlot + 1
 			}
 			data := bytes.Repeat([]byte{byte(rng.Int())}, rng.Intn(51))
 			ok := g.put(s, 1, 1, &Entry{Kind: Value, Data: data})
-			if s == g.lastReleased+1 {
+			if s == g.lastReleasedSlot+1 {
 				require.True(t, ok, "seed %d: the next slot must fit", seed)
 			}
-			if s > g.lastReleased+16 {
+			if s > g.lastReleasedSlot+16 {
 				require.False(t, ok)
 			}
 			if ok {
 				model[s] = data
 			}
-			if _, have := model[g.lastReleased+1]; have && rng.Intn(3) == 0 {
-				delete(model, g.lastReleased+1)
-				g.releaseThrough(g.lastReleased + 1)
+			if _, have := model[g.lastReleasedSlot+1]; have && rng.Intn(3) == 0 {
+				delete(model, g.lastReleasedSlot+1)
+				g.releaseThrough(g.lastReleasedSlot + 1)
 			}
 			live := 0
-			for s := g.lastReleased + 1; s < g.windowEnd(); s++ {
+			for s := g.lastReleasedSlot + 1; s < g.windowEnd(); s++ {
 				want, have := model[s]
 				c := g.header(s)
 				if have != (c != nil) {
@@ -81,7 +81,7 @@ func TestLogBatchInsertEqualsInsertingOneByOne(t *testing.T) {
 		}
 		sealed := LSN(rng.Intn(6))
 		together.submittedLSN, apart.submittedLSN = sealed, sealed
-		s, b, run := together.lastReleased+1+Slot(rng.Intn(4)), Ballot(1+rng.Intn(4)), []Entry{}
+		s, b, run := together.lastReleasedSlot+1+Slot(rng.Intn(4)), Ballot(1+rng.Intn(4)), []Entry{}
 		for range rng.Intn(9) {
 			run = append(run, entry())
 		}
@@ -119,7 +119,7 @@ func TestChunkedPayloadBufferBehavesLikeAContiguousOne(t *testing.T) {
 		chunks.resetActiveBuffer()
 		whole.payloadsLocked, chunks.payloadsLocked = true, true
 		for range 300 {
-			s, run := whole.lastReleased+1+Slot(rng.Intn(6)), make([]Entry, rng.Intn(5))
+			s, run := whole.lastReleasedSlot+1+Slot(rng.Intn(6)), make([]Entry, rng.Intn(5))
 			for i := range run {
 				data := make([]byte, rng.Intn(51))
 				rng.Read(data)
@@ -137,13 +137,13 @@ func TestChunkedPayloadBufferBehavesLikeAContiguousOne(t *testing.T) {
 				whole.unlockPayloads()
 				chunks.unlockPayloads()
 			case 2, 3, 4:
-				if whole.header(whole.lastReleased+1) != nil {
-					whole.releaseThrough(whole.lastReleased + 1)
-					chunks.releaseThrough(chunks.lastReleased + 1)
+				if whole.header(whole.lastReleasedSlot+1) != nil {
+					whole.releaseThrough(whole.lastReleasedSlot + 1)
+					chunks.releaseThrough(chunks.lastReleasedSlot + 1)
 				}
 			case 5:
-				whole.reset(whole.lastReleased)
-				chunks.reset(chunks.lastReleased)
+				whole.reset(whole.lastReleasedSlot)
+				chunks.reset(chunks.lastReleasedSlot)
 			}
 			require.Equal(t, was, string(lent.Data))
 			require.Equal(t, whole.appendEncodedState(nil), chunks.appendEncodedState(nil),

@@ -55,9 +55,9 @@ func (r *Replica) replayUnreadableVotes(rec *Record) error {
 	return nil
 }
 
-// unreadableBallot returns the highest ballot that the lost vote in slot s may have had, or 0 if no
-// vote is lost there.
-func (a *Acceptor) unreadableBallot(s Slot) Ballot {
+// unreadableVoteBallot returns the highest ballot that the lost vote in slot s may have had, or 0
+// if no vote is lost there.
+func (a *Acceptor) unreadableVoteBallot(s Slot) Ballot {
 	if a.unreadableVotes == nil || s <= a.log.chosenPrefix || a.log.header(s) != nil {
 		return 0
 	}
@@ -108,7 +108,7 @@ func (r *Replica) countPromisesPerSlot(m *Message) (ready bool) {
 			c.promisedBy = c.promisedBy.With(m.From)
 		}
 		quorum := c.promisedBy | p.promisersAmong(members)
-		if members.Names(r.config.Node, r.incarnation) && r.ownPromiseCountsFor(s) {
+		if members.Names(r.config.Node, r.incarnation) && r.ownPromiseCoversSlot(s) {
 			quorum = quorum.With(r.config.Node)
 		}
 		// If every accept quorum includes one of these nodes, they have reported any chosen entry.
@@ -118,12 +118,12 @@ func (r *Replica) countPromisesPerSlot(m *Message) (ready bool) {
 	return complete && p.markPromisesComplete(all)
 }
 
-// ownPromiseCountsFor reports whether this candidate may count its own report of slot s. It may
+// ownPromiseCoversSlot reports whether this candidate may count its own report of slot s. It may
 // unless it has lost a vote there that could change which entry it must propose.
-func (r *Replica) ownPromiseCountsFor(s Slot) bool {
+func (r *Replica) ownPromiseCoversSlot(s Slot) bool {
 	var e Entry
 	// Only the vote with the highest ballot matters, and a ballot has one entry per slot.
-	return r.proposer.Adopted(s, &e) >= r.acceptor.unreadableBallot(s)
+	return r.proposer.Adopted(s, &e) >= r.acceptor.unreadableVoteBallot(s)
 }
 
 // onLostEntriesFetch handles a Fetch from a node that has lost the entries of chosen slots, but

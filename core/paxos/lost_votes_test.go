@@ -53,7 +53,7 @@ func TestPromiseOmitsASlotWhoseVoteWasLostToDiskDamage(t *testing.T) {
 	require.Equal(t, []Span{{1, 2}, {3, Forever}}, s.promisedSpans(NewBallot(3, 1, 1)))
 }
 
-func TestPromiseHasNoGapOnceAnUnreadableVoteIsReplaced(t *testing.T) {
+func TestPromiseOmitsNoSlotOnceAnUnreadableVoteIsReplaced(t *testing.T) {
 	voted := damagedSolo(t, 3)
 	voted.step(voted.accept(1, lostBallot, 2, 0, "b"))
 	require.Len(t, voted.persist().Send, 1, "the replica still accepts entries")
@@ -129,7 +129,7 @@ func TestCandidateWithAnUnreadableVoteIgnoresOutdatedPromises(t *testing.T) {
 	require.Equal(t, Candidate, s.r.Role(), "node 1 may have voted since it reported slot 2")
 }
 
-func TestCandidateWithAnUnreadableVoteIgnoresVotesItDidNotAdopt(t *testing.T) {
+func TestCandidateWithAnUnreadableVoteIsNotElectedByDiscardedReplies(t *testing.T) {
 	s := damagedSolo(t, 2)
 	s.campaign()
 	s.promise(1, Message{Span: Span{2, Forever}, Chosen: 1, VBallot: lostBallot,
@@ -148,7 +148,7 @@ func TestWitnessVoteDoesNotReplaceAHigherUnreadableVote(t *testing.T) {
 	}
 }
 
-func TestRepairRequestCommitsOnlyVotesAtItsBallot(t *testing.T) {
+func TestFetchOfLostEntriesProvesOnlyVotesAtItsBallotChosen(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(2, lowBallot, 3, 0, "outdated"))
 	s.persist()
@@ -167,7 +167,7 @@ func TestRepairRequestCommitsOnlyVotesAtItsBallot(t *testing.T) {
 	require.Equal(t, Span{2, 3}, s.sent(Chosen, 1)[0].Span)
 }
 
-func TestReplayRefusesAMalformedMarkerForUnreadableVotes(t *testing.T) {
+func TestLogReplayRefusesAMalformedRecordOfLostVotes(t *testing.T) {
 	for _, rec := range []Record{
 		{Span: Span{1, 2}},
 		{Ballot: Certain, Span: Span{1, 2}},

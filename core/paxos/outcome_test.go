@@ -20,7 +20,7 @@ func displaced(t *testing.T) *solo {
 
 // A command's outcome depends only on its own slot. A command with the same identity that is chosen
 // in another slot does not count as success.
-func TestProposalOutcomeDependsOnlyOnItsAssignedSlot(t *testing.T) {
+func TestProposalSucceedsOnlyIfChosenInItsAssignedSlot(t *testing.T) {
 	s := displaced(t)
 	s.chosen(2, value(8, 1, "other"), value(1, 1, "elsewhere"))
 	require.Equal(t, []Fate{{Value, 1, 1, 1, Lost}, {Value, 1, 2, 2, Lost}}, s.drain().Fates)
@@ -36,7 +36,7 @@ func TestCommandReplacedByANoOpIsReportedAsLost(t *testing.T) {
 }
 
 // A command is never mistaken for a configuration, even if Client and Seq are the same.
-func TestCommandIsNotMistakenForAConfigurationWithItsID(t *testing.T) {
+func TestCommandAndMembershipChangeWithEqualIDsStayDistinct(t *testing.T) {
 	s := newLargeSolo(t)
 	m := members(t, 0, 1, 3)
 	slot, ref := s.r.Reconfigure(1, &m)

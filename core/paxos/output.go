@@ -155,7 +155,7 @@ func (r *Replica) writeRecords() {
 		rec := &write[i]
 		rec.Chosen = r.deliveredSlot
 		if rec.Kind == Format {
-			rec.Entries = j.identityEntries()
+			rec.Entries = j.identityRecordEntries()
 		} else {
 			rec.Entries = r.viewEntries(rec.Span)
 		}
@@ -272,15 +272,15 @@ func (r *Replica) sendPrepare() {
 		}
 		m := r.out.nextMessage()
 		r.proposer.Prepare(n, m)
-		if r.elector.peersWithPromiseGap.Has(n) {
-			m.Round = promiseGapFlag
+		if r.elector.peersMissingPromiseParts.Has(n) {
+			m.Round = lostPromisePartFlag
 		}
 		r.send()
 		if r.links[n].queuedBytes > 0 {
 			r.elector.retryTimers[n].schedule(r, n, MessageHeaderBytes)
 		}
 	}
-	r.elector.peersWithPromiseGap = 0
+	r.elector.peersMissingPromiseParts = 0
 }
 
 // sendChosen announces the chosen prefix to the peers.
@@ -298,7 +298,7 @@ func (r *Replica) sendChosen() {
 func (r *Replica) resendAccepts() {
 	e := &r.elector
 	for n := e.resendTargets.Next(0); n != NoNode; n = e.resendTargets.Next(n + 1) {
-		lo := max(r.proposer.ackedEnd[n], r.log.chosenPrefix+1)
+		lo := max(r.proposer.ackedSlotsEnd[n], r.log.chosenPrefix+1)
 		lo = max(lo, r.memberships.firstVotingSlot(n, r.memberships.incarnationOf(n), lo))
 		if lo >= r.proposer.nextSlot {
 			continue
@@ -446,7 +446,7 @@ func (r *Replica) nextRetryAt(at Time) Time {
 		at = min(at, r.elector.prepareRetryAt)
 	}
 	if r.catchup.peerAhead != NoNode {
-		at = min(at, r.catchup.fetchAt)
+		at = min(at, r.catchup.nextFetchAt)
 	}
 	return at
 }

@@ -126,7 +126,7 @@ func TestVotesBelowAnInstalledSnapshotAreNeverReplayedAsChosen(t *testing.T) {
 	}
 }
 
-func TestLogReplaysWithOrWithoutItsOwnSnapshot(t *testing.T) {
+func TestReplicaRestartsFromItsLogWithOrWithoutItsSnapshot(t *testing.T) {
 	l := newLogged(t)
 	l.choose(1)
 	own := l.checkpoint()

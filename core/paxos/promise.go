@@ -34,7 +34,7 @@ func (r *Replica) onPrepare(m *Message) {
 		// same link.
 		r.counters[DropRepeated]++
 		return
-	case r.leasedToOther(m.Ballot):
+	case r.leaseHeldByOther(m.Ballot):
 		// This node has granted a lease, under which the leader answers reads without asking the
 		// others. If a new leader were elected now, those reads could be stale (B-43).
 		r.counters[DropLeased]++
@@ -128,9 +128,9 @@ type sentPromise struct {
 	retry           retryTimer
 }
 
-// promiseGapFlag is a flag in the Round field of a Prepare. It says that the candidate has received
-// the last message of a promise that was split into several, but not an earlier one.
-const promiseGapFlag = 1
+// lostPromisePartFlag is a flag in the Round field of a Prepare. It says that the candidate has
+// received the last message of a promise that was split into several, but not an earlier one.
+const lostPromisePartFlag = 1
 
 // needsReply reports whether the valid Prepare m should get a reply. It should if it is a new
 // request, if it asks about slots that have not been reported yet, or if the earlier replies appear
@@ -141,7 +141,7 @@ func (g *sentPromise) needsReply(r *Replica, m *Message) bool {
 		return true
 	case g.waitsForDisk:
 		return false
-	case m.Round == promiseGapFlag:
+	case m.Round == lostPromisePartFlag:
 		return true
 	case r.peersAwaitingPromise.Has(m.From):
 		return false

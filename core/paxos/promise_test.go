@@ -81,7 +81,7 @@ func TestMissingPromisePartsAreRequestedImmediately(t *testing.T) {
 
 // A promise may report an entry that is too far ahead for the candidate to store. That entry is
 // never silently dropped: the promise counts only after the candidate has caught up far enough.
-func TestPromiseWithAVoteBeyondTheWindowCountsOnlyAfterCatchUp(t *testing.T) {
+func TestPromiseWithAVoteTooFarAheadCountsOnlyAfterCatchUp(t *testing.T) {
 	s := newSolo(t, 3, 0) // it can hold slots 1 to 16
 	s.campaign()
 	far := Message{Span: Span{17, Forever}, VBallot: NewBallot(0, 1, 1),
@@ -160,7 +160,7 @@ func TestRepeatedPrepareNeverGetsADifferentPromise(t *testing.T) {
 	s.step(ask)
 	require.Empty(t, promised(), "the first reply may be in flight")
 	lost := ask
-	lost.Round = promiseGapFlag
+	lost.Round = lostPromisePartFlag
 	s.step(lost)
 	require.Equal(t, first, promised())
 	s.now += s.r.config.Election
@@ -182,7 +182,7 @@ func TestRestartedLeaderDoesNotResumeItsBallot(t *testing.T) {
 	c := configOf(3, 0, smallLimits(), 2)
 	r, err := Open(&c)
 	require.NoError(t, err)
-	format := Record{Kind: Format, LSN: 1, Entries: s.r.journal.identityEntries()}
+	format := Record{Kind: Format, LSN: 1, Entries: s.r.journal.identityRecordEntries()}
 	require.NoError(t, r.Replay(&format))
 	require.NoError(t, r.Replay(&Record{Kind: Promised, LSN: 2, Ballot: old}))
 	r.Start(0)
@@ -224,7 +224,7 @@ func TestAcknowledgmentStopsAtASlotWithAnOlderBallot(t *testing.T) {
 // The leader counts an acknowledgment only if its slots directly follow those that the acceptor has
 // already acknowledged, or start at the first undecided slot. An acknowledgment of slots 3 and 4
 // says nothing about slots 1 and 2.
-func TestAcknowledgmentAfterAGapIsNotCounted(t *testing.T) {
+func TestLeaderIgnoresAnAcknowledgmentThatSkipsSlots(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	s.offer(4)

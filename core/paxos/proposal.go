@@ -118,7 +118,7 @@ func (r *Replica) checkCommand(e *Entry) (Refusal, Counter) {
 // new command could take the slot of a value that is already chosen.
 func (r *Replica) mayPropose() (Refusal, Counter) {
 	switch {
-	case r.role == Leader && !r.reproposing() && r.proposer.nextSlot < r.proposer.phase1End:
+	case r.role == Leader && !r.reproposing() && r.proposer.nextSlot < r.proposer.phase1EndSlot:
 		return Taken, 0
 	case r.role == Follower && r.elector.leader != NoNode:
 		return NotLeader, RefusedNotLeader
@@ -173,7 +173,7 @@ func (r *Replica) onPeerWindowFull(m *Message, prefix Slot) {
 	// all earlier slots to be chosen. Resending before that would start an endless exchange of
 	// messages. So would resending to a peer that votes only in later slots.
 	first := r.log.chosenPrefix + 1
-	if prefix == r.log.chosenPrefix && r.proposer.ackedEnd[m.From] <= first &&
+	if prefix == r.log.chosenPrefix && r.proposer.ackedSlotsEnd[m.From] <= first &&
 		r.memberships.forSlot(first).Members.Names(m.From, m.Life) {
 		r.scheduleAcceptResend(NodeSet(0).With(m.From))
 	}

@@ -21,23 +21,23 @@ type Proposer struct {
 	incarnation Life
 	memberships *membershipHistory // configurations of the undecided slots; shared with the replica
 
-	ballot            Ballot
-	phase1Done        bool
-	phase1End         Slot           // phase 1 is complete for the slots below this one
-	phase1From        Slot           // first slot that phase 1 covers
-	chosenPrefix      Slot           // every slot up to this one is known to be chosen
-	peerChosenPrefix  Slot           // a longer chosen prefix that a promise revealed, or 0
-	incarnations      [MaxNodes]Life // incarnation of each node that the other arrays refer to
-	promisedEnd       [MaxNodes]Slot // end of the slots that each node's promise covers so far
-	promisedBy        NodeSet
-	lastReportedSlot  Slot // highest slot that any promise reported
-	firstOverflowSlot Slot // first slot whose reports were dropped for lack of space, or Forever
-	adoptedEntries    *logRing
+	ballot               Ballot
+	phase1Done           bool
+	phase1EndSlot        Slot           // phase 1 is complete for the slots below this one
+	phase1FirstSlot      Slot           // first slot that phase 1 covers
+	chosenPrefix         Slot           // every slot up to this one is known to be chosen
+	peerChosenPrefix     Slot           // a longer chosen prefix that a promise revealed, or 0
+	incarnations         [MaxNodes]Life // incarnation of each node that the other arrays refer to
+	promisedSlotsEnd     [MaxNodes]Slot // end of the slots that each node's promise covers so far
+	promisedBy           NodeSet
+	lastReportedSlot     Slot // highest slot that any promise reported
+	firstDroppedVoteSlot Slot // first slot whose reports were dropped for lack of space, or Forever
+	adoptedEntries       *logRing
 
-	nextSlot         Slot // first slot without a proposal
-	firstUnchosen    Slot // every slot below this one is chosen
-	ackedEnd         [MaxNodes]Slot
-	ackedAboveChosen NodeSet // a superset of the nodes n with ackedEnd[n] > firstUnchosen
+	nextSlot             Slot // first slot without a proposal
+	firstUnchosen        Slot // every slot below this one is chosen
+	ackedSlotsEnd        [MaxNodes]Slot
+	nodesAckedPastChosen NodeSet // a superset of the nodes n with ackedSlotsEnd[n] > firstUnchosen
 }
 
 // NewProposer returns a proposer that has not begun a ballot. It allocates the proposer's memory up
@@ -70,7 +70,7 @@ func (p *Proposer) Renew(node NodeID, life Life, members Members, limits Limits)
 
 // init resets the proposer to have no ballot.
 func (p *Proposer) init(node NodeID, life Life, all *membershipHistory, limits *Limits) {
-	*p = Proposer{node: node, incarnation: life, memberships: all, firstOverflowSlot: Forever,
+	*p = Proposer{node: node, incarnation: life, memberships: all, firstDroppedVoteSlot: Forever,
 		adoptedEntries: reuseLogRing(p.adoptedEntries, adoptedEntryLimits(limits))}
 }
 
@@ -90,12 +90,12 @@ func (p *Proposer) Begin(b Ballot, prefix Slot) bool {
 	if b.Node() != p.node || b.Life() != p.incarnation || b <= p.ballot {
 		return false
 	}
-	p.ballot, p.phase1Done, p.phase1End = b, false, 0
-	p.phase1From, p.chosenPrefix, p.peerChosenPrefix = prefix+1, prefix, 0
-	p.promisedBy, p.lastReportedSlot, p.firstOverflowSlot = 0, 0, Forever
+	p.ballot, p.phase1Done, p.phase1EndSlot = b, false, 0
+	p.phase1FirstSlot, p.chosenPrefix, p.peerChosenPrefix = prefix+1, prefix, 0
+	p.promisedBy, p.lastReportedSlot, p.firstDroppedVoteSlot = 0, 0, Forever
 	p.nextSlot, p.firstUnchosen = 0, 0
-	for i := range p.promisedEnd {
-		p.promisedEnd[i] = p.phase1From
+	for i := range p.promisedSlotsEnd {
+		p.promisedSlotsEnd[i] = p.phase1FirstSlot
 	}
 	p.adoptedEntries.reset(prefix)
 	return true
@@ -116,7 +116,7 @@ func (p *Proposer) Reported() Slot { return p.lastReportedSlot }
 
 // Horizon returns the first slot whose reported entries did not fit in memory, or Forever if all of
 // them fit. At this ballot, the proposer cannot propose in that slot or any later one.
-func (p *Proposer) Horizon() Slot { return p.firstOverflowSlot }
+func (p *Proposer) Horizon() Slot { return p.firstDroppedVoteSlot }
 
 // Behind returns the chosen prefix of an acceptor that is ahead of this proposer, or 0 if no
 // promise has revealed one. That acceptor's promise does not count until the caller has fetched the
@@ -128,7 +128,7 @@ func (p *Proposer) Behind() Slot { return p.peerChosenPrefix }
 func (p *Proposer) Prepare(to NodeID, out *Message) {
 	*out = Message{
 		Kind: Prepare, From: p.node, To: to, Life: p.incarnation, Ballot: p.ballot,
-		Span:   Span{max(p.promisedEnd[to&(MaxNodes-1)], p.chosenPrefix+1), Forever},
+		Span:   Span{max(p.promisedSlotsEnd[to&(MaxNodes-1)], p.chosenPrefix+1), Forever},
 		Chosen: p.chosenPrefix,
 	}
 	if out.Span.Lo == Forever { // the promise is already complete, so request all slots again
@@ -150,7 +150,7 @@ func (p *Proposer) Learned(prefix Slot) {
 	if p.peerChosenPrefix <= prefix {
 		p.peerChosenPrefix = 0
 	}
-	if p.phase1End != Forever || p.memberships.count > 1 {
+	if p.phase1EndSlot != Forever || p.memberships.count > 1 {
 		p.updatePhase1End()
 	}
 }
@@ -179,12 +179,12 @@ func (p *Proposer) Promise(m *Message) (ready bool) {
 	p.adoptReportedVotes(m)
 	// The message counts only if it continues where the sender's earlier messages ended. The slots
 	// in a gap may hold a chosen value that the proposer has not seen (B-24).
-	if m.Span.Lo <= max(p.promisedEnd[m.From], p.chosenPrefix+1) {
-		p.promisedEnd[m.From] = max(p.promisedEnd[m.From], m.Span.Hi)
+	if m.Span.Lo <= max(p.promisedSlotsEnd[m.From], p.chosenPrefix+1) {
+		p.promisedSlotsEnd[m.From] = max(p.promisedSlotsEnd[m.From], m.Span.Hi)
 	}
 	// The promise counts only once it covers every slot, because any missing slot may hold a chosen
 	// value.
-	if p.promisedEnd[m.From] != Forever {
+	if p.promisedSlotsEnd[m.From] != Forever {
 		return false
 	}
 	return p.markPromisesComplete(NodeSet(0).With(m.From))
@@ -197,30 +197,30 @@ func (p *Proposer) markPromisesComplete(nodes NodeSet) bool {
 	return p.updatePhase1End()
 }
 
-// updatePhase1End recomputes phase1End, the first slot whose configuration still lacks a prepare
-// quorum. It returns true if this call completed phase 1 for all slots.
+// updatePhase1End recomputes phase1EndSlot, the first slot whose configuration still lacks a
+// prepare quorum. It returns true if this call completed phase 1 for all slots.
 func (p *Proposer) updatePhase1End() bool {
-	prev := p.phase1End
-	p.phase1End = Forever
+	prev := p.phase1EndSlot
+	p.phase1EndSlot = Forever
 	// Each configuration of an undecided slot needs its own prepare quorum. A quorum of one
 	// configuration need not overlap the quorum that chose a value in another (B-44).
 	for i := p.memberships.indexForSlot(p.chosenPrefix + 1); i < p.memberships.count; i++ {
 		if m := &p.memberships.list[i].Members; p.promisersAmong(m).Len() < m.Prepare() {
-			p.phase1End = p.memberships.list[i].From
+			p.phase1EndSlot = p.memberships.list[i].From
 			break
 		}
 	}
 	switch {
-	case p.phase1End != Forever && !p.phase1Done:
-		p.phase1End = 0 // a new ballot proposes nothing until phase 1 is complete for all slots
-	case p.phase1End == Forever && !p.phase1Done && p.ballot != 0:
+	case p.phase1EndSlot != Forever && !p.phase1Done:
+		p.phase1EndSlot = 0 // a new ballot proposes nothing until phase 1 is complete for all slots
+	case p.phase1EndSlot == Forever && !p.phase1Done && p.ballot != 0:
 		p.phase1Done = true
 		p.firstUnchosen, p.nextSlot = p.chosenPrefix+1, p.chosenPrefix+1
-		for i := range p.ackedEnd {
-			p.ackedEnd[i] = p.firstUnchosen
+		for i := range p.ackedSlotsEnd {
+			p.ackedSlotsEnd[i] = p.firstUnchosen
 		}
 	}
-	return p.phase1End == Forever && prev != Forever
+	return p.phase1EndSlot == Forever && prev != Forever
 }
 
 // promisersAmong returns the members of m that have made a complete promise. A promise from another
@@ -247,7 +247,7 @@ func (p *Proposer) isCurrentReply(m *Message) bool {
 func (p *Proposer) checkIncarnation(n NodeID, life Life) bool {
 	if life > p.incarnations[n] {
 		p.incarnations[n] = life
-		p.promisedEnd[n], p.ackedEnd[n] = p.phase1From, 0
+		p.promisedSlotsEnd[n], p.ackedSlotsEnd[n] = p.phase1FirstSlot, 0
 		p.promisedBy = p.promisedBy.Without(n)
 	}
 	return life == p.incarnations[n]
@@ -290,13 +290,13 @@ func (p *Proposer) adoptReportedVotes(m *Message) {
 }
 
 // storeAdoptedEntry stores an entry that a promise reported for slot s. If there is not enough
-// space, it drops the highest slots until the entry fits, and sets p.firstOverflowSlot to the first
-// dropped slot. The first undecided slot always fits, so every ballot can get at least one entry
-// chosen.
+// space, it drops the highest slots until the entry fits, and sets p.firstDroppedVoteSlot to the
+// first dropped slot. The first undecided slot always fits, so every ballot can get at least one
+// entry chosen.
 func (p *Proposer) storeAdoptedEntry(s Slot, b Ballot, e *Entry) {
-	for s < p.firstOverflowSlot && !p.adoptedEntries.put(s, b, 0, e) {
-		p.firstOverflowSlot = min(p.firstOverflowSlot-1, p.lastReportedSlot)
-		p.adoptedEntries.remove(p.firstOverflowSlot)
+	for s < p.firstDroppedVoteSlot && !p.adoptedEntries.put(s, b, 0, e) {
+		p.firstDroppedVoteSlot = min(p.firstDroppedVoteSlot-1, p.lastReportedSlot)
+		p.adoptedEntries.remove(p.firstDroppedVoteSlot)
 	}
 }
 
@@ -321,7 +321,7 @@ func (p *Proposer) Adopted(s Slot, e *Entry) Ballot {
 // to entries without copying them.
 func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) bool {
 	if !p.phase1Done || lo == 0 || lo > p.nextSlot || len(entries) == 0 ||
-		lo+Slot(len(entries)) > min(p.phase1End, p.firstOverflowSlot) {
+		lo+Slot(len(entries)) > min(p.phase1EndSlot, p.firstDroppedVoteSlot) {
 		return false
 	}
 	for i := range entries {
@@ -360,18 +360,20 @@ func (p *Proposer) countVotes(n NodeID, life Life, run Span) (chosen Span) {
 	prev := p.firstUnchosen
 	n %= MaxNodes
 	if run.Lo == 0 || life != p.incarnations[n] && !p.checkIncarnation(n, life) ||
-		run.Hi <= p.ackedEnd[n] {
+		run.Hi <= p.ackedSlotsEnd[n] {
 		return Span{prev, prev}
 	}
-	// p.ackedEnd[n] claims that node n has voted in every undecided slot below it. Advancing it
-	// across a gap would therefore count votes that the node never cast (B-19). A gap is harmless
-	// only if its slots are chosen, or belong to configurations in which the node does not vote.
-	if run.Lo > max(p.ackedEnd[n], prev) && run.Lo > p.memberships.firstVotingSlot(n, life, prev) {
+	// p.ackedSlotsEnd[n] claims that node n has voted in every undecided slot below it. Advancing
+	// it across a gap would therefore count votes that the node never cast (B-19). A gap is
+	// harmless only if its slots are chosen, or belong to configurations in which the node does not
+	// vote.
+	if run.Lo > max(p.ackedSlotsEnd[n], prev) &&
+		run.Lo > p.memberships.firstVotingSlot(n, life, prev) {
 		return Span{prev, prev}
 	}
-	p.ackedEnd[n] = run.Hi
+	p.ackedSlotsEnd[n] = run.Hi
 	if run.Hi > prev {
-		p.ackedAboveChosen = p.ackedAboveChosen.With(n)
+		p.nodesAckedPastChosen = p.nodesAckedPastChosen.With(n)
 		p.advanceChosen()
 	}
 	return Span{prev, p.firstUnchosen}
@@ -384,13 +386,13 @@ func (p *Proposer) advanceChosen() {
 	for i := p.memberships.indexForSlot(p.firstUnchosen); i < p.memberships.count; i++ {
 		end := p.memberships.endSlot(i)
 		m := &p.memberships.list[i].Members
-		if p.ackedAboveChosen.Len() < m.Accept() {
+		if p.nodesAckedPastChosen.Len() < m.Accept() {
 			return
 		}
-		p.firstUnchosen = m.quorumMatchIndex(&p.ackedEnd, &p.incarnations, p.firstUnchosen,
+		p.firstUnchosen = m.quorumMatchIndex(&p.ackedSlotsEnd, &p.incarnations, p.firstUnchosen,
 			min(end, p.nextSlot))
 		if p.firstUnchosen == p.nextSlot {
-			p.ackedAboveChosen = 0
+			p.nodesAckedPastChosen = 0
 		}
 		if p.firstUnchosen < end {
 			return

@@ -55,7 +55,7 @@ func (r *Replica) Read(now Time) (round uint64, ref Refusal) {
 	case r.role != Leader:
 		r.counters[counter]++
 		return 0, ref
-	case !r.knowsAllChosen():
+	case !r.knowsAllChosenEntries():
 		// An earlier leader may have chosen entries that this leader has not executed, so the read
 		// could be stale (B-39).
 		r.counters[RefusedElecting]++
@@ -65,11 +65,11 @@ func (r *Replica) Read(now Time) (round uint64, ref Refusal) {
 	return r.readRounds.lastRound + 1, Taken
 }
 
-// knowsAllChosen reports whether this leader knows every entry that may have been chosen at a lower
-// ballot. That is the case once phase 1 is complete in every configuration, and all reported
-// entries have been chosen again.
-func (r *Replica) knowsAllChosen() bool {
-	return r.proposer.phase1End == Forever && r.log.chosenPrefix >= r.proposer.lastReportedSlot
+// knowsAllChosenEntries reports whether this leader knows every entry that may have been chosen at
+// a lower ballot. That is the case once phase 1 is complete in every configuration, and all
+// reported entries have been chosen again.
+func (r *Replica) knowsAllChosenEntries() bool {
+	return r.proposer.phase1EndSlot == Forever && r.log.chosenPrefix >= r.proposer.lastReportedSlot
 }
 
 // beginReadRound starts a round of leadership checks for the waiting reads. If the leader holds a
@@ -165,7 +165,7 @@ func (r *Replica) onReadOK(m *Message) {
 // round was waiting, because any of them could have elected another leader.
 func (r *Replica) confirmReads() {
 	d := &r.readRounds
-	if d.numPending == 0 || !r.knowsAllChosen() {
+	if d.numPending == 0 || !r.knowsAllChosenEntries() {
 		return
 	}
 	if r.acceptor.promised == r.proposer.ballot {

@@ -146,7 +146,7 @@ func TestReadNeedsAnAcceptQuorumAndNotAMajority(t *testing.T) {
 
 // B-01: a follower confirms a read only once its promise is durable, and rejects the read if it has
 // promised a higher ballot.
-func TestReadIsAnsweredWhenThePromiseIsDurable(t *testing.T) {
+func TestFollowerConfirmsAReadOnlyOnceItsPromiseIsDurable(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	b := NewBallot(3, 1, 1)
 	ask := Message{Kind: Read, From: 1, To: 0, Life: 1, Era: 1, Ballot: b, Round: 7}

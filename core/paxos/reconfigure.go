@@ -66,10 +66,10 @@ func (r *Replica) updateMembership() {
 	}
 	switch {
 	case r.role == Leader && !r.isVoter:
-		r.resignLeadership(r.bestSuccessor())
+		r.resignLeadership(r.bestNextLeader())
 	case r.role == Candidate && !r.isVoter:
 		r.stepDown()
-	case r.role == Leader && r.proposer.phase1End != Forever && r.elector.prepareTargets == 0:
+	case r.role == Leader && r.proposer.phase1EndSlot != Forever && r.elector.prepareTargets == 0:
 		r.elector.prepareTargets = r.peers
 		r.elector.newConfigPrepareAt = r.now
 	}
@@ -113,13 +113,13 @@ func (r *Replica) setIncarnation(life Life) {
 	r.journal.setIncarnation(life)
 }
 
-// bestSuccessor returns the reachable peer that has acknowledged the most slots, excluding
+// bestNextLeader returns the reachable peer that has acknowledged the most slots, excluding
 // witnesses.
-func (r *Replica) bestSuccessor() NodeID {
+func (r *Replica) bestNextLeader() NodeID {
 	hears := r.peersHeardWithin(r.config.Election) &^ r.witnessStandby.witnesses
 	best := NoNode
 	for n := hears.Next(0); n != NoNode; n = hears.Next(n + 1) {
-		if best == NoNode || r.proposer.ackedEnd[n] > r.proposer.ackedEnd[best] {
+		if best == NoNode || r.proposer.ackedSlotsEnd[n] > r.proposer.ackedSlotsEnd[best] {
 			best = n
 		}
 	}
@@ -131,7 +131,7 @@ func (r *Replica) bestSuccessor() NodeID {
 // configuration with no-ops, so that the change takes effect even in an idle cluster (B-44).
 func (r *Replica) prepareNextConfig() {
 	e, p := &r.elector, &r.proposer
-	if p.phase1End != Forever {
+	if p.phase1EndSlot != Forever {
 		if r.now-e.newConfigPrepareAt > r.config.Election/2+r.expectedCommitLatency() {
 			// An acceptor that has voted at this ballot no longer replies to a Prepare for it
 			// (B-18). If the new quorum needs such acceptors, only a higher ballot can get their

@@ -12,17 +12,17 @@ func (a *Acceptor) AppendState(dst []byte) []byte {
 
 // AppendState appends a canonical encoding of the proposer's state.
 func (p *Proposer) AppendState(dst []byte) []byte {
-	dst = appendUint64s(dst, uint64(p.ballot), boolToUint64(p.phase1Done), uint64(p.phase1From),
-		uint64(p.chosenPrefix), uint64(p.peerChosenPrefix), uint64(p.promisedBy),
-		uint64(p.lastReportedSlot), uint64(p.nextSlot), uint64(p.firstUnchosen),
-		uint64(p.phase1End))
-	if p.firstOverflowSlot != Forever {
-		dst = appendUint64s(dst, uint64(p.firstOverflowSlot))
+	dst = appendUint64s(dst, uint64(p.ballot), boolToUint64(p.phase1Done),
+		uint64(p.phase1FirstSlot), uint64(p.chosenPrefix), uint64(p.peerChosenPrefix),
+		uint64(p.promisedBy), uint64(p.lastReportedSlot), uint64(p.nextSlot),
+		uint64(p.firstUnchosen), uint64(p.phase1EndSlot))
+	if p.firstDroppedVoteSlot != Forever {
+		dst = appendUint64s(dst, uint64(p.firstDroppedVoteSlot))
 	}
-	for i := range p.promisedEnd {
+	for i := range p.promisedSlotsEnd {
 		if p.memberships.voters(0).Has(NodeID(i)) {
-			dst = appendUint64s(dst, uint64(p.incarnations[i]), uint64(p.promisedEnd[i]),
-				uint64(p.ackedEnd[i]))
+			dst = appendUint64s(dst, uint64(p.incarnations[i]), uint64(p.promisedSlotsEnd[i]),
+				uint64(p.ackedSlotsEnd[i]))
 		}
 	}
 	return p.adoptedEntries.appendEncodedState(dst)
@@ -57,8 +57,8 @@ func (b *Outbox) AppendState(dst []byte) []byte {
 // appendEncodedState appends the chosen prefix (the commit index) and the entries that the ring
 // buffer must keep. It leaves out the older entries, which are only cached.
 func (g *logRing) appendEncodedState(dst []byte) []byte {
-	dst = appendUint64s(dst, uint64(g.lastReleased), uint64(g.chosenPrefix))
-	for s := g.lastReleased + 1; s < g.windowEnd(); s++ {
+	dst = appendUint64s(dst, uint64(g.lastReleasedSlot), uint64(g.chosenPrefix))
+	for s := g.lastReleasedSlot + 1; s < g.windowEnd(); s++ {
 		c := g.header(s)
 		if c == nil {
 			continue

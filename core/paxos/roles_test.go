@@ -401,7 +401,7 @@ func TestCandidateThatIsBehindGetsOnlyTheChosenPrefix(t *testing.T) {
 	require.NoError(t, err)
 	a, err := NewAcceptor(0, 1, limits)
 	require.NoError(t, err)
-	a.log.chosenPrefix, a.log.lastReleased = 3, 3
+	a.log.chosenPrefix, a.log.lastReleasedSlot = 3, 3
 	p, err := NewProposer(0, 1, members, limits)
 	require.NoError(t, err)
 	require.True(t, p.Begin(NewBallot(1, 1, 0), 0))

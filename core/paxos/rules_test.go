@@ -464,7 +464,7 @@ func TestReplicaOutputStaysValidUntilTheNextIsRequested(t *testing.T) {
 		s.drain()
 		s.r.Applied(s.r.Prefix())
 		next = s.r.Prefix() + 1
-		for s.r.acceptor.acceptedAt(next, b) {
+		for s.r.acceptor.acceptedAtBallot(next, b) {
 			next++
 		}
 	}

@@ -49,7 +49,8 @@ func (r *Replica) sendLeaderVotes() {
 	p := &r.leaderVotes
 	// Leave out the last slot of the window. A read needs a quorum for the slot after its index,
 	// and the voters of that slot would not be known yet.
-	end := min(r.proposer.ackedEnd[r.config.Node], r.log.chosenPrefix+Slot(r.log.limits.Window))
+	end := min(r.proposer.ackedSlotsEnd[r.config.Node],
+		r.log.chosenPrefix+Slot(r.log.limits.Window))
 	if end <= r.log.chosenPrefix+1 {
 		return
 	}
@@ -89,7 +90,7 @@ func (r *Replica) learnFromLeaderVotes() {
 	}
 	// A vote at another ballot may be for another value (B-16), and one that a crash can erase does
 	// not count yet (B-01).
-	for p.votedSpan.Has(s) && r.acceptor.acceptedAt(s, p.ballot) &&
+	for p.votedSpan.Has(s) && r.acceptor.acceptedAtBallot(s, p.ballot) &&
 		r.log.header(s).lsn <= r.journal.durableLSN {
 		s++
 	}
@@ -121,7 +122,7 @@ func (r *Replica) Vouch() Ballot {
 // has reached the index.
 func (r *Replica) ReadFor(n NodeID, life Life, vouched Ballot) (index Slot, ok bool) {
 	// A leader steps down when it promises a higher ballot, so its role vouches for its promise.
-	if r.role != Leader || vouched != r.proposer.ballot || !r.knowsAllChosen() ||
+	if r.role != Leader || vouched != r.proposer.ballot || !r.knowsAllChosenEntries() ||
 		!r.formsQuorumWith(n, life) {
 		return 0, false
 	}

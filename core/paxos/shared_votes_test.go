@@ -104,7 +104,7 @@ func TestFollowerIgnoresLeaderVotesAfterAHigherPromise(t *testing.T) {
 	require.Empty(t, s.drain().Chosen)
 }
 
-func TestFollowerCommitsEarlyOnlyInAStableQuorumOfTwo(t *testing.T) {
+func TestFollowerInfersCommitsOnlyWithAStableQuorumSizeOfTwo(t *testing.T) {
 	roomy := func() *solo { return soloOf(t, 3, configOf(3, 0, largeLimits(), 1)) }
 	change := configuration(1, members(t, 0, 1, 2, 3, 4))
 	pending, proposed := roomy(), roomy()

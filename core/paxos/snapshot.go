@@ -14,7 +14,7 @@ import "errors"
 // deleted, pass this record to Replay first. rec.Entries is valid until the next call.
 func (r *Replica) Header(rec *Record) {
 	*rec = Record{Kind: Format, LSN: r.journal.submittedLSN, Ballot: r.acceptor.promised,
-		Entries: r.journal.identityEntries()}
+		Entries: r.journal.identityRecordEntries()}
 }
 
 // Checkpoint stores in rec the metadata for a snapshot of the state machine's current state. The

@@ -95,7 +95,7 @@ func TestSnapshotInstallKeepsOnlyVotesAboveIt(t *testing.T) {
 
 // A follower may have installed a snapshot that is ahead of the leader. It must still accept the
 // later slots of an Accept that starts below the snapshot.
-func TestAcceptMayStartBelowASnapshot(t *testing.T) {
+func TestFollowerAcceptsABatchThatOverlapsItsSnapshot(t *testing.T) {
 	rec := snapshotOf(t, value(9, 1, "a"), value(9, 2, "b"))
 	s := newFollower(t, 2)
 	require.NoError(t, s.r.Installed(&rec))

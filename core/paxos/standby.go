@@ -4,10 +4,10 @@ package paxos
 // only while another replica does not respond. This affects only liveness, because a withheld
 // message is the same as one that the network lost.
 type witnessStandby struct {
-	witnesses         NodeSet // the witnesses among the voters of the undecided slots
-	activeUntil       Time    // witnesses receive messages until this time
-	replicaTargetSlot Slot    // the leader expects all replicas to store the slots below this one
-	targetSetAt       Time    // when replicaTargetSlot was set
+	witnesses              NodeSet // the witnesses among the voters of the undecided slots
+	activeUntil            Time    // witnesses receive messages until this time
+	replicationTarget      Slot    // all replicas are expected to store the slots below this one
+	replicationTargetSetAt Time    // when replicationTarget was set
 }
 
 // wakeWitnesses runs at every tick, and starts using the witnesses if they are needed. They stay in
@@ -15,8 +15,8 @@ type witnessStandby struct {
 // cluster every time that it drops out.
 func (r *Replica) wakeWitnesses() {
 	s, e := &r.witnessStandby, &r.elector
-	if r.role != Leader || r.replicasStoredBelow(s.replicaTargetSlot) {
-		s.replicaTargetSlot, s.targetSetAt = r.proposer.nextSlot, r.now
+	if r.role != Leader || r.replicasHaveSlotsBelow(s.replicationTarget) {
+		s.replicationTarget, s.replicationTargetSetAt = r.proposer.nextSlot, r.now
 	}
 	asleep := r.now >= s.activeUntil
 	if asleep {
@@ -34,12 +34,13 @@ func (r *Replica) wakeWitnesses() {
 	}
 }
 
-// replicasStoredBelow reports whether every other replica has durably stored the slots below s.
-func (r *Replica) replicasStoredBelow(s Slot) bool {
+// replicasHaveSlotsBelow reports whether every other replica has durably stored the slots below s.
+func (r *Replica) replicasHaveSlotsBelow(s Slot) bool {
 	for set := r.peers &^ r.witnessStandby.witnesses; set != 0; set = set.withoutFirst() {
 		n := set.first()
 		p := &r.elector.peers[n]
-		if r.proposer.ackedEnd[n] < s && (p.chosenPrefix+1 < s || p.status&statusDiskBusy != 0) {
+		if r.proposer.ackedSlotsEnd[n] < s &&
+			(p.chosenPrefix+1 < s || p.status&statusDiskBusy != 0) {
 			return false
 		}
 	}
@@ -51,7 +52,7 @@ func (r *Replica) replicasStoredBelow(s Slot) bool {
 func (r *Replica) needsWitnesses() bool {
 	patience := max(r.config.Election/2, r.config.Beat/2*3)
 	late, d := r.now-patience, &r.readRounds
-	return r.witnessStandby.targetSetAt < late ||
+	return r.witnessStandby.replicationTargetSetAt < late ||
 		d.numPending > 0 && d.startedAt[d.pendingHead] < late ||
 		r.role == Candidate && r.elector.campaignStart < late ||
 		!r.formsQuorums(r.peersHeardWithin(patience)&^r.witnessStandby.witnesses)

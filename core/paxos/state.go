@@ -73,7 +73,7 @@ func (r *Replica) AppendState(dst []byte) []byte {
 		dst = appendUint64s(dst, uint64(s))
 	}
 	dst = appendUint64s(dst, uint64(e.commitLatency), uint64(e.campaignStart),
-		uint64(e.promiseWriteTime), uint64(e.lastProgressAt), uint64(e.peersWithPromiseGap),
+		uint64(e.promiseWriteTime), uint64(e.lastProgressAt), uint64(e.peersMissingPromiseParts),
 		uint64(r.congestedPeers), uint64(r.bottleneckPeer), uint64(r.maxInflightBytes))
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
 		dst = appendUint64s(dst, uint64(e.retryTimers[n].notBefore),
@@ -91,7 +91,7 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	dst = appendUint64s(append(dst, 255), uint64(r.lease.expiresAt), uint64(r.lease.holder),
 		uint64(r.lease.grantedUntil))
 	if r.config.Lease > 0 {
-		dst = appendUint64s(dst, uint64(r.lease.oldGrantsUntil), r.lease.lastReadRound)
+		dst = appendUint64s(dst, uint64(r.lease.earlierGrantsExpireAt), r.lease.lastReadRound)
 	}
 	dst = r.readRounds.appendEncodedState(dst)
 	dst = appendUint64s(dst, uint64(j.lsn), uint64(j.submittedLSN), uint64(j.durableLSN),
@@ -103,7 +103,7 @@ func (r *Replica) AppendState(dst []byte) []byte {
 			uint64(p.Span.Hi))
 	}
 	dst = r.outbox.AppendState(dst)
-	for s := r.log.lastReleased + 1; s < r.log.windowEnd(); s++ {
+	for s := r.log.lastReleasedSlot + 1; s < r.log.windowEnd(); s++ {
 		if c := r.log.header(s); c != nil && c.lsn > j.durableLSN {
 			dst = appendUint64s(dst, uint64(s), uint64(c.lsn))
 		}
@@ -118,7 +118,7 @@ func (r *Replica) AppendState(dst []byte) []byte {
 				uint64(g.retry.notBefore), uint64(g.retry.backoff))
 		}
 	}
-	dst = appendUint64s(dst, uint64(c.peerChosenPrefix), uint64(c.fetchAt),
+	dst = appendUint64s(dst, uint64(c.peerChosenPrefix), uint64(c.nextFetchAt),
 		uint64(c.unansweredFetches), uint64(c.requesters), uint64(c.snapshotSlot))
 	for i := range c.requests {
 		if w := &c.requests[i]; c.requesters.Has(NodeID(i)) ||
@@ -137,7 +137,7 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	}
 	if s := &r.witnessStandby; s.witnesses != 0 {
 		dst = appendUint64s(dst, uint64(s.witnesses), uint64(s.activeUntil),
-			uint64(s.replicaTargetSlot), uint64(s.targetSetAt))
+			uint64(s.replicationTarget), uint64(s.replicationTargetSetAt))
 	}
 	if t := &r.configTransition; r.config.Rules > 0 {
 		dst = appendUint64s(dst, uint64(t.configEndLSN), uint64(t.previousChosenPrefix),
@@ -145,7 +145,7 @@ func (r *Replica) AppendState(dst []byte) []byte {
 			uint64(c.source.heardAt))
 		for i := range e.peers {
 			if p := &e.peers[i]; p.everHeard {
-				dst = appendUint64s(dst, uint64(p.chosenInHeartbeat))
+				dst = appendUint64s(dst, uint64(p.heartbeatChosenPrefix))
 			}
 		}
 	}

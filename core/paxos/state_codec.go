@@ -63,7 +63,7 @@ func (m *stateCodec) codeBools(fields ...*bool) {
 func (m *stateCodec) codeReplica(r *Replica) {
 	a, c := &r.acceptor, &r.catchup
 	m.codeBools(&r.started, &r.slowPathPending, &r.ackPending, &r.isVoter, &r.identityRecordPending)
-	codeVarints(m, &r.now, &r.lease.expiresAt, &r.lease.grantedUntil, &c.fetchAt)
+	codeVarints(m, &r.now, &r.lease.expiresAt, &r.lease.grantedUntil, &c.nextFetchAt)
 	codeVarints(m, &r.role)
 	codeVarints(m, &r.incarnation, &a.incarnation)
 	codeVarints(m, &r.peersToAck, &r.peers, &r.peersAwaitingPromise, &r.congestedPeers,
@@ -97,8 +97,8 @@ func (m *stateCodec) codeReplica(r *Replica) {
 	// The replica loops over the slots between these values, and assumes that none of them is
 	// beyond the end of its ring buffer. Reject a decoded state that breaks this assumption.
 	g, p := &r.log, &r.proposer
-	m.failUnless(g.lastReleased <= g.chosenPrefix && g.chosenPrefix < g.windowEnd() &&
-		r.deliveredSlot == g.lastReleased &&
+	m.failUnless(g.lastReleasedSlot <= g.chosenPrefix && g.chosenPrefix < g.windowEnd() &&
+		r.deliveredSlot == g.lastReleasedSlot &&
 		max(r.appliedSlot, a.votedSpan.Hi, a.durableVotesEnd, p.nextSlot, p.firstUnchosen,
 			p.chosenPrefix) <= g.windowEnd())
 }
@@ -106,7 +106,7 @@ func (m *stateCodec) codeReplica(r *Replica) {
 // codeVersion6Fields encodes or decodes the fields that earlier recordings lack.
 func (m *stateCodec) codeVersion6Fields(r *Replica) {
 	t, s := &r.configTransition, &r.catchup.source
-	codeVarints(m, &r.lease.oldGrantsUntil, &s.heardAt)
+	codeVarints(m, &r.lease.earlierGrantsExpireAt, &s.heardAt)
 	codeVarints(m, &r.lease.lastReadRound)
 	codeVarints(m, &t.configEndLSN)
 	codeVarints(m, &t.previousChosenPrefix, &s.chosenPrefix)
@@ -117,7 +117,7 @@ func (m *stateCodec) codeVersion6Fields(r *Replica) {
 	codeVarints(m, &p.lastSentSlot, &p.votedSpan.Lo, &p.votedSpan.Hi)
 	codeVarints(m, &p.ballot)
 	for n := range r.elector.peers {
-		codeVarints(m, &r.elector.peers[n].chosenInHeartbeat)
+		codeVarints(m, &r.elector.peers[n].heartbeatChosenPrefix)
 	}
 }
 
@@ -130,7 +130,7 @@ func (m *stateCodec) codePeer(r *Replica, n NodeID) {
 	codeVarints(m, &r.incarnations[n], &p.incarnations[n], &d.incarnations[n],
 		&r.catchup.nonVoterIncarnations[n], &heard.incarnation, &reply.peerIncarnation,
 		&promise.peerIncarnation, &fetch.incarnation)
-	codeVarints(m, &p.promisedEnd[n], &p.ackedEnd[n], &e.promisedEndAtRetry[n],
+	codeVarints(m, &p.promisedSlotsEnd[n], &p.ackedSlotsEnd[n], &e.promisedEndAtRetry[n],
 		&e.ackedEndAtHeartbeat[n], &d.ackedRounds[n], &heard.chosenPrefix, &reply.firstUnacked,
 		&promise.nextSlot, &fetch.span.Lo, &fetch.span.Hi, &fetch.firstSentSlot)
 	codeVarints(m, &e.retryTimers[n].notBefore, &e.retryTimers[n].backoff, &heard.heardAt,
@@ -147,7 +147,7 @@ func (m *stateCodec) codePeer(r *Replica, n NodeID) {
 // for entries is served from memory or from disk.
 func (m *stateCodec) codeLogRing(g *logRing) {
 	m.codeBools(&g.replaying, &g.payloadsLocked, &g.buffersSwapped)
-	codeVarints(m, &g.lastReleased, &g.chosenPrefix, &g.lastConfigSlot, &g.highestSlot)
+	codeVarints(m, &g.lastReleasedSlot, &g.chosenPrefix, &g.lastConfigSlot, &g.highestSlot)
 	codeVarints(m, &g.submittedLSN, &g.lastLSN)
 	var before slotHeader // XOR with the previous cell, which usually differs in only a few bits
 	for i := range g.headers {
@@ -176,9 +176,9 @@ func (m *stateCodec) codeProposer(p *Proposer) {
 	m.codeBools(&p.phase1Done)
 	codeVarints(m, &p.incarnation)
 	codeVarints(m, &p.ballot)
-	codeVarints(m, &p.phase1End, &p.phase1From, &p.chosenPrefix, &p.peerChosenPrefix,
+	codeVarints(m, &p.phase1EndSlot, &p.phase1FirstSlot, &p.chosenPrefix, &p.peerChosenPrefix,
 		&p.lastReportedSlot, &p.nextSlot, &p.firstUnchosen)
-	codeVarints(m, &p.promisedBy, &p.ackedAboveChosen)
+	codeVarints(m, &p.promisedBy, &p.nodesAckedPastChosen)
 	m.codeLogRing(p.adoptedEntries)
 }
 
@@ -191,7 +191,8 @@ func (m *stateCodec) codeElector(e *elector) {
 	codeVarints(m, &e.leaderHeardAt, &e.timerResetAt, &e.electionTimeout, &e.nextHeartbeatAt,
 		&e.prepareRetryAt, &e.quorumSeenAt, &e.lastChosenAt, &e.commitLatency, &e.campaignStart,
 		&e.promiseWriteTime, &e.lastProgressAt, &e.newConfigPrepareAt)
-	codeVarints(m, &e.prepareTargets, &e.peersWithPromiseGap, &e.partialPromises, &e.resendTargets)
+	codeVarints(m, &e.prepareTargets, &e.peersMissingPromiseParts, &e.partialPromises,
+		&e.resendTargets)
 }
 
 func (m *stateCodec) codeMemberships(all *membershipHistory) {
@@ -218,8 +219,8 @@ func (m *stateCodec) codeWitnessStandby(s *witnessStandby, all *membershipHistor
 	for i := range all.count {
 		if all.list[i].Members.Witnesses() != 0 {
 			codeVarints(m, &s.witnesses)
-			codeVarints(m, &s.activeUntil, &s.targetSetAt)
-			codeVarints(m, &s.replicaTargetSlot)
+			codeVarints(m, &s.activeUntil, &s.replicationTargetSetAt)
+			codeVarints(m, &s.replicationTarget)
 			return
 		}
 	}
@@ -230,7 +231,7 @@ func (m *stateCodec) codeWitnessStandby(s *witnessStandby, all *membershipHistor
 // undecided entries. They are present only while a new leader is recovering more data than it or a
 // peer can hold, or if lost votes follow. Dumps from older releases never have them.
 func (m *stateCodec) codeWindowOverflow(r *Replica) {
-	horizon, fullPeers := &r.proposer.firstOverflowSlot, &r.elector.windowFullPeers
+	horizon, fullPeers := &r.proposer.firstDroppedVoteSlot, &r.elector.windowFullPeers
 	if m.decodingPlayer == nil &&
 		(*horizon != Forever || *fullPeers != 0 || r.acceptor.unreadableVotes != nil) ||
 		m.decodingPlayer != nil && len(m.buf) > 0 {
@@ -288,8 +289,8 @@ func (m *stateCodec) codeWALBuffer(j *walBuffer) {
 	codeVarints(m, &j.loggedChosenPrefix, &j.deliveredSlot)
 	codeVarints(m, &j.segmentHeaderPromise)
 	codeVarints(m, &j.lastRecordBytes)
-	format := j.identityEntries()[0].Data
-	codeVarints(m, &format[incarnationOffset], &format[incarnationOffset+1])
+	format := j.identityRecordEntries()[0].Data
+	codeVarints(m, &format[incarnationFieldOffset], &format[incarnationFieldOffset+1])
 	j.pending = j.pending[:m.codeLength(len(j.pending), cap(j.pending))]
 	for i := range j.pending {
 		rec := &j.pending[i]

@@ -236,10 +236,10 @@ type Player struct {
 
 	// A node may be upgraded during a recording, so each run of the replica may come from a
 	// different version.
-	sawVersionEvent   bool // an origin event precedes the next open or resume event
-	fromOtherVersion  bool // the current run was recorded by another version
-	skipUntilReopen   bool // the rest of the current run is skipped
-	otherVersionStats Foreign
+	sawVersionEvent        bool // an origin event precedes the next open or resume event
+	fromOtherVersion       bool // the current run was recorded by another version
+	skipEventsUntilRestart bool // the rest of the current run is skipped
+	otherVersionStats      Foreign
 }
 
 // Foreign describes the parts of a recording that were made by another version of the program. A
@@ -319,7 +319,7 @@ func (p *Player) playEvent(kind byte, b []byte) (err error) {
 		}
 		p.sawVersionEvent = false
 	}
-	if p.skipUntilReopen {
+	if p.skipEventsUntilRestart {
 		return nil
 	}
 	// A replica validates its inputs but trusts its own state. An excerpt loads that state from a
@@ -339,7 +339,7 @@ const maxVersionEventBytes = 8 + 255
 
 // noteRecorderVersion notes which version recorded the replica run that starts here.
 func (p *Player) noteRecorderVersion(program string, isForeign bool) {
-	p.fromOtherVersion, p.skipUntilReopen = isForeign, false
+	p.fromOtherVersion, p.skipEventsUntilRestart = isForeign, false
 	if isForeign {
 		p.otherVersionStats.Parts++
 		p.otherVersionStats.Program = program
@@ -353,7 +353,7 @@ func (p *Player) tolerateIfOtherVersion(err error) error {
 	if err == nil || !p.fromOtherVersion {
 		return err
 	}
-	if p.skipUntilReopen = true; p.otherVersionStats.Abandoned == 0 {
+	if p.skipEventsUntilRestart = true; p.otherVersionStats.Abandoned == 0 {
 		p.otherVersionStats.Abandoned = p.eventsPlayed + 1
 	}
 	return nil
@@ -379,9 +379,9 @@ func (p *Player) dispatchEvent(kind byte, b []byte) error {
 	case eventStep, eventStepNoPayload:
 		return p.playStep(kind, b)
 	case eventProposeNoPayload:
-		return p.playProposeHeaders(b)
+		return p.playProposeNoPayload(b)
 	case eventCatchupNoPayload:
-		return p.playCatchupHeaders(b)
+		return p.playCatchupNoPayload(b)
 	case eventPropose:
 		entries, n, err := decodeEntries(b, p.entryBuffer[:1])
 		if err = checkNoTrailingBytes(n, b, err); err != nil || len(entries) != 1 {
@@ -410,7 +410,7 @@ func (p *Player) dispatchEvent(kind byte, b []byte) error {
 			p.replica.Campaign()
 			return nil
 		}
-		p.buf = p.drainReplica().AppendTo(p.buf[:0])
+		p.buf = p.drainReplicaOutput().AppendTo(p.buf[:0])
 		p.updateOutputHash()
 	default:
 		return p.playUint64Event(kind, b)
@@ -418,7 +418,7 @@ func (p *Player) dispatchEvent(kind byte, b []byte) error {
 	return nil
 }
 
-func (p *Player) drainReplica() *Output {
+func (p *Player) drainReplicaOutput() *Output {
 	p.outputsDrained++
 	out := p.replica.Drain()
 	if p.Watch != nil {
@@ -475,7 +475,7 @@ func (p *Player) playUint64Event(kind byte, b []byte) error {
 	case eventRead:
 		p.replica.Read(Time(n))
 	case eventOutputDigest:
-		p.compareOutputDigests(p.drainReplica().digest(), n)
+		p.compareOutputDigests(p.drainReplicaOutput().digest(), n)
 	case eventShareVotes:
 		p.replica.ShareVotes(NodeSet(n))
 	case eventSnapshotted:

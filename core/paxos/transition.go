@@ -42,7 +42,7 @@ func (r *Replica) quorumReachedConfig(g *Governed) bool {
 	replicas, reached := g.Members.voters&^g.Members.Witnesses(), 0
 	for set := replicas; set != 0; set = set.withoutFirst() {
 		n := set.first()
-		life, prefix := r.elector.peers[n].incarnation, r.elector.peers[n].chosenInHeartbeat
+		life, prefix := r.elector.peers[n].incarnation, r.elector.peers[n].heartbeatChosenPrefix
 		if n == r.config.Node {
 			life, prefix = r.incarnation, r.log.chosenPrefix
 		}

@@ -55,7 +55,7 @@ func TestLastSlotOfAConfigurationIsReportedChosenOnlyOnceDurable(t *testing.T) {
 	require.Equal(t, last, s.reportedPrefix())
 }
 
-func TestSecondReconfigurationDoesNotReportTheFirstBeforeItIsDurable(t *testing.T) {
+func TestUnsyncedReconfigurationIsNotAnnouncedEvenIfAnotherFollows(t *testing.T) {
 	s := withRules(t, 1)
 	last := s.endConfiguration(members(t, 0, 1))
 	s.drain()
@@ -97,7 +97,7 @@ func TestWitnessDoesNotCountTowardCompletingAReconfiguration(t *testing.T) {
 	}
 }
 
-func TestProtocolVersion0ReportsAConfigurationsLastSlotWithoutASync(t *testing.T) {
+func TestOldProtocolReportsAReconfigurationWithoutADiskSync(t *testing.T) {
 	s := withRules(t, 0)
 	last := s.endConfiguration(members(t, 0, 1))
 	require.Empty(t, s.drain().Write)

@@ -325,7 +325,7 @@ func (w *Witness) onLeaderMessage(m *Message, send func(*Message)) {
 func (w *Witness) storeVotes(m *Message) {
 	for i := range m.Entries {
 		s := m.Span.Lo + Slot(i)
-		if !w.acceptor.acceptedAt(s, m.Ballot) {
+		if !w.acceptor.acceptedAtBallot(s, m.Ballot) {
 			continue
 		}
 		w.encodeBuffer = AppendRecord(w.encodeBuffer[:0], &Record{Kind: Accepted, Ballot: m.Ballot,

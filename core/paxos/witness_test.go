@@ -141,13 +141,13 @@ func TestWitnessIsUsedWhenALiveReplicaStopsVoting(t *testing.T) {
 }
 
 // Each read round costs the witness a write, and could not earn the leader a lease.
-func TestLeaderWithAWitnessStartsNoReadRoundsOfItsOwn(t *testing.T) {
+func TestIdleLeaderWithAWitnessDoesNotRequestALease(t *testing.T) {
 	s := withWitness(t, 200*millisecond)
 	s.elect(1)
 	s.persist()
 	s.step(s.accepted(1, 1, 2))
 	s.persist()
-	require.True(t, s.r.knowsAllChosen())
+	require.True(t, s.r.knowsAllChosenEntries())
 	s.wait(s.r.config.Election, 0, func() {})
 	require.Equal(t, Leader, s.r.Role())
 	require.Zero(t, s.r.readRounds.lastRound)
@@ -233,7 +233,7 @@ func TestCandidateDoesNotBackOffFromAWitnessThatReportsNewVotes(t *testing.T) {
 	require.LessOrEqual(t, fast, 140*millisecond, "a heartbeat interval for each batch")
 }
 
-func TestLeaderSendsSlotsToAFullWitnessWithoutPausing(t *testing.T) {
+func TestRecoveryIsNotSlowedByAWitnessWithFullStorage(t *testing.T) {
 	_, slow := witnessRecovery(t, 0, 14)
 	_, fast := witnessRecovery(t, 1, 14)
 	t.Logf("%d ms with rules 0, %d ms with rules 1", slow/millisecond, fast/millisecond)

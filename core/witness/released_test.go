@@ -67,7 +67,7 @@ func TestWitnessRestoresPromiseAndVotesStoredByEarlierReleases(t *testing.T) {
 	})
 }
 
-func TestPinRows(t *testing.T) {
+func TestPinReleaseWritesGoldenWitnessStorage(t *testing.T) {
 	commit, rows := testenv.Pinning(t), table{}
 	for slot := paxos.Slot(1); slot <= 4; slot++ {
 		kind, _ := askReleased(t, rows, paxos.Message{Kind: paxos.Accept, From: 1,
