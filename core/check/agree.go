@@ -30,7 +30,7 @@ func (j *Judge) checkAgreement(i int, r *trace.Record, key int64) {
 		word = " for view "
 	}
 	j.addViolation(propAgreement, i, int(in.learnedEvent)-1, in.learnedBy, " has ", in.learnedValue,
-		", ", r.Node, " has ", r.Value, labeledNumber(word, number))
+		", ", r.Node, " has ", r.Value, formatLabeledNumber(word, number))
 }
 
 // checkAgreementByPosition checks "agree" for executions without slots: all servers execute the
@@ -43,7 +43,7 @@ func (j *Judge) checkAgreementByPosition(
 		return
 	}
 	event, by := j.executedHistory.findDivergence(&j.traceLog.Histories, state)
-	place, was, is := j.firstDifference(j.executedHistory.whole(), state)
+	place, was, is := j.firstDifferingCommands(j.executedHistory.fullSequence(), state)
 	j.addViolation(propAgreement, i, event, "command ", place, " of ", by, " is ", was, ", of ",
 		r.Node, " ", is)
 }

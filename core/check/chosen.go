@@ -13,7 +13,8 @@ func (j *Judge) checkChosenOnce(i int, v *voteTally) {
 	first := j.votes.chosenValues[in.firstChosenIndex-1]
 	if j.markApplicable(propChosenOnce) && first.Value != v.value {
 		j.addViolation(propChosenOnce, i, first.Event, first.Value, " was chosen",
-			labeledNumber(" under number ", first.Ballot), ", then ", v.value,
-			labeledNumber(" under number ", v.ballot), labeledNumber(" in slot ", v.slot))
+			formatLabeledNumber(" under number ", first.Ballot), ", then ", v.value,
+			formatLabeledNumber(" under number ", v.ballot),
+			formatLabeledNumber(" in slot ", v.slot))
 	}
 }

@@ -9,7 +9,7 @@ import "github.com/synodlab/synod/core/trace"
 // not checked. See scenarios M-20, M-34, M-44, M-51, K-05 and K-40.
 func (j *Judge) checkReplyDurable(i int, r *trace.Record, state trace.History) {
 	if j.repliedHistory.len() == 0 || !j.markApplicable(propReplyDurable) ||
-		j.eitherIsPrefix(j.repliedHistory.whole(), state) {
+		j.eitherIsPrefix(j.repliedHistory.fullSequence(), state) {
 		return
 	}
 	j.reportLostReplyState(i, r.Node, state)
@@ -25,8 +25,8 @@ func (j *Judge) checkReplyDurableAtEnd() {
 	for n := range trace.Node(trace.MaxNodes) {
 		s := &j.servers[n]
 		if j.markApplicable(propReplyDurable) &&
-			!j.eitherIsPrefix(j.repliedHistory.whole(), s.history) {
-			j.reportLostReplyState(int(s.historyEvent), n, s.history)
+			!j.eitherIsPrefix(j.repliedHistory.fullSequence(), s.history) {
+			j.reportLostReplyState(int(s.lastHistoryChangeEvent), n, s.history)
 		}
 	}
 }
@@ -35,6 +35,7 @@ func (j *Judge) checkReplyDurableAtEnd() {
 // shown.
 func (j *Judge) reportLostReplyState(event int, n trace.Node, state trace.History) {
 	answer, client := j.repliedHistory.findDivergence(&j.traceLog.Histories, state)
-	j.addViolation(propReplyDurable, event, answer, client, " was shown ", j.repliedHistory.whole(),
+	j.addViolation(propReplyDurable, event, answer, client, " was shown ",
+		j.repliedHistory.fullSequence(),
 		", and ", n, " has executed ", state)
 }

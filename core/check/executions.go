@@ -49,7 +49,7 @@ func (j *Judge) checkAllExecute() Result {
 		}
 		for missing := up &^ c.servers; missing != 0; missing &= missing - 1 {
 			n := missing.lowestNode()
-			if j.historyContains(j.servers[n].history, trace.Value(v)) {
+			if j.sequenceHasCommand(j.servers[n].history, trace.Value(v)) {
 				continue
 			}
 			r.Status, r.Event = Breaks, int(c.firstEvent)
@@ -72,8 +72,8 @@ func (j *Judge) upServers() Set {
 	return up
 }
 
-// historyContains reports whether v is among the commands of state.
-func (j *Judge) historyContains(state trace.History, v trace.Value) bool {
+// sequenceHasCommand reports whether v is among the commands of state.
+func (j *Judge) sequenceHasCommand(state trace.History, v trace.Value) bool {
 	t := &j.traceLog.Histories
 	if j.executedHistory.hasPrefix(t, state) {
 		place := j.executedHistory.positionOf(v)

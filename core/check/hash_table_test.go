@@ -53,7 +53,7 @@ func TestLongestHistoryAcceptsExtensionsAndRefusesDivergence(t *testing.T) {
 	require.True(t, s.extend(&log, a, 11, 1))
 	require.True(t, s.extend(&log, abc, 12, 1))
 	require.False(t, s.extend(&log, ax, 13, 2))
-	require.Equal(t, abc, s.whole())
+	require.Equal(t, abc, s.fullSequence())
 	event, by := s.findDivergence(&log, ax)
 	require.Equal(t, 10, event)
 	require.EqualValues(t, 0, by)

@@ -212,7 +212,7 @@ func shared(t *testing.T, a, b reflect.Value, path string, slices *int) {
 	}
 }
 
-func TestRolledBackCountIsTheFewestRepliesThatMustBeUndone(t *testing.T) {
+func TestCheckerCountsTheFewestRepliesToUndoForConsistency(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := newRun(t)
 		var states []trace.History

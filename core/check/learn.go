@@ -13,5 +13,5 @@ func (j *Judge) checkLearnedIsChosen(i int, r *trace.Record) {
 		return
 	}
 	j.addViolation(propLearnedIsChosen, i, -1, r.Node, " learns that ", r.Value, " is chosen",
-		labeledNumber(" in slot ", r.Slot), "; no quorum has accepted it under one number")
+		formatLabeledNumber(" in slot ", r.Slot), "; no quorum has accepted it under one number")
 }

@@ -25,9 +25,9 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *issu
 		return
 	}
 	// Only a reply that extended the sequence can have added a duplicate command to it.
-	if r.State == j.repliedHistory.whole() &&
+	if r.State == j.repliedHistory.fullSequence() &&
 		int(j.repliedHistory.addedByEvent[j.repliedHistory.len()-1]) == i {
-		j.checkEffectOnce(i)
+		j.checkNoDuplicateEffects(i)
 	}
 	if c == nil || !j.shouldCheckReplyHistories() {
 		return
@@ -42,10 +42,10 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *issu
 	}
 }
 
-// checkEffectOnce checks that no command takes effect twice. It looks at the commands that reply i
-// added to the longest sequence that clients have seen. There is no need to check that they follow
-// all previously seen commands, because the sequence grows only at its end.
-func (j *Judge) checkEffectOnce(i int) {
+// checkNoDuplicateEffects checks that no command takes effect twice. It looks at the commands that
+// reply i added to the longest sequence that clients have seen. There is no need to check that they
+// follow all previously seen commands, because the sequence grows only at its end.
+func (j *Judge) checkNoDuplicateEffects(i int) {
 	for d := j.repliedHistory.len() - 1; d >= 0 && int(j.repliedHistory.addedByEvent[d]) == i; d-- {
 		v, _ := j.traceLog.Histories.Last(j.repliedHistory.prefixes[d])
 		place := j.repliedHistory.positionOf(v)

@@ -92,7 +92,7 @@ func TestRunThatEndsIdleWithAPendingRequestCountsAsStalledForever(t *testing.T) 
 	require.Equal(t, Holds, r.j.NoProgress(1, 0).Status, "a client waits for its answer")
 }
 
-func TestWaitingLiveNodeCountsAsBlocked(t *testing.T) {
+func TestNodeAwaitingATransactionOutcomeCountsAsBlocked(t *testing.T) {
 	r := newRun(t).note(s1, trace.Waits, "t1").note(s2, trace.Waits, "t1").
 		note(s1, trace.Settled, "t1")
 	r.j.End(1_002_000, false)
@@ -176,7 +176,7 @@ func TestNoProgressCheckIgnoresTimeBeforeTheRequest(t *testing.T) {
 	require.Equal(t, Holds, r.j.NoProgress(3, 0).Status)
 }
 
-func TestProposingClientProgressesOnceAValueIsChosen(t *testing.T) {
+func TestChosenValueCountsAsProgressForAClientThatProposes(t *testing.T) {
 	r := newRun(t)
 	c := config(&r.log)
 	c.Proposers = c.Clients

@@ -15,8 +15,8 @@ type longestHistory struct {
 // len returns the number of commands in the history.
 func (s *longestHistory) len() int { return len(s.prefixes) }
 
-// whole returns the whole sequence.
-func (s *longestHistory) whole() trace.History {
+// fullSequence returns the whole sequence.
+func (s *longestHistory) fullSequence() trace.History {
 	if len(s.prefixes) == 0 {
 		return 0
 	}

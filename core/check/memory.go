@@ -125,7 +125,7 @@ func boolToInt(is bool) int64 {
 
 // hasConflictingChoice reports whether another value was chosen under v's number.
 func (s *voteTable) hasConflictingChoice(v *voteTally) bool {
-	for at := s.index.get(v.slot, v.ballot); at >= 0; at = int(s.tallies[at].prevInBallot) - 1 {
+	for at := s.index.get(v.slot, v.ballot); at >= 0; at = int(s.tallies[at].prevSameBallot) - 1 {
 		if o := &s.tallies[at]; o.chosen && o.value != v.value {
 			return true
 		}

@@ -18,7 +18,7 @@ func (j *Judge) checkExecutionOrder(i int, r *trace.Record, straight bool, state
 		s := &j.servers[n]
 		theirs, since := s.longestHistory, int(s.longestHistoryEvent)
 		if j.eitherIsPrefix(theirs, state) {
-			theirs, since = s.history, int(s.historyEvent)
+			theirs, since = s.history, int(s.lastHistoryChangeEvent)
 		}
 		if n == r.Node || j.eitherIsPrefix(theirs, state) {
 			continue
@@ -28,16 +28,16 @@ func (j *Judge) checkExecutionOrder(i int, r *trace.Record, straight bool, state
 		if first && by != r.Node {
 			n, since = by, event
 		}
-		place, was, is := j.firstDifference(theirs, state)
+		place, was, is := j.firstDifferingCommands(theirs, state)
 		j.addViolation(propExecutionOrder, i, since,
 			"command ", place, " of ", n, " is ", was, ", of ", r.Node, " ", is)
 		return
 	}
 }
 
-// firstDifference returns the first position, from 1, at which a and b have different commands, and
-// these commands.
-func (j *Judge) firstDifference(a, b trace.History) (place int64, inA, inB trace.Value) {
+// firstDifferingCommands returns the first position, from 1, at which a and b have different
+// commands, and these commands.
+func (j *Judge) firstDifferingCommands(a, b trace.History) (place int64, inA, inB trace.Value) {
 	t := &j.traceLog.Histories
 	shorter := min(t.Len(a), t.Len(b))
 	for t.Len(a) > shorter {

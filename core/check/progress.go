@@ -8,9 +8,9 @@ const tickMicros = 10_000
 // progressTracker tracks when a value was last chosen or executed, a transaction was last decided,
 // or a client last received a reply.
 type progressTracker struct {
-	lastAt                int64
+	lastProgressAt        int64
 	lastEvent             int32 // 1 + index of the latest such record; 0 if none
-	lastAtByNode          [trace.MaxNodes]int64
+	lastProgressAtByNode  [trace.MaxNodes]int64
 	progressedNodes       Set
 	decisionCount         int   // records that chose, learned, executed or decided something
 	firstDecisionEvent    int32 // the first such record, plus 1
@@ -21,9 +21,9 @@ type progressTracker struct {
 // decided, or a client receives a reply.
 func (j *Judge) noteProgress(i int, r *trace.Record) {
 	p := &j.progress
-	p.lastAt, p.lastEvent = r.At, int32(i)+1
+	p.lastProgressAt, p.lastEvent = r.At, int32(i)+1
 	if r.Node < trace.MaxNodes {
-		p.lastAtByNode[r.Node], p.progressedNodes = r.At, p.progressedNodes.With(r.Node)
+		p.lastProgressAtByNode[r.Node], p.progressedNodes = r.At, p.progressedNodes.With(r.Node)
 	}
 	// A reply only reports an earlier decision, so it does not count as one.
 	if r.Kind == trace.Reply {
@@ -132,11 +132,11 @@ func (j *Judge) isRequestComplete(c *issuedCommand) bool {
 // is empty.
 func (j *Judge) lastProgressAt(nodes Set) int64 {
 	if nodes == 0 {
-		return j.progress.lastAt
+		return j.progress.lastProgressAt
 	}
 	last := int64(0)
 	for moved := nodes & j.progress.progressedNodes; moved != 0; moved &= moved - 1 {
-		last = max(last, j.progress.lastAtByNode[moved.lowestNode()])
+		last = max(last, j.progress.lastProgressAtByNode[moved.lowestNode()])
 	}
 	return last
 }

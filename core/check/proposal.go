@@ -10,17 +10,17 @@ type proposalTable struct {
 }
 
 type proposal struct {
-	ballot       int64
-	value        trace.Value
-	sendEvent    int32
-	prevInBallot int32 // 1 + index of the previous proposal with the same slot and number
-	prevInSlot   int32 // 1 + index of the previous proposal in the same slot
+	ballot         int64
+	value          trace.Value
+	sendEvent      int32
+	prevSameBallot int32 // 1 + index of the previous proposal with the same slot and number
+	prevSameSlot   int32 // 1 + index of the previous proposal in the same slot
 }
 
 // find returns the first proposal with the same slot and proposal number as r. known reports
 // whether r's value has already been proposed with that slot and number.
 func (s *proposalTable) find(r *trace.Record) (first *proposal, known bool) {
-	for at := s.index.get(r.Slot, r.Ballot); at >= 0; at = int(s.list[at].prevInBallot) - 1 {
+	for at := s.index.get(r.Slot, r.Ballot); at >= 0; at = int(s.list[at].prevSameBallot) - 1 {
 		first = &s.list[at]
 		known = known || first.value == r.Value
 	}
@@ -48,12 +48,13 @@ func (j *Judge) onPropose(i int, r *trace.Record) {
 	}
 	if j.markApplicable(propUniqueProposal) && first != nil {
 		j.addViolation(propUniqueProposal, i, int(first.sendEvent), first.value, " and ", r.Value,
-			" are both proposed under number ", r.Ballot, labeledNumber(" in slot ", r.Slot))
+			" are both proposed under number ", r.Ballot, formatLabeledNumber(" in slot ", r.Slot))
 	}
 	in := j.instances.getOrCreate(r.Slot, keyedBySlot)
 	s := &j.proposals
 	s.list = append(s.list, proposal{ballot: r.Ballot, value: r.Value, sendEvent: int32(i),
-		prevInBallot: int32(s.index.get(r.Slot, r.Ballot)) + 1, prevInSlot: in.lastProposal})
+		prevSameBallot: int32(s.index.get(r.Slot, r.Ballot)) + 1,
+		prevSameSlot:   in.lastProposal})
 	s.index.set(r.Slot, r.Ballot, len(s.list)-1)
 	in.lastProposal = int32(len(s.list))
 	j.checkSafeProposal(i, r, in)
@@ -83,7 +84,7 @@ func (j *Judge) checkEarlierProposals(i int, v *voteTally) {
 		in.lowestChosenEvent = int32(i) + 1
 	}
 	at := in.lastProposal
-	for ; at != 0 && j.markApplicable(propSafeProposal); at = j.proposals.list[at-1].prevInSlot {
+	for ; at != 0 && j.markApplicable(propSafeProposal); at = j.proposals.list[at-1].prevSameSlot {
 		p := &j.proposals.list[at-1]
 		if p.ballot > v.ballot && p.value != v.value {
 			j.addViolation(propSafeProposal, i, int(p.sendEvent),

@@ -4,17 +4,17 @@ import "github.com/synodlab/synod/core/trace"
 
 // serverState is the state that a Judge tracks for one node.
 type serverState struct {
-	down                bool
-	history             trace.History // commands executed, including those it booted with
-	historyEvent        int32         // index of the record that set state
-	longestHistory      trace.History // the longest sequence that it has ever executed
-	longestHistoryEvent int32
+	down                   bool
+	history                trace.History // commands executed, including those it booted with
+	lastHistoryChangeEvent int32         // index of the record that set state
+	longestHistory         trace.History // the longest sequence that it has ever executed
+	longestHistoryEvent    int32
 }
 
 // setHistory records that, as of record i, the server has executed the sequence of commands in
 // state.
 func (s *serverState) setHistory(i int, state trace.History) {
-	s.history, s.historyEvent = state, int32(i)
+	s.history, s.lastHistoryChangeEvent = state, int32(i)
 }
 
 // updateLongestHistory updates s.longestHistory if state is the longest sequence that the server

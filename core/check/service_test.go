@@ -88,7 +88,7 @@ func TestReplyDurabilityCheckFailsOnAConflictingReply(t *testing.T) {
 	r.breaks("prefix", 1, 0)
 }
 
-func TestUnacknowledgedExecutionMayBeLost(t *testing.T) {
+func TestDurabilityCheckAllowsLosingAnUnacknowledgedCommand(t *testing.T) {
 	newRun(t).without().executes(s1, "m1").does(trace.Crash, s1).executes(s2, "m2").
 		hears(c2, "m2", "m2").end(true).is(Holds, "reply-durable")
 }
@@ -191,7 +191,7 @@ func TestDuplicateCommandViolatesLinearizability(t *testing.T) {
 	newRun(t).issues(c1, "x").hears(c1, "x", "x", "y", "x").breaks("linearizable", 1, 1)
 }
 
-func TestPrefixViolationCitesAReplyToTheSameClient(t *testing.T) {
+func TestConflictingReplyReportPrefersTwoRepliesToOneClient(t *testing.T) {
 	r := newRun(t).hears(c1, "a", "a").hears(c2, "a", "a").hears(c1, "a", "a").hears(c2, "b", "b")
 	r.breaks("prefix", 3, 1)
 }

@@ -191,7 +191,7 @@ func TestSafeProposalCheckUsesTheLowestChosenBallot(t *testing.T) {
 		proposes(s3, 4, "d").breaks("safe-proposal", 4, 3)
 }
 
-func TestProposalsWithoutBallotsAreNotChecked(t *testing.T) {
+func TestProposalConflictChecksSkipProposalsWithoutBallots(t *testing.T) {
 	newRun(t).proposes(s1, single, "red").proposes(s2, single, "blue").
 		is(NotApplicable, "unique", "safe-proposal")
 }

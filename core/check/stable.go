@@ -16,7 +16,7 @@ func (j *Judge) checkStableValue(i int, r *trace.Record) {
 	}
 	if trace.Value(was.value) != r.Value {
 		j.addViolation(propStability, i, int(was.eventIndex), r.Node, " learnt ",
-			trace.Value(was.value), " and now ", r.Value, labeledNumber(" in slot ", r.Slot))
+			trace.Value(was.value), " and now ", r.Value, formatLabeledNumber(" in slot ", r.Slot))
 	}
 }
 
@@ -30,7 +30,8 @@ func (j *Judge) checkStableHistory(i int, r *trace.Record, s *serverState, state
 		return
 	}
 	if s.history != 0 && !j.isPrefix(s.history, state) {
-		j.addViolation(propStability, i, int(s.historyEvent), r.Node, " had executed ", s.history,
+		j.addViolation(propStability, i, int(s.lastHistoryChangeEvent), r.Node,
+			" had executed ", s.history,
 			" and now ", state)
 		return
 	}

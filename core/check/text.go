@@ -90,8 +90,8 @@ func (j *Judge) historyText(h trace.History) string {
 	return j.traceLog.StateText(h)
 }
 
-// labeledNumber returns word followed by the number n, or "" if n is NoNumber.
-func labeledNumber(word string, n int64) string {
+// formatLabeledNumber returns word followed by the number n, or "" if n is NoNumber.
+func formatLabeledNumber(word string, n int64) string {
 	if n == trace.NoNumber {
 		return ""
 	}

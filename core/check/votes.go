@@ -27,11 +27,11 @@ type voteTable struct {
 
 // voteTally is one value under one number, and the nodes that accepted it.
 type voteTally struct {
-	slot, ballot int64
-	value        trace.Value
-	acceptors    Set
-	chosen       bool
-	prevInBallot int32 // 1 + index of the previous vote with the same slot and number
+	slot, ballot   int64
+	value          trace.Value
+	acceptors      Set
+	chosen         bool
+	prevSameBallot int32 // 1 + index of the previous vote with the same slot and number
 }
 
 // memberConfig is a configuration: the members and the quorum from a slot on.
@@ -79,13 +79,13 @@ func (s *voteTable) add(
 // necessary.
 func (s *voteTable) getOrCreate(r *trace.Record) *voteTally {
 	head := s.index.get(r.Slot, r.Ballot)
-	for at := head; at >= 0; at = int(s.tallies[at].prevInBallot) - 1 {
+	for at := head; at >= 0; at = int(s.tallies[at].prevSameBallot) - 1 {
 		if s.tallies[at].value == r.Value {
 			return &s.tallies[at]
 		}
 	}
 	s.tallies = append(s.tallies, voteTally{slot: r.Slot, ballot: r.Ballot, value: r.Value,
-		prevInBallot: int32(head) + 1})
+		prevSameBallot: int32(head) + 1})
 	s.index.set(r.Slot, r.Ballot, len(s.tallies)-1)
 	return &s.tallies[len(s.tallies)-1]
 }

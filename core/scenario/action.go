@@ -35,12 +35,12 @@ func (r *Run) performAction(s *Step) {
 		r.propose(s, a)
 	case *Lead:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-			return r.deliverInput(n,
-				sim.Input{Kind: sim.Lead, N: explicitBallot(a.HasNumber, a.Number)})
+			return r.deliverInputToNode(n,
+				sim.Input{Kind: sim.Lead, N: ballotOrNone(a.HasNumber, a.Number)})
 		})
 	case *Transfer:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-			return r.deliverInput(n,
+			return r.deliverInputToNode(n,
 				sim.Input{Kind: sim.Transfer, Peers: []sim.Node{r.nodeByName(a.To)}})
 		})
 	case *Fire:
@@ -51,7 +51,7 @@ func (r *Run) performAction(s *Step) {
 			kind = sim.Trust
 		}
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-			return r.deliverInput(n, sim.Input{Kind: kind, Peers: r.nodesByName(a.Others)})
+			return r.deliverInputToNode(n, sim.Input{Kind: kind, Peers: r.nodesByName(a.Others)})
 		})
 	case *Vote:
 		r.setCommitVote(s, a)
@@ -103,11 +103,11 @@ func (r *Run) performClusterAction(s *Step) {
 		r.forEachLink(s, a.From, a.To, a.Both, w.Mend)
 	case *Join:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-			return r.deliverInput(n, sim.Input{Kind: sim.Join})
+			return r.deliverInputToNode(n, sim.Input{Kind: sim.Join})
 		})
 	case *Leave:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-			return r.deliverInput(n, sim.Input{Kind: sim.Leave})
+			return r.deliverInputToNode(n, sim.Input{Kind: sim.Leave})
 		})
 	case *Members:
 		r.recordStepResult(s, r.changeMembers(a))
@@ -116,9 +116,9 @@ func (r *Run) performClusterAction(s *Step) {
 	}
 }
 
-// deliverInput delivers an input to node n. It returns the reason if the node refuses it, and ""
-// otherwise.
-func (r *Run) deliverInput(n sim.Node, in sim.Input) string {
+// deliverInputToNode delivers an input to node n. It returns the reason if the node refuses it, and
+// "" otherwise.
+func (r *Run) deliverInputToNode(n sim.Node, in sim.Input) string {
 	// Only Propose and Lead carry a ballot. Mark it as absent in the others, because 0 is a valid
 	// ballot.
 	if in.Kind != sim.Propose && in.Kind != sim.Lead {
@@ -137,7 +137,7 @@ func (r *Run) findLeader() bool {
 		return true
 	}
 	for i := len(r.Log.Records) - 1; i >= 0 && leaders != 0; i-- {
-		r.evalCost += costOfPoll
+		r.evalCost += costPerPolledStatement
 		if rec := &r.Log.Records[i]; rec.Kind == trace.Lead && leaders.Has(rec.Node) {
 			r.leader = rec.Node
 			return true
@@ -146,9 +146,9 @@ func (r *Run) findLeader() bool {
 	return false
 }
 
-// explicitBallot returns n, the ballot number from a step's `with` clause. If the step has no such
+// ballotOrNone returns n, the ballot number from a step's `with` clause. If the step has no such
 // clause, has is false and the result is sim.NoNumber.
-func explicitBallot(has bool, n uint64) int64 {
+func ballotOrNone(has bool, n uint64) int64 {
 	if !has {
 		return sim.NoNumber
 	}
@@ -232,7 +232,7 @@ func (r *Run) sendCommands(s *Step, a *Send) {
 				r.recordStepResult(s, refusal)
 				return
 			}
-			r.recordStepResult(s, r.deliverInput(c, in))
+			r.recordStepResult(s, r.deliverInputToNode(c, in))
 		}
 	}
 }
@@ -244,7 +244,7 @@ func (r *Run) resendCommands(s *Step, a *Resend) {
 	for _, c := range r.nodesByName(a.Clients) {
 		if len(a.Commands) == 0 {
 			r.recordStepResult(s,
-				r.deliverInput(c, sim.Input{Kind: sim.Resend, Peers: r.nodesByName(a.To)}))
+				r.deliverInputToNode(c, sim.Input{Kind: sim.Resend, Peers: r.nodesByName(a.To)}))
 		}
 		for i := range a.Commands {
 			if r.overEventLimit() {
@@ -255,7 +255,7 @@ func (r *Run) resendCommands(s *Step, a *Resend) {
 				r.recordStepResult(s, r.cluster.Nodes[c]+" never sent "+a.Commands[i].Text)
 				continue
 			}
-			r.recordStepResult(s, r.deliverInput(c,
+			r.recordStepResult(s, r.deliverInputToNode(c,
 				sim.Input{Kind: sim.Resend, Value: v, Peers: r.nodesByName(a.To)}))
 		}
 	}
@@ -263,11 +263,11 @@ func (r *Run) resendCommands(s *Step, a *Resend) {
 
 func (r *Run) propose(s *Step, a *Propose) {
 	r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-		in := sim.Input{Kind: sim.Propose, N: explicitBallot(a.HasNumber, a.Number)}
+		in := sim.Input{Kind: sim.Propose, N: ballotOrNone(a.HasNumber, a.Number)}
 		if a.Value != "" {
 			in.Value = r.internProposedValue(a.Value)
 		}
-		return r.deliverInput(n, in)
+		return r.deliverInputToNode(n, in)
 	})
 }
 
@@ -277,7 +277,7 @@ func (r *Run) setCommitVote(s *Step, a *Vote) {
 		kind = sim.Agree
 	}
 	r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-		return r.deliverInput(n, sim.Input{Kind: kind})
+		return r.deliverInputToNode(n, sim.Input{Kind: kind})
 	})
 }
 
@@ -333,7 +333,7 @@ func (r *Run) changeMembers(a *Members) string {
 	reason := "no node is running"
 	for i := range r.cluster.Nodes {
 		in := sim.Input{Kind: sim.Members, Peers: r.nodesByName(a.Nodes)}
-		if reason = r.deliverInput(sim.Node(i), in); reason == "" {
+		if reason = r.deliverInputToNode(sim.Node(i), in); reason == "" {
 			return ""
 		}
 	}

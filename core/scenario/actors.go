@@ -14,10 +14,10 @@ import (
 // (explore.NewActors) holds the full state of every node. This file selects the actor graph
 // whenever the message graph could give an answer that is wrong for the running protocol.
 
-// searchesForStatement returns the exhaustive searches for the `explore` line x, which is
+// newSearchesForExplore returns the exhaustive searches for the `explore` line x, which is
 // r.statements[at]. There is usually one. If only some of the line's expectations need the full
 // state of every node, they get a second search, so that the others can use a smaller model.
-func (r *Run) searchesForStatement(x *Explore, at int) (all []*Search, err error) {
+func (r *Run) newSearchesForExplore(x *Explore, at int) (all []*Search, err error) {
 	s, err := r.newSearch(x, at, false)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (s *Search) hasHiddenProposerState() bool {
 	}
 	// A proposer that has sent or received a message has state that the messages in flight do not
 	// show.
-	sub, err := s.replayToStart(nil)
+	sub, err := s.replaySetupSteps(nil)
 	return err == nil && slices.ContainsFunc(sub.Log.Records, func(r trace.Record) bool {
 		return r.Kind == trace.Send && (sub.isProposer(r.From) || sub.isProposer(r.To))
 	})

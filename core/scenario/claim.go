@@ -21,7 +21,7 @@ func (r *Run) evalCondition(o *Outcome, c *Holds) (met bool, detail string, err 
 		}
 	}
 	w := o.firstCondition
-	if met = r.conditionHolds(w) != c.Not; met || r.evalBeforeDeadline {
+	if met = r.conditionHolds(w) != c.Not; met || r.evaluatingClaimEarly {
 		return met, "", nil
 	}
 	return false, r.explainUnmetCondition(w), nil
@@ -87,21 +87,21 @@ func (r *Run) evalHappensBefore(o *Outcome, c *Before) (met bool, detail string,
 
 func (r *Run) evalExecutedClaim(c *ExecutedIs) (met bool, detail string) {
 	state := r.executedByNode[r.nodeByName(c.Node)]
-	if r.evalBeforeDeadline {
-		return r.historyEquals(state, c.Commands), ""
+	if r.evaluatingClaimEarly {
+		return r.historyMatchesCommands(state, c.Commands), ""
 	}
-	return r.historyEquals(state, c.Commands), c.Node + " executed " + r.historyText(state)
+	return r.historyMatchesCommands(state, c.Commands), c.Node + " executed " + r.historyText(state)
 }
 
-// historyEquals reports whether h is exactly these commands, in this order.
-func (r *Run) historyEquals(h sim.History, commands []string) bool {
+// historyMatchesCommands reports whether h is exactly these commands, in this order.
+func (r *Run) historyMatchesCommands(h sim.History, commands []string) bool {
 	if int(r.Log.Histories.Len(h)) != len(commands) {
 		return false
 	}
 	// A history is a linked list that starts at its last command.
 	for i := len(commands) - 1; i >= 0; i-- {
 		var v sim.Value
-		if v, h = r.Log.Histories.Last(h); !r.textNamesValue(commands[i], v) {
+		if v, h = r.Log.Histories.Last(h); !r.textRefersToValue(commands[i], v) {
 			return false
 		}
 	}
@@ -118,9 +118,9 @@ func (r *Run) historyText(h sim.History) string {
 // replyTracker tracks how far a client's replies have been compared with the expected ones, so that
 // evalRepliesClaim examines each reply only once.
 type replyTracker struct {
-	traceCursor int
-	count       int  // the number of replies so far
-	mismatch    bool // whether any reply differed from the expectation
+	traceCursor        int
+	count              int  // the number of replies so far
+	sawUnexpectedReply bool // whether any reply differed from the expectation
 }
 
 // evalRepliesClaim evaluates an expectation such as `C2 heard m2, m1 m2`. Each reply to the client
@@ -134,11 +134,11 @@ func (r *Run) evalRepliesClaim(o *Outcome, c *HeardIs) (met bool, detail string)
 		if rec.Kind != trace.Reply || rec.Node != n {
 			continue
 		}
-		x.mismatch = x.mismatch || x.count >= len(c.States) ||
+		x.sawUnexpectedReply = x.sawUnexpectedReply || x.count >= len(c.States) ||
 			!r.replyHasHistory(rec, c.States[x.count])
 		x.count++
 	}
-	if met = !x.mismatch && x.count == len(c.States); r.evalBeforeDeadline {
+	if met = !x.sawUnexpectedReply && x.count == len(c.States); r.evaluatingClaimEarly {
 		return met, ""
 	}
 	return met, r.repliesText(n)
@@ -146,9 +146,9 @@ func (r *Run) evalRepliesClaim(o *Outcome, c *HeardIs) (met bool, detail string)
 
 func (r *Run) replyHasHistory(rec *trace.Record, commands []string) bool {
 	if rec.State == 0 {
-		return len(commands) == 1 && r.textNamesValue(commands[0], rec.Value)
+		return len(commands) == 1 && r.textRefersToValue(commands[0], rec.Value)
 	}
-	return r.historyEquals(rec.State, commands)
+	return r.historyMatchesCommands(rec.State, commands)
 }
 
 // maxShownReplies is the maximum number of states that a detail text lists.

@@ -79,7 +79,7 @@ func (r *Run) resolveValue(text string) sim.Value {
 	// `C1:acquire` picks one of several clients that sent `acquire`
 	if strings.Contains(text, ":") {
 		for i := range r.issuedCommands {
-			if r.textNamesValue(text, r.issuedCommands[i].value) {
+			if r.textRefersToValue(text, r.issuedCommands[i].value) {
 				r.commandByText[text] = r.issuedCommands[i].value
 				break
 			}
@@ -115,9 +115,9 @@ func (r *Run) commandText(v sim.Value) string {
 	return r.Log.Names.Text(v)
 }
 
-// textNamesValue reports whether text refers to the value v. It may be the value's name (ignoring
-// spaces), the text of the command, or `CLIENT:COMMAND`.
-func (r *Run) textNamesValue(text string, v sim.Value) bool {
+// textRefersToValue reports whether text refers to the value v. It may be the value's name
+// (ignoring spaces), the text of the command, or `CLIENT:COMMAND`.
+func (r *Run) textRefersToValue(text string, v sim.Value) bool {
 	if v == 0 {
 		return false
 	}

@@ -70,7 +70,7 @@ func isStateCondition(c *Condition) bool {
 // true.
 func (r *Run) conditionHolds(w *conditionTracker) bool {
 	c := w.cond
-	r.evalCost += costOfCondition
+	r.evalCost += costPerConditionEval
 	switch c.Kind {
 	case Leads:
 		return r.Judge.Leaders().Has(w.node)
@@ -108,7 +108,7 @@ func (r *Run) conditionBecameTrue(w *conditionTracker) bool {
 
 // updateConditionTracker updates w from the trace records that it has not read yet.
 func (r *Run) updateConditionTracker(w *conditionTracker) {
-	r.evalCost += costOfCondition * (len(r.Log.Records) - w.traceCursor)
+	r.evalCost += costPerConditionEval * (len(r.Log.Records) - w.traceCursor)
 	for ; w.traceCursor < len(r.Log.Records); w.traceCursor++ {
 		if !r.eventMeetsCondition(w, &r.Log.Records[w.traceCursor]) {
 			continue
@@ -128,10 +128,10 @@ func (r *Run) eventMeetsCondition(w *conditionTracker, rec *trace.Record) bool {
 		return r.eventChoosesValue(c, rec)
 	case Executed:
 		return rec.Node == w.node && r.Protocol.Acts.Executed(rec) &&
-			r.textNamesValue(c.Value, rec.Value)
+			r.textRefersToValue(c.Value, rec.Value)
 	case Accepted:
 		return rec.Kind == trace.Accept && rec.Node == w.node &&
-			r.textNamesValue(c.Value, rec.Value)
+			r.textRefersToValue(c.Value, rec.Value)
 	case Promised:
 		return rec.Kind == trace.Promise && rec.Node == w.node &&
 			numberMatchesText(rec.Ballot, c.Value)
@@ -163,14 +163,14 @@ func (r *Run) eventChoosesValue(c *Condition, rec *trace.Record) bool {
 	if c.Kind == NothingChosen {
 		return true
 	}
-	return r.textNamesValue(c.Value, rec.Value) && (!c.HasSlot || rec.Slot == int64(c.Slot))
+	return r.textRefersToValue(c.Value, rec.Value) && (!c.HasSlot || rec.Slot == int64(c.Slot))
 }
 
 // replyIncludesCommand reports whether the reply rec reveals the condition's command to the client.
 // It does if it answers that command, or lists it among the commands executed so far.
 func (r *Run) replyIncludesCommand(w *conditionTracker, rec *trace.Record) bool {
 	text := w.cond.Value
-	has := r.textNamesValue(text, rec.Value)
+	has := r.textRefersToValue(text, rec.Value)
 	for h := rec.State; h != 0 && h != w.lastUnmatchedHistory && !has; {
 		if h == w.lastMatchingHistory {
 			has = true
@@ -178,8 +178,8 @@ func (r *Run) replyIncludesCommand(w *conditionTracker, rec *trace.Record) bool 
 		}
 		var v sim.Value
 		v, h = r.Log.Histories.Last(h)
-		has = r.textNamesValue(text, v)
-		r.evalCost += costOfCondition
+		has = r.textRefersToValue(text, v)
+		r.evalCost += costPerConditionEval
 	}
 	if has {
 		w.lastMatchingHistory = rec.State

@@ -8,10 +8,10 @@ const (
 	maxRunEvalCost  = 1_500_000_000 // per run
 	maxFileEvalCost = 3_000_000_000 // for all runs of a file
 
-	costOfPoll      = 3  // looking at one waiting statement
-	costOfCondition = 6  // evaluating a condition, or matching a message
-	costOfStateRead = 30 // reading the state variables of one node
-	costOfClaim     = 30 // evaluating a claim, in addition to its conditions
+	costPerPolledStatement = 3  // looking at one waiting statement
+	costPerConditionEval   = 6  // evaluating a condition, or matching a message
+	costPerNodeStateRead   = 30 // reading the state variables of one node
+	costPerClaimEval       = 30 // evaluating a claim, in addition to its conditions
 )
 
 // overCostLimit reports whether the run has exceeded maxRunEvalCost. If so, it ends the run with an
@@ -28,8 +28,8 @@ func (r *Run) overCostLimit() bool {
 // chargePollingCost adds to r.evalCost the cost of one pass over everything that is rechecked after
 // each event: waiting statements, message rules, deadlines and conditions.
 func (r *Run) chargePollingCost() {
-	waiting := len(r.script.sequences) + len(r.messageRules) + len(r.deadlineClaims) +
+	waiting := len(r.scheduler.sequences) + len(r.messageRules) + len(r.deadlineClaims) +
 		len(r.polledConditions)
-	r.evalCost += costOfPoll * waiting
+	r.evalCost += costPerPolledStatement * waiting
 	r.pollCount++
 }

@@ -21,7 +21,7 @@ func (s *Search) pathAsScenarioLines(state int) ([]string, *Run) {
 	for _, m := range s.model.Learnt(last) {
 		t.steps = append(t.steps, searchTransition{Move: m})
 	}
-	sub, err := s.replayToStart(nil)
+	sub, err := s.replaySetupSteps(nil)
 	if err != nil {
 		return nil, nil
 	}
@@ -41,7 +41,7 @@ type searchTransition struct {
 	dependencies []int // the indexes of the transitions that must precede it
 	// its messages must be injected with `forge`, because no real proposer could send them here
 	needsForgedMessages bool
-	ordered             bool
+	placedInOutput      bool
 }
 
 // transitionsTo returns the transitions that lead to a state, and the state in which they end. With
@@ -85,19 +85,21 @@ func (t *counterexampleWriter) reorderTransitions() {
 	var sorted []searchTransition
 	for len(sorted) < len(t.steps) {
 		i := slices.IndexFunc(t.steps, func(p searchTransition) bool {
-			return !p.ordered && t.dependenciesDone(&p)
+			return !p.placedInOutput && t.dependenciesDone(&p)
 		})
 		if i < 0 {
 			// The remaining transitions depend on each other in a cycle. Take the first one anyway.
 			// If it is a proposer's reaction to a quorum, the real proposer cannot perform it yet,
 			// so its messages must be injected with `forge`.
-			i = slices.IndexFunc(t.steps, func(p searchTransition) bool { return !p.ordered })
+			i = slices.IndexFunc(t.steps, func(p searchTransition) bool {
+				return !p.placedInOutput
+			})
 			if i < 0 {
 				break
 			}
 			t.steps[i].needsForgedMessages = t.steps[i].Kind == explore.MoveGather
 		}
-		t.steps[i].ordered = true
+		t.steps[i].placedInOutput = true
 		sorted = append(sorted, t.steps[i])
 	}
 	t.steps = sorted
@@ -105,7 +107,9 @@ func (t *counterexampleWriter) reorderTransitions() {
 
 // dependenciesDone reports whether all transitions that must precede p have been placed.
 func (t *counterexampleWriter) dependenciesDone(p *searchTransition) bool {
-	return !slices.ContainsFunc(p.dependencies, func(j int) bool { return !t.steps[j].ordered })
+	return !slices.ContainsFunc(p.dependencies, func(j int) bool {
+		return !t.steps[j].placedInOutput
+	})
 }
 
 // mustFollow reports whether transition i must come after transition j.

@@ -24,7 +24,7 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	w.String("words", h.Words)
 	w.Int("openAt", int64(r.firstDisplayedEvent()))
 	w.Open("withheld", '[')
-	for _, event := range r.inapplicableNoteEvents() {
+	for _, event := range r.staleCaptionEvents() {
 		w.Int("", int64(event))
 	}
 	w.Close(']')
@@ -124,7 +124,7 @@ func (r *Run) writeMessageKindsJSON(w *trace.JSONWriter) {
 	for _, k := range r.Protocol.Kinds {
 		w.Open("", '{')
 		w.String("name", k.Name)
-		writeNameByNotation(w, "words", k.Words)
+		writeNamePerNotationJSON(w, "words", k.Words)
 		w.Strings("fields", k.Fields)
 		w.Open("shown", '{')
 		for v, name := range protocols.Vocabularies {
@@ -147,8 +147,8 @@ func (r *Run) writeStateVarsJSON(w *trace.JSONWriter) {
 	for i, row := range r.stateVars {
 		w.Open("", '{')
 		w.String("name", row.Name)
-		writeNameByNotation(w, "words", row.Words)
-		writeNameByNotation(w, "none", row.None)
+		writeNamePerNotationJSON(w, "words", row.Words)
+		writeNamePerNotationJSON(w, "none", row.None)
 		w.Open("nodes", '[')
 		for n := range r.cluster.Nodes {
 			if r.readStateVar(sim.Node(n), i) != trace.Absent {
@@ -161,7 +161,7 @@ func (r *Run) writeStateVarsJSON(w *trace.JSONWriter) {
 	w.Close(']')
 }
 
-func writeNameByNotation(w *trace.JSONWriter, name string, words protocols.Words) {
+func writeNamePerNotationJSON(w *trace.JSONWriter, name string, words protocols.Words) {
 	w.Open(name, '{')
 	for i, vocabulary := range protocols.Vocabularies {
 		w.String(vocabulary, words.In(i))
@@ -176,7 +176,7 @@ func (r *Run) Words(vocabulary string) *diagram.Words {
 		vocabulary = r.Scenario.Header.Words
 	}
 	w := WordsOf(r.Protocol, vocabulary, r.Log.Kinds[:len(r.Protocol.Kinds)])
-	w.Withheld = r.inapplicableNoteEvents()
+	w.Withheld = r.staleCaptionEvents()
 	return w
 }
 

@@ -220,7 +220,7 @@ func (r *Run) armCrashOnWrite(s *Step, a *Crash) {
 // crashModeForWrite implements sim.Hooks.Writes. It decides whether node n crashes at this record,
 // and how much of the record reaches the disk.
 func (r *Run) crashModeForWrite(n sim.Node, field uint8, record []byte) sim.Tear {
-	r.evalCost += costOfCondition * len(r.crashesOnWrite)
+	r.evalCost += costPerConditionEval * len(r.crashesOnWrite)
 	for _, x := range r.crashesOnWrite {
 		if x.fired || x.node != n ||
 			!r.matchesRecordKind(x.recordSelector.Kind, r.World.RecordKind(field, record)) {

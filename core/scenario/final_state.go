@@ -32,10 +32,10 @@ func (f *Finals) Keep(r *Run) {
 
 // finalStateOf returns the final state of the `case` block with the given name.
 func (r *Run) finalStateOf(name string) (*finalState, *Error) {
-	if r.earlierFinalStates != nil {
-		for i := range r.earlierFinalStates.stateByCase {
-			if r.earlierFinalStates.stateByCase[i].caseName == name {
-				return &r.earlierFinalStates.stateByCase[i], nil
+	if r.earlierCaseFinalStates != nil {
+		for i := range r.earlierCaseFinalStates.stateByCase {
+			if r.earlierCaseFinalStates.stateByCase[i].caseName == name {
+				return &r.earlierCaseFinalStates.stateByCase[i], nil
 			}
 		}
 	}

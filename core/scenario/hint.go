@@ -40,7 +40,7 @@ func (r *Run) listMessagesInFlight(m *messageMatcher, want func(*sim.Flight) boo
 	var texts []string
 	more := 0
 	r.World.Flights(func(_ int, f *sim.Flight) bool {
-		r.evalCost += costOfPoll
+		r.evalCost += costPerPolledStatement
 		x := fieldsOfMessage(&f.Message)
 		switch {
 		case !want(f) || !r.matchesMessage(m, &x):
@@ -78,7 +78,7 @@ func (r *Run) warnOfWildcard(s *Step, a *Move, m *messageMatcher) {
 	}
 	want, fit := inFlightFilterFor(a.Verb), 0
 	r.World.Flights(func(_ int, f *sim.Flight) bool {
-		r.evalCost += costOfPoll
+		r.evalCost += costPerPolledStatement
 		if x := fieldsOfMessage(&f.Message); want(f) && r.matchesMessage(m, &x) {
 			fit++
 		}

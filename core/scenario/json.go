@@ -88,7 +88,7 @@ func (s *Search) writeJSON(w *trace.JSONWriter) {
 	}
 	w.Bool("over", s.Over)
 	w.Bool("complete", s.Complete())
-	w.Bool("stopped", s.Full == stoppedByUser || s.skippedAnalysis != "")
+	w.Bool("stopped", s.Full == stopReasonUser || s.skippedAnalysis != "")
 	w.Bool("settled", r.Settled)
 	w.String("bounded", r.Bounded)
 	w.String("symmetry", s.Alike)

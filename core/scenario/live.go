@@ -38,14 +38,14 @@ func (r *Run) Append(s *Step) error {
 	c := &stepSequence{statements: []Statement{s}}
 	for _, above := range r.statements {
 		if isWaitStep(above) {
-			c.precedingWaits++
+			c.numPrecedingWaitSteps++
 		}
 	}
-	r.script.sequences, r.script.idleUntil = append(r.script.sequences, c), 0
+	r.scheduler.sequences, r.scheduler.idleUntil = append(r.scheduler.sequences, c), 0
 	r.startReadySequences()
 	// Replaying the final text would check after every event whether this step is due. Add that
 	// cost for the events so far, so that a live run stops before its text becomes too expensive to
 	// replay.
-	r.evalCost += costOfPoll * r.pollCount
+	r.evalCost += costPerPolledStatement * r.pollCount
 	return nil
 }

@@ -39,7 +39,7 @@ func TestRepeatingSendNeedsATimedScheduleAndAnInterval(t *testing.T) {
 	require.ErrorContains(t, err, "must be positive")
 }
 
-func TestSendWithoutATargetParsesTheRepeatKeywordAsACommand(t *testing.T) {
+func TestSendStepWithoutARecipientDoesNotRepeat(t *testing.T) {
 	r := finished(t, "protocol single-server\nservers S1\nclients C1\nC1 sends m1 every 5s\n")
 	require.Len(t, r.issuedCommands, 3)
 }
@@ -74,7 +74,7 @@ func TestLiveRunMatchesAReplayOfItsScenario(t *testing.T) {
 	require.Equal(t, whole.evalCost, live.evalCost)
 }
 
-func TestLiveRunRefusesAStepInItsPast(t *testing.T) {
+func TestRunningScenarioRefusesAStepScheduledInThePast(t *testing.T) {
 	live := begun(t, busy)
 	live.AdvanceTo(Second)
 	require.Error(t, live.Append(lastStep(t, busy+"at 999ms crash S1\n")))

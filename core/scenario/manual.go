@@ -24,13 +24,13 @@ func isManualSwitchAtEvent(s Statement) bool { return syntax.IsRest(s) && hasOwn
 // event N has happened. It reports whether it did. This takes priority over steps that are due, and
 // over other steps that wait for the same event.
 func (r *Run) switchToManualIfDue() bool {
-	c := r.script.pendingManualSwitch
+	c := r.scheduler.pendingManualSwitch
 	if c == nil || uint64(len(r.Log.Records)) <= c.statements[0].(*Step).When.Event {
 		return false
 	}
 	// The run is cut short on purpose, so earlier steps that have not run are skipped instead of
 	// failing it.
-	r.script.pendingManualSwitch, r.skipImpossibleSteps, c.awaitsTrigger = nil, true, false
+	r.scheduler.pendingManualSwitch, r.skipImpossibleSteps, c.awaitsTrigger = nil, true, false
 	r.executeNextStatement(c)
 	return true
 }
@@ -38,7 +38,7 @@ func (r *Run) switchToManualIfDue() bool {
 // hasPendingSequence reports whether any sequence of statements that precedes c is unfinished. If c
 // is nil, it considers all of them.
 func (r *Run) hasPendingSequence(c *stepSequence) bool {
-	for _, x := range r.script.sequences {
+	for _, x := range r.scheduler.sequences {
 		if x == c {
 			break
 		}
@@ -52,9 +52,9 @@ func (r *Run) hasPendingSequence(c *stepSequence) bool {
 // scheduleSwitchToManual is called when a timed run is about to end. If a `rest` step is waiting to
 // switch the run to manual scheduling, scheduleSwitchToManual lets it run and returns true.
 func (r *Run) scheduleSwitchToManual() bool {
-	for _, c := range r.script.sequences {
+	for _, c := range r.scheduler.sequences {
 		if c.isPendingManualSwitch() {
-			r.advanceToEnd()
+			r.advanceClockToEnd()
 			c.awaitsTrigger, c.dueAt = false, r.World.Now
 			return true
 		}
@@ -66,25 +66,25 @@ func (r *Run) scheduleSwitchToManual() bool {
 // all pending steps above it. A canceled step that never ran fails the run. The exception is a
 // `whenever` step, which need not ever trigger.
 func (r *Run) switchToManual(c *stepSequence) {
-	if g := r.script.activeWait; g != nil && g.endCondition != nil {
-		r.recordMissedStep(g.step, "its condition never became true")
+	if g := r.scheduler.activeWait; g != nil && g.endCondition != nil {
+		r.recordNeverRunStep(g.step, "its condition never became true")
 	}
-	r.script.activeWait = nil
-	for _, x := range r.script.sequences {
+	r.scheduler.activeWait = nil
+	for _, x := range r.scheduler.sequences {
 		if x == c {
 			break
 		}
 		if !x.finished() && !x.repeats && !r.isManuallyScheduled() {
-			r.script.reportNextStepMissed(r, x)
+			r.scheduler.reportNextStepNeverRun(r, x)
 		}
 		x.nextIndex, x.awaitsTrigger, x.repeats = len(x.statements), false, false
 	}
-	r.script.cancelRules(r)
+	r.scheduler.cancelRules(r)
 	r.switchedToManual = true
 	r.World.Rest()
 	// Later statements wait until the `run`, `step` and `rest` steps above them have finished.
 	// Release them all by setting the count of finished steps to its highest possible value.
-	r.script.finishedWaits = len(r.statements)
+	r.scheduler.numFinishedWaitSteps = len(r.statements)
 	r.startReadySequences()
 }
 
@@ -93,18 +93,18 @@ func (r *Run) switchToManual(c *stepSequence) {
 func (s *stepScheduler) cancelRules(r *Run) {
 	for _, x := range r.messageRules {
 		if x.oneShot {
-			r.recordMissedStep(x.step,
+			r.recordNeverRunStep(x.step,
 				r.linkErrorPrefix(x.step, &x.matcher)+r.explainUnmatchedRule(x))
 		}
 	}
 	for _, x := range r.crashesOnSend {
 		if !x.expired {
-			r.recordMissedStep(x.step, r.explainUnmatchedRule(x))
+			r.recordNeverRunStep(x.step, r.explainUnmatchedRule(x))
 		}
 	}
 	for _, x := range r.crashesOnWrite {
 		if !x.fired {
-			r.recordMissedStep(x.step, "no such record was written")
+			r.recordNeverRunStep(x.step, "no such record was written")
 		}
 	}
 	r.messageRules, r.crashesOnSend, r.crashesOnWrite = nil, nil, nil

@@ -42,18 +42,18 @@ func TestCounterexampleReproducesTheSearchStartState(t *testing.T) {
 	} {
 		r := begun(t, steps+"explore messages once\n")
 		search := r.Searches()[0]
-		sub, err := search.replayToStart(nil)
+		sub, err := search.replaySetupSteps(nil)
 		require.NoError(t, err)
 		replayed := begun(t, search.scenarioFromPath(nil))
 		require.NoError(t, replayed.Finish(), steps)
 		require.True(t, replayed.isManuallyScheduled(), "%s\n%v", search.scenarioFromPath(nil),
-			replayed.missedSteps)
+			replayed.neverRunSteps)
 		require.Equal(t, sub.World.StateHash(), replayed.World.StateHash(),
 			search.scenarioFromPath(nil))
 		require.Equal(t, flights(sub), flights(replayed), steps)
 		require.Equal(t, 1, strings.Count(search.scenarioFromPath(nil), "rest\n"), steps)
 		require.Empty(t, replayed.messageRules)
-		require.Empty(t, replayed.missedSteps)
+		require.Empty(t, replayed.neverRunSteps)
 	}
 }
 

@@ -134,7 +134,7 @@ func (r *Run) matchesFieldPattern(f *Field, m *messageFields) bool {
 	if f.Value == "_" {
 		return true
 	}
-	r.evalCost += costOfCondition
+	r.evalCost += costPerConditionEval
 	for _, name := range r.messageKind(m.kind).Fields {
 		if (f.Name == "" || f.Name == name) && r.messageFieldEquals(name, m, f.Value) {
 			return true
@@ -155,11 +155,12 @@ func (r *Run) messageFieldEquals(name string, m *messageFields, text string) boo
 	case "max":
 		return numberMatchesText(m.maxBallot, text)
 	case "v":
-		return m.value == 0 && isNilLiteral(text) || r.textNamesValue(text, m.value)
+		return m.value == 0 && isNilLiteral(text) || r.textRefersToValue(text, m.value)
 	case "v_a":
-		return m.acceptedValue == 0 && isNilLiteral(text) || r.textNamesValue(text, m.acceptedValue)
+		return m.acceptedValue == 0 && isNilLiteral(text) ||
+			r.textRefersToValue(text, m.acceptedValue)
 	case "state": // matches the state in a reply, or the command that it answers
-		return m.history == 0 && isNilLiteral(text) || r.textNamesValue(text, m.value) ||
+		return m.history == 0 && isNilLiteral(text) || r.textRefersToValue(text, m.value) ||
 			r.textMatchesHistory(text, m.history)
 	}
 	return false
@@ -173,7 +174,7 @@ func (r *Run) textMatchesHistory(text string, h sim.History) bool {
 	if h == 0 || int(r.Log.Histories.Len(h)) > len(text) {
 		return false
 	}
-	r.evalCost += costOfCondition*int(r.Log.Histories.Len(h)) + len(text)
+	r.evalCost += costPerConditionEval*int(r.Log.Histories.Len(h)) + len(text)
 	var names, words []byte
 	for _, v := range r.Log.Histories.Append(nil, h) {
 		names = append(names, r.Log.Names.Bytes(v)...)
@@ -220,7 +221,7 @@ type sendCounter struct {
 }
 
 func (r *Run) countSentMessages(c *sendCounter, s *messageMatcher) uint64 {
-	r.evalCost += costOfCondition * (len(r.Log.Records) - c.traceCursor)
+	r.evalCost += costPerConditionEval * (len(r.Log.Records) - c.traceCursor)
 	for ; c.traceCursor < len(r.Log.Records); c.traceCursor++ {
 		rec := &r.Log.Records[c.traceCursor]
 		if s.hasKind(rec) && r.isMatchingEvent(s, trace.Send, rec) {
@@ -236,7 +237,7 @@ func (r *Run) countSentMessages(c *sendCounter, s *messageMatcher) uint64 {
 // been sent yet.
 func (r *Run) nthMessageID(s *messageMatcher) uint32 {
 	var n uint64
-	r.evalCost += costOfPoll * len(r.Log.Records)
+	r.evalCost += costPerPolledStatement * len(r.Log.Records)
 	for i := range r.Log.Records {
 		if rec := &r.Log.Records[i]; s.hasKind(rec) && r.isMatchingEvent(s, trace.Send, rec) {
 			if n++; n == s.ordinal {
@@ -258,7 +259,7 @@ func (r *Run) oldestInFlight(s *messageMatcher, want func(*sim.Flight) bool) int
 	}
 	found := -1
 	r.World.Flights(func(i int, f *sim.Flight) bool {
-		r.evalCost += costOfPoll
+		r.evalCost += costPerPolledStatement
 		m := fieldsOfMessage(&f.Message)
 		if (id == 0 || f.Message.ID == id) && want(f) && r.matchesMessage(s, &m) {
 			found = i

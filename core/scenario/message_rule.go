@@ -155,7 +155,7 @@ func (r *Run) actOnAllMessages(s *Step, a *Move, m *messageMatcher) (moved []inF
 	}
 	var all []inFlightMessageID
 	r.World.Flights(func(i int, f *sim.Flight) bool {
-		r.evalCost += costOfCondition
+		r.evalCost += costPerConditionEval
 		x := fieldsOfMessage(&f.Message)
 		toSelf := a.Verb == Lose && x.from == x.to // a node's message to itself is never lost
 		if want(f) && !toSelf && (only == 0 || f.Message.ID == only) && r.matchesMessage(m, &x) {
@@ -235,9 +235,9 @@ func (s *messageMatcher) covers(m *messageMatcher) bool {
 		len(s.fields) == 0
 }
 
-// losesMessage implements sim.Hooks.Loses. It reports whether a `lose every` rule drops m as it is
-// sent.
-func (r *Run) losesMessage(m *sim.Message) bool {
+// shouldDropMessage implements sim.Hooks.Loses. It reports whether a `lose every` rule drops m as
+// it is sent.
+func (r *Run) shouldDropMessage(m *sim.Message) bool {
 	for _, x := range r.messageRules {
 		if x.action == Lose && !x.oneShot && r.ruleApplies(x, m) {
 			return true
@@ -251,7 +251,7 @@ func (r *Run) ruleApplies(x *messageRule, m *sim.Message) bool {
 	if x.expired {
 		return false
 	}
-	r.evalCost += 2 * costOfCondition
+	r.evalCost += 2 * costPerConditionEval
 	msg := fieldsOfMessage(m)
 	if !r.matchesMessage(&x.matcher, &msg) {
 		return false
@@ -303,7 +303,7 @@ func (r *Run) applyStandingRules(flight int, id uint32, copied bool) {
 	}
 	for i, x := range r.messageRules {
 		// `duplicate every` applies only to messages that a node sent, not to random duplicates.
-		// `lose` rules were already applied by losesMessage.
+		// `lose` rules were already applied by shouldDropMessage.
 		skip := x.oneShot || x.action == Lose || x.action == Release ||
 			x.action == Hold && i < released || x.action == Duplicate && copied
 		if !skip && r.World.InFlight(flight, id) && r.ruleApplies(x, r.World.Message(flight)) {
@@ -315,7 +315,7 @@ func (r *Run) applyStandingRules(flight int, id uint32, copied bool) {
 // applyMessageRule applies the verb of rule x to a message.
 func (r *Run) applyMessageRule(x *messageRule, flight int, id uint32) {
 	if x.action == Deliver {
-		r.script.deferredDeliveries = append(r.script.deferredDeliveries,
+		r.scheduler.deferredDeliveries = append(r.scheduler.deferredDeliveries,
 			deferredDelivery{inFlightMessageID{flight, id}, x})
 		return
 	}
@@ -336,8 +336,8 @@ func (r *Run) applyMessageRule(x *messageRule, flight int, id uint32) {
 // deliverDeferredMessages performs the deliveries that were deferred until the end of an event,
 // including any that they cause in turn.
 func (r *Run) deliverDeferredMessages() {
-	for next := 0; next < len(r.script.deferredDeliveries) && !r.overEventLimit(); next++ {
-		d := r.script.deferredDeliveries[next]
+	for next := 0; next < len(r.scheduler.deferredDeliveries) && !r.overEventLimit(); next++ {
+		d := r.scheduler.deferredDeliveries[next]
 		if !r.World.InFlight(d.index, d.id) {
 			continue
 		}
@@ -349,13 +349,13 @@ func (r *Run) deliverDeferredMessages() {
 		r.World.Line = 0
 		r.runChecks()
 	}
-	r.script.deferredDeliveries = r.script.deferredDeliveries[:0]
+	r.scheduler.deferredDeliveries = r.scheduler.deferredDeliveries[:0]
 }
 
 // shouldCrashOnSend implements sim.Hooks.Cut. It reports whether the sender of m crashes at this
 // point. sent is false just before the message is sent, and true just after.
 func (r *Run) shouldCrashOnSend(m *sim.Message, sent bool) bool {
-	r.evalCost += costOfCondition * len(r.crashesOnSend)
+	r.evalCost += costPerConditionEval * len(r.crashesOnSend)
 	for _, x := range r.crashesOnSend {
 		// A proposer that is an acceptor too also sends to itself. `crash P1 after sending accept`
 		// means a message to another node.

@@ -70,7 +70,7 @@ func (r *Run) countMessages(
 			}
 		}
 	}
-	r.evalCost += costOfCondition * (len(r.Log.Records) - t.traceCursor)
+	r.evalCost += costPerConditionEval * (len(r.Log.Records) - t.traceCursor)
 	for ; t.traceCursor < len(r.Log.Records); t.traceCursor++ {
 		if r.isMatchingEvent(&t.matcher, kind, &r.Log.Records[t.traceCursor]) {
 			t.count++

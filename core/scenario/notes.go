@@ -14,9 +14,9 @@ import (
 // maxBaselineRunSteps limits the second run that failsWithoutUserActions makes.
 const maxBaselineRunSteps = 20_000
 
-// inapplicableNoteEvents returns, in order, the events of the notes that were written for a
+// staleCaptionEvents returns, in order, the events of the notes that were written for a
 // different run. It returns nil until all steps have run.
-func (r *Run) inapplicableNoteEvents() (events []int) {
+func (r *Run) staleCaptionEvents() (events []int) {
 	if !r.scriptDone && !r.Ended() {
 		return nil
 	}
@@ -96,6 +96,6 @@ func (r *Run) failsWithoutUserActions(lastNote int) bool {
 	s := *r.Scenario
 	tail := slices.DeleteFunc(slices.Clone(r.statements[lastNote+1:]), isUserAction)
 	s.Body = slices.Concat(r.statements[:lastNote+1], tail)
-	plain, err := Begin(&s, Setup{Finals: r.earlierFinalStates})
+	plain, err := Begin(&s, Setup{Finals: r.earlierCaseFinalStates})
 	return err == nil && plain.Advance(maxBaselineRunSteps) && plain.missesExpectation()
 }

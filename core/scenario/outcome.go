@@ -68,9 +68,9 @@ func (r *Run) pollDeadlineClaims() {
 			// These claims may hold now and fail later, so they are evaluated only at the deadline.
 			continue
 		}
-		r.evalBeforeDeadline = true
+		r.evaluatingClaimEarly = true
 		r.evalExpectation(o)
-		r.evalBeforeDeadline, o.Judged = false, o.Met
+		r.evaluatingClaimEarly, o.Judged = false, o.Met
 	}
 }
 
@@ -94,7 +94,7 @@ func (r *Run) evalExpiredDeadlines(next sim.Micros) {
 // evalExpectation evaluates one expectation and stores the result in o.
 func (r *Run) evalExpectation(o *Outcome) {
 	o.Judged = true
-	r.evalCost += costOfClaim + len(o.Expect.Text)
+	r.evalCost += costPerClaimEval + len(o.Expect.Text)
 	if Searches(o.Expect.Claim) {
 		o.Met, o.Detail = r.evalSearchClaim(o.Expect)
 		return
@@ -104,7 +104,7 @@ func (r *Run) evalExpectation(o *Outcome) {
 	// If the expectation passed, make sure that it could have failed at all. `in no run` inverts an
 	// expectation, so it passes if o.Met is false. That result is not final before the deadline.
 	none := o.Expect.Runs.Kind == NoRun
-	if err == nil && o.Met != none && !(none && r.evalBeforeDeadline) {
+	if err == nil && o.Met != none && !(none && r.evaluatingClaimEarly) {
 		err = r.rejectVacuousClaim(o.Expect.Claim)
 	}
 	if err != nil && r.err == nil && !r.protocolOverridden {

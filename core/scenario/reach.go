@@ -26,7 +26,7 @@ type Reached struct {
 // setReachabilityGoals configures the search to look for the states that the Reachable claims
 // describe.
 func (s *Search) setReachabilityGoals(claims []*Expect) error {
-	sub, err := s.replayToStart(nil)
+	sub, err := s.replaySetupSteps(nil)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 		}
 		p.Judged = func(j *check.Judge) bool {
 			return slices.ContainsFunc(j.Chosen(), func(x check.Choice) bool {
-				return c.Kind == NothingChosen || r.textNamesValue(c.Value, x.Value) &&
+				return c.Kind == NothingChosen || r.textRefersToValue(c.Value, x.Value) &&
 					(!c.HasSlot || x.Slot == int64(c.Slot))
 			})
 		}

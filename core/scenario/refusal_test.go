@@ -167,7 +167,7 @@ func TestPartlyExecutedStepReportsTheSkippedPart(t *testing.T) {
 	}
 }
 
-func TestControlExperimentMaySkipOnlyInheritedSteps(t *testing.T) {
+func TestImpossibleStepAddedByAControlExperimentIsRefused(t *testing.T) {
 	text := two + "schedule by-hand\nC1 sends m1\ncontrol paxos\ndeliver reply\nexpect agree\n"
 	require.Contains(t, refusedWith(t, text), "test:7:1: this step is not possible")
 }
@@ -178,7 +178,7 @@ func TestControlExperimentSkipsAWaitThatNeverEnds(t *testing.T) {
 	require.NotEmpty(t, v.Controls[0].Skipped)
 }
 
-func TestProtocolOverrideDropsExpectationsAndSkipsSteps(t *testing.T) {
+func TestProtocolOverrideSkipsExpectationsAndImpossibleSteps(t *testing.T) {
 	f, err := Parse("test", two+"schedule by-hand\nC1 sends m1\nC2 sends m2\n"+
 		"deliver request C1 C2 -> S1\n"+
 		"deliver request C2 C1 -> S2\nexpect S1 executed m1 m2\nexpect breaks order", Known())
@@ -201,7 +201,7 @@ func TestCaseThatRefersToAnEarlierCaseCanBeRunAlone(t *testing.T) {
 	require.Len(t, v.Cases, 1)
 }
 
-func TestUnknownCaseIsRefused(t *testing.T) {
+func TestSelectingAnUnknownScenarioCaseIsRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		one + "heal":                   "unknown case `ab`; expected no case name",
 		one + "case fab\nheal\ncase x": "expected one of `fab` `x`; did you mean `fab`?",

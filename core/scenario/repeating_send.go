@@ -14,10 +14,10 @@ import (
 // command. The sequence counts as finished while the client waits, and restarts when the reply
 // arrives.
 type repeatingSend struct {
-	commands    []Command
-	pause       sim.Micros
-	numSent     int       // how many commands were sent so far
-	lastCommand sim.Value // the last command sent
+	commands        []Command
+	delayAfterReply sim.Micros
+	numSent         int       // how many commands were sent so far
+	lastCommand     sim.Value // the last command sent
 }
 
 // beginRepeatingSend starts a repeating send (`every 5s`) for each client that step s names.
@@ -33,11 +33,12 @@ func (r *Run) beginRepeatingSend(s *Step, a *Send) {
 		step, send := *s, *a
 		send.Clients, send.Every, step.Action = a.Clients[i:i+1], 0, &send
 		c := &stepSequence{statements: []Statement{&step}, started: true, dueAt: r.World.Now,
-			repeatingSend: &repeatingSend{commands: a.Commands, pause: sim.Micros(a.Every)}}
+			repeatingSend: &repeatingSend{commands: a.Commands,
+				delayAfterReply: sim.Micros(a.Every)}}
 		// Sequences that are due at the same time run in list order. Insert this one at
 		// the front, so that the order is the same whether the other steps were in the text or were
 		// added later by Append.
-		r.script.sequences = slices.Insert(r.script.sequences, 0, c)
+		r.scheduler.sequences = slices.Insert(r.scheduler.sequences, 0, c)
 	}
 }
 
@@ -46,7 +47,7 @@ func (r *Run) beginRepeatingSend(s *Step, a *Send) {
 func (r *Run) sendRepeatedCommand(c *stepSequence) {
 	x, step := c.repeatingSend, c.statements[0].(*Step)
 	send := step.Action.(*Send)
-	c.dueAt = r.World.Now + x.pause
+	c.dueAt = r.World.Now + x.delayAfterReply
 	if step.NamesLeader && !r.findLeader() || !r.World.Up(r.nodeByName(send.Clients[0])) {
 		return
 	}
@@ -64,13 +65,13 @@ func (r *Run) sendRepeatedCommand(c *stepSequence) {
 // continueRepeatingSend is called when command v is answered. If v belongs to a repeating send, it
 // schedules the next command.
 func (r *Run) continueRepeatingSend(v sim.Value) {
-	for _, c := range r.script.sequences {
+	for _, c := range r.scheduler.sequences {
 		if c.repeatingSend == nil || r.isManuallyScheduled() {
 			return // repeating sends are at the front of the list
 		}
 		if c.finished() && c.repeatingSend.lastCommand == v {
-			c.nextIndex, c.dueAt = 0, r.World.Now+c.repeatingSend.pause
-			r.script.idleUntil = 0
+			c.nextIndex, c.dueAt = 0, r.World.Now+c.repeatingSend.delayAfterReply
+			r.scheduler.idleUntil = 0
 		}
 	}
 }

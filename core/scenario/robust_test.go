@@ -122,7 +122,7 @@ func TestRunIsIndependentOfAdvanceStepSize(t *testing.T) {
 	require.Greater(t, compared, 90)
 }
 
-func TestForgedMessagesAreCheckedAndNeverPanic(t *testing.T) {
+func TestRunWithForgedMessagesIsSafetyCheckedWithoutPanicking(t *testing.T) {
 	for _, options := range []string{"numbers=plain", "numbers=modular leader=elected",
 		"numbers=karp learn=all refuse=nack"} {
 		violations := 0

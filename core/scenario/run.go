@@ -26,56 +26,56 @@ type Run struct {
 	Judge    *check.Judge
 	OpenAt   int // the last event before `open here`, or -1
 
-	fileName            string
-	cluster             sim.Place
-	protocolOptions     protocols.Options
-	protocolSpec        Protocol        // the name and options of the protocol in use
-	stateVars           []protocols.Row // the state variables
-	issuedCommands      []issuedCommand // in the order in which they were issued
-	statements          []Statement     // the statements; those of a `control` block come last
-	numSharedStatements int             // the number of statements above the first `case` line
-	controlBlockStart   int             // where the statements of a `control` block begin
-	claimOutcomes       []*Outcome
-	deadlineClaims      []*Outcome // those outcomes that have a deadline
-	skippedSteps        []Skip
-	warnings            Errors         // steps that ran, but may not do what the author intended
-	partlyDoneSteps     map[*Step]bool // skippable steps of which at least one action succeeded
-	err                 *Error
-	ended               bool
-	endedIdle           bool // nothing was left to happen at the end
-	skipImpossibleSteps bool // impossible steps are skipped; see maySkipStep
-	protocolOverridden  bool // Setup replaced the protocol, so errors in expectations are ignored
-	isControlExperiment bool // a `control` block is running
-	switchedToManual    bool // a `rest` step has run
-	busyAtTimeLimit     bool // the cluster was still busy at the time limit
-	earlierFinalStates  *Finals
-	script              stepScheduler
-	messageRules        []*messageRule  // steps that apply to future messages
-	crashesOnSend       []*messageRule  // crashes that wait for a message
-	crashesOnWrite      []*crashOnWrite // crashes that wait for a record
-	numCheckedEvents    int             // the number of trace records that the checks have read
-	eventLimit          int             // the maximum number of events
-	scriptDone          bool            // all steps are done, and only searches remain
-	searches            []*Search
-	searchBounds        Bounds // the limits for each search
-	evalCost            int    // the work done between events; see cost.go
-	totalCommandBytes   int    // the total declared size of the commands
-	pollCount           int    // the number of calls to chargePollingCost
-	advancedToTime      Micros // the latest time given to AdvanceTo
+	fileName               string
+	cluster                sim.Place
+	protocolOptions        protocols.Options
+	protocolSpec           Protocol        // the name and options of the protocol in use
+	stateVars              []protocols.Row // the state variables
+	issuedCommands         []issuedCommand // in the order in which they were issued
+	statements             []Statement     // the statements; those of a `control` block come last
+	numSharedStatements    int             // the number of statements above the first `case` line
+	controlBlockStart      int             // where the statements of a `control` block begin
+	claimOutcomes          []*Outcome
+	deadlineClaims         []*Outcome // those outcomes that have a deadline
+	skippedSteps           []Skip
+	warnings               Errors         // steps that ran, but may not do what the author intended
+	partlyDoneSteps        map[*Step]bool // skippable steps of which at least one action succeeded
+	err                    *Error
+	ended                  bool
+	endedIdle              bool // nothing was left to happen at the end
+	skipImpossibleSteps    bool // impossible steps are skipped; see maySkipStep
+	protocolOverridden     bool // Setup replaced the protocol; expectation errors are ignored
+	isControlExperiment    bool // a `control` block is running
+	switchedToManual       bool // a `rest` step has run
+	busyAtTimeLimit        bool // the cluster was still busy at the time limit
+	earlierCaseFinalStates *Finals
+	scheduler              stepScheduler
+	messageRules           []*messageRule  // steps that apply to future messages
+	crashesOnSend          []*messageRule  // crashes that wait for a message
+	crashesOnWrite         []*crashOnWrite // crashes that wait for a record
+	numCheckedEvents       int             // the number of trace records that the checks have read
+	eventLimit             int             // the maximum number of events
+	scriptDone             bool            // all steps are done, and only searches remain
+	searches               []*Search
+	searchBounds           Bounds // the limits for each search
+	evalCost               int    // the work done between events; see cost.go
+	totalCommandBytes      int    // the total declared size of the commands
+	pollCount              int    // the number of calls to chargePollingCost
+	advancedToTime         Micros // the latest time given to AdvanceTo
 
 	// Never iterate over the maps below: their random order would make runs nondeterministic.
-	controlBlockSteps  map[*Step]bool       // the steps of the `control` block, if one is running
-	missedSteps        []Outcome            // steps that never ran
-	polledConditions   []*conditionTracker  // conditions to evaluate after each event
-	usedValueNames     map[string]bool      // the names of values that are in use
-	commandByValue     map[sim.Value]int    // indexes into issuedCommands
-	commandByText      map[string]sim.Value // the first command with each text
-	commandsPerClient  []int64              // the number of commands that each client has issued
-	executedByNode     []sim.History        // the commands that each node has executed
-	stateVarBuf        []sim.Cell           // scratch space for one node's state variables
-	suspicionTextID    sim.Value            // the interned text of the trace note for a suspicion
-	leader             sim.Node             // the node that `leader` means in the current step
-	evalBeforeDeadline bool                 // an expectation is being evaluated before its deadline
+	controlBlockSteps    map[*Step]bool       // the steps of the `control` block, if one is running
+	neverRunSteps        []Outcome            // steps that never ran
+	polledConditions     []*conditionTracker  // conditions to evaluate after each event
+	usedValueNames       map[string]bool      // the names of values that are in use
+	commandByValue       map[sim.Value]int    // indexes into issuedCommands
+	commandByText        map[string]sim.Value // the first command with each text
+	commandsPerClient    []int64              // the number of commands that each client has issued
+	executedByNode       []sim.History        // the commands that each node has executed
+	stateVarBuf          []sim.Cell           // scratch space for one node's state variables
+	suspicionTextID      sim.Value            // the interned text of the trace note for a suspicion
+	leader               sim.Node             // the node that `leader` means in the current step
+	evaluatingClaimEarly bool                 // the current expectation's deadline is still ahead
 }
 
 // Skip records a step that was skipped because it was impossible. This is allowed if the step was
@@ -121,8 +121,8 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 		use, r.skipImpossibleSteps, r.isControlExperiment = c.Protocol, true, true
 		// A `control` block repeats the scenario's steps with another protocol. It drops the
 		// scenario's expectations, which were written for the original protocol.
-		shared := stepsAndSearches(s.Body)
-		common, own = len(stepsAndSearches(s.Body[:s.Common])), len(shared)
+		shared := filterStepsAndSearches(s.Body)
+		common, own = len(filterStepsAndSearches(s.Body[:s.Common])), len(shared)
 		r.statements = slices.Concat(shared, c.Body)
 		for _, x := range c.Body {
 			if step, ok := x.(*Step); ok {
@@ -151,7 +151,7 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 // reset makes r an empty run of s, and reuses its memory.
 func (r *Run) reset(s *Scenario, setup *Setup) {
 	*r = Run{Scenario: s, Log: r.Log, World: r.World, Judge: r.Judge, OpenAt: -1,
-		fileName: setup.File, earlierFinalStates: setup.Finals, eventLimit: MaxEvents,
+		fileName: setup.File, earlierCaseFinalStates: setup.Finals, eventLimit: MaxEvents,
 		issuedCommands: r.issuedCommands[:0], controlBlockSteps: r.controlBlockSteps,
 		usedValueNames: r.usedValueNames, commandByValue: r.commandByValue,
 		commandByText: r.commandByText}
@@ -168,8 +168,8 @@ func (r *Run) reset(s *Scenario, setup *Setup) {
 	clear(r.commandByText)
 }
 
-// stepsAndSearches returns the steps and the searches of a body.
-func stepsAndSearches(body []Statement) []Statement {
+// filterStepsAndSearches returns the steps and the searches of a body.
+func filterStepsAndSearches(body []Statement) []Statement {
 	var steps []Statement
 	for _, s := range body {
 		switch s.(type) {
@@ -222,9 +222,9 @@ func (r *Run) Advance(n int) (over bool) {
 			continue
 		}
 		if r.isManuallyScheduled() {
-			r.stepManually()
+			r.stepManualRun()
 		} else {
-			r.stepByClock()
+			r.stepTimedRun()
 		}
 	}
 	return r.Ended()
@@ -303,7 +303,7 @@ func (r *Run) endScript() {
 	}
 	r.Judge.End(int64(r.World.Now), r.endedIdle)
 	r.runChecks()
-	r.script.reportMissedSteps(r)
+	r.scheduler.reportNeverRunSteps(r)
 	r.scriptDone = true
 	if len(r.searches) == 0 || r.err != nil {
 		r.endAndEvaluate()

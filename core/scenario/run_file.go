@@ -99,7 +99,7 @@ type caseResults struct {
 	vacuousRunsByClaim []int // for each expectation, the number of runs with nothing to check
 	metricSamples      []metricSamples
 	expectsViolation   bool      // some expectation claims that a check is violated
-	missedSteps        []Outcome // the steps that never ran in some run, without duplicates
+	neverRunSteps      []Outcome // the steps that never ran in some run, without duplicates
 }
 
 func (a *fileRunner) runCase(c int) error {
@@ -135,7 +135,7 @@ func (a *fileRunner) runScenario(fam *caseResults, s *Scenario) error {
 	// The expectations were written for another protocol, so only the checks decide the verdict.
 	if a.options.Protocol != nil {
 		v.Expectations, v.Passed = nil, !v.Unclaimed
-		r.claimOutcomes, r.missedSteps = nil, nil
+		r.claimOutcomes, r.neverRunSteps = nil, nil
 	}
 	if s.Run == 0 && a.options.Protocol == nil {
 		a.verdict.Warnings = append(a.verdict.Warnings, r.warnings...)
@@ -269,23 +269,24 @@ func (fam *caseResults) addRun(r *Run, v *RunVerdict) {
 			fam.addViolation(found, v.Seed)
 		}
 	}
-	for _, o := range r.missedSteps {
-		fam.addMissedStep(o, v.Seed)
+	for _, o := range r.neverRunSteps {
+		fam.addNeverRunStep(o, v.Seed)
 	}
 	fam.sampleMetrics(r)
 }
 
-// addMissedStep records a step that never ran, unless an earlier run already missed the same step.
-func (fam *caseResults) addMissedStep(o Outcome, seed uint64) {
-	for i := range fam.missedSteps {
-		if fam.missedSteps[i].Expect.Pos == o.Expect.Pos {
+// addNeverRunStep records a step that never ran, unless an earlier run already missed the same
+// step.
+func (fam *caseResults) addNeverRunStep(o Outcome, seed uint64) {
+	for i := range fam.neverRunSteps {
+		if fam.neverRunSteps[i].Expect.Pos == o.Expect.Pos {
 			return
 		}
 	}
 	if fam.verdict.Runs > 1 {
 		o.Detail += " (seed " + strconv.FormatUint(seed, 10) + ")"
 	}
-	fam.missedSteps = append(fam.missedSteps, o)
+	fam.neverRunSteps = append(fam.neverRunSteps, o)
 }
 
 // addViolation records a violated check, unless an earlier run already violated it.
@@ -331,8 +332,8 @@ func (fam *caseResults) finishVerdict() {
 		}
 		v.Passed = v.Passed && o.Met
 	}
-	v.Expectations = append(v.Expectations, fam.missedSteps...)
-	v.Passed = v.Passed && len(fam.missedSteps) == 0
+	v.Expectations = append(v.Expectations, fam.neverRunSteps...)
+	v.Passed = v.Passed && len(fam.neverRunSteps) == 0
 	// If the scenario expects a violation, violated checks do not fail it. Only its expectations
 	// count.
 	if fam.expectsViolation {

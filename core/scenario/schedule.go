@@ -28,7 +28,7 @@ func (r *Run) beginWaitStep(c *stepSequence, s *Step) {
 			}
 		}
 	}
-	r.script.activeWait = g
+	r.scheduler.activeWait = g
 	if r.isManuallyScheduled() {
 		// In a manually scheduled run, make the time limit relative to the current time, and
 		// restart the timers, which were suspended.
@@ -56,7 +56,7 @@ func (r *Run) isWaitStepDone(g *activeWaitStep, next sim.Micros, any bool) bool 
 // waiting for it.
 func (r *Run) endWaitStep(g *activeWaitStep) {
 	r.advanceTo(max(r.World.Now, g.endTime))
-	r.script.activeWait = nil
+	r.scheduler.activeWait = nil
 	if r.isManuallyScheduled() {
 		r.World.Rest()
 	}
@@ -73,28 +73,28 @@ func (r *Run) advanceTo(at sim.Micros) {
 	r.World.Now = max(r.World.Now, at)
 }
 
-// stepManually executes the next statement or event of a manually scheduled run. Statements run in
+// stepManualRun executes the next statement or event of a manually scheduled run. Statements run in
 // text order, and each step advances the clock by one millisecond.
-func (r *Run) stepManually() {
+func (r *Run) stepManualRun() {
 	r.wakeWaitingSequences()
 	// Triggered `at event` and `whenever` lines take priority over the next line of the text,
 	// because they react to the event that just happened.
-	for _, c := range r.script.sequences {
+	for _, c := range r.scheduler.sequences {
 		if hasOwnTrigger(c.statements[0]) && c.started && !c.awaitsTrigger && !c.finished() &&
 			!r.sequenceBlockedByWait(c) {
 			r.executeNextStatement(c)
 			return
 		}
 	}
-	if g := r.script.activeWait; g != nil {
+	if g := r.scheduler.activeWait; g != nil {
 		r.continueManualWait(g)
 		return
 	}
-	for _, c := range r.script.sequences {
+	for _, c := range r.scheduler.sequences {
 		if !hasOwnTrigger(c.statements[0]) && c.started && !c.finished() {
 			_, isStep := c.statements[c.nextIndex].(*Step)
 			r.executeNextStatement(c)
-			if isStep && r.script.activeWait == nil {
+			if isStep && r.scheduler.activeWait == nil {
 				r.advanceTo(r.World.Now + sim.Micros(Millisecond))
 			}
 			return
@@ -145,7 +145,7 @@ func (r *Run) continueManualWait(g *activeWaitStep) {
 	case g.endCondition != nil && (!any || next > g.timeLimit || r.World.Quiet()):
 		// Nothing is left that could make the condition true.
 		if g.step.Try || r.maySkipStep(g.step) {
-			r.recordMissedStep(g.step, "its condition never became true")
+			r.recordNeverRunStep(g.step, "its condition never became true")
 			r.endWaitStep(g)
 			return
 		}
@@ -163,17 +163,17 @@ func (r *Run) runNextEvent(due sim.Micros) {
 	r.afterEvent()
 }
 
-// stepByClock advances a timed run by one step or event. In order of priority, it executes a
+// stepTimedRun advances a timed run by one step or event. In order of priority, it executes a
 // statement that is due, resumes the statements whose condition has become true, or executes the
 // simulator's next event.
-func (r *Run) stepByClock() {
+func (r *Run) stepTimedRun() {
 	// A long run has thousands of events between two steps, and need not look at every statement
 	// for each of them.
-	if next, any := r.World.Due(); any && next < r.script.idleUntil {
+	if next, any := r.World.Due(); any && next < r.scheduler.idleUntil {
 		r.runNextEvent(next)
 		return
 	}
-	r.script.idleUntil = 0
+	r.scheduler.idleUntil = 0
 	if c := r.dueStepSequence(); c != nil {
 		r.executeNextStatement(c)
 		return
@@ -183,7 +183,7 @@ func (r *Run) stepByClock() {
 	}
 	step, steps := r.nextDueTime()
 	next, events := r.World.Due()
-	g := r.script.activeWait
+	g := r.scheduler.activeWait
 	first, any := next, events
 	// A step runs before an event at the same time, so `at 5ms crash S1` prevents a delivery to S1
 	// at 5ms.
@@ -214,7 +214,7 @@ func (r *Run) stepByClock() {
 // step is scheduled, and step is its time.
 func (r *Run) updateScriptIdleTime(step sim.Micros, steps bool) {
 	// Any event may end a run without `until`, end a `run` statement, or satisfy a condition.
-	s, until := &r.script, sim.Micros(r.Scenario.Header.Until)
+	s, until := &r.scheduler, sim.Micros(r.Scenario.Header.Until)
 	if until == 0 || s.activeWait != nil {
 		return
 	}
@@ -239,13 +239,13 @@ func (r *Run) isTimedRunOver(first sim.Micros, any, steps bool) bool {
 	if !any || first > sim.Micros(maxVirtualTime) {
 		return true
 	}
-	return !steps && r.script.activeWait == nil && !r.requiredStepWaiting() && r.World.Quiet()
+	return !steps && r.scheduler.activeWait == nil && !r.requiredStepWaiting() && r.World.Quiet()
 }
 
 // requiredStepWaiting reports whether a step that must run is still waiting. In that case the run
 // continues even if the cluster is idle, because a timer may still trigger the step.
 func (r *Run) requiredStepWaiting() bool {
-	for _, c := range r.script.sequences {
+	for _, c := range r.scheduler.sequences {
 		if c.started && c.awaitsTrigger && !c.finished() && !c.repeats &&
 			!c.isPendingManualSwitch() && r.isRequiredStep(c.statements[c.nextIndex]) {
 			return true
@@ -277,13 +277,13 @@ func (r *Run) isRequiredStep(s Statement) bool {
 
 // endTimedRun ends a timed run.
 func (r *Run) endTimedRun() {
-	r.busyAtTimeLimit = r.advanceToEnd()
+	r.busyAtTimeLimit = r.advanceClockToEnd()
 	r.endScript()
 }
 
-// advanceToEnd moves the clock to the end time of a finished timed run. It reports whether the
+// advanceClockToEnd moves the clock to the end time of a finished timed run. It reports whether the
 // cluster was still busy when the run hit the default time limit.
-func (r *Run) advanceToEnd() (early bool) {
+func (r *Run) advanceClockToEnd() (early bool) {
 	end := sim.Micros(r.Scenario.Header.Until)
 	if end == 0 {
 		_, any := r.World.Due()

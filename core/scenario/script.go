@@ -14,27 +14,27 @@ import (
 // The statements that let time pass, `run` and `step`, are wait steps: a sequence that begins below
 // one does not start until it has finished.
 type stepScheduler struct {
-	sequences           []*stepSequence
-	finishedWaits       int                // the number of finished `run`, `step` and `rest` steps
-	activeWait          *activeWaitStep    // the `run` or `step` in progress, or nil
-	deferredDeliveries  []deferredDelivery // deliveries deferred until the current event is over
-	pendingManualSwitch *stepSequence      // the sequence of a pending `at event N rest`, or nil
-	idleUntil           sim.Micros         // no statement can run before this time; 0 if unknown
+	sequences            []*stepSequence
+	numFinishedWaitSteps int                // the number of finished `run`, `step` and `rest` steps
+	activeWait           *activeWaitStep    // the `run` or `step` in progress, or nil
+	deferredDeliveries   []deferredDelivery // deliveries deferred until the current event is over
+	pendingManualSwitch  *stepSequence      // the sequence of a pending `at event N rest`, or nil
+	idleUntil            sim.Micros         // no statement can run before this time; 0 if unknown
 }
 
 // stepSequence is a sequence of statements that run one after another.
 type stepSequence struct {
-	statements       []Statement
-	nextIndex        int        // the index of the next statement
-	precedingWaits   int        // it starts once stepScheduler.finishedWaits reaches this number
-	started          bool       // the sequence has started
-	awaitsTrigger    bool       // it waits for a condition, an event, or the steps above its `rest`
-	dueAt            sim.Micros // when the next statement runs, unless awaitsTrigger is set
-	trigger          *conditionTracker
-	repeats          bool // it begins with `whenever`
-	triggered        bool // its condition has been true at least once
-	waitsCountedUpTo int  // `run` and `step` lines before this index count as finished
-	repeatingSend    *repeatingSend
+	statements            []Statement
+	nextIndex             int        // the index of the next statement
+	numPrecedingWaitSteps int        // it starts once this many wait steps have finished
+	started               bool       // the sequence has started
+	awaitsTrigger         bool       // awaits a condition, an event, or the steps above its `rest`
+	dueAt                 sim.Micros // when the next statement runs, unless awaitsTrigger is set
+	trigger               *conditionTracker
+	repeats               bool // it begins with `whenever`
+	triggered             bool // its condition has been true at least once
+	waitsCountedUpTo      int  // `run` and `step` lines before this index count as finished
+	repeatingSend         *repeatingSend
 }
 
 // activeWaitStep is a statement in progress that lets time pass, such as `run 100ms` or `step 3`.
@@ -54,7 +54,7 @@ type activeWaitStep struct {
 // two indexes. In a manually scheduled run, all lines without a prefix such as `at` form one
 // sequence.
 func (r *Run) buildStepSequences(common, own int) {
-	r.World.Hooks = sim.Hooks{Cut: r.shouldCrashOnSend, Loses: r.losesMessage,
+	r.World.Hooks = sim.Hooks{Cut: r.shouldCrashOnSend, Loses: r.shouldDropMessage,
 		Sent: r.applyRulesOnSend, Copied: r.applyRulesToDuplicate}
 	byHand := r.Scenario.Header.ByHand
 	var main *stepSequence
@@ -73,9 +73,9 @@ func (r *Run) buildStepSequences(common, own int) {
 		// and the lines below it wait for it.
 		if syntax.IsRest(s) && (!byHand || isManualSwitchAtEvent(s)) {
 			c := &stepSequence{statements: r.statements[i : i+1]}
-			r.script.sequences = append(r.script.sequences, c)
-			if isManualSwitchAtEvent(s) && r.script.pendingManualSwitch == nil {
-				r.script.pendingManualSwitch = c
+			r.scheduler.sequences = append(r.scheduler.sequences, c)
+			if isManualSwitchAtEvent(s) && r.scheduler.pendingManualSwitch == nil {
+				r.scheduler.pendingManualSwitch = c
 			}
 			main, byHand = nil, true
 			barriers++
@@ -85,12 +85,12 @@ func (r *Run) buildStepSequences(common, own int) {
 		// In a manually scheduled run, a line with a prefix such as `whenever` is scheduled
 		// separately. The lines after it continue the main sequence of statements.
 		if hasOwnTrigger(s) || main == nil {
-			c = &stepSequence{precedingWaits: barriers}
+			c = &stepSequence{numPrecedingWaitSteps: barriers}
 			if x, ok := s.(*Step); ok && x.When.Kind == AtEvent && !byHand {
 				// `at event N` does not wait for an earlier `run` or `step`
-				c.precedingWaits = 0
+				c.numPrecedingWaitSteps = 0
 			}
-			r.script.sequences = append(r.script.sequences, c)
+			r.scheduler.sequences = append(r.scheduler.sequences, c)
 		}
 		if !hasOwnTrigger(s) || !byHand {
 			main = c
@@ -150,8 +150,8 @@ func isWaitStep(s Statement) bool {
 // startReadySequences starts each sequence of statements that is no longer waiting for an
 // earlier `run` or `step` statement to finish.
 func (r *Run) startReadySequences() {
-	for _, c := range r.script.sequences {
-		if !c.started && c.precedingWaits <= r.script.finishedWaits {
+	for _, c := range r.scheduler.sequences {
+		if !c.started && c.numPrecedingWaitSteps <= r.scheduler.numFinishedWaitSteps {
 			c.started = true
 			r.startStepSequence(c)
 		}
@@ -194,7 +194,7 @@ func (c *stepSequence) finished() bool { return c.nextIndex >= len(c.statements)
 // dueStepSequence returns the first sequence of statements whose next statement is due, or nil if
 // there is none.
 func (r *Run) dueStepSequence() *stepSequence {
-	for _, c := range r.script.sequences {
+	for _, c := range r.scheduler.sequences {
 		if c.started && !c.awaitsTrigger && !c.finished() && c.dueAt <= r.World.Now &&
 			!r.sequenceBlockedByWait(c) {
 			return c
@@ -207,7 +207,7 @@ func (r *Run) dueStepSequence() *stepSequence {
 // statement is in progress. They must if that statement belongs to c, or if the next statement of c
 // is another `run` or `step`.
 func (r *Run) sequenceBlockedByWait(c *stepSequence) bool {
-	g := r.script.activeWait
+	g := r.scheduler.activeWait
 	return g != nil && (g.sequence == c || !c.finished() && isWaitStep(c.statements[c.nextIndex]))
 }
 
@@ -216,14 +216,14 @@ func (r *Run) sequenceBlockedByWait(c *stepSequence) bool {
 func (r *Run) markWaitFinished(c *stepSequence) {
 	if c.nextIndex > c.waitsCountedUpTo {
 		c.waitsCountedUpTo = c.nextIndex
-		r.script.finishedWaits++
+		r.scheduler.numFinishedWaitSteps++
 	}
 }
 
 // nextDueTime returns the earliest time at which a statement is due or a rule expires.
 func (r *Run) nextDueTime() (at sim.Micros, found bool) {
 	at, found = r.nextRuleExpiry()
-	for _, c := range r.script.sequences {
+	for _, c := range r.scheduler.sequences {
 		if c.started && !c.awaitsTrigger && !c.finished() && !r.sequenceBlockedByWait(c) &&
 			(!found || c.dueAt < at) {
 			at, found = c.dueAt, true
@@ -299,7 +299,7 @@ func (r *Run) afterEvent() {
 // and reports whether there were any.
 func (r *Run) wakeWaitingSequences() bool {
 	any := false
-	for _, c := range r.script.sequences {
+	for _, c := range r.scheduler.sequences {
 		if c.started && c.awaitsTrigger && !c.finished() && r.triggerOccurred(c) {
 			c.awaitsTrigger, c.triggered, any = false, true, true
 			c.dueAt = r.World.Now
@@ -313,7 +313,7 @@ func (r *Run) wakeWaitingSequences() bool {
 func (r *Run) abandonStepSequence(c *stepSequence) {
 	for _, s := range c.statements[c.nextIndex:] {
 		if isWaitStep(s) && !r.isManuallyScheduled() {
-			r.script.finishedWaits++
+			r.scheduler.numFinishedWaitSteps++
 		}
 	}
 	c.nextIndex, c.awaitsTrigger, c.repeats = len(c.statements), false, false
@@ -323,7 +323,7 @@ func (r *Run) abandonStepSequence(c *stepSequence) {
 func (r *Run) triggerOccurred(c *stepSequence) bool {
 	x := c.statements[0].(*Step)
 	if c.isPendingManualSwitch() {
-		return r.script.activeWait == nil && !r.hasPendingSequence(c)
+		return r.scheduler.activeWait == nil && !r.hasPendingSequence(c)
 	}
 	if x.When.Kind == AtEvent {
 		if uint64(len(r.Log.Records)) <= x.When.Event {

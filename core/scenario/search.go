@@ -43,8 +43,8 @@ const (
 	maxSearchStatesPerFile = 40_000_000 // for all searches of a file
 )
 
-// stoppedByUser is the value of Search.Full for a search that the user stopped.
-const stoppedByUser = "stopped"
+// stopReasonUser is the value of Search.Full for a search that the user stopped.
+const stopReasonUser = "stopped"
 
 // Search is an exhaustive search that an `explore` line requests, and its results.
 type Search struct {
@@ -63,7 +63,7 @@ type Search struct {
 
 	run *Run
 	// replays the steps before the `explore` line
-	replayToStart        func(old *sim.World) (*Run, error)
+	replaySetupSteps     func(old *sim.World) (*Run, error)
 	modelConfig          *explore.Scene
 	model                explore.Real
 	stateGraph           *explore.Search
@@ -84,7 +84,7 @@ func (r *Run) prepareSearches() error {
 		if !ok || !r.shouldSearch(i) {
 			continue
 		}
-		searches, err := r.searchesForStatement(x, i)
+		searches, err := r.newSearchesForExplore(x, i)
 		// Skip a search that is invalid because it was written for a protocol with other fields or
 		// roles.
 		if why, ok := err.(*Error); ok && r.protocolOverridden {
@@ -103,8 +103,8 @@ func (r *Run) prepareSearches() error {
 // newSearch prepares the search of an `explore` line.
 func (r *Run) newSearch(x *Explore, at int, whole bool) (*Search, error) {
 	s, log := &Search{Explore: x, run: r, needsFullState: whole}, &trace.Log{}
-	s.replayToStart = r.newReplayFunc(at, MaxEvents, log)
-	if _, err := s.replayToStart(nil); err != nil {
+	s.replaySetupSteps = r.newReplayFunc(at, MaxEvents, log)
+	if _, err := s.replaySetupSteps(nil); err != nil {
 		return nil, err
 	}
 	goals, err := r.propertiesToSearch(at)
@@ -192,7 +192,7 @@ func (s *Search) applyBounds(log *trace.Log) *Error {
 // whyNoProposal returns the reason why no proposer can start a round, or "" if one can. A search
 // without any round would be trivially safe.
 func (s *Search) whyNoProposal(value sim.Value) (refusal string) {
-	sub, err := s.replayToStart(nil)
+	sub, err := s.replaySetupSteps(nil)
 	if err != nil {
 		return ""
 	}
@@ -212,7 +212,7 @@ func (s *Search) whyNoProposal(value sim.Value) (refusal string) {
 // initialSimulation returns the simulated cluster in the state from which the search starts. It
 // reuses the memory of old, which may be nil.
 func (s *Search) initialSimulation(old *sim.World) *sim.World {
-	sub, err := s.replayToStart(old)
+	sub, err := s.replaySetupSteps(old)
 	if err != nil {
 		panic("scenario: cannot replay the steps above a search: " + err.Error())
 	}
@@ -225,7 +225,7 @@ func (s *Search) initialSimulation(old *sim.World) *sim.World {
 func (r *Run) newReplayFunc(at, until int, log *trace.Log) func(*sim.World) (*Run, error) {
 	steps, common, own := []Statement{}, 0, 0
 	for i, s := range r.statements[:at] {
-		if x := replayStepOf(s); x != nil {
+		if x := statementAsReplayStep(s); x != nil {
 			steps = append(steps, x)
 			if i < r.numSharedStatements {
 				common++
@@ -255,9 +255,9 @@ func (r *Run) newReplayFunc(at, until int, log *trace.Log) func(*sim.World) (*Ru
 	}
 }
 
-// replayStepOf returns the step that replaces statement s in a replay, or nil if s has no effect on
-// the run.
-func replayStepOf(s Statement) *Step {
+// statementAsReplayStep returns the step that replaces statement s in a replay, or nil if s has no
+// effect on the run.
+func statementAsReplayStep(s Statement) *Step {
 	switch x := s.(type) {
 	case *Step:
 		return x
@@ -306,22 +306,22 @@ func (r *Run) replaySteps(until int) error {
 
 // allStepsDone reports whether all steps are done.
 func (r *Run) allStepsDone() bool {
-	return r.script.activeWait == nil &&
-		!slices.ContainsFunc(r.script.sequences, func(c *stepSequence) bool {
+	return r.scheduler.activeWait == nil &&
+		!slices.ContainsFunc(r.scheduler.sequences, func(c *stepSequence) bool {
 			return !c.finished()
 		})
 }
 
-// searchStatesPerEvent is the cost of simulating one event. It is expressed as the number of states
-// that a search could visit in the same time.
-const searchStatesPerEvent = 32
+// eventCostInSearchStates is the cost of simulating one event. It is expressed as the number of
+// states that a search could visit in the same time.
+const eventCostInSearchStates = 32
 
 // advanceSearches advances the first unfinished search by about as much work as the given number of
 // events. It reports whether the run is over.
 func (r *Run) advanceSearches(events int) (over bool) {
 	for _, s := range r.searches {
 		if !s.Over {
-			s.advance(events * searchStatesPerEvent)
+			s.advance(events * eventCostInSearchStates)
 			return false
 		}
 	}
@@ -346,7 +346,7 @@ func (r *Run) StopSearches() {
 func (s *Search) stop() {
 	// A search that has found all states counts as complete, even if it was still analyzing them.
 	if s.skippedAnalysis, _, _ = s.Judging(); s.skippedAnalysis == "" {
-		s.Full = stoppedByUser
+		s.Full = stopReasonUser
 	}
 	s.Over = true
 }
@@ -377,7 +377,7 @@ func (s *Search) advance(states int) {
 	if drive := s.run.searchBounds.Drive; drive == nil {
 		done = s.stateGraph.Run(states)
 	} else if done = drive(s, s.stateGraph); !done {
-		s.Full, s.Over = stoppedByUser, true
+		s.Full, s.Over = stopReasonUser, true
 	}
 	s.Result = s.stateGraph.Result()
 	s.addFindings()
@@ -425,10 +425,10 @@ func (s *Search) reduceSymmetry(fold func(*explore.Soup) Folded) {
 	}
 }
 
-// countsWithoutSymmetry returns the numbers of states and transitions that the search would have
+// unreducedStateCounts returns the numbers of states and transitions that the search would have
 // had without merging states that differ only by a renaming. `expect states 3921` thus has the same
 // result with and without that optimization.
-func (s *Search) countsWithoutSymmetry() (states, generated int) {
+func (s *Search) unreducedStateCounts() (states, generated int) {
 	folded, ok := s.model.(Folded)
 	if !ok {
 		return s.Result.Distinct, s.Result.Generated

@@ -224,7 +224,7 @@ func TestSearchListsTheCheckedProperties(t *testing.T) {
 }
 
 // A server that executes its commands again after a crash does not violate any check.
-func TestExecutingAgainAfterACrashIsNoViolation(t *testing.T) {
+func TestSearchAllowsReexecutingCommandsAfterARestart(t *testing.T) {
 	v := searchedFile(t, "protocol multi-paxos\nservers S1 S2 S3\nclients C1\n"+
 		"schedule by-hand\nS1 leads\nrun 50ms\nC1 sends m1 m2 to S1\nrun 50ms\n"+
 		"explore messages once crashes 1 restarts 1\nexpect safe stable once order\n")
@@ -400,7 +400,7 @@ func TestSearchResultsAreAnalyzedIncrementally(t *testing.T) {
 	require.Greater(t, slices["whether a decision can still be reached"], 10)
 }
 
-func TestSearchStoppedDuringAnalysisCountsAsComplete(t *testing.T) {
+func TestSearchStoppedAfterVisitingAllStatesStillProvesSafety(t *testing.T) {
 	for what, said := range map[string]string{
 		"whether a decision can still be reached": "safe within messages once losses 2",
 		"which states are end states":             "true at 0 of 0 end states",

@@ -40,7 +40,7 @@ func (s *Search) provedSafe(checks []string) bool {
 		return s.Complete() && len(s.Breaks) == 0
 	}
 	return !slices.ContainsFunc(checks, func(name string) bool {
-		return s.violationOf(name) != nil || slices.Contains(s.vacuousProperties(), name)
+		return s.findViolation(name) != nil || slices.Contains(s.vacuousProperties(), name)
 	})
 }
 
@@ -49,7 +49,7 @@ func (s *Search) provedSafe(checks []string) bool {
 // must not satisfy that expectation, so violatesProperty then returns true unless the search proved
 // the property.
 func (s *Search) violatesProperty(check string, denied bool) bool {
-	return s.violationOf(check) != nil || denied && !s.provedSafe([]string{check})
+	return s.findViolation(check) != nil || denied && !s.provedSafe([]string{check})
 }
 
 // expectedViolationName returns the property that x, an expectation such as `shortest 17`, refers
@@ -111,7 +111,7 @@ func (s *Search) hasEndStateClaims() bool {
 // there were no symmetry reduction. check is the violation that `shortest` refers to.
 func (s *Search) statisticByName(what, check string) (n uint64, known bool) {
 	if what == "shortest" {
-		if b := s.violationOf(check); b != nil {
+		if b := s.findViolation(check); b != nil {
 			return uint64(b.Shortest), true
 		}
 		return 0, false
@@ -120,7 +120,7 @@ func (s *Search) statisticByName(what, check string) (n uint64, known bool) {
 	if !s.Complete() {
 		return 0, false
 	}
-	states, generated := s.countsWithoutSymmetry()
+	states, generated := s.unreducedStateCounts()
 	switch what {
 	case "depth":
 		return uint64(s.Result.Depth), true
@@ -194,7 +194,7 @@ func (s *Search) Outcome() string {
 // checks hold, or why the search is incomplete.
 func (s *Search) summaryText() string {
 	switch {
-	case s.Full == stoppedByUser:
+	case s.Full == stopReasonUser:
 		return "stopped before it finished"
 	case s.Full == explore.Uneven:
 		return "not complete: " + s.Full + ", so symmetry does not apply"
@@ -220,7 +220,7 @@ func (s *Search) summaryText() string {
 func (s *Search) satisfiedPropertiesText() (text string) {
 	vacuous := s.vacuousProperties()
 	kept := slices.DeleteFunc(slices.Clone(s.modelConfig.Goals), func(name string) bool {
-		return s.violationOf(name) != nil || slices.Contains(vacuous, name)
+		return s.findViolation(name) != nil || slices.Contains(vacuous, name)
 	})
 	if len(kept) == 1 {
 		text = kept[0] + " holds"

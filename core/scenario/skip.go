@@ -9,20 +9,21 @@ import "math/bits"
 // starting. It reports whether there was one. Such a step may wait forever if the scenario runs
 // with a protocol that it was not written for.
 func (r *Run) skipBlockingStep() bool {
-	if g := r.script.activeWait; g != nil && !r.isRequiredStep(g.step) && r.hasUnstartedSequence() {
-		r.recordMissedStep(g.step, "its condition never became true")
+	if g := r.scheduler.activeWait; g != nil && !r.isRequiredStep(g.step) &&
+		r.hasUnstartedSequence() {
+		r.recordNeverRunStep(g.step, "its condition never became true")
 		r.endWaitStep(g)
 		return true
 	}
-	for _, c := range r.script.sequences {
+	for _, c := range r.scheduler.sequences {
 		if c.finished() || !c.started || r.sequenceBlockedByWait(c) || !r.hasUnstartedSequence() {
 			continue
 		}
 		if x, ok := c.statements[c.nextIndex].(*Step); ok && !r.isRequiredStep(x) {
-			before := r.script.finishedWaits
-			r.recordMissedStep(x, "it was never reached")
+			before := r.scheduler.numFinishedWaitSteps
+			r.recordNeverRunStep(x, "it was never reached")
 			r.abandonStepSequence(c)
-			if r.script.finishedWaits > before {
+			if r.scheduler.numFinishedWaitSteps > before {
 				r.startReadySequences()
 				return true
 			}
@@ -33,7 +34,7 @@ func (r *Run) skipBlockingStep() bool {
 
 // hasUnstartedSequence reports whether any sequence of statements has yet to start.
 func (r *Run) hasUnstartedSequence() bool {
-	for _, c := range r.script.sequences {
+	for _, c := range r.scheduler.sequences {
 		if !c.started {
 			return true
 		}
@@ -98,24 +99,24 @@ func (r *Run) reportUnknownName(s *Step, err *Error) {
 	}
 }
 
-// recordMissedStep records that step s never ran, which fails the run unless the step is optional.
-// It is not inlined, to keep the WebAssembly download small.
+// recordNeverRunStep records that step s never ran, which fails the run unless the step is
+// optional. It is not inlined, to keep the WebAssembly download small.
 //
 //go:noinline
-func (r *Run) recordMissedStep(s *Step, why string) {
+func (r *Run) recordNeverRunStep(s *Step, why string) {
 	switch {
 	case s.Try || r.err != nil:
 	case r.maySkipStep(s):
 		r.recordSkippedStep(s, why)
 	default:
-		r.missedSteps = append(r.missedSteps, Outcome{Expect: &Expect{Origin: s.Origin},
+		r.neverRunSteps = append(r.neverRunSteps, Outcome{Expect: &Expect{Origin: s.Origin},
 			Judged: true, Detail: "this step never ran: " + why})
 	}
 }
 
-// skipUntriggered records that the steps after a `whenever` were skipped because its condition
-// never became true. This does not fail the run.
-func (c *stepSequence) skipUntriggered(r *Run) {
+// reportUntriggeredSteps records that the steps after a `whenever` were skipped because its
+// condition never became true. This does not fail the run.
+func (c *stepSequence) reportUntriggeredSteps(r *Run) {
 	if !c.repeats || c.triggered || len(c.statements) < 2 {
 		return
 	}
@@ -125,33 +126,33 @@ func (c *stepSequence) skipUntriggered(r *Run) {
 	}
 }
 
-// reportMissedSteps is called at the end of the run. For each unfinished sequence of statements, it
-// reports that the next step never ran.
-func (s *stepScheduler) reportMissedSteps(r *Run) {
+// reportNeverRunSteps is called at the end of the run. For each unfinished sequence of statements,
+// it reports that the next step never ran.
+func (s *stepScheduler) reportNeverRunSteps(r *Run) {
 	if g := s.activeWait; g != nil && g.endCondition != nil {
-		r.recordMissedStep(g.step, "its condition never became true")
+		r.recordNeverRunStep(g.step, "its condition never became true")
 	}
 	for _, c := range s.sequences {
-		c.skipUntriggered(r)
+		c.reportUntriggeredSteps(r)
 		// If c is waiting for an unfinished `run until`, that step was already reported above.
 		reported := s.activeWait != nil && s.activeWait.sequence == c &&
 			s.activeWait.endCondition != nil
 		if c.finished() || c.repeats || reported {
 			continue
 		}
-		s.reportNextStepMissed(r, c)
+		s.reportNextStepNeverRun(r, c)
 	}
 	s.cancelRules(r)
 }
 
-// reportNextStepMissed reports the next statement of c as missed, if it is a step.
-func (s *stepScheduler) reportNextStepMissed(r *Run, c *stepSequence) {
+// reportNextStepNeverRun reports the next statement of c as missed, if it is a step.
+func (s *stepScheduler) reportNextStepNeverRun(r *Run, c *stepSequence) {
 	// A repeating send (`every 5s`) never finishes, so it does not count as missed.
 	if x, ok := c.statements[c.nextIndex].(*Step); ok && c.repeatingSend == nil {
 		why := "the run ended first"
 		if c.awaitsTrigger {
 			why = "the event that it waits for did not happen"
 		}
-		r.recordMissedStep(x, why)
+		r.recordNeverRunStep(x, why)
 	}
 }

@@ -47,7 +47,7 @@ func (r *Run) readStateVar(n sim.Node, row int) sim.Cell {
 		r.stateVarBuf = make([]sim.Cell, len(r.stateVars))
 	}
 	r.World.Rows(n, r.stateVarBuf)
-	r.evalCost += costOfStateRead
+	r.evalCost += costPerNodeStateRead
 	return r.stateVarBuf[row]
 }
 
@@ -102,7 +102,7 @@ func (r *Run) equalsUnquotedValue(c sim.Cell, row int, name, text string) bool {
 		return text == r.nilValueSymbol(row, name) || isNilLiteral(text) || text == "nothing"
 	}
 	if v, ok := c.Value(); ok {
-		return r.textNamesValue(text, v) ||
+		return r.textRefersToValue(text, v) ||
 			canonicalBool(text) != "" && canonicalBool(text) == r.Log.Names.Text(v)
 	}
 	if h, ok := c.History(); ok {

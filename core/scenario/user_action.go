@@ -64,7 +64,7 @@ func (r *Run) Statement(d Deed, event int, subject uint32) string {
 	}
 	name := r.cluster.Nodes[subject]
 	if fault, ok := faultActionTemplates[d]; ok {
-		if d == DeedRestore && !r.hadDiskBackup(event, trace.Node(subject)) {
+		if d == DeedRestore && !r.nodeHadDiskBackup(event, trace.Node(subject)) {
 			return ""
 		}
 		return fault[0] + name + fault[1]
@@ -145,8 +145,8 @@ func (r *Run) selectorForMessage(event int, id uint32) string {
 		r.cluster.Nodes[sent.From] + " -> " + r.cluster.Nodes[sent.To]
 }
 
-// hadDiskBackup reports whether the disk of a node had a backup after an event.
-func (r *Run) hadDiskBackup(event int, n trace.Node) bool {
+// nodeHadDiskBackup reports whether the disk of a node had a backup after an event.
+func (r *Run) nodeHadDiskBackup(event int, n trace.Node) bool {
 	for i := range r.Log.Records[:min(event+1, len(r.Log.Records))] {
 		rec := &r.Log.Records[i]
 		if rec.Kind == trace.Note && rec.Node == n &&

@@ -101,8 +101,8 @@ func (v *RunVerdict) decidePassed(r *Run) {
 		// single run.
 		v.Passed = v.Passed && (o.Met || o.Expect.Runs.Kind != AllRuns)
 	}
-	v.Expectations = append(v.Expectations, r.missedSteps...)
-	v.Passed = v.Passed && len(r.missedSteps) == 0
+	v.Expectations = append(v.Expectations, r.neverRunSteps...)
+	v.Passed = v.Passed && len(r.neverRunSteps) == 0
 	for _, s := range r.searches {
 		v.Passed = v.Passed && (len(s.Breaks) == 0 || len(s.claimOutcomes()) > 0)
 	}

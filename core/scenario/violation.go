@@ -44,9 +44,9 @@ func (s *Search) addFindings() {
 	}
 }
 
-// violationOf returns the violation of the named check, or the first violation if check is "". It
+// findViolation returns the violation of the named check, or the first violation if check is "". It
 // returns nil if there is none.
-func (s *Search) violationOf(check string) *Break {
+func (s *Search) findViolation(check string) *Break {
 	for i := range s.Breaks {
 		if check == "" || s.Breaks[i].Check == check {
 			return &s.Breaks[i]
@@ -135,7 +135,7 @@ func (s *Search) precedingSteps() (steps []string) {
 		if x == s.Explore {
 			break
 		}
-		if step := replayStepOf(x); step != nil && !targetsNoNodes(step.Action) {
+		if step := statementAsReplayStep(x); step != nil && !targetsNoNodes(step.Action) {
 			steps = append(steps, step.Text)
 		}
 	}
@@ -154,7 +154,7 @@ func (s *Search) hasRandomFaults() bool {
 // search begins. It would if the clock drives it, or if a step is still waiting for a condition, a
 // message or a disk write.
 func (s *Search) hasPendingWorkAtStart() bool {
-	sub, err := s.replayToStart(nil)
+	sub, err := s.replaySetupSteps(nil)
 	return err == nil && (!sub.isManuallyScheduled() || sub.hasPendingSequence(nil) ||
 		len(sub.messageRules)+len(sub.crashesOnSend)+len(sub.crashesOnWrite) > 0)
 }

@@ -190,7 +190,7 @@ func (r *Run) unusedBallots(text string, n int) (numbers []int64, err error) {
 // commands and proposals that are still to come.
 func (r *Run) doneAndPendingSteps() (done, later []string) {
 	executed := map[Statement]bool{}
-	for _, c := range r.script.sequences {
+	for _, c := range r.scheduler.sequences {
 		n := c.nextIndex
 		if c.repeats && c.triggered {
 			n = len(c.statements)

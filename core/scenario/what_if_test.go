@@ -112,7 +112,7 @@ func TestWhatIfSearchIsDeterministicAndUsesOnlyOwnedBallots(t *testing.T) {
 	}
 }
 
-func TestWhatIfSearchSaysWhichFaultsItLeavesUnrepaired(t *testing.T) {
+func TestSearchListsTheRecoveryActionsItDoesNotExplore(t *testing.T) {
 	r := opened(t, "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nschedule by-hand\n"+
 		"P1 proposes red\nhold prepare P1 -> A1\npause A2\ncut P1 -> A3\ncrash P1\n",
 		(*scenario.Run).Ended)

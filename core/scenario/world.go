@@ -122,7 +122,7 @@ func (r *Run) configureNodes(h *Header, at Pos) error {
 				strconv.Itoa(len(h.Nodes)), "")
 	}
 	r.cluster = sim.Place{Nodes: h.Nodes, Log: r.Log, Seed: h.Seed,
-		Forgets: r.cluster.Forgets || slices.ContainsFunc(r.statements, losesDurableState),
+		Forgets: r.cluster.Forgets || slices.ContainsFunc(r.statements, statementMayLoseDiskData),
 		Timeout: toSimTimeRange(h.Timeout), Command: r.clientAndSeqOf, Word: r.commandText,
 		Observer: r.cluster.Observer}
 	r.cluster.Roles = make([]sim.Role, len(h.Nodes))
@@ -162,9 +162,9 @@ func (r *Run) mayRejoinWiped() bool {
 	return wiped && taken
 }
 
-// losesDurableState reports whether a statement can make a node lose durable records and then keep
-// using its disk.
-func losesDurableState(s Statement) bool {
+// statementMayLoseDiskData reports whether a statement can make a node lose durable records and
+// then keep using its disk.
+func statementMayLoseDiskData(s Statement) bool {
 	switch x := s.(type) {
 	case *Explore:
 		return len(x.Losing) > 0

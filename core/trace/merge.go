@@ -17,14 +17,14 @@ import "strconv"
 
 // streamMerger is the state that a Reader needs to merge the event streams of live nodes.
 type streamMerger struct {
-	usesWallClock      bool // the input comes from live nodes, with wall-clock times
-	queues             [MaxNodes]nodeEventQueue
-	seenMessages       map[uint32]seenMessage // by message id: the send or delivery seen so far
-	messagesAfterPrune int                    // size of seenMessages after it was last pruned
-	minLinkDelays      []int64                // by sender and receiver: shortest apparent delay
-	baseTime           int64                  // the time of the first record
-	hasBaseTime        bool
-	messageCount       uint32 // number of messages in the log
+	usesWallClock          bool // the input comes from live nodes, with wall-clock times
+	queues                 [MaxNodes]nodeEventQueue
+	seenMessages           map[uint32]seenMessage // by message id: the send or delivery seen so far
+	numMessagesAtLastPrune int                    // size of seenMessages after it was last pruned
+	minLinkDelays          []int64                // by sender and receiver: shortest apparent delay
+	baseTime               int64                  // the time of the first record
+	hasBaseTime            bool
+	messageCount           uint32 // number of messages in the log
 	eventSampler
 }
 
@@ -265,7 +265,7 @@ func (r *Reader) Merge(lag int64) {
 // are down.
 func (r *Reader) pruneSeenMessages() {
 	const few, late = 1 << 12, 60 * microsPerSecond
-	if len(r.seenMessages) < max(few, 2*r.messagesAfterPrune) {
+	if len(r.seenMessages) < max(few, 2*r.numMessagesAtLastPrune) {
 		return
 	}
 	since := r.newestTime() - late
@@ -275,7 +275,7 @@ func (r *Reader) pruneSeenMessages() {
 			delete(r.seenMessages, id)
 		}
 	}
-	r.messagesAfterPrune = len(r.seenMessages)
+	r.numMessagesAtLastPrune = len(r.seenMessages)
 }
 
 // nextNodeToMerge returns the node whose next queued event should be merged first, or -1 if no
@@ -463,7 +463,7 @@ func (r *Reader) sampleEvent(l *jsonEvent, n Node) bool {
 		}
 	}
 	if r.Most > 0 {
-		t.countAndAdjust(l.timeMicros/microsPerSecond, n, r.Most)
+		t.updateRateAndInterval(l.timeMicros/microsPerSecond, n, r.Most)
 	}
 	return true
 }
@@ -481,7 +481,7 @@ func isCommandEvent(l *jsonEvent) bool {
 	return false
 }
 
-func (t *eventSampler) countAndAdjust(now int64, n Node, most int) {
+func (t *eventSampler) updateRateAndInterval(now int64, n Node, most int) {
 	c := &t.rates[n]
 	if now != c.currentSecond {
 		c.currentSecond, c.previousCount, c.currentCount = now, c.currentCount, 0

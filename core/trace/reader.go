@@ -30,9 +30,9 @@ type Reader struct {
 	sawFirstEvent      bool
 	sawThreePartBallot bool // a ballot of the form round.incarnation.node was seen
 	streamMerger
-	eventNumbers  []int64 // by record: the "event" field of its line
-	nodeStates    nodeStateTables
-	historyByText map[string]History
+	inputSeqByRecord []int64 // by record: the "event" field of its line
+	nodeStates       nodeStateTables
+	historyByText    map[string]History
 }
 
 const (
@@ -127,7 +127,7 @@ func (r *Reader) readLine(text []byte) {
 		record := r.recordFromJSON(&l)
 		record.Cause = r.findCausingEvent(l.causeSeq)
 		r.appendRecord(record)
-		r.eventNumbers = append(r.eventNumbers, l.seq)
+		r.inputSeqByRecord = append(r.inputSeqByRecord, l.seq)
 	} else {
 		r.Skipped++
 	}
@@ -219,16 +219,16 @@ func (r *Reader) internHistory(text []byte) History {
 // findCausingEvent returns the Record.Cause that refers to the event with the given number, or 0 if
 // that event is not in the log.
 func (r *Reader) findCausingEvent(number int64) uint32 {
-	lo, hi := 0, len(r.eventNumbers)
+	lo, hi := 0, len(r.inputSeqByRecord)
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
-		if r.eventNumbers[mid] < number {
+		if r.inputSeqByRecord[mid] < number {
 			lo = mid + 1
 		} else {
 			hi = mid
 		}
 	}
-	if lo < len(r.eventNumbers) && r.eventNumbers[lo] == number {
+	if lo < len(r.inputSeqByRecord) && r.inputSeqByRecord[lo] == number {
 		return uint32(lo) + 1
 	}
 	return 0

@@ -40,8 +40,8 @@ const (
 	Holds  Outcome = "holds"
 )
 
-// noProgressChecks lists the checks that hold when a run makes no progress.
-var noProgressChecks = []string{"no-progress", "livelock", "blocked"}
+// stallCheckNames lists the checks that hold when a run makes no progress.
+var stallCheckNames = []string{"no-progress", "livelock", "blocked"}
 
 // Index returns the card of every scenario, in the order of All. It fails if a text is invalid.
 func Index() ([]Card, error) {
@@ -104,7 +104,7 @@ func (c *Card) addExpectedProperty(name string, breaks bool) {
 		if !slices.Contains(c.Breaks, name) {
 			c.Breaks = append(c.Breaks, name)
 		}
-	case c.Outcome == Holds && slices.Contains(noProgressChecks, name):
+	case c.Outcome == Holds && slices.Contains(stallCheckNames, name):
 		c.Outcome = Stops
 	}
 }

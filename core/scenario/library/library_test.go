@@ -130,7 +130,7 @@ func TestEveryScenarioHasADescriptiveHeader(t *testing.T) {
 	})
 }
 
-func TestEveryScenarioOpensAtACaptionedEventInMidRun(t *testing.T) {
+func TestEveryScenariosInitialViewIsMidRunAndShowsACaption(t *testing.T) {
 	each(t, func(t *testing.T, e library.Entry, f *scenario.File) {
 		r := firstRuns(t, f)[0]
 		require.Positive(t, r.OpenAt)

@@ -85,7 +85,7 @@ func TestLinkWithSwappedCharactersNeverOpensAnotherRun(t *testing.T) {
 	}
 }
 
-func TestChecksumDelimitsALineWrappedLink(t *testing.T) {
+func TestLinkWithAChecksumSurvivesLineWrapsAndTrailingText(t *testing.T) {
 	l, whole := sealed(t)
 	for i := len("#s=1."); i < len(whole); i++ {
 		for _, gap := range []string{"\n", "\r\n> ", " "} {
@@ -133,7 +133,7 @@ func TestLinkWithoutAChecksumOpens(t *testing.T) {
 	}
 }
 
-func TestLinkParametersAfterABracketAreRefused(t *testing.T) {
+func TestLinkWithAStrayBracketAmongItsParametersIsRefused(t *testing.T) {
 	for _, view := range []string{"&run=3)&case=5", "&run=3<&case=5", "&at=1((a=1"} {
 		_, err := Parse(Encode(sample) + view)
 		require.ErrorIs(t, err, ErrView, view)

@@ -45,11 +45,11 @@ var (
 const checksumMarkerBytes = "\x02\x08\x20\x80\x00"
 
 // Encode returns the fragment `#s=1.…` for a text, at the best compression and without a checksum.
-func Encode(text string) string { return encodeWithPrefix("", text) }
+func Encode(text string) string { return encodeWithDeflatePadding("", text) }
 
-// encodeWithPrefix is like Encode, but puts the given empty deflate blocks before the compressed
-// text.
-func encodeWithPrefix(blocks, text string) string {
+// encodeWithDeflatePadding is like Encode, but puts the given empty deflate blocks before the
+// compressed text.
+func encodeWithDeflatePadding(blocks, text string) string {
 	var packed bytes.Buffer
 	packed.WriteString(blocks)
 	w, err := flate.NewWriter(&packed, flate.BestCompression)

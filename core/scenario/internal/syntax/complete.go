@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// undefinedProbeWord is a name that no text is expected to define. If the parser accepts it at some
-// position, it accepts any word there.
-const undefinedProbeWord = "n0b0dy"
+// dummyCompletionWord is a name that no text is expected to define. If the parser accepts it at
+// some position, it accepts any word there.
+const dummyCompletionWord = "n0b0dy"
 
 // Offer is a completion candidate for the word at the cursor.
 type Offer struct {
@@ -52,7 +52,7 @@ func completionsAt(begun, rest string, v *Vocabulary) (offers []Offer, ends bool
 		return nil, true
 	}
 	c.readContext(above, rest, v)
-	c.unknownWordClass = c.classifyWord(undefinedProbeWord)
+	c.unknownWordClass = c.classifyWord(dummyCompletionWord)
 	c.suggestNodes()
 	c.suggestDefinedNames()
 	c.suggestProtocols()
@@ -78,7 +78,7 @@ type completer struct {
 	precedingWords          []string // the words of linePrefix
 	wordColumn              int      // the column of the current word
 	lineNumber              int
-	afterStatement          bool            // whether an earlier line holds a statement
+	sawEarlierStatement     bool            // whether an earlier line holds a statement
 	contextParser           fileParser      // the lines above, and the header lines below
 	builder                 scenarioBuilder // has parsed the first run up to the current line
 	protocolVocabulary      *ProtocolWords
@@ -112,7 +112,7 @@ func (c *completer) readContext(above, rest string, v *Vocabulary) {
 	}
 	c.lineNumber++
 	_, rest, _ = strings.Cut(rest, "\n")
-	c.afterStatement = r.sawStatement
+	c.sawEarlierStatement = r.sawStatement
 	n, cases, inCase := c.lineNumber, 0, len(r.file.Cases) > 0
 	for line := range strings.Lines(rest) {
 		n++
@@ -211,7 +211,7 @@ func (c *completer) classifyWord(word string) wordClass {
 	}
 	switch l.kind {
 	case lineKindHeader:
-		if c.afterStatement && strings.EqualFold(words[0].Text, "synod") {
+		if c.sawEarlierStatement && strings.EqualFold(words[0].Text, "synod") {
 			return wordClassInvalid // `synod` must be the first line of a text
 		}
 		h := defaultHeader()
@@ -263,8 +263,8 @@ func (e *scenarioBuilder) validateNamedProtocol(p *Protocol) {
 	}
 }
 
-// isNewMatch reports whether word starts with the typed prefix and has not been offered yet.
-func (c *completer) isNewMatch(word string) bool {
+// shouldSuggest reports whether word starts with the typed prefix and has not been offered yet.
+func (c *completer) shouldSuggest(word string) bool {
 	return len(word) >= len(c.typedPrefix) &&
 		strings.EqualFold(word[:len(c.typedPrefix)], c.typedPrefix) &&
 		!slices.ContainsFunc(c.suggestions, func(o rankedSuggestion) bool { return o.Word == word })
@@ -283,14 +283,14 @@ func (c *completer) suggestNodes() {
 		rank = 5 // a keyword is more likely here
 	}
 	for _, n := range h.Nodes {
-		if !c.isNewMatch(n) {
+		if !c.shouldSuggest(n) {
 			continue
 		}
 		// Also try the node with another word after it, because `expect S1` alone is not parsed as
 		// a claim about a node.
 		if c.classifyWord(n) != wordClassName &&
 			(c.unknownWordClass != wordClassInvalid ||
-				c.classifyWord(n+" "+undefinedProbeWord) == wordClassInvalid) {
+				c.classifyWord(n+" "+dummyCompletionWord) == wordClassInvalid) {
 			continue
 		}
 		var roles []string
@@ -323,7 +323,7 @@ func (c *completer) suggestDefinedNames() {
 		}
 	}
 	for _, w := range names {
-		if !c.isNewMatch(w) || c.classifyWord(w) != wordClassName {
+		if !c.shouldSuggest(w) || c.classifyWord(w) != wordClassName {
 			continue
 		}
 		means, rank := [...]string{refToMessageKind: "a message", refToTimer: "a timer",
@@ -348,7 +348,7 @@ func (c *completer) suggestDefinedNames() {
 		if nodes := c.builder.header.Nodes; len(v.Words) == 0 && len(nodes) > 0 {
 			probe = nodes[0]
 		}
-		if c.isNewMatch(w) && c.unknownWordClass == wordClassInvalid &&
+		if c.shouldSuggest(w) && c.unknownWordClass == wordClassInvalid &&
 			c.classifyWord(probe) != wordClassInvalid {
 			c.suggest(w, "in the first run: "+strings.Join(v.Words, " "), 5<<10)
 		}
@@ -363,9 +363,9 @@ func (c *completer) suggestProtocols() {
 	}
 	for i := range c.builder.vocabulary.Protocols {
 		p := &c.builder.vocabulary.Protocols[i]
-		if len(c.precedingWords) == 1 && c.isNewMatch(p.Name) {
+		if len(c.precedingWords) == 1 && c.shouldSuggest(p.Name) {
 			rank := 3
-			if slices.Contains(exampleWordsAfter("protocol"), p.Name) {
+			if slices.Contains(nextWordsInExamples("protocol"), p.Name) {
 				rank = 2
 			}
 			c.suggest(p.Name, p.Title, rank<<10)
@@ -386,7 +386,7 @@ func (c *completer) suggestOptions(p *ProtocolWords) {
 		}
 		for _, value := range o.Values {
 			w := begun + example.Replace(value)
-			if c.isNewMatch(w) && c.classifyWord(w) != wordClassInvalid {
+			if c.shouldSuggest(w) && c.classifyWord(w) != wordClassInvalid {
 				c.suggest(w, o.Doc, 2<<10)
 			}
 		}
@@ -401,7 +401,7 @@ var commonKeywords = []string{"at", "when", "crash", "restart", "partition", "he
 func (c *completer) suggestKeywords() {
 	ready := c.protocolVocabulary != nil && len(c.builder.header.Nodes) > 0
 	for _, w := range allKeywords() {
-		if !c.isNewMatch(w) || c.classifyWord(w) != wordClassKeyword {
+		if !c.shouldSuggest(w) || c.classifyWord(w) != wordClassKeyword {
 			continue
 		}
 		rank := 3
@@ -417,7 +417,7 @@ func (c *completer) suggestKeywords() {
 		case ready == header:
 			rank = 6
 		}
-		if len(c.precedingWords) > 0 && c.isUnlikelyVerb(c.previousWord(), w) {
+		if len(c.precedingWords) > 0 && c.isUnlikelyVerbForNode(c.previousWord(), w) {
 			rank = 6
 		}
 		x, n := bestReferenceExample(c.precedingWords, w)
@@ -428,9 +428,9 @@ func (c *completer) suggestKeywords() {
 	}
 }
 
-// isUnlikelyVerb reports whether verb is an unlikely action for node. Clients only send and resend,
-// and other nodes do neither.
-func (c *completer) isUnlikelyVerb(node, verb string) bool {
+// isUnlikelyVerbForNode reports whether verb is an unlikely action for node. Clients only send and
+// resend, and other nodes do neither.
+func (c *completer) isUnlikelyVerbForNode(node, verb string) bool {
 	client := false
 	for _, r := range c.builder.header.Roles {
 		client = client || r.Name == "clients" && slices.Contains(r.Nodes, node)
@@ -447,7 +447,7 @@ func (c *completer) suggestExamples() {
 	if len(c.precedingWords) == 0 {
 		return
 	}
-	examples, rank := exampleWordsAfter(c.previousWord()), 4
+	examples, rank := nextWordsInExamples(c.previousWord()), 4
 	if c.unknownWordClass == wordClassValue {
 		rank = 2
 		if len(c.mentionedValues) > 0 {
@@ -465,7 +465,7 @@ func (c *completer) suggestExamples() {
 	}
 	for _, w := range examples {
 		how := c.classifyWord(w)
-		if c.isNewMatch(w) && (how == wordClassFreeText || how == wordClassValue) {
+		if c.shouldSuggest(w) && (how == wordClassFreeText || how == wordClassValue) {
 			c.suggestions = append(c.suggestions,
 				rankedSuggestion{Offer{w, x.explanation, true}, rank << 10})
 			if c.unknownWordClass != wordClassValue {

@@ -102,7 +102,7 @@ func fromUTF16(text string, order byte) (string, *Error) {
 }
 
 func truncatedUTF16Error(before []byte) *Error {
-	return &Error{Pos: posAfter(string(before)),
+	return &Error{Pos: endOfTextPos(string(before)),
 		Problem: "the text is UTF-16, and ends in the middle of a character", Wanted: "UTF-8"}
 }
 
@@ -123,20 +123,20 @@ func invalidUTF8Error(text string) *Error {
 		at += size
 	}
 	if strings.IndexByte(text, 0) >= 0 {
-		return &Error{Pos: posAfter(text[:at]),
+		return &Error{Pos: endOfTextPos(text[:at]),
 			Problem: "this is not text: it contains zero bytes",
 			Wanted:  "a scenario", Topic: "recordings"}
 	}
 	const hex = "0123456789ABCDEF"
 	b := text[at]
-	return &Error{Pos: posAfter(text[:at]),
+	return &Error{Pos: endOfTextPos(text[:at]),
 		Problem: "the text is not UTF-8: the byte 0x" + string([]byte{hex[b>>4], hex[b&15]}) +
 			" comes from an older encoding, such as Windows-1252",
 		Wanted: "a file saved as UTF-8"}
 }
 
-// posAfter returns the position just after the end of text.
-func posAfter(text string) Pos {
+// endOfTextPos returns the position just after the end of text.
+func endOfTextPos(text string) Pos {
 	line := strings.LastIndexByte(text, '\n') + 1
 	return Pos{strings.Count(text, "\n") + 1, utf8.RuneCountInString(text[line:]) + 1}
 }

@@ -57,7 +57,7 @@ func TestStepsRequireADeclaredProtocol(t *testing.T) {
 		refused(t, "servers S1\ncrash S1\n"))
 }
 
-func TestManualScheduleRefusesTimedSteps(t *testing.T) {
+func TestParserRefusesTimeTriggersInAManuallySteppedScenario(t *testing.T) {
 	timed := []string{"at 5ms heal", "after 5ms heal", "when quiet heal", "at 5ms expect agree"}
 	for _, line := range timed {
 		require.Contains(t, refused(t, head+"schedule by-hand\n"+line+"\n"), "5:1: `"+line[:2])

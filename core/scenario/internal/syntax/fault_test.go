@@ -108,7 +108,7 @@ func TestNodeMayBeNamedAfterAnUnreservedKeyword(t *testing.T) {
 	require.Equal(t, &Crash{Nodes: words("clock", "keeping")}, s.Body[0].(*Step).Action)
 }
 
-func TestRecordKeywordsCoverPaxosRecordKinds(t *testing.T) {
+func TestPaxosLogRecordKindsHaveScenarioKeywords(t *testing.T) {
 	for _, kind := range []paxos.Kind{paxos.Format, paxos.Promised, paxos.Accepted, paxos.Chosen,
 		paxos.Snapshot} {
 		require.Contains(t, logRecordKinds, kind.String())

@@ -176,7 +176,7 @@ func TestHeaderLineAfterAControlBlockAppliesToTheWholeScenario(t *testing.T) {
 	require.Equal(t, "textbook", s.Controls[0].Protocol.Name)
 }
 
-func TestTimeoutParsesAsHeaderOrStepByItsArgument(t *testing.T) {
+func TestTimeoutKeywordSetsADurationOrFiresANodesTimer(t *testing.T) {
 	text := head + "each t in 5ms 10ms\neach n in S1 S2\ntimeout $t\ntimeout $n\ntimeout ${n}\n"
 	s := expanded(t, text, 0, 3)
 	require.Equal(t, Span{10000, 10000}, s.Header.Timeout)

@@ -39,8 +39,10 @@ var (
 		"linearizable", "invariants", "decides", "no-progress", "livelock", "blocked",
 		"all-execute",
 	}
-	// propertiesWithCount may be followed by a number.
-	propertiesWithCount = []string{"decides", "no-progress", "livelock", "blocked", "all-execute"}
+	// propertiesWithNumericArg may be followed by a number.
+	propertiesWithNumericArg = []string{
+		"decides", "no-progress", "livelock", "blocked", "all-execute",
+	}
 
 	messageMetricNames = []string{"sent", "delivered", "lost"}
 	metricNames        = []string{

@@ -159,12 +159,12 @@ func (p *lineParser) parseExpectedCondition() Condition {
 		return p.parseCondition()
 	}
 	c := Condition{Pos: p.pos(), Node: p.parseNode()}
-	p.parseHasClause(&c)
+	p.parseHasExecutedOrHeard(&c)
 	return c
 }
 
-// parseHasClause parses `has executed m1` or `has heard m1`.
-func (p *lineParser) parseHasClause(c *Condition) {
+// parseHasExecutedOrHeard parses `has executed m1` or `has heard m1`.
+func (p *lineParser) parseHasExecutedOrHeard(c *Condition) {
 	p.require("has")
 	if !p.nextIs("executed") && !p.nextIs("heard") {
 		p.failUnexpected("`executed` or `heard`", []string{"executed", "heard"})
@@ -267,7 +267,7 @@ func (p *lineParser) parseStateVarClaim(not bool) Claim {
 func (p *lineParser) parsePropertyClaim(breaks bool) Claim {
 	c := &CheckIs{Check: p.requireOneOf(propertyNames), Breaks: breaks}
 	_, isCount := parseCount(p.peekWord())
-	if isCount && slices.Contains(propertiesWithCount, c.Check) {
+	if isCount && slices.Contains(propertiesWithNumericArg, c.Check) {
 		c.HasN, c.N = true, p.parseSmallInt("a number")
 	}
 	if p.consume("for") {

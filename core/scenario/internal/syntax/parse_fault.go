@@ -194,9 +194,10 @@ func (p *lineParser) parseRecordSelector() Pick {
 	return k
 }
 
-// parseCrashRecord parses the disk record that triggers a crash, after the word `writing`. It is
-// given either as a count, such as `2 records`, or by kind and position, such as `accepted #2`.
-func (p *lineParser) parseCrashRecord() Pick {
+// parseCrashOnWriteTrigger parses the disk record that triggers a crash, after the word `writing`.
+// It is given either as a count, such as `2 records`, or by kind and position, such as `accepted
+// #2`.
+func (p *lineParser) parseCrashOnWriteTrigger() Pick {
 	if isDigits(p.peekWord()) {
 		return Pick{N: p.parseRecordCount()}
 	}

@@ -12,9 +12,9 @@ func (p *lineParser) parseMessageSelector() Selector {
 		return m
 	}
 	m.Ends = true
-	m.From, m.AnyFrom = p.parseArrowSide()
+	m.From, m.AnyFrom = p.parseNodesOrWildcard()
 	p.require("->")
-	m.To, m.AnyTo = p.parseArrowSide()
+	m.To, m.AnyTo = p.parseNodesOrWildcard()
 	return m
 }
 
@@ -117,8 +117,8 @@ func (p *lineParser) arrowAhead() bool {
 	}
 }
 
-// parseArrowSide parses one side of an arrow: `*` or a list of nodes.
-func (p *lineParser) parseArrowSide() (nodes []string, all bool) {
+// parseNodesOrWildcard parses one side of an arrow: `*` or a list of nodes.
+func (p *lineParser) parseNodesOrWildcard() (nodes []string, all bool) {
 	if p.consume("*") {
 		return nil, true
 	}

@@ -229,7 +229,7 @@ func (p *lineParser) parseCrash() Action {
 		p.parseCrashTrigger(a, AfterSending, AfterWriting)
 	case p.consume("while"):
 		p.require("writing")
-		a.Writing, a.Record = WhileWriting, p.parseCrashRecord()
+		a.Writing, a.Record = WhileWriting, p.parseCrashOnWriteTrigger()
 	case p.consume("keeping"):
 		a.Keep, a.Records = Keeping, p.parseDiskRecords()
 	case p.consume("losing"):
@@ -244,13 +244,13 @@ func (p *lineParser) parseCrash() Action {
 // parseCrashTrigger parses the message or record that triggers a crash.
 func (p *lineParser) parseCrashTrigger(a *Crash, sending SendingKind, writing WritingKind) {
 	if p.requireOneOf([]string{"sending", "writing"}) == "writing" {
-		a.Writing, a.Record = writing, p.parseCrashRecord()
+		a.Writing, a.Record = writing, p.parseCrashOnWriteTrigger()
 		return
 	}
 	a.Sending, a.Message = sending, p.parseMessageKind()
 	if p.consume("to") {
 		a.Message.Ends = true
-		a.Message.To, a.Message.AnyTo = p.parseArrowSide()
+		a.Message.To, a.Message.AnyTo = p.parseNodesOrWildcard()
 	}
 }
 

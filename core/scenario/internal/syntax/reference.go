@@ -332,8 +332,8 @@ func (x *referenceExample) quotedKeywords() []string {
 	return words
 }
 
-// exampleWordsAfter returns the words that directly follow word in the examples.
-func exampleWordsAfter(word string) []string {
+// nextWordsInExamples returns the words that directly follow word in the examples.
+func nextWordsInExamples(word string) []string {
 	var found []string
 	for _, c := range referenceSections {
 		for _, x := range c.examples {

@@ -297,7 +297,7 @@ func withoutCommas(words []Word) []Word {
 	joined := false // whether this word continues an option value, as in `disk=n_h, n_a`
 	for _, w := range words {
 		text, comma := strings.CutSuffix(w.Text, ",")
-		option := joined || strings.Contains(text, "=") && takesOptions(words[0].Text)
+		option := joined || strings.Contains(text, "=") && keywordTakesOptions(words[0].Text)
 		switch {
 		case !comma || text == "":
 			text = w.Text
@@ -314,7 +314,8 @@ func withoutCommas(words []Word) []Word {
 	return kept
 }
 
-// takesOptions reports whether a line that begins with the word first can have `key=value` options.
-func takesOptions(first string) bool {
+// keywordTakesOptions reports whether a line that begins with the word first can have `key=value`
+// options.
+func keywordTakesOptions(first string) bool {
 	return findIgnoringCase([]string{"protocol", "control", "machine"}, first) != ""
 }
