@@ -64,8 +64,8 @@ type Queue struct {
 	pendingBytes    int
 	pendingRestores int
 
-	clusterView base.View // the view last passed to Machine.Tick
-	tickAt      paxos.Time
+	clusterView   base.View // the view last passed to Machine.Tick
+	machineTickAt paxos.Time
 
 	applyJob base.Job
 	stopped  atomic.Bool
@@ -257,7 +257,7 @@ func (q *Queue) DueAt() paxos.Time {
 	if q.applyJob.Running() {
 		return paxos.Never
 	}
-	return q.tickAt
+	return q.machineTickAt
 }
 
 // Work starts the background job that runs the state machine, if work is queued or if it is time to
@@ -265,7 +265,8 @@ func (q *Queue) DueAt() paxos.Time {
 func (q *Queue) Work(view base.View) {
 	last := q.clusterView
 	last.Now = view.Now
-	if !q.applyJob.Running() && (len(q.readyTasks) > 0 || view.Now >= q.tickAt || view != last) {
+	if !q.applyJob.Running() &&
+		(len(q.readyTasks) > 0 || view.Now >= q.machineTickAt || view != last) {
 		q.clusterView = view
 		q.startJob(true)
 	}
@@ -306,7 +307,7 @@ func (q *Queue) startJob(tick bool) {
 		q.readyTasks = append(q.readyTasks, q.runningTasks[n:]...)
 		q.runningTasks = slices.Delete(q.runningTasks, n, len(q.runningTasks))
 		q.shouldTickMachine = false
-		q.tickAt = 0
+		q.machineTickAt = 0
 	}
 	q.applyJob.Quick = q.Quick() &&
 		!slices.ContainsFunc(q.runningTasks, func(s *machineTask) bool { return !s.mayRunInline })
@@ -392,7 +393,7 @@ func (q *Queue) onTasksDone() error {
 		h.heldCommandSlots = h.heldCommandSlots[1:]
 	}
 	if q.shouldTickMachine {
-		q.tickAt = min(q.requestedTickAt, q.clusterView.Now+base.StatusPeriod)
+		q.machineTickAt = min(q.requestedTickAt, q.clusterView.Now+base.StatusPeriod)
 		q.OnCommands(q.clusterView.Ballot, q.commandsToPropose)
 	}
 	return nil

@@ -14,8 +14,8 @@ import (
 // survivorFilePrefix begins the names of a survivor's files in the new directory.
 const survivorFilePrefix = "survivor-"
 
-// replayedFilePattern are the files that a replay reads.
-var replayedFilePattern = regexp.MustCompile(`^(DISK|SUMMARY-\d|WRITERS|(log|snap)-\d+)$`)
+// replayInputFilePattern are the files that a replay reads.
+var replayInputFilePattern = regexp.MustCompile(`^(DISK|SUMMARY-\d|WRITERS|(log|snap)-\d+)$`)
 
 // copyDirectory copies a data directory. The caller must sync the directory to.
 func copyDirectory(ctx context.Context, from, to disk.FS) error {
@@ -26,7 +26,7 @@ func copyDirectory(ctx context.Context, from, to disk.FS) error {
 	defer lock.Close()
 	names, err := from.List()
 	for _, name := range names {
-		if err == nil && replayedFilePattern.MatchString(name) {
+		if err == nil && replayInputFilePattern.MatchString(name) {
 			err = copyFile(ctx, from, to, name)
 		}
 	}

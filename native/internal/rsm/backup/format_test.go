@@ -112,7 +112,7 @@ func TestNonBackupFilesAreRefusedWithTheCause(t *testing.T) {
 	require.NotErrorIs(t, err, ErrInvalid)
 }
 
-func TestFailedBackupHasNoEndMarker(t *testing.T) {
+func TestPartlyWrittenBackupIsRefusedAsTruncated(t *testing.T) {
 	var b bytes.Buffer
 	state := io.MultiReader(strings.NewReader("one"), iotest.ErrReader(io.ErrUnexpectedEOF))
 	require.Error(t, encodeBackup(&b, sampleHeader, state))

@@ -20,7 +20,7 @@ func holdSlots(b *catchUpBuffer, lo, hi paxos.Slot) {
 	b.add(m, paxos.AppendMessage(nil, m))
 }
 
-func TestCatchUpBufferDropsDuplicatesAndMessagesAfterAGap(t *testing.T) {
+func TestCatchUpBufferDropsDuplicateAndOutOfOrderMessages(t *testing.T) {
 	f := newFixture(t)
 	b := f.backlog()
 	holdSlots(b, 1, 4)

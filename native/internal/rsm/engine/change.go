@@ -53,15 +53,15 @@ func (n *Node) changeConfiguration(ctx context.Context, c member.Change) (paxos.
 		return paxos.Governed{}, err
 	}
 	if c.Op != member.Lead && n.cfg.OlderVoters {
-		n.syncOlderReleaseVoters(ctx)
+		n.persistChangeOnLegacyVoters(ctx)
 	}
 	return change.Governed(), nil
 }
 
-// syncOlderReleaseVoters commits a no-op command to make a membership change durable on voters that
-// run release 0.1 or 0.2. Those releases record on disk which slots are chosen only when they write
-// their next vote.
-func (n *Node) syncOlderReleaseVoters(ctx context.Context) {
+// persistChangeOnLegacyVoters commits a no-op command to make a membership change durable on voters
+// that run release 0.1 or 0.2. Those releases record on disk which slots are chosen only when they
+// write their next vote.
+func (n *Node) persistChangeOnLegacyVoters(ctx context.Context) {
 	ctx, cancel := n.cfg.Env.WithTimeout(ctx, n.cfg.ScaleTimeout(request.ChangeGrace))
 	defer cancel()
 	_, _ = n.Do(ctx, n.cfg.Codec.NoopCommand()) // the change is made whether this succeeds or not

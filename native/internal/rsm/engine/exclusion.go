@@ -51,7 +51,7 @@ type memberRemovals struct {
 	onChange func() // is called when the set of excluded disks has changed
 
 	savedRemovals
-	membershipMemo string // the source of committed and plannedChanges
+	encodedPlans   string // the source of committed and plannedChanges
 	committed      []member.Removal
 	plannedChanges member.Plans
 	members        paxos.Members // of the newest configuration
@@ -126,11 +126,11 @@ func (k *memberRemovals) addPending(r member.Removal, delay paxos.Time) {
 	}
 }
 
-// parseMembershipMemo parses the pending membership changes and the removed disks from the
+// decodePlans parses the pending membership changes and the removed disks from the
 // replicated state (Summary.Memo), if that has changed.
-func (k *memberRemovals) parseMembershipMemo() {
-	if memo := k.applyQueue.Summary.Memo; memo != k.membershipMemo {
-		k.membershipMemo = memo
+func (k *memberRemovals) decodePlans() {
+	if memo := k.applyQueue.Summary.Memo; memo != k.encodedPlans {
+		k.encodedPlans = memo
 		k.committed = member.ParseRemovals(memo)
 		k.plannedChanges = member.ParsePlans(memo)
 		k.roster.NotePlans(&k.plannedChanges)
@@ -164,7 +164,7 @@ func (k *memberRemovals) updateExcludedNodes() {
 // proposePending drops the pending removals that have been recorded or are obsolete, and starts
 // recording the next one in the log.
 func (k *memberRemovals) proposePending() {
-	k.parseMembershipMemo()
+	k.decodePlans()
 	if k.OutAt != 0 && k.applyQueue.Applied >= k.OutAt {
 		k.OutAt = 0
 		k.save()
@@ -210,8 +210,8 @@ func (k *memberRemovals) notifyExcluded() {
 	}
 }
 
-// onRemoved handles a peer's report that a disk is excluded after the given slot.
-func (k *memberRemovals) onRemoved(slot paxos.Slot, disk paxos.DiskID) {
+// onRemovalNotice handles a peer's report that a disk is excluded after the given slot.
+func (k *memberRemovals) onRemovalNotice(slot paxos.Slot, disk paxos.DiskID) {
 	if disk == k.peers.DiskOf(k.cfg.Node) && slot > k.applyQueue.Applied && !k.selfExcluded.Load() {
 		k.OutAt = slot
 		k.save()
@@ -224,7 +224,7 @@ func (k *memberRemovals) onRemoved(slot paxos.Slot, disk paxos.DiskID) {
 // cluster.
 func (k *memberRemovals) entriesVisibleTo(to paxos.NodeID, first paxos.Slot,
 	entries []paxos.Entry) []paxos.Entry {
-	if k.parseMembershipMemo(); k.peers.Excluded().Has(to) {
+	if k.decodePlans(); k.peers.Excluded().Has(to) {
 		return nil
 	}
 	// An entry that has not been executed yet may exclude the recipient from the cluster. Send a

@@ -132,12 +132,12 @@ func TestLearnerGetsNoEntriesBeyondACommandThatAwaitsDurability(t *testing.T) {
 	require.Len(t, k.entriesVisibleTo(3, 1, m.Entries), 4, "a voter gets everything")
 }
 
-func TestNodeTrustsARemovalNoticeUntilItCanCheckItsOwnState(t *testing.T) {
+func TestNodeBelievesAPeersReportOfItsRemovalUntilItCatchesUp(t *testing.T) {
 	f := newFixture(t)
 	k, _ := f.removals()
-	k.onRemoved(7, diskOf(2))
+	k.onRemovalNotice(7, diskOf(2))
 	require.False(t, k.selfRemoved())
-	k.onRemoved(7, diskOf(1))
+	k.onRemovalNotice(7, diskOf(1))
 	k.proposePending()
 	require.True(t, k.selfRemoved() && f.peers.Removed())
 	f.queue.Applied = 7

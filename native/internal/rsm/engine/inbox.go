@@ -26,15 +26,15 @@ const (
 type inbox struct {
 	env base.Env
 
-	mu            sync.Mutex // held only to add to the batch or to swap it
-	notFull       sync.Cond
-	pending       *inputBatch // collects inputs until the loop takes it
-	closed        bool        // only the results of background jobs are still admitted
-	runLoopOnce   func() loopTurnResult
-	loopRunning   bool          // a goroutine is running the event loop
-	inputPending  bool          // an input is waiting for the event loop to run
-	wakeScheduled bool          // a goroutine has been started to run the event loop
-	batchingKinds batchingKinds // the kinds of requests that are delayed for batching
+	mu                  sync.Mutex // held only to add to the batch or to swap it
+	notFull             sync.Cond
+	pending             *inputBatch // collects inputs until the loop takes it
+	closed              bool        // only the results of background jobs are still admitted
+	runLoopOnce         func() loopTurnResult
+	loopRunning         bool                // a goroutine is running the event loop
+	inputPending        bool                // an input is waiting for the event loop to run
+	wakeScheduled       bool                // a goroutine has been started to run the event loop
+	delayedRequestKinds delayedRequestKinds // the kinds of requests that are delayed for batching
 
 	onWake func()
 }
@@ -57,16 +57,16 @@ type receivedFrame struct {
 	dataStart, dataEnd int
 }
 
-// batchingKinds says which kinds of requests are being delayed to form a batch. Another request of
-// such a kind does not wake the event loop, unless it fills the batch.
-type batchingKinds struct{ commands, reads bool }
+// delayedRequestKinds says which kinds of requests are being delayed to form a batch. Another
+// request of such a kind does not wake the event loop, unless it fills the batch.
+type delayedRequestKinds struct{ commands, reads bool }
 
 // loopTurnResult is the work left over from one iteration of the event loop: background jobs to
 // start, and answers to deliver. The goroutine that ran the iteration does that work.
 type loopTurnResult struct {
-	jobsToStart   *base.Job
-	clientAnswers *request.Answers
-	batchingKinds batchingKinds
+	jobsToStart         *base.Job
+	clientAnswers       *request.Answers
+	delayedRequestKinds delayedRequestKinds
 }
 
 func newInbox(env base.Env) *inbox {
@@ -130,14 +130,14 @@ func (in *inbox) add(change func(*inputBatch) (due bool)) bool {
 func (in *inbox) addProposal(p *request.Proposal) bool {
 	return in.add(func(b *inputBatch) bool {
 		b.proposals = append(b.proposals, p)
-		return !in.batchingKinds.commands || len(b.proposals) >= request.MaxBatch
+		return !in.delayedRequestKinds.commands || len(b.proposals) >= request.MaxBatch
 	})
 }
 
 func (in *inbox) addRead(r *request.Read) bool {
 	return in.add(func(b *inputBatch) bool {
 		b.reads = append(b.reads, r)
-		return !in.batchingKinds.reads || len(b.reads) >= request.MaxBatch
+		return !in.delayedRequestKinds.reads || len(b.reads) >= request.MaxBatch
 	})
 }
 
@@ -158,7 +158,8 @@ func (in *inbox) onHello(h wire.Hello) {
 func (in *inbox) onCallersResumed() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.batchingKinds.commands || in.loopRunning { // a running event loop may yet delay commands
+	// A running event loop may yet delay commands.
+	if in.delayedRequestKinds.commands || in.loopRunning {
 		in.inputPending = true
 		in.wakeLoopLocked()
 	}
@@ -278,14 +279,14 @@ func (in *inbox) tryRunLoop() loopTurnResult {
 		in.mu.Unlock()
 		return loopTurnResult{}
 	}
-	in.loopRunning, in.batchingKinds = true, batchingKinds{}
+	in.loopRunning, in.delayedRequestKinds = true, delayedRequestKinds{}
 	in.mu.Unlock()
 
 	result := turn()
 
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.loopRunning, in.batchingKinds = false, result.batchingKinds
+	in.loopRunning, in.delayedRequestKinds = false, result.delayedRequestKinds
 	in.wakeLoopLocked() // the caller has its own work, so another goroutine takes later inputs
 	return result
 }

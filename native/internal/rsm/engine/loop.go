@@ -68,16 +68,16 @@ type eventLoop struct {
 	metrics           *status.Metrics
 	writeRecordingJob base.Job // writes the file of Config.Record
 
-	timer           base.Timer
-	timerAt         paxos.Time
-	nextTickAt      paxos.Time   // when the replica needs its next Tick
-	checkTimeoutsAt paxos.Time   // when the deadlines of requests are checked next
-	reportStatusAt  paxos.Time   // when reportStatus runs next
-	messageSeq      uint32       // the sequence number of the last message sent
-	numForwarded    atomic.Int64 // unfinished commands forwarded by peers
-	configNumber    paxos.Era    // the newest configuration number seen
-	spareBatch      *inputBatch  // an empty batch for the inbox to fill next
-	entryBuf        []paxos.Entry
+	timer                base.Timer
+	timerAt              paxos.Time
+	nextTickAt           paxos.Time   // when the replica needs its next Tick
+	checkTimeoutsAt      paxos.Time   // when the deadlines of requests are checked next
+	reportStatusAt       paxos.Time   // when reportStatus runs next
+	messageSeq           uint32       // the sequence number of the last message sent
+	numCommandsFromPeers atomic.Int64 // unfinished commands forwarded by peers
+	configNumber         paxos.Era    // the newest configuration number seen
+	spareBatch           *inputBatch  // an empty batch for the inbox to fill next
+	entryBuf             []paxos.Entry
 
 	shutdownState
 }
@@ -111,7 +111,7 @@ func (l *eventLoop) runTurn() loopTurnResult {
 	}
 	result := loopTurnResult{jobsToStart: l.currentTurn.TakeStarted(),
 		clientAnswers: l.clients.TakeAnswers()}
-	l.setTimer(&result.batchingKinds)
+	l.setTimer(&result.delayedRequestKinds)
 	return result
 }
 
@@ -180,7 +180,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 	l.peers.Flush(now)
 	l.flightRecorder.Work()
 	_, _, forwarded := l.proposals.Counts()
-	l.numForwarded.Store(int64(forwarded))
+	l.numCommandsFromPeers.Store(int64(forwarded))
 	return nil
 }
 
@@ -253,7 +253,7 @@ func (l *eventLoop) writeRecording() {
 }
 
 // setTimer sets the timer for the next time that the event loop must run even without input.
-func (l *eventLoop) setTimer(g *batchingKinds) {
+func (l *eventLoop) setTimer(g *delayedRequestKinds) {
 	var commandsAt, readsAt paxos.Time
 	g.commands, commandsAt = l.proposals.Batching()
 	g.reads, readsAt = l.reads.Batching()
@@ -434,7 +434,7 @@ func (l *eventLoop) startReplica() {
 	l.nextTickAt = l.currentTurn.Now
 	l.leaderOutages.startMeasuring()
 	l.applyNewConfiguration()
-	l.memberRemovals.parseMembershipMemo()
+	l.memberRemovals.decodePlans()
 }
 
 // applyNewConfiguration passes a new configuration to the components, and logs any change in

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-func TestLeaderOutageIsMeasuredBetweenHeartbeats(t *testing.T) {
+func TestLeaderOutageLastsFromTheLastHeartbeatToTheNewLeadersFirst(t *testing.T) {
 	f := newFixture(t)
 	o := newLeaderOutages(f.Context, f.peers)
 	o.startMeasuring()

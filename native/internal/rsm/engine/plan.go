@@ -51,7 +51,7 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string,
 					"then pass the new quorum sizes to `synod member add`")
 			}
 		}
-		if p.Node = addressOwners(all, s, addresses).Next(0); p.Node != paxos.NoNode {
+		if p.Node = nodesUsingAddresses(all, s, addresses).Next(0); p.Node != paxos.NoNode {
 			if voters.Has(p.Node) || all[p.Node].Node != 0 {
 				return p, ErrAddressInUse
 			}
@@ -142,7 +142,7 @@ func (n *Node) commitMemberPlan(ctx context.Context, addresses []string,
 		if err != nil {
 			return member.Plan{}, err
 		}
-		if addressOwners(&all, &s, addresses).Without(p.Node) != 0 {
+		if nodesUsingAddresses(&all, &s, addresses).Without(p.Node) != 0 {
 			return member.Plan{}, ErrAddressInUse
 		}
 		p.Addresses = addresses
@@ -170,9 +170,10 @@ func (n *Node) swapMembershipMemo(ctx context.Context, old string, memo []byte) 
 	return n.cfg.Codec.MemoWasSet(response)
 }
 
-// addressOwners returns the nodes that use one of the addresses, or for which one of them has been
-// announced.
-func addressOwners(all *member.Plans, s *status.Status, addresses []string) (found paxos.NodeSet) {
+// nodesUsingAddresses returns the nodes that use one of the addresses, or for which one of them has
+// been announced.
+func nodesUsingAddresses(all *member.Plans, s *status.Status,
+	addresses []string) (found paxos.NodeSet) {
 	for _, m := range s.Members {
 		if slices.Contains(addresses, m.PeerAddress) {
 			found = found.With(m.Node)

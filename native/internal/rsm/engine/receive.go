@@ -53,7 +53,7 @@ func (l *eventLoop) dispatchFrame(now paxos.Time, p *receivedFrame, f *frame.Fra
 	}
 	switch f.Kind {
 	case frame.Removed:
-		l.memberRemovals.onRemoved(f.Index, paxos.DiskID(f.Body))
+		l.memberRemovals.onRemovalNotice(f.Index, paxos.DiskID(f.Body))
 	case frame.Name:
 		l.peers.NoteName(p.from, f)
 	case frame.Forward, frame.TimedForward:

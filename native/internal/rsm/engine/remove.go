@@ -119,7 +119,7 @@ func (n *Node) addVoter(ctx context.Context, c member.Change) (paxos.Governed, e
 	if ok && !refused.Lags() && len(lifted) > 0 {
 		n.inbox.queueCall(func() {
 			// A removal that still seems to be listed would be dropped.
-			n.loop.memberRemovals.parseMembershipMemo()
+			n.loop.memberRemovals.decodePlans()
 			for _, r := range lifted {
 				n.loop.memberRemovals.addPending(r, 0)
 			}

@@ -202,7 +202,8 @@ func (n *Node) HandOver(ctx context.Context) {
 func (n *Node) AwaitIdle(ctx context.Context) {
 	const pause = 2 * time.Millisecond
 	l := n.loop
-	for l.clients.Commands.Load() > 0 || l.clients.Reads.Load() > 0 || l.numForwarded.Load() > 0 {
+	for l.clients.Commands.Load() > 0 || l.clients.Reads.Load() > 0 ||
+		l.numCommandsFromPeers.Load() > 0 {
 		if n.Wait(ctx, nil, pause) != base.ErrTimeout {
 			return
 		}

@@ -13,7 +13,7 @@ import (
 // This file has the frames for bootstrap, address discovery and membership changes.
 
 const (
-	changeFrameSize        = headerSize + 16 + 1 + 1 + 4 + 1 + 1 + 4
+	memberChangeFrameSize  = headerSize + 16 + 1 + 1 + 4 + 1 + 1 + 4
 	changeResultHeaderSize = headerSize + 16 + 1
 
 	// The outcomes of a membership change.
@@ -70,7 +70,7 @@ func AppendChange(dst []byte, t Tag, id ID, c *member.Change) []byte {
 }
 
 func (f *Frame) decodeMemberChange(b []byte) error {
-	if len(b) != changeFrameSize {
+	if len(b) != memberChangeFrameSize {
 		return errWrongLength
 	}
 	f.ID, b = decodeRequestID(b[headerSize:]), b[headerSize+16:]

@@ -19,11 +19,11 @@ const (
 	Replace               // moves a voter's vote to its newly connected disk
 	Remove                // takes a node out of the cluster
 	Lead                  // makes a voter the leader
-	numOps
+	numChangeOps
 )
 
 func (o Op) String() string {
-	if o == 0 || o >= numOps {
+	if o == 0 || o >= numChangeOps {
 		return "?"
 	}
 	return [...]string{"", "add", "promote", "replace", "remove", "lead"}[o]
@@ -44,5 +44,5 @@ type Change struct {
 
 // Valid reports whether the operation and the node number are in range.
 func (c *Change) Valid() bool {
-	return c.Op != 0 && c.Op < numOps && c.Node != 0 && c.Node < paxos.MaxNodes
+	return c.Op != 0 && c.Op < numChangeOps && c.Node != 0 && c.Node < paxos.MaxNodes
 }

@@ -99,7 +99,7 @@ func (c *Cluster) newVoterDiskID(change *Change, votes bool) (disk paxos.DiskID,
 // c.Window slots between two heartbeats.
 func (c *Cluster) lagReason(now paxos.Time, id paxos.NodeID) string {
 	peer, prefix := &c.Peers.Nodes[id], c.Replica.Prefix()
-	then := c.Peers.ownPrefixSamples[len(c.Peers.ownPrefixSamples)-1]
+	then := c.Peers.recentChosenPrefixes[len(c.Peers.recentChosenPrefixes)-1]
 	switch {
 	case now-peer.HeardAt > 2*c.Election:
 		return fmt.Sprintf("node %d was not heard of late", id)

@@ -113,9 +113,9 @@ func TestNodeWaitsToVoteUntilItHasCaughtUp(t *testing.T) {
 
 // A log may grow so fast that a healthy node is more than Limits.Window slots behind at every
 // heartbeat.
-func TestCatchUpCheckAllowsForAFastGrowingLog(t *testing.T) {
+func TestJoiningNodeCountsAsCaughtUpIfItLacksOnlyRecentSlots(t *testing.T) {
 	c, r := threeVoters(t)
-	for range len(c.Peers.ownPrefixSamples) {
+	for range len(c.Peers.recentChosenPrefixes) {
 		c.Peers.NotePrefix(1000)
 	}
 	r.prefix = 5000

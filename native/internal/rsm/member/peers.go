@@ -19,19 +19,19 @@ type Peer struct {
 // Peers holds this node's information about all other nodes. It is not safe for concurrent use.
 type Peers struct {
 	Nodes [paxos.MaxNodes]Peer
-	// ownPrefixSamples shows how far this node's log was chosen at each of the last calls of
+	// recentChosenPrefixes shows how far this node's log was chosen at each of the last calls of
 	// NotePrefix, newest first.
-	ownPrefixSamples   [4]paxos.Slot
-	nextPrefixSampleAt paxos.Time
+	recentChosenPrefixes [4]paxos.Slot
+	nextPrefixSampleAt   paxos.Time
 }
 
 // NewPeers returns a Peers that knows no other node yet.
 func NewPeers() *Peers {
 	p := new(Peers)
-	for i := range p.ownPrefixSamples {
+	for i := range p.recentChosenPrefixes {
 		// A peer counts as caught up if it has reached the oldest of these slots. Start with a
 		// value that no peer can reach.
-		p.ownPrefixSamples[i] = paxos.Forever
+		p.recentChosenPrefixes[i] = paxos.Forever
 	}
 	return p
 }
@@ -62,8 +62,8 @@ func (p *Peers) LongestPrefix() (longest paxos.Slot) {
 
 // NotePrefix records the slot up to which this node knows the log to be chosen.
 func (p *Peers) NotePrefix(prefix paxos.Slot) {
-	copy(p.ownPrefixSamples[1:], p.ownPrefixSamples[:])
-	p.ownPrefixSamples[0] = prefix
+	copy(p.recentChosenPrefixes[1:], p.recentChosenPrefixes[:])
+	p.recentChosenPrefixes[0] = prefix
 }
 
 // SamplePrefix is called twice a second, and calls NotePrefix. It skips calls if the election

@@ -18,12 +18,14 @@ type Bootstrap struct {
 	peers    *Peers
 	roster   *Roster
 
-	genesis            *paxos.Genesis // the cluster's initial configuration; nil until it is known
-	founderHellos      [paxos.MaxNodes]wire.Hello
-	knownFounders      paxos.NodeSet // the initial members in founderHellos
-	peerConnectedEarly bool          // a peer connected before handshakes included the cluster ID
-	clusterIDAnnounced bool          // genesis is durable, and handshakes include the cluster ID
-	incarnation        paxos.Life    // this disk's incarnation number, as sent in handshakes
+	genesis             *paxos.Genesis // the cluster's initial configuration; nil until known
+	initialMemberHellos [paxos.MaxNodes]wire.Hello
+	initialMembersSeen  paxos.NodeSet // the initial members in initialMemberHellos
+	// connectedBeforeClusterID is true if a peer connected before handshakes had the cluster ID.
+	connectedBeforeClusterID bool
+	// clusterIDAnnounced is true if genesis is durable, and handshakes include the cluster ID.
+	clusterIDAnnounced bool
+	incarnation        paxos.Life // this disk's incarnation number, as sent in handshakes
 }
 
 // NewBootstrap returns the Bootstrap for a node that does not know its cluster yet.
@@ -46,7 +48,7 @@ func (f *Bootstrap) Announced() bool { return f.clusterIDAnnounced }
 // cluster.
 func (f *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
 	if paxos.NodeID(h.Node) != f.cfg.Node {
-		f.peerConnectedEarly = true
+		f.connectedBeforeClusterID = true
 	}
 	if f.replica.IsOpen() {
 		return nil
@@ -56,8 +58,8 @@ func (f *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
 		f.AskGenesis()
 		return nil
 	}
-	f.founderHellos[h.Node] = *h
-	f.knownFounders = f.knownFounders.With(paxos.NodeID(h.Node))
+	f.initialMemberHellos[h.Node] = *h
+	f.initialMembersSeen = f.initialMembersSeen.With(paxos.NodeID(h.Node))
 	g := f.createGenesis()
 	if g == nil {
 		f.AskGenesis()
@@ -71,15 +73,15 @@ func (f *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
 func (f *Bootstrap) createGenesis() *paxos.Genesis {
 	g := f.cfg.Genesis()
 	for id := range f.cfg.Peers {
-		if !f.knownFounders.Has(id) {
+		if !f.initialMembersSeen.Has(id) {
 			return nil
 		}
-		g.Founders[id] = paxos.DiskID(f.founderHellos[id].Disk)
+		g.Founders[id] = paxos.DiskID(f.initialMemberHellos[id].Disk)
 	}
 	id := g.ID()
 	for n := range f.cfg.Peers {
 		var none [32]byte
-		theirs := f.founderHellos[n].ClusterID
+		theirs := f.initialMemberHellos[n].ClusterID
 		if theirs != none && paxos.ClusterID(theirs[:16]) != id {
 			return nil
 		}
@@ -145,7 +147,7 @@ func (f *Bootstrap) Announce() (again bool) {
 	if f.replica.Durable() == 0 || f.clusterIDAnnounced && life == f.incarnation {
 		return false
 	}
-	again = f.clusterIDAnnounced || f.peerConnectedEarly
+	again = f.clusterIDAnnounced || f.connectedBeforeClusterID
 	f.clusterIDAnnounced, f.incarnation = true, life
 	f.roster.setGenesis(f.genesis, life)
 	return again

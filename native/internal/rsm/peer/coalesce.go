@@ -10,7 +10,7 @@ const (
 	// maxCoalesceDelay and maxCoalescedBytes limit how long, and for how many bytes, non-urgent
 	// messages to a peer are delayed.
 	maxCoalesceDelay  = 5 * paxos.Time(time.Millisecond)
-	maxCoalescedBytes = queueGranularityBytes * 3 / 4 // more would look like a slow link
+	maxCoalescedBytes = sendQueueRoundingBytes * 3 / 4 // more would look like a slow link
 )
 
 // Coalescer decides which messages a busy leader may delay and batch, so that the receiver wakes up

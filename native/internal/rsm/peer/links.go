@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// queueGranularityBytes is the unit to which the size of a link's send queue is rounded down
+	// sendQueueRoundingBytes is the unit to which the size of a link's send queue is rounded down
 	// before it is reported to the replica. A smaller backlog is normal on any active link.
-	queueGranularityBytes = 16 << 10
+	sendQueueRoundingBytes = 16 << 10
 	// SmallFrame is the size up to which a frame may be sent ahead of queued bulk data. Sending so
 	// few bytes takes negligible time on any link.
 	SmallFrame = 512
@@ -23,7 +23,7 @@ type linkLoads [paxos.MaxNodes]linkLoad
 
 type linkLoad struct {
 	bytesPerSecond uint64 // bytes per second, to three significant bits; 0 if unknown or unlimited
-	queuedBytes    int    // bytes, rounded down to a multiple of queueGranularityBytes
+	queuedBytes    int    // bytes, rounded down to a multiple of sendQueueRoundingBytes
 	forwardedBytes int    // bytes of commands forwarded to this peer since the last measurement
 }
 
@@ -36,7 +36,7 @@ func (p *Peers) MeasureLinks() {
 			b = w.link.Backlog()
 		}
 		now := linkLoad{bytesPerSecond: quantizeLinkRate(uint64(b.PerSecond)),
-			queuedBytes: b.Bytes / queueGranularityBytes * queueGranularityBytes}
+			queuedBytes: b.Bytes / sendQueueRoundingBytes * sendQueueRoundingBytes}
 		known := &p.linkLoads[i]
 		known.forwardedBytes = 0 // the measured backlog includes the forwarded bytes
 		if now != *known {

@@ -30,9 +30,9 @@ type Pairs struct {
 	peers           *Peers
 	isRepairingDisk func() bool
 
-	hasClientsUntil  [paxos.MaxNodes]paxos.Time
-	lowLatencyUntil  [paxos.MaxNodes]paxos.Time
-	sharingVotesWith paxos.NodeSet // the last argument of ShareVotes
+	peerHasClientsUntil [paxos.MaxNodes]paxos.Time
+	peerIsNearbyUntil   [paxos.MaxNodes]paxos.Time
+	sharingVotesWith    paxos.NodeSet // the last argument of ShareVotes
 }
 
 // NewPairs returns a Pairs that pauses while repairing reports damage to this node's files.
@@ -47,14 +47,14 @@ func (k *Pairs) Allows(n paxos.NodeID) bool {
 
 // NoteRequest records that node n has sent a command or a read for its clients.
 func (k *Pairs) NoteRequest(n paxos.NodeID) {
-	k.hasClientsUntil[n] = k.loopTurn.Now + peerObservationTTL
+	k.peerHasClientsUntil[n] = k.loopTurn.Now + peerObservationTTL
 }
 
 // NotePings records which peers are near. A peer that has answered no ping yet counts as distant.
 func (k *Pairs) NotePings(all []wire.PeerStatus) {
 	for i := range all {
 		if s := &all[i]; s.RTT > 0 && s.RTT < maxNearbyRoundTrip {
-			k.lowLatencyUntil[s.Node] = k.loopTurn.Now + peerObservationTTL
+			k.peerIsNearbyUntil[s.Node] = k.loopTurn.Now + peerObservationTTL
 		}
 	}
 }
@@ -70,7 +70,7 @@ func (k *Pairs) Share() {
 func (k *Pairs) pickVoteRecipients() (set paxos.NodeSet) {
 	now := k.loopTurn.Now
 	for n := range paxos.NodeID(paxos.MaxNodes) {
-		if now < k.hasClientsUntil[n] && now >= k.lowLatencyUntil[n] && k.Allows(n) {
+		if now < k.peerHasClientsUntil[n] && now >= k.peerIsNearbyUntil[n] && k.Allows(n) {
 			set = set.With(n)
 		}
 	}

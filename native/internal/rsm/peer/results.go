@@ -30,10 +30,11 @@ type Results struct {
 	selfID paxos.NodeID
 	logger *slog.Logger
 
-	digests             []uint32   // a ring buffer; nil until a result has a digest
-	firstSlot, nextSlot paxos.Slot // the range of slots in digests
-	sentUpTo            paxos.Slot // the value of nextSlot at the last call of Send
-	peerComparisons     [paxos.MaxNodes]digestComparison
+	digests                         []uint32   // a ring buffer; nil until a result has a digest
+	firstDigestSlot, nextDigestSlot paxos.Slot // the range of slots in digests
+	// digestsSentUpTo is the value of nextDigestSlot at the last call of Send.
+	digestsSentUpTo paxos.Slot
+	peerComparisons [paxos.MaxNodes]digestComparison
 }
 
 type digestComparison struct {
@@ -62,12 +63,12 @@ func (k *Results) Executed(slot paxos.Slot, digest uint32) {
 		}
 		k.digests = make([]uint32, digestHistorySlots)
 	}
-	if slot != k.nextSlot {
-		k.firstSlot = slot // a snapshot skipped the slots in between
+	if slot != k.nextDigestSlot {
+		k.firstDigestSlot = slot // a snapshot skipped the slots in between
 	}
-	k.digests[slot%digestHistorySlots], k.nextSlot = digest, slot+1
-	if k.nextSlot-k.firstSlot > digestHistorySlots {
-		k.firstSlot++
+	k.digests[slot%digestHistorySlots], k.nextDigestSlot = digest, slot+1
+	if k.nextDigestSlot-k.firstDigestSlot > digestHistorySlots {
+		k.firstDigestSlot++
 	}
 }
 
@@ -79,17 +80,17 @@ func (k *Results) OnHello(id paxos.NodeID, process uint64) {
 }
 
 // Due reports whether a full note is waiting, so that Send should be called ahead of its period.
-func (k *Results) Due() bool { return k.nextSlot >= k.sentUpTo+digestsPerMessage }
+func (k *Results) Due() bool { return k.nextDigestSlot >= k.digestsSentUpTo+digestsPerMessage }
 
 // Send sends the given peers the digests that they have not been sent yet.
 func (k *Results) Send(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)) {
-	k.sentUpTo = k.nextSlot
+	k.digestsSentUpTo = k.nextDigestSlot
 	le := binary.LittleEndian
 	for id := up.Next(0); id != paxos.NoNode && k.digests != nil; id = up.Next(id + 1) {
 		c := &k.peerComparisons[id]
-		lo := min(max(c.firstUnsentSlot, k.firstSlot), k.nextSlot)
+		lo := min(max(c.firstUnsentSlot, k.firstDigestSlot), k.nextDigestSlot)
 		// A peer that was away catches up gradually.
-		c.firstUnsentSlot = min(k.nextSlot, lo+2*digestsPerMessage)
+		c.firstUnsentSlot = min(k.nextDigestSlot, lo+2*digestsPerMessage)
 		if lo == c.firstUnsentSlot && c.ownMismatchSlot == 0 {
 			continue
 		}
@@ -113,9 +114,9 @@ func (k *Results) OnNote(from paxos.NodeID, note []byte) {
 	c.peerMismatchSlot = paxos.Slot(le.Uint64(note[1:]))
 	s := paxos.Slot(le.Uint64(note[9:]))
 	b := note[digestHeaderBytes:]
-	for ; len(b) >= 4 && s < k.nextSlot && c.ownMismatchSlot == 0; b, s = b[4:], s+1 {
+	for ; len(b) >= 4 && s < k.nextDigestSlot && c.ownMismatchSlot == 0; b, s = b[4:], s+1 {
 		own, other := k.digests[s%digestHistorySlots], le.Uint32(b)
-		if s >= k.firstSlot && own != other && own != 0 && other != 0 {
+		if s >= k.firstDigestSlot && own != other && own != 0 && other != 0 {
 			c.ownMismatchSlot = s
 		}
 	}

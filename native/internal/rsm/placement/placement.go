@@ -63,11 +63,11 @@ type Policy struct {
 	leader      paxos.NodeID // the last node that led, or that this node handed over to
 	leaderSince paxos.Time
 
-	refuseLeadershipUntil paxos.Time
-	manualLeader          paxos.NodeID // the node that an operator has chosen as the leader
-	manualChoiceExpiresAt paxos.Time   // when that choice lapses unless the node leads
-	announceChoiceUntil   paxos.Time   // until then, this node tells its peers of the choice
-	leadsByManualChoice   bool         // this node leads by an operator's choice
+	refuseLeadershipUntil     paxos.Time
+	manualLeader              paxos.NodeID // the node that an operator has chosen as the leader
+	manualChoiceExpiresAt     paxos.Time   // when that choice lapses unless the node leads
+	announceManualLeaderUntil paxos.Time   // until then, this node tells its peers of the choice
+	leadsByManualChoice       bool         // this node leads by an operator's choice
 }
 
 type leaderCandidate struct {
@@ -135,7 +135,7 @@ func (p *Policy) Priority(id paxos.NodeID) uint8 {
 func (p *Policy) Fitness(v *View) frame.Fitness {
 	f := frame.Fitness{Priority: p.priority, Reaches: v.Reaches,
 		Willing: v.Healthy && v.Now >= p.refuseLeadershipUntil}
-	if v.Now < p.announceChoiceUntil {
+	if v.Now < p.announceManualLeaderUntil {
 		f.Appointee = p.manualLeader
 	}
 	return f
@@ -145,13 +145,13 @@ func (p *Policy) Fitness(v *View) frame.Fitness {
 // ignores priorities until another one leads.
 func (p *Policy) Appoint(now paxos.Time, id paxos.NodeID) {
 	p.manualLeader = id
-	p.announceChoiceUntil = now + p.maxReportDelay
+	p.announceManualLeaderUntil = now + p.maxReportDelay
 	p.leadsByManualChoice = id == p.node
 }
 
 // Leave notes that this node is about to stop, so that no peer hands over to it.
 func (p *Policy) Leave(now paxos.Time) {
-	p.refuseLeadershipUntil, p.announceChoiceUntil = now+p.probationPeriod, 0
+	p.refuseLeadershipUntil, p.announceManualLeaderUntil = now+p.probationPeriod, 0
 }
 
 // Decide returns the node to which this node should hand over now, or paxos.NoNode. Every node must
@@ -211,7 +211,7 @@ func (p *Policy) noteLeader(now paxos.Time, id paxos.NodeID) {
 	case id != p.leader:
 		// An appointment is for one term, even if the same node is soon elected again.
 		if p.leader == p.manualLeader {
-			p.announceChoiceUntil = 0
+			p.announceManualLeaderUntil = 0
 		}
 		if p.leader == p.node {
 			p.manualChoiceExpiresAt = 0

@@ -89,11 +89,11 @@ type Machine struct {
 	knownChosenUpTo paxos.Slot // see ExpectVotesAfter
 	votesSuperseded bool       // the machine's data shows that those votes were not chosen
 
-	// commandBytes is the total size of the applied commands. It is used to estimate the size of
-	// the next snapshot. The state is assumed to grow by at most the size of the commands that are
-	// applied to it.
-	commandBytes     int64
-	lastSnapshotSize atomic.Pointer[snapshotSizeSample]
+	// appliedCommandBytes is the total size of the applied commands. It is used to estimate the
+	// size of the next snapshot. The state is assumed to grow by at most the size of the commands
+	// that are applied to it.
+	appliedCommandBytes int64
+	lastSnapshotSize    atomic.Pointer[snapshotSizeSample]
 }
 
 // machineMetadata is the replicated state that this package keeps in addition to the user's
@@ -108,8 +108,8 @@ type machineMetadata struct {
 	omitsUserData bool            // this is the head of a snapshot without the user's data
 }
 
-// snapshotSizeSample holds the size of a snapshot, and the value of Machine.commandBytes when it
-// was taken.
+// snapshotSizeSample holds the size of a snapshot, and the value of Machine.appliedCommandBytes
+// when it was taken.
 type snapshotSizeSample struct{ size, commandBytes int64 }
 
 // New wraps a user's state machine, which must be in its initial state unless it is on disk. With
@@ -189,7 +189,7 @@ func (m *Machine) applyCommand(slot paxos.Slot, command []byte, wanted bool) (r 
 	if m.diskMachine != nil {
 		m.noteApplied(len(command))
 	} else {
-		m.commandBytes += int64(len(command))
+		m.appliedCommandBytes += int64(len(command))
 	}
 	return r
 }
@@ -241,7 +241,7 @@ func (m *Machine) applyInternal(entry []byte) (response []byte) {
 func (m *Machine) Summary() base.Summary {
 	s, last := &m.metadata, m.lastSnapshotSize.Load()
 	out := base.Summary{Level: s.featureLevel, Memo: s.membershipMemo,
-		SnapshotBytes: last.size + max(m.commandBytes-last.commandBytes, 0)}
+		SnapshotBytes: last.size + max(m.appliedCommandBytes-last.commandBytes, 0)}
 	if m.diskMachine != nil { // only a checkpoint is needed to trim the log
 		out.SnapshotBytes = int64(snapshotHeaderBytes + len(s.membershipMemo) +
 			len(s.sessions.list)*encodedSessionBytes)

@@ -40,7 +40,7 @@ func (m *Machine) Export(slot paxos.Slot) io.WriterTo {
 	if err := m.Commit(); err != nil {
 		return failedSnapshot{err}
 	}
-	head, commandBytes := m.metadata, m.commandBytes
+	head, commandBytes := m.metadata, m.appliedCommandBytes
 	if head.applied.resultDigest == 0 && head.applied.slot <= slot {
 		head.applied = appliedPosition{} // release 0.3 may have to read the snapshot
 	}
@@ -58,7 +58,7 @@ func (m *Machine) Adopt(slot paxos.Slot, image *base.Image) error {
 	if err = errors.Join(m.restoreSnapshot(slot, r), r.Close()); err != nil {
 		return fmt.Errorf("rsm: restoring the snapshot of slot %d: %w", slot, err)
 	}
-	m.lastSnapshotSize.Store(&snapshotSizeSample{image.State.(int64), m.commandBytes})
+	m.lastSnapshotSize.Store(&snapshotSizeSample{image.State.(int64), m.appliedCommandBytes})
 	return nil
 }
 

@@ -49,9 +49,9 @@ type State interface {
 // RecordTo and Close may be called.
 type Replica struct {
 	State
-	replica       *paxos.Replica // nil before Open
-	recorder      transcriptWriter
-	flightExcerpt *paxos.Excerpt // collects inputs for the flight recorder; may be nil
+	replica              *paxos.Replica // nil before Open
+	recorder             transcriptWriter
+	flightRecorderInputs *paxos.Excerpt // collects inputs for the flight recorder; may be nil
 
 	// Observer may be set before Open.
 	Observer Observer
@@ -95,13 +95,13 @@ func (r *Replica) Reset() error {
 // x, followed by all later inputs. The replica must have been started. The argument epoch is as in
 // [paxos.Excerpt.Resume].
 func (r *Replica) BeginExcerpt(x *paxos.Excerpt, epoch int64) {
-	r.flightExcerpt = x
+	r.flightRecorderInputs = x
 	x.Origin(version.Get().Build())
 	x.Resume(r.replica, epoch)
 }
 
 // EndExcerpt stops the recording that BeginExcerpt started.
-func (r *Replica) EndExcerpt() { r.flightExcerpt = nil }
+func (r *Replica) EndExcerpt() { r.flightRecorderInputs = nil }
 
 // IsOpen reports whether Open has succeeded.
 func (r *Replica) IsOpen() bool { return r.replica != nil }
@@ -160,8 +160,8 @@ func (r *Replica) Tick(now paxos.Time) {
 	if r.recorder.enabled() {
 		r.recorder.transcript.Tick(now)
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Tick(now)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Tick(now)
 	}
 	r.replica.Tick(now)
 }
@@ -171,8 +171,8 @@ func (r *Replica) Receive(now paxos.Time, m *paxos.Message) (again bool) {
 	if r.recorder.enabled() {
 		r.recorder.transcript.Step(now, m)
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Step(now, m)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Step(now, m)
 	}
 	again = r.replica.Receive(now, m)
 	if r.Observer != nil {
@@ -186,8 +186,8 @@ func (r *Replica) Persisted(to paxos.LSN) {
 	if r.recorder.enabled() {
 		r.recorder.transcript.Persisted(to)
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Persisted(to)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Persisted(to)
 	}
 	r.replica.Persisted(to)
 	if r.Observer != nil {
@@ -200,8 +200,8 @@ func (r *Replica) Propose(e *paxos.Entry) (paxos.Slot, paxos.Refusal) {
 	if r.recorder.enabled() {
 		r.recorder.transcript.Propose(e)
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Propose(e)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Propose(e)
 	}
 	slot, refusal := r.replica.Propose(e)
 	if r.Observer != nil {
@@ -215,8 +215,8 @@ func (r *Replica) Applied(to paxos.Slot) {
 	if r.recorder.enabled() {
 		r.recorder.transcript.Applied(to)
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Applied(to)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Applied(to)
 	}
 	r.replica.Applied(to)
 }
@@ -229,8 +229,8 @@ func (r *Replica) Supplied(s *paxos.Supply, entries []paxos.Entry, out *paxos.Me
 	if !r.replica.Supplied(s, entries, out) {
 		out = nil
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Supplied(s, entries, out)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Supplied(s, entries, out)
 	}
 	if r.Observer != nil && out != nil {
 		r.Observer.Supplied(out)
@@ -243,8 +243,8 @@ func (r *Replica) Read(now paxos.Time) (round uint64, refusal paxos.Refusal) {
 	if r.recorder.enabled() {
 		r.recorder.transcript.Read(now)
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Read(now)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Read(now)
 	}
 	round, refusal = r.replica.Read(now)
 	if r.Observer != nil && refusal == paxos.Taken {
@@ -276,8 +276,8 @@ func (r *Replica) ShareVotes(peers paxos.NodeSet) {
 	if r.recorder.enabled() {
 		r.recorder.transcript.ShareVotes(peers)
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.ShareVotes(peers)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.ShareVotes(peers)
 	}
 	r.replica.ShareVotes(peers)
 }
@@ -287,8 +287,8 @@ func (r *Replica) Transfer(to paxos.NodeID) paxos.Refusal {
 	if r.recorder.enabled() {
 		r.recorder.transcript.Transfer(to)
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Transfer(to)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Transfer(to)
 	}
 	return r.replica.Transfer(to)
 }
@@ -298,8 +298,8 @@ func (r *Replica) Reconfigure(base paxos.Era, m *paxos.Members) (paxos.Slot, pax
 	if r.recorder.enabled() {
 		r.recorder.transcript.Reconfigure(base, m)
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Reconfigure(base, m)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Reconfigure(base, m)
 	}
 	return r.replica.Reconfigure(base, m)
 }
@@ -309,8 +309,8 @@ func (r *Replica) Carries(to paxos.NodeID, rate uint64, queued int) {
 	if r.recorder.enabled() {
 		r.recorder.transcript.Carries(to, rate, queued)
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Carries(to, rate, queued)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Carries(to, rate, queued)
 	}
 	r.replica.Carries(to, rate, queued)
 }
@@ -320,8 +320,8 @@ func (r *Replica) Snapshotted(to paxos.Slot) {
 	if r.recorder.enabled() {
 		r.recorder.transcript.Snapshotted(to)
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Snapshotted(to)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Snapshotted(to)
 	}
 	r.replica.Snapshotted(to)
 }
@@ -331,8 +331,8 @@ func (r *Replica) WritePrefix() paxos.LSN {
 	if r.recorder.enabled() {
 		r.recorder.transcript.WritePrefix()
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.WritePrefix()
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.WritePrefix()
 	}
 	return r.replica.WritePrefix()
 }
@@ -342,8 +342,8 @@ func (r *Replica) Installed(rec *paxos.Record) error {
 	if r.recorder.enabled() {
 		r.recorder.transcript.Installed(rec)
 	}
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Installed(rec)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Installed(rec)
 	}
 	return r.replica.Installed(rec)
 }
@@ -354,8 +354,8 @@ func (r *Replica) Drain() *paxos.Output {
 		r.recorder.transcript.Drain()
 	}
 	o := r.replica.Drain()
-	if r.flightExcerpt != nil {
-		r.flightExcerpt.Drain(o)
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Drain(o)
 	}
 	if r.Observer != nil {
 		r.Observer.Drained(o)

@@ -32,7 +32,7 @@ func inputs(t *testing.T, r *Replica) map[string]bool {
 		before, excerpt := len(r.recorder.transcript), len(x.Transcript)
 		in()
 		require.Greater(t, len(r.recorder.transcript), before, "%s is not recorded", name)
-		if r.flightExcerpt != nil {
+		if r.flightRecorderInputs != nil {
 			require.Greater(t, len(x.Transcript), excerpt, "%s is not in the excerpt", name)
 		}
 	}

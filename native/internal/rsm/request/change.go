@@ -19,12 +19,12 @@ import (
 )
 
 const (
-	defaultChangeWait = 10 * time.Second
-	maxChangeWait     = time.Hour
+	defaultReconfigWait = 10 * time.Second
+	maxReconfigWait     = time.Hour
 	// ChangeGrace is the extra time, beyond Change.Wait, that a node waits for the leader's answer.
 	ChangeGrace = 3 * time.Second
-	// maxPendingChanges is the maximum number of unanswered changes.
-	maxPendingChanges = 64
+	// maxPendingReconfigs is the maximum number of unanswered changes.
+	maxPendingReconfigs = 64
 )
 
 // A ChangeError reports that a change was refused. The configuration and the leader are unchanged.
@@ -40,7 +40,7 @@ func (e *ChangeError) Lags() bool { return member.Lags(e.Why) }
 type Change struct {
 	request
 	member.Change
-	state              changeState
+	state              reconfigState
 	slot               paxos.Slot     // the slot in which it was proposed
 	ballot             paxos.Ballot   // the ballot at which it was proposed or forwarded
 	waitReason         string         // the reason why it is waiting
@@ -60,27 +60,27 @@ func NewChange(c member.Change, w Waiter) *Change {
 // Governed returns the configuration that resulted from a successful change.
 func (c *Change) Governed() paxos.Governed { return c.newConfig }
 
-// changeState is the progress of a Change.
-type changeState uint8
+// reconfigState is the progress of a Change.
+type reconfigState uint8
 
 const (
-	changeWaiting            changeState = iota // nothing was done yet
-	changeForwarded                             // it was sent to the leader
-	changeProposed                              // it was proposed to the local replica
-	changeTransferringLeader                    // this node has given up leadership
+	reconfigWaiting            reconfigState = iota // nothing was done yet
+	reconfigForwarded                               // it was sent to the leader
+	reconfigProposed                                // it was proposed to the local replica
+	reconfigTransferringLeader                      // this node has given up leadership
 	// the command that withdraws the node's announcement is proposed
-	changeCancelingJoin
-	changeDecided // it is chosen, but not yet in effect on a quorum
+	reconfigCancelingJoin
+	reconfigDecided // it is chosen, but not yet in effect on a quorum
 )
 
-type changeResult struct {
+type reconfigResult struct {
 	newConfig paxos.Governed
 	err       error
 }
 
 // toFrame converts the result for a reply to a peer. Any error other than a refusal becomes an
 // unknown outcome.
-func (r *changeResult) toFrame() *frame.Result {
+func (r *reconfigResult) toFrame() *frame.Result {
 	var refused *ChangeError
 	switch {
 	case r.err == nil:
@@ -91,15 +91,15 @@ func (r *changeResult) toFrame() *frame.Result {
 	return &frame.Result{Unknown: true}
 }
 
-// changeResultFromFrame converts the leader's reply to a changeResult.
-func changeResultFromFrame(r *frame.Result) changeResult {
+// reconfigResultFromFrame converts the leader's reply to a reconfigResult.
+func reconfigResultFromFrame(r *frame.Result) reconfigResult {
 	switch {
 	case r.Unknown:
-		return changeResult{err: base.ErrUnknownOutcome}
+		return reconfigResult{err: base.ErrUnknownOutcome}
 	case r.Refused != "":
-		return changeResult{err: &ChangeError{r.Refused}}
+		return reconfigResult{err: &ChangeError{r.Refused}}
 	}
-	return changeResult{newConfig: r.Governed}
+	return reconfigResult{newConfig: r.Governed}
 }
 
 // Changes tracks the membership changes requested by this node's clients and, on the leader, those
@@ -121,15 +121,15 @@ type Changes struct {
 	processID     uint64 // random, so that request IDs differ between processes
 	lastSeq       uint64 // the sequence number of the last client change
 	pending       []*Change
-	recentAnswers [16]answeredChange // the latest answers sent to peers
+	recentAnswers [16]cachedReconfigAnswer // the latest answers sent to peers
 	numAnswers    int
 }
 
-// answeredChange is an answer that is kept in case the peer asks again. A node that has just become
-// a voter repeats its handshakes, so the first answer is often lost.
-type answeredChange struct {
+// cachedReconfigAnswer is an answer that is kept in case the peer asks again. A node that has just
+// become a voter repeats its handshakes, so the first answer is often lost.
+type cachedReconfigAnswer struct {
 	id     frame.ID
-	answer changeResult
+	answer reconfigResult
 }
 
 // NewChanges returns a Changes with no changes in progress.
@@ -147,7 +147,7 @@ func (k *Changes) Busy() bool { return len(k.pending) > 0 }
 // Add starts a change for a client of this node.
 func (k *Changes) Add(c *Change) {
 	c.id = k.nextID()
-	c.Wait = min(cmp.Or(max(c.Wait, 0), k.cfg.ScaleTimeout(defaultChangeWait)), maxChangeWait)
+	c.Wait = min(cmp.Or(max(c.Wait, 0), k.cfg.ScaleTimeout(defaultReconfigWait)), maxReconfigWait)
 	c.deadline = k.loopTurn.Now + paxos.Time(c.Wait)
 	k.admit(c)
 }
@@ -159,7 +159,7 @@ func (k *Changes) nextID() frame.ID {
 
 func (k *Changes) admit(c *Change) {
 	k.pending = append(k.pending, c) // add it even if it will be refused, or end would ignore it
-	if len(k.pending) > maxPendingChanges {
+	if len(k.pending) > maxPendingReconfigs {
 		k.refuse(c, "too many changes are pending")
 	}
 }
@@ -176,7 +176,7 @@ func (k *Changes) OnChange(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
 	}
 	c := &Change{Change: f.Change}
 	c.id, c.from = f.ID, from
-	c.deadline = now + paxos.Time(min(f.Change.Wait, maxChangeWait))
+	c.deadline = now + paxos.Time(min(f.Change.Wait, maxReconfigWait))
 	k.admit(c)
 }
 
@@ -197,29 +197,30 @@ func (k *Changes) Work(now paxos.Time) {
 	k.planExecutor.advance(now)
 	for _, c := range slices.Clone(k.pending) { // a change that ends leaves k.pending
 		switch {
-		case c.clientGone() && c.state != changeProposed:
-			k.finish(c, changeResult{err: context.Canceled})
-		case c.state == changeWaiting:
+		case c.clientGone() && c.state != reconfigProposed:
+			k.finish(c, reconfigResult{err: context.Canceled})
+		case c.state == reconfigWaiting:
 			k.tryStart(now, c)
-		case c.state == changeForwarded && k.succeededDespiteLeaderChange(c):
-			c.state, c.newConfig = changeDecided, k.replica.Era()
-		case c.state == changeForwarded && c.unansweredFor(now, paxos.Time(base.ResendAfter)):
+		case c.state == reconfigForwarded && k.succeededDespiteLeaderChange(c):
+			c.state, c.newConfig = reconfigDecided, k.replica.Era()
+		case c.state == reconfigForwarded && c.unansweredFor(now, paxos.Time(base.ResendAfter)):
 			c.resent = true
 			k.forward(now, c)
-		case c.state == changeCancelingJoin && k.replica.Role() == paxos.Leader:
+		case c.state == reconfigCancelingJoin && k.replica.Role() == paxos.Leader:
 			k.propose(now, c)
-		case c.state == changeCancelingJoin:
+		case c.state == reconfigCancelingJoin:
 			k.resumeCancelingJoin(c)
-		case c.state == changeProposed && k.replica.Ballot() != c.ballot:
+		case c.state == reconfigProposed && k.replica.Ballot() != c.ballot:
 			k.proposeNoopsUpTo(c.slot)
-		case c.state == changeTransferringLeader:
+		case c.state == reconfigTransferringLeader:
 			k.finishIfTransferred(c)
-		case c.state == changeDecided && k.isConfigDurable(&c.newConfig):
-			k.finish(c, changeResult{newConfig: c.newConfig})
+		case c.state == reconfigDecided && k.isConfigDurable(&c.newConfig):
+			k.finish(c, reconfigResult{newConfig: c.newConfig})
 		}
 		// Peers send a removed node no entries and ignore its new requests. Wait only for an answer
 		// that the leader has already given.
-		if k.peers.Removed() && c.state != changeWaiting && c.state != changeTransferringLeader {
+		if k.peers.Removed() && c.state != reconfigWaiting &&
+			c.state != reconfigTransferringLeader {
 			c.deadline = min(c.deadline, now)
 		}
 		if now >= c.deadline {
@@ -239,9 +240,10 @@ func (k *Changes) resumeCancelingJoin(c *Change) {
 		k.proposeNoopsUpTo(p.lastUpdateSlot)
 	case newest.Members.Voters().Has(c.Node) ||
 		member.ParsePlans(p.applyQueue.Summary.Memo)[c.Node].Node != 0:
-		c.state, c.cancelsPlannedJoin, c.waitReason = changeWaiting, false, "the leader has changed"
+		c.state, c.cancelsPlannedJoin, c.waitReason =
+			reconfigWaiting, false, "the leader has changed"
 	default:
-		c.state, c.newConfig = changeDecided, newest
+		c.state, c.newConfig = reconfigDecided, newest
 	}
 }
 
@@ -267,16 +269,16 @@ func (k *Changes) isConfigDurable(g *paxos.Governed) bool {
 // expire ends a change whose time is up.
 func (k *Changes) expire(now paxos.Time, c *Change) {
 	switch c.state {
-	case changeWaiting:
+	case reconfigWaiting:
 		k.refuse(c, fmt.Sprintf("not done within %v: %s", c.Wait, c.waitReason))
-	case changeTransferringLeader:
+	case reconfigTransferringLeader:
 		k.refuse(c, fmt.Sprintf("node %d did not become the leader within %v", c.Node, c.Wait))
 	default:
 		// The change may already have been made. The leader has the same deadline, so wait a little
 		// longer for its answer before reporting an unknown outcome.
 		if now >= c.deadline+paxos.Time(k.cfg.ScaleTimeout(ChangeGrace)) {
 			err := fmt.Errorf("%w: %s", base.ErrUnknownOutcome, k.unknownOutcomeReason(c))
-			k.finish(c, changeResult{err: err})
+			k.finish(c, reconfigResult{err: err})
 		}
 	}
 }
@@ -286,7 +288,7 @@ func (k *Changes) unknownOutcomeReason(c *Change) string {
 	switch {
 	case k.peers.Removed():
 		return "this node has been removed from the cluster; ask another node for the members"
-	case c.state == changeDecided:
+	case c.state == reconfigDecided:
 		// The change is chosen but not yet durable on a quorum. Do not report success, because the
 		// operator might then shut down a removed node too early.
 		return "the change is decided, but too few voters have written it to disk; keep all " +
@@ -313,7 +315,7 @@ func (k *Changes) tryStart(now paxos.Time, c *Change) {
 		// That node has just refused the change, and its successor is not known here yet.
 		c.waitReason = notLeaderReason(c.leader)
 	default:
-		c.state = changeForwarded
+		c.state = reconfigForwarded
 		c.leader, c.ballot, c.priorConfig = k.replica.LiveLeader(), r.Ballot(), r.Era()
 		c.leaderProcessID = k.peers.Process(c.leader)
 		k.forward(now, c)
@@ -364,7 +366,7 @@ func (k *Changes) transferLeadership(c *Change) {
 		c.waitReason = fmt.Sprintf("node %d was not heard of late", c.Node)
 		return
 	}
-	c.state = changeTransferringLeader
+	c.state = reconfigTransferringLeader
 	k.OnTransfer(c.Node)
 	k.finishIfTransferred(c)
 }
@@ -372,7 +374,7 @@ func (k *Changes) transferLeadership(c *Change) {
 // finishIfTransferred ends a transfer when the other node leads.
 func (k *Changes) finishIfTransferred(c *Change) {
 	if k.replica.Leader() == c.Node {
-		k.finish(c, changeResult{newConfig: k.replica.Era()})
+		k.finish(c, reconfigResult{newConfig: k.replica.Era()})
 	}
 }
 
@@ -389,11 +391,11 @@ func (k *Changes) propose(now paxos.Time, c *Change) {
 	// If the node was announced as a future member, withdraw that announcement first. Otherwise the
 	// leader would make the node a voter again.
 	if c.Op == member.Remove && k.planExecutor.cancelJoin(c.Node) {
-		c.state, c.cancelsPlannedJoin = changeCancelingJoin, true
+		c.state, c.cancelsPlannedJoin = reconfigCancelingJoin, true
 		return
 	}
-	if c.state = changeWaiting; c.cancelsPlannedJoin && !newest.Members.Voters().Has(c.Node) {
-		k.finish(c, changeResult{newConfig: newest})
+	if c.state = reconfigWaiting; c.cancelsPlannedJoin && !newest.Members.Voters().Has(c.Node) {
+		k.finish(c, reconfigResult{newConfig: newest})
 		return
 	}
 	// Wait if this node is still connected to a previous witness. The connection is updated only
@@ -418,7 +420,7 @@ func (k *Changes) propose(now paxos.Time, c *Change) {
 	slot, refusal := k.replica.Reconfigure(newest.Era, &m)
 	switch refusal {
 	case paxos.Taken:
-		c.state, c.slot, c.ballot = changeProposed, slot, k.replica.Ballot()
+		c.state, c.slot, c.ballot = reconfigProposed, slot, k.replica.Ballot()
 	case paxos.Full, paxos.Electing, paxos.NotLeader: // only these refusals are temporary
 		c.waitReason = "the leader refused: " + refusal.String()
 	default:
@@ -436,7 +438,7 @@ func (k *Changes) OnOutcomes(outcomes []paxos.Fate) {
 		for _, c := range slices.Clone(k.pending) {
 			// A configuration entry has no client. Its Client field holds the ballot at which it
 			// was proposed instead.
-			if f.Kind == paxos.Configure && c.state == changeProposed && c.slot == f.Slot &&
+			if f.Kind == paxos.Configure && c.state == reconfigProposed && c.slot == f.Slot &&
 				uint64(c.ballot) == f.Client {
 				k.onOutcome(c, f.Outcome)
 			}
@@ -448,21 +450,21 @@ func (k *Changes) onOutcome(c *Change, o paxos.Outcome) {
 	era := k.replica.Era()
 	switch o {
 	case paxos.Decided:
-		c.state, c.newConfig = changeDecided, era
+		c.state, c.newConfig = reconfigDecided, era
 	case paxos.Superseded:
 		k.refuse(c, fmt.Sprintf("another change came first: era %d", era.Era))
 	case paxos.Lost: // nothing was changed, so start over, perhaps with another leader
-		c.state = changeWaiting
+		c.state = reconfigWaiting
 	default:
 		err := fmt.Errorf("%w: this node cannot determine the result", base.ErrUnknownOutcome)
-		k.finish(c, changeResult{err: err})
+		k.finish(c, reconfigResult{err: err})
 	}
 }
 
 // OnChangeResult handles the leader's answer to a forwarded change.
 func (k *Changes) OnChangeResult(f *frame.Frame) {
 	for _, c := range k.pending {
-		if c.id != f.ID || c.state != changeForwarded {
+		if c.id != f.ID || c.state != reconfigForwarded {
 			continue
 		}
 		// Ignore the refusal of a resent change if the leader has restarted. It may have made the
@@ -480,20 +482,20 @@ func (k *Changes) OnChangeResult(f *frame.Frame) {
 		if why == notLeaderReason(c.leader) {
 			// Nothing was changed, so ask the next leader. The change needs a new ID, because the
 			// same node may lead again, and would then repeat its answer.
-			c.id, c.state, c.resent = k.nextID(), changeWaiting, false
+			c.id, c.state, c.resent = k.nextID(), reconfigWaiting, false
 			return
 		}
-		k.finish(c, changeResultFromFrame(&f.ChangeResult))
+		k.finish(c, reconfigResultFromFrame(&f.ChangeResult))
 		return
 	}
 }
 
 func (k *Changes) refuse(c *Change, why string) {
-	k.finish(c, changeResult{err: &ChangeError{why}})
+	k.finish(c, reconfigResult{err: &ChangeError{why}})
 }
 
 // finish answers a change and forgets it.
-func (k *Changes) finish(c *Change, r changeResult) {
+func (k *Changes) finish(c *Change, r reconfigResult) {
 	i := slices.Index(k.pending, c)
 	if i < 0 {
 		return // it has ended before
@@ -504,12 +506,12 @@ func (k *Changes) finish(c *Change, r changeResult) {
 		k.clients.queueAnswer(c.waiter, nil, r.err)
 		return
 	}
-	k.recentAnswers[k.numAnswers%len(k.recentAnswers)] = answeredChange{c.id, r}
+	k.recentAnswers[k.numAnswers%len(k.recentAnswers)] = cachedReconfigAnswer{c.id, r}
 	k.numAnswers++
 	k.sendResult(c.from, c.id, &r)
 }
 
-func (k *Changes) sendResult(to paxos.NodeID, id frame.ID, r *changeResult) {
+func (k *Changes) sendResult(to paxos.NodeID, id frame.ID, r *reconfigResult) {
 	f := frame.AppendChangeResult(k.peers.Buffer(), k.peers.Tag(), id, r.toFrame())
 	k.peers.Send(to, wire.Bulk, f)
 }
@@ -518,9 +520,9 @@ func (k *Changes) sendResult(to paxos.NodeID, id frame.ID, r *changeResult) {
 func (k *Changes) Stop() {
 	for _, c := range slices.Clone(k.pending) {
 		err := base.ErrStopped
-		if c.state != changeWaiting {
+		if c.state != reconfigWaiting {
 			err = fmt.Errorf("%w: the node is stopping", base.ErrUnknownOutcome)
 		}
-		k.finish(c, changeResult{err: err})
+		k.finish(c, reconfigResult{err: err})
 	}
 }

@@ -17,8 +17,8 @@ const (
 	// bytesPerPendingRead is the approximate memory of one unanswered read, and maxPendingReadBytes
 	// limits the total for all of them.
 	bytesPerPendingRead, maxPendingReadBytes = 2 << 10, 512 << 20
-	// extraUrgentCommands is how many more commands are admitted if they are urgent.
-	extraUrgentCommands = 64
+	// urgentCommandHeadroom is how many more commands are admitted if they are urgent.
+	urgentCommandHeadroom = 64
 )
 
 // A Waiter receives the outcome of a request. Package node documents its methods.
@@ -84,7 +84,7 @@ func (c *Call) Gone() bool { return c.abandoned.Load() }
 func (c *Call) Wait(ctx context.Context, env base.Env, stopped <-chan struct{}) ([]byte, error) {
 	err := env.Wait(ctx, c.done, stopped, 0)
 	all := c.notifyOnResume.Swap(callerReturnedSentinel)
-	if all != nil && all != callerReturnedSentinel && all.wakingCallers.Add(-1) == 0 {
+	if all != nil && all != callerReturnedSentinel && all.numWakingCallers.Add(-1) == 0 {
 		all.OnResumed()
 	}
 	if err != nil {
@@ -107,10 +107,11 @@ type Clients struct {
 	// run on any goroutine.
 	OnResumed func()
 
-	wakingCallers atomic.Int64 // callers that have an answer to a command, and have not resumed yet
-	pendingBytes  atomic.Int64 // total size of the pending commands
-	queuedAnswers *Answers
-	callPool      sync.Pool
+	// numWakingCallers counts callers that have an answer to a command, and have not resumed yet.
+	numWakingCallers atomic.Int64
+	pendingBytes     atomic.Int64 // total size of the pending commands
+	queuedAnswers    *Answers
+	callPool         sync.Pool
 }
 
 // NewCall is like NewCallUntil, but may reuse a call that was passed to Recycle.
@@ -145,7 +146,7 @@ func (c *Clients) Admit(bytes int) bool {
 // AdmitUrgent is Admit for a small command that must get through an overload.
 func (c *Clients) AdmitUrgent(bytes int) bool {
 	c.pendingBytes.Add(int64(bytes))
-	if c.Commands.Add(1) <= base.PendingCommands+extraUrgentCommands {
+	if c.Commands.Add(1) <= base.PendingCommands+urgentCommandHeadroom {
 		return true
 	}
 	c.Release(bytes)
@@ -175,8 +176,8 @@ func (c *Clients) ReleaseRead() { c.Reads.Add(-1) }
 // countWakingCaller counts a blocked caller that is about to be answered. The next batch of
 // commands waits for that caller to wake up, because it will probably send another command.
 func (c *Clients) countWakingCaller(call *Call) {
-	if c.wakingCallers.Add(1); !call.notifyOnResume.CompareAndSwap(nil, c) {
-		c.wakingCallers.Add(-1)
+	if c.numWakingCallers.Add(1); !call.notifyOnResume.CompareAndSwap(nil, c) {
+		c.numWakingCallers.Add(-1)
 	}
 }
 

@@ -30,11 +30,11 @@ type congestionWindow struct {
 
 // sentBatch is the total size of the commands that were sent in one iteration of the event loop.
 type sentBatch struct {
-	lastCommandNumber uint64 // the number of the last command
-	bytes             int
-	commands          int
-	bytesAhead        int // the bytes that were in flight already
-	sentAt            paxos.Time
+	lastCommandNumber  uint64 // the number of the last command
+	bytes              int
+	commands           int
+	priorInFlightBytes int // the bytes that were in flight already
+	sentAt             paxos.Time
 }
 
 // admits reports whether a command of the given size may be sent now. It always may if no other
@@ -51,7 +51,7 @@ func (s *congestionWindow) admits(bytes int) bool {
 
 func (s *congestionWindow) noteSent(now paxos.Time, number uint64, bytes int) {
 	if n := len(s.inFlight); n == 0 || s.inFlight[n-1].sentAt != now {
-		s.inFlight = append(s.inFlight, sentBatch{bytesAhead: s.inFlightBytes, sentAt: now})
+		s.inFlight = append(s.inFlight, sentBatch{priorInFlightBytes: s.inFlightBytes, sentAt: now})
 	}
 	b := &s.inFlight[len(s.inFlight)-1]
 	b.commands++
@@ -70,7 +70,7 @@ func (s *congestionWindow) noteFinished(now paxos.Time, ballot paxos.Ballot, num
 		s.pacer.Arrived(now, s.inFlight[n].bytes)
 		s.inFlightBytes -= s.inFlight[n].bytes
 		s.measureLatency(now, &s.inFlight[n])
-		load, took = load+s.inFlight[n].bytesAhead+s.inFlight[n].bytes, took+s.lastLatency
+		load, took = load+s.inFlight[n].priorInFlightBytes+s.inFlight[n].bytes, took+s.lastLatency
 	}
 	s.pacer.Arrived(now, 0) // so that an idle node starts slowly again
 	if n > 0 {
@@ -78,27 +78,28 @@ func (s *congestionWindow) noteFinished(now paxos.Time, ballot paxos.Ballot, num
 		s.measureThroughput(load/n, took/paxos.Time(n))
 		s.inFlight = s.inFlight[:copy(s.inFlight, s.inFlight[n:])]
 	}
-	if s.inFlightBytes == 0 && now-s.lastFinishedAt > minRatePeriod {
+	if s.inFlightBytes == 0 && now-s.lastFinishedAt > minThroughputPeriod {
 		s.throughput = 0
 	}
 }
 
 // measureLatency records the time that a finished batch has taken.
 func (s *congestionWindow) measureLatency(now paxos.Time, b *sentBatch) {
-	took, load := max(now-b.sentAt, 1), b.bytesAhead+b.bytes
+	took, load := max(now-b.sentAt, 1), b.priorInFlightBytes+b.bytes
 	s.lastLatency, s.lastFinishedAt = took, now
 	// The round trip or the sync may have become slower. Only a small load can show that.
-	alone := b.bytesAhead == 0 && b.commands == 1
+	alone := b.priorInFlightBytes == 0 && b.commands == 1
 	if alone || load <= minInFlightBytes/2 || took < s.minLatency || s.minLatency == 0 {
 		s.minLatency = took
-	} else if b.bytesAhead < minInFlightBytes && (b.commands == 1 || load <= minInFlightBytes*3/2) {
+	} else if b.priorInFlightBytes < minInFlightBytes &&
+		(b.commands == 1 || load <= minInFlightBytes*3/2) {
 		s.minLatency = max(s.minLatency, took/3) // the load cannot be lowered any further
 	}
 }
 
 // measureThroughput records how long the given number of bytes in flight took to finish.
 func (s *congestionWindow) measureThroughput(load int, took paxos.Time) {
-	if rate := float64(load) / float64(took); took > 2*s.minLatency && took > minRatePeriod {
+	if rate := float64(load) / float64(took); took > 2*s.minLatency && took > minThroughputPeriod {
 		s.throughput = rate
 	} else if s.throughput != 0 {
 		s.throughput = max(s.throughput, rate) // without a queue, the rate could have been higher

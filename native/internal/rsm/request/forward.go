@@ -72,14 +72,14 @@ func (k *Proposals) seemsLost(now paxos.Time, p *Proposal) bool {
 // it.
 func (p *Proposal) isBulkTraffic() bool { return len(p.command) > peer.SmallFrame && !p.urgent }
 
-// lastExecution says which forwarded command was executed last, and when.
-type lastExecution struct {
+// lastExecutedCommand says which forwarded command was executed last, and when.
+type lastExecutedCommand struct {
 	commandSeq uint64
 	executedAt paxos.Time
 }
 
 // lastExecutionInLane returns the progress of the commands that stay in order with p.
-func (k *Proposals) lastExecutionInLane(p *Proposal) *lastExecution {
+func (k *Proposals) lastExecutionInLane(p *Proposal) *lastExecutedCommand {
 	if p.isBulkTraffic() {
 		return &k.lastBulkExecution
 	}
@@ -89,7 +89,7 @@ func (k *Proposals) lastExecutionInLane(p *Proposal) *lastExecution {
 // noteForwardedExecuted records that a command of this node was executed.
 func (k *Proposals) noteForwardedExecuted(p *Proposal) {
 	if p.state == proposalForwarded && !p.urgent {
-		*k.lastExecutionInLane(p) = lastExecution{p.id.Seq, k.loopTurn.Now}
+		*k.lastExecutionInLane(p) = lastExecutedCommand{p.id.Seq, k.loopTurn.Now}
 		k.markDelivered(p)
 	}
 }
@@ -97,7 +97,7 @@ func (k *Proposals) noteForwardedExecuted(p *Proposal) {
 // markDelivered records that a command, and all before it, no longer count as being on the link.
 func (k *Proposals) markDelivered(p *Proposal) {
 	if p.isBulkTraffic() {
-		k.deliveredSeq = max(k.deliveredSeq, p.id.Seq)
+		k.lastDeliveredBulkSeq = max(k.lastDeliveredBulkSeq, p.id.Seq)
 	}
 }
 
@@ -132,7 +132,7 @@ func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 	case k.fromPeers[f.ID] != nil:
 		return // a duplicate; the peer will learn the outcome of the first copy
 	case k.replica.Role() != paxos.Leader || k.replica.Ballot() != f.Ballot ||
-		k.forwardedQueued >= maxForwardedQueued+extraUrgentCommands || !urgent &&
+		k.forwardedQueued >= maxForwardedQueued+urgentCommandHeadroom || !urgent &&
 		(k.forwardedQueued >= maxForwardedQueued || k.forwardedBytes >= maxForwardedBytes):
 		k.sendOutcome(from, f.ID, frame.Refused)
 		return

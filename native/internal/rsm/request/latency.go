@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// minRatePeriod is the shortest time over which a rate is measured.
-	minRatePeriod = 50 * paxos.Time(time.Millisecond)
+	// minThroughputPeriod is the shortest time over which a rate is measured.
+	minThroughputPeriod = 50 * paxos.Time(time.Millisecond)
 	// commandOverheadBytes is the work of a command apart from its bytes, counted in bytes.
 	commandOverheadBytes = 1 << 10
 )
@@ -24,22 +24,22 @@ const (
 type latencyPredictor struct {
 	pendingWork int // of all unfinished commands
 
-	currentPeriod ratePeriod
-	pastPeriods   [3]ratePeriod // the newest comes first
+	currentPeriod throughputPeriod
+	pastPeriods   [3]throughputPeriod // the newest comes first
 
 	lastFinishedAt    paxos.Time    // when the last command finished
 	baseLatency       paxos.Time    // the latency of a command that waits behind no other
 	unqueuedLatencies [3]paxos.Time // the latest latencies; 0 for a command that had others ahead
 	minLatency        paxos.Time    // the lowest latency in all periods
-	timePerWork       float64       // the time per unit of work in the past periods
+	timePerWorkUnit   float64       // the time per unit of work in the past periods
 
 	// Refusals shorten the queue, which hides the overload. Commands with a timeout of up to
 	// maxTimeoutAtRisk are therefore still checked until overloadEndsAt.
 	maxTimeoutAtRisk, overloadEndsAt paxos.Time
 }
 
-// A ratePeriod begins when a command finishes, so that it never divides a batch.
-type ratePeriod struct {
+// A throughputPeriod begins when a command finishes, so that it never divides a batch.
+type throughputPeriod struct {
 	startedAt    paxos.Time
 	finishedWork int        // after startedAt, up to and including the start of the next period
 	minLatency   paxos.Time // the lowest latency
@@ -48,7 +48,7 @@ type ratePeriod struct {
 // addWork counts the work of a new command.
 func (f *latencyPredictor) addWork(now paxos.Time, work int) {
 	if f.pendingWork == 0 && f.currentPeriod.startedAt != 0 &&
-		now-f.lastFinishedAt > minRatePeriod+f.minLatency/2 {
+		now-f.lastFinishedAt > minThroughputPeriod+f.minLatency/2 {
 		*f = latencyPredictor{baseLatency: f.baseLatency, unqueuedLatencies: f.unqueuedLatencies}
 	}
 	f.pendingWork += work
@@ -62,9 +62,9 @@ func (f *latencyPredictor) removeWork(now paxos.Time, work int) {
 // recordLatency records the latency of a command.
 func (f *latencyPredictor) recordLatency(now, latency paxos.Time, work int) {
 	c := &f.currentPeriod
-	if now-c.startedAt >= max(minRatePeriod, f.baseLatency, min(c.minLatency, latency)/4) {
+	if now-c.startedAt >= max(minThroughputPeriod, f.baseLatency, min(c.minLatency, latency)/4) {
 		copy(f.pastPeriods[1:], f.pastPeriods[:])
-		f.pastPeriods[0], *c = *c, ratePeriod{startedAt: now, minLatency: latency}
+		f.pastPeriods[0], *c = *c, throughputPeriod{startedAt: now, minLatency: latency}
 	}
 	if c.startedAt == now {
 		f.pastPeriods[0].finishedWork += work
@@ -79,7 +79,7 @@ func (f *latencyPredictor) recordLatency(now, latency paxos.Time, work int) {
 		finished += f.pastPeriods[i].finishedWork
 		f.minLatency = min(f.minLatency, f.pastPeriods[i].minLatency)
 	}
-	f.timePerWork = float64(c.startedAt-f.pastPeriods[len(f.pastPeriods)-1].startedAt) /
+	f.timePerWorkUnit = float64(c.startedAt-f.pastPeriods[len(f.pastPeriods)-1].startedAt) /
 		float64(max(finished, 1))
 }
 
@@ -96,7 +96,7 @@ func (f *latencyPredictor) updateBaseLatency(latency paxos.Time, alone bool) {
 
 // uncongested reports whether no command is in danger, whatever its timeout.
 func (f *latencyPredictor) uncongested(now paxos.Time) bool {
-	return f.minLatency < f.baseLatency+minRatePeriod/2 && now >= f.overloadEndsAt
+	return f.minLatency < f.baseLatency+minThroughputPeriod/2 && now >= f.overloadEndsAt
 }
 
 // wouldExceedLimit reports whether the given work will take longer than limit. It reports false
@@ -107,7 +107,8 @@ func (f *latencyPredictor) wouldExceedLimit(now paxos.Time, work int,
 		f.maxTimeoutAtRisk = 0
 	}
 	queues := f.minLatency-f.baseLatency > (timeout-f.baseLatency)/4
-	if !queues && timeout > f.maxTimeoutAtRisk || paxos.Time(float64(work)*f.timePerWork) <= limit {
+	if !queues && timeout > f.maxTimeoutAtRisk ||
+		paxos.Time(float64(work)*f.timePerWorkUnit) <= limit {
 		return false
 	}
 	if queues {
@@ -132,7 +133,7 @@ type latencyEstimator struct {
 // observe records a command that was sent at the given time, and that takes the given time in all.
 func (t *latencyEstimator) observe(now, sentAt, takes paxos.Time) {
 	if s := &t.slowestByRound; sentAt >= t.roundStartedAt {
-		if sentAt-t.roundStartedAt > 2*s[0]+minRatePeriod {
+		if sentAt-t.roundStartedAt > 2*s[0]+minThroughputPeriod {
 			*s = [3]paxos.Time{} // the node has been idle
 		}
 		t.roundStartedAt, *s = now, [3]paxos.Time{0, s[0], s[1]}

@@ -260,7 +260,7 @@ func (k *Proposals) batchInFlight() bool {
 	p := k.lastDispatched
 	if p == nil || p.state == proposalAnswered {
 		k.lastDispatched = nil // its command may be large, so let it be collected
-		return k.clients.wakingCallers.Load() > 0
+		return k.clients.numWakingCallers.Load() > 0
 	}
 	_, blocks := p.waiter.(*Call)
 	return p.state == proposalForwarded ||
@@ -287,7 +287,7 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 	case p.inDoubt:
 		wait = 2 * k.noLeaderTimeout // an early "unknown outcome" would not help the client
 	}
-	if now < p.deadline+wait-k.noLeaderTimeout && !p.clientGone() || k.beforeDeadline(p) {
+	if now < p.deadline+wait-k.noLeaderTimeout && !p.clientGone() || k.clientHasTimeLeft(p) {
 		return false
 	}
 	k.fail(p, fmt.Errorf("%w: not proposed within %v", why, time.Duration(wait)))

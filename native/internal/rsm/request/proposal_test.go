@@ -172,7 +172,7 @@ func TestRequestsWaitBrieflyForBatchingOnlyWhileABatchIsInFlight(t *testing.T) {
 }
 
 func TestChosenMembershipChangeHasAnUnknownOutcomeIfNotDurableInTime(t *testing.T) {
-	c := &Change{state: changeDecided}
+	c := &Change{state: reconfigDecided}
 	c.waiter = NewCall()
 	k := &Changes{cfg: new(base.Config), peers: new(peer.Peers), pending: []*Change{c},
 		clients: new(Clients)}

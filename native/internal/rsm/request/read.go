@@ -27,10 +27,10 @@ type Read struct {
 	ended       bool
 	err         error // the result, once the read has ended
 
-	// firstRequestSeq is the number of the first request that was sent to a leader after the read
-	// arrived, or 0. The reply to that request or to any later one confirms the read, however late
-	// it comes.
-	firstRequestSeq uint64
+	// firstIndexRequestSeq is the number of the first request that was sent to a leader after the
+	// read arrived, or 0. The reply to that request or to any later one confirms the read, however
+	// late it comes.
+	firstIndexRequestSeq uint64
 	// vouchedBallot is the first ballot for which one of those requests has vouched, or 0.
 	vouchedBallot paxos.Ballot
 	// noLeaderDeadline is the time from which an unconfirmed read fails if no leader is known.
@@ -142,7 +142,7 @@ func (k *Reads) requestIndex(now paxos.Time, leader paxos.NodeID) {
 		p.Send(leader, wire.Bulk, frame.AppendVouchedRead(p.Buffer(), p.Tag(), id, vouched))
 	}
 	for _, r := range k.queued {
-		r.firstRequestSeq = cmp.Or(r.firstRequestSeq, k.lastRequestSeq)
+		r.firstIndexRequestSeq = cmp.Or(r.firstIndexRequestSeq, k.lastRequestSeq)
 		r.vouchedBallot = cmp.Or(r.vouchedBallot, vouched)
 	}
 	k.awaitingLeader = k.moveQueuedTo(k.awaitingLeader, now, k.lastRequestSeq)
@@ -223,7 +223,7 @@ func (k *Reads) OnExecuted(to paxos.Slot) {
 		case r.vouchedBallot != 0 && r.vouchedBallot != k.replica.Ballot() &&
 			r.index > k.replica.Prefix():
 			// The index may not be chosen, and the new leader may never fill its slot.
-			r.firstRequestSeq, r.vouchedBallot = 0, 0
+			r.firstIndexRequestSeq, r.vouchedBallot = 0, 0
 			k.queued = append(k.queued, r)
 		default:
 			return false
@@ -271,7 +271,7 @@ func (k *Reads) OnReadIndexResult(now paxos.Time, f *frame.Frame) {
 		return
 	}
 	confirm := func(r *Read) bool {
-		if r.firstRequestSeq == 0 || r.firstRequestSeq > f.ID.Seq {
+		if r.firstIndexRequestSeq == 0 || r.firstIndexRequestSeq > f.ID.Seq {
 			return false // the leader's check may have begun before the read arrived
 		}
 		r.index = f.Index

@@ -17,7 +17,7 @@ func awayReads() (*Reads, *Read) {
 	k := noReads()
 	k.lastRequestSeq = 3
 	r := newRead(paxos.Never)
-	r.batchNumber, r.firstRequestSeq = 3, 3
+	r.batchNumber, r.firstIndexRequestSeq = 3, 3
 	k.awaitingLeader = []*Read{r}
 	return k, r
 }
@@ -73,7 +73,7 @@ func TestLateReplyConfirmsOnlyReadsThatArrivedBeforeItsRequest(t *testing.T) {
 		k.CheckTimeouts(paxos.Time(base.ResendAfter))
 		late := k.addInternal()
 		if resent {
-			k.lastRequestSeq, late.firstRequestSeq = 4, 4
+			k.lastRequestSeq, late.firstIndexRequestSeq = 4, 4
 			k.awaitingLeader = k.moveQueuedTo(k.awaitingLeader, paxos.Time(base.ResendAfter), 4)
 		}
 		k.OnReadIndexResult(paxos.Time(2*base.ResendAfter), confirmed(k.processID, 3))

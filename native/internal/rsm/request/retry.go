@@ -54,7 +54,7 @@ func (k *Proposals) CheckTimeouts(now paxos.Time) {
 // overdue, or if too many later commands have been sent. The session table remembers only each
 // process's most recent commands, so it might soon be unable to recognize a duplicate of this one.
 func (k *Proposals) tooLateToResend(now paxos.Time, p *Proposal) bool {
-	return p.overdue(now) && !k.beforeDeadline(p) || p.id.Seq+base.PendingCommands < k.lastSeq
+	return p.overdue(now) && !k.clientHasTimeLeft(p) || p.id.Seq+base.PendingCommands < k.lastSeq
 }
 
 func bySeq(a, b *Proposal) int { return cmp.Compare(a.id.Seq, b.id.Seq) }

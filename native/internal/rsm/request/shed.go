@@ -33,8 +33,8 @@ type loadControl struct {
 
 	// A follower uses these fields.
 	forwardWindow                         congestionWindow
-	deliveredSeq                          uint64 // of the last bulk command that has ended
-	lastBulkExecution, lastSmallExecution lastExecution
+	lastDeliveredBulkSeq                  uint64 // of the last bulk command that has ended
+	lastBulkExecution, lastSmallExecution lastExecutedCommand
 	// A forwarded command with the timeout missedTimeout last ran out of time at deadlineMissedAt.
 	deadlineMissedAt, missedTimeout paxos.Time
 }
@@ -43,7 +43,7 @@ type loadControl struct {
 func (k *Proposals) updateLoadControl(now paxos.Time) {
 	ballot := k.replica.Ballot()
 	k.proposeWindow.noteFinished(now, ballot, uint64(k.replica.Prefix()))
-	k.forwardWindow.noteFinished(now, ballot, k.deliveredSeq)
+	k.forwardWindow.noteFinished(now, ballot, k.lastDeliveredBulkSeq)
 	// A wait for a leader says nothing about the load, and older slots may never be chosen.
 	if k.ballot != ballot || k.replica.LiveLeader() == paxos.NoNode {
 		k.ballot, k.leaderSince, k.lastProposedSlot = ballot, now, 0
@@ -54,10 +54,10 @@ func (k *Proposals) updateLoadControl(now paxos.Time) {
 
 // A commandLoad is the share of one command in the forecast.
 type commandLoad struct {
-	arrivedAt    paxos.Time
-	dispatchedAt paxos.Time // when it was proposed or first forwarded
-	costBytes    int        // 0 if the forecast does not count the command
-	nothingAhead bool       // no other command of this node was ahead of it
+	arrivedAt       paxos.Time
+	dispatchedAt    paxos.Time // when it was proposed or first forwarded
+	costBytes       int        // 0 if the forecast does not count the command
+	wasFirstInQueue bool       // no other command of this node was ahead of it
 }
 
 // An abandonedCommand is in flight, but its client has given up. It still delays later
@@ -86,9 +86,9 @@ func (k *Proposals) answerDueAt(p *Proposal) paxos.Time {
 	return p.answerDueAt
 }
 
-// beforeDeadline reports whether a command's client has a deadline that is still ahead. Such a
+// clientHasTimeLeft reports whether a command's client has a deadline that is still ahead. Such a
 // command outlasts the node's own time limits, but only while there is a leader.
-func (k *Proposals) beforeDeadline(p *Proposal) bool {
+func (k *Proposals) clientHasTimeLeft(p *Proposal) bool {
 	left, _ := k.clientTimeLeft(p)
 	return left > 0 && !p.clientGone() && k.replica.LiveLeader() != paxos.NoNode
 }
@@ -113,7 +113,7 @@ func (k *Proposals) admit(now paxos.Time, p *Proposal) bool {
 			return false
 		}
 	}
-	p.costBytes, p.nothingAhead = work, f.pendingWork == 0
+	p.costBytes, p.wasFirstInQueue = work, f.pendingWork == 0
 	f.addWork(now, work)
 	return true
 }
@@ -194,7 +194,7 @@ func (k *Proposals) recordExecution(t *commandLoad) {
 			k.predictor.baseLatency = paxos.Time(k.cfg.Election) / 2
 		}
 		k.predictor.recordLatency(now, now-t.arrivedAt, t.costBytes)
-		k.predictor.updateBaseLatency(now-t.arrivedAt, t.nothingAhead)
+		k.predictor.updateBaseLatency(now-t.arrivedAt, t.wasFirstInQueue)
 		k.dispatchLatency.observe(now, t.dispatchedAt, now-t.dispatchedAt)
 	}
 }

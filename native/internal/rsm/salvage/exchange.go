@@ -60,7 +60,7 @@ func (k *Salvage) requestEntries() {
 	// chosen.
 	first := k.replayer.appliedSlot() + 1
 	end, ballot := first+1, v.ChosenVote(first)
-	for end <= k.targetSlot && end < first+maxRequestSlots && !v.HasChosen(end) &&
+	for end <= k.targetSlot && end < first+maxSlotsPerFetch && !v.HasChosen(end) &&
 		v.ChosenVote(end) == ballot {
 		end++
 	}

@@ -20,8 +20,8 @@ const (
 	// maxQueuedBytes limits the size of the received frames that wait to be processed. Further
 	// frames are dropped, and are requested again later.
 	maxQueuedBytes = 2 * base.MaxInFlight
-	// maxRequestSlots limits the number of slots in one request.
-	maxRequestSlots = 1 << 16
+	// maxSlotsPerFetch limits the number of slots in one request.
+	maxSlotsPerFetch = 1 << 16
 )
 
 // A Node holds the components that are needed to recover a node whose log replay has failed.
@@ -53,14 +53,14 @@ type Salvage struct {
 
 	recoveryJob base.Job
 	// The remaining fields belong to the background job while it runs.
-	activeFrames     []receivedFrame
-	peers            Peers
-	nestedLoopTurn   *base.Turn // runs the jobs of the components below inside this job
-	logSurvey        *storage.Survey
-	targetSlot       paxos.Slot // the last slot that must be fetched
-	replayer         *entryReplayer
-	snapshotFetcher  *snapshot.Fetcher
-	snapshotSupplier *snapshot.Supplier
+	framesBeingHandled []receivedFrame
+	peers              Peers
+	nestedLoopTurn     *base.Turn // runs the jobs of the components below inside this job
+	logSurvey          *storage.Survey
+	targetSlot         paxos.Slot // the last slot that must be fetched
+	replayer           *entryReplayer
+	snapshotFetcher    *snapshot.Fetcher
+	snapshotSupplier   *snapshot.Supplier
 	peerExchange
 	spaceCheckAt paxos.Time // when the free space is checked next
 	finished     bool
@@ -116,7 +116,7 @@ func (k *Salvage) Work(peers Peers) {
 	if k.recoveryJob.Running() || len(k.queuedFrames) == 0 && turn.Now < k.nextRunAt {
 		return
 	}
-	k.activeFrames, k.queuedFrames, k.queuedBytes = k.queuedFrames, nil, 0
+	k.framesBeingHandled, k.queuedFrames, k.queuedBytes = k.queuedFrames, nil, 0
 	k.peers, k.nextRunAt = peers, turn.Now+Period
 	k.nestedLoopTurn.Begin(turn.Wall)
 	turn.Start(&k.recoveryJob)
@@ -134,8 +134,8 @@ func (k *Salvage) runRecoveryStep() error {
 			_ = log.RemoveDamaged() // a lack of space is reported when the snapshot is written
 		}
 	}
-	for i := range k.activeFrames {
-		k.handleFrame(&k.activeFrames[i])
+	for i := range k.framesBeingHandled {
+		k.handleFrame(&k.framesBeingHandled[i])
 	}
 	k.snapshotFetcher.Work(k.replayer.appliedSlot())
 	if err := k.nestedLoopTurn.RunStarted(); err != nil {

@@ -59,10 +59,10 @@ type Fetcher struct {
 	checkTimeoutsAt paxos.Time      // when the job must look for timeouts
 
 	// The remaining fields belong to the background job while it runs.
-	activePieces []receivedPiece
-	now          paxos.Time
-	appliedSlot  paxos.Slot // a snapshot up to this slot is of no use
-	fetchedState *State     // the fetched snapshot, once it is complete
+	piecesBeingProcessed []receivedPiece
+	now                  paxos.Time
+	appliedSlot          paxos.Slot // a snapshot up to this slot is of no use
+	fetchedState         *State     // the fetched snapshot, once it is complete
 
 	partialFile    *disk.SnapshotPart // nil if nothing is being fetched
 	acceptedOffer  receivedPiece      // the offer that began the transfer
@@ -108,14 +108,14 @@ func (f *Fetcher) Enqueue(from paxos.NodeID, in *frame.Frame, streams bool) {
 // ignores offers of snapshots that are not newer than the slot applied.
 func (f *Fetcher) Work(applied paxos.Slot) {
 	if !f.diskJob.Running() && (len(f.queuedPieces) > 0 || f.loopTurn.Now >= f.checkTimeoutsAt) {
-		f.activePieces, f.queuedPieces = f.queuedPieces, nil
+		f.piecesBeingProcessed, f.queuedPieces = f.queuedPieces, nil
 		f.now, f.appliedSlot = f.loopTurn.Now, applied
 		f.loopTurn.Start(&f.diskJob)
 	}
 }
 
 func (f *Fetcher) processPieces() {
-	for _, p := range f.activePieces {
+	for _, p := range f.piecesBeingProcessed {
 		switch {
 		case f.fetchedState != nil: // another transfer could remove the file before it is installed
 		case p.data == nil:
@@ -129,7 +129,7 @@ func (f *Fetcher) processPieces() {
 
 func (f *Fetcher) onPiecesProcessed() error {
 	s := f.fetchedState
-	f.activePieces, f.fetchedState, f.checkTimeoutsAt = nil, nil, paxos.Never
+	f.piecesBeingProcessed, f.fetchedState, f.checkTimeoutsAt = nil, nil, paxos.Never
 	if f.partialFile != nil {
 		f.checkTimeoutsAt = f.loopTurn.Now + initialPieceTimeout/4
 	}

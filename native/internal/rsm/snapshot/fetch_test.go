@@ -16,12 +16,12 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-func TestInterruptedTransferResumesWhereItStopped(t *testing.T) {
+func TestInterruptedSnapshotFetchResumesWhereItStopped(t *testing.T) {
 	require.Less(t, interruptedTransfer(t, time.Millisecond), transferPieceBytes,
 		"nothing is sent twice")
 }
 
-func TestTransferOnASlowLinkStopsDuplicatingRequests(t *testing.T) {
+func TestSnapshotFetchOnASlowLinkTransfersLittleDataTwice(t *testing.T) {
 	require.Less(t, interruptedTransfer(t, 1500*time.Millisecond), 2*base.MinInFlight)
 }
 

@@ -27,15 +27,15 @@ type Files struct {
 	cfg *base.Config
 	dir *disk.Snapshots
 
-	skippedSlots    []paxos.Slot // the snapshots that Recover skipped
-	damageErr       error        // what was wrong with them
-	foundUnreadable bool
+	skippedSnapshotSlots []paxos.Slot // the snapshots that Recover skipped
+	damageErr            error        // what was wrong with them
+	foundUnreadable      bool
 
 	holdsExports     bool // see NewExports
 	omitsMachineData bool // see UseCheckpoints
 	machineDataSlot  paxos.Slot
 
-	changeMu      sync.Mutex // held while files are added or removed
+	addRemoveMu   sync.Mutex // held while files are added or removed
 	inventory     atomic.Pointer[Inventory]
 	retainedSlots atomic.Pointer[[paxos.MaxNodes]paxos.Slot]
 }
@@ -49,8 +49,8 @@ type Inventory struct {
 	// checkpoint should replace it as soon as the machine has restored it.
 	Redundant bool
 
-	olderSlot    paxos.Slot // 0 if there is none
-	prunedToSlot paxos.Slot // the last snapshot that Prune verified and kept as the only one
+	olderSnapshotSlot paxos.Slot // 0 if there is none
+	prunedToSlot      paxos.Slot // the last snapshot that Prune verified and kept as the only one
 }
 
 // Pruned reports whether there is no snapshot, or whether Prune has verified the newest one and
@@ -58,18 +58,20 @@ type Inventory struct {
 func (v *Inventory) Pruned() bool { return v.prunedToSlot == v.Newest || v.Newest == 0 }
 
 // Has reports whether the snapshot of a slot is kept.
-func (v *Inventory) Has(slot paxos.Slot) bool { return slot == v.Newest || slot == v.olderSlot }
+func (v *Inventory) Has(slot paxos.Slot) bool {
+	return slot == v.Newest || slot == v.olderSnapshotSlot
+}
 
 // Slots returns the slots of the snapshots that are kept, newest first.
 func (v *Inventory) Slots() []paxos.Slot {
-	all := []paxos.Slot{v.Newest, v.olderSlot}
+	all := []paxos.Slot{v.Newest, v.olderSnapshotSlot}
 	return slices.DeleteFunc(all, func(s paxos.Slot) bool { return s == 0 })
 }
 
 // Covered returns the slot up to which the log is no longer needed. That is normally the slot of
 // the older snapshot, which is the fallback if the newer one is damaged. With only one snapshot the
 // result is 0, unless Prune has verified that snapshot in order to free space.
-func (v *Inventory) Covered() paxos.Slot { return cmp.Or(v.olderSlot, v.prunedToSlot) }
+func (v *Inventory) Covered() paxos.Slot { return cmp.Or(v.olderSnapshotSlot, v.prunedToSlot) }
 
 // NewFiles returns a Files that manages the given snapshot files.
 func NewFiles(cfg *base.Config, files *disk.Snapshots) *Files {
@@ -111,8 +113,8 @@ func (f *Files) Write(s *State, stopped <-chan struct{}) error {
 // Prune verifies the newest snapshot and, if it is intact, removes all others. The log up to that
 // snapshot is then no longer needed.
 func (f *Files) Prune() {
-	f.changeMu.Lock()
-	defer f.changeMu.Unlock()
+	f.addRemoveMu.Lock()
+	defer f.addRemoveMu.Unlock()
 	v := f.Inventory()
 	if v.Pruned() {
 		return
@@ -140,8 +142,8 @@ func (f *Files) Written() int64 { return f.dir.Begun() }
 
 // commit makes a snapshot durable, and removes those that are no longer needed.
 func (f *Files) commit(slot paxos.Slot, redundant bool, durable func() error) error {
-	f.changeMu.Lock()
-	defer f.changeMu.Unlock()
+	f.addRemoveMu.Lock()
+	defer f.addRemoveMu.Unlock()
 	if err := durable(); err != nil {
 		return err
 	}
@@ -153,16 +155,17 @@ func (f *Files) commit(slot paxos.Slot, redundant bool, durable func() error) er
 		// The new file takes the place of the newest one.
 		size := f.dir.Size(uint64(slot))
 		v = &Inventory{Newest: slot, Size: size, Total: v.Total - v.Size + size,
-			olderSlot: v.olderSlot, prunedToSlot: v.prunedToSlot, Redundant: redundant}
+			olderSnapshotSlot: v.olderSnapshotSlot, prunedToSlot: v.prunedToSlot,
+			Redundant: redundant}
 	case slot > v.Newest:
 		size := f.dir.Size(uint64(slot))
-		v = &Inventory{Newest: slot, Size: size, Total: v.Size + size, olderSlot: v.Newest,
+		v = &Inventory{Newest: slot, Size: size, Total: v.Size + size, olderSnapshotSlot: v.Newest,
 			prunedToSlot: v.prunedToSlot, Redundant: redundant}
 	}
 	if f.inventory.Store(v); f.holdsExports {
 		return nil
 	}
-	keep := []uint64{uint64(v.Newest), uint64(v.olderSlot)}
+	keep := []uint64{uint64(v.Newest), uint64(v.olderSnapshotSlot)}
 	for _, slot := range f.retainedSlots.Load() {
 		keep = append(keep, uint64(slot))
 	}
@@ -174,12 +177,12 @@ func (f *Files) commit(slot paxos.Slot, redundant bool, durable func() error) er
 func (f *Files) Damage() error { return f.damageErr }
 
 // Skipped returns the slots of the snapshots that Recover skipped, newest first.
-func (f *Files) Skipped() []paxos.Slot { return f.skippedSlots }
+func (f *Files) Skipped() []paxos.Slot { return f.skippedSnapshotSlots }
 
 // Recover reads the newest intact snapshot whose slot is not greater than the argument most. It
 // skips damaged snapshots, and returns nil if none is left.
 func (f *Files) Recover(most paxos.Slot) (*State, error) {
-	f.skippedSlots, f.damageErr, f.foundUnreadable = nil, nil, false
+	f.skippedSnapshotSlots, f.damageErr, f.foundUnreadable = nil, nil, false
 	f.inventory.Store(new(Inventory))
 	all, err := f.dir.List()
 	if err != nil {
@@ -187,7 +190,7 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 	}
 	for _, number := range all {
 		if paxos.Slot(number) > most {
-			f.skippedSlots = append(f.skippedSlots, paxos.Slot(number))
+			f.skippedSnapshotSlots = append(f.skippedSnapshotSlots, paxos.Slot(number))
 			continue
 		}
 		s, err := f.Load(paxos.Slot(number))
@@ -202,7 +205,7 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 		if err != nil {
 			f.logDamage(err)
 			f.damageErr = errors.Join(f.damageErr, err)
-			f.skippedSlots = append(f.skippedSlots, paxos.Slot(number))
+			f.skippedSnapshotSlots = append(f.skippedSnapshotSlots, paxos.Slot(number))
 			continue
 		}
 		size := f.dir.Size(number)

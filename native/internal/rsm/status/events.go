@@ -75,7 +75,7 @@ func (v *Events) disabled() bool { return v.cfg.Feed == nil && v.flightRecorder 
 // write at the end of this iteration of the event loop.
 func (v *Events) requestRecorderFlush() bool {
 	if v.flightRecorder != nil {
-		v.flightRecorder.hasElectionOrFault = true
+		v.flightRecorder.electionOrFaultBuffered = true
 	}
 	return !v.disabled()
 }

@@ -32,7 +32,7 @@ func (v *Events) recordFault(kind trace.Kind, text string, about paxos.NodeID) {
 	v.addTextField(`,"note":`, text)
 	v.closeLine()
 	v.recordLine()
-	v.flightRecorder.hasElectionOrFault = true
+	v.flightRecorder.electionOrFaultBuffered = true
 }
 
 func (v *Events) recordNodeStart(again bool) {

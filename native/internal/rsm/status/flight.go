@@ -28,13 +28,13 @@ type Flight struct {
 	loopTurn *base.Turn
 	replica  *recording.Replica
 
-	eventLines         []byte
-	replicaInputs      paxos.Excerpt
-	hasElectionOrFault bool       // the buffered data includes an election or a fault
-	nextFlushAt        paxos.Time // when the buffered data is next queued for writing
-	eventFileBytesLeft int        // the bytes left in the current file of events
-	inputFileBytesLeft int        // the same for the file of inputs
-	stateTooLarge      bool       // the replica's state is too large to record
+	eventLines              []byte
+	replicaInputs           paxos.Excerpt
+	electionOrFaultBuffered bool       // the buffered data includes an election or a fault
+	nextFlushAt             paxos.Time // when the buffered data is next queued for writing
+	eventFileBytesLeft      int        // the bytes left in the current file of events
+	inputFileBytesLeft      int        // the same for the file of inputs
+	stateTooLargeToRecord   bool       // the replica's state is too large to record
 
 	writeJob                   base.Job
 	pendingBatch, writingBatch recorderBatch // writingBatch belongs to the job while it runs
@@ -63,7 +63,7 @@ func (v *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight {
 	}
 	f := &Flight{cfg: c, loopTurn: v.loopTurn, replica: r,
 		Store: flight.Open(dir, int(c.FlightBytes), newRecorderSpaceCheck(c, s), c.Logger)}
-	f.writeJob = base.Job{Kind: base.DiskJob, Done: f.onWritten,
+	f.writeJob = base.Job{Kind: base.DiskJob, Done: f.onRecordingWritten,
 		Work: func() { f.Store.Write(f.writingBatch.fileParts...) }}
 	v.flightRecorder = f
 	v.recordNodeStart(s.Log.Status().Durable > 0)
@@ -104,7 +104,7 @@ func (f *Flight) Work() {
 	if f == nil {
 		return
 	}
-	if f.hasElectionOrFault || f.loopTurn.Now >= f.nextFlushAt ||
+	if f.electionOrFaultBuffered || f.loopTurn.Now >= f.nextFlushAt ||
 		len(f.replicaInputs.Transcript) > min(recorderFlushBytes, f.inputFileBytesLeft) {
 		f.nextFlushAt = f.loopTurn.Now + recorderFlushInterval
 		f.queueBuffered()
@@ -116,7 +116,7 @@ func (f *Flight) Work() {
 	}
 }
 
-func (f *Flight) onWritten() error {
+func (f *Flight) onRecordingWritten() error {
 	for _, done := range f.writingBatch.flushCallbacks {
 		done()
 	}
@@ -140,14 +140,14 @@ func (f *Flight) queueBuffered() {
 	f.queueEventLines()
 	if b := f.replicaInputs.Take(); len(b) > 0 {
 		f.inputFileBytesLeft = max(f.inputFileBytesLeft-len(b), 0)
-		part := flight.Part{Track: flight.Inputs, Bytes: b, Notable: f.hasElectionOrFault}
+		part := flight.Part{Track: flight.Inputs, Bytes: b, Notable: f.electionOrFaultBuffered}
 		if !f.queueForWrite(part) {
 			// inputs were dropped, so start a new file with the replica's state
 			f.inputFileBytesLeft = 0
 		}
 	}
-	f.hasElectionOrFault = false
-	if f.inputFileBytesLeft == 0 && f.replica.IsOpen() && !f.stateTooLarge {
+	f.electionOrFaultBuffered = false
+	if f.inputFileBytesLeft == 0 && f.replica.IsOpen() && !f.stateTooLargeToRecord {
 		f.beginInputFile()
 	}
 }
@@ -172,7 +172,7 @@ func (f *Flight) queueEventLines() {
 func (f *Flight) beginInputFile() {
 	f.replica.BeginExcerpt(&f.replicaInputs, f.cfg.Epoch.UnixMicro())
 	image := f.replicaInputs.Take()
-	if f.stateTooLarge = len(image) > 2*f.Store.FileBytes(); f.stateTooLarge {
+	if f.stateTooLargeToRecord = len(image) > 2*f.Store.FileBytes(); f.stateTooLargeToRecord {
 		f.cfg.Logger.Warn("the flight recorder is too small for this window, so it records events "+
 			"but no inputs; increase its size (--flight-mib for `synod serve`)",
 			"window", f.cfg.Limits.Window)

@@ -27,11 +27,11 @@ type Exports struct {
 	// Files holds the exported snapshots.
 	Files *snapshot.Files
 
-	storage        *Storage
-	nodeStopped    <-chan struct{}
-	snapshots      []*exportedSnapshot // oldest first
-	requests       []exportRequest     // those that are waiting for a file
-	peerNeedsNewer bool                // a peer needs a newer file
+	storage                *Storage
+	nodeStopped            <-chan struct{}
+	snapshots              []*exportedSnapshot // oldest first
+	requests               []exportRequest     // those that are waiting for a file
+	peerNeedsNewerSnapshot bool                // a peer needs a newer file
 
 	writingFile    bool
 	minPendingSlot paxos.Slot // the file that is being written covers at least this slot
@@ -81,15 +81,15 @@ func (k *Exports) newestCovering(slot paxos.Slot) *exportedSnapshot {
 	return nil
 }
 
-// notePeerLacks records that a peer lacks a slot that the log cannot supply.
-func (k *Exports) notePeerLacks(lacks paxos.Slot) {
+// notePeerNeedsSlot records that a peer lacks a slot that the log cannot supply.
+func (k *Exports) notePeerNeedsSlot(lacks paxos.Slot) {
 	// A file is of little use once the log that follows it is gone, but a transfer may finish.
 	e, now := k.newestCovering(lacks), k.storage.loopTurn.Now
 	if e != nil &&
 		(e.slot >= k.storage.Journal.obsoleteUpTo || now < e.fetchedAt+transferIdleTime) {
 		e.keepUntil = now + retainForPeerTime
 	} else if !k.writingFile && now >= k.retryAt && lacks <= k.storage.applyQueue.Applied {
-		k.peerNeedsNewer = true
+		k.peerNeedsNewerSnapshot = true
 	}
 }
 
@@ -133,10 +133,10 @@ func (k *Exports) serveAndPrune() {
 	before := len(k.snapshots)
 	if k.snapshots = slices.DeleteFunc(k.snapshots, k.isRemovable); len(k.snapshots) < before {
 		k.removeUnlistedFiles()
-	} else if k.peerNeedsNewer || len(k.requests) > 0 {
+	} else if k.peerNeedsNewerSnapshot || len(k.requests) > 0 {
 		k.minPendingSlot = k.storage.applyQueue.Applied
 		k.writingFile = k.storage.applyQueue.Export(k.Files.Inventory().Newest, k.startWrite)
-		k.peerNeedsNewer = k.peerNeedsNewer && k.writingFile
+		k.peerNeedsNewerSnapshot = k.peerNeedsNewerSnapshot && k.writingFile
 	}
 }
 
@@ -147,10 +147,10 @@ func (k *Exports) noteNewFile() {
 		return
 	}
 	e := &exportedSnapshot{slot: slot, fetchedAt: now}
-	if k.peerNeedsNewer {
+	if k.peerNeedsNewerSnapshot {
 		e.keepUntil = now + retainForPeerTime
 	}
-	k.snapshots, k.peerNeedsNewer = append(k.snapshots, e), false
+	k.snapshots, k.peerNeedsNewerSnapshot = append(k.snapshots, e), false
 }
 
 func (k *Exports) serveRequests() {
@@ -168,7 +168,7 @@ func (k *Exports) serveRequests() {
 // if the space is needed.
 func (k *Exports) isRemovable(e *exportedSnapshot) bool {
 	now := k.storage.loopTurn.Now
-	crowded := k.peerNeedsNewer || len(k.requests) > 0 || k.storage.Space.Tight()
+	crowded := k.peerNeedsNewerSnapshot || len(k.requests) > 0 || k.storage.Space.Tight()
 	return e.refs == 0 &&
 		(e.damaged || now >= e.keepUntil || crowded && now >= e.fetchedAt+transferIdleTime)
 }
@@ -189,11 +189,11 @@ func (k *Exports) startWrite(state *snapshot.State) {
 		reservedBytes: k.storage.cfg.SegmentBytes}
 	k.diskJob = base.Job{Kind: base.DiskJob,
 		Work: func() { err = k.Files.Write(state, k.nodeStopped) },
-		Done: func() error { k.onWritten(err); return nil }}
+		Done: func() error { k.onSnapshotWritten(err); return nil }}
 	k.storage.loopTurn.Start(&k.diskJob)
 }
 
-func (k *Exports) onWritten(err error) {
+func (k *Exports) onSnapshotWritten(err error) {
 	if k.writingFile, k.lastErr = false, err; err == nil || base.Closed(k.nodeStopped) {
 		k.backoff = 0
 		return
@@ -204,7 +204,7 @@ func (k *Exports) onWritten(err error) {
 	for _, l := range k.requests {
 		l.done(0, nil, fmt.Errorf("the snapshot could not be written: %w", err))
 	}
-	k.requests, k.peerNeedsNewer = nil, false
+	k.requests, k.peerNeedsNewerSnapshot = nil, false
 }
 
 // spaceReservingWriter writes a view, but fails before it takes the space that the log needs to

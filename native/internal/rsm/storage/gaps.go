@@ -11,8 +11,9 @@ import (
 // This file handles the gaps in a log of which the summaries say nothing, usually because an
 // earlier release wrote the lost records. It assumes the worst that the rest of the log allows.
 
-// A logGap is a run of unreadable records, with the bounds that the rest of the log gives for them.
-type logGap struct {
+// A lostRecordRange is a run of unreadable records, with the bounds that the rest of the log gives
+// for them.
+type lostRecordRange struct {
 	disk.Gap
 	// The lost records held no slot up to priorChosenPrefix or above maxSlot.
 	priorChosenPrefix, maxSlot paxos.Slot
@@ -24,9 +25,9 @@ type logGap struct {
 func (v *Survey) checkLogEnd(log *disk.Log, history *logWriterHistory) error {
 	status := log.Status()
 	// A trailer that follows the gap says where the log ended, unless an earlier release went on.
-	if n := len(v.logGaps); n > 0 && v.logGaps[n-1].Next > status.Durable &&
-		!v.logGaps[n-1].laterPromiseKnown && !history.Summarized {
-		return v.logGaps[n-1].Err
+	if n := len(v.lostRanges); n > 0 && v.lostRanges[n-1].Next > status.Durable &&
+		!v.lostRanges[n-1].laterPromiseKnown && !history.Summarized {
+		return v.lostRanges[n-1].Err
 	}
 	if n := len(history.Writers); n > 0 && history.Writers[n-1].After > status.Durable {
 		return &disk.CorruptError{File: log.Segments()[status.Files-1].Name, What: fmt.Sprintf(
@@ -45,22 +46,22 @@ func (v *Survey) clampSummaryLSN(f *logSummary, end paxos.LSN) {
 		return
 	}
 	// If the log has not grown back to its old length, the last gap is just the part that was cut.
-	if n := len(v.logGaps); n > 0 && f.lastLSN == v.knownLog.lastLSN &&
-		v.logGaps[n-1].Next == uint64(f.lastLSN)+1 {
-		v.logGaps = v.logGaps[:n-1]
+	if n := len(v.lostRanges); n > 0 && f.lastLSN == v.expectedLog.lastLSN &&
+		v.lostRanges[n-1].Next == uint64(f.lastLSN)+1 {
+		v.lostRanges = v.lostRanges[:n-1]
 	}
 	f.lastLSN = end
 }
 
-// assumeWorstForGaps adds to the known facts whatever the gaps may have held, for the slots of
+// assumeVotesInLostRanges adds to the known facts whatever the gaps may have held, for the slots of
 // which the sources say nothing. That is needed only if the summaries are missing or out of date,
 // as in a directory of an earlier release.
-func (v *Survey) assumeWorstForGaps(sources []*logSummary) error {
-	k := &v.knownLog
-	for i := range v.logGaps {
-		g := &v.logGaps[i]
+func (v *Survey) assumeVotesInLostRanges(sources []*logSummary) error {
+	k := &v.expectedLog
+	for i := range v.lostRanges {
+		g := &v.lostRanges[i]
 		for _, f := range sources {
-			if f.coversGap(g) {
+			if f.coversLostRange(g) {
 				g.maxSlot, g.laterPromiseKnown = min(g.maxSlot, f.maxSlot), true
 			}
 		}
@@ -71,17 +72,17 @@ func (v *Survey) assumeWorstForGaps(sources []*logSummary) error {
 			g.maxSlot = k.chosenUpTo + v.windowSlots
 		}
 	}
-	for i := range v.logGaps {
-		v.lowerGapMaxSlot(&v.logGaps[i])
-		k.maxSlot = max(k.maxSlot, v.logGaps[i].maxSlot)
+	for i := range v.lostRanges {
+		v.tightenLostSlotBound(&v.lostRanges[i])
+		k.maxSlot = max(k.maxSlot, v.lostRanges[i].maxSlot)
 	}
 	k.chosenUpTo = max(k.chosenUpTo, k.maxSlot-min(k.maxSlot, v.windowSlots))
-	for i := range v.logGaps {
-		g := &v.logGaps[i]
+	for i := range v.lostRanges {
+		g := &v.lostRanges[i]
 		for s := max(g.priorChosenPrefix, k.truncatedUpTo) + 1; s <= g.maxSlot; s++ {
 			// A record after the gap replaces whatever was lost.
-			if uint64(v.slotIndex.Of(s)) >= g.Next || sources[0].coversSlotInGap(g, s) ||
-				sources[1].coversSlotInGap(g, s) {
+			if uint64(v.slotIndex.Of(s)) >= g.Next || sources[0].coversSlotInLostRange(g, s) ||
+				sources[1].coversSlotInLostRange(g, s) {
 				continue
 			}
 			// Assume the worst: the gap held a vote at the promised ballot or, if the slot is
@@ -96,18 +97,18 @@ func (v *Survey) assumeWorstForGaps(sources []*logSummary) error {
 	return nil
 }
 
-// lowerGapMaxSlot lowers the bound for a gap of a single record. A record holds consecutive slots.
-// If a chosen slot has no other record, it was in this one, whose size limits how many later slots
-// it held.
-func (v *Survey) lowerGapMaxSlot(g *logGap) {
+// tightenLostSlotBound lowers the bound for a gap of a single record. A record holds consecutive
+// slots. If a chosen slot has no other record, it was in this one, whose size limits how many later
+// slots it held.
+func (v *Survey) tightenLostSlotBound(g *lostRecordRange) {
 	most := (g.Bytes - paxos.RecordHeaderBytes) / paxos.EntryHeaderBytes
 	if g.Next != g.First+1 || most < 1 {
 		return
 	}
-	first := max(g.priorChosenPrefix, v.maxRemovedSlot, v.knownLog.truncatedUpTo) + 1
-	for s := first; s <= min(g.maxSlot, v.knownLog.chosenUpTo); s++ {
-		if v.knownLog.ballots.at(s) == 0 &&
-			!slices.ContainsFunc(v.logGaps, func(other logGap) bool {
+	first := max(g.priorChosenPrefix, v.maxRemovedSlot, v.expectedLog.truncatedUpTo) + 1
+	for s := first; s <= min(g.maxSlot, v.expectedLog.chosenUpTo); s++ {
+		if v.expectedLog.ballots.at(s) == 0 &&
+			!slices.ContainsFunc(v.lostRanges, func(other lostRecordRange) bool {
 				// An installed snapshot, whose mark another gap may have held, also skips slots.
 				return other.First != g.First && other.priorChosenPrefix < s
 			}) {
@@ -117,11 +118,13 @@ func (v *Survey) lowerGapMaxSlot(g *logGap) {
 	}
 }
 
-// coversGap reports whether the facts include all records of a gap.
-func (f *logSummary) coversGap(g *logGap) bool { return uint64(f.lastLSN) >= g.Next-1 }
+// coversLostRange reports whether the facts include all records of a gap.
+func (f *logSummary) coversLostRange(g *lostRecordRange) bool {
+	return uint64(f.lastLSN) >= g.Next-1
+}
 
-// coversSlotInGap reports whether the facts include anything that a gap held for slot s. No record
-// changes a slot after it is known to be chosen.
-func (f *logSummary) coversSlotInGap(g *logGap, s paxos.Slot) bool {
-	return s > f.ballotsOmittedUpTo && (f.coversGap(g) || s <= f.chosenUpTo)
+// coversSlotInLostRange reports whether the facts include anything that a gap held for slot s. No
+// record changes a slot after it is known to be chosen.
+func (f *logSummary) coversSlotInLostRange(g *lostRecordRange, s paxos.Slot) bool {
+	return s > f.ballotsOmittedUpTo && (f.coversLostRange(g) || s <= f.chosenUpTo)
 }

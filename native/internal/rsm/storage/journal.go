@@ -107,7 +107,7 @@ func (r *recordBatch) remainingBytes() int {
 
 func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Replica) *Journal {
 	j := &Journal{cfg: cfg, loopTurn: turn, replica: r, summarizer: new(Summarizer)}
-	j.writeJob = base.Job{Kind: base.DiskJob, Work: j.writeAndSync, Done: j.onWritten}
+	j.writeJob = base.Job{Kind: base.DiskJob, Work: j.writeAndSync, Done: j.onBatchWritten}
 	return j
 }
 
@@ -135,7 +135,7 @@ func (j *Journal) open() error {
 // resumeAtLogEnd positions the journal at the end of a log that has been surveyed.
 func (j *Journal) resumeAtLogEnd(v *Survey) {
 	j.slotIndex, j.logStatus, j.bytesSinceSnapshot = v.slotIndex, j.log.Status(), 0
-	j.slotIndex.maxSlot, j.maxSlot = v.knownLog.maxSlot, v.knownLog.maxSlot
+	j.slotIndex.maxSlot, j.maxSlot = v.expectedLog.maxSlot, v.expectedLog.maxSlot
 }
 
 // Add queues a record for the next write to the log.
@@ -284,10 +284,10 @@ func (j *Journal) truncateUpTo(to paxos.Slot) (paxos.Slot, error) {
 	return 0, nil
 }
 
-// onWritten handles the result of a background write. A write that found the disk full is retried.
-// Any other error stops the node, because only a restart can determine what reached the disk
-// (B-08).
-func (j *Journal) onWritten() error {
+// onBatchWritten handles the result of a background write. A write that found the disk full is
+// retried. Any other error stops the node, because only a restart can determine what reached the
+// disk (B-08).
+func (j *Journal) onBatchWritten() error {
 	r, now := &j.writeResult, j.loopTurn.Now
 	j.Durable, j.logStatus = max(j.Durable, paxos.LSN(r.durableLSN)), r.logStatus
 	j.unwrittenBytes = j.writingBatch.remainingBytes() + j.pendingBatch.remainingBytes()

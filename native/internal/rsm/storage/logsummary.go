@@ -37,10 +37,10 @@ type logSummary struct {
 	writerProcess      uint64
 }
 
-// inSnapshotBallot takes the place of a ballot for a slot that came in a peer's snapshot. The log
-// may hold a vote for such a slot that was never chosen (B-34), so it is higher than any real
+// snapshotSentinelBallot takes the place of a ballot for a slot that came in a peer's snapshot. The
+// log may hold a vote for such a slot that was never chosen (B-34), so it is higher than any real
 // ballot.
-const inSnapshotBallot = paxos.Certain - 1
+const snapshotSentinelBallot = paxos.Certain - 1
 
 const (
 	logSummaryVersion    = 1
@@ -64,7 +64,7 @@ func (f *logSummary) addRecord(rec *paxos.Record) {
 // noteSnapshotInstall notes that a snapshot has supplied the undecided slots up to s.
 func (f *logSummary) noteSnapshotInstall(s paxos.Slot) {
 	if s > f.chosenUpTo {
-		f.ballots.set(paxos.Span{Lo: f.chosenUpTo + 1, Hi: s + 1}, inSnapshotBallot)
+		f.ballots.set(paxos.Span{Lo: f.chosenUpTo + 1, Hi: s + 1}, snapshotSentinelBallot)
 		f.chosenUpTo = s
 	}
 }

@@ -35,7 +35,7 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	if err != nil {
 		return err
 	}
-	format.LSN, format.Ballot, format.Chosen = v.knownLog.lastLSN, v.knownLog.promised, 0
+	format.LSN, format.Ballot, format.Chosen = v.expectedLog.lastLSN, v.expectedLog.promised, 0
 	if err := s.replayRecord(format); err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 // replayChosen executes the chosen entries that follow the snapshot.
 func (s *Storage) replayChosen() error {
 	v := s.Survey
-	for s.replica.Prefix() < v.knownLog.chosenUpTo {
+	for s.replica.Prefix() < v.expectedLog.chosenUpTo {
 		slot := s.replica.Prefix() + 1
 		// The vote of the only voter is chosen at once, so nothing can have replaced it.
 		if !v.HasChosen(slot) && (v.slotIndex.Of(slot) == 0 || !s.isOnlyVoter()) {
@@ -96,17 +96,17 @@ func (s *Storage) isOnlyVoter() bool {
 func (s *Storage) replayVotes() error {
 	v := s.Survey
 	var slots []paxos.Slot
-	for slot := s.replica.Prefix() + 1; slot <= v.knownLog.maxSlot; slot++ {
-		if v.knownLog.ballots.at(slot) != 0 {
+	for slot := s.replica.Prefix() + 1; slot <= v.expectedLog.maxSlot; slot++ {
+		if v.expectedLog.ballots.at(slot) != 0 {
 			slots = append(slots, slot)
 		}
 	}
 	// The replica requires ballots never to decrease.
 	slices.SortStableFunc(slots, func(a, b paxos.Slot) int {
-		return cmp.Compare(v.knownLog.ballots.at(a), v.knownLog.ballots.at(b))
+		return cmp.Compare(v.expectedLog.ballots.at(a), v.expectedLog.ballots.at(b))
 	})
 	for _, slot := range slots {
-		rec := paxos.Record{Kind: paxos.Unreadable, Ballot: v.knownLog.ballots.at(slot),
+		rec := paxos.Record{Kind: paxos.Unreadable, Ballot: v.expectedLog.ballots.at(slot),
 			Span: paxos.Span{Lo: slot, Hi: slot + 1}}
 		if v.hasLatestRecord(slot) {
 			e, err := v.Entry(slot)

@@ -36,7 +36,7 @@ type sideFileWrite struct {
 
 func newSideFiles(cfg *base.Config, turn *base.Turn, log *disk.Log) *SideFiles {
 	k := &SideFiles{cfg: cfg, loopTurn: turn, dataDir: log}
-	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeFiles, Done: k.onWritten}
+	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeFiles, Done: k.onFilesWritten}
 	return k
 }
 
@@ -97,7 +97,7 @@ func (k *SideFiles) writeFiles() {
 	}
 }
 
-func (k *SideFiles) onWritten() error {
+func (k *SideFiles) onFilesWritten() error {
 	for _, w := range k.activeWrites {
 		f := w.file
 		if w.err == nil {

@@ -53,7 +53,7 @@ type Snapshots struct {
 
 func newSnapshots(s *Storage, stopped <-chan struct{}) *Snapshots {
 	k := &Snapshots{storage: s, nodeStopped: stopped}
-	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeFile, Done: k.onWritten}
+	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeFile, Done: k.onFileWritten}
 	return k
 }
 
@@ -196,9 +196,9 @@ func (k *Snapshots) writeFile() {
 	}
 }
 
-// onWritten handles the result of writeFile. A failed snapshot does not stop the node; the log is
-// just not truncated.
-func (k *Snapshots) onWritten() error {
+// onFileWritten handles the result of writeFile. A failed snapshot does not stop the node; the log
+// is just not truncated.
+func (k *Snapshots) onFileWritten() error {
 	full := disk.Full(k.err)
 	// A full disk causes repeated attempts, so log only the first failure.
 	if k.err != nil && !base.Closed(k.nodeStopped) && !(full && k.diskWasFull) {

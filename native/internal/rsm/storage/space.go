@@ -33,15 +33,15 @@ type Space struct {
 	storage *Storage
 
 	measureAt           paxos.Time
-	appendedAtLastCheck int64 // Journal.appendedBytes at the last measurement
+	logBytesAtLastCheck int64 // Journal.appendedBytes at the last measurement
 	wasLow              bool  // the last measurement found too little space
-	missingBytes        int64 // the number of bytes that are missing
+	shortfallBytes      int64 // the number of bytes that are missing
 	healthChanged       bool  // the result of Trouble has changed since the last call of Changed
 
-	fullSince         paxos.Time // since when the log waits for space; 0 if it does not
-	diskStalled       bool
-	votersLowOnSpace  paxos.NodeSet // the voters without space
-	chosenAtLastWrite paxos.Slot    // how far the log was chosen when writes last made progress
+	fullSince             paxos.Time // since when the log waits for space; 0 if it does not
+	diskStalled           bool
+	votersLowOnSpace      paxos.NodeSet // the voters without space
+	chosenSlotAtLastWrite paxos.Slot    // how far the log was chosen when writes last made progress
 
 	belowReserve      atomic.Bool // this disk has less free space than must be reserved
 	anyVoterLow       atomic.Bool // some voter lacks space
@@ -145,7 +145,8 @@ func (k *Space) NoteCluster(lacking paxos.NodeSet, refuses bool) {
 // ShouldNotLead reports whether this node cannot write its log while the other voters keep choosing
 // slots. Another node should then take over as leader.
 func (k *Space) ShouldNotLead() bool {
-	return (k.diskFull.Load() || k.diskStalled) && k.storage.replica.Prefix() > k.chosenAtLastWrite
+	return (k.diskFull.Load() || k.diskStalled) &&
+		k.storage.replica.Prefix() > k.chosenSlotAtLastWrite
 }
 
 // checkDisk checks whether log writes are stalled or blocked, and starts measuring the free space
@@ -158,10 +159,10 @@ func (k *Space) checkDisk() {
 	}
 	k.updateDiskFull()
 	if k.measureJob.Running() ||
-		now < k.measureAt && j.appendedBytes-k.appendedAtLastCheck < k.storage.cfg.SegmentBytes/16 {
+		now < k.measureAt && j.appendedBytes-k.logBytesAtLastCheck < k.storage.cfg.SegmentBytes/16 {
 		return
 	}
-	k.measureAt, k.appendedAtLastCheck = now+spaceCheckInterval, j.appendedBytes
+	k.measureAt, k.logBytesAtLastCheck = now+spaceCheckInterval, j.appendedBytes
 	// The disk must hold the last snapshot and the next one, plus three log segments: the current
 	// one, the next one, and one that no snapshot covers yet. It also needs space for the commands
 	// that are in flight when writes start to be refused, and for deleting all data.
@@ -200,11 +201,11 @@ func (k *Space) onMeasured() error {
 		k.measureAt = 0
 		return nil
 	}
-	k.missingBytes = max(k.minCapacityBytes-m.freeBytes-m.usedBytes, 0)
+	k.shortfallBytes = max(k.minCapacityBytes-m.freeBytes-m.usedBytes, 0)
 	// A file that was just removed may count as neither free nor used, so require two consecutive
 	// measurements that find too little space.
 	lacked := k.wasLow
-	k.wasLow = k.missingBytes > 0
+	k.wasLow = k.shortfallBytes > 0
 	k.setBelowReserve(lacked && k.wasLow || k.diskFull.Load())
 
 	free, segment := m.freeBytes+m.partialSnapshotBytes, s.cfg.SegmentBytes
@@ -255,7 +256,7 @@ func (k *Space) stallWarning() string {
 func (k *Space) updateDiskStalled() {
 	s, busy := k.storage, k.storage.Journal.BusyFor()
 	if busy == 0 && !s.Journal.diskFull {
-		k.chosenAtLastWrite = s.replica.Prefix()
+		k.chosenSlotAtLastWrite = s.replica.Prefix()
 	}
 	stalled := busy > k.writeStallTimeout()
 	if stalled == k.diskStalled {
@@ -283,7 +284,7 @@ func (k *Space) setBelowReserve(lacks bool) {
 
 func (k *Space) lowSpaceWarning() string {
 	return fmt.Sprintf("the disk is nearly full: free %d MiB, or this node will soon be unable "+
-		"to vote", k.missingBytes>>20+1)
+		"to vote", k.shortfallBytes>>20+1)
 }
 
 func (k *Space) writesRefusedWarning() string {

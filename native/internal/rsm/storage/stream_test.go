@@ -24,7 +24,7 @@ func (s *catchUpStream) fetch(now paxos.Time, lacks paxos.Slot, streams bool) (b
 	return batches
 }
 
-func TestStreamWindowDoublesEachRoundTripUpToItsLimit(t *testing.T) {
+func TestCatchUpSendWindowDoublesEachRoundTripUpToItsLimit(t *testing.T) {
 	var s catchUpStream
 	var sent []int
 	for trip := range paxos.Time(8) {
@@ -34,7 +34,7 @@ func TestStreamWindowDoublesEachRoundTripUpToItsLimit(t *testing.T) {
 	require.Equal(t, base.MaxInFlight, s.inFlightBytes)
 }
 
-func TestStreamResendsOnlyWhenThePeerMakesNoProgress(t *testing.T) {
+func TestCatchUpEntriesAreResentOnlyWhenThePeerMakesNoProgress(t *testing.T) {
 	var s catchUpStream
 	require.Equal(t, 8, s.fetch(0, 1, true))
 	require.Zero(t, s.fetch(100*ms, 1, true))

@@ -44,14 +44,15 @@ type unsyncedRecord struct {
 // attachStorage connects the journal's summarizer to the rest of an open directory, and returns it.
 func (k *Summarizer) attachStorage(s *Storage) *Summarizer {
 	k.storage, k.logReader = s, s.Log.NewReader()
-	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeSummaryFile, Done: k.onWritten}
+	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeSummaryFile,
+		Done: k.onSummaryFileWritten}
 	return k
 }
 
 // beginWriting takes over the facts that the survey has established, and writes them. That adds a
 // summary to a directory of an earlier release. It blocks until the write has ended.
 func (k *Summarizer) beginWriting(v *Survey, process uint64) {
-	k.summary, k.identityRecord, k.writingEnabled = v.knownLog, v.identityRecord, true
+	k.summary, k.identityRecord, k.writingEnabled = v.expectedLog, v.identityRecord, true
 	k.summary.writerProcess = process
 	k.writeNow()
 }
@@ -119,7 +120,7 @@ func (k *Summarizer) writeSummaryFile() {
 	_, k.readBackErr = k.logReader.Read(k.encodedSummary.LSN)
 }
 
-func (k *Summarizer) onWritten() error {
+func (k *Summarizer) onSummaryFileWritten() error {
 	k.storage.Repair.onRecordReadBack(k.encodedSummary.LSN, k.readBackErr)
 	k.noteWriteResult()
 	return nil

@@ -107,7 +107,7 @@ func (k *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
 	k.storage.Snapshots.retention.noteSnapshotFetch(k.storage.loopTurn.Now, from, f.Snapshot)
 	k.storage.Exports.notePeerFetch(f.Snapshot)
 	if f.Snapshot == snapshot.Any && k.storage.applyQueue.Disk != nil {
-		k.storage.Exports.notePeerLacks(1)
+		k.storage.Exports.notePeerNeedsSlot(1)
 	}
 	if len(k.queuedRequests) < maxQueuedPieceRequests {
 		k.queuedRequests = append(k.queuedRequests,
@@ -188,7 +188,7 @@ func (k *Supplier) onDataRead() error {
 		if w.exportUnreadable {
 			k.storage.Exports.markAllDamaged()
 		} else if w.snapshotOffered && k.storage.applyQueue.Disk != nil {
-			k.storage.Exports.notePeerLacks(w.entryRequest.Span.Lo)
+			k.storage.Exports.notePeerNeedsSlot(w.entryRequest.Span.Lo)
 		}
 		// A repair writes a new snapshot, which the peer can fetch instead of the damaged file.
 		k.storage.Repair.beginIfDamage(w.readErr)

@@ -18,13 +18,13 @@ import (
 // the slot is known to have had. Otherwise the entry is lost. Which file held it, and what happened
 // to that file, makes no difference.
 type Survey struct {
-	knownLog        logSummary    // what the log is known to have held
+	expectedLog     logSummary    // what the log is known to have held
 	readableLog     logSummary    // the part of that which its readable records show
 	slotIndex       Slots         // the last readable record of each slot
 	readableBallots ballotsBySlot // the ballots of those records
 	identityRecord  []byte        // the Format record of the last incarnation, if any
 	windowSlots     paxos.Slot
-	logGaps         []logGap
+	lostRanges      []lostRecordRange
 	// maxRemovedSlot is the highest slot in the segments that were removed, and loggedChosenUpTo is
 	// the chosen prefix that the records have stated.
 	maxRemovedSlot, loggedChosenUpTo paxos.Slot
@@ -59,7 +59,7 @@ func (s *Storage) surveyLog() (*Survey, error) {
 		return nil, err
 	}
 	// Only a directory that has never joined a cluster may lack its identity.
-	if v.identityRecord == nil && (v.readableLog.lastLSN > 0 || len(v.logGaps) > 0 ||
+	if v.identityRecord == nil && (v.readableLog.lastLSN > 0 || len(v.lostRanges) > 0 ||
 		v.maxRemovedSlot > 0 || len(installs.snapshotSlots) > 0) {
 		return nil, cmp.Or[error](s.Log.Skipped(), &disk.CorruptError{
 			File: s.Log.Segments()[0].Name,
@@ -69,10 +69,10 @@ func (s *Storage) surveyLog() (*Survey, error) {
 	_, trailer := s.Log.Summaries()
 	trailing, _ := parseLogSummary(trailer)
 	sources := []*logSummary{&recorded, &trailing}
-	v.knownLog.merge(&v.readableLog)
-	v.knownLog.lastLSN = paxos.LSN(s.Log.Status().Durable)
+	v.expectedLog.merge(&v.readableLog)
+	v.expectedLog.lastLSN = paxos.LSN(s.Log.Status().Durable)
 	for _, f := range sources {
-		v.knownLog.merge(f)
+		v.expectedLog.merge(f)
 		v.clampSummaryLSN(f, history.lastLSNOf(f.writerProcess))
 	}
 	// An up-to-date summary limits what an unreadable end of the log can hide to the last second.
@@ -81,12 +81,12 @@ func (s *Storage) surveyLog() (*Survey, error) {
 			return nil, err
 		}
 	}
-	if err := v.assumeWorstForGaps(sources); err != nil {
+	if err := v.assumeVotesInLostRanges(sources); err != nil {
 		return nil, err
 	}
 	// Segments are removed only after a snapshot has covered them, which no record may say yet.
-	v.loggedChosenUpTo = v.knownLog.chosenUpTo
-	v.knownLog.noteSnapshotInstall(v.maxRemovedSlot)
+	v.loggedChosenUpTo = v.expectedLog.chosenUpTo
+	v.expectedLog.noteSnapshotInstall(v.maxRemovedSlot)
 	return v, nil
 }
 
@@ -101,15 +101,15 @@ func (v *Survey) scanRecords(s *Storage, installs *snapshotInstallFinder) error 
 			v.maxRemovedSlot = max(v.maxRemovedSlot, h.Top)
 			r.noteSegmentsRemoved(h.Top, v.windowSlots)
 		}
-		for i := range v.logGaps {
-			g := &v.logGaps[i]
+		for i := range v.lostRanges {
+			g := &v.lostRanges[i]
 			g.maxSlot, g.laterPromiseKnown = min(g.maxSlot, h.Top), true
 		}
 		return err
 	}
 	onGap := func(g disk.Gap) error {
-		v.logGaps = append(v.logGaps,
-			logGap{Gap: g, priorChosenPrefix: r.chosenUpTo, maxSlot: paxos.Forever})
+		v.lostRanges = append(v.lostRanges,
+			lostRecordRange{Gap: g, priorChosenPrefix: r.chosenUpTo, maxSlot: paxos.Forever})
 		return nil
 	}
 	return s.Log.ReplayWithGaps(onHeader, onGap, func(lsn uint64, b []byte) error {
@@ -129,11 +129,12 @@ func (v *Survey) scanRecords(s *Storage, installs *snapshotInstallFinder) error 
 				rec.Kind != paxos.Format && rec.Entries[i].Kind == paxos.Configure
 		}
 		// A record never holds a slot that is more than a window above the chosen prefix.
-		for ; bounded < len(v.logGaps) && v.windowSlots != 0; bounded++ {
-			v.logGaps[bounded].maxSlot = min(v.logGaps[bounded].maxSlot, r.chosenUpTo+v.windowSlots)
+		for ; bounded < len(v.lostRanges) && v.windowSlots != 0; bounded++ {
+			v.lostRanges[bounded].maxSlot = min(v.lostRanges[bounded].maxSlot,
+				r.chosenUpTo+v.windowSlots)
 		}
 		// Ballots never decrease in a log, so a later vote or promise implies a lost promise.
-		gaps := v.logGaps
+		gaps := v.lostRanges
 		for i := len(gaps) - 1; rec.Ballot != 0 && i >= 0 && !gaps[i].laterPromiseKnown; i-- {
 			gaps[i].laterPromiseKnown = true
 		}
@@ -175,12 +176,12 @@ func (v *Survey) noteIdentityRecord(b []byte) paxos.Ballot {
 // for it.
 func (v *Survey) hasLatestRecord(s paxos.Slot) bool {
 	b := v.readableBallots.at(s)
-	return s > v.knownLog.truncatedUpTo && b != 0 && b >= v.knownLog.ballots.at(s)
+	return s > v.expectedLog.truncatedUpTo && b != 0 && b >= v.expectedLog.ballots.at(s)
 }
 
 // HasChosen reports whether the log holds the chosen entry of slot s.
 func (v *Survey) HasChosen(s paxos.Slot) bool {
-	return s <= v.knownLog.chosenUpTo && v.hasLatestRecord(s)
+	return s <= v.expectedLog.chosenUpTo && v.hasLatestRecord(s)
 }
 
 // HasVote reports whether the log holds the entry that was accepted in slot s at ballot b.
@@ -191,7 +192,7 @@ func (v *Survey) HasVote(s paxos.Slot, b paxos.Ballot) bool {
 // ChosenVote returns the ballot at which this node accepted the chosen entry of slot s, or
 // paxos.Certain if it did not accept that entry or the ballot is unknown.
 func (v *Survey) ChosenVote(s paxos.Slot) paxos.Ballot {
-	if b := v.knownLog.ballots.at(s); b != 0 && b != inSnapshotBallot {
+	if b := v.expectedLog.ballots.at(s); b != 0 && b != snapshotSentinelBallot {
 		return b
 	}
 	return paxos.Certain
@@ -200,10 +201,10 @@ func (v *Survey) ChosenVote(s paxos.Slot) paxos.Ballot {
 // snapshotCovering returns the slot of the snapshot that holds slot s in place of the log, or 0 if
 // the log should hold it.
 func (v *Survey) snapshotCovering(s paxos.Slot) paxos.Slot {
-	switch m := v.knownLog.ballots; {
-	case s <= v.knownLog.truncatedUpTo, s <= v.maxRemovedSlot && v.readableBallots.at(s) == 0:
-		return max(v.knownLog.truncatedUpTo, v.maxRemovedSlot)
-	case m.at(s) == inSnapshotBallot:
+	switch m := v.expectedLog.ballots; {
+	case s <= v.expectedLog.truncatedUpTo, s <= v.maxRemovedSlot && v.readableBallots.at(s) == 0:
+		return max(v.expectedLog.truncatedUpTo, v.maxRemovedSlot)
+	case m.at(s) == snapshotSentinelBallot:
 		return m[m.runIndexAfter(s)].firstSlot - 1
 	}
 	return 0
@@ -211,7 +212,7 @@ func (v *Survey) snapshotCovering(s paxos.Slot) paxos.Slot {
 
 // LastMissing returns the highest chosen slot whose entry the log does not hold, or 0.
 func (v *Survey) LastMissing() paxos.Slot {
-	s := v.knownLog.chosenUpTo
+	s := v.expectedLog.chosenUpTo
 	for v.HasChosen(s) {
 		s--
 	}
@@ -236,7 +237,7 @@ func (v *Survey) Entry(s paxos.Slot) (paxos.Entry, error) {
 
 // damageAt returns the damage that has cost the entry of slot s, or nil if no gap can have held it.
 func (v *Survey) damageAt(s paxos.Slot) error {
-	for _, g := range slices.Backward(v.logGaps) {
+	for _, g := range slices.Backward(v.lostRanges) {
 		if g.priorChosenPrefix < s && s <= g.maxSlot {
 			return g.Err
 		}

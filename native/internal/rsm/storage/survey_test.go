@@ -89,7 +89,7 @@ func (h *handWritten) surveyWithout(lsn int) (*Survey, error) {
 	return h.surveyLog()
 }
 
-func TestLostRecordsWithoutASummaryAreAssumedToHaveHeldVotes(t *testing.T) {
+func TestLostLogRecordsOfUnknownContentAreAssumedToHaveHeldVotes(t *testing.T) {
 	for _, summarized := range []bool{false, true} {
 		h := newHandWritten(t)
 		h.vote(1, 1, 0)
@@ -105,8 +105,9 @@ func TestLostRecordsWithoutASummaryAreAssumedToHaveHeldVotes(t *testing.T) {
 		require.False(t, v.HasChosen(2))
 		require.Equal(t, paxos.Certain, v.ChosenVote(2), "the ballot is unknown")
 		require.True(t, v.hasLatestRecord(3), "its record follows the gap")
-		require.EqualValues(t, 2, v.knownLog.ballots.at(2+window), "the gap may have held a vote")
-		require.Zero(t, v.knownLog.ballots.at(3+window))
+		require.EqualValues(t, 2, v.expectedLog.ballots.at(2+window),
+			"the gap may have held a vote")
+		require.Zero(t, v.expectedLog.ballots.at(3+window))
 	}
 }
 
@@ -119,7 +120,7 @@ func TestSizeOfASingleLostRecordLimitsWhichVotesItMayHaveHeld(t *testing.T) {
 	v, err := h.surveyWithout(3)
 	require.NoError(t, err)
 	require.EqualValues(t, 2, v.LastMissing())
-	require.EqualValues(t, 4, v.knownLog.maxSlot,
+	require.EqualValues(t, 4, v.expectedLog.maxSlot,
 		"a record with slot 2 cannot have held later votes")
 }
 
@@ -175,9 +176,9 @@ func TestLogSummaryDoesNotApplyToRecordsAnOlderReleaseOverwrote(t *testing.T) {
 		}
 		v, err := h.surveyWithout(3)
 		require.NoError(t, err)
-		require.EqualValues(t, 7, v.knownLog.promised, "the highest promise is kept")
+		require.EqualValues(t, 7, v.expectedLog.promised, "the highest promise is kept")
 		require.False(t, v.hasLatestRecord(2))
-		require.Equal(t, grown, v.knownLog.ballots.at(5) != 0,
+		require.Equal(t, grown, v.expectedLog.ballots.at(5) != 0,
 			"only a later batch reveals the loss")
 	}
 }
