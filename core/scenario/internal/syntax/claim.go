@@ -37,7 +37,7 @@ type Runs struct {
 
 // Claim is the assertion that an expectation makes. It is a pointer to one of the claim types in
 // this file.
-type Claim interface{ isClaim() }
+type Claim interface{ claim() }
 
 // The claim types.
 type (
@@ -195,18 +195,18 @@ type Figure struct {
 	Command    string
 }
 
-func (*CheckIs) isClaim()    {}
-func (*Holds) isClaim()      {}
-func (*Before) isClaim()     {}
-func (*ExecutedIs) isClaim() {}
-func (*HeardIs) isClaim()    {}
-func (*RowsAre) isClaim()    {}
-func (*LeadersAre) isClaim() {}
-func (*FigureIs) isClaim()   {}
-func (*SameState) isClaim()  {}
-func (*SameChosen) isClaim() {}
-func (*Safe) isClaim()       {}
-func (*Violation) isClaim()  {}
-func (*Count) isClaim()      {}
-func (*Ends) isClaim()       {}
-func (*Reachable) isClaim()  {}
+func (*CheckIs) claim()    {}
+func (*Holds) claim()      {}
+func (*Before) claim()     {}
+func (*ExecutedIs) claim() {}
+func (*HeardIs) claim()    {}
+func (*RowsAre) claim()    {}
+func (*LeadersAre) claim() {}
+func (*FigureIs) claim()   {}
+func (*SameState) claim()  {}
+func (*SameChosen) claim() {}
+func (*Safe) claim()       {}
+func (*Violation) claim()  {}
+func (*Count) claim()      {}
+func (*Ends) claim()       {}
+func (*Reachable) claim()  {}

@@ -78,11 +78,11 @@ type (
 	Rest struct{}
 )
 
-func (*Wear) isAction()     {}
-func (*Clock) isAction()    {}
-func (*Topology) isAction() {}
-func (*Calm) isAction()     {}
-func (*Rest) isAction()     {}
+func (*Wear) action()     {}
+func (*Clock) action()    {}
+func (*Topology) action() {}
+func (*Calm) action()     {}
+func (*Rest) action()     {}
 
 // IsRest reports whether a statement is `rest`.
 func IsRest(s Statement) bool {

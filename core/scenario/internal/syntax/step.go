@@ -33,7 +33,7 @@ type When struct {
 
 // Action is the action of a step. It is a pointer to one of the action types in this file or in
 // fault.go.
-type Action interface{ isAction() }
+type Action interface{ action() }
 
 // Command is a command word with its arguments: `add(1)`, `transfer(A,B,5)`, `m1`.
 type Command struct {
@@ -226,30 +226,30 @@ const (
 	UntilCondition
 )
 
-func (*Send) isAction()      {}
-func (*Resend) isAction()    {}
-func (*Propose) isAction()   {}
-func (*Lead) isAction()      {}
-func (*Fire) isAction()      {}
-func (*Suspect) isAction()   {}
-func (*Vote) isAction()      {}
-func (*Crash) isAction()     {}
-func (*Restart) isAction()   {}
-func (*Wipe) isAction()      {}
-func (*Pause) isAction()     {}
-func (*Resume) isAction()    {}
-func (*Sync) isAction()      {}
-func (*Partition) isAction() {}
-func (*Heal) isAction()      {}
-func (*Cut) isAction()       {}
-func (*Mend) isAction()      {}
-func (*Move) isAction()      {}
-func (*Forge) isAction()     {}
-func (*Proceed) isAction()   {}
-func (*Advance) isAction()   {}
-func (*Note) isAction()      {}
-func (*Open) isAction()      {}
-func (*Join) isAction()      {}
-func (*Leave) isAction()     {}
-func (*Members) isAction()   {}
-func (*Transfer) isAction()  {}
+func (*Send) action()      {}
+func (*Resend) action()    {}
+func (*Propose) action()   {}
+func (*Lead) action()      {}
+func (*Fire) action()      {}
+func (*Suspect) action()   {}
+func (*Vote) action()      {}
+func (*Crash) action()     {}
+func (*Restart) action()   {}
+func (*Wipe) action()      {}
+func (*Pause) action()     {}
+func (*Resume) action()    {}
+func (*Sync) action()      {}
+func (*Partition) action() {}
+func (*Heal) action()      {}
+func (*Cut) action()       {}
+func (*Mend) action()      {}
+func (*Move) action()      {}
+func (*Forge) action()     {}
+func (*Proceed) action()   {}
+func (*Advance) action()   {}
+func (*Note) action()      {}
+func (*Open) action()      {}
+func (*Join) action()      {}
+func (*Leave) action()     {}
+func (*Members) action()   {}
+func (*Transfer) action()  {}
