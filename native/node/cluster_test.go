@@ -41,7 +41,7 @@ type cluster struct {
 	srv    map[paxos.NodeID]*http.Server
 	logs   map[paxos.NodeID]*safeBuffer
 	change func(*Config)
-	// astray is set by tests that deliberately make disks lose data, or make the nodes' stores
+	// diverged is set by tests that deliberately make disks lose data, or make the nodes' stores
 	// differ. In all other tests, no node may report either problem.
 	diverged bool
 }
@@ -225,6 +225,9 @@ func doCounted(t *testing.T, n *Node, command []byte) (r kv.Response, open int) 
 		case errors.Is(err, ErrUnknownOutcome) && ctx.Err() == nil:
 			open++
 		case errors.Is(err, ErrNoLeader):
+		case errors.Is(err, base.ErrOlderNode) && ctx.Err() == nil:
+			// A new feature needs every voter, and one may still be connecting after the election.
+			time.Sleep(5 * time.Millisecond)
 		default:
 			require.NoError(t, err)
 			return response(t, b), open
