@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"hash/crc32"
@@ -88,6 +89,9 @@ func (r *logReplayer) scanRecordCandidates(s *segment) (found []recordCandidate,
 	return found, nil
 }
 
+// zeroRun is the shortest run of zeros that findFrameOffset skips.
+var zeroRun [256]byte
+
 // findFrameOffset returns the first offset in b that could hold a frame with an LSN in [from,
 // from+n). from must not be 0.
 func findFrameOffset(b []byte, from, n uint64) (at int, found bool) {
@@ -96,8 +100,10 @@ func findFrameOffset(b []byte, from, n uint64) (at int, found bool) {
 		if lsn-from < n {
 			return i, true
 		}
-		if lsn == 0 && i+24 <= len(b) && binary.LittleEndian.Uint64(b[i+16:]) == 0 {
-			i += 8 // skip quickly over zeros, which fill a new file
+		// Zeros fill the unused part of a file, which every start scans. Skip all offsets whose LSN
+		// field lies inside a run of them.
+		if lsn == 0 && bytes.HasPrefix(b[i+8:], zeroRun[:]) {
+			i += len(zeroRun) - 8
 		}
 	}
 	return 0, false

@@ -48,3 +48,17 @@ func TestScanFindsAnIntactRecordAmongFalseFramesInLinearTime(t *testing.T) {
 		require.Less(t, file.read, 3*size)
 	}
 }
+
+func TestFrameIsFoundAfterAnyNumberOfZeros(t *testing.T) {
+	// An LSN can itself begin with up to seven zero bytes.
+	for shift := 0; shift < 64; shift += 8 {
+		lsn := uint64(1) << shift
+		for offset := range 3 * len(zeroRun) {
+			b := make([]byte, offset+frameHeaderBytes)
+			binary.LittleEndian.PutUint64(b[offset+8:], lsn)
+			at, found := findFrameOffset(b, lsn, 1)
+			require.True(t, found, "LSN %d at offset %d", lsn, offset)
+			require.Equal(t, offset, at)
+		}
+	}
+}
