@@ -12,6 +12,8 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 # vet because `make lint` runs it, and no program here needs debug information.
 export CGO_ENABLED := 0
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath -pgo=off -vet=off -gcflags=all=-dwarf=false
+# Collecting garbage less often saves a fifth of the compiler's time. The tests keep their own GOGC.
+GOFLAGS += '-toolexec=env GOGC=400'
 # A program that is built with -trimpath needs this to find Go's sources.
 export GOROOT := $(shell go env GOROOT)
 # Profile-guided optimization makes the command a few percent faster, but doubles its build time.
@@ -51,7 +53,7 @@ test:
 	.ci/setup
 	rm -f "$$SKIPPED_TESTS"
 	$(MAKE) -j2 build
-	$(MAKE) -j2 tests-with-clocks tests-without-clocks
+	$(MAKE) -j2 tests-with-clocks tests-without-clocks static-checks
 	@if [ -s "$$SKIPPED_TESTS" ]; then \
 	  echo "These tests were skipped on this machine:"; sort -u "$$SKIPPED_TESTS" | sed 's/^/  /'; \
 	else echo "No test was skipped for lack of a program or a privilege."; fi
@@ -220,7 +222,8 @@ soak-tests: build systems wasm-core
 	CGO_ENABLED=1 go test -race -run 'Workers|Campaign' ./native/fuzz
 	go -C native/bench test -timeout 10m ./raft ./rsm
 	.ci/setup systemd
-	CGO_ENABLED=1 go test -race -parallel 4 -timeout 90m ./native/synod/...
+	CGO_ENABLED=1 go test -race -parallel 4 -timeout 90m -skip OneMillion ./native/synod/...
+	go test -timeout 30m -run OneMillion ./native/synod # takes ten times as long with -race
 	.ci/setup npm wasm/npm/deno
 	$(built) go test -timeout 60m ./wasm/...
 
@@ -337,14 +340,17 @@ check: lint
 	  tsc && biome check --error-on-warnings
 	@$(released) || true # only a warning here; the release workflow runs `make page-check`
 
-# `make test` runs these two groups side by side. The first mostly waits for timers, frames and
+# `make test` runs two of these groups at a time. The first mostly waits for timers, frames and
 # processes. The second only computes, so it runs at a low priority and takes the idle CPU time.
-.PHONY: tests-with-clocks tests-without-clocks clockless
-clockless: tests-without-clocks # an alias
+# The third starts when either has finished, so that no core is idle towards the end.
+.PHONY: tests-with-clocks tests-without-clocks static-checks clockless
+clockless: tests-without-clocks static-checks # an alias
 tests-with-clocks:
 	for part in page-tests race command-tests wasm-hosts; do $(MAKE) $$part; done
 tests-without-clocks:
-	for part in unit simulation check; do GOGC=400 nice $(MAKE) $$part; done
+	for part in unit simulation; do GOGC=400 nice $(MAKE) $$part; done
+static-checks:
+	GOGC=400 nice $(MAKE) check
 	if command -v z3 >/dev/null; then nice $(MAKE) prove; \
 	else echo 'make prove: z3 is not installed' >> "$${SKIPPED_TESTS:-/dev/stderr}"; fi
 
