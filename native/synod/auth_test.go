@@ -21,20 +21,20 @@ import (
 
 func TestEtcdctlManagesUsersAsWithEtcd(t *testing.T) {
 	t.Parallel()
-	tool := etcdctl(t)
-	c := newProcesses(t, "--election", "5s", "--bcrypt-cost", "4")
+	tool := buildEtcdctl(t)
+	c := newProcessCluster(t, "--election", "5s", "--bcrypt-cost", "4")
 	c.startAll()
 	follower := c.leader()%3 + 1
-	c.allowUsers(follower)
-	compareTranscript(t, "testdata/auth.txt", tool, c.places[follower-1].client)
+	c.awaitAllPeers(follower)
+	compareTranscript(t, "testdata/auth.txt", tool, c.addrs[follower-1].client)
 }
 
-// allowUsers waits until a node is connected to all others. The first user cannot be created before
-// that.
-func (c *processes) allowUsers(number int) {
+// awaitAllPeers waits until a node is connected to all others. The first user cannot be created
+// before that.
+func (c *processCluster) awaitAllPeers(number int) {
 	c.eventually("all nodes to be connected", func() bool {
-		return strings.Contains(c.page(number, "/metrics"), "\nsynod_peers_connected 2\n") &&
-			strings.HasPrefix(c.page(number, "/healthz"), "ok")
+		return strings.Contains(c.httpGet(number, "/metrics"), "\nsynod_peers_connected 2\n") &&
+			strings.HasPrefix(c.httpGet(number, "/healthz"), "ok")
 	})
 }
 
@@ -43,18 +43,18 @@ func (c *processes) allowUsers(number int) {
 func TestUsersSurviveDiskLossAndLeaderChanges(t *testing.T) {
 	t.Parallel()
 	const password = "a password in the clear"
-	c, ctx := newCertified(t), t.Context()
+	c, ctx := newTLSCluster(t), t.Context()
 	start := func(number int) {
-		c.start(number, append(c.with("node-"+strconv.Itoa(number)), "--snapshot-mib", "1",
+		c.start(number, append(c.tlsFlags("node-"+strconv.Itoa(number)), "--snapshot-mib", "1",
 			"--bcrypt-cost", "4")...)
 	}
 	ok := func(_ any, err error) { t.Helper(); require.NoError(t, err) }
 	for i := range 3 {
 		start(i + 1)
 	}
-	c.allowUsers(1)
+	c.awaitAllPeers(1)
 	stranger := c.tls
-	c.issue("root", certs.Subject{Name: "root"}, time.Hour)
+	c.issueCert("root", certs.Subject{Name: "root"}, time.Hour)
 	c.tls = c.clientConfig("root")
 	root := c.client(1)
 	c.tls = stranger
@@ -77,17 +77,17 @@ func TestUsersSurviveDiskLossAndLeaderChanges(t *testing.T) {
 		})
 		_, err := client.Get(ctx, "a", clientv3.WithSerializable())
 		require.ErrorIs(t, err, rpctypes.ErrPermissionDenied)
-		require.Contains(t, c.page(number, "/health?serializable=true"), `"true"`)
+		require.Contains(t, c.httpGet(number, "/health?serializable=true"), `"true"`)
 	}
 	command := func(name, cert string, args ...string) string {
-		out, log, _ := run(t, append([]string{name, "--endpoint", c.places[2].client,
+		out, log, _ := run(t, append([]string{name, "--endpoint", c.addrs[2].client,
 			"--cacert", c.file("ca.crt"), "--cert", c.file(cert + ".crt"),
 			"--key", c.file(cert + ".key")}, args...)...)
 		return out + log
 	}
 	member := func(cert string, args ...string) string { return command("member", cert, args...) }
 	c.kill(2)
-	logs, _ := filepath.Glob(filepath.Join(c.data(1), "log-*"))
+	logs, _ := filepath.Glob(filepath.Join(c.dataDir(1), "log-*"))
 	log, err := os.ReadFile(logs[0])
 	require.NoError(t, err)
 	for text, held := range map[string]bool{"$2a$04$": true, password: false, login.Token: false} {
@@ -98,7 +98,8 @@ func TestUsersSurviveDiskLossAndLeaderChanges(t *testing.T) {
 
 	c.eventually("the first file of each log to go", func() bool {
 		put(t, root, "large", strings.Repeat("v", 1<<20))
-		left, _ := filepath.Glob(filepath.Join(c.processes.dir, "node[12]", filepath.Base(logs[0])))
+		left, _ := filepath.Glob(
+			filepath.Join(c.processCluster.dir, "node[12]", filepath.Base(logs[0])))
 		now, err := root.Delete(ctx, "large")
 		if err == nil {
 			_, _ = root.Compact(ctx, now.Header.Revision) // only to keep the snapshots small
@@ -106,7 +107,7 @@ func TestUsersSurviveDiskLossAndLeaderChanges(t *testing.T) {
 		return len(left) == 0
 	})
 	c.kill(3)
-	require.NoError(t, os.RemoveAll(c.data(3)))
+	require.NoError(t, os.RemoveAll(c.dataDir(3)))
 	start(3)
 	require.Contains(t, member("client", "replace", "3", "--wait", "1m"), "no user has the name")
 	holdsAt(3)
@@ -117,7 +118,7 @@ func TestUsersSurviveDiskLossAndLeaderChanges(t *testing.T) {
 	require.Contains(t, member("root", "replace", "3", "--wait", "1m"), "era 2")
 
 	dir := filepath.Join(t.TempDir(), "data")
-	out, _, _ := run(t, "restore", save(t, root), "--data-dir", dir)
+	out, _, _ := run(t, "restore", saveSnapshot(t, root), "--data-dir", dir)
 	require.Contains(t, out, "users 2, roles 1, authentication enabled")
 	require.Equal(t, kv.UserEmpty, readFromDir(t, dir, "synod", 1, "a").Code)
 

@@ -15,12 +15,12 @@ import (
 
 func TestBenchCountsOperationsAndLeavesNoKeys(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.start(1)
 	c.start(2, "--http-host", "proxy.example")
 	c.start(3)
 	c.leader()
-	out, log, code := run(t, "bench", "--endpoint", c.places[1].client, "--total", "3000", "--json")
+	out, log, code := run(t, "bench", "--endpoint", c.addrs[1].client, "--total", "3000", "--json")
 	require.Zero(t, code, log)
 	var r admin.BenchResult
 	require.NoError(t, json.Unmarshal([]byte(out), &r))
@@ -30,11 +30,11 @@ func TestBenchCountsOperationsAndLeavesNoKeys(t *testing.T) {
 	require.Zero(t, left.Count)
 	require.EqualValues(t, 1+1+3000+1, left.Header.Revision, "a put before, the deletion after")
 
-	out, log, code = run(t, "bench", "get", "--endpoint", c.places[0].http, "--for", "50ms",
+	out, log, code = run(t, "bench", "get", "--endpoint", c.addrs[0].http, "--for", "50ms",
 		"--keys", "10")
 	require.Zero(t, code, log)
 	require.Regexp(t, `(?s)^\d+ gets a second.*█{40}.*p99 `, out)
-	_, log, code = run(t, "bench", "--endpoint", c.places[1].http)
+	_, log, code = run(t, "bench", "--endpoint", c.addrs[1].http)
 	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "--http-kv", "a page behind a proxy serves no keys unasked")
 
@@ -47,10 +47,10 @@ func TestBenchCountsOperationsAndLeavesNoKeys(t *testing.T) {
 
 func TestPipelinedPutsTakeEffectOnceThoughTheLeaderIsKilled(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	leader := c.leader()
-	client, out := c.client(leader%3+1), new(buffer)
+	client, out := c.client(leader%3+1), new(syncBuffer)
 	stored := func() (r *clientv3.GetResponse) {
 		retry(t, func(ctx context.Context) (err error) {
 			r, err = client.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithCountOnly())
@@ -58,7 +58,7 @@ func TestPipelinedPutsTakeEffectOnceThoughTheLeaderIsKilled(t *testing.T) {
 		})
 		return r
 	}
-	bench := synod(t.Context(), "bench", "--endpoint", c.places[leader%3].client, "--keep",
+	bench := synod(t.Context(), "bench", "--endpoint", c.addrs[leader%3].client, "--keep",
 		"--json", "--total", "30000", "--keys", "30000", "--value-bytes", "8")
 	bench.Stdout, bench.Stderr = out, out
 	require.NoError(t, bench.Start())

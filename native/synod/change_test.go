@@ -15,7 +15,7 @@ import (
 // clients' history must stay linearizable.
 func TestAcknowledgedWritesSurviveMembershipChanges(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t, "--election", "400ms")
+	c := newProcessCluster(t, "--election", "400ms")
 	changes := soakRepeats(clusterSize)
 	checkUnderFaults(t, c, func(*history) {
 		for round := range changes {
@@ -23,27 +23,27 @@ func TestAcknowledgedWritesSurviveMembershipChanges(t *testing.T) {
 			by := victim%clusterSize + 1
 			if round%2 == 0 {
 				c.kill(victim)
-				require.NoError(t, os.RemoveAll(c.data(victim)))
+				require.NoError(t, os.RemoveAll(c.dataDir(victim)))
 				c.start(victim)
-				c.change(by, "replace", victim)
+				c.changeMember(by, "replace", victim)
 			} else {
-				c.change(by, "remove", victim)
-				c.change(by, "add", victim)
+				c.changeMember(by, "remove", victim)
+				c.changeMember(by, "add", victim)
 			}
 		}
 	})
-	require.GreaterOrEqual(t, c.era(), 1+changes*3/2)
+	require.GreaterOrEqual(t, c.membershipVersion(), 1+changes*3/2)
 }
 
-// change runs `synod member op` for the node with the given number, using node by as the endpoint.
-// It may kill the leader meanwhile, and retries until the change has been made.
-func (c *processes) change(by int, op string, number int) {
-	before := c.era()
+// changeMember runs `synod member op` for the node with the given number, using node by as the
+// endpoint. It may kill the leader meanwhile, and retries until the change has been made.
+func (c *processCluster) changeMember(by int, op string, number int) {
+	before := c.membershipVersion()
 	asked := make(chan struct{})
 	go func() {
 		defer close(asked)
 		run(c.t, "member", op, strconv.Itoa(number), "--wait", "5s", "--endpoint",
-			c.places[by-1].client)
+			c.addrs[by-1].client)
 	}()
 	if op != "add" { // if one of the two voters were killed, the new node could not catch up
 		time.Sleep(50 * time.Millisecond)
@@ -53,26 +53,27 @@ func (c *processes) change(by int, op string, number int) {
 	}
 	<-asked
 	c.eventually(op+" of node "+strconv.Itoa(number), func() bool {
-		if c.era() > before {
+		if c.membershipVersion() > before {
 			return true
 		}
 		run(c.t, "member", op, strconv.Itoa(number), "--wait", "5s", "--endpoint",
-			c.places[by-1].client)
+			c.addrs[by-1].client)
 		return false
 	})
 }
 
-// era returns the highest version of the membership configuration that any node reports.
-func (c *processes) era() (era int) {
+// membershipVersion returns the highest version of the membership configuration that any node
+// reports.
+func (c *processCluster) membershipVersion() (version int) {
 	c.eventually("an era", func() bool {
-		for i := range c.places {
-			_, behind, _ := strings.Cut(c.page(i+1, "/metrics"), "\nsynod_era ")
+		for i := range c.addrs {
+			_, behind, _ := strings.Cut(c.httpGet(i+1, "/metrics"), "\nsynod_era ")
 			line, _, _ := strings.Cut(behind, "\n")
 			if known, err := strconv.Atoi(line); err == nil {
-				era = max(era, known)
+				version = max(version, known)
 			}
 		}
-		return era > 0
+		return version > 0
 	})
-	return era
+	return version
 }

@@ -22,35 +22,36 @@ import (
 func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	r := newReader(t, 1, 2, 3, operator)
+	r := newManualRunner(t, 1, 2, 3, operatorHost)
 	old, current := buildPackages(t)
 	r.bootDebian(1, 2, 3)
 	onAll := func(line string) {
 		for n := 1; n <= 3; n++ {
-			r.on(n, strings.ReplaceAll(line, "$N", fmt.Sprint(n)))
+			r.run(n, strings.ReplaceAll(line, "$N", fmt.Sprint(n)))
 		}
 	}
 	expect := func(greeting string) {
 		t.Helper()
 		for n := 1; n <= 3; n++ {
-			r.waits(fmt.Sprintf(askHealth, n))
+			r.retryCommand(fmt.Sprintf(healthCommand, n))
 			require.Equal(t, greeting+"\n", r.inShell(
 				fmt.Sprintf("ETCDCTL_ENDPOINTS=https://10.0.0.%d:2379 %s", n, getGreeting)))
 		}
 	}
 	regrow := func() {
 		onAll("systemctl start synod")
-		r.waits(fmt.Sprintf(askHealth, 1))
-		r.types("backup", "synod member add 2")
-		r.types("backup", "synod member add 3")
+		r.retryCommand(fmt.Sprintf(healthCommand, 1))
+		r.runCommand("backup", "synod member add 2")
+		r.runCommand("backup", "synod member add 3")
 	}
 
 	// Deploy release 0.3 with the example in its settings file.
-	r.types("deploy", "synod cert cluster --cluster demo --peers 1=10")
+	r.runCommand("deploy", "synod cert cluster --cluster demo --peers 1=10")
 	for n := 1; n <= 3; n++ {
-		r.in(n, fmt.Sprintf("cp %s %s %s/home/operator", old, current, r.root(n)))
-		r.on(operator, fmt.Sprintf("mkdir /etc/synod; cp certs/{ca.crt,node-%d.*} /etc/synod", n))
-		r.move(operator, n, "/etc/synod")
+		r.runInNamespaces(n, fmt.Sprintf("cp %s %s %s/home/operator", old, current, r.root(n)))
+		r.run(operatorHost,
+			fmt.Sprintf("mkdir /etc/synod; cp certs/{ca.crt,node-%d.*} /etc/synod", n))
+		r.move(operatorHost, n, "/etc/synod")
 	}
 	onAll(`dpkg -i 0.3.0.deb; chown synod /etc/synod/node-$N.key; sed -i 's/^#SYNOD/SYNOD/
 		s/NODE=1/NODE=$N/; s/node-1/node-$N/
@@ -66,16 +67,16 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 	onAll("test ! -L /var/lib/synod; test ! -e /var/lib/private/synod")
 
 	// Replace a disk.
-	r.on(3, "systemctl stop synod; mv /var/lib/synod{,.replaced}; systemctl start synod")
-	r.types("membership", "synod member replace 3")
+	r.run(3, "systemctl stop synod; mv /var/lib/synod{,.replaced}; systemctl start synod")
+	r.runCommand("membership", "synod member replace 3")
 	expect("old")
 
 	// Restore a backup.
-	r.types("backup", "etcdctl snapshot save")
+	r.runCommand("backup", "etcdctl snapshot save")
 	r.inShell("etcdctl put greeting lost")
 	onAll("systemctl stop synod; mv /var/lib/synod{,.lost}")
-	r.move(operator, 1, "/home/operator/backup.db")
-	r.on(1, r.find("backup", "synod restore backup.db --data-dir /var/lib/synod --node 1"))
+	r.move(operatorHost, 1, "/home/operator/backup.db")
+	r.run(1, r.find("backup", "synod restore backup.db --data-dir /var/lib/synod --node 1"))
 	regrow()
 	expect("old")
 
@@ -85,9 +86,9 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 	onAll("systemctl stop synod; [ $N = 1 ] || rm -r /var/lib/synod")
 	const inspect = "synod restore --survivor /var/lib/synod --data-dir /var/lib/synod.new"
 	accept := regexp.MustCompile(`--accept-loss \d+`)
-	flag := accept.FindString(r.on(1, inspect+" 2>&1 || true"))
-	r.on(1, accept.ReplaceAllString(r.find("backup", inspect+" --accept-loss"), flag))
-	r.on(1, r.find("backup", "mv /var/lib/synod ")+"; "+r.find("backup", "mv /var/lib/synod.new"))
+	flag := accept.FindString(r.run(1, inspect+" 2>&1 || true"))
+	r.run(1, accept.ReplaceAllString(r.find("backup", inspect+" --accept-loss"), flag))
+	r.run(1, r.find("backup", "mv /var/lib/synod ")+"; "+r.find("backup", "mv /var/lib/synod.new"))
 	regrow()
 	expect("new")
 }
@@ -150,11 +151,12 @@ func (h *hosts) bootDebian(numbers ...int) {
 	}
 	for _, n := range numbers {
 		root := h.root(n)
-		h.in(n, fmt.Sprintf("umount -R %s; cp -aT %s %[1]s; mkdir %[1]s/home/operator", root,
-			system))
-		c := exec.Command("nsenter", "-t", fmt.Sprint(h.spaces[n]), "-n", "-m", "bash", "-c",
+		h.runInNamespaces(n,
+			fmt.Sprintf("umount -R %s; cp -aT %s %[1]s; mkdir %[1]s/home/operator", root,
+				system))
+		c := exec.Command("nsenter", "-t", fmt.Sprint(h.namespacePIDs[n]), "-n", "-m", "bash", "-c",
 			bootScript, "-", root)
-		log := new(buffer)
+		log := new(syncBuffer)
 		c.Stdout, c.Stderr = log, log
 		require.NoError(t, c.Start())
 		init := 0
@@ -163,17 +165,17 @@ func (h *hosts) bootDebian(numbers ...int) {
 			init, _ = strconv.Atoi(strings.TrimSpace(string(out)))
 			return init != 0
 		}, waitLimit, 100*time.Millisecond, "systemd does not start: %s", log)
-		h.booted[n] = init
+		h.systemdPIDs[n] = init
 		t.Cleanup(func() {
 			if t.Failed() {
-				args := append(h.enter(n), "journalctl", "-n", "40", "-u", "synod")
+				args := append(h.commandPrefix(n), "journalctl", "-n", "40", "-u", "synod")
 				out, _ := exec.Command(args[0], args[1:]...).CombinedOutput()
 				t.Logf("host %d:\n%s", n, out)
 			}
 			_ = syscall.Kill(init, syscall.SIGKILL)
 			_ = c.Wait()
 		})
-		h.on(n, "until systemctl is-active basic.target; do sleep 0.1; done")
+		h.run(n, "until systemctl is-active basic.target; do sleep 0.1; done")
 	}
 }
 

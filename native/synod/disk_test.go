@@ -16,7 +16,7 @@ import (
 func TestDiskCommandInspectsAndVerifiesADataDirectory(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
-	_, log, code := run(t, "restore", etcdFile(t), "--data-dir", dir, "--node", "3",
+	_, log, code := run(t, "restore", etcdSnapshotPath(t), "--data-dir", dir, "--node", "3",
 		"--cluster", "moved")
 	require.Zero(t, code, log)
 

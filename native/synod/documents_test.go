@@ -19,15 +19,15 @@ import (
 // manualDir holds the pages of the operator's manual.
 const manualDir = "../docs/"
 
-func document(t *testing.T, name string) string {
+func readDocument(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(name)
 	require.NoError(t, err)
 	return string(text)
 }
 
-// manuals returns the paths of all Markdown files in the repository.
-func manuals(t *testing.T) (names []string) {
+// markdownFiles returns the paths of all Markdown files in the repository.
+func markdownFiles(t *testing.T) (names []string) {
 	t.Helper()
 	require.NoError(t, filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() && (d.Name() == "node_modules" || d.Name() == ".git" ||
@@ -43,11 +43,11 @@ func manuals(t *testing.T) (names []string) {
 }
 
 var (
-	continued = regexp.MustCompile(`\s*\\\n\s*`)
-	called    = regexp.MustCompile("(?m)(?:^    |^|`|[;&|] |do +)" +
+	lineContinuation = regexp.MustCompile(`\s*\\\n\s*`)
+	synodInvocation  = regexp.MustCompile("(?m)(?:^    |^|`|[;&|] |do +)" +
 		"(?:go run \\./native/synod|(?:bin/|\\./)?synod)((?: [^\\s`|;&>#]+)+)")
-	inProse    = regexp.MustCompile("(?m)^[^ `\\n].*$")
-	inCode     = regexp.MustCompile("`[^`\\n]+`")
+	proseLine  = regexp.MustCompile("(?m)^[^ `\\n].*$")
+	codeSpan   = regexp.MustCompile("`[^`\\n]+`")
 	shellBlock = regexp.MustCompile("(?ms)^ *```(sh|bash|console)\n(.*?)^ *```$")
 )
 
@@ -55,7 +55,7 @@ var (
 // joined. In a console block, only the lines that begin with a prompt are commands.
 func shellLines(text string) (all []string) {
 	for _, block := range shellBlock.FindAllStringSubmatch(text, -1) {
-		for line := range strings.Lines(continued.ReplaceAllString(block[2], " ")) {
+		for line := range strings.Lines(lineContinuation.ReplaceAllString(block[2], " ")) {
 			line, prompted := strings.CutPrefix(strings.TrimSpace(line), "$ ")
 			if line != "" && (prompted || block[1] != "console") {
 				all = append(all, line)
@@ -65,20 +65,22 @@ func shellLines(text string) (all []string) {
 	return all
 }
 
-// commands returns the arguments of every synod command in a document. It looks in fenced shell
-// blocks, in indented blocks and in inline code.
-func commands(text string) (all []string) {
-	rest := continued.ReplaceAllString(shellBlock.ReplaceAllString(text, ""), " ")
-	quoted := func(line string) string { return strings.Join(inCode.FindAllString(line, -1), "\n") }
-	code := append(shellLines(text), inProse.ReplaceAllStringFunc(rest, quoted))
-	for _, c := range called.FindAllStringSubmatch(strings.Join(code, "\n"), -1) {
+// synodCommandsIn returns the arguments of every synod command in a document. It looks in fenced
+// shell blocks, in indented blocks and in inline code.
+func synodCommandsIn(text string) (all []string) {
+	rest := lineContinuation.ReplaceAllString(shellBlock.ReplaceAllString(text, ""), " ")
+	quoted := func(line string) string {
+		return strings.Join(codeSpan.FindAllString(line, -1), "\n")
+	}
+	code := append(shellLines(text), proseLine.ReplaceAllStringFunc(rest, quoted))
+	for _, c := range synodInvocation.FindAllStringSubmatch(strings.Join(code, "\n"), -1) {
 		all = append(all, strings.ReplaceAll(c[1], "$i", "1"))
 	}
 	return all
 }
 
-// accepted parses the arguments of a synod command without running it, and returns any error.
-func accepted(line string) error {
+// validateArgs parses the arguments of a synod command without running it, and returns any error.
+func validateArgs(line string) error {
 	root := rootCommand()
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
@@ -99,9 +101,9 @@ func accepted(line string) error {
 func TestDocumentedCommandLinesAreAccepted(t *testing.T) {
 	id := regexp.MustCompile(`\b[A-Z]-[0-9][0-9]\b`)
 	seen := 0
-	for _, name := range manuals(t) {
-		for _, line := range commands(document(t, name)) {
-			require.NoError(t, accepted(line), "%s: synod%s", name, line)
+	for _, name := range markdownFiles(t) {
+		for _, line := range synodCommandsIn(readDocument(t, name)) {
+			require.NoError(t, validateArgs(line), "%s: synod%s", name, line)
 			for _, id := range id.FindAllString(line, -1) {
 				_, ok := library.Find(id)
 				require.True(t, ok, "%s: synod%s", name, line)
@@ -110,14 +112,15 @@ func TestDocumentedCommandLinesAreAccepted(t *testing.T) {
 		}
 	}
 	require.Greater(t, seen, 30)
-	require.Error(t, accepted(" serve --nonsense"))
-	require.Error(t, accepted(" nonsense"))
+	require.Error(t, validateArgs(" serve --nonsense"))
+	require.Error(t, validateArgs(" nonsense"))
 	require.Equal(t, []string{" run K-15", " serve --node 1 --join"},
-		commands("See `synod run K-15`; synod runs.\n\n    synod serve --node $i \\\n"+
+		synodCommandsIn("See `synod run K-15`; synod runs.\n\n    synod serve --node $i \\\n"+
 			"      --join & # x\n"))
 	require.Equal(t, []string{" member add 4 --wait 1m", " status"},
-		commands("1. Add it.\n\n   ```sh\n   synod member add 4 \\\n     --wait 1m\n   ```\n\n"+
-			"```console\n$ ./synod status\nsynod is healthy\n```\n"))
+		synodCommandsIn(
+			"1. Add it.\n\n   ```sh\n   synod member add 4 \\\n     --wait 1m\n   ```\n\n"+
+				"```console\n$ ./synod status\nsynod is healthy\n```\n"))
 }
 
 // The commands that operate a cluster are run by manual_test.go. This test runs those that need
@@ -126,8 +129,8 @@ func TestDocumentedScenarioCommandsSucceed(t *testing.T) {
 	t.Parallel()
 	selfContained := regexp.MustCompile(`^ (library|protocols|.* [A-Z]-[0-9][0-9])\b`)
 	var lines []string
-	for _, name := range manuals(t) {
-		lines = append(lines, commands(document(t, name))...)
+	for _, name := range markdownFiles(t) {
+		lines = append(lines, synodCommandsIn(readDocument(t, name))...)
 	}
 	lines = slices.DeleteFunc(lines, func(l string) bool { return !selfContained.MatchString(l) })
 	slices.Sort(lines)
@@ -166,14 +169,14 @@ func TestMessagesQuotedInTheManualExistInTheSource(t *testing.T) {
 		names, err := filepath.Glob(dir + "/*.go")
 		require.NoError(t, err)
 		for _, name := range names {
-			source.WriteString(document(t, name))
+			source.WriteString(readDocument(t, name))
 		}
 	}
 	joined := regexp.MustCompile(`" ?\+\s*"`).ReplaceAllString(source.String(), "")
 	placeholder := regexp.MustCompile(`…|\bN\b|[0-9]`)
 	quoted := 0
-	for _, name := range manuals(t) {
-		for _, table := range messageTable.FindAllStringSubmatch(document(t, name), -1) {
+	for _, name := range markdownFiles(t) {
+		for _, table := range messageTable.FindAllStringSubmatch(readDocument(t, name), -1) {
 			for row := range strings.Lines(table[1]) {
 				for _, part := range placeholder.Split(strings.Split(row, "|")[1], -1) {
 					if part = strings.TrimSpace(part); !strings.Contains(joined, part) {

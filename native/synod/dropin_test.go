@@ -31,8 +31,8 @@ func TestEveryEtcdFlagIsSupportedOrExplained(t *testing.T) {
 	t.Parallel()
 	serve, _, err := rootCommand().Find([]string{"serve"})
 	require.NoError(t, err)
-	manual := document(t, manualDir+"etcd-flags.md")
-	for _, name := range strings.Fields(document(t, "testdata/etcd-flags.txt")) {
+	manual := readDocument(t, manualDir+"etcd-flags.md")
+	for _, name := range strings.Fields(readDocument(t, "testdata/etcd-flags.txt")) {
 		listed := strings.TrimPrefix(name, "experimental-")
 		for _, family := range []string{"discovery-", "distributed-tracing-", "grpc-keepalive-"} {
 			if strings.HasPrefix(listed, family) {
@@ -68,13 +68,13 @@ func TestSettingsOfEtcdAreNeverIgnoredSilently(t *testing.T) {
 
 func TestNodeListensOnEveryKindOfAddress(t *testing.T) {
 	t.Parallel()
-	c := newCertified(t)
+	c := newTLSCluster(t)
 	short, err := os.MkdirTemp("", "s") // socket paths are limited to about 100 bytes
 	require.NoError(t, err)
 	defer os.RemoveAll(short)
-	socket, plain, metrics := filepath.Join(short, "socket"), c.places[1].client, c.places[1].http
+	socket, plain, metrics := filepath.Join(short, "socket"), c.addrs[1].client, c.addrs[1].http
 	for range 2 { // the second start finds the socket file that the killed process left
-		c.start(1, append(c.with("node-1"), "--peers", "1="+c.places[0].peer, "--name", "first",
+		c.start(1, append(c.tlsFlags("node-1"), "--peers", "1="+c.addrs[0].peer, "--name", "first",
 			"--client-listen", "unix://"+socket+",http://"+plain, "--enable-pprof",
 			"--listen-metrics-urls", "http://"+metrics, "--log-format", "json",
 			"--log-level", "info", "--quota-backend-bytes", "8GB")...)
@@ -102,12 +102,12 @@ func TestNodeListensOnEveryKindOfAddress(t *testing.T) {
 
 func TestTLSClientPortServesEveryPathOverHTTP2(t *testing.T) {
 	t.Parallel()
-	c := newCertified(t)
-	c.start(1, append(c.with("node-1"), "--peers", "1="+c.places[0].peer)...)
+	c := newTLSCluster(t)
+	c.start(1, append(c.tlsFlags("node-1"), "--peers", "1="+c.addrs[0].peer)...)
 	put(t, c.client(1), "foo", "bar")
 	transport := &http.Transport{TLSClientConfig: c.tls.Clone(), ForceAttemptHTTP2: true}
 	defer transport.CloseIdleConnections()
-	client, url := http.Client{Transport: transport}, "https://"+c.places[0].client
+	client, url := http.Client{Transport: transport}, "https://"+c.addrs[0].client
 	post := func(path, body string) io.ReadCloser {
 		answer, err := client.Post(url+path, "application/json", strings.NewReader(body))
 		require.NoError(t, err)
@@ -131,33 +131,33 @@ func TestTLSClientPortServesEveryPathOverHTTP2(t *testing.T) {
 
 func TestRevokingANodesCertificateEndsItsConnections(t *testing.T) {
 	t.Parallel()
-	c := newCertified(t)
+	c := newTLSCluster(t)
 	revoke := func(files ...string) {
 		_, log, code := run(t, append([]string{"cert", "revoke", "--dir", c.dir}, files...)...)
 		require.Zero(t, code, log)
 	}
 	revoke()
-	for i := range c.places {
-		c.start(i+1, append(c.with(fmt.Sprint("node-", i+1)), "--client-crl-file",
+	for i := range c.addrs {
+		c.start(i+1, append(c.tlsFlags(fmt.Sprint("node-", i+1)), "--client-crl-file",
 			c.file("revoked.crl"))...)
 	}
 	put(t, c.client(3), "k", "v")
 	revoke(c.file("node-3.crt"))
-	c.logs(1, "its certificate has been revoked")
+	c.awaitLog(1, "its certificate has been revoked")
 	c.eventually("node 3 to be alone", func() bool {
-		return strings.Contains(c.page(3, "/metrics"), "\nsynod_peers_connected 0\n")
+		return strings.Contains(c.httpGet(3, "/metrics"), "\nsynod_peers_connected 0\n")
 	})
 	put(t, c.client(1), "k", "w")
-	require.Error(t, c.try(c.clientConfig("node-3")))
-	require.NoError(t, c.try(c.clientConfig("node-2")))
+	require.Error(t, c.tryConnect(c.clientConfig("node-3")))
+	require.NoError(t, c.tryConnect(c.clientConfig("node-2")))
 }
 
 func TestRaisedSizeLimitsApplyToAnExistingClusterAndItsBackup(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	open := func(number int) *clientv3.Client {
-		client, err := clientv3.New(clientv3.Config{Endpoints: []string{c.places[number-1].client},
+		client, err := clientv3.New(clientv3.Config{Endpoints: []string{c.addrs[number-1].client},
 			MaxCallSendMsgSize: 64 << 20, Logger: zap.NewNop()})
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = client.Close() })
@@ -210,14 +210,14 @@ func TestRaisedSizeLimitsApplyToAnExistingClusterAndItsBackup(t *testing.T) {
 
 func TestRemovedMemberIsExcludedUntilAddedAgain(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	client := c.client(1)
 	put(t, c.client(3), "k", "before")
 	c.member(1, "remove", "3")
 	for range 2 { // the node must still be removed after a restart
 		c.eventually("node 3 to report its removal", func() bool {
-			return strings.Contains(c.page(3, "/healthz"), "synod member add")
+			return strings.Contains(c.httpGet(3, "/healthz"), "synod member add")
 		})
 		put(t, client, "secret", "written after the removal")
 		members, err := client.MemberList(t.Context())
@@ -230,10 +230,10 @@ func TestRemovedMemberIsExcludedUntilAddedAgain(t *testing.T) {
 		cancel()
 		require.Error(t, err)
 		require.NoError(t, c.stop(3))
-		logs, err := filepath.Glob(filepath.Join(c.data(3), "log-*"))
+		logs, err := filepath.Glob(filepath.Join(c.dataDir(3), "log-*"))
 		require.NoError(t, err)
 		for _, name := range logs {
-			require.False(t, strings.Contains(document(t, name), "written after the removal"))
+			require.False(t, strings.Contains(readDocument(t, name), "written after the removal"))
 		}
 		c.start(3)
 	}
@@ -243,7 +243,7 @@ func TestRemovedMemberIsExcludedUntilAddedAgain(t *testing.T) {
 
 func TestNodeRemovedWhileDownLearnsOfItsRemoval(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	put(t, c.client(2), "k", "v")
 	require.NoError(t, c.stop(3))
@@ -251,18 +251,18 @@ func TestNodeRemovedWhileDownLearnsOfItsRemoval(t *testing.T) {
 	c.member(1, "remove", "3")
 	c.start(3)
 	c.eventually("node 3 to report its removal", func() bool {
-		return strings.Contains(c.page(3, "/healthz"), "was removed")
+		return strings.Contains(c.httpGet(3, "/healthz"), "was removed")
 	})
 }
 
 func TestReportedRaftTermNeverDecreases(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	client, highest := c.client(3), uint64(0)
 	check := func() {
 		retry(t, func(ctx context.Context) error {
-			s, err := client.Status(ctx, c.places[2].client)
+			s, err := client.Status(ctx, c.addrs[2].client)
 			if err == nil {
 				require.GreaterOrEqual(t, s.RaftTerm, highest)
 				highest = s.RaftTerm
@@ -283,7 +283,7 @@ func TestReportedRaftTermNeverDecreases(t *testing.T) {
 	c.kill(2)
 	c.eventually("node 3 to lose its leader", func() bool {
 		check()
-		return strings.Contains(c.page(3, "/healthz"), "no leader")
+		return strings.Contains(c.httpGet(3, "/healthz"), "no leader")
 	})
 	require.NoError(t, c.stop(3))
 	c.start(3)
@@ -292,7 +292,7 @@ func TestReportedRaftTermNeverDecreases(t *testing.T) {
 
 func TestOneMillionLeasesSurviveARestart(t *testing.T) {
 	testenv.Soak(t)
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	client := c.client(c.leader())
 	var clients sync.WaitGroup
@@ -307,13 +307,13 @@ func TestOneMillionLeasesSurviveARestart(t *testing.T) {
 		})
 	}
 	clients.Wait()
-	for i := range c.places {
+	for i := range c.addrs {
 		c.kill(i + 1)
 	}
 	c.startAll()
 	put(t, c.client(1), "k", "v")
 	c.eventually("all leases", func() bool {
-		return strings.Contains(c.page(1, "/metrics"), "\nsynod_store_leases 1")
+		return strings.Contains(c.httpGet(1, "/metrics"), "\nsynod_store_leases 1")
 	})
-	require.Regexp(t, `\nsynod_store_leases 1(\.\d+)?e\+06\n`, c.page(1, "/metrics"))
+	require.Regexp(t, `\nsynod_store_leases 1(\.\d+)?e\+06\n`, c.httpGet(1, "/metrics"))
 }

@@ -28,16 +28,16 @@ import (
 func TestDataMigratesFromEtcdAndBack(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	server, tool := ofEtcd(t, "server"), ofEtcd(t, "etcdutl")
+	server, tool := buildEtcdProgram(t, "server"), buildEtcdProgram(t, "etcdutl")
 	utl := func(args ...string) string {
-		said, err := exec.CommandContext(t.Context(), tool, args...).CombinedOutput()
-		require.NoError(t, err, string(said))
-		return string(said)
+		output, err := exec.CommandContext(t.Context(), tool, args...).CombinedOutput()
+		require.NoError(t, err, string(output))
+		return string(output)
 	}
 	first, stop := startEtcd(t, server, filepath.Join(t.TempDir(), "etcd"))
 	populateStore(t, first)
 	before := visibleState(t, first)
-	file := save(t, first)
+	file := saveSnapshot(t, first)
 	stop()
 
 	dir := filepath.Join(t.TempDir(), "data")
@@ -57,7 +57,7 @@ func TestDataMigratesFromEtcdAndBack(t *testing.T) {
 	require.Equal(t, before, visibleState(t, moved))
 	populateStore(t, moved)
 
-	before, file = visibleState(t, moved), save(t, moved)
+	before, file = visibleState(t, moved), saveSnapshot(t, moved)
 	revision := before[len(before)-1]
 	require.Contains(t, utl("snapshot", "status", file, "-w", "fields"), revision)
 	back := filepath.Join(t.TempDir(), "default.etcd")
@@ -68,22 +68,22 @@ func TestDataMigratesFromEtcdAndBack(t *testing.T) {
 	populateStore(t, last)
 }
 
-// ofEtcd builds one of etcd's programs, and returns its path.
-func ofEtcd(t *testing.T, name string) string {
+// buildEtcdProgram builds one of etcd's programs, and returns its path.
+func buildEtcdProgram(t *testing.T, name string) string {
 	file := filepath.Join(t.TempDir(), name)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*buildPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*buildTimeout)
 	defer cancel()
 	build := exec.CommandContext(ctx, "go", "-C", filepath.Join("..", "bench"), "build", "-o", file,
 		"go.etcd.io/etcd/"+name+"/v3")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	said, err := build.CombinedOutput()
-	require.NoError(t, err, string(said))
+	output, err := build.CombinedOutput()
+	require.NoError(t, err, string(output))
 	return file
 }
 
 // startEtcd starts an etcd server, and waits until it responds.
 func startEtcd(t *testing.T, server, dir string) (*clientv3.Client, func()) {
-	host := ownAddress(t)
+	host := randomLoopback(t)
 	var urls []string
 	for range 2 {
 		l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
@@ -146,10 +146,10 @@ func visibleState(t *testing.T, client *clientv3.Client) (all []string) {
 	now, err := client.Get(t.Context(), "", clientv3.WithPrefix())
 	require.NoError(t, err)
 	for back := range int64(250) {
-		then, err := client.Get(t.Context(), "", clientv3.WithPrefix(),
+		past, err := client.Get(t.Context(), "", clientv3.WithPrefix(),
 			clientv3.WithRev(now.Header.Revision-back))
 		require.NoError(t, err)
-		all = append(all, fmt.Sprint(then.Kvs))
+		all = append(all, fmt.Sprint(past.Kvs))
 	}
 	leases, err := client.Leases(t.Context())
 	require.NoError(t, err)
@@ -168,8 +168,8 @@ func visibleState(t *testing.T, client *clientv3.Client) (all []string) {
 	return append(all, fmt.Sprint(now.Header.Revision))
 }
 
-// save does what `etcdctl snapshot save` does.
-func save(t *testing.T, client *clientv3.Client) string {
+// saveSnapshot does what `etcdctl snapshot save` does.
+func saveSnapshot(t *testing.T, client *clientv3.Client) string {
 	answer, err := client.SnapshotWithVersion(t.Context())
 	require.NoError(t, err)
 	name := filepath.Join(t.TempDir(), "saved.db")

@@ -15,12 +15,12 @@ import (
 // TestEtcdctlWorksUnmodified runs etcd's own tool against a cluster.
 func TestEtcdctlWorksUnmodified(t *testing.T) {
 	t.Parallel()
-	tool := etcdctl(t)
+	tool := buildEtcdctl(t)
 	// Use a long election timeout, because etcdctl does not retry if the leader changes.
-	c := newProcesses(t, "--election", "5s")
+	c := newProcessCluster(t, "--election", "5s")
 	c.startAll()
-	compareTranscript(t, transcriptFile, tool, c.places[c.leader()-1].client)
-	endpoints := c.places[0].client + "," + c.places[1].client + "," + c.places[2].client
+	compareTranscript(t, transcriptFile, tool, c.addrs[c.leader()-1].client)
+	endpoints := c.addrs[0].client + "," + c.addrs[1].client + "," + c.addrs[2].client
 	ctl := func(args ...string) string {
 		t.Helper()
 		short, cancel := context.WithTimeout(t.Context(), waitLimit)
@@ -34,9 +34,9 @@ func TestEtcdctlWorksUnmodified(t *testing.T) {
 	}
 	// etcdctl saves a snapshot from a single endpoint only.
 	backup := filepath.Join(t.TempDir(), "backup.db")
-	said, err := exec.CommandContext(t.Context(), tool, "--endpoints", c.places[0].client,
+	output, err := exec.CommandContext(t.Context(), tool, "--endpoints", c.addrs[0].client,
 		"snapshot", "save", backup).CombinedOutput()
-	require.NoError(t, err, string(said))
+	require.NoError(t, err, string(output))
 	out, log, code := run(t, "restore", backup, "--data-dir", filepath.Join(t.TempDir(), "data"))
 	require.Zero(t, code, log)
 	require.Contains(t, out, ": keys ")
@@ -49,21 +49,21 @@ func TestEtcdctlWorksUnmodified(t *testing.T) {
 	var list string
 	c.eventually("the members to know each other's client addresses", func() bool {
 		list = ctl("member", "list")
-		return strings.Count(list, "http://"+c.places[1].client) == 1 &&
-			strings.Count(list, "http://"+c.places[2].client) == 1
+		return strings.Count(list, "http://"+c.addrs[1].client) == 1 &&
+			strings.Count(list, "http://"+c.addrs[2].client) == 1
 	})
 	for _, name := range []string{"node1", "node2", "node3", "started"} {
 		require.Contains(t, list, name)
 	}
 }
 
-// etcdctl builds etcd's own tool.
-func etcdctl(t *testing.T) string {
+// buildEtcdctl builds etcd's own tool.
+func buildEtcdctl(t *testing.T) string {
 	return tools.build(t, "etcdctl", func(ctx context.Context, program string) {
 		build := exec.CommandContext(ctx, "go", "-C", filepath.Join("..", "bench"), "build", "-o",
 			program, "go.etcd.io/etcd/etcdctl/v3")
 		build.Env = append(os.Environ(), "CGO_ENABLED=0")
-		said, err := build.CombinedOutput()
-		require.NoError(t, err, string(said))
+		output, err := build.CombinedOutput()
+		require.NoError(t, err, string(output))
 	})
 }

@@ -12,7 +12,7 @@ import (
 
 func TestModelCheckerPrintsAViolationAsARunnableScenario(t *testing.T) {
 	t.Parallel()
-	half := file(t, `protocol textbook quorum=2
+	half := scenarioFile(t, `protocol textbook quorum=2
 acceptors A1..A4
 proposers P1 P2
 explore numbers 0..1 values red blue
@@ -37,14 +37,14 @@ expect shortest 12
 		require.Equal(t, "chosen-once", x.Violation)
 		require.Equal(t, 12, x.Shortest)
 		require.False(t, x.Complete)
-		out, log, code = run(t, "run", file(t, x.Counterexample))
+		out, log, code = run(t, "run", scenarioFile(t, x.Counterexample))
 		require.Zero(t, code, out+log)
 	}
 }
 
 func TestModelCheckerReportsWhatItsBoundsExclude(t *testing.T) {
 	t.Parallel()
-	safe := file(t, `protocol paxos
+	safe := scenarioFile(t, `protocol paxos
 proposers P1 P2
 acceptors A1 A2 A3
 explore numbers 0..1 values red blue
@@ -85,19 +85,21 @@ expect generated 23563
 expect depth 17
 `
 	for _, workers := range []string{"1", "2"} {
-		out, log, code := run(t, "explore", "--symmetry", "--workers", workers, file(t, safe))
+		out, log, code := run(t, "explore", "--symmetry", "--workers", workers,
+			scenarioFile(t, safe))
 		require.Zero(t, code, out+log)
 		require.Contains(t, out, "443 states up to symmetry of 3 acceptors and 2 values, 2,697 gen")
 	}
-	out, _, code := run(t, "explore", "--symmetry", "--json", file(t, safe))
+	out, _, code := run(t, "explore", "--symmetry", "--json", scenarioFile(t, safe))
 	require.Zero(t, code, out)
 	require.Contains(t, out, `"symmetry":"3 acceptors and 2 values"`)
 
-	out, _, code = run(t, "explore", "--symmetry", "--actors", file(t, bare))
+	out, _, code = run(t, "explore", "--symmetry", "--actors", scenarioFile(t, bare))
 	require.Zero(t, code, out)
 	require.Contains(t, out,
 		"34,225 states without symmetry (nodes are not treated as interchangeable)")
-	out, _, code = run(t, "explore", "--symmetry", file(t, safe+"expect some end chosen red\n"))
+	out, _, code = run(t, "explore", "--symmetry",
+		scenarioFile(t, safe+"expect some end chosen red\n"))
 	require.Zero(t, code, out)
 	require.Contains(t, out,
 		"without symmetry (an expectation about end states names specific nodes or values)")
@@ -105,7 +107,7 @@ expect depth 17
 
 func TestModelCheckerReportsWhenNoSymmetryReductionApplies(t *testing.T) {
 	t.Parallel()
-	out, _, code := run(t, "explore", "--symmetry", file(t, `protocol paxos
+	out, _, code := run(t, "explore", "--symmetry", scenarioFile(t, `protocol paxos
 proposers P1 P2
 acceptors A1 A2 A3
 schedule by-hand

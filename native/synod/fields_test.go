@@ -30,8 +30,8 @@ import (
 // their types.
 var releasedFields = testenv.List{Path: "testdata/%s/fields.txt", Since: "0.1"}
 
-// searched is a scenario whose result includes every kind of search outcome.
-const searched = `title a search
+// searchScenario is a scenario whose result includes every kind of search outcome.
+const searchScenario = `title a search
 protocol textbook
 proposers P0 P1 P2
 acceptors a1 a2 a3
@@ -48,11 +48,11 @@ run
 expect chosen red
 `
 
-// fields is a set of JSON fields, each written as a path and a type. All elements of an array share
-// one path.
-type fields map[string]bool
+// fieldSet is a set of JSON fields, each written as a path and a type. All elements of an array
+// share one path.
+type fieldSet map[string]bool
 
-func (f fields) add(path string, value any) {
+func (f fieldSet) add(path string, value any) {
 	switch v := value.(type) {
 	case map[string]any:
 		for name, inner := range v {
@@ -68,8 +68,8 @@ func (f fields) add(path string, value any) {
 	}
 }
 
-// read adds a text of one or more JSON values.
-func (f fields) read(t *testing.T, output, text string) {
+// addJSON adds a text of one or more JSON values.
+func (f fieldSet) addJSON(t *testing.T, output, text string) {
 	t.Helper()
 	for from := json.NewDecoder(strings.NewReader(text)); ; {
 		var value any
@@ -90,7 +90,7 @@ func outputOf(t *testing.T, program string, args ...string) string {
 		c = exec.CommandContext(t.Context(), program, args...)
 		c.Env = cli.WithoutSettings(os.Environ())
 	}
-	c.Stdin = strings.NewReader(searched)
+	c.Stdin = strings.NewReader(searchScenario)
 	out, err := c.Output()
 	if err != nil {
 		require.Equal(t, cli.ExitUnmet, c.ProcessState.ExitCode(), args)
@@ -98,9 +98,9 @@ func outputOf(t *testing.T, program string, args ...string) string {
 	return string(out)
 }
 
-// ofFlags adds the flags of all commands below parent. Every command has at least --help. Hidden
+// addFlags adds the flags of all commands below parent. Every command has at least --help. Hidden
 // flags are either deprecated or internal, so they satisfy a pin but are not pinned themselves.
-func (f fields) ofFlags(parent *cobra.Command, hidden bool) {
+func (f fieldSet) addFlags(parent *cobra.Command, hidden bool) {
 	for _, c := range parent.Commands() {
 		_, path, _ := strings.Cut(c.CommandPath(), " ")
 		path = strings.TrimSuffix(path, c.Name())
@@ -114,69 +114,69 @@ func (f fields) ofFlags(parent *cobra.Command, hidden bool) {
 		c.InitDefaultHelpFlag()
 		c.Flags().VisitAll(note)
 		c.InheritedFlags().VisitAll(note)
-		f.ofFlags(c, hidden)
+		f.addFlags(c, hidden)
 	}
 }
 
-// ofCommands adds the fields of the commands that need no cluster.
-func (f fields) ofCommands(t *testing.T) {
+// addOfflineCommands adds the fields of the commands that need no cluster.
+func (f fieldSet) addOfflineCommands(t *testing.T) {
 	t.Helper()
 	for _, line := range []string{"run --json B-14", "run --json K-15", "run --json -",
 		"explore --json -", "library --json", "protocols --json", "fuzz --json --seeds 2",
 		"run --trace K-15", "run --trace B-14", "run --trace B-31", "run --trace M-55",
 		"version --json"} {
 		output := strings.Join(strings.Fields(line)[:2], " ")
-		f.read(t, output, outputOf(t, "", strings.Fields(line)...))
+		f.addJSON(t, output, outputOf(t, "", strings.Fields(line)...))
 	}
 }
 
-var metric = regexp.MustCompile(`(?m)^# TYPE ((?:synod|etcd|grpc)_.*)$`)
+var metricTypeLine = regexp.MustCompile(`(?m)^# TYPE ((?:synod|etcd|grpc)_.*)$`)
 
-// ofNodes adds the JSON fields and metrics of a running cluster to f. Some appear only by chance,
-// so it keeps looking until it has seen all that are wanted.
-func (f fields) ofNodes(t *testing.T, wanted fields) {
+// addCluster adds the JSON fields and metrics of a running cluster to f. Some appear only by
+// chance, so it keeps looking until it has seen all that are wanted.
+func (f fieldSet) addCluster(t *testing.T, wanted fieldSet) {
 	t.Helper()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	client := c.client()
 	put(t, client, "a", "1")
 	ask := func(command string, args ...string) {
 		args = append(append(strings.Fields(command), args...), "--json")
-		f.read(t, command+" --json", outputOf(t, "", args...))
+		f.addJSON(t, command+" --json", outputOf(t, "", args...))
 	}
-	endpoint := "--endpoint=" + c.places[0].client
+	endpoint := "--endpoint=" + c.addrs[0].client
 	ask("member lead", "2", endpoint)
-	require.Regexp(t, `^ok: node \d leads\n$`, c.page(1, "/healthz"))
+	require.Regexp(t, `^ok: node \d leads\n$`, c.httpGet(1, "/healthz"))
 	// Read the feed early, while it still holds the node's start and the election.
-	f.read(t, "/trace", c.trace(2))
-	ask("disk inspect", c.data(3)) // while the node is still running
+	f.addJSON(t, "/trace", c.traceFrames(2))
+	ask("disk inspect", c.dataDir(3)) // while the node is still running
 	ask("status", endpoint)
 	ask("member list", endpoint)
 	require.NoError(t, c.stop(3))
-	ask("disk inspect", c.data(3))
-	ask("disk verify", c.data(3))
+	ask("disk inspect", c.dataDir(3))
+	ask("disk verify", c.dataDir(3))
 	for end := time.Now().Add(waitLimit); time.Now().Before(end) && !f.has(wanted); {
 		var writers sync.WaitGroup
 		for range 50 { // enough concurrent writes that the node traces only a sample of them
 			writers.Go(func() { _, _ = client.Put(t.Context(), "a", "2") })
 		}
 		writers.Wait()
-		f.read(t, "/trace", c.trace(2))
+		f.addJSON(t, "/trace", c.traceFrames(2))
 		ask("bench", "--total=10", endpoint)
 		ask("status", endpoint)
 		ask("member lead", "2", endpoint)
 		ask("member list", endpoint)
 		ask("trace", "--out", filepath.Join(c.dir, "trace.jsonl"), endpoint)
 		for _, path := range []string{"/cluster.json", "/health", "/version"} {
-			f.read(t, path, c.page(1, path))
+			f.addJSON(t, path, c.httpGet(1, path))
 		}
-		for _, m := range metric.FindAllStringSubmatch(c.page(1, "/metrics"), -1) {
+		for _, m := range metricTypeLine.FindAllStringSubmatch(c.httpGet(1, "/metrics"), -1) {
 			f["/metrics "+m[1]] = true
 		}
 	}
 }
 
-func (f fields) has(wanted fields) bool {
+func (f fieldSet) has(wanted fieldSet) bool {
 	for name := range wanted {
 		if !f[name] {
 			return false
@@ -185,10 +185,11 @@ func (f fields) has(wanted fields) bool {
 	return true
 }
 
-// trace returns the first four frames of a node's /trace feed: its recent and its next events.
-func (c *processes) trace(number int) (lines string) {
+// traceFrames returns the first four frames of a node's /trace feed: its recent and its next
+// events.
+func (c *processCluster) traceFrames(number int) (lines string) {
 	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet,
-		"http://"+c.places[number-1].http+"/trace", nil)
+		"http://"+c.addrs[number-1].http+"/trace", nil)
 	require.NoError(c.t, err)
 	for name, value := range map[string]string{"Connection": "Upgrade", "Upgrade": "websocket",
 		"Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "AAAAAAAAAAAAAAAAAAAAAA=="} {
@@ -200,13 +201,13 @@ func (c *processes) trace(number int) (lines string) {
 	require.Equal(c.t, http.StatusSwitchingProtocols, answer.StatusCode)
 	in := bufio.NewReader(answer.Body)
 	for range 4 {
-		lines += frame(c.t, in)
+		lines += readWebSocketFrame(c.t, in)
 	}
 	return lines
 }
 
-// frame reads one WebSocket text frame from a server (RFC 6455).
-func frame(t *testing.T, in io.Reader) string {
+// readWebSocketFrame reads one WebSocket text frame from a server (RFC 6455).
+func readWebSocketFrame(t *testing.T, in io.Reader) string {
 	t.Helper()
 	head := make([]byte, 2, 10)
 	_, err := io.ReadFull(in, head)
@@ -226,24 +227,24 @@ func frame(t *testing.T, in io.Reader) string {
 
 func TestFlagsAndOutputFieldsOfEarlierReleasesStillExist(t *testing.T) {
 	t.Parallel()
-	wanted, today := fields{}, fields{}
+	wanted, current := fieldSet{}, fieldSet{}
 	for line := range releasedFields.Lines(t) {
 		wanted[line] = true
 	}
-	today.ofFlags(rootCommand(), true)
-	today.ofCommands(t)
-	today.ofNodes(t, wanted)
+	current.addFlags(rootCommand(), true)
+	current.addOfflineCommands(t)
+	current.addCluster(t, wanted)
 	for name := range wanted {
-		if !today[name] {
+		if !current[name] {
 			t.Errorf("%s is gone", name)
 		}
 	}
 }
 
 func TestPinReleaseWritesItsFlagAndOutputFieldNames(t *testing.T) {
-	commit, all := testenv.Pinning(t), fields{}
-	all.ofFlags(rootCommand(), false)
-	all.ofCommands(t)
-	all.ofNodes(t, fields{"/trace:.note string": true, "/version:.etcdserver string": true})
+	commit, all := testenv.Pinning(t), fieldSet{}
+	all.addFlags(rootCommand(), false)
+	all.addOfflineCommands(t)
+	all.addCluster(t, fieldSet{"/trace:.note string": true, "/version:.etcdserver string": true})
 	releasedFields.Pin(t, commit, slices.Collect(maps.Keys(all)))
 }

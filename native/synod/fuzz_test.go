@@ -11,8 +11,8 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// fuzzed holds the fields of the JSON report that the tests use.
-type fuzzed struct {
+// fuzzReport holds the fields of the JSON report that the tests use.
+type fuzzReport struct {
 	First, Last, Runs uint64
 	Events            int64
 	Measured, Soon    int64
@@ -29,7 +29,7 @@ func TestFuzzReportsTheCoverageOfItsSeeds(t *testing.T) {
 	out, log, code := run(t, "fuzz", "--seeds", "3..5", "--nodes", "3", "--json")
 	require.Zero(t, code, log)
 	require.Empty(t, log, "nobody watches")
-	var r fuzzed
+	var r fuzzReport
 	require.NoError(t, json.Unmarshal([]byte(out), &r))
 	require.EqualValues(t, []uint64{3, 5, 3}, []uint64{r.First, r.Last, r.Runs})
 	require.True(t, r.Passed)
@@ -51,11 +51,11 @@ func TestScenarioOfAFuzzSeedReproducesItsRun(t *testing.T) {
 	t.Parallel()
 	out, _, code := run(t, "fuzz", "--seed", "5", "--nodes", "3", "--json")
 	require.Zero(t, code)
-	var r fuzzed
+	var r fuzzReport
 	require.NoError(t, json.Unmarshal([]byte(out), &r))
 	text, _, code := run(t, "fuzz", "--seed", "5", "--nodes", "3", "--show")
 	require.Zero(t, code)
-	out, log, code := run(t, "run", "--json", file(t, text))
+	out, log, code := run(t, "run", "--json", scenarioFile(t, text))
 	require.Zero(t, code, log)
 	var v struct {
 		TraceHash string `json:"trace_hash"`

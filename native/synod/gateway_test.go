@@ -13,8 +13,8 @@ import (
 
 func TestJSONGatewayIsServedOnTheClientPort(t *testing.T) {
 	t.Parallel()
-	c := newCertified(t)
-	c.start(1, append(c.with("node-1"), "--peers", "1="+c.places[0].peer)...)
+	c := newTLSCluster(t)
+	c.start(1, append(c.tlsFlags("node-1"), "--peers", "1="+c.addrs[0].peer)...)
 	client := c.client(1)
 	retry(t, func(ctx context.Context) error {
 		_, err := client.Get(ctx, "a")
@@ -22,7 +22,7 @@ func TestJSONGatewayIsServedOnTheClientPort(t *testing.T) {
 	})
 	post := func(path, body, token string, code int) *bufio.Reader {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
-			"https://"+c.places[0].client+path, strings.NewReader(body))
+			"https://"+c.addrs[0].client+path, strings.NewReader(body))
 		require.NoError(t, err)
 		if token != "" {
 			r.Header.Set("Authorization", token)

@@ -21,46 +21,48 @@ import (
 // each other and nothing else. A namespace disappears when its last process exits, so nothing is
 // left behind if the test is killed.
 type hosts struct {
-	t      *testing.T
-	dir    string
-	spaces map[int]int // maps a host number to the process that holds its namespaces
-	booted map[int]int // maps a host number to its systemd process, after bootDebian
+	t             *testing.T
+	dir           string
+	namespacePIDs map[int]int // maps a host number to the process that holds its namespaces
+	systemdPIDs   map[int]int // maps a host number to its systemd process, after bootDebian
 }
 
-// theSwitch is the number of the host that connects the others.
-const theSwitch = 0
+// switchHost is the number of the host that connects the others.
+const switchHost = 0
 
 // newHosts creates one host for each number. Host n has the address 10.0.0.n. The test must run on
 // Linux as root.
 func newHosts(t *testing.T, numbers ...int) *hosts {
-	h := &hosts{t: t, dir: t.TempDir(), spaces: map[int]int{}, booted: map[int]int{}}
+	h := &hosts{t: t, dir: t.TempDir(), namespacePIDs: map[int]int{}, systemdPIDs: map[int]int{}}
 	if os.Getuid() != 0 {
 		testenv.Missing(t, "only root may create network namespaces")
 	}
 	testenv.Program(t, "ip")
 	testenv.Program(t, "curl")
-	h.hold(theSwitch)
-	h.in(theSwitch, "ip link add br0 type bridge; ip link set br0 up")
+	h.createNamespaces(switchHost)
+	h.runInNamespaces(switchHost, "ip link add br0 type bridge; ip link set br0 up")
 	for _, n := range numbers {
-		h.hold(n)
-		h.in(theSwitch, fmt.Sprintf("ip link add port%d type veth peer name eth0 netns %d; "+
-			"ip link set port%[1]d master br0 up", n, h.spaces[n]))
-		h.in(n, fmt.Sprintf("ip addr add 10.0.0.%d/24 dev eth0; ip link set eth0 up; "+
+		h.createNamespaces(n)
+		h.runInNamespaces(switchHost,
+			fmt.Sprintf("ip link add port%d type veth peer name eth0 netns %d; "+
+				"ip link set port%[1]d master br0 up", n, h.namespacePIDs[n]))
+		h.runInNamespaces(n, fmt.Sprintf("ip addr add 10.0.0.%d/24 dev eth0; ip link set eth0 up; "+
 			"ip link set lo up", n))
 		// The overlay keeps the files that a host writes private to that host.
-		h.in(n, fmt.Sprintf("mkdir -p %s/{upper,work,root}; mount -t overlay overlay -o "+
-			"lowerdir=/,upperdir=%[1]s/upper,workdir=%[1]s/work %[1]s/root; "+
-			"mount --bind /dev %[1]s/root/dev; mount --bind /proc %[1]s/root/proc; "+
-			"mkdir -p %[1]s/root/home/operator", filepath.Dir(h.root(n))))
+		h.runInNamespaces(n,
+			fmt.Sprintf("mkdir -p %s/{upper,work,root}; mount -t overlay overlay -o "+
+				"lowerdir=/,upperdir=%[1]s/upper,workdir=%[1]s/work %[1]s/root; "+
+				"mount --bind /dev %[1]s/root/dev; mount --bind /proc %[1]s/root/proc; "+
+				"mkdir -p %[1]s/root/home/operator", filepath.Dir(h.root(n))))
 	}
 	return h
 }
 
 func (h *hosts) root(n int) string { return filepath.Join(h.dir, fmt.Sprint(n), "root") }
 
-// hold creates the namespaces of host n, and keeps them alive with a process that exits when the
-// test ends.
-func (h *hosts) hold(n int) {
+// createNamespaces creates the namespaces of host n, and keeps them alive with a process that exits
+// when the test ends.
+func (h *hosts) createNamespaces(n int) {
 	c := exec.Command("cat")
 	c.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET}
 	input, err := c.StdinPipe()
@@ -72,31 +74,32 @@ func (h *hosts) hold(n int) {
 		_ = input.Close()
 		_ = c.Wait()
 	})
-	h.spaces[n] = c.Process.Pid
+	h.namespacePIDs[n] = c.Process.Pid
 }
 
-// in runs a shell command in the namespaces of host n, but outside the host's overlay.
-func (h *hosts) in(n int, line string) {
+// runInNamespaces runs a shell command in the namespaces of host n, but outside the host's overlay.
+func (h *hosts) runInNamespaces(n int, line string) {
 	h.t.Helper()
-	out, err := exec.Command("nsenter", "-t", fmt.Sprint(h.spaces[n]), "-n", "-m", "/bin/bash",
-		"-ec", line).CombinedOutput()
+	out, err := exec.Command("nsenter", "-t", fmt.Sprint(h.namespacePIDs[n]), "-n", "-m",
+		"/bin/bash", "-ec", line).CombinedOutput()
 	require.NoError(h.t, err, "%s: %s", line, out)
 }
 
-// enter returns the command prefix that runs a program on host n.
-func (h *hosts) enter(n int) []string {
-	if init := h.booted[n]; init != 0 {
+// commandPrefix returns the command prefix that runs a program on host n.
+func (h *hosts) commandPrefix(n int) []string {
+	if init := h.systemdPIDs[n]; init != 0 {
 		return []string{"nsenter", "-t", fmt.Sprint(init), "--all"}
 	}
-	return []string{"nsenter", "-t", fmt.Sprint(h.spaces[n]), "-n", "-m", "chroot", h.root(n)}
+	return []string{"nsenter", "-t", fmt.Sprint(h.namespacePIDs[n]), "-n", "-m",
+		"chroot", h.root(n)}
 }
 
 // command prepares a shell command that runs on host n.
 func (h *hosts) command(ctx context.Context, n int, line string) *exec.Cmd {
-	args := append(h.enter(n), "/bin/bash", "-ec", "cd /home/operator; "+line)
+	args := append(h.commandPrefix(n), "/bin/bash", "-ec", "cd /home/operator; "+line)
 	c := exec.CommandContext(ctx, args[0], args[1:]...)
 	c.Env = []string{"PATH=/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin", "HOME=/home/operator",
-		asCommand + "=1"}
+		runAsSynodEnv + "=1"}
 	return c
 }
 
@@ -113,8 +116,8 @@ func (h *hosts) move(from, to int, path string) {
 	require.NoError(h.t, read.Wait())
 }
 
-// on runs a shell command on host n, and returns its standard output.
-func (h *hosts) on(n int, line string) string {
+// run runs a shell command on host n, and returns its standard output.
+func (h *hosts) run(n int, line string) string {
 	h.t.Helper()
 	ctx, cancel := context.WithTimeout(h.t.Context(), waitLimit)
 	defer cancel()
@@ -127,17 +130,17 @@ func (h *hosts) on(n int, line string) string {
 
 // service is a program that runs on a host until it is stopped.
 type service struct {
-	h    *hosts
-	cmd  *exec.Cmd
-	log  *buffer
-	line string
+	hosts       *hosts
+	cmd         *exec.Cmd
+	log         *syncBuffer
+	commandLine string
 }
 
 // start starts a long-running command on host n, and waits for its first output.
 func (h *hosts) start(n int, line string) *service {
 	h.t.Helper()
-	d := &service{h: h, cmd: h.command(context.Background(), n, "exec "+line), log: new(buffer),
-		line: line}
+	d := &service{hosts: h, cmd: h.command(context.Background(), n, "exec "+line),
+		log: new(syncBuffer), commandLine: line}
 	d.cmd.Stderr = d.log
 	out, err := d.cmd.StdoutPipe()
 	require.NoError(h.t, err)
@@ -162,7 +165,7 @@ func (h *hosts) start(n int, line string) *service {
 
 // stop sends SIGTERM to the service, and waits for it to exit successfully.
 func (d *service) stop() {
-	d.h.t.Helper()
-	require.NoError(d.h.t, d.cmd.Process.Signal(syscall.SIGTERM))
-	require.NoError(d.h.t, d.cmd.Wait(), "%s\n%s", d.line, d.log)
+	d.hosts.t.Helper()
+	require.NoError(d.hosts.t, d.cmd.Process.Signal(syscall.SIGTERM))
+	require.NoError(d.hosts.t, d.cmd.Wait(), "%s\n%s", d.commandLine, d.log)
 }

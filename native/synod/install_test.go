@@ -19,28 +19,29 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// said runs a program and returns its standard output.
-func said(t *testing.T, name string, args ...string) string {
+// mustOutput runs a program and returns its standard output.
+func mustOutput(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), name, args...).Output()
 	require.NoError(t, err, "%s %v", name, args)
 	return strings.TrimSpace(string(out))
 }
 
-// installed runs `go install` for a commit as a new user would: by module path, with an empty home
+// goInstall runs `go install` for a commit as a new user would: by module path, with an empty home
 // directory. Git redirects the module's URL to this checkout, and the existing module and build
 // caches are reused.
-func installed(t *testing.T, commit string) string {
+func goInstall(t *testing.T, commit string) string {
 	t.Helper()
 	home := t.TempDir()
 	const module = "github.com/synodlab/synod"
-	top := said(t, "git", "rev-parse", "--show-toplevel")
+	top := mustOutput(t, "git", "rev-parse", "--show-toplevel")
 	c := exec.CommandContext(t.Context(), "go", "install", module+"/native/synod@"+commit)
 	c.Dir = home
-	proxy := "file://" + filepath.Join(said(t, "go", "env", "GOMODCACHE"), "cache", "download")
+	proxy := "file://" +
+		filepath.Join(mustOutput(t, "go", "env", "GOMODCACHE"), "cache", "download")
 	c.Env = []string{"HOME=" + home, "PATH=" + os.Getenv("PATH"),
-		"GOCACHE=" + said(t, "go", "env", "GOCACHE"), "GOPRIVATE=" + module,
-		"GOPROXY=" + proxy + "," + said(t, "go", "env", "GOPROXY"), "GONOSUMDB=*",
+		"GOCACHE=" + mustOutput(t, "go", "env", "GOCACHE"), "GOPRIVATE=" + module,
+		"GOPROXY=" + proxy + "," + mustOutput(t, "go", "env", "GOPROXY"), "GONOSUMDB=*",
 		"GOFLAGS=-modcacherw " + os.Getenv("GOFLAGS"), "CGO_ENABLED=0", "GIT_CONFIG_COUNT=1",
 		"GIT_CONFIG_KEY_0=url.file://" + top + ".insteadOf",
 		"GIT_CONFIG_VALUE_0=https://" + module}
@@ -49,10 +50,10 @@ func installed(t *testing.T, commit string) string {
 	return filepath.Join(home, "go", "bin", "synod")
 }
 
-// serveAlone starts command as a node in an otherwise empty directory, and returns the URL of its
-// page. If the test runs as root, the node is chrooted there, so it has no shared libraries, time
-// zones, certificates or /tmp.
-func serveAlone(t *testing.T, command string) string {
+// serveSingleNode starts command as a node in an otherwise empty directory, and returns the URL of
+// its page. If the test runs as root, the node is chrooted there, so it has no shared libraries,
+// time zones, certificates or /tmp.
+func serveSingleNode(t *testing.T, command string) string {
 	t.Helper()
 	root := t.TempDir()
 	require.NoError(t, os.Rename(command, filepath.Join(root, "synod")))
@@ -66,7 +67,7 @@ func serveAlone(t *testing.T, command string) string {
 	c.Args = []string{"synod", "serve", "--data-dir", data, "--client-listen", "127.0.0.1:0",
 		"--peer-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"}
 	c.Env = []string{}
-	log := new(buffer)
+	log := new(syncBuffer)
 	c.Stderr = log
 	out, err := c.StdoutPipe()
 	require.NoError(t, err)
@@ -88,7 +89,7 @@ func TestGoInstallBuildsABinaryThatServesTheWebUI(t *testing.T) {
 		testenv.Missing(t, "the sources are not in a git repository: %v", err)
 	}
 	commit := strings.TrimSpace(string(head))
-	page := serveAlone(t, installed(t, commit))
+	page := serveSingleNode(t, goInstall(t, commit))
 	for path, want := range map[string][2]string{
 		"":             {"text/html; charset=utf-8", "<!doctype html>"},
 		"main.js":      {"text/javascript; charset=utf-8", ""},

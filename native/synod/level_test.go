@@ -11,25 +11,25 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// level runs `synod level` against a node, and returns all of its output and its exit code.
-func (c *processes) level(number int, args ...string) (string, int) {
+// runLevel runs `synod level` against a node, and returns all of its output and its exit code.
+func (c *processCluster) runLevel(number int, args ...string) (string, int) {
 	out, log, code := run(c.t, append(append([]string{"level"}, args...), "--endpoint",
-		c.places[number-1].client)...)
+		c.addrs[number-1].client)...)
 	return out + log, code
 }
 
 // awaitLevelOutput repeats `synod level` until its output contains a text.
-func (c *processes) awaitLevelOutput(number int, text string, args ...string) {
+func (c *processCluster) awaitLevelOutput(number int, text string, args ...string) {
 	c.t.Helper()
 	c.eventually("`synod level` to print "+text, func() bool {
-		out, _ := c.level(number, args...)
+		out, _ := c.runLevel(number, args...)
 		return strings.Contains(out, text)
 	})
 }
 
 func TestFeatureLevelCanBeRaisedOnlyWhileAllVotersRun(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t, "--election", "400ms")
+	c := newProcessCluster(t, "--election", "400ms")
 	c.startAll()
 	put(t, c.client(3), "k", "v")
 	require.NoError(t, c.stop(3))
@@ -43,17 +43,17 @@ func TestFeatureLevelCanBeRaisedOnlyWhileAllVotersRun(t *testing.T) {
 		"0":   {cli.ExitBad, "invalid level"},
 		"max": {cli.ExitBad, "invalid level"},
 	} {
-		out, code := c.level(1, "raise", level)
+		out, code := c.runLevel(1, "raise", level)
 		require.Equal(t, want.code, code, out)
 		require.Contains(t, out, want.text)
 	}
-	out, _ := c.level(1, "--json")
+	out, _ := c.runLevel(1, "--json")
 	require.JSONEq(t, fmt.Sprintf(`{"level": 0, "max_level": %d}`, kv.Level), out)
 
 	c.start(3)
 	c.awaitLevelOutput(1, "cannot downgrade", "raise", "4")
 	c.awaitLevelOutput(3, "feature level 4;")
-	out, code := c.level(3, "raise", "2")
+	out, code := c.runLevel(3, "raise", "2")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "feature level 4;")
 }
@@ -61,8 +61,9 @@ func TestFeatureLevelCanBeRaisedOnlyWhileAllVotersRun(t *testing.T) {
 func TestSizeLimitRaisesTheFeatureLevelOnlyRightAfterARestore(t *testing.T) {
 	t.Parallel()
 	for firstLimit, want := range map[string]string{"1024": "level 4;", "128": "level 2;"} {
-		c := newProcesses(t)
-		_, log, code := run(t, "restore", etcdFile(t), "--data-dir", c.data(1), "--cluster", "test")
+		c := newProcessCluster(t)
+		_, log, code := run(t, "restore", etcdSnapshotPath(t), "--data-dir", c.dataDir(1),
+			"--cluster", "test")
 		require.Zero(t, code, log)
 		for _, limit := range []string{firstLimit, "1024"} {
 			c.start(1, "--max-txn-ops", limit)

@@ -51,9 +51,9 @@ func TestEveryScenarioIsListedUnderItsTopic(t *testing.T) {
 }
 
 func TestLibraryCommandRejectsAnUnknownDocumentAndListsValidOnes(t *testing.T) {
-	said, err := synod(t.Context(), "library", "--document", "raft").CombinedOutput()
+	output, err := synod(t.Context(), "library", "--document", "raft").CombinedOutput()
 	require.Error(t, err)
 	for _, name := range []string{"raft", "meling", "pitfalls"} {
-		require.Equal(t, 1, strings.Count(string(said), name), name)
+		require.Equal(t, 1, strings.Count(string(output), name), name)
 	}
 }

@@ -22,8 +22,9 @@ type dependency struct {
 	Module *struct{ Path, Dir string }
 }
 
-// linkedOn lists the non-standard packages that are linked into the command on an operating system.
-func linkedOn(t *testing.T, system string) (all []dependency) {
+// linkedPackages lists the non-standard packages that are linked into the command on an operating
+// system.
+func linkedPackages(t *testing.T, system string) (all []dependency) {
 	t.Helper()
 	c := exec.CommandContext(t.Context(), "go", "list", "-deps", "-json=Dir,Module", ".")
 	c.Env = append(os.Environ(), "GOOS="+system, "GOARCH=amd64", "CGO_ENABLED=0")
@@ -43,9 +44,10 @@ func linkedOn(t *testing.T, system string) (all []dependency) {
 	}
 }
 
-// terms returns the license texts that apply to a package: those in its directory and in each
-// parent up to the module root. Some packages contain third-party code with a separate license.
-func terms(t *testing.T, p dependency) (texts []string) {
+// readLicenses returns the license texts that apply to a package: those in its directory and in
+// each parent up to the module root. Some packages contain third-party code with a separate
+// license.
+func readLicenses(t *testing.T, p dependency) (texts []string) {
 	t.Helper()
 	for dir := p.Dir; ; dir = filepath.Dir(dir) {
 		for _, name := range []string{"LICENSE*", "LICENCE*", "COPYING*", "NOTICE*"} {
@@ -73,8 +75,8 @@ func TestLicensesCoverEveryLinkedModule(t *testing.T) {
 		}
 	}
 	for _, system := range []string{"linux", "darwin", "windows"} {
-		for _, p := range linkedOn(t, system) {
-			texts := terms(t, p)
+		for _, p := range linkedPackages(t, system) {
+			texts := readLicenses(t, p)
 			require.NotEmpty(t, texts, "%s has no license", p.Module.Path)
 			for _, text := range texts {
 				add(text, p.Module.Path)

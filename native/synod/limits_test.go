@@ -17,16 +17,16 @@ import (
 	"go.uber.org/zap"
 )
 
-// serveCramped starts a node with the given limit on open files. It returns the node's listen
+// serveWithFileLimit starts a node with the given limit on open files. It returns the node's listen
 // addresses, and a channel that receives its exit status.
-func serveCramped(t *testing.T, files string) (addresses []string, ended chan error) {
+func serveWithFileLimit(t *testing.T, files string) (addresses []string, ended chan error) {
 	t.Helper()
 	c := exec.Command("sh", "-c", "ulimit -n "+files+`; exec "$0" "$@"`, os.Args[0], "serve",
 		"--data-dir", filepath.Join(t.TempDir(), "data"), "--client-listen", "127.0.0.1:0",
 		"--peer-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0",
 		"--segment-mib", "8", "--snapshot-mib", "1")
-	c.Env = append(os.Environ(), asCommand+"=1")
-	log := new(buffer)
+	c.Env = append(os.Environ(), runAsSynodEnv+"=1")
+	log := new(syncBuffer)
 	c.Stderr = log
 	out, err := c.StdoutPipe()
 	require.NoError(t, err)
@@ -46,7 +46,7 @@ func serveCramped(t *testing.T, files string) (addresses []string, ended chan er
 
 func TestConnectionFloodLeavesFileDescriptorsForTheLog(t *testing.T) {
 	t.Parallel()
-	addresses, ended := serveCramped(t, "256")
+	addresses, ended := serveWithFileLimit(t, "256")
 	client, err := clientv3.New(clientv3.Config{Endpoints: addresses[:1], Logger: zap.NewNop()})
 	require.NoError(t, err)
 	defer client.Close()

@@ -11,29 +11,29 @@ import (
 
 func TestShowAndRunAcceptEveryURLThatTheLinkCommandPrints(t *testing.T) {
 	t.Parallel()
-	says := func(args ...string) string {
+	output := func(args ...string) string {
 		out, log, code := run(t, args...)
 		require.Zero(t, code, "%v: %s", args, log)
 		return out
 	}
 	file := filepath.Join(t.TempDir(), "run.jsonl")
-	events := says("run", "--trace", "K-15")
+	events := output("run", "--trace", "K-15")
 	require.NoError(t, os.WriteFile(file, []byte("\ufeff"+events), 0o600))
 	for _, source := range []string{"K-15", "https://page.test/#paxos.3", "paxos.3", file} {
-		printed := strings.Split(strings.TrimSpace(says("link", source, "--edge-url",
+		printed := strings.Split(strings.TrimSpace(output("link", source, "--edge-url",
 			"https://edge.test/")), "\n")
 		require.Len(t, printed, 3)
 		require.True(t, strings.HasPrefix(printed[1], "https://edge.test/r/"))
 		for _, link := range printed {
-			require.Equal(t, says("show", printed[0]), says("show", link))
-			require.True(t, strings.HasPrefix(says("run", "--svg", link), "<svg"))
+			require.Equal(t, output("show", printed[0]), output("show", link))
+			require.True(t, strings.HasPrefix(output("run", "--svg", link), "<svg"))
 		}
 	}
-	want := says("run", file)
+	want := output("run", file)
 	require.Contains(t, want, "is a trace of")
 	wide := "\xff\xfe" + strings.Join(strings.Split(events, ""), "\x00") + "\x00"
 	require.NoError(t, os.WriteFile(file, []byte(wide), 0o600))
-	require.Equal(t, want, says("run", file))
+	require.Equal(t, want, output("run", file))
 	_, log, _ := run(t, "explore", file)
 	require.Contains(t, log, "not a scenario")
 }

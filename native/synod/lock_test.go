@@ -18,37 +18,37 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 )
 
-// holding records that a caller held a lock, or led an election, at revision at. key is the
+// lockHold records that a caller held a lock, or led an election, at heldAtRevision. key is the
 // caller's entry in the queue for that lock or election.
-type holding struct {
-	key         string
-	created, at int64
+type lockHold struct {
+	key                            string
+	createRevision, heldAtRevision int64
 }
 
-// holders are callers that compete for one lock and one election.
-type holders struct {
-	mu       sync.Mutex
-	held     []holding
-	counted  int // increments that were acknowledged
-	doubtful int // increments that may have been made
-	doing    [2 * clusterSize]string
+// lockContenders are callers that compete for one lock and one election.
+type lockContenders struct {
+	mu                sync.Mutex
+	holds             []lockHold
+	ackedIncrements   int // increments that were acknowledged
+	unknownIncrements int // increments that may have been made
+	activities        [2 * clusterSize]string
 }
 
 // setActivity records a caller's current activity, to help diagnose a test that hangs.
-func (h *holders) setActivity(number int, what string) {
+func (h *lockContenders) setActivity(number int, what string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.doing[number] = time.Now().Format(time.TimeOnly) + " " + what
+	h.activities[number] = time.Now().Format(time.TimeOnly) + " " + what
 }
 
-func (h *holders) count() int {
+func (h *lockContenders) count() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return len(h.held)
+	return len(h.holds)
 }
 
-// caller repeatedly takes the lock or wins the election, using its own sessions.
-func (h *holders) caller(ctx context.Context, client *clientv3.Client, number int) {
+// runCaller repeatedly takes the lock or wins the election, using its own sessions.
+func (h *lockContenders) runCaller(ctx context.Context, client *clientv3.Client, number int) {
 	for ctx.Err() == nil {
 		one, cancel := context.WithTimeout(ctx, 10*time.Second)
 		h.setActivity(number, "asks for a lease")
@@ -72,30 +72,33 @@ func (h *holders) caller(ctx context.Context, client *clientv3.Client, number in
 	}
 }
 
-func (h *holders) lock(ctx context.Context, s *concurrency.Session) error {
+func (h *lockContenders) lock(ctx context.Context, s *concurrency.Session) error {
 	m := concurrency.NewMutex(s, "lock")
 	if err := m.Lock(ctx); err != nil {
 		return err
 	}
-	return errors.Join(h.work(ctx, s.Client(), m.Key()), m.Unlock(ctx))
+	return errors.Join(h.incrementCounter(ctx, s.Client(), m.Key()), m.Unlock(ctx))
 }
 
-func (h *holders) lead(ctx context.Context, s *concurrency.Session, number int) error {
+func (h *lockContenders) lead(ctx context.Context, s *concurrency.Session, number int) error {
 	e := concurrency.NewElection(s, "lead")
 	if err := e.Campaign(ctx, fmt.Sprint(number)); err != nil {
 		return err
 	}
-	return errors.Join(h.work(ctx, s.Client(), e.Key()), e.Proclaim(ctx, "done"), e.Resign(ctx))
+	return errors.Join(h.incrementCounter(ctx, s.Client(), e.Key()), e.Proclaim(ctx, "done"),
+		e.Resign(ctx))
 }
 
-// work records that the caller holds key, and increments a shared counter.
-func (h *holders) work(ctx context.Context, client *clientv3.Client, key string) error {
+// incrementCounter records that the caller holds key, and increments a shared counter.
+func (h *lockContenders) incrementCounter(
+	ctx context.Context, client *clientv3.Client, key string,
+) error {
 	got, err := client.Get(ctx, key)
 	if err != nil || len(got.Kvs) == 0 { // the lease has expired in the meantime
 		return errors.Join(err, ctx.Err())
 	}
 	h.mu.Lock()
-	h.held = append(h.held, holding{key, got.Kvs[0].CreateRevision, got.Header.Revision})
+	h.holds = append(h.holds, lockHold{key, got.Kvs[0].CreateRevision, got.Header.Revision})
 	h.mu.Unlock()
 	_, err = concurrency.NewSTM(client, func(stm concurrency.STM) error {
 		n, _ := strconv.Atoi(stm.Get("count"))
@@ -105,9 +108,9 @@ func (h *holders) work(ctx context.Context, client *clientv3.Client, key string)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err == nil {
-		h.counted++
+		h.ackedIncrements++
 	} else {
-		h.doubtful++
+		h.unknownIncrements++
 	}
 	return err
 }
@@ -117,10 +120,10 @@ func (h *holders) work(ctx context.Context, client *clientv3.Client, key string)
 // revisions, not clocks, to check that no two callers held the same lock at once.
 func TestDistributedLocksStayExclusiveUnderFaults(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t, "--election", "400ms", "--snapshot-mib", "1")
+	c := newProcessCluster(t, "--election", "400ms", "--snapshot-mib", "1")
 	c.startAll()
 	c.leader()
-	h := new(holders)
+	h := new(lockContenders)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var all sync.WaitGroup
@@ -129,45 +132,45 @@ func TestDistributedLocksStayExclusiveUnderFaults(t *testing.T) {
 		if i < clusterSize {
 			client = c.client(i + 1)
 		}
-		all.Go(func() { h.caller(ctx, client, i) })
+		all.Go(func() { h.runCaller(ctx, client, i) })
 	}
-	goesOn := func() {
+	awaitProgress := func() {
 		t.Helper()
 		defer func() {
 			if t.Failed() {
-				h.explain(c)
+				h.logDiagnostics(c)
 			}
 		}()
 		before := h.count()
 		c.eventually("locks to be taken", func() bool { return h.count() > before+10 })
 	}
 	for range soakRepeats(1) {
-		goesOn()
+		awaitProgress()
 		leader := c.leader()
 		c.kill(leader)
-		c.ballast(c.client(leader%clusterSize+1), 40)
-		goesOn()
+		c.writeLargeValues(c.client(leader%clusterSize+1), 40)
+		awaitProgress()
 		c.start(leader)
 
 		frozen := c.nodes[c.leader()-1].cmd.Process
 		require.NoError(t, frozen.Signal(syscall.SIGSTOP))
-		goesOn()
+		awaitProgress()
 		require.NoError(t, frozen.Signal(syscall.SIGCONT))
-		goesOn()
+		awaitProgress()
 	}
 	stop()
 	all.Wait()
 	h.check(t, c.client())
 }
 
-// explain logs what each caller is waiting for, and each node's view of the queued keys and their
-// remaining lease times.
-func (h *holders) explain(c *processes) {
+// logDiagnostics logs what each caller is waiting for, and each node's view of the queued keys and
+// their remaining lease times.
+func (h *lockContenders) logDiagnostics(c *processCluster) {
 	h.mu.Lock()
 	c.t.Logf("callers, at %s:\n%s", time.Now().Format(time.TimeOnly),
-		strings.Join(h.doing[:], "\n"))
+		strings.Join(h.activities[:], "\n"))
 	h.mu.Unlock()
-	for i := range c.places {
+	for i := range c.addrs {
 		client := c.client(i + 1)
 		ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
 		defer cancel()
@@ -189,15 +192,15 @@ func (h *holders) explain(c *processes) {
 	}
 }
 
-// check checks the recorded holdings against the history of the keys. A caller that held a lock
+// check checks the recorded holds against the history of the keys. A caller that held a lock
 // must have had the oldest existing key in that lock's queue.
-func (h *holders) check(t *testing.T, client *clientv3.Client) {
-	type life struct {
-		key           string
-		created, gone int64
+func (h *lockContenders) check(t *testing.T, client *clientv3.Client) {
+	type keyLifetime struct {
+		key              string
+		created, deleted int64
 	}
-	var lives []*life
-	last := map[string]*life{}
+	var lifetimes []*keyLifetime
+	last := map[string]*keyLifetime{}
 	put(t, client, "end", "")
 	ctx, stop := context.WithTimeout(t.Context(), waitLimit)
 	defer stop()
@@ -206,10 +209,10 @@ func (h *holders) check(t *testing.T, client *clientv3.Client) {
 		for _, e := range r.Events {
 			key := string(e.Kv.Key)
 			if e.IsCreate() {
-				last[key] = &life{key, e.Kv.CreateRevision, math.MaxInt64}
-				lives = append(lives, last[key])
+				last[key] = &keyLifetime{key, e.Kv.CreateRevision, math.MaxInt64}
+				lifetimes = append(lifetimes, last[key])
 			} else if e.Type == clientv3.EventTypeDelete {
-				last[key].gone = e.Kv.ModRevision
+				last[key].deleted = e.Kv.ModRevision
 			}
 		}
 		if last["end"] != nil {
@@ -217,10 +220,11 @@ func (h *holders) check(t *testing.T, client *clientv3.Client) {
 		}
 	}
 	require.NotNil(t, last["end"], "the watch ended early")
-	for _, had := range h.held {
-		for _, l := range lives {
-			if path.Dir(l.key) == path.Dir(had.key) && l.created < had.created {
-				require.LessOrEqual(t, l.gone, had.at, "%v was held, and %v too", had, l)
+	for _, hold := range h.holds {
+		for _, l := range lifetimes {
+			if path.Dir(l.key) == path.Dir(hold.key) && l.created < hold.createRevision {
+				require.LessOrEqual(t, l.deleted, hold.heldAtRevision, "%v was held, and %v too",
+					hold, l)
 			}
 		}
 	}
@@ -228,7 +232,8 @@ func (h *holders) check(t *testing.T, client *clientv3.Client) {
 	require.NoError(t, err)
 	count, err := strconv.Atoi(string(got.Kvs[0].Value))
 	require.NoError(t, err)
-	require.GreaterOrEqual(t, count, h.counted)
-	require.LessOrEqual(t, count, h.counted+h.doubtful)
-	t.Logf("held %d times, counted %d, %d in doubt", len(h.held), h.counted, h.doubtful)
+	require.GreaterOrEqual(t, count, h.ackedIncrements)
+	require.LessOrEqual(t, count, h.ackedIncrements+h.unknownIncrements)
+	t.Logf("held %d times, counted %d, %d in doubt", len(h.holds), h.ackedIncrements,
+		h.unknownIncrements)
 }

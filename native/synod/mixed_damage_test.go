@@ -18,8 +18,8 @@ import (
 )
 
 // zeroLogFrom zeroes a stopped node's log from the given text to the end of the file.
-func (c *processes) zeroLogFrom(number int, text string) {
-	names, err := filepath.Glob(filepath.Join(c.data(number), "log-*"))
+func (c *processCluster) zeroLogFrom(number int, text string) {
+	names, err := filepath.Glob(filepath.Join(c.dataDir(number), "log-*"))
 	require.NoError(c.t, err)
 	name := names[len(names)-1]
 	log, err := os.ReadFile(name)
@@ -36,7 +36,7 @@ func TestDiskDamageLosesNoWritesInAMixedVersionCluster(t *testing.T) {
 	}
 	t.Parallel()
 	old := buildReleased(t, "0.3")
-	c := newProcesses(t, "--election", "400ms")
+	c := newProcessCluster(t, "--election", "400ms")
 	c.programs = [clusterSize]string{old, "", old}
 	c.startAll()
 	put(t, c.client(), "first", "v")
@@ -82,7 +82,7 @@ func TestDiskDamageLosesNoWritesInAMixedVersionCluster(t *testing.T) {
 	c.eventually("the repair", func() bool {
 		return strings.Contains(c.nodes[1].log.String(), "the damaged file has been replaced")
 	})
-	require.FileExists(t, filepath.Join(c.data(2), "damaged-log-00000001"))
+	require.FileExists(t, filepath.Join(c.dataDir(2), "damaged-log-00000001"))
 
 	// The repaired directory can be downgraded again.
 	require.NoError(t, c.stop(2))

@@ -58,12 +58,12 @@ func (l *strictLoad) requireWritten(key []byte, revision int64) {
 func TestUpgradeAndRollbackUnderLoadCauseNoClientError(t *testing.T) {
 	testenv.Soak(t)
 	old := buildReleased(t, "0.3")
-	c := newProcesses(t, "--snapshot-mib", "1")
+	c := newProcessCluster(t, "--snapshot-mib", "1")
 	c.programs = [clusterSize]string{old, old, old}
 	c.startAll()
 	awaitHealth := func(number int) {
 		c.eventually("the node to be healthy", func() bool {
-			return strings.HasPrefix(c.page(number, "/healthz"), "ok")
+			return strings.HasPrefix(c.httpGet(number, "/healthz"), "ok")
 		})
 	}
 	for number := 1; number <= clusterSize; number++ {

@@ -64,10 +64,10 @@ func TestAcknowledgedWritesSurviveARollingUpgrade(t *testing.T) {
 }
 
 func upgradeUnderLoad(t *testing.T, old string) {
-	c := newProcesses(t, "--election", "400ms", "--snapshot-mib", "1")
+	c := newProcessCluster(t, "--election", "400ms", "--snapshot-mib", "1")
 	c.programs = [clusterSize]string{old, old, ""}
 	checkUnderFaults(t, c, func(h *history) {
-		becomes := func(number int, program string) {
+		restartWith := func(number int, program string) {
 			require.NoError(t, c.stop(number))
 			c.programs[number-1] = program
 			c.start(number)
@@ -80,19 +80,20 @@ func upgradeUnderLoad(t *testing.T, old string) {
 		survives := func() {
 			leader := c.leader()
 			c.kill(leader)
-			h.goesOn(c)
+			h.awaitProgress(c)
 			c.start(leader)
 		}
 		survives()
-		becomes(1, "")
+		restartWith(1, "")
 		survives()
-		c.ballast(c.client(3), 14) // enough for a snapshot, which the earlier release must read
+		// Enough data for a snapshot, which the earlier release must read.
+		c.writeLargeValues(c.client(3), 14)
 		// The earlier release must also tolerate the file "ballast" in the data directory, which it
 		// may not recognize.
-		require.FileExists(t, filepath.Join(c.data(1), "ballast"))
-		becomes(1, old)
-		becomes(1, "")
-		becomes(2, "")
+		require.FileExists(t, filepath.Join(c.dataDir(1), "ballast"))
+		restartWith(1, old)
+		restartWith(1, "")
+		restartWith(2, "")
 	})
 }
 
@@ -103,7 +104,7 @@ func TestNewFeaturesStayDisabledUntilAllVotersAreUpgraded(t *testing.T) {
 		t.Skip("it builds another program")
 	}
 	t.Parallel()
-	c := newProcesses(t, "--election", "400ms")
+	c := newProcessCluster(t, "--election", "400ms")
 	c.programs[1] = buildReleased(t, "0.2")
 	c.start(1, "--max-request-bytes", "4MiB")
 	c.start(2)
@@ -122,7 +123,7 @@ func TestNewFeaturesStayDisabledUntilAllVotersAreUpgraded(t *testing.T) {
 	c.programs[1] = ""
 	c.start(2)
 	c.eventually("node 3 to say that it is out", func() bool {
-		return strings.Contains(c.page(3, "/healthz"), "was removed")
+		return strings.Contains(c.httpGet(3, "/healthz"), "was removed")
 	})
 	put(t, client, "large", large)
 }

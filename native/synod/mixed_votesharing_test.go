@@ -14,10 +14,10 @@ import (
 
 // distantPeers is like relayedPeers, but its relays are slow enough for a leader to share its
 // votes. They drop the messages of the node whose number is stored in muted.
-func (c *processes) distantPeers(from int, muted *atomic.Int32) string {
+func (c *processCluster) distantPeers(from int, muted *atomic.Int32) string {
 	var peers []string
 	for to := 1; to <= clusterSize; to++ {
-		peers = append(peers, fmt.Sprint(to, "=", relay(c.t, c.places[to-1].peer, func() bool {
+		peers = append(peers, fmt.Sprint(to, "=", startRelay(c.t, c.addrs[to-1].peer, func() bool {
 			time.Sleep(5 * time.Millisecond)
 			return from != to && from != int(muted.Load())
 		})))
@@ -30,7 +30,7 @@ func TestOlderReleaseLeaderKeepsAWriteCommittedByAFollower(t *testing.T) {
 		t.Skip("it builds another program")
 	}
 	t.Parallel()
-	old, c := buildReleased(t, "0.3"), newProcesses(t)
+	old, c := buildReleased(t, "0.3"), newProcessCluster(t)
 	c.programs[2] = old
 	var muted atomic.Int32
 	for n := 1; n <= clusterSize; n++ {
@@ -67,7 +67,7 @@ func TestOlderReleaseLeaderKeepsAWriteCommittedByAFollower(t *testing.T) {
 	})
 	require.NotEqual(t, value, valueAt(leader, clientv3.WithSerializable()))
 
-	report, lines := traced(t, 1, "--endpoint="+c.places[leader-1].client) // node 3 is missing
+	report, lines := runTrace(t, 1, "--endpoint="+c.addrs[leader-1].client) // node 3 is missing
 	require.Contains(t, lines, `"voted"`)
 	require.NotEmpty(t, report.Nodes)
 	for _, n := range report.Nodes {

@@ -10,8 +10,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// expressions returns the Prometheus queries of the dashboard and the alerts.
-func expressions(t *testing.T) (all []string) {
+// prometheusQueries returns the Prometheus queries of the dashboard and the alerts.
+func prometheusQueries(t *testing.T) (all []string) {
 	t.Helper()
 	var dashboard struct {
 		Panels []struct {
@@ -19,7 +19,7 @@ func expressions(t *testing.T) (all []string) {
 			Targets []struct{ Expr string }
 		}
 	}
-	require.NoError(t, json.Unmarshal([]byte(document(t, "../monitoring/dashboard.json")),
+	require.NoError(t, json.Unmarshal([]byte(readDocument(t, "../monitoring/dashboard.json")),
 		&dashboard))
 	for _, p := range dashboard.Panels {
 		require.NotEmpty(t, p.Targets, p.Title)
@@ -35,7 +35,8 @@ func expressions(t *testing.T) (all []string) {
 			}
 		}
 	}
-	require.NoError(t, yaml.Unmarshal([]byte(document(t, "../monitoring/alerts.yaml")), &alerts))
+	require.NoError(t,
+		yaml.Unmarshal([]byte(readDocument(t, "../monitoring/alerts.yaml")), &alerts))
 	for _, rule := range alerts.Groups[0].Rules {
 		require.NotEmpty(t, rule.Annotations.Summary, rule.Alert)
 		require.NotEmpty(t, rule.Annotations.Description, "%s: what to do", rule.Alert)
@@ -46,16 +47,16 @@ func expressions(t *testing.T) (all []string) {
 
 // This test relies on the manual's list of metrics, which another test compares with a real node.
 func TestDashboardAndAlertsUseOnlyExistingMetrics(t *testing.T) {
-	there := []string{"process_resident_memory_bytes", "process_cpu_seconds_total"}
-	reference := document(t, referenceDir+"/metrics.md") +
-		document(t, referenceDir+"/etcd-metrics.md")
+	known := []string{"process_resident_memory_bytes", "process_cpu_seconds_total"}
+	reference := readDocument(t, referenceDir+"/metrics.md") +
+		readDocument(t, referenceDir+"/etcd-metrics.md")
 	listed := regexp.MustCompile("(?m)^\\| `(\\w+)`")
 	for _, row := range listed.FindAllStringSubmatch(reference, -1) {
-		there = append(there, row[1])
+		known = append(known, row[1])
 	}
 	name := regexp.MustCompile(`\b(?:synod|etcd|grpc_server|process|go)_\w+`)
 	seen := 0
-	for _, e := range expressions(t) {
+	for _, e := range prometheusQueries(t) {
 		require.Equal(t, strings.Count(e, "("), strings.Count(e, ")"), e)
 		names := name.FindAllString(e, -1)
 		require.NotEmpty(t, names, e)
@@ -63,7 +64,7 @@ func TestDashboardAndAlertsUseOnlyExistingMetrics(t *testing.T) {
 			for _, part := range []string{"_bucket", "_sum", "_count"} { // of a histogram
 				n = strings.TrimSuffix(n, part)
 			}
-			require.Contains(t, there, n, e)
+			require.Contains(t, known, n, e)
 			seen++
 		}
 	}

@@ -19,8 +19,8 @@ import (
 
 func TestNodeSurvivesSIGHUPAndAClosedStderr(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
-	node := synod(t.Context(), append(c.arguments(1), "--peers", "1="+c.places[0].peer)...)
+	c := newProcessCluster(t)
+	node := synod(t.Context(), append(c.arguments(1), "--peers", "1="+c.addrs[0].peer)...)
 	reader, log, err := os.Pipe()
 	require.NoError(t, err)
 	defer log.Close()
@@ -40,13 +40,13 @@ func TestNodeSurvivesSIGHUPAndAClosedStderr(t *testing.T) {
 
 func TestRemovedNodeClosesItsClientConnections(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	client := c.client()
 	put(t, c.client(3), "k", "v")
 	put(t, client, "k", "v")
 	dial := func() net.Conn {
-		conn, err := net.Dial("tcp", c.places[2].client)
+		conn, err := net.Dial("tcp", c.addrs[2].client)
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = conn.Close() })
 		require.NoError(t, conn.SetDeadline(time.Now().Add(waitLimit)))
@@ -57,8 +57,8 @@ func TestRemovedNodeClosesItsClientConnections(t *testing.T) {
 	c.member(3, "remove", "3", "--wait=1m") // the node answers before it closes the connection
 	_, err := idle.Read(make([]byte, 1))
 	require.ErrorIs(t, err, io.EOF)
-	require.Empty(t, get(t, c.places[2].client, "/version"))
-	require.Contains(t, c.page(3, "/healthz"), "was removed")
+	require.Empty(t, get(t, c.addrs[2].client, "/version"))
+	require.Contains(t, c.httpGet(3, "/healthz"), "was removed")
 	for range 30 {
 		_, err := client.Put(t.Context(), "k", "v")
 		require.NoError(t, err)
@@ -67,7 +67,7 @@ func TestRemovedNodeClosesItsClientConnections(t *testing.T) {
 
 func TestSizeLimitRaisedAtBootstrapAppliesWhileANodeIsDown(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t, "--max-txn-ops", "1024")
+	c := newProcessCluster(t, "--max-txn-ops", "1024")
 	c.startAll()
 	c.eventually("the feature level to rise", func() bool {
 		return strings.Contains(c.nodes[0].log.String(), "uses a feature level")
@@ -86,13 +86,13 @@ func TestSizeLimitRaisedAtBootstrapAppliesWhileANodeIsDown(t *testing.T) {
 
 func TestSizeLimitAloneDoesNotRaiseAnExistingClustersFeatureLevel(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	for number := 2; number <= 3; number++ {
 		put(t, c.client(number), "k", "v")
 		require.NoError(t, c.stop(number))
 		if number == 3 {
-			require.NoError(t, os.RemoveAll(c.data(number)))
+			require.NoError(t, os.RemoveAll(c.dataDir(number)))
 		}
 		c.start(number, "--max-txn-ops", "1024")
 		put(t, c.client(number), "k", "v")
@@ -103,12 +103,12 @@ func TestSizeLimitAloneDoesNotRaiseAnExistingClustersFeatureLevel(t *testing.T) 
 
 func TestAdminCommandsConnectOverUnixSocketsWithOrWithoutTLS(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	dir, err := os.MkdirTemp("", "s") // the path of a socket must be short
 	require.NoError(t, err)
 	defer os.RemoveAll(dir)
 	in := func(name string) string { return filepath.Join(dir, name) }
-	peers := "1=" + c.places[0].peer
+	peers := "1=" + c.addrs[0].peer
 	_, log, code := run(t, "cert", "cluster", "--cluster", "test", "--peers", peers, "--dir", dir)
 	require.Zero(t, code, log)
 	plain, secure := "unix:"+in("plain"), "unixs://"+in("secure")

@@ -30,23 +30,23 @@ func TestNodesRestartedFromTheWebUIKeepTheirData(t *testing.T) {
 	nodes := p.nodes(t)
 	for _, n := range nodes {
 		for range 2 { // a second click must do no harm
-			require.Equal(t, http.StatusNoContent, postAsPage(t, p.page, n.Control+"/stop"))
+			require.Equal(t, http.StatusNoContent, postAsPage(t, p.pageURL, n.Control+"/stop"))
 		}
 		require.ErrorIs(t, syscall.Kill(n.PID, 0), syscall.ESRCH)
 	}
-	require.Contains(t, fetch(t, p.page), "<html")
+	require.Contains(t, fetch(t, p.pageURL), "<html")
 	for _, n := range p.nodes(t) {
 		require.Zero(t, n.PID)
 	}
 
 	squatter, err := net.Listen("tcp", nodes[0].Client)
 	require.NoError(t, err)
-	require.Equal(t, http.StatusConflict, postAsPage(t, p.page, nodes[0].Control+"/restart"))
+	require.Equal(t, http.StatusConflict, postAsPage(t, p.pageURL, nodes[0].Control+"/restart"))
 	require.NoError(t, squatter.Close())
 
 	for _, n := range nodes {
 		for range 2 {
-			require.Equal(t, http.StatusNoContent, postAsPage(t, p.page, n.Control+"/restart"))
+			require.Equal(t, http.StatusNoContent, postAsPage(t, p.pageURL, n.Control+"/restart"))
 		}
 	}
 	p.awaitValue(t, "greeting", "hello")
@@ -54,7 +54,7 @@ func TestNodesRestartedFromTheWebUIKeepTheirData(t *testing.T) {
 
 	nodes = p.nodes(t)
 	require.NoError(t, p.cmd.Process.Signal(os.Interrupt))
-	require.NoError(t, p.end(t))
+	require.NoError(t, p.awaitExit(t))
 	for _, n := range nodes {
 		require.NotZero(t, n.PID)
 		require.ErrorIs(t, syscall.Kill(n.PID, 0), syscall.ESRCH, "a node outlives Ctrl-C")
@@ -63,13 +63,13 @@ func TestNodesRestartedFromTheWebUIKeepTheirData(t *testing.T) {
 
 func TestProductionWebUICannotStopNodesOrShowStoredValues(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	put(t, c.client(1), "greeting", "hello")
-	require.NotContains(t, c.page(1, "/cluster.json"), "control")
+	require.NotContains(t, c.httpGet(1, "/cluster.json"), "control")
 	require.Equal(t, http.StatusMethodNotAllowed,
-		postAsPage(t, "http://"+c.places[0].http+"/", "nodes/1/stop"))
-	trace := c.trace(1)
+		postAsPage(t, "http://"+c.addrs[0].http+"/", "nodes/1/stop"))
+	trace := c.traceFrames(1)
 	require.Regexp(t, `"value":"[0-9a-f]{16}/\d+"`, trace)
 	require.NotContains(t, trace, "greeting")
 }

@@ -28,12 +28,12 @@ import (
 // playProcess is a run of `synod play` that has printed its addresses.
 type playProcess struct {
 	*process
-	page, clients, data string
+	pageURL, clients, dataDir string
 }
 
 func startPlay(t *testing.T, args ...string) *playProcess {
 	t.Helper()
-	p := &playProcess{process: &process{log: new(buffer), ended: make(chan error, 1)}}
+	p := &playProcess{process: &process{log: new(syncBuffer), exited: make(chan error, 1)}}
 	p.cmd = synod(context.Background(), append([]string{"play", "--base-port=0"}, args...)...)
 	p.cmd.Env = append(p.cmd.Env, "TMPDIR="+t.TempDir())
 	p.cmd.Stderr = p.log
@@ -41,30 +41,30 @@ func startPlay(t *testing.T, args ...string) *playProcess {
 	require.NoError(t, err)
 	require.NoError(t, p.cmd.Start())
 	t.Cleanup(func() { _ = p.cmd.Process.Kill() })
-	var said strings.Builder
-	for r := bufio.NewReader(out); !strings.Contains(said.String(), "Ctrl-C"); {
+	var output strings.Builder
+	for r := bufio.NewReader(out); !strings.Contains(output.String(), "Ctrl-C"); {
 		line, err := r.ReadString('\n')
-		require.NoError(t, err, "%s%s", said.String(), p.log)
-		said.WriteString(line)
+		require.NoError(t, err, "%s%s", output.String(), p.log)
+		output.WriteString(line)
 	}
 	go func() {
 		_, _ = io.Copy(io.Discard, out)
-		p.ended <- p.cmd.Wait()
+		p.exited <- p.cmd.Wait()
 	}()
 	find := func(pattern string) string {
-		found := regexp.MustCompile(pattern).FindStringSubmatch(said.String())
-		require.Len(t, found, 2, said.String())
+		found := regexp.MustCompile(pattern).FindStringSubmatch(output.String())
+		require.Len(t, found, 2, output.String())
 		return found[1]
 	}
-	p.page, p.clients = find(`page +(http://\S+/)`), find(`--endpoints (\S+) `)
-	p.data = find(`data +(\S+)`)
+	p.pageURL, p.clients = find(`page +(http://\S+/)`), find(`--endpoints (\S+) `)
+	p.dataDir = find(`data +(\S+)`)
 	return p
 }
 
 func (p *playProcess) nodes(t *testing.T) []play.ListedNode {
 	t.Helper()
 	var list struct{ Nodes []play.ListedNode }
-	require.NoError(t, json.Unmarshal([]byte(fetch(t, p.page+"cluster.json")), &list))
+	require.NoError(t, json.Unmarshal([]byte(fetch(t, p.pageURL+"cluster.json")), &list))
 	return list.Nodes
 }
 
@@ -77,10 +77,10 @@ func (p *playProcess) client(t *testing.T) *clientv3.Client {
 	return client
 }
 
-func (p *playProcess) end(t *testing.T) error {
+func (p *playProcess) awaitExit(t *testing.T) error {
 	t.Helper()
 	select {
-	case err := <-p.ended:
+	case err := <-p.exited:
 		return err
 	case <-time.After(waitLimit):
 		t.Fatalf("play does not end: %s", p.log)
@@ -106,30 +106,31 @@ func fetch(t *testing.T, url string) string {
 func TestDemoClusterRunsThreeNodesAndCleansUpOnInterrupt(t *testing.T) {
 	t.Parallel()
 	p := startPlay(t)
-	require.Contains(t, fetch(t, p.page), "<html")
+	require.Contains(t, fetch(t, p.pageURL), "<html")
 	nodes := p.nodes(t)
 	require.Len(t, nodes, clusterSize, "the page is attached to all nodes")
-	own, foreign := strings.TrimSuffix(p.page, "/"), "http://evil.example"
+	own, foreign := strings.TrimSuffix(p.pageURL, "/"), "http://evil.example"
 	for _, node := range nodes {
-		require.Equal(t, http.StatusSwitchingProtocols, upgrade(t, p.page+node.Trace, own))
-		require.Equal(t, http.StatusForbidden, upgrade(t, p.page+node.Trace, foreign))
-		require.Equal(t, http.StatusForbidden, upgrade(t, p.page+node.KV, foreign))
+		require.Equal(t, http.StatusSwitchingProtocols,
+			upgradeWebSocket(t, p.pageURL+node.Trace, own))
+		require.Equal(t, http.StatusForbidden, upgradeWebSocket(t, p.pageURL+node.Trace, foreign))
+		require.Equal(t, http.StatusForbidden, upgradeWebSocket(t, p.pageURL+node.KV, foreign))
 	}
 
 	put(t, p.client(t), "greeting", "hello")
 	for path, want := range map[string]string{
 		"healthz": "ok: ", "health": `"health":"true"`, "readyz": "ok", "metrics": "# TYPE",
 	} {
-		require.Contains(t, fetch(t, p.page+path), want)
+		require.Contains(t, fetch(t, p.pageURL+path), want)
 	}
-	require.Equal(t, http.StatusSwitchingProtocols, upgrade(t, p.page+"trace", own))
-	require.Equal(t, http.StatusForbidden, upgrade(t, p.page+"trace", foreign))
+	require.Equal(t, http.StatusSwitchingProtocols, upgradeWebSocket(t, p.pageURL+"trace", own))
+	require.Equal(t, http.StatusForbidden, upgradeWebSocket(t, p.pageURL+"trace", foreign))
 
-	require.DirExists(t, p.data)
+	require.DirExists(t, p.dataDir)
 	require.NoError(t, p.cmd.Process.Signal(os.Interrupt))
-	require.NoError(t, p.end(t))
-	require.NoDirExists(t, p.data)
-	_, err := http.Get(p.page) //nolint:noctx // the connection is refused at once
+	require.NoError(t, p.awaitExit(t))
+	require.NoDirExists(t, p.dataDir)
+	_, err := http.Get(p.pageURL) //nolint:noctx // the connection is refused at once
 	require.Error(t, err)
 }
 
@@ -140,8 +141,8 @@ func TestDemoClusterExitsAndRemovesItsDataOnSIGHUP(t *testing.T) {
 	defer signal.Stop(hangups)
 	p := startPlay(t)
 	require.NoError(t, p.cmd.Process.Signal(syscall.SIGHUP))
-	require.NoError(t, p.end(t))
-	require.NoDirExists(t, p.data)
+	require.NoError(t, p.awaitExit(t))
+	require.NoDirExists(t, p.dataDir)
 }
 
 func TestInheritedFileDescriptorsMustBeSockets(t *testing.T) {
@@ -161,8 +162,9 @@ func TestDemoClusterRejectsInvalidFlagsBeforeStarting(t *testing.T) {
 	}
 }
 
-// upgrade requests a WebSocket as a page of the given origin would, and returns the HTTP status.
-func upgrade(t *testing.T, url, origin string) int {
+// upgradeWebSocket requests a WebSocket as a page of the given origin would, and returns the HTTP
+// status.
+func upgradeWebSocket(t *testing.T, url, origin string) int {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
 	require.NoError(t, err)
@@ -181,7 +183,7 @@ func TestDemoClusterExitsAtItsTimeLimitAndKeepsTheUsersDirectory(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mine")
 	p := startPlay(t, "--data-dir", dir, "--for", "1s")
-	require.NoError(t, p.end(t))
+	require.NoError(t, p.awaitExit(t))
 	for _, node := range []string{"node1", "node2", "node3"} {
 		require.FileExists(t, filepath.Join(dir, node, "DISK"))
 	}
@@ -193,7 +195,7 @@ func TestDemoClusterRemembersItsSizeAcrossRestarts(t *testing.T) {
 	p := startPlay(t, "--data-dir", dir, "--nodes", "2")
 	put(t, p.client(t), "greeting", "hello")
 	require.NoError(t, p.cmd.Process.Signal(os.Interrupt))
-	require.NoError(t, p.end(t))
+	require.NoError(t, p.awaitExit(t))
 
 	_, log, code := run(t, "play", "--data-dir", dir, "--nodes", "3")
 	require.Equal(t, cli.ExitBad, code)
@@ -204,7 +206,7 @@ func TestDemoClusterRemembersItsSizeAcrossRestarts(t *testing.T) {
 	require.Len(t, p.nodes(t), 2)
 	p.awaitValue(t, "greeting", "hello")
 	require.NoError(t, p.cmd.Process.Signal(os.Interrupt))
-	require.NoError(t, p.end(t))
+	require.NoError(t, p.awaitExit(t))
 }
 
 // awaitValue waits until a read returns a value.
@@ -243,14 +245,14 @@ func TestDemoClusterReportsThatARequestedPortIsBusy(t *testing.T) {
 func TestDemoClusterReportsNodeExitsAndLeavesNoOrphans(t *testing.T) {
 	t.Parallel()
 	p := startPlay(t)
-	victim := nodePID(t, p.data, 2)
+	victim := nodePID(t, p.dataDir, 2)
 	require.NoError(t, syscall.Kill(victim, syscall.SIGKILL))
 	require.Eventually(t, func() bool {
 		return strings.Contains(p.log.String(), "node 2 has stopped: signal: killed")
 	}, waitLimit, 20*time.Millisecond, p.log.String())
-	survivor := nodePID(t, p.data, 1)
+	survivor := nodePID(t, p.dataDir, 1)
 	require.NoError(t, p.cmd.Process.Kill())
-	require.Error(t, p.end(t))
+	require.Error(t, p.awaitExit(t))
 	require.Eventually(t, func() bool { return syscall.Kill(survivor, 0) != nil }, waitLimit,
 		20*time.Millisecond, "a node outlives its parent")
 }

@@ -27,12 +27,12 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// asCommand is an environment variable that makes the test binary act as the synod command. The
+// runAsSynodEnv is an environment variable that makes the test binary act as the synod command. The
 // tests can thus run real processes, with the race detector if it is enabled.
-const asCommand = "TEST_AS_SYNOD"
+const runAsSynodEnv = "TEST_AS_SYNOD"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(asCommand) != "" {
+	if os.Getenv(runAsSynodEnv) != "" {
 		main()
 		os.Exit(0)
 	}
@@ -49,7 +49,7 @@ const pollInterval = 20 * time.Millisecond
 // synod returns a command that runs synod with the given arguments.
 func synod(ctx context.Context, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, os.Args[0], args...)
-	c.Env = append(cli.WithoutSettings(os.Environ()), asCommand+"=1")
+	c.Env = append(cli.WithoutSettings(os.Environ()), runAsSynodEnv+"=1")
 	return c
 }
 
@@ -75,13 +75,13 @@ func runWithInput(t *testing.T, input string, args ...string) (out, log string, 
 	return stdout.String(), stderr.String(), c.ProcessState.ExitCode()
 }
 
-// processes is a cluster of three processes.
-type processes struct {
-	t      *testing.T
-	dir    string
-	places [clusterSize]listenAddresses
-	extra  []string
-	tls    *tls.Config // the test's client configuration; nil if the nodes do not use TLS
+// processCluster is a cluster of three processes.
+type processCluster struct {
+	t         *testing.T
+	dir       string
+	addrs     [clusterSize]listenAddresses
+	extraArgs []string
+	tls       *tls.Config // the test's client configuration; nil if the nodes do not use TLS
 	// programs holds the binary that each node runs from its next start on. "" means the command
 	// under test.
 	programs [clusterSize]string
@@ -91,34 +91,34 @@ type processes struct {
 
 // process is one run of a node's program, from its start to its exit.
 type process struct {
-	cmd   *exec.Cmd
-	log   *buffer
-	ended chan error
+	cmd    *exec.Cmd
+	log    *syncBuffer
+	exited chan error
 }
 
-type buffer struct {
+type syncBuffer struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
 }
 
-func (b *buffer) Write(p []byte) (int, error) {
+func (b *syncBuffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.buf.Write(p)
 }
 
-func (b *buffer) String() string {
+func (b *syncBuffer) String() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.buf.String()
 }
 
-func newProcesses(t *testing.T, extra ...string) *processes {
-	c := &processes{t: t, dir: t.TempDir(), extra: extra}
-	for i := range c.places {
-		p := &c.places[i]
+func newProcessCluster(t *testing.T, extra ...string) *processCluster {
+	c := &processCluster{t: t, dir: t.TempDir(), extraArgs: extra}
+	for i := range c.addrs {
+		p := &c.addrs[i]
 		for _, address := range [...]*string{&p.client, &p.peer, &p.http} {
-			l, err := net.Listen("tcp", net.JoinHostPort(ownAddress(t), "0"))
+			l, err := net.Listen("tcp", net.JoinHostPort(randomLoopback(t), "0"))
 			require.NoError(t, err)
 			*address = l.Addr().String()
 			defer l.Close() // keep all ports open until the end, so that none is picked twice
@@ -141,9 +141,9 @@ func newProcesses(t *testing.T, extra ...string) *processes {
 	return c
 }
 
-// ownAddress returns a random loopback address, if the system has more than one. On 127.0.0.1,
+// randomLoopback returns a random loopback address, if the system has more than one. On 127.0.0.1,
 // another process could take a port before the node listens on it, or while the node is stopped.
-func ownAddress(t *testing.T) string {
+func randomLoopback(t *testing.T) string {
 	own := net.IPv4(127, byte(1+rand.IntN(254)), byte(rand.IntN(256)), byte(1+rand.IntN(254)))
 	l, err := net.Listen("tcp", net.JoinHostPort(own.String(), "0"))
 	if err != nil {
@@ -153,26 +153,26 @@ func ownAddress(t *testing.T) string {
 	return own.String()
 }
 
-func (c *processes) data(number int) string {
+func (c *processCluster) dataDir(number int) string {
 	return filepath.Join(c.dir, fmt.Sprintf("node%d", number))
 }
 
-func (c *processes) arguments(number int) []string {
-	p := &c.places[number-1]
+func (c *processCluster) arguments(number int) []string {
+	p := &c.addrs[number-1]
 	var peers []string
-	for i := range c.places {
-		peers = append(peers, fmt.Sprintf("%d=%s", i+1, c.places[i].peer))
+	for i := range c.addrs {
+		peers = append(peers, fmt.Sprintf("%d=%s", i+1, c.addrs[i].peer))
 	}
 	return append([]string{"serve", "--node", fmt.Sprint(number), "--cluster", "test",
-		"--data-dir", c.data(number), "--peers", strings.Join(peers, ","),
+		"--data-dir", c.dataDir(number), "--peers", strings.Join(peers, ","),
 		"--client-listen", p.client, "--peer-listen", p.peer, "--http-listen", p.http,
-		"--election", "1s", "--segment-mib", "8"}, c.extra...)
+		"--election", "1s", "--segment-mib", "8"}, c.extraArgs...)
 }
 
 // start starts a node, and waits until it prints its addresses.
-func (c *processes) start(number int, more ...string) {
+func (c *processCluster) start(number int, more ...string) {
 	c.t.Helper()
-	p := &process{log: new(buffer), ended: make(chan error, 1)}
+	p := &process{log: new(syncBuffer), exited: make(chan error, 1)}
 	args := append(c.arguments(number), more...)
 	if p.cmd = synod(context.Background(), args...); c.programs[number-1] != "" {
 		p.cmd = exec.Command(c.programs[number-1], args...)
@@ -190,33 +190,33 @@ func (c *processes) start(number int, more ...string) {
 	require.Contains(c.t, line, fmt.Sprintf("node %d of cluster", number))
 	go func() {
 		_, _ = io.Copy(io.Discard, out)
-		p.ended <- p.cmd.Wait()
+		p.exited <- p.cmd.Wait()
 	}()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes[number-1] = p
 }
 
-func (c *processes) startAll() {
-	for i := range c.places {
+func (c *processCluster) startAll() {
+	for i := range c.addrs {
 		c.start(i + 1)
 	}
 }
 
-func (c *processes) kill(number int) {
+func (c *processCluster) kill(number int) {
 	p := c.nodes[number-1]
 	_ = p.cmd.Process.Kill()
-	<-p.ended
-	p.ended <- nil
+	<-p.exited
+	p.exited <- nil
 }
 
 // stop sends SIGTERM to a node, and returns its exit status.
-func (c *processes) stop(number int) error {
+func (c *processCluster) stop(number int) error {
 	p := c.nodes[number-1]
 	require.NoError(c.t, p.cmd.Process.Signal(syscall.SIGTERM))
 	select {
-	case err := <-p.ended:
-		p.ended <- nil
+	case err := <-p.exited:
+		p.exited <- nil
 		return err
 	case <-time.After(waitLimit):
 		c.t.Fatalf("node %d does not end", number)
@@ -225,16 +225,16 @@ func (c *processes) stop(number int) error {
 }
 
 // client returns a client for the given nodes, or for all nodes if none are given.
-func (c *processes) client(numbers ...int) *clientv3.Client {
+func (c *processCluster) client(numbers ...int) *clientv3.Client {
 	c.t.Helper()
 	var endpoints []string
-	for i := range c.places {
+	for i := range c.addrs {
 		if len(numbers) == 0 {
-			endpoints = append(endpoints, c.places[i].client)
+			endpoints = append(endpoints, c.addrs[i].client)
 		}
 	}
 	for _, n := range numbers {
-		endpoints = append(endpoints, c.places[n-1].client)
+		endpoints = append(endpoints, c.addrs[n-1].client)
 	}
 	// Without keepalive pings, a call to a frozen process hangs forever unless it has a deadline,
 	// and some calls in etcd's locks have none. 10 s is the shortest interval that gRPC allows.
@@ -270,11 +270,11 @@ func retry(t *testing.T, do func(context.Context) error) {
 }
 
 // leader polls the nodes until one reports that it is the leader, and returns its number.
-func (c *processes) leader() int {
+func (c *processCluster) leader() int {
 	c.t.Helper()
 	for end := time.Now().Add(waitLimit); time.Now().Before(end); time.Sleep(pollInterval) {
-		for i := range c.places {
-			metrics := c.page(i+1, "/metrics")
+		for i := range c.addrs {
+			metrics := c.httpGet(i+1, "/metrics")
 			if strings.Contains(metrics, "\nsynod_leads 1\n") {
 				return i + 1
 			}
@@ -285,26 +285,26 @@ func (c *processes) leader() int {
 }
 
 // member runs `synod member` against node by, and returns its output.
-func (c *processes) member(by int, args ...string) string {
+func (c *processCluster) member(by int, args ...string) string {
 	c.t.Helper()
 	out, log, code := run(c.t, append(append([]string{"member"}, args...), "--endpoint",
-		c.places[by-1].client)...)
+		c.addrs[by-1].client)...)
 	require.Zero(c.t, code, "%v: %s", args, log)
 	return out
 }
 
-// page returns the body of a path on a node's HTTP port, or "" if the request fails.
-func (c *processes) page(number int, path string) string {
-	return getWith(c.t, c.tls, c.places[number-1].http, path)
+// httpGet returns the body of a path on a node's HTTP port, or "" if the request fails.
+func (c *processCluster) httpGet(number int, path string) string {
+	return getWithTLS(c.t, c.tls, c.addrs[number-1].http, path)
 }
 
 // get returns the body of an HTTP response, or "" if the request fails.
 func get(t *testing.T, address, path string) string {
-	return getWith(t, nil, address, path)
+	return getWithTLS(t, nil, address, path)
 }
 
-// getWith is like get, but uses TLS if secure is not nil.
-func getWith(t *testing.T, secure *tls.Config, address, path string) string {
+// getWithTLS is like get, but uses TLS if secure is not nil.
+func getWithTLS(t *testing.T, secure *tls.Config, address, path string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	scheme, client := "http://", http.DefaultClient
@@ -326,7 +326,7 @@ func getWith(t *testing.T, secure *tls.Config, address, path string) string {
 	return string(body)
 }
 
-func (c *processes) eventually(what string, is func() bool) {
+func (c *processCluster) eventually(what string, is func() bool) {
 	c.t.Helper()
 	for end := time.Now().Add(waitLimit); time.Now().Before(end); time.Sleep(pollInterval) {
 		if is() {

@@ -30,7 +30,7 @@ func checkReference(t *testing.T, name, text string) {
 		require.NoError(t, os.MkdirAll(referenceDir, 0o777))
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o666))
 	}
-	require.True(t, text == document(t, path), "run `make reference` to update %s", name)
+	require.True(t, text == readDocument(t, path), "run `make reference` to update %s", name)
 }
 
 func tableRow(cells ...string) string {
@@ -100,17 +100,17 @@ var metricHeader = regexp.MustCompile(`(?m)^# HELP (\w+) (.*)\n# TYPE \w+ (\w+)$
 // Some metrics exist only with TLS, a witness, a snapshot or a client, so the test uses each.
 func TestReferenceListsEveryMetric(t *testing.T) {
 	t.Parallel()
-	c := newNativelyWitnessed(t)
+	c := newNativeWitnessCluster(t)
 	client := c.client(1)
 	retry(t, func(ctx context.Context) error {
 		_, err := client.Defragment(ctx, client.Endpoints()[0])
 		return err
 	})
-	c.shows("\nsynod_snapshot_bytes ")
-	c.shows("\nsynod_peer_behind_slots{")
-	c.shows("\netcd_network_peer_round_trip_time_seconds_count{")
+	c.awaitMetric("\nsynod_snapshot_bytes ")
+	c.awaitMetric("\nsynod_peer_behind_slots{")
+	c.awaitMetric("\netcd_network_peer_round_trip_time_seconds_count{")
 	rows := map[string]string{}
-	for _, m := range metricHeader.FindAllStringSubmatch(c.page(1, "/metrics"), -1) {
+	for _, m := range metricHeader.FindAllStringSubmatch(c.httpGet(1, "/metrics"), -1) {
 		rows[m[1]] = tableRow("`"+m[1]+"`", m[3], m[2])
 	}
 	table := func(prefixes ...string) string {
@@ -134,8 +134,9 @@ were made for etcd keep working.
 `+table("etcd", "grpc"))
 }
 
-// route matches the start of a function in package web, or a route with the comment above it.
-var route = regexp.MustCompile(
+// routePattern matches the start of a function in package web, or a route with the comment above
+// it.
+var routePattern = regexp.MustCompile(
 	`(?m)^func (?:\(.*?\) )?(\w+)|((?:^\t+// .*\n)*)\t+mux\.Handle(?:Func)?\("(?:GET )?([^"]+)"`)
 
 func TestReferenceListsEveryEndpoint(t *testing.T) {
@@ -143,10 +144,10 @@ func TestReferenceListsEveryEndpoint(t *testing.T) {
 		"ProbeServer": "client", "registerKVWebSocket": "HTTP, client"}
 	rows := []string{tableRow("`"+wire.PeerPath+"`", "peer",
 		"Carries the traffic between nodes over WebSockets.")}
-	source := document(t, "../web/probes.go") + document(t, "../web/web.go") +
-		document(t, "../web/pipeline.go")
+	source := readDocument(t, "../web/probes.go") + readDocument(t, "../web/web.go") +
+		readDocument(t, "../web/pipeline.go")
 	var function string
-	for _, m := range route.FindAllStringSubmatch(source, -1) {
+	for _, m := range routePattern.FindAllStringSubmatch(source, -1) {
 		if m[1] != "" {
 			function = m[1]
 			continue

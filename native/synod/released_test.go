@@ -28,8 +28,8 @@ type releasedReport struct {
 }
 
 // releasedCluster returns a cluster, not yet started, on copies of a release's data directories.
-func releasedCluster(t *testing.T, commit string) *processes {
-	c := newProcesses(t)
+func releasedCluster(t *testing.T, commit string) *processCluster {
+	c := newProcessCluster(t)
 	testenv.Unpack(t, releasedFile(commit, "nodes.tar.gz"), c.dir)
 	return c
 }
@@ -40,7 +40,7 @@ func TestDataDirectoriesOfEarlierReleasesPassVerificationAndAreServed(t *testing
 		c := releasedCluster(t, commit)
 		report := testenv.ReadJSON[releasedReport](t, releasedFile(commit, "report.json"))
 		for n := 1; n <= clusterSize; n++ {
-			out, log, code := run(t, "disk", "verify", c.data(n))
+			out, log, code := run(t, "disk", "verify", c.dataDir(n))
 			require.Zero(t, code, out+log)
 		}
 		c.startAll()
@@ -56,7 +56,7 @@ func TestDataDirectoriesOfEarlierReleasesPassVerificationAndAreServed(t *testing
 				values[string(kv.Key)] = string(kv.Value)
 			}
 			require.Equal(t, map[string]string{"first": "1", "leased": "2", "last": "3"}, values)
-			hash, err := client.HashKV(t.Context(), c.places[n-1].client, report.Revision)
+			hash, err := client.HashKV(t.Context(), c.addrs[n-1].client, report.Revision)
 			require.NoError(t, err)
 			require.Equal(t, report.Hash, hash.Hash, "the hash that the release reported")
 			leases, err := client.Leases(t.Context())
@@ -86,7 +86,7 @@ func TestFlightRecorderFilesOfEarlierReleasesAreMergedAndReplayed(t *testing.T) 
 	t.Parallel()
 	testenv.EachRelease(t, "0.2", func(t *testing.T, commit string) {
 		c := releasedCluster(t, commit)
-		r, lines := traced(t, 0, c.data(1), c.data(2), c.data(3))
+		r, lines := runTrace(t, 0, c.dataDir(1), c.dataDir(2), c.dataDir(3))
 		require.Zero(t, r.Skipped)
 		require.Contains(t, lines, `"kind":"lead"`)
 		require.Len(t, r.Nodes, clusterSize)
@@ -111,11 +111,11 @@ func TestRecordingsOfEarlierReleasesAreReplayed(t *testing.T) {
 func TestScenarioAndTraceLinksOfEarlierReleasesStillOpen(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.2", func(t *testing.T, commit string) {
-		for l := range strings.FieldsSeq(document(t, releasedFile(commit, "links.txt"))) {
+		for l := range strings.FieldsSeq(readDocument(t, releasedFile(commit, "links.txt"))) {
 			out, log, code := run(t, "run", l)
 			require.Zero(t, code, out+log)
 		}
-		l := document(t, releasedFile(commit, "trace-link.txt"))
+		l := readDocument(t, releasedFile(commit, "trace-link.txt"))
 		lines, err := link.Decode(strings.Replace(l, "#t=", "#s=", 1))
 		require.NoError(t, err)
 		r := trace.NewReader()
@@ -138,8 +138,8 @@ func TestPinReleaseWritesDataDirectoryAndRecordingFixtures(t *testing.T) {
 	commit := testenv.Pinning(t)
 	// Unlike the test binary, this program knows its commit, and names it in its recordings.
 	program := os.Getenv("SYNOD_COMMAND")
-	newCluster := func() *processes {
-		c := newProcesses(t, "--snapshot-mib", "1", "--flight-mib", "1",
+	newCluster := func() *processCluster {
+		c := newProcessCluster(t, "--snapshot-mib", "1", "--flight-mib", "1",
 			"--max-request-bytes", "4MiB")
 		c.programs = [clusterSize]string{program, program, program}
 		return c
@@ -162,7 +162,7 @@ func TestPinReleaseWritesDataDirectoryAndRecordingFixtures(t *testing.T) {
 
 // recordIncident kills and restarts the leader of a new cluster, and pins the link to the trace. It
 // returns the paths of that node's recordings, by the names under which they are pinned.
-func recordIncident(t *testing.T, c *processes, commit string) map[string]string {
+func recordIncident(t *testing.T, c *processCluster, commit string) map[string]string {
 	recording := func(n int) string { return filepath.Join(c.dir, fmt.Sprint("recording", n)) }
 	for n := 1; n <= clusterSize; n++ {
 		c.start(n, "--record", recording(n))
@@ -178,7 +178,7 @@ func recordIncident(t *testing.T, c *processes, commit string) map[string]string
 	for n := 1; n <= clusterSize; n++ {
 		require.NoError(t, c.stop(n))
 	}
-	r, _ := traced(t, 0, c.data(1), c.data(2), c.data(3))
+	r, _ := runTrace(t, 0, c.dataDir(1), c.dataDir(2), c.dataDir(3))
 	testenv.WriteFile(t, releasedFile(commit, "trace-link.txt"), []byte(r.Link+"\n"))
 	return map[string]string{
 		"recording": recording(leader), "incident.inputs": r.Nodes[leader-1].Inputs,
@@ -187,7 +187,7 @@ func recordIncident(t *testing.T, c *processes, commit string) map[string]string
 
 // fillAndKill writes the data that the tests expect to a new cluster, and kills its nodes. It
 // returns the revision and the hash of the store.
-func fillAndKill(t *testing.T, c *processes) (revision int64, hash uint32) {
+func fillAndKill(t *testing.T, c *processCluster) (revision int64, hash uint32) {
 	c.startAll()
 	client, ctx := c.client(1), t.Context()
 	put(t, client, "first", "1")
@@ -208,17 +208,17 @@ func fillAndKill(t *testing.T, c *processes) (revision int64, hash uint32) {
 	// Node 3 loses its disk, so it installs a snapshot and votes in a new configuration.
 	c.member(1, "lead", "1")
 	c.kill(3)
-	require.NoError(t, os.RemoveAll(c.data(3)))
+	require.NoError(t, os.RemoveAll(c.dataDir(3)))
 	c.start(3)
 	c.member(1, "replace", "3", "--wait", waitLimit.String())
 	put(t, c.client(3), "first", "1") // returns once node 3 has caught up
 	c.eventually("node 3 to write its flight recorder files", func() bool {
-		inputs, _ := filepath.Glob(filepath.Join(c.data(3), "flight-*.inputs"))
+		inputs, _ := filepath.Glob(filepath.Join(c.dataDir(3), "flight-*.inputs"))
 		return len(inputs) > 0
 	})
 	last, err := client.Put(ctx, "last", "3")
 	require.NoError(t, err)
-	hashed, err := client.HashKV(ctx, c.places[0].client, last.Header.Revision)
+	hashed, err := client.HashKV(ctx, c.addrs[0].client, last.Header.Revision)
 	require.NoError(t, err)
 	for n := 1; n <= clusterSize; n++ {
 		c.kill(n)

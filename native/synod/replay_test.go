@@ -22,9 +22,9 @@ import (
 // minRecordedSlots is the number of chosen slots that a recording needs to be useful for the test.
 const minRecordedSlots = 30
 
-// recorded replays a recording, which may be incomplete. It returns the slot up to which the
+// replayRecording replays a recording, which may be incomplete. It returns the slot up to which the
 // replayed node knows every slot to be chosen, or 0 on an error.
-func recorded(name string) paxos.Slot {
+func replayRecording(name string) paxos.Slot {
 	f, err := os.Open(name)
 	if err != nil {
 		return 0
@@ -37,11 +37,11 @@ func recorded(name string) paxos.Slot {
 	return p.Replica().Prefix()
 }
 
-// recordings runs a cluster with --record, kills and restarts its leader, and returns the
+// recordCluster runs a cluster with --record, kills and restarts its leader, and returns the
 // recordings.
-func recordings(t *testing.T) (files []string) {
-	c := newProcesses(t)
-	for i := range c.places {
+func recordCluster(t *testing.T) (files []string) {
+	c := newProcessCluster(t)
+	for i := range c.addrs {
 		files = append(files, filepath.Join(c.dir, fmt.Sprintf("%d.transcript", i+1)))
 		c.start(i+1, "--record", files[i])
 	}
@@ -54,7 +54,7 @@ func recordings(t *testing.T) (files []string) {
 	}
 	puts(50)
 	c.eventually("the recording to be written, as it is each second", func() bool {
-		return recorded(files[leader-1]) > minRecordedSlots
+		return replayRecording(files[leader-1]) > minRecordedSlots
 	})
 	c.kill(leader)
 	c.leader()
@@ -63,9 +63,9 @@ func recordings(t *testing.T) (files []string) {
 	files = append(files, files[leader-1]+".2")
 	puts(20)
 	c.eventually("the other recordings to be written", func() bool {
-		return recorded(files[len(files)-1]) > minRecordedSlots
+		return replayRecording(files[len(files)-1]) > minRecordedSlots
 	})
-	for i := range c.places {
+	for i := range c.addrs {
 		require.NoError(t, c.stop(i+1))
 	}
 	return files
@@ -76,7 +76,7 @@ func recordings(t *testing.T) (files []string) {
 // progress that the node made (B-32).
 func TestReplayOfARecordedRunIsDeterministic(t *testing.T) {
 	t.Parallel()
-	files := recordings(t)
+	files := recordCluster(t)
 	seen := map[string]bool{}
 	for _, file := range files {
 		first, log, code := run(t, "replay", file)
@@ -90,7 +90,7 @@ func TestReplayOfARecordedRunIsDeterministic(t *testing.T) {
 		seen[hash] = true
 		second, _, _ := run(t, "replay", file)
 		require.Equal(t, first, second)
-		require.Greater(t, recorded(file), paxos.Slot(minRecordedSlots))
+		require.Greater(t, replayRecording(file), paxos.Slot(minRecordedSlots))
 	}
 	require.Len(t, seen, len(files), "every run is another")
 }
@@ -111,10 +111,10 @@ func TestRecordingFromTheOldestSupportedReleaseIsReplayed(t *testing.T) {
 	require.Contains(t, replayOld(t, file), " 1766 events, ")
 }
 
-// excerpt returns a recording of one step of a new replica, labeled as made by the given program
-// version. "" stands for a version too old to record its name. If diverges is set, the recorded
-// output is corrupted.
-func excerpt(t *testing.T, program string, diverges bool) *paxos.Excerpt {
+// oneStepRecording returns a recording of one step of a new replica, labeled as made by the given
+// program version. "" stands for a version too old to record its name. If diverges is set, the
+// recorded output is corrupted.
+func oneStepRecording(t *testing.T, program string, diverges bool) *paxos.Excerpt {
 	c := paxos.Config{Genesis: paxos.Genesis{Name: "test", Limits: paxos.OneSlot(8)}, Node: 1,
 		Disk: paxos.DiskID{1}, Life: 1, Election: 1000, Beat: 100}
 	c.Genesis.Founders[1] = c.Disk
@@ -145,27 +145,29 @@ func TestReplayMismatchIsNotCalledABugIfVersionsDiffer(t *testing.T) {
 		x.Installed(&paxos.Record{Kind: paxos.Promised, LSN: 1, Ballot: paxos.NewBallot(1, 1, 1)})
 		return x
 	}
-	otherBehavior := excerpt(t, own, false)
+	otherBehavior := oneStepRecording(t, own, false)
 	otherBehavior.Transcript[5]++
 	for name, c := range map[string]struct {
 		file  *paxos.Excerpt
 		code  int
 		words []string
 	}{
-		"own":            {excerpt(t, own, false), 0, nil},
-		"own, diverging": {excerpt(t, own, true), cli.ExitUnmet, []string{blame}},
-		"own, refused":   {refusing(excerpt(t, own, false)), cli.ExitBad, nil},
-		"named":          {excerpt(t, "v9.9.9", false), 0, []string{other, "v9.9.9"}},
-		"named, diverging": {excerpt(t, "v9.9.9", true), cli.ExitUnmet,
+		"own":            {oneStepRecording(t, own, false), 0, nil},
+		"own, diverging": {oneStepRecording(t, own, true), cli.ExitUnmet, []string{blame}},
+		"own, refused":   {refusing(oneStepRecording(t, own, false)), cli.ExitBad, nil},
+		"named":          {oneStepRecording(t, "v9.9.9", false), 0, []string{other, "v9.9.9"}},
+		"named, diverging": {oneStepRecording(t, "v9.9.9", true), cli.ExitUnmet,
 			[]string{other, "v9.9.9"}},
-		"unnamed":            {excerpt(t, "", false), 0, []string{other, "older"}},
-		"unnamed, diverging": {excerpt(t, "", true), cli.ExitUnmet, []string{other, "older"}},
-		"another behavior":   {otherBehavior, 0, []string{other}},
-		"upgraded": {join(excerpt(t, "", false), excerpt(t, own, true)), cli.ExitUnmet,
-			[]string{"Part", other, "older", blame}},
-		"downgraded": {join(excerpt(t, own, false), excerpt(t, "", true)), cli.ExitUnmet,
-			[]string{"Part", other, "older"}},
-		"refused, then upgraded": {join(refusing(excerpt(t, "", false)), excerpt(t, own, true)),
+		"unnamed": {oneStepRecording(t, "", false), 0, []string{other, "older"}},
+		"unnamed, diverging": {oneStepRecording(t, "", true), cli.ExitUnmet,
+			[]string{other, "older"}},
+		"another behavior": {otherBehavior, 0, []string{other}},
+		"upgraded": {join(oneStepRecording(t, "", false), oneStepRecording(t, own, true)),
+			cli.ExitUnmet, []string{"Part", other, "older", blame}},
+		"downgraded": {join(oneStepRecording(t, own, false), oneStepRecording(t, "", true)),
+			cli.ExitUnmet, []string{"Part", other, "older"}},
+		"refused, then upgraded": {
+			join(refusing(oneStepRecording(t, "", false)), oneStepRecording(t, own, true)),
 			cli.ExitUnmet, []string{"cannot follow", "Part", other, "older", blame}},
 	} {
 		file := filepath.Join(t.TempDir(), "inputs")

@@ -17,8 +17,9 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/datadir"
 )
 
-// etcdFile returns the path of a snapshot saved by etcd: revision 12, compacted at 6, five keys.
-func etcdFile(t *testing.T) string {
+// etcdSnapshotPath returns the path of a snapshot saved by etcd: revision 12, compacted at 6, five
+// keys.
+func etcdSnapshotPath(t *testing.T) string {
 	f, err := os.Open("../snapfile/testdata/etcd-3.6.db.gz")
 	require.NoError(t, err)
 	defer f.Close()
@@ -47,7 +48,7 @@ func readFromDir(t *testing.T, dir, cluster string, id paxos.NodeID, key string)
 
 func TestClusterIsRestoredFromASnapshotOrOneSurvivingDisk(t *testing.T) {
 	t.Parallel()
-	file, dir := etcdFile(t), filepath.Join(t.TempDir(), "new", "data")
+	file, dir := etcdSnapshotPath(t), filepath.Join(t.TempDir(), "new", "data")
 	out, log, code := run(t, "restore", file, "--data-dir", dir, "--node", "3",
 		"--cluster", "moved")
 	require.Zero(t, code, log)
@@ -86,7 +87,7 @@ func TestClusterIsRestoredFromASnapshotOrOneSurvivingDisk(t *testing.T) {
 
 func TestRestoreRefusesInvalidInputWithAReason(t *testing.T) {
 	t.Parallel()
-	file, dir := etcdFile(t), filepath.Join(t.TempDir(), "data")
+	file, dir := etcdSnapshotPath(t), filepath.Join(t.TempDir(), "data")
 	b, err := os.ReadFile(file)
 	require.NoError(t, err)
 	cut, text := file+".cut", file+".txt"
@@ -128,7 +129,7 @@ func TestRestoredDirectoryStoresPeerAddresses(t *testing.T) {
 	root := rootCommand()
 	var out bytes.Buffer
 	root.SetOut(&out)
-	root.SetArgs([]string{"restore", etcdFile(t), "--data-dir", dir, "--node", "3",
+	root.SetArgs([]string{"restore", etcdSnapshotPath(t), "--data-dir", dir, "--node", "3",
 		"--peers", "1=10.0.0.1:2380,3=10.0.0.3:2380"})
 	require.NoError(t, root.Execute())
 	require.Contains(t, out.String(), "synod member add 1\n")

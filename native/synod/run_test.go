@@ -19,8 +19,8 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// whoops is a scenario that violates the order check, and expects that violation.
-const whoops = `# two servers, no order
+// unsafeScenario is a scenario that violates the order check, and expects that violation.
+const unsafeScenario = `# two servers, no order
 title Whoops
 clients C1 C2
 protocol two-servers
@@ -36,8 +36,8 @@ expect breaks order
 expect S1 executed m1 m2
 `
 
-// file writes a scenario and returns its path.
-func file(t *testing.T, text string) string {
+// scenarioFile writes a scenario and returns its path.
+func scenarioFile(t *testing.T, text string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "x.synod")
 	require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
@@ -47,13 +47,13 @@ func file(t *testing.T, text string) string {
 func TestExitCodeReportsWhetherAScenarioPassed(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]int{
-		whoops:                                    0,
-		whoops + "expect S1 executed m2":          cli.ExitUnmet,
-		whoops + "expect S3 executed m2":          cli.ExitBad,
-		whoops + "deliver request C1 -> S1":       cli.ExitBad,
-		strings.Replace(whoops, "breaks ", "", 1): cli.ExitUnmet,
+		unsafeScenario:                                    0,
+		unsafeScenario + "expect S1 executed m2":          cli.ExitUnmet,
+		unsafeScenario + "expect S3 executed m2":          cli.ExitBad,
+		unsafeScenario + "deliver request C1 -> S1":       cli.ExitBad,
+		strings.Replace(unsafeScenario, "breaks ", "", 1): cli.ExitUnmet,
 	} {
-		out, log, code := run(t, "run", file(t, text))
+		out, log, code := run(t, "run", scenarioFile(t, text))
 		require.Equal(t, want, code, "%s\n%s%s", text, out, log)
 		require.Equal(t, want == cli.ExitBad, out == "", "a refusal is told on the other stream")
 		require.Equal(t, want == cli.ExitBad, strings.HasPrefix(log, "synod: "), log)
@@ -62,7 +62,7 @@ func TestExitCodeReportsWhetherAScenarioPassed(t *testing.T) {
 
 func TestTraceHashMatchesThePrintedTrace(t *testing.T) {
 	t.Parallel()
-	name := file(t, whoops)
+	name := scenarioFile(t, unsafeScenario)
 	out, _, code := run(t, "run", "--json", name)
 	require.Zero(t, code)
 	var v struct {
@@ -85,7 +85,7 @@ func TestTraceHashMatchesThePrintedTrace(t *testing.T) {
 
 func TestSVGOutputIsWellFormed(t *testing.T) {
 	t.Parallel()
-	out, _, code := run(t, "run", "--svg", file(t, whoops))
+	out, _, code := run(t, "run", "--svg", scenarioFile(t, unsafeScenario))
 	require.Zero(t, code)
 	d := xml.NewDecoder(strings.NewReader(out))
 	for {
@@ -99,10 +99,10 @@ func TestSVGOutputIsWellFormed(t *testing.T) {
 
 func TestShareLinkContainsTheCanonicalScenarioText(t *testing.T) {
 	t.Parallel()
-	name := file(t, whoops)
+	name := scenarioFile(t, unsafeScenario)
 	canonical, _, code := run(t, "fmt", name)
 	require.Zero(t, code)
-	again, _, _ := run(t, "fmt", file(t, canonical))
+	again, _, _ := run(t, "fmt", scenarioFile(t, canonical))
 	require.Equal(t, canonical, again)
 	require.Contains(t, canonical, "# the other way round")
 	link, _, code := run(t, "link", name)
@@ -123,20 +123,21 @@ func TestScenarioReportShowsMeasuredValuesAndSkippedSteps(t *testing.T) {
 		one + "network delay 1us\nC1 sends m1\n" +
 			"expect latency m1 = 1us": "is 2us",
 	} {
-		out, log, _ := run(t, "run", file(t, text))
+		out, log, _ := run(t, "run", scenarioFile(t, text))
 		require.Contains(t, out, want, "%s\n%s", text, log)
 	}
 }
 
 func TestScenarioRunWithAnotherProtocolReportsSkippedSteps(t *testing.T) {
 	t.Parallel()
-	out, _, code := run(t, "run", "--protocol", "multi-paxos", file(t, whoops))
+	out, _, code := run(t, "run", "--protocol", "multi-paxos", scenarioFile(t, unsafeScenario))
 	require.Zero(t, code)
 	require.Contains(t, out, "  order: ")
-	out, _, _ = run(t, "run", "--protocol", "paxos", file(t, whoops+"deliver reply S1 -> C1\n"))
+	out, _, _ = run(t, "run", "--protocol", "paxos",
+		scenarioFile(t, unsafeScenario+"deliver reply S1 -> C1\n"))
 	require.Contains(t, out,
 		"line 15 skipped: deliver reply S1 -> C1 (no such message is in flight)")
-	votes := file(t, `protocol paxos
+	votes := scenarioFile(t, `protocol paxos
 servers S1 S2 S3
 case a
 S1 proposes red
@@ -165,7 +166,7 @@ func TestUnnamedScenarioWithSeveralRunsIsTitledByItsRunCount(t *testing.T) {
 		family:                     "2 runs\n",
 		"case x of two\n" + family: "case x of two, 2 runs\n",
 	} {
-		out, _, code := run(t, "run", file(t, text))
+		out, _, code := run(t, "run", scenarioFile(t, text))
 		require.Zero(t, code)
 		require.True(t, strings.HasPrefix(out, want), out)
 	}
@@ -174,7 +175,7 @@ func TestUnnamedScenarioWithSeveralRunsIsTitledByItsRunCount(t *testing.T) {
 func TestScenarioFileNameIsNotMistakenForAURL(t *testing.T) {
 	for _, name := range []string{"1.synod", "s=1.synod", "a#s=b"} {
 		name = filepath.Join(t.TempDir(), name)
-		require.NoError(t, os.WriteFile(name, []byte(whoops), 0o600))
+		require.NoError(t, os.WriteFile(name, []byte(unsafeScenario), 0o600))
 		t.Chdir(filepath.Dir(name))
 		_, log, code := run(t, "run", filepath.Base(name))
 		require.Zero(t, code, log)
@@ -183,15 +184,15 @@ func TestScenarioFileNameIsNotMistakenForAURL(t *testing.T) {
 
 func TestFailedReformattingLeavesTheFileUnchanged(t *testing.T) {
 	t.Parallel()
-	name := file(t, "\n\n"+whoops)
+	name := scenarioFile(t, "\n\n"+unsafeScenario)
 	c := exec.Command("sh", "-c", `ulimit -f 0; exec "$0" fmt -w "$1"`, os.Args[0], name)
-	c.Env = append(os.Environ(), asCommand+"=1")
+	c.Env = append(os.Environ(), runAsSynodEnv+"=1")
 	out, err := c.CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), "too large")
 	left, err := os.ReadFile(name)
 	require.NoError(t, err)
-	require.Equal(t, "\n\n"+whoops, string(left))
+	require.Equal(t, "\n\n"+unsafeScenario, string(left))
 	beside, err := os.ReadDir(filepath.Dir(name))
 	require.NoError(t, err)
 	require.Len(t, beside, 1)

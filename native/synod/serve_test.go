@@ -95,9 +95,9 @@ func TestInvalidFlagErrorNamesTheExpectedValue(t *testing.T) {
 
 func TestLockedDataDirectoryErrorNamesTheLockHolder(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.start(1)
-	_, log, code := run(t, "serve", "--data-dir", c.data(1), "--cluster", "test",
+	_, log, code := run(t, "serve", "--data-dir", c.dataDir(1), "--cluster", "test",
 		"--client-listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0",
 		"--http-listen", "127.0.0.1:0")
 	require.Equal(t, cli.ExitUnmet, code)
@@ -133,10 +133,11 @@ func TestSystemdIsNotifiedOfReadinessAndShutdown(t *testing.T) {
 	require.NoError(t, c.Run())
 	require.NoError(t, manager.SetReadDeadline(time.Now().Add(waitLimit)))
 	for _, state := range []string{"READY=1\nSTATUS=node 1 of cluster", "STOPPING=1"} {
-		said := make([]byte, 1024)
-		n, err := manager.Read(said)
+		notification := make([]byte, 1024)
+		n, err := manager.Read(notification)
 		require.NoError(t, err)
-		require.True(t, strings.HasPrefix(string(said[:n]), state), string(said[:n]))
+		require.True(t, strings.HasPrefix(string(notification[:n]), state),
+			string(notification[:n]))
 	}
 }
 
@@ -144,7 +145,7 @@ func TestUnreachableClientAddressIsReported(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		listen, advertise string
-		told              bool
+		warns             bool
 	}{
 		{"0.0.0.0:0", "", true},
 		{":0", "", true},
@@ -155,35 +156,35 @@ func TestUnreachableClientAddressIsReported(t *testing.T) {
 			"--insecure", "--client-listen", c.listen, "--advertise-client", c.advertise,
 			"--peer-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0", "--until-stdin-ends")
 		require.Zero(t, code, log)
-		require.Equal(t, c.told, strings.Contains(log, "--advertise-client"), log)
+		require.Equal(t, c.warns, strings.Contains(log, "--advertise-client"), log)
 	}
 }
 
 func TestNodesRestartedWithoutThePeersFlagUseStoredAddresses(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	c.leader()
 	put(t, c.client(1), "k", "v")
 	c.eventually("the addresses to be kept", func() bool {
-		for i := range c.places {
-			if kept, _ := node.KeptPeers(c.data(i + 1)); len(kept) != clusterSize {
+		for i := range c.addrs {
+			if kept, _ := node.KeptPeers(c.dataDir(i + 1)); len(kept) != clusterSize {
 				return false
 			}
 		}
 		return true
 	})
-	for i := range c.places {
+	for i := range c.addrs {
 		require.NoError(t, c.stop(i+1))
 	}
-	for i := range c.places {
+	for i := range c.addrs {
 		c.start(i+1, "--peers=")
 		// Poll the log, because it arrives through a different pipe than the startup line and may
 		// lag behind it.
 		c.eventually("the node to say where it looks for the others", func() bool {
 			log := c.nodes[i].log.String()
 			return strings.Contains(log, "the last known addresses") &&
-				strings.Contains(log, c.places[(i+1)%clusterSize].peer)
+				strings.Contains(log, c.addrs[(i+1)%clusterSize].peer)
 		})
 	}
 	put(t, c.client(1), "k", "v2")
@@ -193,14 +194,14 @@ func TestLeaderTransfersLeadershipBeforeShutdown(t *testing.T) {
 	t.Parallel()
 	// The election timeout is long, so a new leader right after the stop must come from a transfer.
 	// On a busy machine the transfer may be too slow, so try several times.
-	c := newProcesses(t, "--election", "5s")
+	c := newProcessCluster(t, "--election", "5s")
 	c.startAll()
 	for range 5 {
 		leader := c.leader()
 		put(t, c.client(leader), "k", "v")
 		require.NoError(t, c.stop(leader))
-		for i := range c.places {
-			if i+1 != leader && strings.Contains(c.page(i+1, "/metrics"), "\nsynod_leads 1\n") {
+		for i := range c.addrs {
+			if i+1 != leader && strings.Contains(c.httpGet(i+1, "/metrics"), "\nsynod_leads 1\n") {
 				return
 			}
 		}
@@ -211,28 +212,28 @@ func TestLeaderTransfersLeadershipBeforeShutdown(t *testing.T) {
 
 func TestSilentConnectionDoesNotDelayShutdown(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	c.leader()
 	client := c.client(1)
 	put(t, client, "k", "v")
 	for path, answer := range map[string]string{"/health": `{"health":"true","reason":""}`,
 		"/readyz": "ok", "/metrics": "process_resident_memory_bytes "} {
-		require.Contains(t, get(t, c.places[0].client, path), answer, "as at an etcd server")
+		require.Contains(t, get(t, c.addrs[0].client, path), answer, "as at an etcd server")
 	}
 	c.eventually("the cluster to be healthy", func() bool {
-		out, _, code := run(t, "status", "--endpoint", c.places[1].client)
+		out, _, code := run(t, "status", "--endpoint", c.addrs[1].client)
 		return code == 0 && strings.HasPrefix(out, "healthy: node ") &&
 			strings.Count(out, "yes") == clusterSize && strings.Count(out, "2.0 GiB") == clusterSize
 	})
 	terms := map[uint64]bool{}
-	for i := range c.places {
-		status, err := client.Status(t.Context(), c.places[i].client)
+	for i := range c.addrs {
+		status, err := client.Status(t.Context(), c.addrs[i].client)
 		require.NoError(t, err)
 		terms[status.RaftTerm] = true
 	}
 	require.Len(t, terms, 1, "all follow one leader")
-	counts := get(t, c.places[0].client, "/metrics")
+	counts := get(t, c.addrs[0].client, "/metrics")
 	for _, line := range []string{`grpc_server_handled_total{grpc_code="OK",grpc_method="Put",`,
 		`grpc_server_handling_seconds_count{grpc_method="Put",`, "etcd_server_has_leader 1\n",
 		"etcd_network_client_grpc_received_bytes_total ", `synod_peer_behind_slots{peer="2"} `,
@@ -240,7 +241,7 @@ func TestSilentConnectionDoesNotDelayShutdown(t *testing.T) {
 		require.Contains(t, counts, line)
 	}
 	for _, begun := range []string{"", "PRI * HTTP/2.0\r\n", grpcPreface, "G", "GET /health"} {
-		conn, err := net.DialTimeout("tcp", c.places[0].client, waitLimit)
+		conn, err := net.DialTimeout("tcp", c.addrs[0].client, waitLimit)
 		require.NoError(t, err)
 		defer conn.Close()
 		_, err = conn.Write([]byte(begun))
@@ -251,19 +252,19 @@ func TestSilentConnectionDoesNotDelayShutdown(t *testing.T) {
 
 func TestFirstStartOfAClusterLogsNoWarningsAboutPeers(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	begin := time.Now()
 	c.start(1)
 	time.Sleep(time.Second) // node 1 runs alone for a while, with no reachable peer
 	c.start(2)
 	c.start(3)
 	c.leader()
-	for i := range c.places {
+	for i := range c.addrs {
 		put(t, c.client(i+1), "k", "v")
 	}
 	// If the start was very slow, a warning about an unreachable peer is legitimate.
 	quick := time.Since(begin) < 5*time.Second
-	for i := range c.places {
+	for i := range c.addrs {
 		for line := range strings.Lines(c.nodes[i].log.String()) {
 			if quick || !strings.Contains(line, "peer is ") {
 				require.NotContains(t, line, "peer")
@@ -286,7 +287,7 @@ func TestUnwritableRecordingIsReportedAtStartup(t *testing.T) {
 
 func TestDirectoryOfAnotherClusterIsRefused(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	c.leader()
 	require.NoError(t, c.stop(1))
@@ -302,14 +303,14 @@ func TestDirectoryOfAnotherClusterIsRefused(t *testing.T) {
 
 func TestDamagedLogIsReportedWithFileAndOffsetAndRepaired(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	client := c.client(2) // node 2 has stored every write that it acknowledges
 	for range 20 {
 		put(t, client, "k", strings.Repeat("v", 1000))
 	}
 	require.NoError(t, c.stop(2))
-	segments, err := filepath.Glob(filepath.Join(c.data(2), "log-*"))
+	segments, err := filepath.Glob(filepath.Join(c.dataDir(2), "log-*"))
 	require.NoError(t, err)
 	require.NotEmpty(t, segments)
 	f, err := os.OpenFile(segments[0], os.O_RDWR, 0)
@@ -325,17 +326,17 @@ func TestDamagedLogIsReportedWithFileAndOffsetAndRepaired(t *testing.T) {
 		return strings.Contains(log, "has been replaced")
 	})
 	require.Contains(t, log, filepath.Base(segments[0]))
-	require.Contains(t, log, c.data(2))
+	require.Contains(t, log, c.dataDir(2))
 	require.Regexp(t, `at (byte )?\d+|offset \d+|:\d+`, log)
 }
 
 func TestNodeShutsDownCleanlyOnRequest(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	leader := c.leader()
 	put(t, c.client(leader), "k", "v")
-	for i := range c.places {
+	for i := range c.addrs {
 		require.NoError(t, c.stop(i+1), "exit code 0")
 	}
 	c.startAll()
@@ -350,7 +351,7 @@ func TestNodeShutsDownCleanlyOnRequest(t *testing.T) {
 
 func TestGarbageOnThePeerPortChangesNothing(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	c.leader()
 	for _, garbage := range []string{
@@ -359,7 +360,7 @@ func TestGarbageOnThePeerPortChangesNothing(t *testing.T) {
 			"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n" +
 			"\x82\x85abcdhello",
 	} {
-		conn, err := net.Dial("tcp", c.places[0].peer)
+		conn, err := net.Dial("tcp", c.addrs[0].peer)
 		require.NoError(t, err)
 		_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
 		_, _ = conn.Write([]byte(garbage))
@@ -371,12 +372,12 @@ func TestGarbageOnThePeerPortChangesNothing(t *testing.T) {
 
 func TestWipedInitialMemberIsALearnerUntilReplaced(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	client := c.client(1)
 	put(t, client, "k", "v")
 	c.kill(3)
-	require.NoError(t, os.RemoveAll(c.data(3)))
+	require.NoError(t, os.RemoveAll(c.dataDir(3)))
 	c.start(3)
 	c.eventually("node 3 to say that it learns", func() bool {
 		return strings.Contains(c.nodes[2].log.String(), "wiped or replaced") &&
@@ -391,7 +392,7 @@ func TestWipedInitialMemberIsALearnerUntilReplaced(t *testing.T) {
 	c.start(2)
 	c.leader()
 	c.eventually("the new disk to be admitted", func() bool {
-		_, _, code := run(t, "member", "replace", "3", "--endpoint", c.places[0].client)
+		_, _, code := run(t, "member", "replace", "3", "--endpoint", c.addrs[0].client)
 		return code == 0
 	})
 	c.kill(2)
@@ -400,11 +401,11 @@ func TestWipedInitialMemberIsALearnerUntilReplaced(t *testing.T) {
 
 func TestMembersAreChangedFromTheCommandLine(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	c.leader()
 	c.eventually("node 1 to know who leads", func() bool {
-		out, _, _ := run(t, "member", "list", "--endpoint", c.places[0].client)
+		out, _, _ := run(t, "member", "list", "--endpoint", c.addrs[0].client)
 		return strings.Contains(out, "leader")
 	})
 	out := c.member(1, "list")
@@ -414,33 +415,33 @@ func TestMembersAreChangedFromTheCommandLine(t *testing.T) {
 	require.Contains(t, out, "era 2")
 	require.Contains(t, out, "quorums of 1 to prepare, 2 to accept")
 	c.eventually("node 3 to close its client port", func() bool {
-		return get(t, c.places[2].client, "/version") == ""
+		return get(t, c.addrs[2].client, "/version") == ""
 	})
 	put(t, c.client(1), "k", "v") // node 1 then knows of the removal too
-	_, log, code := run(t, "member", "add", "3", "--era", "1", "--endpoint", c.places[0].client)
+	_, log, code := run(t, "member", "add", "3", "--era", "1", "--endpoint", c.addrs[0].client)
 	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "era 2, not era 1")
 	require.NotContains(t, c.member(1, "list"), "learner")
-	_, log, code = run(t, "member", "add", "3", "--endpoint", c.places[0].client)
+	_, log, code = run(t, "member", "add", "3", "--endpoint", c.addrs[0].client)
 	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "not majorities")
 	c.eventually("node 3 to stay removed", func() bool {
 		return !strings.Contains(c.member(1, "list"), "learner") &&
-			strings.Contains(c.page(3, "/healthz"), "was removed")
+			strings.Contains(c.httpGet(3, "/healthz"), "was removed")
 	})
 	c.member(1, "add", "3", "--quorums", "2/2", "--wait", "30s")
 	put(t, c.client(3), "k", "v") // waits until node 3 accepts clients again
 	for range 2 {
 		leader := c.leader()
-		heir := leader%clusterSize + 1
-		c.member(6-leader-heir, "lead", strconv.Itoa(heir), "--wait", "30s")
-		c.eventually("the heir to lead", func() bool { return c.leader() == heir })
+		successor := leader%clusterSize + 1
+		c.member(6-leader-successor, "lead", strconv.Itoa(successor), "--wait", "30s")
+		c.eventually("the heir to lead", func() bool { return c.leader() == successor })
 	}
 }
 
 func TestOutOfRangeMemberIDIsNotFound(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.startAll()
 	c.leader()
 	client := c.client(1)
@@ -456,7 +457,7 @@ func TestOutOfRangeMemberIDIsNotFound(t *testing.T) {
 
 func TestMemberListReportsNoClusterBeforeBootstrap(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	c.start(1)
 	require.Contains(t, c.member(1, "list"), "not in a cluster yet")
 }

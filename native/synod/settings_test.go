@@ -34,7 +34,7 @@ func parseServeFlags(t *testing.T,
 		out.String(), err
 }
 
-func config(t *testing.T, text string) string {
+func configFile(t *testing.T, text string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "synod.yaml")
 	require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
@@ -46,7 +46,7 @@ func TestSettingsPrecedenceIsFlagThenEnvironmentThenFile(t *testing.T) {
 	t.Setenv("SYNOD_BEAT", "20ms")
 	t.Setenv("SYNOD_CLUSTER", "") // as if it was not set
 	t.Setenv("SYNOD_HTTP_HOST", "a.example,b.example")
-	t.Setenv("SYNOD_CONFIG", config(t, "# a node\ndata-dir: /d\nelection: 4s\nbeat: 30ms\n"+
+	t.Setenv("SYNOD_CONFIG", configFile(t, "# a node\ndata-dir: /d\nelection: 4s\nbeat: 30ms\n"+
 		"cluster: demo\ninsecure: true\nendpoint: 127.0.0.1:1\npeers: [1=a:1, 2=b:2]\nrecord:\n"))
 	flag, log, err := parseServeFlags(t, "--beat", "10ms")
 	require.NoError(t, err)
@@ -68,13 +68,13 @@ func TestConfigFileAcceptsCommonEncodingsAndYAMLStyles(t *testing.T) {
 		"---\ndata-dir: '/d' # there\n\nnode:\u00a03\n...\n", string(wide),
 		"{data-dir: /d, node: 3}",
 	} {
-		flag, _, err := parseServeFlags(t, "--config", config(t, text))
+		flag, _, err := parseServeFlags(t, "--config", configFile(t, text))
 		require.NoError(t, err, "%q", text)
 		require.Equal(t, "/d", flag("data-dir"), "%q", text)
 		require.Equal(t, "3", flag("node"), "%q", text)
 	}
 	for _, text := range []string{"", "# nothing\n", "---\n"} {
-		_, _, err := parseServeFlags(t, "--config", config(t, text))
+		_, _, err := parseServeFlags(t, "--config", configFile(t, text))
 		require.NoError(t, err, "%q", text)
 	}
 }
@@ -103,7 +103,7 @@ func TestConfigFileErrorGivesTheLineAndASuggestion(t *testing.T) {
 		"node: 1\ndata-dir: /\xe9":             ".yaml:2: invalid UTF-8",
 		strings.Repeat("#", cli.MaxSettings+1): "at most 1 MiB",
 	} {
-		_, _, err := parseServeFlags(t, "--config", config(t, text))
+		_, _, err := parseServeFlags(t, "--config", configFile(t, text))
 		require.ErrorContains(t, err, expected, "%.40q", text)
 	}
 }

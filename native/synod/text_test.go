@@ -13,7 +13,7 @@ import (
 
 func TestScenarioLinkIsReadFromAnArgumentAFileOrStdin(t *testing.T) {
 	t.Parallel()
-	link, _, code := run(t, "link", file(t, whoops))
+	link, _, code := run(t, "link", scenarioFile(t, unsafeScenario))
 	require.Zero(t, code)
 	link = strings.TrimSpace(link)
 	want, _, code := run(t, "show", link)
@@ -25,7 +25,7 @@ func TestScenarioLinkIsReadFromAnArgumentAFileOrStdin(t *testing.T) {
 	} {
 		for how, got := range map[string][]string{
 			"argument": {"", "show", sent},
-			"file":     {"", "show", file(t, sent)},
+			"file":     {"", "show", scenarioFile(t, sent)},
 			"input":    {sent, "show", "-"},
 		} {
 			text, log, code := runWithInput(t, got[0], got[1:]...)
@@ -48,7 +48,7 @@ func TestURLWithAScenarioIDOpensThatScenario(t *testing.T) {
 
 func TestTruncatedScenarioURLIsRejected(t *testing.T) {
 	t.Parallel()
-	link, _, _ := run(t, "link", file(t, whoops))
+	link, _, _ := run(t, "link", scenarioFile(t, unsafeScenario))
 	link = strings.TrimSpace(link)
 	for _, cut := range []string{link[:len(link)-6], link[:len(link)-11], link[:60] + link[61:]} {
 		out, log, code := run(t, "run", cut)
@@ -60,7 +60,7 @@ func TestTruncatedScenarioURLIsRejected(t *testing.T) {
 
 func TestRunWarnsIfItsTraceDiffersFromTheHashInTheURL(t *testing.T) {
 	t.Parallel()
-	link, _, _ := run(t, "link", file(t, whoops))
+	link, _, _ := run(t, "link", scenarioFile(t, unsafeScenario))
 	link = strings.TrimSpace(link)
 	out, _, code := run(t, "run", "--json", link)
 	require.Zero(t, code)
@@ -74,10 +74,11 @@ func TestRunWarnsIfItsTraceDiffersFromTheHashInTheURL(t *testing.T) {
 
 func TestNonScenarioInputIsIdentifiedInTheError(t *testing.T) {
 	t.Parallel()
-	recording := file(t, "\x12\x75\x01\x00\x80\x78\x0d\xf3\x00\x00")
+	recording := scenarioFile(t, "\x12\x75\x01\x00\x80\x78\x0d\xf3\x00\x00")
 	for _, c := range []struct{ args, wants string }{
 		{"run " + recording, "this is not text: it contains zero bytes; expected a scenario; `syn"},
-		{"run " + file(t, "title Caf\xe9\n"), ":1:10: the text is not UTF-8: the byte 0xE9 comes"},
+		{"run " + scenarioFile(t, "title Caf\xe9\n"),
+			":1:10: the text is not UTF-8: the byte 0xE9 comes"},
 		{"run https://example.org/synod/", "the link cannot be read: link: no scenario in it"},
 		{"run #s=2.AAAA", "link: unknown version"},
 		{"run –json K-15", "`–json` begins with a long dash; did you mean `--json`?"},
@@ -90,15 +91,15 @@ func TestNonScenarioInputIsIdentifiedInTheError(t *testing.T) {
 
 func TestFormattingAScenarioFileLosesNoContent(t *testing.T) {
 	t.Parallel()
-	clean, _, code := run(t, "fmt", file(t, whoops))
+	clean, _, code := run(t, "fmt", scenarioFile(t, unsafeScenario))
 	require.Zero(t, code)
 	wide := []byte{0xff, 0xfe}
-	for _, unit := range utf16.Encode([]rune(whoops)) {
+	for _, unit := range utf16.Encode([]rune(unsafeScenario)) {
 		wide = append(wide, byte(unit), byte(unit>>8))
 	}
-	for _, saved := range []string{string(wide), strings.ReplaceAll(whoops, "\n", "\r"),
-		"```\n" + whoops + "```\n", "\ufeff" + whoops} {
-		name := file(t, saved)
+	for _, saved := range []string{string(wide), strings.ReplaceAll(unsafeScenario, "\n", "\r"),
+		"```\n" + unsafeScenario + "```\n", "\ufeff" + unsafeScenario} {
+		name := scenarioFile(t, saved)
 		_, log, code := run(t, "fmt", "-w", name)
 		require.Zero(t, code, log)
 		written, err := os.ReadFile(name)
@@ -106,11 +107,13 @@ func TestFormattingAScenarioFileLosesNoContent(t *testing.T) {
 		require.Equal(t, clean, string(written))
 	}
 	for text, wants := range map[string]string{
-		"Look at this:\n```\n" + whoops + "```\n": ":1:1: this line is outside the scenario",
-		"seed 4\nseed 5\n" + whoops:               ":1:1: this line is overridden by a later one",
-		"title a\n\x00\n":                         "invisible character",
+		"Look at this:\n```\n" + unsafeScenario + "```\n": ":1:1: " +
+			"this line is outside the scenario",
+		"seed 4\nseed 5\n" + unsafeScenario: ":1:1: " +
+			"this line is overridden by a later one",
+		"title a\n\x00\n": "invisible character",
 	} {
-		name := file(t, text)
+		name := scenarioFile(t, text)
 		_, log, code := run(t, "fmt", "-w", name)
 		require.Equal(t, cli.ExitBad, code, text)
 		require.Contains(t, log, wants)

@@ -24,15 +24,15 @@ import (
 
 // tlsCluster is a cluster whose nodes and clients have certificates.
 type tlsCluster struct {
-	*processes
+	*processCluster
 	dir string // the directory with the certificates
 }
 
-func newCertified(t *testing.T) *tlsCluster {
-	c := &tlsCluster{newProcesses(t), filepath.Join(t.TempDir(), "certs")}
+func newTLSCluster(t *testing.T) *tlsCluster {
+	c := &tlsCluster{newProcessCluster(t), filepath.Join(t.TempDir(), "certs")}
 	made := [][]string{{"ca"}, {"client", "client"}}
-	for i := range c.places {
-		p := &c.places[i]
+	for i := range c.addrs {
+		p := &c.addrs[i]
 		made = append(made, []string{"node", strconv.Itoa(i + 1), cli.HostOf(p.client),
 			cli.HostOf(p.peer), cli.HostOf(p.http)})
 	}
@@ -54,36 +54,36 @@ func (c *tlsCluster) clientConfig(name string) *tls.Config {
 	if name != "" {
 		files.Cert, files.Key = c.file(name+".crt"), c.file(name+".key")
 	}
-	keeper, err := certs.Open(files, slog.New(slog.DiscardHandler), nil)
+	certStore, err := certs.Open(files, slog.New(slog.DiscardHandler), nil)
 	require.NoError(c.t, err)
-	return keeper.Client()
+	return certStore.Client()
 }
 
-// with returns the TLS flags for a node that uses the named certificate.
-func (c *tlsCluster) with(name string) []string {
+// tlsFlags returns the TLS flags for a node that uses the named certificate.
+func (c *tlsCluster) tlsFlags(name string) []string {
 	return []string{"--cert-file", c.file(name + ".crt"), "--key-file", c.file(name + ".key"),
 		"--trusted-ca-file", c.file("ca.crt")}
 }
 
-// issue creates a certificate signed by the cluster's CA.
-func (c *tlsCluster) issue(name string, s certs.Subject, life time.Duration) {
+// issueCert creates a certificate signed by the cluster's CA.
+func (c *tlsCluster) issueCert(name string, s certs.Subject, validity time.Duration) {
 	c.t.Helper()
 	a, err := certs.OpenAuthority(c.dir)
 	require.NoError(c.t, err)
-	require.NoError(c.t, a.Issue(name, s, life))
+	require.NoError(c.t, a.Issue(name, s, validity))
 }
 
-// logs waits for a text in the log of a node.
-func (c *tlsCluster) logs(number int, text string) {
+// awaitLog waits for a text in the log of a node.
+func (c *tlsCluster) awaitLog(number int, text string) {
 	c.t.Helper()
 	c.eventually("the log to say "+text, func() bool {
 		return strings.Contains(c.nodes[number-1].log.String(), text)
 	})
 }
 
-// try connects to node 1 as a client, and returns any TLS error.
-func (c *tlsCluster) try(cfg *tls.Config) error {
-	conn, err := tls.Dial("tcp", c.places[0].client, cfg)
+// tryConnect connects to node 1 as a client, and returns any TLS error.
+func (c *tlsCluster) tryConnect(cfg *tls.Config) error {
+	conn, err := tls.Dial("tcp", c.addrs[0].client, cfg)
 	if err != nil {
 		return err
 	}
@@ -97,25 +97,26 @@ func (c *tlsCluster) try(cfg *tls.Config) error {
 
 func TestCertificatesIdentifyNodesAndClients(t *testing.T) {
 	t.Parallel()
-	c := newCertified(t)
-	_, log, code := run(t, append(c.arguments(3), c.with("node-2")...)...)
+	c := newTLSCluster(t)
+	_, log, code := run(t, append(c.arguments(3), c.tlsFlags("node-2")...)...)
 	require.Equal(t, cli.ExitBad, code)
 	require.Contains(t, log, "the certificate belongs to synod:test/node/2")
 
 	// Give node 3 a certificate that is signed by the right CA, but is valid for another host.
-	c.issue("stranger", certs.Subject{Name: "x", Hosts: []string{"elsewhere.example"}}, time.Hour)
+	c.issueCert("stranger", certs.Subject{Name: "x", Hosts: []string{"elsewhere.example"}},
+		time.Hour)
 	for _, kind := range []string{".crt", ".key"} {
 		require.NoError(t, os.Rename(c.file("node-3"+kind), c.file("right"+kind)))
 		require.NoError(t, os.Rename(c.file("stranger"+kind), c.file("node-3"+kind)))
 	}
-	for i := range c.places {
-		c.start(i+1, append(c.with(fmt.Sprintf("node-%d", i+1)), "--log-level", "debug")...)
+	for i := range c.addrs {
+		c.start(i+1, append(c.tlsFlags(fmt.Sprintf("node-%d", i+1)), "--log-level", "debug")...)
 	}
 	why := "the certificate names neither synod:test/node/3 nor"
 	c.eventually("both ends to say why node 3 is refused", func() bool {
 		return strings.Contains(c.nodes[0].log.String(), why) &&
 			strings.Contains(c.nodes[2].log.String(), why) &&
-			strings.Contains(c.page(1, "/healthz"), why)
+			strings.Contains(c.httpGet(1, "/healthz"), why)
 	})
 	for _, kind := range []string{".key", ".crt"} {
 		require.NoError(t, os.Rename(c.file("right"+kind), c.file("node-3"+kind)))
@@ -123,8 +124,8 @@ func TestCertificatesIdentifyNodesAndClients(t *testing.T) {
 	c.leader() // the cluster bootstraps without a restart
 	put(t, c.client(3), "k", "v")
 
-	c.issue("late", certs.Subject{Name: "late"}, -time.Minute)
-	other := &tlsCluster{c.processes, filepath.Join(t.TempDir(), "other")}
+	c.issueCert("late", certs.Subject{Name: "late"}, -time.Minute)
+	other := &tlsCluster{c.processCluster, filepath.Join(t.TempDir(), "other")}
 	_, log, code = run(t, "cert", "cluster", "--dir", other.dir, "--peers", "1=127.0.0.1:1")
 	require.Zero(t, code, log)
 	foreign := other.clientConfig("client")
@@ -135,18 +136,18 @@ func TestCertificatesIdentifyNodesAndClients(t *testing.T) {
 		"unknown certificate authority": foreign,
 		"signed by unknown authority":   other.clientConfig("client"),
 	} {
-		require.ErrorContains(t, c.try(cfg), why)
+		require.ErrorContains(t, c.tryConnect(cfg), why)
 	}
-	c.logs(1, "its certificate expired on")
-	require.NoError(t, c.try(c.tls))
+	c.awaitLog(1, "its certificate expired on")
+	require.NoError(t, c.tryConnect(c.tls))
 
-	in := []string{"member", "list", "--endpoint", "https://" + c.places[0].client}
+	in := []string{"member", "list", "--endpoint", "https://" + c.addrs[0].client}
 	own := []string{"--cacert", c.file("ca.crt"), "--cert", c.file("client.crt"), "--key",
 		c.file("client.key")}
 	out, log, code := run(t, append(in, own...)...)
 	require.Zero(t, code, log)
-	require.Contains(t, out, "https://"+c.places[0].client)
-	address, ca := c.places[0].client, own[:2]
+	require.Contains(t, out, "https://"+c.addrs[0].client)
+	address, ca := c.addrs[0].client, own[:2]
 	for _, wrong := range []struct {
 		endpoint, log string
 		flags         []string
@@ -155,8 +156,8 @@ func TestCertificatesIdentifyNodesAndClients(t *testing.T) {
 		{"http://" + address + "/", "the node requires TLS", own},
 		{"https://" + address + "/", "--cacert must name the CA", nil},
 		{address, "use --cert and --key", ca},
-		{c.places[0].peer, "not the node's client port", own},
-		{c.places[0].http, "not the node's client port", own},
+		{c.addrs[0].peer, "not the node's client port", own},
+		{c.addrs[0].http, "not the node's client port", own},
 	} {
 		in[3] = wrong.endpoint
 		_, log, code = run(t, append(in[:4:4], wrong.flags...)...)
@@ -164,7 +165,7 @@ func TestCertificatesIdentifyNodesAndClients(t *testing.T) {
 		require.Contains(t, log, wrong.log)
 	}
 
-	secrets := c.useSecrets()
+	secrets := c.sendSensitiveData()
 	c.renewUnderLoad()
 	for i := range c.nodes {
 		log := c.nodes[i].log.String()
@@ -175,9 +176,10 @@ func TestCertificatesIdentifyNodesAndClients(t *testing.T) {
 	}
 }
 
-// useSecrets sends successful and failing requests with recognizable keys, values and leases. It
-// returns the strings that must never appear in a log, including parts of the nodes' private keys.
-func (c *tlsCluster) useSecrets() (secrets []string) {
+// sendSensitiveData sends successful and failing requests with recognizable keys, values and
+// leases. It returns the strings that must never appear in a log, including parts of the nodes'
+// private keys.
+func (c *tlsCluster) sendSensitiveData() (secrets []string) {
 	const key, value = "marked-key", "marked-value"
 	client, ctx := c.client(), c.t.Context()
 	lease, err := client.Grant(ctx, 100)
@@ -212,7 +214,7 @@ func (c *tlsCluster) renewUnderLoad() {
 	var work sync.WaitGroup
 	var writes atomic.Int64
 	failed := make(chan error, 2*clusterSize)
-	for i := range c.places {
+	for i := range c.addrs {
 		client := c.client(i + 1)
 		work.Go(func() {
 			for !done.Load() {
@@ -226,14 +228,14 @@ func (c *tlsCluster) renewUnderLoad() {
 	}
 	work.Go(func() {
 		for !done.Load() {
-			if err := c.try(c.tls); err != nil {
+			if err := c.tryConnect(c.tls); err != nil {
 				failed <- err
 				return
 			}
 		}
 	})
 	served := func() time.Time {
-		conn, err := tls.Dial("tcp", c.places[0].client, c.tls)
+		conn, err := tls.Dial("tcp", c.addrs[0].client, c.tls)
 		require.NoError(c.t, err)
 		defer conn.Close()
 		return conn.ConnectionState().PeerCertificates[0].NotAfter
@@ -248,7 +250,7 @@ func (c *tlsCluster) renewUnderLoad() {
 	// An invalid certificate file is ignored, and the node keeps serving the previous certificate.
 	require.NoError(c.t, os.WriteFile(c.file("node-1.crt"), []byte("no certificate"), 0o600))
 	require.Equal(c.t, after, served())
-	c.logs(1, "new certificates cannot be used")
+	c.awaitLog(1, "new certificates cannot be used")
 	for n := writes.Load(); writes.Load() < n+50 && len(failed) == 0; {
 		time.Sleep(time.Millisecond)
 	}

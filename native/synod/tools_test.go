@@ -11,19 +11,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// buildPatience is the timeout for a build, which must allow for an empty build cache.
-const buildPatience = 5 * time.Minute
+// buildTimeout is the timeout for a build, which must allow for an empty build cache.
+const buildTimeout = 5 * time.Minute
 
 // tools are programs that several tests need; each is built once.
-var tools toolbox
+var tools toolCache
 
-type toolbox struct {
+type toolCache struct {
 	mu  sync.Mutex
 	dir string
 }
 
 // build returns the path of the named program, and calls make to build it on first use.
-func (b *toolbox) build(t *testing.T, name string, make func(context.Context, string)) string {
+func (b *toolCache) build(t *testing.T, name string, make func(context.Context, string)) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.dir == "" {
@@ -33,7 +33,7 @@ func (b *toolbox) build(t *testing.T, name string, make func(context.Context, st
 	}
 	program := filepath.Join(b.dir, name)
 	if _, err := os.Stat(program); err != nil {
-		ctx, cancel := context.WithTimeout(t.Context(), buildPatience)
+		ctx, cancel := context.WithTimeout(t.Context(), buildTimeout)
 		defer cancel()
 		make(ctx, program)
 	}
@@ -41,7 +41,7 @@ func (b *toolbox) build(t *testing.T, name string, make func(context.Context, st
 }
 
 // remove deletes the built programs.
-func (b *toolbox) remove() {
+func (b *toolCache) remove() {
 	if b.dir != "" {
 		_ = os.RemoveAll(b.dir) // the system eventually cleans up its temporary directory
 	}

@@ -19,26 +19,27 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/lab"
 )
 
-// gate forwards writes while open returns true, and fails otherwise.
-type gate struct {
+// gatedWriter forwards writes while open returns true, and fails otherwise.
+type gatedWriter struct {
 	io.Writer
 	open func() bool
 }
 
-func (g gate) Write(b []byte) (int, error) {
+func (g gatedWriter) Write(b []byte) (int, error) {
 	if !g.open() {
 		return 0, net.ErrClosed
 	}
 	return g.Writer.Write(b)
 }
 
-// relay returns the address of a TCP proxy that forwards to the address to while open returns true.
-func relay(t *testing.T, to string, open func() bool) string {
+// startRelay returns the address of a TCP proxy that forwards to the address to while open returns
+// true.
+func startRelay(t *testing.T, to string, open func() bool) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	pass := func(to, from net.Conn) {
-		_, _ = io.Copy(gate{to, open}, from)
+		_, _ = io.Copy(gatedWriter{to, open}, from)
 		_ = to.Close()
 	}
 	go func() {
@@ -59,10 +60,10 @@ func relay(t *testing.T, to string, open func() bool) string {
 // relays cut off the node whose number is stored in apart. The node's own address is a relay that
 // never forwards. Peers learn that address, and could otherwise use it to reach a node that is cut
 // off.
-func (c *processes) relayedPeers(from int, apart *atomic.Int32) string {
+func (c *processCluster) relayedPeers(from int, apart *atomic.Int32) string {
 	var peers []string
 	for to := 1; to <= clusterSize; to++ {
-		peers = append(peers, fmt.Sprint(to, "=", relay(c.t, c.places[to-1].peer, func() bool {
+		peers = append(peers, fmt.Sprint(to, "=", startRelay(c.t, c.addrs[to-1].peer, func() bool {
 			n := int(apart.Load())
 			return from != to && n != from && n != to
 		})))
@@ -70,8 +71,8 @@ func (c *processes) relayedPeers(from int, apart *atomic.Int32) string {
 	return "--peers=" + strings.Join(peers, ",")
 }
 
-// traced runs synod trace, and returns its report and its file.
-func traced(t *testing.T, wantCode int, args ...string) (r admin.TraceReport, lines string) {
+// runTrace runs synod trace, and returns its report and its file.
+func runTrace(t *testing.T, wantCode int, args ...string) (r admin.TraceReport, lines string) {
 	t.Helper()
 	file := filepath.Join(t.ArtifactDir(), "incident.jsonl")
 	out, log, code := run(t, append([]string{"trace", "--json", "--out", file}, args...)...)
@@ -84,7 +85,7 @@ func traced(t *testing.T, wantCode int, args ...string) (r admin.TraceReport, li
 
 func TestNodeCrashAndPartitionAreTracedAndReplayed(t *testing.T) {
 	t.Parallel()
-	c := newProcesses(t)
+	c := newProcessCluster(t)
 	var apart atomic.Int32
 	for n := 1; n <= clusterSize; n++ {
 		c.start(n, c.relayedPeers(n, &apart))
@@ -100,24 +101,24 @@ func TestNodeCrashAndPartitionAreTracedAndReplayed(t *testing.T) {
 	}
 	awaitOnDisk := func(n int, text string) {
 		c.eventually(text, func() bool {
-			r, err := admin.ReadFlightDir(c.data(n))
+			r, err := admin.ReadFlightDir(c.dataDir(n))
 			return err == nil && bytes.Contains(r.Events, []byte(text))
 		})
 	}
 	killed := c.leader()
 	other := killed%clusterSize + 1
-	endpoint := "--endpoint=" + c.places[other-1].client
+	endpoint := "--endpoint=" + c.addrs[other-1].client
 	puts(killed)
 	awaitOnDisk(killed, event(killed, "execute"))
 	c.kill(killed)
 	puts(other)
 
-	r, _ := traced(t, 1, endpoint)
+	r, _ := runTrace(t, 1, endpoint)
 	require.Len(t, r.Nodes, 2)
-	var said strings.Builder
-	r.Print(&said)
-	require.Contains(t, said.String(), fmt.Sprintf("node %d is missing: ", killed))
-	r, lines := traced(t, 0, endpoint, c.data(killed))
+	var output strings.Builder
+	r.Print(&output)
+	require.Contains(t, output.String(), fmt.Sprintf("node %d is missing: ", killed))
+	r, lines := runTrace(t, 0, endpoint, c.dataDir(killed))
 	require.Len(t, r.Nodes, 3)
 	require.Contains(t, lines, event(killed, "crash"))
 
@@ -131,7 +132,7 @@ func TestNodeCrashAndPartitionAreTracedAndReplayed(t *testing.T) {
 	puts(cut)
 	awaitOnDisk(cut, `"trusts"`)
 
-	r, lines = traced(t, 0, endpoint)
+	r, lines = runTrace(t, 0, endpoint)
 	inLink, err := link.Decode(strings.Replace(r.Link, "#t=", "#s=", 1))
 	require.NoError(t, err)
 	for _, text := range []string{lines, inLink} {

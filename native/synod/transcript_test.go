@@ -34,24 +34,24 @@ import (
 // To regenerate the file, set SYNOD_ETCD to the HOST:PORT of an empty etcd.
 const transcriptFile = "testdata/etcdctl.txt"
 
-// exchange is one command of a transcript.
-type exchange struct {
-	line    string // the command line, without its marker
-	input   string
-	endless bool // runs until it is interrupted
-	ownText bool // Synod's output differs from etcd's
-	output  string
+// transcriptEntry is one command of a transcript.
+type transcriptEntry struct {
+	line            string // the command line, without its marker
+	input           string
+	endless         bool // runs until it is interrupted
+	differsFromEtcd bool // Synod's output differs from etcd's
+	output          string
 }
 
-func readTranscript(t *testing.T, file string) (preface string, all []*exchange) {
+func readTranscript(t *testing.T, file string) (preface string, all []*transcriptEntry) {
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
-	var x *exchange
+	var x *transcriptEntry
 	for line := range strings.Lines(string(text)) {
 		rest, isCommand := strings.CutPrefix(line, "$")
 		switch {
 		case isCommand:
-			x = &exchange{endless: rest[0] == '^', ownText: rest[0] == '!'}
+			x = &transcriptEntry{endless: rest[0] == '^', differsFromEtcd: rest[0] == '!'}
 			x.line = strings.TrimSpace(strings.TrimLeft(rest, "^!"))
 			all = append(all, x)
 		case x == nil:
@@ -66,11 +66,11 @@ func readTranscript(t *testing.T, file string) (preface string, all []*exchange)
 }
 
 // write formats x in the syntax of the transcript file.
-func (x *exchange) write(b *strings.Builder) {
+func (x *transcriptEntry) write(b *strings.Builder) {
 	mark := "$"
 	if x.endless {
 		mark = "$^"
-	} else if x.ownText {
+	} else if x.differsFromEtcd {
 		mark = "$!"
 	}
 	fmt.Fprintln(b, mark, x.line)
@@ -98,18 +98,18 @@ var volatileParts = []struct {
 	{regexp.MustCompile(`127\.\d+\.\d+\.\d+:\d+`), "ENDPOINT"},
 }
 
-// transcriber runs the commands of a transcript, one after the other.
-type transcriber struct {
+// transcriptRunner runs the commands of a transcript, one after the other.
+type transcriptRunner struct {
 	t              *testing.T
 	tool, endpoint string
 	lease          string
-	renews         bool // the transcript is being regenerated from an etcd
+	regenerating   bool // the transcript is being regenerated from an etcd
 }
 
-var granted = regexp.MustCompile(`lease ([0-9a-f]+) granted`)
+var leaseGrantedLine = regexp.MustCompile(`lease ([0-9a-f]+) granted`)
 
 // run returns a command's output, with placeholders for the parts that vary between runs.
-func (r *transcriber) run(x *exchange) string {
+func (r *transcriptRunner) run(x *transcriptEntry) string {
 	ctx, cancel := context.WithTimeout(r.t.Context(), waitLimit)
 	defer cancel()
 	if x.line == "alarm raise" {
@@ -122,12 +122,12 @@ func (r *transcriber) run(x *exchange) string {
 	}
 	c := exec.CommandContext(ctx, r.tool, args...)
 	c.Stdin = strings.NewReader(x.input)
-	var out buffer
+	var out syncBuffer
 	var log bytes.Buffer
 	c.Stdout, c.Stderr = &out, &log
 	require.NoError(r.t, c.Start())
 	if x.endless {
-		if r.renews {
+		if r.regenerating {
 			time.Sleep(time.Second)
 		}
 		lines := strings.Count(x.output, "\n")
@@ -140,28 +140,28 @@ func (r *transcriber) run(x *exchange) string {
 	if ended := (*exec.ExitError)(nil); err != nil && !errors.As(err, &ended) {
 		require.NoError(r.t, err)
 	}
-	said := out.String()
-	if id := granted.FindStringSubmatch(said); id != nil {
+	output := out.String()
+	if id := leaseGrantedLine.FindStringSubmatch(output); id != nil {
 		r.lease = id[1]
 	}
-	if said != "" && !strings.HasSuffix(said, "\n") {
-		said += "\n"
+	if output != "" && !strings.HasSuffix(output, "\n") {
+		output += "\n"
 	}
 	for line := range strings.Lines(log.String()) {
 		if !strings.HasPrefix(line, `{"level"`) && strings.TrimSpace(line) != "" {
-			said += "! " + strings.TrimRight(line, "\n") + "\n"
+			output += "! " + strings.TrimRight(line, "\n") + "\n"
 		}
 	}
 	if code := c.ProcessState.ExitCode(); code != 0 && !x.endless {
-		said += fmt.Sprintf("= %d\n", code)
+		output += fmt.Sprintf("= %d\n", code)
 	}
 	for _, c := range volatileParts {
-		said = c.part.ReplaceAllString(said, c.name)
+		output = c.part.ReplaceAllString(output, c.name)
 	}
-	return said
+	return output
 }
 
-func (r *transcriber) raiseAlarm(ctx context.Context) {
+func (r *transcriptRunner) raiseAlarm(ctx context.Context) {
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{r.endpoint}})
 	require.NoError(r.t, err)
 	defer client.Close()
@@ -179,14 +179,14 @@ func (r *transcriber) raiseAlarm(ctx context.Context) {
 func compareTranscript(t *testing.T, file, tool, endpoint string) {
 	preface, all := readTranscript(t, file)
 	etcd := os.Getenv("SYNOD_ETCD")
-	r := &transcriber{t: t, tool: tool, endpoint: endpoint}
+	r := &transcriptRunner{t: t, tool: tool, endpoint: endpoint}
 	if etcd != "" {
-		r.endpoint, r.renews = etcd, true
+		r.endpoint, r.regenerating = etcd, true
 	}
 	var b strings.Builder
 	b.WriteString(preface)
 	for _, x := range all {
-		if etcd != "" && !x.ownText {
+		if etcd != "" && !x.differsFromEtcd {
 			x.output = r.run(x)
 		} else if etcd == "" {
 			assert.Equal(t, x.output, r.run(x), "etcdctl %s", x.line)

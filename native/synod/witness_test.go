@@ -21,23 +21,23 @@ func (c *witnessCluster) addWitness() {
 	put(c.t, c.client(2), "added", "")
 }
 
-func (c *witnessCluster) refuses(why string, args ...string) {
+func (c *witnessCluster) requireRefusal(why string, args ...string) {
 	c.t.Helper()
-	args = append([]string{"member", "--endpoint", c.places[0].client}, args...)
+	args = append([]string{"member", "--endpoint", c.addrs[0].client}, args...)
 	_, log, code := run(c.t, args...)
 	require.NotZero(c.t, code)
 	require.Contains(c.t, log, why)
 	require.NotContains(c.t, log, witnessSecret)
 }
 
-func (c *witnessCluster) lists(by int, text string) {
+func (c *witnessCluster) awaitMemberList(by int, text string) {
 	c.t.Helper()
 	c.eventually(text, func() bool { return strings.Contains(c.member(by, "list"), text) })
 }
 
-// writeOn keeps writing through both nodes until the test ends. The returned function checks that a
-// node accepts a write and has every write that was acknowledged.
-func (c *witnessCluster) writeOn() (serves func(node int)) {
+// keepWriting keeps writing through both nodes until the test ends. The returned function checks
+// that a node accepts a write and has every write that was acknowledged.
+func (c *witnessCluster) keepWriting() (serves func(node int)) {
 	var mu sync.Mutex
 	var acknowledged []string
 	var writers sync.WaitGroup
@@ -82,17 +82,17 @@ func (c *witnessCluster) writeOn() (serves func(node int)) {
 
 func TestOneNodeAndTheWitnessKeepServingWithoutDataLoss(t *testing.T) {
 	t.Parallel()
-	c := newWitnessed(t, "400ms")
+	c := newWitnessCluster(t, "400ms")
 	c.setSecret(witnessSecret + "-not")
-	c.refuses("the secret is missing or wrong", "add", "3", "--witness", c.url)
+	c.requireRefusal("the secret is missing or wrong", "add", "3", "--witness", c.url)
 	c.setSecret(witnessSecret)
-	c.refuses("no query", "add", "3", "--witness", c.url+"?"+witnessSecret)
-	c.refuses("has the number 2", "add", "2", "--witness", c.url)
+	c.requireRefusal("no query", "add", "3", "--witness", c.url+"?"+witnessSecret)
+	c.requireRefusal("has the number 2", "add", "2", "--witness", c.url)
 	c.addWitness()
-	c.refuses("already a witness", "add", "4", "--witness", c.url)
+	c.requireRefusal("already a witness", "add", "4", "--witness", c.url)
 	require.NotContains(t, c.nodes[0].log.String()+c.member(1, "list", "--json"), witnessSecret)
 
-	serves := c.writeOn()
+	serves := c.keepWriting()
 	c.kill(1)
 	serves(2)
 	// The other node can now get these writes only from the witness's storage.
@@ -109,7 +109,7 @@ func TestOneNodeAndTheWitnessKeepServingWithoutDataLoss(t *testing.T) {
 	})
 	c.kill(3)
 	serves(1)
-	c.lists(1, "witness 3 is unreachable")
+	c.awaitMemberList(1, "witness 3 is unreachable")
 	if os.Getenv("SYNOD_SOAK") == "" {
 		return
 	}
@@ -124,16 +124,16 @@ func TestOneNodeAndTheWitnessKeepServingWithoutDataLoss(t *testing.T) {
 	}
 }
 
-func soakWitnessed(t *testing.T) *witnessCluster {
+func soakWitnessCluster(t *testing.T) *witnessCluster {
 	testenv.Soak(t)
-	c := newWitnessed(t, "1s")
+	c := newWitnessCluster(t, "1s")
 	c.addWitness()
 	return c
 }
 
 func TestNodeTooFarBehindTheWitnessReportsWaitingForItsPeer(t *testing.T) {
-	c := soakWitnessed(t)
-	serves := c.writeOn()
+	c := soakWitnessCluster(t)
+	serves := c.keepWriting()
 	c.kill(2)
 	client := c.client(1)
 	var writers sync.WaitGroup
@@ -146,7 +146,7 @@ func TestNodeTooFarBehindTheWitnessReportsWaitingForItsPeer(t *testing.T) {
 	}
 	writers.Wait()
 	c.eventually("node 1 to say that it has the only copy", func() bool {
-		return strings.Contains(c.page(1, "/healthz"), "may be on this disk alone")
+		return strings.Contains(c.httpGet(1, "/healthz"), "may be on this disk alone")
 	})
 	u := c.usage()
 	t.Logf("after 128 MiB: %+v", u)
@@ -154,7 +154,7 @@ func TestNodeTooFarBehindTheWitnessReportsWaitingForItsPeer(t *testing.T) {
 	require.Less(t, u.MemoryBytes, 100<<20)
 	c.kill(1)
 	c.start(2)
-	c.lists(2, "node 2 is waiting for the other machine")
+	c.awaitMemberList(2, "node 2 is waiting for the other machine")
 	c.start(1)
 	serves(2)
 	c.kill(1)
@@ -162,16 +162,16 @@ func TestNodeTooFarBehindTheWitnessReportsWaitingForItsPeer(t *testing.T) {
 }
 
 func TestWipedWitnessHasNoVoteUntilItIsAddedAgain(t *testing.T) {
-	c := soakWitnessed(t)
-	c.refuses("never leads", "lead", "3")
-	serves := c.writeOn()
+	c := soakWitnessCluster(t)
+	c.requireRefusal("never leads", "lead", "3")
+	serves := c.keepWriting()
 	c.kill(2)
 	serves(1)
 	c.kill(1)
 	c.kill(3)
-	require.NoError(t, os.RemoveAll(c.data(3)))
+	require.NoError(t, os.RemoveAll(c.dataDir(3)))
 	c.start(3, 2)
-	c.lists(2, "has lost its storage")
+	c.awaitMemberList(2, "has lost its storage")
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
 	defer cancel()
 	_, err := c.client(2).Get(ctx, "added")
@@ -184,7 +184,7 @@ func TestWipedWitnessHasNoVoteUntilItIsAddedAgain(t *testing.T) {
 	// Use the witness's vote to replace the disk of a node.
 	c.kill(1)
 	serves(2)
-	require.NoError(t, os.RemoveAll(c.data(1)))
+	require.NoError(t, os.RemoveAll(c.dataDir(1)))
 	c.start(1)
 	c.member(2, "replace", "1", "--wait", "50s")
 	serves(1)
@@ -193,7 +193,7 @@ func TestWipedWitnessHasNoVoteUntilItIsAddedAgain(t *testing.T) {
 
 	// Use the witness's vote to remove a dead node, and then the witness itself.
 	c.member(1, "remove", "2")
-	c.refuses("remove it first", "remove", "1")
+	c.requireRefusal("remove it first", "remove", "1")
 	c.member(1, "remove", "3")
 	c.kill(3)
 	serves(1)
@@ -203,8 +203,8 @@ func TestWipedWitnessHasNoVoteUntilItIsAddedAgain(t *testing.T) {
 }
 
 func TestTwoNodeClusterStaysAvailableWhicheverLinkIsCut(t *testing.T) {
-	c := soakWitnessed(t)
-	serves := c.writeOn()
+	c := soakWitnessCluster(t)
+	serves := c.keepWriting()
 	takesWrites := func(node int) bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
@@ -212,7 +212,7 @@ func TestTwoNodeClusterStaysAvailableWhicheverLinkIsCut(t *testing.T) {
 		return err == nil
 	}
 	for range 3 {
-		c.machinesCut.Store(true)
+		c.nodeLinkCut.Store(true)
 		var survivor int
 		c.eventually("a node to serve with the witness", func() bool {
 			survivor = survivor%2 + 1
@@ -225,24 +225,24 @@ func TestTwoNodeClusterStaysAvailableWhicheverLinkIsCut(t *testing.T) {
 		// The other node can learn what it has missed only from the witness.
 		c.kill(survivor)
 		serves(other)
-		c.witnessCut.Store(true)
-		c.lists(other, "witness 3 is unreachable")
+		c.witnessLinkCut.Store(true)
+		c.awaitMemberList(other, "witness 3 is unreachable")
 		require.False(t, takesWrites(other), "a node alone is no quorum")
 
 		c.start(survivor)
-		c.machinesCut.Store(false)
+		c.nodeLinkCut.Store(false)
 		serves(survivor)
-		c.witnessCut.Store(false)
+		c.witnessLinkCut.Store(false)
 	}
 }
 
 func TestIdleWitnessHibernatesWithoutDisconnectingAndWakesWhenNeeded(t *testing.T) {
-	c := soakWitnessed(t)
+	c := soakWitnessCluster(t)
 	c.eventually("the object to leave memory", func() bool {
 		time.Sleep(15 * time.Second) // poll rarely, because each request wakes the sleeping witness
 		return c.usage().MemoryBytes == 0
 	})
-	out, _, code := run(t, "status", "--endpoint", c.places[0].client)
+	out, _, code := run(t, "status", "--endpoint", c.addrs[0].client)
 	require.Zero(t, code, out)
 	c.kill(2)
 	client := c.client(1)
@@ -253,59 +253,59 @@ func TestIdleWitnessHibernatesWithoutDisconnectingAndWakesWhenNeeded(t *testing.
 	require.NotContains(t, c.nodes[0].log.String(), "is unreachable")
 	c.start(2)
 	put(t, c.client(2), "back", "")
-	out, _, code = run(t, "trace", "--endpoint", c.places[0].client, "--out", c.dir+"/trace")
+	out, _, code = run(t, "trace", "--endpoint", c.addrs[0].client, "--out", c.dir+"/trace")
 	require.Zero(t, code, out)
 	t.Logf("after %d writes: %+v; workerd took %v", writes, c.usage(), c.killWorkerd())
 }
 
-// nativelyWitnessed is a TLS cluster of nodes 1 and 2, with `synod witness` as node 3.
-type nativelyWitnessed struct{ *tlsCluster }
+// nativeWitnessCluster is a TLS cluster of nodes 1 and 2, with `synod witness` as node 3.
+type nativeWitnessCluster struct{ *tlsCluster }
 
-func newNativelyWitnessed(t *testing.T) nativelyWitnessed {
-	c := nativelyWitnessed{newCertified(t)}
+func newNativeWitnessCluster(t *testing.T) nativeWitnessCluster {
+	c := nativeWitnessCluster{newTLSCluster(t)}
 	require.NoError(t, os.WriteFile(c.file("secret"), []byte(witnessSecret), 0o600))
 	c.startWitness()
 	c.startNode(1)
 	c.startNode(2)
 	put(t, c.client(1), "founded", "")
 	c.eventually("the witness to be added", func() bool {
-		run(t, "member", "add", "3", "--witness", "wss://"+c.places[2].peer+"/test", "--endpoint",
-			c.places[0].client, "--cacert", c.file("ca.crt"), "--cert", c.file("client.crt"),
+		run(t, "member", "add", "3", "--witness", "wss://"+c.addrs[2].peer+"/test", "--endpoint",
+			c.addrs[0].client, "--cacert", c.file("ca.crt"), "--cert", c.file("client.crt"),
 			"--key", c.file("client.key"), "--wait", "10s")
-		return strings.Contains(c.page(1, "/metrics"), "\nsynod_era 2\n")
+		return strings.Contains(c.httpGet(1, "/metrics"), "\nsynod_era 2\n")
 	})
-	c.shows("\nsynod_witness_can_vote 1\n")
+	c.awaitMetric("\nsynod_witness_can_vote 1\n")
 	return c
 }
 
-func (c nativelyWitnessed) startWitness() {
-	p := &process{log: new(buffer), ended: make(chan error, 1)}
-	p.cmd = synod(context.Background(), "witness", "--data-dir", c.data(3),
-		"--listen", c.places[2].peer, "--witness-secret-file", c.file("secret"),
+func (c nativeWitnessCluster) startWitness() {
+	p := &process{log: new(syncBuffer), exited: make(chan error, 1)}
+	p.cmd = synod(context.Background(), "witness", "--data-dir", c.dataDir(3),
+		"--listen", c.addrs[2].peer, "--witness-secret-file", c.file("secret"),
 		"--cert-file", c.file("node-3.crt"), "--key-file", c.file("node-3.key"))
 	p.cmd.Stderr = p.log
 	require.NoError(c.t, p.cmd.Start())
-	go func() { p.ended <- p.cmd.Wait() }()
+	go func() { p.exited <- p.cmd.Wait() }()
 	c.nodes[2] = p
 }
 
-func (c nativelyWitnessed) startNode(number int) {
-	c.start(number, append(c.with(fmt.Sprint("node-", number)), "--election", "400ms",
-		"--peers", "1="+c.places[0].peer+",2="+c.places[1].peer,
+func (c nativeWitnessCluster) startNode(number int) {
+	c.start(number, append(c.tlsFlags(fmt.Sprint("node-", number)), "--election", "400ms",
+		"--peers", "1="+c.addrs[0].peer+",2="+c.addrs[1].peer,
 		"--witness-secret-file", c.file("secret"))...)
 }
 
-// shows waits until the metrics of node 1 contain a text.
-func (c nativelyWitnessed) shows(metric string) {
-	c.eventually(metric, func() bool { return strings.Contains(c.page(1, "/metrics"), metric) })
+// awaitMetric waits until the metrics of node 1 contain a text.
+func (c nativeWitnessCluster) awaitMetric(metric string) {
+	c.eventually(metric, func() bool { return strings.Contains(c.httpGet(1, "/metrics"), metric) })
 }
 
 func TestWitnessCommandServesTLSAndItsAbsenceIsReported(t *testing.T) {
 	t.Parallel()
-	c := newNativelyWitnessed(t)
+	c := newNativeWitnessCluster(t)
 	put(t, c.client(2), "k", "known to both")
 	c.kill(3)
-	c.shows("\nsynod_witness_can_vote 0\n")
+	c.awaitMetric("\nsynod_witness_can_vote 0\n")
 	c.startWitness()
 
 	// The other node can get this write only from the witness's storage.
@@ -324,10 +324,10 @@ func TestWitnessCommandServesTLSAndItsAbsenceIsReported(t *testing.T) {
 
 	put(t, client, "k", "unknown to node 1")
 	c.kill(3)
-	require.NoError(t, os.RemoveAll(c.data(3)))
+	require.NoError(t, os.RemoveAll(c.dataDir(3)))
 	c.startWitness()
 	c.eventually("node 2 to say that it has the only copy", func() bool {
-		return strings.Contains(c.page(2, "/healthz"), "may be on this disk alone") &&
-			!strings.Contains(c.page(2, "/metrics"), "\nsynod_single_copy_slots 0\n")
+		return strings.Contains(c.httpGet(2, "/healthz"), "may be on this disk alone") &&
+			!strings.Contains(c.httpGet(2, "/metrics"), "\nsynod_single_copy_slots 0\n")
 	})
 }

@@ -23,30 +23,30 @@ const (
 
 // witnessCluster is a cluster of two nodes and a witness, which runs in workerd as node 3.
 type witnessCluster struct {
-	*processes
+	*processCluster
 	url, secretFile string
 	// These flags cut the relays between the two nodes, and between the nodes and the witness.
-	machinesCut, witnessCut atomic.Bool
+	nodeLinkCut, witnessLinkCut atomic.Bool
 }
 
-func newWitnessed(t *testing.T, election string) *witnessCluster {
+func newWitnessCluster(t *testing.T, election string) *witnessCluster {
 	testenv.Program(t, workerdProgram)
-	c := &witnessCluster{processes: newProcesses(t)}
-	machinesOpen := func() bool { return !c.machinesCut.Load() }
-	peers := "1=" + relay(t, c.places[0].peer, machinesOpen) +
-		",2=" + relay(t, c.places[1].peer, machinesOpen)
-	c.url = "ws://" + relay(t, c.places[2].peer, func() bool { return !c.witnessCut.Load() }) +
-		"/test"
+	c := &witnessCluster{processCluster: newProcessCluster(t)}
+	machinesOpen := func() bool { return !c.nodeLinkCut.Load() }
+	peers := "1=" + startRelay(t, c.addrs[0].peer, machinesOpen) +
+		",2=" + startRelay(t, c.addrs[1].peer, machinesOpen)
+	c.url = "ws://" +
+		startRelay(t, c.addrs[2].peer, func() bool { return !c.witnessLinkCut.Load() }) + "/test"
 	c.secretFile = filepath.Join(c.dir, "secret")
-	c.extra = []string{"--peers", peers, "--witness-secret-file", c.secretFile,
+	c.extraArgs = []string{"--peers", peers, "--witness-secret-file", c.secretFile,
 		"--election", election, "--log-level", "info"}
 	c.setSecret(witnessSecret)
 	require.NoError(t, os.CopyFS(c.dir, os.DirFS(witnessSources)))
 	build := exec.Command("go", "build", "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w",
 		"-o", filepath.Join(c.dir, "build/witness.wasm"), witnessSources)
 	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
-	said, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", said)
+	output, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", output)
 	c.start(3, 1, 2)
 	put(t, c.client(1), "founded", "")
 	return c
@@ -61,23 +61,23 @@ func (c *witnessCluster) start(numbers ...int) {
 		if n == 3 {
 			c.startWorkerd()
 		} else {
-			c.processes.start(n)
+			c.processCluster.start(n)
 		}
 	}
 }
 
 func (c *witnessCluster) startWorkerd() {
-	require.NoError(c.t, os.MkdirAll(c.data(3), 0o700))
-	p := &process{log: new(buffer), ended: make(chan error, 1)}
+	require.NoError(c.t, os.MkdirAll(c.dataDir(3), 0o700))
+	p := &process{log: new(syncBuffer), exited: make(chan error, 1)}
 	p.cmd = exec.Command(workerdProgram, "serve", filepath.Join(c.dir, "config.capnp"),
-		"--socket-addr=http="+c.places[2].peer, "--directory-path=storage="+c.data(3))
+		"--socket-addr=http="+c.addrs[2].peer, "--directory-path=storage="+c.dataDir(3))
 	p.cmd.Env, p.cmd.Stderr = append(os.Environ(), "WITNESS_SECRET="+witnessSecret), p.log
 	require.NoError(c.t, p.cmd.Start())
-	go func() { p.ended <- p.cmd.Wait() }()
+	go func() { p.exited <- p.cmd.Wait() }()
 	c.nodes[2] = p
 	c.eventually("workerd", func() bool {
-		require.Empty(c.t, p.ended)
-		return get(c.t, c.places[2].peer, "/test") == "the secret is missing or wrong"
+		require.Empty(c.t, p.exited)
+		return get(c.t, c.addrs[2].peer, "/test") == "the secret is missing or wrong"
 	})
 }
 

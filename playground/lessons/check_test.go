@@ -12,8 +12,8 @@ import (
 	"github.com/synodlab/synod/core/diagram"
 )
 
-// checked is the result of AppendJSON.
-type checked struct {
+// checkReport is the result of AppendJSON.
+type checkReport struct {
 	Path             Path
 	Errors, Warnings []struct {
 		Line int
@@ -21,7 +21,7 @@ type checked struct {
 	}
 }
 
-func report(t *testing.T, text string) (r checked) {
+func checkLesson(t *testing.T, text string) (r checkReport) {
 	t.Helper()
 	require.NoError(t, json.Unmarshal(AppendJSON(nil, text, true), &r))
 	return r
@@ -36,12 +36,12 @@ func eachFile(t *testing.T, test func(t *testing.T, text string)) {
 		require.NoError(t, err)
 		t.Run(name, func(t *testing.T) { test(t, string(text)) })
 	}
-	t.Run("template.md", func(t *testing.T) { test(t, example(t)) })
+	t.Run("template.md", func(t *testing.T) { test(t, templatePage(t)) })
 }
 
 func TestBuiltInLessonsCauseNoErrorOrWarningInTheLessonEditor(t *testing.T) {
 	eachFile(t, func(t *testing.T, text string) {
-		r := report(t, text)
+		r := checkLesson(t, text)
 		for _, problem := range slices.Concat(r.Errors, r.Warnings) {
 			t.Errorf("line %d: %s", problem.Line, problem.Text)
 		}
@@ -100,7 +100,7 @@ func TestLessonErrorIsReportedAtItsLine(t *testing.T) {
 		{"## ", "", 1, "has no page"},
 		{"Ben has", strings.Repeat("x", maxLessonBytes), 1, "longer than 64 KiB"},
 		{"## ", strings.Repeat("## x\n", maxPages) + "## ", 41, "at most 40 pages"},
-		{"## ", example(t) + "## ", 36, "same title"},
+		{"## ", templatePage(t) + "## ", 36, "same title"},
 		{"Ben has", "\xff", 3, "UTF-8"},
 		{"Ben has", "Name: Two Words\n\n", 3, "only small letters"},
 		{"Ben has", "Numbers: three\n\n", 3, "`three` is not a page number"},
@@ -139,7 +139,7 @@ func TestLessonErrorIsReportedAtItsLine(t *testing.T) {
 		{"crash Oslo", "crash Oslo\ncrash Ben", 33, "one statement"},
 	} {
 		t.Run(c.problem, func(t *testing.T) {
-			r := report(t, strings.Replace(example(t), c.old, c.edited, 1))
+			r := checkLesson(t, strings.Replace(templatePage(t), c.old, c.edited, 1))
 			problems := slices.Concat(r.Errors, r.Warnings)
 			require.NotEmpty(t, problems)
 			require.Contains(t, problems[0].Text, c.problem)

@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A cue rates an answer to a page's question without any knowledge of Paxos.
-type cue func(page Page, answer string) int
+// A guessHeuristic rates an answer to a page's question without any knowledge of Paxos.
+type guessHeuristic func(page Page, answer string) int
 
-func occurrences(pattern string) cue {
+func countMatches(pattern string) guessHeuristic {
 	re := regexp.MustCompile(pattern)
 	return func(_ Page, answer string) int { return len(re.FindAllString(answer, -1)) }
 }
@@ -35,7 +35,7 @@ func sharedWords(text, answer string) (count int) {
 
 // guessingScore returns the percentage of the course's questions that a learner gets right by
 // picking the answer with the best rating, and guessing among equals.
-func guessingScore(paths []Path, rate cue, best func([]int) int) float64 {
+func guessingScore(paths []Path, rate guessHeuristic, best func([]int) int) float64 {
 	var score, questions float64
 	for _, path := range paths {
 		for _, page := range path.Pages {
@@ -66,14 +66,14 @@ func TestQuizAnswersCannotBeGuessedFromLengthPositionOrWording(t *testing.T) {
 	paths, err := All()
 	require.NoError(t, err)
 	chance := guessingScore(paths, func(Page, string) int { return 0 }, slices.Min)
-	for name, rate := range map[string]cue{
-		"length":    occurrences(`.`),
+	for name, rate := range map[string]guessHeuristic{
+		"length":    countMatches(`.`),
 		"position":  answerIndex,
 		"middle":    func(p Page, answer string) int { return answerIndex(p, answer) % 2 },
-		"because":   occurrences(`(?i)\bbecause\b`),
-		"reasons":   occurrences(`, (because|as|so|since|which)\b`),
-		"commas":    occurrences(`,`),
-		"negations": occurrences(`(?i)\b(no|not|never|neither|nothing|nobody)\b`),
+		"because":   countMatches(`(?i)\bbecause\b`),
+		"reasons":   countMatches(`, (because|as|so|since|which)\b`),
+		"commas":    countMatches(`,`),
+		"negations": countMatches(`(?i)\b(no|not|never|neither|nothing|nobody)\b`),
 
 		"words of the title": func(p Page, text string) int { return sharedWords(p.Title, text) },
 		"words of the text":  func(p Page, text string) int { return sharedWords(p.Say, text) },

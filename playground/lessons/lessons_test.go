@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// example returns the page with which the lesson editor starts.
-func example(t testing.TB) string {
+// templatePage returns the page with which the lesson editor starts.
+func templatePage(t testing.TB) string {
 	t.Helper()
 	text, err := os.ReadFile("template.md")
 	require.NoError(t, err)
@@ -48,25 +48,26 @@ func TestLessonInTheFormatOfAnEarlierReleaseStillParses(t *testing.T) {
 }
 
 func TestLessonParsesWithWindowsLineEndings(t *testing.T) {
-	clean, err := parseCourseFile("1-x.md", example(t))
+	clean, err := parseCourseFile("1-x.md", templatePage(t))
 	require.NoError(t, err)
-	saved, err := parseCourseFile("1-x.md", "\uFEFF"+strings.ReplaceAll(example(t), "\n", "\r\n"))
+	saved, err := parseCourseFile("1-x.md",
+		"\uFEFF"+strings.ReplaceAll(templatePage(t), "\n", "\r\n"))
 	require.NoError(t, err)
 	require.Equal(t, clean, saved)
 }
 
 func TestLessonErrorsNameTheFile(t *testing.T) {
 	_, err := parseCourseFile("1-x.md",
-		example(t)+strings.Replace(example(t), "server\n", "server!\n", 1))
+		templatePage(t)+strings.Replace(templatePage(t), "server\n", "server!\n", 1))
 	require.ErrorContains(t, err, "1-x.md:36:1: an earlier page is also named")
 	_, err = parseCourseFile("x.md", "# X\n")
 	require.ErrorContains(t, err, "needs a name like 1-paxos.md")
 }
 
 func TestLessonPageTitleCanBeAnyText(t *testing.T) {
-	_, body, _ := strings.Cut(example(t), "\n")
+	_, body, _ := strings.Cut(templatePage(t), "\n")
 	for _, title := range []string{"共识", "42", "# 1: $5 {a} \"b", "<img src=x>"} {
-		r := report(t, "## "+title+"\n"+body)
+		r := checkLesson(t, "## "+title+"\n"+body)
 		require.Empty(t, r.Errors, title)
 		require.Equal(t, title, r.Path.Pages[0].Title)
 	}
@@ -78,24 +79,24 @@ func TestMarkdownListItemsParseAsSeparateParagraphs(t *testing.T) {
 		"Steps:\n1. one\n2. two":        "Steps:\n\n1. one\n\n2. two",
 		"It is ballot\n2. It wins.":     "It is ballot 2. It wins.",
 	} {
-		path, err := Parse(strings.Replace(example(t), "So:", "So: "+written+"\n\n", 1))
+		path, err := Parse(strings.Replace(templatePage(t), "So:", "So: "+written+"\n\n", 1))
 		require.NoError(t, err)
 		require.Contains(t, path.Pages[0].So, want)
 	}
 }
 
 func TestListInAQuizAnswerDoesNotLeakIntoThePageIntroduction(t *testing.T) {
-	path, err := Parse(strings.Replace(example(t), "Because:", "Because:\n- secret\n-", 1))
+	path, err := Parse(strings.Replace(templatePage(t), "Because:", "Because:\n- secret\n-", 1))
 	require.NoError(t, err)
 	require.NotContains(t, path.Pages[0].Say, "secret")
 }
 
 func FuzzParse(f *testing.F) {
-	f.Add(example(f))
-	f.Add(strings.Replace(example(f), "Right:", "```watch\nnote \"x\"\n```\nRight:", 1) +
+	f.Add(templatePage(f))
+	f.Add(strings.Replace(templatePage(f), "Right:", "```watch\nnote \"x\"\n```\nRight:", 1) +
 		"```algorithm\n1. Send. [send]\n```\nHidden: Oslo\nShow: ballots")
 	f.Fuzz(func(t *testing.T, text string) {
-		r := report(t, text)
+		r := checkLesson(t, text)
 		path, err := Parse(text)
 		if err != nil {
 			require.NotEmpty(t, r.Errors)

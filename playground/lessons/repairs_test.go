@@ -11,13 +11,14 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// A repair is an exhaustive search with the faults that some pages are about.
-type repair struct {
+// A safetySearch is an exhaustive search with the faults that some pages are about.
+type safetySearch struct {
 	name string
 	// pages lists the pages whose protocols must pass the search.
 	pages string
-	// flawed is a protocol that must fail the search, which shows that its bounds are wide enough.
-	flawed string
+	// flawedProtocol is a protocol that must fail the search, which shows that its bounds are wide
+	// enough.
+	flawedProtocol string
 	// steps is a scenario without a protocol, with semicolons between its lines.
 	steps string
 }
@@ -30,113 +31,118 @@ const (
 		"deliver promise B -> A; lose all prepare; "
 )
 
-var repairs = []repair{
+var safetySearches = []safetySearch{
 	{
-		name: "reordering and loss", pages: "paxos.leader", flawed: "leader-accept order=none",
+		name: "reordering and loss", pages: "paxos.leader",
+		flawedProtocol: "leader-accept order=none",
 		steps: "servers A B; clients X Y; X sends x; Y sends y; " +
 			"explore messages once losses 1 timeouts 1",
 	},
 	{
-		name: "a leader's crash", pages: "paxos.split-brain", flawed: "retrans-accept",
+		name: "a leader's crash", pages: "paxos.split-brain", flawedProtocol: "retrans-accept",
 		steps: "servers A B; clients X Y; X sends x; deliver request X -> A; crash A; " +
 			"B suspects A; Y sends y to B; explore messages once losses 1 timeouts 1",
 	},
 	{
-		name: "one vote each", pages: "paxos.majorities paxos.split-vote", flawed: "vote mode=many",
-		steps: threeAcceptors + "P proposes x; Q proposes y; explore crashes 1",
+		name: "one vote each", pages: "paxos.majorities paxos.split-vote",
+		flawedProtocol: "vote mode=many",
+		steps:          threeAcceptors + "P proposes x; Q proposes y; explore crashes 1",
 	},
 	{
 		name: "rival ballots and a restart",
 		pages: "paxos.discovery paxos.quorum paxos.chosen paxos.duel " +
 			"paxos.progress paxos.cost paxos.your-ballot disks.votes",
-		flawed: "textbook disk=n_a,v_a,n,value",
-		steps:  threeAcceptors + "explore numbers 1..2 values x y restarts 1",
+		flawedProtocol: "textbook disk=n_a,v_a,n,value",
+		steps:          threeAcceptors + "explore numbers 1..2 values x y restarts 1",
 	},
 	{
 		name: "refused ballots", pages: "paxos.ballots paxos.promises",
-		flawed: "textbook accept=any",
+		flawedProtocol: "textbook accept=any",
 		steps: threeAcceptors + "P proposes x; Q proposes y; lose prepare P -> C; " +
 			"lose prepare Q -> A; explore messages once",
 	},
 	{
 		name: "conflicting reports", pages: "paxos.highest-ballot paxos.maybe-chosen paxos.proof",
-		flawed: "textbook adopt=lowest",
-		steps:  twoProposals + "explore numbers 3..3 values z",
+		flawedProtocol: "textbook adopt=lowest",
+		steps:          twoProposals + "explore numbers 3..3 values z",
 	},
 	{
-		name: "a late accept", pages: "texts.accept-promises", flawed: "textbook accept=literal",
-		steps: twoProposals + "explore numbers 3..3 values z",
+		name: "a late accept", pages: "texts.accept-promises",
+		flawedProtocol: "textbook accept=literal",
+		steps:          twoProposals + "explore numbers 3..3 values z",
 	},
 	{
-		name: "four acceptors", pages: "paxos.cluster-size", flawed: "textbook quorum=2",
+		name: "four acceptors", pages: "paxos.cluster-size", flawedProtocol: "textbook quorum=2",
 		steps: "proposers P Q; acceptors A B C D; explore numbers 1..2 values x y",
 	},
 	{
 		name: "a proposer's restart", pages: "disks.votes texts.accept-promises",
-		flawed: "textbook disk=n_h,n_a,v_a answer=at-least",
+		flawedProtocol: "textbook disk=n_h,n_a,v_a answer=at-least",
 		steps: "proposers P; acceptors A B C; P proposes x; deliver all prepare; " +
 			"deliver promise A B -> P; restart P; P proposes y; explore messages once",
 	},
 	{
-		name: "a new disk", pages: "disks.empty-server", flawed: "textbook wiped=votes",
+		name: "a new disk", pages: "disks.empty-server", flawedProtocol: "textbook wiped=votes",
 		steps: threeAcceptors + "P proposes x; deliver all prepare; deliver all promise; " +
 			"deliver accept P -> B; wipe B; restart B; Q proposes y; explore messages once",
 	},
 	{
-		name:   "an election with open slots",
-		pages:  "paxos.gaps paxos.multi-paxos members.dead-server",
-		flawed: "textbook-log gaps=compact",
+		name:           "an election with open slots",
+		pages:          "paxos.gaps paxos.multi-paxos members.dead-server",
+		flawedProtocol: "textbook-log gaps=compact",
 		steps: electedLeader + "X sends x to A; Y sends y to A; deliver all request; " +
 			"lose accept(x) A -> B C; crash A; C leads; Y sends z to C; explore messages once; " +
 			"expect reachable chosen z",
 	},
 	{
-		name:   "two leaders",
-		pages:  "links.partition links.one-way links.hub links.chain",
-		flawed: "rounds promise=bare",
+		name:           "two leaders",
+		pages:          "links.partition links.one-way links.hub links.chain",
+		flawedProtocol: "rounds promise=bare",
 		steps: "servers A B C; clients X Y; A leads; run 30ms; cut A <-> C; " +
 			"X sends x to A; C leads; Y sends y to C; " +
 			"explore messages once; expect reachable chosen x and chosen y",
 	},
 	{
 		name: "a read at an old leader", pages: "reads.quorum-read reads.lease",
-		flawed: "textbook-log reads=local",
+		flawedProtocol: "textbook-log reads=local",
 		steps: electedLeader + "machine kv; cut A <-> C; X sends put(k,old) to A; run 50ms; " +
 			"X sends get(k) to A; each wait in 50ms 105ms 200ms; run $wait; C leads; " +
 			"Y sends put(k,new) to C; each more in 50ms 1ms; run $more; " +
 			"X sends get(k) to A; explore messages once",
 	},
 	{
-		name: "a read at a follower", pages: "reads.follower", flawed: "multi-paxos reads=local",
+		name: "a read at a follower", pages: "reads.follower",
+		flawedProtocol: "multi-paxos reads=local",
 		steps: "servers A B C; clients X Y; machine kv; A leads; run 50ms; " +
 			"lose every accept A -> C; X sends put(k,new) to B; run until X heard put(k,new); " +
 			"Y sends get(k) to C; explore messages once",
 	},
 	{
 		name: "a change of members", pages: "members.slot-members members.replace",
-		flawed: "textbook-log members=newest",
+		flawedProtocol: "textbook-log members=newest",
 		steps: electedLeader + "spares D; cut A <-> C; lose every chosen(seq=1) A -> D; " +
 			"X sends x to A; run 50ms; members B C D; run 100ms; crash A; D leads; " +
 			"explore messages once; expect reachable D leads",
 	},
 	{
-		name: "retries", pages: "systems.retries", flawed: "client-server seqno=no",
+		name: "retries", pages: "systems.retries", flawedProtocol: "client-server seqno=no",
 		steps: "servers A; clients X; retry 50ms same; X sends x y; " +
 			"explore messages once duplicates 1 timeouts 2",
 	},
 	{
-		name: "learning among five", pages: "systems.learners", flawed: "rounds learn=on-accept",
+		name: "learning among five", pages: "systems.learners",
+		flawedProtocol: "rounds learn=on-accept",
 		steps: "servers A B C D E; clients X Y; partition A B | C D E; X sends x to A; " +
 			"C leads with 3; Y sends y to C; explore messages once",
 	},
 	{
-		name: "false suspicions", pages: "systems.views", flawed: "view-change agree=local",
+		name: "false suspicions", pages: "systems.views", flawedProtocol: "view-change agree=local",
 		steps: "servers A B C; A suspects C; C suspects A; A leads; C leads; explore messages once",
 	},
 }
 
-// unrepaired lists the pages that show a design's weakness without an `expect breaks` line.
-var unrepaired = []string{
+// weakDesignPages lists the pages that show a design's weakness without an `expect breaks` line.
+var weakDesignPages = []string{
 	"paxos.order", "paxos.one-server", "systems.two-phase-commit", "systems.locks",
 	"systems.determinism",
 }
@@ -154,9 +160,9 @@ func pagesByAddress(t *testing.T) map[string]Page {
 	return pages
 }
 
-// search returns the search of a protocol, and whether it has visited every state and found all of
+// run returns the search of a protocol, and whether it has visited every state and found all of
 // them safe.
-func (r repair) search(t *testing.T, protocol string) (*scenario.Search, bool) {
+func (r safetySearch) run(t *testing.T, protocol string) (*scenario.Search, bool) {
 	t.Helper()
 	text := "protocol " + protocol + "; schedule by-hand; " + r.steps + "; expect safe"
 	f, err := scenario.Parse(protocol, strings.ReplaceAll(text, "; ", "\n"), scenario.Known())
@@ -170,16 +176,16 @@ func (r repair) search(t *testing.T, protocol string) (*scenario.Search, bool) {
 func TestProtocolFixesTaughtInLessonsPassModelChecking(t *testing.T) {
 	pages := pagesByAddress(t)
 	protocolLine := regexp.MustCompile(`(?m)^protocol (.*)`)
-	for _, r := range repairs {
+	for _, r := range safetySearches {
 		t.Run(r.name, func(t *testing.T) {
-			flawed, _ := r.search(t, r.flawed)
-			require.NotEmpty(t, flawed.Breaks, "the search misses the flaw of %s", r.flawed)
+			flawed, _ := r.run(t, r.flawedProtocol)
+			require.NotEmpty(t, flawed.Breaks, "the search misses the flaw of %s", r.flawedProtocol)
 			safe := map[string]bool{}
 			for _, address := range strings.Fields(r.pages) {
 				require.Contains(t, pages, address)
 				protocol := protocolLine.FindStringSubmatch(pages[address].Run)[1]
 				if !safe[protocol] {
-					_, safe[protocol] = r.search(t, protocol)
+					_, safe[protocol] = r.run(t, protocol)
 				}
 				require.True(t, safe[protocol], address)
 			}
@@ -188,8 +194,8 @@ func TestProtocolFixesTaughtInLessonsPassModelChecking(t *testing.T) {
 }
 
 func TestLessonPagesWithoutAViolationAreModelCheckedUnlessExempt(t *testing.T) {
-	covered := slices.Clone(unrepaired)
-	for _, r := range repairs {
+	covered := slices.Clone(weakDesignPages)
+	for _, r := range safetySearches {
 		covered = append(covered, strings.Fields(r.pages)...)
 	}
 	for address, page := range pagesByAddress(t) {

@@ -11,9 +11,9 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// axe runs axe-core on the current page, and returns each accessibility violation with its rule and
-// location.
-func (p *tab) axe() []string {
+// accessibilityViolations runs axe-core on the current page, and returns each accessibility
+// violation with its rule and location.
+func (p *tab) accessibilityViolations() []string {
 	p.t.Helper()
 	script, err := os.ReadFile("../node_modules/axe-core/axe.min.js")
 	require.NoError(p.t, err)
@@ -27,19 +27,19 @@ func (p *tab) axe() []string {
 func TestSearchPanelPassesAccessibilityAudit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	for _, v := range []view{desk, {390, 844, true}} {
+	for _, v := range []viewport{desktop, {390, 844, true}} {
 		t.Run(fmt.Sprint(v.width, v.dark), func(t *testing.T) {
-			p := navigate(t, v, address, linkOf(t, []byte(endless)))
-			p.shows(searchSection, "per second")
-			require.Empty(t, p.axe(), "while it goes on")
+			p := navigate(t, v, address, linkOf(t, []byte(hugeSearchScenario)))
+			p.awaitText(searchSection, "per second")
+			require.Empty(t, p.accessibilityViolations(), "while it goes on")
 			p.press(searchSection, "Stop")
-			p.shows(searchSection, "stopped")
-			require.Empty(t, p.axe(), "stopped")
-			p = open(t, v, linkOf(t, []byte(half)))
-			p.shows(searchSection, "and no sooner")
-			require.Empty(t, p.axe(), "violated")
-			p = openHeldSearch(t, v)
-			require.Empty(t, p.axe(), "while its ends are judged")
+			p.awaitText(searchSection, "stopped")
+			require.Empty(t, p.accessibilityViolations(), "stopped")
+			p = open(t, v, linkOf(t, []byte(halfQuorumScenario)))
+			p.awaitText(searchSection, "and no sooner")
+			require.Empty(t, p.accessibilityViolations(), "violated")
+			p = openPausedSearch(t, v)
+			require.Empty(t, p.accessibilityViolations(), "while its ends are judged")
 		})
 	}
 }

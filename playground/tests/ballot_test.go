@@ -13,8 +13,9 @@ import (
 
 const exerciseIdle = `document.querySelector(".exercise[aria-busy=false]")`
 
-// decide clicks a button of the ballot exercise, and waits until the decision has been checked.
-func (p *tab) decide(v view, label string) {
+// clickDecision clicks a button of the ballot exercise, and waits until the decision has been
+// checked.
+func (p *tab) clickDecision(v viewport, label string) {
 	p.t.Helper()
 	p.tap(v, fmt.Sprintf(`[...document.querySelectorAll(".exercise button:enabled")]
 		.find((b) => b.textContent.trim() === %q)`, label))
@@ -22,7 +23,7 @@ func (p *tab) decide(v view, label string) {
 }
 
 // startBallot enters a ballot number with the keyboard.
-func (p *tab) startBallot(v view, number string) {
+func (p *tab) startBallot(v viewport, number string) {
 	p.t.Helper()
 	p.tap(v, `document.querySelector(".exercise input")`)
 	p.do(`document.activeElement.select()`)
@@ -32,22 +33,22 @@ func (p *tab) startBallot(v view, number string) {
 }
 
 // awaitMajority waits for replies until three different acceptors have done what the verb says.
-func (p *tab) awaitMajority(v view, verb string) {
+func (p *tab) awaitMajority(v viewport, verb string) {
 	p.t.Helper()
 	senders := fmt.Sprintf(`new Set([...document.querySelectorAll(".inbox li")]
 		.map((li) => li.textContent).filter((text) => text.includes(%q))).size`, verb)
 	for eval[int](p, senders) < 3 {
-		p.decide(v, "Wait for a reply")
+		p.clickDecision(v, "Wait for a reply")
 		require.Empty(p.t, p.text(".objection"))
 	}
 }
 
 // runBallot solves the exercise, using only the text on the screen.
-func (p *tab) runBallot(v view) {
+func (p *tab) runBallot(v viewport) {
 	p.t.Helper()
 	p.startBallot(v, "30")
 	p.awaitMajority(v, "promises")
-	p.decide(v, "Start phase 2")
+	p.clickDecision(v, "Start phase 2")
 	value, highest := "fee", 0
 	report := regexp.MustCompile(`the (\w+) from ballot (\d+)`)
 	for _, vote := range report.FindAllStringSubmatch(p.text(".inbox"), -1) {
@@ -55,36 +56,36 @@ func (p *tab) runBallot(v view) {
 			value, highest = vote[1], ballot
 		}
 	}
-	p.decide(v, "The "+value)
+	p.clickDecision(v, "The "+value)
 	p.awaitMajority(v, "accepts")
 	p.settle()
 	require.Empty(p.t, p.text("#nodes .decision"), "the picture must not give the answer away")
-	p.decide(v, "It is chosen")
-	p.shows("#nodes .decision", value)
+	p.clickDecision(v, "It is chosen")
+	p.awaitText("#nodes .decision", value)
 }
 
 func TestBallotExerciseCountsAsPassedOnlyWithoutMistakes(t *testing.T) {
 	t.Parallel()
-	v := desk
+	v := desktop
 	p := open(t, v, "#paxos.your-ballot")
-	p.decide(v, "Start the exercise")
+	p.clickDecision(v, "Start the exercise")
 	p.startBallot(v, "31")
-	p.shows(".objection", "belongs to Ann")
+	p.awaitText(".objection", "belongs to Ann")
 	p.startBallot(v, "3")
-	p.shows(".objection", "would refuse ballot 3")
+	p.awaitText(".objection", "would refuse ballot 3")
 	require.Equal(t, "?", p.text(detailsOf("Oslo")))
-	require.Empty(t, p.axe())
+	require.Empty(t, p.accessibilityViolations())
 	p.runBallot(v)
-	p.shows(".exercise", "2 mistakes")
+	p.awaitText(".exercise", "2 mistakes")
 	require.Empty(t, p.text(".goal"))
 	p.wait(`document.activeElement.closest(".exercise")`)
 
-	p.decide(v, "Another one")
-	p.shows(detailsOf("Oslo"), "?")
+	p.clickDecision(v, "Another one")
+	p.awaitText(detailsOf("Oslo"), "?")
 	p.runBallot(v)
-	p.shows(".goal", "without a mistake")
+	p.awaitText(".goal", "without a mistake")
 
 	p.reload()
-	p.shows(".exercise", "Start the exercise")
+	p.awaitText(".exercise", "Start the exercise")
 	p.wait(`document.querySelector(".dots .met[aria-current]")`)
 }

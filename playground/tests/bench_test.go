@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// large is a scenario that produces over 100,000 events.
-const large = `title A hundred thousand events
+// largeScenario is a scenario that produces over 100,000 events.
+const largeScenario = `title A hundred thousand events
 protocol multi-paxos
 servers S1..S5
 clients C1..C3
@@ -33,10 +33,10 @@ expect once
 expect agree
 `
 
-// figures is the table that `make bench-page` prints.
-type figures struct{ lines []string }
+// benchTable is the table that `make bench-page` prints.
+type benchTable struct{ lines []string }
 
-func (f *figures) add(what, measured, goal string) {
+func (f *benchTable) add(what, measured, goal string) {
 	f.lines = append(f.lines, fmt.Sprintf("%-56s %-16s %s", what, measured, goal))
 }
 
@@ -50,18 +50,21 @@ func BenchmarkPage(b *testing.B) {
 	if err != nil {
 		play = 10 * time.Minute
 	}
-	var f figures
+	var f benchTable
 	f.add("", "measured", "goal")
-	open(b, desk, "") // warm up: a browser's first tab is always slow
-	p := navigate(b, desk, address, "")
-	f.add("first picture, from a node on this machine", seconds(eval[float64](p, pictured)), "1 s")
+	open(b, desktop, "") // warm up: a browser's first tab is always slow
+	p := navigate(b, desktop, address, "")
+	f.add("first picture, from a node on this machine", seconds(eval[float64](p, firstPictureMsJS)),
+		"1 s")
 	p.pauseCluster()
-	server := servePlain(b, makeSite(b), fast4G)
-	p = navigate(b, desk, server.URL, "")
-	ms := eval[float64](p, pictured)
+	server := serveStatic(b, makeSite(b), fast4G)
+	p = navigate(b, desktop, server.URL, "")
+	ms := eval[float64](p, firstPictureMsJS)
 	f.add("first picture, 9 Mbit/s, a server that packs nothing", seconds(ms), "5 s")
-	require.Eventually(b, func() bool { return server.first.Load() > 0 }, patience, time.Second/10)
-	f.add("bytes until then", fmt.Sprintf("%.1f MB", float64(server.first.Load())/1e6), "2 MB")
+	require.Eventually(b, func() bool { return server.bytesBeforeEditor.Load() > 0 }, waitLimit,
+		time.Second/10)
+	f.add("bytes until then", fmt.Sprintf("%.1f MB", float64(server.bytesBeforeEditor.Load())/1e6),
+		"2 MB")
 	p.pauseCluster()
 	benchCluster(b, &f)
 	benchLarge(b, &f)
@@ -70,16 +73,16 @@ func BenchmarkPage(b *testing.B) {
 }
 
 // pauseCluster pauses Play, so that its animation takes no CPU time from later measurements.
-func (p *tab) pauseCluster() { p.do(labelled("Pause") + "?.click()") }
+func (p *tab) pauseCluster() { p.do(playControl("Pause") + "?.click()") }
 
 // benchLarge opens the large run in a page that is already loaded, and measures how fast it loads
 // and responds to navigation.
-func benchLarge(b *testing.B, f *figures) {
-	p := open(b, desk, "")
+func benchLarge(b *testing.B, f *benchTable) {
+	p := open(b, desktop, "")
 	times := eval[[]float64](p, `new Promise((done) => {
 		const title = document.querySelector("h1").textContent, from = performance.now();
 		let first;
-		location.hash = "`+linkOf(b, []byte(large))+`";
+		location.hash = "`+linkOf(b, []byte(largeScenario))+`";
 		const look = () => {
 			const shown = document.querySelector("h1").textContent !== title;
 			if (shown) first ??= performance.now() - from;
@@ -89,7 +92,7 @@ func benchLarge(b *testing.B, f *figures) {
 		};
 		look();
 	})`)
-	events := p.count()
+	events := p.eventCount()
 	require.Greater(b, events, 100_000)
 	f.add("100,000 events: first picture", seconds(times[0]), "1 s")
 	f.add("100,000 events: all judged", seconds(times[1]), "5 s")
@@ -110,7 +113,7 @@ func benchLarge(b *testing.B, f *figures) {
 }
 
 // benchFrames runs the statement move in each of 200 frames, and reports what a frame costs.
-func (p *tab) benchFrames(f *figures, name, move string) {
+func (p *tab) benchFrames(f *benchTable, name, move string) {
 	const count = 200
 	before := p.metrics()
 	frames := eval[[]float64](p, `new Promise((done) => {
@@ -149,9 +152,9 @@ func (p *tab) metrics() map[string]float64 {
 }
 
 // benchPlay plays a run repeatedly, and compares the tab's memory before and after.
-func benchPlay(b *testing.B, f *figures, play time.Duration) {
-	others := renderers(b)
-	p := open(b, desk, "#M-55")
+func benchPlay(b *testing.B, f *benchTable, play time.Duration) {
+	others := rendererMemory(b)
+	p := open(b, desktop, "#M-55")
 	p.do(`setInterval(() => document.querySelector("[aria-label^='Play (']")?.click(), 100)`)
 	time.Sleep(min(play/10, 30*time.Second)) // warm up until all the playback code has run
 	first := p.memory(others)
@@ -168,7 +171,7 @@ func benchPlay(b *testing.B, f *figures, play time.Duration) {
 func (p *tab) memory(others map[int64]int) (bytes int) {
 	_, err := chromedp.Call(p.ctx, heapprofiler.CollectGarbage, cdp.Empty{})
 	require.NoError(p.t, err)
-	for process, size := range renderers(p.t) {
+	for process, size := range rendererMemory(p.t) {
 		if others[process] == 0 {
 			bytes += size
 		}
@@ -176,8 +179,9 @@ func (p *tab) memory(others map[int64]int) (bytes int) {
 	return bytes
 }
 
-// renderers returns the resident memory of each of the browser's renderer processes, by process ID.
-func renderers(b testing.TB) map[int64]int {
+// rendererMemory returns the resident memory of each of the browser's renderer processes, by
+// process ID.
+func rendererMemory(b testing.TB) map[int64]int {
 	b.Helper()
 	all, err := chromedp.CallBrowser(browser, systeminfo.GetProcessInfo, cdp.Empty{})
 	require.NoError(b, err)

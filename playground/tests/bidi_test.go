@@ -22,14 +22,14 @@ import (
 // firefox is a headless Firefox with one tab. Firefox itself speaks WebDriver BiDi, which is JSON
 // over a WebSocket, so the tests need no separate program such as geckodriver.
 type firefox struct {
-	t      *testing.T
-	conn   *websocket.Conn
-	lastID int
-	tab    string
-	faults []string // errors and warnings on the console, and uncaught exceptions
+	t             *testing.T
+	conn          *websocket.Conn
+	lastID        int
+	tab           string
+	consoleErrors []string // errors and warnings on the console, and uncaught exceptions
 }
 
-type object = map[string]any
+type jsonObject = map[string]any
 
 func startFirefox(t *testing.T) *firefox {
 	t.Helper()
@@ -43,7 +43,7 @@ func startFirefox(t *testing.T) *firefox {
 	c := exec.CommandContext(ctx, testenv.Program(t, program), "--headless", "--profile", profile,
 		"--remote-debugging-port=0", "--remote-allow-origins="+origin)
 	c.Env = append(os.Environ(), "HOME="+profile)
-	c.Cancel, c.WaitDelay = func() error { return c.Process.Signal(os.Interrupt) }, patience
+	c.Cancel, c.WaitDelay = func() error { return c.Process.Signal(os.Interrupt) }, waitLimit
 	t.Cleanup(func() { stop(); _ = c.Wait() })
 	require.NoError(t, c.Start())
 
@@ -54,18 +54,19 @@ func startFirefox(t *testing.T) *firefox {
 	require.Eventually(t, func() bool {
 		text, err := os.ReadFile(filepath.Join(profile, "WebDriverBiDiServer.json"))
 		return err == nil && json.Unmarshal(text, &server) == nil
-	}, patience, time.Second/10, "Firefox has not opened its WebDriver port")
+	}, waitLimit, time.Second/10, "Firefox has not opened its WebDriver port")
 	conn, err := websocket.Dial(fmt.Sprintf("ws://%s:%d/session", server.Host, server.Port),
 		"", origin)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 
 	f := &firefox{t: t, conn: conn}
-	f.call("session.new", object{"capabilities": object{}})
-	f.call("session.subscribe", object{"events": []string{"log.entryAdded"}})
-	f.tab = f.call("browsingContext.create", object{"type": "tab"})["context"].(string)
+	f.call("session.new", jsonObject{"capabilities": jsonObject{}})
+	f.call("session.subscribe", jsonObject{"events": []string{"log.entryAdded"}})
+	f.tab = f.call("browsingContext.create", jsonObject{"type": "tab"})["context"].(string)
 	f.call("browsingContext.setViewport",
-		object{"context": f.tab, "viewport": object{"width": desk.width, "height": desk.height}})
+		jsonObject{"context": f.tab,
+			"viewport": jsonObject{"width": desktop.width, "height": desktop.height}})
 	return f
 }
 
@@ -92,17 +93,17 @@ func offlineProfile(t *testing.T) string {
 
 // call sends a command and returns its result. It collects any console errors that arrive while it
 // waits.
-func (f *firefox) call(method string, params object) object {
+func (f *firefox) call(method string, params jsonObject) jsonObject {
 	f.t.Helper()
 	f.lastID++
-	require.NoError(f.t, f.conn.SetDeadline(time.Now().Add(patience)))
+	require.NoError(f.t, f.conn.SetDeadline(time.Now().Add(waitLimit)))
 	require.NoError(f.t,
-		websocket.JSON.Send(f.conn, object{"id": f.lastID, "method": method, "params": params}))
+		websocket.JSON.Send(f.conn, jsonObject{"id": f.lastID, "method": method, "params": params}))
 	for {
 		var m struct {
 			ID            int
 			Type, Message string
-			Result        object
+			Result        jsonObject
 			Params        struct{ Level, Text string }
 		}
 		require.NoError(f.t, websocket.JSON.Receive(f.conn, &m), method)
@@ -111,7 +112,7 @@ func (f *firefox) call(method string, params object) object {
 			return m.Result
 		}
 		if m.Params.Level == "error" || m.Params.Level == "warn" {
-			f.faults = append(f.faults, m.Params.Text)
+			f.consoleErrors = append(f.consoleErrors, m.Params.Text)
 		}
 	}
 }
@@ -120,31 +121,33 @@ func (f *firefox) call(method string, params object) object {
 func (f *firefox) open(fragment string) {
 	f.t.Helper()
 	for _, to := range []string{"about:blank", address + "/" + fragment} {
-		f.call("browsingContext.navigate", object{"context": f.tab, "url": to, "wait": "complete"})
+		f.call("browsingContext.navigate",
+			jsonObject{"context": f.tab, "url": to, "wait": "complete"})
 	}
 }
 
 // wait waits until an expression is truthy, and returns its value as BiDi encodes it.
-func (f *firefox) wait(expression string) object {
+func (f *firefox) wait(expression string) jsonObject {
 	f.t.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(time.Second / 10) {
-		answer := f.call("script.evaluate", object{"expression": "(" + expression + ") || null",
-			"target": object{"context": f.tab}, "awaitPromise": false})
+	for end := time.Now().Add(waitLimit); time.Now().Before(end); time.Sleep(time.Second / 10) {
+		answer := f.call("script.evaluate", jsonObject{"expression": "(" + expression + ") || null",
+			"target": jsonObject{"context": f.tab}, "awaitPromise": false})
 		require.Nil(f.t, answer["exceptionDetails"], expression)
-		if value := answer["result"].(object); value["type"] != "null" {
+		if value := answer["result"].(jsonObject); value["type"] != "null" {
 			return value
 		}
 	}
-	require.Fail(f.t, "never came true", "%s; the console says %q", expression, f.faults)
+	require.Fail(f.t, "never came true", "%s; the console says %q", expression, f.consoleErrors)
 	return nil
 }
 
 // click moves the mouse to the middle of an element, and clicks whatever is drawn there.
 func (f *firefox) click(element string) {
 	f.t.Helper()
-	middle := object{"type": "element", "element": object{"sharedId": f.wait(element)["sharedId"]}}
-	f.call("input.performActions", object{"context": f.tab, "actions": []object{{
-		"type": "pointer", "id": "mouse", "actions": []object{
+	middle := jsonObject{"type": "element",
+		"element": jsonObject{"sharedId": f.wait(element)["sharedId"]}}
+	f.call("input.performActions", jsonObject{"context": f.tab, "actions": []jsonObject{{
+		"type": "pointer", "id": "mouse", "actions": []jsonObject{
 			{"type": "pointerMove", "origin": middle, "x": 0, "y": 0},
 			{"type": "pointerDown", "button": 0},
 			{"type": "pointerUp", "button": 0},

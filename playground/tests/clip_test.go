@@ -26,8 +26,8 @@ const (
 	captionHeight = 96
 )
 
-// captioning is a script that records the texts that are drawn on canvases outside the page.
-const captioning = `window.captions = new Set();
+// recordCaptionsJS is a script that records the texts that are drawn on canvases outside the page.
+const recordCaptionsJS = `window.captions = new Set();
 	const brush = CanvasRenderingContext2D.prototype, {fillText} = brush;
 	brush.fillText = function (text, x, y) {
 		if (!this.canvas.isConnected) window.captions.add(text);
@@ -35,9 +35,9 @@ const captioning = `window.captions = new Set();
 	}`
 
 // export clicks or taps an entry of the Share menu. It returns the file and the texts drawn in it.
-func (p *tab) export(v view, entry string) (file []byte, captions string) {
+func (p *tab) export(v viewport, entry string) (file []byte, captions string) {
 	p.t.Helper()
-	p.do(caught + captioning)
+	p.do(recordDownloadsJS + recordCaptionsJS)
 	p.tap(v, shareButton)
 	p.tap(v, menuEntry(entry))
 	// On a busy machine, a whole clip can take longer than one wait allows.
@@ -71,19 +71,20 @@ func decodeClip(t *testing.T, file []byte) (first, last image.Image, seconds flo
 	return clip.Image[0], screen, seconds
 }
 
-// alike reports whether two colors differ by no more than a palette or smoothing can explain.
-func alike(a, b color.Color) bool {
+// similarColors reports whether two colors differ by no more than a palette or smoothing can
+// explain.
+func similarColors(a, b color.Color) bool {
 	r1, g1, b1, _ := a.RGBA()
 	r2, g2, b2, _ := b.RGBA()
 	apart := func(x, y uint32) uint32 { return (max(x, y) - min(x, y)) >> 8 }
 	return apart(r1, r2)+apart(g1, g2)+apart(b1, b2) < 48
 }
 
-// area returns how many pixels of a picture have a color.
-func area(picture image.Image, c color.Color) (pixels int) {
+// countPixels returns how many pixels of a picture have a color.
+func countPixels(picture image.Image, c color.Color) (pixels int) {
 	for y := range picture.Bounds().Dy() {
 		for x := range picture.Bounds().Dx() {
-			if alike(picture.At(x, y), c) {
+			if similarColors(picture.At(x, y), c) {
 				pixels++
 			}
 		}
@@ -91,8 +92,8 @@ func area(picture image.Image, c color.Color) (pixels int) {
 	return pixels
 }
 
-// fillOf returns the color with which a shape is filled on screen.
-func (p *tab) fillOf(selector string) color.Color {
+// fillColor returns the color with which a shape is filled on screen.
+func (p *tab) fillColor(selector string) color.Color {
 	c := eval[[3]uint8](p, `((c) => {
 		c.fillStyle = getComputedStyle(document.querySelector("`+selector+`")).fill;
 		c.fillRect(0, 0, 1, 1);
@@ -103,18 +104,18 @@ func (p *tab) fillOf(selector string) color.Color {
 
 func TestAnimationExportOnAPhoneIncludesCaptions(t *testing.T) {
 	t.Parallel()
-	v := view{shortPhone.width, shortPhone.height, true}
+	v := viewport{shortPhone.width, shortPhone.height, true}
 	text := "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nP1 proposes \"<b>&</svg>\" with 1\n"
 	p := open(t, v, linkOf(t, []byte(text))+"&at=16&view=inspectnodes")
 	position := p.position()
 	file, captions := p.export(v, clipEntry)
 	_, last, seconds := decodeClip(t, file)
 	require.Greater(t, seconds, 3.0)
-	require.True(t, alike(last.At(1, 1), color.Gray{25}), "the clip has the page's theme")
-	require.Greater(t, area(last, p.fillOf(".server.upper .disc")), 2000)
+	require.True(t, similarColors(last.At(1, 1), color.Gray{25}), "the clip has the page's theme")
+	require.Greater(t, countPixels(last, p.fillColor(".server.upper .disc")), 2000)
 	require.Contains(t, captions, "P1 starts ballot 1.")
 	require.Equal(t, position, p.position())
-	p.shows("dialog", "Saved scenario.gif")
+	p.awaitText("dialog", "Saved scenario.gif")
 	p.tap(v, `document.querySelector("dialog [aria-label=Close]")`)
 	p.wait(`!document.querySelector("dialog")`)
 }
@@ -122,42 +123,43 @@ func TestAnimationExportOnAPhoneIncludesCaptions(t *testing.T) {
 func TestAnimationExportReportsProgressAndFailure(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "#learn")
+	p := open(t, desktop, "#learn")
 	// Hold the recording at its first frame.
-	p.do(caught + `const held = new Promise((release) => window.release = release);
+	p.do(recordDownloadsJS + `const held = new Promise((release) => window.release = release);
 		Object.defineProperty(HTMLImageElement.prototype, "onload", {
 			set(loaded) { this.addEventListener("load", () => held.then(loaded)); },
 		})`)
-	p.share(clipEntry)
-	p.wait(inSight("dialog progress"))
-	require.Empty(t, p.axe())
+	p.clickShareEntry(clipEntry)
+	p.wait(fullyVisible("dialog progress"))
+	require.Empty(t, p.accessibilityViolations())
 	p.click("dialog", "Cancel")
 	p.wait(`!document.querySelector("dialog") && document.activeElement.matches(".share")`)
 	p.do(`window.release()`)
 
-	p.share(clipEntry)
-	p.shows("dialog", "Saved")
-	require.Empty(t, p.axe())
+	p.clickShareEntry(clipEntry)
+	p.awaitText("dialog", "Saved")
+	require.Empty(t, p.accessibilityViolations())
 	p.wait(`window.saved.length`)
 	require.Equal(t, 1, eval[int](p, `window.saved.length`), "a cancelled clip is not saved")
-	p.hit(kb.Escape)
+	p.pressKey(kb.Escape)
 
-	p.key("Home")
-	p.share(clipEntry)
-	p.shows("dialog [role=alert]", "nothing has happened yet")
+	p.dispatchKey("Home")
+	p.clickShareEntry(clipEntry)
+	p.awaitText("dialog [role=alert]", "nothing has happened yet")
 }
 
 func TestExportedPNGMatchesTheViewOnScreen(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	dark := view{desk.width, desk.height, true}
+	dark := viewport{desktop.width, desktop.height, true}
 	for name, c := range map[string]struct {
-		view                        view
+		view                        viewport
 		fragment, picture, sentence string
 	}{
-		"play":    {dark, playLink(t, playText(t, "", midWrite)), ".cluster-view", ".narration"},
+		"play": {dark, playLink(t, playScenario(t, "", midWriteMs)), ".cluster-view",
+			".narration"},
 		"lesson":  {shortPhone, "#learn", ".cluster-view", ".happening"},
-		"diagram": {desk, "#L-08&at=60", "#diagram", ".happening"},
+		"diagram": {desktop, "#L-08&at=60", "#diagram", ".happening"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := navigate(t, c.view, address, c.fragment)
@@ -169,13 +171,13 @@ func TestExportedPNGMatchesTheViewOnScreen(t *testing.T) {
 			require.Contains(t, p.text(c.sentence), captions[len(captions)-12:])
 			saved, err := png.Decode(bytes.NewReader(file))
 			require.NoError(t, err)
-			require.Greater(t, p.likeness(c.picture, saved), 0.9)
+			require.Greater(t, p.pixelOverlap(c.picture, saved), 0.9)
 		})
 	}
 }
 
-// likeness returns the fraction of the pixels drawn in an element that are also drawn in a PNG.
-func (p *tab) likeness(selector string, saved image.Image) float64 {
+// pixelOverlap returns the fraction of the pixels drawn in an element that are also drawn in a PNG.
+func (p *tab) pixelOverlap(selector string, saved image.Image) float64 {
 	shot, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
 	require.NoError(p.t, err)
 	screen, err := png.Decode(bytes.NewReader(shot))
@@ -187,13 +189,13 @@ func (p *tab) likeness(selector string, saved image.Image) float64 {
 	var drawn, found float64
 	for y := range box[3] {
 		for x := range box[2] {
-			if alike(screen.At(box[0]+x, box[1]+y), blank) {
+			if similarColors(screen.At(box[0]+x, box[1]+y), blank) {
 				continue
 			}
 			drawn++
 			// Look around the point, because the two pictures have different resolutions.
 			for i := range 25 {
-				if !alike(saved.At(x*width/box[2]+i%5-2, y*height/box[3]+i/5-2), blank) {
+				if !similarColors(saved.At(x*width/box[2]+i%5-2, y*height/box[3]+i/5-2), blank) {
 					found++
 					break
 				}

@@ -16,9 +16,9 @@ import (
 	"github.com/synodlab/synod/playground"
 )
 
-// cluster serves the page as a node does, with a list of nodes and a trace stream. The stream ends
-// after one frame, which forces the page to reconnect.
-func cluster(t *testing.T, visits *atomic.Int32) string {
+// serveFakeCluster serves the page as a node does, with a list of nodes and a trace stream. The
+// stream ends after one frame, which forces the page to reconnect.
+func serveFakeCluster(t *testing.T, visits *atomic.Int32) string {
 	t.Helper()
 	mux := http.NewServeMux()
 	mux.Handle("/", playground.New(site, playground.Options{}))
@@ -49,25 +49,25 @@ func TestPageShowsALiveClusterAndReconnects(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	var visits atomic.Int32
-	origin := cluster(t, &visits)
-	p := playTab{openAt(t, desk, origin, ""), desk}
-	p.shows(".tabs [aria-selected=true]", "Cluster")
-	p.shows(".cluster", "42")
-	p.shows(".cluster", "leader")
-	p.shows(".cluster", "1.1.1")
+	origin := serveFakeCluster(t, &visits)
+	p := playTab{openAt(t, desktop, origin, ""), desktop}
+	p.awaitText(".tabs [aria-selected=true]", "Cluster")
+	p.awaitText(".cluster", "42")
+	p.awaitText(".cluster", "leader")
+	p.awaitText(".cluster", "1.1.1")
 	require.GreaterOrEqual(t, visits.Load(), int32(2))
-	p.shows(".log", "n1 learns that 5 bytes a1b2 is chosen in slot 2")
-	p.hasRole("n1", "leader") // the role comes from the node's status, not from an event
-	p.hasRole("n2", "stopped")
-	p.shows(".narration", "This page can reach 1 of 2 nodes.")
-	require.Empty(t, p.axe())
-	p.tap(server("n1"))
-	p.shows(".tabs [aria-selected=true]", "Inspect")
+	p.awaitText(".log", "n1 learns that 5 bytes a1b2 is chosen in slot 2")
+	p.awaitRole("n1", "leader") // the role comes from the node's status, not from an event
+	p.awaitRole("n2", "stopped")
+	p.awaitText(".narration", "This page can reach 1 of 2 nodes.")
+	require.Empty(t, p.accessibilityViolations())
+	p.tap(serverShape("n1"))
+	p.awaitText(".tabs [aria-selected=true]", "Inspect")
 	p.press(".tabs", "Cluster")
 	require.Equal(t, 2, eval[int](p.tab, `document.querySelectorAll(".cluster tbody tr").length`))
-	p.tab = openAt(t, desk, origin, linkOf(t, []byte(half)))
+	p.tab = openAt(t, desktop, origin, linkOf(t, []byte(halfQuorumScenario)))
 	p.wait(textOf(".tabs") + `.includes("Cluster")`)
-	p.shows(".tabs [aria-selected=true]", "Inspect")
+	p.awaitText(".tabs [aria-selected=true]", "Inspect")
 }
 
 func TestLiveClusterViewSortsLateArrivingEventsByTime(t *testing.T) {
@@ -95,34 +95,35 @@ func TestLiveClusterViewSortsLateArrivingEventsByTime(t *testing.T) {
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 
-	p := openAt(t, desk, server.URL, "")
-	p.shows(".log", "slot 1")
-	p.shows(".log", "slot 3")
+	p := openAt(t, desktop, server.URL, "")
+	p.awaitText(".log", "slot 1")
+	p.awaitText(".log", "slot 3")
 	require.Regexp(t, `(?s)slot 3.*slot 2.*slot 1`, p.text(".log"), "the newest is first")
 }
 
 func TestDragAndDropOpensScenariosAndTracesAndRefusesOtherFiles(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "")
-	p.drop("mine.synod", `"\ufeff" + `+"`"+strings.ReplaceAll(half, "\n", "\r\n")+"`")
-	p.shows("#story", "Half of four")
+	p := open(t, desktop, "")
+	p.dropFile("mine.synod",
+		`"\ufeff" + `+"`"+strings.ReplaceAll(halfQuorumScenario, "\n", "\r\n")+"`")
+	p.awaitText("#story", "Half of four")
 	p.settle()
-	p.drop("photo.png", `new Uint8Array([137, 80, 78, 71, 0, 1, 2])`)
-	p.said("photo.png cannot be opened: it is not a text file")
-	p.drop("letter.txt", `"Dear all"`)
-	p.said("letter.txt cannot be opened: it has neither a protocol line")
-	p.drop("run.jsonl", `"{\"kind\":\"chosen\",\"at\":5,\"node\":\"S1\",\"value\":\"red\"}"`)
-	p.shows("#story", "S1 learns that red is chosen")
+	p.dropFile("photo.png", `new Uint8Array([137, 80, 78, 71, 0, 1, 2])`)
+	p.awaitToast("photo.png cannot be opened: it is not a text file")
+	p.dropFile("letter.txt", `"Dear all"`)
+	p.awaitToast("letter.txt cannot be opened: it has neither a protocol line")
+	p.dropFile("run.jsonl", `"{\"kind\":\"chosen\",\"at\":5,\"node\":\"S1\",\"value\":\"red\"}"`)
+	p.awaitText("#story", "S1 learns that red is chosen")
 	p.wait(`location.hash.startsWith("#t=1.")`)
 	link := eval[string](p, "location.hash")
-	open(t, phone, link).shows("#story", "S1 learns that red is chosen")
+	open(t, phone, link).awaitText("#story", "S1 learns that red is chosen")
 	p.press(".tabs", "Scenario")
-	p.shows("#story", "Half of four")
+	p.awaitText("#story", "Half of four")
 }
 
 func TestStaticSiteHidesTheLiveClusterTab(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.wait(`performance.getEntriesByName(new URL("cluster.json", location.href).href).length === 1`)
 	// Fetch the file a second time. Once that response arrives, the page must have received the
 	// response to its own, earlier request.

@@ -10,13 +10,13 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// beneath is an expression for the current position in the second run of a comparison.
-const beneath = `document.querySelector("#second").dataset.position`
+// secondRunPositionJS is an expression for the current position in the second run of a comparison.
+const secondRunPositionJS = `document.querySelector("#second").dataset.position`
 
 func TestTwoRunsAreComparedAndOnePlayheadMovesBoth(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "#M-20")
+	p := open(t, desktop, "#M-20")
 	p.press("#story", "Compare")
 	p.press(".menu", "the same steps with wait-for-learn")
 	p.wait(`document.querySelector(".parting")`)
@@ -29,14 +29,14 @@ func TestTwoRunsAreComparedAndOnePlayheadMovesBoth(t *testing.T) {
 	p.settle()
 	require.Equal(t, parts, p.position())
 	p.goTo(parts - 1)
-	p.wait(beneath + ` === "` + strconv.Itoa(parts-1) + `"`)
-	require.Empty(t, p.axe())
+	p.wait(secondRunPositionJS + ` === "` + strconv.Itoa(parts-1) + `"`)
+	require.Empty(t, p.accessibilityViolations())
 
 	// The End key moves both runs to their ends, even if their lengths differ.
-	p.key("End")
-	p.wait(beneath + ` !== "` + strconv.Itoa(p.count()) + `"`)
-	p.key("Home")
-	p.wait(beneath + ` === "0"`)
+	p.dispatchKey("End")
+	p.wait(secondRunPositionJS + ` !== "` + strconv.Itoa(p.eventCount()) + `"`)
+	p.dispatchKey("Home")
+	p.wait(secondRunPositionJS + ` === "0"`)
 	p.do(`document.querySelector("[aria-label='Close the comparison']").click()`)
 	p.wait(`document.querySelector("#compare").hidden`)
 
@@ -46,12 +46,12 @@ func TestTwoRunsAreComparedAndOnePlayheadMovesBoth(t *testing.T) {
 	p.settle()
 	p.press("#story", "Compare")
 	p.press(".menu", "the original")
-	p.shows(".parting", "crashes")
+	p.awaitText(".parting", "crashes")
 }
 
 func TestComparisonViewAppliesScenarioEditsToBothRuns(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "#M-20")
+	p := open(t, desktop, "#M-20")
 	p.press("#story", "Compare")
 	p.press(".menu", "the same steps with wait-for-learn")
 	p.wait(`document.querySelector(".parting")`)

@@ -9,25 +9,25 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// pressed is an expression for the detail level that is selected above the diagram.
-const pressed = `document.querySelector("#detail [aria-pressed=true]").textContent.trim()`
+// detailLevelJS is an expression for the detail level that is selected above the diagram.
+const detailLevelJS = `document.querySelector("#detail [aria-pressed=true]").textContent.trim()`
 
 func TestImportantEventsViewHidesHeartbeats(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "#M-55")
-	require.Equal(t, "Key events", eval[string](p, pressed))
+	p := open(t, desktop, "#M-55")
+	require.Equal(t, "Key events", eval[string](p, detailLevelJS))
 	steps := eval[int](p, `Number(document.querySelector(".scrub input").max)`)
-	require.Less(t, steps, p.count()/5)
+	require.Less(t, steps, p.eventCount()/5)
 
-	p.key("Home")
+	p.dispatchKey("Home")
 	for range 20 {
-		p.key("ArrowRight")
+		p.dispatchKey("ArrowRight")
 		require.NotContains(t, p.text(".happening"), "beat")
 	}
 	require.Greater(t, p.position(), 35, "it passed over the heartbeats of the beginning")
-	p.key("End")
-	p.shows(".happening", "The run ends.")
+	p.dispatchKey("End")
+	p.awaitText(".happening", "The run ends.")
 
 	p.press(".tabs", "Events")
 	require.Equal(t, eval[string](p, `document.querySelector(".scrub input").max`),
@@ -37,11 +37,11 @@ func TestImportantEventsViewHidesHeartbeats(t *testing.T) {
 func TestURLPreservesTheDiagramDetailLevel(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "#M-55&at=202") // this link points to a heartbeat
-	p.shows(".happening", "beat")
+	p := open(t, desktop, "#M-55&at=202") // this link points to a heartbeat
+	p.awaitText(".happening", "beat")
 	inside := p.position()
 	require.Equal(t, 203, inside)
-	p.key("ArrowRight")
+	p.dispatchKey("ArrowRight")
 	require.Greater(t, p.position(), inside+1, "the next step is behind the silence")
 
 	for _, c := range []struct{ name, view string }{
@@ -53,6 +53,6 @@ func TestURLPreservesTheDiagramDetailLevel(t *testing.T) {
 			location.hash.includes("%s")`, c.view != "", c.view))
 		p.reload()
 		p.settle()
-		require.Equal(t, c.name, eval[string](p, pressed))
+		require.Equal(t, c.name, eval[string](p, detailLevelJS))
 	}
 }

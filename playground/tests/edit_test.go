@@ -9,25 +9,25 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// lines is an expression for the number of scenario lines that the panel shows.
-const lines = `document.querySelectorAll(".listing .line").length`
+// lineCountJS is an expression for the number of scenario lines that the panel shows.
+const lineCountJS = `document.querySelectorAll(".listing .line").length`
 
-// fingerprint is a regular expression that matches a trace hash.
-const fingerprint = `^[0-9a-f]{16,}$`
+// traceHashPattern is a regular expression that matches a trace hash.
+const traceHashPattern = `^[0-9a-f]{16,}$`
 
 func TestDroppingAMessageUpdatesTheScenarioAndItsLink(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.press(".tabs", "Scenario")
-	p.wait(lines)
-	before := eval[int](p, lines)
+	p.wait(lineCountJS)
+	before := eval[int](p, lineCountJS)
 	require.Positive(t, before)
 	p.press(".tabs", "Inspect")
 	p.wait(textOf("#trace-hash"))
 	whole := p.text("#trace-hash")
-	require.Regexp(t, fingerprint, whole)
+	require.Regexp(t, traceHashPattern, whole)
 	p.goTo(1)
-	for !strings.Contains(eval[string](p, sentence), " sends ") {
+	for !strings.Contains(eval[string](p, sliderTextJS), " sends ") {
 		p.goTo(p.position() + 1)
 	}
 	at := p.position()
@@ -36,12 +36,12 @@ func TestDroppingAMessageUpdatesTheScenarioAndItsLink(t *testing.T) {
 	require.Equal(t, 2, eval[int](p, `document.querySelectorAll(".branch").length`))
 	require.Greater(t, p.position(), at)
 	at = p.position()
-	p.shows(".happening", "is lost")
+	p.awaitText(".happening", "is lost")
 	hash := p.text("#trace-hash")
-	require.Regexp(t, fingerprint, hash)
+	require.Regexp(t, traceHashPattern, hash)
 	require.NotEqual(t, whole, hash)
 	p.press(".tabs", "Scenario")
-	require.Equal(t, before+1, eval[int](p, lines))
+	require.Equal(t, before+1, eval[int](p, lineCountJS))
 
 	p.press(".tabs", "Inspect")
 	p.settle()
@@ -54,7 +54,7 @@ func TestDroppingAMessageUpdatesTheScenarioAndItsLink(t *testing.T) {
 func TestInjectedCrashCanBeUndoneAndRedoneAndSurvivesReload(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.keepToasts()
 	p.goTo(2)
 	p.do(`const crash = [...document.querySelectorAll("#panel button")]
@@ -62,24 +62,24 @@ func TestInjectedCrashCanBeUndoneAndRedoneAndSurvivesReload(t *testing.T) {
 		crash.click(); crash.click()`)
 	p.settle()
 	require.Equal(t, 2, eval[int](p, `document.querySelectorAll(".branch").length`))
-	p.shows(".happening", "crashes")
+	p.awaitText(".happening", "crashes")
 	p.wait(`document.querySelector("#tables th.down")`)
 	p.press("#panel", "Restart")
 	p.settle()
-	p.shows(".happening", "restarts")
+	p.awaitText(".happening", "restarts")
 	require.Equal(t, 3, eval[int](p, `document.querySelectorAll(".branch").length`))
 
 	p.press("#toast", "Undo")
 	p.settle()
-	p.shows(".happening", "crashes")
+	p.awaitText(".happening", "crashes")
 	p.do(`document.activeElement.blur()`)
-	p.chord("z")
+	p.pressCtrl("z")
 	p.settle()
-	p.shows(".branch[aria-pressed=true]", "original")
+	p.awaitText(".branch[aria-pressed=true]", "original")
 	require.Equal(t, 2, p.position())
-	p.chord("y")
+	p.pressCtrl("y")
 	p.settle()
-	p.shows(".branch[aria-pressed=true]", "+ crash")
+	p.awaitText(".branch[aria-pressed=true]", "+ crash")
 
 	hash := p.text("#trace-hash")
 	p.reload()
@@ -87,26 +87,26 @@ func TestInjectedCrashCanBeUndoneAndRedoneAndSurvivesReload(t *testing.T) {
 	require.Equal(t, 3, eval[int](p, `document.querySelectorAll(".branch").length`))
 	p.press(".branches", "+ restart 1")
 	p.settle()
-	p.shows(".happening", "restarts")
+	p.awaitText(".happening", "restarts")
 }
 
 func TestRedoSurvivesAnImmediateReload(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.goTo(2)
 	p.press("#panel", "Crash")
 	p.settle()
 	hash, position := p.text("#trace-hash"), p.position()
-	p.chord("z")
+	p.pressCtrl("z")
 	p.settle()
-	p.shows(".branch[aria-pressed=true]", "original")
+	p.awaitText(".branch[aria-pressed=true]", "original")
 
 	// Block URL updates, so that the reload happens before the URL changes even on a slow machine.
 	p.do(`history.replaceState = () => {}`)
-	p.chord("y")
+	p.pressCtrl("y")
 	p.reload()
-	p.shows(".branch[aria-pressed=true]", "+ crash")
+	p.awaitText(".branch[aria-pressed=true]", "+ crash")
 	require.Equal(t, hash, p.text("#trace-hash"))
 	require.Equal(t, position, p.position())
 }
@@ -114,15 +114,15 @@ func TestRedoSurvivesAnImmediateReload(t *testing.T) {
 func TestEditorTextSurvivesNavigation(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.goTo(2)
 	p.press("#panel", "Crash")
 	p.settle()
 	p.press(".tabs", "Scenario")
 	p.press(".textbar", "Edit")
-	p.wait(content)
+	p.wait(editorJS)
 	typed := func(line string) {
-		p.do(content + `.focus(); getSelection().collapse(` + content + `.firstChild, 0);
+		p.do(editorJS + `.focus(); getSelection().collapse(` + editorJS + `.firstChild, 0);
 			document.execCommand("insertText", false, "about ` + line + `\n")`)
 	}
 	branch := func(name string) { p.press(".branches", name); p.settle() }
@@ -133,10 +133,10 @@ func TestEditorTextSurvivesNavigation(t *testing.T) {
 	p.openEntry("M-05")
 	require.Empty(t, p.text(".branches"))
 	p.do(`history.back()`)
-	p.shows(".about", "Typed on the origin.")
+	p.awaitText(".about", "Typed on the origin.")
 	p.settle()
 	branch("+ crash 1")
-	p.shows(".about", "Typed on the branch.")
+	p.awaitText(".about", "Typed on the branch.")
 	branch("original")
 	require.NotContains(t, p.text(".about"), "Typed")
 }
@@ -144,36 +144,36 @@ func TestEditorTextSurvivesNavigation(t *testing.T) {
 func TestEditorTextSurvivesNavigatingAwayBeforeItIsSimulated(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.press(".tabs", "Scenario")
 	p.press(".textbar", "Edit")
-	p.wait(content)
+	p.wait(editorJS)
 	p.do(`window.held = []; window.post = Worker.prototype.postMessage;
 		Worker.prototype.postMessage = function (...what) {
 			held.push(() => post.apply(this, what));
-		}; ` + content + `.focus(); getSelection().collapse(` + content + `.firstChild, 0);
+		}; ` + editorJS + `.focus(); getSelection().collapse(` + editorJS + `.firstChild, 0);
 		document.execCommand("insertText", false, "about Typed just now.\n")`)
 	p.wait(`held.length`) // the page has asked to run the text, but the request is held back
 	p.do(`[...document.querySelectorAll(".entry")].find((e) =>
 			e.querySelector("b").textContent === "M-05").click();
 		Worker.prototype.postMessage = post; held.forEach((send) => send())`)
-	p.shows("h1", "Two replicas diverge")
+	p.awaitText("h1", "Two replicas diverge")
 	p.settle()
 	p.do(`history.back()`)
-	p.shows(".about", "Typed just now.")
+	p.awaitText(".about", "Typed just now.")
 }
 
 func TestInjectingACrashForksTheRunAndKeepsTheOriginal(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.wait(textOf("#trace-hash"))
 	whole := p.text("#trace-hash")
 	p.goTo(2)
 	p.press("#panel", "Crash")
 	p.settle()
 	require.Equal(t, 2, eval[int](p, `document.querySelectorAll(".branch").length`))
-	require.Regexp(t, fingerprint, p.text("#trace-hash"))
+	require.Regexp(t, traceHashPattern, p.text("#trace-hash"))
 	require.NotEqual(t, whole, p.text("#trace-hash"))
 	p.do(`document.querySelector(".branch").click()`)
 	p.settle()
@@ -183,64 +183,64 @@ func TestInjectingACrashForksTheRunAndKeepsTheOriginal(t *testing.T) {
 
 func TestEditorRerunsOnEditAndMarksErrorLines(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.press(".tabs", "Scenario")
 	p.press(".textbar", "Edit")
-	p.wait(content)
-	p.do(content + `.focus(); getSelection().collapse(` + content + `.firstChild, 0);
+	p.wait(editorJS)
+	p.do(editorJS + `.focus(); getSelection().collapse(` + editorJS + `.firstChild, 0);
 		document.execCommand("insertText", false, "about An edited run.\n")`)
 	p.wait(`document.querySelector(".about")?.textContent.includes("An edited run.")`)
 	p.settle()
-	p.do(content + `.focus(); document.execCommand("insertText", false, "crahs 1\n")`)
+	p.do(editorJS + `.focus(); document.execCommand("insertText", false, "crahs 1\n")`)
 	p.wait(`document.querySelector(".faults")?.textContent.includes("crahs")`)
 	p.wait(`document.querySelector(".editor").shadowRoot.querySelector(".cm-lintRange-error")`)
-	p.shows(".faults", "Line ")
+	p.awaitText(".faults", "Line ")
 }
 
-// mistaken is a scenario with two errors.
-const mistaken = "title broken\nprotocol two-servers\nservers S1 S2\nclients C1\n" +
+// invalidScenario is a scenario with two errors.
+const invalidScenario = "title broken\nprotocol two-servers\nservers S1 S2\nclients C1\n" +
 	"C1 sendz m1\nS9 crash\n"
 
 func TestInvalidScenarioShowsItsErrorsAndCanBeSharedByURL(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	for _, v := range []view{desk, phone} {
-		p := navigate(t, v, address, linkOf(t, []byte(mistaken)))
-		p.shows("#board", "2 errors")
-		p.shows("#board", "C1 sendz m1")
-		p.shows("#board", "did you mean")
-		p.shows("h1", "cannot run")
-		require.Empty(t, eval[[]string](p, apart))
-		require.Empty(t, p.axe())
+	for _, v := range []viewport{desktop, phone} {
+		p := navigate(t, v, address, linkOf(t, []byte(invalidScenario)))
+		p.awaitText("#board", "2 errors")
+		p.awaitText("#board", "C1 sendz m1")
+		p.awaitText("#board", "did you mean")
+		p.awaitText("h1", "cannot run")
+		require.Empty(t, eval[[]string](p, misplacedRegionsJS))
+		require.Empty(t, p.accessibilityViolations())
 		p.wait(`document.body.dataset.address === "current"`)
 		again := navigate(t, v, address, eval[string](p, `location.hash`))
-		again.shows("#board", "C1 sendz m1")
+		again.awaitText("#board", "C1 sendz m1")
 		p.press(".board", "Show the scenario")
-		p.shows(".listing", "C1 sendz m1")
+		p.awaitText(".listing", "C1 sendz m1")
 		p.openEntry("M-05")
 		require.Empty(t, p.text("#board"))
 		p.do(`history.back()`)
-		p.shows("#board", "2 errors")
-		require.Zero(t, p.count(), "nothing is left of the run before")
+		p.awaitText("#board", "2 errors")
+		require.Zero(t, p.eventCount(), "nothing is left of the run before")
 	}
 }
 
 func TestEditorFormatsAScenarioCanonically(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.press(".tabs", "Scenario")
 	p.press(".textbar", "Edit")
-	p.wait(content)
-	p.do(content + `.focus(); getSelection().collapse(` + content + `.firstChild, 0);
+	p.wait(editorJS)
+	p.do(editorJS + `.focus(); getSelection().collapse(` + editorJS + `.firstChild, 0);
 		document.execCommand("insertText", false, "note \"before all headers\"\n")`)
 	p.wait(`document.querySelector(".textbar").textContent.includes("54 lines")`)
 	p.settle()
-	require.Contains(t, eval[string](p, firstLine), "note")
-	p.do(content + `.blur()`)
+	require.Contains(t, eval[string](p, firstLineJS), "note")
+	p.do(editorJS + `.blur()`)
 	p.press(".textbar", "Format")
 	p.settle()
-	p.wait(firstLine + `.startsWith("title ")`)
+	p.wait(firstLineJS + `.startsWith("title ")`)
 	canonical := eval[string](p, `location.hash`)
 	p.press(".textbar", "Format")
 	p.settle()
@@ -249,19 +249,19 @@ func TestEditorFormatsAScenarioCanonically(t *testing.T) {
 
 // These are expressions for the editor's content and for its first line.
 const (
-	content   = `document.querySelector(".editor")?.shadowRoot?.querySelector(".cm-content")`
-	firstLine = content + `.firstElementChild.textContent`
+	editorJS    = `document.querySelector(".editor")?.shadowRoot?.querySelector(".cm-content")`
+	firstLineJS = editorJS + `.firstElementChild.textContent`
 )
 
 func TestNodeMenuOffersTheAvailableActions(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.do(`const c = document.querySelector("#diagram"), b = c.getBoundingClientRect();
 		for (let y = 40; y < b.height && !document.querySelector(".menu"); y += 6)
 			c.dispatchEvent(new MouseEvent("contextmenu", {clientX: b.left + 20, clientY: b.top + y,
 				bubbles: true, cancelable: true}))`)
 	p.wait(`document.querySelector(".menu [role=menuitem]") === document.activeElement`)
-	p.shows(".menu", "Crash")
+	p.awaitText(".menu", "Crash")
 	p.do(`document.activeElement.dispatchEvent(
 		new KeyboardEvent("keydown", {key: "Escape", bubbles: true}))`)
 	p.wait(`!document.querySelector(".menu")`)

@@ -10,9 +10,9 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// caught is a script that records the name and contents of each file that the page saves. The
-// contents have one character per byte.
-const caught = `window.saved = []; {
+// recordDownloadsJS is a script that records the name and contents of each file that the page
+// saves. The contents have one character per byte.
+const recordDownloadsJS = `window.saved = []; {
 	const make = URL.createObjectURL, press = HTMLAnchorElement.prototype.click;
 	let last;
 	URL.createObjectURL = (blob) => make.call(URL, last = blob);
@@ -24,19 +24,19 @@ const caught = `window.saved = []; {
 	};
 }`
 
-// share clicks an entry in the export menu.
-func (p *tab) share(entry string) {
+// clickShareEntry clicks an entry in the export menu.
+func (p *tab) clickShareEntry(entry string) {
 	p.t.Helper()
 	p.clickOn(`document.querySelector(".share")`)
 	p.clickOn(`[...document.querySelectorAll(".menu button")].find((b) =>
 		b.textContent.trim() === "` + entry + `")`)
 }
 
-// saves clicks an entry in the export menu, and returns the name and contents of the saved file.
-func (p *tab) saves(entry string) (name, text string) {
+// download clicks an entry in the export menu, and returns the name and contents of the saved file.
+func (p *tab) download(entry string) (name, text string) {
 	p.t.Helper()
 	p.do(`window.saved.length = 0`)
-	p.share(entry)
+	p.clickShareEntry(entry)
 	p.wait(`window.saved.length === 1`)
 	file := eval[[]string](p, `window.saved[0].slice(0, 2)`)
 	return file[0], file[1]
@@ -48,48 +48,48 @@ func TestRunIsExportedInEachFormat(t *testing.T) {
 	const value = "\"red; #1 `x`\""
 	text := "title Say \"red\"; <b>#1</b>\nprotocol paxos\nproposers P1\nacceptors A1 A2 A3\n" +
 		"P1 proposes " + value + " with 1\nuntil 1s\nexpect agree\n"
-	p := open(t, desk, linkOf(t, []byte(text))+"&at=3")
-	p.do(caught)
+	p := open(t, desktop, linkOf(t, []byte(text))+"&at=3")
+	p.do(recordDownloadsJS)
 
-	p.share("Copy embed code")
-	p.said("Paste it into your HTML")
+	p.clickShareEntry("Copy embed code")
+	p.awaitToast("Paste it into your HTML")
 	require.Regexp(t, `^<iframe src="`+address+`/#s=[^"<>]*&#38;at=3[^"<>]*" `+
-		`title="Say &#34;red&#34;; &#60;b&#62;#1&#60;/b&#62;" [^<>]*></iframe>$`, p.pasted())
+		`title="Say &#34;red&#34;; &#60;b&#62;#1&#60;/b&#62;" [^<>]*></iframe>$`, p.clipboardText())
 	p.do(`document.head.append(Object.assign(document.createElement("meta"),
 		{ name: "edge-url", content: "https://edge.test/" }))`)
-	p.share("Copy link with a preview")
-	p.said("Chats show it with a picture")
-	preview := p.pasted()
+	p.clickShareEntry("Copy link with a preview")
+	p.awaitToast("Chats show it with a picture")
+	preview := p.clipboardText()
 	require.Regexp(t, `^https://edge\.test/r/s=1\.[^#]*&at=3`, preview)
-	p.share("Copy picture for a README")
-	p.said("Markdown copied")
+	p.clickShareEntry("Copy picture for a README")
+	p.awaitToast("Markdown copied")
 	require.Equal(t, `[![Say "red"; \<b\>#1\</b\>](`+strings.Replace(preview, "/r/", "/d/", 1)+
-		".svg)]("+preview+")", p.pasted())
-	p.share("Copy as Mermaid")
-	p.said("Mermaid sequence diagram copied")
+		".svg)]("+preview+")", p.clipboardText())
+	p.clickShareEntry("Copy as Mermaid")
+	p.awaitToast("Mermaid sequence diagram copied")
 	require.Regexp(t, `^sequenceDiagram\s.*n0->>n1: accept\(1, #34;red#59; #35;1 #96;x#96;#34;\)`,
-		p.pasted())
+		p.clipboardText())
 
-	name, code := p.saves("Save as a Go test")
+	name, code := p.download("Save as a Go test")
 	require.Equal(t, "say_red_b_1_b_test.go", name)
 	require.Contains(t, code, `"P1 proposes \"red; #1 `+"`x`"+`\" with 1\n"`)
-	name, scenario := p.saves("Save the scenario")
+	name, scenario := p.download("Save the scenario")
 	require.Equal(t, "say-red-b-1-b.synod", name)
 	require.Contains(t, scenario, "P1 proposes "+value+" with 1\n")
-	name, picture := p.saves("Save as SVG")
+	name, picture := p.download("Save as SVG")
 	require.Equal(t, "say-red-b-1-b.svg", name)
 	require.Contains(t, picture, "<metadata>"+address+"/#s=")
-	name, picture = p.saves("Save as PNG")
+	name, picture = p.download("Save as PNG")
 	require.Equal(t, "say-red-b-1-b.png", name)
 	require.Regexp(t, `^.PNG\r\n(?s:.*)tEXtSource\x00`+address+`/#s=`, picture)
 	require.True(t, eval[bool](p, `createImageBitmap(window.saved[0][2])
 		.then(({ width }) => width > 1000)`))
 
 	for _, dark := range []bool{false, true} {
-		require.NoError(t, chromedp.Do(p.ctx, p.window(view{1440, 900, dark})))
-		p.share("Show a QR code")
+		require.NoError(t, chromedp.Do(p.ctx, p.emulateViewport(viewport{1440, 900, dark})))
+		p.clickShareEntry("Show a QR code")
 		p.wait(`document.querySelector("dialog.code[open] path")`)
-		require.Empty(t, p.axe(), "dark: %v", dark)
+		require.Empty(t, p.accessibilityViolations(), "dark: %v", dark)
 		p.clickOn(`document.querySelector("dialog.code button")`)
 		p.wait(`!document.querySelector("dialog.code")`)
 	}
@@ -99,7 +99,7 @@ func TestRunIsExportedInEachFormat(t *testing.T) {
 		d.items.add(new File(["title Dropped\nprotocol paxos\nservers S1 S2 S3\n"], "a.synod"));
 		document.body.dispatchEvent(new DragEvent("drop",
 			{ dataTransfer: d, bubbles: true, cancelable: true }))`)
-	p.shows("#story h1", "Dropped")
+	p.awaitText("#story h1", "Dropped")
 	p.settle()
 }
 
@@ -111,9 +111,9 @@ func TestPastingOrDroppingAPreviewURLOpensItsScenario(t *testing.T) {
 			"proposers P1\nacceptors A1 A2 A3\nP1 proposes red\nuntil 1s\n")), "#")
 		return fragment
 	}
-	p := open(t, desk, "#K-15")
+	p := open(t, desktop, "#K-15")
 	shows := func(title string) { p.wait(`document.body.innerText.includes("` + title + `")`) }
-	p.drop("link.txt", `"https://edge.test/d/`+fragment("Dropped here")+`.svg\n"`)
+	p.dropFile("link.txt", `"https://edge.test/d/`+fragment("Dropped here")+`.svg\n"`)
 	shows("Dropped here")
 	p.do(`const clipboardData = new DataTransfer();
 		clipboardData.setData("text/plain", "https://edge.test/r/` + fragment("Pasted here") + `");

@@ -26,9 +26,9 @@ func (p *tab) drag(x1, y1, x2, y2 float64) {
 	p.settle()
 }
 
-// states waits until the scenario's last "at event" line matches the regular expression in like.
-// The page adds such a line for each action of the user.
-func (p *tab) states(like string) {
+// awaitLastAction waits until the scenario's last "at event" line matches the regular expression in
+// like. The page adds such a line for each action of the user.
+func (p *tab) awaitLastAction(like string) {
 	p.t.Helper()
 	p.press(".tabs", "Scenario")
 	p.wait(`/` + like + `/.test([...document.querySelectorAll(".listing .line code")]
@@ -36,9 +36,9 @@ func (p *tab) states(like string) {
 	p.press(".tabs", "Inspect")
 }
 
-// find moves the pointer over the diagram until the cursor has the given style, and returns that
-// point.
-func (p *tab) find(cursor string) (x, y float64) {
+// findCursor moves the pointer over the diagram until the cursor has the given style, and returns
+// that point.
+func (p *tab) findCursor(cursor string) (x, y float64) {
 	p.t.Helper()
 	place := eval[[]float64](p, `(() => { const c = document.querySelector("#diagram");
 		const b = c.getBoundingClientRect();
@@ -56,11 +56,11 @@ func TestInjectedNetworkFaultsAreAddedToTheScenarioText(t *testing.T) {
 	t.Parallel()
 	text := "protocol paxos\nproposers P1 P2\nacceptors A1 A2 A3\nlearners L1\n" +
 		"P1 proposes red with 1\nuntil 100ms\n"
-	p := open(t, desk, linkOf(t, []byte(text))+"&at=0")
+	p := open(t, desktop, linkOf(t, []byte(text))+"&at=0")
 	p.keepToasts()
-	x, y := p.find("grab")
+	x, y := p.findCursor("grab")
 	p.drag(x, y, x+120, y)
-	p.states(`^at event \d+ delay \S+ #\d+ \w+ -> \w+ by \d+(us|ms)$`)
+	p.awaitLastAction(`^at event \d+ delay \S+ #\d+ \w+ -> \w+ by \d+(us|ms)$`)
 	p.press("#toast", "Undo")
 	p.settle()
 
@@ -68,48 +68,48 @@ func TestInjectedNetworkFaultsAreAddedToTheScenarioText(t *testing.T) {
 	p.press(".menu", "Draw a line in the diagram")
 	height := eval[float64](p, `document.querySelector("#diagram").clientHeight`)
 	p.drag(300, height-5, 500, height-5)
-	p.states(`^at event \d+ partition P1 P2 A1 A2 A3 \| L1$`)
+	p.awaitLastAction(`^at event \d+ partition P1 P2 A1 A2 A3 \| L1$`)
 	p.press("#story", "Partition")
 	p.press(".menu", "Heal the network")
 	p.settle()
-	p.states(`^at event \d+ heal$`)
+	p.awaitLastAction(`^at event \d+ heal$`)
 
 	p.do(`document.querySelector("#tables thead button").click()`) // P1
 	p.do(`const field = document.querySelector(".command input"); field.value = "blue";
 		field.form.requestSubmit()`)
 	p.settle()
-	p.states(`^at event \d+ P1 proposes blue$`)
+	p.awaitLastAction(`^at event \d+ P1 proposes blue$`)
 }
 
 func TestCrashingTheLeaderAtTheEndExtendsTheRunToShowFailover(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := "protocol multi-paxos\nservers S1 S2 S3\nclients C1\nS1 leads\nuntil 1s\n"
-	p := open(t, desk, linkOf(t, []byte(text)))
-	require.Equal(t, p.count(), p.position())
+	p := open(t, desktop, linkOf(t, []byte(text)))
+	require.Equal(t, p.eventCount(), p.position())
 	p.press("#tables", "S1")
 	p.press("#panel", "Crash")
-	p.shows(".happening", "S1 crashes")
+	p.awaitText(".happening", "S1 crashes")
 	p.settle()
-	p.key("End")
-	p.wait(atEnd)
-	require.Regexp(t, `^S[23]$`, p.row("leader")[1])
+	p.dispatchKey("End")
+	p.wait(atEndJS)
+	require.Regexp(t, `^S[23]$`, p.stateRow("leader")[1])
 }
 
 func TestInjectingAnAlreadyActiveFaultLeavesTheScenarioUnchanged(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, linkOf(t, []byte(twoProposers))+"&at=3")
+	p := open(t, desktop, linkOf(t, []byte(twoProposers))+"&at=3")
 	const actions = `document.querySelectorAll(".branch").length`
 	for _, action := range []string{"Isolate this node", "Make disk lie"} {
 		p.press("#tables", "A1")
 		p.press("#panel", action)
-		p.said("Added to")
+		p.awaitToast("Added to")
 		p.settle()
 		before := eval[int](p, actions)
 		p.press("#tables", "A1")
 		p.press("#panel", action)
-		p.said("already the case")
+		p.awaitToast("already the case")
 		p.settle()
 		require.Equal(t, before, eval[int](p, actions), action)
 		p.do(`window.said = ""`)

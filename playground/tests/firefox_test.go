@@ -21,13 +21,13 @@ func TestPlayLearnAndWorkbenchScreensWorkInFirefox(t *testing.T) {
 		return (m.firstPlace ??= place) !== place;
 	})`)
 	f.wait(roleIs("S1", "leader"))
-	f.click(server("S1"))
+	f.click(serverShape("S1"))
 	f.wait(roleIs("S1", "stopped") + ` && document.querySelector(".server.leader")`)
 
 	entry, found := library.Find("L-08")
 	require.True(t, found)
 	f.open("#" + entry.ID)
-	require.Equal(t, fmt.Sprintf("%016x", runText(t, entry.Text).Hash()),
+	require.Equal(t, fmt.Sprintf("%016x", runScenario(t, entry.Text).Hash()),
 		f.wait(textOf("#trace-hash"))["value"])
 
 	f.open("#learn")
@@ -37,5 +37,5 @@ func TestPlayLearnAndWorkbenchScreensWorkInFirefox(t *testing.T) {
 	f.wait(`[...document.querySelectorAll("h1")]
 		.some((h) => h.offsetHeight && !["", "Synod"].includes(h.textContent.trim()))`)
 
-	require.Empty(t, f.faults)
+	require.Empty(t, f.consoleErrors)
 }

@@ -18,22 +18,23 @@ import (
 // dropBytes drops a file on the page and waits until the page has opened it.
 func (p *tab) dropBytes(name string, b []byte) {
 	p.t.Helper()
-	p.drop(name, `Uint8Array.from(atob("`+base64.StdEncoding.EncodeToString(b)+
+	p.dropFile(name, `Uint8Array.from(atob("`+base64.StdEncoding.EncodeToString(b)+
 		`"), (c) => c.charCodeAt(0))`)
-	p.shows("#story h1", name)
+	p.awaitText("#story h1", name)
 }
 
-// opensTheFlightOf runs `synod trace` on a cluster in which one node was killed, and checks that
+// checkClusterTrace runs `synod trace` on a cluster in which one node was killed, and checks that
 // the page opens every file and link that the command produces.
-func (p *tab) opensTheFlightOf(killed, other *realNode) {
-	said, err := exec.CommandContext(p.t.Context(), other.process.Path, "trace", "--json", "--out",
-		filepath.Join(p.t.TempDir(), "kill.jsonl"), "--endpoint", other.client, killed.dir).Output()
-	require.NoError(p.t, err, string(said))
+func (p *tab) checkClusterTrace(killed, other *realNode) {
+	output, err := exec.CommandContext(p.t.Context(), other.process.Path, "trace", "--json",
+		"--out", filepath.Join(p.t.TempDir(), "kill.jsonl"),
+		"--endpoint", other.client, killed.dir).Output()
+	require.NoError(p.t, err, string(output))
 	var report struct {
 		File, Link string
 		Nodes      []struct{ Inputs string }
 	}
-	require.NoError(p.t, json.Unmarshal(said, &report))
+	require.NoError(p.t, json.Unmarshal(output, &report))
 	drop := func(name string) {
 		b, err := os.ReadFile(name)
 		require.NoError(p.t, err)
@@ -44,22 +45,22 @@ func (p *tab) opensTheFlightOf(killed, other *realNode) {
 	require.Len(p.t, report.Nodes, 3)
 	for _, n := range report.Nodes {
 		drop(n.Inputs)
-		p.shows(".replayed", "all matching the recording")
+		p.awaitText(".replayed", "all matching the recording")
 		p.wait(`!document.querySelector(".foreign")`)
 	}
 	b, err := os.ReadFile(report.Nodes[0].Inputs)
 	require.NoError(p.t, err)
-	p.dropBytes("changed.inputs", withAnotherDecision(b))
-	p.shows(".alarm.replayed", " 1 different from the recording")
-	p.shows(".legend, #legend", "alarm") // the diagram marks the mismatch
-	require.Empty(p.t, p.axe())
+	p.dropBytes("changed.inputs", corruptExcerpt(b))
+	p.awaitText(".alarm.replayed", " 1 different from the recording")
+	p.awaitText(".legend, #legend", "alarm") // the diagram marks the mismatch
+	require.Empty(p.t, p.accessibilityViolations())
 	p.do(fmt.Sprintf("location.hash = %q", report.Link))
 	p.wait(`!document.querySelector(".replayed") && document.querySelector("#tables th.down")`)
 }
 
-// withAnotherDecision corrupts an excerpt from `synod trace`. It changes the recorded hash of one
+// corruptExcerpt corrupts an excerpt from `synod trace`. It changes the recorded hash of one
 // of the replica's last outputs, so that a replay no longer matches.
-func withAnotherDecision(b []byte) []byte {
+func corruptExcerpt(b []byte) []byte {
 	const drain = "\x17\x08\x00\x00\x00"
 	b[bytes.LastIndex(b[:len(b)-100], []byte(drain))+len(drain)]++
 	return b
@@ -73,11 +74,11 @@ func TestOpeningARecordingFromAnotherSynodVersionShowsAWarning(t *testing.T) {
 		require.NoError(t, err)
 		return b
 	}
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.dropBytes("recording", read("77c13e5/recording"))
-	p.shows(".foreign", "another version")
-	p.dropBytes("old.inputs", withAnotherDecision(read("version3.inputs")))
-	p.shows(".foreign", "another version")
-	p.shows(".about.replayed", " different from the recording")
-	require.Empty(t, p.axe())
+	p.awaitText(".foreign", "another version")
+	p.dropBytes("old.inputs", corruptExcerpt(read("version3.inputs")))
+	p.awaitText(".foreign", "another version")
+	p.awaitText(".about.replayed", " different from the recording")
+	require.Empty(t, p.accessibilityViolations())
 }

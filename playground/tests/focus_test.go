@@ -10,8 +10,8 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// focused is an expression for the label or text of the focused control.
-const focused = `(document.activeElement === document.body ? "" :
+// focusedLabelJS is an expression for the label or text of the focused control.
+const focusedLabelJS = `(document.activeElement === document.body ? "" :
 	document.activeElement.getAttribute("aria-label") || document.activeElement.textContent.trim())`
 
 // pressFocused focuses the element that matches a selector and, if given, a text. It then activates
@@ -24,36 +24,36 @@ func (p *tab) pressFocused(selector, text string) {
 	p.do("const b = " + found + "; b.focus(); b.click()")
 }
 
-func (p *tab) focuses(text string) {
+func (p *tab) awaitFocus(text string) {
 	p.t.Helper()
-	p.wait(focused + ".startsWith(`" + text + "`)")
+	p.wait(focusedLabelJS + ".startsWith(`" + text + "`)")
 }
 
 func TestKeyboardFocusSurvivesWhenTheFocusedButtonIsReplaced(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
+	p := navigate(t, desktop, address, linkOf(t, []byte(hugeSearchScenario)))
 	p.pressFocused(".searches button", "Stop")
-	p.focuses("Search again")
+	p.awaitFocus("Search again")
 	p.pressFocused(".searches button", "Search again")
-	p.focuses("Stop")
+	p.awaitFocus("Stop")
 	p.pressFocused(".searches button", "Stop")
-	p.focuses("Search again")
+	p.awaitFocus("Search again")
 
-	p = open(t, desk, linkOf(t, []byte(half)))
+	p = open(t, desktop, linkOf(t, []byte(halfQuorumScenario)))
 	p.pressFocused(".searches button", "Open the shortest")
-	p.shows("h1", "The shortest way")
+	p.awaitText("h1", "The shortest way")
 	p.settle()
-	require.NotEmpty(t, eval[string](p, focused))
+	require.NotEmpty(t, eval[string](p, focusedLabelJS))
 
-	p = open(t, desk, "")
+	p = open(t, desktop, "")
 	p.pressFocused("#panel .act", "Crash")
-	p.said("Added to the scenario")
+	p.awaitToast("Added to the scenario")
 	p.settle()
-	p.focuses("Restart") // the page has moved to the crash, so the button offers a restart
+	p.awaitFocus("Restart") // the page has moved to the crash, so the button offers a restart
 	p.pressFocused("#tables thead button", "2")
 	p.pressFocused("#panel .jump", "Close")
-	require.NotEmpty(t, eval[string](p, focused))
+	require.NotEmpty(t, eval[string](p, focusedLabelJS))
 	p.press(".tabs", "Scenario")
 	p.pressFocused(".textbar button", "Edit")
 	p.wait(`document.activeElement.matches(".editor")`)
@@ -62,11 +62,11 @@ func TestKeyboardFocusSurvivesWhenTheFocusedButtonIsReplaced(t *testing.T) {
 func TestSkipToContentLinkKeepsTheCurrentRunOpen(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	title := p.openEntry("M-05")
 	link := eval[string](p, `location.hash`)
 	p.pressFocused(".skip", "")
-	p.focuses("Inspect")
+	p.awaitFocus("Inspect")
 	p.settle()
 	require.Equal(t, title, p.text("h1"))
 	require.Equal(t, link, eval[string](p, `location.hash`))
@@ -75,9 +75,9 @@ func TestSkipToContentLinkKeepsTheCurrentRunOpen(t *testing.T) {
 func TestShowScenarioButtonOfAnErrorMovesFocusToTheScenarioTab(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := navigate(t, desk, address, linkOf(t, []byte(mistaken)))
+	p := navigate(t, desktop, address, linkOf(t, []byte(invalidScenario)))
 	p.pressFocused(".board button", "Show the scenario")
-	p.focuses("Scenario")
+	p.awaitFocus("Scenario")
 }
 
 func TestLibraryOverlayTakesTheFocus(t *testing.T) {
@@ -85,26 +85,26 @@ func TestLibraryOverlayTakesTheFocus(t *testing.T) {
 	t.Parallel()
 	p := open(t, phone, "")
 	p.pressFocused("#top button", "")
-	p.focuses("Close the library")
+	p.awaitFocus("Close the library")
 	require.True(t, eval[bool](p, `document.querySelector("#stage").inert`))
 	p.pressFocused(".drawer-close", "")
-	p.focuses("Library")
+	p.awaitFocus("Library")
 	require.False(t, eval[bool](p, `document.querySelector("#stage").inert`))
 	p.pressFocused("#top button", "")
-	p.focuses("Close the library")
+	p.awaitFocus("Close the library")
 	p.do(`document.querySelector("nav details").open = true`)
 	p.pressFocused(".entry", "A single server executes")
-	p.shows("h1", "A single server")
+	p.awaitText("h1", "A single server")
 	p.settle()
-	p.focuses("Library")
+	p.awaitFocus("Library")
 }
 
 func TestNodesInALessonAreKeyboardAccessible(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "#paxos.2")
-	p.calmly()
+	p := open(t, desktop, "#paxos.2")
+	p.preferReducedMotion()
 	p.do(`document.querySelector("#nodes [aria-label*=Oslo]").focus()`)
-	p.enter()
+	p.pressEnter()
 	p.wait(`document.activeElement.closest(".menu")`)
 	p.press(".menu", "Crash")
 	p.wait(`document.querySelector(".lesson.met")`)
@@ -114,47 +114,47 @@ func TestMessageArrowsInALessonAreKeyboardAccessible(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, byKey := range []bool{true, false} {
-		p := open(t, desk, "#paxos.1")
-		p.calmly()
+		p := open(t, desktop, "#paxos.1")
+		p.preferReducedMotion()
 		p.pressFocused(".option", "Rome has 250")
 		if byKey {
-			p.keys("m")
+			p.typeText("m")
 		} else {
-			for tabs := 0; eval[string](p, focused) != "Choose a message"; tabs++ {
+			for tabs := 0; eval[string](p, focusedLabelJS) != "Choose a message"; tabs++ {
 				require.Less(t, tabs, 20, "Tab does not reach the button")
-				p.keys("\t")
+				p.typeText("\t")
 			}
-			p.enter()
+			p.pressEnter()
 		}
-		p.walkTo("Ben → Rome")
-		p.enter()
-		p.walkTo("Deliver now")
-		p.enter()
+		p.focusMenuItem("Ben → Rome")
+		p.pressEnter()
+		p.focusMenuItem("Deliver now")
+		p.pressEnter()
 		p.wait(`document.querySelector(".lesson.met")`)
 	}
 }
 
-// walkTo waits until the menu has an item that begins with the given text, and then moves the focus
-// down to that item.
-func (p *tab) walkTo(item string) {
+// focusMenuItem waits until the menu has an item that begins with the given text, and then moves
+// the focus down to that item.
+func (p *tab) focusMenuItem(item string) {
 	p.t.Helper()
-	p.shows(".menu", item)
+	p.awaitText(".menu", item)
 	p.wait(`document.activeElement.closest(".menu")`)
 	for range eval[int](p, `document.querySelectorAll(".menu button").length`) {
-		if strings.HasPrefix(eval[string](p, focused), item) {
+		if strings.HasPrefix(eval[string](p, focusedLabelJS), item) {
 			return
 		}
-		p.keys(kb.ArrowDown)
+		p.typeText(kb.ArrowDown)
 	}
 	require.Fail(p.t, "the arrow keys do not reach "+item)
 }
 
 func TestEnterKeyOpensTheBestMatchOfALibrarySearch(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.openLibrary()
 	p.do(`document.querySelector(".find input").focus()`)
-	p.keys("M-05")
-	p.enter()
-	p.shows(".entry[aria-current]", "M-05")
+	p.typeText("M-05")
+	p.pressEnter()
+	p.awaitText(".entry[aria-current]", "M-05")
 }

@@ -25,7 +25,7 @@ func (p *tab) openEntry(id string) string {
 
 func TestBackButtonReturnsToThePreviousRun(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	first := p.text("h1")
 	p.goTo(12)
 	p.settle()
@@ -34,7 +34,7 @@ func TestBackButtonReturnsToThePreviousRun(t *testing.T) {
 	p.wait(textOf("h1") + " === `" + first + "`")
 	p.settle()
 	require.Equal(t, 12, p.position())
-	p.shows(".entry[aria-current]", "K-15")
+	p.awaitText(".entry[aria-current]", "K-15")
 }
 
 func TestOpeningARunScrollsToTheTop(t *testing.T) {
@@ -50,7 +50,7 @@ func TestOpeningARunScrollsToTheTop(t *testing.T) {
 func TestQuickBackAndForwardKeepsTheCurrentRun(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	title := p.openEntry("M-05")
 	link := eval[string](p, `location.hash`)
 	p.do(`window.came = 0;
@@ -67,17 +67,17 @@ func TestLinkToAMissingScenarioCaseWarnsAndOpensTheFirstCase(t *testing.T) {
 	t.Parallel()
 	text := "title whole\nprotocol two-servers\nservers S1 S2\nclients C1\nC1 sends m1\n"
 	for _, view := range []string{"&case=7", "&run=9", "&control=3"} {
-		p := open(t, desk, linkOf(t, []byte(text))+view)
-		p.said("no such case")
+		p := open(t, desktop, linkOf(t, []byte(text))+view)
+		p.awaitToast("no such case")
 		require.Equal(t, "whole", p.text("h1"))
-		require.Positive(t, p.count())
+		require.Positive(t, p.eventCount())
 	}
 }
 
 func TestMultiRunAssertionIsSkippedWhenASingleRunIsShown(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.openEntry("L-09")
 	require.Equal(t, "3 of 3 expectations met", p.text(".expectations summary"))
 	idle := eval[[]string](p, `[...document.querySelectorAll(".expectations .idle code")]
@@ -89,11 +89,11 @@ func TestMultiRunAssertionIsSkippedWhenASingleRunIsShown(t *testing.T) {
 func TestHelpDialogKeepsAndRestoresFocus(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.do(`document.querySelector(".solid").focus()`)
-	p.key("?")
+	p.dispatchKey("?")
 	p.wait(`document.activeElement.getAttribute("aria-label") === "Close"`)
-	p.key("+") // redraws the page under the help dialog
+	p.dispatchKey("+") // redraws the page under the help dialog
 	p.do(`document.activeElement.dispatchEvent(
 		new KeyboardEvent("keydown", {key: "Escape", bubbles: true}))`)
 	p.wait(`!document.querySelector(".sheet") && document.activeElement.matches(".solid")`)
@@ -102,20 +102,20 @@ func TestHelpDialogKeepsAndRestoresFocus(t *testing.T) {
 func TestLinkWithADifferentTraceHashShowsAWarning(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.wait(textOf("#trace-hash"))
 	p.settle()
 	named := "&h=" + p.text("#trace-hash")[:8]
 	link := eval[string](p, `location.hash`)
 	require.Contains(t, link, named)
 
-	same := open(t, desk, link)
+	same := open(t, desktop, link)
 	same.wait(textOf("#trace-hash"))
 	same.settle()
 	require.NotContains(t, eval[string](same, `String(window.said)`), "ran differently")
 	link, _, _ = strings.Cut(link, named)
-	other := open(t, desk, fragment.Seal(link+"&h=0123abcd"))
-	other.said("ran differently when the link was made (trace 0123abcd, now " + named[3:])
+	other := open(t, desktop, fragment.Seal(link+"&h=0123abcd"))
+	other.awaitToast("ran differently when the link was made (trace 0123abcd, now " + named[3:])
 	other.settle()
 	require.Contains(t, eval[string](other, `location.hash`), named, "its own link is this run's")
 }
@@ -125,11 +125,11 @@ func TestLinkWithADifferentTraceHashShowsAWarning(t *testing.T) {
 func TestSavingThePlaybackPositionInTheURLDoesNotUndoALinkClick(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.do(`history.pushState(null, "", "#M-05")`) // unlike a link, this fires no event
-	p.key("ArrowRight")
+	p.dispatchKey("ArrowRight")
 	p.settle()
 	require.Equal(t, "#M-05", eval[string](p, "location.hash"))
 	p.do(`dispatchEvent(new HashChangeEvent("hashchange"))`)
-	p.shows(".entry[aria-current]", "M-05")
+	p.awaitText(".entry[aria-current]", "M-05")
 }

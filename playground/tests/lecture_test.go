@@ -14,7 +14,7 @@ import (
 	"github.com/synodlab/synod/playground/lessons"
 )
 
-var projector = view{width: 1280, height: 720}
+var projector = viewport{width: 1280, height: 720}
 
 func firstLesson(t *testing.T) lessons.Page {
 	paths, err := lessons.All()
@@ -34,8 +34,8 @@ func control(name string) string {
 		!e.disabled && [e.textContent.trim(), e.ariaLabel].includes(%q))`, name)
 }
 
-// reaches waits until the presented lesson rests at a step, and checks that its text is in sight.
-func (p *tab) reaches(step string) {
+// awaitStep waits until the presented lesson rests at a step, and checks that its text is in sight.
+func (p *tab) awaitStep(step string) {
 	p.t.Helper()
 	p.do("")
 	p.wait(`document.querySelector(".slide[data-step=` + step + `]") &&
@@ -49,77 +49,77 @@ func TestLessonConclusionAppearsOnlyAfterTheCorrectUserAction(t *testing.T) {
 	t.Parallel()
 	page := firstLesson(t)
 	note := decisiveNote(page)
-	p := open(t, desk, "#learn")
-	p.calmly()
-	p.tap(desk, answer(0))
-	p.tap(desk, control("To the end (End)"))
-	p.shows(".do", "without your move")
+	p := open(t, desktop, "#learn")
+	p.preferReducedMotion()
+	p.tap(desktop, answerOption(0))
+	p.tap(desktop, control("To the end (End)"))
+	p.awaitText(".do", "without your move")
 	require.NotContains(t, p.text("body"), note)
 
-	p.tap(desk, control("Play (Space)"))
-	p.shows("#narration", note)
-	p.shows(".goal", page.Goal)
+	p.tap(desktop, control("Play (Space)"))
+	p.awaitText("#narration", note)
+	p.awaitText(".goal", page.Goal)
 
-	p.chord("z")
+	p.pressCtrl("z")
 	p.settle()
 	require.Empty(t, p.text(".goal"), "the move was undone")
-	p.tap(desk, highlighted)
-	p.tap(desk, menuEntry("Drop"))
-	p.shows(".do", "a different run")
+	p.tap(desktop, highlightedJS)
+	p.tap(desktop, menuEntry("Drop"))
+	p.awaitText(".do", "a different run")
 	require.NotContains(t, p.text("body"), note)
 	require.Empty(t, p.text(".goal"))
 
-	eval[bool](p, spied+"(window)")
-	p.tap(desk, control("Open in the workbench"))
-	p.tap(desk, control("Events"))
-	p.shows("#panel", "note here is hidden")
+	eval[bool](p, spyOnCanvasJS+"(window)")
+	p.tap(desktop, control("Open in the workbench"))
+	p.tap(desktop, control("Events"))
+	p.awaitText("#panel", "note here is hidden")
 	p.wait(`window.painted.length`)
-	p.do(caught)
-	_, svg := p.saves("Save as SVG")
+	p.do(recordDownloadsJS)
+	_, svg := p.download("Save as SVG")
 	painted := eval[string](p, `window.painted.map(({ text }) => text).join()`)
 	for _, shown := range []string{p.text("body"), svg, painted} {
 		require.NotContains(t, shown, note[:30]) // a diagram shortens long labels
 	}
 }
 
-// present takes a page from its first step to its conclusion with a clicker.
-func (p *tab) present(page lessons.Page) {
+// presentPage takes a page from its first step to its conclusion with a clicker.
+func (p *tab) presentPage(page lessons.Page) {
 	p.t.Helper()
-	p.shows("h1", page.Title)
+	p.awaitText("h1", page.Title)
 	if page.Question != nil {
-		p.reaches("question")
-		p.wait(inSight(".question") + "&&" + inSight(".answers li:last-child"))
-		p.hit(kb.PageDown)
+		p.awaitStep("question")
+		p.wait(fullyVisible(".question") + "&&" + fullyVisible(".answers li:last-child"))
+		p.pressKey(kb.PageDown)
 	}
 	if page.Deed != "" {
-		p.reaches("move")
-		p.wait(highlighted + "&&" + inSight(".do"))
+		p.awaitStep("move")
+		p.wait(highlightedJS + "&&" + fullyVisible(".do"))
 		require.Empty(p.t, p.text(".answer-right"))
-		p.hit(kb.PageDown)
+		p.pressKey(kb.PageDown)
 	}
-	p.shows("#narration", decisiveNote(page))
-	p.reaches("event")
+	p.awaitText("#narration", decisiveNote(page))
+	p.awaitStep("event")
 	require.Empty(p.t, p.text(".goal"))
-	require.True(p.t, eval[bool](p, wholeCluster))
-	p.hit(kb.PageDown)
-	p.reaches("conclusion")
-	p.wait(inSight(".goal"))
+	require.True(p.t, eval[bool](p, clusterFitsJS))
+	p.pressKey(kb.PageDown)
+	p.awaitStep("conclusion")
+	p.wait(fullyVisible(".goal"))
 }
 
 func TestPresentationRemoteStepsForwardAndBackThroughALesson(t *testing.T) {
 	t.Parallel()
 	page := firstLesson(t)
 	p := open(t, projector, "#learn")
-	p.calmly()
+	p.preferReducedMotion()
 	p.tap(projector, control("Present"))
-	p.present(page)
+	p.presentPage(page)
 	for _, step := range []string{"event", "move", "question"} {
-		p.hit(kb.PageUp)
-		p.reaches(step)
+		p.pressKey(kb.PageUp)
+		p.awaitStep(step)
 		require.Equal(t, step == "event", p.text(".answer-right") != "", step)
 		require.Equal(t, step == "event", strings.Contains(p.text("body"), decisiveNote(page)))
 	}
-	require.Empty(t, p.axe())
+	require.Empty(t, p.accessibilityViolations())
 }
 
 func TestPresentationRemoteCanStepThroughEveryLessonPage(t *testing.T) {
@@ -130,19 +130,19 @@ func TestPresentationRemoteCanStepThroughEveryLessonPage(t *testing.T) {
 	for _, path := range paths {
 		t.Run(path.Name, func(t *testing.T) {
 			p := open(t, projector, "#"+path.Name)
-			p.calmly()
-			p.hit("p")
+			p.preferReducedMotion()
+			p.pressKey("p")
 			for _, page := range path.Pages {
 				t.Log(page.Name)
 				if slices.Contains(page.Show, "exercise") {
-					p.shows("h1", page.Title)
+					p.awaitText("h1", page.Title)
 					p.settle()
 				} else {
-					p.present(page)
+					p.presentPage(page)
 				}
-				p.hit(kb.PageDown)
+				p.pressKey(kb.PageDown)
 			}
-			p.said("This is the last page.")
+			p.awaitToast("This is the last page.")
 		})
 	}
 }

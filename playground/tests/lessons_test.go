@@ -17,7 +17,7 @@ import (
 )
 
 // touch clicks or taps a point of the window.
-func (p *tab) touch(v view, place []float64) {
+func (p *tab) touch(v viewport, place []float64) {
 	p.t.Helper()
 	require.Len(p.t, place, 2)
 	act := chromedp.MouseClickXY(place[0], place[1])
@@ -33,7 +33,7 @@ func detailsOf(node string) string { return `#nodes .details[data-node=` + node 
 func TestFirstLessonCanBeCompletedOnAFirstVisit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	for _, v := range []view{desk, {shortPhone.width, shortPhone.height, true}} {
+	for _, v := range []viewport{desktop, {shortPhone.width, shortPhone.height, true}} {
 		t.Run(fmt.Sprint(v.width), func(t *testing.T) {
 			t.Parallel()
 			p := open(t, v, "#learn")
@@ -41,27 +41,27 @@ func TestFirstLessonCanBeCompletedOnAFirstVisit(t *testing.T) {
 			require.Equal(t, "#paxos.order", eval[string](p, "location.hash"))
 			require.Equal(t, "balance 100", p.text(detailsOf("Rome")))
 			require.Empty(t, p.text(".do"), "the move comes after the prediction")
-			require.Empty(t, p.axe())
+			require.Empty(t, p.accessibilityViolations())
 
-			p.tap(v, answer(0))
+			p.tap(v, answerOption(0))
 			require.NotContains(t, p.text(".answers"), "No.", "only the run judges a prediction")
 			p.do(`window.clicks = 0; addEventListener("click", () => window.clicks++, true)`)
-			p.move(v, "Deliver now")
+			p.completeTask(v, "Deliver now")
 			require.Equal(t, 2, eval[int](p, "window.clicks"),
 				"a tap on the picture must not also click on the menu that it opens")
-			p.shows(".answer-wrong", "No.")
+			p.awaitText(".answer-wrong", "No.")
 			require.Equal(t, "balance 300", p.text(detailsOf("Oslo")))
 			require.Equal(t, "balance 250", p.text(detailsOf("Rome")))
 			p.settle()
-			require.Empty(t, p.axe())
+			require.Empty(t, p.accessibilityViolations())
 
 			p.reload()
-			p.shows(".lesson.met .so", "consensus")
+			p.awaitText(".lesson.met .so", "consensus")
 			p.tap(v, `document.querySelector(".turns .on")`)
-			p.shows("h1", "One server")
+			p.awaitText("h1", "One server")
 			p.settle()
 			require.NoError(t, chromedp.Do(p.ctx, chromedp.NavigateBack()))
-			p.shows("h1", "Two copies")
+			p.awaitText("h1", "Two copies")
 		})
 	}
 }
@@ -69,13 +69,13 @@ func TestFirstLessonCanBeCompletedOnAFirstVisit(t *testing.T) {
 func TestLessonPlaybackStopsAtTheEventThatItExplains(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "#paxos.chosen")
+	p := open(t, desktop, "#paxos.chosen")
 	require.Equal(t, "…", p.text(".algorithm li:last-child"), "the rule would give the answer away")
-	p.tap(desk, answer(1))
-	p.move(desk, "Deliver now")
+	p.tap(desktop, answerOption(1))
+	p.completeTask(desktop, "Deliver now")
 	p.settle()
 	require.Contains(t, p.text("#narration"), "the decision is final")
-	require.Less(t, p.position(), p.count())
+	require.Less(t, p.position(), p.eventCount())
 	require.Contains(t, p.text(".algorithm [aria-current]"), "is chosen once a majority")
 	require.Equal(t, "chosenbonus", strings.Join(strings.Fields(p.text("#nodes .decision")), ""))
 }
@@ -83,40 +83,40 @@ func TestLessonPlaybackStopsAtTheEventThatItExplains(t *testing.T) {
 func TestQuizHidesAcceptorStateUntilAWrongAnswerIsSimulated(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "#paxos.highest-ballot")
-	p.calmly()
+	p := open(t, desktop, "#paxos.highest-ballot")
+	p.preferReducedMotion()
 	require.Equal(t, "?", p.text(detailsOf("Cairo")))
 	require.NotContains(t, p.text(".ballots"), "Cairo")
 	require.Empty(t, p.text("#nodes .decision"))
 
-	p.tap(desk, answer(1))
-	p.tap(desk, `document.querySelector(".answer-wrong .jump")`)
-	p.shows("#nodes .decision.broken", "deposit")
+	p.tap(desktop, answerOption(1))
+	p.tap(desktop, `document.querySelector(".answer-wrong .jump")`)
+	p.awaitText("#nodes .decision.broken", "deposit")
 	require.Contains(t, p.text(detailsOf("Cairo")), "accepted bonus")
 	require.Empty(t, p.text(".so"), "a wrong answer does not finish the page")
-	require.Empty(t, p.axe())
+	require.Empty(t, p.accessibilityViolations())
 
-	p.tap(desk, answer(2))
-	p.shows(".so", "You propose the bonus")
+	p.tap(desktop, answerOption(2))
+	p.awaitText(".so", "You propose the bonus")
 	require.Empty(t, p.text("#nodes .decision.broken"))
 }
 
 func TestLearnerCanUndoAWrongActionInALesson(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "#paxos.voting-again")
-	p.calmly()
-	p.tap(desk, answer(0))
-	p.tap(desk, highlighted)
-	p.tap(desk, menuEntry("Drop"))
-	p.shows(".do", "a different run")
-	p.tap(desk, `document.querySelector(".do .jump")`)
+	p := open(t, desktop, "#paxos.voting-again")
+	p.preferReducedMotion()
+	p.tap(desktop, answerOption(0))
+	p.tap(desktop, highlightedJS)
+	p.tap(desktop, menuEntry("Drop"))
+	p.awaitText(".do", "a different run")
+	p.tap(desktop, `document.querySelector(".do .jump")`)
 	p.wait(`location.hash === "#paxos.voting-again" && document.querySelector(".question.prompt")`)
 }
 
 func TestLessonURLsAndSavedProgressOfEarlierReleasesStillWork(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "#paxos.12")
+	p := open(t, desktop, "#paxos.12")
 	require.Equal(t, "#paxos.discovery", eval[string](p, "location.hash"))
 	p.do(`localStorage.setItem("synod-met", "#paxos.1 #paxos.2"); location.hash = "#workbench"`)
 	p.reload()
@@ -124,9 +124,9 @@ func TestLessonURLsAndSavedProgressOfEarlierReleasesStillWork(t *testing.T) {
 	p.wait(`location.hash === "#paxos.leader"`)
 }
 
-// calmly turns on the reduced-motion preference, which makes a lesson jump straight to its key
-// event.
-func (p *tab) calmly() {
+// preferReducedMotion turns on the reduced-motion preference, which makes a lesson jump straight to
+// its key event.
+func (p *tab) preferReducedMotion() {
 	p.t.Helper()
 	require.NoError(p.t, chromedp.Do(p.ctx, chromedp.Func(
 		func(ctx context.Context, t *chromedp.Target) error {
@@ -137,10 +137,12 @@ func (p *tab) calmly() {
 		})))
 }
 
-// highlighted is an expression for the node or message that is highlighted in the picture.
-const highlighted = `document.querySelector("#nodes .selected :is(.disc, .box, .pill)")`
+// highlightedJS is an expression for the node or message that is highlighted in the picture.
+const highlightedJS = `document.querySelector("#nodes .selected :is(.disc, .box, .pill)")`
 
-func answer(i int) string { return fmt.Sprintf(`document.querySelectorAll(".option")[%d]`, i) }
+func answerOption(i int) string {
+	return fmt.Sprintf(`document.querySelectorAll(".option")[%d]`, i)
+}
 
 func menuEntry(text string) string {
 	return `[...document.querySelectorAll(".menu[style] button")]
@@ -148,7 +150,7 @@ func menuEntry(text string) string {
 }
 
 // tap scrolls to an element, and clicks or taps the pixel in its middle once nothing covers it.
-func (p *tab) tap(v view, element string) {
+func (p *tab) tap(v viewport, element string) {
 	p.t.Helper()
 	middle := `((e) => {
 		if (!e) return null;
@@ -162,17 +164,17 @@ func (p *tab) tap(v view, element string) {
 	p.do("")
 }
 
-// move completes a lesson's task by clicking the highlighted shape and then a menu entry.
-func (p *tab) move(v view, entry string) {
+// completeTask completes a lesson's task by clicking the highlighted shape and then a menu entry.
+func (p *tab) completeTask(v viewport, entry string) {
 	p.t.Helper()
-	p.tap(v, highlighted)
+	p.tap(v, highlightedJS)
 	p.tap(v, menuEntry(entry))
 	p.wait(`document.querySelector(".lesson.met")`)
 }
 
-// wholeCluster is a JavaScript condition. It holds if every node and its details are inside the
+// clusterFitsJS is a JavaScript condition. It holds if every node and its details are inside the
 // picture, and the picture is inside the window.
-const wholeCluster = `((box) => box.top >= 0 && box.bottom <= innerHeight &&
+const clusterFitsJS = `((box) => box.top >= 0 && box.bottom <= innerHeight &&
 	[...document.querySelectorAll("#nodes :is(.disc, .box, .beside text)")]
 		.filter((e) => e.textContent || e.tagName !== "text")
 		.map((e) => e.getBoundingClientRect())
@@ -180,32 +182,32 @@ const wholeCluster = `((box) => box.top >= 0 && box.bottom <= innerHeight &&
 			b.top > box.top - 5 && b.bottom < box.bottom + 5))
 	(document.querySelector("#picture").getBoundingClientRect())`
 
-// walk follows the instructions on every page of a lesson path, and clicks the button that leads to
-// the next page.
-func walk(t *testing.T, v view, path lessons.Path) *tab {
+// followLessonPath follows the instructions on every page of a lesson path, and clicks the button
+// that leads to the next page.
+func followLessonPath(t *testing.T, v viewport, path lessons.Path) *tab {
 	t.Helper()
 	p := open(t, v, "#"+path.Name+".1")
-	p.calmly()
+	p.preferReducedMotion()
 	for i, page := range path.Pages {
 		t.Log(page.Name)
 		p.wait(fmt.Sprintf(`document.querySelector("h1").textContent === %q &&
 			!document.querySelector(".scrub.running")`, page.Title))
-		p.wait(inSight("h1") + "&&" + inSight(".prompt"))
-		require.True(t, eval[bool](p, wholeCluster))
+		p.wait(fullyVisible("h1") + "&&" + fullyVisible(".prompt"))
+		require.True(t, eval[bool](p, clusterFitsJS))
 		if slices.Contains(page.Show, "exercise") {
-			p.decide(v, "Start the exercise")
+			p.clickDecision(v, "Start the exercise")
 			p.runBallot(v)
 		}
 		if q := page.Question; q != nil {
 			right := slices.IndexFunc(q.Answers, func(a lessons.Answer) bool { return a.Right })
-			p.tap(v, answer(right))
+			p.tap(v, answerOption(right))
 		}
 		if page.Do != "" {
-			p.wait(inSight(".do"))
-			p.move(v, strings.Split(page.Do, "*")[1])
+			p.wait(fullyVisible(".do"))
+			p.completeTask(v, strings.Split(page.Do, "*")[1])
 		}
-		p.wait(inSight(".goal") + "&&" + inSight(".turns .on"))
-		require.True(t, eval[bool](p, wholeCluster))
+		p.wait(fullyVisible(".goal") + "&&" + fullyVisible(".turns .on"))
+		require.True(t, eval[bool](p, clusterFitsJS))
 		if i < len(path.Pages)-1 {
 			p.tap(v, `document.querySelector(".turns .on")`)
 		}
@@ -220,23 +222,23 @@ func TestEveryLessonPageWorksByClickingWhatItHighlights(t *testing.T) {
 	for _, path := range paths {
 		t.Run(path.Name, func(t *testing.T) {
 			t.Parallel()
-			p := walk(t, desk, path)
+			p := followLessonPath(t, desktop, path)
 			p.do(`document.querySelector("#top button").click()`)
-			p.shows(".paths", fmt.Sprintf("%[1]d/%[1]d", len(path.Pages)))
+			p.awaitText(".paths", fmt.Sprintf("%[1]d/%[1]d", len(path.Pages)))
 		})
 	}
 	t.Run("on a phone", func(t *testing.T) {
 		t.Parallel()
-		walk(t, shortPhone, paths[0])
+		followLessonPath(t, shortPhone, paths[0])
 	})
 }
 
 func TestLessonPageLinksToTheOtherLearningPaths(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "#learn")
-	p.calmly()
-	p.tap(desk, control("All paths"))
-	p.tap(desk, `document.querySelectorAll(".paths .entry")[2]`)
-	p.shows(".lesson .trail", "Consistent reads")
+	p := open(t, desktop, "#learn")
+	p.preferReducedMotion()
+	p.tap(desktop, control("All paths"))
+	p.tap(desktop, `document.querySelectorAll(".paths .entry")[2]`)
+	p.awaitText(".lesson .trail", "Consistent reads")
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-// listed returns the ids of the scenarios in the library drawer, from top to bottom.
-func (p *tab) listed() []string {
+// libraryIDs returns the ids of the scenarios in the library drawer, from top to bottom.
+func (p *tab) libraryIDs() []string {
 	return eval[[]string](p, `[...document.querySelectorAll("[aria-label=Scenarios] .entry b")]
 		.map((b) => b.textContent)`)
 }
@@ -32,22 +32,22 @@ func TestScenarioLibraryGroupsByTopicAndFiltersBySourceDocument(t *testing.T) {
 		byTopic = append(byTopic, c.ID)
 	}
 
-	p := open(t, desk, "#M-05")
+	p := open(t, desktop, "#M-05")
 	p.openLibrary()
-	require.Equal(t, byTopic, p.listed())
-	p.shows("#library details[open] summary", "State machine replication")
+	require.Equal(t, byTopic, p.libraryIDs())
+	p.awaitText("#library details[open] summary", "State machine replication")
 
 	// A native select popup is not part of the page, so the test picks an option by typing.
 	p.do(`document.querySelector(".source select").focus()`)
-	p.keys("L")
+	p.typeText("L")
 	p.wait(`!document.querySelector("[aria-label=Scenarios] details")`)
-	require.Equal(t, lin, p.listed())
+	require.Equal(t, lin, p.libraryIDs())
 	p.clickOn(`document.querySelector("[aria-label=Scenarios] .entry")`)
-	p.shows(".entry[aria-current]", "L-01")
+	p.awaitText(".entry[aria-current]", "L-01")
 
 	p.do(`document.querySelector(".find input").focus()`)
-	p.keys("livelock")
+	p.typeText("livelock")
 	p.wait(`document.querySelector(".find input").value === "livelock" &&
 		document.querySelector(".found .entry b")?.textContent === "L-08"`)
-	require.Subset(t, lin, p.listed())
+	require.Subset(t, lin, p.libraryIDs())
 }

@@ -38,8 +38,8 @@ func TestDamagedLinkIsRefusedWithItsReason(t *testing.T) {
 		"less": strings.Replace(fragment.Seal(whole+"&at=3&run=34"), "34", "3", 1),
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := open(t, desk, link)
-			p.said("cannot be opened")
+			p := open(t, desktop, link)
+			p.awaitToast("cannot be opened")
 			require.Contains(t, p.text("h1"), "Basic Paxos")
 		})
 	}
@@ -55,7 +55,7 @@ func TestLinkMangledByEmailStillOpens(t *testing.T) {
 		"wrapped":  whole[:40] + "%20" + whole[40:],
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := open(t, desk, link)
+			p := open(t, desktop, link)
 			require.Contains(t, p.text("h1"), "Sent by mail")
 			p.press(".tabs", "Scenario")
 			require.Contains(t, p.text(".warnings"), "S2-S3 is read as a single node name")
@@ -63,7 +63,7 @@ func TestLinkMangledByEmailStillOpens(t *testing.T) {
 	}
 }
 
-var preloaded = regexp.MustCompile(`"modulepreload" href="([^"]+)"`)
+var preloadPattern = regexp.MustCompile(`"modulepreload" href="([^"]+)"`)
 
 // The size includes the chunks that are preloaded for main.js, but not those that load after the
 // first diagram is drawn.
@@ -84,7 +84,7 @@ func TestInitialPageDownloadIsSmall(t *testing.T) {
 		require.NoError(t, err)
 		size += int64(len(body))
 		if name == "index.html" {
-			for _, link := range preloaded.FindAllSubmatch(body, -1) {
+			for _, link := range preloadPattern.FindAllSubmatch(body, -1) {
 				names = append(names, string(link[1]))
 			}
 			require.Greater(t, len(names), 4, "no chunk is preloaded")
@@ -99,7 +99,7 @@ func TestHostileScenarioTextIsEscaped(t *testing.T) {
 		"about <svg onload=alert(1)> ${alert(1)} javascript:alert(1)\n" +
 		"protocol two-servers\nservers S1 S2\nclients C1\nC1 sends m1 to S1 S2\n" +
 		"note \"<b onclick=x>bold</b>\"\n"
-	p := open(t, desk, linkOf(t, []byte(evil)))
+	p := open(t, desktop, linkOf(t, []byte(evil)))
 	require.Contains(t, p.text("h1"), "<img src=x onerror=alert(1)>")
 	const alive = "h1 *, .about *, #panel img, #panel script, [onclick], [onload]"
 	require.Zero(t, eval[int](p, `document.querySelectorAll("`+alive+`").length`))

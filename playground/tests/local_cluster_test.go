@@ -22,7 +22,7 @@ import (
 
 // openLocalCluster runs `synod play`, and opens the page under test through a proxy to that
 // command.
-func openLocalCluster(t *testing.T, v view, args ...string) playTab {
+func openLocalCluster(t *testing.T, v viewport, args ...string) playTab {
 	t.Helper()
 	play := exec.Command(synodCommand(t), append([]string{"play", "--base-port=0"}, args...)...)
 	out, err := play.StdoutPipe()
@@ -53,7 +53,7 @@ func openLocalCluster(t *testing.T, v view, args ...string) playTab {
 	t.Cleanup(func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.faults = slices.DeleteFunc(p.faults, func(fault string) bool {
+		p.consoleErrors = slices.DeleteFunc(p.consoleErrors, func(fault string) bool {
 			return strings.Contains(fault, "WebSocket connection to")
 		})
 	})
@@ -76,8 +76,8 @@ func pidOf(name string) string {
 	return `Number(` + status + `.match(/process (\d+)/)?.[1] ?? 0)`
 }
 
-// hasChosen waits until a node's log shows a command as chosen.
-func (p playTab) hasChosen(name, command string) {
+// awaitChosen waits until a node's log shows a command as chosen.
+func (p playTab) awaitChosen(name, command string) {
 	p.t.Helper()
 	p.wait(fmt.Sprintf(`[...document.querySelectorAll('[data-node="%s"] .cell.chosen text')]
 		.some((text) => text.textContent === %q)`, name, command))
@@ -97,16 +97,16 @@ func (p playTab) write() {
 
 func TestClickKillsTheLeaderProcessAndASecondClickRestartsIt(t *testing.T) {
 	t.Parallel()
-	p := openLocalCluster(t, desk)
+	p := openLocalCluster(t, desktop)
 	old := p.leaderName()
 	pid := eval[int](p.tab, pidOf(old))
 	require.NoError(t, syscall.Kill(pid, 0), "the picture names a running process")
 
-	p.tap(server(old))
-	p.hasRole(old, "stopped")
-	heir := p.leaderName()
+	p.tap(serverShape(old))
+	p.awaitRole(old, "stopped")
+	successor := p.leaderName()
 	require.ErrorIs(t, syscall.Kill(pid, 0), syscall.ESRCH)
-	require.NotEqual(t, old, heir)
+	require.NotEqual(t, old, successor)
 
 	p.do(`document.querySelector(".keyform [name=value]").value = "<b>hi</b>";
 		window.pills = new Set();
@@ -114,18 +114,18 @@ func TestClickKillsTheLeaderProcessAndASecondClickRestartsIt(t *testing.T) {
 			for (const m of document.querySelectorAll(".message text")) pills.add(m.textContent);
 		}).observe(document.querySelector("#nodes"), {childList: true, subtree: true})`)
 	p.write()
-	p.hasChosen(heir, "greeting=<b>hi</b>")
+	p.awaitChosen(successor, "greeting=<b>hi</b>")
 	require.True(t, eval[bool](p.tab, `pills.has("accept greeting=<b>hi</b>")`))
-	require.Empty(t, p.axe())
+	require.Empty(t, p.accessibilityViolations())
 
-	p.tap(server(old))
-	p.hasChosen(old, "greeting=<b>hi</b>")
+	p.tap(serverShape(old))
+	p.awaitChosen(old, "greeting=<b>hi</b>")
 	require.NoError(t, syscall.Kill(eval[int](p.tab, pidOf(old)), 0))
 
 	// While the page shows a past moment, clicking a server only selects it.
 	p.press(".live", "Pause")
-	p.tap(server(old))
-	p.wait(server(old) + `.classList.contains("selected")`)
+	p.tap(serverShape(old))
+	p.wait(serverShape(old) + `.classList.contains("selected")`)
 }
 
 func TestLocalClusterPageStillWorksWithAllNodesStopped(t *testing.T) {
@@ -133,21 +133,21 @@ func TestLocalClusterPageStillWorksWithAllNodesStopped(t *testing.T) {
 	t.Parallel()
 	p := openLocalCluster(t, smallPhone, "--nodes=1")
 	p.write()
-	p.tap(server("1"))
-	p.shows(".narration", "The only node is stopped.")
+	p.tap(serverShape("1"))
+	p.awaitText(".narration", "The only node is stopped.")
 
 	follow := func(screen string) { p.leaveBy(element(`header a[href="#` + screen + `"]`)) }
 	follow("play")
 	p.wait(element("#play .server"))
 	follow("cluster")
-	p.hasRole("1", "stopped")
-	p.tap(server("1"))
-	p.hasRole("1", "leader")
-	p.hasChosen("1", "greeting=hello")
+	p.awaitRole("1", "stopped")
+	p.tap(serverShape("1"))
+	p.awaitRole("1", "leader")
+	p.awaitChosen("1", "greeting=hello")
 
 	for _, screen := range []string{"workbench", "cluster", "learn", "cluster"} {
 		p.do(element(`#top a[href="#`+screen+`"]`) + ".click()")
 		p.wait(element(`#top a[href="#` + screen + `"][aria-current]`))
 	}
-	p.hasChosen("1", "greeting=hello")
+	p.awaitChosen("1", "greeting=hello")
 }

@@ -29,11 +29,11 @@ import (
 
 // realNode is a process of `synod serve`.
 type realNode struct {
-	process *exec.Cmd
-	record  string // the file in which the node records all its inputs
-	dir     string
-	client  string
-	page    string
+	process       *exec.Cmd
+	recordingPath string // the file in which the node records all its inputs
+	dir           string
+	client        string
+	page          string
 }
 
 // synodCommand returns the path of the synod binary, and builds it if make has not already done so.
@@ -49,8 +49,8 @@ func synodCommand(t *testing.T) string {
 	return program
 }
 
-// realNodes starts a cluster, and serves the page under test as the cluster's nodes would.
-func realNodes(t *testing.T, count int) (nodes []*realNode, origin string) {
+// startRealNodes starts a cluster, and serves the page under test as the cluster's nodes would.
+func startRealNodes(t *testing.T, count int) (nodes []*realNode, origin string) {
 	t.Helper()
 	program := synodCommand(t)
 	var sockets [][]*os.File
@@ -75,12 +75,12 @@ func realNodes(t *testing.T, count int) (nodes []*realNode, origin string) {
 	listed := make([]string, count)
 	for i, n := range nodes {
 		number := strconv.Itoa(i + 1)
-		n.dir, n.record = t.TempDir(), filepath.Join(t.TempDir(), "recording")
+		n.dir, n.recordingPath = t.TempDir(), filepath.Join(t.TempDir(), "recording")
 		n.process = exec.Command(program, "serve", "--inherit", "--node", number, "--data-dir",
 			n.dir, "--peers", strings.Join(peers, ","), "--client-listen", n.client,
 			"--peer-listen", strings.SplitN(peers[i], "=", 2)[1], "--http-listen", n.page,
 			"--segment-mib", "8", "--log-level", "error", "--trace-values",
-			"--record", n.record)
+			"--record", n.recordingPath)
 		n.process.ExtraFiles = sockets[i]
 		require.NoError(t, n.process.Start())
 		t.Cleanup(func() {
@@ -110,7 +110,7 @@ func realNodes(t *testing.T, count int) (nodes []*realNode, origin string) {
 
 func put(t *testing.T, n *realNode, key, value string) {
 	t.Helper()
-	ctx, stop := context.WithTimeout(t.Context(), patience)
+	ctx, stop := context.WithTimeout(t.Context(), waitLimit)
 	defer stop()
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints: []string{n.client}, Logger: zap.NewNop()})
@@ -125,8 +125,8 @@ func put(t *testing.T, n *realNode, key, value string) {
 	require.NoError(t, err)
 }
 
-// leads is an expression for the current leader, according to the state table below the diagram.
-const leads = `[...document.querySelectorAll("#tables tbody tr")]
+// leaderJS is an expression for the current leader, according to the state table below the diagram.
+const leaderJS = `[...document.querySelectorAll("#tables tbody tr")]
 	.filter((r) => r.querySelector("th").textContent.trim() === "role")
 	.flatMap((r) => [...r.querySelectorAll("td")])
 	.findIndex((c) => c.textContent.trim() === "leads") + 1`
@@ -135,21 +135,21 @@ func TestRealClusterTraceIsDrawnAndSaved(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	useClipboard(t)
-	nodes, origin := realNodes(t, 3)
-	p := openAt(t, desk, origin, "")
-	p.shows("#story", "3 of 3 nodes can be reached, and node")
+	nodes, origin := startRealNodes(t, 3)
+	p := openAt(t, desktop, origin, "")
+	p.awaitText("#story", "3 of 3 nodes can be reached, and node")
 	p.press(".pictures", "Diagram")
-	p.wait(leads)
-	leader := eval[int](p, leads)
+	p.wait(leaderJS)
+	leader := eval[int](p, leaderJS)
 
 	put(t, nodes[leader-1], "colour", "red")
-	p.shows(".log", fmt.Sprintf("Node %d sends accept(put colour=red) to node %d", leader,
+	p.awaitText(".log", fmt.Sprintf("Node %d sends accept(put colour=red) to node %d", leader,
 		leader%3+1))
-	p.shows(".log", fmt.Sprintf("Node %d accepts put colour=red", leader%3+1))
+	p.awaitText(".log", fmt.Sprintf("Node %d accepts put colour=red", leader%3+1))
 
 	require.NoError(t, nodes[leader-1].process.Process.Kill())
 	p.wait(fmt.Sprintf(`document.querySelector("#tables th:nth-child(%d).down")`, leader+1))
-	p.wait(fmt.Sprintf(`(%s) > 0 && (%s) !== %d`, leads, leads, leader))
+	p.wait(fmt.Sprintf(`(%s) > 0 && (%s) !== %d`, leaderJS, leaderJS, leader))
 	require.Contains(t, p.text(".log"), fmt.Sprintf("Node %d stops responding", leader))
 
 	// Pause the live view and save the last minute. The saved file must open with the same events.
@@ -160,33 +160,33 @@ func TestRealClusterTraceIsDrawnAndSaved(t *testing.T) {
 		URL.createObjectURL = (blob) => ((window.kept = blob), make(blob))`)
 	p.press(".live", "Save the last minute")
 	p.wait(`window.kept`)
-	p.said("Saved the last minute as synod-")
+	p.awaitToast("Saved the last minute as synod-")
 	lines := eval[int](p, `window.kept.text().then((text) => text.trim().split("\n").length)`)
 	require.Greater(t, lines, 20)
-	p.drop("kept.jsonl", "window.kept")
-	p.shows("#story h1", "kept.jsonl")
-	require.Equal(t, lines, p.count())
-	p.shows("#tables", "leads")
-	require.Empty(t, p.axe())
+	p.dropFile("kept.jsonl", "window.kept")
+	p.awaitText("#story h1", "kept.jsonl")
+	require.Equal(t, lines, p.eventCount())
+	p.awaitText("#tables", "leads")
+	require.Empty(t, p.accessibilityViolations())
 
-	recorded, err := os.ReadFile(nodes[leader%3].record)
+	recorded, err := os.ReadFile(nodes[leader%3].recordingPath)
 	require.NoError(t, err)
 	p.dropBytes("node.recording", recorded)
-	require.Regexp(t, `^\d+$`, p.row("chosen")[leader%3])
+	require.Regexp(t, `^\d+$`, p.stateRow("chosen")[leader%3])
 
-	p.opensTheFlightOf(nodes[leader-1], nodes[leader%3])
+	p.checkClusterTrace(nodes[leader-1], nodes[leader%3])
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	// Ignore the console errors that the browser logs for each failed WebSocket connection to the
 	// old leader.
-	p.faults = slices.DeleteFunc(p.faults, func(said string) bool {
-		return strings.Contains(said, fmt.Sprint("/trace/", leader, "' failed"))
+	p.consoleErrors = slices.DeleteFunc(p.consoleErrors, func(message string) bool {
+		return strings.Contains(message, fmt.Sprint("/trace/", leader, "' failed"))
 	})
 }
 
-// drop drops a file on the page. The JavaScript expression content gives the file's contents.
-func (p *tab) drop(name, content string) {
+// dropFile drops a file on the page. The JavaScript expression content gives the file's contents.
+func (p *tab) dropFile(name, content string) {
 	p.t.Helper()
 	p.do(`const dataTransfer = new DataTransfer();
 		dataTransfer.items.add(new File([` + content + `], "` + name + `"));

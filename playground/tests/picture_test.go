@@ -14,14 +14,15 @@ import (
 func TestExportedGIFShowsALeaderBeingReplaced(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := openPlay(t, desk, playLink(t, playText(t, "at 20500ms crash S1\n", midWrite+12_000)))
-	p.hasRole("S1", "stopped")
-	file, captions := p.export(desk, clipEntry)
+	p := openPlay(t, desktop,
+		playLink(t, playScenario(t, "at 20500ms crash S1\n", midWriteMs+12_000)))
+	p.awaitRole("S1", "stopped")
+	file, captions := p.export(desktop, clipEntry)
 	first, last, seconds := decodeClip(t, file)
 	require.InDelta(t, 14.5, seconds, 0.1)
-	newLeader := p.fillOf(".server.leader .disc")
-	require.Less(t, area(first, newLeader), 200)
-	require.Greater(t, area(last, newLeader), 2000)
+	newLeader := p.fillColor(".server.leader .disc")
+	require.Less(t, countPixels(first, newLeader), 200)
+	require.Greater(t, countPixels(last, newLeader), 2000)
 	require.Contains(t, captions, p.text(".says"))
 	require.Less(t, len(file), 1_000_000)
 	if name := os.Getenv("SYNOD_PICTURE"); name != "" {

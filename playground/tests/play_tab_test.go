@@ -18,24 +18,24 @@ import (
 )
 
 // smallPhone is a phone whose browser shows its address bar and toolbar.
-var smallPhone = view{width: 390, height: 664}
+var smallPhone = viewport{width: 390, height: 664}
 
 // playTab is a tab that shows the Play view.
 type playTab struct {
 	*tab
-	view view
+	view viewport
 }
 
-func openPlay(t testing.TB, v view, hash string) playTab {
+func openPlay(t testing.TB, v viewport, hash string) playTab {
 	t.Helper()
 	p := playTab{navigate(t, v, address, hash), v}
 	p.wait(`document.querySelector(".cluster-view")`)
 	return p
 }
 
-// playText returns the Play view's scenario with the given actions added. The scenario ends at
+// playScenario returns the Play view's scenario with the given actions added. The scenario ends at
 // until, in milliseconds.
-func playText(t testing.TB, actions string, until int) string {
+func playScenario(t testing.TB, actions string, until int) string {
 	t.Helper()
 	beginning, err := os.ReadFile("../src/play/cluster.synod")
 	require.NoError(t, err)
@@ -47,17 +47,18 @@ func playLink(t testing.TB, text string) string {
 	return fragment.Seal(linkOf(t, []byte(text)) + "&view=play")
 }
 
-// midWrite is a time, in milliseconds, at which the leader's four accept messages are halfway to
+// midWriteMs is a time, in milliseconds, at which the leader's four accept messages are halfway to
 // the followers.
-const midWrite = 18_800
+const midWriteMs = 18_800
 
-// pausedPlay opens Play paused at midWrite.
-func pausedPlay(t testing.TB, v view) playTab {
-	return openPlay(t, v, playLink(t, playText(t, "", midWrite)))
+// pausedPlay opens Play paused at midWriteMs.
+func pausedPlay(t testing.TB, v viewport) playTab {
+	return openPlay(t, v, playLink(t, playScenario(t, "", midWriteMs)))
 }
 
-// busyHour returns 100 actions of all kinds, spread over an hour that begins at a given second.
-func busyHour(begin int) string {
+// hourOfActions returns 100 actions of all kinds, spread over an hour that begins at a given
+// second.
+func hourOfActions(begin int) string {
 	var lines strings.Builder
 	for i := range 100 {
 		a, b := i/10%5+1, (i/10+1)%5+1
@@ -78,8 +79,8 @@ func busyHour(begin int) string {
 	return lines.String()
 }
 
-// runText runs a scenario as `synod run` does, and requires that no check fails.
-func runText(t testing.TB, text string) *scenario.Run {
+// runScenario runs a scenario as `synod run` does, and requires that no check fails.
+func runScenario(t testing.TB, text string) *scenario.Run {
 	t.Helper()
 	f, err := scenario.Parse("", text, scenario.Known())
 	require.NoError(t, err)
@@ -91,14 +92,14 @@ func runText(t testing.TB, text string) *scenario.Run {
 	return r
 }
 
-// server returns an expression for a server's shape. labelled returns an expression for the control
-// with a given label.
-func server(name string) string {
+// serverShape returns an expression for a server's shape. playControl returns an expression for the
+// control with a given label.
+func serverShape(name string) string {
 	return `[...document.querySelectorAll(".server")].find((s) =>
 		s.querySelector(".name").textContent === "` + name + `")`
 }
 
-func labelled(label string) string {
+func playControl(label string) string {
 	return `[...document.querySelectorAll("#play :is(a, button, [role=button])")].find((e) =>
 		(e.ariaLabel ?? e.textContent.trim()) === "` + label + `")`
 }
@@ -126,7 +127,7 @@ func (p playTab) playUntil(condition string) {
 		let now = 0;
 		window.arrived = false;
 		window.requestAnimationFrame = (f) => realFrame(() => {
-			const pause = ` + labelled("Pause") + `;
+			const pause = ` + playControl("Pause") + `;
 			if (pause && (` + condition + `)) {
 				window.requestAnimationFrame = realFrame;
 				window.arrived = true;
@@ -136,32 +137,32 @@ func (p playTab) playUntil(condition string) {
 		})`)
 	p.tap(playButton)
 	// A run that breaks a guarantee pauses itself.
-	p.wait("(window.arrived || " + hasFailed + ") && (" + condition + ")")
+	p.wait("(window.arrived || " + failedEndingJS + ") && (" + condition + ")")
 	p.do("window.requestAnimationFrame = realFrame")
 }
 
 // roleIs is the condition that a server has a role.
 func roleIs(name, role string) string {
-	return server(name) + `?.classList.contains("` + role + `")`
+	return serverShape(name) + `?.classList.contains("` + role + `")`
 }
 
-// hasRole waits until a server has a role.
-func (p playTab) hasRole(name, role string) {
+// awaitRole waits until a server has a role.
+func (p playTab) awaitRole(name, role string) {
 	p.t.Helper()
 	p.wait(roleIs(name, role))
 }
 
-// ticked returns the condition that the challenge with the given title is marked as done.
-func ticked(title string) string {
+// challengeDone returns the condition that the challenge with the given title is marked as done.
+func challengeDone(title string) string {
 	return `[...document.querySelectorAll(".challenges .done")].some((c) =>
 		c.textContent.includes("` + title + `"))`
 }
 
-// answered is the condition that the key form shows an answer.
-func answered(text string) string { return textOf("output") + `.includes("` + text + `")` }
+// keyFormShows is the condition that the key form shows an answer.
+func keyFormShows(text string) string { return textOf("output") + `.includes("` + text + `")` }
 
-// playhead is an expression for the time that Play shows, in milliseconds.
-const playhead = `Number(document.querySelector("#play main").dataset.at)`
+// playheadJS is an expression for the time that Play shows, in milliseconds.
+const playheadJS = `Number(document.querySelector("#play main").dataset.at)`
 
 // picture returns the markup of the cluster view.
 func (p playTab) picture() string {

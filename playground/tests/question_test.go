@@ -12,27 +12,28 @@ const answerLine = ".doubt"
 
 func TestCanThisGoWrongButtonReportsAViolationOfTheCurrentRun(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "#B-02&at=0") // the violation needs a crash, which the first searches omit
+	// The violation needs a crash, which the first searches omit.
+	p := open(t, desktop, "#B-02&at=0")
 	p.click("#story", "Can this go wrong?")
-	p.shows(answerLine, "Yes: this run violates promise at event 37")
+	p.awaitText(answerLine, "Yes: this run violates promise at event 37")
 	p.click(answerLine, "Show")
 	p.click("#story", "Can this go wrong?")
-	p.shows(answerLine, "Yes: this run has already violated promise")
+	p.awaitText(answerLine, "Yes: this run has already violated promise")
 }
 
 func TestOnlyAFinishedModelCheckIsShownAsPassed(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "#K-02&at=0")
+	p := open(t, desktop, "#K-02&at=0")
 	p.click("#story", "Can this go wrong?")
-	p.shows(answerLine+" .holds", "Not within these limits")
-	p.shows(answerLine, "Left out: more crashes")
+	p.awaitText(answerLine+" .holds", "Not within these limits")
+	p.awaitText(answerLine, "Left out: more crashes")
 
-	p = open(t, desk, "#E-16&at=0")
+	p = open(t, desktop, "#E-16&at=0")
 	p.click("#story", "Can this go wrong?")
-	p.shows(answerLine+" .idle", "of 4 searches reached the limit of 100,000 states")
-	p.shows(answerLine, "The largest finished search found no violation")
-	require.Empty(t, p.axe())
+	p.awaitText(answerLine+" .idle", "of 4 searches reached the limit of 100,000 states")
+	p.awaitText(answerLine, "The largest finished search found no violation")
+	require.Empty(t, p.accessibilityViolations())
 
 	// Search further, and stop in the next frame, before the search can end.
 	p.do(`(async () => {
@@ -42,16 +43,16 @@ func TestOnlyAFinishedModelCheckIsShownAsPassed(t *testing.T) {
 			await new Promise(requestAnimationFrame);
 		press();
 	})()`)
-	p.shows(answerLine+" .idle", "Unknown: you stopped the search")
+	p.awaitText(answerLine+" .idle", "Unknown: you stopped the search")
 }
 
 func TestCanThisGoWrongButtonReportsAModelCheckViolation(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, linkOf(t, []byte("protocol paxos\nproposers P1\nacceptors A1\n"+
+	p := open(t, desktop, linkOf(t, []byte("protocol paxos\nproposers P1\nacceptors A1\n"+
 		"schedule by-hand\nP1 proposes red with 1\nP1 proposes red with 2\n"+
 		"explore messages once restarts 1 losing n_h\nexpect violation promise\n")))
-	p.shows("#story", "promise is violated")
+	p.awaitText("#story", "promise is violated")
 	p.click("#story", "Can this go wrong?")
-	p.shows(answerLine+" .idle", "Possibly: the scenario's own search violates promise")
+	p.awaitText(answerLine+" .idle", "Possibly: the scenario's own search violates promise")
 }

@@ -15,6 +15,6 @@ func TestPlaygroundEmbeddedInTheBinaryRunsAScenario(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(playground.Handler(playground.Options{}))
 	t.Cleanup(server.Close)
-	p := openAt(t, desk, server.URL, "#K-15")
-	require.Positive(t, p.count())
+	p := openAt(t, desktop, server.URL, "#K-15")
+	require.Positive(t, p.eventCount())
 }

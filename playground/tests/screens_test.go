@@ -15,16 +15,16 @@ func TestEveryScreenHasTheSameHeader(t *testing.T) {
 	t.Parallel()
 	const places = `[".mark", ".screens", ".theme-button", ".share"].map((part) =>
 		Math.round(document.querySelector("header " + part).getBoundingClientRect().x))`
-	for _, v := range []view{desk, shortPhone} {
+	for _, v := range []viewport{desktop, shortPhone} {
 		play := pausedPlay(t, v)
 		for _, screen := range []string{"#learn", "#workbench"} {
 			p := open(t, v, screen)
 			require.Equal(t, eval[[]int](play.tab, places), eval[[]int](p, places), screen)
-			p.wait(inSight("header [href='#workbench']"))
+			p.wait(fullyVisible("header [href='#workbench']"))
 		}
 		play.tap(shareButton)
-		play.wait(inSight(".menu"))
-		require.Empty(t, play.axe())
+		play.wait(fullyVisible(".menu"))
+		require.Empty(t, play.accessibilityViolations())
 	}
 }
 
@@ -35,7 +35,7 @@ func TestLessonAndWorkbenchShowClusterCaptionAndActionsOnAPhone(t *testing.T) {
 		p := open(t, shortPhone, screen)
 		p.wait(`document.querySelector(".cluster-view")`)
 		for _, part := range []string{".cluster-view", ".happening", action, ".keys"} {
-			require.True(t, eval[bool](p, "!!"+inSight(part)), "%s in %s", part, screen)
+			require.True(t, eval[bool](p, "!!"+fullyVisible(part)), "%s in %s", part, screen)
 		}
 		p.tap(shortPhone, `document.querySelector("#nodes .disc")`)
 		p.wait(menuEntry("Crash"))
@@ -45,9 +45,9 @@ func TestLessonAndWorkbenchShowClusterCaptionAndActionsOnAPhone(t *testing.T) {
 func TestWorkbenchDefaultsToThePaxosNotationOfTheLessons(t *testing.T) {
 	t.Parallel()
 	const notation = `document.querySelector("[aria-label=Notation]").value`
-	p := open(t, desk, "#workbench")
+	p := open(t, desktop, "#workbench")
 	require.Equal(t, "lamport", eval[string](p, notation))
-	p.shows(".key", "promise")
+	p.awaitText(".key", "promise")
 	p.openEntry("K-15") // its description mentions n_h and v_a
 	require.Equal(t, "karp", eval[string](p, notation))
 	for _, link := range [][2]string{{"#T-08", "marshall"}, {"#T-08&view=inspect-eth", "eth"}} {
@@ -58,35 +58,35 @@ func TestWorkbenchDefaultsToThePaxosNotationOfTheLessons(t *testing.T) {
 
 	p.openEntry("B-14")
 	p.clickOn(`document.querySelector(".chip[title^=chosen-once]")`)
-	p.shows(".meaning", "two values were chosen")
+	p.awaitText(".meaning", "two values were chosen")
 	p.click(".meaning", "Why?")
-	p.shows(".path", "promises ballot")
+	p.awaitText(".path", "promises ballot")
 	require.NotRegexp(t, `\b(number|round)\b`, p.text(".path")+p.text(".meaning"))
 }
 
 func TestLegendListsOnlyWhatIsOnScreen(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, linkOf(t, []byte(playText(t, "at 20500ms crash S1\n", 60_000))))
-	p.key("Home")
-	p.shows(".key", "prepare")
-	p.shows(".key li:has(.hue1)", "started by S1")
-	p.key("End")
-	p.shows(".key li:has(.hue4)", "started by S4") // as in Play
+	p := open(t, desktop, linkOf(t, []byte(playScenario(t, "at 20500ms crash S1\n", 60_000))))
+	p.dispatchKey("Home")
+	p.awaitText(".key", "prepare")
+	p.awaitText(".key li:has(.hue1)", "started by S1")
+	p.dispatchKey("End")
+	p.awaitText(".key li:has(.hue4)", "started by S4") // as in Play
 	require.NotRegexp(t, "prepare|crashes|by S1", p.text(".key"))
 }
 
 func TestNoLabelOverlapsAnother(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	played := linkOf(t, []byte(playText(t, "at 20500ms crash S1\n", 40_000)))
-	for _, v := range []view{desk, phone} {
+	played := linkOf(t, []byte(playScenario(t, "at 20500ms crash S1\n", 40_000)))
+	for _, v := range []viewport{desktop, phone} {
 		for _, link := range []string{played, "#K-15"} {
 			p := open(t, v, link)
 			for step := 1; step <= 8; step++ {
 				p.do(fmt.Sprintf(`const s = document.querySelector(".scrub input");
 					s.value = s.max * %d / 8; s.dispatchEvent(new Event("input"))`, step))
-				labels := eval[[]writing](p, written)
+				labels := eval[[]paintedText](p, diagramTextsJS)
 				for i, a := range labels {
 					for _, b := range labels[:i] {
 						apart := a.From >= b.To || b.From >= a.To || math.Abs(a.Y-b.Y) >= 11

@@ -9,15 +9,15 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-const three = "acceptors A1 A2 A3\nproposers P1 P2\n"
+const threeAcceptors = "acceptors A1 A2 A3\nproposers P1 P2\n"
 
-// endless is a scenario whose search has many millions of states.
-const endless = "title endless\nprotocol paxos\nacceptors A1..A5\nproposers P1 P2\n" +
+// hugeSearchScenario is a scenario whose search has many millions of states.
+const hugeSearchScenario = "title endless\nprotocol paxos\nacceptors A1..A5\nproposers P1 P2\n" +
 	"explore numbers 0..2 values red blue\nexpect safe\n"
 
-// half is a scenario whose quorum is only half of the acceptors. Its search therefore finds a run
-// in which two values are chosen.
-const half = "title Half of four\nprotocol textbook quorum=2\nacceptors A1..A4\n" +
+// halfQuorumScenario is a scenario whose quorum is only half of the acceptors. Its search therefore
+// finds a run in which two values are chosen.
+const halfQuorumScenario = "title Half of four\nprotocol textbook quorum=2\nacceptors A1..A4\n" +
 	"proposers P1 P2\nexplore numbers 0..1 values red blue\nexpect violation chosen-once\n"
 
 // searchSection selects the search results. They replace the diagram if the scenario has no other
@@ -27,45 +27,46 @@ const searchSection = ".searches"
 func TestModelCheckShowsProgressAndCanBeStopped(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
-	p.shows(searchSection, "per second")
-	for _, said := range []string{"explore numbers 0..2 values red blue", "states", "depth",
+	p := navigate(t, desktop, address, linkOf(t, []byte(hugeSearchScenario)))
+	p.awaitText(searchSection, "per second")
+	for _, want := range []string{"explore numbers 0..2 values red blue", "states", "depth",
 		"frontier"} {
-		require.Contains(t, p.text(searchSection), said)
+		require.Contains(t, p.text(searchSection), want)
 	}
-	before := eval[int](p, statesFound)
-	p.wait(statesFound + " > " + "2 * " + fmt.Sprint(before))
+	before := eval[int](p, statesFoundJS)
+	p.wait(statesFoundJS + " > " + "2 * " + fmt.Sprint(before))
 	require.Contains(t, p.text("#side .chips, #side .quiet"), "search finishes")
 	p.press(searchSection, "Stop")
-	p.shows(searchSection, "stopped before it finished")
+	p.awaitText(searchSection, "stopped before it finished")
 	p.settle()
-	require.GreaterOrEqual(t, eval[int](p, statesFound), before)
+	require.GreaterOrEqual(t, eval[int](p, statesFoundJS), before)
 	require.Equal(t, "0 of 1 expectations met", p.text(".expectations summary"))
 	require.NotContains(t, p.text(searchSection), "Stop")
 }
 
-// statesFound is an expression for the number of states that the page shows.
-const statesFound = `Number([...document.querySelectorAll(".searches dt")]
+// statesFoundJS is an expression for the number of states that the page shows.
+const statesFoundJS = `Number([...document.querySelectorAll(".searches dt")]
 	.find((d) => d.textContent === "states")?.nextElementSibling.textContent
 	.match(/[\d,]+/)[0].replaceAll(",", ""))`
 
 func TestOpeningAnotherRunCancelsTheModelCheck(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
-	p.shows(searchSection, "frontier")
+	p := navigate(t, desktop, address, linkOf(t, []byte(hugeSearchScenario)))
+	p.awaitText(searchSection, "frontier")
 	p.openEntry("M-05")
 	require.Empty(t, p.text(searchSection))
-	require.Positive(t, p.count())
+	require.Positive(t, p.eventCount())
 }
 
 func TestModelCheckResultIsShownWithItsBounds(t *testing.T) {
 	t.Parallel()
-	text := "protocol paxos\n" + three + "explore numbers 0..1 values red blue\nexpect safe\n"
-	p := open(t, desk, linkOf(t, []byte(text)))
-	for _, said := range []string{"safe within numbers 0..1 values red blue", "no other fault",
+	text := "protocol paxos\n" + threeAcceptors +
+		"explore numbers 0..1 values red blue\nexpect safe\n"
+	p := open(t, desktop, linkOf(t, []byte(text)))
+	for _, want := range []string{"safe within numbers 0..1 values red blue", "no other fault",
 		"numbers from 2 on are not covered", "3,921", "23,563"} {
-		p.shows(searchSection, said)
+		p.awaitText(searchSection, want)
 	}
 	require.NotContains(t, p.text(searchSection), "counterexample")
 	require.Equal(t, "1 of 1 expectations met", p.text(".expectations summary"))
@@ -73,41 +74,41 @@ func TestModelCheckResultIsShownWithItsBounds(t *testing.T) {
 
 func TestCounterexampleOpensForPlaybackAndTheBackButtonLeavesIt(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, linkOf(t, []byte(half)))
-	p.shows(searchSection, "chosen-once is violated after 12 actions, and no sooner")
+	p := open(t, desktop, linkOf(t, []byte(halfQuorumScenario)))
+	p.awaitText(searchSection, "chosen-once is violated after 12 actions, and no sooner")
 	searched := eval[string](p, `location.hash`)
 	p.press(searchSection, "Open the shortest counterexample")
-	p.shows("h1", "The shortest way to break chosen-once: 12 actions")
+	p.awaitText("h1", "The shortest way to break chosen-once: 12 actions")
 	p.settle()
 	require.Contains(t, p.text(".about"), "Half of four")
 	require.Equal(t, "1 of 1 expectations met", p.text(".expectations summary"))
-	p.shows(".chips", "chosen-once")
+	p.awaitText(".chips", "chosen-once")
 	require.Contains(t, eval[[]string](p, `[...document.querySelectorAll(".chip.violated span")]
 		.map((c) => c.textContent)`), "chosen-once")
 	require.Empty(t, p.text(searchSection))
 	require.NotEqual(t, searched, eval[string](p, `location.hash`))
-	again := open(t, desk, eval[string](p, `location.hash`))
+	again := open(t, desktop, eval[string](p, `location.hash`))
 	require.Equal(t, p.text("h1"), again.text("h1"))
 	require.Equal(t, p.text("#trace-hash"), again.text("#trace-hash"))
 	p.do(`history.back()`)
-	p.shows("h1", "Half of four")
+	p.awaitText("h1", "Half of four")
 	p.settle()
 	require.Equal(t, searched, eval[string](p, `location.hash`))
-	p.shows(searchSection, "and no sooner")
+	p.awaitText(searchSection, "and no sooner")
 }
 
 // Like a violation, a state found by `expect reachable` opens as the shortest run that leads to it.
 func TestStateFoundByTheModelCheckerOpensAsAShortestTrace(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, linkOf(t, []byte("protocol paxos\n"+three+
+	p := open(t, desktop, linkOf(t, []byte("protocol paxos\n"+threeAcceptors+
 		"explore numbers 0..1 values red blue\n"+
 		"expect reachable A1.v_a = red and A2.v_a = blue\n"+
 		"expect unreachable chosen red and chosen blue\n")))
-	p.shows(searchSection, "A1.v_a = red and A2.v_a = blue is reached after 12 actions")
-	p.shows(searchSection, "no state satisfies chosen red and chosen blue within numbers 0..1")
+	p.awaitText(searchSection, "A1.v_a = red and A2.v_a = blue is reached after 12 actions")
+	p.awaitText(searchSection, "no state satisfies chosen red and chosen blue within numbers 0..1")
 	p.press(searchSection, "Open the shortest run")
-	p.shows("h1", "The shortest way to A1.v_a = red and A2.v_a = blue: 12 actions")
+	p.awaitText("h1", "The shortest way to A1.v_a = red and A2.v_a = blue: 12 actions")
 	p.settle()
 	require.Equal(t, "2 of 2 expectations met", p.text(".expectations summary"))
 }
@@ -115,15 +116,15 @@ func TestStateFoundByTheModelCheckerOpensAsAShortestTrace(t *testing.T) {
 func TestModelCheckOfEndStatesShowsProgressAndCanBeStopped(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := openHeldSearch(t, desk)
+	p := openPausedSearch(t, desktop)
 	const checked = `document.querySelector(".judging progress").value`
 	require.Contains(t, p.text(searchSection), "is checking the expectations")
 	require.Equal(t, 1, eval[int](p, checked))
-	p.checkNextEnd()
-	p.shows(".judging", "2 of 6")
+	p.checkNextEndState()
+	p.awaitText(".judging", "2 of 6")
 	require.Equal(t, 2, eval[int](p, checked))
 	p.press(searchSection, "Stop")
-	p.shows(searchSection, "stopped before checking the expectations about end states")
+	p.awaitText(searchSection, "stopped before checking the expectations about end states")
 	p.settle()
 	require.Equal(t, "1 of 2 expectations met", p.text(".expectations summary"))
 }
@@ -131,12 +132,12 @@ func TestModelCheckOfEndStatesShowsProgressAndCanBeStopped(t *testing.T) {
 func TestModelCheckResultsReplaceTheDiagramIfThereAreNoEvents(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	for _, v := range []view{desk, phone} {
-		p := open(t, v, linkOf(t, []byte(half)))
-		for _, said := range []string{"explore numbers 0..1 values red blue", "numbers", "0 to 1",
+	for _, v := range []viewport{desktop, phone} {
+		p := open(t, v, linkOf(t, []byte(halfQuorumScenario)))
+		for _, want := range []string{"explore numbers 0..1 values red blue", "numbers", "0 to 1",
 			"red, blue", "may arrive again", "A1 A2 A3 A4", "P1 P2", "chosen-once is violated",
 			"states", "generated", "depth"} {
-			p.shows("#picture .board", said)
+			p.awaitText("#picture .board", want)
 		}
 		require.Equal(t, "expect violation chosen-once met", p.text(".claims .holds"))
 		require.Empty(t, p.text("#tables"))
@@ -144,11 +145,11 @@ func TestModelCheckResultsReplaceTheDiagramIfThereAreNoEvents(t *testing.T) {
 		require.Zero(t, eval[int](p, `document.querySelector("#diagram").clientHeight`))
 		require.True(t, eval[bool](p, `[...document.querySelectorAll(".keys button")]
 			.every((b) => b.disabled)`), "there is nothing to play")
-		require.Empty(t, eval[[]string](p, apart))
+		require.Empty(t, eval[[]string](p, misplacedRegionsJS))
 		wide := eval[int64](p, `document.documentElement.scrollWidth`)
 		require.LessOrEqual(t, wide, v.width)
 		p.press(".board", "Open the shortest counterexample")
-		p.shows("h1", "The shortest way")
+		p.awaitText("h1", "The shortest way")
 		p.settle()
 		require.Empty(t, p.text("#board"))
 		require.Positive(t, eval[int](p, `document.querySelector("#diagram").clientHeight`))
@@ -161,42 +162,42 @@ func TestModelCheckAfterASimulationKeepsTheDiagramVisible(t *testing.T) {
 	t.Parallel()
 	text := "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\nrun\n" +
 		"explore messages once\nexpect safe\n"
-	p := open(t, desk, linkOf(t, []byte(text)))
+	p := open(t, desktop, linkOf(t, []byte(text)))
 	require.Empty(t, p.text("#board"))
-	p.shows(".panel .searches", "safe within")
-	p.shows("#story", "safe within")
+	p.awaitText(".panel .searches", "safe within")
+	p.awaitText("#story", "safe within")
 }
 
 func TestReturningToAModelCheckShowsItsCachedResult(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
-	p.shows(searchSection, "per second")
+	p := navigate(t, desktop, address, linkOf(t, []byte(hugeSearchScenario)))
+	p.awaitText(searchSection, "per second")
 	p.press(searchSection, "Stop")
-	p.shows(searchSection, "stopped before it finished")
+	p.awaitText(searchSection, "stopped before it finished")
 	p.settle()
-	found := eval[int](p, statesFound)
+	found := eval[int](p, statesFoundJS)
 	p.openEntry("M-05")
 	p.do(`history.back()`)
-	p.shows("h1", "endless")
+	p.awaitText("h1", "endless")
 	p.settle()
-	require.Equal(t, found, eval[int](p, statesFound))
+	require.Equal(t, found, eval[int](p, statesFoundJS))
 	p.press(searchSection, "Search again")
-	p.shows(searchSection, "per second")
+	p.awaitText(searchSection, "per second")
 	p.press(searchSection, "Stop")
-	p.shows(searchSection, "stopped before it finished")
+	p.awaitText(searchSection, "stopped before it finished")
 	p.settle()
 }
 
 func TestBuggyScenarioAndItsFixedVersionLinkToEachOther(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.openEntry("M-05")
-	p.shows("#story", "Fixed in")
+	p.awaitText("#story", "Fixed in")
 	p.press(".rungs", "M-06")
-	p.shows(".entry[aria-current]", "M-06")
+	p.awaitText(".entry[aria-current]", "M-06")
 	p.settle()
-	p.shows("#story", "Fixes")
-	p.shows("#story", "M-05")
+	p.awaitText("#story", "Fixes")
+	p.awaitText("#story", "M-05")
 }

@@ -15,17 +15,17 @@ import (
 	"github.com/synodlab/synod/playground"
 )
 
-// clipboard is held by the test that copies or pastes, because all tabs share one clipboard.
-var clipboard sync.Mutex
+// clipboardMu is held by the test that copies or pastes, because all tabs share one clipboard.
+var clipboardMu sync.Mutex
 
 // useClipboard reserves the clipboard until the test ends.
 func useClipboard(t *testing.T) {
-	clipboard.Lock()
-	t.Cleanup(clipboard.Unlock)
+	clipboardMu.Lock()
+	t.Cleanup(clipboardMu.Unlock)
 }
 
-// pasted pastes the clipboard into a text field and returns the text.
-func (p *tab) pasted() string {
+// clipboardText pastes the clipboard into a text field and returns the text.
+func (p *tab) clipboardText() string {
 	p.t.Helper()
 	p.do(`window.field = document.createElement("input"); field.className = "hidden";
 		document.body.append(field); field.focus()`)
@@ -48,7 +48,7 @@ func (p *tab) clickOn(element string) {
 	require.NoError(p.t, err)
 }
 
-func offer(name string) string {
+func toastButton(name string) string {
 	return `[...document.querySelectorAll("#toast button")].find((b) => b.textContent === "` +
 		name + `")`
 }
@@ -59,38 +59,38 @@ func TestCopyingAShareLinkTellsTheUserWhoCanOpenIt(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	useClipboard(t)
-	p := open(t, desk, "#L-08")
+	p := open(t, desktop, "#L-08")
 	p.keepToasts()
 	p.clickOn(copyButton)
-	p.said("It opens L-08 from the library. Others cannot open it")
-	require.Equal(t, address+"/#L-08", p.pasted())
-	p.clickOn(offer("Copy the full link"))
-	p.said("It holds the whole run in")
-	whole := p.pasted()
+	p.awaitToast("It opens L-08 from the library. Others cannot open it")
+	require.Equal(t, address+"/#L-08", p.clipboardText())
+	p.clickOn(toastButton("Copy the full link"))
+	p.awaitToast("It holds the whole run in")
+	whole := p.clipboardText()
 	require.Equal(t, address+"/"+eval[string](p, `location.hash`), whole)
 
 	// A page served over plain HTTP from another host is not a secure context, so it has no
 	// Clipboard API.
-	there := strings.Replace(address, "127.0.0.1", "page.test", 1)
+	publicURL := strings.Replace(address, "127.0.0.1", "page.test", 1)
 	p.goTo(12)
-	p = openAt(t, desk, there, "#L-08&at=11")
+	p = openAt(t, desktop, publicURL, "#L-08&at=11")
 	require.False(t, eval[bool](p, `isSecureContext`))
 	require.Equal(t, 12, p.position())
 	p.clickOn(copyButton)
-	p.said("Link copied. It opens L-08 from the library.")
+	p.awaitToast("Link copied. It opens L-08 from the library.")
 	require.NotContains(t, eval[string](p, `window.said`), "Others")
-	require.Equal(t, there+"/#L-08&at=11", p.pasted())
+	require.Equal(t, publicURL+"/#L-08&at=11", p.clipboardText())
 
 	// After an edit, the page describes the change and the link includes it.
 	p.press("#panel", "Crash")
-	p.shows(".rungs", "L-08, with one line added: at event ")
+	p.awaitText(".rungs", "L-08, with one line added: at event ")
 	p.settle()
 	p.clickOn(copyButton)
-	p.said("It holds the whole run in")
-	link := p.pasted()
-	require.Contains(t, link, there+"/#s=1.")
-	p = openAt(t, desk, there, strings.TrimPrefix(link, there+"/"))
-	p.shows(".rungs", "L-08, with one line added: at event ")
+	p.awaitToast("It holds the whole run in")
+	link := p.clipboardText()
+	require.Contains(t, link, publicURL+"/#s=1.")
+	p = openAt(t, desktop, publicURL, strings.TrimPrefix(link, publicURL+"/"))
+	p.awaitText(".rungs", "L-08, with one line added: at event ")
 }
 
 func TestSharedLinkUsesThePublicURL(t *testing.T) {
@@ -99,17 +99,17 @@ func TestSharedLinkUsesThePublicURL(t *testing.T) {
 	server := httptest.NewServer(playground.New(site,
 		playground.Options{PublicURL: "https://example.test/synod/"}))
 	t.Cleanup(server.Close)
-	p := openAt(t, desk, server.URL, "#L-08")
+	p := openAt(t, desktop, server.URL, "#L-08")
 	p.clickOn(copyButton)
-	p.said("Others can open it at https://example.test/synod/")
-	require.Equal(t, "https://example.test/synod/#L-08", p.pasted())
+	p.awaitToast("Others can open it at https://example.test/synod/")
+	require.Equal(t, "https://example.test/synod/#L-08", p.clipboardText())
 }
 
 // Safari allows 100 URL changes in 30 seconds, and throws an exception on the next one.
 func TestURLUpdateIsRetriedWhenTheBrowserRefusesIt(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "#L-08")
+	p := open(t, desktop, "#L-08")
 	p.do(`window.changes = 0; window.refuses = false;
 		const replace = history.replaceState;
 		history.replaceState = function (...what) {
@@ -126,7 +126,7 @@ func TestURLUpdateIsRetriedWhenTheBrowserRefusesIt(t *testing.T) {
 	require.Less(t, eval[float64](p, `window.changes / `+since), 100.0/30_000)
 	p.settle()
 	p.do(`window.refuses = true; window.changes = 0`)
-	p.key("ArrowRight")
+	p.dispatchKey("ArrowRight")
 	p.wait(`window.changes > 0`)
 	p.settle()
 	event := p.position() - 1

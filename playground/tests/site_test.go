@@ -30,9 +30,9 @@ var (
 	browser context.Context // the single browser in which every test opens its tabs
 )
 
-func TestMain(m *testing.M) { os.Exit(run(m)) }
+func TestMain(m *testing.M) { os.Exit(runTests(m)) }
 
-func run(m *testing.M) int {
+func runTests(m *testing.M) int {
 	chromium, missing := testenv.Chromium()
 	if missing != nil {
 		if err := testenv.Skipped("playground/tests", missing.Error()); err != nil {
@@ -51,7 +51,7 @@ func run(m *testing.M) int {
 	archive = os.Getenv("SYNOD_PAGE")
 	if archive == "" {
 		archive = filepath.Join(dir, "page.zip")
-		if err := build(dir, archive); err != nil {
+		if err := buildPage(dir, archive); err != nil {
 			fmt.Println("building the page:", err)
 			return 1
 		}
@@ -66,7 +66,7 @@ func run(m *testing.M) int {
 	server := httptest.NewServer(playground.New(site, playground.Options{}))
 	defer server.Close()
 	address = server.URL
-	stop, err := launch(chromium, filepath.Join(dir, "browser"))
+	stop, err := launchBrowser(chromium, filepath.Join(dir, "browser"))
 	if err != nil {
 		fmt.Println("starting the browser:", err)
 		return 1
@@ -75,8 +75,8 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// launch starts the browser.
-func launch(chromium, data string) (stop func(), err error) {
+// launchBrowser starts the browser.
+func launchBrowser(chromium, data string) (stop func(), err error) {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(chromium),
 		chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(data),
 		// Each tab has its own window. Keep Chromium from loading internal pages for each window's
@@ -92,34 +92,35 @@ func launch(chromium, data string) (stop func(), err error) {
 	return func() { leave(); end() }, chromedp.Do(ctx)
 }
 
-// build builds the page into an archive like the one that the synod command embeds. It puts the
+// buildPage builds the page into an archive like the one that the synod command embeds. It puts the
 // WebAssembly core and the scenario library in dir. It compiles the core unless SYNOD_WASM gives
 // the path of a prebuilt one.
-func build(dir, archive string) error {
-	wasm, shelf := os.Getenv("SYNOD_WASM"), filepath.Join(dir, "library.json")
+func buildPage(dir, archive string) error {
+	wasm, libraryFile := os.Getenv("SYNOD_WASM"), filepath.Join(dir, "library.json")
 	if wasm == "" {
 		wasm = filepath.Join(dir, "synod.wasm")
-		if err := inRoot(exec.Command("go", "run", "./wasm/synod/pack", "-o", wasm)); err != nil {
+		err := runInRepoRoot(exec.Command("go", "run", "./wasm/synod/pack", "-o", wasm))
+		if err != nil {
 			return err
 		}
 	}
-	if err := os.WriteFile(shelf, entries(), 0o600); err != nil {
+	if err := os.WriteFile(libraryFile, libraryEntries(), 0o600); err != nil {
 		return err
 	}
-	return inRoot(exec.Command("go", "run", "./playground/bundle", "-wasm", wasm,
-		"-library", shelf, "-archive", archive))
+	return runInRepoRoot(exec.Command("go", "run", "./playground/bundle", "-wasm", wasm,
+		"-library", libraryFile, "-archive", archive))
 }
 
-func inRoot(c *exec.Cmd) error {
+func runInRepoRoot(c *exec.Cmd) error {
 	c.Dir = filepath.Join("..", "..")
-	if said, err := c.CombinedOutput(); err != nil {
-		return fmt.Errorf("%v: %w\n%s", c.Args, err, said)
+	if output, err := c.CombinedOutput(); err != nil {
+		return fmt.Errorf("%v: %w\n%s", c.Args, err, output)
 	}
 	return nil
 }
 
-// entries returns the scenario library in the format of `synod library --json`.
-func entries() []byte {
+// libraryEntries returns the scenario library in the format of `synod library --json`.
+func libraryEntries() []byte {
 	cards, err := library.Index()
 	if err != nil {
 		panic(err) // the library has its own tests

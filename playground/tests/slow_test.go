@@ -11,9 +11,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// listening is a script that records every toast that the page shows. On a busy machine, a toast
-// can disappear before a test sees it.
-const listening = `addEventListener("DOMContentLoaded", () => {
+// recordToastsJS is a script that records every toast that the page shows. On a busy machine, a
+// toast can disappear before a test sees it.
+const recordToastsJS = `addEventListener("DOMContentLoaded", () => {
 	const toast = document.querySelector("#toast");
 	window.said = "";
 	new MutationObserver(() => window.said += toast.textContent + "\n")
@@ -29,10 +29,10 @@ func (p *tab) keepToasts() {
 		window.setTimeout = (f, ms) => ms >= 4000 ? 0 : set(f, ms)`)
 }
 
-// late returns a script that simulates a very busy machine. It delays each frame, and each message
-// between the page and the core, by SYNOD_LATE milliseconds. A test that reads a value too early
-// then fails every time instead of rarely.
-func late() string {
+// slowMachineJS returns a script that simulates a very busy machine. It delays each frame, and each
+// message between the page and the core, by SYNOD_LATE milliseconds. A test that reads a value too
+// early then fails every time instead of rarely.
+func slowMachineJS() string {
 	ms, err := strconv.Atoi(os.Getenv("SYNOD_LATE"))
 	if err != nil || ms <= 0 {
 		return ""
@@ -59,8 +59,8 @@ func late() string {
 }`, ms)
 }
 
-// before registers a script that runs before the page's own scripts.
-func before(ctx context.Context, t *chromedp.Target, script string) error {
+// addInitScript registers a script that runs before the page's own scripts.
+func addInitScript(ctx context.Context, t *chromedp.Target, script string) error {
 	_, err := cdp.Call(ctx, t, page.AddScriptToEvaluateOnNewDocument,
 		page.AddScriptToEvaluateOnNewDocumentParams{Source: script})
 	return err

@@ -13,9 +13,9 @@ import (
 const twoProposers = "title Two proposers\nprotocol paxos\nproposers P1 P2\nacceptors A1 A2 A3\n" +
 	"learners L1\nP1 proposes red with 1\nP2 proposes blue with 2\nuntil 1s\n"
 
-// spied is a JavaScript function that makes a window record each text painted on a canvas, with its
-// vertical position and height in screen pixels.
-const spied = `((w) => {
+// spyOnCanvasJS is a JavaScript function that makes a window record each text painted on a canvas,
+// with its vertical position and height in screen pixels.
+const spyOnCanvasJS = `((w) => {
 	const brush = w.CanvasRenderingContext2D.prototype, paint = brush.fillText;
 	w.painted = [];
 	brush.fillText = function (text, x, y) {
@@ -26,16 +26,16 @@ const spied = `((w) => {
 	return true;
 })`
 
-// named is a JavaScript function that returns the node names most recently painted in the visible
-// part of a window, from top to bottom.
-const named = `((w) => {
+// paintedNamesJS is a JavaScript function that returns the node names most recently painted in the
+// visible part of a window, from top to bottom.
+const paintedNamesJS = `((w) => {
 	const { bottom, top } = w.document.querySelector("#diagram").getBoundingClientRect();
 	return w.painted.filter(({ text, y }) => /^(P1|P2|A1|A2|A3|L1)$/.test(text) &&
 		y > 0 && y + top < w.innerHeight && bottom < w.innerHeight + 1)
 		.slice(-6).map(({ text }) => text).join(" ");
 })`
 
-func (p *tab) hit(key string) {
+func (p *tab) pressKey(key string) {
 	p.t.Helper()
 	require.NoError(p.t, chromedp.Do(p.ctx, chromedp.KeyEvent(key)))
 }
@@ -43,13 +43,13 @@ func (p *tab) hit(key string) {
 func TestPresentationModeFillsTheScreen(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, view{width: 1280, height: 720}, linkOf(t, []byte(twoProposers))+"&at=9")
-	eval[bool](p, spied+"(window)")
-	p.hit("p")
+	p := open(t, viewport{width: 1280, height: 720}, linkOf(t, []byte(twoProposers))+"&at=9")
+	eval[bool](p, spyOnCanvasJS+"(window)")
+	p.pressKey("p")
 	p.wait(`document.body.matches(".staged")`)
 	p.settle()
 	p.do(`window.painted.length = 0`)
-	p.hit(kb.PageDown)
+	p.pressKey(kb.PageDown)
 	p.wait(`document.querySelector("#diagram").dataset.position === "11"`)
 	p.settle()
 	require.GreaterOrEqual(t, eval[float64](p, `(() => {
@@ -58,17 +58,17 @@ func TestPresentationModeFillsTheScreen(t *testing.T) {
 		0.8)
 	require.GreaterOrEqual(t, eval[float64](p,
 		`Math.min(...window.painted.map(({ high }) => high))`), 20.0)
-	require.Equal(t, "P1 P2 A1 A2 A3 L1", eval[string](p, named+"(window)"))
+	require.Equal(t, "P1 P2 A1 A2 A3 L1", eval[string](p, paintedNamesJS+"(window)"))
 	require.NotEmpty(t, p.text("#story p"))
 	require.Contains(t, eval[string](p, `location.hash`), "&view=stage")
 	for _, dark := range []bool{false, true} {
-		require.NoError(t, chromedp.Do(p.ctx, p.window(view{1280, 720, dark})))
+		require.NoError(t, chromedp.Do(p.ctx, p.emulateViewport(viewport{1280, 720, dark})))
 		p.do(`document.body.classList.add("awake")`)
-		require.Empty(t, p.axe(), "dark: %v", dark)
+		require.Empty(t, p.accessibilityViolations(), "dark: %v", dark)
 	}
-	p.hit(kb.PageUp)
+	p.pressKey(kb.PageUp)
 	p.wait(`document.querySelector("#diagram").dataset.position === "10"`)
-	p.hit(kb.Escape)
+	p.pressKey(kb.Escape)
 	p.wait(`!document.body.matches(".staged")`)
 	p.settle()
 	require.NotContains(t, eval[string](p, `location.hash`), "view=")
@@ -76,18 +76,18 @@ func TestPresentationModeFillsTheScreen(t *testing.T) {
 
 func TestIframeOpensInPresentationMode(t *testing.T) {
 	t.Parallel()
-	p := open(t, view{width: 1280, height: 720}, "")
+	p := open(t, viewport{width: 1280, height: 720}, "")
 	p.do(`const f = document.createElement("iframe"); f.title = "A run";
 		f.src = "./?framed` + linkOf(t, []byte(twoProposers)) + `&at=9";
 		f.width = 640; f.height = 360; document.body.append(f)`)
 	p.wait(`frames[0].document.querySelector("#diagram")?.dataset.position === "10" &&
 		frames[0].document.querySelector(".outward")?.href.includes("&at=9")`)
-	eval[bool](p, spied+"(frames[0])")
+	eval[bool](p, spyOnCanvasJS+"(frames[0])")
 	// The page handles keys only after the code that follows its first render has loaded.
 	p.wait(`!frames[0].document.body.dispatchEvent(new frames[0].KeyboardEvent("keydown",
 		{ key: "PageDown", bubbles: true, cancelable: true }))`)
 	p.wait(`frames[0].document.querySelector("#diagram").dataset.position === "11"`)
-	require.Equal(t, "P1 P2 A1 A2 A3 L1", eval[string](p, named+"(frames[0])"))
+	require.Equal(t, "P1 P2 A1 A2 A3 L1", eval[string](p, paintedNamesJS+"(frames[0])"))
 	require.NotContains(t, eval[string](p, `frames[0].document.querySelector(".outward").href`),
 		"view=", "the whole page opens there")
 }
@@ -95,15 +95,15 @@ func TestIframeOpensInPresentationMode(t *testing.T) {
 func TestPresentationModeKeepsTheClusterViewAfterAReload(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	v := view{width: 1280, height: 720}
+	v := viewport{width: 1280, height: 720}
 	p := open(t, v, linkOf(t, []byte(twoProposers))+"&at=19")
 	p.tap(v, `document.querySelector("#detail .pictures button")`)
-	p.shows(detailsOf("A1"), "promised = ")
-	p.hit("p")
+	p.awaitText(detailsOf("A1"), "promised = ")
+	p.pressKey("p")
 	p.wait(`document.body.matches(".staged") && location.hash.includes("view=stagenodes")`)
 	p.reload()
-	p.shows(detailsOf("A1"), "promised = ")
-	require.True(t, eval[bool](p, wholeCluster))
+	p.awaitText(detailsOf("A1"), "promised = ")
+	require.True(t, eval[bool](p, clusterFitsJS))
 	p.do(`document.body.classList.add("awake")`)
-	require.Empty(t, p.axe())
+	require.Empty(t, p.accessibilityViolations())
 }

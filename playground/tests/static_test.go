@@ -20,48 +20,49 @@ import (
 	"github.com/synodlab/synod/playground"
 )
 
-// line describes the network connection to a server. The zero value is unthrottled loopback.
-type line struct {
+// networkProfile describes the network connection to a server. The zero value is unthrottled
+// loopback.
+type networkProfile struct {
 	bitsPerSecond float64
 	latency       time.Duration // added to each request
 }
 
 // fast4G matches the "Fast 4G" throttling preset of browser developer tools.
-var fast4G = line{bitsPerSecond: 9e6, latency: 165 * time.Millisecond}
+var fast4G = networkProfile{bitsPerSecond: 9e6, latency: 165 * time.Millisecond}
 
-// plainServer is a minimal static web server. It serves the files of a directory without
+// staticServer is a minimal static web server. It serves the files of a directory without
 // compression, and does not know the MIME type of .wasm files. A test can replace its handler while
 // it runs.
-type plainServer struct {
+type staticServer struct {
 	*httptest.Server
-	now  atomic.Value // http.HandlerFunc
-	sent atomic.Int64 // bytes
-	// first is the number of bytes that were sent before the page requested its editor. The page
-	// does that when it is idle after drawing the first picture.
-	first atomic.Int64
+	handler   atomic.Value // http.HandlerFunc
+	bytesSent atomic.Int64 // bytes
+	// bytesBeforeEditor is the number of bytes that were sent before the page requested its editor.
+	// The page does that when it is idle after drawing the first picture.
+	bytesBeforeEditor atomic.Int64
 }
 
-func servePlain(t testing.TB, dir string, l line) *plainServer {
-	s := &plainServer{}
-	s.put(plain(dir))
+func serveStatic(t testing.TB, dir string, l networkProfile) *staticServer {
+	s := &staticServer{}
+	s.setHandler(staticHandler(dir))
 	s.Server = httptest.NewUnstartedServer(http.HandlerFunc(
 		func(w http.ResponseWriter, r *http.Request) {
 			time.Sleep(l.latency)
 			// The page requests these files only after it has drawn its first picture.
 			if strings.HasPrefix(r.URL.Path, "/chunk-editor") || r.URL.Path == "/offline.js" {
-				s.first.CompareAndSwap(0, s.sent.Load())
+				s.bytesBeforeEditor.CompareAndSwap(0, s.bytesSent.Load())
 			}
-			s.now.Load().(http.HandlerFunc)(w, r)
+			s.handler.Load().(http.HandlerFunc)(w, r)
 		}))
-	s.Listener = &narrow{Listener: s.Listener, line: l, sent: &s.sent}
+	s.Listener = &throttledListener{Listener: s.Listener, profile: l, bytesSent: &s.bytesSent}
 	s.Start()
 	t.Cleanup(s.Close)
 	return s
 }
 
-func (s *plainServer) put(h http.HandlerFunc) { s.now.Store(h) }
+func (s *staticServer) setHandler(h http.HandlerFunc) { s.handler.Store(h) }
 
-func plain(dir string) http.HandlerFunc {
+func staticHandler(dir string) http.HandlerFunc {
 	files := http.FileServer(http.Dir(dir))
 	return func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, ".wasm") {
@@ -71,36 +72,36 @@ func plain(dir string) http.HandlerFunc {
 	}
 }
 
-// gone simulates a server that is down. It closes each connection without responding.
-func gone(w http.ResponseWriter, _ *http.Request) {
+// dropConnection simulates a server that is down. It closes each connection without responding.
+func dropConnection(w http.ResponseWriter, _ *http.Request) {
 	if c, _, err := w.(http.Hijacker).Hijack(); err == nil {
 		_ = c.Close()
 	}
 }
 
-// narrow is a listener whose connections share one link with limited bandwidth.
-type narrow struct {
+// throttledListener is a listener whose connections share one link with limited bandwidth.
+type throttledListener struct {
 	net.Listener
-	line line
-	sent *atomic.Int64
-	mu   sync.Mutex
-	free time.Time // when all earlier writes will have been sent
+	profile   networkProfile
+	bytesSent *atomic.Int64
+	mu        sync.Mutex
+	idleAt    time.Time // when all earlier writes will have been sent
 }
 
-func (n *narrow) Accept() (net.Conn, error) {
+func (n *throttledListener) Accept() (net.Conn, error) {
 	c, err := n.Listener.Accept()
-	return &narrowConn{c, n}, err
+	return &throttledConn{c, n}, err
 }
 
-type narrowConn struct {
+type throttledConn struct {
 	net.Conn
-	of *narrow
+	listener *throttledListener
 }
 
-func (c *narrowConn) Write(data []byte) (written int, err error) {
+func (c *throttledConn) Write(data []byte) (written int, err error) {
 	for len(data) > 0 && err == nil {
 		part := data[:min(len(data), 16<<10)]
-		c.of.send(len(part))
+		c.listener.send(len(part))
 		var n int
 		n, err = c.Conn.Write(part)
 		written, data = written+n, data[n:]
@@ -108,17 +109,17 @@ func (c *narrowConn) Write(data []byte) (written int, err error) {
 	return written, err
 }
 
-func (n *narrow) send(bytes int) {
-	n.sent.Add(int64(bytes))
-	if n.line.bitsPerSecond == 0 {
+func (n *throttledListener) send(bytes int) {
+	n.bytesSent.Add(int64(bytes))
+	if n.profile.bitsPerSecond == 0 {
 		return
 	}
 	n.mu.Lock()
-	if now := time.Now(); n.free.Before(now) {
-		n.free = now
+	if now := time.Now(); n.idleAt.Before(now) {
+		n.idleAt = now
 	}
-	n.free = n.free.Add(time.Duration(float64(8*bytes) / n.line.bitsPerSecond * 1e9))
-	wait := time.Until(n.free)
+	n.idleAt = n.idleAt.Add(time.Duration(float64(8*bytes) / n.profile.bitsPerSecond * 1e9))
+	wait := time.Until(n.idleAt)
 	n.mu.Unlock()
 	time.Sleep(wait)
 }
@@ -129,16 +130,16 @@ func makeSite(t testing.TB, more ...string) string {
 	page, err := filepath.Abs(archive)
 	require.NoError(t, err)
 	dir := filepath.Join(t.TempDir(), "site")
-	ctx, stop := context.WithTimeout(t.Context(), patience)
+	ctx, stop := context.WithTimeout(t.Context(), waitLimit)
 	defer stop()
-	require.NoError(t, inRoot(exec.CommandContext(ctx, "go", append([]string{"run",
+	require.NoError(t, runInRepoRoot(exec.CommandContext(ctx, "go", append([]string{"run",
 		"./playground/bundle", "-page", page, "-out", dir}, more...)...)))
 	return dir
 }
 
-// pictured is an expression for the milliseconds from the navigation until the first picture
-// appears.
-const pictured = `new Promise((seen) => {
+// firstPictureMsJS is an expression for the milliseconds from the navigation until the first
+// picture appears.
+const firstPictureMsJS = `new Promise((seen) => {
 	const look = () => document.querySelector("#diagram[data-position], .cluster-view")
 		? seen(performance.now()) : requestAnimationFrame(look);
 	look();
@@ -152,12 +153,12 @@ func TestFirstRenderDownloadsUnder2MiBFromAPlainFileServer(t *testing.T) {
 	t.Parallel()
 	dir := makeSite(t)
 	for _, fragment := range []string{"", "#learn"} {
-		server := servePlain(t, dir, line{})
-		eval[float64](navigate(t, desk, server.URL, fragment), pictured)
-		counted := func() bool { return server.first.Load() > 0 }
-		require.Eventually(t, counted, patience, time.Second/10)
-		t.Logf("%q needs %d bytes", fragment, server.first.Load())
-		require.Less(t, server.first.Load(), int64(2<<20))
+		server := serveStatic(t, dir, networkProfile{})
+		eval[float64](navigate(t, desktop, server.URL, fragment), firstPictureMsJS)
+		counted := func() bool { return server.bytesBeforeEditor.Load() > 0 }
+		require.Eventually(t, counted, waitLimit, time.Second/10)
+		t.Logf("%q needs %d bytes", fragment, server.bytesBeforeEditor.Load())
+		require.Less(t, server.bytesBeforeEditor.Load(), int64(2<<20))
 	}
 }
 
@@ -169,33 +170,33 @@ func (p *tab) reload() {
 	p.settle()
 }
 
-// shown is an expression for the version of the loaded page.
-const shown = `document.querySelector("script[src]").src.split("?v=")[1]`
+// pageVersionJS is an expression for the version of the loaded page.
+const pageVersionJS = `document.querySelector("script[src]").src.split("?v=")[1]`
 
 func TestStaticSiteWorksOfflineAndNeverMixesCachedVersions(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	first, second := makeSite(t), makeSite(t, "-public-url", "https://example.test/")
-	server := servePlain(t, first, line{})
-	p := openAt(t, desk, server.URL, "#K-15")
+	server := serveStatic(t, first, networkProfile{})
+	p := openAt(t, desktop, server.URL, "#K-15")
 	p.wait(`navigator.serviceWorker.controller`)
 	p.wait(textOf("#trace-hash"))
-	hash, version := p.text("#trace-hash"), eval[string](p, shown)
+	hash, version := p.text("#trace-hash"), eval[string](p, pageVersionJS)
 
-	server.put(gone)
+	server.setHandler(dropConnection)
 	p.do(`location.hash = "#paxos.ballots"`)
-	p.shows("h1", "ballot number")
+	p.awaitText("h1", "ballot number")
 	p.settle()
 	p.reload()
-	p.shows(detailsOf("Oslo"), "promised 2")
+	p.awaitText(detailsOf("Oslo"), "promised 2")
 	p.do(`location.hash = "#paxos.your-ballot"`)
-	p.decide(desk, "Start the exercise")
-	p.runBallot(desk)
-	p.shows(".goal", "without a mistake")
-	p.tap(desk, control("Write a lesson"))
-	p.shows(".writer-checks", "All checks pass")
-	p.appendToTitle(desk, " offline")
-	p.shows("h1", "offline")
+	p.clickDecision(desktop, "Start the exercise")
+	p.runBallot(desktop)
+	p.awaitText(".goal", "without a mistake")
+	p.tap(desktop, control("Write a lesson"))
+	p.awaitText(".writer-checks", "All checks pass")
+	p.appendToTitle(desktop, " offline")
+	p.awaitText("h1", "offline")
 	p.do(`location.hash = "#K-15"`)
 	p.wait(`!document.querySelector(".lesson")`)
 	p.settle()
@@ -203,7 +204,7 @@ func TestStaticSiteWorksOfflineAndNeverMixesCachedVersions(t *testing.T) {
 	p.wait(textOf("#trace-hash"))
 	require.Equal(t, hash, p.text("#trace-hash"))
 	p.goTo(3)
-	clip, _ := p.export(desk, clipEntry)
+	clip, _ := p.export(desktop, clipEntry)
 	decodeClip(t, clip)
 	p.clickOn(`document.querySelector("dialog [aria-label=Close]")`)
 	p.press(".tabs", "Scenario")
@@ -217,42 +218,42 @@ func TestStaticSiteWorksOfflineAndNeverMixesCachedVersions(t *testing.T) {
 			if (!coming) return done("none");
 			coming.onstatechange = () => done(coming.state);
 		})))`
-	server.put(func(w http.ResponseWriter, r *http.Request) {
+	server.setHandler(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/index") {
-			plain(first)(w, r)
+			staticHandler(first)(w, r)
 			return
 		}
-		plain(second)(w, r)
+		staticHandler(second)(w, r)
 	})
 	require.Equal(t, "redundant", eval[string](p, update))
 	p.reload()
-	require.Equal(t, version, eval[string](p, shown))
+	require.Equal(t, version, eval[string](p, pageVersionJS))
 
 	// Do not reload here: if the browser had already found the update, a reload would open the new
 	// version without the notice. Instead, check for an update from the open page until it appears.
-	server.put(plain(second))
+	server.setHandler(staticHandler(second))
 	for asked := 0; !eval[bool](p, `window.said.includes("A newer version is ready")`); asked++ {
-		require.Less(t, time.Duration(asked)*time.Second/4, patience)
+		require.Less(t, time.Duration(asked)*time.Second/4, waitLimit)
 		eval[bool](p, `navigator.serviceWorker.getRegistration().then((r) => r.update())
 			.then(() => true, () => false)`)
 		time.Sleep(time.Second / 4)
 	}
-	require.Equal(t, version, eval[string](p, shown))
+	require.Equal(t, version, eval[string](p, pageVersionJS))
 	p.reload()
-	require.NotEqual(t, version, eval[string](p, shown))
-	require.Equal(t, []string{eval[string](p, shown)}, eval[[]string](p, `[...new Set(
+	require.NotEqual(t, version, eval[string](p, pageVersionJS))
+	require.Equal(t, []string{eval[string](p, pageVersionJS)}, eval[[]string](p, `[...new Set(
 		performance.getEntriesByType("resource").map((e) => e.name.split("?v=")[1])
 			.filter((v) => v))]`))
 
 	// When a node starts serving its own page at the same address, the cached site is dropped. The
 	// page is replaced during the check, so the check retries on errors.
 	node := playground.New(site, playground.Options{})
-	server.put(node.ServeHTTP)
+	server.setHandler(node.ServeHTTP)
 	require.NoError(t, chromedp.Do(p.ctx, chromedp.Reload()))
 	require.Eventually(t, func() bool {
 		own, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`caches.keys().then((names) =>
 			!names.length && !document.querySelector("link[rel=manifest]"))`,
 			chromedp.EvalAwaitPromise))
 		return err == nil && own
-	}, patience, 50*time.Millisecond)
+	}, waitLimit, 50*time.Millisecond)
 }

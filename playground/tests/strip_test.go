@@ -8,7 +8,7 @@ import (
 
 func TestOverviewStripShowsTheWholeRun(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "#M-55")
+	p := open(t, desktop, "#M-55")
 	ink := `(() => { const c = document.querySelector("#strip"); const d = c.getContext("2d")
 		.getImageData(0, 0, c.width, c.height).data; return d.some((x) => x > 0); })()`
 	require.True(t, eval[bool](p, ink))
@@ -18,5 +18,5 @@ func TestOverviewStripShowsTheWholeRun(t *testing.T) {
 	require.InDelta(t, 0.5, eval[float64](p, `(() => { const s = document.querySelector(
 		".scrub input"); return s.value / s.max; })()`), 0.02)
 
-	require.Empty(t, p.axe())
+	require.Empty(t, p.accessibilityViolations())
 }

@@ -17,36 +17,36 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// patience is the timeout for anything on the page. It allows for other open tabs and a busy
+// waitLimit is the timeout for anything on the page. It allows for other open tabs and a busy
 // machine.
-const patience = 3 * time.Minute
+const waitLimit = 3 * time.Minute
 
-// view describes the window of a tab.
-type view struct {
+// viewport describes the window of a tab.
+type viewport struct {
 	width, height int64
 	dark          bool
 }
 
 var (
-	desk  = view{width: 1440, height: 900}
-	phone = view{width: 390, height: 844}
+	desktop = viewport{width: 1440, height: 900}
+	phone   = viewport{width: 390, height: 844}
 	// shortPhone is a phone whose browser shows its address bar and toolbar.
-	shortPhone = view{width: 390, height: 664}
+	shortPhone = viewport{width: 390, height: 664}
 )
 
 // tab is one page in its own browser context, so tabs share no storage or cache.
 type tab struct {
-	t        testing.TB
-	ctx      context.Context
-	mu       sync.Mutex
-	faults   []string // console errors and uncaught exceptions
-	requests []string
-	origin   string
+	t             testing.TB
+	ctx           context.Context
+	mu            sync.Mutex
+	consoleErrors []string // console errors and uncaught exceptions
+	requests      []string
+	origin        string
 }
 
 // open opens the page with a URL fragment. An empty fragment opens scenario K-15. The test fails if
 // the tab logs an error or sends a request to any other origin.
-func open(t testing.TB, v view, fragment string) *tab {
+func open(t testing.TB, v viewport, fragment string) *tab {
 	t.Helper()
 	if fragment == "" {
 		fragment = "#K-15"
@@ -54,7 +54,7 @@ func open(t testing.TB, v view, fragment string) *tab {
 	return openAt(t, v, address, fragment)
 }
 
-func openAt(t testing.TB, v view, origin, fragment string) *tab {
+func openAt(t testing.TB, v viewport, origin, fragment string) *tab {
 	t.Helper()
 	p := navigate(t, v, origin, fragment)
 	p.wait(`document.querySelector("#diagram").dataset.position !== undefined`)
@@ -63,19 +63,20 @@ func openAt(t testing.TB, v view, origin, fragment string) *tab {
 }
 
 // navigate is like openAt, but does not wait for the run to finish.
-func navigate(t testing.TB, v view, origin, fragment string) *tab {
+func navigate(t testing.TB, v viewport, origin, fragment string) *tab {
 	t.Helper()
 	p := &tab{t: t, origin: origin}
 	ctx, leave := chromedp.NewContext(browser, chromedp.WithNewBrowserContext(),
-		chromedp.WithListener(p.hear))
+		chromedp.WithListener(p.recordEvent))
 	t.Cleanup(leave)
 	p.ctx = ctx
 	t.Cleanup(p.checkErrorsAndRequests)
-	require.NoError(t, chromedp.Do(ctx, p.window(v), chromedp.Navigate(origin+"/"+fragment)))
+	require.NoError(t,
+		chromedp.Do(ctx, p.emulateViewport(v), chromedp.Navigate(origin+"/"+fragment)))
 	return p
 }
 
-func (p *tab) window(v view) chromedp.Action[chromedp.Void] {
+func (p *tab) emulateViewport(v viewport) chromedp.Action[chromedp.Void] {
 	var how []chromedp.EmulateViewportOption
 	if v.width <= 700 {
 		how = append(how, chromedp.EmulateMobile, chromedp.EmulateTouch)
@@ -102,26 +103,27 @@ func (p *tab) window(v view) chromedp.Action[chromedp.Void] {
 		if _, err = cdp.Call(ctx, t, devlog.Enable, cdp.Empty{}); err != nil {
 			return err
 		}
-		return before(ctx, t, listening+late())
+		return addInitScript(ctx, t, recordToastsJS+slowMachineJS())
 	})
 	return chromedp.Steps(chromedp.EmulateViewport(v.width, v.height, how...), colours)
 }
 
-// hear records the browser events that open checks when the test ends: exceptions, console errors
-// and requests.
-func (p *tab) hear(event any) {
+// recordEvent records the browser events that open checks when the test ends: exceptions, console
+// errors and requests.
+func (p *tab) recordEvent(event any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch e := event.(type) {
 	case *runtime.EventExceptionThrown:
-		p.faults = append(p.faults, "thrown: "+e.ExceptionDetails.Text)
+		p.consoleErrors = append(p.consoleErrors, "thrown: "+e.ExceptionDetails.Text)
 	case *runtime.EventConsoleAPICalled:
 		if e.Type == "error" || e.Type == "warning" {
-			p.faults = append(p.faults, fmt.Sprint("console: ", e.Type, " ", len(e.Args)))
+			p.consoleErrors = append(p.consoleErrors,
+				fmt.Sprint("console: ", e.Type, " ", len(e.Args)))
 		}
 	case *devlog.EventEntryAdded:
 		if e.Entry.Level == "error" {
-			p.faults = append(p.faults, "log: "+e.Entry.Text)
+			p.consoleErrors = append(p.consoleErrors, "log: "+e.Entry.Text)
 		}
 	case *network.EventRequestWillBeSent:
 		p.requests = append(p.requests, e.Request.URL)
@@ -131,7 +133,7 @@ func (p *tab) hear(event any) {
 func (p *tab) checkErrorsAndRequests() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	require.Empty(p.t, p.faults)
+	require.Empty(p.t, p.consoleErrors)
 	for _, url := range p.requests {
 		own := strings.HasPrefix(url, p.origin+"/") || strings.HasPrefix(url, "blob:"+p.origin) ||
 			strings.HasPrefix(url, "data:")
@@ -142,7 +144,7 @@ func (p *tab) checkErrorsAndRequests() {
 // eval returns the value of an expression on the page.
 func eval[T any](p *tab, expression string, how ...chromedp.EvaluateOption) T {
 	p.t.Helper()
-	ctx, stop := context.WithTimeout(p.ctx, patience)
+	ctx, stop := context.WithTimeout(p.ctx, waitLimit)
 	defer stop()
 	value, err := chromedp.Run(ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 	require.NoError(p.t, err, expression)
@@ -166,7 +168,8 @@ const pictureIsCurrent = `!document.querySelector("#nodes > [aria-busy=true]")`
 func (p *tab) wait(condition string) {
 	p.t.Helper()
 	var last any
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	end := time.Now().Add(waitLimit)
+	for ; time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		if eval[bool](p, pictureIsCurrent+" && !!("+condition+")") {
 			return
 		}
@@ -176,8 +179,8 @@ func (p *tab) wait(condition string) {
 	require.Fail(p.t, "never came true", "%s; the page says %v", condition, last)
 }
 
-// said waits until the page has shown a toast with the given text, however briefly.
-func (p *tab) said(text string) {
+// awaitToast waits until the page has shown a toast with the given text, however briefly.
+func (p *tab) awaitToast(text string) {
 	p.t.Helper()
 	p.wait(`window.said.includes("` + text + `")`)
 }
@@ -194,14 +197,14 @@ func (p *tab) settle() {
 		document.body.dataset.address === "current"`)
 }
 
-func (p *tab) key(key string) {
+func (p *tab) dispatchKey(key string) {
 	p.t.Helper()
 	p.do(`document.body.dispatchEvent(new KeyboardEvent("keydown",
 		{key: "` + key + `", bubbles: true}))`)
 }
 
-// chord presses a key with Ctrl.
-func (p *tab) chord(key string) {
+// pressCtrl presses a key with Ctrl.
+func (p *tab) pressCtrl(key string) {
 	p.t.Helper()
 	p.do(`document.body.dispatchEvent(new KeyboardEvent("keydown",
 		{key: "` + key + `", ctrlKey: true, bubbles: true}))`)
@@ -211,35 +214,35 @@ func (p *tab) chord(key string) {
 func (p *tab) goTo(position int) {
 	p.t.Helper()
 	p.do(`document.querySelector("#detail [value=events]")?.click()`)
-	p.wait(fmt.Sprintf(`document.querySelector(".scrub input").max === "%d"`, p.count()))
+	p.wait(fmt.Sprintf(`document.querySelector(".scrub input").max === "%d"`, p.eventCount()))
 	p.do(fmt.Sprintf(`const s = document.querySelector(".scrub input"); s.value = %d;
 		s.dispatchEvent(new Event("input"))`, position))
 	p.wait(fmt.Sprintf(`document.querySelector("#diagram").dataset.position === "%d"`, position))
-	p.wait(fmt.Sprintf(`(%s.match(/^Event (\d+)/)?.[1] ?? "0") === "%d"`, sentence, position))
+	p.wait(fmt.Sprintf(`(%s.match(/^Event (\d+)/)?.[1] ?? "0") === "%d"`, sliderTextJS, position))
 }
 
-// sentence is an expression for the slider's description of the current position.
-const sentence = `document.querySelector(".scrub input").getAttribute("aria-valuetext")`
+// sliderTextJS is an expression for the slider's description of the current position.
+const sliderTextJS = `document.querySelector(".scrub input").getAttribute("aria-valuetext")`
 
 func (p *tab) position() int {
 	p.t.Helper()
 	return eval[int](p, `Number(document.querySelector("#diagram").dataset.position)`)
 }
 
-// count returns the number of events in the run, including hidden ones.
-func (p *tab) count() int {
+// eventCount returns the number of events in the run, including hidden ones.
+func (p *tab) eventCount() int {
 	p.t.Helper()
 	return eval[int](p, `Number(document.querySelector(".count span").textContent.slice(3))`)
 }
 
-// frame returns the current image of the diagram.
-func (p *tab) frame() string {
+// diagramImage returns the current image of the diagram.
+func (p *tab) diagramImage() string {
 	p.t.Helper()
 	return eval[string](p, `document.querySelector("#diagram").toDataURL()`)
 }
 
-// row returns the cells of the state table's row with the given heading.
-func (p *tab) row(name string) []string {
+// stateRow returns the cells of the state table's row with the given heading.
+func (p *tab) stateRow(name string) []string {
 	p.t.Helper()
 	return eval[[]string](p, `[...document.querySelectorAll("#tables tbody tr")]
 		.filter((r) => r.querySelector("th").textContent.trim() === "`+name+`")
@@ -266,8 +269,8 @@ func textOf(selector string) string {
 	return "(document.querySelector(`" + selector + "`)?.textContent.trim() ?? '')"
 }
 
-// shows waits until the element that a selector matches contains the given text.
-func (p *tab) shows(selector, text string) {
+// awaitText waits until the element that a selector matches contains the given text.
+func (p *tab) awaitText(selector, text string) {
 	p.t.Helper()
 	p.wait(textOf(selector) + ".includes(`" + text + "`)")
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// choose selects a value in the control with the given name.
-func (p *tab) choose(name, value string) {
+// selectOption selects a value in the control with the given name.
+func (p *tab) selectOption(name, value string) {
 	p.t.Helper()
 	list := `document.querySelector("select[aria-label='` + name + `']")`
 	p.wait(list)
@@ -20,9 +20,9 @@ func (p *tab) choose(name, value string) {
 	p.settle()
 }
 
-// written is an expression for the text in the diagram. It yields each string that is painted in
-// one frame, with its start and end position.
-const written = `(async () => {
+// diagramTextsJS is an expression for the text in the diagram. It yields each string that is
+// painted in one frame, with its start and end position.
+const diagramTextsJS = `(async () => {
 	const brush = CanvasRenderingContext2D.prototype, {fillText, fillRect} = brush;
 	const canvas = document.querySelector("#diagram");
 	const slider = document.querySelector(".scrub input");
@@ -46,15 +46,15 @@ const written = `(async () => {
 	return found;
 })()`
 
-type writing struct {
+type paintedText struct {
 	Text        string
 	From, To, Y float64
 }
 
-func (p *tab) labels() string {
+func (p *tab) diagramText() string {
 	p.t.Helper()
 	var all []string
-	for _, w := range eval[[]writing](p, written) {
+	for _, w := range eval[[]paintedText](p, diagramTextsJS) {
 		all = append(all, w.Text)
 	}
 	return strings.Join(all, "\n")
@@ -63,44 +63,44 @@ func (p *tab) labels() string {
 func TestSwitchingProtocolVariantUpdatesMessageLabels(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.openEntry("L-02")
-	p.choose("Protocol variant", "0")
-	p.goTo(p.count())
-	changed := p.labels()
-	p.wait(fmt.Sprintf("location.hash.includes('&at=%d&')", p.count()-1))
-	again := open(t, desk, eval[string](p, `location.hash`))
-	require.Equal(t, again.labels(), changed)
+	p.selectOption("Protocol variant", "0")
+	p.goTo(p.eventCount())
+	changed := p.diagramText()
+	p.wait(fmt.Sprintf("location.hash.includes('&at=%d&')", p.eventCount()-1))
+	again := open(t, desktop, eval[string](p, `location.hash`))
+	require.Equal(t, again.diagramText(), changed)
 	require.NotContains(t, changed, "nil, 1")
 }
 
 func TestClickingAViolatedInvariantJumpsToItsEventInTheTable(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.openEntry("M-05")
 	p.do(`[...document.querySelectorAll("button.chip")].find((c) =>
 		c.textContent.includes("order")).click()`)
-	p.shows(".happening", "S2 executes m2")
+	p.awaitText(".happening", "S2 executes m2")
 	p.wait(textOf("#tables") + `.includes("m2")`)
-	require.Equal(t, "m2", p.row("state")[1])
+	require.Equal(t, "m2", p.stateRow("state")[1])
 }
 
 func TestLinkPreservesTheSelectedNotation(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	own := eval[string](p, `location.hash`)
 	require.NotContains(t, own, "view=")
-	p.choose("Notation", "lin")
+	p.selectOption("Notation", "lin")
 	p.wait(`location.hash.includes("&view=inspect-lin")`)
 	p.press(".tabs", "Events")
 	p.wait(`location.hash.includes("&view=events-lin")`)
-	again := open(t, desk, eval[string](p, `location.hash`))
+	again := open(t, desktop, eval[string](p, `location.hash`))
 	require.Equal(t, "lin",
 		eval[string](again, `document.querySelector("[aria-label=Notation]").value`))
-	again.shows(".tabs [aria-selected=true]", "Events")
-	require.Equal(t, p.labels(), again.labels())
+	again.awaitText(".tabs [aria-selected=true]", "Events")
+	require.Equal(t, p.diagramText(), again.diagramText())
 	again.openEntry("M-05")
 	require.Equal(t, "lamport",
 		eval[string](again, `document.querySelector("[aria-label=Notation]").value`))
@@ -108,15 +108,15 @@ func TestLinkPreservesTheSelectedNotation(t *testing.T) {
 
 func TestEditorOffersOnlyValidCompletions(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.press(".tabs", "Scenario")
 	p.press(".textbar", "Edit")
-	p.wait(content)
+	p.wait(editorJS)
 	const offered = `[...document.querySelector(".editor").shadowRoot
 		.querySelectorAll(".cm-tooltip-autocomplete .cm-completionLabel")]
 		.map((o) => o.textContent)`
 	typed := func(text string) {
-		p.do(content + `.focus(); getSelection().selectAllChildren(` + content + `);
+		p.do(editorJS + `.focus(); getSelection().selectAllChildren(` + editorJS + `);
 			getSelection().collapseToEnd();
 		document.execCommand("insertText", false, "` + text + `")`)
 	}
@@ -129,7 +129,7 @@ func TestEditorOffersOnlyValidCompletions(t *testing.T) {
 func TestLibrarySearchFindsScenariosByCommonTerms(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.do(`const s = document.querySelector(".find input"); s.value = "two proposers livelock";
 		s.dispatchEvent(new Event("input"))`)
 	p.wait(`document.querySelector(".found .entry")`)
@@ -139,7 +139,7 @@ func TestLibrarySearchFindsScenariosByCommonTerms(t *testing.T) {
 func TestTimeLabelsDoNotOverlap(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	for _, v := range []view{desk, phone} {
+	for _, v := range []viewport{desktop, phone} {
 		p := open(t, v, "")
 		p.openEntry("M-55")
 		for range 12 {
@@ -147,8 +147,8 @@ func TestTimeLabelsDoNotOverlap(t *testing.T) {
 				c.dispatchEvent(new WheelEvent("wheel", {deltaY: 120, ctrlKey: true, bubbles: true,
 					cancelable: true, clientX: b.left + 200, clientY: b.top + 100}))`)
 			times := 0
-			var before writing
-			for _, w := range eval[[]writing](p, written) {
+			var before paintedText
+			for _, w := range eval[[]paintedText](p, diagramTextsJS) {
 				if !strings.HasSuffix(w.Text, " ms") && !strings.HasSuffix(w.Text, " s") {
 					continue
 				}
@@ -166,8 +166,8 @@ func TestSwipePastTheEndOfTheDiagramScrollsThePage(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, phone, "")
-	p.key("End")
-	p.wait(atEnd)
+	p.dispatchKey("End")
+	p.wait(atEndJS)
 	p.do(`const c = document.querySelector("#diagram"), b = c.getBoundingClientRect();
 		const at = (type, y) => c.dispatchEvent(new PointerEvent(type, {pointerId: 1,
 			pointerType: "touch", isPrimary: true, bubbles: true, cancelable: true, button: 0,
@@ -182,9 +182,9 @@ func TestContextMenuHeadingNamesTheClickedItem(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := "protocol two-servers\nservers S1 S2\nclients C1\nC1 sends m1\n"
-	p := open(t, desk, linkOf(t, []byte(text)))
-	p.key("End")
-	p.wait(atEnd)
+	p := open(t, desktop, linkOf(t, []byte(text)))
+	p.dispatchKey("End")
+	p.wait(atEndJS)
 	// Move the pointer over the diagram until the tooltip shows a reply, and open the menu there.
 	p.do(`const c = document.querySelector("#diagram"), b = c.getBoundingClientRect();
 		const tip = document.querySelector("#tip");
@@ -205,12 +205,12 @@ func TestClusterTableKeepsItsColumnsWhenANodeIsDown(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	var visits atomic.Int32
-	origin := cluster(t, &visits)
-	for _, v := range []view{desk, phone} {
+	origin := serveFakeCluster(t, &visits)
+	for _, v := range []viewport{desktop, phone} {
 		p := openAt(t, v, origin, "#K-15")
 		p.press(".tabs", "Cluster")
-		p.shows(".cluster", "unreachable")
-		p.shows(".cluster", "leader")
+		p.awaitText(".cluster", "unreachable")
+		p.awaitText(".cluster", "leader")
 		require.True(t, eval[bool](p, `(() => { const t = document.querySelector(".cluster");
 			return t.scrollWidth <= t.parentElement.clientWidth; })()`))
 	}

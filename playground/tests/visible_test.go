@@ -11,9 +11,9 @@ import (
 
 // These tests check what is visible on the screen, rather than the text in the DOM.
 
-// pictureInSight is an expression for the fraction of the window's height in which the diagram is
-// visible.
-const pictureInSight = `(() => {
+// visibleFractionJS is an expression for the fraction of the window's height in which the diagram
+// is visible.
+const visibleFractionJS = `(() => {
 	const c = document.querySelector("#diagram");
 	let rows = 0;
 	for (let y = 0; y < innerHeight; y += 2)
@@ -21,8 +21,9 @@ const pictureInSight = `(() => {
 	return rows / innerHeight;
 })()`
 
-// inSight is the condition that no part of an element is cut off, covered, or out of the window.
-func inSight(selector string) string {
+// fullyVisible is the condition that no part of an element is cut off, covered, or out of the
+// window.
+func fullyVisible(selector string) string {
 	return `((e) => {
 		const b = e?.getBoundingClientRect();
 		return b?.height && [b.top + 2, b.bottom - 2].every((y) =>
@@ -30,10 +31,10 @@ func inSight(selector string) string {
 	})(document.querySelector("` + selector + `"))`
 }
 
-// unanswered is a script that hovers over a sample of the diagram's colored pixels, which belong to
-// arrows and marks. It returns the number of pixels that it tried, and the number for which the
+// hoverMissesJS is a script that hovers over a sample of the diagram's colored pixels, which belong
+// to arrows and marks. It returns the number of pixels that it tried, and the number for which the
 // page showed no tooltip.
-const unanswered = `(() => {
+const hoverMissesJS = `(() => {
 	const c = document.querySelector("#diagram"), box = c.getBoundingClientRect();
 	const {data} = c.getContext("2d").getImageData(0, 0, c.width, c.height);
 	let tried = 0, silent = 0;
@@ -55,9 +56,9 @@ func TestEveryArrowRespondsToThePointerWhereItIsDrawn(t *testing.T) {
 	text := "protocol paxos\nservers S1 S2 S3\nnetwork delay 10ms self\n" +
 		"hold every prepare S2 -> S1 S3\nlose prepare S3 -> S1\n" +
 		"S2 proposes red\nS3 proposes blue\nuntil 25ms\n"
-	for _, v := range []view{desk, phone} {
+	for _, v := range []viewport{desktop, phone} {
 		p := open(t, v, linkOf(t, []byte(text)))
-		counts := eval[[]int](p, unanswered)
+		counts := eval[[]int](p, hoverMissesJS)
 		require.Greater(t, counts[0], 100)
 		require.Zero(t, counts[1], "at a width of %d", v.width)
 	}
@@ -66,7 +67,8 @@ func TestEveryArrowRespondsToThePointerWhereItIsDrawn(t *testing.T) {
 func TestVisualizationIsVisibleOnAPhoneWithoutScrolling(t *testing.T) {
 	t.Parallel()
 	for _, id := range []string{"#K-15", "#M-55"} {
-		require.GreaterOrEqual(t, eval[float64](open(t, shortPhone, id), pictureInSight), 0.4, id)
+		require.GreaterOrEqual(t,
+			eval[float64](open(t, shortPhone, id), visibleFractionJS), 0.4, id)
 	}
 }
 
@@ -77,7 +79,7 @@ const pictureIsDark = `document.querySelector("#diagram").getContext("2d")
 func TestVisualizationKeepsTheSelectedThemeAfterAReload(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	require.False(t, eval[bool](p, pictureIsDark))
 	p.clickOn(`document.querySelector("#top [aria-label*='light and dark']")`)
 	p.wait(pictureIsDark)
@@ -88,23 +90,23 @@ func TestVisualizationKeepsTheSelectedThemeAfterAReload(t *testing.T) {
 func TestEditorErrorIsFullyVisible(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	for _, v := range []view{desk, shortPhone} {
+	for _, v := range []viewport{desktop, shortPhone} {
 		t.Run(fmt.Sprint(v.width), func(t *testing.T) {
 			p := open(t, v, "")
 			p.press(".tabs", "Scenario")
-			p.begin("Two proposers")
+			p.newScenario("Two proposers")
 			p.wait(`document.querySelector(".editor").shadowRoot.activeElement`)
 			p.settle()
-			p.keys("soon")
-			p.shows(".faults", "soon")
-			p.wait(inSight(".faults li"))
+			p.typeText("soon")
+			p.awaitText(".faults", "soon")
+			p.wait(fullyVisible(".faults li"))
 		})
 	}
 }
 
-// translate is a script that imitates a browser's translator, which replaces each text node with a
-// <font> element.
-const translate = `const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+// translateJS is a script that imitates a browser's translator, which replaces each text node
+// with a <font> element.
+const translateJS = `const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
 	const texts = [];
 	while (walker.nextNode()) texts.push(walker.currentNode);
 	for (const text of texts.filter((t) => t.data.trim() && t.parentElement.translate)) {
@@ -116,12 +118,12 @@ const translate = `const walker = document.createTreeWalker(document.body, NodeF
 func TestPageKeepsUpdatingAfterBrowserTranslation(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "#paxos.2")
+	p := open(t, desktop, "#paxos.2")
 	second := p.text(".lesson")
 	p.press(".turns", "Back")
 	p.wait(`location.hash === "#paxos.order"`)
 	p.settle()
-	p.do(translate)
+	p.do(translateJS)
 	p.press(".turns", "Next")
 	p.wait(`location.hash === "#paxos.one-server"`)
 	p.settle()

@@ -13,108 +13,110 @@ import (
 	"github.com/synodlab/synod/playground/lessons"
 )
 
-// beside returns the selector for a part of the block next to a node in the cluster view.
-func beside(node, part string) string { return `#nodes .beside[data-node=` + node + `] ` + part }
+// nodeDetailPart returns the selector for a part of the block next to a node in the cluster view.
+func nodeDetailPart(node, part string) string {
+	return `#nodes .beside[data-node=` + node + `] ` + part
+}
 
-// turnTo opens a lesson page in a tab that already shows the course.
-func (p *tab) turnTo(path lessons.Path, page lessons.Page) {
+// goToLesson opens a lesson page in a tab that already shows the course.
+func (p *tab) goToLesson(path lessons.Path, page lessons.Page) {
 	p.t.Helper()
 	p.do(`location.hash = "#` + path.Name + "." + page.Name + `"`)
 	p.wait(fmt.Sprintf(`document.querySelector("h1").textContent === %q`, page.Title))
 	p.settle()
 }
 
-// solve gives the right answer on a lesson page, and makes its move.
-func (p *tab) solve(v view, page lessons.Page) {
+// solveLesson gives the right answer on a lesson page, and makes its move.
+func (p *tab) solveLesson(v viewport, page lessons.Page) {
 	p.t.Helper()
 	if q := page.Question; q != nil {
 		right := slices.IndexFunc(q.Answers, func(a lessons.Answer) bool { return a.Right })
-		p.tap(v, answer(right))
+		p.tap(v, answerOption(right))
 	}
 	if page.Do != "" {
-		p.move(v, strings.Split(page.Do, "*")[1])
+		p.completeTask(v, strings.Split(page.Do, "*")[1])
 	}
 	p.settle()
 }
 
 func TestConflictingQuorumsAfterADiskWipeGetDifferentColours(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "#disks.new-disk")
-	p.calmly()
-	p.shows(beside("Rome", ".disk"), "deposit in 1")
-	p.tap(desk, answer(0))
-	p.move(desk, "Crash and wipe the disk")
-	p.shows(beside("Rome", ".disk.wiped"), "bonus in 2")
-	p.shows("#nodes .decision.broken", "Oslo, Rome")
-	p.shows("#nodes .decision.broken", "Rome, Lima")
+	p := open(t, desktop, "#disks.new-disk")
+	p.preferReducedMotion()
+	p.awaitText(nodeDetailPart("Rome", ".disk"), "deposit in 1")
+	p.tap(desktop, answerOption(0))
+	p.completeTask(desktop, "Crash and wipe the disk")
+	p.awaitText(nodeDetailPart("Rome", ".disk.wiped"), "bonus in 2")
+	p.awaitText("#nodes .decision.broken", "Oslo, Rome")
+	p.awaitText("#nodes .decision.broken", "Rome, Lima")
 	require.Equal(t, 2, eval[int](p, `new Set([...document.querySelectorAll("#nodes circle.tie")]
 		.map((ring) => getComputedStyle(ring).stroke)).size`))
-	require.Empty(t, p.axe())
+	require.Empty(t, p.accessibilityViolations())
 }
 
 func TestLessonsDisplayLeasesAndClusterMembership(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "#reads.lease")
-	p.calmly()
-	p.shows(beside("Oslo", ".lease"), "holds lease")
-	p.shows(beside("Lima", ".lease"), "granted to Oslo")
-	p.tap(desk, answer(0))
-	p.move(desk, "Make this node lead")
-	p.shows(detailsOf("Rome"), "candidate")
+	p := open(t, desktop, "#reads.lease")
+	p.preferReducedMotion()
+	p.awaitText(nodeDetailPart("Oslo", ".lease"), "holds lease")
+	p.awaitText(nodeDetailPart("Lima", ".lease"), "granted to Oslo")
+	p.tap(desktop, answerOption(0))
+	p.completeTask(desktop, "Make this node lead")
+	p.awaitText(detailsOf("Rome"), "candidate")
 
 	p.do(`location.hash = "#members.replace"`)
-	p.shows(beside("Oslo", ".cell"), "+Cairo −Lima")
-	p.shows(detailsOf("Lima"), "not a member")
-	p.shows("#nodes .roster", "Oslo, Rome, Cairo")
+	p.awaitText(nodeDetailPart("Oslo", ".cell"), "+Cairo −Lima")
+	p.awaitText(detailsOf("Lima"), "not a member")
+	p.awaitText("#nodes .roster", "Oslo, Rome, Cairo")
 }
 
 func TestWorkbenchLabelsAMembershipChangeInTablesAndDiagram(t *testing.T) {
 	t.Parallel()
 	const name = "members(−S5)"
-	p := open(t, desk, linkOf(t, []byte(playText(t, "at 18800ms members S1..S4\n", 30_000))))
-	p.goTo(p.count())
+	p := open(t, desktop, linkOf(t, []byte(playScenario(t, "at 18800ms members S1..S4\n", 30_000))))
+	p.goTo(p.eventCount())
 	p.clickOn(`[...document.querySelectorAll(".views button")].at(-1)`)
-	p.shows("table.grid", name)
-	p.shows("table.grid", "no-op")
+	p.awaitText("table.grid", name)
+	p.awaitText("table.grid", "no-op")
 	p.clickOn(fmt.Sprintf(`document.querySelector('table.grid [title^=%q] button')`, name))
-	p.shows(".happening", name)
+	p.awaitText(".happening", name)
 	p.settle()
-	require.Contains(t, p.labels(), name)
+	require.Contains(t, p.diagramText(), name)
 	p.clickOn(`document.querySelector(".views button")`)
-	p.shows("table.state", name+" ")
-	p.shows("table.state", "["+name+"]")
+	p.awaitText("table.state", name+" ")
+	p.awaitText("table.state", "["+name+"]")
 }
 
 func TestBallotTableShowsBothValuesOfAReusedBallot(t *testing.T) {
 	t.Parallel()
-	p := open(t, desk, "#texts.incarnations")
-	p.calmly()
-	p.shows(".ballots td:last-child", "fee")
+	p := open(t, desktop, "#texts.incarnations")
+	p.preferReducedMotion()
+	p.awaitText(".ballots td:last-child", "fee")
 	require.NotContains(t, p.text("table.ballots"), "chosen")
-	p.tap(desk, answer(1))
-	p.move(desk, "Deliver now")
-	p.shows("table.ballots", "deposit chosen by a quorum")
-	p.shows("table.ballots", "fee chosen by a quorum")
+	p.tap(desktop, answerOption(1))
+	p.completeTask(desktop, "Deliver now")
+	p.awaitText("table.ballots", "deposit chosen by a quorum")
+	p.awaitText("table.ballots", "fee chosen by a quorum")
 	require.Regexp(t, `deposit\s*fee`, p.text(".ballots td:nth-of-type(2)"), "Rome's votes")
 }
 
 func TestDiagramIsDisabledWhileAnExerciseHidesNodeState(t *testing.T) {
 	t.Parallel()
 	const diagram = `document.querySelector(".pictures button:last-child")`
-	p := open(t, desk, "#paxos.your-ballot")
-	p.calmly()
-	p.decide(desk, "Start the exercise")
+	p := open(t, desktop, "#paxos.your-ballot")
+	p.preferReducedMotion()
+	p.clickDecision(desktop, "Start the exercise")
 	p.wait(diagram + ".disabled")
-	p.runBallot(desk)
-	p.tap(desk, diagram)
+	p.runBallot(desktop)
+	p.tap(desktop, diagram)
 	p.wait(`!document.querySelector("#nodes svg")`)
-	p.decide(desk, "Another one")
-	p.shows(detailsOf("Oslo"), "?")
+	p.clickDecision(desktop, "Another one")
+	p.awaitText(detailsOf("Oslo"), "?")
 }
 
-// overlappingLabels is an expression that lists the texts in the cluster view that overlap another
-// text or message, and the messages whose text is partly under a node.
-const overlappingLabels = `(() => {
+// overlappingLabelsJS is an expression that lists the texts in the cluster view that overlap
+// another text or message, and the messages whose text is partly under a node.
+const overlappingLabelsJS = `(() => {
 	const all = (selector) => [...document.querySelectorAll(".cluster-view " + selector)];
 	const meet = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 &&
 		Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > a.height / 4;
@@ -136,15 +138,15 @@ const overlappingLabels = `(() => {
 
 func TestMessagesDoNotOverlapOnThePausedPlayScreen(t *testing.T) {
 	t.Parallel()
-	p := openPlay(t, desk, playLink(t, playText(t, "at 18800ms crash S1\n", 26_000)))
+	p := openPlay(t, desktop, playLink(t, playScenario(t, "at 18800ms crash S1\n", 26_000)))
 	p.wait(`document.querySelectorAll(".message").length > 1`)
-	require.Empty(t, eval[[]string](p.tab, overlappingLabels))
+	require.Empty(t, eval[[]string](p.tab, overlappingLabelsJS))
 
 	p.reduceMotion()
-	p.keys(kb.ArrowLeft)
-	p.wait(playhead + " < 26000")
+	p.typeText(kb.ArrowLeft)
+	p.wait(playheadJS + " < 26000")
 	require.Greater(t, eval[int](p.tab, `document.querySelectorAll(".message").length`), 1)
-	require.Empty(t, eval[[]string](p.tab, overlappingLabels), "with reduced motion")
+	require.Empty(t, eval[[]string](p.tab, overlappingLabelsJS), "with reduced motion")
 }
 
 func TestLabelsDoNotOverlapInTheClusterViewOfAnyLesson(t *testing.T) {
@@ -152,24 +154,24 @@ func TestLabelsDoNotOverlapInTheClusterViewOfAnyLesson(t *testing.T) {
 	t.Parallel()
 	paths, err := lessons.All()
 	require.NoError(t, err)
-	for _, v := range []view{desk, {shortPhone.width, shortPhone.height, true}} {
+	for _, v := range []viewport{desktop, {shortPhone.width, shortPhone.height, true}} {
 		t.Run(fmt.Sprint(v.width), func(t *testing.T) {
 			t.Parallel()
 			p := open(t, v, "#learn")
-			p.calmly()
+			p.preferReducedMotion()
 			check := func(moment string) {
-				if found := eval[[]string](p, overlappingLabels); len(found) > 0 {
+				if found := eval[[]string](p, overlappingLabelsJS); len(found) > 0 {
 					t.Errorf("%s, at width %d: %q", moment, v.width, found)
 				}
-				if !eval[bool](p, wholeCluster) {
+				if !eval[bool](p, clusterFitsJS) {
 					t.Errorf("%s, at width %d: a label is cut off", moment, v.width)
 				}
 			}
 			for _, path := range paths {
 				for _, page := range path.Pages {
-					p.turnTo(path, page)
+					p.goToLesson(path, page)
 					check("before " + page.Name)
-					p.solve(v, page)
+					p.solveLesson(v, page)
 					check("after " + page.Name)
 				}
 			}

@@ -19,49 +19,50 @@ import (
 func TestPageLayoutFitsEveryWindowSize(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	for _, v := range []view{desk, phone, {1440, 900, true}, {390, 844, true},
+	for _, v := range []viewport{desktop, phone, {1440, 900, true}, {390, 844, true},
 		{width: 1024, height: 768}, {width: 768, height: 1024}} {
 		name := fmt.Sprintf("%d-dark-%t", v.width, v.dark)
-		between := v.width != desk.width && v.width != phone.width
+		between := v.width != desktop.width && v.width != phone.width
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := open(t, v, "")
-			require.Less(t, eval[float64](p, moved), 0.1)
-			p.looksLikeSomething(name + ".png")
+			require.Less(t, eval[float64](p, layoutShiftJS), 0.1)
+			p.requireNotBlank(name + ".png")
 			for _, tab := range []string{"Events", "Scenario", "Inspect"} {
 				p.press(".tabs", tab)
 				p.settle()
 				if tab == "Events" && !between {
 					p.wait(`document.querySelector("table.events tr.now")`)
-					require.Greater(t, eval[float64](p, share), 0.5)
+					require.Greater(t, eval[float64](p, descriptionFractionJS), 0.5)
 				}
-				require.Empty(t, eval[[]string](p, apart), tab)
+				require.Empty(t, eval[[]string](p, misplacedRegionsJS), tab)
 				for _, part := range []string{"html", "#picture canvas"} {
 					wide := eval[int64](p, `document.querySelector("`+part+`").scrollWidth`)
 					require.LessOrEqual(t, wide, v.width, tab+" "+part)
 				}
 				if !between {
-					require.Empty(t, p.axe(), tab)
+					require.Empty(t, p.accessibilityViolations(), tab)
 				}
 			}
 			if v.width == phone.width {
-				require.Empty(t, eval[[]string](p, small))
+				require.Empty(t, eval[[]string](p, tinyControlsJS))
 			}
-			require.Empty(t, eval[[]string](p, nameless))
+			require.Empty(t, eval[[]string](p, unnamedControlsJS))
 		})
 	}
 }
 
-// moved is an expression for the cumulative layout shift while the page loaded. Space must be
-// reserved for content that arrives late. A score of up to 0.1 is considered good.
-const moved = `(() => {
+// layoutShiftJS is an expression for the cumulative layout shift while the page loaded. Space must
+// be reserved for content that arrives late. A score of up to 0.1 is considered good.
+const layoutShiftJS = `(() => {
 	const observer = new PerformanceObserver(() => {});
 	observer.observe({type: "layout-shift", buffered: true});
 	return observer.takeRecords().reduce((sum, e) => sum + e.value, 0);
 })()`
 
-// apart is an expression that lists the page's regions that overlap or extend beyond the window.
-const apart = `(() => {
+// misplacedRegionsJS is an expression that lists the page's regions that overlap or extend beyond
+// the window.
+const misplacedRegionsJS = `(() => {
 	const parts = ["#top", "#library", "#stage", "#side", "#transport"]
 		.map((s) => [s, document.querySelector(s).getBoundingClientRect()])
 		.filter(([, b]) => b.width > 0 && b.height > 0);
@@ -76,27 +77,28 @@ const apart = `(() => {
 	return wrong;
 })()`
 
-// share is an expression for the fraction of an event row's width that its description takes up.
-const share = `(() => {
+// descriptionFractionJS is an expression for the fraction of an event row's width that its
+// description takes up.
+const descriptionFractionJS = `(() => {
 	const row = document.querySelector("table.events tr.now");
 	return row.lastElementChild.clientWidth / row.clientWidth;
 })()`
 
-// small is an expression that lists the controls that are too small to tap.
-const small = `[...document.querySelectorAll("button, select, input, a")].filter((b) => {
+// tinyControlsJS is an expression that lists the controls that are too small to tap.
+const tinyControlsJS = `[...document.querySelectorAll("button, select, input, a")].filter((b) => {
 	const r = b.getBoundingClientRect();
 	return r.width > 1 && (r.width < 24 || r.height < 24);
 }).map((b) => b.outerHTML.slice(0, 90))`
 
-// nameless is an expression that lists the controls that have no accessible name for screen
-// readers.
-const nameless = `[...document.querySelectorAll("button, a, select")].filter((b) =>
+// unnamedControlsJS is an expression that lists the controls that have no accessible name for
+// screen readers.
+const unnamedControlsJS = `[...document.querySelectorAll("button, a, select")].filter((b) =>
 	!(b.matches("select") ? "" : b.textContent.trim()) && !b.getAttribute("aria-label"))
 	.map((b) => b.outerHTML.slice(0, 90))`
 
-// looksLikeSomething fails the test if a screenshot of the page is nearly blank. If
+// requireNotBlank fails the test if a screenshot of the page is nearly blank. If
 // SYNOD_SCREENSHOTS is set, it saves the screenshot in that directory.
-func (p *tab) looksLikeSomething(name string) {
+func (p *tab) requireNotBlank(name string) {
 	p.t.Helper()
 	picture, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
 	require.NoError(p.t, err)

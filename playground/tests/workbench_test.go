@@ -12,12 +12,12 @@ import (
 func TestDiagramFillsMoreThanHalfOfTheWorkbenchScreen(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, "#L-08")
-	require.Greater(t, eval[float64](p, pictureInSight+
+	p := open(t, desktop, "#L-08")
+	require.Greater(t, eval[float64](p, visibleFractionJS+
 		` * document.querySelector("#diagram").clientWidth / innerWidth`), 0.5)
 
-	now := eval[string](p, sentence+`.replace(/^.*?: /, "")`)
-	seen := eval[string](p, `document.body.innerText`) + p.labels()
+	now := eval[string](p, sliderTextJS+`.replace(/^.*?: /, "")`)
+	seen := eval[string](p, `document.body.innerText`) + p.diagramText()
 	require.Equal(t, 1, strings.Count(seen, now[:20]), now)
 	hash := p.text("#trace-hash")
 	require.NotContains(t, seen, hash)
@@ -25,14 +25,14 @@ func TestDiagramFillsMoreThanHalfOfTheWorkbenchScreen(t *testing.T) {
 
 	p.clickOn(`document.querySelector(".idle-properties summary")`)
 	p.clickOn(`document.querySelector("#trace-hash").closest("details").firstElementChild`)
-	p.wait(inSight("#trace-hash") + " && " + inSight(".chip.idle"))
+	p.wait(fullyVisible("#trace-hash") + " && " + fullyVisible(".chip.idle"))
 }
 
-const columns = `[...document.querySelectorAll("#tables thead button")]
+const columnHeadingsJS = `[...document.querySelectorAll("#tables thead button")]
 	.map((b) => b.textContent.trim()).join(" ")`
 
-// nodeBox is the checkbox that shows or hides a node.
-func nodeBox(name string) string {
+// nodeCheckbox is the checkbox that shows or hides a node.
+func nodeCheckbox(name string) string {
 	return `[...document.querySelectorAll("#node-menu label")]
 		.find((l) => l.querySelector("b").textContent === "` + name + `").control`
 }
@@ -40,43 +40,43 @@ func nodeBox(name string) string {
 func TestNodesAreAddedAndHiddenWithTheMouse(t *testing.T) {
 	t.Parallel()
 	text := "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nP1 proposes red\n"
-	p := open(t, desk, linkOf(t, []byte(text)))
+	p := open(t, desktop, linkOf(t, []byte(text)))
 	hash := p.text("#trace-hash")
 	p.click("#story", "Nodes")
-	p.clickOn(nodeBox("A1"))
-	p.wait(columns + ` === "P1 A2 A3"`)
-	p.shows(".hidden-nodes", "Hidden: A1")
-	labels := p.labels()
+	p.clickOn(nodeCheckbox("A1"))
+	p.wait(columnHeadingsJS + ` === "P1 A2 A3"`)
+	p.awaitText(".hidden-nodes", "Hidden: A1")
+	labels := p.diagramText()
 	require.NotContains(t, labels, "A1")
 	require.Equal(t, 2, strings.Count(labels, "promise("))
 	require.Contains(t, labels, "prepare(", "the label of a broadcast outlives its first arrow")
 	require.Equal(t, hash, p.text("#trace-hash"))
-	require.Empty(t, p.axe())
+	require.Empty(t, p.accessibilityViolations())
 
 	// The new proposer changes the index of the hidden acceptor.
 	p.click("#node-menu", "Add proposer")
-	p.wait(columns + ` === "P1 P2 A2 A3"`)
+	p.wait(columnHeadingsJS + ` === "P1 P2 A2 A3"`)
 	p.click("#node-menu", "Add acceptor")
-	p.wait(columns + ` === "P1 P2 A2 A3 A4"`)
+	p.wait(columnHeadingsJS + ` === "P1 P2 A2 A3 A4"`)
 	p.settle()
 	p.click(".hidden-nodes", "Show all")
-	p.wait(columns + ` === "P1 P2 A1 A2 A3 A4"`)
+	p.wait(columnHeadingsJS + ` === "P1 P2 A1 A2 A3 A4"`)
 	p.reload()
-	p.wait(columns + ` === "P1 P2 A1 A2 A3 A4"`)
-	p.chord("z")
-	p.wait(columns + ` === "P1 P2 A1 A2 A3"`)
+	p.wait(columnHeadingsJS + ` === "P1 P2 A1 A2 A3 A4"`)
+	p.pressCtrl("z")
+	p.wait(columnHeadingsJS + ` === "P1 P2 A1 A2 A3"`)
 }
 
 func TestAddingANodeIsRefusedIfTheProtocolDoesNotAllowIt(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := open(t, desk, linkOf(t, []byte("protocol two-servers\nservers S1 S2\n")))
+	p := open(t, desktop, linkOf(t, []byte("protocol two-servers\nservers S1 S2\n")))
 	link := eval[string](p, `location.hash`)
 	p.click("#story", "Nodes")
 	p.click("#node-menu", "Add server")
-	p.said("needs exactly two servers")
+	p.awaitToast("needs exactly two servers")
 	p.settle()
 	require.Equal(t, link, eval[string](p, `location.hash`))
 	p.click("#node-menu", "Add client")
-	p.said("Added client C1")
+	p.awaitToast("Added client C1")
 }

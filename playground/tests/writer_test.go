@@ -23,7 +23,7 @@ func lessonTemplate(t *testing.T) string {
 func lessonLink(text string) string { return "#l" + link.Link{Text: text}.String()[len("#s"):] }
 
 // appendToTitle clicks the first line of the lesson editor, and enters a text at its end.
-func (p *tab) appendToTitle(v view, text string) {
+func (p *tab) appendToTitle(v viewport, text string) {
 	p.t.Helper()
 	p.touch(v, eval[[]float64](p, `((b) => [b.right - 20, b.top + 8])(document
 		.querySelector("#writer .editor").shadowRoot.querySelector(".cm-line")
@@ -36,30 +36,30 @@ func (p *tab) appendToTitle(v view, text string) {
 func TestTeacherWritesALessonAndSendsItAsALink(t *testing.T) {
 	t.Parallel()
 	const markup = "<img src=x onerror=alert(1)>"
-	p := open(t, desk, "#learn")
-	p.tap(desk, control("Write a lesson"))
-	p.shows(".writer-checks", "All checks pass")
-	p.appendToTitle(desk, markup+"\nHidden: Oslo2")
-	p.shows(".writer-checks .error", "Line 2")
-	p.shows("h1", markup)
+	p := open(t, desktop, "#learn")
+	p.tap(desktop, control("Write a lesson"))
+	p.awaitText(".writer-checks", "All checks pass")
+	p.appendToTitle(desktop, markup+"\nHidden: Oslo2")
+	p.awaitText(".writer-checks .error", "Line 2")
+	p.awaitText("h1", markup)
 	require.True(t, eval[bool](p, `document.querySelector(".writer-checks .solid").disabled`))
 
 	p.reload()
-	p.tap(desk, control("Line 2"))
+	p.tap(desktop, control("Line 2"))
 	p.wait(`document.activeElement.matches(".editor")`)
-	p.hit(kb.End + kb.Backspace)
-	p.shows(".writer-checks", "All checks pass")
+	p.pressKey(kb.End + kb.Backspace)
+	p.awaitText(".writer-checks", "All checks pass")
 	useClipboard(t)
-	p.tap(desk, control("Copy link for students"))
-	p.shows("#toast", "Link copied")
-	sent := strings.TrimPrefix(p.pasted(), address+"/")
+	p.tap(desktop, control("Copy link for students"))
+	p.awaitText("#toast", "Link copied")
+	sent := strings.TrimPrefix(p.clipboardText(), address+"/")
 
 	student := open(t, phone, sent)
-	student.calmly()
-	student.shows("h1", markup)
-	student.wait(inSight(".outside"))
-	student.tap(phone, answer(1))
-	student.move(phone, "Crash")
+	student.preferReducedMotion()
+	student.awaitText("h1", markup)
+	student.wait(fullyVisible(".outside"))
+	student.tap(phone, answerOption(1))
+	student.completeTask(phone, "Crash")
 	student.settle()
 	require.Zero(t, eval[int](student, `document.images.length`))
 	require.Equal(t, sent, eval[string](student, `location.hash`))
@@ -71,17 +71,17 @@ func TestLessonTextKeepsItsListsAndMultiplicationSigns(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	const lists = "Recall:\n- 2 * f * n\n- *b*\n\n1. first\n2. second\n\nPredict:"
-	p := open(t, desk, lessonLink(strings.Replace(lessonTemplate(t), "Predict:", lists, 1)))
-	p.shows(".prose ul li", "2 * f * n")
-	p.shows(".prose ul li + li b", "b")
-	p.shows(".prose ol li + li", "second")
+	p := open(t, desktop, lessonLink(strings.Replace(lessonTemplate(t), "Predict:", lists, 1)))
+	p.awaitText(".prose ul li", "2 * f * n")
+	p.awaitText(".prose ul li + li b", "b")
+	p.awaitText(".prose ol li + li", "second")
 }
 
 func TestSharedLessonWorksInAnIframe(t *testing.T) {
 	t.Parallel()
 	text := lessonTemplate(t)
 	p := open(t, projector, "")
-	p.calmly()
+	p.preferReducedMotion()
 	p.do(`const f = document.createElement("iframe"); f.title = "A lesson";
 		f.src = "./?framed` + lessonLink(text+strings.Replace(text, "## ", "## Next: ", 1)) + `";
 		f.style.cssText = "position: fixed; z-index: 99; border: 0; width: 960px; height: 540px";
@@ -100,20 +100,20 @@ func TestSharedLessonWorksInAnIframe(t *testing.T) {
 func TestCopyingABuiltInLessonKeepsTheOriginalAndOtherDrafts(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	for _, v := range []view{desk, {phone.width, phone.height, true}} {
+	for _, v := range []viewport{desktop, {phone.width, phone.height, true}} {
 		p := navigate(t, v, address, "#write")
-		p.shows(".writer-checks", "All checks pass")
+		p.awaitText(".writer-checks", "All checks pass")
 		p.appendToTitle(v, " of mine")
-		p.shows("h1", "of mine")
+		p.awaitText("h1", "of mine")
 		p.do(`location.hash = "#learn"`)
-		p.shows("h1", firstLesson(t).Title)
+		p.awaitText("h1", firstLesson(t).Title)
 		p.tap(v, control("Edit a copy of this one"))
-		p.shows(".outside", "Not part of")
+		p.awaitText(".outside", "Not part of")
 		require.Equal(t, firstLesson(t).Title, p.text("h1"))
 		require.Contains(t, p.text(".writer-tools"), "of mine")
 		p.tap(v, control("How to write"))
-		p.shows(".writer-guide", "Predict:")
-		require.Empty(t, p.axe())
+		p.awaitText(".writer-guide", "Predict:")
+		require.Empty(t, p.accessibilityViolations())
 
 		p.do(`history.back()`)
 		p.wait(`!document.querySelector(".writing, .outside")`)
@@ -125,7 +125,7 @@ func TestBadLessonLinkIsRefusedWithItsReason(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	whole := lessonLink(lessonTemplate(t))
-	p := open(t, desk, "")
+	p := open(t, desktop, "")
 	p.keepToasts()
 	for reason, fragment := range map[string]string{
 		"256 KiB":   "#l" + linkOf(t, make([]byte, 8<<20))[len("#s"):],
@@ -135,7 +135,7 @@ func TestBadLessonLinkIsRefusedWithItsReason(t *testing.T) {
 		"damaged":   whole[:len(whole)/2],
 	} {
 		p.do(`location.hash = "` + fragment + `"`)
-		p.shows("#toast", reason)
+		p.awaitText("#toast", reason)
 		p.settle()
 	}
 }

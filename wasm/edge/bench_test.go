@@ -22,7 +22,7 @@ import (
 // the first request, the median CPU time of the later ones, and the final memory use.
 func BenchmarkWorkerRequests(b *testing.B) {
 	requireWorkerd(b)
-	dir := build(b)
+	dir := buildWorker(b)
 	k15, _ := library.Find("K-15")
 	for _, c := range []struct {
 		name  string
@@ -38,39 +38,40 @@ func BenchmarkWorkerRequests(b *testing.B) {
 		{"run", 50, "", []string{k15.Text}},
 		{"search", 1, "", []string{largeSearch}},
 		{"4-searches", 1, "", slices.Repeat([]string{largeSearch}, 4)},
-		{"too-large", 1, "", []string{endless}},
+		{"too-large", 1, "", []string{longScenario}},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			in := startIsolate(b, dir)
 			ms := make([]float64, 1+c.later)
 			for i := range ms {
-				before := in.processorMs(b)
+				before := in.cpuTimeMs(b)
 				if c.path != "" {
 					got, _ := in.do(b, "GET", strings.ReplaceAll(c.path, "N", fmt.Sprint(i)), "")
 					require.Equal(b, http.StatusOK, got.StatusCode)
 				}
-				for _, got := range in.runAtOnce(b, c.texts...) {
-					require.Equal(b, c.texts[0] != endless, got.status == http.StatusOK, got.body)
+				for _, got := range in.runConcurrently(b, c.texts...) {
+					require.Equal(b, c.texts[0] != longScenario, got.status == http.StatusOK,
+						got.body)
 				}
 				found := in.probe(b) // by now the kernel has counted the request's time
-				ms[i] = in.processorMs(b) - before
+				ms[i] = in.cpuTimeMs(b) - before
 				b.ReportMetric(float64(found.Bytes)/1e6, "wasm-MB")
 			}
 			slices.Sort(ms[1:])
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(ms[0], "first-ms")
 			b.ReportMetric(ms[1+c.later/2], "later-ms")
-			b.ReportMetric(in.number(b, "status", "VmHWM:")*1024/1e6, "process-MB")
+			b.ReportMetric(in.procValue(b, "status", "VmHWM:")*1024/1e6, "process-MB")
 		})
 	}
 }
 
-// processorMs returns the CPU time used so far by the thread that runs requests. It excludes V8's
+// cpuTimeMs returns the CPU time used so far by the thread that runs requests. It excludes V8's
 // optimizing compiler, which runs on other threads.
-func (in isolate) processorMs(b *testing.B) float64 { return in.number(b, "schedstat", "") / 1e6 }
+func (in isolate) cpuTimeMs(b *testing.B) float64 { return in.procValue(b, "schedstat", "") / 1e6 }
 
-// number returns the number that follows label in one of workerd's files in /proc.
-func (in isolate) number(b *testing.B, file, label string) (n float64) {
+// procValue returns the number that follows label in one of workerd's files in /proc.
+func (in isolate) procValue(b *testing.B, file, label string) (n float64) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", in.pid, file))
 	require.NoError(b, err)
 	_, behind, _ := strings.Cut(string(text), label)
@@ -80,7 +81,7 @@ func (in isolate) number(b *testing.B, file, label string) (n float64) {
 }
 
 func BenchmarkWorkerSize(b *testing.B) {
-	names, err := filepath.Glob(filepath.Join(build(b), "build", "*"))
+	names, err := filepath.Glob(filepath.Join(buildWorker(b), "build", "*"))
 	require.NoError(b, err)
 	for _, name := range names {
 		b.Run(filepath.Base(name), func(b *testing.B) {

@@ -33,9 +33,9 @@ const workerd = "node_modules/@cloudflare/workerd-linux-64/bin/workerd"
 // Timeouts for the whole lifetime of one workerd, for its startup, and for one request. They are
 // generous because the machine may be busy.
 const (
-	lifeMax    = 30 * time.Minute
-	startMax   = time.Minute
-	requestMax = 5 * time.Minute
+	processTimeout = 30 * time.Minute
+	startTimeout   = time.Minute
+	requestTimeout = 5 * time.Minute
 )
 
 func TestWorkerInWorkerdMatchesTheNativeHandler(t *testing.T) {
@@ -44,14 +44,14 @@ func TestWorkerInWorkerdMatchesTheNativeHandler(t *testing.T) {
 	}
 	t.Parallel()
 	requireWorkerd(t)
-	origin, _ := serve(t, build(t), "config.capnp")
-	native := newHTTPHandler(runScenario, playground)
+	origin, _ := startWorkerd(t, buildWorker(t), "config.capnp")
+	native := newHTTPHandler(runScenario, playgroundURL)
 
-	for _, entry := range shownCards(t) {
+	for _, entry := range scenariosToTest(t) {
 		t.Run(entry.ID, func(t *testing.T) {
 			got := requireSameResponse(t, origin, native, "POST", "/run", "text/plain", entry.Text)
 			require.Equal(t, http.StatusOK, got.status, got.body)
-			sameLink(t, origin, native, entry.Text, got.body)
+			checkVerdictLink(t, origin, native, entry.Text, got.body)
 		})
 	}
 	t.Run("examples", func(t *testing.T) {
@@ -60,7 +60,7 @@ func TestWorkerInWorkerdMatchesTheNativeHandler(t *testing.T) {
 		}
 	})
 	t.Run("refusals", func(t *testing.T) {
-		for _, text := range refused {
+		for _, text := range invalidScenarios {
 			got := requireSameResponse(t, origin, native, "POST", "/run", "text/plain", text)
 			require.GreaterOrEqual(t, got.status, 400)
 		}
@@ -77,7 +77,7 @@ func TestWorkerInWorkerdMatchesTheNativeHandler(t *testing.T) {
 	})
 	t.Run("pictures", func(t *testing.T) {
 		for _, l := range []string{"L-08&at=12", "paxos.3", "Z-99", "s=2.AA", "%23K-15%26at%3D3",
-			fragmentOf(hostile), traceOf(t, "K-15")} {
+			fragmentOf(injectionScenario), traceLink(t, "K-15")} {
 			requireSameResponse(t, origin, native, "GET", "/d/"+l+".svg", "", "")
 		}
 	})
@@ -92,16 +92,16 @@ func requireWorkerd(t testing.TB) {
 	testenv.Program(t, workerd)
 }
 
-// build builds the Worker in a temporary directory, as `make build` does in this one. If SYNOD_EDGE
-// names an existing build directory, build copies that instead.
-func build(t testing.TB) (dir string) {
+// buildWorker builds the Worker in a temporary directory, as `make build` does in this one. If
+// SYNOD_EDGE names an existing build directory, it copies that instead.
+func buildWorker(t testing.TB) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	out := filepath.Join(dir, "build")
 	if made := os.Getenv("SYNOD_EDGE"); made != "" {
 		require.NoError(t, os.CopyFS(out, os.DirFS(made)))
 	} else {
-		command(t, "go", "run", "./pack", "-o", out)
+		mustRun(t, "go", "run", "./pack", "-o", out)
 	}
 	for _, name := range []string{"config.capnp", "entry.mjs", "testdata/probe.mjs"} {
 		text, err := os.ReadFile(name)
@@ -111,16 +111,16 @@ func build(t testing.TB) (dir string) {
 	return dir
 }
 
-func command(t testing.TB, name string, args ...string) {
+func mustRun(t testing.TB, name string, args ...string) {
 	t.Helper()
 	cmd := exec.Command(name, args...)
 	output, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s: %s", name, output)
 }
 
-// serve starts workerd on a free loopback port and waits until it listens. The process is killed
-// when the test ends.
-func serve(t testing.TB, dir, config string) (origin string, pid int) {
+// startWorkerd starts workerd on a free loopback port and waits until it listens. The process is
+// killed when the test ends.
+func startWorkerd(t testing.TB, dir, config string) (origin string, pid int) {
 	t.Helper()
 	output, err := os.CreateTemp(dir, "workerd.log")
 	require.NoError(t, err)
@@ -128,11 +128,11 @@ func serve(t testing.TB, dir, config string) (origin string, pid int) {
 	require.NoError(t, err)
 	program, err := filepath.Abs(workerd)
 	require.NoError(t, err)
-	ctx, stop := context.WithTimeout(context.Background(), lifeMax)
+	ctx, stop := context.WithTimeout(context.Background(), processTimeout)
 	cmd := exec.CommandContext(ctx, program, "serve", config,
 		"--socket-addr=http=127.0.0.1:0", "--control-fd=3")
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = dir, output, output, []*os.File{theirs}
-	cmd.Env = append(os.Environ(), "PLAYGROUND_URL="+playground)
+	cmd.Env = append(os.Environ(), "PLAYGROUND_URL="+playgroundURL)
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		stop()
@@ -150,7 +150,7 @@ func serve(t testing.TB, dir, config string) (origin string, pid int) {
 // awaitPort reads workerd's control messages until one reports the listening port.
 func awaitPort(t testing.TB, events *os.File) (port int) {
 	t.Helper()
-	require.NoError(t, events.SetReadDeadline(time.Now().Add(startMax)))
+	require.NoError(t, events.SetReadDeadline(time.Now().Add(startTimeout)))
 	lines := bufio.NewScanner(events)
 	for lines.Scan() {
 		var report struct {
@@ -168,9 +168,9 @@ func awaitPort(t testing.TB, events *os.File) (port int) {
 
 // httpResult holds the parts of a response that must be equal in the Worker and the native program.
 type httpResult struct {
-	status int
-	kind   string
-	body   string
+	status      int
+	contentType string
+	body        string
 }
 
 // requireSameResponse sends one request to both workerd and the native handler, and requires equal
@@ -183,7 +183,7 @@ func requireSameResponse(t *testing.T, origin string, native http.Handler, metho
 	var theirErr error
 	var asked sync.WaitGroup
 	asked.Go(func() {
-		client := &http.Client{Timeout: requestMax}
+		client := &http.Client{Timeout: requestTimeout}
 		theirs, theirErr = fetch(client, origin, method, path, kind, body)
 	})
 	ours, ourErr := fetch(&http.Client{Transport: handlerTransport{native}}, "http://native",
@@ -216,20 +216,21 @@ func TestWasmExecJSDiffersFromUpstreamOnlyInPassingAContext(t *testing.T) {
 		t.Skip("runs the assets generator")
 	}
 	out := filepath.Join(t.TempDir(), "build")
-	command(t, "go", "run", "-modfile=../../.ci/tools.mod",
+	mustRun(t, "go", "run", "-modfile=../../.ci/tools.mod",
 		"github.com/syumai/workers/cmd/workers-assets-gen",
 		"-mode=go", "-o", out)
 	theirs, err := os.ReadFile(filepath.Join(out, "wasm_exec.js"))
 	require.NoError(t, err)
 	root, err := exec.Command("go", "env", "GOROOT").Output()
 	require.NoError(t, err)
-	gos, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(root)), "lib/wasm/wasm_exec.js"))
+	original, err := os.ReadFile(
+		filepath.Join(strings.TrimSpace(string(root)), "lib/wasm/wasm_exec.js"))
 	require.NoError(t, err)
 	for _, change := range loaderChanges {
-		require.Equal(t, 1, bytes.Count(gos, []byte(change[0])), "%q", change[0])
-		gos = bytes.Replace(gos, []byte(change[0]), []byte(change[1]), 1)
+		require.Equal(t, 1, bytes.Count(original, []byte(change[0])), "%q", change[0])
+		original = bytes.Replace(original, []byte(change[0]), []byte(change[1]), 1)
 	}
-	require.Equal(t, string(gos), string(theirs),
+	require.Equal(t, string(original), string(theirs),
 		"the Worker's wasm_exec.js is from another Go release; update github.com/syumai/workers")
 }
 
@@ -253,10 +254,10 @@ var loaderChanges = [][2]string{
 	{"[globalThis, 5]", "[globalProxy, 5]"},
 }
 
-// sameLink checks that the link in a verdict contains the scenario's text, and that sending the
-// link gives the same verdict. It skips the second check for scenarios with many seeds or a search,
-// because they are slow and would not test the link any better.
-func sameLink(t *testing.T, origin string, native http.Handler, text, verdict string) {
+// checkVerdictLink checks that the link in a verdict contains the scenario's text, and that sending
+// the link gives the same verdict. It skips the second check for scenarios with many seeds or a
+// search, because they are slow and would not test the link any better.
+func checkVerdictLink(t *testing.T, origin string, native http.Handler, text, verdict string) {
 	t.Helper()
 	var run struct {
 		TraceHash string `json:"trace_hash"`
@@ -269,7 +270,7 @@ func sameLink(t *testing.T, origin string, native http.Handler, text, verdict st
 	held, err := link.Decode(run.Link)
 	require.NoError(t, err)
 	require.Equal(t, text, held)
-	if seeds(text) || searches(text) {
+	if hasSeedLoop(text) || hasSearch(text) {
 		return
 	}
 	body, err := json.Marshal(map[string]string{"link": run.Link})
@@ -278,8 +279,8 @@ func sameLink(t *testing.T, origin string, native http.Handler, text, verdict st
 	require.Equal(t, verdict, again.body)
 }
 
-// refused lists request bodies for /run that are not valid scenarios.
-var refused = []string{
+// invalidScenarios lists request bodies for /run that are not valid scenarios.
+var invalidScenarios = []string{
 	"",
 	"this is no scenario",
 	"title a\nprotocol no-such-protocol\nservers S1 S2\n",
@@ -303,11 +304,11 @@ func examples(t *testing.T) (texts []string) {
 }
 
 // handlerTransport is an http.RoundTripper that calls a handler in this process.
-type handlerTransport struct{ to http.Handler }
+type handlerTransport struct{ handler http.Handler }
 
 // RoundTrip implements http.RoundTripper.
 func (in handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	recorder := httptest.NewRecorder()
-	in.to.ServeHTTP(recorder, r)
+	in.handler.ServeHTTP(recorder, r)
 	return recorder.Result(), nil
 }

@@ -28,14 +28,14 @@ const wasmBytesMax = 112_000_000
 // cacheService is the backend that workerd calls to implement the Cache API. It stores whole
 // responses by path.
 type cacheService struct {
-	kept   sync.Map
-	stored chan struct{}
+	responses sync.Map
+	stored    chan struct{}
 }
 
 func (c *cacheService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == "PUT" {
 		whole, _ := io.ReadAll(r.Body)
-		c.kept.Store(r.URL.Path, whole)
+		c.responses.Store(r.URL.Path, whole)
 		w.WriteHeader(http.StatusNoContent)
 		select {
 		case c.stored <- struct{}{}:
@@ -43,7 +43,7 @@ func (c *cacheService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		return
 	}
-	value, _ := c.kept.Load(r.URL.Path)
+	value, _ := c.responses.Load(r.URL.Path)
 	whole, _ := value.([]byte)
 	kept, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(whole)), nil)
 	if err != nil {
@@ -77,7 +77,7 @@ func startIsolate(t testing.TB, dir string) isolate {
 			modules = [(name = "probe.mjs", esModule = embed "probe.mjs"),`,
 	).Replace(string(config))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "probed.capnp"), []byte(probed), 0o600))
-	in.origin, in.pid = serve(t, dir, "probed.capnp")
+	in.origin, in.pid = startWorkerd(t, dir, "probed.capnp")
 	return in
 }
 
@@ -92,7 +92,7 @@ func (in isolate) do(t testing.TB, method, path, body string, headers ...string,
 	for i := 0; i < len(headers); i += 2 {
 		request.Header.Set(headers[i], headers[i+1])
 	}
-	response, err := (&http.Client{Timeout: lifeMax}).Do(request)
+	response, err := (&http.Client{Timeout: processTimeout}).Do(request)
 	require.NoError(t, err)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
@@ -109,11 +109,12 @@ func (in isolate) probe(t testing.TB) (found struct{ Starts, Bytes int }) {
 	return found
 }
 
-// runAtOnce sends all texts to /run at the same time.
-func (in isolate) runAtOnce(t testing.TB, texts ...string) []httpResult {
+// runConcurrently sends all texts to /run at the same time.
+func (in isolate) runConcurrently(t testing.TB, texts ...string) []httpResult {
 	t.Helper()
 	answers, errs := make([]httpResult, len(texts)), make([]error, len(texts))
-	client := &http.Client{Timeout: lifeMax, Transport: &http.Transport{DisableKeepAlives: true}}
+	client := &http.Client{Timeout: processTimeout,
+		Transport: &http.Transport{DisableKeepAlives: true}}
 	var asked sync.WaitGroup
 	for i, text := range texts {
 		asked.Go(func() {
@@ -132,16 +133,16 @@ func TestWorkerServesAndCachesResponsesWithinItsMemoryLimit(t *testing.T) {
 	}
 	t.Parallel()
 	requireWorkerd(t)
-	in := startIsolate(t, build(t))
-	t.Run("answers health and preflight without Go", in.answersWithoutGo)
-	t.Run("makes a picture once", in.makesOnce)
-	t.Run("lets pages read refusals, and no cache keep them", in.refuses)
-	t.Run("has pixels at the address that a page names", in.drawsPixels)
-	t.Run("replaces its program unnoticed", in.replacesItsProgram)
-	t.Run("stays within its memory", in.staysWithinMemory)
+	in := startIsolate(t, buildWorker(t))
+	t.Run("answers health and preflight without Go", in.testAnswersWithoutGo)
+	t.Run("makes a picture once", in.testCaching)
+	t.Run("lets pages read refusals, and no cache keep them", in.testBadRequests)
+	t.Run("has pixels at the address that a page names", in.testPNGPreviews)
+	t.Run("replaces its program unnoticed", in.testProgramRestart)
+	t.Run("stays within its memory", in.testMemoryLimit)
 }
 
-func (in isolate) answersWithoutGo(t *testing.T) {
+func (in isolate) testAnswersWithoutGo(t *testing.T) {
 	for _, path := range []string{"/", "/healthz", "/healthz?from=monitor"} {
 		got, _ := in.do(t, "GET", path, "")
 		require.Equal(t, http.StatusOK, got.StatusCode)
@@ -153,14 +154,14 @@ func (in isolate) answersWithoutGo(t *testing.T) {
 	require.Zero(t, in.probe(t))
 }
 
-func (in isolate) makesOnce(t *testing.T) {
-	path := "/d/" + fragmentOf(small) + ".svg"
+func (in isolate) testCaching(t *testing.T) {
+	path := "/d/" + fragmentOf(smallScenario) + ".svg"
 	first, none := in.do(t, "HEAD", path, "")
 	require.Empty(t, none)
 	require.Equal(t, "public, max-age=31536000, immutable", first.Header.Get("Cache-Control"))
 	select {
 	case <-in.cache.stored:
-	case <-time.After(requestMax):
+	case <-time.After(requestTimeout):
 		require.Fail(t, "the cache got nothing")
 	}
 	again, svg := in.do(t, "GET", path+"?utm_source=chat", "")
@@ -176,7 +177,7 @@ func (in isolate) makesOnce(t *testing.T) {
 	require.Equal(t, "public, max-age=86400", named.Header.Get("Cache-Control"))
 }
 
-func (in isolate) refuses(t *testing.T) {
+func (in isolate) testBadRequests(t *testing.T) {
 	for path, status := range map[string]int{"/d/Z-99.svg": 404, "/d/Z-99.png": 404, "/r/": 400,
 		"/r/%zz": 400, "/r/%ff": 400, "/run": 405, "/nowhere": 404} {
 		got, _ := in.do(t, "GET", path, "")
@@ -185,11 +186,11 @@ func (in isolate) refuses(t *testing.T) {
 	}
 }
 
-func (in isolate) drawsPixels(t *testing.T) {
+func (in isolate) testPNGPreviews(t *testing.T) {
 	var cards []string
 	for _, title := range []string{"one", "two"} {
-		_, page := in.do(t, "GET", "/r/"+fragmentOf("title "+title+"\n"+small), "")
-		path, ours := strings.CutPrefix(tagsOf(t, page)["og:image"], in.origin)
+		_, page := in.do(t, "GET", "/r/"+fragmentOf("title "+title+"\n"+smallScenario), "")
+		path, ours := strings.CutPrefix(openGraphTags(t, page)["og:image"], in.origin)
 		require.True(t, ours, path)
 		got, card := in.do(t, "GET", path, "")
 		require.Equal(t, "image/png", got.Header.Get("Content-Type"))
@@ -201,14 +202,14 @@ func (in isolate) drawsPixels(t *testing.T) {
 	require.True(t, cards[0] != cards[1], "without a font no text is drawn")
 }
 
-func (in isolate) replacesItsProgram(t *testing.T) {
+func (in isolate) testProgramRestart(t *testing.T) {
 	require.Equal(t, 1, in.probe(t).Starts)
 	texts := make([]string, 30)
 	for i := range texts {
 		texts[i] = strings.Repeat("\n", i) + "wrong"
 	}
 	for range 10 {
-		for i, got := range in.runAtOnce(t, texts...) {
+		for i, got := range in.runConcurrently(t, texts...) {
 			want, _ := runScenario(texts[i])
 			require.Equal(t, string(want), got.body)
 		}
@@ -216,16 +217,16 @@ func (in isolate) replacesItsProgram(t *testing.T) {
 	require.Equal(t, 2, in.probe(t).Starts, "more starts would mean that requests overlapped")
 }
 
-func (in isolate) staysWithinMemory(t *testing.T) {
-	got := in.runAtOnce(t, largeSearch, largeSearch, endless, small)
+func (in isolate) testMemoryLimit(t *testing.T) {
+	got := in.runConcurrently(t, largeSearch, largeSearch, longScenario, smallScenario)
 	require.Contains(t, got[0].body, "not complete: reached its limit of memory")
 	require.Equal(t, got[0], got[1])
 	require.Equal(t, http.StatusUnprocessableEntity, got[2].status, got[2].body)
 	require.Contains(t, got[2].body, "needs more memory")
-	want, _ := runScenario(small)
+	want, _ := runScenario(smallScenario)
 	require.Equal(t, string(want), got[3].body)
-	require.Equal(t, got[3:], in.runAtOnce(t, small), "it goes on afterwards")
-	for _, entry := range shownCards(t) {
+	require.Equal(t, got[3:], in.runConcurrently(t, smallScenario), "it goes on afterwards")
+	for _, entry := range scenariosToTest(t) {
 		card, _ := in.do(t, "GET", "/d/"+entry.ID+".png", "")
 		require.Equal(t, http.StatusOK, card.StatusCode, entry.ID)
 		if os.Getenv("SYNOD_SOAK") == "" {

@@ -15,7 +15,7 @@ import (
 // serveRequest sends one request to a handler that runs scenarios with the given run function.
 func serveRequest(run func(string) ([]byte, bool), r *http.Request) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
-	newHTTPHandler(run, playground).ServeHTTP(w, r)
+	newHTTPHandler(run, playgroundURL).ServeHTTP(w, r)
 	return w
 }
 

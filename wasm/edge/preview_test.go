@@ -19,22 +19,22 @@ import (
 )
 
 const (
-	playground = "https://example.org/synod/"
+	playgroundURL = "https://example.org/synod/"
 
-	injected = `"'></title></text><script>alert(1)</script>&lt;%s`
-	small    = "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nP1 proposes red\n"
-	hostile  = "title " + injected + "\nabout " + injected + "\n" + small +
-		"note \"<script>alert(2)</script>\"\n"
-	// endless is a scenario with nearly as many events as the scenario language allows.
-	endless = "protocol paxos numbers=modular refuse=nack restart=timeout\nproposers P1 P2\n" +
+	injectedMarkup    = `"'></title></text><script>alert(1)</script>&lt;%s`
+	smallScenario     = "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nP1 proposes red\n"
+	injectionScenario = "title " + injectedMarkup + "\nabout " + injectedMarkup + "\n" +
+		smallScenario + "note \"<script>alert(2)</script>\"\n"
+	// longScenario is a scenario with nearly as many events as the scenario language allows.
+	longScenario = "protocol paxos numbers=modular refuse=nack restart=timeout\nproposers P1 P2\n" +
 		"acceptors A1 A2 A3\ntimeout 30ms\nP1 proposes red\nafter 15ms P2 proposes blue\n" +
 		"until 400s\n"
 )
 
 func fragmentOf(text string) string { return link.Link{Text: text}.String()[1:] }
 
-// traceOf runs a library scenario and returns a link that contains its trace.
-func traceOf(t testing.TB, id string) string {
+// traceLink runs a library scenario and returns a link that contains its trace.
+func traceLink(t testing.TB, id string) string {
 	t.Helper()
 	entry, _ := library.Find(id)
 	r, err := startScenario(link.Link{Text: entry.Text})
@@ -47,9 +47,9 @@ func get(path string) *httptest.ResponseRecorder {
 	return serveRequest(runScenario, httptest.NewRequest("GET", path, nil))
 }
 
-// textsOf returns all the text in the SVG at path. It checks that the SVG is well-formed XML and
+// svgText returns all the text in the SVG at path. It checks that the SVG is well-formed XML and
 // has no script.
-func textsOf(t *testing.T, path string) string {
+func svgText(t *testing.T, path string) string {
 	t.Helper()
 	w := get(path)
 	require.Equal(t, http.StatusOK, w.Code, "%s: %s", path, w.Body)
@@ -70,9 +70,9 @@ func textsOf(t *testing.T, path string) string {
 	}
 }
 
-// tagsOf returns the Open Graph tags of a page. The keys "a" and "img" hold the URLs of those
-// elements.
-func tagsOf(t *testing.T, page string) map[string]string {
+// openGraphTags returns the Open Graph tags of a page. The keys "a" and "img" hold the URLs of
+// those elements.
+func openGraphTags(t *testing.T, page string) map[string]string {
 	t.Helper()
 	root, err := html.Parse(strings.NewReader(page))
 	require.NoError(t, err)
@@ -89,33 +89,33 @@ func tagsOf(t *testing.T, page string) map[string]string {
 }
 
 func TestEachKindOfLinkGetsAPreviewImage(t *testing.T) {
-	at := link.Link{Text: small, View: link.View{HasAt: true, At: 4}}
+	at := link.Link{Text: smallScenario, View: link.View{HasAt: true, At: 4}}
 	for fragment, want := range map[string]string{
-		"L-08":                        "Livelock: two proposers preempt",
-		"l08&at=12":                   "Events 0 to 12 of",
-		"%23L-08%26at%3D12":           "Events 0 to 12 of",
-		"L-08&at=-1":                  "Now blue arrives too late",
-		"L-08&at=9223372036854775807": "Now blue arrives too late",
-		"L-08&at=5000&run=1&case=1":   "Events 3001 to 5000 of",
-		"L-08&view=inspect-karp":      "Q1(",
-		"L-08&view=text-karpmessages": "Q1(",
-		"L-08&view=text-newer":        "accept?(",
-		"L-08&h=00000000":             "ran differently",
-		"T-12":                        "chosen-once",
-		"T-12&case=1":                 "to run its search",
-		"paxos":                       "Two copies of one account",
-		"paxos.1":                     "Two copies of one account",
-		"paxos.highest-ballot":        "The promises disagree",
-		link.Encode(small)[1:]:        "events at 4 nodes.",
-		at.String()[1:]:               "Events 0 to 4 of",
-		traceOf(t, "T-12"):            "is violated at event",
-		traceOf(t, "K-15") + "&at=7":  "Events 0 to 7 of",
+		"L-08":                         "Livelock: two proposers preempt",
+		"l08&at=12":                    "Events 0 to 12 of",
+		"%23L-08%26at%3D12":            "Events 0 to 12 of",
+		"L-08&at=-1":                   "Now blue arrives too late",
+		"L-08&at=9223372036854775807":  "Now blue arrives too late",
+		"L-08&at=5000&run=1&case=1":    "Events 3001 to 5000 of",
+		"L-08&view=inspect-karp":       "Q1(",
+		"L-08&view=text-karpmessages":  "Q1(",
+		"L-08&view=text-newer":         "accept?(",
+		"L-08&h=00000000":              "ran differently",
+		"T-12":                         "chosen-once",
+		"T-12&case=1":                  "to run its search",
+		"paxos":                        "Two copies of one account",
+		"paxos.1":                      "Two copies of one account",
+		"paxos.highest-ballot":         "The promises disagree",
+		link.Encode(smallScenario)[1:]: "events at 4 nodes.",
+		at.String()[1:]:                "Events 0 to 4 of",
+		traceLink(t, "T-12"):           "is violated at event",
+		traceLink(t, "K-15") + "&at=7": "Events 0 to 7 of",
 	} {
-		require.Contains(t, textsOf(t, "/d/"+fragment+".svg"), want, fragment)
-		require.NotEmpty(t, textsOf(t, "/d/"+fragment+".svg?card"))
+		require.Contains(t, svgText(t, "/d/"+fragment+".svg"), want, fragment)
+		require.NotEmpty(t, svgText(t, "/d/"+fragment+".svg?card"))
 	}
-	require.NotContains(t, textsOf(t, "/d/T-12&control=0.svg"), "chosen-once")
-	require.Equal(t, 2, strings.Count(textsOf(t, "/d/L-08&at=1.svg"), "chosen."),
+	require.NotContains(t, svgText(t, "/d/T-12&control=0.svg"), "chosen-once")
+	require.Equal(t, 2, strings.Count(svgText(t, "/d/L-08&at=1.svg"), "chosen."),
 		"a narrow picture shows the whole sentence, as its description does")
 }
 
@@ -136,9 +136,9 @@ func TestLinkThatCannotBePreviewedIsRefusedWithTheReason(t *testing.T) {
 		{"", 400, links.ErrNoLink.Error()},
 		{"x=1", 400, links.ErrNoLink.Error()},
 		{"s=2.AA", 400, "unknown version"},
-		{fragmentOf(small)[:30], 400, "damaged or incomplete"},
+		{fragmentOf(smallScenario)[:30], 400, "damaged or incomplete"},
 		{fragmentOf("protocol nothing\n"), 400, "nothing"},
-		{"t" + fragmentOf(small)[1:], 400, "has no events"},
+		{"t" + fragmentOf(smallScenario)[1:], 400, "has no events"},
 		{"L-08&at=x", 400, "the view cannot be read"},
 		{"L-08&case=9", 400, "no such case or run"},
 		{"L-08&run=9", 400, "no such case or run"},
@@ -146,19 +146,19 @@ func TestLinkThatCannotBePreviewedIsRefusedWithTheReason(t *testing.T) {
 		{"Z-99", 404, "no scenario Z-99"},
 		{"paxos.0", 404, "no lesson paxos.0"},
 		{"paxos.999", 404, "no lesson paxos.999"},
-		{fragmentOf(endless), 422, "more than 100000 events"},
+		{fragmentOf(longScenario), 422, "more than 100000 events"},
 	} {
 		for _, path := range []string{"/d/" + c.fragment + ".svg", "/r/" + c.fragment} {
 			w := get(path)
 			require.Equal(t, c.status, w.Code, "%s: %.300s", path, w.Body)
-			require.Contains(t, reasonOf(t, w), c.reason, path)
+			require.Contains(t, errorText(t, w), c.reason, path)
 		}
 	}
 	require.Equal(t, http.StatusNotFound, get("/d/L-08.gif").Code)
 }
 
-// reasonOf returns the text of an error response, with its JSON or HTML escaping removed.
-func reasonOf(t *testing.T, w *httptest.ResponseRecorder) string {
+// errorText returns the text of an error response, with its JSON or HTML escaping removed.
+func errorText(t *testing.T, w *httptest.ResponseRecorder) string {
 	t.Helper()
 	if w.Header().Get("Content-Type") != jsonContentType {
 		return html.UnescapeString(w.Body.String())
@@ -173,13 +173,13 @@ func reasonOf(t *testing.T, w *httptest.ResponseRecorder) string {
 }
 
 func TestPreviewPageLinksToItsImageAndThePlayground(t *testing.T) {
-	tags := tagsOf(t, get("https://edge.example/r/L-08&at=12.").Body.String())
+	tags := openGraphTags(t, get("https://edge.example/r/L-08&at=12.").Body.String())
 	require.Equal(t, "Livelock: two proposers preempt each other forever", tags["og:title"])
 	require.Contains(t, tags["og:description"], "Each proposer completes phase 1")
 	require.Equal(t, "https://edge.example/r/L-08&at=12", tags["og:url"])
 	require.Equal(t, "https://edge.example/d/L-08&at=12.png", tags["og:image"])
 	require.Equal(t, "/d/L-08&at=12.svg", tags["img"])
-	require.Equal(t, playground+"#L-08&at=12", tags["a"])
+	require.Equal(t, playgroundURL+"#L-08&at=12", tags["a"])
 
 	for address, want := range map[string]string{"": "<code>#K-15</code>",
 		"javascript:alert(1)": "PLAYGROUND_URL is invalid",
@@ -192,18 +192,19 @@ func TestPreviewPageLinksToItsImageAndThePlayground(t *testing.T) {
 }
 
 func TestPreviewEscapesUntrustedText(t *testing.T) {
-	fragment := fragmentOf(hostile)
-	require.Contains(t, textsOf(t, "/d/"+fragment+".svg"), injected)
+	fragment := fragmentOf(injectionScenario)
+	require.Contains(t, svgText(t, "/d/"+fragment+".svg"), injectedMarkup)
 	w := get("/r/" + fragment)
 	require.Equal(t, contentSecurityPolicy, w.Header().Get("Content-Security-Policy"))
-	tags := tagsOf(t, w.Body.String())
-	require.Equal(t, injected, tags["og:title"])
-	require.Equal(t, injected, tags["og:description"])
+	tags := openGraphTags(t, w.Body.String())
+	require.Equal(t, injectedMarkup, tags["og:title"])
+	require.Equal(t, injectedMarkup, tags["og:description"])
 
 	// Markup must also be escaped when it is in the URL, or in an error that quotes the scenario.
-	for _, fragment := range []string{url.PathEscape(injected), fragmentOf("<script>\n"),
-		"K-15&at=1" + url.PathEscape(injected)} {
-		require.Equal(t, playground+"#"+fragment, tagsOf(t, get("/r/"+fragment).Body.String())["a"])
+	for _, fragment := range []string{url.PathEscape(injectedMarkup), fragmentOf("<script>\n"),
+		"K-15&at=1" + url.PathEscape(injectedMarkup)} {
+		require.Equal(t, playgroundURL+"#"+fragment,
+			openGraphTags(t, get("/r/"+fragment).Body.String())["a"])
 	}
 }
 
@@ -212,7 +213,7 @@ func TestPostingAScenarioOrItsLinkGivesIdenticalDiagrams(t *testing.T) {
 		return serveRequest(runScenario,
 			httptest.NewRequest("POST", "/draw", strings.NewReader(body)))
 	}
-	for _, fragment := range []string{traceOf(t, "K-15"), fragmentOf(small)} {
+	for _, fragment := range []string{traceLink(t, "K-15"), fragmentOf(smallScenario)} {
 		target, err := links.Read(fragment)
 		require.NoError(t, err)
 		drawn := post(target.Text)

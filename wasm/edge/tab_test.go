@@ -21,12 +21,12 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-// sliceMax bounds the number of calls to advance, so that a run that never ends fails the test. It
-// equals the scenario language's limit on the events in one run.
-const sliceMax = 1_000_000
+// maxAdvanceCalls bounds the number of calls to advance, so that a run that never ends fails the
+// test. It equals the scenario language's limit on the events in one run.
+const maxAdvanceCalls = 1_000_000
 
-// tab is an instance of synod.wasm, like the one in a browser's web worker.
-type tab struct {
+// wasmInstance is an instance of synod.wasm, like the one in a browser's web worker.
+type wasmInstance struct {
 	ctx      context.Context
 	instance api.Module
 }
@@ -37,28 +37,28 @@ func TestBrowserWasmMatchesTheNativeBuild(t *testing.T) {
 		t.Skip("builds and compiles the tab's program")
 	}
 	t.Parallel()
-	open := tabs(t)
-	for _, entry := range shownCards(t) {
+	open := instanceFactory(t)
+	for _, entry := range scenariosToTest(t) {
 		t.Run(entry.ID, func(t *testing.T) {
 			want, ran := scenario.RunJSON(nil, "", entry.Text)
 			require.True(t, ran, "%s", want)
 			in := open(t)
 			in.write(t, entry.Text)
 			require.Equal(t, uint64(1), in.call(t, "runfile", uint64(len(entry.Text))))
-			require.Equal(t, string(want), in.out(t))
+			require.Equal(t, string(want), in.result(t))
 			for _, slice := range []uint64{1, 1000} {
-				require.Equal(t, hashes(t, string(want)), in.sliced(t, entry.Text, slice),
+				require.Equal(t, hashes(t, string(want)), in.runInSlices(t, entry.Text, slice),
 					"in slices of %d events", slice)
 			}
 		})
 	}
 }
 
-// shownCards returns the library scenarios to test in WebAssembly, which is many times slower than
-// native code. For each protocol, it selects the shortest scenario with one run, the shortest with
-// many seeds, and the shortest with a search. It omits searches of multi-paxos, which take longer
-// than all the others together. If SYNOD_SOAK is set, it returns every scenario.
-func shownCards(t *testing.T) []library.Card {
+// scenariosToTest returns the library scenarios to test in WebAssembly, which is many times slower
+// than native code. For each protocol, it selects the shortest scenario with one run, the shortest
+// with many seeds, and the shortest with a search. It omits searches of multi-paxos, which take
+// longer than all the others together. If SYNOD_SOAK is set, it returns every scenario.
+func scenariosToTest(t *testing.T) []library.Card {
 	t.Helper()
 	cards, err := library.Index()
 	require.NoError(t, err)
@@ -72,24 +72,24 @@ func shownCards(t *testing.T) []library.Card {
 	}
 	known := map[kind]bool{{protocol: "multi-paxos", searches: true}: true}
 	return slices.DeleteFunc(cards, func(c library.Card) bool {
-		of := kind{c.Protocol, seeds(c.Text), searches(c.Text)}
+		of := kind{c.Protocol, hasSeedLoop(c.Text), hasSearch(c.Text)}
 		again := known[of]
 		known[of] = true
 		return again
 	})
 }
 
-func seeds(text string) bool    { return strings.Contains(text, "\neach seed ") }
-func searches(text string) bool { return strings.Contains(text, "\nexplore ") }
+func hasSeedLoop(text string) bool { return strings.Contains(text, "\neach seed ") }
+func hasSearch(text string) bool   { return strings.Contains(text, "\nexplore ") }
 
-// tabs compiles synod.wasm and returns a function that creates instances of it. It uses the file
-// named by SYNOD_WASM, or builds the program if that variable is not set.
-func tabs(t *testing.T) (open func(*testing.T) tab) {
+// instanceFactory compiles synod.wasm and returns a function that creates instances of it. It uses
+// the file named by SYNOD_WASM, or builds the program if that variable is not set.
+func instanceFactory(t *testing.T) (open func(*testing.T) wasmInstance) {
 	t.Helper()
 	file := os.Getenv("SYNOD_WASM")
 	if file == "" {
 		file = filepath.Join(t.TempDir(), "synod.wasm")
-		command(t, "go", "run", "../synod/pack", "-o", file)
+		mustRun(t, "go", "run", "../synod/pack", "-o", file)
 	}
 	program, err := os.ReadFile(file)
 	require.NoError(t, err)
@@ -100,16 +100,16 @@ func tabs(t *testing.T) (open func(*testing.T) tab) {
 	compiled, err := runtime.CompileModule(ctx, program)
 	require.NoError(t, err)
 	reactor := wazero.NewModuleConfig().WithName("").WithStartFunctions("_initialize")
-	return func(t *testing.T) tab {
+	return func(t *testing.T) wasmInstance {
 		t.Helper()
 		instance, err := runtime.InstantiateModule(ctx, compiled, reactor)
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, instance.Close(ctx)) })
-		return tab{ctx, instance}
+		return wasmInstance{ctx, instance}
 	}
 }
 
-func (in tab) call(t *testing.T, export string, args ...uint64) uint64 {
+func (in wasmInstance) call(t *testing.T, export string, args ...uint64) uint64 {
 	t.Helper()
 	results, err := in.instance.ExportedFunction(export).Call(in.ctx, args...)
 	require.NoError(t, err, export)
@@ -120,14 +120,14 @@ func (in tab) call(t *testing.T, export string, args ...uint64) uint64 {
 }
 
 // write puts a text where the next export expects its input.
-func (in tab) write(t *testing.T, text string) {
+func (in wasmInstance) write(t *testing.T, text string) {
 	t.Helper()
 	at := in.call(t, "input", uint64(len(text)))
 	require.True(t, in.instance.Memory().WriteString(uint32(at), text))
 }
 
-// out returns the text result of the last export that was called.
-func (in tab) out(t *testing.T) string {
+// result returns the text result of the last export that was called.
+func (in wasmInstance) result(t *testing.T) string {
 	t.Helper()
 	at, n := in.call(t, "out"), in.call(t, "outlen")
 	text, ok := in.instance.Memory().Read(uint32(at), uint32(n))
@@ -135,20 +135,20 @@ func (in tab) out(t *testing.T) string {
 	return string(text)
 }
 
-// sliced executes the first run of a scenario a few events at a time, as the page does.
-func (in tab) sliced(t *testing.T, text string, slice uint64) [2]string {
+// runInSlices executes the first run of a scenario a few events at a time, as the page does.
+func (in wasmInstance) runInSlices(t *testing.T, text string, slice uint64) [2]string {
 	t.Helper()
 	in.write(t, text)
 	require.Equal(t, uint64(1), in.call(t, "open", uint64(len(text)), 0, 0))
 	state := uint64(0)
-	for range sliceMax {
+	for range maxAdvanceCalls {
 		if state = in.call(t, "advance", slice); state != 0 {
 			break
 		}
 	}
 	require.Equal(t, uint64(1), state, "the run ends")
 	require.Equal(t, uint64(1), in.call(t, "verdict"))
-	return hashes(t, in.out(t))
+	return hashes(t, in.result(t))
 }
 
 // hashes returns the trace hash and the state hash of a verdict, which must be the same on every

@@ -22,20 +22,20 @@ const samples = 9
 func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
 func BenchmarkPackage(b *testing.B) {
-	dir := project(b)
+	dir := newProject(b)
 	packed, _ := tarball()
-	fmt.Println("bytes in the tarball:", size(b, packed))
+	fmt.Println("bytes in the tarball:", fileSize(b, packed))
 	for _, name := range []string{"synod.wasm", "replica.wasm", "synod.js"} {
-		fmt.Printf("bytes in %s: %d\n", name, size(b, dir, installed, name))
+		fmt.Printf("bytes in %s: %d\n", name, fileSize(b, dir, installedDir, name))
 	}
 	fmt.Println(runScript(b, dir, "measure"))
 }
 
 // contenders are workerd processes that run tests/measure-durable.ts with different packages.
-type contenders []*durable
+type contenders []*durableHost
 
 func newContenders(b *testing.B) (all contenders) {
-	dir := project(b)
+	dir := newProject(b)
 	installReleased(b, dir)
 	for _, c := range []struct{ from, version string }{{"synod-0.3", "undefined"},
 		{packageName + "/replicated", "undefined"}, {packageName + "/replicated", "1"}} {
@@ -43,13 +43,13 @@ func newContenders(b *testing.B) (all contenders) {
 			EntryPoints: []string{"tests/measure-durable.ts"},
 			Alias:       map[string]string{packageName: c.from},
 			Define:      map[string]string{"VERSION": c.version}}))
-		all = append(all, newDurable(b, filepath.Join(dir, "measure-durable.js"), "OBJECTS"))
+		all = append(all, newDurableHost(b, filepath.Join(dir, "measure-durable.js"), "OBJECTS"))
 	}
 	fmt.Printf("%-52s%12s%12s%12s\n", "", "0.3", "no version", "version 1")
 	return all
 }
 
-func (all contenders) row(title string, value func(*durable) float64) {
+func (all contenders) printRow(title string, value func(*durableHost) float64) {
 	fmt.Printf("%-52s", title)
 	for _, d := range all {
 		fmt.Printf("%12.2f", value(d))
@@ -57,9 +57,9 @@ func (all contenders) row(title string, value func(*durable) float64) {
 	fmt.Println()
 }
 
-// costs returns the totals so far. The CPU time is that of the thread that runs the Worker.
-func costs(d *durable) map[string]float64 {
-	used := must[map[string]float64](d, "/used")
+// totalCosts returns the totals so far. The CPU time is that of the thread that runs the Worker.
+func totalCosts(d *durableHost) map[string]float64 {
+	used := mustCall[map[string]float64](d, "/used")
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", d.cmd.Process.Pid))
 	require.NoError(d.t, err)
 	var ns float64
@@ -71,42 +71,42 @@ func costs(d *durable) map[string]float64 {
 
 // compare prints the median costs per call of work, which makes that many calls. The contenders
 // take turns, so that a change in the machine's speed affects them alike.
-func (all contenders) compare(title string, calls int, prepare, work func(d *durable, i int)) {
-	results := map[*durable]map[string][]float64{}
+func (all contenders) compare(title string, calls int, prepare, work func(d *durableHost, i int)) {
+	results := map[*durableHost]map[string][]float64{}
 	for _, d := range all {
 		results[d] = map[string][]float64{}
 	}
 	for i := range samples {
 		for _, d := range all {
 			prepare(d, i)
-			before := costs(d)
+			before := totalCosts(d)
 			work(d, i)
-			for unit, total := range costs(d) {
+			for unit, total := range totalCosts(d) {
 				results[d][unit] = append(results[d][unit], (total-before[unit])/float64(calls))
 			}
 		}
 	}
 	fmt.Println(title)
 	for _, unit := range []string{"ms of CPU", "requests", "messages", "rows"} {
-		all.row("  "+unit, func(d *durable) float64 { return median(results[d][unit]) })
+		all.printRow("  "+unit, func(d *durableHost) float64 { return median(results[d][unit]) })
 	}
 }
 
-// repeat calls each path a number of times, with one concurrent client per path.
-func repeat(d *durable, times int, paths ...string) {
+// callRepeatedly calls each path a number of times, with one concurrent client per path.
+func callRepeatedly(d *durableHost, times int, paths ...string) {
 	var clients sync.WaitGroup
 	for _, path := range paths {
 		clients.Go(func() {
 			for range times {
-				must[any](d, path)
+				mustCall[any](d, path)
 			}
 		})
 	}
 	clients.Wait()
 }
 
-// numbered returns the paths that consist of prefix and a number below count.
-func numbered(prefix string, count int) (paths []string) {
+// numberedPaths returns the paths that consist of prefix and a number below count.
+func numberedPaths(prefix string, count int) (paths []string) {
 	for i := range count {
 		paths = append(paths, fmt.Sprint(prefix, i))
 	}
@@ -116,19 +116,22 @@ func numbered(prefix string, count int) (paths []string) {
 func BenchmarkReplicatedCalls(b *testing.B) {
 	all := newContenders(b)
 	for _, d := range all {
-		repeat(d, 500, numbered("/propose/warm-up", 4)...) // lets V8 optimize the code
+		callRepeatedly(d, 500, numberedPaths("/propose/warm-up", 4)...) // lets V8 optimize the code
 	}
 	for _, commands := range []int{10, 1000} {
 		name := fmt.Sprint(commands, "-")
 		for _, d := range all {
-			repeat(d, commands/10, slices.Repeat(numbered("/propose/"+name, samples), 10)...)
+			callRepeatedly(d, commands/10,
+				slices.Repeat(numberedPaths("/propose/"+name, samples), 10)...)
 		}
 		for _, d := range all {
-			d.awaitSilence()
+			d.awaitIdle()
 		}
 		all.compare(fmt.Sprintf("the first propose after %d commands and an eviction", commands), 1,
-			func(d *durable, _ int) { repeat(d, 1, numbered("/evict/"+name, samples)...) },
-			func(d *durable, i int) { repeat(d, 1, fmt.Sprint("/propose/", name, i)) })
+			func(d *durableHost, _ int) {
+				callRepeatedly(d, 1, numberedPaths("/evict/"+name, samples)...)
+			},
+			func(d *durableHost, i int) { callRepeatedly(d, 1, fmt.Sprint("/propose/", name, i)) })
 	}
 	for _, c := range []struct {
 		action         string
@@ -136,25 +139,25 @@ func BenchmarkReplicatedCalls(b *testing.B) {
 	}{{"propose", 1, 300}, {"read", 1, 100}, {"propose", 64, 20}} {
 		paths := slices.Repeat([]string{"/" + c.action + "/busy"}, c.clients)
 		all.compare(fmt.Sprintf("%s, %d at a time", c.action, c.clients), c.clients*c.times,
-			func(d *durable, _ int) { repeat(d, 3, paths...) },
-			func(d *durable, _ int) { repeat(d, c.times, paths...) })
+			func(d *durableHost, _ int) { callRepeatedly(d, 3, paths...) },
+			func(d *durableHost, _ int) { callRepeatedly(d, c.times, paths...) })
 	}
-	all.compare("a request that calls no object (included above)", 100, func(*durable, int) {},
-		func(d *durable, _ int) { repeat(d, 100, "/used") })
+	all.compare("a request that calls no object (included above)", 100, func(*durableHost, int) {},
+		func(d *durableHost, _ int) { callRepeatedly(d, 100, "/used") })
 }
 
 func BenchmarkReplicatedMemory(b *testing.B) {
 	all := newContenders(b)
-	all.row("MB to upload", func(d *durable) float64 {
-		return float64(size(b, d.dir, "program.wasm")+size(b, d.dir, "main.js")) / 1e6
+	all.printRow("MB to upload", func(d *durableHost) float64 {
+		return float64(fileSize(b, d.dir, "program.wasm")+fileSize(b, d.dir, "main.js")) / 1e6
 	})
 	// Package 0.3 frees a replica's memory some time after workerd has evicted its object.
 	for wave := range 3 {
-		all.row(fmt.Sprintf("MB of memory, 60 active and %d sleeping replicas", 60*wave),
-			func(d *durable) float64 {
-				defer d.awaitSilence()
-				repeat(d, 20, numbered(fmt.Sprint("/propose/", wave, "-"), 20)...)
-				return costs(d)["memory"] / 1e6
+		all.printRow(fmt.Sprintf("MB of memory, 60 active and %d sleeping replicas", 60*wave),
+			func(d *durableHost) float64 {
+				defer d.awaitIdle()
+				callRepeatedly(d, 20, numberedPaths(fmt.Sprint("/propose/", wave, "-"), 20)...)
+				return totalCosts(d)["memory"] / 1e6
 			})
 	}
 }
@@ -163,7 +166,7 @@ func BenchmarkReplicatedMemory(b *testing.B) {
 func BenchmarkSlowdown(b *testing.B) {
 	released, err := releasedSource()
 	require.NoError(b, err)
-	dir := project(b)
+	dir := newProject(b)
 	for _, source := range []struct{ name, dir string }{{"0.3", released}, {"now", root}} {
 		compile := []string{"go", "test", "-c", "-trimpath", "./core/paxos", "-o"}
 		forWasm := append([]string{"GOOS=wasip1", "GOARCH=wasm"}, compile...)

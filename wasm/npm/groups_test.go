@@ -15,21 +15,21 @@ func TestReplicationWorksOnSimulatedDurableObjects(t *testing.T) {
 	t.Parallel()
 	testdata, err := filepath.Abs("testdata")
 	require.NoError(t, err)
-	runScript(t, project(t), "groups", testdata)
+	runScript(t, newProject(t), "groups", testdata)
 }
 
 func TestReplicasInteroperateWithThoseOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	testenv.Soak(t)
-	dir := project(t)
+	dir := newProject(t)
 	installReleased(t, dir)
-	script(t, dir, "replicated/mixed", packageName)
+	bundleScript(t, dir, "replicated/mixed", packageName)
 	run(t, dir, "node", "mixed.js")
 }
 
 func TestTutorialWorksAsWritten(t *testing.T) {
 	t.Parallel()
-	dir, manual := project(t), string(testenv.ReadFile(t, "REPLICATED-tutorial.md"))
+	dir, manual := newProject(t), string(testenv.ReadFile(t, "REPLICATED-tutorial.md"))
 	files := map[string]string{}
 	blocks := regexp.MustCompile("(?s)```js\n// (\\S+)\n(.*?)```")
 	for _, m := range blocks.FindAllStringSubmatch(manual, -1) {
@@ -42,7 +42,7 @@ func TestTutorialWorksAsWritten(t *testing.T) {
 
 	write(t, dir, "entry.js", `export { default, Seats as Locks } from "./worker.js";`)
 	entry := filepath.Join(dir, "entry.js")
-	d := newDurable(t, entry, "SEATS")
+	d := newDurableHost(t, entry, "SEATS")
 	steps := regexp.MustCompile("export the class from `(.*)`|localhost:8787(\\S+)\n(.*)").
 		FindAllStringSubmatch(manual, -1)
 	require.Len(t, steps, 14)
@@ -60,16 +60,16 @@ func TestTutorialWorksAsWritten(t *testing.T) {
 
 func TestWrappedDurableObjectSupportsAdminOperationsInWorkerd(t *testing.T) {
 	t.Parallel()
-	dir := project(t)
-	script(t, dir, "wrapped", packageName)
-	d := newDurable(t, filepath.Join(dir, "wrapped.js"), "UNUSED")
+	dir := newProject(t)
+	bundleScript(t, dir, "wrapped", packageName)
+	d := newDurableHost(t, filepath.Join(dir, "wrapped.js"), "UNUSED")
 	invoke := func(method, arguments string) any {
 		result, err := call[any](d, "/"+method, "["+arguments+"]")
 		require.NoError(t, err, method)
 		return result
 	}
 	require.EqualValues(t, 1, invoke("propose", `"later"`))
-	d.waitUntil("the alarm", func() bool { return must[int](d, "/peek") == 2 })
+	d.waitUntil("the alarm", func() bool { return mustCall[int](d, "/peek") == 2 })
 
 	write(t, dir, "draw.js", `import { svg } from "`+packageName+`";
 		console.log(await svg(process.argv[2]));`)

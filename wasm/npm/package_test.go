@@ -22,7 +22,7 @@ import (
 
 const maxPackedBytes = 3_500_000
 
-func size(t testing.TB, path ...string) int {
+func fileSize(t testing.TB, path ...string) int {
 	t.Helper()
 	info, err := os.Stat(filepath.Join(path...))
 	require.NoError(t, err)
@@ -31,13 +31,13 @@ func size(t testing.TB, path ...string) int {
 
 func TestNpmTarballFitsItsSizeLimitAndRunsInNodeJS(t *testing.T) {
 	t.Parallel()
-	dir := project(t)
+	dir := newProject(t)
 	packed, _ := tarball()
-	require.Less(t, size(t, packed), maxPackedBytes)
-	notice, err := os.ReadFile(filepath.Join(dir, installed, "NOTICE"))
+	require.Less(t, fileSize(t, packed), maxPackedBytes)
+	notice, err := os.ReadFile(filepath.Join(dir, installedDir, "NOTICE"))
 	require.NoError(t, err)
 	require.Regexp(t, "(?s)The Go Authors.*Josh Baker", string(notice))
-	requireProcess(t, dir, "node")
+	requireSuiteAndExamples(t, dir, "node")
 }
 
 func TestPackageWorksInDeno(t *testing.T) {
@@ -47,13 +47,13 @@ func TestPackageWorksInDeno(t *testing.T) {
 	t.Setenv("DENO_NO_UPDATE_CHECK", "1")
 	t.Setenv("DENO_DIR", t.TempDir())
 	t.Setenv("NO_COLOR", "1")
-	requireProcess(t, project(t), testenv.Program(t, found[0]), "run", "--allow-read")
+	requireSuiteAndExamples(t, newProject(t), testenv.Program(t, found[0]), "run", "--allow-read")
 }
 
-// requireProcess runs the test suite in a runtime. It also runs each example in the manuals, and
-// compares its output with the text block that follows it.
-func requireProcess(t *testing.T, dir, runtime string, args ...string) {
-	script(t, dir, "process", packageName)
+// requireSuiteAndExamples runs the test suite in a runtime. It also runs each example in the
+// manuals, and compares its output with the text block that follows it.
+func requireSuiteAndExamples(t *testing.T, dir, runtime string, args ...string) {
+	bundleScript(t, dir, "process", packageName)
 	requireSuite(t, func(task string) string {
 		write(t, dir, "task.json", task)
 		return run(t, dir, runtime, append(args, "process.js")...)
@@ -67,9 +67,9 @@ func requireProcess(t *testing.T, dir, runtime string, args ...string) {
 
 func TestTypeScriptDeclarationsAcceptTheTestSuiteAndCLIOutput(t *testing.T) {
 	t.Parallel()
-	tsc, dir := testenv.Program(t, root+"/playground/node_modules/.bin/tsc"), project(t)
+	tsc, dir := testenv.Program(t, root+"/playground/node_modules/.bin/tsc"), newProject(t)
 	require.NoError(t, os.CopyFS(dir, os.DirFS("tests")))
-	all, err := theTask()
+	all, err := sharedTask()
 	require.NoError(t, err)
 	text := `import { svg, type Verdict } from "` + packageName + `";
 		// @ts-expect-error
@@ -84,11 +84,11 @@ func TestTypeScriptDeclarationsAcceptTheTestSuiteAndCLIOutput(t *testing.T) {
 
 func TestPackageWorksInWorkerd(t *testing.T) {
 	t.Parallel()
-	dir := project(t)
-	script(t, dir, "worker", packageName)
-	requireSuite(t, worker(t, dir, "worker.js"))
+	dir := newProject(t)
+	bundleScript(t, dir, "worker", packageName)
+	requireSuite(t, serveWorker(t, dir, "worker.js"))
 	write(t, dir, "example.js", examples(t, "js worker")[0])
-	post := worker(t, dir, "example.js")
+	post := serveWorker(t, dir, "example.js")
 	require.Contains(t, post("protocol none"), `{"errors":[{"line":1,"col":10,`)
 	require.Contains(t, post("K-15"), `"passed":true,"link":"#s=1.`)
 }
@@ -100,8 +100,8 @@ const config :Workerd.Config = (
   ]))],
   sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")]);`
 
-// worker bundles a script of a project as wrangler does, and serves it until the test ends.
-func worker(t *testing.T, dir, name string) (post func(body string) string) {
+// serveWorker bundles a script of a project as wrangler does, and serves it until the test ends.
+func serveWorker(t *testing.T, dir, name string) (post func(body string) string) {
 	workerd := testenv.Program(t, "../edge/node_modules/@cloudflare/workerd-linux-64/bin/workerd")
 	out := t.TempDir()
 	require.NoError(t, runEsbuild(api.BuildOptions{EntryPoints: []string{filepath.Join(dir, name)},
@@ -130,9 +130,9 @@ func worker(t *testing.T, dir, name string) (post func(body string) string) {
 func TestPackageAndItsCustomHTMLElementWorkInABrowser(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	dir := project(t)
-	script(t, dir, "page", "/"+installed+"/synod.js")
-	tab := visit(t, dir, examples(t, "html")[0])
+	dir := newProject(t)
+	bundleScript(t, dir, "page", "/"+installedDir+"/synod.js")
+	tab := openInChromium(t, dir, examples(t, "html")[0])
 	requireSuite(t, func(task string) string {
 		write(t, dir, "task.json", task)
 		output, err := chromedp.Run(tab, chromedp.Evaluate[string](
@@ -142,9 +142,9 @@ func TestPackageAndItsCustomHTMLElementWorkInABrowser(t *testing.T) {
 	})
 }
 
-// visit opens an HTML page in Chromium, served from dir with the content security policy that the
-// README recommends.
-func visit(t *testing.T, dir, html string) context.Context {
+// openInChromium opens an HTML page in Chromium, served from dir with the content security policy
+// that the README recommends.
+func openInChromium(t *testing.T, dir, html string) context.Context {
 	chromium, err := testenv.Chromium()
 	if err != nil {
 		testenv.Missing(t, "%v", err)

@@ -21,15 +21,15 @@ import (
 )
 
 const (
-	root      = "../.."
-	installed = "node_modules/" + packageName
+	root         = "../.."
+	installedDir = "node_modules/" + packageName
 )
 
 var (
-	soak    = os.Getenv("SYNOD_SOAK") != ""
-	scratch string // a temporary directory for files that the tests share
-	tarball = sync.OnceValues(func() (string, error) { return buildPackage(root, scratch) })
-	theTask = sync.OnceValues(askCommand)
+	soak       = os.Getenv("SYNOD_SOAK") != ""
+	scratchDir string // a temporary directory for files that the tests share
+	tarball    = sync.OnceValues(func() (string, error) { return buildPackage(root, scratchDir) })
+	sharedTask = sync.OnceValues(recordCommandOutputs)
 )
 
 func TestMain(m *testing.M) {
@@ -37,15 +37,15 @@ func TestMain(m *testing.M) {
 		os.Setenv("CI", "true")
 	}
 	var err error
-	if scratch, err = os.MkdirTemp("", "synod-npm-test"); err != nil {
+	if scratchDir, err = os.MkdirTemp("", "synod-npm-test"); err != nil {
 		panic(err)
 	}
-	defer os.RemoveAll(scratch)
+	defer os.RemoveAll(scratchDir)
 	m.Run()
 }
 
-// project returns a new folder in which npm has installed the tarball, and nothing else.
-func project(t testing.TB) (dir string) {
+// newProject returns a new folder in which npm has installed the tarball, and nothing else.
+func newProject(t testing.TB) (dir string) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("builds and installs the package")
@@ -72,9 +72,9 @@ func write(t testing.TB, dir, name, text string) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 }
 
-// script bundles tests/NAME.ts into NAME.js in dir. Imports of the package are rewritten to the
-// path from.
-func script(t testing.TB, dir, name, from string) {
+// bundleScript bundles tests/NAME.ts into NAME.js in dir. Imports of the package are rewritten to
+// the path from.
+func bundleScript(t testing.TB, dir, name, from string) {
 	t.Helper()
 	require.NoError(t, runEsbuild(api.BuildOptions{EntryPoints: []string{"tests/" + name + ".ts"},
 		Outdir: dir, Alias: map[string]string{packageName: from},
@@ -96,13 +96,13 @@ func examples(t testing.TB, kind string) (blocks []string) {
 	return blocks
 }
 
-// task mirrors the interface Task in tests/suite.ts.
-type task struct {
-	Printed []printed `json:"printed"`
-	Seeds   int       `json:"seeds"`
+// suiteTask mirrors the interface Task in tests/suite.ts.
+type suiteTask struct {
+	Printed []scenarioOutput `json:"printed"`
+	Seeds   int              `json:"seeds"`
 }
 
-type printed struct {
+type scenarioOutput struct {
 	ID       string          `json:"id"`
 	Text     string          `json:"text"`
 	Verdict  json.RawMessage `json:"verdict"`
@@ -110,21 +110,21 @@ type printed struct {
 	Explored json.RawMessage `json:"explored,omitempty"`
 }
 
-// few lists scenarios that together cover a state table, a violation, a `control` line (a rerun
-// under another protocol), `case` sections, multiple runs and a search.
-var few = []string{"K-15", "B-01", "M-50"}
+// sampleScenarios lists scenarios that together cover a state table, a violation, a `control` line
+// (a rerun under another protocol), `case` sections, multiple runs and a search.
+var sampleScenarios = []string{"K-15", "B-01", "M-50"}
 
-// askCommand records the synod command's output for the scenarios listed in few. If SYNOD_SOAK is
-// set, it adds every scenario without a search. It uses the binary named by SYNOD_COMMAND, or else
-// builds one.
-func askCommand() (task, error) {
-	synod, all := os.Getenv("SYNOD_COMMAND"), task{Seeds: 1}
+// recordCommandOutputs records the synod command's output for the scenarios listed in
+// sampleScenarios. If SYNOD_SOAK is set, it adds every scenario without a search. It uses the
+// binary named by SYNOD_COMMAND, or else builds one.
+func recordCommandOutputs() (suiteTask, error) {
+	synod, all := os.Getenv("SYNOD_COMMAND"), suiteTask{Seeds: 1}
 	if soak {
 		all.Seeds = 20
 	}
 	var failed error
 	if synod == "" {
-		synod = filepath.Join(scratch, "synod")
+		synod = filepath.Join(scratchDir, "synod")
 		_, failed = commandOutput(root, "go", "build", "-o", synod, "./native/synod")
 	}
 	ask := func(args ...string) (out []byte) {
@@ -137,10 +137,10 @@ func askCommand() (task, error) {
 	}
 	for _, e := range library.All() {
 		searches := strings.Contains(e.Text, "\nexplore")
-		if !slices.Contains(few, e.ID) && (!soak || searches) {
+		if !slices.Contains(sampleScenarios, e.ID) && (!soak || searches) {
 			continue
 		}
-		p := printed{ID: e.ID, Text: e.Text, Verdict: ask("run", "--json", e.ID),
+		p := scenarioOutput{ID: e.ID, Text: e.Text, Verdict: ask("run", "--json", e.ID),
 			SVG: string(ask("run", "--svg", e.ID))}
 		if searches {
 			p.Explored = ask("explore", "--json", "--symmetry", "--workers=1", e.ID)
@@ -154,7 +154,7 @@ func askCommand() (task, error) {
 // suite created there.
 func requireSuite(t *testing.T, runtime func(task string) (links string)) {
 	t.Helper()
-	all, err := theTask()
+	all, err := sharedTask()
 	require.NoError(t, err)
 	text, err := json.Marshal(all)
 	require.NoError(t, err)

@@ -16,12 +16,13 @@ import (
 var releasedNames = testenv.List{Path: "testdata/released-%s.txt", Since: "0.2"}
 
 var (
-	declaration = regexp.MustCompile(`^export (?:abstract )?\w+ (\w+)`)
-	member      = regexp.MustCompile(`^  (?:(?:abstract|readonly|static|get) )*(\w+)\??[:(<]`)
-	entryPoint  = regexp.MustCompile(`"(\.[^"]*)":`)
-	elementName = regexp.MustCompile(`const NAME = "(.*)"`)
-	attributes  = regexp.MustCompile(`observedAttributes = \["(.*)"\]`)
-	elementPart = regexp.MustCompile(`part\("\w+", "(\w+)"`)
+	declarationPattern = regexp.MustCompile(`^export (?:abstract )?\w+ (\w+)`)
+	memberPattern      = regexp.MustCompile(
+		`^  (?:(?:abstract|readonly|static|get) )*(\w+)\??[:(<]`)
+	entryPointPattern  = regexp.MustCompile(`"(\.[^"]*)":`)
+	elementNamePattern = regexp.MustCompile(`const NAME = "(.*)"`)
+	attributesPattern  = regexp.MustCompile(`observedAttributes = \["(.*)"\]`)
+	elementPartPattern = regexp.MustCompile(`part\("\w+", "(\w+)"`)
 )
 
 // publicNames returns the package's declarations and their members, its entry points, and the
@@ -31,10 +32,10 @@ func publicNames(t *testing.T) (names []string) {
 	owner := ""
 	for line := range strings.Lines(read("synod.d.ts") + read("replicated.d.ts") +
 		read("testing.d.ts")) {
-		if m := declaration.FindStringSubmatch(line); m != nil {
+		if m := declarationPattern.FindStringSubmatch(line); m != nil {
 			owner = m[1]
 			names = append(names, owner)
-		} else if m := member.FindStringSubmatch(line); m != nil {
+		} else if m := memberPattern.FindStringSubmatch(line); m != nil {
 			names = append(names, owner+"."+m[1])
 		}
 	}
@@ -45,10 +46,10 @@ func publicNames(t *testing.T) (names []string) {
 			}
 		}
 	}
-	add("entry", entryPoint, "package.json")
-	add("element", elementName, "src/element.ts")
-	add("attribute", attributes, "src/element.ts")
-	add("part", elementPart, "src/element.ts")
+	add("entry", entryPointPattern, "package.json")
+	add("element", elementNamePattern, "src/element.ts")
+	add("attribute", attributesPattern, "src/element.ts")
+	add("part", elementPartPattern, "src/element.ts")
 	return names
 }
 
@@ -82,8 +83,8 @@ func TestDurableObjectsRestoreStateStoredByEarlierReleases(t *testing.T) {
 		for i := range releasedCommands {
 			want[fmt.Sprint(i)] = 1
 		}
-		require.Equal(t, want, must[map[string]int](d, "/read/counts"))
-		require.Equal(t, releasedCommands+1, must[int](d, "/add/new"))
+		require.Equal(t, want, mustCall[map[string]int](d, "/read/counts"))
+		require.Equal(t, releasedCommands+1, mustCall[int](d, "/add/new"))
 	})
 }
 
@@ -95,7 +96,7 @@ func TestPinReleaseWritesDurableObjectStorageFixture(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, i+1, total)
 	}
-	d.awaitSilence()
+	d.awaitIdle()
 	d.kill()
 	testenv.Pack(t, fmt.Sprintf(releasedStorage, commit), filepath.Join(d.dir, "storage"))
 }

@@ -35,8 +35,8 @@ const config :Workerd.Config = (
       durableObjectStorage = (localDisk = "storage")))],
   sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")]);`
 
-// durable is a workerd process that runs a script with Durable Objects.
-type durable struct {
+// durableHost is a workerd process that runs a script with Durable Objects.
+type durableHost struct {
 	t       testing.TB
 	dir     string
 	binding string
@@ -44,8 +44,8 @@ type durable struct {
 	port    atomic.Int64
 }
 
-func newDurable(t testing.TB, script, binding string) *durable {
-	d := &durable{t: t, dir: t.TempDir(), binding: binding}
+func newDurableHost(t testing.TB, script, binding string) *durableHost {
+	d := &durableHost{t: t, dir: t.TempDir(), binding: binding}
 	require.NoError(t, os.Mkdir(filepath.Join(d.dir, "storage"), 0o700))
 	d.deploy(script)
 	t.Cleanup(d.kill)
@@ -53,7 +53,7 @@ func newDurable(t testing.TB, script, binding string) *durable {
 }
 
 // deploy starts workerd with a script, on the existing storage.
-func (d *durable) deploy(script string) {
+func (d *durableHost) deploy(script string) {
 	require.NoError(d.t, runEsbuild(api.BuildOptions{EntryPoints: []string{script},
 		Outfile: filepath.Join(d.dir, "main.js"), Conditions: []string{"workerd"},
 		Loader: map[string]api.Loader{".wasm": api.LoaderCopy}, AssetNames: "program"}))
@@ -62,13 +62,13 @@ func (d *durable) deploy(script string) {
 }
 
 // newCounters runs tests/durable.ts.
-func newCounters(t testing.TB) *durable {
-	dir := project(t)
-	script(t, dir, "durable", packageName)
-	return newDurable(t, filepath.Join(dir, "durable.js"), "OBJECTS")
+func newCounters(t testing.TB) *durableHost {
+	dir := newProject(t)
+	bundleScript(t, dir, "durable", packageName)
+	return newDurableHost(t, filepath.Join(dir, "durable.js"), "OBJECTS")
 }
 
-func (d *durable) start() {
+func (d *durableHost) start() {
 	workerd := testenv.Program(d.t, "../edge/node_modules/@cloudflare/workerd-linux-64/bin/workerd")
 	d.cmd = exec.Command(workerd, "serve", "config.capnp", "--control-fd=1")
 	d.cmd.Dir, d.cmd.Stderr = d.dir, d.t.Output()
@@ -80,12 +80,12 @@ func (d *durable) start() {
 	d.port.Store(listens.Port)
 }
 
-func (d *durable) kill() {
+func (d *durableHost) kill() {
 	_ = d.cmd.Process.Kill()
 	_ = d.cmd.Wait()
 }
 
-func (d *durable) request(method, path, body string) (string, error) {
+func (d *durableHost) request(method, path, body string) (string, error) {
 	r, _ := http.NewRequest(method, fmt.Sprint("http://127.0.0.1:", d.port.Load(), path),
 		strings.NewReader(body))
 	response, err := (&http.Client{Timeout: time.Minute}).Do(r)
@@ -101,7 +101,7 @@ func (d *durable) request(method, path, body string) (string, error) {
 }
 
 // call posts to a path, and decodes the answer.
-func call[T any](d *durable, path, body string) (answer T, err error) {
+func call[T any](d *durableHost, path, body string) (answer T, err error) {
 	output, err := d.request("POST", path, body)
 	if err == nil {
 		err = json.Unmarshal([]byte(output), &answer)
@@ -109,8 +109,8 @@ func call[T any](d *durable, path, body string) (answer T, err error) {
 	return answer, err
 }
 
-// must is like call, but retries until the request succeeds.
-func must[T any](d *durable, path string) (answer T) {
+// mustCall is like call, but retries until the request succeeds.
+func mustCall[T any](d *durableHost, path string) (answer T) {
 	d.t.Helper()
 	d.waitUntil(path, func() (ok bool) {
 		var err error
@@ -120,7 +120,7 @@ func must[T any](d *durable, path string) (answer T) {
 	return answer
 }
 
-func (d *durable) waitUntil(what string, is func() bool) {
+func (d *durableHost) waitUntil(what string, is func() bool) {
 	d.t.Helper()
 	for end := time.Now().Add(time.Minute); !is(); time.Sleep(50 * time.Millisecond) {
 		require.True(d.t, time.Now().Before(end), "timed out waiting for "+what)
@@ -129,12 +129,12 @@ func (d *durable) waitUntil(what string, is func() bool) {
 
 type usage struct{ Requests, Messages, Rows, Timers, Sockets, Starts, Memory int }
 
-// awaitSilence returns when nothing at all has happened for a second.
-func (d *durable) awaitSilence() (u usage) {
+// awaitIdle returns when nothing at all has happened for a second.
+func (d *durableHost) awaitIdle() (u usage) {
 	d.waitUntil("silence", func() bool {
-		u = must[usage](d, "/used")
+		u = mustCall[usage](d, "/used")
 		time.Sleep(time.Second)
-		return must[usage](d, "/used") == u
+		return mustCall[usage](d, "/used") == u
 	})
 	return u
 }
@@ -145,9 +145,9 @@ func TestLockServiceInTheManualWorks(t *testing.T) {
 	require.NoError(t, err)
 	code := regexp.MustCompile("(?s)```js\n(.*?)\n```").FindSubmatch(manual)[1]
 	require.LessOrEqual(t, strings.Count(string(code), "\n"), 29)
-	dir := project(t)
+	dir := newProject(t)
 	write(t, dir, "worker.js", string(code))
-	d := newDurable(t, filepath.Join(dir, "worker.js"), "LOCKS")
+	d := newDurableHost(t, filepath.Join(dir, "worker.js"), "LOCKS")
 	steps := regexp.MustCompile(`curl (-X POST )?localhost:8787(\S+)\n(.*)`).
 		FindAllStringSubmatch(string(manual), -1)
 	require.Len(t, steps, 3)
@@ -215,41 +215,43 @@ func TestNoAcknowledgedCommandIsLostOrAppliedTwice(t *testing.T) {
 			d.kill()
 			d.start()
 		} else {
-			must[any](d, fault)
+			mustCall[any](d, fault)
 		}
 	}
 	stopClients()
 
 	// The object that was wiped must vote again, or the group would not survive this.
 	d.waitUntil("all replicas to catch up", func() bool {
-		return must[int](d, "/read/total") == must[int](d, "/total/2")
+		return mustCall[int](d, "/read/total") == mustCall[int](d, "/total/2")
 	})
-	d.awaitSilence()
-	must[any](d, "/isolate/0")
-	counts := must[map[string]int](d, "/read/counts")
+	d.awaitIdle()
+	mustCall[any](d, "/isolate/0")
+	counts := mustCall[map[string]int](d, "/read/counts")
 	for _, name := range acknowledged {
 		require.Equal(t, 1, counts[name], name)
 	}
-	require.Len(t, counts, must[int](d, "/read/total"), "a command was applied twice")
+	require.Len(t, counts, mustCall[int](d, "/read/total"), "a command was applied twice")
 }
 
 func TestIdleClusterSendsNothingAndResumesWithoutItsOldLeader(t *testing.T) {
 	t.Parallel()
 	d := newCounters(t)
-	must[int](d, "/read/total")
+	mustCall[int](d, "/read/total")
 	_, err := call[int](d, "/add/throw", "")
 	require.EqualError(t, err, "Error: thrown by apply")
 	_, err = call[int](d, "/add/large", strings.Repeat("x", 64<<10))
 	require.ErrorContains(t, err, "at most 65536")
-	require.Zero(t, d.awaitSilence().Sockets)
+	require.Zero(t, d.awaitIdle().Sockets)
 	for _, node := range []string{"0", "1", "2"} {
-		must[any](d, "/evict/"+node)
+		mustCall[any](d, "/evict/"+node)
 	}
-	must[any](d, "/isolate/0")
-	total := must[int](d, "/add/a")
-	d.awaitSilence()
-	require.Zero(t, must[int](d, "/total/0"))
-	must[any](d, "/isolate/none")
-	must[int](d, "/read/total")
-	d.waitUntil("the replica to catch up", func() bool { return must[int](d, "/total/0") == total })
+	mustCall[any](d, "/isolate/0")
+	total := mustCall[int](d, "/add/a")
+	d.awaitIdle()
+	require.Zero(t, mustCall[int](d, "/total/0"))
+	mustCall[any](d, "/isolate/none")
+	mustCall[int](d, "/read/total")
+	d.waitUntil("the replica to catch up", func() bool {
+		return mustCall[int](d, "/total/0") == total
+	})
 }

@@ -28,12 +28,12 @@ var errNoHistory = errors.New("the git history lacks release 0.3; run git fetch 
 
 // releasedSource extracts release 0.3 from the git history, and returns its directory.
 var releasedSource = sync.OnceValues(func() (string, error) {
-	source := filepath.Join(scratch, "released")
+	source := filepath.Join(scratchDir, "released")
 	if _, err := commandOutput(root, "git", "archive", "--prefix=released/", "--output",
 		source+".tar", releasedCommit); err != nil {
 		return "", errors.Join(errNoHistory, err)
 	}
-	_, err := commandOutput(scratch, "tar", "-xf", source+".tar")
+	_, err := commandOutput(scratchDir, "tar", "-xf", source+".tar")
 	return source, err
 })
 
@@ -65,18 +65,18 @@ func installReleased(t testing.TB, dir string) {
 // runScript runs tests/NAME.ts with Node in a project, and returns its output.
 func runScript(t testing.TB, dir, name string, args ...string) string {
 	t.Helper()
-	script(t, dir, name, packageName)
+	bundleScript(t, dir, name, packageName)
 	return run(t, dir, "node", append([]string{name + ".js"}, args...)...)
 }
 
 func TestDurableObjectSimulatorFollowsCloudflareSemantics(t *testing.T) {
 	t.Parallel()
-	runScript(t, project(t), "platform")
+	runScript(t, newProject(t), "platform")
 }
 
 func TestSimulatedGroupsLoseNoAcknowledgedCommand(t *testing.T) {
 	t.Parallel()
-	dir := project(t)
+	dir := newProject(t)
 	installReleased(t, dir)
 	var args []string
 	switch {
@@ -93,12 +93,12 @@ func TestSimulatedGroupsLoseNoAcknowledgedCommand(t *testing.T) {
 
 func TestSimulationKitFindsPlantedBugs(t *testing.T) {
 	t.Parallel()
-	runScript(t, project(t), "kit")
+	runScript(t, newProject(t), "kit")
 }
 
 func TestSimulationExampleInTheTestingGuideRuns(t *testing.T) {
 	t.Parallel()
-	dir, manual := project(t), testenv.ReadFile(t, "TESTING.md")
+	dir, manual := newProject(t), testenv.ReadFile(t, "TESTING.md")
 	example := regexp.MustCompile("(?s)```js\n(.*?)\n```").FindSubmatch(manual)[1]
 	write(t, dir, "example.js", string(example))
 	require.Regexp(t, `commands: [1-9]`, run(t, dir, "node", "example.js"))
@@ -106,5 +106,5 @@ func TestSimulationExampleInTheTestingGuideRuns(t *testing.T) {
 
 func TestReplicasShareOneWasmInstance(t *testing.T) {
 	t.Parallel()
-	runScript(t, project(t), "pool")
+	runScript(t, newProject(t), "pool")
 }

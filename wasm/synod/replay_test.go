@@ -22,18 +22,19 @@ import (
 	"go.uber.org/zap"
 )
 
-// patience is the timeout for a build or a cluster. It is generous because the machine may be busy.
-const patience = 5 * time.Minute
+// waitLimit is the timeout for a build or a cluster. It is generous because the machine may be
+// busy.
+const waitLimit = 5 * time.Minute
 
-// program returns the file named by an environment variable. If the variable is not set, it builds
-// the file by running the go command with args followed by the output path.
-func program(t *testing.T, variable string, args ...string) (file string) {
+// findOrBuild returns the file named by an environment variable. If the variable is not set, it
+// builds the file by running the go command with args followed by the output path.
+func findOrBuild(t *testing.T, variable string, args ...string) (file string) {
 	t.Helper()
 	if file = os.Getenv(variable); file != "" {
 		require.FileExists(t, file) // also makes go test rerun this test when the file changes
 		return file
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	file = filepath.Join(t.TempDir(), "program")
 	output, err := exec.CommandContext(ctx, "go", append(args, file)...).CombinedOutput()
@@ -46,12 +47,12 @@ func program(t *testing.T, variable string, args ...string) (file string) {
 // hash from both (B-32).
 func TestRealClusterRecordingReplaysIdenticallyInWasm(t *testing.T) {
 	dir := t.TempDir()
-	synod := program(t, "SYNOD_COMMAND", "-C", "../../native/synod", "build", "-o")
-	wasm := program(t, "SYNOD_WASM", "run", "./pack", "-o")
+	synod := findOrBuild(t, "SYNOD_COMMAND", "-C", "../../native/synod", "build", "-o")
+	wasm := findOrBuild(t, "SYNOD_WASM", "run", "./pack", "-o")
 	recordCluster(t, synod, dir)
 	binary, err := os.ReadFile(wasm)
 	require.NoError(t, err)
-	tab := newTab(t, binary)
+	tab := newWasmInstance(t, binary)
 	for i := range 3 {
 		file := filepath.Join(dir, fmt.Sprintf("node%d.transcript", i+1))
 		output, err := exec.CommandContext(t.Context(), synod, "replay", file).CombinedOutput()
@@ -70,7 +71,7 @@ func TestRealClusterRecordingReplaysIdenticallyInWasm(t *testing.T) {
 
 // recordCluster runs three nodes with synod play, writes through each of them, and stops them.
 func recordCluster(t *testing.T, synod, dir string) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	c := exec.CommandContext(ctx, synod, "play", "--record", dir)
 	out, err := c.StdoutPipe()
@@ -102,30 +103,30 @@ func recordCluster(t *testing.T, synod, dir string) {
 	require.NoError(t, c.Wait())
 }
 
-// tab is an instance of synod.wasm running in wazero.
-type tab struct {
+// wasmInstance is an instance of synod.wasm running in wazero.
+type wasmInstance struct {
 	t      *testing.T
 	module api.Module
 }
 
-func newTab(t *testing.T, binary []byte) *tab {
+func newWasmInstance(t *testing.T, binary []byte) *wasmInstance {
 	r := wazero.NewRuntime(t.Context())
 	t.Cleanup(func() { _ = r.Close(context.Background()) })
 	wasi_snapshot_preview1.MustInstantiate(t.Context(), r)
 	m, err := r.InstantiateWithConfig(t.Context(), binary,
 		wazero.NewModuleConfig().WithStartFunctions("_initialize"))
 	require.NoError(t, err)
-	return &tab{t, m}
+	return &wasmInstance{t, m}
 }
 
-func (w *tab) call(name string, args ...uint64) uint32 {
+func (w *wasmInstance) call(name string, args ...uint64) uint32 {
 	results, err := w.module.ExportedFunction(name).Call(w.t.Context(), args...)
 	require.NoError(w.t, err, name)
 	return uint32(results[0])
 }
 
 // replay plays a recording in pieces, as a page does, and returns the result.
-func (w *tab) replay(recorded []byte) string {
+func (w *wasmInstance) replay(recorded []byte) string {
 	const piece = 100_001
 	w.call("replay", 0)
 	for len(recorded) > 0 {
@@ -138,7 +139,7 @@ func (w *tab) replay(recorded []byte) string {
 	return w.result()
 }
 
-func (w *tab) result() string {
+func (w *wasmInstance) result() string {
 	b, ok := w.module.Memory().Read(w.call("out"), w.call("outlen"))
 	require.True(w.t, ok)
 	return string(b)

@@ -27,7 +27,7 @@ var allowances = []struct {
 	{"Empty ranges", allowEmptyRanges},
 	{"Negative revisions", allowNegativeRevisions},
 	{"Sort target without an order", allowSortWithoutOrder},
-	{"Ties in a sort", allowTies},
+	{"Ties in a sort", allowSortTies},
 	{"`keys_only`", allowLeaseWithKeysOnly},
 	{"Duplicate keys", allowDuplicateKeys},
 	{"Missing key and lease", allowMissingKeyAndLease},
@@ -40,11 +40,13 @@ var allowances = []struct {
 
 var errInvalidCompare = status.Error(codes.InvalidArgument, "synod: invalid compare option")
 
-// accept allows the answers to differ entirely. It is only for exchanges in which one is an error.
-func (x *exchange) accept() { x.etcd = x.synod }
+// allowAnyDifference allows the answers to differ entirely. It is only for exchanges in which one
+// is an error.
+func (x *exchange) allowAnyDifference() { x.etcd = x.synod }
 
-// askEtcd replaces etcd's answer with its answer to another request, which must change no data.
-func (x *exchange) askEtcd(method string, request message) {
+// replaceEtcdAnswer replaces etcd's answer with its answer to another request, which must change no
+// data.
+func (x *exchange) replaceEtcdAnswer(method string, request message) {
 	x.etcd = x.reference.call(x.caller, method, request)
 	allowHeaders(x)
 }
@@ -75,12 +77,12 @@ func allowHashes(x *exchange) {
 func allowSavedHashes(x *exchange) {
 	e, ok := x.etcd.response.(*pb.HashKVResponse)
 	switch {
-	case !ok || e.CompactRevision >= x.compacted:
+	case !ok || e.CompactRevision >= x.compactRevision:
 	case e.HashRevision == 0: // after a compaction at 0, which a request uses for "current"
-		e.HashRevision, e.CompactRevision = e.Header.Revision, x.compacted
-	case e.HashRevision == x.compacted:
-		e.CompactRevision = x.compacted
-	case e.HashRevision < x.compacted:
+		e.HashRevision, e.CompactRevision = e.Header.Revision, x.compactRevision
+	case e.HashRevision == x.compactRevision:
+		e.CompactRevision = x.compactRevision
+	case e.HashRevision < x.compactRevision:
 		x.etcd = answer{err: rpctypes.ErrGRPCCompacted}
 	}
 }
@@ -92,12 +94,13 @@ func allowSortWithoutOrder(x *exchange) {
 		(r.Limit > 0 || x.method == "RangeStream") {
 		ascending := *r
 		ascending.SortOrder = pb.RangeRequest_ASCEND
-		x.askEtcd("Range", &ascending)
+		x.replaceEtcdAnswer("Range", &ascending)
 	}
 }
 
-// allowTies knows only the sort of readLongRanges, since no other range is long enough to differ.
-func allowTies(x *exchange) {
+// allowSortTies knows only the sort of readLongRanges, since no other range is long enough to
+// differ.
+func allowSortTies(x *exchange) {
 	eachRange(x.request, x.etcd.response, func(r *pb.RangeRequest, e *pb.RangeResponse) {
 		if len(e.Kvs) > len(keys) && r.GetSortTarget() == pb.RangeRequest_VALUE {
 			slices.SortFunc(e.Kvs, func(a, b *mvccpb.KeyValue) int {
@@ -131,7 +134,7 @@ func allowDuplicateKeys(x *exchange) {
 		contains(x.request, func(r *pb.TxnRequest) bool {
 			return putsDeletedKey(r.Success) || putsDeletedKey(r.Failure)
 		}) {
-		x.accept()
+		x.allowAnyDifference()
 	}
 }
 
@@ -154,7 +157,7 @@ func allowMissingKeyAndLease(x *exchange) {
 	needsBoth := func(r *pb.PutRequest) bool { return r.IgnoreValue && r.Lease != 0 }
 	if x.method == "Txn" && contains(x.request, needsBoth) &&
 		x.etcd.is(rpctypes.ErrGRPCLeaseNotFound) && x.synod.is(rpctypes.ErrGRPCKeyNotFound) {
-		x.accept()
+		x.allowAnyDifference()
 	}
 }
 
@@ -163,12 +166,12 @@ func allowUnknownCodes(x *exchange) {
 		return pb.Compare_CompareTarget_name[int32(c.Target)] == "" ||
 			pb.Compare_CompareResult_name[int32(c.Result)] == ""
 	}) {
-		x.accept()
+		x.allowAnyDifference()
 	}
 	r, _ := x.request.(*pb.AuthRoleGrantPermissionRequest)
 	if p := r.GetPerm(); p != nil && p.PermType > authpb.READWRITE &&
 		x.synod.is(rpctypes.ErrGRPCInvalidAuthMgmt) {
-		x.accept()
+		x.allowAnyDifference()
 	}
 }
 
@@ -180,10 +183,10 @@ func allowNegativeRevisions(x *exchange) {
 		return
 	}
 	// Expect etcd's answer for revision 0. Only read-only transactions have negative revisions.
-	for _, r := range parts[*pb.RangeRequest](x.request) {
+	for _, r := range requestParts[*pb.RangeRequest](x.request) {
 		r.Revision = max(r.Revision, 0)
 	}
-	x.askEtcd("Txn", x.request)
+	x.replaceEtcdAnswer("Txn", x.request)
 }
 
 // allowEmptyRanges expects the answer that etcd gives to root, provided that etcd permits the
@@ -200,7 +203,7 @@ func allowEmptyRanges(x *exchange) {
 	if x.etcd.is(rpctypes.ErrGRPCPermissionDenied) &&
 		x.reference.call(x.caller, "Txn", withoutEmptyRanges(dryRun(x.request))).err == nil {
 		x.caller = "root"
-		x.askEtcd(x.method, x.request)
+		x.replaceEtcdAnswer(x.method, x.request)
 	}
 }
 
@@ -209,7 +212,7 @@ func withoutEmptyRanges(txn *pb.TxnRequest) *pb.TxnRequest {
 	encoded, _ := txn.Marshal()
 	txn = new(pb.TxnRequest)
 	_ = txn.Unmarshal(encoded)
-	for _, r := range parts[ranged](txn) {
+	for _, r := range requestParts[keyRanger](txn) {
 		if hasEmptyRange(r) {
 			reflect.ValueOf(r).Elem().FieldByName("RangeEnd").SetZero()
 		}
@@ -242,12 +245,12 @@ func allowNoLogin(x *exchange) {
 	}
 	switch r := x.request.(type) {
 	case *pb.TxnRequest:
-		if x.etcd.err == nil && parts[interface{ GetKey() []byte }](r) == nil {
-			x.accept()
+		if x.etcd.err == nil && requestParts[interface{ GetKey() []byte }](r) == nil {
+			x.allowAnyDifference()
 		}
 	case *pb.AuthUserGetRequest:
 		if r.Name == "" && x.etcd.is(rpctypes.ErrGRPCUserNotFound) {
-			x.accept()
+			x.allowAnyDifference()
 		}
 	}
 }
@@ -255,6 +258,6 @@ func allowNoLogin(x *exchange) {
 func allowStaleTokens(x *exchange) {
 	if x.method == "AuthStatus" && x.etcd.is(rpctypes.ErrGRPCInvalidAuthToken) {
 		x.caller = anonymous
-		x.askEtcd(x.method, x.request)
+		x.replaceEtcdAnswer(x.method, x.request)
 	}
 }

@@ -19,13 +19,13 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-const page = "../../docs/etcd-differences.md"
+const differencesPage = "../../docs/etcd-differences.md"
 
 var replay = flag.Uint64("seed", 0, "send only the random requests of this seed")
 
 // listedTopics returns the first column of the page's table of differences in responses.
 func listedTopics(t *testing.T) (topics []string) {
-	text, err := os.ReadFile(page)
+	text, err := os.ReadFile(differencesPage)
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(text), "\n## Differences in responses\n")
 	_, table, _ := strings.Cut(section, "---|\n")
@@ -50,16 +50,16 @@ func TestResponsesMatchEtcdExceptForDocumentedDifferences(t *testing.T) {
 	synod := servers.Contender{Name: "synod",
 		Program: cmp.Or(os.Getenv("SYNOD_COMMAND"), "../../../bin/synod")}
 	occurred := map[string]int{}
-	run := func(name string, requests func(*pair)) {
+	run := func(name string, requests func(*serverPair)) {
 		t.Run(name, func(t *testing.T) {
-			p := &pair{t: t, occurred: occurred, compacted: -1,
+			p := &serverPair{t: t, differenceCounts: occurred, compactRevision: -1,
 				etcd: startServer(t, etcd, firstPort), synod: startServer(t, synod, firstPort+10)}
 			requests(p)
 			t.Logf("%d requests, of which %d were refused; %d events", p.sent, p.refused, p.events)
 		})
 	}
 	runSeed := func(seed uint64) {
-		run(fmt.Sprint("seed=", seed), func(p *pair) {
+		run(fmt.Sprint("seed=", seed), func(p *serverPair) {
 			p.t.Logf("to replay: make differential SEED=%d", seed)
 			sendRandomRequests(p, seed)
 		})
@@ -77,7 +77,8 @@ func TestResponsesMatchEtcdExceptForDocumentedDifferences(t *testing.T) {
 		for _, topic := range listedTopics(t) {
 			t.Logf("%6d × %s", occurred[topic], topic)
 			if occurred[topic] == 0 {
-				t.Errorf("the difference %q no longer occurs; remove it from %s", topic, page)
+				t.Errorf("the difference %q no longer occurs; remove it from %s", topic,
+					differencesPage)
 			}
 		}
 	}
@@ -95,24 +96,24 @@ func etcdProgram(t *testing.T) string {
 	return program
 }
 
-// pair is an etcd and a Synod that hold the same data.
-type pair struct {
-	t           *testing.T
-	etcd, synod *server
-	occurred    map[string]int // by topic
-	revision    int64
-	compacted   int64 // -1 before the first compaction
+// serverPair is an etcd and a Synod that hold the same data.
+type serverPair struct {
+	t                *testing.T
+	etcd, synod      *server
+	differenceCounts map[string]int // by topic
+	revision         int64
+	compactRevision  int64 // -1 before the first compaction
 
 	sent, refused, events int
 }
 
 // An exchange is one request with the answers of both servers.
 type exchange struct {
-	caller, method string
-	request        message
-	etcd, synod    answer
-	reference      *server // etcd, for allowances that need the answer to another request
-	compacted      int64
+	caller, method  string
+	request         message
+	etcd, synod     answer
+	reference       *server // etcd, for allowances that need the answer to another request
+	compactRevision int64
 }
 
 func (x *exchange) answers() string { return fmt.Sprintf("etcd:  %v\nSynod: %v", x.etcd, x.synod) }
@@ -135,39 +136,39 @@ func (x *exchange) reconcile() (topics []string, equal bool) {
 
 // send sends a request to both servers, and reports whether it succeeded. An unlisted difference
 // ends the test, because the servers may no longer hold the same data.
-func (p *pair) send(caller, method string, request message) bool {
+func (p *serverPair) send(caller, method string, request message) bool {
 	x := &exchange{caller: caller, method: method, request: request, reference: p.etcd,
-		compacted: p.compacted}
+		compactRevision: p.compactRevision}
 	x.synod = p.synod.call(caller, method, request)
 	// etcd accepts some of these transactions, and would then hold different data.
 	if x.synod.is(rpctypes.ErrGRPCDuplicateKey, errInvalidCompare) {
 		request = dryRun(request)
 	}
 	x.etcd = p.etcd.call(caller, method, request)
-	p.count(x.etcd)
+	p.recordAnswer(x.etcd)
 	topics, equal := x.reconcile()
 	if !equal {
 		p.t.Fatalf("unlisted difference in request %d by %q, after allowing %q\n%s %.2000v\n%s",
 			p.sent, caller, topics, method, x.request, x.answers())
 	}
 	for _, topic := range topics {
-		p.occurred[topic]++
+		p.differenceCounts[topic]++
 	}
 	return x.synod.err == nil
 }
 
-// must sends a request as root, and ends the test if it fails.
-func (p *pair) must(method string, request message) {
+// mustSend sends a request as root, and ends the test if it fails.
+func (p *serverPair) mustSend(method string, request message) {
 	require.True(p.t, p.send("root", method, request), "both refused %s %v", method, request)
 }
 
-func (p *pair) count(a answer) {
+func (p *serverPair) recordAnswer(a answer) {
 	p.sent++
 	p.revision = max(p.revision, a.header().GetRevision())
 	if a.err != nil {
 		p.refused++
 	}
-	watches, _ := a.response.(transcript)
+	watches, _ := a.response.(watchResponses)
 	for _, responses := range watches {
 		p.events += len(responses[0].Events)
 	}

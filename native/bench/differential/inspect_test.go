@@ -43,24 +43,24 @@ func requestIn(op *pb.RequestOp) message {
 	return nil
 }
 
-// parts returns everything of type T among a request and its operations and comparisons, at any
-// depth.
-func parts[T any](request message) (found []T) {
+// requestParts returns everything of type T among a request and its operations and comparisons, at
+// any depth.
+func requestParts[T any](request message) (found []T) {
 	if part, ok := request.(T); ok {
 		found = append(found, part)
 	}
 	txn, _ := request.(*pb.TxnRequest)
 	for _, c := range txn.GetCompare() {
-		found = append(found, parts[T](c)...)
+		found = append(found, requestParts[T](c)...)
 	}
 	for _, op := range slices.Concat(txn.GetSuccess(), txn.GetFailure()) {
-		found = append(found, parts[T](requestIn(op))...)
+		found = append(found, requestParts[T](requestIn(op))...)
 	}
 	return found
 }
 
 func contains[T any](request message, match func(T) bool) bool {
-	return slices.ContainsFunc(parts[T](request), match)
+	return slices.ContainsFunc(requestParts[T](request), match)
 }
 
 // eachRange calls visit for every range that a server read to answer a request.
@@ -83,8 +83,8 @@ func eachRange(request, response message, visit func(*pb.RangeRequest, *pb.Range
 	}
 }
 
-// ranged is a request or comparison that has a range of keys.
-type ranged interface {
+// keyRanger is a request or comparison that has a range of keys.
+type keyRanger interface {
 	GetKey() []byte
 	GetRangeEnd() []byte
 }
@@ -95,9 +95,9 @@ func isEmptyRange(key, end []byte) bool {
 	return len(end) > 0 && !isOpenEnded(end) && bytes.Compare(key, end) >= 0
 }
 
-func hasEmptyRange(r ranged) bool { return isEmptyRange(r.GetKey(), r.GetRangeEnd()) }
+func hasEmptyRange(r keyRanger) bool { return isEmptyRange(r.GetKey(), r.GetRangeEnd()) }
 
-func inRange(key []byte, r ranged) bool {
+func inRange(key []byte, r keyRanger) bool {
 	order, end := bytes.Compare(key, r.GetKey()), r.GetRangeEnd()
 	if len(end) == 0 {
 		return order == 0

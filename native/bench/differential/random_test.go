@@ -9,38 +9,38 @@ import (
 )
 
 // sendRandomRequests sends requests before, while and after authentication is enabled.
-func sendRandomRequests(p *pair, seed uint64) {
-	g := &generator{pair: p, Rand: rand.New(rand.NewPCG(seed, 0))}
-	g.steps(1500)
+func sendRandomRequests(p *serverPair, seed uint64) {
+	g := &requestGenerator{serverPair: p, Rand: rand.New(rand.NewPCG(seed, 0))}
+	g.runSteps(1500)
 	enableAuth(p)
-	g.steps(3000)
-	p.must("AuthDisable", &pb.AuthDisableRequest{})
-	g.steps(200)
+	g.runSteps(3000)
+	p.mustSend("AuthDisable", &pb.AuthDisableRequest{})
+	g.runSteps(200)
 }
 
-func (p *pair) compact(caller string, revision int64) {
+func (p *serverPair) compact(caller string, revision int64) {
 	if p.send(caller, "Compact", &pb.CompactionRequest{Revision: revision, Physical: true}) {
-		p.compacted = revision
+		p.compactRevision = revision
 	}
 }
 
-func enableAuth(p *pair) {
+func enableAuth(p *serverPair) {
 	p.send("root", "AuthEnable", &pb.AuthEnableRequest{})
-	p.must("UserAdd", &pb.AuthUserAddRequest{Name: "root", Password: "secret"})
+	p.mustSend("UserAdd", &pb.AuthUserAddRequest{Name: "root", Password: "secret"})
 	p.send("root", "AuthEnable", &pb.AuthEnableRequest{})
-	p.must("UserGrantRole", &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"})
-	p.must("AuthEnable", &pb.AuthEnableRequest{})
-	p.must("Authenticate", &pb.AuthenticateRequest{Name: "root", Password: "secret"})
+	p.mustSend("UserGrantRole", &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"})
+	p.mustSend("AuthEnable", &pb.AuthEnableRequest{})
+	p.mustSend("Authenticate", &pb.AuthenticateRequest{Name: "root", Password: "secret"})
 }
 
-func (g *generator) caller() string {
+func (g *requestGenerator) caller() string {
 	if g.oneIn(12) {
-		return pick(g, anonymous, expired)
+		return pick(g, anonymous, expiredCaller)
 	}
 	return pick(g, "root", "alice", "bob")
 }
 
-func (g *generator) steps(n int) {
+func (g *requestGenerator) runSteps(n int) {
 	for range n {
 		switch n := g.IntN(100); {
 		case n < 2:
@@ -57,10 +57,10 @@ func (g *generator) steps(n int) {
 			g.dataStep(g.caller())
 		}
 	}
-	g.must("Range", allKeys())
+	g.mustSend("Range", allKeys())
 }
 
-func (g *generator) dataStep(caller string) {
+func (g *requestGenerator) dataStep(caller string) {
 	switch n := g.IntN(100); {
 	case n < 20:
 		g.send(caller, "Range", g.rangeRequest())
@@ -71,9 +71,9 @@ func (g *generator) dataStep(caller string) {
 	case n < 59:
 		g.send(caller, "DeleteRange", g.deleteRequest())
 	case n < 87:
-		g.writing = !g.oneIn(4)
+		g.inWriteTxn = !g.oneIn(4)
 		g.send(caller, "Txn", g.txnRequest(2))
-		g.writing = false
+		g.inWriteTxn = false
 	case n < 92:
 		g.send(caller, "LeaseGrant", &pb.LeaseGrantRequest{ID: g.leaseID(),
 			TTL: pick[int64](g, 3600, 7200, 86400, math.MaxInt64)})
@@ -91,12 +91,12 @@ func (g *generator) dataStep(caller string) {
 
 // watchStep runs a few watches on one stream. It neither compacts nor changes permissions
 // meanwhile, because the events would then depend on timing.
-func (g *generator) watchStep() {
+func (g *requestGenerator) watchStep() {
 	caller := pick(g, "root", g.caller())
 	for range 1 + g.IntN(6) {
 		r := g.watchRequest()
 		g.send(caller, "WatchCreate", r)
-		if r.StartRevision > 0 && r.StartRevision < g.compacted {
+		if r.StartRevision > 0 && r.StartRevision < g.compactRevision {
 			break // the time at which this watch's ID becomes free is not defined
 		}
 		for range g.IntN(8) {
@@ -104,18 +104,18 @@ func (g *generator) watchStep() {
 		}
 	}
 	// Progress is reported only once the store has reached the start of every watch.
-	g.must("Put", &pb.PutRequest{Key: []byte("a")})
-	g.must("WatchFinish", &pb.WatchProgressRequest{})
+	g.mustSend("Put", &pb.PutRequest{Key: []byte("a")})
+	g.mustSend("WatchFinish", &pb.WatchProgressRequest{})
 }
 
-func (g *generator) role() string {
+func (g *requestGenerator) role() string {
 	if g.oneIn(15) {
 		return pick(g, "", "root")
 	}
 	return pick(g, "red", "green", "blue")
 }
 
-func (g *generator) userStep(caller string) {
+func (g *requestGenerator) userStep(caller string) {
 	name, password := pick(g, "alice", "bob"), pick(g, "one", "one", "one", "two")
 	if g.oneIn(8) {
 		name, password = pick(g, "", "carol"), pick(g, "", "one")
@@ -146,7 +146,7 @@ func (g *generator) userStep(caller string) {
 	}
 }
 
-func (g *generator) roleStep(caller string) {
+func (g *requestGenerator) roleStep(caller string) {
 	role := g.role()
 	keys := pick(g, [][2]string{{"\x00", "\x00"}, {"a", ""}, {"a", "b"}, {"a", "d"}, {"a/", "a0"},
 		{"b", "c"}, {"c", "\x00"}, {"d", ""}, {"f", "e"}, {"", "b"}}...)

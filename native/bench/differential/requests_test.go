@@ -11,21 +11,21 @@ import (
 // cover longer ranges.
 var keys = []string{"\x00", "a", "a\x00", "a/1", "a/2", "b", "b/1", "c", "d", "e", "f", "\xff"}
 
-// generator makes random requests, a few of which are invalid.
-type generator struct {
-	*pair
+// requestGenerator makes random requests, a few of which are invalid.
+type requestGenerator struct {
+	*serverPair
 	*rand.Rand
-	// writing is set within a transaction that may write. It excludes the ranges that only etcd
+	// inWriteTxn is set within a transaction that may write. It excludes the ranges that only etcd
 	// refuses, because the servers would then hold different data.
-	writing bool
+	inWriteTxn bool
 }
 
-func pick[T any](g *generator, choices ...T) T { return choices[g.IntN(len(choices))] }
+func pick[T any](g *requestGenerator, choices ...T) T { return choices[g.IntN(len(choices))] }
 
-func (g *generator) oneIn(n int) bool { return g.IntN(n) == 0 }
+func (g *requestGenerator) oneIn(n int) bool { return g.IntN(n) == 0 }
 
 // sometimes returns value once in n calls, and otherwise zero.
-func sometimes[T any](g *generator, n int, value T) (zero T) {
+func sometimes[T any](g *requestGenerator, n int, value T) (zero T) {
 	if g.oneIn(n) {
 		return value
 	}
@@ -33,43 +33,45 @@ func sometimes[T any](g *generator, n int, value T) (zero T) {
 }
 
 // enum returns one of n valid codes or, rarely, an unknown code.
-func (g *generator) enum(n int32) int32 {
+func (g *requestGenerator) enum(n int32) int32 {
 	if g.oneIn(150) {
 		return pick(g, -1, n, 257)
 	}
 	return g.Int32N(n)
 }
 
-func (g *generator) key() []byte {
+func (g *requestGenerator) key() []byte {
 	if g.oneIn(150) {
 		return nil
 	}
 	return []byte(pick(g, keys...))
 }
 
-func (g *generator) value() []byte { return []byte(pick(g, "", "1", "2", "10", "x", "\x00\xff")) }
+func (g *requestGenerator) value() []byte {
+	return []byte(pick(g, "", "1", "2", "10", "x", "\x00\xff"))
+}
 
-func (g *generator) leaseID() int64 { return pick[int64](g, 1, 2, 3, math.MaxInt64) }
+func (g *requestGenerator) leaseID() int64 { return pick[int64](g, 1, 2, 3, math.MaxInt64) }
 
-func (g *generator) keyRange() (key, end []byte) {
+func (g *requestGenerator) keyRange() (key, end []byte) {
 	key = g.key()
 	end = pick(g, nil, []byte{0}, g.key(), g.key())
-	if isEmptyRange(key, end) && (g.writing || !g.oneIn(5)) {
+	if isEmptyRange(key, end) && (g.inWriteTxn || !g.oneIn(5)) {
 		return end, append(key, 0)
 	}
 	return key, end
 }
 
 // someRevision favors the edges of the history.
-func (g *generator) someRevision() int64 {
-	if !g.writing && g.oneIn(15) {
+func (g *requestGenerator) someRevision() int64 {
+	if !g.inWriteTxn && g.oneIn(15) {
 		return pick[int64](g, -1, -2)
 	}
-	return max(0, pick(g, g.compacted+g.Int64N(3)-1, g.revision+g.Int64N(3)-1,
-		g.revision-g.Int64N(10), g.compacted+g.Int64N(g.revision-g.compacted+1)))
+	return max(0, pick(g, g.compactRevision+g.Int64N(3)-1, g.revision+g.Int64N(3)-1,
+		g.revision-g.Int64N(10), g.compactRevision+g.Int64N(g.revision-g.compactRevision+1)))
 }
 
-func (g *generator) rangeRequest() *pb.RangeRequest {
+func (g *requestGenerator) rangeRequest() *pb.RangeRequest {
 	r := &pb.RangeRequest{
 		Limit:             sometimes(g, 2, pick[int64](g, -1, 1, 2, 3, 5, 10, math.MaxInt64)),
 		Revision:          sometimes(g, 3, g.someRevision()),
@@ -85,7 +87,7 @@ func (g *generator) rangeRequest() *pb.RangeRequest {
 	return r
 }
 
-func (g *generator) putRequest() *pb.PutRequest {
+func (g *requestGenerator) putRequest() *pb.PutRequest {
 	r := &pb.PutRequest{Key: g.key(), PrevKv: g.oneIn(3), IgnoreValue: g.oneIn(12),
 		IgnoreLease: g.oneIn(12)}
 	if !r.IgnoreValue || g.oneIn(8) {
@@ -97,12 +99,12 @@ func (g *generator) putRequest() *pb.PutRequest {
 	return r
 }
 
-func (g *generator) deleteRequest() *pb.DeleteRangeRequest {
+func (g *requestGenerator) deleteRequest() *pb.DeleteRangeRequest {
 	key, end := g.keyRange()
 	return &pb.DeleteRangeRequest{Key: key, RangeEnd: sometimes(g, 2, end), PrevKv: g.oneIn(2)}
 }
 
-func (g *generator) comparison() *pb.Compare {
+func (g *requestGenerator) comparison() *pb.Compare {
 	key, end := g.keyRange()
 	c := &pb.Compare{Key: key, RangeEnd: sometimes(g, 3, end),
 		Target: pb.Compare_CompareTarget(g.enum(5)), Result: pb.Compare_CompareResult(g.enum(4))}
@@ -122,7 +124,7 @@ func (g *generator) comparison() *pb.Compare {
 	return c
 }
 
-func (g *generator) txnRequest(depth int) *pb.TxnRequest {
+func (g *requestGenerator) txnRequest(depth int) *pb.TxnRequest {
 	r := &pb.TxnRequest{Success: g.branch(depth), Failure: g.branch(depth)}
 	for range g.IntN(3) {
 		r.Compare = append(r.Compare, g.comparison())
@@ -130,16 +132,16 @@ func (g *generator) txnRequest(depth int) *pb.TxnRequest {
 	return r
 }
 
-func (g *generator) branch(depth int) []*pb.RequestOp {
+func (g *requestGenerator) branch(depth int) []*pb.RequestOp {
 	requests := make([]message, g.IntN(4))
 	for i := range requests {
 		switch {
 		case g.oneIn(300): // an empty operation
 		case depth > 0 && g.oneIn(5):
 			requests[i] = g.txnRequest(depth - 1)
-		case g.writing && g.oneIn(2):
+		case g.inWriteTxn && g.oneIn(2):
 			requests[i] = g.putRequest()
-		case g.writing && g.oneIn(3):
+		case g.inWriteTxn && g.oneIn(3):
 			requests[i] = g.deleteRequest()
 		default:
 			r := g.rangeRequest()
@@ -153,7 +155,7 @@ func (g *generator) branch(depth int) []*pb.RequestOp {
 	return operations(requests...)
 }
 
-func (g *generator) watchRequest() *pb.WatchCreateRequest {
+func (g *requestGenerator) watchRequest() *pb.WatchCreateRequest {
 	r := &pb.WatchCreateRequest{StartRevision: sometimes(g, 3, g.someRevision()),
 		WatchId: sometimes(g, 3, g.Int64N(3)), PrevKv: g.oneIn(2), Fragment: g.oneIn(4),
 		ProgressNotify: g.oneIn(4)}

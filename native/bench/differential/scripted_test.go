@@ -11,9 +11,9 @@ import (
 )
 
 // sendScriptedRequests covers the cases that random requests reach rarely or must avoid.
-func sendScriptedRequests(p *pair) {
-	p.must("Status", &pb.StatusRequest{})
-	p.must("HashKV", &pb.HashKVRequest{})
+func sendScriptedRequests(p *serverPair) {
+	p.mustSend("Status", &pb.StatusRequest{})
+	p.mustSend("HashKV", &pb.HashKVRequest{})
 	expireLease(p)
 	p.send("root", "Txn", &pb.TxnRequest{Success: operations(
 		&pb.PutRequest{Key: []byte("missing"), IgnoreValue: true, Lease: 9})})
@@ -22,55 +22,55 @@ func sendScriptedRequests(p *pair) {
 	exceedLimits(p)
 	enableAuth(p)
 	p.send(anonymous, "Txn", &pb.TxnRequest{})
-	p.send(expired, "AuthStatus", &pb.AuthStatusRequest{})
+	p.send(expiredCaller, "AuthStatus", &pb.AuthStatusRequest{})
 	p.send("root", "UserDelete", &pb.AuthUserDeleteRequest{Name: "root"})
 	p.send("root", "UserRevokeRole", &pb.AuthUserRevokeRoleRequest{Name: "root", Role: "root"})
 	changePasswords(p)
 	grantUnusualPermissions(p)
 }
 
-func expireLease(p *pair) {
+func expireLease(p *serverPair) {
 	key := []byte("leased")
-	p.must("WatchCreate", &pb.WatchCreateRequest{Key: key, PrevKv: true})
-	p.must("LeaseGrant", &pb.LeaseGrantRequest{ID: -1, TTL: -1}) // gets the shortest TTL
-	p.must("LeaseGrant", &pb.LeaseGrantRequest{ID: 1, TTL: 3})
-	p.must("Put", &pb.PutRequest{Key: key, Lease: 1})
+	p.mustSend("WatchCreate", &pb.WatchCreateRequest{Key: key, PrevKv: true})
+	p.mustSend("LeaseGrant", &pb.LeaseGrantRequest{ID: -1, TTL: -1}) // gets the shortest TTL
+	p.mustSend("LeaseGrant", &pb.LeaseGrantRequest{ID: 1, TTL: 3})
+	p.mustSend("Put", &pb.PutRequest{Key: key, Lease: 1})
 	for _, s := range []*server{p.etcd, p.synod} {
 		require.Eventually(p.t, func() bool {
 			return s.call("root", "Range", allKeys()).header().GetRevision() > p.revision
 		}, timeout, 50*time.Millisecond, "the lease did not expire")
 	}
-	p.must("WatchFinish", &pb.WatchProgressRequest{})
-	p.must("LeaseTimeToLive", &pb.LeaseTimeToLiveRequest{ID: 1})
+	p.mustSend("WatchFinish", &pb.WatchProgressRequest{})
+	p.mustSend("LeaseTimeToLive", &pb.LeaseTimeToLiveRequest{ID: 1})
 }
 
-func compactEachRevision(p *pair) {
+func compactEachRevision(p *serverPair) {
 	for revision := int64(-1); revision <= p.revision+1; revision++ {
 		p.compact("root", revision)
 		for at := int64(-1); at <= p.revision; at++ {
 			p.send("root", "HashKV", &pb.HashKVRequest{Revision: at})
-			p.must("WatchCreate",
+			p.mustSend("WatchCreate",
 				&pb.WatchCreateRequest{RangeEnd: []byte{0}, StartRevision: at, PrevKv: true})
-			p.must("WatchFinish", &pb.WatchProgressRequest{})
+			p.mustSend("WatchFinish", &pb.WatchProgressRequest{})
 		}
 	}
 }
 
-func readLongRanges(p *pair) {
+func readLongRanges(p *serverPair) {
 	for i := range 100 {
-		p.must("Put", &pb.PutRequest{Key: fmt.Append(nil, i), Value: fmt.Append(nil, i%3)})
+		p.mustSend("Put", &pb.PutRequest{Key: fmt.Append(nil, i), Value: fmt.Append(nil, i%3)})
 	}
 	r := allKeys()
 	for _, r.Limit = range []int64{10, 11, 99, 100, 0} {
-		p.must("RangeStream", r)
+		p.mustSend("RangeStream", r)
 	}
 	r.SortTarget = pb.RangeRequest_MOD
-	p.must("RangeStream", r)
+	p.mustSend("RangeStream", r)
 	r.SortTarget, r.SortOrder = pb.RangeRequest_VALUE, pb.RangeRequest_ASCEND
-	p.must("Range", r)
+	p.mustSend("Range", r)
 }
 
-func exceedLimits(p *pair) {
+func exceedLimits(p *serverPair) {
 	key := []byte("large")
 	for _, n := range []int{127, 128, 129} {
 		r := &pb.TxnRequest{Success: slices.Repeat(operations(&pb.RangeRequest{Key: key}), n)}
@@ -82,7 +82,7 @@ func exceedLimits(p *pair) {
 	}
 }
 
-func changePasswords(p *pair) {
+func changePasswords(p *serverPair) {
 	const name = "alice"
 	passwords := []string{"", "one"}
 	logIn := func() {
@@ -93,14 +93,15 @@ func changePasswords(p *pair) {
 	}
 	for _, options := range []*authpb.UserAddOptions{nil, {}, {NoPassword: true}} {
 		for _, first := range passwords {
-			p.must("UserAdd", &pb.AuthUserAddRequest{Name: name, Password: first, Options: options})
+			p.mustSend("UserAdd",
+				&pb.AuthUserAddRequest{Name: name, Password: first, Options: options})
 			logIn()
 			for _, next := range passwords {
 				p.send("root", "UserChangePassword",
 					&pb.AuthUserChangePasswordRequest{Name: name, Password: next})
 				logIn()
 			}
-			p.must("UserDelete", &pb.AuthUserDeleteRequest{Name: name})
+			p.mustSend("UserDelete", &pb.AuthUserDeleteRequest{Name: name})
 		}
 	}
 }
@@ -108,13 +109,13 @@ func changePasswords(p *pair) {
 const reorderedRole = "reordered"
 
 // grantUnusualPermissions leaves the servers with different roles, so it must come last.
-func grantUnusualPermissions(p *pair) {
+func grantUnusualPermissions(p *serverPair) {
 	grantAgain := func(role, end string) {
-		p.must("RoleAdd", &pb.AuthRoleAddRequest{Name: role})
-		p.must("RoleGrantPermission", grant(role, authpb.READ, "a", "b"))
-		p.must("RoleGrantPermission", grant(role, authpb.READ, "a", "c"))
-		p.must("RoleGrantPermission", grant(role, authpb.WRITE, "a", end))
-		p.must("RoleGet", &pb.AuthRoleGetRequest{Role: role})
+		p.mustSend("RoleAdd", &pb.AuthRoleAddRequest{Name: role})
+		p.mustSend("RoleGrantPermission", grant(role, authpb.READ, "a", "b"))
+		p.mustSend("RoleGrantPermission", grant(role, authpb.READ, "a", "c"))
+		p.mustSend("RoleGrantPermission", grant(role, authpb.WRITE, "a", end))
+		p.mustSend("RoleGet", &pb.AuthRoleGetRequest{Role: role})
 	}
 	grantAgain(reorderedRole, "b")
 	grantAgain("red", "c")

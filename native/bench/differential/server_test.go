@@ -26,8 +26,8 @@ const (
 	firstPort = 26200 // the first of 20 ports
 	timeout   = 30 * time.Second
 
-	anonymous = ""        // the caller without a token
-	expired   = "expired" // the caller with staleToken
+	anonymous     = ""        // the caller without a token
+	expiredCaller = "expired" // the caller with staleToken
 	// staleToken has the form of etcd's tokens, but neither server issued it.
 	staleToken = "stale.1"
 )
@@ -85,7 +85,7 @@ func startServer(t *testing.T, c servers.Contender, port int) *server {
 	t.Cleanup(func() { conn.Close() })
 	s := &server{KVClient: pb.NewKVClient(conn), LeaseClient: pb.NewLeaseClient(conn),
 		AuthClient: pb.NewAuthClient(conn), MaintenanceClient: pb.NewMaintenanceClient(conn),
-		conn: conn, tokens: map[string]string{expired: staleToken}}
+		conn: conn, tokens: map[string]string{expiredCaller: staleToken}}
 	require.Eventually(t, func() bool {
 		conn.ResetConnectBackoff()
 		return s.call(anonymous, "Range", allKeys()).err == nil

@@ -8,19 +8,19 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// A transcript holds the responses to each watch after its creation, by watch ID. Consecutive
+// A watchResponses holds the responses to each watch after its creation, by watch ID. Consecutive
 // events are merged and headers are dropped, because both depend on timing.
-type transcript map[int64][]*pb.WatchResponse
+type watchResponses map[int64][]*pb.WatchResponse
 
-func (t transcript) String() string { return fmt.Sprint(map[int64][]*pb.WatchResponse(t)) }
+func (t watchResponses) String() string { return fmt.Sprint(map[int64][]*pb.WatchResponse(t)) }
 
 // watchStream records the responses on one stream.
 type watchStream struct {
 	pb.Watch_WatchClient
-	close    context.CancelFunc
-	running  map[int64]bool
-	received transcript
-	progress bool // the server has answered a progress request
+	close       context.CancelFunc
+	running     map[int64]bool
+	received    watchResponses
+	gotProgress bool // the server has answered a progress request
 }
 
 // WatchCreate adds a watch to the open stream, or to a new one.
@@ -33,7 +33,7 @@ func (s *server) WatchCreate(ctx context.Context, r *pb.WatchCreateRequest) (mes
 			return nil, err
 		}
 		s.watches = &watchStream{Watch_WatchClient: stream, close: cancel,
-			running: map[int64]bool{}, received: transcript{}}
+			running: map[int64]bool{}, received: watchResponses{}}
 	}
 	return s.watches.create(r)
 }
@@ -44,7 +44,7 @@ func (s *server) WatchFinish(_ context.Context, r *pb.WatchProgressRequest) (mes
 	s.watches = nil
 	defer w.close()
 	// etcd ignores a progress request while a watch lags, so repeat the request.
-	for ; len(w.running) > 0 && !w.progress; time.Sleep(5 * time.Millisecond) {
+	for ; len(w.running) > 0 && !w.gotProgress; time.Sleep(5 * time.Millisecond) {
 		w.send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: r}})
 		if err := w.flush(); err != nil {
 			return nil, err
@@ -83,7 +83,7 @@ func (w *watchStream) create(r *pb.WatchCreateRequest) (*pb.WatchResponse, error
 			}
 			return response, nil
 		case response.WatchId == -1:
-			w.progress = true
+			w.gotProgress = true
 		default:
 			w.record(response)
 		}

@@ -22,15 +22,15 @@ import (
 )
 
 const (
-	synod     = "../../../bin/synod"
+	synodPath = "../../../bin/synod"
 	firstPort = 26100 // the first of 20 ports
 	waitLimit = 2 * time.Minute
 )
 
 type cluster struct {
 	*servers.Cluster
-	t   *testing.T
-	web *http.Client // presents a client certificate
+	t          *testing.T
+	httpClient *http.Client // presents a client certificate
 }
 
 func startCluster(t *testing.T, c servers.Contender, flags ...string) *cluster {
@@ -38,18 +38,18 @@ func startCluster(t *testing.T, c servers.Contender, flags ...string) *cluster {
 	dir := t.TempDir()
 	x := &cluster{t: t, Cluster: &servers.Cluster{Contender: c, Dir: dir, Port: firstPort,
 		Certs: filepath.Join(dir, "certs"), Flags: flags}}
-	run(t, synod, "cert", "cluster", "--dir", x.Certs, "--peers",
+	run(t, synodPath, "cert", "cluster", "--dir", x.Certs, "--peers",
 		"1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3")
 	t.Cleanup(x.Stop)
 	require.NoError(t, x.Start(context.Background()))
 	secure, err := x.ClientTLS()
 	require.NoError(t, err)
-	x.web = &http.Client{Transport: &http.Transport{TLSClientConfig: secure}}
+	x.httpClient = &http.Client{Transport: &http.Transport{TLSClientConfig: secure}}
 	return x
 }
 
 func startSynod(t *testing.T, flags ...string) *cluster {
-	return startCluster(t, servers.Contender{Name: "synod", Program: synod}, flags...)
+	return startCluster(t, servers.Contender{Name: "synod", Program: synodPath}, flags...)
 }
 
 func (x *cluster) file(name string) string { return filepath.Join(x.Certs, name) }
@@ -58,14 +58,14 @@ func (x *cluster) endpoints(scheme string) string {
 	return scheme + x.Endpoint(0) + "," + scheme + x.Endpoint(1) + "," + scheme + x.Endpoint(2)
 }
 
-// disturb kills and restarts the leader, and then restarts each node in turn. After each step it
-// calls progress, which must wait until the program under test has done more work.
-func (x *cluster) disturb(progress func()) {
+// restartNodes kills and restarts the leader, and then restarts each node in turn. After each step
+// it calls progress, which must wait until the program under test has done more work.
+func (x *cluster) restartNodes(progress func()) {
 	restart := func(i int) {
 		progress()
 		require.NoError(x.t, x.StartNode(context.Background(), i))
 		eventually(x.t, "a node to be ready", func() bool {
-			code, _ := x.ask("GET", "https://"+x.HTTP(i)+"/readyz", "")
+			code, _ := x.request("GET", "https://"+x.HTTP(i)+"/readyz", "")
 			return code == http.StatusOK
 		})
 		progress()
@@ -74,7 +74,7 @@ func (x *cluster) disturb(progress func()) {
 	leader := 0
 	eventually(x.t, "a leader", func() bool {
 		leader = (leader + 1) % servers.Nodes
-		_, metrics := x.ask("GET", "https://"+x.HTTP(leader)+"/metrics", "")
+		_, metrics := x.request("GET", "https://"+x.HTTP(leader)+"/metrics", "")
 		return strings.Contains(metrics, "\nsynod_leads 1\n")
 	})
 	x.Kill(leader)
@@ -86,14 +86,14 @@ func (x *cluster) disturb(progress func()) {
 	}
 }
 
-// ask sends an HTTP request and returns the status and body of the response. If the request fails,
-// it returns 0 and the error text.
-func (x *cluster) ask(method, url, body string) (int, string) {
+// request sends an HTTP request and returns the status and body of the response. If the request
+// fails, it returns 0 and the error text.
+func (x *cluster) request(method, url, body string) (int, string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	r, _ := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
-	answer, err := x.web.Do(r)
+	answer, err := x.httpClient.Do(r)
 	if err != nil {
 		return 0, err.Error()
 	}
@@ -119,8 +119,8 @@ func run(t *testing.T, program string, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// background runs a program until the test ends, and shows the end of its log after a failure.
-func background(t *testing.T, c *exec.Cmd, stop os.Signal) {
+// runInBackground runs a program until the test ends, and shows the end of its log after a failure.
+func runInBackground(t *testing.T, c *exec.Cmd, stop os.Signal) {
 	var log bytes.Buffer
 	c.Stdout, c.Stderr, c.WaitDelay = &log, &log, time.Second
 	require.NoError(t, c.Start())
@@ -168,7 +168,7 @@ func (w *writers) count() int {
 	return len(w.names)
 }
 
-func (w *writers) progress() {
+func (w *writers) awaitProgress() {
 	before := w.count()
 	eventually(w.t, "more writes", func() bool { return w.count() > before+100 })
 }

@@ -31,7 +31,8 @@ func TestH2specPassesEveryCaseThatEtcdPasses(t *testing.T) {
 	// follows it arrives. A case therefore only has to pass in one of several runs.
 	for range 4 {
 		t.Run("synod", func(t *testing.T) {
-			maps.Copy(passed[1], h2spec(t, tools, servers.Contender{Name: "synod", Program: synod}))
+			maps.Copy(passed[1],
+				h2spec(t, tools, servers.Contender{Name: "synod", Program: synodPath}))
 		})
 	}
 	for name := range passed[0] {

@@ -39,9 +39,9 @@ func TestHAProxyCarriesGRPCAndJSONOverTLS(t *testing.T) {
 	config := x.file("haproxy.cfg")
 	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, haproxyConfig, front, x.Certs,
 		x.Endpoint(0), x.Endpoint(1), x.Endpoint(2)), 0o600))
-	background(t, exec.Command("haproxy", "-db", "-f", config), os.Kill)
+	runInBackground(t, exec.Command("haproxy", "-db", "-f", config), os.Kill)
 	gateway := func() bool {
-		code, _ := x.ask("POST", "https://"+front+"/v3/kv/put", `{"key":"Zm9v"}`)
+		code, _ := x.request("POST", "https://"+front+"/v3/kv/put", `{"key":"Zm9v"}`)
 		return code == http.StatusOK
 	}
 	eventually(t, "the JSON gateway", gateway)
@@ -60,8 +60,8 @@ func TestHAProxyCarriesGRPCAndJSONOverTLS(t *testing.T) {
 		_, err := client.Put(ctx, name, "")
 		return err == nil
 	})
-	x.disturb(func() {
-		w.progress()
+	x.restartNodes(func() {
+		w.awaitProgress()
 		eventually(t, "the JSON gateway", gateway)
 	})
 	w.stop()

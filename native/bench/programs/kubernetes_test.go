@@ -16,15 +16,15 @@ import (
 
 const apiserver = "../../../bin/kubernetes-server/bin/kube-apiserver"
 
-type object struct {
+type kubeObject struct {
 	Metadata struct{ Name, ResourceVersion string }
-	Items    []object
+	Items    []kubeObject
 }
 
 func TestKubeAPIServerLosesNoWriteAndDeliversWatchEventsInOrder(t *testing.T) {
 	x := startSynod(t)
 	const port = firstPort + 10
-	background(t, exec.Command(apiserver, "--etcd-servers", x.endpoints("https://"),
+	runInBackground(t, exec.Command(apiserver, "--etcd-servers", x.endpoints("https://"),
 		"--etcd-cafile", x.file("ca.crt"), "--etcd-certfile", x.file("client.crt"),
 		"--etcd-keyfile", x.file("client.key"), "--etcd-compaction-interval", "10s",
 		"--bind-address", "127.0.0.1", "--secure-port", strconv.Itoa(port),
@@ -37,26 +37,26 @@ func TestKubeAPIServerLosesNoWriteAndDeliversWatchEventsInOrder(t *testing.T) {
 	server := "https://" + servers.Address(port)
 	maps := server + "/api/v1/namespaces/default/configmaps"
 	ready := func() bool {
-		code, _ := x.ask("GET", server+"/readyz", "")
+		code, _ := x.request("GET", server+"/readyz", "")
 		return code == http.StatusOK
 	}
 	eventually(t, "kube-apiserver", ready)
-	list := func() (all object) {
-		code, text := x.ask("GET", maps, "")
+	list := func() (all kubeObject) {
+		code, text := x.request("GET", maps, "")
 		require.Equal(t, http.StatusOK, code, text)
 		require.NoError(t, json.Unmarshal([]byte(text), &all))
 		return all
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*waitLimit)
 	defer cancel()
-	events := make(chan object, 1<<20)
+	events := make(chan kubeObject, 1<<20)
 	go x.watch(ctx, maps, list().Metadata.ResourceVersion, events)
 
 	w := startWriters(t, func(name string) bool {
-		code, _ := x.ask("POST", maps, `{"metadata":{"name":"`+name+`"}}`)
+		code, _ := x.request("POST", maps, `{"metadata":{"name":"`+name+`"}}`)
 		return code == http.StatusCreated
 	})
-	x.disturb(w.progress)
+	x.restartNodes(w.awaitProgress)
 	w.stop()
 
 	stored, last := map[string]bool{}, 0
@@ -81,16 +81,16 @@ func TestKubeAPIServerLosesNoWriteAndDeliversWatchEventsInOrder(t *testing.T) {
 
 // watch sends the changes to a resource after the given version to events. Like a Kubernetes
 // informer, it resumes from the last version when the stream ends.
-func (x *cluster) watch(ctx context.Context, url, version string, events chan<- object) {
+func (x *cluster) watch(ctx context.Context, url, version string, events chan<- kubeObject) {
 	defer close(events)
 	for version != "" {
 		r, _ := http.NewRequestWithContext(ctx, "GET", url+"?watch=1&resourceVersion="+version, nil)
-		answer, err := x.web.Do(r)
+		answer, err := x.httpClient.Do(r)
 		if err != nil {
 			return
 		}
 		for lines := json.NewDecoder(answer.Body); ; {
-			var event struct{ Object object }
+			var event struct{ Object kubeObject }
 			if lines.Decode(&event) != nil {
 				break
 			}

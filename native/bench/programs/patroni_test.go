@@ -42,11 +42,11 @@ func TestPatroniFailsOverOnlyWhenItsPrimaryFails(t *testing.T) {
 	x.addUsers()
 	binaries, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
 	require.NotEmpty(t, binaries, "PostgreSQL is missing")
-	bin, dir := binaries[len(binaries)-1], openDirectory(t)
+	bin, dir := binaries[len(binaries)-1], worldWritableDir(t)
 	run(t, "install", "-m", "644", x.file("ca.crt"), dir)
 	api := func(i int) string { return servers.Address(firstPort + 10 + i) }
 	is := func(i int, role string) bool {
-		code, _ := x.ask("GET", "http://"+api(i)+"/"+role, "")
+		code, _ := x.request("GET", "http://"+api(i)+"/"+role, "")
 		return code == http.StatusOK
 	}
 	query := func(i int, sql string) string {
@@ -58,15 +58,15 @@ func TestPatroniFailsOverOnlyWhenItsPrimaryFails(t *testing.T) {
 		config := filepath.Join(dir, role+".yaml")
 		require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, patroniConfig, i, api(i),
 			servers.Address(firstPort+12+i), x.endpoints(""), dir, bin), 0o644))
-		agents[i] = unprivileged(t, exec.Command("patroni", config))
+		agents[i] = dropPrivileges(t, exec.Command("patroni", config))
 		agents[i].Dir = dir
-		background(t, agents[i], syscall.SIGTERM)
+		runInBackground(t, agents[i], syscall.SIGTERM)
 		eventually(t, "the "+role, func() bool { return is(i, role) })
 	}
 
 	query(0, "create table written (n serial)")
 	rows := 0
-	x.disturb(func() {
+	x.restartNodes(func() {
 		// disturb calls this function several times. Together the calls last longer than the
 		// primary's lease, so the primary has to renew it.
 		for end := time.Now().Add(4 * time.Second); time.Now().Before(end); rows++ {
@@ -80,7 +80,7 @@ func TestPatroniFailsOverOnlyWhenItsPrimaryFails(t *testing.T) {
 	// Kill Patroni so that it cannot release its lease. The failover must wait for the lease to
 	// expire.
 	require.NoError(t, agents[0].Process.Kill())
-	stop := unprivileged(t, exec.Command(bin+"/pg_ctl", "stop", "-D", dir+"/pg0"))
+	stop := dropPrivileges(t, exec.Command(bin+"/pg_ctl", "stop", "-D", dir+"/pg0"))
 	require.NoError(t, stop.Run())
 	eventually(t, "the failover", func() bool { return is(1, "primary") })
 	require.Equal(t, strconv.Itoa(rows), query(1, "select count(*) from written"))
@@ -103,8 +103,8 @@ func (x *cluster) addUsers() {
 	must(c.AuthEnable(ctx))
 }
 
-// openDirectory returns a temporary directory that other users can write to.
-func openDirectory(t *testing.T) string {
+// worldWritableDir returns a temporary directory that other users can write to.
+func worldWritableDir(t *testing.T) string {
 	dir, err := os.MkdirTemp("", "patroni")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
@@ -112,9 +112,9 @@ func openDirectory(t *testing.T) string {
 	return dir
 }
 
-// unprivileged makes c run as the user postgres if the test runs as root, because PostgreSQL
+// dropPrivileges makes c run as the user postgres if the test runs as root, because PostgreSQL
 // refuses to run as root.
-func unprivileged(t *testing.T, c *exec.Cmd) *exec.Cmd {
+func dropPrivileges(t *testing.T, c *exec.Cmd) *exec.Cmd {
 	if os.Getuid() == 0 {
 		u, err := user.Lookup("postgres")
 		require.NoError(t, err)

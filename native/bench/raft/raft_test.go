@@ -9,26 +9,26 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// commands is large enough that rare events, such as elections, heartbeats and compactions, do not
-// affect the average. A run still takes only a fraction of a second.
-const commands = 20 * commandsPerSample
+// commandCount is large enough that rare events, such as elections, heartbeats and compactions, do
+// not affect the average. A run still takes only a fraction of a second.
+const commandCount = 20 * commandsPerSample
 
-// messagesPer returns the number of messages per command after a warm-up.
-func messagesPer(c cluster, s workload) float64 {
+// messagesPerCommand returns the number of messages per command after a warm-up.
+func messagesPerCommand(c cluster, s workload) float64 {
 	s.commitCommands(c, commandsPerSample)
 	sent := c.messagesSent()
-	s.commitCommands(c, commands)
-	return float64(c.messagesSent()-sent) / commands
+	s.commitCommands(c, commandCount)
+	return float64(c.messagesSent()-sent) / commandCount
 }
 
 func TestEtcdRaftSendsEightMessagesPerCommandOnThreeNodes(t *testing.T) {
-	require.InDelta(t, 8, messagesPer(newEtcdCluster(3), workloads[0]), 0.01)
-	require.InDelta(t, 8, messagesPer(newEtcdCluster(3), workloads[1]), 0.01)
+	require.InDelta(t, 8, messagesPerCommand(newEtcdCluster(3), workloads[0]), 0.01)
+	require.InDelta(t, 8, messagesPerCommand(newEtcdCluster(3), workloads[1]), 0.01)
 }
 
 func TestCoreSendsSixMessagesPerCommandOrTwoWhenPipelined(t *testing.T) {
-	require.InDelta(t, 6, messagesPer(newPaxosCluster(3), workloads[0]), 0.05)
-	require.LessOrEqual(t, messagesPer(newPaxosCluster(3), workloads[1]), 2.0)
+	require.InDelta(t, 6, messagesPerCommand(newPaxosCluster(3), workloads[0]), 0.05)
+	require.LessOrEqual(t, messagesPerCommand(newPaxosCluster(3), workloads[1]), 2.0)
 }
 
 func TestCoreAllocatesNothingPerCommand(t *testing.T) {

@@ -6,11 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// crooked is a test program with every kind of control flow that the jumps pass could break: nested
-// loops with and without calls, jumps into and out of loops, recovered panics, growing stacks,
-// goroutines that block on each other, struct keys in interfaces, and garbage collection. Its work
-// export returns a hash of all results.
-const crooked = `package main
+// controlFlowProgram is a test program with every kind of control flow that the jumps pass could
+// break: nested loops with and without calls, jumps into and out of loops, recovered panics,
+// growing stacks, goroutines that block on each other, struct keys in interfaces, and garbage
+// collection. Its work export returns a hash of all results.
+const controlFlowProgram = `package main
 
 import "runtime"
 
@@ -155,16 +155,16 @@ func work(n uint32) uint64 {
 // TestForwardJumpsAreRewrittenAsBranches fails if the compiler changes the dispatch loop that jumps
 // looks for.
 func TestForwardJumpsAreRewrittenAsBranches(t *testing.T) {
-	m, err := decodeModule(built(t, crooked))
+	m, err := decodeModule(buildReactor(t, controlFlowProgram))
 	require.NoError(t, err)
-	before := rounds(t, m)
+	before := countDispatchJumps(t, m)
 	require.Greater(t, before, 5000)
 	require.NoError(t, rewriteJumps(m))
-	require.Less(t, rounds(t, m), before/4)
+	require.Less(t, countDispatchJumps(t, m), before/4)
 }
 
-// rounds returns the number of jumps in a program that go through a dispatch table.
-func rounds(t *testing.T, m *wasmModule) (n int) {
+// countDispatchJumps returns the number of jumps in a program that go through a dispatch table.
+func countDispatchJumps(t *testing.T, m *wasmModule) (n int) {
 	t.Helper()
 	for _, body := range m.funcBodies {
 		_, code, ok := decodeFunction(body)

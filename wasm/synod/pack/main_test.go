@@ -17,8 +17,8 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// built compiles a program as a WASI reactor, like synod.wasm.
-func built(t *testing.T, program string) []byte {
+// buildReactor compiles a program as a WASI reactor, like synod.wasm.
+func buildReactor(t *testing.T, program string) []byte {
 	t.Helper()
 	dir := t.TempDir()
 	source, file := filepath.Join(dir, "main.go"), filepath.Join(dir, "main.wasm")
@@ -33,8 +33,8 @@ func built(t *testing.T, program string) []byte {
 	return module
 }
 
-// small is a reactor that collects garbage, and then panics three calls deep.
-const small = `package main
+// panickingProgram is a reactor that collects garbage, and then panics three calls deep.
+const panickingProgram = `package main
 
 import "runtime"
 
@@ -56,14 +56,14 @@ func fall(n uint32) {
 
 func TestShrinkingWasmPreservesBehaviorWithAnyOnePassDisabled(t *testing.T) {
 	testenv.Soak(t)
-	program := built(t, crooked)
-	want, fell, err := call(t, program, "work", 200)
-	require.NoError(t, err, fell)
+	program := buildReactor(t, controlFlowProgram)
+	want, stderr, err := call(t, program, "work", 200)
+	require.NoError(t, err, stderr)
 	for _, without := range []string{"", "jumps", "lines", "segment"} {
 		packed, err := shrinkModule(program, runtime.Version(), []string{without}, io.Discard)
 		require.NoError(t, err)
-		got, fell, err := call(t, packed, "work", 200)
-		require.NoError(t, err, fell)
+		got, stderr, err := call(t, packed, "work", 200)
+		require.NoError(t, err, stderr)
 		require.Equal(t, want, got, "without %q", without)
 	}
 }
@@ -71,7 +71,7 @@ func TestShrinkingWasmPreservesBehaviorWithAnyOnePassDisabled(t *testing.T) {
 // TestPackedProgramSupportsGCAndStackTraces checks that the runtime can still unwind the
 // stack of a packed program, both for garbage collection and for a panic.
 func TestPackedProgramSupportsGCAndStackTraces(t *testing.T) {
-	program := built(t, small)
+	program := buildReactor(t, panickingProgram)
 	_, stack, err := call(t, program, "fall", 3)
 	require.Error(t, err)
 	require.Contains(t, stack, "main.go:")
@@ -90,12 +90,13 @@ func TestPackedProgramSupportsGCAndStackTraces(t *testing.T) {
 // with a warning, both for a future Go release and for a function table with an unknown magic
 // number.
 func TestLineTablePassIsSkippedWithAWarningOnAnUnknownGoVersion(t *testing.T) {
-	program := built(t, small)
-	strange := bytes.Replace(program, pclntabMagic, []byte{0xef, 0xff, 0xff, 0xff, 0, 0, 1, 8}, 1)
+	program := buildReactor(t, panickingProgram)
+	unknownMagic := bytes.Replace(program, pclntabMagic,
+		[]byte{0xef, 0xff, 0xff, 0xff, 0, 0, 1, 8}, 1)
 	for _, c := range []struct {
 		program []byte
 		release string
-	}{{program, "go1.99.1"}, {program, "devel go1.99-abc"}, {strange, "go1.26.1 X:simd"}} {
+	}{{program, "go1.99.1"}, {program, "devel go1.99-abc"}, {unknownMagic, "go1.26.1 X:simd"}} {
 		var output bytes.Buffer
 		packed, err := shrinkModule(c.program, c.release, nil, &output)
 		require.NoError(t, err)
@@ -110,7 +111,7 @@ func TestLineTablePassIsSkippedWithAWarningOnAnUnknownGoVersion(t *testing.T) {
 // call calls an export of a module, and returns its results and its standard error output.
 func call(t *testing.T, module []byte, export string, n uint64) ([]uint64, string, error) {
 	t.Helper()
-	var output writer
+	var output sliceWriter
 	r := wazero.NewRuntime(t.Context())
 	defer func() { require.NoError(t, r.Close(t.Context())) }()
 	wasi_snapshot_preview1.MustInstantiate(t.Context(), r)
@@ -121,9 +122,9 @@ func call(t *testing.T, module []byte, export string, n uint64) ([]uint64, strin
 	return result, string(output), err
 }
 
-type writer []byte
+type sliceWriter []byte
 
-func (w *writer) Write(b []byte) (int, error) {
+func (w *sliceWriter) Write(b []byte) (int, error) {
 	*w = append(*w, b...)
 	return len(b), nil
 }

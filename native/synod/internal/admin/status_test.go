@@ -26,9 +26,9 @@ func healthyStatus() *clusterStatus {
 
 func TestClusterStatusListsProblemsWithTheirRemedies(t *testing.T) {
 	for name, c := range map[string]struct {
-		change   func(*clusterStatus)
-		says, do string
-		healthy  bool
+		change          func(*clusterStatus)
+		problem, remedy string
+		healthy         bool
 	}{
 		"healthy": {func(*clusterStatus) {}, "healthy: node 2 leads\n", "3.0 MiB", true},
 		"down": {func(s *clusterStatus) { s.Nodes[2].Up = false }, "node 3: down",
@@ -69,9 +69,9 @@ func TestClusterStatusListsProblemsWithTheirRemedies(t *testing.T) {
 		require.Equal(t, c.healthy, s.Healthy, name)
 		var out bytes.Buffer
 		s.print(&out)
-		require.Contains(t, out.String(), c.says, name)
-		require.Contains(t, out.String(), c.do, name)
-		require.Equal(t, 1, bytes.Count(out.Bytes(), []byte(c.says)), "%s: once", name)
+		require.Contains(t, out.String(), c.problem, name)
+		require.Contains(t, out.String(), c.remedy, name)
+		require.Equal(t, 1, bytes.Count(out.Bytes(), []byte(c.problem)), "%s: once", name)
 		require.Equal(t, c.healthy, bytes.HasPrefix(out.Bytes(), []byte("healthy")), name)
 	}
 }

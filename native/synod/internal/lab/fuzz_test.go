@@ -17,10 +17,10 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// mute is a server that ignores client requests.
-type mute struct{ sim.Process }
+// silentServer is a server that ignores client requests.
+type silentServer struct{ sim.Process }
 
-func (m mute) Step(in *sim.Input, out *sim.Out) string {
+func (m silentServer) Step(in *sim.Input, out *sim.Out) string {
 	if in.Kind == sim.Deliver && in.Message.Kind == 0 {
 		return ""
 	}
@@ -34,7 +34,7 @@ func TestFuzzFailureIsPrintedAsAReproducingScenario(t *testing.T) {
 	p.Name = "mute"
 	p.Open = func(place *sim.Place, o protocols.Options) (func(sim.Node) sim.Process, error) {
 		boot, err := open(place, o)
-		return func(n sim.Node) sim.Process { return mute{boot(n)} }, err
+		return func(n sim.Node) sim.Process { return silentServer{boot(n)} }, err
 	}
 	before := protocols.All
 	protocols.All = append(before[:len(before):len(before)], &p)

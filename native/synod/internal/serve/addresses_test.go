@@ -17,7 +17,7 @@ func TestUnreachableAdvertisedAddressesAreReported(t *testing.T) {
 	for _, c := range []struct {
 		listen, advertised string
 		peers              map[paxos.NodeID]string
-		told               string
+		warning            string
 	}{
 		{"127.0.0.1:1", "http://127.0.0.1:2379", near, ""},
 		{"127.0.0.1:1", "http://0.0.0.0:2379", near, "wildcard address"},
@@ -30,10 +30,10 @@ func TestUnreachableAdvertisedAddressesAreReported(t *testing.T) {
 		cfg := node.Config{Node: 1, Peers: c.peers}
 		warnOfUnreachableAddresses(slog.New(slog.NewTextHandler(&log, nil)), &cfg,
 			c.listen, c.advertised)
-		if c.told == "" {
+		if c.warning == "" {
 			require.Empty(t, log.String(), c)
 		} else {
-			require.Contains(t, log.String(), c.told)
+			require.Contains(t, log.String(), c.warning)
 		}
 	}
 }

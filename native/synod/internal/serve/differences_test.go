@@ -23,7 +23,7 @@ func TestSettingsThatDifferFromEtcdCauseAWarning(t *testing.T) {
 		peer    = "--peer-cert-file c --peer-key-file k "
 		metrics = "--listen-metrics-urls"
 	)
-	for _, c := range []struct{ flags, warnsOf string }{
+	for _, c := range []struct{ flags, wantWarning string }{
 		{"--data-dir new", ""},
 		{"--data-dir etcd", "--data-dir"},
 		{withCA, "--trusted-ca-file"},
@@ -45,7 +45,7 @@ func TestSettingsThatDifferFromEtcdCauseAWarning(t *testing.T) {
 		for _, warning := range f.etcdCompatibilityWarnings(ports) {
 			flags += strings.Fields(warning)[0]
 		}
-		require.Equal(t, c.warnsOf, flags, c.flags)
+		require.Equal(t, c.wantWarning, flags, c.flags)
 	}
 }
 

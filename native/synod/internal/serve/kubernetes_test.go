@@ -41,9 +41,9 @@ type manifest struct {
 	}
 }
 
-// statefulSet reads the StatefulSet, and checks that the service which gives its pods DNS names
+// readStatefulSet reads the StatefulSet, and checks that the service which gives its pods DNS names
 // exists.
-func statefulSet(t *testing.T) *manifest {
+func readStatefulSet(t *testing.T) *manifest {
 	t.Helper()
 	file, err := os.ReadFile("../../../kubernetes/synod.yaml")
 	require.NoError(t, err)
@@ -66,9 +66,9 @@ func statefulSet(t *testing.T) *manifest {
 	return set
 }
 
-// mounted creates certificates for five nodes as the manual describes, and returns a directory laid
-// out like the pods' secret volume.
-func mounted(t *testing.T, set *manifest) string {
+// mountCertificates creates certificates for five nodes as the manual describes, and returns a
+// directory laid out like the pods' secret volume.
+func mountCertificates(t *testing.T, set *manifest) string {
 	t.Helper()
 	certs, folder := t.TempDir(), t.TempDir()
 	for _, args := range []string{
@@ -90,8 +90,8 @@ func mounted(t *testing.T, set *manifest) string {
 }
 
 func TestStatefulSetPodsFindEachOther(t *testing.T) {
-	set := statefulSet(t)
-	container, certs := set.Spec.Template.Spec.Containers[0], mounted(t, set)
+	set := readStatefulSet(t)
+	container, certs := set.Spec.Template.Spec.Containers[0], mountCertificates(t, set)
 	root := &cobra.Command{}
 	root.AddCommand(cli.Configurable(Command()), cli.Configurable(admin.StatusCommand()))
 	known := cli.Settings(root)
@@ -125,8 +125,8 @@ func TestStatefulSetPodsFindEachOther(t *testing.T) {
 		var log bytes.Buffer
 		p, err := f.serverConfig(&log)
 		require.NoError(t, err, pod)
-		founds := number < set.Spec.Ordinals.Start+set.Spec.Replicas
-		require.Equal(t, !founds, p.node.Join, "%s: those that are added later join", pod)
+		bootstraps := number < set.Spec.Ordinals.Start+set.Spec.Replicas
+		require.Equal(t, !bootstraps, p.node.Join, "%s: those that are added later join", pod)
 		require.Equal(t, pod+"."+set.Spec.ServiceName+":2380", p.node.Peers[paxos.NodeID(number)])
 		log.Reset()
 		warnOfUnreachableAddresses(p.log, &p.node, f.peerListenAddr, f.advertiseClientURLs[0])

@@ -12,8 +12,8 @@ import (
 
 func TestConnectionLimitFollowsTheOpenFileLimit(t *testing.T) {
 	for files, want := range map[int]int{64: 16, 1024: 672, 1 << 20: 1<<20 - 2176} {
-		_, most := newConnectionLimits(files, nil).clients.Count()
-		require.Equal(t, want, most, files)
+		_, limit := newConnectionLimits(files, nil).clients.Count()
+		require.Equal(t, want, limit, files)
 	}
 }
 

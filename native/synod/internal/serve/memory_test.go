@@ -8,33 +8,33 @@ import (
 )
 
 func TestMemoryIsReleasedOnceAfterHeavyLoad(t *testing.T) {
-	given, trimmed, now := 0, 0, time.Unix(0, 0)
-	m := memoryReleaser{trimBuffers: func() { trimmed++ }, freeOSMemory: func() { given++ }}
+	released, trimmed, now := 0, 0, time.Unix(0, 0)
+	m := memoryReleaser{trimBuffers: func() { trimmed++ }, freeOSMemory: func() { released++ }}
 	u := memoryUsage{}
-	look := func(times int, allocated, loose uint64) {
+	poll := func(times int, allocated, reclaimable uint64) {
 		for range times {
 			now = now.Add(idleCheckInterval)
 			u.allocatedBytes += allocated
-			u.reclaimableBytes = loose
+			u.reclaimableBytes = reclaimable
 			m.releaseIfIdle(now, u)
 		}
 	}
-	look(100, 1<<20, 1<<20)
-	require.Zero(t, given, "there was no work")
-	look(100, 100<<20, 1<<30)
-	require.Zero(t, given, "there still is")
-	look(idleChecksBeforeGC-1, 0, 1<<30)
-	require.Zero(t, given, "it may be a pause")
-	look(100, 1<<20, 1<<20)
-	require.Equal(t, 1, given)
-	look(2*idleChecksBeforeGC, 1<<20, 2*maxIdleGarbageBytes)
-	require.Equal(t, 3, given, "garbage that comes together slowly")
-	require.Equal(t, given, trimmed)
+	poll(100, 1<<20, 1<<20)
+	require.Zero(t, released, "there was no work")
+	poll(100, 100<<20, 1<<30)
+	require.Zero(t, released, "there still is")
+	poll(idleChecksBeforeGC-1, 0, 1<<30)
+	require.Zero(t, released, "it may be a pause")
+	poll(100, 1<<20, 1<<20)
+	require.Equal(t, 1, released)
+	poll(2*idleChecksBeforeGC, 1<<20, 2*maxIdleGarbageBytes)
+	require.Equal(t, 3, released, "garbage that comes together slowly")
+	require.Equal(t, released, trimmed)
 	m.earliestReleaseAt = now.Add(time.Minute)
-	look(50, 0, 2*maxIdleGarbageBytes)
-	require.Equal(t, 3, given, "to give it back took long")
-	look(20, 0, 2*maxIdleGarbageBytes)
-	require.Greater(t, given, 3)
+	poll(50, 0, 2*maxIdleGarbageBytes)
+	require.Equal(t, 3, released, "to give it back took long")
+	poll(20, 0, 2*maxIdleGarbageBytes)
+	require.Greater(t, released, 3)
 }
 
 func TestGCRunsNoMoreOftenForASmallStoreThanALargeOne(t *testing.T) {

@@ -11,17 +11,17 @@ import (
 )
 
 func TestClientPortSeparatesGRPCFromHTTPWithoutLosingBytes(t *testing.T) {
-	for said, isRPC := range map[string]bool{
+	for input, isRPC := range map[string]bool{
 		"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n": true,
 		"GET /health HTTP/1.1\r\n\r\n":     false,
 		"PROPFIND / HTTP/1.1\r\n\r\n":      false,
 		"PRINT / HTTP/1.1\r\n\r\n":         false,
 		"\x16\x03\x01\x02\x00":             false,
 	} {
-		for _, piece := range []int{1, 3, len(said)} {
+		for _, piece := range []int{1, 3, len(input)} {
 			client, conn := net.Pipe()
 			go func() {
-				for rest := said; rest != ""; rest = rest[min(piece, len(rest)):] {
+				for rest := input; rest != ""; rest = rest[min(piece, len(rest)):] {
 					_, _ = client.Write([]byte(rest[:min(piece, len(rest))]))
 				}
 				_ = client.Close()
@@ -36,13 +36,13 @@ func TestClientPortSeparatesGRPCFromHTTPWithoutLosingBytes(t *testing.T) {
 			var got net.Conn
 			select {
 			case got = <-rpc:
-				require.True(t, isRPC, said)
+				require.True(t, isRPC, input)
 			case got = <-web.http1Conns:
-				require.False(t, isRPC, said)
+				require.False(t, isRPC, input)
 			}
 			all, err := io.ReadAll(got)
 			require.NoError(t, err)
-			require.Equal(t, said, string(all))
+			require.Equal(t, input, string(all))
 			require.NoError(t, web.Close())
 			_, err = web.Accept()
 			require.ErrorIs(t, err, net.ErrClosed)

@@ -18,8 +18,8 @@ func pictureOf(t *testing.T, timeline *Timeline, position int, reports ...Report
 	return f
 }
 
-// ending returns the picture at the end of a scenario.
-func ending(t *testing.T, text string) frame {
+// finalFrame returns the picture at the end of a scenario.
+func finalFrame(t *testing.T, text string) frame {
 	run := beginRun(t, text)
 	timeline := OfSteps(run)
 	require.NoError(t, run.Finish())
@@ -27,20 +27,20 @@ func ending(t *testing.T, text string) frame {
 }
 
 // captions returns the captions of Play up to a time.
-func (w watched) captions(until int64) string {
+func (w liveRun) captions(until int64) string {
 	var all []string
 	for ms := int64(1); ms < until; ms += 200 {
-		all = append(all, w.at(ms).Sentence)
+		all = append(all, w.frameAt(ms).Sentence)
 	}
 	return strings.Join(slices.Compact(all), "\n")
 }
 
-const splitCluster = cluster + "at 10s cut S1 S2 <-> S3..S6\n"
+const partitionScenario = clusterScenario + "at 10s cut S1 S2 <-> S3..S6\n"
 
 func TestChosenEntryShowsTheWinningBallotOnAllNodesAfterAPartition(t *testing.T) {
-	w := watch(t, splitCluster+"at 11s App sends put(a,42) to S1\nat 40s heal\n")
-	require.Equal(t, 0, *w.at(39_000).Nodes[1].Log[0].Owner)
-	f := w.at(50_000)
+	w := startLiveRun(t, partitionScenario+"at 11s App sends put(a,42) to S1\nat 40s heal\n")
+	require.Equal(t, 0, *w.frameAt(39_000).Nodes[1].Log[0].Owner)
+	f := w.frameAt(50_000)
 	require.Greater(t, *f.Leader, 1)
 	for _, n := range f.Nodes[:5] {
 		require.True(t, n.Log[0].Chosen)
@@ -49,41 +49,47 @@ func TestChosenEntryShowsTheWinningBallotOnAllNodesAfterAPartition(t *testing.T)
 }
 
 func TestMembershipChangeIsNamedInLogsAndCaptions(t *testing.T) {
-	w := watch(t, cluster+"at 5s restart S6\nat 9s members S1..S4 S6\nat 30s restart S2\n")
+	w := startLiveRun(t,
+		clusterScenario+"at 5s restart S6\nat 9s members S1..S4 S6\nat 30s restart S2\n")
 	require.Contains(t, w.captions(30_000), "accept the membership change +S6 −S5 in slot 1")
-	for _, n := range w.at(35_000).Nodes[:4] {
+	for _, n := range w.frameAt(35_000).Nodes[:4] {
 		require.Equal(t, "+S6 −S5", n.Log[0].Label)
 		require.Equal(t, entryKindNoOp, n.Log[1].Kind)
 	}
-	f := ending(t, "protocol textbook-log\nservers A B C\nspares D\nA leads\n"+
+	f := finalFrame(t, "protocol textbook-log\nservers A B C\nspares D\nA leads\n"+
 		"at 50ms members A B D\n")
 	require.Equal(t, "+D −C", f.Nodes[0].Log[0].Label)
 	require.Equal(t, "not a member", f.Nodes[2].Status)
 }
 
 func TestReconfigurationInAMinorityIsShownPendingThenOverwritten(t *testing.T) {
-	w := watch(t, splitCluster+"members S1..S4\nat 30s App sends put(b,1) to S3\nat 40s heal\n")
-	require.Equal(t, "The membership change −S5 is waiting.", w.at(29_000).Sentence)
+	w := startLiveRun(t,
+		partitionScenario+"members S1..S4\nat 30s App sends put(b,1) to S3\nat 40s heal\n")
+	require.Equal(t, "The membership change −S5 is waiting.", w.frameAt(29_000).Sentence)
 	require.Contains(t, w.captions(50_000), "unchosen entry is replaced by b=1 in slot 1.")
 }
 
 func TestUnchosenMembershipChangeKeepsItsLabelWhenAnotherWins(t *testing.T) {
-	f := watch(t, splitCluster+"App sends put(a,1) to S1\nat 11s crash App\nmembers S1..S4\n"+
-		"at 30s members S2..S5\n").at(40_000)
+	f := startLiveRun(t,
+		partitionScenario+"App sends put(a,1) to S1\nat 11s crash App\nmembers S1..S4\n"+
+			"at 30s members S2..S5\n").frameAt(40_000)
 	require.Equal(t, "−S1", f.Nodes[3].Log[0].Label)
 	require.Equal(t, "−S5", f.Nodes[0].Log[1].Label)
 }
 
 func TestCaptionAnnouncesAReproposalOnlyIfAPromiseCarriedAValue(t *testing.T) {
 	const write = "at 5s App sends put(y,5) to S1\n"
-	require.Contains(t, watch(t, cluster+write+"at 5800ms crash S1\n").captions(25_000),
+	require.Contains(t,
+		startLiveRun(t, clusterScenario+write+"at 5800ms crash S1\n").captions(25_000),
 		"found y=5 in a promise and must finish it.")
-	require.NotContains(t, watch(t, cluster+write+"crash S1\n").captions(25_000), "found")
+	require.NotContains(t, startLiveRun(t, clusterScenario+write+"crash S1\n").captions(25_000),
+		"found")
 }
 
 func TestRestartShowsOnlyTheLogOnDisk(t *testing.T) {
-	f := watch(t, cluster+"disk S3 lies\nat 5s App sends put(y,5) to S1\nat 10s restart S2 S3\n").
-		at(10_001)
+	f := startLiveRun(t,
+		clusterScenario+"disk S3 lies\nat 5s App sends put(y,5) to S1\nat 10s restart S2 S3\n").
+		frameAt(10_001)
 	require.Equal(t, "y=5", f.Nodes[1].Log[0].Label)
 	require.Empty(t, f.Nodes[2].Log)
 	require.Contains(t, f.Sentence, "forgotten")
@@ -91,16 +97,17 @@ func TestRestartShowsOnlyTheLogOnDisk(t *testing.T) {
 
 func TestLeaseRunsOutByEachNodesOwnClock(t *testing.T) {
 	leased := strings.NewReplacer("rules=1", "rules=1 lease=4s", "S1 leads", "at 4500ms S1 leads")
-	w := watch(t, leased.Replace(cluster)+"at 20s clock S1 rate 1%\ncut S1 <-> S2..S6\n")
-	require.Positive(t, w.at(20_000).Nodes[1].Lease.Left)
-	f := w.at(24_100)
+	w := startLiveRun(t,
+		leased.Replace(clusterScenario)+"at 20s clock S1 rate 1%\ncut S1 <-> S2..S6\n")
+	require.Positive(t, w.frameAt(20_000).Nodes[1].Lease.Left)
+	f := w.frameAt(24_100)
 	require.Positive(t, f.Nodes[0].Lease.Left)
 	require.Zero(t, f.Nodes[1].Lease.Left)
 	require.Equal(t, 20_000+4100/100, f.Nodes[0].Clock.Now)
 }
 
 func TestFrameShowsBothQuorumsAndTheWipedDiskWhenTwoValuesAreChosen(t *testing.T) {
-	f := ending(t, `protocol textbook wiped=votes
+	f := finalFrame(t, `protocol textbook wiped=votes
 proposers P Q
 acceptors A B C
 crash C
@@ -117,7 +124,7 @@ Q proposes blue with 2
 }
 
 func TestUnsyncedPromiseIsNotShownOnDisk(t *testing.T) {
-	f := ending(t, "protocol paxos\nproposers P\nacceptors A B C\nuntil 15ms\ncrash C\n"+
+	f := finalFrame(t, "protocol paxos\nproposers P\nacceptors A B C\nuntil 15ms\ncrash C\n"+
 		"disk A sync 1s\nP proposes red with 1\n")
 	require.Equal(t, "unsynced", f.Nodes[1].Disk)
 	require.Empty(t, f.Nodes[1].Stored)

@@ -12,7 +12,7 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-const cluster = `protocol multi-paxos beat=1100ms window=4 reads=index snapshot=16 rules=1
+const clusterScenario = `protocol multi-paxos beat=1100ms window=4 reads=index snapshot=16 rules=1
 servers S1..S5
 spares S6
 clients App
@@ -57,8 +57,8 @@ type frame struct {
 	}
 }
 
-// watched is a live run with its timeline.
-type watched struct {
+// liveRun is a live run with its timeline.
+type liveRun struct {
 	t        *testing.T
 	run      *scenario.Run
 	timeline *Timeline
@@ -74,13 +74,14 @@ func beginRun(t *testing.T, text string) *scenario.Run {
 	return run
 }
 
-func watch(t *testing.T, text string) watched {
+func startLiveRun(t *testing.T, text string) liveRun {
 	run := beginRun(t, text)
-	return watched{t, run, OfRun(run)}
+	return liveRun{t, run, OfRun(run)}
 }
 
-// at advances the run to a time in milliseconds if it is not there yet, and returns that frame.
-func (w watched) at(ms int64) (f frame) {
+// frameAt advances the run to a time in milliseconds if it is not there yet, and returns that
+// frame.
+func (w liveRun) frameAt(ms int64) (f frame) {
 	w.run.AdvanceTo(scenario.Micros(ms * 1000))
 	require.NoError(w.t, w.run.Err())
 	text := w.timeline.AppendFrame(nil, ms*1000, ms*1000-10e6, ms*1000)
@@ -89,27 +90,27 @@ func (w watched) at(ms int64) (f frame) {
 }
 
 func TestValueIsShownAsChosenOnlyOnceItsVoteCountReachesAQuorum(t *testing.T) {
-	w := watch(t, cluster+"at 5s App sends put(x,1) to S1\n")
+	w := startLiveRun(t, clusterScenario+"at 5s App sends put(x,1) to S1\n")
 	var votes []int
 	for ms := int64(5000); ms < 8000; ms++ {
-		if v := w.at(ms).Nodes[0].Votes; v.Need > 0 {
+		if v := w.frameAt(ms).Nodes[0].Votes; v.Need > 0 {
 			votes = append(votes, v.Have)
-			require.False(t, w.at(ms).Nodes[0].Log[0].Chosen)
+			require.False(t, w.frameAt(ms).Nodes[0].Log[0].Chosen)
 		}
 	}
 	require.Equal(t, []int{1, 2}, slices.Compact(votes))
-	for _, n := range w.at(8000).Nodes[:5] {
+	for _, n := range w.frameAt(8000).Nodes[:5] {
 		require.Equal(t, "x=1", n.Log[0].Label)
 		require.True(t, n.Log[0].Chosen)
 	}
 }
 
 func TestElectionTimersReachZeroOnlyWithoutALeader(t *testing.T) {
-	w := watch(t, cluster+"at 10s crash S1\n")
-	require.Greater(t, *w.at(9999).Nodes[1].Timer, 700)
-	require.Nil(t, w.at(10_001).Leader)
-	require.Zero(t, *w.at(14_600).Nodes[1].Timer)
-	after := w.at(20_000)
+	w := startLiveRun(t, clusterScenario+"at 10s crash S1\n")
+	require.Greater(t, *w.frameAt(9999).Nodes[1].Timer, 700)
+	require.Nil(t, w.frameAt(10_001).Leader)
+	require.Zero(t, *w.frameAt(14_600).Nodes[1].Timer)
+	after := w.frameAt(20_000)
 	require.NotNil(t, after.Leader)
 	for i, n := range after.Nodes[1:5] {
 		if i+1 != *after.Leader {
@@ -120,54 +121,56 @@ func TestElectionTimersReachZeroOnlyWithoutALeader(t *testing.T) {
 }
 
 func TestCaptionExplainsWhyNothingIsChosen(t *testing.T) {
-	f := watch(t, cluster+"at 5s crash S3..S5\n").at(6000)
+	f := startLiveRun(t, clusterScenario+"at 5s crash S3..S5\n").frameAt(6000)
 	require.True(t, f.Stalled)
 	require.Equal(t, "Only 2 of 5 servers are up. A write needs 3.", f.Sentence)
-	require.True(t, watch(t, cluster+"at 5s partition S1 S2 | S3 S4 | S5\n").at(6000).Stalled)
-	require.False(t, watch(t, cluster+"at 5s partition S1 S2 | S3..S5\n").at(6000).Stalled)
+	require.True(t, startLiveRun(t, clusterScenario+"at 5s partition S1 S2 | S3 S4 | S5\n").
+		frameAt(6000).Stalled)
+	require.False(t,
+		startLiveRun(t, clusterScenario+"at 5s partition S1 S2 | S3..S5\n").frameAt(6000).Stalled)
 }
 
 func TestSpareServerIsShownOnceStartedAndEnlargesTheQuorumOnJoining(t *testing.T) {
-	w := watch(t, cluster+"at 5s restart S6\njoin S6\nat 30s crash S4..S6\n")
-	require.True(t, w.at(5000).Nodes[5].Hidden)
-	require.Equal(t, "learner", w.at(5001).Nodes[5].Role)
-	require.True(t, w.at(30_000).Nodes[5].Member)
-	require.True(t, w.at(30_001).Stalled)
+	w := startLiveRun(t, clusterScenario+"at 5s restart S6\njoin S6\nat 30s crash S4..S6\n")
+	require.True(t, w.frameAt(5000).Nodes[5].Hidden)
+	require.Equal(t, "learner", w.frameAt(5001).Nodes[5].Role)
+	require.True(t, w.frameAt(30_000).Nodes[5].Member)
+	require.True(t, w.frameAt(30_001).Stalled)
 }
 
 func TestServerShowsAnUpToDateLogAfterSnapshotCatchUp(t *testing.T) {
-	f := watch(t, cluster+"at 2s App sends put(a,1) to S1\nat 3s crash S5\n"+
+	f := startLiveRun(t, clusterScenario+"at 2s App sends put(a,1) to S1\nat 3s crash S5\n"+
 		"at 5s restart S6\njoin S6\nat 20s leave S6\nat 35s join S6\nat 50s leave S6\n"+
 		"at 65s App sends put(b,2) to S1\nat 70s restart S5\n"+
-		"at 80s App sends put(c,3) to S1\n").at(90_000)
+		"at 80s App sends put(c,3) to S1\n").frameAt(90_000)
 	require.Equal(t, f.Nodes[0].Log, f.Nodes[4].Log)
 }
 
 func TestHeldMessageIsDrawnAtTheSamePositionUntilItResumes(t *testing.T) {
-	w := watch(t, cluster+"at 200ms hold every prepare #1 S1 -> S2 until 3s\n")
-	before, held := w.at(200).Messages[0], w.at(2900).Messages[0]
+	w := startLiveRun(t, clusterScenario+"at 200ms hold every prepare #1 S1 -> S2 until 3s\n")
+	before, held := w.frameAt(200).Messages[0], w.frameAt(2900).Messages[0]
 	require.True(t, held.Held)
 	require.Equal(t, before.ID, held.ID)
 	require.Equal(t, before.Position, held.Position)
-	require.Greater(t, w.at(3200).Messages[0].Position, held.Position)
+	require.Greater(t, w.frameAt(3200).Messages[0].Position, held.Position)
 }
 
 func TestRewindingShowsTheFramesThatWereShownLive(t *testing.T) {
-	w := watch(t, cluster+"App sends put(x,1) put(y,2) to leader every 3s\n"+
+	w := startLiveRun(t, clusterScenario+"App sends put(x,1) put(y,2) to leader every 3s\n"+
 		"at 20s crash S1\nat 50s restart S1\nat 90s cut S1 S2 <-> S3..S5\nat 130s heal\n")
 	var live []frame
 	for i := range int64(1000) {
-		live = append(live, w.at(i*237))
+		live = append(live, w.frameAt(i*237))
 	}
 	require.Greater(t, len(w.timeline.checkpoints), 3)
 	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(len(live)) {
-		require.Equal(t, live[i], w.at(int64(i)*237))
+		require.Equal(t, live[i], w.frameAt(int64(i)*237))
 	}
 }
 
 func TestEveryBuiltInScenarioRendersValidJSONFrames(t *testing.T) {
 	for _, entry := range library.All() {
-		w := watch(t, entry.Text)
+		w := startLiveRun(t, entry.Text)
 		for ms := int64(1); ms < 2000; ms *= 3 {
 			w.run.AdvanceTo(scenario.Micros(ms * 1000))
 			require.True(t, json.Valid(w.timeline.AppendFrame(nil, ms*1000, 0, ms*1000)), entry.ID)
