@@ -33,15 +33,15 @@ func TestBufferedAndDirectIOProduceIdenticalFiles(t *testing.T) {
 	}
 }
 
-// failsOnce is a file whose first sync fails.
-type failsOnce struct {
+// failFirstSyncFile is a file whose first sync fails.
+type failFirstSyncFile struct {
 	File
 	syncs int
 }
 
-func (f *failsOnce) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
+func (f *failFirstSyncFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
 
-func (f *failsOnce) Sync() error {
+func (f *failFirstSyncFile) Sync() error {
 	if f.syncs++; f.syncs == 1 {
 		return syscall.EIO
 	}
@@ -49,7 +49,7 @@ func (f *failsOnce) Sync() error {
 }
 
 func TestSyncErrorDuringAWriteAlsoFailsTheNextSync(t *testing.T) {
-	f := periodicSyncFile{File: &failsOnce{}}
+	f := periodicSyncFile{File: &failFirstSyncFile{}}
 	_, err := f.WriteAt(make([]byte, snapshotBytesPerSync), 0)
 	require.ErrorIs(t, err, syscall.EIO)
 	require.ErrorIs(t, f.Sync(), syscall.EIO)

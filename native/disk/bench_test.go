@@ -18,12 +18,12 @@ func BenchmarkLog(b *testing.B) {
 				benchLog(b, batch, buffered)
 			})
 		}
-		b.Run(fmt.Sprintf("plain/batch=%d", batch), func(b *testing.B) { benchPlain(b, batch) })
+		b.Run(fmt.Sprintf("plain/batch=%d", batch), func(b *testing.B) { benchPlainFile(b, batch) })
 	}
 }
 
 func benchLog(b *testing.B, batch int, buffered bool) {
-	l, _ := start(b, b.TempDir(), Options{Header: header, Buffered: buffered})
+	l, _ := start(b, b.TempDir(), Options{Header: appendTestHeader, Buffered: buffered})
 	rec := make([]byte, 100)
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
@@ -41,7 +41,7 @@ func benchLog(b *testing.B, batch int, buffered bool) {
 	b.ReportMetric(float64(st.Writes)*float64(batch)/float64(b.N), "writes/sync")
 }
 
-func benchPlain(b *testing.B, batch int) {
+func benchPlainFile(b *testing.B, batch int) {
 	f, err := os.Create(filepath.Join(b.TempDir(), "plain"))
 	require.NoError(b, err)
 	defer f.Close()

@@ -11,8 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// model holds the expected contents of a log: the appended records, and how many were acknowledged.
-type model struct {
+// logModel holds the expected contents of a log: the appended records, and how many were
+// acknowledged.
+type logModel struct {
 	records  [][]byte // records[i] has LSN i+1
 	acked    uint64
 	released uint64
@@ -38,12 +39,12 @@ func crashOptions(fs FS, seed uint64) Options {
 	}
 }
 
-// work opens the log, verifies it against the model, and appends until power fails or the given
-// number of batches is written. It records each acknowledgment in the model.
-func (m *model) work(t *testing.T, fs *crashFS, seed uint64, batches int) {
+// runWorkload opens the log, verifies it against the model, and appends until power fails or the
+// given number of batches is written. It records each acknowledgment in the model.
+func (m *logModel) runWorkload(t *testing.T, fs *crashFS, seed uint64, batches int) {
 	rng := rand.New(rand.NewPCG(seed, 1))
-	if fs.moves {
-		fs.fill(false) // opening the log needs space to rewrite the last batch
+	if fs.copyOnWrite {
+		fs.setFull(false) // opening the log needs space to rewrite the last batch
 	}
 	l, err := Open("mem", crashOptions(fs, seed))
 	if fs.failed {
@@ -65,7 +66,7 @@ func (m *model) work(t *testing.T, fs *crashFS, seed uint64, batches int) {
 				if !fs.failed {
 					require.ErrorIs(t, err, ErrNoRoom, "it may be asked again")
 				}
-				fs.fill(false)
+				fs.setFull(false)
 				lsn, err = l.Append(rec)
 			}
 			m.records = append(m.records, rec)
@@ -78,7 +79,7 @@ func (m *model) work(t *testing.T, fs *crashFS, seed uint64, batches int) {
 		to, err := l.Sync()
 		m.acked = max(m.acked, to)
 		if errors.Is(err, ErrNoRoom) && !fs.failed {
-			fs.fill(false)
+			fs.setFull(false)
 			to, err = l.Sync()
 			m.acked = max(m.acked, to)
 		}
@@ -88,7 +89,7 @@ func (m *model) work(t *testing.T, fs *crashFS, seed uint64, batches int) {
 		require.NoError(t, err)
 		require.Equal(t, uint64(len(m.records)), to)
 		if rng.IntN(3) == 0 {
-			fs.fill(!fs.full)
+			fs.setFull(!fs.full)
 		}
 		if rng.IntN(6) == 0 {
 			below := m.released + rng.Uint64N(m.acked-m.released+1)
@@ -106,7 +107,7 @@ func (m *model) work(t *testing.T, fs *crashFS, seed uint64, batches int) {
 // verify replays the log. The log must hold every acknowledged record that has not been discarded
 // by Release, and no record that was never appended. verify then updates the model to match the
 // log.
-func (m *model) verify(t *testing.T, fs *crashFS, l *Log) bool {
+func (m *logModel) verify(t *testing.T, fs *crashFS, l *Log) bool {
 	next := l.First()
 	require.LessOrEqual(t, next, m.released+1, "released too much")
 	err := l.Replay(func(h []byte) error {
@@ -134,27 +135,28 @@ func (m *model) verify(t *testing.T, fs *crashFS, l *Log) bool {
 // delay records.
 func TestSyncedRecordsSurvivePowerFailureAtEveryStep(t *testing.T) {
 	for _, direct := range []bool{true, false} {
-		for name, tear := range tears {
+		for name, tear := range tornWritePatterns {
 			t.Run(fmt.Sprintf("direct=%v/%s", direct, name), func(t *testing.T) {
 				t.Parallel()
 				for seed := range uint64(3) {
-					walk(t, direct, seed, tear)
+					crashAtEachStep(t, direct, seed, tear)
 				}
 			})
 		}
 	}
 }
 
-// walk repeats a workload, and cuts the power one step later each time. It cuts the power again
-// during the recovery and once more afterward, to check that a later start does not trust the
-// debris of an earlier crash.
-func walk(t *testing.T, direct bool, seed uint64, tear func(*rand.Rand, []byte, []byte)) {
+// crashAtEachStep repeats a workload, and cuts the power one step later each time. It cuts the
+// power again during the recovery and once more afterward, to check that a later start does not
+// trust the debris of an earlier crash.
+func crashAtEachStep(t *testing.T, direct bool, seed uint64,
+	tear func(*rand.Rand, []byte, []byte)) {
 	for failAt := 0; ; failAt++ {
 		rng := rand.New(rand.NewPCG(seed, uint64(failAt)))
 		fs := newCrashFS(direct)
-		fs.failAt, fs.moves = failAt, seed == 1
-		m := &model{}
-		m.work(t, fs, seed, 12)
+		fs.failAtStep, fs.copyOnWrite = failAt, seed == 1
+		m := &logModel{}
+		m.runWorkload(t, fs, seed, 12)
 		if !fs.failed {
 			return
 		}
@@ -163,17 +165,19 @@ func walk(t *testing.T, direct bool, seed uint64, tear func(*rand.Rand, []byte, 
 		} else {
 			fs = fs.crash(rng, tear)
 		}
-		fs.failAt = rng.IntN(12)
-		m.work(t, fs, seed+100, 3)
+		fs.failAtStep = rng.IntN(12)
+		m.runWorkload(t, fs, seed+100, 3)
 		fs = fs.crash(rng, tear)
-		m.work(t, fs, seed+200, 4)
-		m.work(t, fs.clone(), seed+300, 1)
+		m.runWorkload(t, fs, seed+200, 4)
+		m.runWorkload(t, fs.clone(), seed+300, 1)
 	}
 }
 
-// lastBatch makes a log with one acknowledged batch, and cuts the power while a second batch is
-// written. It returns the directory as it was before that write, and the interrupted write.
-func lastBatch(t *testing.T, m *model, sizes ...int) (before *crashFS, w pendingWrite) {
+// crashDuringLastBatch makes a log with one acknowledged batch, and cuts the power while a second
+// batch is written. It returns the directory as it was before that write, and the interrupted
+// write.
+func crashDuringLastBatch(t *testing.T, m *logModel,
+	sizes ...int) (before *crashFS, w pendingWrite) {
 	fs := newCrashFS(true)
 	l, err := Open("mem", crashOptions(fs, 1))
 	require.NoError(t, err)
@@ -191,27 +195,27 @@ func lastBatch(t *testing.T, m *model, sizes ...int) (before *crashFS, w pending
 	for i, n := range sizes {
 		add(i+1, n)
 	}
-	fs.failAt = fs.steps
+	fs.failAtStep = fs.steps
 	_, err = l.Sync()
-	require.ErrorIs(t, err, errPower)
+	require.ErrorIs(t, err, errPowerFailure)
 	w = fs.names[segmentName(1)].pending[0]
 	return before, w
 }
 
 func TestLastWriteTornAtAnyByteIsTruncated(t *testing.T) {
-	var m model
-	before, w := lastBatch(t, &m, 100, 700, 20, 1)
+	var m logModel
+	before, w := crashDuringLastBatch(t, &m, 100, 700, 20, 1)
 	for n := range w.data {
 		fs, m := before.clone(), m
-		copy(fs.names[segmentName(1)].view[w.off:], w.data[:n])
-		m.work(t, fs, 9, 2)
-		m.work(t, fs, 10, 1)
+		copy(fs.names[segmentName(1)].visible[w.off:], w.data[:n])
+		m.runWorkload(t, fs, 9, 2)
+		m.runWorkload(t, fs, 10, 1)
 	}
 }
 
 func TestLastWriteWithAnyMissingSectorsIsTruncated(t *testing.T) {
-	var m model
-	before, w := lastBatch(t, &m, 700, 512, 800, 600, 500)
+	var m logModel
+	before, w := crashDuringLastBatch(t, &m, 700, 512, 800, 600, 500)
 	sectors := len(w.data) / sectorBytes
 	require.LessOrEqual(t, sectors, 8)
 	for subset := range 1 << sectors {
@@ -219,11 +223,11 @@ func TestLastWriteWithAnyMissingSectorsIsTruncated(t *testing.T) {
 		for i := range sectors {
 			if subset>>i&1 == 1 {
 				at := i * sectorBytes
-				copy(fs.names[segmentName(1)].view[int(w.off)+at:], w.data[at:at+sectorBytes])
+				copy(fs.names[segmentName(1)].visible[int(w.off)+at:], w.data[at:at+sectorBytes])
 			}
 		}
-		m.work(t, fs, 9, 2)
-		m.work(t, fs, 10, 1)
+		m.runWorkload(t, fs, 9, 2)
+		m.runWorkload(t, fs, 10, 1)
 	}
 }
 
@@ -231,10 +235,10 @@ func TestLastWriteWithAnyMissingSectorsIsTruncated(t *testing.T) {
 // same length is then written, the stale record 3 must not be read as its successor. Record 2 ends
 // at a block boundary here, so that writing it again does not overwrite record 3.
 func TestStaleRecordAfterATornWriteIsNotReplayed(t *testing.T) {
-	var m model
+	var m logModel
 	const length = blockBytes - 320 - frameHeaderBytes
-	before, w := lastBatch(t, &m, length, 30)
-	view := before.names[segmentName(1)].view
+	before, w := crashDuringLastBatch(t, &m, length, 30)
+	view := before.names[segmentName(1)].visible
 	copy(view[w.off:], w.data)
 	view[w.off+400] ^= 1 // record 2 is torn, record 3 is whole
 	l, err := Open("mem", crashOptions(before, 2))
@@ -262,9 +266,9 @@ func TestRecordForgedInsideAClientValueIsNotReplayed(t *testing.T) {
 	forged := make([]byte, frameHeaderBytes+4)
 	encodeFrame(forged, 0, 3, 0, []byte("evil"))
 	require.Equal(t, uint64(3), binary.LittleEndian.Uint64(forged[8:]))
-	var m model
-	before, w := lastBatch(t, &m, 700)
-	view := before.names[segmentName(1)].view
+	var m logModel
+	before, w := crashDuringLastBatch(t, &m, 700)
+	view := before.names[segmentName(1)].visible
 	copy(view[w.off:], w.data)
 	copy(view[w.off+320+400:], forged)
 	l, err := Open("mem", crashOptions(before, 2))

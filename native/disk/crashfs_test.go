@@ -10,33 +10,33 @@ import (
 	"syscall"
 )
 
-var errPower = errors.New("power failed")
+var errPowerFailure = errors.New("power failed")
 
 const sectorBytes = 512
 
 // crashFS is an in-memory directory that simulates power failures. Each operation that changes
-// something is one step. Power fails at step failAt: that operation is only partly applied, and all
-// later ones fail. crash then returns the directory as the next start would find it.
+// something is one step. Power fails at step failAtStep: that operation is only partly applied, and
+// all later ones fail. crash then returns the directory as the next start would find it.
 type crashFS struct {
-	direct  bool // writes are durable when they return
-	names   map[string]*inode
-	stable  map[string]*inode // what SyncDir made durable
-	inodes  []*inode
-	renames []func(map[string]*inode) // directory changes since the last SyncDir, in order
+	direct       bool // writes are durable when they return
+	names        map[string]*inode
+	durableNames map[string]*inode // what SyncDir made durable
+	inodes       []*inode
+	dirChanges   []func(map[string]*inode) // directory changes since the last SyncDir, in order
 
-	steps, failAt int
-	failed        bool
-	writes, syncs int
-	syncErr       error // what Sync returns from now on
-	full          bool  // the disk is full, and files can grow only into freed space
-	room          int64 // bytes freed since the disk became full
-	moves         bool  // overwriting a file also needs new space, as on btrfs
+	steps, failAtStep int
+	failed            bool
+	writes, syncs     int
+	syncErr           error // what Sync returns from now on
+	full              bool  // the disk is full, and files can grow only into freed space
+	freeBytes         int64 // bytes freed since the disk became full
+	copyOnWrite       bool  // overwriting a file also needs new space, as on btrfs
 }
 
 // inode is the content of a file.
 type inode struct {
-	view    []byte // what reads see
-	stable  []byte // what is durable for certain
+	visible []byte // what reads see
+	durable []byte // what is durable for certain
 	pending []pendingWrite
 }
 
@@ -45,8 +45,9 @@ type pendingWrite struct {
 	data []byte
 }
 
-// supersede discards the pending writes to [lo, hi), because a durable write has replaced them.
-func (n *inode) supersede(lo, hi int64) {
+// discardPending discards the pending writes to [lo, hi), because a durable write has replaced
+// them.
+func (n *inode) discardPending(lo, hi int64) {
 	var left []pendingWrite
 	for _, w := range n.pending {
 		end := w.off + int64(len(w.data))
@@ -62,40 +63,40 @@ func (n *inode) supersede(lo, hi int64) {
 }
 
 func newCrashFS(direct bool) *crashFS {
-	return &crashFS{direct: direct, names: map[string]*inode{}, stable: map[string]*inode{},
-		failAt: -1}
+	return &crashFS{direct: direct, names: map[string]*inode{}, durableNames: map[string]*inode{},
+		failAtStep: -1}
 }
 
 // step counts an operation and reports whether power fails during it.
 func (c *crashFS) step() (now bool, err error) {
 	if c.failed {
-		return false, errPower
+		return false, errPowerFailure
 	}
 	c.steps++
-	if c.steps-1 == c.failAt {
+	if c.steps-1 == c.failAtStep {
 		c.failed = true
 		return true, nil
 	}
 	return false, nil
 }
 
-// fill sets whether the disk is full.
-func (c *crashFS) fill(full bool) { c.full, c.room = full, 0 }
+// setFull sets whether the disk is full.
+func (c *crashFS) setFull(full bool) { c.full, c.freeBytes = full, 0 }
 
 // Free reports the free space, which is large unless the disk is full.
 func (c *crashFS) Free() (int64, error) {
 	if c.full {
-		return c.room, nil
+		return c.freeBytes, nil
 	}
 	return 1 << 40, nil
 }
 
-// take allocates the given number of bytes, and fails if the disk is too full.
-func (c *crashFS) take(bytes int64) error {
-	if c.full && bytes > c.room {
+// allocate allocates the given number of bytes, and fails if the disk is too full.
+func (c *crashFS) allocate(bytes int64) error {
+	if c.full && bytes > c.freeBytes {
 		return syscall.ENOSPC
 	}
-	c.room -= bytes
+	c.freeBytes -= bytes
 	return nil
 }
 
@@ -108,7 +109,7 @@ func (c *crashFS) ReadFile(name string) ([]byte, error) {
 	if !ok {
 		return nil, fs.ErrNotExist
 	}
-	return slices.Clone(node.view), nil
+	return slices.Clone(node.visible), nil
 }
 
 func (c *crashFS) Open(name string) (File, error) {
@@ -132,21 +133,21 @@ func (c *crashFS) Create(name string, bytes int64) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.take(bytes); err != nil {
+	if err := c.allocate(bytes); err != nil {
 		return nil, err
 	}
-	node := &inode{view: make([]byte, bytes), stable: make([]byte, bytes)}
+	node := &inode{visible: make([]byte, bytes), durable: make([]byte, bytes)}
 	c.inodes = append(c.inodes, node)
 	c.rename(func(names map[string]*inode) { names[name] = node })
 	if now {
-		return nil, errPower
+		return nil, errPowerFailure
 	}
 	return &crashFile{fs: c, node: node, durable: c.direct && bytes > 0}, nil
 }
 
 func (c *crashFS) rename(do func(map[string]*inode)) {
 	do(c.names)
-	c.renames = append(c.renames, do)
+	c.dirChanges = append(c.dirChanges, do)
 }
 
 func (c *crashFS) Rename(old, new string) error {
@@ -158,13 +159,13 @@ func (c *crashFS) Rename(old, new string) error {
 		return fs.ErrNotExist
 	}
 	if node := c.names[new]; node != nil {
-		c.room += int64(len(node.view))
+		c.freeBytes += int64(len(node.visible))
 	}
 	c.rename(func(names map[string]*inode) {
 		names[new] = names[old]
 		delete(names, old)
 	})
-	return powerIf(now)
+	return powerErrorIf(now)
 }
 
 func (c *crashFS) Remove(name string) error {
@@ -173,27 +174,27 @@ func (c *crashFS) Remove(name string) error {
 		return err
 	}
 	if node := c.names[name]; node != nil {
-		c.room += int64(len(node.view))
+		c.freeBytes += int64(len(node.visible))
 	}
 	c.rename(func(names map[string]*inode) { delete(names, name) })
-	return powerIf(now)
+	return powerErrorIf(now)
 }
 
 func (c *crashFS) SyncDir() error {
 	now, err := c.step()
 	if err != nil || now {
-		return powerIf(now || err != nil)
+		return powerErrorIf(now || err != nil)
 	}
-	c.stable = maps.Clone(c.names)
-	c.renames = nil
+	c.durableNames = maps.Clone(c.names)
+	c.dirChanges = nil
 	return nil
 }
 
 func (c *crashFS) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
 
-func powerIf(now bool) error {
+func powerErrorIf(now bool) error {
 	if now {
-		return errPower
+		return errPowerFailure
 	}
 	return nil
 }
@@ -203,8 +204,8 @@ func powerIf(now bool) error {
 // survive.
 func (c *crashFS) crash(rng *rand.Rand, keep func(rng *rand.Rand, old, new []byte)) *crashFS {
 	next := newCrashFS(c.direct)
-	names := maps.Clone(c.stable)
-	for _, do := range c.renames[:rng.IntN(len(c.renames)+1)] {
+	names := maps.Clone(c.durableNames)
+	for _, do := range c.dirChanges[:rng.IntN(len(c.dirChanges)+1)] {
 		do(names)
 	}
 	for name, node := range names {
@@ -212,20 +213,20 @@ func (c *crashFS) crash(rng *rand.Rand, keep func(rng *rand.Rand, old, new []byt
 			continue
 		}
 		for _, w := range node.pending {
-			node.stable = grown(node.stable, w.off+int64(len(w.data)))
-			keep(rng, node.stable[w.off:w.off+int64(len(w.data))], w.data)
+			node.durable = growTo(node.durable, w.off+int64(len(w.data)))
+			keep(rng, node.durable[w.off:w.off+int64(len(w.data))], w.data)
 		}
-		next.names[name] = &inode{view: slices.Clone(node.stable),
-			stable: slices.Clone(node.stable)}
+		next.names[name] = &inode{visible: slices.Clone(node.durable),
+			durable: slices.Clone(node.durable)}
 	}
-	next.stable = maps.Clone(next.names)
+	next.durableNames = maps.Clone(next.names)
 	return next
 }
 
 // kill returns the directory as it is after the process was killed. Power did not fail, so all
 // writes can be read, but unsynced ones may still be lost later.
 func (c *crashFS) kill() *crashFS {
-	c.failed, c.failAt, c.steps = false, -1, 0
+	c.failed, c.failAtStep, c.steps = false, -1, 0
 	return c
 }
 
@@ -233,13 +234,14 @@ func (c *crashFS) kill() *crashFS {
 func (c *crashFS) clone() *crashFS {
 	next := newCrashFS(c.direct)
 	for name, node := range c.names {
-		next.names[name] = &inode{view: slices.Clone(node.view), stable: slices.Clone(node.view)}
+		next.names[name] = &inode{visible: slices.Clone(node.visible),
+			durable: slices.Clone(node.visible)}
 	}
-	next.stable = maps.Clone(next.names)
+	next.durableNames = maps.Clone(next.names)
 	return next
 }
 
-func grown(b []byte, n int64) []byte {
+func growTo(b []byte, n int64) []byte {
 	if int64(len(b)) >= n {
 		return b
 	}
@@ -254,10 +256,10 @@ type crashFile struct {
 }
 
 func (f *crashFile) ReadAt(b []byte, off int64) (int, error) {
-	if off >= int64(len(f.node.view)) {
+	if off >= int64(len(f.node.visible)) {
 		return 0, io.EOF
 	}
-	n := copy(b, f.node.view[off:])
+	n := copy(b, f.node.visible[off:])
 	if n < len(b) {
 		return n, io.EOF
 	}
@@ -269,46 +271,46 @@ func (f *crashFile) WriteAt(b []byte, off int64) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	more := max(off+int64(len(b))-int64(len(f.node.view)), 0)
-	if f.fs.moves {
+	more := max(off+int64(len(b))-int64(len(f.node.visible)), 0)
+	if f.fs.copyOnWrite {
 		more = int64(len(b))
 	}
-	if err := f.fs.take(more); err != nil {
+	if err := f.fs.allocate(more); err != nil {
 		return 0, err
 	}
 	f.fs.writes++
-	f.node.view = grown(f.node.view, off+int64(len(b)))
-	copy(f.node.view[off:], b)
+	f.node.visible = growTo(f.node.visible, off+int64(len(b)))
+	copy(f.node.visible[off:], b)
 	if f.durable && !now {
-		f.node.stable = grown(f.node.stable, off+int64(len(b)))
-		copy(f.node.stable[off:], b)
-		f.node.supersede(off, off+int64(len(b)))
+		f.node.durable = growTo(f.node.durable, off+int64(len(b)))
+		copy(f.node.durable[off:], b)
+		f.node.discardPending(off, off+int64(len(b)))
 		return len(b), nil
 	}
 	f.node.pending = append(f.node.pending, pendingWrite{off, slices.Clone(b)})
-	return len(b), powerIf(now)
+	return len(b), powerErrorIf(now)
 }
 
 func (f *crashFile) Sync() error {
 	now, err := f.fs.step()
 	if err != nil || now {
-		return errPower
+		return errPowerFailure
 	}
 	f.fs.syncs++
 	if f.fs.syncErr != nil {
 		return f.fs.syncErr
 	}
-	f.node.stable = slices.Clone(f.node.view)
+	f.node.durable = slices.Clone(f.node.visible)
 	f.node.pending = nil
 	return nil
 }
 
-func (f *crashFile) Size() (int64, error) { return int64(len(f.node.view)), nil }
+func (f *crashFile) Size() (int64, error) { return int64(len(f.node.visible)), nil }
 func (f *crashFile) Durable() bool        { return f.durable }
 func (f *crashFile) Close() error         { return nil }
 
-// tears lists the ways in which a write can reach the disk when power fails during it.
-var tears = map[string]func(rng *rand.Rand, old, new []byte){
+// tornWritePatterns lists the ways in which a write can reach the disk when power fails during it.
+var tornWritePatterns = map[string]func(rng *rand.Rand, old, new []byte){
 	"none":   func(_ *rand.Rand, _, _ []byte) {},
 	"all":    func(_ *rand.Rand, old, new []byte) { copy(old, new) },
 	"prefix": func(rng *rand.Rand, old, new []byte) { n := rng.IntN(len(new)); copy(old[:n], new) },

@@ -9,18 +9,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// nine makes a directory with nine records in three segments.
-func nine(t testing.TB) *crashFS {
+// nineRecordLog makes a directory with nine records in three segments.
+func nineRecordLog(t testing.TB) *crashFS {
 	fs := newCrashFS(true)
 	l, _ := start(t, "mem", crashOptions(fs, 1))
-	put(t, l, long(9)...)
+	put(t, l, longRecords(9)...)
 	require.Equal(t, 3, l.Status().Files)
 	require.NoError(t, l.Close())
 	return fs
 }
 
-// load opens and replays a directory and returns how many records it holds.
-func load(fs FS) (int, error) {
+// countRecords opens and replays a directory and returns how many records it holds.
+func countRecords(fs FS) (int, error) {
 	l, err := Open("mem", crashOptions(fs, 2))
 	if err != nil {
 		return 0, err
@@ -39,9 +39,9 @@ func TestDamageInsideTheLogIsReportedWithFileAndOffset(t *testing.T) {
 		segmentName(2): first + 2*each + 50, // its last record
 		segmentName(3): first + each + 50,   // in the last segment, before a later batch
 	} {
-		fs := nine(t)
-		fs.names[name].view[offset] ^= 0x40
-		_, err := load(fs)
+		fs := nineRecordLog(t)
+		fs.names[name].visible[offset] ^= 0x40
+		_, err := countRecords(fs)
 		var damage *CorruptError
 		require.ErrorAs(t, err, &damage)
 		require.Equal(t, name, damage.File)
@@ -52,9 +52,9 @@ func TestDamageInsideTheLogIsReportedWithFileAndOffset(t *testing.T) {
 }
 
 func TestZeroedBlockInsideTheLogIsRefused(t *testing.T) {
-	fs := nine(t)
-	clear(fs.names[segmentName(3)].view[blockBytes : 2*blockBytes])
-	_, err := load(fs)
+	fs := nineRecordLog(t)
+	clear(fs.names[segmentName(3)].visible[blockBytes : 2*blockBytes])
+	_, err := countRecords(fs)
 	require.ErrorContains(t, err, "record 7 cannot be read, but record 9")
 }
 
@@ -65,16 +65,16 @@ func TestLogWithAMissingFileIsRefused(t *testing.T) {
 		segmentName(3): "log-00000003, byte 0: missing",
 		manifestName:   "DISK, byte 0: missing, but the directory has 3 segments",
 	} {
-		fs := nine(t)
+		fs := nineRecordLog(t)
 		delete(fs.names, name)
-		_, err := load(fs)
+		_, err := countRecords(fs)
 		require.ErrorContains(t, err, want)
 	}
-	fs := nine(t)
+	fs := nineRecordLog(t)
 	for seq := range uint64(3) {
 		delete(fs.names, segmentName(seq+1))
 	}
-	_, err := load(fs)
+	_, err := countRecords(fs)
 	require.ErrorContains(t, err, "missing", "a directory that lost its log is not a new one")
 }
 
@@ -83,45 +83,45 @@ func TestSegmentWithRecordsButNoManifestIsRefused(t *testing.T) {
 	l, _ := start(t, "mem", crashOptions(fs, 1))
 	put(t, l, "one")
 	delete(fs.names, manifestName)
-	_, err := load(fs)
+	_, err := countRecords(fs)
 	require.ErrorContains(t, err, "DISK, byte 0: missing, but the directory has 1 segments")
 }
 
 func TestSegmentOfAnotherDiskIsRefused(t *testing.T) {
-	fs := nine(t)
+	fs := nineRecordLog(t)
 	other := newCrashFS(true)
 	l, _ := start(t, "mem", crashOptions(other, 77))
-	put(t, l, long(9)...)
+	put(t, l, longRecords(9)...)
 	fs.names[segmentName(2)] = other.names[segmentName(2)]
-	_, err := load(fs)
+	_, err := countRecords(fs)
 	require.ErrorContains(t, err, "log-00000002, byte 8: belongs to disk")
 
-	fs = nine(t)
+	fs = nineRecordLog(t)
 	fs.names[segmentName(2)] = fs.names[segmentName(1)]
-	_, err = load(fs)
+	_, err = countRecords(fs)
 	require.ErrorContains(t, err, "byte 24: the header belongs to segment 1")
 
-	fs = nine(t)
+	fs = nineRecordLog(t)
 	fs.names[segmentName(8)] = fs.names[segmentName(1)]
-	_, err = load(fs)
+	_, err = countRecords(fs)
 	require.ErrorContains(t, err, "log-00000008, byte 0: unexpected file")
 }
 
 func TestTruncatedSegmentIsRefused(t *testing.T) {
 	for _, n := range []int{0, 1, 100, blockBytes - 1, blockBytes, 2 * blockBytes} {
-		fs := nine(t)
+		fs := nineRecordLog(t)
 		node := fs.names[segmentName(2)]
-		node.view = node.view[:n]
-		_, err := load(fs)
+		node.visible = node.visible[:n]
+		_, err := countRecords(fs)
 		var damage *CorruptError
 		require.ErrorAs(t, err, &damage)
 	}
 	dir := t.TempDir() // repeat on real files, where direct reads need whole blocks
-	l, _ := start(t, dir, small(dir))
+	l, _ := start(t, dir, smallOptions(dir))
 	put(t, l, "one")
 	require.NoError(t, l.Close())
 	require.NoError(t, os.Truncate(filepath.Join(dir, segmentName(1)), 5000))
-	_, err := Open(dir, small(dir))
+	_, err := Open(dir, smallOptions(dir))
 	var damage *CorruptError
 	require.ErrorAs(t, err, &damage)
 }
@@ -133,9 +133,9 @@ func TestValidRecordAtTheWrongOffsetIsNotRead(t *testing.T) {
 	l, _ := start(t, "mem", crashOptions(fs, 1))
 	put(t, l, "one", "two")
 	const each = frameHeaderBytes + 3
-	view := fs.names[segmentName(1)].view[blockBytes:]
+	view := fs.names[segmentName(1)].visible[blockBytes:]
 	copy(view[2*each:3*each], view[:each])
-	n, err := load(fs)
+	n, err := countRecords(fs)
 	require.NoError(t, err)
 	require.Equal(t, 2, n)
 }
@@ -143,9 +143,9 @@ func TestValidRecordAtTheWrongOffsetIsNotRead(t *testing.T) {
 func TestBlockPaddingIsZero(t *testing.T) {
 	fs := newCrashFS(true)
 	l, _ := start(t, "mem", crashOptions(fs, 1))
-	put(t, l, long(1)[0], long(1)[0][:200], "three")
+	put(t, l, longRecords(1)[0], longRecords(1)[0][:200], "three")
 	end := blockBytes + 4000 + 200 + 5 + 3*frameHeaderBytes
-	for _, b := range fs.names[segmentName(1)].view[end:roundUpToBlock(end)] {
+	for _, b := range fs.names[segmentName(1)].visible[end:roundUpToBlock(end)] {
 		require.Zero(t, b)
 	}
 }
@@ -154,13 +154,13 @@ func TestBlockPaddingIsZero(t *testing.T) {
 // The exception is a byte in the last batch, which may look like a torn write.
 func TestAnyChangedByteIsDetectedOrHarmless(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	origin := nine(t)
+	origin := nineRecordLog(t)
 	for range 3000 {
 		fs := origin.clone()
 		names, _ := fs.List()
 		node := fs.names[names[rng.IntN(len(names))]]
-		node.view[rng.IntN(len(node.view))] ^= byte(1 + rng.IntN(255))
-		n, err := load(fs)
+		node.visible[rng.IntN(len(node.visible))] ^= byte(1 + rng.IntN(255))
+		n, err := countRecords(fs)
 		if err != nil {
 			var damage *CorruptError
 			require.ErrorAs(t, err, &damage)
@@ -176,22 +176,22 @@ func FuzzADamagedDirectoryIsReadOrRefused(f *testing.F) {
 	f.Add(uint8(2), uint32(blockBytes+4), []byte{0xff, 0xff, 0xff, 0xff})
 	f.Add(uint8(3), uint32(14), []byte("ff"))
 	f.Add(uint8(2), uint32(blockBytes+4040), make([]byte, 3000))
-	origin := nine(f)
+	origin := nineRecordLog(f)
 	f.Fuzz(func(t *testing.T, file uint8, at uint32, bytes []byte) {
 		fs := origin.clone()
 		names, _ := fs.List()
 		node := fs.names[names[int(file)%len(names)]]
-		if len(node.view) > 0 {
-			copy(node.view[int(at)%len(node.view):], bytes)
+		if len(node.visible) > 0 {
+			copy(node.visible[int(at)%len(node.visible):], bytes)
 		}
-		n, err := load(fs)
+		n, err := countRecords(fs)
 		if n > 9 {
 			t.Fatalf("%d records, 9 were written", n)
 		}
 		if err != nil {
 			return
 		}
-		if again, err := load(fs); err != nil || again != n {
+		if again, err := countRecords(fs); err != nil || again != n {
 			t.Fatalf("%d records, then %d, %v", n, again, err)
 		}
 	})

@@ -14,9 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func header(dst []byte) []byte { return append(dst, "node 1, life 1"...) }
+func appendTestHeader(dst []byte) []byte { return append(dst, "node 1, life 1"...) }
 
-func small(dir string) Options { return Options{Header: header, SegmentBytes: minSegmentBytes} }
+func smallOptions(dir string) Options {
+	return Options{Header: appendTestHeader, SegmentBytes: minSegmentBytes}
+}
 
 // start opens and replays a log and returns the records that it holds.
 func start(t testing.TB, dir string, opt Options) (*Log, []string) {
@@ -42,8 +44,8 @@ func put(t testing.TB, l *Log, records ...string) {
 	}
 }
 
-// long returns n records, each a third of the size of a small segment.
-func long(n int) []string {
+// longRecords returns n records, each a third of the size of a small segment.
+func longRecords(n int) []string {
 	var out []string
 	for i := range n {
 		out = append(out, strings.Repeat(fmt.Sprintf("%08d", i), 500))
@@ -55,9 +57,9 @@ func TestRecordsAreReadBackInOrderWithBufferedAndDirectIO(t *testing.T) {
 	for _, buffered := range []bool{false, true} {
 		t.Run(fmt.Sprintf("buffered=%v", buffered), func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "a", "b")
-			opt := small(dir)
+			opt := smallOptions(dir)
 			opt.Buffered = buffered
-			want := long(20)
+			want := longRecords(20)
 			l, got := start(t, dir, opt)
 			require.Empty(t, got)
 			require.True(t, l.Status().Created)
@@ -84,12 +86,12 @@ func TestRecordsAreReadBackInOrderWithBufferedAndDirectIO(t *testing.T) {
 
 func TestUnsyncedRecordsAreLostAtClose(t *testing.T) {
 	dir := t.TempDir()
-	l, _ := start(t, dir, small(dir))
+	l, _ := start(t, dir, smallOptions(dir))
 	put(t, l, "one")
 	_, err := l.Append([]byte("two"))
 	require.NoError(t, err)
 	require.NoError(t, l.Close())
-	_, got := start(t, dir, small(dir))
+	_, got := start(t, dir, smallOptions(dir))
 	require.Equal(t, []string{"one"}, got)
 }
 
@@ -100,7 +102,7 @@ func TestEachSegmentStartsWithTheCallersHeaderRecord(t *testing.T) {
 		return fmt.Appendf(dst, "promise %d", promise)
 	}}
 	l, _ := start(t, "mem", opt)
-	for i, rec := range long(7) {
+	for i, rec := range longRecords(7) {
 		promise = i + 1
 		put(t, l, rec)
 	}
@@ -121,8 +123,8 @@ func TestEachSegmentStartsWithTheCallersHeaderRecord(t *testing.T) {
 
 func TestSecondOpenNamesTheHolderOfTheDirectoryLock(t *testing.T) {
 	dir := t.TempDir()
-	start(t, dir, small(dir))
-	_, err := Open(dir, small(dir))
+	start(t, dir, smallOptions(dir))
+	_, err := Open(dir, smallOptions(dir))
 	var locked *LockedError
 	require.ErrorAs(t, err, &locked)
 	require.Equal(t, os.Getpid(), locked.PID)
@@ -131,14 +133,14 @@ func TestSecondOpenNamesTheHolderOfTheDirectoryLock(t *testing.T) {
 
 func TestDiskIDPersistsUntilTheDiskIsWiped(t *testing.T) {
 	dir := t.TempDir()
-	l, _ := start(t, dir, small(dir))
+	l, _ := start(t, dir, smallOptions(dir))
 	id := l.ID()
 	require.NoError(t, l.Close())
-	l, _ = start(t, dir, small(dir))
+	l, _ = start(t, dir, smallOptions(dir))
 	require.Equal(t, id, l.ID())
 	require.NoError(t, l.Close())
 	require.NoError(t, os.RemoveAll(dir))
-	l, _ = start(t, dir, small(dir))
+	l, _ = start(t, dir, smallOptions(dir))
 	require.NotEqual(t, id, l.ID())
 }
 
@@ -192,8 +194,8 @@ func TestFailedSyncStopsTheLogPermanently(t *testing.T) {
 
 func TestLogTrimmingRemovesOldSegmentsAndReusesOne(t *testing.T) {
 	dir := t.TempDir()
-	l, _ := start(t, dir, small(dir))
-	all := long(18)
+	l, _ := start(t, dir, smallOptions(dir))
+	all := longRecords(18)
 	put(t, l, all[:9]...)
 	require.Equal(t, 3, l.Status().Files)
 	require.NoError(t, l.Release(6))
@@ -206,7 +208,7 @@ func TestLogTrimmingRemovesOldSegmentsAndReusesOne(t *testing.T) {
 	require.Equal(t, uint64(16), l.First())
 	put(t, l, "last")
 	require.NoError(t, l.Close())
-	l, got := start(t, dir, small(dir))
+	l, got := start(t, dir, smallOptions(dir))
 	require.Equal(t, append(all[15:], "last"), got)
 	require.Equal(t, uint64(16), l.First())
 	require.Equal(t, uint64(20), l.Status().Next)
@@ -217,7 +219,7 @@ func TestLogTrimmingRemovesOldSegmentsAndReusesOne(t *testing.T) {
 
 func TestReaderFindsEveryDurableRecord(t *testing.T) {
 	dir := t.TempDir()
-	opt := small(dir)
+	opt := smallOptions(dir)
 	opt.SegmentBytes = 256 << 10
 	l, _ := start(t, dir, opt)
 	record := func(lsn uint64) []byte {
@@ -267,7 +269,7 @@ func TestReaderFindsEveryDurableRecord(t *testing.T) {
 
 func TestAppendDoesNotBlockDuringSync(t *testing.T) {
 	dir := t.TempDir()
-	opt := small(dir)
+	opt := smallOptions(dir)
 	opt.BatchBytes = 64 << 10
 	opt.SegmentBytes = 256 << 10
 	l, _ := start(t, dir, opt)
@@ -306,7 +308,7 @@ func TestAppendDoesNotBlockDuringSync(t *testing.T) {
 func TestSyncIsOneWriteAndAllocatesNothing(t *testing.T) {
 	for _, direct := range []bool{true, false} {
 		dir := t.TempDir()
-		l, _ := start(t, dir, Options{Header: header, Buffered: !direct})
+		l, _ := start(t, dir, Options{Header: appendTestHeader, Buffered: !direct})
 		rec := make([]byte, 100)
 		before := l.Status().Stats.Writes
 		const runs = 50
@@ -324,7 +326,7 @@ func TestSyncIsOneWriteAndAllocatesNothing(t *testing.T) {
 		require.Equal(t, uint64(runs+1), l.Status().Stats.Writes-before)
 	}
 	fs := newCrashFS(true)
-	l, _ := start(t, "mem", Options{Header: header, SegmentBytes: 1 << 20, FS: fs})
+	l, _ := start(t, "mem", Options{Header: appendTestHeader, SegmentBytes: 1 << 20, FS: fs})
 	writes := fs.writes
 	for range 50 {
 		for range 9 {
@@ -342,7 +344,7 @@ func TestSyncIsOneWriteAndAllocatesNothing(t *testing.T) {
 func TestLogReportsWhenItUsesThePageCache(t *testing.T) {
 	var out bytes.Buffer
 	dir := t.TempDir()
-	opt := small(dir)
+	opt := smallOptions(dir)
 	opt.Buffered = true
 	opt.Logger = slog.New(slog.NewTextHandler(&out, nil))
 	l, _ := start(t, dir, opt)
@@ -353,7 +355,7 @@ func TestLogReportsWhenItUsesThePageCache(t *testing.T) {
 
 func TestOpenRefusesAPathThatIsNotADirectory(t *testing.T) {
 	var out bytes.Buffer
-	opt := small("")
+	opt := smallOptions("")
 	opt.FS, opt.Logger = nil, slog.New(slog.NewTextHandler(&out, nil))
 	name := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(name, nil, 0o600))
@@ -375,9 +377,9 @@ func TestFailedPreallocationLeavesNoFile(t *testing.T) {
 func TestOptionsOutOfBoundsAreRefused(t *testing.T) {
 	for _, opt := range []Options{
 		{},
-		{Header: header, SegmentBytes: 4096},
-		{Header: header, SegmentBytes: 1<<20 + 1},
-		{Header: header, BatchBytes: 20},
+		{Header: appendTestHeader, SegmentBytes: 4096},
+		{Header: appendTestHeader, SegmentBytes: 1<<20 + 1},
+		{Header: appendTestHeader, BatchBytes: 20},
 		{Header: func(b []byte) []byte { return make([]byte, 1<<20) }, SegmentBytes: 1 << 20},
 	} {
 		opt.FS = newCrashFS(true)

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// contents returns the contents of all files in a directory, by name.
-func contents(t *testing.T, dir string) map[string]string {
+// dirContents returns the contents of all files in a directory, by name.
+func dirContents(t *testing.T, dir string) map[string]string {
 	out := map[string]string{}
 	files, err := os.ReadDir(dir)
 	require.NoError(t, err)
@@ -49,7 +49,7 @@ func TestReadOnlyLogDoesNotModifyItsDirectory(t *testing.T) {
 	require.NoError(t, err)
 	b[blockBytes+2*(frameHeaderBytes+6)-1]++
 	require.NoError(t, os.WriteFile(name, b, 0o400))
-	before := contents(t, dir)
+	before := dirContents(t, dir)
 	r, err := Open(dir, readOnly)
 	require.NoError(t, err)
 	records := 0
@@ -57,5 +57,5 @@ func TestReadOnlyLogDoesNotModifyItsDirectory(t *testing.T) {
 	require.Equal(t, 1, records)
 	require.Equal(t, name, filepath.Join(dir, r.Status().Cut.File))
 	require.NoError(t, r.Close())
-	require.Equal(t, before, contents(t, dir))
+	require.Equal(t, before, dirContents(t, dir))
 }

@@ -8,15 +8,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// countedFile counts the bytes that are read from it.
-type countedFile struct {
+// readCountingFile counts the bytes that are read from it.
+type readCountingFile struct {
 	File
-	data []byte
-	read int
+	data      []byte
+	bytesRead int
 }
 
-func (f *countedFile) ReadAt(b []byte, at int64) (int, error) {
-	f.read += len(b)
+func (f *readCountingFile) ReadAt(b []byte, at int64) (int, error) {
+	f.bytesRead += len(b)
 	return copy(b, f.data[at:]), nil
 }
 
@@ -25,7 +25,7 @@ func TestScanFindsAnIntactRecordAmongFalseFramesInLinearTime(t *testing.T) {
 	le := binary.LittleEndian
 	// Place the intact record before, across and after the end of the first read.
 	for at := tail + readWindowBytes - frameHeaderBytes - 2; at < tail+readWindowBytes+2; at++ {
-		file := &countedFile{data: make([]byte, size)}
+		file := &readCountingFile{data: make([]byte, size)}
 		s := &segment{firstLSN: 1, size: size, crcSalt: 7}
 		frame := func(off, length int) []byte {
 			le.PutUint32(file.data[off+4:], uint32(length))
@@ -45,7 +45,7 @@ func TestScanFindsAnIntactRecordAmongFalseFramesInLinearTime(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, found, 1)
 		require.EqualValues(t, at, found[0].offset)
-		require.Less(t, file.read, 3*size)
+		require.Less(t, file.bytesRead, 3*size)
 	}
 }
 

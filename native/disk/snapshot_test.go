@@ -13,8 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// body returns the contents of the snapshot with the given number, which span more than one chunk.
-func body(number uint64) []byte {
+// snapshotBody returns the contents of the snapshot with the given number, which span more than one
+// chunk.
+func snapshotBody(number uint64) []byte {
 	b := make([]byte, snapshotChunkBytes+int(number%7)*1000+1)
 	rng := rand.New(rand.NewPCG(number, 3))
 	for i := range b {
@@ -28,7 +29,7 @@ func writeSnapshot(s *Snapshots, number uint64) error {
 	if err != nil {
 		return err
 	}
-	for b := body(number); len(b) > 0; b = b[min(5000, len(b)):] {
+	for b := snapshotBody(number); len(b) > 0; b = b[min(5000, len(b)):] {
 		if _, err := w.Write(b[:min(5000, len(b))]); err != nil {
 			return err
 		}
@@ -47,15 +48,15 @@ func readSnapshot(s *Snapshots, number uint64) ([]byte, error) {
 
 // cycleSnapshots writes snapshots until power fails. After each snapshot it truncates the log and
 // removes all but the last two snapshots. It returns the number of the newest snapshot that is
-// known to be committed, or the argument sure if it commits none.
-func cycleSnapshots(t *testing.T, fs *crashFS, seed, from, sure uint64, m *model) uint64 {
+// known to be committed, or the argument committed if it commits none.
+func cycleSnapshots(t *testing.T, fs *crashFS, seed, from, committed uint64, m *logModel) uint64 {
 	l, err := Open("mem", crashOptions(fs, seed))
 	if fs.failed {
-		return sure
+		return committed
 	}
 	require.NoError(t, err)
 	if !m.verify(t, fs, l) {
-		return sure
+		return committed
 	}
 	s := l.Snapshots()
 	for n := from + 1; n <= from+4; n++ {
@@ -64,38 +65,38 @@ func cycleSnapshots(t *testing.T, fs *crashFS, seed, from, sure uint64, m *model
 			_, err := l.Append(rec)
 			m.records = append(m.records, rec)
 			if err != nil {
-				return sure
+				return committed
 			}
 		}
 		to, err := l.Sync()
 		if m.acked = max(m.acked, to); err != nil {
-			return sure
+			return committed
 		}
 		if writeSnapshot(s, n) != nil {
-			return sure
+			return committed
 		}
-		sure = n
+		committed = n
 		if s.Keep(n, n-1) != nil {
-			return sure
+			return committed
 		}
 		m.released = max(m.released, to-2)
 		if l.Release(to-2) != nil {
-			return sure
+			return committed
 		}
 	}
 	require.NoError(t, l.Close())
-	return sure
+	return committed
 }
 
 func TestCommittedSnapshotSurvivesPowerFailureAtEveryStep(t *testing.T) {
-	for name, tear := range tears {
+	for name, tear := range tornWritePatterns {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			for failAt := 0; ; failAt += 5 {
 				rng := rand.New(rand.NewPCG(1, uint64(failAt)))
-				fs, m := newCrashFS(failAt%2 == 0), &model{}
-				fs.failAt = failAt
-				sure := cycleSnapshots(t, fs, 1, 0, 0, m)
+				fs, m := newCrashFS(failAt%2 == 0), &logModel{}
+				fs.failAtStep = failAt
+				committed := cycleSnapshots(t, fs, 1, 0, 0, m)
 				if !fs.failed {
 					return
 				}
@@ -104,29 +105,29 @@ func TestCommittedSnapshotSurvivesPowerFailureAtEveryStep(t *testing.T) {
 				} else {
 					fs = fs.crash(rng, tear)
 				}
-				whole(t, fs, sure)
-				fs.failAt = rng.IntN(40) // cut the power again after the restart
-				sure = cycleSnapshots(t, fs, 2, 10, sure, m)
-				whole(t, fs.crash(rng, tear), sure)
+				requireIntactSnapshots(t, fs, committed)
+				fs.failAtStep = rng.IntN(40) // cut the power again after the restart
+				committed = cycleSnapshots(t, fs, 2, 10, committed, m)
+				requireIntactSnapshots(t, fs.crash(rng, tear), committed)
 			}
 		})
 	}
 }
 
-// whole checks that every snapshot with a final name can be read, and that the newest is no older
-// than sure, the last one known to be committed.
-func whole(t *testing.T, fs *crashFS, sure uint64) {
+// requireIntactSnapshots checks that every snapshot with a final name can be read, and that the
+// newest is no older than committed, the last one whose commit is known to have succeeded.
+func requireIntactSnapshots(t *testing.T, fs *crashFS, committed uint64) {
 	s := &Snapshots{fs: fs, writtenBytes: new(atomic.Int64)}
 	all, err := s.List()
 	require.NoError(t, err)
 	for _, n := range all {
 		b, err := readSnapshot(s, n)
 		require.NoError(t, err)
-		require.Equal(t, body(n), b)
+		require.Equal(t, snapshotBody(n), b)
 	}
-	if sure > 0 {
+	if committed > 0 {
 		require.NotEmpty(t, all)
-		require.GreaterOrEqual(t, all[0], sure)
+		require.GreaterOrEqual(t, all[0], committed)
 	}
 }
 
@@ -155,7 +156,7 @@ func TestSnapshotReceivedInPiecesIsValidOnlyWhenComplete(t *testing.T) {
 	require.NoError(t, part.Commit())
 	b, err := readSnapshot(to, 5)
 	require.NoError(t, err)
-	require.Equal(t, body(5), b)
+	require.Equal(t, snapshotBody(5), b)
 	_, _, err = from.Piece(6, 0, piece)
 	require.True(t, Missing(err))
 	_, err = to.Open(6)
@@ -170,14 +171,14 @@ func TestRenamedOrModifiedSnapshotIsReportedAsCorrupt(t *testing.T) {
 	fs.names[SnapshotName(6)] = good
 	_, err := readSnapshot(s, 6)
 	require.ErrorContains(t, err, "snapshot 5 instead of 6")
-	size := len(good.view)
+	size := len(good.visible)
 	for at := 0; at < size; at += 1 + size/100 {
 		for what, view := range map[string][]byte{
-			"changed": append(append(slices.Clone(good.view[:at]), good.view[at]^4),
-				good.view[at+1:]...),
-			"cut": good.view[:at],
+			"changed": append(append(slices.Clone(good.visible[:at]), good.visible[at]^4),
+				good.visible[at+1:]...),
+			"cut": good.visible[:at],
 		} {
-			fs.names[SnapshotName(5)] = &inode{view: view}
+			fs.names[SnapshotName(5)] = &inode{visible: view}
 			_, err := readSnapshot(s, 5)
 			var damage *CorruptError
 			require.ErrorAs(t, err, &damage, fmt.Sprint(what, at))

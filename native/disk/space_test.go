@@ -11,8 +11,8 @@ import (
 // fillLastSegment fills the log's last segment on a full disk, and returns the first record that
 // does not fit.
 func fillLastSegment(t *testing.T, l *Log, fs *crashFS) (record []byte, records int) {
-	fs.fill(true)
-	record = []byte(long(1)[0])
+	fs.setFull(true)
+	record = []byte(longRecords(1)[0])
 	for ; ; records++ {
 		if _, err := l.Append(record); err != nil {
 			require.ErrorIs(t, err, ErrNoRoom)
@@ -24,7 +24,7 @@ func fillLastSegment(t *testing.T, l *Log, fs *crashFS) (record []byte, records 
 }
 
 func TestLogWaitsForFreeSpaceAndResumes(t *testing.T) {
-	fs, opt := newCrashFS(true), small("mem")
+	fs, opt := newCrashFS(true), smallOptions("mem")
 	opt.FS = fs
 	l, _ := start(t, "mem", opt)
 	record, n := fillLastSegment(t, l, fs)
@@ -42,8 +42,8 @@ func TestLogWaitsForFreeSpaceAndResumes(t *testing.T) {
 
 	// There is space for one segment. The new manifest only fits if the log deletes its ballast
 	// file, which reserves a few blocks.
-	fs.fill(true)
-	fs.room = opt.SegmentBytes
+	fs.setFull(true)
+	fs.freeBytes = opt.SegmentBytes
 	put(t, l, string(record))
 	require.True(t, l.manifestStale || l.manifest.newestSegment == 2)
 	require.NoError(t, l.Close())
@@ -54,17 +54,17 @@ func TestLogWaitsForFreeSpaceAndResumes(t *testing.T) {
 	require.True(t, l.HasSpare())
 	_, _ = fillLastSegment(t, l, fs)
 	require.False(t, l.HasSpare())
-	fs.fill(false)
+	fs.setFull(false)
 	put(t, l, string(record))
 }
 
 func TestLogKeepsTheReservedSpaceFree(t *testing.T) {
-	fs, opt := newCrashFS(true), small("mem")
+	fs, opt := newCrashFS(true), smallOptions("mem")
 	opt.FS = fs
 	l, _ := start(t, "mem", opt)
 	record, _ := fillLastSegment(t, l, fs)
-	fs.fill(true)
-	fs.room = 3 * opt.SegmentBytes
+	fs.setFull(true)
+	fs.freeBytes = 3 * opt.SegmentBytes
 	l.KeepFree(2*opt.SegmentBytes + 1)
 	_, err := l.Append(record)
 	require.ErrorIs(t, err, ErrNoRoom)
@@ -75,11 +75,11 @@ func TestLogKeepsTheReservedSpaceFree(t *testing.T) {
 // TestBatchIsWrittenLaterIfTheDiskIsFull simulates a full copy-on-write file system.
 func TestBatchIsWrittenLaterIfTheDiskIsFull(t *testing.T) {
 	for _, direct := range []bool{true, false} {
-		fs, opt := newCrashFS(direct), small("mem")
-		opt.FS, fs.moves = fs, true
+		fs, opt := newCrashFS(direct), smallOptions("mem")
+		opt.FS, fs.copyOnWrite = fs, true
 		l, _ := start(t, "mem", opt)
 		put(t, l, "a")
-		fs.fill(true)
+		fs.setFull(true)
 		for _, record := range []string{"b", "c"} {
 			_, err := l.Append([]byte(record))
 			require.NoError(t, err)
@@ -87,7 +87,7 @@ func TestBatchIsWrittenLaterIfTheDiskIsFull(t *testing.T) {
 			require.ErrorIs(t, err, ErrNoRoom)
 			require.EqualValues(t, 1, to)
 		}
-		fs.fill(false)
+		fs.setFull(false)
 		to, err := l.Sync()
 		require.NoError(t, err)
 		require.EqualValues(t, 3, to)

@@ -17,8 +17,9 @@ func summaryOptions(fs FS) Options {
 	return opt
 }
 
-// survey opens a directory that may be damaged, and returns its readable records and its gaps.
-func survey(t testing.TB, fs FS) (l *Log, records []uint64, gaps [][2]uint64) {
+// surveyDamage opens a directory that may be damaged, and returns its readable records and its
+// gaps.
+func surveyDamage(t testing.TB, fs FS) (l *Log, records []uint64, gaps [][2]uint64) {
 	l, err := Open("mem", summaryOptions(fs))
 	require.NoError(t, err)
 	require.NoError(t, l.ReplayWithGaps(nil, func(g Gap) error {
@@ -31,50 +32,51 @@ func survey(t testing.TB, fs FS) (l *Log, records []uint64, gaps [][2]uint64) {
 	return l, records, gaps
 }
 
-// tenPerBlock is the size of a record of which ten almost fill a block.
-const tenPerBlock = 409 - frameHeaderBytes
+// tenthOfBlockBytes is the size of a record of which ten almost fill a block.
+const tenthOfBlockBytes = 409 - frameHeaderBytes
 
-// write syncs n records one by one, as a caller that keeps its trailer up to date.
-func write(t testing.TB, l *Log, n int) {
+// writeWithTrailers syncs n records one by one, as a caller that keeps its trailer up to date.
+func writeWithTrailers(t testing.TB, l *Log, n int) {
 	for range n {
 		l.SetTrailer(Summary{l.Status().Durable, []byte("trailer")})
-		put(t, l, strings.Repeat("x", tenPerBlock))
+		put(t, l, strings.Repeat("x", tenthOfBlockBytes))
 	}
 }
 
-// summarized returns a directory with n records, whose summary covers only the first of them.
-func summarized(t testing.TB, covered, n int) *crashFS {
+// partlySummarizedLog returns a directory with n records, whose summary covers only the first of
+// them.
+func partlySummarizedLog(t testing.TB, covered, n int) *crashFS {
 	fs := newCrashFS(true)
-	l, _, _ := survey(t, fs)
-	write(t, l, covered)
+	l, _, _ := surveyDamage(t, fs)
+	writeWithTrailers(t, l, covered)
 	require.NoError(t, l.WriteSummary(Summary{uint64(covered), []byte("summary")}))
-	write(t, l, n-covered)
+	writeWithTrailers(t, l, n-covered)
 	return fs.kill()
 }
 
-func (c *crashFS) block(seq uint64, i int) []byte {
-	return c.names[segmentName(seq)].view[i*blockBytes:][:blockBytes]
+func (c *crashFS) segmentBlock(seq uint64, i int) []byte {
+	return c.names[segmentName(seq)].visible[i*blockBytes:][:blockBytes]
 }
 
 func TestLostLogTailIsDetectedFromTheSummaryFile(t *testing.T) {
-	fs := summarized(t, 9, 9)
-	clear(fs.names[segmentName(1)].view[blockBytes:])
-	l, records, gaps := survey(t, fs)
+	fs := partlySummarizedLog(t, 9, 9)
+	clear(fs.names[segmentName(1)].visible[blockBytes:])
+	l, records, gaps := surveyDamage(t, fs)
 	require.Empty(t, records)
 	require.Equal(t, [][2]uint64{{1, 10}}, gaps)
 
 	// The damaged file stays as it is, and the numbers of the lost records are not used again.
-	before := slices.Clone(fs.names[segmentName(1)].view)
-	write(t, l, 1)
-	require.Equal(t, before, fs.names[segmentName(1)].view)
-	_, records, _ = survey(t, fs.kill())
+	before := slices.Clone(fs.names[segmentName(1)].visible)
+	writeWithTrailers(t, l, 1)
+	require.Equal(t, before, fs.names[segmentName(1)].visible)
+	_, records, _ = surveyDamage(t, fs.kill())
 	require.Equal(t, []uint64{10}, records)
 }
 
 func TestRecordsInAZeroedLastBlockAreReportedAsLost(t *testing.T) {
-	fs := summarized(t, 0, 9)
-	clear(fs.block(1, 1))
-	l, _, gaps := survey(t, fs)
+	fs := partlySummarizedLog(t, 0, 9)
+	clear(fs.segmentBlock(1, 1))
+	l, _, gaps := surveyDamage(t, fs)
 	require.Equal(t, [][2]uint64{{1, 9}}, gaps)
 	file, trailer := l.Summaries()
 	require.Equal(t, Summary{0, []byte("summary")}, file)
@@ -90,11 +92,11 @@ func TestMisdirectedWriteOfTheLastBlockDoesNotShortenTheLog(t *testing.T) {
 		for target := 1; target <= 5; target++ {
 			for after := range 4 {
 				fs := newCrashFS(true)
-				l, _, _ := survey(t, fs)
-				write(t, l, before)
-				copy(fs.block(1, target), fs.block(1, 1+(before-1)/10))
-				write(t, l, after)
-				l, _, _ = survey(t, fs.kill())
+				l, _, _ := surveyDamage(t, fs)
+				writeWithTrailers(t, l, before)
+				copy(fs.segmentBlock(1, target), fs.segmentBlock(1, 1+(before-1)/10))
+				writeWithTrailers(t, l, after)
+				l, _, _ = surveyDamage(t, fs.kill())
 				require.EqualValues(t, before+after, l.Status().Durable,
 					"copied to block %d after %d records", target, before)
 			}
@@ -104,19 +106,19 @@ func TestMisdirectedWriteOfTheLastBlockDoesNotShortenTheLog(t *testing.T) {
 
 func TestLogUsesTheNewestIntactCopyOfItsSummaryFile(t *testing.T) {
 	for _, name := range summaryFileNames {
-		fs := summarized(t, 1, 2)
-		outdated := slices.Clone(fs.names[name].view)
-		l, _, _ := survey(t, fs)
+		fs := partlySummarizedLog(t, 1, 2)
+		outdated := slices.Clone(fs.names[name].visible)
+		l, _, _ := surveyDamage(t, fs)
 		want := Summary{2, []byte("newer")}
 		require.NoError(t, l.WriteSummary(want))
 		versions := [][]byte{outdated}
 		for at := range 100 {
-			flipped := slices.Clone(fs.names[name].view)
+			flipped := slices.Clone(fs.names[name].visible)
 			flipped[at] ^= 4
 			versions = append(versions, flipped)
 		}
-		for _, fs.names[name].view = range versions {
-			l, _, _ := survey(t, fs)
+		for _, fs.names[name].visible = range versions {
+			l, _, _ := surveyDamage(t, fs)
 			got, _ := l.Summaries()
 			require.Equal(t, want, got)
 		}
@@ -124,31 +126,31 @@ func TestLogUsesTheNewestIntactCopyOfItsSummaryFile(t *testing.T) {
 }
 
 func TestDirectoryWithOnlyLogSummaryFilesReportsItsRecordsAsLost(t *testing.T) {
-	fs := summarized(t, 9, 9)
+	fs := partlySummarizedLog(t, 9, 9)
 	delete(fs.names, manifestName)
 	delete(fs.names, segmentName(1))
-	_, _, gaps := survey(t, fs)
+	_, _, gaps := surveyDamage(t, fs)
 	require.Equal(t, [][2]uint64{{1, 10}}, gaps)
 }
 
 func TestBatchTrailerWithTheWrongChecksumSaltIsIgnored(t *testing.T) {
-	fs := summarized(t, 0, 1)
-	encodeBatchTrailer(fs.block(1, 4), 12345, Summary{99, []byte("forged without the salt")})
-	_, _, gaps := survey(t, fs)
+	fs := partlySummarizedLog(t, 0, 1)
+	encodeBatchTrailer(fs.segmentBlock(1, 4), 12345, Summary{99, []byte("forged without the salt")})
+	_, _, gaps := surveyDamage(t, fs)
 	require.Empty(t, gaps)
 }
 
 func TestNewSegmentWithALostHeaderIsReadUsingTheLogSummaryFile(t *testing.T) {
-	fs := summarized(t, 1, 65)
-	clear(fs.block(2, 0))
-	l, records, gaps := survey(t, fs)
+	fs := partlySummarizedLog(t, 1, 65)
+	clear(fs.segmentBlock(2, 0))
+	l, records, gaps := surveyDamage(t, fs)
 	require.Len(t, records, 65)
 	require.Empty(t, gaps)
 	require.ErrorContains(t, l.Skipped(), segmentName(2))
 }
 
 func TestOpenFailsIfTheNewestSegmentAndLogSummaryFilesAreMissing(t *testing.T) {
-	fs := summarized(t, 65, 65)
+	fs := partlySummarizedLog(t, 65, 65)
 	for _, name := range []string{segmentName(2), summaryFileNames[0], summaryFileNames[1]} {
 		delete(fs.names, name)
 	}
@@ -157,9 +159,9 @@ func TestOpenFailsIfTheNewestSegmentAndLogSummaryFilesAreMissing(t *testing.T) {
 }
 
 func TestUnknownSegmentWithoutAHeaderIsReportedAndQuarantined(t *testing.T) {
-	fs := summarized(t, 1, 1)
+	fs := partlySummarizedLog(t, 1, 1)
 	require.NoError(t, replaceFile(fs, segmentName(2), []byte("unknown")))
-	l, _, _ := survey(t, fs)
+	l, _, _ := surveyDamage(t, fs)
 	require.ErrorContains(t, l.Status().LostEnd, segmentName(2))
 	require.Contains(t, fs.names, segmentName(2))
 	_, err := l.Roll()
@@ -167,27 +169,27 @@ func TestUnknownSegmentWithoutAHeaderIsReportedAndQuarantined(t *testing.T) {
 	require.Contains(t, fs.names, quarantinePrefix+segmentName(2))
 }
 
-// badBlock is a directory in which one block of the first segment cannot be read.
-type badBlock struct {
+// badBlockFS is a directory in which one block of the first segment cannot be read.
+type badBlockFS struct {
 	FS
-	at int64
+	offset int64
 }
 
-type badFile struct {
+type badBlockFile struct {
 	File
-	at int64
+	offset int64
 }
 
-func (b badBlock) Open(name string) (File, error) {
+func (b badBlockFS) Open(name string) (File, error) {
 	f, err := b.FS.Open(name)
 	if err == nil && name == segmentName(1) {
-		f = badFile{f, b.at}
+		f = badBlockFile{f, b.offset}
 	}
 	return f, err
 }
 
-func (f badFile) ReadAt(b []byte, at int64) (int, error) {
-	if at <= f.at && f.at < at+int64(len(b)) {
+func (f badBlockFile) ReadAt(b []byte, at int64) (int, error) {
+	if at <= f.offset && f.offset < at+int64(len(b)) {
 		return 0, syscall.EIO
 	}
 	return f.File.ReadAt(b, at)
@@ -195,12 +197,18 @@ func (f badFile) ReadAt(b []byte, at int64) (int, error) {
 
 func TestZeroedUnreadableOrOverwrittenBlockLosesOnlyItsRecords(t *testing.T) {
 	for name, damage := range map[string]func(*crashFS) FS{
-		"zeros":        func(fs *crashFS) FS { clear(fs.block(1, 2)); return fs },
-		"a read error": func(fs *crashFS) FS { return badBlock{fs, 2 * blockBytes} },
-		"block 1":      func(fs *crashFS) FS { copy(fs.block(1, 2), fs.block(1, 1)); return fs },
-		"block 4":      func(fs *crashFS) FS { copy(fs.block(1, 2), fs.block(1, 4)); return fs },
+		"zeros":        func(fs *crashFS) FS { clear(fs.segmentBlock(1, 2)); return fs },
+		"a read error": func(fs *crashFS) FS { return badBlockFS{fs, 2 * blockBytes} },
+		"block 1": func(fs *crashFS) FS {
+			copy(fs.segmentBlock(1, 2), fs.segmentBlock(1, 1))
+			return fs
+		},
+		"block 4": func(fs *crashFS) FS {
+			copy(fs.segmentBlock(1, 2), fs.segmentBlock(1, 4))
+			return fs
+		},
 	} {
-		l, records, gaps := survey(t, damage(summarized(t, 45, 45)))
+		l, records, gaps := surveyDamage(t, damage(partlySummarizedLog(t, 45, 45)))
 		require.Equal(t, [][2]uint64{{11, 22}}, gaps, name)
 		reader := l.NewReader()
 		for _, lsn := range records {
@@ -208,7 +216,7 @@ func TestZeroedUnreadableOrOverwrittenBlockLosesOnlyItsRecords(t *testing.T) {
 			require.NoError(t, err, name)
 		}
 	}
-	l, records, _ := survey(t, badBlock{summarized(t, 9, 9), 5 * blockBytes})
+	l, records, _ := surveyDamage(t, badBlockFS{partlySummarizedLog(t, 9, 9), 5 * blockBytes})
 	require.Len(t, records, 9)
 	require.NoError(t, l.Skipped(), "an unused block holds nothing")
 }
@@ -221,7 +229,7 @@ func TestPowerFailureIsNeverReportedAsCorruption(t *testing.T) {
 	for step := range 400 {
 		fs, acknowledged, summarized := newCrashFS(step%2 == 0), uint64(0), false
 		for range 3 { // a second failure must not tear the copy that the first has left
-			fs.failAt = fs.steps + 1 + rng.IntN(step+1)
+			fs.failAtStep = fs.steps + 1 + rng.IntN(step+1)
 			l, err := Open("mem", summaryOptions(fs))
 			if err == nil {
 				err = l.Replay(nil, func(uint64, []byte) error { return nil })
@@ -247,11 +255,11 @@ func TestPowerFailureIsNeverReportedAsCorruption(t *testing.T) {
 }
 
 func TestLogMarkedAsDamagedOpensOnlyWithSummaryFilesEnabled(t *testing.T) {
-	fs := summarized(t, 1, 1)
+	fs := partlySummarizedLog(t, 1, 1)
 	for _, damaged := range []bool{true, false} {
-		l, _, _ := survey(t, fs)
+		l, _, _ := surveyDamage(t, fs)
 		require.NoError(t, l.MarkDamaged(damaged))
-		_, err := load(fs.clone())
+		_, err := countRecords(fs.clone())
 		if damaged {
 			require.ErrorAs(t, err, new(*VersionError))
 		} else {
@@ -263,8 +271,8 @@ func TestLogMarkedAsDamagedOpensOnlyWithSummaryFilesEnabled(t *testing.T) {
 func TestHeaderCheckDetectsFilesDeletedWhileTheLogIsOpen(t *testing.T) {
 	for _, name := range []string{segmentName(1), manifestName,
 		summaryFileNames[0], summaryFileNames[1]} {
-		fs := summarized(t, 1, 1)
-		l, _, _ := survey(t, fs)
+		fs := partlySummarizedLog(t, 1, 1)
+		l, _, _ := surveyDamage(t, fs)
 		require.NoError(t, l.WriteSummary(Summary{1, []byte("summary")}))
 		require.NoError(t, l.CheckHeads())
 		require.NoError(t, fs.Remove(name))
@@ -275,12 +283,12 @@ func TestHeaderCheckDetectsFilesDeletedWhileTheLogIsOpen(t *testing.T) {
 }
 
 func TestDamagedSegmentsAndSnapshotsAreQuarantined(t *testing.T) {
-	fs := summarized(t, 9, 9)
-	clear(fs.block(1, 1))
-	l, _, _ := survey(t, fs)
+	fs := partlySummarizedLog(t, 9, 9)
+	clear(fs.segmentBlock(1, 1))
+	l, _, _ := surveyDamage(t, fs)
 	s := l.Snapshots()
 	require.NoError(t, writeSnapshot(s, 7))
-	fs.names[SnapshotName(7)].view[100]++
+	fs.names[SnapshotName(7)].visible[100]++
 	_, err := readSnapshot(s, 7)
 	require.Error(t, err)
 
@@ -288,27 +296,27 @@ func TestDamagedSegmentsAndSnapshotsAreQuarantined(t *testing.T) {
 	first, err := l.Roll()
 	require.NoError(t, err)
 	require.NoError(t, l.Release(first))
-	aside := []string{quarantinePrefix + segmentName(1), quarantinePrefix + SnapshotName(7)}
+	quarantined := []string{quarantinePrefix + segmentName(1), quarantinePrefix + SnapshotName(7)}
 	names, _ := fs.List()
-	require.Subset(t, names, aside)
+	require.Subset(t, names, quarantined)
 	require.NoError(t, l.RemoveDamaged())
 	left, _ := fs.List()
-	require.Len(t, left, len(names)-len(aside))
+	require.Len(t, left, len(names)-len(quarantined))
 }
 
 func TestDamagedSnapshotIsKeptUntilItsReplacementIsVerified(t *testing.T) {
-	fs := summarized(t, 1, 1)
-	l, _, _ := survey(t, fs)
+	fs := partlySummarizedLog(t, 1, 1)
+	l, _, _ := surveyDamage(t, fs)
 	s := l.Snapshots()
 	require.NoError(t, writeSnapshot(s, 7))
 	old := fs.names[SnapshotName(7)]
-	old.view[100]++
+	old.visible[100]++
 	_, err := readSnapshot(s, 7)
 	require.Error(t, err)
 
 	w, err := s.Create(7)
 	require.NoError(t, err)
-	fs.names[tempSnapshotName].view[0]++
+	fs.names[tempSnapshotName].visible[0]++
 	require.ErrorAs(t, w.Commit(), new(*CorruptError))
 	require.Same(t, old, fs.names[SnapshotName(7)])
 }
@@ -330,29 +338,29 @@ func TestReadingADamagedPartOfASnapshotFails(t *testing.T) {
 			}
 			return sent, err
 		}
-		whole := slices.Clone(file.view)
+		whole := slices.Clone(file.visible)
 		for _, piece := range []int{len(whole) - 3, 50_000} {
 			sent, err := send(piece)
 			require.NoError(t, err)
 			require.Equal(t, whole, sent)
 			end := len(whole)
 			for _, at := range []int{0, snapshotHeaderBytes, end / 2, end - 17, end - 1} {
-				file.view[at] ^= 1
+				file.visible[at] ^= 1
 				sent, err := send(piece)
 				require.ErrorAs(t, err, new(*CorruptError))
 				require.LessOrEqual(t, len(sent), at)
-				file.view = slices.Clone(whole[:at])
+				file.visible = slices.Clone(whole[:at])
 				_, err = send(piece)
 				require.ErrorAs(t, err, new(*CorruptError))
-				file.view = slices.Clone(whole)
+				file.visible = slices.Clone(whole)
 			}
 		}
 	}
 }
 
 func FuzzSummaryAndTrailerAreExactOrRefused(f *testing.F) {
-	fs := summarized(f, 1, 2)
-	f.Add(fs.names[summaryFileNames[0]].view)
+	fs := partlySummarizedLog(f, 1, 2)
+	f.Add(fs.names[summaryFileNames[0]].visible)
 	trailer := make([]byte, blockBytes)
 	encodeBatchTrailer(trailer, 1, Summary{2, []byte("data")})
 	f.Add(trailer)
@@ -373,31 +381,31 @@ func TestTrimmedSegmentLeftInADamagedLogIsQuarantined(t *testing.T) {
 		"an earlier copy of the log beside a newer summary": {segmentName(1), manifestName},
 		"a crash while a repair releases the segment":       {segmentName(1)},
 	} {
-		fs := summarized(t, 65, 65)
+		fs := partlySummarizedLog(t, 65, 65)
 		earlier := map[string][]byte{}
 		for _, file := range putBack {
-			earlier[file] = slices.Clone(fs.names[file].view)
+			earlier[file] = slices.Clone(fs.names[file].visible)
 		}
-		l, _, _ := survey(t, fs)
+		l, _, _ := surveyDamage(t, fs)
 		require.NoError(t, l.MarkDamaged(true))
 		require.NoError(t, l.Release(65))
 		require.NoError(t, l.WriteSummary(Summary{65, []byte("newer")}))
 		for file, b := range earlier {
 			require.NoError(t, replaceFile(fs, file, b))
 		}
-		survey(t, fs)
+		surveyDamage(t, fs)
 		require.Contains(t, fs.names, quarantinePrefix+segmentName(1), name)
 	}
 }
 
 func TestSpareSegmentLosesItsStaleHeaderBeforeReuse(t *testing.T) {
-	fs := summarized(t, 1, 1)
-	l, _, _ := survey(t, fs)
+	fs := partlySummarizedLog(t, 1, 1)
+	l, _, _ := surveyDamage(t, fs)
 	abandoned, err := l.newSegment(2, 2)
 	require.NoError(t, err)
 	require.NoError(t, fs.Rename(abandoned.name, spareSegmentName)) // as if a crash had come first
 
-	l, _, _ = survey(t, fs.kill())
+	l, _, _ = surveyDamage(t, fs.kill())
 	s := &segment{seq: 2, size: abandoned.size}
 	name, err := l.openBlankSegment(s)
 	require.NoError(t, err)

@@ -33,7 +33,7 @@ func TestAlarmsAreRaisedListedAndCleared(t *testing.T) {
 	none, err := ask(off, 3, noSpace)
 	require.NoError(t, err)
 	require.Empty(t, none)
-	require.Zero(t, node.slots(), "what changes nothing is no command")
+	require.Zero(t, node.commandCount(), "what changes nothing is no command")
 
 	level := kv.Request{Op: kv.OpLevel, Level: 1}
 	_, err = node.Do(t.Context(), kv.AppendRequest(nil, &level))
@@ -63,8 +63,8 @@ func TestAlarmsAreRaisedListedAndCleared(t *testing.T) {
 	none, err = ask(on, 3, pb.AlarmType_NONE)
 	require.NoError(t, err)
 	require.Empty(t, none)
-	for _, stranger := range []uint64{0, 64} {
-		_, err = ask(on, stranger, noSpace)
+	for _, unknownID := range []uint64{0, 64} {
+		_, err = ask(on, unknownID, noSpace)
 		require.ErrorIs(t, err, rpctypes.ErrGRPCMemberNotFound)
 	}
 	_, err = ask(on, 1, 9)

@@ -28,19 +28,19 @@ import (
 	"github.com/synodlab/synod/native/pipeline"
 )
 
-// withUsers is a node with authentication enabled. The users ann and bob may each access the keys
+// authFixture is a node with authentication enabled. The users ann and bob may each access the keys
 // from their name up to the next letter. Every password is "pw".
-type withUsers struct {
+type authFixture struct {
 	*clientv3.Client
 	t    *testing.T
 	node Node
 }
 
-func newWithUsers(t *testing.T) *withUsers { return addUsers(t, newReplica(t, nil)) }
+func newAuthFixture(t *testing.T) *authFixture { return addUsers(t, newReplica(t, nil)) }
 
-func addUsers(t *testing.T, n Node) *withUsers {
+func addUsers(t *testing.T, n Node) *authFixture {
 	ctx := t.Context()
-	u := &withUsers{serve(t, n, Logins{BcryptCost: bcrypt.MinCost}), t, n}
+	u := &authFixture{serve(t, n, Logins{BcryptCost: bcrypt.MinCost}), t, n}
 	for _, name := range []string{"root", "ann", "bob"} {
 		u.ok(u.UserAdd(ctx, name, "pw"))
 		u.ok(u.RoleAdd(ctx, name))
@@ -52,30 +52,30 @@ func addUsers(t *testing.T, n Node) *withUsers {
 	return u
 }
 
-func (u *withUsers) ok(_ any, err error) {
+func (u *authFixture) ok(_ any, err error) {
 	u.t.Helper()
 	require.NoError(u.t, err)
 }
 
-func (u *withUsers) token(name string) string {
+func (u *authFixture) token(name string) string {
 	answer, err := u.Authenticate(u.t.Context(), name, "pw")
 	require.NoError(u.t, err)
 	return answer.Token
 }
 
-// as returns a context that is logged in as the named user. It works both for clients and for
+// loginAs returns a context that is logged in as the named user. It works both for clients and for
 // direct calls of the server's methods.
-func (u *withUsers) as(name string) context.Context {
+func (u *authFixture) loginAs(name string) context.Context {
 	md := metadata.Pairs("token", u.token(name))
 	return metadata.NewIncomingContext(metadata.NewOutgoingContext(u.t.Context(), md), md)
 }
 
-type anyServer interface {
+type grpcServer interface {
 	Serve(net.Listener) error
 	Stop()
 }
 
-func dialServer(t *testing.T, s anyServer) *grpc.ClientConn {
+func dialServer(t *testing.T, s grpcServer) *grpc.ClientConn {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	go s.Serve(l)
@@ -87,8 +87,8 @@ func dialServer(t *testing.T, s anyServer) *grpc.ClientConn {
 	return conn
 }
 
-// firstAnswer calls a method of any kind, and returns its error or first message as text.
-func firstAnswer(ctx context.Context, conn *grpc.ClientConn, method string, request any) string {
+// firstReply calls a method of any kind, and returns its error or first message as text.
+func firstReply(ctx context.Context, conn *grpc.ClientConn, method string, request any) string {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var answer emptypb.Empty
@@ -105,19 +105,19 @@ func firstAnswer(ctx context.Context, conn *grpc.ClientConn, method string, requ
 
 func TestInvalidRequestIsReportedBeforeMissingLogin(t *testing.T) {
 	t.Parallel()
-	u := newWithUsers(t)
+	u := newAuthFixture(t)
 	ctx, conn := t.Context(), u.ActiveConnection()
-	require.Contains(t, firstAnswer(ctx, conn, "/etcdserverpb.KV/Put", &pb.PutRequest{}),
+	require.Contains(t, firstReply(ctx, conn, "/etcdserverpb.KV/Put", &pb.PutRequest{}),
 		"key is not provided")
 	watch := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{StartRevision: -1}}}
-	require.Contains(t, firstAnswer(ctx, conn, "/etcdserverpb.Watch/Watch", watch), "compacted")
+	require.Contains(t, firstReply(ctx, conn, "/etcdserverpb.Watch/Watch", watch), "compacted")
 }
 
 func TestEveryGRPCMethodChecksCredentials(t *testing.T) {
 	t.Parallel()
-	u := newWithUsers(t)
-	ann, bob, key := u.as("ann"), u.as("bob"), []byte("bob")
+	u := newAuthFixture(t)
+	ann, bob, key := u.loginAs("ann"), u.loginAs("bob"), []byte("bob")
 	lease, err := u.Grant(bob, 600)
 	require.NoError(t, err)
 	u.ok(u.Put(bob, "bob", "1", clientv3.WithLease(lease.ID)))
@@ -138,7 +138,7 @@ func TestEveryGRPCMethodChecksCredentials(t *testing.T) {
 	frontend, own := NewFrontend(u.node), grpc.NewServer()
 	Register(own, u.node)
 	stale := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer none")
-	for _, server := range []anyServer{frontend, NewServer(u.node), own} {
+	for _, server := range []grpcServer{frontend, NewServer(u.node), own} {
 		conn := dialServer(t, server)
 		for method := range frontend.methods {
 			name := method[strings.LastIndex(method, "/")+1:]
@@ -150,9 +150,9 @@ func TestEveryGRPCMethodChecksCredentials(t *testing.T) {
 			if !ok {
 				r = new(emptypb.Empty)
 			}
-			require.Contains(t, firstAnswer(t.Context(), conn, method, r), "name is empty", method)
-			require.Contains(t, firstAnswer(stale, conn, method, r), "invalid auth token", method)
-			got := firstAnswer(ann, conn, method, r)
+			require.Contains(t, firstReply(t.Context(), conn, method, r), "name is empty", method)
+			require.Contains(t, firstReply(stale, conn, method, r), "invalid auth token", method)
+			got := firstReply(ann, conn, method, r)
 			if name == "Status" || name == "MemberList" || name == "LeaseGrant" {
 				require.NotContains(t, got, "rpc error", method)
 			} else {
@@ -166,19 +166,19 @@ func TestEveryGRPCMethodChecksCredentials(t *testing.T) {
 
 func TestWebSocketAndJSONAPIsCheckCredentials(t *testing.T) {
 	t.Parallel()
-	u := newWithUsers(t)
+	u := newAuthFixture(t)
 	f, c, _ := servePipeline(t, u.node)
 	ask := func(key string, want error) {
 		for _, m := range []pipeline.Method{pipeline.Put, pipeline.Range, pipeline.DeleteRange} {
 			for _, end := range [][]byte{nil, []byte(key + "z")} {
 				r := &pb.RangeRequest{Key: []byte(key), RangeEnd: end}
-				require.ErrorIs(t, askPipeline(t, c, m, r).Err(), want)
+				require.ErrorIs(t, callPipeline(t, c, m, r).Err(), want)
 			}
 		}
 	}
 	ask("ann", rpctypes.ErrGRPCUserEmpty)
 	login := &pb.AuthenticateRequest{Name: "ann", Password: "pw"}
-	require.NoError(t, askPipeline(t, c, pipeline.Authenticate, login).Err())
+	require.NoError(t, callPipeline(t, c, pipeline.Authenticate, login).Err())
 	ask("ann", nil)
 	ask("bob", rpctypes.ErrGRPCPermissionDenied)
 
@@ -194,7 +194,7 @@ func TestWebSocketAndJSONAPIsCheckCredentials(t *testing.T) {
 func TestFeatureLevelIsRaisedOnlyAsFarAsNeeded(t *testing.T) {
 	t.Parallel()
 	n, ctx := newReplica(t, nil), metadata.AppendToOutgoingContext(t.Context(), "token", "old")
-	u := &withUsers{serve(t, n), t, n}
+	u := &authFixture{serve(t, n), t, n}
 	level := func() uint16 {
 		store, _, err := n.(storeCopier).State()
 		require.NoError(t, err)
@@ -214,12 +214,12 @@ func TestFeatureLevelIsRaisedOnlyAsFarAsNeeded(t *testing.T) {
 
 func TestClientLogsInAgainAfterItsPasswordHashChanges(t *testing.T) {
 	t.Parallel()
-	u := newWithUsers(t)
+	u := newAuthFixture(t)
 	client, err := clientv3.New(clientv3.Config{Endpoints: u.Endpoints(), Logger: zap.NewNop(),
 		Username: "ann", Password: "pw"})
 	require.NoError(t, err)
 	defer client.Close()
-	old, root, auth := u.as("ann"), u.as("root"), pb.NewAuthClient(u.ActiveConnection())
+	old, root, auth := u.loginAs("ann"), u.loginAs("root"), pb.NewAuthClient(u.ActiveConnection())
 	hash, err := bcrypt.GenerateFromPassword([]byte("pw"), bcrypt.MinCost)
 	require.NoError(t, err)
 	u.ok(auth.UserChangePassword(root, &pb.AuthUserChangePasswordRequest{Name: "ann",
@@ -240,8 +240,8 @@ func TestClientLogsInAgainAfterItsPasswordHashChanges(t *testing.T) {
 
 func TestTokenStaysValidWhileItIsUsed(t *testing.T) {
 	t.Parallel()
-	u := newWithUsers(t)
-	used, idle := u.as("ann"), u.as("ann")
+	u := newAuthFixture(t)
+	used, idle := u.loginAs("ann"), u.loginAs("ann")
 	e, minutes := newServiceBase(u.node, Logins{}), new(atomic.Int64)
 	e.logins.now = func() time.Time {
 		return time.Now().Add(time.Duration(minutes.Load()) * time.Minute)
@@ -258,49 +258,50 @@ func TestTokenStaysValidWhileItIsUsed(t *testing.T) {
 	u.ok(e.authorize(stream, nil))
 	_, err = e.authorize(idle, nil)
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
-	u.ok(u.UserDelete(u.as("root"), "ann"))
+	u.ok(u.UserDelete(u.loginAs("root"), "ann"))
 	_, err = e.authorize(stream, nil)
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 }
 
-// lagging is a node that reports an outdated set of users for a given number of calls.
-type lagging struct {
+// staleAuthNode is a node that reports an outdated set of users for a given number of calls.
+type staleAuthNode struct {
 	Authority
-	old   *kv.Auth
-	times atomic.Int64
+	staleAuth      *kv.Auth
+	staleCallsLeft atomic.Int64
 }
 
-func (l *lagging) Auth() *kv.Auth {
-	if l.times.Add(-1) >= 0 {
-		return l.old
+func (l *staleAuthNode) Auth() *kv.Auth {
+	if l.staleCallsLeft.Add(-1) >= 0 {
+		return l.staleAuth
 	}
 	return l.Authority.Auth()
 }
 
 func TestLaggingNodeStillMakesCorrectAuthDecisions(t *testing.T) {
 	t.Parallel()
-	u := newWithUsers(t)
+	u := newAuthFixture(t)
 	put := func(ctx context.Context, old *kv.Auth, times int64) error {
-		f, node := NewFrontend(u.node), &lagging{Authority: u.node.(Authority), old: old}
-		node.times.Store(times)
+		f := NewFrontend(u.node)
+		node := &staleAuthNode{Authority: u.node.(Authority), staleAuth: old}
+		node.staleCallsLeft.Store(times)
 		f.fastPath.methods["/etcdserverpb.KV/Put"].logins.authProvider = node
 		_, err := pb.NewKVClient(dialServer(t, f)).Put(ctx, &pb.PutRequest{Key: []byte("ann")})
 		return err
 	}
 	before := u.node.(Authority).Auth()
-	ann := u.as("ann")
+	ann := u.loginAs("ann")
 	require.NoError(t, put(ann, before, 2), "it has not heard of the token")
 	require.NoError(t, put(ann, nil, 1), "nor of any user")
 	require.ErrorIs(t, put(t.Context(), nil, 99), rpctypes.ErrGRPCUserEmpty)
 	before = u.node.(Authority).Auth()
-	u.ok(u.UserRevokeRole(u.as("root"), "ann", "ann"))
+	u.ok(u.UserRevokeRole(u.loginAs("root"), "ann", "ann"))
 	require.ErrorIs(t, put(ann, before, 99), rpctypes.ErrGRPCPermissionDenied)
 }
 
 func TestUserWaitingForALockDoesNotBlockAnotherUsersLock(t *testing.T) {
 	t.Parallel()
-	u := newWithUsers(t)
-	locks, root := v3lockpb.NewLockClient(u.ActiveConnection()), u.as("root")
+	u := newAuthFixture(t)
+	locks, root := v3lockpb.NewLockClient(u.ActiveConnection()), u.loginAs("root")
 	keys := func(want int64) {
 		require.Eventually(t, func() bool {
 			all, err := u.Get(root, "a", clientv3.WithFromKey())
@@ -317,13 +318,13 @@ func TestUserWaitingForALockDoesNotBlockAnotherUsersLock(t *testing.T) {
 		}()
 		return held.Key
 	}
-	ann, giveUp := context.WithCancel(u.as("ann"))
+	ann, giveUp := context.WithCancel(u.loginAs("ann"))
 	defer giveUp()
 	wait(ann, "ann")
 	keys(2)
-	held := wait(u.as("bob"), "bob")
+	held := wait(u.loginAs("bob"), "bob")
 	keys(4)
-	u.ok(locks.Unlock(u.as("bob"), &v3lockpb.UnlockRequest{Key: held}))
+	u.ok(locks.Unlock(u.loginAs("bob"), &v3lockpb.UnlockRequest{Key: held}))
 	require.NoError(t, <-ended)
 	giveUp()
 	require.Error(t, <-ended)

@@ -12,14 +12,14 @@ import (
 
 type marshaler interface{ Marshal() ([]byte, error) }
 
-func marshaled(t testing.TB, m marshaler) []byte {
+func mustMarshal(t testing.TB, m marshaler) []byte {
 	b, err := m.Marshal()
 	require.NoError(t, err)
 	return b
 }
 
-// usualRequests returns requests that together use every field that a decoder knows.
-func usualRequests() map[kv.Op][]marshaler {
+// sampleRequests returns requests that together use every field that a decoder knows.
+func sampleRequests() map[kv.Op][]marshaler {
 	a, z := []byte("a"), []byte("z")
 	read := &pb.RangeRequest{Key: a, RangeEnd: z, Limit: 3, Revision: -4, SortOrder: 1,
 		SortTarget: 2, Serializable: true, MinModRevision: 5, MaxModRevision: 6,
@@ -51,9 +51,9 @@ func usualRequests() map[kv.Op][]marshaler {
 func TestDecoderParsesCommonRequestsWithoutAllocating(t *testing.T) {
 	var d requestDecoder
 	var r kv.Request
-	for op, requests := range usualRequests() {
+	for op, requests := range sampleRequests() {
 		for _, request := range requests {
-			message, ok := marshaled(t, request), false
+			message, ok := mustMarshal(t, request), false
 			require.Zero(t, testing.AllocsPerRun(100, func() { _, ok = d.decode(op, message, &r) }))
 			require.True(t, ok, request)
 		}
@@ -61,9 +61,9 @@ func TestDecoderParsesCommonRequestsWithoutAllocating(t *testing.T) {
 }
 
 func FuzzDecoderAgreesWithGeneratedCode(f *testing.F) {
-	for _, requests := range usualRequests() {
+	for _, requests := range sampleRequests() {
 		for _, request := range requests {
-			message := marshaled(f, request)
+			message := mustMarshal(f, request)
 			f.Add(message)
 			f.Add(slices.Repeat(message, 2))
 			f.Add(message[:len(message)-1])

@@ -30,8 +30,8 @@ func newTestGateway(t *testing.T, change func(*http.Server)) *testGateway {
 	return &testGateway{f, t, server}
 }
 
-// open starts a call. headers holds alternating names and values.
-func (g *testGateway) open(path string, body io.Reader, headers ...string) *http.Response {
+// startCall starts a call. headers holds alternating names and values.
+func (g *testGateway) startCall(path string, body io.Reader, headers ...string) *http.Response {
 	r, err := http.NewRequestWithContext(g.t.Context(), http.MethodPost, g.server.URL+path, body)
 	require.NoError(g.t, err)
 	r.Host = "any.example"
@@ -46,7 +46,7 @@ func (g *testGateway) open(path string, body io.Reader, headers ...string) *http
 
 func (g *testGateway) post(code int, path, body string, headers ...string) string {
 	g.t.Helper()
-	answer := g.open(path, strings.NewReader(body), headers...)
+	answer := g.startCall(path, strings.NewReader(body), headers...)
 	text, err := io.ReadAll(answer.Body)
 	require.NoError(g.t, err)
 	require.Equal(g.t, code, answer.StatusCode, "%s: %s", path, text)
@@ -117,17 +117,17 @@ func TestGatewayStreamOutlivesTimeoutsAndEndsAtShutdown(t *testing.T) {
 	body, more := io.Pipe()
 	defer more.Close()
 	first := strings.NewReader(`{"create_request":{"key":"YQ==","watch_id":5}}`)
-	lines := bufio.NewScanner(g.open("/v3/watch", io.MultiReader(first, body)).Body)
-	hears := func(want string) {
+	lines := bufio.NewScanner(g.startCall("/v3/watch", io.MultiReader(first, body)).Body)
+	expectLine := func(want string) {
 		require.True(t, lines.Scan(), lines.Err())
 		require.Contains(t, lines.Text(), want)
 	}
-	hears(`"watch_id":"5","created":true`)
+	expectLine(`"watch_id":"5","created":true`)
 	_, err := io.WriteString(more, `{"cancel_request":{"watch_id":5}}`)
 	require.NoError(t, err)
-	hears(`"watch_id":"5","canceled":true`)
+	expectLine(`"watch_id":"5","canceled":true`)
 	g.GracefulStop()
-	hears(`{"error":{"code":14,"message":"etcdserver: server stopped","grpc_code":14}}`)
+	expectLine(`{"error":{"code":14,"message":"etcdserver: server stopped","grpc_code":14}}`)
 	require.False(t, lines.Scan())
 	require.NoError(t, lines.Err())
 	g.post(503, "/v3/lease/leases", "")

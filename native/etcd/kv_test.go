@@ -25,8 +25,8 @@ func keysOf(kvs []*mvccpb.KeyValue) string {
 	return b.String()
 }
 
-// fill puts a=1, b=2, c=3 and p/x=4, at revisions 2 to 5.
-func fill(t *testing.T, client *clientv3.Client) {
+// putSampleKeys puts a=1, b=2, c=3 and p/x=4, at revisions 2 to 5.
+func putSampleKeys(t *testing.T, client *clientv3.Client) {
 	t.Helper()
 	for i, key := range []string{"a", "b", "c", "p/x"} {
 		_, err := client.Put(t.Context(), key, fmt.Sprint(i+1))
@@ -36,7 +36,7 @@ func fill(t *testing.T, client *clientv3.Client) {
 
 func TestPutIsReadBackWithItsRevisions(t *testing.T) {
 	client := serve(t, newMemoryNode())
-	fill(t, client)
+	putSampleKeys(t, client)
 	_, err := client.Put(t.Context(), "a", "again")
 	require.NoError(t, err)
 	out, err := client.Get(t.Context(), "a")
@@ -69,7 +69,7 @@ func TestPrevKVIsReturnedOnRequest(t *testing.T) {
 
 func TestRangeHonorsClientOptions(t *testing.T) {
 	client := serve(t, newMemoryNode())
-	fill(t, client)
+	putSampleKeys(t, client)
 	_, err := client.Put(t.Context(), "b", "0")
 	require.NoError(t, err)
 	from := clientv3.WithFromKey()
@@ -114,8 +114,8 @@ func TestRangeHonorsClientOptions(t *testing.T) {
 func TestReadsBypassTheLogAndAreLinearizableByDefault(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
-	fill(t, client)
-	before := node.slots()
+	putSampleKeys(t, client)
+	before := node.commandCount()
 	read := func(opts ...clientv3.OpOption) {
 		_, err := client.Get(t.Context(), "a", opts...)
 		require.NoError(t, err)
@@ -125,20 +125,20 @@ func TestReadsBypassTheLogAndAreLinearizableByDefault(t *testing.T) {
 		require.NoError(t, err)
 	}
 	read(clientv3.WithSerializable())
-	require.Zero(t, node.confirmations())
+	require.Zero(t, node.linearizableReadCount())
 	read()
-	require.Equal(t, 3, node.confirmations())
-	require.Equal(t, before, node.slots(), "none takes a slot")
+	require.Equal(t, 3, node.linearizableReadCount())
+	require.Equal(t, before, node.commandCount(), "none takes a slot")
 	nested := clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpGet("a", clientv3.WithFromKey())}, nil)
 	txn, err := client.Txn(t.Context()).Then(nested).Commit()
 	require.NoError(t, err)
 	require.Equal(t, "abcp/x", keysOf(txn.Responses[0].GetResponseTxn().Responses[0].
 		GetResponseRange().Kvs))
-	require.Equal(t, 4, node.confirmations())
+	require.Equal(t, 4, node.linearizableReadCount())
 	_, err = client.Txn(t.Context()).Then(clientv3.OpGet("a")).Else(clientv3.OpPut("a", "1")).
 		Commit()
 	require.NoError(t, err)
-	require.Equal(t, before+1, node.slots(), "what may write is a command, whatever it does")
+	require.Equal(t, before+1, node.commandCount(), "what may write is a command, whatever it does")
 }
 
 func TestLinearizableReadFailsOnALeaderlessOrLaggingNode(t *testing.T) {
@@ -156,7 +156,7 @@ func TestLinearizableReadFailsOnALeaderlessOrLaggingNode(t *testing.T) {
 
 func TestDeleteReportsTheRemovedKeys(t *testing.T) {
 	client := serve(t, newMemoryNode())
-	fill(t, client)
+	putSampleKeys(t, client)
 	out, err := client.Delete(t.Context(), "b", clientv3.WithRange("d"), clientv3.WithPrevKV())
 	require.NoError(t, err)
 	require.EqualValues(t, 2, out.Deleted)
@@ -170,7 +170,7 @@ func TestDeleteReportsTheRemovedKeys(t *testing.T) {
 
 func TestTransactionTakesOneBranch(t *testing.T) {
 	client := serve(t, newMemoryNode())
-	fill(t, client)
+	putSampleKeys(t, client)
 	run := func(cmp clientv3.Cmp) *clientv3.TxnResponse {
 		out, err := client.Txn(t.Context()).If(cmp).
 			Then(clientv3.OpPut("t", "then"), clientv3.OpGet("t"), clientv3.OpDelete("a")).
@@ -197,7 +197,7 @@ func TestTransactionTakesOneBranch(t *testing.T) {
 
 func TestTxnComparesEachKindOfTarget(t *testing.T) {
 	client := serve(t, newMemoryNode())
-	fill(t, client)
+	putSampleKeys(t, client)
 	_, err := client.Put(t.Context(), "c", "3")
 	require.NoError(t, err)
 	holds := func(cmp clientv3.Cmp) bool {
@@ -218,7 +218,7 @@ func TestTxnComparesEachKindOfTarget(t *testing.T) {
 
 func TestReadOfACompactedRevisionFails(t *testing.T) {
 	client := serve(t, newMemoryNode())
-	fill(t, client)
+	putSampleKeys(t, client)
 	out, err := client.Compact(t.Context(), 4, clientv3.WithCompactPhysical())
 	require.NoError(t, err)
 	require.EqualValues(t, 5, out.Header.Revision)
@@ -276,7 +276,7 @@ func TestInvalidRequestsReturnEtcdErrors(t *testing.T) {
 	_, err := client.Txn(ctx).If(clientv3.Compare(clientv3.Value(long), "=", "")).Commit()
 	require.ErrorContains(t, err, "a key of 32769 bytes is too large: the limit is 32768")
 	require.EqualValues(t, 1, node.Status().Revision)
-	require.EqualValues(t, 2, node.slots(), "what can be judged here costs no slot")
+	require.EqualValues(t, 2, node.commandCount(), "what can be judged here costs no slot")
 }
 
 func TestLargestAllowedRequestSucceeds(t *testing.T) {

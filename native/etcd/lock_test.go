@@ -21,15 +21,15 @@ import (
 // transcript records responses, without the fields that differ between clusters.
 type transcript struct{ strings.Builder }
 
-var ownNumbers = regexp.MustCompile(`(cluster_id|member_id|raft_term):\d+ ?`)
+var clusterSpecificFields = regexp.MustCompile(`(cluster_id|member_id|raft_term):\d+ ?`)
 
-func (s *transcript) note(what string, answer fmt.Stringer, err error) {
+func (s *transcript) record(what string, answer fmt.Stringer, err error) {
 	if err != nil {
 		e := status.Convert(err)
 		fmt.Fprintf(s, "%s: %v: %s\n", what, e.Code(), e.Message())
 		return
 	}
-	text := ownNumbers.ReplaceAllString(answer.String(), "")
+	text := clusterSpecificFields.ReplaceAllString(answer.String(), "")
 	fmt.Fprintf(s, "%s: %s\n", what, strings.TrimSpace(text))
 }
 
@@ -55,7 +55,7 @@ func lockTranscript(t *testing.T, client *clientv3.Client) string {
 	locks := v3lockpb.NewLockClient(client.ActiveConnection())
 	lock := func(what string, lease int64) {
 		got, err := locks.Lock(ctx, &v3lockpb.LockRequest{Name: []byte("lock"), Lease: lease})
-		all.note(what, got, err)
+		all.record(what, got, err)
 	}
 	// later runs a blocking function in the background, and returns a function that waits for it.
 	later := func(do func()) func() {
@@ -68,7 +68,7 @@ func lockTranscript(t *testing.T, client *clientv3.Client) string {
 	}
 	unlock := func(what, key string) {
 		got, err := locks.Unlock(ctx, &v3lockpb.UnlockRequest{Key: []byte(key)})
-		all.note(what, got, err)
+		all.record(what, got, err)
 	}
 	lock("lock with lease 1", 1)
 	lock("lock again", 1)
@@ -80,7 +80,7 @@ func lockTranscript(t *testing.T, client *clientv3.Client) string {
 	queued("lock", 2)
 	unlock("unlock", "lock/1")
 	locked()
-	all.note("lock with lease 2", next, err)
+	all.record("lock with lease 2", next, err)
 	unlock("unlock what is not locked", "lock/1")
 	_, err = client.Revoke(ctx, 2)
 	require.NoError(t, err)
@@ -94,17 +94,17 @@ func lockTranscript(t *testing.T, client *clientv3.Client) string {
 	}
 	leader := func(what string) {
 		got, err := elections.Leader(ctx, &v3electionpb.LeaderRequest{Name: name})
-		all.note(what, got, err)
+		all.record(what, got, err)
 	}
 	leader("nobody leads")
 	first, err := campaign(1, "a")
-	all.note("campaign with lease 1", first, err)
+	all.record("campaign with lease 1", first, err)
 	leader("who leads")
 	watching, err := elections.Observe(ctx, &v3electionpb.LeaderRequest{Name: name})
 	require.NoError(t, err)
 	observe := func(what string) {
 		got, err := watching.Recv()
-		all.note(what, got, err)
+		all.record(what, got, err)
 	}
 	observe("observe")
 	var second *v3electionpb.CampaignResponse
@@ -113,17 +113,17 @@ func lockTranscript(t *testing.T, client *clientv3.Client) string {
 	proclaim := func(what string, k *v3electionpb.LeaderKey) {
 		got, err := elections.Proclaim(ctx, &v3electionpb.ProclaimRequest{Leader: k,
 			Value: []byte("c")})
-		all.note(what, got, err)
+		all.record(what, got, err)
 	}
 	resign := func(what string, k *v3electionpb.LeaderKey) {
 		got, err := elections.Resign(ctx, &v3electionpb.ResignRequest{Leader: k})
-		all.note(what, got, err)
+		all.record(what, got, err)
 	}
 	proclaim("proclaim", first.GetLeader())
 	observe("observe that")
 	resign("resign", first.GetLeader())
 	elected()
-	all.note("campaign with lease 3", second, err)
+	all.record("campaign with lease 3", second, err)
 	observe("observe the next")
 	proclaim("proclaim what another leads", first.GetLeader())
 	proclaim("proclaim without a leader", nil)
@@ -135,7 +135,7 @@ func lockTranscript(t *testing.T, client *clientv3.Client) string {
 
 func TestLockAndElectionResponsesMatchEtcd(t *testing.T) {
 	t.Parallel()
-	answersAsEtcd(t, "testdata/lock.txt", newReplica(t, nil), lockTranscript)
+	requireEtcdTranscript(t, "testdata/lock.txt", newReplica(t, nil), lockTranscript)
 }
 
 func TestWaiterThatLostItsKeyWinsNeitherLockNorElection(t *testing.T) {
@@ -199,10 +199,10 @@ func TestWaiterThatLostItsKeyWinsNeitherLockNorElection(t *testing.T) {
 
 func TestElectionObserverStopsWhenItLosesPermission(t *testing.T) {
 	t.Parallel()
-	u := newWithUsers(t)
-	root := u.as("root")
+	u := newAuthFixture(t)
+	root := u.loginAs("root")
 	u.ok(u.Put(root, "ann/1", "public"))
-	observed, err := v3electionpb.NewElectionClient(u.ActiveConnection()).Observe(u.as("ann"),
+	observed, err := v3electionpb.NewElectionClient(u.ActiveConnection()).Observe(u.loginAs("ann"),
 		&v3electionpb.LeaderRequest{Name: []byte("ann")})
 	require.NoError(t, err)
 	u.ok(observed.Recv())

@@ -14,7 +14,7 @@ import (
 func TestStatusReportsTheNodeState(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
-	fill(t, client)
+	putSampleKeys(t, client)
 	out, err := client.Status(t.Context(), client.Endpoints()[0])
 	require.NoError(t, err)
 	require.EqualValues(t, 0xa1, out.Leader)
@@ -54,7 +54,7 @@ func TestMembersAreListed(t *testing.T) {
 // member.
 func TestMemberListIsLinearizableUnlessSerializableIsSet(t *testing.T) {
 	node := newMemoryNode()
-	node.fail = func(context.Context, []byte) error { return ErrNoLeader }
+	node.failHook = func(context.Context, []byte) error { return ErrNoLeader }
 	client := serve(t, node)
 	_, err := client.MemberList(t.Context())
 	require.ErrorIs(t, err, rpctypes.ErrNoLeader)
@@ -78,15 +78,15 @@ func TestMemberPromoteRemoveAndMoveLeaderWork(t *testing.T) {
 	require.NoError(t, err)
 	_, err = client.Defragment(t.Context(), client.Endpoints()[0])
 	require.NoError(t, err, "jobs that call it must not fail")
-	tells, err := client.Status(t.Context(), client.Endpoints()[0])
+	reported, err := client.Status(t.Context(), client.Endpoints()[0])
 	require.NoError(t, err)
-	require.EqualValues(t, 0xb2, tells.Leader)
+	require.EqualValues(t, 0xb2, reported.Leader)
 }
 
 func TestMembersWithTheSameDataHaveTheSameHash(t *testing.T) {
 	a, b := serve(t, newMemoryNode()), serve(t, newMemoryNode())
-	fill(t, a)
-	fill(t, b)
+	putSampleKeys(t, a)
+	putSampleKeys(t, b)
 	hash := func(client *clientv3.Client, rev int64) uint32 {
 		out, err := client.HashKV(t.Context(), client.Endpoints()[0], rev)
 		require.NoError(t, err)

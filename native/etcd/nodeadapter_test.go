@@ -46,10 +46,10 @@ func TestNodeIsReportedAsAnEtcdMember(t *testing.T) {
 	require.False(t, m.IsLearner)
 	require.EqualValues(t, 1, list.Header.MemberId)
 	require.NotZero(t, list.Header.ClusterId)
-	tells, err := client.Status(t.Context(), client.Endpoints()[0])
+	reported, err := client.Status(t.Context(), client.Endpoints()[0])
 	require.NoError(t, err)
-	require.EqualValues(t, 1, tells.Leader)
-	require.Positive(t, tells.RaftAppliedIndex)
+	require.EqualValues(t, 1, reported.Leader)
+	require.Positive(t, reported.RaftAppliedIndex)
 }
 
 func TestUnknownMemberIsNotFound(t *testing.T) {

@@ -24,7 +24,7 @@ func servePipeline(t testing.TB, n Node) (f *Frontend, c *pipeline.Client, addre
 	return f, c, address
 }
 
-func askPipeline(t *testing.T, c *pipeline.Client, m pipeline.Method,
+func callPipeline(t *testing.T, c *pipeline.Client, m pipeline.Method,
 	request pipeline.Message) *pipeline.Record {
 	require.NoError(t, c.Send(77, m, request))
 	answer, err := c.Receive()
@@ -39,25 +39,26 @@ func TestWebSocketPipelineResponsesMatchGRPCResponses(t *testing.T) {
 		_, c, _ := servePipeline(t, n)
 		key, large := []byte("k"), bytes.Repeat([]byte("v"), 2*largeResponseBytes)
 		put := &pb.PutRequest{Key: key, Value: large}
-		require.NoError(t, askPipeline(t, c, pipeline.Put, put).Err())
+		require.NoError(t, callPipeline(t, c, pipeline.Put, put).Err())
 		for _, r := range []pb.RangeRequest{{Key: key}, {Key: key, Serializable: true},
 			{Key: key, RangeEnd: []byte{0}}} {
 			var got pb.RangeResponse
-			require.NoError(t, got.Unmarshal(askPipeline(t, c, pipeline.Range, &r).Body))
+			require.NoError(t, got.Unmarshal(callPipeline(t, c, pipeline.Range, &r).Body))
 			require.True(t, bytes.Equal(large, got.Kvs[0].Value))
 		}
 		var txn pb.TxnResponse
-		require.NoError(t, txn.Unmarshal(askPipeline(t, c, pipeline.Txn, &pb.TxnRequest{
+		require.NoError(t, txn.Unmarshal(callPipeline(t, c, pipeline.Txn, &pb.TxnRequest{
 			Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: put}}}}).Body))
 		require.EqualValues(t, 3, txn.Header.Revision)
 		compact := &pb.CompactionRequest{Revision: 3}
-		require.NoError(t, askPipeline(t, c, pipeline.Compact, compact).Err())
+		require.NoError(t, callPipeline(t, c, pipeline.Compact, compact).Err())
 		old := &pb.RangeRequest{Key: key, Revision: 2}
-		require.ErrorIs(t, askPipeline(t, c, pipeline.Range, old).Err(), rpctypes.ErrGRPCCompacted)
-		require.ErrorIs(t, askPipeline(t, c, pipeline.DeleteRange, &pb.DeleteRangeRequest{}).Err(),
+		require.ErrorIs(t, callPipeline(t, c, pipeline.Range, old).Err(), rpctypes.ErrGRPCCompacted)
+		require.ErrorIs(t, callPipeline(t, c, pipeline.DeleteRange, &pb.DeleteRangeRequest{}).Err(),
 			rpctypes.ErrGRPCEmptyKey)
-		require.EqualValues(t, codes.InvalidArgument, askPipeline(t, c, pipeline.Put, compact).Kind)
-		require.EqualValues(t, codes.Unimplemented, askPipeline(t, c, 255, compact).Kind)
+		require.EqualValues(t, codes.InvalidArgument,
+			callPipeline(t, c, pipeline.Put, compact).Kind)
+		require.EqualValues(t, codes.Unimplemented, callPipeline(t, c, 255, compact).Kind)
 	}
 }
 
@@ -65,7 +66,7 @@ func TestWebSocketAPIQueuesExcessRequestsAndAnswersEachOnce(t *testing.T) {
 	t.Parallel()
 	f, c, address := servePipeline(t, newReplica(t, nil))
 	put := &pb.PutRequest{Key: []byte("k")}
-	require.NoError(t, askPipeline(t, c, pipeline.Put, put).Err())
+	require.NoError(t, callPipeline(t, c, pipeline.Put, put).Err())
 	conn, err := wire.Dial(t.Context(), "ws://"+address, wire.DialOptions{ReadLimit: 1 << 20})
 	require.NoError(t, err)
 	defer conn.Cut()

@@ -19,14 +19,14 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-// openNode is a memoryNode that provides copies of its store.
-type openNode struct {
+// storeCopyingNode is a memoryNode that provides copies of its store.
+type storeCopyingNode struct {
 	*memoryNode
 	store *kv.Store
 }
 
 // State implements storeCopier.
-func (n openNode) State() (*kv.Store, <-chan struct{}, error) {
+func (n storeCopyingNode) State() (*kv.Store, <-chan struct{}, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.store.Clone(), nil, nil
@@ -34,8 +34,8 @@ func (n openNode) State() (*kv.Store, <-chan struct{}, error) {
 
 // filledNode returns a node whose store has the given number of pairs under "f/", with values of
 // the given size.
-func filledNode(pairs, bytes int) openNode {
-	n := openNode{newMemoryNode(), kv.New(kv.Limits{})}
+func filledNode(pairs, bytes int) storeCopyingNode {
+	n := storeCopyingNode{newMemoryNode(), kv.New(kv.Limits{})}
 	for i := range pairs {
 		n.store.Apply(kv.AppendRequest(nil, &kv.Request{Op: kv.OpPut, Put: kv.Put{
 			Key: fmt.Appendf(nil, "f/%08d", i), Value: make([]byte, bytes)}}), nil)
@@ -77,7 +77,7 @@ func TestLargeResponseEncodingMatchesTheDefaultGRPCCodec(t *testing.T) {
 func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 	for _, c := range []struct {
 		pairs, bytes int
-		most         float64 // bytes allocated for one byte of the answer
+		maxRatio     float64 // bytes allocated for one byte of the answer
 	}{{1000, 8000, 0.1}, {4000, 1000, 0.5}, {20_000, 100, 4}} {
 		a := newResponseMemoryBudget()
 		node := newBackend(filledNode(c.pairs, c.bytes))
@@ -93,7 +93,7 @@ func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 		require.Len(t, answer.Kvs, c.pairs)
 		require.Greater(t, encoded.Len(), c.pairs*c.bytes)
 		took := float64(after.TotalAlloc-before.TotalAlloc) / float64(encoded.Len())
-		require.Less(t, took, c.most, "%d values of %d bytes", c.pairs, c.bytes)
+		require.Less(t, took, c.maxRatio, "%d values of %d bytes", c.pairs, c.bytes)
 		require.NotEmpty(t, a.semaphore)
 		encoded.Free()
 		require.Empty(t, a.semaphore)
@@ -132,13 +132,13 @@ func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	require.Greater(t, len(response), 1000*8000)
 	limit := 1.2
-	if detectsRaces() { // with the race detector, growing a slice allocates an extra copy
+	if raceEnabled() { // with the race detector, growing a slice allocates an extra copy
 		limit = 2.2
 	}
 	require.Less(t, float64(after.TotalAlloc-before.TotalAlloc), limit*float64(len(response)))
 }
 
-func detectsRaces() bool {
+func raceEnabled() bool {
 	info, _ := debug.ReadBuildInfo()
 	return slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }

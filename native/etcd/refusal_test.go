@@ -94,10 +94,10 @@ func TestCanceledReadIsNotAnUnknownOutcome(t *testing.T) {
 // fixedResponseNode is a node that answers every command with the same bytes.
 type fixedResponseNode struct {
 	*memoryNode
-	answer []byte
+	response []byte
 }
 
-func (b fixedResponseNode) Do(context.Context, []byte) ([]byte, error) { return b.answer, nil }
+func (b fixedResponseNode) Do(context.Context, []byte) ([]byte, error) { return b.response, nil }
 
 func TestMalformedResponseIsAnInternalError(t *testing.T) {
 	for _, answer := range [][]byte{

@@ -23,16 +23,16 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// threeNodes is a cluster of three nodes that keep their addresses when they restart.
-type threeNodes struct {
+// threeNodeCluster is a cluster of three nodes that keep their addresses when they restart.
+type threeNodeCluster struct {
 	t     *testing.T
 	root  string
 	peers map[paxos.NodeID]string
 	nodes [4]atomic.Pointer[node.Node] // by number; nil while stopped
 }
 
-func newTrio(t *testing.T) *threeNodes {
-	c := &threeNodes{t: t, root: t.TempDir(), peers: map[paxos.NodeID]string{}}
+func newThreeNodeCluster(t *testing.T) *threeNodeCluster {
+	c := &threeNodeCluster{t: t, root: t.TempDir(), peers: map[paxos.NodeID]string{}}
 	for id := paxos.NodeID(1); id <= 3; id++ {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			n := c.nodes[id].Load()
@@ -49,13 +49,13 @@ func newTrio(t *testing.T) *threeNodes {
 	return c
 }
 
-func (c *threeNodes) dir(id paxos.NodeID) string {
+func (c *threeNodeCluster) dir(id paxos.NodeID) string {
 	return filepath.Join(c.root, strconv.Itoa(int(id)))
 }
 
-func (c *threeNodes) node(id paxos.NodeID) Node { return FromNode(c.nodes[id].Load()) }
+func (c *threeNodeCluster) node(id paxos.NodeID) Node { return FromNode(c.nodes[id].Load()) }
 
-func (c *threeNodes) start(ids ...paxos.NodeID) {
+func (c *threeNodeCluster) start(ids ...paxos.NodeID) {
 	for _, id := range ids {
 		n, err := node.Open(node.Config{Dir: c.dir(id), Cluster: "test", Node: id, Peers: c.peers,
 			SegmentBytes: 16 << 20, Election: 300 * time.Millisecond})
@@ -64,7 +64,7 @@ func (c *threeNodes) start(ids ...paxos.NodeID) {
 	}
 }
 
-func (c *threeNodes) stop(ids ...paxos.NodeID) {
+func (c *threeNodeCluster) stop(ids ...paxos.NodeID) {
 	for _, id := range ids {
 		if n := c.nodes[id].Swap(nil); n != nil {
 			require.NoError(c.t, n.Close())
@@ -72,9 +72,9 @@ func (c *threeNodes) stop(ids ...paxos.NodeID) {
 	}
 }
 
-// await waits until a node has caught up with a leader, and has removed the file that marks its
-// data directory as incomplete.
-func (c *threeNodes) await(id paxos.NodeID) {
+// awaitCatchUp waits until a node has caught up with a leader, and has removed the file that marks
+// its data directory as incomplete.
+func (c *threeNodeCluster) awaitCatchUp(id paxos.NodeID) {
 	require.Eventually(c.t, func() bool {
 		_, err := c.node(id).Read(c.t.Context(), nil)
 		_, marked := os.Stat(filepath.Join(c.dir(id), "INCOMPLETE"))
@@ -89,24 +89,24 @@ func watchFrom(revision int64) *pb.WatchRequest {
 
 func TestRestartedNodeRefusesATokenInvalidatedWhileItWasDown(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t)
+	c := newThreeNodeCluster(t)
 	admin := serve(t, c.node(1))
 	require.Eventually(t, func() bool {
 		_, err := admin.RoleAdd(t.Context(), "first")
 		return err == nil || errors.Is(err, rpctypes.ErrRoleAlreadyExist)
 	}, time.Minute, 10*time.Millisecond, "the first role needs a connection to every node")
 	u := addUsers(t, c.node(1))
-	ann, oldToken := u.as("ann"), u.as("bob")
+	ann, oldToken := u.loginAs("ann"), u.loginAs("bob")
 	lease, err := u.Grant(ann, 600)
 	require.NoError(t, err)
-	c.await(3)
+	c.awaitCatchUp(3)
 	// The log record of this put also records on disk that the earlier commands are chosen.
 	u.ok(u.Put(ann, "ann", "1"))
-	c.await(3)
+	c.awaitCatchUp(3)
 	c.stop(3)
 
-	c.await(1)
-	u.ok(u.AuthDisable(u.as("root"))) // invalidates all tokens
+	c.awaitCatchUp(1)
+	u.ok(u.AuthDisable(u.loginAs("root"))) // invalidates all tokens
 	u.ok(u.AuthEnable(t.Context()))
 	c.stop(1, 2)
 	c.start(3)
@@ -121,7 +121,7 @@ func TestRestartedNodeRefusesATokenInvalidatedWhileItWasDown(t *testing.T) {
 		calls.Go(func() {
 			// On a busy machine, the node may give up before the others are back.
 			assert.Regexp(t, rpctypes.ErrInvalidAuthToken.Error()+"|code = Unavailable",
-				firstAnswer(ctx, conn, method, request), method)
+				firstReply(ctx, conn, method, request), method)
 		})
 	}
 	refused(oldToken, "/etcdserverpb.Watch/Watch", watchFrom(0))
@@ -135,18 +135,18 @@ func TestRestartedNodeRefusesATokenInvalidatedWhileItWasDown(t *testing.T) {
 	calls.Wait()
 }
 
-// starting is a node that has not caught up since it started, and finds no leader.
-type starting struct{ unconfirmed }
+// startingNode is a node that has not caught up since it started, and finds no leader.
+type startingNode struct{ failingReadNode }
 
-func (starting) CaughtUp() bool { return false }
+func (startingNode) CaughtUp() bool { return false }
 
 func TestWatchIsRetryableIfItsNodeCannotCatchUp(t *testing.T) {
 	t.Parallel()
 	n := newReplica(t, nil).(nodeAdapter)
 	_, err := serve(t, n).Put(t.Context(), "a", "1")
 	require.NoError(t, err)
-	conn := dialServer(t, NewFrontend(starting{unconfirmed{n, ErrNoLeader}}))
+	conn := dialServer(t, NewFrontend(startingNode{failingReadNode{n, ErrNoLeader}}))
 	require.Equal(t, nodeErrorToGRPC(ErrNotReady).Error(),
-		firstAnswer(t.Context(), conn, "/etcdserverpb.Watch/Watch", watchFrom(0)),
+		firstReply(t.Context(), conn, "/etcdserverpb.Watch/Watch", watchFrom(0)),
 		"clients give up after ErrGRPCNoLeader")
 }

@@ -29,22 +29,22 @@ func TestPooledResponsesEqualNewlyBuiltResponses(t *testing.T) {
 	}
 }
 
-// countedCall is a caller that allocates nothing.
-type countedCall struct {
+// allocFreeCall is a caller that allocates nothing.
+type allocFreeCall struct {
 	unaryCall
 	err  error
 	done chan error
 }
 
-func (*countedCall) Header(string) string        { return "" }
-func (*countedCall) Connection() context.Context { return context.Background() }
-func (*countedCall) Err() error                  { return nil }
-func (c *countedCall) Answer(_ any, err error)   { c.err = err }
-func (c *countedCall) Flush()                    { c.done <- c.err }
+func (*allocFreeCall) Header(string) string        { return "" }
+func (*allocFreeCall) Connection() context.Context { return context.Background() }
+func (*allocFreeCall) Err() error                  { return nil }
+func (c *allocFreeCall) Answer(_ any, err error)   { c.err = err }
+func (c *allocFreeCall) Flush()                    { c.done <- c.err }
 
 // The counts cover a whole node, with one request in each batch.
 func TestFastPathAllocatesLittle(t *testing.T) {
-	if detectsRaces() {
+	if raceEnabled() {
 		return // pools then drop their contents; `make race` repeats this test without the detector
 	}
 	n, key := newReplica(t, nil), []byte("a")
@@ -62,8 +62,8 @@ func TestFastPathAllocatesLittle(t *testing.T) {
 		{"Txn", &pb.TxnRequest{Compare: []*pb.Compare{{Key: key}}, Success: ops, Failure: ops}, 5},
 		{"Range", &pb.RangeRequest{Key: key}, 3},
 	} {
-		s, message := f.fastPath.methods["/etcdserverpb.KV/"+c.method], marshaled(t, c.request)
-		call := &countedCall{done: make(chan error, 1)}
+		s, message := f.fastPath.methods["/etcdserverpb.KV/"+c.method], mustMarshal(t, c.request)
+		call := &allocFreeCall{done: make(chan error, 1)}
 		// The node's periodic work also allocates. It can only add to a sample, so the lowest of
 		// many short samples counts.
 		allocs := math.Inf(1)

@@ -24,10 +24,10 @@ type memoryNode struct {
 	slot   uint64
 	status Status
 
-	changed   chan struct{} // closed by the next command, if anybody waits for it
-	confirmed int           // number of linearizable reads
-	// fail, if set, is called before each command is applied, and can make it fail.
-	fail func(ctx context.Context, command []byte) error
+	changed           chan struct{} // closed by the next command, if anybody waits for it
+	linearizableReads int           // number of linearizable reads
+	// failHook, if set, is called before each command is applied, and can make it fail.
+	failHook func(ctx context.Context, command []byte) error
 }
 
 func newMemoryNode() *memoryNode {
@@ -46,8 +46,8 @@ func newMemoryNode() *memoryNode {
 func (n *memoryNode) Do(ctx context.Context, command []byte) ([]byte, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.fail != nil {
-		if err := n.fail(ctx, command); err != nil {
+	if n.failHook != nil {
+		if err := n.failHook(ctx, command); err != nil {
 			return nil, err
 		}
 	}
@@ -62,8 +62,8 @@ func (n *memoryNode) Do(ctx context.Context, command []byte) ([]byte, error) {
 // Read counts the call and can fail like Do. It never has to wait for other nodes.
 func (n *memoryNode) Read(ctx context.Context, command []byte) ([]byte, error) {
 	n.mu.Lock()
-	n.confirmed++
-	fail := n.fail
+	n.linearizableReads++
+	fail := n.failHook
 	n.mu.Unlock()
 	if fail != nil {
 		if err := fail(ctx, command); err != nil {
@@ -73,11 +73,11 @@ func (n *memoryNode) Read(ctx context.Context, command []byte) ([]byte, error) {
 	return n.ReadLocal(command)
 }
 
-func (n *memoryNode) Promote(_ context.Context, id uint64) error { return n.alter(id, false) }
-func (n *memoryNode) Remove(_ context.Context, id uint64) error  { return n.alter(id, true) }
+func (n *memoryNode) Promote(_ context.Context, id uint64) error { return n.setLearner(id, false) }
+func (n *memoryNode) Remove(_ context.Context, id uint64) error  { return n.setLearner(id, true) }
 
-// alter turns the member with the given ID into a learner or a voter.
-func (n *memoryNode) alter(id uint64, learner bool) error {
+// setLearner turns the member with the given ID into a learner or a voter.
+func (n *memoryNode) setLearner(id uint64, learner bool) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for i := range n.status.Members {
@@ -111,24 +111,24 @@ func (n *memoryNode) Status() Status {
 	return status
 }
 
-// slots returns how many commands have gone through the log.
-func (n *memoryNode) slots() uint64 {
+// commandCount returns how many commands have gone through the log.
+func (n *memoryNode) commandCount() uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.slot
 }
 
-// confirmations returns the number of linearizable reads.
-func (n *memoryNode) confirmations() int {
+// linearizableReadCount returns the number of linearizable reads.
+func (n *memoryNode) linearizableReadCount() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.confirmed
+	return n.linearizableReads
 }
 
 func (n *memoryNode) failWith(fail func(context.Context, []byte) error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.fail = fail
+	n.failHook = fail
 }
 
 // serve starts a server over node and returns etcd's own client for it.

@@ -35,13 +35,13 @@ func TestSnapshotContainsAcknowledgedWrites(t *testing.T) {
 	require.EqualValues(t, 2, s.Stats().Keys)
 }
 
-// unconfirmed is a node whose linearizable reads fail with err.
-type unconfirmed struct {
+// failingReadNode is a node whose linearizable reads fail with err.
+type failingReadNode struct {
 	nodeAdapter
 	err error
 }
 
-func (n unconfirmed) Read(context.Context, []byte) ([]byte, error) { return nil, n.err }
+func (n failingReadNode) Read(context.Context, []byte) ([]byte, error) { return nil, n.err }
 
 func TestSnapshotIsServedByALeaderlessNodeButNotByALaggingOne(t *testing.T) {
 	t.Parallel()
@@ -49,7 +49,7 @@ func TestSnapshotIsServedByALeaderlessNodeButNotByALaggingOne(t *testing.T) {
 	_, err := serve(t, n).Put(t.Context(), "a", "1")
 	require.NoError(t, err)
 	first := func(why error) error {
-		conn := dialServer(t, NewFrontend(unconfirmed{n, why}))
+		conn := dialServer(t, NewFrontend(failingReadNode{n, why}))
 		stream, err := pb.NewMaintenanceClient(conn).Snapshot(t.Context(), &pb.SnapshotRequest{})
 		require.NoError(t, err)
 		_, err = stream.Recv()

@@ -59,20 +59,20 @@ func openWatch(t *testing.T, client *clientv3.Client) watchClient {
 	return watchClient{t, stream}
 }
 
-func (w watchClient) ask(r *pb.WatchRequest) { require.NoError(w.t, w.Send(r)) }
+func (w watchClient) mustSend(r *pb.WatchRequest) { require.NoError(w.t, w.Send(r)) }
 
 func (w watchClient) create(r *pb.WatchCreateRequest) {
-	w.ask(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r}})
+	w.mustSend(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r}})
 }
 
 func (w watchClient) cancel(id int64) {
-	w.ask(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{
+	w.mustSend(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{
 		CancelRequest: &pb.WatchCancelRequest{WatchId: id},
 	}})
 }
 
-func (w watchClient) progress() {
-	w.ask(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
+func (w watchClient) requestProgress() {
+	w.mustSend(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
 		ProgressRequest: &pb.WatchProgressRequest{},
 	}})
 }
@@ -150,31 +150,31 @@ func (n *memoryNode) apply(t *testing.T, r *kv.Request) {
 	require.Equal(t, kv.OK, response.Code)
 }
 
-// history records the events that one watch of a stream has received.
-type history struct {
-	ask      *pb.WatchCreateRequest
-	from     int64 // the first revision that the watch expects
-	told     []string
-	progress int64
+// watchHistory records the events that one watch of a stream has received.
+type watchHistory struct {
+	request          *pb.WatchCreateRequest
+	firstRevision    int64 // the first revision that the watch expects
+	events           []string
+	progressRevision int64
 }
 
-// listen reads a stream until a progress response says that it is up to date.
-func (w watchClient) listen(watches map[int64]*history) {
+// readUntilCaughtUp reads a stream until a progress response says that it is up to date.
+func (w watchClient) readUntilCaughtUp(watches map[int64]*watchHistory) {
 	for {
 		r, err := w.Recv()
 		if !assert.NoError(w.t, err) || r.WatchId == noWatchID {
 			return
 		}
 		h := watches[r.WatchId]
-		if r.Created && h.from == 0 {
-			h.from = r.Header.Revision + 1
+		if r.Created && h.firstRevision == 0 {
+			h.firstRevision = r.Header.Revision + 1
 		}
 		for _, e := range r.Events {
-			assert.Greater(w.t, e.Kv.ModRevision, h.progress, "it was said to be further")
-			h.told = append(h.told, eventText(e))
+			assert.Greater(w.t, e.Kv.ModRevision, h.progressRevision, "it was said to be further")
+			h.events = append(h.events, eventText(e))
 		}
 		if !r.Created && len(r.Events) == 0 {
-			h.progress = r.Header.Revision
+			h.progressRevision = r.Header.Revision
 		}
 	}
 }
@@ -196,44 +196,44 @@ func TestWatchReceivesMatchingEventsOnceAndInOrder(t *testing.T) {
 			}
 		}
 	}
-	var all []*history
+	var all []*watchHistory
 	var open []watchClient
 	var listeners sync.WaitGroup
 	for range streams {
 		write(writes / streams)
-		w, watches := openWatch(t, client), map[int64]*history{}
+		w, watches := openWatch(t, client), map[int64]*watchHistory{}
 		for id := int64(1); id <= watchesEach; id++ {
-			r := drawWatch(random, key, keys, writes)
+			r := randomWatch(random, key, keys, writes)
 			r.WatchId = id
-			watches[id] = &history{ask: r, from: r.StartRevision}
+			watches[id] = &watchHistory{request: r, firstRevision: r.StartRevision}
 			all = append(all, watches[id])
 		}
-		listeners.Go(func() { w.listen(watches) })
+		listeners.Go(func() { w.readUntilCaughtUp(watches) })
 		for _, h := range watches {
-			w.create(h.ask)
+			w.create(h.request)
 		}
 		open = append(open, w)
 	}
 	write(writes)
 	for _, w := range open {
-		w.progress()
+		w.requestProgress()
 	}
 	listeners.Wait()
 	for _, h := range all {
-		w := watchFromProto(h.ask)
-		events, _, code := node.store.Watch(&w, kv.Position{Revision: h.from}, 1<<30, nil)
+		w := watchFromProto(h.request)
+		events, _, code := node.store.Watch(&w, kv.Position{Revision: h.firstRevision}, 1<<30, nil)
 		require.Equal(t, kv.OK, code)
 		var want []string
 		for i := range events {
 			want = append(want, eventText(eventToProto(&events[i], w.PrevKV)))
 		}
-		require.Equal(t, want, h.told, "%+v", h.ask)
+		require.Equal(t, want, h.events, "%+v", h.request)
 	}
 }
 
-// drawWatch returns a random watch on some of the keys, with a past, current or future start
+// randomWatch returns a random watch on some of the keys, with a past, current or future start
 // revision.
-func drawWatch(random *rand.Rand, key func(int) []byte, keys int, revisions int64,
+func randomWatch(random *rand.Rand, key func(int) []byte, keys int, revisions int64,
 ) *pb.WatchCreateRequest {
 	first := random.IntN(keys)
 	r := &pb.WatchCreateRequest{
@@ -293,13 +293,13 @@ func TestIdleWatchReceivesProgressNotifications(t *testing.T) {
 	}
 }
 
-// stoppable is a Node that can be stopped.
-type stoppable struct {
+// stoppableNode is a Node that can be stopped.
+type stoppableNode struct {
 	*memoryNode
 	stopped chan struct{}
 }
 
-func (n stoppable) Follow(ctx context.Context, notify func(*kv.Store)) error {
+func (n stoppableNode) Follow(ctx context.Context, notify func(*kv.Store)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
@@ -315,7 +315,7 @@ func (n stoppable) Follow(ctx context.Context, notify func(*kv.Store)) error {
 
 func TestWatchFailsWithARetryableErrorWhenItsNodeStops(t *testing.T) {
 	t.Parallel()
-	node := stoppable{newMemoryNode(), make(chan struct{})}
+	node := stoppableNode{newMemoryNode(), make(chan struct{})}
 	w := openWatch(t, serve(t, node))
 	w.create(&pb.WatchCreateRequest{Key: []byte("a")})
 	w.next(1)

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 )
 
-var etcdAt = flag.String("etcd", "",
+var realEtcdAddress = flag.String("etcd", "",
 	"HOST:PORT of a fresh etcd whose answers to the test that runs are written to testdata")
 
 // watchTranscript writes and watches, and returns every response that came.
@@ -53,7 +53,7 @@ func watchTranscript(t *testing.T, client *clientv3.Client) string {
 	step("watch c from revision 6 on", 1, create(&pb.WatchCreateRequest{Key: c, StartRevision: 6}))
 	step("put c", 2, write(put("c", "2")))
 	step("put c", 3, write(put("c", "3")))
-	step("ask for progress", 1, w.progress)
+	step("ask for progress", 1, w.requestProgress)
 	step("cancel 7, and a watch that does not exist", 1, func() { w.cancel(7); w.cancel(99) })
 	step("delete all but a", 3, write(del("b", clientv3.WithFromKey())))
 	step("watch everything but puts from revision 4 on", 2, create(&pb.WatchCreateRequest{
@@ -81,20 +81,20 @@ func watchTranscript(t *testing.T, client *clientv3.Client) string {
 	step("delete x to y", 3, write(del("x", clientv3.WithPrefix())))
 	step("watch x to y from revision 13 on, in fragments", 4, create(&pb.WatchCreateRequest{
 		Key: []byte("x"), RangeEnd: []byte("y"), PrevKv: true, Fragment: true, StartRevision: 13}))
-	step("ask for progress", 1, w.progress)
+	step("ask for progress", 1, w.requestProgress)
 	return all.String()
 }
 
 func TestWatchResponsesMatchEtcd(t *testing.T) {
-	answersAsEtcd(t, "testdata/watch.txt", newMemoryNode(), watchTranscript)
+	requireEtcdTranscript(t, "testdata/watch.txt", newMemoryNode(), watchTranscript)
 }
 
-// answersAsEtcd compares a transcript from node with the one recorded from a real etcd.
-func answersAsEtcd(t *testing.T, file string, node Node,
+// requireEtcdTranscript compares a transcript from node with the one recorded from a real etcd.
+func requireEtcdTranscript(t *testing.T, file string, node Node,
 	transcript func(*testing.T, *clientv3.Client) string) {
 	t.Helper()
-	if *etcdAt != "" {
-		client, err := clientv3.New(clientv3.Config{Endpoints: []string{*etcdAt},
+	if *realEtcdAddress != "" {
+		client, err := clientv3.New(clientv3.Config{Endpoints: []string{*realEtcdAddress},
 			Logger: zap.NewNop()})
 		require.NoError(t, err)
 		defer client.Close()

@@ -16,7 +16,7 @@ import (
 )
 
 // watch opens a stream with the credentials in ctx, and waits until it watches each of keys.
-func (u *withUsers) watch(ctx context.Context, keys ...string) watchClient {
+func (u *authFixture) watch(ctx context.Context, keys ...string) watchClient {
 	stream, err := pb.NewWatchClient(u.ActiveConnection()).Watch(ctx)
 	require.NoError(u.t, err)
 	w := watchClient{u.t, stream}
@@ -29,10 +29,10 @@ func (u *withUsers) watch(ctx context.Context, keys ...string) watchClient {
 
 func TestRevokedPermissionCancelsOnlyTheAffectedWatch(t *testing.T) {
 	t.Parallel()
-	u := newWithUsers(t)
-	root := u.as("root")
+	u := newAuthFixture(t)
+	root := u.loginAs("root")
 	u.ok(u.UserGrantRole(root, "ann", "bob"))
-	w := u.watch(u.as("ann"), "ann", "bob")
+	w := u.watch(u.loginAs("ann"), "ann", "bob")
 	u.ok(u.RoleRevokePermission(root, "bob", "bob", "c"))
 	u.ok(u.Put(root, "bob", "secret"))
 	u.ok(u.Put(root, "ann", "public"))
@@ -42,21 +42,21 @@ func TestRevokedPermissionCancelsOnlyTheAffectedWatch(t *testing.T) {
 
 func TestWatchStreamEndsWhenItsCallerIsNoLongerAValidUser(t *testing.T) {
 	t.Parallel()
-	u := newWithUsers(t)
+	u := newAuthFixture(t)
 	ends := func(w watchClient, key string) {
-		u.ok(u.Put(u.as("root"), key, "secret"))
+		u.ok(u.Put(u.loginAs("root"), key, "secret"))
 		heard, err := w.Recv()
 		require.Equal(t, codes.Unavailable, status.Code(err), "%v", heard)
 	}
-	w := u.watch(u.as("ann"), "ann")
-	u.ok(u.UserChangePassword(u.as("root"), "ann", "new"))
+	w := u.watch(u.loginAs("ann"), "ann")
+	u.ok(u.UserChangePassword(u.loginAs("root"), "ann", "new"))
 	ends(w, "ann")
 
-	w = u.watch(u.as("bob"), "bob")
-	u.ok(u.UserDelete(u.as("root"), "bob"))
+	w = u.watch(u.loginAs("bob"), "bob")
+	u.ok(u.UserDelete(u.loginAs("root"), "bob"))
 	ends(w, "bob")
 
-	u.ok(u.AuthDisable(u.as("root")))
+	u.ok(u.AuthDisable(u.loginAs("root")))
 	w = u.watch(t.Context(), "ann")
 	u.ok(u.AuthEnable(t.Context()))
 	ends(w, "ann")
@@ -64,8 +64,8 @@ func TestWatchStreamEndsWhenItsCallerIsNoLongerAValidUser(t *testing.T) {
 
 func TestWatchWithAPasswordSurvivesEnablingAuth(t *testing.T) {
 	t.Parallel()
-	u := newWithUsers(t)
-	u.ok(u.AuthDisable(u.as("root")))
+	u := newAuthFixture(t)
+	u.ok(u.AuthDisable(u.loginAs("root")))
 	ann, err := clientv3.New(clientv3.Config{Endpoints: u.Endpoints(), Logger: zap.NewNop(),
 		Username: "ann", Password: "pw"})
 	require.NoError(t, err)
@@ -75,8 +75,8 @@ func TestWatchWithAPasswordSurvivesEnablingAuth(t *testing.T) {
 	other := ann.Watch(t.Context(), "bob", clientv3.WithCreatedNotify())
 	require.True(t, (<-other).Created)
 	u.ok(u.AuthEnable(t.Context()))
-	u.ok(u.Put(u.as("root"), "bob", "secret"))
-	u.ok(u.Put(u.as("root"), "ann", "public"))
+	u.ok(u.Put(u.loginAs("root"), "bob", "secret"))
+	u.ok(u.Put(u.loginAs("root"), "ann", "public"))
 	require.Len(t, (<-own).Events, 1)
 	refused := <-other
 	require.ErrorContains(t, refused.Err(), rpctypes.ErrPermissionDenied.Error())
@@ -113,7 +113,7 @@ func TestOnlyAStreamsFirstWatchWaitsForAMissingLeader(t *testing.T) {
 		w.create(&pb.WatchCreateRequest{Key: []byte("k")})
 		require.Contains(t, w.next(1), "created\n")
 	}
-	require.Equal(t, 1, node.confirmations())
+	require.Equal(t, 1, node.linearizableReadCount())
 }
 
 func TestNodeFarBehindRefusesAWatchWithoutAStartRevision(t *testing.T) {
@@ -139,9 +139,9 @@ func TestWatchesCreatedInQuickSuccessionShareOneReadBarrier(t *testing.T) {
 			require.NoError(t, stream.catchUpNode(t.Context(), serviceBase{node: newBackend(node)}))
 			time.Sleep(time.Millisecond)
 		}
-		require.Equal(t, 1, node.confirmations())
+		require.Equal(t, 1, node.linearizableReadCount())
 		time.Sleep(readBarrierReuseTime)
 		require.NoError(t, stream.catchUpNode(t.Context(), serviceBase{node: newBackend(node)}))
-		require.Equal(t, 2, node.confirmations())
+		require.Equal(t, 2, node.linearizableReadCount())
 	})
 }

@@ -25,13 +25,13 @@ func TestWatchProgressNeverOvertakesEvents(t *testing.T) {
 		CreateRequest: &pb.WatchCreateRequest{Key: fmt.Append(nil, writes-1), RangeEnd: []byte{0},
 			StartRevision: 1}}}
 	for range 20 {
-		progressWhileItReads(t, h.openStream(), last, store.Stats())
+		checkProgressDuringRead(t, h.openStream(), last, store.Stats())
 	}
 }
 
-// progressWhileItReads makes a stream read the history for a watch with one event, while
+// checkProgressDuringRead makes a stream read the history for a watch with one event, while
 // continually requesting its progress.
-func progressWhileItReads(t *testing.T, s *watchStream, watch *pb.WatchRequest, now kv.Stats) {
+func checkProgressDuringRead(t *testing.T, s *watchStream, watch *pb.WatchRequest, now kv.Stats) {
 	s.handleRequest(watch, now)
 	s.takeQueued()
 	caughtUp := make(chan struct{})
@@ -85,8 +85,8 @@ func TestWatchProgressDoesNotGoBackOnALaggingNode(t *testing.T) {
 
 func TestLaggingWatchIsCanceledIfItsPermissionWasJustRevoked(t *testing.T) {
 	t.Parallel()
-	u := newWithUsers(t)
-	r, root := u.node.(nodeAdapter), u.as("root")
+	u := newAuthFixture(t)
+	r, root := u.node.(nodeAdapter), u.loginAs("root")
 	store, _, err := r.State()
 	require.NoError(t, err)
 	h := newWatchHub(func() {})

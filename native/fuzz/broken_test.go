@@ -13,50 +13,50 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// machined combines the simulator interfaces that a production server implements.
-type machined interface {
+// productionServer combines the simulator interfaces that a production server implements.
+type productionServer interface {
 	sim.Process
 	sim.Machined
 	sim.Sender
 }
 
-// forgetful is a server that loses its whole disk at each restart, but keeps voting.
-type forgetful struct{ machined }
+// diskLosingServer is a server that loses its whole disk at each restart, but keeps voting.
+type diskLosingServer struct{ productionServer }
 
-func (f forgetful) Step(in *sim.Input, out *sim.Out) string {
+func (f diskLosingServer) Step(in *sim.Input, out *sim.Out) string {
 	if in.Kind == sim.Boot {
 		blank := *in
 		blank.Disk = &sim.Disk{}
 		in = &blank
 	}
-	return f.machined.Step(in, out)
+	return f.productionServer.Step(in, out)
 }
 
-// hasty is a server that treats its writes as durable before they are synced (B-01).
-type hasty struct {
-	machined
+// syncSkippingServer is a server that treats its writes as durable before they are synced (B-01).
+type syncSkippingServer struct {
+	productionServer
 	disk *sim.Disk
 }
 
-func (h *hasty) Step(in *sim.Input, out *sim.Out) string {
+func (h *syncSkippingServer) Step(in *sim.Input, out *sim.Out) string {
 	if in.Kind == sim.Boot {
 		h.disk = in.Disk
-		return h.machined.Step(in, out)
+		return h.productionServer.Step(in, out)
 	}
-	h.machined.Step(&sim.Input{Kind: sim.Durable, Now: in.Now, LSN: h.disk.Last()}, out)
-	return h.machined.Step(in, out)
+	h.productionServer.Step(&sim.Input{Kind: sim.Durable, Now: in.Now, LSN: h.disk.Last()}, out)
+	return h.productionServer.Step(in, out)
 }
 
-// headstrong is a server that ignores the votes reported in promises (B-25).
-type headstrong struct {
-	machined
+// voteIgnoringServer is a server that ignores the votes reported in promises (B-25).
+type voteIgnoringServer struct {
+	productionServer
 	arena [64]paxos.Entry
 }
 
-func (h *headstrong) Step(in *sim.Input, out *sim.Out) string {
+func (h *voteIgnoringServer) Step(in *sim.Input, out *sim.Out) string {
 	var m paxos.Message
 	if in.Kind != sim.Deliver || len(in.Message.Body) == 0 {
-		return h.machined.Step(in, out)
+		return h.productionServer.Step(in, out)
 	}
 	n, err := paxos.DecodeMessage(in.Message.Body, &m, h.arena[:])
 	if err == nil && m.Kind == paxos.Promise {
@@ -66,15 +66,15 @@ func (h *headstrong) Step(in *sim.Input, out *sim.Out) string {
 		altered, message := *in, *in.Message
 		message.Body = append(paxos.AppendMessage(nil, &m), in.Message.Body[n:]...)
 		altered.Message = &message
-		return h.machined.Step(&altered, out)
+		return h.productionServer.Step(&altered, out)
 	}
-	return h.machined.Step(in, out)
+	return h.productionServer.Step(in, out)
 }
 
-// stingy is a server that ignores Fetch requests, so its peers cannot catch up.
-type stingy struct{ machined }
+// fetchIgnoringServer is a server that ignores Fetch requests, so its peers cannot catch up.
+type fetchIgnoringServer struct{ productionServer }
 
-func (s stingy) Step(in *sim.Input, out *sim.Out) string {
+func (s fetchIgnoringServer) Step(in *sim.Input, out *sim.Out) string {
 	var m paxos.Message
 	var arena [64]paxos.Entry
 	if in.Kind == sim.Deliver && len(in.Message.Body) > 0 {
@@ -83,18 +83,18 @@ func (s stingy) Step(in *sim.Input, out *sim.Out) string {
 			return ""
 		}
 	}
-	return s.machined.Step(in, out)
+	return s.productionServer.Step(in, out)
 }
 
-// broken registers a copy of the production protocol whose servers are wrapped by wrap.
-func broken(t *testing.T, name string, wrap func(machined) sim.Process) {
+// registerBroken registers a copy of the production protocol whose servers are wrapped by wrap.
+func registerBroken(t *testing.T, name string, wrap func(productionServer) sim.Process) {
 	p := *protocols.Find(Shipping)
 	open := p.Open
 	p.Name = name
 	p.Open = func(place *sim.Place, o protocols.Options) (func(sim.Node) sim.Process, error) {
 		boot, err := open(place, o)
 		return func(n sim.Node) sim.Process {
-			if s, ok := boot(n).(machined); ok {
+			if s, ok := boot(n).(productionServer); ok {
 				return wrap(s)
 			}
 			return boot(n)
@@ -105,24 +105,24 @@ func broken(t *testing.T, name string, wrap func(machined) sim.Process) {
 	t.Cleanup(func() { protocols.All = before })
 }
 
-// mostLines is the maximum length of a shrunk scenario: about one page.
-const mostLines = 40
+// maxShrunkLines is the maximum length of a shrunk scenario: about one page.
+const maxShrunkLines = 40
 
-// budgetSeeds is the number of seeds within which the fuzzer must find a bug.
-const budgetSeeds = 400
+// seedBudget is the number of seeds within which the fuzzer must find a bug.
+const seedBudget = 400
 
-// found returns the first plan that fails with the given protocol, and its failure. It skips runs
-// that the model rejects first, because a scenario cannot expect such a failure.
-func found(t *testing.T, protocol string) (*Plan, *Failure) {
+// findFailingPlan returns the first plan that fails with the given protocol, and its failure. It
+// skips runs that the model rejects first, because a scenario cannot expect such a failure.
+func findFailingPlan(t *testing.T, protocol string) (*Plan, *Failure) {
 	r := NewRunner()
-	for seed := uint64(1); seed <= budgetSeeds; seed++ {
+	for seed := uint64(1); seed <= seedBudget; seed++ {
 		p := Draw(seed, Shape{Protocol: protocol})
 		if o := r.Run(p, false); o.Failure != nil && o.Failure.Name != formalModelFailure {
 			t.Log("seed", seed, o.Failure.Name, firstLine(o.Failure.Detail))
 			return p, o.Failure
 		}
 	}
-	require.Fail(t, "nothing was found", "%d seeds", budgetSeeds)
+	require.Fail(t, "nothing was found", "%d seeds", seedBudget)
 	return nil, nil
 }
 
@@ -130,15 +130,19 @@ func TestBrokenServerIsDetectedAndItsRunIsShrunk(t *testing.T) {
 	if raceEnabled {
 		t.Skip("hundreds of runs, one at a time")
 	}
-	for name, wrap := range map[string]func(machined) sim.Process{
-		"forgetful":  func(s machined) sim.Process { return forgetful{s} },
-		"hasty":      func(s machined) sim.Process { return &hasty{machined: s} },
-		"headstrong": func(s machined) sim.Process { return &headstrong{machined: s} },
-		"stingy":     func(s machined) sim.Process { return stingy{s} },
+	for name, wrap := range map[string]func(productionServer) sim.Process{
+		"forgetful": func(s productionServer) sim.Process { return diskLosingServer{s} },
+		"hasty": func(s productionServer) sim.Process {
+			return &syncSkippingServer{productionServer: s}
+		},
+		"headstrong": func(s productionServer) sim.Process {
+			return &voteIgnoringServer{productionServer: s}
+		},
+		"stingy": func(s productionServer) sim.Process { return fetchIgnoringServer{s} },
 	} {
 		t.Run(name, func(t *testing.T) {
-			broken(t, name, wrap)
-			p, f := found(t, name)
+			registerBroken(t, name, wrap)
+			p, f := findFailingPlan(t, name)
 			if name == "stingy" {
 				testenv.Soak(t) // The bug was found, but shrinking it takes a minute.
 			}
@@ -146,15 +150,16 @@ func TestBrokenServerIsDetectedAndItsRunIsShrunk(t *testing.T) {
 			t.Log(s.Tries, "runs\n"+s.Text)
 			require.True(t, s.Failure.Alike(f))
 			require.NotEmpty(t, s.Failure.Claim)
-			require.LessOrEqual(t, strings.Count(s.Text, "\n"), mostLines)
-			holds(t, s.Text)
-			doesNoHarm(t, s.Text)
+			require.LessOrEqual(t, strings.Count(s.Text, "\n"), maxShrunkLines)
+			requireExpectationsMet(t, s.Text)
+			requireProductionPasses(t, s.Text)
 		})
 	}
 }
 
-// doesNoHarm requires that the scenario passes with the unmodified production protocol.
-func doesNoHarm(t *testing.T, text string) {
+// requireProductionPasses requires that the scenario passes with the unmodified production
+// protocol.
+func requireProductionPasses(t *testing.T, text string) {
 	file, err := scenario.Parse("shrunk", text, scenario.Known())
 	require.NoError(t, err)
 	use, err := scenario.ParseProtocol(Shipping, scenario.Known())
@@ -179,5 +184,5 @@ func TestShrinkingReplacesALossRateWithExplicitDrops(t *testing.T) {
 	require.NotContains(t, s.Text, "loss")
 	require.Contains(t, s.Text, "lose re")
 	require.LessOrEqual(t, strings.Count(s.Text, "\n"), 10, s.Text)
-	holds(t, s.Text)
+	requireExpectationsMet(t, s.Text)
 }

@@ -26,7 +26,9 @@ func TestCampaignResultIsIndependentOfWorkerCount(t *testing.T) {
 }
 
 func TestFuzzerReportsTheLowestFailingSeed(t *testing.T) {
-	broken(t, "forgetful", func(s machined) sim.Process { return forgetful{s} })
+	registerBroken(t, "forgetful", func(s productionServer) sim.Process {
+		return diskLosingServer{s}
+	})
 	c := Config{First: 1, Count: 40, Workers: 1, Shape: Shape{Protocol: "forgetful"}}
 	one := NewCampaign(c).Run(t.Context())
 	require.Len(t, one.Found, 1)

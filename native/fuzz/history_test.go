@@ -12,9 +12,9 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// cellModel is porcupine's model of one key. The input is a command's text, and the output is its
-// answer.
-var cellModel = porcupine.Model{
+// singleKeyModel is porcupine's model of one key. The input is a command's text, and the output is
+// its answer.
+var singleKeyModel = porcupine.Model{
 	Init: func() any { return "nothing" },
 	Step: func(state, input, output any) (bool, any) {
 		name, rest, _ := strings.Cut(input.(string), "(")
@@ -29,8 +29,8 @@ var cellModel = porcupine.Model{
 	},
 }
 
-// histories returns the clients' operations in a run, grouped by key.
-func histories(log *trace.Log) map[string][]porcupine.Operation {
+// historiesByKey returns the clients' operations in a run, grouped by key.
+func historiesByKey(log *trace.Log) map[string][]porcupine.Operation {
 	issued := map[trace.Value]int64{}
 	answered := map[trace.Value]bool{}
 	byKey := map[string][]porcupine.Operation{}
@@ -46,7 +46,7 @@ func histories(log *trace.Log) map[string][]porcupine.Operation {
 				word = rest
 			}
 			word, _, _ = strings.Cut(word, "#")
-			key := strings.FieldsFunc(word, notInAName)[1]
+			key := strings.FieldsFunc(word, isCommandDelimiter)[1]
 			byKey[key] = append(byKey[key], porcupine.Operation{ClientId: int(r.Node),
 				Input: word, Output: log.Names.Text(r.VValue), Call: issued[r.Value], Return: r.At})
 		}
@@ -54,7 +54,7 @@ func histories(log *trace.Log) map[string][]porcupine.Operation {
 	return byKey
 }
 
-func notInAName(c rune) bool { return strings.ContainsRune("(,)", c) }
+func isCommandDelimiter(c rune) bool { return strings.ContainsRune("(,)", c) }
 
 // TestLinearizabilityCheckMatchesPorcupine cross-checks the fuzzer's linearizability check, which
 // trusts the order that the servers report, with porcupine's search, which uses only client
@@ -73,8 +73,8 @@ func TestLinearizabilityCheckMatchesPorcupine(t *testing.T) {
 		require.NoError(t, err)
 		r, err := scenario.First(file, scenario.Choice{})
 		require.NoError(t, err)
-		for key, ops := range histories(r.Log) {
-			got := porcupine.CheckOperationsTimeout(cellModel, ops, time.Second/2)
+		for key, ops := range historiesByKey(r.Log) {
+			got := porcupine.CheckOperationsTimeout(singleKeyModel, ops, time.Second/2)
 			require.NotEqual(t, porcupine.Illegal, got, "seed %d, %s", seed, key)
 			if got == porcupine.Ok {
 				checked++

@@ -21,7 +21,7 @@ func TestRunFailsIfNothingIsChosenByTheRecoveryDeadline(t *testing.T) {
 	require.Contains(t, o.Failure.Detail, "R is 48 ms", "4 writes of 2 ms, 4 delays of 10 ms")
 	require.True(t, o.Measured)
 	require.False(t, o.Soon)
-	holds(t, Shrink(p, o.Failure, Budget{Runs: 50}).Text)
+	requireExpectationsMet(t, Shrink(p, o.Failure, Budget{Runs: 50}).Text)
 
 	p = manualPlan(Step{At: 0, Text: "S1 leads"}, Step{At: 200, Text: "C1 sends put(a,1)"})
 	p.Recovers, p.Measured = true, true

@@ -77,11 +77,11 @@ func TestUnansweredRequestIsAFailure(t *testing.T) {
 	require.Equal(t, Unanswered, f.Name)
 	require.Contains(t, f.Detail, "put(a,1) of C1, issued at 200ms")
 	p.Claims = []string{f.Claim}
-	holds(t, p.Text())
+	requireExpectationsMet(t, p.Text())
 }
 
-// holds requires that all expectations of a scenario are met.
-func holds(t *testing.T, text string) {
+// requireExpectationsMet requires that all expectations of a scenario are met.
+func requireExpectationsMet(t *testing.T, text string) {
 	file, err := scenario.Parse("text", text, scenario.Known())
 	require.NoError(t, err)
 	v, err := scenario.RunFile(file, scenario.Choice{})
@@ -120,46 +120,46 @@ func TestWrongResponseToAClientFailsTheRun(t *testing.T) {
 		"also when another node says it")
 }
 
-// double is a server whose state differs from that of every other server.
-type double struct {
-	machined
+// divergingServer is a server whose state differs from that of every other server.
+type divergingServer struct {
+	productionServer
 	self sim.Node
 }
 
-func (d double) AppendMachine(dst []byte) []byte {
-	return append(d.machined.AppendMachine(dst), byte(d.self))
+func (d divergingServer) AppendMachine(dst []byte) []byte {
+	return append(d.productionServer.AppendMachine(dst), byte(d.self))
 }
 
-// uneasy is a server that keeps setting a timer, so the cluster never goes quiet.
-type uneasy struct{ machined }
+// neverIdleServer is a server that keeps setting a timer, so the cluster never goes quiet.
+type neverIdleServer struct{ productionServer }
 
-func (u uneasy) Step(in *sim.Input, out *sim.Out) string {
+func (u neverIdleServer) Step(in *sim.Input, out *sim.Out) string {
 	const unused = 0 // a timer that only clients use
 	if in.Kind == sim.Boot || in.Kind == sim.Fired && in.Timer == unused {
 		out.Set(unused, sim.Range{Lo: 50_000, Hi: 50_000})
 	}
-	return u.machined.Step(in, out)
+	return u.productionServer.Step(in, out)
 }
 
-// brittle is a server that panics when it is told to lead.
-type brittle struct{ machined }
+// panickingServer is a server that panics when it is told to lead.
+type panickingServer struct{ productionServer }
 
-func (b brittle) Step(in *sim.Input, out *sim.Out) string {
+func (b panickingServer) Step(in *sim.Input, out *sim.Out) string {
 	if in.Kind == sim.Lead {
 		panic("brittle: it cannot lead 7 nodes")
 	}
-	return b.machined.Step(in, out)
+	return b.productionServer.Step(in, out)
 }
 
 func TestRunThatDoesNotRecoverIsAFailure(t *testing.T) {
 	self := sim.Node(0)
-	for want, wrap := range map[string]func(machined) sim.Process{
-		Diverged: func(s machined) sim.Process { self++; return double{s, self} },
-		Restless: func(s machined) sim.Process { return uneasy{s} },
-		Panic:    func(s machined) sim.Process { return brittle{s} },
+	for want, wrap := range map[string]func(productionServer) sim.Process{
+		Diverged: func(s productionServer) sim.Process { self++; return divergingServer{s, self} },
+		Restless: func(s productionServer) sim.Process { return neverIdleServer{s} },
+		Panic:    func(s productionServer) sim.Process { return panickingServer{s} },
 	} {
 		t.Run(want, func(t *testing.T) {
-			broken(t, want, wrap)
+			registerBroken(t, want, wrap)
 			p := manualPlan(Step{At: 0, Text: "S1 leads"}, Step{At: 99, Text: "C1 sends put(a,1)"})
 			p.Protocol, p.Recovers, p.Rest = want, true, 500
 			f := NewRunner().Run(p, false).Failure
@@ -167,7 +167,7 @@ func TestRunThatDoesNotRecoverIsAFailure(t *testing.T) {
 			require.Equal(t, want, f.Name, f.Detail)
 			if f.Claim != "" {
 				p.Rest, p.Claims = 0, []string{f.Claim}
-				holds(t, p.Text())
+				requireExpectationsMet(t, p.Text())
 			}
 			other := *f
 			other.Detail = "brittle: it cannot lead 9 nodes"
@@ -184,7 +184,7 @@ func TestPreviouslyFailingSeedsPass(t *testing.T) {
 		t.Run(filepath.Base(name), func(t *testing.T) {
 			text, err := os.ReadFile(name)
 			require.NoError(t, err)
-			holds(t, string(text))
+			requireExpectationsMet(t, string(text))
 		})
 	}
 }

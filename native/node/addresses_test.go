@@ -15,8 +15,8 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/peer"
 )
 
-// serving configures each node with client URLs.
-func serving(c *Config) { c.ClientURLs = []string{clientURL(c.Node)} }
+// withClientURLs configures each node with client URLs.
+func withClientURLs(c *Config) { c.ClientURLs = []string{clientURL(c.Node)} }
 
 func clientURL(id paxos.NodeID) string { return fmt.Sprintf("http://node%d:2379", id) }
 
@@ -24,8 +24,8 @@ func (c *cluster) addressesFile(id paxos.NodeID) string {
 	return filepath.Join(c.dir(id), peer.AddressesFile)
 }
 
-// remembered waits until a node has saved the client URLs of exactly these members.
-func (c *cluster) remembered(by paxos.NodeID, ids ...paxos.NodeID) {
+// awaitSavedURLs waits until a node has saved the client URLs of exactly these members.
+func (c *cluster) awaitSavedURLs(by paxos.NodeID, ids ...paxos.NodeID) {
 	c.t.Helper()
 	c.eventually("the addresses to be on disk", func() bool {
 		b, err := os.ReadFile(c.addressesFile(by))
@@ -60,15 +60,15 @@ func (c *cluster) startAlone(id paxos.NodeID, peers map[paxos.NodeID]string) {
 
 func TestRestartedNodeRemembersAddressesOfOfflineMembers(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, serving)
+	c := newCluster(t, 3, withClientURLs)
 	c.startAll()
 	c.leader()
-	c.remembered(1, 1, 2, 3)
+	c.awaitSavedURLs(1, 1, 2, 3)
 	c.stop(2)
 	c.stop(1)
 	c.start(1)
 	c.leader()
-	c.eventually("node 2 to be listed as down", func() bool { return !c.reaches(1, 2) })
+	c.eventually("node 2 to be listed as down", func() bool { return !c.connected(1, 2) })
 	members := c.nodes[1].Status().Members
 	require.Len(t, members, 3)
 	for i, m := range members {
@@ -79,11 +79,11 @@ func TestRestartedNodeRemembersAddressesOfOfflineMembers(t *testing.T) {
 
 func TestNodesReconnectWithoutConfiguredAddresses(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, serving)
+	c := newCluster(t, 3, withClientURLs)
 	c.startAll()
 	c.leader()
 	for id := range c.peers {
-		c.remembered(id, 1, 2, 3)
+		c.awaitSavedURLs(id, 1, 2, 3)
 	}
 	for id := range c.peers {
 		c.stop(id)
@@ -110,12 +110,12 @@ func TestNodeReportsMissingPeerAddressesAndIsFoundByPeers(t *testing.T) {
 	require.Contains(t, c.logs[1].String(), "no address is known")
 	require.Contains(t, c.logs[1].String(), `nodes="2 3"`)
 	c.eventually("it to go on saying so", func() bool {
-		return strings.Contains(c.troubles(1), "node 2: no address is known")
+		return strings.Contains(c.healthMessages(1), "node 2: no address is known")
 	})
 	c.start(2)
 	c.start(3)
 	c.leader()
-	c.eventually("the trouble to be over", func() bool { return c.troubles(1) == "" })
+	c.eventually("the trouble to be over", func() bool { return c.healthMessages(1) == "" })
 }
 
 func TestDamagedAddressFileIsReportedAndRewritten(t *testing.T) {
@@ -123,9 +123,9 @@ func TestDamagedAddressFileIsReportedAndRewritten(t *testing.T) {
 	for _, damage := range []string{"", "\x00\x00\x00", `{"version":1,"nodes":[{"node":77}]}`,
 		`{"version":1,"nodes":[{"node":1,"peer":"nowhere"}]}`, `{"version":2,"nodes":[]}`,
 		`{"version":1,"nodes":[{"node":1},{"node":1}]}`, `{"version":1,"nodes":[{"no`} {
-		c := newCluster(t, 1, serving)
+		c := newCluster(t, 1, withClientURLs)
 		c.start(1)
-		c.remembered(1, 1)
+		c.awaitSavedURLs(1, 1)
 		c.stop(1)
 		require.NoError(t, os.WriteFile(c.addressesFile(1), []byte(damage), 0o600))
 		kept, _ := KeptPeers(c.dir(1))
@@ -142,20 +142,20 @@ func TestDamagedAddressFileIsReportedAndRewritten(t *testing.T) {
 
 func TestRemovedMembersAddressIsForgotten(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, serving)
+	c := newCluster(t, 3, withClientURLs)
 	c.startAll()
 	c.leader()
-	c.remembered(1, 1, 2, 3)
-	c.alter(1, Change{Op: Remove, Node: 3})
-	c.remembered(1, 1, 2)
+	c.awaitSavedURLs(1, 1, 2, 3)
+	c.changeMembers(1, Change{Op: Remove, Node: 3})
+	c.awaitSavedURLs(1, 1, 2)
 }
 
 func TestConfiguredAddressesOverrideStoredOnes(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, serving)
+	c := newCluster(t, 3, withClientURLs)
 	c.startAll()
 	c.leader()
-	c.remembered(1, 1, 2, 3)
+	c.awaitSavedURLs(1, 1, 2, 3)
 	c.stop(2)
 	c.stop(1)
 	moved := freeAddress(t)
@@ -180,7 +180,7 @@ func TestJoiningNodeDoesNotBootstrapItsOwnCluster(t *testing.T) {
 	c.start(1)
 	c.eventually("node 2 to have joined", func() bool {
 		_, join := KeptPeers(c.dir(2))
-		return c.founded(2) && !join
+		return c.bootstrapped(2) && !join
 	})
 }
 
@@ -204,10 +204,10 @@ func TestDamagedAddressFileDoesNotBootstrapANewCluster(t *testing.T) {
 
 func TestNodeLearnsAddressesOfMembersItNeverMet(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, serving)
+	c := newCluster(t, 3, withClientURLs)
 	c.startAll()
 	leader := c.leader()
-	c.remembered(leader, 1, 2, 3)
+	c.awaitSavedURLs(leader, 1, 2, 3)
 	wiped, down := leader%3+1, 6-leader-(leader%3+1)
 	c.stop(wiped)
 	c.stop(down)
@@ -216,7 +216,7 @@ func TestNodeLearnsAddressesOfMembersItNeverMet(t *testing.T) {
 	c.eventually("it to hear of the member that is down", func() bool {
 		for _, m := range c.nodes[wiped].Status().Members {
 			if m.Node == down && m.Life != 0 && len(m.ClientURLs) > 0 {
-				return !strings.Contains(c.troubles(wiped), "no address is known")
+				return !strings.Contains(c.healthMessages(wiped), "no address is known")
 			}
 		}
 		return false

@@ -19,19 +19,19 @@ func (c *cluster) join(id paxos.NodeID) {
 	if c.peers[id] == "" {
 		c.peers[id] = freeAddress(c.t)
 	}
-	was := c.change
-	c.change = func(cfg *Config) {
+	was := c.adjustConfig
+	c.adjustConfig = func(cfg *Config) {
 		if was != nil {
 			was(cfg)
 		}
 		cfg.Join = true
 	}
 	c.start(id)
-	c.change = was
+	c.adjustConfig = was
 }
 
-// alter makes a membership change through a node.
-func (c *cluster) alter(by paxos.NodeID, change Change) paxos.Governed {
+// changeMembers makes a membership change through a node.
+func (c *cluster) changeMembers(by paxos.NodeID, change Change) paxos.Governed {
 	c.t.Helper()
 	if change.Wait == 0 {
 		change.Wait = timeout
@@ -41,17 +41,17 @@ func (c *cluster) alter(by paxos.NodeID, change Change) paxos.Governed {
 	return g
 }
 
-func (c *cluster) troubles(id paxos.NodeID) string {
+func (c *cluster) healthMessages(id paxos.NodeID) string {
 	return strings.Join(c.nodes[id].Status().Troubles, " ")
 }
 
-func (c *cluster) founded(id paxos.NodeID) bool {
+func (c *cluster) bootstrapped(id paxos.NodeID) bool {
 	s := c.nodes[id].Status()
 	return s.Founded()
 }
 
-// reaches reports whether a node is connected to another.
-func (c *cluster) reaches(id, other paxos.NodeID) bool {
+// connected reports whether a node is connected to another.
+func (c *cluster) connected(id, other paxos.NodeID) bool {
 	for _, m := range c.nodes[id].Status().Members {
 		if m.Node == other {
 			return m.Up
@@ -72,18 +72,18 @@ func TestJoiningNodeIsALearnerUntilItIsAdded(t *testing.T) {
 	}
 	c.join(4)
 	c.eventually("the new node to say what it is", func() bool {
-		return strings.Contains(c.troubles(4), "no configuration names this disk")
+		return strings.Contains(c.healthMessages(4), "no configuration names this disk")
 	})
-	c.sameState()
-	require.False(t, c.votes(4))
+	c.awaitSameState()
+	require.False(t, c.canVote(4))
 	follower := leader%3 + 1
-	g := c.alter(follower, Change{Op: Add, Node: 4})
+	g := c.changeMembers(follower, Change{Op: Add, Node: 4})
 	require.EqualValues(t, 2, g.Era)
 	require.Equal(t, "1 2 3 4", c.voters(g))
 	require.Equal(t, 3, g.Members.Accept())
 	c.eventually("node 4 to vote", func() bool {
 		s := c.nodes[4].Status()
-		return s.Votes && s.Life == 1 && c.troubles(4) == ""
+		return s.Votes && s.Life == 1 && c.healthMessages(4) == ""
 	})
 	// A quorum of three is now possible only with the new voter.
 	gone := paxos.NodeID(1)
@@ -107,11 +107,11 @@ func TestWipedInitialMemberRejoinsThroughMemberReplacement(t *testing.T) {
 	wiped := leader%3 + 1
 	c.wipe(wiped)
 	c.eventually("it to say so", func() bool {
-		return strings.Contains(c.troubles(wiped), "wiped or replaced")
+		return strings.Contains(c.healthMessages(wiped), "wiped or replaced")
 	})
 	_, err := c.nodes[leader].Change(t.Context(), Change{Op: Add, Node: wiped})
 	require.ErrorContains(t, err, "replace it")
-	g := c.alter(wiped, Change{Op: Replace, Node: wiped})
+	g := c.changeMembers(wiped, Change{Op: Replace, Node: wiped})
 	require.EqualValues(t, 2, g.Members.Life(wiped))
 	c.eventually("it to vote", func() bool { return c.nodes[wiped].Status().Votes })
 	c.stop(6 - leader - wiped)
@@ -119,8 +119,8 @@ func TestWipedInitialMemberRejoinsThroughMemberReplacement(t *testing.T) {
 	c.stop(wiped)
 	require.NoError(t, os.RemoveAll(c.dir(wiped)))
 	c.start(wiped)
-	c.eventually("it to learn again", func() bool { return c.founded(wiped) })
-	require.False(t, c.votes(wiped), "a third disk")
+	c.eventually("it to learn again", func() bool { return c.bootstrapped(wiped) })
+	require.False(t, c.canVote(wiped), "a third disk")
 }
 
 func TestRemovedNodeReportsRemovalAndLeaderCanRemoveItself(t *testing.T) {
@@ -129,11 +129,11 @@ func TestRemovedNodeReportsRemovalAndLeaderCanRemoveItself(t *testing.T) {
 	c.startAll()
 	leader := c.leader()
 	do(t, c.nodes[leader], put("a", "1"))
-	g := c.alter(leader, Change{Op: Remove, Node: leader, Base: 1})
+	g := c.changeMembers(leader, Change{Op: Remove, Node: leader, Base: 1})
 	require.EqualValues(t, 2, g.Era)
 	require.False(t, g.Members.Voters().Has(leader))
 	c.eventually("the node to say that it is out", func() bool {
-		return strings.Contains(c.troubles(leader), "was removed") &&
+		return strings.Contains(c.healthMessages(leader), "was removed") &&
 			c.nodes[leader].Status().Role != paxos.Leader
 	})
 	c.stop(leader)
@@ -159,7 +159,7 @@ func TestLearnerServesItsClients(t *testing.T) {
 	do(t, c.nodes[4], put("b", "2"))
 	b, err := c.nodes[4].Read(t.Context(), get("a"))
 	require.NoError(t, err)
-	require.EqualValues(t, 1, response(t, b).Count)
+	require.EqualValues(t, 1, decodeOK(t, b).Count)
 }
 
 func TestInvalidMembershipChangeIsRefusedWithAReason(t *testing.T) {
@@ -199,10 +199,10 @@ func TestLeadershipIsTransferred(t *testing.T) {
 	c.startAll()
 	for range 4 {
 		leader := c.leader()
-		heir := leader%3 + 1
-		c.alter(6-leader-heir, Change{Op: Lead, Node: heir})
+		successor := leader%3 + 1
+		c.changeMembers(6-leader-successor, Change{Op: Lead, Node: successor})
 		c.eventually("the heir to lead", func() bool {
-			return c.nodes[heir].Status().Role == paxos.Leader
+			return c.nodes[successor].Status().Role == paxos.Leader
 		})
 		do(t, c.nodes[leader], put("a", "1"))
 	}
@@ -213,16 +213,16 @@ func TestNodesThatWereAddedFindEachOther(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	c.leader()
-	founders := map[paxos.NodeID]string{1: c.peers[1]}
+	allPeers := map[paxos.NodeID]string{1: c.peers[1]}
 	for id := paxos.NodeID(2); id <= 3; id++ {
-		c.peers = map[paxos.NodeID]string{1: founders[1], id: freeAddress(t)}
+		c.peers = map[paxos.NodeID]string{1: allPeers[1], id: freeAddress(t)}
 		c.join(id)
-		founders[id] = c.peers[id]
-		c.alter(1, Change{Op: Add, Node: id})
+		allPeers[id] = c.peers[id]
+		c.changeMembers(1, Change{Op: Add, Node: id})
 	}
-	c.peers = founders
+	c.peers = allPeers
 	c.eventually("2 and 3 to reach each other", func() bool {
-		return c.reaches(2, 3) && c.reaches(3, 2)
+		return c.connected(2, 3) && c.connected(3, 2)
 	})
 	c.stop(1)
 	c.leader()
@@ -235,7 +235,7 @@ func TestSecondNodeWithTheSameIDIsRefused(t *testing.T) {
 	c.startAll()
 	c.leader()
 	c.join(4)
-	c.alter(1, Change{Op: Add, Node: 4})
+	c.changeMembers(1, Change{Op: Add, Node: 4})
 	other := c.config(4)
 	other.Dir, other.Join = c.dir(5), true
 	other.Peers[4] = freeAddress(t)

@@ -33,17 +33,17 @@ const timeout = time.Minute
 // cluster is a test cluster of a few nodes in this process. They talk over loopback, and each has
 // its own directory.
 type cluster struct {
-	t      testing.TB
-	name   string
-	root   string
-	peers  map[paxos.NodeID]string
-	nodes  map[paxos.NodeID]*Node
-	srv    map[paxos.NodeID]*http.Server
-	logs   map[paxos.NodeID]*safeBuffer
-	change func(*Config)
-	// diverged is set by tests that deliberately make disks lose data, or make the nodes' stores
-	// differ. In all other tests, no node may report either problem.
-	diverged bool
+	t            testing.TB
+	name         string
+	root         string
+	peers        map[paxos.NodeID]string
+	nodes        map[paxos.NodeID]*Node
+	servers      map[paxos.NodeID]*http.Server
+	logs         map[paxos.NodeID]*safeBuffer
+	adjustConfig func(*Config)
+	// expectDivergence is set by tests that deliberately make disks lose data, or make the nodes'
+	// stores differ. In all other tests, no node may report either problem.
+	expectDivergence bool
 }
 
 type safeBuffer struct {
@@ -64,9 +64,9 @@ func (b *safeBuffer) String() string {
 }
 
 func newCluster(t testing.TB, size int, change func(*Config)) *cluster {
-	c := &cluster{t: t, name: "test", root: t.TempDir(), change: change,
+	c := &cluster{t: t, name: "test", root: t.TempDir(), adjustConfig: change,
 		peers: map[paxos.NodeID]string{}, nodes: map[paxos.NodeID]*Node{},
-		srv: map[paxos.NodeID]*http.Server{}, logs: map[paxos.NodeID]*safeBuffer{}}
+		servers: map[paxos.NodeID]*http.Server{}, logs: map[paxos.NodeID]*safeBuffer{}}
 	for id := 1; id <= size; id++ {
 		c.peers[paxos.NodeID(id)] = freeAddress(t)
 	}
@@ -105,8 +105,8 @@ func (c *cluster) config(id paxos.NodeID) Config {
 		Logger: slog.New(slog.NewTextHandler(c.logs[id], &slog.HandlerOptions{
 			Level: slog.LevelInfo})),
 	}
-	if c.change != nil {
-		c.change(&cfg)
+	if c.adjustConfig != nil {
+		c.adjustConfig(&cfg)
 	}
 	return cfg
 }
@@ -141,17 +141,17 @@ func (c *cluster) serve(id paxos.NodeID, n *Node) {
 	}, timeout, 10*time.Millisecond)
 	mux := http.NewServeMux()
 	mux.Handle(wire.PeerPath, n.Peers())
-	c.srv[id] = &http.Server{Handler: mux, ReadHeaderTimeout: timeout}
-	go c.srv[id].Serve(l)
+	c.servers[id] = &http.Server{Handler: mux, ReadHeaderTimeout: timeout}
+	go c.servers[id].Serve(l)
 }
 
 func (c *cluster) stop(id paxos.NodeID) {
 	require.NoError(c.t, c.nodes[id].Close())
-	require.NoError(c.t, c.srv[id].Close())
+	require.NoError(c.t, c.servers[id].Close())
 	delete(c.nodes, id)
-	if !c.diverged {
-		require.NotContains(c.t, c.logs[id].String(), lostRecords)
-		require.NotContains(c.t, c.logs[id].String(), differingStores)
+	if !c.expectDivergence {
+		require.NotContains(c.t, c.logs[id].String(), lostRecordsMessage)
+		require.NotContains(c.t, c.logs[id].String(), divergenceMessage)
 	}
 }
 
@@ -187,9 +187,9 @@ func (c *cluster) eventually(what string, is func() bool) {
 	c.t.Fatalf("waited in vain for %s", what)
 }
 
-// logged waits until a node's log contains the text. A node logs in the background, so the line may
-// appear after the change that it reports.
-func (c *cluster) logged(id paxos.NodeID, text string) {
+// awaitLog waits until a node's log contains the text. A node logs in the background, so the line
+// may appear after the change that it reports.
+func (c *cluster) awaitLog(id paxos.NodeID, text string) {
 	c.t.Helper()
 	c.eventually(fmt.Sprintf("node %d to log %q", id, text), func() bool {
 		return strings.Contains(c.logs[id].String(), text)
@@ -210,12 +210,13 @@ func get(key string) []byte {
 // because on a busy machine the leader can change at any time.
 func do(t *testing.T, n *Node, command []byte) kv.Response {
 	t.Helper()
-	r, _ := doCounted(t, n, command)
+	r, _ := doCountingRetries(t, n, command)
 	return r
 }
 
-// doCounted is like do, but also returns how many extra times the command may have been executed.
-func doCounted(t *testing.T, n *Node, command []byte) (r kv.Response, open int) {
+// doCountingRetries is like do, but also returns how many extra times the command may have been
+// executed.
+func doCountingRetries(t *testing.T, n *Node, command []byte) (r kv.Response, open int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
@@ -230,12 +231,12 @@ func doCounted(t *testing.T, n *Node, command []byte) (r kv.Response, open int) 
 			time.Sleep(5 * time.Millisecond)
 		default:
 			require.NoError(t, err)
-			return response(t, b), open
+			return decodeOK(t, b), open
 		}
 	}
 }
 
-func response(t *testing.T, b []byte) kv.Response {
+func decodeOK(t *testing.T, b []byte) kv.Response {
 	t.Helper()
 	var r kv.Response
 	require.NoError(t, kv.DecodeResponse(b, &r))
@@ -250,14 +251,14 @@ func helloOf(t testing.TB, c Config, disk byte) wire.Hello {
 	return peer.NewRoster(cfg, [16]byte{disk}, rand.Uint64()).OwnHello()
 }
 
-func (n *Node) level() uint16 { return n.engine.Status().Level }
+func (n *Node) featureLevel() uint16 { return n.engine.Status().Level }
 
-func (n *Node) pending() (commands int64) {
+func (n *Node) pendingCommands() (commands int64) {
 	commands, _ = n.engine.Pending()
 	return commands
 }
 
-func (n *Node) reading() (reads int64) {
+func (n *Node) pendingReads() (reads int64) {
 	_, reads = n.engine.Pending()
 	return reads
 }

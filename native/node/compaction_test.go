@@ -11,10 +11,10 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// compactedAt simulates one new revision per minute for several hours, starting in minute 0. It
-// returns the minute and revision of each compaction. The argument leads is the minute in which the
-// node becomes the leader.
-func compactedAt(s compactionSchedule, hours, leads int) map[int]int64 {
+// simulateCompactions simulates one new revision per minute for several hours, starting in minute
+// 0. It returns the minute and revision of each compaction. The argument leads is the minute in
+// which the node becomes the leader.
+func simulateCompactions(s compactionSchedule, hours, leads int) map[int]int64 {
 	asked := map[int]int64{}
 	for minute := range hours * 60 {
 		now := paxos.Time(minute) * paxos.Time(time.Minute)
@@ -27,20 +27,20 @@ func compactedAt(s compactionSchedule, hours, leads int) map[int]int64 {
 
 func TestPeriodicCompactionKeepsHistoryAsEtcdDoes(t *testing.T) {
 	s := newCompactionSchedule(&Config{KeepFor: time.Hour}, 0)
-	require.Equal(t, map[int]int64{60: 1, 120: 61, 180: 121}, compactedAt(s, 4, 0),
+	require.Equal(t, map[int]int64{60: 1, 120: 61, 180: 121}, simulateCompactions(s, 4, 0),
 		"each hour, what was an hour ago")
 	s = newCompactionSchedule(&Config{KeepFor: 3 * time.Hour}, 0)
-	require.Equal(t, map[int]int64{180: 1, 240: 61, 300: 121}, compactedAt(s, 6, 0),
+	require.Equal(t, map[int]int64{180: 1, 240: 61, 300: 121}, simulateCompactions(s, 6, 0),
 		"a longer time moves on hour by hour")
 	s = newCompactionSchedule(&Config{KeepFor: 20 * time.Minute}, 0)
 	require.Equal(t, map[int]int64{46: 27, 66: 47, 86: 67, 106: 87},
-		compactedAt(s, 2, 45), "a new leader knows what was before it led")
-	require.Empty(t, compactedAt(newCompactionSchedule(&Config{}, 0), 9, 0))
+		simulateCompactions(s, 2, 45), "a new leader knows what was before it led")
+	require.Empty(t, simulateCompactions(newCompactionSchedule(&Config{}, 0), 9, 0))
 }
 
 func TestRevisionCompactionKeepsTheConfiguredCount(t *testing.T) {
 	s := newCompactionSchedule(&Config{KeepRevisions: 52}, 0)
-	require.Equal(t, map[int]int64{55: 4}, compactedAt(s, 1, 0))
+	require.Equal(t, map[int]int64{55: 4}, simulateCompactions(s, 1, 0))
 }
 
 // TestCompactionFreesOldVersionsWithoutClientWrites compacts more old versions than the clients'

@@ -28,8 +28,8 @@ func TestDefragmentReturnsWhenHistoryAndOldFilesAreGone(t *testing.T) {
 	callers.Wait()
 	require.LessOrEqual(t, n.Stats().Versions, int64(2))
 	require.LessOrEqual(t, n.engine.LogStatus().Files, 2)
-	require.Len(t, c.snapshots(1), 1)
-	file, err := os.Stat(c.snapshots(1)[0])
+	require.Len(t, c.snapshotFiles(1), 1)
+	file, err := os.Stat(c.snapshotFiles(1)[0])
 	require.NoError(t, err)
 	require.Less(t, file.Size(), int64(30<<10))
 

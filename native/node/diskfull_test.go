@@ -17,22 +17,22 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
-// onDisk puts the data directory of a node on a disk in memory.
-func onDisk(c *Config, d *memfs.Disk) {
+// withMemoryDisk puts the data directory of a node on a disk in memory.
+func withMemoryDisk(c *Config, d *memfs.Disk) {
 	base.SetOverride(c, func(c *base.Config) { c.Files = d.Mount() })
 }
 
-// onDisks gives each node an in-memory disk of the given size.
-func onDisks(disks map[paxos.NodeID]*memfs.Disk) func(*Config) {
+// withMemoryDisks gives each node an in-memory disk of the given size.
+func withMemoryDisks(disks map[paxos.NodeID]*memfs.Disk) func(*Config) {
 	return func(c *Config) {
-		onDisk(c, disks[c.Node])
+		withMemoryDisk(c, disks[c.Node])
 		c.SnapshotBytes = 64 << 10
 	}
 }
 
-// answer executes a command, possibly more than once. It returns the store's response, or the
+// execute executes a command, possibly more than once. It returns the store's response, or the
 // response with which the node refused the command.
-func (c *cluster) answer(id paxos.NodeID, command []byte) (r kv.Response) {
+func (c *cluster) execute(id paxos.NodeID, command []byte) (r kv.Response) {
 	c.t.Helper()
 	c.eventually("an answer", func() bool {
 		ctx, cancel := context.WithTimeout(c.t.Context(), timeout)
@@ -48,32 +48,32 @@ func (c *cluster) answer(id paxos.NodeID, command []byte) (r kv.Response) {
 	return r
 }
 
-// fillUp writes new keys until the disks are full, and returns the number of keys.
-func (c *cluster) fillUp(id paxos.NodeID) (keys int) {
+// fillDisks writes new keys until the disks are full, and returns the number of keys.
+func (c *cluster) fillDisks(id paxos.NodeID) (keys int) {
 	value := strings.Repeat("x", 4000)
-	for c.answer(id, put(fmt.Sprintf("fill/%04d", keys), value)).Code != kv.NoSpace {
+	for c.execute(id, put(fmt.Sprintf("fill/%04d", keys), value)).Code != kv.NoSpace {
 		keys++
 		require.Less(c.t, keys, 2000, "the disk is never full")
 	}
 	return keys
 }
 
-func deleteFill() []byte {
+func deleteFillKeys() []byte {
 	return encode(kv.Request{Op: kv.OpDelete, Delete: kv.Delete{Key: []byte("fill/"),
 		End: []byte("fill0")}})
 }
 
-func countFill() []byte {
+func countFillKeys() []byte {
 	return encode(kv.Request{Op: kv.OpRange, Range: kv.Range{Key: []byte("fill/"),
 		End: []byte("fill0"), CountOnly: true}})
 }
 
-// freeSpace deletes what fillUp wrote, and waits until writes are served again.
+// freeSpace deletes what fillDisks wrote, and waits until writes are served again.
 func (c *cluster) freeSpace(id paxos.NodeID) {
 	c.t.Helper()
-	deleted := c.answer(id, deleteFill())
+	deleted := c.execute(id, deleteFillKeys())
 	require.Equal(c.t, kv.OK, deleted.Code)
-	c.answer(id, compactCommand(deleted.Revision))
+	c.execute(id, compactCommand(deleted.Revision))
 	c.eventually("space on all disks", func() bool {
 		for _, n := range c.nodes {
 			if n.engine.Space().Metric() != 0 {
@@ -83,7 +83,7 @@ func (c *cluster) freeSpace(id paxos.NodeID) {
 		return true
 	})
 	c.eventually("space for writes", func() bool {
-		return c.answer(id, put("k", "v")).Code == kv.OK
+		return c.execute(id, put("k", "v")).Code == kv.OK
 	})
 }
 
@@ -94,31 +94,31 @@ func TestCommandNeedsDiskSpaceIfItOrAnyTransactionBranchAddsData(t *testing.T) {
 	within := &kv.Txn{Failure: []kv.Request{{Op: kv.OpPut, Put: kv.Put{Key: []byte("k")}}}}
 	require.True(t, commandAddsData(encode(kv.Request{Op: kv.OpTxn, Txn: within})))
 	require.False(t, commandAddsData(encode(kv.Request{Op: kv.OpTxn, Txn: new(kv.Txn)})))
-	require.False(t, commandAddsData(deleteFill()))
+	require.False(t, commandAddsData(deleteFillKeys()))
 	require.False(t, commandAddsData(get("k")))
 }
 
 func TestFullDiskRefusesWritesUntilDeletionsFreeSpace(t *testing.T) {
 	t.Parallel()
 	disk := memfs.New(2 << 20)
-	c := newCluster(t, 1, onDisks(map[paxos.NodeID]*memfs.Disk{1: disk}))
+	c := newCluster(t, 1, withMemoryDisks(map[paxos.NodeID]*memfs.Disk{1: disk}))
 	c.start(1)
 	for round := range 3 {
-		keys := c.fillUp(1)
+		keys := c.fillDisks(1)
 		require.Greater(t, keys, 50)
 		if round == 1 { // a node can restart on a full disk
 			c.stop(1)
 			c.start(1)
 			// The node accepts a few writes until it has measured its space twice. Wait for the
 			// refusal here, or it could arrive after the deletion, and end the next round early.
-			require.Less(t, c.fillUp(1), keys/2)
+			require.Less(t, c.fillDisks(1), keys/2)
 		}
 		if round == 2 { // another program fills the disk; the log uses up its current file
 			disk.Resize(disk.Used())
 		}
-		b, err := c.nodes[1].Read(t.Context(), countFill())
+		b, err := c.nodes[1].Read(t.Context(), countFillKeys())
 		require.NoError(t, err)
-		require.EqualValues(t, keys, response(t, b).Count)
+		require.EqualValues(t, keys, decodeOK(t, b).Count)
 		require.Zero(t, c.nodes[1].Status().Store.Alarms)
 		if round == 2 {
 			disk.Resize(2 << 20)
@@ -132,14 +132,14 @@ func TestFullDiskRefusesWritesUntilDeletionsFreeSpace(t *testing.T) {
 func TestRepeatedDeletionsLeaveSpaceForASnapshot(t *testing.T) {
 	t.Parallel()
 	const size = 3 << 20
-	c := newCluster(t, 1, onDisks(map[paxos.NodeID]*memfs.Disk{1: memfs.New(size)}))
+	c := newCluster(t, 1, withMemoryDisks(map[paxos.NodeID]*memfs.Disk{1: memfs.New(size)}))
 	c.start(1)
-	keys := c.fillUp(1)
+	keys := c.fillDisks(1)
 	absent := encode(kv.Request{Op: kv.OpDelete, Delete: kv.Delete{Key: make([]byte, 4000)}})
 	for range 2 * size / len(absent) {
-		require.Equal(t, kv.OK, c.answer(1, absent).Code)
+		require.Equal(t, kv.OK, c.execute(1, absent).Code)
 	}
-	require.EqualValues(t, keys, c.answer(1, countFill()).Count)
+	require.EqualValues(t, keys, c.execute(1, countFillKeys()).Count)
 	c.freeSpace(1)
 }
 
@@ -150,7 +150,7 @@ func TestNodeWithAFullDiskWaitsWhileOthersContinue(t *testing.T) {
 	for id := range paxos.NodeID(3) {
 		disks[id+1] = memfs.New(large)
 	}
-	c := newCluster(t, 3, onDisks(disks))
+	c := newCluster(t, 3, withMemoryDisks(disks))
 	c.startAll()
 	full := c.leader()
 	other := full%3 + 1
@@ -158,33 +158,33 @@ func TestNodeWithAFullDiskWaitsWhileOthersContinue(t *testing.T) {
 	disks[full].Resize(disks[full].Used())
 	absent := encode(kv.Request{Op: kv.OpDelete, Delete: kv.Delete{Key: make([]byte, 4000)}})
 	c.eventually("the log to have no space", func() bool {
-		c.answer(other, absent)
+		c.execute(other, absent)
 		return c.nodes[full].engine.Space().Metric() == 2
 	})
 	c.eventually("another leader", func() bool {
-		c.answer(other, absent)
+		c.execute(other, absent)
 		s := c.nodes[other].Status()
 		return s.Leader != full && s.Leader != paxos.NoNode
 	})
 	c.eventually("the status to report the full disk", func() bool {
 		return slices.Contains(c.nodes[full].Status().Troubles, storage.FullText)
 	})
-	require.Equal(t, kv.OK, c.answer(other, put("k", "v")).Code)
+	require.Equal(t, kv.OK, c.execute(other, put("k", "v")).Code)
 	_, err := c.nodes[full].Do(t.Context(), put("k", "v"))
 	require.ErrorIs(t, err, base.ErrDiskFull)
 	b, err := c.nodes[full].ReadLocal(get("old"))
 	require.NoError(t, err)
-	require.Len(t, response(t, b).KVs, 1)
+	require.Len(t, decodeOK(t, b).KVs, 1)
 
 	for range 100 { // more data than the full node can buffer in memory
-		c.answer(other, absent)
+		c.execute(other, absent)
 	}
 	require.Equal(t, 1, strings.Count(c.logs[full].String(), storage.FullText))
 	c.stop(full)
 	c.start(full)
 	disks[full].Resize(large)
 	c.eventually("space", func() bool { return c.nodes[full].engine.Space().Metric() == 0 })
-	c.sameState()
+	c.awaitSameState()
 	c.freeSpace(full)
 }
 
@@ -194,20 +194,20 @@ func TestFollowerWithAFullDiskCatchesUpAfterSpaceIsFreed(t *testing.T) {
 	for id := range paxos.NodeID(3) {
 		disks[id+1] = memfs.New(64 << 20)
 	}
-	c := newCluster(t, 3, onDisks(disks))
+	c := newCluster(t, 3, withMemoryDisks(disks))
 	c.startAll()
 	leader := c.leader()
 	small := leader%3 + 1
 	disks[small].Resize(2 << 20)
 	for i := range 1500 {
 		more := put(fmt.Sprintf("fill/%04d", i), strings.Repeat("x", 4000))
-		require.Equal(t, kv.OK, c.answer(leader, more).Code)
+		require.Equal(t, kv.OK, c.execute(leader, more).Code)
 	}
 	c.eventually("the smallest disk to be full", func() bool {
 		return c.nodes[small].engine.Space().Metric() != 0
 	})
 	c.freeSpace(leader)
-	c.sameState()
+	c.awaitSameState()
 }
 
 func TestWritesAreRefusedOnlyWhileAQuorumLacksSpace(t *testing.T) {
@@ -215,21 +215,21 @@ func TestWritesAreRefusedOnlyWhileAQuorumLacksSpace(t *testing.T) {
 	const large = 64 << 20
 	disks := map[paxos.NodeID]*memfs.Disk{1: memfs.New(large), 2: memfs.New(large),
 		3: memfs.New(large)}
-	c := newCluster(t, 3, onDisks(disks))
+	c := newCluster(t, 3, withMemoryDisks(disks))
 	c.startAll()
 	answersWith := func(code kv.Code) {
 		t.Helper()
-		c.eventually(code.String(), func() bool { return c.answer(3, put("k", "v")).Code == code })
+		c.eventually(code.String(), func() bool { return c.execute(3, put("k", "v")).Code == code })
 	}
 	answersWith(kv.OK)
 	disks[1].Resize(disks[1].Used())
 	c.eventually("node 1 to lack space", c.nodes[1].engine.Space().Low)
 	c.eventually("another leader", func() bool { return c.leader() != 1 })
-	require.Equal(t, kv.OK, c.answer(3, put("k", "v")).Code)
+	require.Equal(t, kv.OK, c.execute(3, put("k", "v")).Code)
 
 	c.stop(2) // node 1's vote is needed now
 	answersWith(kv.NoSpace)
-	require.Equal(t, kv.OK, c.answer(3, deleteFill()).Code)
+	require.Equal(t, kv.OK, c.execute(3, deleteFillKeys()).Code)
 	c.start(2)
 	answersWith(kv.OK)
 

@@ -9,17 +9,17 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// differingStores is the log message for diverged stores.
-const differingStores = "the states of two nodes differ"
+// divergenceMessage is the log message for diverged stores.
+const divergenceMessage = "the states of two nodes differ"
 
 func TestDivergedStoreIsIdentifiedByEveryNode(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	c.diverged = true
+	c.expectDivergence = true
 	c.startAll()
 	c.leader()
 	do(t, c.nodes[1], put("a", "1"))
-	c.sameState()
+	c.awaitSameState()
 	followed := make(chan error, 1)
 	go func() { followed <- c.nodes[3].Follow(t.Context(), func(*kv.Store) {}) }()
 	m := c.nodes[3].machine
@@ -28,9 +28,9 @@ func TestDivergedStoreIsIdentifiedByEveryNode(t *testing.T) {
 	m.mu.Unlock()
 	do(t, c.nodes[1], put("b", "1"))
 	for id := range c.peers {
-		c.awaitTrouble(id, 3, ": its state differs from that of nodes 1, 2, which agree")
+		c.awaitHealthMessage(id, 3, ": its state differs from that of nodes 1, 2, which agree")
 	}
-	require.Contains(t, c.logs[1].String(), differingStores)
+	require.Contains(t, c.logs[1].String(), divergenceMessage)
 	require.Equal(t, paxos.NodeSet(0).With(1).With(2), c.nodes[3].Status().OtherStores)
 	require.Equal(t, paxos.NodeSet(0).With(3), c.nodes[1].Status().WrongStores)
 
@@ -61,7 +61,7 @@ func TestDivergedStoreIsIdentifiedByEveryNode(t *testing.T) {
 func TestDivergenceWithoutAMajorityStopsAllWrites(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
-	c.diverged = true
+	c.expectDivergence = true
 	c.startAll()
 	c.leader()
 	m := c.nodes[2].machine
@@ -69,7 +69,7 @@ func TestDivergenceWithoutAMajorityStopsAllWrites(t *testing.T) {
 	m.store.Apply(put("a", "changed by a cosmic ray"), nil)
 	m.mu.Unlock()
 	do(t, c.nodes[1], put("b", "1"))
-	c.awaitTrouble(1, 1, " differs from that of node 2, and no majority")
+	c.awaitHealthMessage(1, 1, " differs from that of node 2, and no majority")
 	c.eventually("the alarm", func() bool { return c.nodes[1].Status().Store.Alarms.Corrupt == 6 })
 	b, err := c.nodes[1].Do(t.Context(), put("b", "2"))
 	require.NoError(t, err)

@@ -49,7 +49,7 @@ func TestExpiryQueueFindsTheSameExpiredLeasesAsAFullScan(t *testing.T) {
 
 func TestExpiringOneLeaseDoesNotScanAllLeases(t *testing.T) {
 	t.Parallel()
-	store := leasesOf(append(slices.Repeat([]int64{3600}, 5000), 10)...)
+	store := storeWithLeases(append(slices.Repeat([]int64{3600}, 5000), 10)...)
 	examined, x := 0, new(leaseExpiryQueue)
 	end := func(l kv.Lease) paxos.Time { examined++; return leaseDuration(&l) }
 	_, next := x.expiredLeases(0, store, maxLeaseExpiryBatch, end)
@@ -61,7 +61,7 @@ func TestExpiringOneLeaseDoesNotScanAllLeases(t *testing.T) {
 
 func TestLeaseRenewalsDoNotGrowTheExpiryQueue(t *testing.T) {
 	t.Parallel()
-	store, x := leasesOf(3600), new(leaseExpiryQueue)
+	store, x := storeWithLeases(3600), new(leaseExpiryQueue)
 	for range 100 {
 		store.Apply(renew(1), nil)
 		x.expiredLeases(0, store, maxLeaseExpiryBatch, func(l kv.Lease) paxos.Time {
@@ -73,7 +73,7 @@ func TestLeaseRenewalsDoNotGrowTheExpiryQueue(t *testing.T) {
 
 func TestLeaseExpiryMarginGrowsWithTheElectionTimeout(t *testing.T) {
 	t.Parallel()
-	store, all := leasesOf(60), &leaseClock{electionTimeout: 10 * time.Second}
+	store, all := storeWithLeases(60), &leaseClock{electionTimeout: 10 * time.Second}
 	all.recordRenewals(0, store)
 	_, next := all.expiredLeases(0, store, 1)
 	require.Equal(t, renewalTimeResolution+60*second+10*leaseTTLMargin, next)
@@ -83,7 +83,7 @@ func TestLeaseExpiryMarginGrowsWithTheElectionTimeout(t *testing.T) {
 func BenchmarkGrowthOfLeases(b *testing.B) {
 	for _, n := range []int{6000, 60_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			store, all := leasesOf(slices.Repeat([]int64{1 << 30}, n)...), new(leaseClock)
+			store, all := storeWithLeases(slices.Repeat([]int64{1 << 30}, n)...), new(leaseClock)
 			now := paxos.Time(0)
 			all.recordRenewals(now, store)
 			for b.Loop() {

@@ -14,7 +14,7 @@ import (
 
 func TestSnapshotFetchBacksOffWhenStoringFails(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, tight)
+	c := newCluster(t, 3, frequentSnapshots)
 	c.startAll()
 	leader := c.leader()
 	away := leader%3 + 1
@@ -30,8 +30,8 @@ func TestSnapshotFetchBacksOffWhenStoringFails(t *testing.T) {
 		return true
 	})
 	// A non-empty directory with the file's name makes writing the file fail.
-	inTheWay := filepath.Join(c.dir(away), "snapshot.part")
-	require.NoError(t, os.MkdirAll(filepath.Join(inTheWay, "x"), 0o700))
+	obstacle := filepath.Join(c.dir(away), "snapshot.part")
+	require.NoError(t, os.MkdirAll(filepath.Join(obstacle, "x"), 0o700))
 	c.start(away)
 	tries := func() int {
 		return strings.Count(c.logs[away].String(), "cannot store a peer's snapshot")
@@ -40,6 +40,6 @@ func TestSnapshotFetchBacksOffWhenStoringFails(t *testing.T) {
 	begin := time.Now()
 	c.eventually("a third try", func() bool { return tries() == 3 })
 	require.GreaterOrEqual(t, time.Since(begin), 2*snapshot.RetryPause)
-	require.NoError(t, os.RemoveAll(inTheWay))
-	c.sameState()
+	require.NoError(t, os.RemoveAll(obstacle))
+	c.awaitSameState()
 }

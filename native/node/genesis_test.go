@@ -24,8 +24,8 @@ func (c *cluster) wipe(id paxos.NodeID) {
 	c.start(id)
 }
 
-// votes reports whether a node could promise or accept.
-func (c *cluster) votes(id paxos.NodeID) bool {
+// canVote reports whether a node could promise or accept.
+func (c *cluster) canVote(id paxos.NodeID) bool {
 	s := c.nodes[id].Status()
 	return s.Votes || s.Life != 0 || s.Promised != 0
 }
@@ -50,16 +50,16 @@ func TestMemberWipedAfterBootstrapNeverVotesAgain(t *testing.T) {
 	defer cancel()
 	_, err := c.nodes[leader].Do(ctx, put("a", "3"))
 	require.Error(t, err, "a leader and a disk that forgot are no quorum")
-	require.False(t, c.votes(wiped))
+	require.False(t, c.canVote(wiped))
 }
 
 func TestClusterBootstrapsEvenIfAMemberWasWipedBeforehand(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.start(1, 3)
-	c.logged(1, "peer is up")
+	c.awaitLog(1, "peer is up")
 	old := c.nodes[3].Status().Disk
-	require.False(t, c.votes(1), "not all founders are known")
+	require.False(t, c.canVote(1), "not all founders are known")
 	c.stop(3)
 	met := strings.Count(c.logs[1].String(), "peer is up")
 	c.wipe(3)
@@ -70,12 +70,12 @@ func TestClusterBootstrapsEvenIfAMemberWasWipedBeforehand(t *testing.T) {
 	c.start(2)
 	leader := c.leader()
 	do(t, c.nodes[leader], put("a", "1"))
-	c.sameState()
+	c.awaitSameState()
 }
 
-// impostor dials some of the nodes and completes handshakes as the given node, but sends nothing
+// impersonate dials some of the nodes and completes handshakes as the given node, but sends nothing
 // else.
-func (c *cluster) impostor(id paxos.NodeID, disk byte, dials ...paxos.NodeID) (stop func()) {
+func (c *cluster) impersonate(id paxos.NodeID, disk byte, dials ...paxos.NodeID) (stop func()) {
 	cfg := c.config(id)
 	hello := helloOf(c.t, cfg, disk)
 	p, err := wire.NewPeers(wire.Config{
@@ -103,7 +103,7 @@ func TestMemberWipedDuringBootstrapDoesNotCountTowardAQuorum(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	// Nodes 1 and 2 bootstrap the cluster with a disk of node 3 that then stays silent.
-	stop := c.impostor(3, 7, 1, 2)
+	stop := c.impersonate(3, 7, 1, 2)
 	c.start(1, 2)
 	c.eventually("nodes 1 and 2 to found", func() bool {
 		one, two := c.nodes[1].Status(), c.nodes[2].Status()
@@ -119,7 +119,7 @@ func TestMemberWipedDuringBootstrapDoesNotCountTowardAQuorum(t *testing.T) {
 	defer cancel()
 	_, err := c.nodes[1].Do(ctx, put("a", "1"))
 	require.Error(t, err)
-	require.False(t, c.votes(3))
+	require.False(t, c.canVote(3))
 	c.start(2)
 	do(t, c.nodes[1], put("a", "1"))
 }
@@ -133,7 +133,7 @@ func TestNodesWithConflictingBootstrapsNeverVoteTogether(t *testing.T) {
 	// Nodes 1 and 2 each see a different disk for node 3, at a different address.
 	for id := paxos.NodeID(1); id <= 2; id++ {
 		c.peers[3] = freeAddress(t)
-		defer c.impostor(3, byte(6+id), id)()
+		defer c.impersonate(3, byte(6+id), id)()
 		c.start(id)
 	}
 	refused := func(id paxos.NodeID) bool {

@@ -26,7 +26,7 @@ func TestLeaseIDsDoNotRepeatInNewRestartedOrRestoredClusters(t *testing.T) {
 		grantOne()
 		grantOne()
 		require.NoError(t, os.RemoveAll(c.dir(1)))
-		require.NoError(t, Restore(t.Context(), c.config(1), elsewhere(t)))
+		require.NoError(t, Restore(t.Context(), c.config(1), foreignStore(t)))
 		grantOne()
 	}
 }
@@ -38,7 +38,7 @@ func TestLeaseIDCollisionIsRetriedOnlyForGeneratedIDs(t *testing.T) {
 	n := c.nodes[1]
 	require.EqualValues(t, 7, do(t, n, grant(7, 60)).Leases[0].ID)
 	taken := kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{ID: 7, TTL: 60}}
-	require.Equal(t, kv.LeaseExists, ask(t, n, taken).Code)
+	require.Equal(t, kv.LeaseExists, doRequest(t, n, taken).Code)
 
 	ids := []uint64{7, 0, 9}
 	request := decodeGrantWithoutID(grant(0, 30))
@@ -47,7 +47,7 @@ func TestLeaseIDCollisionIsRetriedOnlyForGeneratedIDs(t *testing.T) {
 		return bits
 	})
 	require.NoError(t, err)
-	granted := response(t, answer).Leases[0]
+	granted := decodeOK(t, answer).Leases[0]
 	require.EqualValues(t, 9, granted.ID)
 	require.EqualValues(t, 30, granted.TTL)
 	require.EqualValues(t, 2, n.Stats().Leases)

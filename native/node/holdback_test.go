@@ -12,19 +12,19 @@ import (
 	"github.com/synodlab/synod/native/internal/memfs"
 )
 
-// poweredCluster is a cluster whose power can be cut.
-type poweredCluster struct {
+// powerCutCluster is a cluster whose power can be cut.
+type powerCutCluster struct {
 	*cluster
 	disks map[paxos.NodeID]*memfs.Disk
 }
 
-func newPoweredCluster(t *testing.T, size int) *poweredCluster {
-	c := &poweredCluster{disks: map[paxos.NodeID]*memfs.Disk{}}
+func newPowerCutCluster(t *testing.T, size int) *powerCutCluster {
+	c := &powerCutCluster{disks: map[paxos.NodeID]*memfs.Disk{}}
 	c.cluster = newCluster(t, size, func(cfg *Config) {
 		if c.disks[cfg.Node] == nil {
 			c.disks[cfg.Node] = memfs.New(1 << 30)
 		}
-		onDisk(cfg, c.disks[cfg.Node])
+		withMemoryDisk(cfg, c.disks[cfg.Node])
 	})
 	c.startAll()
 	c.leader()
@@ -33,7 +33,7 @@ func newPoweredCluster(t *testing.T, size int) *poweredCluster {
 
 // cutPower simulates a power failure. It stops all nodes, and their disks keep only the data that
 // is durable at this instant.
-func (c *poweredCluster) cutPower() {
+func (c *powerCutCluster) cutPower() {
 	var resume []func()
 	for _, d := range c.disks {
 		resume = append(resume, d.Stall())
@@ -57,7 +57,7 @@ func TestAccessRulesAreEnforcedOnlyOnceDurable(t *testing.T) {
 	for name, learner := range map[string]bool{"follower": false, "learner": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newPoweredCluster(t, 3)
+			c := newPowerCutCluster(t, 3)
 			leader := c.leader()
 			id := leader%3 + 1
 			if learner {
@@ -71,7 +71,7 @@ func TestAccessRulesAreEnforcedOnlyOnceDurable(t *testing.T) {
 			} {
 				do(t, c.nodes[leader], authChange(change))
 			}
-			c.sameState()
+			c.awaitSameState()
 
 			n, resume := c.nodes[id], c.disks[id].Stall()
 			defer resume()
@@ -103,12 +103,12 @@ func TestAcknowledgedMemberRemovalSurvivesAPowerCut(t *testing.T) {
 	for name, removesLeader := range map[string]bool{"follower": false, "leader": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newPoweredCluster(t, 2)
+			c := newPowerCutCluster(t, 2)
 			stays := c.leader()
 			if removesLeader {
 				stays = 3 - stays
 			}
-			c.alter(stays, Change{Op: Remove, Node: 3 - stays})
+			c.changeMembers(stays, Change{Op: Remove, Node: 3 - stays})
 			c.cutPower()
 			c.start(stays)
 			do(t, c.nodes[stays], put("a", "1"))
@@ -124,5 +124,5 @@ func TestCleanShutdownPersistsWhichSlotsAreChosen(t *testing.T) {
 	c.start(1)
 	want := do(t, c.nodes[1], put("a", "1")).Revision
 	c.stop(1)
-	require.Equal(t, want, examined(t, c.dir(1), true).State.Revision)
+	require.Equal(t, want, examineReadOnly(t, c.dir(1), true).State.Revision)
 }

@@ -19,7 +19,7 @@ import (
 // restoring its directory reports the loss.
 func requireRefused(t *testing.T, cfg Config, keys int64) {
 	t.Helper()
-	d := examined(t, cfg.Dir, true)
+	d := examineReadOnly(t, cfg.Dir, true)
 	require.False(t, d.Starts)
 	require.False(t, d.Differs)
 	require.NotEmpty(t, d.Damage)
@@ -39,21 +39,21 @@ func TestVotesSupersededByASnapshotAreNeverExecuted(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.startAll()
 	c.fill(c.leader(), 0, 1)
-	c.sameState()
+	c.awaitSameState()
 	for id := range c.nodes {
 		c.stop(id)
 	}
 	// Node 1 has accepted writes that no other node heard of.
 	appendRecords(t, c.dir(1), func(p paxos.Slot, promised paxos.Ballot) (all []paxos.Record) {
 		for s := p + 1; s <= p+40; s++ {
-			all = append(all, vote(promised, s, p))
+			all = append(all, voteRecord(promised, s, p))
 		}
 		return all
 	})
 	others := []paxos.NodeID{2, 3}
 	c.start(others...)
 	c.fill(2, 1, 5)
-	c.sameState()
+	c.awaitSameState()
 	for _, id := range others {
 		require.NoError(t, c.nodes[id].Defragment(t.Context()))
 	}
@@ -61,25 +61,25 @@ func TestVotesSupersededByASnapshotAreNeverExecuted(t *testing.T) {
 		c.stop(id)
 	}
 	c.start(2, 3, 1)
-	c.logged(1, "a snapshot was installed")
+	c.awaitLog(1, "a snapshot was installed")
 	want := do(t, c.nodes[1], put("after", "v")).Revision
 	c.stop(1)
 
-	d := examined(t, c.dir(1), true)
+	d := examineReadOnly(t, c.dir(1), true)
 	require.Empty(t, d.Damage)
 	require.GreaterOrEqual(t, d.State.Revision, want)
-	installed := c.snapshots(1)[0]
-	damage(t, installed)
+	installed := c.snapshotFiles(1)[0]
+	damageFile(t, installed)
 	requireRefused(t, c.config(1), 1)
 	require.NoError(t, os.Remove(installed))
 	requireRefused(t, c.config(1), 1)
 	c.start(1)
-	c.logged(1, "the damaged file has been replaced")
-	c.sameState()
+	c.awaitLog(1, "the damaged file has been replaced")
+	c.awaitSameState()
 }
 
-// vote returns the log record of a put that was accepted in slot s.
-func vote(b paxos.Ballot, s, chosen paxos.Slot) paxos.Record {
+// voteRecord returns the log record of a put that was accepted in slot s.
+func voteRecord(b paxos.Ballot, s, chosen paxos.Slot) paxos.Record {
 	return paxos.Record{Kind: paxos.Accepted, Ballot: b, Span: paxos.Span{Lo: s, Hi: s + 1},
 		Chosen: chosen, Entries: []paxos.Entry{{Kind: paxos.Value, Client: 1 << 62, Seq: uint64(s),
 			Data: put(fmt.Sprint("vote/", s), "v")}}}
@@ -139,8 +139,8 @@ func TestSnapshotInstallsAreInferredInOldLogsThatDoNotRecordThem(t *testing.T) {
 			var prefix paxos.Slot
 			first := appendRecords(t, cfg.Dir, func(p paxos.Slot, _ paxos.Ballot) []paxos.Record {
 				prefix = p
-				return []paxos.Record{vote(tc.voted, p+1, p), vote(tc.voted, p+2, p),
-					vote(tc.next, p+3, p+2)}
+				return []paxos.Record{voteRecord(tc.voted, p+1, p), voteRecord(tc.voted, p+2, p),
+					voteRecord(tc.next, p+3, p+2)}
 			})
 			if !tc.marked {
 				type writer struct {
@@ -165,7 +165,7 @@ func TestSnapshotInstallsAreInferredInOldLogsThatDoNotRecordThem(t *testing.T) {
 				requireRefused(t, cfg, 0)
 				return
 			}
-			require.True(t, examined(t, cfg.Dir, true).Starts)
+			require.True(t, examineReadOnly(t, cfg.Dir, true).Starts)
 			n, err := Open(cfg)
 			require.NoError(t, err)
 			require.EqualValues(t, 2, n.Status().Store.Keys)

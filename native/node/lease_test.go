@@ -18,7 +18,7 @@ func grant(id, ttl int64) []byte {
 	return encode(kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{ID: id, TTL: ttl}})
 }
 
-func putUnder(key string, lease int64) []byte {
+func putWithLease(key string, lease int64) []byte {
 	return encode(kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte(key), Lease: lease}})
 }
 
@@ -78,8 +78,8 @@ func TestLeaseMayExpireLateButNeverEarly(t *testing.T) { // B-36, B-43
 
 const second = paxos.Time(time.Second)
 
-// leasesOf returns a store with leases of these TTLs, whose IDs start at 1.
-func leasesOf(ttls ...int64) *kv.Store {
+// storeWithLeases returns a store with leases of these TTLs, whose IDs start at 1.
+func storeWithLeases(ttls ...int64) *kv.Store {
 	store := kv.New(kv.Limits{})
 	for i, ttl := range ttls {
 		store.Apply(grant(int64(i+1), ttl), nil)
@@ -87,19 +87,19 @@ func leasesOf(ttls ...int64) *kv.Store {
 	return store
 }
 
-func endOf(all *leaseClock, store *kv.Store, id int64) paxos.Time {
+func expirySeconds(all *leaseClock, store *kv.Store, id int64) paxos.Time {
 	l, _ := store.Lease(id)
 	return all.expiry(0, &l) / second
 }
 
 func TestOutageExtendsLeasesAndLeavesAGracePeriod(t *testing.T) {
-	store, all := leasesOf(2, 81, 100, kv.MaxLeaseTTL), new(leaseClock)
+	store, all := storeWithLeases(2, 81, 100, kv.MaxLeaseTTL), new(leaseClock)
 	all.recordRenewals(0, store)
 	all.extendForOutage(90*second, 10*second)
-	require.EqualValues(t, 92, endOf(all, store, 1), "the grace is no longer than the term")
-	require.EqualValues(t, 93, endOf(all, store, 2))
-	require.EqualValues(t, 110, endOf(all, store, 3))
-	require.EqualValues(t, kv.MaxLeaseTTL+10, endOf(all, store, 4))
+	require.EqualValues(t, 92, expirySeconds(all, store, 1), "the grace is no longer than the term")
+	require.EqualValues(t, 93, expirySeconds(all, store, 2))
+	require.EqualValues(t, 110, expirySeconds(all, store, 3))
+	require.EqualValues(t, kv.MaxLeaseTTL+10, expirySeconds(all, store, 4))
 }
 
 func TestProcessPauseExtendsLeasesOnlyOnce(t *testing.T) {
@@ -114,7 +114,7 @@ func TestProcessPauseExtendsLeasesOnlyOnce(t *testing.T) {
 }
 
 func TestRestartedNodeLearnsFromAPeerWhenLeasesWereRenewed(t *testing.T) {
-	store, peer, restarted := leasesOf(300, 300), new(leaseClock), new(leaseClock)
+	store, peer, restarted := storeWithLeases(300, 300), new(leaseClock), new(leaseClock)
 	peer.recordRenewals(1000*second, store)
 	store.Apply(renew(2), nil)
 	peer.recordRenewals(1100*second, store)
@@ -125,15 +125,15 @@ func TestRestartedNodeLearnsFromAPeerWhenLeasesWereRenewed(t *testing.T) {
 	store.Apply(grant(3, 300), nil) // the peer has not seen this lease yet
 	restarted.recordRenewals(5*second, store)
 	restarted.receiveRenewalAges(6*second, peer.encodeRenewalAges(1200*second, 0))
-	require.EqualValues(t, 106, endOf(restarted, store, 1))
-	require.EqualValues(t, 206, endOf(restarted, store, 2))
-	require.EqualValues(t, 305, endOf(restarted, store, 3))
+	require.EqualValues(t, 106, expirySeconds(restarted, store, 1))
+	require.EqualValues(t, 206, expirySeconds(restarted, store, 2))
+	require.EqualValues(t, 305, expirySeconds(restarted, store, 3))
 }
 
 func FuzzANoteLeavesTheMarksInOrder(f *testing.F) {
 	f.Add([]byte{1, 200, 1, 1, 5})
 	f.Fuzz(func(t *testing.T, note []byte) {
-		store, all := leasesOf(10, 10, 10), new(leaseClock)
+		store, all := storeWithLeases(10, 10, 10), new(leaseClock)
 		all.recordRenewals(second, store)
 		all.receiveRenewalAges(second, note)
 		all.expiriesMovedEarlier()
@@ -173,20 +173,20 @@ func TestLeasesSurviveLossOfLeaderAndQuorum(t *testing.T) {
 	// Many leases expire at once, while one is kept alive through a follower.
 	const kept, first, many = 7, 100, 3 * maxLeaseExpiryBatch
 	do(t, n, grant(kept, 2))
-	keeping, stop := context.WithCancel(t.Context())
+	keepAliveCtx, stop := context.WithCancel(t.Context())
 	defer stop()
 	alive := make(chan error, 1)
-	go func() { alive <- keepAlive(keeping, n, kept) }()
-	do(t, n, putUnder("kept", kept))
+	go func() { alive <- keepAlive(keepAliveCtx, n, kept) }()
+	do(t, n, putWithLease("kept", kept))
 	for id := int64(first); id < first+many; id++ {
 		do(t, n, grant(id, 2))
 	}
 	granted := time.Now()
-	do(t, n, putUnder("gone", first+many-1))
+	do(t, n, putWithLease("gone", first+many-1))
 	leases := func() int { return n.Status().Store.Leases }
 	c.eventually("the leases to end that nobody renews", func() bool { return leases() <= 1 })
 	require.GreaterOrEqual(t, time.Since(granted), 2*time.Second)
-	require.Empty(t, response(t, must(n.ReadLocal(get("gone")))).KVs)
+	require.Empty(t, decodeOK(t, must(n.ReadLocal(get("gone")))).KVs)
 
 	c.stop(leader)
 	second := c.leader()
@@ -212,7 +212,7 @@ func TestLeasesSurviveLossOfLeaderAndQuorum(t *testing.T) {
 	require.EqualValues(t, 2, renewed[0].TTL)
 	require.Equal(t, kv.Lease{ID: 9999}, renewed[1])
 	c.eventually("the last lease to end", func() bool { return leases() == 0 })
-	require.Empty(t, response(t, must(n.ReadLocal(get("kept")))).KVs)
+	require.Empty(t, decodeOK(t, must(n.ReadLocal(get("kept")))).KVs)
 }
 
 func TestLeaseSurvivesAPauseOfTheLeader(t *testing.T) {
@@ -225,7 +225,8 @@ func TestLeaseSurvivesAPauseOfTheLeader(t *testing.T) {
 	time.Sleep(2500 * time.Millisecond)
 	n.machine.mu.Unlock()
 	results := make(chan commandResult, base.PendingCommands)
-	for started := 0; started < cap(results) && n.Start(put("k", "v"), &testWaiter{to: results}); {
+	for started := 0; started < cap(results) &&
+		n.Start(put("k", "v"), &testWaiter{results: results}); {
 		started++ // fill the queue, so that the renewal meets an overloaded node
 	}
 	time.AfterFunc(5*renewalBatchDelay, n.Work)

@@ -27,34 +27,34 @@ func TestFeatureLevelRisesWhenNeededAndSupportedByAll(t *testing.T) {
 	leader := c.leader()
 	follower := leader%3 + 1
 	do(t, c.nodes[1], put("k", "v"))
-	require.Zero(t, c.nodes[1].level(), "nothing needs one")
+	require.Zero(t, c.nodes[1].featureLevel(), "nothing needs one")
 	_, err := c.nodes[1].Do(t.Context(), encode(kv.Request{Op: kv.OpLevel, Level: 1}))
 	require.ErrorIs(t, err, ErrReserved)
-	hindered := func(why string) {
+	awaitBlocked := func(why string) {
 		c.eventually("it to be said that "+why, func() bool {
 			err := c.nodes[1].engine.UseLevel(t.Context(), next)
 			require.ErrorIs(t, err, ErrOlderNode)
 			return strings.Contains(err.Error(), why)
 		})
 	}
-	hindered("node 3 runs an older version")
+	awaitBlocked("node 3 runs an older version")
 	c.stop(3)
-	hindered("node 3 is not connected")
+	awaitBlocked("node 3 is not connected")
 	knows[3] = next
 	c.start(3)
 	c.eventually("all to know the next level", func() bool {
 		return c.nodes[follower].engine.UseLevel(t.Context(), next) == nil
 	})
 	c.eventually("all to use it", func() bool {
-		return c.nodes[1].level() == next && c.nodes[2].level() == next &&
-			c.nodes[3].level() == next
+		return c.nodes[1].featureLevel() == next && c.nodes[2].featureLevel() == next &&
+			c.nodes[3].featureLevel() == next
 	})
 
 	c.peers[4] = freeAddress(t)
 	c.start(4)
 	why := fmt.Sprintf("too old: it supports feature level %d, but the cluster uses level %d",
 		kv.Level, next)
-	c.logged(4, why)
+	c.awaitLog(4, why)
 	c.stop(4)
 	delete(c.peers, 4)
 
@@ -77,7 +77,7 @@ func TestFeatureLevelRisesWhenNeededAndSupportedByAll(t *testing.T) {
 	for i := range 60 {
 		do(t, c.nodes[3], put(fmt.Sprint("k", i), strings.Repeat("v", 2000)))
 	}
-	c.eventually("snapshots", func() bool { return len(c.snapshots(3)) == snapshot.Kept })
+	c.eventually("snapshots", func() bool { return len(c.snapshotFiles(3)) == snapshot.Kept })
 	refused("snap-")
 	do(t, c.nodes[3], put("last", "v"))
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
-// lostRecords is part of the health message for a disk that was rolled back.
-const lostRecords = " has lost log records"
+// lostRecordsMessage is part of the health message for a disk that was rolled back.
+const lostRecordsMessage = " has lost log records"
 
 // copyDirs returns copies of the directories of stopped nodes.
 func (c *cluster) copyDirs(ids ...paxos.NodeID) map[paxos.NodeID]string {
@@ -25,16 +25,16 @@ func (c *cluster) copyDirs(ids ...paxos.NodeID) map[paxos.NodeID]string {
 	return hashChecker
 }
 
-// putBack replaces the nodes' directories with the copies.
-func (c *cluster) putBack(hashChecker map[paxos.NodeID]string) {
+// restoreDirs replaces the nodes' directories with the copies.
+func (c *cluster) restoreDirs(hashChecker map[paxos.NodeID]string) {
 	for id, dir := range hashChecker {
 		require.NoError(c.t, os.RemoveAll(c.dir(id)))
 		require.NoError(c.t, os.CopyFS(c.dir(id), os.DirFS(dir)))
 	}
 }
 
-// awaitTrouble waits until a node reports a health message about another node.
-func (c *cluster) awaitTrouble(by, of paxos.NodeID, what string) {
+// awaitHealthMessage waits until a node reports a health message about another node.
+func (c *cluster) awaitHealthMessage(by, of paxos.NodeID, what string) {
 	c.t.Helper()
 	name := "node " + string(rune('0'+of))
 	c.eventually("node to say of "+name+what, func() bool {
@@ -47,7 +47,7 @@ func (c *cluster) awaitTrouble(by, of paxos.NodeID, what string) {
 func (c *cluster) writeDurably(by paxos.NodeID) {
 	c.t.Helper()
 	c.fill(by, 0, 3)
-	c.sameState()
+	c.awaitSameState()
 	written := map[paxos.NodeID]uint64{}
 	for id, n := range c.nodes {
 		// Use the last appended record, because executed entries may not be durable yet.
@@ -66,7 +66,7 @@ func (c *cluster) writeDurably(by paxos.NodeID) {
 func TestMemberWithRolledBackDataIsRefusedUntilReplaced(t *testing.T) { // B-11
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	c.diverged = true
+	c.expectDivergence = true
 	c.startAll()
 	c.leader()
 	do(t, c.nodes[1], put("a", "1"))
@@ -76,11 +76,11 @@ func TestMemberWithRolledBackDataIsRefusedUntilReplaced(t *testing.T) { // B-11
 	c.writeDurably(1)
 	c.writeDurably(2)
 	c.stop(3)
-	c.putBack(old)
+	c.restoreDirs(old)
 	c.start(3)
 	for _, id := range []paxos.NodeID{1, 2} {
-		c.awaitTrouble(id, 3, lostRecords)
-		c.awaitTrouble(3, 3, lostRecords)
+		c.awaitHealthMessage(id, 3, lostRecordsMessage)
+		c.awaitHealthMessage(3, 3, lostRecordsMessage)
 	}
 	do(t, c.nodes[1], put("a", "2"))
 
@@ -88,18 +88,18 @@ func TestMemberWithRolledBackDataIsRefusedUntilReplaced(t *testing.T) { // B-11
 		c.stop(id) // the refusal must survive a restart of all nodes
 	}
 	c.startAll()
-	c.awaitTrouble(1, 3, lostRecords)
-	c.awaitTrouble(2, 3, lostRecords)
+	c.awaitHealthMessage(1, 3, lostRecordsMessage)
+	c.awaitHealthMessage(2, 3, lostRecordsMessage)
 	// Wait for the message. Node 3 logs it only once it dials node 1 itself, after a pause.
-	c.logged(3, "refused by node 1: node 3"+lostRecords)
+	c.awaitLog(3, "refused by node 1: node 3"+lostRecordsMessage)
 
 	c.stop(3)
 	require.NoError(t, os.RemoveAll(c.dir(3)))
 	c.start(3)
-	c.alter(1, Change{Op: Replace, Node: 3})
+	c.changeMembers(1, Change{Op: Replace, Node: 3})
 	c.eventually("the new disk to vote", func() bool { return c.nodes[3].Status().Votes })
 	require.EqualValues(t, 1, do(t, c.nodes[3], get("a")).Count)
-	c.sameState()
+	c.awaitSameState()
 }
 
 // TestUpToDateNodeDetectsThatAMajorityWasRolledBack rolls back a majority, and lets its log grow
@@ -107,7 +107,7 @@ func TestMemberWithRolledBackDataIsRefusedUntilReplaced(t *testing.T) { // B-11
 func TestUpToDateNodeDetectsThatAMajorityWasRolledBack(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	c.diverged = true
+	c.expectDivergence = true
 	c.startAll()
 	c.leader()
 	do(t, c.nodes[1], put("a", "1"))
@@ -119,7 +119,7 @@ func TestUpToDateNodeDetectsThatAMajorityWasRolledBack(t *testing.T) {
 	for id := range c.peers {
 		c.stop(id)
 	}
-	c.putBack(old)
+	c.restoreDirs(old)
 	for range 2 {
 		c.start(2, 3)
 		c.fill(2, 100, 20)
@@ -127,12 +127,13 @@ func TestUpToDateNodeDetectsThatAMajorityWasRolledBack(t *testing.T) {
 		c.stop(3)
 	}
 	c.startAll()
-	c.awaitTrouble(1, 2, lostRecords)
-	c.awaitTrouble(1, 3, lostRecords)
-	c.awaitTrouble(2, 2, lostRecords)
+	c.awaitHealthMessage(1, 2, lostRecordsMessage)
+	c.awaitHealthMessage(1, 3, lostRecordsMessage)
+	c.awaitHealthMessage(2, 2, lostRecordsMessage)
 	require.Equal(t, paxos.NoNode, c.nodes[1].Status().Leader)
 	c.eventually("node 1 to say that it alone has everything", func() bool {
-		return strings.Contains(c.troubles(1), "most voters have lost records that this node has")
+		return strings.Contains(c.healthMessages(1),
+			"most voters have lost records that this node has")
 	})
 }
 
@@ -151,5 +152,5 @@ func TestDamagedIncarnationHistoryCausesNoFalseRollbackReport(t *testing.T) {
 		c.leader()
 		require.Contains(t, c.logs[2].String(), "will be rewritten")
 	}
-	c.sameState()
+	c.awaitSameState()
 }

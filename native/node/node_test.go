@@ -28,14 +28,14 @@ func TestCommandSentToAnyNodeIsExecutedByAll(t *testing.T) {
 			require.Len(t, do(t, n, get(key)).KVs, 1, "an endpoint reads its own writes")
 			local, err := n.ReadLocal(get(key))
 			require.NoError(t, err)
-			require.Len(t, response(t, local).KVs, 1, "it was executed where it was answered")
+			require.Len(t, decodeOK(t, local).KVs, 1, "it was executed where it was answered")
 		}
 	}
-	c.sameState()
+	c.awaitSameState()
 }
 
-// sameState waits until all nodes have executed the same slots and have the same store.
-func (c *cluster) sameState() {
+// awaitSameState waits until all nodes have executed the same slots and have the same store.
+func (c *cluster) awaitSameState() {
 	c.t.Helper()
 	c.eventually("all to have executed the same", func() bool {
 		var first *Status
@@ -69,13 +69,13 @@ func TestConcurrentCommandsAreEachExecutedOnce(t *testing.T) {
 		n := c.nodes[paxos.NodeID(1+i%3)]
 		all.Go(func() {
 			for j := range each {
-				_, more := doCounted(t, n, put(fmt.Sprintf("%d/%d", i, j), "v"))
+				_, more := doCountingRetries(t, n, put(fmt.Sprintf("%d/%d", i, j), "v"))
 				open.Add(int64(more))
 			}
 		})
 	}
 	all.Wait()
-	c.sameState()
+	c.awaitSameState()
 	revisions := func() int64 { return c.nodes[1].Status().Store.Revision - before }
 	c.eventually("each put to be a revision", func() bool { return revisions() >= callers*each })
 	require.LessOrEqual(t, revisions(), callers*each+open.Load(), "and only one")
@@ -99,7 +99,7 @@ func TestClusterKeepsItsDataAcrossARestart(t *testing.T) {
 	for id := range c.peers {
 		require.EqualValues(t, 1, do(t, c.nodes[id], get("99")).Count)
 	}
-	c.sameState()
+	c.awaitSameState()
 	c.eventually("all keys", func() bool { return c.nodes[2].Status().Store.Keys == 100 })
 }
 
@@ -114,7 +114,7 @@ func TestNodeBehindTheInMemoryEntriesCatchesUpFromAPeersLog(t *testing.T) {
 		do(t, c.nodes[leader], put(fmt.Sprint(i), "some value"))
 	}
 	c.start(away)
-	c.sameState()
+	c.awaitSameState()
 	c.eventually("the count of what was supplied", func() bool {
 		for _, n := range c.nodes {
 			if metricOf(t, n, "synod_replica_total", paxos.Supplies.String()) > 0 {
@@ -194,7 +194,7 @@ func TestCloseAnswersPendingRequests(t *testing.T) {
 		_, err := c.nodes[1].Do(context.Background(), put("a", "1"))
 		result <- err
 	}()
-	c.eventually("the command to wait", func() bool { return c.nodes[1].pending() == 1 })
+	c.eventually("the command to wait", func() bool { return c.nodes[1].pendingCommands() == 1 })
 	n := c.nodes[1]
 	c.stop(1)
 	require.ErrorIs(t, <-result, ErrStopped)
@@ -281,6 +281,6 @@ func TestSessionEvictionIsInvisibleToClients(t *testing.T) {
 	for range 2 {
 		b, err := c.nodes[1].Do(t.Context(), put("a", "2"))
 		require.NoError(t, err)
-		response(t, b)
+		decodeOK(t, b)
 	}
 }

@@ -40,7 +40,7 @@ func TestPendingMemberAddSurvivesRestartsAndIsUsedOnlyOnce(t *testing.T) {
 	c.stop(1)
 	c.stop(2)
 	c.startAll()
-	c.alter(c.leader(), Change{Op: Lead, Node: 3 - first})
+	c.changeMembers(c.leader(), Change{Op: Lead, Node: 3 - first})
 	c.awaitPlans(1)
 	c.peers[3] = address
 	c.join(3)
@@ -51,7 +51,7 @@ func TestPendingMemberAddSurvivesRestartsAndIsUsedOnlyOnce(t *testing.T) {
 	require.NoError(t, os.RemoveAll(c.dir(3)))
 	c.join(3)
 	c.eventually("the wiped disk to learn", func() bool {
-		return strings.Contains(c.troubles(3), "another disk of node 3 votes")
+		return strings.Contains(c.healthMessages(3), "another disk of node 3 votes")
 	})
 	_, err := c.nodes[1].PlanMember(t.Context(), []string{address}, false)
 	require.ErrorIs(t, err, ErrAddressInUse)
@@ -73,10 +73,10 @@ func TestJoiningNodeIsAutoPromotedOnlyIfAnnouncedAsAVoter(t *testing.T) {
 	require.Equal(t, paxos.Era(1), n.Status().Era)
 	require.NoError(t, n.PlanAddress(t.Context(), 3, []string{c.peers[3]}))
 	c.eventually("its vote", func() bool { return c.nodes[3].Status().Votes })
-	require.Equal(t, "1", c.voters(c.alter(1, Change{Op: Remove, Node: 3})))
+	require.Equal(t, "1", c.voters(c.changeMembers(1, Change{Op: Remove, Node: 3})))
 	c.stop(3)
 	require.Len(t, n.Plans(), 1, "no plan is left that would bring it back")
-	c.alter(1, Change{Op: Add, Node: 2})
+	c.changeMembers(1, Change{Op: Add, Node: 2})
 	c.awaitPlans(0)
 
 	c.peers[2] = freeAddress(t)
@@ -91,12 +91,12 @@ func TestFailedVoterCanBeAddedAgainRightAfterItsRemoval(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
-	c.alter(c.leader(), Change{Op: Lead, Node: 1})
+	c.changeMembers(c.leader(), Change{Op: Lead, Node: 1})
 	c.eventually("it to be met", func() bool {
 		return c.nodes[1].engine.Roster().SupportedLevel(3) > 0
 	})
 	c.stop(3)
-	c.alter(1, Change{Op: Remove, Node: 3})
+	c.changeMembers(1, Change{Op: Remove, Node: 3})
 	c.eventually("it to be gone", func() bool { return len(c.nodes[1].Status().Members) == 2 })
 	var p Plan
 	c.eventually("a plan", func() bool { // retry, as node 2 may be repeating its handshake

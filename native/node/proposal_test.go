@@ -59,7 +59,7 @@ func TestLeaderCrashCausesNoUnknownOutcomeOnOtherNodes(t *testing.T) {
 		clients.Wait()
 		c.start(dies)
 	}
-	c.sameState()
+	c.awaitSameState()
 	for i, count := range puts {
 		require.Equal(t, count, read(t, c.nodes[1], get(key(i))).KVs[0].Version, "each once")
 	}

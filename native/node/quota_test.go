@@ -37,10 +37,10 @@ func TestQuotaCountsOverheadExceptForDataOfOlderReleases(t *testing.T) {
 		return c.nodes[1]
 	}
 	fill := func() (versions int) {
-		for versions < 1000 && c.answer(1, put("k", fmt.Sprint(versions%10))).Code == kv.OK {
+		for versions < 1000 && c.execute(1, put("k", fmt.Sprint(versions%10))).Code == kv.OK {
 			versions++
 		}
-		c.answer(1, encode(kv.Request{Op: kv.OpAlarm, Clear: kv.Alarms{NoSpace: 1 << 1}}))
+		c.execute(1, encode(kv.Request{Op: kv.OpAlarm, Clear: kv.Alarms{NoSpace: 1 << 1}}))
 		return versions
 	}
 	c.start(1)
@@ -56,9 +56,9 @@ func TestQuotaCountsOverheadExceptForDataOfOlderReleases(t *testing.T) {
 	require.Equal(t, 1000, fill())
 	stats := n.Stats()
 	require.True(t, n.quota.usesOldAccounting(&stats))
-	c.logged(1, "only keys and values are counted")
+	c.awaitLog(1, "only keys and values are counted")
 
-	c.answer(1, compactCommand(stats.Revision))
+	c.execute(1, compactCommand(stats.Revision))
 	require.NoError(t, n.AwaitCompaction(t.Context()))
 	require.InDelta(t, quota/2/versionOverheadBytes, fill(), 15)
 }

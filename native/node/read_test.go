@@ -20,7 +20,7 @@ func read(t *testing.T, n *Node, command []byte) kv.Response {
 	defer cancel()
 	b, err := n.Read(ctx, command)
 	require.NoError(t, err)
-	return response(t, b)
+	return decodeOK(t, b)
 }
 
 func TestReadOnAnyNodeSeesAcknowledgedWritesAndUsesNoSlot(t *testing.T) {
@@ -61,7 +61,7 @@ func TestConcurrentReadsAreAllAnswered(t *testing.T) {
 					t.Error(err)
 					return
 				}
-				if len(response(t, b).KVs) != 1 {
+				if len(decodeOK(t, b).KVs) != 1 {
 					t.Error("a read is older than its arrival")
 				}
 			}
@@ -85,7 +85,7 @@ func TestLeaderWithoutAQuorumAnswersNoRead(t *testing.T) {
 	require.ErrorIs(t, err, ErrNoLeader)
 	local, err := c.nodes[leader].ReadLocal(get("a"))
 	require.NoError(t, err)
-	require.Len(t, response(t, local).KVs, 1, "its own state it may tell")
+	require.Len(t, decodeOK(t, local).KVs, 1, "its own state it may tell")
 }
 
 func TestReadsContinueAfterALeaderChange(t *testing.T) {
@@ -102,7 +102,7 @@ func TestReadsContinueAfterALeaderChange(t *testing.T) {
 				require.ErrorIs(t, err, ErrNoLeader, id)
 				return false
 			}
-			require.Len(t, response(t, b).KVs, 1)
+			require.Len(t, decodeOK(t, b).KVs, 1)
 			return true
 		})
 	}
@@ -122,7 +122,7 @@ func TestReadEndsOnCancellationOrShutdown(t *testing.T) {
 		_, err := n.Read(context.Background(), get("a"))
 		result <- err
 	}()
-	c.eventually("the read to wait", func() bool { return n.reading() == 1 })
+	c.eventually("the read to wait", func() bool { return n.pendingReads() == 1 })
 	c.stop(1)
 	require.ErrorIs(t, <-result, ErrStopped)
 	_, err = n.Read(t.Context(), get("a"))

@@ -13,7 +13,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
-func (c *cluster) incomplete(dir string) bool {
+func (c *cluster) isIncomplete(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, storage.IncompleteFile))
 	return err == nil
 }
@@ -33,7 +33,7 @@ func TestNodeIsNotReadyUntilTheClusterHasBootstrapped(t *testing.T) {
 	c.eventually("it to be ready", func() bool { return c.nodes[1].Status().Ready })
 	_, err = c.nodes[1].ReadLocal(get("a"))
 	require.NoError(t, err)
-	c.eventually("the disk to count as complete", func() bool { return !c.incomplete(c.dir(1)) })
+	c.eventually("the disk to count as complete", func() bool { return !c.isIncomplete(c.dir(1)) })
 }
 
 func TestWipedNodeIsNotReadyBeforeItHasCaughtUp(t *testing.T) {
@@ -48,7 +48,7 @@ func TestWipedNodeIsNotReadyBeforeItHasCaughtUp(t *testing.T) {
 	require.NoError(t, os.RemoveAll(c.dir(wiped)))
 	c.stop(other)
 	c.start(wiped) // it learns which cluster it belongs to, but there is no leader
-	c.eventually("it to know the cluster", func() bool { return c.founded(wiped) })
+	c.eventually("it to know the cluster", func() bool { return c.bootstrapped(wiped) })
 	for range 2 {
 		_, err := c.nodes[wiped].ReadLocal(get("a"))
 		require.ErrorIs(t, err, ErrNotReady)
@@ -60,7 +60,7 @@ func TestWipedNodeIsNotReadyBeforeItHasCaughtUp(t *testing.T) {
 	c.eventually("it to be ready", func() bool { return c.nodes[wiped].Status().Ready })
 	b, err := c.nodes[wiped].ReadLocal(get("a"))
 	require.NoError(t, err)
-	require.Len(t, response(t, b).KVs, 1, "ready means that it has what there was")
+	require.Len(t, decodeOK(t, b).KVs, 1, "ready means that it has what there was")
 }
 
 func TestNodeWithDataServesLocalReadsWithoutALeader(t *testing.T) {
@@ -71,7 +71,7 @@ func TestNodeWithDataServesLocalReadsWithoutALeader(t *testing.T) {
 	do(t, c.nodes[leader], put("a", "1"))
 	do(t, c.nodes[leader], put("b", "1")) // this put's record says that the first put is chosen
 	c.eventually("the disk to count as complete", func() bool {
-		return !c.incomplete(c.dir(leader))
+		return !c.isIncomplete(c.dir(leader))
 	})
 	for id := range c.peers {
 		c.stop(id)
@@ -79,7 +79,7 @@ func TestNodeWithDataServesLocalReadsWithoutALeader(t *testing.T) {
 	c.start(leader)
 	b, err := c.nodes[leader].ReadLocal(get("a"))
 	require.NoError(t, err)
-	require.Len(t, response(t, b).KVs, 1)
+	require.Len(t, decodeOK(t, b).KVs, 1)
 }
 
 func TestRestartedNodeStreamsChangesOnlyAfterCatchingUp(t *testing.T) {
@@ -87,7 +87,7 @@ func TestRestartedNodeStreamsChangesOnlyAfterCatchingUp(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.startAll()
 	do(t, c.nodes[3], put("a", "1"))
-	c.eventually("the disk to count as complete", func() bool { return !c.incomplete(c.dir(3)) })
+	c.eventually("the disk to count as complete", func() bool { return !c.isIncomplete(c.dir(3)) })
 	c.stop(3)
 	missed := do(t, c.nodes[1], put("a", "2")).Revision
 	c.stop(1)

@@ -18,11 +18,11 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// releasedFiles were written by nodes of release 0.1. See the README in that directory.
-const releasedFiles = "testdata/released"
+// version01Files were written by nodes of release 0.1. See the README in that directory.
+const version01Files = "testdata/released"
 
 func unzip(t *testing.T, name string) io.Reader {
-	f, err := os.Open(filepath.Join(releasedFiles, name))
+	f, err := os.Open(filepath.Join(version01Files, name))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = f.Close() })
 	r, err := gzip.NewReader(f)
@@ -30,8 +30,8 @@ func unzip(t *testing.T, name string) io.Reader {
 	return r
 }
 
-// newReleased makes a cluster from copies of the directories written by release 0.1.
-func newReleased(t *testing.T) *cluster {
+// newVersion01Cluster makes a cluster from copies of the directories written by release 0.1.
+func newVersion01Cluster(t *testing.T) *cluster {
 	c := newCluster(t, 5, func(c *Config) {
 		c.Limits, c.SegmentBytes = paxos.Limits{}, 8<<20
 	})
@@ -55,19 +55,19 @@ func newReleased(t *testing.T) *cluster {
 	}
 }
 
-// held is a node's summary of its store.
-type held struct {
+// storeDigest is a node's summary of its store.
+type storeDigest struct {
 	revision  int64
 	hash      uint32 // as Maintenance.HashKV reports it
 	compacted int64
 	keys      int64
 }
 
-func holds(t *testing.T, n *Node) held {
+func digestOf(t *testing.T, n *Node) storeDigest {
 	b, err := n.ReadLocal(encode(kv.Request{Op: kv.OpHash}))
 	require.NoError(t, err)
-	r := response(t, b)
-	return held{r.Revision, uint32(r.Hash) ^ uint32(r.Hash>>32), r.CompactRevision,
+	r := decodeOK(t, b)
+	return storeDigest{r.Revision, uint32(r.Hash) ^ uint32(r.Hash>>32), r.CompactRevision,
 		n.Status().Store.Keys}
 }
 
@@ -75,28 +75,28 @@ func holds(t *testing.T, n *Node) held {
 // release 0.1 reported when it was started on the same directories.
 func TestContentsOfAnOlderDataDirectoryAreReadCompletely(t *testing.T) {
 	t.Parallel()
-	c := newReleased(t)
+	c := newVersion01Cluster(t)
 	both := paxos.Slot(1485) // the first slot in which node 4 votes
 	for id, want := range map[paxos.NodeID]struct {
-		held
+		storeDigest
 		chosen, from paxos.Slot
-		life         paxos.Life
+		incarnation  paxos.Life
 	}{
-		1: {held{453, 2951024374, 96, 152}, 461, both, 1},
-		2: {held{453, 2951024374, 96, 152}, 461, both, 1},
-		3: {held{452, 4290491039, 96, 152}, 459, 1, 1}, // its log has a torn tail
-		4: {held{447, 3911273445, 96, 152}, 454, 1, 0},
-		5: {held{447, 3911273445, 96, 152}, 454, 1, 0},
+		1: {storeDigest{453, 2951024374, 96, 152}, 461, both, 1},
+		2: {storeDigest{453, 2951024374, 96, 152}, 461, both, 1},
+		3: {storeDigest{452, 4290491039, 96, 152}, 459, 1, 1}, // its log has a torn tail
+		4: {storeDigest{447, 3911273445, 96, 152}, 454, 1, 0},
+		5: {storeDigest{447, 3911273445, 96, 152}, 454, 1, 0},
 	} {
 		c.start(id)
-		require.Equal(t, want.held, holds(t, c.nodes[id]), "node %d", id)
+		require.Equal(t, want.storeDigest, digestOf(t, c.nodes[id]), "node %d", id)
 		c.eventually("the node to tell what it is", func() bool {
 			return len(c.nodes[id].Status().Members) > 0
 		})
 		s := c.nodes[id].Status()
 		require.Equal(t, want.chosen, s.Chosen, "node %d", id)
 		require.Equal(t, want.from, s.From, "node %d", id)
-		require.Equal(t, want.life, s.Life, "node %d", id)
+		require.Equal(t, want.incarnation, s.Life, "node %d", id)
 		c.stop(id)
 	}
 }
@@ -106,13 +106,13 @@ func TestContentsOfAnOlderDataDirectoryAreReadCompletely(t *testing.T) {
 // reached.
 func TestClusterResumesFromDataDirectoriesOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
-	c := newReleased(t)
+	c := newVersion01Cluster(t)
 	c.startAll()
 	for id, n := range c.nodes {
 		r := do(t, n, get("key01"))
 		require.Len(t, r.KVs, 1)
 		require.Equal(t, "changed", string(r.KVs[0].Value))
-		require.Equal(t, held{455, 2947916521, 96, 152}, holds(t, n), "node %d", id)
+		require.Equal(t, storeDigest{455, 2947916521, 96, 152}, digestOf(t, n), "node %d", id)
 	}
 	c.eventually("node 4 to vote, and node 5 to learn", func() bool {
 		s := c.nodes[5].Status()

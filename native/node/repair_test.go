@@ -20,9 +20,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// scrubbed returns a one-node cluster and its in-memory disk, which holds two snapshots and several
-// log files.
-func scrubbed(t *testing.T, pause time.Duration) (*cluster, *memfs.Disk) {
+// newScrubCluster returns a one-node cluster and its in-memory disk, which holds two snapshots and
+// several log files.
+func newScrubCluster(t *testing.T, pause time.Duration) (*cluster, *memfs.Disk) {
 	d := memfs.New(64 << 20)
 	c := newCluster(t, 1, func(c *Config) {
 		c.SnapshotBytes = 600 << 10
@@ -30,7 +30,7 @@ func scrubbed(t *testing.T, pause time.Duration) (*cluster, *memfs.Disk) {
 	})
 	c.start(1)
 	for i := range 400 {
-		c.answer(1, put(fmt.Sprintf("fill/%d", i%100), strings.Repeat("x", 4000)))
+		c.execute(1, put(fmt.Sprintf("fill/%d", i%100), strings.Repeat("x", 4000)))
 	}
 	c.eventually("two snapshots", func() bool { return len(filesOf(d, "snap-")) == 2 })
 	return c, d
@@ -42,13 +42,13 @@ func filesOf(d *memfs.Disk, prefix string) []string {
 	})
 }
 
-func (c *cluster) repairedAndWhole(id paxos.NodeID) {
+func (c *cluster) requireRepaired(id paxos.NodeID) {
 	c.t.Helper()
-	c.logged(id, "the damaged file has been replaced")
+	c.awaitLog(id, "the damaged file has been replaced")
 	c.stop(id)
 	c.start(id)
 	require.False(c.t, c.nodes[id].engine.Repairing())
-	require.EqualValues(c.t, 100, c.answer(id, countFill()).Count)
+	require.EqualValues(c.t, 100, c.execute(id, countFillKeys()).Count)
 }
 
 func TestRunningNodeFindsAndRepairsDamageInAnyOfItsFiles(t *testing.T) {
@@ -63,10 +63,10 @@ func TestRunningNodeFindsAndRepairsDamageInAnyOfItsFiles(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, d := scrubbed(t, 100*time.Millisecond)
+			c, d := newScrubCluster(t, 100*time.Millisecond)
 			files := filesOf(d, place.prefix)
 			d.Edit(files[len(files)-place.fromEnd], func(b []byte) { b[place.at] ^= 4 })
-			c.repairedAndWhole(1)
+			c.requireRepaired(1)
 		})
 	}
 }
@@ -74,18 +74,18 @@ func TestRunningNodeFindsAndRepairsDamageInAnyOfItsFiles(t *testing.T) {
 func TestDamageCoveredByASnapshotDoesNotPreventAStart(t *testing.T) {
 	t.Parallel()
 	for _, at := range []int{30, 4100, 100_000} {
-		c, d := scrubbed(t, time.Hour)
+		c, d := newScrubCluster(t, time.Hour)
 		c.stop(1)
 		d.Edit(filesOf(d, "log-")[0], func(b []byte) { b[at] ^= 4 })
 		c.start(1)
-		c.repairedAndWhole(1)
+		c.requireRepaired(1)
 	}
 }
 
 func TestDamageThatNoSnapshotCoversStillPreventsAStart(t *testing.T) {
 	t.Parallel()
-	c, d := scrubbed(t, time.Hour)
-	c.answer(1, put("k", "the last write"))
+	c, d := newScrubCluster(t, time.Hour)
+	c.execute(1, put("k", "the last write"))
 	c.stop(1)
 	files := filesOf(d, "log-")
 	newest := files[len(files)-1]
@@ -103,13 +103,13 @@ func markedAsDamaged(d *memfs.Disk) bool {
 
 func TestSingleNodeSurvivesTheLossOfEveryLogHeader(t *testing.T) {
 	t.Parallel()
-	c, d := scrubbed(t, time.Hour)
+	c, d := newScrubCluster(t, time.Hour)
 	c.stop(1)
 	for _, name := range filesOf(d, "log-") {
 		d.Edit(name, func(b []byte) { clear(b[:4096]) })
 	}
 	c.start(1)
-	c.repairedAndWhole(1)
+	c.requireRepaired(1)
 }
 
 func TestStoppingNodeSavesItsStateIfItsLogWasRemoved(t *testing.T) {
@@ -133,7 +133,7 @@ func TestStoppingNodeSavesItsStateIfItsLogWasRemoved(t *testing.T) {
 	c.stop(1)
 	writers.Wait()
 	c.start(1)
-	require.GreaterOrEqual(t, c.answer(1, get("k")).KVs[0].Version, acknowledged.Load())
+	require.GreaterOrEqual(t, c.execute(1, get("k")).KVs[0].Version, acknowledged.Load())
 }
 
 func TestSingleNodeRefusesToStartIfAVoteRecordIsLost(t *testing.T) {
@@ -143,44 +143,44 @@ func TestSingleNodeRefusesToStartIfAVoteRecordIsLost(t *testing.T) {
 	c.leader()
 	c.stop(1)
 	appendRecords(t, c.dir(1), func(p paxos.Slot, b paxos.Ballot) []paxos.Record {
-		lost := vote(b, p+1, p)
+		lost := voteRecord(b, p+1, p)
 		lost.Entries[0].Data = put("k", "value 99")
 		return []paxos.Record{lost}
 	})
 	appendRecords(t, c.dir(1), func(p paxos.Slot, b paxos.Ballot) []paxos.Record {
-		return []paxos.Record{vote(b, p+2, p)}
+		return []paxos.Record{voteRecord(b, p+2, p)}
 	})
-	c.erase(1, 99, 1)
+	c.zeroLogBytes(1, 99, 1)
 	_, err := Open(c.config(1))
 	require.ErrorContains(t, err, "synod restore --survivor")
 }
 
 func TestRemovedLogIsNoticedAtTheNextWrite(t *testing.T) {
 	t.Parallel()
-	c, d := scrubbed(t, time.Hour)
+	c, d := newScrubCluster(t, time.Hour)
 	c.stop(1)
 	c.start(1) // the scrubber's first pass is now ten seconds away
 	files := filesOf(d, "log-")
 	require.NoError(t, d.Mount().Remove(files[len(files)-1]))
-	c.answer(1, put("k", "v"))
-	c.logged(1, "cannot be read") // the scrubber would report the missing file instead, and later
-	c.repairedAndWhole(1)
+	c.execute(1, put("k", "v"))
+	c.awaitLog(1, "cannot be read") // the scrubber would report the missing file instead, and later
+	c.requireRepaired(1)
 }
 
 func TestDamagedFileStaysQuarantinedUntilTheDiskFills(t *testing.T) {
 	t.Parallel()
-	c, d := scrubbed(t, 100*time.Millisecond)
+	c, d := newScrubCluster(t, 100*time.Millisecond)
 	name := filesOf(d, "snap-")[1]
 	d.Edit(name, func(b []byte) { b[5000] ^= 4 })
-	c.repairedAndWhole(1)
+	c.requireRepaired(1)
 	require.Equal(t, []string{"damaged-" + name}, filesOf(d, "damaged-"))
 	d.Resize(d.Used())
 	c.eventually("the file to be removed", func() bool { return len(filesOf(d, "damaged-")) == 0 })
 }
 
-// behindASnapshot returns a cluster in which node 3 is stopped, and can catch up only from a
+// clusterNeedingSnapshot returns a cluster in which node 3 is stopped, and can catch up only from a
 // snapshot.
-func behindASnapshot(t *testing.T) *cluster {
+func clusterNeedingSnapshot(t *testing.T) *cluster {
 	c := newCluster(t, 3, func(c *Config) {
 		base.SetOverride(c, func(c *base.Config) { c.ScrubPause = time.Hour })
 	})
@@ -188,7 +188,7 @@ func behindASnapshot(t *testing.T) *cluster {
 	c.leader()
 	c.stop(3)
 	c.fill(1, 0, 5)
-	c.sameState()
+	c.awaitSameState()
 	for _, id := range []paxos.NodeID{1, 2} {
 		require.NoError(t, c.nodes[id].Defragment(t.Context()))
 		c.stop(id)
@@ -200,29 +200,29 @@ func behindASnapshot(t *testing.T) *cluster {
 
 func TestDamagedSnapshotIsDetectedByItsSender(t *testing.T) {
 	t.Parallel()
-	c := behindASnapshot(t)
+	c := clusterNeedingSnapshot(t)
 	c.stop(2)
-	damage(t, c.snapshots(1)[0])
+	damageFile(t, c.snapshotFiles(1)[0])
 	c.start(3)
-	require.EqualValues(t, 1, c.answer(3, get("4")).Count)
+	require.EqualValues(t, 1, c.execute(3, get("4")).Count)
 	require.NotContains(t, c.logs[3].String(), "cannot use a peer's snapshot")
 	require.Contains(t, c.logs[1].String(), "a snapshot cannot be read")
 }
 
 func TestDivergedNodesSupplyNoSnapshot(t *testing.T) {
 	t.Parallel()
-	c := behindASnapshot(t)
-	c.diverged = true
+	c := clusterNeedingSnapshot(t)
+	c.expectDivergence = true
 	m := c.nodes[2].machine
 	m.mu.Lock()
 	m.store.Apply(put("a", "changed by a cosmic ray"), nil)
 	m.mu.Unlock()
 	do(t, c.nodes[1], put("b", "1"))
-	c.awaitTrouble(1, 1, " differs from that of node 2, and no majority")
-	c.awaitTrouble(2, 2, " differs from that of node 1, and no majority")
+	c.awaitHealthMessage(1, 1, " differs from that of node 2, and no majority")
+	c.awaitHealthMessage(2, 2, " differs from that of node 1, and no majority")
 	c.start(3)
-	require.Never(t, func() bool { return len(c.snapshots(3)) > 0 }, time.Second,
+	require.Never(t, func() bool { return len(c.snapshotFiles(3)) > 0 }, time.Second,
 		20*time.Millisecond)
 	c.stop(2)
-	require.EqualValues(t, 1, c.answer(3, get("4")).Count)
+	require.EqualValues(t, 1, c.execute(3, get("4")).Count)
 }

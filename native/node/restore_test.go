@@ -17,8 +17,8 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
-// elsewhere returns a store that looks as if it came from another cluster.
-func elsewhere(t *testing.T) *kv.Store {
+// foreignStore returns a store that looks as if it came from another cluster.
+func foreignStore(t *testing.T) *kv.Store {
 	b := NewBuilder()
 	b.Compact(40)
 	require.Equal(t, kv.OK, b.Lease(kv.Lease{ID: 7, TTL: 60}))
@@ -31,8 +31,8 @@ func elsewhere(t *testing.T) *kv.Store {
 
 func TestRestoredClusterKeepsItsStateAndGrows(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, tight)
-	state := elsewhere(t)
+	c := newCluster(t, 3, frequentSnapshots)
+	state := foreignStore(t)
 	require.NoError(t, Restore(t.Context(), c.config(1), state))
 	err := Restore(t.Context(), c.config(1), state)
 	require.ErrorAs(t, err, new(*MismatchError), "there is one already")
@@ -45,17 +45,17 @@ func TestRestoredClusterKeepsItsStateAndGrows(t *testing.T) {
 	require.Equal(t, kv.KeyValue{Key: []byte("a"), Value: []byte("1"), Create: 30, Mod: 41,
 		Version: 5, Lease: 7}, got.KVs[0])
 	for id := paxos.NodeID(2); id <= 3; id++ {
-		c.alter(1, Change{Op: Add, Node: id})
+		c.changeMembers(1, Change{Op: Add, Node: id})
 	}
 	require.EqualValues(t, 51, do(t, c.nodes[3], put("b", "2")).Revision)
-	c.sameState()
+	c.awaitSameState()
 
 	// The initial state is not in the log, so it survives a restart only through its snapshot.
 	c.stop(1)
 	c.start(1)
 	c.leader()
 	c.fill(2, 0, 100)
-	c.sameState()
+	c.awaitSameState()
 	c.stop(1)
 	c.stop(2)
 	c.start(1, 2)
@@ -65,8 +65,8 @@ func TestRestoredClusterKeepsItsStateAndGrows(t *testing.T) {
 
 func TestOpenFailsIfTheRestoredSnapshotIsMissing(t *testing.T) {
 	c := newCluster(t, 1, nil)
-	require.NoError(t, Restore(t.Context(), c.config(1), elsewhere(t)))
-	files := c.snapshots(1)
+	require.NoError(t, Restore(t.Context(), c.config(1), foreignStore(t)))
+	files := c.snapshotFiles(1)
 	require.Len(t, files, 1)
 	require.NoError(t, os.Remove(files[0]))
 	_, err := Open(c.config(1))
@@ -77,7 +77,7 @@ func TestRestoredDirectoryIsNeverTakenForANewOne(t *testing.T) {
 	t.Parallel()
 	for _, withSummary := range []bool{true, false} {
 		c := newCluster(t, 1, nil)
-		require.NoError(t, Restore(t.Context(), c.config(1), elsewhere(t)))
+		require.NoError(t, Restore(t.Context(), c.config(1), foreignStore(t)))
 		name := filepath.Join(c.dir(1), "log-00000001")
 		log, err := os.ReadFile(name)
 		require.NoError(t, err)
@@ -85,7 +85,7 @@ func TestRestoredDirectoryIsNeverTakenForANewOne(t *testing.T) {
 		require.NoError(t, os.WriteFile(name, log, 0o600))
 		if withSummary {
 			c.start(1)
-			require.EqualValues(t, 1, c.answer(1, get("a")).Count)
+			require.EqualValues(t, 1, c.execute(1, get("a")).Count)
 			continue
 		}
 		for _, name := range []string{"SUMMARY-1", "SUMMARY-2"} {
@@ -98,7 +98,7 @@ func TestRestoredDirectoryIsNeverTakenForANewOne(t *testing.T) {
 
 func TestRecoveryKeepsEveryWriteOnTheSurvivingDisks(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, tight)
+	c := newCluster(t, 3, frequentSnapshots)
 	c.startAll()
 	leader := c.leader()
 	old := c.nodes[leader].Status().Cluster
@@ -125,7 +125,7 @@ func TestRecoveryKeepsEveryWriteOnTheSurvivingDisks(t *testing.T) {
 		stores[id] = s
 	}
 	has := func(s *Survivor, key string) bool {
-		return len(response(t, s.Store.Read(get(key), nil)).KVs) == 1
+		return len(decodeOK(t, s.Store.Read(get(key), nil)).KVs) == 1
 	}
 	for _, key := range acknowledged {
 		n := 0
@@ -188,7 +188,7 @@ func TestRecoveryFromADamagedLogKeepsTheIntactPrefix(t *testing.T) {
 
 // stopUnderLoad stops all nodes, the leader first, after the given number of writes have been
 // acknowledged. It returns the keys of all acknowledged writes.
-func (c *cluster) stopUnderLoad(leader paxos.NodeID, least int) (acknowledged []string) {
+func (c *cluster) stopUnderLoad(leader paxos.NodeID, minWrites int) (acknowledged []string) {
 	var clients sync.WaitGroup
 	var mu sync.Mutex
 	n := c.nodes[leader]
@@ -208,7 +208,7 @@ func (c *cluster) stopUnderLoad(leader paxos.NodeID, least int) (acknowledged []
 	c.eventually("some writes", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
-		return len(acknowledged) >= least
+		return len(acknowledged) >= minWrites
 	})
 	c.stop(leader)
 	clients.Wait()

@@ -38,9 +38,9 @@ func stoppedWithVotes(t *testing.T) *cluster {
 	c := newCluster(t, 3, nil)
 	c.startAll()
 	for i := range salvagedKeys {
-		c.answer(1, put(fmt.Sprint("fill/", i), fmt.Sprintf("value %02d", i)))
+		c.execute(1, put(fmt.Sprint("fill/", i), fmt.Sprintf("value %02d", i)))
 		for id := range c.nodes {
-			c.answer(id, get("fill/0"))
+			c.execute(id, get("fill/0"))
 		}
 	}
 	for id := range c.peers {
@@ -49,8 +49,8 @@ func stoppedWithVotes(t *testing.T) *cluster {
 	return c
 }
 
-// erase zeroes size bytes in a node's log, starting where the given test value is stored.
-func (c *cluster) erase(id paxos.NodeID, value, size int) {
+// zeroLogBytes zeroes size bytes in a node's log, starting where the given test value is stored.
+func (c *cluster) zeroLogBytes(id paxos.NodeID, value, size int) {
 	name := filepath.Join(c.dir(id), "log-00000001")
 	log, err := os.ReadFile(name)
 	require.NoError(c.t, err)
@@ -63,25 +63,25 @@ func (c *cluster) erase(id paxos.NodeID, value, size int) {
 func (c *cluster) requireAllKeys(ids ...paxos.NodeID) {
 	c.t.Helper()
 	for _, id := range ids {
-		c.logged(id, "the damaged file has been replaced")
-		require.EqualValues(c.t, salvagedKeys, c.answer(id, countFill()).Count)
+		c.awaitLog(id, "the damaged file has been replaced")
+		require.EqualValues(c.t, salvagedKeys, c.execute(id, countFillKeys()).Count)
 		require.EqualValues(c.t, 1, metricOf(c.t, c.nodes[id], "synod_damage_found_total"))
 	}
-	c.sameState()
+	c.awaitSameState()
 }
 
 func TestNodeFetchesRecordsThatItCannotReadAndVotesAgain(t *testing.T) {
 	t.Parallel()
 	c := stoppedWithVotes(t)
-	c.erase(3, 10, 512)
+	c.zeroLogBytes(3, 10, 512)
 	requireSalvaging(t, c.config(3))
 	c.startAll()
 	c.requireAllKeys(3)
 	c.stop(3)
-	require.Empty(t, examined(t, c.dir(3), true).Damage)
+	require.Empty(t, examineReadOnly(t, c.dir(3), true).Damage)
 	c.stop(1)
 	c.start(3)
-	require.Equal(t, kv.OK, c.answer(3, put("k", "needs the vote of node 3")).Code)
+	require.Equal(t, kv.OK, c.execute(3, put("k", "needs the vote of node 3")).Code)
 }
 
 func TestClusterWithDifferentDamageOnEveryNodeRecovers(t *testing.T) {
@@ -89,7 +89,7 @@ func TestClusterWithDifferentDamageOnEveryNodeRecovers(t *testing.T) {
 	for _, size := range []int{1, 512} {
 		c := stoppedWithVotes(t)
 		for id := range c.peers {
-			c.erase(id, 10*int(id)-5, size)
+			c.zeroLogBytes(id, 10*int(id)-5, size)
 		}
 		c.startAll()
 		c.requireAllKeys(1, 2, 3)
@@ -101,14 +101,14 @@ func TestSlotsWhoseVotesMayBeLostToLogDamageGetChosen(t *testing.T) {
 	c := stoppedWithVotes(t)
 	var prefix paxos.Slot
 	appendRecords(t, c.dir(3), func(p paxos.Slot, b paxos.Ballot) []paxos.Record {
-		lost := vote(b, p+5, p)
+		lost := voteRecord(b, p+5, p)
 		lost.Entries[0].Data, prefix = put("k", "value 99"), p
 		return []paxos.Record{lost}
 	})
 	appendRecords(t, c.dir(3), func(p paxos.Slot, b paxos.Ballot) []paxos.Record {
-		return []paxos.Record{vote(b, p+1, p)}
+		return []paxos.Record{voteRecord(b, p+1, p)}
 	})
-	c.erase(3, 99, 1)
+	c.zeroLogBytes(3, 99, 1)
 	c.startAll()
 	c.requireAllKeys(3)
 	require.GreaterOrEqual(t, c.nodes[3].Status().Chosen, prefix+paxos.Slot(testLimits().Window))
@@ -119,48 +119,48 @@ func TestNodeRefusesToStartIfNoCopyOfItsPromiseIsLeft(t *testing.T) {
 	t.Parallel()
 	c := stoppedWithVotes(t)
 	appendRecords(t, c.dir(3), func(p paxos.Slot, b paxos.Ballot) []paxos.Record {
-		lost := vote(b, p+1, p)
+		lost := voteRecord(b, p+1, p)
 		lost.Entries[0].Data = put("k", "value 99")
 		return []paxos.Record{lost}
 	})
 	appendRecords(t, c.dir(3), func(p paxos.Slot, _ paxos.Ballot) []paxos.Record {
 		return []paxos.Record{{Kind: paxos.Chosen, Span: paxos.Span{Lo: 1, Hi: 1}, Chosen: p}}
 	})
-	c.erase(3, 99, 1)
+	c.zeroLogBytes(3, 99, 1)
 	_, err := Open(c.config(3))
 	require.ErrorAs(t, err, new(*disk.CorruptError))
 }
 
 func TestNodeThatLostItsSnapshotsFetchesOneFromAPeer(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, tight)
+	c := newCluster(t, 3, frequentSnapshots)
 	c.startAll()
 	c.fill(1, 0, 300)
 	c.eventually("the log to be released", func() bool { return c.firstRecord(3) > 1 })
 	c.stop(3)
-	for _, name := range c.snapshots(3) {
-		damage(t, name)
+	for _, name := range c.snapshotFiles(3) {
+		damageFile(t, name)
 	}
 	c.start(3)
-	c.logged(3, "the damaged file has been replaced")
-	c.sameState()
+	c.awaitLog(3, "the damaged file has been replaced")
+	c.awaitSameState()
 }
 
 func TestDamagedSegmentListIsRewrittenAtStartup(t *testing.T) {
 	t.Parallel()
-	c, d := scrubbed(t, time.Hour)
+	c, d := newScrubCluster(t, time.Hour)
 	c.stop(1)
 	d.Edit("DISK", func(b []byte) { b[20] ^= 4 })
 	c.start(1)
-	c.repairedAndWhole(1)
+	c.requireRepaired(1)
 }
 
 func TestLargeStoreIsDroppedBeforeASnapshotIsLoaded(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, func(c *Config) { tight(c); c.largeStoreThreshold = 1 })
+	c := newCluster(t, 3, func(c *Config) { frequentSnapshots(c); c.largeStoreThreshold = 1 })
 	c.startAll()
 	c.fill(1, 0, 10)
-	c.sameState()
+	c.awaitSameState()
 	n, ended := c.nodes[3], make(chan error, 1)
 	_, err := n.Read(t.Context(), get("k"))
 	require.NoError(t, err)
@@ -185,6 +185,6 @@ func TestLargeStoreIsDroppedBeforeASnapshotIsLoaded(t *testing.T) {
 		return c.firstRecord(1) > 50 && c.firstRecord(2) > 50
 	})
 	c.start(3)
-	c.logged(3, "a snapshot was installed")
-	c.sameState()
+	c.awaitLog(3, "a snapshot was installed")
+	c.awaitSameState()
 }

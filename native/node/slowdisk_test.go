@@ -68,7 +68,7 @@ func TestRepairKeepsTheLogUntilItsSnapshotIsVerified(t *testing.T) {
 			})
 			c.start(1)
 			defer faulty.Store(false)
-			c.answer(1, put("k", "v"))
+			c.execute(1, put("k", "v"))
 			require.NoError(t, c.nodes[1].Defragment(t.Context()))
 			faulty.Store(true)
 			d.Replace(filesOf(d, "snap-")[0], nil)
@@ -83,17 +83,17 @@ func TestRepairKeepsTheLogUntilItsSnapshotIsVerified(t *testing.T) {
 			require.True(t, markedAsDamaged(d))
 
 			faulty.Store(false)
-			c.logged(1, "the damaged file has been replaced")
+			c.awaitLog(1, "the damaged file has been replaced")
 			c.stop(1)
 			c.start(1)
-			require.EqualValues(t, 1, c.answer(1, get("k")).Count)
+			require.EqualValues(t, 1, c.execute(1, get("k")).Count)
 		})
 	}
 }
 
 func TestJoiningNodeSurvivesAPowerCutBeforeItsFirstRecord(t *testing.T) {
 	t.Parallel()
-	c := behindASnapshot(t)
+	c := clusterNeedingSnapshot(t)
 	d, resumed := memfs.New(64<<20), make(chan struct{})
 	resume := sync.OnceFunc(func() { close(resumed) })
 	defer resume()
@@ -105,7 +105,7 @@ func TestJoiningNodeSurvivesAPowerCutBeforeItsFirstRecord(t *testing.T) {
 		}
 		return nil
 	}}
-	c.change = func(c *Config) {
+	c.adjustConfig = func(c *Config) {
 		base.SetOverride(c, func(c *base.Config) { c.Files = files })
 	}
 	c.start(3)
@@ -116,6 +116,7 @@ func TestJoiningNodeSurvivesAPowerCutBeforeItsFirstRecord(t *testing.T) {
 	resume()
 	c.stop(3)
 
-	files.FS, c.diverged = d.Mount(), true // the peers may have seen records that the copy lacks
+	files.FS = d.Mount()
+	c.expectDivergence = true // the peers may have seen records that the copy lacks
 	c.start(3)
 }

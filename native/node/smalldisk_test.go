@@ -19,19 +19,19 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// smallDisks is set in the child process that has a private mount namespace.
-const smallDisks = "SYNOD_TEST_SMALL_DISKS"
+// smallDisksEnv is set in the child process that has a private mount namespace.
+const smallDisksEnv = "SYNOD_TEST_SMALL_DISKS"
 
 // TestClusterRecoversFromFullDisks runs three nodes on file systems of a few megabytes. It runs
 // itself again in a process with a private mount namespace.
 func TestClusterRecoversFromFullDisks(t *testing.T) {
-	if os.Getenv(smallDisks) != "" {
-		leadOutOfFullDisks(t)
+	if os.Getenv(smallDisksEnv) != "" {
+		recoverFromFullDisks(t)
 		return
 	}
 	t.Parallel()
 	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=5m")
-	cmd.Env = append(os.Environ(), smallDisks+"=1", "TMPDIR="+t.TempDir())
+	cmd.Env = append(os.Environ(), smallDisksEnv+"=1", "TMPDIR="+t.TempDir())
 	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
 	out, err := cmd.CombinedOutput()
 	if errors.Is(err, syscall.EPERM) {
@@ -43,7 +43,7 @@ func TestClusterRecoversFromFullDisks(t *testing.T) {
 	}
 }
 
-func leadOutOfFullDisks(t *testing.T) {
+func recoverFromFullDisks(t *testing.T) {
 	t.TempDir() // registered first, so it is removed after the nodes and mounts
 	var c *cluster
 	t.Cleanup(func() {
@@ -70,9 +70,9 @@ func leadOutOfFullDisks(t *testing.T) {
 	}
 	c.startAll()
 	c.leader()
-	keys := c.fillUp(1)
+	keys := c.fillDisks(1)
 	read := func(id paxos.NodeID) {
-		require.EqualValues(t, keys, do(t, c.nodes[id], countFill()).Count, "node %d", id)
+		require.EqualValues(t, keys, do(t, c.nodes[id], countFillKeys()).Count, "node %d", id)
 	}
 	for id := range c.peers {
 		read(id)
@@ -91,9 +91,9 @@ func leadOutOfFullDisks(t *testing.T) {
 
 	c.freeSpace(3)
 	for i := range 50 {
-		require.Zero(t, c.answer(2, put(fmt.Sprintf("new/%d", i), strings.Repeat("y", 4000))).Code)
+		require.Zero(t, c.execute(2, put(fmt.Sprintf("new/%d", i), strings.Repeat("y", 4000))).Code)
 	}
-	c.sameState()
+	c.awaitSameState()
 }
 
 // fillDisk writes a file until the disk is completely full.

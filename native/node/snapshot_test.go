@@ -15,8 +15,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
-// tight configures a node to take a snapshot every few records, and to use small log files.
-func tight(c *Config) { c.SnapshotBytes, c.SegmentBytes = 20<<10, 64<<10 }
+// frequentSnapshots configures a node to take a snapshot every few records, and to use small log
+// files.
+func frequentSnapshots(c *Config) { c.SnapshotBytes, c.SegmentBytes = 20<<10, 64<<10 }
 
 // fill writes the given number of one-kilobyte values through one node.
 func (c *cluster) fill(id paxos.NodeID, from, count int) {
@@ -32,7 +33,7 @@ func (c *cluster) firstRecord(id paxos.NodeID) uint64 {
 	return c.nodes[id].engine.LogStatus().First
 }
 
-func (c *cluster) snapshots(id paxos.NodeID) []string {
+func (c *cluster) snapshotFiles(id paxos.NodeID) []string {
 	files, err := filepath.Glob(filepath.Join(c.dir(id), "snap-*"))
 	require.NoError(c.t, err)
 	return files
@@ -40,7 +41,7 @@ func (c *cluster) snapshots(id paxos.NodeID) []string {
 
 func TestSnapshotsTruncateTheLogAndAreLoadedAtRestart(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, tight)
+	c := newCluster(t, 3, frequentSnapshots)
 	c.startAll()
 	leader := c.leader()
 	for round := range 3 {
@@ -58,9 +59,9 @@ func TestSnapshotsTruncateTheLogAndAreLoadedAtRestart(t *testing.T) {
 			c.start(id)
 			leader = c.leader()
 		}
-		c.sameState()
+		c.awaitSameState()
 		for id := range c.peers {
-			require.LessOrEqual(t, len(c.snapshots(id)), snapshot.Kept+1)
+			require.LessOrEqual(t, len(c.snapshotFiles(id)), snapshot.Kept+1)
 			n := c.nodes[id]
 			require.Greater(t, metricOf(t, n, "synod_snapshot_bytes"), 1000.0)
 			require.InDelta(t, time.Now().Unix(),
@@ -72,7 +73,7 @@ func TestSnapshotsTruncateTheLogAndAreLoadedAtRestart(t *testing.T) {
 
 func TestNodeBehindTheTruncatedLogGetsASnapshot(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, tight)
+	c := newCluster(t, 3, frequentSnapshots)
 	c.startAll()
 	leader := c.leader()
 	c.fill(leader, 0, 20)
@@ -89,39 +90,39 @@ func TestNodeBehindTheTruncatedLogGetsASnapshot(t *testing.T) {
 		return true
 	})
 	c.start(away)
-	c.sameState()
-	c.logged(away, "a snapshot was installed")
+	c.awaitSameState()
+	c.awaitLog(away, "a snapshot was installed")
 	c.stop(away)
 	c.start(away)
-	c.sameState()
+	c.awaitSameState()
 	c.stop(6 - leader - away)
 	c.fill(leader, 1000, 10)
-	c.sameState()
+	c.awaitSameState()
 	// The node that installed a snapshot can send it to another node.
 	c.start(6 - leader - away)
 	c.join(4)
-	c.sameState()
+	c.awaitSameState()
 }
 
 func TestNodeThatJoinsLateGetsASnapshotAndVotes(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, tight)
+	c := newCluster(t, 3, frequentSnapshots)
 	c.startAll()
 	leader := c.leader()
 	c.fill(leader, 0, 400)
 	c.eventually("the log to be released", func() bool { return c.firstRecord(leader) > 100 })
 	c.join(4)
-	c.alter(leader, Change{Op: Add, Node: 4})
+	c.changeMembers(leader, Change{Op: Add, Node: 4})
 	c.fill(leader, 1000, 200)
-	c.sameState()
+	c.awaitSameState()
 	c.stop(4)
 	c.start(4)
 	c.eventually("it to vote after a restart", func() bool { return c.nodes[4].Status().Votes })
-	c.sameState()
+	c.awaitSameState()
 }
 
-// damage changes a byte in the middle of a file.
-func damage(t *testing.T, name string) {
+// damageFile changes a byte in the middle of a file.
+func damageFile(t *testing.T, name string) {
 	b, err := os.ReadFile(name)
 	require.NoError(t, err)
 	b[len(b)/2] ^= 1
@@ -141,18 +142,18 @@ func slotsBetween(t *testing.T, files []string) int {
 func TestDamagedSnapshotFallsBackToThePreviousOne(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(c *Config) {
-		tight(c)
+		frequentSnapshots(c)
 		c.SnapshotBytes = 20 << 10
 	})
 	c.start(1)
 	c.fill(1, 0, 200)
 	c.eventually("the log to be released", func() bool { return c.firstRecord(1) > 1 })
-	c.eventually("two snapshots", func() bool { return len(c.snapshots(1)) == snapshot.Kept })
+	c.eventually("two snapshots", func() bool { return len(c.snapshotFiles(1)) == snapshot.Kept })
 	c.stop(1)
-	files := c.snapshots(1)
+	files := c.snapshotFiles(1)
 	require.Len(t, files, snapshot.Kept)
 	require.Greater(t, slotsBetween(t, files), 35, "a large store is written less often")
-	damage(t, files[1])
+	damageFile(t, files[1])
 	unrepaired := t.TempDir() // the node replaces its files as soon as it runs
 	require.NoError(t, os.CopyFS(unrepaired, os.DirFS(c.dir(1))))
 	c.start(1)
@@ -163,7 +164,7 @@ func TestDamagedSnapshotFallsBackToThePreviousOne(t *testing.T) {
 	c.stop(1)
 	require.NoError(t, os.RemoveAll(c.dir(1)))
 	require.NoError(t, os.CopyFS(c.dir(1), os.DirFS(unrepaired)))
-	damage(t, files[0])
+	damageFile(t, files[0])
 	_, err := Open(c.config(1))
 	var corrupt *disk.CorruptError
 	require.ErrorAs(t, err, &corrupt)
@@ -177,12 +178,12 @@ func TestDamagedSnapshotFallsBackToThePreviousOne(t *testing.T) {
 
 func TestTruncatedOrModifiedSnapshotIsDetected(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, tight)
+	c := newCluster(t, 1, frequentSnapshots)
 	c.start(1)
 	c.fill(1, 0, 60)
-	c.eventually("a snapshot", func() bool { return len(c.snapshots(1)) > 0 })
+	c.eventually("a snapshot", func() bool { return len(c.snapshotFiles(1)) > 0 })
 	c.stop(1)
-	name := c.snapshots(1)[0]
+	name := c.snapshotFiles(1)[0]
 	whole, err := os.ReadFile(name)
 	require.NoError(t, err)
 	cfg := c.config(1)
@@ -215,12 +216,12 @@ func TestTruncatedOrModifiedSnapshotIsDetected(t *testing.T) {
 
 func TestFrequentlyRestartedNodeStillWritesSnapshots(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, tight)
+	c := newCluster(t, 1, frequentSnapshots)
 	c.start(1)
 	c.fill(1, 0, 14)
 	c.stop(1)
-	require.Empty(t, c.snapshots(1))
+	require.Empty(t, c.snapshotFiles(1))
 	c.start(1)
 	c.fill(1, 14, 14)
-	c.eventually("a snapshot", func() bool { return len(c.snapshots(1)) > 0 })
+	c.eventually("a snapshot", func() bool { return len(c.snapshotFiles(1)) > 0 })
 }

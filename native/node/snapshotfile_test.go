@@ -11,8 +11,8 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
-// someSnapshot returns the contents of a snapshot of a small store.
-func someSnapshot(t testing.TB) []byte {
+// sampleSnapshot returns the contents of a snapshot of a small store.
+func sampleSnapshot(t testing.TB) []byte {
 	disk := paxos.DiskID{1}
 	g := paxos.Genesis{Name: "test", Limits: paxos.Limits{
 		Window: 64, EntryBytes: 1 << 10, WindowBytes: 1 << 16, BatchEntries: 16,
@@ -40,7 +40,7 @@ func someSnapshot(t testing.TB) []byte {
 }
 
 func TestSnapshotIsReadBackAsItWasWritten(t *testing.T) {
-	s, err := snapshot.Read(bytes.NewReader(someSnapshot(t)), loadStore)
+	s, err := snapshot.Read(bytes.NewReader(sampleSnapshot(t)), loadStore)
 	require.NoError(t, err)
 	require.EqualValues(t, 7, s.Slot())
 	require.EqualValues(t, 5, s.MaxClientID)
@@ -48,7 +48,7 @@ func TestSnapshotIsReadBackAsItWasWritten(t *testing.T) {
 }
 
 func FuzzASnapshotIsJudgedAndNeverPanics(f *testing.F) {
-	whole := someSnapshot(f)
+	whole := sampleSnapshot(f)
 	f.Add(whole)
 	f.Add(whole[:len(whole)/2])
 	f.Add([]byte{255, 255, 255, 255})

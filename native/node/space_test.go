@@ -12,8 +12,8 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// ask executes a command on a node, and returns the response.
-func ask(t *testing.T, n *Node, r kv.Request) (out kv.Response) {
+// doRequest executes a command on a node, and returns the response.
+func doRequest(t *testing.T, n *Node, r kv.Request) (out kv.Response) {
 	t.Helper()
 	b, err := n.Do(t.Context(), encode(r))
 	require.NoError(t, err)
@@ -21,7 +21,7 @@ func ask(t *testing.T, n *Node, r kv.Request) (out kv.Response) {
 	return out
 }
 
-func putOf(key string, size int) kv.Request {
+func putOfSize(key string, size int) kv.Request {
 	return kv.Request{Op: kv.OpPut, Put: kv.Put{
 		Key: []byte(key), Value: []byte(strings.Repeat("v", size))}}
 }
@@ -35,21 +35,21 @@ func TestExhaustedQuotaStopsWritesOnAllNodes(t *testing.T) {
 	c.startAll()
 	c.leader()
 	for i := range 9 {
-		require.Equal(t, kv.OK, ask(t, c.nodes[1], putOf(fmt.Sprint(i), 1000)).Code)
+		require.Equal(t, kv.OK, doRequest(t, c.nodes[1], putOfSize(fmt.Sprint(i), 1000)).Code)
 	}
-	require.Zero(t, c.nodes[1].level())
+	require.Zero(t, c.nodes[1].featureLevel())
 	on := kv.Alarms{NoSpace: 1 << 1}
 	c.eventually("the alarm, which waits for all nodes to have met", func() bool {
-		require.Equal(t, kv.NoSpace, ask(t, c.nodes[1], putOf("more", 1000)).Code)
+		require.Equal(t, kv.NoSpace, doRequest(t, c.nodes[1], putOfSize("more", 1000)).Code)
 		alarms, err := c.nodes[3].readAlarms(t.Context())
 		require.NoError(t, err)
 		return alarms == on
 	})
 	grant := kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{ID: 7, TTL: 60}}
 	for id, n := range c.nodes {
-		require.Equal(t, kv.NoSpace, ask(t, n, putOf("more", 1)).Code, "node %d", id)
+		require.Equal(t, kv.NoSpace, doRequest(t, n, putOfSize("more", 1)).Code, "node %d", id)
 		applied := n.Status().Applied
-		require.Equal(t, kv.NoSpace, ask(t, n, grant).Code, "node %d", id)
+		require.Equal(t, kv.NoSpace, doRequest(t, n, grant).Code, "node %d", id)
 		require.Equal(t, applied, n.Status().Applied, "what is refused costs no slot")
 		require.Equal(t, on, n.Status().Store.Alarms)
 		c.eventually("the alarm in the log, which is written in the background", func() bool {
@@ -58,19 +58,20 @@ func TestExhaustedQuotaStopsWritesOnAllNodes(t *testing.T) {
 	}
 
 	worse := kv.Alarms{Corrupt: 1 << 2}
-	ask(t, c.nodes[2], kv.Request{Op: kv.OpAlarm, Raise: worse})
-	require.Equal(t, kv.Corrupt, ask(t, c.nodes[2], putOf("more", 1)).Code, "it goes first")
-	ask(t, c.nodes[2], kv.Request{Op: kv.OpAlarm, Clear: worse})
+	doRequest(t, c.nodes[2], kv.Request{Op: kv.OpAlarm, Raise: worse})
+	require.Equal(t, kv.Corrupt, doRequest(t, c.nodes[2], putOfSize("more", 1)).Code,
+		"it goes first")
+	doRequest(t, c.nodes[2], kv.Request{Op: kv.OpAlarm, Clear: worse})
 
 	// Free some space. Writes resume when the alarm is cleared.
 	all := kv.Delete{Key: []byte{0}, End: []byte{0}}
-	gone := ask(t, c.nodes[2], kv.Request{Op: kv.OpDelete, Delete: all})
+	gone := doRequest(t, c.nodes[2], kv.Request{Op: kv.OpDelete, Delete: all})
 	require.EqualValues(t, 9, gone.Count)
-	ask(t, c.nodes[2], kv.Request{Op: kv.OpCompact, Revision: gone.Revision})
-	require.Equal(t, kv.NoSpace, ask(t, c.nodes[2], putOf("more", 1)).Code)
-	ask(t, c.nodes[3], kv.Request{Op: kv.OpAlarm, Clear: on})
+	doRequest(t, c.nodes[2], kv.Request{Op: kv.OpCompact, Revision: gone.Revision})
+	require.Equal(t, kv.NoSpace, doRequest(t, c.nodes[2], putOfSize("more", 1)).Code)
+	doRequest(t, c.nodes[3], kv.Request{Op: kv.OpAlarm, Clear: on})
 	for _, n := range c.nodes {
-		require.Equal(t, kv.OK, ask(t, n, putOf("more", 1000)).Code)
+		require.Equal(t, kv.OK, doRequest(t, n, putOfSize("more", 1000)).Code)
 	}
 }
 
@@ -93,7 +94,7 @@ func TestRepeatedDivergenceRaisesOneAlarm(t *testing.T) {
 	})
 	applied := n.Status().Applied
 	n.onStoresDiverged(1 << 1)
-	require.Equal(t, kv.Corrupt, ask(t, n, putOf("k", 1)).Code)
+	require.Equal(t, kv.Corrupt, doRequest(t, n, putOfSize("k", 1)).Code)
 	c.eventually("the status to follow", func() bool { return n.Status().Applied > applied })
 	require.Equal(t, applied+1, n.Status().Applied)
 
@@ -102,7 +103,7 @@ func TestRepeatedDivergenceRaisesOneAlarm(t *testing.T) {
 	time.Sleep(3500 * time.Millisecond)
 	require.LessOrEqual(t, n.Status().Applied, applied+2)
 	require.Equal(t, 1, n.Status().Store.Leases)
-	ask(t, n, kv.Request{Op: kv.OpAlarm, Clear: on})
+	doRequest(t, n, kv.Request{Op: kv.OpAlarm, Clear: on})
 	c.eventually("the lease to end", func() bool { return n.Status().Store.Leases == 0 })
 }
 
@@ -115,10 +116,10 @@ func TestOutgrowingTheBuiltInSizeLimitRaisesTheFeatureLevel(t *testing.T) {
 	c.leader()
 	n := c.nodes[1]
 	n.machine.builtinSizeLimit = 2000
-	require.Equal(t, kv.OK, ask(t, n, putOf("a", 1000)).Code)
-	require.Zero(t, n.level())
-	require.Equal(t, kv.OK, ask(t, n, putOf("b", 1000)).Code)
-	require.EqualValues(t, 1, n.level())
+	require.Equal(t, kv.OK, doRequest(t, n, putOfSize("a", 1000)).Code)
+	require.Zero(t, n.featureLevel())
+	require.Equal(t, kv.OK, doRequest(t, n, putOfSize("b", 1000)).Code)
+	require.EqualValues(t, 1, n.featureLevel())
 }
 
 func TestTraceDescribesAlarmCommandsByAlarmTypeAndNode(t *testing.T) {

@@ -28,8 +28,8 @@ func TestStateReturnsAStoreCopyAndSignalsLaterWrites(t *testing.T) {
 	<-changed
 	after, _, err := n.State()
 	require.NoError(t, err)
-	require.Equal(t, "old", string(response(t, before.Read(get("k"), nil)).KVs[0].Value))
-	require.Equal(t, "new", string(response(t, after.Read(get("k"), nil)).KVs[0].Value))
+	require.Equal(t, "old", string(decodeOK(t, before.Read(get("k"), nil)).KVs[0].Value))
+	require.Equal(t, "new", string(decodeOK(t, after.Read(get("k"), nil)).KVs[0].Value))
 }
 
 func TestCompactionKeepsUndeliveredWatchEvents(t *testing.T) {

@@ -67,7 +67,7 @@ func TestDrainingANodeWaitsForRequestsInFlight(t *testing.T) {
 		_, err := c.nodes[1].Do(context.Background(), put("a", "1"))
 		result <- err
 	}()
-	c.eventually("the command to wait", func() bool { return c.nodes[1].pending() == 1 })
+	c.eventually("the command to wait", func() bool { return c.nodes[1].pendingCommands() == 1 })
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	c.nodes[1].Settle(ctx)

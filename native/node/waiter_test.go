@@ -18,13 +18,13 @@ type commandResult struct {
 
 // testWaiter is a Waiter that hands its answer to the test when Flush is called.
 type testWaiter struct {
-	to     chan commandResult
-	result commandResult
-	gone   bool
+	results chan commandResult
+	result  commandResult
+	gone    bool
 }
 
 func (h *testWaiter) Answer(response []byte, err error) { h.result = commandResult{response, err} }
-func (h *testWaiter) Flush()                            { h.to <- h.result }
+func (h *testWaiter) Flush()                            { h.results <- h.result }
 func (h *testWaiter) Gone() bool                        { return h.gone }
 
 func TestBurstOfCommandsIsExecutedOnceWithFewRetransmissions(t *testing.T) {
@@ -39,24 +39,24 @@ func TestBurstOfCommandsIsExecutedOnceWithFewRetransmissions(t *testing.T) {
 	count := windows * testLimits().Window
 	results := make(chan commandResult, count)
 	for i := range count {
-		require.True(t, n.Start(put("k", strconv.Itoa(i)), &testWaiter{to: results}))
+		require.True(t, n.Start(put("k", strconv.Itoa(i)), &testWaiter{results: results}))
 	}
 	n.Work()
 	revisions, last := map[int64]bool{}, int64(0)
 	for range count {
 		r := <-results
 		require.NoError(t, r.err)
-		revision := response(t, r.response).Revision
+		revision := decodeOK(t, r.response).Revision
 		revisions[revision], last = true, max(last, revision)
 	}
 	require.Len(t, revisions, count)
 
-	require.True(t, other.Confirm(&testWaiter{to: results}))
+	require.True(t, other.Confirm(&testWaiter{results: results}))
 	other.Work()
 	require.NoError(t, (<-results).err)
 	b, err := other.Peek(get("k"))
 	require.NoError(t, err)
-	require.Equal(t, last, response(t, b).Revision)
+	require.Equal(t, last, decodeOK(t, b).Revision)
 
 	time.Sleep(2 * time.Duration(base.StatusPeriod)) // the metrics lag by that much
 	// A stalling disk causes a few retransmissions. There would be hundreds if followers dropped
@@ -73,17 +73,17 @@ func TestAsynchronousRequestGetsAnErrorOnCancellationOrShutdown(t *testing.T) {
 	c.start(2)
 	do(t, n, put("k", "v"))
 	c.stop(2)
-	require.True(t, n.Start(put("k", "w"), &testWaiter{to: results, gone: true}))
+	require.True(t, n.Start(put("k", "w"), &testWaiter{results: results, gone: true}))
 	n.Work()
 	err := (<-results).err
 	require.Error(t, err)
 	require.NotErrorIs(t, err, ErrUnknownOutcome, "it was given to no leader")
 
-	require.True(t, n.Start(put("k", "w"), &testWaiter{to: results}))
-	require.True(t, n.Confirm(&testWaiter{to: results}))
+	require.True(t, n.Start(put("k", "w"), &testWaiter{results: results}))
+	require.True(t, n.Confirm(&testWaiter{results: results}))
 	c.stop(1)
 	require.Error(t, (<-results).err)
 	require.Error(t, (<-results).err)
 	require.False(t, n.Start(put("k", "v"), &testWaiter{}) || n.Confirm(&testWaiter{}))
-	require.Zero(t, n.pending()+n.reading())
+	require.Zero(t, n.pendingCommands()+n.pendingReads())
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/backup"
 )
 
-// target returns the configuration for restoring a node.
-func (c *cluster) target(node int) Config {
+// restoreConfig returns the configuration for restoring a node.
+func (c *cluster) restoreConfig(node int) Config {
 	return Config{Dir: filepath.Join(c.dir, fmt.Sprint(node)), Node: node}
 }
 
@@ -52,7 +52,8 @@ func TestBackupToAStalledWriterIsConsistentAndDelaysNoCommand(t *testing.T) {
 	}
 
 	c := newCluster(t, 2)
-	require.NoError(t, Restore(t.Context(), c.target(2), io.MultiReader(bytes.NewReader(first), r)))
+	require.NoError(t,
+		Restore(t.Context(), c.restoreConfig(2), io.MultiReader(bytes.NewReader(first), r)))
 	c.start(1, 2)
 	require.Equal(t, []string{large}, c.read(1))
 	require.NoError(t, c.groups[2].Add(t.Context(), 1))
@@ -72,7 +73,8 @@ func TestRestoredClustersRejectEachOtherAndTheOriginal(t *testing.T) {
 	c.stop(2)
 	c.dir = t.TempDir()
 	for node := 1; node <= 2; node++ {
-		require.NoError(t, Restore(t.Context(), c.target(node), bytes.NewReader(file.Bytes())))
+		require.NoError(t,
+			Restore(t.Context(), c.restoreConfig(node), bytes.NewReader(file.Bytes())))
 		c.start(node)
 		c.do(node, fmt.Sprint(node))
 	}
@@ -88,21 +90,22 @@ func TestRestoredClustersRejectEachOtherAndTheOriginal(t *testing.T) {
 }
 
 // The file holds releasedCommands. It must never be written again.
-const storedBackup = "testdata/synodbk1.backup"
+const goldenBackup = "testdata/synodbk1.backup"
 
 func TestGoldenBackupIsRestoredButNeverOverExistingData(t *testing.T) {
 	t.Parallel()
-	c, file := newCluster(t, 1), testenv.ReadFile(t, storedBackup)
-	require.ErrorIs(t, Restore(t.Context(), c.target(1), bytes.NewReader(file[:len(file)-1])),
-		ErrInvalid)
-	require.Empty(t, fileSums(t, c.target(1).Dir))
-	require.NoError(t, Restore(t.Context(), c.target(1), bytes.NewReader(file)))
+	c, file := newCluster(t, 1), testenv.ReadFile(t, goldenBackup)
+	require.ErrorIs(t,
+		Restore(t.Context(), c.restoreConfig(1), bytes.NewReader(file[:len(file)-1])), ErrInvalid)
+	require.Empty(t, fileSums(t, c.restoreConfig(1).Dir))
+	require.NoError(t, Restore(t.Context(), c.restoreConfig(1), bytes.NewReader(file)))
 	c.start(1)
 	c.do(1, "new")
-	require.ErrorAs(t, Recover(t.Context(), c.target(2), c.target(1).Dir), new(*disk.LockedError))
+	require.ErrorAs(t, Recover(t.Context(), c.restoreConfig(2), c.restoreConfig(1).Dir),
+		new(*disk.LockedError))
 	c.stop(1)
-	require.ErrorIs(t, Restore(t.Context(), c.target(1), bytes.NewReader(file)), ErrInvalid)
-	require.ErrorIs(t, Recover(t.Context(), c.target(1), c.target(1).Dir), ErrInvalid)
+	require.ErrorIs(t, Restore(t.Context(), c.restoreConfig(1), bytes.NewReader(file)), ErrInvalid)
+	require.ErrorIs(t, Recover(t.Context(), c.restoreConfig(1), c.restoreConfig(1).Dir), ErrInvalid)
 	c.start(1)
 	require.Equal(t, append(releasedCommands(), "new"), c.read(1))
 }
@@ -114,7 +117,7 @@ func TestDirectoryOfAnEarlierReleaseIsRecoveredWithoutBeingModified(t *testing.T
 		testenv.Unpack(t, fmt.Sprintf(releasedGroup, commit), old)
 		survivor := filepath.Join(old, "1")
 		before := fileSums(t, survivor)
-		require.NoError(t, Recover(t.Context(), c.target(2), survivor))
+		require.NoError(t, Recover(t.Context(), c.restoreConfig(2), survivor))
 		require.Equal(t, before, fileSums(t, survivor))
 		require.NoError(t, os.RemoveAll(old))
 		c.start(1, 2)
@@ -131,18 +134,18 @@ func TestRecoveryIncludesVotesThatWereNotKnownToBeChosen(t *testing.T) {
 	follower := 3 - leader
 	old.do(follower, "first")
 	old.eventually(func() bool {
-		_, err := os.Stat(filepath.Join(old.target(follower).Dir, "INCOMPLETE"))
+		_, err := os.Stat(filepath.Join(old.restoreConfig(follower).Dir, "INCOMPLETE"))
 		return err != nil
 	})
 	// The follower has voted for this command, but records that it is chosen only later.
 	old.do(leader, "last")
 	crashed := t.TempDir()
-	logs, _ := filepath.Glob(filepath.Join(old.target(follower).Dir, "log-*"))
-	for _, name := range append(logs, filepath.Join(old.target(follower).Dir, "DISK")) {
+	logs, _ := filepath.Glob(filepath.Join(old.restoreConfig(follower).Dir, "log-*"))
+	for _, name := range append(logs, filepath.Join(old.restoreConfig(follower).Dir, "DISK")) {
 		testenv.WriteFile(t, filepath.Join(crashed, filepath.Base(name)), testenv.ReadFile(t, name))
 	}
 	c := newCluster(t, 1)
-	require.NoError(t, Recover(t.Context(), c.target(1), crashed))
+	require.NoError(t, Recover(t.Context(), c.restoreConfig(1), crashed))
 	c.start(1)
 	require.Equal(t, []string{"first", "last"}, c.read(1))
 }

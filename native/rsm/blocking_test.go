@@ -18,7 +18,7 @@ import (
 // event loop waited for the blocked operation, the test would hang. No result therefore depends on
 // the speed of the computer.
 
-func (c *cluster) commandEndsByItsDeadline(node int) {
+func (c *cluster) requireEndByDeadline(node int) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 100*time.Millisecond)
 	defer cancel()
 	_, err := c.groups[node].Do(ctx, []byte("late"))
@@ -37,8 +37,8 @@ func TestApplyStuckOnAllNodesFailsHealthChecksButCausesNoElection(t *testing.T) 
 	inside.Add(3)
 	release, unblock := context.WithCancel(t.Context())
 	defer unblock()
-	c.adjust = func(c *Config) { c.ElectionTimeout = 2 * time.Second }
-	c.before = func(command string) {
+	c.adjustConfig = func(c *Config) { c.ElectionTimeout = 2 * time.Second }
+	c.beforeApply = func(command string) {
 		if command == "slow" {
 			inside.Done()
 			<-release.Done()
@@ -58,7 +58,7 @@ func TestApplyStuckOnAllNodesFailsHealthChecksButCausesNoElection(t *testing.T) 
 	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); {
 		for node, g := range c.groups {
 			c.health(node)
-			c.commandEndsByItsDeadline(node)
+			c.requireEndByDeadline(node)
 
 			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 			err := g.Read(ctx, func() { t.Error("a read runs beside Apply, or too late") })
@@ -111,7 +111,7 @@ func TestRequestsEndAtTheirDeadlinesWhileAllDisksAreStalled(t *testing.T) {
 	resume := c.disks[1].Stall()
 	defer resume()
 	c.eventually(func() bool {
-		c.commandEndsByItsDeadline(1)
+		c.requireEndByDeadline(1)
 		status, body := c.health(1)
 		return status == http.StatusServiceUnavailable && strings.Contains(body,
 			"the disk has stalled")

@@ -23,23 +23,26 @@ import (
 // timeout is how long a test waits for something that must happen, on a machine that may be busy.
 const timeout = time.Minute
 
-// list is a state machine that appends each command to a list, and returns the list's length.
-type list struct {
-	lines  []string
-	before func(command string) // nil, or called before a command is applied
+// listMachine is a state machine that appends each command to a list, and returns the list's
+// length.
+type listMachine struct {
+	lines       []string
+	beforeApply func(command string) // nil, or called before a command is applied
 }
 
-func (l *list) Apply(_ uint64, command []byte) []byte {
-	if l.before != nil {
-		l.before(string(command))
+func (l *listMachine) Apply(_ uint64, command []byte) []byte {
+	if l.beforeApply != nil {
+		l.beforeApply(string(command))
 	}
 	l.lines = append(l.lines, string(command))
 	return fmt.Append(nil, len(l.lines))
 }
 
-func (l *list) Snapshot() io.WriterTo { return strings.NewReader(strings.Join(l.lines, "\n")) }
+func (l *listMachine) Snapshot() io.WriterTo {
+	return strings.NewReader(strings.Join(l.lines, "\n"))
+}
 
-func (l *list) Restore(r io.Reader) error {
+func (l *listMachine) Restore(r io.Reader) error {
 	b, err := io.ReadAll(r)
 	l.lines = strings.Fields(string(b))
 	return err
@@ -51,16 +54,16 @@ type cluster struct {
 	dir    string
 	peers  map[int]string
 	groups map[int]*Group
-	lists  map[int]*list
+	lists  map[int]*listMachine
 
-	adjust func(*Config)
-	before func(command string)
-	disks  map[int]*memfs.Disk // in-memory disks that replace the data directories
+	adjustConfig func(*Config)
+	beforeApply  func(command string)
+	disks        map[int]*memfs.Disk // in-memory disks that replace the data directories
 }
 
 func newCluster(t *testing.T, size int) *cluster {
 	c := &cluster{t: t, dir: t.TempDir(), peers: map[int]string{}, groups: map[int]*Group{},
-		lists: map[int]*list{}, adjust: func(*Config) {}}
+		lists: map[int]*listMachine{}, adjustConfig: func(*Config) {}}
 	for node := range size {
 		c.peers[node+1] = freeAddress(t)
 	}
@@ -89,13 +92,13 @@ func (c *cluster) start(nodes ...int) {
 		config := Config{Dir: filepath.Join(c.dir, fmt.Sprint(node)), Node: node,
 			Peers: maps.Clone(c.peers), ElectionTimeout: 500 * time.Millisecond,
 			SnapshotBytes: 2000}
-		c.adjust(&config)
+		c.adjustConfig(&config)
 		cfg, err := config.engineConfig()
 		require.NoError(c.t, err)
 		if cfg.SegmentBytes = 8 << 20; c.disks[node] != nil {
 			cfg.Files = c.disks[node].Mount()
 		}
-		c.lists[node] = &list{before: c.before}
+		c.lists[node] = &listMachine{beforeApply: c.beforeApply}
 		c.groups[node], err = openGroup(&config, cfg, c.lists[node])
 		require.NoError(c.t, err)
 	}

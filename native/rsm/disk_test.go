@@ -21,9 +21,9 @@ import (
 )
 
 // stoppedLedger returns a single node that has applied the given number of commands.
-func stoppedLedger(t *testing.T, commands int) (rack, *ledger) {
-	r, l := newRack(t, 1), newLedger(ledgerFile{})
-	r.run(1, l)
+func stoppedLedger(t *testing.T, commands int) (memCluster, *ledger) {
+	r, l := newMemCluster(t, 1), newLedger(ledgerFile{})
+	r.mustOpen(1, l)
 	r.fill(1, 1, commands)
 	if commands > 50 {
 		r.awaitTrimming(1)
@@ -33,7 +33,7 @@ func stoppedLedger(t *testing.T, commands int) (rack, *ledger) {
 }
 
 // awaitTrimming proposes no-ops until a node has removed all of its present log files.
-func (r rack) awaitTrimming(node int) {
+func (r memCluster) awaitTrimming(node int) {
 	last := slices.Max(r.files(node, "log-"))
 	for n := 0; slices.Contains(r.files(node, "log-"), last); n++ {
 		require.Less(r.t, n, 100_000)
@@ -47,7 +47,7 @@ func TestOnDiskStateMachineRestartsWithoutSnapshotOrReplay(t *testing.T) {
 	require.EqualValues(t, 60, l.commits.Load(), "no-ops cause no commits")
 	require.True(t, bytes.HasPrefix(r.disks[1].Stored("DISK"), []byte("synod disk 3\n")))
 	for n := 61; n < 64; n++ {
-		r.run(1, l)
+		r.mustOpen(1, l)
 		r.fill(1, n, n)
 		r.stop(1)
 		require.EqualValues(t, n, l.applied.Load())
@@ -59,8 +59,8 @@ func TestOnDiskStateMachineRestartsWithoutSnapshotOrReplay(t *testing.T) {
 func TestOnDiskStateMachineSurvivesACrashAtEveryStep(t *testing.T) {
 	t.Parallel()
 	const before, after = 10, 22
-	r := newRack(t, 1)
-	r.run(1, memoryLedger{newLedger(ledgerFile{})})
+	r := newMemCluster(t, 1)
+	r.mustOpen(1, memoryLedger{newLedger(ledgerFile{})})
 	r.fill(1, 1, before)
 	r.eventually(func() bool { return len(r.files(1, "snap-")) > 0 })
 	r.stop(1)
@@ -70,10 +70,10 @@ func TestOnDiskStateMachineSurvivesACrashAtEveryStep(t *testing.T) {
 		var died atomic.Bool
 		files := crashed.Mount()
 		files.KillAt(step, func() { died.Store(true) })
-		l.io = func() error { _, err := files.Create("step", 0); return err }
+		l.beforeIO = func() error { _, err := files.Create("step", 0); return err }
 		if g, err := r.open(1, files, l); err == nil {
 			for ; acknowledged < after; acknowledged++ {
-				if _, err := g.Do(t.Context(), []byte(padded(acknowledged+1))); err != nil {
+				if _, err := g.Do(t.Context(), []byte(paddedNumber(acknowledged+1))); err != nil {
 					break
 				}
 			}
@@ -88,8 +88,8 @@ func TestOnDiskStateMachineSurvivesACrashAtEveryStep(t *testing.T) {
 			r.disks[1] = crashed.Copy()
 			r.disks[1].CutPower(rand.New(rand.NewPCG(uint64(step), 0)))
 			next := newLedger(file)
-			r.run(1, next)
-			n := r.count(1, next)
+			r.mustOpen(1, next)
+			n := r.checkLedger(1, next)
 			require.GreaterOrEqual(t, n, acknowledged, "step %d", step)
 			r.fill(1, n+1, n+1)
 			r.stop(1)
@@ -104,21 +104,21 @@ func TestCommandIsNotAcknowledgedIfTheDatabaseCommitFails(t *testing.T) {
 	g, err := r.open(1, r.disks[1].Mount(), l)
 	require.NoError(t, err)
 	broken := errors.New("input/output error")
-	require.NoError(t, g.Read(t.Context(), func() { l.io = func() error { return broken } }))
+	require.NoError(t, g.Read(t.Context(), func() { l.beforeIO = func() error { return broken } }))
 	_, err = g.Do(t.Context(), []byte("2"))
 	require.ErrorIs(t, err, ErrUnknownOutcome)
 	<-g.Done()
 	require.ErrorIs(t, g.Close(), broken)
 
 	l = newLedger(l.file)
-	r.run(1, l)
-	require.Equal(t, 2, r.count(1, l))
+	r.mustOpen(1, l)
+	require.Equal(t, 2, r.checkLedger(1, l))
 }
 
 func TestQueuedCommandsAreBatchedIntoOneCommit(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 1)
-	r.run(1, l)
+	r.mustOpen(1, l)
 	g := r.groups[1]
 	var clients sync.WaitGroup
 	require.NoError(t, g.Read(t.Context(), func() {
@@ -139,7 +139,7 @@ func TestOpenRefusesAStateMachineInconsistentWithTheDataDirectory(t *testing.T) 
 	t.Parallel()
 	r, l := stoppedLedger(t, 5)
 	oldFile, oldDisk := l.file, r.disks[1].Copy()
-	r.run(1, l)
+	r.mustOpen(1, l)
 	r.fill(1, 6, 20)
 	r.awaitTrimming(1)
 	r.stop(1)
@@ -159,13 +159,13 @@ func TestOpenRefusesAStateMachineInconsistentWithTheDataDirectory(t *testing.T) 
 	} {
 		r.disks[1] = c.disk
 		m := newLedger(c.file)
-		require.ErrorContains(t, r.refusal(1, m), c.want)
+		require.ErrorContains(t, r.tryOpen(1, m), c.want)
 		require.Equal(t, c.file, m.file)
 	}
 	r.disks[1] = current
-	require.ErrorContains(t, r.refusal(1, new(list)), "checkpoint of a DiskMachine")
-	r.run(1, l)
-	require.Equal(t, 20, r.count(1, l))
+	require.ErrorContains(t, r.tryOpen(1, new(listMachine)), "checkpoint of a DiskMachine")
+	r.mustOpen(1, l)
+	require.Equal(t, 20, r.checkLedger(1, l))
 }
 
 func TestOnDiskStateMachineCatchesUpFromAPeer(t *testing.T) {
@@ -173,18 +173,18 @@ func TestOnDiskStateMachineCatchesUpFromAPeer(t *testing.T) {
 	for _, loss := range []string{"nothing", "machine", "checkpoints", "everything"} {
 		t.Run(loss, func(t *testing.T) {
 			t.Parallel()
-			r, l := newRack(t, 3), newLedger(ledgerFile{})
+			r, l := newMemCluster(t, 3), newLedger(ledgerFile{})
 			peers := []*ledger{newLedger(ledgerFile{}), newLedger(ledgerFile{})}
-			r.run(1, peers[0])
-			r.run(2, peers[1])
-			r.run(3, l)
+			r.mustOpen(1, peers[0])
+			r.mustOpen(2, peers[1])
+			r.mustOpen(3, l)
 			r.fill(3, 1, 20)
 			r.awaitTrimming(3)
 			r.stop(3)
 			// A restart makes the peers forget which part of the log they keep for node 3.
 			for i, peer := range peers {
 				r.stop(i + 1)
-				r.run(i+1, peer)
+				r.mustOpen(i+1, peer)
 			}
 			r.leader()
 			r.fill(1, 21, 60)
@@ -200,8 +200,8 @@ func TestOnDiskStateMachineCatchesUpFromAPeer(t *testing.T) {
 			case "everything":
 				l, r.disks[3] = newLedger(ledgerFile{}), memfs.New(1<<30)
 			}
-			r.run(3, l)
-			require.Equal(t, 60, r.count(3, l))
+			r.mustOpen(3, l)
+			require.Equal(t, 60, r.checkLedger(3, l))
 			r.eventually(func() bool { // a checkpoint replaces the peer's snapshot
 				return !r.groups[3].engine.Repairing() &&
 					!slices.ContainsFunc(r.files(3, "snap-"), func(name string) bool {
@@ -209,8 +209,8 @@ func TestOnDiskStateMachineCatchesUpFromAPeer(t *testing.T) {
 					})
 			})
 			r.stop(3)
-			r.run(3, l)
-			require.Equal(t, 60, r.count(3, l))
+			r.mustOpen(3, l)
+			require.Equal(t, 60, r.checkLedger(3, l))
 			require.EqualValues(t, 1, l.restores.Load())
 		})
 	}
@@ -219,7 +219,7 @@ func TestOnDiskStateMachineCatchesUpFromAPeer(t *testing.T) {
 func TestExportedSnapshotFileIsRemovedAfterUseOrACrash(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 2)
-	r.run(1, l)
+	r.mustOpen(1, l)
 	var crashed *memfs.Disk
 	require.NoError(t, r.groups[1].engine.Export(t.Context(),
 		func(_ paxos.Slot, file io.Reader) error {
@@ -233,7 +233,7 @@ func TestExportedSnapshotFileIsRemovedAfterUseOrACrash(t *testing.T) {
 	r.eventually(func() bool { return len(r.files(1, "export-")) == 0 })
 	r.stop(1)
 	r.disks[1] = crashed
-	r.run(1, l)
+	r.mustOpen(1, l)
 	require.Empty(t, r.files(1, "export-"))
 }
 
@@ -242,10 +242,12 @@ func TestSnapshotTooLargeToExportIsReportedAndLeavesSpaceForTheLog(t *testing.T)
 	r, l := stoppedLedger(t, 1)
 	l.file.Lines = []string{string(bytes.Repeat([]byte("x"), 1<<20))}
 	r.disks[1].Resize(r.disks[1].Used() + 1<<20 + 16<<10)
-	r.run(1, l)
+	r.mustOpen(1, l)
 	r.fill(1, 2, 2)
 	require.ErrorIs(t, r.groups[1].engine.Export(t.Context(), nil), disk.ErrNoRoom)
 	require.Empty(t, r.files(1, "export-"))
-	r.eventually(func() bool { return strings.Contains(r.troubles(1), "could not be written") })
+	r.eventually(func() bool {
+		return strings.Contains(r.healthMessages(1), "could not be written")
+	})
 	r.fill(1, 3, 40)
 }

@@ -14,8 +14,8 @@ import (
 
 func TestGoexitInAReadEndsOnlyTheCaller(t *testing.T) {
 	t.Parallel()
-	r := newRack(t, 1)
-	r.run(1, new(list))
+	r := newMemCluster(t, 1)
+	r.mustOpen(1, new(listMachine))
 	var caller sync.WaitGroup
 	caller.Go(func() { t.Error("Read returned", r.groups[1].Read(t.Context(), runtime.Goexit)) })
 	caller.Wait()
@@ -38,14 +38,14 @@ func (m endlessRestore) Restore(r io.Reader) error {
 
 func TestRestoreIsInterruptedByCloseAndRepeatedByOpen(t *testing.T) {
 	t.Parallel()
-	r := newRack(t, 1)
+	r := newMemCluster(t, 1)
 	r.peers = map[int]string{1: freeAddress(t)}
-	r.run(1, newLedger(ledgerFile{}))
+	r.mustOpen(1, newLedger(ledgerFile{}))
 	r.fill(1, 1, 40)
 	r.awaitTrimming(1)
 	r.peers[2], r.disks[2] = freeAddress(t), memfs.New(1<<30)
 	m := endlessRestore{newLedger(ledgerFile{}), make(chan struct{})}
-	r.run(2, m)
+	r.mustOpen(2, m)
 	<-m.began
 	r.stop(2)
 
@@ -56,8 +56,8 @@ func TestRestoreIsInterruptedByCloseAndRepeatedByOpen(t *testing.T) {
 				r.disks[2].Truncate(r.files(2, "snap-")[0], 30)
 			}
 			l := newLedger(ledgerFile{[]string{"partial"}, bookmark})
-			r.run(2, l)
-			require.Equal(t, 40, r.count(2, l))
+			r.mustOpen(2, l)
+			require.Equal(t, 40, r.checkLedger(2, l))
 			r.stop(2)
 		}
 	}

@@ -31,13 +31,13 @@ type ledgerFile struct {
 type ledger struct {
 	file, durable ledgerFile
 	batch         []string
-	io            func() error // is called before each access to the file
+	beforeIO      func() error // is called before each access to the file
 
 	applied, commits, snapshots, restores atomic.Int64
 }
 
 func newLedger(f ledgerFile) *ledger {
-	return &ledger{file: f, durable: f, io: func() error { return nil }}
+	return &ledger{file: f, durable: f, beforeIO: func() error { return nil }}
 }
 
 func (l *ledger) Apply(_ uint64, command []byte) []byte {
@@ -47,7 +47,7 @@ func (l *ledger) Apply(_ uint64, command []byte) []byte {
 }
 
 func (l *ledger) write(f ledgerFile) error {
-	err := l.io()
+	err := l.beforeIO()
 	if l.batch = nil; err == nil {
 		l.file = f
 	}
@@ -60,7 +60,7 @@ func (l *ledger) Commit(bookmark []byte) error {
 }
 
 func (l *ledger) Sync() ([]byte, error) {
-	err := l.io()
+	err := l.beforeIO()
 	if err == nil {
 		l.durable = l.file
 	}
@@ -93,11 +93,12 @@ func (m memoryLedger) Apply(slot uint64, command []byte) []byte {
 	return result
 }
 
-// rack runs any machines on disks in memory, with log files so small that they are soon trimmed.
-type rack struct{ *cluster }
+// memCluster runs any machines on disks in memory, with log files so small that they are soon
+// trimmed.
+type memCluster struct{ *cluster }
 
-func newRack(t *testing.T, size int) rack {
-	r := rack{newCluster(t, size)}
+func newMemCluster(t *testing.T, size int) memCluster {
+	r := memCluster{newCluster(t, size)}
 	r.disks = map[int]*memfs.Disk{}
 	for node := range r.peers {
 		r.disks[node] = memfs.New(1 << 30)
@@ -108,7 +109,7 @@ func newRack(t *testing.T, size int) rack {
 	return r
 }
 
-func (r rack) open(node int, files *memfs.FS, m Machine) (*Group, error) {
+func (r memCluster) open(node int, files *memfs.FS, m Machine) (*Group, error) {
 	config := Config{Dir: r.dir, Node: node, Peers: maps.Clone(r.peers), SnapshotBytes: 4000,
 		ElectionTimeout: 500 * time.Millisecond}
 	cfg, err := config.engineConfig()
@@ -119,14 +120,14 @@ func (r rack) open(node int, files *memfs.FS, m Machine) (*Group, error) {
 	return openGroup(&config, cfg, m)
 }
 
-func (r rack) run(node int, m Machine) {
+func (r memCluster) mustOpen(node int, m Machine) {
 	r.t.Helper()
 	g, err := r.open(node, r.disks[node].Mount(), m)
 	require.NoError(r.t, err)
 	r.groups[node] = g
 }
 
-func (r rack) refusal(node int, m Machine) error {
+func (r memCluster) tryOpen(node int, m Machine) error {
 	g, err := r.open(node, r.disks[node].Mount(), m)
 	if err == nil {
 		require.NoError(r.t, g.Close())
@@ -134,18 +135,18 @@ func (r rack) refusal(node int, m Machine) error {
 	return err
 }
 
-func padded(n int) string { return fmt.Sprintf("%1000d", n) }
+func paddedNumber(n int) string { return fmt.Sprintf("%1000d", n) }
 
 // fill appends the numbers from first to last to a ledger.
-func (r rack) fill(node, first, last int) {
+func (r memCluster) fill(node, first, last int) {
 	r.t.Helper()
 	for n := first; n <= last; n++ {
-		require.Equal(r.t, fmt.Sprint(n), r.do(node, padded(n)))
+		require.Equal(r.t, fmt.Sprint(n), r.do(node, paddedNumber(n)))
 	}
 }
 
-// count checks that a ledger holds consecutive numbers, and returns the last one.
-func (r rack) count(node int, l *ledger) int {
+// checkLedger checks that a ledger holds consecutive numbers, and returns the last one.
+func (r memCluster) checkLedger(node int, l *ledger) int {
 	r.t.Helper()
 	var lines []string
 	for began := time.Now(); ; time.Sleep(time.Millisecond) {
@@ -161,12 +162,12 @@ func (r rack) count(node int, l *ledger) int {
 	return len(lines)
 }
 
-func (r rack) files(node int, prefix string) []string {
+func (r memCluster) files(node int, prefix string) []string {
 	return slices.DeleteFunc(r.disks[node].Names(), func(name string) bool {
 		return !strings.HasPrefix(name, prefix)
 	})
 }
 
-func (r rack) troubles(node int) string {
+func (r memCluster) healthMessages(node int) string {
 	return strings.Join(r.groups[node].Status().Troubles, "\n")
 }

@@ -36,7 +36,7 @@ func TestNodesReconnectAfterTheirAddressesChange(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	first := maps.Clone(c.peers)
-	c.adjust = func(config *Config) {
+	c.adjustConfig = func(config *Config) {
 		config.Peers = maps.Clone(first)
 		config.Peers[config.Node] = c.peers[config.Node]
 	}
@@ -95,12 +95,12 @@ func TestReturnedErrorsWrapTheExportedSentinelErrors(t *testing.T) {
 	dir, file := filepath.Join(c.dir, "1"), filepath.Join(c.dir, "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	for _, unusable := range []string{dir, file} {
-		_, err := Open(Config{Dir: unusable}, new(list))
+		_, err := Open(Config{Dir: unusable}, new(listMachine))
 		require.ErrorIs(t, err, ErrStorage)
 	}
 	c.stop(1)
 	for _, wrong := range []Config{{Dir: dir}, {Dir: dir, Node: 2}, {Dir: dir, Cluster: "other"}} {
-		_, err := Open(wrong, new(list))
+		_, err := Open(wrong, new(listMachine))
 		require.ErrorIs(t, err, ErrInvalid)
 	}
 }

@@ -14,9 +14,9 @@ import (
 )
 
 // stoppedMemoryLedger returns a single node that has ten commands and a whole snapshot.
-func stoppedMemoryLedger(t *testing.T) rack {
-	r := newRack(t, 1)
-	r.run(1, memoryLedger{newLedger(ledgerFile{})})
+func stoppedMemoryLedger(t *testing.T) memCluster {
+	r := newMemCluster(t, 1)
+	r.mustOpen(1, memoryLedger{newLedger(ledgerFile{})})
 	r.fill(1, 1, 10)
 	r.eventually(func() bool { return len(r.files(1, "snap-")) > 0 })
 	r.stop(1)
@@ -24,7 +24,7 @@ func stoppedMemoryLedger(t *testing.T) rack {
 }
 
 // recoverFrom gives node 1 a new directory, as `synod restore --survivor --accept-loss` does.
-func (r rack) recoverFrom(survivor *memfs.Disk) {
+func (r memCluster) recoverFrom(survivor *memfs.Disk) {
 	s, err := backup.ReadSurvivor(base.Config{Dir: r.dir, Files: survivor.Copy().Mount()})
 	require.NoError(r.t, err)
 	cfg, err := (&Config{Dir: r.dir, Node: 1}).engineConfig()
@@ -39,7 +39,7 @@ func TestMovingStateToDiskDoesNotOverwriteAnotherNodesDatabase(t *testing.T) {
 	r := stoppedMemoryLedger(t)
 	_, foreign := stoppedLedger(t, 3)
 	m := newLedger(foreign.file)
-	require.ErrorContains(t, r.refusal(1, m), "belongs to another data directory")
+	require.ErrorContains(t, r.tryOpen(1, m), "belongs to another data directory")
 	require.Equal(t, foreign.file, m.file)
 	require.Contains(t, string(r.disks[1].Stored("DISK")), "synod disk 1\n", "a rollback works")
 }
@@ -49,11 +49,11 @@ func TestRepeatedRecoveryDoesNotOverwriteTheNewGroupsDatabase(t *testing.T) {
 	r, l := stoppedMemoryLedger(t), newLedger(ledgerFile{})
 	survivor := r.disks[1]
 	r.recoverFrom(survivor)
-	r.run(1, l)
+	r.mustOpen(1, l)
 	r.fill(1, 11, 12)
 	r.stop(1)
 	r.recoverFrom(survivor)
-	err := r.refusal(1, l)
+	err := r.tryOpen(1, l)
 	require.Len(t, l.file.Lines, 12)
 	require.ErrorContains(t, err, "belongs to another data directory")
 }
@@ -62,7 +62,7 @@ func TestRecoveryRefusesWrongDatabasesAndThenAcceptsTheRightOne(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 5)
 	stale := l.file
-	r.run(1, l)
+	r.mustOpen(1, l)
 	r.fill(1, 6, 20)
 	r.awaitTrimming(1)
 	r.stop(1)
@@ -70,23 +70,23 @@ func TestRecoveryRefusesWrongDatabasesAndThenAcceptsTheRightOne(t *testing.T) {
 	r.recoverFrom(r.disks[1])
 	for _, file := range []ledgerFile{{}, stale, foreign.file} {
 		m := newLedger(file)
-		require.Error(t, r.refusal(1, m))
+		require.Error(t, r.tryOpen(1, m))
 		require.Equal(t, file, m.file)
 	}
-	r.run(1, l)
-	require.Equal(t, 20, r.count(1, l))
+	r.mustOpen(1, l)
+	require.Equal(t, 20, r.checkLedger(1, l))
 }
 
 func TestRecoveryRefusesAPartlyRestoredDatabaseIfItsSnapshotIsDamaged(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedMemoryLedger(t), newLedger(ledgerFile{})
-	l.io = func() error {
+	l.beforeIO = func() error {
 		if len(l.file.Lines) > 0 {
 			return fmt.Errorf("failed after %d lines", len(l.file.Lines))
 		}
 		return nil
 	}
-	require.ErrorContains(t, r.refusal(1, l), "failed after")
+	require.ErrorContains(t, r.tryOpen(1, l), "failed after")
 	intact, damaged := r.disks[1], r.disks[1].Copy()
 	for _, name := range r.files(1, "snap-") {
 		damaged.Truncate(name, 30)
@@ -94,22 +94,22 @@ func TestRecoveryRefusesAPartlyRestoredDatabaseIfItsSnapshotIsDamaged(t *testing
 	for _, bookmark := range [][]byte{l.file.Bookmark, nil, []byte("half of one")} {
 		m := newLedger(ledgerFile{l.file.Lines, bookmark})
 		r.recoverFrom(damaged)
-		err := r.refusal(1, m)
+		err := r.tryOpen(1, m)
 		require.ErrorContains(t, err, "restored only a part")
 		require.NotContains(t, err.Error(), "was reached", "no slot makes such data acceptable")
 		r.recoverFrom(intact)
-		r.run(1, m)
-		require.Equal(t, 10, r.count(1, m))
+		r.mustOpen(1, m)
+		require.Equal(t, 10, r.checkLedger(1, m))
 		r.stop(1)
 	}
 }
 
 func TestGroupSurvivesTheLossOfUnsyncedCommitsOnAllNodes(t *testing.T) {
 	t.Parallel()
-	r, ledgers := newRack(t, 3), map[int]*ledger{}
+	r, ledgers := newMemCluster(t, 3), map[int]*ledger{}
 	for node := 1; node <= 3; node++ {
 		ledgers[node] = newLedger(ledgerFile{})
-		r.run(node, ledgers[node])
+		r.mustOpen(node, ledgers[node])
 	}
 	r.fill(1, 1, 41)
 	crashed := map[int]*memfs.Disk{}
@@ -126,10 +126,10 @@ func TestGroupSurvivesTheLossOfUnsyncedCommitsOnAllNodes(t *testing.T) {
 	}
 	r.disks = crashed
 	for node, l := range ledgers {
-		r.run(node, l)
+		r.mustOpen(node, l)
 	}
 	for node, l := range ledgers {
-		require.Equal(t, 41, r.count(node, l))
+		require.Equal(t, 41, r.checkLedger(node, l))
 	}
 }
 
@@ -142,15 +142,15 @@ func TestAnotherNodesDatabaseIsRefusedAfterTheFirstCheckpoint(t *testing.T) {
 			if origin == "recovery" {
 				r.recoverFrom(r.disks[1])
 			}
-			r.run(1, l)
+			r.mustOpen(1, l)
 			require.Equal(t, "11", r.do(1, "11"))
 			require.NoError(t, r.groups[1].Snapshot(t.Context()))
 			r.stop(1)
 			m := newLedger(foreign.file)
-			require.ErrorContains(t, r.refusal(1, m), "belongs to another data directory")
+			require.ErrorContains(t, r.tryOpen(1, m), "belongs to another data directory")
 			require.Equal(t, foreign.file, m.file)
-			r.run(1, l)
-			require.Equal(t, 11, r.count(1, l))
+			r.mustOpen(1, l)
+			require.Equal(t, 11, r.checkLedger(1, l))
 		})
 	}
 }
@@ -159,27 +159,27 @@ func TestRecoveryKeepsADatabaseThatIsNewerThanTheSurvivingLog(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 5)
 	survivor := r.disks[1].Copy()
-	r.run(1, l)
+	r.mustOpen(1, l)
 	r.fill(1, 6, 9)
 	r.stop(1)
 	r.recoverFrom(survivor)
-	r.run(1, l)
+	r.mustOpen(1, l)
 	r.fill(1, 10, 10)
-	require.Equal(t, 10, r.count(1, l))
+	require.Equal(t, 10, r.checkLedger(1, l))
 }
 
 func TestNodeWithAnOlderStateMachineCannotBecomeAVoter(t *testing.T) {
 	t.Parallel()
-	r, old := newRack(t, 1), newRelease(1)
+	r, old := newMemCluster(t, 1), newVersionedMachine(1)
 	r.peers = map[int]string{1: freeAddress(t)}
-	r.run(1, newRelease(2))
+	r.mustOpen(1, newVersionedMachine(2))
 	r.do(1, "2")
 	r.peers[2], r.disks[2] = freeAddress(t), memfs.New(1<<30)
-	r.run(2, old)
+	r.mustOpen(2, old)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	require.Error(t, r.groups[1].Add(ctx, 2))
 	r.stop(2)
-	require.Empty(t, old.Machine.(*list).lines)
+	require.Empty(t, old.Machine.(*listMachine).lines)
 	require.Equal(t, "2 at 2", r.do(1, "2"), "node 1 is still a majority")
 }

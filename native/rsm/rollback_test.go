@@ -32,7 +32,7 @@ func TestReleaseRollbackIsRefusedOnlyAfterANewFeatureWasUsed(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	opener, onDisk := buildOpener(t), newLedger(ledgerFile{})
-	versioned := func() Machine { return newRelease(1) }
+	versioned := func() Machine { return newVersionedMachine(1) }
 	for _, c := range []struct {
 		name          string
 		machine       func() Machine

@@ -70,7 +70,7 @@ func TestMembersAreAddedReplacedAndRemoved(t *testing.T) {
 		c.do(1, fmt.Sprint(i))
 	}
 	c.peers[3] = freeAddress(t)
-	c.adjust = func(c *Config) { c.Join = true }
+	c.adjustConfig = func(c *Config) { c.Join = true }
 	c.start(3)
 	require.Len(t, c.read(3), 100)
 	require.NoError(t, c.groups[3].Add(t.Context(), 3))
@@ -100,7 +100,7 @@ func TestTLSRequiresACertificateExceptForMonitoring(t *testing.T) {
 		subject := certs.Node("synod", uint8(number), []string{host})
 		require.NoError(t, ca.Issue(fmt.Sprint("node-", number), subject, time.Hour))
 	}
-	c.adjust = func(c *Config) {
+	c.adjustConfig = func(c *Config) {
 		name := in(fmt.Sprint("node-", c.Node))
 		c.CertFile, c.KeyFile, c.CAFile = name+".crt", name+".key", in("ca.crt")
 	}
@@ -149,12 +149,12 @@ func TestInvalidConfigIsReportedAndLeavesNoDirectory(t *testing.T) {
 		"address already in use": {Node: 1, Peers: map[int]string{1: taken.Addr().String()}},
 	} {
 		c.Dir = filepath.Join(t.TempDir(), "data")
-		_, err := Open(c, new(list))
+		_, err := Open(c, new(listMachine))
 		assert.ErrorContains(t, err, want)
 		assert.ErrorIs(t, err, ErrInvalid)
 		assert.NoDirExists(t, c.Dir, want)
 	}
-	_, err = Open(Config{}, new(list))
+	_, err = Open(Config{}, new(listMachine))
 	require.ErrorContains(t, err, "directory")
 }
 
@@ -164,7 +164,7 @@ func TestOpenRefusesAClusterMembersDirectoryIfNoPeersAreConfigured(t *testing.T)
 	c.start(1, 2)
 	c.do(1, "first")
 	c.stop(1)
-	_, err := Open(Config{Dir: filepath.Join(c.dir, "1")}, new(list))
+	_, err := Open(Config{Dir: filepath.Join(c.dir, "1")}, new(listMachine))
 	require.ErrorContains(t, err, "Config.Peers")
 	c.start(1)
 	require.Len(t, c.read(1), 1)
@@ -173,11 +173,11 @@ func TestOpenRefusesAClusterMembersDirectoryIfNoPeersAreConfigured(t *testing.T)
 func TestSingleNodeGrowsIntoACluster(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
-	c.adjust = func(c *Config) { c.Peers = nil }
+	c.adjustConfig = func(c *Config) { c.Peers = nil }
 	c.start(1)
 	c.do(1, "first")
 	c.stop(1)
-	c.adjust = func(c *Config) { c.Join = c.Node != 1 }
+	c.adjustConfig = func(c *Config) { c.Join = c.Node != 1 }
 	c.start(1, 2)
 	require.Len(t, c.read(2), 1)
 	require.NoError(t, c.groups[1].Add(t.Context(), 2))
@@ -208,11 +208,11 @@ func TestErrorSaysWhetherTheCommandMayTakeEffect(t *testing.T) {
 	require.ErrorIs(t, g.Read(t.Context(), func() { t.Error("a stopped node reads") }), ErrStopped)
 }
 
-type unreadable struct{ list }
+type unreadableMachine struct{ listMachine }
 
 var errUnreadable = errors.New("unknown version")
 
-func (*unreadable) Restore(io.Reader) error { return errUnreadable }
+func (*unreadableMachine) Restore(io.Reader) error { return errUnreadable }
 
 func TestOpenReportsAFailedSnapshotRestoreAndLosesNoData(t *testing.T) {
 	t.Parallel()
@@ -221,7 +221,8 @@ func TestOpenReportsAFailedSnapshotRestoreAndLosesNoData(t *testing.T) {
 	c.do(1, "kept")
 	require.NoError(t, c.groups[1].engine.Rewrite(t.Context()))
 	c.stop(1)
-	_, err := Open(Config{Dir: filepath.Join(c.dir, "1"), Node: 1, Peers: c.peers}, new(unreadable))
+	_, err := Open(Config{Dir: filepath.Join(c.dir, "1"), Node: 1, Peers: c.peers},
+		new(unreadableMachine))
 	require.ErrorIs(t, err, errUnreadable)
 	c.start(1)
 	require.Equal(t, []string{"kept"}, c.read(1))

@@ -30,8 +30,8 @@ func TestImportingThePackageChangesNoGlobalState(t *testing.T) {
 	}
 }
 
-// ownTLS returns settings with a new CA, and a certificate that names only a host.
-func ownTLS(t *testing.T) *tls.Config {
+// newCustomTLS returns settings with a new CA, and a certificate that names only a host.
+func newCustomTLS(t *testing.T) *tls.Config {
 	dir := t.TempDir()
 	ca, err := certs.NewAuthority(dir, "test")
 	require.NoError(t, err)
@@ -55,7 +55,7 @@ func freeListener(t *testing.T) net.Listener {
 
 func TestCallerSuppliedTLSConfigAuthenticatesClients(t *testing.T) {
 	t.Parallel()
-	c, own, foreign := newCluster(t, 2), ownTLS(t), ownTLS(t)
+	c, own, foreign := newCluster(t, 2), newCustomTLS(t), newCustomTLS(t)
 	foreign.RootCAs = own.RootCAs
 	dynamic := own.Clone()
 	dynamic.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
@@ -65,7 +65,7 @@ func TestCallerSuppliedTLSConfigAuthenticatesClients(t *testing.T) {
 	for node, l := range listeners {
 		c.peers[node] = l.Addr().String()
 	}
-	c.adjust = func(c *Config) {
+	c.adjustConfig = func(c *Config) {
 		c.Listener, c.TLS = listeners[c.Node], []*tls.Config{1: own, 2: dynamic}[c.Node]
 	}
 	c.start(1, 2)
@@ -101,7 +101,7 @@ func TestFailedOpenClosesTheListener(t *testing.T) {
 	} {
 		c.Dir, c.Node, c.Listener = t.TempDir(), 1, freeListener(t)
 		c.Peers = map[int]string{1: c.Listener.Addr().String()}
-		_, err := Open(c, new(list))
+		_, err := Open(c, new(listMachine))
 		require.ErrorIs(t, err, ErrInvalid)
 		require.ErrorContains(t, err, want)
 		require.ErrorIs(t, c.Listener.Close(), net.ErrClosed)

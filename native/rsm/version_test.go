@@ -10,38 +10,40 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// release is a machine whose commands are the versions that they need. It returns the version in
-// effect.
-type release struct {
+// versionedMachine is a machine whose commands are the versions that they need. It returns the
+// version in effect.
+type versionedMachine struct {
 	Machine
-	version, inEffect int
+	version, activeVersion int
 }
 
-func newRelease(version int) *release { return &release{Machine: new(list), version: version} }
+func newVersionedMachine(version int) *versionedMachine {
+	return &versionedMachine{Machine: new(listMachine), version: version}
+}
 
-func (m *release) Version() int     { return m.version }
-func (m *release) UseVersion(v int) { m.inEffect = v }
+func (m *versionedMachine) Version() int     { return m.version }
+func (m *versionedMachine) UseVersion(v int) { m.activeVersion = v }
 
-func (m *release) VersionOf(command []byte) (int, bool) {
+func (m *versionedMachine) VersionOf(command []byte) (int, bool) {
 	v, err := strconv.Atoi(string(command))
 	return v, err == nil
 }
 
-func (m *release) Apply(slot uint64, command []byte) []byte {
-	return fmt.Appendf(m.Machine.Apply(slot, command), " at %d", m.inEffect)
+func (m *versionedMachine) Apply(slot uint64, command []byte) []byte {
+	return fmt.Appendf(m.Machine.Apply(slot, command), " at %d", m.activeVersion)
 }
 
 func TestStateMachineVersionRisesOnlyWhenNeededAndSupportedByAllVoters(t *testing.T) {
 	t.Parallel()
-	r := newRack(t, 3)
+	r := newMemCluster(t, 3)
 	deploy := func(node, version int) {
 		r.stop(node)
-		r.run(node, newRelease(version))
+		r.mustOpen(node, newVersionedMachine(version))
 		r.leader()
 	}
-	r.run(1, newRelease(2))
-	r.run(2, newRelease(2))
-	r.run(3, newRelease(1))
+	r.mustOpen(1, newVersionedMachine(2))
+	r.mustOpen(2, newVersionedMachine(2))
+	r.mustOpen(3, newVersionedMachine(1))
 	require.Equal(t, "1 at 0", r.do(1, "0"))
 	require.Equal(t, "2 at 1", r.do(1, "1"))
 	for node, command := range map[int]string{1: "2", 2: "unknown", 3: "2"} {
@@ -58,21 +60,21 @@ func TestStateMachineVersionRisesOnlyWhenNeededAndSupportedByAllVoters(t *testin
 	crashed := r.disks[3].Copy()
 	r.stop(3)
 	r.disks[3] = crashed
-	old := newRelease(1)
-	require.ErrorIs(t, r.refusal(3, old), ErrVersion)
-	require.NotContains(t, old.Machine.(*list).lines, "2")
-	require.ErrorIs(t, r.refusal(3, new(list)), ErrVersion)
-	require.ErrorContains(t, r.refusal(3, newRelease(1<<16)), "use 0 to 65535")
+	old := newVersionedMachine(1)
+	require.ErrorIs(t, r.tryOpen(3, old), ErrVersion)
+	require.NotContains(t, old.Machine.(*listMachine).lines, "2")
+	require.ErrorIs(t, r.tryOpen(3, new(listMachine)), ErrVersion)
+	require.ErrorContains(t, r.tryOpen(3, newVersionedMachine(1<<16)), "use 0 to 65535")
 }
 
 // slotReporter returns the slot of each command. If it is faulty, its third result is wrong.
 type slotReporter struct {
-	list
+	listMachine
 	faulty bool
 }
 
 func (m *slotReporter) Apply(slot uint64, command []byte) []byte {
-	if string(m.list.Apply(slot, command)) == "3" && m.faulty {
+	if string(m.listMachine.Apply(slot, command)) == "3" && m.faulty {
 		return nil
 	}
 	return fmt.Append(nil, slot)
@@ -83,13 +85,13 @@ func TestDivergentReplicaResultsAreReportedWithTheirSlot(t *testing.T) {
 	for version := range 2 {
 		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
 			t.Parallel()
-			r := newRack(t, 3)
+			r := newMemCluster(t, 3)
 			for node := 1; node <= 3; node++ {
 				var m Machine = &slotReporter{faulty: node == 3}
 				if version > 0 {
-					m = &release{Machine: m, version: version}
+					m = &versionedMachine{Machine: m, version: version}
 				}
-				r.run(node, m)
+				r.mustOpen(node, m)
 			}
 			var slots []string
 			for range 5 {
@@ -97,9 +99,10 @@ func TestDivergentReplicaResultsAreReportedWithTheirSlot(t *testing.T) {
 			}
 			for node := 1; node <= 3; node++ {
 				r.eventually(func() bool {
-					return strings.Contains(r.troubles(node), "and 3 differ in slot "+slots[2]+":")
+					return strings.Contains(r.healthMessages(node),
+						"and 3 differ in slot "+slots[2]+":")
 				})
-				require.NotContains(t, r.troubles(node), "nodes 1 and 2 differ")
+				require.NotContains(t, r.healthMessages(node), "nodes 1 and 2 differ")
 			}
 			if version == 0 {
 				require.Zero(t, r.groups[3].engine.Status().OtherStores)
@@ -107,7 +110,7 @@ func TestDivergentReplicaResultsAreReportedWithTheirSlot(t *testing.T) {
 				return
 			}
 			r.eventually(func() bool { return r.groups[3].Read(t.Context(), func() {}) != nil })
-			require.Contains(t, r.troubles(3), "differ")
+			require.Contains(t, r.healthMessages(3), "differ")
 			require.Error(t, r.groups[3].Backup(t.Context(), io.Discard))
 		})
 	}

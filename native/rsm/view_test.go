@@ -14,31 +14,32 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// locking is a machine whose view holds a lock until it is written, as a transaction of bbolt does.
-type locking struct {
-	list
-	mu      sync.Mutex
-	failing atomic.Bool
-	taken   func() // nil, or called at the end of Snapshot
+// lockingMachine is a machine whose view holds a lock until it is written, as a transaction of
+// bbolt does.
+type lockingMachine struct {
+	listMachine
+	mu            sync.Mutex
+	failing       atomic.Bool
+	afterSnapshot func() // nil, or called at the end of Snapshot
 }
 
 var errView = errors.New("unsupported value")
 
-func (m *locking) Apply(uint64, []byte) []byte {
+func (m *lockingMachine) Apply(uint64, []byte) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	time.Sleep(100 * time.Microsecond) // lets commands queue up behind a snapshot
 	return nil
 }
 
-func (m *locking) Snapshot() io.WriterTo {
-	if m.mu.Lock(); m.taken != nil {
-		m.taken()
+func (m *lockingMachine) Snapshot() io.WriterTo {
+	if m.mu.Lock(); m.afterSnapshot != nil {
+		m.afterSnapshot()
 	}
 	return m
 }
 
-func (m *locking) WriteTo(io.Writer) (int64, error) {
+func (m *lockingMachine) WriteTo(io.Writer) (int64, error) {
 	defer m.mu.Unlock()
 	if m.failing.Load() {
 		return 0, errView
@@ -46,7 +47,7 @@ func (m *locking) WriteTo(io.Writer) (int64, error) {
 	return 0, nil
 }
 
-func openLocking(t *testing.T, m *locking, snapshotBytes int64) *cluster {
+func openLocking(t *testing.T, m *lockingMachine, snapshotBytes int64) *cluster {
 	c := newCluster(t, 1)
 	g, err := Open(Config{Dir: c.dir, Node: 1, Peers: c.peers, SnapshotBytes: snapshotBytes}, m)
 	require.NoError(t, err)
@@ -57,7 +58,7 @@ func openLocking(t *testing.T, m *locking, snapshotBytes int64) *cluster {
 
 func TestCommandsAndReadsMayBlockWhileASnapshotIsWritten(t *testing.T) {
 	t.Parallel()
-	m := new(locking)
+	m := new(lockingMachine)
 	g := openLocking(t, m, 1).groups[1]
 	var clients sync.WaitGroup
 	for range 16 {
@@ -74,9 +75,9 @@ func TestCommandsAndReadsMayBlockWhileASnapshotIsWritten(t *testing.T) {
 
 func TestCloseReleasesTheLockHeldByAnUnfinishedSnapshot(t *testing.T) {
 	t.Parallel()
-	m := new(locking)
+	m := new(lockingMachine)
 	g := openLocking(t, m, 0).groups[1]
-	m.taken = func() {
+	m.afterSnapshot = func() {
 		go g.Close()
 		<-g.engine.Context().Done()
 	}
@@ -87,7 +88,7 @@ func TestCloseReleasesTheLockHeldByAnUnfinishedSnapshot(t *testing.T) {
 
 func TestFailedSnapshotIsReportedUntilOneSucceeds(t *testing.T) {
 	t.Parallel()
-	m := new(locking)
+	m := new(lockingMachine)
 	c := openLocking(t, m, 0)
 	g := c.groups[1]
 	m.failing.Store(true)

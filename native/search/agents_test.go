@@ -15,9 +15,9 @@ import (
 	"github.com/synodlab/synod/native/search"
 )
 
-// agents returns a model of two production proposers and three acceptors, with the proposal numbers
-// 0 and 1.
-func agents(t *testing.T) *explore.Actors {
+// agentsModel returns a model of two production proposers and three acceptors, with the proposal
+// numbers 0 and 1.
+func agentsModel(t *testing.T) *explore.Actors {
 	paxos := protocols.Find("paxos")
 	options := paxos.Given(func(string) []string { return nil })
 	place := &sim.Place{
@@ -51,24 +51,24 @@ func agents(t *testing.T) *explore.Actors {
 // The model assigns IDs to node states and messages as it discovers them, and its state encoding
 // grows accordingly. The result must still be the same for any number of workers.
 func TestParallelSearchDiscoversTheSameStatesAsSerial(t *testing.T) {
-	requireSame(t, func() explore.Model { return agents(t) }, explore.Limits{})
+	requireSameAsOneWorker(t, func() explore.Model { return agentsModel(t) }, explore.Limits{})
 }
 
 // More workers mean that the set of states is split into more shards, each of which allocates
 // memory. A search with 64 workers must still finish with the same result.
 func TestSearchWithManyWorkersFinishesWithinTheMemoryLimit(t *testing.T) {
-	alone := explore.New(agents(t), explore.Limits{})
+	alone := explore.New(agentsModel(t), explore.Limits{})
 	for !alone.Run(1 << 20) {
 	}
-	s := explore.New(agents(t), explore.Limits{})
+	s := explore.New(agentsModel(t), explore.Limits{})
 	require.NoError(t, search.Run(context.Background(), s, 64, nil))
 	require.Equal(t, alone.Result(), s.Result())
 }
 
-// strict is a model in which every state has one of many different violations.
-type strict struct{ *explore.Actors }
+// alwaysViolatedModel is a model in which every state has one of many different violations.
+type alwaysViolatedModel struct{ *explore.Actors }
 
-func (m strict) Judge(state []uint64) (violation uint32) {
+func (m alwaysViolatedModel) Judge(state []uint64) (violation uint32) {
 	ones := 0
 	for _, word := range state {
 		ones += bits.OnesCount64(word)
@@ -76,19 +76,21 @@ func (m strict) Judge(state []uint64) (violation uint32) {
 	return 1 << (ones % 32)
 }
 
-func (m strict) Fork() explore.Reader { return strict{m.Actors.Fork().(*explore.Actors)} }
+func (m alwaysViolatedModel) Fork() explore.Reader {
+	return alwaysViolatedModel{m.Actors.Fork().(*explore.Actors)}
+}
 
 // If the transitions of a state are not cached yet, a parallel worker skips the state, and its
 // successors are generated later. The violations must still be found in the same order as with one
 // worker.
 func TestParallelSearchFindsTheSameViolationsAsSerial(t *testing.T) {
-	alone := explore.New(strict{agents(t)}, explore.Limits{})
+	alone := explore.New(alwaysViolatedModel{agentsModel(t)}, explore.Limits{})
 	alone.Seek(^uint32(0))
 	for !alone.Run(1 << 20) {
 	}
 	require.Greater(t, len(alone.Findings()), 20)
 	for _, workers := range []int{2, 3, 5} {
-		s := explore.New(strict{agents(t)}, explore.Limits{})
+		s := explore.New(alwaysViolatedModel{agentsModel(t)}, explore.Limits{})
 		s.Seek(^uint32(0))
 		require.NoError(t, search.Run(context.Background(), s, workers, nil))
 		require.Equal(t, alone.Findings(), s.Findings())

@@ -10,16 +10,16 @@ import (
 // gets must not depend on how much the others have allocated.
 func TestShardMemoryIsProportionalToItsContents(t *testing.T) {
 	const shards, page, pages = 16, 8192, 100
-	given, m := 0, stateAllocator{}
-	var room [shards]int
-	for held := page; held <= pages*page; held += page {
-		for i := range room {
-			if room[i] < held {
-				n := len(m.States(max(page, room[i]/16)))
-				room[i], given = room[i]+n, given+n
+	allocated, m := 0, stateAllocator{}
+	var capacity [shards]int
+	for used := page; used <= pages*page; used += page {
+		for i := range capacity {
+			if capacity[i] < used {
+				n := len(m.States(max(page, capacity[i]/16)))
+				capacity[i], allocated = capacity[i]+n, allocated+n
 			}
 		}
-		require.LessOrEqual(t, given, shards*held*5/2)
+		require.LessOrEqual(t, allocated, shards*used*5/2)
 	}
 }
 

@@ -11,12 +11,13 @@ import (
 	"github.com/synodlab/synod/native/search"
 )
 
-func paxos(ballots int, defect models.Defect) *models.Paxos {
+func paxosModel(ballots int, defect models.Defect) *models.Paxos {
 	return &models.Paxos{Acceptors: 3, Ballots: ballots, Values: 2, Defect: defect}
 }
 
-// requireSame requires that several workers find the same states as one worker, in the same order.
-func requireSame(t *testing.T, fresh func() explore.Model, limits explore.Limits) {
+// requireSameAsOneWorker requires that several workers find the same states as one worker, in the
+// same order.
+func requireSameAsOneWorker(t *testing.T, fresh func() explore.Model, limits explore.Limits) {
 	t.Helper()
 	alone := explore.New(fresh(), limits)
 	for !alone.Run(1 << 20) {
@@ -47,31 +48,31 @@ func equal(a, b []uint64) bool {
 
 func TestParallelSearchKeepsTheSerialOrder(t *testing.T) {
 	for name, fresh := range map[string]func() explore.Model{
-		"paxos":           func() explore.Model { return paxos(2, models.Sound) },
-		"a defect":        func() explore.Model { return paxos(2, models.AcceptAny) },
-		"nothing decided": func() explore.Model { return paxos(3, models.AcceptAbove) },
+		"paxos":           func() explore.Model { return paxosModel(2, models.Sound) },
+		"a defect":        func() explore.Model { return paxosModel(2, models.AcceptAny) },
+		"nothing decided": func() explore.Model { return paxosModel(3, models.AcceptAbove) },
 		"a table that fills as the search goes": func() explore.Model {
 			return &models.Register{Clients: 2}
 		},
 		"names that may be changed": func() explore.Model {
-			m := paxos(3, models.Sound)
+			m := paxosModel(3, models.Sound)
 			m.SortAcceptors, m.SortValues = true, true
 			return m
 		},
 	} {
-		t.Run(name, func(t *testing.T) { requireSame(t, fresh, explore.Limits{}) })
+		t.Run(name, func(t *testing.T) { requireSameAsOneWorker(t, fresh, explore.Limits{}) })
 	}
 }
 
 func TestLimitsStopParallelAndSerialSearchAtTheSameState(t *testing.T) {
-	fresh := func() explore.Model { return paxos(2, models.Sound) }
-	requireSame(t, fresh, explore.Limits{States: 1234})
-	requireSame(t, fresh, explore.Limits{Depth: 11})
+	fresh := func() explore.Model { return paxosModel(2, models.Sound) }
+	requireSameAsOneWorker(t, fresh, explore.Limits{States: 1234})
+	requireSameAsOneWorker(t, fresh, explore.Limits{Depth: 11})
 }
 
 func TestCanceledSearchKeepsItsResults(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
-	s := explore.New(paxos(4, models.Sound), explore.Limits{})
+	s := explore.New(paxosModel(4, models.Sound), explore.Limits{})
 	reported := 0
 	err := search.Run(ctx, s, 2, func(r explore.Result) {
 		reported++

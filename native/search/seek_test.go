@@ -11,36 +11,36 @@ import (
 	"github.com/synodlab/synod/native/search"
 )
 
-// The violation bits of the decided model.
+// The violation bits of decisionModel.
 const (
-	decision = 1 << iota // something is chosen
-	conflict             // a second value is chosen too
-	never
+	chosenBit   = 1 << iota // something is chosen
+	conflictBit             // a second value is chosen too
+	unreachableBit
 )
 
-// decided is a Paxos model that reports a chosen value as a violation.
-type decided struct{ *models.Paxos }
+// decisionModel is a Paxos model that reports a chosen value as a violation.
+type decisionModel struct{ *models.Paxos }
 
-func (d decided) Judge(state []uint64) (violation uint32) {
+func (d decisionModel) Judge(state []uint64) (violation uint32) {
 	if d.Decided(state) {
-		violation |= decision
+		violation |= chosenBit
 	}
 	if d.Paxos.Judge(state) != 0 {
-		violation |= conflict
+		violation |= conflictBit
 	}
 	return violation
 }
 
-func (d decided) Fork() explore.Reader {
+func (d decisionModel) Fork() explore.Reader {
 	clone := *d.Paxos
 	clone.Start(func([]uint64) {}) // allocate the clone's own scratch space
-	return explore.Whole(decided{&clone})
+	return explore.Whole(decisionModel{&clone})
 }
 
 func TestSearchFindsTheShortestPathToEachViolation(t *testing.T) {
 	nearest := map[uint32]int{}
-	for _, one := range []uint32{decision, conflict} {
-		s := explore.New(decided{paxos(2, models.AcceptAny)}, explore.Limits{})
+	for _, one := range []uint32{chosenBit, conflictBit} {
+		s := explore.New(decisionModel{paxosModel(2, models.AcceptAny)}, explore.Limits{})
 		s.Seek(one)
 		for !s.Run(1 << 20) {
 		}
@@ -49,8 +49,8 @@ func TestSearchFindsTheShortestPathToEachViolation(t *testing.T) {
 		nearest[one] = len(s.Path(s.Result().At))
 	}
 	for _, workers := range []int{1, 2, 3, 5} {
-		s := explore.New(decided{paxos(2, models.AcceptAny)}, explore.Limits{})
-		s.Seek(decision | conflict)
+		s := explore.New(decisionModel{paxosModel(2, models.AcceptAny)}, explore.Limits{})
+		s.Seek(chosenBit | conflictBit)
 		require.NoError(t, search.Run(context.Background(), s, workers, nil))
 		require.Len(t, s.Findings(), 2)
 		for _, f := range s.Findings() {
@@ -63,10 +63,10 @@ func TestSearchFindsTheShortestPathToEachViolation(t *testing.T) {
 }
 
 func TestSearchExploresAllStatesIfAViolationIsUnreachable(t *testing.T) {
-	whole := explore.New(paxos(2, models.Sound), explore.Limits{})
+	whole := explore.New(paxosModel(2, models.Sound), explore.Limits{})
 	require.NoError(t, search.Run(context.Background(), whole, 2, nil))
-	s := explore.New(decided{paxos(2, models.Sound)}, explore.Limits{})
-	s.Seek(decision | conflict | never)
+	s := explore.New(decisionModel{paxosModel(2, models.Sound)}, explore.Limits{})
+	s.Seek(chosenBit | conflictBit | unreachableBit)
 	require.NoError(t, search.Run(context.Background(), s, 2, nil))
 	require.Len(t, s.Findings(), 1)
 	require.Equal(t, whole.Result().Distinct, s.Result().Distinct)

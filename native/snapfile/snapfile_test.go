@@ -45,7 +45,7 @@ func populatedStore(t testing.TB) *kv.Store {
 	return s
 }
 
-func saved(t testing.TB, s *kv.Store) []byte {
+func encodeStore(t testing.TB, s *kv.Store) []byte {
 	f, err := New(s)
 	require.NoError(t, err)
 	var b bytes.Buffer
@@ -60,8 +60,8 @@ func read(b []byte, o Options) (*kv.Store, *Contents, error) {
 	return Read(bytes.NewReader(b), int64(len(b)), o, kv.NewBuilder(kv.Limits{}))
 }
 
-// answers returns the encoded response to a read of all pairs at a revision.
-func answers(s *kv.Store, revision int64) []byte {
+// readAllAt returns the encoded response to a read of all pairs at a revision.
+func readAllAt(s *kv.Store, revision int64) []byte {
 	r := kv.Request{Op: kv.OpRange, Range: kv.Range{Key: []byte{0}, End: []byte{0},
 		Revision: revision}}
 	return s.Read(kv.AppendRequest(nil, &r), nil)
@@ -69,14 +69,14 @@ func answers(s *kv.Store, revision int64) []byte {
 
 func TestStoreRoundTripsThroughASnapshotFile(t *testing.T) {
 	s := populatedStore(t)
-	file := saved(t, s)
+	file := encodeStore(t, s)
 	again, held, err := read(file, Options{})
 	require.NoError(t, err)
-	require.Equal(t, file, saved(t, again))
+	require.Equal(t, file, encodeStore(t, again))
 	require.Equal(t, s.Stats().Revision, again.Stats().Revision)
 	require.Equal(t, s.Stats().CompactRevision, again.Stats().CompactRevision)
 	for _, revision := range []int64{1_500, 1_700, 2_002, 2_003} {
-		require.Equal(t, answers(s, revision), answers(again, revision))
+		require.Equal(t, readAllAt(s, revision), readAllAt(again, revision))
 	}
 	for l := range s.LeasesRenewedAfter(0) {
 		restored, found := again.Lease(l.ID)
@@ -86,7 +86,7 @@ func TestStoreRoundTripsThroughASnapshotFile(t *testing.T) {
 	require.Equal(t, Version, held.Version)
 	require.Empty(t, held.LeftOut)
 
-	empty, _, err := read(saved(t, kv.New(kv.Limits{})), Options{})
+	empty, _, err := read(encodeStore(t, kv.New(kv.Limits{})), Options{})
 	require.NoError(t, err)
 	require.Equal(t, kv.New(kv.Limits{}).Stats(), empty.Stats())
 }
@@ -126,7 +126,7 @@ func TestSnapshotsSavedByEtcdAreReadable(t *testing.T) {
 				pair("long", strings.Repeat("y", 5_000), 12, 12, 1)},
 		} {
 			var out kv.Response
-			require.NoError(t, kv.DecodeResponse(answers(s, revision), &out))
+			require.NoError(t, kv.DecodeResponse(readAllAt(s, revision), &out))
 			require.Equal(t, want, out.KVs, "%s at %d", name, revision)
 		}
 		// The database file of a stopped etcd has no trailing checksum.
@@ -153,7 +153,7 @@ func unzipped(t testing.TB, name string) []byte {
 func TestRevisionCanBeBumpedAndMarkedCompacted(t *testing.T) {
 	s := populatedStore(t)
 	revision := s.Stats().Revision
-	raised, _, err := read(saved(t, s), Options{BumpRevision: 1_000_000, MarkCompacted: true})
+	raised, _, err := read(encodeStore(t, s), Options{BumpRevision: 1_000_000, MarkCompacted: true})
 	require.NoError(t, err)
 	stats := raised.Stats()
 	require.Equal(t, revision+1_000_000, stats.Revision)
@@ -162,13 +162,13 @@ func TestRevisionCanBeBumpedAndMarkedCompacted(t *testing.T) {
 	_, _, code := raised.Watch(&kv.Watch{Key: []byte("a")}, kv.Position{Revision: revision}, 1, nil)
 	require.Equal(t, kv.Compacted, code)
 	// The bumped revision must survive saving and reading the store again.
-	again, _, err := read(saved(t, raised), Options{})
+	again, _, err := read(encodeStore(t, raised), Options{})
 	require.NoError(t, err)
 	require.Equal(t, stats, again.Stats())
 }
 
 func TestInvalidSnapshotFileIsRefused(t *testing.T) {
-	sound := saved(t, populatedStore(t))
+	intact := encodeStore(t, populatedStore(t))
 	sealed := func(buckets ...bolt.Bucket) []byte {
 		f, err := bolt.NewFile(buckets)
 		require.NoError(t, err)
@@ -185,12 +185,12 @@ func TestInvalidSnapshotFileIsRefused(t *testing.T) {
 	}
 	place := appendRevisionKey(nil, kv.Position{Revision: 5}, false)
 	last := appendRevisionKey(nil, kv.Position{Revision: math.MaxInt64}, false)
-	damaged := bytes.Clone(sound)
+	damaged := bytes.Clone(intact)
 	damaged[len(damaged)/2]++
 	keys, compact := with(keyBucket, place, nil), []byte(finishedCompactRevKey)
 	for want, file := range map[string][]byte{
 		ErrWrongSum.Error():           damaged,
-		ErrNoSum.Error():              sound[:len(sound)/2/512*512],
+		ErrNoSum.Error():              intact[:len(intact)/2/512*512],
 		"does not end with a SHA-256": nil,
 		bolt.ErrNotBolt.Error():       make([]byte, 512+32),
 		ErrNotEtcd.Error():            sealed(with("other", place, place)),
@@ -211,7 +211,7 @@ func TestInvalidSnapshotFileIsRefused(t *testing.T) {
 // FuzzRead reads arbitrary databases. Read must terminate, and any store that it returns must be
 // valid.
 func FuzzRead(f *testing.F) {
-	f.Add(saved(f, kv.New(kv.Limits{})))
+	f.Add(encodeStore(f, kv.New(kv.Limits{})))
 	f.Add(unzipped(f, "testdata/etcd-3.6.db.gz"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, _, err := read(b, Options{SkipHashCheck: true})
@@ -221,8 +221,8 @@ func FuzzRead(f *testing.F) {
 		restored, err := kv.Restore(s.AppendState(nil))
 		require.NoError(t, err)
 		require.Equal(t, s.Hash(), restored.Hash())
-		again, _, err := read(saved(t, s), Options{})
+		again, _, err := read(encodeStore(t, s), Options{})
 		require.NoError(t, err)
-		require.Equal(t, saved(t, s), saved(t, again))
+		require.Equal(t, encodeStore(t, s), encodeStore(t, again))
 	})
 }

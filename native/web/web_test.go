@@ -25,8 +25,9 @@ import (
 
 const secret = "a value that nobody should see"
 
-// served starts a single-node cluster with an HTTP listener, and stores the value secret in it.
-func served(t *testing.T, change func(*node.Config)) string {
+// startServer starts a single-node cluster with an HTTP listener, and stores the value secret in
+// it.
+func startServer(t *testing.T, change func(*node.Config)) string {
 	srv := httptest.NewUnstartedServer(nil)
 	address := srv.Listener.Addr().String()
 	feed := wire.NewFeed(wire.FeedOptions{Accept: wire.AcceptOptions{
@@ -56,7 +57,7 @@ func served(t *testing.T, change func(*node.Config)) string {
 	return address
 }
 
-func ask(t *testing.T, address, host, path string) (int, http.Header, string) {
+func httpGet(t *testing.T, address, host, path string) (int, http.Header, string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+address+path, nil)
 	require.NoError(t, err)
@@ -70,8 +71,8 @@ func ask(t *testing.T, address, host, path string) (int, http.Header, string) {
 }
 
 func TestClusterJSONListsTraceURLsThatTheCSPAllows(t *testing.T) {
-	address := served(t, nil)
-	code, header, body := ask(t, address, address, "/cluster.json")
+	address := startServer(t, nil)
+	code, header, body := httpGet(t, address, address, "/cluster.json")
 	require.Equal(t, http.StatusOK, code)
 	var v struct {
 		Nodes []struct {
@@ -88,38 +89,38 @@ func TestClusterJSONListsTraceURLsThatTheCSPAllows(t *testing.T) {
 	require.Equal(t, "leader", v.Nodes[0].Status["role"])
 	require.Equal(t, "ws://127.0.0.1:1/trace", v.Nodes[1].Trace)
 	require.Equal(t, "nosniff", header.Get("X-Content-Type-Options"))
-	code, header, _ = ask(t, address, address, "/")
+	code, header, _ = httpGet(t, address, address, "/")
 	require.Equal(t, http.StatusOK, code)
 	require.Contains(t, header.Get("Content-Security-Policy"), "ws://127.0.0.1:1")
 }
 
 func TestUnknownHostHeaderIsRefused(t *testing.T) {
-	address := served(t, nil)
+	address := startServer(t, nil)
 	_, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)
 	for _, path := range []string{"/", "/cluster.json", "/trace"} {
 		for _, host := range []string{"evil.example:" + port, "evil.example",
 			"localhost.evil.example", "127.0.0.1.evil.example", "node1.example.evil.example:80"} {
-			code, _, body := ask(t, address, host, path)
+			code, _, body := httpGet(t, address, host, path)
 			require.Equal(t, http.StatusMisdirectedRequest, code, "%s%s", host, path)
 			require.Contains(t, body, "--http-host")
 		}
 	}
 	for _, path := range []string{"/healthz", "/health", "/livez", "/readyz/non_learner",
 		"/version", "/metrics"} {
-		code, _, _ := ask(t, address, "any.example", path)
+		code, _, _ := httpGet(t, address, "any.example", path)
 		require.Equal(t, http.StatusOK, code, "monitoring asks under names of its own")
 	}
 	for _, host := range []string{"localhost", "LOCALHOST:8080", "127.0.0.1", "[::1]", "[::1]:8080",
 		"localhost:" + port, "127.0.0.1:8080", "198.51.100.7:2381", "node1.example",
 		"Node1.Example:80", "node1.example.:2381", "node1.localhost:8080"} {
-		code, _, _ := ask(t, address, host, "/cluster.json")
+		code, _, _ := httpGet(t, address, host, "/cluster.json")
 		require.Equal(t, http.StatusOK, code, host)
 	}
 }
 
-// handshake asks for the trace as a browser does, and returns the status.
-func handshake(t *testing.T, address, host, origin string) int {
+// dialTrace asks for the trace as a browser does, and returns the status.
+func dialTrace(t *testing.T, address, host, origin string) int {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet,
 		"http://"+address+"/trace", nil)
@@ -137,14 +138,14 @@ func handshake(t *testing.T, address, host, origin string) int {
 }
 
 func TestTraceStreamRefusesCrossOriginPages(t *testing.T) {
-	address := served(t, nil)
+	address := startServer(t, nil)
 	for _, host := range []string{address, "localhost:8080", "[::1]:8080", "node1.example"} {
-		require.Equal(t, http.StatusSwitchingProtocols, handshake(t, address, host, "http://"+host))
-		require.Equal(t, http.StatusForbidden, handshake(t, address, host, "http://evil.example"))
+		require.Equal(t, http.StatusSwitchingProtocols, dialTrace(t, address, host, "http://"+host))
+		require.Equal(t, http.StatusForbidden, dialTrace(t, address, host, "http://evil.example"))
 	}
-	require.Equal(t, http.StatusForbidden, handshake(t, address, "localhost:8080",
+	require.Equal(t, http.StatusForbidden, dialTrace(t, address, "localhost:8080",
 		"http://localhost:3000"), "another port is another page")
-	require.Equal(t, http.StatusMisdirectedRequest, handshake(t, address, "evil.example",
+	require.Equal(t, http.StatusMisdirectedRequest, dialTrace(t, address, "evil.example",
 		"http://evil.example"))
 }
 
@@ -155,9 +156,9 @@ func TestHostHeaderMayOmitADefaultPort(t *testing.T) {
 }
 
 func TestMetricsCountNodeActivity(t *testing.T) {
-	address := served(t, nil)
+	address := startServer(t, nil)
 	require.Eventually(t, func() bool {
-		_, _, body := ask(t, address, address, "/metrics")
+		_, _, body := httpGet(t, address, address, "/metrics")
 		return strings.Contains(body, "synod_leads 1") &&
 			strings.Contains(body, `synod_build_info{commit="`) &&
 			strings.Contains(body, "synod_replica_total{what=\"leads\"} 1") &&
@@ -180,7 +181,7 @@ func TestHealthReportsWhyANodeIsUnhealthy(t *testing.T) {
 	srv.Start()
 	defer srv.Close()
 	require.Eventually(t, func() bool {
-		code, _, body := ask(t, address, address, "/healthz")
+		code, _, body := httpGet(t, address, address, "/healthz")
 		return code == http.StatusServiceUnavailable &&
 			strings.Contains(body, "not bootstrapped yet") && strings.Contains(body, "not ready")
 	}, testTimeout, 20*time.Millisecond)
@@ -194,7 +195,7 @@ func TestHealthReportsWhyANodeIsUnhealthy(t *testing.T) {
 		"/livez":                    "200 ok", // a restart would not help
 		"/livez/nonsense":           "404 no such check",
 	} {
-		code, _, body := ask(t, address, address, path)
+		code, _, body := httpGet(t, address, address, path)
 		require.Contains(t, strconv.Itoa(code)+" "+body, want, path)
 	}
 	require.Less(t, time.Since(began), 4*time.Second, "a read of a client waits that long")
@@ -211,7 +212,7 @@ func TestAlarmFailsTheHealthCheckUnlessExcluded(t *testing.T) {
 }
 
 func TestHealthProbeResponsesMatchEtcd(t *testing.T) {
-	address := served(t, nil)
+	address := startServer(t, nil)
 	for path, want := range map[string]string{
 		"/health":                   `{"health":"true","reason":""}`,
 		"/health?serializable=true": `{"health":"true","reason":""}`,
@@ -222,11 +223,11 @@ func TestHealthProbeResponsesMatchEtcd(t *testing.T) {
 			"[+]connections ok\n[+]caught_up ok\nok",
 		"/readyz/linearizable_read": "ok",
 	} {
-		code, _, body := ask(t, address, address, path)
+		code, _, body := httpGet(t, address, address, path)
 		require.Equal(t, http.StatusOK, code, path)
 		require.Equal(t, want, strings.TrimSuffix(body, "\n"), path)
 	}
-	_, _, body := ask(t, address, address, "/version")
+	_, _, body := httpGet(t, address, address, "/version")
 	var version map[string]string
 	require.NoError(t, json.Unmarshal([]byte(body), &version))
 	require.Regexp(t, `^3\.\d+\.\d+$`, version["etcdserver"])
@@ -236,8 +237,8 @@ func TestHealthProbeResponsesMatchEtcd(t *testing.T) {
 // testTimeout is the timeout for expected events. It is generous because the machine may be busy.
 const testTimeout = time.Minute
 
-// watch reads /trace until enough returns true for the lines received so far.
-func watch(t *testing.T, address string, enough func(lines string) bool) {
+// readTrace reads /trace until enough returns true for the lines received so far.
+func readTrace(t *testing.T, address string, enough func(lines string) bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
@@ -263,8 +264,8 @@ func watch(t *testing.T, address string, enough func(lines string) bool) {
 }
 
 func TestTraceShowsEventsButHidesValues(t *testing.T) {
-	address := served(t, nil)
-	watch(t, address, func(lines string) bool {
+	address := startServer(t, nil)
+	readTrace(t, address, func(lines string) bool {
 		require.NotContains(t, lines, secret)
 		for _, kind := range []string{"lead", "promise", "accept", "chosen", "execute"} {
 			if !strings.Contains(lines, `"kind":"`+kind+`"`) {
@@ -299,14 +300,14 @@ func TestRequestsTimeOutButTraceStreamsDoNot(t *testing.T) {
 		time.Sleep(10 * short)
 		_ = feed.Publish([]byte(`"late"`))
 	}()
-	watch(t, srv.Listener.Addr().String(), func(lines string) bool {
+	readTrace(t, srv.Listener.Addr().String(), func(lines string) bool {
 		return strings.Contains(lines, "late")
 	})
 }
 
 func TestTraceShowsValuesWhenEnabled(t *testing.T) {
-	address := served(t, func(c *node.Config) { c.TraceValues = true })
-	watch(t, address, func(lines string) bool {
+	address := startServer(t, func(c *node.Config) { c.TraceValues = true })
+	readTrace(t, address, func(lines string) bool {
 		return strings.Contains(lines, `"value":"put k=`+secret)
 	})
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// pair starts nodes 0 and 1, which dial each other. Node 1 passes its incoming messages to receive,
-// and node 0 passes its own to back.
-func pair(b *testing.B, receive, back func([]byte)) (x, y *Peers) {
+// connectedPair starts nodes 0 and 1, which dial each other. Node 1 passes its incoming messages to
+// receive, and node 0 passes its own to back.
+func connectedPair(b *testing.B, receive, back func([]byte)) (x, y *Peers) {
 	var nodes [2]*Peers
 	for i, do := range []func([]byte){back, receive} {
 		p, err := NewPeers(Config{
@@ -40,7 +40,7 @@ func pair(b *testing.B, receive, back func([]byte)) (x, y *Peers) {
 // in flight, so that none is dropped.
 func BenchmarkStream(b *testing.B) {
 	tokens := make(chan struct{}, 1024)
-	x, _ := pair(b, func([]byte) { <-tokens }, func([]byte) {})
+	x, _ := connectedPair(b, func([]byte) { <-tokens }, func([]byte) {})
 	msg := make([]byte, 100)
 	b.ReportAllocs()
 	for b.Loop() {
@@ -62,7 +62,7 @@ func BenchmarkRoundTrip(b *testing.B) {
 	b.Run("peers", func(b *testing.B) {
 		done := make(chan struct{}, 1)
 		var y *Peers
-		x, y := pair(b, func(msg []byte) { y.Send(0, Bulk, msg) },
+		x, y := connectedPair(b, func(msg []byte) { y.Send(0, Bulk, msg) },
 			func([]byte) { done <- struct{}{} })
 		msg := make([]byte, 100)
 		b.ReportAllocs()

@@ -15,38 +15,38 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// counted is a connection that counts its writes.
-type counted struct {
+// writeCountingConn is a connection that counts its writes.
+type writeCountingConn struct {
 	net.Conn
-	writes int
-	got    bytes.Buffer
+	writes  int
+	written bytes.Buffer
 }
 
-func (c *counted) Write(b []byte) (int, error) {
+func (c *writeCountingConn) Write(b []byte) (int, error) {
 	c.writes++
-	return c.got.Write(b)
+	return c.written.Write(b)
 }
 
 func TestFrameIsSentInOneWrite(t *testing.T) {
-	under := &counted{}
+	under := &writeCountingConn{}
 	g := &coalescingConn{Conn: under}
 	g.Write([]byte("a"))
 	g.startBuffering()
 	g.Write([]byte("b"))
 	g.Write([]byte("c"))
-	require.Equal(t, "a", under.got.String())
+	require.Equal(t, "a", under.written.String())
 	require.NoError(t, g.flush())
 	g.Write([]byte("d"))
-	require.Equal(t, "abcd", under.got.String())
+	require.Equal(t, "abcd", under.written.String())
 	require.Equal(t, 3, under.writes)
 
 	c, err := Dial(context.Background(), newNode(t, 1, nil).url(), DialOptions{})
 	require.NoError(t, err)
 	defer c.Cut()
-	under = &counted{Conn: c.coalescer.Conn}
+	under = &writeCountingConn{Conn: c.coalescer.Conn}
 	c.coalescer.Conn = under
 	require.NoError(t, c.Write(make([]byte, fragmentBytes), false))
-	require.Greater(t, under.got.Len(), fragmentBytes)
+	require.Greater(t, under.written.Len(), fragmentBytes)
 	require.Equal(t, 1, under.writes)
 	require.NoError(t, c.Write(make([]byte, 3*fragmentBytes-1), false))
 	require.Equal(t, 1+3, under.writes, "pings go in between")
@@ -61,17 +61,19 @@ func TestPeersConnectOverTLS(t *testing.T) {
 	roots := x509.NewCertPool()
 	roots.AddCert(srv.Certificate())
 	a := newNode(t, 0, func(_ *Hello, c *Config) { c.TLS = &tls.Config{RootCAs: roots} })
-	stranger := newNode(t, 2, nil)
+	untrusted := newNode(t, 2, nil)
 	url := "wss" + strings.TrimPrefix(srv.URL, "https")
 	require.NoError(t, a.Connect(1, url))
-	require.NoError(t, stranger.Connect(1, url))
-	waitUntil(t, "connection", func() bool { return a.up(1) })
+	require.NoError(t, untrusted.Connect(1, url))
+	waitUntil(t, "connection", func() bool { return a.isUp(1) })
 	large := bytes.Repeat([]byte("x"), 3<<20)
 	require.NoError(t, a.Send(1, Bulk, large))
 	waitUntil(t, "message", func() bool { return len(b.received()) == 1 })
 	require.Equal(t, "0/1 "+string(large), b.received()[0])
-	waitUntil(t, "failure", func() bool { return strings.Contains(stranger.why(1), "certificate") })
+	waitUntil(t, "failure", func() bool {
+		return strings.Contains(untrusted.downReason(1), "certificate")
+	})
 	a.Close()
-	stranger.Close()
+	untrusted.Close()
 	b.Close()
 }

@@ -14,8 +14,9 @@ import (
 	"github.com/synodlab/synod/native/internal/certs"
 )
 
-// certified issues a node certificate from the CA in dir, and returns a certs.Keeper that holds it.
-func certified(t *testing.T, dir string, id uint8) *certs.Keeper {
+// newNodeKeeper issues a node certificate from the CA in dir, and returns a certs.Keeper that holds
+// it.
+func newNodeKeeper(t *testing.T, dir string, id uint8) *certs.Keeper {
 	a, err := certs.OpenAuthority(dir)
 	if err != nil {
 		a, err = certs.NewAuthority(dir, "test")
@@ -33,7 +34,7 @@ func certified(t *testing.T, dir string, id uint8) *certs.Keeper {
 func TestPeersSeeEachOthersCertificates(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	own, other := certified(t, dir, 1), certified(t, dir, 2)
+	own, other := newNodeKeeper(t, dir, 1), newNodeKeeper(t, dir, 2)
 	a := newNode(t, 1, nil)
 	secure := httptest.NewUnstartedServer(a.Peers)
 	// Use node 2's certificate, to tell the servers apart.
@@ -44,9 +45,11 @@ func TestPeersSeeEachOthersCertificates(t *testing.T) {
 
 	b := newNode(t, 2, func(_ *Hello, c *Config) { c.TLS = own.Peer() })
 	require.NoError(t, b.Connect(1, url))
-	waitUntil(t, "both to have met", func() bool { return len(a.greeted())*len(b.greeted()) > 0 })
-	require.Equal(t, "node 1 of test", a.greeted()[0].Certificate.Subject.CommonName)
-	require.Equal(t, "node 2 of test", b.greeted()[0].Certificate.Subject.CommonName)
+	waitUntil(t, "both to have met", func() bool {
+		return len(a.gotHellos())*len(b.gotHellos()) > 0
+	})
+	require.Equal(t, "node 1 of test", a.gotHellos()[0].Certificate.Subject.CommonName)
+	require.Equal(t, "node 2 of test", b.gotHellos()[0].Certificate.Subject.CommonName)
 	large := strings.Repeat("x", 3<<20)
 	require.NoError(t, b.Send(1, Bulk, []byte(large)))
 	waitUntil(t, "a message", func() bool { return len(a.received()) == 1 })
@@ -54,7 +57,7 @@ func TestPeersSeeEachOthersCertificates(t *testing.T) {
 
 	for why, dials := range map[string]func(*Config){
 		"a CA that is not trusted here": func(c *Config) {
-			c.TLS = certified(t, t.TempDir(), 1).Peer()
+			c.TLS = newNodeKeeper(t, t.TempDir(), 1).Peer()
 		},
 		"it does not accept this end's certificate: tls: certificate required": func(c *Config) {
 			c.TLS = own.Client()
@@ -71,7 +74,7 @@ func TestPeersSeeEachOthersCertificates(t *testing.T) {
 
 func TestPlaintextPeerIsDialedOnlyIfAllowed(t *testing.T) {
 	t.Parallel()
-	own := certified(t, t.TempDir(), 2).Peer()
+	own := newNodeKeeper(t, t.TempDir(), 2).Peer()
 	a := newNode(t, 1, nil)
 	url := "wss" + strings.TrimPrefix(a.url(), "ws")
 	for _, may := range []bool{false, true} {
@@ -83,6 +86,6 @@ func TestPlaintextPeerIsDialedOnlyIfAllowed(t *testing.T) {
 		})
 		b.stop()
 	}
-	waitUntil(t, "the greeting", func() bool { return len(a.greeted()) > 0 })
-	require.Nil(t, a.greeted()[0].Certificate)
+	waitUntil(t, "the greeting", func() bool { return len(a.gotHellos()) > 0 })
+	require.Nil(t, a.gotHellos()[0].Certificate)
 }

@@ -22,15 +22,15 @@ func newFeed(t *testing.T, opt FeedOptions) (*Feed, string) {
 	return f, "ws" + strings.TrimPrefix(srv.URL, "http")
 }
 
-func watch(t *testing.T, url string) *Conn {
+func dialFeed(t *testing.T, url string) *Conn {
 	c, err := Dial(context.Background(), url, DialOptions{ReadLimit: 1 << 20})
 	require.NoError(t, err)
 	t.Cleanup(c.Cut)
 	return c
 }
 
-// lines reads n lines.
-func lines(t *testing.T, c *Conn, n int) []string {
+// readLines reads n lines.
+func readLines(t *testing.T, c *Conn, n int) []string {
 	var out []string
 	for len(out) < n {
 		b, text, err := c.Read(nil)
@@ -47,12 +47,12 @@ func TestSubscriberGetsTheBacklogThenLiveEvents(t *testing.T) {
 	for i := range 1500 {
 		require.NoError(t, f.Publish(fmt.Append(nil, i)))
 	}
-	c := watch(t, url)
-	got := lines(t, c, DefaultBacklog)
+	c := dialFeed(t, url)
+	got := readLines(t, c, DefaultBacklog)
 	require.Equal(t, "500", got[0])
 	require.Equal(t, "1499", got[len(got)-1])
 	require.NoError(t, f.Publish([]byte("new")))
-	require.Equal(t, []string{"new"}, lines(t, c, 1))
+	require.Equal(t, []string{"new"}, readLines(t, c, 1))
 	require.Equal(t, 1, f.Subscribers())
 	c.Close(CodeNormal, "seen enough")
 	waitUntil(t, "leave", func() bool { return f.Subscribers() == 0 })
@@ -64,7 +64,7 @@ func TestBinaryEventsAreSentAsSeparateMessages(t *testing.T) {
 	f, url := newFeed(t, FeedOptions{Binary: true})
 	require.NoError(t, f.Publish([]byte{1, 2}))
 	require.NoError(t, f.Publish([]byte{3}))
-	c := watch(t, url)
+	c := dialFeed(t, url)
 	for _, want := range [][]byte{{1, 2}, {3}} {
 		got, text, err := c.Read(nil)
 		require.NoError(t, err)
@@ -73,9 +73,9 @@ func TestBinaryEventsAreSentAsSeparateMessages(t *testing.T) {
 	}
 }
 
-// overtakesSome reports whether the feed has overwritten events that some subscriber has not
-// received yet.
-func (f *Feed) overtakesSome() bool {
+// overwroteUnreadEvents reports whether the feed has overwritten events that some subscriber has
+// not received yet.
+func (f *Feed) overwroteUnreadEvents() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for s := range f.subscribers {
@@ -89,7 +89,7 @@ func (f *Feed) overtakesSome() bool {
 
 func TestSlowSubscriberIsDroppedWithAReason(t *testing.T) {
 	f, url := newFeed(t, FeedOptions{Backlog: 50})
-	slow, quick := watch(t, url), watch(t, url)
+	slow, quick := dialFeed(t, url), dialFeed(t, url)
 	waitUntil(t, "subscribers", func() bool { return f.Subscribers() == 2 })
 	event := make([]byte, MaxEventBytes)
 	for i := range event {
@@ -98,17 +98,17 @@ func TestSlowSubscriberIsDroppedWithAReason(t *testing.T) {
 	// The kernel buffers several megabytes for the subscriber that does not read. Resume reading as
 	// soon as it has missed events, because after subscriberTimeout it would be cut off without a
 	// close frame.
-	for i := 0; !f.overtakesSome(); i++ {
+	for i := 0; !f.overwroteUnreadEvents(); i++ {
 		require.Less(t, i, 20000)
 		require.NoError(t, f.Publish(event))
-		lines(t, quick, 1)
+		readLines(t, quick, 1)
 	}
-	output := reason(t, slow)
+	output := closeReason(t, slow)
 	require.Equal(t, CodeTryLater, output.Code)
 	require.Contains(t, output.Reason, "too slow")
 	require.Equal(t, uint64(1), f.Dropped())
 	require.NoError(t, f.Publish([]byte("still here")))
-	require.Equal(t, []string{"still here"}, lines(t, quick, 1))
+	require.Equal(t, []string{"still here"}, readLines(t, quick, 1))
 }
 
 func TestCrossOriginWebPageIsRefused(t *testing.T) {
@@ -149,23 +149,23 @@ func TestCrossOriginWebPageIsRefused(t *testing.T) {
 
 func TestSubscriberThatSendsDataIsDisconnected(t *testing.T) {
 	_, url := newFeed(t, FeedOptions{})
-	c := watch(t, url)
+	c := dialFeed(t, url)
 	require.NoError(t, c.Write([]byte("hello?"), true))
-	require.Equal(t, CodeRefused, reason(t, c).Code)
+	require.Equal(t, CodeRefused, closeReason(t, c).Code)
 }
 
 func TestClosingAnEventFeedNotifiesSubscribers(t *testing.T) {
-	soon(t, 3*time.Second, func() time.Duration {
+	requireFasterThan(t, 3*time.Second, func() time.Duration {
 		f, url := newFeed(t, FeedOptions{})
-		c := watch(t, url)
+		c := dialFeed(t, url)
 		waitUntil(t, "subscriber", func() bool { return f.Subscribers() == 1 })
 		begin := time.Now()
 		go f.Close()
-		output := reason(t, c)
+		output := closeReason(t, c)
 		took := time.Since(begin)
 		require.Equal(t, CodeAway, output.Code)
 		waitUntil(t, "end", func() bool { return f.Subscribers() == 0 })
-		require.Equal(t, CodeTryLater, reason(t, watch(t, url)).Code)
+		require.Equal(t, CodeTryLater, closeReason(t, dialFeed(t, url)).Code)
 		return took
 	})
 }

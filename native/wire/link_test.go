@@ -44,11 +44,11 @@ func TestOnlyTheBrokenOneOfAPeersConnectionsIsRedialed(t *testing.T) {
 	// connection first. Wait for both ends.
 	settled := func(connections uint64, greetings int) {
 		waitUntil(t, "both connections", func() bool {
-			return b.Stats().Accepted >= connections && len(b.greeted()) >= greetings &&
-				a.up(1) && a.Status()[0].Data
+			return b.Stats().Accepted >= connections && len(b.gotHellos()) >= greetings &&
+				a.isUp(1) && a.Status()[0].Data
 		})
 		require.Equal(t, connections, b.Stats().Accepted)
-		require.Len(t, b.greeted(), greetings)
+		require.Len(t, b.gotHellos(), greetings)
 	}
 	cut := func(purpose Purpose) {
 		b.Peers.mu.Lock()

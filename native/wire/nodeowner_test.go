@@ -9,8 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// process starts a process with the given incarnation. All such processes use node 0's disk.
-func process(t *testing.T, incarnation uint64) (*node, chan string) {
+// startIncarnation starts a process with the given incarnation. All such processes use node 0's
+// disk.
+func startIncarnation(t *testing.T, incarnation uint64) (*node, chan string) {
 	out := make(chan string, 2)
 	return newNode(t, 0, func(h *Hello, c *Config) {
 		h.Incarnation = incarnation
@@ -20,37 +21,37 @@ func process(t *testing.T, incarnation uint64) (*node, chan string) {
 
 func TestCloneOfAConnectedNodeIsRefusedAndWithdraws(t *testing.T) {
 	b := newNode(t, 1, nil)
-	first, out := process(t, 1)
+	first, out := startIncarnation(t, 1)
 	connect(t, first, 1, b)
-	second, outSecond := process(t, 2)
+	second, outSecond := startIncarnation(t, 2)
 	elsewhere := newNode(t, 2, nil)
 	require.NoError(t, second.Connect(1, b.url()))
 	const why = "duplicate node: another process with the disk of node 0 runs at 127.0.0.1:2380"
 	require.Equal(t, why, <-outSecond)
-	require.Equal(t, why, second.why(1))
+	require.Equal(t, why, second.downReason(1))
 	require.Contains(t, b.log.String(), why)
 	require.ErrorIs(t, second.Connect(2, elsewhere.url()), ErrClosed)
 	require.NoError(t, elsewhere.Connect(0, second.url()))
 	waitUntil(t, "it to turn others away", func() bool {
-		return strings.Contains(elsewhere.why(0), "503")
+		return strings.Contains(elsewhere.downReason(0), "503")
 	})
-	require.True(t, first.up(1))
+	require.True(t, first.isUp(1))
 	require.Empty(t, out)
 }
 
 func TestCloneOfAConnectedNodeWithdrawsWhenAPeerDialsIt(t *testing.T) {
 	b := newNode(t, 1, nil)
-	first, _ := process(t, 1)
+	first, _ := startIncarnation(t, 1)
 	connect(t, first, 1, b)
-	second, out := process(t, 2)
+	second, out := startIncarnation(t, 2)
 	require.NoError(t, b.Connect(0, second.url()))
 	require.Contains(t, <-out, "another process")
-	require.True(t, first.up(1))
+	require.True(t, first.isUp(1))
 }
 
 // When a machine dies, the connections of its process still look alive to the other end.
 func TestRestartedPeerIsNotMistakenForADuplicateProcess(t *testing.T) {
-	soon(t, 2*duplicateCheckTimeout, func() time.Duration {
+	requireFasterThan(t, 2*duplicateCheckTimeout, func() time.Duration {
 		b := newNode(t, 1, nil)
 		h := helloOf(0)
 		h.Version, h.Incarnation = Version, 1
@@ -61,7 +62,7 @@ func TestRestartedPeerIsNotMistakenForADuplicateProcess(t *testing.T) {
 		_, _, err = dead.Read(nil) // its last read, so it answers no more pings
 		require.NoError(t, err)
 
-		again, out := process(t, 2)
+		again, out := startIncarnation(t, 2)
 		begin := time.Now()
 		connect(t, again, 1, b)
 		took := time.Since(begin)
@@ -79,12 +80,12 @@ func TestDuplicateProcessOnProtocol2IsRefusedWhileTheFirstIsConnected(t *testing
 	connect(t, b, 0, first)
 	require.NoError(t, second.Connect(1, b.url()))
 	waitUntil(t, "refusal", func() bool {
-		return strings.Contains(second.why(1), "another process")
+		return strings.Contains(second.downReason(1), "another process")
 	})
-	require.Contains(t, second.why(1), "refused by node 1")
-	require.True(t, first.up(1))
+	require.Contains(t, second.downReason(1), "refused by node 1")
+	require.True(t, first.isUp(1))
 	first.Close()
-	waitUntil(t, "admission", func() bool { return second.up(1) })
+	waitUntil(t, "admission", func() bool { return second.isUp(1) })
 }
 
 func TestPreferredPeerWinsANodeIDConflict(t *testing.T) {
@@ -96,7 +97,7 @@ func TestPreferredPeerWinsANodeIDConflict(t *testing.T) {
 	first := newNode(t, 0, nil)
 	connect(t, first, 1, b)
 	waitUntil(t, "the other to be turned away", func() bool {
-		return strings.Contains(other.why(1), "node 0 is connected from another disk")
+		return strings.Contains(other.downReason(1), "node 0 is connected from another disk")
 	})
-	require.True(t, first.up(1))
+	require.True(t, first.isUp(1))
 }

@@ -67,15 +67,15 @@ func TestRefusedPeerIsLoggedOnce(t *testing.T) {
 	a := newNode(t, 0, func(h *Hello, _ *Config) { h.Cluster = "other" })
 	require.NoError(t, b.Connect(0, a.url()))
 	require.NoError(t, a.Connect(1, b.url()))
-	const told = "WARN msg=\"peer refused\""
+	const wantLog = "WARN msg=\"peer refused\""
 	waitUntil(t, "four refusals", func() bool {
-		return b.Stats().Refused >= 4 && strings.Contains(b.log.String(), told)
+		return b.Stats().Refused >= 4 && strings.Contains(b.log.String(), wantLog)
 	})
-	require.Equal(t, 1, strings.Count(b.log.String(), told), b.log.String())
+	require.Equal(t, 1, strings.Count(b.log.String(), wantLog), b.log.String())
 	for _, garbage := range []string{"", "x", "SYNH\x07\x00"} {
-		reason(t, raw(t, b, []byte(garbage)))
+		closeReason(t, dialRaw(t, b, []byte(garbage)))
 	}
-	require.Equal(t, 1, strings.Count(b.log.String(), told), b.log.String())
+	require.Equal(t, 1, strings.Count(b.log.String(), wantLog), b.log.String())
 }
 
 func TestShortLivedConnectionsAreRedialedWithBackoff(t *testing.T) {
@@ -87,8 +87,8 @@ func TestShortLivedConnectionsAreRedialedWithBackoff(t *testing.T) {
 	time.Sleep(time.Second)
 	// Each process dials six times in the first two seconds, and then at most once every two
 	// seconds.
-	most := 20 + 2*time.Since(begin)/time.Second
-	require.Less(t, b.Stats().Accepted, uint64(most))
+	maxAccepted := 20 + 2*time.Since(begin)/time.Second
+	require.Less(t, b.Stats().Accepted, uint64(maxAccepted))
 	waitUntil(t, "the first to be displaced", func() bool {
 		return strings.Contains(one.log.String(), errPeerHungUp.Error())
 	})
@@ -101,16 +101,18 @@ func TestDialFailureIsReportedInOneLine(t *testing.T) {
 	url := closedPort.url()
 	closedPort.stop()
 	require.NoError(t, a.Connect(1, url))
-	waitUntil(t, "failure", func() bool { return strings.Contains(a.why(1), "connection refused") })
+	waitUntil(t, "failure", func() bool {
+		return strings.Contains(a.downReason(1), "connection refused")
+	})
 	address := strings.TrimSuffix(strings.TrimPrefix(url, "ws://"), PeerPath)
-	require.Equal(t, "wire: dial tcp "+address+": connect: connection refused", a.why(1))
+	require.Equal(t, "wire: dial tcp "+address+": connect: connection refused", a.downReason(1))
 }
 
 func TestOutageAndRecoveryAreLoggedAtTheSameLevel(t *testing.T) {
 	for name, c := range map[string]struct {
-		outage peerOutage
-		lasts  time.Duration
-		told   string
+		outage  peerOutage
+		lasts   time.Duration
+		wantLog string
 	}{
 		"a peer that nobody missed": {peerOutage{}, 0, "INFO msg=\"peer is up\""},
 		"a peer that was missed": {peerOutage{warningLogged: true}, time.Hour,
@@ -128,11 +130,11 @@ func TestOutageAndRecoveryAreLoggedAtTheSameLevel(t *testing.T) {
 			time.Sleep(c.lasts)
 			synctest.Wait()
 			ended()
-			if c.told == "" {
+			if c.wantLog == "" {
 				require.Empty(t, log.String(), name)
 				return
 			}
-			require.Contains(t, log.String(), c.told, name)
+			require.Contains(t, log.String(), c.wantLog, name)
 			require.Equal(t, 1, strings.Count(log.String(), "\n"), name)
 		})
 	}

@@ -26,10 +26,10 @@ type node struct {
 	srv *httptest.Server
 	log safeBuffer
 
-	mu     sync.Mutex
-	got    []string
-	hellos []Hello
-	hold   chan struct{} // while not nil, Receive waits for it
+	mu          sync.Mutex
+	messages    []string
+	hellos      []Hello
+	receiveGate chan struct{} // while not nil, Receive waits for it
 }
 
 // safeBuffer is a buffer that many loggers may write to.
@@ -90,14 +90,14 @@ func (n *node) url() string { return "ws" + strings.TrimPrefix(n.srv.URL, "http"
 
 func (n *node) receive(from uint8, lifetime uint16, msg []byte) {
 	n.mu.Lock()
-	hold := n.hold
+	hold := n.receiveGate
 	n.mu.Unlock()
 	if hold != nil {
 		<-hold
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.got = append(n.got, fmt.Sprintf("%d/%d %s", from, lifetime, msg))
+	n.messages = append(n.messages, fmt.Sprintf("%d/%d %s", from, lifetime, msg))
 }
 
 func (n *node) onHello(h Hello) {
@@ -109,10 +109,10 @@ func (n *node) onHello(h Hello) {
 func (n *node) received() []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return append([]string(nil), n.got...)
+	return append([]string(nil), n.messages...)
 }
 
-func (n *node) greeted() []Hello {
+func (n *node) gotHellos() []Hello {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return append([]Hello(nil), n.hellos...)
@@ -124,18 +124,18 @@ func waitUntil(t *testing.T, what string, ok func() bool) {
 	require.Eventually(t, ok, testTimeout, time.Millisecond, what)
 }
 
-// soon calls try a few times, and requires that at least one call reports less than most. Several
-// tries are needed because a busy machine occasionally delays even a fast operation.
-func soon(t *testing.T, most time.Duration, try func() time.Duration) {
+// requireFasterThan calls try a few times, and requires that at least one call reports less than
+// most. Several tries are needed because a busy machine occasionally delays even a fast operation.
+func requireFasterThan(t *testing.T, limit time.Duration, try func() time.Duration) {
 	t.Helper()
-	least := try()
+	fastest := try()
 	for range 4 {
-		if least < most {
+		if fastest < limit {
 			break
 		}
-		least = min(least, try())
+		fastest = min(fastest, try())
 	}
-	require.Less(t, least, most)
+	require.Less(t, fastest, limit)
 }
 
 func TestFailedDialIsNotReportedAsARefusedHandshake(t *testing.T) {
@@ -144,7 +144,8 @@ func TestFailedDialIsNotReportedAsARefusedHandshake(t *testing.T) {
 	require.NoError(t, silent.Close())
 	a := newNode(t, 0, nil)
 	require.NoError(t, a.Connect(1, "ws://"+silent.Addr().String()+PeerPath))
-	waitUntil(t, "failure", func() bool { return strings.Contains(a.why(1), "connection refused") })
+	waitUntil(t, "failure",
+		func() bool { return strings.Contains(a.downReason(1), "connection refused") })
 	require.False(t, a.Status()[0].Refused)
 }
 
@@ -152,10 +153,10 @@ func TestFailedDialIsNotReportedAsARefusedHandshake(t *testing.T) {
 func connect(t *testing.T, a *node, id uint8, b *node) {
 	t.Helper()
 	require.NoError(t, a.Connect(id, b.url()))
-	waitUntil(t, "connection", func() bool { return a.up(id) })
+	waitUntil(t, "connection", func() bool { return a.isUp(id) })
 }
 
-func (n *node) up(id uint8) bool {
+func (n *node) isUp(id uint8) bool {
 	for _, s := range n.Status() {
 		if s.Node == id {
 			return s.Up
@@ -164,16 +165,16 @@ func (n *node) up(id uint8) bool {
 	return false
 }
 
-// takesBulk reports whether data messages for a peer are being queued rather than dropped. The data
-// connection may break later than the heartbeat connection.
-func (n *node) takesBulk(id uint8) bool {
+// queuesBulk reports whether data messages for a peer are being queued rather than dropped. The
+// data connection may break later than the heartbeat connection.
+func (n *node) queuesBulk(id uint8) bool {
 	q := n.byNodeID[id].Load().queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.lanes[Bulk].acceptsMessages
 }
 
-func (n *node) why(id uint8) string {
+func (n *node) downReason(id uint8) string {
 	for _, s := range n.Status() {
 		if s.Node == id {
 			return s.Why
@@ -208,7 +209,7 @@ func TestThreeNodesExchangeMessages(t *testing.T) {
 		}
 		waitUntil(t, "messages", func() bool { return len(a.received()) == 2 })
 		require.ElementsMatch(t, want, a.received())
-		waitUntil(t, "two as dialer, two as dialed", func() bool { return len(a.greeted()) == 4 })
+		waitUntil(t, "two as dialer, two as dialed", func() bool { return len(a.gotHellos()) == 4 })
 		waitUntil(t, "from each, one for beats and one for data", func() bool {
 			return a.Stats().Accepted == 4
 		})
@@ -257,16 +258,16 @@ func TestPeerThatComesBackIsDialedAgain(t *testing.T) {
 		srv.Close()
 	})
 	require.NoError(t, a.Connect(1, "ws"+strings.TrimPrefix(srv.URL, "http")+PeerPath))
-	waitUntil(t, "connection", func() bool { return a.up(1) })
+	waitUntil(t, "connection", func() bool { return a.isUp(1) })
 	b.Close()
-	waitUntil(t, "loss of both connections", func() bool { return !a.up(1) && !a.takesBulk(1) })
+	waitUntil(t, "loss of both connections", func() bool { return !a.isUp(1) && !a.queuesBulk(1) })
 	waitUntil(t, "reason", func() bool { return strings.Contains(a.log.String(), "is stopping") })
 	require.NoError(t, a.Send(1, Bulk, []byte("lost")))
 	require.Equal(t, uint64(1), a.Status()[0].Stats.LostDown)
 
 	b = newNode(t, 1, nil)
 	here.Store(b.Peers)
-	waitUntil(t, "second connection", func() bool { return a.up(1) })
+	waitUntil(t, "second connection", func() bool { return a.isUp(1) })
 	require.NoError(t, a.Send(1, Bulk, []byte("back")))
 	waitUntil(t, "message", func() bool { return len(b.received()) == 1 })
 	require.Equal(t, []string{"0/1 back"}, b.received())
@@ -292,14 +293,14 @@ func TestHandshakeMismatchIsReportedOnBothSides(t *testing.T) {
 			a, b := newNode(t, 0, change), newNode(t, 1, nil)
 			require.NoError(t, a.Connect(1, b.url()))
 			plain := strings.ReplaceAll(want, `\"`, `"`)
-			waitUntil(t, "refusal", func() bool { return strings.Contains(a.why(1), plain) })
-			require.Contains(t, a.why(1), "refused by node 1")
+			waitUntil(t, "refusal", func() bool { return strings.Contains(a.downReason(1), plain) })
+			require.Contains(t, a.downReason(1), "refused by node 1")
 			require.True(t, a.Status()[0].Refused)
 			require.Contains(t, b.log.String(), want)
 			require.NotZero(t, b.Stats().Refused)
 			require.NotZero(t, a.Stats().Rejected)
-			require.Empty(t, b.greeted())
-			require.Empty(t, a.greeted())
+			require.Empty(t, b.gotHellos())
+			require.Empty(t, a.gotHellos())
 		})
 	}
 }
@@ -314,12 +315,13 @@ func TestDialerCanRefuseAHandshake(t *testing.T) {
 		return strings.Contains(b.log.String(), "node 1 is not of us")
 	})
 	require.NotZero(t, b.Stats().Rejected)
-	waitUntil(t, "reason", func() bool { return strings.Contains(a.why(1), "node 1 is not of us") })
-	require.False(t, a.up(1))
+	waitUntil(t, "reason",
+		func() bool { return strings.Contains(a.downReason(1), "node 1 is not of us") })
+	require.False(t, a.isUp(1))
 
 	require.NoError(t, a.Connect(2, b.url()))
 	waitUntil(t, "refusal", func() bool {
-		return strings.Contains(a.why(2), "node 1 answered instead of node 2")
+		return strings.Contains(a.downReason(2), "node 1 answered instead of node 2")
 	})
 }
 
@@ -336,14 +338,14 @@ func TestPeerWithoutAClusterIDIsAcceptedAndSendsItInALaterHandshake(t *testing.T
 	})
 	b := newNode(t, 1, nil)
 	connect(t, a, 1, b)
-	waitUntil(t, "first handshake", func() bool { return len(b.greeted()) == 1 })
-	require.Zero(t, b.greeted()[0].ClusterID)
+	waitUntil(t, "first handshake", func() bool { return len(b.gotHellos()) == 1 })
+	require.Zero(t, b.gotHellos()[0].ClusterID)
 	mu.Lock()
 	hello.ClusterID = [32]byte{7}
 	mu.Unlock()
 	a.Refresh()
-	waitUntil(t, "second handshake", func() bool { return len(b.greeted()) == 2 })
-	require.Equal(t, [32]byte{7}, b.greeted()[1].ClusterID)
+	waitUntil(t, "second handshake", func() bool { return len(b.gotHellos()) == 2 })
+	require.Equal(t, [32]byte{7}, b.gotHellos()[1].ClusterID)
 }
 
 func TestDuplicateNodeIDIsRefused(t *testing.T) {
@@ -353,11 +355,11 @@ func TestDuplicateNodeIDIsRefused(t *testing.T) {
 	second := newNode(t, 0, func(h *Hello, _ *Config) { h.Disk = [16]byte{99} })
 	require.NoError(t, second.Connect(1, b.url()))
 	waitUntil(t, "refusal", func() bool {
-		return strings.Contains(second.why(1), "node 0 is connected from another disk")
+		return strings.Contains(second.downReason(1), "node 0 is connected from another disk")
 	})
-	require.True(t, first.up(1))
+	require.True(t, first.isUp(1))
 	first.Close()
-	waitUntil(t, "admission", func() bool { return second.up(1) })
+	waitUntil(t, "admission", func() bool { return second.isUp(1) })
 }
 
 func TestDuplicateNodeIDIsRefusedInBothDirections(t *testing.T) {
@@ -367,10 +369,10 @@ func TestDuplicateNodeIDIsRefusedInBothDirections(t *testing.T) {
 	second := newNode(t, 0, func(h *Hello, _ *Config) { h.Disk = [16]byte{99} })
 	require.NoError(t, b.Connect(0, second.url()))
 	waitUntil(t, "refusal", func() bool {
-		return strings.Contains(b.why(0), "node 0 is connected from another disk")
+		return strings.Contains(b.downReason(0), "node 0 is connected from another disk")
 	})
 	require.NoError(t, b.Connect(0, first.url()))
-	waitUntil(t, "connection", func() bool { return b.up(0) })
+	waitUntil(t, "connection", func() bool { return b.isUp(0) })
 }
 
 func TestDialerTriesEachAddressInTurn(t *testing.T) {
@@ -378,13 +380,13 @@ func TestDialerTriesEachAddressInTurn(t *testing.T) {
 	require.NoError(t, a.Connect(1, "ws://127.0.0.1:1/nobody"))
 	require.NoError(t, a.Offer(1, c.url())) // another node answers there
 	require.NoError(t, a.Offer(1, b.url()))
-	waitUntil(t, "connection", func() bool { return a.up(1) })
+	waitUntil(t, "connection", func() bool { return a.isUp(1) })
 	require.NoError(t, a.Offer(2, c.url()))
-	waitUntil(t, "connection to one that was not dialed yet", func() bool { return a.up(2) })
+	waitUntil(t, "connection to one that was not dialed yet", func() bool { return a.isUp(2) })
 	for range 2 * maxURLsPerPeer {
 		require.NoError(t, a.Offer(1, fmt.Sprint("ws://127.0.0.1:1/", time.Now().UnixNano())))
 	}
-	require.True(t, a.up(1))
+	require.True(t, a.isUp(1))
 	p := a.byNodeID[1].Load()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -392,8 +394,8 @@ func TestDialerTriesEachAddressInTurn(t *testing.T) {
 	require.Contains(t, p.urls, b.url(), "the one in use stays")
 }
 
-// raw dials a node without a Peers, and sends the given bytes as its Hello.
-func raw(t *testing.T, n *node, hello []byte) *Conn {
+// dialRaw dials a node without a Peers, and sends the given bytes as its Hello.
+func dialRaw(t *testing.T, n *node, hello []byte) *Conn {
 	t.Helper()
 	c, err := Dial(context.Background(), n.url(), DialOptions{ReadLimit: 1 << 20})
 	require.NoError(t, err)
@@ -402,8 +404,8 @@ func raw(t *testing.T, n *node, hello []byte) *Conn {
 	return c
 }
 
-// reason reads until the other end closes and returns why.
-func reason(t *testing.T, c *Conn) *ClosedError {
+// closeReason reads until the other end closes and returns why.
+func closeReason(t *testing.T, c *Conn) *ClosedError {
 	t.Helper()
 	for {
 		if _, _, err := c.Read(nil); err != nil {
@@ -427,22 +429,22 @@ func TestInvalidFrameClosesTheConnectionWithAReason(t *testing.T) {
 		"CRC-32C":                 append(bytes.Clone(good), 'x'),
 		"the header says 2":       miscounted,
 	} {
-		c := raw(t, b, h.AppendTo(nil))
+		c := dialRaw(t, b, h.AppendTo(nil))
 		require.NoError(t, c.Write(frame, false))
-		closeErr := reason(t, c)
+		closeErr := closeReason(t, c)
 		require.Equal(t, CodeGarbage, closeErr.Code)
 		require.Contains(t, closeErr.Reason, want)
 	}
-	c := raw(t, b, h.AppendTo(nil))
+	c := dialRaw(t, b, h.AppendTo(nil))
 	require.NoError(t, c.Write(good, true))
-	require.Contains(t, reason(t, c).Reason, "text")
+	require.Contains(t, closeReason(t, c).Reason, "text")
 	require.Equal(t, uint64(4), b.Stats().Garbage)
 
-	c = raw(t, b, h.AppendTo(nil))
+	c = dialRaw(t, b, h.AppendTo(nil))
 	require.NoError(t, c.Write(make([]byte, b.maxFrameBytes+2), false))
-	require.Equal(t, CodeTooBig, reason(t, c).Code)
+	require.Equal(t, CodeTooBig, closeReason(t, c).Code)
 
-	c = raw(t, b, h.AppendTo(nil))
+	c = dialRaw(t, b, h.AppendTo(nil))
 	require.NoError(t, c.Write(good, false))
 	waitUntil(t, "message", func() bool { return len(b.received()) == 1 })
 	require.Equal(t, []string{"0/1 hi"}, b.received(), "and only this one")
@@ -459,11 +461,11 @@ func TestInvalidHelloIsRefused(t *testing.T) {
 		"expected 0700000000000000":   other.AppendTo(nil),
 		`cluster name "", expected "`: (&Hello{}).AppendTo(nil),
 	} {
-		closeErr := reason(t, raw(t, b, hello))
+		closeErr := closeReason(t, dialRaw(t, b, hello))
 		require.Equal(t, CodeRefused, closeErr.Code)
 		require.Contains(t, closeErr.Reason, want)
 	}
-	require.Equal(t, CodeTooBig, reason(t, raw(t, b, make([]byte, maxHelloBytes+2))).Code)
+	require.Equal(t, CodeTooBig, closeReason(t, dialRaw(t, b, make([]byte, maxHelloBytes+2))).Code)
 	resp, err := http.Get(b.srv.URL + PeerPath)
 	require.NoError(t, err)
 	resp.Body.Close()
@@ -511,7 +513,7 @@ func TestSlowPeerQueueIsBoundedAndDropsTheOldest(t *testing.T) {
 	a.subprotocols = nil
 	b := newNode(t, 1, func(_ *Hello, c *Config) { c.MaxMessageBytes = 32 << 10 })
 	hold := make(chan struct{})
-	b.hold = hold
+	b.receiveGate = hold
 	connect(t, a, 1, b)
 	msg := func(i int) []byte { return append(fmt.Appendf(nil, "%08d ", i), make([]byte, each)...) }
 	sent := 0
@@ -531,7 +533,7 @@ func TestSlowPeerQueueIsBoundedAndDropsTheOldest(t *testing.T) {
 	require.NoError(t, a.Send(1, Bulk, msg(sent)))
 	sent++
 	b.mu.Lock()
-	b.hold = nil
+	b.receiveGate = nil
 	b.mu.Unlock()
 	close(hold)
 	waitUntil(t, "all that was kept", func() bool {
@@ -563,7 +565,7 @@ func TestSendRefusesUnknownPeersAndEmptyOrOversizedMessages(t *testing.T) {
 	require.ErrorIs(t, a.Send(9, Bulk, make([]byte, DefaultMaxMessageBytes+1)), ErrMessageSize)
 	require.ErrorIs(t, a.Send(9, Urgent, make([]byte, DefaultUrgentBytes)), ErrMessageSize)
 	require.NoError(t, a.Send(9, Bulk, make([]byte, DefaultMaxMessageBytes)))
-	waitUntil(t, "failure", func() bool { return strings.Contains(a.why(9), "refused") })
+	waitUntil(t, "failure", func() bool { return strings.Contains(a.downReason(9), "refused") })
 	a.Disconnect(9)
 	require.ErrorIs(t, a.Send(9, Bulk, []byte("x")), ErrNoPeer)
 	a.Close()
@@ -586,7 +588,7 @@ func TestExcessConnectionsAreRefused(t *testing.T) {
 }
 
 func TestCloseStopsEverythingPromptly(t *testing.T) {
-	soon(t, 3*time.Second, func() time.Duration {
+	requireFasterThan(t, 3*time.Second, func() time.Duration {
 		a, b := newNode(t, 0, nil), newNode(t, 1, nil)
 		connect(t, a, 1, b)
 		connect(t, b, 0, a)

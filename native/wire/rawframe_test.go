@@ -18,7 +18,7 @@ func TestRawFrameWritesStayInOrderWithWebSocketLibraryWrites(t *testing.T) {
 	waitUntil(t, "a connection for data", func() bool { return a.Status()[0].Data })
 	hold := make(chan struct{})
 	b.mu.Lock()
-	b.hold = hold
+	b.receiveGate = hold
 	b.mu.Unlock()
 	var want []string
 	send := func(bytes int) {

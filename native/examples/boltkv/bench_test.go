@@ -31,7 +31,7 @@ func BenchmarkLargeState(b *testing.B) {
 		both := c.peers
 		c.peers, c.timeout = both[:1], 20*time.Minute
 		c.start(2, 1)
-		c.ask(1, "POST", "ready", "")
+		c.retryRequest(1, "POST", "ready", "")
 		var next atomic.Int64
 		var filling sync.WaitGroup
 		for range writers {
@@ -51,7 +51,7 @@ func BenchmarkLargeState(b *testing.B) {
 		for range restarts {
 			began := time.Now()
 			c.start(2, 1)
-			require.Equal(b, value, c.ask(1, "GET", key(keys), ""))
+			require.Equal(b, value, c.retryRequest(1, "GET", key(keys), ""))
 			slowest = max(slowest, time.Since(began))
 			p := c.running[1]
 			c.kill(1)
@@ -61,7 +61,7 @@ func BenchmarkLargeState(b *testing.B) {
 		b.ReportMetric(cpu.Seconds(), "restart-cpu-s")
 
 		c.start(2, 1)
-		c.ask(1, "GET", "ready", "")
+		c.retryRequest(1, "GET", "ready", "")
 		file := filepath.Join(c.dir, "backup")
 		c.synod("backup", file, "--endpoint", c.peers[0])
 		b.ReportMetric(c.peakHeap(1), "backup-heap-MiB")
@@ -72,7 +72,7 @@ func BenchmarkLargeState(b *testing.B) {
 
 		c.peers = both
 		c.start(2, 2)
-		require.Equal(b, value, c.ask(2, "GET", key(1), ""))
+		require.Equal(b, value, c.retryRequest(2, "GET", key(1), ""))
 		b.ReportMetric(c.peakHeap(1), "sender-heap-MiB")
 		b.ReportMetric(c.peakHeap(2), "receiver-heap-MiB")
 
@@ -81,7 +81,7 @@ func BenchmarkLargeState(b *testing.B) {
 		c.kill(2)
 		began := time.Now()
 		c.start(2, 2)
-		require.Equal(b, value, c.ask(2, "GET", key(keys), ""))
+		require.Equal(b, value, c.retryRequest(2, "GET", key(keys), ""))
 		b.ReportMetric(time.Since(began).Seconds(), "receiver-restart-s")
 		c.destroy(1, 2)
 	}

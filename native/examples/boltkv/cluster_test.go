@@ -32,18 +32,18 @@ func TestMain(m *testing.M) {
 
 // cluster is a few processes of the example. Its slices are indexed by node number minus 1.
 type cluster struct {
-	t            testing.TB
-	dir, command string
-	timeout      time.Duration
-	peers, http  []string
-	running      map[int]*exec.Cmd
+	t              testing.TB
+	dir, synodPath string
+	timeout        time.Duration
+	peers, http    []string
+	running        map[int]*exec.Cmd
 }
 
 func newCluster(t testing.TB, size int) *cluster {
 	c := &cluster{t: t, dir: t.TempDir(), timeout: time.Minute, running: map[int]*exec.Cmd{}}
-	if c.command = os.Getenv("SYNOD_COMMAND"); c.command == "" {
-		c.command = filepath.Join(c.dir, "synod")
-		out, err := exec.Command("go", "build", "-o", c.command, "../../synod").CombinedOutput()
+	if c.synodPath = os.Getenv("SYNOD_COMMAND"); c.synodPath == "" {
+		c.synodPath = filepath.Join(c.dir, "synod")
+		out, err := exec.Command("go", "build", "-o", c.synodPath, "../../synod").CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
 	for range size {
@@ -54,7 +54,7 @@ func newCluster(t testing.TB, size int) *cluster {
 			c.kill(node)
 		}
 		for node := 1; node <= size && t.Failed(); node++ {
-			log, _ := os.ReadFile(c.data(node) + ".log")
+			log, _ := os.ReadFile(c.dataDir(node) + ".log")
 			t.Logf("node %d:\n%s", node, log[max(len(log)-3000, 0):])
 		}
 	})
@@ -73,13 +73,13 @@ func freeAddress(t testing.TB) string {
 	return l.Addr().String()
 }
 
-func (c *cluster) data(node int) string { return filepath.Join(c.dir, fmt.Sprint("data", node)) }
+func (c *cluster) dataDir(node int) string { return filepath.Join(c.dir, fmt.Sprint("data", node)) }
 
 func (c *cluster) start(version int, nodes ...int) {
 	for _, node := range nodes {
-		log, err := os.OpenFile(c.data(node)+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+		log, err := os.OpenFile(c.dataDir(node)+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 		require.NoError(c.t, err)
-		p := exec.Command(os.Args[0], "-node", fmt.Sprint(node), "-dir", c.data(node),
+		p := exec.Command(os.Args[0], "-node", fmt.Sprint(node), "-dir", c.dataDir(node),
 			"-version", fmt.Sprint(version), "-peers", strings.Join(c.peers, ","),
 			"-http", c.http[node-1])
 		p.Env, p.Stderr = append(p.Environ(), "BOLTKV_NODE=1"), log
@@ -106,14 +106,14 @@ func (c *cluster) kill(nodes ...int) {
 func (c *cluster) destroy(nodes ...int) {
 	c.kill(nodes...)
 	for _, node := range nodes {
-		require.NoError(c.t, os.RemoveAll(c.data(node)))
-		require.NoError(c.t, os.Remove(c.data(node)+".db"))
+		require.NoError(c.t, os.RemoveAll(c.dataDir(node)))
+		require.NoError(c.t, os.Remove(c.dataDir(node)+".db"))
 	}
 }
 
 func (c *cluster) synod(args ...string) string {
 	c.t.Helper()
-	out, err := exec.Command(c.command, args...).CombinedOutput()
+	out, err := exec.Command(c.synodPath, args...).CombinedOutput()
 	require.NoError(c.t, err, "%s", out)
 	return string(out)
 }
@@ -121,7 +121,7 @@ func (c *cluster) synod(args ...string) string {
 // promote waits until a node has caught up, and runs `synod member add` or `replace` for it.
 func (c *cluster) promote(verb string, node int) {
 	c.t.Helper()
-	c.ask(node, "GET", "any", "")
+	c.retryRequest(node, "GET", "any", "")
 	c.synod("member", verb, fmt.Sprint(node), "--endpoint", c.peers[node-1], "--wait", "1m")
 }
 
@@ -144,8 +144,8 @@ func request(address, method, key, body string) (string, error) {
 	return string(b), err
 }
 
-// ask repeats a request until it succeeds.
-func (c *cluster) ask(node int, method, key, body string) string {
+// retryRequest repeats a request until it succeeds.
+func (c *cluster) retryRequest(node int, method, key, body string) string {
 	c.t.Helper()
 	for began := time.Now(); ; time.Sleep(5 * time.Millisecond) {
 		answer, err := request(c.http[node-1], method, key, body)

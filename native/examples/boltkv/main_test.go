@@ -25,15 +25,16 @@ func TestExampleHasAtMost150Lines(t *testing.T) {
 	require.LessOrEqual(t, strings.Count(string(testenv.ReadFile(t, "main.go")), "\n"), 150)
 }
 
-// load keeps appending unique words to one key through every node. It sends each word only once.
-type load struct {
+// appendWorkload keeps appending unique words to one key through every node. It sends each word
+// only once.
+type appendWorkload struct {
 	*cluster
 	sent  atomic.Int64
 	mu    sync.Mutex
 	acked []string
 }
 
-func (l *load) run() (stop func()) {
+func (l *appendWorkload) run() (stop func()) {
 	ctx, cancel := context.WithCancel(l.t.Context())
 	var writers sync.WaitGroup
 	for i, address := range l.http {
@@ -51,7 +52,7 @@ func (l *load) run() (stop func()) {
 	return func() { cancel(); writers.Wait() }
 }
 
-func (l *load) acknowledged() []string {
+func (l *appendWorkload) acknowledged() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.acked)
@@ -59,14 +60,14 @@ func (l *load) acknowledged() []string {
 
 // check waits for more writes. It then requires that the nodes hold every acknowledged word, no
 // word twice, and all words in the same order.
-func (l *load) check(nodes ...int) {
+func (l *appendWorkload) check(nodes ...int) {
 	l.t.Helper()
 	before := len(l.acknowledged())
 	require.Eventually(l.t, func() bool { return len(l.acknowledged()) > before+20 }, l.timeout,
 		5*time.Millisecond)
 	acked, previous := l.acknowledged(), ""
 	for _, node := range nodes {
-		value, held := l.ask(node, "GET", "words", ""), map[string]bool{}
+		value, held := l.retryRequest(node, "GET", "words", ""), map[string]bool{}
 		for word := range strings.FieldsSeq(value) {
 			require.False(l.t, held[word], "node %d has applied %s twice", node, word)
 			held[word] = true
@@ -82,7 +83,7 @@ func (l *load) check(nodes ...int) {
 func TestAcknowledgedCommandsApplyOnceDespiteFailures(t *testing.T) {
 	testenv.Soak(t)
 	c := newCluster(t, 3)
-	l := &load{cluster: c}
+	l := &appendWorkload{cluster: c}
 	c.start(1, 1, 2, 3)
 	stop := l.run()
 	l.check(1, 2, 3)
@@ -98,7 +99,7 @@ func TestAcknowledgedCommandsApplyOnceDespiteFailures(t *testing.T) {
 	c.promote("replace", 2)
 
 	t.Log("a rolling upgrade, in which the new disk must vote")
-	c.ask(1, "POST", "old", "value")
+	c.retryRequest(1, "POST", "old", "value")
 	for node := 1; node <= 3; node++ {
 		_, err := request(c.http[0], "DELETE", "old", "")
 		require.ErrorContains(t, err, "version")
@@ -107,9 +108,9 @@ func TestAcknowledgedCommandsApplyOnceDespiteFailures(t *testing.T) {
 		c.start(2, node)
 		l.check(1, 2, 3)
 	}
-	require.NotEmpty(t, c.ask(3, "GET", "old", ""))
-	c.ask(1, "DELETE", "old", "")
-	require.Empty(t, c.ask(3, "GET", "old", ""))
+	require.NotEmpty(t, c.retryRequest(3, "GET", "old", ""))
+	c.retryRequest(1, "DELETE", "old", "")
+	require.Empty(t, c.retryRequest(3, "GET", "old", ""))
 
 	// While node 1 is gone, every command needs the vote of node 3, so the recovery may lose none.
 	t.Log("the loss of two nodes")
@@ -118,10 +119,10 @@ func TestAcknowledgedCommandsApplyOnceDespiteFailures(t *testing.T) {
 	c.destroy(2)
 	c.kill(3)
 	survivor := filepath.Join(c.dir, "survivor")
-	require.NoError(t, os.Rename(c.data(3), survivor))
+	require.NoError(t, os.Rename(c.dataDir(3), survivor))
 	require.Contains(t, c.synod("disk", "verify", survivor), "version 2")
-	restore := []string{"restore", "--survivor", survivor, "--data-dir", c.data(3)}
-	warning, err := exec.Command(c.command, restore...).CombinedOutput()
+	restore := []string{"restore", "--survivor", survivor, "--data-dir", c.dataDir(3)}
+	warning, err := exec.Command(c.synodPath, restore...).CombinedOutput()
 	require.Error(t, err)
 	confirmation := regexp.MustCompile(`--accept-loss \d+`).FindString(string(warning))
 	c.synod(append(restore, strings.Fields(confirmation)...)...)
@@ -136,8 +137,8 @@ func TestAcknowledgedCommandsApplyOnceDespiteFailures(t *testing.T) {
 	c.destroy(1, 2, 3)
 	stop()
 	l.acked = saved
-	c.synod("restore", file, "--data-dir", c.data(1))
-	require.Contains(t, c.synod("disk", "verify", c.data(1)), "version 2")
+	c.synod("restore", file, "--data-dir", c.dataDir(1))
+	require.Contains(t, c.synod("disk", "verify", c.dataDir(1)), "version 2")
 	c.start(2, 1, 2)
 	defer l.run()()
 	l.check(1, 2)

@@ -27,7 +27,7 @@ func bucketOf(name string, pairs []pair) Bucket {
 	}}
 }
 
-func numbered(n, valueBytes int) (out []pair) {
+func numberedPairs(n, valueBytes int) (out []pair) {
 	for i := range n {
 		key := fmt.Appendf(nil, "%08d", i)
 		out = append(out, pair{key, bytes.Repeat([]byte{byte(i)}, valueBytes)})
@@ -35,7 +35,7 @@ func numbered(n, valueBytes int) (out []pair) {
 	return out
 }
 
-func written(t require.TestingT, buckets ...Bucket) []byte {
+func encodeFile(t require.TestingT, buckets ...Bucket) []byte {
 	f, err := NewFile(buckets)
 	require.NoError(t, err)
 	var b bytes.Buffer
@@ -46,7 +46,7 @@ func written(t require.TestingT, buckets ...Bucket) []byte {
 	return b.Bytes()
 }
 
-func read(db *DB, bucket string) (out []pair, err error) {
+func readBucket(db *DB, bucket string) (out []pair, err error) {
 	err = db.Pairs(bucket, func(key, value []byte) error {
 		out = append(out, pair{bytes.Clone(key), bytes.Clone(value)})
 		return nil
@@ -60,8 +60,8 @@ func open(t require.TestingT, b []byte) *DB {
 	return db
 }
 
-// check runs bbolt's consistency check on the whole file.
-func check(t require.TestingT, db *bbolt.DB) {
+// checkConsistency runs bbolt's consistency check on the whole file.
+func checkConsistency(t require.TestingT, db *bbolt.DB) {
 	require.NoError(t, db.View(func(tx *bbolt.Tx) error {
 		var all error
 		for err := range tx.Check() {
@@ -80,22 +80,23 @@ func TestBboltCanReadAndModifyOurFiles(t *testing.T) {
 		{0, 0}, {1, 0}, {2, 3_000}, {3, 5_000}, {5, 3_000}, {6, 3_000}, {7, 3_000}, {8, 3_000},
 		{12, 3_000}, {13, 3_000}, {36, 3_000}, {37, 3_000}, {1_000, 9}, {1_500, 2_000},
 	} {
-		pairs := numbered(c.pairs, c.bytes)
+		pairs := numberedPairs(c.pairs, c.bytes)
 		for i := range pairs {
 			pairs[i].key = append(pairs[i].key, make([]byte, 600)...)
 		}
 		if c.pairs > 3 {
 			pairs[3].value = bytes.Repeat([]byte("x"), 100_000)
 		}
-		file := written(t, bucketOf("a", nil), bucketOf("b", pairs), bucketOf("c", numbered(1, 1)))
-		mine, err := read(open(t, file), "b")
+		file := encodeFile(t, bucketOf("a", nil), bucketOf("b", pairs),
+			bucketOf("c", numberedPairs(1, 1)))
+		mine, err := readBucket(open(t, file), "b")
 		require.NoError(t, err)
 		require.Len(t, mine, len(pairs))
 
 		require.NoError(t, os.WriteFile(name, file, 0o600))
 		db, err := bbolt.Open(name, 0o600, &bbolt.Options{NoSync: true})
 		require.NoError(t, err)
-		check(t, db)
+		checkConsistency(t, db)
 		require.NoError(t, db.Update(func(tx *bbolt.Tx) error {
 			b, i := tx.Bucket([]byte("b")), 0
 			require.NoError(t, b.ForEach(func(k, v []byte) error {
@@ -112,7 +113,7 @@ func TestBboltCanReadAndModifyOurFiles(t *testing.T) {
 			}
 			return tx.Bucket([]byte("a")).Put([]byte("new"), []byte("value"))
 		}))
-		check(t, db)
+		checkConsistency(t, db)
 		require.NoError(t, db.Close())
 	}
 }
@@ -121,7 +122,7 @@ func TestFilesWrittenByBboltAreReadable(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "db")
 	db, err := bbolt.Open(name, 0o600, &bbolt.Options{NoSync: true, PageSize: 8192})
 	require.NoError(t, err)
-	pairs := numbered(5_000, 50)
+	pairs := numberedPairs(5_000, 50)
 	for half := range slices.Chunk(pairs, 2_500) { // the second commit leaves free pages behind
 		require.NoError(t, db.Update(func(tx *bbolt.Tx) error {
 			big, err := tx.CreateBucketIfNotExists([]byte("big"))
@@ -140,18 +141,18 @@ func TestFilesWrittenByBboltAreReadable(t *testing.T) {
 	for bucket, want := range map[string][]pair{
 		"big": pairs, "small": {pairs[0], pairs[2_500]}, "none": nil,
 	} {
-		got, err := read(open(t, file), bucket)
+		got, err := readBucket(open(t, file), bucket)
 		require.NoError(t, err)
 		require.Equal(t, want, got, bucket)
 	}
 	clear(file[:8192]) // one of the two meta pages is enough
-	_, err = read(open(t, file), "small")
+	_, err = readBucket(open(t, file), "small")
 	require.NoError(t, err)
 }
 
 func TestDamagedFileIsAnError(t *testing.T) {
-	file := written(t, bucketOf("a", numbered(300, 30)))
-	branch := open(t, file).branch(t)
+	file := encodeFile(t, bucketOf("a", numberedPairs(300, 30)))
+	branch := open(t, file).firstBucketRoot(t)
 	const leaf = 3*pageBytes + pageHeaderBytes // offset of the first leaf's first element
 	for name, c := range map[string]struct {
 		want string
@@ -182,16 +183,16 @@ func TestDamagedFileIsAnError(t *testing.T) {
 		}},
 	} {
 		b := c.bend(bytes.Clone(file))
-		bent, err := Open(bytes.NewReader(b), int64(len(b)))
+		corrupt, err := Open(bytes.NewReader(b), int64(len(b)))
 		if err == nil {
-			_, err = read(bent, "a")
+			_, err = readBucket(corrupt, "a")
 		}
 		require.ErrorContains(t, err, c.want, name)
 	}
 }
 
-// branch returns the root page of the first bucket.
-func (d *DB) branch(t *testing.T) uint64 {
+// firstBucketRoot returns the root page of the first bucket.
+func (d *DB) firstBucketRoot(t *testing.T) uint64 {
 	p, err := d.readPage(d.meta.rootPage, nil)
 	require.NoError(t, err)
 	_, _, value, _ := p.keyValueAt(0, 0)
@@ -216,8 +217,8 @@ func TestKeysMustAscend(t *testing.T) {
 // FuzzOpen reads arbitrary files. It repairs the meta pages first, because nearly every mutation
 // would otherwise be rejected there.
 func FuzzOpen(f *testing.F) {
-	f.Add(written(f, bucketOf("a", numbered(200, 30)), bucketOf("b", nil)), uint8(6))
-	f.Add(written(f), uint8(3))
+	f.Add(encodeFile(f, bucketOf("a", numberedPairs(200, 30)), bucketOf("b", nil)), uint8(6))
+	f.Add(encodeFile(f), uint8(3))
 	f.Fuzz(func(t *testing.T, b []byte, root uint8) {
 		if len(b) > pageHeaderBytes+metaBytes {
 			m := fileMeta{pageBytes: pageBytes, rootPage: uint64(root),
@@ -229,7 +230,7 @@ func FuzzOpen(f *testing.F) {
 			return
 		}
 		for _, bucket := range []string{"a", "b"} {
-			_, _ = read(db, bucket) // only has to terminate
+			_, _ = readBucket(db, bucket) // only has to terminate
 		}
 	})
 }

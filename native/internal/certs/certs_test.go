@@ -17,37 +17,37 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// place is a CA in its own directory.
-type place struct {
+// testCA is a CA in its own directory.
+type testCA struct {
 	*Authority
 	t *testing.T
 }
 
-func newPlace(t *testing.T) place {
+func newTestCA(t *testing.T) testCA {
 	a, err := NewAuthority(filepath.Join(t.TempDir(), "certs"), "test")
 	require.NoError(t, err)
-	return place{a, t}
+	return testCA{a, t}
 }
 
-func (p place) file(name string) string { return filepath.Join(p.dir, name) }
+func (p testCA) path(name string) string { return filepath.Join(p.dir, name) }
 
-func (p place) issue(name string, s Subject) *x509.Certificate {
+func (p testCA) issue(name string, s Subject) *x509.Certificate {
 	require.NoError(p.t, p.Issue(name, s, time.Hour))
-	all, err := Read(p.file(name + ".crt"))
+	all, err := Read(p.path(name + ".crt"))
 	require.NoError(p.t, err)
 	return all[0]
 }
 
-func (p place) open(name string, log io.Writer) *Keeper {
-	k, err := Open(Files{Cert: p.file(name + ".crt"), Key: p.file(name + ".key"),
-		CA: p.file("ca.crt")}, slog.New(slog.NewTextHandler(log, nil)), nil)
+func (p testCA) openKeeper(name string, log io.Writer) *Keeper {
+	k, err := Open(Files{Cert: p.path(name + ".crt"), Key: p.path(name + ".key"),
+		CA: p.path("ca.crt")}, slog.New(slog.NewTextHandler(log, nil)), nil)
 	require.NoError(p.t, err)
 	return k
 }
 
 func TestCertificateIsValidOnlyForTheNodeItNames(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
+	p := newTestCA(t)
 	for i, cluster := range []string{"demo", "a b/c?%:é", strings.Repeat("x", 64)} {
 		name := "node-" + string(rune('a'+i))
 		cert := p.issue(name, Node(cluster, 2, []string{"10.0.0.2"}))
@@ -69,14 +69,14 @@ func TestCertificateIsValidOnlyForTheNodeItNames(t *testing.T) {
 
 func TestCAFilesAreNeverOverwritten(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
+	p := newTestCA(t)
 	p.issue("a", Subject{Name: "a"})
 	before := map[string][]byte{}
 	for _, name := range []string{"ca.crt", "ca.key", "a.crt", "a.key"} {
-		text, err := os.ReadFile(p.file(name))
+		text, err := os.ReadFile(p.path(name))
 		require.NoError(t, err)
 		before[name] = text
-		info, err := os.Stat(p.file(name))
+		info, err := os.Stat(p.path(name))
 		require.NoError(t, err)
 		if strings.HasSuffix(name, ".key") {
 			require.Equal(t, os.FileMode(0o600), info.Mode())
@@ -84,17 +84,17 @@ func TestCAFilesAreNeverOverwritten(t *testing.T) {
 	}
 	for _, gone := range []string{"", "a.crt", "a.key"} {
 		if gone != "" {
-			require.NoError(t, os.Remove(p.file(gone)))
+			require.NoError(t, os.Remove(p.path(gone)))
 		}
 		_, err := NewAuthority(p.dir, "again")
 		require.ErrorContains(t, err, "already exists")
 		require.ErrorContains(t, p.Issue("a", Subject{Name: "b"}, time.Hour), "already exists")
 		for name, text := range before {
 			if name == gone {
-				require.NoFileExists(t, p.file(name))
-				require.NoError(t, os.WriteFile(p.file(name), text, 0o600))
+				require.NoFileExists(t, p.path(name))
+				require.NoError(t, os.WriteFile(p.path(name), text, 0o600))
 			}
-			now, err := os.ReadFile(p.file(name))
+			now, err := os.ReadFile(p.path(name))
 			require.NoError(t, err)
 			require.Equal(t, text, now, name)
 		}
@@ -103,10 +103,10 @@ func TestCAFilesAreNeverOverwritten(t *testing.T) {
 
 func TestRenewalChangesOnlyTheCertificateExpiry(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
+	p := newTestCA(t)
 	old := p.issue("a", Node("demo", 1, []string{"node1", "10.0.0.1"}))
-	require.NoError(t, p.Renew(p.file("a.crt"), 48*time.Hour))
-	all, err := Read(p.file("a.crt"))
+	require.NoError(t, p.Renew(p.path("a.crt"), 48*time.Hour))
+	all, err := Read(p.path("a.crt"))
 	require.NoError(t, err)
 	require.True(t, all[0].NotAfter.After(old.NotAfter))
 	require.Equal(t, old.PublicKey, all[0].PublicKey)
@@ -114,9 +114,9 @@ func TestRenewalChangesOnlyTheCertificateExpiry(t *testing.T) {
 	require.Equal(t, old.DNSNames, all[0].DNSNames)
 	require.Equal(t, old.ExtKeyUsage, all[0].ExtKeyUsage)
 	require.Equal(t, old.Subject.String(), all[0].Subject.String())
-	require.ErrorContains(t, p.Renew(p.file("ca.crt"), time.Hour), "is a CA certificate")
-	require.ErrorContains(t, newPlace(t).Renew(p.file("a.crt"), time.Hour), "was not issued by")
-	require.ErrorContains(t, p.Renew(p.file("a.crt"), 2*CAValidity), "the CA expires on")
+	require.ErrorContains(t, p.Renew(p.path("ca.crt"), time.Hour), "is a CA certificate")
+	require.ErrorContains(t, newTestCA(t).Renew(p.path("a.crt"), time.Hour), "was not issued by")
+	require.ErrorContains(t, p.Renew(p.path("a.crt"), 2*CAValidity), "the CA expires on")
 }
 
 func TestHostsCanBeDNSNamesOrIPAddresses(t *testing.T) {
@@ -132,69 +132,69 @@ func TestHostsCanBeDNSNamesOrIPAddresses(t *testing.T) {
 
 func TestUnusableCertificateFilesAreReportedWithTheCause(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
+	p := newTestCA(t)
 	p.issue("a", Subject{Name: "a"})
 	p.issue("b", Subject{Name: "b"})
-	locked := p.file("locked.key")
+	locked := p.path("locked.key")
 	require.NoError(t, os.WriteFile(locked, []byte("-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n"+
 		"-----END ENCRYPTED PRIVATE KEY-----\n"), 0o600))
 	for why, files := range map[string]Files{
-		"no such file":           {Cert: p.file("c.crt"), Key: p.file("a.key")},
-		"does not match":         {Cert: p.file("a.crt"), Key: p.file("b.key")},
-		"the key has a password": {Cert: p.file("a.crt"), Key: locked},
-		"no PEM certificate":     {CA: p.file("a.key")},
-		"revocation list":        {CRL: p.file("a.crt")},
+		"no such file":           {Cert: p.path("c.crt"), Key: p.path("a.key")},
+		"does not match":         {Cert: p.path("a.crt"), Key: p.path("b.key")},
+		"the key has a password": {Cert: p.path("a.crt"), Key: locked},
+		"no PEM certificate":     {CA: p.path("a.key")},
+		"revocation list":        {CRL: p.path("a.crt")},
 	} {
 		_, err := Open(files, slog.New(slog.DiscardHandler), nil)
 		require.ErrorContains(t, err, why)
 	}
 }
 
-// buffer is a log that several goroutines write.
-type buffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
+// safeBuffer is a log that several goroutines write.
+type safeBuffer struct {
+	mu  sync.Mutex
+	buf bytes.Buffer
 }
 
-func (b *buffer) Write(p []byte) (int, error) {
+func (b *safeBuffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.b.Write(p)
+	return b.buf.Write(p)
 }
 
-func (b *buffer) String() string {
+func (b *safeBuffer) String() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.b.String()
+	return b.buf.String()
 }
 
 func TestNewestValidCertificateFilesAreUsed(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
+	p := newTestCA(t)
 	p.issue("a", Subject{Name: "a"})
 	p.issue("b", Subject{Name: "b"})
-	log := new(buffer)
-	k := p.open("a", log)
+	log := new(safeBuffer)
+	k := p.openKeeper("a", log)
 	name := func() string { return k.reload().cert.Leaf.Subject.CommonName }
 	require.Equal(t, "a", name())
 	// In practice, the two files are never replaced at the same moment.
-	require.NoError(t, os.Rename(p.file("b.crt"), p.file("a.crt")))
+	require.NoError(t, os.Rename(p.path("b.crt"), p.path("a.crt")))
 	require.Equal(t, "a", name())
 	require.Equal(t, "a", name())
 	require.Equal(t, 1, strings.Count(log.String(), "cannot be used"))
-	require.NoError(t, os.Rename(p.file("b.key"), p.file("a.key")))
+	require.NoError(t, os.Rename(p.path("b.key"), p.path("a.key")))
 	require.Equal(t, "b", name())
 	require.Contains(t, log.String(), `level=WARN msg="the new certificates are in use"`)
-	require.NoError(t, os.Remove(p.file("a.key")))
+	require.NoError(t, os.Remove(p.path("a.key")))
 	require.Equal(t, "b", name())
 }
 
 func TestListenerAcceptsOnlyPermittedClients(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
+	p := newTestCA(t)
 	p.issue("server", Node("demo", 1, nil))
-	log := new(buffer)
-	k := p.open("server", log)
+	log := new(safeBuffer)
+	k := p.openKeeper("server", log)
 	for _, plain := range []bool{false, true} {
 		tcp, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
@@ -208,7 +208,7 @@ func TestListenerAcceptsOnlyPermittedClients(t *testing.T) {
 				_ = c.Close()
 			}
 		}()
-		talk := func(c net.Conn, err error) string {
+		exchange := func(c net.Conn, err error) string {
 			require.NoError(t, err)
 			defer c.Close()
 			_, err = c.Write([]byte("ping"))
@@ -217,8 +217,8 @@ func TestListenerAcceptsOnlyPermittedClients(t *testing.T) {
 			require.NoError(t, err)
 			return string(answer)
 		}
-		require.Equal(t, "ping", talk(tls.Dial("tcp", l.Addr().String(), k.Client())))
-		answer := talk(net.Dial("tcp", l.Addr().String()))
+		require.Equal(t, "ping", exchange(tls.Dial("tcp", l.Addr().String(), k.Client())))
+		answer := exchange(net.Dial("tcp", l.Addr().String()))
 		if plain {
 			require.Equal(t, "ping", answer)
 		} else {
@@ -235,10 +235,10 @@ func TestListenerAcceptsOnlyPermittedClients(t *testing.T) {
 
 func TestExpiringCertificateIsLoggedOnceADay(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
+	p := newTestCA(t)
 	require.NoError(t, p.Issue("a", Subject{Name: "a"}, 100*24*time.Hour))
-	log := new(buffer)
-	k := p.open("a", log)
+	log := new(safeBuffer)
+	k := p.openKeeper("a", log)
 	now := time.Now()
 	for _, s := range []struct {
 		day   float64

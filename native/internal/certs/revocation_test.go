@@ -15,23 +15,23 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func (p place) read(name string) string {
-	text, err := os.ReadFile(p.file(name))
+func (p testCA) readFile(name string) string {
+	text, err := os.ReadFile(p.path(name))
 	require.NoError(p.t, err)
 	return string(text)
 }
 
-func (p place) write(name, text string) {
-	require.NoError(p.t, os.WriteFile(p.file(name), []byte(text), 0o600))
+func (p testCA) writeFile(name, text string) {
+	require.NoError(p.t, os.WriteFile(p.path(name), []byte(text), 0o600))
 }
 
-// node returns the Keeper of a new node, which reads the CA's revocation list.
-func (p place) node(name string, policy *Policy) *Keeper {
+// newNodeKeeper returns the Keeper of a new node, which reads the CA's revocation list.
+func (p testCA) newNodeKeeper(name string, policy *Policy) *Keeper {
 	p.issue(name, Node("demo", 1, nil))
 	_, err := p.Revoke(nil)
 	require.NoError(p.t, err)
-	k, err := Open(Files{Cert: p.file(name + ".crt"), Key: p.file(name + ".key"),
-		CA: p.file("ca.crt"), CRL: p.file(crlFileName), Policy: policy},
+	k, err := Open(Files{Cert: p.path(name + ".crt"), Key: p.path(name + ".key"),
+		CA: p.path("ca.crt"), CRL: p.path(crlFileName), Policy: policy},
 		slog.New(slog.DiscardHandler), nil)
 	require.NoError(p.t, err)
 	return k
@@ -60,15 +60,15 @@ func handshake(t *testing.T, server *Keeper, client *tls.Config) (atServer, atCl
 
 func TestRevokedCertificateIsRefusedInBothDirections(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
-	a, b, c := p.node("a", nil), p.node("b", nil), p.node("c", nil)
-	_, err := p.Revoke([]string{p.file("b.crt")})
+	p := newTestCA(t)
+	a, b, c := p.newNodeKeeper("a", nil), p.newNodeKeeper("b", nil), p.newNodeKeeper("c", nil)
+	_, err := p.Revoke([]string{p.path("b.crt")})
 	require.NoError(t, err)
-	list := p.read(crlFileName)
+	list := p.readFile(crlFileName)
 	der, _ := pem.Decode([]byte(list))
-	p.write("a.key", "a broken key must not hold up the list")
+	p.writeFile("a.key", "a broken key must not hold up the list")
 	for _, text := range []string{list, string(der.Bytes), "\ufeff" + list, "no list at all"} {
-		p.write(crlFileName, text)
+		p.writeFile(crlFileName, text)
 		atServer, _ := handshake(t, a, b.Peer())
 		require.Equal(t, errRevoked.Error(), ExplainError(atServer))
 		_, atClient := handshake(t, b, a.Peer())
@@ -78,14 +78,14 @@ func TestRevokedCertificateIsRefusedInBothDirections(t *testing.T) {
 	}
 	_, err = p.Revoke(nil)
 	require.ErrorContains(t, err, "not a revocation list", "revocations must not be forgotten")
-	_, err = newPlace(t).Revoke([]string{p.file("b.crt")})
+	_, err = newTestCA(t).Revoke([]string{p.path("b.crt")})
 	require.ErrorContains(t, err, "was not issued by")
 }
 
 func TestEveryCAInABundleIsReadDespiteFormatting(t *testing.T) {
 	t.Parallel()
-	p, other := newPlace(t), newPlace(t)
-	first, second := p.read("ca.crt"), other.read("ca.crt")
+	p, other := newTestCA(t), newTestCA(t)
+	first, second := p.readFile("ca.crt"), other.readFile("ca.crt")
 	want := x509.NewCertPool()
 	require.True(t, want.AppendCertsFromPEM([]byte(first+second)))
 	for name, text := range map[string]string{
@@ -95,8 +95,8 @@ func TestEveryCAInABundleIsReadDespiteFormatting(t *testing.T) {
 		"indented":    "  " + strings.ReplaceAll(first+second, "\n", "\r\n  "),
 		"UTF-16":      "\xff\xfe" + strings.Join(strings.Split(first+second, ""), "\x00") + "\x00",
 	} {
-		p.write("both.crt", text)
-		k, err := Open(Files{CA: p.file("both.crt")}, nil, nil)
+		p.writeFile("both.crt", text)
+		k, err := Open(Files{CA: p.path("both.crt")}, nil, nil)
 		require.NoError(t, err, name)
 		require.True(t, want.Equal(k.reload().trustedCAs), name)
 	}
@@ -104,29 +104,29 @@ func TestEveryCAInABundleIsReadDespiteFormatting(t *testing.T) {
 
 func TestExpiredCertificateDoesNotReplaceAValidOne(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
+	p := newTestCA(t)
 	valid := p.issue("a", Subject{Name: "a"})
-	k := p.open("a", io.Discard)
-	require.NoError(t, p.Renew(p.file("a.crt"), -time.Minute))
+	k := p.openKeeper("a", io.Discard)
+	require.NoError(t, p.Renew(p.path("a.crt"), -time.Minute))
 	require.Equal(t, valid.NotAfter, k.Expires())
-	require.NoError(t, p.Renew(p.file("a.crt"), 2*time.Hour))
+	require.NoError(t, p.Renew(p.path("a.crt"), 2*time.Hour))
 	require.True(t, k.Expires().After(valid.NotAfter))
 }
 
 func TestTLSPolicyRefusesOtherVersionsAndCipherSuites(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
+	p := newTestCA(t)
 	policy := func(version string, suites ...string) *Policy {
 		policy, err := ParsePolicy(version, suites)
 		require.NoError(t, err)
 		return policy
 	}
 	chacha := policy("TLS1.2", "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305")
-	old := p.node("client", chacha).Peer()
+	old := p.newNodeKeeper("client", chacha).Peer()
 	old.MaxVersion = tls.VersionTLS12
 	for name, server := range map[string]*Policy{"same": chacha, "newer": policy("TLS1.3"),
 		"other": policy("TLS1.2", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256")} {
-		err, _ := handshake(t, p.node(name, server), old)
+		err, _ := handshake(t, p.newNodeKeeper(name, server), old)
 		require.Equal(t, name == "same", err == nil, name)
 	}
 	for _, wrong := range [][]string{{"1.3"}, {"TLS1.2", "RC4"},

@@ -11,47 +11,47 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// pair holds the recordings of two busy nodes. The clock of node 2 is an hour behind.
-type pair struct {
+// recordingPair holds the recordings of two busy nodes. The clock of node 2 is an hour behind.
+type recordingPair struct {
 	nodes [2]Recording
 	now   int64
 }
 
-func (p *pair) event(node int, kind, more string) {
+func (p *recordingPair) addEvent(node int, kind, more string) {
 	p.now += 100
 	r := &p.nodes[node-1]
 	r.Events = fmt.Appendf(r.Events, `{"event":9,"at":%d,"node":"%d","kind":%q%s,"every":%d}`+"\n",
 		1e15+p.now-int64(node)*3600e6, node, kind, more, 8*node)
 }
 
-func (p *pair) message(from int, kind string, arrives bool) {
+func (p *recordingPair) addMessage(from int, kind string, arrives bool) {
 	more := fmt.Sprintf(`,"id":%d,"from":"%d","to":"%d","message":%q,"slot":8`, p.now+1, from,
 		3-from, kind)
-	if p.event(from, "send", more); arrives {
-		p.event(3-from, "deliver", more)
+	if p.addEvent(from, "send", more); arrives {
+		p.addEvent(3-from, "deliver", more)
 	}
 }
 
-func (p *pair) commands(n int) {
+func (p *recordingPair) addCommands(n int) {
 	for range n {
-		p.message(1, "accept", true)
-		p.message(2, "accepted", true)
+		p.addMessage(1, "accept", true)
+		p.addMessage(2, "accepted", true)
 	}
 }
 
-func (p *pair) merge(span time.Duration) *Trace {
+func (p *recordingPair) merge(span time.Duration) *Trace {
 	return Merge([]*Recording{&p.nodes[0], &p.nodes[1]}, span)
 }
 
 func TestMergeOrdersEventsDespiteClockSkew(t *testing.T) {
-	var p pair
-	p.event(2, "lead", "") // earlier than every event of node 1
-	p.commands(1)
-	p.message(1, "accept", false) // node 2 may not have recorded the delivery
-	p.message(1, "prepare", false)
-	p.commands(1)
-	p.message(1, "accept", false)
-	p.event(2, "restart", "")
+	var p recordingPair
+	p.addEvent(2, "lead", "") // earlier than every event of node 1
+	p.addCommands(1)
+	p.addMessage(1, "accept", false) // node 2 may not have recorded the delivery
+	p.addMessage(1, "prepare", false)
+	p.addCommands(1)
+	p.addMessage(1, "accept", false)
+	p.addEvent(2, "restart", "")
 	p.nodes[0].Events = append(p.nodes[0].Events, "\x00\x00\n"...)
 	merged := p.merge(time.Minute)
 	var kinds []string
@@ -69,11 +69,11 @@ func TestMergeOrdersEventsDespiteClockSkew(t *testing.T) {
 }
 
 func TestMergedTraceHasOnlyCommandsSampledByAllNodes(t *testing.T) {
-	var p pair
-	p.commands(1)
-	p.event(1, "chosen", `,"slot":24`)
-	p.event(1, "chosen", `,"slot":32`)
-	p.commands(1)
+	var p recordingPair
+	p.addCommands(1)
+	p.addEvent(1, "chosen", `,"slot":24`)
+	p.addEvent(1, "chosen", `,"slot":32`)
+	p.addCommands(1)
 	lines := string(p.merge(0).Lines())
 	require.NotContains(t, lines, `"slot":24`)
 	require.Regexp(t, `1 of 16 commands.*\n.*"slot":32`, lines)
@@ -82,11 +82,11 @@ func TestMergedTraceHasOnlyCommandsSampledByAllNodes(t *testing.T) {
 }
 
 func TestShortenedTraceKeepsTheElectionAndBothEndsOfEachMessage(t *testing.T) {
-	var p pair
-	p.commands(500)
-	p.message(2, "prepare", true)
-	p.event(2, "lead", "")
-	p.commands(500)
+	var p recordingPair
+	p.addCommands(500)
+	p.addMessage(2, "prepare", true)
+	p.addEvent(2, "lead", "")
+	p.addCommands(500)
 	merged := p.merge(0)
 	b, missing := merged.Abridge(func(b []byte) bool { return len(b) < 5000 })
 	lines := string(b)

@@ -10,16 +10,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const testBytes = 32 << 10
+const testStoreBytes = 32 << 10
 
-func open(t *testing.T, dir string, room *bool) *Store {
-	s := Open(dir, testBytes, func() bool { return *room }, slog.New(slog.DiscardHandler))
+func open(t *testing.T, dir string, hasSpace *bool) *Store {
+	s := Open(dir, testStoreBytes, func() bool { return *hasSpace }, slog.New(slog.DiscardHandler))
 	t.Cleanup(s.Close)
 	return s
 }
 
-// fill appends full files of inputs, and returns the name of the last.
-func fill(t *testing.T, s *Store, files int, notable bool) string {
+// fillFiles appends full files of inputs, and returns the name of the last.
+func fillFiles(t *testing.T, s *Store, files int, notable bool) string {
 	var names []string
 	for range files {
 		s.Write(Part{Inputs, make([]byte, s.FileBytes()), true, notable})
@@ -30,10 +30,10 @@ func fill(t *testing.T, s *Store, files int, notable bool) string {
 
 func TestRotationKeepsFilesThatRecordAnElectionOrPrecedeARestart(t *testing.T) {
 	dir := t.TempDir()
-	beforeKill := fill(t, open(t, dir, new(true)), 20, false)
+	beforeKill := fillFiles(t, open(t, dir, new(true)), 20, false)
 	s := open(t, dir, new(true))
-	election, plain := fill(t, s, 1, true), fill(t, s, 1, false)
-	fill(t, s, 40, false)
+	election, plain := fillFiles(t, s, 1, true), fillFiles(t, s, 1, false)
+	fillFiles(t, s, 40, false)
 	names, err := List(dir)
 	require.NoError(t, err)
 	require.Len(t, names, fullFilesPerStream)
@@ -42,32 +42,32 @@ func TestRotationKeepsFilesThatRecordAnElectionOrPrecedeARestart(t *testing.T) {
 		_, err = s.Read(name)
 		require.ErrorIs(t, err, fs.ErrNotExist)
 	}
-	fill(t, s, 40, true)
+	fillFiles(t, s, 40, true)
 	require.Len(t, s.Names(), fullFilesPerStream)
 	require.NotContains(t, s.Names(), election)
 }
 
 func TestRecordingMovesToMemoryWhileTheDiskIsFull(t *testing.T) {
-	dir, room, want := t.TempDir(), true, ""
-	s := open(t, dir, &room)
-	for _, room = range []bool{true, false, false, true, true} {
+	dir, hasSpace, want := t.TempDir(), true, ""
+	s := open(t, dir, &hasSpace)
+	for _, hasSpace = range []bool{true, false, false, true, true} {
 		s.Write(Part{Bytes: []byte("line\n"), Begins: want == ""})
 		want += "line\n"
 		b, err := s.Read(s.Names()[0])
 		require.NoError(t, err)
 		require.Equal(t, want, string(b))
 		names, _ := List(dir)
-		require.Equal(t, room, len(names) > 0)
+		require.Equal(t, hasSpace, len(names) > 0)
 	}
 }
 
 func TestFailedWritesAreBufferedAndRetried(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "later")
 	s := open(t, dir, new(true))
-	name := fill(t, s, 40, false)
+	name := fillFiles(t, s, 40, false)
 	require.Len(t, s.Names(), fullFilesPerStream)
 	require.NoError(t, os.Mkdir(dir, 0o700))
-	fill(t, s, 1, false)
+	fillFiles(t, s, 1, false)
 	require.FileExists(t, filepath.Join(dir, name))
 }
 

@@ -12,8 +12,9 @@ import (
 	"github.com/synodlab/synod/native/disk"
 )
 
-// twoBlocks returns a disk with the durable file "log", which holds two blocks of the letter a.
-func twoBlocks(t *testing.T) (*Disk, disk.File) {
+// diskWithTwoBlocks returns a disk with the durable file "log", which holds two blocks of the
+// letter a.
+func diskWithTwoBlocks(t *testing.T) (*Disk, disk.File) {
 	d := New(1 << 20)
 	f, err := d.Mount().Create("log", 0)
 	require.NoError(t, err)
@@ -41,7 +42,7 @@ func TestPageCacheHidesOnDiskCorruption(t *testing.T) {
 		"DropCache": func(d *Disk, _ disk.File) { d.DropCache() },
 		"CutPower":  func(d *Disk, _ disk.File) { d.CutPower(rand.New(rand.NewPCG(1, 1))) },
 	} {
-		d, f := twoBlocks(t)
+		d, f := diskWithTwoBlocks(t)
 		d.Corrupt("log", BlockBytes-1, []byte("xy"))
 		require.Equal(t, "a", byteAt(t, f, BlockBytes-1), name)
 		write(t, f, BlockBytes+9, []byte("b")) // writes the whole cached page back
@@ -51,7 +52,7 @@ func TestPageCacheHidesOnDiskCorruption(t *testing.T) {
 }
 
 func TestReadErrorLastsUntilTheBlockIsWritten(t *testing.T) {
-	d, f := twoBlocks(t)
+	d, f := diskWithTwoBlocks(t)
 	d.FailReads("log", BlockBytes)
 	require.Equal(t, "a", byteAt(t, f, BlockBytes))
 	d.DropCache()
@@ -65,7 +66,7 @@ func TestReadErrorLastsUntilTheBlockIsWritten(t *testing.T) {
 }
 
 func TestRemovedFileStaysOpen(t *testing.T) {
-	d, f := twoBlocks(t)
+	d, f := diskWithTwoBlocks(t)
 	d.Replace("log", nil)
 	write(t, f, 0, []byte("b"))
 	require.Equal(t, "b", byteAt(t, f, 0))
@@ -74,7 +75,7 @@ func TestRemovedFileStaysOpen(t *testing.T) {
 }
 
 func TestEachBlockRemembersTheDataItsLastWriteReplaced(t *testing.T) {
-	d, f := twoBlocks(t)
+	d, f := diskWithTwoBlocks(t)
 	write(t, f, BlockBytes, []byte("b"))
 	_, old := d.LastWrite("log", 0)
 	require.Equal(t, make([]byte, BlockBytes), old)

@@ -12,11 +12,11 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// sized implements Sized for raw bytes.
-type sized []byte
+// sizedBytes implements Sized for raw bytes.
+type sizedBytes []byte
 
-func (s *sized) Size() int                                  { return len(*s) }
-func (s *sized) MarshalToSizedBuffer(b []byte) (int, error) { return copy(b, *s), nil }
+func (s *sizedBytes) Size() int                                  { return len(*s) }
+func (s *sizedBytes) MarshalToSizedBuffer(b []byte) (int, error) { return copy(b, *s), nil }
 
 func TestConnectionReaderReturnsItsBufferToThePoolAtEOF(t *testing.T) {
 	data := make([]byte, 3*largeBufferBytes)
@@ -28,14 +28,14 @@ func TestConnectionReaderReturnsItsBufferToThePoolAtEOF(t *testing.T) {
 	require.Nil(t, in.pooledBuf)
 }
 
-// sink is a socket that accepts everything at once.
-type sink struct{ net.Conn }
+// discardSocket is a socket that accepts everything at once.
+type discardSocket struct{ net.Conn }
 
-func (sink) TryWrite(b []byte) int { return len(b) }
+func (discardSocket) TryWrite(b []byte) int { return len(b) }
 
 func TestResponsesAreSentWithoutAllocating(t *testing.T) {
-	c, call := newConn(newEchoes().Server, sink{}, nil), new(Call)
-	short := make(sized, 100)
+	c, call := newConn(newEchoServer().Server, discardSocket{}, nil), new(Call)
+	short := make(sizedBytes, 100)
 	long := mem.BufferSlice{mem.SliceBuffer(make([]byte, 3*maxFrameBytes))}
 	require.Zero(t, testing.AllocsPerRun(200, func() {
 		c.sendWindow = initialWindow

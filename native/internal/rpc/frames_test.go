@@ -16,7 +16,7 @@ import (
 )
 
 // dialRaw connects a client that writes its frames by hand.
-func dialRaw(t *testing.T, e *echoes) (*http2.Framer, net.Conn) {
+func dialRaw(t *testing.T, e *echoServer) (*http2.Framer, net.Conn) {
 	c, err := net.Dial("tcp", e.listen(t))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
@@ -28,16 +28,16 @@ func dialRaw(t *testing.T, e *echoes) (*http2.Framer, net.Conn) {
 	return f, c
 }
 
-func callFields(method, timeout string) [][2]string {
+func callHeaders(method, timeout string) [][2]string {
 	return [][2]string{{":method", "POST"}, {":scheme", "http"}, {":path", "/t/" + method},
 		{"content-type", grpcContentType}, {"grpc-timeout", timeout}}
 }
 
 func beginCall(f *http2.Framer, id uint32, method string) error {
-	return writeFields(f, id, callFields(method, "99999999H"))
+	return writeHeaders(f, id, callHeaders(method, "99999999H"))
 }
 
-func writeFields(f *http2.Framer, id uint32, fields [][2]string) error {
+func writeHeaders(f *http2.Framer, id uint32, fields [][2]string) error {
 	var block bytes.Buffer
 	for _, p := range fields {
 		_ = hpack.NewEncoder(&block).WriteField(hpack.HeaderField{Name: p[0], Value: p[1]})
@@ -46,7 +46,7 @@ func writeFields(f *http2.Framer, id uint32, fields [][2]string) error {
 		EndHeaders: true})
 }
 
-func next[F http2.Frame](t *testing.T, f *http2.Framer) F {
+func nextFrame[F http2.Frame](t *testing.T, f *http2.Framer) F {
 	for {
 		frame, err := f.ReadFrame()
 		require.NoError(t, err)
@@ -56,59 +56,59 @@ func next[F http2.Frame](t *testing.T, f *http2.Framer) F {
 	}
 }
 
-const abc = "\x00\x00\x00\x00\x03abc"
+const abcMessage = "\x00\x00\x00\x00\x03abc"
 
 func TestResponseRespectsAChangingFlowControlWindow(t *testing.T) {
-	f, _ := dialRaw(t, newEchoes())
+	f, _ := dialRaw(t, newEchoServer())
 	window := func(bytes uint32) {
 		require.NoError(t,
 			f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: bytes}))
 	}
 	window(2)
 	require.NoError(t, beginCall(f, 1, "Echo"))
-	for i := range abc {
-		require.NoError(t, f.WriteDataPadded(1, false, []byte{abc[i]}, make([]byte, 9)))
+	for i := range abcMessage {
+		require.NoError(t, f.WriteDataPadded(1, false, []byte{abcMessage[i]}, make([]byte, 9)))
 	}
 	require.NoError(t, f.WriteData(1, true, nil))
-	require.EqualValues(t, abc[:2], next[*http2.DataFrame](t, f).Data())
+	require.EqualValues(t, abcMessage[:2], nextFrame[*http2.DataFrame](t, f).Data())
 	window(0) // the stream's window is now -2
 	require.NoError(t, f.WriteWindowUpdate(1, 6))
-	require.EqualValues(t, abc[2:6], next[*http2.DataFrame](t, f).Data())
+	require.EqualValues(t, abcMessage[2:6], nextFrame[*http2.DataFrame](t, f).Data())
 	window(2)
-	require.EqualValues(t, abc[6:], next[*http2.DataFrame](t, f).Data())
-	require.True(t, next[*http2.HeadersFrame](t, f).StreamEnded())
+	require.EqualValues(t, abcMessage[6:], nextFrame[*http2.DataFrame](t, f).Data())
+	require.True(t, nextFrame[*http2.HeadersFrame](t, f).StreamEnded())
 }
 
 // A client retries every call whose stream ID is above the one in the last GOAWAY frame. If the
 // server had served such a call, a write would take effect twice.
 func TestLastGoAwayCoversEveryCallThatWasServed(t *testing.T) {
-	e := newEchoes()
+	e := newEchoServer()
 	f, _ := dialRaw(t, e)
-	next[*http2.SettingsFrame](t, f)
-	require.True(t, next[*http2.SettingsFrame](t, f).IsAck())
+	nextFrame[*http2.SettingsFrame](t, f)
+	require.True(t, nextFrame[*http2.SettingsFrame](t, f).IsAck())
 	go e.GracefulStop()
-	require.EqualValues(t, math.MaxInt32, next[*http2.GoAwayFrame](t, f).LastStreamID)
+	require.EqualValues(t, math.MaxInt32, nextFrame[*http2.GoAwayFrame](t, f).LastStreamID)
 	require.NoError(t, beginCall(f, 1, "Stream"))
-	require.NoError(t, f.WritePing(true, next[*http2.PingFrame](t, f).Data))
+	require.NoError(t, f.WritePing(true, nextFrame[*http2.PingFrame](t, f).Data))
 	require.NoError(t, beginCall(f, 3, "Stream"))
-	require.EqualValues(t, 1, next[*http2.GoAwayFrame](t, f).LastStreamID)
-	require.Equal(t, http2.ErrCodeRefusedStream, next[*http2.RSTStreamFrame](t, f).ErrCode)
+	require.EqualValues(t, 1, nextFrame[*http2.GoAwayFrame](t, f).LastStreamID)
+	require.Equal(t, http2.ErrCodeRefusedStream, nextFrame[*http2.RSTStreamFrame](t, f).ErrCode)
 }
 
 func TestFlowControlPingIsAcknowledgedAfterOrdinaryPings(t *testing.T) {
-	f, c := dialRaw(t, newEchoes())
+	f, c := dialRaw(t, newEchoServer())
 	var both bytes.Buffer
 	for _, ping := range [][8]byte{bdpPingPayload, {}} {
 		require.NoError(t, http2.NewFramer(&both, nil).WritePing(false, ping))
 	}
 	_, err := both.WriteTo(c)
 	require.NoError(t, err)
-	require.Zero(t, next[*http2.PingFrame](t, f).Data)
-	require.Equal(t, bdpPingPayload, next[*http2.PingFrame](t, f).Data)
+	require.Zero(t, nextFrame[*http2.PingFrame](t, f).Data)
+	require.Equal(t, bdpPingPayload, nextFrame[*http2.PingFrame](t, f).Data)
 }
 
 func TestProtocolViolationsGetTheMatchingErrorCode(t *testing.T) {
-	for code, say := range map[http2.ErrCode]func(*http2.Framer){
+	for code, violate := range map[http2.ErrCode]func(*http2.Framer){
 		http2.ErrCodeProtocol:    func(f *http2.Framer) { _ = beginCall(f, 2, "Echo") },
 		http2.ErrCodeFlowControl: func(f *http2.Framer) { _ = f.WriteWindowUpdate(0, 1<<31-1) },
 		http2.ErrCodeFrameSize: func(f *http2.Framer) {
@@ -124,16 +124,16 @@ func TestProtocolViolationsGetTheMatchingErrorCode(t *testing.T) {
 			}
 		},
 	} {
-		f, _ := dialRaw(t, newEchoes())
-		say(f)
-		require.Equal(t, code, next[*http2.GoAwayFrame](t, f).ErrCode)
+		f, _ := dialRaw(t, newEchoServer())
+		violate(f)
+		require.Equal(t, code, nextFrame[*http2.GoAwayFrame](t, f).ErrCode)
 	}
 }
 
 func TestServerStopsReadingFromAClientThatNeverReads(t *testing.T) {
 	client, server := net.Pipe()
 	defer client.Close()
-	go newEchoes().ServeConn(server, []byte(http2.ClientPreface))
+	go newEchoServer().ServeConn(server, []byte(http2.ClientPreface))
 	var pings bytes.Buffer
 	require.NoError(t, http2.NewFramer(&pings, nil).WriteSettings())
 	for f := http2.NewFramer(&pings, nil); pings.Len() < 4*maxWriteBacklogBytes; {
@@ -152,16 +152,16 @@ func FuzzConnection(f *testing.F) {
 		w := http2.NewFramer(&b, nil)
 		_ = w.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 3})
 		_ = beginCall(w, 1, method)
-		_ = w.WriteData(1, true, []byte(abc))
+		_ = w.WriteData(1, true, []byte(abcMessage))
 		_ = w.WriteWindowUpdate(1, 2)
 		_ = w.WriteRSTStream(1, http2.ErrCodeCancel)
-		_ = writeFields(w, 3, callFields("page", "1S")[:3])
+		_ = writeHeaders(w, 3, callHeaders("page", "1S")[:3])
 		f.Add(b.Bytes())
 	}
 	f.Fuzz(func(t *testing.T, frames []byte) {
 		client, server := net.Pipe()
 		require.NoError(t, client.Close())
-		e := newEchoes()
+		e := newEchoServer()
 		e.HandleHTTP(http.NotFoundHandler())
 		c := newConn(e.Server, server, append([]byte(http2.ClientPreface), frames...))
 		c.writing = true // prevents writes, so all output stays in the buffer

@@ -10,7 +10,7 @@ import (
 )
 
 func TestNonGRPCRequestsGoToTheHTTPHandler(t *testing.T) {
-	e := newEchoes()
+	e := newEchoServer()
 	e.HandleHTTP(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/abort" {
 			panic(http.ErrAbortHandler)
@@ -25,7 +25,7 @@ func TestNonGRPCRequestsGoToTheHTTPHandler(t *testing.T) {
 	client := http.Client{Transport: transport}
 	_, err := client.Post(url+"/abort", "text/plain", nil)
 	require.Error(t, err)
-	for _, size := range []int{0, 1, httpResponseBufferBytes, 20 * largest} {
+	for _, size := range []int{0, 1, httpResponseBufferBytes, 20 * testMessageLimit} {
 		body := bytes.Repeat([]byte("x"), size)
 		request, err := http.NewRequest(http.MethodPut, url+"/path?q=1", bytes.NewReader(body))
 		require.NoError(t, err)

@@ -23,35 +23,36 @@ import (
 	"github.com/synodlab/synod/native/internal/socket"
 )
 
-const largest = 256 << 10
+const testMessageLimit = 256 << 10
 
-// plain is a codec for *[]byte that splits each message into several parts.
-type plain struct{}
+// bytesCodec is a codec for *[]byte that splits each message into several parts.
+type bytesCodec struct{}
 
-func (plain) Name() string { return "proto" }
+func (bytesCodec) Name() string { return "proto" }
 
-func (plain) Marshal(v any) (mem.BufferSlice, error) {
+func (bytesCodec) Marshal(v any) (mem.BufferSlice, error) {
 	b := *v.(*[]byte)
 	return mem.BufferSlice{mem.SliceBuffer(b[:len(b)/3]), mem.SliceBuffer(nil),
 		mem.SliceBuffer(b[len(b)/3:])}, nil
 }
 
-func (plain) Unmarshal(data mem.BufferSlice, v any) error {
+func (bytesCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	*v.(*[]byte) = data.Materialize()
 	return nil
 }
 
-// echoes is a server whose methods echo their requests. The method Held lets the test answer its
-// calls.
-type echoes struct {
+// echoServer is a server whose methods echo their requests. The method Held lets the test answer
+// its calls.
+type echoServer struct {
 	*Server
-	held    chan *Call
-	waiting chan context.Context
+	heldCalls chan *Call
+	waiting   chan context.Context
 }
 
-func newEchoes() *echoes {
-	e := &echoes{held: make(chan *Call, 1), waiting: make(chan context.Context, 1)}
-	e.Server = NewServer(Options{Codec: plain{}, MaxMessageBytes: largest, Started: func() {},
+func newEchoServer() *echoServer {
+	e := &echoServer{heldCalls: make(chan *Call, 1), waiting: make(chan context.Context, 1)}
+	e.Server = NewServer(Options{Codec: bytesCodec{}, MaxMessageBytes: testMessageLimit,
+		Started: func() {},
 		Unknown: func(m string) error { return status.Error(codes.Unimplemented, m) },
 		Stream: func(v any, s grpc.ServerStream, _ *grpc.StreamServerInfo,
 			next grpc.StreamHandler) error {
@@ -81,9 +82,9 @@ func newEchoes() *echoes {
 			return ctx.Err()
 		}),
 	}, Streams: []grpc.StreamDesc{{StreamName: "Stream", Handler: echoStream}}}, nil)
-	e.RegisterStarter("/t/Held", func(c *Call, _ []byte) bool { e.held <- c; return true })
+	e.RegisterStarter("/t/Held", func(c *Call, _ []byte) bool { e.heldCalls <- c; return true })
 	e.RegisterStarter("/t/Echo", func(c *Call, b []byte) bool {
-		if b = bytes.Clone(b); len(b)%2 == 1 && !c.TryAnswer((*sized)(&b)) {
+		if b = bytes.Clone(b); len(b)%2 == 1 && !c.TryAnswer((*sizedBytes)(&b)) {
 			c.Answer(&b, nil)
 		}
 		return len(b)%2 == 1
@@ -103,7 +104,7 @@ func echoStream(_ any, s grpc.ServerStream) (err error) {
 	return err
 }
 
-func (e *echoes) listen(t *testing.T) string {
+func (e *echoServer) listen(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close(); e.Stop() })
@@ -115,16 +116,16 @@ func (e *echoes) listen(t *testing.T) string {
 	return l.Addr().String()
 }
 
-func (e *echoes) dial(t *testing.T, opts ...grpc.DialOption) *grpc.ClientConn {
+func (e *echoServer) dial(t *testing.T, opts ...grpc.DialOption) *grpc.ClientConn {
 	c, err := grpc.NewClient("passthrough:///"+e.listen(t), append(opts,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(plain{})))...)
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(bytesCodec{})))...)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }
 
-func ask(ctx context.Context, c *grpc.ClientConn, method string, in []byte,
+func invoke(ctx context.Context, c *grpc.ClientConn, method string, in []byte,
 	opts ...grpc.CallOption) (out []byte, err error) {
 	err = c.Invoke(ctx, "/t/"+method, &in, &out, opts...)
 	return out, err
@@ -140,15 +141,15 @@ func openStream(t *testing.T, c *grpc.ClientConn) grpc.ClientStream {
 func TestCallsOfAllSizesShareAConnection(t *testing.T) {
 	for _, window := range []grpc.DialOption{grpc.EmptyDialOption{},
 		grpc.WithStaticStreamWindowSize(initialWindow)} {
-		c := newEchoes().dial(t, window)
+		c := newEchoServer().dial(t, window)
 		var all sync.WaitGroup
 		for seed := range 16 {
 			s, source := openStream(t, c), rand.NewChaCha8([32]byte{byte(seed)})
 			all.Go(func() {
 				for i := range 100 { // more data than the flow-control windows hold
-					in := make([]byte, largest>>(i%19)-int(source.Uint64()%2))
+					in := make([]byte, testMessageLimit>>(i%19)-int(source.Uint64()%2))
 					_, _ = source.Read(in)
-					out, err := ask(t.Context(), c, "Echo", in)
+					out, err := invoke(t.Context(), c, "Echo", in)
 					assert.True(t, err == nil && bytes.Equal(in, out), err)
 					assert.NoError(t, s.SendMsg(&in))
 					assert.True(t, s.RecvMsg(&out) == nil && bytes.Equal(in, out))
@@ -162,20 +163,20 @@ func TestCallsOfAllSizesShareAConnection(t *testing.T) {
 }
 
 func TestErrorsAndMetadataArriveUnchanged(t *testing.T) {
-	c := newEchoes().dial(t)
+	c := newEchoServer().dial(t)
 	for _, text := range []string{" 100% größer\n ", strings.Repeat("ü", 2*maxFrameBytes)} {
-		_, err := ask(t.Context(), c, "Fail", []byte(text))
+		_, err := invoke(t.Context(), c, "Fail", []byte(text))
 		require.ErrorIs(t, err, status.Error(codes.NotFound, text))
 		var header, trailer metadata.MD
-		_, err = ask(metadata.AppendToOutgoingContext(t.Context(), "a-bin", text), c, "Echo", nil,
-			grpc.Header(&header), grpc.Trailer(&trailer))
+		_, err = invoke(metadata.AppendToOutgoingContext(t.Context(), "a-bin", text),
+			c, "Echo", nil, grpc.Header(&header), grpc.Trailer(&trailer))
 		require.NoError(t, err)
 		require.Equal(t, []string{text, text}, append(header["a-bin"], trailer["a-bin"]...))
 	}
-	_, err := ask(t.Context(), c, "Nothing", nil)
+	_, err := invoke(t.Context(), c, "Nothing", nil)
 	require.Equal(t, codes.Unimplemented, status.Code(err))
-	large := make([]byte, 4*largest)
-	_, err = ask(t.Context(), c, "Echo", large)
+	large := make([]byte, 4*testMessageLimit)
+	_, err = invoke(t.Context(), c, "Echo", large)
 	require.Equal(t, codes.ResourceExhausted, status.Code(err))
 	s := openStream(t, c)
 	require.NoError(t, s.SendMsg(&large))
@@ -183,12 +184,12 @@ func TestErrorsAndMetadataArriveUnchanged(t *testing.T) {
 }
 
 func TestClientCancellationReachesHandlers(t *testing.T) {
-	e := newEchoes()
+	e := newEchoServer()
 	c := e.dial(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
-	go ask(ctx, c, "Wait", nil)
-	go ask(metadata.AppendToOutgoingContext(ctx, "token", "x"), c, "Held", nil)
-	handler, call := <-e.waiting, <-e.held
+	go invoke(ctx, c, "Wait", nil)
+	go invoke(metadata.AppendToOutgoingContext(ctx, "token", "x"), c, "Held", nil)
+	handler, call := <-e.waiting, <-e.heldCalls
 	deadline, _ := handler.Deadline()
 	require.WithinDuration(t, time.Now().Add(time.Hour), deadline, time.Minute)
 	require.Equal(t, "x", call.Header("token"))
@@ -197,31 +198,31 @@ func TestClientCancellationReachesHandlers(t *testing.T) {
 	<-handler.Done()
 	require.Eventually(t, func() bool { return call.Err() != nil }, time.Minute, time.Millisecond)
 	call.Answer(new([]byte), nil)
-	_, err := ask(t.Context(), c, "Echo", nil)
+	_, err := invoke(t.Context(), c, "Echo", nil)
 	require.NoError(t, err, "the late answer did no harm")
 }
 
 func TestUnreadStreamDoesNotBlockOtherCalls(t *testing.T) {
-	c := newEchoes().dial(t, grpc.WithStaticStreamWindowSize(initialWindow))
-	s, b := openStream(t, c), make([]byte, largest)
+	c := newEchoServer().dial(t, grpc.WithStaticStreamWindowSize(initialWindow))
+	s, b := openStream(t, c), make([]byte, testMessageLimit)
 	for range 3 {
 		require.NoError(t, s.SendMsg(&b))
 	}
-	_, err := ask(t.Context(), c, "Echo", b)
+	_, err := invoke(t.Context(), c, "Echo", b)
 	require.NoError(t, err)
 }
 
 func TestGracefulStopWaitsForCallsInFlight(t *testing.T) {
-	e := newEchoes()
+	e := newEchoServer()
 	c, answered, stopped := e.dial(t), make(chan []byte), make(chan struct{}, 1)
 	go func() {
-		out, _ := ask(t.Context(), c, "Held", nil)
+		out, _ := invoke(t.Context(), c, "Held", nil)
 		answered <- out
 	}()
-	call := <-e.held
+	call := <-e.heldCalls
 	go func() { e.GracefulStop(); stopped <- struct{}{} }()
 	require.Eventually(t, func() bool {
-		_, err := ask(t.Context(), c, "Echo", nil)
+		_, err := invoke(t.Context(), c, "Echo", nil)
 		return status.Code(err) == codes.Unavailable
 	}, time.Minute, time.Millisecond)
 	require.Empty(t, stopped)

@@ -20,9 +20,9 @@ import (
 )
 
 var (
-	oneCase = flag.String("case", "leaders/clean/down/zeroed/log-00000002/4096",
+	caseName = flag.String("case", "leaders/clean/down/zeroed/log-00000002/4096",
 		"the `name` of the case that TestOneDamageCaseSelectedByNamePasses runs")
-	someCases = flag.String("cases", "", "run only the damage cases that match this `regexp`")
+	casePattern = flag.String("cases", "", "run only the damage cases that match this `regexp`")
 )
 
 // The sample has each kind of damage in each scenario, each scenario in each directory, each file
@@ -30,7 +30,7 @@ var (
 func TestDiskDamageSampleIsHandledSafely(t *testing.T) {
 	all, toInterrupt, err := sim.Cases(newKVWorkload)
 	require.NoError(t, err)
-	cases := sample(all,
+	cases := sampleCases(all,
 		func(c sim.Case) string { return c.Stop + c.Circumstance + c.Kind },
 		func(c sim.Case) string { return c.Stop + c.Circumstance + c.Directory },
 		func(c sim.Case) string { return c.Stop + c.File + c.Directory },
@@ -47,12 +47,12 @@ func TestDiskDamageSampleIsHandledSafely(t *testing.T) {
 		kinds[c.Kind] = true
 	}
 	assert.ElementsMatch(t, sim.DamageKinds(), slices.Collect(maps.Keys(kinds)))
-	interrupted := sample(interruptions(t, toInterrupt), func(c sim.Case) string {
+	interrupted := sampleCases(interruptedRepairCases(t, toInterrupt), func(c sim.Case) string {
 		return c.Directory + c.Stop + c.Damage.String()
 	})
 	steps := runCases(t, append(cases, interrupted...))
 	// The other simulators take the remaining actions of the proved model.
-	if *someCases == "" {
+	if *casePattern == "" {
 		assert.Positive(t, steps["loseVote"])
 		assert.Positive(t, steps["reportLost"])
 		assert.Positive(t, steps["recognize"])
@@ -63,11 +63,11 @@ func TestAllDamageToDisksIsHandledSafely(t *testing.T) {
 	testenv.Soak(t)
 	all, toInterrupt, err := sim.Cases(newKVWorkload)
 	require.NoError(t, err)
-	runCases(t, append(all, interruptions(t, toInterrupt)...))
+	runCases(t, append(all, interruptedRepairCases(t, toInterrupt)...))
 }
 
 func TestOneDamageCaseSelectedByNamePasses(t *testing.T) {
-	c, err := sim.ParseCase(*oneCase)
+	c, err := sim.ParseCase(*caseName)
 	require.NoError(t, err)
 	v := c.Run(sim.Options{Trace: true}, newKVWorkload)
 	t.Logf("%s\n%s", v.Outcome, strings.Join(v.Log, "\n"))
@@ -76,8 +76,8 @@ func TestOneDamageCaseSelectedByNamePasses(t *testing.T) {
 	}
 }
 
-// sample picks one case from each group of each grouping, by the hash of its name.
-func sample(all []sim.Case, groupings ...func(sim.Case) string) []sim.Case {
+// sampleCases picks one case from each group of each grouping, by the hash of its name.
+func sampleCases(all []sim.Case, groupings ...func(sim.Case) string) []sim.Case {
 	hash := func(c sim.Case) uint32 { return crc32.ChecksumIEEE([]byte(c.String())) }
 	picked := map[sim.Case]bool{}
 	for _, groupOf := range groupings {
@@ -94,8 +94,8 @@ func sample(all []sim.Case, groupings ...func(sim.Case) string) []sim.Case {
 	return slices.DeleteFunc(all, func(c sim.Case) bool { return !picked[c] })
 }
 
-// interruptions returns the cases that interrupt each of the given repairs at each step.
-func interruptions(t *testing.T, repairs []sim.Case) (all []sim.Case) {
+// interruptedRepairCases returns the cases that interrupt each of the given repairs at each step.
+func interruptedRepairCases(t *testing.T, repairs []sim.Case) (all []sim.Case) {
 	for _, c := range repairs {
 		all = append(all, c.Interruptions(c.Run(sim.Options{}, newKVWorkload).Steps)...)
 	}
@@ -106,7 +106,7 @@ func interruptions(t *testing.T, repairs []sim.Case) (all []sim.Case) {
 // runCases runs cases in parallel, reports each failure, and logs the counts by outcome. It returns
 // the actions of the proved model that the cases have taken.
 func runCases(t *testing.T, cases []sim.Case) conform.Steps {
-	wanted := regexp.MustCompile(*someCases)
+	wanted := regexp.MustCompile(*casePattern)
 	cases = slices.DeleteFunc(cases, func(c sim.Case) bool {
 		return !wanted.MatchString(c.String())
 	})

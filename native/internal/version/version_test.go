@@ -15,7 +15,7 @@ import (
 
 const commit = "03d592cc7e854b0c8ca7105b0789c059014a25a1"
 
-var made = time.Date(2026, 12, 22, 4, 17, 58, 0, time.UTC)
+var commitTime = time.Date(2026, 12, 22, 4, 17, 58, 0, time.UTC)
 
 func TestBuildFromAGitCloneReportsItsCommit(t *testing.T) {
 	i := fromBuildInfo(&debug.BuildInfo{GoVersion: "go1.26.8",
@@ -27,7 +27,7 @@ func TestBuildFromAGitCloneReportsItsCommit(t *testing.T) {
 	require.Equal(t, commit, i.Commit)
 	require.True(t, i.Modified)
 	require.Equal(t, release.Version+"+03d592cc7e85.dirty", i.Build())
-	require.Equal(t, made, i.Time)
+	require.Equal(t, commitTime, i.Time)
 	require.Contains(t, i.String(), "commit "+commit+" with changes, go1.26.8, ")
 }
 
@@ -40,7 +40,7 @@ func TestModuleBuildTakesTheCommitFromItsPseudoVersion(t *testing.T) {
 	} {
 		i := fromBuildInfo(&debug.BuildInfo{Main: debug.Module{Version: version}})
 		require.Equal(t, want, i.Commit, version)
-		require.Equal(t, want != "", i.Time.Equal(made), version)
+		require.Equal(t, want != "", i.Time.Equal(commitTime), version)
 		require.Equal(t, release.Version, i.Version)
 	}
 }

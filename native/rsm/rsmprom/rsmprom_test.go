@@ -15,11 +15,11 @@ import (
 	"github.com/synodlab/synod/native/rsm/rsmprom"
 )
 
-type empty struct{}
+type emptyMachine struct{}
 
-func (empty) Apply(uint64, []byte) []byte { return nil }
-func (empty) Snapshot() io.WriterTo       { return strings.NewReader("") }
-func (empty) Restore(io.Reader) error     { return nil }
+func (emptyMachine) Apply(uint64, []byte) []byte { return nil }
+func (emptyMachine) Snapshot() io.WriterTo       { return strings.NewReader("") }
+func (emptyMachine) Restore(io.Reader) error     { return nil }
 
 // groupsIn returns the names of the groups that have metrics in a registry.
 func groupsIn(registry prometheus.Gatherer) (names []string, err error) {
@@ -40,7 +40,7 @@ func ExampleRegister() {
 		log.Fatal(err)
 	}
 	defer os.RemoveAll(dir)
-	group, err := rsm.Open(rsm.Config{Dir: dir, Cluster: "jobs"}, empty{})
+	group, err := rsm.Open(rsm.Config{Dir: dir, Cluster: "jobs"}, emptyMachine{})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestGroupsShareARegistryAcrossRestarts(t *testing.T) {
 	registry, dir := prometheus.NewPedanticRegistry(), t.TempDir()
 	wrapped := prometheus.WrapRegistererWith(prometheus.Labels{"zone": "z"}, registry)
 	open := func(name string) *rsm.Group {
-		g, err := rsm.Open(rsm.Config{Dir: dir + "/" + name, Cluster: name}, empty{})
+		g, err := rsm.Open(rsm.Config{Dir: dir + "/" + name, Cluster: name}, emptyMachine{})
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, g.Close()) })
 		require.NoError(t, rsmprom.Register(wrapped, g))

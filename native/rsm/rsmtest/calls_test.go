@@ -18,7 +18,7 @@ type worker struct {
 }
 
 func newWorker(bug string) worker {
-	m := worker{tallyWith(bug)(), make(chan func())}
+	m := worker{tallyWithBug(bug)(), make(chan func())}
 	go func() {
 		for f := range m.work {
 			f()
@@ -48,11 +48,11 @@ func TestEveryStateMachineIsClosedExactlyOnce(t *testing.T) {
 	t.Setenv("RSMTEST_SEEDS", "3")
 	for bug, want := range map[string]string{"": "^$", "future deadline": "year 2200"} {
 		open := 0
-		require.Regexp(t, want, messageOf(t, func(t testing.TB) {
+		require.Regexp(t, want, failureMessage(t, func(t testing.TB) {
 			rsmtest.Run(t, func() closingWorker {
 				open++
 				return closingWorker{newWorker(bug), func() { open-- }}
-			}, words)
+			}, randomCommand)
 		}))
 		require.Zero(t, open)
 	}
@@ -64,29 +64,30 @@ func TestStateMachineGoroutinesMayRunUntilTestCleanup(t *testing.T) {
 		m := newWorker("")
 		t.Cleanup(func() { close(m.work) })
 		return m
-	}, words)
+	}, randomCommand)
 }
 
 func TestHangIsReportedWithItsSeedAndStack(t *testing.T) {
 	rsmtest.SetHangLimit(t, time.Second)
 	require.Regexp(t, `(?s)seed 1: the machine hangs: Apply.*worker.Apply`,
-		messageOf(t, func(t testing.TB) {
-			rsmtest.Run(t, func() worker { return worker{tally: tallyWith("")()} }, words)
+		failureMessage(t, func(t testing.TB) {
+			rsmtest.Run(t, func() worker { return worker{tally: tallyWithBug("")()} },
+				randomCommand)
 		}))
 }
 
-// waiter makes Apply wait until all views are written.
-type waiter struct {
+// viewWaitingMachine makes Apply wait until all views are written.
+type viewWaitingMachine struct {
 	*tally
 	views sync.WaitGroup
 }
 
-func (m *waiter) Apply(slot uint64, command []byte) []byte {
+func (m *viewWaitingMachine) Apply(slot uint64, command []byte) []byte {
 	m.views.Wait()
 	return m.tally.Apply(slot, command)
 }
 
-func (m *waiter) Snapshot() io.WriterTo {
+func (m *viewWaitingMachine) Snapshot() io.WriterTo {
 	m.views.Add(1)
 	view := m.tally.Snapshot()
 	return writerFunc(func(w io.Writer) (int64, error) {
@@ -97,5 +98,7 @@ func (m *waiter) Snapshot() io.WriterTo {
 
 func TestApplyMayBlockWhileASnapshotIsWritten(t *testing.T) {
 	t.Setenv("RSMTEST_SEEDS", "5")
-	rsmtest.Run(t, func() *waiter { return &waiter{tally: tallyWith("")()} }, words)
+	rsmtest.Run(t, func() *viewWaitingMachine {
+		return &viewWaitingMachine{tally: tallyWithBug("")()}
+	}, randomCommand)
 }

@@ -14,16 +14,16 @@ import (
 	"github.com/synodlab/synod/native/rsm/rsmtest"
 )
 
-// stored keeps a tally in one file.
-type stored struct {
+// diskTally keeps a tally in one file.
+type diskTally struct {
 	*tally
 	Bookmark []byte
 	path     string
 }
 
-func storedWith(bug string) func(string) (*stored, error) {
-	return func(dir string) (*stored, error) {
-		m := &stored{tally: tallyWith(bug)(), path: filepath.Join(dir, "state")}
+func diskTallyWithBug(bug string) func(string) (*diskTally, error) {
+	return func(dir string) (*diskTally, error) {
+		m := &diskTally{tally: tallyWithBug(bug)(), path: filepath.Join(dir, "state")}
 		if bug == "Apply writes" {
 			m.onChange = func() { _ = m.save() }
 		}
@@ -38,13 +38,13 @@ func storedWith(bug string) func(string) (*stored, error) {
 	}
 }
 
-func (m *stored) save() error {
+func (m *diskTally) save() error {
 	b, _ := json.Marshal(m)
 	_ = os.Remove(m.path) // some file systems would sync a file that is truncated
 	return os.WriteFile(m.path, b, 0o600)
 }
 
-func (m *stored) Commit(bookmark []byte) error {
+func (m *diskTally) Commit(bookmark []byte) error {
 	if m.bug != "bookmark is dropped" {
 		m.Bookmark = bookmark
 	}
@@ -54,19 +54,19 @@ func (m *stored) Commit(bookmark []byte) error {
 	return m.save()
 }
 
-func (m *stored) Sync() ([]byte, error) {
+func (m *diskTally) Sync() ([]byte, error) {
 	if m.bug == "only Close writes" {
 		return m.Bookmark, nil
 	}
 	return m.Bookmark, m.save()
 }
 
-func (m *stored) Close() error { return m.save() }
-func (m *stored) state() any   { return []any{maps.Clone(m.Counts), m.Total} }
+func (m *diskTally) Close() error { return m.save() }
+func (m *diskTally) state() any   { return []any{maps.Clone(m.Counts), m.Total} }
 
 func TestCorrectOnDiskStateMachinePassesTheSimulation(t *testing.T) {
 	t.Parallel()
-	rsmtest.RunOnDisk(t, storedWith(""), words, (*stored).state)
+	rsmtest.RunOnDisk(t, diskTallyWithBug(""), randomCommand, (*diskTally).state)
 }
 
 func TestEachOnDiskStateMachineBugIsDiagnosed(t *testing.T) {
@@ -79,15 +79,15 @@ func TestEachOnDiskStateMachineBugIsDiagnosed(t *testing.T) {
 		"field is forgotten":  `does not bring the state back`,
 	} {
 		t.Run(bug, func(t *testing.T) {
-			require.Regexp(t, want, messageOf(t, func(t testing.TB) {
-				rsmtest.RunOnDisk(t, storedWith(bug), words, (*stored).state)
+			require.Regexp(t, want, failureMessage(t, func(t testing.TB) {
+				rsmtest.RunOnDisk(t, diskTallyWithBug(bug), randomCommand, (*diskTally).state)
 			}))
 		})
 	}
 }
 
 func TestRunRejectsAnOnDiskStateMachineAndSuggestsRunOnDisk(t *testing.T) {
-	require.Contains(t, messageOf(t, func(t testing.TB) {
-		rsmtest.Run(t, func() *stored { return new(stored) }, words)
+	require.Contains(t, failureMessage(t, func(t testing.TB) {
+		rsmtest.Run(t, func() *diskTally { return new(diskTally) }, randomCommand)
 	}), "use RunOnDisk")
 }

@@ -93,30 +93,34 @@ func (m *tally) Restore(r io.Reader) error {
 	return err
 }
 
-func tallyWith(bug string) func() *tally {
+func tallyWithBug(bug string) func() *tally {
 	return func() *tally { return &tally{Counts: map[string]int{}, bug: bug, onChange: func() {}} }
 }
 
-func words(r *rand.Rand) []byte { return fmt.Appendf(nil, "%cw%d", "++-"[r.IntN(3)], r.IntN(20)) }
+func randomCommand(r *rand.Rand) []byte {
+	return fmt.Appendf(nil, "%cw%d", "++-"[r.IntN(3)], r.IntN(20))
+}
 
-// fatal catches the message with which a test fails.
-type fatal struct {
+// fatalRecorder catches the message with which a test fails.
+type fatalRecorder struct {
 	testing.TB
 	message string
 }
 
-func (f *fatal) Fatalf(format string, args ...any) {
+func (f *fatalRecorder) Fatalf(format string, args ...any) {
 	f.message = fmt.Sprintf(format, args...)
 	runtime.Goexit()
 }
 
-func failureOf(t *testing.T, bug string) string {
-	return messageOf(t, func(t testing.TB) { rsmtest.Run(t, tallyWith(bug), words) })
+func failureWithBug(t *testing.T, bug string) string {
+	return failureMessage(t, func(t testing.TB) {
+		rsmtest.Run(t, tallyWithBug(bug), randomCommand)
+	})
 }
 
-// messageOf returns the message with which a test fails, or "".
-func messageOf(t *testing.T, test func(testing.TB)) string {
-	f := &fatal{TB: t}
+// failureMessage returns the message with which a test fails, or "".
+func failureMessage(t *testing.T, test func(testing.TB)) string {
+	f := &fatalRecorder{TB: t}
 	var wg sync.WaitGroup
 	wg.Go(func() { test(f) })
 	wg.Wait()
@@ -125,13 +129,13 @@ func messageOf(t *testing.T, test func(testing.TB)) string {
 
 func TestCorrectStateMachinePassesTheSimulation(t *testing.T) {
 	t.Parallel()
-	rsmtest.Run(t, tallyWith(""), words)
+	rsmtest.Run(t, tallyWithBug(""), randomCommand)
 }
 
 func TestCommandsMayExceedTheSimulatedLogEntryLimit(t *testing.T) {
 	t.Setenv("RSMTEST_SEEDS", "2")
-	rsmtest.Run(t, tallyWith(""), func(r *rand.Rand) []byte {
-		return append(words(r), bytes.Repeat([]byte("x"), 10_000)...)
+	rsmtest.Run(t, tallyWithBug(""), func(r *rand.Rand) []byte {
+		return append(randomCommand(r), bytes.Repeat([]byte("x"), 10_000)...)
 	})
 }
 
@@ -151,28 +155,28 @@ func TestEachKindOfStateMachineBugIsDiagnosed(t *testing.T) {
 	} {
 		t.Run(bug, func(t *testing.T) {
 			t.Parallel()
-			require.Regexp(t, want, failureOf(t, bug))
+			require.Regexp(t, want, failureWithBug(t, bug))
 		})
 	}
 }
 
 func TestReportedSeedReproducesTheFailure(t *testing.T) {
-	message := failureOf(t, "old state is kept")
+	message := failureWithBug(t, "old state is kept")
 	seed := regexp.MustCompile(`RSMTEST_SEED=(\d+)`).FindStringSubmatch(message)[1]
 	t.Setenv("RSMTEST_SEED", seed)
-	require.Equal(t, message, failureOf(t, "old state is kept"))
+	require.Equal(t, message, failureWithBug(t, "old state is kept"))
 }
 
 func TestStateComparisonCanBeLimitedToSelectedFields(t *testing.T) {
 	t.Setenv("RSMTEST_SEEDS", "8")
-	require.Contains(t, failureOf(t, "cache"), "lookups")
-	rsmtest.Run(t, tallyWith("cache"), words, func(m *tally) any { return m.Counts },
+	require.Contains(t, failureWithBug(t, "cache"), "lookups")
+	rsmtest.Run(t, tallyWithBug("cache"), randomCommand, func(m *tally) any { return m.Counts },
 		func(m *tally) any { return m.Total })
 }
 
 func TestBadNumberOfSeedsIsReported(t *testing.T) {
 	for _, name := range []string{"RSMTEST_SEEDS", "RSMTEST_SEED"} {
 		t.Setenv(name, "many")
-		require.Contains(t, failureOf(t, ""), name+` is "many"`)
+		require.Contains(t, failureWithBug(t, ""), name+` is "many"`)
 	}
 }

@@ -11,20 +11,20 @@ import (
 	"github.com/synodlab/synod/native/rsm/rsmtest"
 )
 
-// upgraded is version 1 of the tally. It adds the command "!", which drops all words.
-type upgraded struct {
+// upgradedTally is version 1 of the tally. It adds the command "!", which drops all words.
+type upgradedTally struct {
 	*tally
 	version int
 }
 
-func (m *upgraded) Version() int           { return 1 }
-func (m *upgraded) UseVersion(version int) { m.version = version }
+func (m *upgradedTally) Version() int           { return 1 }
+func (m *upgradedTally) UseVersion(version int) { m.version = version }
 
-func (m *upgraded) VersionOf(command []byte) (int, bool) {
+func (m *upgradedTally) VersionOf(command []byte) (int, bool) {
 	return strings.Count(string(command), "!"), command[0] != '?'
 }
 
-func (m *upgraded) Apply(slot uint64, command []byte) []byte {
+func (m *upgradedTally) Apply(slot uint64, command []byte) []byte {
 	if command[0] != '!' || m.version == 0 && m.bug != "version is ignored" {
 		return m.tally.Apply(slot, command)
 	}
@@ -34,20 +34,20 @@ func (m *upgraded) Apply(slot uint64, command []byte) []byte {
 	return nil
 }
 
-func (m *upgraded) Snapshot() io.WriterTo {
+func (m *upgradedTally) Snapshot() io.WriterTo {
 	if m.bug == "new format" {
 		return strings.NewReader("version 1")
 	}
 	return m.tally.Snapshot()
 }
 
-func openTally(string) (*tally, error) { return tallyWith("")(), nil }
+func openTally(string) (*tally, error) { return tallyWithBug("")(), nil }
 
-func newWords(r *rand.Rand) []byte {
+func randomUpgradedCommand(r *rand.Rand) []byte {
 	if r.IntN(8) == 0 {
 		return []byte{"!?"[r.IntN(2)]}
 	}
-	return words(r)
+	return randomCommand(r)
 }
 
 func TestRunUpgradePassesCorrectCodeAndDiagnosesEachBug(t *testing.T) {
@@ -59,10 +59,10 @@ func TestRunUpgradePassesCorrectCodeAndDiagnosesEachBug(t *testing.T) {
 		"new command panics": `panic: new command`,
 	} {
 		t.Run(bug, func(t *testing.T) {
-			require.Regexp(t, want, messageOf(t, func(t testing.TB) {
-				rsmtest.RunUpgrade(t, openTally, func(string) (*upgraded, error) {
-					return &upgraded{tally: tallyWith(bug)()}, nil
-				}, newWords)
+			require.Regexp(t, want, failureMessage(t, func(t testing.TB) {
+				rsmtest.RunUpgrade(t, openTally, func(string) (*upgradedTally, error) {
+					return &upgradedTally{tally: tallyWithBug(bug)()}, nil
+				}, randomUpgradedCommand)
 			}))
 		})
 	}
@@ -70,5 +70,5 @@ func TestRunUpgradePassesCorrectCodeAndDiagnosesEachBug(t *testing.T) {
 
 func TestUpgradeMayMoveTheStateToDisk(t *testing.T) {
 	t.Parallel()
-	rsmtest.RunUpgrade(t, openTally, storedWith(""), words, (*stored).state)
+	rsmtest.RunUpgrade(t, openTally, diskTallyWithBug(""), randomCommand, (*diskTally).state)
 }

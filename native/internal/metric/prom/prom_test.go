@@ -20,7 +20,7 @@ func scrape(h http.Handler) string {
 	return w.Body.String()
 }
 
-func served(c prometheus.Collector) string {
+func scrapeCollector(c prometheus.Collector) string {
 	r := prometheus.NewRegistry()
 	r.MustRegister(c)
 	return scrape(promhttp.HandlerFor(r, promhttp.HandlerOpts{}))
@@ -35,7 +35,7 @@ func TestExpositionFormatMatchesThePrometheusClient(t *testing.T) {
 		out(metric.Sample{Desc: &metric.Desc{Name: "c", Help: "C."}, Kind: metric.KindSummary,
 			Count: 2, Value: 3, Quantiles: map[float64]float64{0: 1, 0.5: 2}})
 	}
-	require.Equal(t, served(Collector(source)), scrape(metric.Handler(source)))
+	require.Equal(t, scrapeCollector(Collector(source)), scrape(metric.Handler(source)))
 }
 
 func TestHistogramMatchesThePrometheusClient(t *testing.T) {
@@ -46,8 +46,8 @@ func TestHistogramMatchesThePrometheusClient(t *testing.T) {
 		ours.Observe(v)
 		theirs.Observe(v)
 	}
-	require.Equal(t, served(theirs), scrape(metric.Handler(ours.Collect)))
-	require.Equal(t, served(theirs), served(Collector(ours.Collect)))
+	require.Equal(t, scrapeCollector(theirs), scrape(metric.Handler(ours.Collect)))
+	require.Equal(t, scrapeCollector(theirs), scrapeCollector(Collector(ours.Collect)))
 }
 
 func TestProcessMetricsMatchThePrometheusClient(t *testing.T) {

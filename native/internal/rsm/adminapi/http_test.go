@@ -16,11 +16,11 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-type oneFile struct{ Backend }
+type singleFlightFile struct{ Backend }
 
-func (oneFile) FlightFiles() ([]string, error) { return nil, nil }
+func (singleFlightFile) FlightFiles() ([]string, error) { return nil, nil }
 
-func (oneFile) ReadFlightFile(name string) ([]byte, error) {
+func (singleFlightFile) ReadFlightFile(name string) ([]byte, error) {
 	if name != "large" {
 		return nil, fs.ErrNotExist
 	}
@@ -28,7 +28,7 @@ func (oneFile) ReadFlightFile(name string) ([]byte, error) {
 }
 
 func TestHandlerServesTheGRPCClient(t *testing.T) {
-	s := httptest.NewUnstartedServer(Handler(oneFile{}))
+	s := httptest.NewUnstartedServer(Handler(singleFlightFile{}))
 	s.Config.Protocols = new(http.Protocols)
 	s.Config.Protocols.SetUnencryptedHTTP2(true)
 	s.Start()

@@ -9,24 +9,24 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// verboseMachine records its commands, and gives the same large response to each.
-type verboseMachine struct {
+// largeResponseMachine records its commands, and gives the same large response to each.
+type largeResponseMachine struct {
 	base.Machine
 	response, log []byte
 }
 
-func (*verboseMachine) Format() base.Format   { return base.Format{} }
-func (*verboseMachine) BeginBatch()           {}
-func (*verboseMachine) EndBatch()             {}
-func (*verboseMachine) Summary() base.Summary { return base.Summary{} }
+func (*largeResponseMachine) Format() base.Format   { return base.Format{} }
+func (*largeResponseMachine) BeginBatch()           {}
+func (*largeResponseMachine) EndBatch()             {}
+func (*largeResponseMachine) Summary() base.Summary { return base.Summary{} }
 
-func (m *verboseMachine) Apply(_ paxos.Slot, e *paxos.Entry, _ bool) base.Result {
+func (m *largeResponseMachine) Apply(_ paxos.Slot, e *paxos.Entry, _ bool) base.Result {
 	m.log = append(m.log, e.Data...)
 	return base.Result{Response: m.response}
 }
 
 func TestLargeResponsesAreDeliveredBeforeMoreCommandsRun(t *testing.T) {
-	m := &verboseMachine{response: make([]byte, maxResponseBytesPerJob/2)}
+	m := &largeResponseMachine{response: make([]byte, maxResponseBytesPerJob/2)}
 	q := NewQueue(base.Context{Config: new(base.Config), Turn: new(base.Turn)}, m)
 	add := func(commands string) {
 		var entries []paxos.Entry

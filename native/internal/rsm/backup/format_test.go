@@ -20,8 +20,8 @@ import (
 var sampleHeader = Header{Slot: 7, Taken: time.Unix(1e9, 0).UTC(), Cluster: paxos.ClusterID{1, 2},
 	Name: "jobs"}
 
-// sample returns a backup in which each part begins a new chunk.
-func sample(t testing.TB, parts ...string) []byte {
+// sampleBackup returns a backup in which each part begins a new chunk.
+func sampleBackup(t testing.TB, parts ...string) []byte {
 	var readers []io.Reader
 	for _, part := range parts {
 		readers = append(readers, strings.NewReader(part))
@@ -51,7 +51,7 @@ func decode(b []byte) (string, error) {
 func TestBackupOfAnySizeReadsBack(t *testing.T) {
 	for _, size := range []int{0, 1, chunkBytes - 1, chunkBytes, chunkBytes + 1} {
 		state := strings.Repeat("x", size)
-		for _, file := range [][]byte{sample(t, state), gzipped(sample(t, state))} {
+		for _, file := range [][]byte{sampleBackup(t, state), gzipped(sampleBackup(t, state))} {
 			r, err := NewReader(iotest.HalfReader(bytes.NewReader(file)))
 			require.NoError(t, err)
 			require.Equal(t, sampleHeader, r.Header)
@@ -61,7 +61,7 @@ func TestBackupOfAnySizeReadsBack(t *testing.T) {
 }
 
 func TestBackupTruncatedAtAnyLengthIsRefused(t *testing.T) {
-	file := sample(t, "one", "two")
+	file := sampleBackup(t, "one", "two")
 	for n := range file {
 		_, err := decode(file[:n])
 		require.ErrorIs(t, err, ErrTruncated, "%d bytes", n)
@@ -74,7 +74,7 @@ func TestBackupTruncatedAtAnyLengthIsRefused(t *testing.T) {
 }
 
 func TestBackupWithAnyFlippedBitIsRefused(t *testing.T) {
-	whole := sample(t, "one", "two")
+	whole := sampleBackup(t, "one", "two")
 	for bit := range 8 * len(whole) {
 		file := bytes.Clone(whole)
 		file[bit/8] ^= 1 << (bit % 8)
@@ -88,11 +88,11 @@ func TestBackupWithAnyFlippedBitIsRefused(t *testing.T) {
 
 func TestBackupWithMissingOrReorderedChunksIsRefused(t *testing.T) {
 	const first, second, end = headerBytes + 4, headerBytes + 19, headerBytes + 34
-	b := sample(t, "one", "two")
+	b := sampleBackup(t, "one", "two")
 	for name, file := range map[string][]byte{
 		"missing":  slices.Concat(b[:second], b[end:]),
 		"swapped":  slices.Concat(b[:first], b[second:end], b[first:second], b[end:]),
-		"spliced":  slices.Concat(b[:second], sample(t, "uno", "two")[second:]),
+		"spliced":  slices.Concat(b[:second], sampleBackup(t, "uno", "two")[second:]),
 		"appended": slices.Concat(b, b),
 	} {
 		_, err := decode(file)
@@ -121,8 +121,8 @@ func TestPartlyWrittenBackupIsRefusedAsTruncated(t *testing.T) {
 }
 
 func FuzzReader(f *testing.F) {
-	f.Add(sample(f, "one", "two"))
-	f.Add(gzipped(sample(f, "one", "two")))
+	f.Add(sampleBackup(f, "one", "two"))
+	f.Add(gzipped(sampleBackup(f, "one", "two")))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		if state, err := decode(file); err == nil {
 			require.Equal(t, "onetwo", state)

@@ -22,30 +22,30 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/plain"
 )
 
-// text is a machine that concatenates its commands.
-type text struct{ state string }
+// textMachine is a machine that concatenates its commands.
+type textMachine struct{ state string }
 
-func (m *text) Apply(_ uint64, command []byte) []byte {
+func (m *textMachine) Apply(_ uint64, command []byte) []byte {
 	m.state += string(command)
 	return []byte(m.state)
 }
 
-func (m *text) Snapshot() io.WriterTo { return strings.NewReader(m.state) }
+func (m *textMachine) Snapshot() io.WriterTo { return strings.NewReader(m.state) }
 
-func (m *text) Restore(r io.Reader) error {
+func (m *textMachine) Restore(r io.Reader) error {
 	b, err := io.ReadAll(r)
 	m.state = string(b)
 	return err
 }
 
-// storedText is a machine on disk. A test keeps the value across restarts.
-type storedText struct {
-	text
+// diskTextMachine is a machine on disk. A test keeps the value across restarts.
+type diskTextMachine struct {
+	textMachine
 	bookmark []byte
 }
 
-func (m *storedText) Commit(bookmark []byte) error { m.bookmark = bookmark; return nil }
-func (m *storedText) Sync() ([]byte, error)        { return m.bookmark, nil }
+func (m *diskTextMachine) Commit(bookmark []byte) error { m.bookmark = bookmark; return nil }
+func (m *diskTextMachine) Sync() ([]byte, error)        { return m.bookmark, nil }
 
 func newDisk() *memfs.Disk { return memfs.New(1 << 30) }
 
@@ -57,8 +57,9 @@ func config(files disk.FS) base.Config {
 			BatchEntries: 4, BatchBytes: 8 << 10}}
 }
 
-// use starts a node as rsm.Open does, calls f, and stops the node.
-func use(t *testing.T, d *memfs.Disk, user plain.UserMachine, f func(*engine.Node, *base.Config)) {
+// withNode starts a node as rsm.Open does, calls f, and stops the node.
+func withNode(t *testing.T, d *memfs.Disk, user plain.UserMachine,
+	f func(*engine.Node, *base.Config)) {
 	t.Helper()
 	c, m := config(d.Mount()), plain.New(user)
 	require.NoError(t, c.Fill())
@@ -70,10 +71,11 @@ func use(t *testing.T, d *memfs.Disk, user plain.UserMachine, f func(*engine.Nod
 	f(n, &c)
 }
 
-// do starts a node for one command, and returns the state after it.
-func do(t *testing.T, d *memfs.Disk, user plain.UserMachine, command string) (state string) {
+// runCommand starts a node for one command, and returns the state after it.
+func runCommand(t *testing.T, d *memfs.Disk, user plain.UserMachine,
+	command string) (state string) {
 	t.Helper()
-	use(t, d, user, func(n *engine.Node, c *base.Config) {
+	withNode(t, d, user, func(n *engine.Node, c *base.Config) {
 		result, err := plain.Do(t.Context(), n, c.Limits.EntryBytes, []byte(command))
 		require.NoError(t, err)
 		state = string(result)
@@ -81,24 +83,26 @@ func do(t *testing.T, d *memfs.Disk, user plain.UserMachine, command string) (st
 	return state
 }
 
-// oldGroup returns a directory with the command "a" in a snapshot and "b" in the log.
-func oldGroup(t *testing.T, machine func() plain.UserMachine) *memfs.Disk {
+// populatedDisk returns a directory with the command "a" in a snapshot and "b" in the log.
+func populatedDisk(t *testing.T, machine func() plain.UserMachine) *memfs.Disk {
 	d := newDisk()
-	do(t, d, machine(), "a")
-	use(t, d, machine(), func(n *engine.Node, _ *base.Config) {
+	runCommand(t, d, machine(), "a")
+	withNode(t, d, machine(), func(n *engine.Node, _ *base.Config) {
 		require.NoError(t, n.Rewrite(t.Context()))
 	})
-	do(t, d, machine(), "b")
+	runCommand(t, d, machine(), "b")
 	return d
 }
 
-func inMemory() plain.UserMachine { return new(text) }
+func newTextMachine() plain.UserMachine { return new(textMachine) }
 
-func always(m storedText) func() plain.UserMachine { return func() plain.UserMachine { return &m } }
+func factoryOf(m diskTextMachine) func() plain.UserMachine {
+	return func() plain.UserMachine { return &m }
+}
 
 func backupOf(t *testing.T, d *memfs.Disk, user plain.UserMachine) []byte {
 	var b bytes.Buffer
-	use(t, d, user, func(n *engine.Node, c *base.Config) {
+	withNode(t, d, user, func(n *engine.Node, c *base.Config) {
 		require.NoError(t, Write(t.Context(), n, c, &b))
 	})
 	return b.Bytes()
@@ -118,9 +122,10 @@ func recoverFrom(t *testing.T, old *memfs.Disk, to disk.FS) error {
 	return Recover(t.Context(), config(to), s)
 }
 
-// eachCrash runs work on copies of a disk. It kills work at each of its changes in turn, with and
-// without a power cut, and passes the remains to check. Outside `make soak`, it takes a sample.
-func eachCrash(t *testing.T, from *memfs.Disk, work func(disk.FS) error, check func(*memfs.Disk)) {
+// crashAtEachStep runs work on copies of a disk. It kills work at each of its changes in turn, with
+// and without a power cut, and passes the remains to check. Outside `make soak`, it takes a sample.
+func crashAtEachStep(t *testing.T, from *memfs.Disk, work func(disk.FS) error,
+	check func(*memfs.Disk)) {
 	whole := from.Copy().Mount()
 	require.NoError(t, work(whole))
 	require.Greater(t, whole.Changes(), 10)
@@ -149,76 +154,78 @@ func requireNoLeftovers(t *testing.T, d *memfs.Disk) {
 }
 
 func TestNodeCannotStartUntilAnInterruptedRestoreIsRepeated(t *testing.T) {
-	old := oldGroup(t, inMemory)
-	file := backupOf(t, old.Copy(), new(text))
+	old := populatedDisk(t, newTextMachine)
+	file := backupOf(t, old.Copy(), new(textMachine))
 	for name, work := range map[string]func(disk.FS) error{
 		"backup":   func(to disk.FS) error { return restore(t.Context(), to, file) },
 		"survivor": func(to disk.FS) error { return recoverFrom(t, old, to) },
 	} {
-		eachCrash(t, newDisk(), work, func(d *memfs.Disk) {
-			refusal := Finish(config(d.Copy().Mount()), new(text))
+		crashAtEachStep(t, newDisk(), work, func(d *memfs.Disk) {
+			refusal := Finish(config(d.Copy().Mount()), new(textMachine))
 			if len(d.Names()) == 0 || errors.Is(refusal, ErrInterrupted) {
 				require.NoError(t, work(d.Mount()), name)
 			} else {
 				require.ErrorIs(t, work(d.Mount()), ErrNotEmpty, name)
 			}
-			require.Equal(t, "abc", do(t, d, new(text), "c"), name)
+			require.Equal(t, "abc", runCommand(t, d, new(textMachine), "c"), name)
 			requireNoLeftovers(t, d)
 		})
 	}
 }
 
 func TestFirstStartAfterRecoverySurvivesEveryCrash(t *testing.T) {
-	for _, machine := range []func() plain.UserMachine{inMemory, always(storedText{})} {
+	for _, machine := range []func() plain.UserMachine{
+		newTextMachine, factoryOf(diskTextMachine{}),
+	} {
 		d := newDisk()
-		require.NoError(t, recoverFrom(t, oldGroup(t, machine), d.Mount()))
-		stored, onDisk := machine().(*storedText)
-		eachCrash(t, d, func(files disk.FS) error {
+		require.NoError(t, recoverFrom(t, populatedDisk(t, machine), d.Mount()))
+		stored, onDisk := machine().(*diskTextMachine)
+		crashAtEachStep(t, d, func(files disk.FS) error {
 			if onDisk {
-				machine = always(*stored)
+				machine = factoryOf(*stored)
 			}
 			return Finish(config(files), machine())
 		}, func(d *memfs.Disk) {
-			require.Equal(t, "abc", do(t, d, machine(), "c"))
+			require.Equal(t, "abc", runCommand(t, d, machine(), "c"))
 			requireNoLeftovers(t, d)
 		})
 	}
 }
 
 func TestRecoveryRejectsAnEmptyOrUnrelatedStateMachine(t *testing.T) {
-	own, other, d := always(storedText{}), always(storedText{}), newDisk()
+	own, other, d := factoryOf(diskTextMachine{}), factoryOf(diskTextMachine{}), newDisk()
 	// Only the machine holds the command "a", because the log of a restored group starts after it.
 	first, old := newDisk(), newDisk()
-	do(t, first, new(text), "a")
-	require.NoError(t, restore(t.Context(), old.Mount(), backupOf(t, first, new(text))))
-	do(t, old, own(), "b")
-	use(t, old, own(), func(n *engine.Node, _ *base.Config) {
+	runCommand(t, first, new(textMachine), "a")
+	require.NoError(t, restore(t.Context(), old.Mount(), backupOf(t, first, new(textMachine))))
+	runCommand(t, old, own(), "b")
+	withNode(t, old, own(), func(n *engine.Node, _ *base.Config) {
 		require.NoError(t, n.Rewrite(t.Context()))
 	})
 	require.NoError(t, recoverFrom(t, old, d.Mount()))
-	do(t, newDisk(), other(), "other")
-	for _, wrong := range []plain.UserMachine{new(text), new(storedText), other()} {
+	runCommand(t, newDisk(), other(), "other")
+	for _, wrong := range []plain.UserMachine{new(textMachine), new(diskTextMachine), other()} {
 		require.Error(t, Finish(config(d.Mount()), wrong))
 	}
-	require.Equal(t, "other", other().(*storedText).state)
-	require.Equal(t, "abc", do(t, d, own(), "c"))
+	require.Equal(t, "other", other().(*diskTextMachine).state)
+	require.Equal(t, "abc", runCommand(t, d, own(), "c"))
 }
 
 func TestRecoveryKeepsDataFromBothLogAndStateMachine(t *testing.T) {
-	m := new(storedText)
-	newLog := oldGroup(t, func() plain.UserMachine { return m })
+	m := new(diskTextMachine)
+	newLog := populatedDisk(t, func() plain.UserMachine { return m })
 	oldLog, oldMachine := newLog.Copy(), *m
-	do(t, newLog, m, "c")
-	for log, machine := range map[*memfs.Disk]*storedText{oldLog: m, newLog: &oldMachine} {
+	runCommand(t, newLog, m, "c")
+	for log, machine := range map[*memfs.Disk]*diskTextMachine{oldLog: m, newLog: &oldMachine} {
 		d := newDisk()
 		require.NoError(t, recoverFrom(t, log, d.Mount()))
-		require.Equal(t, "abcd", do(t, d, machine, "d"))
-		require.Equal(t, "abcde", do(t, d, machine, "e"))
+		require.Equal(t, "abcd", runCommand(t, d, machine, "d"))
+		require.Equal(t, "abcde", runCommand(t, d, machine, "e"))
 	}
 }
 
 func TestRecoverySkipsAnUnreadableBlockAndReportsAnyLoss(t *testing.T) {
-	whole, complete := oldGroup(t, inMemory), 0
+	whole, complete := populatedDisk(t, newTextMachine), 0
 	for block := range int64(16) {
 		old, d := whole.Copy(), newDisk()
 		old.FailReads("log-00000001", block*4096)
@@ -226,7 +233,7 @@ func TestRecoverySkipsAnUnreadableBlockAndReportsAnyLoss(t *testing.T) {
 		s, err := ReadSurvivor(base.Config{Dir: "old", Files: old.Mount()})
 		require.NoError(t, err)
 		require.NoError(t, Recover(t.Context(), config(d.Mount()), s))
-		if state := do(t, d, new(text), "c"); state == "abc" {
+		if state := runCommand(t, d, new(textMachine), "c"); state == "abc" {
 			complete++
 		} else {
 			require.Equal(t, "ac", state)
@@ -237,14 +244,14 @@ func TestRecoverySkipsAnUnreadableBlockAndReportsAnyLoss(t *testing.T) {
 }
 
 func TestRestoreDoesNotOverwriteANonEmptyOnDiskStateMachine(t *testing.T) {
-	old, d := always(storedText{}), newDisk()
-	require.NoError(t, restore(t.Context(), d.Mount(), backupOf(t, oldGroup(t, old), old())))
+	old, d := factoryOf(diskTextMachine{}), newDisk()
+	require.NoError(t, restore(t.Context(), d.Mount(), backupOf(t, populatedDisk(t, old), old())))
 	require.ErrorIs(t, Finish(config(d.Mount()), old()), ErrMachineNotEmpty)
-	require.Equal(t, "abc", do(t, d, new(storedText), "c"))
+	require.Equal(t, "abc", runCommand(t, d, new(diskTextMachine), "c"))
 }
 
 func TestFailedRestoreLeavesTheDirectoryEmpty(t *testing.T) {
-	file := backupOf(t, oldGroup(t, inMemory), new(text))
+	file := backupOf(t, populatedDisk(t, newTextMachine), new(textMachine))
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	d := newDisk()
@@ -252,7 +259,7 @@ func TestFailedRestoreLeavesTheDirectoryEmpty(t *testing.T) {
 	require.Empty(t, d.Names())
 	require.ErrorIs(t, restore(t.Context(), d.Mount(), file[:len(file)-1]), ErrTruncated)
 	require.Empty(t, d.Names())
-	require.ErrorIs(t, restore(t.Context(), d.Mount(), sample(t, "no state")), ErrInvalid)
+	require.ErrorIs(t, restore(t.Context(), d.Mount(), sampleBackup(t, "no state")), ErrInvalid)
 	d.Resize(64 << 10)
 	err := restore(t.Context(), d.Mount(), file)
 	require.True(t, disk.Full(err), fmt.Sprint(err))
@@ -260,13 +267,15 @@ func TestFailedRestoreLeavesTheDirectoryEmpty(t *testing.T) {
 }
 
 func TestBackupIsPortableBetweenInMemoryAndOnDiskStateMachines(t *testing.T) {
-	d, m := newDisk(), plain.UserMachine(new(text))
+	d, m := newDisk(), plain.UserMachine(new(textMachine))
 	want := "" // the first backup is that of a group without commands
-	for _, next := range []func() plain.UserMachine{inMemory, always(storedText{}), inMemory} {
+	for _, next := range []func() plain.UserMachine{
+		newTextMachine, factoryOf(diskTextMachine{}), newTextMachine,
+	} {
 		file := backupOf(t, d, m)
 		d, want = newDisk(), want+"x"
 		require.NoError(t, restore(t.Context(), d.Mount(), file))
-		require.Equal(t, want, do(t, d, next(), "x"))
+		require.Equal(t, want, runCommand(t, d, next(), "x"))
 		m = next()
 	}
 }

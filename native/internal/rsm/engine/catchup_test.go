@@ -9,42 +9,42 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-func (f *fixture) backlog() *catchUpBuffer {
+func (f *fixture) newCatchUpBuffer() *catchUpBuffer {
 	return &catchUpBuffer{replica: f.Replica, applyQueue: f.queue, peers: f.peers,
 		entryBuf: make([]paxos.Entry, 16), drainReplica: f.drain,
 		nodeOverloaded: func() bool { return false }}
 }
 
-func holdSlots(b *catchUpBuffer, lo, hi paxos.Slot) {
-	m := chosen(lo, hi)
+func bufferSlots(b *catchUpBuffer, lo, hi paxos.Slot) {
+	m := chosenMessage(lo, hi)
 	b.add(m, paxos.AppendMessage(nil, m))
 }
 
 func TestCatchUpBufferDropsDuplicateAndOutOfOrderMessages(t *testing.T) {
 	f := newFixture(t)
-	b := f.backlog()
-	holdSlots(b, 1, 4)
-	holdSlots(b, 1, 4)
-	holdSlots(b, 5, 9)
+	b := f.newCatchUpBuffer()
+	bufferSlots(b, 1, 4)
+	bufferSlots(b, 1, 4)
+	bufferSlots(b, 5, 9)
 	require.Len(t, b.messages, 1)
-	holdSlots(b, 3, 6) // overlaps, but brings new slots
+	bufferSlots(b, 3, 6) // overlaps, but brings new slots
 	b.deliverToReplica(f.Turn.Now)
 	require.EqualValues(t, 5, f.Replica.Prefix())
 	require.Zero(t, b.bytes)
 }
 
 func TestCatchUpBufferDropsMessagesWhenFull(t *testing.T) {
-	b := newFixture(t).backlog()
+	b := newFixture(t).newCatchUpBuffer()
 	b.bytes = 2*base.MaxInFlight + 1
-	holdSlots(b, 1, 4)
+	bufferSlots(b, 1, 4)
 	require.Empty(t, b.messages)
 }
 
 func TestCatchUpBufferDeliversNothingWhileTheNodeIsTooBusy(t *testing.T) {
 	f := newFixture(t)
-	b, overloaded := f.backlog(), true
+	b, overloaded := f.newCatchUpBuffer(), true
 	b.nodeOverloaded = func() bool { return overloaded }
-	holdSlots(b, 1, 4)
+	bufferSlots(b, 1, 4)
 	b.deliverToReplica(f.Turn.Now)
 	require.Zero(t, f.Replica.Prefix())
 	overloaded = false
@@ -54,10 +54,10 @@ func TestCatchUpBufferDeliversNothingWhileTheNodeIsTooBusy(t *testing.T) {
 
 func TestCatchUpBufferRetriesOnlyAfterProgressOrADuplicateMessage(t *testing.T) {
 	f := newFixture(t)
-	b, offers := f.backlog(), 0
+	b, offers := f.newCatchUpBuffer(), 0
 	b.drainReplica = func() { offers++ } // the replica's window fills up
 	for lo := paxos.Slot(1); lo <= 96; lo += 16 {
-		holdSlots(b, lo, lo+16)
+		bufferSlots(b, lo, lo+16)
 	}
 	b.deliverToReplica(f.Turn.Now)
 	require.NotEmpty(t, b.messages)
@@ -65,7 +65,7 @@ func TestCatchUpBufferRetriesOnlyAfterProgressOrADuplicateMessage(t *testing.T) 
 	offers = 0
 	b.deliverToReplica(f.Turn.Now)
 	require.Zero(t, offers)
-	holdSlots(b, 1, 2)
+	bufferSlots(b, 1, 2)
 	b.deliverToReplica(f.Turn.Now)
 	require.Equal(t, 1, offers)
 
@@ -78,7 +78,7 @@ func TestCatchUpBufferRetriesOnlyAfterProgressOrADuplicateMessage(t *testing.T) 
 
 func TestCatchUpFetchesOnlyFromTheFirstPeerThatSupportsStreaming(t *testing.T) {
 	f := newFixture(t)
-	b := f.backlog()
+	b := f.newCatchUpBuffer()
 	f.connect(2, diskOf(2), 0)
 	_, ok := b.firstFetchRequest(2)
 	require.False(t, ok)

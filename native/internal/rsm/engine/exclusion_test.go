@@ -12,8 +12,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/peer"
 )
 
-// removals returns the component as it is after a start, and the removals that it has proposed.
-func (f *fixture) removals() (*memberRemovals, *[]member.Removal) {
+// newMemberRemovals returns the component as it is after a start, and the removals that it has
+// proposed.
+func (f *fixture) newMemberRemovals() (*memberRemovals, *[]member.Removal) {
 	roster := peer.NewRoster(f.Config, f.storage.Log.ID(), 1)
 	var proposed []member.Removal
 	k := &memberRemovals{cfg: f.Config, loopTurn: f.Turn, replica: f.Replica, applyQueue: f.queue,
@@ -30,8 +31,8 @@ func (f *fixture) members(t *testing.T, voters ...paxos.NodeID) paxos.Members {
 	return m
 }
 
-// listRemoval puts the removal of a node's disk into the replicated state.
-func (f *fixture) listRemoval(id paxos.NodeID) {
+// recordRemoval puts the removal of a node's disk into the replicated state.
+func (f *fixture) recordRemoval(id paxos.NodeID) {
 	f.queue.Summary.Memo = string(new(member.Plans).Memo([]member.Removal{removalOf(id)}))
 }
 
@@ -39,7 +40,7 @@ func removalOf(id paxos.NodeID) member.Removal { return member.NewRemoval(id, di
 
 func TestFollowerProposesAMemberRemovalUntilItIsRecorded(t *testing.T) {
 	f := newFixture(t)
-	k, proposed := f.removals()
+	k, proposed := f.newMemberRemovals()
 	k.onNewConfiguration(f.members(t, 1, 2, 3), true)
 	k.onNewConfiguration(f.members(t, 1, 2), true)
 	k.proposePending()
@@ -52,14 +53,14 @@ func TestFollowerProposesAMemberRemovalUntilItIsRecorded(t *testing.T) {
 	k.onProposalDone()
 	k.proposePending()
 	require.Len(t, *proposed, 2)
-	f.listRemoval(3)
+	f.recordRemoval(3)
 	k.proposePending()
 	require.Empty(t, k.Pending)
 }
 
 func TestMemberRemovalIsRecordedOnlyOnceThePeersSupportIt(t *testing.T) {
 	f := newFixture(t)
-	k, proposed := f.removals()
+	k, proposed := f.newMemberRemovals()
 	k.addPending(removalOf(4), 0)
 	for level := range 2 {
 		f.network.peers[2].Hello.Level = uint16(level)
@@ -71,7 +72,7 @@ func TestMemberRemovalIsRecordedOnlyOnceThePeersSupportIt(t *testing.T) {
 
 func TestMemberRemovalSeenDuringCatchUpIsNotProposedAgain(t *testing.T) {
 	f := newFixture(t)
-	k, _ := f.removals()
+	k, _ := f.newMemberRemovals()
 	k.onNewConfiguration(f.members(t, 1, 2, 3), false)
 	k.onNewConfiguration(f.members(t, 1, 2), false)
 	require.Empty(t, k.Pending)
@@ -79,7 +80,7 @@ func TestMemberRemovalSeenDuringCatchUpIsNotProposedAgain(t *testing.T) {
 
 func TestPendingMemberRemovalIsDroppedIfTheNodeIsAVoterAgain(t *testing.T) {
 	f := newFixture(t)
-	k, proposed := f.removals()
+	k, proposed := f.newMemberRemovals()
 	k.addPending(removalOf(3), 0)
 	k.onNewConfiguration(f.members(t, 1, 2, 3), true)
 	k.proposePending()
@@ -89,26 +90,26 @@ func TestPendingMemberRemovalIsDroppedIfTheNodeIsAVoterAgain(t *testing.T) {
 
 func TestPendingMemberRemovalSurvivesARestartUnlessItsFileIsDamaged(t *testing.T) {
 	f := newFixture(t)
-	k, _ := f.removals()
+	k, _ := f.newMemberRemovals()
 	k.addPending(removalOf(4), 0)
 	f.storage.SideFiles.Work()
 	require.NoError(t, f.Turn.RunStarted())
-	k, _ = f.removals()
+	k, _ = f.newMemberRemovals()
 	require.Equal(t, []member.Removal{removalOf(4)}, k.Pending)
 
 	b, err := f.storage.Log.ReadFile(pendingRemovalsFile)
 	require.NoError(t, err)
 	b = bytes.Replace(b, []byte(`"node":4`), []byte(`"node":5`), 1)
 	require.NoError(t, f.storage.Log.WriteFile(pendingRemovalsFile, b))
-	k, _ = f.removals()
+	k, _ = f.newMemberRemovals()
 	require.Empty(t, k.Pending)
 }
 
 func TestRemovedMemberIsNotifiedAndGetsNoEntriesUntilItHasANewDisk(t *testing.T) {
 	f := newFixture(t)
-	k, _ := f.removals()
-	entries := chosen(1, 4).Entries
-	f.listRemoval(4)
+	k, _ := f.newMemberRemovals()
+	entries := chosenMessage(1, 4).Entries
+	f.recordRemoval(4)
 	require.Empty(t, k.entriesVisibleTo(4, 1, entries))
 	k.notifyExcluded()
 	require.Equal(t, frame.Removed, f.network.sent[4][0].Kind)
@@ -121,9 +122,9 @@ func TestRemovedMemberIsNotifiedAndGetsNoEntriesUntilItHasANewDisk(t *testing.T)
 
 func TestLearnerGetsNoEntriesBeyondACommandThatAwaitsDurability(t *testing.T) {
 	f := newFixture(t)
-	k, _ := f.removals()
+	k, _ := f.newMemberRemovals()
 	k.onNewConfiguration(f.members(t, 1, 2, 3), true)
-	m := chosen(1, 5)
+	m := chosenMessage(1, 5)
 	m.Entries[1] = paxos.Entry{Kind: paxos.Value, Client: 1}
 	f.Replica.Receive(f.Turn.Now, m)
 	f.drain()
@@ -134,7 +135,7 @@ func TestLearnerGetsNoEntriesBeyondACommandThatAwaitsDurability(t *testing.T) {
 
 func TestNodeBelievesAPeersReportOfItsRemovalUntilItCatchesUp(t *testing.T) {
 	f := newFixture(t)
-	k, _ := f.removals()
+	k, _ := f.newMemberRemovals()
 	k.onRemovalNotice(7, diskOf(2))
 	require.False(t, k.selfRemoved())
 	k.onRemovalNotice(7, diskOf(1))

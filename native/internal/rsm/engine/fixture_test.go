@@ -23,23 +23,23 @@ const second = paxos.Time(time.Second)
 // and node 4 is a learner. All of them are connected.
 type fixture struct {
 	base.Context
-	applyQueue *fakeMachine
-	network    *fakeNetwork
-	queue      *apply.Queue
-	storage    *storage.Storage
-	peers      *peer.Peers
+	machine *fakeMachine
+	network *fakeNetwork
+	queue   *apply.Queue
+	storage *storage.Storage
+	peers   *peer.Peers
 }
 
 func newFixture(t *testing.T) *fixture {
-	f := &fixture{applyQueue: new(fakeMachine), network: new(fakeNetwork)}
-	cfg := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Codec: f.applyQueue,
+	f := &fixture{machine: new(fakeMachine), network: new(fakeNetwork)}
+	cfg := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Codec: f.machine,
 		Files: memfs.New(1 << 20).Mount(), Peers: map[paxos.NodeID]string{1: "node1:2380"},
 		SegmentBytes: 256 << 10, Limits: paxos.Limits{Window: 64, EntryBytes: 4096,
 			WindowBytes: 64 << 10, BatchEntries: 16, BatchBytes: 8 << 10}}
 	require.NoError(t, cfg.Fill())
 	f.Context = base.NewContext(cfg)
 	f.Turn.Now = second
-	f.queue = apply.NewQueue(f.Context, f.applyQueue)
+	f.queue = apply.NewQueue(f.Context, f.machine)
 	var err error
 	f.storage, err = storage.Open(f.Context, f.queue, nil)
 	require.NoError(t, err)
@@ -77,8 +77,9 @@ func (f *fixture) drain() {
 	}
 }
 
-// chosen returns a message from node 2 with no-ops for the slots from lo up to hi, exclusive.
-func chosen(lo, hi paxos.Slot) *paxos.Message {
+// chosenMessage returns a message from node 2 with no-ops for the slots from lo up to hi,
+// exclusive.
+func chosenMessage(lo, hi paxos.Slot) *paxos.Message {
 	m := &paxos.Message{Kind: paxos.Chosen, From: 2, To: 1, Life: 1, Echo: 1,
 		Span: paxos.Span{Lo: lo, Hi: hi}}
 	for range hi - lo {

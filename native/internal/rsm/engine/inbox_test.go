@@ -11,18 +11,18 @@ func TestPeersWaitWhileTheInboxIsFull(t *testing.T) {
 	in := newInbox(nil)
 	large := make([]byte, maxInboxBytes)
 	in.addFrame(1, 1, large)
-	came := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
 		in.addFrame(1, 1, []byte("one more"))
-		close(came)
+		close(done)
 	}()
 	select {
-	case <-came:
+	case <-done:
 		t.Fatal("there was no room")
 	case <-time.After(50 * time.Millisecond):
 	}
 	require.Len(t, in.takeBatch(new(inputBatch)).frames, 1)
-	<-came
+	<-done
 	b := in.takeBatch(new(inputBatch))
 	require.Equal(t, "one more", string(b.frameData[b.frames[0].dataStart:b.frames[0].dataEnd]))
 

@@ -9,10 +9,10 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-type fakeSpace struct{ lacks, refuses bool }
+type fakeSpace struct{ low, refusing bool }
 
-func (s *fakeSpace) Low() bool                                 { return s.lacks }
-func (s *fakeSpace) NoteCluster(_ paxos.NodeSet, refuses bool) { s.refuses = refuses }
+func (s *fakeSpace) Low() bool                                 { return s.low }
+func (s *fakeSpace) NoteCluster(_ paxos.NodeSet, refuses bool) { s.refusing = refuses }
 
 func TestWritesAreRefusedWhenNoQuorumHasSpace(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -28,7 +28,7 @@ func TestWritesAreRefusedWhenNoQuorumHasSpace(t *testing.T) {
 		"another is down":       {lacking: 1 << 2, down: 1 << 3, after: 9 * second, refuses: true},
 		"two are only down":     {down: 1<<2 | 1<<3, after: 9 * second},
 	} {
-		f, space := newFixture(t), &fakeSpace{lacks: c.lacking.Has(1)}
+		f, space := newFixture(t), &fakeSpace{low: c.lacking.Has(1)}
 		d := newLowSpaceTracker(f.Context, f.peers, space)
 		for id := paxos.NodeID(2); id <= 4; id++ {
 			f.network.peers[id].Up = !c.down.Has(id)
@@ -38,7 +38,7 @@ func TestWritesAreRefusedWhenNoQuorumHasSpace(t *testing.T) {
 		}
 		f.Turn.Now += c.after
 		d.broadcast(f.network.Status(), 0)
-		require.Equal(t, c.refuses, space.refuses, name)
+		require.Equal(t, c.refuses, space.refusing, name)
 	}
 }
 
@@ -52,7 +52,7 @@ func TestRepeatedLowDiskSpaceReportIsNotTreatedAsAChange(t *testing.T) {
 
 func TestLowDiskSpaceReportIsForgottenWhenThePeerIsDowngraded(t *testing.T) {
 	f := newFixture(t)
-	d := newLowSpaceTracker(f.Context, f.peers, &fakeSpace{lacks: true})
+	d := newLowSpaceTracker(f.Context, f.peers, &fakeSpace{low: true})
 	d.onPeerReport(2, frame.LacksSpace)
 	f.connect(2, diskOf(2), 0)
 	d.broadcast(f.network.Status(), frame.WantsNote)

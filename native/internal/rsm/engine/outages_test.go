@@ -41,11 +41,11 @@ func TestNodeAsksPeersForLeaseAgesWhileLaggingOrAfterLeaderLoss(t *testing.T) {
 func TestLeaseAgesAreNotSentToPeersWhileThereIsNoLeader(t *testing.T) {
 	f := newFixture(t)
 	o := newLeaderOutages(f.Context, f.peers)
-	f.applyQueue.note = []byte("ages")
+	f.machine.note = []byte("ages")
 	f.Turn.Now += 2 * second
 	o.sendSoftStateIfAsked(2, frame.WantsNote)
 	require.Empty(t, f.network.sent[2])
 	o.noteLeader(1)
 	o.sendSoftStateIfAsked(2, frame.WantsNote)
-	require.Equal(t, f.applyQueue.note, f.network.sent[2][0].Body)
+	require.Equal(t, f.machine.note, f.network.sent[2][0].Body)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/member"
 )
 
-func someFrames() [][]byte {
+func sampleFrames() [][]byte {
 	m := paxos.Message{Kind: paxos.Beat, From: 1, To: 2, Life: 1, Ballot: paxos.NewBallot(3, 1, 1)}
 	t := Tag{1, 2, 3}
 	return [][]byte{
@@ -27,14 +27,14 @@ func someFrames() [][]byte {
 		AppendChange(nil, t, ID{5, 6}, &member.Change{Op: member.Add, Node: 4, Base: 2, Prepare: 2,
 			Accept: 3, Wait: time.Second}),
 		AppendChangeResult(nil, t, ID{5, 6}, &Result{Governed: paxos.Governed{From: 65, Era: 2,
-			Members: someMembers()}}),
+			Members: sampleMembers()}}),
 		AppendChangeResult(nil, t, ID{5, 6}, &Result{Refused: "why"}),
 		AppendChangeResult(nil, t, ID{5, 6}, &Result{Unknown: true}),
 		AppendFetchSnapshot(nil, t, 7, 1<<20),
 		AppendSnapshotPiece(nil, t, 7, 1<<21, 1<<20, []byte("piece")),
 		AppendAddress(BeginAddresses(nil, t), 3, "127.0.0.1:2380"),
 		AppendAboutAbsent(nil, t, 3, []string{"127.0.0.1:2381", "http://127.0.0.1:2379"}),
-		AppendStateReport(nil, t, &someState),
+		AppendStateReport(nil, t, &sampleState),
 		AppendCondition(nil, t, LacksSpace|WantsNote),
 		AppendNote(nil, t, []byte("note")),
 		AppendTimedForward(nil, t, time.Second, m.Ballot, ID{5, 6}, []byte("command")),
@@ -43,9 +43,9 @@ func someFrames() [][]byte {
 	}
 }
 
-var someState = StateReport{Process: 1 << 60, Record: 88, Slot: 77, Hash: 99, Same: 2, Other: 8}
+var sampleState = StateReport{Process: 1 << 60, Record: 88, Slot: 77, Hash: 99, Same: 2, Other: 8}
 
-func someMembers() paxos.Members {
+func sampleMembers() paxos.Members {
 	m, err := paxos.Majority(paxos.Member{Node: 1, Life: 1}, paxos.Member{Node: 4, Life: 2})
 	if err != nil {
 		panic(err) // two voters with incarnation numbers are always valid
@@ -54,7 +54,7 @@ func someMembers() paxos.Members {
 }
 
 func TestFrameEncodingRoundTrips(t *testing.T) {
-	all := someFrames()
+	all := sampleFrames()
 	f, err := Decode(all[0])
 	require.NoError(t, err)
 	require.EqualValues(t, 9, f.Number)
@@ -94,7 +94,7 @@ func TestFrameEncodingRoundTrips(t *testing.T) {
 		Wait: time.Second}, f.Change)
 	f, err = Decode(all[8])
 	require.NoError(t, err)
-	require.Equal(t, paxos.Governed{From: 65, Era: 2, Members: someMembers()},
+	require.Equal(t, paxos.Governed{From: 65, Era: 2, Members: sampleMembers()},
 		f.ChangeResult.Governed)
 	f, err = Decode(all[9])
 	require.NoError(t, err)
@@ -111,11 +111,11 @@ func TestFrameEncodingRoundTrips(t *testing.T) {
 	require.Equal(t, []string{"http://127.0.0.1:2379"}, f.ClientURLs)
 	f, err = Decode(all[15])
 	require.NoError(t, err)
-	require.Equal(t, someState, f.State)
+	require.Equal(t, sampleState, f.State)
 }
 
 func TestTruncatedFrameIsRefused(t *testing.T) {
-	for i, whole := range someFrames() {
+	for i, whole := range sampleFrames() {
 		for n := range whole {
 			if f, err := Decode(whole[:n]); err == nil {
 				open := f.Kind < ForwardResult || f.Kind == Addresses ||
@@ -129,7 +129,7 @@ func TestTruncatedFrameIsRefused(t *testing.T) {
 }
 
 func FuzzFramesAreJudgedAndNeverPanic(f *testing.F) {
-	for _, b := range someFrames() {
+	for _, b := range sampleFrames() {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -184,8 +184,8 @@ func TestFrameEncodingIsStableAcrossVersions(t *testing.T) {
 	text, err := os.ReadFile("testdata/frames.txt")
 	require.NoError(t, err)
 	want := strings.Fields(string(text))
-	for i, b := range someFrames() {
+	for i, b := range sampleFrames() {
 		require.Equal(t, want[i], hex.EncodeToString(b), "frame %d", i)
 	}
-	require.Len(t, want, len(someFrames()))
+	require.Len(t, want, len(sampleFrames()))
 }

@@ -9,30 +9,30 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
-// replica is a fake replica for node 1, the leader of three voters.
-type replica struct {
+// fakeReplica is a fake replica for node 1, the leader of three voters.
+type fakeReplica struct {
 	recording.State
-	members paxos.Members
-	prefix  paxos.Slot
-	silent  paxos.NodeSet
+	members     paxos.Members
+	prefix      paxos.Slot
+	silentNodes paxos.NodeSet
 }
 
-func (r *replica) Node() paxos.NodeID  { return 1 }
-func (r *replica) Prefix() paxos.Slot  { return r.prefix }
-func (r *replica) Era() paxos.Governed { return paxos.Governed{Era: 1, Members: r.members} }
-func (r *replica) Heard(n paxos.NodeID) (paxos.Slot, bool) {
-	return 0, !r.silent.Has(n)
+func (r *fakeReplica) Node() paxos.NodeID  { return 1 }
+func (r *fakeReplica) Prefix() paxos.Slot  { return r.prefix }
+func (r *fakeReplica) Era() paxos.Governed { return paxos.Governed{Era: 1, Members: r.members} }
+func (r *fakeReplica) Heard(n paxos.NodeID) (paxos.Slot, bool) {
+	return 0, !r.silentNodes.Has(n)
 }
-func (r *replica) Voter(n paxos.NodeID, disk paxos.DiskID) paxos.Member {
+func (r *fakeReplica) Voter(n paxos.NodeID, disk paxos.DiskID) paxos.Member {
 	return paxos.Member{Node: n, Life: r.members.Life(n) + 1, Disk: disk}
 }
 
 const now = paxos.Time(10_000)
 
-// threeVoters is a leader's view of nodes 1, 2 and 3, which vote, and of node 4, which has caught
-// up. All are connected.
-func threeVoters(t *testing.T) (*Cluster, *replica) {
-	r := &replica{prefix: 1000}
+// threeVoterView is a leader's view of nodes 1, 2 and 3, which vote, and of node 4, which has
+// caught up. All are connected.
+func threeVoterView(t *testing.T) (*Cluster, *fakeReplica) {
+	r := &fakeReplica{prefix: 1000}
 	var err error
 	r.members, err = paxos.Majority(paxos.Member{Node: 1, Life: 1, Disk: paxos.DiskID{1}},
 		paxos.Member{Node: 2, Life: 1, Disk: paxos.DiskID{2}},
@@ -64,7 +64,7 @@ func TestAddingOrRemovingANodeUpdatesVotersAndQuorumSizes(t *testing.T) {
 		"named quorums": {Change{Op: Add, Node: 4, Prepare: 3, Accept: 2}, voters(1, 2, 3, 4),
 			[2]int{3, 2}},
 	} {
-		cluster, _ := threeVoters(t)
+		cluster, _ := threeVoterView(t)
 		m, waits, err := cluster.Compose(now, &c.change)
 		require.NoError(t, err, what)
 		require.Empty(t, waits, what)
@@ -74,7 +74,7 @@ func TestAddingOrRemovingANodeUpdatesVotersAndQuorumSizes(t *testing.T) {
 }
 
 func TestReplacingAWipedDiskRevokesTheOldDisksVote(t *testing.T) {
-	c, r := threeVoters(t)
+	c, r := threeVoterView(t)
 	replace := Change{Op: Replace, Node: 3}
 	_, _, err := c.Compose(now, &replace)
 	require.ErrorContains(t, err, "node 3 has no new disk")
@@ -91,19 +91,19 @@ func TestReplacingAWipedDiskRevokesTheOldDisksVote(t *testing.T) {
 
 func TestNodeWaitsToVoteUntilItHasCaughtUp(t *testing.T) {
 	add := &Change{Op: Add, Node: 4}
-	for why, change := range map[string]func(*Cluster, *replica){
-		"node 4 is not connected to node 1, which leads": func(c *Cluster, _ *replica) {
+	for why, change := range map[string]func(*Cluster, *fakeReplica){
+		"node 4 is not connected to node 1, which leads": func(c *Cluster, _ *fakeReplica) {
 			c.Connected = c.Connected.Without(4)
 		},
-		"node 4 was not heard of late": func(c *Cluster, _ *replica) {
+		"node 4 was not heard of late": func(c *Cluster, _ *fakeReplica) {
 			c.Peers.Nodes[4].HeardAt = now - 2*c.Election - 1
 		},
-		"node 4 is 100 slots behind": func(_ *Cluster, r *replica) { r.prefix += 100 },
-		"only 2 of 4 voters are reachable, but 3 are needed": func(_ *Cluster, r *replica) {
-			r.silent = r.silent.With(2).With(3)
+		"node 4 is 100 slots behind": func(_ *Cluster, r *fakeReplica) { r.prefix += 100 },
+		"only 2 of 4 voters are reachable, but 3 are needed": func(_ *Cluster, r *fakeReplica) {
+			r.silentNodes = r.silentNodes.With(2).With(3)
 		},
 	} {
-		c, r := threeVoters(t)
+		c, r := threeVoterView(t)
 		change(c, r)
 		_, waits, err := c.Compose(now, add)
 		require.NoError(t, err, why)
@@ -114,7 +114,7 @@ func TestNodeWaitsToVoteUntilItHasCaughtUp(t *testing.T) {
 // A log may grow so fast that a healthy node is more than Limits.Window slots behind at every
 // heartbeat.
 func TestJoiningNodeCountsAsCaughtUpIfItLacksOnlyRecentSlots(t *testing.T) {
-	c, r := threeVoters(t)
+	c, r := threeVoterView(t)
 	for range len(c.Peers.recentChosenPrefixes) {
 		c.Peers.NotePrefix(1000)
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 func TestStateHashesOfDifferentSlotsAreNeverCompared(t *testing.T) {
-	p := noPeers()
+	p := newTestPeers()
 	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	report := func(id paxos.NodeID, slot paxos.Slot, hash uint64) {
@@ -49,7 +49,7 @@ func TestStateHashesOfDifferentSlotsAreNeverCompared(t *testing.T) {
 }
 
 func TestNodeReportsDivergenceOnlyFromHashesThatItComparedItself(t *testing.T) {
-	p := noPeers()
+	p := newTestPeers()
 	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	k.peerReports[3].Same = paxos.NodeSet(0).With(2) // stale: node 3's state has changed since
@@ -62,7 +62,7 @@ func TestNodeReportsDivergenceOnlyFromHashesThatItComparedItself(t *testing.T) {
 }
 
 func TestDivergenceAlarmWaitsUntilAllStateHashesAreCompared(t *testing.T) {
-	p := noPeers()
+	p := newTestPeers()
 	machine := new(testCodec)
 	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}

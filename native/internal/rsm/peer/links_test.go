@@ -11,7 +11,7 @@ import (
 )
 
 func TestLinkIsCongestedIfItsQueueTakesHalfAnElectionTimeoutToSend(t *testing.T) {
-	p := noPeers()
+	p := newTestPeers()
 	l := &p.linkLoads[2]
 	*l = linkLoad{bytesPerSecond: 5 << 20, queuedBytes: 2 << 20}
 	require.False(t, p.Congested(2))
@@ -22,7 +22,7 @@ func TestLinkIsCongestedIfItsQueueTakesHalfAnElectionTimeoutToSend(t *testing.T)
 }
 
 func TestLargeMessageOnASlowLinkIsNotResentEarly(t *testing.T) {
-	p := noPeers()
+	p := newTestPeers()
 	require.Equal(t, paxos.Time(base.ResendAfter), p.ResendTimeout(2, 1<<20), "no limit is known")
 	p.linkLoads[2] = linkLoad{bytesPerSecond: 1 << 20}
 	require.Equal(t, paxos.Time(base.ResendAfter), p.ResendTimeout(2, 0))

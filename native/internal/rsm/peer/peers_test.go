@@ -22,8 +22,8 @@ type testCodec struct {
 func (*testCodec) Format() base.Format              { return base.Format{} }
 func (c *testCodec) OnDiverged(nodes paxos.NodeSet) { c.diverged = nodes }
 
-// noPeers returns the Peers of node 1 before its cluster is bootstrapped.
-func noPeers() *Peers {
+// newTestPeers returns the Peers of node 1 before its cluster is bootstrapped.
+func newTestPeers() *Peers {
 	cfg := &base.Config{Node: 1, Election: time.Second, Logger: slog.New(slog.DiscardHandler)}
 	return NewPeers(base.Context{Config: cfg, Turn: new(base.Turn), Replica: recording.New(nil),
 		Counters: new(base.Counters)}, paxos.DiskID{1})

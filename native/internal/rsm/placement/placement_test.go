@@ -29,8 +29,8 @@ func newCluster() *cluster {
 		}}
 }
 
-// run advances the time until the leader hands over, but at most by limit.
-func (c *cluster) run(limit time.Duration) (next paxos.NodeID, took time.Duration) {
+// runUntilHandover advances the time until the leader hands over, but at most by limit.
+func (c *cluster) runUntilHandover(limit time.Duration) (next paxos.NodeID, took time.Duration) {
 	for next = paxos.NoNode; next == paxos.NoNode && took < limit; next, _ = c.Decide(&c.view) {
 		v := &c.view
 		v.Now, v.Chosen = v.Now+base.StatusPeriod, v.Chosen+100
@@ -87,9 +87,9 @@ func TestLeaderHandsOverOnlyToAHealthierOrHigherPriorityVoter(t *testing.T) {
 		}},
 	} {
 		c := newCluster()
-		c.run(time.Second)
+		c.runUntilHandover(time.Second)
 		test.change(c)
-		next, _ := c.run(time.Hour)
+		next, _ := c.runUntilHandover(time.Hour)
 		require.Equal(t, test.want, next, name)
 	}
 }
@@ -97,13 +97,13 @@ func TestLeaderHandsOverOnlyToAHealthierOrHigherPriorityVoter(t *testing.T) {
 func TestHandoverBackoffDoublesOnFailureAndResetsAfterAStableTerm(t *testing.T) {
 	c := newCluster()
 	for _, seconds := range []float64{10, 20, 40, 80, 160, 320, 640, 640} {
-		_, took := c.run(time.Hour) // node 3 fails to take over
+		_, took := c.runUntilHandover(time.Hour) // node 3 fails to take over
 		require.Equal(t, seconds, took.Seconds())
 	}
 	c.view.Leader = 3
-	c.run(11 * time.Minute)
+	c.runUntilHandover(11 * time.Minute)
 	c.view.Leader = 1
-	_, took := c.run(time.Hour)
+	_, took := c.runUntilHandover(time.Hour)
 	require.Equal(t, 10*time.Second, took)
 }
 
@@ -111,7 +111,7 @@ func TestPreferredNodeThatKeepsRestartingIsNotMadeLeader(t *testing.T) {
 	c := newCluster()
 	for process := range uint64(5) {
 		c.OnHello(c.view.Now, 3, process+1)
-		next, _ := c.run(9 * time.Second)
+		next, _ := c.runUntilHandover(9 * time.Second)
 		require.Equal(t, paxos.NoNode, next)
 	}
 }
@@ -119,18 +119,18 @@ func TestPreferredNodeThatKeepsRestartingIsNotMadeLeader(t *testing.T) {
 func TestManuallyChosenLeaderOverridesPrioritiesUntilAnotherNodeLeads(t *testing.T) {
 	c := newCluster()
 	c.OnFitness(1, 2, frame.Fitness{Appointee: 1})
-	next, _ := c.run(time.Hour)
+	next, _ := c.runUntilHandover(time.Hour)
 	require.Equal(t, paxos.NoNode, next)
 	c.view.Leader = 2
-	c.run(time.Second)
+	c.runUntilHandover(time.Second)
 	c.view.Leader = 1
-	next, _ = c.run(time.Hour)
+	next, _ = c.runUntilHandover(time.Hour)
 	require.EqualValues(t, 3, next)
 }
 
 func TestStoppingNodeIsTheLastChoiceForTheNextLeader(t *testing.T) {
 	c, stopping := newCluster(), New(3, 9, time.Second)
-	c.run(time.Second)
+	c.runUntilHandover(time.Second)
 	require.EqualValues(t, 3, c.Successor(&c.view))
 	stopping.Leave(c.view.Now)
 	c.OnFitness(c.view.Now, 3, stopping.Fitness(&c.view))

@@ -12,24 +12,24 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// textFile is a text on disk that records the version of each command.
-type textFile struct {
-	text
-	bookmark []byte
-	inEffect int
+// diskTextMachine is a text on disk that records the version of each command.
+type diskTextMachine struct {
+	textMachine
+	bookmark      []byte
+	activeVersion int
 }
 
-func (m *textFile) Apply(slot uint64, command []byte) []byte {
-	return m.text.Apply(slot, fmt.Append(command, m.inEffect))
+func (m *diskTextMachine) Apply(slot uint64, command []byte) []byte {
+	return m.textMachine.Apply(slot, fmt.Append(command, m.activeVersion))
 }
 
-func (m *textFile) Commit(b []byte) error        { m.bookmark = b; return nil }
-func (m *textFile) Sync() ([]byte, error)        { return m.bookmark, nil }
-func (m *textFile) Version() int                 { return 2 }
-func (m *textFile) VersionOf([]byte) (int, bool) { return 0, true }
-func (m *textFile) UseVersion(v int)             { m.inEffect = v }
+func (m *diskTextMachine) Commit(b []byte) error        { m.bookmark = b; return nil }
+func (m *diskTextMachine) Sync() ([]byte, error)        { return m.bookmark, nil }
+func (m *diskTextMachine) Version() int                 { return 2 }
+func (m *diskTextMachine) VersionOf([]byte) (int, bool) { return 0, true }
+func (m *diskTextMachine) UseVersion(v int)             { m.activeVersion = v }
 
-func attach(t *testing.T, file textFile) *Machine {
+func attach(t *testing.T, file diskTextMachine) *Machine {
 	m := New(&file)
 	h, err := m.Attach(paxos.DiskID{1})
 	require.NoError(t, err)
@@ -53,16 +53,16 @@ func TestStateMachineResumesFromAnyCheckpointOlderThanItsData(t *testing.T) {
 		value(6, "\x00d"), value(4, "\x00c"), value(7, "\x00e")}
 	end := paxos.Slot(len(log))
 	results, checkpoints := make([]base.Result, end), make([][]byte, end)
-	files, first := make([]textFile, end), attach(t, textFile{})
+	files, first := make([]diskTextMachine, end), attach(t, diskTextMachine{})
 	for s := paxos.Slot(1); s < end; s++ {
 		results[s] = first.Apply(s, &log[s], true)
 		checkpoints[s] = contentOf(t, first.Freeze(s))
-		files[s] = *first.userMachine.(*textFile)
+		files[s] = *first.userMachine.(*diskTextMachine)
 	}
 	for from := paxos.Slot(1); from < end; from++ {
 		for held := from; held < end; held++ {
 			// A peer restores a snapshot that was taken while the data was ahead of the log.
-			m, peer := attach(t, files[held]), attach(t, textFile{})
+			m, peer := attach(t, files[held]), attach(t, diskTextMachine{})
 			require.NoError(t, m.restoreSnapshot(from, bytes.NewReader(checkpoints[from])))
 			require.NoError(t, peer.restoreSnapshot(from,
 				bytes.NewReader(contentOf(t, m.Export(from)))))
@@ -78,49 +78,49 @@ func TestStateMachineResumesFromAnyCheckpointOlderThanItsData(t *testing.T) {
 					require.Equal(t, want, got, "checkpoint %d, data %d, slot %d", from, held, s)
 				}
 				require.NoError(t, m.Commit())
-				require.Equal(t, "a0b1c1d2e2", m.userMachine.(*textFile).all)
+				require.Equal(t, "a0b1c1d2e2", m.userMachine.(*diskTextMachine).state)
 			}
 		}
 	}
 }
 
 func TestStateMachineFailsIfItsDataContradictsTheLog(t *testing.T) {
-	m := attach(t, textFile{})
+	m := attach(t, diskTextMachine{})
 	apply(m, 7, 1, []byte("\x00a"))
 	require.NoError(t, m.Commit())
-	m = attach(t, *m.userMachine.(*textFile))
+	m = attach(t, *m.userMachine.(*diskTextMachine))
 	require.ErrorIs(t, apply(m, 8, 1, []byte("\x00b")).Err, base.ErrUnknownOutcome)
 	require.ErrorContains(t, m.Commit(), "other commands up to slot 1")
 }
 
 func TestRecoveryPrefersAppliedDataToConflictingUnchosenEntries(t *testing.T) {
-	m := attach(t, textFile{})
+	m := attach(t, diskTextMachine{})
 	apply(m, 7, 1, []byte("\x00a"))
 	require.NoError(t, m.Commit())
-	m = attach(t, *m.userMachine.(*textFile))
+	m = attach(t, *m.userMachine.(*diskTextMachine))
 	m.ExpectVotesAfter(0)
 	m.Apply(1, &paxos.Entry{Kind: paxos.Value, Client: 8, Seq: 1, Data: []byte("\x00b")}, false)
 	m.Apply(2, &paxos.Entry{Kind: paxos.Value, Client: 7, Seq: 1, Data: []byte("\x00a")}, false)
 	require.NoError(t, m.Commit())
-	require.Equal(t, "a0", m.userMachine.(*textFile).all)
+	require.Equal(t, "a0", m.userMachine.(*diskTextMachine).state)
 }
 
 func TestCheckpointFailsIfTheStateMachineLostACommit(t *testing.T) {
-	m := attach(t, textFile{})
+	m := attach(t, diskTextMachine{})
 	apply(m, 7, 1, []byte("\x00a"))
 	require.NoError(t, m.Commit())
-	m.userMachine.(*textFile).bookmark = nil
+	m.userMachine.(*diskTextMachine).bookmark = nil
 	_, err := m.Freeze(1).WriteTo(io.Discard)
 	require.ErrorContains(t, err, "did not return the bookmark")
 }
 
-type panicking struct{ text }
+type panickingMachine struct{ textMachine }
 
-func (panicking) Apply(uint64, []byte) []byte { panic("bad command") }
+func (panickingMachine) Apply(uint64, []byte) []byte { panic("bad command") }
 
 func TestPanicInApplyNamesItsSlot(t *testing.T) {
 	require.PanicsWithError(t, "rsm: Apply panicked in slot 1: bad command", func() {
-		apply(New(new(panicking)), 7, 1, []byte{entryUserCommand})
+		apply(New(new(panickingMachine)), 7, 1, []byte{entryUserCommand})
 	})
 }
 

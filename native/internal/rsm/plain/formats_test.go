@@ -16,7 +16,7 @@ func TestGoldenFilesOfSnapshotFormat2StayReadable(t *testing.T) {
 		m.Apply(slot, &paxos.Entry{Kind: paxos.Value, Client: 7, Seq: seq, Data: []byte(data)},
 			false)
 	}
-	m := attach(t, textFile{})
+	m := attach(t, diskTextMachine{})
 	run(m, 1, 1, "\x01\x02\x00")
 	run(m, 2, 2, "\x00hello")
 	stored := func(name string, current []byte) []byte {
@@ -26,15 +26,16 @@ func TestGoldenFilesOfSnapshotFormat2StayReadable(t *testing.T) {
 	}
 	snapshot := stored("snapshot-2", contentOf(t, m.Export(2)))
 	checkpoint := stored("checkpoint-2", contentOf(t, m.Freeze(2)))
-	file := textFile{text: text{all: "hello2"}, bookmark: stored("bookmark-1", m.storedBookmark)}
+	file := diskTextMachine{textMachine: textMachine{state: "hello2"},
+		bookmark: stored("bookmark-1", m.storedBookmark)}
 
-	restored, resumed := attach(t, textFile{}), attach(t, file)
+	restored, resumed := attach(t, diskTextMachine{}), attach(t, file)
 	require.NoError(t, restored.restoreSnapshot(2, bytes.NewReader(snapshot)))
 	require.NoError(t, resumed.restoreSnapshot(2, bytes.NewReader(checkpoint)))
 	for _, next := range []*Machine{restored, resumed} {
 		require.Equal(t, m.metadata, next.metadata)
 		run(next, 3, 2, "\x00hello") // a second copy has no effect
 		run(next, 4, 3, "\x00 world")
-		require.Equal(t, "hello2 world2", next.userMachine.(*textFile).all)
+		require.Equal(t, "hello2 world2", next.userMachine.(*diskTextMachine).state)
 	}
 }

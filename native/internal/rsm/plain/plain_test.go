@@ -14,19 +14,19 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// text is a machine that concatenates its commands.
-type text struct{ all string }
+// textMachine is a machine that concatenates its commands.
+type textMachine struct{ state string }
 
-func (m *text) Apply(_ uint64, command []byte) []byte {
-	m.all += string(command)
+func (m *textMachine) Apply(_ uint64, command []byte) []byte {
+	m.state += string(command)
 	return command
 }
 
-func (m *text) Snapshot() io.WriterTo { return strings.NewReader(m.all) }
+func (m *textMachine) Snapshot() io.WriterTo { return strings.NewReader(m.state) }
 
-func (m *text) Restore(r io.Reader) error {
+func (m *textMachine) Restore(r io.Reader) error {
 	b, err := io.ReadAll(r)
-	m.all = string(b)
+	m.state = string(b)
 	return err
 }
 
@@ -50,7 +50,7 @@ func restore(snapshot []byte) (*Machine, error) {
 	image.Open = func() (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(snapshot)), nil
 	}
-	m := New(new(text))
+	m := New(new(textMachine))
 	return m, m.Adopt(1, &image)
 }
 
@@ -82,7 +82,7 @@ func TestSessionsDetectDuplicatesAndForgetOnlyOldCommands(t *testing.T) {
 
 // The file was written by the first version of the format, after the same three commands.
 func TestGoldenFileOfSnapshotFormat1IsRestoredCompletely(t *testing.T) {
-	m, d := New(new(text)), Codec{}
+	m, d := New(new(textMachine)), Codec{}
 	apply(m, 7, 1, []byte("\x00hello"))
 	apply(m, 7, 3, d.MemoCommand(nil, []byte("plans")))
 	apply(m, 9, 1, d.LevelCommand(1))
@@ -96,7 +96,7 @@ func TestGoldenFileOfSnapshotFormat1IsRestoredCompletely(t *testing.T) {
 	require.Equal(t, snapshotOf(t, m), snapshotOf(t, restored))
 	require.ErrorIs(t, apply(restored, 7, 1, []byte("\x00hello")).Err, base.ErrUnknownOutcome)
 	require.NoError(t, apply(restored, 7, 2, []byte("\x00 world")).Err)
-	require.Equal(t, "hello world", restored.userMachine.(*text).all)
+	require.Equal(t, "hello world", restored.userMachine.(*textMachine).state)
 	require.Empty(t, apply(restored, 7, 4, d.MemoCommand([]byte("other"), nil)).Response)
 	require.Equal(t, "plans", restored.Summary().Memo)
 }
@@ -106,7 +106,7 @@ func FuzzAnyEntryLeavesAStateThatASnapshotRestores(f *testing.F) {
 	f.Add(Codec{}.MemoCommand(nil, []byte("plans")))
 	f.Add(Codec{}.LevelCommand(1))
 	f.Fuzz(func(t *testing.T, entry []byte) {
-		m := New(new(text))
+		m := New(new(textMachine))
 		apply(m, 1, 1, entry)
 		restored, err := restore(snapshotOf(t, m))
 		require.NoError(t, err)

@@ -12,7 +12,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-func alone() *paxos.Config {
+func singleNodeConfig() *paxos.Config {
 	disk := paxos.DiskID{1}
 	g := paxos.Genesis{Name: "test", Limits: paxos.Limits{
 		Window: 64, EntryBytes: 1 << 10, WindowBytes: 1 << 16, BatchEntries: 16,
@@ -23,8 +23,8 @@ func alone() *paxos.Config {
 		Election: 1000, Beat: 100}
 }
 
-// inputs calls every input method of a replica, whether or not the call has an effect.
-func inputs(t *testing.T, r *Replica) map[string]bool {
+// callEveryInput calls every input method of a replica, whether or not the call has an effect.
+func callEveryInput(t *testing.T, r *Replica) map[string]bool {
 	called := map[string]bool{}
 	var x paxos.Excerpt
 	call := func(name string, in func()) {
@@ -42,8 +42,8 @@ func inputs(t *testing.T, r *Replica) map[string]bool {
 			call("Applied", func() { r.Applied(o.First + paxos.Slot(n) - 1) })
 		}
 	}
-	call("Open", func() { require.NoError(t, r.Open(alone())) })
-	earlier, err := paxos.Open(alone())
+	call("Open", func() { require.NoError(t, r.Open(singleNodeConfig())) })
+	earlier, err := paxos.Open(singleNodeConfig())
 	require.NoError(t, err)
 	earlier.Start(1)
 	call("Replay", func() { require.NoError(t, r.Replay(&earlier.Drain().Write[0])) })
@@ -95,7 +95,7 @@ func TestReplayingARecordingReproducesTheReplicasState(t *testing.T) {
 	r := New(slog.New(slog.DiscardHandler))
 	require.False(t, r.IsOpen())
 	require.NoError(t, r.RecordTo(name))
-	called := inputs(t, r)
+	called := callEveryInput(t, r)
 	require.NoError(t, r.Close())
 
 	b, err := os.ReadFile(name)
@@ -107,12 +107,12 @@ func TestReplayingARecordingReproducesTheReplicasState(t *testing.T) {
 	require.Equal(t, r.replica.AppendState(nil), p.Replica().AppendState(nil))
 
 	// Every method of paxos.Replica must be read-only, recorded, or not exposed by the wrapper.
-	asked, own := reflect.TypeFor[State](), reflect.TypeFor[*Replica]()
+	queries, own := reflect.TypeFor[State](), reflect.TypeFor[*Replica]()
 	inner := reflect.TypeFor[*paxos.Replica]()
 	for i := range inner.NumMethod() {
 		method := inner.Method(i).Name
-		_, isAsked := asked.MethodByName(method)
-		if _, reached := own.MethodByName(method); reached && !isAsked {
+		_, isQuery := queries.MethodByName(method)
+		if _, reached := own.MethodByName(method); reached && !isQuery {
 			require.True(t, called[method], "%s: is it recorded?", method)
 		}
 	}
@@ -121,11 +121,11 @@ func TestReplayingARecordingReproducesTheReplicasState(t *testing.T) {
 func TestStateQueriesDoNotModifyTheReplica(t *testing.T) {
 	r := New(slog.New(slog.DiscardHandler))
 	require.NoError(t, r.RecordTo(filepath.Join(t.TempDir(), "run")))
-	inputs(t, r)
+	callEveryInput(t, r)
 	before := r.replica.AppendState(nil)
-	asked := reflect.TypeFor[State]()
-	for i := range asked.NumMethod() {
-		method := reflect.ValueOf(r.State).MethodByName(asked.Method(i).Name)
+	queries := reflect.TypeFor[State]()
+	for i := range queries.NumMethod() {
+		method := reflect.ValueOf(r.State).MethodByName(queries.Method(i).Name)
 		var in []reflect.Value
 		for j := range method.Type().NumIn() {
 			arg := reflect.Zero(method.Type().In(j))
@@ -135,7 +135,7 @@ func TestStateQueriesDoNotModifyTheReplica(t *testing.T) {
 			in = append(in, arg)
 		}
 		method.Call(in)
-		require.Equal(t, before, r.replica.AppendState(nil), asked.Method(i).Name)
+		require.Equal(t, before, r.replica.AppendState(nil), queries.Method(i).Name)
 	}
 	require.NoError(t, r.Close())
 }

@@ -22,8 +22,8 @@ type testCodec struct{ base.Codec }
 
 func (testCodec) IsUrgent(command []byte) bool { return len(command) > 0 && command[0] == '!' }
 
-// noReads returns the Reads of a node whose cluster is not bootstrapped yet.
-func noReads() *Reads {
+// newTestReads returns the Reads of a node whose cluster is not bootstrapped yet.
+func newTestReads() *Reads {
 	turn := &base.Turn{Wall: time.Now(), Random: rand.New(rand.NewPCG(1, 1))}
 	cfg := &base.Config{Node: 3, Election: time.Second, Codec: testCodec{}}
 	c := base.Context{Config: cfg, Turn: turn, Replica: recording.New(nil),
@@ -45,9 +45,10 @@ func answerOf(clients *Clients, r *request) *Call {
 	return nil
 }
 
-// oneForwarded returns a Proposals with a single command, which has been forwarded to node 2.
-func oneForwarded() (*Proposals, *Proposal) {
-	reads := noReads()
+// oneForwardedProposal returns a Proposals with a single command, which has been forwarded to node
+// 2.
+func oneForwardedProposal() (*Proposals, *Proposal) {
+	reads := newTestReads()
 	c := base.Context{Config: reads.cfg, Turn: reads.loopTurn, Replica: reads.replica,
 		Counters: reads.counters}
 	k := NewProposals(c, reads.peers, reads, reads.clients, reads.applyQueue, nil)
@@ -66,7 +67,7 @@ func TestCommandIsRequeuedAfterFailedForwarding(t *testing.T) {
 	for outcome, inDoubt := range map[frame.Outcome]bool{
 		frame.Refused: false, frame.Lost: false, frame.Unknown: true,
 	} {
-		k, p := oneForwarded()
+		k, p := oneForwardedProposal()
 		k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Outcome: outcome})
 		require.Equal(t, proposalQueued, p.state)
 		require.Equal(t, []*Proposal{p}, k.queue)
@@ -78,7 +79,7 @@ func TestCommandIsReportedAsNotAppliedOnlyWhenCertain(t *testing.T) { // B-22
 	for inDoubt, want := range map[bool]error{
 		false: base.ErrNoLeader, true: base.ErrUnknownOutcome,
 	} {
-		k, p := oneForwarded()
+		k, p := oneForwardedProposal()
 		p.inDoubt = inDoubt
 		k.requeue(p, 0)
 		k.Dispatch(p.deadline + 2*paxos.Time(base.LeaderWait))
@@ -86,7 +87,7 @@ func TestCommandIsReportedAsNotAppliedOnlyWhenCertain(t *testing.T) { // B-22
 		require.ErrorIs(t, err, want)
 		require.Equal(t, !inDoubt, errors.Is(err, base.ErrNoLeader))
 
-		k, p = oneForwarded()
+		k, p = oneForwardedProposal()
 		p.inDoubt = inDoubt
 		k.requeue(p, 0)
 		k.Stop()
@@ -96,7 +97,7 @@ func TestCommandIsReportedAsNotAppliedOnlyWhenCertain(t *testing.T) { // B-22
 }
 
 func TestAbandonedCommandIsNotResent(t *testing.T) {
-	k, p := oneForwarded()
+	k, p := oneForwardedProposal()
 	p.deadline = paxos.Never
 	p.waiter.(*Call).abandoned.Store(true)
 	k.CheckTimeouts(1)
@@ -106,7 +107,7 @@ func TestAbandonedCommandIsNotResent(t *testing.T) {
 func TestCommandWithAnExpiredSessionGetsANewID(t *testing.T) {
 	refusal := []byte("expired")
 
-	k, p := oneForwarded()
+	k, p := oneForwardedProposal()
 	execute(k, p, base.Result{Response: refusal, Forgotten: true})
 	require.Equal(t, []*Proposal{p}, k.queue)
 	require.Empty(t, k.inFlight)
@@ -114,7 +115,7 @@ func TestCommandWithAnExpiredSessionGetsANewID(t *testing.T) {
 	require.Greater(t, p.id.Client, uint64(7))
 
 	// An earlier copy may have been executed before the store forgot it.
-	k, p = oneForwarded()
+	k, p = oneForwardedProposal()
 	p.inDoubt = true
 	execute(k, p, base.Result{Response: refusal, Forgotten: true})
 	require.Equal(t, refusal, answerOf(k.clients, &p.request).response)
@@ -123,7 +124,7 @@ func TestCommandWithAnExpiredSessionGetsANewID(t *testing.T) {
 
 func TestForwardResultFromANonLeaderIsIgnored(t *testing.T) {
 	for _, f := range []frame.Outcome{frame.Refused, frame.Lost, frame.Unknown} {
-		k, p := oneForwarded()
+		k, p := oneForwardedProposal()
 		k.OnForwardResult(1, 3, &frame.Frame{ID: p.id, Outcome: f})
 		require.Equal(t, proposalForwarded, p.state)
 		require.Nil(t, answerOf(k.clients, &p.request))
@@ -131,7 +132,7 @@ func TestForwardResultFromANonLeaderIsIgnored(t *testing.T) {
 }
 
 func TestClientGetsItsResponseIfACommandPresumedLostExecutes(t *testing.T) {
-	k, p := oneForwarded()
+	k, p := oneForwardedProposal()
 	k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Outcome: frame.Lost})
 	execute(k, p, base.Result{Response: []byte("response")})
 	require.Equal(t, "response", string(answerOf(k.clients, &p.request).response))
@@ -154,7 +155,7 @@ func TestPendingRequestsAreBoundedInCountAndBytes(t *testing.T) {
 }
 
 func TestNewClientIDExceedsAllEarlierOnes(t *testing.T) {
-	turn := noReads().loopTurn
+	turn := newTestReads().loopTurn
 	for _, highest := range []uint64{0, newClientID(turn, 0, 3), 1 << 63} {
 		id := newClientID(turn, highest, 3)
 		require.Greater(t, id, highest)
@@ -201,7 +202,7 @@ func TestAvailableResponseWinsOverClientCancellation(t *testing.T) {
 }
 
 func TestUrgentCommandsGoFirstAndKeepTheirOrder(t *testing.T) {
-	k, _ := oneForwarded()
+	k, _ := oneForwardedProposal()
 	for _, command := range []string{"a", "!1", "b", "!2"} {
 		k.Add([]*Proposal{NewProposal([]byte(command), NewCall())})
 	}
@@ -213,7 +214,7 @@ func TestUrgentCommandsGoFirstAndKeepTheirOrder(t *testing.T) {
 }
 
 func TestForwardedCommandCarriesItsRemainingTimeout(t *testing.T) {
-	k, p := oneForwarded()
+	k, p := oneForwardedProposal()
 	p.deadline = 8 * paxos.Time(time.Second)
 	require.Equal(t, 8*time.Second, k.timeLeft(p))
 	for left, want := range map[time.Duration]time.Duration{time.Second: time.Second,

@@ -12,9 +12,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-// awayReads returns a Reads in which one read waits for the reply to read index request 3.
-func awayReads() (*Reads, *Read) {
-	k := noReads()
+// oneReadInFlight returns a Reads in which one read waits for the reply to read index request 3.
+func oneReadInFlight() (*Reads, *Read) {
+	k := newTestReads()
 	k.lastRequestSeq = 3
 	r := newRead(paxos.Never)
 	r.batchNumber, r.firstIndexRequestSeq = 3, 3
@@ -22,19 +22,19 @@ func awayReads() (*Reads, *Read) {
 	return k, r
 }
 
-// confirmed returns a leader's reply that confirms a read with read index 5.
-func confirmed(process, number uint64) *frame.Frame {
+// readIndexReply returns a leader's reply that confirms a read with read index 5.
+func readIndexReply(process, number uint64) *frame.Frame {
 	return &frame.Frame{ID: frame.ID{Client: process, Seq: number}, Index: 5, Confirmed: true}
 }
 
 func TestReadIgnoresReadIndexRepliesToEarlierOrUnknownRequests(t *testing.T) {
-	k, r := awayReads()
-	k.OnReadIndexResult(1, confirmed(k.processID+1, 3))
-	k.OnReadIndexResult(1, confirmed(k.processID, 2))
-	k.OnReadIndexResult(1, confirmed(k.processID, 4))
+	k, r := oneReadInFlight()
+	k.OnReadIndexResult(1, readIndexReply(k.processID+1, 3))
+	k.OnReadIndexResult(1, readIndexReply(k.processID, 2))
+	k.OnReadIndexResult(1, readIndexReply(k.processID, 4))
 	require.Len(t, k.awaitingLeader, 1,
 		"of another process, to an earlier question, to none (B-40)")
-	k.OnReadIndexResult(1, confirmed(k.processID, 3))
+	k.OnReadIndexResult(1, readIndexReply(k.processID, 3))
 	require.Equal(t, []*Read{r}, k.awaitingApply)
 	k.OnExecuted(4)
 	require.False(t, r.ended)
@@ -45,16 +45,16 @@ func TestReadIgnoresReadIndexRepliesToEarlierOrUnknownRequests(t *testing.T) {
 }
 
 func TestRefusedOrLostReadIsRetried(t *testing.T) {
-	k, r := awayReads()
+	k, r := oneReadInFlight()
 	k.OnReadIndexResult(1, &frame.Frame{ID: frame.ID{Client: k.processID, Seq: 3}})
 	require.Equal(t, []*Read{r}, k.queued)
-	k, r = awayReads()
+	k, r = oneReadInFlight()
 	k.CheckTimeouts(paxos.Time(base.ResendAfter))
 	require.Equal(t, []*Read{r}, k.queued)
 }
 
 func TestFailedLeadershipCheckRetriesOnlyTheReadsItCovered(t *testing.T) {
-	k, _ := awayReads()
+	k, _ := oneReadInFlight()
 	k.awaitingLeader = nil
 	first, second := newRead(paxos.Never), newRead(paxos.Never)
 	first.batchNumber, second.batchNumber = 1, 2
@@ -69,14 +69,14 @@ func TestFailedLeadershipCheckRetriesOnlyTheReadsItCovered(t *testing.T) {
 
 func TestLateReplyConfirmsOnlyReadsThatArrivedBeforeItsRequest(t *testing.T) {
 	for _, resent := range []bool{false, true} {
-		k, early := awayReads()
+		k, early := oneReadInFlight()
 		k.CheckTimeouts(paxos.Time(base.ResendAfter))
 		late := k.addInternal()
 		if resent {
 			k.lastRequestSeq, late.firstIndexRequestSeq = 4, 4
 			k.awaitingLeader = k.moveQueuedTo(k.awaitingLeader, paxos.Time(base.ResendAfter), 4)
 		}
-		k.OnReadIndexResult(paxos.Time(2*base.ResendAfter), confirmed(k.processID, 3))
+		k.OnReadIndexResult(paxos.Time(2*base.ResendAfter), readIndexReply(k.processID, 3))
 		require.Equal(t, []*Read{early}, k.awaitingApply)
 		require.Equal(t, []*Read{late}, append(k.queued, k.awaitingLeader...))
 	}
@@ -85,7 +85,7 @@ func TestLateReplyConfirmsOnlyReadsThatArrivedBeforeItsRequest(t *testing.T) {
 func TestReadOnALaggingNodeWaitsUntilItsCallersDeadline(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
-	k := noReads()
+	k := newTestReads()
 	patient, plain := NewRead(NewCallUntil(ctx), nil), NewRead(NewCall(), nil)
 	k.Add([]*Read{patient, plain})
 	k.queued = k.confirmOrRetryUpTo(k.queued, 0, 5, true)

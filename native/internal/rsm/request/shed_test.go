@@ -13,7 +13,7 @@ import (
 
 func TestFollowerShedsLongQueuedCommandsAfterTheLeaderReportsBusy(t *testing.T) {
 	const second = paxos.Time(time.Second)
-	k, late := oneForwarded()
+	k, late := oneForwardedProposal()
 	k.loopTurn.Now, late.dispatchedAt = 7*second, 7*second
 	queued := func(since paxos.Time) *Proposal {
 		p := NewProposal(nil, NewCall())
@@ -28,14 +28,14 @@ func TestFollowerShedsLongQueuedCommandsAfterTheLeaderReportsBusy(t *testing.T) 
 }
 
 func TestResentCommandIsNeverReportedAsRefused(t *testing.T) {
-	k, p := oneForwarded()
+	k, p := oneForwardedProposal()
 	p.inDoubt = true
 	k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Outcome: frame.Busy})
 	require.Nil(t, answerOf(k.clients, &p.request))
 }
 
 func TestAdmissionControlAllocatesNothing(t *testing.T) {
-	k, p := oneForwarded()
+	k, p := oneForwardedProposal()
 	require.Zero(t, testing.AllocsPerRun(1000, func() {
 		k.loopTurn.Now += paxos.Time(time.Millisecond)
 		now := k.loopTurn.Now

@@ -19,19 +19,19 @@ import (
 
 // A bottleneck limits a cluster to a known number of puts per second.
 type bottleneck struct {
-	name     string
-	capacity int
-	bytes    int // of each value
-	impose   func(*Plan)
-	delay    time.Duration // added to each link
+	name       string
+	capacity   int
+	valueBytes int // of each value
+	impose     func(*Plan)
+	linkDelay  time.Duration // added to each link
 }
 
 var (
-	slowLink = bottleneck{name: "link", capacity: 100, bytes: 10_000,
+	slowLink = bottleneck{name: "link", capacity: 100, valueBytes: 10_000,
 		impose: func(p *Plan) { p.Bandwidth = 1_000_000 }}
-	slowDisk = bottleneck{name: "disk", capacity: 100, bytes: 10_000,
+	slowDisk = bottleneck{name: "disk", capacity: 100, valueBytes: 10_000,
 		impose: func(p *Plan) { p.DiskRate = 1_000_000 }}
-	slowApply = bottleneck{name: "apply", capacity: 200, bytes: 16,
+	slowApply = bottleneck{name: "apply", capacity: 200, valueBytes: 16,
 		impose: func(p *Plan) { p.ApplyTime = 5 * time.Millisecond }}
 
 	bottlenecks = []bottleneck{slowLink, slowDisk, slowApply}
@@ -41,26 +41,26 @@ var (
 type loadTest struct {
 	*scriptRunner
 	bottleneck
-	puts []*put
+	puts []*trackedPut
 }
 
-// A put is a request.Waiter that records what happens to one command.
-type put struct {
-	w                              *World
+// A trackedPut is a request.Waiter that records what happens to one command.
+type trackedPut struct {
+	world                          *World
 	timeout                        time.Duration // 0 for none
 	sentAt, executedAt, answeredAt time.Duration
 	err                            error
 }
 
-func (c *put) Answer(_ []byte, err error) {
+func (c *trackedPut) Answer(_ []byte, err error) {
 	if !c.Gone() {
-		c.answeredAt, c.err = c.w.now, err
+		c.answeredAt, c.err = c.world.now, err
 	}
 }
 
-func (c *put) Flush()     {}
-func (c *put) Gone() bool { return c.timeout != 0 && c.w.now >= c.sentAt+c.timeout }
-func (c *put) Deadline() (time.Time, bool) {
+func (c *trackedPut) Flush()     {}
+func (c *trackedPut) Gone() bool { return c.timeout != 0 && c.world.now >= c.sentAt+c.timeout }
+func (c *trackedPut) Deadline() (time.Time, bool) {
 	return simulationStartTime.Add(c.sentAt + c.timeout), c.timeout != 0
 }
 
@@ -103,7 +103,7 @@ func runLoad(t *testing.T, b bottleneck, steps func(*loadTest)) {
 	r := w.runScript(loadService{test: l}, func(s *scriptRunner) {
 		l.scriptRunner = s
 		s.makeLeader(1)
-		l.delayLinks(b.delay)
+		l.delayLinks(b.linkDelay)
 		s.sleep(time.Second)
 		steps(l)
 	})
@@ -130,31 +130,32 @@ var zeros [64 << 10]byte
 func (l *loadTest) send(to paxos.NodeID, count int, timeout time.Duration) {
 	n := l.runningProcess(to).Engine
 	for range count {
-		c := &put{w: l.World, timeout: timeout, sentAt: l.now}
+		c := &trackedPut{world: l.World, timeout: timeout, sentAt: l.now}
 		key := binary.BigEndian.AppendUint32(nil, uint32(len(l.puts)))
 		l.puts = append(l.puts, c)
-		r := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: key, Value: zeros[:l.bytes]}}
-		if !n.Start(kv.AppendRequest(make([]byte, 0, l.bytes+64), &r), c) {
+		r := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: key, Value: zeros[:l.valueBytes]}}
+		if !n.Start(kv.AppendRequest(make([]byte, 0, l.valueBytes+64), &r), c) {
 			c.Answer(nil, base.ErrBusy)
 		}
 	}
 	n.Work()
 }
 
-// offer schedules puts at random times, at a multiple of the capacity.
-func (l *loadTest) offer(factor float64, lasts time.Duration, nodes []paxos.NodeID,
+// offerLoad schedules puts at random times, at a multiple of the capacity.
+func (l *loadTest) offerLoad(factor float64, lasts time.Duration, nodes []paxos.NodeID,
 	timeouts ...time.Duration) {
 	mean := float64(time.Second) / factor / float64(l.capacity)
 	if pause := time.Duration(l.Random.ExpFloat64() * mean); pause < lasts {
 		l.After(pause, func() {
 			l.send(Pick(l.Random, nodes...), 1, Pick(l.Random, timeouts...))
-			l.offer(factor, lasts-pause, nodes, timeouts...)
+			l.offerLoad(factor, lasts-pause, nodes, timeouts...)
 		})
 	}
 }
 
-// timed makes one call on a node, and fails the run unless it succeeds within the limit.
-func (l *loadTest) timed(what string, id paxos.NodeID, limit time.Duration,
+// callWithin makes one call on a node, and fails the run unless it succeeds within the
+// limit.
+func (l *loadTest) callWithin(what string, id paxos.NodeID, limit time.Duration,
 	call func(context.Context, *node.Node) error) {
 	p, returned := l.runningProcess(id), false
 	p.Call(func() {
@@ -167,15 +168,15 @@ func (l *loadTest) timed(what string, id paxos.NodeID, limit time.Duration,
 		fmt.Sprintf("%s fails at node %d", what, id))
 }
 
-// A tally holds shares from 0 to 1.
-type tally struct {
-	goodput    float64 // acknowledged puts, of the capacity
-	unanswered float64 // of the executed puts
-	prompt     float64 // puts that were refused at once, of all that failed
+// A loadStats holds shares from 0 to 1.
+type loadStats struct {
+	goodput       float64 // acknowledged puts, of the capacity
+	unanswered    float64 // of the executed puts
+	refusedAtOnce float64 // puts that were refused at once, of all that failed
 }
 
-// count evaluates a span of time.
-func (l *loadTest) count(from, to time.Duration) tally {
+// measure evaluates a span of time.
+func (l *loadTest) measure(from, to time.Duration) loadStats {
 	var executed, good, failed, prompt float64
 	for _, c := range l.puts {
 		ok := c.answeredAt != 0 && c.err == nil
@@ -190,6 +191,6 @@ func (l *loadTest) count(from, to time.Duration) tally {
 			}
 		}
 	}
-	return tally{good / (to - from).Seconds() / float64(l.capacity), 1 - good/executed,
+	return loadStats{good / (to - from).Seconds() / float64(l.capacity), 1 - good/executed,
 		(prompt + 1) / (failed + 1)}
 }

@@ -58,10 +58,11 @@ func checkOverload(t *testing.T, b bottleneck, factor float64, nodes []paxos.Nod
 			longest = 2 * base.LeaderWait
 		}
 		begin, onset, steady := l.now, 4*time.Second+longest, 10*time.Second
-		l.offer(factor, onset+steady, nodes, timeouts...)
+		l.offerLoad(factor, onset+steady, nodes, timeouts...)
 		l.sleep(onset + steady + time.Second)
-		got, whole := l.count(begin+onset, begin+onset+steady), l.count(begin, begin+onset+steady)
-		got.prompt = l.count(begin+onset, l.now-longest).prompt
+		got := l.measure(begin+onset, begin+onset+steady)
+		whole := l.measure(begin, begin+onset+steady)
+		got.refusedAtOnce = l.measure(begin+onset, l.now-longest).refusedAtOnce
 		t.Logf("%s: steady %.2f, with the onset %.2f", t.Name(), got, whole)
 		if !(got.goodput > 0.9 && got.unanswered < 0.05) {
 			t.Errorf("the steady state is %+.3v", got)
@@ -69,9 +70,9 @@ func checkOverload(t *testing.T, b bottleneck, factor float64, nodes []paxos.Nod
 	})
 }
 
-// distant adds a round trip of 160 ms to a bottleneck.
-func distant(b bottleneck) bottleneck {
-	b.delay = 80 * time.Millisecond
+// withHighLatency adds a round trip of 160 ms to a bottleneck.
+func withHighLatency(b bottleneck) bottleneck {
+	b.linkDelay = 80 * time.Millisecond
 	return b
 }
 
@@ -80,7 +81,7 @@ func TestOverloadDoesNotReduceThroughputOnHighLatencyLinks(t *testing.T) {
 	for _, b := range bottlenecks {
 		for _, at := range placements {
 			t.Run(b.name+"/"+at.name, func(t *testing.T) {
-				checkOverload(t, distant(b), 4, at.nodes, 2*time.Second)
+				checkOverload(t, withHighLatency(b), 4, at.nodes, 2*time.Second)
 			})
 		}
 	}
@@ -92,13 +93,13 @@ func TestHigherLatencyIsNotMistakenForOverload(t *testing.T) {
 		"syncs": func(l *loadTest) { l.Plan.DiskTime = 200 * time.Millisecond },
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := bottleneck{capacity: 200, bytes: 1000, impose: func(*Plan) {}}
+			b := bottleneck{capacity: 200, valueBytes: 1000, impose: func(*Plan) {}}
 			runLoad(t, b, func(l *loadTest) {
-				l.offer(1, 12*time.Second, []paxos.NodeID{1}, 700*time.Millisecond)
+				l.offerLoad(1, 12*time.Second, []paxos.NodeID{1}, 700*time.Millisecond)
 				l.sleep(time.Second)
 				slowDown(l)
 				l.sleep(12 * time.Second)
-				if got := l.count(l.now-11*time.Second, l.now-time.Second); got.goodput < 0.9 {
+				if got := l.measure(l.now-11*time.Second, l.now-time.Second); got.goodput < 0.9 {
 					t.Errorf("only %.2f of the puts are acknowledged", got.goodput)
 				}
 			})
@@ -108,23 +109,24 @@ func TestHigherLatencyIsNotMistakenForOverload(t *testing.T) {
 
 // A round trip that grows to most of the timeout looks like a queue at first.
 func TestOverloadSheddingStopsIfItDoesNotLowerLatency(t *testing.T) {
-	runLoad(t, bottleneck{capacity: 100, bytes: 16, impose: func(*Plan) {}}, func(l *loadTest) {
-		l.offer(1, 60*time.Second, []paxos.NodeID{2}, 550*time.Millisecond)
+	unlimited := bottleneck{capacity: 100, valueBytes: 16, impose: func(*Plan) {}}
+	runLoad(t, unlimited, func(l *loadTest) {
+		l.offerLoad(1, 60*time.Second, []paxos.NodeID{2}, 550*time.Millisecond)
 		l.sleep(time.Second)
 		l.delayLinks(100 * time.Millisecond)
 		l.sleep(60 * time.Second)
-		if got := l.count(l.now-11*time.Second, l.now-time.Second); got.goodput < 0.9 {
+		if got := l.measure(l.now-11*time.Second, l.now-time.Second); got.goodput < 0.9 {
 			t.Errorf("only %.2f of the puts are acknowledged", got.goodput)
 		}
 	})
 }
 
 func TestOverloadThatBeginsWithoutALeaderDoesNotReduceThroughput(t *testing.T) {
-	runLoad(t, distant(slowLink), func(l *loadTest) {
-		l.offer(10, 16*time.Second, []paxos.NodeID{2}, 2*time.Second)
+	runLoad(t, withHighLatency(slowLink), func(l *loadTest) {
+		l.offerLoad(10, 16*time.Second, []paxos.NodeID{2}, 2*time.Second)
 		l.isolate(l.machines[2], 3*time.Second)
 		l.sleep(17 * time.Second)
-		if got := l.count(l.now-6*time.Second, l.now-time.Second); got.goodput < 0.9 {
+		if got := l.measure(l.now-6*time.Second, l.now-time.Second); got.goodput < 0.9 {
 			t.Errorf("only %.2f of the capacity is acknowledged", got.goodput)
 		}
 	})
@@ -158,7 +160,7 @@ func TestOverloadKeepsThroughputIfTheLeaderRunsAnOlderRelease(t *testing.T) {
 func TestOverloadControlAdmitsABurstThatCanFinishInTime(t *testing.T) {
 	const timeout = 2 * time.Second
 	trickle := func(l *loadTest, at []paxos.NodeID) {
-		l.offer(0.1, time.Second, at, timeout)
+		l.offerLoad(0.1, time.Second, at, timeout)
 		l.sleep(time.Second)
 	}
 	stall := func(l *loadTest, at []paxos.NodeID, lasts time.Duration) {
@@ -182,27 +184,27 @@ func TestOverloadControlAdmitsABurstThatCanFinishInTime(t *testing.T) {
 			l.makeLeader(3)
 			trickle(l, at)
 			l.crash(l.runningProcess(3), foreverDuration)
-			l.offer(0.1, time.Second, at, 0)
+			l.offerLoad(0.1, time.Second, at, 0)
 			l.runUntil(scriptStepTimeout, func() bool {
 				return l.runningProcess(1).Engine.Status().Role == paxos.Leader ||
 					l.runningProcess(2).Engine.Status().Role == paxos.Leader
 			})
 		}},
 		{"after an overload", func(l *loadTest, at []paxos.NodeID) {
-			l.offer(4, 8*time.Second, at, time.Second)
+			l.offerLoad(4, 8*time.Second, at, time.Second)
 			l.sleep(8 * time.Second)
 			trickle(l, at)
 		}},
 	}
 	// Without a bottleneck, the burst is far larger than anything that the node has seen.
-	none := bottleneck{name: "none", capacity: 1000, bytes: 500, impose: func(*Plan) {}}
+	none := bottleneck{name: "none", capacity: 1000, valueBytes: 500, impose: func(*Plan) {}}
 	for _, near := range append(bottlenecks, none) {
-		for _, b := range []bottleneck{near, distant(near)} {
+		for _, b := range []bottleneck{near, withHighLatency(near)} {
 			for _, at := range placements[:2] {
 				for _, h := range histories {
-					t.Run(fmt.Sprint(b.name, "/", b.delay, "/", at.name, "/", h.name),
+					t.Run(fmt.Sprint(b.name, "/", b.linkDelay, "/", at.name, "/", h.name),
 						func(t *testing.T) {
-							if b.name != slowApply.name || b.delay == 0 {
+							if b.name != slowApply.name || b.linkDelay == 0 {
 								testenv.Soak(t)
 							}
 							runLoad(t, b, func(l *loadTest) {
@@ -218,7 +220,7 @@ func TestOverloadControlAdmitsABurstThatCanFinishInTime(t *testing.T) {
 
 // checkBurst sends as many puts as take three quarters of the timeout, round trips included.
 func checkBurst(t *testing.T, l *loadTest, to paxos.NodeID, timeout time.Duration) {
-	first, count := len(l.puts), int((timeout*3/4-6*l.delay).Seconds()*float64(l.capacity))
+	first, count := len(l.puts), int((timeout*3/4-6*l.linkDelay).Seconds()*float64(l.capacity))
 	if l.Plan.Bandwidth > 0 {
 		count = count * 2 / 3 // a burst crosses each link in large frames, one after the other
 	}
@@ -244,30 +246,31 @@ func TestOverloadControlAdmitsLeaseRenewalsReadsAndMembershipChanges(t *testing.
 
 func checkOtherRequests(l *loadTest) {
 	grant := kv.AppendRequest(nil, &kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{ID: 7, TTL: 3}})
-	l.timed("a grant", 1, time.Second, func(ctx context.Context, n *node.Node) error {
+	l.callWithin("a grant", 1, time.Second, func(ctx context.Context, n *node.Node) error {
 		_, err := n.Do(ctx, grant)
 		return err
 	})
-	l.offer(4, time.Minute, []paxos.NodeID{1, 2}, 0)
+	l.offerLoad(4, time.Minute, []paxos.NodeID{1, 2}, 0)
 	for i, end := 0, l.now+10*time.Second; l.now < end; i++ {
 		id := paxos.NodeID(1 + i%3)
-		l.timed("a renewal", id, time.Second, func(ctx context.Context, n *node.Node) error {
+		l.callWithin("a renewal", id, time.Second, func(ctx context.Context, n *node.Node) error {
 			leases, err := n.KeepAlive(ctx, []int64{7})
 			if err == nil && leases[0].TTL == 0 {
 				err = errors.New("the lease has expired")
 			}
 			return err
 		})
-		l.timed("a read", id, time.Second, func(ctx context.Context, _ *node.Node) error {
+		l.callWithin("a read", id, time.Second, func(ctx context.Context, _ *node.Node) error {
 			return l.runningProcess(id).Engine.Read(ctx, func() {})
 		})
 	}
 	p := l.runningProcess(2)
-	l.timed("an announcement", 2, 4*time.Second, func(ctx context.Context, _ *node.Node) error {
-		_, err := p.Engine.PlanMember(ctx, []string{(&Machine{ID: 4}).address()}, true)
-		return err
-	})
-	l.timed("a removal", 2, 4*time.Second, func(ctx context.Context, _ *node.Node) error {
+	l.callWithin("an announcement", 2, 4*time.Second,
+		func(ctx context.Context, _ *node.Node) error {
+			_, err := p.Engine.PlanMember(ctx, []string{(&Machine{ID: 4}).address()}, true)
+			return err
+		})
+	l.callWithin("a removal", 2, 4*time.Second, func(ctx context.Context, _ *node.Node) error {
 		return p.sendMemberRequest(ctx, adminapi.MemberRequest{Op: "remove", Node: 3, WaitMS: 4000})
 	})
 }

@@ -63,7 +63,7 @@ func FuzzWritersAndHeadersThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
 
 func TestDirectoryOfAnotherVersionOrStateMachineIsRefused(t *testing.T) {
 	c := base.Config{Dir: "data/1", Node: 1, Cluster: "a", Codec: testCodec{}}
-	for header, says := range map[string]string{
+	for header, wantErr := range map[string]string{
 		"synodnd1\x01": "data directory data/1: the log's header has format 1, and this program " +
 			"reads format 2: an older version wrote it",
 		"synodnd3\x01": "a newer version wrote it; start that version, or a later one",
@@ -74,7 +74,7 @@ func TestDirectoryOfAnotherVersionOrStateMachineIsRefused(t *testing.T) {
 		require.NoError(t, err)
 		err = checkLogOwner(&c, log)
 		require.ErrorAs(t, err, new(*base.MismatchError))
-		require.ErrorContains(t, err, says)
+		require.ErrorContains(t, err, wantErr)
 	}
 }
 

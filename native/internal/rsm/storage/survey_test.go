@@ -20,16 +20,16 @@ import (
 
 const window = 8
 
-// handWritten is a log that a test writes record by record.
-type handWritten struct {
+// logBuilder is a log that a test writes record by record.
+type logBuilder struct {
 	*Storage
-	t     *testing.T
-	disk  *memfs.Disk
-	facts logSummary
+	t       *testing.T
+	disk    *memfs.Disk
+	summary logSummary
 }
 
-func newHandWritten(t *testing.T) *handWritten {
-	h := &handWritten{t: t, disk: memfs.New(1 << 20)}
+func newLogBuilder(t *testing.T) *logBuilder {
+	h := &logBuilder{t: t, disk: memfs.New(1 << 20)}
 	h.open()
 	require.NoError(t, h.Log.Replay(nil, nil))
 	g := h.cfg.Genesis()
@@ -41,7 +41,7 @@ func newHandWritten(t *testing.T) *handWritten {
 	return h
 }
 
-func (h *handWritten) open() {
+func (h *logBuilder) open() {
 	c := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Files: h.disk.Mount(),
 		Peers: map[paxos.NodeID]string{1: placeholderPeerAddress}, Codec: testCodec{},
 		SegmentBytes: 64 << 10, Limits: paxos.Limits{Window: window, EntryBytes: 100,
@@ -52,28 +52,28 @@ func (h *handWritten) open() {
 	require.NoError(h.t, err)
 }
 
-func (h *handWritten) add(rec paxos.Record) {
-	rec.LSN = h.facts.lastLSN + 1
-	h.facts.addRecord(&rec)
+func (h *logBuilder) add(rec paxos.Record) {
+	rec.LSN = h.summary.lastLSN + 1
+	h.summary.addRecord(&rec)
 	_, err := h.Log.Append(paxos.AppendRecord(nil, &rec))
 	require.NoError(h.t, err)
 	_, err = h.Log.Sync()
 	require.NoError(h.t, err)
 }
 
-// vote adds a vote, in a record that states the given chosen prefix.
-func (h *handWritten) vote(b paxos.Ballot, s, chosen paxos.Slot) {
+// addVote adds a vote, in a record that states the given chosen prefix.
+func (h *logBuilder) addVote(b paxos.Ballot, s, chosen paxos.Slot) {
 	h.add(paxos.Record{Kind: paxos.Accepted, Ballot: b, Span: paxos.Span{Lo: s, Hi: s + 1},
 		Chosen: chosen, Entries: []paxos.Entry{{Kind: paxos.Value, Client: 1, Seq: 1,
-			Data: fmt.Appendf(nil, "record %d.", h.facts.lastLSN+1)}}})
+			Data: fmt.Appendf(nil, "record %d.", h.summary.lastLSN+1)}}})
 }
 
-func (h *handWritten) summarize() {
-	require.NoError(h.t, h.Log.WriteSummary(disk.Summary{LSN: uint64(h.facts.lastLSN),
-		Data: h.facts.appendTo(nil, math.MaxInt)}))
+func (h *logBuilder) summarize() {
+	require.NoError(h.t, h.Log.WriteSummary(disk.Summary{LSN: uint64(h.summary.lastLSN),
+		Data: h.summary.appendTo(nil, math.MaxInt)}))
 }
 
-func (h *handWritten) writers(summarized bool, all ...writerProcess) {
+func (h *logBuilder) saveWriters(summarized bool, all ...writerProcess) {
 	list := writerProcessList{writersFileVersion, all, Checksum(all)}
 	b, err := json.Marshal(logWriterHistory{list, 1, summarized})
 	require.NoError(h.t, err)
@@ -81,7 +81,7 @@ func (h *handWritten) writers(summarized bool, all ...writerProcess) {
 }
 
 // surveyWithout damages the vote in a record, and surveys the log.
-func (h *handWritten) surveyWithout(lsn int) (*Survey, error) {
+func (h *logBuilder) surveyWithout(lsn int) (*Survey, error) {
 	h.disk.Edit("log-00000001", func(b []byte) {
 		b[bytes.Index(b, fmt.Appendf(nil, "record %d.", lsn))]++
 	})
@@ -91,14 +91,14 @@ func (h *handWritten) surveyWithout(lsn int) (*Survey, error) {
 
 func TestLostLogRecordsOfUnknownContentAreAssumedToHaveHeldVotes(t *testing.T) {
 	for _, summarized := range []bool{false, true} {
-		h := newHandWritten(t)
-		h.vote(1, 1, 0)
-		h.vote(1, 2, 1)
+		h := newLogBuilder(t)
+		h.addVote(1, 1, 0)
+		h.addVote(1, 2, 1)
 		if summarized { // the summary is older than the gap
 			h.summarize()
 		}
-		h.vote(2, 2, 1) // record 4 replaces the vote in slot 2
-		h.vote(2, 3, 2)
+		h.addVote(2, 2, 1) // record 4 replaces the vote in slot 2
+		h.addVote(2, 3, 2)
 		v, err := h.surveyWithout(4)
 		require.NoError(t, err)
 		require.True(t, v.HasChosen(1), "it was chosen before the gap")
@@ -112,10 +112,10 @@ func TestLostLogRecordsOfUnknownContentAreAssumedToHaveHeldVotes(t *testing.T) {
 }
 
 func TestSizeOfASingleLostRecordLimitsWhichVotesItMayHaveHeld(t *testing.T) {
-	h := newHandWritten(t)
-	h.writers(false, writerProcess{Process: 1})
+	h := newLogBuilder(t)
+	h.saveWriters(false, writerProcess{Process: 1})
 	for s := range paxos.Slot(4) {
-		h.vote(1, s+1, s)
+		h.addVote(1, s+1, s)
 	}
 	v, err := h.surveyWithout(3)
 	require.NoError(t, err)
@@ -136,12 +136,12 @@ func TestLostLogTailPreventsStartupUnlessTheSummaryFileIsUpToDate(t *testing.T) 
 		"a writer began after the end": {after: 9},
 		"intact":                       {after: 2, starts: true},
 	} {
-		h := newHandWritten(t)
+		h := newLogBuilder(t)
 		if tc.summary {
 			h.summarize()
 		}
-		h.vote(1, 1, 0)
-		h.writers(tc.summarized, writerProcess{Process: 1, After: tc.after})
+		h.addVote(1, 1, 0)
+		h.saveWriters(tc.summarized, writerProcess{Process: 1, After: tc.after})
 		if b := h.disk.Stored("log-00000001"); tc.truncated {
 			b = b[:bytes.Index(b, []byte("record 2."))]
 			require.NoError(t, h.Log.WriteFile("log-00000001", b))
@@ -153,8 +153,8 @@ func TestLostLogTailPreventsStartupUnlessTheSummaryFileIsUpToDate(t *testing.T) 
 }
 
 func TestLogIsCorruptIfALostRecordMayHaveHeldTheLatestPromise(t *testing.T) {
-	h := newHandWritten(t)
-	h.vote(1, 1, 0)
+	h := newLogBuilder(t)
+	h.addVote(1, 1, 0)
 	h.add(paxos.Record{Kind: paxos.Chosen, Span: paxos.Span{Lo: 1, Hi: 1}, Chosen: 1})
 	_, err := h.surveyWithout(2)
 	require.ErrorAs(t, err, new(*disk.CorruptError))
@@ -162,17 +162,17 @@ func TestLogIsCorruptIfALostRecordMayHaveHeldTheLatestPromise(t *testing.T) {
 
 func TestLogSummaryDoesNotApplyToRecordsAnOlderReleaseOverwrote(t *testing.T) {
 	for _, grown := range []bool{false, true} {
-		h := newHandWritten(t)
-		h.vote(1, 1, 0)
+		h := newLogBuilder(t)
+		h.addVote(1, 1, 0)
 		// The summary describes records 3 to 5, which an earlier release has cut off.
 		lost := logSummary{promised: 7, maxSlot: 2, ballots: ballotsBySlot{{1, 1}, {2, 7}, {3, 0}},
 			writerProcess: 1}
 		require.NoError(t, h.Log.WriteSummary(disk.Summary{LSN: 5,
 			Data: lost.appendTo(nil, math.MaxInt)}))
-		h.writers(false, writerProcess{Process: 1}, writerProcess{Process: 2, After: 2})
-		h.vote(2, 5, 0)
+		h.saveWriters(false, writerProcess{Process: 1}, writerProcess{Process: 2, After: 2})
+		h.addVote(2, 5, 0)
 		for i := paxos.Slot(0); grown && i < 3; i++ {
-			h.vote(2, 6+i, 0)
+			h.addVote(2, 6+i, 0)
 		}
 		v, err := h.surveyWithout(3)
 		require.NoError(t, err)
