@@ -20,25 +20,25 @@ import (
 	sealed "github.com/synodlab/synod/core/scenario/link"
 )
 
-// documents returns the text of every Markdown file, by its path in the repository.
-func documents(t *testing.T) map[string]string {
+// markdownFiles returns the text of every Markdown file, by its path in the repository.
+func markdownFiles(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	for _, name := range files(t, ".md") {
-		text, err := os.ReadFile(filepath.Join(repository, name))
+	for _, name := range sourceFiles(t, ".md") {
+		text, err := os.ReadFile(filepath.Join(repoRoot, name))
 		require.NoError(t, err)
 		all[name] = string(text)
 	}
 	return all
 }
 
-// guides are the documents whose section "Try it" steps_test.go follows in an empty folder.
-var guides = []string{"native/examples/list/README.md", "native/examples/locks/README.md",
+// tryItGuides are the documents whose section "Try it" steps_test.go follows in an empty folder.
+var tryItGuides = []string{"native/examples/list/README.md", "native/examples/locks/README.md",
 	"native/docs/embedding.md", "wasm/docs/own-worker.md"}
 
-func guide(t *testing.T, name string) string {
+func tryItSection(t *testing.T, name string) string {
 	t.Helper()
-	_, text, found := strings.Cut(strings.Join(lines(t, name), "\n"), "\n## Try it\n")
+	_, text, found := strings.Cut(strings.Join(readLines(t, name), "\n"), "\n## Try it\n")
 	require.True(t, found, name)
 	text, _, _ = strings.Cut(text, "\n## ")
 	return text
@@ -47,19 +47,19 @@ func guide(t *testing.T, name string) string {
 // Go code in a document must belong to a guide, or to an example that go test compiles and runs.
 func TestGoCodeInDocsComesFromTestedExamples(t *testing.T) {
 	var examples strings.Builder
-	for _, name := range files(t, ".go") {
+	for _, name := range sourceFiles(t, ".go") {
 		if strings.HasPrefix(filepath.Base(name), "example_") {
-			examples.WriteString(strings.Join(lines(t, name), "\n"))
+			examples.WriteString(strings.Join(readLines(t, name), "\n"))
 		}
 	}
-	source, shown := squeezed(examples.String()), 0
-	for name, text := range documents(t) {
-		if slices.Contains(guides, name) {
-			text = strings.Replace(text, guide(t, name), "", 1)
+	source, shown := collapseSpaces(examples.String()), 0
+	for name, text := range markdownFiles(t) {
+		if slices.Contains(tryItGuides, name) {
+			text = strings.Replace(text, tryItSection(t, name), "", 1)
 		}
 		for _, block := range strings.Split(text, "```go\n")[1:] {
 			code, _, _ := strings.Cut(block, "```")
-			assert.True(t, strings.Contains(source, squeezed(code)),
+			assert.True(t, strings.Contains(source, collapseSpaces(code)),
 				"%s shows code that is in no example:\n%s", name, code)
 			shown++
 		}
@@ -69,7 +69,7 @@ func TestGoCodeInDocsComesFromTestedExamples(t *testing.T) {
 
 func TestScenariosInDocsPass(t *testing.T) {
 	shown := 0
-	for name, text := range documents(t) {
+	for name, text := range markdownFiles(t) {
 		for _, block := range strings.Split(text, "```synod\n")[1:] {
 			code, _, _ := strings.Cut(block, "```")
 			f, err := scenario.Parse(name, code, scenario.Known())
@@ -84,27 +84,28 @@ func TestScenariosInDocsPass(t *testing.T) {
 }
 
 var (
-	inCode  = regexp.MustCompile("(?s)```.*?```|`[^`\n]*`")
-	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	heading = regexp.MustCompile(`(?m)^#+ (.*)$`)
-	noWord  = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+	codePattern    = regexp.MustCompile("(?s)```.*?```|`[^`\n]*`")
+	linkPattern    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	headingPattern = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	nonWordPattern = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
-// anchors returns the fragments by which links can refer to the headings of a document.
-func anchors(text string) (all []string) {
-	for _, h := range heading.FindAllStringSubmatch(text, -1) {
-		anchor := noWord.ReplaceAllString(strings.ToLower(h[1]), "")
+// headingAnchors returns the fragments by which links can refer to the headings of a document.
+func headingAnchors(text string) (all []string) {
+	for _, h := range headingPattern.FindAllStringSubmatch(text, -1) {
+		anchor := nonWordPattern.ReplaceAllString(strings.ToLower(h[1]), "")
 		all = append(all, strings.ReplaceAll(anchor, " ", "-"))
 	}
 	return all
 }
 
 func TestDocsHaveNoBrokenLinks(t *testing.T) {
-	all := documents(t)
+	all := markdownFiles(t)
 	for name, text := range all {
-		for _, l := range link.FindAllStringSubmatch(inCode.ReplaceAllString(text, ""), -1) {
+		for _, l := range linkPattern.FindAllStringSubmatch(
+			codePattern.ReplaceAllString(text, ""), -1) {
 			file, anchor, _ := strings.Cut(l[1], "#")
-			target, published := strings.CutPrefix(file, "https://"+module+"blob/main/")
+			target, published := strings.CutPrefix(file, "https://"+modulePath+"blob/main/")
 			switch {
 			case file == "":
 				target = name
@@ -113,23 +114,26 @@ func TestDocsHaveNoBrokenLinks(t *testing.T) {
 			case !published:
 				continue
 			}
-			_, err := os.Stat(filepath.Join(repository, target))
+			_, err := os.Stat(filepath.Join(repoRoot, target))
 			assert.NoError(t, err, "%s links to %s", name, l[1])
 			if anchor != "" {
-				assert.Contains(t, anchors(all[target]), anchor, "%s links to %s", name, l[1])
+				assert.Contains(t, headingAnchors(all[target]), anchor,
+					"%s links to %s", name, l[1])
 			}
 		}
 	}
 }
 
-// functions matches a link to a source file, and the functions that a document names after it.
-var functions = regexp.MustCompile("\\]\\(([^)\\s]+\\.(?:go|ts))\\)((?:,? `[A-Za-z]+`)+)")
+// funcMentionPattern matches a link to a source file, and the functions that a document names after
+// it.
+var funcMentionPattern = regexp.MustCompile("\\]\\(([^)\\s]+\\.(?:go|ts))\\)((?:,? `[A-Za-z]+`)+)")
 
 func TestArchitectureDocNamesFunctionsThatExist(t *testing.T) {
-	found := functions.FindAllStringSubmatch(documents(t)["core/docs/architecture.md"], -1)
+	found := funcMentionPattern.FindAllStringSubmatch(
+		markdownFiles(t)["core/docs/architecture.md"], -1)
 	require.Greater(t, len(found), 20)
 	for _, f := range found {
-		code := strings.Join(lines(t, path.Join("core/docs", f[1])), "\n")
+		code := strings.Join(readLines(t, path.Join("core/docs", f[1])), "\n")
 		for name := range strings.FieldsSeq(strings.NewReplacer(",", "", "`", "").Replace(f[2])) {
 			declared := regexp.MustCompile(
 				`(?m)^(func (\([^)]*\) )?|export function |  )` + name + `\(`)
@@ -140,13 +144,13 @@ func TestArchitectureDocNamesFunctionsThatExist(t *testing.T) {
 
 func TestGuaranteesDocNamesTestsThatExist(t *testing.T) {
 	var code strings.Builder
-	for _, name := range files(t, ".go") {
+	for _, name := range sourceFiles(t, ".go") {
 		if strings.HasSuffix(name, "_test.go") {
-			code.WriteString(strings.Join(lines(t, name), "\n"))
+			code.WriteString(strings.Join(readLines(t, name), "\n"))
 		}
 	}
 	tests := regexp.MustCompile(`\bTest[A-Z]\w+`).
-		FindAllString(documents(t)["core/docs/guarantees.md"], -1)
+		FindAllString(markdownFiles(t)["core/docs/guarantees.md"], -1)
 	require.NotEmpty(t, tests)
 	for _, name := range tests {
 		assert.True(t, strings.Contains(code.String(), "func "+name+"("), name)
@@ -154,7 +158,7 @@ func TestGuaranteesDocNamesTestsThatExist(t *testing.T) {
 }
 
 func TestEveryPageOfTheManualIsShortAndInAnIndex(t *testing.T) {
-	all := documents(t)
+	all := markdownFiles(t)
 	for name, text := range all {
 		if folder, page, isPage := strings.Cut(name, "/docs/"); isPage {
 			assert.LessOrEqual(t, len(text), 8<<10, "split %s", name)
@@ -194,10 +198,11 @@ func TestReadmeScenarioAndProtocolCountsAreCurrent(t *testing.T) {
 			pitfalls++
 		}
 	}
-	require.Contains(t, squeezed(string(readme)), fmt.Sprintf(
+	require.Contains(t, collapseSpaces(string(readme)), fmt.Sprintf(
 		"%d scenarios from five introductions to Paxos, and %d that show",
 		len(library.All())-pitfalls, pitfalls))
-	require.Contains(t, squeezed(string(readme)), fmt.Sprintf("%d protocols", len(protocols.All)))
+	require.Contains(t, collapseSpaces(string(readme)),
+		fmt.Sprintf("%d protocols", len(protocols.All)))
 }
 
-func squeezed(s string) string { return strings.Join(strings.Fields(s), " ") }
+func collapseSpaces(s string) string { return strings.Join(strings.Fields(s), " ") }

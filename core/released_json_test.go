@@ -21,11 +21,11 @@ var releasedObjects = testenv.List{Path: "testdata/released-%s-json.txt", Since:
 
 // jsonObjects returns the JSON field names of each struct that the product declares.
 func jsonObjects(t *testing.T) (objects [][]string) {
-	for _, name := range files(t, ".go") {
-		if strings.HasSuffix(name, "_test.go") || under(name, "native/bench") {
+	for _, name := range sourceFiles(t, ".go") {
+		if strings.HasSuffix(name, "_test.go") || isUnder(name, "native/bench") {
 			continue
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(repository, name), nil, 0)
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(repoRoot, name), nil, 0)
 		require.NoError(t, err)
 		for n := range ast.Preorder(file) {
 			if s, ok := n.(*ast.StructType); ok && len(jsonNames(s)) > 0 {
@@ -51,13 +51,13 @@ func jsonNames(s *ast.StructType) (names []string) {
 
 // A struct may move, change its name or gain fields, so it is identified by its fields alone.
 func TestJSONFieldsOfEarlierReleasesStillExist(t *testing.T) {
-	today := jsonObjects(t)
+	current := jsonObjects(t)
 	for line := range releasedObjects.Lines(t) {
 		hasAll := func(names []string) bool {
 			lacks := func(name string) bool { return !slices.Contains(names, name) }
 			return !slices.ContainsFunc(strings.Fields(line), lacks)
 		}
-		require.True(t, slices.ContainsFunc(today, hasAll), "no struct has the fields %s", line)
+		require.True(t, slices.ContainsFunc(current, hasAll), "no struct has the fields %s", line)
 	}
 }
 

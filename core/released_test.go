@@ -23,139 +23,142 @@ import (
 // releasedNames lists the exported names, fields and methods of the releases, with their types.
 var releasedNames = testenv.List{Path: "testdata/released-%s.txt", Since: "0.1"}
 
-// exports holds each exported name, with its full type.
-type exports struct {
-	named map[string]string
-	// defined gives the current definition of each type whose released name has become an alias.
-	defined map[string]string
+// exportedAPI holds each exported name, with its full type.
+type exportedAPI struct {
+	typeByName map[string]string
+	// aliasTargets gives the current definition of each type whose released name has become an
+	// alias.
+	aliasTargets map[string]string
 }
 
-// exported reads the export data of all packages that others may import.
-func exported(t *testing.T) exports {
+// loadExportedAPI reads the export data of all packages that others may import.
+func loadExportedAPI(t *testing.T) exportedAPI {
 	t.Helper()
 	list := exec.Command("go", "list", "-deps", "-export", "-pgo=off", "-f",
 		"{{.ImportPath}} {{.Name}} {{.Export}}", "./core/...", "./native/...", "./playground/...")
-	list.Dir, list.Stderr = repository, os.Stderr
-	said, err := list.Output()
+	list.Dir, list.Stderr = repoRoot, os.Stderr
+	output, err := list.Output()
 	require.NoError(t, err)
 	data, ours := map[string]string{}, []string{}
-	for line := range strings.Lines(string(said)) {
+	for line := range strings.Lines(string(output)) {
 		words := strings.Fields(line)
 		if len(words) < 3 { // unsafe
 			continue
 		}
 		data[words[0]] = words[2]
-		if strings.HasPrefix(words[0], module) && words[1] != "main" &&
+		if strings.HasPrefix(words[0], modulePath) && words[1] != "main" &&
 			!strings.Contains(words[0], "/internal/") {
 			ours = append(ours, words[0])
 		}
 	}
 	read := func(path string) (io.ReadCloser, error) { return os.Open(data[path]) }
 	from := importer.ForCompiler(token.NewFileSet(), "gc", read)
-	e := exports{map[string]string{}, map[string]string{}}
+	e := exportedAPI{map[string]string{}, map[string]string{}}
 	for _, path := range ours {
 		p, err := from.Import(path)
 		require.NoError(t, err)
 		for _, name := range p.Scope().Names() {
 			if o := p.Scope().Lookup(name); o.Exported() {
-				e.add(full(o), o)
+				e.add(qualifiedName(o), o)
 			}
 		}
 	}
 	return e
 }
 
-// full returns the name of o, qualified by its package's path in the repository.
-func full(o types.Object) string {
+// qualifiedName returns the name of o, qualified by its package's path in the repository.
+func qualifiedName(o types.Object) string {
 	if o.Pkg() == nil {
 		return o.Name()
 	}
-	return strings.TrimPrefix(o.Pkg().Path(), module) + "." + o.Name()
+	return strings.TrimPrefix(o.Pkg().Path(), modulePath) + "." + o.Name()
 }
 
-func (e *exports) add(name string, o types.Object) {
+func (e *exportedAPI) add(name string, o types.Object) {
 	switch o := o.(type) {
 	case *types.Const:
-		e.named[name] = "const " + text(o.Type()) + " " + o.Val().ExactString()
+		e.typeByName[name] = "const " + formatType(o.Type()) + " " + o.Val().ExactString()
 	case *types.TypeName:
 		if n, ok := types.Unalias(o.Type()).(*types.Named); ok {
-			e.defined[name] = full(n.Obj())
+			e.aliasTargets[name] = qualifiedName(n.Obj())
 		}
 		e.addType(name, o.Type())
 	default: // a function or a variable
-		e.named[name] = text(o.Type())
+		e.typeByName[name] = formatType(o.Type())
 	}
 }
 
 // addType records a type with its exported fields and methods. An interface is recorded as a whole,
 // because a new method would break its implementations.
-func (e *exports) addType(name string, t types.Type) {
+func (e *exportedAPI) addType(name string, t types.Type) {
 	switch u := t.Underlying().(type) {
 	case *types.Struct:
-		e.named[name] = "struct"
+		e.typeByName[name] = "struct"
 		for f := range u.Fields() {
 			if f.Exported() {
-				e.named[name+"."+f.Name()] = "field " + text(f.Type())
+				e.typeByName[name+"."+f.Name()] = "field " + formatType(f.Type())
 			}
 		}
 	case *types.Interface:
-		e.named[name] = text(u)
+		e.typeByName[name] = formatType(u)
 		return
 	default:
-		e.named[name] = "type " + text(u)
+		e.typeByName[name] = "type " + formatType(u)
 	}
 	for m := range types.NewMethodSet(types.NewPointer(t)).Methods() {
 		if m.Obj().Exported() {
-			e.named[name+"."+m.Obj().Name()] = "method " + text(m.Type())
+			e.typeByName[name+"."+m.Obj().Name()] = "method " + formatType(m.Type())
 		}
 	}
 }
 
-// text writes a type without the names of parameters, which may change.
-func text(t types.Type) string {
+// formatType writes a type without the names of parameters, which may change.
+func formatType(t types.Type) string {
 	switch t := types.Unalias(t).(type) {
 	case *types.Named:
-		return full(t.Obj())
+		return qualifiedName(t.Obj())
 	case *types.Pointer:
-		return "*" + text(t.Elem())
+		return "*" + formatType(t.Elem())
 	case *types.Slice:
-		return "[]" + text(t.Elem())
+		return "[]" + formatType(t.Elem())
 	case *types.Array:
-		return fmt.Sprintf("[%d]%s", t.Len(), text(t.Elem()))
+		return fmt.Sprintf("[%d]%s", t.Len(), formatType(t.Elem()))
 	case *types.Map:
-		return "map[" + text(t.Key()) + "]" + text(t.Elem())
+		return "map[" + formatType(t.Key()) + "]" + formatType(t.Elem())
 	case *types.Signature:
 		variadic := ""
 		if t.Variadic() {
 			variadic = "..."
 		}
-		return "func(" + tuple(t.Params()) + variadic + ") (" + tuple(t.Results()) + ")"
+		return "func(" + formatTuple(t.Params()) + variadic + ") (" + formatTuple(t.Results()) + ")"
 	case *types.Interface:
 		var methods []string
 		for m := range t.Methods() {
-			methods = append(methods, m.Name()+" "+text(m.Type()))
+			methods = append(methods, m.Name()+" "+formatType(m.Type()))
 		}
 		return "interface{" + strings.Join(methods, "; ") + "}"
 	}
 	return types.TypeString(t, func(p *types.Package) string { return p.Path() })
 }
 
-func tuple(all *types.Tuple) string {
+func formatTuple(all *types.Tuple) string {
 	var out []string
 	for v := range all.Variables() {
-		out = append(out, text(v.Type()))
+		out = append(out, formatType(v.Type()))
 	}
 	return strings.Join(out, ", ")
 }
 
-// ourName matches a type of this module in a line of the list.
-var ourName = regexp.MustCompile(`(core|native|playground)(/\w+)*\.\w+`)
+// moduleTypePattern matches a type of this module in a line of the list.
+var moduleTypePattern = regexp.MustCompile(`(core|native|playground)(/\w+)*\.\w+`)
 
-// mayRise lists the constants that hold the newest version of something, and so may increase.
-var mayRise = []string{"native/wire.Version", "core/kv.Level", "core/release.Version"}
+// versionConstants lists the constants that hold the newest version of something, and so may
+// increase.
+var versionConstants = []string{"native/wire.Version", "core/kv.Level", "core/release.Version"}
 
-// rose reports whether a constant has kept its type and has a greater value than before.
-func rose(was, is string) bool {
+// constantIncreased reports whether a constant has kept its type and has a greater value than
+// before.
+func constantIncreased(was, is string) bool {
 	at := strings.LastIndexByte(was, ' ') + 1
 	now, sameType := strings.CutPrefix(is, was[:at])
 	return sameType && slices.Compare(versionParts(now), versionParts(was[at:])) > 0
@@ -171,14 +174,14 @@ func versionParts(value string) (parts []int) {
 }
 
 func TestExportedNamesOfEarlierReleasesStillExist(t *testing.T) {
-	today := exported(t)
+	current := loadExportedAPI(t)
 	for line, version := range releasedNames.Lines(t) {
 		name, was, _ := strings.Cut(line, " ")
-		was = ourName.ReplaceAllStringFunc(was, func(s string) string {
-			return cmp.Or(today.defined[s], s)
+		was = moduleTypePattern.ReplaceAllStringFunc(was, func(s string) string {
+			return cmp.Or(current.aliasTargets[s], s)
 		})
-		is := today.named[name]
-		if is != was && !(slices.Contains(mayRise, name) && rose(was, is)) {
+		is := current.typeByName[name]
+		if is != was && !(slices.Contains(versionConstants, name) && constantIncreased(was, is)) {
 			t.Errorf("%s was %q in release %s, and is %q", name, was, version, is)
 		}
 	}
@@ -187,7 +190,7 @@ func TestExportedNamesOfEarlierReleasesStillExist(t *testing.T) {
 func TestPinReleaseRecordsTheExportedAPI(t *testing.T) {
 	commit := testenv.Pinning(t)
 	var all []string
-	for name, is := range exported(t).named {
+	for name, is := range loadExportedAPI(t).typeByName {
 		all = append(all, name+" "+is)
 	}
 	releasedNames.Pin(t, commit, all)

@@ -25,31 +25,32 @@ import (
 
 func TestReplicatedListGuideWorksAsWritten(t *testing.T) {
 	testenv.Soak(t)
-	follow(t, "SYNOD=$ROOT\n", guide(t, "native/examples/list/README.md"))
+	runGuide(t, "SYNOD=$ROOT\n", tryItSection(t, "native/examples/list/README.md"))
 }
 
 func TestLockServiceSurvivesCrashesAndDiskReplacement(t *testing.T) {
-	follow(t, "SYNOD=$ROOT\n", guide(t, "native/examples/locks/README.md"))
+	runGuide(t, "SYNOD=$ROOT\n", tryItSection(t, "native/examples/locks/README.md"))
 }
 
 func TestBoltUpgradeAndRestoreGuideWorksAsWritten(t *testing.T) {
 	testenv.Soak(t)
-	follow(t, "SYNOD=$ROOT\n", guide(t, "native/examples/boltkv/README.md"))
+	runGuide(t, "SYNOD=$ROOT\n", tryItSection(t, "native/examples/boltkv/README.md"))
 }
 
 func TestEmbeddingGuideWorksAsWritten(t *testing.T) {
-	follow(t, "", guide(t, "native/docs/embedding.md"))
+	runGuide(t, "", tryItSection(t, "native/docs/embedding.md"))
 }
 
 func TestCloudflareWorkerGuideWorksAsWritten(t *testing.T) {
 	testenv.Soak(t) // npm downloads 400 MB for it.
-	follow(t, "export WRANGLER_SEND_METRICS=false WRANGLER_HIDE_BANNER=true "+
-		"CLOUDFLARE_CF_FETCH_ENABLED=false\n", guide(t, "wasm/docs/own-worker.md"))
+	runGuide(t, "export WRANGLER_SEND_METRICS=false WRANGLER_HIDE_BANNER=true "+
+		"CLOUDFLARE_CF_FETCH_ENABLED=false\n", tryItSection(t, "wasm/docs/own-worker.md"))
 }
 
-// outside makes a new module use Synod from this checkout. Other modules come from the module
-// cache or else the proxy, because a new module reads go.mod files that our builds never need.
-const outside = `set -euo pipefail
+// useCheckoutScript makes a new module use Synod from this checkout. Other modules come from the
+// module cache or else the proxy, because a new module reads go.mod files that our builds never
+// need.
+const useCheckoutScript = `set -euo pipefail
 export GOWORK=off GOSUMDB=off
 export GOPROXY="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"
 go() {
@@ -60,18 +61,18 @@ trap 'echo "failed: $BASH_COMMAND" >&2' ERR
 `
 
 var (
-	savedAs  = regexp.MustCompile(`^(?://|#) (\w+\.\w+)\n`)
-	fenced   = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
-	loopback = regexp.MustCompile(`127\.0\.0\.1:(\d+)`)
+	fileNamePattern  = regexp.MustCompile(`^(?://|#) (\w+\.\w+)\n`)
+	codeBlockPattern = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
+	loopbackPattern  = regexp.MustCompile(`127\.0\.0\.1:(\d+)`)
 )
 
-// script converts a guide to a shell script and its expected output. A code block that begins with
-// a file name is saved to that file. In a console block, lines that begin with "$ " are commands,
-// and the other lines are their output.
-func script(t *testing.T, text string) (typed, printed string) {
+// guideToScript converts a guide to a shell script and its expected output. A code block that
+// begins with a file name is saved to that file. In a console block, lines that begin with "$ " are
+// commands, and the other lines are their output.
+func guideToScript(t *testing.T, text string) (typed, printed string) {
 	t.Helper()
-	for _, block := range fenced.FindAllStringSubmatch(text, -1) {
-		if name := savedAs.FindStringSubmatch(block[2]); name != nil {
+	for _, block := range codeBlockPattern.FindAllStringSubmatch(text, -1) {
+		if name := fileNamePattern.FindStringSubmatch(block[2]); name != nil {
 			typed += fmt.Sprintf("cat > %s <<'SAVED'\n%sSAVED\n", name[1], block[2])
 			continue
 		}
@@ -88,12 +89,12 @@ func script(t *testing.T, text string) (typed, printed string) {
 	return typed, printed
 }
 
-// onFreePorts replaces the ports in a guide with free ones. They are below the ephemeral range, so
-// that no outgoing connection takes a node's port while the node is down.
-func onFreePorts(t *testing.T, text string) string {
+// withFreePorts replaces the ports in a guide with free ones. They are below the ephemeral range,
+// so that no outgoing connection takes a node's port while the node is down.
+func withFreePorts(t *testing.T, text string) string {
 	t.Helper()
 	var moves []string
-	for _, address := range loopback.FindAllStringSubmatch(text, -1) {
+	for _, address := range loopbackPattern.FindAllStringSubmatch(text, -1) {
 		if slices.Contains(moves, ":"+address[1]) {
 			continue
 		}
@@ -111,20 +112,20 @@ func onFreePorts(t *testing.T, text string) string {
 // portsTried gives different ports to guides that run in parallel.
 var portsTried atomic.Int32
 
-// follow runs the commands in before and then a guide, in one shell and an empty folder.
-func follow(t *testing.T, before, text string) {
+// runGuide runs the commands in before and then a guide, in one shell and an empty folder.
+func runGuide(t *testing.T, before, text string) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("builds programs and runs them")
 	}
 	t.Parallel()
-	typed, printed := script(t, onFreePorts(t, text))
-	root, err := filepath.Abs(repository)
+	typed, printed := guideToScript(t, withFreePorts(t, text))
+	root, err := filepath.Abs(repoRoot)
 	require.NoError(t, err)
 	ctx, stop := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer stop()
 	var out, log strings.Builder
-	shell := exec.CommandContext(ctx, "bash", "-c", outside+before+typed)
+	shell := exec.CommandContext(ctx, "bash", "-c", useCheckoutScript+before+typed)
 	shell.Dir, shell.Stdout, shell.Stderr = t.TempDir(), &out, &log
 	shell.Env = append(shell.Environ(), "ROOT="+root)
 	// A step that fails leaves servers behind, which hold the output open.

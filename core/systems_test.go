@@ -45,7 +45,7 @@ func TestEveryPackageTypeChecksOnMacOSAndWindows(t *testing.T) {
 func checkTypes(t *testing.T, system, processor string) {
 	list := exec.CommandContext(t.Context(), "go", "list", "-deps",
 		"-json=ImportPath,Dir,GoFiles,ImportMap", "./...")
-	list.Dir, list.Stderr = repository, os.Stderr
+	list.Dir, list.Stderr = repoRoot, os.Stderr
 	list.Env = append(list.Environ(), "GOOS="+system, "GOARCH="+processor, "CGO_ENABLED=0")
 	out, err := list.Output()
 	require.NoError(t, err)
@@ -64,9 +64,9 @@ func checkTypes(t *testing.T, system, processor string) {
 			parsed = append(parsed, f)
 		}
 		c := types.Config{Importer: &p, Sizes: types.SizesFor("gc", processor),
-			IgnoreFuncBodies: !foreignTo(p.ImportPath)} // the standard library is known to build
+			IgnoreFuncBodies: !isOutsideStdlib(p.ImportPath)} // the standard library always builds
 		checked[p.ImportPath], err = c.Check(p.ImportPath, set, parsed, nil)
 		require.NoError(t, err, system)
 	}
-	require.NotNil(t, checked[module+"native/synod"])
+	require.NotNil(t, checked[modulePath+"native/synod"])
 }

@@ -23,28 +23,28 @@ const (
 	brotliMaxUnknown = 1_580_000
 )
 
-// notInTheTab lists large packages that the tab's program must not import, even indirectly.
-var notInTheTab = []string{
+// bannedInWasm lists large packages that the tab's program must not import, even indirectly.
+var bannedInWasm = []string{
 	"fmt", "encoding/json", "net/http", "compress/flate", "text/template", "regexp", "net",
 }
 
-// tab runs the go command for the tab's platform in wasm/synod.
-func tab(t *testing.T, args ...string) string {
+// runGoForWasm runs the go command for the tab's platform in wasm/synod.
+func runGoForWasm(t *testing.T, args ...string) string {
 	t.Helper()
 	cmd := exec.Command("go", args...)
-	cmd.Dir = filepath.Join(repository, "wasm", "synod")
+	cmd.Dir = filepath.Join(repoRoot, "wasm", "synod")
 	cmd.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
-	var complaint bytes.Buffer
-	cmd.Stderr = &complaint
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	require.NoError(t, err, "go %s: %s", strings.Join(args, " "), complaint.String())
+	require.NoError(t, err, "go %s: %s", strings.Join(args, " "), stderr.String())
 	return string(out)
 }
 
 func TestWasmBuildLinksNoHeavyPackage(t *testing.T) {
-	deps := strings.Fields(tab(t, "list", "-deps", "."))
+	deps := strings.Fields(runGoForWasm(t, "list", "-deps", "."))
 	require.Contains(t, deps, "runtime")
-	for _, heavy := range notInTheTab {
+	for _, heavy := range bannedInWasm {
 		require.NotContains(t, deps, heavy)
 	}
 }
@@ -55,28 +55,29 @@ func TestWasmDownloadStaysWithinItsSizeBudget(t *testing.T) {
 	}
 	// A page that is already built gives the size cheaply. Packing again shows why it is large.
 	soak := os.Getenv("SYNOD_SOAK") != ""
-	if page := os.Getenv("SYNOD_PAGE"); page != "" && !soak && held(t, page) <= brotliMax {
+	if page := os.Getenv("SYNOD_PAGE"); page != "" && !soak &&
+		archivedWasmSize(t, page) <= brotliMax {
 		return
 	}
-	size, said := packed(t)
-	if strings.Contains(said, "larger than it could be") {
-		t.Log(said)
+	size, output := packWasm(t)
+	if strings.Contains(output, "larger than it could be") {
+		t.Log(output)
 		require.LessOrEqual(t, size, brotliMaxUnknown)
 		return
 	}
 	require.LessOrEqual(t, size, brotliMax)
 	if soak { // packing again takes as long as all other tests of this package
-		size, _ = packed(t, "-without", "lines") // as with a release that pack does not know
+		size, _ = packWasm(t, "-without", "lines") // as with a release that pack does not know
 		require.LessOrEqual(t, size, brotliMaxUnknown)
 	}
 }
 
-// packed packs the tab's program, and returns its size after brotli and the output of pack.
-func packed(t *testing.T, flags ...string) (size int, said string) {
+// packWasm packs the tab's program, and returns its size after brotli and the output of pack.
+func packWasm(t *testing.T, flags ...string) (size int, output string) {
 	t.Helper()
 	brotli := testenv.Program(t, "brotli")
 	program := filepath.Join(t.TempDir(), "synod.wasm")
-	args := append([]string{"run", module + "wasm/synod/pack", "-o", program}, flags...)
+	args := append([]string{"run", modulePath + "wasm/synod/pack", "-o", program}, flags...)
 	out, err := exec.Command("go", args...).CombinedOutput()
 	require.NoError(t, err, string(out))
 	b, err := exec.Command(brotli, "--best", "--stdout", program).Output()
@@ -85,8 +86,8 @@ func packed(t *testing.T, flags ...string) (size int, said string) {
 	return len(b), string(out)
 }
 
-// held returns the size after brotli of the program in a page's archive.
-func held(t *testing.T, page string) int {
+// archivedWasmSize returns the size after brotli of the program in a page's archive.
+func archivedWasmSize(t *testing.T, page string) int {
 	t.Helper()
 	files, err := zip.OpenReader(page)
 	require.NoError(t, err)

@@ -16,165 +16,172 @@ const (
 	acceptKind = 1
 )
 
-// run is a handwritten trace whose records are checked as they are appended. Each step adds one
-// record, numbered from 0, and advances the time by a millisecond.
-type run struct {
+// checkedTrace is a handwritten trace whose records are checked as they are appended. Each step
+// adds one record, numbered from 0, and advances the time by a millisecond.
+type checkedTrace struct {
 	*testing.T
-	log  trace.Log
-	j    *Judge
-	seen []Violation
+	log        trace.Log
+	judge      *Judge
+	violations []Violation
 }
 
-func config(log *trace.Log) Config {
+func judgeConfig(log *trace.Log) Config {
 	return Config{Log: log, Servers: SetOf(s1, s2, s3), Acceptors: SetOf(s1, s2, s3),
 		Proposers: SetOf(s1, s2, s3), Clients: SetOf(c1, c2), Quorum: 2, AcceptKind: acceptKind,
 		AcceptPromises: true, TimeoutHi: 100_000}
 }
 
-func newRun(t *testing.T) *run {
-	r := &run{T: t}
+func newTrace(t *testing.T) *checkedTrace {
+	r := &checkedTrace{T: t}
 	r.log.Nodes = []string{"S1", "S2", "S3", "C1", "C2"}
 	r.log.Kinds = []string{"accept"}
-	r.j = New(config(&r.log))
+	r.judge = New(judgeConfig(&r.log))
 	return r
 }
 
-// without resets the checker so that it expects a protocol that has no accept events.
-func (r *run) without() *run {
-	c := config(&r.log)
+// withoutAccepts resets the checker so that it expects a protocol that has no accept events.
+func (r *checkedTrace) withoutAccepts() *checkedTrace {
+	c := judgeConfig(&r.log)
 	c.Quorum = 0
-	r.j.Reset(c)
+	r.judge.Reset(c)
 	return r
 }
 
-func (r *run) v(text string) trace.Value { return r.log.Names.Of(text) }
+func (r *checkedTrace) intern(text string) trace.Value { return r.log.Names.Of(text) }
 
-func (r *run) add(rec trace.Record) *run {
+func (r *checkedTrace) add(rec trace.Record) *checkedTrace {
 	rec.At = int64(len(r.log.Records)+1) * 1000
-	r.j.Event(r.log.Append(rec))
-	r.seen = append(r.seen, r.j.Violations()...)
+	r.judge.Event(r.log.Append(rec))
+	r.violations = append(r.violations, r.judge.Violations()...)
 	return r
 }
 
-func (r *run) note(n trace.Node, word, value string) *run {
+func (r *checkedTrace) note(n trace.Node, word, value string) *checkedTrace {
 	rec := trace.New(trace.Note, n)
-	rec.Note, rec.Value = r.v(word), r.v(value)
+	rec.Note, rec.Value = r.intern(word), r.intern(value)
 	return r.add(rec)
 }
 
-func (r *run) issues(n trace.Node, value string) *run { return r.note(n, trace.Proposes, value) }
+func (r *checkedTrace) issues(n trace.Node, value string) *checkedTrace {
+	return r.note(n, trace.Proposes, value)
+}
 
-func (r *run) promises(n trace.Node, ballot int64) *run {
+func (r *checkedTrace) promises(n trace.Node, ballot int64) *checkedTrace {
 	rec := trace.New(trace.Promise, n)
 	rec.Ballot = ballot
 	return r.add(rec)
 }
 
-func (r *run) proposes(n trace.Node, ballot int64, value string) *run {
+func (r *checkedTrace) proposes(n trace.Node, ballot int64, value string) *checkedTrace {
 	rec := trace.New(trace.Send, n)
-	rec.Type, rec.Ballot, rec.Value, rec.From = acceptKind, ballot, r.v(value), n
+	rec.Type, rec.Ballot, rec.Value, rec.From = acceptKind, ballot, r.intern(value), n
 	return r.add(rec)
 }
 
-func (r *run) accepts(n trace.Node, ballot int64, value string) *run {
+func (r *checkedTrace) accepts(n trace.Node, ballot int64, value string) *checkedTrace {
 	return r.acceptsIn(trace.NoNumber, n, ballot, value)
 }
 
-func (r *run) acceptsIn(slot int64, n trace.Node, ballot int64, value string) *run {
+func (r *checkedTrace) acceptsIn(
+	slot int64, n trace.Node, ballot int64, value string,
+) *checkedTrace {
 	rec := trace.New(trace.Accept, n)
-	rec.Slot, rec.Ballot, rec.Value = slot, ballot, r.v(value)
+	rec.Slot, rec.Ballot, rec.Value = slot, ballot, r.intern(value)
 	return r.add(rec)
 }
 
-func (r *run) learns(n trace.Node, slot int64, value string) *run {
+func (r *checkedTrace) learns(n trace.Node, slot int64, value string) *checkedTrace {
 	rec := trace.New(trace.Chosen, n)
-	rec.Slot, rec.Value = slot, r.v(value)
+	rec.Slot, rec.Value = slot, r.intern(value)
 	return r.add(rec)
 }
 
 // history returns the sequence of commands.
-func (r *run) history(commands ...string) trace.History {
+func (r *checkedTrace) history(commands ...string) trace.History {
 	h := trace.History(0)
 	for _, c := range commands {
-		h = r.log.Histories.Then(h, r.v(c))
+		h = r.log.Histories.Then(h, r.intern(c))
 	}
 	return h
 }
 
 // executes appends a record in which n executes the last of the given commands. The record's state
 // consists of all of them.
-func (r *run) executes(n trace.Node, commands ...string) *run {
+func (r *checkedTrace) executes(n trace.Node, commands ...string) *checkedTrace {
 	rec := trace.New(trace.Execute, n)
-	rec.Value, rec.State = r.v(commands[len(commands)-1]), r.history(commands...)
+	rec.Value, rec.State = r.intern(commands[len(commands)-1]), r.history(commands...)
 	return r.add(rec)
 }
 
-// hears appends a record in which client n receives the reply to command. The reply lists the
+// getsReply appends a record in which client n receives the reply to command. The reply lists the
 // commands executed so far, given in state.
-func (r *run) hears(n trace.Node, command string, state ...string) *run {
+func (r *checkedTrace) getsReply(n trace.Node, command string, state ...string) *checkedTrace {
 	rec := trace.New(trace.Reply, n)
-	rec.Value, rec.State = r.v(command), r.history(state...)
+	rec.Value, rec.State = r.intern(command), r.history(state...)
 	return r.add(rec)
 }
 
-// answered appends a reply with a text result for client n.
-func (r *run) answered(n trace.Node, command, answer string) *run {
+// getsResult appends a reply with a text result for client n.
+func (r *checkedTrace) getsResult(n trace.Node, command, answer string) *checkedTrace {
 	rec := trace.New(trace.Reply, n)
-	rec.Value, rec.VValue = r.v(command), r.v(answer)
+	rec.Value, rec.VValue = r.intern(command), r.intern(answer)
 	return r.add(rec)
 }
 
-func (r *run) sends(n trace.Node, command string) *run {
+func (r *checkedTrace) sends(n trace.Node, command string) *checkedTrace {
 	rec := trace.New(trace.Send, n)
-	rec.Type, rec.Value, rec.From = 2, r.v(command), n
+	rec.Type, rec.Value, rec.From = 2, r.intern(command), n
 	return r.add(rec)
 }
 
-func (r *run) does(kind trace.Kind, n trace.Node) *run { return r.add(trace.New(kind, n)) }
+func (r *checkedTrace) event(kind trace.Kind, n trace.Node) *checkedTrace {
+	return r.add(trace.New(kind, n))
+}
 
-func (r *run) leads(n trace.Node, view int64) *run {
+func (r *checkedTrace) leads(n trace.Node, view int64) *checkedTrace {
 	rec := trace.New(trace.Lead, n)
 	rec.Ballot = view
 	return r.add(rec)
 }
 
-// round appends a record in which n starts a round with the given ballot.
-func (r *run) round(n trace.Node, ballot int64) *run {
+// startsRound appends a record in which n starts a round with the given ballot.
+func (r *checkedTrace) startsRound(n trace.Node, ballot int64) *checkedTrace {
 	rec := trace.New(trace.Note, n)
-	rec.Note, rec.Ballot = r.v(trace.Round), ballot
+	rec.Note, rec.Ballot = r.intern(trace.Round), ballot
 	return r.add(rec)
 }
 
-func (r *run) refuses(acceptor, owner trace.Node, ballot int64) *run {
+func (r *checkedTrace) refuses(acceptor, owner trace.Node, ballot int64) *checkedTrace {
 	rec := trace.New(trace.Note, acceptor)
-	rec.Note, rec.Ballot, rec.VBallot, rec.To = r.v(trace.Refuses), ballot, ballot+1, owner
+	rec.Note, rec.Ballot, rec.VBallot, rec.To = r.intern(trace.Refuses), ballot, ballot+1, owner
 	return r.add(rec)
 }
 
-func (r *run) end(quiet bool) *run {
-	r.j.End(int64(len(r.log.Records))*1000, quiet)
-	r.seen = append(r.seen, r.j.Violations()...)
+func (r *checkedTrace) end(quiet bool) *checkedTrace {
+	r.judge.End(int64(len(r.log.Records))*1000, quiet)
+	r.violations = append(r.violations, r.judge.Violations()...)
 	return r
 }
 
-// breaks requires that the property name was violated by the record with index event, in conflict
-// with the record with index other. The violation must have been reported as soon as it occurred.
-func (r *run) breaks(name string, event, other int) Result {
+// requireViolation requires that the property name was violated by the record with index event, in
+// conflict with the record with index other. The violation must have been reported as soon as it
+// occurred.
+func (r *checkedTrace) requireViolation(name string, event, other int) Result {
 	r.Helper()
-	got := r.j.Result(name)
+	got := r.judge.Result(name)
 	require.Equal(r, "breaks", got.Status.String(), name)
 	require.Equal(r, [2]int{event, other}, [2]int{got.Event, got.Other}, "%s: %s", name, got.Detail)
 	require.NotEmpty(r, got.Detail)
 	if Safety(name) {
-		require.Contains(r, r.seen, Violation{name, event, other, got.Detail})
+		require.Contains(r, r.violations, Violation{name, event, other, got.Detail})
 	}
 	return got
 }
 
-func (r *run) is(s Status, names ...string) {
+func (r *checkedTrace) requireStatus(s Status, names ...string) {
 	r.Helper()
 	for _, name := range names {
-		got := r.j.Result(name)
+		got := r.judge.Result(name)
 		require.Equal(r, s.String(), got.Status.String(), "%s: %s", name, got.Detail)
 	}
 }

@@ -10,13 +10,14 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// crowd returns a trace of n simultaneous records at 64 nodes, the worst case for sorting.
-func crowd(n int) *story {
+// simultaneousTrace returns a trace of n simultaneous records at 64 nodes, the worst case for
+// sorting.
+func simultaneousTrace(n int) *traceBuilder {
 	names := make([]string, trace.MaxNodes)
 	for k := range names {
 		names[k] = "N" + strconv.Itoa(k)
 	}
-	s := newStory(names...)
+	s := newTrace(names...)
 	for len(s.Records) < n {
 		k := len(s.Records)
 		from := trace.Node(k * 7919 % trace.MaxNodes)
@@ -29,19 +30,20 @@ func crowd(n int) *story {
 	return s
 }
 
-func stories() map[string]*story {
-	return map[string]*story{"lecture": lecture(), "duel": duel(), "handover": handover(),
-		"steady": steady(600), "crowd": crowd(600), "empty": newStory("S1"), "nobody": newStory()}
+func sampleTraces() map[string]*traceBuilder {
+	return map[string]*traceBuilder{"lecture": lectureTrace(), "duel": duelTrace(),
+		"handover": failoverTrace(), "steady": stableLeaderTrace(600),
+		"crowd": simultaneousTrace(600), "empty": newTrace("S1"), "nobody": newTrace()}
 }
 
-func shapes() []*Options {
-	return []*Options{nil, {Words: karp}, {Vertical: true, RowHeight: 70}, {NoLabels: true},
+func sampleOptions() []*Options {
+	return []*Options{nil, {Words: karpNotation}, {Vertical: true, RowHeight: 70}, {NoLabels: true},
 		{MinGap: 30, Scale: 1000}}
 }
 
-func each(t *testing.T, claim func(t *testing.T, s *story, opt *Options)) {
-	for name, s := range stories() {
-		for k, opt := range shapes() {
+func forEachSample(t *testing.T, claim func(t *testing.T, s *traceBuilder, opt *Options)) {
+	for name, s := range sampleTraces() {
+		for k, opt := range sampleOptions() {
 			t.Run(name+" "+strconv.Itoa(k), func(t *testing.T) { claim(t, s, opt) })
 		}
 	}
@@ -75,7 +77,7 @@ func TestLayoutStructSizesAndFieldOffsetsAreStable(t *testing.T) {
 }
 
 func TestIncrementalLayoutMatchesFullLayout(t *testing.T) {
-	each(t, func(t *testing.T, s *story, opt *Options) {
+	forEachSample(t, func(t *testing.T, s *traceBuilder, opt *Options) {
 		var once Diagram
 		once.Layout(s.Log, opt)
 		for _, step := range []int{1, 2, 7, 100} {
@@ -86,13 +88,13 @@ func TestIncrementalLayoutMatchesFullLayout(t *testing.T) {
 				d.Layout(&part, opt)
 			}
 			d.Layout(s.Log, opt)
-			require.Equal(t, visible(&once), visible(&d), "in steps of %d", step)
+			require.Equal(t, exportedLayout(&once), exportedLayout(&d), "in steps of %d", step)
 		}
 	})
 }
 
-// visible returns a copy of the exported layout results of d, for comparing two diagrams.
-func visible(d *Diagram) []any {
+// exportedLayout returns a copy of the exported layout results of d, for comparing two diagrams.
+func exportedLayout(d *Diagram) []any {
 	text, ends := d.Labels.Table()
 	return []any{slices.Clone(d.X), slices.Clone(d.Head), slices.Clone(d.Arrows),
 		slices.Clone(d.Marks), slices.Clone(d.Gaps), slices.Clone(d.Folds), slices.Clone(d.Ticks),
@@ -101,20 +103,20 @@ func visible(d *Diagram) []any {
 
 func TestLayoutIsRecomputedForAShorterLogOrNewOptions(t *testing.T) {
 	var d, fresh Diagram
-	d.Layout(steady(300).Log, nil)
-	d.Layout(lecture().Log, &Options{Words: karp})
-	fresh.Layout(lecture().Log, &Options{Words: karp})
-	require.Equal(t, visible(&fresh), visible(&d))
-	other := *lecture().Log
+	d.Layout(stableLeaderTrace(300).Log, nil)
+	d.Layout(lectureTrace().Log, &Options{Words: karpNotation})
+	fresh.Layout(lectureTrace().Log, &Options{Words: karpNotation})
+	require.Equal(t, exportedLayout(&fresh), exportedLayout(&d))
+	other := *lectureTrace().Log
 	other.Records = other.Records[:20]
-	d.Layout(&other, &Options{Words: karp})
+	d.Layout(&other, &Options{Words: karpNotation})
 	fresh.Reset()
-	fresh.Layout(&other, &Options{Words: karp})
-	require.Equal(t, visible(&fresh), visible(&d))
+	fresh.Layout(&other, &Options{Words: karpNotation})
+	require.Equal(t, exportedLayout(&fresh), exportedLayout(&d))
 }
 
 func TestLaterEventsAreNeverDrawnFurtherLeft(t *testing.T) {
-	each(t, func(t *testing.T, s *story, opt *Options) {
+	forEachSample(t, func(t *testing.T, s *traceBuilder, opt *Options) {
 		var d Diagram
 		d.Layout(s.Log, opt)
 		edge, instant := int32(0), int32(0)
@@ -131,7 +133,7 @@ func TestLaterEventsAreNeverDrawnFurtherLeft(t *testing.T) {
 }
 
 func TestLayoutArraysAreSortedByTime(t *testing.T) {
-	each(t, func(t *testing.T, s *story, opt *Options) {
+	forEachSample(t, func(t *testing.T, s *traceBuilder, opt *Options) {
 		var d Diagram
 		d.Layout(s.Log, opt)
 		requireSorted(t, d.Arrows, func(a Arrow) int32 { return a.X1 })
@@ -147,13 +149,13 @@ func requireSorted[T any](t *testing.T, all []T, x func(T) int32) {
 	require.True(t, slices.IsSortedFunc(all, func(a, b T) int { return int(x(a) - x(b)) }))
 }
 
-// claimed is the space that one label occupies.
-type claimed struct {
+// labelExtent is the space that one label occupies.
+type labelExtent struct {
 	lane   [2]int
 	x1, x2 int32
 }
 
-func texts(d *Diagram) (all []claimed) {
+func labelExtents(d *Diagram) (all []labelExtent) {
 	add := func(label uint32, x int32, row, lane uint8) {
 		if x == NoPlace {
 			return
@@ -164,7 +166,7 @@ func texts(d *Diagram) (all []claimed) {
 		} else if d.opt.Vertical && lane == Before && row > 0 {
 			at = [2]int{int(row) - 1, int(After)}
 		}
-		all = append(all, claimed{at, x, x + d.labelExtent(trace.Value(label)) - labelGapPx})
+		all = append(all, labelExtent{at, x, x + d.labelExtent(trace.Value(label)) - labelGapPx})
 	}
 	for _, a := range d.Arrows {
 		lane := Before
@@ -181,12 +183,12 @@ func texts(d *Diagram) (all []claimed) {
 
 func TestNoTwoTextsOverlap(t *testing.T) {
 	placed := 0
-	each(t, func(t *testing.T, s *story, opt *Options) {
+	forEachSample(t, func(t *testing.T, s *traceBuilder, opt *Options) {
 		var d Diagram
 		d.Layout(s.Log, opt)
-		all := texts(&d)
+		all := labelExtents(&d)
 		placed += len(all)
-		slices.SortFunc(all, func(a, b claimed) int {
+		slices.SortFunc(all, func(a, b labelExtent) int {
 			if c := slices.Compare(a.lane[:], b.lane[:]); c != 0 {
 				return c
 			}
@@ -202,7 +204,7 @@ func TestNoTwoTextsOverlap(t *testing.T) {
 }
 
 func TestEventSymbolsOnOneNodeKeepAMinimumDistance(t *testing.T) {
-	each(t, func(t *testing.T, s *story, opt *Options) {
+	forEachSample(t, func(t *testing.T, s *traceBuilder, opt *Options) {
 		var d Diagram
 		d.Layout(s.Log, opt)
 		last := map[uint8]int32{}
@@ -217,7 +219,7 @@ func TestEventSymbolsOnOneNodeKeepAMinimumDistance(t *testing.T) {
 
 func TestEventAtFindsTheLastEventLeftOfAPosition(t *testing.T) {
 	var d Diagram
-	d.Layout(duel().Log, nil)
+	d.Layout(duelTrace().Log, nil)
 	require.Equal(t, -1, d.EventAt(-1))
 	require.Equal(t, len(d.X)-1, d.EventAt(d.Width))
 	for i := range d.Head {
@@ -228,7 +230,7 @@ func TestEventAtFindsTheLastEventLeftOfAPosition(t *testing.T) {
 }
 
 func TestIdleTimeIsCollapsedAndLabeledWithItsDuration(t *testing.T) {
-	s := newStory("S1", "S2")
+	s := newTrace("S1", "S2")
 	s.event(trace.Lead, 0)
 	s.now = 3_600_000_000
 	s.event(trace.StepDown, 0)
@@ -242,7 +244,7 @@ func TestIdleTimeIsCollapsedAndLabeledWithItsDuration(t *testing.T) {
 }
 
 func TestLayoutCollapsesExtremelyLongIntervals(t *testing.T) {
-	s := newStory("S1")
+	s := newTrace("S1")
 	for _, at := range []int64{trace.NoNumber, -1, 5, 3, 1<<63 - 1} {
 		s.now = at
 		s.event(trace.Lead, 0)
@@ -253,10 +255,10 @@ func TestLayoutCollapsesExtremelyLongIntervals(t *testing.T) {
 	require.Less(t, d.Width, int32(1000))
 }
 
-// turns returns a trace in which S1 sends n messages and then S2 sends n, all with the same
-// timestamp.
-func turns(n int) *story {
-	s := newStory("S1", "S2")
+// twoBurstsTrace returns a trace in which S1 sends n messages and then S2 sends n, all with the
+// same timestamp.
+func twoBurstsTrace(n int) *traceBuilder {
+	s := newTrace("S1", "S2")
 	for _, from := range nodes(0, 1) {
 		for k := range n {
 			s.send(from, 1-from, accept, s.ballot(int64(k%9)))
@@ -266,15 +268,16 @@ func turns(n int) *story {
 }
 
 func TestSortedArrowsStayCloseToSendingOrder(t *testing.T) {
-	require.Positive(t, farthest(crowd(100_000)), "that log is meant to be out of order")
-	for _, s := range []*story{crowd(100_000), turns(20_000)} {
-		require.Less(t, farthest(s), 4000, "what one column holds")
+	require.Positive(t, maxSortDistance(simultaneousTrace(100_000)),
+		"that log is meant to be out of order")
+	for _, s := range []*traceBuilder{simultaneousTrace(100_000), twoBurstsTrace(20_000)} {
+		require.Less(t, maxSortDistance(s), 4000, "what one column holds")
 	}
 }
 
-// farthest lays out s, and returns the largest distance between an arrow's index in the sorted
-// layout and its index in sending order.
-func farthest(s *story) (far int) {
+// maxSortDistance lays out s, and returns the largest distance between an arrow's index in the
+// sorted layout and its index in sending order.
+func maxSortDistance(s *traceBuilder) (far int) {
 	var d Diagram
 	d.Layout(s.Log, nil)
 	var sends []uint32
@@ -291,16 +294,16 @@ func farthest(s *story) (far int) {
 }
 
 func TestRepeatedLayoutAllocatesNothing(t *testing.T) {
-	s := steady(5000)
-	opt := &Options{Words: karp}
+	s := stableLeaderTrace(5000)
+	opt := &Options{Words: karpNotation}
 	var d Diagram
 	d.Layout(s.Log, opt)
 	require.Zero(t, testing.AllocsPerRun(100, func() { d.Layout(s.Log, opt) }))
 }
 
 func BenchmarkLayoutOf100kEvents(b *testing.B) {
-	s := steady(100_000)
-	opt := &Options{Words: karp}
+	s := stableLeaderTrace(100_000)
+	opt := &Options{Words: karpNotation}
 	for b.Loop() {
 		var d Diagram
 		d.Layout(s.Log, opt)
@@ -308,7 +311,7 @@ func BenchmarkLayoutOf100kEvents(b *testing.B) {
 }
 
 func BenchmarkLayoutOf100kEventsOfOneInstant(b *testing.B) {
-	s := crowd(100_000)
+	s := simultaneousTrace(100_000)
 	for b.Loop() {
 		var d Diagram
 		d.Layout(s.Log, nil)

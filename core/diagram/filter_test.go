@@ -9,20 +9,22 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// beat is the heartbeat message kind, numbered after paxosKinds.
-const beat uint8 = 9
+// heartbeatKind is the heartbeat message kind, numbered after paxosKinds.
+const heartbeatKind uint8 = 9
 
-func after(event int) is { return func(r *trace.Record) { r.Cause = uint32(event) + 1 } }
+func causedBy(event int) recordOption {
+	return func(r *trace.Record) { r.Cause = uint32(event) + 1 }
+}
 
-// patience builds a run in which four heartbeats of S1 arrive and three are lost, after which S2
-// starts an election. It returns the first lost heartbeat.
-func patience() (s *story, missed int) {
-	s = newStory("S1", "S2")
+// lostHeartbeatsTrace builds a run in which four heartbeats of S1 arrive and three are lost, after
+// which S2 starts an election. It returns the first lost heartbeat.
+func lostHeartbeatsTrace() (s *traceBuilder, missed int) {
+	s = newTrace("S1", "S2")
 	s.Kinds = append(slices.Clone(paxosKinds), "beat")
 	s.event(trace.Lead, 0, s.ballot(1))
 	for i := range 7 {
 		s.now += 25_000
-		sent := s.send(0, 1, beat, after(s.event(trace.Timer, 0, s.noting("beat"))))
+		sent := s.send(0, 1, heartbeatKind, causedBy(s.event(trace.Timer, 0, s.withNote("beat"))))
 		s.now += 1000
 		if i < 4 {
 			s.deliver(sent)
@@ -34,18 +36,18 @@ func patience() (s *story, missed int) {
 		}
 	}
 	s.now += 50_000
-	timer := s.event(trace.Timer, 1, s.noting("election"))
-	s.deliver(s.send(1, 0, prepare, after(timer), s.ballot(2)))
+	timer := s.event(trace.Timer, 1, s.withNote("election"))
+	s.deliver(s.send(1, 0, prepare, causedBy(timer), s.ballot(2)))
 	s.event(trace.Write, 0)
 	s.event(trace.Promise, 0, s.ballot(2))
 	s.now += 400_000
-	s.event(trace.Timer, 1, s.noting("beat"))
+	s.event(trace.Timer, 1, s.withNote("beat"))
 	return s, missed
 }
 
 // shownEvents returns the records of a log that are visible at a level of detail.
 func shownEvents(d *Diagram, log *trace.Log, detail Detail) (events []int) {
-	d.Layout(log, &Options{Detail: detail, Beats: 1 << (beat - 1)})
+	d.Layout(log, &Options{Detail: detail, Beats: 1 << (heartbeatKind - 1)})
 	for i := range log.Records {
 		if len(d.Left) == 0 || !d.Left[i] {
 			events = append(events, i)
@@ -55,13 +57,13 @@ func shownEvents(d *Diagram, log *trace.Log, detail Detail) (events []int) {
 }
 
 func TestKeyEventsViewHidesAllHeartbeatsExceptTheMissedOne(t *testing.T) {
-	s, missed := patience()
+	s, missed := lostHeartbeatsTrace()
 	var d Diagram
 	var kinds []trace.Kind
 	for _, i := range shownEvents(&d, s.Log, Story) {
 		r := &s.Records[i]
 		kinds = append(kinds, r.Kind)
-		require.True(t, r.Type != beat || i == missed || int(r.Cause) == missed+1, i)
+		require.True(t, r.Type != heartbeatKind || i == missed || int(r.Cause) == missed+1, i)
 	}
 	require.Equal(t, []trace.Kind{trace.Lead, trace.Send, trace.Lose, trace.Timer, trace.Send,
 		trace.Deliver, trace.Promise}, kinds)
@@ -73,7 +75,7 @@ func TestKeyEventsViewHidesAllHeartbeatsExceptTheMissedOne(t *testing.T) {
 }
 
 func TestMessagesViewOmitsTimersAndWrites(t *testing.T) {
-	s, _ := patience()
+	s, _ := lostHeartbeatsTrace()
 	var d Diagram
 	events := shownEvents(&d, s.Log, Messages)
 	require.Len(t, events, len(s.Records)-9)
@@ -83,11 +85,11 @@ func TestMessagesViewOmitsTimersAndWrites(t *testing.T) {
 }
 
 func TestKeyEventsViewShowsTheLateHeartbeatThatCausedASuspicion(t *testing.T) {
-	s := newStory("S1", "S2")
+	s := newTrace("S1", "S2")
 	s.Kinds = append(slices.Clone(paxosKinds), "beat")
-	first := s.send(0, 1, beat)
+	first := s.send(0, 1, heartbeatKind)
 	s.now = 10_000
-	s.send(0, 1, beat)
+	s.send(0, 1, heartbeatKind)
 	s.now = 30_000
 	s.note(trace.Suspects, 1, func(r *trace.Record) { r.To = 0 })
 	late := s.deliver(first)
@@ -96,7 +98,7 @@ func TestKeyEventsViewShowsTheLateHeartbeatThatCausedASuspicion(t *testing.T) {
 }
 
 func TestKeyEventsViewShowsAWriteLostInACrash(t *testing.T) {
-	s := newStory("S1")
+	s := newTrace("S1")
 	s.event(trace.Write, 0)
 	s.event(trace.Sync, 0)
 	lost := s.event(trace.Write, 0)
@@ -107,7 +109,7 @@ func TestKeyEventsViewShowsAWriteLostInACrash(t *testing.T) {
 
 // This test lays out a log as it grows. Only the end of the log shows which heartbeat was missed.
 func TestIncrementalAndFullLayoutAgreeOnMissedHeartbeats(t *testing.T) {
-	s, _ := patience()
+	s, _ := lostHeartbeatsTrace()
 	for _, detail := range []Detail{Messages, Story} {
 		var whole, pieces Diagram
 		shownEvents(&whole, s.Log, detail)
@@ -124,9 +126,10 @@ func TestIncrementalAndFullLayoutAgreeOnMissedHeartbeats(t *testing.T) {
 }
 
 func TestSVGCountsOmittedHeartbeats(t *testing.T) {
-	s, _ := patience()
+	s, _ := lostHeartbeatsTrace()
 	var d Diagram
-	picture := AppendSVG(nil, &d, s.Log, &Options{Detail: Story, Beats: 1 << (beat - 1)}, nil)
+	picture := AppendSVG(nil, &d, s.Log,
+		&Options{Detail: Story, Beats: 1 << (heartbeatKind - 1)}, nil)
 	require.Contains(t, string(picture), ">4 heartbeats</text>")
 	require.NotContains(t, string(picture), ">0 heartbeats</text>")
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-func marksOf(d *Diagram) (kinds []MarkKind) {
+func markKinds(d *Diagram) (kinds []MarkKind) {
 	for _, m := range d.Marks {
 		kinds = append(kinds, m.Kind)
 	}
@@ -15,7 +15,7 @@ func marksOf(d *Diagram) (kinds []MarkKind) {
 }
 
 func TestEveryKindOfEventIsDrawnWithItsSymbol(t *testing.T) {
-	s := newStory("S1")
+	s := newTrace("S1")
 	want := map[trace.Kind]MarkKind{trace.Timer: Timer, trace.Write: Write, trace.Sync: Sync,
 		trace.Crash: Crash, trace.Restart: Restart, trace.Promise: Promise, trace.Accept: Accept,
 		trace.Chosen: Chosen, trace.Execute: Execute, trace.Reply: Reply, trace.Lead: Lead,
@@ -33,12 +33,12 @@ func TestEveryKindOfEventIsDrawnWithItsSymbol(t *testing.T) {
 		s.note(word, 0, s.peer(0), s.value("v"))
 		var d Diagram
 		d.Layout(s.Log, nil)
-		require.Equal(t, []MarkKind{mark}, marksOf(&d), "%s", word)
+		require.Equal(t, []MarkKind{mark}, markKinds(&d), "%s", word)
 	}
 }
 
 func TestPauseAndNetworkAnnotationsGetNoEventSymbol(t *testing.T) {
-	s := newStory("S1", "S2")
+	s := newTrace("S1", "S2")
 	for _, word := range []string{trace.Round, trace.Settled, trace.Pauses, trace.Resumes,
 		trace.Cuts, trace.Mends, trace.Holds, trace.Releases, trace.Corrupts} {
 		s.note(word, 0)
@@ -49,7 +49,7 @@ func TestPauseAndNetworkAnnotationsGetNoEventSymbol(t *testing.T) {
 }
 
 func TestCrashIsDrawnAsAGapUntilRestart(t *testing.T) {
-	s := newStory("S1", "S2")
+	s := newTrace("S1", "S2")
 	s.event(trace.Crash, 0)
 	s.event(trace.Crash, 1)
 	s.now = 10_000
@@ -63,7 +63,7 @@ func TestCrashIsDrawnAsAGapUntilRestart(t *testing.T) {
 }
 
 func TestRestartEndsOnlyTheRestartedNodesOutage(t *testing.T) {
-	s := newStory("S1", "S2")
+	s := newTrace("S1", "S2")
 	s.event(trace.Write, 0)
 	s.event(trace.Crash, 0)
 	s.event(trace.Crash, 1)
@@ -76,7 +76,7 @@ func TestRestartEndsOnlyTheRestartedNodesOutage(t *testing.T) {
 }
 
 func TestCrashEndsANodesPausedInterval(t *testing.T) {
-	s := newStory("S1")
+	s := newTrace("S1")
 	s.note(trace.Pauses, 0)
 	s.now = 10_000
 	s.event(trace.Crash, 0)
@@ -87,7 +87,7 @@ func TestCrashEndsANodesPausedInterval(t *testing.T) {
 }
 
 func TestEachDirectionOfACutLinkHasItsOwnOutage(t *testing.T) {
-	s := newStory("S1", "S2")
+	s := newTrace("S1", "S2")
 	s.note(trace.Cuts, 0, func(r *trace.Record) { r.From, r.To = 0, 1 })
 	s.note(trace.Cuts, 1, func(r *trace.Record) { r.From, r.To = 1, 0 })
 	s.now = 5000
@@ -102,7 +102,7 @@ func TestEachDirectionOfACutLinkHasItsOwnOutage(t *testing.T) {
 }
 
 func TestSimultaneousEventsDoNotRepeatALabel(t *testing.T) {
-	s := newStory("S1")
+	s := newTrace("S1")
 	s.event(trace.Chosen, 0, s.value("m1"))
 	s.event(trace.Execute, 0, s.value("m1"))
 	s.now = 50_000
@@ -115,11 +115,11 @@ func TestSimultaneousEventsDoNotRepeatALabel(t *testing.T) {
 }
 
 func TestGlobalAnnotationsAreDrawnInTheHeader(t *testing.T) {
-	s := newStory("S1")
+	s := newTrace("S1")
 	for range 5 {
 		s.note("a sentence", trace.NoNode)
 	}
-	s.event(trace.Violation, 0, s.noting("agree"))
+	s.event(trace.Violation, 0, s.withNote("agree"))
 	var d Diagram
 	d.Layout(s.Log, nil)
 	require.EqualValues(t, numHeaderRows, d.Lanes)
@@ -134,10 +134,10 @@ func TestGlobalAnnotationsAreDrawnInTheHeader(t *testing.T) {
 }
 
 func TestReplyLabelShowsTheAnswerTheClientReceived(t *testing.T) {
-	s := newStory("C1")
-	s.event(trace.Reply, 0, s.value("acquire"), s.shown("acquire"),
-		s.before(trace.NoNumber, "granted"))
-	s.event(trace.Reply, 0, s.value("m2"), s.shown("m1", "m2"))
+	s := newTrace("C1")
+	s.event(trace.Reply, 0, s.value("acquire"), s.withState("acquire"),
+		s.priorVote(trace.NoNumber, "granted"))
+	s.event(trace.Reply, 0, s.value("m2"), s.withState("m1", "m2"))
 	var d Diagram
 	d.Layout(s.Log, nil)
 	require.Equal(t, "granted", d.Labels.Text(trace.Value(d.Marks[0].Label)))
@@ -145,13 +145,13 @@ func TestReplyLabelShowsTheAnswerTheClientReceived(t *testing.T) {
 }
 
 func TestVerticalLayoutPlacesAnAnnotationBetweenEvents(t *testing.T) {
-	s := newStory("S1", "S2")
+	s := newTrace("S1", "S2")
 	s.event(trace.Chosen, 0, s.value("m1"))
 	s.event(trace.Execute, 0, s.value("m1"))
-	said := s.note("a sentence", trace.NoNode)
+	note := s.note("a sentence", trace.NoNode)
 	s.event(trace.Crash, 1)
 	var d Diagram
 	d.Layout(s.Log, &Options{Vertical: true, RowHeight: 70})
-	require.GreaterOrEqual(t, d.X[said], d.X[said-1]+lineHeight)
-	require.GreaterOrEqual(t, d.X[said+1], d.X[said]+minTimeStepPx)
+	require.GreaterOrEqual(t, d.X[note], d.X[note-1]+lineHeight)
+	require.GreaterOrEqual(t, d.X[note+1], d.X[note]+minTimeStepPx)
 }

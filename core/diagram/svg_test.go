@@ -13,8 +13,8 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// read parses a picture and returns its elements and all its text.
-func read(t *testing.T, svg []byte) (elements []xml.StartElement, text string) {
+// parseSVG parses a picture and returns its elements and all its text.
+func parseSVG(t *testing.T, svg []byte) (elements []xml.StartElement, text string) {
 	t.Helper()
 	in := xml.NewDecoder(bytes.NewReader(svg))
 	for {
@@ -32,15 +32,15 @@ func read(t *testing.T, svg []byte) (elements []xml.StartElement, text string) {
 	}
 }
 
-func draw(s *story, opt *Options, svg *SVG) []byte {
+func drawSVG(s *traceBuilder, opt *Options, svg *SVG) []byte {
 	return AppendSVG(nil, new(Diagram), s.Log, opt, svg)
 }
 
 func TestSVGIsWellFormedAndSelfContained(t *testing.T) {
-	each(t, func(t *testing.T, s *story, opt *Options) {
+	forEachSample(t, func(t *testing.T, s *traceBuilder, opt *Options) {
 		for _, svg := range []*SVG{nil, {Title: "T", About: "A", Link: "https://h/#s=1.a&b"},
 			{From: 3, To: 40, Theme: ThemeDark}, {From: 1 << 40, To: -1, Max: -1}} {
-			elements, _ := read(t, draw(s, opt, svg))
+			elements, _ := parseSVG(t, drawSVG(s, opt, svg))
 			for _, e := range elements {
 				require.NotContains(t, []string{"script", "image", "foreignObject"}, e.Name.Local)
 				for _, a := range e.Attr {
@@ -55,9 +55,9 @@ func TestSVGIsWellFormedAndSelfContained(t *testing.T) {
 }
 
 func TestSVGDefinesEveryShapeItUses(t *testing.T) {
-	each(t, func(t *testing.T, s *story, opt *Options) {
+	forEachSample(t, func(t *testing.T, s *traceBuilder, opt *Options) {
 		ids, used := map[string]bool{}, map[string]bool{}
-		elements, _ := read(t, draw(s, opt, nil))
+		elements, _ := parseSVG(t, drawSVG(s, opt, nil))
 		for _, e := range elements {
 			for _, a := range e.Attr {
 				switch {
@@ -77,15 +77,15 @@ func TestSVGDefinesEveryShapeItUses(t *testing.T) {
 
 func TestSVGEscapesHostileText(t *testing.T) {
 	const hostile = "</text><script>alert(1)</script>'\"&\x00\x1b\u202e]]>"
-	s := newStory(hostile, "S2")
+	s := newTrace(hostile, "S2")
 	s.Kinds = []string{hostile}
 	m := s.send(0, 1, 1, s.value(hostile))
 	s.deliver(m)
 	s.event(trace.Execute, 1, s.value(hostile))
 	s.note(hostile, trace.NoNode)
-	s.event(trace.Violation, 0, s.noting(hostile))
-	out := draw(s, nil, &SVG{Title: hostile, About: hostile, Link: "javascript:" + hostile})
-	elements, text := read(t, out)
+	s.event(trace.Violation, 0, s.withNote(hostile))
+	out := drawSVG(s, nil, &SVG{Title: hostile, About: hostile, Link: "javascript:" + hostile})
+	elements, text := parseSVG(t, out)
 	for _, e := range elements {
 		require.NotEqual(t, "script", e.Name.Local)
 		require.NotEqual(t, "a", e.Name.Local, "the link is no link")
@@ -98,7 +98,7 @@ func TestSVGLinksOnlyToSafeURLs(t *testing.T) {
 	for link, is := range map[string]bool{"https://h/#s=1.x": true, "http://localhost/": true,
 		"#s=1.x": true, "javascript:alert(1)": false, " https://h": false,
 		"data:text/html,x": false, "": false} {
-		elements, text := read(t, draw(lecture(), nil, &SVG{Title: "T", Link: link}))
+		elements, text := parseSVG(t, drawSVG(lectureTrace(), nil, &SVG{Title: "T", Link: link}))
 		found := false
 		for _, e := range elements {
 			found = found || e.Name.Local == "a"
@@ -109,33 +109,33 @@ func TestSVGLinksOnlyToSafeURLs(t *testing.T) {
 }
 
 func TestSVGHasASummaryForScreenReaders(t *testing.T) {
-	_, text := read(t, draw(handover(), nil, &SVG{Title: "Title", About: "About."}))
+	_, text := parseSVG(t, drawSVG(failoverTrace(), nil, &SVG{Title: "Title", About: "About."}))
 	require.Contains(t, text, "Title")
 	require.Contains(t, text, "About. Space-time diagram of 4 nodes and 46 events. "+
 		"7 messages, 2 of them lost. Event 23 breaks prefix.")
 }
 
 func TestSVGOfALongRunIsTruncatedWithANotice(t *testing.T) {
-	s := steady(100_000)
-	out := draw(s, &Options{Words: karp}, nil)
+	s := stableLeaderTrace(100_000)
+	out := drawSVG(s, &Options{Words: karpNotation}, nil)
 	require.Less(t, len(out), 400_000)
-	_, text := read(t, out)
+	_, text := parseSVG(t, out)
 	require.Contains(t, text, "Events 0 to 1999 of 100011; the others are left out.")
-	require.NotContains(t, string(draw(lecture(), nil, nil)), "left out")
-	_, text = read(t, draw(s, nil, &SVG{From: 5000, Max: 50}))
+	require.NotContains(t, string(drawSVG(lectureTrace(), nil, nil)), "left out")
+	_, text = parseSVG(t, drawSVG(s, nil, &SVG{From: 5000, Max: 50}))
 	require.Contains(t, text, "Events 5000 to 5049 of ")
 	require.Contains(t, text, "accept(1, m295)")
 	require.NotContains(t, text, "m300")
 }
 
 func TestFullCutBetweenTwoGroupsIsLabeledAsAPartition(t *testing.T) {
-	_, text := read(t, draw(handover(), nil, nil))
+	_, text := parseSVG(t, drawSVG(failoverTrace(), nil, nil))
 	require.Contains(t, text, "partition C1 S1 | S2 C2")
-	s := newStory("S1", "S2", "S3")
-	s.links(trace.Cuts, nodes(0), nodes(1))
+	s := newTrace("S1", "S2", "S3")
+	s.noteLinks(trace.Cuts, nodes(0), nodes(1))
 	s.now = 10_000
 	s.note(trace.Cuts, 2, func(r *trace.Record) { r.From, r.To = 2, 0 })
-	_, text = read(t, draw(s, nil, nil))
+	_, text = parseSVG(t, drawSVG(s, nil, nil))
 	require.Contains(t, text, "partition S1 | S2")
 	require.Contains(t, text, "cut S3 → S1")
 }
@@ -209,7 +209,7 @@ func FuzzAnyLogIsDrawn(f *testing.F) {
 	f.Add([]byte{1, 0, 1, 0, 2, 1, 0, 1, 1, 0}, true)
 	f.Add(bytes.Repeat([]byte{1, 0, 0, 1, 0, 4, 0, 0, 0, 9, 8, 1, 1, 2, 3}, 20), false)
 	f.Fuzz(func(t *testing.T, data []byte, vertical bool) {
-		s := newStory("S1", "S2", "S3")
+		s := newTrace("S1", "S2", "S3")
 		for ; len(data) >= 5; data = data[5:] {
 			r := trace.New(trace.Kind(data[0]%24), trace.Node(data[1]%5))
 			r.From, r.To = trace.Node(data[2]%5), trace.Node(data[2]/5%5)
@@ -220,14 +220,14 @@ func FuzzAnyLogIsDrawn(f *testing.F) {
 			s.now += int64(data[1]) * int64(data[2]) * 100
 			s.Append(r)
 		}
-		opt := &Options{Words: karp, Vertical: vertical}
+		opt := &Options{Words: karpNotation, Vertical: vertical}
 		var once, pieces Diagram
 		once.Layout(s.Log, opt)
 		half := *s.Log
 		half.Records = half.Records[:len(half.Records)/2]
 		pieces.Layout(&half, opt)
 		pieces.Layout(s.Log, opt)
-		require.Equal(t, visible(&once), visible(&pieces))
-		read(t, AppendSVG(nil, &once, s.Log, opt, &SVG{Title: string(data)}))
+		require.Equal(t, exportedLayout(&once), exportedLayout(&pieces))
+		parseSVG(t, AppendSVG(nil, &once, s.Log, opt, &SVG{Title: string(data)}))
 	})
 }

@@ -8,21 +8,23 @@ import (
 	"github.com/synodlab/synod/core/explore"
 )
 
-// algorithm113 holds the options that turn the textbook protocol into Paxos as Wattenhofer's
+// ethPaxosOptions holds the options that turn the textbook protocol into Paxos as Wattenhofer's
 // lecture notes present it (their Algorithm 1.13). Two proposers may use the same proposal number,
 // proposals go only to acceptors that answered, and an acceptor accepts only the number that it
 // promised last.
-const algorithm113 = "textbook numbers=counter accept-to=responders accept=equal"
+const ethPaxosOptions = "textbook numbers=counter accept-to=responders accept=equal"
 
-func attempted(s *explore.Scene, attempts int) *explore.Scene {
+func withAttempts(s *explore.Scene, attempts int) *explore.Scene {
 	s.Attempts = attempts
 	return s
 }
 
 func TestTicketBasedPaxosHasItsKnownStateCounts(t *testing.T) {
-	_, r := searched(t, explore.NewSoup(attempted(cast(t, 2, 3, algorithm113, "chosen-once"), 1)))
+	_, r := searchToEnd(t,
+		explore.NewSoup(withAttempts(newScene(t, 2, 3, ethPaxosOptions, "chosen-once"), 1)))
 	require.Equal(t, []int{194, 457}, []int{r.Distinct, r.Generated})
-	_, r = searched(t, explore.NewSoup(attempted(cast(t, 2, 3, algorithm113, "chosen-once"), 2)))
+	_, r = searchToEnd(t,
+		explore.NewSoup(withAttempts(newScene(t, 2, 3, ethPaxosOptions, "chosen-once"), 2)))
 	require.Equal(t, []int{24439, 74509}, []int{r.Distinct, r.Generated})
 }
 
@@ -36,9 +38,9 @@ func TestTicketBasedPaxosBugsYieldShortestCounterexamples(t *testing.T) {
 		{" accept=any", 2, 0, 15},
 		{" disk=n_h,n_a,v_a echo=no", 1, 1, 11},
 	} {
-		s := attempted(cast(t, 2, 3, algorithm113+x.use, "agree"), x.attempts)
+		s := withAttempts(newScene(t, 2, 3, ethPaxosOptions+x.use, "agree"), x.attempts)
 		s.Restarts = x.restarts
-		search, r := searched(t, explore.NewSoup(s))
+		search, r := searchToEnd(t, explore.NewSoup(s))
 		require.NotZero(t, r.Violation, x.use)
 		require.Len(t, search.Path(r.At), x.shortest, x.use)
 	}

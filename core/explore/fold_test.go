@@ -9,9 +9,9 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// unfolded returns the number of states that a search with symmetry reduction would have found
-// without that reduction.
-func unfolded(s *explore.Search, f *explore.Fold) (states int) {
+// unreducedStateCount returns the number of states that a search with symmetry reduction would have
+// found without that reduction.
+func unreducedStateCount(s *explore.Search, f *explore.Fold) (states int) {
 	s.Each(func(_ int, state []uint64) { states += f.Orbit(state) })
 	return states
 }
@@ -32,11 +32,11 @@ func TestSymmetryReducedStateCountsMatchPaxosTLA(t *testing.T) {
 			{4, 2, true, false, 1622, 20609, 21},
 			{4, 2, true, true, 834, 20609, 21},
 		} {
-			s := numbered(cast(t, 1, x.acceptors, use, "chosen-once"), x.numbers)
+			s := withBallots(newScene(t, 1, x.acceptors, use, "chosen-once"), x.numbers)
 			f := explore.NewFold(explore.NewSoup(s), x.names, x.values)
-			search, r := searched(t, f)
+			search, r := searchToEnd(t, f)
 			require.Equal(t, x.orbits, r.Distinct, "%+v", x)
-			require.Equal(t, x.states, unfolded(search, f), "%+v", x)
+			require.Equal(t, x.states, unreducedStateCount(search, f), "%+v", x)
 			require.Equal(t, x.length, r.Depth, "%+v", x)
 		}
 	}
@@ -51,23 +51,23 @@ func TestSymmetryReductionLosesNoStateWithRetriesOrLearners(t *testing.T) {
 		{"textbook", func(s *explore.Scene) { s.Numbers, s.Attempts, s.Restarts = nil, 1, 1 }},
 		{"paxos", func(s *explore.Scene) { s.Crashes = 1 }},
 		{"paxos accept-to=responders", func(*explore.Scene) {}},
-		{"textbook learn=acceptors", func(s *explore.Scene) { learns(s, 1) }},
-		{"paxos learn=acceptors", func(s *explore.Scene) { learns(s, 2) }},
+		{"textbook learn=acceptors", func(s *explore.Scene) { withLearners(s, 1) }},
+		{"paxos learn=acceptors", func(s *explore.Scene) { withLearners(s, 2) }},
 	} {
-		s := numbered(cast(t, 2, 3, x.use, "chosen-once", "agree"), 2)
+		s := withBallots(newScene(t, 2, 3, x.use, "chosen-once", "agree"), 2)
 		x.change(s)
-		_, plain := searched(t, explore.NewSoup(s))
+		_, plain := searchToEnd(t, explore.NewSoup(s))
 		f := explore.NewFold(explore.NewSoup(s), true, true)
-		folded, r := searched(t, f)
+		folded, r := searchToEnd(t, f)
 		require.Less(t, r.Distinct, plain.Distinct)
-		require.Equal(t, plain.Distinct, unfolded(folded, f), x.use)
+		require.Equal(t, plain.Distinct, unreducedStateCount(folded, f), x.use)
 		require.Equal(t, plain.Depth, r.Depth)
 		require.Equal(t, plain.Stuck > 0, r.Stuck > 0)
 	}
 }
 
-// learns adds n learner nodes to s.
-func learns(s *explore.Scene, n int) {
+// withLearners adds n learner nodes to s.
+func withLearners(s *explore.Scene, n int) {
 	for i := range n {
 		s.Place.Nodes = append(s.Place.Nodes, "L"+string(rune('1'+i)))
 		s.Place.Roles = append(s.Place.Roles, sim.Learner)
@@ -79,7 +79,7 @@ func TestSymmetryReductionDetectsAsymmetricAcceptors(t *testing.T) {
 		func(w *sim.World) { w.Take(sim.Choice{Kind: sim.ChooseCrash, Node: 1}) },
 		func(w *sim.World) { w.Cut(0, 2) },
 	} {
-		s := numbered(cast(t, 1, 3, "textbook", "chosen-once"), 2)
+		s := withBallots(newScene(t, 1, 3, "textbook", "chosen-once"), 2)
 		begin := s.Begin
 		s.Begin = func(old *sim.World) *sim.World {
 			w := begin(old)

@@ -13,19 +13,20 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// slow returns a search setup with one proposer, three acceptors, and the given counts of proposal
-// numbers and crashes. Its disk writes take time and can be lost in a crash.
-func slow(t testing.TB, use string, numbers, crashes int, goals ...string) *explore.Scene {
-	s := numbered(castOn(t, sim.Settings{ByHand: true, Sync: 1000}, 1, 3, use, goals...), numbers)
+// slowDiskScene returns a search setup with one proposer, three acceptors, and the given counts of
+// proposal numbers and crashes. Its disk writes take time and can be lost in a crash.
+func slowDiskScene(t testing.TB, use string, numbers, crashes int, goals ...string) *explore.Scene {
+	s := withBallots(
+		newSceneWith(t, sim.Settings{ByHand: true, Sync: 1000}, 1, 3, use, goals...), numbers)
 	s.Crashes = crashes
 	return s
 }
 
-// requireLost requires that Paxos stays safe whichever pending writes a crash loses.
-func requireLost(t *testing.T, use string, numbers, crashes int, counts [3]int) {
+// requireSafeWriteLoss requires that Paxos stays safe whichever pending writes a crash loses.
+func requireSafeWriteLoss(t *testing.T, use string, numbers, crashes int, counts [3]int) {
 	t.Helper()
-	_, r := searched(t, explore.NewSoup(
-		slow(t, use, numbers, crashes, "chosen-once", "promise", "safe-proposal")))
+	_, r := searchToEnd(t, explore.NewSoup(
+		slowDiskScene(t, use, numbers, crashes, "chosen-once", "promise", "safe-proposal")))
 	t.Logf("%s, %d numbers, %d crashes: %+v", use, numbers, crashes, r)
 	require.Zero(t, r.Violation)
 	require.Empty(t, r.Bounded)
@@ -35,34 +36,34 @@ func requireLost(t *testing.T, use string, numbers, crashes int, counts [3]int) 
 }
 
 func TestPaxosSurvivesLosingUnsyncedWrites(t *testing.T) {
-	requireLost(t, "paxos", 2, 0, [3]int{30175, 174375, 24})
-	requireLost(t, "paxos", 1, 2, [3]int{6639, 40609, 16})
-	requireLost(t, "paxos", 2, 1, [3]int{253985, 1677131, 26})
-	requireLost(t, "textbook", 2, 0, [3]int{30175, 174375, 24})
+	requireSafeWriteLoss(t, "paxos", 2, 0, [3]int{30175, 174375, 24})
+	requireSafeWriteLoss(t, "paxos", 1, 2, [3]int{6639, 40609, 16})
+	requireSafeWriteLoss(t, "paxos", 2, 1, [3]int{253985, 1677131, 26})
+	requireSafeWriteLoss(t, "textbook", 2, 0, [3]int{30175, 174375, 24})
 }
 
 // TestPaxosSurvivesLosingUnsyncedWritesWithThreeBallots runs the larger cases of the previous test.
 // It takes about ten minutes and 4 GB.
 func TestPaxosSurvivesLosingUnsyncedWritesWithThreeBallots(t *testing.T) {
 	testenv.Soak(t)
-	requireLost(t, "paxos", 2, 2, [3]int{945018, 6942115, 27})
-	requireLost(t, "paxos", 3, 0, [3]int{1798302, 12741427, 34})
-	requireLost(t, "paxos", 3, 1, [3]int{19451643, 150297274, 36})
-	requireLost(t, "paxos", 3, 2, [3]int{92565117, 772785547, 38})
+	requireSafeWriteLoss(t, "paxos", 2, 2, [3]int{945018, 6942115, 27})
+	requireSafeWriteLoss(t, "paxos", 3, 0, [3]int{1798302, 12741427, 34})
+	requireSafeWriteLoss(t, "paxos", 3, 1, [3]int{19451643, 150297274, 36})
+	requireSafeWriteLoss(t, "paxos", 3, 2, [3]int{92565117, 772785547, 38})
 }
 
 // A slow disk only delays messages. The reachable sets of messages are exactly those of Lamport's
 // specification, Paxos.tla, which has no disk.
 func TestSlowDiskLeavesReachableMessageSetsUnchanged(t *testing.T) {
-	fast := wires(t, numbered(cast(t, 1, 3, "paxos", "chosen-once"), 2))
+	fast := reachableMessageSets(t, withBallots(newScene(t, 1, 3, "paxos", "chosen-once"), 2))
 	require.Len(t, fast, 3921)
-	require.Equal(t, fast, wires(t, slow(t, "paxos", 2, 0, "chosen-once")))
+	require.Equal(t, fast, reachableMessageSets(t, slowDiskScene(t, "paxos", 2, 0, "chosen-once")))
 }
 
-// wires returns the distinct message sets in the reachable states of s.
-func wires(t *testing.T, s *explore.Scene) map[string]bool {
+// reachableMessageSets returns the distinct message sets in the reachable states of s.
+func reachableMessageSets(t *testing.T, s *explore.Scene) map[string]bool {
 	m := explore.NewSoup(s)
-	search, _ := searched(t, m)
+	search, _ := searchToEnd(t, m)
 	none, found := make([]uint64, m.Words()), map[string]bool{}
 	search.Each(func(_ int, state []uint64) {
 		var wire []string
@@ -79,7 +80,8 @@ func wires(t *testing.T, s *explore.Scene) map[string]bool {
 
 func TestReplyBeforeSyncYieldsShortestCounterexample(t *testing.T) {
 	for goal, shortest := range map[string]int{"promise": 5, "chosen-once": 13} {
-		search, r := searched(t, explore.NewSoup(slow(t, "textbook answers=early", 2, 1, goal)))
+		search, r := searchToEnd(t,
+			explore.NewSoup(slowDiskScene(t, "textbook answers=early", 2, 1, goal)))
 		require.NotZero(t, r.Violation, goal)
 		require.Len(t, search.Path(r.At), shortest, goal)
 	}

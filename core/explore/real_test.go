@@ -14,14 +14,14 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// cast returns a search setup with the proposers P1, P2, … and the acceptors A1, A2, …. The string
-// use holds the name of the protocol, followed by its options.
-func cast(t testing.TB, proposers, acceptors int, use string, goals ...string) *explore.Scene {
-	return castOn(t, sim.Settings{ByHand: true}, proposers, acceptors, use, goals...)
+// newScene returns a search setup with the proposers P1, P2, … and the acceptors A1, A2, …. The
+// string use holds the name of the protocol, followed by its options.
+func newScene(t testing.TB, proposers, acceptors int, use string, goals ...string) *explore.Scene {
+	return newSceneWith(t, sim.Settings{ByHand: true}, proposers, acceptors, use, goals...)
 }
 
-// castOn is like cast, with the given simulator settings.
-func castOn(t testing.TB, settings sim.Settings, proposers, acceptors int, use string,
+// newSceneWith is like newScene, with the given simulator settings.
+func newSceneWith(t testing.TB, settings sim.Settings, proposers, acceptors int, use string,
 	goals ...string) *explore.Scene {
 	words := strings.Fields(use)
 	p := protocols.Find(words[0])
@@ -59,14 +59,14 @@ func castOn(t testing.TB, settings sim.Settings, proposers, acceptors int, use s
 	return s
 }
 
-func numbered(s *explore.Scene, numbers int) *explore.Scene {
+func withBallots(s *explore.Scene, numbers int) *explore.Scene {
 	for n := range numbers {
 		s.Numbers = append(s.Numbers, int64(n))
 	}
 	return s
 }
 
-func searched(t testing.TB, m explore.Real) (*explore.Search, explore.Result) {
+func searchToEnd(t testing.TB, m explore.Real) (*explore.Search, explore.Result) {
 	s := explore.New(m, explore.Limits{Bytes: 3 << 30})
 	for !s.Run(10_000) && m.Full() == "" {
 	}
@@ -76,9 +76,11 @@ func searched(t testing.TB, m explore.Real) (*explore.Search, explore.Result) {
 
 func TestProductionPaxosStateCountMatchesPaxosTLA(t *testing.T) {
 	for _, use := range []string{"paxos", "textbook"} {
-		_, r := searched(t, explore.NewSoup(numbered(cast(t, 1, 3, use, "chosen-once"), 2)))
+		_, r := searchToEnd(t,
+			explore.NewSoup(withBallots(newScene(t, 1, 3, use, "chosen-once"), 2)))
 		require.Equal(t, []int{3921, 23563, 17}, []int{r.Distinct, r.Generated, r.Depth})
-		_, r = searched(t, explore.NewSoup(numbered(cast(t, 1, 3, use, "chosen-once"), 3)))
+		_, r = searchToEnd(t,
+			explore.NewSoup(withBallots(newScene(t, 1, 3, use, "chosen-once"), 3)))
 		require.Equal(t, []int{185369, 1361380, 25}, []int{r.Distinct, r.Generated, r.Depth})
 		require.True(t, r.Settled)
 		t.Logf("%+v", r)
@@ -116,11 +118,11 @@ func TestBrokenPaxosVariantsYieldShortestCounterexamples(t *testing.T) {
 		{"textbook disk=n_h,n_a,v_a echo=no", 1, 3, 2,
 			func(s *explore.Scene) { s.Restarts = 1 }, 9, 0},
 	} {
-		s := numbered(cast(t, x.proposers, x.acceptors, x.use, "chosen-once"), x.number)
+		s := withBallots(newScene(t, x.proposers, x.acceptors, x.use, "chosen-once"), x.number)
 		if x.change != nil {
 			x.change(s)
 		}
-		search, r := searched(t, explore.NewSoup(s))
+		search, r := searchToEnd(t, explore.NewSoup(s))
 		length := 0
 		if r.Violation != 0 {
 			length = len(search.Path(r.At))
@@ -130,12 +132,12 @@ func TestBrokenPaxosVariantsYieldShortestCounterexamples(t *testing.T) {
 			require.Equal(t, x.states, r.Distinct, x.use)
 		}
 		f := explore.NewFold(explore.NewSoup(s), true, true)
-		folded, up := searched(t, f)
+		folded, up := searchToEnd(t, f)
 		require.Equal(t, r.Violation, up.Violation, x.use)
 		if r.Violation != 0 {
 			require.Len(t, folded.Path(up.At), x.shortest, x.use)
 		} else {
-			require.Equal(t, r.Distinct, unfolded(folded, f), x.use)
+			require.Equal(t, r.Distinct, unreducedStateCount(folded, f), x.use)
 			require.Equal(t, r.Depth, up.Depth, x.use)
 		}
 	}

@@ -9,25 +9,27 @@ import (
 	"github.com/synodlab/synod/core/explore"
 )
 
-// sleepless wraps a model so that the search skips no steps: it disables sleep sets.
-type sleepless struct{ explore.Model }
+// withoutSleepSets wraps a model so that the search skips no steps: it disables sleep sets.
+type withoutSleepSets struct{ explore.Model }
 
-func (m sleepless) Decided(state []uint64) bool {
+func (m withoutSleepSets) Decided(state []uint64) bool {
 	return m.Model.(explore.Decided).Decided(state)
 }
 
-func (m sleepless) Narrow() bool { return m.Model.(explore.Grower).Narrow() }
+func (m withoutSleepSets) Narrow() bool { return m.Model.(explore.Grower).Narrow() }
 
-func (m sleepless) Grow() func(out, state []uint64) { return m.Model.(explore.Grower).Grow() }
+func (m withoutSleepSets) Grow() func(out, state []uint64) {
+	return m.Model.(explore.Grower).Grow()
+}
 
 func TestSleepSetReductionFindsTheSameStatesAsAFullSearch(t *testing.T) {
 	testenv.Soak(t)
 	for name, change := range map[string]func(*explore.Scene){
-		"numbers":  func(s *explore.Scene) { numbered(s, 2) },
+		"numbers":  func(s *explore.Scene) { withBallots(s, 2) },
 		"attempts": func(s *explore.Scene) { s.Attempts = 1 },
-		"crashes":  func(s *explore.Scene) { numbered(s, 1).Crashes = 1 },
+		"crashes":  func(s *explore.Scene) { withBallots(s, 1).Crashes = 1 },
 		"a disk that forgets": func(s *explore.Scene) {
-			numbered(s, 1).Restarts, s.Losing = 1, []uint8{0}
+			withBallots(s, 1).Restarts, s.Losing = 1, []uint8{0}
 		},
 	} {
 		for _, use := range []string{"paxos", "textbook", "textbook accept=any quorum=1",
@@ -38,15 +40,16 @@ func TestSleepSetReductionFindsTheSameStatesAsAFullSearch(t *testing.T) {
 			}
 			t.Run(name+" "+use, func(t *testing.T) {
 				scene := func() *explore.Scene {
-					s := cast(t, 2, 3, use, goals...)
+					s := newScene(t, 2, 3, use, goals...)
 					s.Values = s.Values[:1]
 					change(s)
 					return s
 				}
 				with := explore.NewActors(scene())
 				require.Positive(t, with.Steps())
-				a := run(with, explore.Limits{}, 1<<20)
-				b := run(sleepless{explore.NewActors(scene())}, explore.Limits{}, 1<<20)
+				a := runSearch(with, explore.Limits{}, 1<<20)
+				b := runSearch(withoutSleepSets{explore.NewActors(scene())},
+					explore.Limits{}, 1<<20)
 				require.Empty(t, with.Full())
 				require.Equal(t, b.Result(), a.Result())
 				for i := range a.Result().Distinct {

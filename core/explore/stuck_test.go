@@ -11,25 +11,26 @@ import (
 
 // digraph is a model of a directed graph of numbered states, some of which are goals.
 type digraph struct {
-	first  []uint64
-	arrows [][]uint64
-	goal   []bool
+	initial []uint64
+	edges   [][]uint64
+	goal    []bool
 }
 
-// drawn returns a random graph with mostly forward edges, some backward edges, and few goals.
-func drawn(r *rand.Rand) *digraph {
+// randomDigraph returns a random graph with mostly forward edges, some backward edges, and few
+// goals.
+func randomDigraph(r *rand.Rand) *digraph {
 	n := 1 + r.Intn(3000)
-	g := &digraph{first: []uint64{0, uint64(r.Intn(n))}, arrows: make([][]uint64, n),
+	g := &digraph{initial: []uint64{0, uint64(r.Intn(n))}, edges: make([][]uint64, n),
 		goal: make([]bool, n)}
 	back, goals := r.Intn(40)+2, r.Intn(200)+1
-	for i := range g.arrows {
+	for i := range g.edges {
 		g.goal[i] = r.Intn(goals) == 0
 		for range r.Intn(4) {
 			to := min(i+r.Intn(30), n-1)
 			if r.Intn(back) == 0 {
 				to = r.Intn(n)
 			}
-			g.arrows[i] = append(g.arrows[i], uint64(to))
+			g.edges[i] = append(g.edges[i], uint64(to))
 		}
 	}
 	return g
@@ -38,13 +39,13 @@ func drawn(r *rand.Rand) *digraph {
 func (g *digraph) Words() int { return 1 }
 
 func (g *digraph) Start(emit func([]uint64)) {
-	for _, s := range g.first {
+	for _, s := range g.initial {
 		emit([]uint64{s})
 	}
 }
 
 func (g *digraph) Next(state []uint64, emit func(explore.Action, []uint64)) {
-	for i, to := range g.arrows[state[0]] {
+	for i, to := range g.edges[state[0]] {
 		emit(explore.Action(i), []uint64{to})
 	}
 }
@@ -53,13 +54,13 @@ func (g *digraph) Judge([]uint64) uint32       { return 0 }
 func (g *digraph) Decided(state []uint64) bool { return g.goal[state[0]] }
 func (g *digraph) Fork() explore.Reader        { return explore.Whole(g) }
 
-// hopeful finds the states that can reach a goal, by iterating over all edges until nothing
+// canReachGoal finds the states that can reach a goal, by iterating over all edges until nothing
 // changes.
-func (g *digraph) hopeful() []bool {
+func (g *digraph) canReachGoal() []bool {
 	leads := append([]bool(nil), g.goal...)
 	for changed := true; changed; {
 		changed = false
-		for i, all := range g.arrows {
+		for i, all := range g.edges {
 			for _, to := range all {
 				if leads[to] && !leads[i] {
 					leads[i], changed = true, true
@@ -75,8 +76,8 @@ func (g *digraph) hopeful() []bool {
 func TestSearchCountsExactlyTheStatesThatCannotReachAGoal(t *testing.T) {
 	both := 0
 	for seed := range int64(200) {
-		g := drawn(rand.New(rand.NewSource(seed)))
-		leads := g.hopeful()
+		g := randomDigraph(rand.New(rand.NewSource(seed)))
+		leads := g.canReachGoal()
 		for _, workers := range []int{1, 2, 5} {
 			s := explore.New(g, explore.Limits{})
 			s.Share(workers)

@@ -18,22 +18,23 @@ type cluster struct {
 }
 
 var (
-	first, second = paxos.NewBallot(1, 1, 0), paxos.NewBallot(2, 1, 1)
-	slotOne       = paxos.Span{Lo: 1, Hi: 2}
-	everySlot     = paxos.Span{Lo: 1, Hi: paxos.Forever}
-	red           = []paxos.Entry{{Kind: paxos.Value, Client: 1, Seq: 1}}
-	blue          = []paxos.Entry{{Kind: paxos.Value, Client: 2, Seq: 1}}
+	firstBallot, secondBallot = paxos.NewBallot(1, 1, 0), paxos.NewBallot(2, 1, 1)
+	slotOne                   = paxos.Span{Lo: 1, Hi: 2}
+	everySlot                 = paxos.Span{Lo: 1, Hi: paxos.Forever}
+	red                       = []paxos.Entry{{Kind: paxos.Value, Client: 1, Seq: 1}}
+	blue                      = []paxos.Entry{{Kind: paxos.Value, Client: 2, Seq: 1}}
 )
 
-func disk(n paxos.NodeID) paxos.DiskID { return paxos.DiskID{byte(n) + 1} }
+func diskID(n paxos.NodeID) paxos.DiskID { return paxos.DiskID{byte(n) + 1} }
 
 func newCluster(t *testing.T) *cluster {
 	g := paxos.Genesis{Name: "test", Limits: paxos.OneSlot(64)}
-	g.Founders[0], g.Founders[1], g.Founders[2] = disk(0), disk(1), disk(2)
+	g.Founders[0], g.Founders[1], g.Founders[2] = diskID(0), diskID(1), diskID(2)
 	c := &cluster{Checker: invariant.New(&g)}
 	for n := range paxos.NodeID(3) {
 		var err error
-		c.replicas[n], err = paxos.Open(&paxos.Config{Genesis: g, Node: n, Life: 1, Disk: disk(n)})
+		c.replicas[n], err = paxos.Open(
+			&paxos.Config{Genesis: g, Node: n, Life: 1, Disk: diskID(n)})
 		require.NoError(t, err)
 	}
 	return c
@@ -41,21 +42,21 @@ func newCluster(t *testing.T) *cluster {
 
 func (c *cluster) drain(n paxos.NodeID, o paxos.Output) {
 	o.First = max(o.First, 1)
-	c.Drained(disk(n), c.replicas[n], &o)
+	c.Drained(diskID(n), c.replicas[n], &o)
 }
 
 func (c *cluster) write(n paxos.NodeID, rec paxos.Record) {
 	c.lsn++
 	rec.LSN = c.lsn
 	c.drain(n, paxos.Output{Write: []paxos.Record{rec}})
-	c.Persisted(disk(n), c.lsn)
+	c.Persisted(diskID(n), c.lsn)
 }
 
 // prepare makes the owner of b and node 2 promise ballot b. The promise of node 2 covers span.
 func (c *cluster) prepare(b paxos.Ballot, span paxos.Span) {
 	c.write(b.Node(), paxos.Record{Kind: paxos.Promised, Ballot: b})
 	c.write(2, paxos.Record{Kind: paxos.Promised, Ballot: b})
-	c.Received(disk(2), &paxos.Message{Kind: paxos.Promise, Ballot: b, Span: span})
+	c.Received(diskID(2), &paxos.Message{Kind: paxos.Promise, Ballot: b, Span: span})
 }
 
 func (c *cluster) vote(n paxos.NodeID, b paxos.Ballot, value []paxos.Entry) {
@@ -65,80 +66,82 @@ func (c *cluster) vote(n paxos.NodeID, b paxos.Ballot, value []paxos.Entry) {
 // propose makes node 0 complete phase 1 at the first ballot and accept the value red. This single
 // vote is not a quorum, so red is not chosen yet.
 func (c *cluster) propose() {
-	c.prepare(first, everySlot)
-	c.vote(0, first, red)
+	c.prepare(firstBallot, everySlot)
+	c.vote(0, firstBallot, red)
 }
 
 func TestCorrectChangeOfLeaderBreaksNoInvariant(t *testing.T) {
 	c := newCluster(t)
 	c.propose()
-	c.vote(2, first, red)
-	c.prepare(second, everySlot)
-	c.vote(1, second, red)
+	c.vote(2, firstBallot, red)
+	c.prepare(secondBallot, everySlot)
+	c.vote(1, secondBallot, red)
 	c.drain(1, paxos.Output{Chosen: red})
 	require.Empty(t, c.Violation())
 }
 
 func TestEmptyAcceptedMessageImpliesNoPromise(t *testing.T) {
 	c := newCluster(t)
-	c.Believe(disk(2), &paxos.Message{Kind: paxos.Accepted, Ballot: second})
-	c.SentByWitness(disk(2), &paxos.Message{Kind: paxos.Accepted, Ballot: first, Span: slotOne})
+	c.Believe(diskID(2), &paxos.Message{Kind: paxos.Accepted, Ballot: secondBallot})
+	c.SentByWitness(diskID(2),
+		&paxos.Message{Kind: paxos.Accepted, Ballot: firstBallot, Span: slotOne})
 	require.Empty(t, c.Violation())
 }
 
 func TestCheckerNamesTheInvariantThatEachFaultViolates(t *testing.T) {
-	send := func(c *cluster, n paxos.NodeID, m paxos.Message) { c.Sent(disk(n), &m) }
+	send := func(c *cluster, n paxos.NodeID, m paxos.Message) { c.Sent(diskID(n), &m) }
 	for name, test := range map[string]struct {
 		invariant string
 		steps     func(*cluster)
 	}{
 		"a promise with a gap": {"prepared", func(c *cluster) {
-			c.prepare(first, paxos.Span{Lo: 2, Hi: paxos.Forever})
-			c.vote(0, first, red)
+			c.prepare(firstBallot, paxos.Span{Lo: 2, Hi: paxos.Forever})
+			c.vote(0, firstBallot, red)
 		}},
 		"two values at one ballot": {"proposal", func(c *cluster) {
 			c.propose()
-			c.vote(2, first, blue)
+			c.vote(2, firstBallot, blue)
 		}},
 		"executing what only one disk holds": {"chosen", func(c *cluster) {
 			c.propose()
 			c.drain(0, paxos.Output{Chosen: red})
 		}},
 		"two payloads of equal length at one ballot": {"proposal", func(c *cluster) {
-			c.prepare(first, everySlot)
-			c.vote(0, first, []paxos.Entry{{Kind: paxos.Value, Data: []byte("put(key,1)")}})
-			c.vote(2, first, []paxos.Entry{{Kind: paxos.Value, Data: []byte("put(key,2)")}})
+			c.prepare(firstBallot, everySlot)
+			c.vote(0, firstBallot, []paxos.Entry{{Kind: paxos.Value, Data: []byte("put(key,1)")}})
+			c.vote(2, firstBallot, []paxos.Entry{{Kind: paxos.Value, Data: []byte("put(key,2)")}})
 		}},
 		"a witness that votes below its promise": {"durable", func(c *cluster) {
-			c.Believe(disk(2), &paxos.Message{Kind: paxos.Promise, Ballot: second})
-			c.SentByWitness(disk(2),
-				&paxos.Message{Kind: paxos.Accepted, Ballot: first, Span: slotOne})
+			c.Believe(diskID(2), &paxos.Message{Kind: paxos.Promise, Ballot: secondBallot})
+			c.SentByWitness(diskID(2),
+				&paxos.Message{Kind: paxos.Accepted, Ballot: firstBallot, Span: slotOne})
 		}},
 		"executing a slot twice": {"chosen", func(c *cluster) {
 			c.propose()
-			c.vote(2, first, red)
+			c.vote(2, firstBallot, red)
 			c.drain(0, paxos.Output{Chosen: red})
 			c.drain(0, paxos.Output{Chosen: red})
 		}},
 		"certifying a proposal that lost": {"certificate", func(c *cluster) {
 			c.propose()
-			c.prepare(second, everySlot)
-			c.vote(1, second, blue)
-			c.vote(2, second, blue)
-			send(c, 0, paxos.Message{Kind: paxos.Chosen, Life: 1, Ballot: first, Chosen: 1})
+			c.prepare(secondBallot, everySlot)
+			c.vote(1, secondBallot, blue)
+			c.vote(2, secondBallot, blue)
+			send(c, 0, paxos.Message{Kind: paxos.Chosen, Life: 1, Ballot: firstBallot, Chosen: 1})
 		}},
 		"acknowledging before the write": {"durable", func(c *cluster) {
 			c.propose()
-			send(c, 2, paxos.Message{Kind: paxos.Accepted, Ballot: first, Span: slotOne})
+			send(c, 2, paxos.Message{Kind: paxos.Accepted, Ballot: firstBallot, Span: slotOne})
 		}},
 		"hiding a vote": {"report", func(c *cluster) {
 			c.propose()
-			c.write(0, paxos.Record{Kind: paxos.Promised, Ballot: second})
-			send(c, 0, paxos.Message{Kind: paxos.Promise, Ballot: second, Span: everySlot})
+			c.write(0, paxos.Record{Kind: paxos.Promised, Ballot: secondBallot})
+			send(c, 0, paxos.Message{Kind: paxos.Promise, Ballot: secondBallot, Span: everySlot})
 		}},
 		"confirming a deposed leader": {"read", func(c *cluster) {
-			c.prepare(second, everySlot)
-			send(c, 2, paxos.Message{Kind: paxos.ReadOK, Ballot: first, VBallot: second})
+			c.prepare(secondBallot, everySlot)
+			send(c, 2,
+				paxos.Message{Kind: paxos.ReadOK, Ballot: firstBallot, VBallot: secondBallot})
 		}},
 		"supplying from below a snapshot": {"snapshot", func(c *cluster) {
 			c.drain(1, paxos.Output{First: 2, Supply: []paxos.Supply{{Span: slotOne}}})

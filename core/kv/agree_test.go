@@ -7,8 +7,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// relive returns s, a clone of s, or a store restored from a snapshot of s.
-func relive(t *rapid.T, s *Store) *Store {
+// maybeCloneOrRestore returns s, a clone of s, or a store restored from a snapshot of s.
+func maybeCloneOrRestore(t *rapid.T, s *Store) *Store {
 	switch rapid.IntRange(0, 9).Draw(t, "fate") {
 	case 0:
 		restored, err := Restore(s.AppendState(nil))
@@ -24,38 +24,38 @@ func relive(t *rapid.T, s *Store) *Store {
 
 func TestStoreMatchesTheReferenceModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s, m := New(Limits{}), newModel()
+		s, m := New(Limits{}), newNaiveStore()
 		for range rapid.IntRange(1, 60).Draw(t, "commands") {
 			r := drawRequest(t, m.revision(), 0)
 			require.Equal(t, m.apply(r), do(t, s, r), "%+v", r)
 			require.Equal(t, m.revision(), s.Stats().Revision)
-			s = relive(t, s)
+			s = maybeCloneOrRestore(t, s)
 		}
-		require.EqualValues(t, len(m.past[len(m.past)-1]), s.Stats().Keys)
+		require.EqualValues(t, len(m.revisions[len(m.revisions)-1]), s.Stats().Keys)
 		require.Len(t, m.leases, s.Stats().Leases)
 	})
 }
 
 func TestWatchMatchesTheReferenceModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s, m := New(Limits{}), newModel()
+		s, m := New(Limits{}), newNaiveStore()
 		for range rapid.IntRange(1, 40).Draw(t, "commands") {
 			r := drawRequest(t, m.revision(), 0)
 			m.apply(r)
 			do(t, s, r)
-			s = relive(t, s)
+			s = maybeCloneOrRestore(t, s)
 		}
 		w, from := drawWatch(t), rapid.Int64Range(-1, m.revision()+1).Draw(t, "from")
-		most := rapid.IntRange(0, 600).Draw(t, "bytes")
+		maxBytes := rapid.IntRange(0, 600).Draw(t, "bytes")
 		var all []Event
 		for at := (Position{Revision: from}); ; {
-			events, next, code := s.Watch(&w, at, most, nil)
+			events, next, code := s.Watch(&w, at, maxBytes, nil)
 			if from < m.compacted {
 				require.Equal(t, Compacted, code)
 				return
 			}
 			require.Equal(t, OK, code)
-			checkBatch(t, &w, at, next, events, most)
+			checkWatchBatch(t, &w, at, next, events, maxBytes)
 			if all, at = append(all, events...), next; next.Revision > m.revision() {
 				break
 			}
@@ -67,9 +67,9 @@ func TestWatchMatchesTheReferenceModel(t *testing.T) {
 	})
 }
 
-// checkBatch checks the events from one call of Watch. They must lie between the positions at and
-// next, and must respect the size limit, which is most bytes.
-func checkBatch(t *rapid.T, w *Watch, at, next Position, events []Event, most int) {
+// checkWatchBatch checks the events from one call of Watch. They must lie between the positions at
+// and next, and must respect the size limit, maxBytes.
+func checkWatchBatch(t *rapid.T, w *Watch, at, next Position, events []Event, maxBytes int) {
 	bytes := 0
 	for i := range events {
 		bytes += events[i].Bytes()
@@ -78,7 +78,7 @@ func checkBatch(t *rapid.T, w *Watch, at, next Position, events []Event, most in
 		require.GreaterOrEqual(t, mod, at.Revision)
 	}
 	if len(events) > 1 && (w.Fragment || events[0].KV.Mod != events[len(events)-1].KV.Mod) {
-		require.LessOrEqual(t, bytes, most)
+		require.LessOrEqual(t, bytes, maxBytes)
 	}
 	require.True(t, w.Fragment || next.Sub == 0)
 }
@@ -97,7 +97,7 @@ func TestReplicasAgreeAfterCloneOrRestore(t *testing.T) { // B-32, B-35
 				apply, again = a.ApplyNext, b.ApplyNext
 			}
 			require.Equal(t, apply(client, seq, command, nil), again(client, seq, command, nil))
-			b = relive(t, b)
+			b = maybeCloneOrRestore(t, b)
 			require.Equal(t, a.Hash(), b.Hash())
 		}
 		require.Equal(t, a.AppendState(nil), b.AppendState(nil))

@@ -15,7 +15,7 @@ func alarmedStore(t *testing.T, on Alarms) *Store {
 	do(t, s, grant(7, 60))
 	require.Equal(t, Malformed, do(t, s, alarm(on, Alarms{})).Code, "older programs do not know it")
 	require.Equal(t, Alarms{}, s.Stats().Alarms)
-	do(t, s, level(1))
+	do(t, s, setLevel(1))
 	require.Equal(t, OK, do(t, s, alarm(on, Alarms{})).Code)
 	require.Equal(t, on, s.Stats().Alarms)
 	return s
@@ -23,7 +23,7 @@ func alarmedStore(t *testing.T, on Alarms) *Store {
 
 func TestActiveAlarmsRefuseRequestsAsEtcdDoes(t *testing.T) {
 	mayPut := txn(Txn{
-		Compare: []Compare{{Key: raw("k"), Target: CompareMod}},
+		Compare: []Compare{{Key: toBytes("k"), Target: CompareMod}},
 		Success: []Request{txn(Txn{Success: []Request{put("a", "1")}})},
 		Failure: []Request{del("k", "")},
 	})
@@ -37,7 +37,7 @@ func TestActiveAlarmsRefuseRequestsAsEtcdDoes(t *testing.T) {
 		{grant(8, 60), NoSpace, Corrupt}, {keepAlive(7), OK, OK}, {revoke(7), OK, Corrupt},
 		{expire(Lease{ID: 7}), OK, Corrupt}, {del("k", ""), OK, Corrupt},
 		{Request{Op: OpCompact, Revision: 2}, OK, Corrupt}, {Request{Op: OpHash}, OK, OK},
-		{level(1), OK, OK},
+		{setLevel(1), OK, OK},
 	} {
 		s := alarmedStore(t, Alarms{NoSpace: 1 << 3})
 		require.Equal(t, c.noSpace, do(t, s, c.r).Code, "%+v", c.r)

@@ -8,42 +8,42 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// putter applies puts of 100 bytes to 10,000 keys, over and over, compacting now and then as an
-// operator would.
-type putter struct {
-	s       *Store
-	command []byte
-	answer  []byte
-	compact []byte
-	n       uint64
+// putWorkload applies puts of 100 bytes to 10,000 keys, over and over, compacting now and then as
+// an operator would.
+type putWorkload struct {
+	store    *Store
+	command  []byte
+	response []byte
+	compact  []byte
+	count    uint64
 }
 
-func newPutter() *putter {
-	p := &putter{s: New(Limits{})}
+func newPutWorkload() *putWorkload {
+	p := &putWorkload{store: New(Limits{})}
 	for range 19_999 {
 		p.put()
 	}
 	return p
 }
 
-func (p *putter) put() {
-	p.n++
+func (p *putWorkload) put() {
+	p.count++
 	r := Request{Op: OpPut, Put: Put{Key: make([]byte, 16), Value: make([]byte, 100)}}
 	if p.command == nil {
 		p.command = AppendRequest(nil, &r)
 	}
 	// The key follows the version, operation, flags, lease and key length.
-	binary.BigEndian.PutUint64(p.command[5:], p.n%10_000)
-	p.answer = p.s.Apply(p.command, p.answer[:0])
-	if p.n%10_000 == 0 {
-		compact := Request{Op: OpCompact, Revision: p.s.Stats().Revision}
+	binary.BigEndian.PutUint64(p.command[5:], p.count%10_000)
+	p.response = p.store.Apply(p.command, p.response[:0])
+	if p.count%10_000 == 0 {
+		compact := Request{Op: OpCompact, Revision: p.store.Stats().Revision}
 		p.compact = AppendRequest(p.compact[:0], &compact)
-		p.answer = p.s.Apply(p.compact, p.answer[:0])
+		p.response = p.store.Apply(p.compact, p.response[:0])
 	}
 }
 
 func BenchmarkPut(b *testing.B) {
-	p := newPutter()
+	p := newPutWorkload()
 	b.ReportAllocs()
 	for b.Loop() {
 		p.put()
@@ -51,86 +51,86 @@ func BenchmarkPut(b *testing.B) {
 }
 
 func BenchmarkPutOnce(b *testing.B) {
-	p := newPutter()
+	p := newPutWorkload()
 	seq := uint64(0)
 	b.ReportAllocs()
 	for b.Loop() {
 		seq++
-		p.answer = p.s.ApplyOnce(1, seq, p.command, p.answer[:0])
+		p.response = p.store.ApplyOnce(1, seq, p.command, p.response[:0])
 	}
 }
 
 func BenchmarkGet(b *testing.B) {
-	p := newPutter()
+	p := newPutWorkload()
 	r := Request{Op: OpRange, Range: Range{Key: p.command[5:21]}}
 	command := AppendRequest(nil, &r)
 	b.ReportAllocs()
 	for b.Loop() {
-		p.answer = p.s.Apply(command, p.answer[:0])
+		p.response = p.store.Apply(command, p.response[:0])
 	}
 }
 
 func BenchmarkRangeOf1000(b *testing.B) {
-	p := newPutter()
+	p := newPutWorkload()
 	r := Request{Op: OpRange, Range: Range{Key: []byte{0}, End: []byte{0}, Limit: 1000}}
 	command := AppendRequest(nil, &r)
 	b.ReportAllocs()
 	for b.Loop() {
-		p.answer = p.s.Apply(command, p.answer[:0])
+		p.response = p.store.Apply(command, p.response[:0])
 	}
 }
 
 func BenchmarkClone(b *testing.B) {
-	p := newPutter()
+	p := newPutWorkload()
 	b.ReportAllocs()
 	for b.Loop() {
-		p.s.Clone()
+		p.store.Clone()
 	}
 }
 
 // BenchmarkMapPut measures a lower bound for a put: a Go map that keeps one version of each key.
 func BenchmarkMapPut(b *testing.B) {
-	p, m := newPutter(), map[string][]byte{}
+	p, m := newPutWorkload(), map[string][]byte{}
 	b.ReportAllocs()
 	for b.Loop() {
-		p.n++
-		binary.BigEndian.PutUint64(p.command[5:], p.n%10_000)
+		p.count++
+		binary.BigEndian.PutUint64(p.command[5:], p.count%10_000)
 		m[string(p.command[5:21])] = bytes.Clone(p.command[22:])
 	}
 }
 
 func BenchmarkHash(b *testing.B) {
-	p := newPutter()
+	p := newPutWorkload()
 	b.ReportAllocs()
 	for b.Loop() {
-		p.s.Hash()
+		p.store.Hash()
 	}
 }
 
-// BenchmarkWatchOf10000 measures a watch that catches up with all the puts of newPutter.
+// BenchmarkWatchOf10000 measures a watch that catches up with all the puts of newPutWorkload.
 func BenchmarkWatchOf10000(b *testing.B) {
-	p, events := newPutter(), make([]Event, 0, 10_000)
-	from := Position{Revision: p.s.compactRevision}
+	p, events := newPutWorkload(), make([]Event, 0, 10_000)
+	from := Position{Revision: p.store.compactRevision}
 	b.ReportAllocs()
 	for b.Loop() {
-		for at := from; at.Revision <= p.s.revision; {
-			events, at, _ = p.s.Watch(&everything, at, 1<<20, events[:0])
+		for at := from; at.Revision <= p.store.revision; {
+			events, at, _ = p.store.Watch(&watchAllKeys, at, 1<<20, events[:0])
 		}
 	}
 }
 
 func BenchmarkSnapshot(b *testing.B) {
-	p := newPutter()
+	p := newPutWorkload()
 	var state []byte
 	b.ReportAllocs()
 	for b.Loop() {
-		state = p.s.AppendState(state[:0])
+		state = p.store.AppendState(state[:0])
 	}
 	b.SetBytes(int64(len(state)))
 }
 
 func BenchmarkRestore(b *testing.B) {
-	state := newPutter().s.AppendState(nil)
+	state := newPutWorkload().store.AppendState(nil)
 	b.SetBytes(int64(len(state)))
 	b.ReportAllocs()
 	for b.Loop() {
@@ -141,17 +141,21 @@ func BenchmarkRestore(b *testing.B) {
 }
 
 func TestPutAllocatesOnce(t *testing.T) {
-	p := newPutter()
+	p := newPutWorkload()
 	command := p.command
-	allocs := testing.AllocsPerRun(2000, func() { p.answer = p.s.Apply(command, p.answer[:0]) })
+	allocs := testing.AllocsPerRun(2000, func() {
+		p.response = p.store.Apply(command, p.response[:0])
+	})
 	require.LessOrEqual(t, allocs, 1.0, "one for the version, few for trees")
 }
 
 func TestReadAllocatesNothing(t *testing.T) {
-	p := newPutter()
+	p := newPutWorkload()
 	r := Request{Op: OpRange, Range: Range{Key: p.command[5:21], End: []byte{0}, Limit: 10}}
 	command := AppendRequest(nil, &r)
-	allocs := testing.AllocsPerRun(100, func() { p.answer = p.s.Apply(command, p.answer[:0]) })
+	allocs := testing.AllocsPerRun(100, func() {
+		p.response = p.store.Apply(command, p.response[:0])
+	})
 	require.Zero(t, allocs)
 }
 

@@ -12,18 +12,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// churn applies commands of several clients, some out of order and some twice. It returns a hash of
-// all responses, all state hashes and the final snapshot. Call it with round 0, 1, 2, ... to
-// continue the same history.
-func churn(s *Store, round int, seed uint64) string {
+// applyClientCommands applies commands of several clients, some out of order and some twice. It
+// returns a hash of all responses, all state hashes and the final snapshot. Call it with round 0,
+// 1, 2, ... to continue the same history.
+func applyClientCommands(s *Store, round int, seed uint64) string {
 	const commands = 3000
 	r, sum := rand.New(rand.NewPCG(uint64(round), seed)), sha256.New()
 	for i := round * commands; i < (round+1)*commands; i++ {
-		key, past := awkwardKey(r, 1<<r.IntN(15)), s.Stats().Revision-r.Int64N(1500)
+		key, past := edgeCaseKey(r, 1<<r.IntN(15)), s.Stats().Revision-r.Int64N(1500)
 		request := put(key, string(make([]byte, r.IntN(200))))
 		switch n := r.IntN(1000); {
 		case i == 2*commands:
-			request = level(1)
+			request = setLevel(1)
 		case n < 2:
 			request = Request{Op: OpCompact, Revision: past}
 		case n < 6:
@@ -48,7 +48,7 @@ func TestResponsesHashesAndSnapshotsMatchOlderReleases(t *testing.T) {
 	s := New(churnLimits)
 	var got []string
 	for round := range 4 {
-		got = append(got, churn(s, round, 0))
+		got = append(got, applyClientCommands(s, round, 0))
 	}
 	require.Equal(t, []string{
 		"7c86d9766efa0768", "74aea8cdfadc2391", "52b688c288bce7bd", "ca7e9120ae255195",
@@ -62,13 +62,13 @@ func TestStoreAndItsClonesAllowConcurrentWrites(t *testing.T) {
 		stores, got := []*Store{s, clone, clone.Clone()}, make([]string, 3)
 		var done sync.WaitGroup
 		for i, s := range stores {
-			done.Go(func() { got[i] = churn(s, round, uint64(i)) })
+			done.Go(func() { got[i] = applyClientCommands(s, round, uint64(i)) })
 		}
 		done.Wait()
 		for i := range stores {
 			alone, err := Restore(state)
 			require.NoError(t, err)
-			require.Equal(t, churn(alone, round, uint64(i)), got[i])
+			require.Equal(t, applyClientCommands(alone, round, uint64(i)), got[i])
 		}
 		s = stores[round]
 	}
@@ -77,7 +77,7 @@ func TestStoreAndItsClonesAllowConcurrentWrites(t *testing.T) {
 func TestLargeValueIsFreedThoughItsKeyHasManyVersions(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("hot", string(make([]byte, 1<<16))))
-	large := weak.Make(s.keys.find(raw("hot")).head)
+	large := weak.Make(s.keys.find(toBytes("hot")).head)
 	for range 1000 {
 		do(t, s, put("hot", "small"))
 	}

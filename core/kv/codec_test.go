@@ -120,7 +120,8 @@ func FuzzDecodeRequest(f *testing.F) {
 }
 
 func sampleResponses() []Response {
-	kvs := []KeyValue{pair("a", "1", 2, 3, 4), {Key: []byte("b"), Lease: -1, Mod: math.MinInt64}}
+	kvs := []KeyValue{keyValue("a", "1", 2, 3, 4),
+		{Key: []byte("b"), Lease: -1, Mod: math.MinInt64}}
 	return []Response{
 		{Code: Compacted, Revision: 9},
 		{Op: OpRange, Revision: 9, KVs: kvs, Count: 12, More: true},
@@ -137,7 +138,8 @@ func sampleResponses() []Response {
 		{Op: OpLeaseKeepAlive, Leases: []Lease{{ID: 1}, {2, 3, math.MaxUint64}}},
 		{Op: OpLeaseExpire, Count: 2, Leases: []Lease{{ID: 1}}}, {Op: OpLeaseExpire},
 		{Op: OpLeaseTimeToLive, Leases: []Lease{{ID: 1, TTL: -1}}},
-		{Op: OpLeaseTimeToLive, Leases: []Lease{{ID: 1}}, Keys: [][]byte{raw("a"), raw("b")}},
+		{Op: OpLeaseTimeToLive, Leases: []Lease{{ID: 1}},
+			Keys: [][]byte{toBytes("a"), toBytes("b")}},
 		{Op: OpLeases, Leases: []Lease{{1, 2, 3}, {4, 5, 6}}},
 		{Op: OpAlarm}, {Op: OpAlarm, Alarms: Alarms{NoSpace: 1, Corrupt: 1 << 40}},
 	}

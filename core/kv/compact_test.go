@@ -7,20 +7,20 @@ import (
 )
 
 func TestCompactionRefusesReadsBelowItAndKeepsThoseAtIt(t *testing.T) {
-	s := shelf(t)
+	s := storeForSorting(t)
 	require.Equal(t, OK, do(t, s, Request{Op: OpCompact, Revision: 7}).Code)
 	at := func(rev int64) Response {
 		return do(t, s, with(get("\x00", "\x00"), func(r *Request) { r.Range.Revision = rev }))
 	}
 	require.Equal(t, Compacted, at(6).Code)
-	require.Equal(t, "abc", keys(at(7)))
+	require.Equal(t, "abc", joinKeys(at(7)))
 	require.Equal(t, "0", string(at(7).KVs[1].Value))
-	require.Equal(t, "abcd", keys(at(0)))
+	require.Equal(t, "abcd", joinKeys(at(0)))
 	require.EqualValues(t, 9, s.Stats().Revision, "a compaction is no revision")
 }
 
 func TestCompactionRefusesCompactedAndFutureRevisions(t *testing.T) {
-	s := shelf(t)
+	s := storeForSorting(t)
 	for _, c := range []struct {
 		rev  int64
 		want Code
@@ -96,7 +96,7 @@ func TestCompactionCleanupChangesNoResponse(t *testing.T) {
 // Deleting and then compacting is how an operator frees space after a NoSpace alarm.
 func TestCompactionFreesTheSpaceOfDeletedKeys(t *testing.T) {
 	s := New(Limits{})
-	do(t, s, level(1))
+	do(t, s, setLevel(1))
 	for i := range byte(200) {
 		do(t, s, put(string([]byte{'k', i}), "0123456789"))
 		do(t, s, put(string([]byte{'k', i}), "0123456789"))
@@ -112,7 +112,7 @@ func TestCompactionFreesTheSpaceOfDeletedKeys(t *testing.T) {
 		s = again
 	}
 	require.EqualValues(t, 200*2+2, s.Stats().Bytes, "the deletions stay for a watch")
-	events, _, code := s.Watch(&everything, Position{Revision: gone.Revision}, 1<<20, nil)
+	events, _, code := s.Watch(&watchAllKeys, Position{Revision: gone.Revision}, 1<<20, nil)
 	require.Equal(t, OK, code)
 	require.Len(t, events, 200)
 	do(t, s, put("a", "2"))
@@ -135,5 +135,5 @@ func TestNextCompactionFreesVersionsKeptByThePreviousOne(t *testing.T) {
 	do(t, s, Request{Op: OpCompact, Revision: 5})
 	require.EqualValues(t, 2, s.Stats().Versions)
 	require.EqualValues(t, 4, s.Stats().Bytes)
-	require.Equal(t, "ac", keys(do(t, s, get("a", "\x00"))))
+	require.Equal(t, "ac", joinKeys(do(t, s, get("a", "\x00"))))
 }

@@ -118,7 +118,7 @@ func drawRequest(t *rapid.T, now int64, depth int) Request {
 	case OpCompact:
 		return Request{Op: OpCompact, Revision: now - rapid.Int64Range(-1, 4).Draw(t, "back")}
 	case OpLevel:
-		return level(uint16(rapid.IntRange(0, 1).Draw(t, "level")))
+		return setLevel(uint16(rapid.IntRange(0, 1).Draw(t, "level")))
 	case OpAlarm:
 		return alarm(drawAlarms(t), drawAlarms(t))
 	}

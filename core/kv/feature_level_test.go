@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func level(n uint16) Request { return Request{Op: OpLevel, Level: n} }
+func setLevel(n uint16) Request { return Request{Op: OpLevel, Level: n} }
 
 // This test must not run in parallel with others, because it modifies featureLevelByOp.
 func TestOperationRequiresItsFeatureLevel(t *testing.T) {
@@ -15,11 +15,11 @@ func TestOperationRequiresItsFeatureLevel(t *testing.T) {
 	s := New(Limits{})
 	list := Request{Op: OpAlarm}
 	require.Equal(t, Malformed, do(t, s, list).Code, "what a program says that does not know it")
-	require.Equal(t, OK, do(t, s, level(1)).Code)
+	require.Equal(t, OK, do(t, s, setLevel(1)).Code)
 	require.Equal(t, Malformed, do(t, s, list).Code)
-	require.Equal(t, OK, do(t, s, level(2)).Code)
+	require.Equal(t, OK, do(t, s, setLevel(2)).Code)
 	require.Equal(t, OK, do(t, s, list).Code)
-	do(t, s, level(1))
+	do(t, s, setLevel(1))
 	require.Equal(t, uint16(2), s.Level(), "a level is never lowered")
 }
 
@@ -28,7 +28,7 @@ func TestSnapshotStoresTheFeatureLevelOnlyIfRaised(t *testing.T) {
 	do(t, s, put("k", "v"))
 	plain, hash := s.AppendState(nil), s.Hash()
 	require.Equal(t, byte(2), plain[0], "which nodes without levels read")
-	do(t, s, level(700))
+	do(t, s, setLevel(700))
 	require.NotEqual(t, hash, s.Hash())
 	state := s.AppendState(nil)
 	require.Equal(t, byte(3), state[0])
@@ -49,7 +49,7 @@ func TestSnapshotStoresTheFeatureLevelOnlyIfRaised(t *testing.T) {
 // This test simulates a snapshot of a later release, with unknown data after the header.
 func TestLoaderReportsTheFeatureLevelOfANewerSnapshot(t *testing.T) {
 	s := New(Limits{})
-	do(t, s, level(9))
+	do(t, s, setLevel(9))
 	p := s.Snapshot()
 	head, _ := p.Append(nil)
 	l := NewLoader()
@@ -59,7 +59,7 @@ func TestLoaderReportsTheFeatureLevelOfANewerSnapshot(t *testing.T) {
 }
 
 func TestFeatureLevelIsRaisedOnlyByItsDedicatedCommand(t *testing.T) {
-	r := level(0x1234)
+	r := setLevel(0x1234)
 	b := AppendRequest(nil, &r)
 	require.True(t, RaisesLevel(b))
 	var got Request

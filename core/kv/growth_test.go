@@ -12,7 +12,7 @@ import (
 
 func BenchmarkGrowthOfKeys(b *testing.B) {
 	for _, n := range []int{20_000, 200_000} {
-		s := numbered(b, n)
+		s := numberedStore(b, n)
 		measure := func(name string, r Request) {
 			b.Run(fmt.Sprint(name, "/", n), func(b *testing.B) {
 				for b.Loop() {
@@ -42,7 +42,7 @@ func BenchmarkGrowthOfKeys(b *testing.B) {
 func BenchmarkGrowthOfHistory(b *testing.B) {
 	const keys = 20_000
 	for _, n := range []int{100_000, 1_000_000} {
-		s := numbered(b, keys)
+		s := numberedStore(b, keys)
 		from := Position{Revision: s.revision + 1}
 		for i := range n {
 			if do(b, s, put(fmt.Sprint("other", i%5000), "value")); i%(n/100) == 0 {
@@ -60,8 +60,8 @@ func BenchmarkGrowthOfHistory(b *testing.B) {
 				}
 			})
 		}
-		measure("key", Watch{Key: raw("k010000")}, 1)
-		measure("small prefix", Watch{Key: raw("k01000"), End: raw("k01001")}, 1)
-		measure("large prefix", Watch{Key: raw("k"), End: raw("l")}, 100)
+		measure("key", Watch{Key: toBytes("k010000")}, 1)
+		measure("small prefix", Watch{Key: toBytes("k01000"), End: toBytes("k01001")}, 1)
+		measure("large prefix", Watch{Key: toBytes("k"), End: toBytes("l")}, 100)
 	}
 }

@@ -7,13 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// longHistory applies commands of every kind and returns the store.
-func longHistory(t require.TestingT) *Store {
+// storeWithLongHistory applies commands of every kind and returns the store.
+func storeWithLongHistory(t require.TestingT) *Store {
 	s := New(Limits{Sessions: 5, Window: 8, ReplyBytes: 100})
 	for i := range int64(2000) {
 		n := mixHashBits(uint64(i + 1))
 		key, client := strconv.Itoa(int(n%50)), 1+n>>8%7+uint64(i)/500*10
-		r := under(int64(n>>16%4), put(key, strconv.Itoa(int(i))))
+		r := withLease(int64(n>>16%4), put(key, strconv.Itoa(int(i))))
 		switch n >> 24 % 16 {
 		case 0:
 			r = del(key, key+"5")
@@ -21,7 +21,8 @@ func longHistory(t require.TestingT) *Store {
 			r = get(key, "\x00")
 		case 2:
 			r = txn(Txn{
-				Compare: []Compare{{Key: raw(key), Target: CompareMod, Result: Less, Number: i}},
+				Compare: []Compare{
+					{Key: toBytes(key), Target: CompareMod, Result: Less, Number: i}},
 				Success: []Request{put(key, ""), put(key+"x", key)},
 				Failure: []Request{get("4", "")},
 			})
@@ -37,7 +38,7 @@ func longHistory(t require.TestingT) *Store {
 		case 7:
 			r = revoke(3)
 		}
-		once(t, s, client, uint64(i)%100+1, r)
+		applyOnce(t, s, client, uint64(i)%100+1, r)
 	}
 	return s
 }
@@ -45,7 +46,7 @@ func longHistory(t require.TestingT) *Store {
 // The expected numbers depend only on the format and the digests, not on the machine. The same test
 // also runs under WebAssembly.
 func TestHashAndSnapshotArePlatformIndependent(t *testing.T) { // B-32
-	s := longHistory(t)
+	s := storeWithLongHistory(t)
 	require.Equal(t, uint64(0x62190e080185dfd9), s.Hash())
 	require.Equal(t, uint64(0xfc81434aef8c1cb4), responseDigest(s.AppendState(nil)))
 }
@@ -57,23 +58,23 @@ func TestHashDistinguishesDifferentStates(t *testing.T) {
 		"another value":         func(s *Store) { do(t, s, put("k", "w")) },
 		"the same value again":  func(s *Store) { do(t, s, put("k", "v")) },
 		"a deletion":            func(s *Store) { do(t, s, del("k", "")) },
-		"a pair with its lease": func(s *Store) { do(t, s, under(7, put("k", "v"))) },
+		"a pair with its lease": func(s *Store) { do(t, s, withLease(7, put("k", "v"))) },
 		"a compaction":          func(s *Store) { do(t, s, Request{Op: OpCompact, Revision: 2}) },
 		"a lease":               func(s *Store) { do(t, s, grant(8, 60)) },
 		"a longer lease":        func(s *Store) { do(t, s, grant(8, 61)) },
 		"a renewal":             func(s *Store) { do(t, s, keepAlive(7)) },
 		"the end of a lease":    func(s *Store) { do(t, s, revoke(7)) },
-		"a session":             func(s *Store) { once(t, s, 2, 1, get("k", "")) },
-		"another session":       func(s *Store) { once(t, s, 3, 1, get("k", "")) },
-		"another number":        func(s *Store) { once(t, s, 3, 2, get("k", "")) },
-		"another answer":        func(s *Store) { once(t, s, 3, 2, get("", "")) },
-		"a repetition":          func(s *Store) { once(t, s, 1, 1, get("k", "")) },
+		"a session":             func(s *Store) { applyOnce(t, s, 2, 1, get("k", "")) },
+		"another session":       func(s *Store) { applyOnce(t, s, 3, 1, get("k", "")) },
+		"another number":        func(s *Store) { applyOnce(t, s, 3, 2, get("k", "")) },
+		"another answer":        func(s *Store) { applyOnce(t, s, 3, 2, get("", "")) },
+		"a repetition":          func(s *Store) { applyOnce(t, s, 1, 1, get("k", "")) },
 		"other limits":          func(s *Store) { s.limits.Window++ },
 	} {
 		s := New(Limits{})
 		do(t, s, put("k", "v"))
 		do(t, s, grant(7, 60))
-		once(t, s, 1, 1, get("k", ""))
+		applyOnce(t, s, 1, 1, get("k", ""))
 		change(s)
 		other, found := seen[s.Hash()]
 		require.False(t, found, "%s and %s", name, other)
@@ -108,6 +109,6 @@ func TestDigestDistinguishesContentAndLength(t *testing.T) {
 		require.False(t, seen[h], "%q", b)
 		seen[h] = true
 	}
-	require.NotEqual(t, digest(0).addBytes(raw("a")).addBytes(raw("bc")),
-		digest(0).addBytes(raw("ab")).addBytes(raw("c")))
+	require.NotEqual(t, digest(0).addBytes(toBytes("a")).addBytes(toBytes("bc")),
+		digest(0).addBytes(toBytes("ab")).addBytes(toBytes("c")))
 }

@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// rebuilt returns a store built from the history of another store.
-func rebuilt(t require.TestingT, s *Store) *Store {
+// rebuildFromHistory returns a store built from the history of another store.
+func rebuildFromHistory(t require.TestingT, s *Store) *Store {
 	b := NewBuilder(s.Limits())
 	require.Equal(t, OK, b.Add(s))
 	again, unleased := b.Store(s.revision)
@@ -18,14 +18,14 @@ func rebuilt(t require.TestingT, s *Store) *Store {
 	return again
 }
 
-// visible returns everything that clients can observe about a store's keys and values, through
-// current reads, historical reads and watches.
-func visible(t require.TestingT, s *Store) (out [][]byte) {
+// observableState returns everything that clients can observe about a store's keys and values,
+// through current reads, historical reads and watches.
+func observableState(t require.TestingT, s *Store) (out [][]byte) {
 	for rev := max(s.compactRevision, 1); rev <= s.revision; rev++ {
 		r := with(get("\x00", "\x00"), func(r *Request) { r.Range.Revision = rev })
 		out = append(out, s.Read(AppendRequest(nil, &r), nil))
 	}
-	events, next, code := s.Watch(&everything, Position{Revision: s.compactRevision}, 1<<30, nil)
+	events, next, code := s.Watch(&watchAllKeys, Position{Revision: s.compactRevision}, 1<<30, nil)
 	require.Equal(t, OK, code)
 	require.Equal(t, s.revision+1, next.Revision)
 	for _, e := range events {
@@ -51,8 +51,8 @@ func TestStoreRebuiltFromHistoryMatchesTheOriginal(t *testing.T) {
 			s.Apply(AppendRequest(nil, &r), nil)
 		}
 		s.alarms = Alarms{} // alarms belong to the old cluster and are not copied
-		again := rebuilt(t, s)
-		require.Equal(t, visible(t, s), visible(t, again))
+		again := rebuildFromHistory(t, s)
+		require.Equal(t, observableState(t, s), observableState(t, again))
 		require.Equal(t, s.Stats().Keys, again.Stats().Keys)
 		// The rebuilt store must be consistent, and must behave like the original from here on.
 		restored, err := Restore(again.AppendState(nil))
@@ -64,7 +64,7 @@ func TestStoreRebuiltFromHistoryMatchesTheOriginal(t *testing.T) {
 			command := AppendRequest(nil, &r)
 			require.Equal(t, s.Apply(command, nil), again.Apply(command, nil))
 		}
-		require.Equal(t, visible(t, s), visible(t, again))
+		require.Equal(t, observableState(t, s), observableState(t, again))
 	})
 }
 

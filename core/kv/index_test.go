@@ -18,9 +18,9 @@ func versionsIn(x *keyIndex, from []byte) (all []*keyVersion) {
 	return all
 }
 
-// awkwardKey returns one of n keys. They include keys that are prefixes of each other, keys that
+// edgeCaseKey returns one of n keys. They include keys that are prefixes of each other, keys that
 // end in zeros, and keys that differ only after the eight bytes that an index node caches.
-func awkwardKey(r *rand.Rand, n int) string {
+func edgeCaseKey(r *rand.Rand, n int) string {
 	i := r.IntN(n)
 	return []string{"", "\x00", "/registry/pods/", "/registry/pods/default/", "\xff"}[i%5] +
 		strconv.Itoa(i/20) + []string{"", "\x00", "/a long way/1", "/a long way/2"}[i/5%4]
@@ -31,9 +31,9 @@ func TestKeyIndexAndItsClonesBehaveLikeAMap(t *testing.T) {
 	x, want := keyIndex{}, map[string]*keyVersion{}
 	check := func(x keyIndex, want map[string]*keyVersion) {
 		keys := slices.Sorted(maps.Keys(want))
-		for _, from := range []string{"", awkwardKey(r, 8000), awkwardKey(r, 8000)} {
+		for _, from := range []string{"", edgeCaseKey(r, 8000), edgeCaseKey(r, 8000)} {
 			i, _ := slices.BinarySearch(keys, from)
-			require.True(t, slices.EqualFunc(keys[i:], versionsIn(&x, raw(from)),
+			require.True(t, slices.EqualFunc(keys[i:], versionsIn(&x, toBytes(from)),
 				func(key string, v *keyVersion) bool { return want[key] == v }), from)
 		}
 	}
@@ -41,17 +41,17 @@ func TestKeyIndexAndItsClonesBehaveLikeAMap(t *testing.T) {
 		before, wanted := x, maps.Clone(want)
 		o.cloneCount++
 		for range 8000 {
-			key := awkwardKey(r, 8000)
-			c := x.find(raw(key))
+			key := edgeCaseKey(r, 8000)
+			c := x.find(toBytes(key))
 			require.True(t, c == nil && want[key] == nil || c != nil && c.head == want[key], key)
-			switch v, insert := newKeyVersion(raw(key), nil), r.IntN(100) < inserts; {
+			switch v, insert := newKeyVersion(toBytes(key), nil), r.IntN(100) < inserts; {
 			case insert && c == nil:
 				x.insert(o, versionChain{head: v})
 				want[key] = v
 			case insert:
-				x.findMutable(o, raw(key), 0).head, want[key] = v, v
+				x.findMutable(o, toBytes(key), 0).head, want[key] = v, v
 			case c != nil:
-				x.delete(o, raw(key))
+				x.delete(o, toBytes(key))
 				delete(want, key)
 			}
 		}
@@ -59,7 +59,7 @@ func TestKeyIndexAndItsClonesBehaveLikeAMap(t *testing.T) {
 		check(before, wanted)
 	}
 	for key := range want {
-		x.delete(o, raw(key))
+		x.delete(o, toBytes(key))
 	}
 	require.Nil(t, x.root)
 }

@@ -32,12 +32,12 @@ func timeToLive(id int64) Request {
 	return Request{Op: OpLeaseTimeToLive, Lease: Lease{ID: id}, Keys: true}
 }
 
-func under(lease int64, r Request) Request {
+func withLease(lease int64, r Request) Request {
 	r.Put.Lease = lease
 	return r
 }
 
-func text(keys [][]byte) (out []string) {
+func keyStrings(keys [][]byte) (out []string) {
 	for _, k := range keys {
 		out = append(out, string(k))
 	}
@@ -96,8 +96,8 @@ func TestNumberOfLeasesIsLimited(t *testing.T) {
 
 func TestPutWithAnUnknownLeaseIsRefused(t *testing.T) {
 	s := New(Limits{})
-	require.Equal(t, LeaseNotFound, do(t, s, under(7, put("a", "1"))).Code)
-	inTxn := txn(Txn{Success: []Request{put("b", "1"), under(7, put("a", "1"))}})
+	require.Equal(t, LeaseNotFound, do(t, s, withLease(7, put("a", "1"))).Code)
+	inTxn := txn(Txn{Success: []Request{put("b", "1"), withLease(7, put("a", "1"))}})
 	require.Equal(t, LeaseNotFound, do(t, s, inTxn).Code)
 	do(t, s, grant(7, 60))
 	require.Equal(t, OK, do(t, s, inTxn).Code)
@@ -109,28 +109,29 @@ func TestLeaseRevokeDeletesItsKeysInOneRevision(t *testing.T) {
 	do(t, s, grant(7, 60))
 	do(t, s, grant(8, 60))
 	for _, k := range []string{"c", "a", "b"} {
-		do(t, s, under(7, put(k, "1"))) // 2, 3, 4
+		do(t, s, withLease(7, put(k, "1"))) // 2, 3, 4
 	}
-	do(t, s, put("free", "1"))          // 5
-	do(t, s, under(8, put("keep", ""))) // 6
-	require.Equal(t, []string{"a", "b", "c"}, text(do(t, s, timeToLive(7)).Keys))
+	do(t, s, put("free", "1"))              // 5
+	do(t, s, withLease(8, put("keep", ""))) // 6
+	require.Equal(t, []string{"a", "b", "c"}, keyStrings(do(t, s, timeToLive(7)).Keys))
 	out := do(t, s, revoke(7))
 	require.EqualValues(t, 3, out.Count)
 	require.EqualValues(t, 7, out.Revision)
 	require.Equal(t, []KeyValue{
-		pair("free", "1", 5, 5, 1), {Key: raw("keep"), Create: 6, Mod: 6, Version: 1, Lease: 8},
+		keyValue("free", "1", 5, 5, 1),
+		{Key: toBytes("keep"), Create: 6, Mod: 6, Version: 1, Lease: 8},
 	}, do(t, s, get("\x00", "\x00")).KVs)
 	require.EqualValues(t, 2, s.Stats().Keys)
 	require.Equal(t, LeaseNotFound, do(t, s, revoke(7)).Code)
 
-	events, _, _ := s.Watch(&everything, Position{Revision: 7}, 1<<20, nil)
+	events, _, _ := s.Watch(&watchAllKeys, Position{Revision: 7}, 1<<20, nil)
 	require.Equal(t, "-a -b -c", formatEvents(events))
 }
 
 func TestRevokingAnEmptyLeaseKeepsTheRevision(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, grant(7, 60))
-	do(t, s, under(7, put("a", "1")))
+	do(t, s, withLease(7, put("a", "1")))
 	do(t, s, del("a", ""))
 	require.EqualValues(t, 3, do(t, s, revoke(7)).Revision)
 	require.Zero(t, s.Stats().Leases)
@@ -140,16 +141,16 @@ func TestLatestPutDeterminesTheLeaseOfAKey(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, grant(7, 60))
 	do(t, s, grant(8, 60))
-	do(t, s, under(7, put("a", "1")))
-	do(t, s, under(7, put("b", "1")))
-	do(t, s, under(7, put("c", "1")))
-	do(t, s, under(8, put("a", "2")))
+	do(t, s, withLease(7, put("a", "1")))
+	do(t, s, withLease(7, put("b", "1")))
+	do(t, s, withLease(7, put("c", "1")))
+	do(t, s, withLease(8, put("a", "2")))
 	do(t, s, put("b", "2"))
 	do(t, s, with(put("c", "2"), func(r *Request) { r.Put.IgnoreLease = true }))
-	require.Equal(t, []string{"c"}, text(do(t, s, timeToLive(7)).Keys))
-	require.Equal(t, []string{"a"}, text(do(t, s, timeToLive(8)).Keys))
+	require.Equal(t, []string{"c"}, keyStrings(do(t, s, timeToLive(7)).Keys))
+	require.Equal(t, []string{"a"}, keyStrings(do(t, s, timeToLive(8)).Keys))
 	do(t, s, revoke(7))
-	require.Equal(t, "ab", keys(do(t, s, get("a", "\x00"))))
+	require.Equal(t, "ab", joinKeys(do(t, s, get("a", "\x00"))))
 }
 
 func TestExpiryEndsUnrenewedLeasesInOneRevision(t *testing.T) { // B-36
@@ -157,19 +158,19 @@ func TestExpiryEndsUnrenewedLeasesInOneRevision(t *testing.T) { // B-36
 	var due []Lease
 	for id := int64(1); id <= 4; id++ {
 		due = append(due, do(t, s, grant(id, 60)).Leases...)
-		do(t, s, under(id, put(string(rune('a'+id-1)), "1")))
+		do(t, s, withLease(id, put(string(rune('a'+id-1)), "1")))
 	}
 	renewed := do(t, s, keepAlive(2)).Leases
 	do(t, s, revoke(3)) // then grant it again, so that the id alone is ambiguous
 	do(t, s, grant(3, 60))
-	do(t, s, under(3, put("c", "2")))
+	do(t, s, withLease(3, put("c", "2")))
 
 	before := s.Stats().Revision
 	out := do(t, s, expire(due...))
 	require.Equal(t, []Lease{due[0], due[3]}, out.Leases)
 	require.EqualValues(t, 2, out.Count)
 	require.EqualValues(t, before+1, out.Revision)
-	require.Equal(t, "bc", keys(do(t, s, get("a", "\x00"))))
+	require.Equal(t, "bc", joinKeys(do(t, s, get("a", "\x00"))))
 
 	hash := s.Hash()
 	out = do(t, s, expire(due...))
@@ -182,7 +183,7 @@ func TestExpiryEndsUnrenewedLeasesInOneRevision(t *testing.T) { // B-36
 func TestExpiryThatNamesALeaseTwiceEndsItOnce(t *testing.T) {
 	s := New(Limits{})
 	l := do(t, s, grant(1, 60)).Leases[0]
-	do(t, s, under(1, put("a", "1")))
+	do(t, s, withLease(1, put("a", "1")))
 	out := do(t, s, expire(l, l))
 	require.Equal(t, []Lease{l}, out.Leases)
 	require.EqualValues(t, 1, out.Count)
@@ -205,7 +206,7 @@ func TestTimeToLiveAndLeaseListReportCurrentLeases(t *testing.T) {
 	for _, id := range []int64{5, -3, 4} {
 		do(t, s, grant(id, 10*id))
 	}
-	do(t, s, under(5, put("a", "1")))
+	do(t, s, withLease(5, put("a", "1")))
 	list := []Lease{{ID: -3, TTL: 2, Renewal: 2}, {4, 40, 3}, {5, 50, 1}}
 	ask := timeToLive(5)
 	var out Response
@@ -215,7 +216,7 @@ func TestTimeToLiveAndLeaseListReportCurrentLeases(t *testing.T) {
 		require.Equal(t, do(t, s, r), out)
 	}
 	require.Equal(t, list, do(t, s, Request{Op: OpLeases}).Leases)
-	require.Equal(t, []string{"a"}, text(out.Keys))
+	require.Equal(t, []string{"a"}, keyStrings(out.Keys))
 	ask.Keys = false
 	require.Empty(t, do(t, s, ask).Keys)
 	got, found := s.Lease(4)

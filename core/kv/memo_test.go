@@ -10,10 +10,10 @@ import (
 func TestClusterMetadataIsSwappedAtomicallyAndSnapshotted(t *testing.T) {
 	s := alarmedStore(t, Alarms{NoSpace: 1, Corrupt: 1})
 	swap := func(from, to string) Request {
-		return Request{Op: OpMemo, Memo: &MemoChange{Old: raw(from), New: raw(to)}}
+		return Request{Op: OpMemo, Memo: &MemoChange{Old: toBytes(from), New: toBytes(to)}}
 	}
 	require.Equal(t, Malformed, do(t, s, swap("", "a")).Code, "older programs do not know it")
-	do(t, s, level(metadataFeatureLevel))
+	do(t, s, setLevel(metadataFeatureLevel))
 	without, largest := s.Hash(), strings.Repeat("m", MaxMemoBytes)
 	require.Equal(t, Malformed, do(t, s, swap("", largest+"m")).Code)
 	require.Equal(t, Malformed, do(t, s, txn(Txn{Success: []Request{swap("", "a")}})).Code)

@@ -9,28 +9,29 @@ import (
 	"strings"
 )
 
-// model is a naive implementation of the data model, which stores a whole map for every revision.
-type model struct {
-	past      []map[string]KeyValue // past[i] is revision i+1
-	written   [][]string            // written[i] are the keys that revision i+1 wrote, in order
-	compacted int64
-	leases    map[int64]Lease
-	renewed   uint64
-	granted   uint64
-	level     uint16
-	alarms    map[string]bool // such as "nospace 3"
+// naiveStore is a naive implementation of the data model, which stores a whole map for every
+// revision.
+type naiveStore struct {
+	revisions   []map[string]KeyValue // revisions[i] is revision i+1
+	writtenKeys [][]string            // writtenKeys[i] are the writes of revision i+1, in order
+	compacted   int64
+	leases      map[int64]Lease
+	renewals    uint64
+	granted     uint64
+	level       uint16
+	alarms      map[string]bool // such as "nospace 3"
 }
 
-func newModel() *model {
-	return &model{
-		past: []map[string]KeyValue{{}}, written: [][]string{nil}, compacted: -1,
+func newNaiveStore() *naiveStore {
+	return &naiveStore{
+		revisions: []map[string]KeyValue{{}}, writtenKeys: [][]string{nil}, compacted: -1,
 		leases: map[int64]Lease{}, alarms: map[string]bool{},
 	}
 }
 
-func (m *model) revision() int64 { return int64(len(m.past)) }
+func (m *naiveStore) revision() int64 { return int64(len(m.revisions)) }
 
-func (m *model) inRange(now map[string]KeyValue, key, end []byte) []KeyValue {
+func (m *naiveStore) inRange(now map[string]KeyValue, key, end []byte) []KeyValue {
 	var out []KeyValue
 	for _, k := range slices.Sorted(maps.Keys(now)) {
 		if keyInRange([]byte(k), key, end) {
@@ -41,25 +42,25 @@ func (m *model) inRange(now map[string]KeyValue, key, end []byte) []KeyValue {
 }
 
 // apply executes r. A refused request changes nothing.
-func (m *model) apply(r Request) Response {
-	now := maps.Clone(m.past[len(m.past)-1])
+func (m *naiveStore) apply(r Request) Response {
+	now := maps.Clone(m.revisions[len(m.revisions)-1])
 	if code := m.validate(&r, now, false); code != OK {
 		return Response{Code: code, Revision: m.revision()}
 	}
 	var wrote []string
 	out := m.run(&r, now, maps.Clone(now), &wrote)
 	if len(wrote) > 0 {
-		m.past, m.written = append(m.past, now), append(m.written, wrote)
+		m.revisions, m.writtenKeys = append(m.revisions, now), append(m.writtenKeys, wrote)
 	}
 	return out
 }
 
-func (m *model) validate(r *Request, now map[string]KeyValue, inTxn bool) Code {
+func (m *naiveStore) validate(r *Request, now map[string]KeyValue, inTxn bool) Code {
 	if r.Op == OpAlarm && m.level == 0 {
 		return Malformed
-	} else if overlapping(r) {
+	} else if hasOverlappingWrites(r) {
 		return DuplicateKey
-	} else if code := m.alarmed(r); code != OK && !inTxn {
+	} else if code := m.checkAlarms(r); code != OK && !inTxn {
 		return code
 	}
 	switch r.Op {
@@ -106,9 +107,9 @@ func (w *txnWrite) overlaps(x *txnWrite) bool {
 		x.isPut && keyInRange(x.key, w.key, w.rangeEnd)
 }
 
-// overlapping says whether r could put a key that it also writes elsewhere.
-func overlapping(r *Request) bool {
-	for _, way := range ways(r) {
+// hasOverlappingWrites says whether r could put a key that it also writes elsewhere.
+func hasOverlappingWrites(r *Request) bool {
+	for _, way := range possibleWrites(r) {
 		for i := range way {
 			for j := range way[:i] {
 				if way[i].overlaps(&way[j]) {
@@ -120,10 +121,10 @@ func overlapping(r *Request) bool {
 	return false
 }
 
-func (m *model) alarmed(r *Request) Code {
+func (m *naiveStore) checkAlarms(r *Request) Code {
 	puts, writes := r.Op == OpLeaseGrant, slices.Contains([]Op{
 		OpLeaseGrant, OpLeaseRevoke, OpLeaseExpire, OpCompact}, r.Op)
-	for _, way := range ways(r) {
+	for _, way := range possibleWrites(r) {
 		for _, w := range way {
 			puts, writes = puts || w.isPut, true
 		}
@@ -142,7 +143,7 @@ func (m *model) alarmed(r *Request) Code {
 }
 
 // runAlarm updates m.alarms and responds with the alarms that were active before.
-func (m *model) runAlarm(r *Request, out *Response) {
+func (m *naiveStore) runAlarm(r *Request, out *Response) {
 	for member := range 64 {
 		for name, set := range map[string][3]*uint64{
 			"nospace": {&out.Alarms.NoSpace, &r.Clear.NoSpace, &r.Raise.NoSpace},
@@ -162,8 +163,8 @@ func (m *model) runAlarm(r *Request, out *Response) {
 	}
 }
 
-func (m *model) validateBranch(t *Txn, now map[string]KeyValue) Code {
-	ops := t.branch(m.holds(t, now))
+func (m *naiveStore) validateBranch(t *Txn, now map[string]KeyValue) Code {
+	ops := t.branch(m.comparesHold(t, now))
 	for i := range ops {
 		var code Code
 		if ops[i].Op == OpTxn {
@@ -178,8 +179,8 @@ func (m *model) validateBranch(t *Txn, now map[string]KeyValue) Code {
 	return OK
 }
 
-// ways lists the writes of r for each possible outcome of its transactions.
-func ways(r *Request) [][]txnWrite {
+// possibleWrites lists the writes of r for each possible outcome of its transactions.
+func possibleWrites(r *Request) [][]txnWrite {
 	switch r.Op {
 	case OpPut:
 		return [][]txnWrite{{{key: r.Put.Key, isPut: true}}}
@@ -192,7 +193,7 @@ func ways(r *Request) [][]txnWrite {
 			for i := range branch {
 				var longer [][]txnWrite
 				for _, before := range some {
-					for _, next := range ways(&branch[i]) {
+					for _, next := range possibleWrites(&branch[i]) {
 						longer = append(longer, slices.Concat(before, next))
 					}
 				}
@@ -205,7 +206,7 @@ func ways(r *Request) [][]txnWrite {
 	return [][]txnWrite{nil}
 }
 
-func (m *model) holds(t *Txn, now map[string]KeyValue) bool {
+func (m *naiveStore) comparesHold(t *Txn, now map[string]KeyValue) bool {
 	for _, c := range t.Compare {
 		found := m.inRange(now, c.Key, c.End)
 		if len(found) == 0 && c.Target == CompareValue {
@@ -233,13 +234,13 @@ func (m *model) holds(t *Txn, now map[string]KeyValue) bool {
 
 // run applies r to now, the current keys. It evaluates compares against before, the keys as they
 // were before the command.
-func (m *model) run(r *Request, now, before map[string]KeyValue, wrote *[]string) Response {
+func (m *naiveStore) run(r *Request, now, before map[string]KeyValue, wrote *[]string) Response {
 	out := Response{Op: r.Op}
 	switch r.Op {
 	case OpRange:
 		at := now
 		if r.Range.Revision > 0 {
-			at = m.past[r.Range.Revision-1]
+			at = m.revisions[r.Range.Revision-1]
 		}
 		m.runRange(&r.Range, at, &out)
 	case OpPut:
@@ -266,7 +267,7 @@ func (m *model) run(r *Request, now, before map[string]KeyValue, wrote *[]string
 			out.KVs = gone
 		}
 	case OpTxn:
-		out.Succeeded = m.holds(r.Txn, before)
+		out.Succeeded = m.comparesHold(r.Txn, before)
 		ops := r.Txn.branch(out.Succeeded)
 		for i := range ops {
 			out.Responses = append(out.Responses, m.run(&ops[i], now, before, wrote))
@@ -286,14 +287,14 @@ func (m *model) run(r *Request, now, before map[string]KeyValue, wrote *[]string
 	return out
 }
 
-func (m *model) remove(gone []KeyValue, now map[string]KeyValue, wrote *[]string) {
+func (m *naiveStore) remove(gone []KeyValue, now map[string]KeyValue, wrote *[]string) {
 	for _, p := range gone {
 		delete(now, string(p.Key))
 		*wrote = append(*wrote, string(p.Key))
 	}
 }
 
-func (m *model) runRange(q *Range, at map[string]KeyValue, out *Response) {
+func (m *naiveStore) runRange(q *Range, at map[string]KeyValue, out *Response) {
 	all := m.inRange(at, q.Key, q.End)
 	out.Count = int64(len(all))
 	if q.CountOnly {
@@ -325,7 +326,7 @@ func (m *model) runRange(q *Range, at map[string]KeyValue, out *Response) {
 	}
 }
 
-func (m *model) runLeaseOp(
+func (m *naiveStore) runLeaseOp(
 	r *Request, now map[string]KeyValue, wrote *[]string, out *Response,
 ) {
 	switch r.Op {
@@ -338,7 +339,7 @@ func (m *model) runLeaseOp(
 		l.TTL = max(l.TTL, 2)
 		out.Leases = []Lease{m.renew(l)}
 	case OpLeaseRevoke:
-		out.Count = m.end(r.Lease.ID, now, wrote)
+		out.Count = m.revokeLease(r.Lease.ID, now, wrote)
 	case OpLeaseKeepAlive:
 		for _, asked := range r.Leases {
 			if l, found := m.leases[asked.ID]; found {
@@ -350,7 +351,7 @@ func (m *model) runLeaseOp(
 		for _, due := range r.Leases {
 			if l, found := m.leases[due.ID]; found && l.Renewal == due.Renewal {
 				out.Leases = append(out.Leases, l)
-				out.Count += m.end(l.ID, now, wrote)
+				out.Count += m.revokeLease(l.ID, now, wrote)
 			}
 		}
 	case OpLeaseTimeToLive:
@@ -359,7 +360,7 @@ func (m *model) runLeaseOp(
 			l = Lease{ID: r.Lease.ID, TTL: -1}
 		}
 		out.Leases = []Lease{l}
-		for _, p := range m.under(l.ID, now) {
+		for _, p := range m.leaseKeys(l.ID, now) {
 			out.Keys = append(out.Keys, p.Key)
 		}
 	case OpLeases:
@@ -369,42 +370,42 @@ func (m *model) runLeaseOp(
 	}
 }
 
-func (m *model) renew(l Lease) Lease {
-	m.renewed++
-	l.Renewal = m.renewed
+func (m *naiveStore) renew(l Lease) Lease {
+	m.renewals++
+	l.Renewal = m.renewals
 	m.leases[l.ID] = l
 	return l
 }
 
-func (m *model) under(id int64, now map[string]KeyValue) []KeyValue {
+func (m *naiveStore) leaseKeys(id int64, now map[string]KeyValue) []KeyValue {
 	return slices.DeleteFunc(m.inRange(now, []byte{0}, []byte{0}), func(p KeyValue) bool {
 		return p.Lease != id
 	})
 }
 
-func (m *model) end(id int64, now map[string]KeyValue, wrote *[]string) int64 {
-	gone := m.under(id, now)
+func (m *naiveStore) revokeLease(id int64, now map[string]KeyValue, wrote *[]string) int64 {
+	gone := m.leaseKeys(id, now)
 	delete(m.leases, id)
 	m.remove(gone, now, wrote)
 	return int64(len(gone))
 }
 
 // watch returns the events from revision from on.
-func (m *model) watch(w *Watch, from int64) []Event {
+func (m *naiveStore) watch(w *Watch, from int64) []Event {
 	var events []Event
 	for rev := max(from, 2); rev <= m.revision(); rev++ {
-		before, after := m.past[rev-2], m.past[rev-1]
-		for _, key := range m.written[rev-1] {
-			p, there := after[key]
-			e := Event{Delete: !there, KV: &p}
-			if !there {
+		before, after := m.revisions[rev-2], m.revisions[rev-1]
+		for _, key := range m.writtenKeys[rev-1] {
+			p, exists := after[key]
+			e := Event{Delete: !exists, KV: &p}
+			if !exists {
 				p = KeyValue{Key: []byte(key), Mod: rev}
 			}
 			if old, found := before[key]; found && w.PrevKV && rev > m.compacted {
 				e.Prev = &old
 			}
-			if keyInRange([]byte(key), w.Key, w.End) && !(there && w.NoPut) &&
-				(there || !w.NoDelete) {
+			if keyInRange([]byte(key), w.Key, w.End) && !(exists && w.NoPut) &&
+				(exists || !w.NoDelete) {
 				events = append(events, e)
 			}
 		}

@@ -11,19 +11,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func atLargeLevel(t *testing.T) *Store {
+func storeAtLargeLevel(t *testing.T) *Store {
 	s := New(Limits{Leases: 2})
 	require.Equal(t, OK, do(t, s, Request{Op: OpLevel, Level: LargeLevel}).Code)
 	return s
 }
 
-func large(r Request) Request {
+func markLarge(r Request) Request {
 	r.Large = true
 	return r
 }
 
-// partsOf encodes r and splits it into OpPart requests of at most size bytes of data each.
-func partsOf(command uint64, r Request, size int) (parts []Request) {
+// splitRequest encodes r and splits it into OpPart requests of at most size bytes of data each.
+func splitRequest(command uint64, r Request, size int) (parts []Request) {
 	whole := AppendRequest(nil, &r)
 	for at := 0; at < len(whole); at += size {
 		end := min(at+size, len(whole))
@@ -44,12 +44,12 @@ func manyPuts(n int) Request {
 func TestLargeCommandsAreRefusedBelowTheirFeatureLevel(t *testing.T) {
 	for _, r := range []Request{manyPuts(16384), put(strings.Repeat("k", 40_000), "v")} {
 		require.NotEqual(t, OK, r.Check())
-		r = large(r)
+		r = markLarge(r)
 		require.Equal(t, LargeLevel, int(LevelNeeded(AppendRequest(nil, &r))))
 		old := New(Limits{})
 		require.NotEqual(t, OK, do(t, old, r).Code)
 		require.EqualValues(t, 1, old.Stats().Revision)
-		s := atLargeLevel(t)
+		s := storeAtLargeLevel(t)
 		require.Equal(t, OK, do(t, s, r).Code)
 		require.EqualValues(t, 2, s.Stats().Revision)
 		copied, err := Restore(s.AppendState(nil))
@@ -61,7 +61,7 @@ func TestLargeCommandsAreRefusedBelowTheirFeatureLevel(t *testing.T) {
 func TestMultipartCommandAppliesAtomically(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	value := strings.Repeat("v", 3<<20)
-	s, parts := atLargeLevel(t), partsOf(7, large(put("big", value)), 300_000)
+	s, parts := storeAtLargeLevel(t), splitRequest(7, markLarge(put("big", value)), 300_000)
 	last := len(parts) - 1
 	for _, i := range random.Perm(last) {
 		require.Equal(t, OK, do(t, s, parts[i]).Code)
@@ -80,7 +80,7 @@ func TestMultipartCommandAppliesAtomically(t *testing.T) {
 }
 
 func TestIncompleteMultipartCommandHasNoEffect(t *testing.T) {
-	parts := partsOf(7, large(put("key", "some value")), 5)
+	parts := splitRequest(7, markLarge(put("key", "some value")), 5)
 	discard := Request{Op: OpPart, Part: &Part{Command: 7}}
 	last := len(parts) - 1
 	for name, sent := range map[string][]Request{
@@ -90,7 +90,7 @@ func TestIncompleteMultipartCommandHasNoEffect(t *testing.T) {
 		"twice":     append(parts[:last:last], parts[0]),
 		"discarded": append(parts[:last:last], discard),
 	} {
-		s := atLargeLevel(t)
+		s := storeAtLargeLevel(t)
 		empty := s.Hash()
 		for _, part := range sent {
 			require.Equal(t, OK, do(t, s, part).Code, name)
@@ -103,7 +103,7 @@ func TestIncompleteMultipartCommandHasNoEffect(t *testing.T) {
 func TestUnfinishedMultipartCommandsAreEvictedOldestFirst(t *testing.T) {
 	for _, c := range []struct{ bytes, fit int }{{1, maxBufferedCommandParts},
 		{MaxPartBytes, maxMultipartBufferBytes / MaxPartBytes}} {
-		s, data := atLargeLevel(t), make([]byte, c.bytes)
+		s, data := storeAtLargeLevel(t), make([]byte, c.bytes)
 		for command := range uint64(c.fit + 1) {
 			do(t, s, Request{Op: OpPart, Part: &Part{Command: command, Data: data}})
 		}
@@ -113,7 +113,7 @@ func TestUnfinishedMultipartCommandsAreEvictedOldestFirst(t *testing.T) {
 }
 
 func TestStoreHoldsAMillionLeasesAtFeatureLevel4(t *testing.T) {
-	s := atLargeLevel(t)
+	s := storeAtLargeLevel(t)
 	var command, response []byte
 	for id := range int64(1_000_000) {
 		r := grant(id+1, 60)
@@ -129,9 +129,9 @@ func TestStoreHoldsAMillionLeasesAtFeatureLevel4(t *testing.T) {
 // The stored snapshot uses the features of level 4. It holds three leases although the limit is
 // two, a key longer than MaxKeyBytes, and the first of the two parts of a large put.
 func TestGoldenSnapshotOfFeatureLevel4CanStillBeRestored(t *testing.T) {
-	s, parts := atLargeLevel(t), partsOf(7, large(put("key", "some value")), 12)
+	s, parts := storeAtLargeLevel(t), splitRequest(7, markLarge(put("key", "some value")), 12)
 	for _, r := range []Request{grant(1, 60), grant(2, 60), grant(3, 60), parts[0],
-		large(put(strings.Repeat("k", MaxKeyBytes+1), "v"))} {
+		markLarge(put(strings.Repeat("k", MaxKeyBytes+1), "v"))} {
 		require.Equal(t, OK, do(t, s, r).Code)
 	}
 	stored, err := os.ReadFile("testdata/level4.snapshot")

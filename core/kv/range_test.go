@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// keys joins the keys of an answer, in order.
-func keys(out Response) string {
+// joinKeys joins the keys of an answer, in order.
+func joinKeys(out Response) string {
 	var b strings.Builder
 	for _, p := range out.KVs {
 		b.Write(p.Key)
@@ -17,14 +17,14 @@ func keys(out Response) string {
 	return b.String()
 }
 
-// shelf holds keys whose value, version, create and mod revision sort differently:
+// storeForSorting holds keys whose value, version, create and mod revision sort differently:
 //
 //	key  value  version  create  mod
 //	a    3      1        2       2
 //	b    1      3        3       8
 //	c    2      2        4       7
 //	d    2      1        9       9     (deleted at 6 after being created at 5)
-func shelf(t *testing.T) *Store {
+func storeForSorting(t *testing.T) *Store {
 	s := New(Limits{})
 	for _, r := range []Request{
 		put("a", "3"), put("b", "0"), put("c", "0"), put("d", "0"), // 2, 3, 4, 5
@@ -39,7 +39,7 @@ func shelf(t *testing.T) *Store {
 }
 
 func TestRangeReturnsTheKeysWithinItsBounds(t *testing.T) {
-	s := shelf(t)
+	s := storeForSorting(t)
 	for _, c := range []struct{ key, end, want string }{
 		{"a", "", "a"},
 		{"x", "", ""},
@@ -52,7 +52,7 @@ func TestRangeReturnsTheKeysWithinItsBounds(t *testing.T) {
 		{"d", "e", "d"},
 	} {
 		out := do(t, s, get(c.key, c.end))
-		require.Equal(t, c.want, keys(out), "[%q, %q)", c.key, c.end)
+		require.Equal(t, c.want, joinKeys(out), "[%q, %q)", c.key, c.end)
 		require.EqualValues(t, len(c.want), out.Count)
 		require.False(t, out.More)
 	}
@@ -63,11 +63,11 @@ func TestPrefixRangeReturnsAllKeysWithThePrefix(t *testing.T) {
 	for _, k := range []string{"ab", "b", "ba", "b\xff", "c"} {
 		do(t, s, put(k, "1"))
 	}
-	require.Equal(t, "bbab\xff", keys(do(t, s, get("b", "c"))))
+	require.Equal(t, "bbab\xff", joinKeys(do(t, s, get("b", "c"))))
 }
 
 func TestRangeSortIsStableInBothDirections(t *testing.T) {
-	s := shelf(t)
+	s := storeForSorting(t)
 	for _, c := range []struct {
 		target SortTarget
 		order  SortOrder
@@ -87,12 +87,12 @@ func TestRangeSortIsStableInBothDirections(t *testing.T) {
 		out := do(t, s, with(get("\x00", "\x00"), func(r *Request) {
 			r.Range.Target, r.Range.Order = c.target, c.order
 		}))
-		require.Equal(t, c.want, keys(out), "target %d order %d", c.target, c.order)
+		require.Equal(t, c.want, joinKeys(out), "target %d order %d", c.target, c.order)
 	}
 }
 
 func TestRangeLimitAppliesAfterSortingAndKeepsTheCount(t *testing.T) {
-	s := shelf(t)
+	s := storeForSorting(t)
 	for _, c := range []struct {
 		limit int64
 		order SortOrder
@@ -106,14 +106,14 @@ func TestRangeLimitAppliesAfterSortingAndKeepsTheCount(t *testing.T) {
 		out := do(t, s, with(get("\x00", "\x00"), func(r *Request) {
 			r.Range.Limit, r.Range.Order = c.limit, c.order
 		}))
-		require.Equal(t, c.want, keys(out), "limit %d", c.limit)
+		require.Equal(t, c.want, joinKeys(out), "limit %d", c.limit)
 		require.Equal(t, c.more, out.More, "limit %d", c.limit)
 		require.EqualValues(t, 4, out.Count)
 	}
 }
 
 func TestRangeRevisionFiltersDoNotAffectTheCount(t *testing.T) {
-	s := shelf(t)
+	s := storeForSorting(t)
 	for _, c := range []struct {
 		minMod, maxMod, minCreate, maxCreate int64
 		want                                 string
@@ -125,16 +125,16 @@ func TestRangeRevisionFiltersDoNotAffectTheCount(t *testing.T) {
 			r.Range.MinMod, r.Range.MaxMod = c.minMod, c.maxMod
 			r.Range.MinCreate, r.Range.MaxCreate = c.minCreate, c.maxCreate
 		}))
-		require.Equal(t, c.want, keys(out), "%+v", c)
+		require.Equal(t, c.want, joinKeys(out), "%+v", c)
 		require.EqualValues(t, 4, out.Count)
 	}
 }
 
 func TestKeysOnlyOmitsValuesAndCountOnlyOmitsKeys(t *testing.T) {
-	s := shelf(t)
+	s := storeForSorting(t)
 	out := do(t, s, with(get("\x00", "\x00"), func(r *Request) { r.Range.KeysOnly = true }))
-	require.Equal(t, "abcd", keys(out))
-	require.Equal(t, pair("b", "", 3, 8, 3), out.KVs[1])
+	require.Equal(t, "abcd", joinKeys(out))
+	require.Equal(t, keyValue("b", "", 3, 8, 3), out.KVs[1])
 	out = do(t, s, with(get("\x00", "\x00"), func(r *Request) { r.Range.CountOnly = true }))
 	require.Empty(t, out.KVs)
 	require.EqualValues(t, 4, out.Count)
@@ -142,16 +142,16 @@ func TestKeysOnlyOmitsValuesAndCountOnlyOmitsKeys(t *testing.T) {
 }
 
 func TestRangeReadsPastRevisions(t *testing.T) {
-	s := shelf(t)
+	s := storeForSorting(t)
 	for rev, want := range map[int64]string{
 		1: "", 2: "a", 5: "abcd", 6: "abc", 8: "abc", 9: "abcd",
 	} {
 		out := do(t, s, with(get("\x00", "\x00"), func(r *Request) { r.Range.Revision = rev }))
-		require.Equal(t, want, keys(out), "revision %d", rev)
+		require.Equal(t, want, joinKeys(out), "revision %d", rev)
 		require.EqualValues(t, 9, out.Revision, "the header tells the present revision")
 	}
 	out := do(t, s, with(get("b", ""), func(r *Request) { r.Range.Revision = 7 }))
-	require.Equal(t, []KeyValue{pair("b", "0", 3, 7, 2)}, out.KVs)
+	require.Equal(t, []KeyValue{keyValue("b", "0", 3, 7, 2)}, out.KVs)
 }
 
 func TestInvalidSortOptionsAreRefused(t *testing.T) {
@@ -166,12 +166,12 @@ func TestInvalidSortOptionsAreRefused(t *testing.T) {
 // Store.Range must return the same result as the equivalent command, for every combination of
 // options.
 func TestDirectRangeReadMatchesTheEncodedRangeCommand(t *testing.T) {
-	s := shelf(t)
+	s := storeForSorting(t)
 	do(t, s, Request{Op: OpCompact, Revision: 6})
 	rng := rand.New(rand.NewSource(1))
 	refused, pairs := 0, 0
 	for range 3000 {
-		pick := func(most int64) int64 { return max(rng.Int63n(2*most)-most, 0) }
+		pick := func(bound int64) int64 { return max(rng.Int63n(2*bound)-bound, 0) }
 		q := Range{Key: []byte("abcd")[rng.Intn(4):][:1], Limit: pick(4), Revision: pick(12),
 			MinMod: pick(9), MaxMod: pick(9), MinCreate: pick(9), MaxCreate: pick(9),
 			Order: SortOrder(rng.Intn(3)), Target: SortTarget(rng.Intn(5)),
@@ -182,7 +182,7 @@ func TestDirectRangeReadMatchesTheEncodedRangeCommand(t *testing.T) {
 		want := do(t, s, Request{Op: OpRange, Range: q})
 		var kvs []KeyValue
 		got := s.Range(&q, func(p *KeyValue) { kvs = append(kvs, *p) })
-		require.Equal(t, keys(want), keys(Response{KVs: kvs}), "%+v", q)
+		require.Equal(t, joinKeys(want), joinKeys(Response{KVs: kvs}), "%+v", q)
 		for i := range kvs {
 			require.Equal(t, string(want.KVs[i].Value), string(kvs[i].Value))
 			require.Equal(t, want.KVs[i].Mod, kvs[i].Mod)

@@ -46,29 +46,31 @@ func TestPinReleaseWritesGoldenSnapshots(t *testing.T) {
 	var reports []snapshotReport
 	for n := uint16(1); n <= Level; n++ {
 		s := New(Limits{})
-		requests := []Request{level(n), grant(1, 60), grant(2, 90), put("a", "1"), put("a", "2"),
-			under(1, put("b", "3")), {Op: OpCompact, Revision: 3}, put("c", "4"), del("a", ""),
+		requests := []Request{setLevel(n), grant(1, 60), grant(2, 90), put("a", "1"), put("a", "2"),
+			withLease(1, put("b", "3")), {Op: OpCompact, Revision: 3}, put("c", "4"), del("a", ""),
 			keepAlive(2)}
 		if n >= LargeLevel {
-			requests = append(requests, large(put(strings.Repeat("k", MaxKeyBytes+1), "5")),
-				partsOf(7, large(put("unfinished", "6")), 12)[0])
+			requests = append(requests, markLarge(put(strings.Repeat("k", MaxKeyBytes+1), "5")),
+				splitRequest(7, markLarge(put("unfinished", "6")), 12)[0])
 		}
 		if n >= authFeatureLevel {
-			requests = append(requests, Request{Op: OpMemo, Memo: &MemoChange{New: raw("memo")}})
+			requests = append(requests,
+				Request{Op: OpMemo, Memo: &MemoChange{New: toBytes("memo")}})
 		}
 		require.Equal(t, OK, do(t, s, requests[0]).Code)
-		require.Equal(t, OK, once(t, s, 9, 1, put("session", "0")).Code)
+		require.Equal(t, OK, applyOnce(t, s, 9, 1, put("session", "0")).Code)
 		for _, r := range append(requests[1:], alarm(Alarms{NoSpace: 1 << 2}, Alarms{})) {
 			require.Equal(t, OK, do(t, s, r).Code, r.Op)
 		}
 		if n >= authFeatureLevel {
-			administer(t, s, []AuthChange{
+			changeAuth(t, s, []AuthChange{
 				{Action: AddUser, User: Root}, {Action: GrantRole, User: Root, Role: Root},
-				{Action: AddUser, User: "ann", Password: raw("hash")}, {Action: AddRole, Role: "x"},
-				allow("x", MayRead, "a", "c"), {Action: GrantRole, User: "ann", Role: "x"},
+				{Action: AddUser, User: "ann", Password: toBytes("hash")},
+				{Action: AddRole, Role: "x"},
+				grantAccess("x", MayRead, "a", "c"), {Action: GrantRole, User: "ann", Role: "x"},
 				{Action: EnableAuth},
 			}...)
-			administer(t, s, login(s, "token", 1, 100))
+			changeAuth(t, s, login(s, "token", 1, 100))
 		}
 		testenv.WriteFile(t, fmt.Sprintf(releasedSnapshot, commit, n), s.AppendState(nil))
 		reports = append(reports, snapshotReport{n, s.Hash(), s.Stats()})

@@ -18,13 +18,13 @@ func sampleState(t require.TestingT) *Store {
 	do(t, s, grant(7, 60))
 	do(t, s, grant(-8, 60))
 	for i := uint64(1); i < 9; i++ {
-		once(t, s, 1+i%3, i, with(put("a", "1"), func(r *Request) { r.Put.PrevKV = true }))
-		once(t, s, 5, i, put(string(rune('a'+i)), strings.Repeat("v", int(i))))
+		applyOnce(t, s, 1+i%3, i, with(put("a", "1"), func(r *Request) { r.Put.PrevKV = true }))
+		applyOnce(t, s, 5, i, put(string(rune('a'+i)), strings.Repeat("v", int(i))))
 	}
-	do(t, s, under(7, put("g", "1")))
+	do(t, s, withLease(7, put("g", "1")))
 	do(t, s, del("b", "e"))
 	do(t, s, Request{Op: OpCompact, Revision: 6})
-	once(t, s, 5, 9, get("\x00", "\x00"))
+	applyOnce(t, s, 5, 9, get("\x00", "\x00"))
 	do(t, s, keepAlive(7))
 	return s
 }
@@ -37,7 +37,8 @@ func largeState(t require.TestingT) *Store {
 	}
 	for i := range 15_000 {
 		key := strconv.Itoa(i % 100)
-		once(t, s, uint64(1+i), 1, under(int64(1+i%7), put(key, strings.Repeat("v", i%200))))
+		applyOnce(t, s, uint64(1+i), 1,
+			withLease(int64(1+i%7), put(key, strings.Repeat("v", i%200))))
 	}
 	do(t, s, del("3", "4"))
 	do(t, s, put("large", string(make([]byte, MaxValueBytes-100))))
@@ -101,7 +102,7 @@ func TestSnapshotOfACloneIgnoresWritesToTheOriginal(t *testing.T) {
 	var got []byte
 	for i, more := 0, true; more; i++ {
 		got, more = p.Append(got)
-		once(t, s, uint64(i+1), 2, put(strconv.Itoa(i), "new"))
+		applyOnce(t, s, uint64(i+1), 2, put(strconv.Itoa(i), "new"))
 		do(t, s, revoke(int64(i+1)))
 	}
 	require.True(t, bytes.Equal(want, got))
@@ -178,7 +179,7 @@ func TestOversizedSnapshotChunkIsRefused(t *testing.T) {
 }
 
 func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
-	for name, bend := range map[string]func(*Store){
+	for name, corrupt := range map[string]func(*Store){
 		"compacted in the future":   func(s *Store) { s.compactRevision = s.revision + 1 },
 		"compacted but not swept":   func(s *Store) { s.changeLog.PopMin() },
 		"revision out of bounds":    func(s *Store) { s.revision = math.MaxInt64 },
@@ -206,7 +207,7 @@ func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 		},
 		"two changes at one place": func(s *Store) {
 			v, _ := s.changeLog.Max()
-			twin := newKeyVersion(raw("z"), nil)
+			twin := newKeyVersion(toBytes("z"), nil)
 			twin.modRevision, twin.subRevision = v.modRevision, v.subRevision
 			s.keys.insert(s.cowOwner, versionChain{head: twin})
 		},
@@ -214,7 +215,7 @@ func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 		s := sampleState(t)
 		_, err := Restore(s.AppendState(nil))
 		require.NoError(t, err)
-		bend(s)
+		corrupt(s)
 		_, err = Restore(s.AppendState(nil))
 		var format *FormatError
 		require.ErrorAs(t, err, &format, name)
@@ -235,7 +236,7 @@ func encodedHash(s *Store) []byte { return binary.AppendUvarint(nil, s.Hash()) }
 // check would reject nearly every input.
 func FuzzRestore(f *testing.F) {
 	later := sampleState(f)
-	do(f, later, level(1))
+	do(f, later, setLevel(1))
 	do(f, later, alarm(Alarms{NoSpace: 2}, Alarms{}))
 	for _, s := range []*Store{New(Limits{}), sampleState(f), later} {
 		state := s.AppendState(nil)
@@ -259,11 +260,11 @@ func FuzzRestore(f *testing.F) {
 			put("a", "1"), get("\x00", "\x00"), {Op: OpHash}, grant(0, 5), {Op: OpLeases},
 			{Op: OpCompact, Revision: s.revision}, del("\x00", "\x00"), get("b", ""),
 		} {
-			require.Equal(t, once(t, s, math.MaxUint64, uint64(i+1), r),
-				once(t, twin, math.MaxUint64, uint64(i+1), r))
+			require.Equal(t, applyOnce(t, s, math.MaxUint64, uint64(i+1), r),
+				applyOnce(t, twin, math.MaxUint64, uint64(i+1), r))
 			require.Equal(t, s.Hash(), twin.Hash())
 		}
-		_, _, code := s.Watch(&everything, Position{Revision: s.compactRevision}, 100, nil)
+		_, _, code := s.Watch(&watchAllKeys, Position{Revision: s.compactRevision}, 100, nil)
 		require.Equal(t, OK, code)
 		again, err := Restore(s.AppendState(nil))
 		require.NoError(t, err)

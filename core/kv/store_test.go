@@ -13,8 +13,8 @@ func do(t require.TestingT, s *Store, r Request) Response {
 	return out
 }
 
-// raw returns the bytes of s. Like the decoder, it returns nil for an empty string.
-func raw(s string) []byte {
+// toBytes returns the bytes of s. Like the decoder, it returns nil for an empty string.
+func toBytes(s string) []byte {
 	if s == "" {
 		return nil
 	}
@@ -22,15 +22,15 @@ func raw(s string) []byte {
 }
 
 func put(key, value string) Request {
-	return Request{Op: OpPut, Put: Put{Key: raw(key), Value: raw(value)}}
+	return Request{Op: OpPut, Put: Put{Key: toBytes(key), Value: toBytes(value)}}
 }
 
 func get(key, end string) Request {
-	return Request{Op: OpRange, Range: Range{Key: raw(key), End: raw(end)}}
+	return Request{Op: OpRange, Range: Range{Key: toBytes(key), End: toBytes(end)}}
 }
 
 func del(key, end string) Request {
-	return Request{Op: OpDelete, Delete: Delete{Key: raw(key), End: raw(end), PrevKV: true}}
+	return Request{Op: OpDelete, Delete: Delete{Key: toBytes(key), End: toBytes(end), PrevKV: true}}
 }
 
 func txn(t Txn) Request { return Request{Op: OpTxn, Txn: &t} }
@@ -40,8 +40,9 @@ func with(r Request, change func(*Request)) Request {
 	return r
 }
 
-func pair(key, value string, create, mod, version int64) KeyValue {
-	return KeyValue{Key: raw(key), Value: raw(value), Create: create, Mod: mod, Version: version}
+func keyValue(key, value string, create, mod, version int64) KeyValue {
+	return KeyValue{Key: toBytes(key), Value: toBytes(value),
+		Create: create, Mod: mod, Version: version}
 }
 
 func TestEmptyStoreIsAtRevision1(t *testing.T) {
@@ -57,7 +58,7 @@ func TestPutRaisesRevisionAndVersionButNotCreateRevision(t *testing.T) {
 	require.EqualValues(t, 3, do(t, s, put("b", "x")).Revision)
 	require.EqualValues(t, 4, do(t, s, put("a", "2")).Revision)
 	out := do(t, s, get("a", ""))
-	require.Equal(t, []KeyValue{pair("a", "2", 2, 4, 2)}, out.KVs)
+	require.Equal(t, []KeyValue{keyValue("a", "2", 2, 4, 2)}, out.KVs)
 	require.EqualValues(t, 1, out.Count)
 	require.EqualValues(t, 4, out.Revision)
 }
@@ -66,7 +67,7 @@ func TestPutReturnsPrevKVOnlyIfRequested(t *testing.T) {
 	s := New(Limits{})
 	ask := with(put("a", "2"), func(r *Request) { r.Put.PrevKV = true })
 	require.Empty(t, do(t, s, ask).KVs)
-	require.Equal(t, []KeyValue{pair("a", "2", 2, 2, 1)}, do(t, s, ask).KVs)
+	require.Equal(t, []KeyValue{keyValue("a", "2", 2, 2, 1)}, do(t, s, ask).KVs)
 	require.Empty(t, do(t, s, put("a", "3")).KVs)
 }
 
@@ -76,7 +77,7 @@ func TestPutWithIgnoreValueKeepsTheValue(t *testing.T) {
 	require.Equal(t, KeyNotFound, do(t, s, keep).Code)
 	do(t, s, put("a", "1"))
 	require.Equal(t, OK, do(t, s, keep).Code)
-	require.Equal(t, []KeyValue{pair("a", "1", 2, 3, 2)}, do(t, s, get("a", "")).KVs)
+	require.Equal(t, []KeyValue{keyValue("a", "1", 2, 3, 2)}, do(t, s, get("a", "")).KVs)
 	keep.Put.Value = []byte("2")
 	require.Equal(t, ValueProvided, do(t, s, keep).Code)
 }
@@ -144,8 +145,8 @@ func TestOversizedKeysAndValuesAreRefused(t *testing.T) {
 		"range end":   get("a", long),
 		"delete":      del(long, ""),
 		"delete end":  del("a", long),
-		"compare":     txn(Txn{Compare: []Compare{{Key: raw(long)}}}),
-		"compare end": txn(Txn{Compare: []Compare{{Key: raw("a"), End: raw(long)}}}),
+		"compare":     txn(Txn{Compare: []Compare{{Key: toBytes(long)}}}),
+		"compare end": txn(Txn{Compare: []Compare{{Key: toBytes("a"), End: toBytes(long)}}}),
 		"in a txn":    txn(Txn{Failure: []Request{get(long, "")}}),
 	} {
 		require.Equal(t, TooLarge, r.Check(), name)
@@ -193,9 +194,9 @@ func TestDeleteReturnsTheRemovedKeys(t *testing.T) {
 	out := do(t, s, del("a", "c"))
 	require.EqualValues(t, 2, out.Count)
 	require.EqualValues(t, 5, out.Revision)
-	require.Equal(t, []KeyValue{pair("a", "1", 2, 2, 1), pair("b", "2", 3, 3, 1)}, out.KVs)
+	require.Equal(t, []KeyValue{keyValue("a", "1", 2, 2, 1), keyValue("b", "2", 3, 3, 1)}, out.KVs)
 	require.EqualValues(t, 1, s.Stats().Keys)
-	require.Equal(t, []KeyValue{pair("c", "3", 4, 4, 1)}, do(t, s, get("\x00", "\x00")).KVs)
+	require.Equal(t, []KeyValue{keyValue("c", "3", 4, 4, 1)}, do(t, s, get("\x00", "\x00")).KVs)
 }
 
 func TestDeleteOfMissingKeysKeepsTheRevision(t *testing.T) {
@@ -212,7 +213,7 @@ func TestRecreatedKeyStartsAtVersion1(t *testing.T) {
 	do(t, s, put("a", "2"))
 	do(t, s, del("a", ""))
 	do(t, s, put("a", "3"))
-	require.Equal(t, []KeyValue{pair("a", "3", 5, 5, 1)}, do(t, s, get("a", "")).KVs)
+	require.Equal(t, []KeyValue{keyValue("a", "3", 5, 5, 1)}, do(t, s, get("a", "")).KVs)
 }
 
 func TestReadAnswersWithoutChangingTheState(t *testing.T) {
@@ -222,7 +223,7 @@ func TestReadAnswersWithoutChangingTheState(t *testing.T) {
 	var out Response
 	read := get("a", "")
 	require.NoError(t, DecodeResponse(s.Read(AppendRequest(nil, &read), nil), &out))
-	require.Equal(t, []KeyValue{pair("a", "1", 2, 2, 1)}, out.KVs)
+	require.Equal(t, []KeyValue{keyValue("a", "1", 2, 2, 1)}, out.KVs)
 	write := put("a", "2")
 	require.NoError(t, DecodeResponse(s.Read(AppendRequest(nil, &write), nil), &out))
 	require.Equal(t, NotReadOnly, out.Code)
@@ -236,7 +237,7 @@ func TestApplyAppendsItsResponseAndCopiesTheCommand(t *testing.T) {
 	answer := s.Apply(command, []byte("front"))
 	require.Equal(t, "front", string(answer[:5]))
 	clear(command)
-	require.Equal(t, []KeyValue{pair("key", "value", 2, 2, 1)}, do(t, s, get("key", "")).KVs)
+	require.Equal(t, []KeyValue{keyValue("key", "value", 2, 2, 1)}, do(t, s, get("key", "")).KVs)
 }
 
 func TestCloneIsUnaffectedByLaterWrites(t *testing.T) {
@@ -252,19 +253,19 @@ func TestCloneIsUnaffectedByLaterWrites(t *testing.T) {
 	require.NotEqual(t, hash, s.Hash())
 	require.Equal(t, hash, c.Hash())
 	require.Equal(t, state, c.AppendState(nil))
-	require.Equal(t, []KeyValue{pair("b", "1", 3, 3, 1)}, do(t, c, get("b", "")).KVs)
+	require.Equal(t, []KeyValue{keyValue("b", "1", 3, 3, 1)}, do(t, c, get("b", "")).KVs)
 }
 
 func TestCloneCanBeEncodedDuringConcurrentWrites(t *testing.T) {
 	s := New(Limits{})
 	for i := range 500 {
-		once(t, s, 7, uint64(i+1), put(string(rune('a'+i)), "1"))
+		applyOnce(t, s, 7, uint64(i+1), put(string(rune('a'+i)), "1"))
 	}
 	want, c := s.AppendState(nil), s.Clone()
 	got := make(chan []byte)
 	go func() { got <- c.AppendState(nil) }()
 	for i := range 500 {
-		once(t, s, 7, uint64(i+501), put(string(rune('a'+i)), "2"))
+		applyOnce(t, s, 7, uint64(i+501), put(string(rune('a'+i)), "2"))
 	}
 	do(t, s, Request{Op: OpCompact, Revision: s.Stats().Revision})
 	require.Equal(t, want, <-got)

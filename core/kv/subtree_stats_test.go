@@ -16,8 +16,8 @@ import (
 const modelKeys = 3000
 
 func randomBounds(r *rand.Rand) (key, end string) {
-	key = awkwardKey(r, modelKeys)
-	return key, []string{"", "\x00", key + "\xff", awkwardKey(r, modelKeys)}[r.IntN(4)]
+	key = edgeCaseKey(r, modelKeys)
+	return key, []string{"", "\x00", key + "\xff", edgeCaseKey(r, modelKeys)}[r.IntN(4)]
 }
 
 func randomRange(r *rand.Rand, s *Store) Range {
@@ -103,7 +103,7 @@ func checkRandomWatch(t *testing.T, r *rand.Rand, s *Store) {
 }
 
 func writeAtRandom(t *testing.T, r *rand.Rand, s *Store) {
-	switch key, n := awkwardKey(r, modelKeys), r.IntN(2000); {
+	switch key, n := edgeCaseKey(r, modelKeys), r.IntN(2000); {
 	case n == 0:
 		do(t, s, Request{Op: OpCompact, Revision: s.revision - r.Int64N(min(s.revision, 500))})
 	case n == 1:
@@ -133,7 +133,7 @@ func TestRangesAndWatchesUsingSubtreeStatsMatchAFullScan(t *testing.T) {
 				s, err = Restore(s.AppendState(nil))
 				require.NoError(t, err)
 			case 12:
-				s = rebuilt(t, s)
+				s = rebuildFromHistory(t, s)
 			}
 			for range 12 {
 				checkRandomRange(t, r, s)
@@ -144,8 +144,8 @@ func TestRangesAndWatchesUsingSubtreeStatsMatchAFullScan(t *testing.T) {
 	}
 }
 
-// numbered returns a store with the keys "k000000" and so on.
-func numbered(t require.TestingT, keys int) *Store {
+// numberedStore returns a store with the keys "k000000" and so on.
+func numberedStore(t require.TestingT, keys int) *Store {
 	s := New(Limits{})
 	putNumbered(t, s, keys, keys)
 	return s
@@ -160,17 +160,17 @@ func putNumbered(t require.TestingT, s *Store, keys, puts int) {
 
 func TestCountAtAPastRevisionScansFewKeysEvenIfAllWereUpdated(t *testing.T) {
 	const keys = 5000
-	s := numbered(t, keys)
+	s := numberedStore(t, keys)
 	listed := s.revision
 	putNumbered(t, s, keys, keys)
 	do(t, s, del("k002500", ""))
-	n, rest := s.keys.countLiveKeys(raw("k"), raw("l"), listed, math.MaxInt)
+	n, rest := s.keys.countLiveKeys(toBytes("k"), toBytes("l"), listed, math.MaxInt)
 	require.EqualValues(t, keys, n)
 	require.LessOrEqual(t, math.MaxInt-rest, 5*btreeFanout)
 }
 
 func TestOnlyReadsThatScanFewKeysAreClassifiedAsCheap(t *testing.T) {
-	s, all := numbered(t, 2*maxCheapReadKeys), get("k", "l")
+	s, all := numberedStore(t, 2*maxCheapReadKeys), get("k", "l")
 	page := with(all, func(r *Request) { r.Range.Limit = 500 })
 	for i, r := range []Request{
 		get("k", ""), get("k0001", "k0002"), page, txn(Txn{Success: []Request{page}}),
@@ -184,7 +184,7 @@ func TestOnlyReadsThatScanFewKeysAreClassifiedAsCheap(t *testing.T) {
 		with(page, func(r *Request) { r.Range.MaxMod = 1 }),
 		with(page, func(r *Request) { r.Range.Revision = 1 }),
 		txn(Txn{Failure: slices.Repeat([]Request{page}, 5)}),
-		txn(Txn{Compare: []Compare{{Key: raw("k"), End: raw("l")}}}),
+		txn(Txn{Compare: []Compare{{Key: toBytes("k"), End: toBytes("l")}}}),
 	} {
 		require.False(t, s.Brief(&r), i)
 	}

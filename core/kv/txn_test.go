@@ -15,7 +15,7 @@ func TestTransactionWritesInOneRevision(t *testing.T) {
 	require.True(t, out.Succeeded)
 	require.EqualValues(t, 3, out.Revision)
 	require.Equal(t,
-		[]KeyValue{pair("a", "1", 3, 3, 1), pair("b", "2", 3, 3, 1)}, out.Responses[3].KVs)
+		[]KeyValue{keyValue("a", "1", 3, 3, 1), keyValue("b", "2", 3, 3, 1)}, out.Responses[3].KVs)
 	require.EqualValues(t, 1, out.Responses[1].Count)
 	require.EqualValues(t, 3, out.Responses[3].Revision)
 }
@@ -33,7 +33,7 @@ func TestTransactionOperationsSeeEarlierWrites(t *testing.T) {
 	out := do(t, s, txn(Txn{Success: []Request{get("a", ""), put("a", "1"), get("a", "")}}))
 	require.EqualValues(t, 1, out.Responses[0].Revision)
 	require.Empty(t, out.Responses[0].KVs)
-	require.Equal(t, []KeyValue{pair("a", "1", 2, 2, 1)}, out.Responses[2].KVs)
+	require.Equal(t, []KeyValue{keyValue("a", "1", 2, 2, 1)}, out.Responses[2].KVs)
 }
 
 func TestCompareSupportsEveryTargetAndOperator(t *testing.T) {
@@ -130,7 +130,7 @@ func TestNestedComparesSeeTheStateBeforeTheWholeTransaction(t *testing.T) {
 	require.True(t, out.Responses[1].Succeeded)
 	require.True(t, out.Responses[1].Responses[1].Succeeded)
 	require.False(t, out.Responses[2].Succeeded)
-	require.Equal(t, "abcd", keys(do(t, s, get("a", "\x00"))))
+	require.Equal(t, "abcd", joinKeys(do(t, s, get("a", "\x00"))))
 	require.EqualValues(t, 2, s.Stats().Revision)
 }
 

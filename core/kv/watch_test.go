@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var everything = Watch{Key: []byte{0}, End: []byte{0}, PrevKV: true}
+var watchAllKeys = Watch{Key: []byte{0}, End: []byte{0}, PrevKV: true}
 
 // formatEvents formats events as "+key" and "-key".
 func formatEvents(events []Event) string {
@@ -22,14 +22,14 @@ func formatEvents(events []Event) string {
 	return strings.Join(words, " ")
 }
 
-// history returns a store with these puts (+) and deletions (-), one revision per line:
+// storeWithEvents returns a store with these puts (+) and deletions (-), one revision per line:
 //
 //	2  +a
 //	3  +b
 //	4  -a +c +b
 //	5  +a
 //	6  -a -b -c
-func history(t *testing.T) *Store {
+func storeWithEvents(t *testing.T) *Store {
 	s := New(Limits{})
 	for _, r := range []Request{
 		put("a", "1"), put("b", "1"),
@@ -42,22 +42,22 @@ func history(t *testing.T) *Store {
 }
 
 func TestWatchDeliversEventsForItsKeysInOrder(t *testing.T) {
-	s := history(t)
+	s := storeWithEvents(t)
 	for _, c := range []struct {
 		w    Watch
 		from int64
 		want string
 	}{
-		{Watch{Key: raw("\x00"), End: raw("\x00")}, 1, "+a +b -a +c +b +a -a -b -c"},
-		{Watch{Key: raw("\x00"), End: raw("\x00")}, 4, "-a +c +b +a -a -b -c"},
-		{Watch{Key: raw("\x00"), End: raw("\x00")}, 6, "-a -b -c"},
-		{Watch{Key: raw("\x00"), End: raw("\x00")}, 7, ""},
-		{Watch{Key: raw("a")}, 0, "+a -a +a -a"},
-		{Watch{Key: raw("a")}, 3, "-a +a -a"},
-		{Watch{Key: raw("a"), End: raw("c")}, 3, "+b -a +b +a -a -b"},
-		{Watch{Key: raw("b"), End: raw("\x00"), NoPut: true}, 0, "-b -c"},
-		{Watch{Key: raw("b"), End: raw("\x00"), NoDelete: true}, 0, "+b +c +b"},
-		{Watch{Key: raw("x")}, 0, ""},
+		{Watch{Key: toBytes("\x00"), End: toBytes("\x00")}, 1, "+a +b -a +c +b +a -a -b -c"},
+		{Watch{Key: toBytes("\x00"), End: toBytes("\x00")}, 4, "-a +c +b +a -a -b -c"},
+		{Watch{Key: toBytes("\x00"), End: toBytes("\x00")}, 6, "-a -b -c"},
+		{Watch{Key: toBytes("\x00"), End: toBytes("\x00")}, 7, ""},
+		{Watch{Key: toBytes("a")}, 0, "+a -a +a -a"},
+		{Watch{Key: toBytes("a")}, 3, "-a +a -a"},
+		{Watch{Key: toBytes("a"), End: toBytes("c")}, 3, "+b -a +b +a -a -b"},
+		{Watch{Key: toBytes("b"), End: toBytes("\x00"), NoPut: true}, 0, "-b -c"},
+		{Watch{Key: toBytes("b"), End: toBytes("\x00"), NoDelete: true}, 0, "+b +c +b"},
+		{Watch{Key: toBytes("x")}, 0, ""},
 	} {
 		events, next, code := s.Watch(&c.w, Position{Revision: c.from}, 1<<20, nil)
 		require.Equal(t, OK, code)
@@ -70,17 +70,17 @@ func TestWatchDeliversEventsForItsKeysInOrder(t *testing.T) {
 }
 
 func TestWatchEventHasCurrentAndPreviousValues(t *testing.T) {
-	s := history(t)
-	events, _, _ := s.Watch(&everything, Position{Revision: 4}, 1<<20, nil)
+	s := storeWithEvents(t)
+	events, _, _ := s.Watch(&watchAllKeys, Position{Revision: 4}, 1<<20, nil)
 	prev := func(p KeyValue) *KeyValue { return &p }
 	for i, want := range []Event{
-		{true, &KeyValue{Key: raw("a"), Mod: 4}, prev(pair("a", "1", 2, 2, 1))},
-		{false, prev(pair("c", "1", 4, 4, 1)), nil},
-		{false, prev(pair("b", "2", 3, 4, 2)), prev(pair("b", "1", 3, 3, 1))},
-		{false, prev(pair("a", "3", 5, 5, 1)), nil},
-		{true, &KeyValue{Key: raw("a"), Mod: 6}, prev(pair("a", "3", 5, 5, 1))},
-		{true, &KeyValue{Key: raw("b"), Mod: 6}, prev(pair("b", "2", 3, 4, 2))},
-		{true, &KeyValue{Key: raw("c"), Mod: 6}, prev(pair("c", "1", 4, 4, 1))},
+		{true, &KeyValue{Key: toBytes("a"), Mod: 4}, prev(keyValue("a", "1", 2, 2, 1))},
+		{false, prev(keyValue("c", "1", 4, 4, 1)), nil},
+		{false, prev(keyValue("b", "2", 3, 4, 2)), prev(keyValue("b", "1", 3, 3, 1))},
+		{false, prev(keyValue("a", "3", 5, 5, 1)), nil},
+		{true, &KeyValue{Key: toBytes("a"), Mod: 6}, prev(keyValue("a", "3", 5, 5, 1))},
+		{true, &KeyValue{Key: toBytes("b"), Mod: 6}, prev(keyValue("b", "2", 3, 4, 2))},
+		{true, &KeyValue{Key: toBytes("c"), Mod: 6}, prev(keyValue("c", "1", 4, 4, 1))},
 	} {
 		require.Equal(t, want, events[i], "event %d", i)
 	}
@@ -88,15 +88,15 @@ func TestWatchEventHasCurrentAndPreviousValues(t *testing.T) {
 
 func TestWatchBeginsAtTheCompactedRevisionAndNotBefore(t *testing.T) {
 	for sweeps := range 3 { // number of commands that clean up after the compaction
-		s := history(t)
+		s := storeWithEvents(t)
 		do(t, s, Request{Op: OpCompact, Revision: 4})
 		for range sweeps {
 			do(t, s, get("a", ""))
 		}
-		_, next, code := s.Watch(&everything, Position{Revision: 3}, 1<<20, nil)
+		_, next, code := s.Watch(&watchAllKeys, Position{Revision: 3}, 1<<20, nil)
 		require.Equal(t, Compacted, code)
 		require.Equal(t, Position{Revision: 3}, next)
-		events, _, code := s.Watch(&everything, Position{Revision: 4}, 1<<20, nil)
+		events, _, code := s.Watch(&watchAllKeys, Position{Revision: 4}, 1<<20, nil)
 		require.Equal(t, OK, code)
 		require.Equal(t, "-a +c +b +a -a -b -c", formatEvents(events), "the deletion at 4 too")
 		for _, e := range events[:3] {
@@ -107,34 +107,34 @@ func TestWatchBeginsAtTheCompactedRevisionAndNotBefore(t *testing.T) {
 }
 
 func TestWatchWaitsForAFutureRevision(t *testing.T) {
-	s := history(t)
+	s := storeWithEvents(t)
 	for _, from := range []Position{{7, 0}, {9, 0}} {
-		events, next, code := s.Watch(&everything, from, 1<<20, nil)
+		events, next, code := s.Watch(&watchAllKeys, from, 1<<20, nil)
 		require.Empty(t, events)
 		require.Equal(t, from, next)
 		require.Equal(t, OK, code)
 	}
 	do(t, s, put("z", "1"))
-	events, next, _ := s.Watch(&everything, Position{Revision: 7}, 1<<20, nil)
+	events, next, _ := s.Watch(&watchAllKeys, Position{Revision: 7}, 1<<20, nil)
 	require.Equal(t, "+z", formatEvents(events))
 	require.Equal(t, Position{Revision: 8}, next)
 }
 
 func TestWatchOfAnEmptyOrOversizedKeyIsRefused(t *testing.T) {
 	long := make([]byte, MaxLargeBytes+1)
-	for want, w := range map[Code]Watch{EmptyKey: {}, TooLarge: {Key: raw("a"), End: long}} {
+	for want, w := range map[Code]Watch{EmptyKey: {}, TooLarge: {Key: toBytes("a"), End: long}} {
 		require.Equal(t, want, w.Check())
 		_, _, code := New(Limits{}).Watch(&w, Position{}, 1<<20, nil)
 		require.Equal(t, want, code)
 	}
 }
 
-// batches reads all events in batches of at most most bytes and joins them with " | ".
-func batches(t require.TestingT, s *Store, w Watch, from int64, most int) string {
+// watchBatches reads all events in batches of at most maxBytes and joins them with " | ".
+func watchBatches(t require.TestingT, s *Store, w Watch, from int64, maxBytes int) string {
 	var all []string
 	at := Position{Revision: from}
 	for at.Revision <= s.Stats().Revision {
-		events, next, code := s.Watch(&w, at, most, nil)
+		events, next, code := s.Watch(&w, at, maxBytes, nil)
 		require.Equal(t, OK, code)
 		require.True(t, at.Before(next), "from %v to %v", at, next)
 		if at = next; len(events) > 0 {
@@ -145,9 +145,9 @@ func batches(t require.TestingT, s *Store, w Watch, from int64, most int) string
 }
 
 func TestWatchSplitsARevisionOnlyIfFragmentsAreAllowed(t *testing.T) {
-	s, w := history(t), Watch{Key: raw("\x00"), End: raw("\x00")}
+	s, w := storeWithEvents(t), Watch{Key: toBytes("\x00"), End: toBytes("\x00")}
 	const one = watchEventOverheadBytes + 2 // an event of a key and a value of one byte each
-	for most, want := range map[int]string{
+	for maxBytes, want := range map[int]string{
 		0:       "+a | +b | -a +c +b | +a | -a -b -c",
 		one:     "+a | +b | -a +c +b | +a | -a -b -c",
 		2 * one: "+a +b | -a +c +b | +a | -a -b -c",
@@ -155,22 +155,22 @@ func TestWatchSplitsARevisionOnlyIfFragmentsAreAllowed(t *testing.T) {
 		5 * one: "+a +b -a +c +b | +a -a -b -c",
 		9 * one: "+a +b -a +c +b +a -a -b -c",
 	} {
-		require.Equal(t, want, batches(t, s, w, 0, most), "%d bytes", most)
+		require.Equal(t, want, watchBatches(t, s, w, 0, maxBytes), "%d bytes", maxBytes)
 	}
 	w.Fragment = true
-	for most, want := range map[int]string{
+	for maxBytes, want := range map[int]string{
 		0:       "+a | +b | -a | +c | +b | +a | -a | -b | -c",
 		2 * one: "+a +b | -a +c | +b +a | -a -b | -c",
 		4 * one: "+a +b -a +c | +b +a -a -b | -c",
 	} {
-		require.Equal(t, want, batches(t, s, w, 0, most), "%d bytes, split", most)
+		require.Equal(t, want, watchBatches(t, s, w, 0, maxBytes), "%d bytes, split", maxBytes)
 	}
 	_, next, _ := s.Watch(&w, Position{Revision: 4}, 2*one, nil)
 	require.Equal(t, Position{Revision: 4, Sub: 2}, next)
 }
 
 func TestWatchLimitIgnoresEventsAlreadyInTheCallersBuffer(t *testing.T) {
-	s, w := history(t), Watch{Key: raw("a")}
+	s, w := storeWithEvents(t), Watch{Key: toBytes("a")}
 	events, _, _ := s.Watch(&w, Position{}, 1, make([]Event, 2, 8))
 	require.Len(t, events, 3)
 }
@@ -183,10 +183,10 @@ func TestWatchScansBoundedHistoryPerCall(t *testing.T) {
 	do(t, s, put("rare", "1"))
 	do(t, s, del("rare", ""))
 	for w, want := range map[*Watch]int{
-		{Key: raw("often"), End: raw("rarer")}: 3,
+		{Key: toBytes("often"), End: toBytes("rarer")}: 3,
 		// The changes of other keys are not examined.
-		{Key: raw("rare"), End: raw("rarer")}: 1,
-		{Key: raw("rare")}:                    1,
+		{Key: toBytes("rare"), End: toBytes("rarer")}: 1,
+		{Key: toBytes("rare")}:                        1,
 	} {
 		w.NoPut = true
 		calls, at := 0, Position{}
@@ -215,12 +215,12 @@ func TestSingleKeyWatchMatchesRangeWatch(t *testing.T) {
 	for _, key := range []string{"a", "b", "c", "d", "e"} {
 		for revision := s.Stats().CompactRevision - 1; revision < 310; revision++ {
 			from := Position{revision, revision % 2}
-			one := Watch{Key: raw(key), PrevKV: true, Fragment: revision%3 == 0}
+			one := Watch{Key: toBytes(key), PrevKV: true, Fragment: revision%3 == 0}
 			few := one
-			few.End = raw(key + "\x00")
-			for _, most := range []int{100, 1 << 20} {
-				events, next, code := s.Watch(&one, from, most, nil)
-				wanted, wantedNext, wantedCode := s.Watch(&few, from, most, nil)
+			few.End = toBytes(key + "\x00")
+			for _, maxBytes := range []int{100, 1 << 20} {
+				events, next, code := s.Watch(&one, from, maxBytes, nil)
+				wanted, wantedNext, wantedCode := s.Watch(&few, from, maxBytes, nil)
 				require.Equal(t, wanted, events)
 				require.Equal(t, wantedNext, next)
 				require.Equal(t, wantedCode, code)
@@ -230,8 +230,8 @@ func TestSingleKeyWatchMatchesRangeWatch(t *testing.T) {
 }
 
 func TestWatchEventsAreUnaffectedByLaterWrites(t *testing.T) {
-	s := history(t)
-	events, _, _ := s.Watch(&everything, Position{}, 1<<20, nil)
+	s := storeWithEvents(t)
+	events, _, _ := s.Watch(&watchAllKeys, Position{}, 1<<20, nil)
 	before := make([]KeyValue, len(events))
 	for i, e := range events {
 		before[i] = *e.KV

@@ -10,16 +10,16 @@ import (
 // A syncCluster runs a cluster in one goroutine. Messages are passed through slices, every write is
 // durable immediately, and time advances only on request.
 type syncCluster struct {
-	nodes    []*Replica
-	out      *Output
-	inbox    [][]Message
-	executed []Slot
-	messages int
-	now      Time
-	seq      uint64
-	data     []byte
-	each     bool // send each command in its own message instead of batching
-	stepped  []bool
+	nodes     []*Replica
+	out       *Output
+	inbox     [][]Message
+	executed  []Slot
+	messages  int
+	now       Time
+	seq       uint64
+	data      []byte
+	unbatched bool // send each command in its own message instead of batching
+	stepped   []bool
 
 	record           Record
 	reads, confirmed int
@@ -97,7 +97,7 @@ func (l *syncCluster) commit(n int) {
 			panic(ref.String())
 		}
 		l.stepped[0] = true
-		if l.each {
+		if l.unbatched {
 			l.drain(0)
 			l.step()
 		}
@@ -131,7 +131,7 @@ func BenchmarkReplica(b *testing.B) {
 		}{{"serial", 1, false}, {"outstanding64", 64, true}, {"batch64", 64, false}} {
 			b.Run(fmt.Sprintf("%s/n%d", shape.name, n), func(b *testing.B) {
 				l := newSyncCluster(b, n, benchLimits(64))
-				l.each = shape.each
+				l.unbatched = shape.each
 				l.commit(shape.outstanding)
 				l.messages = 0
 				b.ReportAllocs()

@@ -7,7 +7,7 @@ import (
 )
 
 func TestReplicaWithAFullLogAsksForRedeliveryIfSpaceCanBeFreed(t *testing.T) {
-	s := withRules(t, 1)
+	s := soloWithRules(t, 1)
 	again := func(lo, chosen Slot) bool {
 		m := s.accept(1, NewBallot(1, 1, 1), lo, chosen, "a", "b", "c", "d")
 		return s.r.Receive(s.now, &m)
@@ -22,7 +22,7 @@ func TestReplicaWithAFullLogAsksForRedeliveryIfSpaceCanBeFreed(t *testing.T) {
 }
 
 func TestReplicaKeepsFetchingFromThePeerThatAnswers(t *testing.T) {
-	s := withRules(t, 1)
+	s := soloWithRules(t, 1)
 	askedAfter := func(from NodeID, prefix Slot) NodeID {
 		next := s.r.Prefix() + 1
 		s.step(Message{Kind: Chosen, From: from, Life: 1, Echo: 1, Chosen: prefix,
@@ -40,7 +40,7 @@ func TestReplicaKeepsFetchingFromThePeerThatAnswers(t *testing.T) {
 }
 
 func TestReplicaCanFetchLostEntriesFromAPeerBeforeStarting(t *testing.T) {
-	peer, b := withRules(t, 1), NewBallot(1, 1, 2)
+	peer, b := soloWithRules(t, 1), NewBallot(1, 1, 2)
 	peer.step(peer.accept(2, b, 1, 0, "chosen", "open"))
 	c := configOf(3, 1, largeLimits(), 1)
 	r, err := Open(&c)

@@ -7,17 +7,19 @@ import (
 )
 
 func TestDeposedLeaderCommitsNoStaleEntryAfterFetching(t *testing.T) {
-	overtake(t, func(a *solo) { a.chosen(3, value(2, 1, "chosen")) })
+	testDeposedLeader(t, func(a *soloReplica) { a.stepChosen(3, value(2, 1, "chosen")) })
 }
 
 func TestDeposedLeaderCommitsNoStaleEntryAfterASnapshot(t *testing.T) {
-	overtake(t, func(a *solo) { require.NoError(t, a.r.Installed(firstSlotSnapshot(t))) })
+	testDeposedLeader(t, func(a *soloReplica) {
+		require.NoError(t, a.r.Installed(firstSlotSnapshot(t)))
+	})
 }
 
 // firstSlotSnapshot returns the record of a snapshot that includes slot 1, in a cluster of five.
 func firstSlotSnapshot(t *testing.T) *Record {
 	other := newSolo(t, 5, 2)
-	other.chosen(3, value(2, 1, "chosen"))
+	other.stepChosen(3, value(2, 1, "chosen"))
 	other.drain()
 	other.r.Applied(1)
 	var rec Record
@@ -43,14 +45,14 @@ func TestIdleLeaderThatInstallsASnapshotStepsDown(t *testing.T) {
 func TestLeadershipTransferOmitsSlotsLearnedAfterSteppingDown(t *testing.T) {
 	a := newSolo(t, 3, 0)
 	a.elect(1)
-	a.offer(1)
+	a.propose(1)
 	ballot := a.r.Ballot()
 	require.Equal(t, Taken, a.r.Transfer(1))
-	a.chosen(2, value(2, 1, "other"))
+	a.stepChosen(2, value(2, 1, "other"))
 	a.drain()
-	beats := a.sent(Beat, 1)
-	require.NotEmpty(t, beats)
-	last := beats[len(beats)-1]
+	heartbeats := a.sent(Beat, 1)
+	require.NotEmpty(t, heartbeats)
+	last := heartbeats[len(heartbeats)-1]
 	require.Equal(t, ballot, last.Ballot)
 	require.Zero(t, last.Chosen)
 }
@@ -59,8 +61,8 @@ func TestLeadershipTransferOmitsSlotsLearnedAfterSteppingDown(t *testing.T) {
 // of the old configuration. A quorum of the new members proves nothing about those slots.
 func TestReadDuringAMembershipChangeSeesTheOldMembersCommits(t *testing.T) {
 	s := newLargeSolo(t)
-	s.reconfigure(members(t, 0))
-	s.offer(7) // slots 2 to 8; the new configuration begins with 9
+	s.reconfigure(majorityOf(t, 0))
+	s.propose(7) // slots 2 to 8; the new configuration begins with 9
 	round := s.read()
 	s.step(s.accepted(2, 2, 9))
 	require.EqualValues(t, 8, s.r.Prefix())
@@ -72,7 +74,7 @@ func TestReadDuringAMembershipChangeSeesTheOldMembersCommits(t *testing.T) {
 	require.EqualValues(t, 8, reads[0].Index)
 }
 
-func overtake(t *testing.T, learn func(leader *solo)) {
+func testDeposedLeader(t *testing.T, learn func(leader *soloReplica)) {
 	a, b := newSolo(t, 5, 0), newSolo(t, 5, 1)
 	a.campaign()
 	a.promise(1, a.emptyPromise())

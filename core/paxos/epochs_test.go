@@ -8,14 +8,14 @@ import (
 
 // newLargeSolo returns the leader of a three-node cluster with generous entry sizes. The cluster
 // allows 8 undecided slots, so a membership change takes effect 8 slots after it is chosen.
-func newLargeSolo(t *testing.T) *solo {
+func newLargeSolo(t *testing.T) *soloReplica {
 	s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
 	s.elect(1)
 	return s
 }
 
 // reconfigure makes the leader propose m in its next slot, and gets it chosen.
-func (s *solo) reconfigure(m Members) {
+func (s *soloReplica) reconfigure(m Members) {
 	slot, ref := s.r.Reconfigure(s.r.Era().Era, &m)
 	require.Equal(s.t, Taken, ref)
 	s.persist()
@@ -29,7 +29,7 @@ func (s *solo) reconfigure(m Members) {
 // no-op on every node, and its proposer is told so. Otherwise the first change would be lost.
 func TestSecondConflictingMembershipChangeIsANoOp(t *testing.T) {
 	s := newLargeSolo(t)
-	first, second := members(t, 0, 1, 3), members(t, 0, 1, 4)
+	first, second := majorityOf(t, 0, 1, 3), majorityOf(t, 0, 1, 4)
 	for i, m := range []Members{first, second} {
 		slot, ref := s.r.Reconfigure(1, &m)
 		require.Equal(t, Taken, ref)
@@ -44,7 +44,7 @@ func TestSecondConflictingMembershipChangeIsANoOp(t *testing.T) {
 	want := Governed{From: 1 + 8, Era: 2, Members: first}
 	require.Equal(t, want, s.r.Era())
 	other := soloOf(t, 3, configOf(3, 2, largeLimits(), 1))
-	other.chosen(0, s.out.Chosen...)
+	other.stepChosen(0, s.out.Chosen...)
 	require.Equal(t, want, other.r.Era())
 	require.EqualValues(t, 1, other.r.Counter(Superseding))
 	_, ref := s.r.Reconfigure(1, &second)
@@ -54,11 +54,11 @@ func TestSecondConflictingMembershipChangeIsANoOp(t *testing.T) {
 // B-44a, B-44g: a configuration chosen in slot i takes effect at slot i + Limits.Window. Each slot
 // is chosen by a quorum of its own configuration, even if newer ones are known.
 func TestSlotIsChosenByTheQuorumOfItsOwnConfiguration(t *testing.T) {
-	begin := func() *solo {
+	begin := func() *soloReplica {
 		s := newLargeSolo(t)
-		s.reconfigure(members(t, 0, 3, 4))
+		s.reconfigure(majorityOf(t, 0, 3, 4))
 		s.promise(3, s.emptyPromise())
-		s.offer(8) // slots 2 to 9; the new configuration begins with 9
+		s.propose(8) // slots 2 to 9; the new configuration begins with 9
 		return s
 	}
 	s := begin()
@@ -79,9 +79,9 @@ func TestSlotIsChosenByTheQuorumOfItsOwnConfiguration(t *testing.T) {
 // acceptor rejects a message that does.
 func TestAcceptsAndRecordsNeverSpanTwoConfigurations(t *testing.T) {
 	s := newLargeSolo(t)
-	s.reconfigure(members(t, 0, 3, 4))
+	s.reconfigure(majorityOf(t, 0, 3, 4))
 	s.promise(3, s.emptyPromise())
-	s.offer(5)
+	s.propose(5)
 	s.step(s.accepted(1, 2, 7))
 	s.drain()
 	s.execute()
@@ -107,7 +107,7 @@ func TestAcceptsAndRecordsNeverSpanTwoConfigurations(t *testing.T) {
 	}
 
 	acceptor := soloOf(t, 3, configOf(3, 1, largeLimits(), 1))
-	acceptor.chosen(0, configuration(1, members(t, 0, 1, 3)))
+	acceptor.stepChosen(0, configEntry(1, majorityOf(t, 0, 1, 3)))
 	for name, corrupt := range map[string]func(m *Message){
 		"across": func(m *Message) {},
 		"of an era that does not govern yet": func(m *Message) {
@@ -124,7 +124,7 @@ func TestAcceptsAndRecordsNeverSpanTwoConfigurations(t *testing.T) {
 	}
 	require.EqualValues(t, 3, acceptor.r.Counter(DropEra))
 	removed := soloOf(t, 3, configOf(3, 2, largeLimits(), 1))
-	removed.chosen(0, configuration(1, members(t, 0, 1, 3)))
+	removed.stepChosen(0, configEntry(1, majorityOf(t, 0, 1, 3)))
 	removed.persist()
 	m := removed.accept(0, NewBallot(5, 1, 0), 9, 1, "x")
 	m.Era = 2
@@ -164,10 +164,10 @@ func TestLeaderLimitsProposalsAheadOfTheAppliedSlot(t *testing.T) {
 func TestPhase1NeedsAQuorumInEveryActiveConfiguration(t *testing.T) {
 	for _, order := range [][]NodeID{{1, 2, 3}, {3, 4, 2}} {
 		s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
-		s.chosen(1, configuration(1, members(t, 0, 3, 4)))
+		s.stepChosen(1, configEntry(1, majorityOf(t, 0, 3, 4)))
 		require.Equal(t, Taken, s.r.Campaign())
 		s.persist()
-		require.Equal(t, 4, s.kinds(Prepare))
+		require.Equal(t, 4, s.countSent(Prepare))
 		for _, n := range order[:2] {
 			s.promise(n, s.emptyPromise())
 			require.Equal(t, Candidate, s.r.Role())
@@ -182,7 +182,7 @@ func TestPhase1NeedsAQuorumInEveryActiveConfiguration(t *testing.T) {
 // slots of the old one.
 func TestLeaderRunsPhase1BeforeUsingANewConfiguration(t *testing.T) {
 	s := newLargeSolo(t)
-	m := members(t, 0, 3, 4)
+	m := majorityOf(t, 0, 3, 4)
 	_, ref := s.r.Reconfigure(1, &m)
 	require.Equal(t, Taken, ref)
 	s.persist()
@@ -191,7 +191,7 @@ func TestLeaderRunsPhase1BeforeUsingANewConfiguration(t *testing.T) {
 	s.execute()
 	require.Len(t, s.sent(Prepare, 3), 1)
 	require.Len(t, s.sent(Prepare, 4), 1)
-	s.offer(7) // slots 2 to 8
+	s.propose(7) // slots 2 to 8
 	s.step(s.accepted(2, 2, 5))
 	s.drain()
 	s.execute()
@@ -208,8 +208,8 @@ func TestLeaderRunsPhase1BeforeUsingANewConfiguration(t *testing.T) {
 // again instead of a new command.
 func TestEntryReportedByANewMemberIsProposedAgain(t *testing.T) {
 	s := newLargeSolo(t)
-	s.reconfigure(members(t, 0, 3, 4))
-	s.offer(7)
+	s.reconfigure(majorityOf(t, 0, 3, 4))
+	s.propose(7)
 	s.step(s.accepted(2, 2, 5))
 	s.drain()
 	s.execute()
@@ -227,19 +227,19 @@ func TestEntryReportedByANewMemberIsProposedAgain(t *testing.T) {
 // that is chosen anyway is a no-op on every node.
 func TestAtMostSixConfigurationsArePending(t *testing.T) {
 	s := newLargeSolo(t)
-	sets := []Members{members(t, 0, 1, 2), members(t, 0, 1, 2, 3)}
+	sets := []Members{majorityOf(t, 0, 1, 2), majorityOf(t, 0, 1, 2, 3)}
 	for i := range maxPendingConfigs {
 		s.reconfigure(sets[i%2])
 	}
 	require.EqualValues(t, 7, s.r.Era().Era)
 	_, ref := s.r.Reconfigure(7, &sets[0])
 	require.Equal(t, Full, ref)
-	s.chosen(1, configuration(7, sets[0]))
+	s.stepChosen(1, configEntry(7, sets[0]))
 	require.EqualValues(t, 7, s.r.Era().Era)
 	require.EqualValues(t, 1, s.r.Counter(Superseding))
 	s.drain()
 	// One of the configurations takes effect at slot 9, which makes space for another.
-	s.chosen(1, Entry{Kind: Noop}, configuration(7, sets[0]))
+	s.stepChosen(1, Entry{Kind: Noop}, configEntry(7, sets[0]))
 	require.EqualValues(t, 8, s.r.Era().Era)
 }
 
@@ -270,7 +270,7 @@ func TestIncarnationNumberIsNeverReusedForAnotherDisk(t *testing.T) {
 	require.Equal(t, Member{2, 2, fresh}, s.r.Voter(2, fresh))
 	require.Equal(t, Member{2, 1, old}, s.r.Voter(2, old))
 	other := newFollower(t, 1)
-	other.chosen(0, configuration(1, with(Member{2, 1, fresh})))
+	other.stepChosen(0, configEntry(1, with(Member{2, 1, fresh})))
 	require.EqualValues(t, 1, other.r.Era().Era, "chosen nevertheless, it is a no-op")
 	s.reconfigure(with())
 	check("removed", map[Member]Refusal{{2, 1, fresh}: Malformed, {2, 2, old}: Malformed})
@@ -319,9 +319,9 @@ func TestDifferentLimitsOrQuorumsGiveDifferentClusterIDs(t *testing.T) {
 // it a later slot after each reply would only get the same reply again.
 func TestLeaderDoesNotResendAcceptsToAJoiningNodeShortOfMemory(t *testing.T) {
 	s := newLargeSolo(t)
-	s.reconfigure(members(t, 0, 3, 4))
+	s.reconfigure(majorityOf(t, 0, 3, 4))
 	s.promise(3, s.emptyPromise())
-	s.offer(8) // slots 2 to 9; the new configuration begins with 9
+	s.propose(8) // slots 2 to 9; the new configuration begins with 9
 	s.persist()
 	full := s.accepted(3, 0, 0)
 	full.Chosen, full.Round = s.r.Prefix(), ackWindowFull

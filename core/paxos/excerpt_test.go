@@ -9,16 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func imageOf(r *Replica) []byte {
+func encodeReplica(r *Replica) []byte {
 	var m stateCodec
 	m.codeReplica(r)
 	return m.buf
 }
 
-// excerpts replays a complete recording of a replica, and records it again as a series of Excerpts
-// with the given number of events. For every Excerpt, it calls the function each with the encoded
-// bytes and the replica's state at that point.
-func excerpts(t *testing.T, script []byte, events int, each func([]byte, *Replica)) {
+// recordExcerpts replays a complete recording of a replica, and records it again as a series of
+// Excerpts with the given number of events. For every Excerpt, it calls the function each with the
+// encoded bytes and the replica's state at that point.
+func recordExcerpts(t *testing.T, script []byte, events int, each func([]byte, *Replica)) {
 	var x Excerpt
 	p := NewPlayer(1 << 20)
 	p.Watch = func(at Time, in *Message, out *Output) {
@@ -57,24 +57,25 @@ func excerpts(t *testing.T, script []byte, events int, each func([]byte, *Replic
 	}
 }
 
-// faultyRun returns the transcripts of all nodes in a run with faults or membership changes.
-func faultyRun(t *testing.T, seed int64) (scripts []Transcript) {
+// faultyRunTranscripts returns the transcripts of all nodes in a run with faults or membership
+// changes.
+func faultyRunTranscripts(t *testing.T, seed int64) (scripts []Transcript) {
 	w := newNetwork(t, 3, largeLimits(), seed)
-	w.record = true
+	w.recording = true
 	for len(w.nodes) < 5 {
-		w.add(DiskID{byte(len(w.nodes) + 1)})
+		w.addNode(DiskID{byte(len(w.nodes) + 1)})
 	}
 	for _, nd := range w.nodes {
-		nd.log = nd.log[:nd.durable]
+		nd.log = nd.log[:nd.durableRecords]
 		w.start(nd)
 	}
 	if seed%2 == 0 {
-		chaosIn(w)
+		runChaos(w)
 	} else {
-		churn(w)
+		runMembershipChurn(w)
 	}
 	for _, nd := range w.nodes {
-		scripts = append(scripts, nd.script)
+		scripts = append(scripts, nd.transcript)
 	}
 	return scripts
 }
@@ -82,13 +83,13 @@ func faultyRun(t *testing.T, seed int64) (scripts []Transcript) {
 func TestReplicaRecordingReplaysIdenticallyFromAnyStartingPoint(t *testing.T) {
 	p := NewPlayer(1 << 20)
 	for seed := range int64(8) {
-		for _, script := range faultyRun(t, seed) {
-			excerpts(t, script, 61, func(b []byte, end *Replica) {
+		for _, script := range faultyRunTranscripts(t, seed) {
+			recordExcerpts(t, script, 61, func(b []byte, end *Replica) {
 				n, err := p.Play(b)
 				require.NoError(t, err, "seed %d", seed)
 				require.Len(t, b, n)
 				require.Zero(t, p.Comparison().Different, "seed %d", seed)
-				require.Equal(t, imageOf(end), imageOf(p.Replica()), "seed %d", seed)
+				require.Equal(t, encodeReplica(end), encodeReplica(p.Replica()), "seed %d", seed)
 			})
 		}
 	}
@@ -118,7 +119,7 @@ func TestReplicaRecordingsInEarlierFormatsStillReplay(t *testing.T) {
 }
 
 func TestStateDumpCoversEveryReplicaField(t *testing.T) {
-	eachFieldChanges(t, imageOf,
+	requireFieldsEncoded(t, encodeReplica,
 		".proposals.count", ".log.slotMask", // derived from other fields
 		".log.payloadChunk", ".log.entries.Data", ".proposer.adoptedEntries.entries.Data")
 }
@@ -161,8 +162,8 @@ func TestReplicaRecordingOmitsPayloadsAndReplayDetectsMissingInput(t *testing.T)
 // in turn, and fixes the checksum so that the dump is still loaded.
 func TestReplayOfACorruptStateDumpNeitherCrashesNorHangs(t *testing.T) {
 	byRole := map[Role][]byte{}
-	for _, script := range faultyRun(t, 0) {
-		excerpts(t, script, 100, func(b []byte, end *Replica) {
+	for _, script := range faultyRunTranscripts(t, 0) {
+		recordExcerpts(t, script, 100, func(b []byte, end *Replica) {
 			if byRole[end.role] == nil {
 				byRole[end.role] = slices.Clone(b)
 			}

@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// transfer makes the leader nd transfer leadership to another node.
-func (w *network) transfer(nd *node, to NodeID) Refusal {
-	if w.record {
-		nd.script.Transfer(to)
+// transferLeader makes the leader nd transfer leadership to another node.
+func (w *network) transferLeader(nd *simNode, to NodeID) Refusal {
+	if w.recording {
+		nd.transcript.Transfer(to)
 	}
 	ref := nd.r.Transfer(to)
 	w.drain(nd)
@@ -16,38 +16,38 @@ func (w *network) transfer(nd *node, to NodeID) Refusal {
 }
 
 // read starts a read on node nd.
-func (w *network) read(nd *node) Refusal {
-	if w.record {
-		nd.script.Read(w.clock(nd))
+func (w *network) read(nd *simNode) Refusal {
+	if w.recording {
+		nd.transcript.Read(w.clock(nd))
 	}
 	round, ref := nd.r.Read(w.clock(nd))
 	if ref == Taken {
-		nd.unconfirmed = append(nd.unconfirmed, pendingRead{round, Slot(len(w.log))})
+		nd.pendingReads = append(nd.pendingReads, pendingRead{round, Slot(len(w.log))})
 		w.drain(nd)
 	}
 	return ref
 }
 
-func (w *network) answer(nd *node, c *Confirmed) {
-	kept := nd.unconfirmed[:0]
-	for _, a := range nd.unconfirmed {
+func (w *network) completeReads(nd *simNode, c *Confirmed) {
+	kept := nd.pendingReads[:0]
+	for _, a := range nd.pendingReads {
 		switch {
 		case a.round > c.Round:
 			kept = append(kept, a)
 		case c.Refusal == Taken && w.now < c.Until:
-			w.must(c.Index >= a.least, "node %d: a read at %d misses slot %d, which was "+
-				"executed when it arrived", nd.id, c.Index, a.least)
+			w.must(c.Index >= a.minIndex, "node %d: a read at %d misses slot %d, which was "+
+				"executed when it arrived", nd.id, c.Index, a.minIndex)
 			w.reads++
 			if c.Until != Never {
-				w.leased++
+				w.leaseReads++
 			}
 		}
 	}
-	nd.unconfirmed = kept
+	nd.pendingReads = kept
 }
 
 // reconfigure asks the leader nd for a configuration of the given nodes, with their current disks.
-func (w *network) reconfigure(nd *node, prepare, accept int, ids ...NodeID) Refusal {
+func (w *network) reconfigure(nd *simNode, prepare, accept int, ids ...NodeID) Refusal {
 	base := nd.r.Era()
 	var voters []Member
 	for _, id := range ids {
@@ -55,25 +55,25 @@ func (w *network) reconfigure(nd *node, prepare, accept int, ids ...NodeID) Refu
 	}
 	members, err := NewMembers(prepare, accept, voters...)
 	w.must(err == nil, "members: %v", err)
-	if w.record {
-		nd.script.Reconfigure(base.Era, &members)
+	if w.recording {
+		nd.transcript.Reconfigure(base.Era, &members)
 	}
 	s, ref := nd.r.Reconfigure(base.Era, &members)
 	if ref == Taken {
-		w.offers = append(w.offers, Governed{Era: base.Era, Members: members})
-		w.taken[uint64(s)<<32|uint64(nd.r.Ballot())] = true
+		w.proposedConfigs = append(w.proposedConfigs, Governed{Era: base.Era, Members: members})
+		w.proposed[uint64(s)<<32|uint64(nd.r.Ballot())] = true
 		w.drain(nd)
 	}
 	return ref
 }
 
-func (w *network) recordOutcome(nd *node, f Fate) {
+func (w *network) recordOutcome(nd *simNode, f Fate) {
 	id := f.Seq
 	if f.Kind == Configure {
 		id = f.Seq<<32 | f.Client
 	}
-	w.must(w.taken[id], "unexpected or duplicate outcome: %+v", f)
-	delete(w.taken, id)
+	w.must(w.proposed[id], "unexpected or duplicate outcome: %+v", f)
+	delete(w.proposed, id)
 	if f.Outcome == Decided && f.Kind == Value {
 		w.must(f.Slot <= nd.executed, "outcome reported before the entry was delivered")
 		w.must(bytes.Contains(w.log[f.Slot-1], fmt.Appendf(nil, "command %d.", f.Seq)),
@@ -83,19 +83,19 @@ func (w *network) recordOutcome(nd *node, f Fate) {
 }
 
 // propose proposes a new command on node nd, and returns the result.
-func (w *network) propose(nd *node) Refusal {
+func (w *network) propose(nd *simNode) Refusal {
 	w.seq++
 	e := value(1+uint64(nd.id), w.seq, fmt.Sprintf("command %d.", w.seq))
 	if w.rng.Intn(3) == 0 {
-		most := min(w.limits.EntryBytes, w.longest) - len(e.Data)
-		e.Data = append(e.Data, make([]byte, w.rng.Intn(most+1))...)
+		maxPadding := min(w.limits.EntryBytes, w.maxCommandBytes) - len(e.Data)
+		e.Data = append(e.Data, make([]byte, w.rng.Intn(maxPadding+1))...)
 	}
-	if w.record {
-		nd.script.Propose(&e)
+	if w.recording {
+		nd.transcript.Propose(&e)
 	}
 	_, ref := nd.r.Propose(&e)
 	if ref == Taken {
-		w.taken[w.seq] = true
+		w.proposed[w.seq] = true
 		w.drain(nd)
 	}
 	return ref
@@ -104,9 +104,9 @@ func (w *network) propose(nd *node) Refusal {
 // heal ends all faults, restarts any crashed nodes, and requires that a new command is then chosen
 // and executed on all nodes.
 func (w *network) heal() {
-	w.loss, w.dup, w.cut = 0, 0, nil
+	w.lossPercent, w.dupPercent, w.cut = 0, 0, nil
 	for _, nd := range w.nodes {
-		nd.until = 0
+		nd.pausedUntil = 0
 		if !nd.up {
 			w.start(nd)
 		}
@@ -158,8 +158,8 @@ func (w *network) describe() string {
 	return s
 }
 
-// check requires that every command that was reported as chosen is still in its slot.
-func (w *network) check() {
+// requireAckedInLog requires that every command that was reported as chosen is still in its slot.
+func (w *network) requireAckedInLog() {
 	for seq, s := range w.acked {
 		w.must(int(s) <= len(w.log) && bytes.Contains(w.log[s-1], fmt.Appendf(nil, "command %d.",
 			seq)),
@@ -167,8 +167,8 @@ func (w *network) check() {
 	}
 }
 
-// lead runs until there is a leader.
-func (w *network) lead() *node {
+// awaitLeader runs until there is a leader.
+func (w *network) awaitLeader() *simNode {
 	for range 1000 {
 		if lead := w.leader(); lead != nil {
 			return lead
@@ -184,7 +184,7 @@ func (w *network) commit(n int) {
 	began := w.now
 	for end := len(w.acked) + n; len(w.acked) < end; w.run(5 * millisecond) {
 		w.must(w.now-began < 60_000*millisecond, "%d are not chosen: %s", n, w.describe())
-		w.propose(w.lead())
+		w.propose(w.awaitLeader())
 	}
 	w.run(50 * millisecond)
 }

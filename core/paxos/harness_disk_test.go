@@ -1,18 +1,18 @@
 package paxos
 
 // checkpoint makes a node take a snapshot and delete the records that the snapshot covers.
-func (w *network) checkpoint(nd *node) {
+func (w *network) checkpoint(nd *simNode) {
 	var rec Record
 	if !nd.r.Checkpoint(&rec) || nd.snap != nil && nd.snap.Chosen >= rec.Chosen {
 		return
 	}
 	w.snapshot(nd, &rec)
-	if w.record {
-		nd.script.Snapshotted(rec.Chosen)
+	if w.recording {
+		nd.transcript.Snapshotted(rec.Chosen)
 	}
 	nd.r.Snapshotted(rec.Chosen)
 	keep := 0
-	for keep < nd.durable {
+	for keep < nd.durableRecords {
 		rec := &nd.log[keep]
 		if (rec.Kind == Accepted || rec.Kind == Chosen) && rec.Span.Hi > nd.snap.Chosen+1 {
 			break
@@ -27,18 +27,18 @@ func (w *network) checkpoint(nd *node) {
 	header.LSN = nd.log[keep-1].LSN
 	header.Entries = cloneEntries(header.Entries)
 	nd.header, nd.log = &header, nd.log[keep:]
-	nd.durable -= keep
+	nd.durableRecords -= keep
 }
 
 // snapshot stores a snapshot on the disk of nd.
-func (w *network) snapshot(nd *node, rec *Record) {
+func (w *network) snapshot(nd *simNode, rec *Record) {
 	own := *rec
 	own.Entries = cloneEntries(rec.Entries)
 	nd.snap = &own
 }
 
-// install installs another node's snapshot on nd.
-func (w *network) install(nd *node, rec *Record) {
+// installSnapshot installs another node's snapshot on nd.
+func (w *network) installSnapshot(nd *simNode, rec *Record) {
 	if rec.Chosen <= nd.executed {
 		return
 	}
@@ -47,8 +47,8 @@ func (w *network) install(nd *node, rec *Record) {
 		return
 	}
 	w.snapshot(nd, rec)
-	if w.record {
-		nd.script.Installed(rec)
+	if w.recording {
+		nd.transcript.Installed(rec)
 	}
 	err := nd.r.Installed(rec)
 	w.must(err == nil, "node %d: installed: %v", nd.id, err)
@@ -57,23 +57,23 @@ func (w *network) install(nd *node, rec *Record) {
 }
 
 // wipe crashes a node and replaces its disk with an empty one.
-func (w *network) wipe(nd *node) {
+func (w *network) wipe(nd *simNode) {
 	w.crash(nd)
-	w.wiped++
-	nd.disk = DiskID{byte(nd.id + 1), byte(w.wiped)}
-	nd.log, nd.durable, nd.header, nd.snap = nil, 0, nil, nil
+	w.wipedDisks++
+	nd.disk = DiskID{byte(nd.id + 1), byte(w.wipedDisks)}
+	nd.log, nd.durableRecords, nd.header, nd.snap = nil, 0, nil, nil
 }
 
-func (w *network) crash(nd *node) {
+func (w *network) crash(nd *simNode) {
 	nd.up = false
 	nd.restarts++
-	keep := nd.durable
+	keep := nd.durableRecords
 	// some records may have reached the disk without being reported as durable
 	if len(nd.log) > keep {
 		keep += w.rng.Intn(len(nd.log) - keep + 1)
 	}
 	nd.log = nd.log[:keep]
-	nd.durable = keep
+	nd.durableRecords = keep
 }
 
 func cloneEntries(es []Entry) []Entry {
@@ -85,11 +85,11 @@ func cloneEntries(es []Entry) []Entry {
 	return out
 }
 
-func (w *network) supply(nd *node, s *Supply) {
+func (w *network) serveCatchUp(nd *simNode, s *Supply) {
 	var entries []Entry
 	if s.Snapshot {
 		w.must(nd.snap != nil && nd.snap.Chosen >= s.Span.Lo, "no snapshot to supply")
-		w.push(event{at: w.now + w.after(w.spread), to: s.To, snap: nd.snap})
+		w.pushEvent(simEvent{at: w.now + w.randomDelay(w.maxLatency), to: s.To, snap: nd.snap})
 		return
 	}
 	for slot := s.Span.Lo; slot < s.Span.Hi && len(entries) < w.limits.BatchEntries; slot++ {
@@ -101,7 +101,8 @@ func (w *network) supply(nd *node, s *Supply) {
 		}
 		if found == nil && nd.snap != nil && slot <= nd.snap.Chosen {
 			if len(entries) == 0 {
-				w.push(event{at: w.now + w.after(w.spread), to: s.To, snap: nd.snap})
+				w.pushEvent(simEvent{at: w.now + w.randomDelay(w.maxLatency),
+					to: s.To, snap: nd.snap})
 				return
 			}
 			break
@@ -115,10 +116,10 @@ func (w *network) supply(nd *node, s *Supply) {
 	}
 	var m Message
 	w.must(nd.r.Supplied(s, entries, &m), "Supplied refused")
-	if w.record {
-		nd.script.Supplied(s, entries)
-		nd.hash.buf = AppendMessage(nd.hash.buf[:0], &m)
-		nd.hash.updateOutputHash()
+	if w.recording {
+		nd.transcript.Supplied(s, entries)
+		nd.outputHash.buf = AppendMessage(nd.outputHash.buf[:0], &m)
+		nd.outputHash.updateOutputHash()
 	}
-	w.post(&m)
+	w.send(&m)
 }

@@ -35,83 +35,83 @@ func configOf(n int, id NodeID, limits Limits, seed uint64) Config {
 // from their logs. Whenever a node executes a slot, the network checks that slots are executed in
 // order and that all nodes agree on the entry.
 type network struct {
-	t             testing.TB
-	seed          int64
-	rng           *rand.Rand
-	now           Time
-	limits        Limits
-	spec          clusterSpec
-	n             int
-	nodes         []*node
-	queue         []event
-	log           [][]byte // the agreed log, indexed by slot-1
-	acked         map[uint64]Slot
-	taken         map[uint64]bool
-	loss          int // percent
-	dup           int
-	spread        Time                        // maximum message delay
-	sync          Time                        // maximum duration of a disk sync
-	rate          uint64                      // link throughput in bytes per second; 0 is unlimited
-	busy          [MaxNodes][MaxNodes]Time    // when each link's send queue will be empty
-	reportedQueue [MaxNodes][MaxNodes]int     // queue lengths last reported to each node
-	spy           func(m *Message)            // called for every message sent
-	fifo          bool                        // connections deliver messages in order
-	last          [MaxNodes][MaxNodes][2]Time // arrival time of each connection's last message
-	cut           func(from, to NodeID) bool
-	sent          map[Kind]int
-	seq           uint64
-	delay         [MaxNodes]Time // Config.Delay of each node
-	stalled       NodeSet        // nodes whose disk writes never finish
-	clockFaults   bool           // enables clock jumps, pauses and one-way links
-	longest       int            // maximum command size
-	tamper        func(m *Message)
-	record        bool
-	eras          map[Era]Governed // each chosen configuration, as first reported by any node
-	offers        []Governed       // proposed configurations; Era names the one that each replaces
-	wiped         int              // number of disks wiped
-	reads         int              // number of confirmed reads
-	leased        int              // number of reads confirmed by a lease
-	lease         Time
-	events        int // deliveries, syncs and ticks
+	t               testing.TB
+	seed            int64
+	rng             *rand.Rand
+	now             Time
+	limits          Limits
+	spec            clusterSpec
+	initialSize     int
+	nodes           []*simNode
+	queue           []simEvent
+	log             [][]byte // the agreed log, indexed by slot-1
+	acked           map[uint64]Slot
+	proposed        map[uint64]bool
+	lossPercent     int // percent
+	dupPercent      int
+	maxLatency      Time                        // maximum message delay
+	maxSyncTime     Time                        // maximum duration of a disk sync
+	linkRate        uint64                      // bytes per second; 0 is unlimited
+	linkBusyUntil   [MaxNodes][MaxNodes]Time    // when each link's send queue will be empty
+	reportedQueue   [MaxNodes][MaxNodes]int     // queue lengths last reported to each node
+	onSend          func(m *Message)            // called for every message sent
+	fifo            bool                        // connections deliver messages in order
+	lastArrival     [MaxNodes][MaxNodes][2]Time // arrival time of each connection's last message
+	cut             func(from, to NodeID) bool
+	sent            map[Kind]int
+	seq             uint64
+	delay           [MaxNodes]Time // Config.Delay of each node
+	stalledDisks    NodeSet        // nodes whose disk writes never finish
+	clockFaults     bool           // enables clock jumps, pauses and one-way links
+	maxCommandBytes int            // maximum command size
+	tamper          func(m *Message)
+	recording       bool
+	chosenConfigs   map[Era]Governed // each chosen configuration, as first reported by any node
+	proposedConfigs []Governed       // Era names the configuration that each replaces
+	wipedDisks      int              // number of disks wiped
+	reads           int              // number of confirmed reads
+	leaseReads      int              // number of reads confirmed by a lease
+	lease           Time
+	events          int // deliveries, syncs and ticks
 }
 
 // A clusterSpec describes the cluster that a simulation starts with: the number of members, the
 // limits and the quorum sizes. Quorum sizes of 0 mean a majority.
 type clusterSpec struct {
-	founders        int
-	limits          Limits
-	prepare, accept int
+	initialSize                 int
+	limits                      Limits
+	prepareQuorum, acceptQuorum int
 }
 
-type node struct {
-	id          NodeID
-	r           *Replica
-	up          bool
-	log         []Record // the durable records, followed by the unsynced ones
-	durable     int
-	restarts    int // number of restarts
-	executed    Slot
-	wakeAt      Time
-	out         *Output
-	arena       []Entry
-	script      Transcript // inputs since the last start, if recording is on
-	hash        Player     // hash of the outputs
-	disk        DiskID
-	header      *Record       // header of the first segment, if older records were deleted
-	snap        *Record       // newest snapshot; it represents the agreed log up to its slot
-	unconfirmed []pendingRead // reads that are not confirmed yet
-	era         Era
-	ahead       Time // how far the node's clock is ahead of the network's
-	until       Time // the node is paused until this time
+type simNode struct {
+	id             NodeID
+	r              *Replica
+	up             bool
+	log            []Record // the durable records, followed by the unsynced ones
+	durableRecords int
+	restarts       int // number of restarts
+	executed       Slot
+	wakeAt         Time
+	out            *Output
+	arena          []Entry
+	transcript     Transcript // inputs since the last start, if recording is on
+	outputHash     Player     // hash of the outputs
+	disk           DiskID
+	header         *Record       // header of the first segment, if older records were deleted
+	snap           *Record       // newest snapshot; it represents the agreed log up to its slot
+	pendingReads   []pendingRead // reads that are not confirmed yet
+	era            Era
+	clockOffset    Time // how far the node's clock is ahead of the network's
+	pausedUntil    Time // the node is paused until this time
 }
 
 // A pendingRead is an unconfirmed read, with the lowest index that would be correct for it.
 type pendingRead struct {
-	round uint64
-	least Slot
+	round    uint64
+	minIndex Slot
 }
 
-type event struct {
+type simEvent struct {
 	at       Time
 	to       NodeID
 	restarts int // for a sync, the node's restart count when it began
@@ -121,25 +121,28 @@ type event struct {
 }
 
 func newNetwork(t testing.TB, n int, limits Limits, seed int64) *network {
-	return newNetworkOn(t, clusterSpec{founders: n, limits: limits}, seed)
+	return newNetworkFromSpec(t, clusterSpec{initialSize: n, limits: limits}, seed)
 }
 
-func newNetworkOn(t testing.TB, g clusterSpec, seed int64) *network {
-	n := g.founders
+func newNetworkFromSpec(t testing.TB, g clusterSpec, seed int64) *network {
+	n := g.initialSize
 	w := &network{
-		t: t, seed: seed, rng: rand.New(rand.NewSource(seed)), limits: g.limits, spec: g, n: n,
-		acked: map[uint64]Slot{}, taken: map[uint64]bool{}, sent: map[Kind]int{},
-		spread: millisecond, sync: millisecond, eras: map[Era]Governed{}, longest: 32,
+		t: t, seed: seed, rng: rand.New(rand.NewSource(seed)), limits: g.limits,
+		spec: g, initialSize: n,
+		acked: map[uint64]Slot{}, proposed: map[uint64]bool{}, sent: map[Kind]int{},
+		maxLatency: millisecond, maxSyncTime: millisecond,
+		chosenConfigs: map[Era]Governed{}, maxCommandBytes: 32,
 	}
 	for i := range n {
-		w.start(w.add(DiskID{byte(i + 1)}))
+		w.start(w.addNode(DiskID{byte(i + 1)}))
 	}
 	return w
 }
 
-// add adds a node with an empty disk.
-func (w *network) add(disk DiskID) *node {
-	nd := &node{id: NodeID(len(w.nodes)), disk: disk, arena: make([]Entry, w.limits.BatchEntries)}
+// addNode adds a node with an empty disk.
+func (w *network) addNode(disk DiskID) *simNode {
+	nd := &simNode{id: NodeID(len(w.nodes)), disk: disk,
+		arena: make([]Entry, w.limits.BatchEntries)}
 	w.nodes = append(w.nodes, nd)
 	return nd
 }
@@ -150,9 +153,9 @@ func (w *network) must(ok bool, what string, args ...any) {
 	}
 }
 
-func (w *network) start(nd *node) {
-	c := configOf(w.n, nd.id, w.limits, uint64(w.seed)+uint64(nd.restarts)*7919)
-	c.Genesis.Prepare, c.Genesis.Accept = w.spec.prepare, w.spec.accept
+func (w *network) start(nd *simNode) {
+	c := configOf(w.initialSize, nd.id, w.limits, uint64(w.seed)+uint64(nd.restarts)*7919)
+	c.Genesis.Prepare, c.Genesis.Accept = w.spec.prepareQuorum, w.spec.acceptQuorum
 	c.Disk = nd.disk
 	if c.Disk != c.Genesis.Founders[nd.id] || c.Disk == (DiskID{}) {
 		c.Life = 0
@@ -164,10 +167,10 @@ func (w *network) start(nd *node) {
 		nd.r = &Replica{}
 	}
 	require.NoError(w.t, nd.r.Reopen(&c)) // reuse the memory, to check that no old state survives
-	nd.up, nd.executed, nd.unconfirmed, nd.era = true, 0, nil, 0
-	nd.script, nd.hash = nil, *NewPlayer(0)
-	if w.record {
-		nd.script.Open(&c)
+	nd.up, nd.executed, nd.pendingReads, nd.era = true, 0, nil, 0
+	nd.transcript, nd.outputHash = nil, *NewPlayer(0)
+	if w.recording {
+		nd.transcript.Open(&c)
 	}
 	rest := nd.log
 	if nd.header != nil {
@@ -182,16 +185,16 @@ func (w *network) start(nd *node) {
 	for i := range rest {
 		w.replay(nd, &rest[i])
 	}
-	if w.record {
-		nd.script.Start(w.clock(nd))
+	if w.recording {
+		nd.transcript.Start(w.clock(nd))
 	}
 	nd.r.Start(w.clock(nd))
 	w.drain(nd)
 }
 
-func (w *network) replay(nd *node, rec *Record) {
-	if w.record {
-		nd.script.Replay(rec)
+func (w *network) replay(nd *simNode, rec *Record) {
+	if w.recording {
+		nd.transcript.Replay(rec)
 	}
 	err := nd.r.Replay(rec)
 	w.must(err == nil, "node %d: replay of %v %d: %v", nd.id, rec.Kind, rec.LSN, err)
@@ -202,20 +205,20 @@ func (w *network) replay(nd *node, rec *Record) {
 }
 
 // drain calls Drain on a node and carries out the output, as a real server would.
-func (w *network) drain(nd *node) {
+func (w *network) drain(nd *simNode) {
 	for {
 		w.must(nd.r.slowPathPending || !nd.r.hasSlowPathWork(),
 			"node %d has work, but slowPathPending is not set", nd.id)
 		w.reportLinks(nd)
 		nd.out = nd.r.Drain()
 		o := nd.out
-		if w.record {
-			nd.script.Drain()
-			nd.hash.buf = o.AppendTo(nd.hash.buf[:0])
-			nd.hash.updateOutputHash()
+		if w.recording {
+			nd.transcript.Drain()
+			nd.outputHash.buf = o.AppendTo(nd.outputHash.buf[:0])
+			nd.outputHash.updateOutputHash()
 		}
 		for i := range o.Send {
-			w.post(&o.Send[i])
+			w.send(&o.Send[i])
 		}
 		for _, rec := range o.Write {
 			w.must(len(nd.log) == 0 || rec.LSN == nd.log[len(nd.log)-1].LSN+1,
@@ -224,15 +227,15 @@ func (w *network) drain(nd *node) {
 			nd.log = append(nd.log, rec)
 		}
 		if o.Sync {
-			w.push(event{at: w.now + w.after(w.sync), to: nd.id, restarts: nd.restarts,
-				lsn: nd.log[len(nd.log)-1].LSN})
+			w.pushEvent(simEvent{at: w.now + w.randomDelay(w.maxSyncTime), to: nd.id,
+				restarts: nd.restarts, lsn: nd.log[len(nd.log)-1].LSN})
 		}
 		for i := range o.Chosen {
 			w.execute(nd, o.First+Slot(i), &o.Chosen[i])
 		}
 		if len(o.Chosen) > 0 {
-			if w.record {
-				nd.script.Applied(nd.executed)
+			if w.recording {
+				nd.transcript.Applied(nd.executed)
 			}
 			nd.r.Applied(nd.executed)
 		}
@@ -240,17 +243,17 @@ func (w *network) drain(nd *node) {
 			w.recordOutcome(nd, f)
 		}
 		for i := range o.Reads {
-			w.answer(nd, &o.Reads[i])
+			w.completeReads(nd, &o.Reads[i])
 		}
 		if g := nd.r.Era(); g.Era != nd.era {
 			nd.era = g.Era
-			if first, known := w.eras[g.Era]; known {
+			if first, known := w.chosenConfigs[g.Era]; known {
 				w.must(first == g, "node %d differs about era %d", nd.id, g.Era)
 			}
-			w.eras[g.Era] = g
+			w.chosenConfigs[g.Era] = g
 		}
 		for i := range o.Supply {
-			w.supply(nd, &o.Supply[i])
+			w.serveCatchUp(nd, &o.Supply[i])
 		}
 		nd.wakeAt = o.WakeAt
 		if !o.More {
@@ -259,7 +262,7 @@ func (w *network) drain(nd *node) {
 	}
 }
 
-func (w *network) execute(nd *node, s Slot, e *Entry) {
+func (w *network) execute(nd *simNode, s Slot, e *Entry) {
 	w.must(s == nd.executed+1, "node %d executes %d after %d", nd.id, s, nd.executed)
 	nd.executed = s
 	b := appendEntries(nil, []Entry{*e})
@@ -270,30 +273,30 @@ func (w *network) execute(nd *node, s Slot, e *Entry) {
 }
 
 // clock returns the time on nd's clock. Clocks may disagree and may jump forward.
-func (w *network) clock(nd *node) Time { return w.now + nd.ahead }
+func (w *network) clock(nd *simNode) Time { return w.now + nd.clockOffset }
 
-func (w *network) after(most Time) Time { return 1 + Time(w.rng.Int63n(int64(most))) }
+func (w *network) randomDelay(limit Time) Time { return 1 + Time(w.rng.Int63n(int64(limit))) }
 
-func (w *network) post(m *Message) {
+func (w *network) send(m *Message) {
 	w.sent[m.Kind]++
 	if w.cut != nil && w.cut(m.From, m.To) {
 		return
 	}
 	b := AppendMessage(nil, m)
-	if w.spy != nil {
-		w.spy(m)
+	if w.onSend != nil {
+		w.onSend(m)
 	}
 	for range 2 {
-		if w.rng.Intn(100) >= w.loss {
-			at := w.crossed(m, len(b)) + w.after(w.spread)
+		if w.rng.Intn(100) >= w.lossPercent {
+			at := w.transmitEnd(m, len(b)) + w.randomDelay(w.maxLatency)
 			if w.fifo {
-				last := &w.last[m.From][m.To][boolToUint64(m.isControl())]
+				last := &w.lastArrival[m.From][m.To][boolToUint64(m.isControl())]
 				at = max(at, *last+1)
 				*last = at
 			}
-			w.push(event{at: at, to: m.To, msg: b})
+			w.pushEvent(simEvent{at: at, to: m.To, msg: b})
 		}
-		if w.rng.Intn(100) >= w.dup {
+		if w.rng.Intn(100) >= w.dupPercent {
 			return
 		}
 	}
@@ -302,33 +305,33 @@ func (w *network) post(m *Message) {
 // isControl reports whether m is a small control message, which uses a separate connection.
 func (m *Message) isControl() bool { return m.Kind == Beat || m.Kind == Prepare || m.Kind == Nack }
 
-// crossed returns the time at which the link finishes transmitting m. Messages queue up after each
-// other, except for control messages.
-func (w *network) crossed(m *Message, bytes int) Time {
-	if w.rate == 0 || m.isControl() {
+// transmitEnd returns the time at which the link finishes transmitting m. Messages queue up after
+// each other, except for control messages.
+func (w *network) transmitEnd(m *Message, bytes int) Time {
+	if w.linkRate == 0 || m.isControl() {
 		return w.now
 	}
-	busy := &w.busy[m.From][m.To]
-	*busy = max(*busy, w.now) + Time(uint64(bytes)*1_000_000_000/w.rate)
+	busy := &w.linkBusyUntil[m.From][m.To]
+	*busy = max(*busy, w.now) + Time(uint64(bytes)*1_000_000_000/w.linkRate)
 	return *busy
 }
 
 // reportLinks tells the replica of nd how many bytes are queued on each of its outgoing links.
-func (w *network) reportLinks(nd *node) {
+func (w *network) reportLinks(nd *simNode) {
 	for n := range w.nodes {
-		queued := int(uint64(max(w.busy[nd.id][n]-w.now, 0)) * w.rate / 1_000_000_000)
+		queued := int(uint64(max(w.linkBusyUntil[nd.id][n]-w.now, 0)) * w.linkRate / 1_000_000_000)
 		if reported := &w.reportedQueue[nd.id][n]; queued != *reported {
 			*reported = queued
-			if w.record {
-				nd.script.Carries(NodeID(n), w.rate, queued)
+			if w.recording {
+				nd.transcript.Carries(NodeID(n), w.linkRate, queued)
 			}
-			nd.r.Carries(NodeID(n), w.rate, queued)
+			nd.r.Carries(NodeID(n), w.linkRate, queued)
 		}
 	}
 }
 
-// push adds an event to the queue, which is a binary heap ordered by time.
-func (w *network) push(e event) {
+// pushEvent adds an event to the queue, which is a binary heap ordered by time.
+func (w *network) pushEvent(e simEvent) {
 	q := append(w.queue, e)
 	for i := len(q) - 1; i > 0 && q[i].at < q[(i-1)/2].at; i = (i - 1) / 2 {
 		q[i], q[(i-1)/2] = q[(i-1)/2], q[i]
@@ -336,7 +339,7 @@ func (w *network) push(e event) {
 	w.queue = q
 }
 
-func (w *network) pop() event {
+func (w *network) popEvent() simEvent {
 	q := w.queue
 	top, last := q[0], len(q)-1
 	q[0] = q[last]
@@ -358,19 +361,19 @@ func (w *network) pop() event {
 
 // step runs the next event or tick. It returns false if there is none before end.
 func (w *network) step(end Time) bool {
-	var tick *node
+	var tick *simNode
 	at := end
 	for _, nd := range w.nodes {
 		if !nd.up {
 			continue
 		}
-		if due := max(nd.wakeAt-nd.ahead, nd.until); due < at {
+		if due := max(nd.wakeAt-nd.clockOffset, nd.pausedUntil); due < at {
 			tick, at = nd, due
 		}
 	}
 	if len(w.queue) > 0 && w.queue[0].at < at {
 		w.events++
-		w.handle(w.pop())
+		w.handleEvent(w.popEvent())
 		return true
 	}
 	w.now = max(w.now, at)
@@ -378,39 +381,39 @@ func (w *network) step(end Time) bool {
 		return false
 	}
 	w.events++
-	if w.record {
-		tick.script.Tick(w.clock(tick))
+	if w.recording {
+		tick.transcript.Tick(w.clock(tick))
 	}
 	tick.r.Tick(w.clock(tick))
 	w.drain(tick)
 	return true
 }
 
-func (w *network) handle(e event) {
+func (w *network) handleEvent(e simEvent) {
 	w.now = max(w.now, e.at)
 	nd := w.nodes[e.to]
-	if e.at = nd.until; e.at > w.now {
-		w.push(e)
+	if e.at = nd.pausedUntil; e.at > w.now {
+		w.pushEvent(e)
 		return
 	}
 	if e.snap != nil && nd.up {
-		w.install(nd, e.snap)
+		w.installSnapshot(nd, e.snap)
 		return
 	}
 	if !nd.up || e.snap != nil || e.msg == nil && e.restarts != nd.restarts {
 		return
 	}
-	if e.msg == nil && w.stalled.Has(nd.id) {
+	if e.msg == nil && w.stalledDisks.Has(nd.id) {
 		e.at = w.now + millisecond
-		w.push(e)
+		w.pushEvent(e)
 		return
 	}
 	if e.msg == nil {
-		for nd.durable < len(nd.log) && nd.log[nd.durable].LSN <= e.lsn {
-			nd.durable++
+		for nd.durableRecords < len(nd.log) && nd.log[nd.durableRecords].LSN <= e.lsn {
+			nd.durableRecords++
 		}
-		if w.record {
-			nd.script.Persisted(e.lsn)
+		if w.recording {
+			nd.transcript.Persisted(e.lsn)
 		}
 		nd.r.Persisted(e.lsn)
 	} else {
@@ -420,8 +423,8 @@ func (w *network) handle(e event) {
 		if w.tamper != nil {
 			w.tamper(&m)
 		}
-		if w.record {
-			nd.script.Step(w.clock(nd), &m)
+		if w.recording {
+			nd.transcript.Step(w.clock(nd), &m)
 		}
 		nd.r.Step(w.clock(nd), &m)
 	}
@@ -437,8 +440,8 @@ func (w *network) run(d Time) {
 	}
 }
 
-func (w *network) leader() *node {
-	var lead *node
+func (w *network) leader() *simNode {
+	var lead *simNode
 	for _, nd := range w.nodes {
 		if nd.up && nd.r.Role() == Leader && (lead == nil || nd.r.Ballot() > lead.r.Ballot()) {
 			lead = nd

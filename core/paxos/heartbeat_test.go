@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// joined returns a partition that cuts all links except those between the given pairs.
-func joined(pairs ...[2]NodeID) func(a, b NodeID) bool {
+// onlyLinks returns a partition that cuts all links except those between the given pairs.
+func onlyLinks(pairs ...[2]NodeID) func(a, b NodeID) bool {
 	return func(a, b NodeID) bool {
 		for _, p := range pairs {
 			if p == [2]NodeID{a, b} || p == [2]NodeID{b, a} {
@@ -18,21 +18,21 @@ func joined(pairs ...[2]NodeID) func(a, b NodeID) bool {
 	}
 }
 
-// star returns a partition that cuts all links except those to and from hub.
-func star(hub NodeID) func(a, b NodeID) bool {
+// starPartition returns a partition that cuts all links except those to and from hub.
+func starPartition(hub NodeID) func(a, b NodeID) bool {
 	return func(a, b NodeID) bool { return a != hub && b != hub }
 }
 
-// round returns the highest round that any node has promised.
-func (w *network) round() (round uint64) {
+// highestRound returns the highest round that any node has promised.
+func (w *network) highestRound() (round uint64) {
 	for _, nd := range w.nodes {
 		round = max(round, nd.r.Promised().Round())
 	}
 	return round
 }
 
-// progress proposes commands until one is chosen, and returns how long that took.
-func (w *network) progress(within Time) Time {
+// timeToCommit proposes commands until one is chosen, and returns how long that took.
+func (w *network) timeToCommit(within Time) Time {
 	was, began := len(w.acked), w.now
 	for len(w.acked) == was {
 		w.must(w.now-began < within, "no progress in %v: %s", within, w.describe())
@@ -46,16 +46,16 @@ func (w *network) progress(within Time) Time {
 	return w.now - began
 }
 
-// steady requires that one node stays leader at the same ballot for a long time and keeps getting
-// commands chosen. It returns that node.
-func (w *network) steady() *node {
-	lead, round, abdications := w.lead(), w.round(), w.abdications()
+// requireStableLeader requires that one node stays leader at the same ballot for a long time and
+// keeps getting commands chosen. It returns that node.
+func (w *network) requireStableLeader() *simNode {
+	lead, round, abdications := w.awaitLeader(), w.highestRound(), w.abdications()
 	for range 20 {
-		w.progress(100 * millisecond)
+		w.timeToCommit(100 * millisecond)
 		w.run(250 * millisecond)
 		w.must(w.leader() == lead, "another leader: %s", w.describe())
 	}
-	w.must(w.round() == round, "ballots rose from %d to %d", round, w.round())
+	w.must(w.highestRound() == round, "ballots rose from %d to %d", round, w.highestRound())
 	w.must(w.abdications() == abdications, "leaders gave up")
 	return lead
 }
@@ -67,8 +67,8 @@ func (w *network) abdications() (n uint64) {
 	return n
 }
 
-// others returns the IDs of the running nodes other than the given ones, in ascending order.
-func (w *network) others(not ...*node) (ids []NodeID) {
+// otherNodes returns the IDs of the running nodes other than the given ones, in ascending order.
+func (w *network) otherNodes(not ...*simNode) (ids []NodeID) {
 	for _, nd := range w.nodes {
 		if nd.up {
 			ids = append(ids, nd.id)
@@ -88,23 +88,23 @@ func (w *network) others(not ...*node) (ids []NodeID) {
 func TestSoleNodeThatReachesAQuorumTakesOver(t *testing.T) {
 	for seed := range int64(20) {
 		w := newNetwork(t, 5, smallLimits(), seed)
-		old := w.lead()
+		old := w.awaitLeader()
 		w.commit(3)
-		hub, round := w.others(old)[seed%4], w.round()
-		w.cut = star(hub)
-		w.progress(1000 * millisecond)
+		hub, round := w.otherNodes(old)[seed%4], w.highestRound()
+		w.cut = starPartition(hub)
+		w.timeToCommit(1000 * millisecond)
 		require.Equal(t, hub, w.leader().id)
-		require.LessOrEqual(t, w.round(), round+2, "no leapfrogging")
+		require.LessOrEqual(t, w.highestRound(), round+2, "no leapfrogging")
 		w.run(300 * millisecond)
-		require.Equal(t, hub, w.steady().id)
+		require.Equal(t, hub, w.requireStableLeader().id)
 		w.heal()
 	}
 }
 
 func TestNodeReportsALeaderOnlyWhileItOrAPeerHearsOne(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 1)
-	lead := w.lead()
-	ends := w.others(lead)
+	lead := w.awaitLeader()
+	ends := w.otherNodes(lead)
 	near, far := ends[0], ends[1]
 	w.commit(3)
 	w.cut = func(a, b NodeID) bool { return a == far && b == lead.id || a == lead.id && b == far }
@@ -123,19 +123,21 @@ func TestNodeReportsALeaderOnlyWhileItOrAPeerHearsOne(t *testing.T) {
 func TestSoleNodeThatReachesAQuorumWinsDespiteAnOldLog(t *testing.T) {
 	for seed := range int64(20) {
 		w := newNetwork(t, 5, smallLimits(), seed)
-		old := w.lead()
-		hub := w.others(old)[seed%4]
+		old := w.awaitLeader()
+		hub := w.otherNodes(old)[seed%4]
 		w.cut = func(a, b NodeID) bool { return a == hub || b == hub }
 		w.commit(30)
 		require.Less(t, w.nodes[hub].executed, Slot(10))
-		round := w.round()
-		w.cut = func(a, b NodeID) bool { return star(hub)(a, b) || a == old.id || b == old.id }
-		w.progress(2000 * millisecond)
+		round := w.highestRound()
+		w.cut = func(a, b NodeID) bool {
+			return starPartition(hub)(a, b) || a == old.id || b == old.id
+		}
+		w.timeToCommit(2000 * millisecond)
 		require.Equal(t, hub, w.leader().id)
-		require.LessOrEqual(t, w.round(), round+3)
+		require.LessOrEqual(t, w.highestRound(), round+3)
 		w.run(300 * millisecond)
-		require.Equal(t, hub, w.steady().id)
-		w.check()
+		require.Equal(t, hub, w.requireStableLeader().id)
+		w.requireAckedInLog()
 		w.heal()
 	}
 }
@@ -145,23 +147,23 @@ func TestSoleNodeThatReachesAQuorumWinsDespiteAnOldLog(t *testing.T) {
 func TestLeaderIsStableInAChainTopology(t *testing.T) {
 	for seed := range int64(20) {
 		w := newNetwork(t, 3, smallLimits(), seed)
-		lead := w.lead()
-		ends := w.others(lead)
+		lead := w.awaitLeader()
+		ends := w.otherNodes(lead)
 		w.run(200 * millisecond)
 		if seed%2 == 0 { // the leader is an end of the chain
-			w.cut = joined([2]NodeID{lead.id, ends[0]}, [2]NodeID{ends[0], ends[1]})
+			w.cut = onlyLinks([2]NodeID{lead.id, ends[0]}, [2]NodeID{ends[0], ends[1]})
 		} else {
-			w.cut = joined([2]NodeID{lead.id, ends[0]}, [2]NodeID{lead.id, ends[1]})
+			w.cut = onlyLinks([2]NodeID{lead.id, ends[0]}, [2]NodeID{lead.id, ends[1]})
 		}
-		require.Equal(t, lead, w.steady())
+		require.Equal(t, lead, w.requireStableLeader())
 
 		w.crash(w.nodes[ends[1]])
 		w.crash(lead)
 		w.start(w.nodes[ends[1]])
 		w.start(lead)
-		w.progress(1500 * millisecond)
+		w.timeToCommit(1500 * millisecond)
 		w.run(500 * millisecond)
-		w.steady()
+		w.requireStableLeader()
 	}
 }
 
@@ -169,10 +171,10 @@ func TestLeaderIsStableInAChainTopology(t *testing.T) {
 func TestLeaderIsStableAtTheHubOfAStarTopology(t *testing.T) {
 	for seed := range int64(10) {
 		w := newNetwork(t, 5, smallLimits(), seed)
-		lead := w.lead()
+		lead := w.awaitLeader()
 		w.run(200 * millisecond)
-		w.cut = star(lead.id)
-		require.Equal(t, lead, w.steady())
+		w.cut = starPartition(lead.id)
+		require.Equal(t, lead, w.requireStableLeader())
 	}
 }
 
@@ -201,15 +203,15 @@ func TestOneWayLinkCountsAsDown(t *testing.T) {
 	} {
 		for seed := range int64(10) {
 			w := newNetwork(t, 3, smallLimits(), seed)
-			lead := w.lead()
+			lead := w.awaitLeader()
 			w.commit(2)
-			round := w.round()
-			w.cut = cut(lead.id, w.others(lead)[seed%2])
+			round := w.highestRound()
+			w.cut = cut(lead.id, w.otherNodes(lead)[seed%2])
 			w.run(400 * millisecond)
-			w.progress(1000 * millisecond)
+			w.timeToCommit(1000 * millisecond)
 			w.run(300 * millisecond)
-			require.LessOrEqual(t, w.round(), round+2, name)
-			next := w.steady()
+			require.LessOrEqual(t, w.highestRound(), round+2, name)
+			next := w.requireStableLeader()
 			require.Equal(t, name[:3] == "the" && name[11:] == "hears nobody" ||
 				name[:3] == "nob" && name[13:] == "the leader", next != lead, name)
 			w.heal()
@@ -222,17 +224,17 @@ func TestOneWayLinkCountsAsDown(t *testing.T) {
 func TestCandidateThatCannotReceiveGivesUp(t *testing.T) {
 	for seed := range int64(10) {
 		w := newNetwork(t, 3, smallLimits(), seed)
-		lead := w.lead()
+		lead := w.awaitLeader()
 		w.run(200 * millisecond)
-		deaf := w.nodes[w.others(lead)[seed%2]]
+		deaf := w.nodes[w.otherNodes(lead)[seed%2]]
 		w.cut = func(_, to NodeID) bool { return to == deaf.id }
 		require.Equal(t, Taken, deaf.r.Campaign())
 		w.drain(deaf)
 		w.run(50 * millisecond)
 		require.NotEqual(t, Leader, lead.r.Role())
-		w.progress(1000 * millisecond)
+		w.timeToCommit(1000 * millisecond)
 		require.Equal(t, Follower, deaf.r.Role())
-		w.steady()
+		w.requireStableLeader()
 		w.heal()
 	}
 }
@@ -244,7 +246,7 @@ func TestNodeThatCannotSendDoesNotCampaign(t *testing.T) {
 		w := newNetwork(t, 3, smallLimits(), seed)
 		mute := w.nodes[seed%3]
 		w.cut = func(from, _ NodeID) bool { return from == mute.id }
-		lead := w.lead()
+		lead := w.awaitLeader()
 		w.run(200 * millisecond)
 		w.cut = func(from, _ NodeID) bool { return from == mute.id || from == lead.id }
 		w.run(2000 * millisecond) // only one node can still send, so there is no quorum
@@ -257,38 +259,39 @@ func TestNodeThatCannotSendDoesNotCampaign(t *testing.T) {
 // returns, it follows the existing leader.
 func TestIsolatedNodeRejoinsWithoutDeposingTheLeader(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 2)
-	lead := w.lead()
+	lead := w.awaitLeader()
 	w.run(200 * millisecond)
-	away := w.nodes[w.others(lead)[0]]
-	round, promised := w.round(), away.r.Promised()
+	away := w.nodes[w.otherNodes(lead)[0]]
+	round, promised := w.highestRound(), away.r.Promised()
 	w.cut = func(a, b NodeID) bool { return a == away.id || b == away.id }
 	w.run(600_000 * millisecond)
 	require.Equal(t, promised, away.r.Promised())
 	require.Zero(t, away.r.Counter(Campaigns))
 	w.cut = nil
-	require.Equal(t, lead, w.steady())
-	require.Equal(t, round, w.round())
+	require.Equal(t, lead, w.requireStableLeader())
+	require.Equal(t, round, w.highestRound())
 }
 
 // With five voters, a prepare quorum of 2 and an accept quorum of 4, two nodes could elect a leader
 // that can get nothing chosen. A node therefore campaigns only if it reaches both quorums, and a
 // leader steps down if it no longer does.
 func TestNodeCampaignsOnlyIfItReachesBothQuorums(t *testing.T) {
-	w := newNetworkOn(t, clusterSpec{founders: 5, limits: smallLimits(), prepare: 2, accept: 4}, 3)
-	lead := w.lead()
+	w := newNetworkFromSpec(t, clusterSpec{initialSize: 5, limits: smallLimits(),
+		prepareQuorum: 2, acceptQuorum: 4}, 3)
+	lead := w.awaitLeader()
 	w.commit(3)
-	round := w.round()
-	gone := w.others(lead)[:2]
+	round := w.highestRound()
+	gone := w.otherNodes(lead)[:2]
 	w.cut = func(a, b NodeID) bool {
 		return a == gone[0] || b == gone[0] || a == gone[1] || b == gone[1]
 	}
 	w.run(3000 * millisecond)
 	require.Nil(t, w.leader(), "it reaches three, and needs four to choose")
 	require.EqualValues(t, 1, w.abdications())
-	require.Equal(t, round, w.round(), "no node should have campaigned")
+	require.Equal(t, round, w.highestRound(), "no node should have campaigned")
 	w.cut = func(a, b NodeID) bool { return a == gone[0] || b == gone[0] }
-	w.progress(1000 * millisecond)
-	w.steady()
+	w.timeToCommit(1000 * millisecond)
+	w.requireStableLeader()
 	w.heal()
 }
 
@@ -296,21 +299,21 @@ func TestNodeCampaignsOnlyIfItReachesBothQuorums(t *testing.T) {
 // other nodes form an accept quorum, entries are chosen without its vote. Otherwise it steps down.
 func TestLeaderWithAStalledDiskDoesNotStopTheCluster(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 5)
-	lead := w.lead()
+	lead := w.awaitLeader()
 	w.commit(2)
-	w.stalled = NodeSet(0).With(lead.id)
-	w.progress(100 * millisecond)
+	w.stalledDisks = NodeSet(0).With(lead.id)
+	w.timeToCommit(100 * millisecond)
 	w.commit(30)
 	require.EqualValues(t, 0, w.abdications())
 
-	idle := w.nodes[w.others(lead)[0]]
+	idle := w.nodes[w.otherNodes(lead)[0]]
 	w.crash(idle) // the quorum now needs the leader's own vote
 	w.propose(lead)
 	w.run(slowDiskTimeoutFactor * 110 * millisecond)
 	require.NotEqual(t, Leader, lead.r.Role(), "a leader that makes no progress steps down")
 	w.start(idle)
-	w.progress(2000 * millisecond)
-	w.stalled = 0
+	w.timeToCommit(2000 * millisecond)
+	w.stalledDisks = 0
 	w.heal()
 }
 
@@ -319,27 +322,27 @@ func TestLeaderWithAStalledDiskDoesNotStopTheCluster(t *testing.T) {
 func TestOnlyTheSuccessorCampaignsAfterATransfer(t *testing.T) {
 	for seed := range int64(20) {
 		w := newNetwork(t, 5, smallLimits(), seed)
-		lead := w.lead()
+		lead := w.awaitLeader()
 		w.commit(3)
-		round := w.round()
-		to := w.others(lead)[seed%4]
-		require.Equal(t, Taken, w.transfer(lead, to))
+		round := w.highestRound()
+		to := w.otherNodes(lead)[seed%4]
+		require.Equal(t, Taken, w.transferLeader(lead, to))
 		w.run(25 * millisecond) // Election is 100
 		require.Equal(t, to, w.leader().id)
-		require.Equal(t, round+1, w.round())
-		require.Equal(t, to, w.steady().id)
+		require.Equal(t, round+1, w.highestRound())
+		require.Equal(t, to, w.requireStableLeader().id)
 	}
 	w := newNetwork(t, 3, smallLimits(), 1)
-	lead := w.lead()
+	lead := w.awaitLeader()
 	w.run(100 * millisecond)
-	require.Equal(t, Taken, w.transfer(lead, lead.id))
+	require.Equal(t, Taken, w.transferLeader(lead, lead.id))
 	require.Equal(t, Leader, lead.r.Role())
-	require.Equal(t, Malformed, w.transfer(lead, 9))
-	gone := w.nodes[w.others(lead)[0]]
+	require.Equal(t, Malformed, w.transferLeader(lead, 9))
+	gone := w.nodes[w.otherNodes(lead)[0]]
 	w.crash(gone)
 	w.run(300 * millisecond)
-	require.Equal(t, Malformed, w.transfer(lead, gone.id), "it is silent")
-	require.Equal(t, NotLeader, w.transfer(w.nodes[w.others(lead)[0]], lead.id))
+	require.Equal(t, Malformed, w.transferLeader(lead, gone.id), "it is silent")
+	require.Equal(t, NotLeader, w.transferLeader(w.nodes[w.otherNodes(lead)[0]], lead.id))
 }
 
 // A takeover request is valid only from the owner of the current ballot. A delayed request, or one
@@ -354,14 +357,14 @@ func TestLateLeadershipTransferIsIgnored(t *testing.T) {
 		s.step(m)
 		s.persist()
 		require.Equal(t, Follower, s.r.Role())
-		require.Zero(t, s.kinds(Prepare))
+		require.Zero(t, s.countSent(Prepare))
 	}
 	m := s.heartbeat(1, statusCampaignNow)
 	m.Ballot = NewBallot(5, 1, 1)
 	s.step(m)
 	s.persist()
 	require.Equal(t, Candidate, s.r.Role())
-	require.Equal(t, 2, s.kinds(Prepare))
+	require.Equal(t, 2, s.countSent(Prepare))
 }
 
 // A node with Config.Delay becomes leader only if no other node can.
@@ -376,15 +379,15 @@ func TestNodeWithAnElectionDelayLeadsOnlyIfNoOtherCan(t *testing.T) {
 			}
 		}
 		for i := range 3 {
-			w.start(w.add(DiskID{byte(i + 1)}))
+			w.start(w.addNode(DiskID{byte(i + 1)}))
 		}
-		require.Equal(t, first, w.lead().id)
+		require.Equal(t, first, w.awaitLeader().id)
 		w.run(100 * millisecond)
 		w.crash(w.nodes[first])
 		w.run(150 * millisecond)
 		require.Nil(t, w.leader())
-		w.progress(1000 * millisecond)
+		w.timeToCommit(1000 * millisecond)
 		w.start(w.nodes[first])
-		w.steady()
+		w.requireStableLeader()
 	}
 }

@@ -57,7 +57,7 @@ func TestSlotIsLoggedAsChosenBeforeItsMemoryIsReused(t *testing.T) {
 	var header Record
 	s.r.Header(&header)
 	header.LSN = 1
-	again := &solo{t: t, n: 3, r: r}
+	again := &soloReplica{t: t, clusterSize: 3, r: r}
 	for _, rec := range append([]Record{header}, log...) {
 		require.NoError(t, r.Replay(&rec))
 		again.drain()

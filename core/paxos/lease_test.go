@@ -8,74 +8,77 @@ import (
 
 const testLease = 200 * millisecond
 
-func newLeased(t *testing.T, id NodeID) *solo {
+func newSoloWithLease(t *testing.T, id NodeID) *soloReplica {
 	c := configOf(3, id, smallLimits(), 1)
 	c.Lease, c.Drift = testLease, 10*millisecond
 	return soloOf(t, 3, c)
 }
 
-// ask delivers a Prepare from node 2, and reports whether the replica promises.
-func (s *solo) ask(round uint64) bool {
+// tryPrepare delivers a Prepare from node 2, and reports whether the replica promises.
+func (s *soloReplica) tryPrepare(round uint64) bool {
 	s.step(Message{Kind: Prepare, From: 2, To: 0, Life: 1, Ballot: NewBallot(round, 1, 2),
 		Span: Span{s.r.Prefix() + 1, Forever}})
 	s.persist()
-	return s.kinds(Promise) == 1
+	return s.countSent(Promise) == 1
 }
 
 // B-43: an acceptor that has confirmed a leader refuses promises to other nodes for one lease
 // period after its reply. It does the same after a restart, because it has forgotten who holds the
 // lease.
 func TestAcceptorHonorsTheLeaseItGranted(t *testing.T) {
-	s := newLeased(t, 0)
-	require.False(t, s.ask(1), "it may have granted a lease before it started")
+	s := newSoloWithLease(t, 0)
+	require.False(t, s.tryPrepare(1), "it may have granted a lease before it started")
 	s.now = testLease
-	require.True(t, s.ask(1))
+	require.True(t, s.tryPrepare(1))
 	s.step(Message{Kind: Read, From: 1, To: 0, Life: 1, Ballot: NewBallot(2, 1, 1), Round: 1})
 	s.persist()
-	require.Equal(t, 1, s.kinds(ReadOK))
+	require.Equal(t, 1, s.countSent(ReadOK))
 	s.now += testLease - 1
-	require.False(t, s.ask(3))
+	require.False(t, s.tryPrepare(3))
 	require.Equal(t, Electing, s.r.Campaign(), "it must not promise to itself either")
 	s.now++
-	require.True(t, s.ask(3))
+	require.True(t, s.tryPrepare(3))
 }
 
-// grant delivers a Read at ballot b, which the replica must confirm.
-func (s *solo) grant(b Ballot) {
+// grantLease delivers a Read at ballot b, which the replica must confirm.
+func (s *soloReplica) grantLease(b Ballot) {
 	s.step(Message{Kind: Read, From: b.Node(), Life: 1, Ballot: b, Round: 1})
 	s.persist()
-	require.Equal(s.t, 1, s.kinds(ReadOK))
+	require.Equal(s.t, 1, s.countSent(ReadOK))
 }
 
 // B-60: neither a grant to node 2 nor its release ends an earlier grant.
 func TestLeaseGrantDoesNotEndAnEarlierGrant(t *testing.T) {
-	for name, earlier := range map[string]func(*solo){
-		"restart":      func(*solo) {},
-		"other leader": func(s *solo) { s.now = testLease; s.grant(NewBallot(1, 1, 1)) },
+	for name, earlier := range map[string]func(*soloReplica){
+		"restart": func(*soloReplica) {},
+		"other leader": func(s *soloReplica) {
+			s.now = testLease
+			s.grantLease(NewBallot(1, 1, 1))
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newLeased(t, 0)
+			s := newSoloWithLease(t, 0)
 			earlier(s)
 			s.now += testLease - 1
 			b := NewBallot(2, 1, 2)
-			s.grant(b)
-			require.False(t, s.ask(2))
+			s.grantLease(b)
+			require.False(t, s.tryPrepare(2))
 
 			handOver := s.heartbeat(2, statusCampaignNow)
 			handOver.Ballot = b
 			s.step(handOver)
 			require.Equal(t, Follower, s.r.Role())
 
-			s.grant(NewBallot(3, 1, 2))
-			require.False(t, s.ask(4))
+			s.grantLease(NewBallot(3, 1, 2))
+			require.False(t, s.tryPrepare(4))
 			s.now++
-			require.True(t, s.ask(4), "only the grant to node 2 remains")
+			require.True(t, s.tryPrepare(4), "only the grant to node 2 remains")
 		})
 	}
 }
 
 func TestElectionTimeoutDoesNotOverrideALeaseGrant(t *testing.T) {
-	s := newLeased(t, 0)
+	s := newSoloWithLease(t, 0)
 	s.now = testLease - 1
 	for _, want := range []Role{Follower, Candidate} {
 		s.heartbeats(0)
@@ -86,17 +89,17 @@ func TestElectionTimeoutDoesNotOverrideALeaseGrant(t *testing.T) {
 }
 
 func TestGrantingALeaseSuppressesAnUnsentPromiseToAnotherNode(t *testing.T) {
-	s := newLeased(t, 0)
+	s := newSoloWithLease(t, 0)
 	s.now = testLease
 	s.step(Message{Kind: Prepare, From: 2, Life: 1, Ballot: NewBallot(1, 1, 2),
 		Span: Span{1, Forever}})
-	s.grant(NewBallot(2, 1, 1))
-	require.Zero(t, s.kinds(Promise))
+	s.grantLease(NewBallot(2, 1, 1))
+	require.Zero(t, s.countSent(Promise))
 }
 
 func TestLeaseIsRenewedWhileReadsUseIt(t *testing.T) {
-	s := newLeased(t, 0)
-	s.elected()
+	s := newSoloWithLease(t, 0)
+	s.electWithLease()
 	for end := s.now + 2*testLease; s.now < end; {
 		s.now += s.r.config.Beat
 		s.heartbeats(0)
@@ -104,16 +107,17 @@ func TestLeaseIsRenewedWhileReadsUseIt(t *testing.T) {
 		s.drain()
 		renewal := s.sent(Read, 1)
 		require.Len(t, renewal, 1)
-		require.Len(t, s.readOnce(), 1)
-		require.Zero(t, s.kinds(Read))
+		require.Len(t, s.readLocally(), 1)
+		require.Zero(t, s.countSent(Read))
 		s.step(Message{Kind: ReadOK, From: 1, Life: 1, Echo: 1, Ballot: s.r.Ballot(),
 			VBallot: s.r.Ballot(), Round: renewal[0].Round})
 		require.Empty(t, s.drain().Reads, "a later round has been reported already")
 	}
 }
 
-// elected makes node 0 the leader, with a lease from node 1 that expires in testLease - Drift.
-func (s *solo) elected() {
+// electWithLease makes node 0 the leader, with a lease from node 1 that expires in testLease -
+// Drift.
+func (s *soloReplica) electWithLease() {
 	s.now = testLease
 	s.elect(1)
 	s.persist()
@@ -122,7 +126,7 @@ func (s *solo) elected() {
 	_, ref := s.r.Read(s.now)
 	require.Equal(s.t, Taken, ref)
 	s.drain()
-	require.Equal(s.t, 2, s.kinds(Read))
+	require.Equal(s.t, 2, s.countSent(Read))
 	require.Empty(s.t, s.out.Reads)
 	s.step(Message{Kind: ReadOK, From: 1, To: 0, Life: 1, Echo: 1, Ballot: s.r.Ballot(),
 		VBallot: s.r.Ballot(), Round: s.r.readRounds.lastRound})
@@ -131,8 +135,9 @@ func (s *solo) elected() {
 	require.Equal(s.t, Never, s.out.Reads[0].Until, "this read was confirmed by a round")
 }
 
-// readOnce starts a read, and returns the results that are available without any reply from a peer.
-func (s *solo) readOnce() []Confirmed {
+// readLocally starts a read, and returns the results that are available without any reply from a
+// peer.
+func (s *soloReplica) readLocally() []Confirmed {
 	_, ref := s.r.Read(s.now)
 	require.Equal(s.t, Taken, ref)
 	s.drain()
@@ -140,22 +145,22 @@ func (s *solo) readOnce() []Confirmed {
 }
 
 func TestLeaderReadsLocallyUntilItsLeaseEnds(t *testing.T) {
-	s := newLeased(t, 0)
-	s.elected()
+	s := newSoloWithLease(t, 0)
+	s.electWithLease()
 	until := s.now + testLease - 10*millisecond
 	s.now = until - 1
-	got := s.readOnce()
+	got := s.readLocally()
 	require.Len(t, got, 1)
 	require.Equal(t, until, got[0].Until, "measured from the request, minus drift")
 	s.now = until
-	require.Empty(t, s.readOnce())
-	require.Equal(t, 2, s.kinds(Read))
+	require.Empty(t, s.readLocally())
+	require.Equal(t, 2, s.countSent(Read))
 }
 
 func TestLeaseEndsWithLeadership(t *testing.T) {
-	s := newLeased(t, 0)
-	s.elected()
-	require.Len(t, s.readOnce(), 1)
+	s := newSoloWithLease(t, 0)
+	s.electWithLease()
+	require.Len(t, s.readLocally(), 1)
 	s.r.lease.expiresAt = Never - 1
 	s.step(Message{Kind: Nack, From: 1, To: 0, Life: 1, Echo: 1, Ballot: s.r.Ballot(),
 		VBallot: NewBallot(9, 1, 1)})
@@ -169,10 +174,10 @@ func TestNewConfigurationEndsTheLease(t *testing.T) {
 	c := configOf(3, 0, largeLimits(), 1)
 	c.Lease, c.Drift = testLease, 10*millisecond
 	s := soloOf(t, 3, c)
-	s.elected()
-	require.Len(t, s.readOnce(), 1)
-	s.reconfigure(members(t, 0, 1, 3))
-	require.Empty(t, s.readOnce())
+	s.electWithLease()
+	require.Len(t, s.readLocally(), 1)
+	s.reconfigure(majorityOf(t, 0, 1, 3))
+	require.Empty(t, s.readLocally())
 	require.Len(t, s.sent(Read, 3), 1, "the leader sends a Read instead")
 }
 

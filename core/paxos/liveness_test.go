@@ -7,38 +7,39 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// recovery returns R, the time that the disks and links need for one election and one commit. R is
-// the time for four disk writes and four message delays, plus the time that the slowest link needs
-// for the undecided and the queued data. After a fault, a cluster should recover within a few
+// recoveryTime returns R, the time that the disks and links need for one election and one commit. R
+// is the time for four disk writes and four message delays, plus the time that the slowest link
+// needs for the undecided and the queued data. After a fault, a cluster should recover within a few
 // election timeouts plus R.
-func (w *network) recovery() Time {
+func (w *network) recoveryTime() Time {
 	open, queued := 0, Time(0)
 	for _, nd := range w.nodes {
 		open = max(open, nd.r.log.unreleasedBytes)
 		for n := range w.nodes {
-			queued = max(queued, w.busy[nd.id][n]-w.now)
+			queued = max(queued, w.linkBusyUntil[nd.id][n]-w.now)
 		}
 	}
-	r := 4*w.sync + 4*w.spread + queued
-	if w.rate > 0 {
-		r += Time(uint64(open) * 1_000_000_000 / w.rate)
+	r := 4*w.maxSyncTime + 4*w.maxLatency + queued
+	if w.linkRate > 0 {
+		r += Time(uint64(open) * 1_000_000_000 / w.linkRate)
 	}
 	return r
 }
 
 // failOver crashes the leader of a random cluster under load. The cluster may be so slow that one
 // disk write, or the transfer of the undecided entries, takes several election timeouts. failOver
-// returns the estimate from network.recovery, and the actual time until the next entry was chosen.
+// returns the estimate from network.recoveryTime, and the actual time until the next entry was
+// chosen.
 func failOver(t *testing.T, seed int64) (r, took Time) {
 	limits := Limits{Window: 64, EntryBytes: 4096, WindowBytes: 64 << 10, BatchEntries: 16,
 		BatchBytes: 8 << 10}
 	w := newNetwork(t, []int{3, 3, 5, 1}[seed%4], limits, seed)
-	w.longest, w.fifo = 4096, true
-	w.sync = []Time{1, 20, 130, 300}[w.rng.Intn(4)] * millisecond
-	w.spread = []Time{1, 10, 30}[w.rng.Intn(3)] * millisecond
-	w.rate = []uint64{0, 1 << 20, 100 << 10, 25 << 10}[w.rng.Intn(4)]
+	w.maxCommandBytes, w.fifo = 4096, true
+	w.maxSyncTime = []Time{1, 20, 130, 300}[w.rng.Intn(4)] * millisecond
+	w.maxLatency = []Time{1, 10, 30}[w.rng.Intn(3)] * millisecond
+	w.linkRate = []uint64{0, 1 << 20, 100 << 10, 25 << 10}[w.rng.Intn(4)]
 	for range 40 + w.rng.Intn(100) {
-		w.run(w.after(20 * millisecond))
+		w.run(w.randomDelay(20 * millisecond))
 		if lead := w.leader(); lead != nil {
 			for n := w.rng.Intn(8); n > 0 && w.propose(lead) == Taken; n-- {
 			}
@@ -46,11 +47,11 @@ func failOver(t *testing.T, seed int64) (r, took Time) {
 	}
 	if lead := w.leader(); lead != nil {
 		w.crash(lead)
-		if w.n == 1 || w.rng.Intn(2) == 0 {
+		if w.initialSize == 1 || w.rng.Intn(2) == 0 {
 			w.start(lead)
 		}
 	}
-	r, began, was := w.recovery(), w.now, len(w.log)
+	r, began, was := w.recoveryTime(), w.now, len(w.log)
 	for len(w.log) == was {
 		w.must(w.now-began < 10*100*millisecond+3*r, "nothing is chosen, R is %v ms: %s",
 			r/millisecond, w.describe())
@@ -61,7 +62,7 @@ func failOver(t *testing.T, seed int64) (r, took Time) {
 	}
 	took = w.now - began
 	w.heal()
-	w.check()
+	w.requireAckedInLog()
 	return r, took
 }
 
@@ -85,22 +86,22 @@ func TestClusterElectsANewLeaderOnSlowDisksAndLinks(t *testing.T) {
 // because the followers keep following it until it steps down.
 func TestPartitionedLeaderIsReplacedQuickly(t *testing.T) {
 	const runs = 100
-	for heard, most := range map[bool]Time{false: 125 * millisecond, true: 230 * millisecond} {
+	for heard, limit := range map[bool]Time{false: 125 * millisecond, true: 230 * millisecond} {
 		sum := Time(0)
 		for seed := range int64(runs) {
 			w := newNetwork(t, 3, smallLimits(), seed)
-			old := w.lead()
-			w.run(100*millisecond + w.after(20*millisecond))
+			old := w.awaitLeader()
+			w.run(100*millisecond + w.randomDelay(20*millisecond))
 			w.cut = func(from, to NodeID) bool { return to == old.id || from == old.id && !heard }
 			began := w.now
-			for !slices.ContainsFunc(w.nodes, func(nd *node) bool {
+			for !slices.ContainsFunc(w.nodes, func(nd *simNode) bool {
 				return nd != old && nd.r.Role() == Leader
 			}) {
 				w.run(millisecond)
 			}
 			sum += w.now - began
 		}
-		require.Less(t, sum/runs, most, "the leader is heard: %v", heard)
+		require.Less(t, sum/runs, limit, "the leader is heard: %v", heard)
 	}
 }
 
@@ -110,8 +111,8 @@ func TestSlowDiskCausesNoRepeatedElections(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		for seed := range int64(20) {
 			w := newNetwork(t, n, smallLimits(), seed)
-			w.sync = 500 * millisecond
-			w.progress(5000 * millisecond)
+			w.maxSyncTime = 500 * millisecond
+			w.timeToCommit(5000 * millisecond)
 			w.run(3000 * millisecond)
 			begun := uint64(0)
 			for _, nd := range w.nodes {
@@ -131,15 +132,15 @@ func TestPromisedEntriesAreSentOnceOverASlowLink(t *testing.T) {
 		limits := Limits{Window: 64, EntryBytes: 4096, WindowBytes: 64 << 10, BatchEntries: 16,
 			BatchBytes: 8 << 10}
 		w := newNetwork(t, 3, limits, int64(seed))
-		w.fifo, w.longest = true, 4096
-		lead := w.lead()
+		w.fifo, w.maxCommandBytes = true, 4096
+		lead := w.awaitLeader()
 		w.commit(3)
 		w.cut = func(from, to NodeID) bool { return to == lead.id } // prevent any more commits
 		for w.propose(lead) == Taken {
 		}
 		w.run(10 * millisecond)
 		w.crash(lead)
-		w.cut, w.rate = nil, 20<<10 // the whole window takes more than thirty timeouts
+		w.cut, w.linkRate = nil, 20<<10 // the whole window takes more than thirty timeouts
 		open := lead.r.log.unreleasedBytes
 		type part struct {
 			from NodeID
@@ -147,7 +148,7 @@ func TestPromisedEntriesAreSentOnceOverASlowLink(t *testing.T) {
 			s    Slot
 		}
 		sent := map[part]bool{}
-		w.spy = func(m *Message) {
+		w.onSend = func(m *Message) {
 			for i := range m.Entries {
 				p := part{m.From, m.Ballot, m.Span.Lo + Slot(i)}
 				w.must(m.Kind != Promise || !sent[p], "%+v was reported twice", p)
@@ -278,7 +279,7 @@ func TestAnotherValueAtTheSameBallotIsRefused(t *testing.T) {
 // wait advances the time by up to long, in steps of 10 ms. In each step it delivers heartbeats with
 // the given flags, and then calls each. It returns the time at which the replica became a
 // candidate, or 0 if it did not.
-func (s *solo) wait(long Time, flags peerStatus, each func()) (campaigned Time) {
+func (s *soloReplica) wait(long Time, flags peerStatus, each func()) (campaigned Time) {
 	for end := s.now + long; s.now < end; {
 		s.now += 10 * millisecond
 		s.heartbeats(flags)
@@ -313,7 +314,7 @@ func TestNodeDelaysItsElectionOnlyWhileItsPromiseIsInFlight(t *testing.T) {
 // nodes do not postpone their elections for it.
 func TestLaggingCandidateDoesNotDelayOtherElections(t *testing.T) {
 	s := newSolo(t, 3, 0)
-	s.chosen(1, value(9, 1, "a"), value(9, 2, "b"))
+	s.stepChosen(1, value(9, 1, "a"), value(9, 2, "b"))
 	sent := 0
 	ask := func() {
 		s.r.Carries(2, 100, 25)
@@ -338,7 +339,7 @@ func TestLeaderWaitsForSlowQuorumMembers(t *testing.T) {
 	s.promise(1, s.emptyPromise())
 	s.promise(2, s.emptyPromise())
 	require.Equal(t, Leader, s.r.Role())
-	s.offer(1)
+	s.propose(1)
 	s.wait(90*millisecond, 0, func() {})
 	s.step(s.accepted(1, 1, 2))
 	s.wait(90*millisecond, 0, func() {})
@@ -378,7 +379,7 @@ func TestPrepareOrFetchIsNotResentWhileStillQueued(t *testing.T) {
 // has fetched need the bandwidth.
 func TestLaggingLearnerIsNotToldToCatchUpOverABusyLink(t *testing.T) {
 	s := newSolo(t, 3, 0)
-	s.chosen(1, value(9, 1, "a"))
+	s.stepChosen(1, value(9, 1, "a"))
 	for queued, sent := range []int{1, 0} {
 		s.r.Carries(5, 1000, queued)
 		s.step(s.heartbeat(5, 0))
@@ -391,7 +392,7 @@ func TestLaggingLearnerIsNotToldToCatchUpOverABusyLink(t *testing.T) {
 // arrive, and fetches again after each Accept. Answering every time would keep the link saturated.
 func TestFetchIsNotAnsweredWhileTheLastAnswerIsQueued(t *testing.T) {
 	s := newFollower(t, 0)
-	s.chosen(2, value(1, 1, "a"), value(1, 2, "b"), value(1, 3, "c"))
+	s.stepChosen(2, value(1, 1, "a"), value(1, 2, "b"), value(1, 3, "c"))
 	s.persist()
 	answers := func(lacks Slot) int {
 		s.step(Message{Kind: Fetch, From: 1, To: 0, Life: 1, Span: Span{lacks, 4}})
@@ -413,7 +414,7 @@ func TestAcceptThatIsStillQueuedIsNotRetransmitted(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	s.r.Carries(1, 1000, 1000)
-	s.offer(1)
+	s.propose(1)
 	s.persist()
 	slow, quick := 0, 0
 	for range 4 {
@@ -433,10 +434,10 @@ func TestStalledLeaderStepsDownAfterCatchingUpAsCandidate(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.now = 3_600_000 * millisecond
 	s.campaign()
-	s.chosen(1, value(9, 1, "a"))
+	s.stepChosen(1, value(9, 1, "a"))
 	s.promise(1, s.emptyPromise())
 	require.Equal(t, Leader, s.r.Role())
-	s.offer(1)
+	s.propose(1)
 	s.wait(4*s.r.config.Election, 0, func() {})
 	require.EqualValues(t, 1, s.r.Counter(Abdications))
 }

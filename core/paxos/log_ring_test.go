@@ -109,7 +109,7 @@ func TestLogBatchInsertEqualsInsertingOneByOne(t *testing.T) {
 // small chunks and sometimes releases them. The other allocates it all up front.
 func TestChunkedPayloadBufferBehavesLikeAContiguousOne(t *testing.T) {
 	l := Limits{Window: 16, EntryBytes: 50, WindowBytes: 200, BatchEntries: 8, BatchBytes: 60}
-	most := 0
+	peakChunks := 0
 	for seed := int64(0); seed < 100; seed++ {
 		rng := rand.New(rand.NewSource(seed))
 		whole, chunks := reuseLogRing(nil, &l), reuseLogRing(nil, &l)
@@ -127,8 +127,8 @@ func TestChunkedPayloadBufferBehavesLikeAContiguousOne(t *testing.T) {
 			}
 			b, bytes := Ballot(rng.Intn(9)), totalPayloadBytes(run)
 			require.Equal(t, whole.putAll(s, b, 0, run, bytes), chunks.putAll(s, b, 0, run, bytes))
-			lent := *chunks.entry(s)
-			was := string(lent.Data)
+			borrowed := *chunks.entry(s)
+			was := string(borrowed.Data)
 			switch rng.Intn(8) {
 			case 0:
 				chunks.shrinkBuffers()
@@ -145,14 +145,14 @@ func TestChunkedPayloadBufferBehavesLikeAContiguousOne(t *testing.T) {
 				whole.reset(whole.lastReleasedSlot)
 				chunks.reset(chunks.lastReleasedSlot)
 			}
-			require.Equal(t, was, string(lent.Data))
+			require.Equal(t, was, string(borrowed.Data))
 			require.Equal(t, whole.appendEncodedState(nil), chunks.appendEncodedState(nil),
 				"seed %d", seed)
 			require.Equal(t, whole.usedBytes, chunks.usedBytes)
-			most = max(most, len(chunks.activeBuffer.chunks))
+			peakChunks = max(peakChunks, len(chunks.activeBuffer.chunks))
 		}
 	}
-	require.Greater(t, most, 5)
+	require.Greater(t, peakChunks, 5)
 }
 
 func TestLogEntriesStayValidWhileTheirPayloadsAreLocked(t *testing.T) {
@@ -163,11 +163,11 @@ func TestLogEntriesStayValidWhileTheirPayloadsAreLocked(t *testing.T) {
 		return g.put(1, b, 0, &Entry{Kind: Value, Data: bytes.Repeat([]byte{byte(b)}, 10)})
 	}
 	require.True(t, fill(1))
-	lent := *g.entry(1)
+	borrowed := *g.entry(1)
 	// Each put takes new space, so both payload buffers fill up.
 	b := Ballot(2)
 	for ; fill(b); b++ {
-		require.Equal(t, bytes.Repeat([]byte{1}, 10), lent.Data)
+		require.Equal(t, bytes.Repeat([]byte{1}, 10), borrowed.Data)
 		require.Less(t, int(b), g.bufferCapacity, "the ring never refuses an entry")
 	}
 	require.Greater(t, int(b)*10, g.bufferCapacity, "the ring has not used its second half")

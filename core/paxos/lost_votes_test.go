@@ -12,7 +12,7 @@ var (
 )
 
 // withLostVote returns a replica that voted in slots 1 to 3, and has lost its vote in slot 2.
-func withLostVote(t *testing.T, n int, c Config) *solo {
+func withLostVote(t *testing.T, n int, c Config) *soloReplica {
 	var format Record
 	soloOf(t, n, c).r.Header(&format)
 	r, err := Open(&c)
@@ -26,20 +26,20 @@ func withLostVote(t *testing.T, n int, c Config) *solo {
 		r.Drain()
 	}
 	r.Start(0)
-	s := &solo{t: t, n: n, r: r}
+	s := &soloReplica{t: t, clusterSize: n, r: r}
 	s.persist()
 	return s
 }
 
-func damagedSolo(t *testing.T, n int) *solo {
+func damagedSolo(t *testing.T, n int) *soloReplica {
 	return withLostVote(t, n, configOf(n, 0, smallLimits(), 1))
 }
 
 // promisedSpans sends a Prepare, and returns the slots that the parts of the promise cover.
-func (s *solo) promisedSpans(b Ballot) (spans []Span) {
+func (s *soloReplica) promisedSpans(b Ballot) (spans []Span) {
 	s.step(Message{Kind: Prepare, From: b.Node(), To: s.r.Node(), Life: 1, Era: 1, Ballot: b,
 		Span: Span{s.r.Prefix() + 1, Forever}})
-	for s.persist(); s.kinds(Promise) > 0; s.drain() {
+	for s.persist(); s.countSent(Promise) > 0; s.drain() {
 		for _, m := range s.sent(Promise, b.Node()) {
 			spans = append(spans, m.Span)
 		}
@@ -60,12 +60,12 @@ func TestPromiseOmitsNoSlotOnceAnUnreadableVoteIsReplaced(t *testing.T) {
 	require.Equal(t, []Span{{1, 2}, {2, 3}, {3, Forever}}, voted.promisedSpans(NewBallot(3, 1, 1)))
 
 	learned := damagedSolo(t, 3)
-	learned.chosen(1, value(9, 1, "a"), value(9, 2, "b"))
+	learned.stepChosen(1, value(9, 1, "a"), value(9, 2, "b"))
 	require.Equal(t, []Span{{3, Forever}}, learned.promisedSpans(NewBallot(3, 1, 1)))
 }
 
-// reports returns the parts of a complete promise with one vote, which is in slot 2.
-func reports(b Ballot, v string) []Message {
+// promiseWithVote returns the parts of a complete promise with one vote, which is in slot 2.
+func promiseWithVote(b Ballot, v string) []Message {
 	return []Message{{Span: Span{1, 2}},
 		{Span: Span{2, Forever}, VBallot: b, Entries: []Entry{value(9, 2, v)}}}
 }
@@ -81,9 +81,11 @@ func TestCandidateWithAnUnreadableVoteNeedsPeersToReportThatSlot(t *testing.T) {
 		leads    bool
 		proposes string // in slot 2
 	}{
-		"a peer has no vote":             {3, [][]Message{empty}, false, ""},
-		"a peer has an older vote":       {3, [][]Message{reports(lowBallot, "old")}, false, ""},
-		"a peer has the same vote":       {3, [][]Message{reports(lostBallot, "b")}, true, "b"},
+		"a peer has no vote": {3, [][]Message{empty}, false, ""},
+		"a peer has an older vote": {3,
+			[][]Message{promiseWithVote(lowBallot, "old")}, false, ""},
+		"a peer has the same vote": {3,
+			[][]Message{promiseWithVote(lostBallot, "b")}, true, "b"},
 		"no peer has a vote":             {3, [][]Message{empty, empty}, true, ""},
 		"the only peer has no vote":      {2, [][]Message{empty}, true, ""},
 		"the only peer has lost another": {2, [][]Message{gap(1)}, true, ""},
@@ -134,14 +136,14 @@ func TestCandidateWithAnUnreadableVoteIsNotElectedByDiscardedReplies(t *testing.
 	s.campaign()
 	s.promise(1, Message{Span: Span{2, Forever}, Chosen: 1, VBallot: lostBallot,
 		Entries: []Entry{value(9, 2, "b")}})
-	s.chosen(1, value(9, 1, "a"))
+	s.stepChosen(1, value(9, 1, "a"))
 	s.promise(1, Message{Span: Span{3, Forever}, Chosen: 1})
 	require.Equal(t, Candidate, s.r.Role(), "it would propose a no-op in slot 2")
 }
 
 func TestWitnessVoteDoesNotReplaceAHigherUnreadableVote(t *testing.T) {
 	for b, prefix := range map[Ballot]Slot{lowBallot: 1, lostBallot: 2} {
-		s := withLostVote(t, 3, withWitness(t, 0).r.config)
+		s := withLostVote(t, 3, soloWithWitness(t, 0).r.config)
 		s.step(Message{Kind: Promise, From: 2, Life: 1, Echo: 1, VBallot: b, Span: Span{1, 3},
 			Chosen: 2, Entries: []Entry{value(9, 1, "a"), value(9, 2, "its")}})
 		require.Equal(t, prefix, s.r.Prefix())
@@ -160,7 +162,7 @@ func TestFetchOfLostEntriesProvesOnlyVotesAtItsBallotChosen(t *testing.T) {
 	require.Zero(t, s.r.Prefix(), "the sender says nothing about slot 1")
 	require.Equal(t, Span{1, 2}, s.sent(Fetch, 1)[0].Span)
 
-	s.chosen(1, value(9, 1, "a"))
+	s.stepChosen(1, value(9, 1, "a"))
 	s.now += 100 * millisecond
 	s.step(fetch)
 	s.drain()
@@ -187,7 +189,7 @@ func TestLogReplayRefusesAMalformedRecordOfLostVotes(t *testing.T) {
 
 // loseVotes crashes a node, and restarts it without a random part of its undecided votes. It
 // returns how many it has lost.
-func (w *network) loseVotes(nd *node) (lost int) {
+func (w *network) loseVotes(nd *simNode) (lost int) {
 	w.crash(nd)
 	w.start(nd)
 	w.crash(nd)
@@ -199,7 +201,7 @@ func (w *network) loseVotes(nd *node) (lost int) {
 			lost++
 		}
 	}
-	nd.durable = len(nd.log)
+	nd.durableRecords = len(nd.log)
 	w.start(nd)
 	return lost
 }
@@ -212,29 +214,29 @@ func TestNodesAgreeDespiteVotesLostToDiskDamage(t *testing.T) {
 	for seed := range int64(300) {
 		w := newNetwork(t, 2+int(seed/2%4), smallLimits(), seed)
 		w.commit(1)
-		w.loss = 15
+		w.lossPercent = 15
 		for range 60 {
-			apart := NodeID(w.rng.Intn(w.n + 1))
-			w.cut = func(from, to NodeID) bool { return from == apart || to == apart }
+			isolated := NodeID(w.rng.Intn(w.initialSize + 1))
+			w.cut = func(from, to NodeID) bool { return from == isolated || to == isolated }
 			for _, nd := range w.nodes {
 				for range w.rng.Intn(4) {
 					w.propose(nd)
 				}
 			}
-			w.run(w.after(4 * millisecond))
+			w.run(w.randomDelay(4 * millisecond))
 			if w.rng.Intn(3) == 0 {
-				lost += w.loseVotes(w.nodes[w.rng.Intn(w.n)*int(seed%2)])
+				lost += w.loseVotes(w.nodes[w.rng.Intn(w.initialSize)*int(seed%2)])
 			}
-			if nd := w.nodes[w.rng.Intn(w.n)]; w.rng.Intn(3) == 0 {
+			if nd := w.nodes[w.rng.Intn(w.initialSize)]; w.rng.Intn(3) == 0 {
 				nd.r.Campaign()
 				w.drain(nd)
 			}
-			w.run(w.after(10 * millisecond))
+			w.run(w.randomDelay(10 * millisecond))
 		}
 		if seed%2 == 0 {
 			w.heal()
 		}
-		w.check()
+		w.requireAckedInLog()
 	}
 	require.Greater(t, lost, 1000)
 }

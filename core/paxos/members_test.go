@@ -18,7 +18,7 @@ func TestQuorumSizesAreValidExactlyWhenTheyOverlap(t *testing.T) {
 		for prepare := -1; prepare <= 8; prepare++ {
 			for accept := -1; accept <= 8; accept++ {
 				m, err := NewMembers(prepare, accept, voters...)
-				if overlap(n, prepare, accept) {
+				if quorumsIntersect(n, prepare, accept) {
 					require.NoError(t, err)
 					require.Equal(t, []int{n, prepare, accept}, []int{m.Voters().Len(),
 						m.Prepare(), m.Accept()})
@@ -40,9 +40,9 @@ func TestQuorumSizesAreValidExactlyWhenTheyOverlap(t *testing.T) {
 	}
 }
 
-// overlap reports whether every set of prepare voters shares a member with every set of accept
-// voters. It tries all pairs of sets, so that it is independent of the formula under test.
-func overlap(n, prepare, accept int) bool {
+// quorumsIntersect reports whether every set of prepare voters shares a member with every set of
+// accept voters. It tries all pairs of sets, so that it is independent of the formula under test.
+func quorumsIntersect(n, prepare, accept int) bool {
 	found := [2]bool{}
 	for p := range NodeSet(1 << n) {
 		found[0] = found[0] || p.Len() == prepare && p != 0
@@ -65,7 +65,7 @@ func TestReplicasAgreeWithAllValidQuorumSizes(t *testing.T) {
 				t.Run(fmt.Sprintf("%d of %d and %d", n, prepare, accept), func(t *testing.T) {
 					g := clusterSpec{n, smallLimits(), prepare, accept}
 					seed := int64(100*n + 10*prepare + accept)
-					require.Positive(t, chaosIn(newNetworkOn(t, g, seed)))
+					require.Positive(t, runChaos(newNetworkFromSpec(t, g, seed)))
 				})
 			}
 		}
@@ -87,10 +87,10 @@ func TestVoterNeedsAUniqueIDAndAnIncarnation(t *testing.T) {
 	}
 }
 
-// joinedBy adds nodes with empty disks until there are n.
-func (w *network) joinedBy(n int) *network {
+// growTo adds nodes with empty disks until there are n.
+func (w *network) growTo(n int) *network {
 	for len(w.nodes) < n {
-		w.start(w.add(DiskID{byte(len(w.nodes) + 1)}))
+		w.start(w.addNode(DiskID{byte(len(w.nodes) + 1)}))
 	}
 	return w
 }
@@ -98,19 +98,19 @@ func (w *network) joinedBy(n int) *network {
 // B-44: even the largest configuration fits in an entry, however small the limit on commands is.
 func TestMembershipChangeSucceedsDespiteASmallCommandSizeLimit(t *testing.T) {
 	for _, limits := range []Limits{OneSlot(16), smallLimits(), largeLimits()} {
-		w := newNetwork(t, 3, limits, 5).joinedBy(MaxNodes)
+		w := newNetwork(t, 3, limits, 5).growTo(MaxNodes)
 		all := make([]NodeID, MaxNodes)
 		for i := range all {
 			all[i] = NodeID(i)
 		}
 		for era, voters := range [][]NodeID{all, all[1:3], all[2:]} {
-			lead := w.lead()
+			lead := w.awaitLeader()
 			w.commit(2)
-			most := len(voters)/2 + 1
-			require.Equal(t, Taken, w.reconfigure(lead, most, most, voters...))
+			majority := len(voters)/2 + 1
+			require.Equal(t, Taken, w.reconfigure(lead, majority, majority, voters...))
 			w.run(2000 * millisecond)
 			w.commit(2)
-			governing := w.lead().r.Governing(nil)
+			governing := w.awaitLeader().r.Governing(nil)
 			require.Len(t, governing, 1)
 			require.EqualValues(t, era+2, governing[0].Era)
 			require.Equal(t, len(voters), governing[0].Members.Voters().Len())
@@ -120,22 +120,22 @@ func TestMembershipChangeSucceedsDespiteASmallCommandSizeLimit(t *testing.T) {
 }
 
 func TestLearnerUnknownToTheClusterFindsTheLeader(t *testing.T) {
-	w := newNetwork(t, 3, largeLimits(), 3).joinedBy(4)
-	lead, learner := w.lead(), w.nodes[3]
+	w := newNetwork(t, 3, largeLimits(), 3).growTo(4)
+	lead, learner := w.awaitLeader(), w.nodes[3]
 	w.commit(3)
 	w.run(500 * millisecond)
 	require.True(t, learner.r.Led())
 	require.Equal(t, lead.id, learner.r.Leader())
 	w.crash(lead)
 	w.run(3000 * millisecond)
-	require.Equal(t, w.steady().id, learner.r.Leader())
+	require.Equal(t, w.requireStableLeader().id, learner.r.Leader())
 }
 
 // B-44c: a new configuration takes effect Limits.Window slots after it is chosen. An idle cluster
 // fills those slots with no-ops, so that the change need not wait for clients to write.
 func TestIdleClusterActivatesANewConfigurationWithNoOps(t *testing.T) {
-	w := newNetwork(t, 3, largeLimits(), 3).joinedBy(4)
-	lead := w.lead()
+	w := newNetwork(t, 3, largeLimits(), 3).growTo(4)
+	lead := w.awaitLeader()
 	require.Equal(t, Taken, w.reconfigure(lead, 3, 2, 0, 1, 2, 3))
 	w.run(500 * millisecond)
 	for _, nd := range w.nodes {
@@ -151,9 +151,9 @@ func TestIdleClusterActivatesANewConfigurationWithNoOps(t *testing.T) {
 func TestLeaderCanRemoveItself(t *testing.T) {
 	for seed := range int64(10) {
 		w := newNetwork(t, 3, largeLimits(), seed)
-		lead := w.lead()
+		lead := w.awaitLeader()
 		w.commit(2)
-		require.Equal(t, Taken, w.reconfigure(lead, 2, 1, w.others(lead)...))
+		require.Equal(t, Taken, w.reconfigure(lead, 2, 1, w.otherNodes(lead)...))
 		for lead.r.Votes() {
 			require.Equal(t, lead, w.leader())
 			w.run(millisecond)
@@ -171,7 +171,7 @@ func TestLeaderCanRemoveItself(t *testing.T) {
 		require.Len(t, w.log, int(lead.executed), "it keeps learning")
 		w.crash(lead)
 		w.commit(3)
-		w.check()
+		w.requireAckedInLog()
 	}
 }
 
@@ -180,21 +180,21 @@ func TestLeaderCanRemoveItself(t *testing.T) {
 func TestRemovedNodeLearnsOfItsRemovalWithoutDisruption(t *testing.T) {
 	for seed := range int64(10) {
 		w := newNetwork(t, 5, largeLimits(), seed)
-		lead := w.lead()
+		lead := w.awaitLeader()
 		w.commit(2)
-		away := w.others(lead)[:2]
+		away := w.otherNodes(lead)[:2]
 		w.cut = func(a, b NodeID) bool {
 			return a == away[0] || b == away[0] || a == away[1] || b == away[1]
 		}
-		stay := append(w.others(lead)[2:], lead.id)
+		stay := append(w.otherNodes(lead)[2:], lead.id)
 		require.Equal(t, Taken, w.reconfigure(lead, 2, 2, stay...))
 		w.commit(20)
-		lead, round := w.lead(), w.leader().r.Promised().Round()
+		lead, round := w.awaitLeader(), w.leader().r.Promised().Round()
 		w.nodes[away[0]].r.Campaign() // force an election with the outdated configuration
 		w.cut = nil
 		w.drain(w.nodes[away[0]])
 		w.run(500 * millisecond)
-		require.Equal(t, lead, w.steady())
+		require.Equal(t, lead, w.requireStableLeader())
 		require.Equal(t, round, lead.r.Promised().Round())
 		for _, id := range away {
 			require.False(t, w.nodes[id].r.Votes())
@@ -208,7 +208,7 @@ func TestRemovedNodeLearnsOfItsRemovalWithoutDisruption(t *testing.T) {
 // Drain, so that the sender can catch up.
 func TestNonMemberGetsOnlyTheChosenPrefix(t *testing.T) {
 	s := newSolo(t, 3, 0)
-	s.chosen(1, value(9, 1, "a"))
+	s.stepChosen(1, value(9, 1, "a"))
 	s.persist()
 	b := NewBallot(7, 1, 9)
 	for _, m := range []Message{
@@ -239,13 +239,13 @@ func TestNonMemberGetsOnlyTheChosenPrefix(t *testing.T) {
 // while commands continue. The cluster keeps working after the original nodes are shut down.
 func TestClusterMovesToOtherMachines(t *testing.T) {
 	for seed := range int64(10) {
-		w := newNetwork(t, 3, largeLimits(), seed).joinedBy(6)
+		w := newNetwork(t, 3, largeLimits(), seed).growTo(6)
 		w.commit(3)
 		for _, ids := range [][]NodeID{{0, 1, 2, 3}, {1, 2, 3, 4}, {2, 3, 4, 5}, {3, 4, 5}} {
-			for w.reconfigure(w.lead(), len(ids)/2+1, len(ids)/2+1, ids...) != Taken {
+			for w.reconfigure(w.awaitLeader(), len(ids)/2+1, len(ids)/2+1, ids...) != Taken {
 				w.run(5 * millisecond)
 			}
-			w.progress(1000 * millisecond)
+			w.timeToCommit(1000 * millisecond)
 		}
 		for w.nodes[3].r.Governing(nil)[0].Era < 5 || w.nodes[4].r.Role()|w.nodes[5].r.Role()|
 			w.nodes[3].r.Role() != Leader {
@@ -257,7 +257,7 @@ func TestClusterMovesToOtherMachines(t *testing.T) {
 		}
 		w.run(500 * millisecond)
 		w.commit(5)
-		w.check()
+		w.requireAckedInLog()
 	}
 }
 
@@ -265,7 +265,7 @@ func TestClusterMovesToOtherMachines(t *testing.T) {
 // its members need have promised that ballot. A member that only followed the old leader must still
 // end up with a leader, or its clients would get no answer.
 func TestNewMemberFollowsANewLeaderWithALowerBallot(t *testing.T) {
-	w := newStage(t, 3, 4, largeLimits(), func(c *Config) {
+	w := newScriptedCluster(t, 3, 4, largeLimits(), func(c *Config) {
 		if c.Node == 3 {
 			c.Delay = 10_000 * millisecond // leave the election to node 0
 		}
@@ -276,22 +276,22 @@ func TestNewMemberFollowsANewLeaderWithALowerBallot(t *testing.T) {
 		w.elect(2)
 	}
 	w.run(100)
-	old := w.n[2].r.Ballot()
-	require.Equal(t, old, w.n[3].r.Ballot())
+	old := w.nodes[2].r.Ballot()
+	require.Equal(t, old, w.nodes[3].r.Ballot())
 
 	w.allow = func(m *Message) bool {
 		takesOver := m.Kind == Beat && peerStatus(m.Round)&statusCampaignNow != 0
 		return m.From != 0 && m.To != 0 &&
 			(m.To != 3 || m.Kind != Prepare && m.Kind != Accept && !takesOver)
 	}
-	w.reconf(2, 0, 3)
+	w.reconfigure(2, 0, 3)
 	w.run(100)
-	require.Less(t, w.n[3].r.Promised(), old)
-	w.n[1].down, w.n[2].down = true, true
+	require.Less(t, w.nodes[3].r.Promised(), old)
+	w.nodes[1].down, w.nodes[2].down = true, true
 
 	w.allow = nil
 	w.run(3000)
-	leader := w.n[0].r.Leader()
+	leader := w.nodes[0].r.Leader()
 	require.NotEqual(t, NoNode, leader)
-	require.Equal(t, leader, w.n[3].r.Leader())
+	require.Equal(t, leader, w.nodes[3].r.Leader())
 }

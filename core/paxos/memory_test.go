@@ -104,14 +104,14 @@ func TestReplicaAllocatesNothingAfterOpen(t *testing.T) {
 // A reopened replica has the same state and capacities as a new one, whatever its limits were
 // before. Reopen allocates only if the new limits need more memory.
 func TestReopenedReplicaEqualsANewOne(t *testing.T) {
-	worn := newSyncCluster(t, 3, benchLimits(16))
+	used := newSyncCluster(t, 3, benchLimits(16))
 	for range 5 {
-		worn.commit(8)
-		worn.tick()
-		worn.read()
-		worn.checkpoint()
+		used.commit(8)
+		used.tick()
+		used.read()
+		used.checkpoint()
 	}
-	r := worn.nodes[0]
+	r := used.nodes[0]
 	for _, limits := range []Limits{smallLimits(), benchLimits(16), smallLimits()} {
 		c := configOf(3, 0, limits, 1)
 		require.NoError(t, r.Reopen(&c))
@@ -144,14 +144,14 @@ func TestReopenedReplicaEqualsANewOne(t *testing.T) {
 // Catching up does not allocate either, whether by fetching entries or by installing a snapshot.
 func TestCatchingUpAllocatesNothing(t *testing.T) {
 	s := newFollower(t, 0)
-	s.chosen(1, value(9, 1, "a"))
+	s.stepChosen(1, value(9, 1, "a"))
 	s.drain()
 	s.execute()
 	other := newFollower(t, 2)
 	entries := []Entry{value(9, 1, "x")}
 	m := Message{Kind: Chosen, From: 1, Life: 1, Echo: 1, Era: 1, Entries: entries}
 	var rec Record
-	bring := func(s *solo) {
+	deliver := func(s *soloReplica) {
 		m.To = s.r.Node()
 		m.Span = Span{s.r.Prefix() + 1, s.r.Prefix() + 2}
 		m.Chosen = m.Span.Lo
@@ -161,17 +161,17 @@ func TestCatchingUpAllocatesNothing(t *testing.T) {
 		s.r.Applied(s.r.deliveredSlot)
 	}
 	require.Zero(t, testing.AllocsPerRun(100, func() {
-		bring(s)
-		bring(s)
-		bring(s)
+		deliver(s)
+		deliver(s)
+		deliver(s)
 		if !s.r.Checkpoint(&rec) || other.r.Installed(&rec) != nil {
 			panic("no snapshot")
 		}
-		bring(other)
+		deliver(other)
 		ask := Message{Kind: Fetch, From: 2, To: 0, Life: 1, Span: Span{1, s.r.Prefix()}}
 		s.r.Step(s.now, &ask)
 		s.out = s.r.Drain()
-		bring(s)
+		deliver(s)
 	}))
 	require.Equal(t, s.r.Prefix(), other.r.Prefix())
 }

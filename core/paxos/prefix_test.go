@@ -6,20 +6,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// logged is a follower whose records are kept, so that it can be restarted.
-type logged struct {
-	*solo
+// loggedFollower is a follower whose records are kept, so that it can be restarted.
+type loggedFollower struct {
+	*soloReplica
 	log []Record
 }
 
-func newLogged(t *testing.T) *logged {
-	l := &logged{solo: &solo{t: t}}
+func newLoggedFollower(t *testing.T) *loggedFollower {
+	l := &loggedFollower{soloReplica: &soloReplica{t: t}}
 	require.NoError(t, l.restart(nil))
 	return l
 }
 
 // sync drains the replica, makes its records durable, and returns how many there were.
-func (l *logged) sync() int {
+func (l *loggedFollower) sync() int {
 	written := l.drain().Write
 	for _, rec := range written {
 		rec.Entries = cloneEntries(rec.Entries)
@@ -31,11 +31,11 @@ func (l *logged) sync() int {
 }
 
 // restart reopens the replica and replays its log, together with the snapshot if it is not nil.
-func (l *logged) restart(snapshot *Record) error {
+func (l *loggedFollower) restart(snapshot *Record) error {
 	c := configOf(3, 2, largeLimits(), 1)
 	r, err := Open(&c)
 	require.NoError(l.t, err)
-	l.solo = &solo{t: l.t, n: 3, r: r}
+	l.soloReplica = &soloReplica{t: l.t, clusterSize: 3, r: r}
 	for i := range l.log {
 		if err := r.Replay(&l.log[i]); err != nil {
 			return err
@@ -52,7 +52,7 @@ func (l *logged) restart(snapshot *Record) error {
 }
 
 // choose makes the follower vote in slot s, and then learn that the slot is chosen.
-func (l *logged) choose(s Slot) {
+func (l *loggedFollower) choose(s Slot) {
 	b := NewBallot(1, 1, 1)
 	l.step(l.accept(1, b, s, s-1, "x"))
 	l.sync()
@@ -62,14 +62,14 @@ func (l *logged) choose(s Slot) {
 
 // heartbeat advances the time to the next heartbeat, and returns how many records the replica
 // writes.
-func (l *logged) heartbeat() int {
+func (l *loggedFollower) heartbeat() int {
 	l.now = l.r.elector.nextHeartbeatAt
 	l.r.Tick(l.now)
 	return l.sync()
 }
 
 func TestCommitIndexRecordIsWrittenOnceAndOnlyWhenIdle(t *testing.T) {
-	l := newLogged(t)
+	l := newLoggedFollower(t)
 	for s := Slot(1); s <= 5; s++ {
 		l.choose(s)
 		require.Zero(t, l.heartbeat())
@@ -81,7 +81,7 @@ func TestCommitIndexRecordIsWrittenOnceAndOnlyWhenIdle(t *testing.T) {
 }
 
 func TestCommitIndexGetsItsOwnLogRecordOnlyIfNeeded(t *testing.T) {
-	l := newLogged(t)
+	l := newLoggedFollower(t)
 	l.choose(1)
 	lsn := l.r.WritePrefix()
 	require.Greater(t, lsn, l.r.Durable())
@@ -100,19 +100,19 @@ func TestCommitIndexGetsItsOwnLogRecordOnlyIfNeeded(t *testing.T) {
 func TestVotesBelowAnInstalledSnapshotAreNeverReplayedAsChosen(t *testing.T) {
 	older := snapshotOf(t, value(9, 1, "a"))
 	snapshot := snapshotOf(t, value(9, 1, "a"), value(9, 2, "b"))
-	for name, install := range map[string]func(*logged){
-		"while running": func(l *logged) { require.NoError(t, l.r.Installed(&snapshot)) },
-		"across a crash": func(l *logged) {
+	for name, install := range map[string]func(*loggedFollower){
+		"while running": func(l *loggedFollower) { require.NoError(t, l.r.Installed(&snapshot)) },
+		"across a crash": func(l *loggedFollower) {
 			// The snapshot was stored, and the node crashed before it wrote anything else.
 			require.NoError(t, l.restart(&snapshot))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newLogged(t)
+			l := newLoggedFollower(t)
 			l.step(l.accept(1, NewBallot(1, 1, 1), 1, 0, "lost", "lost too"))
 			l.sync()
 			install(l)
-			l.chosen(0, value(9, 3, "c")) // must not be merged into the snapshot's record
+			l.stepChosen(0, value(9, 3, "c")) // must not be merged into the snapshot's record
 			l.sync()
 
 			require.ErrorIs(t, l.restart(nil), ErrSnapshotNeeded)
@@ -127,7 +127,7 @@ func TestVotesBelowAnInstalledSnapshotAreNeverReplayedAsChosen(t *testing.T) {
 }
 
 func TestReplicaRestartsFromItsLogWithOrWithoutItsSnapshot(t *testing.T) {
-	l := newLogged(t)
+	l := newLoggedFollower(t)
 	l.choose(1)
 	own := l.checkpoint()
 	l.r.WritePrefix()
@@ -138,7 +138,7 @@ func TestReplicaRestartsFromItsLogWithOrWithoutItsSnapshot(t *testing.T) {
 }
 
 func TestLogGapDoesNotAdvanceTheChosenPrefix(t *testing.T) {
-	l := newLogged(t)
+	l := newLoggedFollower(t)
 	l.step(l.accept(1, NewBallot(1, 1, 1), 1, 0, "lost"))
 	l.sync()
 	l.log = append(l.log, Record{Kind: Chosen, LSN: l.r.Written() + 1, Chosen: 2})
@@ -148,7 +148,7 @@ func TestLogGapDoesNotAdvanceTheChosenPrefix(t *testing.T) {
 
 func TestLogMayBeginRightAfterASnapshotInstall(t *testing.T) {
 	snapshot := snapshotOf(t, value(9, 1, "a"))
-	l := newLogged(t)
+	l := newLoggedFollower(t)
 	require.NoError(t, l.r.Installed(&snapshot))
 	var header Record
 	l.r.Header(&header)

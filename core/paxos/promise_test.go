@@ -89,7 +89,7 @@ func TestPromiseWithAVoteTooFarAheadCountsOnlyAfterCatchUp(t *testing.T) {
 	s.promise(1, Message{Span: Span{1, 17}})
 	s.promise(1, far)
 	require.Equal(t, Candidate, s.r.Role())
-	s.chosen(1, value(9, 1, "a"))
+	s.stepChosen(1, value(9, 1, "a"))
 	s.drain()
 	s.promise(1, far)
 	require.Equal(t, Leader, s.r.Role())
@@ -186,7 +186,7 @@ func TestRestartedLeaderDoesNotResumeItsBallot(t *testing.T) {
 	require.NoError(t, r.Replay(&format))
 	require.NoError(t, r.Replay(&Record{Kind: Promised, LSN: 2, Ballot: old}))
 	r.Start(0)
-	again := &solo{t: t, n: 3, r: r}
+	again := &soloReplica{t: t, clusterSize: 3, r: r}
 	again.persist()
 	require.Equal(t, Follower, r.Role())
 	late := again.emptyPromise()
@@ -227,7 +227,7 @@ func TestAcknowledgmentStopsAtASlotWithAnOlderBallot(t *testing.T) {
 func TestLeaderIgnoresAnAcknowledgmentThatSkipsSlots(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
-	s.offer(4)
+	s.propose(4)
 	s.step(s.accepted(1, 3, 5))
 	require.Zero(t, s.r.Prefix())
 	s.step(s.accepted(1, 1, 3))
@@ -257,17 +257,17 @@ func TestCommitIndexConfirmsOnlyEntriesOfTheLeadersBallot(t *testing.T) {
 // A candidate that must catch up first asks about the same slots until it has done so.
 func TestLaggingCandidateGetsNoReplyToAnImmediateRetry(t *testing.T) {
 	s := newSolo(t, 3, 0)
-	s.chosen(1, value(1, 1, "a"))
+	s.stepChosen(1, value(1, 1, "a"))
 	s.persist()
 	ask := Message{Kind: Prepare, From: 2, To: 0, Life: 1, Era: 1, Ballot: NewBallot(2, 1, 2),
 		Span: Span{1, Forever}}
 	replies := func() int {
 		s.step(ask)
 		s.drain()
-		n := s.kinds(Promise)
+		n := s.countSent(Promise)
 		s.r.Persisted(s.r.Written())
 		s.drain()
-		return n + s.kinds(Promise)
+		return n + s.countSent(Promise)
 	}
 	require.Equal(t, 1, replies())
 	require.Zero(t, replies())

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// commandsAt returns random commands, some of which are duplicates, too large or malformed.
-func commandsAt(rng *rand.Rand, seq *uint64) (all []Entry) {
+// randomCommands returns random commands, some of which are duplicates, too large or malformed.
+func randomCommands(rng *rand.Rand, seq *uint64) (all []Entry) {
 	for range rng.Intn(12) {
 		*seq++
 		e := value(1, *seq, strings.Repeat("x", rng.Intn(60)))
@@ -44,16 +44,16 @@ func TestBatchProposalEqualsProposingOneByOne(t *testing.T) {
 	for seed := range int64(150) {
 		rng := rand.New(rand.NewSource(seed))
 		together, each := newLargeSolo(t), newLargeSolo(t)
-		both := [2]*solo{together, each}
+		both := [2]*soloReplica{together, each}
 		seq := uint64(0)
 		for range 60 {
 			if rng.Intn(12) == 0 {
-				m := members(t, 0, 1, NodeID(2+rng.Intn(2)))
+				m := majorityOf(t, 0, 1, NodeID(2+rng.Intn(2)))
 				for _, s := range both {
 					s.r.Reconfigure(s.r.Era().Era, &m)
 				}
 			}
-			all := commandsAt(rng, &seq)
+			all := randomCommands(rng, &seq)
 			first := together.r.proposer.nextSlot
 			slot, n, ref := together.r.ProposeAll(all)
 			taken, why := proposeEach(each.r, all)

@@ -7,7 +7,7 @@ import (
 )
 
 // read starts a read, drains the replica so that it sends its Read messages, and returns the round.
-func (s *solo) read() uint64 {
+func (s *soloReplica) read() uint64 {
 	round, ref := s.r.Read(s.now)
 	require.Equal(s.t, Taken, ref)
 	s.drain()
@@ -15,14 +15,14 @@ func (s *solo) read() uint64 {
 }
 
 // readOK returns a ReadOK message for the given round at the replica's current ballot.
-func (s *solo) readOK(from NodeID, round uint64) Message {
+func (s *soloReplica) readOK(from NodeID, round uint64) Message {
 	b := s.r.proposer.ballot
 	return Message{Kind: ReadOK, From: from, To: s.r.Node(), Life: 1, Echo: 1, Era: 1, Ballot: b,
 		VBallot: b, Round: round}
 }
 
-// answers delivers m and returns the read results that it produces.
-func (s *solo) answers(m Message) []Confirmed {
+// readResults delivers m and returns the read results that it produces.
+func (s *soloReplica) readResults(m Message) []Confirmed {
 	s.step(m)
 	return s.drain().Reads
 }
@@ -37,10 +37,10 @@ func TestReadIsConfirmedOnlyByARoundBegunAfterIt(t *testing.T) {
 	require.Equal(t, first, s.sent(Read, 1)[0].Round)
 	second := s.read()
 	require.Greater(t, second, first)
-	require.Equal(t, []Confirmed{{first, 0, Never, Taken}}, s.answers(s.readOK(1, first)))
-	require.Empty(t, s.answers(s.readOK(2, first)), "late answers to the first round")
-	require.Empty(t, s.answers(s.readOK(1, first)))
-	require.Equal(t, []Confirmed{{second, 0, Never, Taken}}, s.answers(s.readOK(2, second)))
+	require.Equal(t, []Confirmed{{first, 0, Never, Taken}}, s.readResults(s.readOK(1, first)))
+	require.Empty(t, s.readResults(s.readOK(2, first)), "late answers to the first round")
+	require.Empty(t, s.readResults(s.readOK(1, first)))
+	require.Equal(t, []Confirmed{{second, 0, Never, Taken}}, s.readResults(s.readOK(2, second)))
 }
 
 // B-40, B-21: a ReadOK counts only if its ballot, its round and both incarnations match, and its
@@ -56,7 +56,7 @@ func TestReadIgnoresRepliesOfAnotherRoundBallotOrIncarnation(t *testing.T) {
 	s.elect(1)
 	again := s.read()
 	require.Greater(t, again, round, "a round's number is never used twice")
-	require.Empty(t, s.answers(old), "of the ballot before")
+	require.Empty(t, s.readResults(old), "of the ballot before")
 	for name, corrupt := range map[string]func(m *Message){
 		"an older round":         func(m *Message) { m.Round = round },
 		"a round never begun":    func(m *Message) { m.Round = again + 1 },
@@ -73,9 +73,9 @@ func TestReadIgnoresRepliesOfAnotherRoundBallotOrIncarnation(t *testing.T) {
 	} {
 		m := s.readOK(1, again)
 		corrupt(&m)
-		require.Empty(t, s.answers(m), name)
+		require.Empty(t, s.readResults(m), name)
 	}
-	require.Equal(t, []Confirmed{{again, 0, Never, Taken}}, s.answers(s.readOK(1, again)))
+	require.Equal(t, []Confirmed{{again, 0, Never, Taken}}, s.readResults(s.readOK(1, again)))
 }
 
 // B-40: a leader that steps down first fails all pending reads, including those whose round has not
@@ -95,7 +95,7 @@ func TestLeaderFailsPendingReadsWhenSteppingDown(t *testing.T) {
 	s.drain()
 	require.Greater(t, unasked, asked)
 	require.Equal(t, []Confirmed{{unasked, 0, 0, NotLeader}}, s.out.Reads)
-	require.Zero(t, s.kinds(Read))
+	require.Zero(t, s.countSent(Read))
 	_, ref = s.r.Read(s.now)
 	require.NotEqual(t, Taken, ref)
 }
@@ -113,7 +113,7 @@ func TestNewLeaderServesNoReadUntilAdoptedEntriesAreChosen(t *testing.T) {
 	require.Equal(t, Electing, ref)
 	s.step(s.accepted(1, 1, 2))
 	round := s.read()
-	require.Equal(t, []Confirmed{{round, 1, Never, Taken}}, s.answers(s.readOK(1, round)))
+	require.Equal(t, []Confirmed{{round, 1, Never, Taken}}, s.readResults(s.readOK(1, round)))
 }
 
 // B-41: each round of leadership checks has its own read index, which is the chosen prefix (commit
@@ -122,11 +122,11 @@ func TestReadIndexIsTheCommitIndexAtTheStartOfItsRound(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	first := s.read()
-	s.offer(2)
+	s.propose(2)
 	s.step(s.accepted(1, 1, 3))
 	second := s.read()
-	require.Equal(t, []Confirmed{{first, 0, Never, Taken}}, s.answers(s.readOK(1, first)))
-	require.Equal(t, []Confirmed{{second, 2, Never, Taken}}, s.answers(s.readOK(1, second)))
+	require.Equal(t, []Confirmed{{first, 0, Never, Taken}}, s.readResults(s.readOK(1, first)))
+	require.Equal(t, []Confirmed{{second, 2, Never, Taken}}, s.readResults(s.readOK(1, second)))
 }
 
 // B-42, B-50: a read needs an accept quorum, because that overlaps every prepare quorum. A majority
@@ -138,10 +138,10 @@ func TestReadNeedsAnAcceptQuorumAndNotAMajority(t *testing.T) {
 	s := soloOf(t, 5, c)
 	s.elect(1)
 	round := s.read()
-	require.Empty(t, s.answers(s.readOK(1, round)))
-	require.Empty(t, s.answers(s.readOK(2, round)), "three of five")
-	require.Empty(t, s.answers(s.readOK(2, round)), "again the same one")
-	require.Len(t, s.answers(s.readOK(3, round)), 1)
+	require.Empty(t, s.readResults(s.readOK(1, round)))
+	require.Empty(t, s.readResults(s.readOK(2, round)), "three of five")
+	require.Empty(t, s.readResults(s.readOK(2, round)), "again the same one")
+	require.Len(t, s.readResults(s.readOK(3, round)), 1)
 }
 
 // B-01: a follower confirms a read only once its promise is durable, and rejects the read if it has
@@ -153,11 +153,11 @@ func TestFollowerConfirmsAReadOnlyOnceItsPromiseIsDurable(t *testing.T) {
 	s.step(ask)
 	s.drain()
 	require.Equal(t, b, s.r.Promised())
-	require.Zero(t, s.kinds(ReadOK))
+	require.Zero(t, s.countSent(ReadOK))
 	s.step(ask)
 	require.Empty(t, s.drain().Send, "the repeated request waits too")
 	s.persist()
-	require.Equal(t, 2, s.kinds(ReadOK))
+	require.Equal(t, 2, s.countSent(ReadOK))
 	m := s.sent(ReadOK, 1)[0]
 	require.Equal(t, []uint64{uint64(b), uint64(b), 7}, []uint64{uint64(m.Ballot),
 		uint64(m.VBallot), m.Round})
@@ -165,8 +165,8 @@ func TestFollowerConfirmsAReadOnlyOnceItsPromiseIsDurable(t *testing.T) {
 	low.From, low.Ballot = 2, NewBallot(2, 1, 2)
 	s.step(low)
 	s.drain()
-	require.Zero(t, s.kinds(ReadOK))
-	require.Equal(t, 1, s.kinds(Nack))
+	require.Zero(t, s.countSent(ReadOK))
+	require.Equal(t, 1, s.countSent(Nack))
 }
 
 // B-44b: a new configuration suspends all reads, including pending ones, until phase 1 is complete
@@ -175,7 +175,7 @@ func TestFollowerConfirmsAReadOnlyOnceItsPromiseIsDurable(t *testing.T) {
 func TestNewConfigurationSuspendsReads(t *testing.T) {
 	s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
 	s.elect(1)
-	m := members(t, 0, 3, 4)
+	m := majorityOf(t, 0, 3, 4)
 	_, ref := s.r.Reconfigure(1, &m)
 	require.Equal(t, Taken, ref)
 	s.persist()
@@ -184,14 +184,14 @@ func TestNewConfigurationSuspendsReads(t *testing.T) {
 	require.EqualValues(t, 2, s.r.Era().Era)
 	_, ref = s.r.Read(s.now)
 	require.Equal(t, Electing, ref)
-	require.Empty(t, s.answers(s.readOK(1, round)), "of the old configuration alone")
-	require.Empty(t, s.answers(s.readOK(3, round)), "phase 1 is not complete in the new one")
+	require.Empty(t, s.readResults(s.readOK(1, round)), "of the old configuration alone")
+	require.Empty(t, s.readResults(s.readOK(3, round)), "phase 1 is not complete in the new one")
 	s.promise(3, s.emptyPromise())
-	require.Len(t, s.answers(s.readOK(1, round)), 1)
+	require.Len(t, s.readResults(s.readOK(1, round)), 1)
 	round = s.read()
-	require.Empty(t, s.answers(s.readOK(1, round)), "of the old configuration alone")
-	require.Empty(t, s.answers(s.readOK(2, round)))
-	require.Len(t, s.answers(s.readOK(4, round)), 1)
+	require.Empty(t, s.readResults(s.readOK(1, round)), "of the old configuration alone")
+	require.Empty(t, s.readResults(s.readOK(2, round)))
+	require.Len(t, s.readResults(s.readOK(4, round)), 1)
 }
 
 // B-38, B-44: a partitioned leader serves no stale read while the rest of the cluster elects
@@ -199,9 +199,9 @@ func TestNewConfigurationSuspendsReads(t *testing.T) {
 func TestLeaderServesNoStaleReadAcrossAConfigurationChange(t *testing.T) {
 	w := newNetwork(t, 3, largeLimits(), 4)
 	for range 3 {
-		w.start(w.add(DiskID{byte(len(w.nodes) + 1)}))
+		w.start(w.addNode(DiskID{byte(len(w.nodes) + 1)}))
 	}
-	old := w.lead()
+	old := w.awaitLeader()
 	w.commit(5)
 	w.cut = func(a, b NodeID) bool { return a == old.id || b == old.id }
 	require.Equal(t, Taken, w.read(old))
@@ -217,7 +217,7 @@ func TestLeaderServesNoStaleReadAcrossAConfigurationChange(t *testing.T) {
 		for _, nd := range w.nodes {
 			if nd.r.Role() == Leader {
 				w.propose(nd)
-				w.read(nd) // network.answer checks the result
+				w.read(nd) // network.completeReads checks the result
 			}
 		}
 	}
@@ -231,6 +231,6 @@ func TestLeaderServesNoStaleReadAcrossAConfigurationChange(t *testing.T) {
 		}
 	}
 	require.Greater(t, w.reads, confirmed+100)
-	require.Empty(t, old.unconfirmed, "each of its reads ended")
+	require.Empty(t, old.pendingReads, "each of its reads ended")
 	require.False(t, old.r.Votes())
 }

@@ -14,21 +14,21 @@ import (
 // B-34, B-38 to B-41, B-44 to B-47).
 func TestReplicasAgreeThroughEveryReconfiguration(t *testing.T) {
 	first, seeds := seedRange(300)
-	var sum totals
+	var sum runTotals
 	for seed := first; seed < first+seeds; seed++ {
 		w := newNetwork(t, 1+seed%4, largeLimits(), int64(seed))
 		if seed%3 == 2 {
 			w.lease = 150 * millisecond
-			w.restart()
+			w.restartEmpty()
 		}
 		for len(w.nodes) < 6 {
-			w.start(w.add(DiskID{byte(len(w.nodes) + 1)}))
+			w.start(w.addNode(DiskID{byte(len(w.nodes) + 1)}))
 		}
-		churn(w)
+		runMembershipChurn(w)
 		sum.add(w)
 	}
-	sum.require(t, seeds, 10, 5, 3)
-	require.Greater(t, sum.leased, seeds)
+	sum.requireActivity(t, seeds, 10, 5, 3)
+	require.Greater(t, sum.leaseReads, seeds)
 }
 
 // TestReplicasAgreeInEveryKindOfCluster checks agreement in random clusters with one to seven
@@ -36,25 +36,25 @@ func TestReplicasAgreeThroughEveryReconfiguration(t *testing.T) {
 // jumps, pauses and one-way links (B-50, B-52).
 func TestReplicasAgreeInEveryKindOfCluster(t *testing.T) {
 	first, seeds := seedRange(200)
-	var sum totals
+	var sum runTotals
 	for seed := first; seed < first+seeds; seed++ {
 		rng := rand.New(rand.NewSource(int64(seed) + 1<<32))
-		w := newNetworkOn(t, randomSpec(rng), int64(seed))
-		w.clockFaults, w.longest = true, w.limits.EntryBytes
+		w := newNetworkFromSpec(t, randomSpec(rng), int64(seed))
+		w.clockFaults, w.maxCommandBytes = true, w.limits.EntryBytes
 		for more := 1 + rng.Intn(5); more > 0; more-- {
-			w.start(w.add(DiskID{byte(len(w.nodes) + 1)}))
+			w.start(w.addNode(DiskID{byte(len(w.nodes) + 1)}))
 		}
-		churn(w)
+		runMembershipChurn(w)
 		sum.add(w)
 	}
-	sum.require(t, seeds, 5, 1, 1)
+	sum.requireActivity(t, seeds, 5, 1, 1)
 }
 
-// restart restarts all nodes with empty logs and the network's current settings.
-func (w *network) restart() {
+// restartEmpty restarts all nodes with empty logs and the network's current settings.
+func (w *network) restartEmpty() {
 	w.queue = nil
 	for _, nd := range w.nodes {
-		nd.log, nd.durable = nil, 0
+		nd.log, nd.durableRecords = nil, 0
 		w.start(nd)
 	}
 }
@@ -72,33 +72,33 @@ func seedRange(seeds int) (first, n int) {
 	return first, seeds
 }
 
-// totals adds up the activity of several runs.
-type totals struct{ commands, reads, leased, eras, events int }
+// runTotals adds up the activity of several runs.
+type runTotals struct{ commands, reads, leaseReads, configChanges, events int }
 
-func (s *totals) add(w *network) {
+func (s *runTotals) add(w *network) {
 	s.commands += len(w.acked)
 	s.reads += w.reads
-	s.leased += w.leased
-	s.eras += len(w.eras) - 1
+	s.leaseReads += w.leaseReads
+	s.configChanges += len(w.chosenConfigs) - 1
 	s.events += w.events
 }
 
-// require checks that the runs were not idle, by requiring a minimum average number of commands,
-// reads and configurations per run.
-func (s *totals) require(t *testing.T, runs, commands, reads, eras int) {
+// requireActivity checks that the runs were not idle, by requiring a minimum average number of
+// commands, reads and configurations per run.
+func (s *runTotals) requireActivity(t *testing.T, runs, commands, reads, eras int) {
 	t.Logf("%d runs: %d commands, %d reads, %d configurations, %d events", runs, s.commands,
-		s.reads, s.eras, s.events)
+		s.reads, s.configChanges, s.events)
 	require.Greater(t, s.commands, commands*runs)
 	require.Greater(t, s.reads, reads*runs)
-	require.Greater(t, s.eras, eras*runs)
+	require.Greater(t, s.configChanges, eras*runs)
 }
 
 func randomSpec(rng *rand.Rand) clusterSpec {
 	n := 1 + rng.Intn(7)
-	g := clusterSpec{founders: n}
+	g := clusterSpec{initialSize: n}
 	if rng.Intn(3) > 0 {
-		g.accept = 1 + rng.Intn(n)
-		g.prepare = n + 1 - g.accept + rng.Intn(g.accept)
+		g.acceptQuorum = 1 + rng.Intn(n)
+		g.prepareQuorum = n + 1 - g.acceptQuorum + rng.Intn(g.acceptQuorum)
 	}
 	l := &g.limits
 	l.Window = 1 << rng.Intn(5)
@@ -109,11 +109,12 @@ func randomSpec(rng *rand.Rand) clusterSpec {
 	return g
 }
 
-// churn runs the cluster under a random mix of faults, membership changes, commands and reads.
-func churn(w *network) {
-	w.loss, w.dup = w.rng.Intn(20), w.rng.Intn(10)
-	w.spread = millisecond * Time(1+w.rng.Intn(15))
-	w.sync = millisecond * Time(1+w.rng.Intn(15))
+// runMembershipChurn runs the cluster under a random mix of faults, membership changes, commands
+// and reads.
+func runMembershipChurn(w *network) {
+	w.lossPercent, w.dupPercent = w.rng.Intn(20), w.rng.Intn(10)
+	w.maxLatency = millisecond * Time(1+w.rng.Intn(15))
+	w.maxSyncTime = millisecond * Time(1+w.rng.Intn(15))
 	for range 80 {
 		nd := w.nodes[w.rng.Intn(len(w.nodes))]
 		lead := w.leader()
@@ -138,7 +139,7 @@ func churn(w *network) {
 			}
 		case 7, 8, 9:
 			if lead != nil {
-				w.anyMembers(lead)
+				w.reconfigureRandomly(lead)
 			}
 		case 10:
 			if nd.up {
@@ -146,7 +147,7 @@ func churn(w *network) {
 			}
 		case 11:
 			if lead != nil {
-				w.transfer(lead, nd.id)
+				w.transferLeader(lead, nd.id)
 			}
 		default:
 			for range w.rng.Intn(12) {
@@ -165,19 +166,19 @@ func churn(w *network) {
 			}
 		}
 		if w.clockFaults {
-			w.perturb(w.nodes[w.rng.Intn(len(w.nodes))])
+			w.injectSilentFault(w.nodes[w.rng.Intn(len(w.nodes))])
 		}
-		w.run(w.after(60 * millisecond))
+		w.run(w.randomDelay(60 * millisecond))
 	}
 	w.heal()
-	w.check()
+	w.requireAckedInLog()
 }
 
 // mayWipe reports whether the cluster can afford to lose nd's disk. Every configuration that may
 // still be needed must keep its quorums, and the other voters must be up to date and have synced
 // their logs.
-func (w *network) mayWipe(nd *node) bool {
-	var newest *node
+func (w *network) mayWipe(nd *simNode) bool {
+	var newest *simNode
 	for _, other := range w.nodes {
 		if newest == nil || other.r.Prefix() > newest.r.Prefix() {
 			newest = other
@@ -187,12 +188,12 @@ func (w *network) mayWipe(nd *node) bool {
 	for v := members.Voters().Next(0); v != NoNode; v = members.Voters().Next(v + 1) {
 		other := w.nodes[v]
 		if other != nd && other.disk == members.Disk(v) && (!other.up ||
-			other.r.Prefix() < newest.r.Prefix() || other.durable < len(other.log)) {
+			other.r.Prefix() < newest.r.Prefix() || other.durableRecords < len(other.log)) {
 			return false
 		}
 	}
 	needed := append([]Governed(nil), newest.r.Governing(nil)...)
-	for _, g := range w.offers {
+	for _, g := range w.proposedConfigs {
 		if g.Era >= newest.r.Era().Era {
 			needed = append(needed, g)
 		}
@@ -213,8 +214,8 @@ func (w *network) mayWipe(nd *node) bool {
 	return true
 }
 
-// anyMembers proposes a configuration with random voters and quorum sizes.
-func (w *network) anyMembers(lead *node) {
+// reconfigureRandomly proposes a configuration with random voters and quorum sizes.
+func (w *network) reconfigureRandomly(lead *simNode) {
 	n := min(1+w.rng.Intn(5), len(w.nodes))
 	ids := w.rng.Perm(len(w.nodes))[:n]
 	var set []NodeID
@@ -228,16 +229,16 @@ func (w *network) anyMembers(lead *node) {
 	w.reconfigure(lead, n+1-accept, accept, set...)
 }
 
-// perturb may inject a fault that other nodes cannot detect directly: a clock jump, a pause, or a
-// partial loss of connectivity.
-func (w *network) perturb(nd *node) {
+// injectSilentFault may inject a fault that other nodes cannot detect directly: a clock jump, a
+// pause, or a partial loss of connectivity.
+func (w *network) injectSilentFault(nd *simNode) {
 	switch w.rng.Intn(12) {
 	case 0:
-		nd.ahead += w.after(1000 * millisecond)
+		nd.clockOffset += w.randomDelay(1000 * millisecond)
 	case 1:
-		nd.ahead += w.after(30 * millisecond)
+		nd.clockOffset += w.randomDelay(30 * millisecond)
 	case 2, 3:
-		nd.until = w.now + w.after(300*millisecond)
+		nd.pausedUntil = w.now + w.randomDelay(300*millisecond)
 	case 4:
 		deaf := nd.id
 		w.cut = func(_, to NodeID) bool { return to == deaf }

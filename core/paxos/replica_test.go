@@ -15,40 +15,40 @@ func TestReplicasAgreeThroughEveryFault(t *testing.T) {
 	first, seeds := seedRange(600)
 	commands := 0
 	for seed := first; seed < first+seeds; seed++ {
-		commands += chaos(t, int64(seed))
+		commands += runChaosSeed(t, int64(seed))
 	}
 	require.Greater(t, commands, 20*seeds, "the runs must not be idle")
 }
 
-func chaos(t testing.TB, seed int64) int {
+func runChaosSeed(t testing.TB, seed int64) int {
 	sizes := []int{1, 2, 3, 3, 3, 4, 5, 5}
-	return chaosIn(newNetwork(t, sizes[seed%8], smallLimits(), seed))
+	return runChaos(newNetwork(t, sizes[seed%8], smallLimits(), seed))
 }
 
-func chaosIn(w *network) int {
-	w.loss, w.dup = w.rng.Intn(25), w.rng.Intn(15)
-	w.spread = millisecond * Time(1+w.rng.Intn(20))
-	w.sync = millisecond * Time(1+w.rng.Intn(20))
+func runChaos(w *network) int {
+	w.lossPercent, w.dupPercent = w.rng.Intn(25), w.rng.Intn(15)
+	w.maxLatency = millisecond * Time(1+w.rng.Intn(20))
+	w.maxSyncTime = millisecond * Time(1+w.rng.Intn(20))
 	for range 60 {
 		switch w.rng.Intn(12) {
 		case 0:
-			nd := w.nodes[w.rng.Intn(w.n)]
+			nd := w.nodes[w.rng.Intn(w.initialSize)]
 			if nd.up {
 				w.crash(nd)
 			}
 		case 1, 2:
-			nd := w.nodes[w.rng.Intn(w.n)]
+			nd := w.nodes[w.rng.Intn(w.initialSize)]
 			if !nd.up {
 				w.start(nd)
 			}
 		case 3:
-			side := NodeSet(w.rng.Intn(1 << w.n))
+			side := NodeSet(w.rng.Intn(1 << w.initialSize))
 			w.cut = func(a, b NodeID) bool { return side.Has(a) != side.Has(b) }
 		case 4, 5:
 			w.cut = nil
 		default:
 			for range w.rng.Intn(20) {
-				nd := w.nodes[w.rng.Intn(w.n)]
+				nd := w.nodes[w.rng.Intn(w.initialSize)]
 				if lead := w.leader(); lead != nil && w.rng.Intn(4) > 0 {
 					nd = lead
 				}
@@ -60,9 +60,9 @@ func chaosIn(w *network) int {
 				}
 			}
 		}
-		w.run(w.after(60 * millisecond))
+		w.run(w.randomDelay(60 * millisecond))
 	}
 	w.heal()
-	w.check()
+	w.requireAckedInLog()
 	return len(w.acked)
 }

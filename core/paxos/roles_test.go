@@ -448,14 +448,14 @@ func TestSingleDecreeNodesAgreeUnderNetworkAndDiskFaults(t *testing.T) {
 	decided := 0
 	first, seeds := seedRange(4000)
 	for seed := first; seed < first+seeds; seed++ {
-		if runAgents(t, int64(seed)) {
+		if runRandomDecree(t, int64(seed)) {
 			decided++
 		}
 	}
 	require.Greater(t, decided, seeds/8)
 }
 
-func runAgents(t *testing.T, seed int64) bool {
+func runRandomDecree(t *testing.T, seed int64) bool {
 	rng := rand.New(rand.NewSource(seed))
 	n := 3 + rng.Intn(3)
 	w := newSingleDecree(t, n)

@@ -17,7 +17,7 @@ func TestNewNodeAcceptsBallotsFarAboveItsOwn(t *testing.T) {
 			w.crash(nd)
 			nd.log = append(nd.log, Record{Kind: Promised, LSN: nd.log[len(nd.log)-1].LSN + 1,
 				Ballot: NewBallot(round, 1, nd.id)})
-			nd.durable = len(nd.log)
+			nd.durableRecords = len(nd.log)
 		}
 		for _, nd := range w.nodes[:2] {
 			w.start(nd)

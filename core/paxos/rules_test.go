@@ -24,22 +24,22 @@ func TestNoReplyIsSentBeforeItsRecordIsDurable(t *testing.T) {
 	require.Empty(t, s.out.Send, "the repeated request waits too")
 	require.Empty(t, s.out.Write)
 	s.persist()
-	require.Equal(t, 1, s.kinds(Promise))
+	require.Equal(t, 1, s.countSent(Promise))
 	s.step(s.accept(1, b, 1, 0, "x"))
 	s.drain()
-	require.Zero(t, s.kinds(Accepted))
+	require.Zero(t, s.countSent(Accepted))
 	s.step(s.accept(1, b, 1, 0, "x"))
 	s.drain()
-	require.Zero(t, s.kinds(Accepted), "the repeated request waits too")
+	require.Zero(t, s.countSent(Accepted), "the repeated request waits too")
 	s.persist()
-	require.Equal(t, 1, s.kinds(Accepted))
+	require.Equal(t, 1, s.countSent(Accepted))
 	require.Equal(t, Span{1, 2}, s.out.Send[0].Span)
 	low := Message{Kind: Prepare, From: 2, To: 0, Life: 1, Ballot: b - 1<<24, Span: Span{1,
 		Forever}}
 	low.Ballot = NewBallot(0, 1, 2)
 	s.step(low)
 	s.drain()
-	require.Equal(t, 1, s.kinds(Nack))
+	require.Equal(t, 1, s.countSent(Nack))
 }
 
 // B-01: a node's own vote counts only after its own sync (etcd #14370 is this bug).
@@ -67,11 +67,11 @@ func TestOwnPromiseIsDurableBeforeTheFirstPrepareLeaves(t *testing.T) {
 		s.now += 5 * millisecond
 		s.r.Tick(s.now)
 		s.drain()
-		require.Zero(t, s.kinds(Prepare))
+		require.Zero(t, s.countSent(Prepare))
 	}
 	require.Equal(t, Candidate, s.r.Role())
 	s.persist()
-	require.Equal(t, 2, s.kinds(Prepare))
+	require.Equal(t, 2, s.countSent(Prepare))
 }
 
 // B-15: after a restart, a node leads only at ballots higher than any that it has used before.
@@ -106,7 +106,7 @@ func TestAcknowledgmentCoversOnlyConsecutiveDurableSlots(t *testing.T) {
 	require.Equal(t, Span{2, 3}, s.out.Send[0].Span, "slot 1 is of another ballot, 3 is missing")
 	s.step(s.accept(2, high, 3, 0, "c"))
 	s.drain()
-	require.Zero(t, s.kinds(Accepted), "nothing new is durable")
+	require.Zero(t, s.countSent(Accepted), "nothing new is durable")
 	s.persist()
 	require.Equal(t, Span{2, 5}, s.out.Send[0].Span)
 }
@@ -133,7 +133,7 @@ func TestLostAcknowledgmentIsRepeatedAtTheNextHeartbeat(t *testing.T) {
 func TestUnansweredAcceptIsResentAfterAHeartbeat(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
-	s.offer(2)
+	s.propose(2)
 	heartbeat := func() []Message {
 		s.now += 10 * millisecond
 		s.r.Tick(s.now)
@@ -189,7 +189,7 @@ func TestNodeWithAWipedDiskLearnsButNeverVotes(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, r.Votes())
 	r.Start(0)
-	s := &solo{t: t, n: 3, r: r}
+	s := &soloReplica{t: t, clusterSize: 3, r: r}
 	s.persist()
 	b := NewBallot(1, 1, 1)
 	s.step(Message{Kind: Prepare, From: 1, To: 2, Life: 1, Ballot: b, Span: Span{1, Forever}})
@@ -204,7 +204,7 @@ func TestNodeWithAWipedDiskLearnsButNeverVotes(t *testing.T) {
 	s.now += 900 * millisecond
 	s.r.Tick(s.now)
 	s.drain()
-	require.Equal(t, 1, s.kinds(Fetch))
+	require.Equal(t, 1, s.countSent(Fetch))
 	require.EqualValues(t, 2, s.out.Send[0].Life)
 	s.step(Message{Kind: Chosen, From: 1, To: 2, Life: 1, Echo: 2, Span: Span{1, 2}, Chosen: 1,
 		Entries: []Entry{value(9, 1, "x")}})
@@ -223,11 +223,11 @@ func TestLaggingCandidateCatchesUpBeforeLeading(t *testing.T) {
 	s.step(promise)
 	s.drain()
 	require.Equal(t, Candidate, s.r.Role())
-	require.Equal(t, 1, s.kinds(Fetch))
+	require.Equal(t, 1, s.countSent(Fetch))
 	s.step(Message{Kind: Chosen, From: 1, To: 0, Life: 1, Echo: 1, Span: Span{1, 3}, Chosen: 2,
 		Entries: []Entry{value(9, 1, "a"), value(9, 2, "b")}})
 	s.drain()
-	require.Equal(t, 2, s.kinds(Prepare))
+	require.Equal(t, 2, s.countSent(Prepare))
 	require.EqualValues(t, 3, s.out.Send[0].Span.Lo)
 	promise.Span.Lo = 3
 	s.step(promise)
@@ -247,7 +247,7 @@ func TestStaleEntryIsNotMistakenForTheChosenOne(t *testing.T) {
 	s.now += 50 * millisecond
 	s.r.Tick(s.now)
 	s.drain()
-	require.Equal(t, 1, s.kinds(Fetch))
+	require.Equal(t, 1, s.countSent(Fetch))
 	s.step(Message{Kind: Chosen, From: 2, To: 0, Life: 1, Echo: 1, Span: Span{1, 2}, Chosen: 1,
 		Entries: []Entry{value(9, 1, "fresh")}})
 	s.drain()
@@ -258,17 +258,17 @@ func TestStaleEntryIsNotMistakenForTheChosenOne(t *testing.T) {
 // B-29: chosen entries that arrive out of order or twice are ignored.
 func TestChosenEntriesOutOfOrderAreIgnored(t *testing.T) {
 	s := newSolo(t, 3, 0)
-	bring := func(slot Slot, v string) int {
+	deliver := func(slot Slot, v string) int {
 		s.step(Message{Kind: Chosen, From: 1, To: 0, Life: 1, Echo: 1, Span: Span{slot, slot + 1},
 			Chosen: 3, Entries: []Entry{value(9, uint64(slot), v)}})
 		return len(s.drain().Chosen)
 	}
-	require.Zero(t, bring(3, "c"))
-	require.Equal(t, 1, bring(1, "a"))
-	require.Zero(t, bring(1, "a"))
-	require.Zero(t, bring(3, "c"))
-	require.Equal(t, 1, bring(2, "b"))
-	require.Equal(t, 1, bring(3, "c"))
+	require.Zero(t, deliver(3, "c"))
+	require.Equal(t, 1, deliver(1, "a"))
+	require.Zero(t, deliver(1, "a"))
+	require.Zero(t, deliver(3, "c"))
+	require.Equal(t, 1, deliver(2, "b"))
+	require.Equal(t, 1, deliver(3, "c"))
 	require.EqualValues(t, 3, s.r.Prefix())
 }
 
@@ -312,7 +312,7 @@ func TestNewLeaderReproposesEntriesAndFillsGapsWithNoOps(t *testing.T) {
 	require.Equal(t, Taken, ref)
 	require.EqualValues(t, 4, slot)
 	s.drain()
-	require.Equal(t, 2, s.kinds(Accept), "one message to each peer")
+	require.Equal(t, 2, s.countSent(Accept), "one message to each peer")
 	var got []string
 	for i := range s.out.Send {
 		if m := &s.out.Send[i]; m.Kind == Accept && m.To == 1 {
@@ -379,7 +379,7 @@ func TestOverwrittenCommandIsReportedAsLost(t *testing.T) {
 func TestNodeThatWasAwayCatchesUpFromTheFirstSlot(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 3)
 	w.crash(w.nodes[2])
-	w.nodes[2].log, w.nodes[2].durable = nil, 0 // as if it had never started
+	w.nodes[2].log, w.nodes[2].durableRecords = nil, 0 // as if it had never started
 	for len(w.log) < 300 {
 		if lead := w.leader(); lead != nil {
 			w.propose(lead)
@@ -401,7 +401,7 @@ func TestClusterProgressesDespiteCrashesBeforeReplies(t *testing.T) {
 	for range 30 {
 		w.run(130 * millisecond)
 		for _, nd := range w.nodes {
-			nd.durable = len(nd.log)
+			nd.durableRecords = len(nd.log)
 			w.crash(nd)
 			w.start(nd)
 		}
@@ -515,7 +515,7 @@ func TestThreeNodesCommitACommandOrABatchInSixMessages(t *testing.T) {
 		l.commit(64)
 	}
 	require.Equal(t, 600, l.messages)
-	l.each = true
+	l.unbatched = true
 	l.messages = 0
 	for range 100 {
 		l.commit(64)
@@ -527,7 +527,7 @@ func TestSteadyStateAllocatesNothing(t *testing.T) {
 	for _, n := range []int{1, 3, 5} {
 		l := newSyncCluster(t, n, benchLimits(64))
 		for _, each := range []bool{false, true} {
-			l.each = each
+			l.unbatched = each
 			for _, outstanding := range []int{1, 64} {
 				l.commit(outstanding)
 				require.Zero(t, testing.AllocsPerRun(200, func() { l.commit(outstanding) }))

@@ -12,21 +12,21 @@ func TestLeadershipTransferWaitsForAThirdNodesLease(t *testing.T) {
 	const A, B, C, X = 0, 1, 2, 3
 	l := smallLimits()
 	l.Window, l.BatchEntries = 1, 1
-	w := newStage(t, 3, 4, l, func(c *Config) {
+	w := newScriptedCluster(t, 3, 4, l, func(c *Config) {
 		c.Lease, c.Drift, c.Delay = 80*millisecond, millisecond, oneHour
 	})
-	a, b, x := w.n[A], w.n[B], w.n[X]
+	a, b, x := w.nodes[A], w.nodes[B], w.nodes[X]
 	w.run(100)
 	w.elect(A)
 	w.run(20)
 	// Change the members from {A,B,C} to {A,B,X}. B and C vote for the change, but do not learn
 	// that it is chosen.
 	w.allow = func(m *Message) bool {
-		return m.Kind == Accept || m.Kind == Accepted || between(m, A, X) || between(m, B, C)
+		return m.Kind == Accept || m.Kind == Accepted || isBetween(m, A, X) || isBetween(m, B, C)
 	}
-	w.reconf(A, A, B, X)
-	w.flush()
-	w.allow = func(m *Message) bool { return between(m, A, X) || between(m, B, C) }
+	w.reconfigure(A, A, B, X)
+	w.deliverAll()
+	w.allow = func(m *Message) bool { return isBetween(m, A, X) || isBetween(m, B, C) }
 	w.run(200)
 	require.Equal(t, Leader, a.r.Role())
 	require.True(t, a.r.holdsLease())
@@ -34,19 +34,19 @@ func TestLeadershipTransferWaitsForAThirdNodesLease(t *testing.T) {
 	for b.r.Role() != Leader || b.r.Ballot() < a.r.Ballot() {
 		require.Equal(t, Taken, b.r.Campaign())
 		w.drain(b)
-		w.flush()
+		w.deliverAll()
 		if b.r.Ballot() < a.r.Ballot() {
 			w.t.Fatal("ballot too low")
 		}
 	}
-	w.allow = func(m *Message) bool { return between(m, B, X) || between(m, B, C) }
+	w.allow = func(m *Message) bool { return isBetween(m, B, X) || isBetween(m, B, C) }
 	w.run(21)
 	require.Equal(t, Taken, b.r.Transfer(X))
 	w.drain(b)
-	w.flush()
+	w.deliverAll()
 	w.put(X, 1)
-	w.flush()
-	executed := x.exec
+	w.deliverAll()
+	executed := x.executed
 	a.reads = nil
 	_, ref := a.r.Read(w.now)
 	require.Equal(t, Taken, ref)
@@ -57,40 +57,40 @@ func TestLeadershipTransferWaitsForAThirdNodesLease(t *testing.T) {
 
 func TestFetchedEntriesCommitAfterACrashLosesTheLastRecord(t *testing.T) {
 	const A, B, C = 0, 1, 2
-	w := newStage(t, 3, 3, smallLimits(), func(c *Config) {
+	w := newScriptedCluster(t, 3, 3, smallLimits(), func(c *Config) {
 		if c.Node == B {
 			c.Delay = 1000 * millisecond
 		}
 	})
-	a, b := w.n[A], w.n[B]
+	a, b := w.nodes[A], w.nodes[B]
 	w.elect(C)
-	w.allow = func(m *Message) bool { return between(m, A, C) && m.Kind != Chosen }
+	w.allow = func(m *Message) bool { return isBetween(m, A, C) && m.Kind != Chosen }
 	for i := range 8 {
 		e := Entry{Kind: Value, Client: 9, Seq: uint64(i + 1)}
-		w.n[C].r.Propose(&e)
+		w.nodes[C].r.Propose(&e)
 	}
-	w.drain(w.n[C])
-	w.flush()
+	w.drain(w.nodes[C])
+	w.deliverAll()
 	var held []Message
 	w.allow = func(m *Message) bool {
 		if m.To == B && len(m.Entries) > 0 && m.Kind == Chosen {
 			held = append(held, *m)
 			return false
 		}
-		return between(m, B, C) && m.Kind != Accept
+		return isBetween(m, B, C) && m.Kind != Accept
 	}
 	for len(held) == 0 {
 		w.run(1)
 	}
 	keep := len(b.log)
-	b.stall = true
+	b.diskStalled = true
 	for i := range held {
 		b.r.Step(w.now, &held[i])
 	}
 	w.drain(b)
 	require.Len(t, b.log, keep+2)
-	b.log, b.stall, w.q = b.log[:keep+1], false, nil // crash between the two records
-	w.n[C].down, w.allow = true, nil
+	b.log, b.diskStalled, w.inFlight = b.log[:keep+1], false, nil // crash between the two records
+	w.nodes[C].down, w.allow = true, nil
 	w.start(b)
 	for i := range 600 {
 		w.run(100)
@@ -101,11 +101,11 @@ func TestFetchedEntriesCommitAfterACrashLosesTheLastRecord(t *testing.T) {
 }
 
 func readAcrossShrinking(t *testing.T, rounds int) {
-	w := newStage(t, 2, 2, smallLimits(), nil)
-	a := w.n[0]
+	w := newScriptedCluster(t, 2, 2, smallLimits(), nil)
+	a := w.nodes[0]
 	w.elect(0)
-	w.reconf(0, 0)
-	w.flush()
+	w.reconfigure(0, 0)
+	w.deliverAll()
 	w.allow = func(m *Message) bool { return m.Kind != ReadOK }
 	for range rounds {
 		_, ref := a.r.Read(w.now)
@@ -132,11 +132,11 @@ func TestPendingReadsFinishWhenTheClusterShrinksToOne(t *testing.T) {
 
 func campaignWithFullOutbox(t *testing.T, reads int) {
 	l := smallLimits()
-	w := newStage(t, 3, 2, l, func(c *Config) { c.Genesis.Founders[2] = WitnessDisk(7) })
-	w.witID = 2
-	w.wit, _ = OpenWitness(l, 1<<20, stageRows{})
-	a, b := w.n[0], w.n[1]
-	b.stall = true // delay B's promise to A
+	w := newScriptedCluster(t, 3, 2, l, func(c *Config) { c.Genesis.Founders[2] = WitnessDisk(7) })
+	w.witnessID = 2
+	w.witness, _ = OpenWitness(l, 1<<20, memWitnessStore{})
+	a, b := w.nodes[0], w.nodes[1]
+	b.diskStalled = true // delay B's promise to A
 	a.r.Campaign()
 	w.drain(a)
 	w.run(200)
@@ -148,7 +148,7 @@ func campaignWithFullOutbox(t *testing.T, reads int) {
 	}
 	a.down = true
 	w.run(2000)
-	b.stall = false
+	b.diskStalled = false
 	w.drain(b)
 	w.run(60_000)
 	require.Equal(t, Leader, b.r.Role())
@@ -166,29 +166,29 @@ func TestNewLeaderCommitsAFullBacklogAtNetworkSpeed(t *testing.T) {
 	const each = 60
 	l := Limits{Window: 128, EntryBytes: 1000, WindowBytes: 61_000, BatchEntries: 8,
 		BatchBytes: 8000}
-	w := newStage(t, 3, 3, l, nil)
+	w := newScriptedCluster(t, 3, 3, l, nil)
 	w.elect(0)
 	for follower := range NodeID(2) {
-		w.allow = func(m *Message) bool { return between(m, 0, follower+1) && m.Kind != Chosen }
+		w.allow = func(m *Message) bool { return isBetween(m, 0, follower+1) && m.Kind != Chosen }
 		for i := range each {
-			_, ref := w.n[0].r.Propose(&Entry{Kind: Value, Client: uint64(follower) + 1,
+			_, ref := w.nodes[0].r.Propose(&Entry{Kind: Value, Client: uint64(follower) + 1,
 				Seq: uint64(i), Data: make([]byte, l.EntryBytes)})
 			require.Equal(t, Taken, ref)
 		}
-		w.drain(w.n[0])
-		w.flush()
+		w.drain(w.nodes[0])
+		w.deliverAll()
 	}
-	w.n[0].down, w.allow = true, nil
+	w.nodes[0].down, w.allow = true, nil
 	w.elect(1)
-	require.NotEqual(t, Forever, w.n[1].r.proposer.Horizon())
+	require.NotEqual(t, Forever, w.nodes[1].r.proposer.Horizon())
 	w.run(100) // ten heartbeats
-	require.Equal(t, Slot(2*each), w.n[1].exec)
+	require.Equal(t, Slot(2*each), w.nodes[1].executed)
 	require.Equal(t, Taken, w.put(1, 1))
 }
 
 func TestLateAcceptOfADeposedLeaderIsNotReportedAsDataLoss(t *testing.T) {
 	s := newSolo(t, 5, 1)
-	s.chosen(3, value(2, 1, "chosen"))
+	s.stepChosen(3, value(2, 1, "chosen"))
 	s.drain()
 	s.step(s.accept(0, NewBallot(1, 1, 0), 1, 0, "lost"))
 	require.Empty(t, s.drain().Write)
@@ -205,7 +205,7 @@ func TestLeaderStepsDownOnFetchingAnEntryItDidNotPropose(t *testing.T) {
 		s.elect(1)
 		s.r.Propose(&own)
 		s.drain()
-		s.chosen(2, fetched...)
+		s.stepChosen(2, fetched...)
 		require.Equal(t, Slot(len(fetched)), s.r.Prefix())
 		require.Equal(t, role, s.r.Role())
 	}

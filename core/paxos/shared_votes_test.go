@@ -10,21 +10,21 @@ const allNodes = ^NodeSet(0)
 
 var pairBallot = NewBallot(5, 1, 1)
 
-func (s *solo) voted(b Ballot, lo, hi Slot) {
+func (s *soloReplica) stepVoted(b Ballot, lo, hi Slot) {
 	s.step(Message{Kind: Voted, From: b.Node(), To: s.r.Node(), Life: 1, Era: 1, Ballot: b,
 		Span: Span{lo, hi}})
 }
 
-// sharing makes s a leader that has shared its vote in slot 1.
-func sharing(s *solo) *solo {
+// leadAndShareVote makes s a leader that has shared its vote in slot 1.
+func leadAndShareVote(s *soloReplica) *soloReplica {
 	s.r.ShareVotes(allNodes)
 	s.elect(1)
-	s.offer(1)
+	s.propose(1)
 	return s
 }
 
 // readRound starts a read, and lets node 1 confirm it.
-func (s *solo) readRound() []Confirmed {
+func (s *soloReplica) readRound() []Confirmed {
 	round, ref := s.r.Read(s.now)
 	require.Equal(s.t, Taken, ref)
 	require.Empty(s.t, s.drain().Reads)
@@ -36,14 +36,14 @@ func (s *solo) readRound() []Confirmed {
 func TestLeaderTellsFollowersOfEachDurableVoteOnce(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
-	s.offer(1)
-	require.Zero(t, s.kinds(Voted), "the rule is off by default")
+	s.propose(1)
+	require.Zero(t, s.countSent(Voted), "the rule is off by default")
 
 	s.r.ShareVotes(1 << 1)
 	e := value(2, 1, "not durable")
 	s.r.Propose(&e)
 	s.drain()
-	require.Equal(t, 1, s.kinds(Voted))
+	require.Equal(t, 1, s.countSent(Voted))
 	require.Equal(t, Span{1, 2}, s.sent(Voted, 1)[0].Span)
 
 	s.r.ShareVotes(allNodes)
@@ -51,32 +51,32 @@ func TestLeaderTellsFollowersOfEachDurableVoteOnce(t *testing.T) {
 	require.Empty(t, s.sent(Voted, 1))
 	require.Len(t, s.sent(Voted, 2), 1)
 	s.persist()
-	require.Equal(t, 2, s.kinds(Voted))
+	require.Equal(t, 2, s.countSent(Voted))
 	require.Equal(t, Span{1, 3}, s.sent(Voted, 1)[0].Span)
 }
 
 func TestLeaderDoesNotAnnounceItsVoteInTheLastPipelineSlot(t *testing.T) {
-	s := sharing(newSolo(t, 3, 0))
+	s := leadAndShareVote(newSolo(t, 3, 0))
 	window := s.r.log.limits.Window
 	for range window - 1 {
-		s.offer(1)
+		s.propose(1)
 	}
 	index, _ := s.r.ReadFor(1, 1, s.r.Ballot())
 	require.EqualValues(t, window-1, index)
 }
 
 func TestLeaderDoesNotAnnounceItsVotesToAWitness(t *testing.T) {
-	s := withWitness(t, 0)
+	s := soloWithWitness(t, 0)
 	s.r.witnessStandby.activeUntil = Never
-	sharing(s)
+	leadAndShareVote(s)
 	require.Len(t, s.sent(Voted, 1), 1)
 	require.Empty(t, s.sent(Voted, 2))
 }
 
 func TestFollowerCommitsOnItsOwnAndTheLeadersDurableVotes(t *testing.T) {
 	s := newSolo(t, 3, 0)
-	s.voted(pairBallot, 1, 3)
-	s.voted(pairBallot, 1, 2) // an older message that was overtaken
+	s.stepVoted(pairBallot, 1, 3)
+	s.stepVoted(pairBallot, 1, 2) // an older message that was overtaken
 	s.step(s.accept(1, pairBallot, 1, 0, "a", "b", "c"))
 	require.Empty(t, s.drain().Chosen, "its own votes are not durable")
 	require.Len(t, s.persist().Chosen, 2, "the leader's third vote is not durable")
@@ -90,7 +90,7 @@ func TestFollowerCountsOnlyVotesOfOneBallot(t *testing.T) {
 		s := newSolo(t, 3, 0)
 		s.step(s.accept(2, other, 1, 0, "a"))
 		s.step(s.accept(1, pairBallot, 2, 0, "b"))
-		s.voted(pairBallot, 1, 3)
+		s.stepVoted(pairBallot, 1, 3)
 		s.persist()
 		require.Zero(t, s.r.Prefix())
 	}
@@ -99,16 +99,16 @@ func TestFollowerCountsOnlyVotesOfOneBallot(t *testing.T) {
 func TestFollowerIgnoresLeaderVotesAfterAHigherPromise(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(1, pairBallot, 1, 0, "a"))
-	require.True(t, s.ask(6))
-	s.voted(pairBallot, 1, 2)
+	require.True(t, s.tryPrepare(6))
+	s.stepVoted(pairBallot, 1, 2)
 	require.Empty(t, s.drain().Chosen)
 }
 
 func TestFollowerInfersCommitsOnlyWithAStableQuorumSizeOfTwo(t *testing.T) {
-	roomy := func() *solo { return soloOf(t, 3, configOf(3, 0, largeLimits(), 1)) }
-	change := configuration(1, members(t, 0, 1, 2, 3, 4))
-	pending, proposed := roomy(), roomy()
-	pending.chosen(1, change)
+	newLarge := func() *soloReplica { return soloOf(t, 3, configOf(3, 0, largeLimits(), 1)) }
+	change := configEntry(1, majorityOf(t, 0, 1, 2, 3, 4))
+	pending, proposed := newLarge(), newLarge()
+	pending.stepChosen(1, change)
 	m := proposed.accept(1, pairBallot, 2, 0, "")
 	m.Entries[0] = change
 	proposed.step(m)
@@ -116,10 +116,10 @@ func TestFollowerInfersCommitsOnlyWithAStableQuorumSizeOfTwo(t *testing.T) {
 	flexible.Genesis.Prepare, flexible.Genesis.Accept = 4, 2
 
 	for name, c := range map[string]struct {
-		*solo
+		*soloReplica
 		pairs bool
 	}{
-		"two of three":    {roomy(), true},
+		"two of three":    {newLarge(), true},
 		"two of five":     {soloOf(t, 5, flexible), true},
 		"three of five":   {newSolo(t, 5, 0), false},
 		"proposed change": {proposed, false},
@@ -128,7 +128,7 @@ func TestFollowerInfersCommitsOnlyWithAStableQuorumSizeOfTwo(t *testing.T) {
 	} {
 		slot := c.r.Prefix() + 1
 		c.step(c.accept(1, pairBallot, slot, 0, "a"))
-		c.voted(pairBallot, slot, slot+1)
+		c.stepVoted(pairBallot, slot, slot+1)
 		c.persist()
 		require.Equal(t, c.pairs, c.r.Prefix() == slot, name)
 		require.Equal(t, c.pairs, c.r.Vouch() != 0, name)
@@ -136,12 +136,12 @@ func TestFollowerInfersCommitsOnlyWithAStableQuorumSizeOfTwo(t *testing.T) {
 }
 
 func TestReadWaitsForSlotsThatAFollowerMayHaveCommitted(t *testing.T) {
-	for _, s := range []*solo{newSolo(t, 3, 0), newLeased(t, 0)} {
+	for _, s := range []*soloReplica{newSolo(t, 3, 0), newSoloWithLease(t, 0)} {
 		s.now = testLease
 		s.r.ShareVotes(allNodes)
 		s.elect(1)
 		require.Len(t, s.readRound(), 1)
-		s.offer(1)
+		s.propose(1)
 		require.Empty(t, s.readRound())
 		s.step(s.accepted(2, 1, 2))
 		require.Equal(t, []Confirmed{{Round: 2, Index: 1, Until: Never}}, s.drain().Reads)
@@ -149,20 +149,20 @@ func TestReadWaitsForSlotsThatAFollowerMayHaveCommitted(t *testing.T) {
 }
 
 func TestLeadershipTransferFailsAReadWaitingForACommit(t *testing.T) {
-	s := sharing(newSolo(t, 3, 0))
+	s := leadAndShareVote(newSolo(t, 3, 0))
 	require.Empty(t, s.readRound())
 	require.Equal(t, Taken, s.r.Transfer(1))
 	require.Equal(t, []Confirmed{{Round: 1, Refusal: NotLeader}}, s.drain().Reads)
 }
 
 func TestLeaderFetchesFromAFollowerThatIsAhead(t *testing.T) {
-	s := sharing(newSolo(t, 3, 0))
+	s := leadAndShareVote(newSolo(t, 3, 0))
 	ack := s.accepted(1, 0, 0) // the first acknowledgment was lost
 	ack.Chosen = 1
 	s.step(ack)
 	s.drain()
 	require.Len(t, s.sent(Fetch, 1), 1)
-	s.chosen(1, value(1, 1, "x"))
+	s.stepChosen(1, value(1, 1, "x"))
 	require.Equal(t, Leader, s.r.Role())
 }
 
@@ -171,27 +171,27 @@ func TestFollowerReportsItsPromisedBallotToConfirmARead(t *testing.T) {
 	require.Zero(t, s.r.Vouch())
 	s.step(s.accept(1, pairBallot, 1, 0, "a"))
 	require.Equal(t, pairBallot, s.r.Vouch())
-	require.True(t, s.ask(6))
+	require.True(t, s.tryPrepare(6))
 	require.Equal(t, NewBallot(6, 1, 2), s.r.Vouch())
 }
 
 func TestRemovedOrUnstartedNodeReportsNoBallotToConfirmARead(t *testing.T) {
 	s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
-	require.True(t, s.ask(6))
+	require.True(t, s.tryPrepare(6))
 	s.r.started = false
 	require.Zero(t, s.r.Vouch(), "the rest of its log may hold a higher promise")
 	s.r.started = true
-	s.chosen(1, configuration(1, members(t, 1, 2, 3)))
+	s.stepChosen(1, configEntry(1, majorityOf(t, 1, 2, 3)))
 	for range largeLimits().Window {
 		s.persist()
-		s.chosen(1, Entry{Kind: Noop})
+		s.stepChosen(1, Entry{Kind: Noop})
 	}
 	s.persist()
 	require.Zero(t, s.r.Vouch())
 }
 
 func TestLeaderGivesAReadIndexOnlyToAnotherVoterAtItsBallot(t *testing.T) {
-	s := sharing(newSolo(t, 3, 0))
+	s := leadAndShareVote(newSolo(t, 3, 0))
 	b := s.r.Ballot()
 	index, ok := s.r.ReadFor(2, 1, b)
 	require.True(t, ok)
@@ -207,7 +207,7 @@ func TestLeaderGivesAReadIndexOnlyToAnotherVoterAtItsBallot(t *testing.T) {
 	refuses(3, 1, b, "a learner")
 	refuses(NoNode, 1, b, "no node")
 	refuses(0, 1, b, "the leader itself")
-	require.True(t, s.ask(6))
+	require.True(t, s.tryPrepare(6))
 	refuses(2, 1, b, "the leader is deposed")
 	s.elect(1)
 	refuses(2, 1, s.r.Ballot(), "slot 1 may have been chosen at the earlier ballot")
@@ -217,7 +217,7 @@ func TestVoteSharingAllocatesNothing(t *testing.T) {
 	leader, follower := newSolo(t, 3, 0), newSolo(t, 3, 1)
 	leader.r.ShareVotes(allNodes)
 	leader.elect(1)
-	pass := func(o *Output, to *solo) {
+	pass := func(o *Output, to *soloReplica) {
 		for i := range o.Send {
 			to.r.Step(0, &o.Send[i])
 		}

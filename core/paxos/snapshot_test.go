@@ -7,14 +7,14 @@ import (
 )
 
 // checkpoint returns the Snapshot record for all delivered slots, which must have been applied.
-func (s *solo) checkpoint() Record {
+func (s *soloReplica) checkpoint() Record {
 	var rec Record
 	require.True(s.t, s.r.Checkpoint(&rec))
 	rec.Entries = cloneEntries(rec.Entries)
 	return rec
 }
 
-func newFollower(t *testing.T, id NodeID) *solo {
+func newFollower(t *testing.T, id NodeID) *soloReplica {
 	return soloOf(t, 3, configOf(3, id, largeLimits(), 1))
 }
 
@@ -22,7 +22,7 @@ func newFollower(t *testing.T, id NodeID) *solo {
 // 1.
 func snapshotOf(t *testing.T, entries ...Entry) Record {
 	s := newFollower(t, 0)
-	s.chosen(1, entries...)
+	s.stepChosen(1, entries...)
 	s.drain()
 	s.execute()
 	return s.checkpoint()
@@ -32,7 +32,7 @@ func snapshotOf(t *testing.T, entries ...Entry) Record {
 // starts from the snapshot needs them to know the voters of later slots.
 func TestSnapshotIncludesPendingConfigurations(t *testing.T) {
 	s := newFollower(t, 0)
-	s.chosen(1, configuration(1, members(t, 0, 3, 4)), value(9, 2, "x"))
+	s.stepChosen(1, configEntry(1, majorityOf(t, 0, 3, 4)), value(9, 2, "x"))
 	s.drain()
 	s.execute()
 	rec := s.checkpoint()
@@ -47,7 +47,7 @@ func TestSnapshotIncludesPendingConfigurations(t *testing.T) {
 		}
 		require.NoError(t, r.Installed(&rec))
 		require.Equal(t, s.r.Governing(nil), r.Governing(nil))
-		require.Equal(t, Governed{9, 2, members(t, 0, 3, 4)}, r.Era())
+		require.Equal(t, Governed{9, 2, majorityOf(t, 0, 3, 4)}, r.Era())
 		require.EqualValues(t, 2, r.Prefix())
 		require.True(t, r.Votes(), "in the slots up to 8")
 	}
@@ -57,15 +57,15 @@ func TestSnapshotIncludesPendingConfigurations(t *testing.T) {
 // knows them.
 func TestSnapshotExcludesConfigurationsOfLaterSlots(t *testing.T) {
 	s := newFollower(t, 0)
-	s.chosen(1, value(9, 1, "x"))
+	s.stepChosen(1, value(9, 1, "x"))
 	s.drain()
 	s.execute()
-	s.chosen(1, configuration(1, members(t, 0, 3, 4)))
+	s.stepChosen(1, configEntry(1, majorityOf(t, 0, 3, 4)))
 	rec := s.checkpoint()
 	other := newFollower(t, 2)
 	require.NoError(t, other.r.Installed(&rec))
 	require.EqualValues(t, 1, other.r.Era().Era)
-	other.chosen(0, configuration(1, members(t, 0, 3, 4)))
+	other.stepChosen(0, configEntry(1, majorityOf(t, 0, 3, 4)))
 	require.Equal(t, s.r.Era(), other.r.Era())
 }
 
@@ -120,7 +120,7 @@ func TestLogEntriesBelowAnInstalledSnapshotAreNeverServed(t *testing.T) {
 	record.Entries = cloneEntries(record.Entries)
 	s.persist()
 	require.NoError(t, s.r.Installed(&snapshot))
-	s.chosen(1, value(9, 3, "c"))
+	s.stepChosen(1, value(9, 3, "c"))
 
 	c := configOf(3, 2, largeLimits(), 1)
 	r, err := Open(&c)
@@ -133,13 +133,13 @@ func TestLogEntriesBelowAnInstalledSnapshotAreNeverServed(t *testing.T) {
 	require.NoError(t, r.Replay(&record))
 	require.Equal(t, b, r.Promised(), "the snapshot does not affect the promise")
 	r.Start(0)
-	restarted := &solo{t: t, n: 3, r: r}
+	restarted := &soloReplica{t: t, clusterSize: 3, r: r}
 	restarted.persist()
 
-	for _, s := range []*solo{s, restarted} {
+	for _, s := range []*soloReplica{s, restarted} {
 		s.step(Message{Kind: Fetch, From: 1, To: 2, Life: 1, Span: Span{1, 3}})
 		s.drain()
-		require.Zero(t, s.kinds(Chosen), "nor is it supplied from memory")
+		require.Zero(t, s.countSent(Chosen), "nor is it supplied from memory")
 		require.Equal(t, []Supply{{1, 1, Span{1, 3}, true}}, s.out.Supply)
 		var m Message
 		require.False(t, s.r.Supplied(&s.out.Supply[0], record.Entries, &m))
@@ -153,11 +153,11 @@ func TestLogEntriesBelowAnInstalledSnapshotAreNeverServed(t *testing.T) {
 // B-37: installing an outdated or inconsistent snapshot changes nothing.
 func TestOutdatedOrInconsistentSnapshotIsIgnored(t *testing.T) {
 	s := newFollower(t, 0)
-	s.chosen(1, value(9, 1, "a"))
+	s.stepChosen(1, value(9, 1, "a"))
 	s.drain()
 	s.execute()
 	old := s.checkpoint()
-	s.chosen(1, configuration(1, members(t, 0, 3, 4)))
+	s.stepChosen(1, configEntry(1, majorityOf(t, 0, 3, 4)))
 	s.persist()
 	before := s.r.AppendState(nil)
 	require.NoError(t, s.r.Installed(&old))
@@ -189,12 +189,12 @@ func TestSnapshotWaitsUntilDeliveredEntriesAreApplied(t *testing.T) {
 	s := newFollower(t, 0)
 	var rec Record
 	require.False(t, s.r.Checkpoint(&rec), "nothing is delivered yet")
-	s.chosen(1, value(9, 1, "a"))
+	s.stepChosen(1, value(9, 1, "a"))
 	s.drain()
 	require.False(t, s.r.Checkpoint(&rec))
 	s.execute()
 	require.True(t, s.r.Checkpoint(&rec))
-	s.chosen(1, value(9, 2, "b"))
+	s.stepChosen(1, value(9, 2, "b"))
 	require.True(t, s.r.Checkpoint(&rec), "an undelivered slot does not block it")
 	require.EqualValues(t, 1, rec.Chosen)
 }
@@ -222,11 +222,11 @@ func TestPromiseSurvivesDeletionOfItsLogSegment(t *testing.T) {
 	require.NoError(t, r.Replay(&record))
 	r.Start(0)
 	require.Equal(t, high, r.Promised())
-	again := &solo{t: t, n: 3, r: r}
+	again := &soloReplica{t: t, clusterSize: 3, r: r}
 	again.step(again.accept(1, low, 2, 0, "b"))
 	again.drain()
-	require.Zero(t, again.kinds(Accepted))
-	require.Equal(t, 1, again.kinds(Nack))
+	require.Zero(t, again.countSent(Accepted))
+	require.Equal(t, 1, again.countSent(Nack))
 	again.now += 300 * millisecond
 	require.Equal(t, Taken, r.Campaign())
 	require.Greater(t, r.Ballot(), high, "nor is a ballot begun again (B-15)")
@@ -236,7 +236,7 @@ func TestPromiseSurvivesDeletionOfItsLogSegment(t *testing.T) {
 // and the oldest slot that it can still send.
 func TestAcceptorNeverReportsDiscardedSlotsAsEmpty(t *testing.T) {
 	s := newFollower(t, 0)
-	s.chosen(1, value(9, 1, "a"), value(9, 2, "b"), value(9, 3, "c"))
+	s.stepChosen(1, value(9, 1, "a"), value(9, 2, "b"), value(9, 3, "c"))
 	s.drain()
 	s.execute()
 	s.checkpoint()
@@ -259,18 +259,18 @@ func TestAcceptorNeverReportsDiscardedSlotsAsEmpty(t *testing.T) {
 // chosen. Its only outcome is Unknown.
 func TestCommandSkippedByASnapshotHasAnUnknownOutcome(t *testing.T) {
 	source := newFollower(t, 2)
-	source.chosen(1, value(7, 1, "theirs"), value(7, 2, "theirs"))
+	source.stepChosen(1, value(7, 1, "theirs"), value(7, 2, "theirs"))
 	source.drain()
 	source.execute()
 	rec := source.checkpoint()
 	s := newLargeSolo(t)
-	s.offer(3)
+	s.propose(3)
 	b := s.r.Ballot()
 	s.step(Message{Kind: Nack, From: 2, To: 0, Life: 1, Echo: 1, Ballot: b, VBallot: b + 1<<24})
 	s.drain()
 	require.NoError(t, s.r.Installed(&rec))
 	require.Equal(t, []Fate{{Value, 1, 1, 1, Unknown}, {Value, 1, 2, 2, Unknown}}, s.drain().Fates)
-	s.chosen(1, value(7, 3, "theirs"))
+	s.stepChosen(1, value(7, 3, "theirs"))
 	require.Equal(t, []Fate{{Value, 1, 3, 3, Lost}}, s.drain().Fates)
 }
 
@@ -284,9 +284,9 @@ func TestNewMemberJoinsBySnapshotAndOutlivesOriginalNodes(t *testing.T) {
 		require.NotNil(t, nd.header)
 	}
 	for len(w.nodes) < 6 {
-		w.start(w.add(DiskID{byte(len(w.nodes) + 1)}))
+		w.start(w.addNode(DiskID{byte(len(w.nodes) + 1)}))
 	}
-	require.Equal(t, Taken, w.reconfigure(w.lead(), 2, 2, 3, 4, 5))
+	require.Equal(t, Taken, w.reconfigure(w.awaitLeader(), 2, 2, 3, 4, 5))
 	w.run(2000 * millisecond)
 	for _, nd := range w.nodes[:3] {
 		require.False(t, nd.r.Votes())
@@ -298,5 +298,5 @@ func TestNewMemberJoinsBySnapshotAndOutlivesOriginalNodes(t *testing.T) {
 		require.NotNil(t, nd.snap)
 	}
 	w.commit(5)
-	w.check()
+	w.requireAckedInLog()
 }

@@ -6,46 +6,46 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A solo is a single replica for which the test plays the part of all peers.
-type solo struct {
-	t   *testing.T
-	n   int
-	r   *Replica
-	out *Output
-	now Time
-	seq uint64
+// A soloReplica is a single replica for which the test plays the part of all peers.
+type soloReplica struct {
+	t           *testing.T
+	clusterSize int
+	r           *Replica
+	out         *Output
+	now         Time
+	seq         uint64
 }
 
-func newSolo(t *testing.T, n int, id NodeID) *solo {
+func newSolo(t *testing.T, n int, id NodeID) *soloReplica {
 	return soloOf(t, n, configOf(n, id, smallLimits(), 1))
 }
 
 // soloOf returns a started replica with an empty log, in a cluster with n initial members.
-func soloOf(t *testing.T, n int, c Config) *solo {
+func soloOf(t *testing.T, n int, c Config) *soloReplica {
 	r, err := Open(&c)
 	require.NoError(t, err)
 	r.Start(0)
-	s := &solo{t: t, n: n, r: r}
+	s := &soloReplica{t: t, clusterSize: n, r: r}
 	s.persist()
 	return s
 }
 
-func (s *solo) drain() *Output {
+func (s *soloReplica) drain() *Output {
 	s.out = s.r.Drain()
 	return s.out
 }
 
 // persist makes all records durable, and returns the output that was waiting for them.
-func (s *solo) persist() *Output {
+func (s *soloReplica) persist() *Output {
 	s.drain()
 	s.r.Persisted(s.r.Written())
 	return s.drain()
 }
 
-func (s *solo) step(m Message) { s.r.Step(s.now, &m) }
+func (s *soloReplica) step(m Message) { s.r.Step(s.now, &m) }
 
-// kinds returns the number of messages of kind k in the last output.
-func (s *solo) kinds(k Kind) (n int) {
+// countSent returns the number of messages of kind k in the last output.
+func (s *soloReplica) countSent(k Kind) (n int) {
 	for i := range s.out.Send {
 		if s.out.Send[i].Kind == k {
 			n++
@@ -55,9 +55,9 @@ func (s *solo) kinds(k Kind) (n int) {
 }
 
 // elect makes the replica the leader of a three-node cluster, using the promise of the given node.
-func (s *solo) elect(with NodeID, parts ...Message) {
+func (s *soloReplica) elect(with NodeID, parts ...Message) {
 	s.campaign()
-	require.Positive(s.t, s.kinds(Prepare))
+	require.Positive(s.t, s.countSent(Prepare))
 	if parts == nil {
 		parts = []Message{{Span: Span{s.r.Prefix() + 1, Forever}}}
 	}
@@ -68,18 +68,20 @@ func (s *solo) elect(with NodeID, parts ...Message) {
 }
 
 // promise delivers m as one part of a promise from the given node.
-func (s *solo) promise(from NodeID, m Message) {
+func (s *soloReplica) promise(from NodeID, m Message) {
 	m.Kind, m.From, m.To, m.Echo = Promise, from, s.r.Node(), 1
 	m.Life, m.Ballot, m.Era = max(m.Life, 1), s.r.proposer.ballot, 1
 	s.step(m)
 }
 
 // emptyPromise returns a complete promise that reports no entries.
-func (s *solo) emptyPromise() Message { return Message{Span: Span{s.r.Prefix() + 1, Forever}} }
+func (s *soloReplica) emptyPromise() Message {
+	return Message{Span: Span{s.r.Prefix() + 1, Forever}}
+}
 
 // campaign lets the election timeout pass while all peers are reachable, so that the replica
 // becomes a candidate.
-func (s *solo) campaign() {
+func (s *soloReplica) campaign() {
 	s.now += 300 * millisecond
 	s.heartbeats(0)
 	s.r.Tick(s.now)
@@ -87,8 +89,8 @@ func (s *solo) campaign() {
 }
 
 // heartbeats delivers a heartbeat with the given flags from each of the other initial members.
-func (s *solo) heartbeats(flags peerStatus) {
-	for n := range NodeID(s.n) {
+func (s *soloReplica) heartbeats(flags peerStatus) {
+	for n := range NodeID(s.clusterSize) {
 		if n != s.r.Node() {
 			s.step(s.heartbeat(n, flags))
 		}
@@ -96,12 +98,12 @@ func (s *solo) heartbeats(flags peerStatus) {
 }
 
 // heartbeat returns a heartbeat with the given flags from a node that hears all other nodes.
-func (s *solo) heartbeat(from NodeID, flags peerStatus) Message {
+func (s *soloReplica) heartbeat(from NodeID, flags peerStatus) Message {
 	return Message{Kind: Beat, From: from, To: s.r.Node(), Life: 1, Era: 1,
 		Round: uint64(flags | peerStatus(1<<MaxNodes-1)<<heardNodesBitOffset)}
 }
 
-func (s *solo) accept(from NodeID, b Ballot, lo Slot, chosen Slot, vs ...string) Message {
+func (s *soloReplica) accept(from NodeID, b Ballot, lo Slot, chosen Slot, vs ...string) Message {
 	m := Message{Kind: Accept, From: from, To: s.r.Node(), Life: 1, Era: 1, Ballot: b,
 		Chosen: chosen,
 		Span:   Span{lo, lo + Slot(len(vs))}}
@@ -111,13 +113,13 @@ func (s *solo) accept(from NodeID, b Ballot, lo Slot, chosen Slot, vs ...string)
 	return m
 }
 
-func (s *solo) accepted(from NodeID, lo, hi Slot) Message {
+func (s *soloReplica) accepted(from NodeID, lo, hi Slot) Message {
 	return Message{Kind: Accepted, From: from, To: s.r.Node(), Life: 1, Echo: 1, Era: 1,
 		Ballot: s.r.Ballot(), Span: Span{lo, hi}}
 }
 
-// chosen sends the replica a Chosen message with entries for its first undecided slots.
-func (s *solo) chosen(from NodeID, entries ...Entry) {
+// stepChosen sends the replica a Chosen message with entries for its first undecided slots.
+func (s *soloReplica) stepChosen(from NodeID, entries ...Entry) {
 	lo := s.r.Prefix() + 1
 	hi := lo + Slot(len(entries))
 	s.step(Message{Kind: Chosen, From: from, To: s.r.Node(), Life: 1, Echo: s.r.Life(), Era: 1,
@@ -125,8 +127,8 @@ func (s *solo) chosen(from NodeID, entries ...Entry) {
 	require.Equal(s.t, hi-1, s.r.Prefix())
 }
 
-// offer makes the leader propose n commands, and makes its own votes durable.
-func (s *solo) offer(n int) {
+// propose makes the leader propose n commands, and makes its own votes durable.
+func (s *soloReplica) propose(n int) {
 	for range n {
 		s.seq++
 		e := value(1, s.seq, "x")
@@ -137,10 +139,10 @@ func (s *solo) offer(n int) {
 }
 
 // execute reports all delivered slots as applied.
-func (s *solo) execute() { s.r.Applied(s.r.deliveredSlot) }
+func (s *soloReplica) execute() { s.r.Applied(s.r.deliveredSlot) }
 
 // sent returns the messages of kind k to the given node in the last output.
-func (s *solo) sent(k Kind, to NodeID) (all []Message) {
+func (s *soloReplica) sent(k Kind, to NodeID) (all []Message) {
 	for _, m := range s.out.Send {
 		if m.Kind == k && m.To == to {
 			all = append(all, m)
@@ -149,8 +151,8 @@ func (s *solo) sent(k Kind, to NodeID) (all []Message) {
 	return all
 }
 
-// members returns a majority configuration of the given nodes, with their original disks.
-func members(t *testing.T, nodes ...NodeID) Members {
+// majorityOf returns a majority configuration of the given nodes, with their original disks.
+func majorityOf(t *testing.T, nodes ...NodeID) Members {
 	var all []Member
 	for _, n := range nodes {
 		all = append(all, Member{n, 1, DiskID{byte(n + 1)}})
@@ -160,8 +162,8 @@ func members(t *testing.T, nodes ...NodeID) Members {
 	return m
 }
 
-// configuration returns a membership change entry that replaces configuration number base with m.
-func configuration(base Era, m Members) Entry {
+// configEntry returns a membership change entry that replaces configuration number base with m.
+func configEntry(base Era, m Members) Entry {
 	return Entry{Kind: Configure, Client: 1, Seq: uint64(base),
 		Data: m.AppendTo(byteOrder.AppendUint32(nil, uint32(base)))}
 }

@@ -10,9 +10,9 @@ import (
 // to anything.
 type heartbeatPeers struct {
 	*Replica
-	clock  Time
-	prefix Slot    // the chosen prefix that the peers announce
-	asked  NodeSet // peers that were sent a Fetch
+	clock       Time
+	prefix      Slot    // the chosen prefix that the peers announce
+	fetchedFrom NodeSet // peers that were sent a Fetch
 }
 
 // newHeartbeatPeers gives the cluster a prepare quorum of one, so that node 0 can lead by itself.
@@ -35,7 +35,7 @@ func (p *heartbeatPeers) heartbeat() {
 	p.Tick(p.clock)
 	for _, m := range p.Drain().Send {
 		if m.Kind == Fetch {
-			p.asked = p.asked.With(m.To)
+			p.fetchedFrom = p.fetchedFrom.With(m.To)
 		}
 	}
 	p.Persisted(p.Written())
@@ -47,20 +47,20 @@ func TestLaggingNodeFetchesFromAnotherPeerIfOneStalls(t *testing.T) {
 	for range 10 {
 		p.heartbeat()
 	}
-	require.True(t, p.asked.Has(1) && p.asked.Has(2), "it asked only %b", p.asked)
+	require.True(t, p.fetchedFrom.Has(1) && p.fetchedFrom.Has(2), "it asked only %b", p.fetchedFrom)
 }
 
 func TestLeaderWaitsLongerForVotesAfterATimeout(t *testing.T) {
 	p := newHeartbeatPeers(t)
-	term := func() (beats int) {
+	term := func() (heartbeats int) {
 		for p.Role() != Leader {
 			p.heartbeat()
 		}
 		p.Propose(&Entry{Kind: Value, Client: 1, Seq: 1}) // later ballots propose it again
-		for ; p.Role() == Leader; beats++ {
+		for ; p.Role() == Leader; heartbeats++ {
 			p.heartbeat()
 		}
-		return beats
+		return heartbeats
 	}
 	first := term()
 	require.Greater(t, term(), 2*first)

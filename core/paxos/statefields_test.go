@@ -15,12 +15,12 @@ import (
 // requires that the output of AppendState changes too. Otherwise a search could treat two replicas
 // as equal although they behave differently.
 func TestCanonicalEncodingCoversEveryReplicaField(t *testing.T) {
-	eachFieldChanges(t, func(r *Replica) []byte { return r.AppendState(nil) })
+	requireFieldsEncoded(t, func(r *Replica) []byte { return r.AppendState(nil) })
 }
 
-// eachFieldChanges checks that bytesOf depends on every field of a replica, except for the fields
-// listed in but and in excludedFields.
-func eachFieldChanges(t *testing.T, bytesOf func(*Replica) []byte, but ...string) {
+// requireFieldsEncoded checks that bytesOf depends on every field of a replica, except for the
+// fields listed in but and in excludedFields.
+func requireFieldsEncoded(t *testing.T, bytesOf func(*Replica) []byte, but ...string) {
 	if testing.Short() {
 		t.Skip("encodes each replica once for each of its fields")
 	}
@@ -30,13 +30,13 @@ func eachFieldChanges(t *testing.T, bytesOf func(*Replica) []byte, but ...string
 	}
 	visit := func(r *Replica) {
 		was := string(bytesOf(r))
-		fields(reflect.ValueOf(r).Elem(), "", func(path string, v reflect.Value) {
+		walkScalars(reflect.ValueOf(r).Elem(), "", func(path string, v reflect.Value) {
 			if seen[path] {
 				return
 			}
 			back := reflect.New(v.Type()).Elem()
 			back.Set(v)
-			change(v)
+			mutateScalar(v)
 			changed := false
 			func() {
 				defer func() { changed = recover() != nil || changed }()
@@ -47,12 +47,12 @@ func eachFieldChanges(t *testing.T, bytesOf func(*Replica) []byte, but ...string
 		})
 		require.Equal(t, was, string(bytesOf(r)))
 	}
-	for _, r := range betweenDrains(t) {
+	for _, r := range undrainedReplicas(t) {
 		visit(r)
 	}
 	forEachBusyReplica(t, visit)
-	visit(withWitness(t, 0).r)
-	visit(newLeased(t, 0).r)
+	visit(soloWithWitness(t, 0).r)
+	visit(newSoloWithLease(t, 0).r)
 	visit(damagedSolo(t, 3).r)
 	var missing []string
 	for path, changed := range seen {
@@ -147,9 +147,9 @@ func isExcluded(path string) bool {
 	}
 }
 
-// fields calls visit for every number and boolean inside v. All elements of an array or slice are
-// visited under the same path.
-func fields(v reflect.Value, path string, visit func(string, reflect.Value)) {
+// walkScalars calls visit for every number and boolean inside v. All elements of an array or slice
+// are visited under the same path.
+func walkScalars(v reflect.Value, path string, visit func(string, reflect.Value)) {
 	if isExcluded(path) {
 		return
 	}
@@ -159,18 +159,18 @@ func fields(v reflect.Value, path string, visit func(string, reflect.Value)) {
 			f := v.Field(i)
 			f = reflect.NewAt(f.Type(), unsafe.Pointer(f.UnsafeAddr())).Elem() // unexported too
 			if field := v.Type().Field(i); field.Anonymous {
-				fields(f, path, visit)
+				walkScalars(f, path, visit)
 			} else {
-				fields(f, path+"."+field.Name, visit)
+				walkScalars(f, path+"."+field.Name, visit)
 			}
 		}
 	case reflect.Pointer:
 		if !v.IsNil() {
-			fields(v.Elem(), path, visit)
+			walkScalars(v.Elem(), path, visit)
 		}
 	case reflect.Array, reflect.Slice:
 		for i := range v.Len() {
-			fields(v.Index(i), path, visit)
+			walkScalars(v.Index(i), path, visit)
 		}
 	case reflect.Func, reflect.Interface, reflect.Chan, reflect.Map, reflect.String:
 		panic(path + " is a " + v.Kind().String() + " " + strconv.Itoa(int(v.Kind())))
@@ -179,7 +179,7 @@ func fields(v reflect.Value, path string, visit func(string, reflect.Value)) {
 	}
 }
 
-func change(v reflect.Value) {
+func mutateScalar(v reflect.Value) {
 	switch {
 	case v.Kind() == reflect.Bool:
 		v.SetBool(!v.Bool())
@@ -194,8 +194,8 @@ func change(v reflect.Value) {
 // includes commands, reads, membership changes, message loss, restarts, and disk and network
 // delays.
 func forEachBusyReplica(t *testing.T, visit func(*Replica)) {
-	w := newNetwork(t, 3, largeLimits(), 7).joinedBy(4)
-	w.loss = 10
+	w := newNetwork(t, 3, largeLimits(), 7).growTo(4)
+	w.lossPercent = 10
 	for i := range 150 {
 		w.run(3 * millisecond)
 		if nd := w.leader(); nd != nil {
@@ -207,7 +207,7 @@ func forEachBusyReplica(t *testing.T, visit func(*Replica)) {
 			case i == 50:
 				w.reconfigure(nd, 3, 2, 1, 2, 3, 4)
 			case i == 90:
-				w.transfer(nd, 1+nd.id%3)
+				w.transferLeader(nd, 1+nd.id%3)
 			case i%40 == 39:
 				w.crash(nd)
 			}
@@ -223,14 +223,14 @@ func forEachBusyReplica(t *testing.T, visit func(*Replica)) {
 	}
 }
 
-// betweenDrains returns replicas that have received inputs since their last Drain.
-func betweenDrains(t *testing.T) []*Replica {
+// undrainedReplicas returns replicas that have received inputs since their last Drain.
+func undrainedReplicas(t *testing.T) []*Replica {
 	follower := newSolo(t, 3, 1)
 	follower.step(follower.accept(2, NewBallot(5, 1, 2), 1, 0, "a", "b"))
 	follower.step(Message{Kind: Prepare, From: 0, To: 1, Life: 1, Era: 1,
 		Ballot: NewBallot(6, 1, 0), Span: Span{1, Forever}})
 	ahead := newSolo(t, 3, 1)
-	ahead.chosen(2, value(9, 1, "x"))
+	ahead.stepChosen(2, value(9, 1, "x"))
 	ahead.step(Message{Kind: Beat, From: 5, To: 1, Life: 1, Era: 1}) // from a non-member
 	candidate := newSolo(t, 3, 1)
 	candidate.campaign()
@@ -239,7 +239,7 @@ func betweenDrains(t *testing.T) []*Replica {
 	require.NotZero(t, candidate.r.proposer.lastReportedSlot)
 	leader := newSolo(t, 3, 1)
 	leader.elect(2)
-	leader.offer(1)
+	leader.propose(1)
 	_, refusal := leader.r.Read(leader.now)
 	require.Equal(t, Taken, refusal)
 	leader.drain()

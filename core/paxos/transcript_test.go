@@ -12,30 +12,30 @@ import (
 func TestTranscriptReplayProducesIdenticalOutput(t *testing.T) {
 	for seed := int64(0); seed < 24; seed++ {
 		w := newNetwork(t, 3, largeLimits(), seed)
-		w.record = true
+		w.recording = true
 		for len(w.nodes) < 5 {
-			w.add(DiskID{byte(len(w.nodes) + 1)})
+			w.addNode(DiskID{byte(len(w.nodes) + 1)})
 		}
 		for _, nd := range w.nodes { // restart the nodes, so that each recording begins with Open
-			nd.log = nd.log[:nd.durable]
+			nd.log = nd.log[:nd.durableRecords]
 			w.start(nd)
 		}
 		if seed%2 == 0 {
-			chaosIn(w)
+			runChaos(w)
 		} else {
-			churn(w)
+			runMembershipChurn(w)
 		}
 		for _, nd := range w.nodes {
 			p := NewPlayer(1 << 20)
-			n, err := p.Play(nd.script)
+			n, err := p.Play(nd.transcript)
 			require.NoError(t, err)
-			require.Len(t, nd.script, n)
-			require.Equal(t, nd.hash.outputHash, p.Hash(), "seed %d node %d", seed, nd.id)
+			require.Len(t, nd.transcript, n)
+			require.Equal(t, nd.outputHash.outputHash, p.Hash(), "seed %d node %d", seed, nd.id)
 			require.Equal(t, nd.r.AppendState(nil), p.Replica().AppendState(nil))
 			require.Positive(t, p.Drains())
 			chunks := NewPlayer(1 << 20)
-			for at := 0; at < len(nd.script); {
-				n, err := chunks.Play(nd.script[at:min(at+4096, len(nd.script))])
+			for at := 0; at < len(nd.transcript); {
+				n, err := chunks.Play(nd.transcript[at:min(at+4096, len(nd.transcript))])
 				require.NoError(t, err)
 				require.Positive(t, n)
 				at += n
@@ -103,15 +103,15 @@ func TestReplicaOutputHashIsPlatformIndependent(t *testing.T) {
 
 // hashOfRun runs w with faults, and returns a hash of the outputs of all nodes.
 func hashOfRun(w *network) uint64 {
-	w.record = true
+	w.recording = true
 	for _, nd := range w.nodes {
-		nd.log = nd.log[:nd.durable]
+		nd.log = nd.log[:nd.durableRecords]
 		w.start(nd)
 	}
-	chaosIn(w)
+	runChaos(w)
 	all := NewPlayer(0)
 	for _, nd := range w.nodes {
-		all.buf = appendUint64s(all.buf, nd.hash.Hash())
+		all.buf = appendUint64s(all.buf, nd.outputHash.Hash())
 	}
 	all.updateOutputHash()
 	return all.Hash()

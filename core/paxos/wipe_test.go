@@ -6,8 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// replaced returns the cluster's initial configuration, except that node 1 has a new disk.
-func replaced(t *testing.T) Members {
+// membersWithNewDisk returns the cluster's initial configuration, except that node 1 has a new
+// disk.
+func membersWithNewDisk(t *testing.T) Members {
 	m, err := Majority(Member{0, 1, DiskID{1}}, Member{1, 2, DiskID{2, 1}}, Member{2, 1, DiskID{3}})
 	require.NoError(t, err)
 	return m
@@ -18,8 +19,8 @@ func replaced(t *testing.T) Members {
 func TestAcceptOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
 	s := newLargeSolo(t)
 	s.promise(2, s.emptyPromise())
-	s.reconfigure(replaced(t))
-	s.offer(8)
+	s.reconfigure(membersWithNewDisk(t))
+	s.propose(8)
 	late := s.accepted(1, 2, 10)
 	late.Life = 2
 	s.step(late)
@@ -30,7 +31,7 @@ func TestAcceptOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
 
 func TestPromiseOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
 	s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
-	s.chosen(1, configuration(1, replaced(t)))
+	s.stepChosen(1, configEntry(1, membersWithNewDisk(t)))
 	require.Equal(t, Taken, s.r.Campaign())
 	s.persist()
 	fresh := s.emptyPromise()
@@ -50,7 +51,7 @@ func TestPromisePartsOfOldAndNewDisksAreNotCombined(t *testing.T) {
 	next, err := Majority(
 		Member{0, 1, DiskID{1}}, Member{1, 2, DiskID{2, 1}}, Member{3, 1, DiskID{4}})
 	require.NoError(t, err)
-	s.chosen(1, configuration(1, next))
+	s.stepChosen(1, configEntry(1, next))
 	require.Equal(t, Taken, s.r.Campaign())
 	s.persist()
 	s.promise(1, s.emptyPromise())
@@ -64,13 +65,13 @@ func TestPromisePartsOfOldAndNewDisksAreNotCombined(t *testing.T) {
 func TestReadAckOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
 	s := newLargeSolo(t)
 	s.promise(2, s.emptyPromise())
-	s.reconfigure(replaced(t))
+	s.reconfigure(membersWithNewDisk(t))
 	round := s.read()
 	fresh := s.readOK(1, round)
 	fresh.Life = 2
-	require.Empty(t, s.answers(fresh))
-	require.Empty(t, s.answers(s.readOK(1, round)), "two disks of one node count once")
-	require.Len(t, s.answers(s.readOK(2, round)), 1)
+	require.Empty(t, s.readResults(fresh))
+	require.Empty(t, s.readResults(s.readOK(1, round)), "two disks of one node count once")
+	require.Len(t, s.readResults(s.readOK(2, round)), 1)
 }
 
 // B-11: an initial member that lost its disk before, during or after bootstrap never votes, even if
@@ -118,7 +119,7 @@ func TestWipedInitialMemberNeverVotesAfterRestart(t *testing.T) {
 	s.r.Tick(s.now)
 	s.persist()
 	for _, k := range []Kind{Prepare, Promise, Accepted, ReadOK} {
-		require.Zero(t, s.kinds(k), k)
+		require.Zero(t, s.countSent(k), k)
 	}
 	require.Zero(t, s.r.Promised())
 	require.Equal(t, NotLeader, s.r.Campaign())
@@ -130,12 +131,13 @@ func TestNodeCannotVoteWithAnUnlistedIncarnation(t *testing.T) {
 	c := configOf(3, 1, largeLimits(), 1)
 	c.Life, c.Disk = 2, DiskID{2, 7}
 	s := soloOf(t, 3, c)
-	s.chosen(0, configuration(1, replaced(t))) // lists a different disk for incarnation 2
+	// This configuration lists a different disk for incarnation 2.
+	s.stepChosen(0, configEntry(1, membersWithNewDisk(t)))
 	require.False(t, s.r.Votes())
 	b := NewBallot(1, 1, 0)
 	s.step(Message{Kind: Prepare, From: 0, To: 1, Life: 1, Ballot: b, Span: Span{2, Forever}})
 	s.persist()
-	require.Zero(t, s.kinds(Promise))
+	require.Zero(t, s.countSent(Promise))
 	require.Zero(t, s.r.Promised())
 }
 
@@ -145,7 +147,7 @@ func TestNewDiskWritesItsIncarnationBeforeItVotes(t *testing.T) {
 	c := configOf(3, 1, largeLimits(), 1)
 	c.Life, c.Disk = 0, DiskID{2, 1}
 	s := soloOf(t, 3, c)
-	s.chosen(0, configuration(1, replaced(t)))
+	s.stepChosen(0, configEntry(1, membersWithNewDisk(t)))
 	require.EqualValues(t, 2, s.r.Life())
 	require.True(t, s.r.Votes())
 	b := NewBallot(1, 1, 0)
@@ -179,7 +181,7 @@ func TestSuccessiveDiskReplacementsLoseNoEntry(t *testing.T) {
 		require.Zero(t, w.nodes[id].r.Life())
 		w.run(500 * millisecond)
 		require.False(t, w.nodes[id].r.Votes())
-		require.Equal(t, Taken, w.reconfigure(w.lead(), 3, 3, 0, 1, 2, 3, 4))
+		require.Equal(t, Taken, w.reconfigure(w.awaitLeader(), 3, 3, 0, 1, 2, 3, 4))
 		w.run(500 * millisecond)
 		require.True(t, w.nodes[id].r.Votes())
 		require.EqualValues(t, 2, w.nodes[id].r.Life())
@@ -188,5 +190,5 @@ func TestSuccessiveDiskReplacementsLoseNoEntry(t *testing.T) {
 	w.crash(w.nodes[3])
 	w.crash(w.nodes[4])
 	w.commit(5)
-	w.check()
+	w.requireAckedInLog()
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// withWitness returns node 0 of a cluster with two replicas and the witness 2.
-func withWitness(t *testing.T, lease Time) *solo {
+// soloWithWitness returns node 0 of a cluster with two replicas and the witness 2.
+func soloWithWitness(t *testing.T, lease Time) *soloReplica {
 	c := configOf(3, 0, smallLimits(), 1)
 	c.Genesis.Founders[2], c.Lease = WitnessDisk(7), lease
 	return soloOf(t, 3, c)
@@ -32,10 +32,10 @@ func (w *witnessTable) Next(s Slot) (Slot, []byte) {
 
 func (w *witnessTable) Put(s Slot, row []byte) { w.rows[s], w.puts = slices.Clone(row), w.puts+1 }
 
-const threeVotes = 3 * (RecordHeaderBytes + EntryHeaderBytes + 1)
+const threeVotesBytes = 3 * (RecordHeaderBytes + EntryHeaderBytes + 1)
 
-func (w *witnessTable) ask(m Message) (answers []Message) {
-	witness, err := OpenWitness(smallLimits(), threeVotes, w)
+func (w *witnessTable) deliver(m Message) (answers []Message) {
+	witness, err := OpenWitness(smallLimits(), threeVotesBytes, w)
 	require.NoError(w.t, err)
 	m.From, m.To, m.Life = m.Ballot.Node(), 2, 1
 	witness.Step(0, defaultElectionTimeout, &m, func(m *Message) { answers = append(answers, *m) })
@@ -55,24 +55,24 @@ func TestWitnessPersistsAndHonorsEachVote(t *testing.T) {
 		w := &witnessTable{t: t}
 		for range 2 {
 			w.puts = 0
-			require.Equal(t, answer, w.ask(m)[0].Kind)
+			require.Equal(t, answer, w.deliver(m)[0].Kind)
 			require.Positive(t, w.puts)
 		}
-		require.Equal(t, Nack, w.ask(oneAccept(low, 1))[0].Kind)
-		require.Equal(t, Nack, w.ask(Message{Kind: Read, Ballot: low})[0].Kind)
+		require.Equal(t, Nack, w.deliver(oneAccept(low, 1))[0].Kind)
+		require.Equal(t, Nack, w.deliver(Message{Kind: Read, Ballot: low})[0].Kind)
 	}
 }
 
 func TestWitnessLimitsItsStorageAndNeverReportsDeletedVotes(t *testing.T) {
 	w := &witnessTable{t: t}
 	for s := Slot(30); s < 40; s++ {
-		require.Equal(t, Span{s, s + 1}, w.ask(oneAccept(NewBallot(1, 1, 0), s))[0].Span)
-		require.LessOrEqual(t, len(slices.Concat(w.rows[1:]...)), threeVotes)
+		require.Equal(t, Span{s, s + 1}, w.deliver(oneAccept(NewBallot(1, 1, 0), s))[0].Span)
+		require.LessOrEqual(t, len(slices.Concat(w.rows[1:]...)), threeVotesBytes)
 	}
-	require.Empty(t, w.ask(Message{Kind: Fetch, Span: Span{36, 50}}))
-	require.Equal(t, Span{37, 39}, w.ask(Message{Kind: Fetch, Span: Span{37, 50}})[0].Span)
+	require.Empty(t, w.deliver(Message{Kind: Fetch, Span: Span{36, 50}}))
+	require.Equal(t, Span{37, 39}, w.deliver(Message{Kind: Fetch, Span: Span{37, 50}})[0].Span)
 	prepare := func(prefix Slot) []Message {
-		return w.ask(Message{Kind: Prepare, Ballot: NewBallot(2, 1, 1), Chosen: prefix,
+		return w.deliver(Message{Kind: Prepare, Ballot: NewBallot(2, 1, 1), Chosen: prefix,
 			Span: Span{prefix + 1, Forever}})
 	}
 	require.Empty(t, prepare(35))
@@ -80,13 +80,13 @@ func TestWitnessLimitsItsStorageAndNeverReportsDeletedVotes(t *testing.T) {
 	require.Len(t, prepare(38)[0].Entries, 1)
 
 	w.rows[39] = w.rows[39][:9]
-	_, err := OpenWitness(smallLimits(), threeVotes, w)
+	_, err := OpenWitness(smallLimits(), threeVotesBytes, w)
 	require.ErrorIs(t, err, errCorruptWitnessStorage)
 }
 
 func TestHigherOfReplicaAndWitnessVotesIsChosen(t *testing.T) {
 	for round, want := range map[uint64]string{1: "own", 3: "its"} {
-		s := withWitness(t, 0)
+		s := soloWithWitness(t, 0)
 		s.step(s.accept(1, NewBallot(2, 1, 1), 1, 0, "own", "gap"))
 		s.persist()
 		s.step(Message{Kind: Promise, From: 2, Life: 1, Echo: 1, VBallot: NewBallot(round, 1, 1),
@@ -99,7 +99,7 @@ func TestHigherOfReplicaAndWitnessVotesIsChosen(t *testing.T) {
 }
 
 func TestWipedNodeCannotCatchUpFromWitnessVotes(t *testing.T) {
-	c := withWitness(t, 0).r.config
+	c := soloWithWitness(t, 0).r.config
 	c.Disk, c.Life = DiskID{99}, 0
 	s := soloOf(t, 3, c)
 	s.step(Message{Kind: Promise, From: 2, Life: 1, VBallot: NewBallot(1, 1, 1),
@@ -108,7 +108,7 @@ func TestWipedNodeCannotCatchUpFromWitnessVotes(t *testing.T) {
 }
 
 func TestWitnessNeitherLeadsNorGrantsALeaseNorDecidesAlone(t *testing.T) {
-	s := withWitness(t, 200*millisecond)
+	s := soloWithWitness(t, 200*millisecond)
 	s.elect(1)
 	require.Equal(t, Malformed, s.r.Transfer(2))
 
@@ -126,9 +126,9 @@ func TestWitnessNeitherLeadsNorGrantsALeaseNorDecidesAlone(t *testing.T) {
 }
 
 func TestWitnessIsUsedWhenALiveReplicaStopsVoting(t *testing.T) {
-	s := withWitness(t, 0)
+	s := soloWithWitness(t, 0)
 	s.elect(1)
-	s.offer(1)
+	s.propose(1)
 	began := s.now
 	for len(s.sent(Accept, 2)) == 0 {
 		s.now += s.r.config.Beat
@@ -142,7 +142,7 @@ func TestWitnessIsUsedWhenALiveReplicaStopsVoting(t *testing.T) {
 
 // Each read round costs the witness a write, and could not earn the leader a lease.
 func TestIdleLeaderWithAWitnessDoesNotRequestALease(t *testing.T) {
-	s := withWitness(t, 200*millisecond)
+	s := soloWithWitness(t, 200*millisecond)
 	s.elect(1)
 	s.persist()
 	s.step(s.accepted(1, 1, 2))
@@ -155,7 +155,7 @@ func TestIdleLeaderWithAWitnessDoesNotRequestALease(t *testing.T) {
 
 // A witness answers each Prepare with all of its votes, which could fill a slow link.
 func TestCandidateBacksOffPreparesToAWitness(t *testing.T) {
-	s := withWitness(t, 0)
+	s := soloWithWitness(t, 0)
 	s.campaign()
 	var askedAt []Time
 	for end := s.now + 4*s.r.config.Election; s.now < end; s.now += s.r.config.Beat {
@@ -175,9 +175,9 @@ func TestCandidateBacksOffPreparesToAWitness(t *testing.T) {
 // must not keep the other replica from catching up.
 func TestWitnessThrottlesRepliesPerReplica(t *testing.T) {
 	table := &witnessTable{t: t}
-	table.ask(oneAccept(NewBallot(1, 1, 0), 1))
-	table.ask(oneAccept(NewBallot(1, 1, 0), 2))
-	w, err := OpenWitness(smallLimits(), threeVotes, table)
+	table.deliver(oneAccept(NewBallot(1, 1, 0), 1))
+	table.deliver(oneAccept(NewBallot(1, 1, 0), 2))
+	w, err := OpenWitness(smallLimits(), threeVotesBytes, table)
 	require.NoError(t, err)
 	var answered []NodeID
 	for _, from := range []NodeID{1, 0, 1, 0} {
@@ -195,24 +195,24 @@ func TestWitnessThrottlesRepliesPerReplica(t *testing.T) {
 func witnessRecovery(t *testing.T, rules uint8, own Slot) (phase1, phase2 Time) {
 	limits := Limits{Window: 32, EntryBytes: 1 << 10, WindowBytes: 15 << 10, BatchEntries: 4,
 		BatchBytes: 1 << 10}
-	w := newStage(t, 3, 2, limits, func(c *Config) {
+	w := newScriptedCluster(t, 3, 2, limits, func(c *Config) {
 		c.Genesis.Founders[2], c.Rules = WitnessDisk(7), rules
 	})
 	var err error
-	w.wit, err = OpenWitness(limits, 1<<20, stageRows{})
+	w.witness, err = OpenWitness(limits, 1<<20, memWitnessStore{})
 	require.NoError(t, err)
-	w.witID, w.n[1].down = 2, true
+	w.witnessID, w.nodes[1].down = 2, true
 	accept := func(to NodeID, first, last Slot) {
 		for s := first; s <= last; s++ {
 			m := oneAccept(NewBallot(1, 1, 1), s)
 			m.From, m.To, m.Life, m.Era, m.Chosen = 1, to, 1, 1, 0
 			m.Entries[0].Data = make([]byte, limits.EntryBytes)
-			w.q = append(w.q, m)
+			w.inFlight = append(w.inFlight, m)
 		}
 	}
 	accept(0, 1, own)
 	accept(2, 15, 28)
-	r := w.n[0].r
+	r := w.nodes[0].r
 	until := func(done func() bool) Time {
 		began := w.now
 		for ; !done(); w.run(1) {

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-func scheme(t require.TestingT, name string, nodes int) *ballotNumbering {
+func newNumbering(t require.TestingT, name string, nodes int) *ballotNumbering {
 	p := &sim.Place{Log: &sim.Log{}}
 	for i := range nodes {
 		p.Nodes = append(p.Nodes, string(rune('A'+i)))
@@ -21,11 +21,11 @@ func scheme(t require.TestingT, name string, nodes int) *ballotNumbering {
 }
 
 func TestBallotNumberingMatchesPublishedPaxosExamples(t *testing.T) {
-	karp := scheme(t, "karp", 5)
+	karp := newNumbering(t, "karp", 5)
 	require.Equal(t, int64(11), karp.lowestNumberAboveBallot(0, 1), "K-15: node 1 begins with 11")
 	require.Equal(t, int64(23), karp.lowestNumberAboveBallot(karp.toBallot(14, 4), 3), "K-33")
 	require.Contains(t, karp.checkNodeMayUse(12, 1), "does not end in the digit")
-	modular := scheme(t, "modular", 3)
+	modular := newNumbering(t, "modular", 3)
 	var mine []int64
 	b := modular.toBallot(1, 0)
 	for range 3 {
@@ -36,14 +36,14 @@ func TestBallotNumberingMatchesPublishedPaxosExamples(t *testing.T) {
 	require.Equal(t, []int64{2, 5, 8}, mine, "M-40")
 	require.Contains(t, modular.checkNodeMayUse(4, 1), "not one of the numbers of B")
 	require.Empty(t, modular.checkNodeMayUse(4, 0))
-	plain := scheme(t, "plain", 2)
+	plain := newNumbering(t, "plain", 2)
 	require.Empty(t, plain.checkNodeMayUse(10, 0))
 	require.Empty(t, plain.checkNodeMayUse(10, 0))
 	require.Contains(t, plain.checkNodeMayUse(10, 1), "numbers must be unique")
 }
 
 func TestBallotNumberUsedByAnotherProposerIsSkipped(t *testing.T) {
-	s := scheme(t, "plain", 2)
+	s := newNumbering(t, "plain", 2)
 	require.Empty(t, s.checkNodeMayUse(2, 0), "A is told to use 2, which would be B's first")
 	require.Equal(t, int64(4), s.nextUnclaimedNumber(0, 1))
 	require.Contains(t, s.checkNodeMayUse(4, 0), "already used by B",
@@ -54,7 +54,7 @@ func TestBallotNumberUsedByAnotherProposerIsSkipped(t *testing.T) {
 func TestProposalNumbersPreserveBallotOrder(t *testing.T) {
 	for _, name := range []string{"plain", "karp", "modular"} {
 		rapid.Check(t, func(t *rapid.T) {
-			s := scheme(t, name, rapid.IntRange(1, 10).Draw(t, "nodes"))
+			s := newNumbering(t, name, rapid.IntRange(1, 10).Draw(t, "nodes"))
 			node := sim.Node(rapid.IntRange(0, len(s.proposers)-1).Draw(t, "node"))
 			other := sim.Node(rapid.IntRange(0, len(s.proposers)-1).Draw(t, "other"))
 			n := s.nextUnclaimedNumber(0, other)
@@ -74,7 +74,7 @@ func TestProposalNumbersPreserveBallotOrder(t *testing.T) {
 
 func TestBallotNumbersOutOfBoundsAreRefused(t *testing.T) {
 	for _, name := range []string{"plain", "karp", "modular"} {
-		s := scheme(t, name, 3)
+		s := newNumbering(t, name, 3)
 		require.NotEmpty(t, s.checkNodeMayUse(-1, 0), name)
 		require.NotEmpty(t, s.checkNodeMayUse(1<<60, 0), name)
 	}

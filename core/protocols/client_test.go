@@ -35,7 +35,7 @@ func request(w *sim.World, v sim.Value) {
 	w.Do(2, sim.Input{Kind: sim.Request, Value: v, N: sim.NoNumber})
 }
 
-func answer1(w *sim.World, v sim.Value) {
+func deliverReply(w *sim.World, v sim.Value) {
 	m := sim.NewMessage(msgReply)
 	m.From, m.To, m.V = 0, 2, v
 	w.Forge(m)
@@ -44,7 +44,7 @@ func answer1(w *sim.World, v sim.Value) {
 	w.Deliver(last)
 }
 
-func count(w *sim.World, kind trace.Kind, message uint8) (n int) {
+func countRecords(w *sim.World, kind trace.Kind, message uint8) (n int) {
 	for i := range w.Log.Records {
 		if r := &w.Log.Records[i]; r.Kind == kind && (message == 0 || r.Type == message) {
 			n++
@@ -58,9 +58,9 @@ func TestClientIgnoresADuplicateReply(t *testing.T) {
 	w, _ := clientWorld(false, p)
 	v := p.Log.Names.Of("m1")
 	request(w, v)
-	answer1(w, v)
-	answer1(w, v)
-	require.Equal(t, 1, count(w, trace.Reply, 0))
+	deliverReply(w, v)
+	deliverReply(w, v)
+	require.Equal(t, 1, countRecords(w, trace.Reply, 0))
 }
 
 func TestSequentialClientQueuesLaterRequests(t *testing.T) {
@@ -69,13 +69,13 @@ func TestSequentialClientQueuesLaterRequests(t *testing.T) {
 	a, b := p.Log.Names.Of("a"), p.Log.Names.Of("b")
 	request(w, a)
 	request(w, b)
-	require.Equal(t, 1, count(w, trace.Send, msgRequest+1))
-	answer1(w, a)
-	require.Equal(t, 2, count(w, trace.Send, msgRequest+1))
+	require.Equal(t, 1, countRecords(w, trace.Send, msgRequest+1))
+	deliverReply(w, a)
+	require.Equal(t, 2, countRecords(w, trace.Send, msgRequest+1))
 	free, _ := clientWorld(false, placeOf("log", nil))
 	request(free, a)
 	request(free, b)
-	require.Equal(t, 2, count(free, trace.Send, msgRequest+1))
+	require.Equal(t, 2, countRecords(free, trace.Send, msgRequest+1))
 }
 
 func TestClientRetriesOnlyUnansweredRequests(t *testing.T) {
@@ -86,11 +86,11 @@ func TestClientRetriesOnlyUnansweredRequests(t *testing.T) {
 	a, b := p.Log.Names.Of("a"), p.Log.Names.Of("b")
 	request(w, a)
 	request(w, b)
-	answer1(w, a)
+	deliverReply(w, a)
 	require.Empty(t, w.Fire(2, timerClientRetry))
-	require.Equal(t, 3, count(w, trace.Send, msgRequest+1))
+	require.Equal(t, 3, countRecords(w, trace.Send, msgRequest+1))
 	require.Equal(t, []sim.Node{1}, c.commands[1].targets, "the next server")
-	answer1(w, b)
+	deliverReply(w, b)
 	require.NotEmpty(t, w.Fire(2, timerClientRetry), "it waits no more")
 	require.Empty(t, w.Do(2, sim.Input{Kind: sim.Resend, Value: a}), "by name, answered or not")
 	require.NotEmpty(t, w.Do(2, sim.Input{Kind: sim.Resend}), "nothing is unanswered")

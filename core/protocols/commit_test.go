@@ -9,10 +9,10 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// crashes is a scenario that covers every point at which a site can crash and restart: the
-// coordinator X before or after each message that it sends, and a participant before or after each
-// answer.
-const crashes = `coordinator X
+// commitCrashScenario is a scenario that covers every point at which a site can crash and restart:
+// the coordinator X before or after each message that it sends, and a participant before or after
+// each answer.
+const commitCrashScenario = `coordinator X
 participants P1 P2 P3
 timeout 100ms
 each w in before after
@@ -45,15 +45,16 @@ expect not P1.state = committed
 `
 
 func TestTwoPhaseCommitStaysAtomicAndUnlocksAfterCrashes(t *testing.T) { // K-02, E-18
-	meets(t, "protocol two-phase-commit retransmit=70ms\n"+
-		strings.NewReplacer("SAYS", "canCommit doCommit", "ANSWERS", "vote ack").Replace(crashes))
+	requireMet(t, "protocol two-phase-commit retransmit=70ms\n"+
+		strings.NewReplacer("SAYS", "canCommit doCommit", "ANSWERS", "vote ack").
+			Replace(commitCrashScenario))
 }
 
 func TestThreePhaseCommitIsAtomicWithAnAccurateDetector(t *testing.T) { // T-02
 	text := "protocol three-phase-commit\ndetector accurate 50ms\n" + strings.NewReplacer(
-		"SAYS", "canCommit preCommit doCommit", "ANSWERS", "vote ack").Replace(crashes)
-	meets(t, text)
-	meets(t, `protocol three-phase-commit
+		"SAYS", "canCommit preCommit doCommit", "ANSWERS", "vote ack").Replace(commitCrashScenario)
+	requireMet(t, text)
+	requireMet(t, `protocol three-phase-commit
 detector accurate 50ms
 coordinator X
 participants P1 P2 P3
@@ -72,7 +73,7 @@ expect *.locks = free
 }
 
 func TestThreePhaseCommitDoesNotWaitForASuspectedNode(t *testing.T) {
-	passes(t, `protocol three-phase-commit
+	requireClean(t, `protocol three-phase-commit
 detector accurate 50ms
 coordinator X
 participants P1 P2
@@ -85,7 +86,7 @@ expect P2.state = committed
 }
 
 func TestParticipantHoldingLocksVotesNo(t *testing.T) {
-	passes(t, `protocol two-phase-commit
+	requireClean(t, `protocol two-phase-commit
 schedule by-hand
 coordinator X
 participants P
@@ -110,7 +111,7 @@ func TestCommitProtocolsRejectUnsupportedActionsWithAReason(t *testing.T) {
 		"X proposes t1\nX proposes t2":      "the coordinator has not decided t1 yet",
 		"X proposes t1\nrun\nX proposes t1": "t1 is already decided",
 	} {
-		f := parsed(t, step, "protocol two-phase-commit\ncoordinator X\nparticipants P\n"+
+		f := mustParse(t, step, "protocol two-phase-commit\ncoordinator X\nparticipants P\n"+
 			"schedule by-hand\n"+step+"\n")
 		_, err := scenario.RunFile(f, scenario.Choice{})
 		require.ErrorContains(t, err, why, step)
@@ -121,14 +122,14 @@ func TestCommitProtocolsRejectUnsupportedActionsWithAReason(t *testing.T) {
 		"coordinator X\nparticipants X P": "one coordinator and at least one other participant",
 		"servers S1 S2 S3":                "one coordinator and at least one other participant",
 	} {
-		f := parsed(t, roles, "protocol three-phase-commit\n"+roles+"\nrun\n")
+		f := mustParse(t, roles, "protocol three-phase-commit\n"+roles+"\nrun\n")
 		_, err := scenario.RunFile(f, scenario.Choice{})
 		require.ErrorContains(t, err, why, roles)
 	}
 }
 
 func TestTwoPhaseCommitStateIsIndependentOfVoteOrder(t *testing.T) {
-	passes(t, `protocol two-phase-commit
+	requireClean(t, `protocol two-phase-commit
 schedule by-hand
 coordinator X
 participants P1 P2
@@ -162,7 +163,7 @@ func TestCommitProtocolsSurviveForgedMessages(t *testing.T) {
 			}
 		}
 		b.WriteString("at 100ms crash X P Q\nrestart X P Q\nuntil 1s\nexpect X is up\n")
-		f := parsed(t, protocol, b.String())
+		f := mustParse(t, protocol, b.String())
 		_, err := scenario.RunFile(f, scenario.Choice{})
 		require.NoError(t, err)
 	}

@@ -14,7 +14,7 @@ func placeOf(machine string, keys []string, start ...sim.Setting) *sim.Place {
 		Machine: sim.Machine{Name: machine, Start: start, Keys: keys}}
 }
 
-func answers(p *sim.Place, m stateMachine, client string, commands ...string) []string {
+func executeAll(p *sim.Place, m stateMachine, client string, commands ...string) []string {
 	var got []string
 	for _, c := range commands {
 		if CheckCommand(&p.Machine, c) != "" {
@@ -48,7 +48,7 @@ func TestStateMachinesExecuteValidCommandsAndRefuseInvalidOnes(t *testing.T) {
 	} {
 		p := placeOf(c.machine, nil, c.start...)
 		m := newStateMachine(p, 0)
-		require.Equal(t, c.want, answers(p, m, "C1", c.commands...), c.machine)
+		require.Equal(t, c.want, executeAll(p, m, "C1", c.commands...), c.machine)
 		require.Equal(t, c.state, string(m.encodeState(nil)), c.machine)
 	}
 }
@@ -57,8 +57,8 @@ func TestKVMachineReturnsReadableResults(t *testing.T) {
 	p := placeOf("kv", []string{"k", "j"})
 	m := newStateMachine(p, 0)
 	require.Equal(t, []string{"nothing", "ok", "v", "ok", "nothing", "refused"},
-		answers(p, m, "C1", "get(k)", "put(k,v)", "get(k)", "delete(k)", "get(k)", "put(k)"))
-	answers(p, m, "C1", "put(j,w)")
+		executeAll(p, m, "C1", "get(k)", "put(k,v)", "get(k)", "delete(k)", "get(k)", "put(k)"))
+	executeAll(p, m, "C1", "put(j,w)")
 	before := string(m.encodeState(nil))
 	var cells [2]sim.Cell
 	m.fillDisplayRows(cells[:])
@@ -70,10 +70,10 @@ func TestKVMachineReturnsReadableResults(t *testing.T) {
 func TestBankStateEncodingDependsOnlyOnBalances(t *testing.T) {
 	p := placeOf("bank", nil)
 	a, b := newStateMachine(p, 0), newStateMachine(p, 1)
-	answers(p, a, "", "deposit(A,1)", "deposit(B,2)")
-	answers(p, b, "", "transfer(C,D,5)", "deposit(B,2)", "deposit(A,1)")
+	executeAll(p, a, "", "deposit(A,1)", "deposit(B,2)")
+	executeAll(p, b, "", "transfer(C,D,5)", "deposit(B,2)", "deposit(A,1)")
 	require.Equal(t, a.encodeState(nil), b.encodeState(nil))
-	answers(p, b, "", "deposit(A,1)")
+	executeAll(p, b, "", "deposit(A,1)")
 	require.NotEqual(t, a.encodeState(nil), b.encodeState(nil))
 }
 
@@ -81,7 +81,7 @@ func TestRandomStateMachineDiffersBetweenNodesButIsReproducible(t *testing.T) {
 	roll := func(n sim.Node) string {
 		p := placeOf("dice", nil)
 		m := newStateMachine(p, n)
-		answers(p, m, "", "roll", "roll", "roll", "roll", "roll")
+		executeAll(p, m, "", "roll", "roll", "roll", "roll", "roll")
 		return string(m.encodeState(nil))
 	}
 	require.Equal(t, roll(0), roll(0))

@@ -5,7 +5,7 @@ import "testing"
 // A node that restarts with a wiped disk may campaign while the cluster is still in its first
 // round. The displayed proposal numbers must still be in the same order as the ballots.
 func TestDisplayedBallotsStayOrderedAfterADiskWipeInRound1(t *testing.T) {
-	meets(t, `protocol multi-paxos
+	requireMet(t, `protocol multi-paxos
 servers S1..S3
 clients C1
 seed 6
@@ -26,7 +26,7 @@ expect leader S1
 // A crash may preserve a pending record but not the snapshot that was written after it. The vote in
 // that record then counts, so it must appear in the trace.
 func TestVoteThatSurvivesACrashAppearsInTheTrace(t *testing.T) {
-	meets(t, `protocol multi-paxos snapshot=1
+	requireMet(t, `protocol multi-paxos snapshot=1
 servers S1..S4
 clients C3
 machine kv
@@ -51,7 +51,7 @@ expect learn
 // The accepted slots have many gaps, so a promise has many parts, which the network reorders. The
 // candidate must request the missing parts before the other servers time out.
 func TestElectionFinishesInTimeDespiteReorderedPromiseFragments(t *testing.T) {
-	meets(t, `protocol multi-paxos
+	requireMet(t, `protocol multi-paxos
 servers S1..S7
 clients C1
 machine kv
@@ -74,7 +74,7 @@ expect S2 has executed put(k2,v10)
 // A node that restarts with a wiped disk may campaign in a lower round than those already
 // displayed. The displayed proposal numbers must still be in the same order as the ballots.
 func TestDisplayedBallotsStayOrderedAfterADiskWipeInALaterRound(t *testing.T) {
-	meets(t, `protocol multi-paxos window=4 snapshot=5
+	requireMet(t, `protocol multi-paxos window=4 snapshot=5
 servers S1..S5
 clients C1
 machine kv

@@ -19,7 +19,7 @@ at 500ms C1 sends a1..a20
 `
 
 func requirePassed(t *testing.T, text string) {
-	v, err := scenario.RunFile(parsed(t, "", text), scenario.Choice{})
+	v, err := scenario.RunFile(mustParse(t, "", text), scenario.Choice{})
 	require.NoError(t, err)
 	for _, o := range v.Cases[0].Expectations {
 		require.True(t, o.Met, "%s: %s", o.Expect.Text, o.Detail)
@@ -47,7 +47,7 @@ func TestSlowServerExecutesItsBacklogAfterACrash(t *testing.T) {
 }
 
 func TestSlowServerOptionMustNameAnExistingServer(t *testing.T) {
-	_, err := scenario.RunFile(parsed(t, "", "protocol multi-paxos apply=5ms slow=S9\n"+
+	_, err := scenario.RunFile(mustParse(t, "", "protocol multi-paxos apply=5ms slow=S9\n"+
 		slowServerScenario), scenario.Choice{})
 	require.ErrorContains(t, err, "slow must name a server")
 }

@@ -45,9 +45,9 @@ expect same-state S1 S2
 `)
 }
 
-// inTurn holds scenario steps in which S2 is down while five times Limits.Window slots are chosen.
-// S1 then crashes, and S2 restarts.
-const inTurn = `at 1s crash S2
+// alternatingOutageSteps holds scenario steps in which S2 is down while five times Limits.Window
+// slots are chosen. S1 then crashes, and S2 restarts.
+const alternatingOutageSteps = `at 1s crash S2
 at 1s C1 sends b1..b20 to S1
 at 2s expect C1 has heard b20
 at 2s crash S1
@@ -56,12 +56,13 @@ at 2s C2 sends c to S2
 `
 
 func TestReplicaCatchesUpFromTheWitnessAlone(t *testing.T) {
-	requirePassed(t, witnessScenario("")+inTurn+"until 5s\nexpect C2 has heard c\n"+
+	requirePassed(t, witnessScenario("")+alternatingOutageSteps+"until 5s\nexpect C2 has heard c\n"+
 		"expect S2.executed = 41\nexpect order\n")
 }
 
 func TestLaggingReplicaWaitsForItsPeerIfTheWitnessLacksEntries(t *testing.T) {
-	requirePassed(t, witnessScenario("keep=300")+inTurn+`at 4s expect S2.executed < 21
+	requirePassed(t, witnessScenario("keep=300")+alternatingOutageSteps+
+		`at 4s expect S2.executed < 21
 at 4s expect rounds < 2
 at 4s restart S1
 until 8s
@@ -71,7 +72,7 @@ expect same-state S1 S2
 }
 
 func TestWitnessMustBeTheLastOfThreeServers(t *testing.T) {
-	_, err := scenario.RunFile(parsed(t, "", "protocol multi-paxos witness=S1\n"+
+	_, err := scenario.RunFile(mustParse(t, "", "protocol multi-paxos witness=S1\n"+
 		slowServerScenario), scenario.Choice{})
 	require.ErrorContains(t, err, "the last of three servers")
 }

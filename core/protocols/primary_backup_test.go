@@ -3,7 +3,7 @@ package protocols_test
 import "testing"
 
 func TestRestartedServerAsksForThePrimary(t *testing.T) {
-	passes(t, `protocol primary-backup
+	requireClean(t, `protocol primary-backup
 servers 0..2
 timeout 50ms
 crash 0
@@ -15,7 +15,7 @@ at 60ms expect leader 0
 }
 
 func TestBackupForwardsRequestsToThePrimary(t *testing.T) {
-	passes(t, `protocol primary-backup
+	requireClean(t, `protocol primary-backup
 servers 0..2
 clients C1
 C1 sends m1 to 2
@@ -28,7 +28,7 @@ expect once
 }
 
 func TestBackupIgnoresUpdatesFromNonPrimaries(t *testing.T) {
-	passes(t, `protocol primary-backup
+	requireClean(t, `protocol primary-backup
 servers 0..2
 clients C1
 C1 sends m1
@@ -40,7 +40,7 @@ expect 2 executed m1
 }
 
 func TestPrimaryElectionIgnoresRepliesToEarlierPings(t *testing.T) { // K-08
-	passes(t, `protocol primary-backup
+	requireClean(t, `protocol primary-backup
 servers 0..2
 timeout 50ms
 1 suspects 0
@@ -53,7 +53,7 @@ expect leader 1
 }
 
 func TestBackupCannotTakeOverIfOnlyItSuspectsThePrimary(t *testing.T) { // K-11
-	passes(t, `protocol primary-backup majority=yes
+	requireClean(t, `protocol primary-backup majority=yes
 servers 0..2
 timeout 50ms
 cut 0 <-> 1

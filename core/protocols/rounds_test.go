@@ -9,16 +9,16 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// ordered lists the protocols in which a leader orders the clients' commands, with all their
-// options.
-var ordered = []string{"leader-accept", "leader-accept order=discard retransmit=10ms",
+// orderingProtocols lists the protocols in which a leader orders the clients' commands, with all
+// their options.
+var orderingProtocols = []string{"leader-accept", "leader-accept order=discard retransmit=10ms",
 	"leader-accept order=buffer", "retrans-accept", "retrans-accept takeover=none",
 	"wait-for-learn", "leader-ids", "rounds", "rounds learn=all-to-all", "rounds learn=commit",
 	"rounds promise=bare", "rounds promise=others"}
 
-// serversOf returns scenario lines that declare three servers or, if the protocol supports only
+// serverLines returns scenario lines that declare three servers or, if the protocol supports only
 // two, two servers and a spare.
-func serversOf(protocol string) string {
+func serverLines(protocol string) string {
 	if protocol == "retrans-accept" || protocol == "retrans-accept takeover=none" {
 		return "servers A B\nspares D\n"
 	}
@@ -35,8 +35,8 @@ func runText(text string) (*scenario.Verdict, error) {
 }
 
 func TestLeaderBasedProtocolsSurviveForgedMessages(t *testing.T) {
-	forged := forgeries{}
-	for _, protocol := range ordered {
+	forged := forgedScenarios{}
+	for _, protocol := range orderingProtocols {
 		for _, kind := range []string{"prepare", "promise", "accept", "accepted", "chosen", "claim",
 			"request", "reply"} {
 			for _, fields := range []string{"", "(n=0)", "(n=4)", "(n=99999999999)", "(v=m1)",
@@ -44,7 +44,7 @@ func TestLeaderBasedProtocolsSurviveForgedMessages(t *testing.T) {
 				"(v=x,seq=2)", "(v=x,seq=60000)", "(n=4,n_a=9,v_a=z)", "(seq=2)", "(n=-5,seq=-1)"} {
 				forged.run(fields, func(fields string) string {
 					forge := "forge " + kind + fields
-					return "protocol " + protocol + "\n" + serversOf(protocol) +
+					return "protocol " + protocol + "\n" + serverLines(protocol) +
 						"clients U\nU sends m1 to A\nU sends m2 to B\ntry A leads\nafter 15ms " +
 						forge + " B -> A\n" + forge + " U -> B\n" + forge + " A -> B\n" +
 						forge + " D -> A\nB suspects A\n" + forge + " A -> B\n" + forge +

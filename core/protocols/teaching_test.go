@@ -18,7 +18,7 @@ var teachingProtocols = []string{"client-server", "client-server ack=no seqno=no
 	"tickets tell=number support=largest", "instances"}
 
 func TestTeachingProtocolsSurviveForgedMessages(t *testing.T) {
-	forged := forgeries{}
+	forged := forgedScenarios{}
 	for _, protocol := range teachingProtocols {
 		for _, kind := range []string{"request", "reply", "forward", "ack", "command", "lock",
 			"granted", "refused", "unlock", "ask", "ok", "store", "success", "execute", "no",
@@ -40,22 +40,22 @@ func TestTeachingProtocolsSurviveForgedMessages(t *testing.T) {
 	require.Greater(t, len(forged), 250)
 }
 
-// forgeries is the set of scenario texts with forged messages that have already been run.
-type forgeries map[string]bool
+// forgedScenarios is the set of scenario texts with forged messages that have already been run.
+type forgedScenarios map[string]bool
 
-var noField = regexp.MustCompile("has no (?:message )?field `([^`]+)`")
+var unknownFieldPattern = regexp.MustCompile("has no (?:message )?field `([^`]+)`")
 
 // run runs a scenario that forges a message with the given fields. If the message's kind lacks one
 // of the fields, run removes that field and tries again. A scenario that is rejected for any other
 // reason is skipped.
-func (f forgeries) run(fields string, text func(fields string) string) {
+func (f forgedScenarios) run(fields string, text func(fields string) string) {
 	for !f[text(fields)] {
 		_, err := runText(text(fields))
 		if err == nil {
 			f[text(fields)] = true
 			return
 		}
-		missing := noField.FindStringSubmatch(err.Error())
+		missing := unknownFieldPattern.FindStringSubmatch(err.Error())
 		if missing == nil {
 			return
 		}
@@ -69,8 +69,8 @@ func (f forgeries) run(fields string, text func(fields string) string) {
 	}
 }
 
-// commuting lists pairs of steps that commute. Both orders must give the same encoded state.
-var commuting = []struct{ protocol, before, one, other string }{
+// commutingSteps lists pairs of steps that commute. Both orders must give the same encoded state.
+var commutingSteps = []struct{ protocol, before, one, other string }{
 	{"client-server", "U sends m1\ndeliver request U -> A B C", "deliver reply A -> U",
 		"deliver reply B -> U"},
 	{"serializer", "U sends m1\ndeliver request U -> A\ndeliver forward A -> B C",
@@ -88,9 +88,9 @@ var commuting = []struct{ protocol, before, one, other string }{
 }
 
 func TestIndependentEventsGiveEqualStatesInEitherOrder(t *testing.T) {
-	for _, c := range commuting {
+	for _, c := range commutingSteps {
 		hash := func(steps ...string) uint64 {
-			f := parsed(t, c.protocol, "protocol "+c.protocol+"\nservers A B C\nclients U V\n"+
+			f := mustParse(t, c.protocol, "protocol "+c.protocol+"\nservers A B C\nclients U V\n"+
 				"schedule by-hand\n"+c.before+"\n"+strings.Join(steps, "\n")+"\n")
 			s, err := f.Expand(0, 0)
 			require.NoError(t, err)
@@ -104,8 +104,9 @@ func TestIndependentEventsGiveEqualStatesInEitherOrder(t *testing.T) {
 	}
 }
 
-// refusals lists steps that a protocol does not support, each with a part of the expected error.
-var refusals = []struct{ protocol, step, why string }{
+// unsupportedSteps lists steps that a protocol does not support, each with a part of the expected
+// error.
+var unsupportedSteps = []struct{ protocol, step, why string }{
 	{"client-server", "A leads", "only execute"},
 	{"client-server", "U leads", "a client can only send commands"},
 	{"serializer", "B leads", "serializer only forwards"},
@@ -126,8 +127,8 @@ var refusals = []struct{ protocol, step, why string }{
 }
 
 func TestTeachingProtocolsRejectUnsupportedActionsWithAReason(t *testing.T) {
-	for _, c := range refusals {
-		f := parsed(t, c.protocol, "protocol "+c.protocol+"\nservers A B C\nclients U V\n"+
+	for _, c := range unsupportedSteps {
+		f := mustParse(t, c.protocol, "protocol "+c.protocol+"\nservers A B C\nclients U V\n"+
 			"schedule by-hand\n"+c.step+"\n")
 		_, err := scenario.RunFile(f, scenario.Choice{})
 		require.ErrorContains(t, err, c.why, c.protocol+": "+c.step)
@@ -144,7 +145,7 @@ func TestAcceptorKeepsPromisesOnRestartAndStopsVotingIfWiped(t *testing.T) { // 
 			"expect sent ok A -> V = 0\nexpect sent ok C -> V = 1\n" +
 			"run\nexpect agree\nexpect A has executed m1\nexpect same-state A B C\n",
 	} {
-		v, err := scenario.RunFile(parsed(t, "", steps+text), scenario.Choice{})
+		v, err := scenario.RunFile(mustParse(t, "", steps+text), scenario.Choice{})
 		require.NoError(t, err)
 		for _, o := range v.Cases[0].Expectations {
 			require.True(t, o.Met, "%s: %s", o.Expect.Text, o.Detail)
@@ -155,7 +156,7 @@ func TestAcceptorKeepsPromisesOnRestartAndStopsVotingIfWiped(t *testing.T) { // 
 
 func TestAcceptorsIgnorePreparesAndAcceptsFromNonProposers(t *testing.T) { // E-38
 	for _, protocol := range []string{"paxos", "textbook", "textbook accept=equal"} {
-		v, err := scenario.RunFile(parsed(t, "", "protocol "+protocol+" numbers=plain\n"+
+		v, err := scenario.RunFile(mustParse(t, "", "protocol "+protocol+" numbers=plain\n"+
 			"servers A B C\nclients U\nschedule by-hand\nA proposes m1\nrun\n"+
 			"forge prepare(n=9) U -> B C\nforge accept(n=9,v=evil) U -> B C\n"+
 			"deliver prepare U -> B C\ndeliver accept U -> B C\n"+

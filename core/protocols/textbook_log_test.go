@@ -8,9 +8,9 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// leaders is a scenario with many faults, run under 60 seeds, in which some server is always trying
-// to lead.
-const leaders = `each seed in 1..60
+// leaderFaultsScenario is a scenario with many faults, run under 60 seeds, in which some server is
+// always trying to lead.
+const leaderFaultsScenario = `each seed in 1..60
 network delay 1ms..20ms loss 15% duplicate 10% reorder
 disk sync 2ms
 servers S1..S5
@@ -35,10 +35,11 @@ at 900ms S3 leads
 
 func TestTextbookMultiPaxosKeepsAgreementUnderFaults(t *testing.T) {
 	for _, right := range []string{"", " elect=timeout taken=snapshot joiner=learns"} {
-		v, err := scenario.RunFile(parsed(t, "", "protocol textbook-log"+right+"\n"+leaders+
-			"expect order\nexpect agree\nexpect chosen-once\nexpect promise\nexpect unique\n"+
-			"expect once\nexpect safe-proposal\nexpect stable\n"+
-			"expect in at least 50 runs decides\n"), scenario.Choice{})
+		v, err := scenario.RunFile(mustParse(t, "",
+			"protocol textbook-log"+right+"\n"+leaderFaultsScenario+
+				"expect order\nexpect agree\nexpect chosen-once\nexpect promise\nexpect unique\n"+
+				"expect once\nexpect safe-proposal\nexpect stable\n"+
+				"expect in at least 50 runs decides\n"), scenario.Choice{})
 		require.NoError(t, err)
 		for _, o := range v.Cases[0].Expectations {
 			require.True(t, o.Met, "%s: %s: %s", right, o.Expect.Text, o.Detail)
@@ -53,15 +54,16 @@ func TestEachInjectedMultiPaxosBugIsExposedByFaults(t *testing.T) {
 		{"join=drop", "chosen-once"}, {"snapshot=no-votes", "chosen-once"},
 		{"snapshot=no-promise", "promise"}, {"once=no", "once"},
 		{"taken=any-snapshot", "stable"}} {
-		v, err := scenario.RunFile(parsed(t, wrong.rule, "protocol textbook-log "+wrong.rule+
-			"\n"+leaders+"expect in some run breaks "+wrong.breaks+"\n"), scenario.Choice{})
+		v, err := scenario.RunFile(mustParse(t, wrong.rule, "protocol textbook-log "+wrong.rule+
+			"\n"+leaderFaultsScenario+"expect in some run breaks "+wrong.breaks+"\n"),
+			scenario.Choice{})
 		require.NoError(t, err)
 		require.True(t, v.Cases[0].Expectations[0].Met, wrong.rule)
 	}
 }
 
 func TestTextbookMultiPaxosElectsALeaderByTimeout(t *testing.T) { // B-52
-	v, err := scenario.RunFile(parsed(t, "", `protocol textbook-log elect=timeout
+	v, err := scenario.RunFile(mustParse(t, "", `protocol textbook-log elect=timeout
 servers S1 S2 S3
 clients C1
 retry 300ms next
@@ -82,9 +84,9 @@ expect agree
 	require.True(t, v.Passed)
 }
 
-// readers is a scenario with many faults, run under 60 seeds, in which a key is read and written
-// while the membership changes.
-const readers = `each seed in 1..60
+// readFaultsScenario is a scenario with many faults, run under 60 seeds, in which a key is read and
+// written while the membership changes.
+const readFaultsScenario = `each seed in 1..60
 network delay 1ms..20ms loss 10% duplicate 10% reorder
 servers S1..S4
 spares S5
@@ -114,8 +116,9 @@ at 900ms S3 leads
 
 func TestReadsThatBypassTheLogAreLinearizableUnderFaults(t *testing.T) { // B-40, B-41, B-43
 	for _, reads := range []string{"round", "lease", "anywhere"} {
-		v, err := scenario.RunFile(parsed(t, "", "protocol textbook-log reads="+reads+"\n"+
-			readers+"expect linearizable\nexpect agree\nexpect chosen-once\nexpect stable\n"),
+		v, err := scenario.RunFile(mustParse(t, "", "protocol textbook-log reads="+reads+"\n"+
+			readFaultsScenario+"expect linearizable\nexpect agree\n"+
+			"expect chosen-once\nexpect stable\n"),
 			scenario.Choice{})
 		require.NoError(t, err)
 		for _, o := range v.Cases[0].Expectations {
@@ -125,7 +128,7 @@ func TestReadsThatBypassTheLogAreLinearizableUnderFaults(t *testing.T) { // B-40
 }
 
 func TestTextbookProtocolsSurviveForgedMessages(t *testing.T) {
-	forged := forgeries{}
+	forged := forgedScenarios{}
 	for _, protocol := range []string{"textbook", "textbook refuse=nack learn=all count-nack=yes",
 		"textbook believe=yes stale=counted tally=messages", "textbook-log",
 		"textbook-log gaps=compact commit=any parts=first reads=any-round promises=first",

@@ -15,21 +15,21 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-// bySeed limits how many runs of each variant of a scenario are compared. A variant has several
-// runs if, for example, it is repeated with different seeds.
-const bySeed = 25
+// maxComparedRuns limits how many runs of each variant of a scenario are compared. A variant has
+// several runs if, for example, it is repeated with different seeds.
+const maxComparedRuns = 25
 
 // requireSameRuns runs a scenario with both the paxos and the textbook protocol, and requires
 // identical events and state tables. It returns the number of events.
 func requireSameRuns(t require.TestingT, name, text string) (events int) {
-	book := strings.ReplaceAll(text, "protocol paxos", "protocol textbook")
-	require.NotEqual(t, text, book, name)
-	a, b := parsed(t, name, text), parsed(t, name, book)
+	textbookText := strings.ReplaceAll(text, "protocol paxos", "protocol textbook")
+	require.NotEqual(t, text, textbookText, name)
+	a, b := mustParse(t, name, text), mustParse(t, name, textbookText)
 	var finalsA, finalsB scenario.Finals
 	for c := range a.CaseCount() {
-		for run := range min(a.RunsOf(c), bySeed) {
-			ra := finished(t, a, c, run, &finalsA)
-			rb := finished(t, b, c, run, &finalsB)
+		for run := range min(a.RunsOf(c), maxComparedRuns) {
+			ra := runToEnd(t, a, c, run, &finalsA)
+			rb := runToEnd(t, b, c, run, &finalsB)
 			at := fmt.Sprintf("%s, case %d, run %d", name, c, run)
 			requireSameRecords(t, ra, rb, at)
 			require.Equal(t, len(ra.Log.Changes), len(rb.Log.Changes), at)
@@ -59,13 +59,13 @@ func requireSameRecords(t require.TestingT, a, b *scenario.Run, at string) {
 	require.Fail(t, "equal records, another hash", at)
 }
 
-func parsed(t require.TestingT, name, text string) *scenario.File {
+func mustParse(t require.TestingT, name, text string) *scenario.File {
 	f, err := scenario.Parse(name, text, scenario.Known())
 	require.NoError(t, err, text)
 	return f
 }
 
-func finished(t require.TestingT, f *scenario.File, c, run int, finals *scenario.Finals,
+func runToEnd(t require.TestingT, f *scenario.File, c, run int, finals *scenario.Finals,
 ) *scenario.Run {
 	s, err := f.Expand(c, run)
 	require.NoError(t, err)
@@ -103,9 +103,9 @@ func TestTextbookPaxosMatchesProductionPaxosOnExampleScenarios(t *testing.T) {
 	}
 }
 
-// manyFaults is a scenario that injects faults of every kind, under 25 seeds, so that every rule of
-// Paxos is needed.
-const manyFaults = `each seed in 1..25
+// allFaultsScenario is a scenario that injects faults of every kind, under 25 seeds, so that every
+// rule of Paxos is needed.
+const allFaultsScenario = `each seed in 1..25
 network delay 1ms..20ms loss 10% duplicate 10% reorder
 disk sync 2ms
 timeout 40ms..90ms
@@ -139,17 +139,17 @@ func TestTextbookMatchesProductionPaxosUnderFaults(t *testing.T) {
 		"numbers=karp value=view restart=timeout refuse=nack backoff=1ms..40ms",
 	} {
 		events := requireSameRuns(t, options,
-			"protocol paxos "+options+"\ndetector pings 10ms\n"+manyFaults)
+			"protocol paxos "+options+"\ndetector pings 10ms\n"+allFaultsScenario)
 		require.Greater(t, events, 10_000)
 	}
 }
 
 func TestTextbookMatchesProductionPaxosInRandomScenarios(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) { requireSameRuns(t, "", anyScenario(t)) })
+	rapid.Check(t, func(t *rapid.T) { requireSameRuns(t, "", drawScenario(t)) })
 }
 
-// anyScenario draws a scenario of random options, roles, faults and steps.
-func anyScenario(t *rapid.T) string {
+// drawScenario draws a scenario of random options, roles, faults and steps.
+func drawScenario(t *rapid.T) string {
 	pick := func(label string, from ...string) string {
 		return rapid.SampledFrom(from).Draw(t, label)
 	}
@@ -168,7 +168,7 @@ func anyScenario(t *rapid.T) string {
 		"disk sync " + pick("sync", "0ms", "1ms", "7ms")}
 	for range rapid.IntRange(1, 25).Draw(t, "steps") {
 		n, m := pick("node", "A", "B", "C", "D", "E"), pick("peer", "A", "B", "C", "D", "E")
-		n, m = known(lines[1], n), known(lines[1], m)
+		n, m = declaredNode(lines[1], n), declaredNode(lines[1], m)
 		step := pick("step", n+" proposes red", n+" proposes blue", n+" leads", "crash "+n,
 			"restart "+n, "pause "+n, "resume "+n, "wipe "+n, "U sends m1 to "+n,
 			"U sends m2 to "+n, "U resends", "cut "+n+" <-> "+m, "mend "+n+" <-> "+m,
@@ -181,8 +181,8 @@ func anyScenario(t *rapid.T) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-// known returns node n if roles declares it, and otherwise a node that roles does declare.
-func known(roles, n string) string {
+// declaredNode returns node n if roles declares it, and otherwise a node that roles does declare.
+func declaredNode(roles, n string) string {
 	if n > "C" && !strings.Contains(roles, n) {
 		return "C"
 	}

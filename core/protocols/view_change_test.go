@@ -9,8 +9,9 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// changes is a scenario, run under 40 seeds, in which the set of reachable servers keeps changing.
-const changes = `each seed in 1..40
+// viewChangesScenario is a scenario, run under 40 seeds, in which the set of reachable servers
+// keeps changing.
+const viewChangesScenario = `each seed in 1..40
 network delay 1ms..20ms loss 10% duplicate 10% reorder
 disk sync 2ms
 timeout 60ms..120ms
@@ -35,7 +36,7 @@ at 2500ms mend 0 <-> 1
 
 func TestEachViewHasOneSuccessorUnderAnyFaults(t *testing.T) { // K-39
 	for _, majority := range []string{"configured", "view"} {
-		meets(t, "protocol view-change majority="+majority+"\n"+changes+
+		requireMet(t, "protocol view-change majority="+majority+"\n"+viewChangesScenario+
 			"expect chosen-once\nexpect one-primary\nexpect promise\nexpect unique\n"+
 			"expect safe-proposal\nexpect learn\nexpect valid\n"+
 			"expect in at least 35 runs decides\nexpect in at least 35 runs 0.view > 2\n")
@@ -44,8 +45,9 @@ func TestEachViewHasOneSuccessorUnderAnyFaults(t *testing.T) { // K-39
 
 func TestViewChangeWithoutAMajorityOfAllServersCanCauseSplitBrain(t *testing.T) { // K-14, K-38
 	for _, wrong := range []string{"agree=local", "majority=reachable"} {
-		v, err := scenario.RunFile(parsed(t, wrong, "protocol view-change "+wrong+"\n"+changes+
-			"expect in some run breaks one-primary\nexpect in some run breaks agree\n"),
+		v, err := scenario.RunFile(mustParse(t, wrong,
+			"protocol view-change "+wrong+"\n"+viewChangesScenario+
+				"expect in some run breaks one-primary\nexpect in some run breaks agree\n"),
 			scenario.Choice{})
 		require.NoError(t, err)
 		require.True(t, v.Cases[0].Expectations[0].Met, wrong)
@@ -54,7 +56,7 @@ func TestViewChangeWithoutAMajorityOfAllServersCanCauseSplitBrain(t *testing.T) 
 }
 
 func TestViewChangePromiseSurvivesARestart(t *testing.T) { // K-33, K-35
-	passes(t, `protocol view-change
+	requireClean(t, `protocol view-change
 servers 0..2
 schedule by-hand
 words karp
@@ -85,7 +87,7 @@ expect 1.n_h = -1
 }
 
 func TestLaggingServerLearnsTheCurrentView(t *testing.T) {
-	passes(t, `protocol view-change
+	requireClean(t, `protocol view-change
 servers 0..2
 schedule by-hand
 words karp
@@ -103,9 +105,9 @@ expect 2.primary = 0
 `)
 }
 
-// missedViews is a scenario in which some servers miss the first view change, and other servers
-// then crash.
-const missedViews = `protocol view-change%s
+// missedViewsScenario is a scenario in which some servers miss the first view change, and other
+// servers then crash.
+const missedViewsScenario = `protocol view-change%s
 servers 0..4
 network delay 1ms..20ms duplicate 5%% reorder
 detector accurate 30ms
@@ -129,14 +131,15 @@ func TestMajorityFormsTheNextViewEvenIfSomeMissedTheLast(t *testing.T) { // K-37
 				if majority != "" && len(missed)+len(down) > 2 {
 					continue // losing two servers may leave the last view without a majority
 				}
-				meets(t, fmt.Sprintf(missedViews, majority, missed, down, next[0], next[1]))
+				requireMet(t,
+					fmt.Sprintf(missedViewsScenario, majority, missed, down, next[0], next[1]))
 			}
 		}
 	}
 }
 
 func TestServerThatMissedAViewAsksForItBeforeItVotes(t *testing.T) { // K-38
-	passes(t, `protocol view-change
+	requireClean(t, `protocol view-change
 servers 0 1 2
 words karp
 schedule by-hand
@@ -160,7 +163,7 @@ expect 0.n_h = 12
 }
 
 func TestNextViewIncludesEveryReachableServer(t *testing.T) { // K-16
-	passes(t, `protocol view-change
+	requireClean(t, `protocol view-change
 servers 0..4
 1 suspects 0 3 4
 at 500ms expect *.value = {1,{1,2}}
@@ -171,7 +174,7 @@ expect *.value = {2,{0,2,3,4}}
 }
 
 func TestExcludedServerStartsAViewChangeIfAllMembersFail(t *testing.T) { // K-37
-	passes(t, `protocol view-change
+	requireClean(t, `protocol view-change
 servers 0..4
 1 suspects 0 3 4
 at 500ms expect *.value = {1,{1,2}}
@@ -190,14 +193,14 @@ func TestViewChangeRejectsUnsupportedActionsWithAReason(t *testing.T) {
 		"0 votes no": "servers in this protocol only lead, agree on views and " +
 			"execute commands",
 	} {
-		f := parsed(t, step, "protocol view-change\nservers 0..2\nschedule by-hand\n"+step+"\n")
+		f := mustParse(t, step, "protocol view-change\nservers 0..2\nschedule by-hand\n"+step+"\n")
 		_, err := scenario.RunFile(f, scenario.Choice{})
 		require.ErrorContains(t, err, why, step)
 	}
 }
 
 func TestViewChangeAndPrimaryBackupSurviveForgedMessages(t *testing.T) {
-	forged := forgeries{}
+	forged := forgedScenarios{}
 	for _, protocol := range []string{"view-change majority=view", "view-change agree=local",
 		"primary-backup", "primary-backup majority=yes"} {
 		for _, kind := range []string{"prepare", "promise", "accept", "accepted", "chosen",
@@ -220,7 +223,7 @@ func TestViewChangeAndPrimaryBackupSurviveForgedMessages(t *testing.T) {
 }
 
 func TestViewChangeBallotIsDurableBeforeUse(t *testing.T) { // K-17, B-15
-	passes(t, `protocol view-change
+	requireClean(t, `protocol view-change
 servers 0..2
 words karp
 disk sync 2ms
@@ -249,6 +252,6 @@ until 2s
 expect *.value = {1,{1,2,3,4}}
 expect leader 1
 `
-	passes(t, fmt.Sprintf(missed, "0", "0")) // the old primary misses the view change
-	passes(t, fmt.Sprintf(missed, "3", "1")) // a backup misses it
+	requireClean(t, fmt.Sprintf(missed, "0", "0")) // the old primary misses the view change
+	requireClean(t, fmt.Sprintf(missed, "3", "1")) // a backup misses it
 }

@@ -9,16 +9,16 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// passes runs a scenario, and requires that all expectations are met and no check fails.
-func passes(t *testing.T, text string) {
+// requireClean runs a scenario, and requires that all expectations are met and no check fails.
+func requireClean(t *testing.T, text string) {
 	t.Helper()
-	require.True(t, meets(t, text).Passed)
+	require.True(t, requireMet(t, text).Passed)
 }
 
-// meets runs a scenario, and requires that all expectations are met.
-func meets(t *testing.T, text string) *scenario.Verdict {
+// requireMet runs a scenario, and requires that all expectations are met.
+func requireMet(t *testing.T, text string) *scenario.Verdict {
 	t.Helper()
-	v, err := scenario.RunFile(parsed(t, "vote", text), scenario.Choice{})
+	v, err := scenario.RunFile(mustParse(t, "vote", text), scenario.Choice{})
 	require.NoError(t, err)
 	for _, c := range v.Cases {
 		for _, o := range c.Expectations {
@@ -29,7 +29,7 @@ func meets(t *testing.T, text string) *scenario.Verdict {
 }
 
 func TestVoterKeepsItsVoteAcrossARestart(t *testing.T) {
-	passes(t, `protocol vote
+	requireClean(t, `protocol vote
 servers S1 S2 S3
 schedule by-hand
 S1 proposes red
@@ -45,7 +45,7 @@ expect *.value = nil red red
 }
 
 func TestVoteThatIsNotDurableIsNotCounted(t *testing.T) {
-	passes(t, `protocol vote
+	requireClean(t, `protocol vote
 disk sync 10ms
 proposers P
 acceptors A
@@ -62,7 +62,7 @@ expect chosen red
 }
 
 func TestVoterWithAWipedDiskStopsVoting(t *testing.T) { // B-11
-	passes(t, `protocol vote
+	requireClean(t, `protocol vote
 servers S1 S2 S3
 schedule by-hand
 S1 proposes red
@@ -79,7 +79,7 @@ expect chosen-once
 }
 
 func TestProposerWaitsForAMajorityOfPrepareReplies(t *testing.T) { // L-15
-	passes(t, `protocol vote mode=adopt
+	requireClean(t, `protocol vote mode=adopt
 proposers P
 acceptors A1 A2 A3 A4
 schedule by-hand
@@ -94,7 +94,7 @@ expect sent accept(red) P -> * = 4
 }
 
 func TestLearnerStateIsIndependentOfVoteOrder(t *testing.T) {
-	passes(t, `protocol vote mode=many
+	requireClean(t, `protocol vote mode=many
 proposers P Q
 acceptors A1 A2
 learners L
@@ -135,6 +135,6 @@ P proposes red
 			}
 		}
 		b.WriteString("after 100ms P proposes blue\nuntil 1s\nexpect P.n > 1\n")
-		meets(t, b.String())
+		requireMet(t, b.String())
 	}
 }

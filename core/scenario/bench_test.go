@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// storm is a cluster of production replicas under load and faults. Clients send a command every few
-// milliseconds, with message loss and duplication, slow disks, crashes that tear records,
-// partitions, and clock drift.
-func storm() string {
+// faultyLoadScenario is a cluster of production replicas under load and faults. Clients send a
+// command every few milliseconds, with message loss and duplication, slow disks, crashes that tear
+// records, partitions, and clock drift.
+func faultyLoadScenario() string {
 	var b strings.Builder
 	b.WriteString("protocol multi-paxos\nservers S1..S5\nclients C1..C4\n" +
 		"network delay 1ms..5ms loss 1% duplicate 1%\ndisk sync 1ms\nretry 200ms next\n" +
@@ -29,9 +29,9 @@ func storm() string {
 	return b.String()
 }
 
-// spent returns the CPU time of this process in seconds. On a shared machine, wall-clock time is
-// too noisy.
-func spent(b *testing.B) float64 {
+// cpuSeconds returns the CPU time of this process in seconds. On a shared machine, wall-clock time
+// is too noisy.
+func cpuSeconds(b *testing.B) float64 {
 	var u syscall.Rusage
 	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e9
@@ -40,14 +40,14 @@ func spent(b *testing.B) float64 {
 // BenchmarkTheWorldAtWork runs storm, and reports the trace records and the simulator events per
 // CPU second, including the time for the checks.
 func BenchmarkTheWorldAtWork(b *testing.B) {
-	f, err := Parse("", storm(), Known())
+	f, err := Parse("", faultyLoadScenario(), Known())
 	require.NoError(b, err)
 	s, err := f.Expand(0, 0)
 	require.NoError(b, err)
 	events, happened := 0, 0
 	var r *Run
 	b.ReportAllocs()
-	before := spent(b)
+	before := cpuSeconds(b)
 	for b.Loop() {
 		r, err = Begin(s, Setup{Spare: r})
 		require.NoError(b, err)
@@ -55,7 +55,7 @@ func BenchmarkTheWorldAtWork(b *testing.B) {
 		events += len(r.Log.Records)
 		happened += r.World.Events
 	}
-	seconds := spent(b) - before
+	seconds := cpuSeconds(b) - before
 	b.ReportMetric(float64(events)/seconds, "events/s")
 	b.ReportMetric(float64(happened)/seconds, "steps/s")
 	b.ReportMetric(float64(events)/float64(b.N), "events/op")

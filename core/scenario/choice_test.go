@@ -11,8 +11,8 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// actionsOf returns the events of a run, without their times and line numbers.
-func actionsOf(l *trace.Log) []string {
+// untimedEvents returns the events of a run, without their times and line numbers.
+func untimedEvents(l *trace.Log) []string {
 	var all []string
 	for i := range l.Records {
 		r := l.Records[i]
@@ -37,18 +37,18 @@ func actionsOf(l *trace.Log) []string {
 // printed as scenario steps, and that those steps reproduce the same run.
 func TestSchedulerChoicesReplayAsAScenario(t *testing.T) {
 	for name, text := range map[string]string{
-		"paxos": decree + "schedule by-hand\ndisk sync 1ms\nP1 proposes red with 7\n" +
+		"paxos": paxosHeader + "schedule by-hand\ndisk sync 1ms\nP1 proposes red with 7\n" +
 			"P2 proposes blue with 11\n",
 		"multi-paxos": "protocol multi-paxos\nservers S1 S2 S3\nclients C1\nschedule by-hand\n" +
 			"disk sync 1ms\nC1 sends m1 m2\nsync\nS1 leads\n",
 	} {
 		t.Run(name, func(t *testing.T) {
-			rapid.Check(t, func(t *rapid.T) { requireSame(t, text) })
+			rapid.Check(t, func(t *rapid.T) { requireChoicesReplay(t, text) })
 		})
 	}
 }
 
-func requireSame(t *rapid.T, text string) {
+func requireChoicesReplay(t *rapid.T, text string) {
 	f, err := Parse("", text, Known())
 	require.NoError(t, err)
 	s, err := f.Expand(0, 0)
@@ -70,8 +70,8 @@ func requireSame(t *rapid.T, text string) {
 	again, err := First(mustParse(t, longer), Choice{})
 	require.NoError(t, err, longer)
 	require.GreaterOrEqual(t, len(r.Log.Records), before)
-	got := actionsOf(again.Log)
-	require.Equal(t, actionsOf(r.Log), got[:min(len(got), len(actionsOf(r.Log)))], longer)
+	got := untimedEvents(again.Log)
+	require.Equal(t, untimedEvents(r.Log), got[:min(len(got), len(untimedEvents(r.Log)))], longer)
 	require.Equal(t, string(r.World.AppendState(nil)), string(again.World.AppendState(nil)), longer)
 }
 

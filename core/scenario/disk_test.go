@@ -9,10 +9,10 @@ import (
 )
 
 func TestRunFailsIfACrashOnDiskWriteNeverTriggers(t *testing.T) {
-	v := verdictOf(t, decree+"crash A1 after writing accepted #9\nP1 proposes red\n")
+	v := verdictOf(t, paxosHeader+"crash A1 after writing accepted #9\nP1 proposes red\n")
 	require.False(t, v.Passed)
 	require.Contains(t, v.Cases[0].Expectations[0].Detail, "no such record was written")
-	requirePassed(t, decree+"try crash A1 after writing accepted #9\nP1 proposes red\n")
+	requirePassed(t, paxosHeader+"try crash A1 after writing accepted #9\nP1 proposes red\n")
 }
 
 func TestDiskFaultOnAMissingRecordIsRefused(t *testing.T) {
@@ -26,7 +26,7 @@ func TestDiskFaultOnAMissingRecordIsRefused(t *testing.T) {
 		"disk A1 sync never\ntry heal\ndisk A1 sync never": "the disk is already stalled",
 		"crash A1 losing promisd":                          "has no record `promisd`",
 	} {
-		require.Contains(t, refusedWith(t, decree+line+"\n"), why, line)
+		require.Contains(t, runError(t, paxosHeader+line+"\n"), why, line)
 	}
 }
 

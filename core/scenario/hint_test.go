@@ -43,7 +43,7 @@ func TestUnmatchedMessageErrorListsMessagesInFlight(t *testing.T) {
 		"lose all prepare\ndeliver promise":               "nothing is in flight",
 		"hold prepare P1 -> A3\nrelease prepare A1 -> P1": "held: prepare P1 -> A3",
 	} {
-		require.Contains(t, refusedWith(t, script+line+"\n"),
+		require.Contains(t, runError(t, script+line+"\n"),
 			"no such message is in flight; "+wants, line)
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// begun starts the run of a text that has a search after its steps.
-func begun(t *testing.T, text string) *Run {
+// beginRun starts the run of a text that has a search after its steps.
+func beginRun(t *testing.T, text string) *Run {
 	t.Helper()
 	f, err := Parse("rest.synod", text, Known())
 	require.NoError(t, err, text)
@@ -40,25 +40,25 @@ func TestCounterexampleReproducesTheSearchStartState(t *testing.T) {
 		"protocol two-servers\nschedule by-hand\nservers S1 S2\nclients C1\n" +
 			"lose every reply S2 -> C1\nC1 sends m1\nrun 30ms\n",
 	} {
-		r := begun(t, steps+"explore messages once\n")
+		r := beginRun(t, steps+"explore messages once\n")
 		search := r.Searches()[0]
 		sub, err := search.replaySetupSteps(nil)
 		require.NoError(t, err)
-		replayed := begun(t, search.scenarioFromPath(nil))
+		replayed := beginRun(t, search.scenarioFromPath(nil))
 		require.NoError(t, replayed.Finish(), steps)
 		require.True(t, replayed.isManuallyScheduled(), "%s\n%v", search.scenarioFromPath(nil),
 			replayed.neverRunSteps)
 		require.Equal(t, sub.World.StateHash(), replayed.World.StateHash(),
 			search.scenarioFromPath(nil))
-		require.Equal(t, flights(sub), flights(replayed), steps)
+		require.Equal(t, messagesInFlight(sub), messagesInFlight(replayed), steps)
 		require.Equal(t, 1, strings.Count(search.scenarioFromPath(nil), "rest\n"), steps)
 		require.Empty(t, replayed.messageRules)
 		require.Empty(t, replayed.neverRunSteps)
 	}
 }
 
-// flights returns the messages in flight.
-func flights(r *Run) (all []string) {
+// messagesInFlight returns the messages in flight.
+func messagesInFlight(r *Run) (all []string) {
 	for _, c := range r.World.Choices(nil) {
 		all = append(all, string(r.World.AppendChoice(nil, c)))
 	}
@@ -66,7 +66,7 @@ func flights(r *Run) (all []string) {
 }
 
 func TestSwitchToManualModeStopsAutomaticScheduling(t *testing.T) {
-	r := begun(t, "protocol single-server\nservers S1\nclients C1\nC1 sends m1\nrun 5ms\nrest\n"+
+	r := beginRun(t, "protocol single-server\nservers S1\nclients C1\nC1 sends m1\nrun 5ms\nrest\n"+
 		"C1 sends m2\ndeliver request C1 -> S1\nexpect S1 executed m1\nrun 25ms\nstep 1\n"+
 		"expect S1 executed m1 m2\nexpect nothing chosen\n")
 	require.NoError(t, r.Finish())
@@ -76,8 +76,8 @@ func TestSwitchToManualModeStopsAutomaticScheduling(t *testing.T) {
 }
 
 func TestStepPendingAtTheSwitchToManualModeFailsTheRun(t *testing.T) {
-	r := begun(t, "protocol single-server\nservers S1\nclients C1\ndeliver reply S1 -> C1\nrest\n"+
-		"C1 sends m1\n")
+	r := beginRun(t, "protocol single-server\nservers S1\nclients C1\n"+
+		"deliver reply S1 -> C1\nrest\nC1 sends m1\n")
 	require.NoError(t, r.Finish())
 	v := r.Verdict()
 	require.False(t, v.Passed)
@@ -101,13 +101,13 @@ func TestRunSwitchesToManualSchedulingAtTheGivenEvent(t *testing.T) {
 	const byHand = "protocol single-server\nschedule by-hand\nservers S1\nclients C1 C2\n" +
 		"C1 sends m1\nC2 sends m2\nrun\ncrash S1\n"
 	for _, text := range []string{timed, byHand} {
-		r := finished(t, text+"at event 0 rest\ndeliver request C1 -> S1\n"+
+		r := runToEnd(t, text+"at event 0 rest\ndeliver request C1 -> S1\n"+
 			"expect S1 executed m1\nexpect sent request = 1\n")
 		require.True(t, r.Verdict().Passed, r.Verdict().Expectations)
-		r = finished(t, text+"at event 2 rest\nC1 sends m3\nexpect S1 is up\n"+
+		r = runToEnd(t, text+"at event 2 rest\nC1 sends m3\nexpect S1 is up\n"+
 			"expect sent request = 3\n")
 		require.True(t, r.Verdict().Passed, r.Verdict().Expectations)
-		late := finished(t, text+"at event 999 rest\n")
+		late := runToEnd(t, text+"at event 999 rest\n")
 		require.Contains(t, late.Verdict().Expectations[0].Detail, "did not happen", text)
 	}
 }

@@ -47,7 +47,7 @@ func TestProductionPaxosAgreesUnderRandomFaults(t *testing.T) {
 }
 
 func TestBallotIsDurableBeforeItIsSent(t *testing.T) {
-	by := decree + "schedule by-hand\ndisk sync 2ms\nP1 proposes red\n"
+	by := paxosHeader + "schedule by-hand\ndisk sync 2ms\nP1 proposes red\n"
 	requirePassed(t, by+"crash P1\nrestart P1\nP1 proposes blue\nsync P1\n"+
 		"expect sent prepare(1) = 3")
 	requirePassed(t, by+"sync P1\ncrash P1\nrestart P1\nP1 proposes blue\nsync P1\n"+
@@ -55,7 +55,7 @@ func TestBallotIsDurableBeforeItIsSent(t *testing.T) {
 }
 
 func TestReplyToADuplicatePrepareWaitsForTheDiskSync(t *testing.T) {
-	requirePassed(t, decree+"schedule by-hand\ndisk sync 2ms\nP1 proposes red\nsync P1\n"+
+	requirePassed(t, paxosHeader+"schedule by-hand\ndisk sync 2ms\nP1 proposes red\nsync P1\n"+
 		"duplicate prepare P1 -> A1\n"+
 		"deliver prepare P1 -> A1\ndeliver prepare P1 -> A1\nexpect sent promise = 0\nsync A1\n"+
 		"expect sent promise A1 -> P1 = 2\nexpect promise")

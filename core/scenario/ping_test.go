@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/protocols"
 )
 
-const pinged = "servers S1 S2 S3\nclients C1\ntimeout 50ms\ndetector pings 10ms\n"
+const pingHeader = "servers S1 S2 S3\nclients C1\ntimeout 50ms\ndetector pings 10ms\n"
 
 // TestMessageFaultsApplyToFailureDetectorPings checks that a scenario can drop, hold, count and
 // wait for the failure detector's pings.
@@ -26,10 +26,10 @@ func TestMessageFaultsApplyToFailureDetectorPings(t *testing.T) {
 				"expect S1 is down\nexpect sent ping S1 -> * = 2\n",
 			"crash S1 before sending ping to S3\nuntil 1s\nexpect sent ping S1 -> * = 1\n",
 		} {
-			requirePassed(t, "protocol "+protocol+"\n"+pinged+steps)
+			requirePassed(t, "protocol "+protocol+"\n"+pingHeader+steps)
 		}
 	}
-	requirePassed(t, "protocol view-change\n"+pinged+"cut S1 -> S2\n"+
+	requirePassed(t, "protocol view-change\n"+pingHeader+"cut S1 -> S2\n"+
 		"when S2 suspects S1 mend S1 -> S2\nlose every ping S1 -> S2\n"+
 		"at 300ms expect S2 suspects S1\nuntil 400ms\n")
 }
@@ -40,7 +40,7 @@ func TestPingStepWithoutAPingDetectorIsRefused(t *testing.T) {
 }
 
 func TestDropActionDropsTheSelectedPing(t *testing.T) {
-	r := begun(t, "protocol primary-backup\n"+pinged+"S2 suspects S1\nuntil 25ms\n")
+	r := beginRun(t, "protocol primary-backup\n"+pingHeader+"S2 suspects S1\nuntil 25ms\n")
 	require.NoError(t, r.Finish())
 	lost := 0
 	for i := range r.Log.Records {
@@ -52,7 +52,7 @@ func TestDropActionDropsTheSelectedPing(t *testing.T) {
 		if line == "" {
 			continue
 		}
-		drop := step(t, "protocol primary-backup\n"+pinged+line+"\n")
+		drop := lastMessageStep(t, "protocol primary-backup\n"+pingHeader+line+"\n")
 		m, err := r.newMessageMatcher(&drop.Message)
 		require.Nil(t, err)
 		require.Equal(t, rec.Message, r.nthMessageID(&m), line)
@@ -61,8 +61,8 @@ func TestDropActionDropsTheSelectedPing(t *testing.T) {
 	require.Greater(t, lost, 10)
 }
 
-// step returns the last step of a text, which must act on a message.
-func step(t *testing.T, text string) *Move {
+// lastMessageStep returns the last step of a text, which must act on a message.
+func lastMessageStep(t *testing.T, text string) *Move {
 	f, err := Parse("", text, Known())
 	require.NoError(t, err, text)
 	s, err := f.Expand(0, 0)
@@ -80,10 +80,11 @@ func TestEveryMessageTypeIsSelectableByName(t *testing.T) {
 	others["three-phase-commit"] = others["two-phase-commit"]
 	for _, p := range protocols.All {
 		roles := cmp.Or(others[p.Name], "servers S1 S2\n")
-		r := begun(t, "protocol "+p.Name+"\n"+roles)
+		r := beginRun(t, "protocol "+p.Name+"\n"+roles)
 		for i, k := range p.Kinds {
 			for _, word := range append(k.Words.All(), k.Name) {
-				drop := step(t, "protocol "+p.Name+"\n"+roles+"lose every "+word+" S1 -> S2\n")
+				drop := lastMessageStep(t,
+					"protocol "+p.Name+"\n"+roles+"lose every "+word+" S1 -> S2\n")
 				m, err := r.newMessageMatcher(&drop.Message)
 				require.Nil(t, err)
 				require.NotZero(t, m.kinds>>i&1, "%s: %s is not %s", p.Name, word, k.Name)

@@ -15,8 +15,8 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-// wrongUpTo reports whether the parser refuses line n of a text at or before a column.
-func wrongUpTo(text string, n, col int) error {
+// hasErrorByColumn reports whether the parser refuses line n of a text at or before a column.
+func hasErrorByColumn(text string, n, col int) error {
 	_, err := scenario.Parse("", text, scenario.Known())
 	var errs scenario.Errors
 	errors.As(err, &errs)
@@ -28,14 +28,14 @@ func wrongUpTo(text string, n, col int) error {
 	return nil
 }
 
-// place is a position in a library scenario at which completion is tested, together with the word
-// that the scenario has there.
-type place struct {
+// completionPoint is a position in a library scenario at which completion is tested, together with
+// the word that the scenario has there.
+type completionPoint struct {
 	above, before, word, below string
 	line                       int
 }
 
-func cut(text string, rng *rand.Rand) place {
+func randomCompletionPoint(text string, rng *rand.Rand) completionPoint {
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 	for {
 		n := rng.IntN(len(lines))
@@ -56,13 +56,13 @@ func cut(text string, rng *rand.Rand) place {
 			before += word[:i]
 		}
 		word, _, _ = strings.Cut(word, "(") // a message, without its fields
-		return place{strings.Join(append(lines[:n:n], ""), "\n"), before, word,
+		return completionPoint{strings.Join(append(lines[:n:n], ""), "\n"), before, word,
 			"\n" + strings.Join(lines[n+1:], "\n") + "\n", n + 1}
 	}
 }
 
-// form matches literals that are not names: times, numbers, pairs and IDs.
-var form = regexp.MustCompile(`(^|=)[\d#]|/|^[A-Z]-\d`)
+// literalPattern matches literals that are not names: times, numbers, pairs and IDs.
+var literalPattern = regexp.MustCompile(`(^|=)[\d#]|/|^[A-Z]-\d`)
 
 // This test places the cursor in each scenario of the library, and compares the completions there
 // with the words that the parser accepts. The positions are random, but the same in every test run.
@@ -74,19 +74,19 @@ func TestCompletionMatchesWhatTheParserAccepts(t *testing.T) {
 		if i%3 > 0 && os.Getenv("SYNOD_SOAK") == "" {
 			continue
 		}
-		p := cut(e.Text, rng)
+		p := randomCompletionPoint(e.Text, rng)
 		col := len([]rune(p.before)) + 1
 		typed := p.before[strings.LastIndex(p.before, " ")+1:]
 		col -= len([]rune(typed))
 		offers := scenario.Offers(p.above+p.before, p.below, v)
 		// The scenario may use a synonym of the message type that completion offers.
-		stands := func(o scenario.Offer) bool {
+		matchesWord := func(o scenario.Offer) bool {
 			return o.Word == typed+p.word || scenario.SameKind(o.Word, p.word)
 		}
-		anyWord := wrongUpTo(p.above+p.before+"n0b0dy"+p.below, p.line, col) == nil
-		if !anyWord && !form.MatchString(p.word) {
+		anyWord := hasErrorByColumn(p.above+p.before+"n0b0dy"+p.below, p.line, col) == nil
+		if !anyWord && !literalPattern.MatchString(p.word) {
 			closed++
-			if !slices.ContainsFunc(offers, stands) {
+			if !slices.ContainsFunc(offers, matchesWord) {
 				t.Errorf("%s:%d: %q is not offered behind %q", e.ID, p.line, p.word, p.before)
 			}
 		}
@@ -103,7 +103,7 @@ func TestCompletionMatchesWhatTheParserAccepts(t *testing.T) {
 		if strings.HasPrefix(line, "each ") && strings.HasSuffix(line, " in") {
 			line += " 1"
 		}
-		if err := wrongUpTo(p.above+line+p.below, p.line, col); err != nil {
+		if err := hasErrorByColumn(p.above+line+p.below, p.line, col); err != nil {
 			t.Errorf("%s: %s: %v", e.ID, line, err)
 		}
 	}

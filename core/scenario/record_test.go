@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// eventOf returns the number of the first event whose line contains all of parts.
-func eventOf(t *testing.T, r *Run, parts ...string) int {
+// findEvent returns the number of the first event whose line contains all of parts.
+func findEvent(t *testing.T, r *Run, parts ...string) int {
 	for i := range r.Log.Records {
 		line := string(r.Log.AppendJSON(nil, i))
 		all := true
@@ -25,11 +25,11 @@ func eventOf(t *testing.T, r *Run, parts ...string) int {
 }
 
 func TestUserActionIsRecordedAsAReplayableStatement(t *testing.T) {
-	text := two + "C1 sends m1\nC2 sends m2\nexpect S1 has executed m2"
-	r := finished(t, text)
-	sent := eventOf(t, r, `"kind":"send"`, `"message":"request"`, `"from":"C2"`, `"to":"S1"`)
+	text := twoServers + "C1 sends m1\nC2 sends m2\nexpect S1 has executed m2"
+	r := runToEnd(t, text)
+	sent := findEvent(t, r, `"kind":"send"`, `"message":"request"`, `"from":"C2"`, `"to":"S1"`)
 	id := r.Log.Records[sent].Message
-	arrived := eventOf(t, r, `"kind":"deliver"`, `"from":"C2"`, `"to":"S1"`)
+	arrived := findEvent(t, r, `"kind":"deliver"`, `"from":"C2"`, `"to":"S1"`)
 	require.Equal(t, "lose request #1 C2 -> S1", r.Statement(DeedLose, sent, id))
 	require.Equal(t, "deliver request #1 C2 -> S1", r.Statement(DeedDeliver, sent, id))
 	require.Equal(t, "delay request #1 C2 -> S1", r.Statement(DeedDelay, sent, id))
@@ -40,27 +40,27 @@ func TestUserActionIsRecordedAsAReplayableStatement(t *testing.T) {
 	longer, err := Record(text, 0, r.Statement(DeedLose, sent, id), sent)
 	require.NoError(t, err)
 	require.Contains(t, longer, "\nat event ")
-	branch := finished(t, longer)
+	branch := runToEnd(t, longer)
 	require.Equal(t, string(r.AppendTrace(nil)[:200]), string(branch.AppendTrace(nil)[:200]))
-	eventOf(t, branch, `"kind":"lose"`, `"from":"C2"`, `"to":"S1"`)
+	findEvent(t, branch, `"kind":"lose"`, `"from":"C2"`, `"to":"S1"`)
 	require.False(t, branch.Verdict().Passed, "the expectation is about the end still")
 }
 
 func TestUserActionIsNotDelayedByWaitingSteps(t *testing.T) {
-	text := two + "C1 sends m1\nrun until C1 heard m1\nC2 sends m2\nrun until C2 heard m2\n"
-	r := finished(t, text)
-	sent := eventOf(t, r, `"kind":"send"`, `"message":"request"`, `"from":"C1"`)
+	text := twoServers + "C1 sends m1\nrun until C1 heard m1\nC2 sends m2\nrun until C2 heard m2\n"
+	r := runToEnd(t, text)
+	sent := findEvent(t, r, `"kind":"send"`, `"message":"request"`, `"from":"C1"`)
 	longer, err := Record(text, 0, "crash S1", sent)
 	require.NoError(t, err)
-	crashed := eventOf(t, finished(t, longer), `"kind":"crash"`)
+	crashed := findEvent(t, runToEnd(t, longer), `"kind":"crash"`)
 	require.InDelta(t, sent+1, crashed, 1)
 }
 
 func TestUserActionsDependOnTheNodeState(t *testing.T) {
-	r := finished(t, one+"C1 sends m1\nat 5ms pause S1\nat 20ms resume S1\nat 50ms crash S1\n"+
-		"at 60ms restart S1")
-	paused := eventOf(t, r, `"note":"pauses"`)
-	down := eventOf(t, r, `"kind":"crash"`)
+	r := runToEnd(t, oneServer+"C1 sends m1\nat 5ms pause S1\nat 20ms resume S1\n"+
+		"at 50ms crash S1\nat 60ms restart S1")
+	paused := findEvent(t, r, `"note":"pauses"`)
+	down := findEvent(t, r, `"kind":"crash"`)
 	end := len(r.Log.Records) - 1
 	require.Equal(t, "pause S1", r.Statement(DeedPause, 0, 0))
 	require.Empty(t, r.Statement(DeedResume, 0, 0))
@@ -75,19 +75,20 @@ func TestUserActionsDependOnTheNodeState(t *testing.T) {
 
 func TestBecomeLeaderActionIsOfferedOnlyForProposers(t *testing.T) {
 	header := "protocol paxos\nproposers P\nacceptors A B P\nlearners L B\nclients C\n"
-	said := string(begun(t, header+"P proposes x\n").AppendDescription(nil))
+	description := string(beginRun(t, header+"P proposes x\n").AppendDescription(nil))
 	for node, leads := range map[string]bool{"P": true, "A": false, "B": false, "L": false,
 		"C": false} {
 		require.Regexp(t, fmt.Sprintf(`{"name":"%s","roles":\[[^]]*\],"leads":%t}`, node, leads),
-			said)
+			description)
 	}
-	servers := begun(t, "protocol multi-paxos\nservers S1 S2 S3\nclients C1\nC1 sends m1\n")
+	servers := beginRun(t, "protocol multi-paxos\nservers S1 S2 S3\nclients C1\nC1 sends m1\n")
 	require.Contains(t, string(servers.AppendDescription(nil)),
 		`{"name":"S3","roles":["server"],"leads":true}`)
 }
 
 func TestDiskAndClockActionsAreRecordedAsStatements(t *testing.T) {
-	r := finished(t, decree+"disk A1 sync 5ms\nP1 proposes red\nrun\ndisk A2 backup\ncrash A1\n")
+	r := runToEnd(t,
+		paxosHeader+"disk A1 sync 5ms\nP1 proposes red\nrun\ndisk A2 backup\ncrash A1\n")
 	last := len(r.Log.Records) - 1
 	for d, want := range map[Deed]string{DeedStall: "disk A1 sync never", DeedLie: "disk A1 lies",
 		DeedCorrupt: "disk A1 corrupts all", DeedBehave: "disk A1 behaves",
@@ -95,9 +96,9 @@ func TestDiskAndClockActionsAreRecordedAsStatements(t *testing.T) {
 		DeedJump: "clock A1 jumps 50ms"} {
 		statement := r.Statement(d, 3, 2)
 		require.Equal(t, want, statement)
-		longer, err := Record(decree+"P1 proposes red", 0, statement, 3)
+		longer, err := Record(paxosHeader+"P1 proposes red", 0, statement, 3)
 		require.NoError(t, err)
-		finished(t, longer)
+		runToEnd(t, longer)
 	}
 	require.Empty(t, r.Statement(DeedRestore, last, 2), "there is no backup")
 	require.Empty(t, r.Statement(DeedRestore, 3, 3), "there is none yet")

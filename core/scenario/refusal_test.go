@@ -13,51 +13,53 @@ import (
 
 func TestImpossibleStepIsRefusedWithItsPosition(t *testing.T) {
 	for name, c := range map[string]struct{ text, wants string }{
-		"no such message": {one + "schedule by-hand\n" +
+		"no such message": {oneServer + "schedule by-hand\n" +
 			"deliver request", "test:5:1: this step is not possible: no such message is in flight"},
-		"no such timer": {one + "timeout C1", "C1: the node has no such timer running"},
-		"node down": {one + "crash S1\n" +
+		"no such timer": {oneServer + "timeout C1", "C1: the node has no such timer running"},
+		"node down": {oneServer + "crash S1\n" +
 			"crash S1", "test:5:1: this step is not possible: S1: the node is already down"},
-		"node up": {one + "resume S1", "S1: the node is not paused"},
-		"link cut": {one + "schedule by-hand\nC1 sends m1\ncut C1 -> S1\n" +
+		"node up": {oneServer + "resume S1", "S1: the node is not paused"},
+		"link cut": {oneServer + "schedule by-hand\nC1 sends m1\ncut C1 -> S1\n" +
 			"deliver request", "test:7:1: this step is not possible: the link is cut"},
-		"receiver down": {one + "schedule by-hand\nC1 sends m1\ncrash S1\n" +
+		"receiver down": {oneServer + "schedule by-hand\nC1 sends m1\ncrash S1\n" +
 			"deliver request", "S1 is down"},
-		"cut twice": {one + "cut C1 -> S1\ncut C1 -> S1", "the link is already cut"},
-		"not cut":   {one + "mend C1 -> S1", "the link is not cut"},
-		"no command": {one + "machine register\n" +
+		"cut twice": {oneServer + "cut C1 -> S1\ncut C1 -> S1", "the link is already cut"},
+		"not cut":   {oneServer + "mend C1 -> S1", "the link is not cut"},
+		"no command": {oneServer + "machine register\n" +
 			"C1 sends jump", "`jump` is not a command of the state machine register"},
-		"not held": {one + "C1 sends m1\nrelease request", "no such message is in flight"},
+		"not held": {oneServer + "C1 sends m1\nrelease request", "no such message is in flight"},
 		"to oneself": {"protocol paxos\nservers S1 S2\nnetwork self\nschedule by-hand\n" +
 			"S1 proposes v\nlose prepare S1 -> S1", "cannot be lost"},
-		"number of others": {decree + "P1 proposes v with 1\n" +
+		"number of others": {paxosHeader + "P1 proposes v with 1\n" +
 			"P2 proposes w with 1", "already used by P1: numbers must be unique"},
-		"number too low": {decree + "P1 proposes v with 3\n" +
+		"number too low": {paxosHeader + "P1 proposes v with 3\n" +
 			"P1 proposes w with 3", "every attempt needs a higher one"},
-		"number too high": {decree + "P1 proposes v with 99999999999999", "is not between"},
+		"number too high": {paxosHeader + "P1 proposes v with 99999999999999", "is not between"},
 		"not its digit": {"protocol paxos numbers=karp\nservers 0..4\n" +
 			"1 leads with 12", "does not end in the digit of node 1"},
-		"no such field": {decree + "forge prepare(n_a=3) P1 -> A1",
+		"no such field": {paxosHeader + "forge prepare(n_a=3) P1 -> A1",
 			"`prepare` has no field `n_a`"},
-		"no field at all": {decree + "lose prepare(nn=3)",
+		"no field at all": {paxosHeader + "lose prepare(nn=3)",
 			"test:5:6: `paxos` has no message field `nn`; expected one of"},
-		"no proposer": {decree + "A1 proposes v", "A1: the node is not a proposer"},
-		"gone for good": {one + "C1 sends m1\nrun\n" +
+		"no proposer": {paxosHeader + "A1 proposes v", "A1: the node is not a proposer"},
+		"gone for good": {oneServer + "C1 sends m1\nrun\n" +
 			"lose request #1", "no such message is in flight"},
-		"waiting delivery": {one + "deliver reply S1 -> C1\nC1 sends m1\ncrash C1", "C1 is down"},
-		"no protocol":      {"servers S1", "the scenario declares no protocol"},
-		"no node":          {"protocol single-server", "the scenario declares no nodes"},
-		"wrong seats":      {"protocol single-server\nservers S1 S2", "exactly one server"},
+		"waiting delivery": {oneServer + "deliver reply S1 -> C1\nC1 sends m1\ncrash C1",
+			"C1 is down"},
+		"no protocol": {"servers S1", "the scenario declares no protocol"},
+		"no node":     {"protocol single-server", "the scenario declares no nodes"},
+		"wrong seats": {"protocol single-server\nservers S1 S2", "exactly one server"},
 	} {
-		require.Contains(t, refusedWith(t, c.text), c.wants, name)
+		require.Contains(t, runError(t, c.text), c.wants, name)
 	}
 }
 
 func TestImpossibleStepIsIgnoredIfMarkedOptional(t *testing.T) {
-	requirePassed(t, one+"schedule by-hand\ntry deliver request\ntry timeout C1\ntry crash S1\n"+
-		"try crash S1\n"+
+	requirePassed(t, oneServer+"schedule by-hand\ntry deliver request\ntry timeout C1\n"+
+		"try crash S1\ntry crash S1\n"+
 		"try resume S1\ntry lose request\nexpect S1 executed nothing")
-	requirePassed(t, one+"C1 sends m1\ntry lose reply #9\ntry crash S1 before sending reply #7\n"+
+	requirePassed(t, oneServer+"C1 sends m1\ntry lose reply #9\n"+
+		"try crash S1 before sending reply #7\n"+
 		"when S1 executed m9 try crash S1\nexpect C1 heard m1")
 }
 
@@ -66,14 +68,15 @@ func TestRunFailsIfAStepIsNeverTriggered(t *testing.T) {
 		text string
 		line int
 	}{
-		"when": {one + "C1 sends m1\nwhen S1 executed m2 crash S1\n" +
+		"when": {oneServer + "C1 sends m1\nwhen S1 executed m2 crash S1\n" +
 			"expect C1 heard m1", 5},
-		"run until":         {one + "C1 sends m1\nrun until S1 executed m2", 5},
-		"run until by hand": {one + "schedule by-hand\nC1 sends m1\nrun until S1 executed m2", 6},
-		"waiting step":      {one + "C1 sends m1\nlose request #2", 5},
-		"crash at":          {one + "crash S1 before sending reply #2\nC1 sends m1", 4},
-		"after the end":     {one + "until 1s\nat 2s crash S1", 5},
-		"behind another": {one + "run until S1 executed m2\nC1 sends m1\n" +
+		"run until": {oneServer + "C1 sends m1\nrun until S1 executed m2", 5},
+		"run until by hand": {oneServer +
+			"schedule by-hand\nC1 sends m1\nrun until S1 executed m2", 6},
+		"waiting step":  {oneServer + "C1 sends m1\nlose request #2", 5},
+		"crash at":      {oneServer + "crash S1 before sending reply #2\nC1 sends m1", 4},
+		"after the end": {oneServer + "until 1s\nat 2s crash S1", 5},
+		"behind another": {oneServer + "run until S1 executed m2\nC1 sends m1\n" +
 			"expect S1 executed nothing", 4},
 	} {
 		v := verdictOf(t, c.text)
@@ -92,7 +95,8 @@ func TestRunFailsIfAStepIsNeverTriggered(t *testing.T) {
 }
 
 func TestUnexpectedViolationFailsTheRun(t *testing.T) {
-	race := two + "schedule by-hand\nC1 sends m1\nC2 sends m2\ndeliver request C1 C2 -> S1\n" +
+	race := twoServers + "schedule by-hand\nC1 sends m1\nC2 sends m2\n" +
+		"deliver request C1 C2 -> S1\n" +
 		"deliver request C2 C1 -> S2\nexpect S1 executed m1 m2\n"
 	v := verdictOf(t, race)
 	require.False(t, v.Passed)
@@ -102,15 +106,15 @@ func TestUnexpectedViolationFailsTheRun(t *testing.T) {
 }
 
 func TestExpectationOnAnInapplicableCheckFails(t *testing.T) {
-	v := verdictOf(t, one+"expect order")
+	v := verdictOf(t, oneServer+"expect order")
 	require.False(t, v.Passed)
 	require.Contains(t, v.Cases[0].Expectations[0].Detail, "not-applicable")
-	v = verdictOf(t, "each seed in 1..5\nnetwork loss 100%\n"+one+"C1 sends m1\nexpect order")
+	v = verdictOf(t, "each seed in 1..5\nnetwork loss 100%\n"+oneServer+"C1 sends m1\nexpect order")
 	require.False(t, v.Passed, "so in all runs of the family")
 }
 
 func TestUnmetExpectationsSayWhatWasFoundInstead(t *testing.T) {
-	base := one + "machine register x=1\nC1 sends add(1)\nrun\n"
+	base := oneServer + "machine register x=1\nC1 sends add(1)\nrun\n"
 	for claim, wants := range map[string]string{
 		"expect S1.x = 5":                               "S1.x is 2",
 		"expect *.x = 5":                                "x is 2",
@@ -128,16 +132,16 @@ func TestUnmetExpectationsSayWhatWasFoundInstead(t *testing.T) {
 		require.False(t, v.Passed, claim)
 		require.Contains(t, v.Cases[0].Expectations[0].Detail, wants, claim)
 	}
-	v := verdictOf(t, decree+"P1 proposes red\nexpect chosen blue")
+	v := verdictOf(t, paxosHeader+"P1 proposes red\nexpect chosen blue")
 	require.Equal(t, "chosen: red", v.Cases[0].Expectations[0].Detail)
-	v = verdictOf(t, decree+"P1 proposes red\nexpect nothing chosen")
+	v = verdictOf(t, paxosHeader+"P1 proposes red\nexpect nothing chosen")
 	require.Equal(t, "chosen: red", v.Cases[0].Expectations[0].Detail)
-	v = verdictOf(t, decree+"P1 proposes red\nexpect by 5ms chosen red")
+	v = verdictOf(t, paxosHeader+"P1 proposes red\nexpect by 5ms chosen red")
 	require.Equal(t, "not by the deadline; nothing is chosen", v.Cases[0].Expectations[0].Detail)
 }
 
 func TestControlExperimentSkipsImpossibleDeliveriesIndividually(t *testing.T) {
-	v := requirePassed(t, two+"schedule by-hand\nC1 sends m1\nC2 sends m2\n"+
+	v := requirePassed(t, twoServers+"schedule by-hand\nC1 sends m1\nC2 sends m2\n"+
 		"deliver request C1 C2 -> S1\n"+
 		"deliver request C2 C1 -> S2\nexpect breaks order\ncontrol paxos\nrun\nexpect agree\n")
 	require.Len(t, v.Controls, 1)
@@ -158,7 +162,7 @@ func TestPartlyExecutedStepReportsTheSkippedPart(t *testing.T) {
 			Reason: "C1 -> S2: no such message was sent"}},
 		"C1 sends m1\nlose request C1 -> S2\n": {{Reason: "no such message was sent"}},
 	} {
-		v := verdictOf(t, two+steps+"control paxos\nexpect not C1 heard m1\n")
+		v := verdictOf(t, twoServers+steps+"control paxos\nexpect not C1 heard m1\n")
 		skipped := v.Controls[0].Skipped
 		for i := range want {
 			require.Equal(t, want[i].Part, skipped[i].Part, steps)
@@ -168,18 +172,19 @@ func TestPartlyExecutedStepReportsTheSkippedPart(t *testing.T) {
 }
 
 func TestImpossibleStepAddedByAControlExperimentIsRefused(t *testing.T) {
-	text := two + "schedule by-hand\nC1 sends m1\ncontrol paxos\ndeliver reply\nexpect agree\n"
-	require.Contains(t, refusedWith(t, text), "test:7:1: this step is not possible")
+	text := twoServers +
+		"schedule by-hand\nC1 sends m1\ncontrol paxos\ndeliver reply\nexpect agree\n"
+	require.Contains(t, runError(t, text), "test:7:1: this step is not possible")
 }
 
 func TestControlExperimentSkipsAWaitThatNeverEnds(t *testing.T) {
-	v := requirePassed(t, two+"C1 sends m1\nrun until S2 received request\nC1 sends m2\nrun\n"+
-		"control paxos\nC1 sends m3\nrun\nexpect C1 has heard m3\n")
+	v := requirePassed(t, twoServers+"C1 sends m1\nrun until S2 received request\n"+
+		"C1 sends m2\nrun\ncontrol paxos\nC1 sends m3\nrun\nexpect C1 has heard m3\n")
 	require.NotEmpty(t, v.Controls[0].Skipped)
 }
 
 func TestProtocolOverrideSkipsExpectationsAndImpossibleSteps(t *testing.T) {
-	f, err := Parse("test", two+"schedule by-hand\nC1 sends m1\nC2 sends m2\n"+
+	f, err := Parse("test", twoServers+"schedule by-hand\nC1 sends m1\nC2 sends m2\n"+
 		"deliver request C1 C2 -> S1\n"+
 		"deliver request C2 C1 -> S2\nexpect S1 executed m1 m2\nexpect breaks order", Known())
 	require.NoError(t, err)
@@ -192,7 +197,7 @@ func TestProtocolOverrideSkipsExpectationsAndImpossibleSteps(t *testing.T) {
 }
 
 func TestCaseThatRefersToAnEarlierCaseCanBeRunAlone(t *testing.T) {
-	f, err := Parse("test", one+"case a\nC1 sends m1\ncase b\nC1 sends m1\n"+
+	f, err := Parse("test", oneServer+"case a\nC1 sends m1\ncase b\nC1 sends m1\n"+
 		"expect same-state S1 with case a", Known())
 	require.NoError(t, err)
 	v, err := RunFile(f, Choice{Case: "b"})
@@ -203,8 +208,8 @@ func TestCaseThatRefersToAnEarlierCaseCanBeRunAlone(t *testing.T) {
 
 func TestSelectingAnUnknownScenarioCaseIsRefused(t *testing.T) {
 	for text, want := range map[string]string{
-		one + "heal":                   "unknown case `ab`; expected no case name",
-		one + "case fab\nheal\ncase x": "expected one of `fab` `x`; did you mean `fab`?",
+		oneServer + "heal":                   "unknown case `ab`; expected no case name",
+		oneServer + "case fab\nheal\ncase x": "expected one of `fab` `x`; did you mean `fab`?",
 	} {
 		f, err := Parse("test", text, Known())
 		require.NoError(t, err)
@@ -214,17 +219,17 @@ func TestSelectingAnUnknownScenarioCaseIsRefused(t *testing.T) {
 }
 
 func TestEndlessRunStopsAfterAVirtualMinuteWithANotice(t *testing.T) {
-	v := requirePassed(t, one+"retry 500ms\ncut C1 -> S1\nC1 sends m1\nexpect not quiet\n")
+	v := requirePassed(t, oneServer+"retry 500ms\ncut C1 -> S1\nC1 sends m1\nexpect not quiet\n")
 	require.False(t, v.First.Quiet)
 	require.EqualValues(t, 60*Second, v.First.Virtual)
-	lines := traced(t, one+"retry 500ms\ncut C1 -> S1\nC1 sends m1\n")
+	lines := traceJSON(t, oneServer+"retry 500ms\ncut C1 -> S1\nC1 sends m1\n")
 	require.Contains(t, lines[len(lines)-1], `"note":"not quiet"`)
 }
 
 // Each of these texts would evaluate billions of conditions and take minutes, so the cost limit
 // must stop it. To keep the test fast, each run starts with most of its budget spent.
 func TestConditionEvaluationCostIsLimitedPerRun(t *testing.T) {
-	busy := one + "retry 100us\ncrash S1\nC1 sends m1\nuntil 1s\n"
+	busy := oneServer + "retry 100us\ncrash S1\nC1 sends m1\nuntil 1s\n"
 	require.NoError(t, runNearBudget(t, busy+"when C1 sent request heal\n"))
 	for _, line := range []string{
 		"expect by 900ms C1 heard m1", "expect by 900ms S1.state = m1", "when S1 executed m1 heal",
@@ -251,7 +256,7 @@ func runNearBudget(t *testing.T, text string) error {
 }
 
 func TestConditionEvaluationCostIsLimitedPerFile(t *testing.T) {
-	f, err := Parse("test", one+"each seed in 1..9\nC1 sends m1\n", Known())
+	f, err := Parse("test", oneServer+"each seed in 1..9\nC1 sends m1\n", Known())
 	require.NoError(t, err)
 	s, err := f.Expand(0, 0)
 	require.NoError(t, err)
@@ -260,12 +265,12 @@ func TestConditionEvaluationCostIsLimitedPerFile(t *testing.T) {
 }
 
 func TestCostLimitAllowsFiftyConditionsInALongRun(t *testing.T) {
-	requirePassed(t, one+"retry 100us\ncrash S1\nC1 sends m1\nuntil 10s\n"+
+	requirePassed(t, oneServer+"retry 100us\ncrash S1\nC1 sends m1\nuntil 10s\n"+
 		strings.Repeat("whenever S1 executed m1 heal\nexpect not C1 heard m1\n", 50))
 }
 
 func TestViolationFailsARunThatExplicitlyExpectsNone(t *testing.T) {
-	broken := two + "schedule by-hand\nC1 sends m1\nC2 sends m2\n" +
+	broken := twoServers + "schedule by-hand\nC1 sends m1\nC2 sends m2\n" +
 		"deliver request C1 C2 -> S1\ndeliver request C2 C1 -> S2\n"
 	require.True(t, verdictOf(t, broken+"expect breaks order").Passed)
 	v := verdictOf(t, broken+"expect in no run breaks once")
@@ -275,10 +280,12 @@ func TestViolationFailsARunThatExplicitlyExpectsNone(t *testing.T) {
 }
 
 func TestStepsAfterATriggerThatNeverFiresAreReportedAsSkipped(t *testing.T) {
-	v := requirePassed(t, one+"whenever C1 heard m1 crash S1\nC1 sends m1\nexpect nothing chosen\n")
+	v := requirePassed(t,
+		oneServer+"whenever C1 heard m1 crash S1\nC1 sends m1\nexpect nothing chosen\n")
 	require.Len(t, v.First.Skipped, 1)
 	require.Equal(t, 5, v.First.Skipped[0].Line)
-	v = requirePassed(t, one+"C1 sends m1\nwhenever C1 heard m1 crash S1\nafter 5ms restart S1\n")
+	v = requirePassed(t,
+		oneServer+"C1 sends m1\nwhenever C1 heard m1 crash S1\nafter 5ms restart S1\n")
 	require.Empty(t, v.First.Skipped)
 }
 
@@ -287,36 +294,36 @@ func TestLatencyIsReportedWithItsUnit(t *testing.T) {
 		1_500_000: "1500ms", 3_000_000: "3s"} {
 		require.Equal(t, want, us.String())
 	}
-	v := verdictOf(t, one+"C1 sends m1\nmeasure latency m1\nexpect latency m1 = 21ms")
+	v := verdictOf(t, oneServer+"C1 sends m1\nmeasure latency m1\nexpect latency m1 = 21ms")
 	require.Equal(t, "it is 20ms", v.First.Expectations[0].Detail)
 	require.True(t, v.Cases[0].Measures[0].Times)
 }
 
 func TestRunsReportedInTheVerdictHaveATraceHash(t *testing.T) {
-	v := verdictOf(t, one+"each seed in 1..3\nC1 sends m1\ncase a\ncase b\nC1 sends m2\n"+
+	v := verdictOf(t, oneServer+"each seed in 1..3\nC1 sends m1\ncase a\ncase b\nC1 sends m2\n"+
 		"control multi-paxos\nrun 1s\nexpect C1 heard m1, m1 m2\ncontrol multi-paxos")
 	require.NotZero(t, v.First.TraceHash)
 	require.Len(t, v.Cases[1].Controls, 2)
 	for _, c := range v.Cases[1].Controls {
 		require.NotZero(t, c.TraceHash)
 	}
-	require.Equal(t, finished(t, one+"C1 sends m1\n").Hash(),
-		verdictOf(t, one+"C1 sends m1\n").First.TraceHash)
+	require.Equal(t, runToEnd(t, oneServer+"C1 sends m1\n").Hash(),
+		verdictOf(t, oneServer+"C1 sends m1\n").First.TraceHash)
 }
 
 func TestRunOverAMillionEventsIsRefused(t *testing.T) {
 	for _, text := range []string{
-		one + "link C1 <-> S1 delay 0us\nretry 1us\nC1 sends m1\nlose every request",
-		two + "deliver every request\ndeliver every reply\nC1 sends m1\n" +
+		oneServer + "link C1 <-> S1 delay 0us\nretry 1us\nC1 sends m1\nlose every request",
+		twoServers + "deliver every request\ndeliver every reply\nC1 sends m1\n" +
 			"whenever C1 sent request C1 sends x",
 		"protocol two-servers\nservers S1 S2\nclients C1..C60\nC1..C60 sends a1..a9999",
 	} {
-		require.Contains(t, refusedWith(t, text), "1,000,000 events; expected an earlier `until`")
+		require.Contains(t, runError(t, text), "1,000,000 events; expected an earlier `until`")
 	}
 }
 
 func TestVerdictJSONHasTheDocumentedFields(t *testing.T) {
-	text := "title T\n" + two + "seed 9\nC1 sends m1\nexpect order\nmeasure sent request\n" +
+	text := "title T\n" + twoServers + "seed 9\nC1 sends m1\nexpect order\nmeasure sent request\n" +
 		"control paxos\nexpect agree"
 	out, ran := RunJSON(nil, "test", text)
 	require.True(t, ran)
@@ -342,7 +349,7 @@ func TestVerdictJSONHasTheDocumentedFields(t *testing.T) {
 	require.Len(t, v.TraceHash, 16)
 	require.Len(t, v.StateHash, 16)
 	require.True(t, v.Passed)
-	require.Equal(t, len(traced(t, text)), v.Events)
+	require.Equal(t, len(traceJSON(t, text)), v.Events)
 	require.Subset(t, keys(v.Checks[0]), []string{"name", "status", "event", "detail"})
 	require.Equal(t, map[string]any{"line": 7.0, "text": "expect order", "met": true,
 		"detail": "holds"},

@@ -9,13 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// texts returns all scenario texts that this package's tests use, in a fixed order.
-func texts(t testing.TB) []string {
+// allScenarioTexts returns all scenario texts that this package's tests use, in a fixed order.
+func allScenarioTexts(t testing.TB) []string {
 	var all []string
 	for _, text := range examples(t) {
 		all = append(all, text)
 	}
-	_, sentences := semantics(t)
+	_, sentences := languageRules(t)
 	all = append(all, sentences...)
 	slices.Sort(all)
 	return all
@@ -51,7 +51,7 @@ func tryToRun(text string) bool {
 }
 
 func TestShuffledScenariosRunOrAreRefusedWithoutPanicking(t *testing.T) {
-	all := texts(t)
+	all := allScenarioTexts(t)
 	var lines []string
 	for _, text := range all {
 		lines = append(lines, strings.Split(text, "\n")...)
@@ -79,13 +79,13 @@ func TestShuffledScenariosRunOrAreRefusedWithoutPanicking(t *testing.T) {
 }
 
 func FuzzAnyTextIsRunOrRefused(f *testing.F) {
-	for _, text := range texts(f) {
+	for _, text := range allScenarioTexts(f) {
 		f.Add(text)
 	}
 	f.Add("protocol paxos numbers=modular restart=timeout\nservers 0..63\n0..63 proposes v")
-	f.Add(decree + "schedule by-hand\nforge forward(x) P1 -> A1\n" +
+	f.Add(paxosHeader + "schedule by-hand\nforge forward(x) P1 -> A1\n" +
 		"forge promise(4294967296) A1 -> P1\nrun")
-	f.Add(one + "C1 sends a1..a9999\nhold every request until S1 received reply #9\n" +
+	f.Add(oneServer + "C1 sends a1..a9999\nhold every request until S1 received reply #9\n" +
 		"whenever quiet C1 resends")
 	f.Fuzz(func(t *testing.T, text string) { tryToRun(text) })
 }
@@ -93,7 +93,7 @@ func FuzzAnyTextIsRunOrRefused(f *testing.F) {
 func TestRunIsIndependentOfAdvanceStepSize(t *testing.T) {
 	compared := 0
 	var spare *Run
-	for _, text := range texts(t) {
+	for _, text := range allScenarioTexts(t) {
 		f, err := Parse("", text, Known())
 		require.NoError(t, err)
 		s, err := f.Expand(0, 0)
@@ -173,7 +173,7 @@ func runForged(t *testing.T, options, message string) (RunVerdict, error) {
 
 func TestForgedUnknownCommandChangesNoState(t *testing.T) {
 	for _, machine := range []string{"register", "lock", "bank", "kv", "dice", "log"} {
-		requirePassed(t, one+"machine "+machine+"\nforge request(nonsense) C1 -> S1\n"+
+		requirePassed(t, oneServer+"machine "+machine+"\nforge request(nonsense) C1 -> S1\n"+
 			"expect S1 has executed nonsense")
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-func searchedFile(t *testing.T, text string) *scenario.Verdict {
+func runSearch(t *testing.T, text string) *scenario.Verdict {
 	t.Helper()
 	f, err := scenario.Parse("search.synod", text, scenario.Known())
 	require.NoError(t, err, text)
@@ -18,7 +18,7 @@ func searchedFile(t *testing.T, text string) *scenario.Verdict {
 	return v
 }
 
-func details(v *scenario.Verdict) (all string) {
+func expectationDetails(v *scenario.Verdict) (all string) {
 	for _, c := range v.Cases {
 		for _, o := range c.Expectations {
 			all += o.Expect.Text + ": " + o.Detail + "\n"
@@ -30,33 +30,38 @@ func details(v *scenario.Verdict) (all string) {
 	return all
 }
 
-const three = "proposers P1 P2\nacceptors A1 A2 A3\n"
+const threeAcceptors = "proposers P1 P2\nacceptors A1 A2 A3\n"
 
 func TestViolationIsReportedAsAReproducingScenario(t *testing.T) {
 	for _, text := range []string{
 		"protocol textbook quorum=2\nacceptors A1..A4\nproposers P1 P2\n" +
 			"explore numbers 0..1 values red blue\n" +
 			"expect violation chosen-once\nexpect shortest 12",
-		"protocol textbook accept=literal\n" + three + "explore numbers 0..2 values red blue\n" +
+		"protocol textbook accept=literal\n" + threeAcceptors +
+			"explore numbers 0..2 values red blue\n" +
 			"expect violation chosen-once\nexpect shortest 17",
-		"protocol textbook adopt=lowest\n" + three + "explore numbers 0..2 values red blue\n" +
+		"protocol textbook adopt=lowest\n" + threeAcceptors +
+			"explore numbers 0..2 values red blue\n" +
 			"expect violation chosen-once\nexpect shortest 17",
-		"protocol textbook adopt=none\n" + three + "explore numbers 0..2 values red blue\n" +
+		"protocol textbook adopt=none\n" + threeAcceptors +
+			"explore numbers 0..2 values red blue\n" +
 			"expect violation chosen-once\nexpect shortest 12",
-		"protocol textbook adopt=none\n" + three + "explore numbers 0..2 values red blue\n" +
+		"protocol textbook adopt=none\n" + threeAcceptors +
+			"explore numbers 0..2 values red blue\n" +
 			"expect violation safe-proposal\nexpect shortest 10",
-		"protocol textbook prepare-quorum=1\n" + three + "explore numbers 0..2 values red blue\n" +
+		"protocol textbook prepare-quorum=1\n" + threeAcceptors +
+			"explore numbers 0..2 values red blue\n" +
 			"expect violation chosen-once\nexpect shortest 10",
-		"protocol textbook disk=none\n" + three +
+		"protocol textbook disk=none\n" + threeAcceptors +
 			"explore numbers 0..1 values red blue restarts 1\n" +
 			"expect violation chosen-once\nexpect shortest 13",
-		"protocol textbook disk=n_a,v_a\n" + three +
+		"protocol textbook disk=n_a,v_a\n" + threeAcceptors +
 			"explore numbers 0..2 values red blue restarts 1\n" +
 			"expect violation chosen-once\nexpect shortest 13",
 		"protocol textbook disk=n_h,n_a,v_a echo=no\nproposers P1\nacceptors A1 A2 A3\n" +
 			"explore numbers 0..1 values red blue restarts 1\n" +
 			"expect violation chosen-once\nexpect shortest 9",
-		"protocol paxos\n" + three +
+		"protocol paxos\n" + threeAcceptors +
 			"explore numbers 0..1 values red blue crashes 1 losing promised\n" +
 			"expect violation chosen-once\nexpect shortest 13",
 		"protocol textbook numbers=counter accept-to=responders accept=equal answer=at-least\n" +
@@ -66,15 +71,15 @@ func TestViolationIsReportedAsAReproducingScenario(t *testing.T) {
 			" disk=n_h,n_a,v_a echo=no\nproposers u1 u2\nacceptors s1 s2 s3\n" +
 			"explore attempts 1 values c1 c2 restarts 1\n" +
 			"expect violation agree\nexpect shortest 11",
-		"protocol textbook count=across learn=acceptors\n" + three + "learners L1 L2\n" +
+		"protocol textbook count=across learn=acceptors\n" + threeAcceptors + "learners L1 L2\n" +
 			"explore numbers 0..1 values red blue\nexpect violation learn\nexpect shortest 10",
-		"protocol textbook answers=early\n" + three + "disk sync 1ms\n" +
+		"protocol textbook answers=early\n" + threeAcceptors + "disk sync 1ms\n" +
 			"explore numbers 0..1 values red blue crashes 1\n" +
 			"expect violation chosen-once\nexpect shortest 13",
-		"protocol textbook adopt=none\n" + three + "disk sync 1ms\n" +
+		"protocol textbook adopt=none\n" + threeAcceptors + "disk sync 1ms\n" +
 			"explore numbers 0..1 values red blue\n" +
 			"expect violation chosen-once\nexpect shortest 17",
-		"protocol paxos\n" + three + "disk sync 1ms\n" +
+		"protocol paxos\n" + threeAcceptors + "disk sync 1ms\n" +
 			"explore numbers 0..1 values red blue crashes 1 losing promised\n" +
 			"expect violation chosen-once\nexpect shortest 17",
 		"protocol two-servers\nservers S1 S2\nclients C1 C2\nseed 5\n" +
@@ -86,22 +91,22 @@ func TestViolationIsReportedAsAReproducingScenario(t *testing.T) {
 			"explore numbers 2..2 values blue messages once\n" +
 			"expect violation chosen-once\nexpect shortest 4",
 	} {
-		v := searchedFile(t, text)
-		require.True(t, v.Passed, "%s\n%s", text, details(v))
+		v := runSearch(t, text)
+		require.True(t, v.Passed, "%s\n%s", text, expectationDetails(v))
 		output := v.First.Searches[0].Breaks[0].Counterexample()
 		require.NotContains(t, output, "forge", text)
-		shown := searchedFile(t, output)
-		require.True(t, shown.Passed, "%s\n%s\n%s", text, output, details(shown))
+		shown := runSearch(t, output)
+		require.True(t, shown.Passed, "%s\n%s\n%s", text, output, expectationDetails(shown))
 		require.Equal(t, 1, strings.Count(output, "expect"))
 	}
 }
 
 func TestExploreStateCountMatchesPaxosTLA(t *testing.T) {
 	for _, protocol := range []string{"paxos", "textbook"} {
-		v := searchedFile(t, "protocol "+protocol+"\n"+three+
+		v := runSearch(t, "protocol "+protocol+"\n"+threeAcceptors+
 			"explore numbers 0..1 values red blue\nexpect safe\nexpect states 3921\n"+
 			"expect depth 17\nexpect generated 23563\n")
-		require.True(t, v.Passed, details(v))
+		require.True(t, v.Passed, expectationDetails(v))
 		require.Contains(t, v.Cases[0].Expectations[0].Expect.Text, "safe")
 		text := v.First.Searches[0].Text()
 		require.Contains(t, text, "numbers from 2 on are not covered")
@@ -110,14 +115,14 @@ func TestExploreStateCountMatchesPaxosTLA(t *testing.T) {
 
 func TestSearchReportsBallotsThatNoProposerCanStart(t *testing.T) {
 	for nodes, options := range map[string]string{
-		"servers S1 S2 S3\n": "numbers=modular", three: "numbers=modular restart=timeout",
+		"servers S1 S2 S3\n": "numbers=modular", threeAcceptors: "numbers=modular restart=timeout",
 	} {
-		v := searchedFile(t, "protocol paxos "+options+"\n"+nodes+
+		v := runSearch(t, "protocol paxos "+options+"\n"+nodes+
 			"explore numbers 0..1 values red blue\nexpect safe\n")
-		require.True(t, v.Passed, details(v))
+		require.True(t, v.Passed, expectationDetails(v))
 		text := v.First.Searches[0].Text()
 		require.Contains(t, text, "numbers from 2 on are not covered; no proposer may use 0)")
-		v = searchedFile(t, "protocol paxos "+options+"\n"+nodes+
+		v = runSearch(t, "protocol paxos "+options+"\n"+nodes+
 			"explore numbers 1..1 values red blue\nexpect safe\n")
 		require.NotContains(t, v.First.Searches[0].Text(), "no proposer may use")
 	}
@@ -126,24 +131,24 @@ func TestSearchReportsBallotsThatNoProposerCanStart(t *testing.T) {
 // If an acceptor accepts only ballots that it has promised, it does not matter whether accepting
 // raises the promise.
 func TestAcceptNeedNotRaiseThePromiseIfOnlyPromisedBallotsAreAccepted(t *testing.T) {
-	v := searchedFile(t, "protocol textbook accept=equal raises=no\n"+three+
+	v := runSearch(t, "protocol textbook accept=equal raises=no\n"+threeAcceptors+
 		"explore numbers 0..2 values red blue\nexpect safe\nexpect states 71465\n")
-	require.True(t, v.Passed, details(v))
+	require.True(t, v.Passed, expectationDetails(v))
 }
 
 func TestFaultFreeRoundAlwaysChoosesAValue(t *testing.T) {
-	v := searchedFile(t, "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n"+
+	v := runSearch(t, "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n"+
 		"explore messages once\nexpect safe\nexpect states 144\nexpect every end chosen red\n"+
 		"expect every end S2.value = red\n")
-	require.True(t, v.Passed, details(v))
-	v = searchedFile(t, "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n"+
+	require.True(t, v.Passed, expectationDetails(v))
+	v = runSearch(t, "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n"+
 		"explore messages once losses 2\nexpect safe\nexpect some end not chosen red\n"+
 		"expect some end chosen red\n")
-	require.True(t, v.Passed, details(v))
-	v = searchedFile(t, "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n"+
+	require.True(t, v.Passed, expectationDetails(v))
+	v = runSearch(t, "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n"+
 		"explore messages once losses 2\nexpect every end chosen red\n")
 	require.False(t, v.Passed)
-	require.Contains(t, details(v), "true at ")
+	require.Contains(t, expectationDetails(v), "true at ")
 }
 
 // Two clients send to two servers without any ordering. For some arrival orders of the four
@@ -151,44 +156,44 @@ func TestFaultFreeRoundAlwaysChoosesAValue(t *testing.T) {
 func TestSearchFindsThatServersDivergeWithoutConsensus(t *testing.T) {
 	const common = "protocol two-servers\nservers S1 S2\nclients C1 C2\nmachine register x=0\n" +
 		"schedule by-hand\nC1 sends add(1)\nC2 sends mul(2)\nexplore messages once\n"
-	v := searchedFile(t, common+"expect violation order\nexpect shortest 2\n")
-	require.True(t, v.Passed, details(v))
-	v = searchedFile(t, common+"expect some end S1.x = 2\nexpect some end S1.x = 1\n")
-	require.True(t, v.Passed, details(v))
+	v := runSearch(t, common+"expect violation order\nexpect shortest 2\n")
+	require.True(t, v.Passed, expectationDetails(v))
+	v = runSearch(t, common+"expect some end S1.x = 2\nexpect some end S1.x = 1\n")
+	require.True(t, v.Passed, expectationDetails(v))
 }
 
 func TestControlExperimentRepeatsTheScenariosSearch(t *testing.T) {
-	v := searchedFile(t, "protocol textbook quorum=2\nacceptors A1..A4\nproposers P1 P2\n"+
+	v := runSearch(t, "protocol textbook quorum=2\nacceptors A1..A4\nproposers P1 P2\n"+
 		"explore numbers 0..1 values red blue\nexpect violation chosen-once\n"+
 		"control textbook\nexpect safe\nexpect states 20609\ncontrol textbook quorum=3\n")
-	require.True(t, v.Passed, details(v))
+	require.True(t, v.Passed, expectationDetails(v))
 	require.Len(t, v.Controls, 2)
 	require.Len(t, v.Controls[0].Searches, 1)
 	require.Empty(t, v.Controls[1].Searches, "nothing is claimed of it")
 }
 
 func TestEachExpectedViolationGetsItsOwnShortestPath(t *testing.T) {
-	const broken = "protocol textbook adopt=none\n" + three +
+	const broken = "protocol textbook adopt=none\n" + threeAcceptors +
 		"explore numbers 0..1 values red blue\n"
-	v := searchedFile(t, broken+"expect violation chosen-once\nexpect shortest 12\n"+
+	v := runSearch(t, broken+"expect violation chosen-once\nexpect shortest 12\n"+
 		"expect violation safe-proposal\nexpect shortest 10\n")
-	require.True(t, v.Passed, details(v))
+	require.True(t, v.Passed, expectationDetails(v))
 	found := v.First.Searches[0].Breaks
 	require.Len(t, found, 2)
 	for i, states := range []int{1488, 3465} { // the same counts as in separate searches
 		require.Equal(t, states, found[i].Then.Distinct)
-		shown := searchedFile(t, found[i].Counterexample())
-		require.True(t, shown.Passed, details(shown))
+		shown := runSearch(t, found[i].Counterexample())
+		require.True(t, shown.Passed, expectationDetails(shown))
 	}
-	v = searchedFile(t, broken+"expect violation chosen-once\nexpect safe promise unique\n"+
+	v = runSearch(t, broken+"expect violation chosen-once\nexpect safe promise unique\n"+
 		"expect in no run violation promise\n")
-	require.True(t, v.Passed, details(v))
+	require.True(t, v.Passed, expectationDetails(v))
 	require.Contains(t, v.First.Searches[0].Outcome(), "; promise, unique hold within numbers")
-	v = searchedFile(t, broken+"expect violation promise\nexpect safe chosen-once\n")
-	require.Equal(t, []bool{false, false}, metIn(v))
+	v = runSearch(t, broken+"expect violation promise\nexpect safe chosen-once\n")
+	require.Equal(t, []bool{false, false}, expectationsMet(v))
 }
 
-func metIn(v *scenario.Verdict) (met []bool) {
+func expectationsMet(v *scenario.Verdict) (met []bool) {
 	for _, o := range v.Cases[0].Expectations {
 		met = append(met, o.Met)
 	}
@@ -196,25 +201,25 @@ func metIn(v *scenario.Verdict) (met []bool) {
 }
 
 func TestIncompleteSearchDoesNotProveSafety(t *testing.T) {
-	const claim = "protocol paxos\n" + three + "explore numbers 0..2 values red blue\n" +
+	const claim = "protocol paxos\n" + threeAcceptors + "explore numbers 0..2 values red blue\n" +
 		"expect in no run violation chosen-once\n"
 	f, err := scenario.Parse("", claim, scenario.Known())
 	require.NoError(t, err)
 	v, err := scenario.RunFile(f, scenario.Choice{Search: scenario.Bounds{States: 1000}})
 	require.NoError(t, err)
 	require.False(t, v.Passed)
-	v = searchedFile(t, strings.Replace(claim, "0..2", "0..1", 1)+"expect safe lock\n")
-	require.Equal(t, []bool{true, false}, metIn(v))
-	require.Contains(t, details(v), "there is nothing to check for lock")
+	v = runSearch(t, strings.Replace(claim, "0..2", "0..1", 1)+"expect safe lock\n")
+	require.Equal(t, []bool{true, false}, expectationsMet(v))
+	require.Contains(t, expectationDetails(v), "there is nothing to check for lock")
 }
 
 func TestSearchListsTheCheckedProperties(t *testing.T) {
-	const common = "protocol paxos\n" + three + "explore numbers 0..1 values red blue\n"
-	v := searchedFile(t, common+"expect safe\n")
+	const common = "protocol paxos\n" + threeAcceptors + "explore numbers 0..1 values red blue\n"
+	v := runSearch(t, common+"expect safe\n")
 	require.Contains(t, v.First.Searches[0].Text(),
 		"; checked every property that paxos must satisfy: agree, chosen-once, valid")
-	v = searchedFile(t, common+"expect safe chosen-once\n")
-	require.True(t, v.Passed, details(v))
+	v = runSearch(t, common+"expect safe chosen-once\n")
+	require.True(t, v.Passed, expectationDetails(v))
 	require.Contains(t, v.First.Searches[0].Text(), "chosen-once holds within numbers 0..1")
 	require.Contains(t, v.First.Searches[0].Text(), "; no other property is checked")
 	f, err := scenario.Parse("", common+"expect violation livelock\n", scenario.Known())
@@ -225,22 +230,22 @@ func TestSearchListsTheCheckedProperties(t *testing.T) {
 
 // A server that executes its commands again after a crash does not violate any check.
 func TestSearchAllowsReexecutingCommandsAfterARestart(t *testing.T) {
-	v := searchedFile(t, "protocol multi-paxos\nservers S1 S2 S3\nclients C1\n"+
+	v := runSearch(t, "protocol multi-paxos\nservers S1 S2 S3\nclients C1\n"+
 		"schedule by-hand\nS1 leads\nrun 50ms\nC1 sends m1 m2 to S1\nrun 50ms\n"+
 		"explore messages once crashes 1 restarts 1\nexpect safe stable once order\n")
-	require.True(t, v.Passed, details(v))
+	require.True(t, v.Passed, expectationDetails(v))
 }
 
 // After one more delivery, the reply that C1 receives contradicts the commands that S2 has already
 // executed. The search must find this although S2 takes no further step.
 func TestSearchAppliesEndOfRunChecksInEveryState(t *testing.T) {
-	v := searchedFile(t, "protocol two-servers\nservers S1 S2\nclients C1 C2\n"+
+	v := runSearch(t, "protocol two-servers\nservers S1 S2\nclients C1 C2\n"+
 		"schedule by-hand\nC1 sends m1 to S1\nC2 sends m2 to S2\ndeliver request C1 -> S1\n"+
 		"deliver request C2 -> S2\nlose reply S2 -> C2\nexpect breaks order\n"+
 		"explore messages once\nexpect violation reply-durable\nexpect shortest 1\n")
-	require.True(t, v.Passed, details(v))
-	shown := searchedFile(t, v.First.Searches[0].Breaks[0].Counterexample())
-	require.True(t, shown.Passed, details(shown))
+	require.True(t, v.Passed, expectationDetails(v))
+	shown := runSearch(t, v.First.Searches[0].Breaks[0].Counterexample())
+	require.True(t, shown.Passed, expectationDetails(shown))
 }
 
 func TestSearchStateTracksOnlyWhatItsChecksNeed(t *testing.T) {
@@ -250,45 +255,46 @@ func TestSearchStateTracksOnlyWhatItsChecksNeed(t *testing.T) {
 		"safe": "24979", "safe stable": "24979",
 		"safe agree learn valid chosen-once promise unique safe-proposal": "24439",
 	} {
-		v := searchedFile(t, attempts+"expect "+claims+"\nexpect states "+states+"\n")
-		require.True(t, v.Passed, details(v))
+		v := runSearch(t, attempts+"expect "+claims+"\nexpect states "+states+"\n")
+		require.True(t, v.Passed, expectationDetails(v))
 	}
 }
 
 func TestUnexpectedViolationFailsTheSearch(t *testing.T) {
-	v := searchedFile(t, "protocol textbook adopt=none\n"+three+
+	v := runSearch(t, "protocol textbook adopt=none\n"+threeAcceptors+
 		"explore numbers 0..1 values red blue\n")
 	require.False(t, v.Passed)
 	require.NotEmpty(t, v.First.Searches[0].Breaks)
 }
 
 func TestSearchWithoutChecksDoesNotReportSafe(t *testing.T) {
-	v := searchedFile(t, "protocol paxos\n"+three+
+	v := runSearch(t, "protocol paxos\n"+threeAcceptors+
 		"explore numbers 0..1 values red blue\nexpect states 3921\n")
-	require.True(t, v.Passed, details(v))
+	require.True(t, v.Passed, expectationDetails(v))
 	require.NotContains(t, v.First.Searches[0].Text(), "safe")
 }
 
 func TestBoundedSearchReportsItsBound(t *testing.T) {
-	v := searchedFile(t, "protocol paxos\n"+three+
+	v := runSearch(t, "protocol paxos\n"+threeAcceptors+
 		"explore numbers 0..2 values red blue depth 9\nexpect safe\n")
-	require.True(t, v.Passed, details(v))
+	require.True(t, v.Passed, expectationDetails(v))
 	require.Contains(t, v.First.Searches[0].Text(), "deeper states are not covered")
-	f, err := scenario.Parse("", "protocol paxos\n"+three+
+	f, err := scenario.Parse("", "protocol paxos\n"+threeAcceptors+
 		"explore numbers 0..2 values red blue\nexpect safe\n", scenario.Known())
 	require.NoError(t, err)
 	v, err = scenario.RunFile(f, scenario.Choice{Search: scenario.Bounds{States: 1000}})
 	require.NoError(t, err)
 	require.False(t, v.Passed)
-	require.Contains(t, details(v), "not complete: reached its limit of states; 1,000 states")
+	require.Contains(t, expectationDetails(v),
+		"not complete: reached its limit of states; 1,000 states")
 	require.Contains(t, string(v.AppendJSON(nil)),
 		`"complete":false,"stopped":false,"settled":false,"bounded":"states"`)
 }
 
 func TestInvalidSearchIsRefusedWithItsLine(t *testing.T) {
 	for text, wanted := range map[string]string{
-		"protocol paxos\n" + three + "explore numbers 0..1": "no values to propose",
-		"protocol paxos\n" + three +
+		"protocol paxos\n" + threeAcceptors + "explore numbers 0..1": "no values to propose",
+		"protocol paxos\n" + threeAcceptors +
 			"explore numbers 0..1 values red restarts 1 losing colour": "colour",
 		"protocol two-servers\nservers S1 S2\nclients C1\n" +
 			"explore attempts 99 values red": "too high",
@@ -304,7 +310,7 @@ func TestInvalidSearchIsRefusedWithItsLine(t *testing.T) {
 }
 
 func TestStoppedSearchReportsPartialResults(t *testing.T) {
-	f, err := scenario.Parse("", "protocol paxos\n"+three+
+	f, err := scenario.Parse("", "protocol paxos\n"+threeAcceptors+
 		"explore numbers 0..2 values red blue\nexpect safe\n", scenario.Known())
 	require.NoError(t, err)
 	s, err := f.Expand(0, 0)
@@ -329,7 +335,7 @@ func TestStoppedSearchReportsPartialResults(t *testing.T) {
 
 // The playground advances a run incrementally, and that includes its searches.
 func TestSearchAdvancesIncrementally(t *testing.T) {
-	f, err := scenario.Parse("", "protocol paxos\n"+three+
+	f, err := scenario.Parse("", "protocol paxos\n"+threeAcceptors+
 		"explore numbers 0..2 values red blue\nexpect safe\nexpect states 185369\n",
 		scenario.Known())
 	require.NoError(t, err)
@@ -387,9 +393,9 @@ func TestSearchResultsAreAnalyzedIncrementally(t *testing.T) {
 		require.Greater(t, slices[what], 10, what)
 	}
 	require.True(t, r.Verdict().Passed)
-	whole := searchedFile(t, endStateAnalysis)
+	whole := runSearch(t, endStateAnalysis)
 	require.Equal(t, whole.First.Expectations[1].Detail, r.Verdict().Expectations[1].Detail)
-	r = beginSearch(t, "protocol paxos\n"+three+
+	r = beginSearch(t, "protocol paxos\n"+threeAcceptors+
 		"explore numbers 0..2 values red blue\nexpect safe\n")
 	for n := 0; !r.Advance(10); n++ {
 		if what, _, _ := r.Searches()[0].Judging(); what != "" {
@@ -401,7 +407,7 @@ func TestSearchResultsAreAnalyzedIncrementally(t *testing.T) {
 }
 
 func TestSearchStoppedAfterVisitingAllStatesStillProvesSafety(t *testing.T) {
-	for what, said := range map[string]string{
+	for what, wantDetail := range map[string]string{
 		"whether a decision can still be reached": "safe within messages once losses 2",
 		"which states are end states":             "true at 0 of 0 end states",
 		"the expectations about end states":       "stopped before checking the expectations",
@@ -416,7 +422,7 @@ func TestSearchStoppedAfterVisitingAllStatesStillProvesSafety(t *testing.T) {
 		v := r.Verdict()
 		require.True(t, v.Expectations[0].Met, "all states were looked at")
 		require.False(t, v.Expectations[1].Met, what)
-		require.Contains(t, v.Expectations[1].Detail, said)
+		require.Contains(t, v.Expectations[1].Detail, wantDetail)
 		require.NotContains(t, string(r.AppendSearches(nil)), "asked")
 		require.Contains(t, string(r.AppendSearches(nil)),
 			`"over":true,"complete":true,"stopped":true`)
@@ -424,7 +430,7 @@ func TestSearchStoppedAfterVisitingAllStatesStillProvesSafety(t *testing.T) {
 }
 
 func TestSearchReportsItsBoundsAndExpectations(t *testing.T) {
-	r := beginSearch(t, "protocol paxos\n"+three+
+	r := beginSearch(t, "protocol paxos\n"+threeAcceptors+
 		"explore numbers 0..2 values red blue crashes 1 losing promised depth 9\n"+
 		"expect safe\nexpect depth 9\n")
 	output := string(r.AppendSearches(nil))
@@ -453,15 +459,15 @@ func TestProductionReplicaIsSafeInExhaustiveSearches(t *testing.T) {
 		{false, leaves + "explore messages once\nexpect safe\nexpect states 6096\n"},
 		{true, leaves + "C1 sends m1 to S1\nexplore messages once\nexpect safe\n" +
 			"expect states 3072592\nexpect generated 15045409\n"},
-		{true, "protocol paxos\n" + three + "disk sync 2ms\n" +
+		{true, "protocol paxos\n" + threeAcceptors + "disk sync 2ms\n" +
 			"explore numbers 0..1 values red blue messages once crashes 1\nexpect safe\n" +
 			"expect states 3057523\nexpect generated 11610477\n"},
 	} {
 		if x.long && testing.Short() {
 			continue
 		}
-		v := searchedFile(t, x.text)
-		require.True(t, v.Passed, "%s\n%s", x.text, details(v))
+		v := runSearch(t, x.text)
+		require.True(t, v.Passed, "%s\n%s", x.text, expectationDetails(v))
 	}
 }
 
@@ -472,7 +478,7 @@ acceptors A1
 learners L1
 explore numbers 0..0 values red crashes 1`
 	passes := func(text string) {
-		v := searchedFile(t, text)
+		v := runSearch(t, text)
 		require.True(t, v.Passed, text)
 	}
 	passes(text + "\nexpect every end A1 is up\n")
@@ -483,10 +489,10 @@ explore numbers 0..0 values red crashes 1`
 
 // Each ballot is started only once, so nothing is chosen if its proposer crashes before phase 2.
 func TestSearchFindsFinalStatesWhereAProposerCrashLeftNothingChosen(t *testing.T) {
-	v := searchedFile(t, "protocol paxos\nproposers P1\nacceptors A1 A2 A3\n"+
+	v := runSearch(t, "protocol paxos\nproposers P1\nacceptors A1 A2 A3\n"+
 		"explore numbers 0..0 values red crashes 1\nexpect safe\nexpect some end chosen red\n"+
 		"expect some end nothing chosen\nexpect some end P1.value = red\n")
-	require.True(t, v.Passed, details(v))
+	require.True(t, v.Passed, expectationDetails(v))
 	require.Len(t, v.First.Searches, 2)
 	require.False(t, v.First.Searches[0].Actors)
 	require.True(t, v.First.Searches[1].Actors)

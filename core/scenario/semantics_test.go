@@ -32,8 +32,8 @@ func requirePassed(t testing.TB, text string) *Verdict {
 	return v
 }
 
-// refusedWith runs an invalid text and returns the error.
-func refusedWith(t testing.TB, text string) string {
+// runError runs an invalid text and returns the error.
+func runError(t testing.TB, text string) string {
 	t.Helper()
 	f, err := Parse("test", text, Known())
 	if err == nil {
@@ -43,14 +43,14 @@ func refusedWith(t testing.TB, text string) string {
 	return err.Error()
 }
 
-// traced returns the events of the first run, one JSON object per line.
-func traced(t testing.TB, text string) []string {
+// traceJSON returns the events of the first run, one JSON object per line.
+func traceJSON(t testing.TB, text string) []string {
 	t.Helper()
-	r := finished(t, text)
+	r := runToEnd(t, text)
 	return strings.Split(strings.TrimSuffix(string(r.AppendTrace(nil)), "\n"), "\n")
 }
 
-func finished(t testing.TB, text string) *Run {
+func runToEnd(t testing.TB, text string) *Run {
 	t.Helper()
 	f, err := Parse("test", text, Known())
 	require.NoError(t, err)
@@ -63,15 +63,15 @@ func finished(t testing.TB, text string) *Run {
 }
 
 const (
-	one = "protocol single-server\nservers S1\nclients C1 C2\n"
-	two = "protocol two-servers\nservers S1 S2\nclients C1 C2\n"
-	// decree is single-decree Paxos with each role on separate nodes.
-	decree = "protocol paxos numbers=plain\nproposers P1 P2\nacceptors A1 A2 A3\nlearners L1\n"
+	oneServer  = "protocol single-server\nservers S1\nclients C1 C2\n"
+	twoServers = "protocol two-servers\nservers S1 S2\nclients C1 C2\n"
+	// paxosHeader is single-decree Paxos with each role on separate nodes.
+	paxosHeader = "protocol paxos numbers=plain\nproposers P1 P2\nacceptors A1 A2 A3\nlearners L1\n"
 )
 
-// semantics returns the rules that define the language, each with a text that passes only if the
-// rule holds. They come from testdata/semantics.txt, where `-- rule --` precedes each text.
-func semantics(t testing.TB) (claims, texts []string) {
+// languageRules returns the rules that define the language, each with a text that passes only if
+// the rule holds. They come from testdata/semantics.txt, where `-- rule --` precedes each text.
+func languageRules(t testing.TB) (claims, texts []string) {
 	t.Helper()
 	all, err := os.ReadFile("testdata/semantics.txt")
 	require.NoError(t, err)
@@ -84,7 +84,7 @@ func semantics(t testing.TB) (claims, texts []string) {
 }
 
 func TestEverySemanticsExamplePasses(t *testing.T) {
-	claims, texts := semantics(t)
+	claims, texts := languageRules(t)
 	require.Greater(t, len(claims), 110)
 	for i, claim := range claims {
 		t.Run(claim, func(t *testing.T) { requirePassed(t, texts[i]) })

@@ -20,13 +20,13 @@ func TestDisplayedNodeStateIsIndependentOfRefreshFrequency(t *testing.T) {
 				"network delay 1ms..9ms loss 2%\ndisk sync 2ms\nretry 100ms next\n" +
 				strings.Repeat("after 20ms C1 sends a\nafter 9ms C2 sends b\n", 40) + faults +
 				"until " + until + "\n"
-			require.Equal(t, tables(t, text, false), tables(t, text, true), until+header)
+			require.Equal(t, stateTables(t, text, false), stateTables(t, text, true), until+header)
 		}
 	}
 }
 
-// tables returns the contents of all state tables at the end of a run.
-func tables(t *testing.T, text string, rows bool) (all []string) {
+// stateTables returns the contents of all state tables at the end of a run.
+func stateTables(t *testing.T, text string, rows bool) (all []string) {
 	f, err := Parse("", text, Known())
 	require.NoError(t, err)
 	s, err := f.Expand(0, 0)

@@ -22,8 +22,8 @@ func TestDisplayedNodeStateReflectsEachTraceEvent(t *testing.T) {
 		require.NoError(t, err)
 		s, err := f.Expand(0, 0)
 		require.NoError(t, err)
-		shown := happened(t, s, true)
-		require.Equal(t, happened(t, s, false).Log.Hash(), shown.Log.Hash(), card.ID)
+		shown := runAllEvents(t, s, true)
+		require.Equal(t, runAllEvents(t, s, false).Log.Hash(), shown.Log.Hash(), card.ID)
 		requireShown(t, card.ID, shown, checked)
 	}
 	for _, kind := range []trace.Kind{trace.Promise, trace.Accept, trace.Execute} {
@@ -41,7 +41,7 @@ func TestDisplayedClientStateIncludesItsReply(t *testing.T) {
 		require.NoError(t, err)
 		s, err := f.Expand(0, 0)
 		require.NoError(t, err)
-		r := happened(t, s, true)
+		r := runAllEvents(t, s, true)
 		client := trace.Node(slices.Index(r.Log.Nodes, "C1"))
 		var answers []string
 		for _, c := range r.Log.Changes {
@@ -56,8 +56,8 @@ func TestDisplayedClientStateIncludesItsReply(t *testing.T) {
 	}
 }
 
-// happened returns the run of s after all its events, without running its searches.
-func happened(t *testing.T, s *scenario.Scenario, rows bool) *scenario.Run {
+// runAllEvents returns the run of s after all its events, without running its searches.
+func runAllEvents(t *testing.T, s *scenario.Scenario, rows bool) *scenario.Run {
 	r, err := scenario.Begin(s, scenario.Setup{Rows: rows})
 	require.NoError(t, err)
 	for !r.Searching() && !r.Advance(1000) {

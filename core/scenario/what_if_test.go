@@ -10,8 +10,8 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-// opened begins the first run of a text, and advances it until over returns true.
-func opened(t *testing.T, text string, over func(*scenario.Run) bool) *scenario.Run {
+// runUntil begins the first run of a text, and advances it until over returns true.
+func runUntil(t *testing.T, text string, over func(*scenario.Run) bool) *scenario.Run {
 	t.Helper()
 	f, err := scenario.Parse("", text, scenario.Known())
 	require.NoError(t, err, text)
@@ -30,7 +30,7 @@ func opened(t *testing.T, text string, over func(*scenario.Run) bool) *scenario.
 func TestWhatIfSearchStartsFromTheSelectedEvent(t *testing.T) {
 	asked, wrong := 0, 0
 	for i, e := range library.All() {
-		r := opened(t, e.Text, func(r *scenario.Run) bool { return len(r.Log.Records) > 200 })
+		r := runUntil(t, e.Text, func(r *scenario.Run) bool { return len(r.Log.Records) > 200 })
 		event := len(r.Log.Records) * (i % 4) / 4
 		text, words, err := r.Question(event, i%scenario.Efforts)
 		if err != nil {
@@ -40,9 +40,9 @@ func TestWhatIfSearchStartsFromTheSelectedEvent(t *testing.T) {
 		}
 		require.Regexp(t, `^messages may .*\. Left out: .*crashes.*further (proposals|commands)`,
 			words)
-		begun := opened(t, text, func(*scenario.Run) bool { return true })
+		begun := runUntil(t, text, func(*scenario.Run) bool { return true })
 		require.Len(t, begun.Searches(), 1, text)
-		was := opened(t, e.Text, func(r *scenario.Run) bool { return len(r.Log.Records) > event })
+		was := runUntil(t, e.Text, func(r *scenario.Run) bool { return len(r.Log.Records) > event })
 		require.Equal(t, was.World.StateHash(), stateWithout(t, text), "%s at %d:\n%s", e.ID, event,
 			text)
 		asked++
@@ -56,7 +56,7 @@ func TestWhatIfSearchStartsFromTheSelectedEvent(t *testing.T) {
 func stateWithout(t *testing.T, text string) uint64 {
 	head, _, found := strings.Cut(text, " rest\n")
 	require.True(t, found, text)
-	r := opened(t, head+" rest\n", (*scenario.Run).Ended)
+	r := runUntil(t, head+" rest\n", (*scenario.Run).Ended)
 	return r.World.StateHash()
 }
 
@@ -66,16 +66,17 @@ func TestSearchExploresFalseSuspicions(t *testing.T) {
 	const answered = "protocol retrans-accept\nservers S1 S2\nclients C1 C2\nschedule by-hand\n" +
 		"C1 sends m1\ndeliver request C1 -> S1\ncrash S1\nC2 sends m2 to S2\n"
 	ended := (*scenario.Run).Ended
-	require.Empty(t, opened(t, answered+"explore messages once\n", ended).Searches()[0].Breaks)
-	found := opened(t, answered+"explore messages once suspicions 1\n", ended).Searches()[0].Breaks
+	require.Empty(t, runUntil(t, answered+"explore messages once\n", ended).Searches()[0].Breaks)
+	found := runUntil(t, answered+"explore messages once suspicions 1\n", ended).
+		Searches()[0].Breaks
 	require.Len(t, found, 1)
 	require.Contains(t, found[0].Path, "S2 suspects S1")
-	require.True(t, opened(t, found[0].Counterexample(), ended).Verdict().Passed)
+	require.True(t, runUntil(t, found[0].Counterexample(), ended).Verdict().Passed)
 }
 
-// asked runs the search in a scenario from Question, up to the given number of states. slice is the
-// amount of work per call to Advance.
-func asked(t *testing.T, text string, states, slice int) *scenario.Search {
+// searchQuestion runs the search in a scenario from Question, up to the given number of states.
+// slice is the amount of work per call to Advance.
+func searchQuestion(t *testing.T, text string, states, slice int) *scenario.Search {
 	t.Helper()
 	f, err := scenario.Parse("", text, scenario.Known())
 	require.NoError(t, err, text)
@@ -97,15 +98,15 @@ func TestWhatIfSearchIsDeterministicAndUsesOnlyOwnedBallots(t *testing.T) {
 		if i%5 != 1 {
 			continue
 		}
-		r := opened(t, e.Text, func(r *scenario.Run) bool { return len(r.Log.Records) > 200 })
+		r := runUntil(t, e.Text, func(r *scenario.Run) bool { return len(r.Log.Records) > 200 })
 		event := len(r.Log.Records)*(i%3)/3 - 1
 		text, _, err := r.Question(event, 1+i%2*2)
 		if err != nil {
 			require.ErrorContains(t, err, "already gone wrong", e.ID)
 			continue
 		}
-		s := asked(t, text, 100, 1)
-		require.Equal(t, s.Text(), asked(t, text, 100, 1000).Text(), e.ID)
+		s := searchQuestion(t, text, 100, 1)
+		require.Equal(t, s.Text(), searchQuestion(t, text, 100, 1000).Text(), e.ID)
 		if event >= 0 {
 			require.NotContains(t, s.Bounds(), "no proposer may use", text)
 		}
@@ -113,7 +114,7 @@ func TestWhatIfSearchIsDeterministicAndUsesOnlyOwnedBallots(t *testing.T) {
 }
 
 func TestSearchListsTheRecoveryActionsItDoesNotExplore(t *testing.T) {
-	r := opened(t, "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nschedule by-hand\n"+
+	r := runUntil(t, "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nschedule by-hand\n"+
 		"P1 proposes red\nhold prepare P1 -> A1\npause A2\ncut P1 -> A3\ncrash P1\n",
 		(*scenario.Run).Ended)
 	text, words, err := r.Question(len(r.Log.Records)-1, 1)

@@ -8,7 +8,7 @@ import (
 )
 
 func TestClockFollowsRateChangesAndJumps(t *testing.T) {
-	w := pair(Settings{})
+	w := twoNodeWorld(Settings{})
 	w.Now = 1000
 	require.EqualValues(t, 1000, w.Clock(0))
 	require.Equal(t, "", w.SetRate(0, 150))
@@ -47,7 +47,7 @@ func TestTimerFollowsTheLocalClockOfItsNode(t *testing.T) {
 // must be rescheduled rather than fire the timer.
 func TestRepeatedlyResetTimerFiresOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := pair(Settings{Delay: Range{Lo: 1 << 40, Hi: 1 << 40}})
+		w := twoNodeWorld(Settings{Delay: Range{Lo: 1 << 40, Hi: 1 << 40}})
 		due := Micros(-1)
 		for range rapid.IntRange(1, 30).Draw(t, "steps") {
 			wait := Micros(rapid.IntRange(0, 1000).Draw(t, "wait"))

@@ -6,20 +6,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func records(d *Disk, kept ...bool) []string {
+func recordsAfterCrash(d *Disk, kept ...bool) []string {
 	for i, r := range []string{"a", "b", "c"} {
 		d.write(LSN(i+1), Stream, []byte(r))
 	}
 	d.persistSelectedWrites(kept)
 	d.crash()
-	return streamed(d)
+	return streamRecords(d)
 }
 
 func TestCrashTruncatesTheLogAtTheFirstLostRecord(t *testing.T) {
-	require.Equal(t, []string{"a", "b"}, records(&Disk{}, true, true, false))
-	require.Equal(t, []string{"a"}, records(&Disk{}, true, false, true))
-	require.Empty(t, records(&Disk{}, false, true, true))
-	require.Equal(t, []string{"a", "b", "c"}, records(&Disk{}, true, true, true))
+	require.Equal(t, []string{"a", "b"}, recordsAfterCrash(&Disk{}, true, true, false))
+	require.Equal(t, []string{"a"}, recordsAfterCrash(&Disk{}, true, false, true))
+	require.Empty(t, recordsAfterCrash(&Disk{}, false, true, true))
+	require.Equal(t, []string{"a", "b", "c"}, recordsAfterCrash(&Disk{}, true, true, true))
 }
 
 func TestUnsyncedWriteMaySurviveACrashThatLosesEarlierOnes(t *testing.T) {
@@ -45,38 +45,38 @@ func TestLogTrimSurvivesACrashOnlyIfEarlierWritesDo(t *testing.T) {
 		d.trimLog(2)
 		d.persistSelectedWrites([]bool{kept})
 		d.crash()
-		require.Len(t, streamed(&d), want)
-		require.Equal(t, map[bool]string{true: "b", false: "a"}[kept], streamed(&d)[0])
+		require.Len(t, streamRecords(&d), want)
+		require.Equal(t, map[bool]string{true: "b", false: "a"}[kept], streamRecords(&d)[0])
 	}
 }
 
 func TestLyingDiskLosesAcknowledgedWritesInACrash(t *testing.T) {
-	w := pair(Settings{})
-	serve(w)
+	w := twoNodeWorld(Settings{})
+	proposeAtA(w)
 	before := w.nodes[0].disk.diskImage.clone()
 	require.Equal(t, "", w.Lie(0))
-	serve(w)
+	proposeAtA(w)
 	require.EqualValues(t, 2, getUint64(w.nodes[0].disk.Field(0)))
 	require.Equal(t, "", w.Crash(0))
 	require.Equal(t, before.recordByField, w.nodes[0].disk.recordByField)
 	require.Equal(t, "", w.Restart(0, nil))
-	serve(w)
+	proposeAtA(w)
 	require.Equal(t, "", w.Crash(0))
 	require.Equal(t, before.recordByField, w.nodes[0].disk.recordByField, "it goes on lying")
 	require.Equal(t, "", w.Restart(0, nil))
-	serve(w)
+	proposeAtA(w)
 	require.Equal(t, "", w.Behave(0))
 	require.Equal(t, "", w.Crash(0))
 	require.EqualValues(t, 2, getUint64(w.nodes[0].disk.Field(0)), "one more, and this one stays")
 }
 
 func TestRestoredDiskMatchesItsBackup(t *testing.T) {
-	w := pair(Settings{})
+	w := twoNodeWorld(Settings{})
 	d := &w.nodes[0].disk
 	require.NotEqual(t, "", w.Restore(0))
-	serve(w)
+	proposeAtA(w)
 	w.Backup(0)
-	serve(w)
+	proposeAtA(w)
 	w.Wipe(0)
 	require.Equal(t, 1, d.Wipes())
 	last := d.Last()
@@ -89,8 +89,8 @@ func TestRestoredDiskMatchesItsBackup(t *testing.T) {
 }
 
 func TestDamagedDiskPreventsRestart(t *testing.T) {
-	w := pair(Settings{})
-	serve(w)
+	w := twoNodeWorld(Settings{})
+	proposeAtA(w)
 	require.NotEqual(t, "", w.Damage(0, []bool{false}), "nothing is selected")
 	require.Equal(t, "", w.Damage(0, []bool{true}))
 	require.Nil(t, w.nodes[0].disk.Field(0))
@@ -104,39 +104,41 @@ func TestDamagedDiskPreventsRestart(t *testing.T) {
 	require.True(t, w.Up(0))
 }
 
-// salvager is a process that boots even from a damaged disk.
-type salvager struct{ player }
+// salvagingProcess is a process that boots even from a damaged disk.
+type salvagingProcess struct{ selfIgnoringPingPong }
 
-func (*salvager) Salvages() bool { return true }
+func (*salvagingProcess) Salvages() bool { return true }
 
 func TestProcessThatCanSalvageDataStartsOnADamagedDisk(t *testing.T) {
-	w := pair(Settings{})
-	w.newProcess = func(n Node) Process { return &salvager{player{ball{self: n}}} }
-	serve(w)
+	w := twoNodeWorld(Settings{})
+	w.newProcess = func(n Node) Process {
+		return &salvagingProcess{selfIgnoringPingPong{pingPong{self: n}}}
+	}
+	proposeAtA(w)
 	w.Damage(0, []bool{true})
 	require.Equal(t, "", w.Restart(0, nil))
 	require.True(t, w.Up(0))
-	require.Zero(t, w.nodes[0].process.(*salvager).count)
+	require.Zero(t, w.nodes[0].process.(*salvagingProcess).count)
 }
 
 func TestDamagedLogRecordReadsAsNil(t *testing.T) {
 	var d Disk
-	records(&d, true, true, true)
+	recordsAfterCrash(&d, true, true, true)
 	d.damageLogRecord(2)
 	d.damageLogRecord(2)
-	require.Equal(t, []string{"a", "", "c"}, streamed(&d))
+	require.Equal(t, []string{"a", "", "c"}, streamRecords(&d))
 	require.True(t, d.Damaged())
 	d.trimBefore(3)
 	require.False(t, d.Damaged(), "it is gone")
 	d.damageLogRecord(3)
 	d.truncate(1)
 	require.False(t, d.Damaged())
-	require.Empty(t, streamed(&d))
+	require.Empty(t, streamRecords(&d))
 }
 
 func TestChangingTheDiskSyncDelayReschedulesPendingSyncs(t *testing.T) {
-	w := pair(Settings{Sync: 100, Delay: Range{Lo: 1_000_000, Hi: 1_000_000}})
-	serve(w)
+	w := twoNodeWorld(Settings{Sync: 100, Delay: Range{Lo: 1_000_000, Hi: 1_000_000}})
+	proposeAtA(w)
 	require.Equal(t, "", w.SetSync(0, 30))
 	due, _ := w.Due()
 	require.EqualValues(t, 30, due)
@@ -146,18 +148,18 @@ func TestChangingTheDiskSyncDelayReschedulesPendingSyncs(t *testing.T) {
 	require.Greater(t, due, Micros(100), "only the timer")
 	require.Equal(t, "", w.SetSync(0, 0))
 	require.False(t, w.Writing(0), "at once")
-	serve(w)
+	proposeAtA(w)
 	require.False(t, w.Writing(0))
 	require.Equal(t, "", w.Behave(0))
-	serve(w)
+	proposeAtA(w)
 	require.True(t, w.Writing(0))
 }
 
 func TestWriteHookCanCrashANodeBeforeDuringOrAfterAWrite(t *testing.T) {
 	for tear, want := range map[Tear]uint64{TearBefore: 1, TearWithin: 1, TearAfter: 2} {
-		w := pair(Settings{Sync: 100})
-		serve(w)
-		serve(w)
+		w := twoNodeWorld(Settings{Sync: 100})
+		proposeAtA(w)
+		proposeAtA(w)
 		asked := 0
 		w.Hooks.Writes = func(n Node, field uint8, record []byte) Tear {
 			require.EqualValues(t, asked+1, getUint64(record))
@@ -173,27 +175,29 @@ func TestWriteHookCanCrashANodeBeforeDuringOrAfterAWrite(t *testing.T) {
 	}
 }
 
-// heir is a process that implements Heir.
-type heir struct {
-	player
-	old Process
+// inheritingProcess is a process that implements Heir.
+type inheritingProcess struct {
+	selfIgnoringPingPong
+	previous Process
 }
 
-func (h *heir) Inherit(old Process) { h.old = old }
+func (h *inheritingProcess) Inherit(old Process) { h.previous = old }
 
 func TestRestartedProcessIsHandedThePreviousProcessObject(t *testing.T) {
-	w := pair(Settings{})
-	serve(w)
+	w := twoNodeWorld(Settings{})
+	proposeAtA(w)
 	first := w.nodes[0].process
-	w.newProcess = func(n Node) Process { return &heir{player: player{ball{self: n}}} }
+	w.newProcess = func(n Node) Process {
+		return &inheritingProcess{selfIgnoringPingPong: selfIgnoringPingPong{pingPong{self: n}}}
+	}
 	w.Damage(0, []bool{true})
 	require.Equal(t, "", w.Restart(0, nil)) // on a damaged disk it does not start
 	require.Same(t, first, w.nodes[0].process)
 	w.Wipe(0)
 	require.Equal(t, "", w.Restart(0, nil))
-	second := w.nodes[0].process.(*heir)
-	require.Same(t, first, second.old)
+	second := w.nodes[0].process.(*inheritingProcess)
+	require.Same(t, first, second.previous)
 	w.Renew(w.runConfig, w.protocolSchema, w.settings, w.newProcess)
 	w.Start()
-	require.Same(t, second, w.nodes[0].process.(*heir).old)
+	require.Same(t, second, w.nodes[0].process.(*inheritingProcess).previous)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func streamed(d *Disk) []string {
+func streamRecords(d *Disk) []string {
 	var all []string
 	d.Records(func(_ LSN, record []byte) bool {
 		all = append(all, string(record))
@@ -37,10 +37,10 @@ func TestCrashLosesPendingWritesWithoutReusingLSNs(t *testing.T) {
 	d.sync(1)
 	d.write(2, Stream, []byte("b"))
 	d.crash()
-	require.Equal(t, []string{"a"}, streamed(&d))
+	require.Equal(t, []string{"a"}, streamRecords(&d))
 	require.Equal(t, LSN(2), d.Last())
 	d.sync(2)
-	require.Equal(t, []string{"a"}, streamed(&d),
+	require.Equal(t, []string{"a"}, streamRecords(&d),
 		"a write begun before a crash never ends after it")
 }
 
@@ -51,11 +51,11 @@ func TestLogTrimWaitsForEarlierWritesToSync(t *testing.T) {
 	d.sync(2)
 	d.write(3, Stream, []byte("c"))
 	d.trimLog(2)
-	require.Equal(t, []string{"a", "b"}, streamed(&d))
+	require.Equal(t, []string{"a", "b"}, streamRecords(&d))
 	d.sync(3)
-	require.Equal(t, []string{"b", "c"}, streamed(&d))
+	require.Equal(t, []string{"b", "c"}, streamRecords(&d))
 	d.trimLog(3)
-	require.Equal(t, []string{"c"}, streamed(&d), "nothing was pending")
+	require.Equal(t, []string{"c"}, streamRecords(&d), "nothing was pending")
 	require.Empty(t, d.pendingWrites)
 }
 
@@ -67,7 +67,7 @@ func TestWipeEmptiesTheDiskAndIncrementsItsWipeCount(t *testing.T) {
 	before := string(d.encodeState(nil))
 	d.wipe()
 	require.Nil(t, d.Field(0))
-	require.Empty(t, streamed(&d))
+	require.Empty(t, streamRecords(&d))
 	require.Equal(t, 1, d.Wipes())
 	require.NotEqual(t, before, string(d.encodeState(nil)))
 }

@@ -7,10 +7,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-func state(w *World) string { return string(w.AppendState(nil)) }
+func encodedState(w *World) string { return string(w.AppendState(nil)) }
 
 func TestStateEncodingIgnoresMessageOrderUnderManualDelivery(t *testing.T) {
-	a, b := pair(Settings{ByHand: true}), pair(Settings{ByHand: true})
+	a, b := twoNodeWorld(Settings{ByHand: true}), twoNodeWorld(Settings{ByHand: true})
 	for i, w := range []*World{a, b} {
 		one, two := Message{Kind: 1, To: 1, Seq: 1}, Message{Kind: 1, To: 1, Seq: 2}
 		if i == 0 {
@@ -21,18 +21,19 @@ func TestStateEncodingIgnoresMessageOrderUnderManualDelivery(t *testing.T) {
 			w.Forge(one)
 		}
 	}
-	require.Equal(t, state(a), state(b))
+	require.Equal(t, encodedState(a), encodedState(b))
 	a.Forge(Message{Kind: 1, From: 0, To: 1, Seq: 1})
-	require.NotEqual(t, state(a), state(b), "a second one like it counts")
+	require.NotEqual(t, encodedState(a), encodedState(b), "a second one like it counts")
 }
 
 func TestStateEncodingIncludesTimingUnderAutomaticDelivery(t *testing.T) {
-	a, b := pair(Settings{Delay: Range{Lo: 5, Hi: 5}}), pair(Settings{Delay: Range{Lo: 5, Hi: 5}})
+	a := twoNodeWorld(Settings{Delay: Range{Lo: 5, Hi: 5}})
+	b := twoNodeWorld(Settings{Delay: Range{Lo: 5, Hi: 5}})
 	a.Forge(Message{Kind: 1, From: 0, To: 1})
 	b.Forge(Message{Kind: 1, From: 0, To: 1})
-	require.Equal(t, state(a), state(b))
+	require.Equal(t, encodedState(a), encodedState(b))
 	a.Now++
-	require.NotEqual(t, state(a), state(b), "it will come sooner")
+	require.NotEqual(t, encodedState(a), encodedState(b), "it will come sooner")
 }
 
 // Each test case makes one change to one of two equal simulations, after which their encodings must
@@ -57,17 +58,17 @@ func TestStateEncodingReflectsNetworkNodeAndDiskChanges(t *testing.T) {
 		},
 	} {
 		made := func() *World {
-			w := pair(Settings{ByHand: true, Sync: 10})
+			w := twoNodeWorld(Settings{ByHand: true, Sync: 10})
 			w.Do(1, Input{Kind: Propose, N: NoNumber})
 			w.Sync(1)
-			serve(w)
+			proposeAtA(w)
 			require.NotEmpty(t, w.nodes[0].outputsAwaitingSync)
 			return w
 		}
 		a, b := made(), made()
-		require.Equal(t, state(a), state(b), name)
+		require.Equal(t, encodedState(a), encodedState(b), name)
 		do(b)
-		require.NotEqual(t, state(a), state(b), name)
+		require.NotEqual(t, encodedState(a), encodedState(b), name)
 	}
 }
 
@@ -82,24 +83,25 @@ func TestEqualStatesOfferEqualSchedulingChoices(t *testing.T) {
 		return all
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		a, b := pair(Settings{ByHand: true, Sync: 5}), pair(Settings{ByHand: true, Sync: 5})
-		serve(a)
-		serve(b)
+		a := twoNodeWorld(Settings{ByHand: true, Sync: 5})
+		b := twoNodeWorld(Settings{ByHand: true, Sync: 5})
+		proposeAtA(a)
+		proposeAtA(b)
 		for range rapid.IntRange(1, 40).Draw(t, "steps") {
 			choices := a.Choices(nil)
 			c := choices[rapid.IntRange(0, len(choices)-1).Draw(t, "choice")]
 			require.Equal(t, "", a.Take(c))
 			require.Equal(t, "", b.Take(c))
-			require.Equal(t, state(a), state(b))
+			require.Equal(t, encodedState(a), encodedState(b))
 			require.Equal(t, statements(a), statements(b))
 		}
 	})
 }
 
 func TestListingEventsAndEncodingStateAllocateNothing(t *testing.T) {
-	w := pair(Settings{ByHand: true, Sync: 5})
+	w := twoNodeWorld(Settings{ByHand: true, Sync: 5})
 	for range 3 {
-		serve(w)
+		proposeAtA(w)
 	}
 	w.Sync(0)
 	var choices []Choice
@@ -111,7 +113,7 @@ func TestListingEventsAndEncodingStateAllocateNothing(t *testing.T) {
 }
 
 func TestDuplicateMessageAddsNoSchedulingChoice(t *testing.T) {
-	w := pair(Settings{ByHand: true})
+	w := twoNodeWorld(Settings{ByHand: true})
 	w.Forge(Message{Kind: 1, From: 0, To: 1})
 	before := w.Choices(nil)
 	w.Copy(int(w.oldestInFlight))

@@ -9,24 +9,24 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// ball is a process that writes a record for each message, sends the message back, and resets its
-// timer.
-type ball struct {
+// pingPong is a process that writes a record for each message, sends the message back, and resets
+// its timer.
+type pingPong struct {
 	self  Node
 	count uint64
 	body  [8]byte
 }
 
-func (b *ball) Step(in *Input, out *Out) string {
+func (b *pingPong) Step(in *Input, out *Out) string {
 	switch in.Kind {
 	case Boot:
 		if f := in.Disk.Field(0); f != nil {
 			b.count = getUint64(f)
 		}
 	case Deliver:
-		b.hit(out, in.Message.From)
+		b.writeAndSend(out, in.Message.From)
 	case Propose:
-		b.hit(out, 1-b.self)
+		b.writeAndSend(out, 1-b.self)
 	case Durable, Fired, Suspect, Trust:
 	default:
 		return "it only plays"
@@ -34,7 +34,7 @@ func (b *ball) Step(in *Input, out *Out) string {
 	return ""
 }
 
-func (b *ball) hit(out *Out, to Node) {
+func (b *pingPong) writeAndSend(out *Out, to Node) {
 	b.count++
 	appendUint64(b.body[:0], b.count)
 	out.Write(0, b.body[:])
@@ -46,32 +46,34 @@ func (b *ball) hit(out *Out, to Node) {
 	out.Send(b.self, NewMessage(1))
 }
 
-func (b *ball) AppendState(dst []byte) []byte { return appendUint64(dst, b.count) }
-func (b *ball) Rows(cells []Cell)             { cells[0] = NumberCell(int64(b.count)) }
+func (b *pingPong) AppendState(dst []byte) []byte { return appendUint64(dst, b.count) }
+func (b *pingPong) Rows(cells []Cell)             { cells[0] = NumberCell(int64(b.count)) }
 
-// player is a test process like ball, but it ignores the messages that it sends to itself, which
-// would otherwise loop forever.
-type player struct{ ball }
+// selfIgnoringPingPong is like pingPong, but it ignores the messages that it sends to
+// itself, which would otherwise loop forever.
+type selfIgnoringPingPong struct{ pingPong }
 
-func (p *player) Step(in *Input, out *Out) string {
+func (p *selfIgnoringPingPong) Step(in *Input, out *Out) string {
 	if in.Kind == Deliver && in.Message.Kind == 1 {
 		return ""
 	}
-	return p.ball.Step(in, out)
+	return p.pingPong.Step(in, out)
 }
 
-func pair(settings Settings) *World {
+func twoNodeWorld(settings Settings) *World {
 	log := &trace.Log{}
 	place := &Place{Nodes: []string{"A", "B"}, Roles: []Role{Server, Server}, Log: log, Seed: 1,
 		Timeout: Range{Lo: 100_000, Hi: 200_000}}
 	schema := &Schema{Kinds: []string{"ball", "thought"}, Timers: []string{"boredom"},
 		Fields: []string{"count"}, Rows: []string{"count"}}
-	w := New(place, schema, settings, func(n Node) Process { return &player{ball{self: n}} })
+	w := New(place, schema, settings, func(n Node) Process {
+		return &selfIgnoringPingPong{pingPong{self: n}}
+	})
 	w.Start()
 	return w
 }
 
-func serve(w *World) { w.Do(0, Input{Kind: Propose, N: NoNumber}) }
+func proposeAtA(w *World) { w.Do(0, Input{Kind: Propose, N: NoNumber}) }
 
 func TestSimulatorAllocatesNothingAfterWarmUp(t *testing.T) {
 	for name, s := range map[string]Settings{
@@ -84,7 +86,7 @@ func TestSimulatorAllocatesNothingAfterWarmUp(t *testing.T) {
 		"drift":  {Delay: Range{Lo: 5000, Hi: 20000}, Sync: 2000},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := pair(s)
+			w := twoNodeWorld(s)
 			w.Hooks = Hooks{Cut: func(*Message, bool) bool { return false },
 				Loses: func(*Message) bool { return false }, Sent: func(int) {},
 				Copied: func(int) {},
@@ -96,7 +98,7 @@ func TestSimulatorAllocatesNothingAfterWarmUp(t *testing.T) {
 			w.Log.Records = make([]Record, 0, 100_000)
 			w.eventQueue.items = make([]scheduledEvent, 0, 100_000)
 			for range 50 {
-				serve(w)
+				proposeAtA(w)
 			}
 			play := func() {
 				for range 2000 {
@@ -114,9 +116,9 @@ func TestSimulatorAllocatesNothingAfterWarmUp(t *testing.T) {
 
 func TestRunsWithEqualSettingsProduceEqualTraces(t *testing.T) {
 	hash := func(rows bool) uint64 {
-		w := pair(Settings{Delay: Range{Lo: 5000, Hi: 20000}, Copies: 10_000, Sync: 700,
+		w := twoNodeWorld(Settings{Delay: Range{Lo: 5000, Hi: 20000}, Copies: 10_000, Sync: 700,
 			Rows: rows})
-		serve(w)
+		proposeAtA(w)
 		for range 500 {
 			w.Next()
 		}
@@ -127,8 +129,8 @@ func TestRunsWithEqualSettingsProduceEqualTraces(t *testing.T) {
 }
 
 func TestMessagesNeverArriveByThemselvesUnderManualDelivery(t *testing.T) {
-	w := pair(Settings{Delay: Range{Lo: 10, Hi: 10}, Sync: 5, ByHand: true})
-	serve(w)
+	w := twoNodeWorld(Settings{Delay: Range{Lo: 10, Hi: 10}, Sync: 5, ByHand: true})
+	proposeAtA(w)
 	_, due := w.Due()
 	require.True(t, due, "its timer can be overdue later")
 	require.True(t, w.Writing(0))
@@ -143,43 +145,43 @@ func TestMessagesNeverArriveByThemselvesUnderManualDelivery(t *testing.T) {
 }
 
 func TestMessageIDStaysUniqueWhenItsStorageIsReused(t *testing.T) {
-	w := pair(Settings{ByHand: true})
-	serve(w)
+	w := twoNodeWorld(Settings{ByHand: true})
+	proposeAtA(w)
 	at, id := int(w.oldestInFlight), w.inFlight[w.oldestInFlight].Message.ID
 	require.True(t, w.InFlight(at, id))
 	require.Equal(t, "", w.Lose(at))
 	require.False(t, w.InFlight(at, id))
-	serve(w)
+	proposeAtA(w)
 	require.Equal(t, at, int(w.oldestInFlight), "the place is used again")
 	require.False(t, w.InFlight(at, id))
 }
 
-// fool is a test process that does not verify checksums.
-type fool struct {
-	player
+// checksumIgnorer is a test process that does not verify checksums.
+type checksumIgnorer struct {
+	selfIgnoringPingPong
 	got []Message
 }
 
-func (f *fool) Believes() bool { return true }
+func (f *checksumIgnorer) Believes() bool { return true }
 
-func (f *fool) Step(in *Input, out *Out) string {
+func (f *checksumIgnorer) Step(in *Input, out *Out) string {
 	if in.Kind == Deliver {
 		f.got = append(f.got, *in.Message)
 		return ""
 	}
-	return f.player.Step(in, out)
+	return f.selfIgnoringPingPong.Step(in, out)
 }
 
 func TestCorruptMessageIsDroppedUnlessTheReceiverOptsIn(t *testing.T) { // B-55
-	w := pair(Settings{Delay: Range{Lo: 10, Hi: 10}, ByHand: true})
-	serve(w)
+	w := twoNodeWorld(Settings{Delay: Range{Lo: 10, Hi: 10}, ByHand: true})
+	proposeAtA(w)
 	w.Corrupt(int(w.oldestInFlight))
 	w.Deliver(int(w.oldestInFlight))
 	require.Equal(t, trace.Lose, w.Log.Records[len(w.Log.Records)-1].Kind)
 
-	f := &fool{player: player{ball{self: 1}}}
+	f := &checksumIgnorer{selfIgnoringPingPong: selfIgnoringPingPong{pingPong{self: 1}}}
 	w.nodes[1].process = f
-	serve(w)
+	proposeAtA(w)
 	w.Corrupt(int(w.oldestInFlight))
 	require.Equal(t, "", w.Pause(1))
 	w.Deliver(int(w.oldestInFlight))
@@ -190,7 +192,8 @@ func TestCorruptMessageIsDroppedUnlessTheReceiverOptsIn(t *testing.T) { // B-55
 }
 
 func TestRestartsDoNotIncreaseTheFailureDetectorPingRate(t *testing.T) {
-	w := pair(Settings{Delay: Range{Lo: 1000, Hi: 1000}, Detector: DetectPings, Every: 10_000})
+	w := twoNodeWorld(Settings{Delay: Range{Lo: 1000, Hi: 1000},
+		Detector: DetectPings, Every: 10_000})
 	for range 5 {
 		w.Restart(0, nil)
 	}
@@ -207,9 +210,9 @@ func TestRestartsDoNotIncreaseTheFailureDetectorPingRate(t *testing.T) {
 }
 
 func TestCrashDuringAStepDiscardsItsRemainingOutput(t *testing.T) {
-	w := pair(Settings{Sync: 100})
+	w := twoNodeWorld(Settings{Sync: 100})
 	w.Hooks.Cut = func(m *Message, sent bool) bool { return sent }
-	serve(w)
+	proposeAtA(w)
 	for w.Next() {
 		if !w.Up(0) {
 			break
@@ -219,12 +222,12 @@ func TestCrashDuringAStepDiscardsItsRemainingOutput(t *testing.T) {
 	require.False(t, w.Writing(0))
 	require.Equal(t, uint64(1), getUint64(w.nodes[0].disk.Field(0)), "what was durable stays")
 	require.Equal(t, "", w.Restart(0, nil))
-	require.Equal(t, uint64(1), w.nodes[0].process.(*player).count)
+	require.Equal(t, uint64(1), w.nodes[0].process.(*selfIgnoringPingPong).count)
 }
 
 func TestTimerSetAgainWhileItsNodeWasPausedFiresOnce(t *testing.T) {
-	w := pair(Settings{Delay: Range{Lo: 1_500_000, Hi: 3_000_000}})
-	serve(w)
+	w := twoNodeWorld(Settings{Delay: Range{Lo: 1_500_000, Hi: 3_000_000}})
+	proposeAtA(w)
 	require.Equal(t, "", w.Pause(0))
 	for w.Now < 5_000_000 && w.Next() {
 	}
@@ -240,8 +243,8 @@ func TestTimerSetAgainWhileItsNodeWasPausedFiresOnce(t *testing.T) {
 
 func BenchmarkHundredThousandEvents(b *testing.B) {
 	for b.Loop() {
-		w := pair(Settings{Delay: Range{Lo: 5000, Hi: 20000}})
-		serve(w)
+		w := twoNodeWorld(Settings{Delay: Range{Lo: 5000, Hi: 20000}})
+		proposeAtA(w)
 		for w.Events < 100_000 {
 			w.Next()
 		}
@@ -249,9 +252,9 @@ func BenchmarkHundredThousandEvents(b *testing.B) {
 }
 
 func TestPendingWritesTimersAndMessagesPreventQuiescence(t *testing.T) {
-	w := pair(Settings{Delay: Range{Lo: 10, Hi: 10}, Sync: 5})
+	w := twoNodeWorld(Settings{Delay: Range{Lo: 10, Hi: 10}, Sync: 5})
 	require.True(t, w.Quiet())
-	serve(w)
+	proposeAtA(w)
 	require.False(t, w.Quiet(), "a write is on its way")
 	for w.oldestInFlight < 0 {
 		w.Next()
@@ -275,7 +278,7 @@ func TestPendingWritesTimersAndMessagesPreventQuiescence(t *testing.T) {
 }
 
 func TestPingsDoNotPreventQuiescence(t *testing.T) {
-	w := pair(Settings{Delay: Range{Lo: 10, Hi: 10}, Detector: DetectPings, Every: 100})
+	w := twoNodeWorld(Settings{Delay: Range{Lo: 10, Hi: 10}, Detector: DetectPings, Every: 100})
 	for range 50 {
 		w.Next()
 		require.True(t, w.Quiet())
@@ -285,7 +288,7 @@ func TestPingsDoNotPreventQuiescence(t *testing.T) {
 // This test checks that the linked lists are consistent with the messages in flight.
 func TestInFlightMessageListsStayConsistentUnderRandomFaults(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := pair(Settings{Delay: Range{Lo: 10, Hi: 5000}})
+		w := twoNodeWorld(Settings{Delay: Range{Lo: 10, Hi: 5000}})
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			var all []int
 			w.Flights(func(i int, _ *Flight) bool { all = append(all, i); return true })
@@ -310,12 +313,12 @@ func TestInFlightMessageListsStayConsistentUnderRandomFaults(t *testing.T) {
 			default:
 				w.Next()
 			}
-			requireOrder(t, w)
+			requireFlightOrder(t, w)
 		}
 	})
 }
 
-func requireOrder(t *rapid.T, w *World) {
+func requireFlightOrder(t *rapid.T, w *World) {
 	moving, tail, due := 0, int32(-1), Micros(0)
 	w.Flights(func(i int, f *Flight) bool {
 		if !f.deliveryHeld {
@@ -332,10 +335,10 @@ func requireOrder(t *rapid.T, w *World) {
 	require.Equal(t, tail, w.link(0, 1).lastInFlight[dataConnection])
 }
 
-// chatter writes once and then sends the same message repeatedly.
-type chatter struct{ player }
+// repeatSender writes once and then sends the same message repeatedly.
+type repeatSender struct{ selfIgnoringPingPong }
 
-func (c *chatter) Step(in *Input, out *Out) string {
+func (c *repeatSender) Step(in *Input, out *Out) string {
 	if in.Kind == Propose {
 		if c.count++; c.count == 1 {
 			out.Write(0, nil)
@@ -350,8 +353,10 @@ func (c *chatter) Step(in *Input, out *Out) string {
 
 func TestModelCheckingDropsDuplicateMessagesAwaitingDiskSync(t *testing.T) {
 	for _, kept := range []bool{false, true} {
-		w := pair(Settings{Sync: 1000, ByHand: true})
-		w.newProcess = func(n Node) Process { return &chatter{player{ball{self: n}}} }
+		w := twoNodeWorld(Settings{Sync: 1000, ByHand: true})
+		w.newProcess = func(n Node) Process {
+			return &repeatSender{selfIgnoringPingPong{pingPong{self: n}}}
+		}
 		w.Restart(0, nil)
 		if kept {
 			w.Keep()
@@ -369,10 +374,10 @@ func TestModelCheckingDropsDuplicateMessagesAwaitingDiskSync(t *testing.T) {
 	}
 }
 
-// echo writes a record before it sends its first message, but replies without writing.
-type echo struct{ ball }
+// echoProcess writes a record before it sends its first message, but replies without writing.
+type echoProcess struct{ pingPong }
 
-func (e *echo) Step(in *Input, out *Out) string {
+func (e *echoProcess) Step(in *Input, out *Out) string {
 	m := NewMessage(0)
 	switch in.Kind {
 	case Propose:
@@ -388,11 +393,11 @@ func (e *echo) Step(in *Input, out *Out) string {
 }
 
 func TestResumedNodeSendsWithheldMessagesBeforeNewOnes(t *testing.T) {
-	w := pair(Settings{ByHand: true, Sync: 1000})
-	w.newProcess = func(n Node) Process { return &echo{ball{self: n}} }
+	w := twoNodeWorld(Settings{ByHand: true, Sync: 1000})
+	w.newProcess = func(n Node) Process { return &echoProcess{pingPong{self: n}} }
 	w.Restart(0, nil)
 	w.Restart(1, nil)
-	serve(w)
+	proposeAtA(w)
 	w.Pause(0)
 	hello := NewMessage(0)
 	hello.From, hello.To = 1, 0
@@ -409,13 +414,13 @@ func TestResumedNodeSendsWithheldMessagesBeforeNewOnes(t *testing.T) {
 	require.Equal(t, []int64{1, 2}, sent)
 }
 
-// promiser promises a higher number for each message, and writes it to its disk.
-type promiser struct {
-	ball
+// promisingProcess promises a higher number for each message, and writes it to its disk.
+type promisingProcess struct {
+	pingPong
 	number int64
 }
 
-func (p *promiser) Step(in *Input, out *Out) string {
+func (p *promisingProcess) Step(in *Input, out *Out) string {
 	if in.Kind == Deliver {
 		p.number++
 		out.Write(0, []byte{byte(p.number)})
@@ -443,8 +448,10 @@ func TestDurablePromiseAppearsOnceInTheTraceDespiteACrash(t *testing.T) {
 			w.Sync(0)
 		},
 	} {
-		w := pair(Settings{Sync: 1000})
-		w.newProcess = func(n Node) Process { return &promiser{ball: ball{self: n}} }
+		w := twoNodeWorld(Settings{Sync: 1000})
+		w.newProcess = func(n Node) Process {
+			return &promisingProcess{pingPong: pingPong{self: n}}
+		}
 		w.Restart(0, nil)
 		for range 2 {
 			hello := NewMessage(0)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func written(l *Log) string {
+func toJSON(l *Log) string {
 	var out []byte
 	for i := range l.Records {
 		out = l.AppendJSON(out, i)
@@ -18,7 +18,7 @@ func written(l *Log) string {
 	return string(out)
 }
 
-func read(text string, nodes ...string) *Reader {
+func readText(text string, nodes ...string) *Reader {
 	r := NewReader(nodes...)
 	r.Take([]byte(text))
 	r.Finish()
@@ -26,7 +26,7 @@ func read(text string, nodes ...string) *Reader {
 }
 
 func TestTraceRoundTripsThroughJSON(t *testing.T) {
-	l := sample()
+	l := sampleLog()
 	l.Records[0].Line, l.Records[0].Slot, l.Records[1].VBallot = 7, 0, Parts(3, 1, 2)
 	long := History(0)
 	for i := range 40 {
@@ -36,14 +36,14 @@ func TestTraceRoundTripsThroughJSON(t *testing.T) {
 		x.State, x.At = long, 2000
 		l.Append(x)
 	}
-	text := written(l)
+	text := toJSON(l)
 	for _, piece := range []int{1, 7, 1 << 20} {
 		r := NewReader()
 		for part := range slices.Chunk([]byte(text), piece) {
 			r.Take(part)
 		}
 		r.Finish()
-		require.Equal(t, text, written(r.Log))
+		require.Equal(t, text, toJSON(r.Log))
 		require.Equal(t, l.Hash(), r.Log.Hash())
 		require.Equal(t, l.Nodes, r.Log.Nodes)
 		require.Zero(t, r.Skipped)
@@ -54,7 +54,7 @@ func TestTraceRoundTripsThroughJSON(t *testing.T) {
 }
 
 func TestReaderAcceptsTracesReformattedByOtherTools(t *testing.T) {
-	r := read("\ufeff" + `{ "kind" : "accept", "at": 5, "node": 2, "ballot": "2.1.3", ` +
+	r := readText("\ufeff" + `{ "kind" : "accept", "at": 5, "node": 2, "ballot": "2.1.3", ` +
 		`"of": {"a": [1, "}"]}, "value": "\u00fc \ud83d\ude00", "slot": null, "event": 70}` +
 		"\r\n\r\n" + `{"status":{"node":1}}` + "\nnot JSON\n" + `{"kind":"new"}` + "\n" +
 		`{"event":72,"at":6,"node":"10","kind":"chosen","cause":70}` + "\n" +
@@ -62,7 +62,7 @@ func TestReaderAcceptsTracesReformattedByOtherTools(t *testing.T) {
 	require.Equal(t, 3, r.Skipped)
 	require.Equal(t, `{"event":0,"at":5,"node":"2","kind":"accept","ballot":"2.1.3","value":"ü 😀"}
 {"event":1,"at":6,"node":"10","kind":"chosen","cause":0}
-`, written(r.Log))
+`, toJSON(r.Log))
 }
 
 func TestReaderSortsNodesByName(t *testing.T) {
@@ -71,34 +71,34 @@ func TestReaderSortsNodesByName(t *testing.T) {
 		const line = `{"event":%d,"at":%d,"node":%q,"kind":"chosen","value":"x"}` + "\n"
 		fmt.Fprintf(&text, line, i, i, name)
 	}
-	r := read(text.String())
+	r := readText(text.String())
 	require.Equal(t, []string{"P1", "P2", "A1", "A2", "A10", "L1"}, r.Log.Nodes)
-	require.Equal(t, text.String(), written(r.Log))
+	require.Equal(t, text.String(), toJSON(r.Log))
 	require.EqualValues(t, 4, r.Log.Changes[2].Node)
 }
 
-// node generates the event lines that a live node reports.
-type node struct {
-	name  string
-	ahead int64 // how far its clock is ahead, in µs
-	count int
-	lines []string
+// fakeNode generates the event lines that a live node reports.
+type fakeNode struct {
+	name        string
+	clockOffset int64 // how far its clock is ahead, in µs
+	eventCount  int
+	lines       []string
 }
 
-const epoch = 1_700_000_000_000_000
+const startMicros = 1_700_000_000_000_000
 
-func (n *node) report(at int64, rest string, args ...any) {
+func (n *fakeNode) report(at int64, rest string, args ...any) {
 	const head = `{"event":%d,"at":%d,"node":%q,`
-	n.lines = append(n.lines, fmt.Sprintf(head, n.count, epoch+at+n.ahead, n.name)+
+	n.lines = append(n.lines, fmt.Sprintf(head, n.eventCount, startMicros+at+n.clockOffset, n.name)+
 		fmt.Sprintf(rest, args...)+"}\n")
-	n.count++
+	n.eventCount++
 }
 
-// exchange generates the events of a message from a to b and of the reply, starting at the given
-// time.
-func exchange(a, b *node, id int, at int64, about string) {
+// reportExchange generates the events of a message from a to b and of the reply, starting at the
+// given time.
+func reportExchange(a, b *fakeNode, id int, at int64, about string) {
 	const way = 300
-	message := func(from, to *node, id int, at int64, kind string) {
+	message := func(from, to *fakeNode, id int, at int64, kind string) {
 		ends := fmt.Sprintf(`"id":%d,"from":%q,"to":%q,"message":%q,%s`, id, from.name, to.name,
 			kind, about)
 		from.report(at, `"kind":"send",%s`, ends)
@@ -111,10 +111,11 @@ func exchange(a, b *node, id int, at int64, about string) {
 
 func TestReaderOrdersEventsCausallyDespiteClockSkew(t *testing.T) {
 	for _, ahead := range []int64{0, 100, 250, 5_000_000, -3_600_000_000} {
-		nodes := []*node{{name: "1"}, {name: "2", ahead: ahead}, {name: "3", ahead: -ahead / 2}}
+		nodes := []*fakeNode{{name: "1"}, {name: "2", clockOffset: ahead},
+			{name: "3", clockOffset: -ahead / 2}}
 		for i := range 50 {
 			about := fmt.Sprintf(`"slot":%d,"value":"v%d"`, i, i)
-			exchange(nodes[0], nodes[1+i%2], 1+2*i, int64(i)*2000, about)
+			reportExchange(nodes[0], nodes[1+i%2], 1+2*i, int64(i)*2000, about)
 		}
 		r := NewReader("1", "2", "3")
 		// The lines arrive in pieces, one node after the other.
@@ -151,10 +152,10 @@ func TestReaderOrdersEventsCausallyDespiteClockSkew(t *testing.T) {
 }
 
 func TestSamplingKeepsAllOrNoneOfACommandsEvents(t *testing.T) {
-	a, b := &node{name: "1"}, &node{name: "2"}
+	a, b := &fakeNode{name: "1"}, &fakeNode{name: "2"}
 	for i := range 8000 {
 		about := fmt.Sprintf(`"slot":%d,"value":"0123456789abcdef/%d"`, i, i)
-		exchange(a, b, 1+2*i, int64(i)*1000, about)
+		reportExchange(a, b, 1+2*i, int64(i)*1000, about)
 	}
 	r := NewReader("1", "2")
 	r.Most = 100
@@ -190,18 +191,18 @@ func TestSamplingKeepsAllOrNoneOfACommandsEvents(t *testing.T) {
 	}
 	require.Zero(t, broken)
 	require.Greater(t, whole, 100)
-	require.Contains(t, written(r.Log), "1 of 64 commands is drawn from here on")
+	require.Contains(t, toJSON(r.Log), "1 of 64 commands is drawn from here on")
 }
 
 func TestDiscardingOldEventsPreservesNodeStateAndCausality(t *testing.T) {
-	a, b := &node{name: "1"}, &node{name: "2"}
+	a, b := &fakeNode{name: "1"}, &fakeNode{name: "2"}
 	a.report(0, `"kind":"promise","ballot":"1.1.1"`)
 	for i := range 100 {
-		exchange(a, b, 1+2*i, int64(i)*microsPerSecond,
+		reportExchange(a, b, 1+2*i, int64(i)*microsPerSecond,
 			fmt.Sprintf(`"slot":%d,"value":"v%d"`, i, i))
 	}
-	r := read(strings.Join(a.lines, "")+strings.Join(b.lines, ""), "1", "2")
-	all := written(r.Log)
+	r := readText(strings.Join(a.lines, "")+strings.Join(b.lines, ""), "1", "2")
+	all := toJSON(r.Log)
 	before := r.Log.Records[len(r.Log.Records)-1]
 	require.Equal(t, 501-50, r.Forget(10*microsPerSecond-1000))
 	require.Zero(t, r.Forget(10*microsPerSecond-1000))
@@ -217,7 +218,7 @@ func TestDiscardingOldEventsPreservesNodeStateAndCausality(t *testing.T) {
 }
 
 func TestMergeHoldsAnEventUntilAllNodesReachItsTime(t *testing.T) {
-	a, b := &node{name: "1"}, &node{name: "2"}
+	a, b := &fakeNode{name: "1"}, &fakeNode{name: "2"}
 	for i := range 10 {
 		a.report(int64(i)*microsPerSecond, `"kind":"chosen","slot":%d`, i)
 	}
@@ -235,18 +236,18 @@ func TestMergeHoldsAnEventUntilAllNodesReachItsTime(t *testing.T) {
 }
 
 func TestMergedTraceBeginsOnceAllNodesReport(t *testing.T) {
-	a, b := &node{name: "1"}, &node{name: "2", count: 70}
+	a, b := &fakeNode{name: "1"}, &fakeNode{name: "2", eventCount: 70}
 	for i := range 10 {
-		exchange(a, b, 1+2*i, int64(i)*microsPerSecond, fmt.Sprintf(`"slot":%d`, i))
+		reportExchange(a, b, 1+2*i, int64(i)*microsPerSecond, fmt.Sprintf(`"slot":%d`, i))
 	}
-	r := read(strings.Join(a.lines, "") + strings.Join(b.lines[3*6:], ""))
+	r := readText(strings.Join(a.lines, "") + strings.Join(b.lines[3*6:], ""))
 	require.Len(t, r.Log.Records, 4*5-1)
 	require.EqualValues(t, 6, r.Log.Records[0].Slot)
 	require.Zero(t, r.Log.Records[0].At)
 }
 
 func TestReaderDoesNotAccumulateMessagesSentToADownNode(t *testing.T) {
-	a := &node{name: "1"}
+	a := &fakeNode{name: "1"}
 	r := NewReader("1", "2")
 	for i := range 20_000 {
 		a.report(int64(i)*microsPerSecond/10,
@@ -258,17 +259,17 @@ func TestReaderDoesNotAccumulateMessagesSentToADownNode(t *testing.T) {
 }
 
 func TestUnresponsiveNodeAppearsCrashedUntilItReportsAgain(t *testing.T) {
-	a, b := &node{name: "1"}, &node{name: "2"}
+	a, b := &fakeNode{name: "1"}, &fakeNode{name: "2"}
 	r := NewReader("1", "2")
 	r.Lose("2") // no node has reported anything yet
-	exchange(a, b, 1, 0, `"slot":1`)
+	reportExchange(a, b, 1, 0, `"slot":1`)
 	r.Take([]byte(strings.Join(append(a.lines, b.lines...), "")))
 	r.Lose("2")
 	r.Lose("2")
 	a.report(5000, `"kind":"send","id":9,"from":"1","to":"2","message":"accept","slot":2`)
 	r.Take([]byte(a.lines[2]))
 	r.Merge(0)
-	b.count = 0 // the node restarts, and numbers its events from the start
+	b.eventCount = 0 // the node restarts, and numbers its events from the start
 	b.report(9000, `"kind":"lead","ballot":"2.2.2"`)
 	r.Take([]byte(b.lines[3]))
 	r.Merge(0)
@@ -281,29 +282,29 @@ func TestUnresponsiveNodeAppearsCrashedUntilItReportsAgain(t *testing.T) {
 }
 
 func TestReaderSurvivesCorruptInput(t *testing.T) {
-	l := sample()
-	seed := written(l)
+	l := sampleLog()
+	seed := toJSON(l)
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 3000 {
 		b := []byte(seed)
 		for range 1 + random.IntN(4) {
 			b[random.IntN(len(b))] = `"\{}[]:,u019-.`[random.IntN(14)]
 		}
-		stable(t, string(b))
+		requireRoundTrip(t, string(b))
 	}
 }
 
-// stable checks that a log read from a text survives being written and read again.
-func stable(t *testing.T, text string) {
-	first := read(text)
-	again := read(written(first.Log))
+// requireRoundTrip checks that a log read from a text survives being written and read again.
+func requireRoundTrip(t *testing.T, text string) {
+	first := readText(text)
+	again := readText(toJSON(first.Log))
 	require.Equal(t, first.Log.Hash(), again.Log.Hash(), "%q", text)
 	require.Zero(t, again.Skipped, "%q", text)
 	first.Forget(1000)
 }
 
 func FuzzRead(f *testing.F) {
-	f.Add(written(sample()))
+	f.Add(toJSON(sampleLog()))
 	f.Add(`{"event":1,"at":1700000000000000,"node":"1","kind":"send","id":1,"from":"1","to":"2"}`)
-	f.Fuzz(func(t *testing.T, text string) { stable(t, text) })
+	f.Fuzz(func(t *testing.T, text string) { requireRoundTrip(t, text) })
 }

@@ -18,7 +18,7 @@ func TestRecordSizesAreStable(t *testing.T) {
 	require.EqualValues(t, 16, unsafe.Sizeof(Change{}))
 }
 
-func sample() *Log {
+func sampleLog() *Log {
 	l := &Log{Nodes: []string{"S1", "S2"}, Kinds: []string{"accept"}}
 	r := New(Send, 0)
 	r.At, r.Message, r.From, r.To, r.Type = 1000, 1, 0, 1, 1
@@ -32,7 +32,7 @@ func sample() *Log {
 }
 
 func TestJSONLineDistinguishesZeroFromAbsent(t *testing.T) {
-	l := sample()
+	l := sampleLog()
 	var got map[string]any
 	require.NoError(t, json.Unmarshal(l.AppendJSON(nil, 0), &got))
 	require.Equal(t, map[string]any{"event": 0.0, "at": 1000.0, "node": "S1", "kind": "send",
@@ -45,7 +45,7 @@ func TestJSONLineDistinguishesZeroFromAbsent(t *testing.T) {
 }
 
 func TestTraceHashIsFNV1aWithoutLineNumbers(t *testing.T) {
-	l := sample()
+	l := sampleLog()
 	l.Records[0].Line = 7
 	placed, h := fnv.New64a(), fnv.New64a()
 	for i := range l.Records {
@@ -86,7 +86,7 @@ func TestTableCellIsANumberOrTextOrEmpty(t *testing.T) {
 }
 
 func TestAppendingToAWarmLogAllocatesNothing(t *testing.T) {
-	l := sample()
+	l := sampleLog()
 	text := []byte("m1")
 	require.Zero(t, testing.AllocsPerRun(100, func() {
 		l.Records = l.Records[:2]

@@ -9,9 +9,9 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-type table map[paxos.Slot][]byte
+type memTable map[paxos.Slot][]byte
 
-func (t table) Next(from paxos.Slot) (at paxos.Slot, row []byte) {
+func (t memTable) Next(from paxos.Slot) (at paxos.Slot, row []byte) {
 	for s, b := range t {
 		if b != nil && s >= from && (row == nil || s < at) {
 			at, row = s, b
@@ -20,10 +20,10 @@ func (t table) Next(from paxos.Slot) (at paxos.Slot, row []byte) {
 	return at, row
 }
 
-func (t table) Put(s paxos.Slot, row []byte) { t[s] = slices.Clone(row) }
+func (t memTable) Put(s paxos.Slot, row []byte) { t[s] = slices.Clone(row) }
 
-// ask sends a request to a newly created Object, as happens after the object was suspended.
-func (t table) ask(random uint64, b []byte) (answer []byte, err error) {
+// request sends a request to a newly created Object, as happens after the object was suspended.
+func (t memTable) request(random uint64, b []byte) (answer []byte, err error) {
 	o := Object{storage: t, randomUint64: func() uint64 { return random },
 		sendReply: func(b []byte) { answer = b }}
 	err = o.Step(0, b)
@@ -37,20 +37,20 @@ func requestOf(cluster string, entryBytes int) []byte {
 }
 
 func TestWitnessStorageKeepsItsDiskIDAndCluster(t *testing.T) {
-	rows := table{}
+	rows := memTable{}
 	for random := range uint64(2) {
-		answer, err := rows.ask(random, requestOf("a", 8))
+		answer, err := rows.request(random, requestOf("a", 8))
 		require.NoError(t, err)
 		require.Equal(t, paxos.WitnessDisk(0), paxos.DiskID(answer[1:]))
 	}
 	for want, b := range map[error][]byte{errWrongCluster: requestOf("b", 8),
 		errLimitsTooLarge:   requestOf("a", 2<<20),
 		errMalformedRequest: append(requestOf("a", 8), 1)} {
-		_, err := rows.ask(0, b)
+		_, err := rows.request(0, b)
 		require.ErrorIs(t, err, want)
 	}
 	rows[0][0]++
-	_, err := rows.ask(0, requestOf("a", 8))
+	_, err := rows.request(0, requestOf("a", 8))
 	require.ErrorIs(t, err, errUnreadableStorage)
 }
 
@@ -63,27 +63,27 @@ func FuzzStorageOpensAfterAnyMessages(f *testing.F) {
 		f.Add(all)
 	}
 	f.Fuzz(func(t *testing.T, messages []byte) {
-		rows := table{}
-		if _, err := rows.ask(0, append(requestOf("a", 8), messages...)); err != nil {
+		rows := memTable{}
+		if _, err := rows.request(0, append(requestOf("a", 8), messages...)); err != nil {
 			require.ErrorIs(t, err, errMalformedRequest)
 		}
-		_, err := rows.ask(0, requestOf("a", 8))
+		_, err := rows.request(0, requestOf("a", 8))
 		require.NoError(t, err)
 	})
 }
 
-type counted struct {
-	table
+type countingTable struct {
+	memTable
 	puts int
 }
 
-func (c *counted) Put(s paxos.Slot, row []byte) {
+func (c *countingTable) Put(s paxos.Slot, row []byte) {
 	c.puts++
-	c.table.Put(s, row)
+	c.memTable.Put(s, row)
 }
 
 func TestRepeatedHealthProbeMakesExactlyOneStorageWrite(t *testing.T) {
-	rows := &counted{table: table{}}
+	rows := &countingTable{memTable: memTable{}}
 	o := New(rows, func() uint64 { return 1 }, func([]byte) {})
 	require.NoError(t, o.Step(0, requestOf("a", 8)))
 	rows.puts = 0

@@ -19,9 +19,9 @@ const releasedRows = "testdata/%s-rows.txt"
 
 var releasedBallot = paxos.NewBallot(5, 1, 1)
 
-// askReleased sends a message to the witness in rows, and returns the kind of the reply and the
+// sendToWitness sends a message to the witness in rows, and returns the kind of the reply and the
 // votes in it.
-func askReleased(t *testing.T, rows table, m paxos.Message) (kind paxos.Kind, votes []string) {
+func sendToWitness(t *testing.T, rows memTable, m paxos.Message) (kind paxos.Kind, votes []string) {
 	g := paxos.Genesis{Name: "released", Limits: paxos.Limits{Window: 8, EntryBytes: 64,
 		WindowBytes: 1024, BatchEntries: 8, BatchBytes: 512}}
 	g.Founders[1][0], g.Founders[2][0] = 1, 2
@@ -46,7 +46,7 @@ func askReleased(t *testing.T, rows table, m paxos.Message) (kind paxos.Kind, vo
 
 func TestWitnessRestoresPromiseAndVotesStoredByEarlierReleases(t *testing.T) {
 	testenv.EachRelease(t, "0.2", func(t *testing.T, commit string) {
-		rows, text := table{}, testenv.ReadFile(t, fmt.Sprintf(releasedRows, commit))
+		rows, text := memTable{}, testenv.ReadFile(t, fmt.Sprintf(releasedRows, commit))
 		for line := range strings.Lines(string(text)) {
 			var key paxos.Slot
 			var row []byte
@@ -56,21 +56,21 @@ func TestWitnessRestoresPromiseAndVotesStoredByEarlierReleases(t *testing.T) {
 		}
 		prepare := paxos.Message{Kind: paxos.Prepare, From: 2, Ballot: paxos.NewBallot(4, 1, 2),
 			Chosen: 2, Span: paxos.Span{Lo: 3, Hi: paxos.Forever}}
-		kind, _ := askReleased(t, rows, prepare)
+		kind, _ := sendToWitness(t, rows, prepare)
 		require.Equal(t, paxos.Nack, kind)
 		prepare.Ballot = paxos.NewBallot(6, 1, 2)
-		_, votes := askReleased(t, rows, prepare)
+		_, votes := sendToWitness(t, rows, prepare)
 		require.Equal(t, []string{"value 3", "value 4"}, votes)
-		_, votes = askReleased(t, rows,
+		_, votes = sendToWitness(t, rows,
 			paxos.Message{Kind: paxos.Fetch, From: 2, Span: paxos.Span{Lo: 1, Hi: 3}})
 		require.Equal(t, []string{"value 1", "value 2"}, votes)
 	})
 }
 
 func TestPinReleaseWritesGoldenWitnessStorage(t *testing.T) {
-	commit, rows := testenv.Pinning(t), table{}
+	commit, rows := testenv.Pinning(t), memTable{}
 	for slot := paxos.Slot(1); slot <= 4; slot++ {
-		kind, _ := askReleased(t, rows, paxos.Message{Kind: paxos.Accept, From: 1,
+		kind, _ := sendToWitness(t, rows, paxos.Message{Kind: paxos.Accept, From: 1,
 			Ballot: releasedBallot, Chosen: min(slot-1, 2),
 			Span: paxos.Span{Lo: slot, Hi: slot + 1},
 			Entries: []paxos.Entry{{Kind: paxos.Value, Client: 9, Seq: uint64(slot),

@@ -10,8 +10,8 @@ import (
 	"github.com/synodlab/synod/core/explore/models"
 )
 
-// search runs a search of m to completion, about 1000 states per call to Run.
-func search(m explore.Model) (*explore.Search, explore.Result) {
+// searchToEnd runs a search of m to completion, about 1000 states per call to Run.
+func searchToEnd(m explore.Model) (*explore.Search, explore.Result) {
 	s := explore.New(m, explore.Limits{})
 	for !s.Run(1000) {
 	}
@@ -24,7 +24,7 @@ type counts [4]int
 
 func (c counts) require(t *testing.T, m explore.Model) {
 	t.Helper()
-	_, r := search(m)
+	_, r := searchToEnd(m)
 	found := counts{r.Distinct, r.Generated, r.Depth, r.Terminal}
 	for i, n := range c {
 		if n < 0 {

@@ -13,13 +13,13 @@ func paxos(acceptors, ballots, values int, defect models.Defect) *models.Paxos {
 	return &models.Paxos{Acceptors: acceptors, Ballots: ballots, Values: values, Defect: defect}
 }
 
-func restarting(acceptors int, ballots int, defect models.Defect) *models.Paxos {
+func paxosWithRestart(acceptors int, ballots int, defect models.Defect) *models.Paxos {
 	m := paxos(acceptors, ballots, 2, defect)
 	m.Restarts = 1
 	return m
 }
 
-func quorums(acceptors, prepare, accept int) *models.Paxos {
+func paxosWithQuorums(acceptors, prepare, accept int) *models.Paxos {
 	m := paxos(acceptors, 2, 2, models.Sound)
 	m.Prepare, m.Accept = prepare, accept
 	return m
@@ -29,7 +29,7 @@ func quorums(acceptors, prepare, accept int) *models.Paxos {
 // path to it can be replayed.
 func requireShortest(t *testing.T, length int, m explore.Model) {
 	t.Helper()
-	s, r := search(m)
+	s, r := searchToEnd(m)
 	require.NotZero(t, r.Violation)
 	require.Len(t, s.Path(r.At), length)
 	var end []uint64
@@ -49,16 +49,16 @@ func TestPaxosDefectsYieldShortestCounterexamples(t *testing.T) {
 		{12, paxos(3, 3, 2, models.ReportsNothing)},
 		{17, paxos(3, 3, 2, models.PickAny)},
 		{17, paxos(3, 3, 2, models.PickLowest)},
-		{10, quorums(3, 1, 0)},
-		{10, quorums(3, 0, 1)},
-		{12, quorums(4, 2, 2)},
+		{10, paxosWithQuorums(3, 1, 0)},
+		{10, paxosWithQuorums(3, 0, 1)},
+		{12, paxosWithQuorums(4, 2, 2)},
 		{9, paxos(3, 2, 2, models.TwoValues)},
 		{9, paxos(3, 3, 2, models.PromiseLower)},
-		{13, restarting(3, 3, models.LosePromise)},
-		{13, restarting(3, 3, models.LowerPromise)},
-		{13, restarting(3, 3, models.LoseVote)},
-		{13, restarting(3, 3, models.LoseAll)},
-		{17, restarting(5, 2, models.LoseVote)},
+		{13, paxosWithRestart(3, 3, models.LosePromise)},
+		{13, paxosWithRestart(3, 3, models.LowerPromise)},
+		{13, paxosWithRestart(3, 3, models.LoseVote)},
+		{13, paxosWithRestart(3, 3, models.LoseAll)},
+		{17, paxosWithRestart(5, 2, models.LoseVote)},
 	} {
 		if c.model.Acceptors < 5 && c.model.Restarts == 0 {
 			requireShortest(t, c.length, c.model)
@@ -73,21 +73,21 @@ func TestCorrectPaxosVariantsNeverChooseTwoValues(t *testing.T) {
 	counts{-1, -1, -1, -1}.require(t, paxos(3, 3, 2, models.AcceptHighest))
 	counts{30753, -1, -1, -1}.require(t, paxos(3, 2, 2, models.PrepareAgain))
 	counts{-1, -1, -1, -1}.require(t, paxos(3, 3, 2, models.CountAcross))
-	counts{-1, -1, -1, -1}.require(t, quorums(4, 3, 2))
-	counts{-1, -1, -1, -1}.require(t, quorums(4, 2, 3))
-	counts{-1, -1, -1, -1}.require(t, quorums(3, 3, 1))
-	even := restarting(4, 2, models.LoseAll)
+	counts{-1, -1, -1, -1}.require(t, paxosWithQuorums(4, 3, 2))
+	counts{-1, -1, -1, -1}.require(t, paxosWithQuorums(4, 2, 3))
+	counts{-1, -1, -1, -1}.require(t, paxosWithQuorums(3, 3, 1))
+	even := paxosWithRestart(4, 2, models.LoseAll)
 	even.Prepare, even.Accept = 3, 3
 	counts{-1, -1, -1, -1}.require(t, even)
 }
 
 func TestSearchDetectsAPaxosVariantThatCanNeverDecide(t *testing.T) {
-	_, r := search(paxos(3, 3, 2, models.AcceptAbove))
+	_, r := searchToEnd(paxos(3, 3, 2, models.AcceptAbove))
 	require.Equal(t, 10715, r.Distinct)
 	require.Equal(t, r.Distinct, r.Stuck)
 	require.Zero(t, r.StuckAt)
 
-	_, r = search(paxos(3, 2, 2, models.Sound))
+	_, r = searchToEnd(paxos(3, 2, 2, models.Sound))
 	require.True(t, r.Settled)
 	require.Zero(t, r.Stuck)
 }

@@ -18,28 +18,28 @@ import (
 // library to say something else, and requires the same run to fail it. Expectations do not affect
 // the run, so many of them can be altered at once.
 
-// other is a value, command or state that no scenario has.
-const other = "something-else"
+// unusedValue is a value, command or state that no scenario has.
+const unusedValue = "something-else"
 
-// searched lists the statistics of a search.
-var searched = []string{"shortest", "states", "depth", "generated"}
+// searchStatistics lists the statistics of a search.
+var searchStatistics = []string{"shortest", "states", "depth", "generated"}
 
-// notDenied lists the claims that the language cannot negate.
-var notDenied = []string{"same-chosen"}
+// unnegatableClaims lists the claims that the language cannot negate.
+var unnegatableClaims = []string{"same-chosen"}
 
 func TestEveryExpectationCanFail(t *testing.T) {
 	testenv.Soak(t)
-	each(t, func(t *testing.T, e library.Entry, _ *scenario.File) {
+	forEachScenario(t, func(t *testing.T, e library.Entry, _ *scenario.File) {
 		lines := strings.Split(e.Text, "\n")
-		kase, claims := "", 0
-		var all []*altered
+		caseName, claims := "", 0
+		var all []*alteredBatch
 		for i, line := range lines {
 			if name, ok := strings.CutPrefix(line, "case "); ok {
-				kase, _, _ = strings.Cut(name, " ")
+				caseName, _, _ = strings.Cut(name, " ")
 			}
 			if strings.HasPrefix(line, "expect ") {
 				claims++
-				all = alter(all, kase, line, i)
+				all = addAlterations(all, caseName, line, i)
 			}
 		}
 		require.GreaterOrEqual(t, claims, 3)
@@ -49,32 +49,32 @@ func TestEveryExpectationCanFail(t *testing.T) {
 	})
 }
 
-// altered is a batch of expectations in one `case` block that are altered together. Each
+// alteredBatch is a batch of expectations in one `case` block that are altered together. Each
 // expectation can be altered in several ways, and round is the index of the way that this batch
 // uses.
-type altered struct {
-	kase  string
-	round int
-	alone bool
-	lines map[int]string
+type alteredBatch struct {
+	caseName string
+	round    int
+	alone    bool
+	lines    map[int]string
 }
 
-// steers reports whether a claim tells a search what to look for, so that altering it changes the
-// search.
-func steers(line string) bool {
+// directsSearch reports whether a claim tells a search what to look for, so that altering it
+// changes the search.
+func directsSearch(line string) bool {
 	return line == "expect safe" || strings.HasPrefix(line, "expect violation ")
 }
 
-// alter adds each altered version of line i to a batch in all, and creates batches as needed. A
-// line that controls a search gets a batch of its own.
-func alter(all []*altered, kase, line string, i int) []*altered {
+// addAlterations adds each altered version of line i to a batch in all, and creates batches as
+// needed. A line that controls a search gets a batch of its own.
+func addAlterations(all []*alteredBatch, caseName, line string, i int) []*alteredBatch {
 	for round, claim := range alterations(line) {
-		at := slices.IndexFunc(all, func(a *altered) bool {
-			return a.kase == kase && a.round == round && !a.alone
+		at := slices.IndexFunc(all, func(a *alteredBatch) bool {
+			return a.caseName == caseName && a.round == round && !a.alone
 		})
-		if at < 0 || steers(line) {
+		if at < 0 || directsSearch(line) {
 			at = len(all)
-			all = append(all, &altered{kase, round, steers(line), map[int]string{}})
+			all = append(all, &alteredBatch{caseName, round, directsSearch(line), map[int]string{}})
 		}
 		all[at].lines[i] = claim
 	}
@@ -83,17 +83,17 @@ func alter(all []*altered, kase, line string, i int) []*altered {
 
 // requireUnmet runs the `case` block whose expectations were altered, and requires those
 // expectations to fail. It runs the whole text if one block compares its result with another's.
-func requireUnmet(t *testing.T, id string, lines []string, a *altered) {
+func requireUnmet(t *testing.T, id string, lines []string, a *alteredBatch) {
 	t.Helper()
 	changed := slices.Clone(lines)
 	for i, claim := range a.lines {
 		changed[i] = claim
 	}
-	text, kase := strings.Join(changed, "\n"), a.kase
+	text, caseName := strings.Join(changed, "\n"), a.caseName
 	if strings.Contains(text, " with case ") {
-		kase = ""
+		caseName = ""
 	}
-	v, err := scenario.RunFile(parse(t, id, text), scenario.Choice{Case: kase})
+	v, err := scenario.RunFile(parse(t, id, text), scenario.Choice{Case: caseName})
 	require.NoError(t, err)
 	checked := map[int]bool{}
 	for _, c := range v.Cases {
@@ -116,52 +116,52 @@ func expectations(c *scenario.CaseVerdict) []scenario.Outcome {
 	return all
 }
 
-var inRuns = regexp.MustCompile(`^expect in (at least \d+ runs|\d+ runs|some run|no run) `)
+var runCountPattern = regexp.MustCompile(`^expect in (at least \d+ runs|\d+ runs|some run|no run) `)
 
-var byTime = regexp.MustCompile(`^expect by \S+ `)
+var deadlinePattern = regexp.MustCompile(`^expect by \S+ `)
 
 // alterations returns variants of line that claim something different.
 func alterations(line string) []string {
 	claim := strings.TrimPrefix(line, "expect ")
 	first, rest, _ := strings.Cut(claim, " ")
 	switch {
-	case slices.Contains(notDenied, first):
+	case slices.Contains(unnegatableClaims, first):
 		return nil
 	case strings.HasPrefix(line, "expect in no run "):
-		return []string{inRuns.ReplaceAllString(line, "expect in some run ")}
-	case inRuns.MatchString(line):
-		return []string{inRuns.ReplaceAllString(line, "expect in no run ")}
-	case byTime.MatchString(line):
-		return []string{byTime.ReplaceAllString(line, "expect by 1us ")}
+		return []string{runCountPattern.ReplaceAllString(line, "expect in some run ")}
+	case runCountPattern.MatchString(line):
+		return []string{runCountPattern.ReplaceAllString(line, "expect in no run ")}
+	case deadlinePattern.MatchString(line):
+		return []string{deadlinePattern.ReplaceAllString(line, "expect by 1us ")}
 	case first == "breaks" || first == "not":
-		return expect(rest)
+		return expectLines(rest)
 	case first == "violation":
-		return expect("safe")
+		return expectLines("safe")
 	case first == "safe":
-		return expect("violation chosen-once")
+		return expectLines("violation chosen-once")
 	case first == "every" || first == "some":
-		return expect(first + " end chosen " + other)
-	case slices.Contains(searched, first):
-		return expect(claim + "1")
+		return expectLines(first + " end chosen " + unusedValue)
+	case slices.Contains(searchStatistics, first):
+		return expectLines(claim + "1")
 	case slices.Contains(check.Names(), first):
-		return expect("breaks " + claim)
+		return expectLines("breaks " + claim)
 	case first == "same-state":
-		return expect("different-state " + rest)
+		return expectLines("different-state " + rest)
 	case first == "different-state":
-		return expect("same-state " + rest)
+		return expectLines("same-state " + rest)
 	case first == "leader":
-		return expect("leader nobody")
+		return expectLines("leader nobody")
 	case strings.Contains(first, "."):
-		return expect(append(cells(claim), "not "+claim)...)
-	case isFigure(first):
-		return expect(compared(claim)...)
+		return expectLines(append(alterStateValues(claim), "not "+claim)...)
+	case isMetric(first):
+		return expectLines(alterComparison(claim)...)
 	case strings.HasPrefix(rest, "executed ") || strings.HasPrefix(rest, "heard "):
-		return expect(strings.TrimSuffix(claim, " nothing") + " " + other)
+		return expectLines(strings.TrimSuffix(claim, " nothing") + " " + unusedValue)
 	}
-	return expect("not " + claim)
+	return expectLines("not " + claim)
 }
 
-func expect(claims ...string) []string {
+func expectLines(claims ...string) []string {
 	lines := make([]string, len(claims))
 	for i, c := range claims {
 		lines[i] = "expect " + c
@@ -169,39 +169,39 @@ func expect(claims ...string) []string {
 	return lines
 }
 
-// cells returns variants of a claim about a state variable, with each of its values altered in
-// turn.
-func cells(claim string) []string {
+// alterStateValues returns variants of a claim about a state variable, with each of its values
+// altered in turn.
+func alterStateValues(claim string) []string {
 	head, values, _ := strings.Cut(claim, " = ")
 	words := strings.Fields(values)
 	var claims []string
 	for i, w := range words {
 		if w != "_" {
 			altered := slices.Clone(words)
-			altered[i] = other
+			altered[i] = unusedValue
 			claims = append(claims, head+" = "+strings.Join(altered, " "))
 		}
 	}
 	return claims
 }
 
-func isFigure(word string) bool {
+func isMetric(word string) bool {
 	figures := []string{"sent", "delivered", "lost", "rounds", "preempted", "rolled-back",
 		"latency", "events"}
 	return slices.Contains(figures, word)
 }
 
-var comparison = regexp.MustCompile(` (=|!=|<|<=|>|>=) (\S+)$`)
+var comparisonPattern = regexp.MustCompile(` (=|!=|<|<=|>|>=) (\S+)$`)
 
-// compared returns variants of a claim about a metric, with the comparison reversed or the number
-// changed.
-func compared(claim string) []string {
+// alterComparison returns variants of a claim about a metric, with the comparison reversed or the
+// number changed.
+func alterComparison(claim string) []string {
 	opposite := map[string]string{"=": "!=", "!=": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
-	m := comparison.FindStringSubmatch(claim)
+	m := comparisonPattern.FindStringSubmatch(claim)
 	head := strings.TrimSuffix(claim, m[0])
-	turned := head + " " + opposite[m[1]] + " " + m[2]
+	reversed := head + " " + opposite[m[1]] + " " + m[2]
 	if m[1] != "=" {
-		return []string{turned}
+		return []string{reversed}
 	}
-	return []string{turned, head + " = 1" + m[2]}
+	return []string{reversed, head + " = 1" + m[2]}
 }

@@ -13,22 +13,22 @@ func TestEveryCatalogedIDHasAScenario(t *testing.T) {
 	ids := library.IDs()
 	require.Len(t, ids, 59+40+24+12+42+21+60)
 	for _, id := range ids {
-		if _, ok := library.Find(id); !ok && !isTested[id] {
+		if _, ok := library.Find(id); !ok && !coveredByGoTests[id] {
 			t.Errorf("%s has no scenario", id)
 		}
 	}
 }
 
-// isTested holds the IDs that a scenario cannot express, and that Go tests cover instead.
-var isTested = map[string]bool{"B-09": true}
+// coveredByGoTests holds the IDs that a scenario cannot express, and that Go tests cover instead.
+var coveredByGoTests = map[string]bool{"B-09": true}
 
-// endsHere lists the scenarios that show a failure but have no follow-up scenario. Either the
-// failure has no fix, or another `case` block in the same file shows the fix.
-var endsHere = []string{"K-38", "E-04", "E-29", "E-38", "E-42", "T-04"}
+// withoutFollowUp lists the scenarios that show a failure but have no follow-up scenario. Either
+// the failure has no fix, or another `case` block in the same file shows the fix.
+var withoutFollowUp = []string{"K-38", "E-04", "E-29", "E-38", "E-42", "T-04"}
 
 func TestEveryFailingScenarioLinksToAFix(t *testing.T) {
-	for _, c := range index(t) {
-		if c.Document == "pitfalls" || slices.Contains(endsHere, c.ID) {
+	for _, c := range mustIndex(t) {
+		if c.Document == "pitfalls" || slices.Contains(withoutFollowUp, c.ID) {
 			continue // a scenario in pitfalls contains its own fix
 		}
 		require.True(t, c.Outcome != library.Breaks || c.Control || len(c.Next) > 0, c.ID)
@@ -36,7 +36,7 @@ func TestEveryFailingScenarioLinksToAFix(t *testing.T) {
 }
 
 func TestNextAndPreviousLinksNameExistingScenarios(t *testing.T) {
-	for _, c := range index(t) {
+	for _, c := range mustIndex(t) {
 		for _, id := range slices.Concat(c.Next, c.Previous) {
 			_, ok := library.Find(id)
 			require.True(t, ok, "%s leads to %s", c.ID, id)

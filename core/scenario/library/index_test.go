@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-func index(t *testing.T) []library.Card {
+func mustIndex(t *testing.T) []library.Card {
 	t.Helper()
 	cards, err := library.Index()
 	require.NoError(t, err)
@@ -18,7 +18,7 @@ func index(t *testing.T) []library.Card {
 }
 
 func TestIndexDescribesEveryScenario(t *testing.T) {
-	for _, c := range index(t) {
+	for _, c := range mustIndex(t) {
 		require.NotEmpty(t, c.Title, c.ID)
 		require.NotEmpty(t, c.Source, c.ID)
 		require.NotEmpty(t, c.Place, c.ID)
@@ -29,7 +29,7 @@ func TestIndexDescribesEveryScenario(t *testing.T) {
 }
 
 func TestIndexLinksAFailureToItsFix(t *testing.T) {
-	cards := index(t)
+	cards := mustIndex(t)
 	at := func(id string) library.Card {
 		return cards[slices.IndexFunc(cards, func(c library.Card) bool { return c.ID == id })]
 	}
@@ -45,7 +45,7 @@ func TestIndexLinksAFailureToItsFix(t *testing.T) {
 
 func TestNoTitleIsUsedTwice(t *testing.T) {
 	used := map[string]string{}
-	for _, c := range index(t) {
+	for _, c := range mustIndex(t) {
 		require.Empty(t, used[c.Title], "%s has the same title", c.ID)
 		used[c.Title] = c.ID
 	}

@@ -14,12 +14,12 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// linkMax is the maximum length of a link, without its view and checksum, so that people can paste
-// it into a chat.
-const linkMax = 1200
+// maxLinkLength is the maximum length of a link, without its view and checksum, so that people can
+// paste it into a chat.
+const maxLinkLength = 1200
 
-// each runs a test for every scenario of the library.
-func each(t *testing.T, test func(t *testing.T, e library.Entry, f *scenario.File)) {
+// forEachScenario runs a test for every scenario of the library.
+func forEachScenario(t *testing.T, test func(t *testing.T, e library.Entry, f *scenario.File)) {
 	entries := library.All()
 	require.NotEmpty(t, entries)
 	for _, e := range entries {
@@ -54,22 +54,23 @@ func firstRuns(t *testing.T, f *scenario.File) []*scenario.Run {
 }
 
 func TestEveryScenarioIsCanonicallyFormatted(t *testing.T) {
-	each(t, func(t *testing.T, e library.Entry, f *scenario.File) {
+	forEachScenario(t, func(t *testing.T, e library.Entry, f *scenario.File) {
 		require.Equal(t, e.Text, scenario.Format(f))
 	})
 }
 
 func TestEveryScenarioPasses(t *testing.T) {
-	each(t, func(t *testing.T, _ library.Entry, f *scenario.File) {
+	forEachScenario(t, func(t *testing.T, _ library.Entry, f *scenario.File) {
 		v, err := scenario.RunFile(f, scenario.Choice{First: func(r *scenario.Run) {
 			require.Empty(t, r.Words("").Withheld, "every note is shown")
 		}})
 		require.NoError(t, err)
 		for _, c := range v.Cases {
-			require.Empty(t, unmet(c.Expectations), "case %s", c.Name)
+			require.Empty(t, unmetExpectations(c.Expectations), "case %s", c.Name)
 			require.Empty(t, c.Checks, "case %s", c.Name)
 			for _, control := range c.Controls {
-				require.Empty(t, unmet(control.Expectations), "%s: %s", c.Name, control.Protocol)
+				require.Empty(t, unmetExpectations(control.Expectations),
+					"%s: %s", c.Name, control.Protocol)
 			}
 			requireCounterexamplesPass(t, &c)
 		}
@@ -95,8 +96,8 @@ func requireCounterexamplesPass(t *testing.T, c *scenario.CaseVerdict) {
 	}
 }
 
-// unmet returns the unmet expectations, each with its detail text.
-func unmet(outcomes []scenario.Outcome) []string {
+// unmetExpectations returns the unmet expectations, each with its detail text.
+func unmetExpectations(outcomes []scenario.Outcome) []string {
 	var lines []string
 	for _, o := range outcomes {
 		if !o.Met {
@@ -108,7 +109,7 @@ func unmet(outcomes []scenario.Outcome) []string {
 
 func TestEveryScenarioHasADescriptiveHeader(t *testing.T) {
 	id := regexp.MustCompile(`^[A-Z]-[0-9]{2}$`)
-	each(t, func(t *testing.T, e library.Entry, f *scenario.File) {
+	forEachScenario(t, func(t *testing.T, e library.Entry, f *scenario.File) {
 		s, err := f.Expand(0, 0)
 		require.NoError(t, err)
 		h := s.Header
@@ -131,7 +132,7 @@ func TestEveryScenarioHasADescriptiveHeader(t *testing.T) {
 }
 
 func TestEveryScenariosInitialViewIsMidRunAndShowsACaption(t *testing.T) {
-	each(t, func(t *testing.T, e library.Entry, f *scenario.File) {
+	forEachScenario(t, func(t *testing.T, e library.Entry, f *scenario.File) {
 		r := firstRuns(t, f)[0]
 		require.Positive(t, r.OpenAt)
 		require.Less(t, r.OpenAt, len(r.Log.Records)-1)
@@ -144,9 +145,9 @@ func TestEveryScenariosInitialViewIsMidRunAndShowsACaption(t *testing.T) {
 }
 
 func TestEveryScenarioFitsInAShortURL(t *testing.T) {
-	each(t, func(t *testing.T, e library.Entry, _ *scenario.File) {
+	forEachScenario(t, func(t *testing.T, e library.Entry, _ *scenario.File) {
 		l := link.Encode(e.Text)
-		require.LessOrEqual(t, len(l), linkMax)
+		require.LessOrEqual(t, len(l), maxLinkLength)
 		text, err := link.Decode(l)
 		require.NoError(t, err)
 		require.Equal(t, e.Text, text)
@@ -156,7 +157,7 @@ func TestEveryScenarioFitsInAShortURL(t *testing.T) {
 // Each run must be reproducible, even when it reuses the memory of a different run.
 func TestEveryRunIsReproducible(t *testing.T) {
 	var second *scenario.Run
-	each(t, func(t *testing.T, _ library.Entry, f *scenario.File) {
+	forEachScenario(t, func(t *testing.T, _ library.Entry, f *scenario.File) {
 		var finals scenario.Finals
 		for c, first := range firstRuns(t, f) {
 			s, err := f.Expand(c, 0)

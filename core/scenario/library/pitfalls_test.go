@@ -45,15 +45,16 @@ func TestPitfallsPageIsUpToDate(t *testing.T) {
 		name := filepath.Base(path)
 		files[name[:len("B-01")]] = name
 	}
-	for _, c := range index(t) {
+	for _, c := range mustIndex(t) {
 		if c.Document != "pitfalls" {
 			continue
 		}
 		if c.ID == "B-10" {
 			page.WriteString(notAScenario)
 		}
-		fmt.Fprintf(&page, "| [%s](%s) | %s | %s | %s |\n", c.ID, files[c.ID], cell(c.Title),
-			cell(strings.Join(c.About, " ")), strings.Join(c.Breaks, ", "))
+		fmt.Fprintf(&page, "| [%s](%s) | %s | %s | %s |\n",
+			c.ID, files[c.ID], escapeTableCell(c.Title),
+			escapeTableCell(strings.Join(c.About, " ")), strings.Join(c.Breaks, ", "))
 	}
 	if os.Getenv("SYNOD_PAGES") != "" {
 		require.NoError(t, os.WriteFile("pitfalls/README.md", []byte(page.String()), 0o666))
@@ -64,12 +65,12 @@ func TestPitfallsPageIsUpToDate(t *testing.T) {
 		"SYNOD_PAGES=1 go test ./core/scenario/library -run Page regenerates it")
 }
 
-// cell escapes the characters that are special in a Markdown table.
-func cell(s string) string {
+// escapeTableCell escapes the characters that are special in a Markdown table.
+func escapeTableCell(s string) string {
 	return strings.NewReplacer("|", `\|`, "*", `\*`, "_", `\_`, "<", "&lt;").Replace(s)
 }
 
-var pitfall = regexp.MustCompile(`\bB-[0-9][0-9]\b`)
+var pitfallIDPattern = regexp.MustCompile(`\bB-[0-9][0-9]\b`)
 
 // Every pitfall ID that the code cites must be listed in pitfalls/README.md.
 func TestPitfallsPageListsEveryCitedPitfall(t *testing.T) {
@@ -82,7 +83,7 @@ func TestPitfallsPageListsEveryCitedPitfall(t *testing.T) {
 			return err
 		}
 		text, err := os.ReadFile(path)
-		for _, id := range pitfall.FindAllString(string(text), -1) {
+		for _, id := range pitfallIDPattern.FindAllString(string(text), -1) {
 			cited++
 			require.Contains(t, string(page), id, path)
 		}

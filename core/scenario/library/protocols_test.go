@@ -10,13 +10,13 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-// eventsEach limits the length of each run. That is enough, because a run that fails with an error
-// does so early.
-const eventsEach = 20_000
+// maxEventsPerRun limits the length of each run. That is enough, because a run that fails with an
+// error does so early.
+const maxEventsPerRun = 20_000
 
 func TestEveryScenarioRunsOnEveryProtocolOrSaysWhyNot(t *testing.T) {
 	ran := map[string]int{}
-	each(t, func(t *testing.T, _ library.Entry, f *scenario.File) {
+	forEachScenario(t, func(t *testing.T, _ library.Entry, f *scenario.File) {
 		s, err := f.Expand(0, 0)
 		require.NoError(t, err)
 		for _, p := range protocols.All {
@@ -27,7 +27,7 @@ func TestEveryScenarioRunsOnEveryProtocolOrSaysWhyNot(t *testing.T) {
 				continue
 			}
 			ran[p.Name]++
-			for n := 0; n < eventsEach && !r.Advance(1000); n += 1000 {
+			for n := 0; n < maxEventsPerRun && !r.Advance(1000); n += 1000 {
 			}
 			require.NoError(t, r.Err(), p.Name)
 			require.NotZero(t, r.Hash())

@@ -12,13 +12,13 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// A saving is a change that a program makes to a text when it saves, displays or sends it.
-type saving struct {
-	name string
-	save func(string) string
+// A textTransform is a change that a program makes to a text when it saves, displays or sends it.
+type textTransform struct {
+	name  string
+	apply func(string) string
 }
 
-var savings = []saving{
+var textTransforms = []textTransform{
 	{"formatted", func(text string) string {
 		f, err := scenario.Parse("", text, nil)
 		if err != nil {
@@ -31,10 +31,10 @@ var savings = []saving{
 	}},
 	{"another title", func(text string) string { return text + "\ntitle Mine\n" }},
 	{"byte-order mark", func(text string) string { return "\ufeff" + text }},
-	{"UTF-16, lower byte first", wide(binary.LittleEndian, "\ufeff")},
-	{"UTF-16, higher byte first", wide(binary.BigEndian, "\ufeff")},
-	{"UTF-16 without a mark", wide(binary.LittleEndian, "")},
-	{"UTF-16 without a mark, higher byte first", wide(binary.BigEndian, "")},
+	{"UTF-16, lower byte first", utf16Encoder(binary.LittleEndian, "\ufeff")},
+	{"UTF-16, higher byte first", utf16Encoder(binary.BigEndian, "\ufeff")},
+	{"UTF-16 without a mark", utf16Encoder(binary.LittleEndian, "")},
+	{"UTF-16 without a mark, higher byte first", utf16Encoder(binary.BigEndian, "")},
 	{"carriage returns", func(text string) string { return strings.ReplaceAll(text, "\n", "\r") }},
 	{"both ends of a line", func(text string) string {
 		return strings.ReplaceAll(text, "\n", "\r\n")
@@ -45,17 +45,17 @@ var savings = []saving{
 	{"quoted mail", func(text string) string {
 		return "On Monday somebody wrote:\n> " + strings.ReplaceAll(text, "\n", "\n> ")
 	}},
-	{"blanks that do not break", inSyntax(" ", "\u00a0")},
-	{"thin blanks", inSyntax(" ", "\u2009")},
-	{"wide blanks", inSyntax(" ", "\u3000")},
-	{"blanks without width", inSyntax(" ", " \u200b")},
-	{"soft hyphens", inSyntax("e", "e\u00ad")},
-	{"arrows of one character", inSyntax("->", "→")},
-	{"long arrows", inSyntax("->", "-->")},
-	{"arrows with a dash", inSyntax("->", "–>")},
-	{"escaped arrows", inSyntax("->", "-&gt;")},
-	{"ranges with a dash", inSyntax("..", "–")},
-	{"signs of mathematics", inSyntax("!=", "≠", "<=", "≤", ">=", "≥")},
+	{"blanks that do not break", replaceInSyntax(" ", "\u00a0")},
+	{"thin blanks", replaceInSyntax(" ", "\u2009")},
+	{"wide blanks", replaceInSyntax(" ", "\u3000")},
+	{"blanks without width", replaceInSyntax(" ", " \u200b")},
+	{"soft hyphens", replaceInSyntax("e", "e\u00ad")},
+	{"arrows of one character", replaceInSyntax("->", "→")},
+	{"long arrows", replaceInSyntax("->", "-->")},
+	{"arrows with a dash", replaceInSyntax("->", "–>")},
+	{"escaped arrows", replaceInSyntax("->", "-&gt;")},
+	{"ranges with a dash", replaceInSyntax("..", "–")},
+	{"signs of mathematics", replaceInSyntax("!=", "≠", "<=", "≤", ">=", "≥")},
 	{"curled quotes", func(text string) string {
 		lines := strings.Split(text, "\n")
 		for i, line := range lines {
@@ -68,7 +68,7 @@ var savings = []saving{
 	}},
 }
 
-func wide(order binary.AppendByteOrder, mark string) func(string) string {
+func utf16Encoder(order binary.AppendByteOrder, mark string) func(string) string {
 	return func(text string) string {
 		var b []byte
 		for _, unit := range utf16.Encode([]rune(mark + text)) {
@@ -78,8 +78,9 @@ func wide(order binary.AppendByteOrder, mark string) func(string) string {
 	}
 }
 
-// inSyntax replaces characters in the parsed part of a text, but not in titles, quotes or comments.
-func inSyntax(pairs ...string) func(string) string {
+// replaceInSyntax replaces characters in the parsed part of a text, but not in titles, quotes or
+// comments.
+func replaceInSyntax(pairs ...string) func(string) string {
 	replaced := strings.NewReplacer(pairs...)
 	return func(text string) string {
 		lines := strings.Split(text, "\n")
@@ -103,22 +104,22 @@ func TestRunIsIndependentOfFileEncodingAndLineEndings(t *testing.T) {
 	for _, e := range All() {
 		clean, err := scenario.Parse("", e.Text, scenario.Known())
 		require.NoError(t, err)
-		for _, s := range savings {
-			f, err := scenario.Parse("", s.save(e.Text), scenario.Known())
-			require.NoError(t, err, "%s: %s\n%s", e.ID, s.name, s.save(e.Text))
+		for _, s := range textTransforms {
+			f, err := scenario.Parse("", s.apply(e.Text), scenario.Known())
+			require.NoError(t, err, "%s: %s\n%s", e.ID, s.name, s.apply(e.Text))
 			if s.name != "another title" && s.name != "blank lines and comments" {
 				require.Equal(t, scenario.Format(clean), scenario.Format(f), "%s: %s", e.ID, s.name)
 			}
 		}
-		s := savings[random.IntN(len(savings))]
-		f, err := scenario.Parse("", s.save(e.Text), scenario.Known())
+		s := textTransforms[random.IntN(len(textTransforms))]
+		f, err := scenario.Parse("", s.apply(e.Text), scenario.Known())
 		require.NoError(t, err)
-		require.Equal(t, traceOf(t, clean), traceOf(t, f), "%s: %s", e.ID, s.name)
+		require.Equal(t, traceHash(t, clean), traceHash(t, f), "%s: %s", e.ID, s.name)
 	}
 }
 
-// traceOf returns the trace hash of the first run, which it cuts short if the run is long.
-func traceOf(t *testing.T, f *scenario.File) uint64 {
+// traceHash returns the trace hash of the first run, which it cuts short if the run is long.
+func traceHash(t *testing.T, f *scenario.File) uint64 {
 	s, err := f.Expand(0, 0)
 	require.NoError(t, err)
 	r, err := scenario.Begin(s, scenario.Setup{Search: scenario.Bounds{States: 100}})

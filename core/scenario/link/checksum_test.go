@@ -11,7 +11,8 @@ import (
 	"github.com/synodlab/synod/core/scenario/address"
 )
 
-// The playground's tests also read testdata/sealed.txt, so both must compute the same checksums.
+// The playground's tests also read testdata/sealed.txt, so both must compute the same
+// checksums.
 func TestLinkChecksumMatchesThePlaygroundsImplementation(t *testing.T) {
 	table, err := os.ReadFile("testdata/sealed.txt")
 	require.NoError(t, err)
@@ -24,8 +25,8 @@ func TestLinkChecksumMatchesThePlaygroundsImplementation(t *testing.T) {
 	}
 }
 
-func sealed(t *testing.T) (Link, string) {
-	l := Link{sample, View{HasAt: true, At: 12, Run: 34, Case: 5, Hash: "0123abcd"}}
+func checksummedLink(t *testing.T) (Link, string) {
+	l := Link{sampleScenario, View{HasAt: true, At: 12, Run: 34, Case: 5, Hash: "0123abcd"}}
 	whole := l.String()
 	got, err := Parse(whole)
 	require.NoError(t, err)
@@ -33,8 +34,8 @@ func sealed(t *testing.T) (Link, string) {
 	return l, whole
 }
 
-// opensNoOther requires that a damaged link is either rejected or opens the original run.
-func opensNoOther(t *testing.T, l Link, damaged string) {
+// requireRejectedOrSame requires that a damaged link is either rejected or opens the original run.
+func requireRejectedOrSame(t *testing.T, l Link, damaged string) {
 	got, err := Parse(damaged)
 	if err != nil {
 		return
@@ -45,19 +46,19 @@ func opensNoOther(t *testing.T, l Link, damaged string) {
 }
 
 func TestLinkWithAChangedCharacterNeverOpensAnotherRun(t *testing.T) {
-	l, whole := sealed(t)
+	l, whole := checksummedLink(t)
 	for i := range whole {
 		for c := byte(' '); c <= '~'; c++ {
-			opensNoOther(t, l, whole[:i]+string(c)+whole[i+1:])
+			requireRejectedOrSame(t, l, whole[:i]+string(c)+whole[i+1:])
 		}
-		opensNoOther(t, l, whole[:i]+"\n"+whole[i+1:])
+		requireRejectedOrSame(t, l, whole[:i]+"\n"+whole[i+1:])
 	}
 }
 
 func TestLinkWithMissingCharactersNeverOpensAnotherRun(t *testing.T) {
-	for _, l := range []Link{{Text: sample}, {sample, View{Run: 34}},
-		{sample, View{HasControl: true}},
-		{sample, View{HasAt: true, At: 12, Run: 34, Case: 5, Hash: "01234567"}}} {
+	for _, l := range []Link{{Text: sampleScenario}, {sampleScenario, View{Run: 34}},
+		{sampleScenario, View{HasControl: true}},
+		{sampleScenario, View{HasAt: true, At: 12, Run: 34, Case: 5, Hash: "01234567"}}} {
 		whole := l.String()
 		for from := range whole {
 			_, err := Parse(whole[:from])
@@ -66,7 +67,7 @@ func TestLinkWithMissingCharactersNeverOpensAnotherRun(t *testing.T) {
 				require.ErrorIs(t, err, ErrDamaged, whole[:from])
 			}
 			for to := from + 1; to <= len(whole); to++ {
-				opensNoOther(t, l, whole[:from]+whole[to:])
+				requireRejectedOrSame(t, l, whole[:from]+whole[to:])
 			}
 		}
 	}
@@ -74,19 +75,19 @@ func TestLinkWithMissingCharactersNeverOpensAnotherRun(t *testing.T) {
 
 // Swapping two characters, or repeating one, must not open a different run either.
 func TestLinkWithSwappedCharactersNeverOpensAnotherRun(t *testing.T) {
-	l, whole := sealed(t)
+	l, whole := checksummedLink(t)
 	random := rand.New(rand.NewPCG(3, 4))
 	for range 5000 {
 		i, j := random.IntN(len(whole)), random.IntN(len(whole))
 		b := []byte(whole)
 		b[i], b[j] = b[j], b[i]
-		opensNoOther(t, l, string(b))
-		opensNoOther(t, l, whole[:i]+whole[min(i, j):])
+		requireRejectedOrSame(t, l, string(b))
+		requireRejectedOrSame(t, l, whole[:i]+whole[min(i, j):])
 	}
 }
 
 func TestLinkWithAChecksumSurvivesLineWrapsAndTrailingText(t *testing.T) {
-	l, whole := sealed(t)
+	l, whole := checksummedLink(t)
 	for i := len("#s=1."); i < len(whole); i++ {
 		for _, gap := range []string{"\n", "\r\n> ", " "} {
 			for _, words := range []string{"", ".", "\n4 nodes fail", "\nadd x=1", " and a=b"} {
@@ -100,10 +101,10 @@ func TestLinkWithAChecksumSurvivesLineWrapsAndTrailingText(t *testing.T) {
 }
 
 func TestParametersAfterTheChecksumAreParsed(t *testing.T) {
-	whole := Link{Text: sample}.String()
+	whole := Link{Text: sampleScenario}.String()
 	got, err := Parse(whole + "&at=3&run=2&theme=dark")
 	require.NoError(t, err)
-	require.Equal(t, Link{sample, View{HasAt: true, At: 3, Run: 2}}, got)
+	require.Equal(t, Link{sampleScenario, View{HasAt: true, At: 3, Run: 2}}, got)
 	_, err = Parse(whole + "&c=00000000")
 	require.ErrorIs(t, err, ErrView)
 }
@@ -135,9 +136,9 @@ func TestLinkWithoutAChecksumOpens(t *testing.T) {
 
 func TestLinkWithAStrayBracketAmongItsParametersIsRefused(t *testing.T) {
 	for _, view := range []string{"&run=3)&case=5", "&run=3<&case=5", "&at=1((a=1"} {
-		_, err := Parse(Encode(sample) + view)
+		_, err := Parse(Encode(sampleScenario) + view)
 		require.ErrorIs(t, err, ErrView, view)
 	}
-	_, err := Parse(Encode(sample) + strings.Repeat("&a=1\n", address.MaxBytes/6))
+	_, err := Parse(Encode(sampleScenario) + strings.Repeat("&a=1\n", address.MaxBytes/6))
 	require.ErrorIs(t, err, ErrView)
 }

@@ -10,11 +10,12 @@ import (
 	"github.com/synodlab/synod/core/scenario/address"
 )
 
-const sample = "title Two proposers: the later one adopts what was chosen\nprotocol paxos\n" +
+const sampleScenario = "title Two proposers: the later one adopts what was chosen\n" +
+	"protocol paxos\n" +
 	"proposers P1 P2\nacceptors A1 A2 A3\nP1 proposes red with 10\nexpect chosen red\n"
 
-// wrap breaks a text into lines, as mail programs do.
-func wrap(text, end string, width int) string {
+// wrapLines breaks a text into lines, as mail programs do.
+func wrapLines(text, end string, width int) string {
 	var lines []string
 	for len(text) > width {
 		lines = append(lines, text[:width])
@@ -25,9 +26,9 @@ func wrap(text, end string, width int) string {
 
 func TestLinkDecodesAfterBeingMangledByMailOrChat(t *testing.T) {
 	view := "&at=12&run=3&case=1&view=story&h=0123abcd"
-	want := Link{sample,
+	want := Link{sampleScenario,
 		View{HasAt: true, At: 12, Run: 3, Case: 1, Name: "story", Hash: "0123abcd"}}
-	whole := "https://example.org/synod/" + Encode(sample) + view
+	whole := "https://example.org/synod/" + Encode(sampleScenario) + view
 	for name, sent := range map[string]string{
 		"a sentence":         "Look at " + whole + ". It breaks.",
 		"a comma":            whole + ", and then",
@@ -35,10 +36,10 @@ func TestLinkDecodesAfterBeingMangledByMailOrChat(t *testing.T) {
 		"angles":             "<" + whole + ">",
 		"Markdown":           "[run](" + whole + ")",
 		"Markdown's escapes": strings.ReplaceAll(whole, "_", `\_`),
-		"wrapped":            wrap(whole, "\n", 72) + "\nRegards, Ada",
-		"wrapped by Windows": wrap(whole, "\r\n", 60),
-		"quoted":             "> " + wrap(whole, "\n> ", 72),
-		"quoted-printable":   wrap(strings.ReplaceAll(whole, "=", "=3D"), "=\r\n", 75),
+		"wrapped":            wrapLines(whole, "\n", 72) + "\nRegards, Ada",
+		"wrapped by Windows": wrapLines(whole, "\r\n", 60),
+		"quoted":             "> " + wrapLines(whole, "\n> ", 72),
+		"quoted-printable":   wrapLines(strings.ReplaceAll(whole, "=", "=3D"), "=\r\n", 75),
 		"a web page":         strings.ReplaceAll(whole, "&", "&amp;"),
 		"escaped":            strings.ReplaceAll(strings.ReplaceAll(whole, "#", "%23"), "=", "%3D"),
 		"another link": "https://example.com/url?q=" + strings.NewReplacer("#", "%23", "=", "%3D",
@@ -55,9 +56,9 @@ func TestLinkDecodesAfterBeingMangledByMailOrChat(t *testing.T) {
 func TestLineWrappedLinkIgnoresTrailingText(t *testing.T) {
 	for width := 20; width < 90; width++ {
 		for _, words := range []string{"", "\nThanks", "\nA", "\nsee you tomorrow", " and more"} {
-			text, err := Decode(wrap(Encode(sample), "\n", width) + words)
+			text, err := Decode(wrapLines(Encode(sampleScenario), "\n", width) + words)
 			require.NoError(t, err, "%d %q", width, words)
-			require.Equal(t, sample, text)
+			require.Equal(t, sampleScenario, text)
 		}
 	}
 }
@@ -65,27 +66,27 @@ func TestLineWrappedLinkIgnoresTrailingText(t *testing.T) {
 func TestSentenceAfterALinkIsIgnored(t *testing.T) {
 	view := "&at=12&h=0123abcd"
 	for _, words := range []string{"a run that breaks", "add a node", "3 nodes fail", "bad"} {
-		got, err := Parse(Encode(sample) + view + "\n" + words)
+		got, err := Parse(Encode(sampleScenario) + view + "\n" + words)
 		require.NoError(t, err, words)
 		require.Equal(t, View{HasAt: true, At: 12, Hash: "0123abcd"}, got.View)
 		wrapped := view[:len(view)-3] + "\n" + view[len(view)-3:]
-		got, err = Parse(Encode(sample) + wrapped + "\n" + words)
+		got, err = Parse(Encode(sampleScenario) + wrapped + "\n" + words)
 		require.NoError(t, err, words)
 		require.Equal(t, "0123abcd", got.View.Hash)
 	}
-	_, err := Parse(Encode(sample) + "&run=3\n4 nodes fail")
+	_, err := Parse(Encode(sampleScenario) + "&run=3\n4 nodes fail")
 	require.ErrorIs(t, err, ErrView, "run 3, or run 34")
 }
 
 // A link that is truncated, or has an extra or changed character in its view, must open the same
 // run or be rejected.
 func TestDamagedLinkNeverOpensAnotherRun(t *testing.T) {
-	whole := Encode(sample) + "&at=12&run=34&case=5&h=0123abcd"
+	whole := Encode(sampleScenario) + "&at=12&run=34&case=5&h=0123abcd"
 	random := rand.New(rand.NewPCG(1, 2))
-	text := len(Encode(sample))
+	text := len(Encode(sampleScenario))
 	for i := range text {
 		if got, err := Decode(whole[:i]); err == nil {
-			require.Equal(t, sample, got)
+			require.Equal(t, sampleScenario, got)
 		}
 	}
 	for range 2000 {
@@ -98,12 +99,12 @@ func TestDamagedLinkNeverOpensAnotherRun(t *testing.T) {
 }
 
 func TestScenarioThatMentionsALinkIsNotReadAsALink(t *testing.T) {
-	l := "https://example.org/" + Encode(sample)
+	l := "https://example.org/" + Encode(sampleScenario)
 	for _, text := range []string{
 		"",
-		sample,
-		"# from " + l + "\n" + sample,
-		"about see " + l + "\n" + sample,
+		sampleScenario,
+		"# from " + l + "\n" + sampleScenario,
+		"about see " + l + "\n" + sampleScenario,
 		"# " + l + "\nservers S1\n",
 		"note \"" + l + "\"\n",
 		"protocol paxos\n" + l,

@@ -16,7 +16,7 @@ import (
 	"github.com/synodlab/synod/core/scenario/address"
 )
 
-func pack(t *testing.T, text []byte) []byte {
+func deflateText(t *testing.T, text []byte) []byte {
 	var b bytes.Buffer
 	w, err := flate.NewWriter(&b, 1)
 	require.NoError(t, err)
@@ -82,7 +82,7 @@ func TestInvalidViewParametersAreRefused(t *testing.T) {
 }
 
 func TestDamagedLinkIsRefused(t *testing.T) {
-	whole := pack(t, []byte("title A text that is long enough to be cut\n"))
+	whole := deflateText(t, []byte("title A text that is long enough to be cut\n"))
 	cases := map[string]error{
 		"":                                      ErrNoScenario,
 		"https://example.org/":                  ErrNoScenario,
@@ -99,9 +99,9 @@ func TestDamagedLinkIsRefused(t *testing.T) {
 		linkOf(whole[:len(whole)-3]):            ErrDeflate,
 		linkOf(append(whole[:0:0], 0xff)):       ErrDeflate,
 		linkOf(append(bytes.Clone(whole), 0)):   ErrTrailing,
-		linkOf(append(bytes.Clone(whole), whole...)): ErrTrailing,
-		linkOf(pack(t, []byte{'a', 0xff, 'b'})):      ErrUTF8,
-		strings.Repeat("a", address.MaxBytes+1):      ErrTooLong,
+		linkOf(append(bytes.Clone(whole), whole...)):   ErrTrailing,
+		linkOf(deflateText(t, []byte{'a', 0xff, 'b'})): ErrUTF8,
+		strings.Repeat("a", address.MaxBytes+1):        ErrTooLong,
 	}
 	for link, want := range cases {
 		_, err := Decode(link)
@@ -110,11 +110,11 @@ func TestDamagedLinkIsRefused(t *testing.T) {
 }
 
 func TestDecompressionBombIsRefused(t *testing.T) {
-	_, err := Decode(linkOf(pack(t, bytes.Repeat([]byte("a"), MaxTextBytes))))
+	_, err := Decode(linkOf(deflateText(t, bytes.Repeat([]byte("a"), MaxTextBytes))))
 	require.NoError(t, err)
-	_, err = Decode(linkOf(pack(t, bytes.Repeat([]byte("a"), MaxTextBytes+1))))
+	_, err = Decode(linkOf(deflateText(t, bytes.Repeat([]byte("a"), MaxTextBytes+1))))
 	require.ErrorIs(t, err, ErrTooLong)
-	_, err = Decode(linkOf(pack(t, make([]byte, 64<<20))))
+	_, err = Decode(linkOf(deflateText(t, make([]byte, 64<<20))))
 	require.ErrorIs(t, err, ErrTooLong)
 }
 

@@ -49,7 +49,7 @@ func TestParserReadsEveryKindOfExpectation(t *testing.T) {
 		"quiet":                  &Holds{Condition: Condition{Kind: Quiet}},
 	}
 	for text, want := range cases {
-		x := single(t, "expect "+text).(*Expect)
+		x := parseOneLine(t, "expect "+text).(*Expect)
 		if h, ok := x.Claim.(*Holds); ok {
 			h.Condition.Pos = Pos{}
 		}
@@ -60,23 +60,24 @@ func TestParserReadsEveryKindOfExpectation(t *testing.T) {
 }
 
 func TestParserReadsMessageCountExpectations(t *testing.T) {
-	c := single(t, "expect delivered q1(11) S1 -> * = 2").(*Expect).Claim.(*FigureIs)
+	c := parseOneLine(t, "expect delivered q1(11) S1 -> * = 2").(*Expect).Claim.(*FigureIs)
 	require.Equal(t, &FigureIs{Op: Equal, N: 2, Figure: Figure{Name: "delivered", HasMessage: true,
 		Message: Selector{Pos: Pos{4, 18}, Kind: "q1", Fields: []Field{{"", "11"}}, Ends: true,
 			From: words("S1"), AnyTo: true}}}, c)
-	m := single(t, "measure sent accept").(*Measure)
+	m := parseOneLine(t, "measure sent accept").(*Measure)
 	require.Equal(t, Figure{Name: "sent", HasMessage: true,
 		Message: Selector{Pos: Pos{4, 14}, Kind: "accept"}}, m.Figure)
 }
 
 func TestParserReadsClaimsThatOneEventPrecedesAnother(t *testing.T) {
-	c := single(t, "expect S1 sent accept #2 before S1 executed m1").(*Expect).Claim
+	c := parseOneLine(t, "expect S1 sent accept #2 before S1 executed m1").(*Expect).Claim
 	require.Equal(t, &Before{
 		First: Condition{Pos: Pos{4, 8}, Kind: Sent, Node: "S1",
 			Message: Selector{Pos: Pos{4, 16}, Kind: "accept", N: 2}},
 		Second: Condition{Pos: Pos{4, 33}, Kind: Executed, Node: "S1", Value: "m1"},
 	}, c)
-	require.True(t, single(t, "expect not quiet before S1 leads").(*Expect).Claim.(*Before).Not)
+	require.True(t,
+		parseOneLine(t, "expect not quiet before S1 leads").(*Expect).Claim.(*Before).Not)
 }
 
 func TestParserReadsExpectationTimesAndQuantifiers(t *testing.T) {
@@ -91,14 +92,14 @@ func TestParserReadsExpectationTimesAndQuantifiers(t *testing.T) {
 		"expect in 2 runs by 1s agree":      {Runs: Runs{ExactRuns, 2}, HasBy: true, By: Second},
 	}
 	for line, want := range cases {
-		got := *single(t, line).(*Expect)
+		got := *parseOneLine(t, line).(*Expect)
 		want.Claim, want.Origin = agree, got.Origin
 		require.Equal(t, want, got, line)
 	}
 }
 
 func TestParserReadsSearchBoundsAndExpectations(t *testing.T) {
-	f, err := Parse("", head+"explore numbers 0..2 values red blue crashes 1 "+
+	f, err := Parse("", testHeader+"explore numbers 0..2 values red blue crashes 1 "+
 		"losing promised messages once\n"+
 		"expect safe\nexpect violation chosen-once\nexpect shortest 17\n"+
 		"expect every end chosen red\nexpect some end not S1 leads\n", nil)
@@ -127,19 +128,19 @@ func TestMisspelledSearchBoundIsNotParsedAsAValue(t *testing.T) {
 		"explore values red restart 1 crashes 1":  "restarts",
 		"explore numbers 0..1 values red depht 9": "depth",
 	} {
-		_, err := Parse("", head+line+"\n", nil)
+		_, err := Parse("", testHeader+line+"\n", nil)
 		require.ErrorContains(t, err, "did you mean `"+like+"`?", line)
 	}
 	for _, line := range []string{
 		"explore values depths 1..2", "explore values red crash", "explore values red blue 7",
 	} {
-		_, err := Parse("", head+line+"\n", nil)
+		_, err := Parse("", testHeader+line+"\n", nil)
 		require.NoError(t, err, line)
 	}
 }
 
 func TestExpectationBeforeAStepIsCheckedAtThatPoint(t *testing.T) {
-	f, err := Parse("", head+"expect agree\nheal\nexpect valid\ncase a\nexpect once\n"+
+	f, err := Parse("", testHeader+"expect agree\nheal\nexpect valid\ncase a\nexpect once\n"+
 		"expect order\nheal\nexpect learn\ncontrol textbook\nexpect lock\nheal\n"+
 		"expect safe-proposal\n", nil)
 	require.NoError(t, err)

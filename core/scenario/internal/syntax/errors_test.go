@@ -18,7 +18,7 @@ func TestParseErrorsGiveTheCauseTheValidInputAndASuggestion(t *testing.T) {
 		text, want, found := strings.Cut(line, " => ")
 		require.True(t, found, line)
 		text = strings.ReplaceAll(text, "\\n", "\n")
-		_, err := Parse("a.synod", head+text+"\n", nil)
+		_, err := Parse("a.synod", testHeader+text+"\n", nil)
 		require.Error(t, err, text)
 		require.Equal(t, "a.synod:"+want, err.Error())
 	}
@@ -27,7 +27,7 @@ func TestParseErrorsGiveTheCauseTheValidInputAndASuggestion(t *testing.T) {
 func TestParseErrorTruncatesLongWords(t *testing.T) {
 	for _, word := range []string{strings.Repeat("9", 60_000), strings.Repeat("é", 30_000),
 		"{" + strings.Repeat("9 ", 30_000) + "}"} {
-		why := refused(t, head+"S1 proposes red with "+word+"\n")
+		why := firstError(t, testHeader+"S1 proposes red with "+word+"\n")
 		require.Contains(t, why, "4:22: `")
 		require.Contains(t, why, "…")
 		require.Contains(t, why, "` is not valid here; expected a proposal number")
@@ -37,7 +37,7 @@ func TestParseErrorTruncatesLongWords(t *testing.T) {
 }
 
 func TestParserContinuesAfterAnError(t *testing.T) {
-	_, err := Parse("", head+"hael\nexpect agre\nnote \"\nS9 leads\n", nil)
+	_, err := Parse("", testHeader+"hael\nexpect agre\nnote \"\nS9 leads\n", nil)
 	lines := strings.Split(err.Error(), "\n")
 	require.Len(t, lines, 3, "the nodes are not checked beside a line that is lost")
 	require.Contains(t, lines[2], "6:6: the quoted text is not closed")
@@ -46,7 +46,7 @@ func TestParserContinuesAfterAnError(t *testing.T) {
 func TestNodeNamesAreValidatedPerCase(t *testing.T) {
 	text := "protocol paxos\nP1 proposes red\ncase a\nproposers P1\ncase b\nproposers P2\n"
 	require.Equal(t, "2:1: unknown node `P1`; expected `P2`; did you mean `P2`?",
-		refused(t, text))
+		firstError(t, text))
 }
 
 func TestStepsRequireADeclaredProtocol(t *testing.T) {
@@ -54,31 +54,33 @@ func TestStepsRequireADeclaredProtocol(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t,
 		"2:1: no protocol is declared above this line; expected a line like `protocol paxos`",
-		refused(t, "servers S1\ncrash S1\n"))
+		firstError(t, "servers S1\ncrash S1\n"))
 }
 
 func TestParserRefusesTimeTriggersInAManuallySteppedScenario(t *testing.T) {
 	timed := []string{"at 5ms heal", "after 5ms heal", "when quiet heal", "at 5ms expect agree"}
 	for _, line := range timed {
-		require.Contains(t, refused(t, head+"schedule by-hand\n"+line+"\n"), "5:1: `"+line[:2])
+		require.Contains(t, firstError(t, testHeader+"schedule by-hand\n"+line+"\n"),
+			"5:1: `"+line[:2])
 	}
 	for _, line := range []string{"whenever quiet heal", "at event 5 heal", "run 5ms"} {
-		_, err := Parse("", head+"schedule by-hand\n"+line+"\n", nil)
+		_, err := Parse("", testHeader+"schedule by-hand\n"+line+"\n", nil)
 		require.NoError(t, err)
 	}
 }
 
 func TestScenarioCaseMayBeComparedOnlyWithAnEarlierCase(t *testing.T) {
-	text := head + "heal\ncase a\nexpect same-chosen with case b\n" +
+	text := testHeader + "heal\ncase a\nexpect same-chosen with case b\n" +
 		"case b\nexpect same-chosen with case a\n"
-	require.Contains(t, refused(t, text), "6:30: no earlier case is named `b`")
-	require.Contains(t, refused(t, head+"case a\ncase a\n"), "5:6: case `a` is already defined")
+	require.Contains(t, firstError(t, text), "6:30: no earlier case is named `b`")
+	require.Contains(t, firstError(t, testHeader+"case a\ncase a\n"),
+		"5:6: case `a` is already defined")
 }
 
 func TestLaterIterationsOfALoopAreAlsoValidated(t *testing.T) {
-	text := head + "each n in 1..9\ncrash S$n\n"
-	require.Contains(t, refused(t, text), "unknown node `S9`")
-	text = head + "each n in 1 9 2\ncrash S$n\n"
+	text := testHeader + "each n in 1..9\ncrash S$n\n"
+	require.Contains(t, firstError(t, text), "unknown node `S9`")
+	text = testHeader + "each n in 1 9 2\ncrash S$n\n"
 	f, err := Parse("x", text, nil)
 	require.NoError(t, err)
 	_, err = f.Expand(0, 1)
@@ -94,7 +96,7 @@ func TestParserRefusesNamesThatTheProtocolDoesNotDefine(t *testing.T) {
 		text, want, found := strings.Cut(line, " => ")
 		require.True(t, found, line)
 		text = strings.ReplaceAll(text, "\\n", "\n")
-		_, err := Parse("", head+text+"\nheal\n", vocabulary)
+		_, err := Parse("", testHeader+text+"\nheal\n", vocabulary)
 		require.ErrorContains(t, err, want, line)
 	}
 	for _, line := range []string{
@@ -103,7 +105,7 @@ func TestParserRefusesNamesThatTheProtocolDoesNotDefine(t *testing.T) {
 		"machine register x=0\nexpect S1.x = 0", "machine bank\nexpect S1.A = 0",
 		"control vote\ndeliver any",
 	} {
-		_, err := Parse("", head+line+"\n", vocabulary)
+		_, err := Parse("", testHeader+line+"\n", vocabulary)
 		require.NoError(t, err, line)
 	}
 }

@@ -43,8 +43,8 @@ func TestParserReadsEveryKindOfFault(t *testing.T) {
 			Nodes: words("S3", "S1")},
 	}
 	for line, want := range cases {
-		require.Equal(t, want, single(t, line).(*Step).Action, line)
-		prefixed := single(t, "at 40ms try "+line).(*Step)
+		require.Equal(t, want, parseOneLine(t, line).(*Step).Action, line)
+		prefixed := parseOneLine(t, "at 40ms try "+line).(*Step)
 		require.Equal(t, want, prefixed.Action, line)
 	}
 }
@@ -56,10 +56,10 @@ func TestParserReadsNodeStateAndAlarmConditions(t *testing.T) {
 		"S1 alarmed":   {Kind: Alarmed, Node: "S1"},
 	} {
 		want.Pos = Pos{4, 6}
-		step := single(t, "when "+line+" heal").(*Step)
+		step := parseOneLine(t, "when "+line+" heal").(*Step)
 		require.Equal(t, want, step.When.Condition, line)
 		want.Pos = Pos{4, 8}
-		claim := single(t, "expect "+line).(*Expect).Claim
+		claim := parseOneLine(t, "expect "+line).(*Expect).Claim
 		require.Equal(t, &Holds{Condition: want}, claim, line)
 	}
 }
@@ -76,7 +76,7 @@ func TestFaultKeywordsIgnoreCaseAndPrintCanonically(t *testing.T) {
 		"expect S1 IS Down":                "expect S1 is down",
 		"network Topology CHAINED loss 2%": "network topology chained loss 2%",
 	} {
-		f, err := Parse("", head+line+"\n", nil)
+		f, err := Parse("", testHeader+line+"\n", nil)
 		require.NoError(t, err, line)
 		require.Contains(t, strings.Split(Format(f), "\n"), want)
 	}

@@ -26,9 +26,9 @@ var vocabulary = &Vocabulary{Protocols: []ProtocolWords{
 	{Name: "vote"},
 }}
 
-// runs expands the first and last run of each `case` block, and returns their contents without
-// positions.
-func runs(t *testing.T, f *File) (texts []string, headers []Header) {
+// expandFirstAndLast expands the first and last run of each `case` block, and returns their
+// contents without positions.
+func expandFirstAndLast(t *testing.T, f *File) (texts []string, headers []Header) {
 	for c := range f.CaseCount() {
 		for _, run := range []int{0, f.RunsOf(c) - 1} {
 			s, err := f.Expand(c, run)
@@ -81,8 +81,8 @@ func checkText(t *testing.T, text string) {
 	require.NoError(t, err, "%s\n---\n%s", text, canonical)
 	require.Equal(t, canonical, Format(again), text)
 	require.Equal(t, file.Runs(), again.Runs())
-	texts, headers := runs(t, file)
-	textsAgain, headersAgain := runs(t, again)
+	texts, headers := expandFirstAndLast(t, file)
+	textsAgain, headersAgain := expandFirstAndLast(t, again)
 	require.Equal(t, texts, textsAgain)
 	require.Equal(t, headers, headersAgain)
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// expanded parses a text and returns one of its runs.
-func expanded(t *testing.T, text string, c, run int) *Scenario {
+// expandRun parses a text and returns one of its runs.
+func expandRun(t *testing.T, text string, c, run int) *Scenario {
 	t.Helper()
 	f, err := Parse("", text, nil)
 	require.NoError(t, err)
@@ -20,11 +20,11 @@ func expanded(t *testing.T, text string, c, run int) *Scenario {
 func TestEmptyScenarioHasTheDefaultHeader(t *testing.T) {
 	require.Equal(t, Header{Version: 1, Machine: Machine{Name: "log"}, Words: "lamport", Seed: 1,
 		Network: Network{Delay: Span{10 * Millisecond, 10 * Millisecond}},
-		Timeout: Span{100 * Millisecond, 200 * Millisecond}}, expanded(t, "", 0, 0).Header)
+		Timeout: Span{100 * Millisecond, 200 * Millisecond}}, expandRun(t, "", 0, 0).Header)
 }
 
 func TestParserReadsEveryHeaderLine(t *testing.T) {
-	got := expanded(t, `synod 1
+	got := expandRun(t, `synod 1
 title Crash and partition, #1 of 2
 about one
 about two "quoted # text"
@@ -78,13 +78,13 @@ until 2s
 
 func TestParserReadsDetectorAndRetryOptions(t *testing.T) {
 	require.Equal(t, Detector{DetectorAccurate, 50 * Millisecond},
-		expanded(t, "detector accurate 50ms", 0, 0).Header.Detector)
-	require.Equal(t, Detector{}, expanded(t, "detector none", 0, 0).Header.Detector)
+		expandRun(t, "detector accurate 50ms", 0, 0).Header.Detector)
+	require.Equal(t, Detector{}, expandRun(t, "detector none", 0, 0).Header.Detector)
 	for text, want := range map[string]Retry{
 		"never": {}, "5ms": {RetrySame, 5000}, "5ms same": {RetrySame, 5000},
 		"5ms next": {RetryNext, 5000}, "5ms all": {RetryAll, 5000},
 	} {
-		require.Equal(t, want, expanded(t, "retry "+text, 0, 0).Header.Retry, text)
+		require.Equal(t, want, expandRun(t, "retry "+text, 0, 0).Header.Retry, text)
 	}
 }
 
@@ -105,8 +105,8 @@ about own
 cites M-02
 proposers P1
 `
-	require.Equal(t, words("S1", "S2", "C1"), expanded(t, text, 0, 0).Header.Nodes)
-	h := expanded(t, text, 1, 0).Header
+	require.Equal(t, words("S1", "S2", "C1"), expandRun(t, text, 0, 0).Header.Nodes)
+	h := expandRun(t, text, 1, 0).Header
 	require.Equal(t, words("S1", "S2", "S3", "C1", "P1"), h.Nodes)
 	require.Equal(t, Network{Delay: Span{5000, 5000}, Loss: 50}, h.Network)
 	require.Equal(t, uint64(4), h.Seed)
@@ -166,24 +166,25 @@ func TestNodeDeclarationsKeepTheirOrderIfOneUsesALoopVariable(t *testing.T) {
 	f, err := Parse("", text, nil)
 	require.NoError(t, err)
 	require.Equal(t, text, Format(f))
-	require.Equal(t, words("S1", "S2", "C1"), expanded(t, text, 0, 1).Header.Nodes)
+	require.Equal(t, words("S1", "S2", "C1"), expandRun(t, text, 0, 1).Header.Nodes)
 }
 
 func TestHeaderLineAfterAControlBlockAppliesToTheWholeScenario(t *testing.T) {
-	s := expanded(t, head+"heal\ncontrol textbook\nheal\nseed 9\n", 0, 0)
+	s := expandRun(t, testHeader+"heal\ncontrol textbook\nheal\nseed 9\n", 0, 0)
 	require.Equal(t, uint64(9), s.Header.Seed)
 	require.Len(t, s.Controls[0].Body, 1)
 	require.Equal(t, "textbook", s.Controls[0].Protocol.Name)
 }
 
 func TestTimeoutKeywordSetsADurationOrFiresANodesTimer(t *testing.T) {
-	text := head + "each t in 5ms 10ms\neach n in S1 S2\ntimeout $t\ntimeout $n\ntimeout ${n}\n"
-	s := expanded(t, text, 0, 3)
+	text := testHeader +
+		"each t in 5ms 10ms\neach n in S1 S2\ntimeout $t\ntimeout $n\ntimeout ${n}\n"
+	s := expandRun(t, text, 0, 3)
 	require.Equal(t, Span{10000, 10000}, s.Header.Timeout)
 	require.Equal(t, &Fire{Nodes: words("S2")}, s.Body[0].(*Step).Action)
 	require.Len(t, s.Body, 2)
 	require.Equal(t, Span{7000, 7000},
-		expanded(t, head+"each t in 7\ntimeout ${t}ms\n", 0, 0).Header.Timeout)
+		expandRun(t, testHeader+"each t in 7\ntimeout ${t}ms\n", 0, 0).Header.Timeout)
 }
 
 func TestKeywordsAreCaseInsensitive(t *testing.T) {
@@ -199,5 +200,5 @@ func TestKeywordsAreCaseInsensitive(t *testing.T) {
 
 func TestCommonNodeNamesAreNotReserved(t *testing.T) {
 	names := strings.Fields("v w red t1 m1 S1 A B X TC u1 0 17 P' s_1 a-b client server primary N")
-	require.Equal(t, names, expanded(t, "servers "+strings.Join(names, " "), 0, 0).Header.Nodes)
+	require.Equal(t, names, expandRun(t, "servers "+strings.Join(names, " "), 0, 0).Header.Nodes)
 }

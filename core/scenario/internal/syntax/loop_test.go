@@ -7,10 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// family returns the text of the note in each run.
-func family(t *testing.T, each ...string) (notes []string) {
+// notePerRun returns the text of the note in each run.
+func notePerRun(t *testing.T, each ...string) (notes []string) {
 	t.Helper()
-	f, err := Parse("", head+strings.Join(each, "\n")+"\n", nil)
+	f, err := Parse("", testHeader+strings.Join(each, "\n")+"\n", nil)
 	require.NoError(t, err)
 	for run := range f.RunsOf(0) {
 		s, err := f.Expand(0, run)
@@ -22,42 +22,42 @@ func family(t *testing.T, each ...string) (notes []string) {
 
 func TestNestedLoopsExpandInDeclarationOrder(t *testing.T) {
 	require.Equal(t, words("1a", "1b", "2a", "2b"),
-		family(t, "each n in 1..2", "each w in a b", `note "$n$w"`))
+		notePerRun(t, "each n in 1..2", "each w in a b", `note "$n$w"`))
 }
 
 func TestInnerLoopMayUseVariablesOfAnOuterLoop(t *testing.T) {
 	require.Equal(t, words("1 1", "2 1", "2 2"),
-		family(t, "each n in 0..2", "each k in 1..$n", `note "$n $k"`))
+		notePerRun(t, "each n in 0..2", "each k in 1..$n", `note "$n $k"`))
 }
 
 func TestLoopCanBindSeveralVariablesAtOnce(t *testing.T) {
 	require.Equal(t, words("3ms of 1", "4ms of 2"),
-		family(t, "each t n in 3/1 4/2", `note "${t}ms of $n"`))
+		notePerRun(t, "each t n in 3/1 4/2", `note "${t}ms of $n"`))
 }
 
 func TestSubsetsAreEnumeratedBySizeThenPosition(t *testing.T) {
 	require.Equal(t, words("", "c", "a", "b", "c a", "c b", "a b"),
-		family(t, "each s in sets of 0..2 from c a b", `note "$s"`))
-	require.Len(t, family(t, "each s in sets of 2 from 0..4", `note "$s"`), 10)
+		notePerRun(t, "each s in sets of 0..2 from c a b", `note "$s"`))
+	require.Len(t, notePerRun(t, "each s in sets of 2 from 0..4", `note "$s"`), 10)
 }
 
 func TestSetPartitionsAreEnumeratedWithFewestGroupsFirst(t *testing.T) {
 	require.Equal(t, words("a b | c", "a c | b", "a | b c", "a | b | c"),
-		family(t, "each s in splits of a b c into 2..3", `note "$s"`))
-	require.Len(t, family(t, "each s in splits of S1..S5 into 2..3", `note "$s"`), 15+25)
+		notePerRun(t, "each s in splits of a b c into 2..3", `note "$s"`))
+	require.Len(t, notePerRun(t, "each s in splits of S1..S5 into 2..3", `note "$s"`), 15+25)
 }
 
 func TestPermutationsAreEnumeratedInLexicographicOrder(t *testing.T) {
 	require.Equal(t, words("c a b", "c b a", "a c b", "a b c", "b c a", "b a c"),
-		family(t, "each s in orders of c a b", `note "$s"`))
+		notePerRun(t, "each s in orders of c a b", `note "$s"`))
 }
 
 func TestMultiWordVariableExpandsToAList(t *testing.T) {
-	text := head + "each down in sets of 0..2 from S1..S2\n" +
+	text := testHeader + "each down in sets of 0..2 from S1..S2\n" +
 		"crash $down\ndeliver request $down -> S3\n" +
 		"each p in splits of S1 S2 into 2\npartition $p\nC1 sends $down\n$down suspects S3\n" +
 		"expect leader $down\n"
-	none, both := expanded(t, text, 0, 0), expanded(t, text, 0, 3)
+	none, both := expandRun(t, text, 0, 0), expandRun(t, text, 0, 3)
 	action := func(s *Scenario, i int) Action { return s.Body[i].(*Step).Action }
 	require.Empty(t, action(none, 0).(*Crash).Nodes)
 	require.Equal(t, words("S1", "S2"), action(both, 0).(*Crash).Nodes)
@@ -73,13 +73,14 @@ func TestMultiWordVariableExpandsToAList(t *testing.T) {
 }
 
 func TestLoopVariableNamedSeedSetsTheSeed(t *testing.T) {
-	s := expanded(t, head+"seed 3\neach seed in 10..13\nheal\n", 0, 2)
+	s := expandRun(t, testHeader+"seed 3\neach seed in 10..13\nheal\n", 0, 2)
 	require.Equal(t, uint64(12), s.Header.Seed)
-	require.Contains(t, refused(t, head+"each seed in 1 x\nheal\n"), "4:1: `x` is not a valid seed")
+	require.Contains(t, firstError(t, testHeader+"each seed in 1 x\nheal\n"),
+		"4:1: `x` is not a valid seed")
 }
 
 func TestCaseRunsEveryCombinationOfItsOwnAndTheSharedLoops(t *testing.T) {
-	text := head + "each a in 1 2\ncase x\neach b in 3 4\nnote \"$a$b\"\ncase y\n"
+	text := testHeader + "each a in 1 2\ncase x\neach b in 3 4\nnote \"$a$b\"\ncase y\n"
 	f, err := Parse("", text, nil)
 	require.NoError(t, err)
 	require.Equal(t, []int{4, 2, 6}, []int{f.RunsOf(0), f.RunsOf(1), f.Runs()})
@@ -108,7 +109,7 @@ func TestRangesCountUpwardsAndMayBeEmpty(t *testing.T) {
 }
 
 func TestExpansionReplacesOnlyDeclaredVariables(t *testing.T) {
-	s := expanded(t, "title costs $5, $n of $other\neach n in 3\nprotocol paxos\nservers S$n\n"+
+	s := expandRun(t, "title costs $5, $n of $other\neach n in 3\nprotocol paxos\nservers S$n\n"+
 		"crash S${n}\n", 0, 0)
 	require.Equal(t, "costs $5, 3 of $other", s.Header.Title)
 	require.Equal(t, words("S3"), s.Body[0].(*Step).Action.(*Crash).Nodes)

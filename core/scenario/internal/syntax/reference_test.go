@@ -14,15 +14,15 @@ import (
 func TestEveryExampleInTheReferenceParses(t *testing.T) {
 	for _, c := range referenceSections {
 		for _, s := range c.examples {
-			text := head + s.line + "\n"
+			text := testHeader + s.line + "\n"
 			switch {
 			case strings.HasPrefix(s.line, "synod") || strings.HasPrefix(s.line, "protocol") ||
 				strings.HasPrefix(s.line, "servers"):
 				text = s.line + "\n"
 			case strings.HasPrefix(s.line, "case"):
-				text = head + "case a\n" + s.line + "\n"
+				text = testHeader + "case a\n" + s.line + "\n"
 			case c.title == searchSectionTitle && s.line[:6] == "expect":
-				text = head + "explore depth 3\n" + s.line + "\n"
+				text = testHeader + "explore depth 3\n" + s.line + "\n"
 			}
 			f, err := Parse("", text, nil)
 			require.NoError(t, err, s.line)
@@ -32,11 +32,11 @@ func TestEveryExampleInTheReferenceParses(t *testing.T) {
 }
 
 func TestLanguageReferenceListsEveryKeyword(t *testing.T) {
-	said := map[string]bool{}
+	mentioned := map[string]bool{}
 	for _, w := range strings.FieldsFunc(Reference(), func(r rune) bool {
 		return strings.ContainsRune(" \n`;,:()…", r)
 	}) {
-		said[w] = true
+		mentioned[w] = true
 	}
 	all := slices.Concat(headerKeywords, actionKeywords, nodeActionVerbs, stepPrefixKeywords,
 		directiveKeywords, propertyNames, messageMetricNames, metricNames, searchStatisticNames,
@@ -46,7 +46,7 @@ func TestLanguageReferenceListsEveryKeyword(t *testing.T) {
 		failureDetectorNames, retryPolicyNames, schedulingModeNames, reachabilityKeywords,
 		conditionVerbs, messageActionVerbs, []string{"writing", "records", "backup", "back"})
 	for _, w := range all {
-		require.True(t, said[w], "the reference does not say `%s`", w)
+		require.True(t, mentioned[w], "the reference does not say `%s`", w)
 	}
 }
 

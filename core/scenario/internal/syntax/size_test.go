@@ -7,7 +7,7 @@ import (
 )
 
 func TestBandwidthKeywordIsAValidNodeName(t *testing.T) {
-	s := expanded(t, "servers S1 bandwidth\nlink S1 -> bandwidth delay 5ms\n"+
+	s := expandRun(t, "servers S1 bandwidth\nlink S1 -> bandwidth delay 5ms\n"+
 		"link bandwidth -> S1 bandwidth 3kbit loss 2%\n"+
 		"link S1 <-> bandwidth bandwidth 1gbit\n", 0, 0)
 	l := s.Header.Links

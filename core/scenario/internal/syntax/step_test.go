@@ -6,19 +6,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// head is a header that names the nodes of the tests.
-const head = "protocol paxos\nservers S1..S5\nclients C1 C2\n"
+// testHeader is a header that names the nodes of the tests.
+const testHeader = "protocol paxos\nservers S1..S5\nclients C1 C2\n"
 
-// single parses a text of head and one line, and returns its statement without its origin.
-func single(t *testing.T, line string) Statement {
+// parseOneLine parses testHeader and one line, and returns its statement without its origin.
+func parseOneLine(t *testing.T, line string) Statement {
 	t.Helper()
-	f, err := Parse("", head+line+"\n", nil)
+	f, err := Parse("", testHeader+line+"\n", nil)
 	require.NoError(t, err)
 	s, err := f.Expand(0, 0)
 	require.NoError(t, err)
 	require.Len(t, s.Body, 1)
 	require.Equal(t, line, s.Body[0].Source().Text)
-	require.Equal(t, head+line+"\n", Format(f))
+	require.Equal(t, testHeader+line+"\n", Format(f))
 	require.Equal(t, Pos{4, 1}, s.Body[0].Source().Pos)
 	return s.Body[0]
 }
@@ -83,7 +83,7 @@ func TestParserReadsEveryKindOfStep(t *testing.T) {
 		"members S2 S3":           &Members{words("S2", "S3")},
 	}
 	for line, want := range cases {
-		s := single(t, line).(*Step)
+		s := parseOneLine(t, line).(*Step)
 		require.Equal(t, want, s.Action, line)
 		require.Equal(t, When{}, s.When, line)
 		require.False(t, s.Try, line)
@@ -107,7 +107,7 @@ func TestParserReadsMessageSelectors(t *testing.T) {
 	}
 	for text, want := range cases {
 		want.Pos = Pos{4, 9}
-		move := single(t, "deliver "+text).(*Step).Action.(*Move)
+		move := parseOneLine(t, "deliver "+text).(*Step).Action.(*Move)
 		require.Equal(t, &Move{Verb: Deliver, Message: want}, move, text)
 	}
 }
@@ -131,7 +131,7 @@ func TestParserReadsActionsOnAllCurrentOrFutureMessages(t *testing.T) {
 			Until: UntilTime, UntilTime: 2 * Second},
 	}
 	for line, want := range cases {
-		got := single(t, line).(*Step).Action.(*Move)
+		got := parseOneLine(t, line).(*Step).Action.(*Move)
 		got.Message.Pos = Pos{}
 		want.Message = m
 		require.Equal(t, want, got, line)
@@ -139,16 +139,16 @@ func TestParserReadsActionsOnAllCurrentOrFutureMessages(t *testing.T) {
 }
 
 func TestParserReadsCrashBeforeOrAfterSending(t *testing.T) {
-	got := single(t, "crash S1 before sending accept").(*Step).Action
+	got := parseOneLine(t, "crash S1 before sending accept").(*Step).Action
 	require.Equal(t, &Crash{Nodes: words("S1"), Sending: BeforeSending,
 		Message: Selector{Pos: Pos{4, 25}, Kind: "accept"}}, got)
-	got = single(t, "crash S1 after sending accept #2 to S3").(*Step).Action
+	got = parseOneLine(t, "crash S1 after sending accept #2 to S3").(*Step).Action
 	require.Equal(t, &Crash{Nodes: words("S1"), Sending: AfterSending,
 		Message: Selector{Pos: Pos{4, 24}, Kind: "accept", N: 2, Ends: true, To: words("S3")}}, got)
 }
 
 func TestForgedMessageHasASenderAndAReceiver(t *testing.T) {
-	got := single(t, "forge promise(n=2) S1 -> C1").(*Step).Action
+	got := parseOneLine(t, "forge promise(n=2) S1 -> C1").(*Step).Action
 	require.Equal(t, &Forge{Selector{Pos: Pos{4, 7}, Kind: "promise", Fields: []Field{{"n", "2"}},
 		Ends: true, From: words("S1"), To: words("C1")}}, got)
 }
@@ -163,9 +163,9 @@ func TestParserReadsStepTriggers(t *testing.T) {
 			Condition: Condition{Pos: Pos{4, 10}, Kind: Leads, Node: "S2"}},
 	}
 	for line, want := range cases {
-		require.Equal(t, want, single(t, line).(*Step).When, line)
+		require.Equal(t, want, parseOneLine(t, line).(*Step).When, line)
 	}
-	s := single(t, "when chosen red at 3 try S1 proposes blue").(*Step)
+	s := parseOneLine(t, "when chosen red at 3 try S1 proposes blue").(*Step)
 	require.Equal(t, Condition{Pos: Pos{4, 6}, Kind: Chosen, Value: "red", HasSlot: true, Slot: 3},
 		s.When.Condition)
 	require.True(t, s.Try)
@@ -199,9 +199,9 @@ func TestParserSeparatesAConditionFromItsStep(t *testing.T) {
 	for text, want := range cases {
 		want.Pos = Pos{4, 6}
 		for _, step := range []string{"S3 leads", "crash S4", "C1 sends m1"} {
-			s := single(t, "when "+text+" "+step).(*Step)
+			s := parseOneLine(t, "when "+text+" "+step).(*Step)
 			require.Equal(t, want, s.When.Condition, text)
-			require.Equal(t, single(t, step).(*Step).Action, s.Action, text)
+			require.Equal(t, parseOneLine(t, step).(*Step).Action, s.Action, text)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func TestErrorNeverSuggestsTheRejectedWord(t *testing.T) {
 		for i := range line {
 			line[i] = words[random.IntN(len(words))]
 		}
-		_, err := Parse("", head+strings.Join(line, " ")+"\n", nil)
+		_, err := Parse("", testHeader+strings.Join(line, " ")+"\n", nil)
 		errs, _ := err.(Errors)
 		for _, e := range errs {
 			_, blamed, _ := strings.Cut(e.Problem, "`")
@@ -44,7 +44,7 @@ func TestErrorNeverSuggestsTheRejectedWord(t *testing.T) {
 
 func TestDeclaredNodeIsNotMistakenForAMisspelledKeyword(t *testing.T) {
 	for _, node := range []string{"B", "A", "node", "server", "proposer", "master", "holt"} {
-		why := refused(t, "protocol paxos\nservers "+node+" q r\n"+node+" crashes\n")
+		why := firstError(t, "protocol paxos\nservers "+node+" q r\n"+node+" crashes\n")
 		require.Contains(t, why, "`crashes` is not valid here; expected an action of `"+node+"`")
 		require.Contains(t, why, "did you mean `crash "+node+"`?")
 	}
@@ -56,7 +56,7 @@ func TestNameThatLooksLikeARangeGivesAWarning(t *testing.T) {
 		[]string{"3:11: `A1-A3` is read as a single node name; did you mean `A1..A3`?"},
 		warnings(t, acceptors+"P1 proposes red\nexpect chosen red\n"))
 	require.Equal(t, "4:7: unknown node `A2`: `A1-A3` is read as a single node name; expected "+
-		"`A1..A3` instead", refused(t, acceptors+"crash A2\n"))
+		"`A1..A3` instead", firstError(t, acceptors+"crash A2\n"))
 	require.Empty(t, warnings(t, "protocol paxos\nproposers P1\nacceptors A-1 A3-A1 a-b\n"))
 	require.Contains(t, warnings(t, "protocol paxos\nservers A1-3\n")[0], "did you mean `A1..A3`?")
 	require.Contains(t, warnings(t, "protocol paxos\nservers A1, A2 and A3\n")[0],
@@ -68,10 +68,10 @@ func TestMalformedNodeListGetsASuggestion(t *testing.T) {
 		"A1 - A3": "A1..A3", "A1 – A3": "A1..A3", "A1 .. A3": "A1..A3", "A1–3": "A1..A3",
 		"A1..3": "A1..A3", "A1; A2": "A1", "A1/A2/A3": "A1 A2 A3", "[A1 A2]": "A1",
 	} {
-		require.Contains(t, refused(t, "protocol paxos\nservers "+list+"\n"),
+		require.Contains(t, firstError(t, "protocol paxos\nservers "+list+"\n"),
 			"; did you mean `"+meant+"`?", list)
 	}
-	require.Contains(t, refused(t, head+"crash S1.\n"), "did you mean `S1`?")
+	require.Contains(t, firstError(t, testHeader+"crash S1.\n"), "did you mean `S1`?")
 }
 
 func TestParserRejoinsAWrappedLine(t *testing.T) {
@@ -91,9 +91,9 @@ func TestParserRejoinsAWrappedLine(t *testing.T) {
 		require.Contains(t, f.Warnings[0].Error(), "this line looks wrapped")
 	}
 	// Both readings are valid, so the parser cannot know which was meant.
-	why := refused(t, strings.Replace(whole, "red P2", "red\nP2", 1))
+	why := firstError(t, strings.Replace(whole, "red P2", "red\nP2", 1))
 	require.Contains(t, why, "or this line was wrapped, and continues below")
-	why = refused(t, whole+
+	why = firstError(t, whole+
 		"about a long sentence on what happens in the run, and\nblue never wins\n")
 	require.Contains(t, why, "or the line above was wrapped")
 }
@@ -104,8 +104,8 @@ func TestTextAroundAScenarioIsIgnoredWithAWarning(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, f.Warnings[0].Error(), "1:1: text outside the scenario")
 	require.Contains(t, f.Omitted().Error(), "1:1: this line is outside the scenario")
-	require.Contains(t, refused(t, "```\n"+text+"```\nor\n```\n"+text+"```\n"),
+	require.Contains(t, firstError(t, "```\n"+text+"```\nor\n```\n"+text+"```\n"),
 		"a second code block starts here")
 	require.Equal(t, "4:5: unknown node `S4`; expected one of `S1` `S2` `S3`; did you mean `S1`?",
-		refused(t, "> "+strings.ReplaceAll(text, "\n", "\n> ")+"  S4 leads"))
+		firstError(t, "> "+strings.ReplaceAll(text, "\n", "\n> ")+"  S4 leads"))
 }
