@@ -63,7 +63,7 @@ type stateExpansion struct {
 	successorsEnd       int32 // index just past its last successor
 	transitionCount     int32
 	changesState        bool // some transition leads to a different state
-	deferredByCacheMiss bool // deferredByCacheMiss for now, because its transitions were not cached
+	deferredByCacheMiss bool // postponed because its transitions were not cached
 }
 
 func (b *expansionBlock) reset(from, to int, asleep []uint64) {

@@ -65,7 +65,7 @@ type catchUpRequest struct {
 	clusterTag         frame.Tag
 	snapshotSlot       paxos.Slot // the snapshot to send, or to offer if the log lacks the entries
 	wantsSnapshotPiece bool       // a piece of that snapshot is wanted, and no entries
-	snapshotOffset     int64      // snapshotOffset of the piece in the snapshot's file
+	snapshotOffset     int64      // offset of the piece in the snapshot's file
 
 	entries          []paxos.Entry // the result
 	readErr          error         // why the entries or the snapshot could not be read
