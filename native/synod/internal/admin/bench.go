@@ -42,7 +42,8 @@ func BenchCommand() *cobra.Command {
 
 The command sends puts or linearizable gets over one WebSocket (/kv). It keeps --outstanding
 requests in flight by sending a new request for each response. Ctrl-C stops it early and prints
-the result so far.
+the result so far. If an overloaded node refuses a request, the command retries it, and reports
+the number of refusals.
 
 The keys begin with synod-bench/ and a random name, and are deleted at the end. Their history
 counts against the cluster's quota until it is compacted.

@@ -16,19 +16,36 @@ import (
 	"github.com/synodlab/synod/native/pipeline"
 )
 
-// benchResponseTimeout is how long to wait for any response. It is longer than a node's request
-// timeout.
-const benchResponseTimeout = 15 * time.Second
+const (
+	// benchResponseTimeout is how long to wait for any request to succeed. It is longer than a
+	// node's request timeout.
+	benchResponseTimeout = 15 * time.Second
+	// benchRetryDelay is how long to wait after a node has refused all requests in flight.
+	benchRetryDelay = 50 * time.Millisecond
+)
+
+// pipelineClient is implemented by [pipeline.Client].
+type pipelineClient interface {
+	Send(id uint32, method pipeline.Method, request pipeline.Message) error
+	Receive() (pipeline.Record, error)
+	Close()
+}
+
+// pendingRequest is a request that is in flight or waits for a retry.
+type pendingRequest struct {
+	key       int
+	firstSent time.Duration
+}
 
 // loadGenerator sends the requests of `synod bench`.
 type loadGenerator struct {
 	*benchFlags
-	client    *pipeline.Client
+	client    pipelineClient
 	keyPrefix string
 	nextKey   []byte // the key of the next request
 }
 
-func newLoadGenerator(f *benchFlags, client *pipeline.Client) *loadGenerator {
+func newLoadGenerator(f *benchFlags, client pipelineClient) *loadGenerator {
 	prefix := "synod-bench/" + rand.Text()[:6] + "/"
 	return &loadGenerator{f, client, prefix, []byte(prefix + "00000000")}
 }
@@ -61,10 +78,7 @@ func (l *loadGenerator) runBenchmark(ctx context.Context, operation string) (Ben
 			ctx, cancel = context.WithTimeout(ctx, l.duration)
 			defer cancel()
 		}
-		var seen *latencyHistogram
-		began := time.Now()
-		seen, err = l.sendRequests(ctx, total, method, request)
-		result = seen.benchResult(time.Since(began))
+		result, err = l.sendRequests(ctx, total, method, request)
 		result.Operation, result.Outstanding = operation, l.maxInFlight
 		result.ValueBytes = l.valueBytes
 	}
@@ -78,49 +92,86 @@ func (l *loadGenerator) runBenchmark(ctx context.Context, operation string) (Ben
 }
 
 // sendRequests sends a request the given number of times, cycling through the keys. When ctx is
-// done or a request fails, it stops sending and waits for the requests in flight.
+// done or a request fails, it stops sending and waits for the requests in flight. Requests that an
+// overloaded node refuses are retried, and their latency counts from the first attempt.
 func (l *loadGenerator) sendRequests(ctx context.Context, times int, method pipeline.Method,
-	request pipeline.Message) (seen *latencyHistogram, refused error) {
+	request pipeline.Message) (BenchResult, error) {
 	silence := time.AfterFunc(benchResponseTimeout, l.client.Close)
 	defer silence.Stop()
-	seen = new(latencyHistogram)
-	began, heard := time.Now(), time.Duration(0)
-	sentAt, sent := make([]time.Duration, min(l.maxInFlight, times)), 0 // indexed by request ID
-	send := func(id uint32, now time.Duration) error {
-		l.setNextKey(sent % l.keyCount)
-		sentAt[id], sent = now, sent+1
-		return l.client.Send(id, method, request)
+	var (
+		began       = time.Now()
+		lastSuccess time.Duration // updated once a second
+		latencies   latencyHistogram
+		pending     = make([]pendingRequest, min(l.maxInFlight, times)) // indexed by request ID
+		toRetry     []uint32
+
+		started, inFlight, refusals int
+		requestErr, connErr         error
+	)
+	send := func(id uint32) {
+		l.setNextKey(pending[id].key)
+		inFlight++
+		connErr = cmp.Or(connErr, l.client.Send(id, method, request))
 	}
-	var err error
-	for id := 0; id < len(sentAt) && err == nil; id++ {
-		err = send(uint32(id), time.Since(began))
+	start := func(id uint32, now time.Duration) {
+		pending[id] = pendingRequest{key: started % l.keyCount, firstSent: now}
+		started++
+		send(id)
 	}
-	for answered := 0; answered < sent && err == nil; answered++ {
+	for id := 0; id < len(pending) && connErr == nil; id++ {
+		start(uint32(id), time.Since(began))
+	}
+	for inFlight > 0 && connErr == nil {
 		var answer pipeline.Record
-		if answer, err = l.client.Receive(); err != nil {
+		if answer, connErr = l.client.Receive(); connErr != nil {
 			break
 		}
-		now := time.Since(began)
-		if now-heard > time.Second {
-			heard = now
-			silence.Reset(benchResponseTimeout)
+		if answer.ID >= uint32(len(pending)) {
+			connErr = fmt.Errorf("received a response to unknown request %d", answer.ID)
+			break
 		}
-		if answer.ID >= uint32(len(sentAt)) {
-			return seen, fmt.Errorf("received a response to unknown request %d", answer.ID)
+		inFlight--
+		now, err := time.Since(began), answer.Err()
+		switch {
+		case err == nil:
+			latencies.add(now - pending[answer.ID].firstSent)
+			if now-lastSuccess > time.Second {
+				lastSuccess = now
+				silence.Reset(benchResponseTimeout)
+			}
+		case errors.Is(err, rpctypes.ErrGRPCRequestTooManyRequests):
+			refusals++
+			toRetry = append(toRetry, answer.ID)
+			// Retrying at once would add to the overload, so each success allows one retry. If
+			// no other response is due, a delay takes its place.
+			if inFlight > 0 {
+				continue
+			}
+			time.Sleep(benchRetryDelay)
+		default:
+			requestErr = cmp.Or(requestErr, err)
 		}
-		if answer.Kind != 0 {
-			refused = cmp.Or(refused, answer.Err())
+		if requestErr != nil || ctx.Err() != nil {
 			continue
 		}
-		seen.add(now - sentAt[answer.ID])
-		if sent < times && refused == nil && ctx.Err() == nil {
-			err = send(answer.ID, now)
+		if len(toRetry) > 0 {
+			send(toRetry[0])
+			toRetry = toRetry[1:]
+		}
+		if err == nil && started < times {
+			start(answer.ID, now)
 		}
 	}
 	if !silence.Stop() {
-		err = fmt.Errorf("no response within %v", benchResponseTimeout)
+		connErr = fmt.Errorf("no successful response within %v", benchResponseTimeout)
 	}
-	return seen, cmp.Or(refused, err)
+	// Without a single success, there is no result to report the refusals in.
+	if refusals > 0 && latencies.totalCount == 0 {
+		requestErr = cmp.Or(requestErr, rpctypes.ErrGRPCRequestTooManyRequests)
+	}
+	result := latencies.benchResult(time.Since(began))
+	result.Refusals = refusals
+	return result, cmp.Or(requestErr, connErr)
 }
 
 func (l *loadGenerator) setNextKey(n int) {

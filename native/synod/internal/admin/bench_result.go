@@ -76,6 +76,7 @@ type BenchResult struct {
 	Outstanding int                `json:"outstanding"`
 	ValueBytes  int                `json:"value_bytes"`
 	Requests    int                `json:"requests"` // successful requests
+	Refusals    int                `json:"refusals"` // attempts that an overloaded node refused
 	Seconds     float64            `json:"seconds"`
 	PerSecond   float64            `json:"per_second"`
 	Latency     latencyPercentiles `json:"latency_ms"`
@@ -117,4 +118,8 @@ func (r *BenchResult) print(out io.Writer) {
 	l := &r.Latency
 	fmt.Fprintf(out, "\nlatency in ms: min %g, p50 %g, p90 %g, p99 %g, p99.9 %g, max %g\n", l.Min,
 		l.P50, l.P90, l.P99, l.P999, l.Max)
+	if r.Refusals > 0 {
+		fmt.Fprintf(out, "attempts refused because of overload: %d (latencies include retries; "+
+			"try a lower --outstanding)\n", r.Refusals)
+	}
 }
