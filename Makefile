@@ -217,7 +217,7 @@ soak-tests: build systems wasm-core
 	$(built) go test -timeout 30m ./core/... ./native/fuzz
 	$(built) go test ./native/examples/boltkv ./native/internal/rsm/backup
 	go test -run Rollback ./native/rsm
-	go test -v -timeout 60m -run AllDamage ./native/internal/storesim
+	go test -v -timeout 60m -run 'AllDamage|FixedSeeds' ./native/internal/storesim
 	go test -timeout 30m -run Overload ./native/internal/rsm/sim
 	CGO_ENABLED=1 go test -race -run 'Workers|Campaign' ./native/fuzz
 	go -C native/bench test -timeout 10m ./raft ./rsm

@@ -2,6 +2,7 @@ package storesim
 
 import (
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -15,14 +16,17 @@ import (
 	"github.com/synodlab/synod/native/internal/seeds"
 )
 
-// Each seed runs twice, because nondeterminism, such as iteration over a map or a stray goroutine,
-// shows up only as a difference between two runs. Some of the second runs record a trace, which
-// must not change the result.
+// Nondeterminism, such as iteration over a map or a stray goroutine, shows up only as a difference
+// between two runs. Every fifth seed therefore runs twice, and every seed does in the soak. Some of
+// the second runs record a trace, which must not change the result.
 func TestSimulationWithFixedSeedsPassesAndIsDeterministic(t *testing.T) {
 	all := seeds.Range{First: 1, Count: 200}
 	r := sim.RunAll(t.Context(), &all, func(seed uint64) *sim.Result {
-		first, second := Run(seed, sim.Options{}), Run(seed, sim.Options{Trace: seed%10 == 0})
-		assert.Equal(t, first.Hash, second.Hash, "two runs of seed %d differ", seed)
+		first := Run(seed, sim.Options{})
+		if seed%5 == 0 || os.Getenv("SYNOD_SOAK") != "" {
+			second := Run(seed, sim.Options{Trace: seed%10 == 0})
+			assert.Equal(t, first.Hash, second.Hash, "two runs of seed %d differ", seed)
+		}
 		return first
 	})
 	for _, x := range r.Failed {
