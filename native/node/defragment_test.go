@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
 )
 
 func TestDefragmentReturnsWhenHistoryAndOldFilesAreGone(t *testing.T) {
@@ -39,4 +41,13 @@ func TestDefragmentReturnsWhenHistoryAndOldFilesAreGone(t *testing.T) {
 	n = c.nodes[c.leader()]
 	require.Equal(t, "last", string(do(t, n, get("a")).KVs[0].Value))
 	require.NoError(t, n.Defragment(t.Context()))
+}
+
+// defragment makes a node replace its log with a snapshot. A new node refuses until a read has
+// confirmed that it has caught up, even if it already has the same state as its peers.
+func (c *cluster) defragment(id paxos.NodeID) {
+	c.t.Helper()
+	n := c.nodes[id]
+	c.eventually("the node to be ready", func() bool { return n.Status().Ready })
+	require.NoError(c.t, n.Defragment(c.t.Context()))
 }

@@ -55,7 +55,7 @@ func TestVotesSupersededByASnapshotAreNeverExecuted(t *testing.T) {
 	c.fill(2, 1, 5)
 	c.awaitSameState()
 	for _, id := range others {
-		require.NoError(t, c.nodes[id].Defragment(t.Context()))
+		c.defragment(id)
 	}
 	for _, id := range others { // after a restart they supply these slots only as a snapshot
 		c.stop(id)

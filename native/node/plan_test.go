@@ -36,7 +36,7 @@ func TestPendingMemberAddSurvivesRestartsAndIsUsedOnlyOnce(t *testing.T) {
 	c.startAll()
 	first, address := c.leader(), freeAddress(t)
 	require.EqualValues(t, 3, c.planMember(address, false).Node)
-	require.NoError(t, c.nodes[1].Defragment(t.Context())) // make node 1 restart from a snapshot
+	c.defragment(1) // make node 1 restart from a snapshot
 	c.stop(1)
 	c.stop(2)
 	c.startAll()

@@ -190,7 +190,7 @@ func clusterNeedingSnapshot(t *testing.T) *cluster {
 	c.fill(1, 0, 5)
 	c.awaitSameState()
 	for _, id := range []paxos.NodeID{1, 2} {
-		require.NoError(t, c.nodes[id].Defragment(t.Context()))
+		c.defragment(id)
 		c.stop(id)
 		c.start(id)
 	}
