@@ -215,7 +215,7 @@ soak-tests: build systems wasm-core
 	.ci/setup firefox
 	$(MAKE) page-tests
 	$(built) go test -timeout 30m ./core/... ./native/fuzz
-	$(built) go test ./native/examples/boltkv ./native/internal/rsm/backup
+	$(built) go test ./native/examples/boltkv ./native/examples/locks ./native/internal/rsm/backup
 	go test -run Rollback ./native/rsm
 	go test -v -timeout 60m -run 'AllDamage|FixedSeeds' ./native/internal/storesim
 	go test -timeout 30m -run Overload ./native/internal/rsm/sim
@@ -377,7 +377,7 @@ simulation: engine = $(shell go list ./native/internal/rsm/... | \
 	grep -vE '/(sim|backup|examine)$$' | paste -sd, -)
 simulation: whole = %/storesim %/sim %/rsmtest
 simulation:
-	go test -timeout 20m $(filter-out $(whole),$(simulated))
+	RSMTEST_SEEDS=5 go test -timeout 20m $(filter-out $(whole),$(simulated))
 	go run ./.ci/coverage
 	@mkdir -p bin
 	go test -timeout 20m -coverpkg=$(engine) -coverprofile=bin/engine.cover \

@@ -20,10 +20,13 @@ import (
 // between two runs. Every fifth seed therefore runs twice, and every seed does in the soak. Some of
 // the second runs record a trace, which must not change the result.
 func TestSimulationWithFixedSeedsPassesAndIsDeterministic(t *testing.T) {
-	all := seeds.Range{First: 1, Count: 200}
+	all, repeatEvery := seeds.Range{First: 1, Count: 120}, uint64(5)
+	if os.Getenv("SYNOD_SOAK") != "" {
+		all.Count, repeatEvery = 200, 1
+	}
 	r := sim.RunAll(t.Context(), &all, func(seed uint64) *sim.Result {
 		first := Run(seed, sim.Options{})
-		if seed%5 == 0 || os.Getenv("SYNOD_SOAK") != "" {
+		if seed%repeatEvery == 0 {
 			second := Run(seed, sim.Options{Trace: seed%10 == 0})
 			assert.Equal(t, first.Hash, second.Hash, "two runs of seed %d differ", seed)
 		}
