@@ -3,10 +3,13 @@ package storesim
 import (
 	"maps"
 	"os"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -54,6 +57,21 @@ func TestSeedsWithMembershipChangesPass(t *testing.T) {
 		t.Errorf("synod fuzz --whole-node --seed %d: %s: %s", x.Seed, x.Failure.Name,
 			x.Failure.Detail)
 	}
+}
+
+// If stopped nodes outlived a collection, they would count as live and delay the next one. The
+// heap of a long simulation would then grow with every cycle.
+func TestStoppedNodesAreFreedByOneGarbageCollection(t *testing.T) {
+	c, err := sim.ParseCase("leaders/clean/down/zeroed/log-00000002/4096")
+	require.NoError(t, err)
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	var world weak.Pointer[sim.World] // every node refers to it
+	c.Run(sim.Options{}, func(w *sim.World) sim.Writer {
+		world = weak.Make(w)
+		return newKVWorkload(w)
+	})
+	runtime.GC()
+	require.True(t, world.Value() == nil, "the simulated cluster is still in memory")
 }
 
 func TestSimulationTraceRecordsFaultsAndMessages(t *testing.T) {

@@ -111,12 +111,18 @@ type Clients struct {
 	numWakingCallers atomic.Int64
 	pendingBytes     atomic.Int64 // total size of the pending commands
 	queuedAnswers    *Answers
-	callPool         sync.Pool
+
+	// callPool is allocated separately, because the runtime refers to a pool for two collections
+	// after its last use. A pool inside this struct would keep a stopped node in memory that long.
+	callPool atomic.Pointer[sync.Pool]
 }
 
 // NewCall is like NewCallUntil, but may reuse a call that was passed to Recycle.
 func (c *Clients) NewCall(ctx context.Context) *Call {
-	call, found := c.callPool.Get().(*Call)
+	if c.callPool.Load() == nil {
+		c.callPool.CompareAndSwap(nil, new(sync.Pool))
+	}
+	call, found := c.callPool.Load().Get().(*Call)
 	if !found {
 		call = &Call{done: make(chan struct{}, 1)}
 	}
@@ -129,7 +135,7 @@ func (c *Clients) NewCall(ctx context.Context) *Call {
 func (c *Clients) Recycle(call *Call) {
 	call.response = nil
 	call.notifyOnResume.Store(nil)
-	c.callPool.Put(call)
+	c.callPool.Load().Put(call)
 }
 
 // Admit counts a new pending command. It reports false if the number or total size of pending
