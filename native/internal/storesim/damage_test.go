@@ -48,6 +48,10 @@ func TestDiskDamageSampleIsHandledSafely(t *testing.T) {
 	}
 	assert.ElementsMatch(t, sim.DamageKinds(), slices.Collect(maps.Keys(kinds)))
 	interrupted := sampleCases(interruptedRepairCases(t, toInterrupt), func(c sim.Case) string {
+		// This node votes after its log file was deleted, so the moment of the crash matters.
+		if c.Directory == "leaders" && c.Stop == "uncached" && c.Kind == "missing" && c.Step < 6 {
+			return c.String()
+		}
 		return c.Directory + c.Stop + c.Damage.String()
 	})
 	steps := runCases(t, append(cases, interrupted...))

@@ -71,6 +71,8 @@ type damageAssessment struct {
 	firstUndetectableLSN paxos.LSN
 	// mayReplaceDisk means that the node may have lost its identity or both copies of its promise.
 	mayReplaceDisk bool
+	// deletedLogWriter is the process, if any, whose current log file was deleted while it ran.
+	deletedLogWriter *Process
 }
 
 // assessDamage returns the loss that damage would cause on a machine, without damaging it.
@@ -78,6 +80,9 @@ func (w *World) assessDamage(m *Machine, damage ...Damage) *damageAssessment {
 	l := &damageAssessment{damagedDisk: m.disk.Copy(), damagedAt: w.now}
 	for _, d := range damage {
 		w.applyDamage(d, m, l.damagedDisk)
+		if d.Kind == missingFile && d.File == newestFile(m.disk, isLogFile) {
+			l.deletedLogWriter = m.process
+		}
 	}
 	l.dataDirContents = w.contentsAfterDamage(m.disk, l.damagedDisk)
 	l.lostEntries = l.dataDirContents.lostEntries()
@@ -121,6 +126,22 @@ func (w *World) assessDamage(m *Machine, damage ...Damage) *damageAssessment {
 		l.lostEntries = append(l.lostEntries, lostEntry{slot: paxos.Forever})
 	}
 	return l
+}
+
+// assessWritesToDeletedLog extends the verdict when a process dies before it has noticed that its
+// log file was deleted. The records that it has written since are lost too, and the loss of those
+// from the last second may go undetected.
+func (p *Process) assessWritesToDeletedLog() {
+	m := p.machine
+	l, j := m.unrepairedDamage, &m.diskWrites
+	if l == nil || l.deletedLogWriter != p || p.repairingDisk || m.repairedAt > l.damagedAt {
+		return
+	}
+	for _, x := range j.writes[j.lossDetectableCount:j.durableCount] {
+		if l.firstUndetectableLSN == 0 && x.durableAt > l.damagedAt {
+			l.firstUndetectableLSN = x.LSN
+		}
+	}
 }
 
 // inflictDamage damages a machine's disk. The page cache hides the damage if it can.

@@ -248,6 +248,7 @@ func (w *World) kill(p *Process, down time.Duration) {
 	}
 	p.dead, m.process, m.nextStartAt = true, nil, w.now+down
 	m.diskWrites.markLossDetectable(w.now)
+	p.assessWritesToDeletedLog()
 	w.extendFaultPeriod(down)
 	p.fileSystem.Kill()
 	p.cancelCoroutines()
