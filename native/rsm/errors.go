@@ -13,9 +13,10 @@ var (
 	// ErrUnknownOutcome means that a command may have taken effect, or may still do so. After any
 	// other error it has not, and never will.
 	ErrUnknownOutcome = base.ErrUnknownOutcome
-	// ErrNoLeader means that this node found no leader within four seconds, or that it is new and
-	// has not caught up yet. Try again, here or at another node. A node that was removed from the
-	// group also returns this error, and then only another node can help.
+	// ErrNoLeader means that this node found no leader within four seconds or four election
+	// timeouts, whichever is longer, or that it is new and has not caught up yet. Try again, here
+	// or at another node. A node that was removed from the group also returns this error, and then
+	// only another node can help.
 	ErrNoLeader = base.ErrNoLeader
 	// ErrBusy means that 4,096 requests, or 256 MiB of commands, are already waiting at this node,
 	// that a command would have missed its deadline behind others, or that a request waited too

@@ -24,8 +24,8 @@ type tlsFlags struct {
 
 func (f *tlsFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.clientFiles.Cert, "cert-file", "",
-		"certificate `FILE` of this node, in PEM format; it enables TLS on the client, peer and "+
-			"HTTP listeners; 'synod cert' creates one")
+		"certificate `FILE` of this node, in PEM format; it enables TLS on the client and HTTP "+
+			"listeners and, with a CA file, on the peer listener; 'synod cert' creates one")
 	flags.StringVar(&f.clientFiles.Key, "key-file", "", "private key `FILE` for --cert-file")
 	flags.StringVar(&f.clientFiles.CA, "trusted-ca-file", "",
 		"CA bundle `FILE` that verifies the certificates of clients and other nodes")
