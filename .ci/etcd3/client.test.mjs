@@ -55,7 +55,7 @@ after(async () => {
   rmSync(dir, { recursive: true });
 });
 
-test('keys, ranges and transactions', async () => {
+test('puts, range reads and transactions work', async () => {
   await client.put('kv/a').value('1');
   assert.deepEqual(await client.getAll().prefix('kv/').strings(), { 'kv/a': '1' });
   const swap = (from, to) =>
@@ -69,7 +69,7 @@ test('keys, ranges and transactions', async () => {
   assert.equal(await client.get('kv/a').string(), '2!');
 });
 
-test('a watch, from now and from the past', async () => {
+test('a watch delivers events from the current or an earlier revision', async () => {
   const heard = [];
   const listen = (watcher, name) =>
     watcher
@@ -102,7 +102,7 @@ test('revoking a lease deletes its keys', async () => {
   assert.equal(await client.get('lease/a').string(), null);
 });
 
-test('a lock has one holder', async () => {
+test('a lock cannot be acquired again until it is released', async () => {
   const lock = await client.lock('lock/a').ttl(10).acquire();
   await assert.rejects(client.lock('lock/a').ttl(10).acquire(), EtcdLockFailedError);
   await lock.release();

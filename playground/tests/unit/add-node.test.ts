@@ -5,7 +5,7 @@ import { addNode } from "../../src/model/add-node";
 const nodes = (role: string, names: string) =>
   names.split(" ").map((name) => ({ name, roles: [role], leads: false }));
 
-test("a new node continues the names of its role", () => {
+test("a new node gets the next unused name for its role", () => {
   for (const [line, names, added] of [
     ["servers S1..S3", "S1 S2 S3", "servers S1..S3 S4"],
     ["servers 0..9", "0 9", "servers 0..9 10"],
@@ -35,6 +35,6 @@ test("the first client gets a line below the other nodes", () => {
   );
 });
 
-test("a role whose size is a variable is refused", () => {
+test("a node cannot be added to a role whose size is a variable", () => {
   assert.throws(() => addNode("servers S1..S$n", 0, "server", nodes("server", "S1")), /variable/);
 });

@@ -62,7 +62,7 @@ test("the exercise accepts exactly the decisions that the course teaches", async
   assert.equal(chosenBefore.size, 2);
 });
 
-test("input that is no ballot number is refused without counting as a mistake", async () => {
+test("an invalid ballot number is refused, and does not count as a mistake", async () => {
   const attempt = begin(1);
   for (const number of [0, -3, 4.5, 1002, Number.NaN, Infinity])
     await refused(attempt, () => attempt.prepare(number), /whole number from 1 to 999/);

@@ -39,7 +39,7 @@ test("an action creates a branch of the scenario that it changed", () => {
   );
 });
 
-test("equal texts are one branch", () => {
+test("an action that produces the text of an existing branch reuses that branch", () => {
   const tree = forked();
   const again = grow({ ...tree, branch: 0 }, "a crash", "crash 1", 4);
   assert.equal(again.branches.length, tree.branches.length);

@@ -32,7 +32,7 @@ test("only the accept that chooses a value depends on the rest of its quorum", (
   assert.deepEqual(evidenceOfEvent(trace, third!, []), [third]);
 });
 
-test("a lost message is shown with the crash or the cut link that lost it", () => {
+test("the causal past includes a lost message and the crash or cut link that caused it", () => {
   for (const fault of ["crash A1", "cut P1 -> A1"]) {
     const { trace } = runText(`${roles}${fault}\nP1 proposes red\n`);
     const last = events(trace, Kind.Deliver)
@@ -47,7 +47,7 @@ test("a lost message is shown with the crash or the cut link that lost it", () =
   }
 });
 
-test("every violation in the library is explained by both sides and their whole past", () => {
+test("each library violation is explained by the conflicting events and their causes", () => {
   const properties = new Set<string>();
   let [lit, all] = [0, 0];
   for (const { id } of library.filter((e) => /^expect breaks/m.test(e.text))) {
@@ -93,7 +93,7 @@ function influences(trace: Trace, last: number): number[] {
     .filter((i) => i <= (clock.get(trace.node(i)) ?? -1));
 }
 
-test("the past of a long trace takes a bounded number of reads for each event", () => {
+test("computing the causal past takes a bounded number of reads per event", () => {
   const pingPong = Array.from({ length: 20_000 }, (_, i): Event => {
     const kind = i % 2 ? Kind.Deliver : Kind.Send;
     return { kind, node: ((i + 1) >> 1) % 2, message: (i >> 1) + 1, cause: i - 1 };

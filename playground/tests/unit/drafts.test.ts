@@ -11,7 +11,7 @@ test("version 1 of the format stays readable", () => {
   assert.deepEqual(drafts.list(), [{ id: "synod.draft.1.5.a", text: "## Mine" }]);
 });
 
-test("starting a lesson keeps the previous one", () => {
+test("starting a new lesson draft keeps the previous draft", () => {
   const storage = memory();
   const drafts = over(storage);
   drafts.save(drafts.open("template"), "mine");

@@ -47,7 +47,7 @@ test("a command that is sent at the end of a run is answered", () => {
   assert.ok(act(`${cluster}until 1s\n`, "C1 sends m1").sequel.includes(Kind.Reply));
 });
 
-test("the end of a run is moved in its own line, and only in the case that is shown", () => {
+test("extending a run edits its until line in place, and affects only the case shown", () => {
   const { text } = act(`${cluster}until 1s # enough\n`, "crash S1");
   assert.match(text, /^until 1\d00ms # enough$/m);
   const cases = act(`${cluster}until 1s\ncase a\ncase b\n`, "crash S1", { chosen: 1 });
@@ -55,7 +55,7 @@ test("the end of a run is moved in its own line, and only in the case that is sh
   assert.match(cases.text, /until 1s\ncase a\ncase b\n/);
 });
 
-test("a run that has time for the consequences keeps its end", () => {
+test("a run is not extended if an action already has time to take effect", () => {
   assert.match(act(`${cluster}until 1s\n`, "crash S1", { event: 5 }).text, /^until 1s$/m);
   const paxos = "protocol paxos\nservers S1 S2 S3\nS1 proposes red\n";
   for (const text of [paxos, `schedule by-hand\n${paxos}`])

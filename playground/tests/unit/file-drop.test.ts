@@ -4,7 +4,7 @@ import { isScenario, isTrace, textOf } from "../../src/editor/file-drop";
 
 const scenario = "title Grüße\nprotocol paxos\n";
 
-test("a text is read as editors write it", () => {
+test("UTF-8 and UTF-16 files are decoded, and binary files are rejected", () => {
   const utf8 = new TextEncoder().encode(scenario);
   const wide = (order: "LE" | "BE", mark: boolean): Uint8Array => {
     const text = (mark ? "\ufeff" : "") + scenario;

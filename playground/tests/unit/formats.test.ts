@@ -23,7 +23,7 @@ until 1s
 expect agree
 `;
 
-test("an exported test is the one in this repository, which Go runs", () => {
+test("the exported Go test matches tests/exported/run_test.go", () => {
   const kept = readFileSync("tests/exported/run_test.go", "utf8");
   assert.equal(goTest(scenario, title, "https://example.org/#K-15"), kept);
 });
@@ -55,7 +55,7 @@ test("a Mermaid diagram has every message, and escapes all text", () => {
   assert.ok(lines.some((l) => /^ {2}Note over n0,n5: \d+#58; #35;35#59; #34;said#34;$/.test(l)));
 });
 
-test("the frame of a link is one element, whatever its title says", () => {
+test("the iframe that embeds a link escapes its URL and title", () => {
   const html = frame("https://example.org/?a&b#K-15&at=3", `"><script>alert('x')</script>&amp;`);
   assert.match(html, /^<iframe src="https:\/\/example.org\/\?a&#38;b#K-15&#38;at=3" /);
   assert.equal(html.match(/[<>]/g)?.length, 4);

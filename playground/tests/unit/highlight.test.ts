@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { tokens } from "../../src/editor/highlight";
 
-test("the tokens of a line are the line", () => {
+test("joining the tokens of a line reproduces the line", () => {
   for (const line of [
     "deliver q1 1 -> 0 1 2",
     '  title # a "title',
@@ -24,7 +24,7 @@ test("the tokens of a line are the line", () => {
   }
 });
 
-test("a number sign before a digit names a message, else it begins a comment", () => {
+test("a # starts a comment unless a digit follows it", () => {
   assert.ok(!tokens("lose accept #2 S1 -> S2").some(([is]) => is === "comment"));
   assert.deepEqual(tokens("run # on").at(-1), ["comment", "# on"]);
 });

@@ -92,7 +92,7 @@ test("the memory of a large search is freed", async () => {
   assert.ok(!h.posted.some((m) => "stream" in m && m.stream === "ended" && m.run === 1));
 });
 
-test("after the core threw, a new one answers the next question at the same place", async () => {
+test("after the core throws, a new instance restores the run for the next request", async () => {
   const h = hosted();
   await h.open(1, race);
   await h.verdict(1);
@@ -104,7 +104,7 @@ test("after the core threw, a new one answers the next question at the same plac
   assert.equal(h.made.length, 2);
 });
 
-test("a run interrupted by a failed request ends the same in a new instance", async () => {
+test("a run interrupted by a failed request gets the same verdict in a new instance", async () => {
   const whole = hosted();
   const h = hosted();
   await whole.open(1, search);
@@ -116,7 +116,7 @@ test("a run interrupted by a failed request ends the same in a new instance", as
   assert.equal(h.made.length, 2);
 });
 
-test("a run that broke down says so, and the next is opened in a new instance", async () => {
+test("a core failure during a run is reported, and the next run still works", async () => {
   const h = hosted();
   await h.open(1, search);
   await h.heard("searching", 1);
@@ -143,7 +143,7 @@ test("a search result is reused when its run is opened again", async () => {
   assert.ok(searched(4), "it was to search anew");
 });
 
-test("of the runs that were searched only the last are kept", async () => {
+test("only the most recent search results are cached", async () => {
   const h = hosted();
   for (let run = 1; run <= 34; run++) {
     await h.open(run, `title ${run}\n${search.replace("0..1", "0..0").replace("3921", "51")}`);
@@ -182,7 +182,7 @@ test("a run looks the same whichever run was open before", async () => {
   assert.equal(used.made.length, 1);
 });
 
-test("the events of a run, opened as a file, are drawn as the run is", async () => {
+test("a run's exported trace produces the same diagram as the run itself", async () => {
   const h = hosted();
   await h.open(1, race);
   const { trace_hash, events } = await h.verdict(1);

@@ -12,7 +12,7 @@ function pagesOf(text: string): Page[] {
   return path!.pages;
 }
 
-test("a copy of a course page says the same, and has the rules taught so far", () => {
+test("a copy of a course page has the same content, and the rules taught so far", () => {
   const files = readdirSync("lessons").filter((name) => /^\d/.test(name));
   assert.ok(files.length > 0);
   for (const file of files) {

@@ -22,7 +22,7 @@ test("a link with a level's first wording still opens that level", () => {
   assert.equal(level.key, "Nobody listens");
 });
 
-test("a fault can be played as often as the level says", () => {
+test("a level limits how often each fault can be played", () => {
   const level = titled("An acceptor without a disk");
   const choices = ["deliver prepare #2 P1 -> A1", "lose prepare P1 -> A1", "crash A1", "wipe A2"];
   assert.deepEqual(allowed(level, [], choices), [choices[0], "crash A1"]);
@@ -31,7 +31,7 @@ test("a fault can be played as often as the level says", () => {
   assert.deepEqual(allowed(level, ["crash A1", "restart A1"], ["crash A1"]), []);
 });
 
-test("a step that does more than one thing, or what no button offers, is not fair", () => {
+test("a level rejects compound steps and steps that no button offers", () => {
   const level = titled("Ignoring reported votes");
   assert.ok(isFair(level, ["deliver prepare P1 -> A1", "deliver promise A1 -> P1"]));
   for (const step of [

@@ -8,7 +8,7 @@ const library = JSON.parse(
   readFileSync(process.env.SYNOD_LIBRARY ?? "../bin/library.json", "utf8"),
 ) as Entry[];
 
-test("a scenario is among the first three by the words that people use", () => {
+test("common queries find the expected scenario among the first three results", () => {
   const asked: [string, RegExp][] = [
     ["split brain", /[Ss]plit brain/],
     ["two proposers livelock", /preempt each other forever/],

@@ -14,7 +14,7 @@ import {
 
 const link = (bytes: Uint8Array) => `#s=1.${Buffer.from(bytes).toString("base64url")}`;
 
-test("a link gives back the text and the view that it was made of", async () => {
+test("decoding a link returns the text and the view that were encoded", async () => {
   const text = "title Grüße ⊥ 投票\nservers S1..S3\n";
   const view = { at: -1, run: 12, case: 3, view: "text", h: "0123abcd" };
   const made = await encode(text, view);
@@ -22,7 +22,7 @@ test("a link gives back the text and the view that it was made of", async () => 
   assert.deepEqual(await decode(made), { text, ...view });
 });
 
-test("a whole address is a link, and the empty text is a text", async () => {
+test("full URLs and empty texts decode, and isWhole detects altered links", async () => {
   const made = await encode("");
   assert.equal((await decode(`https://example.test/p/${made}`)).text, "");
   assert.equal(isWhole(seal(made)), true);
@@ -55,7 +55,7 @@ test("a short link names a scenario of the library, and may be written by hand",
   assert.throws(() => readNamed("#L-08&at=1x"), /are not valid/);
 });
 
-test("the checksum is that of the core, whose tests read the same table", () => {
+test("link checksums match those in the Go core's test data", () => {
   const table = readFileSync("../core/scenario/link/testdata/sealed.txt", "utf8");
   const links = table.trim().split("\n");
   assert.ok(links.length > 1);
@@ -72,7 +72,7 @@ test("a trace link begins with #t=, and is empty if the trace is too long", asyn
   assert.equal(await encodeTrace(lines.repeat(10), 7), "");
 });
 
-test("what another encoder deflated is understood", async () => {
+test("a link compressed by another deflate encoder can be decoded", async () => {
   assert.equal((await decode(link(deflateRawSync("run\n", { level: 1 })))).text, "run\n");
 });
 
@@ -84,7 +84,7 @@ test("a link that unpacks to more than 256 KiB is refused", async () => {
   await assert.rejects(decode(`#s=1.${"A".repeat(1 << 20)}`), /more than 256 KiB/);
 });
 
-test("a damaged link says what is wrong with it", async () => {
+test("a damaged link is rejected with an error that names the problem", async () => {
   const whole = await encode("title a damaged link\nservers S1 S2\n");
   await assert.rejects(decode("#at=3"), /contains no run/);
   await assert.rejects(decode("#s=2.AAAA"), /version/);
@@ -98,7 +98,7 @@ test("invalid view options are ignored", async () => {
   assert.deepEqual(await decode((await encode("run\n")) + odd), { text: "run\n" });
 });
 
-test("a text that cannot be compressed gets its link", async () => {
+test("a large text that compresses poorly can be encoded and decoded", async () => {
   const signs = Array.from({ length: 80_000 }, (_, i) => 200 + ((i * i) % 30011));
   const text = signs.map((sign) => String.fromCharCode(sign)).join("");
   assert.equal((await decode(await encode(text))).text, text);

@@ -15,7 +15,7 @@ function server(files: Record<string, Response>) {
   return { asked, ask };
 }
 
-test("a server that compresses gets one request", async () => {
+test("the core is loaded with one request if the server compresses it", async () => {
   const headers = { "Content-Encoding": "br", "Content-Type": "application/wasm" };
   const { asked, ask } = server({ core: new Response(empty, { headers }) });
   assert.ok((await load("core", ask)) instanceof WebAssembly.Module);
@@ -39,7 +39,7 @@ test("the .gz file is requested first from a server known not to compress", asyn
   assert.deepEqual(asked, ["core.gz", "core"]);
 });
 
-test("a small file is not asked for twice", async () => {
+test("the .gz copy of a small file is not requested", async () => {
   const headers = { "Content-Length": "8" };
   const { asked, ask } = server({ core: new Response(empty, { headers }) });
   assert.ok((await load("core", ask)) instanceof WebAssembly.Module);

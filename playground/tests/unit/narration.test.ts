@@ -34,7 +34,7 @@ function narrated(text: string, events = 400, vocabulary = -1) {
   return { sentences, layout };
 }
 
-test("an arrow bears the name that its message has in the sentence", () => {
+test("an arrow's label appears in the sentences that narrate its message", () => {
   let compared = 0;
   for (const [i, entry] of library.entries()) {
     if (/^explore /m.test(entry.text)) continue;
@@ -62,7 +62,7 @@ test("sentences omit empty fields, except for a promise that reports no vote", (
   assert.ok(narrated(paxos).sentences.some((s) => /sends R1\(-1, nil\)/.test(s)));
 });
 
-test("an acceptor that refuses says what it has promised, higher or the same", () => {
+test("the sentence for a rejection names the ballot that the acceptor has promised", () => {
   const race =
     "protocol paxos\nproposers P1 P2\nacceptors A1\nschedule by-hand\n" +
     "P1 proposes red with 2\ndeliver prepare P1 -> A1\n" +
@@ -74,7 +74,7 @@ test("an acceptor that refuses says what it has promised, higher or the same", (
   );
 });
 
-test("a disk reports what it is asked for, and says no more than it knows", () => {
+test("narration says that a disk reports a write as durable, and that it lies", () => {
   const slow =
     "protocol multi-paxos\nservers S1 S2 S3\nclients C1\ndisk sync 5ms\nC1 sends m1..m3\n" +
     "at 300ms disk S1 lies\nuntil 400ms\n";

@@ -23,7 +23,7 @@ test("steps stop at both ends of the run", () => {
   assert.equal(move(run, 3, 1, "event"), 4);
 });
 
-test("a step by message leads to where one arrives or is lost", () => {
+test("stepping by message stops where a message is delivered or lost", () => {
   assert.equal(move(run, 0, 1, "message"), 4);
   assert.equal(move(run, 4, 1, "message"), 6);
   assert.equal(move(run, 6, 1, "message"), 8);
@@ -31,12 +31,12 @@ test("a step by message leads to where one arrives or is lost", () => {
   assert.equal(move(run, 4, -1, "message"), 0);
 });
 
-test("a step by node passes over what happens elsewhere", () => {
+test("stepping by node skips the events of other nodes", () => {
   assert.equal(move(run, 1, 1, "node", 1), 4);
   assert.equal(move(run, 7, -1, "node", 1), 5);
 });
 
-test("a step by line stops just before the next line takes effect", () => {
+test("stepping by line stops just before the next line takes effect", () => {
   assert.deepEqual(
     [0, 3, 5, 6, 8].map((p) => move(run, p, 1, "line")),
     [3, 5, 6, 8, 8],
@@ -47,14 +47,14 @@ test("a step by line stops just before the next line takes effect", () => {
   );
 });
 
-test("the line shown is the last that made something happen", () => {
+test("the current scenario line is the last one that caused an event", () => {
   assert.deepEqual(
     [0, 1, 3, 4, 5, 6, 8].map((p) => lineAt(run, p)),
     [0, 4, 4, 5, 5, 6, 7],
   );
 });
 
-test("a message knows where it was sent and where it ended", () => {
+test("messageEvents finds the events that send, deliver and lose a message", () => {
   assert.deepEqual(messageEvents(run, 2), { sent: 2, ends: [5], ended: 5 });
   assert.deepEqual(messageEvents(run, 9), { sent: -1, ends: [], ended: -1 });
   const about = { from: 0, to: 1, message: 1 };
@@ -103,7 +103,7 @@ test("no step lands on a hidden event, except at the end", () => {
   assert.deepEqual(go(1, "line"), [1, 5, 5, 5, 6, 8, 8, 8]);
 });
 
-test("steps count positions both ways, also those of events that are not laid out yet", () => {
+test("step numbers convert to positions and back, even for events not yet laid out", () => {
   for (const steps of [without([1, 2, 3, 7]), without([1, 2], 4), new Steps(undefined, 8)]) {
     const positions = Array.from({ length: steps.count + 1 }, (_, n) => steps.position(n));
     assert.deepEqual([positions[0], positions.at(-1)], [0, 8]);

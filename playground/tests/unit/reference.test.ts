@@ -4,7 +4,7 @@ import { fitted } from "../../src/editor/reference";
 
 const node = (name: string, ...roles: string[]) => ({ name, roles, leads: false });
 
-test("an example names the nodes of the text", () => {
+test("a reference example is rewritten to use the current scenario's node names", () => {
   const nodes = [node("u1", "client"), node("A1", "acceptor"), node("P1", "proposer")];
   assert.equal(fitted("C1 sends m1 m2 to S1 S2", nodes), "u1 sends m1 m2 to A1 P1");
   assert.equal(fitted("crash P1 S1", nodes), "crash P1 A1");

@@ -78,7 +78,7 @@ test("every protocol shows each message in flight, and the same cluster after a 
   }
 });
 
-test("the nodes of every protocol stand apart and inside the picture", () => {
+test("the nodes of every protocol fit inside the picture without overlapping", () => {
   for (const { id, text } of oneForEachProtocol.values()) {
     const { at, trace } = film(text);
     const cluster = at(trace.count >> 1);
@@ -101,7 +101,7 @@ test("the nodes of every protocol stand apart and inside the picture", () => {
   }
 });
 
-test("a chosen value names its quorum, and a line of state waits for its rows", () => {
+test("a chosen value shows its quorum, and a state line is hidden until it has values", () => {
   const { at, trace } = film(
     "protocol paxos\nproposers P\nacceptors A B C\ncrash C\nP proposes red with 7\n",
     ["{accepted_value} in {accepted}"],

@@ -43,7 +43,7 @@ function obey(safeguard: guards.Safeguard, frame: Frame): actions.Plan {
 }
 
 for (const safeguard of guards.safeguards) {
-  test(`${safeguard.name}: the hints succeed in a minute, and the replay holds`, async (t) => {
+  test(`${safeguard.name}: hints cause a violation that the safeguard prevents`, async (t) => {
     let longest = 0;
     for (let seed = 1; seed <= RUNS; seed++) {
       const random = randomFrom(seed);

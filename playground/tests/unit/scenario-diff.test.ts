@@ -20,7 +20,7 @@ function summary(text: string): string {
   return changed.from.id + parts.join("");
 }
 
-test("an edited scenario says what was changed", () => {
+test("the summary of an edited scenario describes the changes", () => {
   const cases: [string, string][] = [
     [`${duel}at event 8 crash A1\n`, "L-08, with one line added: `at event 8 crash A1`"],
     [`${duel}crash A1\nrestart A1\n`, "L-08, with 2 lines added: `crash A1`, `restart A1`"],
@@ -51,7 +51,7 @@ test("an unrelated text is not attributed to a library scenario", () => {
   assert.equal(summary(""), "");
 });
 
-test("a long text is compared in little time", () => {
+test("a scenario with 3000 added lines can be compared", () => {
   const lines = Array.from({ length: 3000 }, (_, i) => `note "${i}"`).join("\n");
   assert.match(summary(`${duel}${lines}`), /^L-08, with 3000 lines added$/);
 });

@@ -43,7 +43,7 @@ async function branch(run: LiveRun, at: number): Promise<boolean> {
   return repeated;
 }
 
-test("only a branch in the first half of a long run starts from the beginning", async () => {
+test("branching a long run replays it from the start only for an early branch", async () => {
   const run = new LiveRun(newCore());
   await run.open(script, 24 * MINUTE);
   assert.equal(await branch(run, 22 * MINUTE), false);
@@ -51,7 +51,7 @@ test("only a branch in the first half of a long run starts from the beginning", 
   assert.equal(await branch(run, 4 * MINUTE), true);
 });
 
-test("a script that a live run cannot append is repeated whole", async () => {
+test("a script that cannot be appended to a live run is replayed from the start", async () => {
   const run = new LiveRun(newCore());
   await run.open(script.with(MINUTE, ["crash S4"]), 24 * MINUTE);
   assert.equal(await branch(run, 14 * MINUTE), true);

@@ -5,7 +5,7 @@ import { following } from "../../src/panels/causes";
 import { logsOf } from "../../src/panels/log-grid";
 import { run, runText } from "./library";
 
-test("a later ballot is bound to the value that its promises report", () => {
+test("a later ballot proposes the value that its promises report", () => {
   const { trace } = run("K-26");
   const [ten, eleven] = ballotsOf(trace, trace.count, 0);
   assert.deepEqual([ten!.number, ...ten!.proposes, ...ten!.chosen], [10, "a", "a"]);
@@ -26,7 +26,7 @@ test("a slot that nobody has filled is a hole in the grid", () => {
   assert.deepEqual(slotsOf(trace, trace.count), [1, 2, 3]);
 });
 
-test("to follow a command shows none of the others", () => {
+test("following a command selects only the events of that command", () => {
   const { trace } = run("M-55");
   const events = [...following(trace, "m2")];
   assert.ok(events.length > 5);

@@ -4,7 +4,7 @@ import { EMPTY, Kind } from "../../src/engine/core.gen";
 import { TableState } from "../../src/model/table-state";
 import { type Change, records, trace } from "./recording";
 
-test("cells hold numbers, texts, states and nothing", () => {
+test("a table cell is decoded as a number, a text or an empty cell", () => {
   const t = trace(
     [{ kind: Kind.Note }],
     [
@@ -28,13 +28,13 @@ test("cells hold numbers, texts, states and nothing", () => {
   );
 });
 
-test("a bit distinguishes a state from a text", () => {
+test("a table cell with the state bit set is decoded as a state, not as text", () => {
   const cell = ((7n | (1n << 32n)) << 1n) | 1n;
   const t = trace([{ kind: Kind.Note }], [{ event: 0, row: 0, node: 0, cell }], ["red"]);
   assert.deepEqual(t.changeCell(0), { is: "state", history: 7 });
 });
 
-test("a seek to any position, from any other, gives what replay gives", () => {
+test("seeking to any position gives the same table as replaying from the start", () => {
   const list: Change[] = [];
   let chance = 1;
   const next = (n: number): number => {
@@ -57,7 +57,7 @@ test("a seek to any position, from any other, gives what replay gives", () => {
   }
 });
 
-test("records keep their bytes when the trace grows", () => {
+test("existing records are unchanged when the trace grows", () => {
   const t = trace(
     [{ kind: Kind.Accept, at: 2 ** 40, ballot: 11, value: 1, node: 3, line: 7 }],
     [],

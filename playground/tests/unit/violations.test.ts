@@ -16,7 +16,7 @@ test("every violation in the library is reworded, and keeps its names and number
   assert.ok(seen.size >= 14, [...seen].join());
 });
 
-test("slots, views and numbered nodes are named", () => {
+test("a reworded violation labels its slots, views and numbered nodes", () => {
   assert.equal(
     plainViolation("agree", "1 has {1,{1,2}}, 3 has {1,{3}} for view 1"),
     "node 1 decided on {1,{1,2}} for view 1, but node 3 decided on {1,{3}}",
@@ -27,7 +27,7 @@ test("slots, views and numbered nodes are named", () => {
   );
 });
 
-test("a quoted value is kept whatever it contains", () => {
+test("rewording a violation preserves a quoted value, whatever it contains", () => {
   const pieces = ["", ", S9 has ", " for slot 1", "$1", "$&", '\\"', "\\\\", "TEXT", "é"];
   for (const value of pieces.flatMap((a) => pieces.map((b) => `"${a}${b}"`)))
     assert.equal(

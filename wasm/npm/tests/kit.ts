@@ -53,7 +53,7 @@ function delayLogWrites(sql: Sql): void {
   };
 }
 
-void test("a vote that leaves before it is durable loses a command", async () => {
+void test("a vote sent before it is durable causes a reproducible failure", async () => {
   const patched = new WeakSet<Sql>();
   class EarlyVoter extends Counter {
     constructor(ctx: { storage: { sql: Sql } }, env: object) {

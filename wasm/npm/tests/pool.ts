@@ -138,7 +138,7 @@ scenario("sixty replicas with small commands fit in 64 MB", async () => {
   for (const replica of replicas) replica.close();
 });
 
-scenario("an object whose clock lags does not close the others' replicas", async (platform) => {
+scenario("an object with a lagging clock does not close other replicas", async (platform) => {
   await platform.sleep(100);
   const ahead = openLeader();
   platform.scheduler.now -= 50;

@@ -17,7 +17,7 @@ class ForgetsOldForm extends V2 {
   }
 }
 
-scenario("a class that cannot repeat an import does not drop it", V1, async (rig, p) => {
+scenario("an import survives a class that cannot restore it", V1, async (rig, p) => {
   await rig.group.import(await backupAfter(rig, add("a")));
   await p.sleep(QUIET_MS);
   rig.deploy(ForgetsOldForm);
@@ -62,7 +62,7 @@ class SavesSet extends Listing1 {
   }
 }
 
-scenario("a group without commands is healthy, and has a backup", SavesSet, async (rig, p) => {
+scenario("an empty group is healthy and can be backed up", SavesSet, async (rig, p) => {
   await rig.expect([]);
   await group(p.namespace, "copy").import(await rig.group.export());
   assert.deepEqual(p.logs, []);

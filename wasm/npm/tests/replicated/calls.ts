@@ -7,7 +7,7 @@ import { add, duration, NODES, QUIET_MS, scenario, V0, V1 } from "./fixtures";
 const DAY_MS = 86_400_000;
 
 for (const node of NODES)
-  scenario(`object ${node} delays at most one call while it is silent`, V1, async (rig, p) => {
+  scenario(`unreachable object ${node} delays at most one call`, V1, async (rig, p) => {
     await rig.group.propose(add(0));
     p.network.cut("caller", `g/${node}`);
     assert.ok((await duration(rig.group.propose(add(1)))) < 1000);
@@ -17,7 +17,7 @@ for (const node of NODES)
     assert.ok((await duration(rig.group.propose(add(3)))) < 2000);
   });
 
-scenario("an overloaded object is not asked again, and others back off", V1, async (rig, p) => {
+scenario("calls do not retry on overload, and back off on other errors", V1, async (rig, p) => {
   for (const node of NODES)
     rig.object(node).failure = Object.assign(new Error("too busy"), { overloaded: true });
   const overloaded = { name: "UnavailableError", overloaded: true, message: /too busy/ };
@@ -48,7 +48,7 @@ for (const [name, Class] of Object.entries({ V0, V1 })) {
     await assert.rejects(rig.group.propose({ op: "?", value: [1] }), error);
   });
 
-  scenario(`no caller's clock moves the time of ${name}`, Class, async (rig, p) => {
+  scenario(`the time in ${name} ignores a caller's clock skew`, Class, async (rig, p) => {
     for (const skewMs of [DAY_MS, 0, -DAY_MS, 20_000, -20_000]) {
       await p.sleep(QUIET_MS);
       const time = await p.spawn({ name: "other", skewMs }, () =>
@@ -125,7 +125,7 @@ for (const away of NODES)
     await rig.expect(["a", "b", "c"]);
   });
 
-scenario("a read sees the time, and the timers whose alarm is late", V1, async (rig, p) => {
+scenario("a read sees the current time and runs overdue timers", V1, async (rig, p) => {
   await rig.group.propose({ op: "later", value: "a", inMs: 60_000 });
   await p.sleep(QUIET_MS);
   for (const node of NODES) rig.object(node).setAlarm(undefined);

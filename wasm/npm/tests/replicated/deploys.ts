@@ -35,7 +35,7 @@ for (const updated of [[], [0], [1], [2], [0, 1], [0, 2], [1, 2], NODES])
       await rig.expect([...accepted.map(() => "b"), "a"]);
     });
 
-scenario("a failed command that a new class executes is reported", V1, async (rig) => {
+scenario("a failed command that succeeds after a deploy is reported", V1, async (rig) => {
   await rig.group.propose(add("a"));
   await assert.rejects(rig.group.propose(prepend("b")), /unknown command/);
   rig.deploy(V2, [1]);
@@ -45,7 +45,7 @@ scenario("a failed command that a new class executes is reported", V1, async (ri
   assert.match(await rig.problems(), /differs/);
 });
 
-scenario("a deploy and a rollback under load fail no call", Listing1, async (rig, p) => {
+scenario("no call fails during a deploy or a rollback", Listing1, async (rig, p) => {
   const { failed } = await rig.underLoad(async () => {
     for (const code of [Listing2, Listing1, Listing2])
       for (const node of NODES) {
@@ -61,7 +61,7 @@ scenario("a deploy and a rollback under load fail no call", Listing1, async (rig
 });
 
 for (const where of ["log", "snapshot"])
-  scenario(`a rollback past a rise in the ${where} is refused at once`, V2, async (rig) => {
+  scenario(`code older than the version in the ${where} fails fast`, V2, async (rig) => {
     await rig.group.propose(prepend("a"));
     if (where === "snapshot") await rig.fillLog();
     rig.deploy(V1);
@@ -72,7 +72,7 @@ for (const where of ["log", "snapshot"])
     await rig.expect(["a"]);
   });
 
-scenario("an old replica misses a rise, takes a newer snapshot and votes", V1, async (rig, p) => {
+scenario("an outdated replica installs a newer snapshot and still votes", V1, async (rig, p) => {
   await rig.group.propose(add("a"));
   p.network.isolate("g/2");
   rig.deploy(V2, [0, 1]);
@@ -101,7 +101,7 @@ scenario("a new class that cannot restore the state does not stop the group", V1
   await rig.expect(["a"]);
 });
 
-scenario("the first rise needs all three objects", V0, async (rig, p) => {
+scenario("raising the version from 0 needs all three objects", V0, async (rig, p) => {
   await rig.group.propose(add("a"));
   rig.deploy(V1);
   p.network.isolate("g/2");
@@ -136,7 +136,7 @@ function changed(Base: typeof V0) {
 }
 
 for (const updated of [[0], [0, 1], NODES])
-  scenario(`a forgotten version on [${updated}] keeps all logs`, V1, async (rig, p) => {
+  scenario(`an unversioned change on [${updated}] blocks snapshots`, V1, async (rig, p) => {
     await rig.group.propose(add("a"));
     await p.sleep(QUIET_MS);
     rig.deploy(changed(V1), updated);
@@ -165,7 +165,7 @@ async function keepBusy(rig: Rig, commands = 18): Promise<void> {
   }
 }
 
-scenario("a forgotten version is found in a group that never pauses", V1, async (rig) => {
+scenario("an unversioned change is detected in a group that is never idle", V1, async (rig) => {
   await keepBusy(rig);
   await rig.group.propose(add("a"));
   for (const node of [2, 1, 0]) {
@@ -177,7 +177,7 @@ scenario("a forgotten version is found in a group that never pauses", V1, async 
   await acceptRepair(rig, ["a"]);
 });
 
-scenario("a rejection that an immediate deploy reverses can be repaired", V1, async (rig) => {
+scenario("a group can be repaired after a deploy accepts a failed command", V1, async (rig) => {
   class Guarded extends V2 {
     override apply(command: Command, time: number, version: number) {
       if (command.op === "prepend" && version < 2) throw new Error("unknown command");
@@ -196,7 +196,7 @@ scenario("a rejection that an immediate deploy reverses can be repaired", V1, as
   await acceptRepair(rig, ["a"]);
 });
 
-scenario("a minority that differs is kept while away, and can prevail", V1, async (rig, p) => {
+scenario("a diverged, isolated replica keeps its state for recovery", V1, async (rig, p) => {
   rig.deploy(changed(V1), [0, 1]);
   await rig.group.propose(add("a"));
   await p.sleep(QUIET_MS);
@@ -209,7 +209,7 @@ scenario("a minority that differs is kept while away, and can prevail", V1, asyn
   await rig.expect(["a"]);
 });
 
-scenario("without a version, a difference is only a warning", V0, async (rig, p) => {
+scenario("without a version, diverging states only cause a warning", V0, async (rig, p) => {
   rig.deploy(changed(V0), [0]);
   await rig.group.propose(add("a"));
   await rig.fillLog();
@@ -217,7 +217,7 @@ scenario("without a version, a difference is only a warning", V0, async (rig, p)
   assert.ok(rig.snapshotSlots().every(Boolean));
 });
 
-scenario("a saved form that would break a rollback is not stored", Listing1, async (rig, p) => {
+scenario("a snapshot that would break a rollback is not stored", Listing1, async (rig, p) => {
   class Reshaped extends Listing2 {
     override save() {
       return { items: this.items };
@@ -239,7 +239,7 @@ scenario("a saved form that would break a rollback is not stored", Listing1, asy
 });
 
 if (SOAK)
-  scenario("a log that must be kept has a limit, and shrinks after the fix", V1, async (rig) => {
+  scenario("a diverged group refuses commands at the log limit until fixed", V1, async (rig) => {
     await rig.group.propose(add("a"));
     await rig.problems();
     rig.deploy(changed(V1), [0]);

@@ -27,7 +27,7 @@ async function verify(rig: Rig): Promise<void> {
   await rig.expect([...ITEMS, "late"]);
 }
 
-scenario("storage of format 2 opens, with its digests", V1, async (rig, p) => {
+scenario("storage in format 2 can be opened, and its digests match", V1, async (rig, p) => {
   const rows: Row[] = JSON.parse(gunzipSync(read("storage-2.json.gz")).toString());
   for (const [name, table, key, value] of rows) {
     const { database } = p.object(name);
@@ -43,7 +43,7 @@ scenario("storage of format 2 opens, with its digests", V1, async (rig, p) => {
   await verify(rig);
 });
 
-scenario("a backup of format 1 imports", V1, async (rig, p) => {
+scenario("a backup in format 1 can be imported", V1, async (rig, p) => {
   await p.sleep(60_000);
   await rig.group.import(read("backup-1.json").toString());
   await verify(rig);

@@ -35,7 +35,7 @@ for (const [name, New] of Object.entries({ V0, Compatible }))
     },
   );
 
-scenario("the first rise waits for 0.3, which then refuses the storage", Old, async (rig, p) => {
+scenario("package 0.3 blocks version 1, and later refuses its storage", Old, async (rig, p) => {
   await rig.group.propose(add("a"));
   await rig.fillLog(20);
   rig.deploy(V1, [0, 1]);
@@ -52,7 +52,7 @@ scenario("the first rise waits for 0.3, which then refuses the storage", Old, as
   await rig.expect(["a", "c"]);
 });
 
-void test("a rollback to 0.3 at any moment of the first rise loses nothing", async () => {
+void test("a rollback to package 0.3 while adopting version 1 loses nothing", async () => {
   for (let ms = 0; ms <= 120; ms += 20)
     for (const nodes of [[0], [1, 2], NODES])
       await run(V1, async (rig, p) => {
@@ -68,7 +68,7 @@ void test("a rollback to 0.3 at any moment of the first rise loses nothing", asy
       });
 });
 
-scenario("a group whose time 0.3 has moved a day ahead works again", Old, async (rig, p) => {
+scenario("a group works after package 0.3 set its time a day ahead", Old, async (rig, p) => {
   const tomorrow = { name: "other", skewMs: 86_400_000 };
   await p.spawn(tomorrow, () => released.group(p.namespace, "g").propose(add("a")));
   await p.sleep(QUIET_MS);
@@ -77,7 +77,7 @@ scenario("a group whose time 0.3 has moved a day ahead works again", Old, async 
   await rig.expect(["a", "b"]);
 });
 
-scenario("0.3 opens a recovered group without a version", V0, async (rig) => {
+scenario("package 0.3 can open a recovered group that has no version", V0, async (rig) => {
   await rig.group.propose(add("a"));
   await rig.group.recover(0);
   rig.deploy(Old);

@@ -71,7 +71,7 @@ scenario("recovering a working group loses nothing", V1, async (rig) => {
 });
 
 scenario(
-  "a replica that is cut off from a working majority is no survivor",
+  "recovery from a replica that is cut off from a working majority is refused",
   V1,
   async (rig, p) => {
     await rig.group.propose(add("a"));
@@ -121,7 +121,7 @@ scenario("only one of two simultaneous moves begins", V1, async (rig) => {
 });
 
 scenario(
-  "a caller that remembers moves finds a new group of the same name",
+  "a client with cached replica locations finds a recreated group of the same name",
   V1,
   async (rig, p) => {
     for (const node of NODES) await rig.group.move(node, "oc");

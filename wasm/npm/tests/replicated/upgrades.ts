@@ -83,7 +83,7 @@ scenario("a large state with Dates is not copied for every check", V0, async (ri
 });
 
 scenario(
-  "a state whose Dates do not come back cannot outgrow the check",
+  "a restore that loses Dates is reported even if the state is large",
   Large,
   async (rig, p) => {
     await rig.group.propose(add(0));

@@ -29,7 +29,7 @@ function randomValue(random: Random, earlier: unknown[]): unknown {
   ]);
 }
 
-void test("random values survive, and a damaged backup is refused", () => {
+void test("random values survive encoding, and a damaged backup is refused", () => {
   const random = new Random(1);
   for (let round = 0; round < (SOAK ? 2000 : 50); round++) {
     const values = [...VALUES];
@@ -52,7 +52,7 @@ void test("random values survive, and a damaged backup is refused", () => {
   }
 });
 
-void test("an object that appears twice is still one object", () => {
+void test("an object that is referenced twice is decoded as one object", () => {
   const seat = { owner: "alice" };
   const [byName, list] = decode(encode([new Map([["A1", seat]]), [seat]], "state")) as [
     Map<string, object>,
@@ -73,7 +73,7 @@ scenario("values survive in commands, results, the log and snapshots", V1, async
   await rig.expect(VALUES);
 });
 
-scenario("other values in a command are refused with their path", V1, async (rig) => {
+scenario("an unsupported value in a command is refused with its path", V1, async (rig) => {
   const circle: unknown[] = [];
   circle.push(circle);
   const deep = JSON.parse("[".repeat(300) + "]".repeat(300));
@@ -98,7 +98,7 @@ class HoldsFunction extends V1 {
 }
 
 for (const Class of [Forgetful, HoldsFunction])
-  scenario(`the mistake in ${Class.name} shows after one command`, Class, async (rig, p) => {
+  scenario(`the bug in ${Class.name} is found after one command`, Class, async (rig, p) => {
     await rig.group.propose(add("a"));
     await p.sleep(500);
     await assert.rejects(rig.group.propose(add("b")), {
@@ -144,7 +144,7 @@ for (const value of [
 ]) {
   const Lossy = holding(() => value);
   scenario(
-    `without a version, a ${value.constructor.name} keeps the log`,
+    `without a version, a ${value.constructor.name} in the state blocks snapshots`,
     Lossy,
     async (rig, p) => {
       await rig.group.propose(add(0));
@@ -166,7 +166,7 @@ class Dates extends holding(() => new Date(1)) {
   }
 }
 
-scenario("a restore that undoes the changes of JSON is accepted", Dates, async (rig, p) => {
+scenario("a restore that rebuilds Dates from JSON is accepted", Dates, async (rig, p) => {
   await rig.group.propose(add(0));
   await rig.fillLog();
   assert.ok(rig.snapshotSlots().every(Boolean));
