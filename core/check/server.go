@@ -6,7 +6,7 @@ import "github.com/synodlab/synod/core/trace"
 type serverState struct {
 	down                   bool
 	history                trace.History // commands executed, including those it booted with
-	lastHistoryChangeEvent int32         // index of the record that set state
+	lastHistoryChangeEvent int32         // index of the record that set history
 	longestHistory         trace.History // the longest sequence that it has ever executed
 	longestHistoryEvent    int32
 }

@@ -202,7 +202,7 @@ func (k *stateExpander) forgetRoundsOnRestart(i int, l int32) {
 }
 
 // emitProposerStart emits the transition in which a proposer starts a round. seat is the proposer's
-// index in k.actors, and k.roundStarts[arg] holds the proposal number and the value. The callback
+// index in k.actors, and k.roundStarts[what] holds the proposal number and the value. The callback
 // named note must record the start in the next state.
 func (k *stateExpander) emitProposerStart(seat, what int, state []uint64, note func(),
 	emit func(Action, []uint64)) {

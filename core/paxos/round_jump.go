@@ -8,7 +8,7 @@ const maxBallotRoundJump = 1 << 20
 // seen so far.
 type ballotJump struct {
 	round                   uint64
-	firstSeenAt, lastSeenAt Time // first and lastSeenAt time in the current series of such messages
+	firstSeenAt, lastSeenAt Time // first and last time in the current series of such messages
 }
 
 // ballotJumpsTooFar reports whether the round of b, which must be higher than any seen so far, is

@@ -319,7 +319,7 @@ func (s *roundsServer) sendCommit(to sim.Node, seq int64, out *sim.Out) {
 	out.Send(to, m)
 }
 
-// encodeLeaderState appends the encoding of the server's roundLeaderState state.
+// encodeLeaderState appends the encoding of the server's state as a leader.
 func (s *roundsServer) encodeLeaderState(dst []byte) []byte {
 	dst = appendUint64(appendUint64(dst, uint64(s.round)), s.promises.nodes)
 	for _, r := range s.reportedVotes {

@@ -9,7 +9,7 @@ import (
 // messageCounter counts the messages for a metric incrementally, reading each trace record once.
 type messageCounter struct {
 	matcher     messageMatcher
-	hasMatcher  bool // whether match has been initialized
+	hasMatcher  bool // whether matcher has been initialized
 	traceCursor int
 	count       int64
 }

@@ -165,8 +165,8 @@ func (s *shrinker) endAtFailure() {
 	s.tryChange(func(p *Plan) { p.Rest, p.Until = 0, p.earliestEndTime() })
 }
 
-// isRecoveryFailure reports whether the failure is a failure to recover, as opposed to a safety
-// violation.
+// isRecoveryFailure reports whether the failure shows only at the end of a run, after the cluster
+// should have recovered.
 func (s *shrinker) isRecoveryFailure() bool {
 	switch s.originalFailure.Name {
 	case Unanswered, Diverged, Restless, "all-execute":

@@ -96,7 +96,7 @@ func (k *leaseExpirer) tick(v *base.View, store *kv.Store,
 }
 
 // outageSinceLastTick returns how long clients may have been unable to renew since the last call. A
-// frozen process shows up both in v.Downtime and in the gap between calls, so outage takes the
+// frozen process shows up both in v.Downtime and in the gap between calls, so it takes the
 // larger of the two and not their sum.
 func (k *leaseExpirer) outageSinceLastTick(v *base.View) paxos.Time {
 	outage := v.Downtime - k.downtimeAtLastTick

@@ -200,7 +200,8 @@ func TestLessonPagesWithoutAViolationAreModelCheckedUnlessExempt(t *testing.T) {
 	}
 	for address, page := range pagesByAddress(t) {
 		if !strings.Contains(page.Run, "\nexpect breaks ") && !slices.Contains(covered, address) {
-			t.Errorf("%s ends without a violation: add it to `repairs` or `unrepaired`", address)
+			t.Errorf("%s ends without a violation: add it to safetySearches or weakDesignPages",
+				address)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func (p *lineParser) parseRunQuantifier() Runs {
 		r = Runs{AtLeastRuns, p.parseSmallInt("a number of runs")}
 	default:
 		r = Runs{ExactRuns,
-			p.parseSmallInt("a number of runs,  `at least N runs`, `some run` or `no run`")}
+			p.parseSmallInt("a number of runs, `at least N runs`, `some run` or `no run`")}
 	}
 	if p.consumeOneOf([]string{"runs", "run"}) == "" {
 		p.failUnexpected("`runs`", []string{"runs"})

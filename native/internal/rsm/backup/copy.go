@@ -14,7 +14,7 @@ import (
 // survivorFilePrefix begins the names of a survivor's files in the new directory.
 const survivorFilePrefix = "survivor-"
 
-// replayInputFilePattern are the files that a replay reads.
+// replayInputFilePattern matches the files that a replay reads.
 var replayInputFilePattern = regexp.MustCompile(`^(DISK|SUMMARY-\d|WRITERS|(log|snap)-\d+)$`)
 
 // copyDirectory copies a data directory. The caller must sync the directory to.

@@ -86,7 +86,7 @@ type leaderCandidate struct {
 // A lagTimer measures in time how far one growing slot number trails another.
 type lagTimer struct {
 	targetSlot  paxos.Slot
-	targetSetAt paxos.Time // when the front was at target, which the back has not reached since
+	targetSetAt paxos.Time // when front reached targetSlot, which back has yet to reach
 }
 
 func (c *lagTimer) update(now paxos.Time, back, front paxos.Slot) {

@@ -19,7 +19,7 @@ const (
 // execution here, so it need not know whether a link, a disk or the state machine is the limit.
 //
 // That rate is the capacity only while commands queue. At other times it is merely the offered
-// load, and a burst may finish much faster. A forecast therefore predicts nothing until every
+// load, and a burst may finish much faster. The predictor therefore stays silent until every
 // command has been slow for several periods in a row, which a single stall cannot cause.
 type latencyPredictor struct {
 	pendingWork int // of all unfinished commands

@@ -199,7 +199,7 @@ func (c timeoutContext) Err() error {
 	return context.Cause(c.Context)
 }
 
-// A coroutine is a coroutine that runs blocking code.
+// A coroutine runs blocking code.
 type coroutine struct {
 	resume func() (struct{}, bool)
 	cancel func()
